@@ -3,7 +3,7 @@ package report
 import "strings"
 
 // labels has the wording that reports show for the names and settings in results. The stored names
-// can't be improved in place: results of different versions are matched by it.
+// can't be improved in place: results of different versions are matched by them.
 var labels = strings.NewReplacer(
 	"transactions a request", "transactions per request",
 	"transfers a request", "transfers per request",

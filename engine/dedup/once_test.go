@@ -149,7 +149,7 @@ func (want retainedOutcomes) checkReply(r *packedReplica, id entry.ID, v outcome
 		want[id] = retainedOutcome{bucket, encoded}
 	}
 	if v.Kind != kind || retained && encoded != old.encoded {
-		r.t.Fatalf("entry %d: id %s has the verdict %+v, want %v with %q", r.Position().Index, id, v, kind, old.encoded)
+		r.t.Fatalf("entry %d: id %s has the reply %+v, want %v with %q", r.Position().Index, id, v, kind, old.encoded)
 	}
 }
 

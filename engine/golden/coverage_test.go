@@ -54,7 +54,7 @@ func TestGoldenLogsCoverTheLanguage(t *testing.T) {
 	}
 	for kind := outcome.Executed; kind <= outcome.Deferred; kind++ {
 		if seen.replies[kind] == 0 {
-			t.Errorf("the kitchen has no verdict of kind %d", kind)
+			t.Errorf("the kitchen has no reply of kind %d", kind)
 		}
 	}
 	for _, limit := range []string{"the limit of cost", "the limit of rows read", "the limit of steps", "the limit of bytes written", "a key takes more than"} {

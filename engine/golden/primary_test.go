@@ -152,7 +152,7 @@ func (p *primary) send(docs ...string) outcome.Outcome {
 	p.sent = append(p.sent, b.Items...)
 	replies := p.order(entry.AppendBatch(nil, &b))
 	if len(replies) != len(b.Items) {
-		p.t.Fatalf("%d verdicts of %d items", len(replies), len(b.Items))
+		p.t.Fatalf("%d replies of %d items", len(replies), len(b.Items))
 	}
 	for i, v := range replies {
 		if v.Kind == outcome.Deferred {

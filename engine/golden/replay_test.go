@@ -82,7 +82,7 @@ func step(t testing.TB, r *replica, got *report, log []logged) {
 	}
 	for _, a := range r.applied(raws...) {
 		if !got.add(a) {
-			t.Fatalf("entry %d of its router has other verdicts when it is executed again after a crash", a.Sequence)
+			t.Fatalf("entry %d of its router has other replies when it is executed again after a crash", a.Sequence)
 		}
 	}
 	last := log[len(log)-1]

@@ -151,5 +151,5 @@ func replyLine(v *outcome.Reply, id string) string {
 	case outcome.Held:
 		return "held: " + v.Outcome.Message
 	}
-	return fmt.Sprintf("verdict %d", v.Kind)
+	return fmt.Sprintf("reply %d", v.Kind)
 }

@@ -151,7 +151,7 @@ func (p *pair) change(s *schemaDoc) {
 	}
 	vs := p.apply(entry.AppendSchema(nil, &entry.Schema{Origin: p.origin(), TimeMillis: p.millis, Document: d.Canonical()}))
 	if len(vs) != 1 {
-		p.fail("%d verdicts of a schema", len(vs))
+		p.fail("%d replies of a schema", len(vs))
 	}
 	got := &vs[0].Outcome
 	if engine.Begun(got) > 0 {
@@ -214,7 +214,7 @@ func (p *pair) entry(n int) {
 		for i, name := range b.ids {
 			p.tell("%s %s", name, b.docs[i])
 			if len(replies) == 0 {
-				p.fail("no verdict")
+				p.fail("no reply")
 			}
 			want, reply := p.model.Execute(b.Entry, name, []byte(b.docs[i]))
 			p.compare(replies[0], want, reply)
@@ -300,7 +300,7 @@ func (p *pair) compare(v outcome.Reply, want model.Outcome, reply model.Reply) {
 	kinds := map[outcome.Kind]model.Reply{outcome.Executed: model.Executed, outcome.Duplicate: model.Duplicate, outcome.KeyReused: model.KeyReused}
 	kind, known := kinds[v.Kind]
 	if !known || kind != reply {
-		p.fail("engine's verdict: %s\nmodel's verdict:  %s", replyNames[kind], replyNames[reply])
+		p.fail("engine's reply: %s\nmodel's reply:  %s", replyNames[kind], replyNames[reply])
 	}
 	p.seen.kinds[replyNames[reply]]++
 	if reply == model.KeyReused {

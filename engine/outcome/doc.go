@@ -13,7 +13,7 @@
 //	role    = text                  (only in version 2, whose Sender is known)
 //	rest    = result                (status 1, committed)
 //	        | code step message    (status 2, aborted)
-//	reply = kind:1 [outcome]     (only for kinds 1 and 2)
+//	reply   = kind:1 [outcome]     (only for Executed, Duplicate and Held)
 //
 // The id is not included. In the store it is the key of the outcome, and routers know it from
 // the order of the answers.

@@ -40,7 +40,7 @@ func TestCoresDoNotShow(t *testing.T) {
 				t.Fatalf("seed %d, %d cores: %s", seed, cores, difference(r, want))
 			}
 			if !reflect.DeepEqual(got, told) {
-				t.Fatalf("seed %d, %d cores: the verdicts differ", seed, cores)
+				t.Fatalf("seed %d, %d cores: the replies differ", seed, cores)
 			}
 			if taken < 50 || tried-taken < 50 {
 				t.Fatalf("seed %d, %d cores: of %d speculated transactions, %d guesses were adopted: the test needs both cases", seed, cores, tried, taken)

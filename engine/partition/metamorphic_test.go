@@ -221,7 +221,7 @@ func TestRepliesOfRepeatedItems(t *testing.T) {
 	c.apply(h.entries)
 	for _, kind := range []outcome.Kind{outcome.Executed, outcome.Duplicate, outcome.KeyReused, outcome.StaleSchema} {
 		if kinds[kind] == 0 {
-			t.Errorf("no verdict of kind %d among %v", kind, kinds)
+			t.Errorf("no reply of kind %d among %v", kind, kinds)
 		}
 	}
 }
@@ -287,7 +287,7 @@ func TestSlowEntryTakesNoMoreThanItsBudget(t *testing.T) {
 		}
 		for _, v := range got[done:] {
 			if v.Kind != outcome.Deferred {
-				t.Fatalf("a verdict of kind %d after one was deferred", v.Kind)
+				t.Fatalf("a reply of kind %d after one was deferred", v.Kind)
 			}
 		}
 		if done == 0 {

@@ -12,7 +12,7 @@
 //
 // With a new schema document, two replicas execute the history side by side:
 //
-//	recorded entry ─► replica as recorded ─► replies ─┐
+//	recorded entry ─► replica as recorded ─► replies ──┐
 //	                       │ cloned at the start       ├─► compare each transaction,
 //	                  replica with the new schema ─────┘   and the state at the end
 //

@@ -84,7 +84,7 @@ func (g *group) apply(cmd []byte) outcome.Outcome {
 	g.log = append(g.log, cmd)
 	check(g.Apply(entry.Raw{Index: uint64(len(g.log)), Cmd: cmd}))
 	v := must(g.Commit())[0].Replies[0]
-	same(g.t, "verdict", v.Kind, outcome.Executed)
+	same(g.t, "reply", v.Kind, outcome.Executed)
 	return v.Outcome
 }
 

@@ -227,7 +227,7 @@ func (w *world) judge(t *rapid.T, i int, c *client, a Answer) {
 			t.Fatalf("request %d was executed, but its answer says that it may not have been", i)
 		}
 	default:
-		t.Fatalf("request %d: verdict %d", i, a.Reply.Kind)
+		t.Fatalf("request %d: reply %d", i, a.Reply.Kind)
 	}
 }
 

@@ -136,7 +136,7 @@ func (e *engines) order(store mapStore, it entry.Item, period int) outcome.Reply
 	b := entry.Batch{TimeMillis: millisAt(period), SchemaVersion: e.compiled.Version, Items: []entry.Item{it}}
 	v := e.apply(store, entry.AppendBatch(nil, &b))[0].Replies[0]
 	if v.Kind != outcome.Executed && v.Kind != outcome.Held {
-		panic(fmt.Sprintf("%s got the verdict %+v", it.Source, v))
+		panic(fmt.Sprintf("%s got the reply %+v", it.Source, v))
 	}
 	v.Outcome.ID, v.Outcome.Result = entry.ID{}, bytes.Clone(v.Outcome.Result) // releases the machine's memory
 	return v

@@ -79,7 +79,7 @@ func (c *Replica) executeTyped(ctx context.Context, fingerprint entry.Fingerprin
 			}
 			continue
 		case v.Kind != outcome.Executed && v.Kind != outcome.Duplicate:
-			return outcome.Outcome{}, fmt.Errorf("the log gave no outcome (verdict %d)", v.Kind)
+			return outcome.Outcome{}, fmt.Errorf("the log gave no outcome (reply %d)", v.Kind)
 		case !v.Outcome.Committed:
 			return v.Outcome, nil
 		}
