@@ -60,24 +60,24 @@ func TestSlowEachKindOfStateMeetsEachEvent(t *testing.T) {
 }
 
 func TestEachKindOfStateHasARow(t *testing.T) {
-	declared := regexp.MustCompile(`(?m)^\t([A-Z]\w+) += 0x|name: "(\w+)", since:`)
+	declared := regexp.MustCompile(`(?m)^\t([A-Z]\w+) += 0x|name: "(\w+)", since:|\b((?:timer|file)\.\w*Space)\b`)
 	sources, _ := filepath.Glob("../../engine/*.go")
 	sources = append(sources, "../../engine/keyspace/keys.go")
-	found := 0
+	found := map[string]bool{}
 	for _, source := range sources {
 		text, err := os.ReadFile(source)
 		if err != nil {
 			t.Fatal(err)
 		}
 		for _, match := range declared.FindAllStringSubmatch(string(text), -1) {
-			name := match[1] + match[2]
-			if found++; name != "Applied" && name != "End" && !slices.ContainsFunc(stateKinds, func(k stateKind) bool { return slices.Contains(strings.Fields(k.covers), name) }) {
+			name := match[1] + match[2] + match[3]
+			if found[name] = true; name != "Applied" && name != "End" && !slices.ContainsFunc(stateKinds, func(k stateKind) bool { return slices.Contains(strings.Fields(k.covers), name) }) {
 				t.Errorf("%s declares %s: add it to stateKinds, and its row to testdata/events.txt", source, name)
 			}
 		}
 	}
-	if found < 21 {
-		t.Errorf("only %d key spaces and subjects were found", found)
+	if len(found) < 24 {
+		t.Errorf("only %d key spaces and subjects were found", len(found))
 	}
 }
 
@@ -315,13 +315,13 @@ var stateKinds = []stateKind{
 		return g.try("GET", eventDoomed+"/dead", "", "offset") + "; " + g.try("POST", eventDoomed+"/discard?timeout=3s", `{"offsets": [0]}`, "count") +
 			"; " + g.tryAs(g.admin, "GET", eventDoomed, "", "dead")
 	}},
-	{"calls", "timer", func(g *eventGroup) string {
+	{"calls", "timer.Space timer", func(g *eventGroup) string {
 		return g.try("POST", "/transactions?timeout=3s", `{"steps": [{"forget": {"id": "'call'", "as": "found"}}], "return": "found"}`, "result")
 	}},
 	{"schedules", "", func(g *eventGroup) string {
 		return g.tryAs(g.admin, "GET", "/timers", "", "paused") + "; " + g.tryAs(g.admin, "POST", "/schedules/daily/pause?timeout=3s", "")
 	}},
-	{"files", "file", func(g *eventGroup) string {
+	{"files", "file.Space file.PieceSpace file", func(g *eventGroup) string {
 		return g.try("GET", "/files/a", "") + "; " + g.try("DELETE", "/files/a?timeout=3s", "")
 	}},
 	{"uploads", "", func(g *eventGroup) string {
