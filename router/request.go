@@ -46,7 +46,7 @@ type Request struct {
 	Deadline time.Time
 	Timeout  time.Duration
 
-	Directory    *callers.Directory // the access rights when it arrived
+	Directory    *callers.Directory // the access rights when it arrived; nil for a Public method
 	Caller       *callers.Token     // nil if anonymous
 	Precondition api.Precondition   // of a Conditional method
 	Forwarded    bool               // sent by another node, so it isn't forwarded again

@@ -104,7 +104,7 @@ const (
 	// waitMillis is how long requests may wait for their answers under overload. It is long enough
 	// for short peaks, and short enough that clients get their answers before they give up. The
 	// group counts as overloaded if answers take lateMillis on average, which is many rounds of a
-	// log within one site. If nodes are far apart, both are farFactor times as long. A wait of 250 ms
+	// log within one site. If nodes are far apart, both are farFactor times as long. A much shorter wait
 	// lowers the throughput under overload, and delaying repeated refusals gains nothing.
 	waitMillis = 800
 	lateMillis = 300
