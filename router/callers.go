@@ -16,7 +16,7 @@ import (
 	"lockstep/router/callers"
 )
 
-// Callers authenticates callers. Refusals are a *api.Problem.
+// Callers authenticates callers. Refusals are an *api.Problem.
 type Callers interface {
 	// Directory returns this node's view of callers and roles. It is nil until the node knows
 	// whether authentication is on, and never afterwards.

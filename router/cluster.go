@@ -17,7 +17,7 @@ import (
 )
 
 // Cluster is what the router needs from its node. Its methods are safe for concurrent use. Only
-// those that take a context may block; they report refusals as a *api.Problem.
+// those that take a context may block; they report refusals as an *api.Problem.
 type Cluster interface {
 	Restores
 	// Lookup finds a group. known reports whether it exists; g is nil if this node has no open
@@ -109,7 +109,7 @@ type Schemas interface {
 	// Catalog returns the replica's current schema, or nil if there is none yet.
 	Catalog() Catalog
 	// PutSchema replaces the schema through the log and waits until it is current, or only checks
-	// it. Refusals are a *api.Problem.
+	// it. Refusals are an *api.Problem.
 	PutSchema(ctx context.Context, put api.SchemaPut) (api.SchemaResult, error)
 }
 

@@ -24,9 +24,9 @@ const (
 
 // FileCatalog is a Catalog of a group that can have files.
 type FileCatalog interface {
-	// FileSettings returns a *api.Problem if the cluster's format has no files.
+	// FileSettings returns an *api.Problem if the cluster's format has no files.
 	FileSettings() (settings.Files, error)
-	// CheckCancelling returns a *api.Problem if the group's format lacks file.Cancel.
+	// CheckCancelling returns an *api.Problem if the group's format lacks file.Cancel.
 	CheckCancelling() error
 }
 
@@ -34,9 +34,9 @@ type FileCatalog interface {
 type FileView interface {
 	// Files returns a reader that checks no rights.
 	Files() *file.Reader
-	// CheckFiles returns a *api.Problem unless the caller may read all paths with a prefix.
+	// CheckFiles returns an *api.Problem unless the caller may read all paths with a prefix.
 	CheckFiles(prefix string) error
-	// WritableFiles returns a test for the paths that the caller may write. It returns a *api.Problem if
+	// WritableFiles returns a test for the paths that the caller may write. It returns an *api.Problem if
 	// none of them has the prefix.
 	WritableFiles(prefix string) (func(path string) bool, error)
 }

@@ -53,7 +53,7 @@ func (st *grant) check() *api.Problem {
 	return nil
 }
 
-// while returns a context that ends when the caller loses its rights, with a *api.Problem as the cause.
+// while returns a context that ends when the caller loses its rights, with an *api.Problem as the cause.
 func (st *grant) while(ctx context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	go func() {

@@ -19,7 +19,7 @@ import (
 // large one on a typical network, though not at exportRate.
 const restoreDrainTime = time.Minute
 
-// Restores creates groups from recordings. Refusals are a *api.Problem.
+// Restores creates groups from recordings. Refusals are an *api.Problem.
 type Restores interface {
 	// MayRestore checks whether Restore can succeed, before the recording is uploaded.
 	MayRestore(ctx context.Context, spec api.RestoreSpec) error

@@ -121,7 +121,7 @@ func (q *sqlRequest) answer(rq *Request, f *localGroup, v View) (*api.Problem, b
 	return nil, false
 }
 
-// watch returns a context that ends if the statement must, with a *api.Problem as the cause. The
+// watch returns a context that ends if the statement must, with an *api.Problem as the cause. The
 // first call must come from the handler.
 func (q *sqlRequest) watch() context.Context {
 	if q.ctx != nil {

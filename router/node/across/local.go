@@ -91,7 +91,7 @@ func (gs *Groups) order(ctx context.Context, c *replica.Replica, q *question) (o
 		if err == nil || !caughtUp {
 			err = catchUp(ctx, c)
 		}
-		if err != nil && r.Attempted {
+		if err != nil && r.Attempted { // never wrap it: after ErrDraining, call would order it again
 			err = order.ErrOutcomeUnknown
 		}
 		if err != nil {

@@ -14,7 +14,7 @@ import (
 	"lockstep/txlog"
 )
 
-// An Executor runs a transaction on the system group. An abort is a *api.Problem.
+// An Executor runs a transaction on the system group. An abort is an *api.Problem.
 type Executor interface {
 	Execute(ctx context.Context, doc []byte) (outcome.Outcome, error)
 }

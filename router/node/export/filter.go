@@ -83,7 +83,7 @@ func invalidWhere(detail, snippet string) *api.Problem {
 	return &api.Problem{Code: "invalid", Detail: "where: " + detail, Errors: []program.PointerDetail{{Pointer: "?where", Detail: detail, Snippet: snippet}}}
 }
 
-// refresh updates the reader's access. It returns a *api.Problem if the reader is no longer known
+// refresh updates the reader's access. It returns an *api.Problem if the reader is no longer known
 // or may see less than before.
 func (f *feedFilter) refresh(v *replica.View) error {
 	now, rules := v.Now(), v.Rules

@@ -41,7 +41,7 @@ const (
 	exportEnded   byte = 4 // the error, or nothing after success
 )
 
-// refusal is the encoding of a *api.Problem between nodes.
+// refusal is the encoding of an *api.Problem between nodes.
 type refusal struct {
 	Code   string `json:"code"`
 	Detail string `json:"detail"`

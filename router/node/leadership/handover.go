@@ -175,7 +175,7 @@ func (ld *Leadership) checkInService(ctx context.Context, to txlog.NodeID, group
 var ErrNotPrimary = errors.New("this node is not the group's primary")
 
 // MakePrimary hands a group that this node leads to another node, and returns how long transactions
-// waited. A *api.Problem explains why that node can't lead. Every handover uses this function.
+// waited. An *api.Problem explains why that node can't lead. Every handover uses this function.
 func (ld *Leadership) MakePrimary(ctx context.Context, c *replica.Replica, to txlog.NodeID) (paused time.Duration, err error) {
 	slot := replica.Local[handoverSlot](c).channel()
 	select {

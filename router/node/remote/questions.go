@@ -29,7 +29,7 @@ type Question struct {
 	Document string `json:"document,omitempty"`
 }
 
-// reply has an answer, or the code and detail of a *api.Problem.
+// reply has an answer, or the code and detail of an *api.Problem.
 type reply struct {
 	Answer json.RawMessage `json:"answer,omitempty"`
 	Code   string          `json:"code,omitempty"`
@@ -56,7 +56,7 @@ func (rm *Caller) AskGroup(ctx context.Context, group string, q Question, into a
 	}
 }
 
-// AskNode asks one node and decodes its answer. A refusal is a *api.Problem.
+// AskNode asks one node and decodes its answer. A refusal is an *api.Problem.
 func (rm *Caller) AskNode(ctx context.Context, at txlog.NodeID, q Question, into any) error {
 	if deadline, ok := ctx.Deadline(); ok {
 		left := time.Until(deadline)

@@ -55,7 +55,7 @@ func (v *View) WritableFiles(prefix string) (func(path string) bool, error) {
 	return nil, &api.Problem{Code: access.Code, Detail: access.FileRefusal(v.Who.Name, true) + v.Rules.Why(v.Who)}
 }
 
-// CheckFiles returns a *api.Problem unless the caller may read all paths with a prefix.
+// CheckFiles returns an *api.Problem unless the caller may read all paths with a prefix.
 func (v *View) CheckFiles(prefix string) error {
 	if v.Rules == nil || !v.Rules.On() {
 		return nil

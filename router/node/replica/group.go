@@ -88,7 +88,7 @@ func (c *Replica) ReadIndex(ctx context.Context) (uint64, error) {
 }
 
 // CatchUp waits until the replica has every transaction acknowledged before the call. If the replica
-// closes, the error is that of its orderer then, so that callers try another node.
+// closes, the error wraps order.ErrDraining, so that callers try another node.
 func (c *Replica) CatchUp(ctx context.Context) error {
 	index, err := c.ReadIndex(ctx)
 	if err == nil {

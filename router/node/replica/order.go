@@ -40,7 +40,7 @@ func DeadlineOf(ctx context.Context) time.Time {
 	return time.Now().Add(timing.DefaultWait)
 }
 
-// Execute runs one of the node's own transactions on the group. An abort is a *api.Problem.
+// Execute runs one of the node's own transactions on the group. An abort is an *api.Problem.
 func (c *Replica) Execute(ctx context.Context, doc []byte) (outcome.Outcome, error) {
 	ctx, cancel := context.WithTimeout(ctx, timing.CatalogWait)
 	defer cancel()

@@ -42,7 +42,7 @@ func (s *schemaCatalog) CheckDiscard() error {
 		Detail: fmt.Sprintf("discarding dead messages needs format %d: upgrade all nodes, then run: lockstep cluster format %[1]d", engine.FormatGuards)}
 }
 
-// DeclaredTopic finds a topic in the view's schema. A refusal is a *api.Problem.
+// DeclaredTopic finds a topic in the view's schema. A refusal is an *api.Problem.
 func (v *View) DeclaredTopic(name string) (*schema.Topic, error) {
 	return findTopic(v.Compiled(), v.Position().Format, name)
 }
@@ -65,7 +65,7 @@ func (v *View) KnowsTopic(name string) bool {
 	return v.Rules == nil || !v.Rules.On() || v.Rules.KnowsTopic(v.Who, v.Now().UnixMilli(), name)
 }
 
-// CheckTopic returns a *api.Problem if the caller may not read or consume a topic.
+// CheckTopic returns an *api.Problem if the caller may not read or consume a topic.
 func (v *View) CheckTopic(use program.Use) error {
 	if v.Rules == nil || !v.Rules.On() {
 		return nil

@@ -12,7 +12,7 @@ import (
 )
 
 // Services are the parts of a node that the routes manage. The node supplies all of them. They report
-// refusals as a *api.Problem.
+// refusals as an *api.Problem.
 type Services struct {
 	Groups     Groups
 	Settings   Settings

@@ -16,7 +16,7 @@ import (
 
 // Catalog is what these routes need from a router.Catalog. A group without a schema has none.
 type Catalog interface {
-	// CheckTimers returns a *api.Problem if the cluster's format has no timers.
+	// CheckTimers returns an *api.Problem if the cluster's format has no timers.
 	CheckTimers() error
 }
 

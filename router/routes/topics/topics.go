@@ -16,11 +16,11 @@ import (
 
 // Catalog is what these routes need from a router.Catalog. A group without a schema has none.
 type Catalog interface {
-	// Topic finds a topic. Refusals are a *api.Problem.
+	// Topic finds a topic. Refusals are an *api.Problem.
 	Topic(name string) (*schema.Topic, error)
 	// CheckFilter compiles a consumer's filter, with a better message than an outcome could have.
 	CheckFilter(t *schema.Topic, source string) error
-	// CheckDiscard returns a *api.Problem if the group's format can't discard dead messages.
+	// CheckDiscard returns an *api.Problem if the group's format can't discard dead messages.
 	CheckDiscard() error
 }
 
@@ -31,7 +31,7 @@ type View interface {
 	Topics() *topic.Reader
 	// KnowsTopic reports whether the caller has any right to a topic.
 	KnowsTopic(name string) bool
-	// CheckTopic returns a *api.Problem if the caller lacks a right.
+	// CheckTopic returns an *api.Problem if the caller lacks a right.
 	CheckTopic(use program.Use) error
 }
 
