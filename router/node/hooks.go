@@ -35,8 +35,8 @@ func (n hooks) CatalogChanged(c *catalog.Catalog) {
 // CatalogConfirmed is called after a majority confirmed that the catalog here is current.
 func (n hooks) CatalogConfirmed() { n.authority.SaveEnabled(true) }
 
-// NodeMoved is called if the catalog has a new address for a node.
-func (n hooks) NodeMoved(id txlog.NodeID, addr string) { n.peers.Learn(uint64(id), addr) }
+// NodeMoved is called if the catalog has a new address for a node. The catalog here may be behind.
+func (n hooks) NodeMoved(id txlog.NodeID, addr string) { n.peers.Suggest(uint64(id), addr) }
 
 // ReplicaOpened starts the work that lasts as long as a replica is open.
 func (n hooks) ReplicaOpened(c *replica.Replica) {

@@ -197,10 +197,10 @@ func (n *Network) SetCluster(id ClusterID) error {
 	return nil
 }
 
-// Learn sets a node's address. If the address has changed, connections that this node dialled to
-// the old one are closed.
+// Learn sets the address that a node has given for itself, or where it has answered. If the address
+// has changed, connections that this node dialled to the old one are closed.
 func (n *Network) Learn(node uint64, addr string) {
-	if node == 0 || node == n.cfg.Self || checkAddress(addr) != nil {
+	if !n.isPeerAddress(node, addr) {
 		return
 	}
 	n.mu.Lock()
@@ -218,6 +218,10 @@ func (n *Network) Learn(node uint64, addr string) {
 	for _, c := range stale {
 		_ = c.Close()
 	}
+}
+
+func (n *Network) isPeerAddress(node uint64, addr string) bool {
+	return node != 0 && node != n.cfg.Self && checkAddress(addr) == nil
 }
 
 // Forget removes a node's address.

@@ -2,18 +2,21 @@ package peer
 
 import "time"
 
-// Suggest offers an address of a node that another node knows. It is used only if there is no
-// connection with that node, because what a node says about itself counts more.
+// Suggest offers an address from a source that may be out of date, such as another node or a stored
+// list. It is used only if there is no connection with that node. A node gives its address only when
+// it connects, so nothing would correct a wrong one while its connections last.
 func (n *Network) Suggest(node uint64, addr string) {
+	if !n.isPeerAddress(node, addr) {
+		return
+	}
 	n.mu.Lock()
+	defer n.mu.Unlock()
 	for c := range n.conns {
 		if c.node == node {
-			n.mu.Unlock()
 			return
 		}
 	}
-	n.mu.Unlock()
-	n.Learn(node, addr)
+	n.addresses[node] = addr
 }
 
 // exchanged reports whether a Hello was refused because it was for another node of the same cluster.

@@ -232,7 +232,7 @@ func (jn *Joiner) joined(answer joinAnswer) error {
 func (jn *Joiner) learn(nodes map[string]string) {
 	for text, addr := range nodes {
 		if id, err := txlog.ParseNodeID(text); err == nil && id != jn.Self.ID {
-			jn.Peers.Learn(uint64(id), addr)
+			jn.Peers.Suggest(uint64(id), addr)
 		}
 	}
 }

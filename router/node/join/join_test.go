@@ -72,6 +72,7 @@ type onePeer struct {
 }
 
 func (onePeer) Learn(uint64, string)            {}
+func (onePeer) Suggest(uint64, string)          {}
 func (onePeer) SetCluster(peer.ClusterID) error { return nil }
 
 func (p onePeer) CallAddr(context.Context, string, byte, []byte) ([]byte, uint64, error) {

@@ -37,6 +37,7 @@ type Peers interface {
 	CallAddr(ctx context.Context, addr string, service byte, request []byte) (response []byte, node uint64, err error)
 	Cluster() peer.ClusterID
 	Learn(node uint64, addr string)
+	Suggest(node uint64, addr string)
 	SetCluster(id peer.ClusterID) error
 }
 
