@@ -71,8 +71,8 @@ func newBenchBank(b *testing.B, accounts int) *benchBank {
 	if problems != nil {
 		b.Fatal(problems)
 	}
-	bank.apply(entry.AppendSchema(nil, &entry.Schema{Document: doc.Canonical(), TimeMillis: 1}))
-	bank.apply(entry.AppendFeed(nil, &entry.Feed{TimeMillis: 1})) // with row changes in the feed, as in production
+	bank.apply(entry.Encode(&entry.Schema{Document: doc.Canonical(), TimeMillis: 1}))
+	bank.apply(entry.Encode(&entry.Feed{TimeMillis: 1})) // with row changes in the feed, as in production
 	i, _ := m.compiled.Procedure("transfer")
 	bank.transfer = m.compiled.Procs[i]
 	bank.load()

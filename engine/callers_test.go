@@ -58,7 +58,7 @@ func (s *scene) access(d *datadriven.TestData) string {
 	e := entry.Access{Origin: s.origin(), TimeMillis: s.millis, Table: table.Append(nil)}
 	d.ScanArgs(s.t, "version", &e.Version)
 	s.index++
-	if err := s.machine.Apply(entry.Raw{Index: s.index, Cmd: entry.AppendAccess(nil, &e)}); err != nil {
+	if err := s.machine.Apply(entry.Raw{Index: s.index, Cmd: entry.Encode(&e)}); err != nil {
 		s.t.Fatal(err)
 	}
 	done, err := s.machine.Commit()
@@ -80,5 +80,5 @@ func calledBy(d *datadriven.TestData, it *entry.Item) {
 func (s *scene) language(d *datadriven.TestData) string {
 	l := entry.Language{Origin: s.origin(), TimeMillis: s.millis}
 	d.ScanArgs(s.t, "version", &l.Version)
-	return s.apply(entry.AppendLanguage(nil, &l))
+	return s.apply(entry.Encode(&l))
 }

@@ -121,7 +121,7 @@ func (c *converting) write() {
 
 func (c *converting) propose(columns string) {
 	doc := `{tables: {shelf: {columns: {id: {type: int}, ` + columns + `}, key: [id], indexes: {by_n: {columns: [n, id], unique: true}}}}}`
-	answers := c.order(entry.AppendSchema(nil, &entry.Schema{Document: []byte(doc)}), true)
+	answers := c.order(entry.Encode(&entry.Schema{Document: []byte(doc)}), true)
 	if o := answers[0].Replies[0].Outcome; !o.Committed {
 		c.t.Fatal(o.Message)
 	}
@@ -145,9 +145,9 @@ func (c *converting) convert(round int) (succeeded bool) {
 			c.write()
 		case now.Phase != PhaseBuilding || next == 10:
 			unlucky = next == 10 || now.Phase == PhaseFailed && strings.Contains(c.change.first[0].Detail, "zero")
-			c.order(entry.AppendFinish(nil, &entry.Finish{Change: now.ID, Abandon: next == 10}), true)
+			c.order(entry.Encode(&entry.Finish{Change: now.ID, Abandon: next == 10}), true)
 		default:
-			c.order(entry.AppendBackfill(nil, &entry.Backfill{Change: now.ID, Step: now.Step, Rows: 2}), true)
+			c.order(entry.Encode(&entry.Backfill{Change: now.ID, Step: now.Step, Rows: 2}), true)
 		}
 	}
 	if succeeded = c.schema != version; succeeded == unlucky {
@@ -242,8 +242,8 @@ func TestSlowConversionsAreAtomic(t *testing.T) {
 			twinStore: memoryStore(t), rows: map[int]convertedRow{}, states: map[uint64]string{},
 		}
 		c.open()
-		c.order(entry.AppendFormat(nil, &entry.Format{Version: formatConversions}), true)
-		c.order(entry.AppendFeed(nil, &entry.Feed{}), true)
+		c.order(entry.Encode(&entry.Format{Version: formatConversions}), true)
+		c.order(entry.Encode(&entry.Feed{}), true)
 		c.propose("n: {type: int}")
 		for round := range 3 {
 			c.write()

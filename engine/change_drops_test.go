@@ -23,7 +23,7 @@ const (
 
 func newDropScene(t *testing.T) dropScene {
 	s := dropScene{newScene(t)}
-	s.apply(entry.AppendFormat(nil, &entry.Format{TimeMillis: s.millis, Version: engine.FormatDrops}))
+	s.apply(entry.Encode(&entry.Format{TimeMillis: s.millis, Version: engine.FormatDrops}))
 	s.tables(wideTable)
 	s.want(s.write(`{"id": 1, "a": "first", "z": 1}, {"id": 2, "a": "second", "z": 2}`), `"inserted":2`)
 	return s
@@ -48,7 +48,7 @@ func (s dropScene) write(rows string) string {
 }
 
 func (s dropScene) restore(name, as string, revision uint64) string {
-	return s.apply(entry.AppendSchema(nil, &entry.Schema{Origin: s.origin(), TimeMillis: s.millis, Restore: entry.Restore{Name: name, As: as, Revision: revision}}))
+	return s.apply(entry.Encode(&entry.Schema{Origin: s.origin(), TimeMillis: s.millis, Restore: entry.Restore{Name: name, As: as, Revision: revision}}))
 }
 
 func (s dropScene) read(table string) string {
@@ -60,7 +60,7 @@ func (s dropScene) idle(seconds int) {
 	for range seconds {
 		s.millis += 1000
 		s.index++
-		cmd := entry.AppendFormat(nil, &entry.Format{TimeMillis: s.millis, Version: engine.FormatDrops})
+		cmd := entry.Encode(&entry.Format{TimeMillis: s.millis, Version: engine.FormatDrops})
 		if err := s.machine.Apply(entry.Raw{Index: s.index, Cmd: cmd}); err != nil {
 			s.t.Fatal(err)
 		}
@@ -167,8 +167,8 @@ func TestDroppedColumnOfARenamedAndConvertedTable(t *testing.T) {
   columns: {id: {type: int}, m: {type: string, renamed_from: n, from: "string(old.n)"}}}}`}), "under way")
 	s.want(s.restore("t.a", "", 0), engine.CodeInProgress)
 	s.write(`{"id": 1, "n": 5}`)
-	s.apply(entry.AppendBackfill(nil, &entry.Backfill{Change: 1, Rows: 10}))
-	s.apply(entry.AppendFinish(nil, &entry.Finish{TimeMillis: s.millis, Change: 1}))
+	s.apply(entry.Encode(&entry.Backfill{Change: 1, Rows: 10}))
+	s.apply(entry.Encode(&entry.Finish{TimeMillis: s.millis, Change: 1}))
 	s.want(s.restore("u.n", "x", 0), "not_found")
 	s.want(s.restore("u.a", "n", 0), "the name n is in use")
 	s.want(s.restore("u.a", "", 0), "applied: true")

@@ -151,13 +151,13 @@ func TestChangesHoldWhollyOrNotAtAll(t *testing.T) {
 		defer st.Close()
 		s := &shelf{t: t, store: st, env: env, names: map[int]string{}}
 		s.open()
-		s.log(entry.AppendSchema(nil, &entry.Schema{Document: before.Canonical()}))
+		s.log(entry.Encode(&entry.Schema{Document: before.Canonical()}))
 		name := rapid.SampledFrom([]string{"", "-", "a", "b", "c", "d", "e", "f", "g", "h", "i", "j", "k", "z"})
 		wanted := rapid.MapOfN(rapid.IntRange(0, 9), name, 1, 3)
 		for range rapid.IntRange(1, 5).Draw(t, "rows before") {
 			s.transact(wanted.Draw(t, "first"))
 		}
-		s.log(entry.AppendSchema(nil, &entry.Schema{Document: after.Canonical()}))
+		s.log(entry.Encode(&entry.Schema{Document: after.Canonical()}))
 		for s.Change() != nil {
 			now := s.Change()
 			switch rapid.IntRange(0, 5).Draw(t, "next") {
@@ -167,10 +167,10 @@ func TestChangesHoldWhollyOrNotAtAll(t *testing.T) {
 				s.open()
 			case 3:
 				if now.Phase != PhaseBuilding {
-					s.log(entry.AppendFinish(nil, &entry.Finish{Change: now.ID}))
+					s.log(entry.Encode(&entry.Finish{Change: now.ID}))
 				}
 			default:
-				s.log(entry.AppendBackfill(nil, &entry.Backfill{Change: now.ID, Step: now.Step, Rows: uint64(rapid.IntRange(1, 3).Draw(t, "rows"))}))
+				s.log(entry.Encode(&entry.Backfill{Change: now.ID, Step: now.Step, Rows: uint64(rapid.IntRange(1, 3).Draw(t, "rows"))}))
 			}
 			if then := s.Change(); then != nil && then.Phase == PhaseFailed && now.Phase != PhaseFailed && !s.broken() {
 				t.Fatalf("the change failed, but no row violates it: %v, %v", s.names, s.change.first)

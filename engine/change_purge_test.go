@@ -14,12 +14,12 @@ import (
 )
 
 func (s dropScene) raise(format uint32) dropScene {
-	s.apply(entry.AppendFormat(nil, &entry.Format{TimeMillis: s.millis, Version: format}))
+	s.apply(entry.Encode(&entry.Format{TimeMillis: s.millis, Version: format}))
 	return s
 }
 
 func (s dropScene) purge(name string, revision uint64) string {
-	return s.apply(entry.AppendSchema(nil, &entry.Schema{Origin: s.origin(), TimeMillis: s.millis, Restore: entry.Restore{Name: name, Revision: revision, Purge: true}}))
+	return s.apply(entry.Encode(&entry.Schema{Origin: s.origin(), TimeMillis: s.millis, Restore: entry.Restore{Name: name, Revision: revision, Purge: true}}))
 }
 
 func (s dropScene) operate(op program.Typed) string {

@@ -25,7 +25,7 @@ func (s *scene) backfill(d *datadriven.TestData) string {
 				d.ScanArgs(s.t, name, field)
 			}
 		}
-		out = s.apply(entry.AppendBackfill(nil, &b))
+		out = s.apply(entry.Encode(&b))
 		if now := s.machine.Change(); !d.HasArg("all") || now.Phase != engine.PhaseBuilding {
 			return out + s.change()
 		}
@@ -41,7 +41,7 @@ func (s *scene) finish(d *datadriven.TestData) string {
 	if d.HasArg("change") {
 		d.ScanArgs(s.t, "change", &f.Change)
 	}
-	out := s.apply(entry.AppendFinish(nil, &f))
+	out := s.apply(entry.Encode(&f))
 	_, ends := s.machine.ChangeEnds()
 	for _, e := range ends {
 		if e.ID == f.Change {

@@ -72,7 +72,7 @@ func openCores(t *testing.T, wrap func(testStore) keyspace.Store) *coresCopy {
 	if problems != nil {
 		t.Fatal(problems)
 	}
-	c := &coresCopy{Machine: m, t: t, last: entry.AppendSchema(nil, &entry.Schema{Document: doc.Canonical(), TimeMillis: 1})}
+	c := &coresCopy{Machine: m, t: t, last: entry.Encode(&entry.Schema{Document: doc.Canonical(), TimeMillis: 1})}
 	if err := c.again(); err != nil {
 		t.Fatal(err)
 	}

@@ -68,7 +68,7 @@ func TestExamples(t *testing.T) {
 			x.checkData(t, filepath.Join(dir, "data.ndjson"))
 			s := newScene(t)
 			s.t = t
-			s.apply(entry.AppendFormat(nil, &entry.Format{Origin: s.origin(), TimeMillis: s.millis, Version: uint32(format)}))
+			s.apply(entry.Encode(&entry.Format{Origin: s.origin(), TimeMillis: s.millis, Version: uint32(format)}))
 			datadriven.RunTest(t, filepath.Join(dir, "transcript.txt"), func(t *testing.T, d *datadriven.TestData) string {
 				switch d.Cmd {
 				case "example":

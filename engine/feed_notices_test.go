@@ -61,7 +61,7 @@ func TestAGroupWithoutHistoryTellsWhatItCan(t *testing.T) {
 	s.tables(priced("t: {", ", name: {type: string}") + "," + priced("u: {", plainPrice))
 	s.want(strings.Join(s.follow(2, seen), ""), `[{"op":"dropped","table":"t"},{"op":"created","table":"t"}]`)
 	for _, format := range []uint32{engine.FormatHistory - 1, engine.FormatGuards} {
-		s.apply(entry.AppendFormat(nil, &entry.Format{TimeMillis: s.millis, Version: format}))
+		s.apply(entry.Encode(&entry.Format{TimeMillis: s.millis, Version: format}))
 		var numbers []uint32
 		err := s.view().Events(1, func(e *feed.Event) bool {
 			for _, c := range e.Changes {

@@ -13,7 +13,7 @@ import (
 func (s *scene) feed() string {
 	s.index++
 	f := entry.Feed{Origin: s.origin(), TimeMillis: s.millis}
-	if err := s.machine.Apply(entry.Raw{Index: s.index, Cmd: entry.AppendFeed(nil, &f)}); err != nil {
+	if err := s.machine.Apply(entry.Raw{Index: s.index, Cmd: entry.Encode(&f)}); err != nil {
 		s.t.Fatal(err)
 	}
 	if _, err := s.machine.Commit(); err != nil {

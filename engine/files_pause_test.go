@@ -26,7 +26,7 @@ func newFileScene(t *testing.T, format uint32) fileScene {
 }
 
 func (s fileScene) raise(format uint32) {
-	s.apply(entry.AppendFormat(nil, &entry.Format{Origin: s.origin(), TimeMillis: s.millis, Version: format}))
+	s.apply(entry.Encode(&entry.Format{Origin: s.origin(), TimeMillis: s.millis, Version: format}))
 }
 
 func (s fileScene) operate(op program.Typed) {

@@ -13,7 +13,7 @@ import (
 func (s *scene) format(d *datadriven.TestData) string {
 	f := entry.Format{Origin: s.origin(), TimeMillis: s.millis}
 	d.ScanArgs(s.t, "version", &f.Version)
-	if told := s.apply(entry.AppendFormat(nil, &f)); strings.HasPrefix(told, "the copy stops") {
+	if told := s.apply(entry.Encode(&f)); strings.HasPrefix(told, "the copy stops") {
 		return told
 	}
 	return fmt.Sprintf("format %d", s.machine.Position().Format)
@@ -28,7 +28,7 @@ func (s *scene) stamps(d *datadriven.TestData) string {
 	from := s.machine.Position().NowMillis
 	for range count {
 		s.millis += every
-		s.apply(entry.AppendFeed(nil, &entry.Feed{Origin: s.origin(), TimeMillis: s.millis}))
+		s.apply(entry.Encode(&entry.Feed{Origin: s.origin(), TimeMillis: s.millis}))
 	}
 	return fmt.Sprintf("tx.now moved by %d ms", s.machine.Position().NowMillis-from)
 }

@@ -15,7 +15,7 @@ import (
 
 func drawingScene(t *testing.T, format uint32) *scene {
 	s := newScene(t)
-	s.apply(entry.AppendFormat(nil, &entry.Format{TimeMillis: s.millis, Version: format}))
+	s.apply(entry.Encode(&entry.Format{TimeMillis: s.millis, Version: format}))
 	s.schema(&datadriven.TestData{Input: `tables: {t: {key: [id], columns: {id: {type: string, default: "tx.uuid(0)"}, n: {type: int},
   again: {type: string, default: "tx.uuid(0)"}, by: {type: string, default: tx.id}, luck: {type: int, default: "int(tx.random(0) * 1e15)"}},
   checks: [{expr: "size(row.id) == 1 || row.id == row.again", code: differ}],

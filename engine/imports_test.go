@@ -17,7 +17,7 @@ import (
 
 func importScene(t *testing.T) *scene {
 	s := newScene(t)
-	s.apply(entry.AppendFormat(nil, &entry.Format{TimeMillis: s.millis, Version: engine.FormatImports}))
+	s.apply(entry.Encode(&entry.Format{TimeMillis: s.millis, Version: engine.FormatImports}))
 	s.schema(&datadriven.TestData{Input: "tables: {t: {columns: {id: {type: int}}, key: [id]}}"})
 	return s
 }

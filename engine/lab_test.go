@@ -30,8 +30,8 @@ type lab struct {
 
 func newLab(t *testing.T, format uint32, document string) *lab {
 	l := &lab{scene: newScene(t), roles: map[string]string{}}
-	l.log(entry.AppendFormat(nil, &entry.Format{Origin: l.origin(), TimeMillis: l.millis, Version: format}))
-	l.log(entry.AppendFeed(nil, &entry.Feed{Origin: l.origin(), TimeMillis: l.millis}))
+	l.log(entry.Encode(&entry.Format{Origin: l.origin(), TimeMillis: l.millis, Version: format}))
+	l.log(entry.Encode(&entry.Feed{Origin: l.origin(), TimeMillis: l.millis}))
 	l.mustChange(document)
 	l.publish()
 	return l
@@ -57,17 +57,17 @@ func (l *lab) log(cmd []byte) outcome.Reply {
 // propose begins a schema change.
 func (l *lab) propose(document string) outcome.Reply {
 	l.millis++
-	return l.log(entry.AppendSchema(nil, &entry.Schema{Origin: l.origin(), TimeMillis: l.millis, Document: []byte(document)}))
+	return l.log(entry.Encode(&entry.Schema{Origin: l.origin(), TimeMillis: l.millis, Document: []byte(document)}))
 }
 
 // advanceChange takes the next step of the change in progress.
 func (l *lab) advanceChange(rows uint64) outcome.Reply {
 	c := l.machine.Change()
 	if c.Phase == engine.PhaseBuilding {
-		return l.log(entry.AppendBackfill(nil, &entry.Backfill{Origin: l.origin(), TimeMillis: l.millis, Change: c.ID, Step: c.Step, Rows: rows}))
+		return l.log(entry.Encode(&entry.Backfill{Origin: l.origin(), TimeMillis: l.millis, Change: c.ID, Step: c.Step, Rows: rows}))
 	}
 	l.millis++
-	return l.log(entry.AppendFinish(nil, &entry.Finish{Origin: l.origin(), TimeMillis: l.millis, Change: c.ID}))
+	return l.log(entry.Encode(&entry.Finish{Origin: l.origin(), TimeMillis: l.millis, Change: c.ID}))
 }
 
 func (l *lab) mustChange(document string) {
@@ -110,7 +110,7 @@ func (l *lab) accessTable() []byte {
 
 func (l *lab) publish() {
 	l.catalog++
-	l.log(entry.AppendAccess(nil, &entry.Access{Origin: l.origin(), TimeMillis: l.millis, Version: l.catalog, Table: l.accessTable()}))
+	l.log(entry.Encode(&entry.Access{Origin: l.origin(), TimeMillis: l.millis, Version: l.catalog, Table: l.accessTable()}))
 }
 
 // run executes a program for a caller, or for the group if by is empty.
@@ -256,7 +256,7 @@ func (l *lab) recoverFrom(copy *vfs.MemFS) {
 }
 
 func (l *lab) beginIncarnation(number uint64) {
-	l.log(entry.AppendIncarnation(nil, &entry.Incarnation{Origin: l.origin(), TimeMillis: l.millis, Number: number}))
+	l.log(entry.Encode(&entry.Incarnation{Origin: l.origin(), TimeMillis: l.millis, Number: number}))
 }
 
 // said describes a reply in a word.

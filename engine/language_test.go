@@ -111,7 +111,7 @@ func TestTwoLanguageVersionsSideBySide(t *testing.T) {
 		}
 		return va
 	}
-	both(l.raw(entry.AppendSchema(nil, &entry.Schema{Origin: l.origin(), TimeMillis: 1, Document: []byte(languageSchema)})))
+	both(l.raw(entry.Encode(&entry.Schema{Origin: l.origin(), TimeMillis: 1, Document: []byte(languageSchema)})))
 	both(l.tx(a.Compiled(), `{"procedure": "put", "params": {"id": 4}}`))
 	if _, refusal := program.ParseTransaction([]byte(`{"steps": [], "return": "trial(1)"}`), b.Compiled()); refusal == nil {
 		t.Fatal("a function of the later version is known before the switch")
@@ -119,7 +119,7 @@ func TestTwoLanguageVersionsSideBySide(t *testing.T) {
 
 	stale := l.tx(a.Compiled(), `{"procedure": "put", "params": {"id": 5}}`)
 	l.index-- // ordered after the switch
-	change := l.raw(entry.AppendLanguage(nil, &entry.Language{Origin: l.origin(), TimeMillis: 2, Version: lang.TrialVersion}))
+	change := l.raw(entry.Encode(&entry.Language{Origin: l.origin(), TimeMillis: 2, Version: lang.TrialVersion}))
 	if err := storeA.Flush(); err != nil {
 		t.Fatal(err)
 	}
@@ -190,7 +190,7 @@ func TestRolesAreReadInTheGroupsLanguage(t *testing.T) {
 	}()
 	l := &languageLog{t: t}
 	tell := func(version uint64, table []byte) entry.Raw {
-		return l.raw(entry.AppendAccess(nil, &entry.Access{Origin: l.origin(), TimeMillis: 1_700_000_000_000, Version: version, Table: table}))
+		return l.raw(entry.Encode(&entry.Access{Origin: l.origin(), TimeMillis: 1_700_000_000_000, Version: version, Table: table}))
 	}
 	put := func() entry.Raw {
 		e := l.tx(b.Compiled(), `{"procedure": "put", "params": {"id": 1}}`)
@@ -210,7 +210,7 @@ func TestRolesAreReadInTheGroupsLanguage(t *testing.T) {
 	}
 	table := access.Table{On: true, Callers: []access.Caller{{ID: "t1", Name: "alice", Roles: []string{"putter"}}}, Roles: []string{`{"role":"putter","group":"*","call":["put"],"trial":true}`}}
 	for _, e := range []entry.Raw{
-		l.raw(entry.AppendSchema(nil, &entry.Schema{Origin: l.origin(), TimeMillis: 1_700_000_000_000, Document: []byte(languageSchema)})), tell(1, table.Append(nil)),
+		l.raw(entry.Encode(&entry.Schema{Origin: l.origin(), TimeMillis: 1_700_000_000_000, Document: []byte(languageSchema)})), tell(1, table.Append(nil)),
 	} {
 		applied(t, a, e)
 		applied(t, b, e)
@@ -219,7 +219,7 @@ func TestRolesAreReadInTheGroupsLanguage(t *testing.T) {
 	if va, vb := applied(t, a, e), applied(t, b, e); va.Outcome.Code != access.Code || vb.Outcome.Code != access.Code || a.Position() != b.Position() {
 		t.Fatalf("the older program says %+v, the newer %+v", va.Outcome, vb.Outcome)
 	}
-	e = l.raw(entry.AppendLanguage(nil, &entry.Language{Origin: l.origin(), TimeMillis: 1_700_000_000_000, Version: lang.TrialVersion}))
+	e = l.raw(entry.Encode(&entry.Language{Origin: l.origin(), TimeMillis: 1_700_000_000_000, Version: lang.TrialVersion}))
 	if err := a.Apply(e); !errors.Is(err, lang.ErrUnknownVersion) {
 		t.Errorf("the older program should stop: %v", err)
 	}

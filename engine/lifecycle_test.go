@@ -14,7 +14,7 @@ func (s *scene) begin(d *datadriven.TestData) string {
 	d.ScanArgs(s.t, "revision", &b.Revision)
 	d.ScanArgs(s.t, "epoch", &b.Epoch)
 	s.index++
-	if err := s.machine.Apply(entry.Raw{Index: s.index, Cmd: entry.AppendBegin(nil, &b)}); err != nil {
+	if err := s.machine.Apply(entry.Raw{Index: s.index, Cmd: entry.Encode(&b)}); err != nil {
 		s.t.Fatal(err)
 	}
 	done, err := s.machine.Commit()
@@ -29,7 +29,7 @@ func (s *scene) incarnation(d *datadriven.TestData) string {
 	i := entry.Incarnation{Origin: s.origin(), TimeMillis: s.millis}
 	d.ScanArgs(s.t, "number", &i.Number)
 	s.index++
-	if err := s.machine.Apply(entry.Raw{Index: s.index, Cmd: entry.AppendIncarnation(nil, &i)}); err != nil {
+	if err := s.machine.Apply(entry.Raw{Index: s.index, Cmd: entry.Encode(&i)}); err != nil {
 		s.t.Fatal(err)
 	}
 	done, err := s.machine.Commit()

@@ -76,7 +76,7 @@ func TestAHeldRowIsSparedAcrossTheRaiseOfTheFormat(t *testing.T) {
 	l.must(l.send("root", `{"steps": [{"insert": {"table": "seats", "row": {"id": 1, "until": "tx.now + duration('3s')"}}}]}`))
 	_, v := l.hold("root", `{"steps": [{"update": {"table": "seats", "key": [1], "set": {"until": "tx.now + duration('1h')"}}}]}`)
 	l.must(v)
-	l.log(entry.AppendFormat(nil, &entry.Format{Origin: l.origin(), TimeMillis: l.millis, Version: engine.FormatGuards}))
+	l.log(entry.Encode(&entry.Format{Origin: l.origin(), TimeMillis: l.millis, Version: engine.FormatGuards}))
 	if l.wait(5000); len(l.scan("seats")) != 1 {
 		t.Error("the row has expired during the hold")
 	}
@@ -89,7 +89,7 @@ func TestAColumnIsRestoredAsOptionalIfAProcedureOmitsIt(t *testing.T) {
 	if !orFail(l.view().Drops())[0].Relaxed {
 		t.Error("the list of drops should announce it")
 	}
-	l.must(l.log(entry.AppendSchema(nil, &entry.Schema{Origin: l.origin(), TimeMillis: l.millis, Restore: entry.Restore{Name: "t.n"}})))
+	l.must(l.log(entry.Encode(&entry.Schema{Origin: l.origin(), TimeMillis: l.millis, Restore: entry.Restore{Name: "t.n"}})))
 	l.must(l.send("root", `{"procedure": "open"}`))
 }
 

@@ -77,7 +77,7 @@ func eachOutcomeFormat(b *testing.B, run func(*testing.B, *benchBank)) {
 	for _, format := range []uint32{formatPacked - 1, formatPacked} {
 		b.Run(fmt.Sprint("format", format), func(b *testing.B) {
 			p := newBenchBank(b, 50_000)
-			p.apply(entry.AppendFormat(nil, &entry.Format{Version: format, TimeMillis: 1}))
+			p.apply(entry.Encode(&entry.Format{Version: format, TimeMillis: 1}))
 			run(b, p)
 		})
 	}

@@ -24,7 +24,7 @@ const (
 // newPriceScene has the tables t and u. Revision 2 wrote their rows.
 func newPriceScene(t *testing.T, format uint32) dropScene {
 	s := dropScene{newScene(t)}
-	s.apply(entry.AppendFormat(nil, &entry.Format{TimeMillis: s.millis, Version: format}))
+	s.apply(entry.Encode(&entry.Format{TimeMillis: s.millis, Version: format}))
 	s.feed()
 	s.tables(priced("t: {", plainPrice) + "," + priced("u: {", plainPrice))
 	s.steps(`{"insert": {"table": "t", "row": {"id": 1, "price": 5}}}, {"insert": {"table": "u", "row": {"id": 1, "price": 7}}}`)

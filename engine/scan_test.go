@@ -50,7 +50,7 @@ func newWithSchema(t fataler, document string) (*scanned, func()) {
 		t.Fatal(err)
 	}
 	s := &scanned{Machine: m, t: t}
-	s.apply(entry.AppendSchema(nil, &entry.Schema{Document: []byte(document), TimeMillis: 1}))
+	s.apply(entry.Encode(&entry.Schema{Document: []byte(document), TimeMillis: 1}))
 	s.commit()
 	return s, func() { _ = st.Close() }
 }

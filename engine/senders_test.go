@@ -76,7 +76,7 @@ func TestWhoADelayedCallRunsAs(t *testing.T) {
 func TestACallFromBeforeFormat7RunsAsBefore(t *testing.T) {
 	l := claimsLab(t, engine.FormatGuards-1, "call: [sign]")
 	l.must(l.send("ann", delayed(`"sign", "params": {"id": 1}`)))
-	l.log(entry.AppendFormat(nil, &entry.Format{Origin: l.origin(), TimeMillis: l.millis, Version: engine.FormatGuards}))
+	l.log(entry.Encode(&entry.Format{Origin: l.origin(), TimeMillis: l.millis, Version: engine.FormatGuards}))
 	l.wait(1000)
 	if got := l.claimsAndCalls(); got != "1 :0, 2 nobody" {
 		t.Error(got)
@@ -113,14 +113,14 @@ func TestOnlyTheGroupEmitsToItsTopicOfFiles(t *testing.T) {
 	l := newLab(t, engine.FormatGuards-1, forging)
 	l.must(l.send("root", inline))
 	l.must(l.send("root", delayed(`"forge"`)))
-	l.log(entry.AppendFormat(nil, &entry.Format{Origin: l.origin(), TimeMillis: l.millis, Version: engine.FormatGuards}))
+	l.log(entry.Encode(&entry.Format{Origin: l.origin(), TimeMillis: l.millis, Version: engine.FormatGuards}))
 	l.wait(1000)
 	_, asPart := l.hold("root", inline)
 	got := fmt.Sprint(said(l.send("root", inline)), " ", said(l.send("root", `{"procedure": "forge"}`)), " ", said(asPart), " ", l.view().Timers().Call("own").Code)
 	if got != "invalid invalid invalid invalid" {
 		t.Errorf("inline, called, as a part and delayed: %s", got)
 	}
-	switched := l.log(entry.AppendLanguage(nil, &entry.Language{Origin: l.origin(), TimeMillis: l.millis, Version: lang.NewestVersion}))
+	switched := l.log(entry.Encode(&entry.Language{Origin: l.origin(), TimeMillis: l.millis, Version: lang.NewestVersion}))
 	if !strings.Contains(switched.Outcome.Message, "procedures.forge.steps[0].emit.topic") {
 		t.Errorf("language 7 should name the step: %+v", switched.Outcome)
 	}
@@ -130,7 +130,7 @@ func TestARuleForTopicsLeavesTheOthersInAnOlderLanguage(t *testing.T) {
 	l := newLab(t, 3, "procedures: {act: {steps: [{let: {a: 1}}]}}")
 	l.grant("ann", "call: [act]\nappend: [news]")
 	before := said(l.send("ann", `{"procedure": "act"}`))
-	l.log(entry.AppendFormat(nil, &entry.Format{Origin: l.origin(), TimeMillis: l.millis, Version: engine.FormatGuards}))
+	l.log(entry.Encode(&entry.Format{Origin: l.origin(), TimeMillis: l.millis, Version: engine.FormatGuards}))
 	if after := said(l.send("ann", `{"procedure": "act"}`)); before != "forbidden" || after != "ok" {
 		t.Errorf("%s before format 7, and then %s", before, after)
 	}

@@ -208,7 +208,7 @@ func (s *scene) schema(d *datadriven.TestData) string {
 	if d.HasArg("if-match") {
 		d.ScanArgs(s.t, "if-match", &e.IfMatch)
 	}
-	return s.apply(entry.AppendSchema(nil, &e))
+	return s.apply(entry.Encode(&e))
 }
 
 // entry orders one entry. Each line of the input is a transaction, optionally with an id:
@@ -394,7 +394,7 @@ func (s *scene) assign(d *datadriven.TestData) string {
 	d.MaybeScanArgs(s.t, "why", &a.Text)
 	a.Reason = entry.Reason(reasonOf)
 	s.index++
-	if err := s.machine.Apply(entry.Raw{Index: s.index, Cmd: entry.AppendAssign(nil, &a)}); err != nil {
+	if err := s.machine.Apply(entry.Raw{Index: s.index, Cmd: entry.Encode(&a)}); err != nil {
 		s.t.Fatal(err)
 	}
 	done, err := s.machine.Commit()
@@ -411,7 +411,7 @@ func (s *scene) pass(d *datadriven.TestData) string {
 	d.ScanArgs(s.t, "entries", &entries)
 	for range entries {
 		s.millis += 1000
-		s.apply(entry.AppendAssign(nil, &entry.Assign{Origin: s.origin(), TimeMillis: s.millis, Task: "none", Epoch: 1 << 40, Reason: entry.ReasonNormal}))
+		s.apply(entry.Encode(&entry.Assign{Origin: s.origin(), TimeMillis: s.millis, Task: "none", Epoch: 1 << 40, Reason: entry.ReasonNormal}))
 	}
 	return fmt.Sprintf("keys kept %ds", s.machine.Position().KeyWindowMillis/1000)
 }
@@ -423,7 +423,7 @@ func (s *scene) settings(d *datadriven.TestData) string {
 	d.ScanArgs(s.t, "minutes", &minutes)
 	e.KeyRetentionMillis = minutes * 60_000
 	s.index++
-	if err := s.machine.Apply(entry.Raw{Index: s.index, Cmd: entry.AppendSettings(nil, &e)}); err != nil {
+	if err := s.machine.Apply(entry.Raw{Index: s.index, Cmd: entry.Encode(&e)}); err != nil {
 		s.t.Fatal(err)
 	}
 	done, err := s.machine.Commit()

@@ -46,7 +46,7 @@ func newPackedReplica(t *testing.T) *packedReplica {
 	if problems != nil {
 		t.Fatal(problems)
 	}
-	r.apply(entry.AppendSchema(nil, &entry.Schema{Document: doc.Canonical(), TimeMillis: 1}))
+	r.apply(entry.Encode(&entry.Schema{Document: doc.Canonical(), TimeMillis: 1}))
 	r.commit()
 	return r
 }
@@ -199,18 +199,18 @@ func runPackedHistory(t *testing.T, rng *rand.Rand, raiseAt int) {
 	idle := func(millis int64) {
 		for end := now + millis; now < end; {
 			now += dedup.MaxClockStepMillis
-			both(entry.AppendSettings(nil, &entry.Settings{TimeMillis: now, Version: 1, KeyRetentionMillis: entry.MinKeyRetentionMillis}))
+			both(entry.Encode(&entry.Settings{TimeMillis: now, Version: 1, KeyRetentionMillis: entry.MinKeyRetentionMillis}))
 		}
 	}
-	both(entry.AppendFormat(nil, &entry.Format{Version: formatPacked - 1, TimeMillis: now}))
+	both(entry.Encode(&entry.Format{Version: formatPacked - 1, TimeMillis: now}))
 	want, seen := retainedOutcomes{}, map[entry.ID]bool{}
 	for step := range 600 {
 		idle(dedup.MaxClockStepMillis)
 		switch {
 		case step == raiseAt:
-			both(entry.AppendFormat(nil, &entry.Format{Version: formatPacked, TimeMillis: now}))
+			both(entry.Encode(&entry.Format{Version: formatPacked, TimeMillis: now}))
 		case step%49 == 1:
-			both(entry.AppendIncarnation(nil, &entry.Incarnation{Number: uint64(step), TimeMillis: now}))
+			both(entry.Encode(&entry.Incarnation{Number: uint64(step), TimeMillis: now}))
 		case step == 400:
 			idle(2 * entry.MinKeyRetentionMillis)
 			it := steady.db.NewIter([]byte{keyspace.Packed}, nil)

@@ -75,7 +75,18 @@ func AppendItem(dst []byte, it *Item) []byte {
 	return appendBytes(dst, it.Params)
 }
 
-func AppendSchema(dst []byte, s *Schema) []byte {
+// Called reports whether an encoded item names its caller.
+func Called(item []byte) bool { return len(item) > 0 && item[0]&flagCalled != 0 }
+
+// Command is an entry other than a batch of transactions, such as a *Schema.
+type Command interface {
+	append(dst []byte) []byte
+}
+
+// Encode returns a command in the form for the log.
+func Encode(c Command) []byte { return c.append(nil) }
+
+func (s *Schema) append(dst []byte) []byte {
 	dst = appendOrigin(append(dst, Version, byte(KindSchema)), s.Origin, s.TimeMillis)
 	dst = binary.AppendUvarint(dst, s.IfMatch)
 	dst = binary.AppendUvarint(dst, s.IfBegun)
@@ -89,14 +100,14 @@ func AppendSchema(dst []byte, s *Schema) []byte {
 	return dst
 }
 
-func AppendBackfill(dst []byte, b *Backfill) []byte {
+func (b *Backfill) append(dst []byte) []byte {
 	dst = appendOrigin(append(dst, Version, byte(KindBackfill)), b.Origin, b.TimeMillis)
 	dst = binary.AppendUvarint(dst, b.Change)
 	dst = binary.AppendUvarint(dst, b.Step)
 	return binary.AppendUvarint(dst, b.Rows)
 }
 
-func AppendFinish(dst []byte, f *Finish) []byte {
+func (f *Finish) append(dst []byte) []byte {
 	dst = appendOrigin(append(dst, Version, byte(KindFinish)), f.Origin, f.TimeMillis)
 	dst = binary.AppendUvarint(dst, f.Change)
 	abandon := byte(0)
@@ -106,12 +117,12 @@ func AppendFinish(dst []byte, f *Finish) []byte {
 	return append(dst, abandon)
 }
 
-func AppendCheckpoint(dst []byte, c *Checkpoint) []byte {
+func (c *Checkpoint) append(dst []byte) []byte {
 	dst = appendOrigin(append(dst, Version, byte(KindCheckpoint)), c.Origin, c.TimeMillis)
 	return append(binary.LittleEndian.AppendUint64(dst, c.ID), byte(c.Contents))
 }
 
-func AppendVerdict(dst []byte, v *Verdict) []byte {
+func (v *Verdict) append(dst []byte) []byte {
 	dst = appendOrigin(append(dst, Version, byte(KindVerdict)), v.Origin, v.TimeMillis)
 	dst = binary.LittleEndian.AppendUint64(dst, v.Checkpoint)
 	dst = binary.AppendUvarint(dst, v.Revision)
@@ -138,51 +149,48 @@ func appendReplicas(dst []byte, replicas []uint64) []byte {
 	return dst
 }
 
-func AppendLanguage(dst []byte, l *Language) []byte {
+func (l *Language) append(dst []byte) []byte {
 	dst = appendOrigin(append(dst, Version, byte(KindLanguage)), l.Origin, l.TimeMillis)
 	return binary.AppendUvarint(binary.AppendUvarint(dst, uint64(l.Version)), l.IfMatch)
 }
 
-func AppendAssign(dst []byte, a *Assign) []byte {
+func (a *Assign) append(dst []byte) []byte {
 	dst = appendOrigin(append(dst, Version, byte(KindAssign)), a.Origin, a.TimeMillis)
 	dst = appendText(dst, a.Task)
 	dst = binary.AppendUvarint(binary.AppendUvarint(dst, a.Holder), a.Epoch)
 	return appendText(append(dst, byte(a.Reason)), a.Text)
 }
 
-func AppendSettings(dst []byte, s *Settings) []byte {
+func (s *Settings) append(dst []byte) []byte {
 	dst = appendOrigin(append(dst, Version, byte(KindSettings)), s.Origin, s.TimeMillis)
 	return binary.AppendUvarint(binary.AppendUvarint(dst, s.Version), uint64(s.KeyRetentionMillis))
 }
 
-func AppendAccess(dst []byte, a *Access) []byte {
+func (a *Access) append(dst []byte) []byte {
 	dst = appendOrigin(append(dst, Version, byte(KindAccess)), a.Origin, a.TimeMillis)
 	return appendBytes(binary.AppendUvarint(dst, a.Version), a.Table)
 }
 
-// Called reports whether an encoded item names its caller.
-func Called(item []byte) bool { return len(item) > 0 && item[0]&flagCalled != 0 }
-
-func AppendIncarnation(dst []byte, i *Incarnation) []byte {
+func (i *Incarnation) append(dst []byte) []byte {
 	dst = appendOrigin(append(dst, Version, byte(KindIncarnation)), i.Origin, i.TimeMillis)
 	return binary.AppendUvarint(dst, i.Number)
 }
 
-func AppendFeed(dst []byte, f *Feed) []byte {
+func (f *Feed) append(dst []byte) []byte {
 	return appendOrigin(append(dst, Version, byte(KindFeed)), f.Origin, f.TimeMillis)
 }
 
-func AppendFormat(dst []byte, f *Format) []byte {
+func (f *Format) append(dst []byte) []byte {
 	dst = appendOrigin(append(dst, Version, byte(KindFormat)), f.Origin, f.TimeMillis)
 	return binary.AppendUvarint(dst, uint64(f.Version))
 }
 
-func AppendBegin(dst []byte, b *Begin) []byte {
+func (b *Begin) append(dst []byte) []byte {
 	dst = appendOrigin(append(dst, Version, byte(KindBegin)), b.Origin, b.TimeMillis)
 	return binary.AppendUvarint(binary.AppendUvarint(dst, b.Revision), b.Epoch)
 }
 
-func AppendSkip(dst []byte, s *Skip) []byte {
+func (s *Skip) append(dst []byte) []byte {
 	dst = appendOrigin(append(dst, Version, byte(KindSkip)), s.Origin, s.TimeMillis)
 	return appendText(binary.AppendUvarint(binary.AppendUvarint(dst, s.Index), s.Item), s.Reason)
 }

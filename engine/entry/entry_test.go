@@ -30,24 +30,24 @@ func golden() map[string][]byte {
 	calls.Items = []entry.Item{batch.Items[0], {ID: entry.ID{Key: "order-4711", Caller: "till"}, Token: "a1b2", Proc: 1, Params: []byte{1}}}
 	return map[string][]byte{
 		"calls":       entry.AppendBatch(nil, &calls),
-		"access":      entry.AppendAccess(nil, &entry.Access{Origin: origin, TimeMillis: 9, Version: 12, Table: []byte{1, 1, 0, 0}}),
+		"access":      entry.Encode(&entry.Access{Origin: origin, TimeMillis: 9, Version: 12, Table: []byte{1, 1, 0, 0}}),
 		"batch":       entry.AppendBatch(nil, &batch),
-		"schema":      entry.AppendSchema(nil, &entry.Schema{Origin: origin, TimeMillis: 5, IfMatch: 3, IfBegun: 2, Document: []byte(`{"tables":{}}`)}),
-		"language":    entry.AppendLanguage(nil, &entry.Language{Origin: origin, TimeMillis: 8, Version: 2, IfMatch: 300}),
-		"assign":      entry.AppendAssign(nil, &entry.Assign{Origin: origin, TimeMillis: 7, Task: "sweep", Holder: 1 << 40, Epoch: 12, Reason: entry.ReasonRecovery, Text: "n1 is unavailable"}),
-		"settings":    entry.AppendSettings(nil, &entry.Settings{Origin: origin, TimeMillis: 9, Version: 12, KeyRetentionMillis: 3_600_000}),
-		"incarnation": entry.AppendIncarnation(nil, &entry.Incarnation{Origin: origin, TimeMillis: 9, Number: 300}),
-		"feed":        entry.AppendFeed(nil, &entry.Feed{Origin: origin, TimeMillis: 9}),
-		"format":      entry.AppendFormat(nil, &entry.Format{Origin: origin, TimeMillis: 9, Version: 2}),
-		"begin":       entry.AppendBegin(nil, &entry.Begin{Origin: origin, TimeMillis: 9, Revision: 5_000_000_000, Epoch: 1_000_007}),
-		"skip":        entry.AppendSkip(nil, &entry.Skip{Origin: origin, TimeMillis: 9, Index: 70, Item: 3, Reason: "division"}),
-		"checkpoint":  entry.AppendCheckpoint(nil, &entry.Checkpoint{Origin: origin, TimeMillis: 6, ID: 99, Contents: entry.ContentsScrubbed}),
-		"verdict": entry.AppendVerdict(nil, &entry.Verdict{
+		"schema":      entry.Encode(&entry.Schema{Origin: origin, TimeMillis: 5, IfMatch: 3, IfBegun: 2, Document: []byte(`{"tables":{}}`)}),
+		"language":    entry.Encode(&entry.Language{Origin: origin, TimeMillis: 8, Version: 2, IfMatch: 300}),
+		"assign":      entry.Encode(&entry.Assign{Origin: origin, TimeMillis: 7, Task: "sweep", Holder: 1 << 40, Epoch: 12, Reason: entry.ReasonRecovery, Text: "n1 is unavailable"}),
+		"settings":    entry.Encode(&entry.Settings{Origin: origin, TimeMillis: 9, Version: 12, KeyRetentionMillis: 3_600_000}),
+		"incarnation": entry.Encode(&entry.Incarnation{Origin: origin, TimeMillis: 9, Number: 300}),
+		"feed":        entry.Encode(&entry.Feed{Origin: origin, TimeMillis: 9}),
+		"format":      entry.Encode(&entry.Format{Origin: origin, TimeMillis: 9, Version: 2}),
+		"begin":       entry.Encode(&entry.Begin{Origin: origin, TimeMillis: 9, Revision: 5_000_000_000, Epoch: 1_000_007}),
+		"skip":        entry.Encode(&entry.Skip{Origin: origin, TimeMillis: 9, Index: 70, Item: 3, Reason: "division"}),
+		"checkpoint":  entry.Encode(&entry.Checkpoint{Origin: origin, TimeMillis: 6, ID: 99, Contents: entry.ContentsScrubbed}),
+		"verdict": entry.Encode(&entry.Verdict{
 			Origin: origin, TimeMillis: 7, Checkpoint: 99, Revision: 1000, Running: [32]byte{1}, HasContent: true, Content: [32]byte{2},
 			Agreed: []uint64{1, 3}, Differed: []uint64{200}, Chosen: true,
 		}),
-		"backfill": entry.AppendBackfill(nil, &entry.Backfill{Origin: origin, TimeMillis: 7, Change: 4, Step: 200, Rows: 1000}),
-		"finish":   entry.AppendFinish(nil, &entry.Finish{Origin: origin, TimeMillis: 8, Change: 4, Abandon: true}),
+		"backfill": entry.Encode(&entry.Backfill{Origin: origin, TimeMillis: 7, Change: 4, Step: 200, Rows: 1000}),
+		"finish":   entry.Encode(&entry.Finish{Origin: origin, TimeMillis: 8, Change: 4, Abandon: true}),
 	}
 }
 
@@ -168,85 +168,85 @@ func reencode(t failer, cmd []byte) []byte {
 		if err != nil {
 			t.Fatal(err)
 		}
-		return entry.AppendSchema(nil, &s)
+		return entry.Encode(&s)
 	case entry.KindCheckpoint:
 		c, err := r.Checkpoint()
 		if err != nil {
 			t.Fatal(err)
 		}
-		return entry.AppendCheckpoint(nil, &c)
+		return entry.Encode(&c)
 	case entry.KindLanguage:
 		l, err := r.Language()
 		if err != nil {
 			t.Fatal(err)
 		}
-		return entry.AppendLanguage(nil, &l)
+		return entry.Encode(&l)
 	case entry.KindAssign:
 		a, err := r.Assign()
 		if err != nil {
 			t.Fatal(err)
 		}
-		return entry.AppendAssign(nil, &a)
+		return entry.Encode(&a)
 	case entry.KindSettings:
 		s, err := r.Settings()
 		if err != nil {
 			t.Fatal(err)
 		}
-		return entry.AppendSettings(nil, &s)
+		return entry.Encode(&s)
 	case entry.KindFeed:
 		f, err := r.Feed()
 		if err != nil {
 			return nil
 		}
-		return entry.AppendFeed(nil, &f)
+		return entry.Encode(&f)
 	case entry.KindFormat:
 		f, err := r.Format()
 		if err != nil {
 			return nil
 		}
-		return entry.AppendFormat(nil, &f)
+		return entry.Encode(&f)
 	case entry.KindBegin:
 		b, err := r.Begin()
 		if err != nil {
 			return nil
 		}
-		return entry.AppendBegin(nil, &b)
+		return entry.Encode(&b)
 	case entry.KindSkip:
 		s, err := r.Skip()
 		if err != nil {
 			return nil
 		}
-		return entry.AppendSkip(nil, &s)
+		return entry.Encode(&s)
 	case entry.KindAccess:
 		a, err := r.Access()
 		if err != nil {
 			t.Fatal(err)
 		}
-		return entry.AppendAccess(nil, &a)
+		return entry.Encode(&a)
 	case entry.KindIncarnation:
 		i, err := r.Incarnation()
 		if err != nil {
 			t.Fatal(err)
 		}
-		return entry.AppendIncarnation(nil, &i)
+		return entry.Encode(&i)
 	case entry.KindVerdict:
 		v, err := r.Verdict()
 		if err != nil {
 			t.Fatal(err)
 		}
-		return entry.AppendVerdict(nil, &v)
+		return entry.Encode(&v)
 	case entry.KindBackfill:
 		b, err := r.Backfill()
 		if err != nil {
 			t.Fatal(err)
 		}
-		return entry.AppendBackfill(nil, &b)
+		return entry.Encode(&b)
 	case entry.KindFinish:
 		f, err := r.Finish()
 		if err != nil {
 			t.Fatal(err)
 		}
-		return entry.AppendFinish(nil, &f)
+		return entry.Encode(&f)
 	}
 	b, err := r.Batch()
 	if err != nil {

@@ -30,7 +30,7 @@ procedures:
 // a procedure for every row.
 func makeEvolution(t testing.TB) *primary {
 	p := newPrimary(t, 13, 50)
-	p.order(entry.AppendFormat(nil, &entry.Format{Origin: p.origin(), TimeMillis: p.now, Version: engine.FormatImports}))
+	p.order(entry.Encode(&entry.Format{Origin: p.origin(), TimeMillis: p.now, Version: engine.FormatImports}))
 	traffic := func() {
 		p.send(call.Procedure("add", call.Params{"ids": []int{p.rng.IntN(150), p.rng.IntN(150)}}), call.Procedure("visit", call.Params{"id": p.rng.IntN(150)}))
 	}
@@ -47,7 +47,7 @@ func makeEvolution(t testing.TB) *primary {
 		t.Fatal("the conversion was abandoned")
 	}
 	work(2)
-	for _, v := range p.order(entry.AppendSchema(nil, &entry.Schema{Origin: p.origin(), TimeMillis: p.now, Restore: entry.Restore{Name: "people.since"}})) {
+	for _, v := range p.order(entry.Encode(&entry.Schema{Origin: p.origin(), TimeMillis: p.now, Restore: entry.Restore{Name: "people.since"}})) {
 		if !v.Outcome.Committed {
 			t.Fatal(v.Outcome.Message)
 		}

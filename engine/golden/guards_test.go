@@ -37,16 +37,16 @@ func guardsSchema(stage int) string {
 func makeGuards(t testing.TB) *primary {
 	p := &partGroup{courier{primary: newPrimary(t, 38, 10_000)}}
 	format := func(version uint32) {
-		p.order(entry.AppendFormat(nil, &entry.Format{Origin: p.origin(), TimeMillis: p.now, Version: version}))
+		p.order(entry.Encode(&entry.Format{Origin: p.origin(), TimeMillis: p.now, Version: version}))
 	}
 	format(engine.FormatFiles)
-	p.order(entry.AppendFeed(nil, &entry.Feed{Origin: p.origin(), TimeMillis: p.now}))
+	p.order(entry.Encode(&entry.Feed{Origin: p.origin(), TimeMillis: p.now}))
 	table := access.Table{
 		On:      true,
 		Callers: []access.Caller{{ID: "ann", Name: "ann", Roles: []string{"clerk"}}, {ID: "root", Name: "root", Roles: []string{access.Writer}}},
 		Roles:   []string{`{"role":"clerk","group":"*","call":[{"procedure":"a","when":"params.id < 6"}],"write":["a"],"append":["news"]}`},
 	}
-	p.order(entry.AppendAccess(nil, &entry.Access{Origin: p.origin(), TimeMillis: p.now, Version: 1, Table: table.Append(nil)}))
+	p.order(entry.Encode(&entry.Access{Origin: p.origin(), TimeMillis: p.now, Version: 1, Table: table.Append(nil)}))
 	var held []string
 	for stage := range 7 {
 		for _, attempt := range held {
@@ -67,9 +67,9 @@ func makeGuards(t testing.TB) *primary {
 		case 0:
 			format(engine.FormatGuards)
 		case 2:
-			p.order(entry.AppendIncarnation(nil, &entry.Incarnation{Origin: p.origin(), TimeMillis: p.now, Number: 1}))
+			p.order(entry.Encode(&entry.Incarnation{Origin: p.origin(), TimeMillis: p.now, Number: 1}))
 		case 5:
-			p.order(entry.AppendSchema(nil, &entry.Schema{Origin: p.origin(), TimeMillis: p.now, Restore: entry.Restore{Name: "a.note", Purge: true}}))
+			p.order(entry.Encode(&entry.Schema{Origin: p.origin(), TimeMillis: p.now, Restore: entry.Restore{Name: "a.note", Purge: true}}))
 		}
 		if stage%2 == 0 {
 			p.checkpoint()

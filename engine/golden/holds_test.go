@@ -33,8 +33,8 @@ schedules: {hourly: {every: 1h, call: book, params: {id: 9, n: 1}}}
 func newBoxOffice(t *testing.T, format uint32) *partGroup {
 	p := &partGroup{courier{primary: newPrimary(t, 1, 0)}}
 	t.Cleanup(p.close)
-	p.order(entry.AppendFormat(nil, &entry.Format{Origin: p.origin(), TimeMillis: p.now, Version: format}))
-	p.order(entry.AppendFeed(nil, &entry.Feed{Origin: p.origin(), TimeMillis: p.now}))
+	p.order(entry.Encode(&entry.Format{Origin: p.origin(), TimeMillis: p.now, Version: format}))
+	p.order(entry.Encode(&entry.Feed{Origin: p.origin(), TimeMillis: p.now}))
 	p.schema(seatsSchema, nil)
 	return p
 }

@@ -26,7 +26,7 @@ tables:
 // makeImports returns a group that imports rows, some of which are rejected.
 func makeImports(t testing.TB) *primary {
 	c := &cook{primary: newPrimary(t, 11, 50)}
-	c.order(entry.AppendFormat(nil, &entry.Format{Origin: c.origin(), TimeMillis: c.now, Version: engine.FormatImports}))
+	c.order(entry.Encode(&entry.Format{Origin: c.origin(), TimeMillis: c.now, Version: engine.FormatImports}))
 	c.schema(importsSchema, nil)
 	for n := range 600 {
 		var rows []map[string]any

@@ -55,7 +55,7 @@ func (p *partGroup) addColumn(column string) outcome.Outcome {
 	if problems != nil {
 		p.t.Fatal(problems)
 	}
-	return p.order(entry.AppendSchema(nil, &entry.Schema{Origin: p.origin(), TimeMillis: p.now, Document: doc.Canonical()}))[0].Outcome
+	return p.order(entry.Encode(&entry.Schema{Origin: p.origin(), TimeMillis: p.now, Document: doc.Canonical()}))[0].Outcome
 }
 
 func TestPartsAppearAtTheirFirstDecide(t *testing.T) {
@@ -114,9 +114,9 @@ func TestPartsDelaySchemaChanges(t *testing.T) {
 	// A part that commits after the backfill is converted as well.
 	p.expect(p.addColumn("x: {type: string, default: \"''\", from: 'string(old.x)'}"), passes)
 	c, _ := p.Change()
-	p.order(entry.AppendBackfill(nil, &entry.Backfill{Origin: p.origin(), TimeMillis: p.now, Change: c.ID}))
+	p.order(entry.Encode(&entry.Backfill{Origin: p.origin(), TimeMillis: p.now, Change: c.ID}))
 	finish := func() outcome.Outcome {
-		return p.order(entry.AppendFinish(nil, &entry.Finish{Origin: p.origin(), TimeMillis: p.now, Change: c.ID}))[0].Outcome
+		return p.order(entry.Encode(&entry.Finish{Origin: p.origin(), TimeMillis: p.now, Change: c.ID}))[0].Outcome
 	}
 	p.expect(finish(), engine.CodeStaleStep)
 	p.decide("b", true)
@@ -129,7 +129,7 @@ func TestPartsDelaySchemaChanges(t *testing.T) {
 func TestPartsKeepTheirTasks(t *testing.T) {
 	p := stillPartGroup(t)
 	assign := func(epoch uint64) outcome.Outcome {
-		return p.order(entry.AppendAssign(nil, &entry.Assign{Origin: p.origin(), TimeMillis: p.now, Task: "job", Holder: epoch, Epoch: epoch, Reason: entry.ReasonNormal}))[0].Outcome
+		return p.order(entry.Encode(&entry.Assign{Origin: p.origin(), TimeMillis: p.now, Task: "job", Holder: epoch, Epoch: epoch, Reason: entry.ReasonNormal}))[0].Outcome
 	}
 	p.expect(assign(1), passes)
 	p.expect(p.prepare("a", `{"steps": [{"expect_task": {"task": "job", "epoch": "1"}}]}`), passes)
@@ -180,7 +180,7 @@ func TestPartsCommitDespiteFullTopicsAndLostLeases(t *testing.T) {
 func TestPartsNeedTheRightsOfTheirCaller(t *testing.T) {
 	p := stillPartGroup(t)
 	table := access.Table{On: true, Callers: []access.Caller{{ID: "ann", Name: "ann", Roles: []string{"admin"}}, {ID: "bob", Name: "bob"}}}
-	p.order(entry.AppendAccess(nil, &entry.Access{Origin: p.origin(), TimeMillis: p.now, Version: 1, Table: table.Append(nil)}))
+	p.order(entry.Encode(&entry.Access{Origin: p.origin(), TimeMillis: p.now, Version: 1, Table: table.Append(nil)}))
 	for caller, code := range map[string]string{"ann": passes, "bob": access.Code, "": access.Code} {
 		r := p.request("by-"+caller, 0, cell("set", 1, 1))
 		r.ID.Caller, r.Token = caller, caller

@@ -53,8 +53,8 @@ type partGroup struct{ courier }
 
 func newPartGroup(t testing.TB, seed uint64, pace int) *partGroup {
 	p := &partGroup{courier{primary: newPrimary(t, seed, pace)}}
-	p.order(entry.AppendFormat(nil, &entry.Format{Origin: p.origin(), TimeMillis: p.now, Version: engine.FormatServices}))
-	p.order(entry.AppendFeed(nil, &entry.Feed{Origin: p.origin(), TimeMillis: p.now}))
+	p.order(entry.Encode(&entry.Format{Origin: p.origin(), TimeMillis: p.now, Version: engine.FormatServices}))
+	p.order(entry.Encode(&entry.Feed{Origin: p.origin(), TimeMillis: p.now}))
 	p.schema(fmt.Sprintf(partsSchema, ""), nil)
 	return p
 }
@@ -172,7 +172,7 @@ func (l *interleaving) step() {
 // makeParts returns a group that prepares and decides parts, and whose receipts expire.
 func makeParts(t testing.TB) *primary {
 	l := newInterleaving(t, 28)
-	l.order(entry.AppendSettings(nil, &entry.Settings{Origin: l.origin(), TimeMillis: l.now, Version: 1, KeyRetentionMillis: entry.MinKeyRetentionMillis}))
+	l.order(entry.Encode(&entry.Settings{Origin: l.origin(), TimeMillis: l.now, Version: 1, KeyRetentionMillis: entry.MinKeyRetentionMillis}))
 	for range checkpoints {
 		for range 150 {
 			l.step()

@@ -71,7 +71,7 @@ func (p *primary) schema(text string, meanwhile func()) bool {
 	if problems != nil {
 		p.t.Fatal(problems)
 	}
-	for _, v := range p.order(entry.AppendSchema(nil, &entry.Schema{Origin: p.origin(), TimeMillis: p.now, Document: doc.Canonical()})) {
+	for _, v := range p.order(entry.Encode(&entry.Schema{Origin: p.origin(), TimeMillis: p.now, Document: doc.Canonical()})) {
 		if !v.Outcome.Committed {
 			p.t.Fatal(v.Outcome.Message)
 		}
@@ -82,10 +82,10 @@ func (p *primary) schema(text string, meanwhile func()) bool {
 			return string(p.Compiled().Doc.Canonical()) == string(doc.Canonical())
 		}
 		if now.Phase != engine.PhaseBuilding {
-			p.order(entry.AppendFinish(nil, &entry.Finish{Origin: p.origin(), TimeMillis: p.now, Change: now.ID}))
+			p.order(entry.Encode(&entry.Finish{Origin: p.origin(), TimeMillis: p.now, Change: now.ID}))
 			continue
 		}
-		p.order(entry.AppendBackfill(nil, &entry.Backfill{Origin: p.origin(), TimeMillis: p.now, Change: now.ID, Step: now.Step, Rows: 5}))
+		p.order(entry.Encode(&entry.Backfill{Origin: p.origin(), TimeMillis: p.now, Change: now.ID, Step: now.Step, Rows: 5}))
 		meanwhile()
 	}
 }
@@ -94,7 +94,7 @@ func (p *primary) schema(text string, meanwhile func()) bool {
 func (p *primary) checkpoint() {
 	p.points++
 	c := entry.Checkpoint{Origin: p.origin(), TimeMillis: p.now, ID: p.points, Contents: entry.ContentsAsked}
-	p.order(entry.AppendCheckpoint(nil, &c))
+	p.order(entry.Encode(&c))
 	e := &p.log[len(p.log)-1]
 	e.checkpoint, e.millis = c.ID, p.Position().NowMillis
 	e.digests, p.report.checkpoints[c.ID] = p.digestLine(c.ID)
@@ -106,7 +106,7 @@ func (p *primary) assign(task string, holder uint64) {
 	if p.rng.IntN(4) == 0 {
 		epoch += uint64(p.rng.IntN(3))
 	}
-	for _, v := range p.order(entry.AppendAssign(nil, &entry.Assign{Origin: p.origin(), TimeMillis: p.now, Task: task, Holder: holder, Epoch: epoch, Reason: entry.Reason(1 + epoch%4), Text: "as the kitchen wants it"})) {
+	for _, v := range p.order(entry.Encode(&entry.Assign{Origin: p.origin(), TimeMillis: p.now, Task: task, Holder: holder, Epoch: epoch, Reason: entry.Reason(1 + epoch%4), Text: "as the kitchen wants it"})) {
 		if v.Outcome.Committed {
 			p.epoch = epoch
 		}

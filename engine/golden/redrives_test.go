@@ -24,11 +24,11 @@ schedules: {nightly: {cron: "0 3 * * *", time_zone: Europe/Paris, call: tick}}
 // discards messages, cancels uploads, records clocks, and imports rows with their own defaults.
 func makeRedrives(t testing.TB) *primary {
 	c := &courier{primary: newPrimary(t, 39, 10_000), held: map[topic.Ref][]string{}}
-	c.order(entry.AppendFormat(nil, &entry.Format{Origin: c.origin(), TimeMillis: c.now, Version: engine.FormatFiles}))
+	c.order(entry.Encode(&entry.Format{Origin: c.origin(), TimeMillis: c.now, Version: engine.FormatFiles}))
 	c.schema(redrivesSchema, nil)
 	for i := range 900 {
 		if i == 300 {
-			c.order(entry.AppendFormat(nil, &entry.Format{Origin: c.origin(), TimeMillis: c.now, Version: engine.FormatGuards}))
+			c.order(entry.Encode(&entry.Format{Origin: c.origin(), TimeMillis: c.now, Version: engine.FormatGuards}))
 		}
 		ref, config := topic.Ref{Topic: "jobs", Consumer: "plain"}, topic.Config{Attempts: 2}
 		if i%2 == 1 {

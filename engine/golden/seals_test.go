@@ -15,12 +15,12 @@ import (
 // A seal only works in that format, and only for the content that it names.
 func makeSeals(t testing.TB) *primary {
 	c := &courier{primary: newPrimary(t, 40, 1000)}
-	c.order(entry.AppendFormat(nil, &entry.Format{Origin: c.origin(), TimeMillis: c.now, Version: engine.FormatFiles}))
+	c.order(entry.Encode(&entry.Format{Origin: c.origin(), TimeMillis: c.now, Version: engine.FormatFiles}))
 	c.schema("{}", nil)
 	const raise = 20
 	for i := range 80 {
 		if i == raise {
-			c.order(entry.AppendFormat(nil, &entry.Format{Origin: c.origin(), TimeMillis: c.now, Version: engine.FormatGuards}))
+			c.order(entry.Encode(&entry.Format{Origin: c.origin(), TimeMillis: c.now, Version: engine.FormatGuards}))
 		}
 		w := file.Write{Path: "a", Key: fmt.Sprint(i), Data: fmt.Append(nil, i), Step: file.Step{Begin: true}}
 		w.Step.SHA256 = sha256.Sum256(nil)

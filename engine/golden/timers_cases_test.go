@@ -210,7 +210,7 @@ func TestLaterNeedsTheRightToCall(t *testing.T) {
 	for _, role := range []string{"limited", "noting", "reader", "reminding", "writer"} {
 		table.Callers = append(table.Callers, access.Caller{ID: role, Name: role, Roles: []string{role}})
 	}
-	w.order(entry.AppendAccess(nil, &entry.Access{Origin: w.origin(), TimeMillis: w.now, Version: 1, Table: table.Append(nil)}))
+	w.order(entry.Encode(&entry.Access{Origin: w.origin(), TimeMillis: w.now, Version: 1, Table: table.Append(nil)}))
 	later := func(id, text string) string {
 		return fmt.Sprintf(`{"steps": [{"later": {"id": "'%s'", "in": "1s", "call": "note", "params": {"text": "'%s'"}}}]}`, id, text)
 	}
@@ -237,7 +237,7 @@ func TestLaterNeedsTheRightToCall(t *testing.T) {
 		}
 	}
 	// The calls run as the group, although all tokens are revoked.
-	w.order(entry.AppendAccess(nil, &entry.Access{Origin: w.origin(), TimeMillis: w.now, Version: 2, Table: (&access.Table{On: true}).Append(nil)}))
+	w.order(entry.Encode(&entry.Access{Origin: w.origin(), TimeMillis: w.now, Version: 2, Table: (&access.Table{On: true}).Append(nil)}))
 	w.at(1000, timer.MakeCall("w"), timer.ResultCommitted)
 	w.at(1000, timer.MakeCall("1"), timer.ResultCommitted)
 	w.read(counts, "0 pending, 0 failed, 2 made, 0 aborted, has bytes: false")
@@ -282,9 +282,9 @@ func TestRowsOfAViewLeaveOutExpiredOnes(t *testing.T) {
 
 func TestTimersNeedTheirFormat(t *testing.T) {
 	p := stillPartGroup(t)
-	p.expect(p.order(entry.AppendLanguage(nil, &entry.Language{Origin: p.origin(), TimeMillis: p.now, Version: 6}))[0].Outcome, passes)
+	p.expect(p.order(entry.Encode(&entry.Language{Origin: p.origin(), TimeMillis: p.now, Version: 6}))[0].Outcome, passes)
 	doc, _ := schema.Parse(fmt.Appendf(nil, timersSchema, expires, "", ""))
-	p.expect(p.order(entry.AppendSchema(nil, &entry.Schema{Origin: p.origin(), TimeMillis: p.now, Document: doc.Canonical()}))[0].Outcome, engine.CodeInvalid)
+	p.expect(p.order(entry.Encode(&entry.Schema{Origin: p.origin(), TimeMillis: p.now, Document: doc.Canonical()}))[0].Outcome, engine.CodeInvalid)
 	b := entry.Batch{Origin: p.origin(), TimeMillis: p.now, SchemaVersion: p.Compiled().Version, Items: []entry.Item{p.item(`{"steps": [{"forget": {"id": "'a'"}}]}`)}}
 	if v := p.order(entry.AppendBatch(nil, &b))[0]; v.Kind != outcome.StaleSchema {
 		t.Errorf("format 4 executed a forget step: %+v", v)

@@ -74,8 +74,8 @@ const (
 
 func newTimed(t testing.TB, seed uint64, pace int, schedules string) *partGroup {
 	p := &partGroup{courier{primary: newPrimary(t, seed, pace)}}
-	p.order(entry.AppendFormat(nil, &entry.Format{Origin: p.origin(), TimeMillis: p.now, Version: engine.FormatTimers}))
-	p.order(entry.AppendFeed(nil, &entry.Feed{Origin: p.origin(), TimeMillis: p.now}))
+	p.order(entry.Encode(&entry.Format{Origin: p.origin(), TimeMillis: p.now, Version: engine.FormatTimers}))
+	p.order(entry.Encode(&entry.Feed{Origin: p.origin(), TimeMillis: p.now}))
 	p.schema(fmt.Sprintf(timersSchema, expires, "", schedules), nil)
 	return p
 }

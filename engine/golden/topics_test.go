@@ -41,7 +41,7 @@ type courier struct {
 // makeTopics returns a group whose consumers acknowledge, retry and forget messages.
 func makeTopics(t testing.TB) *primary {
 	c := &courier{primary: newPrimary(t, 17, 100), held: map[topic.Ref][]string{}}
-	c.order(entry.AppendFormat(nil, &entry.Format{Origin: c.origin(), TimeMillis: c.now, Version: engine.FormatServices}))
+	c.order(entry.Encode(&entry.Format{Origin: c.origin(), TimeMillis: c.now, Version: engine.FormatServices}))
 	c.schema(fmt.Sprintf(topicsSchema, "", "letters"), nil)
 	var refs []topic.Ref
 	for i, config := range []topic.Config{

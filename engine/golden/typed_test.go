@@ -79,7 +79,7 @@ func (c *cook) pickNumber() any {
 
 // language switches the group to a version of the language.
 func (p *primary) language(version uint32) {
-	for _, v := range p.order(entry.AppendLanguage(nil, &entry.Language{Origin: p.origin(), TimeMillis: p.now, Version: version})) {
+	for _, v := range p.order(entry.Encode(&entry.Language{Origin: p.origin(), TimeMillis: p.now, Version: version})) {
 		if !v.Outcome.Committed {
 			p.t.Fatal(v.Outcome.Message)
 		}

@@ -14,8 +14,8 @@ import (
 // makeFiles returns a group whose files are uploaded, replaced and removed, and expire.
 func makeFiles(t testing.TB) *primary {
 	p := &courier{primary: newPrimary(t, 31, 60_000)}
-	p.order(entry.AppendFormat(nil, &entry.Format{Origin: p.origin(), TimeMillis: p.now, Version: engine.FormatFiles}))
-	p.order(entry.AppendFeed(nil, &entry.Feed{Origin: p.origin(), TimeMillis: p.now}))
+	p.order(entry.Encode(&entry.Format{Origin: p.origin(), TimeMillis: p.now, Version: engine.FormatFiles}))
+	p.order(entry.Encode(&entry.Feed{Origin: p.origin(), TimeMillis: p.now}))
 	p.schema("{}", nil)
 	paths := []string{"a", "b c%", "logs/1", "logs/ü", "docs/x/y", "a//b"}
 	uploads, seen := map[string]file.Progress{}, map[string]int{}

@@ -70,7 +70,7 @@ func newPair(t *rapid.T, env *lang.Env, seen *coverage) *pair {
 
 // speak switches the group to a version of the language.
 func (p *pair) speak(version uint32) {
-	vs := p.apply(entry.AppendLanguage(nil, &entry.Language{Origin: p.origin(), TimeMillis: p.millis, Version: version}))
+	vs := p.apply(entry.Encode(&entry.Language{Origin: p.origin(), TimeMillis: p.millis, Version: version}))
 	if env, err := p.env.At(version); err != nil || len(vs) != 1 || !vs[0].Outcome.Committed {
 		p.fail("the language is not switched: %v %+v", err, vs)
 	} else {
@@ -149,7 +149,7 @@ func (p *pair) change(s *schemaDoc) {
 	if _, _, problems := program.Build(p.machine.Compiled(), d, p.env); problems != nil {
 		p.fail("refused: %v", problems)
 	}
-	vs := p.apply(entry.AppendSchema(nil, &entry.Schema{Origin: p.origin(), TimeMillis: p.millis, Document: d.Canonical()}))
+	vs := p.apply(entry.Encode(&entry.Schema{Origin: p.origin(), TimeMillis: p.millis, Document: d.Canonical()}))
 	if len(vs) != 1 {
 		p.fail("%d replies of a schema", len(vs))
 	}
@@ -174,13 +174,13 @@ func (p *pair) steps(s *schemaDoc, src string) {
 		now := p.machine.Change()
 		rows := 1 + p.g.upTo(20)
 		p.tell("backfill of %d rows", rows)
-		p.apply(entry.AppendBackfill(nil, &entry.Backfill{Origin: p.origin(), TimeMillis: p.millis, Change: id, Step: now.Step, Rows: uint64(rows)}))
+		p.apply(entry.Encode(&entry.Backfill{Origin: p.origin(), TimeMillis: p.millis, Change: id, Step: now.Step, Rows: uint64(rows)}))
 		if p.g.one(2) {
 			p.entry(1 + p.g.upTo(3))
 		}
 	}
 	p.tell("finish at %d", p.millis)
-	p.apply(entry.AppendFinish(nil, &entry.Finish{Origin: p.origin(), TimeMillis: p.millis, Change: id}))
+	p.apply(entry.Encode(&entry.Finish{Origin: p.origin(), TimeMillis: p.millis, Change: id}))
 	_, ends := p.machine.ChangeEnds()
 	end := ends[len(ends)-1]
 	applied := end.Version != 0
@@ -336,7 +336,7 @@ func (p *pair) assign() {
 		a.Epoch++
 	}
 	p.tell("assign %s to %d under %d", a.Task, a.Holder, a.Epoch)
-	replies := p.apply(entry.AppendAssign(nil, &a))
+	replies := p.apply(entry.Encode(&a))
 	want := p.model.Assign(p.millis, a.Task, a.Holder, int64(a.Epoch), a.Reason.String()+" "+a.Text)
 	if got := replies[0].Outcome.Committed; got != want {
 		p.fail("engine assigned: %t\nmodel assigned:  %t", got, want)

@@ -50,8 +50,8 @@ func newBench(b testing.TB, accounts int) *bench {
 	if problems != nil {
 		b.Fatal(problems)
 	}
-	p.apply(entry.AppendFeed(nil, &entry.Feed{TimeMillis: 1}))
-	p.apply(entry.AppendSchema(nil, &entry.Schema{Document: doc.Canonical(), TimeMillis: 1}))
+	p.apply(entry.Encode(&entry.Feed{TimeMillis: 1}))
+	p.apply(entry.Encode(&entry.Schema{Document: doc.Canonical(), TimeMillis: 1}))
 	p.compiled = p.Compiled()
 	for done := 0; done < accounts; done += 1000 {
 		p.apply(p.entry(1000, func(i int) string {

@@ -27,14 +27,14 @@ func BenchmarkBackfill(b *testing.B) {
 			var took []time.Duration
 			b.ResetTimer()
 			for range b.N {
-				p.apply(entry.AppendSchema(nil, &entry.Schema{Document: bankWith(b, c.from, c.to)}))
+				p.apply(entry.Encode(&entry.Schema{Document: bankWith(b, c.from, c.to)}))
 				for now, _ := p.Change(); now.Phase == engine.PhaseBuilding; now, _ = p.Change() {
 					at := time.Now()
-					p.apply(entry.AppendBackfill(nil, &entry.Backfill{Change: now.ID, Step: now.Step}))
+					p.apply(entry.Encode(&entry.Backfill{Change: now.ID, Step: now.Step}))
 					took = append(took, time.Since(at))
 				}
 				now, _ := p.Change()
-				p.apply(entry.AppendFinish(nil, &entry.Finish{Change: now.ID, Abandon: true}))
+				p.apply(entry.Encode(&entry.Finish{Change: now.ID, Abandon: true}))
 			}
 			b.StopTimer()
 			slices.Sort(took)

@@ -13,8 +13,8 @@ func BenchmarkCheckpoint(b *testing.B) {
 	b.ResetTimer()
 	for i := range b.N {
 		id := uint64(i + 1)
-		p.apply(entry.AppendCheckpoint(nil, &entry.Checkpoint{ID: id}))
+		p.apply(entry.Encode(&entry.Checkpoint{ID: id}))
 		pos := p.Position()
-		p.apply(entry.AppendVerdict(nil, &entry.Verdict{Checkpoint: id, Revision: pos.Revision, Running: pos.Digest, Agreed: []uint64{1, 2, 3}}))
+		p.apply(entry.Encode(&entry.Verdict{Checkpoint: id, Revision: pos.Revision, Running: pos.Digest, Agreed: []uint64{1, 2, 3}}))
 	}
 }

@@ -24,7 +24,7 @@ func defect(cfg *Config) {
 // has halted.
 func skip(index uint64, f *engine.Fault) entry.Raw {
 	s := entry.Skip{Index: f.Index, Item: f.Item, Reason: "known defect"}
-	return entry.Raw{Index: index, Cmd: entry.AppendSkip(nil, &s)}
+	return entry.Raw{Index: index, Cmd: entry.Encode(&s)}
 }
 
 // A bug in the execution of an entry does not stop the node. The replicas halt before the

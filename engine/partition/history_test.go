@@ -126,7 +126,7 @@ func newHistory(t testing.TB, seed uint64) *history {
 	}
 	h := &history{t: t, rng: rand.New(rand.NewPCG(seed, 1)), env: env, now: 1_700_000_000_000}
 	if seed%2 == 0 { // groups of the first releases have no row changes in their feed
-		h.log(entry.AppendFeed(nil, &entry.Feed{Origin: h.origin(), TimeMillis: h.now}))
+		h.log(entry.Encode(&entry.Feed{Origin: h.origin(), TimeMillis: h.now}))
 	}
 	h.schema(bankSchema, 1)
 	return h
@@ -158,7 +158,7 @@ func (h *history) schema(text string, version uint64) {
 	}
 	next.Version = version
 	h.compiled = next
-	h.log(entry.AppendSchema(nil, &entry.Schema{Origin: h.origin(), TimeMillis: h.now, Document: doc.Canonical()}))
+	h.log(entry.Encode(&entry.Schema{Origin: h.origin(), TimeMillis: h.now, Document: doc.Canonical()}))
 }
 
 // steps logs a schema change of several steps with transactions in between. Some steps
@@ -169,13 +169,13 @@ func (h *history) steps(text string, change uint64) {
 		h.t.Fatal(problems)
 	}
 	begin := func() {
-		h.log(entry.AppendSchema(nil, &entry.Schema{Origin: h.origin(), TimeMillis: h.now, IfBegun: change, Document: doc.Canonical()}))
+		h.log(entry.Encode(&entry.Schema{Origin: h.origin(), TimeMillis: h.now, IfBegun: change, Document: doc.Canonical()}))
 	}
 	begin()
 	for step := range uint64(accounts / 4) {
 		h.batch(1 + h.rng.IntN(6))
 		for again := h.rng.IntN(4); again < 4; again += 2 {
-			h.log(entry.AppendBackfill(nil, &entry.Backfill{Origin: h.origin(), TimeMillis: h.now, Change: change, Step: step, Rows: 4 + uint64(h.rng.IntN(6))}))
+			h.log(entry.Encode(&entry.Backfill{Origin: h.origin(), TimeMillis: h.now, Change: change, Step: step, Rows: 4 + uint64(h.rng.IntN(6))}))
 		}
 		if h.rng.IntN(4) == 0 {
 			begin()
@@ -185,7 +185,7 @@ func (h *history) steps(text string, change uint64) {
 	if problems != nil {
 		h.t.Fatal(problems)
 	}
-	h.log(entry.AppendFinish(nil, &entry.Finish{Origin: h.origin(), TimeMillis: h.now, Change: change}))
+	h.log(entry.Encode(&entry.Finish{Origin: h.origin(), TimeMillis: h.now, Change: change}))
 	if version := h.replayed().Schema; version != h.compiled.Version {
 		next.Version = version
 		h.compiled = next

@@ -167,7 +167,7 @@ func TestSlowCopiesAgreeHoweverEntriesCome(t *testing.T) {
 	for seed := range uint64(12) {
 		h := newHistory(t, seed)
 		if seed%3 == 0 {
-			h.log(entry.AppendFormat(nil, &entry.Format{TimeMillis: h.now, Version: engine.NewestFormat}))
+			h.log(entry.Encode(&entry.Format{TimeMillis: h.now, Version: engine.NewestFormat}))
 		}
 		h.generate(150)
 		plain := openTest(t, newDisk())
@@ -233,7 +233,7 @@ func TestCheckpointDigestsAreOfTheirRevision(t *testing.T) {
 	h.generate(40)
 	const id = 77
 	cut := len(h.entries) / 2
-	checkpoint := entry.Raw{Index: h.entries[cut-1].Index, Cmd: entry.AppendCheckpoint(nil, &entry.Checkpoint{ID: id, TimeMillis: h.now, Contents: entry.ContentsAsked})}
+	checkpoint := entry.Raw{Index: h.entries[cut-1].Index, Cmd: entry.Encode(&entry.Checkpoint{ID: id, TimeMillis: h.now, Contents: entry.ContentsAsked})}
 	entries := append(append(append([]entry.Raw{}, h.entries[:cut-1]...), checkpoint), h.entries[cut:]...)
 	var want Digests
 	for way, size := range []int{1, 7, len(entries)} {

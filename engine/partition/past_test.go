@@ -26,7 +26,7 @@ type timeline struct {
 func newTimeline(t testing.TB, format uint32, change ...func(*Config)) *timeline {
 	l := &timeline{testCopy: openTest(t, newDisk(), change...)}
 	t.Cleanup(func() { l.close() })
-	l.log(entry.AppendFormat(nil, &entry.Format{TimeMillis: l.now(), Version: format}))
+	l.log(entry.Encode(&entry.Format{TimeMillis: l.now(), Version: format}))
 	l.tick()
 	return l
 }
@@ -40,17 +40,17 @@ func (l *timeline) check(err error) {
 
 func (l *timeline) now() int64     { return 1_700_000_000_000 + 1000*int64(l.Position().Index) }
 func (l *timeline) log(cmd []byte) { l.apply([]entry.Raw{{Index: l.Position().Index + 1, Cmd: cmd}}) }
-func (l *timeline) tick()          { l.log(entry.AppendFeed(nil, &entry.Feed{TimeMillis: l.now()})) }
+func (l *timeline) tick()          { l.log(entry.Encode(&entry.Feed{TimeMillis: l.now()})) }
 
 func (l *timeline) setSchema(text string) {
 	doc, problems := schema.Parse([]byte(text))
 	if problems != nil {
 		l.t.Fatal(problems)
 	}
-	l.log(entry.AppendSchema(nil, &entry.Schema{TimeMillis: l.now(), Document: doc.Canonical()}))
+	l.log(entry.Encode(&entry.Schema{TimeMillis: l.now(), Document: doc.Canonical()}))
 	for c := l.machine.Change(); c != nil; c = l.machine.Change() {
-		l.log(entry.AppendBackfill(nil, &entry.Backfill{TimeMillis: l.now(), Change: c.ID, Step: c.Step, Rows: 100}))
-		l.log(entry.AppendFinish(nil, &entry.Finish{TimeMillis: l.now(), Change: c.ID}))
+		l.log(entry.Encode(&entry.Backfill{TimeMillis: l.now(), Change: c.ID, Step: c.Step, Rows: 100}))
+		l.log(entry.Encode(&entry.Finish{TimeMillis: l.now(), Change: c.ID}))
 	}
 }
 
@@ -167,7 +167,7 @@ func TestSlowEveryEarlierRevisionIsAsItWas(t *testing.T) {
 					l.restart(rng.IntN(2) == 0, cores)
 					older = l.view()
 				case n == 6:
-					l.log(entry.AppendIncarnation(nil, &entry.Incarnation{TimeMillis: l.now(), Number: l.Position().Incarnation + 1}))
+					l.log(entry.Encode(&entry.Incarnation{TimeMillis: l.now(), Number: l.Position().Incarnation + 1}))
 					if err := l.refusal(revision + 1); !errors.Is(err, engine.ErrNeverHad) {
 						t.Fatalf("a skipped revision: %v", err)
 					}
@@ -279,7 +279,7 @@ func TestEarlierRevisionsEndWithTheFeed(t *testing.T) {
 	if err := l.refusal(1); !errors.Is(err, engine.ErrNoHistory) {
 		t.Fatalf("in an older format: %v", err)
 	}
-	l.log(entry.AppendFormat(nil, &entry.Format{TimeMillis: l.now(), Version: engine.FormatHistory}))
+	l.log(entry.Encode(&entry.Format{TimeMillis: l.now(), Version: engine.FormatHistory}))
 	first, dropped := l.describe(l.view()), l.Compiled().Table("counters").ID
 	l.setCounters(4)
 	l.setSchema("tables: {other: {columns: {id: {type: int}}, key: [id]}}")
@@ -306,7 +306,7 @@ func TestEarlierRevisionsAfterARestore(t *testing.T) {
 		l.setSchema(counterSchema)
 		l.setCounters(3)
 		was := l.describe(l.view())
-		l.log(entry.AppendIncarnation(nil, &entry.Incarnation{TimeMillis: l.now(), Number: 1}))
+		l.log(entry.Encode(&entry.Incarnation{TimeMillis: l.now(), Number: 1}))
 		const start = 2_000_000
 		l.check(l.MoveTo(engine.Home{Revision: start, Fork: another}))
 		restored := l.describe(l.view())

@@ -36,9 +36,9 @@ func BenchmarkTimers(b *testing.B) {
 			const created, due = 1000, 2000
 			p := newBench(b, 0)
 			doc, _ := schema.Parse([]byte(timersSchema))
-			p.apply(entry.AppendFormat(nil, &entry.Format{TimeMillis: created, Version: engine.FormatTimers}))
-			p.apply(entry.AppendLanguage(nil, &entry.Language{TimeMillis: created, Version: lang.TimersVersion}))
-			p.apply(entry.AppendSchema(nil, &entry.Schema{TimeMillis: created, Document: doc.Canonical()}))
+			p.apply(entry.Encode(&entry.Format{TimeMillis: created, Version: engine.FormatTimers}))
+			p.apply(entry.Encode(&entry.Language{TimeMillis: created, Version: lang.TimersVersion}))
+			p.apply(entry.Encode(&entry.Schema{TimeMillis: created, Document: doc.Canonical()}))
 			for from := 0; from < b.N; from += 500 {
 				var ids []string
 				for id := from; id < min(from+500, b.N); id++ {

@@ -17,8 +17,8 @@ func TestSkippingATimersCallPausesTheTimers(t *testing.T) {
 tables: {t: {key: [id], columns: {id: {type: int}}}}
 procedures: {purge: {steps: [{delete: {table: t, key: [1], optional: true}}]}}
 schedules: {purge: {every: 1s, call: purge}}`))
-	p.apply(entry.AppendFormat(nil, &entry.Format{TimeMillis: 1000, Version: engine.FormatTimers}))
-	p.apply(entry.AppendSchema(nil, &entry.Schema{TimeMillis: 1000, Document: doc.Canonical()}))
+	p.apply(entry.Encode(&entry.Format{TimeMillis: 1000, Version: engine.FormatTimers}))
+	p.apply(entry.Encode(&entry.Schema{TimeMillis: 1000, Document: doc.Canonical()}))
 	p.operate(2000, timer.RunSchedule("purge", 1000, 2000))
 	if p.Fault() == nil {
 		t.Fatal("the call has not halted the replica")

@@ -28,7 +28,7 @@ func newJudged(t *testing.T, contents entry.Contents) *judged {
 	j.cfg.Diverged = func(f Finding) { j.findings <- f }
 	j.apply(h.entries)
 	j.index = h.index
-	j.log(entry.AppendCheckpoint(nil, &entry.Checkpoint{ID: checkpointID, Contents: contents}))
+	j.log(entry.Encode(&entry.Checkpoint{ID: checkpointID, Contents: contents}))
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	own, err := j.Digests(ctx, checkpointID)
@@ -50,7 +50,7 @@ func (j *judged) verdict(change func(*entry.Verdict)) {
 		HasContent: j.own.HasContent, Content: j.own.Content, Agreed: []uint64{1, 2},
 	}
 	change(&v)
-	j.log(entry.AppendVerdict(nil, &v))
+	j.log(entry.Encode(&v))
 }
 
 // A verdict changes neither rows nor digests.
@@ -64,7 +64,7 @@ func TestVerdictChangesNothing(t *testing.T) {
 	if after.Index = before.Index; after != before {
 		t.Errorf("the position was %+v and is %+v", before, after)
 	}
-	j.log(entry.AppendCheckpoint(nil, &entry.Checkpoint{ID: 2, Contents: entry.ContentsAsked}))
+	j.log(entry.Encode(&entry.Checkpoint{ID: 2, Contents: entry.ContentsAsked}))
 	if again, err := j.Digests(context.Background(), 2); err != nil || again != j.own {
 		t.Errorf("the digests were %+v and are %+v (%v)", j.own, again, err)
 	}
@@ -157,9 +157,9 @@ func TestScrubIsComparedWhenItEnds(t *testing.T) {
 	c.cfg.Pacer = NewPacer(1 << 20)
 	c.apply(h.entries)
 	pos := c.Position()
-	c.apply([]entry.Raw{{Index: h.index + 1, Cmd: entry.AppendCheckpoint(nil, &entry.Checkpoint{ID: 1, Contents: entry.ContentsScrubbed})}})
+	c.apply([]entry.Raw{{Index: h.index + 1, Cmd: entry.Encode(&entry.Checkpoint{ID: 1, Contents: entry.ContentsScrubbed})}})
 	v := entry.Verdict{Checkpoint: 1, Revision: pos.Revision, Running: pos.Digest, HasContent: true, Content: [32]byte{1}, Agreed: []uint64{2, 3}}
-	c.apply([]entry.Raw{{Index: h.index + 2, Cmd: entry.AppendVerdict(nil, &v)}})
+	c.apply([]entry.Raw{{Index: h.index + 2, Cmd: entry.Encode(&v)}})
 	select {
 	case f := <-findings:
 		if f.Kind != ByContent {
@@ -223,7 +223,7 @@ func TestLogStandsStillUntilTheFindingIsKept(t *testing.T) {
 	over := make(chan error, 1)
 	at := j.index + 1
 	go func() {
-		err := j.Apply([]entry.Raw{{Index: at, Cmd: entry.AppendCheckpoint(nil, &entry.Checkpoint{ID: 2})}})
+		err := j.Apply([]entry.Raw{{Index: at, Cmd: entry.Encode(&entry.Checkpoint{ID: 2})}})
 		over <- errors.Join(err, j.Sync())
 	}()
 	for range 1000 {
@@ -244,7 +244,7 @@ func TestScrubIsNotForgotten(t *testing.T) {
 	j := newJudged(t, entry.ContentsScrubbed)
 	defer j.close()
 	for i := range uint64(2 * checkpointsKept) {
-		j.log(entry.AppendCheckpoint(nil, &entry.Checkpoint{ID: i + 1}))
+		j.log(entry.Encode(&entry.Checkpoint{ID: i + 1}))
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()

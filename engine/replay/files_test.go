@@ -32,10 +32,10 @@ func TestFilesThatDifferAreReported(t *testing.T) {
 		Callers: []access.Caller{{ID: "ann", Name: "ann", Roles: []string{"clerk"}}, {ID: "root", Name: "root", Roles: []string{access.Admin}}},
 		Roles:   []string{`{"role":"clerk","append":["out"],"files":{"write":["docs/"]}}`},
 	}
-	n.apply(entry.AppendAccess(nil, &entry.Access{TimeMillis: n.now, Version: 1, Table: callers.Append(nil)}))
+	n.apply(entry.Encode(&entry.Access{TimeMillis: n.now, Version: 1, Table: callers.Append(nil)}))
 	n.batch(n.upload("root", "docs/replaced", "old"), n.upload("root", "docs/same", "text"))
 	n.batch(n.upload("ann", "docs/added", "text"), n.upload("ann", "docs/replaced", "newer"))
-	n.apply(entry.AppendLanguage(nil, &entry.Language{TimeMillis: n.now, Version: lang.ServicesVersion}))
+	n.apply(entry.Encode(&entry.Language{TimeMillis: n.now, Version: lang.ServicesVersion}))
 	raw := n.done()
 
 	if r := replayOf(t, raw, Options{Schema: []byte(bank)}).Rehearsal; !r.Equal {

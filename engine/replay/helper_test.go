@@ -120,7 +120,7 @@ func (n *node) schema(text string) {
 		n.t.Fatal(problems)
 	}
 	n.now += 5
-	n.apply(entry.AppendSchema(nil, &entry.Schema{TimeMillis: n.now, Document: doc.Canonical()}))
+	n.apply(entry.Encode(&entry.Schema{TimeMillis: n.now, Document: doc.Canonical()}))
 }
 
 // step makes a step of the schema change in progress. It returns false if there is none.
@@ -131,9 +131,9 @@ func (n *node) step() bool {
 	case c == nil:
 		return false
 	case c.Phase == engine.PhaseBuilding:
-		n.apply(entry.AppendBackfill(nil, &entry.Backfill{TimeMillis: n.now, Change: c.ID, Step: c.Step, Rows: 20}))
+		n.apply(entry.Encode(&entry.Backfill{TimeMillis: n.now, Change: c.ID, Step: c.Step, Rows: 20}))
 	default:
-		n.apply(entry.AppendFinish(nil, &entry.Finish{TimeMillis: n.now, Change: c.ID}))
+		n.apply(entry.Encode(&entry.Finish{TimeMillis: n.now, Change: c.ID}))
 	}
 	return true
 }
@@ -172,10 +172,10 @@ func (n *node) transfer(from, to string, amount int) entry.Item {
 // checkpoint orders a checkpoint, and a verdict that agrees with this replica.
 func (n *node) checkpoint(id uint64, contents entry.Contents) {
 	n.t.Helper()
-	n.apply(entry.AppendCheckpoint(nil, &entry.Checkpoint{ID: id, TimeMillis: n.now, Contents: contents}))
+	n.apply(entry.Encode(&entry.Checkpoint{ID: id, TimeMillis: n.now, Contents: contents}))
 	d, err := n.part.Digests(context.Background(), id)
 	must(n.t, err)
-	n.apply(entry.AppendVerdict(nil, &entry.Verdict{
+	n.apply(entry.Encode(&entry.Verdict{
 		TimeMillis: n.now, Checkpoint: id, Revision: d.Revision, Running: d.Running,
 		HasContent: d.HasContent, Content: d.Content, Agreed: []uint64{1, 2, 3},
 	}))

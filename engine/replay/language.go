@@ -19,10 +19,10 @@ func (h *rehearsal) anticipate(nowMillis int64) error {
 		return err
 	}
 	h.needs = needed
-	if _, err := h.apply(entry.AppendFormat(nil, &entry.Format{TimeMillis: nowMillis, Version: engine.FormatOfLanguage(needed)})); err != nil {
+	if _, err := h.apply(entry.Encode(&entry.Format{TimeMillis: nowMillis, Version: engine.FormatOfLanguage(needed)})); err != nil {
 		return err
 	}
-	return h.applyChange(entry.AppendLanguage(nil, &entry.Language{TimeMillis: nowMillis, Version: needed}))
+	return h.applyChange(entry.Encode(&entry.Language{TimeMillis: nowMillis, Version: needed}))
 }
 
 // neededLanguage returns the first language, from a version on, in which the new schema has the

@@ -27,7 +27,7 @@ func TestAMomentInALogWithWrongClocks(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			m, got := moment{at: c.at}, 0
 			for i, stamp := range c.stamps {
-				cmd := entry.AppendFeed(nil, &entry.Feed{TimeMillis: stamp})
+				cmd := entry.Encode(&entry.Feed{TimeMillis: stamp})
 				for _, rec := range m.next(&recording.Record{Kind: recording.KindEntry, Index: uint64(i + 1), Cmd: cmd}) {
 					if got++; rec.Index != uint64(got) {
 						t.Fatalf("got entry %d, want %d", rec.Index, got)

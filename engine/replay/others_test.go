@@ -23,14 +23,14 @@ procedures:
 `
 
 func (n *node) raise(format uint32) {
-	n.apply(entry.AppendFormat(nil, &entry.Format{TimeMillis: n.now, Version: format}))
+	n.apply(entry.Encode(&entry.Format{TimeMillis: n.now, Version: format}))
 }
 
 func TestMessagesAndDelayedCallsAreRehearsed(t *testing.T) {
 	n := newNode(t)
 	n.record(false)
 	n.raise(engine.NewestFormat)
-	n.apply(entry.AppendBegin(nil, &entry.Begin{TimeMillis: n.now, Revision: 100}))
+	n.apply(entry.Encode(&entry.Begin{TimeMillis: n.now, Revision: 100}))
 	n.schema(paying)
 	n.batch(n.item(`{"procedure": "pay"}`))
 	raw := n.done()
@@ -64,7 +64,7 @@ func TestASchemaMayNeedTheLanguageThatTheGroupGetsLater(t *testing.T) {
 		n.raise(engine.NewestFormat)
 		if switches {
 			for _, version := range []uint32{lang.TypedVersion, lang.NewestVersion} {
-				n.apply(entry.AppendLanguage(nil, &entry.Language{TimeMillis: n.now, Version: version}))
+				n.apply(entry.Encode(&entry.Language{TimeMillis: n.now, Version: version}))
 			}
 			n.schema(withTopic)
 		}

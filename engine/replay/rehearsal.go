@@ -153,14 +153,14 @@ func (h *rehearsal) change(revision uint64, nowMillis int64) error {
 	}
 	h.copy.StandAt(revision, nowMillis)
 	if under, _ := h.copy.Change(); under != nil {
-		if _, err := h.apply(entry.AppendFinish(nil, &entry.Finish{TimeMillis: nowMillis, Change: under.ID, Abandon: true})); err != nil {
+		if _, err := h.apply(entry.Encode(&entry.Finish{TimeMillis: nowMillis, Change: under.ID, Abandon: true})); err != nil {
 			return err
 		}
 	}
 	if err := h.anticipate(nowMillis); err != nil {
 		return err
 	}
-	if err := h.applyChange(entry.AppendSchema(nil, &entry.Schema{TimeMillis: nowMillis, Document: h.document})); err != nil {
+	if err := h.applyChange(entry.Encode(&entry.Schema{TimeMillis: nowMillis, Document: h.document})); err != nil {
 		return err
 	}
 	if err := h.steps(nowMillis); err != nil {
@@ -207,9 +207,9 @@ func (h *rehearsal) steps(nowMillis int64) error {
 			return errors.New("apply the schema: a step of it changes nothing")
 		}
 		id, before = c.ID, *c
-		cmd := entry.AppendFinish(nil, &entry.Finish{TimeMillis: nowMillis, Change: c.ID})
+		cmd := entry.Encode(&entry.Finish{TimeMillis: nowMillis, Change: c.ID})
 		if c.Phase == engine.PhaseBuilding {
-			cmd = entry.AppendBackfill(nil, &entry.Backfill{TimeMillis: nowMillis, Change: c.ID, Step: c.Step})
+			cmd = entry.Encode(&entry.Backfill{TimeMillis: nowMillis, Change: c.ID, Step: c.Step})
 		}
 		if _, err := h.apply(cmd); err != nil {
 			return err

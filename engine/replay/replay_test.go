@@ -161,11 +161,11 @@ func TestVerdictsAreCompared(t *testing.T) {
 	n.record(false)
 	n.schema(bank)
 	n.batch(n.open("alice", 100))
-	n.recorder.Entry(n.index+1, entry.AppendCheckpoint(nil, &entry.Checkpoint{ID: 9, Contents: entry.ContentsScrubbed}))
-	n.recorder.Entry(n.index+2, entry.AppendVerdict(nil, &entry.Verdict{Checkpoint: 9, Revision: 2, Running: n.part.Position().Digest, HasContent: true, Agreed: []uint64{1, 2}, Differed: []uint64{3}}))
+	n.recorder.Entry(n.index+1, entry.Encode(&entry.Checkpoint{ID: 9, Contents: entry.ContentsScrubbed}))
+	n.recorder.Entry(n.index+2, entry.Encode(&entry.Verdict{Checkpoint: 9, Revision: 2, Running: n.part.Position().Digest, HasContent: true, Agreed: []uint64{1, 2}, Differed: []uint64{3}}))
 	n.index += 2
 	n.batch(n.open("bob", 1))
-	n.apply(entry.AppendVerdict(nil, &entry.Verdict{Checkpoint: 9, Differed: []uint64{1, 2}}))
+	n.apply(entry.Encode(&entry.Verdict{Checkpoint: 9, Differed: []uint64{1, 2}}))
 	r := replayOf(t, n.done(), Options{})
 	if r.Equal || r.Compared.Different != 1 || r.Compared.Undecided != 1 || r.Compared.First.What != "content digest" || r.Compared.First.Recorded != strings.Repeat("00", 32) {
 		t.Errorf("%+v, %+v", r.Compared, r.Compared.First)

@@ -206,7 +206,7 @@ func (r *run) newIncarnation() (*Restored, error) {
 	for {
 		pos := r.recorded.Position()
 		next := entry.Incarnation{TimeMillis: r.into.BegunMillis, Number: pos.Incarnation + 1}
-		if _, err := r.recorded.apply(entry.Raw{Index: pos.Index + 1, Cmd: entry.AppendIncarnation(nil, &next)}); err != nil {
+		if _, err := r.recorded.apply(entry.Raw{Index: pos.Index + 1, Cmd: entry.Encode(&next)}); err != nil {
 			return nil, err
 		}
 		if next.Number >= r.into.Incarnation {

@@ -22,10 +22,10 @@ func TestARestoredGroupIsOfItsNewCluster(t *testing.T) {
 	first := n.open("alice", 100)
 	n.batch(first, n.open("bob", 100))
 	closed := access.Table{On: true}
-	n.apply(entry.AppendAccess(nil, &entry.Access{TimeMillis: n.now, Version: 9_000_000, Table: closed.Append(nil)}))
-	n.apply(entry.AppendSettings(nil, &entry.Settings{TimeMillis: n.now, Version: 9_000_001, KeyRetentionMillis: 7 * 86_400_000}))
-	n.apply(entry.AppendAssign(nil, &entry.Assign{TimeMillis: n.now, Task: "primary", Holder: 4711, Epoch: 1, Reason: entry.ReasonNormal, Text: "x"}))
-	n.apply(entry.AppendVerdict(nil, &entry.Verdict{TimeMillis: n.now, Checkpoint: 5, Differed: []uint64{1, 2}}))
+	n.apply(entry.Encode(&entry.Access{TimeMillis: n.now, Version: 9_000_000, Table: closed.Append(nil)}))
+	n.apply(entry.Encode(&entry.Settings{TimeMillis: n.now, Version: 9_000_001, KeyRetentionMillis: 7 * 86_400_000}))
+	n.apply(entry.Encode(&entry.Assign{TimeMillis: n.now, Task: "primary", Holder: 4711, Epoch: 1, Reason: entry.ReasonNormal, Text: "x"}))
+	n.apply(entry.Encode(&entry.Verdict{TimeMillis: n.now, Checkpoint: 5, Differed: []uint64{1, 2}}))
 	n.record(true)
 	raw := n.done()
 
@@ -86,7 +86,7 @@ func TestALaterFormatIsNotRestored(t *testing.T) {
 		if !whole {
 			n.record(true)
 		}
-		n.apply(entry.AppendFormat(nil, &entry.Format{TimeMillis: n.now, Version: 2}))
+		n.apply(entry.Encode(&entry.Format{TimeMillis: n.now, Version: 2}))
 		if whole {
 			n.record(true)
 		}

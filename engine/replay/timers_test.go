@@ -30,7 +30,7 @@ schedules:
 // recordedTimers records a schema with timers and five seconds of their work.
 func recordedTimers(t *testing.T) []byte {
 	n := newNode(t)
-	n.apply(entry.AppendFormat(nil, &entry.Format{TimeMillis: n.now, Version: engine.NewestFormat}))
+	n.apply(entry.Encode(&entry.Format{TimeMillis: n.now, Version: engine.NewestFormat}))
 	n.record(true)
 	n.schema(ticking)
 	operate := func(op program.Typed) {

@@ -64,7 +64,7 @@ func (g *group) setSchema(document string) {
 	if problems != nil {
 		g.Fatal(problems)
 	}
-	g.apply(entry.AppendSchema(nil, &entry.Schema{Origin: entry.Origin{Proposer: 1, Sequence: g.index + 1}, Document: doc.Canonical(), TimeMillis: 1}))
+	g.apply(entry.Encode(&entry.Schema{Origin: entry.Origin{Proposer: 1, Sequence: g.index + 1}, Document: doc.Canonical(), TimeMillis: 1}))
 }
 
 func (g *group) apply(cmd []byte) {

@@ -69,7 +69,7 @@ type group struct {
 func newGroup(t testing.TB, topics string) *group {
 	g := &group{t: t, env: must(lang.NewEnv()), disk: newDisk(t), now: 1_800_000_000_000}
 	g.Machine = must(engine.Open(g.disk, engine.Options{Everyone: true, Env: g.env}))
-	g.apply(entry.AppendFormat(nil, &entry.Format{TimeMillis: g.now, Version: engine.FormatServices}))
+	g.apply(entry.Encode(&entry.Format{TimeMillis: g.now, Version: engine.FormatServices}))
 	g.declare(topics)
 	return g
 }
@@ -77,7 +77,7 @@ func newGroup(t testing.TB, topics string) *group {
 func (g *group) declare(topics string) {
 	doc, problems := schema.Parse([]byte("tables: {t: {columns: {id: {type: int}}, key: [id]}}\ntopics: {" + topics + "}"))
 	same(g.t, "problems", problems, nil)
-	same(g.t, "refusal", g.apply(entry.AppendSchema(nil, &entry.Schema{TimeMillis: g.now, Document: doc.Canonical()})).Message, "")
+	same(g.t, "refusal", g.apply(entry.Encode(&entry.Schema{TimeMillis: g.now, Document: doc.Canonical()})).Message, "")
 }
 
 func (g *group) apply(cmd []byte) outcome.Outcome {

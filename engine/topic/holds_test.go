@@ -20,7 +20,7 @@ func guardedGroup(t testing.TB, topics string) *group {
 }
 
 func (g *group) raise() {
-	g.apply(entry.AppendFormat(nil, &entry.Format{TimeMillis: g.now, Version: engine.FormatGuards}))
+	g.apply(entry.Encode(&entry.Format{TimeMillis: g.now, Version: engine.FormatGuards}))
 }
 
 func (g *group) prepare(attempt string, p program.Typed) {

@@ -10,7 +10,7 @@ import (
 )
 
 func (g *group) recover() {
-	g.apply(entry.AppendIncarnation(nil, &entry.Incarnation{TimeMillis: g.now, Number: g.Position().Incarnation + 1}))
+	g.apply(entry.Encode(&entry.Incarnation{TimeMillis: g.now, Number: g.Position().Incarnation + 1}))
 }
 
 func (g *group) appendOne(value string) uint64 {
@@ -62,7 +62,7 @@ func TestANamesakeHasOtherOffsets(t *testing.T) {
 		g = &group{t: t, env: g.env, disk: newDisk(t), now: g.now}
 		g.Machine = must(engine.Open(g.disk, engine.Options{Everyone: true, Env: g.env}))
 		g.raise()
-		g.apply(entry.AppendBegin(nil, &entry.Begin{TimeMillis: g.now, Revision: revision}))
+		g.apply(entry.Encode(&entry.Begin{TimeMillis: g.now, Revision: revision}))
 		g.declare("jobs: {}")
 		same(t, "exact in JavaScript", g.appendOne("3") < 1<<53, true)
 		same(t, "a new group", []string{g.resume(0), g.resume(1)}, []string{"3", "break 3"})

@@ -28,7 +28,7 @@ func TestTheLastErrorOfAPushEndsWithItsPause(t *testing.T) {
 		"an older fork":   {engine.FormatFiles, &topic.Push{}, fork, "broken"},
 	} {
 		g := newGroup(t, "jobs: {}")
-		g.apply(entry.AppendFormat(nil, &entry.Format{TimeMillis: g.now, Version: c.format}))
+		g.apply(entry.Encode(&entry.Format{TimeMillis: g.now, Version: c.format}))
 		g.consume(topic.Config{Push: c.push})
 		g.send(1, "", "1")
 		g.failAll(g.receive(1))

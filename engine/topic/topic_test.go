@@ -106,7 +106,7 @@ func TestUnreadMessagesStayUntilTheTopicIsFull(t *testing.T) {
 
 func TestIDsAreKeptLikeThoseOfTransactions(t *testing.T) {
 	g := newGroup(t, "jobs: {}")
-	g.apply(entry.AppendSettings(nil, &entry.Settings{TimeMillis: g.now, Version: 1, KeyRetentionMillis: 60 * second}))
+	g.apply(entry.Encode(&entry.Settings{TimeMillis: g.now, Version: 1, KeyRetentionMillis: 60 * second}))
 	d := topic.Draft{ID: "a", Value: []byte("1")}
 	op := topic.Append("jobs", []topic.Draft{d, d})
 	same(t, "result", result[topic.Appended](g, op), topic.Appended{Appended: 1, Duplicates: 1, ID: "a"})
@@ -174,7 +174,7 @@ func TestOldReceiptsAreLost(t *testing.T) {
 	for name, event := range map[string]func(*group){
 		"seek": func(g *group) { g.do(topic.Seek(worker, topic.From{})) },
 		"recovery": func(g *group) {
-			g.apply(entry.AppendIncarnation(nil, &entry.Incarnation{TimeMillis: g.now, Number: 1}))
+			g.apply(entry.Encode(&entry.Incarnation{TimeMillis: g.now, Number: 1}))
 		},
 		"new consumer": func(g *group) {
 			g.do(topic.DeleteConsumer(worker))
@@ -207,7 +207,7 @@ func TestAForkPausesPushConsumers(t *testing.T) {
 func TestOnlyOwnOperationsNeedNoRights(t *testing.T) {
 	g := newGroup(t, "jobs: {}")
 	table := access.Table{On: true, Callers: []access.Caller{{ID: "app", Name: "app", Roles: []string{access.Reader}}}}
-	g.apply(entry.AppendAccess(nil, &entry.Access{TimeMillis: g.now, Version: 1, Table: table.Append(nil)}))
+	g.apply(entry.Encode(&entry.Access{TimeMillis: g.now, Version: 1, Table: table.Append(nil)}))
 	for _, op := range []program.Typed{topic.Append("jobs", copies(1, "", "1")), topic.PutConsumer(worker, topic.Config{}, topic.From{}), topic.Receive(worker, 1, 0)} {
 		for _, g.caller = range []string{"app", ""} {
 			same(t, "code", g.try(op).Code, access.Code)

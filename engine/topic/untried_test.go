@@ -10,7 +10,7 @@ import (
 
 func TestReceiveUntriedPassesOverRepeatsAndKeepsTheOrderOfKeys(t *testing.T) {
 	g := newGroup(t, "jobs: {}")
-	g.apply(entry.AppendFormat(nil, &entry.Format{TimeMillis: g.now, Version: engine.FormatGuards}))
+	g.apply(entry.Encode(&entry.Format{TimeMillis: g.now, Version: engine.FormatGuards}))
 	g.consume(topic.Config{})
 	untried := func(want ...string) {
 		t.Helper()

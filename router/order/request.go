@@ -124,7 +124,7 @@ func rawForm(r *Request) (entry.Kind, []byte) {
 	if r.Command == nil {
 		return entry.KindBatch, nil
 	}
-	raw := r.Command.AppendEntry(nil)
+	raw := entry.Encode(r.Command)
 	return entry.KindOf(raw), raw
 }
 

@@ -54,13 +54,13 @@ func newReplica(env *lang.Env, under *underTest, s stamp) (*replica, error) {
 	r := &replica{env: env, store: st, stamp: s}
 	r.machine, err = engine.Open(memory{st}, engine.Options{Local: session, Env: env, Trace: r.onTrace})
 	if err == nil && (under.initial || len(under.compiled.Topics) > 0 || under.compiled.MakesCalls() || under.compiled.ExpiresRows()) {
-		_, err = r.order(entry.AppendFormat(nil, &entry.Format{Origin: r.origin(), TimeMillis: s.millis, Version: engine.NewestFormat}))
+		_, err = r.order(entry.Encode(&entry.Format{Origin: r.origin(), TimeMillis: s.millis, Version: engine.NewestFormat}))
 	} else if err == nil && under.language != env.Version() {
-		_, err = r.order(entry.AppendLanguage(nil, &entry.Language{Origin: r.origin(), TimeMillis: s.millis, Version: under.language}))
+		_, err = r.order(entry.Encode(&entry.Language{Origin: r.origin(), TimeMillis: s.millis, Version: under.language}))
 	}
 	if err == nil {
 		e := entry.Schema{Origin: r.origin(), TimeMillis: s.millis, Document: under.doc.Canonical()}
-		_, err = r.order(entry.AppendSchema(nil, &e))
+		_, err = r.order(entry.Encode(&e))
 	}
 	if err != nil {
 		return nil, errors.Join(err, st.Close())
@@ -139,7 +139,7 @@ func (r *replica) introduce(by identity) error {
 	}
 	r.known++
 	t := access.Table{Callers: []access.Caller{{ID: callerToken, Name: by.name, Roles: by.roles}}}
-	_, err := r.order(entry.AppendAccess(nil, &entry.Access{Origin: r.origin(), TimeMillis: r.stamp.millis, Version: r.known, Table: t.Append(nil)}))
+	_, err := r.order(entry.Encode(&entry.Access{Origin: r.origin(), TimeMillis: r.stamp.millis, Version: r.known, Table: t.Append(nil)}))
 	return err
 }
 
@@ -200,7 +200,7 @@ func (r *replica) emitted(revision uint64) (list []message, err error) {
 func (r *replica) assign(task string) error {
 	r.epoch++
 	a := entry.Assign{Origin: r.origin(), TimeMillis: r.stamp.millis, Task: task, Holder: session, Epoch: r.epoch, Reason: entry.ReasonNormal}
-	v, err := r.order(entry.AppendAssign(nil, &a))
+	v, err := r.order(entry.Encode(&a))
 	if err == nil && !v.Outcome.Committed {
 		err = fmt.Errorf("assigning %s: %s", task, v.Outcome.Message)
 	}

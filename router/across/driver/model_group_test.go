@@ -102,8 +102,8 @@ func newEngines(bug modelBug) *engines {
 		panic(fmt.Sprint(problems))
 	}
 	store, now := mapStore{}, millisAt(0)
-	e.apply(store, entry.AppendFormat(nil, &entry.Format{TimeMillis: now, Version: engine.FormatServices}))
-	e.apply(store, entry.AppendSchema(nil, &entry.Schema{TimeMillis: now, Document: doc.Canonical()}))
+	e.apply(store, entry.Encode(&entry.Format{TimeMillis: now, Version: engine.FormatServices}))
+	e.apply(store, entry.Encode(&entry.Schema{TimeMillis: now, Document: doc.Canonical()}))
 	e.compiled = must(engine.OpenView(store, nil, e.env)).Compiled()
 	insert := e.typed([]byte(`{"steps": [{"insert": {"table": "cells", "row": {"id": 0, "text": "''"}}}]}`))
 	e.order(store, itemOf(insert, "insert"), 0)

@@ -106,7 +106,7 @@ func (rc *Reconciler) finishState(ctx context.Context, g catalog.Group) (index u
 		}
 		begin := entry.Incarnation{TimeMillis: rc.Self.Clock.Now().UnixMilli(), Number: g.Incarnation}
 		next := max(last, part.Position().Index) + 1
-		if err := part.Apply([]entry.Raw{{Index: next, Cmd: entry.AppendIncarnation(nil, &begin)}}); err != nil {
+		if err := part.Apply([]entry.Raw{{Index: next, Cmd: entry.Encode(&begin)}}); err != nil {
 			return 0, err
 		}
 	}
