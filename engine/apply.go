@@ -181,7 +181,7 @@ func (m *Machine) executeNew(b *entry.Batch, it *entry.Item, g *guess, wanted bo
 	m.parts.begin()
 	o, done := m.adoptGuess(g)
 	if !done {
-		prog, params, ok := bind(m.compiled, it)
+		prog, params, ok := m.bind(m.compiled, it)
 		if !ok || m.format < m.formatFor(prog) {
 			return outcome.Reply{Kind: outcome.StaleSchema}, nil
 		}
@@ -222,7 +222,7 @@ func (m *Machine) executeNew(b *entry.Batch, it *entry.Item, g *guess, wanted bo
 // must be enforced here. The item is skipped like one that was typed against another
 // schema: it gets no revision and no outcome on any replica, and the router that types
 // the document again rejects it for good.
-func bind(c *program.Compiled, it *entry.Item) (*program.Program, value.Value, bool) {
+func (e *executor) bind(c *program.Compiled, it *entry.Item) (*program.Program, value.Value, bool) {
 	var prog *program.Program
 	if it.Proc >= 0 {
 		if int(it.Proc) >= len(c.Procs) {
@@ -230,7 +230,7 @@ func bind(c *program.Compiled, it *entry.Item) (*program.Program, value.Value, b
 		}
 		prog = c.Procs[it.Proc]
 	} else {
-		p, refusal := c.Inline(it.Source)
+		p, refusal := e.subjects.compile(c, it.Source)
 		if refusal != nil {
 			return nil, value.Value{}, false
 		}

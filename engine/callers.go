@@ -136,7 +136,7 @@ func (e *executor) runAs(by asker, it *entry.Item, prog *program.Program) (value
 		e.asker, e.asker.inline = by, prog.Name == ""
 	}
 	rows := program.State(e)
-	if by.judge != nil && (prog.Operation == nil || !prog.Operation.Own) {
+	if by.judge != nil {
 		pass, abort := by.admit(prog, e.frame.Slots[0], &e.meter)
 		if abort != nil {
 			return value.Value{}, abort, nil

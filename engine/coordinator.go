@@ -18,9 +18,9 @@ type coordinatorHost struct {
 
 func coordinatorSubject() subject {
 	return subject{
-		name: "coordinator", since: FormatServices, spaces: []byte{keyspace.Across}, guarded: true, passesMarks: endsBarriers,
+		name: "coordinator", since: FormatServices, spaces: []byte{keyspace.Across}, operations: coordinator.Operations(), passesMarks: endsBarriers,
 		run: func(m *Machine, c *opCall) (value.Value, *program.Abort, error) {
-			result, err := m.coordinator.Run(c.Name, c.params)
+			result, err := m.coordinator.Run(c.Name, c.Params)
 			return m.endOperation(result, 0, err)
 		},
 		load: func(m *Machine) error {

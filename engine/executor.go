@@ -31,7 +31,7 @@ type executor struct {
 
 	// These are empty in speculation, which runs no operations.
 	machine     *Machine
-	subjects    []subject
+	subjects    subjectTable
 	call        opCall // of the present item
 	coordinator coordinator.Coordinator
 
@@ -68,12 +68,15 @@ func (e *executor) attempt(b *entry.Batch, it *entry.Item, prog *program.Program
 	var abort *program.Abort
 	var err error
 	if prog.Operation != nil {
-		e.call = opCall{Operation: prog.Operation, entry: b, item: it, params: params, nowMillis: nowMillis, judgedAt: judged}
+		e.call = opCall{
+			Invocation: program.Invocation{Operation: prog.Operation, Params: params, Caller: it.ID.Caller, Revision: e.revision, NowMillis: nowMillis},
+			entry:      b, item: it, judgedAt: judged,
+		}
 	}
-	switch s := e.subjectOf(prog); {
+	switch {
 	case prog.Over != nil:
 		result, abort, err = e.runOver(b, it, prog.Over, nowMillis, judged)
-	case s != nil && !s.guarded:
+	case prog.Operation != nil && prog.Operation.Own: // the group needs no rights
 		result, abort, err = e.runOperation(prog)
 	default:
 		result, abort, err = e.runFor(it, prog, judged)

@@ -148,7 +148,7 @@ func (m *Machine) mustSkip() bool {
 func (m *Machine) skip(it *entry.Item, prog *program.Program) (outcome.Reply, error) {
 	m.rows.Begin()
 	m.emitted.Reset()
-	if s := m.subjectOf(prog); s != nil && s.skipped != nil {
+	if s := m.subjects.of(prog); s != nil && s.skipped != nil {
 		if err := s.skipped(m); err != nil {
 			return outcome.Reply{}, err
 		}

@@ -14,7 +14,7 @@ import (
 
 func fileSubject() subject {
 	return subject{
-		name: "file", since: FormatFiles, spaces: []byte{file.Space, file.PieceSpace}, guarded: true,
+		name: "file", since: FormatFiles, spaces: []byte{file.Space, file.PieceSpace}, operations: file.Operations(),
 		run:       func(m *Machine, c *opCall) (value.Value, *program.Abort, error) { return m.endOperation(m.runFile(c)) },
 		load:      (*Machine).loadFiles,
 		forked:    (*Machine).keepExpiredFiles,
@@ -56,7 +56,7 @@ func (h fileHost) Emit(topic string, v value.Value) error { return h.m.Emit(topi
 
 // runFile executes an operation of files. Speculation never does.
 func (m *Machine) runFile(c *opCall) (value.Value, uint64, error) {
-	env := file.Env{Caller: c.item.ID.Caller, Revision: m.revision, NowMillis: m.nowMillis}
+	env := file.Env{Caller: c.Caller, Revision: m.revision, NowMillis: m.nowMillis}
 	if m.format >= FormatGuards {
 		paused, err := pausedIn(overlayRecords{&m.executor})()
 		if err != nil {
@@ -64,7 +64,7 @@ func (m *Machine) runFile(c *opCall) (value.Value, uint64, error) {
 		}
 		env.RetiresByFolder, env.Seals, env.KeepsExpired = true, true, paused
 	}
-	result, cost, err := file.Run(fileHost{overlayRecords{&m.executor}, m}, env, c.Operation, c.params)
+	result, cost, err := file.Run(fileHost{overlayRecords{&m.executor}, m}, env, c.Operation, c.Params)
 	if err != nil {
 		return result, cost, err
 	}
@@ -92,7 +92,7 @@ func (m *Machine) loadFiles() error {
 }
 
 // Files reads the files of the view. It checks no rights.
-func (v *View) Files() *file.Reader { return &file.Reader{Source: viewRecords{v.reader}} }
+func (v *View) Files() *file.Reader { return &file.Reader{Source: v.Records()} }
 
 // pieceTableEnd is TableEnd for a piece. Large contents that are uploaded at the same time get
 // SSTables of their own, or each new SSTable would overlap the earlier ones of the other content.

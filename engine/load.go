@@ -19,7 +19,7 @@ func Open(store keyspace.Store, opt Options) (*Machine, error) {
 	m := &Machine{opt: opt, store: &asyncStore{Store: store}, batch: store.NewBatch()}
 	m.rows.Init(m.store, store, opt.memory())
 	m.executor.init(&m.tasks, &m.access, &m.drops, opt.Trace)
-	m.machine, m.subjects = m, subjects()
+	m.machine, m.subjects = m, subjects
 	m.parts.retention = &m.retention
 	m.speculation.init(opt.Cores, m)
 	if err := errors.Join(m.load(), m.eachSubject(func(s *subject) func(*Machine) error { return s.load })); err != nil {

@@ -13,7 +13,7 @@ import (
 
 func lossSubject() subject {
 	return subject{
-		name: "loss", since: FormatServices, guarded: true, passesMarks: endsBarriers,
+		name: "loss", since: FormatServices, operations: participant.LossOperations(), passesMarks: endsBarriers,
 		run: func(m *Machine, c *opCall) (value.Value, *program.Abort, error) {
 			return m.endOperation(value.Value{}, 0, m.runLoss(c.Name))
 		},

@@ -40,9 +40,9 @@ type partItem struct {
 
 func partSubject() subject {
 	return subject{
-		name: "part", since: FormatServices, spaces: []byte{keyspace.Parts}, passesMarks: endsBarriers,
+		name: "part", since: FormatServices, spaces: []byte{keyspace.Parts}, operations: participant.Operations(), passesMarks: endsBarriers,
 		run: func(m *Machine, c *opCall) (value.Value, *program.Abort, error) {
-			return m.runPart(c.entry, c.Operation, c.nowMillis, c.judgedAt)
+			return m.runPart(c.entry, c.Operation, c.NowMillis, c.judgedAt)
 		},
 		load:   func(m *Machine) error { return m.parts.load(m.store) },
 		forked: (*Machine).discardParts,
@@ -85,7 +85,7 @@ func (e *executor) preparePart(b *entry.Batch, request *participant.Prepare, now
 		return result, abort, err
 	}
 	it := request.Item()
-	prog, params, ok := bind(e.machine.compiled, it)
+	prog, params, ok := e.bind(e.machine.compiled, it)
 	if !ok || prog.Operation != nil || prog.Over != nil || prog.ImportsInto() != nil {
 		return result, partAbort(program.CodeInvalid, "a part must be a procedure or steps that fit the group's schema"), nil
 	}

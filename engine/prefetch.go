@@ -64,7 +64,7 @@ func (m *Machine) uncachedKeys() [][]byte {
 		if it.Proc < 0 || len(it.Params) > keys.MaxKey {
 			continue // binding it twice would cost more than a read
 		}
-		prog, params, ok := bind(m.compiled, it)
+		prog, params, ok := m.bind(m.compiled, it)
 		if !ok {
 			continue
 		}

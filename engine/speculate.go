@@ -152,7 +152,7 @@ func (m *Machine) speculateItems(e *executor, b *entry.Batch, wanted bool) {
 
 // guess executes an item, keeps the result in g, and undoes the item's changes.
 func (e *executor) guess(g *guess, c *program.Compiled, b *entry.Batch, it *entry.Item, nowMillis int64, wanted bool) {
-	prog, params, ok := bind(c, it)
+	prog, params, ok := e.bind(c, it)
 	if !ok || prog.Scans || prog.ImportsInto() != nil || prog.Operation != nil || prog.UsesTopics() || prog.UsesTimers {
 		return
 	}

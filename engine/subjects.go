@@ -7,18 +7,32 @@ import (
 	"lockstep/engine/entry"
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
+	"lockstep/engine/record"
 	"lockstep/engine/schema"
 	"lockstep/engine/value"
 )
 
+// subjects has a row for each kind of replicated state. It is read-only. The digest depends on the
+// order of their writes, so a new row goes last. Most need only a line:
+//
+//	{name: "tally", since: FormatGuards, spaces: []byte{tally.Space}, operations: tally.Operations(), run: onRecords(tally.Run)},
+var subjects = subjectTable{
+	partSubject(),
+	lossSubject(),
+	coordinatorSubject(),
+	topicSubject(),
+	timerSubject(),
+	fileSubject(),
+}
+
 // subject is a kind of replicated state that changes through operations. Its row says what it does
 // at each event of its group, so that no event has to know the subjects.
 type subject struct {
-	name    string // "topic", as in "topic.append"
-	since   uint32 // the first format with its operations
-	spaces  []byte // first bytes of the keys that only this subject has
-	guarded bool   // runFor checks the caller first
-	run     func(*Machine, *opCall) (value.Value, *program.Abort, error)
+	name       string // "topic", as in "topic.append"
+	since      uint32 // the first format with its operations
+	spaces     []byte // first bytes of the keys that only this subject has
+	operations program.Operations
+	run        func(*Machine, *opCall) (value.Value, *program.Abort, error)
 	// passesMarks selects the operations that no barrier holds; nil: none.
 	passesMarks func(operation string) bool
 
@@ -33,6 +47,15 @@ type subject struct {
 	bulk       *bulkSpace
 }
 
+// onRecords returns run for a subject that needs nothing but its records. f returns the result
+// and its cost. An error that is a *program.Abort is the outcome and undoes the writes. Any other
+// stops the replica.
+func onRecords(f func(record.Store, *program.Invocation) (result value.Value, cost uint64, err error)) func(*Machine, *opCall) (value.Value, *program.Abort, error) {
+	return func(m *Machine, c *opCall) (value.Value, *program.Abort, error) {
+		return m.endOperation(f(overlayRecords{&m.executor}, &c.Invocation))
+	}
+}
+
 // bulkSpace is a key space with large values that are written in key order, such as the content of files.
 type bulkSpace struct {
 	space byte
@@ -44,7 +67,7 @@ type bulkSpace struct {
 
 // bulkSpaces returns those of all subjects, in key order.
 func bulkSpaces() (all []*bulkSpace) {
-	for _, s := range subjects() {
+	for _, s := range subjects {
 		if s.bulk != nil {
 			all = append(all, s.bulk)
 		}
@@ -55,40 +78,57 @@ func bulkSpaces() (all []*bulkSpace) {
 // endsBarriers is passesMarks for the subjects that prepare and decide parts.
 func endsBarriers(string) bool { return true }
 
-// subjects returns all subjects. The digest depends on the order of their writes, so a new one goes last.
-func subjects() []subject {
-	return []subject{partSubject(), lossSubject(), coordinatorSubject(), topicSubject(), timerSubject(), fileSubject()}
-}
-
 // opCall is an operation in its entry.
 type opCall struct {
-	*program.Operation
-	entry     *entry.Batch
-	item      *entry.Item
-	params    value.Value
-	nowMillis int64 // tx.now
-	judgedAt  int64 // the time by which tokens expire
+	program.Invocation
+	entry    *entry.Batch
+	item     *entry.Item
+	judgedAt int64 // the time by which tokens expire
 }
 
-// subjectOf returns the subject of an operation, or nil for any other program.
-func (e *executor) subjectOf(prog *program.Program) *subject {
+type subjectTable []subject
+
+// of returns the subject of an operation, or nil for any other program.
+func (t subjectTable) of(prog *program.Program) *subject {
 	if prog.Operation == nil {
 		return nil
 	}
 	name := prog.Operation.Subject()
-	for i := range e.subjects {
-		if e.subjects[i].name == name {
-			return &e.subjects[i]
+	for i := range t {
+		if t[i].name == name {
+			return &t[i]
 		}
 	}
 	return nil
 }
 
+// operation returns the declaration of an operation.
+func (t subjectTable) operation(name string) (program.OperationType, bool) {
+	for i := range t {
+		if declared, ok := t[i].operations[name]; ok {
+			return declared, true
+		}
+	}
+	return program.OperationType{}, false
+}
+
+func (t subjectTable) compile(c *program.Compiled, source []byte) (*program.Program, *program.Refusal) {
+	if program.IsOperation(source) {
+		return c.CompileOperation(source, t.operation)
+	}
+	return c.Inline(source)
+}
+
+// CompileSource compiles the source of an item, which may be that of an operation.
+func CompileSource(c *program.Compiled, source []byte) (*program.Program, *program.Refusal) {
+	return subjects.compile(c, source)
+}
+
 // formatFor returns the first format that can execute a program.
 func (e *executor) formatFor(prog *program.Program) uint32 {
-	switch s := e.subjectOf(prog); {
+	switch s := e.subjects.of(prog); {
 	case s != nil:
-		return max(s.since, prog.Operation.Format)
+		return max(s.since, prog.Operation.Since)
 	case prog.UsesTimers:
 		return FormatTimers
 	case prog.ImportsInto() != nil, prog.Over != nil:
@@ -99,7 +139,7 @@ func (e *executor) formatFor(prog *program.Program) uint32 {
 
 // runOperation passes the present item's operation to its subject.
 func (e *executor) runOperation(prog *program.Program) (value.Value, *program.Abort, error) {
-	s := e.subjectOf(prog)
+	s := e.subjects.of(prog)
 	if s == nil {
 		return value.Value{}, nil, fmt.Errorf("%w: operation %s has no subject", ErrInternal, prog.Operation.Name)
 	}
@@ -147,7 +187,7 @@ func (m *Machine) adaptSubjects(old *program.Compiled) {
 
 // dependants asks all subjects what a successor of the view's schema would destroy or break.
 func (v *View) dependants(next *program.Compiled, stop <-chan struct{}) (all []schema.Dependant, err error) {
-	for _, s := range subjects() {
+	for _, s := range subjects {
 		if s.dependants == nil || v.compiled == nil {
 			continue
 		}

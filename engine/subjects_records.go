@@ -32,6 +32,9 @@ func (e *executor) appendRecords(dst []byte) []byte {
 	return dst
 }
 
+// Records reads the records of all subjects. It checks no rights.
+func (v *View) Records() record.Source { return viewRecords{v.reader} }
+
 // viewRecords reads the records of operations from a snapshot.
 type viewRecords struct{ reader keyspace.Reader }
 

@@ -20,12 +20,12 @@ func senderCost(stored string) uint64 { return uint64(len(stored)) / 4 }
 
 func timerSubject() subject {
 	return subject{
-		name: "timer", since: FormatTimers, spaces: []byte{timer.Space},
+		name: "timer", since: FormatTimers, spaces: []byte{timer.Space}, operations: timer.Operations(),
 		run: func(m *Machine, c *opCall) (value.Value, *program.Abort, error) {
 			if c.Name == "timer.retry" || c.Name == "timer.forget" {
-				m.parts.timer(c.params.Field(0).Str())
+				m.parts.timer(c.Params.Field(0).Str())
 			}
-			result, err := timer.Execute(timerHost{&m.executor, c}, c.Operation, c.params)
+			result, err := timer.Execute(timerHost{&m.executor, c}, c.Operation, c.Params)
 			if err == nil {
 				err = m.loadFiles() // they share the pause
 			}
@@ -83,7 +83,7 @@ func (h timerHost) Make(c *program.Call) (end timer.Attempt, err error) {
 	e, before, spent := h.executor, h.savepoint(), h.meter.Used
 	prog, params, abort := e.machine.compiled.Bind(c)
 	if end.Abort = abort; abort == nil {
-		e.prepare(h.entry, h.item, prog, params, h.nowMillis)
+		e.prepare(h.entry, h.item, prog, params, h.NowMillis)
 		e.tx.Due, _ = value.TimestampOfMillis(c.DueMillis)
 		if end.Abort, err = h.runCall(c.Sender, prog); err != nil {
 			return end, err
@@ -222,5 +222,5 @@ func (m *Machine) Agenda(nowMillis int64, maxCalls int) (timer.Agenda, error) {
 
 // Timers reads the schedules and delayed calls of the view. It checks no rights.
 func (v *View) Timers() *timer.Reader {
-	return &timer.Reader{Source: viewRecords{v.reader}, Schema: v.compiled, KeepsClocks: v.pos.Format >= FormatGuards}
+	return &timer.Reader{Source: v.Records(), Schema: v.compiled, KeepsClocks: v.pos.Format >= FormatGuards}
 }

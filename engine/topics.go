@@ -18,16 +18,16 @@ const readingMillis = 60 * 60 * 1000
 
 func topicSubject() subject {
 	return subject{
-		name: "topic", since: FormatServices, spaces: []byte{keyspace.Messages, keyspace.Topics}, guarded: true,
+		name: "topic", since: FormatServices, spaces: []byte{keyspace.Messages, keyspace.Topics}, operations: topic.Operations(),
 		// A worker gives up if it can't extend its lease, and a longer lease changes nothing that a cut needs.
 		passesMarks: func(operation string) bool { return operation == "topic.extend" },
 		run: func(m *Machine, c *opCall) (value.Value, *program.Abort, error) {
 			if m.parts.checked {
-				for _, key := range topic.Disturbs(c.Operation, c.params) {
+				for _, key := range topic.Disturbs(c.Operation, c.Params) {
 					m.parts.Disturb(key)
 				}
 			}
-			return m.endOperation(topic.Run(overlayRecords{&m.executor}, m.topicEnv(), c.Operation, c.params))
+			return m.endOperation(topic.Run(overlayRecords{&m.executor}, m.topicEnv(), c.Operation, c.Params))
 		},
 		load: func(m *Machine) error {
 			m.topics.paused = pausedIn(overlayRecords{&m.executor})
@@ -91,8 +91,8 @@ func (m *Machine) topicEnv() topic.Env {
 // Topics reads the topics and consumers of the view. It checks no rights.
 func (v *View) Topics() *topic.Reader {
 	env := topicEnvAt(v.pos, &v.retention, v.compiled, v.feed.GroupStart)
-	env.Paused = pausedIn(viewRecords{v.reader}) // in older formats too, so that no housekeeping is due
-	return topic.NewReader(viewRecords{v.reader}, env)
+	env.Paused = pausedIn(v.Records()) // in older formats too, so that no housekeeping is due
+	return topic.NewReader(v.Records(), env)
 }
 
 // Append appends the message of an emit step to a declared topic.

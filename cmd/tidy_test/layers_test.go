@@ -127,10 +127,7 @@ var layers = []string{
 	"engine/dedup",
 	"engine/overlay",
 	"engine/across/coordinator",
-	"engine/across/participant",
-	"engine/topic",
-	"engine/timer",
-	"engine/file",
+	"engine/...", // the subjects, such as engine/topic, and any other package that has no line
 	"engine/access",
 	"engine/program",
 	"engine/keyspace",

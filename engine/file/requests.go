@@ -12,6 +12,20 @@ const (
 	opHousekeep = "file.housekeep"
 )
 
+// Operations declares the operations of files. Their target is a path.
+func Operations() program.Operations {
+	return program.Operations{
+		opWrite:     {Targets: 1, Uses: usesFile, Uncached: true, Params: []program.Param{program.BytesParam("data"), program.StringParam("key"), program.BytesParam("step")}},
+		opRemove:    {Targets: 1, Uses: usesFile, Uncached: true, Params: []program.Param{program.BytesParam("only")}},
+		opCancel:    {Targets: 1, Uses: usesFile, Since: 7, Uncached: true, Params: []program.Param{program.StringParam("key"), program.BoolParam("own"), program.StringParam("owner")}},
+		opHousekeep: {Uncached: true},
+	}
+}
+
+func usesFile(targets []string) []program.Use {
+	return []program.Use{{Step: program.OperationStep, File: targets[0], Right: program.FileWrite, Writes: true}}
+}
+
 // The codes of operations that abort. They had no effect.
 const (
 	CodeUnknown  = "unknown_file"

@@ -19,7 +19,8 @@ const (
 	Topics   = 0x0b // counters, ids and consumers by topic
 	Parts    = 0x0c // prepared parts of transactions across groups, and their receipts
 	Across   = 0x0d // transactions across groups that this group coordinates
-	// Later subjects declare their spaces in their own packages, from 0x0e on.
+	// Later subjects declare their spaces in their own packages, from 0x0e on. A test of
+	// engine names the next free one.
 
 	End = 0xff // comes after every space
 )

@@ -15,6 +15,9 @@
 // An inline transaction is logged as canonical text with the types of its params. So every
 // replica compiles the same text, and can cache the result.
 //
+// An [Operation] is logged in the same way, but has a Go function instead of steps. This package
+// knows none: the package of each subject declares its own.
+//
 // A run reads and writes rows only through [State] and never commits or rolls back. An
 // [Abort] means that the transaction must have no effect: the caller undoes its changes. An
 // error means that the state could not be read or written, and is never an outcome.

@@ -10,10 +10,11 @@ import (
 
 // Inline compiles the canonical text of an inline transaction (Typed.Source), unless it
 // is cached. All replicas accept or reject the same texts, because that depends only on
-// the text and the schema.
+// the text and the schema. It knows no operations: if the source may be one, use
+// engine.CompileSource.
 func (c *Compiled) Inline(source []byte) (*Program, *Refusal) {
 	if IsOperation(source) {
-		return c.compileOperation(source)
+		return nil, noOperation(source)
 	}
 	if IsOver(source) {
 		return c.compileOver(source)

@@ -23,14 +23,14 @@ var (
 )
 
 // Operation is a transaction that the engine executes with a Go function instead of steps.
-// To add one, declare it in operations and give it a function in package engine.
+// The package of its subject declares and runs it.
 type Operation struct {
 	Name    string   // SUBJECT.VERB
 	Targets []string // the names that rights depend on, such as a topic and a consumer
 	// Own means that the group runs it for itself, without a caller's rights.
 	Own bool
-	// Format is the first format with the operation, if that is later than its subject's; else 0.
-	Format uint32
+	// Since is that of its OperationType.
+	Since uint32
 }
 
 // Subject returns the first part of the name, which says what executes the operation.
@@ -39,13 +39,41 @@ func (op *Operation) Subject() string {
 	return subject
 }
 
-// operationType declares an operation. It is part of the meaning of the log.
-type operationType struct {
-	targets int
-	params  []Param // in byte order of their names
-	// uses returns the rights that a caller needs. If it is nil, only the group may run the operation.
-	uses func(targets []string) []Use
+// Invocation is an operation with its params, in the transaction that runs it.
+type Invocation struct {
+	*Operation
+	Params    value.Value // an object with the declared params
+	Caller    string      // empty if there is none
+	Revision  uint64
+	NowMillis int64 // tx.now
 }
+
+// OperationStep is the step in the aborts of operations.
+const OperationStep = "operation"
+
+// Operations declares the operations of a subject by their names.
+type Operations map[string]OperationType
+
+// OperationType declares an operation. It is part of the meaning of the log.
+type OperationType struct {
+	Targets int
+	Params  []Param // in byte order of their names
+	// Uses returns the rights that a caller needs. If it is nil, only the group may run the operation.
+	Uses func(targets []string) []Use
+	// Since is the first format with the operation, if that is later than its subject's; else 0.
+	Since uint32
+	// Uncached is for operations with many different targets, such as paths. Each target is another
+	// source, and would displace programs that are costly to compile.
+	Uncached bool
+}
+
+// These declare the params of operations.
+
+func BoolParam(name string) Param   { return Param{name, lang.Type{Kind: lang.KBool}} }
+func IntParam(name string) Param    { return Param{name, lang.Type{Kind: lang.KInt}} }
+func UintParam(name string) Param   { return Param{name, lang.Type{Kind: lang.KUint}} }
+func StringParam(name string) Param { return Param{name, lang.Type{Kind: lang.KString}} }
+func BytesParam(name string) Param  { return Param{name, lang.Type{Kind: lang.KBytes}} }
 
 // NewOperation returns an operation in the form for the log. The params are in the declared order.
 func NewOperation(name string, targets []string, params ...value.Value) Typed {
@@ -79,28 +107,34 @@ func (t Typed) Fingerprint() [16]byte {
 	return [16]byte(h.Sum(nil))
 }
 
-func (c *Compiled) compileOperation(source []byte) (*Program, *Refusal) {
+// CompileOperation is Inline for a source that IsOperation. find returns the declaration of a name.
+// Its answers must never change, because programs are cached.
+func (c *Compiled) CompileOperation(source []byte, find func(name string) (OperationType, bool)) (*Program, *Refusal) {
 	if p := c.inline.get(lang.TxFull, source); p != nil {
 		return p, nil
 	}
 	words := strings.Split(string(source), " ")
 	op := &Operation{Name: words[1], Targets: words[2:], Own: bytes.HasPrefix(source, []byte(ownPrefix))}
-	declared, ok := operations[op.Name]
+	declared, ok := find(op.Name)
 	for i, escaped := range op.Targets {
 		op.Targets[i] = strings.ToValidUTF8(unescapeTarget.Replace(escaped), "\uFFFD")
 	}
-	if !ok || len(op.Targets) != declared.targets || declared.uses == nil && !op.Own {
-		return nil, refusal(CodeInvalid, "", "there is no operation "+quote(string(source)))
+	if !ok || len(op.Targets) != declared.Targets || declared.Uses == nil && !op.Own {
+		return nil, noOperation(source)
 	}
-	op.Format = laterOperations[op.Name]
-	p := c.builtIn(op.Name, declared.params)
+	op.Since = declared.Since
+	p := c.builtIn(op.Name, declared.Params)
 	if p.Operation = op; !op.Own {
-		p.uses = declared.uses(op.Targets)
+		p.uses = declared.Uses(op.Targets)
 	}
-	if op.Subject() != "file" { // each path is another source, and would displace programs that are costly to compile
+	if !declared.Uncached {
 		c.inline.put(lang.TxFull, source, p)
 	}
 	return p, nil
+}
+
+func noOperation(source []byte) *Refusal {
+	return refusal(CodeInvalid, "", "there is no operation "+quote(string(source)))
 }
 
 // builtIn returns a program that has params, but no steps.

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"slices"
 
+	"lockstep/engine"
 	"lockstep/engine/entry"
 	"lockstep/engine/feed"
 	"lockstep/engine/outcome"
@@ -178,7 +179,7 @@ func (p *pair) params() json.RawMessage {
 	var prog *program.Program
 	if p.item.Proc >= 0 {
 		prog = p.compiled.Procs[p.item.Proc]
-	} else if prog, _ = p.compiled.Inline(p.item.Source); prog == nil {
+	} else if prog, _ = engine.CompileSource(p.compiled, p.item.Source); prog == nil {
 		return nil
 	}
 	v, err := prog.DecodeParams(p.item.Params)

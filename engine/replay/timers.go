@@ -3,6 +3,7 @@ package replay
 import (
 	"strings"
 
+	"lockstep/engine"
 	"lockstep/engine/entry"
 	"lockstep/engine/program"
 	"lockstep/engine/timer"
@@ -14,7 +15,7 @@ func timerOperation(c *program.Compiled, it *entry.Item) *program.Program {
 	if it.Proc >= 0 || !program.IsOperation(it.Source) {
 		return nil
 	}
-	if p, _ := c.Inline(it.Source); p != nil && p.Operation != nil && p.Operation.Subject() == "timer" {
+	if p, _ := engine.CompileSource(c, it.Source); p != nil && p.Operation != nil && p.Operation.Subject() == "timer" {
 		return p
 	}
 	return nil

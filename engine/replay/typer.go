@@ -1,6 +1,7 @@
 package replay
 
 import (
+	"lockstep/engine"
 	"lockstep/engine/across/participant"
 	"lockstep/engine/entry"
 	"lockstep/engine/lang"
@@ -26,7 +27,7 @@ type plan struct {
 // impossible.
 func (t *typer) retype(c *program.Compiled, it *entry.Item) (entry.Item, *program.Refusal) {
 	if it.Proc < 0 {
-		p, refusal := t.next.Inline(it.Source)
+		p, refusal := engine.CompileSource(t.next, it.Source)
 		if refusal != nil {
 			return entry.Item{}, refusal
 		}

@@ -24,6 +24,27 @@ const (
 	opForget = "timer.forget"
 )
 
+// Operations declares the operations of timers. Times are in Unix milliseconds.
+func Operations() program.Operations {
+	id, count := program.StringParam("id"), program.IntParam("count")
+	after, due, until := program.IntParam("after"), program.IntParam("due"), program.IntParam("until")
+	zone, offset := program.StringParam("zone"), program.IntParam("zone_offset")
+	return program.Operations{
+		opCall:   {Params: []program.Param{id}},
+		opRun:    {Targets: 1, Params: []program.Param{after, due}},
+		opMiss:   {Targets: 1, Params: []program.Param{after, count, until}},
+		opRunIn:  {Targets: 1, Since: 7, Params: []program.Param{after, due, zone, offset}},
+		opMissIn: {Targets: 1, Since: 7, Params: []program.Param{after, count, until, zone, offset}},
+		opExpire: {Targets: 1, Params: []program.Param{program.IntParam("rows")}},
+		opTick:   {},
+		opPause:  {Targets: 1},
+		opResume: {Targets: 1, Params: []program.Param{program.BoolParam("skip")}},
+		opRerun:  {Targets: 1},
+		opRetry:  {Params: []program.Param{id}},
+		opForget: {Params: []program.Param{id}},
+	}
+}
+
 // The codes of operations that abort. They had no effect.
 const (
 	// CodeStale means that the work was done already, is paused or is not due.

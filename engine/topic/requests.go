@@ -50,23 +50,6 @@ func (all *offsets) fields(c *record.Codec) {
 	record.List(c, (*[]uint64)(all), func(offset *uint64, c *record.Codec) { record.Numbers(c, offset) })
 }
 
-// The operations, which package program declares.
-const (
-	opAppend    = "topic.append"
-	opHousekeep = "topic.housekeep"
-	opConfigure = "topic.configure"
-	opSeek      = "topic.seek"
-	opRemove    = "topic.remove"
-	opPause     = "topic.pause"
-	opReceive   = "topic.receive"
-	opAck       = "topic.ack"
-	opRetry     = "topic.retry"
-	opRelease   = "topic.release"
-	opExtend    = "topic.extend"
-	opRedrive   = "topic.redrive"
-	opDiscard   = "topic.discard"
-)
-
 // Append returns the operation that appends messages, all or none. Its result is Appended.
 func Append(topic string, messages []Draft) program.Typed {
 	return program.NewOperation(opAppend, []string{topic}, recordValue((*drafts)(&messages)))

@@ -236,7 +236,7 @@ func FuzzOperations(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, source, params []byte) {
 		g := newGroup(t, "jobs: {}")
-		prog, refusal := g.Compiled().Inline(source)
+		prog, refusal := engine.CompileSource(g.Compiled(), source)
 		if refusal != nil {
 			return
 		}

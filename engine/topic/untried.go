@@ -8,8 +8,6 @@ import (
 	"lockstep/engine/value"
 )
 
-const opReceiveUntried = "topic.receive_untried"
-
 // ReceiveUntried is like Receive, but passes over the messages that were delivered before. With it a
 // worker can tell failing messages from a failing receiver. With newest, it also gets past a burst of
 // them. The order within a key is kept as usual.

@@ -60,8 +60,9 @@ func TestSlowEachKindOfStateMeetsEachEvent(t *testing.T) {
 }
 
 func TestEachKindOfStateHasARow(t *testing.T) {
-	declared := regexp.MustCompile(`(?m)^\t([A-Z]\w+) += 0x|name: "(\w+)", since:|\b((?:timer|file)\.\w*Space)\b`)
+	declared := regexp.MustCompile(`(?m)^\t([A-Z]\w+) += 0x|name: +"(\w+)",\s+since:|\b((?:timer|file)\.\w*Space)\b`)
 	sources, _ := filepath.Glob("../../engine/*.go")
+	sources = slices.DeleteFunc(sources, func(name string) bool { return strings.HasSuffix(name, "_test.go") })
 	sources = append(sources, "../../engine/keyspace/keys.go")
 	found := map[string]bool{}
 	for _, source := range sources {

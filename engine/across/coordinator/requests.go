@@ -16,6 +16,15 @@ const (
 	opFinish = "coordinator.finish"
 )
 
+// Operations declares the operations of a coordinator.
+func Operations() program.Operations {
+	step := program.OperationType{Params: []program.Param{program.IntParam("hold"), program.UintParam("incarnation"), program.BytesParam("record")}}
+	return program.Operations{
+		opBegin: step, opHold: step, opCommit: step, opAbort: step, opExpire: step, opAdopt: step,
+		opFinish: {Params: []program.Param{program.BytesParam("attempts")}},
+	}
+}
+
 // An operation that aborts with one of these codes had no effect. Users never see them.
 const (
 	// CodeTaken: another attempt of the same document has the id.

@@ -12,6 +12,11 @@ const (
 	OpRepair = "loss.repair"
 )
 
+// LossOperations declares the operations on losses.
+func LossOperations() program.Operations {
+	return program.Operations{OpReport: requestType(), OpRepair: requestType()}
+}
+
 // CodeRepaired aborts a Repair whose loss is not listed, or no longer.
 const CodeRepaired = "already_repaired"
 

@@ -15,6 +15,16 @@ const (
 	OpDecide  = "part.decide"
 )
 
+// Operations declares the operations on parts.
+func Operations() program.Operations {
+	return program.Operations{OpPrepare: requestType(), OpDecide: requestType()}
+}
+
+// requestType declares an operation whose only param is an encoded request.
+func requestType() program.OperationType {
+	return program.OperationType{Params: []program.Param{program.BytesParam("request")}}
+}
+
 // CodeDecided aborts a prepare that arrives after the decision on its attempt.
 const CodeDecided = "already_decided"
 

@@ -128,7 +128,7 @@ func programOf(compiled *program.Compiled, t *program.Typed) (p *program.Program
 	switch {
 	case compiled == nil:
 	case t.Proc < 0:
-		p, _ = compiled.Inline(t.Source)
+		p, _ = engine.CompileSource(compiled, t.Source)
 	case t.Proc < len(compiled.Procs):
 		p = compiled.Procs[t.Proc]
 	}
