@@ -179,14 +179,14 @@ func (m *Machine) executeNew(b *entry.Batch, it *entry.Item, g *guess, wanted bo
 	}
 	m.access.prepareJudge(m.compiled, m.env)
 	m.parts.begin()
-	o, done := m.adoptGuess(g)
+	o, done := m.speculation.adopt(&m.executor, g)
 	if !done {
 		prog, params, ok := m.bind(m.compiled, it)
 		if !ok || m.format < m.formatFor(prog) {
 			return outcome.Reply{Kind: outcome.StaleSchema}, nil
 		}
 		m.revision++
-		if m.mustSkip() {
+		if m.fault.skips(m.item) {
 			return m.skip(it, prog)
 		}
 		var err error
@@ -203,12 +203,14 @@ func (m *Machine) executeNew(b *entry.Batch, it *entry.Item, g *guess, wanted bo
 		}
 	}
 	if o.Committed {
-		if err := m.watchItem(); err != nil {
-			return outcome.Reply{}, err
+		if m.change != nil {
+			if err := (builder{m.change, &m.executor}).watchItem(); err != nil {
+				return outcome.Reply{}, err
+			}
 		}
 		m.countExpiring(!done && !m.tx.Due.IsNull())
 	}
-	o.Sender = m.senderOf(it)
+	o.Sender = m.access.senderOf(it)
 	m.record(&o)
 	return outcome.Reply{Kind: outcome.Executed, Outcome: o}, nil
 }

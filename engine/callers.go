@@ -71,10 +71,10 @@ func AccessPrint(table []byte) uint64 {
 	return binary.BigEndian.Uint64(d[:])
 }
 
-func (m *Machine) loadAccess() error {
-	record, ok, err := m.store.Get(keyspace.AccessKey(), nil)
+func (c *callers) load(r keyspace.Reader) error {
+	record, ok, err := r.Get(keyspace.AccessKey(), nil)
 	if err == nil && ok {
-		err = m.access.decode(record)
+		err = c.decode(record)
 	}
 	if err != nil {
 		return fmt.Errorf("read the access table: %w", err)
@@ -157,8 +157,8 @@ func (e *executor) runAs(by asker, it *entry.Item, prog *program.Program) (value
 }
 
 // senderOf returns what an outcome records about the sender of an item.
-func (m *Machine) senderOf(it *entry.Item) outcome.Sender {
-	if m.format < FormatGuards || it.ID.Caller == "" {
+func (c *callers) senderOf(it *entry.Item) outcome.Sender {
+	if !c.guards() || it.ID.Caller == "" {
 		return outcome.Sender{}
 	}
 	_, session := access.SplitTokenID(it.Token)

@@ -156,10 +156,10 @@ func (m *Machine) beginChange(next *program.Compiled) {
 }
 
 // noRows reports whether all tables that must be checked are empty.
-func (m *Machine) noRows(what *schema.Change) (bool, error) {
+func noRows(r keyspace.Reader, what *schema.Change) (bool, error) {
 	for i := range what.Look {
 		start := keyspace.Prefix(keyspace.Rows, what.Look[i].Table.ID)
-		it := m.store.NewIter(start, keyspace.PrefixEnd(start))
+		it := r.NewIter(start, keyspace.PrefixEnd(start))
 		some := it.First()
 		if err := keyspace.Close(it, it.Err()); err != nil || some {
 			return false, err
@@ -220,7 +220,7 @@ func (m *Machine) applyFinish() error {
 	if c.phase == PhaseBuilt {
 		m.activate(c.next, c.what)
 	} else {
-		m.dropIndexes(c)
+		c.dropIndexes(m.batch)
 		m.reserveColumns(c)
 	}
 	m.endChange(c)
@@ -229,11 +229,10 @@ func (m *Machine) applyFinish() error {
 }
 
 // dropIndexes deletes the entries of indexes that were being built.
-func (m *Machine) dropIndexes(c *change) {
+func (c *change) dropIndexes(b keyspace.Batch) {
 	for i := range c.what.Look {
 		for _, x := range c.what.Look[i].Indexes {
-			start := keyspace.Prefix(keyspace.Indexes, x.ID)
-			m.batch.DeleteRange(start, keyspace.PrefixEnd(start))
+			keyspace.DeletePrefix(b, keyspace.Prefix(keyspace.Indexes, x.ID))
 		}
 	}
 }

@@ -72,7 +72,7 @@ func (m *Machine) changeSchema(e *entry.Schema) (outcome.Outcome, error) {
 	if problems != nil {
 		return refusedChange(CodeInvalid, joinProblems(problems), m.schema), nil
 	}
-	none, err := m.noRows(&what)
+	none, err := noRows(m.store, &what)
 	if err != nil {
 		return outcome.Outcome{}, err
 	}

@@ -45,7 +45,7 @@ func (m *Machine) applyBackfill() error {
 		left.rows = int(e.Rows)
 	}
 	for c.look < len(c.what.Look) && left.some() {
-		if err := m.backfillTable(c, &left); err != nil {
+		if err := (builder{c, &m.executor}).backfillTable(m.store, &left); err != nil {
 			return err
 		}
 	}
@@ -67,43 +67,43 @@ type budget struct{ rows, bytes, cost int }
 func (b *budget) some() bool { return b.rows > 0 && b.bytes > 0 && b.cost > 0 }
 
 // backfillTable continues in the present table and moves to the next one at its end.
-func (m *Machine) backfillTable(c *change, left *budget) error {
-	w := c.watches[c.what.Look[c.look].Table.ID]
+func (b builder) backfillTable(stored keyspace.Reader, left *budget) error {
+	w := b.watches[b.what.Look[b.look].Table.ID]
 	start := keyspace.Prefix(keyspace.Rows, w.look.Table.ID)
 	from := start
-	if len(c.cursor) > 0 {
-		from = append(slices.Concat(start, c.cursor), 0)
+	if len(b.cursor) > 0 {
+		from = append(slices.Concat(start, b.cursor), 0)
 	}
-	it := m.store.NewIter(from, keyspace.PrefixEnd(start))
+	it := stored.NewIter(from, keyspace.PrefixEnd(start))
 	ok := it.First()
 	for ; ok && left.some(); ok = it.Next() {
-		before := m.written
+		before := b.exec.written
 		w.meter, w.entries, w.cost = lang.Meter{Limit: program.CostLimit}, 0, 0
 		next, err := w.carried(it.Value())
 		if err != nil {
 			return keyspace.Close(it, err)
 		}
 		if next.stored != nil {
-			m.rows.Rewrite(it.Key(), next.stored)
-			m.written += len(it.Key()) + len(next.stored)
+			b.exec.rows.Rewrite(it.Key(), next.stored)
+			b.exec.written += len(it.Key()) + len(next.stored)
 			left.cost -= rowPutCost
 		}
-		v, err := m.checkAndIndex(w, next)
+		v, err := b.checkAndIndex(w, next)
 		if err != nil {
 			return keyspace.Close(it, err)
 		}
 		if v != nil {
-			c.addViolation(*v)
+			b.addViolation(*v)
 		}
-		c.rows++
-		c.cursor = append(c.cursor[:0], it.Key()[keyspace.PrefixBytes:]...)
+		b.rows++
+		b.cursor = append(b.cursor[:0], it.Key()[keyspace.PrefixBytes:]...)
 		left.rows--
-		left.bytes -= len(it.Value()) + m.written - before
+		left.bytes -= len(it.Value()) + b.exec.written - before
 		left.cost -= rowLookCost + int(w.meter.Used+w.entries+w.cost)
 	}
 	if !ok && it.Err() == nil {
-		c.look++
-		c.cursor = c.cursor[:0]
+		b.look++
+		b.cursor = b.cursor[:0]
 	}
 	return keyspace.Close(it, it.Err())
 }

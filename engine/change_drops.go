@@ -143,27 +143,20 @@ func (m *Machine) deleteUnused(tables, indexes []uint32) {
 			usedIndexes[id] = true
 		}
 	}
-	m.deletePrefixes(keyspace.Rows, tables, usedTables)
-	m.deletePrefixes(keyspace.Indexes, indexes, usedIndexes)
+	for _, id := range tables {
+		if !usedTables[id] {
+			keyspace.DeletePrefix(m.batch, keyspace.Prefix(keyspace.Rows, id))
+		}
+	}
 	for _, id := range indexes {
-		if !usedIndexes[id] && m.format >= FormatTimers {
+		if usedIndexes[id] {
+			continue
+		}
+		keyspace.DeletePrefix(m.batch, keyspace.Prefix(keyspace.Indexes, id))
+		if m.format >= FormatTimers {
 			m.batch.Delete(floorKey(id))
 		}
 	}
-}
-
-func (m *Machine) deletePrefixes(space byte, ids []uint32, except map[uint32]bool) {
-	for _, id := range ids {
-		if !except[id] {
-			start := keyspace.Prefix(space, id)
-			m.batch.DeleteRange(start, keyspace.PrefixEnd(start))
-		}
-	}
-}
-
-func (m *Machine) loadDrops() (err error) {
-	m.drops, err = loadDrops(m.store)
-	return err
 }
 
 func loadDrops(r keyspace.Reader) (drops, error) {

@@ -89,40 +89,45 @@ func (w *watch) holderText(holder []byte) string {
 	return keyText(tuple)
 }
 
+// builder converts, checks and indexes rows for the change in progress. It writes through an executor.
+type builder struct {
+	*change
+	exec *executor
+}
+
 // watchItem applies the schema change in progress to the rows that the item has changed.
 // It compares each row before and after the item. Intermediate states don't matter,
 // because the change depends on the state, not on its history.
-func (m *Machine) watchItem() error {
-	c := m.change
-	if c == nil || c.phase == PhaseFailed {
+func (b builder) watchItem() error {
+	if b.phase == PhaseFailed {
 		return nil
 	}
 	limit, converting := uint64(program.CostLimit), uint64(0)
 	for pass := range 2 {
-		changes := m.rows.Changes(overlay.Mark{})
+		changes := b.exec.rows.Changes(overlay.Mark{})
 		for i := range changes {
 			u := &changes[i]
-			w := c.watches[keyspace.NumberOf(u.Slot.Key)]
+			w := b.watches[keyspace.NumberOf(u.Slot.Key)]
 			if w == nil || !u.First {
 				continue // the change does not concern this table, or the item changed the row earlier
 			}
 			w.meter, w.entries, w.cost = lang.Meter{Limit: limit}, 0, 0
 			var err error
 			if pass == 0 {
-				err = m.watchBefore(w, u)
+				err = b.watchBefore(w, u)
 			} else {
-				err = m.watchAfter(c, w, u.Slot)
+				err = b.watchAfter(w, u.Slot)
 			}
-			if err != nil || c.phase == PhaseFailed {
+			if err != nil || b.phase == PhaseFailed {
 				return err
 			}
 			// The checks of all rows of an item share one budget, as they will with the
 			// new schema. Their cost also counts for the entry.
 			limit -= min(limit, w.meter.Used)
-			m.meter.Used += w.meter.Used + w.entries + w.cost
+			b.exec.meter.Used += w.meter.Used + w.entries + w.cost
 			if converting += w.cost; converting > itemConversionCost {
-				c.addViolation(Violation{Place: "tables." + w.look.Table.Name, Detail: fmt.Sprintf("converting the rows that revision %d wrote exceeds the cost limit; simplify from, or write fewer rows at once", m.revision)})
-				c.phase = PhaseFailed
+				b.addViolation(Violation{Place: "tables." + w.look.Table.Name, Detail: fmt.Sprintf("converting the rows that revision %d wrote exceeds the cost limit; simplify from, or write fewer rows at once", b.exec.revision)})
+				b.phase = PhaseFailed
 				return nil
 			}
 		}
@@ -132,7 +137,7 @@ func (m *Machine) watchItem() error {
 
 // watchBefore removes the index entries of the old row. This happens for all rows before
 // any entry is added, because two rows may exchange their values.
-func (m *Machine) watchBefore(w *watch, u *overlay.Change) error {
+func (b builder) watchBefore(w *watch, u *overlay.Change) error {
 	if u.Old.IsNull() || len(w.look.Indexes) == 0 {
 		return nil
 	}
@@ -157,7 +162,7 @@ func (m *Machine) watchBefore(w *watch, u *overlay.Change) error {
 		if x.Unique && !keyspace.HasNull(x, row) {
 			// The entry may belong to another row, because this one may not be in the
 			// index yet.
-			holder, err := m.holder(w, i, k)
+			holder, err := b.holder(w, i, k)
 			if err != nil {
 				return err
 			}
@@ -166,15 +171,15 @@ func (m *Machine) watchBefore(w *watch, u *overlay.Change) error {
 			}
 		}
 		if len(k) <= keyspace.MaxIndexKey {
-			m.rows.SetEntry(k, nil)
-			m.written += len(k)
+			b.exec.rows.SetEntry(k, nil)
+			b.exec.written += len(k)
 		}
 	}
 	return nil
 }
 
 // watchAfter converts and checks the new row and adds its index entries.
-func (m *Machine) watchAfter(c *change, w *watch, s *overlay.Slot) error {
+func (b builder) watchAfter(w *watch, s *overlay.Slot) error {
 	if s.Row.IsNull() {
 		return nil
 	}
@@ -183,21 +188,21 @@ func (m *Machine) watchAfter(c *change, w *watch, s *overlay.Slot) error {
 		return err
 	}
 	if next.stored != nil {
-		m.written += len(next.stored) - len(s.Stored)
-		m.rows.Restate(s, next.stored)
+		b.exec.written += len(next.stored) - len(s.Stored)
+		b.exec.rows.Restate(s, next.stored)
 	}
-	v, err := m.checkAndIndex(w, next)
+	v, err := b.checkAndIndex(w, next)
 	if v != nil {
 		v.Detail += fmt.Sprintf("; revision %d wrote it", s.Revision)
-		c.addViolation(*v)
-		c.phase = PhaseFailed
+		b.addViolation(*v)
+		b.phase = PhaseFailed
 	}
 	return err
 }
 
 // checkAndIndex checks a row, converted to the new schema, and adds its entries to the
 // new indexes. It returns the row's violation of the change, if any.
-func (m *Machine) checkAndIndex(w *watch, next nextRow) (*Violation, error) {
+func (b builder) checkAndIndex(w *watch, next nextRow) (*Violation, error) {
 	if next.failed != nil {
 		return next.failed, nil
 	}
@@ -214,8 +219,8 @@ func (m *Machine) checkAndIndex(w *watch, next nextRow) (*Violation, error) {
 		}
 		w.entries += entryPutCost
 		if x.Unique && !keyspace.HasNull(x, row) {
-			w.entries += m.change.lookupCost()
-			holder, err := m.holder(w, i, k)
+			w.entries += b.lookupCost()
+			holder, err := b.holder(w, i, k)
 			if err != nil {
 				return nil, err
 			}
@@ -223,9 +228,9 @@ func (m *Machine) checkAndIndex(w *watch, next nextRow) (*Violation, error) {
 				return w.sameValues(x, keyText(tuple), w.holderText(holder)), nil
 			}
 		}
-		m.rows.SetEntry(k, own)
-		m.written += len(k) + len(own)
-		if x.Unique && m.change.rows < filteredRows {
+		b.exec.rows.SetEntry(k, own)
+		b.exec.written += len(k) + len(own)
+		if x.Unique && b.rows < filteredRows {
 			w.filters[i].AddOnce(dedup.Hash(string(k)))
 		}
 	}
@@ -234,11 +239,11 @@ func (m *Machine) checkAndIndex(w *watch, next nextRow) (*Violation, error) {
 
 // holder returns the key of the row that has an entry in a new unique index, nil if there
 // is none.
-func (m *Machine) holder(w *watch, index int, k []byte) ([]byte, error) {
-	if m.change.rows < filteredRows && !w.filters[index].MayHave(dedup.Hash(string(k))) {
+func (b builder) holder(w *watch, index int, k []byte) ([]byte, error) {
+	if b.rows < filteredRows && !w.filters[index].MayHave(dedup.Hash(string(k))) {
 		return nil, nil
 	}
-	return m.rows.Entry(k)
+	return b.exec.rows.Entry(k)
 }
 
 // lookupCost returns the cost of a look-up in a new unique index. While there is a

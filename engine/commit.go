@@ -97,7 +97,7 @@ func (m *Machine) fill() {
 	m.outcomes.FillLoose(m.batch)
 	m.feed.Fill(m.batch)
 	m.outcomes.FillPacked(m.batch)
-	m.fillTasks()
+	m.tasks.fill(m.batch)
 	m.parts.fill(m.batch)
 	m.sessions.Fill(m.batch)
 	if m.change != nil && m.change.dirty {

@@ -126,7 +126,7 @@ func (m *Machine) Resume() (did bool, err error) {
 		}
 	}()
 	m.dirty = true
-	if m.fault == nil || !slices.Contains(m.fault.Passed, 0) {
+	if !m.fault.skips(0) {
 		if err := m.applyCommand(raw.Cmd); err != nil {
 			return false, fmt.Errorf("apply entry %d: %w", raw.Index, err)
 		}
@@ -139,10 +139,8 @@ func (m *Machine) Resume() (did bool, err error) {
 	return true, nil
 }
 
-// mustSkip reports whether an operator had the present transaction skipped.
-func (m *Machine) mustSkip() bool {
-	return m.fault != nil && slices.Contains(m.fault.Passed, uint64(m.item))
-}
+// skips reports whether an operator had a transaction skipped; 0 stands for the whole entry. f may be nil.
+func (f *Fault) skips(item int) bool { return f != nil && slices.Contains(f.Passed, uint64(item)) }
 
 // skip records the outcome of a transaction that an operator had skipped.
 func (m *Machine) skip(it *entry.Item, prog *program.Program) (outcome.Reply, error) {
@@ -157,7 +155,7 @@ func (m *Machine) skip(it *entry.Item, prog *program.Program) (outcome.Reply, er
 		ID: it.ID, Fingerprint: it.Fingerprint, Revision: m.revision, TimeMillis: m.nowMillis,
 		Code: codeSkipped, Message: "an operator had it passed over: " + m.fault.Why,
 	}
-	o.Sender = m.senderOf(it)
+	o.Sender = m.access.senderOf(it)
 	m.record(&o)
 	return outcome.Reply{Kind: outcome.Executed, Outcome: o}, nil
 }
@@ -172,14 +170,15 @@ func (m *Machine) applySkip() error {
 	return nil
 }
 
-func (m *Machine) loadFault() error {
-	raw, ok, err := m.store.Get(faultKey(), nil)
+// loadFault returns nil if the replica has not halted.
+func loadFault(r keyspace.Reader) (*Fault, error) {
+	raw, ok, err := r.Get(faultKey(), nil)
 	if err != nil || !ok {
-		return err
+		return nil, err
 	}
-	m.fault = &Fault{}
-	if err := json.Unmarshal(raw, m.fault); err != nil {
-		return fmt.Errorf("%w: the fault at which it has halted: %w", keyspace.ErrCorrupt, err)
+	f := &Fault{}
+	if err := json.Unmarshal(raw, f); err != nil {
+		return nil, fmt.Errorf("%w: the fault at which it has halted: %w", keyspace.ErrCorrupt, err)
 	}
-	return nil
+	return f, nil
 }

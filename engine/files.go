@@ -48,9 +48,7 @@ func (h fileHost) SetPiece(key, record []byte) {
 	keyspace.Put(h.m.batch, key, record, record != nil)
 }
 
-func (h fileHost) DropPieces(prefix []byte) {
-	h.m.batch.DeleteRange(prefix, keyspace.PrefixEnd(prefix))
-}
+func (h fileHost) DropPieces(prefix []byte) { keyspace.DeletePrefix(h.m.batch, prefix) }
 
 func (h fileHost) Emit(topic string, v value.Value) error { return h.m.Emit(topic, v) }
 

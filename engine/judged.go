@@ -52,12 +52,12 @@ func (m *Machine) applyVerdict(cmd []byte) error {
 	return nil
 }
 
-func (m *Machine) loadJudged() error {
+func (j *Judged) load(from keyspace.Reader) error {
 	for _, k := range []struct {
 		as byte
 		to **entry.Verdict
-	}{{asLast, &m.judged.Last}, {asContent, &m.judged.Content}, {asHeld, &m.judged.Held}} {
-		raw, ok, err := m.store.Get(verdictKey(k.as), nil)
+	}{{asLast, &j.Last}, {asContent, &j.Content}, {asHeld, &j.Held}} {
+		raw, ok, err := from.Get(verdictKey(k.as), nil)
 		if err != nil {
 			return err
 		}

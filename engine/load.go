@@ -39,7 +39,10 @@ func (m *Machine) load() error {
 		}
 		m.index = binary.BigEndian.Uint64(raw)
 	}
-	if err := errors.Join(m.loadJudged(), m.loadFault()); err != nil {
+	if err := m.judged.load(m.store); err != nil {
+		return err
+	}
+	if m.fault, err = loadFault(m.store); err != nil {
 		return err
 	}
 	switch raw, ok, err = m.store.Get(keyspace.StateKey(), nil); {
@@ -58,7 +61,10 @@ func (m *Machine) load() error {
 	if err := m.outcomes.Load(m.store, &m.arena, &m.retention); err != nil {
 		return err
 	}
-	if err := errors.Join(m.sessions.Load(m.store), m.loadTasks(), m.loadAccess(), m.loadFeed(), m.loadDrops()); err != nil {
+	if err := errors.Join(m.sessions.Load(m.store), m.tasks.load(m.store), m.access.load(m.store), m.loadFeed()); err != nil {
+		return err
+	}
+	if m.drops, err = loadDrops(m.store); err != nil {
 		return err
 	}
 	if m.compiled, err = loadSchema(m.store, m.schema, m.opt.Env); err != nil {

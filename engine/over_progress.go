@@ -100,36 +100,36 @@ func failedRow(key []value.Value, a *program.Abort) value.Value {
 }
 
 // moveRuns lets the records of runs follow their renamed procedures, so that no namesake inherits one.
-func (m *Machine) moveRuns(old *program.Compiled) error {
-	renamed := schema.PlanOf(old.Schema, m.compiled.Schema)
+func moveRuns(rows *overlay.Overlay, old, next *program.Compiled) error {
+	renamed := schema.PlanOf(old.Schema, next.Schema)
 	if len(renamed.Renames)+len(renamed.Retires) == 0 {
 		return nil
 	}
 	for i, was := range old.Procs {
-		at, kept := m.compiled.Procedure(was.Name)
+		at, kept := next.Procedure(was.Name)
 		if !kept {
 			continue
 		}
-		name, former := m.compiled.Procs[at].Name, old.NamesOf(i)
+		name, former := next.Procs[at].Name, old.NamesOf(i)
 		if len(former) == 1 && former[0] == name {
 			continue
 		}
-		for _, t := range m.compiled.Tables {
+		for _, t := range next.Tables {
 			var record []byte
 			for _, key := range append(former, name) {
-				found, err := m.rows.Entry(runKey(t.ID, key))
+				found, err := rows.Entry(runKey(t.ID, key))
 				if err != nil {
 					return err
 				}
 				if found != nil {
-					m.rows.SetEntry(runKey(t.ID, key), nil)
+					rows.SetEntry(runKey(t.ID, key), nil)
 				}
 				if record == nil && slices.Contains(former, key) {
 					record = bytes.Clone(found)
 				}
 			}
 			if record != nil {
-				m.rows.SetEntry(runKey(t.ID, name), record)
+				rows.SetEntry(runKey(t.ID, name), record)
 			}
 		}
 	}

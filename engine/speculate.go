@@ -171,23 +171,23 @@ func (e *executor) guess(g *guess, c *program.Compiled, b *entry.Batch, it *entr
 	g.done = true
 }
 
-// adoptGuess applies a guess if executing the item now would give the same result.
-func (m *Machine) adoptGuess(g *guess) (o outcome.Outcome, done bool) {
-	if g == nil || g.revision == 0 || m.parts.tracked {
+// adopt applies a guess to the machine's executor if executing the item now would give the same result.
+func (a *speculation) adopt(e *executor, g *guess) (o outcome.Outcome, done bool) {
+	if g == nil || g.revision == 0 || e.parts.tracked {
 		return o, false
 	}
-	m.speculation.tried++
-	if same := m.rows.ReadsAreCurrent(&g.footprint); !same || !g.done || g.revision != m.revision+1 {
+	a.tried++
+	if same := e.rows.ReadsAreCurrent(&g.footprint); !same || !g.done || g.revision != e.revision+1 {
 		return o, false
 	}
-	m.speculation.taken++
-	m.revision++
-	m.rows.Begin()
-	m.rows.Reapply(&g.footprint)
-	m.emitted.Reset()
-	m.emitted.AddEncoded(g.messages, g.emitted)
-	m.meter.Used = g.cost
-	m.written += g.written
+	a.taken++
+	e.revision++
+	e.rows.Begin()
+	e.rows.Reapply(&g.footprint)
+	e.emitted.Reset()
+	e.emitted.AddEncoded(g.messages, g.emitted)
+	e.meter.Used = g.cost
+	e.written += g.written
 	return g.outcome, true
 }
 

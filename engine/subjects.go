@@ -176,7 +176,7 @@ func (m *Machine) eachSubject(hook func(*subject) func(*Machine) error) error {
 func (m *Machine) adaptSubjects(old *program.Compiled) {
 	m.rows.Begin()
 	if old != nil && m.format >= FormatGuards && m.err == nil {
-		m.err = m.moveRuns(old)
+		m.err = moveRuns(&m.rows, old, m.compiled)
 	}
 	for _, s := range m.subjects {
 		if s.newSchema != nil && m.err == nil {

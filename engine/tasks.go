@@ -166,26 +166,26 @@ func (v *View) TaskEpoch(name string) (int64, error) {
 	return t.Held(), err
 }
 
-// fillTasks adds changed tasks to the batch.
-func (m *Machine) fillTasks() {
-	for name := range m.tasks.dirty { // the order does not matter, because each key is written once
-		if i, ok := m.tasks.find(name); ok {
-			m.batch.Set(taskKey(name), m.tasks.list[i].append(nil))
+// fill adds the changed tasks to a batch.
+func (ts *tasks) fill(b keyspace.Batch) {
+	for name := range ts.dirty { // the order does not matter, because each key is written once
+		if i, ok := ts.find(name); ok {
+			b.Set(taskKey(name), ts.list[i].append(nil))
 		} else {
-			m.batch.Delete(taskKey(name))
+			b.Delete(taskKey(name))
 		}
 	}
-	clear(m.tasks.dirty)
+	clear(ts.dirty)
 }
 
-func (m *Machine) loadTasks() error {
-	it := m.store.NewIter([]byte{keyspace.Tasks}, []byte{keyspace.Tasks + 1})
+func (ts *tasks) load(r keyspace.Reader) error {
+	it := r.NewIter([]byte{keyspace.Tasks}, []byte{keyspace.Tasks + 1})
 	for ok := it.First(); ok; ok = it.Next() {
 		t, err := decodeTask(string(it.Key()[1:]), it.Value())
 		if err != nil {
 			return keyspace.Close(it, err)
 		}
-		m.tasks.list = append(m.tasks.list, t)
+		ts.list = append(ts.list, t)
 	}
 	return keyspace.Close(it, it.Err())
 }

@@ -118,8 +118,7 @@ func (e *executor) Ack(t *schema.Topic, consumer, receipt string) (*program.Abor
 func deleteTopics(b keyspace.Batch, ids []uint32) {
 	for _, id := range ids {
 		for _, space := range []byte{keyspace.Messages, keyspace.Topics} {
-			start := keyspace.Prefix(space, id)
-			b.DeleteRange(start, keyspace.PrefixEnd(start))
+			keyspace.DeletePrefix(b, keyspace.Prefix(space, id))
 		}
 	}
 }

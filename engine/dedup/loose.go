@@ -53,7 +53,7 @@ func (x *Outcomes) FillLoose(b keyspace.Batch) {
 // depend on when commits happen.
 func (l *looseOutcomes) drop(b keyspace.Batch, bucket uint32) {
 	prefix := keyspace.Prefix(keyspace.Outcomes, bucket)
-	b.DeleteRange(prefix, keyspace.PrefixEnd(prefix))
+	keyspace.DeletePrefix(b, prefix)
 	l.filters.drop(bucket)
 	l.setPending(slices.DeleteFunc(l.pending, func(p pendingOutcome) bool { return bytes.HasPrefix(p.key, prefix) }))
 }

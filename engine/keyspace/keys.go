@@ -64,6 +64,9 @@ func PrefixEnd(prefix []byte) []byte {
 	return nil
 }
 
+// DeletePrefix deletes all keys with a prefix.
+func DeletePrefix(b Batch, prefix []byte) { b.DeleteRange(prefix, PrefixEnd(prefix)) }
+
 // PrefixBytes is the length of a key's prefix: its space and the number of the table,
 // index or bucket.
 const PrefixBytes = 5

@@ -206,7 +206,7 @@ func (o *Overlay) change(s *entrySlot, v []byte) {
 
 // DropEntries deletes the entries with a prefix at the next commit, also those not committed yet.
 func (o *Overlay) DropEntries(b keyspace.Batch, prefix []byte) {
-	b.DeleteRange(prefix, keyspace.PrefixEnd(prefix))
+	keyspace.DeletePrefix(b, prefix)
 	for _, s := range o.dirtyEntries {
 		if strings.HasPrefix(s.key, string(prefix)) {
 			s.value = nil
