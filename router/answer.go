@@ -11,8 +11,10 @@ import (
 	jsonv1 "github.com/go-json-experiment/json/v1"
 	"github.com/valyala/fasthttp"
 
+	"lockstep/engine/partition"
 	"lockstep/engine/program"
 	"lockstep/engine/schema/tree"
+	"lockstep/engine/store"
 	"lockstep/router/api"
 	"lockstep/router/order"
 )
@@ -217,5 +219,15 @@ func ProblemOf(err error) *api.Problem {
 		}
 	}
 	p.Code = "internal"
+	if ReplicaClosed(err) {
+		p.Code = "starting"
+	}
 	return p
+}
+
+// ReplicaClosed reports whether an error says that the local replica serves nobody: it is starting,
+// has stopped, or has diverged. Its problem says that nothing was applied, so code that may have
+// proposed something must return order.ErrOutcomeUnknown instead.
+func ReplicaClosed(err error) bool {
+	return errors.Is(err, partition.ErrClosed) || errors.Is(err, store.ErrClosed) || errors.Is(err, partition.ErrDiverged)
 }

@@ -116,7 +116,7 @@ func (t *transfer) takeHere(step *fileStep) (r stepResult, p *api.Problem) {
 	}
 	v, err := t.local.View(t.Caller.Who())
 	if err != nil {
-		return r, replicaClosed(err)
+		return r, ReadFailed(err)
 	}
 	defer v.Close()
 	files, p := readableFiles(v, t.Arg)

@@ -240,7 +240,7 @@ func (s *Server) prepareRead(rq *Request, f *localGroup, set *spread.Set, level 
 func (s *Server) answerFrom(rq *Request, f *localGroup, answer readFunc) (*api.Problem, bool) {
 	v, err := s.openView(rq, f)
 	if err != nil {
-		return replicaClosed(err), false
+		return ReadFailed(err), false
 	}
 	defer func() {
 		if !rq.stream { // a stream closes its own snapshot
@@ -249,15 +249,6 @@ func (s *Server) answerFrom(rq *Request, f *localGroup, answer readFunc) (*api.P
 	}()
 	rq.Stamp(v.Revision())
 	return answer(rq, f, v)
-}
-
-// replicaClosed returns the problem for a replica that is starting or has stopped.
-func replicaClosed(err error) *api.Problem {
-	p := ProblemOf(err)
-	if p.Code == "internal" {
-		p.Code = "starting"
-	}
-	return p
 }
 
 // ReadFailed returns the problem for a storage error.

@@ -104,7 +104,7 @@ func (c *call) refusePermanently() {
 func (c *call) recorded() (bool, *api.Problem) {
 	v, err := c.group.View(c.who)
 	if err != nil {
-		return false, replicaClosed(err)
+		return false, ReadFailed(err)
 	}
 	defer v.Close()
 	id := c.req.Item.ID

@@ -89,7 +89,7 @@ func (rq *Request) Reach(revision uint64) *api.Problem {
 func (rq *Request) Inspect(read func(View) *api.Problem) *api.Problem {
 	v, err := rq.local.View(rq.Caller.Who())
 	if err != nil {
-		return replicaClosed(err)
+		return ReadFailed(err)
 	}
 	defer v.Close()
 	return read(v)

@@ -93,7 +93,7 @@ func (st *statement) access(t *schema.Table) (engine.RowFilter, error) {
 func (st *statement) checkRights() error {
 	now, err := st.group.View(st.rq.Caller.Who())
 	if err != nil {
-		return replicaClosed(err)
+		return ReadFailed(err)
 	}
 	defer now.Close()
 	for _, table := range st.tables {

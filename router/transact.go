@@ -185,7 +185,7 @@ func (s *Server) getOutcome(rq *Request) *api.Problem {
 func (s *Server) recordedOutcome(rq *Request, f *localGroup, id entry.ID) (bool, *api.Problem) {
 	v, err := f.View(rq.Caller.Who())
 	if err != nil {
-		return false, replicaClosed(err)
+		return false, ReadFailed(err)
 	}
 	defer v.Close()
 	o, found, err := v.Outcome(id)

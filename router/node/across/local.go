@@ -10,17 +10,19 @@ import (
 	"lockstep/engine/lang"
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
+	"lockstep/router"
 	"lockstep/router/across/driver"
 	"lockstep/router/api"
 	"lockstep/router/node/replica"
 	"lockstep/router/order"
 )
 
-// serve answers a question from this node's replica.
+// serve answers a question from this node's replica. If that closes, the error wraps
+// order.ErrDraining, after which nodes of every version ask another node.
 func (gs *Groups) serve(ctx context.Context, c *replica.Replica, q *question) (a answer, err error) {
 	switch {
 	case q.writes():
-		a.Reply, err = gs.order(ctx, c, q)
+		a.Reply, err = gs.order(ctx, c, q, &order.Request{Patience: patience})
 	case q.Cover != nil:
 		if typed, refusal := program.ParseTransaction(q.Cover.Document, c.State.Compiled()); refusal == nil {
 			a.Cover = c.Judge(q.Cover.Who, &typed).Cover
@@ -30,6 +32,9 @@ func (gs *Groups) serve(ctx context.Context, c *replica.Replica, q *question) (a
 		fallthrough
 	default:
 		a.Position = gs.positionOf(c)
+	}
+	if router.ReplicaClosed(err) {
+		err = fmt.Errorf("%w: %w", order.ErrDraining, err)
 	}
 	return a, err
 }
@@ -58,7 +63,7 @@ func read(ctx context.Context, c *replica.Replica, q *question, a *answer) error
 	}
 	v, err := c.State.View()
 	if err != nil {
-		return &api.Problem{Code: "unavailable", Group: c.Group, Detail: err.Error()}
+		return err
 	}
 	defer v.Close()
 	if q.Lookup != nil {
@@ -71,13 +76,12 @@ func read(ctx context.Context, c *replica.Replica, q *question, a *answer) error
 }
 
 // order orders a prepare or an operation once. A refusal counts only if the replica is up to date.
-func (gs *Groups) order(ctx context.Context, c *replica.Replica, q *question) (outcome.Reply, error) {
-	r := order.Request{Patience: patience}
+func (gs *Groups) order(ctx context.Context, c *replica.Replica, q *question, r *order.Request) (outcome.Reply, error) {
 	for caughtUp := false; ; caughtUp = true {
 		compiled, format := c.State.Compiled(), c.State.Position().Format
-		err := gs.fill(&r, c, compiled, q)
+		err := gs.fill(r, c, compiled, q)
 		if err == nil {
-			v, err := c.Order(ctx, &r)
+			v, err := c.Order(ctx, r)
 			if o := &v.Outcome; o.Committed && q.Prepare != nil && q.Prepare.Needed && format < engine.FormatGuards {
 				o.Result = driver.PointDoubles(o.Result, resultType(compiled, q.Prepare.Document))
 			}
@@ -91,7 +95,7 @@ func (gs *Groups) order(ctx context.Context, c *replica.Replica, q *question) (o
 		if err == nil || !caughtUp {
 			err = catchUp(ctx, c)
 		}
-		if err != nil && r.Attempted { // never wrap it: after ErrDraining, call would order it again
+		if err != nil && r.Attempted { // never wrap it: after a closed replica, call would order it again
 			err = order.ErrOutcomeUnknown
 		}
 		if err != nil {

@@ -3,7 +3,6 @@ package replica
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"lockstep/engine/access"
@@ -83,21 +82,19 @@ func (c *Replica) ReadIndex(ctx context.Context) (uint64, error) {
 		return min(index, c.State.Position().Index), nil
 	case errors.Is(err, txlog.ErrNoLeader), errors.Is(err, txlog.ErrNoQuorum):
 		return 0, &api.Problem{Code: "no_quorum", Group: c.Group, Detail: "no majority of the group's copies answers; a read with consistency=local or session does not need one"}
+	case errors.Is(err, txlog.ErrClosed):
+		return 0, partition.ErrClosed // the router doesn't know the log's errors
 	}
 	return 0, err
 }
 
-// CatchUp waits until the replica has every transaction acknowledged before the call. If the replica
-// closes, the error wraps order.ErrDraining, so that callers try another node.
+// CatchUp waits until the replica has every transaction acknowledged before the call.
 func (c *Replica) CatchUp(ctx context.Context) error {
 	index, err := c.ReadIndex(ctx)
-	if err == nil {
-		err = c.WaitIndex(ctx, index)
+	if err != nil {
+		return err
 	}
-	if errors.Is(err, txlog.ErrClosed) || errors.Is(err, partition.ErrClosed) {
-		return fmt.Errorf("%w: %w", order.ErrDraining, err)
-	}
-	return err
+	return c.WaitIndex(ctx, index)
 }
 
 // Watch calls f whenever the leader changes.

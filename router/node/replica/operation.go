@@ -75,6 +75,9 @@ func (c *Replica) executeTyped(ctx context.Context, fingerprint entry.Fingerprin
 			return outcome.Outcome{}, err
 		case v.Kind == outcome.StaleSchema:
 			if err := c.State.WaitRevision(ctx, compiled.Version+1); err != nil {
+				if r.Attempted {
+					err = order.ErrOutcomeUnknown
+				}
 				return outcome.Outcome{}, err
 			}
 			continue
@@ -84,6 +87,9 @@ func (c *Replica) executeTyped(ctx context.Context, fingerprint entry.Fingerprin
 			return v.Outcome, nil
 		}
 		// The node reads its replica next, so that must have the change.
-		return v.Outcome, c.State.WaitRevision(ctx, v.Outcome.Revision)
+		if c.State.WaitRevision(ctx, v.Outcome.Revision) != nil {
+			return v.Outcome, order.ErrOutcomeUnknown // any other error would say that nothing was applied
+		}
+		return v.Outcome, nil
 	}
 }

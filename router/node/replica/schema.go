@@ -306,6 +306,6 @@ func (c *Replica) switchLanguage(ctx context.Context, put api.SchemaPut) (api.Sc
 		case !v.Outcome.Committed:
 			return none, c.refused(&v.Outcome)
 		}
-		return api.SchemaResult{Version: v.Outcome.Revision, Changed: true, Plan: planned.plan}, c.State.WaitRevision(ctx, v.Outcome.Revision)
+		return c.schemaApplied(ctx, &planned, v.Outcome.Revision)
 	}
 }

@@ -2,11 +2,12 @@ package replica
 
 import (
 	"context"
-	"errors"
 	"os"
 	"testing"
 	"time"
 
+	"lockstep/engine/lang"
+	"lockstep/router"
 	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/datadir"
@@ -32,6 +33,7 @@ func (noUpperParts) FirstEntry(*Replica, uint64) *order.Request    { return nil 
 func (noUpperParts) ReplicaOpened(*Replica)                        {}
 func (noUpperParts) Spent(string, uint64, int64)                   {}
 func (noUpperParts) CatalogChanged(*catalog.Catalog)               {}
+func (noUpperParts) CheckLanguage(string, uint32) error            { return nil }
 func (noUpperParts) CatalogConfirmed()                             {}
 func (noUpperParts) NodeMoved(txlog.NodeID, string)                {}
 func (noUpperParts) CatalogHealth(*catalog.Catalog) api.CatalogStatus {
@@ -58,14 +60,51 @@ func startCatalog(ctx context.Context, t *testing.T) (*Set, *catalog.Store, *Rep
 	return rs, cs, c
 }
 
-// A transaction across groups asks another node after this error. Any other became "internal".
+// Clients and transactions across groups ask another node after this error.
 func TestAClosedReplicaSendsItsReadersElsewhere(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	rs, _, c := startCatalog(ctx, t)
 	must(t, rs.Logs().StopGroup(ctx, catalog.SystemShard))
-	if err := c.CatchUp(ctx); !errors.Is(err, order.ErrDraining) {
+	if err := c.CatchUp(ctx); !router.ReplicaClosed(err) || router.ProblemOf(err).Status() != 503 {
 		t.Errorf("got %v", err)
+	}
+}
+
+// A follower may hear of a commit from the primary, and close before it has applied the entry.
+func TestAClosedReplicaNeverDeniesACommit(t *testing.T) {
+	for name, write := range map[string]func(context.Context, *Replica) error{
+		"transaction": func(ctx context.Context, c *Replica) error {
+			_, err := c.Execute(ctx, []byte(`{"procedure": "register_node", "params":
+				{"id": "1", "name": "n1", "http": "", "raft": "", "version": "", "os": "", "arch": "", "labels": {}}}`))
+			return err
+		},
+		"language": func(ctx context.Context, c *Replica) error {
+			_, err := c.PutSchema(ctx, api.SchemaPut{Document: catalog.Schema, Language: lang.CallerVersion})
+			return err
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			followers, _, follower := startCatalog(ctx, t)
+			_, _, primary := startCatalog(ctx, t)
+			var version uint64
+			for _, c := range []*Replica{follower, primary} {
+				r, err := c.PutSchema(ctx, api.SchemaPut{Document: catalog.Schema})
+				must(t, err)
+				version = r.Version
+			}
+			own := follower.orderer.Swap(primary.Orderer())
+			must(t, own.Close(ctx))
+			answer := make(chan error, 1)
+			go func() { answer <- write(ctx, follower) }()
+			must(t, primary.WaitRevision(ctx, version+1))
+			must(t, followers.Logs().StopGroup(ctx, catalog.SystemShard))
+			if p := router.ProblemOf(<-answer); p.Code != "outcome_unknown" {
+				t.Errorf("got %v", p)
+			}
+		})
 	}
 }
 
