@@ -7,8 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/go-json-experiment/json"
-	jsonv1 "github.com/go-json-experiment/json/v1"
 	"github.com/valyala/fasthttp"
 
 	"lockstep/engine/partition"
@@ -76,13 +74,9 @@ func (s *Server) stampPrimary(rq *Request, f *localGroup) {
 	}
 }
 
-// documentOptions are those of encoding/json, but an empty list or map is never null. Clients
-// iterate over them, and the API describes none as nullable.
-var documentOptions = json.JoinOptions(jsonv1.DefaultOptionsV1(), json.FormatNilSliceAsNull(false), json.FormatNilMapAsNull(false))
-
 // Answer responds with JSON. It is not meant for the hot path.
 func (rq *Request) Answer(status int, doc any) *api.Problem {
-	body, err := json.Marshal(doc, documentOptions)
+	body, err := api.Marshal(doc)
 	if err != nil {
 		return &api.Problem{Code: "internal", Detail: err.Error()}
 	}

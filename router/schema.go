@@ -2,7 +2,6 @@ package router
 
 import (
 	"bytes"
-	"encoding/json"
 	"fmt"
 	"strconv"
 	"time"
@@ -97,7 +96,7 @@ func (s *Server) changeSchema(rq *Request, change api.SchemaPut) *api.Problem {
 	out.b = fmt.Appendf(out.b, `{"group":%q,"version":%d,"created":%t,"changed":%t,"dry_run":%t`,
 		f.name, result.Version, result.Created, result.Changed, change.DryRun)
 	if !result.Plan.Empty() {
-		plan, _ := json.Marshal(result.Plan) // it has only strings and numbers
+		plan, _ := api.Marshal(result.Plan) // it has only strings and numbers
 		out.b = append(append(out.b, `,"plan":`...), plan...)
 	}
 	out.b = append(out.b, '}')
@@ -204,7 +203,7 @@ func withDrops(derived []byte, v View) ([]byte, error) {
 		}
 		list[i] = keptDrop{d.Name, d.Revision, time.UnixMilli(d.TimeMillis).UTC(), until, d.Relaxed}
 	}
-	dropped, err := json.Marshal(list)
+	dropped, err := api.Marshal(list)
 	return fmt.Appendf(derived[:len(derived)-1], `,"dropped":%s}`, dropped), err
 }
 

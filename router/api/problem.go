@@ -1,7 +1,6 @@
 package api
 
 import (
-	"encoding/json"
 	"strconv"
 	"time"
 
@@ -283,7 +282,7 @@ func (p *Problem) AppendJSON(dst []byte) []byte {
 
 // appendMember appends a member whose value is a plain structure.
 func appendMember(dst []byte, name string, v any) []byte {
-	raw, err := json.Marshal(v)
+	raw, err := Marshal(v)
 	if err != nil {
 		return dst // unreachable for structs of strings and numbers
 	}

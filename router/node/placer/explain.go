@@ -71,7 +71,7 @@ func (pl *Placer) explain(q *policy.Question, in *policy.Input, note string) (js
 	if problems != nil {
 		return nil, catalog.InvalidDocument("the question", problems)
 	}
-	return json.Marshal(explained{e, pl.Self.Config.Name, note})
+	return api.Marshal(explained{e, pl.Self.Config.Name, note})
 }
 
 // question parses a question and returns it with the local input for its task.

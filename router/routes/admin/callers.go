@@ -231,7 +231,7 @@ func listActions(ctx context.Context, rq *router.Request, log Actions) *api.Prob
 	}
 	var out []byte
 	for i := range list {
-		line, err := json.Marshal(&list[i])
+		line, err := api.Marshal(&list[i])
 		if err != nil {
 			return &api.Problem{Code: "internal", Detail: err.Error()}
 		}

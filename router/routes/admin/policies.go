@@ -86,7 +86,7 @@ func listedPolicy(p *api.PolicyStatus) json.RawMessage {
 	if len(doc) < 3 || doc[0] != '{' || !json.Valid(p.Document) {
 		doc = `{"policy":` + strconv.Quote(p.Name) + `}` // the document is unusable
 	}
-	tail, err := json.Marshal(more)
+	tail, err := api.Marshal(more)
 	if err != nil {
 		return json.RawMessage(doc)
 	}
