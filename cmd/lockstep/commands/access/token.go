@@ -16,7 +16,8 @@ import (
 	"lockstep/txlog/outfile"
 )
 
-// callerStatus is the server's description of a token.
+// callerStatus is the server's description of a token. auth enable -o json prints it with these
+// capitalised names, as the releases do, so tags or new fields would change what scripts read.
 type callerStatus struct {
 	Token       string
 	ID, Name    string
