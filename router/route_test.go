@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/http"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -28,32 +29,44 @@ func (silentForwarder) Forward(context.Context, string, func() ([]byte, error)) 
 	return nil, false, errors.New("connection reset")
 }
 
-// TestRoutes shows what the checks do with each path. "routes" describes each method, and "paths"
-// shows where unusual paths lead.
+// TestRoutes shows what the checks do with each path. "routes" describes every method of the table, so
+// a new route changes the transcript. "paths" shows where unusual paths lead.
 func TestRoutes(t *testing.T) {
 	s, ln := startServer(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": newBank(t), "elsewhere": nil}}, func(c *Config) {
 		c.Forwarder = silentForwarder{}
 	})
 	datadriven.RunTest(t, "testdata/routes", func(t *testing.T, d *datadriven.TestData) string {
 		var out strings.Builder
+		if d.Cmd == "routes" {
+			for _, r := range slices.SortedFunc(slices.Values(s.routes.all), func(a, b *servedRoute) int { return strings.Compare(a.Path, b.Path) }) {
+				describeRoute(t, &out, s, ln, r)
+			}
+			return out.String()
+		}
 		for _, path := range strings.Fields(d.Input) {
 			rq := requestFor(s, "TRACE", path)
 			name := rq.route.Name
-			status, header, body := probe(t, ln, "TRACE", path, 0)
-			if d.Cmd == "paths" {
-				if status == http.StatusMethodNotAllowed {
-					name += fmt.Sprintf(" %q %q", rq.Arg, rq.SubArg)
-				}
-				fmt.Fprintln(&out, strings.TrimSpace(fmt.Sprint(path, " => ", status, " ", name, " ", field(`"group":("[^"]*")`, body))))
-				continue
+			status, _, body := probe(t, ln, "TRACE", path, 0)
+			if status == http.StatusMethodNotAllowed {
+				name += fmt.Sprintf(" %q %q", rq.Arg, rq.SubArg)
 			}
-			fmt.Fprintf(&out, "%s: %s\n", name, header.Get("Allow"))
-			for verb := range strings.SplitSeq(strings.Replace(header.Get("Allow"), ", HEAD", "", 1), ", ") {
-				fmt.Fprintln(&out, " ", verb, strings.Join(append(checksOf(s, verb, path), servingOf(t, ln, verb, path)...), " "))
-			}
+			fmt.Fprintln(&out, strings.TrimSpace(fmt.Sprint(path, " => ", status, " ", name, " ", field(`"group":("[^"]*")`, body))))
 		}
 		return out.String()
 	})
+}
+
+// describeRoute writes a line for a route and one for each of its methods.
+func describeRoute(t *testing.T, out io.Writer, s *Server, ln *fasthttputil.InmemoryListener, r *servedRoute) {
+	path := regexp.MustCompile(`\{.*?\}|\*`).ReplaceAllString(strings.Replace(r.Path, groupParam, "bank", 1), "x")
+	if requestFor(s, "TRACE", path).route != r {
+		t.Fatalf("%s doesn't lead to the route %q: choose parameters that it takes", path, r.Name)
+	}
+	_, header, _ := probe(t, ln, "TRACE", path, 0)
+	fmt.Fprintf(out, "%s %s: %s\n", r.Name, strings.Join(append([]string{r.Path}, r.Also...), " "), header.Get("Allow"))
+	for verb := range strings.SplitSeq(strings.Replace(header.Get("Allow"), ", HEAD", "", 1), ", ") {
+		fmt.Fprintln(out, " ", verb, strings.Join(append(checksOf(s, verb, path), servingOf(t, ln, verb, path)...), " "))
+	}
 }
 
 func requestFor(s *Server, verb, uri string, headers ...string) *Request {
@@ -91,6 +104,13 @@ func checksOf(s *Server, verb, path string) (words []string) {
 	add("untraced", rq.traced == nil)
 	add("compressed", rq.has(Compress))
 	add("query", rq.has(longRead))
+	add("only-reads", rq.has(OnlyReads))
+	add("any-reader", rq.has(anyReader))
+	add("keyed", rq.has(Keyed))
+	add("id-in-body", rq.has(idInBody))
+	add("own-conditions", rq.has(ownConditions))
+	add("drains", rq.has(drains))
+	add("guards-schema", rq.has(guardsSchema))
 	add("if-match", !method.reads() && with(fasthttp.HeaderIfMatch).conditions() == nil)
 	add("takes-key", method == POST && with("Idempotency-Key").conditions() == nil)
 	add("strangers", rq.mayBeRetry())
