@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"lockstep/bench/await"
+	"lockstep/txlog/testkit/ports"
 )
 
 // Node returns the node of the given name, if bench started it.
@@ -140,7 +141,7 @@ func (c *Cluster) add(p place, binary string, join ...string) (*Node, error) {
 // Grow starts another node, which joins the cluster, and waits until it is ready. binary is its
 // program; empty: the cluster's. Grow doesn't support nodes in network namespaces.
 func (c *Cluster) Grow(ctx context.Context, binary string) (*Node, error) {
-	ports, err := FreePorts(2)
+	free, err := FreePorts(2)
 	if err != nil {
 		return nil, err
 	}
@@ -148,7 +149,7 @@ func (c *Cluster) Grow(ctx context.Context, binary string) (*Node, error) {
 	for _, n := range c.Nodes() {
 		members = append(members, n.raft)
 	}
-	n, err := c.add(place{http: local(ports[0]), raft: local(ports[1])}, binary, "--join", strings.Join(members, ","))
+	n, err := c.add(place{http: ports.Address(free[0]), raft: ports.Address(free[1])}, binary, "--join", strings.Join(members, ","))
 	if err != nil {
 		return nil, err
 	}

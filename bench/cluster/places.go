@@ -3,22 +3,16 @@ package cluster
 import (
 	"fmt"
 	"net"
+	"slices"
 	"strconv"
-	"sync"
 
 	"lockstep/bench/tamper"
 	"lockstep/bench/wire"
+	"lockstep/txlog/testkit/ports"
 )
 
+// The ports of nodes in network namespaces of their own, where all ports are free.
 const (
-	// firstPort and lastPort limit the search for free ports. They are below the ports that systems
-	// assign automatically, so a port stays free while its process is down.
-	firstPort = 27400
-	lastPort  = 32000
-	// blockPorts is how many of them a process keeps for itself.
-	blockPorts = 200
-	// apartHTTP and apartRaft are the ports of nodes in network namespaces of their own, where all
-	// ports are free.
 	apartHTTP = 7400
 	apartRaft = 7500
 )
@@ -49,12 +43,12 @@ func (cfg *Config) copies() int {
 func (c *Cluster) places(cfg Config) (all []place, err error) {
 	n := cfg.nodes()
 	if !cfg.Apart {
-		ports, err := FreePorts(2 * n)
+		free, err := FreePorts(2 * n)
 		if err != nil {
 			return nil, err
 		}
 		for i := range n {
-			all = append(all, place{http: local(ports[i]), raft: local(ports[n+i])})
+			all = append(all, place{http: ports.Address(free[i]), raft: ports.Address(free[n+i])})
 		}
 		return all, nil
 	}
@@ -86,48 +80,22 @@ func (c *Cluster) Host(name string) (int, error) {
 	return 0, fmt.Errorf("no node %s is in a network namespace of this cluster", name)
 }
 
-// portBlock is where this process looks for ports first. The port of a killed node looks free, so
-// two runs at a time must not look in the same place. A process owns a block by listening on its first port.
-var portBlock struct {
-	sync.Mutex
-	guard       net.Listener
-	start, used int // start counts from firstPort
-}
-
-// FreePorts finds unused ports of the loopback interface.
+// FreePorts finds unused ports of the loopback interface. No other run takes them, even while a
+// killed node leaves its port free.
 func FreePorts(n int) ([]int, error) {
-	const span = lastPort - firstPort
-	b := &portBlock
-	b.Lock()
-	defer b.Unlock()
-	for start := 0; b.guard == nil && start < span; start += blockPorts {
-		b.guard, _ = net.Listen("tcp", local(firstPort+start)) // without a block, the search still works
-		b.start = start
-	}
-	if b.used+n >= blockPorts {
-		b.used = 0
-	}
-	first := b.start + 1 + b.used
-	var ports []int
-	for i := 0; i < span && len(ports) < n; i++ {
-		port := firstPort + (first+i)%span
-		b.used++
-		l, err := net.Listen("tcp", local(port))
+	var found []int
+	for len(found) < n {
+		port, err := ports.Take()
 		if err != nil {
-			continue
+			return nil, fmt.Errorf("%w (--server uses a running cluster)", err)
 		}
-		if err := l.Close(); err != nil {
-			return nil, fmt.Errorf("releasing port %d: %w", port, err)
+		if slices.Contains(found, port) {
+			return nil, fmt.Errorf("only %d ports are free, but %d are needed: use fewer nodes, or name a running cluster with --server", len(found), n)
 		}
-		ports = append(ports, port)
+		found = append(found, port)
 	}
-	if len(ports) < n {
-		return nil, fmt.Errorf("of the ports %d to %d, only %d are free, but %d are needed: stop the programs that use them, or name a running cluster with --server", firstPort, lastPort, len(ports), n)
-	}
-	return ports, nil
+	return found, nil
 }
-
-func local(port int) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(port)) }
 
 // Syncs returns the control over the nodes' disk syncs; nil if they work normally.
 func (c *Cluster) Syncs() *tamper.Syncs { return c.syncs }

@@ -1,7 +1,9 @@
-// Package ports reserves loopback ports for tests. A port chosen by the system is unsafe: once its
-// listener closes, any outgoing connection may take it. So this package uses blocks of ports below
-// the ephemeral range (from 32768 on Linux, from 49152 elsewhere). A process owns a block by
+// Package ports reserves loopback ports for tests and for bench. A port chosen by the system is unsafe:
+// once its listener closes, any outgoing connection may take it. So this package uses blocks of ports
+// below the ephemeral range (from 32768 on Linux, from 49152 elsewhere). A process owns a block by
 // listening on its first port, so the block is released even if the process is killed.
+//
+// It never imports package testing, because the program bench links it.
 package ports
 
 import (
