@@ -11,8 +11,11 @@ import (
 // progressAfter is the delay before progress appears.
 const progressAfter = 2 * time.Second
 
-// ProgressEvery is the time between redraws.
-const ProgressEvery = 500 * time.Millisecond
+// progressEvery is the time between redraws.
+const progressEvery = 500 * time.Millisecond
+
+// pollWait limits a request for progress, which delays the redraw.
+const pollWait = time.Second
 
 // logEvery is the time between progress lines if standard error is not a terminal.
 const logEvery = 5 * time.Second
@@ -48,6 +51,21 @@ func (a *App) LoggedProgress(text func() string, log func(line string)) (stop fu
 	return func() { cancel(); logging.Wait() }
 }
 
+// PolledProgress is Progress for work that the cluster does. Each redraw shows what, and the detail
+// that poll returns, if any.
+func (a *App) PolledProgress(ctx context.Context, what string, poll func(context.Context) string) (stop func()) {
+	ctx, end := context.WithCancel(ctx)
+	erase := a.Progress(func() string {
+		ctx, cancel := context.WithTimeout(ctx, pollWait)
+		defer cancel()
+		if detail := poll(ctx); detail != "" {
+			return what + ": " + detail
+		}
+		return what
+	})
+	return func() { end(); erase() }
+}
+
 // Waiting shows a progress line with a fixed text.
 func (a *App) Waiting(what string) (stop func()) {
 	return a.Progress(func() string { return what })
@@ -61,7 +79,7 @@ func drawProgress(w io.Writer, text func() string, done <-chan struct{}) {
 		return
 	case <-time.After(progressAfter):
 	}
-	tick := time.NewTicker(ProgressEvery)
+	tick := time.NewTicker(progressEvery)
 	defer tick.Stop()
 	for {
 		fmt.Fprintf(w, "%s%s … %d s", wipe, Plain(text()), int(time.Since(began).Seconds()))
@@ -71,42 +89,5 @@ func drawProgress(w io.Writer, text func() string, done <-chan struct{}) {
 			return
 		case <-tick.C:
 		}
-	}
-}
-
-// polledProgress is a progress line that is updated by polling.
-type polledProgress struct {
-	mu       sync.Mutex
-	what     string
-	progress string
-}
-
-func newPolledProgress(what string) *polledProgress { return &polledProgress{what: what} }
-
-func (l *polledProgress) text() string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.progress == "" {
-		return l.what
-	}
-	return l.what + ": " + l.progress
-}
-
-// poll polls until the context ends.
-func (l *polledProgress) poll(ctx context.Context, progress func(ctx context.Context) string) {
-	tick := time.NewTicker(ProgressEvery)
-	defer tick.Stop()
-	for {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return
-		}
-		asked, cancel := context.WithTimeout(ctx, 2*ProgressEvery)
-		text := progress(asked)
-		cancel()
-		l.mu.Lock()
-		l.progress = text
-		l.mu.Unlock()
 	}
 }

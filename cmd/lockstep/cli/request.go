@@ -130,14 +130,12 @@ func (a *App) NothingToDo(why error) error {
 // follow runs the operation and shows progress. It repeats the request if the operation outlasts
 // it.
 func (a *App) follow(ctx context.Context, cl *client.Client, args []string, w Operation, wait bool) (json.RawMessage, error) {
-	what := w.What(args)
-	progress := newPolledProgress(what)
-	pollCtx, end := context.WithCancel(ctx)
-	defer end()
-	if w.Progress != nil && wait {
-		go progress.poll(pollCtx, func(ctx context.Context) string { return w.Progress(ctx, cl, args) })
-	}
-	stop := a.Progress(progress.text)
+	stop := a.PolledProgress(ctx, w.What(args), func(ctx context.Context) string {
+		if w.Progress == nil || !wait {
+			return ""
+		}
+		return w.Progress(ctx, cl, args)
+	})
 	defer stop()
 	var lastErr error // the server's last reason for not being done
 	for {

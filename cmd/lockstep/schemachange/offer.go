@@ -54,7 +54,7 @@ func updateSchema(ctx context.Context, a *cli.App, s Offer, ask bool) error {
 		return nil
 	}
 	// The user agreed to this difference only.
-	stop := a.Progress(Progress(ctx, cl, s.Group, false))
+	stop := ShowProgress(ctx, a, cl, s.Group, false)
 	_, err = cl.PutSchema(ctx, s.Group, s.Document, client.SchemaOptions{IfMatch: current.ETag, RefuseDrops: !r.DropsData})
 	stop()
 	if err == nil {
@@ -65,7 +65,7 @@ func updateSchema(ctx context.Context, a *cli.App, s Offer, ask bool) error {
 
 // listDependants adds what only the group knows to the comparison of the files.
 func listDependants(ctx context.Context, a *cli.App, cl *client.Client, s Offer) error {
-	stop := a.Progress(Progress(ctx, cl, s.Group, true))
+	stop := ShowProgress(ctx, a, cl, s.Group, true)
 	answer, err := cl.PutSchema(ctx, s.Group, s.Document, client.SchemaOptions{DryRun: true})
 	if stop(); err != nil {
 		return err
@@ -113,24 +113,21 @@ func (s Offer) advice() string {
 	return "To apply the file: " + cli.CommandLine("lockstep", "schema", "apply", s.Group, s.File) + " --server " + s.Server
 }
 
-// Progress describes the progress of a schema change.
-func Progress(ctx context.Context, cl *client.Client, group string, dry bool) func() string {
+// ShowProgress shows the progress of a schema change until stop is called.
+func ShowProgress(ctx context.Context, a *cli.App, cl *client.Client, group string, dry bool) (stop func()) {
 	if dry {
-		return func() string { return "checking the rows" }
+		return a.Waiting("checking the rows")
 	}
-	return func() string {
-		const what = "applying the schema"
-		ctx, cancel := context.WithTimeout(ctx, cli.ProgressEvery)
-		defer cancel()
+	return a.PolledProgress(ctx, "applying the schema", func(ctx context.Context) string {
 		s, err := cl.Status(ctx)
 		if err != nil {
-			return what
+			return ""
 		}
 		for _, g := range s.Groups {
 			if g.Name == group && g.SchemaChange != nil {
-				return what + ": " + g.SchemaChange.String()
+				return g.SchemaChange.String()
 			}
 		}
-		return what
-	}
+		return ""
+	})
 }

@@ -66,7 +66,7 @@ func putSchema(a *cli.App, cmd *cobra.Command, conn *cli.Connection, form cli.Fo
 	put := func(o client.SchemaOptions) (json.RawMessage, error) {
 		ctx, cancel := conn.Context(cmd)
 		defer cancel()
-		defer a.Progress(schemachange.Progress(ctx, cl, group, o.DryRun))()
+		defer schemachange.ShowProgress(ctx, a, cl, group, o.DryRun)()
 		return cl.PutSchema(ctx, group, doc, o)
 	}
 	answer, refusal := putConfirmed(cmd.Context(), a, cl, group, o, yes, put)
