@@ -19,6 +19,20 @@ import (
 	"github.com/minio/minio-go/v7"
 )
 
+const (
+	// minPartBytes is the smallest part size, and so the unit of a retry. A bucket accepts maxParts
+	// parts, so larger files use larger parts.
+	minPartBytes = 16 << 20
+	maxParts     = 10_000
+	// abandoned is the age at which an unfinished upload or file is removed, because its node is
+	// gone.
+	abandoned = 7 * 24 * time.Hour
+	// resumePatience is how long a download is retried, every resumePause. It outlasts a server
+	// restart.
+	resumePatience = 2 * time.Minute
+	resumePause    = 250 * time.Millisecond
+)
+
 // bucket stores backups on an S3 server.
 type bucket struct {
 	core   minio.Core

@@ -10,6 +10,9 @@ import (
 	"github.com/minio/minio-go/v7/pkg/credentials"
 )
 
+// credentialsAge is how often credentials are reloaded, or how long before they expire.
+const credentialsAge = time.Minute
+
 // Server configures access to an S3 server. Empty fields come from the usual variables and files,
 // such as AWS_ENDPOINT_URL and ~/.aws/credentials.
 type Server struct {

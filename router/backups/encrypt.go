@@ -11,6 +11,9 @@ import (
 	"filippo.io/age"
 )
 
+// maxKeyBytes limits a key file, which has one key per line.
+const maxKeyBytes = 1 << 20
+
 // magic starts every encrypted file.
 const magic = "age-encryption.org/"
 

@@ -17,6 +17,9 @@ import (
 	"lockstep/txlog/outfile"
 )
 
+// staleAfter is the age at which an unsent backup is discarded.
+const staleAfter = 24 * time.Hour
+
 // Config says where a node keeps backups.
 type Config struct {
 	// Place is a folder or s3://BUCKET/PREFIX. Spool is the staging folder for a bucket.

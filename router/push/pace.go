@@ -6,6 +6,29 @@ import (
 	"time"
 )
 
+const (
+	// maxRequests limits the concurrent requests of one worker. Up to maxHanging that hang don't
+	// count. Scouts have as many places again, so a worker never has more than 256 requests.
+	maxRequests = 64
+	maxHanging  = 128
+	// A request hangs if it takes slowness times as long as a later success, and at least minPatience.
+	slowness    = 4
+	minPatience = time.Second
+	// The delay of a failed message doubles from firstDelay to maxDelay. A receiver may ask for up to
+	// maxRetryAfter.
+	firstDelay    = time.Second
+	maxDelay      = 5 * time.Minute
+	maxRetryAfter = time.Hour
+	// After failing failures in a row, a worker pauses between requests. While the receiver is
+	// unavailable, the pause doubles from firstPause to maxPause.
+	failing    = 3
+	firstPause = 100 * time.Millisecond
+	maxPause   = 10 * time.Second
+	// The time between scouts grows by a quarter from firstScoutPause to maxPause. So a dozen bad
+	// messages are passed in ten seconds, and an outage of a minute costs about 20 first attempts.
+	firstScoutPause = 200 * time.Millisecond
+)
+
 // pace adapts a worker to its receiver. Each success allows one more concurrent request, and
 // failures halve their number. Without the pauses, a short outage of the receiver would use up the
 // attempts of all waiting messages.

@@ -14,6 +14,9 @@ import (
 	"lockstep/router/tasks"
 )
 
+// failuresKept is how long a task avoids a node on which it failed.
+const failuresKept = 10 * time.Minute
+
 // Config is what the node's owner allows and provides.
 type Config struct {
 	Allow   tasks.Allow

@@ -12,6 +12,11 @@ import (
 	"lockstep/router/tasks"
 )
 
+const (
+	maxHeaders     = 32
+	maxHeaderBytes = 8 << 10
+)
+
 // Target says where and how a consumer's messages are posted.
 type Target struct {
 	URL string

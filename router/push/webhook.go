@@ -17,6 +17,12 @@ import (
 	"time"
 )
 
+const (
+	// maxResponseBytes is how much of a response is read, so that its connection can be reused.
+	maxResponseBytes = 64 << 10
+	maxReasonBytes   = 300
+)
+
 // webhook is a Target that this node may call, with the values of its secrets.
 type webhook struct {
 	client  *http.Client

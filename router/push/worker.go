@@ -11,6 +11,14 @@ import (
 	"lockstep/router/tasks"
 )
 
+const (
+	// queueWait limits a change to the group, and queuePause follows one that failed.
+	queueWait  = 30 * time.Second
+	queuePause = 500 * time.Millisecond
+	// leaseMargin leaves time to record the result of a slow request.
+	leaseMargin = 2 * time.Second
+)
+
 // settleWait outlasts any barrier, which holds acknowledgements and stops leases. Giving up earlier
 // would send a delivered message again.
 const settleWait = 6 * time.Minute

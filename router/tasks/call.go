@@ -16,6 +16,13 @@ import (
 	"time"
 )
 
+const (
+	// webhookTime is the timeout of a webhook, the same as GitHub's.
+	webhookTime = 10 * time.Second
+	// maxAnswerBytes limits how much of an HTTP response is read.
+	maxAnswerBytes = 512
+)
+
 // notice is the document that a webhook gets.
 type notice struct {
 	Event   string             `json:"event"` // assigned or released

@@ -13,6 +13,28 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
+// Bounds of a task's definition.
+const (
+	// MaxName limits a task's name, which appears in paths and transactions.
+	MaxName = 63
+	// MaxPayloadBytes and MaxLabels keep each environment variable below Linux's 128 KiB. Labels
+	// take at most 65 KiB in JSON, if every byte is escaped.
+	MaxPayloadBytes = 32 << 10
+	MaxLabels       = 64
+	maxLabelBytes   = 255
+	// maxArguments and maxArgumentBytes limit a command line.
+	maxArguments     = 64
+	maxArgumentBytes = 4 << 10
+	maxURLBytes      = 2 << 10
+	// maxDuration is the longest time in a definition.
+	maxDuration = time.Hour
+	// minInterval keeps health checks from dominating a task's work.
+	minInterval = 100 * time.Millisecond
+	maxFailures = 100
+	// defaultStopTimeout is the time between SIGTERM and SIGKILL.
+	defaultStopTimeout = 10 * time.Second
+)
+
 // Definition is a task of an application, as a client writes it.
 type Definition struct {
 	Group  string            `json:"group"`

@@ -8,6 +8,18 @@ import (
 	"time"
 )
 
+const (
+	// failing is how many failures in a row count as a problem. One or two may be transient.
+	failing = 3
+	// failuresKept is how long a node is avoided after a task has failed there. A policy that prefers
+	// the node then sends the task back, so this is also the time between such attempts.
+	failuresKept = 10 * time.Minute
+	// maxReportedFailures, failureLines and failureBytes (per line) limit the failures in a heartbeat.
+	maxReportedFailures = 256
+	failureLines        = 5
+	failureBytes        = 300
+)
+
 // Failure says that a task has recently failed on this node. It outlasts the assignment, so that
 // policies don't send the task straight back.
 type Failure struct {

@@ -14,6 +14,14 @@ import (
 	"time"
 )
 
+const (
+	// orderTime limits a write to a keeper's pipe. The pipe holds hours of orders, so it is full
+	// only if the keeper is stopped.
+	orderTime = 10 * time.Millisecond
+	// killWait is how long a keeper has to kill its command before it is killed itself.
+	killWait = 2 * time.Second
+)
+
 // Orders from a node to a keeper, one per line. The end of the input means that the node died, and
 // the command is killed.
 const (

@@ -7,6 +7,32 @@ import (
 	"time"
 )
 
+// Times configures the machine. Zero fields take the value of DefaultTimes.
+type Times struct {
+	// FirstPause is the delay before the first restart or webhook retry. It doubles up to
+	// LongestPause, and resets once the command has run for Steady.
+	FirstPause, LongestPause, Steady time.Duration
+	// Lease is how long a command may run without confirmation from a majority. It then has
+	// LeaseStop between SIGTERM and SIGKILL.
+	Lease, LeaseStop time.Duration
+	// TellLoss is how long a "released" call is retried. The next holder's higher epoch implies
+	// the release too.
+	TellLoss time.Duration
+}
+
+// DefaultTimes returns the production values.
+func DefaultTimes() Times {
+	return Times{
+		// Retry soon, because many faults are brief. Cap the pause, so that a fix takes effect
+		// quickly.
+		FirstPause: time.Second, LongestPause: time.Minute, Steady: time.Minute,
+		// The lease outlasts many elections. Together with LeaseStop, it ends by the time that a
+		// silent node's task is reassigned.
+		Lease: 1500 * time.Millisecond, LeaseStop: 500 * time.Millisecond,
+		TellLoss: time.Minute,
+	}
+}
+
 // Key names a slot. A task has one for each holder ("sweep", "sweep#2").
 type Key struct{ Group, Task string }
 

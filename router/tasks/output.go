@@ -9,6 +9,14 @@ import (
 	"time"
 )
 
+const (
+	// outputLines and outputBytes limit the output kept for troubleshooting, and lineBytes each
+	// line.
+	outputLines = 200
+	outputBytes = 64 << 10
+	lineBytes   = 4 << 10
+)
+
 // Line is a line of a command's output.
 type Line struct {
 	Time time.Time `json:"time"`

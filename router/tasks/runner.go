@@ -15,6 +15,15 @@ import (
 	"github.com/go-json-experiment/json"
 )
 
+const (
+	// maxOutputs is the number of outputs at which those of former tasks are dropped.
+	maxOutputs = 128
+	// confirms is the number of majority checks per lease.
+	confirms = 4
+	// maxEvents is the size of the machine's queue. Senders block if it is full.
+	maxEvents = 256
+)
+
 // Config configures a Runner.
 type Config struct {
 	// Node is the node's name and Server its HTTP address. Tasks receive both.

@@ -6,6 +6,13 @@ import (
 	"time"
 )
 
+const (
+	// Health checks have the defaults of Kubernetes' probes, with half the interval.
+	defaultInterval = 5 * time.Second
+	defaultTimeout  = time.Second
+	defaultFailures = 3
+)
+
 // slot has the desired and the actual state of one task on its holder.
 type slot struct {
 	key    Key

@@ -14,6 +14,12 @@ import (
 	"lockstep/router/client"
 )
 
+const (
+	shownRows       = 5
+	shownRejections = 20
+	shownValueRunes = 100
+)
+
 // batch holds the records that follow the position.
 type batch struct {
 	items []item

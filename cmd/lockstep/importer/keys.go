@@ -18,6 +18,8 @@ import (
 	"lockstep/engine/value"
 )
 
+const defaultCost = 100_000 // of evaluating a key's default
+
 // keyWatch notices rows of one input that meet: by their keys, or by a default that they would share.
 type keyWatch struct {
 	matcher *Matcher

@@ -10,6 +10,19 @@ import (
 	"lockstep/router/client"
 )
 
+const (
+	// batchTime is how long a batch should execute. Other transactions wait that long.
+	batchTime = 50 * time.Millisecond
+	// leastBatchRows keeps a busy group from shrinking batches until only their overhead is left.
+	leastBatchRows = 100
+	// maxLagBatches is how far a copy may seem to be behind. Its reports are a few batches old.
+	maxLagBatches = 8
+	// stuckAfter is how long the import waits for a copy that makes no progress.
+	stuckAfter  = 5 * time.Second
+	pollEvery   = 20 * time.Millisecond
+	pollTimeout = time.Second
+)
+
 // batchSize adapts the number of rows in a batch.
 type batchSize struct {
 	rows    int

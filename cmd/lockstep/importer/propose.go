@@ -19,6 +19,13 @@ import (
 	"lockstep/engine/value"
 )
 
+const (
+	// earlyRepeats is the row at which a proposal stops watching the columns that have repeated a value.
+	earlyRepeats = 1000
+	// maxProposedKey is the size in bytes from which a unique text is a description, not a key.
+	maxProposedKey = 256
+)
+
 // Proposal is a table that holds all rows of a file.
 type Proposal struct {
 	input   *io.SectionReader

@@ -6,6 +6,16 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"lockstep/router/client"
+)
+
+const (
+	// flushAfter is how long the records of a slow source wait for a full batch.
+	flushAfter = 200 * time.Millisecond
+	// The queue holds the batch in flight and the next one, with their text.
+	queueRecords = 2 * client.MaxImportRows
+	queueBytes   = 8 * client.MaxImportBytes
 )
 
 // item is a record with the hash of the source up to and including it.

@@ -11,6 +11,9 @@ import (
 	"slices"
 )
 
+// sortedAtOnce is how many keys are held in memory, with 32 bytes each. More go to a temporary file.
+const sortedAtOnce = 1 << 20
+
 // sighting is a value in a line. Two of a billion values have the same hash with a chance of 10⁻²¹.
 type sighting struct {
 	high, low uint64

@@ -13,6 +13,8 @@ import (
 	"lockstep/router/client"
 )
 
+const firstBatchRows = 500
+
 // Client is the part of client.Client that an import uses.
 type Client interface {
 	Import(ctx context.Context, group string, b *client.ImportBatch) (*client.ImportResult, error)

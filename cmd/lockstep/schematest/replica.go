@@ -18,6 +18,9 @@ import (
 	"lockstep/engine/value"
 )
 
+// pageRows is how many rows of a table are read at a time.
+const pageRows = 1000
+
 // replica is a group's only replica: the real engine on an in-memory store.
 type replica struct {
 	env      *lang.Env

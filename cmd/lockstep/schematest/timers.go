@@ -16,6 +16,9 @@ import (
 	"lockstep/router/timetable"
 )
 
+// maxTimerRuns limits the runs, calls and removals of one test, so that a test always ends soon.
+const maxTimerRuns = 10_000
+
 // errTooManyTimers ends a test that has reached maxTimerRuns.
 var errTooManyTimers = errors.New("too many timers")
 

@@ -13,6 +13,13 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
+const (
+	// maxFailures limits the reported differences per test.
+	maxFailures = 50
+	// maxShown is how much of a value a difference shows, in bytes.
+	maxShown = 400
+)
+
 // Failure is one difference between an expected and an actual value.
 type Failure struct {
 	Line     int    `json:"line"`

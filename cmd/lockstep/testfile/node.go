@@ -12,6 +12,16 @@ import (
 	"lockstep/engine/schema/tree"
 )
 
+const (
+	// maxNodes limits the values in one part of a file after expanding aliases, which can double
+	// the size with each line.
+	maxNodes = 200_000
+	// maxDepth limits the nesting of values.
+	maxDepth = 64
+	// maxProblems limits the reported mistakes per file.
+	maxProblems = 20
+)
+
 // Problem is a mistake in a file.
 type Problem struct {
 	File   string

@@ -9,6 +9,14 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
+// Limits of a test file. Handwritten files stay well below them.
+const (
+	// maxFileBytes equals the size limit of a transaction document.
+	maxFileBytes = 4 << 20
+	// maxTests limits the tests in one file.
+	maxTests = 10_000
+)
+
 // Options control a test run.
 type Options struct {
 	Run    *regexp.Regexp // only tests whose names match; nil runs all

@@ -7,11 +7,19 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"lockstep/engine/across/coordinator"
 	"lockstep/engine/across/participant"
 	"lockstep/engine/program"
 	"lockstep/router/order"
+)
+
+const (
+	// releaseWait limits the delivery of an abort. A group that misses it asks later.
+	releaseWait = time.Second
+	// maxFinishes limits the records that wait for a group's next Flush. Push finds any others.
+	maxFinishes = 4096
 )
 
 // complete delivers a recorded decision and returns the record with its revisions. A commit is

@@ -13,6 +13,14 @@ import (
 	"lockstep/router/order"
 )
 
+const (
+	// rivalWait is how long a repeated request lets an earlier attempt prepare. It exceeds heldWait.
+	rivalWait = 1500 * time.Millisecond
+	// Pauses between tries double from minPause to maxPause.
+	minPause = time.Millisecond
+	maxPause = 32 * time.Millisecond
+)
+
 // Transaction is a request for a transaction across groups.
 type Transaction struct {
 	Coordinator string

@@ -16,6 +16,13 @@ import (
 	"lockstep/router/order"
 )
 
+const (
+	// heldWait is how long a transaction tries again after it first met a mark.
+	heldWait = time.Second
+	// prepareWait ends an attempt that the coordinating group would no longer commit.
+	prepareWait = coordinator.PrepareMillis * time.Millisecond
+)
+
 // call is one prepare with its answer.
 type call struct {
 	Prepare

@@ -19,6 +19,13 @@ import (
 	"lockstep/router/order"
 )
 
+const (
+	// patience is how long a call waits for a group that can't be reached. It ends before an
+	// attempt's deadline, so that the client learns the reason.
+	patience   = 4 * time.Second
+	retryPause = 50 * time.Millisecond
+)
+
 // Groups reaches every group of the cluster. coordinator.Groups describes its methods.
 type Groups struct{ Deps }
 

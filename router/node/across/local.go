@@ -3,8 +3,10 @@ package across
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"lockstep/engine"
+	"lockstep/engine/across/coordinator"
 	"lockstep/engine/across/participant"
 	"lockstep/engine/entry"
 	"lockstep/engine/lang"
@@ -16,6 +18,13 @@ import (
 	"lockstep/router/node/replica"
 	"lockstep/router/order"
 )
+
+// lingers has order.Request.Linger by operation. With entries of their own, these would delay the
+// next prepare by a round. It is read-only.
+var lingers = map[string]time.Duration{
+	string(coordinator.Begin(&coordinator.Record{}).Source): 500 * time.Microsecond,
+	string(coordinator.Finish(nil).Source):                  10 * time.Millisecond,
+}
 
 // serve answers a question from this node's replica. If that closes, the error wraps
 // order.ErrDraining, after which nodes of every version ask another node.

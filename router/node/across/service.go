@@ -13,6 +13,21 @@ import (
 	"lockstep/txlog"
 )
 
+const (
+	// flushPause lets decisions gather, so that one item finishes many.
+	flushPause = 50 * time.Millisecond
+	// sweepEvery is how often a primary looks at open attempts.
+	sweepEvery = 250 * time.Millisecond
+	// driverGrace is how long a primary leaves an attempt to its driver.
+	driverGrace = 750 * time.Millisecond
+	// askEvery is the pause between two questions about the same prepared part.
+	askEvery = 2 * time.Second
+	// maxResolving limits the attempts that a primary continues at the same time.
+	maxResolving = 256
+	// stepWait limits one piece of background work.
+	stepWait = 5 * time.Second
+)
+
 // Service runs transactions across groups on one node.
 type Service struct {
 	*driver.Driver

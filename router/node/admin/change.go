@@ -11,6 +11,9 @@ import (
 	"lockstep/router/node/process"
 )
 
+// changeAttempts limits how often Change tries if the catalog keeps changing.
+const changeAttempts = 5
+
 // Change checks a change against the current catalog and commits it. If the catalog changes in
 // between, it checks again. decide returns the transaction, or nil if there is nothing to do.
 func (adm *Admin) Change(ctx context.Context, decide func(cat *catalog.Catalog) (doc map[string]any, err error)) (changed bool, err error) {

@@ -19,6 +19,10 @@ import (
 	"lockstep/txlog/loglimit"
 )
 
+// maxReplicas limits the replicas of a group. All of them execute every transaction, and a
+// majority must write it to disk.
+const maxReplicas = 16
+
 // CreateGroup creates a group and waits until it is available. It reports whether the group is new.
 func (adm *Admin) CreateGroup(ctx context.Context, spec api.GroupSpec) (api.GroupStatus, bool, error) {
 

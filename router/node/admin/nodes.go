@@ -14,6 +14,9 @@ import (
 	"lockstep/txlog"
 )
 
+// maxLabels is how many labels an operator can set on a node.
+const maxLabels = 64
+
 // DrainNode takes a node out of service.
 func (adm *Admin) DrainNode(ctx context.Context, node string, partitions, wait bool) (api.NodeDetail, error) {
 	_, err := adm.Change(ctx, func(cat *catalog.Catalog) (map[string]any, error) {

@@ -18,6 +18,9 @@ import (
 	"lockstep/router/node/timing"
 )
 
+// maxCallerDays is the longest lifetime of a token that expires.
+const maxCallerDays = 3650
+
 // changeCallers changes access rights in the catalog and waits until every group's log has the
 // change.
 func (au *Authority) changeCallers(ctx context.Context, decide func(cat *catalog.Catalog) (map[string]any, error)) (api.CallersResult, error) {

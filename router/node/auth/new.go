@@ -15,6 +15,9 @@ import (
 	"lockstep/txlog"
 )
 
+// maxRecording is how many administrative actions may wait to be recorded.
+const maxRecording = 256
+
 // Authority identifies callers, and keeps their tokens, their roles and the audit log.
 type Authority struct {
 	Deps

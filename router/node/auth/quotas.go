@@ -3,10 +3,22 @@ package auth
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"lockstep/router/api"
 	"lockstep/router/callers"
 	"lockstep/router/node/catalog"
+)
+
+const (
+	// maxCallerRate is the highest rate or concurrency limit. It is more than a node can serve.
+	maxCallerRate = 1_000_000
+	// maxCallerUnits is the highest limit on bytes, or on cost per second. Other request limits
+	// apply long before it.
+	maxCallerUnits = 1_000_000_000_000
+	// spentAge is the age after which an entry is no longer charged to its caller. Replayed
+	// entries were charged when they were new.
+	spentAge = 10 * time.Second
 )
 
 // LimitCaller changes the limits of the tokens with this name or id. Routers enforce limits; the

@@ -14,6 +14,19 @@ import (
 	"lockstep/router/node/catalog"
 )
 
+const (
+	// defaultSession is the lifetime of a session if the request names none.
+	defaultSession = 10 * time.Minute
+	// maxSession is the longest lifetime. A session can't be revoked without its caller's token.
+	maxSession = 12 * time.Hour
+	// signingTime is how long a node signs with one key. The catalog keeps the key for keyRetention,
+	// which leaves hours for differences between clocks.
+	signingTime  = 24 * time.Hour
+	keyRetention = signingTime + 2*maxSession
+	// maxSessionKeys limits the keys in the catalog. Each start of a node can add one.
+	maxSessionKeys = 1000
+)
+
 // signingKey is this node's present key for session tokens.
 type signingKey struct {
 	*callers.Signer

@@ -13,6 +13,9 @@ import (
 	"lockstep/router/node/replica"
 )
 
+// maxKnownFiles limits the files in a group's filesTask row. The newest are kept.
+const maxKnownFiles = 5000
+
 // formatOwners is the first cluster format with owners in backup names.
 const formatOwners = 2
 

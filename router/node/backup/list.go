@@ -17,6 +17,9 @@ import (
 	"lockstep/router/node/remote"
 )
 
+// backupListWait limits the wait for all nodes' lists. A bucket may be far away.
+const backupListWait = 10 * time.Second
+
 // ListLocal returns the backups that this node can read.
 func (bk *Manager) ListLocal(ctx context.Context, group string) (out api.BackupList) {
 	if bk.backups == nil {

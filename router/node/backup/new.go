@@ -19,6 +19,13 @@ import (
 	"lockstep/txlog"
 )
 
+const (
+	// maxRestores limits a node's concurrent restores. Each uses the disk and a core, and has a
+	// write buffer of restoreMemTable bytes.
+	maxRestores     = 2
+	restoreMemTable = 16 << 20
+)
+
 // Manager makes backups of groups, and groups from backups.
 type Manager struct {
 	Deps

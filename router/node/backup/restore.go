@@ -27,6 +27,10 @@ import (
 	"lockstep/txlog/system"
 )
 
+// restoredCopies is the default number of replicas of a restored group, if there are enough
+// nodes.
+const restoredCopies = 3
+
 // Restore creates a group from a recording. It builds the state on this node and then adds the
 // group in one catalog transaction. A failure before that transaction leaves only a folder, which
 // is removed. After it, package reconcile finishes the work.

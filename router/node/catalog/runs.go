@@ -16,6 +16,12 @@ import (
 	"lockstep/router/node/timing"
 )
 
+const (
+	// maxRunDetail and maxRunResult limit the bytes that are stored for a run of a job.
+	maxRunDetail = 1000
+	maxRunResult = 16 << 10
+)
+
 // Runs returns the recorded runs of a job, newest first.
 func (cs *Store) Runs(group, task string) ([]jobs.Run, error) {
 	v, err := cs.View()

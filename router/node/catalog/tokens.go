@@ -7,6 +7,10 @@ import (
 	"time"
 )
 
+// tokenIDLength is the length of a join token's id, a prefix of its hash. Collisions within a
+// cluster are unlikely.
+const tokenIDLength = 8
+
 // tokenCounter is 1 if nodes need a token to join, 0 if not, and missing if that was never set.
 const tokenCounter = "join_token"
 

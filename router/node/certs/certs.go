@@ -13,6 +13,13 @@ import (
 	"lockstep/txlog/cert"
 )
 
+const (
+	// reloadEvery is how often the certificate files are checked.
+	reloadEvery = time.Second
+	// warnEvery is how often the log warns that a certificate expires soon.
+	warnEvery = 24 * time.Hour
+)
+
 // Certificates has the certificates that a node presents to nodes and clients. Both are nil without
 // TLS.
 type Certificates struct {

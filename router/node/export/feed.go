@@ -25,6 +25,20 @@ import (
 	"lockstep/router/node/service"
 )
 
+const (
+	// feedPiece is about how many bytes are written at a time.
+	feedPiece = 256 << 10
+	// feedPause is the pause before waiting for changes, so that a busy group's changes go out in
+	// batches.
+	feedPause = 5 * time.Millisecond
+	// feedSilence is the longest time without output.
+	feedSilence = 10 * time.Second
+	// feedRefresh is how often an idle feed checks its reader's access.
+	feedRefresh = time.Second
+	// feedFreshWait limits the wait for a replica that doesn't know the requested revision or table.
+	feedFreshWait = 5 * time.Second
+)
+
 // Changes opens a group's change feed from the local replica, or else from another node.
 func (ex *Exporter) Changes(ctx context.Context, group string, o api.ChangesOptions) (api.Recording, error) {
 	if group == catalog.SystemGroup {

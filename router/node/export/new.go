@@ -10,6 +10,14 @@ import (
 	"lockstep/txlog/peer"
 )
 
+const (
+	// maxExports limits a node's concurrent recordings. Each reads the disk and uses a core to hash
+	// or compress.
+	maxExports = 4
+	// maxFeeds limits a node's concurrent readers.
+	maxFeeds = 256
+)
+
 // Exporter serves recordings and change feeds.
 type Exporter struct {
 	Deps

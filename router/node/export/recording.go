@@ -21,6 +21,17 @@ import (
 	"lockstep/txlog"
 )
 
+const (
+	// exportFreshWait limits the wait to catch up at the start. It is longer than an election.
+	exportFreshWait = time.Second
+	// exportRound limits one wait for a new entry.
+	exportRound = 250 * time.Millisecond
+	// exportPause is the pause between rounds, which keeps them few under load.
+	exportPause = 50 * time.Millisecond
+	// exportSilence is the longest time without output.
+	exportSilence = 10 * time.Second
+)
+
 // Export opens a recording of a group from the local replica, or else from another node.
 func (ex *Exporter) Export(ctx context.Context, group string, o api.ExportOptions) (api.Recording, error) {
 	c := ex.Replicas.Serving(group)

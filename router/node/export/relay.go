@@ -18,6 +18,13 @@ import (
 	"lockstep/txlog/peer"
 )
 
+const (
+	// exportFrame limits the payload of one frame between nodes.
+	exportFrame = 1 << 20
+	// relayEndWait is how long a node may take to end its answer when asked to.
+	relayEndWait = 5 * time.Second
+)
+
 // exportQuestion asks a node for a recording or a change feed, on a dedicated connection. Each
 // frame of the answer starts with its kind: exportRefused, or exportBegun followed by pieces and
 // exportEnded. The asker may send one more frame, a refusal as JSON, with which the answer then

@@ -10,6 +10,9 @@ import (
 	"lockstep/policy/supervision"
 )
 
+// slowest is the longest pause between two ticks.
+const slowest = 200 * time.Millisecond
+
 // Member is a node that is watched.
 type Member struct {
 	Name string

@@ -22,5 +22,5 @@
 // # What it never does
 //
 // It doesn't know logs, the catalog or policies, decides nothing, and stores nothing on disk.
-// limits.go has its limits. Its memory depends only on the number of nodes.
+// Its memory depends only on the number of nodes.
 package heartbeat

@@ -13,6 +13,18 @@ import (
 	"lockstep/router/node/clock"
 )
 
+const (
+	// dialWait limits an attempt to reach a peer. dialPause is the pause before the next one, so
+	// that an unreachable node costs almost nothing.
+	dialWait  = 2 * time.Second
+	dialPause = 250 * time.Millisecond
+	// quiet is how long a receiver keeps a connection without frames. If the sender still runs, it
+	// dials again.
+	quiet = 2 * time.Minute
+	// reportEvery is how often a report is sent even if it hasn't changed, in case it was missed.
+	reportEvery = 10 * time.Second
+)
+
 // Conn is a connection of frames between two nodes.
 type Conn interface {
 	WriteFrame(b []byte) error

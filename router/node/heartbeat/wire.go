@@ -11,6 +11,15 @@ import (
 	"lockstep/router/node/clock"
 )
 
+const (
+	// maxHears limits the members in a heartbeat, as a watch does.
+	maxHears = 256
+	// maxName limits the name of a node, in bytes.
+	maxName = 255
+	// maxReport limits a report. It is enough for a thousand groups.
+	maxReport = 4 << 20
+)
+
 // A frame is
 //
 //	frame  = version:1 flags:1 boot:8 sequence stalled_us name count hearing* [clock] [report]

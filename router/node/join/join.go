@@ -20,6 +20,16 @@ import (
 	"lockstep/txlog/peer"
 )
 
+const (
+	// joinWait limits one attempt to join. joinPause is the delay between attempts.
+	joinWait  = 10 * time.Second
+	joinPause = 200 * time.Millisecond
+	// greetWait limits one call of greet.
+	greetWait = time.Second
+	// findPeersEvery is the interval of FindPeers.
+	findPeersEvery = 500 * time.Millisecond
+)
+
 // joinRequest asks a member to add a node to the catalog, or to update its row.
 type joinRequest struct {
 	ID      string            `json:"id"`

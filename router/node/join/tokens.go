@@ -12,6 +12,13 @@ import (
 	"lockstep/router/node/replica"
 )
 
+const (
+	// tokenBytes is the number of random bytes in a join token, enough to rule out guessing.
+	tokenBytes = 24
+	// maxTokens limits the join tokens, which every node keeps in memory.
+	maxTokens = 100
+)
+
 // DecideToken lets the founding node decide, once, whether joining needs a token. It does if that
 // node was started with one.
 func (jn *Joiner) DecideToken(ctx context.Context, sys *replica.Replica) error {

@@ -17,6 +17,15 @@ import (
 	"lockstep/txlog"
 )
 
+const (
+	// primarySettle is how long a new leader waits for its first entry before it records itself
+	// again.
+	primarySettle = time.Second
+	// announcedFor is how long an announcement is valid. By then the handover has finished or
+	// failed.
+	announcedFor = 10 * time.Second
+)
+
 // FirstEntry returns a new leader's first entry, which records it as the holder of the primary task
 // under the next epoch.
 func (ld *Leadership) FirstEntry(c *replica.Replica, term uint64) *order.Request {

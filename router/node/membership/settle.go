@@ -3,12 +3,20 @@ package membership
 import (
 	"context"
 	"sync"
+	"time"
 
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/monitor"
 	"lockstep/router/node/process"
 	"lockstep/router/node/replica"
 	"lockstep/txlog"
+)
+
+const (
+	// appliedWait limits the wait for replicas to apply a membership change. They are polled every
+	// appliedPoll.
+	appliedWait = time.Second
+	appliedPoll = 5 * time.Millisecond
 )
 
 // A replica uses a membership change only after applying it. If the primary were lost before that,

@@ -11,6 +11,9 @@ import (
 	"lockstep/txlog"
 )
 
+// maxSystemVoters is the most replicas of the catalog that vote.
+const maxSystemVoters = 5
+
 // ReconcileVoters makes the next change to the system group's members. It runs on that group's
 // leader. Every node in the catalog becomes a member, up to maxSystemVoters vote, and removed nodes
 // leave. Each step is idempotent.

@@ -16,6 +16,9 @@ import (
 	"lockstep/txlog/peer"
 )
 
+// entitlementPoll is how often a node asks the next peer for its entitlement.
+const entitlementPoll = 500 * time.Millisecond
+
 // AskStatus fetches a peer's report now, with this node's entitlement and the peer's addresses for
 // other nodes.
 func (mon *Monitor) AskStatus(id txlog.NodeID) (answered bool) {

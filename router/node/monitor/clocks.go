@@ -13,6 +13,13 @@ import (
 	"lockstep/txlog"
 )
 
+const (
+	// clocksWait is how long a starting node waits for other clocks before it opens its replicas.
+	clocksWait = time.Second
+	// clocksPause is how often it checks for them.
+	clocksPause = 10 * time.Millisecond
+)
+
 // Heartbeats carry the nodes' clocks, from which package clock derives an agreed time. Log entries,
 // tokens, update windows, schedules and policies all use that time.
 

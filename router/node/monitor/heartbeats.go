@@ -16,6 +16,18 @@ import (
 	"lockstep/txlog/system"
 )
 
+const (
+	// nodeBeat is the heartbeat interval between nodes that share only the catalog. A node is suspect
+	// after three missed heartbeats, and unavailable after nine.
+	nodeBeat = 200 * time.Millisecond
+	// This node's report is reused for reportAgePerGroup for each group in it, because a larger one
+	// costs more. That is at least reportMinAge, and at most reportMaxAge: just under the default
+	// interval of heartbeats.
+	reportAgePerGroup = 2 * time.Millisecond
+	reportMinAge      = 20 * time.Millisecond
+	reportMaxAge      = 95 * time.Millisecond
+)
+
 // pulse has the heartbeats and the report that they carry.
 type pulse struct {
 	beats   atomic.Pointer[heartbeat.Pulse] // nil until the node serves

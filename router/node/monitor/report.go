@@ -18,6 +18,16 @@ import (
 	"lockstep/txlog"
 )
 
+const (
+	// reportedTasks limits a group's tasks in a heartbeat. The others are fetched on request.
+	reportedTasks = 64
+	// paceEvery is how often a replica's size and speed are measured.
+	paceEvery = time.Second
+	// idleSizeEvery is how often the size is measured without new revisions. Only flushes and
+	// compactions change it then.
+	idleSizeEvery = 10 * time.Second
+)
+
 // NodeReport is the status that a node sends to its peers.
 type NodeReport struct {
 	Name    string `json:"name"`

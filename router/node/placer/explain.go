@@ -6,12 +6,16 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"lockstep/policy"
 	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/remote"
 )
+
+// explainWait limits the wait for an explanation from the primary.
+const explainWait = 3 * time.Second
 
 // explained is an explanation with its source.
 type explained struct {

@@ -8,6 +8,9 @@ import (
 	"lockstep/router/node/replica"
 )
 
+// revisionSamples is how many samples a primary keeps: one minute's worth under load.
+const revisionSamples = 300
+
 // revisionLog has the recent revisions of a primary with their times, oldest first.
 type revisionLog struct {
 	mu      sync.Mutex

@@ -10,6 +10,14 @@ import (
 	"lockstep/txlog"
 )
 
+const (
+	// readersEvery is how often a node recomputes the readers. The router measures their load
+	// itself.
+	readersEvery = 100 * time.Millisecond
+	// readersRounds is how often they are recomputed after a group's last read.
+	readersRounds = 10
+)
+
 // groupReaders has the readers of a group that is being read.
 type groupReaders struct {
 	set    atomic.Pointer[spread.Set]

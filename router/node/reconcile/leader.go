@@ -4,12 +4,16 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"time"
 
 	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/replica"
 	"lockstep/router/node/timing"
 )
+
+// leaderRoundWait limits one round of LeadCatalog, so that a lost request is retried soon.
+const leaderRoundWait = 2 * time.Second
 
 // LeadCatalog does the work of the system group's leader, periodically and at each catalog change.
 func (rc *Reconciler) LeadCatalog() {

@@ -9,6 +9,10 @@ import (
 	"lockstep/router/node/timing"
 )
 
+// primaryPatience is how long a newly opened replica without a primary keeps the node unready.
+// A request waits just as long for a primary.
+const primaryPatience = 5 * time.Second
+
 // Unready returns the reasons why the node should get no traffic.
 func (rc *Reconciler) Unready() []api.Unready {
 	var out []api.Unready

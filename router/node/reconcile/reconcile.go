@@ -14,6 +14,9 @@ import (
 	"lockstep/txlog"
 )
 
+// reconcileEvery is how often failed steps are retried if the catalog does not change.
+const reconcileEvery = 500 * time.Millisecond
+
 // Run reconciles this node periodically and at each catalog change, until the node stops.
 func (rc *Reconciler) Run() {
 	for rc.Self.Ctx.Err() == nil {

@@ -19,6 +19,13 @@ import (
 	"lockstep/txlog/loglimit"
 )
 
+const (
+	// voteCheckWait limits a removed node's check whether it still votes. leaveWait is how long it
+	// stays if nobody answers, which gives the others time to remove it.
+	voteCheckWait = time.Second
+	leaveWait     = 5 * time.Second
+)
+
 // StartSystem opens this node's replica of the catalog.
 func (rc *Reconciler) StartSystem() error {
 	if err := rc.moveCatalog(rc.Self.Ctx); err != nil {

@@ -15,6 +15,13 @@ import (
 	"lockstep/txlog"
 )
 
+const (
+	// forwardPatience limits the search for a node that answers. It allows for many elections.
+	forwardPatience = 3 * time.Second
+	// forwardPause is the pause after all nodes were tried.
+	forwardPause = 50 * time.Millisecond
+)
+
 // Forward sends a request to a node that serves the group, the primary first. If a node doesn't
 // answer, it tries the next. That is safe, because every update has an id and runs only once. sent
 // means that a failed attempt may have had an effect.

@@ -14,6 +14,9 @@ import (
 	"lockstep/txlog"
 )
 
+// answerMargin is reserved from a question's deadline for the answer's way back.
+const answerMargin = 100 * time.Millisecond
+
 // Question asks another node about tasks, backups or placement. Some go to any replica of the group
 // (task, list, release), others to a task's holder (logs, states).
 type Question struct {

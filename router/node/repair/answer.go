@@ -11,6 +11,15 @@ import (
 	"lockstep/router/node/remote"
 )
 
+const (
+	// skipped is the number of revisions that a recovery skips. The lost ones are among them.
+	skipped = 1_000_000
+	// driverLag is how many revisions a driver's replica may have been behind when it began an attempt.
+	driverLag = 100_000
+	// pageBytes ends a page of manifests or of missing parts.
+	pageBytes = 4 << 20
+)
+
 // The questions that Answer takes.
 const (
 	OpManifests  = "manifests"

@@ -11,6 +11,12 @@ import (
 	"lockstep/router/node/remote"
 )
 
+const (
+	// settleWait is how long a deletion waits for transactions to end, and a repair for held rows.
+	settleWait  = time.Second
+	settlePause = 50 * time.Millisecond
+)
+
 // MayDelete refuses to delete a group that has a prepared part or coordinates an open transaction.
 // A group without any answering copy may be deleted, because restoring it needs its name. The
 // others then end their transactions among themselves, as they do if one begins after this check.

@@ -21,6 +21,9 @@ import (
 	"lockstep/router/node/replica"
 )
 
+// maxReported limits the missing parts in a heartbeat.
+const maxReported = 10
+
 // Missing lists the oldest missing parts of a local group.
 func (rp *Repairer) Missing(ctx context.Context, group string) (list api.MissingParts, err error) {
 	c, err := rp.local(group)

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"lockstep/engine"
 	"lockstep/engine/across/coordinator"
@@ -19,6 +20,16 @@ import (
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/process"
 	"lockstep/router/node/replica"
+)
+
+const (
+	// maxTakers limits the manifests that are taken in at once. Their operations share log entries.
+	maxTakers = 64
+	// searchWait limits the search in one group, which reads all its receipts.
+	searchWait = 5 * time.Minute
+	// The pause after an incomplete search doubles from watchPause to maxSearchPause.
+	watchPause     = 500 * time.Millisecond
+	maxSearchPause = 30 * time.Second
 )
 
 // progress is what a replica knows of its group's search. Each recovery opens a new replica.

@@ -14,6 +14,19 @@ import (
 	"lockstep/router/order"
 )
 
+const (
+	// changePoll is how often a replica checks during a change whether it has become primary.
+	changePoll = 50 * time.Millisecond
+	// changeStepWait limits one step.
+	changeStepWait = 5 * time.Second
+	// changeRetry is the pause after a failed step.
+	changeRetry = 50 * time.Millisecond
+	// minChangePause and maxChangePause limit the pause between steps. A step is applied in a few
+	// milliseconds. If it took longer, it was waiting for other transactions.
+	minChangePause = time.Millisecond
+	maxChangePause = 20 * time.Millisecond
+)
+
 // driveChanges proposes the steps of schema changes while this node is the primary. The progress is
 // part of the group's state. So a new primary continues where the last one stopped, and a step that
 // both propose runs once.

@@ -17,6 +17,9 @@ import (
 	"lockstep/txlog/loglimit"
 )
 
+// saveRetry is the pause between attempts to save evidence.
+const saveRetry = 100 * time.Millisecond
+
 // rebuild tracks a diverged replica of this node until it is replaced.
 type rebuild struct {
 	evidence *datadir.Evidence

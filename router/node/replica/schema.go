@@ -19,6 +19,10 @@ import (
 	"lockstep/router/timetable"
 )
 
+// rehearsedRows is how many rows are checked before a change starts. That takes about 20 ms on
+// the node that was asked, and blocks nobody else.
+const rehearsedRows = 20_000
+
 // schemaAttempts limits the retries if another change comes between the rehearsal and the log.
 const schemaAttempts = 8
 

@@ -10,6 +10,9 @@ import (
 	"lockstep/txlog"
 )
 
+// flushPoll is how often replicas check whether a flush is due.
+const flushPoll = 200 * time.Millisecond
+
 // Get returns the open replica of a group, or nil.
 func (rs *Set) Get(name string) *Replica {
 	rs.mu.Lock()

@@ -23,6 +23,18 @@ import (
 	"lockstep/txlog"
 )
 
+const (
+	// superviseEvery is how often a leader evaluates the policies. That takes about 30 µs per
+	// group.
+	superviseEvery = 200 * time.Millisecond
+	// moveWait limits a handover that a policy asks for. The backoff between attempts grows from
+	// moveRetry to maxMoveRetry. A replica that lags more than maxTakeOverLag isn't asked to lead.
+	moveWait       = 5 * time.Second
+	moveRetry      = time.Second
+	maxMoveRetry   = 30 * time.Second
+	maxTakeOverLag = 2 * time.Second
+)
+
 // groupState is the supervisor's state for one group. It is used while this node leads the group.
 type groupState struct {
 	vacant atomic.Pointer[[]engine.Task] // tasks that no node may hold

@@ -24,6 +24,18 @@ import (
 	"lockstep/txlog"
 )
 
+const (
+	// historyEvery is how often a leader samples its groups.
+	historyEvery = time.Second
+	// historyOverlap is how far back a new leader records assignments, in case the previous
+	// leader missed them.
+	historyOverlap = time.Minute
+	// historyBytes limits a node's history of one group: several days for a small cluster.
+	historyBytes = 16 << 20
+	// historyWait limits the wait for another node's history.
+	historyWait = 5 * time.Second
+)
+
 // historyDir is the directory, inside the data directory, for the history of groups.
 const historyDir = "history"
 

@@ -2,6 +2,12 @@ package supervisor
 
 import "time"
 
+const (
+	// superviseIdleEvery replaces it for a group in which nothing has happened for idleAfter.
+	superviseIdleEvery = time.Second
+	idleAfter          = 3 * time.Second
+)
+
 // inputs has what makes a group need attention at once if it changes.
 type inputs struct {
 	catalog, revision, term uint64

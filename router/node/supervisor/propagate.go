@@ -15,6 +15,10 @@ import (
 	"lockstep/router/order"
 )
 
+// feedSettled is how long all replicas must support row changes in the feed before an older
+// group enables them. Until then the upgrade can be rolled back.
+const feedSettled = time.Hour
+
 // propagateBegin orders the group's Begin entry, and reports whether one was pending.
 func (sup *Supervisor) propagateBegin(c *replica.Replica) bool {
 	if sup.Replicas.PendingBegin(c) == nil {

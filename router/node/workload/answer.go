@@ -6,11 +6,15 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"time"
 
 	"lockstep/router/api"
 	"lockstep/router/node/remote"
 	"lockstep/router/tasks"
 )
+
+// CatchUpWait limits the wait for a holder to report its tasks.
+const taskStateWait = 500 * time.Millisecond
 
 // Answer handles another node's question about tasks.
 func (wl *Runner) Answer(ctx context.Context, q remote.Question) (any, error) {

@@ -11,6 +11,10 @@ import (
 	"lockstep/router/node/catalog"
 )
 
+// maxGroupTasks limits a group's application tasks. It is half of the slots in a log, because a
+// task can have several holders.
+const maxGroupTasks = 512
+
 // PutTask defines a task in the catalog.
 func (wl *Runner) PutTask(ctx context.Context, put api.TaskPut) (api.TaskStatus, bool, error) {
 	doc, err := put.Definition.Canonical()

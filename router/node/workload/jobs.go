@@ -18,6 +18,13 @@ import (
 	"lockstep/txlog"
 )
 
+const (
+	// jobTime limits a run of verify or backup. It is enough to scrub a terabyte at the default
+	// rate. verifyJobTime limits the wait for lagging or absent replicas.
+	jobTime       = 24 * time.Hour
+	verifyJobTime = 15 * time.Minute
+)
+
 // startJobs starts the runner for verify and backup.
 func (wl *Runner) startJobs() {
 	wl.jobs = jobs.New(jobs.Config{Node: wl.Self.Config.Name, Do: wl.doJob, Record: wl.Catalog.RecordRun, Next: policy.NextRun, Now: wl.Self.Clock.Now, Log: wl.Self.Log})

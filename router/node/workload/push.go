@@ -16,6 +16,9 @@ import (
 	"lockstep/router/tasks"
 )
 
+// pushCheckEvery limits how often a push task without messages opens a view of a busy group.
+const pushCheckEvery = 20 * time.Millisecond
+
 // heldPushes returns the push tasks that this node holds.
 func (wl *Runner) heldPushes() (held []push.Held) {
 	for _, c := range wl.Replicas.All() {

@@ -17,6 +17,17 @@ import (
 	"lockstep/router/tasks"
 )
 
+const (
+	// reportedFailures limits the failing tasks in a node's report, and maxFailureText the length
+	// of each reason.
+	reportedFailures = 16
+	maxFailureText   = 300
+	// recheckEvery is how often Run checks the assignments without being woken.
+	recheckEvery = time.Second
+	// taskStopWait limits how long a stopping node waits for its tasks.
+	taskStopWait = 15 * time.Second
+)
+
 // Run keeps the running tasks in line with the assignments until the node stops. It also unassigns
 // deleted tasks in the groups that this node leads.
 func (wl *Runner) Run() {
