@@ -13,7 +13,7 @@ import (
 	"lockstep/router/tasks"
 )
 
-// CatchUpWait limits the wait for a holder to report its tasks.
+// taskStateWait limits the wait for a holder to report its tasks.
 const taskStateWait = 500 * time.Millisecond
 
 // Answer handles another node's question about tasks.
