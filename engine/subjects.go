@@ -13,9 +13,8 @@ import (
 )
 
 // subjects has a row for each kind of replicated state. It is read-only. The digest depends on the
-// order of their writes, so a new row goes last. Most need only a line:
-//
-//	{name: "tally", since: FormatGuards, spaces: []byte{tally.Space}, operations: tally.Operations(), run: onRecords(tally.Run)},
+// order of their writes, so a new row goes last. A subject that needs only its records has a row
+// of one line, with onRecords. router/docs/contributing.md has the recipe.
 var subjects = subjectTable{
 	partSubject(),
 	lossSubject(),
