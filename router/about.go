@@ -16,7 +16,7 @@ import (
 )
 
 // health reports that the process is alive.
-func (s *Server) health(rq *Request) *api.Problem {
+func health(rq *Request) *api.Problem {
 	return rq.Answer(fasthttp.StatusOK, map[string]string{"status": "ok"})
 }
 
@@ -65,8 +65,8 @@ var openAPI []byte
 // OpenAPI returns the description served at /openapi.yaml. Callers must not modify it.
 func OpenAPI() []byte { return openAPI }
 
-// describe serves the API description, as JSON if the client asks for it.
-func (s *Server) describe(rq *Request) *api.Problem {
+// describeAPI serves the API description, as JSON if the client asks for it.
+func describeAPI(rq *Request) *api.Problem {
 	if bytes.Contains(rq.HTTP.Request.Header.Peek(fasthttp.HeaderAccept), typeJSON) {
 		var doc any
 		if err := yaml.Unmarshal(openAPI, &doc); err != nil {
@@ -80,7 +80,7 @@ func (s *Server) describe(rq *Request) *api.Problem {
 }
 
 // describeGroup serves the description of a group's own procedures, tables and topics.
-func (s *Server) describeGroup(rq *Request, f *localGroup, v View) (*api.Problem, bool) {
+func describeGroup(rq *Request, f *localGroup, v View) (*api.Problem, bool) {
 	compiled := v.Unguarded().Compiled()
 	if compiled == nil {
 		return &api.Problem{Code: "not_found", Detail: "the group has no schema yet", Revision: v.Revision()}, false

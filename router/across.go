@@ -49,7 +49,7 @@ func (rq *Request) callersID(key string) entry.ID {
 func (s *Server) serveAcross(rq *Request, id entry.ID, handle func(*acrossRequest, context.Context) *api.Problem) *api.Problem {
 	ctx, cancel := rq.Context()
 	defer cancel()
-	s.keyWindow(rq, rq.local)
+	stampKeyWindow(rq, rq.local)
 	a := &acrossRequest{Request: rq, id: id}
 	p := handle(a, ctx)
 	if p != nil {
@@ -353,7 +353,7 @@ func (a *acrossRequest) answer(r *coordinator.Record) *api.Problem {
 		p := failureOf(r)
 		o.Code, o.Message, o.Part, o.Step = p.Code, p.Detail, p.Part, p.Step
 	}
-	a.srv.stampPrimary(a.Request, a.local)
+	stampPrimary(a.Request, a.local)
 	a.HTTP.SetStatusCode(status)
 	a.HTTP.SetContentTypeBytes(typeJSON)
 	enc := json.NewEncoder(a.HTTP)

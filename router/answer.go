@@ -54,7 +54,7 @@ func (rq *Request) Stamp(revision uint64) {
 
 // stampLag sets the local replica's position on every response of a group. Stamp may replace the
 // revision later.
-func (s *Server) stampLag(rq *Request, f *localGroup) {
+func stampLag(rq *Request, f *localGroup) {
 	var b [20]byte
 	h := &rq.HTTP.Response.Header
 	_, revision := f.Applied()
@@ -68,7 +68,7 @@ func (s *Server) stampLag(rq *Request, f *localGroup) {
 var noMajority = []byte("none")
 
 // stampPrimary tells the client where its next transaction would save a hop.
-func (s *Server) stampPrimary(rq *Request, f *localGroup) {
+func stampPrimary(rq *Request, f *localGroup) {
 	if address := f.PrimaryAddress(); address != "" {
 		rq.HTTP.Response.Header.SetCanonical(headerPrimary, []byte(address))
 	}

@@ -129,13 +129,13 @@ func (rq *Request) longBody() bool {
 }
 
 // unread returns the refusal of a request whose body won't be read.
-func (s *Server) unread(rq *Request, p *api.Problem) *api.Problem {
+func unread(rq *Request, p *api.Problem) *api.Problem {
 	if !rq.longBody() {
 		return p
 	}
 	rq.HTTP.SetConnectionClose()
 	if rq.has(drains) && p.Code != "unauthenticated" && p.Code != "forbidden" {
-		s.drainAll(rq, rq.bodyStream())
+		drainAll(rq, rq.bodyStream())
 	}
 	return p
 }

@@ -137,7 +137,7 @@ func (s *Server) authenticate(c credentials, d *callers.Directory) (*callers.Tok
 const nodeUnit = "lockstep-node"
 
 // authorize checks the caller's rights. If authentication is on, it denies by default.
-func (s *Server) authorize(rq *Request) *api.Problem {
+func authorize(rq *Request) *api.Problem {
 	if rq.method.Needs == Public || !rq.Directory.On {
 		return nil
 	}

@@ -85,7 +85,7 @@ func fileRoutes() []Route {
 // checkPath refuses a request for a file that can't exist, without reading the body.
 func checkPath(rq *Request) *api.Problem {
 	if wrong := file.CheckPath(rq.Arg); wrong != "" {
-		return rq.srv.unread(rq, &api.Problem{Code: "malformed", Detail: wrong})
+		return unread(rq, &api.Problem{Code: "malformed", Detail: wrong})
 	}
 	return nil
 }

@@ -63,7 +63,7 @@ func (h fileHandlers) upload(rq *Request) *api.Problem {
 	s := rq.srv
 	u, p := h.newUploader(rq)
 	if p != nil {
-		return s.unread(rq, p)
+		return unread(rq, p)
 	}
 	defer func(start time.Time) { rq.Start = start }(rq.Start)
 	u.body = bytes.NewReader(nil)

@@ -32,7 +32,7 @@ func (rq *Request) AtReplica(serve Handler) *api.Problem {
 	if rq.local == nil {
 		return rq.Forward()
 	}
-	rq.srv.stampLag(rq, rq.local)
+	stampLag(rq, rq.local)
 	return serve(rq)
 }
 
@@ -72,11 +72,11 @@ func (s *Server) forward(rq *Request, otherwise *api.Problem) *api.Problem {
 	defer cancel()
 	s.metrics.forwarded.Inc()
 	raw, again, err := s.cfg.Forwarder.Forward(ctx, rq.Group, func() ([]byte, error) {
-		return s.encodeRequest(rq, body, due, "Idempotency-Key", key)
+		return encodeRequest(rq, body, due, "Idempotency-Key", key)
 	})
 	if err == nil {
 		refused := (*api.Problem)(nil)
-		if err = s.relayAnswer(rq, raw, writes && again); errors.As(err, &refused) {
+		if err = relayAnswer(rq, raw, writes && again); errors.As(err, &refused) {
 			return refused
 		}
 	}
@@ -98,7 +98,7 @@ func (rq *Request) Ask(ctx context.Context, deadline time.Time) (status int, err
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
 	raw, _, err := rq.srv.cfg.Forwarder.Forward(ctx, rq.Group, func() ([]byte, error) {
-		return rq.srv.encodeRequest(rq, rq.body.b, deadline, "", "")
+		return encodeRequest(rq, rq.body.b, deadline, "", "")
 	})
 	var answer fasthttp.Response
 	if err == nil {
@@ -108,7 +108,7 @@ func (rq *Request) Ask(ctx context.Context, deadline time.Time) (status int, err
 }
 
 // encodeRequest serializes a request with its remaining time and one extra header.
-func (s *Server) encodeRequest(rq *Request, body []byte, deadline time.Time, name, text string) ([]byte, error) {
+func encodeRequest(rq *Request, body []byte, deadline time.Time, name, text string) ([]byte, error) {
 	req := fasthttp.AcquireRequest()
 	defer fasthttp.ReleaseRequest(req)
 	rq.HTTP.Request.Header.CopyTo(&req.Header)
@@ -202,7 +202,7 @@ func isRefusal(answer []byte) bool {
 
 // relayAnswer relays another node's response. It doesn't relay a refusal if an earlier node may
 // have executed the write.
-func (s *Server) relayAnswer(rq *Request, raw []byte, again bool) error {
+func relayAnswer(rq *Request, raw []byte, again bool) error {
 	answer := fasthttp.AcquireResponse()
 	defer fasthttp.ReleaseResponse(answer)
 	if err := decodeAnswer(raw, answer); err != nil {
@@ -220,11 +220,11 @@ func (s *Server) relayAnswer(rq *Request, raw []byte, again bool) error {
 	if p := rq.unguarded(answer); p != nil {
 		return p
 	}
-	s.relayResponse(rq, answer)
+	relayResponse(rq, answer)
 	return nil
 }
 
-func (s *Server) relayResponse(rq *Request, answer *fasthttp.Response) {
+func relayResponse(rq *Request, answer *fasthttp.Response) {
 	h := &rq.HTTP.Response.Header
 	for _, name := range [...]string{"Lockstep-Revision", "Lockstep-Lag", "Lockstep-Majority", "Lockstep-Primary", "Lockstep-Key-Window", "Retry-After", "Etag", "Allow", "Location"} {
 		if text := answer.Header.Peek(name); len(text) > 0 {

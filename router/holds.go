@@ -44,7 +44,7 @@ func holdOf(r *coordinator.Record) hold {
 func holdName(id entry.ID) string { return id.Caller + "/" + id.Key }
 
 // listHolds answers with a page of the undecided holds that the group coordinates.
-func (s *Server) listHolds(rq *Request, _ *localGroup, v View) (*api.Problem, bool) {
+func listHolds(rq *Request, _ *localGroup, v View) (*api.Problem, bool) {
 	records, err := v.Coordinated()
 	if err != nil {
 		return ReadFailed(err), false

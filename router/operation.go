@@ -86,7 +86,7 @@ func (rq *Request) Operate(op *Operation, result any) (revision uint64, p *api.P
 		op.stranger = new(rq.viewer())
 	}
 	if op.Key != "" {
-		s.keyWindow(rq, f)
+		stampKeyWindow(rq, f)
 	}
 	if f.Crowded(rq.Caller.Who().Name) {
 		return 0, ProblemOf(order.ErrOverloaded)
@@ -103,7 +103,7 @@ func (rq *Request) Operate(op *Operation, result any) (revision uint64, p *api.P
 	}
 	o := c.outcome()
 	f.tally.add(o)
-	s.stampPrimary(rq, f)
+	stampPrimary(rq, f)
 	rq.Stamp(o.Revision)
 	return o.Revision, decodeResult(o, result)
 }

@@ -107,9 +107,9 @@ func (e *remoteRead) ask(ctx context.Context) bool {
 	// node's availability is watched instead.
 	until := rq.Deadline
 	if !rq.has(longRead) || len(e.tried) < len(e.set.Others) {
-		until = earlier(until, time.Now().Add(s.attemptTime(rq)))
+		until = earlier(until, time.Now().Add(attemptTime(rq)))
 	}
-	raw, err := s.encodeRequest(rq, rq.bodyBytes(), until.Add(-min(time.Until(until)/10, answerGrace)), "", "")
+	raw, err := encodeRequest(rq, rq.bodyBytes(), until.Add(-min(time.Until(until)/10, answerGrace)), "", "")
 	if err != nil {
 		return false
 	}
@@ -151,7 +151,7 @@ func (s *Server) readElsewhere(rq *Request, set *spread.Set, level consistency) 
 		select {
 		case a := <-e.results:
 			e.open = slices.DeleteFunc(e.open, func(node uint64) bool { return node == a.copy.Node })
-			if a.err == nil && s.takeAnswer(rq, &a) {
+			if a.err == nil && takeAnswer(rq, &a) {
 				s.hedge.Note(time.Since(began))
 				return true, nil
 			}
@@ -221,7 +221,7 @@ func (s *Server) sessionOf(rq *Request) string {
 }
 
 // attemptTime returns the timeout for one replica.
-func (s *Server) attemptTime(rq *Request) time.Duration {
+func attemptTime(rq *Request) time.Duration {
 	if rq.has(longRead) {
 		return rq.Timeout / 2 // queries may be slow
 	}
@@ -243,7 +243,7 @@ func (s *Server) ask(ctx context.Context, until time.Time, c spread.Copy, raw []
 }
 
 // takeAnswer relays a replica's response, unless another replica may do better.
-func (s *Server) takeAnswer(rq *Request, a *attempt) bool {
+func takeAnswer(rq *Request, a *attempt) bool {
 	answer := fasthttp.AcquireResponse()
 	defer fasthttp.ReleaseResponse(answer)
 	if err := decodeAnswer(a.raw, answer); err != nil {
@@ -260,7 +260,7 @@ func (s *Server) takeAnswer(rq *Request, a *attempt) bool {
 	if rq.ignoredAtRevision(answer) {
 		return false
 	}
-	s.relayResponse(rq, answer)
+	relayResponse(rq, answer)
 	rq.HTTP.Response.Header.Set(headerServedBy, a.copy.Name)
 	return true
 }
@@ -287,7 +287,7 @@ func (s *Server) readWithoutReplica(rq *Request, otherwise *api.Problem) *api.Pr
 	switch {
 	case done:
 		return nil
-	case last != nil && s.relayAnswer(rq, last, false) == nil:
+	case last != nil && relayAnswer(rq, last, false) == nil:
 		return nil
 	}
 	return s.forward(rq, otherwise)

@@ -39,7 +39,7 @@ func (s *Server) restore(rq *Request) *api.Problem {
 		p = &api.Problem{Code: "malformed", Detail: "send a recording as the body, or name a group to fork with ?from="}
 	}
 	if p != nil {
-		s.drainAll(rq, body)
+		drainAll(rq, body)
 		return p
 	}
 	ctx, cancel := context.WithCancel(s.ctx)
@@ -52,7 +52,7 @@ func (s *Server) restore(rq *Request) *api.Problem {
 		done, err = s.restoreBody(ctx, rq, spec, body)
 	}
 	if err != nil {
-		s.drainAll(rq, body)
+		drainAll(rq, body)
 		if isTimeout(err) && !errors.Is(err, context.DeadlineExceeded) {
 			return &api.Problem{Code: "deadline_exceeded", Detail: "the rest of the recording did not arrive in time; nothing was created"}
 		}
@@ -79,7 +79,7 @@ func (s *Server) restoreBody(ctx context.Context, rq *Request, spec api.RestoreS
 
 // drainAll discards the rest of a refused recording. Otherwise the client would get a connection
 // reset instead of the response.
-func (s *Server) drainAll(rq *Request, body io.Reader) {
+func drainAll(rq *Request, body io.Reader) {
 	if body == nil {
 		return
 	}

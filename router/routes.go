@@ -12,14 +12,14 @@ import (
 // nodeRoutes are about the node that is asked.
 func (s *Server) nodeRoutes() []Route {
 	return []Route{
-		{Name: "healthz", Path: "/healthz", Methods: healthCheck(s.health, untraced)},
+		{Name: "healthz", Path: "/healthz", Methods: healthCheck(health, untraced)},
 		{Name: "readyz", Path: "/readyz", Methods: healthCheck(s.ready, untraced)},
 		{Name: "group_health", Path: "/v1/groups/{group}/health", Methods: healthCheck(s.groupHealth, 0)},
 		{Name: "metrics", Path: "/metrics", Methods: []Method{
 			{Verb: GET, Needs: MayMeasure, Traits: Compress | anyParams | untraced, Serve: s.exposeMetrics},
 		}},
 		{Name: "openapi", Path: "/openapi.yaml", Methods: []Method{
-			{Verb: GET, Needs: MayView, Traits: Compress | anyParams, Serve: s.describe},
+			{Verb: GET, Needs: MayView, Traits: Compress | anyParams, Serve: describeAPI},
 		}},
 		{Name: "console", Path: consolePath + "*", Also: []string{"/", "/console"}, Methods: []Method{
 			{Verb: GET, Needs: Public, Traits: Compress | untraced, Serve: s.consoleFile},
@@ -60,7 +60,7 @@ func (s *Server) transactionRoutes() []Route {
 			{Verb: POST, Needs: AnyCaller, Body: MaxDocumentBytes, Traits: recalls, Serve: s.decider(false)},
 		}},
 		{Name: "holds", Path: "/v1/groups/{group}/holds", Where: Replica, Methods: []Method{
-			{Verb: GET, Needs: MayOperate, Params: []Param{Text("after"), Number("limit", 1, MaxPageRows)}, Body: MaxDocumentBytes, Serve: reading(s.listHolds)},
+			{Verb: GET, Needs: MayOperate, Params: []Param{Text("after"), Number("limit", 1, MaxPageRows)}, Body: MaxDocumentBytes, Serve: reading(listHolds)},
 		}},
 		{Name: "hold_abort", Path: "/v1/groups/{group}/holds/{id}/abort", Where: HandlerDecides, Methods: []Method{
 			{Verb: POST, Needs: MayOperate, Params: []Param{Text("owner")}, Body: MaxDocumentBytes, Serve: s.abortHold},
@@ -72,7 +72,7 @@ func (s *Server) readRoutes() []Route {
 	const query = Compress | OnlyReads | IgnoresKey | anyReader | longRead
 	return []Route{
 		{Name: "tables", Path: "/v1/groups/{group}/tables", Where: Replica, Methods: []Method{
-			{Verb: GET, Needs: AnyCaller, Params: withConsistency(Text("name")), Body: MaxDocumentBytes, Serve: reading(s.listTables)},
+			{Verb: GET, Needs: AnyCaller, Params: withConsistency(Text("name")), Body: MaxDocumentBytes, Serve: reading(listTables)},
 		}},
 		{Name: "query", Path: "/v1/groups/{group}/query", Where: Replica, Methods: []Method{{
 			Verb: POST, Needs: AnyCaller, Body: MaxDocumentBytes, Traits: query, Serve: reading(s.query),
@@ -86,7 +86,7 @@ func (s *Server) readRoutes() []Route {
 			Params: withConsistency(repeated("key"), repeated("prefix"), Text("index"), Number("limit", 1, MaxPageRows), Text("after"), Flag("raw")),
 		}}},
 		{Name: "imports", Path: "/v1/groups/{group}/tables/{table}/imports", Where: Replica, Methods: []Method{
-			{Verb: GET, Needs: AnyCaller, Body: MaxDocumentBytes, Traits: Compress, Serve: reading(s.imports)},
+			{Verb: GET, Needs: AnyCaller, Body: MaxDocumentBytes, Traits: Compress, Serve: reading(listImports)},
 		}},
 	}
 }
@@ -95,14 +95,14 @@ func (s *Server) schemaRoutes() []Route {
 	revision, breaks := Number("revision", 1, math.MaxUint64), oneOf("breaks", "refuse")
 	return []Route{
 		{Name: "schema", Path: "/v1/groups/{group}/schema", Where: Replica, Methods: []Method{
-			{Verb: GET, Needs: MayView, Params: withConsistency(Flag("types")), Body: maxSchemaBytes, Traits: Compress, Serve: reading(s.getSchema)},
+			{Verb: GET, Needs: MayView, Params: withConsistency(Flag("types")), Body: maxSchemaBytes, Traits: Compress, Serve: reading(getSchema)},
 			{
 				Verb: PUT, Needs: MayAdminister, Body: maxSchemaBytes, Traits: Compress | Conditional | guardsSchema, Serve: s.putSchema,
 				Params: []Param{Flag("dry_run"), oneOf("drops", "refuse"), breaks, Number("language", 1, math.MaxUint32)},
 			},
 		}},
 		{Name: "group_openapi", Path: "/v1/groups/{group}/openapi.yaml", Where: Replica, Methods: []Method{
-			{Verb: GET, Needs: MayView, Body: MaxDocumentBytes, Traits: Compress, Serve: reading(s.describeGroup)},
+			{Verb: GET, Needs: MayView, Body: MaxDocumentBytes, Traits: Compress, Serve: reading(describeGroup)},
 		}},
 		{Name: "schema_restore", Path: "/v1/groups/{group}/schema/restore", Target: "restore", Where: Replica, Methods: []Method{
 			{Verb: POST, Needs: MayAdminister, Params: []Param{Text("name"), Text("as"), revision, breaks}, Body: MaxDocumentBytes, Traits: Conditional, Serve: s.restoreDrop},

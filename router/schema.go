@@ -20,7 +20,7 @@ const maxSchemaBytes = 1 << 20
 
 // getSchema responds with the schema as JSON or YAML, including derived types unless types=false.
 // PUT accepts all these forms.
-func (s *Server) getSchema(rq *Request, f *localGroup, v View) (*api.Problem, bool) {
+func getSchema(rq *Request, f *localGroup, v View) (*api.Problem, bool) {
 	catalog := f.catalog()
 	if rq.atRevision() > 0 {
 		catalog = pastCatalog{v.Unguarded().Compiled()}

@@ -69,7 +69,7 @@ func (s *Server) serve(rq *Request) *api.Problem {
 		p = s.checkRequest(rq)
 	}
 	if p != nil {
-		return s.unread(rq, p)
+		return unread(rq, p)
 	}
 	if p := s.enter(rq); p != nil {
 		return p
@@ -91,7 +91,7 @@ func (s *Server) checkRequest(rq *Request) *api.Problem {
 	if p := rq.checkVerb(); p != nil {
 		return p
 	}
-	if p := s.authorize(rq); p != nil {
+	if p := authorize(rq); p != nil {
 		return p
 	}
 	if p := rq.parameters(); p != nil {

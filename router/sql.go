@@ -73,7 +73,7 @@ func (s *Server) serveSQL(rq *Request, table bool) *api.Problem {
 	if f == nil {
 		return rq.Forward()
 	}
-	s.stampLag(rq, f)
+	stampLag(rq, f)
 	p := s.read(rq, f, q.answer)
 	// Another replica may have pinned the revision.
 	if p != nil && p.Code == "compacted" && rq.streamsTable() && q.relayToAny(p) == nil {

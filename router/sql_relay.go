@@ -106,11 +106,11 @@ func (q *sqlRequest) relayToAny(otherwise *api.Problem) *api.Problem {
 			otherwise = sqlUnsupported()
 		}
 	}
-	if busy != nil && q.srv.relayAnswer(q.rq, busy.answer, false) == nil {
+	if busy != nil && relayAnswer(q.rq, busy.answer, false) == nil {
 		return nil
 	}
 	// This refusal is final, so it comes last: a busy replica may have the revision.
-	if unpinned != nil && q.srv.relayAnswer(q.rq, unpinned.answer, false) == nil {
+	if unpinned != nil && relayAnswer(q.rq, unpinned.answer, false) == nil {
 		return nil
 	}
 	return otherwise
@@ -129,7 +129,7 @@ func (*busyReplica) Error() string { return "the copy can't run the statement no
 // relayFrom makes one replica's answer the response.
 func (q *sqlRequest) relayFrom(c spread.Copy) error {
 	s, rq, ctx := q.srv, q.rq, q.watch()
-	request, err := s.encodeRequest(rq, rq.body.b, time.Now().Add(s.attemptTime(rq)), "", "")
+	request, err := encodeRequest(rq, rq.body.b, time.Now().Add(attemptTime(rq)), "", "")
 	if err != nil {
 		return err
 	}
@@ -158,7 +158,7 @@ func (q *sqlRequest) relayFrom(c spread.Copy) error {
 	if rq.streamsTable() && bytes.HasPrefix(frame[1:], []byte("HTTP/1.1 410 ")) {
 		return &unpinnedReplica{frame[1:]}
 	}
-	if a := (attempt{copy: c, raw: frame[1:]}); !s.takeAnswer(rq, &a) {
+	if a := (attempt{copy: c, raw: frame[1:]}); !takeAnswer(rq, &a) {
 		return cmp.Or[error](a.err, &busyReplica{a.raw})
 	}
 	if frame[0] == frameHead {

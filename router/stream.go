@@ -69,8 +69,8 @@ func (s *Server) serveStream(rq *Request) *api.Problem {
 	st.timer.Stop()
 	st.window.open, st.window.most = make(chan struct{}, 1), int64(st.lineLimit(maxStreamLines))
 	if f != nil {
-		s.stampLag(rq, f)
-		s.keyWindow(rq, f)
+		stampLag(rq, f)
+		stampKeyWindow(rq, f)
 	}
 	if rq.Forwarded {
 		st.spare = string(h.Peek(headerSpareIDs))

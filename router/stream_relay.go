@@ -102,7 +102,7 @@ func (st *stream) relayLines(lines [][]byte) bool {
 	defer cancel()
 	s.metrics.forwarded.Inc()
 	answer, again, err := s.cfg.Forwarder.Forward(ctx, st.rq.Group, func() ([]byte, error) {
-		return s.encodeRequest(st.rq, body, deadline, headerSpareIDs, stem)
+		return encodeRequest(st.rq, body, deadline, headerSpareIDs, stem)
 	})
 	var got fasthttp.Response
 	if err == nil {

@@ -15,7 +15,7 @@ import (
 
 // listTables answers with the part of the schema that defines the tables which the caller may read.
 // Unlike the schema, it needs no right to anything else.
-func (s *Server) listTables(rq *Request, _ *localGroup, v View) (*api.Problem, bool) {
+func listTables(rq *Request, _ *localGroup, v View) (*api.Problem, bool) {
 	compiled := v.Unguarded().Compiled()
 	if compiled == nil {
 		return &api.Problem{Code: "not_found", Detail: "the group has no schema yet", Revision: v.Revision()}, false
@@ -68,8 +68,8 @@ type importProgress struct {
 	Time     jsontext.Value `json:"time"`
 }
 
-// imports lists the caller's imports into a table. Their batches are transactions.
-func (s *Server) imports(rq *Request, _ *localGroup, v View) (*api.Problem, bool) {
+// listImports lists the caller's imports into a table. Their batches are transactions.
+func listImports(rq *Request, _ *localGroup, v View) (*api.Problem, bool) {
 	// Imports don't record their sender. A session that may write needs the list to resume its own.
 	if who := rq.viewer(); !who.sees(sent{named: true, groups: []string{rq.Group}}, api.CoversNothing) && !who.directory.MayChange(who.token, rq.Group) {
 		return &api.Problem{Code: "forbidden", Detail: "this session has only the role " + who.role + ", which can't import: list the imports with the caller's own token"}, false

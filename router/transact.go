@@ -36,7 +36,7 @@ func (s *Server) transact(rq *Request) *api.Problem {
 	}
 	if f.Crowded(rq.Caller.Who().Name) {
 		if present {
-			s.keyWindow(rq, f)
+			stampKeyWindow(rq, f)
 		}
 		p := ProblemOf(order.ErrOverloaded)
 		p.Group = f.name
@@ -59,12 +59,12 @@ func (s *Server) transact(rq *Request) *api.Problem {
 	}
 	if p := c.end(); p != nil {
 		if c.keyed {
-			s.keyWindow(rq, f)
+			stampKeyWindow(rq, f)
 		}
 		s.putCall(c)
 		return p
 	}
-	s.stampPrimary(rq, f)
+	stampPrimary(rq, f)
 	s.answerOutcome(rq, f, &c.answer.Reply, c.keyed)
 	s.putCall(c)
 	return nil
@@ -98,7 +98,7 @@ func (s *Server) answerOutcome(rq *Request, f *localGroup, v *outcome.Reply, key
 	o := &v.Outcome
 	rq.Stamp(o.Revision)
 	if keyed {
-		s.keyWindow(rq, f)
+		stampKeyWindow(rq, f)
 	}
 	now := time.Now()
 	f.tally.add(o)
@@ -133,8 +133,8 @@ func abortOf(a *program.Abort, group string, revision uint64) *api.Problem {
 	return &api.Problem{Aborted: true, Code: a.Code, Detail: a.Message, Step: a.Step, Group: group, Revision: revision}
 }
 
-// keyWindow sets the header that reports how long idempotency keys are actually kept.
-func (s *Server) keyWindow(rq *Request, f *localGroup) {
+// stampKeyWindow sets the header that reports how long idempotency keys are actually kept.
+func stampKeyWindow(rq *Request, f *localGroup) {
 	var b [20]byte
 	rq.HTTP.Response.Header.SetCanonical(headerKeyWindow, strconv.AppendInt(b[:0], f.KeyWindowSeconds(), 10))
 }
@@ -148,7 +148,7 @@ func (s *Server) getOutcome(rq *Request) *api.Problem {
 	id := entry.ParseID(rq.Arg)
 	id.Caller = rq.Caller.Who().Name
 	if id.Key != "" {
-		s.keyWindow(rq, f)
+		stampKeyWindow(rq, f)
 	}
 	// Check for a pending transaction before the read, so that one that finishes in between isn't
 	// missed.
