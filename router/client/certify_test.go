@@ -120,35 +120,37 @@ func TestAnUnknownOutcomeIsSettledUnderTheSameID(t *testing.T) {
 // Attempts are limited by their number and by the context, and the error names the conflict. Only
 // conflicts are repeated.
 func TestACertifyEnds(t *testing.T) {
-	n := counterNode(t, func(n int) (int, string) { return 409, conflictProblem(n, time.Millisecond) })
-	c := newClient(t, client.Config{}, n.URL)
-	_, err := c.Certify(context.Background(), "bank", client.CertifyOptions{Attempts: 4}, increment)
-	var lost *client.Contended
-	if !errors.As(err, &lost) || lost.Attempts != 4 || !client.HasCode(err, "conflict") || !strings.Contains(err.Error(), `the row ["a"] of t`) {
-		t.Errorf("after all attempts: %v", err)
-	}
+	inFakeTime(t, func(t *testing.T) {
+		n := counterNode(t, func(n int) (int, string) { return 409, conflictProblem(n, time.Millisecond) })
+		c := newClient(t, client.Config{}, n.URL)
+		_, err := c.Certify(context.Background(), "bank", client.CertifyOptions{Attempts: 4}, increment)
+		var lost *client.Contended
+		if !errors.As(err, &lost) || lost.Attempts != 4 || !client.HasCode(err, "conflict") || !strings.Contains(err.Error(), `the row ["a"] of t`) {
+			t.Errorf("after all attempts: %v", err)
+		}
 
-	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
-	defer cancel()
-	slow := client.CertifyOptions{Attempts: 1000, Backoff: func(int, *client.Problem) time.Duration { return time.Minute }}
-	if _, err := c.Certify(ctx, "bank", slow, increment); !errors.As(err, &lost) || lost.Attempts != 1 {
-		t.Errorf("when the context ends: %v", err)
-	}
+		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+		defer cancel()
+		slow := client.CertifyOptions{Attempts: 1000, Backoff: func(int, *client.Problem) time.Duration { return time.Minute }}
+		if _, err := c.Certify(ctx, "bank", slow, increment); !errors.As(err, &lost) || lost.Attempts != 1 {
+			t.Errorf("when the context ends: %v", err)
+		}
 
-	mine := errors.New("no such luck")
-	writes := len(n.requests())
-	done, err := c.Certify(context.Background(), "bank", client.CertifyOptions{}, func(*client.Attempt) error { return mine })
-	if !errors.Is(err, mine) || done.Attempts != 0 || len(n.requests()) != writes {
-		t.Errorf("an error of the caller's: %+v, %v", done, err)
-	}
+		mine := errors.New("no such luck")
+		writes := len(n.requests())
+		done, err := c.Certify(context.Background(), "bank", client.CertifyOptions{}, func(*client.Attempt) error { return mine })
+		if !errors.Is(err, mine) || done.Attempts != 0 || len(n.requests()) != writes {
+			t.Errorf("an error of the caller's: %+v, %v", done, err)
+		}
 
-	n = counterNode(t, func(int) (int, string) {
-		return 409, `{"status":409,"code":"overdraft","outcome":"not_applied","revision":9}`
+		n = counterNode(t, func(int) (int, string) {
+			return 409, `{"status":409,"code":"overdraft","outcome":"not_applied","revision":9}`
+		})
+		c = newClient(t, client.Config{}, n.URL)
+		if done, err := c.Certify(context.Background(), "bank", client.CertifyOptions{}, increment); !client.HasCode(err, "overdraft") || done.Attempts != 1 {
+			t.Errorf("another abort: %+v, %v", done, err)
+		}
 	})
-	c = newClient(t, client.Config{}, n.URL)
-	if done, err := c.Certify(context.Background(), "bank", client.CertifyOptions{}, increment); !client.HasCode(err, "overdraft") || done.Attempts != 1 {
-		t.Errorf("another abort: %+v, %v", done, err)
-	}
 }
 
 // A session that has seen nothing yet accepts any revision.

@@ -37,7 +37,7 @@ type seen struct {
 func newNode(t *testing.T, script func(n int, w http.ResponseWriter, r *http.Request)) *node {
 	t.Helper()
 	s := &node{}
-	s.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	s.Server = newServer(t, func(w http.ResponseWriter, r *http.Request) {
 		body, err := io.ReadAll(r.Body)
 		if err != nil {
 			return
@@ -50,8 +50,7 @@ func newNode(t *testing.T, script func(n int, w http.ResponseWriter, r *http.Req
 		})
 		s.mu.Unlock()
 		script(n, w, r)
-	}))
-	t.Cleanup(s.Close)
+	})
 	return s
 }
 
@@ -67,6 +66,9 @@ func newClient(t *testing.T, cfg client.Config, servers ...string) *client.Clien
 	c, err := client.New(cfg)
 	if err != nil {
 		t.Fatal(err)
+	}
+	if n, fake := networks.Load(t); fake {
+		c.SetDial(n.(*memoryNetwork).dial)
 	}
 	t.Cleanup(c.Close)
 	return c
@@ -130,24 +132,26 @@ func TestADocumentsOwnIDIsItsID(t *testing.T) {
 
 // If a node answered shortly before the deadline, the caller gets that answer and not a timeout.
 func TestTheAnswerBeforeTheDeadlineIsReturned(t *testing.T) {
-	done := make(chan struct{})
-	n := newNode(t, func(n int, w http.ResponseWriter, r *http.Request) {
-		if n == 0 {
-			refuse(w, client.Problem{Status: 504, Code: "outcome_unknown", Outcome: client.Unknown, Retryable: true, Detail: "n4 is to leave the group; that is not carried out yet"})
-			return
-		}
-		select {
-		case <-r.Context().Done():
-		case <-done:
+	inFakeTime(t, func(t *testing.T) {
+		done := make(chan struct{})
+		n := newNode(t, func(n int, w http.ResponseWriter, r *http.Request) {
+			if n == 0 {
+				refuse(w, client.Problem{Status: 504, Code: "outcome_unknown", Outcome: client.Unknown, Retryable: true, Detail: "n4 is to leave the group; that is not carried out yet"})
+				return
+			}
+			select {
+			case <-r.Context().Done():
+			case <-done:
+			}
+		})
+		defer close(done)
+		c := newClient(t, client.Config{Timeout: 500 * time.Millisecond}, n.URL)
+		_, err := c.RemovePartition(context.Background(), "g2", "n4", true)
+		var p *client.Problem
+		if !errors.As(err, &p) || p.Code != "outcome_unknown" || !strings.Contains(p.Detail, "is to leave the group") {
+			t.Errorf("the caller got: %v", err)
 		}
 	})
-	defer close(done)
-	c := newClient(t, client.Config{Timeout: 500 * time.Millisecond}, n.URL)
-	_, err := c.RemovePartition(context.Background(), "g2", "n4", true)
-	var p *client.Problem
-	if !errors.As(err, &p) || p.Code != "outcome_unknown" || !strings.Contains(p.Detail, "is to leave the group") {
-		t.Errorf("the caller got: %v", err)
-	}
 }
 
 // An abort is a problem with status 409. It is recorded, so it isn't repeated.
@@ -203,23 +207,25 @@ func TestRetryableProblems(t *testing.T) {
 
 // The client waits as long as Retry-After says.
 func TestRetryAfterIsHonoured(t *testing.T) {
-	var first time.Time
-	n := newNode(t, func(n int, w http.ResponseWriter, r *http.Request) {
-		if n == 0 {
-			first = time.Now()
-			w.Header().Set("Retry-After", "0.2")
-			refuse(w, client.Problem{Status: 429, Code: "overloaded", Retryable: true, Outcome: client.NotApplied})
-			return
+	inFakeTime(t, func(t *testing.T) {
+		var first time.Time
+		n := newNode(t, func(n int, w http.ResponseWriter, r *http.Request) {
+			if n == 0 {
+				first = time.Now()
+				w.Header().Set("Retry-After", "0.2")
+				refuse(w, client.Problem{Status: 429, Code: "overloaded", Retryable: true, Outcome: client.NotApplied})
+				return
+			}
+			commit(w, "k")
+		})
+		c := newClient(t, client.Config{}, n.URL)
+		if _, err := c.Transact(context.Background(), "bank", []byte(transfer), "k"); err != nil {
+			t.Fatal(err)
 		}
-		commit(w, "k")
+		if waited := time.Since(first); waited < 200*time.Millisecond || waited > 400*time.Millisecond {
+			t.Errorf("repeated after %v", waited)
+		}
 	})
-	c := newClient(t, client.Config{}, n.URL)
-	if _, err := c.Transact(context.Background(), "bank", []byte(transfer), "k"); err != nil {
-		t.Fatal(err)
-	}
-	if waited := time.Since(first); waited < 200*time.Millisecond {
-		t.Errorf("repeated after %v", waited)
-	}
 }
 
 // If a group accepts no updates until after the deadline, the call fails at once, even if another
@@ -259,18 +265,20 @@ func TestAClosedGroupFailsAtOnce(t *testing.T) {
 
 // The error is the node's answer, not that nobody listens at the next address.
 func TestANodesAnswerIsToldBeforeARefusedConnection(t *testing.T) {
-	waiting := newNode(t, func(_ int, w http.ResponseWriter, r *http.Request) {
-		w.Header().Set("Retry-After", "0.01")
-		refuse(w, client.Problem{Status: 503, Code: "no_primary", Retryable: true, Outcome: client.NotApplied})
+	inFakeTime(t, func(t *testing.T) {
+		waiting := newNode(t, func(_ int, w http.ResponseWriter, r *http.Request) {
+			w.Header().Set("Retry-After", "0.01")
+			refuse(w, client.Problem{Status: 503, Code: "no_primary", Retryable: true, Outcome: client.NotApplied})
+		})
+		c := newClient(t, client.Config{}, waiting.URL, deadAddress(t))
+		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+		defer cancel()
+		_, err := c.Query(ctx, "bank", []byte(`{}`), client.ReadOptions{})
+		var p *client.Problem
+		if !errors.As(err, &p) || p.Code != "no_primary" {
+			t.Fatalf("got %v", err)
+		}
 	})
-	c := newClient(t, client.Config{}, waiting.URL, deadAddress(t))
-	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
-	defer cancel()
-	_, err := c.Query(ctx, "bank", []byte(`{}`), client.ReadOptions{})
-	var p *client.Problem
-	if !errors.As(err, &p) || p.Code != "no_primary" {
-		t.Fatalf("got %v", err)
-	}
 }
 
 // If an earlier attempt may have been applied, the outcome stays unknown although a later attempt
@@ -335,26 +343,32 @@ func TestAHangingServerIsLeft(t *testing.T) {
 
 // Every call ends at its deadline.
 func TestACallEndsWithItsDeadline(t *testing.T) {
-	release := make(chan struct{})
-	silent := newNode(t, func(_ int, w http.ResponseWriter, r *http.Request) {
-		select {
-		case <-release:
-		case <-r.Context().Done():
+	inFakeTime(t, func(t *testing.T) {
+		release := make(chan struct{})
+		silent := newNode(t, func(_ int, w http.ResponseWriter, r *http.Request) {
+			select {
+			case <-release:
+			case <-r.Context().Done():
+			}
+		})
+		defer close(release)
+		c := newClient(t, client.Config{}, silent.URL)
+		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+		defer cancel()
+		began := time.Now()
+		_, err := c.Transact(ctx, "bank", []byte(transfer), "k")
+		if took := time.Since(began); took != time.Second {
+			t.Errorf("the call ended after %v", took)
+		}
+		var u *client.Unavailable
+		if !errors.As(err, &u) || u.Outcome != client.Unknown || u.ID != "k" || !strings.Contains(err.Error(), "under the id k") {
+			t.Fatalf("got %v", err)
+		}
+		told, err := strconv.ParseFloat(silent.requests()[0].timeout, 64)
+		if err != nil || told <= 0 || told >= 1 {
+			t.Errorf("Request-Timeout is %q seconds, want a little less than the client waits", silent.requests()[0].timeout)
 		}
 	})
-	defer close(release)
-	c := newClient(t, client.Config{}, silent.URL)
-	ctx, cancel := context.WithTimeout(context.Background(), time.Second) // long enough for the request to arrive
-	defer cancel()
-	_, err := c.Transact(ctx, "bank", []byte(transfer), "k")
-	var u *client.Unavailable
-	if !errors.As(err, &u) || u.Outcome != client.Unknown || u.ID != "k" || !strings.Contains(err.Error(), "under the id k") {
-		t.Fatalf("got %v", err)
-	}
-	told, err := strconv.ParseFloat(silent.requests()[0].timeout, 64)
-	if err != nil || told <= 0 || told >= 1 {
-		t.Errorf("Request-Timeout is %q seconds, want a little less than the client waits", silent.requests()[0].timeout)
-	}
 }
 
 func TestNoServerFailsSoon(t *testing.T) {

@@ -62,19 +62,20 @@ func TestGetFileReadsRangesOverBrokenConnections(t *testing.T) {
 
 // The whole download takes longer than the timeout.
 func TestGetFileLeavesHangingNodes(t *testing.T) {
-	t.Parallel()
-	g := &fileGroup{data: noise(1600)}
-	files := g.files(t, client.Config{Timeout: 1200 * time.Millisecond, AttemptTimeout: 10 * time.Millisecond},
-		func(_ int, w http.ResponseWriter, r *http.Request, serve http.HandlerFunc) {
-			sendEdited(w, r, serve, first300)
-			hangUntilLeft(r)
-		})
-	if got, err := download(t, files, client.GetFileOptions{}); err != nil || !bytes.Equal(got, g.data) {
-		t.Fatalf("got %d bytes and %v", len(got), err)
-	}
-	if tags := g.headers("If-Match"); tags[len(tags)-1] != `"`+hashOf(g.data)+`"` {
-		t.Errorf("continued with If-Match %q", tags)
-	}
+	inFakeTime(t, func(t *testing.T) {
+		g := &fileGroup{data: noise(1600)}
+		files := g.files(t, client.Config{Timeout: 1200 * time.Millisecond, AttemptTimeout: 10 * time.Millisecond},
+			func(_ int, w http.ResponseWriter, r *http.Request, serve http.HandlerFunc) {
+				sendEdited(w, r, serve, first300)
+				hangUntilLeft(r)
+			})
+		if got, err := download(t, files, client.GetFileOptions{}); err != nil || !bytes.Equal(got, g.data) {
+			t.Fatalf("got %d bytes and %v", len(got), err)
+		}
+		if tags := g.headers("If-Match"); tags[len(tags)-1] != `"`+hashOf(g.data)+`"` {
+			t.Errorf("continued with If-Match %q", tags)
+		}
+	})
 }
 
 func TestGetFileNeverCompletesWrongContent(t *testing.T) {

@@ -9,7 +9,6 @@ import (
 	"io"
 	"math/rand/v2"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"sync"
 	"testing"
@@ -36,14 +35,13 @@ func (g *fileGroup) files(t *testing.T, cfg client.Config, fault fileFault) *cli
 	t.Helper()
 	var servers []string
 	for range 2 {
-		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		s := newServer(t, func(w http.ResponseWriter, r *http.Request) {
 			g.mu.Lock()
 			n := len(g.requests)
 			g.requests = append(g.requests, r.Clone(r.Context()))
 			g.mu.Unlock()
 			fault(n, w, r, g.serve)
-		}))
-		t.Cleanup(s.Close)
+		})
 		servers = append(servers, s.URL)
 	}
 	return newClient(t, cfg, servers...).Files("shop")

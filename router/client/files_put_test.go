@@ -59,6 +59,7 @@ func TestPutFileIsCompressed(t *testing.T) {
 
 func TestPutFileSurvivesFaults(t *testing.T) {
 	content := noise(filePart + 1000)
+	hash := hashOf(content)
 	for name, fault := range map[string]fileFault{
 		"broken body": func(_ int, w http.ResponseWriter, r *http.Request, serve http.HandlerFunc) {
 			r.Body = io.NopCloser(io.MultiReader(io.LimitReader(r.Body, 500), iotest.ErrReader(io.ErrUnexpectedEOF)))
@@ -75,22 +76,23 @@ func TestPutFileSurvivesFaults(t *testing.T) {
 	} {
 		for at, part := range []string{"first", "last"} {
 			t.Run(name+" in the "+part+" part", func(t *testing.T) {
-				t.Parallel()
-				g := &fileGroup{}
-				files := g.files(t, client.Config{AttemptTimeout: 300 * time.Millisecond}, func(n int, w http.ResponseWriter, r *http.Request, serve http.HandlerFunc) {
-					if n == at {
-						fault(n, w, r, serve)
-					} else {
-						serve(w, r)
+				inFakeTime(t, func(t *testing.T) {
+					g := &fileGroup{}
+					files := g.files(t, client.Config{AttemptTimeout: 300 * time.Millisecond}, func(n int, w http.ResponseWriter, r *http.Request, serve http.HandlerFunc) {
+						if n == at {
+							fault(n, w, r, serve)
+						} else {
+							serve(w, r)
+						}
+					})
+					if info, err := files.Put(t.Context(), "a", unseekable(content), client.PutFileOptions{}); err != nil || info.SHA256 != hash {
+						t.Fatal(info, err)
+					}
+					g.want(t, content)
+					if keys := slices.Compact(g.headers("Idempotency-Key")); len(keys) != 1 || keys[0] == "" {
+						t.Errorf("the keys are %q", keys)
 					}
 				})
-				if info, err := files.Put(t.Context(), "a", unseekable(content), client.PutFileOptions{}); err != nil || info.SHA256 != hashOf(content) {
-					t.Fatal(info, err)
-				}
-				g.want(t, content)
-				if keys := slices.Compact(g.headers("Idempotency-Key")); len(keys) != 1 || keys[0] == "" {
-					t.Errorf("the keys are %q", keys)
-				}
 			})
 		}
 	}

@@ -84,24 +84,28 @@ func TestWorkGivesMessagesBackAfterTheGrace(t *testing.T) {
 }
 
 func TestWorkRenewsUntilALeaseIsLost(t *testing.T) {
-	var renewals atomic.Int64
-	n, c := queueNode(t, client.Shared, "1500ms", func(w http.ResponseWriter, _ *http.Request) {
-		if renewals.Add(1) == 4 { // later than the first lease lasts
-			w.WriteHeader(http.StatusConflict)
-			fmt.Fprint(w, `{"code":"lease_lost","receipts":["b"]}`)
-		}
+	inFakeTime(t, func(t *testing.T) {
+		var renewals atomic.Int64
+		n, c := queueNode(t, client.Shared, "1500ms", func(w http.ResponseWriter, _ *http.Request) {
+			if renewals.Add(1) == 4 { // later than the first lease lasts
+				w.WriteHeader(http.StatusConflict)
+				fmt.Fprint(w, `{"code":"lease_lost","receipts":["b"]}`)
+			}
+		})
+		workOneBatch(t, n, c, 0, untilCancelled, "ack{[a]}", "ack{[c]}")
 	})
-	workOneBatch(t, n, c, 0, untilCancelled, "ack{[a]}", "ack{[c]}")
 }
 
 func TestWorkCancelsHandlersIfItCannotRenew(t *testing.T) {
-	n, c := queueNode(t, client.Shared, "500ms", func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
-	workOneBatch(t, n, c, 0, func(ctx context.Context) error {
-		if <-ctx.Done(); !errors.Is(context.Cause(ctx), client.ErrLeaseLost) {
-			t.Errorf("the cause is %v", context.Cause(ctx))
-		}
-		return ctx.Err()
-	}, "ack{[a]}")
+	inFakeTime(t, func(t *testing.T) {
+		n, c := queueNode(t, client.Shared, "500ms", func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
+		workOneBatch(t, n, c, 0, func(ctx context.Context) error {
+			if <-ctx.Done(); !errors.Is(context.Cause(ctx), client.ErrLeaseLost) {
+				t.Errorf("the cause is %v", context.Cause(ctx))
+			}
+			return ctx.Err()
+		}, "ack{[a]}")
+	})
 }
 
 func TestWorkOutlastsOutagesButNotRefusals(t *testing.T) {
