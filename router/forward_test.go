@@ -189,36 +189,39 @@ func TestStreamIsForwardedInPieces(t *testing.T) {
 
 // A read that can't be served in time tries another replica, then fails with 503 behind.
 func TestReadTriesAnotherReplica(t *testing.T) {
-	fresh := newBank(t)
-	fresh.revision = 50
-	there, _ := startServer(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": fresh}})
-	w := &wire{to: there}
-	_, ln := startServer(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": newBank(t)}}, func(c *Config) { c.Forwarder = w })
-	c := clientOf(t, ln)
-	path := "/v1/groups/bank/tables/accounts/rows?key=alice&consistency=session&timeout=0.2&min_revision="
-	if status, h, body := send(t, c, "GET", path+"50", ""); status != 200 || h.Get("Lockstep-Revision") != "50" {
-		t.Errorf("%d %s", status, body)
-	}
-	begun := time.Now()
-	if status, _, body := send(t, c, "GET", path+"51", ""); status != 503 || !strings.Contains(body, `"behind"`) {
-		t.Errorf("%d %s", status, body)
-	}
-	if took := time.Since(begun); took > 30*time.Second {
-		t.Errorf("it took %v", took)
-	}
+	inFakeTime(t, func(t *testing.T) {
+		fresh := newBank(t)
+		fresh.revision = 50
+		there, _ := startServer(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": fresh}})
+		w := &wire{to: there}
+		_, ln := startServer(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": newBank(t)}}, func(c *Config) { c.Forwarder = w })
+		c := clientOf(t, ln)
+		path := "/v1/groups/bank/tables/accounts/rows?key=alice&consistency=session&timeout=0.2&min_revision="
+		if status, h, body := send(t, c, "GET", path+"50", ""); status != 200 || h.Get("Lockstep-Revision") != "50" {
+			t.Errorf("%d %s", status, body)
+		}
+		begun := time.Now()
+		if status, _, body := send(t, c, "GET", path+"51", ""); status != 503 || !strings.Contains(body, `"behind"`) {
+			t.Errorf("%d %s", status, body)
+		}
+		if took := time.Since(begun); took > 200*time.Millisecond {
+			t.Errorf("it took %v", took)
+		}
+	})
 }
 
 // The short wait for the local replica doesn't shorten the wait for a majority.
 func TestAReadWaitsForAMajorityAsLongAsAWrite(t *testing.T) {
-	t.Parallel()
-	const patience = localPatience + 200*time.Millisecond
-	cluster := &fakeCluster{groups: map[string]*fakeGroup{"bank": newBank(t)}}
-	_, ln := startServer(t, cluster, func(c *Config) { c.Cluster, c.Forwarder, c.ReadPatience = leaderless{cluster}, &wire{}, patience })
-	began := time.Now()
-	_, _, body := send(t, clientOf(t, ln), "GET", "/v1/groups/bank/tables/accounts/rows?key=alice&timeout=10", "")
-	if took := time.Since(began); took < patience || !strings.Contains(body, `"code":"no_quorum"`) {
-		t.Errorf("after %v: %s", took, body)
-	}
+	inFakeTime(t, func(t *testing.T) {
+		const patience = localPatience + 200*time.Millisecond
+		cluster := &fakeCluster{groups: map[string]*fakeGroup{"bank": newBank(t)}}
+		_, ln := startServer(t, cluster, func(c *Config) { c.Cluster, c.Forwarder, c.ReadPatience = leaderless{cluster}, &wire{}, patience })
+		began := time.Now()
+		_, _, body := send(t, clientOf(t, ln), "GET", "/v1/groups/bank/tables/accounts/rows?key=alice&timeout=10", "")
+		if took := time.Since(began); took != patience || !strings.Contains(body, `"code":"no_quorum"`) {
+			t.Errorf("after %v: %s", took, body)
+		}
+	})
 }
 
 // A purge can't be undone, so a client must not be told that it had no effect.

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"lockstep/engine/access"
@@ -17,8 +18,11 @@ import (
 	"lockstep/router/testkit/described"
 )
 
+var parsedOpenAPI = sync.OnceValues(func() (*described.Checker, error) { return described.New(openAPI) })
+
+// description returns openapi.yaml. The tests share it, because parsing it is slow.
 func description(t *testing.T) *described.Checker {
-	c, err := described.New(openAPI)
+	c, err := parsedOpenAPI()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -189,7 +193,10 @@ func TestFieldsOfDocumentsAreDescribed(t *testing.T) {
 
 // Problem documents match their schema in openapi.yaml.
 func TestProblemsAreAsDescribed(t *testing.T) {
-	c := description(t)
+	c, err := described.New(openAPI) // not the shared one, because it records the answers
+	if err != nil {
+		t.Fatal(err)
+	}
 	cluster := &fakeCluster{groups: map[string]*fakeGroup{"bank": newBank(t)}, unready: []api.Unready{{Code: "no_primary", Group: "bank", Detail: "not yet"}}}
 	_, ln := startServer(t, cluster)
 	client := clientOf(t, ln)

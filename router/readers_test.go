@@ -129,60 +129,69 @@ func TestASlowReplicaIsHedged(t *testing.T) {
 
 // If a replica fails, the next is tried. If all fail, the refusal is retryable.
 func TestNextReplicaIsTried(t *testing.T) {
-	m := newMesh(t, 3)
-	_, c := m.without(t)
-	m.put(func() { m.gone[1] = true })
-	m.banks[2].readIndex = func(context.Context) (uint64, error) { return 0, &api.Problem{Code: "no_quorum", Detail: "cut off"} }
-	for range 20 {
-		if status, h, body := send(t, c, "GET", alicesRow+"&timeout=3", ""); status != 200 || h.Get("Lockstep-Served-By") != "n3" {
-			t.Fatalf("%d by %s: %s", status, h.Get("Lockstep-Served-By"), body)
+	inFakeTime(t, func(t *testing.T) {
+		m := newMesh(t, 3)
+		_, c := m.without(t)
+		m.put(func() { m.gone[1] = true })
+		m.banks[2].readIndex = func(context.Context) (uint64, error) { return 0, &api.Problem{Code: "no_quorum", Detail: "cut off"} }
+		for range 20 {
+			if status, h, body := send(t, c, "GET", alicesRow+"&timeout=3", ""); status != 200 || h.Get("Lockstep-Served-By") != "n3" {
+				t.Fatalf("%d by %s: %s", status, h.Get("Lockstep-Served-By"), body)
+			}
 		}
-	}
-	m.put(func() { m.gone[3] = true })
-	status, h, body := send(t, c, "GET", alicesRow+"&timeout=0.5", "")
-	if status != 503 || !strings.Contains(body, `"retryable":true`) || h.Get("Retry-After") == "" {
-		t.Errorf("when no replica can serve: %d %s", status, body)
-	}
-	// An isolated replica serves reads that need no majority.
-	if status, h, _ := send(t, c, "GET", alicesRow+"&consistency=local", ""); status != 200 || h.Get("Lockstep-Served-By") != "n2" {
-		t.Errorf("a local read: %d by %s", status, h.Get("Lockstep-Served-By"))
-	}
-	// A final refusal isn't retried on other replicas.
-	m.put(func() { m.gone = map[uint64]bool{}; clear(m.asked) })
-	if status, _, body := send(t, c, "GET", "/v1/groups/bank/tables/accounts/rows?key=x&consistency=local", ""); status != 404 {
-		t.Errorf("%d %s", status, body)
-	}
-	if n := m.asked[1] + m.asked[2] + m.asked[3]; n != 1 {
-		t.Errorf("%d replicas were asked for a missing row", n)
-	}
+		m.put(func() { m.gone[3] = true })
+		status, h, body := send(t, c, "GET", alicesRow+"&timeout=0.5", "")
+		if status != 503 || !strings.Contains(body, `"retryable":true`) || h.Get("Retry-After") == "" {
+			t.Errorf("when no replica can serve: %d %s", status, body)
+		}
+		// An isolated replica serves reads that need no majority.
+		if status, h, _ := send(t, c, "GET", alicesRow+"&consistency=local", ""); status != 200 || h.Get("Lockstep-Served-By") != "n2" {
+			t.Errorf("a local read: %d by %s", status, h.Get("Lockstep-Served-By"))
+		}
+		// A final refusal isn't retried on other replicas.
+		m.put(func() { m.gone = map[uint64]bool{}; clear(m.asked) })
+		if status, _, body := send(t, c, "GET", "/v1/groups/bank/tables/accounts/rows?key=x&consistency=local", ""); status != 404 {
+			t.Errorf("%d %s", status, body)
+		}
+		if n := m.asked[1] + m.asked[2] + m.asked[3]; n != 1 {
+			t.Errorf("%d replicas were asked for a missing row", n)
+		}
+	})
 }
 
 // If the only reader hangs, another replica answers once the reader is marked unavailable, or after
 // a timeout.
 func TestTheOnlyReaderHangs(t *testing.T) {
-	m := newMesh(t, 3)
-	only := spread.Set{Others: m.set.Others[1:2]}
-	all := m.set
-	m.put(func() { m.set, m.hang[2] = only, true })
-	forwarder := &wire{to: m.nodes[3]}
-	_, ln := startServer(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": nil}}, func(c *Config) { c.Readers, c.Forwarder = m, forwarder })
-	c := clientOf(t, ln)
-	began := time.Now()
-	if status, _, body := send(t, c, "GET", alicesRow+"&timeout=60", ""); status != 200 || time.Since(began) > 30*time.Second {
-		t.Errorf("a row, while the reader counts as available: %d after %v: %s", status, time.Since(began), body)
-	}
-	// A query gets half its timeout, unless its node becomes unavailable.
-	answered := make(chan string, 1)
-	go func() {
-		status, h, body := send(t, c, "POST", "/v1/groups/bank/query?timeout=60", `{"steps": [{"let": {"x": "1"}}], "return": "x"}`)
-		answered <- fmt.Sprintf("%d by %s: %s", status, h.Get("Lockstep-Served-By"), body)
-	}()
-	wait.Until(t, "the reader is asked for the query", func() (int, bool) { m.mu.Lock(); defer m.mu.Unlock(); return m.asked[2], m.asked[2] == 2 })
-	m.put(func() { m.set.Others = []spread.Copy{all.Others[0], all.Others[2]} })
-	text := wait.For(t, "the answer to a query whose reader is unavailable", answered)
-	if !strings.HasPrefix(text, "200 by n1") && !strings.HasPrefix(text, "200 by n3") {
-		t.Errorf("a query, while the reader is unavailable: %s", text)
-	}
+	inFakeTime(t, func(t *testing.T) {
+		m := newMesh(t, 3)
+		only := spread.Set{Others: m.set.Others[1:2]}
+		all := m.set
+		m.put(func() { m.set, m.hang[2] = only, true })
+		forwarder := &wire{to: m.nodes[3]}
+		_, ln := startServer(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": nil}}, func(c *Config) { c.Readers, c.Forwarder = m, forwarder })
+		c := clientOf(t, ln)
+		// A row gets a tenth of its timeout.
+		began := time.Now()
+		if status, _, body := send(t, c, "GET", alicesRow+"&timeout=60", ""); status != 200 || time.Since(began) != 6*time.Second {
+			t.Errorf("a row, while the reader counts as available: %d after %v: %s", status, time.Since(began), body)
+		}
+		// A query gets half its timeout, unless its node becomes unavailable.
+		answered := make(chan string, 1)
+		go func() {
+			status, h, body := send(t, c, "POST", "/v1/groups/bank/query?timeout=60", `{"steps": [{"let": {"x": "1"}}], "return": "x"}`)
+			answered <- fmt.Sprintf("%d by %s: %s", status, h.Get("Lockstep-Served-By"), body)
+		}()
+		wait.Until(t, "the reader is asked for the query", func() (int, bool) { m.mu.Lock(); defer m.mu.Unlock(); return m.asked[2], m.asked[2] == 2 })
+		m.put(func() { m.set.Others = []spread.Copy{all.Others[0], all.Others[2]} })
+		began = time.Now()
+		text := wait.For(t, "the answer to a query whose reader is unavailable", answered)
+		if took := time.Since(began); took > 2*readersInterval {
+			t.Errorf("the query was answered %v after its reader became unavailable", took)
+		}
+		if !strings.HasPrefix(text, "200 by n1") && !strings.HasPrefix(text, "200 by n3") {
+			t.Errorf("a query, while the reader is unavailable: %s", text)
+		}
+	})
 }
 
 // A session stays on one healthy replica, whichever node it uses.

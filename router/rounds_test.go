@@ -146,33 +146,36 @@ func TestReadsLeaveWithoutPrimary(t *testing.T) {
 // read, whatever delays, failures and losses occur.
 func TestNoReadIsServedByAnOlderRound(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		delays := rapid.SliceOfN(rapid.IntRange(0, 600), 8, 8).Draw(t, "delays")
-		fails := rapid.SliceOfN(rapid.Bool(), 8, 8).Draw(t, "fails")
-		ctx, cancel := context.WithCancel(context.Background())
-		defer cancel()
-		var acknowledged, asked atomic.Uint64
-		r := newRounds(ctx, func(context.Context) (uint64, error) {
-			index := acknowledged.Load() // the primary's index when the round reaches it
-			n := asked.Add(1) % 8
-			<-time.After(time.Duration(delays[n]) * time.Microsecond)
-			if fails[n] && asked.Load() < 40 {
-				return 0, errors.New("lost")
-			}
-			return index, nil
-		}, 100*time.Microsecond, func() {})
-		var group sync.WaitGroup
-		for range 4 {
-			group.Go(func() {
-				for range 6 {
-					before := acknowledged.Add(1)
-					got, err := r.index(newReader(), time.Now().Add(long))
-					if err != nil || got < before {
-						t.Errorf("acknowledged %d before the read, which got %d (%v)", before, got, err)
-					}
+		rapid.SyncTest(t, func(t *rapid.T) { // real timers are too coarse for these delays
+			defer func() { <-time.After(time.Second) }() // late rounds end
+			delays := rapid.SliceOfN(rapid.IntRange(0, 600), 8, 8).Draw(t, "delays")
+			fails := rapid.SliceOfN(rapid.Bool(), 8, 8).Draw(t, "fails")
+			ctx, cancel := context.WithCancel(context.Background())
+			defer cancel()
+			var acknowledged, asked atomic.Uint64
+			r := newRounds(ctx, func(context.Context) (uint64, error) {
+				index := acknowledged.Load() // the primary's index when the round reaches it
+				n := asked.Add(1) % 8
+				<-time.After(time.Duration(delays[n]) * time.Microsecond)
+				if fails[n] && asked.Load() < 40 {
+					return 0, errors.New("lost")
 				}
-			})
-		}
-		group.Wait()
+				return index, nil
+			}, 100*time.Microsecond, func() {})
+			var group sync.WaitGroup
+			for range 4 {
+				group.Go(func() {
+					for range 6 {
+						before := acknowledged.Add(1)
+						got, err := r.index(newReader(), time.Now().Add(long))
+						if err != nil || got < before {
+							t.Errorf("acknowledged %d before the read, which got %d (%v)", before, got, err)
+						}
+					}
+				})
+			}
+			group.Wait()
+		})
 	})
 }
 

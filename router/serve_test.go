@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/cockroachdb/datadriven"
 	"github.com/valyala/fasthttp"
@@ -54,14 +56,36 @@ func serveOn(t testing.TB, ln net.Listener, cluster *fakeCluster, change ...func
 	t.Cleanup(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), wait.Patience)
 		defer cancel()
-		if err := s.Shutdown(ctx); err != nil {
-			t.Errorf("shutdown: %v", err)
-		}
+		stopped := make(chan error, 1)
+		go func() {
+			stopped <- s.Shutdown(ctx)
+			_ = ln.Close() // Serve may not have begun yet
+		}()
 		if err := <-served; err != nil {
 			t.Errorf("serve: %v", err)
 		}
+		// Shutdown waits for the same condition, but checks it only every 100 ms.
+		wait.Until(t, "all connections have ended", func() (int32, bool) {
+			open := s.http.GetOpenConnectionsCount()
+			return open, open <= 0
+		})
+		cancel()
+		if err := <-stopped; err != nil && !errors.Is(err, context.Canceled) {
+			t.Errorf("shutdown: %v", err)
+		}
 	})
 	return s
+}
+
+// inFakeTime runs a test in which waiting takes no time and durations are exact. The test can use
+// startServer, but no sockets.
+func inFakeTime(t *testing.T, test func(*testing.T)) {
+	// The first response starts a goroutine that updates the date forever, so it must come earlier.
+	new(fasthttp.ResponseHeader).Header()
+	synctest.Test(t, func(t *testing.T) {
+		t.Cleanup(func() { <-time.After(time.Minute) }) // fasthttp's worker cleanup outlives its server
+		test(t)
+	})
 }
 
 // dial opens a connection that the test closes before the server stops.

@@ -112,15 +112,17 @@ func TestStaleSchemaRetriesWithSameID(t *testing.T) {
 
 // If the orderer never answers, the request still ends at its deadline, with an unknown outcome.
 func TestSilentOrdererEndsInUnknownOutcome(t *testing.T) {
-	bank := newBank(t)
-	bank.submit = func(*order.Request) bool { return true }
-	_, ln := startServer(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": bank}})
-	for _, kind := range []string{"application/json", "application/x-ndjson"} {
-		_, _, body := send(t, clientOf(t, ln), "POST", transactionsPath+"?timeout=0.03", transferOfOne, "Content-Type", kind)
-		if !strings.Contains(body, `"code":"outcome_unknown"`) || !strings.Contains(body, `"id":"ls-`) {
-			t.Errorf("%s: %s", kind, body)
+	inFakeTime(t, func(t *testing.T) {
+		bank := newBank(t)
+		bank.submit = func(*order.Request) bool { return true }
+		_, ln := startServer(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": bank}})
+		for _, kind := range []string{"application/json", "application/x-ndjson"} {
+			_, _, body := send(t, clientOf(t, ln), "POST", transactionsPath+"?timeout=0.03", transferOfOne, "Content-Type", kind)
+			if !strings.Contains(body, `"code":"outcome_unknown"`) || !strings.Contains(body, `"id":"ls-`) {
+				t.Errorf("%s: %s", kind, body)
+			}
 		}
-	}
+	})
 }
 
 // Concurrent requests with one key are both submitted, and the orderer merges them.
