@@ -153,13 +153,14 @@ func encryptedBackupsIn(t *testing.T, store http.Handler, settings func(address 
 
 // A cut that is taken during transfers restores all of each transfer or nothing.
 func TestSlowACutKeepsTheTotal(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
-	t.Setenv("LOCKSTEP_BACKUP_DIR", filepath.Join(dir, "backup"))
-	_, info := startDev(t, "--nodes", "1", "--copies", "1", "--data", filepath.Join(dir, "cluster"), "--port", fmt.Sprint(freePort(t, 1)))
-	t.Setenv("LOCKSTEP_SERVER", info.Nodes[0].HTTP)
+	env := []string{"LOCKSTEP_BACKUP_DIR=" + filepath.Join(dir, "backup")}
+	_, info := startDevWith(t, env, "--nodes", "1", "--copies", "1", "--data", filepath.Join(dir, "cluster"), "--port", fmt.Sprint(freePort(t, 1)))
+	server := "--server=" + info.Nodes[0].HTTP
 	const each = 1_000_000
-	must(t, "tx", "bank", "open", "id=a", "owner=A", fmt.Sprint("balance:=", each))
-	must(t, "group", "fork", "bank", "us")
+	must(t, "tx", "bank", "open", "id=a", "owner=A", fmt.Sprint("balance:=", each), server)
+	must(t, "group", "fork", "bank", "us", server)
 	cl, err := client.New(client.Config{Servers: []string{info.Nodes[0].HTTP}})
 	if err != nil {
 		t.Fatal(err)
@@ -182,7 +183,7 @@ func TestSlowACutKeepsTheTotal(t *testing.T) {
 	})
 	wait.Until(t, "transfers commit", func() (int64, bool) { return sent.Load(), sent.Load() > 3 })
 	file := filepath.Join(dir, "cut.json")
-	must(t, "backup", "cut", "bank", "us", "--out", file)
+	must(t, "backup", "cut", "bank", "us", "--out", file, server)
 	stop()
 
 	all := filepath.Join(dir, "backup", "*")
@@ -191,12 +192,12 @@ func TestSlowACutKeepsTheTotal(t *testing.T) {
 		"its backups are missing": {filepath.Join(dir, "backup", "bank-*"), "--suffix", "-cut"},
 		"but the cut is at":       {filepath.Join(dir, "backup", "*[0-9].lockstep"), "--suffix", "-cut"},
 	} {
-		if code, _, errs := outcome(t, append([]string{"restore", "--cut", file}, args...)...); code == 0 || !strings.Contains(errs, want) {
+		if code, _, errs := outcome(t, append([]string{"restore", "--cut", file, server}, args...)...); code == 0 || !strings.Contains(errs, want) {
 			t.Errorf("%v: got %d %s, want %q", args, code, errs, want)
 		}
 	}
-	must(t, "restore", all, "--cut", file, "--suffix", "-cut")
-	if out := must(t, "group", "repair", "us-cut", "--apply"); out != "No part is known to be missing.\n" {
+	must(t, "restore", all, "--cut", file, "--suffix", "-cut", server)
+	if out := must(t, "group", "repair", "us-cut", "--apply", server); out != "No part is known to be missing.\n" {
 		t.Errorf("a restored group needs repair: %s", out)
 	}
 	// The barriers are gone, or this would be held.

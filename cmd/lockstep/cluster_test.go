@@ -96,7 +96,12 @@ func command(t testing.TB, args ...string) *exec.Cmd {
 // begin starts the program and ends it with the test.
 func begin(t testing.TB, args ...string) *process {
 	t.Helper()
-	p := &process{t: t, cmd: command(t, args...)}
+	return beginCommand(t, command(t, args...))
+}
+
+func beginCommand(t testing.TB, cmd *exec.Cmd) *process {
+	t.Helper()
+	p := &process{t: t, cmd: cmd}
 	pipe, err := p.cmd.StdoutPipe()
 	if err != nil {
 		t.Fatal(err)
@@ -163,7 +168,15 @@ func freePort(t testing.TB, n int) int {
 // startDev starts a cluster and waits for its JSON line.
 func startDev(t testing.TB, args ...string) (*process, dev.Info) {
 	t.Helper()
-	p := begin(t, append([]string{"dev", "--json"}, args...)...)
+	return startDevWith(t, nil, args...)
+}
+
+// startDevWith gives the nodes more variables. With t.Setenv, no other test could run meanwhile.
+func startDevWith(t testing.TB, env []string, args ...string) (*process, dev.Info) {
+	t.Helper()
+	cmd := command(t, append([]string{"dev", "--json"}, args...)...)
+	cmd.Env = append(cmd.Environ(), env...)
+	p := beginCommand(t, cmd)
 	line, err := p.out.ReadString('\n')
 	if err != nil {
 		t.Fatalf("no line from dev: %v\n%s", p.end(syscall.SIGTERM), p.errs.String())
@@ -317,6 +330,7 @@ func TestDevRestartFlag(t *testing.T) {
 }
 
 func TestDevRefusesUsedFoldersAndPorts(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	port := freePort(t, 1)
 	_, info := startDev(t, "--data", dir, "--port", fmt.Sprint(port), "--nodes", "1")

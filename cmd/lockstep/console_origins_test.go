@@ -27,6 +27,7 @@ func (v *viewer) evaluate(what, script string) (result string) {
 
 // A page of a listed origin can use the whole API. A page of another origin can change nothing.
 func TestSlowPagesOfOtherOriginsInABrowser(t *testing.T) {
+	t.Parallel()
 	v, there := openBrowser(t)
 	if !there {
 		t.Log("NOT TESTED: this needs a browser, and there is no Chromium on this machine (apt-get install chromium)")
@@ -39,8 +40,8 @@ func TestSlowPagesOfOtherOriginsInABrowser(t *testing.T) {
 	listed, other := httptest.NewServer(page), httptest.NewServer(page)
 	t.Cleanup(listed.Close)
 	t.Cleanup(other.Close)
-	t.Setenv("LOCKSTEP_CORS_ORIGINS", listed.URL)
-	_, info := startDev(t, "--data", t.TempDir(), "--port", fmt.Sprint(freePort(t, 1)), "--nodes", "1")
+	env := []string{"LOCKSTEP_CORS_ORIGINS=" + listed.URL}
+	_, info := startDevWith(t, env, "--data", t.TempDir(), "--port", fmt.Sprint(freePort(t, 1)), "--nodes", "1")
 	node := "const node = 'http://" + info.Nodes[0].HTTP + "', bank = node + '/v1/groups/bank';"
 	const open = `await fetch(bank + "/transactions", {method: "POST", %s, body: '{"procedure": "open", "params": {"id": "%s", "owner": "x", "balance": 1}}'});`
 

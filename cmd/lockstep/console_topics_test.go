@@ -9,6 +9,7 @@ import (
 )
 
 func TestSlowTopicsAndTimersInABrowser(t *testing.T) {
+	t.Parallel()
 	v, there := openBrowser(t)
 	if !there {
 		t.Log("NOT TESTED: the web console needs a browser, and there is no Chromium on this machine (apt-get install chromium)")
@@ -21,8 +22,8 @@ func TestSlowTopicsAndTimersInABrowser(t *testing.T) {
 		}
 	}))
 	t.Cleanup(receiver.Close)
-	t.Setenv("LOCKSTEP_TASKS_WEBHOOK_HOSTS", receiver.Listener.Addr().String())
-	_, info := startDev(t, "--data", t.TempDir(), "--port", fmt.Sprint(freePort(t, 1)), "--nodes", "1")
+	env := []string{"LOCKSTEP_TASKS_WEBHOOK_HOSTS=" + receiver.Listener.Addr().String()}
+	_, info := startDevWith(t, env, "--data", t.TempDir(), "--port", fmt.Sprint(freePort(t, 1)), "--nodes", "1")
 	shop := shopAt(t, info)
 	shop("PUT", "orders/consumers/billing", fmt.Sprintf(`{"attempts": 1, "dead_letters": "orders_dead", "push": {"url": %q}}`, receiver.URL))
 	shop("PUT", "orders/consumers/shipping", `{"mode": "ordered", "filter": "key != ''"}`)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -14,12 +15,13 @@ import (
 )
 
 func TestImportSQLite(t *testing.T) {
+	t.Parallel()
 	_, info := startDev(t, "--data", t.TempDir(), "--port", fmt.Sprint(freePort(t, 1)), "--nodes", "1")
-	t.Setenv("LOCKSTEP_SERVER", addresses(info))
-	t.Chdir(t.TempDir())
+	dir, server := t.TempDir(), "--server="+addresses(info)
+	source := filepath.Join(dir, "app.db")
 	change := func(sql string) {
 		t.Helper()
-		db, err := sqlite3.Open("app.db")
+		db, err := sqlite3.Open(source)
 		if err == nil {
 			err = errors.Join(db.Exec(sql), db.Close())
 		}
@@ -29,7 +31,8 @@ func TestImportSQLite(t *testing.T) {
 	}
 	expect := func(args string, code int, wants ...string) string {
 		t.Helper()
-		cmd := exec.CommandContext(t.Context(), "lockstep", strings.Fields("import --sqlite app.db "+args)...)
+		cmd := exec.CommandContext(t.Context(), "lockstep", strings.Fields("import --sqlite app.db "+args+" "+server)...)
+		cmd.Dir = dir
 		out, _ := cmd.CombinedOutput()
 		got := cmd.ProcessState.ExitCode()
 		for _, want := range wants {
@@ -50,8 +53,8 @@ func TestImportSQLite(t *testing.T) {
 	expect("bank --print-schema", 0, "accounts:", "procedures:", "items:")
 	expect("bank --dry-run", 0, "items (dry run): 2 inserted", `{"rowid":2,"n":"two"}`)
 	expect("bank", 0, "key: [item_id]", "notes: foreign key", "items: 2 inserted", "log: 3 inserted")
-	must(t, "tx", "bank", "open", "id=ann", "owner=Ann", "balance:=1")
-	got := must(t, "sql", "bank", "select item_id, sold, at, photo, price from items", "-ojson")
+	must(t, "tx", "bank", "open", "id=ann", "owner=Ann", "balance:=1", server)
+	got := must(t, "sql", "bank", "select item_id, sold, at, photo, price from items", "-ojson", server)
 	if want := `[[1,false,null,null,1e+300],["9007199254740993",true,"2026-03-04T05:06:07Z","/w==",0.1]]`; !strings.Contains(got, want) {
 		t.Errorf("got %s, want %s", got, want)
 	}
@@ -61,20 +64,21 @@ func TestImportSQLite(t *testing.T) {
 	expect("bank Items --upsert --ignore E-mail", 0, "2 updated")
 
 	// The edited proposal rejects a row of the second table.
-	must(t, "group", "create", "shop", "--copies", "1")
+	must(t, "group", "create", "shop", "--copies", "1", server)
 	expect("shop items", 0, "items: 2 inserted")
-	edited := strings.Replace(must(t, "import", "shop", "--sqlite", "app.db", "--print-schema"), "type: json", "type: int", 1)
-	if err := os.WriteFile("schema.yaml", []byte(edited), 0o600); err != nil {
+	edited := strings.Replace(must(t, "import", "shop", "--sqlite", source, "--print-schema", server), "type: json", "type: int", 1)
+	schema := filepath.Join(dir, "schema.yaml")
+	if err := os.WriteFile(schema, []byte(edited), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	must(t, "schema", "apply", "shop", "schema.yaml")
+	must(t, "schema", "apply", "shop", schema, server)
 	id := strings.Fields(expect("shop --skip-existing", cli.ExitRefused, `table log: line 2, column n, value "two"`))[1]
 	resume := "shop --skip-existing --rejects bad.jsonl --resume " + id
 	change("UPDATE log SET n = 7 WHERE rowid = 1")
 	expect(resume, cli.ExitRefused, "differ")
 	change("UPDATE log SET n = 1 WHERE rowid = 1")
 	expect(resume, 0, "log: 2 inserted, 0 updated, 0 skipped, 1 rejected", "notes: 0 inserted")
-	if got, err := os.ReadFile("bad.log.jsonl"); string(got) != `{"rowid":2,"n":"two"}`+"\n" {
+	if got, err := os.ReadFile(filepath.Join(dir, "bad.log.jsonl")); string(got) != `{"rowid":2,"n":"two"}`+"\n" {
 		t.Errorf("the rejected rows are %q (%v)", got, err)
 	}
 }

@@ -108,6 +108,7 @@ func (c racingClient) Transact(ctx context.Context, group string, doc []byte, id
 }
 
 func TestWriteBack(t *testing.T) {
+	t.Parallel()
 	r := newWriteBackRig(t)
 	r.schema(", age: {type: int, default: 1}")
 	const remove = `{"scan": {"table": %[1]q, "limit": %[2]d, "as": "all"}},
@@ -161,6 +162,7 @@ func (c earlierNodes) QueryWith(ctx context.Context, group string, doc []byte, o
 
 // A payment that was prepared before a mistake and committed after it is not undone with the mistake.
 func TestWriteBackKeepsWhatWasCommittedLater(t *testing.T) {
+	t.Parallel()
 	r := newWriteBackRig(t)
 	const rename = `{"update": {"table": "users", "key": [%d], "set": {"name": "'%s'"}}}`
 	held := fmt.Appendf(nil, `{"hold": "1m", "parts": [{"group": "live", "steps": [`+rename+`]}]}`, 1, "paid")
