@@ -11,9 +11,7 @@ import (
 // request. An admin can change the limit of a token in use.
 func TestTransactionsCostTheirCallers(t *testing.T) {
 	t.Parallel()
-	n := newMember(t, "n1")
-	n.start()
-	n.awaitReady()
+	n := cluster(t, 1, 0)[0]
 	n.must("POST", "/v1/groups", `{"name": "bank", "nodes": ["n1"]}`)
 	n.must("PUT", "/v1/groups/bank/schema", bank.Schema)
 	for _, id := range []string{"a", "b"} {

@@ -52,9 +52,7 @@ func (m *member) putSchema(t *testing.T, query, doc string) (int, changeAnswer) 
 // status shows the progress.
 func TestSlowChangeInSteps(t *testing.T) {
 	t.Parallel()
-	m := newMember(t, "n1")
-	m.start()
-	m.awaitReady()
+	m := cluster(t, 1, 0)[0]
 	m.must("POST", "/v1/groups", `{"name": "notes", "nodes": ["n1"]}`)
 	m.must("PUT", "/v1/groups/notes/schema", notes("", ""))
 	const rows = 1500

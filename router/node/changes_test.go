@@ -87,9 +87,7 @@ func TestChangeFeed(t *testing.T) {
 // A reader that disconnects frees its slot.
 func TestChangeFeedEnds(t *testing.T) {
 	t.Parallel()
-	n := newMember(t, "n1")
-	n.start()
-	n.awaitReady()
+	n := cluster(t, 1, 0)[0]
 	n.must("POST", "/v1/groups", `{"name": "bank", "nodes": ["n1"]}`)
 	n.must("PUT", "/v1/groups/bank/schema", bank.Schema)
 	for i := range 3 {

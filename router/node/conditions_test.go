@@ -27,9 +27,7 @@ func (m *member) askIf(header, value, method, path, body string) int {
 // deletes it only if the version matches.
 func TestDocumentsAreChangedUnderPreconditions(t *testing.T) {
 	t.Parallel()
-	n := newMember(t, "n1")
-	n.start()
-	n.awaitReady()
+	n := cluster(t, 1, 0)[0]
 	n.must("POST", "/v1/groups", `{"name": "bank", "nodes": ["n1"]}`)
 	for path, doc := range map[string]string{
 		"/v1/groups/bank/schema": `{"tables": {"t%d": {"columns": {"id": {"type": "int"}}, "key": ["id"]}}}`,

@@ -8,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -26,30 +25,14 @@ import (
 
 // checked starts three nodes that compare their replicas often.
 func checked(t *testing.T, change ...func(name string, cfg *node.Config)) []*member {
-	all := []*member{newMember(t, "n1")}
-	for _, name := range []string{"n2", "n3"} {
-		all = append(all, newMember(t, name, all[0].cfg.Raft))
-	}
-	for _, m := range all {
-		m.cfg.CheckEvery, m.cfg.ScrubEvery = 200*time.Millisecond, 400*time.Millisecond
+	all := cluster(t, 3, 0, func(cfg *node.Config) {
+		cfg.CheckEvery, cfg.ScrubEvery = 200*time.Millisecond, 400*time.Millisecond
 		for _, f := range change {
-			f(m.cfg.Name, &m.cfg)
+			f(cfg.Name, cfg)
 		}
-		m.start()
-	}
-	for _, m := range all {
-		m.awaitReady()
-	}
+	})
 	all[1].must("POST", "/v1/groups", `{"name": "bank", "nodes": ["n1", "n2", "n3"]}`)
 	all[2].must("PUT", "/v1/groups/bank/schema", bank.Schema)
-	// Stop all at once, or the last nodes would wait for a handover target.
-	t.Cleanup(func() {
-		var stopping sync.WaitGroup
-		for _, m := range all {
-			stopping.Go(m.stop)
-		}
-		stopping.Wait()
-	})
 	return all
 }
 

@@ -13,9 +13,7 @@ import (
 // changes race with it.
 func TestACarefulChangeDropsNothing(t *testing.T) {
 	t.Parallel()
-	m := newMember(t, "n1")
-	m.start()
-	<-m.Ready()
+	m := cluster(t, 1, 0)[0]
 	m.must("POST", "/v1/groups", `{"name": "notes", "nodes": ["n1"]}`)
 	type change struct {
 		version uint64
@@ -78,9 +76,7 @@ func TestACarefulChangeDropsNothing(t *testing.T) {
 // A request that joins a running change also learns what it drops.
 func TestSlowACarefulClientDoesNotJoinAChangeThatDrops(t *testing.T) {
 	t.Parallel()
-	m := newMember(t, "n1")
-	m.start()
-	<-m.Ready()
+	m := cluster(t, 1, 0)[0]
 	m.must("POST", "/v1/groups", `{"name": "notes", "nodes": ["n1"]}`)
 	m.must("PUT", "/v1/groups/notes/schema", notes("", ""))
 	const rows = 1500

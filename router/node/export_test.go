@@ -25,6 +25,15 @@ import (
 // Patient makes the election timeout long enough that a busy machine causes no elections.
 func Patient(cfg *config.Config) { cfg.Overrides.ElectionTicks = 30 }
 
+// Alone undoes Patient for the only node of a cluster. It can't lose an election, but each new group
+// waits for its first one.
+func Alone(cfg *config.Config) { cfg.Overrides.ElectionTicks = 0 }
+
+// EndsWith lets a node stop without a handover once its test has ended.
+func EndsWith(cfg *config.Config, test context.Context) {
+	cfg.Overrides.NoSuccessor = func() bool { return test.Err() != nil }
+}
+
 // Disk overrides the free and total bytes of a node's disk.
 func Disk(cfg *config.Config, of func() (free, total uint64)) {
 	cfg.Overrides.Disk = func(context.Context, string) (uint64, uint64, error) {

@@ -85,9 +85,7 @@ func TestTheFormatIsRaisedByAnOperator(t *testing.T) {
 // A new cluster and its groups start with the newest format.
 func TestANewClusterHasTheNewestFormat(t *testing.T) {
 	t.Parallel()
-	n1 := newMember(t, "n1")
-	n1.start()
-	n1.awaitReady()
+	n1 := cluster(t, 1, 0)[0]
 	if f := n1.format(); f.Version != engine.NewestFormat || f.Newest != engine.NewestFormat {
 		t.Fatalf("a new cluster: %+v", f)
 	}

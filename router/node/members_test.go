@@ -23,9 +23,14 @@ import (
 func cluster(t *testing.T, nodes, copies int, change ...func(cfg *node.Config)) []*member {
 	all := make([]*member, nodes)
 	for i := range all {
-		name := fmt.Sprintf("n%d", i+1)
-		if all[i] = newMember(t, name); i > 0 {
-			all[i] = newMember(t, name, all[0].cfg.Raft)
+		var join []string
+		if i > 0 {
+			all[0].awaitReady() // an earlier attempt to join would be repeated only after a pause
+			join = []string{all[0].cfg.Raft}
+		}
+		all[i] = newMember(t, fmt.Sprintf("n%d", i+1), join...)
+		if nodes == 1 {
+			node.Alone(&all[i].cfg)
 		}
 		for _, f := range change {
 			f(&all[i].cfg)
@@ -43,7 +48,7 @@ func cluster(t *testing.T, nodes, copies int, change ...func(cfg *node.Config)) 
 		all[0].must("POST", "/v1/groups", fmt.Sprintf(`{"name": "bank", "nodes": [%s]}`, strings.Join(names, ",")))
 		all[0].must("PUT", "/v1/groups/bank/schema", bank.Schema)
 	}
-	// Stop all at once, or the last nodes would wait for a handover target.
+	// Stopping all at once is faster.
 	t.Cleanup(func() {
 		var stopping sync.WaitGroup
 		for _, m := range all {

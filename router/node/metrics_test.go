@@ -21,9 +21,7 @@ const monitoring = "../../testdata/monitoring/"
 // make monitoring tests the rules themselves.
 func TestSlowMetricsAreThoseThatAlertsAskFor(t *testing.T) {
 	t.Parallel()
-	n := newMember(t, "n1")
-	n.start()
-	n.awaitReady()
+	n := cluster(t, 1, 0)[0]
 	n.must("POST", "/v1/groups", `{"name": "bank", "nodes": ["n1"]}`)
 	n.must("PUT", "/v1/groups/bank/schema", bank.Schema)
 	n.must("POST", "/v1/groups/bank/transactions", `{"procedure": "open", "params": {"id": "a", "owner": "A", "balance": 100}}`)

@@ -42,6 +42,7 @@ func newMember(t *testing.T, name string, join ...string) *member {
 	cfg.HTTP, cfg.Raft = freeAddress(t), freeAddress(t)
 	cfg.Bootstrap, cfg.Join = len(join) == 0, join
 	node.Patient(&cfg)
+	node.EndsWith(&cfg, t.Context())
 	return &member{t: t, cfg: cfg}
 }
 
@@ -118,17 +119,10 @@ func (m *member) must(method, path, body string) string {
 
 // three starts a cluster of three with the bank.
 func three(t *testing.T) []*member {
-	n1 := newMember(t, "n1")
-	n1.start()
-	n2, n3 := newMember(t, "n2", n1.cfg.Raft), newMember(t, "n3", n1.cfg.Raft)
-	n2.start()
-	n3.start()
-	for _, n := range []*member{n1, n2, n3} {
-		n.awaitReady()
-	}
-	n2.must("POST", "/v1/groups", `{"name": "bank", "nodes": ["n1", "n2", "n3"]}`)
-	n3.must("PUT", "/v1/groups/bank/schema", bank.Schema)
-	return []*member{n1, n2, n3}
+	nodes := cluster(t, 3, 0)
+	nodes[1].must("POST", "/v1/groups", `{"name": "bank", "nodes": ["n1", "n2", "n3"]}`)
+	nodes[2].must("PUT", "/v1/groups/bank/schema", bank.Schema)
+	return nodes
 }
 
 func (m *member) verify() api.VerifyReport {
@@ -273,9 +267,7 @@ func TestStopRightAfterStart(t *testing.T) {
 // A replica opened during shutdown is closed too, with its orderer.
 func TestStopWhileACopyIsOpened(t *testing.T) {
 	t.Parallel()
-	n := newMember(t, "n1")
-	n.start()
-	n.awaitReady()
+	n := cluster(t, 1, 0)[0]
 	n.must("POST", "/v1/groups", `{"name": "bank", "nodes": ["n1"]}`)
 	n.stop()
 	opened, over := make(chan struct{}), make(chan (<-chan struct{}), 1)

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"lockstep/router"
+	"lockstep/router/node"
 	"lockstep/router/testkit/described"
 	"lockstep/testdata/bank"
 )
@@ -16,15 +17,11 @@ import (
 // Real answers match /openapi.yaml, and every operation is requested at least once.
 func TestAnswersAreAsDescribed(t *testing.T) {
 	t.Parallel()
-	n1 := newMember(t, "n1")
-	n1.cfg.BackupDir = t.TempDir()
-	n1.start()
-	n2, n3 := newMember(t, "n2", n1.cfg.Raft), newMember(t, "n3", n1.cfg.Raft)
-	n2.start()
-	n3.start()
-	for _, n := range []*member{n1, n2, n3} {
-		n.awaitReady()
-	}
+	n1 := cluster(t, 3, 0, func(cfg *node.Config) {
+		if cfg.Name == "n1" {
+			cfg.BackupDir = t.TempDir()
+		}
+	})[0]
 	n1.failTimers()
 	c, err := described.New(router.OpenAPI())
 	if err != nil {

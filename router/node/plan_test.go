@@ -10,9 +10,7 @@ import (
 // Every way to replace a schema has the same plan, and only admins of the cluster see roles in it.
 func TestPlanOfASchemaChange(t *testing.T) {
 	t.Parallel()
-	m := newMember(t, "n1")
-	m.start()
-	m.awaitReady()
+	m := cluster(t, 1, 0)[0]
 	const path = "/v1/groups/notes/schema"
 	const doc = "tables: {t: {key: [id], columns: {id: {type: int}, owner: {type: string}, at: {type: timestamp}}}}"
 	without := strings.Replace(doc, "owner: {type: string}, ", "", 1)

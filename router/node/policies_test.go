@@ -15,6 +15,7 @@ import (
 	"github.com/cockroachdb/datadriven"
 
 	"lockstep/router/api"
+	"lockstep/router/node"
 )
 
 // policyStory sends a story's requests to nodes, and writes versions as v1, v2 …
@@ -79,15 +80,9 @@ func (s *policyStory) request(t *testing.T, at, input string) string {
 
 // zoned is a cluster of three with the bank, n1 its primary, in two zones.
 func zoned(t *testing.T) []*member {
-	n1 := newMember(t, "n1")
-	nodes := []*member{n1, newMember(t, "n2", n1.cfg.Raft), newMember(t, "n3", n1.cfg.Raft)}
-	for i, zone := range []string{"eu", "eu", "us"} {
-		nodes[i].cfg.Labels = map[string]string{"zone": zone}
-		nodes[i].start()
-	}
-	for _, m := range nodes {
-		m.awaitReady()
-	}
+	zones := map[string]string{"n1": "eu", "n2": "eu", "n3": "us"}
+	nodes := cluster(t, 3, 0, func(cfg *node.Config) { cfg.Labels = map[string]string{"zone": zones[cfg.Name]} })
+	n1 := nodes[0]
 	n1.must("POST", "/v1/groups", `{"name": "bank", "nodes": ["n1", "n2", "n3"]}`)
 	awaits(t, "n1 leads the bank", func() bool {
 		if strings.Contains(n1.must("GET", "/v1/groups/bank", ""), `"primary":"n1"`) && allAgree(nodes) {

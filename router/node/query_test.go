@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"lockstep/router/node"
 )
 
 // endless is a query that would run for hours.
@@ -23,10 +25,7 @@ const (
 // replica: transactions commit meanwhile, and light queries see them.
 func TestHeavyQueriesStopAndStarveNobody(t *testing.T) {
 	t.Parallel()
-	n := newMember(t, "n1")
-	n.cfg.QueryBudget = 1000
-	n.start()
-	n.awaitReady()
+	n := cluster(t, 1, 0, func(cfg *node.Config) { cfg.QueryBudget = 1000 })[0]
 	n.must("POST", "/v1/groups", `{"name": "bank", "nodes": ["n1"]}`)
 	n.must("PUT", "/v1/groups/bank/schema", `
 tables:

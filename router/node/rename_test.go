@@ -7,9 +7,7 @@ import (
 
 func TestBothNamesWorkAfterARename(t *testing.T) {
 	t.Parallel()
-	m := newMember(t, "n1")
-	m.start()
-	m.awaitReady()
+	m := cluster(t, 1, 0)[0]
 	has := func(text string, parts ...string) {
 		t.Helper()
 		for _, part := range parts {

@@ -56,7 +56,10 @@ func sqlCluster(tb testing.TB, size, replicas int, configure ...func(*node.Confi
 			*address, err = ports.TakeAddress()
 			check(err)
 		}
-		node.Patient(&cfg)
+		if size > 1 {
+			node.Patient(&cfg)
+		}
+		node.EndsWith(&cfg, tb.Context())
 		for _, change := range configure {
 			change(&cfg)
 		}

@@ -192,9 +192,7 @@ func TestSlowAStaleHolderIsFenced(t *testing.T) {
 // At the request's deadline, a wait returns the current state.
 func TestAWaitForATaskEndsInTime(t *testing.T) {
 	t.Parallel()
-	n := newMember(t, "n1")
-	n.start()
-	n.awaitReady()
+	n := cluster(t, 1, 0)[0]
 	n.must("POST", "/v1/groups", `{"name": "bank", "nodes": ["n1"]}`)
 	n.must("PUT", "/v1/tasks/sweep", `{"group": "bank"}`)
 	if s := n.task("/v1/tasks/sweep?after_epoch=1000&timeout=300ms"); s.Epoch >= 1000 {

@@ -93,10 +93,7 @@ func TestTimerRoutesAtANodeWithoutACopy(t *testing.T) {
 
 func TestTimerRoutesBeforeTheirFormat(t *testing.T) {
 	t.Parallel()
-	m := newMember(t, "n1")
-	node.KnowFormat(&m.cfg, engine.FormatTimers-1)
-	m.start()
-	m.awaitReady()
+	m := cluster(t, 1, 0, func(cfg *node.Config) { node.KnowFormat(cfg, engine.FormatTimers-1) })[0]
 	m.createQueue(`"n1"`)
 	m.wantAnswers("", [][4]string{
 		{"GET", "/v1/groups/queue/timers", "", `"schedules":[],"calls":{"pending":0`},

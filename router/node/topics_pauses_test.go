@@ -11,9 +11,7 @@ import (
 
 func TestLeasesAreSettledInAClosedWindow(t *testing.T) {
 	t.Parallel()
-	m := newMember(t, "n1")
-	m.start()
-	m.awaitReady()
+	m := cluster(t, 1, 0)[0]
 	m.createQueue(`"n1"`)
 	m.must("PUT", queueWork, "{}")
 	m.appendJobs(`{"value": {"n": 1}}` + "\n" + `{"value": {"n": 2}}`)
@@ -31,9 +29,7 @@ func TestLeasesAreSettledInAClosedWindow(t *testing.T) {
 
 func TestAReaderOfADroppedTopicIsToldOfTheBreak(t *testing.T) {
 	t.Parallel()
-	m := newMember(t, "n1")
-	m.start()
-	m.awaitReady()
+	m := cluster(t, 1, 0)[0]
 	m.createQueue(`"n1"`)
 	m.appendJobs(`{"value": {"n": 1}}`)
 	m.must("PUT", "/v1/groups/queue/schema", `{"topics": {"failed": {}}}`)

@@ -11,9 +11,7 @@ import (
 // are not affected.
 func TestAGroupHasItsOwnWindows(t *testing.T) {
 	t.Parallel()
-	n := newMember(t, "n1")
-	n.start()
-	n.awaitReady()
+	n := cluster(t, 1, 0)[0]
 	now := time.Now().UTC()
 	window := fmt.Sprintf(`{"deny": "updates", "from": %q, "to": %q, "name": "closing"}`, now.Add(-time.Hour).Format("15:04"), now.Add(time.Hour).Format("15:04"))
 	n.must("POST", "/v1/groups", `{"name": "open", "nodes": ["n1"]}`)

@@ -36,6 +36,9 @@ type Overrides struct {
 	// AloneWait is how long a joining replica may get nothing from a primary that is the only voter,
 	// before that primary is reopened.
 	AloneWait time.Duration
+	// NoSuccessor reports that the whole cluster is stopping. A node then hands over neither groups nor
+	// tasks, for which the last nodes would wait in vain.
+	NoSuccessor func() bool
 	// ElectionTicks replaces the profile's value unless it is 0. Tests raise it so that a busy
 	// machine causes no elections.
 	ElectionTicks uint64

@@ -307,6 +307,9 @@ func (ld *Leadership) checkSuccessor(ctx context.Context, c *replica.Replica, to
 // HandOverAll hands over every group that this node leads, so that clients see no outage when it
 // stops.
 func (ld *Leadership) HandOverAll(ctx context.Context) {
+	if ld.Self.NoSuccessor() {
+		return
+	}
 	done := make(chan struct{})
 	replicas := ld.Replicas.All()
 	for _, c := range replicas {

@@ -75,6 +75,11 @@ func NewSession() uint64 {
 	}
 }
 
+// NoSuccessor reports whether a test stops all nodes, so that none can take over.
+func (p *Process) NoSuccessor() bool {
+	return p.Config.Overrides.NoSuccessor != nil && p.Config.Overrides.NoSuccessor()
+}
+
 // Halted reports whether a test wants the node to stop before a step.
 func (p *Process) Halted(step string) bool {
 	return p.Config.Overrides.Halt != nil && p.Config.Overrides.Halt(step)

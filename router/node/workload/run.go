@@ -211,7 +211,7 @@ func (wl *Runner) Stop(ctx context.Context) {
 	wl.runner.Stop(ending)
 	stopping.Wait()
 	cancel()
-	if len(held) == 0 {
+	if len(held) == 0 || wl.Self.NoSuccessor() {
 		return
 	}
 	// The supervisor must learn that this node is stopping before it picks the next holder.
