@@ -29,7 +29,7 @@ func (m *member) recoverCatalog() (p api.RecoveryPlan) {
 // recovered first.
 func TestSlowAClusterIsRecoveredFromItsLastNode(t *testing.T) {
 	t.Parallel()
-	nodes := three(t)
+	nodes := three(t, node.QuickRecovery)
 	n1, n2, n3 := nodes[0], nodes[1], nodes[2]
 	n3.must("POST", "/v1/groups/bank/transactions", `{"procedure": "open", "params": {"id": "a", "owner": "A", "balance": 100}}`)
 	n1.until("n1 has all", func(g api.GroupStatus) bool { return partitionOf(g, "n1").Revision >= g.Revision && g.Revision > 1 })
@@ -76,7 +76,7 @@ func TestSlowAClusterIsRecoveredFromItsLastNode(t *testing.T) {
 // before they act. A node that stayed up follows the new one too.
 func TestSlowReturningNodesFollowTheRecoveredCatalog(t *testing.T) {
 	t.Parallel()
-	nodes := cluster(t, 5, 0)
+	nodes := cluster(t, 5, 0, node.QuickRecovery)
 	n4, n5 := nodes[3], nodes[4]
 	n5.must("POST", "/v1/groups", `{"name": "bank", "nodes": ["n1", "n2", "n3"]}`)
 	n5.must("PUT", "/v1/groups/bank/schema", bank.Schema)
@@ -119,7 +119,7 @@ func TestSlowInterruptedCatalogRecovery(t *testing.T) {
 		met.Store(0)
 	}
 	halt("tail of system")
-	nodes := cluster(t, 2, 1, func(cfg *node.Config) {
+	nodes := cluster(t, 2, 1, node.QuickRecovery, func(cfg *node.Config) {
 		node.Halt(cfg, func(step string) bool {
 			if step != *at.Load() {
 				return false
@@ -133,7 +133,7 @@ func TestSlowInterruptedCatalogRecovery(t *testing.T) {
 	nodes[1].crash()
 	n1.untilStatus("the catalog has no majority", func(s *api.ClusterStatus) bool { return s.Catalog.Status == api.HealthNoQuorum })
 	order := fmt.Sprintf(`{"token": %q}`, n1.plan("system").Token)
-	if status, _, text := n1.ask("POST", "/v1/groups/system/recover?timeout=8", "application/json", []byte(order)); status != 504 {
+	if status, _, text := n1.ask("POST", "/v1/groups/system/recover?timeout=5", "application/json", []byte(order)); status != 504 {
 		t.Fatalf("%d %s", status, text)
 	}
 	awaits(t, "it is about to begin", func() bool { return met.Load() > 0 })

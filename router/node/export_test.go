@@ -236,6 +236,10 @@ func EditCatalog(ctx context.Context, n *Node, row any, steps ...any) error {
 // VoterPatience shortens the wait before an absent voter of the system group is replaced.
 func VoterPatience(c *config.Config, d time.Duration) { c.Overrides.VoterPatience = d }
 
+// QuickRecovery shortens a recovery's wait for a majority. It is only for tests that recover groups
+// whose majority is down, because a busy machine could make a healthy group miss it.
+func QuickRecovery(c *config.Config) { c.Overrides.MajorityWait = 200 * time.Millisecond }
+
 // Crash simulates a kill: nothing is handed over, answered or flushed.
 func (n *Node) Crash() {
 

@@ -15,7 +15,7 @@ import (
 // A node that knows of a recovery never reopens the old shard, even if its catalog is older.
 func TestSlowOldShardIsNotReopenedAfterRecovery(t *testing.T) {
 	t.Parallel()
-	nodes := cluster(t, 3, 0)
+	nodes := cluster(t, 3, 0, node.QuickRecovery)
 	n1, n2, n3 := nodes[0], nodes[1], nodes[2]
 	n1.must("POST", "/v1/groups", `{"name": "bank", "nodes": ["n2", "n3"]}`)
 	name, _, _ := strings.Cut(filepath.Base(n2.CopyFolder("bank")), "-")

@@ -118,8 +118,8 @@ func (m *member) must(method, path, body string) string {
 }
 
 // three starts a cluster of three with the bank.
-func three(t *testing.T) []*member {
-	nodes := cluster(t, 3, 0)
+func three(t *testing.T, change ...func(cfg *node.Config)) []*member {
+	nodes := cluster(t, 3, 0, change...)
 	nodes[1].must("POST", "/v1/groups", `{"name": "bank", "nodes": ["n1", "n2", "n3"]}`)
 	nodes[2].must("PUT", "/v1/groups/bank/schema", bank.Schema)
 	return nodes

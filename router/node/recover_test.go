@@ -18,12 +18,8 @@ import (
 
 // lost starts six nodes with the bank on the first three, which then loses two of them.
 // The catalog keeps its majority.
-func lost(t *testing.T, halt func(step string) bool) (nodes []*member, left *member) {
-	nodes = cluster(t, 6, 0, func(cfg *node.Config) {
-		if halt != nil {
-			node.Halt(cfg, halt)
-		}
-	})
+func lost(t *testing.T, change ...func(cfg *node.Config)) (nodes []*member, left *member) {
+	nodes = cluster(t, 6, 0, change...)
 	n1 := nodes[0]
 	n1.must("POST", "/v1/groups", `{"name": "bank", "nodes": ["n4", "n5", "n6"]}`)
 	n1.must("PUT", "/v1/groups/bank/schema", bank.Schema)
@@ -74,7 +70,7 @@ func (m *member) rebuild(group string) {
 // million, and tasks are reassigned.
 func TestSlowAGroupIsRecoveredFromTheCopyThatIsLeft(t *testing.T) {
 	t.Parallel()
-	nodes, n4 := lost(t, nil)
+	nodes, n4 := lost(t)
 	n1, n5 := nodes[0], nodes[4]
 	eventually(t, func() error { // n4 may need an election timeout to notice
 		status, header, text := n4.ask("GET", "/v1/groups/bank/tables/accounts/rows?key=a7&consistency=local", "", nil)
@@ -140,18 +136,20 @@ func TestSlowInterruptedRecovery(t *testing.T) {
 	var met atomic.Int64
 	none := ""
 	at.Store(&none)
-	nodes, n4 := lost(t, func(step string) bool {
-		if stop := *at.Load(); stop == "" || step != stop {
-			return false
-		}
-		met.Add(1)
-		return true
+	nodes, n4 := lost(t, node.QuickRecovery, func(cfg *node.Config) {
+		node.Halt(cfg, func(step string) bool {
+			if stop := *at.Load(); stop == "" || step != stop {
+				return false
+			}
+			met.Add(1)
+			return true
+		})
 	})
 	n1 := nodes[0]
 	steps := []string{"tail of bank", "begin bank", "move bank"}
 	at.Store(&steps[0])
 	p := n1.plan("bank")
-	status, _, text := n1.ask("POST", "/v1/groups/bank/recover?timeout=8", "application/json", fmt.Appendf(nil, `{"token": %q}`, p.Token))
+	status, _, text := n1.ask("POST", "/v1/groups/bank/recover?timeout=6", "application/json", fmt.Appendf(nil, `{"token": %q}`, p.Token))
 	if status != 504 {
 		t.Fatalf("%d %s", status, text)
 	}

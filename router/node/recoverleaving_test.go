@@ -18,7 +18,7 @@ func TestSlowAGroupIsRecoveredFromACopyThatWasLeaving(t *testing.T) {
 	t.Parallel()
 	var held atomic.Bool
 	held.Store(true)
-	nodes := cluster(t, 5, 0, func(cfg *node.Config) {
+	nodes := cluster(t, 5, 0, node.QuickRecovery, func(cfg *node.Config) {
 		node.Halt(cfg, func(step string) bool { return step == "take out of bank" && held.Load() })
 	})
 	n1, n2, n3 := nodes[0], nodes[1], nodes[2]

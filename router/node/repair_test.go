@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"lockstep/router/api"
+	"lockstep/router/node"
 	"lockstep/testdata/bank"
 )
 
@@ -41,7 +42,7 @@ func (m *member) awaitBalance(group, id string, want int) {
 // The group us is recovered from a copy that missed several steps, as coordinator and as participant.
 func TestSlowARecoveredGroupFindsWhatItLost(t *testing.T) {
 	t.Parallel()
-	nodes := cluster(t, 6, 0)
+	nodes := cluster(t, 6, 0, node.QuickRecovery)
 	n1, n4 := nodes[0], nodes[3]
 	const eu, us, repair = "/v1/groups/eu/transactions", "/v1/groups/us/transactions", "/v1/groups/us/repair"
 	ids := []string{"decide", "decision", "part", "all", "unwanted", "undecided"}

@@ -7,8 +7,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"lockstep/router/api"
+	"lockstep/router/node"
 )
 
 // trouble finds a problem in a status.
@@ -26,7 +28,7 @@ func TestSlowStatusReportsTaskProblems(t *testing.T) {
 	t.Parallel()
 	hook := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusTeapot) }))
 	defer hook.Close()
-	nodes := three(t)
+	nodes := three(t, func(cfg *node.Config) { cfg.Overrides.TaskTimes.FirstPause = 50 * time.Millisecond })
 	n1 := nodes[0]
 	n1.stop()
 	n1.cfg.WebhookHosts = []string{"127.0.0.1"}

@@ -18,7 +18,11 @@ func TestSlowNewRulesForAZoneRepeatNoRun(t *testing.T) {
 		clock.off.Store(int64(time.Until(time.Date(2030, 7, day, hour, 10, 0, 0, time.UTC))))
 	}
 	set(15, 1)
-	m := cluster(t, 1, 0, func(cfg *node.Config) { node.SetClock(cfg, clock.now); node.KnowFormat(cfg, engine.FormatGuards-1) })[0]
+	m := cluster(t, 1, 0, func(cfg *node.Config) {
+		node.SetClock(cfg, clock.now)
+		node.KnowFormat(cfg, engine.FormatGuards-1)
+		cfg.Overrides.MaxSleep = 100 * time.Millisecond
+	})[0]
 	awaits(t, "the cluster has its format", func() bool { return m.format().Version == engine.FormatGuards-1 })
 	m.must("POST", "/v1/groups", `{"name": "g", "nodes": ["n1"]}`)
 	m.must("PUT", "/v1/groups/g/schema", `

@@ -1,6 +1,7 @@
 package due
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -64,6 +65,7 @@ func WhilePrimary(self *process.Process, c *replica.Replica, work string, step f
 
 // Await waits until a group has passed a revision and a pause is over, but no longer than limit.
 func Await(self *process.Process, c *replica.Replica, revision uint64, pause, limit time.Duration) {
+	limit = min(limit, cmp.Or(self.Config.Overrides.MaxSleep, limit))
 	ctx, cancel := context.WithTimeout(self.Ctx, limit)
 	defer cancel()
 	process.Sleep(ctx, pause)

@@ -85,11 +85,8 @@ func (rp *Planner) acceptRenewal(ctx context.Context, r *datadir.Renewal) error 
 	if sys == nil {
 		return &api.Problem{Code: "starting", Detail: "the node that has the best copy of the catalog is starting"}
 	}
-	asking, cancel := context.WithTimeout(ctx, timing.MajorityWait)
-	defer cancel()
-	_, failed := sys.Log.ReadIndex(asking)
 	switch {
-	case failed == nil:
+	case rp.hasMajority(ctx, sys.Log):
 		return &api.Problem{Code: "quorum_present", Group: catalog.SystemGroup, Detail: "the majority of the catalog answers: there is nothing to recover"}
 	case r.Replica != sys.Log.Replica() || r.Catalog != sys.State.Position().Incarnation+1 || r.Shard < catalog.RenewedShard:
 		return changedPlan(catalog.SystemGroup)

@@ -120,11 +120,16 @@ func (rp *Planner) recoverable(ctx context.Context, group string) (a recoverAnsw
 	if a.LastIndex, a.LastTerm, err = rp.Replicas.Logs().LogEnd(c.Shard, a.Replica); err != nil {
 		return a, err
 	}
-	asking, cancel := context.WithTimeout(ctx, timing.MajorityWait)
-	defer cancel()
-	_, failed := c.Log.ReadIndex(asking)
-	a.Majority = failed == nil
+	a.Majority = rp.hasMajority(ctx, c.Log)
 	return a, nil
+}
+
+// hasMajority reports whether a majority confirms the group's primary in time.
+func (rp *Planner) hasMajority(ctx context.Context, log *txlog.Group) bool {
+	ctx, cancel := context.WithTimeout(ctx, cmp.Or(rp.Self.Config.Overrides.MajorityWait, timing.MajorityWait))
+	defer cancel()
+	_, err := log.ReadIndex(ctx)
+	return err == nil
 }
 
 // askRecoverable asks all nodes what they have of a group.
