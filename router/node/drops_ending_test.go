@@ -40,20 +40,21 @@ func TestANodeEndsTheDropsOfAQuietGroup(t *testing.T) {
 // n1 is the primary, n2 has a copy, and n3 has none. Each of these two drops the column of its name.
 func TestEveryNodeRefusesBreaksAndPurges(t *testing.T) {
 	t.Parallel()
-	nodes := cluster(t, 3, 0)
+	nodes := sharedCluster(t, 3, 0)
 	m := nodes[0]
 	awaits(t, "the cluster can purge", func() bool { return m.format().Version >= engine.FormatGuards })
-	m.must("POST", "/v1/groups", `{"name": "g", "nodes": ["n1", "n2"]}`)
-	m.must("PUT", notesPath, notesTable)
-	m.handOver("g", "n1")
+	m.createOwn(m.bank, "n1", "n2")
+schema := m.bankPath() + "/schema"
+	m.must("PUT", schema, notesTable)
+	m.handOver(m.bank, "n1")
 	without := notesTable
 	for _, other := range nodes[1:] {
 		expect, column := other.expecter(""), other.cfg.Name
 		without = strings.Replace(without, ", "+column+": {type: string}", "", 1)
-		expect("PUT", notesPath+"?breaks=refuse", without, 409, "breaks_dependants", `"kind":"feed"`)
-		expect("PUT", notesPath, without, 200, `"changed":true`)
-		expect("POST", notesPath+"/restore?name=t."+column+"&breaks=refuse", "", 409, "inserts must now set it")
-		expect("POST", notesPath+"/purge?name=t."+column, "", 200)
-		expect("POST", notesPath+"/restore?name=t."+column, "", 404)
+		expect("PUT", schema+"?breaks=refuse", without, 409, "breaks_dependants", `"kind":"feed"`)
+		expect("PUT", schema, without, 200, `"changed":true`)
+		expect("POST", schema+"/restore?name=t."+column+"&breaks=refuse", "", 409, "inserts must now set it")
+		expect("POST", schema+"/purge?name=t."+column, "", 200)
+		expect("POST", schema+"/restore?name=t."+column, "", 404)
 	}
 }

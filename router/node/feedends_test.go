@@ -115,7 +115,7 @@ func (f *openFeed) ends(code string) (at uint64) {
 func (m *member) opens(token, id string) {
 	m.t.Helper()
 	doc := fmt.Sprintf(`{"id": "%s", "procedure": "open", "params": {"id": "%s", "owner": "A", "balance": 5}}`, id, id)
-	if status, text := m.as(token, "POST", "/v1/groups/bank/transactions", doc); status != 200 {
+	if status, text := m.as(token, "POST", m.bankPath()+"/transactions", doc); status != 200 {
 		m.t.Fatalf("%s: %d %s", id, status, text)
 	}
 }
@@ -224,7 +224,7 @@ func TestAFeedEndsWithTheRightToIt(t *testing.T) {
 // A feed that could never match is refused. The error for a wrong name lists the valid ones.
 func TestAFeedOfNothingIsRefused(t *testing.T) {
 	t.Parallel()
-	nodes := cluster(t, 2, 1)
+	nodes := sharedCluster(t, 2, 1)
 	nodes[0].opens("", "a")
 	for _, m := range nodes {
 		for query, want := range map[string]struct {
@@ -244,7 +244,7 @@ func TestAFeedOfNothingIsRefused(t *testing.T) {
 			if !strings.Contains(query, "from=") {
 				query += "&from=0"
 			}
-			if status, text := m.as("", "GET", "/v1/groups/bank/changes?follow=false&"+query, ""); status != want.status || !strings.Contains(text, want.text) {
+			if status, text := m.as("", "GET", m.bankPath()+"/changes?follow=false&"+query, ""); status != want.status || !strings.Contains(text, want.text) {
 				t.Errorf("%s at %s: %d %s", query, m.cfg.Name, status, text)
 			}
 		}
@@ -255,17 +255,18 @@ func TestAFeedOfNothingIsRefused(t *testing.T) {
 // return that error.
 func TestAPositionThatIsNotThere(t *testing.T) {
 	t.Parallel()
-	nodes := cluster(t, 3, 2)
+	nodes := sharedCluster(t, 3, 2)
+	group := nodes[0].bankPath()
 	for _, m := range nodes {
 		for _, path := range []string{"changes?from=5000", "changes?from=5000&follow=false", "tables/accounts/rows?consistency=session&min_revision=5000"} {
 			begun := time.Now()
-			status, text := m.as("", "GET", "/v1/groups/bank/"+path, "")
+			status, text := m.as("", "GET", group+"/"+path, "")
 			if status != 404 || !strings.Contains(text, `"code":"unknown_revision"`) || !strings.Contains(text, "no revision 5000, it is at 1:") || time.Since(begun) > patience/2 {
 				t.Errorf("%s at %s: %d %s", path, m.cfg.Name, status, text)
 			}
 		}
 	}
-	rq, err := http.NewRequest(http.MethodGet, "http://"+nodes[2].cfg.HTTP+"/v1/groups/bank/changes", http.NoBody)
+	rq, err := http.NewRequest(http.MethodGet, "http://"+nodes[2].cfg.HTTP+group+"/changes", http.NoBody)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -280,12 +281,12 @@ func TestAPositionThatIsNotThere(t *testing.T) {
 	}
 	// Each revision is asked for at the other replica as soon as it is acknowledged.
 	for i := range 50 {
-		status, text := nodes[i%2].as("", "POST", "/v1/groups/bank/transactions", fmt.Sprintf(`{"procedure": "open", "params": {"id": "a%d", "owner": "A", "balance": 5}}`, i))
+		status, text := nodes[i%2].as("", "POST", group+"/transactions", fmt.Sprintf(`{"procedure": "open", "params": {"id": "a%d", "owner": "A", "balance": 5}}`, i))
 		var done struct{ Revision uint64 }
 		if err := json.Unmarshal([]byte(text), &done); err != nil || status != 200 {
 			t.Fatal(status, text)
 		}
-		if status, text := nodes[(i+1)%2].as("", "GET", fmt.Sprint("/v1/groups/bank/changes?follow=false&from=", done.Revision), ""); status != 200 {
+		if status, text := nodes[(i+1)%2].as("", "GET", fmt.Sprint(group+"/changes?follow=false&from=", done.Revision), ""); status != 200 {
 			t.Fatalf("revision %d was acknowledged: %d %s", done.Revision, status, text)
 		}
 	}
@@ -294,17 +295,17 @@ func TestAPositionThatIsNotThere(t *testing.T) {
 // A client that waits on an epoch from the future still gets the next assignment.
 func TestAnEpochThatIsNotThere(t *testing.T) {
 	t.Parallel()
-	nodes := cluster(t, 2, 1)
+	nodes := sharedCluster(t, 2, 1)
 	n1 := nodes[0]
-	n1.must("PUT", "/v1/tasks/sweep", `{"group": "bank"}`)
+	task, path := n1.defineOwnTask()
 	for _, m := range nodes {
 		told := make(chan api.TaskStatus, 1)
-		go func() { told <- m.task("/v1/tasks/sweep?after_epoch=5000&timeout=300") }()
+		go func() { told <- m.task(path+"?after_epoch=5000&timeout=300") }()
 		holder, was := n1, uint64(0)
 		awaits(t, "an assignment is told at "+m.cfg.Name, func() bool {
-			if s := n1.task("/v1/tasks/sweep"); s.Epoch != was || was == 0 { // each is followed by another
+			if s := n1.task(path); s.Epoch != was || was == 0 { // each is followed by another
 				was = s.Epoch
-				n1.assign("sweep", holder, entry.ReasonNormal)
+				n1.assign(task, holder, entry.ReasonNormal)
 			}
 			select {
 			case s := <-told:

@@ -1,6 +1,8 @@
 package node_test
 
 import (
+	"fmt"
+	"os"
 	"testing"
 
 	"go.uber.org/goleak"
@@ -8,7 +10,19 @@ import (
 
 // No goroutine may outlive its owner, except those of fasthttp, which stop later.
 func TestMain(m *testing.M) {
-	goleak.VerifyTestMain(m,
+	goleak.VerifyTestMain(withShared{m},
 		goleak.IgnoreAnyFunction("github.com/valyala/fasthttp.updateServerDate.func1"),
 		goleak.IgnoreAnyFunction("github.com/valyala/fasthttp.(*workerPool).Start.func2"))
+}
+
+// withShared stops the shared cluster between the tests and the search for leaks.
+type withShared struct{ *testing.M }
+
+func (m withShared) Run() int {
+	code := m.M.Run()
+	if err := stopShared(); err != nil {
+		fmt.Fprintln(os.Stderr, "the shared cluster did not stop cleanly:", err)
+		return 1
+	}
+	return code
 }

@@ -25,8 +25,11 @@ import (
 type member struct {
 	t   *testing.T
 	cfg node.Config
+	bank string // the name of the test's bank
 	*node.Node
 }
+
+func (m *member) bankPath() string { return "/v1/groups/" + m.bank }
 
 func freeAddress(t *testing.T) string {
 	address, err := ports.TakeAddress()
@@ -43,7 +46,7 @@ func newMember(t *testing.T, name string, join ...string) *member {
 	cfg.Bootstrap, cfg.Join = len(join) == 0, join
 	node.Patient(&cfg)
 	node.EndsWith(&cfg, t.Context())
-	return &member{t: t, cfg: cfg}
+	return &member{t: t, cfg: cfg, bank: "bank"}
 }
 
 func (m *member) start() {
@@ -128,7 +131,7 @@ func three(t *testing.T, change ...func(cfg *node.Config)) []*member {
 func (m *member) verify() api.VerifyReport {
 	m.t.Helper()
 	var r api.VerifyReport
-	if err := json.Unmarshal([]byte(m.must("POST", "/v1/groups/bank/verify?timeout=60", "")), &r); err != nil {
+	if err := json.Unmarshal([]byte(m.must("POST", m.bankPath()+"/verify?timeout=60", "")), &r); err != nil {
 		m.t.Fatal(err)
 	}
 	return r
@@ -180,25 +183,26 @@ func TestSlowManyLargeResults(t *testing.T) {
 // A client can't use up the ids that another router generates.
 func TestRouterIDsCannotBeMadeUp(t *testing.T) {
 	t.Parallel()
-	nodes := three(t)
+	nodes := sharedCluster(t, 3, 3)
+	group := nodes[0].bankPath()
 	var o struct{ ID string }
-	text := nodes[0].must("POST", "/v1/groups/bank/transactions", `{"procedure": "open", "params": {"id": "a", "owner": "A", "balance": 100}}`)
+	text := nodes[0].must("POST", group+"/transactions", `{"procedure": "open", "params": {"id": "a", "owner": "A", "balance": 100}}`)
 	if err := json.Unmarshal([]byte(text), &o); err != nil {
 		t.Fatal(err)
 	}
 	forged := o.ID[:strings.LastIndex(o.ID, "-")] + "-9000000000000000000"
 	for _, n := range nodes {
-		status, _, text := n.ask("POST", "/v1/groups/bank/transactions", "application/json", []byte(`{"id": "`+forged+`", "procedure": "balance", "params": {"id": "a"}}`))
+		status, _, text := n.ask("POST", group+"/transactions", "application/json", []byte(`{"id": "`+forged+`", "procedure": "balance", "params": {"id": "a"}}`))
 		if status != 422 {
 			t.Errorf("%s accepts a forged id: %d %s", n.cfg.Name, status, text)
 		}
 	}
 	// A retry with the generated id returns the same outcome at any node.
-	again := nodes[1].must("POST", "/v1/groups/bank/transactions", `{"id": "`+o.ID+`", "procedure": "open", "params": {"id": "a", "owner": "A", "balance": 100}}`)
+	again := nodes[1].must("POST", group+"/transactions", `{"id": "`+o.ID+`", "procedure": "open", "params": {"id": "a", "owner": "A", "balance": 100}}`)
 	if again != text {
 		t.Errorf("a retry got %s, want %s", again, text)
 	}
-	nodes[0].must("POST", "/v1/groups/bank/transactions", `{"procedure": "balance", "params": {"id": "a"}}`)
+	nodes[0].must("POST", group+"/transactions", `{"procedure": "balance", "params": {"id": "a"}}`)
 }
 
 // A data folder must be complete, belong to this node and cluster, and not be in use.

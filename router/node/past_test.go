@@ -14,9 +14,9 @@ import (
 // n3 has no copy, so it forwards and relays.
 func TestSlowEveryNodeReadsEarlierRevisions(t *testing.T) {
 	t.Parallel()
-	nodes := three(t)
-	const group = "/v1/groups/shop"
-	nodes[0].must("POST", "/v1/groups", `{"name": "shop", "nodes": ["n1", "n2"]}`)
+	nodes := sharedCluster(t, 3, 0)
+	name, group := nodes[0].bank, nodes[0].bankPath()
+	nodes[0].createOwn(name, "n1", "n2")
 	nodes[0].must("PUT", group+"/schema", `{"tables": {"items": {"columns": {"id": {"type": "int"}, "price": {"type": "int"}}, "key": ["id"], "indexes": {"by_price": {"columns": ["price"]}}}}}`)
 	var last struct{ Revision uint64 }
 	set := func(id, price int) {
@@ -78,7 +78,7 @@ func TestSlowEveryNodeReadsEarlierRevisions(t *testing.T) {
 		}
 	}
 	nodes[0].must("DELETE", group, "")
-	nodes[0].must("POST", "/v1/groups", `{"name": "shop", "nodes": ["n1", "n2"]}`)
+	nodes[0].createOwn(name, "n1", "n2")
 	if status, text := nodes[0].as("", "GET", group+"/tables/items/rows?"+at, ""); status != 410 || !strings.Contains(text, "earliest available revision is 10000") {
 		t.Errorf("a revision of the deleted group: %d %s", status, text)
 	}

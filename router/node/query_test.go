@@ -71,9 +71,10 @@ tables:
 // A page token works at any node, the pages add up, and the last one has no token.
 func TestPagingContinuesAtAnotherNode(t *testing.T) {
 	t.Parallel()
-	nodes := three(t)
+	nodes := sharedCluster(t, 3, 3)
+	group := nodes[0].bankPath()
 	for i := range 7 {
-		nodes[0].must("POST", "/v1/groups/bank/transactions", fmt.Sprintf(`{"procedure": "open", "params": {"id": "a%d", "owner": "o%d", "balance": 1}}`, i, i%2))
+		nodes[0].must("POST", group+"/transactions", fmt.Sprintf(`{"procedure": "open", "params": {"id": "a%d", "owner": "o%d", "balance": 1}}`, i, i%2))
 	}
 	query := `{"steps": [{"scan": {"table": "accounts", "index": "by_owner", "as": "all"}}], "return": "all.map(a, a.id)"}`
 	var got []string
@@ -84,7 +85,7 @@ func TestPagingContinuesAtAnotherNode(t *testing.T) {
 			Result   []string
 			Next     string
 		}
-		path := "/v1/groups/bank/query?limit=2"
+		path := group+"/query?limit=2"
 		if after != "" {
 			path += "&after=" + after
 		}
@@ -99,10 +100,10 @@ func TestPagingContinuesAtAnotherNode(t *testing.T) {
 	if fmt.Sprint(got) != "[a0 a2 a4 a6 a1 a3 a5]" {
 		t.Errorf("the pages are %v", got)
 	}
-	if status, _, text := nodes[0].ask("POST", "/v1/groups/bank/query?limit=2&after=AQJab2UA", "application/json", []byte(query)); status != 400 || !strings.Contains(text, `"pointer":"?after"`) {
+	if status, _, text := nodes[0].ask("POST", group+"/query?limit=2&after=AQJab2UA", "application/json", []byte(query)); status != 400 || !strings.Contains(text, `"pointer":"?after"`) {
 		t.Errorf("an invalid token: %d %s", status, text)
 	}
-	row := nodes[1].must("GET", "/v1/groups/bank/tables/accounts/rows?index=by_owner&prefix=o1&limit=1", "")
+	row := nodes[1].must("GET", group+"/tables/accounts/rows?index=by_owner&prefix=o1&limit=1", "")
 	if !strings.Contains(row, `"id":"a1"`) || !strings.Contains(row, `"next":"`) {
 		t.Errorf("rows by an index: %s", row)
 	}

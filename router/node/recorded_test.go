@@ -31,14 +31,10 @@ procedures:
 // by any route and at any node. The same id with another document is refused.
 func TestAnOutcomeOutlivesItsSchema(t *testing.T) {
 	t.Parallel()
-	n1 := newMember(t, "n1")
-	n1.start()
-	n1.awaitReady()
-	n2 := newMember(t, "n2", n1.cfg.Raft)
-	n2.start()
-	n2.awaitReady()
-	n1.must("POST", "/v1/groups", `{"name": "till", "nodes": ["n1"]}`)
-	n1.must("PUT", "/v1/groups/till/schema", tillSchema[0])
+	nodes := sharedCluster(t, 2, 0)
+	n1, n2 := nodes[0], nodes[1]
+	n1.createOwn(n1.bank, "n1")
+	n1.must("PUT", n1.bankPath()+"/schema", tillSchema[0])
 
 	stories := []struct{ name, document, other, code string }{
 		{"dropped procedure", `"procedure": "pay", "params": {"id": 1}`, `"procedure": "pay", "params": {"id": 2}`, "unknown_procedure"},
@@ -64,7 +60,7 @@ func TestAnOutcomeOutlivesItsSchema(t *testing.T) {
 			t.Fatalf("%s: %s", s.name, answer)
 		}
 	}
-	n1.must("PUT", "/v1/groups/till/schema", tillSchema[1])
+	n1.must("PUT", n1.bankPath()+"/schema", tillSchema[1])
 	for i, s := range stories {
 		for _, w := range ways {
 			id := fmt.Sprint("pay-", i)
@@ -100,7 +96,7 @@ func endingOf(t *testing.T, answer string) (v ending) {
 
 func withKey(m *member, id, document string) string {
 	m.t.Helper()
-	rq, err := http.NewRequest("POST", "http://"+m.cfg.HTTP+"/v1/groups/till/transactions", strings.NewReader("{"+document+"}"))
+	rq, err := http.NewRequest("POST", "http://"+m.cfg.HTTP+m.bankPath()+"/transactions", strings.NewReader("{"+document+"}"))
 	if err != nil {
 		m.t.Fatal(err)
 	}
@@ -120,14 +116,14 @@ func withKey(m *member, id, document string) string {
 
 func withID(m *member, id, document string) string {
 	m.t.Helper()
-	_, _, text := m.ask("POST", "/v1/groups/till/transactions", "application/json", fmt.Appendf(nil, `{"id": %q, %s}`, id, document))
+	_, _, text := m.ask("POST", m.bankPath()+"/transactions", "application/json", fmt.Appendf(nil, `{"id": %q, %s}`, id, document))
 	return text
 }
 
 func asLine(query string) func(m *member, id, document string) string {
 	return func(m *member, id, document string) string {
 		m.t.Helper()
-		_, _, text := m.ask("POST", "/v1/groups/till/transactions"+query, "application/x-ndjson", fmt.Appendf(nil, `{"id": %q, %s}`, id, document))
+		_, _, text := m.ask("POST", m.bankPath()+"/transactions"+query, "application/x-ndjson", fmt.Appendf(nil, `{"id": %q, %s}`, id, document))
 		return text
 	}
 }

@@ -25,6 +25,15 @@ func (m *member) task(path string) (s api.TaskStatus) {
 	return s
 }
 
+// defineOwnTask defines a task of the bank whose name no other test uses.
+func (m *member) defineOwnTask() (name, path string) {
+	m.t.Helper()
+	name = m.bank + "-sweep"
+	path = "/v1/tasks/" + name
+	m.must("PUT", path, fmt.Sprintf(`{"group": %q}`, m.bank))
+	return name, path
+}
+
 // assign assigns a task of the bank, as a supervisor would.
 func (m *member) assign(task string, holder *member, reason entry.Reason) {
 	m.t.Helper()
@@ -34,7 +43,7 @@ func (m *member) assign(task string, holder *member, reason entry.Reason) {
 	if holder != nil {
 		to = holder.Node
 	}
-	if err := node.Assign(ctx, m.Node, "bank", task, to, reason); err != nil {
+	if err := node.Assign(ctx, m.Node, m.bank, task, to, reason); err != nil {
 		m.t.Fatal(err)
 	}
 }
@@ -129,12 +138,11 @@ func TestSlowTasksAreDefinedAtAnyNode(t *testing.T) {
 // Redefining a task returns the new definition, even if the node must ask another for the holder.
 func TestSlowATaskIsAnsweredAsItWasPut(t *testing.T) {
 	t.Parallel()
-	nodes := three(t)
-	nodes[0].must("POST", "/v1/groups", `{"name": "alone", "nodes": ["n1"]}`)
+	nodes := sharedCluster(t, 3, 1)
 	for i := range 60 {
 		m := nodes[1+i%2]
 		var s api.TaskStatus
-		if err := json.Unmarshal([]byte(m.must("PUT", "/v1/tasks/sweep", fmt.Sprintf(`{"group": "alone", "payload": %d}`, i))), &s); err != nil {
+		if err := json.Unmarshal([]byte(m.must("PUT", "/v1/tasks/"+m.bank+"-sweep", fmt.Sprintf(`{"group": %q, "payload": %d}`, m.bank, i))), &s); err != nil {
 			t.Fatal(err)
 		}
 		if s.Definition == nil || string(s.Payload) != fmt.Sprint(i) {
@@ -146,17 +154,18 @@ func TestSlowATaskIsAnsweredAsItWasPut(t *testing.T) {
 // At any node, a former holder's transaction aborts with fenced, and the current holder's commits.
 func TestSlowAStaleHolderIsFenced(t *testing.T) {
 	t.Parallel()
-	nodes := three(t)
+	nodes := sharedCluster(t, 3, 3)
+	group := nodes[0].bankPath()
 	n1, n2, n3 := nodes[0], nodes[1], nodes[2]
-	n1.must("POST", "/v1/groups/bank/transactions", `{"procedure": "open", "params": {"id": "a", "owner": "A", "balance": 100}}`)
-	n1.must("PUT", "/v1/tasks/sweep", `{"group": "bank"}`)
+	n1.must("POST", group+"/transactions", `{"procedure": "open", "params": {"id": "a", "owner": "A", "balance": 100}}`)
+	task, path := n1.defineOwnTask()
 	write := func(m *member, epoch uint64) string {
-		doc := fmt.Sprintf(`{"steps": [{"expect_task": {"task": "sweep", "epoch": %d}}, {"update": {"table": "accounts", "key": ["'a'"], "set": {"balance": "row.balance - 1"}}}]}`, epoch)
-		_, _, text := m.ask("POST", "/v1/groups/bank/transactions", "application/json", []byte(doc))
+		doc := fmt.Sprintf(`{"steps": [{"expect_task": {"task": %q, "epoch": %d}}, {"update": {"table": "accounts", "key": ["'a'"], "set": {"balance": "row.balance - 1"}}}]}`, task, epoch)
+		_, _, text := m.ask("POST", group+"/transactions", "application/json", []byte(doc))
 		return text
 	}
-	n1.assign("sweep", n2, entry.ReasonNormal)
-	first := n2.task("/v1/tasks/sweep")
+	n1.assign(task, n2, entry.ReasonNormal)
+	first := n2.task(path)
 	if first.Holder != "n2" || first.Reason != "normal" {
 		t.Fatalf("%+v", first)
 	}
@@ -165,8 +174,8 @@ func TestSlowAStaleHolderIsFenced(t *testing.T) {
 	}
 	// A waiting client gets the next assignment and its reason.
 	told := make(chan api.TaskStatus)
-	go func() { told <- n3.task(fmt.Sprintf("/v1/tasks/sweep?after_epoch=%d", first.Epoch)) }()
-	n1.assign("sweep", n3, entry.ReasonRecovery)
+	go func() { told <- n3.task(fmt.Sprint(path, "?after_epoch=", first.Epoch)) }()
+	n1.assign(task, n3, entry.ReasonRecovery)
 	second := <-told
 	if second.Holder != "n3" || second.Reason != "recovery" || second.Epoch <= first.Epoch || len(second.History) < 2 {
 		t.Errorf("%+v", second)
@@ -181,9 +190,9 @@ func TestSlowAStaleHolderIsFenced(t *testing.T) {
 	}
 	// A released task has no holder. Releasing it again is not an error.
 	release := fmt.Sprintf(`{"epoch": %d}`, second.Epoch)
-	n1.must("POST", "/v1/tasks/sweep/release", release)
-	n2.must("POST", "/v1/tasks/sweep/release", release)
-	n1.refuses("POST", "/v1/tasks/sweep/release", fmt.Sprintf(`{"epoch": %d}`, first.Epoch), 409, "fenced", "not held under epoch")
+	n1.must("POST", path+"/release", release)
+	n2.must("POST", path+"/release", release)
+	n1.refuses("POST", path+"/release", fmt.Sprintf(`{"epoch": %d}`, first.Epoch), 409, "fenced", "not held under epoch")
 	if text := write(n3, second.Epoch); !strings.Contains(text, `"code":"fenced"`) {
 		t.Errorf("after the release: %s", text)
 	}
