@@ -44,7 +44,7 @@ func TestEveryNodeRefusesBreaksAndPurges(t *testing.T) {
 	m := nodes[0]
 	awaits(t, "the cluster can purge", func() bool { return m.format().Version >= engine.FormatGuards })
 	m.createOwn(m.bank, "n1", "n2")
-schema := m.bankPath() + "/schema"
+	schema := m.bankPath() + "/schema"
 	m.must("PUT", schema, notesTable)
 	m.handOver(m.bank, "n1")
 	without := notesTable

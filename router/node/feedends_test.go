@@ -300,7 +300,7 @@ func TestAnEpochThatIsNotThere(t *testing.T) {
 	task, path := n1.defineOwnTask()
 	for _, m := range nodes {
 		told := make(chan api.TaskStatus, 1)
-		go func() { told <- m.task(path+"?after_epoch=5000&timeout=300") }()
+		go func() { told <- m.task(path + "?after_epoch=5000&timeout=300") }()
 		holder, was := n1, uint64(0)
 		awaits(t, "an assignment is told at "+m.cfg.Name, func() bool {
 			if s := n1.task(path); s.Epoch != was || was == 0 { // each is followed by another

@@ -23,8 +23,8 @@ import (
 
 // member is a node of a test's cluster, in this process.
 type member struct {
-	t   *testing.T
-	cfg node.Config
+	t    *testing.T
+	cfg  node.Config
 	bank string // the name of the test's bank
 	*node.Node
 }

@@ -85,7 +85,7 @@ func TestPagingContinuesAtAnotherNode(t *testing.T) {
 			Result   []string
 			Next     string
 		}
-		path := group+"/query?limit=2"
+		path := group + "/query?limit=2"
 		if after != "" {
 			path += "&after=" + after
 		}

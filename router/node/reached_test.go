@@ -23,7 +23,7 @@ func TestSlowRecreatedGroupReusesNoRevisions(t *testing.T) {
 		return o
 	}
 	epoch := func(m *member) (s api.TaskStatus) {
-		awaits(t, "the primary is recorded", func() bool { s = m.task("/v1/tasks/primary?group="+name); return s.Holder != "" })
+		awaits(t, "the primary is recorded", func() bool { s = m.task("/v1/tasks/primary?group=" + name); return s.Holder != "" })
 		return s
 	}
 	first, before := open(nodes[0]), epoch(nodes[0])

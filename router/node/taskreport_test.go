@@ -11,6 +11,7 @@ import (
 
 	"lockstep/router/api"
 	"lockstep/router/node"
+	"lockstep/router/tasks"
 )
 
 // trouble finds a problem in a status.
@@ -28,7 +29,10 @@ func TestSlowStatusReportsTaskProblems(t *testing.T) {
 	t.Parallel()
 	hook := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusTeapot) }))
 	defer hook.Close()
-	nodes := three(t, func(cfg *node.Config) { cfg.Overrides.TaskTimes.FirstPause = 50 * time.Millisecond })
+	nodes := three(t, func(cfg *node.Config) {
+		// A stopping node would try to tell the failing webhook of the release for a long time.
+		cfg.Overrides.TaskTimes = tasks.Times{FirstPause: 50 * time.Millisecond, TellLoss: 100 * time.Millisecond}
+	})
 	n1 := nodes[0]
 	n1.stop()
 	n1.cfg.WebhookHosts = []string{"127.0.0.1"}

@@ -56,7 +56,7 @@ func TestSlowADeletedTaskKeepsNoOtherWaiting(t *testing.T) {
 			told.Add(1)
 		}
 	}))
-	defer hook.Close()
+	t.Cleanup(hook.Close) // after the nodes, which tell it that they stop
 	nodes := three(t)
 	n1 := nodes[0]
 	n1.stop()
