@@ -12,7 +12,7 @@ import (
 )
 
 // n3 has no copy, so it forwards and relays.
-func TestSlowEveryNodeReadsEarlierRevisions(t *testing.T) {
+func TestEveryNodeReadsEarlierRevisions(t *testing.T) {
 	t.Parallel()
 	nodes := sharedCluster(t, 3, 0)
 	name, group := nodes[0].bank, nodes[0].bankPath()

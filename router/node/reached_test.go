@@ -12,7 +12,7 @@ import (
 
 // A recreated group reuses no revisions or epochs. A revision read from the old group therefore
 // can't overwrite a row of the new one.
-func TestSlowRecreatedGroupReusesNoRevisions(t *testing.T) {
+func TestRecreatedGroupReusesNoRevisions(t *testing.T) {
 	t.Parallel()
 	nodes := sharedCluster(t, 3, 3)
 	name, group := nodes[0].bank, nodes[0].bankPath()

@@ -27,7 +27,8 @@ var shared struct {
 
 // sharedCluster is like cluster, but all its callers use the same three nodes. Each gets a bank
 // with a name of its own, and derives the names of other groups and of tasks from it. It must not
-// stop a node or change anything that concerns the whole cluster.
+// stop a node or change anything that concerns the whole cluster. Slow tests don't use it,
+// because it would idle for minutes beside them.
 func sharedCluster(t *testing.T, nodes, copies int) []*member {
 	t.Helper()
 	if shared.start.Do(func() { shared.err = startShared() }); shared.err != nil {

@@ -136,7 +136,7 @@ func TestSlowTasksAreDefinedAtAnyNode(t *testing.T) {
 }
 
 // Redefining a task returns the new definition, even if the node must ask another for the holder.
-func TestSlowATaskIsAnsweredAsItWasPut(t *testing.T) {
+func TestATaskIsAnsweredAsItWasPut(t *testing.T) {
 	t.Parallel()
 	nodes := sharedCluster(t, 3, 1)
 	for i := range 60 {
@@ -152,7 +152,7 @@ func TestSlowATaskIsAnsweredAsItWasPut(t *testing.T) {
 }
 
 // At any node, a former holder's transaction aborts with fenced, and the current holder's commits.
-func TestSlowAStaleHolderIsFenced(t *testing.T) {
+func TestAStaleHolderIsFenced(t *testing.T) {
 	t.Parallel()
 	nodes := sharedCluster(t, 3, 3)
 	group := nodes[0].bankPath()
@@ -221,7 +221,7 @@ func TestAWaitForATaskEndsInTime(t *testing.T) {
 
 // A webhook is called when its node gains or loses a task. Any node reports a forbidden webhook,
 // with the fix. A deleted task is revoked.
-func TestSlowTheHolderDoesWhatATaskSays(t *testing.T) {
+func TestTheHolderDoesWhatATaskSays(t *testing.T) {
 	t.Parallel()
 	var deliveries sync.Map // a busy machine may briefly make the holder suspect, causing more calls
 	hook := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, rq *http.Request) {

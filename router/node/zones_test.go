@@ -11,7 +11,7 @@ import (
 )
 
 // In July 2030, 03:00 in Casablanca is 02:00 UTC by the early rules, and 03:00 UTC by the current ones.
-func TestSlowNewRulesForAZoneRepeatNoRun(t *testing.T) {
+func TestNewRulesForAZoneRepeatNoRun(t *testing.T) {
 	t.Parallel()
 	var clock wrongClock
 	set := func(day, hour int) {
