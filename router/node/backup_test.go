@@ -74,8 +74,10 @@ func TestClustersShareAPlaceForBackups(t *testing.T) {
 func TestBackupsFromBeforeTheFormatWasRaised(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "backups")
+	var clock wrongClock
 	n1 := cluster(t, 1, 1, func(cfg *node.Config) {
 		node.KnowFormat(cfg, 1)
+		node.SetClock(cfg, clock.now)
 		cfg.BackupDir, cfg.BackupKeep, cfg.BackupWhole = dir, 1, time.Hour
 	})[0]
 	type result struct {
@@ -95,6 +97,7 @@ func TestBackupsFromBeforeTheFormatWasRaised(t *testing.T) {
 		t.Fatalf("backups in format 1: %+v", old)
 	}
 	n1.stop()
+	clock.off.Store(int64(time.Second)) // a log is kept if its name has the same second as the next full backup
 	node.KnowFormat(&n1.cfg, 0)
 	n1.start()
 	<-n1.Ready()
