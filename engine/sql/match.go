@@ -14,9 +14,13 @@ type patternItem struct {
 	many   bool
 	negate bool
 	ranges [][2]rune // inclusive
+	// lacks has a bit for each ASCII character that doesn't match. anyText has none.
+	lacks [2]uint64
 }
 
 var anyCharacter, anyText = patternItem{negate: true}, patternItem{many: true}
+
+func (p *patternItem) lacksASCII(c byte) bool { return p.lacks[c/64%2]>>(c%64)&1 != 0 }
 
 func (p *patternItem) has(c rune) bool {
 	for _, r := range p.ranges {
@@ -27,14 +31,46 @@ func (p *patternItem) has(c rune) bool {
 	return p.negate
 }
 
-// skipTo passes over the first few characters of a text while they are ASCII and don't match.
-func (p *patternItem) skipTo(text []byte) []byte {
-	const most = 16 // so that a step of match stays short
-	at := 0
-	for at < min(most, len(text)) && !p.many && text[at] < utf8.RuneSelf && !p.has(rune(text[at])) {
-		at++
+// skip passes over the first characters of a text at which some items can't begin to match. It
+// judges only ASCII characters, and only up to the next anyText.
+func skip(items []patternItem, text []byte) []byte {
+	const most, mostItems = 64, 4 // so that a step of match stays short
+	first := &items[0]
+next:
+	for at, c := range text {
+		if at == most || c >= utf8.RuneSelf {
+			return text[at:]
+		}
+		if first.lacksASCII(c) {
+			continue
+		}
+		for i, c := range text[at:min(at+len(items), at+mostItems, len(text))] {
+			if c >= utf8.RuneSelf || items[i].many {
+				break
+			}
+			if items[i].lacksASCII(c) {
+				continue next
+			}
+		}
+		return text[at:]
 	}
-	return text[at:]
+	return nil
+}
+
+// withLacks fills in the lacks of some items.
+func withLacks(items []patternItem) []patternItem {
+	for i := range items {
+		p := &items[i]
+		for _, r := range p.ranges {
+			for c := r[0]; c <= min(r[1], unicode.MaxASCII); c++ {
+				p.lacks[c/64] |= 1 << (c % 64)
+			}
+		}
+		if !p.negate && !p.many {
+			p.lacks = [2]uint64{^p.lacks[0], ^p.lacks[1]}
+		}
+	}
+	return items
 }
 
 func parseLike(pattern []rune, escape rune) (items []patternItem) {
@@ -57,7 +93,7 @@ func parseLike(pattern []rune, escape rune) (items []patternItem) {
 		}
 		items = append(items, patternItem{ranges: [][2]rune{{lower, lower}, {upper, upper}}})
 	}
-	return items
+	return withLacks(items)
 }
 
 func parseGlob(pattern []rune, _ rune) (items []patternItem) {
@@ -74,7 +110,7 @@ func parseGlob(pattern []rune, _ rune) (items []patternItem) {
 		}
 		items = append(items, item)
 	}
-	return items
+	return withLacks(items)
 }
 
 // parseSet reads the rest of [a-z] or [^a-z]. A set without its end matches nothing.
@@ -116,7 +152,7 @@ func (r *run) match(items []patternItem, text []byte) bool {
 			return false
 		default:
 			_, size = utf8.DecodeRune(retryText)
-			retryText = retryItems[0].skipTo(retryText[size:])
+			retryText = skip(retryItems, retryText[size:])
 			items, text = retryItems, retryText
 		}
 	}
