@@ -50,6 +50,9 @@ type Cursor struct {
 	columns rows.Columns // of raw, if hasColumns
 	stored  []int        // by column: its position in the table's Stored
 
+	unwanted func(*Cursor) bool
+	sift     func(raw []byte) bool // calls unwanted; kept, so that NextBut allocates nothing
+
 	gets   int
 	finder finder // reads rows by their keys, once there were many gets
 
@@ -159,6 +162,37 @@ func (c *Cursor) Next() error {
 		return nil
 	}
 	return c.settle(c.move())
+}
+
+// sifter is an Iterator that passes over values without copying them.
+type sifter interface {
+	NextBut(most int, unwanted func(value []byte) bool) (passed int, ok bool)
+}
+
+// mostPassed limits the rows between two calls of step, which may have to end the read.
+const mostPassed = 64
+
+// NextBut is like Next, but where that is cheap it first passes over rows that are unwanted. It may
+// still stop at one. The function unwanted reads the cursor's present row, and must not block.
+func (c *Cursor) NextBut(unwanted func(*Cursor) bool) (passed int, err error) {
+	it, sifts := c.it.(sifter)
+	if !sifts || unwanted == nil || c.single || c.desc || c.index != nil || c.visible != nil {
+		return 0, c.Next()
+	}
+	if c.unwanted = unwanted; c.sift == nil {
+		c.sift = func(raw []byte) bool {
+			c.raw, c.hasRaw, c.hasColumns = raw, true, false
+			return c.unwanted(c)
+		}
+	}
+	passed, ok := it.NextBut(mostPassed, c.sift)
+	c.valid, c.hasRaw, c.hasColumns = false, false, false // the store has taken its bytes back
+	for range passed {
+		if err := c.step(); err != nil {
+			return passed, err
+		}
+	}
+	return passed, c.settle(ok)
 }
 
 func (c *Cursor) move() bool {

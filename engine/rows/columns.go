@@ -73,12 +73,16 @@ func (c *Columns) Encoded(id ColumnID) ([]byte, error) {
 // pass notes the places of the columns up to a number.
 func (c *Columns) pass(id ColumnID) error {
 	src, at, last, passed := c.src, c.at, c.last, c.passed
+	if at == len(src) {
+		return nil
+	}
+	limit := highest(src, c.horizon)
 	for last < id && at < len(src) {
 		delta, n := uint64(src[at]), 1
 		if delta >= 0x80 {
 			delta, n = binary.Uvarint(src[at:])
 		}
-		if at += n; n <= 0 || delta == 0 || delta > uint64(highest(src, c.horizon)-last) || at == len(src) {
+		if at += n; n <= 0 || delta == 0 || delta > uint64(limit-last) || at == len(src) {
 			return ErrEncoding
 		}
 		end := at + value.LengthByTag(src[at])

@@ -2,6 +2,7 @@ package sql
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/ncruces/go-sqlite3"
 
@@ -68,6 +69,20 @@ func (c *check) allowsText(r *run, text []byte) bool {
 		return string(text) <= with
 	default:
 		return string(text) == with
+	}
+}
+
+// unwanted returns a function for Cursor.NextBut, or nil. It leaves out patterns, because they are
+// charged to a run, which may block. A damaged row is left to passes.
+func unwanted(checks []check) func(*engine.Cursor) bool {
+	checks = slices.DeleteFunc(slices.Clone(checks), func(c check) bool { return c.op == like || c.op == glob })
+	if len(checks) == 0 {
+		return nil
+	}
+	r := &run{}
+	return func(rows *engine.Cursor) bool {
+		ok, err := r.passes(rows, checks)
+		return !ok && err == nil
 	}
 }
 

@@ -263,9 +263,10 @@ func prefixRanges(r engine.Range, pattern string, op operator) (list []engine.Ra
 // advance moves to the next row that passes the checks, within the present range if it has begun.
 func (c *cursor) advance(begun bool) (err error) {
 	for c.valid = false; !c.valid && err == nil; {
+		passed := 0
 		switch {
 		case begun:
-			err = c.rows.Next()
+			passed, err = c.rows.NextBut(c.plan.unwanted)
 		case len(c.ranges) == 0:
 			if c.lookups != nil {
 				c.lookups.found = c.found
@@ -280,11 +281,12 @@ func (c *cursor) advance(begun bool) (err error) {
 			err = cmp.Or(c.run.charge(seekCost), c.rows.Start(r, c.plan.desc))
 		}
 		if begun = c.rows.Valid(); begun && err == nil {
-			if c.lookups != nil {
-				c.lookups.spent += c.plan.weight
-				c.found++
-			}
+			passed++
 			c.valid, err = c.run.passes(c.rows, c.checks)
+		}
+		if c.lookups != nil {
+			c.lookups.spent += c.plan.weight * float64(passed)
+			c.found += passed
 		}
 	}
 	return c.run.fail(err)

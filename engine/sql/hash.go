@@ -178,10 +178,10 @@ func (c *cursor) build(rows *engine.Cursor, r *engine.Range, whole bool) (h *has
 	if !whole {
 		h.keys = map[uint32][]byte{}
 	}
-	values, scanned := make([]value.Value, len(p.terms)), 0.0
-	for err = rows.Start(r, false); err == nil && rows.Valid(); err = rows.Next() {
+	values, scanned, passed := make([]value.Value, len(p.terms)), 0.0, 0
+	for err = rows.Start(r, false); err == nil && rows.Valid(); passed, err = rows.NextBut(p.unwanted) {
 		// The estimate of the table's rows may be far too low.
-		if scanned++; whole && (c.run.hashBytes+h.bytes > hashBytes || !p.hashed && scanned > 4*max(c.lookups.spent, p.tableRows*hashWeight)) {
+		if scanned += float64(1 + passed); whole && (c.run.hashBytes+h.bytes > hashBytes || !p.hashed && scanned > 4*max(c.lookups.spent, p.tableRows*hashWeight)) {
 			c.run.rowsRead = counted
 			return nil, nil
 		}

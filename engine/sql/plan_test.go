@@ -314,3 +314,21 @@ func TestTheDeadlineEndsPlanning(t *testing.T) {
 		t.Errorf("planning ended with %v", err)
 	}
 }
+
+// The store passes over rows that fail a check, up to a number at a time.
+func TestAScanCountsTheRowsThatItPassesOver(t *testing.T) {
+	const count = 1000
+	wanted := []int{0, 1, 65, 131, 132, 500, 998}
+	g := tradeGroup(t, []*tradeTable{
+		filled("note", "id int, kind string, text string", "id", count, func(i int) []any {
+			return []any{i, fmt.Sprint(slices.Contains(wanted, i)), fmt.Sprint("text ", i)}
+		}),
+	}, false)
+	const text = "select id from note where kind = 'true' and text like 'text%' and text = 'text ' || id"
+	if got, _, err := g.query(&Request{Text: text}, Options{MaxRows: count}); fmt.Sprint(got) != "[[0] [1] [65] [131] [132] [500] [998]]" {
+		t.Error(got, err)
+	}
+	if _, _, err := g.query(&Request{Text: text}, Options{MaxRows: count - 1}); err == nil || !strings.Contains(err.Error(), "more than 999 rows") {
+		t.Errorf("the limit on rows: %v", err)
+	}
+}

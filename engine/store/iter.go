@@ -68,6 +68,20 @@ func (i *Iter) Last() bool { return i.move((*pebble.Iterator).Last) }
 // Next moves to the next key.
 func (i *Iter) Next() bool { return i.move((*pebble.Iterator).Next) }
 
+// NextBut is like Next, but first passes over up to most keys whose values are unwanted. That saves
+// their copies. The function unwanted must not block, or keep a value.
+func (i *Iter) NextBut(most int, unwanted func(value []byte) bool) (passed int, ok bool) {
+	ok = i.move(func(it *pebble.Iterator) bool {
+		for ; it.Next(); passed++ {
+			if value, err := it.ValueAndErr(); err != nil || passed == most || !unwanted(value) {
+				return true
+			}
+		}
+		return false
+	})
+	return passed, ok
+}
+
 // Prev moves to the previous key.
 func (i *Iter) Prev() bool { return i.move((*pebble.Iterator).Prev) }
 

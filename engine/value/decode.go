@@ -1,6 +1,7 @@
 package value
 
 import (
+	"encoding/binary"
 	"strings"
 	"unicode/utf8"
 	"unsafe"
@@ -158,10 +159,7 @@ func (d *Decoder) double() (Value, error) {
 	if len(d.src)-d.at < 8 {
 		return Value{}, ErrTruncated
 	}
-	var bits uint64
-	for _, b := range []byte(d.src[d.at : d.at+8]) {
-		bits = bits<<8 | uint64(b)
-	}
+	bits := binary.BigEndian.Uint64([]byte(d.src[d.at : d.at+8]))
 	d.at += 8
 	if !finite(bits) {
 		return Value{}, ErrEncoding

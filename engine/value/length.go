@@ -30,8 +30,10 @@ func Length(src []byte) (int, error) {
 		return length, nil
 	}
 	if src[0] == tagInt {
-		if _, n := binary.Uvarint(src[1:]); n > 0 {
-			return 1 + n, nil
+		for at := 1; at < min(len(src), binary.MaxVarintLen64); at++ {
+			if src[at] < 0x80 {
+				return at + 1, nil
+			}
 		}
 	}
 	rest, err := SkipBinary(src)
