@@ -28,8 +28,8 @@
 // An operation is a transaction with a Go function instead of steps. Its subject is a kind of
 // replicated state with a package and one row in subjects.go. The package declares and runs the
 // operations. The row names these and the key spaces. It can also say what the subject does when the
-// replica is opened, the schema or the format changes, or the group is forked. These need more of
-// the Machine than their records, so each has a file here:
+// replica is opened, the schema or the format changes, or the group is forked. The present subjects
+// need more of the Machine than their records, so each has a file here:
 //
 //	part, loss   prepared parts of transactions across groups (parts.go, losses.go). Items that
 //	             meet their marks are undone and get the reply Held

@@ -31,8 +31,8 @@ type executor struct {
 
 	// These are empty in speculation, which runs no operations.
 	machine     *Machine
-	subjects    subjectTable
-	call        opCall // of the present item
+	subjects    subjectTable // a copy, because the rows' functions can't refer to the variable that holds them
+	call        opCall       // of the present item
 	coordinator coordinator.Coordinator
 
 	frame   lang.Frame

@@ -140,7 +140,7 @@ func (v *View) Expiries() ([]timer.Expiry, error) {
 	if v.compiled == nil {
 		return nil, nil
 	}
-	return firstExpiries(viewRecords{v.reader}, v.compiled)
+	return firstExpiries(v.Records(), v.compiled)
 }
 
 // sweep removes the rows that expired first. It leaves those that prepared parts hold.

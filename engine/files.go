@@ -54,7 +54,7 @@ func (h fileHost) Emit(topic string, v value.Value) error { return h.m.Emit(topi
 
 // runFile executes an operation of files. Speculation never does.
 func (m *Machine) runFile(c *opCall) (value.Value, uint64, error) {
-	env := file.Env{Caller: c.Caller, Revision: m.revision, NowMillis: m.nowMillis}
+	env := file.Env{Caller: c.Caller, Revision: c.Revision, NowMillis: c.NowMillis}
 	if m.format >= FormatGuards {
 		paused, err := pausedIn(overlayRecords{&m.executor})()
 		if err != nil {

@@ -79,7 +79,7 @@ func (e *executor) repairLoss(r participant.Repair) error {
 
 // Losses visits the losses that await repair in their original order, until visit returns false.
 func (v *View) Losses(visit func(participant.Loss) bool) (err error) {
-	scanErr := viewRecords{v.reader}.Scan(lossesPrefix(), lossesPrefix(), func(_, record []byte) bool {
+	scanErr := v.Records().Scan(lossesPrefix(), lossesPrefix(), func(_, record []byte) bool {
 		var l participant.Loss
 		err = participant.Decode(bytes.Clone(record), &l)
 		return err == nil && visit(l)
@@ -89,7 +89,7 @@ func (v *View) Losses(visit func(participant.Loss) bool) (err error) {
 
 // Searched returns the incarnation before which all losses have been reported.
 func (v *View) Searched() (uint64, error) {
-	raw, err := viewRecords{v.reader}.Get(searchedKey())
+	raw, err := v.Records().Get(searchedKey())
 	incarnation, _ := binary.Uvarint(raw)
 	return incarnation, err
 }

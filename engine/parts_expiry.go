@@ -185,7 +185,7 @@ func (v *View) spares(t *schema.Table, row value.Value) (spared bool, err error)
 	if v.spared[string(key)] || v.pos.Format < FormatGuards {
 		return v.spared[string(key)], nil
 	}
-	record, err := viewRecords{v.reader}.Get(sparedKey(undecided, key))
+	record, err := v.Records().Get(sparedKey(undecided, key))
 	return v.sparedBy(record), err
 }
 

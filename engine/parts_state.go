@@ -85,12 +85,12 @@ func (v *View) Prepared() ([]*participant.Prepared, error) { return loadPrepared
 
 // Receipt returns how an attempt ended in this group.
 func (v *View) Receipt(attempt string) (r participant.Receipt, found bool, err error) {
-	return findReceipt(viewRecords{v.reader}, &v.retention, attempt)
+	return findReceipt(v.Records(), &v.retention, attempt)
 }
 
 // Receipts visits all receipts until visit returns false.
 func (v *View) Receipts(visit func(participant.Receipt) bool) (err error) {
-	scanErr := viewRecords{v.reader}.Scan(receiptsPrefix(), receiptsPrefix(), func(_, record []byte) bool {
+	scanErr := v.Records().Scan(receiptsPrefix(), receiptsPrefix(), func(_, record []byte) bool {
 		var r participant.Receipt
 		err = participant.Decode(bytes.Clone(record), &r)
 		return err == nil && visit(r)

@@ -180,7 +180,7 @@ type Access struct {
 
 // Incarnation starts a new incarnation of a group that was recovered from one replica.
 // Other replicas may have acknowledged transactions that are now lost, so their revisions
-// and epochs must not be used again.
+// and epochs must not be used again. It is applied directly to the recovered state, and never proposed.
 type Incarnation struct {
 	Origin
 	TimeMillis int64

@@ -23,13 +23,13 @@ var (
 )
 
 // Operation is a transaction that the engine executes with a Go function instead of steps.
-// The package of its subject declares and runs it.
+// The package of its subject declares it.
 type Operation struct {
 	Name    string   // SUBJECT.VERB
 	Targets []string // the names that rights depend on, such as a topic and a consumer
 	// Own means that the group runs it for itself, without a caller's rights.
 	Own bool
-	// Since is that of its OperationType.
+	// Since is the first format with the operation, if that is later than its subject's; else 0.
 	Since uint32
 }
 
@@ -108,7 +108,8 @@ func (t Typed) Fingerprint() [16]byte {
 }
 
 // CompileOperation is Inline for a source that IsOperation. find returns the declaration of a name.
-// Its answers must never change, because programs are cached.
+// A declaration must never change, because programs are cached. Refusals are not, so find may know
+// fewer names, as in speculation.
 func (c *Compiled) CompileOperation(source []byte, find func(name string) (OperationType, bool)) (*Program, *Refusal) {
 	if p := c.inline.get(lang.TxFull, source); p != nil {
 		return p, nil

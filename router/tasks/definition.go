@@ -31,8 +31,6 @@ const (
 	// minInterval keeps health checks from dominating a task's work.
 	minInterval = 100 * time.Millisecond
 	maxFailures = 100
-	// defaultStopTimeout is the time between SIGTERM and SIGKILL.
-	defaultStopTimeout = 10 * time.Second
 )
 
 // Definition is a task of an application, as a client writes it.
@@ -306,6 +304,9 @@ func timeOf(text string, otherwise time.Duration) time.Duration {
 	}
 	return t
 }
+
+// defaultStopTimeout is the time between SIGTERM and SIGKILL.
+const defaultStopTimeout = 10 * time.Second
 
 func (d *Definition) stopTimeout() time.Duration { return timeOf(d.StopTimeout, defaultStopTimeout) }
 

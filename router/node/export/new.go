@@ -14,7 +14,7 @@ const (
 	// maxExports limits a node's concurrent recordings. Each reads the disk and uses a core to hash
 	// or compress.
 	maxExports = 4
-	// maxFeeds limits a node's concurrent readers.
+	// maxFeeds limits a node's concurrent readers of change feeds.
 	maxFeeds = 256
 )
 

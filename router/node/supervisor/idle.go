@@ -3,7 +3,8 @@ package supervisor
 import "time"
 
 const (
-	// superviseIdleEvery replaces it for a group in which nothing has happened for idleAfter.
+	// superviseIdleEvery replaces superviseEvery for a group in which nothing has happened for
+	// idleAfter.
 	superviseIdleEvery = time.Second
 	idleAfter          = 3 * time.Second
 )
