@@ -13,12 +13,12 @@ func Run(ctx context.Context, a *cli.App, cl *client.Client, group, name string,
 	if !wait {
 		return cl.RunTask(ctx, group, name, false)
 	}
+	detail := "" // stays if a poll fails
 	stop := a.PolledProgress(ctx, name+" of "+group, func(ctx context.Context) string {
-		t, err := cl.Task(ctx, group, name)
-		if err != nil || len(t.Runs) == 0 {
-			return ""
+		if t, err := cl.Task(ctx, group, name); err == nil && len(t.Runs) > 0 {
+			detail = t.Runs[0].Detail
 		}
-		return t.Runs[0].Detail
+		return detail
 	})
 	defer stop()
 	return cl.RunTask(ctx, group, name, true)
