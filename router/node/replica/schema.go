@@ -63,7 +63,7 @@ func (c *Replica) PutSchema(ctx context.Context, put api.SchemaPut) (api.SchemaR
 		if doc.base == 0 {
 			// A group begins in the cluster's format, with the language that belongs to it.
 			if err := errors.Join(c.RaiseFormat(ctx, c.set.Catalog.ClusterFormat()), c.set.BeginGroup(ctx, c)); err != nil {
-				return api.SchemaResult{}, err
+				return api.SchemaResult{}, cmp.Or(doubt, err)
 			}
 		}
 		v, err := c.Order(ctx, &order.Request{Command: &entry.Schema{Document: doc.canonical, IfMatch: precondition(doc.base), IfBegun: doc.begun + 1}})
@@ -72,13 +72,13 @@ func (c *Replica) PutSchema(ctx context.Context, put api.SchemaPut) (api.SchemaR
 		case errors.Is(err, order.ErrOutcomeUnknown) && again:
 			doubt = err
 		case err != nil:
-			return api.SchemaResult{}, err
+			return api.SchemaResult{}, cmp.Or(doubt, err)
 		case engine.Begun(&v.Outcome) != 0:
 			return c.awaitChange(ctx, &doc, engine.Begun(&v.Outcome))
 		case v.Outcome.Committed:
 			return c.schemaApplied(ctx, &doc, v.Outcome.Revision)
 		case v.Outcome.Code != engine.CodeChanged || put.IfMatch != 0 || !again:
-			return api.SchemaResult{}, c.refused(&v.Outcome)
+			return api.SchemaResult{}, cmp.Or(doubt, c.refused(&v.Outcome))
 		}
 	}
 }
@@ -300,15 +300,16 @@ func (c *Replica) switchLanguage(ctx context.Context, put api.SchemaPut) (api.Sc
 	if err != nil {
 		return none, err
 	}
-	for {
+	for doubt := error(nil); ; {
 		v, err := c.Order(ctx, &order.Request{Command: &entry.Language{Version: put.Language, IfMatch: present.Version}})
 		switch {
 		case errors.Is(err, order.ErrOutcomeUnknown) && ctx.Err() == nil:
+			doubt = err
 			continue // the switch is idempotent
 		case err != nil:
-			return none, err
+			return none, cmp.Or(doubt, err)
 		case !v.Outcome.Committed:
-			return none, c.refused(&v.Outcome)
+			return none, cmp.Or(doubt, c.refused(&v.Outcome))
 		}
 		return c.schemaApplied(ctx, &planned, v.Outcome.Revision)
 	}

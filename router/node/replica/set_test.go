@@ -2,7 +2,9 @@ package replica
 
 import (
 	"context"
+	"errors"
 	"os"
+	"strings"
 	"testing"
 	"time"
 
@@ -104,6 +106,55 @@ func TestAClosedReplicaNeverDeniesACommit(t *testing.T) {
 			if p := router.ProblemOf(<-answer); p.Code != "outcome_unknown" {
 				t.Errorf("got %v", p)
 			}
+		})
+	}
+}
+
+// silentLog accepts entries, and never says what became of them.
+type silentLog struct{ proposed chan struct{} }
+
+func (l silentLog) Leader() (node, term uint64, ok bool) { return 1, 1, true }
+func (l silentLog) Watch(func()) func()                  { return func() {} }
+
+func (l silentLog) Propose([]byte, func(order.Result)) error {
+	select {
+	case l.proposed <- struct{}{}:
+	default:
+	}
+	return nil
+}
+
+// The replica closes during the first attempt, and so refuses the second.
+func TestARefusedRetryLeavesASchemaChangeInDoubt(t *testing.T) {
+	for name, put := range map[string]api.SchemaPut{
+		"schema":   {Document: []byte(strings.Replace(string(catalog.Schema), "\ntables:\n", "\ntables:\n  more: {columns: {id: {type: int}}, key: [id]}\n", 1))},
+		"language": {Document: catalog.Schema, Language: lang.CallerVersion},
+	} {
+		t.Run(name, func(t *testing.T) {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			_, _, c := startCatalog(ctx, t)
+			_, err := c.PutSchema(ctx, api.SchemaPut{Document: catalog.Schema})
+			must(t, err)
+			log := silentLog{make(chan struct{}, 1)}
+			silent, err := order.New(order.Config{Group: c.Group, Self: 1, Session: 1, Log: log})
+			must(t, err)
+			must(t, c.orderer.Swap(silent).Close(ctx))
+			closed := make(chan error, 1)
+			go func() {
+				select {
+				case <-log.proposed:
+				case <-ctx.Done():
+				}
+				atOnce, end := context.WithCancel(ctx)
+				end()
+				closed <- silent.Close(atOnce)
+			}()
+			if _, err := c.PutSchema(ctx, put); !errors.Is(err, order.ErrOutcomeUnknown) {
+				t.Errorf("got %v", err)
+			}
+			cancel()
+			<-closed
 		})
 	}
 }

@@ -109,7 +109,8 @@ func (wl *Runner) RunTask(ctx context.Context, group, name string, wait bool) (a
 		revision := sys.State.Position().Revision
 		runs, err := wl.Catalog.Runs(group, name)
 		if err != nil {
-			return run, err
+			wl.Self.Log.Warn("a run has begun, but its end can't be awaited", "group", group, "task", name, "reason", err)
+			return run, nil // an error would say that it has not begun
 		}
 		for _, r := range runs {
 			if r.ID == run.ID && r.Status != jobs.Running {

@@ -10,6 +10,7 @@ import (
 	"lockstep/engine/partition"
 	"lockstep/policy"
 	"lockstep/router/api"
+	"lockstep/router/jobs"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/nodetest"
 	"lockstep/router/node/remote"
@@ -28,6 +29,17 @@ func TestARunTriesTheHolderFirstAndThePrimaryLast(t *testing.T) {
 	_, err := wl.RunTask(t.Context(), "bank", "verify", false)
 	if err == nil || !slices.Equal(peers.asked, []txlog.NodeID{4, 3, 2}) {
 		t.Errorf("asked %v with error %v, want 4, 3, 2 and an error", peers.asked, err)
+	}
+}
+
+// An error would make the client start another run.
+func TestARunIsReportedEvenIfTheCatalogCloses(t *testing.T) {
+	cat := &catalog.Catalog{Nodes: []catalog.Node{{ID: 2, Name: "n2"}}}
+	peers := &cluster{holder: "n2", starts: true}
+	wl := New(Deps{Self: nodetest.Process(t), Catalog: fixedCatalog{current: cat}, Replicas: peers, Monitor: peers, Placer: peers, Remote: peers})
+	defer wl.Close()
+	if run, err := wl.RunTask(t.Context(), "bank", "verify", true); err != nil || run.Status != jobs.Running {
+		t.Errorf("got %+v, %v", run, err)
 	}
 }
 
@@ -53,17 +65,22 @@ type fixedCatalog struct {
 	current *catalog.Catalog
 }
 
-func (c fixedCatalog) Current() *catalog.Catalog { return c.current }
+func (c fixedCatalog) Current() *catalog.Catalog               { return c.current }
+func (c fixedCatalog) Runs(string, string) ([]jobs.Run, error) { return nil, partition.ErrClosed }
 
-// cluster is a group on other nodes, none of which starts a run.
+// cluster is a group on other nodes.
 type cluster struct {
 	Replicas
 	Monitor
 	Placer
 	holder, primary string
+	starts          bool // a node starts a run if it is asked
 	asked           []txlog.NodeID
 }
 
+func (c *cluster) System() *replica.Replica {
+	return &replica.Replica{State: partition.New(partition.Config{})}
+}
 func (c *cluster) Get(string) *replica.Replica               { return nil }
 func (c *cluster) PrimaryOf(*catalog.Catalog, string) string { return c.primary }
 
@@ -76,7 +93,10 @@ func (c *cluster) AskGroup(_ context.Context, _ string, q remote.Question, into 
 	return nil
 }
 
-func (c *cluster) AskNode(_ context.Context, at txlog.NodeID, _ remote.Question, _ any) error {
-	c.asked = append(c.asked, at)
-	return errors.New("down")
+func (c *cluster) AskNode(_ context.Context, at txlog.NodeID, _ remote.Question, into any) error {
+	if c.asked = append(c.asked, at); !c.starts {
+		return errors.New("down")
+	}
+	into.(*api.TaskRun).Status = jobs.Running
+	return nil
 }
