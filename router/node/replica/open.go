@@ -87,7 +87,9 @@ func (rs *Set) Start(name string, cfg txlog.GroupConfig) (*Replica, error) {
 		Diverged: func(f partition.Finding) { rs.quarantine(c, cfg.Replica, &f) },
 	})
 	if _, err := c.State.Open(nil); err != nil {
-		rs.Self.Fatal(err) // trying again would not help
+		if !errors.Is(err, store.ErrLocked) { // the replica before this one may still be closing
+			rs.Self.Fatal(err) // trying again would not help
+		}
 		return nil, err
 	}
 	cfg.StateMachine = logMachine{c.State, &c.transfer, rs.timings.apply.WithLabelValues(name), &c.began}

@@ -159,6 +159,28 @@ func TestARefusedRetryLeavesASchemaChangeInDoubt(t *testing.T) {
 	}
 }
 
+// A replica that is reopened leaves the set before its store has closed. The node may try to open it meanwhile.
+func TestAReplicaWaitsForItsPredecessorToClose(t *testing.T) {
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	rs, _, _ := startCatalog(ctx, t)
+	start := func() error {
+		_, err := rs.Start(catalog.SystemGroup, txlog.GroupConfig{Shard: catalog.SystemShard, Replica: 1, Members: map[uint64]txlog.NodeID{1: 1}})
+		return err
+	}
+	if start() == nil {
+		t.Fatal("the replica is open twice")
+	}
+	must(t, rs.Logs().StopGroup(ctx, catalog.SystemShard))
+	_, err := process.Await(ctx, rs.Self, func() (any, bool) { return nil, start() == nil })
+	must(t, err)
+	select {
+	case err := <-rs.Self.Failed():
+		t.Errorf("the node stops: %v", err)
+	default:
+	}
+}
+
 func TestReplicaRunsTheCatalog(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
