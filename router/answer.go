@@ -9,10 +9,8 @@ import (
 
 	"github.com/valyala/fasthttp"
 
-	"lockstep/engine/partition"
 	"lockstep/engine/program"
 	"lockstep/engine/schema/tree"
-	"lockstep/engine/store"
 	"lockstep/router/api"
 	"lockstep/router/order"
 )
@@ -223,5 +221,6 @@ func ProblemOf(err error) *api.Problem {
 // has stopped, or has diverged. Its problem says that nothing was applied, so code that may have
 // proposed something must return order.ErrOutcomeUnknown instead.
 func ReplicaClosed(err error) bool {
-	return errors.Is(err, partition.ErrClosed) || errors.Is(err, store.ErrClosed) || errors.Is(err, partition.ErrDiverged)
+	var closed interface{ Closed() }
+	return errors.As(err, &closed)
 }

@@ -156,6 +156,7 @@ var layers = []string{
 // policies and the client can be used alone.
 var forbidden = map[string][]string{
 	"router/...":       {"txlog/..."},
+	"router":           {"engine/partition", "engine/store"},
 	"router/order":     {"engine/partition", "engine/store"},
 	"policy/...":       {"txlog/...", "engine", "engine/program", "engine/store", "engine/entry"}, // it may use the engine's language
 	"router/client":    {"engine/...", "policy/..."},

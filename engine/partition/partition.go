@@ -18,7 +18,7 @@ import (
 )
 
 // ErrClosed reports that the replica is not open: it is starting, or has stopped.
-var ErrClosed = errors.New("the group's copy on this node is not open")
+var ErrClosed error = store.ClosedError("the group's copy on this node is not open")
 
 // Config configures a partition.
 type Config struct {

@@ -11,7 +11,7 @@ import (
 )
 
 // ErrDiverged reports that the replica differs from the majority and must not be read.
-var ErrDiverged = errors.New("the group's copy on this node differs from the others and is not served")
+var ErrDiverged error = store.ClosedError("the group's copy on this node differs from the others and is not served")
 
 // How a replica was found to differ.
 const (

@@ -8,9 +8,18 @@ import (
 	"lockstep/txlog/system"
 )
 
+// ClosedError says that data is not served at present, although nothing failed. Packages that
+// don't link Pebble recognize it by its method Closed.
+type ClosedError string
+
+func (e ClosedError) Error() string { return string(e) }
+
+// Closed marks the type.
+func (ClosedError) Closed() {}
+
 var (
 	// ErrClosed: the store was closed; nothing can be read or written any more.
-	ErrClosed = errors.New("store is closed")
+	ErrClosed error = ClosedError("store is closed")
 
 	// ErrReplaced: a recovery has replaced the contents of a snapshot, iterator or batch.
 	// Create a new one. It is also an ErrClosed.
