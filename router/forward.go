@@ -52,7 +52,7 @@ func (s *Server) forward(rq *Request, otherwise *api.Problem) *api.Problem {
 		return rq.sql.relayToAny(otherwise)
 	}
 	if rq.Forwarded || !time.Now().Before(rq.Deadline) {
-		return otherwise
+		return rq.unlessLate(otherwise)
 	}
 	h := &rq.HTTP.Request.Header
 	writes, key := !rq.reads(), ""
@@ -83,14 +83,25 @@ func (s *Server) forward(rq *Request, otherwise *api.Problem) *api.Problem {
 	switch {
 	case err == nil:
 		return nil
-	case !writes || errors.Is(err, api.ErrNotForwarded):
+	case errors.Is(err, api.ErrNotForwarded):
 		return otherwise
+	case !writes:
+		return rq.unlessLate(otherwise)
 	}
 	p := &api.Problem{Code: "outcome_unknown", Detail: "the request was forwarded to a node that did not answer", Group: rq.Group, ID: key}
 	if p.ID == "" && rq.has(idInBody) {
 		p.ID = documentID(body)
 	}
 	return p
+}
+
+// unlessLate returns the reason why no replica answered, unless the time ran out first. The reason
+// that a local replica gave always stays.
+func (rq *Request) unlessLate(reason *api.Problem) *api.Problem {
+	if rq.local != nil || rq.Forwarded || time.Now().Before(rq.Deadline) {
+		return reason
+	}
+	return &api.Problem{Code: "deadline_exceeded", Detail: "no copy of the group answered before the deadline", Group: rq.Group}
 }
 
 // Ask sends the request to a node with a replica, and returns only the status of its answer.

@@ -194,6 +194,32 @@ func TestTheOnlyReaderHangs(t *testing.T) {
 	})
 }
 
+// silentCopy takes a forwarded request and never answers.
+type silentCopy struct{}
+
+func (silentCopy) Forward(ctx context.Context, _ string, _ func() ([]byte, error)) ([]byte, bool, error) {
+	<-ctx.Done()
+	return nil, true, ctx.Err()
+}
+
+// The replica may be working on the query, so the answer must not say that none could be reached.
+func TestAReplicaAnswersTooLate(t *testing.T) {
+	inFakeTime(t, func(t *testing.T) {
+		m := newMesh(t, 1)
+		m.put(func() { m.hang[1] = true })
+		for name, change := range map[string]func(*Config){
+			"reader":    func(c *Config) { c.Readers, c.Forwarder = m, silentCopy{} },
+			"forwarded": func(c *Config) { c.Forwarder = silentCopy{} },
+		} {
+			_, ln := startServer(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": nil}}, change)
+			status, _, body := send(t, clientOf(t, ln), "POST", "/v1/groups/bank/query?timeout=2", `{"steps": [{"let": {"x": "1"}}], "return": "x"}`)
+			if status != 504 || !strings.Contains(body, `"code":"deadline_exceeded"`) {
+				t.Errorf("%s: %d %s", name, status, body)
+			}
+		}
+	})
+}
+
 // A session stays on one healthy replica, whichever node it uses.
 func TestSessionStaysOnItsReplica(t *testing.T) {
 	m := newMesh(t, 4)
