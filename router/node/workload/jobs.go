@@ -159,11 +159,13 @@ func (wl *Runner) beginRun(ctx context.Context, group, name string) (api.TaskRun
 		} else {
 			err = wl.Remote.AskNode(ctx, id, remote.Question{Op: "run", Group: group, Task: name}, &run)
 		}
-		if err == nil || ctx.Err() != nil {
+		p, known := errors.AsType[*api.Problem](err)
+		switch {
+		case err == nil || known && (p.Code == "outcome_unknown" || ctx.Err() != nil):
 			return run, err
-		}
-		var p *api.Problem
-		if !errors.As(err, &p) {
+		case ctx.Err() != nil:
+			return run, runInDoubt(group)
+		case !known:
 			err = &api.Problem{Code: "behind", Group: group, Detail: fmt.Sprintf("the node %s does not answer: %v", cat.NodeName(id), err)}
 		}
 		last = err
@@ -186,7 +188,15 @@ func (wl *Runner) beginHere(ctx context.Context, group, name string) (api.TaskRu
 	if wl.Replicas.Get(group) == nil {
 		return api.TaskRun{}, &api.Problem{Code: "starting", Group: group, Detail: "this node has no open copy of the group"}
 	}
-	return wl.jobs.Start(ctx, jobs.Key{Group: group, Task: name}, jobs.ByRequest)
+	run, err := wl.jobs.Start(ctx, jobs.Key{Group: group, Task: name}, jobs.ByRequest)
+	if err != nil && ctx.Err() != nil {
+		err = runInDoubt(group)
+	}
+	return run, err
+}
+
+func runInDoubt(group string) error {
+	return &api.Problem{Code: "outcome_unknown", Group: group, Detail: "the run may have begun: look at the task's runs before you ask again"}
 }
 
 // runsWithProgress returns a job's recorded runs, with the progress of those on this node.

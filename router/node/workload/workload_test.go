@@ -43,6 +43,19 @@ func TestARunIsReportedEvenIfTheCatalogCloses(t *testing.T) {
 	}
 }
 
+func TestARunThatIsNotConfirmedInTimeIsInDoubt(t *testing.T) {
+	cat := &catalog.Catalog{Nodes: []catalog.Node{{ID: 2, Name: "n2"}}}
+	peers := &cluster{holder: "n2"}
+	wl := New(Deps{Self: nodetest.Process(t), Catalog: fixedCatalog{current: cat}, Replicas: peers, Monitor: peers, Placer: peers, Remote: peers})
+	defer wl.Close()
+	over, cancel := context.WithCancel(t.Context())
+	cancel()
+	_, err := wl.RunTask(over, "bank", "verify", false)
+	if p, ok := errors.AsType[*api.Problem](err); !ok || p.Code != "outcome_unknown" || len(peers.asked) != 1 {
+		t.Errorf("asked %v, and got %v", peers.asked, err)
+	}
+}
+
 func TestAReleaseIsRepeatableAndFenced(t *testing.T) {
 	now := partition.Tasks{List: []engine.Task{{
 		Name: "sweep#2", Assignment: engine.Assignment{Epoch: 4, Holder: 3},
