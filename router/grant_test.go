@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"lockstep/router/api"
@@ -137,6 +138,7 @@ func TestLastingAnswersEndWithTheRightToThem(t *testing.T) {
 					follow("a stream of transactions", ask("POST", transactionsPath, "application/x-ndjson", body), "committed")
 				}
 				wait("a long poll", "GET", "/v1/tasks/close?after_epoch=4")
+				synctest.Wait() // it has begun
 				slow.Store(true)
 				if end.dataAsWell {
 					wait("a slow read", "GET", "/v1/groups/bank/tables/accounts/rows?key=alice")
