@@ -221,6 +221,9 @@ func ProblemOf(err error) *api.Problem {
 // has stopped, or has diverged. Its problem says that nothing was applied, so code that may have
 // proposed something must return order.ErrOutcomeUnknown instead.
 func ReplicaClosed(err error) bool {
-	var closed interface{ Closed() }
-	return errors.As(err, &closed)
+	_, closed := errors.AsType[interface {
+		error
+		Closed()
+	}](err)
+	return closed
 }

@@ -15,7 +15,7 @@ func Run(ctx context.Context, a *cli.App, cl *client.Client, group, name string,
 	}
 	detail := "" // stays if a poll fails
 	stop := a.PolledProgress(ctx, name+" of "+group, func(ctx context.Context) string {
-		if t, err := cl.Task(ctx, group, name); err == nil && len(t.Runs) > 0 {
+		if t, err := cl.Task(ctx, group, name); err == nil && len(t.Runs) > 0 && t.Runs[0].Detail != "" {
 			detail = t.Runs[0].Detail
 		}
 		return detail
