@@ -16,7 +16,7 @@ import (
 	"lockstep/testdata/bank"
 )
 
-// lost starts six nodes with the bank on the first three, which then loses two of them.
+// lost starts six nodes with the bank on the last three, which then loses two of them.
 // The catalog keeps its majority.
 func lost(t *testing.T, change ...func(cfg *node.Config)) (nodes []*member, left *member) {
 	nodes = cluster(t, 6, 0, change...)

@@ -26,9 +26,9 @@ var shared struct {
 }
 
 // sharedCluster is like cluster, but all its callers use the same three nodes. Each gets a bank
-// with a name of its own, and derives the names of other groups and of tasks from it. It must not
-// stop a node or change anything that concerns the whole cluster. Slow tests don't use it,
-// because it would idle for minutes beside them.
+// with a name of its own, and derives the names of other groups and of tasks from it. A caller must
+// not stop a node or change anything that concerns the whole cluster. Slow tests don't use the
+// cluster, because it would idle for minutes beside them.
 func sharedCluster(t *testing.T, nodes, copies int) []*member {
 	t.Helper()
 	if shared.start.Do(func() { shared.err = startShared() }); shared.err != nil {
@@ -79,6 +79,8 @@ func startShared() (err error) {
 		shared.nodes, join = append(shared.nodes, member{cfg: cfg, Node: n}), []string{cfg.Raft}
 		select {
 		case <-n.Ready():
+		case err := <-n.Failed():
+			return fmt.Errorf("%s can't go on: %w", name, err)
 		case <-ctx.Done():
 			return fmt.Errorf("%s is not ready: %v", name, n.Unready())
 		}

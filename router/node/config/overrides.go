@@ -36,9 +36,9 @@ type Overrides struct {
 	// AloneWait is how long a joining replica may get nothing from a primary that is the only voter,
 	// before that primary is reopened.
 	AloneWait time.Duration
-	// MajorityWait replaces timing.MajorityWait in recoveries unless it is 0.
+	// MajorityWait replaces timing.MajorityWait unless it is 0, where a recovery checks that the majority is gone.
 	MajorityWait time.Duration
-	// MaxSleep shortens due.MaxSleep unless it is 0, so that a node soon notices a jump of Wall.
+	// MaxSleep replaces due.MaxSleep unless it is 0, so that a node soon notices a jump of Wall.
 	MaxSleep time.Duration
 	// NoSuccessor reports that the whole cluster is stopping. A node then hands over neither groups nor
 	// tasks, for which the last nodes would wait in vain.

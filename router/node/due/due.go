@@ -63,9 +63,9 @@ func WhilePrimary(self *process.Process, c *replica.Replica, work string, step f
 	}
 }
 
-// Await waits until a group has passed a revision and a pause is over, but no longer than limit.
+// Await waits until a group has passed a revision and a pause is over, but no longer than limit or MaxSleep.
 func Await(self *process.Process, c *replica.Replica, revision uint64, pause, limit time.Duration) {
-	limit = min(limit, cmp.Or(self.Config.Overrides.MaxSleep, limit))
+	limit = min(limit, cmp.Or(self.Config.Overrides.MaxSleep, MaxSleep))
 	ctx, cancel := context.WithTimeout(self.Ctx, limit)
 	defer cancel()
 	process.Sleep(ctx, pause)
