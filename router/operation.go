@@ -3,6 +3,7 @@ package router
 import (
 	"crypto/sha256"
 	"fmt"
+	"strings"
 
 	"github.com/go-json-experiment/json"
 
@@ -44,6 +45,9 @@ func (rq *Request) NewOperation(build BuildFunc, ignored ...string) (*Operation,
 	}
 	h := sha256.New()
 	fmt.Fprintf(h, "%s %s\n", rq.HTTP.Method(), rq.HTTP.Path())
+	if strings.Contains(rq.Arg+rq.SubArg, "/") { // the path's normal form is the same for a/b and a//b
+		fmt.Fprintf(h, "%q %q\n", rq.Arg, rq.SubArg)
+	}
 	h.Write(body)
 	return &Operation{Key: key, Build: build, Fingerprint: entry.Fingerprint(h.Sum(nil))}, nil
 }
