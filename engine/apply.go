@@ -182,7 +182,7 @@ func (m *Machine) executeNew(b *entry.Batch, it *entry.Item, g *guess, wanted bo
 	o, done := m.speculation.adopt(&m.executor, g)
 	if !done {
 		prog, params, ok := m.bind(m.compiled, it)
-		if !ok || m.format < m.formatFor(prog) {
+		if !ok || m.format < m.subjects.formatFor(prog) {
 			return outcome.Reply{Kind: outcome.StaleSchema}, nil
 		}
 		m.revision++

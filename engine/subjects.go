@@ -123,9 +123,11 @@ func CompileSource(c *program.Compiled, source []byte) (*program.Program, *progr
 	return subjects.compile(c, source)
 }
 
-// formatFor returns the first format that can execute a program.
-func (e *executor) formatFor(prog *program.Program) uint32 {
-	switch s := e.subjects.of(prog); {
+// FormatFor returns the first format that can execute a program.
+func FormatFor(prog *program.Program) uint32 { return subjects.formatFor(prog) }
+
+func (t subjectTable) formatFor(prog *program.Program) uint32 {
+	switch s := t.of(prog); {
 	case s != nil:
 		return max(s.since, prog.Operation.Since)
 	case prog.UsesTimers:

@@ -60,7 +60,7 @@ type fileHandlers struct{ slots transferSlots }
 
 func fileRoutes() []Route {
 	h := fileHandlers{slots: make(transferSlots, maxTransfers)}
-	page := withFreshness(Text("prefix"), Text("after"), Number("limit", 1, maxPageFiles))
+	page := WithFreshness(Text("prefix"), Text("after"), Number("limit", 1, maxPageFiles))
 	lacks := map[string]string{paramAtRevision: "files have no earlier revisions; a fork of the group can have them"}
 	const files, uploads = "/v1/groups/{group}/files", "/v1/groups/{group}/uploads"
 	return []Route{
@@ -69,7 +69,7 @@ func fileRoutes() []Route {
 		}},
 		// A file's path is one parameter, so its slashes may be escaped or not.
 		{Name: "file", Path: files + "/{path...}", Where: HandlerDecides, Methods: []Method{
-			{Verb: GET, Needs: AnyCaller, Params: withFreshness(Text(paramAccessToken)), Lacks: lacks, Traits: tokenInURL | embeddable, Serve: h.get},
+			{Verb: GET, Needs: AnyCaller, Params: WithFreshness(Text(paramAccessToken)), Lacks: lacks, Traits: tokenInURL | embeddable, Serve: h.get},
 			{Verb: PUT, Needs: AnyCaller, Params: []Param{Text("sha256"), Text("retain")}, Lacks: lacks, Traits: Keyed | ownConditions, Precheck: h.checkUpload, Serve: h.put},
 			{Verb: DELETE, Needs: AnyCaller, Lacks: lacks, Traits: Keyed | ownConditions, Serve: removeFile},
 		}},

@@ -53,8 +53,8 @@ func withConsistency(more ...Param) []Param {
 		Number("min_revision", 0, math.MaxUint64), Number("max_lag_ms", 0, math.MaxInt64))
 }
 
-// withFreshness is withConsistency for what has no earlier revisions.
-func withFreshness(more ...Param) []Param {
+// WithFreshness is withConsistency for what has no earlier revisions.
+func WithFreshness(more ...Param) []Param {
 	return slices.DeleteFunc(withConsistency(more...), func(p Param) bool { return p.name == paramAtRevision })
 }
 

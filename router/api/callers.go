@@ -155,6 +155,7 @@ type Judgement struct {
 	Certain bool
 	// Cover is CoversNothing unless the caller's rights were found to permit it.
 	Cover Cover
-	// Unfit refuses an allowed transaction that would give a wrong result with the replica's rows.
+	// Unfit refuses an allowed transaction that needs a later format, or would give a wrong result
+	// with the replica's rows.
 	Unfit *program.Refusal
 }

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"lockstep/engine"
 	"lockstep/engine/access"
 	"lockstep/engine/lang"
@@ -55,7 +56,7 @@ func (c *Replica) CheckRole(role []byte, appliedMillis int64) []tree.Problem {
 func (c *Replica) Judge(who access.Who, t *program.Typed) api.Judgement {
 	answer := c.judgeAccess(who, t)
 	if answer.Refusal == nil {
-		answer.Unfit = c.checkDefaults(t)
+		answer.Unfit = cmp.Or(c.checkFormat(t), c.checkDefaults(t))
 	}
 	return answer
 }

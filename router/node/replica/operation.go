@@ -55,6 +55,24 @@ func (c *Replica) OperateAll(ctx context.Context, ops []program.Typed) []order.A
 	return answers
 }
 
+// checkFormat refuses an operation that older programs in the cluster can't execute. If only the
+// group lags behind the cluster's format, the request waits for it.
+func (c *Replica) checkFormat(t *program.Typed) *program.Refusal {
+	if !program.IsOperation(t.Source) {
+		return nil
+	}
+	format := max(c.State.Position().Format, c.set.Catalog.ClusterFormat())
+	if format >= engine.NewestFormat {
+		return nil
+	}
+	p := programOf(c.State.Compiled(), t)
+	if p == nil || engine.FormatFor(p) <= format {
+		return nil
+	}
+	return &program.Refusal{Status: 422, Code: program.CodeInvalid, Detail: fmt.Sprintf(
+		"%s needs format %d: upgrade all nodes, then run: lockstep cluster format %[2]d", p.Operation.Name, engine.FormatFor(p))}
+}
+
 // executeTyped orders a transaction without a caller, and types it again if the schema has changed.
 func (c *Replica) executeTyped(ctx context.Context, fingerprint entry.Fingerprint, typeFor func(*program.Compiled) (program.Typed, *program.Refusal)) (outcome.Outcome, error) {
 	var r order.Request

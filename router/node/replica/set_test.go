@@ -8,9 +8,14 @@ import (
 	"testing"
 	"time"
 
+	"lockstep/engine"
+	"lockstep/engine/access"
+	"lockstep/engine/file"
 	"lockstep/engine/lang"
+	"lockstep/engine/program"
 	"lockstep/router"
 	"lockstep/router/api"
+	"lockstep/router/callers"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/datadir"
 	"lockstep/router/node/nodetest"
@@ -18,6 +23,7 @@ import (
 	"lockstep/router/order"
 	"lockstep/txlog"
 	"lockstep/txlog/peer"
+	"lockstep/txlog/testkit/wait"
 )
 
 func must(t *testing.T, err error) {
@@ -36,6 +42,7 @@ func (noUpperParts) ReplicaOpened(*Replica)                        {}
 func (noUpperParts) Spent(string, uint64, int64)                   {}
 func (noUpperParts) CatalogChanged(*catalog.Catalog)               {}
 func (noUpperParts) CheckLanguage(string, uint32) error            { return nil }
+func (noUpperParts) Directory() *callers.Directory                 { return &callers.Directory{} }
 func (noUpperParts) CatalogConfirmed()                             {}
 func (noUpperParts) NodeMoved(txlog.NodeID, string)                {}
 func (noUpperParts) CatalogHealth(*catalog.Catalog) api.CatalogStatus {
@@ -179,6 +186,24 @@ func TestAReplicaWaitsForItsPredecessorToClose(t *testing.T) {
 		t.Errorf("the node stops: %v", err)
 	default:
 	}
+}
+
+// The engine would only reply that the schema is stale, and the request would try again until its deadline.
+func TestAnOperationOfALaterFormatIsRefused(t *testing.T) {
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	_, _, c := startCatalog(ctx, t)
+	_, err := c.PutSchema(ctx, api.SchemaPut{Document: catalog.Schema})
+	must(t, err)
+	op := file.Housekeep()
+	if r := c.Judge(access.Who{}, &op).Unfit; r == nil || !strings.Contains(r.Detail, "lockstep cluster format 6") {
+		t.Errorf("in the first format: %v", r)
+	}
+	must(t, c.RaiseFormat(ctx, engine.FormatFiles))
+	wait.Until(t, "the operation is accepted", func() (*program.Refusal, bool) {
+		r := c.Judge(access.Who{}, &op).Unfit
+		return r, r == nil
+	})
 }
 
 func TestReplicaRunsTheCatalog(t *testing.T) {
