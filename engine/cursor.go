@@ -50,9 +50,6 @@ type Cursor struct {
 	columns rows.Columns // of raw, if hasColumns
 	stored  []int        // by column: its position in the table's Stored
 
-	unwanted func(*Cursor) bool
-	sift     func(raw []byte) bool // calls unwanted; kept, so that NextBut allocates nothing
-
 	gets   int
 	finder finder // reads rows by their keys, once there were many gets
 
@@ -172,21 +169,29 @@ type sifter interface {
 // mostPassed limits the rows between two calls of step, which may have to end the read.
 const mostPassed = 64
 
-// NextBut is like Next, but where that is cheap it first passes over rows that are unwanted. It may
-// still stop at one. The function unwanted reads the cursor's present row, and must not block.
-func (c *Cursor) NextBut(unwanted func(*Cursor) bool) (passed int, err error) {
+// Sieve selects rows that a reader doesn't want, by the binary form of one column.
+type Sieve struct {
+	unwanted func(raw []byte) bool
+}
+
+// NewSieve returns a Sieve for a stored column. The function unwanted must not block.
+func NewSieve(t *schema.Table, column int, unwanted func(encoded []byte) bool) *Sieve {
+	id := t.StoredIDs[slices.Index(t.Stored, column)]
+	return &Sieve{func(raw []byte) bool {
+		encoded := rows.Peek(raw, id)
+		return encoded != nil && unwanted(encoded)
+	}}
+}
+
+// NextBut is like Next, but where that is cheap it first passes over rows that a Sieve selects. It may
+// still stop at one. The Sieve may be nil.
+func (c *Cursor) NextBut(s *Sieve) (passed int, err error) {
 	it, sifts := c.it.(sifter)
-	if !sifts || unwanted == nil || c.single || c.desc || c.index != nil || c.visible != nil {
+	if !sifts || s == nil || c.single || c.desc || c.index != nil || c.visible != nil {
 		return 0, c.Next()
 	}
-	if c.unwanted = unwanted; c.sift == nil {
-		c.sift = func(raw []byte) bool {
-			c.raw, c.hasRaw, c.hasColumns = raw, true, false
-			return c.unwanted(c)
-		}
-	}
-	passed, ok := it.NextBut(mostPassed, c.sift)
-	c.valid, c.hasRaw, c.hasColumns = false, false, false // the store has taken its bytes back
+	passed, ok := it.NextBut(mostPassed, s.unwanted)
+	c.valid = false
 	for range passed {
 		if err := c.step(); err != nil {
 			return passed, err

@@ -24,10 +24,18 @@ type place struct {
 }
 
 // Open starts to read a row, which must not change until the next Open.
-func (c *Columns) Open(src []byte) error {
-	c.src, c.at, c.last, c.passed = src, len(src), 0, c.passed[:0]
+func (c *Columns) Open(src []byte) (err error) {
+	c.src, c.last, c.passed = src, 0, c.passed[:0]
+	if c.at, c.horizon, err = firstColumn(src); err != nil {
+		c.at = len(src)
+	}
+	return err
+}
+
+// firstColumn returns where a row's columns begin.
+func firstColumn(src []byte) (at int, horizon ColumnID, err error) {
 	if len(src) == 0 || src[0]&^flagLate != format && src[0]&^flagLate != formatExtended {
-		return ErrFormat
+		return 0, 0, ErrFormat
 	}
 	at, numbers := 1, 2 // the horizon is the last number of the header
 	if Late(src) {
@@ -36,11 +44,35 @@ func (c *Columns) Open(src []byte) error {
 	for range numbers {
 		u, n := binary.Uvarint(src[at:])
 		if n <= 0 {
-			return ErrEncoding
+			return 0, 0, ErrEncoding
 		}
-		at, c.horizon = at+n, ColumnID(u)
+		at, horizon = at+n, ColumnID(u)
 	}
-	c.at = at
+	return at, horizon, nil
+}
+
+// Peek returns the binary form of one column faster than Columns does. It returns nil if the row
+// lacks the column, but also if the row is damaged or unusual.
+func Peek(src []byte, id ColumnID) []byte {
+	at, horizon, err := firstColumn(src)
+	if err != nil || id > horizon {
+		return nil
+	}
+	for last := ColumnID(0); at+1 < len(src) && src[at]-1 < 0x7f; { // a step of one byte
+		if last, at = last+ColumnID(src[at]), at+1; last > id {
+			break
+		}
+		length := value.LengthByTag(src[at])
+		if length == 0 {
+			if length, err = value.Length(src[at:]); err != nil {
+				break
+			}
+		}
+		if last == id && at+length <= len(src) {
+			return src[at : at+length]
+		}
+		at += length
+	}
 	return nil
 }
 

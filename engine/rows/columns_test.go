@@ -1,6 +1,7 @@
 package rows
 
 import (
+	"bytes"
 	"strings"
 	"testing"
 
@@ -34,9 +35,16 @@ func TestColumnsReadWhatDecodeReads(t *testing.T) {
 			if got, err := c.Value(id, fill); err != nil || got.GoString() != want[0].GoString() {
 				t.Errorf("column %d of %x: %#v, %v, want %#v", id, row, got, err, want[0])
 			}
+			// Peek gives up at the long step to column 200.
+			if encoded, _ := c.Encoded(id); id < 200 && !bytes.Equal(Peek(row, id), encoded) || id >= 200 && Peek(row, id) != nil {
+				t.Errorf("a peek at column %d of %x: %x", id, row, Peek(row, id))
+			}
 		}
 	}
 	for end := range len(late) {
+		if got := Peek(late[:end:end], 5); got != nil && !bytes.Equal(got, Peek(late, 5)) {
+			t.Errorf("a peek at the first %d bytes: %x", end, got)
+		}
 		if c.Open(late[:end]) != nil {
 			continue
 		}

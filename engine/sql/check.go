@@ -72,18 +72,44 @@ func (c *check) allowsText(r *run, text []byte) bool {
 	}
 }
 
-// unwanted returns a function for Cursor.NextBut, or nil. It leaves out patterns, because they are
-// charged to a run, which may block. A damaged row is left to passes.
-func unwanted(checks []check) func(*engine.Cursor) bool {
-	checks = slices.DeleteFunc(slices.Clone(checks), func(c check) bool { return c.op == like || c.op == glob })
-	if len(checks) == 0 {
+// sieve returns the Sieve for the column that some checks probably narrow most, or nil. It leaves out
+// patterns, because they are charged to a run, which may block.
+func (t *table) sieve(checks []check) *engine.Sieve {
+	var best []check
+	for _, first := range checks {
+		same := slices.DeleteFunc(slices.Clone(checks), func(c check) bool {
+			return c.column != first.column || c.column == t.RevisionIndex() || c.op == like || c.op == glob
+		})
+		if narrowing(same) > narrowing(best) {
+			best = same
+		}
+	}
+	if len(best) == 0 {
 		return nil
 	}
-	r := &run{}
-	return func(rows *engine.Cursor) bool {
-		ok, err := r.passes(rows, checks)
-		return !ok && err == nil
+	return engine.NewSieve(t.Table, best[0].column, func(encoded []byte) bool {
+		text, isText := value.ShortText(encoded)
+		for i := range best {
+			if c := &best[i]; isText && c.with.Kind() == value.String {
+				if !c.allowsText(nil, text) {
+					return true
+				}
+			} else if v, _, err := value.DecodeBinary(encoded); err == nil && !c.allows(nil, v) {
+				return true
+			}
+		}
+		return false
+	})
+}
+
+// narrowing counts an equality as two limits.
+func narrowing(checks []check) (limits int) {
+	for _, c := range checks {
+		if limits++; c.op != atLeast && c.op != atMost {
+			limits++
+		}
 	}
+	return limits
 }
 
 // passes reports whether the present row meets some checks.

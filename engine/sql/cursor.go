@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 	"unicode/utf8"
+	"unsafe"
 
 	"github.com/ncruces/go-sqlite3"
 
@@ -266,7 +267,7 @@ func (c *cursor) advance(begun bool) (err error) {
 		passed := 0
 		switch {
 		case begun:
-			passed, err = c.rows.NextBut(c.plan.unwanted)
+			passed, err = c.rows.NextBut(c.plan.sieve)
 		case len(c.ranges) == 0:
 			if c.lookups != nil {
 				c.lookups.found = c.found
@@ -312,8 +313,8 @@ func (c *cursor) encoded(column int) []byte {
 func (c *cursor) Column(ctx sqlite3.Context, n int) (err error) {
 	column := c.table.order[n]
 	kind, encoded := c.table.kinds[column], c.encoded(column)
-	if text, ok := value.ShortText(encoded); ok && kind == lang.KString { // saves a copy
-		ctx.ResultRawText(text)
+	if text, ok := value.ShortText(encoded); ok && kind == lang.KString {
+		ctx.ResultText(unsafe.String(unsafe.SliceData(text), len(text))) // SQLite copies it, and ResultRawText would too
 		return nil
 	}
 	var v value.Value

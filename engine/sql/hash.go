@@ -108,6 +108,23 @@ func (h *hashTable) split(row uint32, values [][]byte) error {
 	return nil
 }
 
+// grow makes room for a multiple of the present rows. A list that grows by itself is copied five times.
+func (h *hashTable) grow(times float64) {
+	const most = 8 // the estimate of a table's rows may be far too high
+	if more := min(times*1.1, most) - 1; more > 0 {
+		h.data = slices.Grow(h.data, int(more*float64(len(h.data))))
+		h.entries = slices.Grow(h.entries, int(more*float64(len(h.entries))))
+	}
+}
+
+// trimmed gives back the room of a list beyond the quarter that is counted for it.
+func trimmed[T any](list []T) []T {
+	if cap(list) > len(list)*5/4 {
+		return slices.Clone(list)
+	}
+	return list
+}
+
 // link fills the buckets, so that each has its rows in the order of the key.
 func (h *hashTable) link() {
 	h.buckets = make([]uint32, 1<<bits.Len(uint(len(h.entries))))
@@ -179,7 +196,7 @@ func (c *cursor) build(rows *engine.Cursor, r *engine.Range, whole bool) (h *has
 		h.keys = map[uint32][]byte{}
 	}
 	values, scanned, passed := make([]value.Value, len(p.terms)), 0.0, 0
-	for err = rows.Start(r, false); err == nil && rows.Valid(); passed, err = rows.NextBut(p.unwanted) {
+	for err = rows.Start(r, false); err == nil && rows.Valid(); passed, err = rows.NextBut(p.sieve) {
 		// The estimate of the table's rows may be far too low.
 		if scanned += float64(1 + passed); whole && (c.run.hashBytes+h.bytes > hashBytes || !p.hashed && scanned > 4*max(c.lookups.spent, p.tableRows*hashWeight)) {
 			c.run.rowsRead = counted
@@ -204,6 +221,9 @@ func (c *cursor) build(rows *engine.Cursor, r *engine.Range, whole bool) (h *has
 			}
 			continue
 		}
+		if len(h.entries) == cap(h.entries) && len(r.Equal) == 0 {
+			h.grow(min(p.tableRows/scanned, float64(hashBytes-c.run.hashBytes)/float64(h.bytes+1)))
+		}
 		before := len(h.data)
 		for _, column := range h.columns {
 			if h.data, err = rows.AppendValue(h.data, column); err != nil {
@@ -217,6 +237,7 @@ func (c *cursor) build(rows *engine.Cursor, r *engine.Range, whole bool) (h *has
 			return nil, err
 		}
 	}
+	h.data, h.entries = trimmed(h.data), trimmed(h.entries)
 	h.link()
 	c.run.hashBytes += h.bytes
 	return h, err

@@ -98,9 +98,9 @@ type plan struct {
 	hashed bool
 	sorts  bool // SQLite relies on the order of its key or index
 
-	checks   []check                   // of the rows that the terms find
-	unwanted func(*engine.Cursor) bool // reports whether a row fails one that isn't a pattern; may be nil
-	used     []int                     // the columns that the statement reads
+	checks []check       // of the rows that the terms find
+	sieve  *engine.Sieve // for some of them; may be nil
+	used   []int         // the columns that the statement reads
 	// repeats means that a hash table could answer instead of the store (hash.go).
 	repeats   bool
 	tableRows float64
@@ -150,7 +150,7 @@ func (t *table) BestIndex(info *sqlite3.IndexInfo) error {
 			info.ConstraintUsage[c.constraint].ArgvIndex = len(best.terms) + len(best.checks)
 		}
 	}
-	best.unwanted = unwanted(best.checks)
+	best.sieve = t.sieve(best.checks)
 	for i, term := range best.terms {
 		info.ConstraintUsage[term.constraint].ArgvIndex = i + 1
 		if term.op == in {

@@ -255,6 +255,22 @@ func TestAJoinWhoseRowsDontFitInMemoryReadsThemFromTheStore(t *testing.T) {
 	}
 }
 
+// Without a join, the planner assumes a million rows.
+func TestAHashTableKeepsNoRoomForRowsThatDontExist(t *testing.T) {
+	const count = 600
+	g := tradeGroup(t, []*tradeTable{filled("t", "id int, n int", "id", count, func(i int) []any { return []any{i, i / 2} })}, false)
+	rows := must(g.pool.Query(g.view, &Request{Text: "select sum((select count(*) from t b where b.n = a.id)) from t a"}, Options{}))
+	defer rows.Close()
+	if !rows.Next() || rows.Values()[0].Int() != count || len(rows.run.lookups) != 1 {
+		t.Fatal(rows.Values(), rows.Err(), rows.run.lookups)
+	}
+	for _, l := range rows.run.lookups {
+		if h := l.hashed; cap(h.entries) > count*5/4 || cap(h.data) > len(h.data)*5/4 {
+			t.Errorf("%d rows of %d bytes have room for %d and %d", count, len(h.data), cap(h.entries), cap(h.data))
+		}
+	}
+}
+
 func TestASampleEstimatesRowsAndValues(t *testing.T) {
 	const count = 6000
 	g := tradeGroup(t, []*tradeTable{
