@@ -13,6 +13,7 @@ import (
 	"lockstep/router/api"
 	"lockstep/router/jobs"
 	"lockstep/router/node/catalog"
+	"lockstep/router/node/monitor"
 	"lockstep/router/node/placer"
 	"lockstep/router/node/remote"
 	"lockstep/txlog"
@@ -152,6 +153,7 @@ func (wl *Runner) beginRun(ctx context.Context, group, name string) (api.TaskRun
 		}
 	}
 	var last error = &api.Problem{Code: "no_primary", Group: group, Detail: "no node with a copy of the group is known"}
+	inDoubt := false // a node may have begun the run without answering
 	for _, id := range order {
 		var run api.TaskRun
 		if id == wl.Self.ID {
@@ -161,14 +163,18 @@ func (wl *Runner) beginRun(ctx context.Context, group, name string) (api.TaskRun
 		}
 		p, known := errors.AsType[*api.Problem](err)
 		switch {
-		case err == nil || known && (p.Code == "outcome_unknown" || ctx.Err() != nil):
+		case err == nil || known && (p.Code == "outcome_unknown" || ctx.Err() != nil && !inDoubt):
 			return run, err
 		case ctx.Err() != nil:
 			return run, runInDoubt(group)
 		case !known:
+			inDoubt = inDoubt || id != wl.Self.ID && !monitor.NotSent(err)
 			err = &api.Problem{Code: "behind", Group: group, Detail: fmt.Sprintf("the node %s does not answer: %v", cat.NodeName(id), err)}
 		}
 		last = err
+	}
+	if inDoubt {
+		last = runInDoubt(group)
 	}
 	return api.TaskRun{}, last
 }

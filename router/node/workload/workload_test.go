@@ -30,6 +30,9 @@ func TestARunTriesTheHolderFirstAndThePrimaryLast(t *testing.T) {
 	if err == nil || !slices.Equal(peers.asked, []txlog.NodeID{4, 3, 2}) {
 		t.Errorf("asked %v with error %v, want 4, 3, 2 and an error", peers.asked, err)
 	}
+	if p, ok := errors.AsType[*api.Problem](err); !ok || p.Code != "outcome_unknown" {
+		t.Errorf("the nodes may have got the question, but the error is %v", err)
+	}
 }
 
 // An error would make the client start another run.
