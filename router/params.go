@@ -53,7 +53,7 @@ func withConsistency(more ...Param) []Param {
 		Number("min_revision", 0, math.MaxUint64), Number("max_lag_ms", 0, math.MaxInt64))
 }
 
-// WithFreshness is withConsistency for what has no earlier revisions.
+// WithFreshness adds the parameters that say how fresh a read must be, except at_revision.
 func WithFreshness(more ...Param) []Param {
 	return slices.DeleteFunc(withConsistency(more...), func(p Param) bool { return p.name == paramAtRevision })
 }

@@ -38,7 +38,7 @@ type Overrides struct {
 	AloneWait time.Duration
 	// MajorityWait replaces timing.MajorityWait unless it is 0, where a recovery checks that the majority is gone.
 	MajorityWait time.Duration
-	// MaxSleep replaces due.MaxSleep unless it is 0, so that a node soon notices a jump of Wall.
+	// MaxSleep shortens due.MaxSleep unless it is 0, so that a node soon notices a jump of Wall.
 	MaxSleep time.Duration
 	// NoSuccessor reports that the whole cluster is stopping. A node then hands over neither groups nor
 	// tasks, for which the last nodes would wait in vain.

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"cmp"
+
 	"lockstep/engine"
 	"lockstep/engine/access"
 	"lockstep/engine/lang"

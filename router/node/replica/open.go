@@ -88,7 +88,7 @@ func (rs *Set) Start(name string, cfg txlog.GroupConfig) (*Replica, error) {
 	})
 	if _, err := c.State.Open(nil); err != nil {
 		if errors.Is(err, store.ErrLocked) { // the replica before this one may still be closing
-			rs.Self.Log.Warn("a copy's folder is still locked; retrying", "group", name, "error", err)
+			rs.Self.Log.Warn("a copy's folder is locked", "group", name, "error", err)
 		} else {
 			rs.Self.Fatal(err) // trying again would not help
 		}

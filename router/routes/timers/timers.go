@@ -131,7 +131,7 @@ func execute(rq *router.Request, typed program.Typed) (revision uint64, p *api.P
 	if p != nil {
 		return 0, p
 	}
-	// The path can't identify the request: its normal form is the same for the ids a/b and a//b.
+	// Recorded outcomes have this fingerprint, so it can't become that of NewOperation.
 	op := &router.Operation{Key: key, Fingerprint: typed.Fingerprint(), Build: func(c router.Catalog) (program.Typed, *api.Problem) {
 		timers, ok := c.(Catalog)
 		if !ok {
