@@ -51,8 +51,11 @@ func firstColumn(src []byte) (at int, horizon ColumnID, err error) {
 	return at, horizon, nil
 }
 
+// null is the binary form of null. It is read-only.
+var null = value.AppendBinary(nil, value.Value{})
+
 // Peek returns the binary form of one column faster than Columns does. It returns nil if the row
-// lacks the column, but also if the row is damaged or unusual.
+// is older than the column, damaged or unusual.
 func Peek(src []byte, id ColumnID) []byte {
 	at, horizon, err := firstColumn(src)
 	if err != nil || id > horizon {
@@ -60,18 +63,21 @@ func Peek(src []byte, id ColumnID) []byte {
 	}
 	for last := ColumnID(0); at+1 < len(src) && src[at]-1 < 0x7f; { // a step of one byte
 		if last, at = last+ColumnID(src[at]), at+1; last > id {
-			break
+			return null
 		}
 		length := value.LengthByTag(src[at])
 		if length == 0 {
 			if length, err = value.Length(src[at:]); err != nil {
-				break
+				return nil
 			}
 		}
 		if last == id && at+length <= len(src) {
 			return src[at : at+length]
 		}
 		at += length
+	}
+	if at == len(src) {
+		return null
 	}
 	return nil
 }

@@ -36,13 +36,16 @@ func TestColumnsReadWhatDecodeReads(t *testing.T) {
 				t.Errorf("column %d of %x: %#v, %v, want %#v", id, row, got, err, want[0])
 			}
 			// Peek gives up at the long step to column 200.
-			if encoded, _ := c.Encoded(id); id < 200 && !bytes.Equal(Peek(row, id), encoded) || id >= 200 && Peek(row, id) != nil {
+			if got := Peek(row, id); id < 200 && !bytes.Equal(got, value.AppendBinary(nil, want[0])) || id >= 200 && got != nil {
 				t.Errorf("a peek at column %d of %x: %x", id, row, Peek(row, id))
 			}
 		}
 	}
+	if got := Peek(Append(nil, 1, []ColumnID{1, 2}, []value.Value{value.OfInt(7), {}}), 2); !bytes.Equal(got, null) {
+		t.Errorf("a peek at a last column that is null: %x", got)
+	}
 	for end := range len(late) {
-		if got := Peek(late[:end:end], 5); got != nil && !bytes.Equal(got, Peek(late, 5)) {
+		if got := Peek(late[:end:end], 5); got != nil && !bytes.Equal(got, null) && !bytes.Equal(got, Peek(late, 5)) {
 			t.Errorf("a peek at the first %d bytes: %x", end, got)
 		}
 		if c.Open(late[:end]) != nil {

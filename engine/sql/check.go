@@ -77,11 +77,11 @@ func (c *check) allowsText(r *run, text []byte) bool {
 func (t *table) sieve(checks []check) *engine.Sieve {
 	var best []check
 	for _, first := range checks {
-		same := slices.DeleteFunc(slices.Clone(checks), func(c check) bool {
+		ofColumn := slices.DeleteFunc(slices.Clone(checks), func(c check) bool {
 			return c.column != first.column || c.column == t.RevisionIndex() || c.op == like || c.op == glob
 		})
-		if narrowing(same) > narrowing(best) {
-			best = same
+		if narrowing(ofColumn) > narrowing(best) {
+			best = ofColumn
 		}
 	}
 	if len(best) == 0 {
@@ -105,7 +105,7 @@ func (t *table) sieve(checks []check) *engine.Sieve {
 // narrowing counts an equality as two limits.
 func narrowing(checks []check) (limits int) {
 	for _, c := range checks {
-		if limits++; c.op != atLeast && c.op != atMost {
+		if limits++; c.op == equal || c.op == same {
 			limits++
 		}
 	}

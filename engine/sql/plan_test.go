@@ -340,7 +340,7 @@ func TestAScanCountsTheRowsThatItPassesOver(t *testing.T) {
 			return []any{i, fmt.Sprint(slices.Contains(wanted, i)), fmt.Sprint("text ", i)}
 		}),
 	}, false)
-	const text = "select id from note where kind = 'true' and text like 'text%' and text = 'text ' || id"
+	const text = "select id from note where _revision >= 1 and kind = 'true' and text like 'text%' and text = 'text ' || id"
 	if got, _, err := g.query(&Request{Text: text}, Options{MaxRows: count}); fmt.Sprint(got) != "[[0] [1] [65] [131] [132] [500] [998]]" {
 		t.Error(got, err)
 	}
