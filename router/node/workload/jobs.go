@@ -197,6 +197,8 @@ func (wl *Runner) beginHere(ctx context.Context, group, name string) (api.TaskRu
 	run, err := wl.jobs.Start(ctx, jobs.Key{Group: group, Task: name}, jobs.ByRequest)
 	if err != nil && ctx.Err() != nil {
 		err = runInDoubt(group)
+	} else if err != nil { // as a problem, so that another node can tell it from a lost answer
+		err = &api.Problem{Code: "behind", Group: group, Detail: "the node " + wl.Self.Config.Name + " can't begin the run: " + err.Error()}
 	}
 	return run, err
 }

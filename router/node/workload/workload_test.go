@@ -1,6 +1,7 @@
 package workload
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -16,6 +17,7 @@ import (
 	"lockstep/router/node/remote"
 	"lockstep/router/node/replica"
 	"lockstep/txlog"
+	"lockstep/txlog/peer"
 )
 
 func TestARunTriesTheHolderFirstAndThePrimaryLast(t *testing.T) {
@@ -32,6 +34,11 @@ func TestARunTriesTheHolderFirstAndThePrimaryLast(t *testing.T) {
 	}
 	if p, ok := errors.AsType[*api.Problem](err); !ok || p.Code != "outcome_unknown" {
 		t.Errorf("the nodes may have got the question, but the error is %v", err)
+	}
+	peers.failure = peer.ErrUnknownNode
+	_, err = wl.RunTask(t.Context(), "bank", "verify", false)
+	if p, ok := errors.AsType[*api.Problem](err); !ok || p.Code != "behind" {
+		t.Errorf("no node has got the question, but the error is %v", err)
 	}
 }
 
@@ -91,6 +98,7 @@ type cluster struct {
 	Placer
 	holder, primary string
 	starts          bool // a node starts a run if it is asked
+	failure         error
 	asked           []txlog.NodeID
 }
 
@@ -111,7 +119,7 @@ func (c *cluster) AskGroup(_ context.Context, _ string, q remote.Question, into 
 
 func (c *cluster) AskNode(_ context.Context, at txlog.NodeID, _ remote.Question, into any) error {
 	if c.asked = append(c.asked, at); !c.starts {
-		return errors.New("down")
+		return cmp.Or(c.failure, errors.New("down"))
 	}
 	into.(*api.TaskRun).Status = jobs.Running
 	return nil
