@@ -147,7 +147,7 @@ func TestReadsLeaveWithoutPrimary(t *testing.T) {
 func TestNoReadIsServedByAnOlderRound(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		rapid.SyncTest(t, func(t *rapid.T) { // real timers are too coarse for these delays
-			defer func() { <-time.After(time.Second) }() // late rounds end
+			defer func() { <-time.After(time.Second) }()                              // late rounds end
 			delays := rapid.SliceOfN(rapid.IntRange(0, 6000), 8, 8).Draw(t, "delays") // beyond ten ticks, so that rounds overlap
 			fails := rapid.SliceOfN(rapid.Bool(), 8, 8).Draw(t, "fails")
 			ctx, cancel := context.WithCancel(context.Background())
