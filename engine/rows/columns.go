@@ -62,7 +62,9 @@ func Peek(src []byte, id ColumnID) []byte {
 		return nil
 	}
 	for last := ColumnID(0); at+1 < len(src) && src[at]-1 < 0x7f; { // a step of one byte
-		if last, at = last+ColumnID(src[at]), at+1; last > id {
+		if last, at = last+ColumnID(src[at]), at+1; last > horizon {
+			return nil
+		} else if last > id {
 			return null
 		}
 		length := value.LengthByTag(src[at])

@@ -44,8 +44,11 @@ func TestColumnsReadWhatDecodeReads(t *testing.T) {
 	if got := Peek(Append(nil, 1, []ColumnID{1, 2}, []value.Value{value.OfInt(7), {}}), 2); !bytes.Equal(got, null) {
 		t.Errorf("a peek at a last column that is null: %x", got)
 	}
+	if got := Peek(Append(nil, 1, []ColumnID{1}, []value.Value{value.OfInt(7)}), 2); got != nil {
+		t.Errorf("a peek at a column that is newer than the row: %x", got)
+	}
 	for end := range len(late) {
-		if got := Peek(late[:end:end], 5); got != nil && !bytes.Equal(got, null) && !bytes.Equal(got, Peek(late, 5)) {
+		if got := Peek(late[:end:end], 5); got != nil && (c.Open(late[:end]) != nil || !readsAs(&c, 5, got)) {
 			t.Errorf("a peek at the first %d bytes: %x", end, got)
 		}
 		if c.Open(late[:end]) != nil {
@@ -55,4 +58,9 @@ func TestColumnsReadWhatDecodeReads(t *testing.T) {
 			t.Errorf("the first %d bytes have the last column: %#v", end, got)
 		}
 	}
+}
+
+func readsAs(c *Columns, id ColumnID, encoded []byte) bool {
+	v, err := c.Value(id, value.OfString("fill"))
+	return err == nil && bytes.Equal(encoded, value.AppendBinary(nil, v))
 }
