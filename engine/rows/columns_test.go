@@ -47,6 +47,11 @@ func TestColumnsReadWhatDecodeReads(t *testing.T) {
 	if got := Peek(Append(nil, 1, []ColumnID{1}, []value.Value{value.OfInt(7)}), 2); got != nil {
 		t.Errorf("a peek at a column that is newer than the row: %x", got)
 	}
+	damaged := Append(nil, 1, []ColumnID{1, 2}, []value.Value{{}, value.OfInt(7)})
+	damaged[3]++ // the first step now leads beyond the horizon
+	if got := Peek(damaged, 1); got != nil {
+		t.Errorf("a peek at a row with a damaged step: %x", got)
+	}
 	for end := range len(late) {
 		if got := Peek(late[:end:end], 5); got != nil && (c.Open(late[:end]) != nil || !readsAs(&c, 5, got)) {
 			t.Errorf("a peek at the first %d bytes: %x", end, got)
