@@ -89,7 +89,7 @@ func TestLargeHeadsAreNotTaken(t *testing.T) {
 // Profiles and the log are only served at the loopback debug address (--debug), whatever the
 // caller's role.
 func TestNoDebuggingWhereClientsAreServed(t *testing.T) {
-	ask := limitedCaller(t, callers.Limits{})
+	ask := limitedCaller(t, newBank(t), callers.Limits{})
 	for _, path := range []string{"/debug/pprof/", "/debug/pprof/heap", "/debug/pprof/cmdline", "/debug/vars", "/log", "/level", "/v1/debug"} {
 		if rs, text := ask("GET", path, "", nil); rs.StatusCode != 404 {
 			t.Errorf("%s: %d %.100s", path, rs.StatusCode, text)

@@ -14,11 +14,11 @@ import (
 
 // limitedCaller starts a node whose only caller, till, has the limits l. The returned function sends
 // requests as till.
-func limitedCaller(t *testing.T, l callers.Limits) func(method, path, kind string, body io.Reader) (*http.Response, string) {
+func limitedCaller(t *testing.T, bank *fakeGroup, l callers.Limits) func(method, path, kind string, body io.Reader) (*http.Response, string) {
 	t.Helper()
 	secret, id, hash := callers.NewSecret()
 	directory := callers.NewDirectory(true, []callers.Token{{ID: id, Name: "till", Hash: hash, Limits: l, Grants: []callers.Grant{{Role: "operator", Group: "*"}, {Role: "writer", Group: "*"}}}}, nil)
-	_, address := startLoopback(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": newBank(t)}}, func(c *Config) { c.Callers = fakeCallers{directory: directory} })
+	_, address := startLoopback(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": bank}}, func(c *Config) { c.Callers = fakeCallers{directory: directory} })
 	return func(method, path, kind string, body io.Reader) (*http.Response, string) {
 		rq, err := http.NewRequest(method, "http://"+address+path, body)
 		if err != nil {
@@ -43,7 +43,7 @@ const oneTransfer = `{"procedure":"transfer","params":{"from":"alice","to":"bob"
 
 // A caller over its rate gets Retry-After. Its stream lines are slowed down, and none is lost.
 func TestCallerRateLimit(t *testing.T) {
-	ask := limitedCaller(t, callers.Limits{Rate: 5})
+	ask := limitedCaller(t, newBank(t), callers.Limits{Rate: 5})
 	began := time.Now()
 	rs, text := ask("POST", transactionsPath, "application/x-ndjson", strings.NewReader(strings.Repeat(oneTransfer+"\n", 8)))
 	if took := time.Since(began); rs.StatusCode != 200 || strings.Count(text, `"committed"`) != 8 || took < 700*time.Millisecond {
@@ -61,7 +61,7 @@ func TestCallerRateLimit(t *testing.T) {
 
 // The problem names the limit, the caller and the fix.
 func TestCallerSizeLimit(t *testing.T) {
-	ask := limitedCaller(t, callers.Limits{MaxBytes: 100})
+	ask := limitedCaller(t, newBank(t), callers.Limits{MaxBytes: 100})
 	long := strings.Replace(oneTransfer, `"amount"`, strings.Repeat(" ", 100)+`"amount"`, 1)
 	for _, c := range []struct {
 		kind, body string
@@ -83,21 +83,23 @@ func TestCallerSizeLimit(t *testing.T) {
 
 // An open stream counts as one request in flight.
 func TestCallerConcurrencyLimit(t *testing.T) {
-	ask := limitedCaller(t, callers.Limits{Concurrency: 1})
+	bank := newBank(t)
+	ask := limitedCaller(t, bank, callers.Limits{Concurrency: 1})
 	body, lines := io.Pipe()
 	over := make(chan string, 1)
 	go func() {
 		_, text := ask("POST", transactionsPath, "application/x-ndjson", body)
 		over <- text
 	}()
-	fmt.Fprintln(lines, oneTransfer) // once this is read, the stream is being served
-	var rs *http.Response
-	var text string
-	wait.Until(t, "a second request is refused", func() (string, bool) {
-		rs, text = ask("GET", "/v1/status", "", nil)
-		return rs.Status + " " + text, rs.StatusCode == 429
+	fmt.Fprintln(lines, oneTransfer)
+	// A request that overtook the stream would take its place.
+	wait.Until(t, "the stream is being served", func() (any, bool) {
+		bank.mu.Lock()
+		defer bank.mu.Unlock()
+		return bank.submitted, bank.submitted == 1
 	})
-	if !strings.Contains(text, `"limit":"concurrency","caller":"till"`) || rs.Header.Get("Retry-After") != "1" {
+	rs, text := ask("GET", "/v1/status", "", nil)
+	if rs.StatusCode != 429 || !strings.Contains(text, `"limit":"concurrency","caller":"till"`) || rs.Header.Get("Retry-After") != "1" {
 		t.Errorf("%v %s", rs.Header, text)
 	}
 	_ = lines.Close()
@@ -114,7 +116,7 @@ func TestCallerConcurrencyLimit(t *testing.T) {
 }
 
 func TestCallerCostLimit(t *testing.T) {
-	ask := limitedCaller(t, callers.Limits{Cost: 10})
+	ask := limitedCaller(t, newBank(t), callers.Limits{Cost: 10})
 	query := func() (*http.Response, string) {
 		return ask("POST", "/v1/groups/bank/query", "application/json", strings.NewReader(`{"steps": [], "return": "1"}`))
 	}
