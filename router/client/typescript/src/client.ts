@@ -32,6 +32,8 @@ export interface ClientOptions {
   headers?: HeaderSource;
   /** Compresses large bodies and asks for compressed answers. Nodes of earlier versions refuse such bodies. */
   compression?: "gzip";
+  /** Whether concurrent transactions share requests; true by default. */
+  batches?: boolean;
   /** Is told of each failed attempt that will be repeated. */
   onRetry?: (server: string, error: unknown) => void;
   /** Sends the requests instead of the runtime's own means, for example through a proxy. */
@@ -49,6 +51,7 @@ const clientNames = [
   "shortcutPatience",
   "headers",
   "compression",
+  "batches",
   "onRetry",
   "fetch",
 ];
@@ -83,23 +86,26 @@ export class Client {
     if (!options?.servers?.length)
       throw new TypeError('name at least one node: new Client({ servers: ["127.0.0.1:7400"] })');
     check(options, clientNames);
-    const { servers, tls, compression } = options;
+    const { servers, tls, compression, batches = true } = options;
     check(tls ?? {}, ["ca", "cert", "key"]);
     if (!tls?.cert !== !tls?.key) throw new TypeError("give both tls.cert and tls.key, or neither");
     if (compression !== undefined && compression !== "gzip") throw new TypeError('the only compression is "gzip"');
+    if (typeof batches !== "boolean") throw new TypeError("the option batches must be true or false");
     const urls = (typeof servers === "string" ? servers.split(",") : servers).map((server) =>
       baseUrl(server, tls ? "https" : "http"),
     );
     const tokens = new Tokens(options.token);
     const transport = options.fetch ? new FetchTransport(tls, options.fetch) : this.createTransport(tls);
-    this.#cluster = new Cluster(urls, new Wire(transport, tokens, options.headers, compression !== undefined), {
+    const wire = new Wire(transport, tokens, options.headers, compression !== undefined);
+    const patience = {
       timeout: options.timeout ?? 30_000,
       attemptTimeout: options.attemptTimeout ?? 5000,
       dialPatience: options.dialPatience ?? 2000,
       quorumPatience: options.quorumPatience ?? Infinity,
       shortcutPatience: options.shortcutPatience ?? 200,
       onRetry: options.onRetry && new Listener("onRetry", options.onRetry).tell,
-    });
+    };
+    this.#cluster = new Cluster(urls, wire, patience, batches);
   }
 
   protected createTransport(tls: TlsOptions | undefined): Transport {

@@ -1,7 +1,8 @@
-import { cancelled, excerpt, LockstepError, parseObject } from "./errors.js";
+import { Batches } from "./batches.js";
+import { cancelled, excerpt, LockstepError } from "./errors.js";
 import type { CallOptions } from "./options.js";
 import { Primaries } from "./primaries.js";
-import type { Reply } from "./reply.js";
+import type { Reply, Whole } from "./reply.js";
 import { now, Scope, sleep } from "./time.js";
 import { Tries } from "./tries.js";
 import { ndjson, type Request, type Wire } from "./wire.js";
@@ -47,19 +48,24 @@ export interface Patience {
   onRetry?: (server: string, error: unknown) => void;
 }
 
-type Attempt<T> = (server: string, left: number, signal: AbortSignal | undefined) => Promise<T>;
+/** left is the time of the whole call. The attempt ends after most, but the server isn't told that. */
+type Attempt<T> = (server: string, left: number, most: number, tries: Tries) => Promise<T>;
 
 /** Repeats a request on one server after another, until there is an answer or the time is up. */
 export class Cluster {
   readonly #primaries = new Primaries();
   readonly #closed = new Scope();
+  readonly #batches: Batches | undefined;
   #current = 0;
 
   constructor(
     readonly servers: readonly string[],
     readonly wire: Wire,
     readonly patience: Patience,
-  ) {}
+    batches: boolean,
+  ) {
+    this.#batches = batches ? new Batches(wire, this.#closed.signal) : undefined;
+  }
 
   /** The server that answered last. */
   get current(): string {
@@ -79,14 +85,18 @@ export class Cluster {
   /** Returns a whole answer. With anyType, one that doesn't claim to be JSON is returned as text. */
   async fetch<T>(call: Call, options: CallOptions, anyType = false): Promise<Answer<T>> {
     const request = await this.wire.prepare(call, options.headers);
-    return this.#repeat(call, options, async (server, left, signal) => {
+    const { batchPath } = call;
+    let batches = this.#batches;
+    return await this.#repeat(call, options, async (server, left, most, tries) => {
       const asked = Math.min(askedTime(left), this.#attemptLimit(call));
-      const reply = await this.wire.send(server, request, asked + answerGrace, asked, signal);
-      const text = await reply.text();
-      checkRevision(call, reply);
-      if (call.group !== undefined) this.#learnPrimary(call.group, reply);
-      const plain = anyType && !reply.header("content-type")?.startsWith("application/json");
-      return { body: (plain ? text : readBody(call, text, reply)) as T, status: reply.status, header: reply.header };
+      const limit = Math.min(asked + answerGrace, most);
+      const carrier = batchPath === undefined ? undefined : batches?.carrier(batchPath, tries);
+      batches = undefined; // only the first attempt may share a request
+      const answer = await this.wire.fetch(server, request, limit, asked, options.signal, carrier);
+      checkRevision(call, answer);
+      if (call.group !== undefined) this.#learnPrimary(call.group, answer);
+      const plain = anyType && !answer.header("content-type")?.startsWith("application/json");
+      return { body: (plain ? answer.text : bodyOf(call, answer)) as T, status: answer.status, header: answer.header };
     });
   }
 
@@ -94,11 +104,11 @@ export class Cluster {
   async open(call: Call, options: CallOptions): Promise<Reply> {
     const headers = call.content ? call.headers : { accept: ndjson };
     const request = await this.wire.prepare({ ...call, headers }, options.headers);
-    return this.#repeat(call, options, async (server, remaining, signal) => {
+    return this.#repeat(call, options, async (server, remaining, most) => {
       const left = call.unlimited ? Infinity : remaining;
       const asked = call.long && left < Infinity ? askedTime(left) : Infinity;
-      const limit = Math.min(left + (call.wait ?? 0), this.#attemptLimit(call));
-      const reply = await this.wire.send(server, request, limit, asked, signal);
+      const limit = Math.min(left + (call.wait ?? 0), this.#attemptLimit(call), most);
+      const reply = await this.wire.send(server, request, limit, asked, options.signal);
       try {
         checkRevision(call, reply);
         if (!call.content && !reply.header("content-type")?.startsWith(ndjson)) throw outdated(reply, "this stream");
@@ -112,11 +122,12 @@ export class Cluster {
 
   /** Throws if the client was closed. */
   checkOpen(outcome: "unknown" | "not_applied" = "not_applied", id?: string): void {
-    if (this.#closed.signal.aborted) throw cancelled(this.#closed.signal, outcome, id);
+    if (this.#closed.aborted) throw cancelled(this.#closed.signal, outcome, id);
   }
 
   close(): void {
     this.#closed.abort(new Error("the client was closed"));
+    this.#batches?.close();
     this.wire.close();
   }
 
@@ -147,7 +158,7 @@ export class Cluster {
       const server = this.#server(n);
       let error: unknown;
       try {
-        const answer = await attempt(server, left(), signal);
+        const answer = await attempt(server, left(), Infinity, tries);
         this.#current = n % this.servers.length;
         return answer;
       } catch (caught) {
@@ -183,9 +194,8 @@ export class Cluster {
     const { shortcutPatience } = this.patience;
     const server = group === undefined ? undefined : this.#primaries.of(group);
     if (group === undefined || !server || server === this.current || left < 2 * shortcutPatience) return undefined;
-    const brief = new Scope(signal).limit(shortcutPatience);
     try {
-      const answer = await attempt(server, left, brief.signal);
+      const answer = await attempt(server, left, shortcutPatience, tries);
       this.#primaries.tried(server, true);
       return answer;
     } catch (error) {
@@ -197,8 +207,6 @@ export class Cluster {
       if (!again) throw tries.failure();
       this.#retrying(tries, server, error);
       return undefined;
-    } finally {
-      brief.close();
     }
   }
 
@@ -214,13 +222,10 @@ export class Cluster {
   }
 
   /** Only configured addresses count, so a client never bypasses its proxy or sends its token elsewhere. */
-  #learnPrimary(group: string, reply: Reply): void {
+  #learnPrimary(group: string, reply: Whole): void {
     const address = reply.header("lockstep-primary")?.toLowerCase();
     if (!address && reply.server === this.#primaries.of(group)) return;
-    this.#primaries.set(
-      group,
-      this.servers.find((server) => server.endsWith(`://${address}`)),
-    );
+    this.#primaries.set(group, address ? this.servers.find((server) => server.endsWith(`://${address}`)) : undefined);
   }
 
   #attemptLimit(call: Call): number {
@@ -236,19 +241,19 @@ function askedTime(left: number): number {
   return Math.min(Math.max(left - Math.min(answerGrace, left / 10), 1), longestAsked);
 }
 
-function readBody(call: Call, text: string, reply: Reply): unknown {
-  const body = parseObject(text);
+function bodyOf(call: Call, { server, status, text, body }: Whole): unknown {
   if (body && (call.valid?.(body) ?? true)) return body;
-  throw new Error(`${reply.server} answered ${reply.status} with something unexpected: ${excerpt(text)}`);
+  throw new Error(`${server} answered ${status} with something unexpected: ${excerpt(text)}`);
 }
 
 /** Earlier versions ignore at_revision and answer with the present state. */
-function checkRevision(call: Call, reply: Reply): void {
+function checkRevision(call: Call, reply: Reply | Whole): void {
   const wanted = call.query?.at_revision;
-  if (wanted && reply.revision && reply.revision !== Number(wanted)) throw outdated(reply, "at_revision");
+  const revision = wanted && Number(reply.header("lockstep-revision"));
+  if (revision && revision !== Number(wanted)) throw outdated(reply, "at_revision");
 }
 
-function outdated(reply: Reply, feature: string): LockstepError {
+function outdated(reply: Reply | Whole, feature: string): LockstepError {
   const detail = `the node runs an earlier version without ${feature}: upgrade it first`;
   const problem = { code: "not_implemented", outcome: "not_applied", retryable: false, status: 501, detail } as const;
   return new LockstepError(problem, { server: reply.server });

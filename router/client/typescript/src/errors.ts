@@ -111,8 +111,13 @@ export function settled(error: LockstepError, id: string | undefined, doubt: boo
 const longestAdvice = 7 * 24 * 3600_000;
 
 /** Reads a problem. Any other answer, for example a proxy's, has an unknown outcome. */
-export function problemOf(text: string, server: string, status?: number, retryAfterHeader?: string): LockstepError {
-  const doc = parseObject(text) ?? {};
+export function problemOf(
+  text: string,
+  server: string,
+  status?: number,
+  retryAfterHeader?: string,
+  doc = parseObject(text) ?? {},
+): LockstepError {
   const advice = Number(doc.retry_after_ms) > 0 ? Number(doc.retry_after_ms) : headerAdvice(retryAfterHeader ?? "");
   const origin = { server, retryAfter: Math.min(advice, longestAdvice) };
   if (typeof doc.code !== "string" || !doc.code || (status === 429 && !doc.outcome && !doc.retryable)) {

@@ -66,6 +66,7 @@ export class Group {
   readonly files: Files;
   readonly #cluster: Cluster;
   readonly #columns: Columns;
+  #routes: { single: string; batch: string } | undefined;
 
   constructor(cluster: Cluster, name: string) {
     this.#cluster = cluster;
@@ -86,17 +87,20 @@ export class Group {
   async transact<T = unknown>(document: Transaction, options: TransactOptions = {}): Promise<Outcome<T>> {
     check(options, writeNames, "shape", "paramShape");
     const { id, body } = identified(encoded(document, options), options.id);
+    this.#routes ??= { single: this.#path("transactions"), batch: this.#path("batch") };
     const call = {
       method: "POST",
-      path: this.#path("transactions"),
+      path: this.#routes.single,
+      batchPath: this.#routes.batch,
       body,
       id,
       group: this.name,
       write: true,
       valid: isOutcome,
     };
-    const outcome = await this.#cluster.json<Outcome>(call, options);
-    return { ...outcome, result: shaped<T>(options.shape, outcome.result ?? null, id) };
+    const { body: outcome } = await this.#cluster.fetch<Outcome<T>>(call, options);
+    outcome.result = shaped<T>(options.shape, outcome.result ?? null, id);
+    return outcome;
   }
 
   /** Looks up an id. The error unknown_transaction doesn't settle it: only sending the document again does. */

@@ -53,6 +53,28 @@ function objectOf(items: unknown[]): object {
  * JSON.stringify would silently change, such as NaN or a Map.
  */
 export function stringify(value: unknown, place = ""): string {
+  return isPlain(value) ? JSON.stringify(value) : write(value, place);
+}
+
+/** Reports whether JSON.stringify, which is much faster, gives the same text as write. */
+function isPlain(value: unknown): boolean {
+  if (typeof value === "number") return Math.abs(value) <= Number.MAX_SAFE_INTEGER;
+  if (typeof value !== "object") return typeof value === "string" || typeof value === "boolean";
+  if (value === null) return true;
+  if ("toJSON" in value) return false;
+  if (Array.isArray(value)) {
+    for (const item of value) if (!isPlain(item)) return false;
+    return true;
+  }
+  if (Object.getPrototypeOf(value) !== Object.prototype) return false;
+  for (const name in value) {
+    const member = (value as Record<string, unknown>)[name];
+    if (member !== undefined && !isPlain(member)) return false;
+  }
+  return true;
+}
+
+function write(value: unknown, place: string): string {
   const refuse = (why: string) => new TypeError(`${place || "the value"} ${why}`);
   switch (typeof value) {
     case "string":
@@ -75,13 +97,13 @@ export function stringify(value: unknown, place = ""): string {
   if (value === null) return "null";
   if (value instanceof Uint8Array) return `"${toBase64(value)}"`;
   if (value instanceof Date && Number.isNaN(value.getTime())) throw refuse("is an invalid Date");
-  if (Array.isArray(value)) return `[${Array.from(value, (item, i) => stringify(item, `${place}[${i}]`)).join(",")}]`;
-  if ("toJSON" in value && typeof value.toJSON === "function") return stringify(value.toJSON(), place);
+  if (Array.isArray(value)) return `[${Array.from(value, (item, i) => write(item, `${place}[${i}]`)).join(",")}]`;
+  if ("toJSON" in value && typeof value.toJSON === "function") return write(value.toJSON(), place);
   const kind = Object.prototype.toString.call(value).slice(8, -1);
   if (kind !== "Object") throw refuse(`is a ${kind}: use a plain object, an array or a Uint8Array`);
   const members = Object.entries(value)
     .filter(([, member]) => member !== undefined)
-    .map(([name, member]) => `${JSON.stringify(name)}:${stringify(member, place ? `${place}.${name}` : name)}`);
+    .map(([name, member]) => `${JSON.stringify(name)}:${write(member, place ? `${place}.${name}` : name)}`);
   return `{${members.join(",")}}`;
 }
 

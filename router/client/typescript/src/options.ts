@@ -112,7 +112,20 @@ export function pathOf(...names: string[]): string {
   return `/v1/${names.map(encodeURIComponent).join("/")}`;
 }
 
-/** Returns a new id with 128 random bits. */
+/** An id has 22 characters of base64url. Asking for random bytes is slow, so one request serves many ids. */
+const idLength = 22;
+const idsAtOnce = 128;
+const idAlphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
+let randomText = "";
+let randomUsed = 0;
+
+/** Returns a new id with at least 128 random bits. */
 export function newId(): string {
-  return `c-${toBase64Url(crypto.getRandomValues(new Uint8Array(16)))}`;
+  if (randomUsed === randomText.length) {
+    const bytes = crypto.getRandomValues(new Uint8Array(idLength * idsAtOnce));
+    for (let i = 0; i < bytes.length; i++) bytes[i] = idAlphabet.charCodeAt((bytes[i] as number) & 63);
+    [randomText, randomUsed] = [new TextDecoder().decode(bytes), 0];
+  }
+  randomUsed += idLength;
+  return `c-${randomText.slice(randomUsed - idLength, randomUsed)}`;
 }

@@ -41,12 +41,13 @@ interface Item<T> {
 /** Writes a document with its id, which all attempts share. */
 export function identified(document: Transaction, given?: string): { id: string; body: string } {
   if (!isObject(document as unknown)) throw new TypeError("a transaction must be an object");
-  const { id: own, ...rest } = document;
-  const id = own ?? given ?? newId();
+  const id = document.id ?? given ?? newId();
   if (given !== undefined && given !== id)
     throw new TypeError(`the document has the id ${id}, but the option is ${given}`);
   if (typeof id !== "string" || !id) throw new TypeError("an id must be a string that isn't empty");
-  return { id, body: stringify({ id, ...rest }) };
+  const copy = { id, ...document };
+  copy.id = id; // the document may have the member without a value
+  return { id, body: stringify(copy) };
 }
 
 export async function* stream<T>(

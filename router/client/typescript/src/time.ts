@@ -45,36 +45,58 @@ export function onAbort(signal: AbortSignal | undefined, react: () => void): () 
 
 /** A signal that ends with its parent or after a time. Close it to release both. */
 export class Scope {
-  readonly #controller = new AbortController();
-  readonly #detach: () => void;
+  readonly #detach: (() => void) | undefined;
+  /** It is made when it is needed, because on Node it costs more than the rest of a call. */
+  #controller: AbortController | undefined;
   #timer: ReturnType<typeof setTimeout> | undefined;
-  readonly signal: AbortSignal = this.#controller.signal;
+  #watcher: (() => void) | undefined;
 
   /** With grace, the scope ends that long after its parent. */
   constructor(parent?: AbortSignal, grace = 0) {
-    this.#detach = onAbort(parent, () => (grace ? this.limit(grace, parent?.reason) : this.abort(parent?.reason)));
+    this.#detach =
+      parent && onAbort(parent, () => (grace ? this.limit(grace, parent.reason) : this.abort(parent.reason)));
+  }
+
+  get signal(): AbortSignal {
+    this.#controller ??= new AbortController();
+    return this.#controller.signal;
+  }
+
+  get aborted(): boolean {
+    return this.#controller?.signal.aborted ?? false;
+  }
+
+  /** Replaces the one function that is called when the scope is aborted later. It is cheaper than the signal. */
+  watch(react: (() => void) | undefined): void {
+    this.#watcher = react;
   }
 
   /** Replaces the time limit. Infinity removes it. */
   limit(millis: number, reason?: unknown): this {
     clearTimeout(this.#timer);
-    const late = () => new DOMException(`no answer within ${Math.round(millis)} ms`, "TimeoutError");
-    const wait = (left: number) => {
-      const next = () => (left > longestTimer ? wait(left - longestTimer) : this.abort(reason ?? late()));
-      this.#timer = setTimeout(next, Math.min(left, longestTimer));
-    };
-    if (millis < Infinity && !this.signal.aborted) wait(Math.max(millis, 0));
+    if (millis < Infinity && !this.aborted) this.#wait(Math.max(millis, 0), millis, reason);
     return this;
   }
 
   abort(reason?: unknown): void {
     clearTimeout(this.#timer);
+    if (this.aborted) return;
+    this.#controller ??= new AbortController();
     this.#controller.abort(reason);
+    this.#watcher?.();
   }
 
   close(): void {
     clearTimeout(this.#timer);
-    this.#detach();
+    this.#detach?.();
+  }
+
+  #wait(left: number, millis: number, reason: unknown): void {
+    const next = () => {
+      if (left > longestTimer) this.#wait(left - longestTimer, millis, reason);
+      else this.abort(reason ?? new DOMException(`no answer within ${Math.round(millis)} ms`, "TimeoutError"));
+    };
+    this.#timer = setTimeout(next, Math.min(Math.ceil(left), longestTimer));
   }
 }
 

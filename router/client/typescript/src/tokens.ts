@@ -23,9 +23,14 @@ export class Tokens {
     if (source !== undefined && typeof source !== "function") this.#token = checked(source);
   }
 
-  async get(signal: AbortSignal): Promise<string | undefined> {
+  /** Returns a promise only if the function must be asked. */
+  get(scope: Scope): string | undefined | Promise<string> {
     if (this.#token !== undefined || typeof this.#source !== "function") return this.#token;
-    this.#pending ??= this.#renew(this.#source).finally(() => {
+    return this.#ask(this.#source, scope.signal);
+  }
+
+  async #ask(source: () => string | Promise<string>, signal: AbortSignal): Promise<string> {
+    this.#pending ??= this.#renew(source).finally(() => {
       this.#pending = undefined;
     });
     try {

@@ -25,17 +25,27 @@ export class FetchTransport implements Transport {
       );
   }
 
-  async send({ url, ...request }: HttpRequest): Promise<HttpResponse> {
+  async send({ url, method, headers, body: content, scope }: HttpRequest): Promise<HttpResponse> {
+    const body = typeof content === "string" ? new TextEncoder().encode(content) : content;
+    const { signal } = scope;
     try {
-      const response = await this.#fetch(url, { ...request, ...this.#extras, redirect: "manual" });
+      const response = await this.#fetch(url, { method, headers, body, signal, ...this.#extras, redirect: "manual" });
       return {
         status: response.status,
         header: (name) => response.headers.get(name) ?? undefined,
         body: chunks(response.body),
+        async read(take) {
+          for await (const chunk of chunks(response.body)) take(chunk);
+        },
       };
     } catch (error) {
       throw failedToConnect(error) ? new Unreachable(error, false) : error;
     }
+  }
+
+  /** Browsers delay timers, in hidden pages by a second or more. */
+  afterTurn(callback: () => void): void {
+    queueMicrotask(callback);
   }
 
   close(): void {

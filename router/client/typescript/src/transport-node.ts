@@ -1,9 +1,9 @@
 import http from "node:http";
 import https from "node:https";
-import { pipeline } from "node:stream";
+import { pipeline, type Readable } from "node:stream";
+import { setImmediate } from "node:timers";
 import { createSecureContext } from "node:tls";
 import { createGunzip } from "node:zlib";
-import { onAbort } from "./time.js";
 import { type HttpRequest, type HttpResponse, pem, type TlsOptions, type Transport, Unreachable } from "./transport.js";
 
 /** A connection gets time for several retransmissions of a SYN. */
@@ -25,50 +25,71 @@ export class NodeTransport implements Transport {
     this.#secure = new https.Agent({ ...pool, secureContext });
   }
 
-  send({ url, method, headers, body, signal }: HttpRequest): Promise<HttpResponse> {
+  send({ url, method, headers, body: content, scope }: HttpRequest): Promise<HttpResponse> {
     return new Promise((resolve, reject) => {
       const secure = url.startsWith("https:");
+      const body = typeof content === "string" ? Buffer.from(content) : content;
       const request = (secure ? https : http).request(url, {
         method,
         headers: { "user-agent": "lockstep-client", ...headers, ...(body && { "content-length": body.length }) },
         agent: secure ? this.#secure : this.#plain,
       });
       let connected = false;
-      const dialing = setTimeout(
-        () => request.destroy(new Error(`no connection within ${dialTimeout} ms`)),
-        dialTimeout,
-      );
+      let dialing: NodeJS.Timeout | undefined;
       const connect = () => {
         connected = true;
         clearTimeout(dialing);
       };
       request.on("socket", (socket) => {
-        if (socket.connecting) socket.once(secure ? "secureConnect" : "connect", connect);
-        else connect();
+        if (!socket.connecting) return connect();
+        dialing = setTimeout(() => request.destroy(new Error(`no connection within ${dialTimeout} ms`)), dialTimeout);
+        socket.once(secure ? "secureConnect" : "connect", connect);
       });
       request.on("error", (error: NodeJS.ErrnoException) => {
         reject(!connected || refusedCertificate.test(error.code ?? "") ? new Unreachable(error, true) : error);
       });
       request.on("response", (response) => {
         const gzip = response.headers["content-encoding"] === "gzip";
+        const body = gzip ? pipeline(response, createGunzip(), () => {}) : response; // the reader gets the errors
         resolve({
           status: response.statusCode ?? 0,
           header: (name) => response.headers[name]?.toString(),
-          body: gzip ? pipeline(response, createGunzip(), () => {}) : response, // the reader gets the errors
+          body,
+          read: (take) => read(body, take),
         });
       });
       // An error passed to destroy could reach a socket that is back in the pool, where it would end the process.
-      const detach = onAbort(signal, () => request.destroy());
+      scope.watch(() => request.destroy());
       request.on("close", () => {
         clearTimeout(dialing);
-        detach();
+        scope.watch(undefined);
       });
       request.end(body);
     });
+  }
+
+  afterTurn(callback: () => void): void {
+    setImmediate(callback);
   }
 
   close(): void {
     this.#plain.destroy();
     this.#secure.destroy();
   }
+}
+
+function read(body: Readable, take: (chunk: Uint8Array) => void): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const broken = () => body.readableEnded || reject(body.errored ?? new Error("the answer broke off"));
+    if (body.destroyed) broken();
+    body.on("end", resolve).on("error", reject).on("close", broken);
+    body.on("data", (chunk: Uint8Array) => {
+      try {
+        if (!body.destroyed) take(chunk);
+      } catch (error) {
+        reject(error);
+        body.destroy();
+      }
+    });
+  });
 }

@@ -1,4 +1,5 @@
 import { messageOf } from "./errors.js";
+import type { Scope } from "./time.js";
 
 /** Certificates as PEM text or its bytes. Browsers use their own store instead. */
 export interface TlsOptions {
@@ -13,15 +14,18 @@ export interface HttpRequest {
   url: string;
   method: string;
   headers: Record<string, string>;
-  body: Uint8Array<ArrayBuffer> | undefined;
-  signal: AbortSignal;
+  body: string | Uint8Array<ArrayBuffer> | undefined;
+  /** Ends the request. It isn't aborted yet, and the transport may watch it. */
+  scope: Scope;
 }
 
 export interface HttpResponse {
   status: number;
   header(name: string): string | undefined;
-  /** The decompressed body. It throws if the connection breaks or the request's signal is aborted. */
+  /** The decompressed body. It throws if the connection breaks or the request's scope is aborted. */
   body: AsyncIterable<Uint8Array>;
+  /** Passes the body to take instead, which is cheaper. It also fails if take throws. */
+  read(take: (chunk: Uint8Array) => void): Promise<void>;
 }
 
 /** Sends a request. It follows no redirects. */
@@ -29,6 +33,8 @@ export interface Transport {
   /** The runtime may send a request again after a broken connection, without telling. Browsers do. */
   readonly resends: boolean;
   send(request: HttpRequest): Promise<HttpResponse>;
+  /** Calls back when the work that is ready now has run. */
+  afterTurn(callback: () => void): void;
   close(): void;
 }
 

@@ -1,8 +1,8 @@
-import { type LockstepError, problemOf, settled } from "./errors.js";
+import { LockstepError, problemOf, settled } from "./errors.js";
 import { complete } from "./handlers.js";
 import type { Query } from "./options.js";
-import { Reply } from "./reply.js";
-import { Scope } from "./time.js";
+import { Reply, type Whole } from "./reply.js";
+import { now, Scope } from "./time.js";
 import type { Tokens } from "./tokens.js";
 import { type Transport, Unreachable } from "./transport.js";
 
@@ -19,6 +19,8 @@ export interface Request {
   headers?: Record<string, string>;
   /** An unanswered attempt may have changed something. */
   write?: boolean;
+  /** The route that takes this request as a line of a batch. */
+  batchPath?: string;
 }
 
 /** A request in the form that all its attempts share. */
@@ -26,9 +28,27 @@ export interface Prepared {
   method: string;
   target: string;
   write: boolean;
-  headers: Record<string, string>;
-  body: Uint8Array<ArrayBuffer> | undefined;
+  headers: Readonly<Record<string, string>>;
+  body: Request["body"];
+  /** The compressed body, once it was needed. */
+  packed?: Uint8Array<ArrayBuffer>;
 }
+
+/** One attempt of a request. */
+export interface Sending {
+  server: string;
+  request: Prepared;
+  token: string | undefined;
+  /** When the server should give up, by the clock of now. */
+  due: number;
+  scope: Scope;
+}
+
+/** Brings an attempt to its server, and returns an answer of any status. */
+export type Carrier<T> = (sending: Sending) => Promise<T>;
+
+/** Most requests with a body have only these headers, and share this object. */
+export const plainHeaders: Prepared["headers"] = { "content-type": "application/json" };
 
 export type HeaderSource = Record<string, string> | (() => Record<string, string> | Promise<Record<string, string>>);
 
@@ -43,60 +63,79 @@ export class Wire {
 
   /** Mistakes of the caller show here, where they can't be taken for a broken connection. */
   async prepare(request: Request, extra: Record<string, string> | undefined): Promise<Prepared> {
-    const headers = new Headers({ "accept-encoding": this.compression ? "gzip" : "identity" });
-    if (request.body !== undefined) headers.set("content-type", "application/json");
     const common = typeof this.headers === "function" ? await complete(this.headers()) : this.headers;
-    for (const source of [common, extra, request.headers]) {
-      for (const [name, value] of Object.entries(source ?? {})) headers.set(name, value);
-    }
-    let body = typeof request.body === "string" ? new TextEncoder().encode(request.body) : request.body;
-    if (body && this.compression && body.length >= leastCompressed) {
-      const packed = new Blob([body]).stream().pipeThrough(new CompressionStream("gzip"));
-      body = new Uint8Array(await new Response(packed).arrayBuffer());
-      headers.set("content-encoding", "gzip");
-    }
-    const query = Object.entries(request.query ?? {}).flatMap(([name, values]) =>
-      [values ?? []].flat().map((value) => `${encodeURIComponent(name)}=${encodeURIComponent(value)}`),
-    );
-    const target = query.length ? `${request.path}?${query.join("&")}` : request.path;
-    return {
-      method: request.method,
-      target,
-      write: request.write ?? false,
-      headers: Object.fromEntries(headers),
-      body,
-    };
+    const { method, path, query, body, write = false } = request;
+    let headers = body === undefined ? {} : plainHeaders;
+    if (common || extra || request.headers) headers = merged(headers, common, extra, request.headers);
+    const prepared: Prepared = { method, target: query ? targetOf(path, query) : path, write, headers, body };
+    // A line is compressed with its batch.
+    if (this.compression && !request.batchPath) prepared.packed = await packed(body);
+    return prepared;
   }
 
   /** Returns a 2xx answer, whose body must also arrive within limit. asked is the time that the server is told. */
-  async send(server: string, request: Prepared, limit: number, asked: number, signal?: AbortSignal): Promise<Reply> {
+  send(server: string, request: Prepared, limit: number, asked: number, signal?: AbortSignal): Promise<Reply> {
+    return this.#attempt(server, request, limit, asked, signal, this.open, this.open);
+  }
+
+  /** Like send, for a whole answer. A request that is repeated with a new token doesn't use the carrier. */
+  fetch(
+    server: string,
+    request: Prepared,
+    limit: number,
+    asked: number,
+    signal?: AbortSignal,
+    carrier = this.whole,
+  ): Promise<Whole> {
+    return this.#attempt(server, request, limit, asked, signal, carrier, this.whole);
+  }
+
+  readonly open: Carrier<Reply> = async ({ server, request, token, due, scope }) => {
+    if (this.compression) request.packed ??= await packed(request.body);
+    if (scope.aborted) throw new Unreachable(scope.signal.reason, true);
+    const headers: Record<string, string> = {
+      "accept-encoding": this.compression ? "gzip" : "identity",
+      ...request.headers,
+    };
+    if (request.packed) headers["content-encoding"] = "gzip";
+    if (token) headers.authorization = `Bearer ${token}`;
+    if (due < Infinity) headers["request-timeout"] = String(secondsUntil(due, now()));
+    const { method, target, packed: body = request.body } = request;
+    return new Reply(server, await this.transport.send({ url: server + target, method, headers, body, scope }), scope);
+  };
+
+  readonly whole: Carrier<Whole> = async (sending) => (await this.open(sending)).whole();
+
+  async #attempt<T extends Reply | Whole>(
+    server: string,
+    request: Prepared,
+    limit: number,
+    asked: number,
+    signal: AbortSignal | undefined,
+    first: Carrier<T>,
+    again: Carrier<T>,
+  ): Promise<T> {
     for (let renewed = false; ; renewed = true) {
       const scope = new Scope(signal).limit(limit);
       try {
-        const token = await this.tokens.get(scope.signal);
-        if (scope.signal.aborted) throw new Unreachable(scope.signal.reason, true);
-        const headers = { ...request.headers };
-        if (token) headers.authorization = `Bearer ${token}`;
-        if (asked < Infinity) headers["request-timeout"] = String(Math.floor(asked) / 1000);
-        const { method, body, target } = request;
-        const response = await this.transport.send({
-          url: server + target,
-          method,
-          headers,
-          body,
-          signal: scope.signal,
-        });
-        const reply = new Reply(server, response, scope);
-        if (reply.status >= 200 && reply.status < 300) return reply;
-        const problem = problemOf(await reply.text(), server, reply.status, reply.header("retry-after"));
-        const renewable = reply.status === 401 && this.tokens.refused(token);
+        let token = this.tokens.get(scope);
+        if (typeof token === "object") token = await token;
+        if (scope.aborted) throw new Unreachable(scope.signal.reason, true);
+        const answer: T = await (renewed ? again : first)({ server, request, token, due: now() + asked, scope });
+        if (!(answer instanceof Reply)) scope.close();
+        if (answer.status >= 200 && answer.status < 300) return answer;
+        const { text, status, header, body } = answer instanceof Reply ? await answer.whole() : (answer as Whole);
+        const problem = problemOf(text, server, status, header("retry-after"), body);
+        const renewable = status === 401 && this.tokens.refused(token);
         if (renewed || !renewable || problem.outcome !== "not_applied")
           throw request.write ? this.doubted(problem) : problem;
       } catch (error) {
         scope.close();
-        throw scope.signal.aborted && isTimeout(scope.signal.reason) && !(error instanceof Unreachable)
-          ? scope.signal.reason
-          : error;
+        if (!scope.aborted || error instanceof Unreachable) throw error;
+        const { reason } = scope.signal;
+        // A program may cancel with the error of another call, which says nothing about this one.
+        if (error === reason && error instanceof LockstepError) throw new Error("cancelled", { cause: reason });
+        throw isTimeout(reason) ? reason : error;
       }
     }
   }
@@ -111,9 +150,51 @@ export class Wire {
     return this.tokens.expired();
   }
 
+  afterTurn(callback: () => void): void {
+    this.transport.afterTurn(callback);
+  }
+
   close(): void {
     this.transport.close();
   }
+}
+
+/** Returns the value of Request-Timeout. */
+export function secondsUntil(due: number, time: number): number {
+  return Math.max(Math.round(due - time), 1) / 1000;
+}
+
+/** Later sources win. It checks like the class Headers, which is slow on Node. */
+function merged(...sources: (Prepared["headers"] | undefined)[]): Record<string, string> {
+  const headers: Record<string, string> = {};
+  for (const source of sources) {
+    for (const [name, given] of Object.entries(source ?? {})) {
+      const value = `${given}`.trim();
+      if (!/^[\w!#$%&'*+.^`|~-]+$/.test(name)) throw new TypeError(`${JSON.stringify(name)} can't be a header's name`);
+      if (/[^\t -~\x80-\xff]/.test(value)) {
+        throw new TypeError(
+          `the header ${name} has a line break or another character that HTTP can't carry: encode it`,
+        );
+      }
+      headers[name.toLowerCase()] = value;
+    }
+  }
+  return headers;
+}
+
+function targetOf(path: string, query: Query): string {
+  const pairs = Object.entries(query).flatMap(([name, values]) =>
+    [values ?? []].flat().map((value) => `${encodeURIComponent(name)}=${encodeURIComponent(value)}`),
+  );
+  return pairs.length ? `${path}?${pairs.join("&")}` : path;
+}
+
+/** Compresses a body, unless it is small. */
+async function packed(body: Request["body"]): Promise<Prepared["packed"]> {
+  const bytes = typeof body === "string" ? new TextEncoder().encode(body) : body;
+  if (!bytes || bytes.length < leastCompressed) return undefined;
+  const stream = new Blob([bytes]).stream().pipeThrough(new CompressionStream("gzip"));
+  return new Uint8Array(await new Response(stream).arrayBuffer());
 }
 
 export function isTimeout(error: unknown): boolean {

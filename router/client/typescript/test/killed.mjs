@@ -1,5 +1,5 @@
-// node test/killed.mjs SERVERS GROUP PREFIX calls the procedure record until its standard input closes, through single
-// calls and a stream. It prints "committed KEY", "unknown KEY" or "not_applied KEY" for each transaction.
+// node test/killed.mjs SERVERS GROUP PREFIX calls the procedure record until its standard input closes, through
+// concurrent calls and a stream. It prints "committed KEY", "unknown KEY" or "not_applied KEY" for each transaction.
 import { Client, LockstepError } from "lockstep-client";
 
 const [servers, name, prefix] = process.argv.slice(2);
@@ -22,7 +22,7 @@ function report(document, error) {
   console.log(`${error?.outcome ?? "committed"} ${document.params.key}`);
 }
 
-async function single() {
+async function calling() {
   for (const document of documents()) {
     await group.transact(document).then(
       () => report(document),
@@ -42,5 +42,6 @@ async function streamed() {
   }
 }
 
-await Promise.all([single(), single(), single(), single(), streamed()]);
+// So many callers share batches, and are alone after each failure.
+await Promise.all([...Array.from({ length: 16 }, calling), streamed()]);
 client.close();

@@ -31,6 +31,13 @@ for (const compression of [undefined, "gzip"]) {
   // A feed that is left must not keep the process alive.
   for await (const _ of shop.changes({ from: revision })) break;
 
+  const together = ["x", "y", "z"].map((letter) => prefix + letter.repeat(200));
+  const outcomes = await Promise.allSettled([prefix, ...together].map((key) => shop.call("record", { key })));
+  assert.deepEqual(
+    outcomes.map(({ value, reason }) => value?.result ?? reason.code),
+    ["already_exists", ...together],
+  );
+
   const text = prefix.repeat(30_000);
   await shop.files.put(prefix, new Blob([text]));
   const file = await shop.files.get(prefix);

@@ -9,6 +9,7 @@ import { buffer } from "node:stream/consumers";
 import { setTimeout } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
+import { gunzipSync } from "node:zlib";
 
 export const root = fileURLToPath(new URL("..", import.meta.url));
 
@@ -69,3 +70,16 @@ export function sendJson(response, body, status = 200) {
 }
 
 export const problem = (code, more) => ({ code, status: 503, outcome: "not_applied", retryable: false, ...more });
+
+export const isBatch = (request) => request.url.endsWith("/batch");
+
+/** Returns the lines of a batch. */
+export function linesOf({ headers, bytes }) {
+  const text = (headers["content-encoding"] === "gzip" ? gunzipSync(bytes) : bytes).toString();
+  assert.equal(headers["content-type"], "application/x-ndjson");
+  assert.ok(text.endsWith("\n"));
+  return text
+    .slice(0, -1)
+    .split("\n")
+    .map((line) => JSON.parse(line));
+}

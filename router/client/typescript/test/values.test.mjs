@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { Client, decode, parse, stringify } from "lockstep-client";
+import { Client, decode, newId, parse, stringify } from "lockstep-client";
 
 test("parse keeps every digit of an integer, and reads the rest like JSON.parse", () => {
   const text = String.raw`{"a": [9007199254740991, 9007199254740992, -9007199254740993, 1.2345678901234567890e3, {}, []],
@@ -19,6 +19,19 @@ test("stringify refuses what would change, and names the place", () => {
   for (const bad of [2 ** 53, -(2 ** 63), Number.NaN, Infinity, undefined, new Map(), new Date("x"), () => {}]) {
     assert.throws(() => stringify({ params: { list: [bad] } }), /^TypeError: params\.list\[0\] /);
   }
+});
+
+test("stringify writes plain values like all others", () => {
+  const value = { s: 'a"\n\ud800', n: [-0, 1.5, 1e-7, null, true], gone: undefined, o: { 2: {}, 1: [] } };
+  assert.equal(stringify([value, 1n]), `[${stringify(value)},1]`);
+  assert.throws(() => stringify({ list: Array(1) }), /^TypeError: list\[0\] /);
+  assert.throws(() => stringify({ toJSON: () => Number.NaN }), /is NaN/);
+});
+
+test("ids differ, and use the whole alphabet", () => {
+  const ids = Array.from({ length: 1000 }, newId);
+  for (const id of ids) assert.match(id, /^c-[\w-]{22}$/);
+  assert.deepEqual([new Set(ids).size, new Set(ids.join("")).size], [1000, 64]);
 });
 
 test("decode follows the shape", () => {

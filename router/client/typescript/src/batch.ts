@@ -1,0 +1,121 @@
+import type { Avoidance } from "./avoidance.js";
+import { excerpt, parseObject, problemOf } from "./errors.js";
+import { isObject } from "./json.js";
+import type { Reply, Whole } from "./reply.js";
+import { Scope } from "./time.js";
+import { mayHaveApplied, type Tries } from "./tries.js";
+import { ndjson, type Sending, type Wire } from "./wire.js";
+
+/** The end of an answer follows its last line at once. Waiting for it only saves the connection. */
+const endPatience = 250;
+
+/** The first attempt of a call that may share a request. */
+export interface Member {
+  sending: Sending;
+  tries: Tries;
+  resolve(answer: Whole): void;
+  reject(error: unknown): void;
+}
+
+/** What a batch needs from its queue. */
+export interface Sender {
+  readonly wire: Wire;
+  readonly avoided: Avoidance;
+  readonly closed: AbortSignal;
+  /** Sends a call as a single request. */
+  alone(member: Member): void;
+  /** Is told once that no call waits for the request any more. */
+  ended(): void;
+}
+
+/** One request with a line for each of several calls. Each call leaves it as soon as it has its answer. */
+export class Batch {
+  /** The calls that still wait, by the index of their line. */
+  readonly #members: (Member | undefined)[];
+  readonly #answered: boolean[];
+  readonly #scope: Scope;
+  #waiting: number;
+  #unanswered: number;
+
+  constructor(
+    private readonly sender: Sender,
+    members: Member[],
+  ) {
+    this.#members = members;
+    this.#answered = members.map(() => false);
+    this.#waiting = this.#unanswered = members.length;
+    this.#scope = new Scope(sender.closed);
+    members.forEach(({ sending: { scope } }, index) => {
+      scope.watch(() => {
+        this.#take(index)?.reject(scope.signal.reason);
+        this.#endIfUnwanted();
+      });
+    });
+  }
+
+  /** It never throws: the calls get the errors. */
+  async send({ server, request, token }: Pick<Sending, "server" | "request" | "token">): Promise<void> {
+    const { wire, avoided } = this.sender;
+    const scope = this.#scope;
+    try {
+      const reply = await wire.open({ server, request, token, due: Infinity, scope });
+      const accepted = reply.status === 200 && reply.header("content-type")?.startsWith(ndjson);
+      // With a length, a proxy has buffered the answer, so a slow call would delay the others.
+      const usable = accepted && reply.header("content-length") === undefined;
+      if (!usable) avoided.tried(server, false);
+      if (!accepted) return await this.#refused(reply);
+      await reply.eachLines((lines) => {
+        for (const line of lines) this.#answer(reply, line);
+        this.#endIfUnwanted();
+      });
+      if (this.#unanswered > 0) throw new Error(`${server} ended a batch with ${this.#unanswered} calls unanswered`);
+      if (usable) avoided.tried(server, true);
+    } catch (error) {
+      // Without waiting calls, the client itself has ended the request.
+      if (this.#waiting > 0) avoided.tried(server, false);
+      for (const index of this.#members.keys()) this.#take(index)?.reject(error);
+    } finally {
+      scope.close();
+    }
+  }
+
+  #answer(reply: Reply, text: string): void {
+    const { index, status, retry_after, body } = parseObject(text) ?? {};
+    if (typeof index !== "number" || this.#answered[index] !== false || typeof status !== "number" || !isObject(body)) {
+      throw new Error(`${reply.server} answered a batch with a line that fits no call: ${excerpt(text)}`);
+    }
+    this.#answered[index] = true;
+    this.#unanswered--;
+    const header: Whole["header"] =
+      retry_after === undefined ? reply.header : (name) => (name === "retry-after" ? `${retry_after}` : undefined);
+    this.#take(index)?.resolve({ server: reply.server, status, header, text, body });
+  }
+
+  /** A released node or a proxy doesn't take batches. Each call gets its own answer instead. */
+  async #refused(reply: Reply): Promise<void> {
+    const { server, status } = reply;
+    const doubt =
+      status < 400 || mayHaveApplied(this.sender.wire.doubted(problemOf(await reply.text(), server, status)));
+    reply.close();
+    for (const index of this.#members.keys()) {
+      const member = this.#take(index);
+      if (!member) continue;
+      member.tries.reached = true;
+      member.tries.doubt ||= doubt;
+      this.sender.alone(member);
+    }
+  }
+
+  #take(index: number): Member | undefined {
+    const member = this.#members[index];
+    this.#members[index] = undefined;
+    if (member && --this.#waiting === 0) this.sender.ended();
+    return member;
+  }
+
+  #endIfUnwanted(): void {
+    if (this.#waiting > 0) return;
+    if (this.#unanswered > 0) this.#scope.abort();
+    else this.#scope.limit(endPatience);
+  }
+}
