@@ -139,23 +139,28 @@ func (s *Server) answerJSON(rq *Request, out *buffer) {
 	s.putBuffer(out)
 }
 
-// refuse answers with a problem document.
-func (s *Server) refuse(rq *Request, p *api.Problem) {
+// noteRefusal completes a problem that is about to be sent, and counts it.
+func (s *Server) noteRefusal(group string, p *api.Problem) {
 	if p.Group == "" {
-		p.Group = rq.Group
+		p.Group = group
 	}
 	if p.Passing() && p.RetryAfter == 0 {
 		var f *localGroup
-		if held, ok := s.localGroups.Load(rq.Group); ok {
+		if held, ok := s.localGroups.Load(group); ok {
 			f = held.(*localGroup)
 		}
 		s.setRetryAfter(p, f)
 	}
+	s.metrics.refusals.WithLabelValues(p.Type()).Inc()
+}
+
+// refuse answers with a problem document.
+func (s *Server) refuse(rq *Request, p *api.Problem) {
+	s.noteRefusal(rq.Group, p)
 	setProblemHeaders(&rq.HTTP.Response.Header, p)
 	if p.Revision != 0 && (p.Part == nil || p.Group == rq.Group) { // the header is about the group in the path
 		rq.Stamp(p.Revision)
 	}
-	s.metrics.refusals.WithLabelValues(p.Type()).Inc()
 	rq.traced.refused(p)
 	out := s.getBuffer()
 	out.b = p.AppendJSON(out.b)
@@ -168,12 +173,15 @@ func (s *Server) refuse(rq *Request, p *api.Problem) {
 // setProblemHeaders sets the standard HTTP headers for a problem.
 func setProblemHeaders(h *fasthttp.ResponseHeader, p *api.Problem) {
 	if p.RetryAfter > 0 {
-		h.Set(fasthttp.HeaderRetryAfter, strconv.FormatInt(int64((p.RetryAfter+time.Second-1)/time.Second), 10))
+		h.Set(fasthttp.HeaderRetryAfter, strconv.FormatInt(retrySeconds(p), 10))
 	}
 	if p.Code == "unauthenticated" && !p.Aborted {
 		h.Set(fasthttp.HeaderWWWAuthenticate, `Bearer realm="lockstep"`)
 	}
 }
+
+// retrySeconds returns the value of Retry-After.
+func retrySeconds(p *api.Problem) int64 { return int64((p.RetryAfter + time.Second - 1) / time.Second) }
 
 // refused converts a parser's refusal to a problem.
 func refused(r *program.Refusal) *api.Problem {

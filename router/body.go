@@ -43,7 +43,7 @@ func (rq *Request) DecodeOptional(into any) *api.Problem {
 
 // readBody reads the whole body, at most limit bytes, into rq.body.
 func (s *Server) readBody(rq *Request, all int) *api.Problem {
-	limit := rq.sizeLimit(all)
+	limit := rq.bodyLimit(all)
 	rq.body = s.getBuffer()
 	if rq.encoding != compress.Identity {
 		return s.readCompressed(rq, all)
@@ -77,6 +77,14 @@ func (s *Server) readBody(rq *Request, all int) *api.Problem {
 		return s.tooLarge(rq, "the body", all)
 	}
 	return brokenBody(rq, err)
+}
+
+// bodyLimit is sizeLimit for a whole body.
+func (rq *Request) bodyLimit(limit int) int {
+	if rq.has(limitsLines) {
+		return limit
+	}
+	return rq.sizeLimit(limit)
 }
 
 // brokenBody returns the problem of a body that couldn't be read.
@@ -204,7 +212,7 @@ func (s *Server) readCompressed(rq *Request, all int) *api.Problem {
 	plain := s.coders.NewReader(rq.encoding, from)
 	defer plain.Release()
 	var err error
-	switch rq.body.b, err = readUpTo(plain, rq.body.b, rq.sizeLimit(all), -1); {
+	switch rq.body.b, err = readUpTo(plain, rq.body.b, rq.bodyLimit(all), -1); {
 	case err == nil:
 		return nil
 	case errors.Is(err, errOverLimit):

@@ -19,7 +19,7 @@ const (
 	retryPauseMax = 100 * time.Millisecond
 )
 
-// call tracks one transaction from parsing to response, for a single request or a stream line.
+// call tracks one transaction from parsing to response, for a single request or a line of a stream or batch.
 // Calls are pooled.
 type call struct {
 	srv         *Server
@@ -51,6 +51,22 @@ type call struct {
 	problem *api.Problem  // set if the transaction was refused
 	settled chan struct{} // signals a stream line's final result; capacity 1
 	cost    int           // bytes charged to the stream's window
+
+	line     *batchLine  // if set, it is reported as done instead of signalling settled
+	together *submission // set during start
+}
+
+// submission collects the lines that have arrived together. If the first one went to the orderer at
+// once, it would start an entry alone, and the others would wait for that entry.
+type submission struct{ requests []*order.Request }
+
+// send submits what was collected. It must be called before anything waits.
+func (s *submission) send(f *localGroup) {
+	if len(s.requests) > 0 {
+		f.SubmitAll(s.requests)
+		clear(s.requests)
+		s.requests = s.requests[:0]
+	}
 }
 
 func newCall(s *Server) *call {
@@ -78,7 +94,7 @@ func (s *Server) putCall(c *call) {
 	}
 	c.group, c.raw, c.key, c.spare, c.problem, c.who = nil, nil, "", "", nil, access.Who{}
 	c.keyed, c.caughtUp, c.begun, c.retryIfFull, c.waiting, c.cost = false, false, false, false, false, 0
-	c.op, c.answer, c.heldSince, c.since, c.cleared = nil, order.Answer{}, time.Time{}, 0, false
+	c.op, c.answer, c.heldSince, c.since, c.cleared, c.line = nil, order.Answer{}, time.Time{}, 0, false, nil
 	c.req.Item, c.req.SchemaVersion, c.req.Attempted, c.req.Trace = entry.Item{}, 0, false, nil
 	s.calls.Put(c)
 }
@@ -196,6 +212,15 @@ func (c *call) done(a order.Answer) {
 	case c.unsettled():
 		go c.settle(ended)
 	default:
+		c.report()
+	}
+}
+
+// report tells the stream or batch that its line has a final result.
+func (c *call) report() {
+	if c.line != nil {
+		c.line.done <- c.line
+	} else {
 		c.settled <- struct{}{}
 	}
 }
@@ -259,20 +284,23 @@ func (c *call) follow(at step) {
 	}
 }
 
-// settle completes a stream line on its own goroutine. It handles the rare cases: the replica must
+// settle completes a line on its own goroutine. It handles the rare cases: the replica must
 // catch up, the schema changed, a row is held, or the queue is full.
 func (c *call) settle(at step) {
 	defer c.srv.recoverPanic("a transaction of a stream")
 	c.waiting = true
 	c.follow(at)
-	c.settled <- struct{}{}
+	c.report()
 }
 
-// start starts a stream line. settled signals its result.
-func (c *call) start() {
-	switch at := c.begin(); at {
+// start starts a line, which reports its result later. Its first attempt waits for together to be sent.
+func (c *call) start(together *submission) {
+	c.together = together
+	at := c.begin()
+	c.together = nil
+	switch at {
 	case ended:
-		c.settled <- struct{}{}
+		c.report()
 	case mustCatchUp:
 		go c.settle(at)
 	}

@@ -28,7 +28,12 @@ func (s *Server) enter(rq *Request) *api.Problem {
 	if over.Limit == "" {
 		return nil
 	}
-	t, why := rq.Caller, ""
+	return s.overLimit(rq.Caller, over)
+}
+
+// overLimit returns the problem for a caller that must slow down.
+func (s *Server) overLimit(t *callers.Token, over callers.Over) *api.Problem {
+	why := ""
 	switch over.Limit {
 	case callers.LimitRate:
 		why = fmt.Sprintf("%s may send each node %d requests a second, and has exceeded that: send several transactions in one stream, or slow down", t.Name, t.Rate)
@@ -85,6 +90,7 @@ func (st *stream) pace(lines int) {
 	if wait == 0 {
 		return
 	}
+	st.submit()
 	rest := time.NewTimer(wait)
 	defer rest.Stop()
 	select {

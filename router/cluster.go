@@ -65,6 +65,8 @@ type Orderer interface {
 	// request's deadline and possibly before Submit returns; it must not block. If the id is zero,
 	// Submit stores a new one in the request before it returns.
 	Submit(*order.Request)
+	// SubmitAll is Submit for transactions that have arrived together. They share an entry if they fit.
+	SubmitAll([]*order.Request)
 	// Crowded reports whether too many transactions are in flight to accept one from caller. It
 	// allows refusing a transaction before doing any work for it.
 	Crowded(caller string) bool

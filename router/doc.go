@@ -25,7 +25,8 @@
 // If the schema refuses it or was stale, the replica catches up and the router tries again. Before
 // a permanent refusal, the router looks for an earlier outcome of the id (recorded.go). Held rows and
 // closed windows delay or refuse it (held.go), and temporary refusals say when to retry (retry_after.go).
-// A stream of transactions adds one goroutine and a bounded queue (stream.go). Packages across/document
+// A stream of transactions adds one goroutine and a bounded queue (stream.go). A batch carries the
+// concurrent calls of one client, and answers each when it is done (batch.go). Packages across/document
 // and across/driver read and run a transaction with parts in several groups (across.go).
 //
 // A read (read.go) waits until the replica is fresh enough, then uses a single snapshot.

@@ -51,6 +51,7 @@ type fakeGroup struct {
 	closed     bool
 
 	submitted int
+	together  []int // the sizes of all calls of SubmitAll
 	counter   uint64
 }
 
@@ -139,6 +140,15 @@ func (g *fakeGroup) Submit(r *order.Request) {
 		return
 	}
 	r.Done(order.Answer{Reply: g.execute(&r.Item, r.SchemaVersion)})
+}
+
+func (g *fakeGroup) SubmitAll(requests []*order.Request) {
+	g.mu.Lock()
+	g.together = append(g.together, len(requests))
+	g.mu.Unlock()
+	for _, r := range requests {
+		g.Submit(r)
+	}
 }
 
 // execute applies an item as the log would.

@@ -98,6 +98,10 @@ func (c *call) submit() step {
 	if c.req.Trace != nil {
 		*c.req.Trace = order.Trace{Handed: time.Now()}
 	}
-	c.group.Submit(&c.req)
+	if c.together != nil {
+		c.together.requests = append(c.together.requests, &c.req)
+	} else {
+		c.group.Submit(&c.req)
+	}
 	return ordering
 }

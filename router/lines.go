@@ -26,6 +26,8 @@ type idleTimeoutReader struct {
 	stop <-chan struct{} // closed when the stream ends
 	last <-chan struct{} // closed when the node stops
 	over <-chan struct{} // closed when the caller loses its rights
+
+	before func() // if set, it is called before each read, because that may wait
 }
 
 var (
@@ -36,6 +38,9 @@ var (
 )
 
 func (r *idleTimeoutReader) Read(p []byte) (int, error) {
+	if r.before != nil {
+		r.before()
+	}
 	if r.conn != nil {
 		if err := r.conn.SetReadDeadline(time.Now().Add(r.idle)); err != nil {
 			return 0, err

@@ -212,6 +212,28 @@ paths:
           x-other-content: {application/x-ndjson: {schema: {type: string, description: One Outcome or Problem on each line}}}
         '202': {description: 'The transaction has a hold and is prepared', content: {application/json: {schema: {$ref: '#/components/schemas/Outcome'}}}}
         default: {$ref: '#/components/responses/ProblemAnswer'}
+  /v1/groups/{group}/batch:
+    parameters: [{$ref: '#/components/parameters/GroupParam'}]
+    post:
+      tags: [data]
+      operationId: batch
+      summary: Execute up to 128 independent transactions, and get each answer when it is ready
+      description: |
+        Each line stands for one request to `/v1/groups/{group}/transactions`, and is an object with these members:
+        `transaction` (required), `key` (its `Idempotency-Key`, without quoting), `timeout` (seconds; the default is that
+        of the batch), `request_id`, `traceparent` and `tracestate`. The lines run in any order, and not as one transaction.
+
+        The response has one line for each, in any order, with these members in this order: `index` (the line's number,
+        from 0, without blank lines), `status`, `retry_after` (seconds, if there is advice) and `body` (an outcome or a problem).
+        A line that the response lacks has an unknown outcome. If the batch is refused as a whole, no line was executed.
+      requestBody:
+        required: true
+        content: {application/x-ndjson: {schema: {type: string, format: binary}}}
+      responses:
+        '200':
+          description: One answer on each line
+          content: {application/x-ndjson: {schema: {type: string, format: binary}}}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/groups/{group}/procedures/{procedure}:
     parameters: [{$ref: '#/components/parameters/GroupParam'}, {name: procedure, in: path, required: true, schema: {type: string}}]
     post:

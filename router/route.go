@@ -126,6 +126,7 @@ const (
 	anyReader     // any replica that may serve reads can answer
 	longRead      // such a read that may run for long
 	drains        // a refused body is read to its end
+	limitsLines   // the caller's size limit applies to each line, and the handler checks it
 	guardsSchema  // see Request.guard
 )
 

@@ -38,7 +38,7 @@ type Server struct {
 	origins origins
 
 	routes *routeTable
-	// transactions is the route that the call of a procedure turns into.
+	// transactions is the route that the call of a procedure and the line of a batch turn into.
 	transactions *servedRoute
 
 	ctx         context.Context // ends when the server closes
@@ -67,6 +67,7 @@ type Server struct {
 	parts    document.Parser
 
 	lineBuffers sync.Pool // *bufio.Reader
+	lineParsers sync.Pool // *lineParser
 
 	coders                             compress.Coders
 	compressedStreams, compressedFeeds chan struct{} // semaphores
@@ -106,6 +107,7 @@ func New(cfg Config) (*Server, error) {
 	s.buffers.New = func() any { return &buffer{b: make([]byte, 0, 1024)} }
 	s.readers.New = func() any { return newReader() }
 	s.lineBuffers.New = func() any { return bufio.NewReaderSize(nil, streamReadBytes) }
+	s.lineParsers.New = func() any { return new(lineParser) }
 	s.routes, err = newRouteTable(slices.Concat(
 		s.nodeRoutes(), s.transactionRoutes(), s.readRoutes(), s.schemaRoutes(), s.recordingRoutes(), cfg.Routes, fileRoutes()))
 	if err != nil {

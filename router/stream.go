@@ -31,6 +31,7 @@ type stream struct {
 
 	decoder *compress.Reader // nil if the lines are plain
 	lines   lineReader
+	arrived submission // lines that the pump has read since it last waited
 	queue   chan *call
 	window  window
 	stop    chan struct{} // closed when answers can't be written any more
@@ -114,7 +115,7 @@ func (st *stream) attach() *api.Problem {
 		}
 		body = bytes.NewReader(st.rq.body.b)
 	}
-	from := &idleTimeoutReader{body: body, conn: st.conn, idle: st.srv.cfg.StreamIdle, stop: st.stop, last: st.srv.stopping, over: st.while.Done()}
+	from := &idleTimeoutReader{body: body, conn: st.conn, idle: st.srv.cfg.StreamIdle, stop: st.stop, last: st.srv.stopping, over: st.while.Done(), before: st.submit}
 	st.lines.from = st.srv.lineBuffers.Get().(*bufio.Reader)
 	st.lines.from.Reset(from)
 	return nil
@@ -196,6 +197,7 @@ func (st *stream) pump() {
 	defer close(st.pumped)
 	defer close(st.queue)
 	defer st.srv.recoverPanic("reading a stream of transactions")
+	defer st.submit()
 	for number := 1; ; number++ {
 		line, err := st.lines.next(st.rq.sizeLimit(MaxDocumentBytes))
 		var c *call
@@ -208,6 +210,9 @@ func (st *stream) pump() {
 			st.push(st.refusedLine(st.broken(err, number)))
 			return
 		default:
+			if !st.window.room() {
+				st.submit()
+			}
 			if !st.window.wait(len(line), st.stop) {
 				return
 			}
@@ -228,7 +233,10 @@ func (st *stream) pump() {
 	}
 }
 
-// begin submits a line. In an ordered stream it waits for the result.
+// submit submits the lines that were read. The pump calls it before it may wait.
+func (st *stream) submit() { st.arrived.send(st.group) }
+
+// begin starts a line. In an ordered stream it waits for the result.
 func (st *stream) begin(line []byte, number int) *call {
 	c := st.srv.getCall(st.group, nil, time.Now().Add(st.rq.Timeout))
 	c.who = st.rq.Caller.Who()
@@ -238,7 +246,7 @@ func (st *stream) begin(line []byte, number int) *call {
 		c.spare = st.spare + "-" + strconv.Itoa(number)
 	}
 	if !st.ordered {
-		c.start()
+		c.start(&st.arrived)
 		return c
 	}
 	c.run()
@@ -257,6 +265,9 @@ func (st *stream) refusedLine(p *api.Problem) *call {
 // push hands a call to the writer.
 func (st *stream) push(c *call) bool {
 	st.window.sent++
+	if len(st.queue) == cap(st.queue) {
+		st.submit()
+	}
 	select {
 	case st.queue <- c:
 		return true

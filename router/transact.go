@@ -34,13 +34,10 @@ func (s *Server) transact(rq *Request) *api.Problem {
 	if p != nil {
 		return p
 	}
-	if f.Crowded(rq.Caller.Who().Name) {
+	if p := s.checkCrowd(rq); p != nil {
 		if present {
 			stampKeyWindow(rq, f)
 		}
-		p := ProblemOf(order.ErrOverloaded)
-		p.Group = f.name
-		s.setRetryAfter(p, f)
 		return p
 	}
 	if document.Has(rq.body.b) {
@@ -68,6 +65,17 @@ func (s *Server) transact(rq *Request) *api.Problem {
 	s.answerOutcome(rq, f, &c.answer.Reply, c.keyed)
 	s.putCall(c)
 	return nil
+}
+
+// checkCrowd refuses a transaction before it is parsed if the orderer would have no room for it.
+func (s *Server) checkCrowd(rq *Request) *api.Problem {
+	if !rq.local.Crowded(rq.Caller.Who().Name) {
+		return nil
+	}
+	p := ProblemOf(order.ErrOverloaded)
+	p.Group = rq.local.name
+	s.setRetryAfter(p, rq.local)
+	return p
 }
 
 // callProcedure turns the call of a procedure into the transaction that it stands for.
@@ -100,16 +108,7 @@ func (s *Server) answerOutcome(rq *Request, f *localGroup, v *outcome.Reply, key
 	if keyed {
 		stampKeyWindow(rq, f)
 	}
-	now := time.Now()
-	f.tally.add(o)
-	f.tally.took.Observe(now.Sub(rq.Start).Seconds())
-	if v.Kind == outcome.Executed { // duplicates are faster and would skew the median
-		f.contention.note(now.Sub(rq.Start))
-	}
-	if !o.Committed {
-		p := abortedBy(o, f.name)
-		p.Aborted = !abortedAsForbidden(o)
-		f.contention.adviseOn(p, o, now)
+	if p := f.account(v, rq.Start); p != nil {
 		s.refuse(rq, p)
 		return
 	}
@@ -118,6 +117,23 @@ func (s *Server) answerOutcome(rq *Request, f *localGroup, v *outcome.Reply, key
 	rq.HTTP.SetContentTypeBytes(typeJSON)
 	rq.HTTP.SetBody(out.b)
 	s.putBuffer(out)
+}
+
+// account records an outcome whose request began at start. It returns an abort as a problem.
+func (f *localGroup) account(v *outcome.Reply, start time.Time) *api.Problem {
+	o, now := &v.Outcome, time.Now()
+	f.tally.add(o)
+	f.tally.took.Observe(now.Sub(start).Seconds())
+	if v.Kind == outcome.Executed { // duplicates are faster and would skew the median
+		f.contention.note(now.Sub(start))
+	}
+	if o.Committed {
+		return nil
+	}
+	p := abortedBy(o, f.name)
+	p.Aborted = !abortedAsForbidden(o)
+	f.contention.adviseOn(p, o, now)
+	return p
 }
 
 // abortedBy is an abort as a problem.

@@ -117,6 +117,7 @@ POST /v1/groups/bank/schema/purge?name=old
 POST /v1/groups/bank/transactions  {"id": "first", "procedure": "open", "params": {"id": "a", "owner": "A", "balance": 100}}
 GET /v1/groups/bank/transactions/first
 POST /v1/groups/bank/transactions Content-Type: application/x-ndjson  {"steps": []}
+POST /v1/groups/bank/batch Content-Type: application/x-ndjson  {"transaction": {"steps": []}}
 POST /v1/groups/bank/procedures/deposit  {"id": "a", "amount": 1}
 POST /v1/groups/bank/transactions  {"id": "yes", "hold": "1m", "parts": [{"group": "bank", "steps": [], "as": "a"}]}
 POST /v1/groups/bank/transactions/yes/commit

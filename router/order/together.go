@@ -1,12 +1,11 @@
 package order
 
 // SubmitAll is Submit for requests that should share an entry. They are queued in order.
-func (o *Orderer) SubmitAll(requests []Request) {
+func (o *Orderer) SubmitAll(requests []*Request) {
 	var fx effects
 	now := o.now()
 	o.mu.Lock()
-	for i := range requests {
-		r := &requests[i]
+	for _, r := range requests {
 		if err := o.admit(r, now); err != nil {
 			if r.Attempted {
 				err = ErrOutcomeUnknown

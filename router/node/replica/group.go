@@ -23,6 +23,9 @@ var _ router.Group = (*Replica)(nil)
 // Submit hands a transaction to the orderer.
 func (c *Replica) Submit(r *order.Request) { c.orderer.Load().Submit(r) }
 
+// SubmitAll hands it transactions that should share an entry.
+func (c *Replica) SubmitAll(requests []*order.Request) { c.orderer.Load().SubmitAll(requests) }
+
 // Crowded reports whether a caller's transaction would be rejected because too many are waiting.
 func (c *Replica) Crowded(caller string) bool { return c.orderer.Load().Crowded(caller) }
 

@@ -34,13 +34,13 @@ func (c *Replica) Operate(ctx context.Context, op program.Typed) (outcome.Outcom
 // each. Unlike Operate, it tries none again, and this replica may not show their effects yet. The
 // group must have a schema.
 func (c *Replica) OperateAll(ctx context.Context, ops []program.Typed) []order.Answer {
-	requests, answers := make([]order.Request, len(ops)), make([]order.Answer, len(ops))
+	requests, answers := make([]*order.Request, len(ops)), make([]order.Answer, len(ops))
 	version, deadline := c.State.Compiled().Version, DeadlineOf(ctx)
 	var open sync.WaitGroup
 	open.Add(len(ops))
 	for i, op := range ops {
 		op = op.Own()
-		requests[i] = order.Request{
+		requests[i] = &order.Request{
 			Item:          entry.Item{Fingerprint: op.Fingerprint(), Proc: int32(op.Proc), Params: op.Params, Source: op.Source},
 			SchemaVersion: version, Deadline: deadline,
 			Linger: time.Millisecond, // the next entry must not wait for them as for returning clients
@@ -50,7 +50,7 @@ func (c *Replica) OperateAll(ctx context.Context, ops []program.Typed) []order.A
 			},
 		}
 	}
-	c.orderer.Load().SubmitAll(requests)
+	c.SubmitAll(requests)
 	open.Wait() // the answers always arrive by the deadline
 	return answers
 }

@@ -1,0 +1,298 @@
+package router
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"strconv"
+	"time"
+
+	"github.com/valyala/fasthttp"
+
+	"lockstep/engine/entry"
+	"lockstep/router/across/document"
+	"lockstep/router/api"
+)
+
+// maxBatchLines limits a batch. Like the first window of a stream, it limits the answers that one
+// connection can make the node hold.
+const maxBatchLines = 128
+
+// batch is a request whose lines stand for single requests with a transaction each. Clients use it for
+// concurrent calls. Unlike a stream, it has all its lines at the start, and answers each when it is done.
+//
+// The usual line is a call without a goroutine. All others are served as requests of their own.
+type batch struct {
+	srv   *Server
+	rq    *Request
+	lines []batchLine
+	done  chan *batchLine // has room for all lines
+	open  int             // lines without an answer
+	last  time.Time       // the latest deadline
+	out   *buffer
+}
+
+// batchLine is a line with its state. When it is done, one of call, problem and served is set.
+type batchLine struct {
+	lineOptions
+	index    int
+	done     chan<- *batchLine
+	entered  bool // it counts towards its caller's limits
+	answered bool
+
+	call    *call
+	problem *api.Problem
+	served  *fasthttp.Response
+}
+
+// postBatch starts all lines. The server calls WriteTo for their answers.
+func (s *Server) postBatch(rq *Request) *api.Problem {
+	texts, p := splitBatch(rq)
+	if p != nil {
+		return p
+	}
+	b := &batch{srv: s, rq: rq, lines: make([]batchLine, len(texts)), done: make(chan *batchLine, len(texts)), open: len(texts), out: s.getBuffer()}
+	parser := s.lineParsers.Get().(*lineParser)
+	var together submission
+	for i, text := range texts {
+		l := &b.lines[i]
+		l.index, l.done = i, b.done
+		if l.problem = b.admit(l, parser, text); l.problem != nil {
+			b.done <- l
+		} else {
+			b.start(l, &together)
+		}
+	}
+	together.send(rq.local)
+	s.lineParsers.Put(parser)
+	if f := rq.local; f != nil {
+		stampLag(rq, f)
+		stampKeyWindow(rq, f)
+		stampPrimary(rq, f)
+	}
+	rq.HTTP.SetContentTypeBytes(typeLines)
+	rq.HTTP.Response.Header.Set("X-Accel-Buffering", "no") // or nginx would keep answers until the slowest is there
+	s.streamAnswer(rq, b, false)
+	return nil
+}
+
+// splitBatch returns the lines that aren't blank.
+func splitBatch(rq *Request) ([][]byte, *api.Problem) {
+	if !rq.HasLines() {
+		return nil, &api.Problem{Code: "malformed", Detail: "Content-Type: a batch has one JSON object on each line; send it as application/x-ndjson"}
+	}
+	texts := make([][]byte, 0, maxBatchLines)
+	for text := range bytes.Lines(rq.Body()) {
+		if text = bytes.TrimSpace(text); len(text) == 0 {
+			continue
+		}
+		if len(texts) == maxBatchLines {
+			return nil, &api.Problem{Code: "too_large", Detail: "a batch has at most " + strconv.Itoa(maxBatchLines) + " lines: divide it, or send a stream to /v1/groups/" + rq.Group + "/transactions"}
+		}
+		texts = append(texts, text)
+	}
+	if len(texts) == 0 {
+		return nil, &api.Problem{Code: "malformed", Detail: `the batch is empty: write lines such as {"transaction": {"procedure": "open"}}`}
+	}
+	return texts, nil
+}
+
+// admit reads a line, and makes the checks that a single request passes before its handler.
+func (b *batch) admit(l *batchLine, parser *lineParser, text []byte) *api.Problem {
+	rq := b.rq
+	if l.index == 0 { // the batch was admitted in its place
+		l.entered, rq.entered = rq.entered, false
+	} else if over := b.srv.usage.Enter(rq.Caller, rq.Start); over.Limit != "" {
+		return b.srv.overLimit(rq.Caller, over)
+	} else {
+		l.entered = true
+	}
+	l.timeout = rq.Timeout
+	if p := parser.parse(text, &l.lineOptions); p != nil {
+		return p
+	}
+	if l.keyed {
+		if wrong := entry.CheckKey(l.key); wrong != "" {
+			return badKey("/key: " + wrong)
+		}
+	}
+	if len(l.transaction) > rq.sizeLimit(MaxDocumentBytes) {
+		return b.srv.tooLarge(rq, "the transaction", MaxDocumentBytes)
+	}
+	if rq.local != nil {
+		return b.srv.checkCrowd(rq)
+	}
+	return nil
+}
+
+// start starts a line, which then reports itself as done.
+func (b *batch) start(l *batchLine, together *submission) {
+	s, rq := b.srv, b.rq
+	deadline := rq.Start.Add(l.timeout)
+	if deadline.After(b.last) {
+		b.last = deadline
+	}
+	if rq.local == nil || rq.traced != nil || document.Has(l.transaction) {
+		go s.serveLine(b.requestOf(l), l)
+		return
+	}
+	c := s.getCall(rq.local, nil, deadline)
+	c.own = append(c.own[:0], l.transaction...)
+	c.raw, c.key, c.who, c.line = c.own, l.key, rq.Caller.Who(), l
+	l.call = c
+	c.start(together)
+}
+
+// requestOf returns the single request that a line stands for. It shares no memory with the batch.
+func (b *batch) requestOf(l *batchLine) *Request {
+	s, ctx := b.srv, &fasthttp.RequestCtx{}
+	ctx.Init(&fasthttp.Request{}, b.rq.HTTP.RemoteAddr(), redactingLogger{s.log})
+	h := &ctx.Request.Header
+	b.rq.HTTP.Request.Header.CopyTo(h)
+	h.SetRequestURI("/v1/groups/" + b.rq.Group + "/transactions")
+	h.SetContentTypeBytes(typeJSON)
+	h.SetContentLength(0)
+	h.Del(fasthttp.HeaderAcceptEncoding)
+	l.setHeaders(h)
+	rq := s.newRequest(ctx, b.rq.Start)
+	rq.route, rq.method = s.transactions, s.transactions.method(POST)
+	rq.Group, rq.Directory, rq.Caller, rq.local = b.rq.Group, b.rq.Directory, b.rq.Caller, b.rq.local
+	rq.body = s.getBuffer()
+	rq.body.b = append(rq.body.b, l.transaction...)
+	return rq
+}
+
+// serveLine serves a line that is forwarded, traced, or a transaction across groups.
+func (s *Server) serveLine(rq *Request, l *batchLine) {
+	defer func() {
+		l.served = &rq.HTTP.Response
+		l.done <- l
+	}()
+	s.metrics.inFlight.Add(1)
+	defer s.finish(rq)
+	if s.cfg.Tracer != nil {
+		s.trace(rq)
+	}
+	p := s.prepare(rq)
+	if p == nil {
+		p = rq.AtReplica(s.transact)
+	}
+	if p != nil {
+		s.refuse(rq, p)
+	}
+}
+
+// Read is unused, because the server calls WriteTo.
+func (b *batch) Read([]byte) (int, error) { return 0, errors.ErrUnsupported }
+
+// SupportsBodyWriteTo tells the server to use WriteTo.
+func (b *batch) SupportsBodyWriteTo() bool { return true }
+
+// WriteTo writes the answers. Those that are ready together leave in one write.
+func (b *batch) WriteTo(w io.Writer) (int64, error) {
+	count := &counter{w: w}
+	for b.open > 0 {
+		b.collect()
+		if err := b.rq.HTTP.Conn().SetWriteDeadline(time.Now().Add(b.srv.cfg.WriteTimeout)); err != nil {
+			return count.n, err
+		}
+		if _, err := count.Write(b.out.b); err != nil {
+			return count.n, err
+		}
+	}
+	return count.n, nil
+}
+
+// Close is called by the server after the response, even a failed one. Lines count towards their
+// caller's limits until they end, even if the client has gone.
+func (b *batch) Close() error {
+	for b.open > 0 {
+		b.collect()
+	}
+	b.srv.putBuffer(b.out)
+	b.rq.route.series.observe(fasthttp.StatusOK, time.Since(b.rq.Start))
+	b.rq.traced.end(fasthttp.StatusOK)
+	return nil
+}
+
+// collect waits for an answer, and fills b.out with it and others that are ready.
+func (b *batch) collect() {
+	b.out.b = b.out.b[:0]
+	if len(b.done) == 0 {
+		limit := time.NewTimer(time.Until(b.last) + 2*answerGrace)
+		defer limit.Stop()
+		select {
+		case l := <-b.done:
+			b.answer(l)
+		case <-limit.C:
+			b.abandon()
+			return
+		}
+	}
+	for len(b.done) > 0 && len(b.out.b) < streamFlushBytes {
+		b.answer(<-b.done)
+	}
+}
+
+// abandon answers the lines that have missed their deadlines. They may still change, so it reads
+// nothing of their state.
+func (b *batch) abandon() {
+	for i := range b.lines {
+		if l := &b.lines[i]; !l.answered {
+			b.appendProblem(l, &api.Problem{Code: "outcome_unknown", Detail: "no answer came", ID: l.key})
+			b.end(l)
+		}
+	}
+}
+
+// answer appends the answer of a line that is done.
+func (b *batch) answer(l *batchLine) {
+	defer b.end(l)
+	if r := l.served; r != nil {
+		wait, _ := strconv.Atoi(string(r.Header.Peek(fasthttp.HeaderRetryAfter))) // 0 if there is none
+		b.appendHead(l, r.StatusCode(), int64(wait))
+		b.out.b = append(b.out.b, bytes.TrimSpace(r.Body())...)
+		return
+	}
+	p, c := l.problem, l.call
+	if c != nil {
+		defer b.srv.putCall(c)
+		if p = c.end(); p == nil {
+			p = c.group.account(&c.answer.Reply, b.rq.Start)
+		}
+	}
+	if p != nil {
+		b.appendProblem(l, p)
+		return
+	}
+	b.srv.transactions.series.observe(fasthttp.StatusOK, time.Since(b.rq.Start))
+	b.appendHead(l, fasthttp.StatusOK, 0)
+	b.out.b = c.outcome().AppendJSON(b.out.b, c.group.name)
+}
+
+func (b *batch) appendProblem(l *batchLine, p *api.Problem) {
+	b.srv.noteRefusal(b.rq.Group, p)
+	b.srv.transactions.series.observe(p.Status(), time.Since(b.rq.Start))
+	b.appendHead(l, p.Status(), retrySeconds(p))
+	b.out.b = p.AppendJSON(b.out.b)
+}
+
+// appendHead appends an answer up to its body. Clients rely on the order of the members.
+func (b *batch) appendHead(l *batchLine, status int, retryAfter int64) {
+	out := strconv.AppendInt(append(b.out.b, `{"index":`...), int64(l.index), 10)
+	out = strconv.AppendInt(append(out, `,"status":`...), int64(status), 10)
+	if retryAfter > 0 {
+		out = strconv.AppendInt(append(out, `,"retry_after":`...), retryAfter, 10)
+	}
+	b.out.b = append(out, `,"body":`...)
+}
+
+// end completes a line's answer.
+func (b *batch) end(l *batchLine) {
+	b.out.b = append(b.out.b, "}\n"...)
+	l.answered = true
+	b.open--
+	if l.entered {
+		b.srv.usage.Leave(b.rq.Caller)
+	}
+}
