@@ -46,6 +46,10 @@ type Config struct {
 	// connections open and follows HTTP_PROXY, HTTPS_PROXY and NO_PROXY.
 	Transport http.RoundTripper
 
+	// NoBatches sends each transaction in a request of its own. Otherwise concurrent ones share
+	// requests, unless Transport is set and is no *http.Transport.
+	NoBatches bool
+
 	// Token authenticates this client; lockstep token create makes one. Use it only with TLS,
 	// because anyone who can read it can use it.
 	Token string
@@ -75,6 +79,7 @@ type Client struct {
 	current atomic.Int64 // index of the server that answered last
 
 	primaries  primaries
+	batcher    batcher
 	compressor compressor
 }
 
@@ -83,7 +88,7 @@ func New(cfg Config) (*Client, error) {
 	if len(cfg.Servers) == 0 {
 		return nil, errors.New("client: no servers given: name at least one node's HTTP address")
 	}
-	c := &Client{cfg: cfg, primaries: primaries{patience: shortcutPatience, byGroup: map[string]int{}, avoided: map[int]avoidance{}}}
+	c := &Client{cfg: cfg, primaries: primaries{patience: shortcutPatience, byGroup: map[string]int{}, avoided: newAvoidances[int](firstAvoidance, longestAvoidance)}}
 	if err := c.compressor.choose(cfg.Compression); err != nil {
 		return nil, err
 	}
@@ -103,6 +108,8 @@ func New(cfg Config) (*Client, error) {
 	if c.cfg.Transport == nil {
 		c.cfg.Transport = newTransport(cfg.TLS)
 	}
+	c.batcher = batcher{off: !mayBatch(&c.cfg), patience: queuePatience, readers: newReaders(),
+		lanes: map[laneKey]*lane{}, avoided: newAvoidances[string](firstUnbatched, longestUnbatched)}
 	c.http = &http.Client{
 		Transport:     c.cfg.Transport,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },

@@ -20,6 +20,9 @@
 // same address. If that fails or takes over 200 ms, the call continues as above, and the client
 // leaves out this shortcut for a while.
 //
+// Concurrent calls of Transact share requests (batch.go). Only a call's first attempt is part of such a
+// batch, and it returns as soon as its own answer has come.
+//
 // # Errors
 //
 // Decide by the Outcome of an error. The client corrects the server's value if an earlier attempt

@@ -16,14 +16,41 @@ type primaries struct {
 	patience time.Duration // of a shortcut
 
 	mu      sync.Mutex
-	byGroup map[string]int    // index of the server
-	avoided map[int]avoidance // by the index of the server
+	byGroup map[string]int  // index of the server
+	avoided avoidances[int] // by the index of the server
 }
 
-// avoidance is the time in which a server gets no shortcuts, because one has failed.
+// avoidances has the servers with which something has failed, such as a shortcut. It isn't tried
+// there for a time, which doubles with each failure.
+type avoidances[K comparable] struct {
+	first, longest time.Duration
+	by             map[K]avoidance
+}
+
 type avoidance struct {
 	until  time.Time
 	length time.Duration
+}
+
+func newAvoidances[K comparable](first, longest time.Duration) avoidances[K] {
+	return avoidances[K]{first, longest, map[K]avoidance{}}
+}
+
+func (all avoidances[K]) has(server K) bool {
+	a, ok := all.by[server]
+	return ok && time.Until(a.until) > 0
+}
+
+// tried records a success or a failure. Concurrent failures count as one.
+func (all avoidances[K]) tried(server K, succeeded bool) {
+	switch {
+	case all.has(server):
+	case succeeded:
+		delete(all.by, server)
+	default:
+		length := min(max(2*all.by[server].length, all.first), all.longest)
+		all.by[server] = avoidance{time.Now().Add(length), length}
+	}
 }
 
 // of returns a group's primary, unless it is unknown or avoided.
@@ -31,7 +58,7 @@ func (p *primaries) of(group string) (server int, ok bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	server, ok = p.byGroup[group]
-	return server, ok && time.Until(p.avoided[server].until) <= 0
+	return server, ok && !p.avoided.has(server)
 }
 
 // set records a group's primary. A negative index forgets it.
@@ -47,18 +74,11 @@ func (p *primaries) set(group string, server int) {
 	p.byGroup[group] = server
 }
 
-// tried records the result of a shortcut. Concurrent failures count as one.
+// tried records the result of a shortcut.
 func (p *primaries) tried(server int, answered bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	switch a := p.avoided[server]; {
-	case time.Until(a.until) > 0:
-	case answered:
-		delete(p.avoided, server)
-	default:
-		length := min(max(2*a.length, firstAvoidance), longestAvoidance)
-		p.avoided[server] = avoidance{time.Now().Add(length), length}
-	}
+	p.avoided.tried(server, answered)
 }
 
 // learnPrimary reads the answer to a transaction. It ignores addresses that aren't configured, so a
@@ -88,13 +108,13 @@ func (c *Client) shortcut(ctx context.Context, r *call, t *tries) (*answer, erro
 	brief, cancel := context.WithCancelCause(ctx) // a deadline would also shorten the server's
 	defer cancel(nil)
 	defer time.AfterFunc(c.primaries.patience, func() { cancel(context.DeadlineExceeded) }).Stop()
-	a, err := c.attempt(brief, c.servers[n], r)
+	a, err := c.try(brief, c.servers[n], r, t)
 	if err == nil || !t.note(r, err) {
 		c.primaries.tried(n, true)
 		if err != nil && !t.problem.Recorded() {
 			c.primaries.set(r.group, -1) // the node may have left the cluster, and would refuse for ever
 		}
-		return a, err
+		return a, t.settle(r, err)
 	}
 	if ctx.Err() == nil {
 		c.primaries.tried(n, false)

@@ -30,11 +30,14 @@ type call struct {
 	header      http.Header
 	body        []byte
 	contentType string
+	added       http.Header // what Config.AddHeaders has returned for this attempt; nil: it wasn't asked yet
 
 	group string // a transaction's group, whose primary is asked first
 	id    string // a transaction's id, for errors
 	write bool   // an unanswered attempt may have changed something
 	long  bool   // one attempt may take all the remaining time
+
+	transaction bool // it may be a line of a batch
 
 	wait time.Duration // how long the server may hold the request on purpose
 
@@ -73,7 +76,7 @@ func (c *Client) do(ctx context.Context, r *call) (*answer, error) {
 	}
 	for first := int(c.current.Load()); ; {
 		n := (first + t.attempts) % len(c.servers)
-		a, err := c.attempt(ctx, c.servers[n], r)
+		a, err := c.try(ctx, c.servers[n], r, &t)
 		t.attempts++
 		if err == nil {
 			c.current.Store(int64(n))
@@ -174,7 +177,7 @@ func (t *tries) note(r *call, err error) (again bool) {
 func neverSent(err error) bool {
 	var op *net.OpError
 	var dns *net.DNSError
-	return errors.As(err, &op) && (op.Op == "dial" || op.Op == opProxyConnect) || errors.As(err, &dns) || distrust(err)
+	return errors.As(err, &op) && (op.Op == "dial" || op.Op == opProxyConnect) || errors.As(err, &dns) || distrust(err) || errors.Is(err, errQueued)
 }
 
 // distrust reports whether one side refused the other's certificate. That happens before a request
@@ -226,12 +229,21 @@ func (t *tries) failure(c *Client, r *call) error {
 
 // attempt sends the request once.
 func (c *Client) attempt(ctx context.Context, server string, r *call) (*answer, error) {
-	limit := c.cfg.AttemptTimeout + r.wait
-	if r.long || len(c.servers) == 1 {
-		limit = 0
-	}
-	ctx, asked, cancel := attemptTime(ctx, limit)
+	ctx, asked, cancel := attemptTime(ctx, c.attemptLimit(r))
 	defer cancel()
+	return c.exchange(ctx, server, r, asked)
+}
+
+// attemptLimit returns the time for one attempt; 0: all that is left.
+func (c *Client) attemptLimit(r *call) time.Duration {
+	if r.long || len(c.servers) == 1 {
+		return 0
+	}
+	return c.cfg.AttemptTimeout + r.wait
+}
+
+// exchange sends the request, which the server must answer within asked.
+func (c *Client) exchange(ctx context.Context, server string, r *call, asked time.Duration) (*answer, error) {
 	req, err := c.request(ctx, server, r)
 	if err != nil {
 		return nil, err
@@ -252,11 +264,19 @@ func (c *Client) attempt(ctx context.Context, server string, r *call) (*answer, 
 			Detail: "the node runs an earlier version without at_revision: upgrade it first"}
 	}
 	a := &answer{server: server, status: resp.StatusCode, header: resp.Header, body: body}
-	if err := r.check(a); err != nil {
-		return nil, &Problem{Status: a.status, Code: codeUnexpected, Outcome: Unknown, Retryable: true, ID: r.id, Server: server,
-			Detail: err.Error() + c.through(req)}
+	if p := r.unexpected(a); p != nil {
+		p.Detail += c.through(req)
+		return nil, p
 	}
 	return a, nil
+}
+
+// unexpected returns the problem of a 2xx answer that no node wrote, or nil.
+func (r *call) unexpected(a *answer) *Problem {
+	if err := r.check(a); err != nil {
+		return &Problem{Status: a.status, Code: codeUnexpected, Outcome: Unknown, Retryable: true, ID: r.id, Server: a.server, Detail: err.Error()}
+	}
+	return nil
 }
 
 // check refuses a 2xx answer that no node wrote, such as damaged JSON or a proxy's login page.
@@ -287,7 +307,7 @@ func attemptTime(ctx context.Context, limit time.Duration) (context.Context, tim
 
 // seconds formats a duration for the Request-Timeout header.
 func seconds(d time.Duration) string {
-	return strconv.FormatFloat(d.Truncate(time.Millisecond).Seconds(), 'f', -1, 64)
+	return strconv.FormatFloat(max(d.Truncate(time.Millisecond), time.Millisecond).Seconds(), 'f', -1, 64)
 }
 
 func (c *Client) request(ctx context.Context, server string, r *call) (*http.Request, error) {
@@ -299,7 +319,7 @@ func (c *Client) request(ctx context.Context, server string, r *call) (*http.Req
 	if err != nil {
 		return nil, err
 	}
-	req, err := c.newRequest(ctx, r.method, target, bytes.NewReader(body))
+	req, err := c.newRequestWith(ctx, r.method, target, bytes.NewReader(body), r.added)
 	if err != nil {
 		return nil, err
 	}

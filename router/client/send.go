@@ -12,11 +12,18 @@ import (
 
 // newRequest returns a request with the headers that all requests have.
 func (c *Client) newRequest(ctx context.Context, method, target string, body io.Reader) (*http.Request, error) {
+	return c.newRequestWith(ctx, method, target, body, nil)
+}
+
+// newRequestWith is newRequest with the result of Config.AddHeaders, unless added is nil.
+func (c *Client) newRequestWith(ctx context.Context, method, target string, body io.Reader, added http.Header) (*http.Request, error) {
 	req, err := http.NewRequestWithContext(ctx, method, target, body)
 	if err != nil {
 		return nil, fmt.Errorf("client: making the request for %s: %w", target, err)
 	}
-	if c.cfg.AddHeaders != nil {
+	if added != nil {
+		req.Header = added
+	} else if c.cfg.AddHeaders != nil {
 		c.cfg.AddHeaders(ctx, req.Header)
 	}
 	req.Header.Set("User-Agent", c.cfg.UserAgent)

@@ -33,7 +33,7 @@ func (c *Client) Transact(ctx context.Context, group string, doc []byte, id stri
 	r := &call{
 		method: http.MethodPost, path: groupPath(group, "transactions"),
 		body: doc, contentType: typeJSON, header: http.Header{},
-		group: group, id: own, write: true,
+		group: group, id: own, write: true, transaction: true,
 	}
 	if own == "" {
 		if id == "" {

@@ -39,3 +39,26 @@ func BenchmarkDocumentID(b *testing.B) {
 		})
 	}
 }
+
+// HoldCalls keeps the calls without added headers to the first server in their queue, until release is called.
+func (c *Client) HoldCalls(group string) (release func()) {
+	c.batcher.patience = time.Hour
+	m := &member{}
+	l, _ := c.join(laneKey{server: c.servers[0], group: group}, m)
+	c.batcher.mu.Lock()
+	defer c.batcher.mu.Unlock()
+	l.remove(m)
+	m.state = waking
+	l.waking++
+	return func() { c.batcher.leave(l, m) }
+}
+
+// Lanes returns the number of lanes, and of the calls in their queues.
+func (c *Client) Lanes() (lanes, queued int) {
+	c.batcher.mu.Lock()
+	defer c.batcher.mu.Unlock()
+	for _, l := range c.batcher.lanes {
+		queued += len(l.queue)
+	}
+	return len(c.batcher.lanes), queued
+}

@@ -1,0 +1,325 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptrace"
+	"runtime"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+)
+
+const (
+	// maxBatchCalls is the nodes' limit. maxBatchBytes is below the default limits of common proxies.
+	maxBatchCalls = 128
+	maxBatchBytes = 256 << 10
+	// maxBatchedBytes is the largest document in a batch. A larger one gains little, and would delay the others.
+	maxBatchedBytes = 16 << 10
+
+	// A queue waits until it has 1/queueShare as many calls as are in flight, but at most for queuePatience.
+	// So a few callers never wait, and many share their requests even if they don't call at one moment.
+	queueShare    = 4
+	queuePatience = time.Millisecond
+
+	// firstUnbatched and longestUnbatched limit the time without batches to a server after one has failed.
+	firstUnbatched   = time.Second
+	longestUnbatched = time.Minute
+)
+
+// batcher lets concurrent transactions share requests. It only sees a call's first attempt, so after
+// any failure the call goes on like a single one.
+type batcher struct {
+	off      bool
+	patience time.Duration // of a queue
+	readers  *sync.Pool    // of *bufio.Reader
+
+	mu      sync.Mutex
+	lanes   map[laneKey]*lane
+	avoided avoidances[string] // by server
+}
+
+// laneKey has all that the calls of a batch must share.
+type laneKey struct{ server, group, header string }
+
+// lane has the calls of one laneKey. It exists while it has any.
+type lane struct {
+	key    laneKey
+	queue  []*member
+	sent   int           // calls in flight, alone or in a batch
+	waking int           // calls that have their answer and haven't returned; their callers may call again at once
+	ready  chan struct{} // tells the queue's goroutine that it may leave; nil if the queue has no goroutine
+}
+
+// member is a call in a lane.
+type member struct {
+	document []byte      // on one line
+	key      string      // its Idempotency-Key
+	added    http.Header // by Config.AddHeaders
+	due      time.Time   // when the server must answer
+	done     chan struct{}
+
+	// The batcher's lock guards these until done is closed.
+	state  memberState
+	batch  *batch
+	result result
+}
+
+type memberState int
+
+const (
+	queued memberState = iota
+	batched
+	single // it sends its own request
+	waking
+	gone
+)
+
+// result is what a member gets. Without an answer or an error, it must send its own request.
+type result struct {
+	answer *answer
+	err    error
+	doubt  bool // the batch may have been executed
+}
+
+// errQueued wraps the error of a call that ended before it was sent.
+var errQueued = errors.New("it was not sent")
+
+// mayBatch reports whether a configuration allows batches. An unknown transport may read each
+// request's context, for example for a token, and a batch has no single caller's context.
+func mayBatch(cfg *Config) bool {
+	_, plain := cfg.Transport.(*http.Transport)
+	return plain && !cfg.NoBatches
+}
+
+// try makes an attempt. The first one of a transaction may be a line of a batch.
+func (c *Client) try(ctx context.Context, server string, r *call, t *tries) (*answer, error) {
+	first := t.last == nil
+	if !first || !r.transaction || c.batcher.off || len(r.body) > maxBatchedBytes || httptrace.ContextClientTrace(ctx) != nil {
+		return c.attempt(ctx, server, r)
+	}
+	m := &member{key: r.header.Get("Idempotency-Key")}
+	if c.cfg.AddHeaders != nil {
+		m.added = http.Header{}
+		c.cfg.AddHeaders(ctx, m.added)
+		r.added = m.added
+		defer func() { r.added = nil }()
+	}
+	var ok bool
+	if m.document, ok = oneLine(r.body); !ok || !fitsLine(m) {
+		return c.attempt(ctx, server, r)
+	}
+	ctx, asked, cancel := attemptTime(ctx, c.attemptLimit(r))
+	defer cancel()
+	m.due = time.Now().Add(asked)
+	l, alone := c.join(laneKey{server, r.group, sharedHeader(m.added)}, m)
+	defer c.batcher.leave(l, m)
+	if !alone {
+		got := c.batcher.await(ctx, l, m)
+		if got.err != nil {
+			return nil, got.err
+		}
+		if got.answer != nil {
+			if p := r.unexpected(got.answer); p != nil {
+				return nil, p
+			}
+			return got.answer, nil
+		}
+		t.ambiguous = t.ambiguous || got.doubt
+	}
+	return c.exchange(ctx, server, r, time.Until(m.due))
+}
+
+// lineHeaders are the headers that each line of a batch has for itself, with their names in the line.
+var lineHeaders = [...]struct{ header, member string }{{"X-Request-Id", "request_id"}, {"Traceparent", "traceparent"}, {"Tracestate", "tracestate"}}
+
+// sharedPart returns the headers that belong to a whole batch.
+func sharedPart(h http.Header) http.Header {
+	shared := h.Clone()
+	for _, own := range lineHeaders {
+		delete(shared, own.header)
+	}
+	return shared
+}
+
+// sharedHeader returns a text that is equal for headers with the same shared part.
+func sharedHeader(h http.Header) string {
+	if len(h) == 0 {
+		return ""
+	}
+	var fields []string
+	for name, values := range sharedPart(h) {
+		fields = append(fields, fmt.Sprintf("%q%q", name, values))
+	}
+	slices.Sort(fields)
+	return strings.Join(fields, "")
+}
+
+// join adds m to its lane. alone means that it must send its own request at once.
+func (c *Client) join(key laneKey, m *member) (l *lane, alone bool) {
+	b := &c.batcher
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if l = b.lanes[key]; l == nil {
+		l = &lane{key: key}
+		b.lanes[key] = l
+	}
+	if l.idle() || b.avoided.has(key.server) {
+		m.state = single
+		l.sent++
+		return l, true
+	}
+	m.done = make(chan struct{})
+	l.queue = append(l.queue, m)
+	c.tend(l)
+	return l, false
+}
+
+func (l *lane) idle() bool {
+	return l.sent == 0 && l.waking == 0 && len(l.queue) == 0 && l.ready == nil
+}
+
+// tend gives a queue its goroutine. The caller holds the lock.
+func (c *Client) tend(l *lane) {
+	if l.ready == nil && len(l.queue) > 0 {
+		l.ready = make(chan struct{}, 1)
+		go c.dispatch(l, l.ready)
+	}
+	l.nudge()
+}
+
+// nudge lets the queue leave if waiting would gain little. The caller holds the lock.
+func (l *lane) nudge() {
+	if n := len(l.queue); n == 0 || n >= maxBatchCalls || l.waking == 0 && n*queueShare >= l.sent {
+		select {
+		case l.ready <- struct{}{}:
+		default:
+		}
+	}
+}
+
+// dispatch waits until a queue may leave, and sends it.
+func (c *Client) dispatch(l *lane, ready <-chan struct{}) {
+	patience := time.NewTimer(c.batcher.patience)
+	select {
+	case <-ready:
+	case <-patience.C:
+	}
+	patience.Stop()
+	runtime.Gosched() // for callers that can run and are about to call
+	if batch := c.take(l); batch != nil {
+		c.sendBatch(batch)
+	}
+}
+
+// take makes a batch from the queue, or returns nil if the queue has no two calls.
+func (c *Client) take(l *lane) *batch {
+	b := &c.batcher
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	n := 0
+	for size := 0; n < min(len(l.queue), maxBatchCalls); n++ {
+		if size += l.queue[n].lineBytes(); n > 0 && size > maxBatchBytes {
+			break
+		}
+	}
+	members := l.queue[:n:n]
+	l.queue, l.ready = l.queue[n:], nil
+	l.sent += n
+	c.tend(l)
+	b.forgetIdle(l)
+	if n > 1 {
+		return newBatch(l, members)
+	}
+	for _, m := range members {
+		m.state = single
+		close(m.done)
+	}
+	return nil
+}
+
+// await waits for a member's result, or for the end of ctx.
+func (b *batcher) await(ctx context.Context, l *lane, m *member) result {
+	select {
+	case <-m.done:
+		return m.result
+	case <-ctx.Done():
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if m.state == waking || m.state == single {
+		return m.result
+	}
+	err := context.Cause(ctx)
+	if m.state == queued {
+		err = fmt.Errorf("%w: %w", errQueued, err)
+	}
+	l.remove(m) // now, or it could still be sent
+	return result{err: fmt.Errorf("POST %s: %w", l.key.server+groupPath(l.key.group, "batch"), err)}
+}
+
+// leave ends a member's attempt.
+func (b *batcher) leave(l *lane, m *member) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	l.remove(m)
+	l.nudge()
+	b.forgetIdle(l)
+}
+
+// remove takes m out of all counts. The caller holds the lock.
+func (l *lane) remove(m *member) {
+	switch m.state {
+	case queued:
+		l.queue = slices.DeleteFunc(l.queue, func(other *member) bool { return other == m })
+	case batched:
+		l.sent--
+		m.batch.release(false)
+	case single:
+		l.sent--
+	case waking:
+		l.waking--
+	}
+	m.state = gone
+}
+
+func (b *batcher) forgetIdle(l *lane) {
+	if l.idle() && b.lanes[l.key] == l {
+		delete(b.lanes, l.key)
+	}
+}
+
+// tried records whether a server has served a batch.
+func (b *batcher) tried(server string, works bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.avoided.tried(server, works)
+}
+
+// delivery is a member's result.
+type delivery struct {
+	to *member
+	result
+}
+
+// deliver gives members their results, unless they have left.
+func (b *batcher) deliver(l *lane, all []delivery) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, d := range all {
+		m := d.to
+		if m.state != batched {
+			continue
+		}
+		if m.result, m.state = d.result, single; d.answer != nil || d.err != nil {
+			m.state = waking
+			l.sent--
+			l.waking++
+		}
+		m.batch.release(true)
+		close(m.done)
+	}
+}
