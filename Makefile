@@ -11,7 +11,7 @@ EXAMPLES := $(sort $(dir $(wildcard ./testdata/*/*.go)))
 # Nothing needs C. With one setting, the programs, tests and linters share compiled packages.
 export CGO_ENABLED = 0
 
-.PHONY: build test test-slow clients client-packages race race-check golden golden-arm64 chaos storm-check planted network crashes day upgrade releases upgrade-releases model witnesses lint vulnerabilities sbom monitoring alerts dist platforms windows bench bench-workloads bench-ratios bench-parts bench-diff bench-check dev fmt
+.PHONY: build test test-slow clients client-packages race race-check golden golden-arm64 chaos storm-check planted network crashes day upgrade releases upgrade-releases model witnesses lint vulnerabilities sbom monitoring alerts dist platforms windows bench bench-workloads bench-ratios bench-clients bench-parts bench-diff bench-check dev fmt
 
 # Build without cgo, like the releases, so that the garbage collector limits all memory.
 build:
@@ -185,6 +185,13 @@ bench-workloads: build
 # Measure throughput and cost relative to their limits on this machine. Takes about five minutes.
 bench-ratios: build
 	@.ci/bench-ratios
+
+# Measure the Go, TypeScript and Python clients relative to bench's own connections on commit BASE
+# (default: the last release). COUNT turns of DURATION each take about three minutes.
+bench-clients: build router/client/typescript/node_modules/.package-lock.json
+	npm --silent --prefix router/client/typescript run build
+	@base="$${BASE:-$(lastword $(RELEASES))}"; old=bin/earlier/$$(git rev-parse -q --verify "$$base^{commit}" || echo "$$base") && \
+	$(MAKE) -s "$$old" && .ci/bench-ratios clients "$$old"
 
 bench-parts:
 	go test -run '^$$' -bench . -benchmem ./...

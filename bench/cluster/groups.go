@@ -4,6 +4,8 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"slices"
+	"strings"
 
 	"lockstep/bench/await"
 	"lockstep/router/client"
@@ -91,20 +93,43 @@ func (c *Cluster) WaitGroupReady(ctx context.Context, group string) error {
 
 // Primary returns the name of the group's primary. It asks all nodes in turn until one knows it.
 func (c *Cluster) Primary(ctx context.Context) (name string, err error) {
+	primary, err := c.primaryOf(ctx, c.Group)
+	return primary.Name, err
+}
+
+// PrimaryServer returns the index in Servers of a group's primary.
+func (c *Cluster) PrimaryServer(ctx context.Context, group string) (int, error) {
+	primary, err := c.primaryOf(ctx, group)
+	if err != nil {
+		return 0, err
+	}
+	i := slices.IndexFunc(c.Servers(), func(server string) bool {
+		return server == primary.HTTP || strings.HasSuffix(server, "//"+primary.HTTP)
+	})
+	if i < 0 {
+		return 0, fmt.Errorf("the primary of %s is %s: add its address %s to the servers", group, primary.Name, primary.HTTP)
+	}
+	return i, nil
+}
+
+func (c *Cluster) primaryOf(ctx context.Context, group string) (primary client.NodeStatus, err error) {
 	err = await.Until(ctx, "the group has a primary", func(ctx context.Context) error {
 		s, err := c.client.Status(ctx)
 		if err != nil {
 			return err
 		}
 		for _, g := range s.Groups {
-			if g.Name == c.Group && g.Primary != "" {
-				name = g.Primary
+			if g.Name == group && g.Primary != "" {
+				primary.Name = g.Primary
+				if i := slices.IndexFunc(s.Nodes, func(n client.NodeStatus) bool { return n.Name == g.Primary }); i >= 0 {
+					primary = s.Nodes[i]
+				}
 				return nil
 			}
 		}
-		return fmt.Errorf("no node knows a primary of %s", c.Group)
+		return fmt.Errorf("no node knows a primary of %s", group)
 	})
-	return name, err
+	return primary, err
 }
 
 // PrimaryNode returns the process of the group's primary.

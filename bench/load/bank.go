@@ -3,9 +3,11 @@ package load
 import (
 	"cmp"
 	"context"
+	"fmt"
 
 	"lockstep/bench/check"
 	"lockstep/bench/cluster"
+	"lockstep/router/client"
 )
 
 // Bank is a pool of workers that send transfers between accounts of their own. Most runs use it as
@@ -53,6 +55,15 @@ func (b *Bank) Balances(ctx context.Context) ([]int64, error) {
 	return readBalances(ctx, b.cluster, b.group, b.transfers)
 }
 
+// Revision returns the group's newest revision.
+func (b *Bank) Revision(ctx context.Context) (uint64, error) {
+	page, err := b.cluster.Client().Rows(ctx, b.group, "accounts", client.PageOptions{Limit: 1})
+	if err != nil {
+		return 0, fmt.Errorf("reading the revision of %s: %w", b.group, err)
+	}
+	return page.Revision, nil
+}
+
 // Load sends count other transactions to the group, in batches. Each must commit. document appends
 // the i-th of them with the given id, and what names them in messages.
 func (b *Bank) Load(ctx context.Context, what string, count, batch int, document func(dst, id []byte, i int) []byte) error {
@@ -75,6 +86,16 @@ func (b *Bank) CheckBalances(ctx context.Context) (check.Results, error) {
 func (b *Bank) Audit(ctx context.Context) (check.Results, error) {
 	checks, _, err := b.audit(ctx, MaxResend)
 	return checks, err
+}
+
+// AuditUnseen checks the total and the copies after transfers whose outcomes bench has not seen.
+func (b *Bank) AuditUnseen(ctx context.Context) (check.Results, error) {
+	balances, err := b.Balances(ctx)
+	if err != nil {
+		return nil, err
+	}
+	copies, err := b.cluster.CheckCopies(ctx, b.group)
+	return append(check.Results{checkMoney(b.transfers, balances)}, copies...), err
 }
 
 // audit sends up to `most` acknowledged transfers again. It also returns the balances.

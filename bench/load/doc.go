@@ -10,6 +10,9 @@
 // book. Most documents are a function of the run, the worker and a number, so they needn't be kept to
 // be sent again.
 //
+// Workers can also share one Go client, as the goroutines of an application do (shared.go). Then the
+// client makes the attempts, and the worker only repeats a call that the client has given up.
+//
 // Runs use a pool in one of two forms:
 //
 //	Bank     transfers between accounts, as the load while something else happens (bank.go)
@@ -18,6 +21,6 @@
 // A History runs a few more clients beside them, whose operations must be linearizable. Yardstick and
 // SyncLatency measure the machine without Lockstep.
 //
-// The package never counts a transaction that wasn't acknowledged, and never lets a library retry a
+// The package never counts a transaction that wasn't acknowledged, and never lets fasthttp retry a
 // worker's request.
 package load

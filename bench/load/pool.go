@@ -128,6 +128,13 @@ func (p *Pool) FollowPrimary(on bool) {
 	}
 }
 
+// StartAt sends all workers to one node. The workers must not be running.
+func (p *Pool) StartAt(node int) {
+	for _, w := range p.workers {
+		w.node = node
+	}
+}
+
 // Use makes later runs use only the first n workers.
 func (p *Pool) Use(n int) { p.used = n }
 

@@ -36,6 +36,7 @@ const (
 type servers struct {
 	hosts []*fasthttp.HostClient // for single transactions
 	lines []*fasthttp.HostClient // for batches, whose answers are streamed
+	name  string                 // of the group
 	group string                 // address of the group
 	url   string                 // address of its transactions
 
@@ -44,7 +45,7 @@ type servers struct {
 
 // newServers prepares clients with up to the given number of connections to each node.
 func newServers(addresses []string, group string, connections int) (*servers, error) {
-	s := &servers{}
+	s := &servers{name: group}
 	for _, address := range addresses {
 		base, err := client.BaseURL(address)
 		if err != nil {

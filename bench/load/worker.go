@@ -10,6 +10,7 @@ import (
 	"lockstep/bench/await"
 	"lockstep/bench/cluster"
 	"lockstep/bench/stats"
+	"lockstep/router/client"
 )
 
 const (
@@ -46,6 +47,7 @@ type worker struct {
 	pending []waiting // transactions without an outcome
 
 	shortcut shortcut
+	shared   *client.Client // sends its single transactions; nil: the worker has its own connection
 
 	pace     *pace      // nil: a closed loop
 	reads    reads      // nil: the workload has no reads
@@ -115,7 +117,7 @@ func (w *worker) settle(ctx context.Context, began time.Time, lines bool) error 
 	for r := newRounds(); len(w.pending) > 0; {
 		open := len(w.pending)
 		direct := w.shortcut.known
-		err := w.attempt(lines)
+		err := w.attempt(ctx, lines)
 		var fatal *fatalError
 		if errors.As(err, &fatal) {
 			return err
@@ -125,6 +127,9 @@ func (w *worker) settle(ctx context.Context, began time.Time, lines bool) error 
 		}
 		if len(w.pending) == 0 {
 			break
+		}
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
 		}
 		if time.Since(progress) > cluster.Patience {
 			return fmt.Errorf("no outcome within %v: %w", cluster.Patience, err)
@@ -172,7 +177,7 @@ type fatalError struct{ text string }
 func (e *fatalError) Error() string { return e.text }
 
 // attempt sends all pending transactions once. The error is the reason why some are still pending.
-func (w *worker) attempt(lines bool) (err error) {
+func (w *worker) attempt(ctx context.Context, lines bool) (err error) {
 	for i := range w.pending {
 		if w.pending[i].sent {
 			w.tally.retries.Add(1)
@@ -180,10 +185,13 @@ func (w *worker) attempt(lines bool) (err error) {
 		w.pending[i].sent = true
 	}
 	defer w.sweep()
-	if !lines {
-		return w.attemptOne(&w.pending[0])
+	switch {
+	case lines:
+		return w.attemptLines()
+	case w.shared != nil:
+		return w.attemptShared(ctx, &w.pending[0])
 	}
-	return w.attemptLines()
+	return w.attemptOne(&w.pending[0])
 }
 
 // attemptOne sends one transaction in its own request.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"runtime"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/HdrHistogram/hdrhistogram-go"
@@ -17,6 +18,13 @@ import (
 	"lockstep/bench/record"
 	"lockstep/bench/report"
 	"lockstep/bench/stats"
+	"lockstep/router/client"
+)
+
+// The values of ThroughputConfig.Client.
+const (
+	ClientBench = "bench"
+	ClientGo    = "go"
 )
 
 // ThroughputConfig configures a closed loop, in which each connection sends its next request after
@@ -26,6 +34,10 @@ type ThroughputConfig struct {
 	Workload    string         // one of Workloads
 	Connections int            // spread over the nodes
 	Spread      bool           // single transactions stay on their connection's node instead of following the primary
+	AtPrimary   bool           // all connections go to the node that is the primary at first, also with batches and reads
+	Client      string         // ClientGo: instead of connections, callers share one Go client; empty or ClientBench: bench's own HTTP code
+	Program     []string       // a load program and its first arguments, which makes the transfers instead of bench; nil: none
+	NoYardstick bool           // saves the seconds that measuring the machine takes
 	Batch       int            // transactions in a request; above 1 it is sent as NDJSON
 	Size        int            // in the workload's unit; 0: the workload's default
 	Skew        *float64       // of the random draws, from 0 (uniform) to 1; nil: the workload's default
@@ -113,7 +125,43 @@ func (cfg *ThroughputConfig) validate() error {
 	case !cfg.kind.Across && (cfg.Groups < 1 || cfg.Groups > cfg.Connections):
 		return fmt.Errorf("groups %d: must be 1 to %d, the number of connections", cfg.Groups, cfg.Connections)
 	}
+	return cfg.validateClient()
+}
+
+// validateClient refuses what the chosen client can't do.
+func (cfg *ThroughputConfig) validateClient() error {
+	name := cfg.clientName()
+	switch {
+	case !slices.Contains([]string{"", ClientBench, ClientGo}, cfg.Client):
+		return fmt.Errorf("client %q: there are %s and %s; run other clients with --program", cfg.Client, ClientBench, ClientGo)
+	case cfg.Spread && cfg.AtPrimary:
+		return errors.New("--spread and --at-primary contradict each other: leave one out")
+	case name == "":
+		return nil
+	case cfg.Batch > 1:
+		return fmt.Errorf("batch %d: the client %q combines calls by itself: leave --batch out, and raise --connections", cfg.Batch, name)
+	case cfg.Spread || cfg.AtPrimary:
+		return fmt.Errorf("the client %q chooses the node by itself: leave --spread and --at-primary out", name)
+	case cfg.kind.Reads || cfg.kind.Across:
+		return fmt.Errorf("workload %s: with the client %q, bench sends only transactions of one group: choose another workload, or leave the client out", cfg.Workload, name)
+	case len(cfg.Program) == 0:
+		return nil
+	case cfg.Client == ClientGo:
+		return errors.New("a program brings its own client: leave --client out")
+	case cfg.Workload != "transfer" || cfg.Groups > 1 || *cfg.Skew > 0 || cfg.Rate > 0 || cfg.Repeat > 1:
+		return errors.New("a program makes one run of uniform transfers: leave --workload, --groups, --skew, --rate and --repeat out")
+	case len(cfg.Cluster.Servers) > 0 || cfg.Cluster.TLS || cfg.Cluster.Auth:
+		return errors.New("a program needs a new cluster without certificates and tokens: leave --server, --tls and --auth out")
+	}
 	return nil
+}
+
+// clientName returns the name of the client; empty: bench's own.
+func (cfg *ThroughputConfig) clientName() string {
+	if len(cfg.Program) == 0 && cfg.Client == ClientGo {
+		return ClientGo
+	}
+	return strings.Join(cfg.Program, " ")
 }
 
 // RunThroughput opens the cluster, measures and checks. An error of type *check.Error comes with
@@ -132,26 +180,20 @@ func RunThroughput(ctx context.Context, cfg ThroughputConfig) (*Throughput, erro
 
 // measure runs the workload on an open cluster.
 func (cfg *ThroughputConfig) measure(ctx context.Context, c *cluster.Cluster) (*Throughput, error) {
-	cfg.Progress("measuring the disk and the empty handler")
-	var disk *hdrhistogram.Histogram
-	var err error
-	if c.Own() {
-		if disk, err = load.SyncLatency(c.Dir()); err != nil {
-			return nil, err
-		}
-	}
-	empty, err := load.Yardstick(ctx, cfg.Connections, cfg.Duration)
+	empty, disk, err := cfg.yardsticks(ctx, c)
 	if err != nil {
 		return nil, err
 	}
 	f := &workloadRun{cluster: c}
 	defer f.Close()
 	var result *Throughput
-	if err = cfg.fill(ctx, f); err == nil {
+	if len(cfg.Program) > 0 {
+		result, err = cfg.runProgram(ctx, c)
+	} else if err = cfg.fill(ctx, f); err == nil {
 		result, err = cfg.run(ctx, f)
 	}
 	if err == nil {
-		result.Yardstick, result.Sync = &empty, stats.LatencyOf(disk)
+		result.Yardstick, result.Sync = empty, stats.LatencyOf(disk)
 		result.Machine = fmt.Sprintf("%d processors, %s/%s", runtime.NumCPU(), runtime.GOOS, runtime.GOARCH)
 		result.Version, err = c.Version(ctx)
 		result.record.Version = result.Version
@@ -162,10 +204,46 @@ func (cfg *ThroughputConfig) measure(ctx context.Context, c *cluster.Cluster) (*
 	return result, err
 }
 
-// run makes all measurements, and checks the data.
-func (cfg *ThroughputConfig) run(ctx context.Context, f *workloadRun) (*Throughput, error) {
+// yardsticks measures the machine without Lockstep. What is not measured is nil.
+func (cfg *ThroughputConfig) yardsticks(ctx context.Context, c *cluster.Cluster) (empty *float64, disk *hdrhistogram.Histogram, err error) {
+	if cfg.NoYardstick {
+		return nil, nil, nil
+	}
+	cfg.Progress("measuring the disk and the empty handler")
+	if c.Own() {
+		if disk, err = load.SyncLatency(c.Dir()); err != nil {
+			return nil, nil, err
+		}
+	}
+	rate, err := load.Yardstick(ctx, cfg.Connections, cfg.Duration)
+	return &rate, disk, err
+}
+
+// direct tells the workers where to send their requests.
+func (cfg *ThroughputConfig) direct(ctx context.Context, f *workloadRun) (err error) {
+	if cfg.Client == ClientGo {
+		if f.shared, err = f.All[0].Pool.NewSharedClient(f.cluster); err != nil {
+			return err
+		}
+	}
 	for _, g := range f.All {
 		g.Pool.FollowPrimary(!cfg.Spread)
+		g.Pool.Share(f.shared, 0)
+		if cfg.AtPrimary {
+			primary, err := f.cluster.PrimaryServer(ctx, g.Name)
+			if err != nil {
+				return err
+			}
+			g.Pool.StartAt(primary)
+		}
+	}
+	return nil
+}
+
+// run makes all measurements, and checks the data.
+func (cfg *ThroughputConfig) run(ctx context.Context, f *workloadRun) (*Throughput, error) {
+	if err := cfg.direct(ctx, f); err != nil {
+		return nil, err
 	}
 	f.course = record.NewCourse()
 	stop := f.course.Follow(ctx, f.Done)
@@ -217,6 +295,15 @@ type workloadRun struct {
 	load.Groups
 	cluster *cluster.Cluster
 	course  *record.Course // nil until the measurements begin
+	shared  *client.Client // nil: each worker has a connection
+}
+
+// Close closes the connections.
+func (f *workloadRun) Close() {
+	if f.shared != nil {
+		f.shared.Close()
+	}
+	f.Groups.Close()
 }
 
 // fill creates the groups and loads their data.

@@ -16,6 +16,7 @@ import (
 // several runs are medians.
 type Throughput struct {
 	Workload    string  `json:"workload"`
+	Client      string  `json:"client,omitempty"` // unless it is bench's own
 	Connections int     `json:"connections"`
 	Batch       int     `json:"batch"`
 	Rate        float64 `json:"rate,omitempty"`   // the requested rate
@@ -26,9 +27,10 @@ type Throughput struct {
 	Consistency string  `json:"consistency,omitempty"`
 	stats.Figures
 	Cost                       // of the last run
-	Spread    *float64         `json:"spread_percent,omitempty"` // difference between the slowest and the fastest run, in percent of the median
-	Errors    int64            `json:"errors"`                   // answers that were no outcome
-	Aborted   map[string]int64 `json:"aborted,omitempty"`        // aborted transactions, by code
+	ClientCPU float64          `json:"client_cpu_us_per_tx,omitempty"` // of the load generator, in the last run
+	Spread    *float64         `json:"spread_percent,omitempty"`       // difference between the slowest and the fastest run, in percent of the median
+	Errors    int64            `json:"errors"`                         // answers that were no outcome
+	Aborted   map[string]int64 `json:"aborted,omitempty"`              // aborted transactions, by code
 	Checks    check.Results    `json:"checks"`
 	Yardstick *float64         `json:"yardstick_per_second,omitempty"`
 	Sync      *stats.Latency   `json:"disk_sync_ms,omitempty"` // of a small write to the disk with the nodes' data
@@ -44,7 +46,7 @@ type Throughput struct {
 // result returns the result without figures: the configuration and the errors.
 func (c *ThroughputConfig) result(f *workloadRun) *Throughput {
 	r := &Throughput{
-		Workload: c.Workload, Connections: c.Connections, Batch: c.Batch, Rate: c.Rate,
+		Workload: c.Workload, Client: c.clientName(), Connections: c.Connections, Batch: c.Batch, Rate: c.Rate,
 		Size: c.Size, Unit: c.kind.Unit, Skew: *c.Skew, Aborted: map[string]int64{},
 		record: c.record(f.course),
 	}
@@ -76,6 +78,9 @@ func (r *Throughput) figures(windows []*measurement, reads bool) {
 	last := windows[len(windows)-1]
 	r.Processes, r.Notes = last.after.since(last.before)
 	r.Cost = last.after.costSince(last.before, float64(last.Committed+last.Reads))
+	if done := float64(last.Committed + last.Reads); done > 0 {
+		r.ClientCPU = r.Processes[len(r.Processes)-1].Seconds * 1e6 / done // bench is the last
+	}
 	if int64(last.behind)*100 > last.Latency.TotalCount() { // a few requests are always due just before the end
 		r.Notes = append(r.Notes, fmt.Sprintf("the rate was not reached: for %d requests, no connection was free until the end", last.behind))
 	}
@@ -106,7 +111,7 @@ func (c *ThroughputConfig) record(of *record.Course) record.Run {
 	}
 	return record.Run{
 		Settings: append(record.Facts(
-			"workload", c.Workload, "what it does", c.kind.What, "connections", strconv.Itoa(c.Connections), "transactions a request", strconv.Itoa(c.Batch),
+			"workload", c.Workload, "what it does", c.kind.What, "client", c.clientName(), "connections", strconv.Itoa(c.Connections), "transactions a request", strconv.Itoa(c.Batch),
 			"data", fmt.Sprintf("%d %s", c.Size, c.kind.Unit), "skew", fmt.Sprint(*c.Skew), "groups", strconv.Itoa(c.Groups),
 			"consistency of reads", consistency, "loop", loop, "measured", c.Duration.String(), "warm-up", c.Warmup.String(),
 			"runs", repeat, "seed", strconv.FormatUint(c.Seed, 10)), record.ClusterFacts(&c.Cluster)...),

@@ -27,8 +27,9 @@ import (
 type Usage struct {
 	Process string  `json:"process"` // a node, or bench itself
 	Seconds float64 `json:"cpu_seconds"`
-	Share   float64 `json:"cpu_percent"` // of its machine's processors
-	Memory  float64 `json:"memory_mb"`   // resident, at the end
+	Share   float64 `json:"cpu_percent"`              // of its machine's processors
+	Memory  float64 `json:"memory_mb"`                // resident, at the end
+	Peak    float64 `json:"peak_memory_mb,omitempty"` // resident, since its start; only for nodes that bench started on Linux, and for bench
 }
 
 // generator is the name of the load generator's process.
@@ -48,6 +49,7 @@ type reading struct {
 	at         time.Time
 	seconds    float64 // CPU time
 	memory     float64 // resident, in MB
+	peak       float64 // highest memory so far; 0 if the system does not say
 	written    float64 // bytes sent to disks; 0 if the system does not say
 	processors float64 // number it may use
 	elsewhere  bool    // on another machine than bench
@@ -103,12 +105,23 @@ func (m *usageSnapshot) process(ctx context.Context, name string, pid int) error
 	}
 	now := reading{
 		name: name, at: time.Now(), seconds: times.User + times.System, memory: float64(memory.RSS) / (1 << 20), processors: float64(runtime.NumCPU()),
+		peak: peakMemory(pid),
 	}
 	if counters, err := p.IOCountersWithContext(ctx); err == nil { // not every system has them
 		now.written = float64(counters.DiskWriteBytes)
 	}
 	m.processes = append(m.processes, now)
 	return nil
+}
+
+// peakMemory returns the highest resident memory of a process in MB. Only Linux has this file.
+func peakMemory(pid int) (mb float64) {
+	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
+	_, rest, _ := bytes.Cut(status, []byte("VmHWM:"))
+	if _, err := fmt.Sscanf(string(rest), "%f kB", &mb); err != nil {
+		return 0
+	}
+	return mb / 1024
 }
 
 // since returns the usage since an earlier reading, the nodes' first, and notes about the figures.
@@ -126,7 +139,7 @@ func (m *usageSnapshot) since(before *usageSnapshot) (all []Usage, notes []strin
 			known += seconds
 		}
 		own = share // bench is the last
-		all = append(all, Usage{Process: now.name, Seconds: seconds, Share: share, Memory: now.memory})
+		all = append(all, Usage{Process: now.name, Seconds: seconds, Share: share, Memory: now.memory, Peak: now.peak})
 	}
 	return all, append(slices.Clone(m.notes), remarks(own, 100*known/capacity, 100*(m.busy-before.busy)/capacity)...)
 }

@@ -19,6 +19,7 @@ func (a *app) throughputCommand() *cobra.Command {
 		certify speed.CertifyConfig
 	)
 	var skew float64
+	var program string
 	cmd := &cobra.Command{
 		Use:   "throughput",
 		Short: "Measure transactions per second and their latency",
@@ -27,6 +28,12 @@ whole request). Each connection sends its next request when the previous one is
 answered. Single transactions go to the primary unless you add --spread; batches and
 reads go to all nodes. yardstick_per_second is the rate of
 an empty HTTP handler with the same number of connections in the same run.
+
+bench has its own tuned HTTP code. With --client go, --connections callers share one Go
+client with default settings, as in an application. With --program, a load program with
+another client makes the transfers. It gets the flags --servers, --group, --accounts,
+--prefix, --callers, --warmup and --duration, and prints its figures as JSON. Only it sees
+the outcomes, so bench checks just the total, the number of transfers and the copies.
 
 With --rate, requests start on a schedule and latency counts from the scheduled time.
 So it includes stalls and the wait for a free connection.
@@ -41,6 +48,8 @@ With --workload certify, each connection reads one of a few rows, computes, writ
 an expectation, and retries after a conflict. The result shows the number of attempts
 and their distribution, and checks that no update is lost.`,
 		Example: `  bench throughput --connections 64
+  bench throughput --connections 64 --client go
+  bench throughput --connections 64 --program 'node router/client/typescript/bench/load.mjs'
   bench throughput --connections 64 --batch 100 --duration 30s -o json
   bench throughput --connections 64 --rate 2000 --repeat 5 --out before
   bench throughput --workload ycsb-a --records 100000 --consistency session
@@ -58,7 +67,7 @@ and their distribution, and checks that no update is lost.`,
 			if !cmd.Flags().Changed("group") {
 				c.cluster.Group = "" // use the workload's default
 			}
-			cfg.Cluster, cfg.Seed = c.cluster, c.seed
+			cfg.Cluster, cfg.Seed, cfg.Program = c.cluster, c.seed, strings.Fields(program)
 			return a.execute(&c, cfg.Validate, func(progress func(string)) error {
 				cfg.Progress = progress
 				result, err := speed.RunThroughput(cmd.Context(), cfg)
@@ -72,6 +81,10 @@ and their distribution, and checks that no update is lost.`,
 	f.StringVar(&cfg.Workload, "workload", "transfer", "workload to run")
 	f.IntVar(&cfg.Connections, "connections", 256, "connections, one request at a time on each")
 	f.BoolVar(&cfg.Spread, "spread", false, "send single transactions to all nodes (default: to the primary, like the Go client)")
+	f.BoolVar(&cfg.AtPrimary, "at-primary", false, "send batches and reads to the primary too (default: to all nodes)")
+	f.StringVar(&cfg.Client, "client", speed.ClientBench, "bench: its own HTTP code; go: callers that share one Go client")
+	f.StringVar(&program, "program", "", "`COMMAND` of a load program that makes the transfers; it is split at spaces")
+	f.BoolVar(&cfg.NoYardstick, "no-yardstick", false, "don't measure the empty handler and the disk first")
 	f.IntVar(&cfg.Batch, "batch", 1, "transactions per request; more than 1 are sent as NDJSON")
 	f.IntVar(&cfg.Size, "size", 0, "accounts, records, warehouses …: how much data each group has (default: see above)")
 	f.Float64Var(&skew, "skew", 0, "skew of key choice in ycsb, transfer and read, from 0 to below 1 (default for ycsb: 0.99)")
@@ -115,7 +128,7 @@ func (a *app) certify(cmd *cobra.Command, c *common, of speed.ThroughputConfig, 
 		cfg.Rows = 10
 	}
 	validate := func() error {
-		for _, name := range []string{"batch", "rate", "repeat", "skew", "scale", "groups", "spread"} {
+		for _, name := range []string{"batch", "rate", "repeat", "skew", "scale", "groups", "spread", "at-primary", "client", "program", "no-yardstick"} {
 			if cmd.Flags().Changed(name) {
 				return fmt.Errorf("--%s does not apply to certify", name)
 			}

@@ -1,0 +1,72 @@
+package load
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"lockstep/bench/cluster"
+	"lockstep/router/client"
+)
+
+// NewSharedClient returns a Go client with default settings. Its failed attempts count as errors of
+// the pool. The caller closes it.
+func (p *Pool) NewSharedClient(c *cluster.Cluster) (*client.Client, error) {
+	return c.NewClient(client.Config{Servers: c.Servers(), OnRetry: p.retried})
+}
+
+func (p *Pool) retried(_ string, err error) {
+	p.tally.retries.Add(1)
+	if problem, ok := errors.AsType[*client.Problem](err); ok {
+		p.tally.error(problem.Code)
+		return
+	}
+	p.tally.error(noAnswer)
+}
+
+// noAnswer is the code of a shared client's attempt that failed without a problem document.
+const noAnswer = "no_answer"
+
+// Share makes the workers from `first` on send their single transactions through one Go client, like
+// the goroutines of an application. The workers must not be running.
+func (p *Pool) Share(shared *client.Client, first int) {
+	for _, w := range p.workers[first:] {
+		w.shared = shared
+	}
+}
+
+// SharedCommits returns how many transactions committed through a shared client. The workers must have
+// ended.
+func (p *Pool) SharedCommits() (n int64) {
+	for _, w := range p.workers {
+		if w.shared != nil {
+			n += w.committed
+		}
+	}
+	return n
+}
+
+// attemptShared makes one call of the shared client, which has attempts of its own. If the client gives
+// up, the transaction stays pending.
+func (w *worker) attemptShared(ctx context.Context, p *waiting) error {
+	// The client may still read a document after its call has failed, so the buffer isn't reused.
+	doc := w.load.appendDocument(make([]byte, 0, len(w.body)), w.number, p.number)
+	w.body, w.x.id, w.x.sent = doc, w.load.appendID(w.x.id[:0], w.number, p.number), time.Now()
+	outcome, err := w.shared.Transact(ctx, w.servers.name, doc, "")
+	var answer []byte
+	switch problem, _ := err.(*client.Problem); { // a problem inside another error is only that of the last attempt
+	case err == nil:
+		answer = outcome.Raw
+	case problem != nil && problem.Raw != nil:
+		answer = problem.Raw
+	default:
+		gone, _ := errors.AsType[*client.Unavailable](err)
+		return w.broken(w.pending[:1], gone == nil || gone.Outcome == client.Unknown, err)
+	}
+	r, err := readReply(answer, w.x.id)
+	if err != nil {
+		return &fatalError{fmt.Sprintf("through the shared client: %v", err)}
+	}
+	return w.take(p, r, answer)
+}
