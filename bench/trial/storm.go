@@ -24,6 +24,8 @@ import (
 const (
 	// stormNodes is enough to move the copies of a group of three.
 	stormNodes = 4
+	// stormCallers send transfers through one Go client. They are enough for it to combine their calls.
+	stormCallers = 12
 	// compareTime limits one comparison of the copies.
 	compareTime = 20 * time.Second
 )
@@ -77,7 +79,8 @@ type Storm struct {
 	Refused    int              `json:"operations_refused"` // operators' actions that failed during faults
 	LeftOut    []string         `json:"left_out,omitempty"` // faults that this system doesn't support, with the reason
 	Missing    int64            `json:"packets_missing"`
-	Transfers  int64            `json:"transfers"` // acknowledged
+	Transfers  int64            `json:"transfers"`                  // acknowledged
+	Shared     int64            `json:"transfers_of_shared_client"` // of these, commits through the Go client
 	Unknown    int64            `json:"unknown_outcomes"`
 	Resolved   int64            `json:"unknown_outcomes_resolved"`
 	Errors     map[string]int64 `json:"errors"`
@@ -172,11 +175,17 @@ func (cfg *StormConfig) drawn() (all []stormFault) {
 }
 
 func (cfg *StormConfig) run(ctx context.Context, c *cluster.Cluster, result *Storm) error {
-	t, err := newTrial(ctx, c, cfg.Connections, cfg.Accounts, cfg.Seed, cfg.Progress)
+	t, err := newTrial(ctx, c, cfg.Connections+stormCallers, cfg.Accounts, cfg.Seed, cfg.Progress)
 	if err != nil {
 		return err
 	}
 	defer t.close()
+	shared, err := t.pool.NewSharedClient(c)
+	if err != nil {
+		return err
+	}
+	defer shared.Close()
+	t.pool.Share(shared, cfg.Connections)
 	across, err := newAcrossTrial(ctx, c, cfg.Seed)
 	if err != nil {
 		return err
@@ -260,7 +269,7 @@ func (s *storm) injectAndRecover(ctx context.Context) error {
 func (s *storm) sum() {
 	r, n := s.result, s.pool.Counts()
 	r.Transfers, r.Unknown, r.Resolved, r.Errors = s.pool.Acknowledged(), n.Unknown, n.Resolved, n.Errors
-	r.Operations, r.Missing = s.operations(), s.missing.Load()
+	r.Shared, r.Operations, r.Missing = s.pool.SharedCommits(), s.operations(), s.missing.Load()
 }
 
 // checkBusy checks that there were enough operations for the other checks to be meaningful.
@@ -269,6 +278,9 @@ func (s *storm) checkBusy() check.Result {
 	rate := float64(s.result.Transfers+int64(s.result.Operations)) / s.result.Seconds
 	if rate < s.Least {
 		f.Add("%.1f operations per second are fewer than %v: a run with little load proves nothing", rate, s.Least)
+	}
+	if s.result.Shared == 0 {
+		f.Add("no transfer committed through the shared client")
 	}
 	return f.Result("busy", "%.0f operations per second during the faults", rate)
 }

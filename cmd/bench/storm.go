@@ -27,6 +27,9 @@ completes too few operations fails. Other clients send transactions across three
 which must be atomic and serialisable, and must not stay in doubt. In a fourth group,
 clients use topics, timers, files and imports while schema changes convert its rows.
 
+The transfers come from --connections, and from twelve callers that share one Go client,
+which combines their calls into batches.
+
 Faults: ` + strings.Join(trial.StormFaults(), ", ") + `.
   damage-…   a file of a stopped node gets a flipped bit or is truncated
   sync-…     a node's disk syncs are slow, or fail
