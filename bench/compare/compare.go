@@ -30,6 +30,12 @@ type Config struct {
 	Kills       int           // number of times to kill each primary, if another node takes over; 0: never
 	Seed        uint64
 
+	// Pipelined adds a row in which each system uses its best client and pipelines, with as many
+	// transfers in flight as there are Connections.
+	Pipelined bool
+	// Contended adds a row with so few accounts; 0: none.
+	Contended int
+
 	// Peers start the databases in the order of the table. They run beside Lockstep.
 	Peers []func(context.Context) (Peer, error)
 
@@ -44,6 +50,9 @@ type Config struct {
 
 	// Progress receives messages about the progress; nil: none. It must return quickly.
 	Progress func(string)
+
+	row        string // name of the row that is measured; empty: the first
+	pipelining bool   // in this row
 }
 
 // Validate returns an error that names the first invalid field and the valid values.
@@ -56,6 +65,9 @@ func (c *Config) Validate() error {
 	}
 	if c.Kills < 0 || c.Kills > load.MaxRepeat {
 		return fmt.Errorf("kills %d: must be 0 to %d", c.Kills, load.MaxRepeat)
+	}
+	if c.Contended != 0 && (c.Contended < 2 || c.Contended > 1<<30) {
+		return fmt.Errorf("contended %d: must be 2 to %d accounts, or 0 to leave the row out", c.Contended, 1<<30)
 	}
 	return errors.Join(load.ValidTime(c.Warmup, c.Duration), load.ValidWork(c.Connections, c.Accounts))
 }
@@ -70,7 +82,9 @@ type Result struct {
 	Sync        *stats.Latency `json:"disk_sync_ms,omitempty"`
 	Machine     string         `json:"machine,omitempty"`
 	Notes       []string       `json:"notes,omitempty"`
-	Peers       []Line         `json:"peers,omitempty"`
+	Peers       []Line         `json:"peers,omitempty"` // with one request at a time on each connection
+	Pipelined   []Line         `json:"pipelined,omitempty"`
+	Contended   []Line         `json:"contended,omitempty"`
 	Brokers     []BrokerLine   `json:"brokers,omitempty"`
 	Checks      check.Results  `json:"checks"`
 
@@ -80,6 +94,7 @@ type Result struct {
 // Line has the medians of one database over its turns. It has no rates if only the failover was
 // measured.
 type Line struct {
+	Row       string  `json:"row,omitempty"` // empty in Peers
 	Name      string  `json:"name"`
 	Work      string  `json:"work"`
 	PerSecond float64 `json:"tx_per_second,omitempty"`
@@ -96,11 +111,26 @@ type Line struct {
 
 // Run starts Lockstep and its peers, measures them in turn, and checks each. An error of
 // type *check.Error comes with the result.
-func Run(ctx context.Context, cfg Config) (result *Result, err error) {
+func Run(ctx context.Context, cfg Config) (*Result, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
 	cfg.Progress = load.OrDiscard(cfg.Progress)
+	r, err := runRow(ctx, cfg)
+	if err != nil {
+		return r, err
+	}
+	if err = r.addRows(ctx, cfg); err != nil && r.Checks.OK() {
+		return nil, err
+	}
+	if err != nil {
+		r.Yardstick, r.Peers, r.Pipelined, r.Brokers = nil, nil, nil, nil
+	}
+	return r, err
+}
+
+// runRow starts all systems, measures and checks them, and stops them.
+func runRow(ctx context.Context, cfg Config) (result *Result, err error) {
 	cfg.Progress("starting Lockstep")
 	own, err := openOwn(ctx, &cfg)
 	if err != nil {
@@ -142,15 +172,17 @@ func Run(ctx context.Context, cfg Config) (result *Result, err error) {
 
 // measure measures all databases in turn, and checks them.
 func (r *Result) measure(ctx context.Context, cfg *Config, own *ownPeer, all []*competitor) error {
-	disk, err := load.SyncLatency(own.cluster.Dir())
-	if err != nil {
-		return err
+	if cfg.row == "" {
+		disk, err := load.SyncLatency(own.cluster.Dir())
+		if err != nil {
+			return err
+		}
+		empty, err := load.Yardstick(ctx, cfg.Connections, cfg.Duration)
+		if err != nil {
+			return err
+		}
+		r.Yardstick, r.Sync = &empty, stats.LatencyOf(disk)
 	}
-	empty, err := load.Yardstick(ctx, cfg.Connections, cfg.Duration)
-	if err != nil {
-		return err
-	}
-	r.Yardstick, r.Sync = &empty, stats.LatencyOf(disk)
 	for turn := range cfg.Repeat {
 		for _, s := range all {
 			cfg.Progress(fmt.Sprintf("turn %d of %d: %s", turn+1, cfg.Repeat, s.peer.About().Name))
@@ -168,6 +200,7 @@ func (r *Result) measure(ctx context.Context, cfg *Config, own *ownPeer, all []*
 		r.Checks = append(r.Checks, checks...)
 	}
 	if r.Checks.OK() && cfg.Kills > 0 {
+		var err error
 		if all, err = r.killPrimaries(ctx, cfg, all); err != nil {
 			return err
 		}
@@ -207,16 +240,18 @@ func (r *Result) Reports(ctx context.Context) []report.Result {
 	for i, p := range r.Peers {
 		one := common
 		if one.System = p.Name + " " + p.Version; i == 0 {
-			one.System, one.Tables = "Lockstep "+p.Version, r.brokerTables()
+			one.System, one.Tables = "Lockstep "+p.Version, append(r.pipelineTables(), r.brokerTables()...)
 		} else {
 			one.Notes = nil // the notes are about the whole run
 		}
+		one.Settings = append(record.Facts("how", p.Work, "what is kept", p.Settings), common.Settings...)
+		one.Figures, one.Latency = record.Figures(&stats.Figures{PerSecond: &p.PerSecond, P50: &p.P50, P99: &p.P99}, p.turns), record.CurveOfRuns(p.turns)
 		if i > 0 && p.Name == r.Peers[i-1].Name {
 			_, what, _ := strings.Cut(p.Work, ": ")
 			one.System += ", " + what
+		} else {
+			r.reportRows(&one, p.Name)
 		}
-		one.Settings = append(record.Facts("how", p.Work, "what is kept", p.Settings), common.Settings...)
-		one.Figures, one.Latency = record.Figures(&stats.Figures{PerSecond: &p.PerSecond, P50: &p.P50, P99: &p.P99}, p.turns), record.CurveOfRuns(p.turns)
 		one.Checks = slices.DeleteFunc(slices.Clone(common.Checks), func(c report.Check) bool { return !strings.HasPrefix(c.Name, p.Name+"_") })
 		all = append(all, one)
 	}

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"lockstep/bench/await"
 	"lockstep/bench/benchtest"
 	"lockstep/bench/check"
 	"lockstep/bench/cluster"
@@ -127,6 +128,84 @@ func TestSlowAComparisonNamesTheWinner(t *testing.T) {
 		if left, err := os.ReadDir(dir); err != nil || len(left) > 0 {
 			t.Errorf("the run left the files %v: %v", left, err)
 		}
+	}
+}
+
+// slowTill takes a millisecond for each round trip, and serves one at a time. So its longest pipeline is
+// the fastest.
+type slowTill struct {
+	till
+	line sync.Mutex
+}
+
+func (p *slowTill) Connect(context.Context) (Teller, error) {
+	return slowTeller{tillTeller{&p.till}, &p.line}, nil
+}
+
+type slowTeller struct {
+	tillTeller
+	line *sync.Mutex
+}
+
+func (t slowTeller) Pipeline(ctx context.Context, all []load.Transfer) (done []bool, err error) {
+	t.line.Lock()
+	defer t.line.Unlock()
+	await.Sleep(ctx, time.Millisecond)
+	for _, x := range all {
+		one, _ := t.Transfer(ctx, x) // it has no errors
+		done = append(done, one)
+	}
+	return done, nil
+}
+
+// Each row has new systems and its own checks. If the last row loses money, no row has figures.
+func TestSlowAComparisonHasRowsWithPipelinesAndContention(t *testing.T) {
+	for _, loses := range []int64{0, 1} {
+		var tills []*slowTill
+		start := func(context.Context) (Peer, error) {
+			p := &slowTill{}
+			if tills = append(tills, p); len(tills) == 3 {
+				p.loses = loses
+			}
+			return p, nil
+		}
+		result, err := Run(benchtest.Context(t), Config{
+			Cluster:     cluster.Config{Binary: benchtest.Program(t), Dir: benchtest.Folder(t), Group: "bench"},
+			Connections: 3, Accounts: 100, Duration: 300 * time.Millisecond, Repeat: 1, Seed: 1, Pipelined: true, Contended: 10,
+			Peers: []func(context.Context) (Peer, error){start},
+		})
+		if loses > 0 {
+			if _, failed := errors.AsType[*check.Error](err); !failed || result.Checks.OK() || len(result.Peers)+len(result.Pipelined)+len(result.Contended) > 0 {
+				t.Errorf("money was lost, but the result is %+v: %v", result, err)
+			}
+			continue
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		if len(result.Pipelined) != 2 || len(result.Contended) != 2 || len(result.Checks) != 12 || len(tills[1].balances) != 100 || len(tills[2].balances) != 10 {
+			t.Fatalf("got %+v", result)
+		}
+		if own, other := result.Pipelined[0], result.Pipelined[1]; !strings.Contains(own.Work, "Go client") || !strings.Contains(other.Work, "fastest with ") || other.Ratio <= 0 {
+			t.Errorf("got the pipelined lines %+v, %+v", own, other)
+		}
+		page, err := report.Page(result.Reports(t.Context())...)
+		for _, want := range []string{"throughput, pipelined", "throughput, 10 accounts", "with 3 transfers in flight"} {
+			if err != nil || !strings.Contains(string(page), want) {
+				t.Errorf("the page lacks %q: %v", want, err)
+			}
+		}
+	}
+}
+
+func TestTheFastestPipelineIsChosen(t *testing.T) {
+	s := &competitor{peer: &slowTill{}}
+	cfg := &Config{Connections: 12, Accounts: 100, Duration: 100 * time.Millisecond, Progress: func(string) {}, pipelining: true}
+	if err := s.prepare(t.Context(), cfg); err != nil {
+		t.Fatal(err)
+	}
+	if checks, err := s.check(t.Context()); err != nil || !checks.OK() || s.depth < 4 {
+		t.Errorf("chose pipelines of %d; got the checks %+v: %v", s.depth, checks, err)
 	}
 }
 

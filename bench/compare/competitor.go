@@ -19,6 +19,8 @@ import (
 type competitor struct {
 	peer      Peer
 	tellers   []Teller
+	how       string          // it makes transfers in this row
+	depth     int             // transfers in a pipeline; 0: no pipelines
 	journal   *load.Journal   // has the same transfers for all
 	transfers []stats.Figures // by turn
 	puts      []stats.Figures
@@ -38,7 +40,20 @@ func (s *competitor) prepare(ctx context.Context, cfg *Config) error {
 		}
 		s.tellers = append(s.tellers, t)
 	}
-	return nil
+	if s.how = s.peer.About().Transfer; !cfg.pipelining {
+		return nil
+	}
+	err := s.chooseDepth(ctx, cfg)
+	if s.how = s.peer.About().Pipeline; s.depth > 0 {
+		s.how += fmt.Sprintf("; fastest with %d connections × %d", s.connections(), s.depth)
+	}
+	return err
+}
+
+// connections returns the number of clients that work at once.
+func (s *competitor) connections() int {
+	depth := max(1, s.depth)
+	return (len(s.tellers) + depth - 1) / depth
 }
 
 func (s *competitor) close() error {
@@ -54,21 +69,39 @@ func (s *competitor) close() error {
 
 // turn does one turn of each kind of work.
 func (s *competitor) turn(ctx context.Context, cfg *Config) error {
-	f, err := s.work(ctx, cfg, s.transfer)
+	f, err := s.transferTurn(ctx, cfg)
 	if err != nil {
 		return err
 	}
 	s.transfers = append(s.transfers, f)
-	if _, ok := s.tellers[0].(Putter); !ok {
+	if _, ok := s.tellers[0].(Putter); !ok || cfg.row != "" {
 		return nil
 	}
-	var count atomic.Int64
-	f, err = s.work(ctx, cfg, func(ctx context.Context, i int) (bool, error) {
-		d := s.journal.Draw(i, int(count.Add(1)))
-		return true, s.tellers[i].(Putter).Put(ctx, d.From)
+	var puts atomic.Int64
+	f, err = s.work(ctx, cfg, func(ctx context.Context, i int) (int64, error) {
+		d := s.journal.Draw(i, int(puts.Add(1)))
+		return 1, s.tellers[i].(Putter).Put(ctx, d.From)
 	})
 	s.puts = append(s.puts, f)
 	return err
+}
+
+// transferTurn makes transfers for the measured time.
+func (s *competitor) transferTurn(ctx context.Context, cfg *Config) (stats.Figures, error) {
+	if s.depth > 0 {
+		return s.work(ctx, cfg, s.pipeline)
+	}
+	return s.work(ctx, cfg, func(ctx context.Context, i int) (int64, error) {
+		done, err := s.transfer(ctx, i)
+		return count(done), err
+	})
+}
+
+func count(done bool) int64 {
+	if done {
+		return 1
+	}
+	return 0
 }
 
 // transfer does the next transfer of a client and records the answer.
@@ -82,25 +115,21 @@ func (s *competitor) transfer(ctx context.Context, i int) (bool, error) {
 }
 
 // work runs a closed loop on all connections for the measured time.
-func (s *competitor) work(ctx context.Context, cfg *Config, do func(ctx context.Context, i int) (bool, error)) (stats.Figures, error) {
+func (s *competitor) work(ctx context.Context, cfg *Config, do func(ctx context.Context, i int) (commits int64, err error)) (stats.Figures, error) {
 	from := time.Now().Add(cfg.Warmup)
 	to := from.Add(cfg.Duration)
-	meters := make([]*stats.Meter, len(s.tellers))
+	meters := make([]*stats.Meter, s.connections())
 	g, ctx := errgroup.WithContext(ctx)
-	for i := range s.tellers {
+	for i := range meters {
 		meters[i] = stats.NewMeter(from, to)
 		g.Go(func() error {
 			for began := time.Now(); !began.After(to); began = time.Now() {
 				if ctx.Err() != nil {
 					return context.Cause(ctx)
 				}
-				done, err := do(ctx, i)
+				commits, err := do(ctx, i)
 				if err != nil {
 					return err
-				}
-				var commits int64
-				if done {
-					commits = 1
 				}
 				meters[i].Record(began, time.Now(), commits)
 			}
@@ -137,7 +166,7 @@ func (s *competitor) compared(own *competitor) []Line {
 		about := s.peer.About()
 		return []Line{{Name: about.Name, Work: about.Transfer, Failovers: s.failovers(own), Version: about.Version, Settings: about.Settings}}
 	}
-	lines := []Line{s.line(s.peer.About().Transfer, s.transfers, own)}
+	lines := []Line{s.line(s.how, s.transfers, own)}
 	lines[0].Failovers = s.failovers(own)
 	if len(s.puts) > 0 {
 		lines = append(lines, s.line("no transfer: a put of one key", s.puts, own))

@@ -6,16 +6,19 @@ import (
 	"lockstep/bench/cluster"
 	"lockstep/bench/load"
 	"lockstep/bench/messages"
+	"lockstep/router/client"
 	"lockstep/testdata/bank"
 )
 
-// ownPeer is Lockstep as a Peer. It uses the same client as speed.RunThroughput.
+// ownPeer is Lockstep as a Peer. It uses the same clients as speed.RunThroughput.
 type ownPeer struct {
-	cluster *cluster.Cluster
-	config  load.BankConfig
-	pool    *load.Bank // nil until the accounts exist
-	version string
-	next    int // index of the next worker to connect
+	cluster  *cluster.Cluster
+	config   load.BankConfig
+	pool     *load.Bank // nil until the accounts exist
+	combines bool       // the workers share one Go client
+	shared   *client.Client
+	version  string
+	next     int // index of the next worker to connect
 }
 
 func openOwn(ctx context.Context, cfg *Config) (*ownPeer, error) {
@@ -25,7 +28,7 @@ func openOwn(ctx context.Context, cfg *Config) (*ownPeer, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &ownPeer{cluster: c, config: load.BankConfig{Accounts: cfg.Accounts, Connections: cfg.Connections, Seed: cfg.Seed}}
+	p := &ownPeer{cluster: c, combines: cfg.pipelining, config: load.BankConfig{Accounts: cfg.Accounts, Connections: cfg.Connections, Seed: cfg.Seed}}
 	if p.version, err = c.Version(ctx); err != nil {
 		return nil, c.Finish(err)
 	}
@@ -36,6 +39,7 @@ func (p *ownPeer) About() About {
 	return About{
 		Name: "lockstep", Version: p.version,
 		Transfer: "a procedure, by HTTP",
+		Pipeline: "a procedure; all callers share one Go client, which combines their calls",
 		Settings: "defaults: on disk at 2 of 3 nodes; failover built in",
 	}
 }
@@ -45,8 +49,11 @@ func (p *ownPeer) Open(ctx context.Context, _ int, _ int64) (err error) {
 	if p.pool, err = load.OpenBank(ctx, p.cluster, p.config); err != nil {
 		return err
 	}
-	p.pool.FollowPrimary(true)
-	return nil
+	if p.pool.FollowPrimary(true); p.combines {
+		p.shared, err = p.pool.NewSharedClient(p.cluster)
+		p.pool.Share(p.shared, 0)
+	}
+	return err
 }
 
 func (p *ownPeer) Connect(context.Context) (Teller, error) {
@@ -75,6 +82,9 @@ func (p *ownPeer) KillPrimary(ctx context.Context) (revive func(context.Context)
 
 // Close leaves the cluster running: the caller closes it, and decides whether to keep its folder.
 func (p *ownPeer) Close() error {
+	if p.shared != nil {
+		p.shared.Close()
+	}
 	if p.pool != nil {
 		p.pool.Close()
 	}

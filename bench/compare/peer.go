@@ -25,6 +25,7 @@ type About struct {
 	Name     string
 	Version  string
 	Transfer string // how it does a transfer
+	Pipeline string // how it does transfers if it may pipeline them, or why it can't
 	Settings string // settings that make a committed transfer durable
 }
 
@@ -34,6 +35,12 @@ type Teller interface {
 	// error means that the outcome is unknown.
 	Transfer(ctx context.Context, t load.Transfer) (done bool, err error)
 	Close() error
+}
+
+// Pipeliner is a Teller that can send several transfers before it waits for their answers.
+type Pipeliner interface {
+	// Pipeline is Transfer for each of them. Each is a transaction of its own, and as durable.
+	Pipeline(ctx context.Context, all []load.Transfer) (done []bool, err error)
 }
 
 // Putter is a Teller that can also write a single key. That does less than a transfer, but some

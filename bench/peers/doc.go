@@ -11,6 +11,8 @@
 //	rqlite      two UPDATEs in one request; a CHECK of the table rejects an overdraft
 //	postgresql  two UPDATEs in one transaction and one round trip, in key order
 //
+// All but etcd can also pipeline (compare.Pipeliner), with a transaction for each transfer.
+//
 // FindBrokers returns the peers that have topics:
 //
 //	redis       pipelined XADDs; XREADGROUP and one XACK; each batch ends with WAIT

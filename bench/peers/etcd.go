@@ -107,6 +107,7 @@ func (p *etcdPeer) About() compare.About {
 	about := compare.About{
 		Name: "etcd", Version: p.version,
 		Transfer: "both read, then put if unchanged, again if not",
+		Pipeline: "no pipelines, as a transfer reads first; concurrent calls share one client",
 		Settings: "defaults: on disk at 2 of 3 members; failover built in",
 	}
 	if p.tuned {

@@ -163,4 +163,18 @@ func moveMoney(ctx context.Context, t *testing.T, p compare.Peer) {
 	if balances, err := p.Balances(ctx); err != nil || !slices.Equal(balances, []int64{140, 160, 0}) {
 		t.Errorf("%s: got the balances %v: %v", name, balances, err)
 	}
+	pipeliner, ok := teller.(compare.Pipeliner)
+	if !ok {
+		return
+	}
+	// An overdraft, in the first or the second row of a transfer, undoes only that transfer.
+	done, err := pipeliner.Pipeline(ctx, []load.Transfer{
+		{From: 0, To: 2, Amount: 40}, {From: 2, To: 0, Amount: 41}, {From: 0, To: 1, Amount: 101}, {From: 1, To: 2, Amount: 10},
+	})
+	if err != nil || !slices.Equal(done, []bool{true, false, false, true}) {
+		t.Errorf("%s: a pipeline: done %v, %v", name, done, err)
+	}
+	if balances, err := p.Balances(ctx); err != nil || !slices.Equal(balances, []int64{100, 150, 50}) {
+		t.Errorf("%s: after a pipeline, got the balances %v: %v", name, balances, err)
+	}
 }

@@ -1,7 +1,9 @@
 package peers
 
 import (
+	"cmp"
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -135,6 +137,7 @@ func (p *postgresPeer) About() compare.About {
 	return compare.About{
 		Name: "postgresql", Version: p.version,
 		Transfer: "2 prepared UPDATEs in one round trip",
+		Pipeline: "pipeline mode, with a commit for each transfer",
 		Settings: "synchronous_commit on, ANY 1 of 2 standbys; no failover built in",
 	}
 }
@@ -179,21 +182,75 @@ type postgresTeller struct{ conn *pgx.Conn }
 func (t *postgresTeller) Transfer(ctx context.Context, x load.Transfer) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, answerTime)
 	defer cancel()
-	const update = "UPDATE accounts SET balance = balance + $2 WHERE id = $1"
 	var both pgx.Batch
-	if x.From < x.To {
-		both.Queue(update, x.From, -x.Amount)
-		both.Queue(update, x.To, x.Amount)
-	} else {
-		both.Queue(update, x.To, x.Amount)
-		both.Queue(update, x.From, -x.Amount)
+	for _, c := range changesOf(x) {
+		both.Queue(postgresUpdate, c.account, c.amount)
 	}
 	err := t.conn.SendBatch(ctx, &both).Close()
-	var refused *pgconn.PgError
-	if errors.As(err, &refused) && refused.Code == brokenCheck {
+	if overdrawn(err) {
 		return false, nil
 	}
 	return err == nil, err
+}
+
+const postgresUpdate = "UPDATE accounts SET balance = balance + $2 WHERE id = $1"
+
+// change is one half of a transfer.
+type change struct {
+	account int
+	amount  int64
+}
+
+// changesOf returns both halves in key order.
+func changesOf(x load.Transfer) [2]change {
+	if x.From < x.To {
+		return [2]change{{x.From, -x.Amount}, {x.To, x.Amount}}
+	}
+	return [2]change{{x.To, x.Amount}, {x.From, -x.Amount}}
+}
+
+func overdrawn(err error) bool {
+	refused, ok := errors.AsType[*pgconn.PgError](err)
+	return ok && refused.Code == brokenCheck
+}
+
+// Pipeline ends each transfer with a Sync message, which commits it.
+func (t *postgresTeller) Pipeline(ctx context.Context, all []load.Transfer) (done []bool, err error) {
+	ctx, cancel := context.WithTimeout(ctx, answerTime)
+	defer cancel()
+	update, err := t.conn.Prepare(ctx, postgresUpdate, postgresUpdate) // only the first call asks the server
+	if err != nil {
+		return nil, err
+	}
+	pipe := t.conn.PgConn().StartPipeline(ctx)
+	defer func() { err = errors.Join(err, pipe.Close()) }()
+	for _, x := range all {
+		for _, c := range changesOf(x) {
+			params := [][]byte{binary.BigEndian.AppendUint32(nil, uint32(c.account)), binary.BigEndian.AppendUint64(nil, uint64(c.amount))}
+			pipe.SendQueryStatement(update, params, []int16{pgx.BinaryFormatCode}, nil)
+		}
+		pipe.SendPipelineSync()
+	}
+	if err := pipe.Flush(); err != nil {
+		return nil, err
+	}
+	for moved := true; len(done) < len(all); {
+		result, err := pipe.GetResults()
+		switch result := result.(type) {
+		case *pgconn.ResultReader:
+			_, err = result.Close()
+		case *pgconn.PipelineSync:
+			done, moved = append(done, moved), true
+		case nil:
+			err = cmp.Or(err, errors.New("the answers of a pipeline ended early"))
+		}
+		if overdrawn(err) {
+			moved = false
+		} else if err != nil {
+			return nil, err
+		}
+	}
+	return done, nil
 }
 
 func (t *postgresTeller) Close() error { return t.conn.Close(context.Background()) }

@@ -102,6 +102,7 @@ func (p *redisPeer) About() compare.About {
 	return compare.About{
 		Name: "redis", Version: p.version,
 		Transfer: "a Lua script and WAIT 1",
+		Pipeline: "pipelines of Lua scripts, with one WAIT 1 at the end",
 		Settings: "appendfsync always, WAIT 1 of 2 replicas; no consensus: a failover can lose it",
 	}
 }
@@ -176,13 +177,29 @@ type redisTeller struct {
 
 // Transfer sends the script and the WAIT together.
 func (t *redisTeller) Transfer(ctx context.Context, x load.Transfer) (bool, error) {
+	done, err := t.Pipeline(ctx, []load.Transfer{x})
+	return err == nil && done[0], err
+}
+
+// Pipeline needs only one WAIT, because that covers all earlier writes of its connection.
+func (t *redisTeller) Pipeline(ctx context.Context, all []load.Transfer) ([]bool, error) {
 	pipe := t.client.Pipeline()
-	moved := t.transfer.EvalSha(ctx, pipe, []string{redisKey(x.From), redisKey(x.To)}, x.Amount)
-	if err := execReplicated(ctx, pipe); err != nil {
-		return false, err
+	moved := make([]*redis.Cmd, len(all))
+	for i, x := range all {
+		moved[i] = t.transfer.EvalSha(ctx, pipe, []string{redisKey(x.From), redisKey(x.To)}, x.Amount)
 	}
-	done, err := moved.Int()
-	return done == 1, err
+	if err := execReplicated(ctx, pipe); err != nil {
+		return nil, err
+	}
+	done := make([]bool, len(all))
+	for i := range all {
+		n, err := moved[i].Int()
+		if err != nil {
+			return nil, err
+		}
+		done[i] = n == 1
+	}
+	return done, nil
 }
 
 // execReplicated sends a pipeline, and waits until a majority has its writes.

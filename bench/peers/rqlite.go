@@ -111,6 +111,7 @@ func (p *rqlitePeer) About() compare.About {
 	about := compare.About{
 		Name: "rqlite", Version: p.version,
 		Transfer: "2 UPDATEs in one request, a transaction",
+		Pipeline: "several transfers in a request, each one UPDATE of both rows",
 		Settings: "defaults: log on disk at 2 of 3 nodes; failover built in",
 	}
 	if p.tuned != nil {
@@ -166,6 +167,9 @@ func (p *rqlitePeer) statements(ctx context.Context, node, path string, all [][]
 	}
 	return answer.Results, nil
 }
+
+// rqliteOverdrawn is in the error of a statement that would overdraw an account.
+const rqliteOverdrawn = "CHECK constraint failed"
 
 // rqliteTransaction executes all statements of a request, or none.
 const rqliteTransaction = "/db/execute?transaction"
@@ -263,13 +267,37 @@ func (t *rqliteTeller) Transfer(ctx context.Context, x load.Transfer) (bool, err
 	}
 	for _, r := range results {
 		switch {
-		case strings.Contains(r.Error, "CHECK constraint failed"):
+		case strings.Contains(r.Error, rqliteOverdrawn):
 			return false, nil
 		case r.Error != "":
 			return false, errors.New(r.Error)
 		}
 	}
 	return true, nil
+}
+
+// Pipeline sends one statement for each transfer. Without a transaction around them, each succeeds or
+// fails alone.
+func (t *rqliteTeller) Pipeline(ctx context.Context, all []load.Transfer) ([]bool, error) {
+	const update = "UPDATE accounts SET balance = balance + CASE id WHEN ? THEN ? ELSE ? END WHERE id IN (?, ?)"
+	var statements [][]any
+	for _, x := range all {
+		statements = append(statements, []any{update, x.From, -x.Amount, x.Amount, x.From, x.To})
+	}
+	results, err := t.peer.statements(ctx, t.peer.nodes[t.node], "/db/execute", statements)
+	if err != nil {
+		return nil, err
+	}
+	if len(results) != len(all) {
+		return nil, fmt.Errorf("%d statements got %d results", len(all), len(results))
+	}
+	done := make([]bool, len(all))
+	for i, r := range results {
+		if done[i] = r.Error == ""; !done[i] && !strings.Contains(r.Error, rqliteOverdrawn) {
+			return nil, errors.New(r.Error)
+		}
+	}
+	return done, nil
 }
 
 func (t *rqliteTeller) Close() error { return nil }

@@ -35,7 +35,13 @@ client. If failover depends on settings, the system also appears with tuned sett
 
 Lockstep's topics are compared with Redis Streams and NATS JetStream. Each turn appends
 --messages in batches of 100, or fewer if --duration ends first. Then shared workers
-receive and acknowledge them.`,
+receive and acknowledge them.
+
+So far, each connection has one request at a time. Two more rows repeat the transfers on
+newly started systems. In "pipelined", each system uses its best client, with as many
+transfers in flight as --connections. Lockstep's callers share one Go client. For a peer,
+short trials find the fastest length of a pipeline. The last row has only --contended
+accounts, and again one request at a time.`,
 		Example: `  bench compare
   bench compare --connections 64 --duration 10s --peers etcd -o json`,
 		Args: cobra.NoArgs,
@@ -73,6 +79,8 @@ receive and acknowledge them.`,
 	f.StringSliceVar(&names, "peers", nil, "`NAMES` of the systems to compare with (default: all that are installed)")
 	f.IntVar(&cfg.Connections, "connections", 64, "connections per system, one operation at a time on each")
 	f.IntVar(&cfg.Accounts, "accounts", 10_000, "number of accounts")
+	f.BoolVar(&cfg.Pipelined, "pipelined", true, "add the row in which each system may pipeline; --pipelined=false leaves it out")
+	f.IntVar(&cfg.Contended, "contended", 10, "number of accounts in the row with contention; 0 leaves it out")
 	f.DurationVar(&cfg.Warmup, "warmup", time.Second, "warm-up time before each measurement")
 	f.DurationVar(&cfg.Duration, "duration", 10*time.Second, "measured time per turn")
 	f.IntVar(&cfg.Repeat, "repeat", 3, "turns per system; the result shows medians")
