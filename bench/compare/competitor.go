@@ -45,7 +45,7 @@ func (s *competitor) prepare(ctx context.Context, cfg *Config) error {
 	}
 	err := s.chooseDepth(ctx, cfg)
 	if s.how = s.peer.About().Pipeline; s.depth > 0 {
-		s.how += fmt.Sprintf("; fastest with %d connections × %d", s.connections(), s.depth)
+		s.how += fmt.Sprintf("; fastest with %d per connection", s.depth)
 	}
 	return err
 }

@@ -11,6 +11,24 @@ import (
 	"lockstep/bench/load"
 )
 
+// The statements of a pipeline have no common transaction, so an overdraft undoes only its own.
+func TestRqlitePipeline(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.String() != "/db/execute" {
+			t.Errorf("got a request for %s", r.URL)
+		}
+		_, _ = io.WriteString(w, `{"results":[{"error":"CHECK constraint failed: balance >= 0"},{"rows_affected":2}]}`) // the client fails the test if this fails
+	}))
+	defer server.Close()
+	teller := &rqliteTeller{&rqlitePeer{client: server.Client(), nodes: []string{strings.TrimPrefix(server.URL, "http://")}}, 0}
+	if done, err := teller.Pipeline(t.Context(), make([]load.Transfer, 2)); err != nil || done[0] || !done[1] {
+		t.Errorf("done %v, %v", done, err)
+	}
+	if _, err := teller.Pipeline(t.Context(), make([]load.Transfer, 3)); err == nil {
+		t.Error("a missing result was not noticed")
+	}
+}
+
 // rqlite's answer to a transfer can be a success, a rejection, or unclear. In the last case the
 // client uses the next node.
 func TestRqliteAnswers(t *testing.T) {
