@@ -51,7 +51,7 @@ func (p *ownPeer) Open(ctx context.Context, _ int, _ int64) (err error) {
 	}
 	if p.pool.FollowPrimary(true); p.combines {
 		p.shared, err = p.pool.NewSharedClient(p.cluster)
-		p.pool.Share(p.shared, 0)
+		p.pool.Share(0, p.shared)
 	}
 	return err
 }

@@ -28,9 +28,24 @@ func (p *Pool) retried(_ string, err error) {
 // noAnswer is the code of a shared client's attempt that failed without a problem document.
 const noAnswer = "no_answer"
 
-// Share makes the workers from `first` on send their single transactions through one Go client, like
-// the goroutines of an application. The workers must not be running.
-func (p *Pool) Share(shared *client.Client, first int) {
+// NewNodeClients returns a Go client for each node, which knows no other. It gives up soon, so that
+// its workers go on to the next node. The caller closes them.
+func (p *Pool) NewNodeClients(c *cluster.Cluster) (all []*client.Client, err error) {
+	for _, server := range c.Servers() {
+		one, err := c.NewClient(client.Config{Servers: []string{server}, Timeout: attemptTime, OnRetry: p.retried})
+		if err != nil {
+			cluster.CloseClients(all)
+			return nil, err
+		}
+		all = append(all, one)
+	}
+	return all, nil
+}
+
+// Share makes the workers from `first` on send their single transactions through Go clients, like the
+// goroutines of an application. There is one client for all, or one for each node. The workers must not
+// be running.
+func (p *Pool) Share(first int, shared ...*client.Client) {
 	for _, w := range p.workers[first:] {
 		w.shared = shared
 	}
@@ -53,7 +68,7 @@ func (w *worker) attemptShared(ctx context.Context, p *waiting) error {
 	// The client may still read a document after its call has failed, so the buffer isn't reused.
 	doc := w.load.appendDocument(make([]byte, 0, len(w.body)), w.number, p.number)
 	w.body, w.x.id, w.x.sent = doc, w.load.appendID(w.x.id[:0], w.number, p.number), time.Now()
-	outcome, err := w.shared.Transact(ctx, w.servers.name, doc, "")
+	outcome, err := w.shared[w.node%len(w.shared)].Transact(ctx, w.servers.name, doc, "")
 	var answer []byte
 	switch problem, _ := err.(*client.Problem); { // a problem inside another error is only that of the last attempt
 	case err == nil:

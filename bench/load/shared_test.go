@@ -28,7 +28,7 @@ func TestACallThatTheSharedClientGivesUpIsRepeated(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer shared.Close()
-	p.Share(shared, 0)
+	p.Share(0, shared)
 	if err := p.send(t, 2, 1); err != nil {
 		t.Fatal(err)
 	}

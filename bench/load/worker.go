@@ -47,7 +47,7 @@ type worker struct {
 	pending []waiting // transactions without an outcome
 
 	shortcut shortcut
-	shared   *client.Client // sends its single transactions; nil: the worker has its own connection
+	shared   []*client.Client // send its single transactions, by node; nil: the worker has its own connection
 
 	pace     *pace      // nil: a closed loop
 	reads    reads      // nil: the workload has no reads

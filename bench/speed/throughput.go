@@ -228,7 +228,9 @@ func (cfg *ThroughputConfig) direct(ctx context.Context, f *workloadRun) (err er
 	}
 	for _, g := range f.All {
 		g.Pool.FollowPrimary(!cfg.Spread)
-		g.Pool.Share(f.shared, 0)
+		if f.shared != nil {
+			g.Pool.Share(0, f.shared)
+		}
 		if cfg.AtPrimary {
 			primary, err := f.cluster.PrimaryServer(ctx, g.Name)
 			if err != nil {

@@ -24,8 +24,10 @@ import (
 const (
 	// stormNodes is enough to move the copies of a group of three.
 	stormNodes = 4
-	// stormCallers send transfers through one Go client. They are enough for it to combine their calls.
-	stormCallers = 12
+	// stormCallers share a Go client that follows the primary. nodeCallers share the client of each node,
+	// so that batches also meet the faults of followers. Both are enough for calls to be combined.
+	stormCallers = 6
+	nodeCallers  = 3
 	// compareTime limits one comparison of the copies.
 	compareTime = 20 * time.Second
 )
@@ -79,8 +81,8 @@ type Storm struct {
 	Refused    int              `json:"operations_refused"` // operators' actions that failed during faults
 	LeftOut    []string         `json:"left_out,omitempty"` // faults that this system doesn't support, with the reason
 	Missing    int64            `json:"packets_missing"`
-	Transfers  int64            `json:"transfers"`                  // acknowledged
-	Shared     int64            `json:"transfers_of_shared_client"` // of these, commits through the Go client
+	Transfers  int64            `json:"transfers"`                   // acknowledged
+	Shared     int64            `json:"transfers_of_shared_clients"` // of these, commits through Go clients
 	Unknown    int64            `json:"unknown_outcomes"`
 	Resolved   int64            `json:"unknown_outcomes_resolved"`
 	Errors     map[string]int64 `json:"errors"`
@@ -175,7 +177,7 @@ func (cfg *StormConfig) drawn() (all []stormFault) {
 }
 
 func (cfg *StormConfig) run(ctx context.Context, c *cluster.Cluster, result *Storm) error {
-	t, err := newTrial(ctx, c, cfg.Connections+stormCallers, cfg.Accounts, cfg.Seed, cfg.Progress)
+	t, err := newTrial(ctx, c, cfg.Connections+stormCallers+stormNodes*nodeCallers, cfg.Accounts, cfg.Seed, cfg.Progress)
 	if err != nil {
 		return err
 	}
@@ -185,7 +187,13 @@ func (cfg *StormConfig) run(ctx context.Context, c *cluster.Cluster, result *Sto
 		return err
 	}
 	defer shared.Close()
-	t.pool.Share(shared, cfg.Connections)
+	atNodes, err := t.pool.NewNodeClients(c)
+	if err != nil {
+		return err
+	}
+	defer cluster.CloseClients(atNodes)
+	t.pool.Share(cfg.Connections, shared)
+	t.pool.Share(cfg.Connections+stormCallers, atNodes...)
 	across, err := newAcrossTrial(ctx, c, cfg.Seed)
 	if err != nil {
 		return err
@@ -280,7 +288,7 @@ func (s *storm) checkBusy() check.Result {
 		f.Add("%.1f operations per second are fewer than %v: a run with little load proves nothing", rate, s.Least)
 	}
 	if s.result.Shared == 0 {
-		f.Add("no transfer committed through the shared client")
+		f.Add("no transfer committed through a shared client")
 	}
 	return f.Result("busy", "%.0f operations per second during the faults", rate)
 }
