@@ -2,8 +2,8 @@
 
     python3 killed.py SERVERS GROUP PREFIX
 
-It calls the procedure `record` through blocking calls, async calls and a stream. For each key, it
-prints `committed KEY`, `unknown KEY` or `not_applied KEY`.
+It calls the procedure `record` from many threads, from many tasks and through a stream. For each
+key, it prints `committed KEY`, `unknown KEY` or `not_applied KEY`.
 """
 
 import asyncio
@@ -17,6 +17,9 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "src"))
 
 import lockstep
+
+# So many callers share each client that their calls travel in batches.
+CALLERS = 12
 
 servers, group, prefix = sys.argv[1:]
 stop, printing, numbers = threading.Event(), threading.Lock(), itertools.count()
@@ -35,26 +38,34 @@ def report(key, error):
         print(error.outcome if error else "committed", key, flush=True)
 
 
-def call():
-    with lockstep.Client(servers) as client:
-        for key in keys():
-            try:
-                client.group(group).call("record", {"key": key})
-            except lockstep.LockstepError as error:
-                report(key, error)
-            else:
-                report(key, None)
+def call(client):
+    for key in keys():
+        try:
+            client.group(group).call("record", {"key": key})
+        except lockstep.LockstepError as error:
+            report(key, error)
+        else:
+            report(key, None)
 
 
-async def call_async():
+async def call_async(client):
+    for key in keys():
+        try:
+            await client.group(group).call("record", {"key": key})
+        except lockstep.LockstepError as error:
+            report(key, error)
+        else:
+            report(key, None)
+
+
+def threads():
+    with lockstep.Client(servers) as client, ThreadPoolExecutor(CALLERS) as callers:
+        list(callers.map(call, [client] * CALLERS))
+
+
+async def tasks():
     async with lockstep.AsyncClient(servers) as client:
-        for key in keys():
-            try:
-                await client.group(group).call("record", {"key": key})
-            except lockstep.LockstepError as error:
-                report(key, error)
-            else:
-                report(key, None)
+        await asyncio.gather(*map(call_async, [client] * CALLERS))
 
 
 def stream():
@@ -79,7 +90,7 @@ def stream():
 
 
 with ThreadPoolExecutor() as pool:
-    writers = [pool.submit(call), pool.submit(asyncio.run, call_async()), pool.submit(stream)]
+    writers = [pool.submit(threads), pool.submit(asyncio.run, tasks()), pool.submit(stream)]
     sys.stdin.read()
     stop.set()
 for writer in writers:

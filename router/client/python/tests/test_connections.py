@@ -15,6 +15,7 @@ import cluster
 from support import COMMITTED, Async, Blocking, Mock, eventually, on_loop, problem, refusing
 
 import lockstep
+from lockstep._threads import Threads, run
 
 PARENT = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"
 
@@ -133,6 +134,17 @@ class AsyncConnections(Async, Connections):
 
         self.assertEqual(on_loop(scenario()), (True, set()))
         eventually(lambda: server.closed)
+
+
+class Waits(unittest.TestCase):
+    def test_very_short_waits_of_a_thread_end(self):
+        def wait():
+            for n in range(20_000):
+                run(Threads().sleep(n % 10 * 1e-6))
+
+        thread = threading.Thread(target=wait, daemon=True)
+        thread.start()
+        eventually(lambda: not thread.is_alive())
 
 
 class Fork(unittest.TestCase):

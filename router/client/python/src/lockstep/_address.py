@@ -6,6 +6,7 @@ import base64
 import ipaddress
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from functools import cached_property
 from urllib.parse import SplitResult, unquote, urlsplit
 
 
@@ -17,7 +18,7 @@ class Address:
     port: int
     credentials: str | None = field(default=None, repr=False)  # of a proxy
 
-    @property
+    @cached_property
     def url(self) -> str:
         return f"{self.scheme}://{self.authority}"
 
@@ -26,7 +27,7 @@ class Address:
         return f"[{self.host}]:{self.port}" if ":" in self.host else f"{self.host}:{self.port}"
 
 
-@dataclass(frozen=True)
+@dataclass(frozen=True, eq=False)  # a key in every call, and hashing its fields is slow
 class Route:
     server: Address
     proxy: Address | None

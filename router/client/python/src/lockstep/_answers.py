@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from datetime import datetime
+from functools import lru_cache
 from typing import Any, Generic, Literal, TypeVar
 
 from ._errors import Effect, LockstepError
@@ -23,6 +24,7 @@ def shaped(shape: Shape | None, value: Any, effect: Effect = "not_applied") -> A
         raise LockstepError(detail, code="wrong_shape", outcome=effect) from error
 
 
+@lru_cache(maxsize=64)  # the transactions of one log entry have the same time
 def optional_time(text: str | None) -> datetime | None:
     return parse_timestamp(text) if text else None
 
@@ -126,20 +128,26 @@ class Outcome(Generic[T_co]):
 
 
 def outcome_of(raw: Document, shape: Shape | None = None) -> Outcome[Any]:
-    return Outcome(
-        id=raw.get("id", ""),
-        status=raw["status"],
-        revision=raw.get("revision", 0),
-        result=shaped(shape, raw.get("result"), "applied"),
-        time=optional_time(raw.get("time")),
-        code=raw.get("code"),
-        parts=[
-            PartOutcome(part["group"], part.get("revision"), part.get("result"))
-            for part in raw.get("parts") or ()
-        ],
-        expires=optional_time(raw.get("expires")),
-        raw=raw,
-    )
+    get = raw.get
+    # The constructor of a frozen class would take a tenth of a whole call in a batch.
+    outcome: Outcome[Any] = object.__new__(Outcome)
+    fields = {
+        "id": get("id", ""),
+        "status": raw["status"],
+        "revision": get("revision", 0),
+        "result": shaped(shape, get("result"), "applied"),
+        "time": optional_time(get("time")),
+        "code": get("code"),
+        "parts": list(map(_part_of, parts)) if (parts := get("parts")) else [],
+        "expires": optional_time(get("expires")),
+        "raw": raw,
+    }
+    object.__setattr__(outcome, "__dict__", fields)
+    return outcome
+
+
+def _part_of(raw: Document) -> PartOutcome:
+    return PartOutcome(raw["group"], raw.get("revision"), raw.get("result"))
 
 
 @dataclass(frozen=True)

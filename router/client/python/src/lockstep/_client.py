@@ -47,6 +47,7 @@ class BaseClient:
         headers: Mapping[str, str] | Callable[[], Mapping[str, str]] | None = None,
         user_agent: str = "lockstep-client-python",
         on_retry: Callable[[str, Exception], object] | None = None,
+        batches: bool = True,
     ) -> None:
         """Check the configuration and read the certificates. Don't connect yet.
 
@@ -65,6 +66,7 @@ class BaseClient:
             headers: Headers for every request, or a function that returns them.
             user_agent: The name of the program.
             on_retry: Gets the server and the error of each attempt that will be repeated.
+            batches: Whether concurrent transactions may share a request.
         """
         context = _context(ca, cert, key, tls)
         listed = servers.split(",") if isinstance(servers, str) else servers
@@ -73,14 +75,16 @@ class BaseClient:
         if compression not in (None, "gzip"):
             raise ValueError(f"compression is {compression!r}: use 'gzip' or None")
 
-        if token is not None and not callable(token):
-            _checked(token)
+        def own_headers(secret: str | None) -> dict[str, str]:
+            own = {"User-Agent": user_agent, "Authorization": secret and f"Bearer {secret.strip()}"}
+            return {name: value for name, value in own.items() if value}
+
+        fixed = own_headers(None if token is None or callable(token) else _checked(token))
 
         def all_headers() -> dict[str, str]:
-            secret = _checked(token()) if callable(token) else token
-            own = {"User-Agent": user_agent, "Authorization": secret and f"Bearer {secret.strip()}"}
+            own = own_headers(_checked(token())) if callable(token) else fixed
             given = headers() if callable(headers) else headers
-            return {name: value for name, value in own.items() if value} | dict(given or {})
+            return own | dict(given) if given else own
 
         patience = Patience(
             positive("timeout", timeout),
@@ -90,7 +94,14 @@ class BaseClient:
         )
         routes = [route_to(server, "https" if context else "http", os.environ) for server in listed]
         settings = Settings(
-            routes, patience, context, bool(compression), all_headers, on_retry, callable(token)
+            routes,
+            patience,
+            context,
+            bool(compression),
+            all_headers,
+            on_retry,
+            renews=callable(token),
+            batches=batches,
         )
         self._core = Core(type(self)._runtime(), settings)
 
@@ -141,7 +152,7 @@ class AsyncClient(BaseClient):
 
     async def close(self) -> None:
         """Close the idle connections, and keep no more. Calls in progress continue."""
-        self._core.pool.close()
+        await self._core.close()
 
     def group(self, name: str) -> AsyncGroup:
         """Refer to a group. This sends no request."""

@@ -11,16 +11,19 @@ from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass
+from functools import partial
 from typing import Any, TypeVar
 from urllib.parse import quote, urlencode
 
 from ._address import Route
-from ._errors import Aborted, Broken, Problem, excerpt, problem_from, refusal
+from ._batch import MAX_DOCUMENT_BYTES, Alone, Batches
+from ._batch_lines import failure_of
+from ._errors import Aborted, Broken, Problem, foreign, problem_from, refusal
 from ._handlers import Listener
 from ._http import Connection, head
 from ._pool import Pool
 from ._primaries import SHORTCUT_PATIENCE, Primaries
-from ._retry import JSON, LONGEST_PAUSE, Failure, Patience, Request, Tries, jitter
+from ._retry import JSON, LONGEST_PAUSE, NDJSON, Failure, Patience, Request, Tries, jitter, path
 from ._runtime import Runtime
 from ._values import Duration, key_parts, positive, present, url_text
 
@@ -67,6 +70,7 @@ class Settings:
     headers: Callable[[], Mapping[str, str]]
     on_retry: Callable[[str, Exception], object] | None
     renews: bool  # each request asks a function for its token
+    batches: bool
 
 
 def parse_object(route: Route, data: bytes, needs: str | None = None) -> dict[str, Any]:
@@ -75,7 +79,7 @@ def parse_object(route: Route, data: bytes, needs: str | None = None) -> dict[st
     except ValueError:
         document = None
     if not isinstance(document, dict) or (needs and needs not in document):
-        raise Broken(f"{route}: the answer is not what a node sends: {excerpt(data)}")
+        raise foreign(str(route), data)
     return document
 
 
@@ -92,13 +96,21 @@ class Core:
         self.compression = settings.compression
         self.renews = settings.renews
         self.pool = Pool(runtime, settings.routes, settings.tls)
+        self.batches = Batches(runtime, self.pool, self._post_batch)
         self.current = 0  # the server that answered last
         self.shortcut_patience = SHORTCUT_PATIENCE
         self._settings = settings
         self._primaries = Primaries()
+        self._by_authority: dict[str, int] = {}
+        for n, route in enumerate(self.routes):
+            self._by_authority.setdefault(route.server.authority.lower(), n)
         self._on_retry = settings.on_retry and Listener(
             runtime, settings.on_retry, lambda error: log.warning("on_retry failed", exc_info=error)
         )
+
+    async def close(self) -> None:
+        self.pool.close()
+        await self.batches.close()
 
     def deadline(self, timeout: Duration | None, wait: float = 0) -> float:
         limit = self.patience.call + wait if timeout is None else positive("timeout", timeout)
@@ -123,20 +135,75 @@ class Core:
         """Make attempts until there is an answer, a final refusal, or no time left."""
         await self._compress(request)
         began = time.monotonic()
-        tries = self.tries(request)
+        n, cutoff = self._first_server(request, deadline - began)
+        result = await self._attempt(request, deadline, self.routes[n], cutoff)
+        return await self._conclude(request, began, deadline, n, cutoff, result)
+
+    async def transact(self, request: Request, timeout: Duration | None) -> dict[str, Any]:
+        """Like `json` for a transaction from `encode`. Its first attempt may be in a batch."""
+        group, body = request.group, request.body
+        if not (self._settings.batches and group and body and len(body) <= MAX_DOCUMENT_BYTES):
+            return await self.json(request, "status", timeout)
+        request.needs = "status"
+        began, deadline = time.monotonic(), self.deadline(timeout)
+        n, cutoff = self._first_server(request, deadline - began)
+        route, given = self.routes[n], self._given_headers()
+        asked, limit = self._attempt_time(request, deadline)
+        alone = partial(self._attempt, request, deadline, route, cutoff, given)
+        result = await self.batches.attempt(
+            route, group, given, body, asked, cutoff or limit, alone
+        )
+        in_doubt = result is Alone.IN_DOUBT
+        if isinstance(result, tuple):
+            line, headers = result
+            document = line["body"]
+            if line["status"] // 100 == 2 and isinstance(document, dict) and "status" in document:
+                self._answered(n, cutoff, group, headers)
+                return document
+            result = failure_of(route, line)
+        elif isinstance(result, Alone):
+            result = await alone()
+        response = await self._conclude(request, began, deadline, n, cutoff, result, in_doubt)
+        outcome: dict[str, Any] = response.json
+        return outcome
+
+    def _first_server(self, request: Request, left: float) -> tuple[int, float | None]:
+        """Return the server to ask first. If that is a shortcut, also say when to give it up."""
+        # A primary that waits on purpose would look like a frozen one.
+        n = self._primaries.of(request.group) if request.group and not request.wait else None
+        if n is None or n == self.current or left < 2 * self.shortcut_patience:
+            return self.current, None
+        return n, time.monotonic() + self.shortcut_patience
+
+    async def _conclude(
+        self,
+        request: Request,
+        began: float,
+        deadline: float,
+        n: int,
+        cutoff: float | None,
+        result: Response | Failure,
+        in_doubt: bool = False,
+    ) -> Response:
+        """Go on after a first attempt at server `n`. `in_doubt` is what a refused batch left."""
+        if isinstance(result, Response):
+            self._answered(n, cutoff, request.group, result.headers)
+            return result
+        tries, attempt = self.tries(request), partial(self._attempt, request, deadline)
+        if in_doubt:
+            tries.reached = tries.ambiguous = True
         try:
-            response = await self._shortcut(request, tries, deadline)
-            if response is None:
-                response = await self._repeat(
-                    tries, began, deadline, lambda route: self._attempt(route, request, deadline)
-                )
+            if cutoff and request.group:
+                self._shortcut_failed(n, request.group, tries, result)
+                n, response = await self._repeat(tries, began, deadline, attempt, self.current)
+            else:
+                n, response = await self._repeat(tries, began, deadline, attempt, n, result)
         except Exception as error:
             # If one of the program's functions fails, the caller still needs the outcome and id.
             if tries.ambiguous and error is not tries.final and (doubt := tries.error()) != error:
                 raise doubt from error
             raise
-        if request.group:
-            self._learn_primary(request.group, response)
+        self._answered(n, None, request.group, response.headers)
         return response
 
     async def begin(self, request: Request, deadline: float) -> Connection:
@@ -145,11 +212,14 @@ class Core:
         async def attempt(route: Route) -> Connection | Failure:
             asked, limit = self._attempt_time(request, deadline)
             try:
-                return await self._exchange(route, request, _timeout_header(asked), limit)
+                head = self.head(route, request, _timeout_header(asked))
+                return await self._exchange(route, request, head, limit)
             except (Problem, Broken) as failure:
                 return failure
 
-        return await self._repeat(self.tries(request), time.monotonic(), deadline, attempt)
+        tries, began = self.tries(request), time.monotonic()
+        self.current, connection = await self._repeat(tries, began, deadline, attempt, self.current)
+        return connection
 
     async def _repeat(
         self,
@@ -157,15 +227,16 @@ class Core:
         began: float,
         deadline: float,
         attempt: Callable[[Route], Awaitable[T | Failure]],
-    ) -> T:
-        first = self.current
+        first: int,
+        failure: Failure | None = None,
+    ) -> tuple[int, T]:
+        """Return who answered, and what. With `failure`, the server `first` was asked already."""
         while True:
             n = (first + tries.attempts) % len(self.routes)
             tries.attempts += 1
-            result = await attempt(self.routes[n])
-            if not isinstance(result, Problem | Broken):
-                self.current = n
-                return result
+            result, failure = failure or await attempt(self.routes[n]), None
+            if not isinstance(result, Failure):
+                return n, result
             if not tries.note(result):
                 self.current = n
                 raise tries.error()
@@ -189,7 +260,8 @@ class Core:
             limit = deadline if request.long else self.deadline(None, request.wait)
             extra = {} if deadline is None else _timeout_header(server_time(deadline - now))
             try:
-                connection = await self._exchange(self.routes[n], request, extra, limit)
+                head = self.head(self.routes[n], request, extra)
+                connection = await self._exchange(self.routes[n], request, head, limit)
             except (Problem, Broken) as error:
                 failure = error
             else:
@@ -205,36 +277,32 @@ class Core:
 
     async def _compress(self, request: Request) -> None:
         body = request.body
+        if "Content-Encoding" in request.headers:
+            return
         if self.compression and body and len(body) >= _LEAST_COMPRESSED:
             request.body = await self.runtime.offload(lambda: gzip.compress(body, 1), None)
             request.headers = {**request.headers, "Content-Encoding": "gzip"}
 
-    async def _shortcut(self, request: Request, tries: Tries, deadline: float) -> Response | None:
-        if not request.group or request.wait:  # a waiting primary would look like a frozen one
-            return None
-        n, now = self._primaries.of(request.group), time.monotonic()
-        if n is None or n == self.current or deadline - now < 2 * self.shortcut_patience:
-            return None
-        cutoff = now + self.shortcut_patience
-        result = await self._attempt(self.routes[n], request, deadline, cutoff)
-        if isinstance(result, Response):
-            self._primaries.tried(n, answered=True)
-            return result
-        again = tries.note(result)
+    def _shortcut_failed(self, n: int, group: str, tries: Tries, failure: Failure) -> None:
+        again = tries.note(failure)
         self._primaries.tried(n, answered=not again)
-        if not isinstance(result, Aborted):
-            self._primaries.set(request.group, None)  # the node may have left the cluster
+        if not isinstance(failure, Aborted):
+            self._primaries.set(group, None)  # the node may have left the cluster
         if not again:
             raise tries.error()
-        self.retrying(self.routes[n], result)
-        return None
+        self.retrying(self.routes[n], failure)
 
-    def _learn_primary(self, group: str, response: Response) -> None:
-        """Ignore addresses that aren't configured, so that the token goes nowhere else."""
-        address = response.headers.get("lockstep-primary", "").lower()
-        if address or response.server == self.routes[self.current].server.url:
-            known = [route.server.authority.lower() for route in self.routes]
-            self._primaries.set(group, known.index(address) if address in known else None)
+    def _answered(
+        self, n: int, cutoff: float | None, group: str | None, headers: Mapping[str, str]
+    ) -> None:
+        """Learn where to go next. Only configured addresses count, because they get the token."""
+        if cutoff:
+            self._primaries.tried(n, answered=True)
+        else:
+            self.current = n
+        address = headers.get("lockstep-primary", "")
+        if group and (address or n == self.current):
+            self._primaries.set(group, self._by_authority.get(address.lower()))
 
     def _attempt_time(self, request: Request, deadline: float) -> tuple[float, float]:
         """Return the time that the server gets, and the attempt's deadline."""
@@ -245,12 +313,22 @@ class Core:
         return asked, min(deadline, now + asked + _ANSWER_GRACE)
 
     async def _attempt(
-        self, route: Route, request: Request, deadline: float, cutoff: float | None = None
+        self,
+        request: Request,
+        deadline: float,
+        route: Route,
+        cutoff: float | None = None,
+        given: Mapping[str, str] | None = None,
     ) -> Response | Failure:
+        """Make a single request. `given` has the program's headers, if it was asked already."""
+        given = self._given_headers() if given is None else given
+        if self.compression:
+            await self._compress(request)
         asked, deadline = self._attempt_time(request, deadline)
         deadline = cutoff or deadline
+        head = self._head(route, request, given, _timeout_header(asked))
         try:
-            connection = await self._exchange(route, request, _timeout_header(asked), deadline)
+            connection = await self._exchange(route, request, head, deadline)
             try:
                 body = await connection.read_body(deadline)
                 status, headers = connection.status, connection.headers
@@ -269,22 +347,11 @@ class Core:
         return Response(route.server.url, status, headers, body, document)
 
     async def _exchange(
-        self, route: Route, request: Request, extra: Mapping[str, str], deadline: float | None
+        self, route: Route, request: Request, head: bytes, deadline: float | None
     ) -> Connection:
-        data = self.head(route, request, extra) + (request.body or b"")
         connection = await self.pool.take(route, deadline or self.deadline(None))
         try:
-            complete = True
-            try:
-                await connection.write(data, deadline)
-            except Broken as failure:
-                # A server may refuse a large body and close. Its answer has the reason.
-                if failure.timed_out:
-                    raise
-                complete = False
-            await connection.read_head(deadline, has_body=request.method != "HEAD")
-            connection.keep &= complete
-            await self.check(connection, deadline)
+            await self._ask(connection, request, head, deadline)
         except Problem:
             self.pool.give_back(connection)
             raise
@@ -292,6 +359,33 @@ class Core:
             connection.tcp.close()
             raise
         return connection
+
+    async def _ask(
+        self, connection: Connection, request: Request, head: bytes, deadline: float | None
+    ) -> None:
+        """Send a request, and read the head of a 2xx answer."""
+        complete = True
+        try:
+            await connection.write(head + (request.body or b""), deadline)
+        except Broken as failure:
+            # A server may refuse a large body and close. Its answer has the reason.
+            if failure.timed_out:
+                raise
+            complete = False
+        await connection.read_head(deadline, has_body=request.method != "HEAD")
+        connection.keep &= complete
+        await self.check(connection, deadline)
+
+    async def _post_batch(
+        self, connection: Connection, group: str, given: Mapping[str, str], body: bytes
+    ) -> None:
+        extra = {"Content-Type": NDJSON}
+        if self.compression and len(body) >= _LEAST_COMPRESSED:
+            body = gzip.compress(body, 1)  # a batch is too small to be worth a thread
+            extra["Content-Encoding"] = "gzip"
+        request = Request("POST", path("groups", group, "batch"), body=body)
+        head = self._head(connection.route, request, given, extra)
+        await self._ask(connection, request, head, None)
 
     async def check(self, connection: Connection, deadline: float | None) -> None:
         """Raise the problem of an answer that is not 2xx."""
@@ -301,6 +395,18 @@ class Core:
             raise refusal(route.server.url, str(route), connection.status, advice, body)
 
     def head(self, route: Route, request: Request, extra: Mapping[str, str]) -> bytes:
+        return self._head(route, request, self._given_headers(), extra)
+
+    def _given_headers(self) -> Mapping[str, str]:
+        """Return the program's headers. They may depend on the thread or task that asks."""
+        given, traced = self._settings.headers(), _trace.get()
+        if not traced:
+            return given
+        return {name.title(): value for layer in (given, traced) for name, value in layer.items()}
+
+    def _head(
+        self, route: Route, request: Request, given: Mapping[str, str], extra: Mapping[str, str]
+    ) -> bytes:
         own = {"Accept-Encoding": "gzip" if self.compression else "identity"}
         if request.body is not None:
             own["Content-Type"] = JSON
@@ -308,13 +414,13 @@ class Core:
         if "Transfer-Encoding" not in extra and (request.body or request.method != "GET"):
             framing["Content-Length"] = str(len(request.body or b""))
         target = request.path
-        if query := present(request.query):
+        if request.query and (query := present(request.query)):
             pairs = [(name, url_text(v)) for name in query for v in key_parts(query[name])]
             target += "?" + urlencode(pairs, quote_via=quote)
         if route.proxy and route.server.scheme == "http":
             target = route.server.url + target
             framing |= present({"Proxy-Authorization": route.proxy.credentials})
-        layers = own, self._settings.headers(), _trace.get() or {}, request.headers, extra, framing
+        layers = own, given, request.headers, extra, framing
         headers = {name.title(): value for layer in layers for name, value in layer.items()}
         return head(request.method, target, headers)
 

@@ -117,6 +117,11 @@ def excerpt(body: bytes) -> str:
     return repr(text if len(text) <= _EXCERPT else text[:_EXCERPT] + "…")
 
 
+def foreign(route: str, body: bytes) -> Broken:
+    """Describe a 2xx answer that lacks what was asked for."""
+    return Broken(f"{route}: the answer is not what a node sends: {excerpt(body)}")
+
+
 def problem_from(document: Mapping[str, Any], server: str, status: int = 0) -> Problem:
     """Make the exception for a problem document."""
     status = status or document.get("status", 0)

@@ -13,6 +13,7 @@ from collections.abc import (
     Sequence,
 )
 from contextlib import aclosing
+from functools import cached_property
 from typing import Any, TypeVar
 
 from ._answers import Document, Outcome, Page, Read, Result, outcome_of, read_query, shaped
@@ -58,6 +59,10 @@ class AsyncGroup:
     def _path(self, *names: str) -> str:
         return path("groups", self.name, *names)
 
+    @cached_property
+    def _transactions(self) -> str:
+        return self._path("transactions")
+
     async def call(
         self,
         procedure: str,
@@ -68,7 +73,9 @@ class AsyncGroup:
         timeout: Duration | None = None,
     ) -> Outcome[Any]:
         """Execute a procedure of the schema exactly once. See `transact`."""
-        document = present({"procedure": procedure, "params": params})
+        document: dict[str, Any] = {"procedure": procedure}
+        if params is not None:
+            document["params"] = params
         return await self.transact(document, id=id, shape=shape, timeout=timeout)
 
     async def transact(
@@ -87,10 +94,9 @@ class AsyncGroup:
         if id is not None and id != document["id"]:
             raise ValueError(f"the document has the id {document['id']!r}: leave out id={id!r}")
         body, id = encode(document), document["id"]
-        route = self._path("transactions")
-        request = Request("POST", route, body=body, group=self.name, id=id, write=True)
+        request = Request("POST", self._transactions, {}, body, {}, self.name, id, write=True)
         try:
-            return outcome_of(await self._core.json(request, "status", timeout), shape)
+            return outcome_of(await self._core.transact(request, timeout), shape)
         except LockstepError as error:
             error.id, error.document = id, json.loads(body)
             raise

@@ -9,8 +9,7 @@ import re
 import ssl
 import zlib
 from collections import deque
-from collections.abc import Iterator, Mapping
-from contextlib import contextmanager
+from collections.abc import Mapping
 
 from ._address import Route
 from ._errors import Broken, Problem, problem_from
@@ -20,8 +19,14 @@ MAX_ANSWER = 64 << 20  # also of one line in a stream
 GZIP = 16 + zlib.MAX_WBITS
 _MAX_HEAD = 64 << 10
 _STATUS = re.compile(r"HTTP/1\.([01]) (\d{3})(?: .*)?")
+_LENGTH = re.compile("[0-9]{1,18}")
+_CHUNK_SIZE = re.compile(b"[0-9a-fA-F]{1,15}")
 _NAME = re.compile(r"[!#$%&'*+.^_`|~0-9A-Za-z-]+")
 _CONTROL = re.compile(r"[\x00-\x08\x0a-\x1f\x7f]")
+
+
+def is_header(name: str, value: str) -> bool:
+    return bool(_NAME.fullmatch(name)) and not _CONTROL.search(value)
 
 
 def head(method: str, target: str, headers: Mapping[str, str]) -> bytes:
@@ -30,7 +35,7 @@ def head(method: str, target: str, headers: Mapping[str, str]) -> bytes:
         raise ValueError(f"{method!r} is no HTTP method")
     lines = [f"{method} {target} HTTP/1.1"]
     for name, value in headers.items():
-        if not _NAME.fullmatch(name) or _CONTROL.search(value):
+        if not is_header(name, value):
             raise ValueError(f"the header {name!r} has a line break or another invalid character")
         lines.append(f"{name}: {value}")
     return "\r\n".join([*lines, "", ""]).encode()
@@ -41,14 +46,22 @@ def chunk(data: bytes) -> bytes:
     return b"%x\r\n%b\r\n" % (len(data), data)
 
 
-@contextmanager
-def failures(route: Route, *, sent: bool = True) -> Iterator[None]:
-    """Turn errors of the network into Broken, with the route and the fix."""
-    try:
-        yield
-    except TimeoutError as error:
-        raise Broken(f"{route}: no answer in time", sent=sent, timed_out=True) from error
-    except (OSError, zlib.error) as error:
+class Failures:
+    """Turns errors of the network into Broken, with the route and the fix. Use it in `with`."""
+
+    def __init__(self, route: Route, *, sent: bool = True) -> None:
+        self._route = route
+        self._sent = sent
+
+    def __enter__(self) -> None:
+        pass
+
+    def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
+        if error is None or not isinstance(error, OSError | zlib.error):
+            return
+        route, sent = self._route, self._sent
+        if isinstance(error, TimeoutError):
+            raise Broken(f"{route}: no answer in time", sent=sent, timed_out=True) from error
         text = f"{route}: {error}"
         if isinstance(error, ssl.SSLCertVerificationError):
             text += ": give the file with the cluster's authority as ca=, and a name that it signed"
@@ -73,6 +86,7 @@ class Connection:
         self.status = 0
         self.headers: dict[str, str] = {}  # with names in lower case
         self.keep = False  # whether another request may follow this answer
+        self._failures = Failures(route)
         self._buffer = bytearray()
         self._chunked = False
         self._left: int | None = None  # of the body or its chunk; None: until the connection ends
@@ -81,16 +95,18 @@ class Connection:
         self._lines: deque[bytes] = deque()
         self._partial = bytearray()
 
-    def is_reusable(self) -> bool:
-        return self.keep and self._ended and not self._buffer and self.wire.is_quiet()
+    def is_idle(self) -> bool:
+        """Report whether the last answer was read to its end, and allows another request."""
+        return self.keep and self._ended and not self._buffer
 
     async def write(self, data: bytes, deadline: float | None) -> None:
-        with failures(self.route):
+        self.keep = False  # until the answer says otherwise
+        with self._failures:
             await self.wire.write(data, deadline)
 
     async def read_head(self, deadline: float | None, *, has_body: bool = True) -> None:
         self.keep, self._ended = False, False
-        with failures(self.route):
+        with self._failures:
             version = await self._read_status(deadline)
             while self.status < 200:
                 version = await self._read_status(deadline)
@@ -98,7 +114,7 @@ class Connection:
             length = self.headers.get("content-length")
             if not has_body or self.status in (204, 304):
                 self._chunked, length = False, "0"
-            if length is not None and not re.fullmatch("[0-9]{1,18}", length):
+            if length is not None and not _LENGTH.fullmatch(length):
                 raise OSError(f"the answer has the length {length!r}")
             self._left = 0 if self._chunked else None if length is None else int(length)
             encoding = self.headers.get("content-encoding", "identity").lower()
@@ -107,6 +123,7 @@ class Connection:
         compressed = encoding == "gzip" and length != "0"
         self._inflater = zlib.decompressobj(GZIP) if compressed else None
         self._lines.clear()
+        self._partial.clear()
         closes = "close" in self.headers.get("connection", "").lower()
         self.keep = version == "1" and not closes and self._left is not None
 
@@ -139,7 +156,7 @@ class Connection:
         # An empty line is the end of the previous chunk.
         line = await self._until(b"\r\n", deadline) or await self._until(b"\r\n", deadline)
         size = line.partition(b";")[0].strip()
-        if not re.fullmatch(b"[0-9a-fA-F]{1,15}", size):
+        if not _CHUNK_SIZE.fullmatch(size):
             raise OSError(f"the answer has a chunk of the size {size[:20]!r}")
         if int(size, 16) == 0:
             while await self._until(b"\r\n", deadline):
@@ -164,7 +181,7 @@ class Connection:
 
     async def read(self, deadline: float | None) -> bytes:
         """Return a piece of the body, or nothing at its end."""
-        with failures(self.route):
+        with self._failures:
             if not self._inflater:
                 return await self._read_raw(deadline)
             # Pieces are limited, because a small input can expand a thousandfold.
@@ -188,19 +205,25 @@ class Connection:
 
     async def read_line(self, deadline: float | None) -> bytes | None:
         """Return the next line that isn't empty, or None at the regular end of the body."""
-        while not self._lines:
-            data = await self.read(deadline)
-            if not data and self._partial:
-                raise Broken(f"{self.route}: the answer ended within a line")
-            if not data:
-                return None
-            self._partial += data
+        if not self._lines:
+            self._lines.extend(await self.read_lines(deadline))
+        return self._lines.popleft() if self._lines else None
+
+    async def read_lines(self, deadline: float | None) -> list[bytes]:
+        """Return the next lines that aren't empty, or none at the regular end of the body."""
+        while data := await self.read(deadline):
             if b"\n" in data:
-                *lines, self._partial = self._partial.split(b"\n")
-                self._lines.extend(bytes(line) for line in lines if line.strip())
-            elif len(self._partial) > MAX_ANSWER:
-                raise self._too_large()
-        return self._lines.popleft()
+                *lines, rest = (bytes(self._partial) + data).split(b"\n")
+                self._partial[:] = rest
+                if lines := list(filter(bytes.strip, lines)):
+                    return lines
+            else:
+                self._partial += data
+                if len(self._partial) > MAX_ANSWER:
+                    raise self._too_large()
+        if self._partial:
+            raise Broken(f"{self.route}: the answer ended within a line")
+        return []
 
     def _too_large(self) -> Problem:
         detail = f"the answer is larger than {MAX_ANSWER} bytes: ask for less at once"

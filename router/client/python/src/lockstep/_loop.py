@@ -6,11 +6,15 @@ import asyncio
 import socket
 import time
 from collections.abc import Awaitable, Callable, Coroutine
-from typing import Any, TypeVar
+from typing import Any, Generic, TypeVar
 
 from ._runtime import Cancellation, Interrupted
 
 T = TypeVar("T")
+
+# A wait may end late by this share of its length, and by at most so many seconds.
+_SLACK_SHARE = 0.01
+_MAX_SLACK = 0.002
 
 
 def _left(deadline: float | None) -> float | None:
@@ -55,6 +59,63 @@ class _Monitor:
         return True
 
 
+class _Alarm:
+    """Ends the waits whose deadlines are close together. A timer for each would cost much more."""
+
+    def __init__(self, loop: asyncio.AbstractEventLoop, deadline: float) -> None:
+        left = max(deadline - time.monotonic(), 0)
+        slack = min(left * _SLACK_SHARE, _MAX_SLACK)
+        self.loop = loop
+        self.earliest, self.latest = deadline, deadline + slack
+        self.waiting: set[asyncio.Future[Any]] = set()
+        self.timer = loop.call_later(left + slack, self._ring)
+
+    def _ring(self) -> None:
+        for future in self.waiting:
+            if not future.done():
+                future.set_result(None)
+        self.waiting.clear()
+
+
+class _Slot(Generic[T]):
+    __slots__ = ("_future", "_runtime")
+
+    def __init__(self, runtime: Loop, loop: asyncio.AbstractEventLoop) -> None:
+        self._runtime = runtime
+        self._future: asyncio.Future[T | None] = asyncio.Future(loop=loop)
+
+    def put(self, value: T) -> None:
+        if not self._future.done():
+            self._future.set_result(value)
+
+    def is_open(self) -> bool:
+        return not self._future.done()
+
+    async def get(self, deadline: float | None) -> T | None:
+        future = self._future
+        if deadline is None:
+            return await future
+        alarm = self._runtime.alarm(future.get_loop(), deadline)
+        alarm.waiting.add(future)
+        try:
+            return await future
+        finally:
+            alarm.waiting.discard(future)
+            if not alarm.waiting:
+                alarm.timer.cancel()
+
+
+def _watch(loop: asyncio.AbstractEventLoop, descriptor: int, readable: _Slot[bool]) -> bool:
+    """Return false for a closed socket, and for the default loop of Windows."""
+    if descriptor < 0:
+        return False
+    try:
+        loop.add_reader(descriptor, readable.put, True)
+    except NotImplementedError:
+        return False
+    return True
+
+
 class Loop:
     """Uses plain sockets, so that a kept connection doesn't belong to one event loop."""
 
@@ -62,16 +123,36 @@ class Loop:
 
     def __init__(self) -> None:
         self._tasks: set[asyncio.Task[Any]] = set()  # the loop has only weak references
+        self._alarm: _Alarm | None = None  # the newest one
+
+    def alarm(self, loop: asyncio.AbstractEventLoop, deadline: float) -> _Alarm:
+        last = self._alarm
+        if last and last.waiting and last.loop is loop and last.earliest <= deadline <= last.latest:
+            return last
+        alarm = self._alarm = _Alarm(loop, deadline)
+        return alarm
 
     async def connect(self, sock: socket.socket, address: Any, deadline: float) -> None:
         loop = asyncio.get_running_loop()
         await _within(loop.create_task(loop.sock_connect(sock, address)), deadline)
 
     async def receive(self, sock: socket.socket, size: int, deadline: float | None) -> bytes:
-        if _left(deadline) == 0:
-            raise TimeoutError
-        loop = asyncio.get_running_loop()
-        return await _within(loop.create_task(loop.sock_recv(sock, size)), deadline)
+        loop, descriptor = asyncio.get_running_loop(), sock.fileno()
+        while _left(deadline) != 0:
+            # A task for sock_recv would cost several times as much.
+            readable: _Slot[bool] = _Slot(self, loop)
+            if not _watch(loop, descriptor, readable):
+                return await _within(loop.create_task(loop.sock_recv(sock, size)), deadline)
+            try:
+                if not await readable.get(deadline):
+                    break
+            finally:
+                loop.remove_reader(descriptor)
+            try:
+                return sock.recv(size)
+            except BlockingIOError:
+                continue
+        raise TimeoutError
 
     async def send(self, sock: socket.socket, data: bytes, deadline: float | None) -> None:
         try:
@@ -105,6 +186,12 @@ class Loop:
 
     def monitor(self) -> _Monitor:
         return _Monitor()
+
+    def slot(self, scope: asyncio.AbstractEventLoop) -> _Slot[Any]:
+        return _Slot(self, scope)
+
+    def scope(self) -> asyncio.AbstractEventLoop:
+        return asyncio.get_running_loop()
 
     def start(
         self, work: Coroutine[Any, Any, T], finish: Callable[[Any, BaseException | None], None]

@@ -11,7 +11,7 @@ from collections.abc import Iterable
 
 from ._address import Route
 from ._errors import Broken
-from ._http import Connection, failures, head
+from ._http import Connection, Failures, head
 from ._runtime import Runtime
 from ._values import present
 from ._wire import TCP, TLS
@@ -52,13 +52,13 @@ class Pool:
                 return await self.connect(route, deadline)
             # A request on a connection that the server has closed would have an unknown outcome.
             fresh = process == os.getpid() and time.monotonic() - used < _IDLE_TIME
-            if fresh and connection.is_reusable():
+            if fresh and connection.wire.is_quiet():
                 return connection
             connection.tcp.close()
 
     def give_back(self, connection: Connection) -> None:
         idle = self._idle[connection.route]
-        if len(idle) < _IDLE_CONNECTIONS and connection.is_reusable():
+        if len(idle) < _IDLE_CONNECTIONS and connection.is_idle():
             idle.append((connection, os.getpid(), time.monotonic()))
         else:
             connection.tcp.close()
@@ -72,7 +72,7 @@ class Pool:
     async def connect(self, route: Route, deadline: float) -> Connection:
         deadline = min(deadline, time.monotonic() + _DIAL_TIMEOUT)
         peer = route.proxy or route.server
-        with failures(route, sent=False):
+        with Failures(route, sent=False):
             tcp = await TCP.connect(self._runtime, peer.host, peer.port, deadline)
             connection = Connection(route, tcp)
             try:

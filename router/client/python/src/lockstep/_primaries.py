@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-import time
+from ._avoidance import Avoidance
 
 # The nodes need about as long to replace a frozen primary.
 SHORTCUT_PATIENCE = 0.2
@@ -16,11 +16,11 @@ class Primaries:
 
     def __init__(self) -> None:
         self._by_group: dict[str, int] = {}
-        self._avoided: dict[int, tuple[float, float]] = {}  # until when, and for how long
+        self._avoidance = Avoidance(_FIRST_AVOIDANCE, _LONGEST_AVOIDANCE)
 
     def of(self, group: str) -> int | None:
         server = self._by_group.get(group)
-        if server is None or self._avoided.get(server, (0, 0))[0] > time.monotonic():
+        if server is None or self._avoidance.avoids(server):
             return None
         return server
 
@@ -34,11 +34,4 @@ class Primaries:
 
     def tried(self, server: int, *, answered: bool) -> None:
         """Avoid a server for longer after each failure, because it may be out of our reach."""
-        until, length = self._avoided.get(server, (0.0, 0.0))
-        if until > time.monotonic():
-            return  # concurrent failures count as one
-        if answered:
-            self._avoided.pop(server, None)
-        else:
-            length = min(max(2 * length, _FIRST_AVOIDANCE), _LONGEST_AVOIDANCE)
-            self._avoided[server] = (time.monotonic() + length, length)
+        self._avoidance.tried(server, worked=answered)

@@ -34,7 +34,7 @@ def path(*names: str) -> str:
     return "/v1/" + "/".join(quote(name, safe="") for name in names)
 
 
-@dataclass
+@dataclass(slots=True)
 class Request:
     """A request, which may be sent several times."""
 

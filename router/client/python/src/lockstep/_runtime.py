@@ -11,7 +11,7 @@ from __future__ import annotations
 
 import socket
 import threading
-from collections.abc import Awaitable, Callable, Coroutine
+from collections.abc import Awaitable, Callable, Coroutine, Hashable
 from typing import Any, Generic, Protocol, TypeVar
 
 T = TypeVar("T")
@@ -53,6 +53,19 @@ class Monitor(Protocol):
         """Wait until `ready` is true. Return false if the deadline comes first."""
 
 
+class Slot(Protocol[T]):
+    """Takes one value to one waiter. It is much cheaper than a Monitor."""
+
+    def put(self, value: T) -> None:
+        """Only the first value counts."""
+
+    def is_open(self) -> bool:
+        """Report whether a value may still reach the waiter."""
+
+    async def get(self, deadline: float | None) -> T | None:
+        """Wait for the value, at most once. Return None if the deadline comes first."""
+
+
 class Runtime(Protocol):
     """Sockets are non-blocking. Their methods raise TimeoutError at the deadline."""
 
@@ -74,6 +87,12 @@ class Runtime(Protocol):
         """Call a function of the program, which may be interrupted."""
 
     def monitor(self) -> Monitor: ...
+
+    def scope(self) -> Hashable:
+        """Identify the event loop or the process. Work can only wait for work in the same one."""
+
+    def slot(self, scope: Any) -> Slot[Any]:
+        """Take the present scope, because asking asyncio for it again costs a system call."""
 
     def start(
         self, work: Coroutine[Any, Any, T], finish: Callable[[Any, BaseException | None], None]

@@ -10,7 +10,8 @@ import threading
 import time
 from asyncio import CancelledError
 from collections.abc import Awaitable, Callable, Coroutine
-from typing import Any, TypeVar
+from contextlib import suppress
+from typing import Any, Generic, TypeVar
 
 from ._runtime import POLL, Cancellation, Interrupted, Job
 
@@ -84,6 +85,31 @@ class _Monitor:
         return True
 
 
+class _Slot(Generic[T]):
+    """Avoids SimpleQueue, whose `get` can wait forever if its timeout is very short."""
+
+    def __init__(self) -> None:
+        self._values: list[T] = []
+        self._empty = threading.Lock()
+        self._empty.acquire()
+
+    def put(self, value: T) -> None:
+        self._values.append(value)
+        with suppress(RuntimeError):  # it was not the first value
+            self._empty.release()
+
+    def is_open(self) -> bool:
+        return not self._values
+
+    async def get(self, deadline: float | None) -> T | None:
+        while True:
+            wait = _next_wait(deadline)
+            if self._empty.acquire(timeout=-1 if wait is None else wait):
+                return self._values[0]
+            if wait == 0:
+                return None
+
+
 class Threads:
     blocking = True
 
@@ -112,7 +138,7 @@ class Threads:
                 _wait(sock, selectors.EVENT_WRITE, deadline)
 
     async def sleep(self, seconds: float) -> None:
-        await _Monitor().until(lambda: False, time.monotonic() + seconds)
+        await _Slot().get(time.monotonic() + seconds)
 
     async def offload(self, function: Callable[[], T], deadline: float | None) -> T:
         if deadline is None:
@@ -139,6 +165,12 @@ class Threads:
 
     def monitor(self) -> _Monitor:
         return _Monitor()
+
+    def slot(self, scope: int) -> _Slot[Any]:
+        return _Slot()
+
+    def scope(self) -> int:
+        return os.getpid()
 
     def start(
         self, work: Coroutine[Any, Any, T], finish: Callable[[Any, BaseException | None], None]

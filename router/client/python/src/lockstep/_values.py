@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import base64
+import binascii
 import json
+import os
 import re
-import secrets
 from collections.abc import Callable, Mapping, Sequence
 from datetime import datetime, timedelta, timezone
 from fractions import Fraction
@@ -21,6 +22,7 @@ Key: TypeAlias = KeyPart | Sequence[KeyPart]
 Duration: TypeAlias = float | timedelta
 """Seconds, or a timedelta."""
 
+_URL_SAFE = bytes.maketrans(b"+/", b"-_")
 _MICROSECOND = timedelta(microseconds=1)
 _TIMESTAMP = re.compile(r"(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d)(?:\.(\d+))?(Z|[+-]\d\d:\d\d)")
 _DURATION_PART = r"(\d+(?:\.\d+)?)(ns|us|µs|ms|s|m|h|d)"
@@ -30,7 +32,7 @@ _NANOSECONDS |= {"m": 60 * 10**9, "h": 3600 * 10**9, "d": 86400 * 10**9}
 
 def new_id() -> str:
     """Return a new transaction id with 128 random bits."""
-    return "c-" + secrets.token_urlsafe(16)
+    return "c-" + binascii.b2a_base64(os.urandom(16))[:22].translate(_URL_SAFE).decode()
 
 
 def seconds(duration: Duration) -> float:
