@@ -30,8 +30,8 @@ const lineMembers = new Map([
 /** Combines transactions that are made at the same time into one request. */
 export class Batches {
   readonly avoided = new Avoidance(firstAvoidance, longestAvoidance);
-  /** The queues with calls that wait or are in flight, by URL. */
-  readonly #queues = new Map<string, Queue>();
+  /** The queues with calls that wait or are in flight, by server and path. */
+  readonly #queues = new Map<string, Map<string, Queue>>();
 
   constructor(
     readonly wire: Wire,
@@ -44,21 +44,20 @@ export class Batches {
   }
 
   #send(path: string, sending: Sending, tries: Tries): Promise<Whole> {
-    if (this.avoided.has(sending.server)) return this.wire.whole(sending);
-    const url = sending.server + path;
-    let queue = this.#queues.get(url);
+    const { server } = sending;
+    if (this.avoided.has(server)) return this.wire.whole(sending);
+    const queues = this.#queues.get(server) ?? new Map<string, Queue>();
+    let queue = queues.get(path);
     if (!queue) {
-      queue = new Queue(this.wire, this.avoided, this.closed, path, (idle) => {
-        if (this.#queues.get(url) === idle) this.#queues.delete(url);
-      });
-      this.#queues.set(url, queue);
+      queue = new Queue(this.wire, this.avoided, this.closed, path, (idle) => queues.get(path) === idle && queues.delete(path));
+      this.#queues.set(server, queues.set(path, queue));
     }
     return queue.add(sending, tries);
   }
 
   /** Ends the calls that weren't sent. The signal closed must be aborted. */
   close(): void {
-    for (const queue of this.#queues.values()) queue.flush();
+    for (const queues of this.#queues.values()) for (const queue of queues.values()) queue.flush();
   }
 }
 

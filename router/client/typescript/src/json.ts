@@ -10,10 +10,13 @@ export function toInt(value: bigint): Int {
   return Number.isSafeInteger(number) ? number : value;
 }
 
+/** V8 finds this several times faster than \d{16}. */
+const manyDigits = /\d\d\d\d\d\d\d\d\d\d\d\d\d\d\d\d/;
+
 /** Reads JSON like JSON.parse, but an integer beyond ±(2^53-1) becomes a bigint. */
 export function parse(text: string): unknown {
   const value: unknown = JSON.parse(text);
-  return /\d{16}/.test(text) ? parseExactly(text) : value;
+  return manyDigits.test(text) ? parseExactly(text) : value;
 }
 
 /** Reads valid JSON token by token, because Node 20 doesn't show a reviver the digits of a number. */

@@ -114,7 +114,7 @@ export function pathOf(...names: string[]): string {
 
 /** An id has 22 characters of base64url. Asking for random bytes is slow, so one request serves many ids. */
 const idLength = 22;
-const idsAtOnce = 128;
+const idsAtOnce = 512;
 const idAlphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
 let randomText = "";
 let randomUsed = 0;

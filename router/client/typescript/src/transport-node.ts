@@ -27,11 +27,18 @@ export class NodeTransport implements Transport {
 
   send({ url, method, headers, body: content, scope }: HttpRequest): Promise<HttpResponse> {
     return new Promise((resolve, reject) => {
-      const secure = url.startsWith("https:");
+      // Node is slow to take a URL apart, and copies the parts several times.
+      const { protocol, hostname, port, pathname, search } = new URL(url);
+      const secure = protocol === "https:";
       const body = typeof content === "string" ? Buffer.from(content) : content;
-      const request = (secure ? https : http).request(url, {
+      const all: http.OutgoingHttpHeaders = { "user-agent": "lockstep-client", ...headers };
+      if (body) all["content-length"] = body.length;
+      const request = (secure ? https : http).request({
+        host: hostname.startsWith("[") ? hostname.slice(1, -1) : hostname,
+        port,
+        path: pathname + search,
         method,
-        headers: { "user-agent": "lockstep-client", ...headers, ...(body && { "content-length": body.length }) },
+        headers: all,
         agent: secure ? this.#secure : this.#plain,
       });
       let connected = false;
