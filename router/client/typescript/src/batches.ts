@@ -49,7 +49,13 @@ export class Batches {
     const queues = this.#queues.get(server) ?? new Map<string, Queue>();
     let queue = queues.get(path);
     if (!queue) {
-      queue = new Queue(this.wire, this.avoided, this.closed, path, (idle) => queues.get(path) === idle && queues.delete(path));
+      queue = new Queue(
+        this.wire,
+        this.avoided,
+        this.closed,
+        path,
+        (idle) => queues.get(path) === idle && queues.delete(path),
+      );
       this.#queues.set(server, queues.set(path, queue));
     }
     return queue.add(sending, tries);

@@ -16,8 +16,13 @@ function commit(request, response) {
   else sendJson(response, committed(idsOf(request)[0]));
 }
 
+/** Lets calls get as far as they can without the event loop. */
+async function microtasks() {
+  for (let i = 0; i < 20; i++) await undefined;
+}
+
 for (const [name, custom] of Object.entries({ "Node's transport": undefined, fetch })) {
-  /** call takes an id, and all takes a string with a letter for each id. */
+  /** call takes an id, and all a letter for each id. hanging gives each letter a request that gets no answer. */
   async function start(t, handle = commit, options = {}) {
     const requests = [];
     const servers = await mock(t, (request, response) => {
@@ -27,7 +32,14 @@ for (const [name, custom] of Object.entries({ "Node's transport": undefined, fet
     const client = new Client({ servers, fetch: custom, ...options });
     t.after(() => client.close());
     const call = (id, more, params) => client.group("g").call("p", params, { id, ...more });
-    return { client, servers, requests, call, all: (ids) => Promise.all([...ids].map((id) => call(id))) };
+    const hanging = async (ids) => {
+      for (const id of ids) {
+        const before = requests.length;
+        call(id).catch(() => {}); // close ends it
+        await eventually("the request", () => requests.length > before);
+      }
+    };
+    return { client, servers, requests, call, hanging, all: (ids) => Promise.all([...ids].map((id) => call(id))) };
   }
 
   describe(`batches with ${name}`, () => {
@@ -42,7 +54,7 @@ for (const [name, custom] of Object.entries({ "Node's transport": undefined, fet
         return Response.json(committed("c"));
       };
       const calling = new Client({ servers: "127.0.0.1:1", fetch }).group("g").call("p");
-      for (let microtasks = 0; microtasks < 20; microtasks++) await undefined;
+      await microtasks();
       assert.ok(sent);
       await calling;
     });
@@ -169,33 +181,24 @@ for (const [name, custom] of Object.entries({ "Node's transport": undefined, fet
     });
 
     it("slow requests don't hold back later calls", async (t) => {
-      const { call, all, requests } = await start(
-        t,
-        (request, response) => isBatch(request) && commit(request, response),
-      );
-      for (const [i, id] of [..."abcde"].entries()) {
-        call(id).catch(() => {});
-        await eventually("the request", () => requests.length > i);
-      }
+      const { all, hanging } = await start(t, (request, response) => isBatch(request) && commit(request, response));
+      await hanging("abcde");
       await all("fg");
     });
 
     it("a call that is cancelled in the queue is never sent", async (t) => {
-      const { call, all, requests } = await start(
+      const { call, all, hanging, requests } = await start(
         t,
         (request, response) => isBatch(request) && commit(request, response),
       );
-      for (const [i, id] of [..."abcd"].entries()) {
-        call(id).catch(() => {});
-        await eventually("the request", () => requests.length > i);
-      }
+      await hanging("abcd");
       const stop = new AbortController();
       const cancelled = assert.rejects(call("e", { signal: stop.signal }), {
         code: "cancelled",
         outcome: "not_applied",
       });
       const others = all("fg");
-      for (let microtasks = 0; microtasks < 20; microtasks++) await undefined;
+      await microtasks();
       stop.abort();
       await Promise.all([cancelled, others]);
       assert.deepEqual(summary(requests.slice(4)), ["batch fg"]);
@@ -215,16 +218,17 @@ for (const [name, custom] of Object.entries({ "Node's transport": undefined, fet
     });
 
     it("close ends the calls in a batch and in the queue", async (t) => {
-      const { client, call, requests } = await start(t, () => {});
+      const { client, call, hanging, requests } = await start(t, () => {});
       const ending = (ids, outcome) => [...ids].map((id) => assert.rejects(call(id), { code: "cancelled", outcome }));
       const sent = ending("ab", "unknown");
       await eventually("the batch", () => requests.length);
-      const queued = ending("cd", "not_applied");
-      await undefined;
+      await hanging("cde");
+      const queued = ending("fg", "not_applied");
+      await microtasks();
       client.close();
       await Promise.all([...sent, ...queued]);
       await eventually("the end of the request", () => requests[0].socket.destroyed);
-      assert.equal(requests.length, 1);
+      assert.equal(requests.length, 4);
     });
 
     it("a server without them is asked again after a time that doubles", async (t) => {

@@ -1,5 +1,7 @@
 // node test/killed.mjs SERVERS GROUP PREFIX calls the procedure record until its standard input closes, through
 // concurrent calls and a stream. It prints "committed KEY", "unknown KEY" or "not_applied KEY" for each transaction.
+import assert from "node:assert/strict";
+import { subscribe } from "node:diagnostics_channel";
 import { Client, LockstepError } from "lockstep-client";
 
 const [servers, name, prefix] = process.argv.slice(2);
@@ -9,6 +11,11 @@ let running = true;
 let counter = 0;
 process.stdin.resume().on("end", () => {
   running = false;
+});
+
+let batches = 0;
+subscribe("http.client.response.finish", ({ request, response }) => {
+  if (request.path.endsWith("/batch") && response.statusCode === 200) batches++;
 });
 
 function* documents() {
@@ -42,6 +49,7 @@ async function streamed() {
   }
 }
 
-// So many callers share batches, and are alone after each failure.
+// These callers share batches, so a kill breaks off answers to several calls.
 await Promise.all([...Array.from({ length: 16 }, calling), streamed()]);
 client.close();
+assert.ok(batches > 0, "no calls shared a request, so the kills have met no batch");
