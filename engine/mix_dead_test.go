@@ -8,6 +8,33 @@ import (
 	"lockstep/engine/topic"
 )
 
+// ackAndReceive passes messages through the filtering consumer until it has no more, and counts them.
+func (m *mix) ackAndReceive(got []topic.Delivery) (count int) {
+	for more := true; more; more = len(got) > 0 {
+		var receipts []string
+		for _, d := range got {
+			m.matched[string(d.Value)], receipts = true, append(receipts, d.Receipt)
+		}
+		op := topic.AckAndReceive(filtered, receipts, 3, 0)
+		if o := m.run("ann", op).Outcome; o.Committed {
+			m.fail(ruleRights, "ann acknowledged as another consumer: %+v", o)
+		}
+		o := m.run("root", op).Outcome
+		if o.Committed != (m.barrier == "") {
+			m.fail(rulePauses, "with the barrier %q, acknowledging and receiving got %+v", m.barrier, o)
+		}
+		var both topic.AckedAndReceived
+		if json.Unmarshal(o.Result, &both) != nil {
+			break
+		}
+		if count += len(got); both.Count != len(got) {
+			m.t.Fatalf("the receipts %q gave %+v", receipts, both)
+		}
+		got = orFail(m.view().Topics().Deliveries(filtered, &both.Received))
+	}
+	return count
+}
+
 // lease receives messages for billing. Sometimes ann asks only for untried ones, as a push worker does.
 func (m *mix) lease() []topic.Delivery {
 	if m.step%3 > 0 || m.machine.Position().Format < engine.FormatGuards {

@@ -237,6 +237,9 @@ func (m *mix) consume() {
 
 func (m *mix) filter() int {
 	got, _ := m.receive(filtered)
+	if m.step%2 == 0 && m.machine.Position().Format >= engine.FormatGuards {
+		return m.ackAndReceive(got)
+	}
 	for _, d := range got {
 		m.matched[string(d.Value)] = true
 		m.run("root", topic.Ack(filtered, []string{d.Receipt}))

@@ -29,6 +29,7 @@ var histories = []history{
 	{"guards", makeGuards},
 	{"redrives", makeRedrives},
 	{"seals", makeSeals},
+	{"spans", makeSpans},
 }
 
 // checkpoints is the number of checkpoints in a history, in addition to the one at its

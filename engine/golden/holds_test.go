@@ -49,7 +49,10 @@ func TestABarrierHoldsEverySubject(t *testing.T) {
 		timer.Pause("hourly"), timer.Expire("seats", 1),
 	}
 	for format, during := range map[uint32]string{engine.FormatFiles: passes, engine.FormatGuards: isHeld} {
-		p := newBoxOffice(t, format)
+		p, operations := newBoxOffice(t, format), operations
+		if format >= engine.FormatGuards {
+			operations = append(operations, topic.AckAndReceive(ref, nil, 1, 0))
+		}
 		p.expect(p.operate(participant.Prepare{Attempt: "cut", Program: participant.Barrier()}.Operation()), passes)
 		for _, op := range operations {
 			p.expect(p.operate(op), during)

@@ -1,7 +1,6 @@
 package golden
 
 import (
-	"encoding/json"
 	"fmt"
 	"testing"
 
@@ -117,19 +116,9 @@ func (c *courier) take(ref topic.Ref, n int) []string {
 }
 
 func (c *courier) receive(ref topic.Ref) {
-	o := c.operate(topic.Receive(ref, 4, 0))
-	if !o.Committed {
-		return
+	if o := c.operate(topic.Receive(ref, 4, 0)); o.Committed {
+		c.keep(ref, o.Result)
 	}
-	var received topic.Received
-	c.must(json.Unmarshal(o.Result, &received))
-	c.read(func(r *topic.Reader) {
-		all, err := r.Deliveries(ref, &received)
-		c.must(err)
-		for _, d := range all {
-			c.held[ref] = append(c.held[ref], d.Receipt)
-		}
-	})
 }
 
 func (c *courier) read(f func(*topic.Reader)) {

@@ -39,6 +39,7 @@ type progress struct {
 	cursor                          uint64 // the first offset that it has not seen
 	lastReceive                     uint64 // revision of the last delivery
 	pending, ready, leased, delayed queue
+	followers                       uint64 // leased messages that are in no queue (span.go)
 }
 
 func (c *consumer) fields(to *record.Codec) {
@@ -50,6 +51,9 @@ func (c *consumer) fields(to *record.Codec) {
 	record.Texts(to, &c.lastError)
 	for _, q := range []*queue{&c.pending, &c.ready, &c.leased, &c.delayed, &c.dead} {
 		q.fields(to)
+	}
+	if c.followers != 0 || to.More() { // other records end here
+		record.Numbers(to, &c.followers)
 	}
 }
 

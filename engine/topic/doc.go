@@ -9,7 +9,7 @@
 // A topic is a list of messages with dense offsets, stored many to a record (log.go). The offsets
 // that clients see jump after a break in the topic's history (offsets.go). A consumer is a cursor
 // in that list. Only messages that the cursor has passed and nobody has acknowledged have a
-// record of their own (pending.go):
+// record (pending.go), which those of one batch may share (span.go):
 //
 //	cursor → blocked → delayed → ready → leased → acknowledged
 //	                      ↑        ↑       │

@@ -228,9 +228,13 @@ func (l *log) message(offset uint64) Message {
 			ahead = min(4*len(l.window), recordMessages)
 		}
 	}
-	l.window = l.window[:0]
+	l.window = nil
 	for _, s := range l.segments(offset, ahead) {
-		l.window = append(l.window, s.messages...)
+		if l.window == nil {
+			l.window = s.messages // one segment needs no copy
+		} else {
+			l.window = append(l.window, s.messages...)
+		}
 	}
 	if len(l.window) == 0 {
 		return Message{} // the txn has the error

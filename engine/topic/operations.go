@@ -21,6 +21,7 @@ const (
 	opDiscard   = "topic.discard"
 
 	opReceiveUntried = "topic.receive_untried"
+	opAckAndReceive  = "topic.ack_and_receive"
 )
 
 // Operations declares the operations of topics. Their targets are a topic and then a consumer.
@@ -45,6 +46,7 @@ func Operations() program.Operations {
 		opDiscard:   {Targets: 2, Uses: usesWholeTopic, Since: 7, Params: []program.Param{program.BytesParam("offsets")}},
 
 		opReceiveUntried: {Targets: 2, Uses: usesConsumer, Since: 7, Params: []program.Param{lease, most, program.BoolParam("newest")}},
+		opAckAndReceive:  {Targets: 2, Uses: usesConsumer, Since: 7, Params: []program.Param{lease, most, receipts}},
 	}
 }
 

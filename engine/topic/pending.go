@@ -30,6 +30,9 @@ type pending struct {
 
 	acknowledged bool // by a part, while it was blocked; it goes when its turn comes
 
+	followers sizes // if it is a span (span.go)
+	wasCut    bool  // the next message was in its span when it was found; not stored
+
 	attempts, failures int
 	delivery
 }
@@ -49,12 +52,12 @@ func (p *pending) fields(c *record.Codec) {
 	record.Numbers(c, &p.attempts, &p.failures, &p.size)
 	record.Flags(c, &p.copied, &p.failed, &p.returned, &p.acknowledged)
 	record.Texts(c, &p.key, &p.reason)
+	if len(p.followers) > 0 || c.More() { // other records end here
+		p.followers.fields(c)
+	}
 }
 
-func (c *consumer) find(offset uint64) (*pending, bool) {
-	p := &pending{offset: offset}
-	return p, c.tx.get(c.pending.key(place{offset: offset}), p)
-}
+func (c *consumer) find(offset uint64) (*pending, bool) { return c.findSpan(offset, 1) }
 
 // load reads a message that must be pending.
 func (c *consumer) load(offset uint64) *pending {
@@ -148,6 +151,7 @@ func (c *consumer) finish(p *pending) {
 		q.remove(at)
 	}
 	c.pending.remove(place{offset: p.offset})
+	c.forgetSpan(p)
 	if p.copied {
 		c.tx.delete(c.copyKey(p.offset))
 	}
@@ -192,15 +196,23 @@ func (c *consumer) releaseAfter(offset uint64) {
 	}
 }
 
+func (c *consumer) expire(p *pending) {
+	switch {
+	case p.state != leased: // releaseAfter has taken it
+	case c.awaitsDecision(p):
+		c.move(p, leased, c.log.leaseClock()+heldMillis)
+	default:
+		c.fail(p, 0, cmp.Or(p.reason, "the lease expired"))
+	}
+}
+
 // catchUp ends the leases and delays whose time has come, as far as the budget allows.
 func (c *consumer) catchUp() {
 	for at := range c.leased.drain(c.log.leaseClock()) {
-		switch p := c.load(at.offset); {
-		case p.state != leased: // releaseAfter has taken it
-		case c.awaitsDecision(p):
-			c.move(p, leased, c.log.leaseClock()+heldMillis)
-		default:
-			c.fail(p, 0, cmp.Or(p.reason, "the lease expired"))
+		for offset, more := at.offset, true; more; offset++ { // all of a span, to keep the order
+			p := c.load(offset)
+			more = p.wasCut
+			c.expire(p)
 		}
 	}
 	for at := range c.delayed.drain(c.tx.NowMillis) {

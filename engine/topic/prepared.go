@@ -45,7 +45,7 @@ func Disturbs(op *program.Operation, params value.Value) (names []string) {
 	switch op.Name {
 	case opSeek, opRemove:
 		return []string{Ref{op.Targets[0], op.Targets[1]}.text()}
-	case opAck, opRetry, opRelease:
+	case opAck, opAckAndReceive, opRetry, opRelease:
 		for _, text := range (arguments{params}).receipts() {
 			if r, _ := parseReceipt(text); r.Ref == (Ref{op.Targets[0], op.Targets[1]}) {
 				names = append(names, MessageOf(text))

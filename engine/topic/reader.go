@@ -87,7 +87,7 @@ func (c *consumer) status(oldestMillis int64) ConsumerStatus {
 	}
 	return ConsumerStatus{
 		Name: c.name, Topic: c.log.Name, Config: c.Config, Created: c.created, Paused: c.paused,
-		Waiting: c.log.next - c.cursor + c.pending.count - c.leased.count, Leased: c.leased.count,
+		Waiting: c.log.next - c.cursor + c.pending.count - c.leased.count, Leased: c.leased.count + c.followers,
 		Acknowledged: c.acknowledged, Redelivered: c.redelivered, Dead: c.dead.count,
 		OldestMillis: oldestMillis, LastError: cmp.Or(lastError, broken), Broken: broken, StaleFilter: c.staleFilter,
 	}
@@ -166,6 +166,9 @@ func (r *Reader) Ready(ref Ref) (bool, error) {
 	c, err := tx.consumer(ref)
 	return err == nil && c.receivable(), tx.end(err)
 }
+
+// CanAckAndReceive reports whether the group's format has that operation.
+func (r *Reader) CanAckAndReceive() bool { return r.env.Guards }
 
 // Deliveries returns the messages of a Receive that the snapshot includes. It leaves out those
 // that were finished and trimmed since.

@@ -11,6 +11,7 @@ type batch struct {
 	c            *consumer
 	result       Received
 	limit, bytes int
+	span         *pending // not stored yet (span.go)
 	choice
 }
 
@@ -18,16 +19,43 @@ type batch struct {
 type choice struct{ untried, newest bool }
 
 func (c *consumer) receive(limit, leaseMillis int64, which choice) (Received, error) {
-	if limit < 0 || limit > MaxBatch {
-		return Received{}, invalid("max must be between 1 and %d", MaxBatch)
-	}
-	if c.staleFilter {
-		return Received{}, invalid("%s", c.filterTrouble())
-	}
-	filter, err := c.log.filter(c.Filter)
-	if err = cmp.Or(err, checkDuration("lease", leaseMillis, MaxLeaseMillis)); err != nil {
+	filter, err := c.usableFilter()
+	if err = cmp.Or(checkLimit(limit), err, checkDuration("lease", leaseMillis, MaxLeaseMillis)); err != nil {
 		return Received{}, err
 	}
+	return c.take(filter, limit, leaseMillis, which), nil
+}
+
+// ackAndReceive acknowledges first, which makes way for the next message of each key. A broken filter
+// doesn't undo that: the work is done, and the next Receive reports the filter.
+func (c *consumer) ackAndReceive(receipts []string, limit, leaseMillis int64) (result AckedAndReceived, err error) {
+	if err = cmp.Or(checkLimit(limit), checkDuration("lease", leaseMillis, MaxLeaseMillis)); err != nil {
+		return result, err
+	}
+	if result.Settled, err = c.settle(receipts, maxSpan, c.ack); err != nil {
+		return result, err
+	}
+	if filter, broken := c.usableFilter(); broken == nil {
+		c.tx.withBudget(func() { result.Received = c.take(filter, limit, leaseMillis, choice{}) })
+	}
+	return result, nil
+}
+
+func checkLimit(limit int64) error {
+	if limit < 0 || limit > MaxBatch {
+		return invalid("max must be between 1 and %d", MaxBatch)
+	}
+	return nil
+}
+
+func (c *consumer) usableFilter() (*schema.Filter, error) {
+	if c.staleFilter {
+		return nil, invalid("%s", c.filterTrouble())
+	}
+	return c.log.filter(c.Filter)
+}
+
+func (c *consumer) take(filter *schema.Filter, limit, leaseMillis int64, which choice) Received {
 	b := batch{c: c, limit: max(int(limit), 1), choice: which, result: Received{
 		Revision: c.tx.Revision, Incarnation: c.tx.Incarnation, LeaseMillis: cmp.Or(leaseMillis, c.LeaseMillis),
 	}}
@@ -38,9 +66,10 @@ func (c *consumer) receive(limit, leaseMillis int64, which choice) (Received, er
 		for b.takePending(filter) {
 		}
 		b.takeNew(filter)
+		b.saveSpan()
 	}
 	b.result.More = c.receivable()
-	return b.result, nil
+	return b.result
 }
 
 // available reports whether a message may be handed out, or the cursor may move.
@@ -116,13 +145,19 @@ func (c *consumer) pass(filter *schema.Filter) *pending {
 	return nil
 }
 
+func (b *batch) dueMillis() int64 { return b.c.log.leaseClock() + b.result.LeaseMillis }
+
 func (b *batch) lease(p *pending) {
 	c, r := b.c, &b.result
 	if p.attempts++; p.attempts > 1 {
 		c.redelivered++
 	}
 	p.delivery, c.lastReceive = delivery{revision: r.Revision, incarnation: r.Incarnation}, r.Revision
-	c.move(p, leased, c.log.leaseClock()+r.LeaseMillis)
+	if c.maySpan(p) {
+		b.addToSpan(p)
+	} else {
+		c.move(p, leased, b.dueMillis())
+	}
 	r.Offsets, r.Attempts = append(r.Offsets, p.offset), append(r.Attempts, p.attempts)
 	b.bytes += p.size
 }

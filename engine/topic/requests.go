@@ -86,6 +86,12 @@ func Receive(ref Ref, limit int, leaseMillis int64) program.Typed {
 // Ack returns the operation that acknowledges messages. Its result is Settled.
 func Ack(ref Ref, receipts []string) program.Typed { return ref.operation(opAck, listValue(receipts)) }
 
+// AckAndReceive returns the operation that is an Ack and then a Receive. It needs format 7. Its result
+// is AckedAndReceived.
+func AckAndReceive(ref Ref, receipts []string, limit int, leaseMillis int64) program.Typed {
+	return ref.operation(opAckAndReceive, value.OfInt(leaseMillis), value.OfInt(int64(limit)), listValue(receipts))
+}
+
 // Retry returns the operation that gives messages back as failed. Its result is Settled.
 func Retry(ref Ref, receipts []string, afterMillis int64, reason string) program.Typed {
 	return ref.operation(opRetry, value.OfInt(afterMillis), textValue(reason), listValue(receipts))

@@ -74,8 +74,10 @@ func (c *consumer) run(name string, args arguments) (any, error) {
 	case opReceive, opReceiveUntried:
 		untried := name == opReceiveUntried
 		return c.receive(args.get("max").Int(), args.get("lease").Int(), choice{untried, untried && args.get("newest").Bool()})
+	case opAckAndReceive:
+		return c.ackAndReceive(args.receipts(), args.get("max").Int(), args.get("lease").Int())
 	case opAck:
-		return c.settle(args.receipts(), c.ack)
+		return c.settle(args.receipts(), maxSpan, c.ack)
 	case opRetry:
 		return c.retry(args.receipts(), args.get("after").Int(), args.get("reason").Str())
 	case opRelease:
@@ -125,9 +127,11 @@ func (a arguments) from() From {
 	return From{End: a.get("end").Bool(), Revision: a.get("revision").Uint()}
 }
 
-func (a arguments) receipts() (all []string) {
-	for _, v := range a.get("receipts").Elems() {
-		all = append(all, v.Str())
+func (a arguments) receipts() []string {
+	elems := a.get("receipts").Elems()
+	all := make([]string, len(elems))
+	for i, v := range elems {
+		all[i] = v.Str()
 	}
 	return all
 }

@@ -26,6 +26,12 @@ func (r receipt) String() string {
 	return string(text)
 }
 
+// next returns the receipt that the next message would have in the same batch.
+func (r receipt) next() receipt {
+	r.offset++
+	return r
+}
+
 // IsReceipt reports whether a text has the form of a receipt.
 func IsReceipt(text string) bool {
 	_, ok := parseReceipt(text)
@@ -36,33 +42,36 @@ func IsReceipt(text string) bool {
 func (r Ref) Issued(text string) bool { return ConsumerOf(text) == r.text() }
 
 func parseReceipt(text string) (r receipt, ok bool) {
-	parts := strings.SplitN(text, ":", 5)
-	if len(parts) != 5 {
-		return r, false
+	var parts [5]string
+	for i := range len(parts) - 1 {
+		parts[i], text, _ = strings.Cut(text, ":") // a missing part leaves an empty number
 	}
-	r.Ref = Ref{parts[0], parts[1]}
-	for i, field := range []*uint64{&r.offset, &r.revision, &r.incarnation} {
-		n, err := strconv.ParseUint(parts[2+i], 10, 64)
-		if err != nil {
-			return receipt{}, false
+	parts[len(parts)-1] = text
+	var numbers [3]uint64
+	for i, digits := range parts[2:] {
+		var err error
+		if numbers[i], err = strconv.ParseUint(digits, 10, 64); err != nil {
+			return r, false
 		}
-		*field = n
 	}
-	return r, true
+	return receipt{Ref{parts[0], parts[1]}, numbers[0], numbers[1], numbers[2]}, true
 }
 
 // held finds the message of a receipt, unless it is finished or was given to somebody else.
-func (c *consumer) held(r receipt) (*pending, bool) {
+func (c *consumer) held(r receipt) (*pending, bool) { return c.heldSpan(r, 1) }
+
+// heldSpan is held for a record of up to n messages.
+func (c *consumer) heldSpan(r receipt, n int) (*pending, bool) {
 	if r.Ref != (Ref{c.log.Name, c.name}) || r.incarnation != c.tx.Incarnation {
 		return nil, false
 	}
-	p, ok := c.find(r.offset)
+	p, ok := c.findSpan(r.offset, n)
 	return p, ok && p.attempts > 0 && p.revision == r.revision && p.incarnation == r.incarnation
 }
 
 // settle calls apply once for each delivery that is still held, in the order of the topic.
-// apply returns false if the lease is lost nevertheless.
-func (c *consumer) settle(receipts []string, apply func(*pending) bool) (result Settled, err error) {
+// It passes up to most of them as one span. apply returns false if the lease is lost nevertheless.
+func (c *consumer) settle(receipts []string, most int, apply func(*pending) bool) (result Settled, err error) {
 	if len(receipts) > MaxBatch {
 		return result, invalid("a request may have at most %d receipts; send several", MaxBatch)
 	}
@@ -76,11 +85,15 @@ func (c *consumer) settle(receipts []string, apply func(*pending) bool) (result 
 		claims[i] = claim{r, clip(text, maxReceiptBytes)}
 	}
 	slices.SortFunc(claims, func(a, b claim) int { return cmp.Or(cmp.Compare(a.offset, b.offset), cmp.Compare(a.text, b.text)) })
-	for _, claim := range slices.Compact(claims) {
-		if p, ok := c.held(claim.receipt); ok && apply(p) {
-			result.Count++
+	claims = slices.Compact(claims)
+	for i, end := 0, 0; i < len(claims); {
+		for end = max(end, i+1); end < min(len(claims), i+most) && claims[end].receipt == claims[end-1].next(); {
+			end++
+		}
+		if p, ok := c.heldSpan(claims[i].receipt, end-i); ok && apply(p) {
+			result.Count, i = result.Count+p.count(), i+p.count()
 		} else {
-			result.Lost = append(result.Lost, claim.text)
+			result.Lost, i = append(result.Lost, claims[i].text), i+1
 		}
 	}
 	return result, nil
@@ -88,7 +101,7 @@ func (c *consumer) settle(receipts []string, apply func(*pending) bool) (result 
 
 func (c *consumer) ack(p *pending) bool {
 	c.finish(p)
-	c.acknowledged++
+	c.acknowledged += uint64(p.count())
 	return true
 }
 
@@ -97,7 +110,7 @@ func (c *consumer) retry(receipts []string, afterMillis int64, reason string) (S
 		return Settled{}, err
 	}
 	reason = cmp.Or(clip(reason, maxReasonBytes), "the worker asked for a retry")
-	return c.settle(receipts, func(p *pending) bool {
+	return c.settle(receipts, 1, func(p *pending) bool {
 		p.returned = true
 		c.fail(p, c.tx.NowMillis+afterMillis, reason)
 		return true
@@ -109,7 +122,7 @@ func (c *consumer) release(receipts []string, afterMillis int64) (Settled, error
 	if err := checkDuration("after", afterMillis, MaxDelayMillis); err != nil {
 		return Settled{}, err
 	}
-	return c.settle(receipts, func(p *pending) bool {
+	return c.settle(receipts, 1, func(p *pending) bool {
 		if p.reason != "" { // it is about to be dead
 			return true
 		}
@@ -127,7 +140,7 @@ func (c *consumer) extend(receipts []string, leaseMillis int64) (Settled, error)
 	if err := checkDuration("lease", leaseMillis, MaxLeaseMillis); err != nil {
 		return Settled{}, err
 	}
-	return c.settle(receipts, func(p *pending) bool {
+	return c.settle(receipts, maxSpan, func(p *pending) bool {
 		if !c.extendable(p) {
 			return false
 		}

@@ -52,6 +52,7 @@ const (
 	areaLine    = 'k' // a message's key → the line of pending messages with that key
 	areaCopy    = 'm' // offset → a redriven message that the topic no longer has
 	areaDead    = 'd' // queue of dead messages by offset
+	areaSpan    = 's' // the last offset of a span → its first
 )
 
 // subkey returns a new key below a prefix.

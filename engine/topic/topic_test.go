@@ -230,7 +230,7 @@ func FuzzOperations(f *testing.F) {
 		topic.Append("jobs", copies(2, "k", "1")), topic.Append("no such", nil), topic.Receive(worker, -1, 1<<62),
 		topic.PutConsumer(worker, topic.Config{Filter: "(", Push: &topic.Push{}}, topic.From{}), topic.Redrive(worker, 1),
 		topic.Retry(worker, list, 1, "\xff"), topic.Extend(worker, list, -1), topic.Seek(worker, topic.From{Revision: 1 << 63}),
-		topic.Append("jobs", []topic.Draft{{ID: "\xff", Value: []byte("1")}}),
+		topic.Append("jobs", []topic.Draft{{ID: "\xff", Value: []byte("1")}}), topic.AckAndReceive(worker, list, 1<<62, -1),
 	} {
 		f.Add(op.Source, op.Params)
 	}
@@ -242,6 +242,9 @@ func FuzzOperations(f *testing.F) {
 		}
 		if _, err := prog.DecodeParams(params); err != nil {
 			return
+		}
+		if engine.FormatFor(prog) == engine.FormatGuards {
+			g.raise()
 		}
 		g.consume(topic.Config{})
 		g.send(2, "k", "1")

@@ -130,6 +130,12 @@ type Settled struct {
 	Lost  []string `json:"lost"` // receipts
 }
 
+// AckedAndReceived is the result of AckAndReceive.
+type AckedAndReceived struct {
+	Settled
+	Received
+}
+
 // Redriven is the result of Redrive.
 type Redriven struct {
 	Count int  `json:"count"`
