@@ -627,11 +627,11 @@ paths:
       tags: [topics]
       operationId: receiveMessages
       summary: Lease messages to a worker
-      description: 'Waits until there is a message, for at most `wait` (0s by default, up to 5m). That time doesn''t count towards the request''s timeout. A node that stops answers early. A retry with the same Idempotency-Key returns the same deliveries.'
+      description: 'Waits until there is a message, for at most `wait` (0s by default, up to 5m). That time doesn''t count towards the request''s timeout. A node that stops answers early. A retry with the same Idempotency-Key returns the same deliveries. With receipts in `ack`, it first acknowledges these and doesn''t wait. The status 200 then means that all but the `lost` ones took effect.'
       parameters: [{$ref: '#/components/parameters/IdempotencyKeyParam'}]
-      requestBody: {content: {application/json: {schema: {type: object, properties: {max: {type: integer, format: int64, minimum: 1, maximum: 1000, description: 1 by default}, wait: {$ref: '#/components/schemas/Duration'}, lease: {$ref: '#/components/schemas/Duration'}}}}}}
+      requestBody: {content: {application/json: {schema: {type: object, properties: {max: {type: integer, format: int64, minimum: 1, maximum: 1000, description: 1 by default}, wait: {$ref: '#/components/schemas/Duration'}, lease: {$ref: '#/components/schemas/Duration'}, ack: {$ref: '#/components/schemas/Receipts'}}}}}}
       responses:
-        '200': {description: 'The messages, if any', content: {application/json: {schema: {type: object, required: [messages, lease], properties: {messages: {type: array, items: {$ref: '#/components/schemas/Message'}}, lease: {$ref: '#/components/schemas/Duration'}}}}}}
+        '200': {description: 'The messages, if any', content: {application/json: {schema: {type: object, required: [messages, lease], properties: {messages: {type: array, items: {$ref: '#/components/schemas/Message'}}, lease: {$ref: '#/components/schemas/Duration'}, acknowledged: {type: integer, format: int64, description: Only if ack has receipts}, lost: {$ref: '#/components/schemas/Receipts'}}}}}}
         default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/groups/{group}/topics/{topic}/consumers/{consumer}/ack:
     parameters: [{$ref: '#/components/parameters/GroupParam'}, {$ref: '#/components/parameters/TopicParam'}, {$ref: '#/components/parameters/ConsumerParam'}]

@@ -228,6 +228,9 @@ func checkTopicRights(t *testing.T, m *member) {
 	for _, c := range [][4]string{
 		{"POST", queueWork + "/receive", "", `"receipt"`},
 		{"POST", queueJobs + "/consumers/picky/receive", "", "forbidden"},
+		{"POST", queueWork + "/receive", `{"ack": ["x"]}`, `"lost":["x"]`},
+		{"POST", queueJobs + "/consumers/picky/receive", `{"ack": ["x"]}`, "forbidden"},
+		{"POST", hook + "/receive", `{"ack": ["x"]}`, "webhook"},
 		{"POST", queueJobs, `{"value": {"n": 1}}`, "forbidden"},
 		{"GET", queueJobs + "?limit=1&from=0", "", "forbidden"},
 		{"DELETE", queueWork, "", "forbidden"},

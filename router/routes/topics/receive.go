@@ -25,6 +25,8 @@ type receiver struct {
 	empty       int    // operations that found nothing
 	waits       bool   // a poll follows a try that finds nothing
 	leaseMillis int64
+	oneItem     bool           // the group can acknowledge and receive in one operation
+	settled     *topic.Settled // nil unless the request has acknowledged messages
 }
 
 // serveReceive serves a request even without a local replica, because only the node that has the
@@ -40,12 +42,16 @@ func (ps *pollers) serveReceive(rq *router.Request) *api.Problem {
 func (ps *pollers) receive(rq *router.Request) *api.Problem {
 	t := request{Request: rq}
 	var doc struct {
-		Max   *int   `json:"max"`
-		Wait  string `json:"wait"`
-		Lease string `json:"lease"`
+		Max   *int     `json:"max"`
+		Wait  string   `json:"wait"`
+		Lease string   `json:"lease"`
+		Ack   []string `json:"ack"`
 	}
 	if p := t.Decode(&doc); p != nil {
 		return p
+	}
+	if len(doc.Ack) > topic.MaxBatch {
+		return badReceipts("/ack")
 	}
 	most, badMax := parseCount("/max", doc.Max, topic.MaxBatch)
 	wait, badWait := parseMillis("/wait", doc.Wait, 0, maxReceiveWait.Milliseconds())
@@ -54,14 +60,18 @@ func (ps *pollers) receive(rq *router.Request) *api.Problem {
 	if p := cmp.Or(badMax, badWait, badLease, badID); p != nil {
 		return p
 	}
-	r := &receiver{request: t, pollers: ps, op: op, key: op.Key, waits: wait > 0, leaseMillis: lease}
+	r := &receiver{request: t, pollers: ps, op: op, key: op.Key, waits: wait > 0 && len(doc.Ack) == 0, leaseMillis: lease}
 	h := &t.HTTP.Request.Header
 	if t.Forwarded && h.Peek(headerAwait) != nil {
 		return r.awaitForPeer()
 	}
 	h.Del(headerAwait) // clients must not set it
-	done, p := r.try()
-	if !done && p == nil && wait > 0 && !t.Forwarded {
+	var p *api.Problem
+	if len(doc.Ack) > 0 {
+		p = r.ackAndReceive(doc.Ack, most, lease)
+	} else if done, refused := r.try(); done || refused != nil {
+		p = refused
+	} else if r.waits && !t.Forwarded {
 		p = r.poll(t.Start.Add(time.Duration(wait) * time.Millisecond))
 	}
 	if p != nil && r.key != "" {
@@ -86,11 +96,7 @@ func (r *receiver) try() (done bool, p *api.Problem) {
 		case len(got.Offsets) > 0:
 			return true, r.deliver(revision, &got)
 		case revision != 0:
-			// The next key follows from the client's, so that a retry finds the same outcomes.
-			if r.empty++; r.key != "" {
-				r.op.Key = fmt.Sprintf("receive-%x-%d", sha256.Sum256([]byte(r.key)), r.empty)
-			}
-			p = r.Reach(revision)
+			p = r.passEmpty(revision)
 			if p == nil && r.waits && time.Now().After(halfway) { // the poll continues with a new deadline
 				r.answer(nil, r.leaseMillis)
 				return false, nil
@@ -105,6 +111,15 @@ func (r *receiver) try() (done bool, p *api.Problem) {
 			return true, p
 		}
 	}
+}
+
+// passEmpty prepares the operation after one that has leased nothing. Its key follows from the
+// client's, so that a retry finds the same outcomes.
+func (r *receiver) passEmpty(revision uint64) *api.Problem {
+	if r.empty++; r.key != "" {
+		r.op.Key = fmt.Sprintf("receive-%x-%d", sha256.Sum256([]byte(r.key)), r.empty)
+	}
+	return r.Reach(revision)
 }
 
 // next returns the result of the next operation, or revision 0 if that isn't worth logging. Only a
@@ -138,7 +153,7 @@ func (r *receiver) ready() (ready bool, revision uint64, p *api.Problem) {
 		if c.Push != nil {
 			return &api.Problem{Code: "invalid", Detail: "this consumer pushes its messages to a webhook: receive from another one"}
 		}
-		revision, r.leaseMillis = v.Revision(), cmp.Or(r.leaseMillis, c.LeaseMillis)
+		revision, r.leaseMillis, r.oneItem = v.Revision(), cmp.Or(r.leaseMillis, c.LeaseMillis), topics.CanAckAndReceive()
 		ready, err = topics.Ready(r.ref())
 		return err
 	}))
@@ -166,6 +181,10 @@ func (r *receiver) answer(list []topic.Delivery, leaseMillis int64) {
 			}
 			dst = appendDelivery(dst, &list[i])
 		}
-		return fmt.Appendf(dst, `],"lease":%q}`, api.FormatMillis(leaseMillis))
+		dst = fmt.Appendf(dst, `],"lease":%q`, api.FormatMillis(leaseMillis))
+		if r.settled != nil {
+			dst = appendSettled(dst, r.settled)
+		}
+		return append(dst, '}')
 	})
 }

@@ -39,7 +39,7 @@ func (t request) settle(operation settleFunc) *api.Problem {
 		return p
 	}
 	if doc.Receipts == nil || len(doc.Receipts) > topic.MaxBatch {
-		return api.Invalid("/receipts", fmt.Sprintf("list the receipts of up to %d received messages", topic.MaxBatch))
+		return badReceipts("/receipts")
 	}
 	typed, p := operation(doc, t.ref())
 	if p != nil {
@@ -54,6 +54,10 @@ func (t request) settle(operation settleFunc) *api.Problem {
 		return &api.Problem{Code: topic.CodeLeaseLost, Revision: revision, Receipts: done.Lost, Partial: done.Count > 0, Detail: t.whyLost(done, revision)}
 	}
 	return t.Answer(fasthttp.StatusOK, map[string]any{"revision": revision, "count": done.Count})
+}
+
+func badReceipts(pointer string) *api.Problem {
+	return api.Invalid(pointer, fmt.Sprintf("list the receipts of up to %d received messages", topic.MaxBatch))
 }
 
 // checkFields refuses the fields that belong to another action.
