@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"strconv"
+	"sync/atomic"
 	"time"
 
 	"github.com/go-json-experiment/json"
@@ -16,10 +17,12 @@ import (
 type Consumer struct {
 	topic *Topic
 	name  string
+	// refusedAck is when a node last refused receipts in a receive; nil if none has.
+	refusedAck atomic.Pointer[time.Time]
 }
 
 // Consumer returns a reference to a consumer. It sends no request; Put creates the consumer.
-func (t *Topic) Consumer(name string) *Consumer { return &Consumer{t, name} }
+func (t *Topic) Consumer(name string) *Consumer { return &Consumer{topic: t, name: name} }
 
 // The modes of a consumer.
 const (

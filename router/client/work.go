@@ -43,6 +43,10 @@ type WorkOptions struct {
 	// Batch is how many messages each of them receives at once, to handle one after another; 0 means
 	// 1. Larger batches are much faster for short work, but a crash repeats more messages.
 	Batch int
+	// FetchAhead makes each of them receive its next batch while it handles the present one, which
+	// hides the time of a request. No other worker gets those messages meanwhile, and a crash costs them
+	// an attempt.
+	FetchAhead bool
 	// Grace is how long handlers may continue after Work's context has ended; 0 means DefaultGrace.
 	Grace time.Duration
 	// Backoff returns the time before a failed message is delivered again. Nil means up to a second
@@ -57,9 +61,9 @@ type WorkOptions struct {
 // acknowledged. Otherwise it is retried later, with the error as the reason. Work renews the leases
 // meanwhile, and cancels a handler whose lease was lost or couldn't be renewed in time.
 //
-// When ctx ends, Work finishes the messages that it has and returns nil. After Grace it cancels the
-// handlers and gives the remaining messages back. It waits out outages, and returns an error only
-// if repeating can't help, such as unknown_consumer or forbidden.
+// When ctx ends, Work finishes its batches, gives back those that it has fetched ahead, and returns
+// nil. After Grace it cancels the handlers and gives the remaining messages back. It waits out outages,
+// and returns an error only if repeating can't help, such as unknown_consumer or forbidden.
 func (c *Consumer) Work(ctx context.Context, o WorkOptions, handle Handler) error {
 	if o.Concurrency < 0 || o.Batch < 0 || o.Grace < 0 {
 		return errors.New("client: Concurrency, Batch and Grace must not be negative")
@@ -72,9 +76,14 @@ func (c *Consumer) Work(ctx context.Context, o WorkOptions, handle Handler) erro
 	if o.OnError == nil {
 		o.OnError = func(err error) { slog.Warn("a worker failed", "topic", c.topic.name, "consumer", c.name, "error", err) }
 	}
-	w := &worker{WorkOptions: o, consumer: c, handle: handle}
+	o.Batch = max(o.Batch, 1)
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
+	receiving, cancel := outlive(ctx, workWait+lastRequestTime)
+	defer cancel()
+	handling, cancel := outlive(ctx, cmp.Or(o.Grace, DefaultGrace))
+	defer cancel()
+	w := &worker{WorkOptions: o, consumer: c, handle: handle, receiving: receiving, handling: handling}
 	failures := make([]error, max(o.Concurrency, 1))
 	var all sync.WaitGroup
 	for i := range failures {
@@ -92,20 +101,18 @@ type worker struct {
 	WorkOptions
 	consumer *Consumer
 	handle   Handler
+	// These end some time after Work's context.
+	receiving, handling context.Context
 }
 
 // run handles one batch after another until ctx ends.
 func (w *worker) run(ctx context.Context) error {
-	receiving, cancel := outlive(ctx, workWait+lastRequestTime)
-	defer cancel()
-	handling, cancel := outlive(ctx, cmp.Or(w.Grace, DefaultGrace))
-	defer cancel()
 	for ctx.Err() == nil {
-		got, err := w.consumer.Receive(receiving, ReceiveOptions{Max: max(w.Batch, 1), Wait: workWait})
+		got, err := w.consumer.Receive(w.receiving, ReceiveOptions{Max: w.Batch, Wait: workWait})
 		switch {
-		case err == nil && len(got.Messages) > 0:
-			w.process(handling, &got)
-		case err == nil || ctx.Err() != nil:
+		case err == nil:
+			w.drain(ctx, w.hold(&got))
+		case ctx.Err() != nil:
 		case isOutage(err):
 			w.OnError(err)
 			sleep(ctx, jitter(longestPause))
@@ -114,6 +121,55 @@ func (w *worker) run(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// drain handles a batch, and further ones as long as they come without waiting.
+func (w *worker) drain(ctx context.Context, present *workBatch) {
+	var handled *workBatch // not acknowledged yet
+	for present != nil {
+		var next *workBatch
+		var fetching sync.WaitGroup
+		if w.FetchAhead {
+			fetching.Go(func() { next = w.fetch(ctx, handled) })
+		}
+		present.process()
+		fetching.Wait()
+		if next != nil && ctx.Err() != nil {
+			next.giveBack()
+			next.close()
+			next = nil
+		}
+		if handled = present; next == nil { // further messages may wait for these acknowledgements
+			next, handled = w.fetch(ctx, present), nil
+		}
+		present = next
+	}
+}
+
+// fetch acknowledges and closes a batch, unless that is nil. It returns the next one, or nil if there
+// are no messages now or ctx has ended. It leaves errors that last to the next receive of run.
+func (w *worker) fetch(ctx context.Context, handled *workBatch) *workBatch {
+	requests, what, done := w.receiving, "fetching ahead", []string(nil)
+	if handled != nil {
+		defer handled.close()
+		if ctx.Err() != nil || len(handled.done) == 0 && !w.FetchAhead {
+			handled.acknowledge()
+			return nil
+		}
+		if done = handled.done; len(done) > 0 {
+			requests, what = handled.requests, "acknowledging"
+		}
+	}
+	if ctx.Err() != nil && len(done) == 0 {
+		return nil
+	}
+	got, lost, err := w.consumer.AckAndReceive(requests, done, ReceiveOptions{Max: w.Batch})
+	if len(lost) > 0 {
+		err = leaseLost(lost, len(done))
+	}
+	next := w.hold(&got) // first, because OnError may take long
+	w.report(what, err)
+	return next
 }
 
 func isOutage(err error) bool {

@@ -35,76 +35,103 @@ func (l *leases) drop(cause error, receipts ...string) {
 	}
 }
 
-// process handles a batch in order, and settles every message of it.
-func (w *worker) process(ctx context.Context, got *Received) {
-	requests, cancel := outlive(ctx, lastRequestTime)
-	defer cancel()
-	l := &leases{held: make(map[string]context.CancelCauseFunc, len(got.Messages))}
-	handlers := make([]context.Context, len(got.Messages))
-	for i := range got.Messages {
-		handlers[i], l.held[got.Messages[i].Receipt] = context.WithCancelCause(ctx)
-	}
-	var renewing sync.WaitGroup
-	renewing.Go(func() { w.renew(requests, l, got.Lease) })
+// workBatch has the messages of one receive. Their leases are renewed until it is closed.
+type workBatch struct {
+	*worker
+	leases
+	messages []Delivery
+	handlers []context.Context // by message
+	done     []string          // handled, and not acknowledged yet
+	requests context.Context
+	close    func()
+}
 
-	var done, interrupted []string
-	acknowledge := func() {
-		w.report("acknowledging", w.consumer.Ack(requests, done...))
-		l.drop(nil, done...)
-		done = nil
+// hold returns the batch of a receive; nil if that has no messages.
+func (w *worker) hold(got *Received) *workBatch {
+	if len(got.Messages) == 0 {
+		return nil
 	}
+	b := &workBatch{worker: w, messages: got.Messages, handlers: make([]context.Context, len(got.Messages))}
+	b.held = make(map[string]context.CancelCauseFunc, len(got.Messages))
+	for i := range got.Messages {
+		b.handlers[i], b.held[got.Messages[i].Receipt] = context.WithCancelCause(w.handling)
+	}
+	requests, cancel := outlive(w.handling, lastRequestTime)
+	var renewing sync.WaitGroup
+	renewing.Go(func() { w.renew(requests, &b.leases, got.Lease) })
+	b.requests, b.close = requests, func() {
+		b.drop(nil, b.done...)
+		cancel()
+		renewing.Wait()
+	}
+	return b
+}
+
+// process handles the messages in order. It settles all but those in done, which can go with the next receive.
+func (b *workBatch) process() {
 	// If the mode is unknown, keeping the order is the safe choice.
 	shared := sync.OnceValue(func() bool {
-		info, err := w.consumer.Info(ctx)
+		info, err := b.consumer.Info(b.handling)
 		return err == nil && info.Mode == Shared
 	})
-	for i := range got.Messages {
-		d := &got.Messages[i]
-		err := context.Cause(handlers[i])
+	for i := range b.messages {
+		d := &b.messages[i]
+		err := context.Cause(b.handlers[i])
 		started := err == nil
 		if started {
-			err = sound(w.handle(handlers[i], d))
+			err = sound(b.handle(b.handlers[i], d))
 		}
 		if err == nil {
-			done = append(done, d.Receipt)
+			b.done = append(b.done, d.Receipt)
 			continue
 		}
 		if errors.Is(err, ErrAcknowledged) {
-			l.drop(nil, d.Receipt)
+			b.drop(nil, d.Receipt)
 			continue
 		}
-		if ctx.Err() != nil {
-			if started { // it counts, or a message that hangs its handler would never be dead
-				interrupted = append(interrupted, d.Receipt)
+		stopped := b.handling.Err() != nil
+		b.acknowledge() // first, or an ordered consumer would repeat these too
+		if !stopped {
+			b.fail(d, err, context.Cause(b.handlers[i]))
+		} else if started { // it counts, or a message that hangs its handler would never be dead
+			if err := b.consumer.Retry(b.requests, 0, "the worker stopped", d.Receipt); LostReceipts(err) == nil {
+				b.report("giving a message back", err)
 			}
-			break
+			b.drop(nil, d.Receipt)
 		}
-		acknowledge() // first, or an ordered consumer would repeat these too
-		if lost := context.Cause(handlers[i]); lost != nil {
-			w.report("message "+d.ID, lost)
-		} else {
-			w.report(fmt.Sprintf("message %s, attempt %d", d.ID, d.Attempt), err)
-			// A delay that the group refuses would leave the message leased.
-			after := min(max(w.Backoff(d.Attempt), 0), longestDelay)
-			w.report("giving a message back", w.consumer.Retry(requests, after, reasonOf(err), d.Receipt))
-			l.drop(nil, d.Receipt)
-		}
-		if i+1 < len(got.Messages) && !shared() {
-			break
+		if b.handling.Err() != nil || i+1 < len(b.messages) && !shared() {
+			b.giveBack()
+			return
 		}
 	}
-	acknowledge()
-	if err := w.consumer.Retry(requests, 0, "the worker stopped", interrupted...); LostReceipts(err) == nil {
-		w.report("giving a message back", err)
+}
+
+// fail retries a message, unless its lease is lost.
+func (b *workBatch) fail(d *Delivery, err, lost error) {
+	if lost != nil {
+		b.report("message "+d.ID, lost)
+		return
 	}
-	l.drop(nil, interrupted...)
-	rest := l.receipts()
-	if err := w.consumer.Release(requests, 0, rest...); LostReceipts(err) == nil {
-		w.report("giving messages back", err)
+	b.report(fmt.Sprintf("message %s, attempt %d", d.ID, d.Attempt), err)
+	// A delay that the group refuses would leave the message leased.
+	after := min(max(b.Backoff(d.Attempt), 0), longestDelay)
+	b.report("giving a message back", b.consumer.Retry(b.requests, after, reasonOf(err), d.Receipt))
+	b.drop(nil, d.Receipt)
+}
+
+func (b *workBatch) acknowledge() {
+	b.report("acknowledging", b.consumer.Ack(b.requests, b.done...))
+	b.drop(nil, b.done...)
+	b.done = nil
+}
+
+// giveBack releases the messages whose work has not begun.
+func (b *workBatch) giveBack() {
+	rest := b.receipts()
+	if err := b.consumer.Release(b.requests, 0, rest...); LostReceipts(err) == nil {
+		b.report("giving messages back", err)
 	}
-	l.drop(nil, rest...)
-	cancel()
-	renewing.Wait()
+	b.drop(nil, rest...)
 }
 
 // renew extends the leases until ctx ends. A worker that can't reach the group for a whole lease

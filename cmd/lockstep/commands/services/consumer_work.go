@@ -70,6 +70,7 @@ SIGTERM, and SIGKILL two seconds later. If a command succeeds, they keep running
 	}
 	conn.AddFlags(c)
 	c.Flags().IntVar(&o.Concurrency, "concurrency", 1, "number of commands that run at once")
+	c.Flags().BoolVar(&o.FetchAhead, "fetch-ahead", false, "receive the next message while a command runs; for short commands")
 	c.Flags().DurationVar(&o.Grace, "grace", client.DefaultGrace, "how long commands may continue after SIGTERM")
 	return c
 }

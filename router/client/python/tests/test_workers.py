@@ -1,6 +1,7 @@
 """Topics, workers and tasks, against a real cluster."""
 
 import asyncio
+import json
 import signal
 import subprocess
 import sys
@@ -9,7 +10,7 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 import cluster
-from support import PATIENCE, Async, Blocking, eventually, on_loop
+from support import PATIENCE, Async, Blocking, Mock, eventually, on_loop, problem
 
 import lockstep
 from lockstep import NewMessage, new_id
@@ -122,6 +123,41 @@ class Topics(Background):
         self.start(self.billing.work, self.function(handle), **options).result(PATIENCE)
         self.assertEqual(seen, [0, 1, 1, 2])
 
+    def test_a_receive_acknowledges(self):
+        self.prepare(2)
+        (first,), lost = self.billing.ack_and_receive()
+        (second,), lost = self.billing.ack_and_receive(first.receipt, "wrong")
+        self.assertEqual((second.value["total"], lost), (1, ["wrong"]))
+        self.assertEqual(self.billing.ack_and_receive(second.receipt, wait=300), ([], []))
+        self.assertEqual(self.counts("acknowledged", "leased"), (2, 0))
+
+    def test_fetching_ahead_keeps_the_order_of_a_key(self):
+        self.billing.put(start="end")
+        keys = ["k", "k", None, None, "k", None, "k"]
+        self.orders.append_many(
+            NewMessage({"id": "", "total": n}, key=key) for n, key in enumerate(keys)
+        )
+        seen = []
+
+        def handle(delivery):
+            seen.append(delivery.value["total"])
+            if len(seen) == len(keys):
+                self.stop.set()
+
+        self.start(self.billing.work, self.function(handle), fetch_ahead=True).result(PATIENCE)
+        self.assertEqual([n for n in seen if keys[n]], [0, 1, 4, 6])
+        self.assertEqual((self.counts("acknowledged", "redelivered"), self.errors), ((7, 0), []))
+
+    def test_a_stop_gives_back_what_was_fetched_ahead(self):
+        self.prepare(3, attempts=1)
+
+        def handle(_):
+            eventually(lambda: self.counts("leased") == (2,))
+            self.stop.set()
+
+        self.start(self.billing.work, self.function(handle), fetch_ahead=True).result(PATIENCE)
+        self.assertEqual(self.counts("acknowledged", "waiting", "leased", "dead"), (1, 2, 0, 0))
+
     def test_a_lease_is_renewed_until_it_is_lost(self):
         self.prepare(1, lease=1)
         rival, told = [], threading.Event()
@@ -174,6 +210,28 @@ class AsyncTopics(Async, Topics):
 
         self.assertTrue(on_loop(scenario()))
         self.assertEqual(self.counts("acknowledged", "leased"), (2, 0))
+
+
+class OlderNodes(Blocking, unittest.TestCase):
+    def test_receipts_are_sent_on_their_own(self):
+        seen = []
+
+        def script(exchange):
+            action, body = exchange.path.split("/")[-1], json.loads(exchange.body)
+            seen.append((action, body.get("ack") or body.get("receipts")))
+            if "ack" in body:
+                errors = [{"pointer": "/ack", "detail": "unknown field"}]
+                exchange.answer(problem("malformed", 400, retryable=False, errors=errors), 400)
+            elif action == "ack":
+                exchange.answer(problem("lease_lost", 409, "applied", False, receipts=["b"]), 409)
+            else:
+                exchange.answer({"messages": [], "lease": "1s"})
+
+        consumer = self.client(Mock(self, script).address).group("g").topic("t").consumer("c")
+        for _ in range(2):
+            self.assertEqual(consumer.ack_and_receive("a", "b"), ([], ["b"]))
+        separate = [("ack", ["a", "b"]), ("receive", None)]
+        self.assertEqual(seen, [("receive", ["a", "b"]), *separate, *separate])
 
 
 class Interrupt(unittest.TestCase):

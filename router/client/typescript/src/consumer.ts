@@ -1,10 +1,11 @@
 import type { Call, Cluster } from "./cluster.js";
 import { shaped } from "./documents.js";
+import { hasCode, LockstepError, refusedAt } from "./errors.js";
 import { refuseGenerator } from "./handlers.js";
 import { stringify } from "./json.js";
 import { type CallOptions, callNames, check, newId } from "./options.js";
 import type { Shape } from "./shape.js";
-import { duration, millisOf } from "./time.js";
+import { duration, millisOf, now } from "./time.js";
 import type { Message } from "./topic.js";
 import { type Handler, type WorkOptions, work } from "./work.js";
 
@@ -60,6 +61,21 @@ export interface Delivery<T = unknown> extends Message<T> {
   attempt: number;
 }
 
+export interface Received<T = unknown> {
+  messages: Delivery<T>[];
+  lease: number;
+}
+
+interface ReceiveAnswer {
+  messages: Delivery[];
+  lease: string;
+  acknowledged?: number;
+  lost?: string[];
+}
+
+/** How long a consumer sends separate requests after it has met an older node. */
+const olderNodeTime = 60_000;
+
 export interface DeadPage {
   /** dead_revision is when a message died, or 0 if that was before format 7. */
   messages: (Message & { dead_revision: number })[];
@@ -81,6 +97,9 @@ export function identifiedCall(method: string, path: string, id = newId()): Call
  * problem.receipts lists the lost ones, and the others took effect.
  */
 export class Consumer<T = unknown> {
+  /** When a node last refused receipts in a receive. */
+  #refusedAck = -Infinity;
+
   constructor(
     private readonly cluster: Cluster,
     private readonly group: string,
@@ -137,21 +156,44 @@ export class Consumer<T = unknown> {
   }
 
   /** Leases messages, or none if none arrive in time. Most programs use work instead. */
-  async receive(options: ReceiveOptions = {}): Promise<{ messages: Delivery<T>[]; lease: number }> {
+  async receive(options: ReceiveOptions = {}): Promise<Received<T>> {
     check(options, callNames, "max", "wait", "lease");
-    const { max, wait, lease } = options;
-    const call = identifiedCall("POST", `${this.path}/receive`);
-    const body = stringify({ max, wait: duration(wait), lease: duration(lease) });
-    const group = wait ? undefined : this.group; // the shortcut would take a waiting primary for a frozen one
-    const got = await this.cluster.json<{ messages: Delivery[]; lease: string }>(
-      { ...call, body, wait, group },
-      options,
-    );
-    const messages = got.messages.map((message) => ({
-      ...message,
-      value: shaped<T>(this.shape, message.value, call.id),
-    }));
-    return { messages, lease: millisOf(got.lease) };
+    return (await this.#receive(options)).got;
+  }
+
+  /**
+   * Is ack and then receive, in one request. lost has the receipts whose leases were lost. The others have taken effect
+   * unless it throws. With receipts, it doesn't wait for messages. If only the receive is refused, as in a closed update
+   * window, it returns no messages, and the next call without receipts throws the reason.
+   */
+  async ackAndReceive(
+    receipts: readonly string[],
+    options: ReceiveOptions = {},
+  ): Promise<Received<T> & { lost: string[] }> {
+    check(options, callNames, "max", "wait", "lease");
+    if (receipts.length === 0) return { ...(await this.receive(options)), lost: [] };
+    const { max, wait: _, lease, ...call } = options;
+    let got: Received<T> | undefined;
+    if (now() - this.#refusedAck > olderNodeTime) {
+      try {
+        const both = await this.#receive({ ...call, max, lease }, receipts);
+        if (both.answer.acknowledged !== undefined) return { ...both.got, lost: both.answer.lost ?? [] };
+        got = both.got;
+      } catch (error) {
+        if (!(hasCode(error, "malformed") && refusedAt(error, "/ack"))) throw error;
+      }
+      this.#refusedAck = now();
+    }
+    let lost: string[] = [];
+    await this.ack(receipts, call).catch((error) => {
+      if (!hasCode(error, "lease_lost")) throw error;
+      lost = error.problem.receipts ?? [];
+    });
+    got ??= await this.receive({ ...call, max, lease }).catch((error) => {
+      if (!(error instanceof LockstepError)) throw error;
+      return { messages: [], lease: lease ?? 0 }; // an error would deny the acknowledgements
+    });
+    return { ...got, lost };
   }
 
   ack(receipts: readonly string[], options: CallOptions = {}): Promise<void> {
@@ -192,6 +234,22 @@ export class Consumer<T = unknown> {
       (message, signal) => handle({ ...message, value: shaped<T>(this.shape, message.value) }, signal),
       options,
     );
+  }
+
+  async #receive(
+    options: ReceiveOptions,
+    ack?: readonly string[],
+  ): Promise<{ got: Received<T>; answer: ReceiveAnswer }> {
+    const { max, wait, lease } = options;
+    const call = identifiedCall("POST", `${this.path}/receive`);
+    const body = stringify({ max, wait: duration(wait), lease: duration(lease), ack });
+    const group = wait ? undefined : this.group; // the shortcut would take a waiting primary for a frozen one
+    const answer = await this.cluster.json<ReceiveAnswer>({ ...call, body, wait, group }, options);
+    const messages = answer.messages.map((message) => ({
+      ...message,
+      value: shaped<T>(this.shape, message.value, call.id),
+    }));
+    return { got: { messages, lease: millisOf(answer.lease) }, answer };
   }
 
   async #settle(action: string, receipts: readonly string[], more: object, options: CallOptions): Promise<void> {

@@ -9,6 +9,7 @@ export type {
   DeadPage,
   Delivery,
   Position,
+  Received,
   ReceiveOptions,
 } from "./consumer.js";
 export type { Outcome, Page, Part, QueryDocument, QueryResult, Row, Shaped, Step, Transaction } from "./documents.js";

@@ -1,4 +1,4 @@
-import type { Consumer, Delivery } from "./consumer.js";
+import type { Consumer, Delivery, Received } from "./consumer.js";
 import { hasCode, LockstepError, messageOf } from "./errors.js";
 import { complete, Listener, warn } from "./handlers.js";
 import { check } from "./options.js";
@@ -17,6 +17,11 @@ export interface WorkOptions {
   concurrency?: number;
   /** How many messages each of them receives at once; 1 by default. More are faster, but a crash repeats more. */
   batch?: number;
+  /**
+   * Makes each of them receive its next batch while it handles the present one, which hides the time of a request. No
+   * other worker gets those messages meanwhile, and a crash costs them an attempt. A clean stop gives them back.
+   */
+  fetchAhead?: boolean;
   /** How long handlers may continue after the signal; 20 s by default. */
   grace?: number;
   /** Returns the time before a failed message returns. By default it doubles from a second to five minutes. */
@@ -41,7 +46,7 @@ type Settings = Required<Omit<WorkOptions, "signal">>;
 const doubling = (attempt: number) => jitter(Math.min(1000 * 2 ** (attempt - 1), 300_000));
 
 export async function work(consumer: Consumer, handle: Handler, options: WorkOptions): Promise<void> {
-  check(options, ["signal", "concurrency", "batch", "grace", "backoff", "onError"]);
+  check(options, ["signal", "concurrency", "batch", "fetchAhead", "grace", "backoff", "onError"]);
   const raised: unknown[] = []; // by onError
   const fail = (error: unknown) => {
     raised.push(error);
@@ -51,6 +56,7 @@ export async function work(consumer: Consumer, handle: Handler, options: WorkOpt
   const settings: Settings = {
     concurrency: options.concurrency ?? 1,
     batch: options.batch ?? 1,
+    fetchAhead: options.fetchAhead ?? false,
     grace: options.grace ?? 20_000,
     backoff: options.backoff ?? doubling,
     onError: (...failure) => {
@@ -62,14 +68,51 @@ export async function work(consumer: Consumer, handle: Handler, options: WorkOpt
     },
   };
   if (!Number.isInteger(settings.concurrency)) throw new TypeError("the option concurrency must be a whole number");
+  if (typeof settings.fetchAhead !== "boolean") throw new TypeError("the option fetchAhead must be true or false");
   const running = new Scope(options.signal);
   const receiving = new Scope(running.signal, receiveWait + lastRequestTime);
   const handling = new Scope(running.signal, settings.grace);
+  const hold = (got: Received) =>
+    got.messages.length > 0 ? new Batch(consumer, settings, got, handling.signal) : undefined;
+  /** Acknowledges and closes a batch, and returns the next one if there are messages now. */
+  const fetchAfter = async (handled?: Batch): Promise<Batch | undefined> => {
+    try {
+      const done = handled?.done ?? [];
+      if (running.signal.aborted || (done.length === 0 && !settings.fetchAhead)) {
+        await handled?.acknowledge();
+        return undefined;
+      }
+      const signal = handled && done.length > 0 ? handled.requests : receiving.signal;
+      const got = await consumer.ackAndReceive(done, { max: settings.batch, signal });
+      if (got.lost.length > 0) settings.onError(receiptsLost(got.lost, done.length));
+      return hold(got);
+    } catch (error) {
+      settings.onError(error); // if it lasts, the next receive ends the worker
+      return undefined;
+    } finally {
+      await handled?.close();
+    }
+  };
+  /** Handles a batch, and further ones as long as they come without waiting. */
+  const drain = async (first?: Batch) => {
+    let handled: Batch | undefined; // not acknowledged yet
+    for (let present = first; present; ) {
+      const fetching = settings.fetchAhead ? fetchAfter(handled) : undefined;
+      await present.process(handle);
+      let next: Batch | undefined = await fetching;
+      if (next && running.signal.aborted) {
+        await next.release();
+        await next.close();
+        next = undefined;
+      }
+      handled = next && present;
+      present = next ?? (await fetchAfter(present)); // further messages may wait for these acknowledgements
+    }
+  };
   const loop = async () => {
     while (!running.signal.aborted) {
       try {
-        const got = await consumer.receive({ max: settings.batch, wait: receiveWait, signal: receiving.signal });
-        if (got.messages.length > 0) await new Batch(consumer, settings, got, handling.signal).process(handle);
+        await drain(hold(await consumer.receive({ max: settings.batch, wait: receiveWait, signal: receiving.signal })));
       } catch (error) {
         if (running.signal.aborted && error instanceof LockstepError) return;
         if (!(error instanceof LockstepError && error.retryable)) throw error;
@@ -87,43 +130,59 @@ export async function work(consumer: Consumer, handle: Handler, options: WorkOpt
   if (raised.length > 0) throw raised[0];
 }
 
-/** The messages of one receive, with their leases. */
+/** The messages of one receive. Their leases are renewed until it is closed. */
 class Batch {
   /** The signals of the handlers of unsettled messages, by receipt. */
   readonly #held = new Map<string, Scope>();
   readonly #requests: Scope;
-  #done: string[] = [];
+  readonly #renewing: Promise<void>;
+  /** The receipts of messages that are handled, and not acknowledged yet. */
+  done: string[] = [];
   #shared: boolean | undefined;
 
   constructor(
     private readonly consumer: Consumer,
     private readonly settings: Settings,
-    private readonly got: { messages: Delivery[]; lease: number },
+    private readonly got: Received,
     private readonly handling: AbortSignal,
   ) {
     this.#requests = new Scope(handling, lastRequestTime);
     for (const { receipt } of got.messages) this.#held.set(receipt, new Scope(handling));
+    this.#renewing = this.#renew();
   }
 
-  /** Handles the messages in order, and settles every one. */
+  get requests(): AbortSignal {
+    return this.#requests.signal;
+  }
+
+  /** Handles the messages in order. It settles all but those in done, which can go with the next receive. */
   async process(handle: Handler): Promise<void> {
-    const { signal } = this.#requests;
-    const renewing = this.#renew();
-    renewing.catch(() => {}); // it is awaited below
-    try {
-      for (const message of this.got.messages) {
-        if (this.handling.aborted) break;
-        const succeeded = await this.#handle(message, handle);
-        if (!succeeded && (message === this.got.messages.at(-1) || !(await this.#isShared()))) break;
-      }
-      await this.#acknowledge();
-      await this.#giveBack(this.consumer.release([...this.#held.keys()], { signal }));
-    } finally {
-      this.#drop([...this.#held.keys()]);
-      this.#requests.abort();
-      this.#requests.close();
-      await renewing;
+    for (const message of this.got.messages) {
+      if (this.handling.aborted) return this.release();
+      const succeeded = await this.#handle(message, handle);
+      if (!succeeded && message !== this.got.messages.at(-1) && !(await this.#isShared())) return this.release();
     }
+  }
+
+  /** Gives back the messages whose work has not begun. */
+  async release(): Promise<void> {
+    await this.acknowledge();
+    await this.#giveBack(this.consumer.release([...this.#held.keys()], { signal: this.requests }));
+    this.#drop([...this.#held.keys()]);
+  }
+
+  async acknowledge(): Promise<void> {
+    const { done } = this;
+    this.done = [];
+    await this.consumer.ack(done, { signal: this.requests }).catch((error) => this.settings.onError(error));
+    this.#drop(done);
+  }
+
+  close(): Promise<void> {
+    this.#drop([...this.#held.keys()]);
+    this.#requests.abort();
+    this.#requests.close();
+    return this.#renewing;
   }
 
   async #handle(message: Delivery, handle: Handler): Promise<boolean> {
@@ -135,11 +194,11 @@ class Batch {
       // A promise can't be stopped, so a handler that outlasts the grace is left behind.
       const result = await until(complete(handle(message, own)), this.handling);
       if (result === acknowledged) this.#drop([receipt]);
-      else this.#done.push(receipt);
+      else this.done.push(receipt);
       return true;
     } catch (thrown) {
       const error = thrown ?? new Error(`${thrown} was thrown`);
-      await this.#acknowledge(); // first, or an ordered consumer would repeat these too
+      await this.acknowledge(); // first, or an ordered consumer would repeat these too
       const stopped = this.handling.aborted;
       const lost = !this.#held.has(receipt);
       if (!stopped) this.settings.onError(lost ? leaseLost() : error, message);
@@ -163,13 +222,6 @@ class Batch {
       this.settings.onError(error, message);
       return doubling(message.attempt);
     }
-  }
-
-  async #acknowledge(): Promise<void> {
-    const done = this.#done;
-    this.#done = [];
-    await this.consumer.ack(done, { signal: this.#requests.signal }).catch((error) => this.settings.onError(error));
-    this.#drop(done);
   }
 
   /** A message whose lease was lost is already back. */
@@ -226,6 +278,13 @@ class Batch {
 
 function reasonOf(error: unknown): string {
   return [...messageOf(error).slice(0, 2 * maxReasonLength)].slice(0, maxReasonLength).join("");
+}
+
+/** Returns the error that ack throws for these lost receipts. */
+function receiptsLost(receipts: string[], of: number): LockstepError {
+  const detail = `${receipts.length} of ${of} receipts are no longer valid`;
+  const outcome = receipts.length < of ? "applied" : "not_applied";
+  return new LockstepError({ code: "lease_lost", status: 409, outcome, retryable: false, detail, receipts });
 }
 
 function leaseLost(): LockstepError {

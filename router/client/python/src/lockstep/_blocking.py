@@ -391,6 +391,18 @@ class Consumer(Generic[T]):
         """Lease messages, and `wait` for the first one. Most programs use `work` instead."""
         return run(self._twin.receive(limit=limit, wait=wait, lease=lease, timeout=timeout))
 
+    def ack_and_receive(
+        self,
+        *receipts: str,
+        limit: int = 1,
+        wait: Duration = 0,
+        lease: Duration | None = None,
+        timeout: Duration | None = None,
+    ) -> tuple[list[Delivery[T]], list[str]]:
+        """`ack` and then `receive`, in one request. See AsyncConsumer.ack_and_receive."""
+        both = self._twin.ack_and_receive
+        return run(both(*receipts, limit=limit, wait=wait, lease=lease, timeout=timeout))
+
     def work(
         self,
         handle: Callable[[Delivery[T]], object],
@@ -398,6 +410,7 @@ class Consumer(Generic[T]):
         stop: Stop | None = None,
         concurrency: int = 1,
         batch: int = 1,
+        fetch_ahead: bool = False,
         grace: Duration = GRACE,
         backoff: Callable[[int], float] = doubling,
         on_error: Callable[[Exception], object] | None = None,
@@ -412,6 +425,7 @@ class Consumer(Generic[T]):
                 stop=stop,
                 concurrency=concurrency,
                 batch=batch,
+                fetch_ahead=fetch_ahead,
                 grace=grace,
                 backoff=backoff,
                 on_error=on_error,

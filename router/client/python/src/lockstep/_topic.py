@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+import math
+import time
 from collections.abc import AsyncGenerator, Awaitable, Callable, Iterable, Mapping
-from contextlib import aclosing
+from contextlib import aclosing, suppress
 from typing import Any, Generic, Literal, TypeVar
 
 from ._core import Core
+from ._errors import LeaseLost, LockstepError, Problem, refused_at
 from ._feed import TopicPosition, follow_feed
 from ._messages import Appended, Delivery, Message, NewMessage, message_fields
 from ._retry import JSON, NDJSON, Request, path
@@ -29,6 +32,8 @@ Start = Literal["start", "end"] | int
 # For each action of a consumer, a member that its answer has.
 _ANSWERS = {"receive": "messages", "pause": "name", "resume": "name", "seek": "name"}
 _ANSWERS |= dict.fromkeys(("ack", "retry", "extend", "redrive", "discard"), "count")
+# How long a consumer sends separate requests after it has met an older node.
+_OLDER_NODE_TIME = 60.0
 
 
 def _once(
@@ -129,6 +134,7 @@ class AsyncConsumer(Generic[T]):
         self._group = group
         self._path = route
         self._shape = shape
+        self._refused_ack = -math.inf  # when a node last refused receipts in a receive
         self.name = name
 
     async def _act(
@@ -204,7 +210,47 @@ class AsyncConsumer(Generic[T]):
     ) -> list[Delivery[T]]:
         """Lease messages, and `wait` for the first one. Most programs use `work` instead."""
         body = {"max": limit, "wait": optional_duration(wait), "lease": optional_duration(lease)}
-        raw = await self._act("receive", body, timeout, seconds(wait))
+        return self._deliveries(await self._act("receive", body, timeout, seconds(wait)))
+
+    async def ack_and_receive(
+        self,
+        *receipts: str,
+        limit: int = 1,
+        wait: Duration = 0,
+        lease: Duration | None = None,
+        timeout: Duration | None = None,
+    ) -> tuple[list[Delivery[T]], list[str]]:
+        """`ack` and then `receive`, in one request. Return the messages and the lost receipts.
+
+        The other receipts have taken effect unless it raises. With receipts, it doesn't wait for
+        messages. If only the receive is refused, as in a closed update window, it returns no
+        messages, and the next call without receipts raises the reason.
+        """
+        if not receipts:
+            return await self.receive(limit=limit, wait=wait, lease=lease, timeout=timeout), []
+        deliveries, lost = None, []
+        if time.monotonic() - self._refused_ack > _OLDER_NODE_TIME:
+            body = {"max": limit, "lease": optional_duration(lease), "ack": receipts}
+            try:
+                raw = await self._act("receive", body, timeout)
+            except Problem as problem:
+                if problem.code != "malformed" or not refused_at(problem, "/ack"):
+                    raise
+            else:
+                deliveries = self._deliveries(raw)
+                if "acknowledged" in raw:
+                    return deliveries, list(raw.get("lost") or ())
+            self._refused_ack = time.monotonic()
+        try:
+            await self.ack(*receipts, timeout=timeout)
+        except LeaseLost as error:
+            lost = error.receipts
+        if deliveries is None:
+            with suppress(LockstepError):  # an error would deny the acknowledgements
+                deliveries = await self.receive(limit=limit, lease=lease, timeout=timeout)
+        return deliveries or [], lost
+
+    def _deliveries(self, raw: Mapping[str, Any]) -> list[Delivery[T]]:
         granted = parse_duration(raw["lease"])
         return [
             Delivery(
@@ -257,6 +303,7 @@ class AsyncConsumer(Generic[T]):
         stop: Stop | None = None,
         concurrency: int = 1,
         batch: int = 1,
+        fetch_ahead: bool = False,
         grace: Duration = GRACE,
         backoff: Callable[[int], float] = doubling,
         on_error: Callable[[Exception], object] | None = None,
@@ -267,8 +314,12 @@ class AsyncConsumer(Generic[T]):
         seconds if it raises. Leases are renewed meanwhile. A handler that loses its lease is
         cancelled. When it stops, the worker finishes its messages for up to `grace`.
 
+        With `fetch_ahead`, it receives the next batch while it handles the present one. No other
+        worker gets those messages meanwhile, and a crash costs them an attempt. A clean stop gives
+        them back.
+
         It waits out outages, and raises only if repeating can't help. Other errors go to
         `on_error`, or to the logger "lockstep".
         """
-        worker = Worker(self._core.runtime, self, handle, batch, backoff, on_error)
+        worker = Worker(self._core.runtime, self, handle, batch, fetch_ahead, backoff, on_error)
         await worker.run(concurrency, stop, grace)

@@ -52,6 +52,14 @@ def _reason(failure: Exception) -> str:
     return text.encode(errors="replace")[:_MAX_REASON].decode(errors="ignore")
 
 
+def _receipts_lost(lost: list[str], of: int) -> LeaseLost:
+    """Return the error that ack raises for these lost receipts."""
+    error = LeaseLost(f"{len(lost)} of {of} receipts are no longer valid", code="lease_lost")
+    error.status, error.raw = 409, {"receipts": lost}
+    error.outcome = "applied" if len(lost) < of else "not_applied"
+    return error
+
+
 class Worker:
     """Runs lanes. Each of them receives and handles one batch after another."""
 
@@ -61,6 +69,7 @@ class Worker:
         consumer: AsyncConsumer[Any],
         handle: Callable[[Delivery[Any]], Awaitable[object]],
         batch: int,
+        fetch_ahead: bool,
         backoff: Callable[[int], float],
         on_error: Callable[[Exception], object] | None,
     ) -> None:
@@ -72,11 +81,12 @@ class Worker:
         self.out_of_time = False
         self._backoff = backoff
         self._size = batch
+        self._fetch_ahead = fetch_ahead
         self._on_error = on_error and Listener(runtime, on_error, self._fail)
         self._monitor = runtime.monitor()
         self._stopping = False
         self._raised: list[Exception] = []  # by on_error
-        self._batches: dict[int, _Batch] = {}  # by lane
+        self._batches: dict[int, list[_Batch]] = {}  # those that are open, by lane
 
     def report(self, what: str, error: Exception) -> None:
         if self._on_error:
@@ -135,8 +145,9 @@ class Worker:
 
         def cancel_handlers() -> None:
             self.out_of_time = True
-            for batch in list(self._batches.values()):
-                batch.cancel_handlers()
+            for batches in list(self._batches.values()):
+                for batch in list(batches):
+                    batch.cancel_handlers()
 
         def ended() -> bool:
             return all(lane.done for lane in lanes)
@@ -157,7 +168,7 @@ class Worker:
         await self._monitor.until(ended)
 
     async def _lane(self, n: int, stop: Stop | None) -> None:
-        while not self._stopping and not (stop and stop.is_set()):
+        while not self._told_to_stop(stop):
             try:
                 deliveries = await self.consumer.receive(limit=self._size, wait=_RECEIVE_WAIT)
             except LockstepError as error:
@@ -168,15 +179,66 @@ class Worker:
                 await self._monitor.until(lambda: self._stopping, time.monotonic() + pause)
                 continue
             if deliveries:
-                batch = self._batches[n] = _Batch(self, deliveries)
+                batches = self._batches[n] = [_Batch(self, deliveries)]
                 try:
-                    await batch.process()
+                    await self._drain(batches, stop)
                 finally:
                     del self._batches[n]
+                    for batch in batches:
+                        await batch.close()
+
+    def _told_to_stop(self, stop: Stop | None) -> bool:
+        return self._stopping or bool(stop and stop.is_set())
+
+    async def _drain(self, batches: list[_Batch], stop: Stop | None) -> None:
+        """Handle the only open batch, and further ones as long as they come without waiting."""
+        present: _Batch | None = batches[0]
+        handled = None  # not acknowledged yet
+        while present:
+            following = None
+            if self._fetch_ahead:
+                fetch = self._fetch(batches, handled, stop)
+                fetching = Job(self.runtime, self.runtime.monitor(), fetch)
+                try:
+                    await present.process()
+                    await fetching.join()
+                finally:
+                    await fetching.end()
+                following = fetching.result()
+            else:
+                await present.process()
+            if following and self._told_to_stop(stop):
+                await following.release()
+                following = None
+            handled = present if following else None
+            # Further messages may wait for these acknowledgements.
+            present = following or await self._fetch(batches, present, stop)
+
+    async def _fetch(
+        self, batches: list[_Batch], handled: _Batch | None, stop: Stop | None
+    ) -> _Batch | None:
+        """Acknowledge and close a batch, and open the next one if there are messages now."""
+        done, following = handled.done if handled else [], None
+        if not self._told_to_stop(stop) and (done or self._fetch_ahead):
+            try:
+                deliveries, lost = await self.consumer.ack_and_receive(*done, limit=self._size)
+            except LockstepError as error:  # if it lasts, the next receive ends the worker
+                self.report("acknowledging" if done else "fetching ahead", error)
+            else:
+                if deliveries:
+                    batches.append(following := _Batch(self, deliveries))
+                if lost:
+                    self.report("acknowledging", _receipts_lost(lost, len(done)))
+        elif handled:
+            await handled.acknowledge()
+        if handled:
+            batches.remove(handled)
+            await handled.close()
+        return following
 
 
 class _Batch:
-    """Handles messages in order, and settles every one of them."""
+    """The messages of one receive. Their leases are renewed until it is closed."""
 
     def __init__(self, worker: Worker, deliveries: list[Delivery[Any]]) -> None:
         self._worker = worker
@@ -184,8 +246,9 @@ class _Batch:
         self._deliveries = deliveries
         self._monitor = worker.runtime.monitor()
         self._leased = {delivery.receipt: delivery for delivery in deliveries}
-        self._done: list[str] = []  # handled, and not yet acknowledged
+        self.done: list[str] = []  # handled, and not yet acknowledged
         self._shared: bool | None = None
+        self._renewing = Job(worker.runtime, self._monitor, self._renew())
 
     def cancel_handlers(self) -> None:
         for delivery in self._deliveries:
@@ -202,18 +265,23 @@ class _Batch:
             return list(self._leased)
 
     async def process(self) -> None:
-        renewing = Job(self._worker.runtime, self._monitor, self._renew())
-        try:
-            for delivery in self._deliveries:
-                if self._worker.out_of_time or not await self._handle(delivery):
-                    break
-            await self._acknowledge()
-            await self._give_back(self._consumer.release(*self._receipts()))
-        finally:
-            self._drop(*self._receipts())
-            await renewing.end()
-        if isinstance(renewing.error, Exception):
-            raise renewing.error
+        """Handle the messages in order. Those in `done` are left to the next receive."""
+        for delivery in self._deliveries:
+            if self._worker.out_of_time or not await self._handle(delivery):
+                await self.release()
+                return
+
+    async def release(self) -> None:
+        """Give back the messages whose work has not begun."""
+        await self.acknowledge()
+        await self._give_back(self._consumer.release(*self._receipts()))
+        self._drop(*self._receipts())
+
+    async def close(self) -> None:
+        self._drop(*self._receipts())
+        await self._renewing.end()
+        if isinstance(self._renewing.error, Exception):
+            raise self._renewing.error
 
     async def _handle(self, delivery: Delivery[Any]) -> bool:
         """Handle one message, and report whether the next one may follow."""
@@ -228,9 +296,9 @@ class _Batch:
                 if result is ACKNOWLEDGED:
                     self._drop(receipt)
                 else:
-                    self._done.append(receipt)
+                    self.done.append(receipt)
                 return True
-        await self._acknowledge()  # first, or an ordered consumer would repeat these too
+        await self.acknowledge()  # first, or an ordered consumer would repeat these too
         what = f"message {delivery.id}, attempt {delivery.attempt}"
         if worker.out_of_time:
             # It counts, or a message that hangs its handler would never be dead.
@@ -249,8 +317,8 @@ class _Batch:
             self._drop(receipt)
         return delivery is not self._deliveries[-1] and await self._is_shared()
 
-    async def _acknowledge(self) -> None:
-        done, self._done = self._done, []
+    async def acknowledge(self) -> None:
+        done, self.done = self.done, []
         try:
             await self._consumer.ack(*done)
         except LockstepError as error:

@@ -51,6 +51,19 @@ export default {
     await assert.rejects(consumer.work(handle), { code: "unknown_consumer" });
   },
 
+  async "a receive acknowledges"(_, { shop }) {
+    const jobs = shop.topic("jobs");
+    const consumer = jobs.consumer("both");
+    await consumer.put({ from: "end" });
+    await jobs.append([1, 2].map((value) => ({ value, key: "k" })));
+    const [first] = (await consumer.ackAndReceive([], { max: 2 })).messages;
+    const { messages, lost } = await consumer.ackAndReceive([first.receipt, "wrong"]);
+    assert.deepEqual([messages[0].value, lost], [2, ["wrong"]]);
+    assert.deepEqual((await consumer.ackAndReceive([messages[0].receipt], { wait: 300_000 })).messages, []);
+    assert.equal((await consumer.info()).acknowledged, 2);
+    await consumer.delete();
+  },
+
   async "a dead message can be discarded"(_, { shop }) {
     const jobs = shop.topic("jobs");
     const consumer = jobs.consumer("discarder");

@@ -1,0 +1,75 @@
+package client
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"time"
+)
+
+// olderNodeTime is how long a consumer sends separate requests after it has met an older node.
+const olderNodeTime = time.Minute
+
+// AckAndReceive is Ack and then Receive, in one request. It returns the receipts whose leases were
+// lost. The others have taken effect unless there is an error.
+//
+// With receipts, it doesn't wait for messages. If only the receive is refused, as in a closed update
+// window, it returns no messages, and the next call without receipts reports the reason.
+func (c *Consumer) AckAndReceive(ctx context.Context, receipts []string, o ReceiveOptions) (got Received, lost []string, err error) {
+	if len(receipts) == 0 {
+		got, err = c.Receive(ctx, o)
+		return got, nil, err
+	}
+	o.Wait = 0
+	received := false
+	if at := c.refusedAck.Load(); at == nil || time.Since(*at) > olderNodeTime {
+		request := struct {
+			ReceiveOptions
+			Ack []string `json:"ack"`
+		}{o, receipts}
+		var answer struct {
+			Received
+			Acknowledged *int     `json:"acknowledged"`
+			Lost         []string `json:"lost"`
+		}
+		answer.Raw, err = c.send(ctx, c.action("receive"), request, &answer)
+		if err != nil && !refusesAck(err) {
+			return Received{}, nil, err
+		}
+		if answer.Acknowledged != nil {
+			return answer.Received, answer.Lost, nil
+		}
+		got, received = answer.Received, err == nil
+		c.refusedAck.Store(new(time.Now()))
+	}
+	err = c.Ack(ctx, receipts...)
+	if lost = LostReceipts(err); err != nil && lost == nil {
+		return Received{}, nil, err
+	}
+	if !received {
+		got, _ = c.Receive(ctx, o) // an error would deny the acknowledgements
+	}
+	return got, lost, nil
+}
+
+// leaseLost returns the error that Ack has for these lost receipts.
+func leaseLost(lost []string, of int) error {
+	p := &Problem{Status: http.StatusConflict, Code: "lease_lost", Outcome: NotApplied, Detail: fmt.Sprintf("%d of %d receipts are no longer valid", len(lost), of)}
+	if len(lost) < of {
+		p.Outcome = Applied
+	}
+	p.Raw, _ = json.Marshal(struct { // strings always fit
+		*Problem
+		Receipts []string `json:"receipts"`
+	}{p, lost})
+	return p
+}
+
+// refusesAck recognizes a node that doesn't know the field ack.
+func refusesAck(err error) bool {
+	var p *Problem
+	return errors.As(err, &p) && p.Code == "malformed" && slices.ContainsFunc(p.Errors, func(d Detail) bool { return d.Pointer == "/ack" })
+}
