@@ -89,26 +89,33 @@ func (f *Flow) Append(ctx context.Context, count int, limit time.Duration) (floa
 	return float64(f.Appended-first) / seconds, err
 }
 
-// Consume receives and acknowledges what was appended, and returns the rate up to the last message.
+// Consume receives and acknowledges what was appended, and returns the rate up to the last acknowledgement.
 func (f *Flow) Consume(ctx context.Context) (float64, error) {
 	f.seen = append(f.seen, make([]bool, f.Appended-len(f.seen))...)
 	first, began := f.consumed, time.Now()
 	last := began.Add(1)
-	_, err := f.each(ctx, func(ctx context.Context, q Queue) (bool, error) {
-		values, err := q.Consume(ctx, Batch)
-		if len(values) == 0 {
-			await.Sleep(ctx, await.PollEvery)
-		}
+	note := func(values [][]byte, acknowledged bool) (more bool) {
 		f.mu.Lock()
 		defer f.mu.Unlock()
+		if acknowledged {
+			last = time.Now()
+		}
 		for _, v := range values {
 			if n := Number(v); n < 0 || n >= len(f.seen) || f.seen[n] {
 				f.wrong.Add("%.100s was repeated or never sent", v)
 			} else {
-				f.seen[n], f.consumed, last = true, f.consumed+1, time.Now()
+				f.seen[n], f.consumed = true, f.consumed+1
 			}
 		}
-		return f.consumed < f.Appended && time.Since(last) < cluster.Patience, err
+		return f.consumed < f.Appended && time.Since(last) < cluster.Patience
+	}
+	_, err := f.each(ctx, func(ctx context.Context, q Queue) (bool, error) {
+		for later := false; ; later = true {
+			values, err := q.Consume(ctx, Batch)
+			if more := note(values, later); err != nil || len(values) == 0 {
+				return more && await.Sleep(ctx, await.PollEvery), err
+			}
+		}
 	})
 	if f.consumed < f.Appended {
 		f.wrong.Add("%d messages never came", f.Appended-f.consumed)
@@ -124,7 +131,8 @@ func (f *Flow) Check(name string) check.Result {
 // Queue is a client of a broker. Its methods return when the broker has confirmed the whole batch.
 type Queue interface {
 	Append(ctx context.Context, values [][]byte) error
-	// Consume receives and acknowledges up to limit messages. It doesn't wait for new ones.
+	// Consume receives up to limit messages. It doesn't wait for new ones. It acknowledges them at once or
+	// with the next call, so a queue has at most one batch.
 	Consume(ctx context.Context, limit int) ([][]byte, error)
 	Close() error
 }

@@ -28,9 +28,9 @@ type Log struct {
 	All      []Delivery
 }
 
-// Key gives every second message a key.
+// Key gives most even numbers a key. Some neighbours have none, because a consumer stores those together.
 func (l *Log) Key(number int) string {
-	if number%2 == 1 {
+	if number%2 == 1 || number%8 == 6 {
 		return ""
 	}
 	return "k" + strconv.Itoa(number/2%l.keyCount())

@@ -41,7 +41,7 @@ func (t *Topic) Close() error {
 }
 
 // Queue returns the i-th queue. The queues are spread over the nodes.
-func (t *Topic) Queue(i int) TopicQueue { return NewTopicQueue(t.clients[i%len(t.clients)], t.group) }
+func (t *Topic) Queue(i int) *TopicQueue { return NewTopicQueue(t.clients[i%len(t.clients)], t.group) }
 
 // Flow returns a flow with the given number of queues.
 func (t *Topic) Flow(connections int) *Flow {
@@ -66,15 +66,16 @@ func (t *Topic) CheckWaiting(ctx context.Context, want int) (check.Result, error
 type TopicQueue struct {
 	Topic    *client.Topic
 	Consumer *client.Consumer
+	handled  []string // receipts for the next call of Consume
 }
 
 // NewTopicQueue returns a queue for a group that has Schema.
-func NewTopicQueue(c *client.Client, group string) TopicQueue {
+func NewTopicQueue(c *client.Client, group string) *TopicQueue {
 	topic := c.Topic(group, "messages")
-	return TopicQueue{topic, topic.Consumer("workers")}
+	return &TopicQueue{Topic: topic, Consumer: topic.Consumer("workers")}
 }
 
-func (q TopicQueue) Append(ctx context.Context, values [][]byte) error {
+func (q *TopicQueue) Append(ctx context.Context, values [][]byte) error {
 	lines := make([]byte, 0, 72*len(values))
 	for _, v := range values {
 		lines = append(append(append(lines, `{"value":`...), v...), "}\n"...)
@@ -83,18 +84,22 @@ func (q TopicQueue) Append(ctx context.Context, values [][]byte) error {
 	return err
 }
 
-func (q TopicQueue) Consume(ctx context.Context, limit int) (values [][]byte, err error) {
-	got, err := q.Consumer.Receive(ctx, client.ReceiveOptions{Max: limit})
+func (q *TopicQueue) Consume(ctx context.Context, limit int) (values [][]byte, err error) {
+	got, lost, err := q.Consumer.AckAndReceive(ctx, q.handled, client.ReceiveOptions{Max: limit})
 	if err != nil {
 		return nil, err
+	}
+	if len(lost) > 0 {
+		return nil, fmt.Errorf("%d leases were lost, such as %s", len(lost), lost[0])
 	}
 	for i := range got.Messages {
 		values = append(values, got.Messages[i].Value)
 	}
-	return values, q.Consumer.Ack(ctx, Receipts(&got)...)
+	q.handled = Receipts(&got)
+	return values, nil
 }
 
-func (q TopicQueue) Close() error { return nil }
+func (q *TopicQueue) Close() error { return nil }
 
 // Receipts returns what acknowledges the messages.
 func Receipts(got *client.Received) []string {

@@ -37,7 +37,7 @@ func (b *redisStreams) About() compare.About {
 
 func (b *redisStreams) Connect(ctx context.Context) (messages.Queue, error) {
 	b.connected++
-	q := &redisQueue{b.connect(), strconv.Itoa(b.connected)}
+	q := &redisQueue{client: b.connect(), name: strconv.Itoa(b.connected)}
 	if err := q.client.Ping(ctx).Err(); err != nil {
 		return nil, errors.Join(err, q.Close())
 	}
@@ -45,8 +45,9 @@ func (b *redisStreams) Connect(ctx context.Context) (messages.Queue, error) {
 }
 
 type redisQueue struct {
-	client *redis.Client
-	name   string
+	client  *redis.Client
+	name    string
+	handled []string // ids for the next call of Consume
 }
 
 func (q *redisQueue) Append(ctx context.Context, values [][]byte) error {
@@ -57,24 +58,26 @@ func (q *redisQueue) Append(ctx context.Context, values [][]byte) error {
 	return execReplicated(ctx, pipe)
 }
 
+// Consume acknowledges and receives in one round trip, as Lockstep does.
 func (q *redisQueue) Consume(ctx context.Context, limit int) (values [][]byte, err error) {
-	streams, err := q.client.XReadGroup(ctx, &redis.XReadGroupArgs{
-		Group: consumerName, Consumer: q.name, Streams: []string{topicName, ">"}, Count: int64(limit), Block: -1,
-	}).Result()
-	if errors.Is(err, redis.Nil) {
-		return nil, nil
+	pipe := q.client.Pipeline()
+	if len(q.handled) > 0 {
+		pipe.XAck(ctx, topicName, consumerName, q.handled...)
 	}
-	if err != nil {
+	read := pipe.XReadGroup(ctx, &redis.XReadGroupArgs{
+		Group: consumerName, Consumer: q.name, Streams: []string{topicName, ">"}, Count: int64(limit), Block: -1,
+	})
+	q.handled = nil
+	if err := execReplicated(ctx, pipe); errors.Is(err, redis.Nil) { // the stream has no more
+		return nil, nil
+	} else if err != nil {
 		return nil, err
 	}
-	var ids []string
-	for _, m := range streams[0].Messages {
+	for _, m := range read.Val()[0].Messages {
 		value, _ := m.Values["v"].(string) // the run checks every value
-		ids, values = append(ids, m.ID), append(values, []byte(value))
+		q.handled, values = append(q.handled, m.ID), append(values, []byte(value))
 	}
-	pipe := q.client.Pipeline()
-	pipe.XAck(ctx, topicName, consumerName, ids...)
-	return values, execReplicated(ctx, pipe)
+	return values, nil
 }
 
 func (q *redisQueue) Close() error { return q.client.Close() }

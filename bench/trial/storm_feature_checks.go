@@ -39,6 +39,7 @@ func (t *featureTrial) check(ctx context.Context, clocksJumped bool) (check.Resu
 	if clocksJumped {
 		t.sent.log.Lease = 0
 	}
+	relayed := t.checkRelay(ctx)
 	s, err := t.read(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("checking %s: %w", t.group, err)
@@ -48,7 +49,7 @@ func (t *featureTrial) check(ctx context.Context, clocksJumped bool) (check.Resu
 		return nil, err
 	}
 	copies[0].Name = "features_" + copies[0].Name
-	return append(t.sent.check(s), checkDownloads(t.files.sums, t.files.downloads), copies[0]), nil
+	return append(slices.Concat(t.sent.check(s), relayed), checkDownloads(t.files.sums, t.files.downloads), copies[0]), nil
 }
 
 // read lets the timers finish their work, pauses them, and reads everything.

@@ -80,6 +80,7 @@ type featureTrial struct {
 	group   string
 	began   time.Time
 	files   *fileVersions
+	relay   relay
 
 	mu   sync.Mutex
 	sent featureWork
@@ -95,7 +96,7 @@ type featureWork struct {
 }
 
 func newFeatureTrial(ctx context.Context, c *cluster.Cluster, seed uint64) (*featureTrial, error) {
-	t := &featureTrial{cluster: c, group: c.Group + "-features", began: time.Now()}
+	t := &featureTrial{cluster: c, group: c.Group + "-features", began: time.Now(), relay: relay{guessed: map[int]int{}}}
 	t.sent.log = messages.Log{Lease: featureLease, Keys: featureKeys}
 	t.files = &fileVersions{group: t.group, seed: seed}
 	if err := addStormGroup(ctx, c, t.group, stormGroups, featureSchema(0)); err != nil {
@@ -103,6 +104,9 @@ func newFeatureTrial(ctx context.Context, c *cluster.Cluster, seed uint64) (*fea
 	}
 	if _, err := messages.NewTopicQueue(c.Client(), t.group).Consumer.Put(ctx, client.ConsumerConfig{Mode: client.Shared, Lease: featureLease}); err != nil {
 		return nil, fmt.Errorf("creating the consumer: %w", err)
+	}
+	if _, err := t.relayed(c.Client()).Put(ctx, client.ConsumerConfig{Lease: featureLease}); err != nil {
+		return nil, fmt.Errorf("creating the consumer of the relay: %w", err)
 	}
 	if _, err := t.doomed(c.Client()).Put(ctx, client.ConsumerConfig{Filter: doomedFilter}); err != nil {
 		return nil, fmt.Errorf("creating the consumer for dead messages: %w", err)
@@ -131,7 +135,7 @@ func (t *featureTrial) work(ctx context.Context, stop <-chan struct{}) error {
 		return g.Wait()
 	}
 	workers := func(ctx context.Context, stop <-chan struct{}) error {
-		return each(ctx, stop, map[string]step{"worker 1": t.handle, "worker 2": t.handle}, 0)
+		return each(ctx, stop, map[string]step{"worker 1": t.handle, "worker 2": t.handle, "relay": t.pass}, 0)
 	}
 	return await.Beside(ctx, workers, func(ctx context.Context) error {
 		err := each(ctx, stop, map[string]step{
