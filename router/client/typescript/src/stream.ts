@@ -1,7 +1,7 @@
 import type { Cluster } from "./cluster.js";
 import { type Outcome, type Shaped, shaped, type Transaction } from "./documents.js";
 import { cancelled, excerpt, LockstepError, messageOf, parseObject, problemOf, settled } from "./errors.js";
-import { isObject, stringify } from "./json.js";
+import { isObject, parse, stringify } from "./json.js";
 import { type CallOptions, callNames, check, newId, pathOf } from "./options.js";
 import { jitter, now, onAbort, Scope, sleep } from "./time.js";
 import { mayHaveApplied, Tries } from "./tries.js";
@@ -39,13 +39,15 @@ interface Item<T> {
 }
 
 /** Writes a document with its id, which all attempts share. */
-export function identified(document: Transaction, given?: string): { id: string; body: string } {
-  if (!isObject(document as unknown)) throw new TypeError("a transaction must be an object");
-  const id = document.id ?? given ?? newId();
+export function identified(document: Transaction, given?: string, makeId = newId): { id: string; body: string } {
+  // The copy would take over toJSON, whose result lacks the id.
+  const members: unknown = document && Object.hasOwn(document, "toJSON") ? parse(stringify(document)) : document;
+  if (!isObject(members)) throw new TypeError("a transaction must be an object");
+  const id = members.id ?? document.id ?? given ?? makeId();
   if (given !== undefined && given !== id)
     throw new TypeError(`the document has the id ${id}, but the option is ${given}`);
   if (typeof id !== "string" || !id) throw new TypeError("an id must be a string that isn't empty");
-  const copy = { id, ...document };
+  const copy = { id, ...members };
   copy.id = id; // the document may have the member without a value
   return { id, body: stringify(copy) };
 }
@@ -110,11 +112,11 @@ class Stream<T> {
     const { signal } = this.#scope;
     const prefix = newId();
     let count = 0;
+    const makeId = () => `${prefix}-${++count}`;
     try {
       for await (const document of documents) {
         if (signal.aborted) return;
-        const made = document?.id === undefined ? `${prefix}-${++count}` : undefined;
-        this.#items.push({ ...identified(document, made), document, doubt: false });
+        this.#items.push({ ...identified(document, undefined, makeId), document, doubt: false });
         this.#wake();
         await this.#until(() => this.#items.length < (this.options.window ?? 4096) || signal.aborted);
         if (signal.aborted) return;

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { Client, decode, newId, parse, stringify } from "lockstep-client";
+import { collect, mock, sendJson, sendLines } from "./support.mjs";
 
 test("parse keeps every digit of an integer, and reads the rest like JSON.parse", () => {
   const text = String.raw`{"a": [9007199254740991, 9007199254740992, -9007199254740993, 1.2345678901234567890e3, {}, []],
@@ -72,6 +73,39 @@ test("mistakes are refused before anything is sent", async () => {
   await assert.rejects(bank.call("p", {}, { headers: { a: "line\nbreak" } }), TypeError);
   await assert.rejects(bank.row("t", 2 ** 53), /use a bigint/);
   await assert.rejects(bank.commit(".."), /can't be a name/);
+});
+
+test("a document with its own toJSON keeps its id in all attempts", async (t) => {
+  const sent = [];
+  const servers = await mock(t, ({ body, headers }, response) => {
+    const document = parse(body);
+    const outcome = { id: document.id, status: "committed", revision: 1 };
+    if (sent.push(document) % 2) response.destroy();
+    else if (headers["content-type"] === "application/json") sendJson(response, outcome);
+    else sendLines(response, [outcome]);
+  });
+  const client = new Client({ servers });
+  t.after(() => client.close());
+  const bank = client.group("bank");
+  const plain = { procedure: "p", params: { n: 2n ** 60n } };
+  const toJSON = () => plain;
+  const documents = [
+    [{ toJSON }, undefined],
+    [{ toJSON: () => ({ toJSON }) }, undefined],
+    [{ id: "outer", toJSON }, "outer"],
+    [{ toJSON: () => ({ ...plain, id: "inner" }) }, "inner"],
+  ];
+  for (const [document, wanted] of documents) {
+    for (const send of [() => bank.transact(document), async () => (await collect(bank.stream([document])))[0]]) {
+      const { id } = await send();
+      assert.ok(id);
+      const expected = { ...plain, id: wanted ?? id };
+      assert.deepEqual(sent.splice(0), [expected, expected]);
+    }
+  }
+  assert.equal((await bank.transact({ toJSON }, { id: "given" })).id, "given");
+  await assert.rejects(bank.transact({ toJSON: () => ({ id: "a" }) }, { id: "b" }), /has the id a/);
+  await assert.rejects(bank.transact({ toJSON: () => "text" }), /must be an object/);
 });
 
 test("the entry point for browsers imports only its own files", () => {
