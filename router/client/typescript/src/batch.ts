@@ -2,7 +2,7 @@ import type { Avoidance } from "./avoidance.js";
 import { excerpt, parseObject, problemOf } from "./errors.js";
 import { isObject } from "./json.js";
 import type { Reply, Whole } from "./reply.js";
-import { Scope } from "./time.js";
+import { now, Scope } from "./time.js";
 import { mayHaveApplied, type Tries } from "./tries.js";
 import { ndjson, type Sending, type Wire } from "./wire.js";
 
@@ -13,7 +13,8 @@ const endPatience = 250;
 export interface Member {
   sending: Sending;
   tries: Tries;
-  resolve(answer: Whole): void;
+  /** Without an answer, the call sends a single request. */
+  resolve(answer: Whole | undefined): void;
   reject(error: unknown): void;
 }
 
@@ -22,7 +23,7 @@ export interface Sender {
   readonly wire: Wire;
   readonly avoided: Avoidance;
   readonly closed: AbortSignal;
-  /** Sends a call as a single request. */
+  /** Lets a call send a single request. */
   alone(member: Member): void;
   /** Is told once that no call waits for the request any more. */
   ended(): void;
@@ -45,9 +46,13 @@ export class Batch {
     this.#answered = members.map(() => false);
     this.#waiting = this.#unanswered = members.length;
     this.#scope = new Scope(sender.closed);
-    members.forEach(({ sending: { scope } }, index) => {
+    members.forEach(({ sending: { server, scope, due } }, index) => {
       scope.watch(() => {
-        this.#take(index)?.reject(scope.signal.reason);
+        const member = this.#take(index);
+        if (!member) return;
+        // A node answers when a call is due. A cancel or the shorter limit of a shortcut says nothing about the server.
+        if (this.#waiting === 0 && scope.expired && now() >= due) sender.avoided.tried(server, false);
+        member.reject(scope.signal.reason);
         this.#endIfUnwanted();
       });
     });

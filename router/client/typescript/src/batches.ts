@@ -27,6 +27,13 @@ const lineMembers = new Map([
   ["tracestate", "tracestate"],
 ]);
 
+let detached = (send: () => void): void => send();
+
+/** Sets the function that runs a batch outside the async context of its calls. Only Node's entry point has one. */
+export function detachWith(run: typeof detached): void {
+  detached = run;
+}
+
 /** Combines transactions that are made at the same time into one request. */
 export class Batches {
   readonly avoided = new Avoidance(firstAvoidance, longestAvoidance);
@@ -89,12 +96,20 @@ class Queue implements Sender {
     private readonly forget: (queue: Queue) => void,
   ) {}
 
-  add(sending: Sending, tries: Tries): Promise<Whole> {
-    return new Promise((resolve, reject) => {
+  async add(sending: Sending, tries: Tries): Promise<Whole> {
+    const answer = await new Promise<Whole | undefined>((resolve, reject) => {
       sending.scope.watch(() => reject(new Unreachable(sending.scope.signal.reason, true)));
       this.#members.push({ sending, tries, resolve, reject });
       this.#schedule();
     });
+    if (answer) return answer;
+    // Only here does the request have its caller's async context, from which a fetch or a tracer may take headers.
+    try {
+      if (this.closed.aborted) throw new Unreachable(this.closed.reason, true);
+      return await this.wire.whole(sending);
+    } finally {
+      this.ended();
+    }
   }
 
   /** Sends the waiting calls. Only those with the same token and headers share a request. */
@@ -111,7 +126,7 @@ class Queue implements Sender {
       const combine = members.length > 1 && !this.closed.aborted && !this.avoided.has(server);
       const line = combine ? lineOf(member.sending, time) : undefined;
       if (!line) {
-        void this.alone(member);
+        this.alone(member);
         continue;
       }
       let draft = drafts.get(line.shared);
@@ -128,16 +143,11 @@ class Queue implements Sender {
     this.#schedule();
   }
 
-  async alone({ sending, resolve, reject }: Member): Promise<void> {
+  alone({ sending, resolve }: Member): void {
+    if (sending.scope.aborted) return; // the call has left already
     sending.scope.watch(undefined);
-    if (this.closed.aborted) return reject(new Unreachable(this.closed.reason, true));
     this.#inFlight++;
-    try {
-      resolve(await this.wire.whole(sending));
-    } catch (error) {
-      reject(error);
-    }
-    this.ended();
+    resolve(undefined);
   }
 
   ended(): void {
@@ -149,7 +159,7 @@ class Queue implements Sender {
     if (this.#leaving) return;
     if (this.#members.length === 0) {
       if (this.#inFlight === 0) this.forget(this);
-    } else if (this.#inFlight >= busyRequests) {
+    } else if (this.#inFlight >= busyRequests && !inHiddenPage()) {
       this.#timer ??= setTimeout(() => this.flush(), longestGathering);
     } else {
       this.#leaving = true;
@@ -170,8 +180,14 @@ class Queue implements Sender {
     const headers: Record<string, string> = { ...request.headers, "content-type": ndjson };
     for (const name of lineMembers.keys()) if (name in headers) delete headers[name];
     this.#inFlight++;
-    void new Batch(this, members).send({ server, token, request: { ...request, target: this.path, headers, body } });
+    const batch = new Batch(this, members);
+    detached(() => void batch.send({ server, token, request: { ...request, target: this.path, headers, body } }));
   }
+}
+
+/** There, browsers delay timers by a second or more. */
+function inHiddenPage(): boolean {
+  return (globalThis as { document?: { hidden?: boolean } }).document?.hidden === true;
 }
 
 /**

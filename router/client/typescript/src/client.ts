@@ -32,11 +32,15 @@ export interface ClientOptions {
   headers?: HeaderSource;
   /** Compresses large bodies and asks for compressed answers. Nodes of earlier versions refuse such bodies. */
   compression?: "gzip";
-  /** Whether concurrent transactions share requests; true by default. */
+  /**
+   * Whether concurrent transactions share requests. It is true by default, unless fetch is given. A fetch, also a
+   * patched global one, and a patched node:http see a batch as one request. If they add each caller's credentials,
+   * for example from AsyncLocalStorage, this must be false.
+   */
   batches?: boolean;
   /** Is told of each failed attempt that will be repeated. */
   onRetry?: (server: string, error: unknown) => void;
-  /** Sends the requests instead of the runtime's own means, for example through a proxy. */
+  /** Sends the requests instead of the runtime's own means, for example through a proxy. See also batches. */
   fetch?: typeof fetch;
 }
 
@@ -86,7 +90,7 @@ export class Client {
     if (!options?.servers?.length)
       throw new TypeError('name at least one node: new Client({ servers: ["127.0.0.1:7400"] })');
     check(options, clientNames);
-    const { servers, tls, compression, batches = true } = options;
+    const { servers, tls, compression, batches = !options.fetch } = options;
     check(tls ?? {}, ["ca", "cert", "key"]);
     if (!tls?.cert !== !tls?.key) throw new TypeError("give both tls.cert and tls.key, or neither");
     if (compression !== undefined && compression !== "gzip") throw new TypeError('the only compression is "gzip"');

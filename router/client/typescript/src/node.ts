@@ -1,4 +1,6 @@
+import { AsyncResource } from "node:async_hooks";
 import { createHash } from "node:crypto";
+import { detachWith } from "./batches.js";
 import { Client as PortableClient } from "./client.js";
 import { hashWith } from "./sha256.js";
 import type { TlsOptions, Transport } from "./transport.js";
@@ -7,8 +9,10 @@ import { NodeTransport } from "./transport-node.js";
 export * from "./index.js";
 
 hashWith(createHash);
+// A client may be made within a caller's context, so batches get that of this module.
+detachWith(AsyncResource.bind((send: () => void) => send()));
 
-/** The entry point for Node differs only in its transport and its hash. No other entry point leads to a node: module. */
+/** The entry point for Node has its own transport. No other entry point leads to a node: module. */
 export class Client extends PortableClient {
   protected override createTransport(tls: TlsOptions | undefined): Transport {
     return new NodeTransport(tls);

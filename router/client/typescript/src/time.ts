@@ -50,6 +50,7 @@ export class Scope {
   #controller: AbortController | undefined;
   #timer: ReturnType<typeof setTimeout> | undefined;
   #watcher: (() => void) | undefined;
+  #expired = false;
 
   /** With grace, the scope ends that long after its parent. */
   constructor(parent?: AbortSignal, grace = 0) {
@@ -64,6 +65,11 @@ export class Scope {
 
   get aborted(): boolean {
     return this.#controller?.signal.aborted ?? false;
+  }
+
+  /** Reports whether its own time limit has ended it. The reason can't tell, because a parent may time out too. */
+  get expired(): boolean {
+    return this.#expired;
   }
 
   /** Replaces the one function that is called when the scope is aborted later. It is cheaper than the signal. */
@@ -93,8 +99,9 @@ export class Scope {
 
   #wait(left: number, millis: number, reason: unknown): void {
     const next = () => {
-      if (left > longestTimer) this.#wait(left - longestTimer, millis, reason);
-      else this.abort(reason ?? new DOMException(`no answer within ${Math.round(millis)} ms`, "TimeoutError"));
+      if (left > longestTimer) return this.#wait(left - longestTimer, millis, reason);
+      this.#expired = true;
+      this.abort(reason ?? new DOMException(`no answer within ${Math.round(millis)} ms`, "TimeoutError"));
     };
     this.#timer = setTimeout(next, Math.min(Math.ceil(left), longestTimer));
   }

@@ -67,7 +67,7 @@ async function runCase(t, { name, servers: count, batch, calls, then: afterwards
     alone[call].push({ server, document });
   };
   const servers = await Promise.all(Array.from({ length: count }, (_, i) => mock(t, handle.bind(undefined, i))));
-  const client = new Client({ servers, fetch });
+  const client = new Client({ servers, fetch, batches: fetch && true });
   t.after(() => client.close());
   const bank = client.group("bank");
 

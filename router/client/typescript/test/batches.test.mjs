@@ -1,5 +1,7 @@
 // What the shared cases of batches can't describe.
 import assert from "node:assert/strict";
+import { AsyncLocalStorage } from "node:async_hooks";
+import http from "node:http";
 import { describe, it } from "node:test";
 import { Client, LockstepError } from "lockstep-client";
 import { eventually, isBatch, linesOf, mock, problem, root, run, sendJson, sendLines } from "./support.mjs";
@@ -29,7 +31,7 @@ for (const [name, custom] of Object.entries({ "Node's transport": undefined, fet
       requests.push(request);
       handle(request, response);
     });
-    const client = new Client({ servers, fetch: custom, ...options });
+    const client = new Client({ servers, fetch: custom, batches: custom && true, ...options });
     t.after(() => client.close());
     const call = (id, more, params) => client.group("g").call("p", params, { id, ...more });
     const hanging = async (ids) => {
@@ -53,7 +55,7 @@ for (const [name, custom] of Object.entries({ "Node's transport": undefined, fet
         sent = true;
         return Response.json(committed("c"));
       };
-      const calling = new Client({ servers: "127.0.0.1:1", fetch }).group("g").call("p");
+      const calling = new Client({ servers: "127.0.0.1:1", fetch, batches: true }).group("g").call("p");
       await microtasks();
       assert.ok(sent);
       await calling;
@@ -64,6 +66,41 @@ for (const [name, custom] of Object.entries({ "Node's transport": undefined, fet
       await all("ab");
       assert.deepEqual(summary(requests), ["alone a", "alone b"]);
       assert.throws(() => new Client({ servers: "127.0.0.1:1", batches: "no" }), /true or false/);
+    });
+
+    it("they are the default, unless a fetch is given", async (t) => {
+      const { all, requests } = await start(t, commit, { batches: undefined });
+      await all("ab");
+      assert.deepEqual(summary(requests), custom ? ["alone a", "alone b"] : ["batch ab"]);
+    });
+
+    it("a single request leaves in its call's async context, and a batch in none", async (t) => {
+      const user = new AsyncLocalStorage();
+      t.after(() => user.disable());
+      const signed = (init) => ({ ...init, headers: { ...init.headers, user: user.getStore() ?? "nobody" } });
+      const { request } = http;
+      t.mock.method(http, "request", (options) => request(signed(options)));
+      const options = { fetch: custom && ((url, init) => fetch(url, signed(init))) };
+      const released = (request, response) =>
+        isBatch(request) ? sendJson(response, problem("not_found"), 404) : commit(request, response);
+      const { call, requests } = await user.run("creator", () => start(t, released, options));
+      const calls = { a: [], b: [], c: [{}, { text: "x".repeat(20_000) }], d: [{ headers: { tenant: "1" } }] };
+      await Promise.all(Object.entries(calls).map(([id, rest]) => user.run(id, () => call(id, ...rest))));
+      const senders = requests.map((one) => `${idsOf(one).join("")} by ${one.headers.user}`).sort();
+      assert.deepEqual(senders, ["a by a", "ab by nobody", "b by b", "c by c", "d by d"]);
+    });
+
+    it("a hidden page waits for no timer", async (t) => {
+      const { all, hanging } = await start(t, (request, response) => isBatch(request) && commit(request, response));
+      await hanging("abcd");
+      globalThis.document = { hidden: true };
+      t.after(() => delete globalThis.document);
+      const timers = t.mock.method(globalThis, "setTimeout");
+      const calls = all("ef");
+      await microtasks();
+      const short = timers.mock.calls.filter(({ arguments: [, millis] }) => millis <= 1);
+      await calls;
+      assert.equal(short.length, 0);
     });
 
     it("groups don't share a request", async (t) => {
@@ -253,6 +290,58 @@ for (const [name, custom] of Object.entries({ "Node's transport": undefined, fet
       assert.deepEqual([await batchAfter(0), await batchAfter(999), await batchAfter(2)], [true, false, true]);
     });
 
+    it("a server that is silent on them until the deadline is avoided", async (t) => {
+      for (const silent of [() => {}, (response) => sendLines(response, [], "stay")]) {
+        const handle = (request, response) => (isBatch(request) ? silent(response) : commit(request, response));
+        const { call, requests } = await start(t, handle, { timeout: 2000 });
+        await Promise.all([..."ab"].map((id) => assert.rejects(call(id, { timeout: 300 }), { outcome: "unknown" })));
+        await Promise.allSettled([call("c"), call("d")]);
+        assert.deepEqual(summary(requests), ["alone c", "alone d", "batch ab"]);
+      }
+    });
+
+    it("callers that give up count neither as a failure nor as a success", async (t) => {
+      for (const reason of [undefined, new DOMException("like AbortSignal.timeout", "TimeoutError")]) {
+        let stop;
+        const { all, call, requests } = await start(t, (request, response) => {
+          if (!isBatch(request)) return commit(request, response);
+          if (idsOf(request)[0] === "a") return sendJson(response, problem("not_found"), 404);
+          time += 60_000; // even past the deadline, it is the caller who ends the call
+          stop.abort(reason);
+        });
+        let time = performance.now();
+        const clock = t.mock.method(performance, "now", () => time);
+        const batchAfter = async (millis) => {
+          time += millis;
+          await all("ab");
+          return requests.splice(0).some(isBatch);
+        };
+        await batchAfter(0);
+        time += 1001;
+        stop = new AbortController();
+        await Promise.all([..."cd"].map((id) => assert.rejects(call(id, { signal: stop.signal }))));
+        assert.deepEqual(summary(requests.splice(0)), ["batch cd"]);
+        assert.deepEqual([await batchAfter(0), await batchAfter(1999), await batchAfter(2)], [true, false, true]);
+        clock.mock.restore();
+      }
+    });
+
+    it("the limit of a shortcut is no failure of a batch", async (t) => {
+      const primary = await start(t, (request, response) => idsOf(request)[0] !== "c" && commit(request, response));
+      let moved = false;
+      const follower = await mock(t, (request, response) => {
+        if (moved) sendJson(response, problem("no_quorum", { retryable: true }), 503);
+        else commit(request, response.setHeader("lockstep-primary", primary.servers));
+      });
+      const { all } = await start(t, commit, { servers: [follower, primary.servers] });
+      await all("ab");
+      await all("cd");
+      moved = true;
+      await all("e"); // makes the primary the usual server
+      await all("fg");
+      assert.ok(summary(primary.requests).includes("batch fg"));
+    });
+
     it("they go to the primary that an answer has named", async (t) => {
       const primary = await start(t);
       const follower = await mock(t, (request, response) =>
@@ -276,7 +365,8 @@ for (const [name, custom] of Object.entries({ "Node's transport": undefined, fet
           sendLines(response, linesOf(request).map(answerLine), end),
         );
         const program = `import { Client } from "lockstep-client";
-          const group = new Client({ servers: "${servers}", timeout: 600_000, fetch: ${custom && "fetch"} }).group("g");
+          const options = { servers: "${servers}", timeout: 600_000, fetch: ${custom && "fetch"}, batches: true };
+          const group = new Client(options).group("g");
           console.log((await Promise.all([group.call("p"), group.call("p")])).length);`;
         assert.equal(
           await run(process.execPath, ["--input-type=module", "-e", program], { cwd: root, timeout: 30_000 }),
