@@ -79,6 +79,8 @@ func (m *model) replay(a *actor, answers map[send]*answer) *actorState {
 	x := &execution{model: m, answers: answers, sent: map[*message]int{}, killed: ctx.Done()}
 	stalled := make(chan struct{})
 	x.stall = sync.OnceFunc(func() { close(stalled) })
+	x.begun = make(chan struct{})
+	x.begin = sync.OnceFunc(func() { close(x.begun) })
 	x.driver = driver.New(x)
 	var running sync.WaitGroup
 	running.Go(func() {
@@ -103,6 +105,8 @@ type execution struct {
 	answers map[send]*answer
 	stall   func() // reports that the job has ended or needs an answer
 	killed  <-chan struct{}
+	begin   func() // closes begun when the job sends its first begin
+	begun   chan struct{}
 	reports []clientReport
 
 	mu      sync.Mutex
@@ -136,6 +140,9 @@ var operationName = regexp.MustCompile(`(coordinator|part)\.\w+`)
 
 func (x *execution) order(group string, t program.Typed, id string) *answer {
 	name := cmp.Or(string(operationName.Find(t.Source)), "transaction "+id)
+	if name == "coordinator.begin" {
+		x.begin()
+	}
 	return x.ask(group, message{name: name, key: string(t.Params), item: itemOf(t, id)})
 }
 
@@ -156,6 +163,12 @@ func (x *execution) Prepare(_ context.Context, g coordinator.Group, p *driver.Pr
 	request := p.Prepare
 	request.Program = x.model.typed(p.Document)
 	a := x.order(g.Name, request.Operation(), "")
+	if x.model.slow {
+		select {
+		case <-x.begun:
+		case <-x.killed:
+		}
+	}
 	return a.Reply, a.err
 }
 
@@ -199,9 +212,9 @@ func sender(tx modelTx) actor {
 			return
 		}
 		t := &driver.Transaction{Coordinator: tx.coordinator, ID: entry.ID{Key: tx.id}, Hold: tx.hold}
-		for _, p := range tx.parts {
+		for i, p := range tx.parts {
 			document := func([][]byte) ([]byte, error) { return modelDocument(p.action), nil }
-			t.Parts = append(t.Parts, driver.Part{Group: p.group, Document: document})
+			t.Parts = append(t.Parts, driver.Part{Group: p.group, Needs: tx.needs[i], Document: document})
 		}
 		r, err := x.driver.Run(ctx, t)
 		x.report(tx.id, r, err)

@@ -13,6 +13,7 @@ import (
 	"lockstep/engine/across/coordinator"
 	"lockstep/engine/across/participant"
 	"lockstep/engine/entry"
+	"lockstep/engine/keyspace"
 	"lockstep/engine/lang"
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
@@ -95,14 +96,14 @@ type effect struct {
 	answer *answer
 }
 
-func newEngines(bug modelBug) *engines {
+func newEngines(bug modelBug, format uint32) *engines {
 	e := &engines{bug: bug, env: must(lang.NewEnv()), effects: map[delivery]effect{}, answers: map[string]*answer{}}
 	doc, problems := schema.Parse([]byte(modelSchema))
 	if problems != nil {
 		panic(fmt.Sprint(problems))
 	}
 	store, now := mapStore{}, millisAt(0)
-	e.apply(store, entry.Encode(&entry.Format{TimeMillis: now, Version: engine.FormatServices}))
+	e.apply(store, entry.Encode(&entry.Format{TimeMillis: now, Version: format}))
 	e.apply(store, entry.Encode(&entry.Schema{TimeMillis: now, Document: doc.Canonical()}))
 	e.compiled = must(engine.OpenView(store, nil, e.env)).Compiled()
 	insert := e.typed([]byte(`{"steps": [{"insert": {"table": "cells", "row": {"id": 0, "text": "''"}}}]}`))
@@ -169,8 +170,10 @@ func (e *engines) execute(d delivery) (*groupState, answer) {
 	a := answer{Reply: e.order(store, it, d.period)}
 	next := e.stateOf(store)
 	switch {
-	case e.bug == lostDecision && d.message.name == "coordinator.commit":
+	case e.bug == lostDecision && next.text != d.to.text && strings.HasPrefix(d.message.name, "coordinator."):
 		next = d.to
+	case e.bug == missingFence:
+		delete(next.store, string([]byte{keyspace.Across, 'f'}))
 	case e.bug == missingMark:
 		next.dropMarks()
 	}

@@ -3,6 +3,7 @@ package driver_test
 import (
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -141,6 +142,7 @@ var (
 	errInDoubt   = errors.New("a transaction stays in doubt")
 	errNotAtomic = errors.New("the parts don't follow the decision")
 	errUntrue    = errors.New("an answer differs from the final record")
+	errBlame     = errors.New("an abort names the wrong part")
 	errAnomaly   = errors.New("no serial order explains the results")
 )
 
@@ -156,6 +158,9 @@ func (m *model) check(w worldState) error {
 		final := tx.recordIn(end)
 		if !tx.appliedIn(end, final.Status == coordinator.Committed) {
 			return fmt.Errorf("%w: %s is %s, and the rows are %q", errNotAtomic, tx.id, final.Status, end.texts())
+		}
+		if f := final.Failure; f != nil && f.Part >= 0 && f.Code != coordinator.CodePartLost && f.Part != tx.blamed {
+			return fmt.Errorf("%w: %+v", errBlame, f)
 		}
 		if err := tx.checkReports(w, final); err != nil {
 			return err
@@ -223,7 +228,7 @@ func (tx modelTx) appliedIn(w worldState, once bool) bool {
 // checkReports checks what clients have been told so far.
 func (tx modelTx) checkReports(w worldState, final *coordinator.Record) error {
 	samePart := func(a, b coordinator.Part) bool {
-		return a.Revision == b.Revision && string(a.Result) == string(b.Result)
+		return a.PreparedAt == b.PreparedAt && a.Revision == b.Revision && string(a.Result) == string(b.Result)
 	}
 	for _, a := range w.actors {
 		if a == nil {
@@ -234,7 +239,7 @@ func (tx modelTx) checkReports(w worldState, final *coordinator.Record) error {
 			case told.id != tx.id || r.Status == coordinator.Preparing:
 			case r.Status == coordinator.Committed && !tx.appliedIn(w, true):
 				return fmt.Errorf("%w: %s, and the rows are %q", errInvisible, tx.id, w.texts())
-			case r.Attempt != final.Attempt, r.Status.Decided() && r.Status != final.Status,
+			case r.Attempt != final.Attempt, r.Status.Decided() && (r.Status != final.Status || !reflect.DeepEqual(r.Failure, final.Failure)),
 				r.Status == coordinator.Committed && !slices.EqualFunc(r.Parts, final.Parts, samePart):
 				return fmt.Errorf("%w: %+v became %+v", errUntrue, r, final)
 			}
