@@ -46,6 +46,24 @@ func (h coordinatorHost) Decide(d participant.Decide) (participant.Decided, erro
 	return h.m.decide(d)
 }
 
+func (h coordinatorHost) Run(part *participant.Prepare) (coordinator.Ran, error) {
+	m := h.m
+	result, abort, err := m.runOwnPart(m.call.entry, part, m.call.NowMillis, m.call.judgedAt)
+	if m.parts.held != "" {
+		err = partAbort(outcome.CodeHeld, "%s", m.parts.held) // admit undoes the item
+	}
+	return coordinator.Ran{Revision: m.revision, Result: result, Abort: abort}, err
+}
+
+func (h coordinatorHost) Confirm(part *participant.Prepare, manifest []byte) {
+	m := h.m
+	m.parts.committed = &part.ID
+	m.leaveReceipt(&participant.Receipt{
+		Attempt: part.Attempt, Manifest: manifest,
+		Decided: participant.Decided{Status: participant.Committed, Revision: m.revision, Parts: 1},
+	})
+}
+
 func (h coordinatorHost) Now() (int64, uint64) { return h.m.retention.LastStamp(), h.m.incarnation }
 
 // Retain needs no loose form: every format with a coordinator packs outcomes.

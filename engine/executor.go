@@ -155,10 +155,10 @@ func (e *executor) rollbackTo(p savepoint) {
 	e.emitted = p.emitted
 }
 
-// appendResult appends the result of the present item. That of a part keeps its doubles apart from
+// appendResult appends the result of the present item. That of a prepare keeps its doubles apart from
 // its ints, because later parts compute with it.
 func (e *executor) appendResult(dst []byte, result value.Value) []byte {
-	if e.parts.request != nil && e.machine.format >= FormatGuards {
+	if e.parts.prepared != nil && e.machine.format >= FormatGuards {
 		return value.AppendPointedJSON(dst, result)
 	}
 	return value.AppendJSON(dst, result)

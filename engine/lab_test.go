@@ -11,6 +11,7 @@ import (
 
 	"lockstep/engine"
 	"lockstep/engine/access"
+	"lockstep/engine/across/coordinator"
 	"lockstep/engine/across/participant"
 	"lockstep/engine/entry"
 	"lockstep/engine/outcome"
@@ -157,6 +158,24 @@ func (l *lab) hold(by, document string) (string, outcome.Reply) {
 		}
 	}
 	return p.Attempt, l.run("", p.Operation())
+}
+
+// conclude runs a document as the only part of a transaction, and returns how that part has ended.
+func (l *lab) conclude(by, document string) outcome.Reply {
+	l.t.Helper()
+	typed, refusal := program.ParseTransaction([]byte(document), l.machine.Compiled())
+	if refusal != nil {
+		return refusedByRouter(refusal)
+	}
+	l.attempts++
+	name, at := fmt.Sprint("a", l.attempts), l.machine.Position()
+	r := coordinator.Record{ID: entry.ID{Key: name, Caller: by}, Attempt: name, Revision: at.Revision, Incarnation: at.Incarnation, Parts: make([]coordinator.Part, 1)}
+	v := l.run("", coordinator.Conclude(participant.Prepare{Attempt: name, ID: r.ID, Token: "t-" + by, Note: r.Encode(), Program: typed}))
+	if o := &v.Outcome; o.Committed {
+		end := orFail(coordinator.ParseConcluded(o.Result))
+		o.Committed, o.Result, o.Code, o.Step, o.Message = end.Result != nil, end.Result, end.Code, end.Step, end.Message
+	}
+	return v
 }
 
 func (l *lab) decide(attempt string, commit bool) {

@@ -144,10 +144,12 @@ func (m *mix) id() int {
 
 func oneOf[T any](r *rand.Rand, all ...T) T { return all[r.IntN(len(all))] }
 
-// sendAnyhow sends a document directly, as a part that commits at once, or as one that is held.
+// sendAnyhow sends a document directly, within a decision, as a part that commits at once, or as one that is held.
 func (m *mix) sendAnyhow(by, format string, args ...any) outcome.Reply {
 	way, document := m.rng.IntN(4), fmt.Sprintf(format, args...)
-	if way < 2 {
+	if way == 1 && m.machine.Position().Format >= engine.FormatGuards {
+		return m.conclude(by, document)
+	} else if way < 2 {
 		return m.send(by, document)
 	}
 	attempt, v := m.hold(by, document)

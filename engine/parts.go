@@ -29,10 +29,13 @@ type partState struct {
 // has committed.
 type partItem struct {
 	tracked   bool
-	request   *participant.Prepare  // nil unless it is a prepare
+	request   *participant.Prepare  // nil unless it runs a part
 	prepared  *participant.Prepared // the record that the prepare builds
 	decided   []string              // attempts
-	committed *participant.Prepared // whose changes it has applied
+	committed *entry.ID             // of the transaction whose changes it has applied
+
+	admitted bool   // it has been checked against the marks before its end
+	held     string // the reason, if it met one then
 
 	checked bool            // it is an operation that must pass the marks
 	spared  map[string]bool // keys of the rows that only its decided parts have kept from expiring
@@ -84,6 +87,30 @@ func (e *executor) preparePart(b *entry.Batch, request *participant.Prepare, now
 		}
 		return result, abort, err
 	}
+	if result, abort, err = e.runProgramOf(b, request, nowMillis, judgedAt); abort == nil && err == nil {
+		abort, err = e.setAside(p)
+	}
+	return result, abort, err
+}
+
+// runOwnPart runs the coordinating group's part within its decision. It gives way to the same
+// marks and claims as a prepare. That is checked at once, because a decision can't be undone.
+func (e *executor) runOwnPart(b *entry.Batch, request *participant.Prepare, nowMillis, judgedAt int64) (result value.Value, abort *program.Abort, err error) {
+	e.parts.partItem = partItem{tracked: true, request: request, admitted: true}
+	e.parts.use(participant.OnSchema, participant.Reads, "")
+	if result, abort, err = e.runProgramOf(b, request, nowMillis, judgedAt); err != nil {
+		return result, nil, err
+	}
+	if abort != nil {
+		e.rows.Rollback()
+		e.emitted.Reset()
+	}
+	e.parts.held = e.meetsMark(nowMillis)
+	return result, abort, nil
+}
+
+// runProgramOf runs a part as its caller.
+func (e *executor) runProgramOf(b *entry.Batch, request *participant.Prepare, nowMillis, judgedAt int64) (result value.Value, abort *program.Abort, err error) {
 	it := request.Item()
 	prog, params, ok := e.bind(e.machine.compiled, it)
 	if !ok || prog.Operation != nil || prog.Over != nil || prog.ImportsInto() != nil {
@@ -93,9 +120,6 @@ func (e *executor) preparePart(b *entry.Batch, request *participant.Prepare, now
 	e.prepare(b, it, prog, params, nowMillis)
 	result, abort, err = e.runFor(it, prog, judgedAt)
 	e.meter.Used += overhead
-	if abort == nil && err == nil {
-		abort, err = e.setAside(p)
-	}
 	return result, abort, err
 }
 
@@ -167,7 +191,7 @@ func (e *executor) decide(request participant.Decide) (participant.Decided, erro
 	case request.Commit && p == nil:
 		d.Status = participant.Missing
 	case request.Commit:
-		d.Status, e.parts.committed = participant.Committed, p
+		d.Status, e.parts.committed = participant.Committed, &p.ID
 		if err := e.applyChanges(&p.Changes); err != nil {
 			return d, err
 		}
@@ -177,11 +201,14 @@ func (e *executor) decide(request participant.Decide) (participant.Decided, erro
 		records.Set(preparedKey(p.Attempt), nil)
 		e.parts.decided = append(e.parts.decided, p.Attempt)
 	}
-	key := receiptKey(e.parts.retention.Bucket(), request.Attempt)
-	receipt := participant.Encode(&participant.Receipt{Attempt: request.Attempt, Decided: d, Manifest: request.Manifest})
-	records.Set(key, receipt)
-	e.parts.retention.Charge(len(key) + len(receipt))
+	e.leaveReceipt(&participant.Receipt{Attempt: request.Attempt, Decided: d, Manifest: request.Manifest})
 	return d, nil
+}
+
+func (e *executor) leaveReceipt(r *participant.Receipt) {
+	key, receipt := receiptKey(e.parts.retention.Bucket(), r.Attempt), participant.Encode(r)
+	overlayRecords{e}.Set(key, receipt)
+	e.parts.retention.Charge(len(key) + len(receipt))
 }
 
 // release ends what an attempt does besides its marks. Its changes must not be applied yet.
@@ -257,5 +284,5 @@ func (p *partState) feedID(item []byte) []byte {
 	if p.committed == nil {
 		return item
 	}
-	return keyspace.AppendID(nil, p.committed.ID)
+	return keyspace.AppendID(nil, *p.committed)
 }

@@ -136,16 +136,15 @@ func tableOfUnique(c *program.Compiled, key string) *schema.Table {
 // and says why. That includes an abort, because the decision may remove its reason.
 func (e *executor) admit(prog *program.Program, o *outcome.Outcome) (held string) {
 	p := &e.parts
-	if o.Committed && p.prepared != nil && !p.Fits(p.prepared) {
+	if p.admitted {
+		held = p.held
+	} else if o.Committed && p.prepared != nil && !p.Fits(p.prepared) {
 		held = "the group has too many prepared parts; commit or abort some transactions across groups, or try again"
 	} else if prog.Operation == nil || p.request != nil || p.checked {
 		if p.request == nil && len(e.rows.EntryChanges(overlay.Mark{})) > 0 && e.guardsHolds() {
 			p.use(participant.OnGroup, participant.WritesWithin, "") // an import or a run may write only its progress
 		}
-		e.useWrites(savepoint{})
-		if use, ok := p.Admit(participant.Distinct(p.uses), p.request, o.TimeMillis); !ok {
-			held = heldMessage(e.machine.compiled, use)
-		}
+		held = e.meetsMark(o.TimeMillis)
 	}
 	switch {
 	case held != "":
@@ -160,6 +159,15 @@ func (e *executor) admit(prog *program.Program, o *outcome.Outcome) (held string
 		}
 	}
 	return held
+}
+
+// meetsMark returns why the present item must wait, or "". It changes the claims.
+func (e *executor) meetsMark(nowMillis int64) string {
+	e.useWrites(savepoint{})
+	if use, ok := e.parts.Admit(participant.Distinct(e.parts.uses), e.parts.request, nowMillis); !ok {
+		return heldMessage(e.machine.compiled, use)
+	}
+	return ""
 }
 
 // holds reports whether prepared parts keep an entry from changing the schema or a task.

@@ -30,6 +30,7 @@ var histories = []history{
 	{"redrives", makeRedrives},
 	{"seals", makeSeals},
 	{"spans", makeSpans},
+	{"concludes", makeConcludes},
 }
 
 // checkpoints is the number of checkpoints in a history, in addition to the one at its

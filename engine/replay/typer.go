@@ -2,6 +2,7 @@ package replay
 
 import (
 	"lockstep/engine"
+	"lockstep/engine/across/coordinator"
 	"lockstep/engine/across/participant"
 	"lockstep/engine/entry"
 	"lockstep/engine/lang"
@@ -35,7 +36,7 @@ func (t *typer) retype(c *program.Compiled, it *entry.Item) (entry.Item, *progra
 		if err != nil {
 			return entry.Item{}, &program.Refusal{Code: program.CodeInvalid, Detail: err.Error()}
 		}
-		if p.Operation != nil && p.Operation.Name == participant.OpPrepare {
+		if p.Operation != nil && (p.Operation.Name == participant.OpPrepare || p.Operation.Name == coordinator.OpConclude) {
 			return t.retypePart(c, *it, params)
 		}
 		return *it, nil
@@ -50,7 +51,7 @@ func (t *typer) retype(c *program.Compiled, it *entry.Item) (entry.Item, *progra
 	return again, nil
 }
 
-// retypePart types the program within a prepare.
+// retypePart types the program within a prepare or a conclude.
 func (t *typer) retypePart(c *program.Compiled, it entry.Item, params value.Value) (entry.Item, *program.Refusal) {
 	var request participant.Prepare
 	if participant.DecodeRequest(params, &request) != nil || request.IsBarrier() || request.Program.Proc >= len(c.Procs) {

@@ -7,8 +7,11 @@ import (
 	"strings"
 	"testing"
 
+	"lockstep/engine/across/coordinator"
+	"lockstep/engine/entry"
 	"lockstep/router/api"
 	"lockstep/router/node"
+	"lockstep/router/order"
 	"lockstep/testdata/bank"
 )
 
@@ -61,6 +64,7 @@ func TestSlowARecoveredGroupFindsWhatItLost(t *testing.T) {
 	n1.must("POST", eu, payment("unwanted", ""))
 	n1.must("POST", eu, `{"parts": [{"group": "eu", "barrier": true}, {"group": "us", "steps": [{"get": {"table": "accounts", "key": ["'all'"], "as": "a"}}]}]}`)
 	expect("POST", eu, payment("undecided", longHold), 202)
+	started := n1.Follows("eu")
 	nodes[4].crash()
 	nodes[5].crash()
 	n4.start()
@@ -80,6 +84,12 @@ func TestSlowARecoveredGroupFindsWhatItLost(t *testing.T) {
 	if !slices.EqualFunc(list.Missing, ids[2:5], func(m api.MissingPart, id string) bool { return m.ID == id }) {
 		t.Fatalf("missing are %+v, want %v", list, ids[2:5])
 	}
+	// A driver wakes up whose part in us was lost. The search is over, so its attempt must not go on.
+	late := coordinator.Begin(&coordinator.Record{ID: entry.ID{Key: "late"}, Attempt: "late", Revision: started.Revision, Incarnation: started.Incarnation})
+	if err := n1.Order("eu", &order.Request{Item: entry.Item{Proc: -1, Source: late.Source, Params: late.Params}, SchemaVersion: started.Schema}); err != nil {
+		t.Fatal(err)
+	}
+	expect("GET", eu+"/late", "", 404)
 	n1.showsText("/v1/status", fmt.Sprintf("lockstep group repair us@%d --apply", list.Missing[0].Revision))
 	n1.must("POST", us, `{"steps": [{"delete": {"table": "accounts", "key": ["'unwanted'"]}}]}`)
 	expect("POST", repair, fmt.Sprintf(`{"revision": %d}`, list.Missing[2].Revision), 409, "still missing")

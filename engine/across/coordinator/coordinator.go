@@ -22,8 +22,19 @@ type Host interface {
 	Retain(o outcome.Outcome)
 	// Decide applies or discards the group's own parts.
 	Decide(d participant.Decide) (participant.Decided, error)
+	// Run executes a part within the present item. A part that meets a mark gives a *program.Abort.
+	Run(part *participant.Prepare) (Ran, error)
+	// Confirm leaves a receipt for a part that Run has applied.
+	Confirm(part *participant.Prepare, manifest []byte)
 	// Now returns the timestamp of the present entry and the group's incarnation.
 	Now() (stampMillis int64, incarnation uint64)
+}
+
+// Ran is how a part has ended. With an Abort, it has changed nothing.
+type Ran struct {
+	Revision uint64
+	Result   value.Value
+	Abort    *program.Abort
 }
 
 // Coordinator executes the operations of this package. It has all open records in memory, which
@@ -34,7 +45,7 @@ type Coordinator struct {
 	open   map[entry.ID]*Record
 	bytes  int
 	// fence is the lowest Record.Revision that may begin. Aborting an unknown attempt raises it,
-	// because that attempt's begin may still arrive. Unlike a tombstone, it never has to expire.
+	// because that attempt's begin or conclude may still arrive. Unlike a tombstone, it never has to expire.
 	fence uint64
 }
 
@@ -83,9 +94,12 @@ func refuse(code string) error { return &program.Abort{Code: code} }
 
 // Run executes an operation. A *program.Abort is its outcome; other errors come from the store.
 func (c *Coordinator) Run(name string, params value.Value) (result value.Value, err error) {
-	if name == opFinish {
+	switch name {
+	case opFinish:
 		c.finish([]byte(params.Field(0).Str()))
 		return result, nil
+	case OpConclude:
+		return c.conclude(params)
 	}
 	r, err := Decode([]byte(params.Field(2).Str()))
 	if err != nil {
@@ -109,6 +123,16 @@ func (c *Coordinator) Run(name string, params value.Value) (result value.Value, 
 }
 
 func (c *Coordinator) begin(r *Record, now int64) error {
+	if err := c.mayBegin(r); err != nil {
+		return err
+	}
+	r.Status, r.SinceMillis, r.DeadlineMillis = Preparing, now, now+PrepareMillis
+	c.put(r)
+	return nil
+}
+
+// mayBegin refuses an attempt that must not get a record.
+func (c *Coordinator) mayBegin(r *Record) error {
 	if err := c.checkID(r); err != nil {
 		return err
 	}
@@ -118,8 +142,6 @@ func (c *Coordinator) begin(r *Record, now int64) error {
 	case len(c.open) >= maxOpen || c.bytes >= maxOpenBytes:
 		return refuse(CodeFull)
 	}
-	r.Status, r.SinceMillis, r.DeadlineMillis = Preparing, now, now+PrepareMillis
-	c.put(r)
 	return nil
 }
 
@@ -264,13 +286,16 @@ func (c *Coordinator) retire(r *Record) {
 	c.host.Retain(outcome.Outcome{ID: detailsID(r.ID), Committed: true, Result: r.Encode()})
 }
 
-func (c *Coordinator) put(r *Record) {
+// put stores an open record, and returns its encoding.
+func (c *Coordinator) put(r *Record) []byte {
 	if old := c.open[r.ID]; old != nil {
 		c.bytes -= old.Size()
 	}
 	c.open[r.ID] = r
 	c.bytes += r.Size()
-	c.host.Set(c.reader.key(r.ID), r.Encode())
+	stored := r.Encode()
+	c.host.Set(c.reader.key(r.ID), stored)
+	return stored
 }
 
 func (c *Coordinator) remove(id entry.ID) {

@@ -49,6 +49,21 @@ func (m *memory) Decide(d participant.Decide) (participant.Decided, error) {
 	return participant.Decided{Revision: 9}, nil
 }
 
+// Run ends as the part's token says.
+func (m *memory) Run(part *participant.Prepare) (Ran, error) {
+	switch part.Token {
+	case "held":
+		return Ran{}, refuse(outcome.CodeHeld)
+	case "failed":
+		return Ran{Abort: &program.Abort{Code: "no_funds"}}, nil
+	case "large":
+		return Ran{Result: value.OfString(strings.Repeat("x", MaxRecordBytes))}, nil
+	}
+	return Ran{Revision: 9}, nil
+}
+
+func (m *memory) Confirm(*participant.Prepare, []byte) { m.applied = true }
+
 func example() *Record {
 	eu := Group{"eu", 2}
 	return &Record{
@@ -91,6 +106,11 @@ func (m *memory) step(t *testing.T, step string) string {
 	default:
 		shape := value.NewShape("params", []string{"hold", "incarnation", "record"})
 		params := []value.Value{value.OfInt(2 * PrepareMillis), value.OfUint(incarnation), value.OfBytes(string(r.Encode()))}
+		if verb == "conclude" {
+			r.Incarnation, r.Failure = incarnation, nil
+			shape = value.NewShape("params", []string{"request"})
+			params = []value.Value{value.OfBytes(string(participant.Encode(&participant.Prepare{Token: variant, Note: r.Encode()})))}
+		}
 		_, err := c.Run("coordinator."+verb, value.OfObject(shape, params))
 		if abort, ok := errors.AsType[*program.Abort](err); ok {
 			return abort.Code
@@ -117,6 +137,14 @@ func TestHistories(t *testing.T) {
 		{"begin recover abort/unaware:stale wait expire/unaware:stale adopt", "committed"},
 		{"recover begin/second adopt commit/second:stale adopt:id_taken", "committed"},
 		{"begin hold detach", ""},
+		{"conclude abort:stale conclude/second:id_taken conclude/other:id_reused begin/second:id_taken", "committed"},
+		{"conclude finish abort:stale conclude/named:id_taken", "committed finished"},
+		{"conclude/failed conclude/second:id_taken commit:stale", "aborted no_funds"},
+		{"conclude/held:row_held conclude/large:record_too_large begin", "preparing"},
+		{"begin/second conclude:id_taken", "preparing"},
+		{"abort conclude:stale conclude/second", "committed"},
+		{"recover conclude/unaware:stale", ""},
+		{"conclude detach", "committed finished"},
 		{"begin commit detach", "committed finished"},
 	} {
 		m := &memory{records: map[string][]byte{}, outcomes: map[entry.ID]outcome.Outcome{}, now: 1e12}

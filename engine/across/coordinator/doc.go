@@ -8,6 +8,8 @@
 //	begin ─► preparing ─┬────────────────────┬─ commit ────────► committed ─┬─ finish ─► outcome
 //	                    └─ hold ─► prepared ─┴─ abort, expire ─► aborted ───┘
 //
+// A conclude (conclude.go) is a begin, the group's own part and the decision in one item.
+//
 // A record is open until its finish, and is then retained like any outcome. An attempt that ends
 // without a Failure leaves no record, so its id can be used again.
 //

@@ -86,7 +86,7 @@ type Part struct {
 	// Document is the part as an ordinary transaction with its final params. The finish drops it.
 	Document   []byte
 	Result     []byte // JSON
-	PreparedAt uint64 // the prepare's revision
+	PreparedAt uint64 // the revision that ran it
 	Revision   uint64 // the decide's revision
 }
 
@@ -125,6 +125,13 @@ func (r *Record) SetRevision(g Group, revision uint64) {
 		if r.Parts[i].Group == g {
 			r.Parts[i].Revision = revision
 		}
+	}
+}
+
+// DropResults removes what an aborted attempt doesn't keep.
+func (r *Record) DropResults() {
+	for i := range r.Parts {
+		r.Parts[i].Document, r.Parts[i].Result = nil, nil
 	}
 }
 

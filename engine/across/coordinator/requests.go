@@ -1,6 +1,8 @@
 package coordinator
 
 import (
+	"lockstep/engine/across/participant"
+	"lockstep/engine/entry"
 	"lockstep/engine/program"
 	"lockstep/engine/record"
 	"lockstep/engine/value"
@@ -14,14 +16,20 @@ const (
 	opExpire = "coordinator.expire"
 	opAdopt  = "coordinator.adopt"
 	opFinish = "coordinator.finish"
+	// OpConclude has the same params as participant.OpPrepare.
+	OpConclude = "coordinator.conclude"
 )
+
+// ConcludeFormat is the first format with Conclude.
+const ConcludeFormat = 7
 
 // Operations declares the operations of a coordinator.
 func Operations() program.Operations {
 	step := program.OperationType{Params: []program.Param{program.IntParam("hold"), program.UintParam("incarnation"), program.BytesParam("record")}}
 	return program.Operations{
 		opBegin: step, opHold: step, opCommit: step, opAbort: step, opExpire: step, opAdopt: step,
-		opFinish: {Params: []program.Param{program.BytesParam("attempts")}},
+		opFinish:   {Params: []program.Param{program.BytesParam("attempts")}},
+		OpConclude: {Params: participant.Operations()[participant.OpPrepare].Params, Since: ConcludeFormat},
 	}
 }
 
@@ -33,6 +41,8 @@ const (
 	CodeReused = "id_reused"
 	// CodeFull: too many records are open.
 	CodeFull = "too_many_open"
+	// CodeTooLarge: the result of the own part doesn't fit into the record.
+	CodeTooLarge = "record_too_large"
 	// CodeStale: the sender's knowledge of the record, the time or the incarnation is out of date.
 	CodeStale = "stale"
 )
@@ -57,6 +67,11 @@ func Commit(r *Record, incarnation uint64) program.Typed {
 // Abort decides against an attempt, and discards the group's own parts. Without r.Failure, the
 // attempt must be preparing or unknown. It is then forgotten and can never begin.
 func Abort(r *Record, incarnation uint64) program.Typed { return request(opAbort, r, incarnation, 0) }
+
+// Fence makes sure that no attempt begins that has started at or before a revision.
+func Fence(revision, incarnation uint64) program.Typed {
+	return Abort(&Record{ID: entry.ID{Key: "fence"}, Revision: revision}, incarnation) // no attempt has the empty name
+}
 
 // Expire aborts an attempt if its deadline has passed.
 func Expire(r *Record, incarnation uint64) program.Typed {

@@ -26,6 +26,7 @@ type attempt struct {
 	results  [][]byte            // by part; nil: not prepared
 	touched  []coordinator.Group // may have prepared parts
 	reserved bool                // the begin may have succeeded
+	own      int                 // the part that may run within the decision, or -1
 }
 
 // try makes one attempt.
@@ -40,10 +41,15 @@ func (rq *request) try(ctx context.Context) (*coordinator.Record, error) {
 		}
 		return nil, err
 	}
-	if err = a.prepare(ctx); err == nil && a.record.Size() > coordinator.MaxRecordBytes {
+	switch err = a.prepare(ctx); {
+	case errors.Is(err, errUnconcluded):
+		return nil, order.ErrOutcomeUnknown
+	case err != nil:
+	case a.record.Status.Decided():
+		return a.complete(ctx, a.record)
+	case a.record.Size() > coordinator.MaxRecordBytes:
 		err = fmt.Errorf("the parts and their results have more than %d bytes together: %w", coordinator.MaxRecordBytes, order.ErrTooLarge)
-	}
-	if err == nil {
+	default:
 		return a.decide(ctx)
 	}
 	a.abandon(ctx)
@@ -70,12 +76,16 @@ func (rq *request) newAttempt(ctx context.Context) (*attempt, error) {
 			return nil, &PartError{i, p.Group, err}
 		}
 	}
-	return &attempt{request: rq, record: r, note: r.Encode(), results: make([][]byte, len(r.Parts))}, nil
+	return &attempt{request: rq, record: r, note: r.Encode(), results: make([][]byte, len(r.Parts)), own: rq.ownPart(pos)}, nil
 }
 
-// begin reserves the id.
+// begin reserves the id. It sends the record as it was at first, because parts may have results by now.
 func (a *attempt) begin(ctx context.Context) error {
-	o, err := a.groups.Operate(ctx, a.home, coordinator.Begin(a.record))
+	first, err := coordinator.Decode(a.note)
+	if err != nil {
+		return err
+	}
+	o, err := a.groups.Operate(ctx, a.home, coordinator.Begin(first))
 	a.reserved = o.Committed || errors.Is(err, order.ErrOutcomeUnknown)
 	a.revision = max(a.revision, o.Revision)
 	if err != nil || o.Committed {
@@ -106,7 +116,7 @@ func (a *attempt) decide(ctx context.Context) (*coordinator.Record, error) {
 	var op program.Typed
 	switch {
 	case r.Failure != nil:
-		a.dropResults()
+		r.DropResults()
 		r.Status, op = coordinator.Aborted, coordinator.Abort(r, r.Incarnation)
 	case a.tx.Hold > 0:
 		r.Status, op = coordinator.Prepared, coordinator.Hold(r, a.tx.Hold.Milliseconds())
@@ -132,12 +142,6 @@ func (a *attempt) decide(ctx context.Context) (*coordinator.Record, error) {
 	return a.complete(ctx, r)
 }
 
-func (a *attempt) dropResults() {
-	for i := range a.record.Parts {
-		a.record.Parts[i].Document, a.record.Parts[i].Result = nil, nil
-	}
-}
-
 // abandon frees the id and the rows of an attempt that has certainly recorded no decision. If that
 // fails, the primaries do it later.
 func (a *attempt) abandon(ctx context.Context) {
@@ -145,7 +149,7 @@ func (a *attempt) abandon(ctx context.Context) {
 	defer cancel()
 	r := a.record
 	r.Status, r.Failure = coordinator.Aborted, nil
-	a.dropResults()
+	r.DropResults()
 	if a.reserved {
 		a.touch(a.home)
 	}

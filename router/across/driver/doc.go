@@ -6,6 +6,9 @@
 //	Run ─► begin and prepares ─► decision ─► decides ─► answer
 //	       (attempt.go)                      (deliver.go) └─► Flush ─► finish
 //
+// If it can, an attempt leaves out the begin, and its decision runs the coordinating group's part
+// (conclude.go).
+//
 // Whoever finds an attempt that has stopped can continue it (resolve.go): a repeated request, the
 // coordinating group's primary (Push), or the primary of a group with a prepared part (Resolve).
 //

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"time"
 
@@ -29,6 +30,11 @@ type Transaction struct {
 	Who         access.Who
 	Hold        time.Duration // 0: commit at once
 	Parts       []Part
+}
+
+// needs reports whether any part uses the result of part i.
+func (tx *Transaction) needs(i int) bool {
+	return slices.ContainsFunc(tx.Parts, func(p Part) bool { return slices.Contains(p.Needs, i) })
 }
 
 // Part is one part of a Transaction.

@@ -33,6 +33,7 @@ type Groups interface {
 // Position says how far a group has come.
 type Position struct {
 	Revision, Incarnation uint64
+	Format                uint32 // 0 from released nodes
 	// NowMillis estimates the timestamp of its next entry.
 	NowMillis int64
 }
@@ -44,6 +45,17 @@ type Prepare struct {
 	Document []byte
 	Barrier  bool
 	Needed   bool // a later part computes with the result: see PointDoubles
+	// Concludes runs the part within the decision. Only a group with coordinator.ConcludeFormat can.
+	Concludes bool `json:",omitzero"`
+}
+
+// Operation returns the request in the form for the log.
+func (p *Prepare) Operation(typed program.Typed) program.Typed {
+	request := p.Prepare
+	if request.Token, request.Program = p.Who.Token, typed; p.Concludes {
+		return coordinator.Conclude(request)
+	}
+	return request.Operation()
 }
 
 // Inspection is what a group knows about an attempt.

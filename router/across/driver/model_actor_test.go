@@ -156,13 +156,11 @@ func (x *execution) Position(context.Context, coordinator.Group) (driver.Positio
 }
 
 func (g *groupState) position(period int) driver.Position {
-	return driver.Position{Revision: g.view.Position().Revision, NowMillis: millisAt(period)}
+	return driver.Position{Revision: g.view.Position().Revision, Format: g.view.Position().Format, NowMillis: millisAt(period)}
 }
 
 func (x *execution) Prepare(_ context.Context, g coordinator.Group, p *driver.Prepare) (outcome.Reply, error) {
-	request := p.Prepare
-	request.Program = x.model.typed(p.Document)
-	a := x.order(g.Name, request.Operation(), "")
+	a := x.order(g.Name, p.Operation(x.model.typed(p.Document)), "")
 	if x.model.slow {
 		select {
 		case <-x.begun:

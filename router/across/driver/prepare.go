@@ -26,26 +26,37 @@ const (
 // call is one prepare with its answer.
 type call struct {
 	Prepare
-	reply outcome.Reply
-	err   error
+	reply    outcome.Reply
+	err      error
+	answered bool
+	// overdue marks an own part that was ready in an earlier round than the calls after it.
+	overdue bool
 }
 
-// prepare begins the attempt and prepares parts, until all are prepared or one has aborted.
+// prepare begins the attempt and prepares parts, until all are prepared or one has aborted. If the
+// attempt concludes instead, the record is decided.
 //
 // At first, everything that can be sent is sent at once. After a conflict, parts go one by one in
 // the order of their groups' names. Waiting in that order can't deadlock. An attempt that would
 // wait out of order gives up after a few tries.
-func (a *attempt) prepare(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, prepareWait)
+func (a *attempt) prepare(whole context.Context) (err error) {
+	ctx, cancel := context.WithTimeout(whole, prepareWait)
 	defer cancel()
+	begin := func() error { return a.begin(ctx) }
 	var calls []call
-	if a.attempts == 0 {
+	switch {
+	case a.own >= 0:
+		late := newLateBegin(begin)
+		if calls, err = a.shorten(whole, ctx, late); calls == nil {
+			return err
+		}
+		begin = late.now
+	case a.attempts == 0:
 		calls = a.next(false)
 	}
-	var err error
 	together(len(calls)+1, func(i int) {
 		if i == len(calls) {
-			err = a.begin(ctx)
+			err = begin()
 		} else {
 			a.send(ctx, &calls[i])
 		}
@@ -119,7 +130,7 @@ func (a *attempt) next(ordered bool) []call {
 	for n, i := range ready {
 		c := &calls[n]
 		c.Attempt, c.Index, c.ID, c.Note, c.Who = a.record.Attempt, i, a.tx.ID, a.note, a.tx.Who
-		c.Needed = slices.ContainsFunc(parts, func(p Part) bool { return slices.Contains(p.Needs, i) })
+		c.Needed = a.tx.needs(i)
 		c.Waits = ordered && a.lastGroup() <= parts[i].Group
 		if c.Barrier = parts[i].Barrier; !c.Barrier {
 			c.Document, c.err = parts[i].Document(a.results)
@@ -128,14 +139,27 @@ func (a *attempt) next(ordered bool) []call {
 	return calls
 }
 
+// send sends a call, unless it has its answer.
 func (a *attempt) send(ctx context.Context, c *call) {
-	if c.err == nil {
+	if c.err == nil && !c.answered {
 		c.reply, c.err = a.groups.Prepare(ctx, a.record.Parts[c.Index].Group, &c.Prepare)
+		c.answered = true
 	}
 }
 
 // collect notes the answers to calls. It returns whether one met a mark, and the first error.
 func (a *attempt) collect(calls []call) (held bool, err error) {
+	if len(calls) > 0 && calls[0].overdue {
+		calls[0].overdue = false
+		held, err = a.collect(calls[:1])
+		// After its abort, the others would not have been sent, so their errors don't count.
+		aborted := a.record.Failure != nil
+		laterHeld, later := a.collect(calls[1:])
+		if aborted {
+			later = nil
+		}
+		return held || laterHeld, cmp.Or(err, later)
+	}
 	for i := range calls {
 		c := &calls[i]
 		p, o := &a.record.Parts[c.Index], &c.reply.Outcome

@@ -50,7 +50,7 @@ func (gs *Groups) serve(ctx context.Context, c *replica.Replica, q *question) (a
 
 func (gs *Groups) positionOf(c *replica.Replica) driver.Position {
 	pos := c.State.Position()
-	return driver.Position{Revision: pos.Revision, Incarnation: pos.Incarnation, NowMillis: gs.Self.Clock.Now().UnixMilli()}
+	return driver.Position{Revision: pos.Revision, Incarnation: pos.Incarnation, Format: pos.Format, NowMillis: gs.Self.Clock.Now().UnixMilli()}
 }
 
 func catchUp(ctx context.Context, c *replica.Replica) error {
@@ -137,6 +137,8 @@ func (gs *Groups) fill(r *order.Request, c *replica.Replica, compiled *program.C
 	case q.Prepare == nil:
 		op = *q.Operate
 		r.Linger = lingers[string(op.Source)]
+	case q.Prepare.Concludes && c.State.Position().Format < coordinator.ConcludeFormat: // a recovery has lost the raise
+		return &api.Problem{Code: "unavailable", Group: c.Group, Detail: "the group has gone back to an earlier format: try again"}
 	default:
 		if op, err = gs.checkPart(c, compiled, q.Prepare); err != nil {
 			return err
@@ -150,11 +152,8 @@ func (gs *Groups) fill(r *order.Request, c *replica.Replica, compiled *program.C
 
 // checkPart checks a part like any transaction, and returns the operation that prepares it.
 func (gs *Groups) checkPart(c *replica.Replica, compiled *program.Compiled, p *driver.Prepare) (program.Typed, error) {
-	prepare := p.Prepare
-	prepare.Token = p.Who.Token
 	if p.Barrier {
-		prepare.Program = participant.Barrier()
-		return prepare.Operation(), nil
+		return p.Operation(participant.Barrier()), nil
 	}
 	typed, refusal := program.ParseTransaction(p.Document, compiled)
 	if refusal == nil {
@@ -168,6 +167,5 @@ func (gs *Groups) checkPart(c *replica.Replica, compiled *program.Compiled, p *d
 			return typed, closed
 		}
 	}
-	prepare.Program = typed
-	return prepare.Operation(), nil
+	return p.Operation(typed), nil
 }

@@ -9,6 +9,7 @@ import (
 	"lockstep/engine/across/coordinator"
 	"lockstep/engine/across/participant"
 	"lockstep/router/node/remote"
+	"lockstep/router/node/replica"
 )
 
 const (
@@ -84,6 +85,11 @@ func (rp *Repairer) manifests(ctx context.Context, group string, in inquiry) (p 
 	if err != nil {
 		return p, err
 	}
+	if in.After == "" && group != in.Group.Name { // its new incarnation stops the recovered group's own attempts
+		if err := fence(ctx, c); err != nil {
+			return p, err
+		}
+	}
 	v, err := freshView(ctx, c)
 	if err != nil {
 		return p, err
@@ -104,6 +110,20 @@ func (rp *Repairer) manifests(ctx context.Context, group string, in inquiry) (p 
 	}
 	err = p.fill(ctx, in, v.Receipts)
 	return p, err
+}
+
+// fence stops the attempts that have no record yet. One of them could conclude with a lost part
+// after the search, and the group that has lost it would never ask.
+func fence(ctx context.Context, c *replica.Replica) error {
+	if err := c.CatchUp(ctx); err != nil {
+		return err
+	}
+	at := c.State.Position()
+	if at.Format < coordinator.ConcludeFormat || c.State.Compiled() == nil {
+		return nil
+	}
+	_, err := c.Operate(ctx, coordinator.Fence(at.Revision, at.Incarnation))
+	return err
 }
 
 // fill adds manifests from a group's receipts until the page is full.
