@@ -40,7 +40,21 @@ func InDoubt(self *process.Process, c *replica.Replica) api.Doubts {
 	return s.Last()
 }
 
+// mayHaveDoubts spares a busy group the view, which forces a commit and passes over many deleted records.
+func mayHaveDoubts(c *replica.Replica, now time.Time) bool {
+	records, prepared := c.State.Unfinished()
+	return slices.ContainsFunc(records, func(r *coordinator.Record) bool { return r.Status == coordinator.Prepared }) ||
+		slices.ContainsFunc(prepared, func(p *participant.Prepared) bool { return isOld(p, now) })
+}
+
+func isOld(p *participant.Prepared, now time.Time) bool {
+	return now.Sub(time.UnixMilli(p.SinceMillis)).Abs() >= minAge
+}
+
 func readDoubts(c *replica.Replica, now time.Time) (found api.Doubts, err error) {
+	if !mayHaveDoubts(c, now) {
+		return found, nil
+	}
 	v, err := c.State.View()
 	if err != nil {
 		return found, err
@@ -51,8 +65,7 @@ func readDoubts(c *replica.Replica, now time.Time) (found api.Doubts, err error)
 		return found, err
 	}
 	for _, p := range slices.SortedFunc(slices.Values(prepared), func(a, b *participant.Prepared) int { return cmp.Compare(a.Revision, b.Revision) }) {
-		since := time.UnixMilli(p.SinceMillis).UTC()
-		if now.Sub(since).Abs() < minAge {
+		if !isOld(p, now) {
 			continue
 		}
 		if len(found.InDoubt) == maxListed {
@@ -63,7 +76,7 @@ func readDoubts(c *replica.Replica, now time.Time) (found api.Doubts, err error)
 		if err != nil {
 			return found, err
 		}
-		d := api.InDoubt{ID: p.ID.Key, Owner: p.ID.Caller, Coordinator: note.Coordinator.Name, Group: c.Group, Status: coordinator.Prepared.String(), Since: since}
+		d := api.InDoubt{ID: p.ID.Key, Owner: p.ID.Caller, Coordinator: note.Coordinator.Name, Group: c.Group, Status: coordinator.Prepared.String(), Since: time.UnixMilli(p.SinceMillis).UTC()}
 		if d.Tables, d.Rows = v.Marked(p); len(d.Rows) > maxRows {
 			d.Rows = append(d.Rows[:maxRows:maxRows], fmt.Sprintf("%d more", len(d.Rows)-maxRows))
 		}
