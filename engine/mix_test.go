@@ -16,7 +16,6 @@ import (
 	"lockstep/engine"
 	"lockstep/engine/feed"
 	"lockstep/engine/file"
-	"lockstep/engine/outcome"
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
 	"lockstep/engine/timer"
@@ -143,23 +142,6 @@ func (m *mix) id() int {
 }
 
 func oneOf[T any](r *rand.Rand, all ...T) T { return all[r.IntN(len(all))] }
-
-// sendAnyhow sends a document directly, within a decision, as a part that commits at once, or as one that is held.
-func (m *mix) sendAnyhow(by, format string, args ...any) outcome.Reply {
-	way, document := m.rng.IntN(4), fmt.Sprintf(format, args...)
-	if way == 1 && m.machine.Position().Format >= engine.FormatGuards {
-		return m.conclude(by, document)
-	} else if way < 2 {
-		return m.send(by, document)
-	}
-	attempt, v := m.hold(by, document)
-	if v.Outcome.Committed && way == 2 {
-		m.decide(attempt, true)
-	} else if v.Outcome.Committed {
-		m.holds = append(m.holds, attempt)
-	}
-	return v
-}
 
 func (m *mix) applyRole() {
 	m.grant("ann", `
