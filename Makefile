@@ -36,6 +36,10 @@ clients: build client-packages
 	npm --prefix router/client/typescript test
 	router/client/python/check lint test
 	go test -count=1 -tags clients -timeout 15m ./router/client/conformance
+	$(LOAD_CHECK) 'node router/client/typescript/bench/load.mjs'
+	PYTHONPATH=router/client/python/src $(LOAD_CHECK) 'python3 router/client/python/bench/load.py'
+
+LOAD_CHECK := bin/bench throughput --no-yardstick --connections 8 --accounts 100 --warmup 500ms --duration 1s --program
 
 NODE_PROJECTS := typescript typescript/test/runtimes conformance/testdata/generators
 client-packages: $(NODE_PROJECTS:%=router/client/%/node_modules/.package-lock.json)
@@ -187,7 +191,7 @@ bench-ratios: build
 	@.ci/bench-ratios
 
 # Measure the Go, TypeScript and Python clients relative to bench's own connections on commit BASE
-# (default: the last release). COUNT turns of DURATION each take about three minutes.
+# (default: the last release). COUNT turns of WARMUP and DURATION take about five minutes.
 bench-clients: build router/client/typescript/node_modules/.package-lock.json
 	npm --silent --prefix router/client/typescript run build
 	@base="$${BASE:-$(lastword $(RELEASES))}"; old=bin/earlier/$$(git rev-parse -q --verify "$$base^{commit}" || echo "$$base") && \

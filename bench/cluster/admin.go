@@ -191,3 +191,21 @@ func (c *Cluster) Drain(ctx context.Context, node, verb string) error {
 	}
 	return nil
 }
+
+// Served returns how many requests of a route these nodes have answered with success since they started.
+func (c *Cluster) Served(ctx context.Context, route string, servers ...string) (sum int64, err error) {
+	series := fmt.Sprintf(`lockstep_http_requests_total{route=%q,status="2xx"}`, route)
+	for _, server := range servers {
+		text, err := c.RequestTo(ctx, server, http.MethodGet, "/metrics", nil)
+		if err != nil {
+			return 0, err
+		}
+		var count float64
+		_, rest, _ := strings.Cut(string(text), series)
+		if _, err := fmt.Sscan(rest, &count); err != nil {
+			return 0, fmt.Errorf("reading the metric %s of %s: %w", series, server, err)
+		}
+		sum += int64(count)
+	}
+	return sum, nil
+}

@@ -22,7 +22,7 @@ import (
 // Config configures a run in which Lockstep and its peers do the same work.
 type Config struct {
 	Cluster     cluster.Config // of Lockstep
-	Connections int            // to each database, with one operation at a time
+	Connections int            // operations in flight at each database
 	Accounts    int
 	Warmup      time.Duration // time before each measurement
 	Duration    time.Duration // time of each measurement
@@ -33,7 +33,7 @@ type Config struct {
 	// Pipelined adds a row in which each system uses its best client and pipelines, with as many
 	// transfers in flight as there are Connections.
 	Pipelined bool
-	// Contended adds a row with so few accounts; 0: none.
+	// Contended is the number of accounts in a row with contention; 0: none.
 	Contended int
 
 	// Peers start the databases in the order of the table. They run beside Lockstep.
@@ -110,7 +110,7 @@ type Line struct {
 }
 
 // Run starts Lockstep and its peers, measures them in turn, and checks each. An error of
-// type *check.Error comes with the result.
+// type *check.Error comes with the result. Any other error in a later row comes with the finished rows.
 func Run(ctx context.Context, cfg Config) (*Result, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
@@ -120,11 +120,10 @@ func Run(ctx context.Context, cfg Config) (*Result, error) {
 	if err != nil {
 		return r, err
 	}
-	if err = r.addRows(ctx, cfg); err != nil && r.Checks.OK() {
-		return nil, err
-	}
-	if err != nil {
+	if err = r.addRows(ctx, cfg); !r.Checks.OK() {
 		r.Yardstick, r.Peers, r.Pipelined, r.Brokers = nil, nil, nil, nil
+	} else if err != nil {
+		r.Notes = append(r.Notes, "an error ended the run before its last row")
 	}
 	return r, err
 }

@@ -6,7 +6,9 @@ import (
 	"os"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"lockstep/bench/await"
@@ -131,26 +133,29 @@ func TestSlowAComparisonNamesTheWinner(t *testing.T) {
 	}
 }
 
-// slowTill takes a millisecond for each round trip, and serves one at a time. So its longest pipeline is
-// the fastest.
+// slowTill answers pipelines of 4 soonest.
 type slowTill struct {
 	till
-	line sync.Mutex
+	pipelines atomic.Int64
+	stalls    atomic.Int64 // pipelines of 4 that are still to stall
 }
 
 func (p *slowTill) Connect(context.Context) (Teller, error) {
-	return slowTeller{tillTeller{&p.till}, &p.line}, nil
+	return slowTeller{tillTeller{&p.till}, p}, nil
 }
 
 type slowTeller struct {
 	tillTeller
-	line *sync.Mutex
+	peer *slowTill
 }
 
 func (t slowTeller) Pipeline(ctx context.Context, all []load.Transfer) (done []bool, err error) {
-	t.line.Lock()
-	defer t.line.Unlock()
-	await.Sleep(ctx, time.Millisecond)
+	t.peer.pipelines.Add(1)
+	took := time.Duration(1+max(len(all)-4, 4-len(all))) * time.Millisecond
+	if len(all) == 4 && t.peer.stalls.Add(-1) >= 0 {
+		took = time.Second
+	}
+	await.Sleep(ctx, took)
 	for _, x := range all {
 		one, _ := t.Transfer(ctx, x) // it has no errors
 		done = append(done, one)
@@ -189,6 +194,11 @@ func TestSlowAComparisonHasRowsWithPipelinesAndContention(t *testing.T) {
 		if own, other := result.Pipelined[0], result.Pipelined[1]; !strings.Contains(own.Work, "Go client") || !strings.Contains(other.Work, "fastest with ") || other.Ratio <= 0 {
 			t.Errorf("got the pipelined lines %+v, %+v", own, other)
 		}
+		for i, p := range tills {
+			if n := p.pipelines.Load(); (n > 0) != (i == 1) {
+				t.Errorf("row %d had %d pipelines", i+1, n)
+			}
+		}
 		page, err := report.Page(result.Reports(t.Context())...)
 		for _, want := range []string{"throughput, pipelined", "throughput, 10 accounts", "with 3 transfers in flight"} {
 			if err != nil || !strings.Contains(string(page), want) {
@@ -198,15 +208,58 @@ func TestSlowAComparisonHasRowsWithPipelinesAndContention(t *testing.T) {
 	}
 }
 
-func TestTheFastestPipelineIsChosen(t *testing.T) {
-	s := &competitor{peer: &slowTill{}}
-	cfg := &Config{Connections: 12, Accounts: 100, Duration: 100 * time.Millisecond, Progress: func(string) {}, pipelining: true}
-	if err := s.prepare(t.Context(), cfg); err != nil {
+func TestSlowAnErrorInALaterRowKeepsTheFinishedOnes(t *testing.T) {
+	broken, starts := errors.New("it does not start"), 0
+	start := func(context.Context) (Peer, error) {
+		if starts++; starts > 1 {
+			return nil, broken
+		}
+		return &till{}, nil
+	}
+	result, err := Run(benchtest.Context(t), Config{
+		Cluster:     cluster.Config{Binary: benchtest.Program(t), Dir: benchtest.Folder(t), Group: "bench"},
+		Connections: 3, Accounts: 100, Duration: 100 * time.Millisecond, Repeat: 1, Contended: 10,
+		Peers: []func(context.Context) (Peer, error){start},
+	})
+	if !errors.Is(err, broken) || result == nil || len(result.Peers) == 0 || len(result.Notes) != 1 {
+		t.Errorf("got %+v: %v", result, err)
+	}
+}
+
+func TestSlowLockstepPipelinesWithBatches(t *testing.T) {
+	ctx := benchtest.Context(t)
+	cfg := &Config{
+		Cluster:     cluster.Config{Binary: benchtest.Program(t), Dir: benchtest.Folder(t), Group: "bench"},
+		Connections: 8, Accounts: 100, Duration: 500 * time.Millisecond, pipelining: true,
+	}
+	own, err := openOwn(ctx, cfg)
+	if err != nil {
 		t.Fatal(err)
 	}
-	if checks, err := s.check(t.Context()); err != nil || !checks.OK() || s.depth < 4 {
-		t.Errorf("chose pipelines of %d; got the checks %+v: %v", s.depth, checks, err)
+	s := &competitor{peer: own}
+	if err = s.prepare(ctx, cfg); err == nil {
+		err = s.turn(ctx, cfg)
 	}
+	batches, unread := own.cluster.Served(ctx, "batch", own.cluster.Servers()...)
+	if err := own.cluster.Finish(errors.Join(err, unread, s.close())); err != nil || batches == 0 {
+		t.Errorf("the nodes served %d batches: %v", batches, err)
+	}
+}
+
+// The fastest length wins, even if all three of its connections stall in one trial.
+func TestTheFastestPipelineIsChosen(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := &slowTill{}
+		p.stalls.Store(3)
+		s := &competitor{peer: p}
+		cfg := &Config{Connections: 12, Accounts: 100, Duration: 100 * time.Millisecond, Progress: func(string) {}, pipelining: true}
+		if err := s.prepare(t.Context(), cfg); err != nil {
+			t.Fatal(err)
+		}
+		if checks, err := s.check(t.Context()); err != nil || !checks.OK() || s.depth != 4 {
+			t.Errorf("chose pipelines of %d; got the checks %+v: %v", s.depth, checks, err)
+		}
+	})
 }
 
 func TestAComparisonHasAPage(t *testing.T) {

@@ -52,6 +52,7 @@ func (p *ownPeer) Open(ctx context.Context, _ int, _ int64) (err error) {
 	if p.pool.FollowPrimary(true); p.combines {
 		p.shared, err = p.pool.NewSharedClient(p.cluster)
 		p.pool.Share(0, p.shared)
+		p.pool.UseRandomIDs()
 	}
 	return err
 }

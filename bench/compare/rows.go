@@ -12,7 +12,7 @@ import (
 	"lockstep/bench/stats"
 )
 
-// depthTrial is how long each length of a pipeline is tried.
+// depthTrial is how long each length of a pipeline is tried, in two halves.
 const depthTrial = time.Second
 
 // addRows repeats the transfers in the other rows of the comparison. Each row starts all systems anew,
@@ -86,11 +86,19 @@ func (s *competitor) chooseDepth(ctx context.Context, cfg *Config) error {
 	if _, ok := s.tellers[0].(Pipeliner); !ok {
 		return nil
 	}
+	var depths []int
+	for depth := 1; depth < cfg.Connections; depth *= 2 {
+		depths = append(depths, depth)
+	}
+	depths = append(depths, cfg.Connections)
+	// Each length is tried on the way up and on the way down, so that one stall doesn't decide.
+	down := slices.Clone(depths)
+	slices.Reverse(down)
 	trial := *cfg
-	trial.Duration = min(cfg.Duration, depthTrial)
-	trial.Warmup = trial.Duration / 4
+	trial.Duration = min(cfg.Duration, depthTrial) / 2
+	trial.Warmup = max(cfg.Warmup, trial.Duration)
 	best, highest := 1, 0.0
-	for s.depth = 1; ; s.depth = min(2*s.depth, cfg.Connections) {
+	for _, s.depth = range append(depths, down...) {
 		cfg.Progress(fmt.Sprintf("trying pipelines of %d: %s", s.depth, s.peer.About().Name))
 		f, err := s.transferTurn(ctx, &trial)
 		if err != nil {
@@ -99,11 +107,10 @@ func (s *competitor) chooseDepth(ctx context.Context, cfg *Config) error {
 		if *f.PerSecond > highest {
 			best, highest = s.depth, *f.PerSecond
 		}
-		if s.depth == cfg.Connections {
-			s.depth = best
-			return nil
-		}
+		trial.Warmup = 0 // the first trial has warmed all connections
 	}
+	s.depth = best
+	return nil
 }
 
 // pipeline makes the next transfers of several of the journal's clients on the i-th connection.

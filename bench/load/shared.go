@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"time"
 
 	"lockstep/bench/cluster"
@@ -51,6 +52,14 @@ func (p *Pool) Share(first int, shared ...*client.Client) {
 	}
 }
 
+// UseRandomIDs gives transfers ids like those that a client makes, because ascending ids may be cheaper
+// to store. Other workloads keep theirs. The workers must not have run yet.
+func (p *Pool) UseRandomIDs() {
+	if t, ok := p.load.(*transfers); ok {
+		t.idSeed = rand.Uint64() | 1
+	}
+}
+
 // SharedCommits returns how many transactions committed through a shared client. The workers must have
 // ended.
 func (p *Pool) SharedCommits() (n int64) {
@@ -68,7 +77,13 @@ func (w *worker) attemptShared(ctx context.Context, p *waiting) error {
 	// The client may still read a document after its call has failed, so the buffer isn't reused.
 	doc := w.load.appendDocument(make([]byte, 0, len(w.body)), w.number, p.number)
 	w.body, w.x.id, w.x.sent = doc, w.load.appendID(w.x.id[:0], w.number, p.number), time.Now()
-	outcome, err := w.shared[w.node%len(w.shared)].Transact(ctx, w.servers.name, doc, "")
+	var id string
+	if t, ok := w.load.(*transfers); ok && t.idSeed != 0 { // a client sends its own id beside the document
+		id = string(w.x.id)
+		doc = doc[len(`{"id":""`)+len(id):]
+		doc[0] = '{' // was the comma after the id
+	}
+	outcome, err := w.shared[w.node%len(w.shared)].Transact(ctx, w.servers.name, doc, id)
 	var answer []byte
 	switch problem, _ := err.(*client.Problem); { // a problem inside another error is only that of the last attempt
 	case err == nil:

@@ -1,12 +1,41 @@
 package load
 
 import (
+	"encoding/json"
+	"io"
+	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 	"time"
 
 	"lockstep/router/client"
 )
+
+// An application leaves the id to its client, so a measurement must send the same kind in the same place.
+func TestRandomIDsAreSentBesideTheDocument(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		var doc map[string]any
+		id, err := r.Header.Get("Idempotency-Key"), json.NewDecoder(r.Body).Decode(&doc)
+		if err != nil || doc["id"] != nil || doc["procedure"] != "transfer" || len(id) != len(client.NewID()) {
+			t.Errorf("got the id %q and the document %v: %v", id, doc, err)
+		}
+		w.Header().Set("Content-Type", "application/json")
+		_, _ = io.WriteString(w, commitLine(id, 1)) // the client fails the test if this fails
+	}))
+	defer server.Close()
+	shared, err := client.New(client.Config{Servers: []string{server.URL}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer shared.Close()
+	p, _ := scripted(t, nil)
+	p.Share(0, shared)
+	p.UseRandomIDs()
+	if err := p.send(t, 1, 1); err != nil {
+		t.Fatal(err)
+	}
+}
 
 // If the shared client gives up, the worker calls it again with the same document. An abort is an outcome.
 func TestACallThatTheSharedClientGivesUpIsRepeated(t *testing.T) {

@@ -1,6 +1,8 @@
 package load
 
 import (
+	"encoding/base64"
+	"encoding/binary"
 	"strconv"
 	"strings"
 )
@@ -20,6 +22,7 @@ type transfers struct {
 	seed     uint64
 	accounts int
 	skew     *zipfian // distribution of the accounts; nil: uniform
+	idSeed   uint64   // makes the ids look like those of client.NewID; 0: they ascend
 }
 
 // newTransfers returns a workload with names that no other run has used.
@@ -50,7 +53,14 @@ func (t *transfers) draw(worker, number int) Transfer {
 
 // appendID appends the id of a transfer.
 func (t *transfers) appendID(dst []byte, worker, number int) []byte {
-	return appendNumbers(dst, t.run, worker, number)
+	if t.idSeed == 0 {
+		return appendNumbers(dst, t.run, worker, number)
+	}
+	var id [16]byte
+	x := hash(t.idSeed, worker, number) // differs for each transfer, because Mix is bijective
+	binary.BigEndian.PutUint64(id[:], x)
+	binary.BigEndian.PutUint64(id[8:], Mix(x^t.idSeed))
+	return base64.RawURLEncoding.AppendEncode(append(dst, "c-"...), id[:])
 }
 
 func appendNumbers(dst []byte, run string, worker, number int) []byte {
@@ -59,7 +69,7 @@ func appendNumbers(dst []byte, run string, worker, number int) []byte {
 	return strconv.AppendInt(dst, int64(number), 10)
 }
 
-// parseID is the inverse of appendID; ok is false if the id doesn't belong to this run.
+// parseID is the inverse of appendID for ascending ids; ok is false if the id doesn't belong to this run.
 func (t *transfers) parseID(id string) (worker, number int, ok bool) {
 	rest, ok := strings.CutPrefix(id, t.run+"-")
 	if !ok {

@@ -277,14 +277,14 @@ func (t *rqliteTeller) Transfer(ctx context.Context, x load.Transfer) (bool, err
 }
 
 // Pipeline sends one statement for each transfer. Without a transaction around them, each succeeds or
-// fails alone.
+// fails alone. Long pipelines leave few clients, so all use the first node, which leads until it is killed.
 func (t *rqliteTeller) Pipeline(ctx context.Context, all []load.Transfer) ([]bool, error) {
 	const update = "UPDATE accounts SET balance = balance + CASE id WHEN ? THEN ? ELSE ? END WHERE id IN (?, ?)"
 	var statements [][]any
 	for _, x := range all {
 		statements = append(statements, []any{update, x.From, -x.Amount, x.Amount, x.From, x.To})
 	}
-	results, err := t.peer.statements(ctx, t.peer.nodes[t.node], "/db/execute", statements)
+	results, err := t.peer.statements(ctx, t.peer.nodes[0], "/db/execute", statements)
 	if err != nil {
 		return nil, err
 	}

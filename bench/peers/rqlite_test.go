@@ -11,7 +11,8 @@ import (
 	"lockstep/bench/load"
 )
 
-// The statements of a pipeline have no common transaction, so an overdraft undoes only its own.
+// The statements of a pipeline have no common transaction, so an overdraft undoes only its own. They go
+// to the leader.
 func TestRqlitePipeline(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.String() != "/db/execute" {
@@ -20,7 +21,10 @@ func TestRqlitePipeline(t *testing.T) {
 		_, _ = io.WriteString(w, `{"results":[{"error":"CHECK constraint failed: balance >= 0"},{"rows_affected":2}]}`) // the client fails the test if this fails
 	}))
 	defer server.Close()
-	teller := &rqliteTeller{&rqlitePeer{client: server.Client(), nodes: []string{strings.TrimPrefix(server.URL, "http://")}}, 0}
+	follower := httptest.NewServer(http.NotFoundHandler())
+	defer follower.Close()
+	nodes := []string{server.Listener.Addr().String(), follower.Listener.Addr().String()}
+	teller := &rqliteTeller{&rqlitePeer{client: server.Client(), nodes: nodes}, 1}
 	if done, err := teller.Pipeline(t.Context(), make([]load.Transfer, 2)); err != nil || done[0] || !done[1] {
 		t.Errorf("done %v, %v", done, err)
 	}

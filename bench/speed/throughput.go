@@ -230,6 +230,7 @@ func (cfg *ThroughputConfig) direct(ctx context.Context, f *workloadRun) (err er
 		g.Pool.FollowPrimary(!cfg.Spread)
 		if f.shared != nil {
 			g.Pool.Share(0, f.shared)
+			g.Pool.UseRandomIDs()
 		}
 		if cfg.AtPrimary {
 			primary, err := f.cluster.PrimaryServer(ctx, g.Name)

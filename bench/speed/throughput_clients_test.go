@@ -1,6 +1,9 @@
 package speed
 
 import (
+	"context"
+	"errors"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -16,30 +19,71 @@ func briefly(t *testing.T) ThroughputConfig {
 	}
 }
 
+// opened completes cfg, and starts its cluster.
+func opened(t *testing.T, cfg *ThroughputConfig) (context.Context, *cluster.Cluster) {
+	t.Helper()
+	ctx, bare := benchtest.Context(t), cfg.Cluster
+	if err := cfg.complete(); err != nil {
+		t.Fatal(err)
+	}
+	c, err := cluster.Open(ctx, bare)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if err := c.Close(t.Failed()); err != nil {
+			t.Error(err)
+		}
+	})
+	return ctx, c
+}
+
 func TestSlowCallersShareTheGoClient(t *testing.T) {
 	cfg := briefly(t)
 	cfg.Client, cfg.Workload, cfg.Groups = ClientGo, "groups", 2
-	result, err := RunThroughput(benchtest.Context(t), cfg)
+	ctx, c := opened(t, &cfg)
+	result, err := cfg.measure(ctx, c)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if result.Client != ClientGo || *result.PerSecond <= 0 || result.Yardstick != nil {
 		t.Errorf("got %+v", result)
 	}
+	if batches, err := c.Served(ctx, "batch", c.Servers()...); err != nil || batches == 0 {
+		t.Errorf("the nodes served %d batches: %v", batches, err)
+	}
 }
 
 func TestSlowBatchesGoToThePrimary(t *testing.T) {
 	cfg := briefly(t)
 	cfg.AtPrimary, cfg.Batch = true, 16
-	if _, err := RunThroughput(benchtest.Context(t), cfg); err != nil {
+	ctx, c := opened(t, &cfg)
+	f := &workloadRun{cluster: c} // only the measurement, because loading and checking use all nodes
+	defer f.Close()
+	if err := cfg.fill(ctx, f); err != nil {
 		t.Fatal(err)
+	}
+	primary, err := c.PrimaryServer(ctx, cfg.Cluster.Group)
+	if err := errors.Join(err, cfg.direct(ctx, f)); err != nil {
+		t.Fatal(err)
+	}
+	followers := slices.Delete(slices.Clone(c.Servers()), primary, primary+1)
+	before, err := c.Served(ctx, "transactions", followers...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := f.measure(ctx, 0, time.Now(), time.Now().Add(cfg.Duration)); err != nil {
+		t.Fatal(err)
+	}
+	if after, err := c.Served(ctx, "transactions", followers...); err != nil || after != before || f.Done() == 0 {
+		t.Errorf("the followers served %d requests during %d transfers: %v", after-before, f.Done(), err)
 	}
 }
 
 // A program's figures count only if the group has executed that many transfers.
 func TestSlowAProgramThatOnlyClaimsTransfersHasNoFigures(t *testing.T) {
 	cfg := briefly(t)
-	cfg.Program = []string{"sh", "-c", `echo '{"committed":5,"seconds":1}'`}
+	cfg.Program = []string{"sh", "-c", `echo '{"committed":5,"seconds":0.5}'`}
 	result, err := RunThroughput(benchtest.Context(t), cfg)
 	if err == nil || !strings.Contains(err.Error(), "counts 5 transfers, but the group has executed 0") || result.PerSecond != nil {
 		t.Errorf("got %+v: %v", result, err)
@@ -48,9 +92,11 @@ func TestSlowAProgramThatOnlyClaimsTransfersHasNoFigures(t *testing.T) {
 
 func TestWhatAProgramGetsAndPrints(t *testing.T) {
 	for script, want := range map[string]string{
-		`echo '{"committed":5,"seconds":1}'`: "",
-		`echo done`:                          `it printed "done\n": it must print one JSON object`,
-		`echo "$@" >&2; exit 3`:              "exit status 3: --servers a,b --group g --accounts 9 --prefix x-a --callers 4 --warmup 0.5 --duration 2",
+		`echo '{"committed":5,"seconds":2.1}'`: "",
+		`echo '{"committed":5,"seconds":1.7}'`: "it measured 1.7 seconds: that must be within 10% of --duration 2s",
+		`echo '{"committed":5,"seconds":2.3}'`: "it measured 2.3 seconds",
+		`echo done`:                            `it printed "done\n": it must print one JSON object`,
+		`echo "$@" >&2; exit 3`:                "exit status 3: --servers a,b --group g --accounts 9 --prefix x-a --callers 4 --warmup 0.5 --duration 2",
 	} {
 		cfg := ThroughputConfig{
 			Cluster: cluster.Config{Group: "g"}, Size: 9, Connections: 4, Warmup: 500 * time.Millisecond, Duration: 2 * time.Second,

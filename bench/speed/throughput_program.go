@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"math"
 	"os/exec"
 	"slices"
 	"strconv"
@@ -83,6 +84,7 @@ func (cfg *ThroughputConfig) runProgram(ctx context.Context, c *cluster.Cluster)
 	}
 	after.processes[len(after.processes)-1].seconds += told.totalCPU.Seconds() // it generates the load for bench
 	result.Processes, result.Notes = after.since(before)
+	result.Notes = append(result.Notes, "bench can't see a program's retries and errors")
 	result.Cost = after.costSince(before, float64(last-first))
 	return result, nil
 }
@@ -106,6 +108,8 @@ func (cfg *ThroughputConfig) callProgram(ctx context.Context, servers []string, 
 		return told, fmt.Errorf("%w: %.2000s", err, bytes.TrimSpace(complaints.Bytes()))
 	case json.Unmarshal(out, &told) != nil || told.Seconds <= 0:
 		return told, fmt.Errorf("it printed %.200q: it must print one JSON object with committed, aborted, seconds, p50_ms, p99_ms and cpu_seconds", out)
+	case math.Abs(told.Seconds/cfg.Duration.Seconds()-1) > 0.1:
+		return told, fmt.Errorf("it measured %.3g seconds: that must be within 10%% of --duration %v", told.Seconds, cfg.Duration)
 	}
 	told.totalCPU = cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
 	return told, nil

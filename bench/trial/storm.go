@@ -26,8 +26,9 @@ const (
 	stormNodes = 4
 	// stormCallers share a Go client that follows the primary. nodeCallers share the client of each node,
 	// so that batches also meet the faults of followers. Both are enough for calls to be combined.
-	stormCallers = 6
-	nodeCallers  = 3
+	stormCallers  = 6
+	nodeCallers   = 8
+	sharedCallers = stormCallers + stormNodes*nodeCallers
 	// compareTime limits one comparison of the copies.
 	compareTime = 20 * time.Second
 )
@@ -83,6 +84,7 @@ type Storm struct {
 	Missing    int64            `json:"packets_missing"`
 	Transfers  int64            `json:"transfers"`                   // acknowledged
 	Shared     int64            `json:"transfers_of_shared_clients"` // of these, commits through Go clients
+	Batches    int64            `json:"batches"`                     // that the nodes have served since they last started
 	Unknown    int64            `json:"unknown_outcomes"`
 	Resolved   int64            `json:"unknown_outcomes_resolved"`
 	Errors     map[string]int64 `json:"errors"`
@@ -177,7 +179,7 @@ func (cfg *StormConfig) drawn() (all []stormFault) {
 }
 
 func (cfg *StormConfig) run(ctx context.Context, c *cluster.Cluster, result *Storm) error {
-	t, err := newTrial(ctx, c, cfg.Connections+stormCallers+stormNodes*nodeCallers, cfg.Accounts, cfg.Seed, cfg.Progress)
+	t, err := newTrial(ctx, c, cfg.Connections+sharedCallers, cfg.Accounts, cfg.Seed, cfg.Progress)
 	if err != nil {
 		return err
 	}
@@ -217,13 +219,17 @@ func (cfg *StormConfig) run(ctx context.Context, c *cluster.Cluster, result *Sto
 		return err
 	}
 	err = t.during(ctx, func(ctx context.Context) error {
-		return await.Beside(ctx, s.counters.work, func(ctx context.Context) error {
+		err := await.Beside(ctx, s.counters.work, func(ctx context.Context) error {
 			return await.Beside(ctx, s.holders.work, func(ctx context.Context) error {
 				return await.Beside(ctx, across.work, func(ctx context.Context) error {
 					return await.Beside(ctx, features.work, func(ctx context.Context) error { return await.Beside(ctx, uploads.work, s.injectAndRecover) })
 				})
 			})
 		})
+		if err != nil {
+			return err
+		}
+		return s.awaitBatches(ctx)
 	})
 	stop()
 	s.sum()
@@ -271,6 +277,26 @@ func (s *storm) injectAndRecover(ctx context.Context) error {
 	}
 	s.result.Recovery = time.Since(calm).Seconds()
 	return nil
+}
+
+// awaitBatches fails if the shared clients don't combine their calls. The other clients must have
+// stopped, because they send batches too. The transfers must still run.
+func (s *storm) awaitBatches(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, cluster.Patience)
+	defer cancel()
+	first := int64(-1)
+	return await.Until(ctx, "the shared clients send batches", func(ctx context.Context) (err error) {
+		if s.result.Batches, err = s.cluster.Served(ctx, "batch", s.cluster.Servers()...); err != nil {
+			return err
+		}
+		if first < 0 {
+			first = s.result.Batches
+		}
+		if s.result.Batches == first {
+			return errors.New("the nodes get only single requests")
+		}
+		return nil
+	})
 }
 
 // sum fills in the counts.
@@ -346,7 +372,7 @@ func (s *storm) equalIn(ctx context.Context, group string) error {
 }
 
 func (c *StormConfig) record(of *record.Course) record.Run {
-	return record.New(of, &c.Cluster, c.Connections, c.Seed,
+	return record.New(of, &c.Cluster, c.Connections+sharedCallers, c.Seed,
 		"what it does", "transfers, while faults of all kinds come in waves", "data", record.Accounts(c.Accounts),
 		"new faults for", c.Time.String(), "a fault lasts at most", c.Longest.String())
 }

@@ -66,8 +66,8 @@ func TestSlowAStormLosesNothing(t *testing.T) {
 	if result.Waves != 6 || result.Faults["kill"] != 2 || len(result.Damage) != 3 || result.Unknown != result.Resolved {
 		t.Errorf("%d waves, faults %v, damage %v, %d of %d unknown outcomes resolved", result.Waves, result.Faults, result.Damage, result.Resolved, result.Unknown)
 	}
-	if result.Shared == 0 || result.Shared >= result.Transfers {
-		t.Errorf("%d of %d transfers went through the shared client", result.Shared, result.Transfers)
+	if result.Shared == 0 || result.Shared >= result.Transfers || result.Batches == 0 {
+		t.Errorf("%d of %d transfers went through the shared clients, in %d batches", result.Shared, result.Transfers, result.Batches)
 	}
 	left, err := os.ReadDir(dir)
 	if err != nil || len(left) != 0 {

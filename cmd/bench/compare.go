@@ -37,11 +37,11 @@ Lockstep's topics are compared with Redis Streams and NATS JetStream. Each turn 
 --messages in batches of 100, or fewer if --duration ends first. Then shared workers
 receive and acknowledge them.
 
-So far, each connection has one request at a time. Two more rows repeat the transfers on
-newly started systems. In "pipelined", each system uses its best client, with as many
-transfers in flight as --connections. Lockstep's callers share one Go client. For a peer,
-short trials find the fastest length of a pipeline. The last row has only --contended
-accounts, and again one request at a time.`,
+In the first row, each connection has one request at a time. Two more rows repeat the
+transfers on newly started systems. In "pipelined", each system uses its best client, with
+as many transfers in flight as --connections. Lockstep's callers share one Go client. For
+a peer, short trials find the fastest length of a pipeline. rqlite's pipelines go to its
+leader. The last row has only --contended accounts, and again one request at a time.`,
 		Example: `  bench compare
   bench compare --connections 64 --duration 10s --peers etcd -o json`,
 		Args: cobra.NoArgs,
@@ -77,7 +77,7 @@ accounts, and again one request at a time.`,
 	c.outFlag(cmd)
 	f := cmd.Flags()
 	f.StringSliceVar(&names, "peers", nil, "`NAMES` of the systems to compare with (default: all that are installed)")
-	f.IntVar(&cfg.Connections, "connections", 64, "connections per system, one operation at a time on each")
+	f.IntVar(&cfg.Connections, "connections", 64, "operations in flight per system; without pipelines, each has its own connection")
 	f.IntVar(&cfg.Accounts, "accounts", 10_000, "number of accounts")
 	f.BoolVar(&cfg.Pipelined, "pipelined", true, "add the row in which each system may pipeline; --pipelined=false leaves it out")
 	f.IntVar(&cfg.Contended, "contended", 10, "number of accounts in the row with contention; 0 leaves it out")

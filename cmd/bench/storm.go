@@ -27,7 +27,7 @@ completes too few operations fails. Other clients send transactions across three
 which must be atomic and serialisable, and must not stay in doubt. In a fourth group,
 clients use topics, timers, files and imports while schema changes convert its rows.
 
-The transfers come from --connections, and from 18 callers that share Go clients, which
+The transfers come from --connections, and from 38 callers that share Go clients, which
 combine their calls into batches. One client follows the primary, and each node has another.
 
 Faults: ` + strings.Join(trial.StormFaults(), ", ") + `.

@@ -7,9 +7,7 @@ The group needs the procedure `transfer` and the accounts. `bench` creates both.
 
 import argparse
 import asyncio
-import itertools
 import json
-import secrets
 import sys
 import time
 from dataclasses import dataclass, field
@@ -46,12 +44,11 @@ class Load:
     def __init__(self, group: lockstep.AsyncGroup, prefix: str, accounts: int) -> None:
         self._group = group
         self._accounts = [f"{prefix}{n}" for n in range(accounts)]
-        self._run = secrets.token_hex(4)
         self._tally = Tally()
         self._stopping = False
 
     async def measure(self, callers: int, warmup: float, duration: float) -> dict[str, float]:
-        running = asyncio.gather(*map(self._transfer, range(callers)))
+        running = asyncio.gather(*(self._transfer() for _ in range(callers)))
         await asyncio.wait([running], timeout=warmup)
         self._tally = Tally()
         await asyncio.wait([running], timeout=duration)
@@ -60,11 +57,9 @@ class Load:
         await running
         return report
 
-    async def _transfer(self, caller: int) -> None:
+    async def _transfer(self) -> None:
         accounts, count = self._accounts, len(self._accounts)
-        for number in itertools.count():
-            if self._stopping:
-                return
+        while not self._stopping:
             # randrange would take a tenth of the time that is measured.
             source, target = int(random() * count), int(random() * (count - 1))
             params = {
@@ -74,7 +69,7 @@ class Load:
             }
             began = time.perf_counter()
             try:
-                await self._group.call("transfer", params, id=f"{self._run}-{caller}-{number}")
+                await self._group.call("transfer", params)
             except lockstep.Aborted as error:
                 if error.code != "insufficient_funds":
                     raise
