@@ -41,6 +41,18 @@ def commit(exchange, headers=None, end=True):
         exchange.close_connection = False
 
 
+def watch_batches(core):
+    """Return a list that grows with each batch that a server accepts."""
+    accepted, post = [], core.batches._post
+
+    async def watched(*arguments):
+        await post(*arguments)
+        accepted.append(True)
+
+    core.batches._post = watched
+    return accepted
+
+
 class Rig:
     """A client with mock servers. Its calls can be held in the queue, to leave together."""
 
@@ -87,7 +99,7 @@ class Rig:
 
     def enqueue(self, id, params=None, **options):
         call, member = self.start(id, params, **options), f'"id":"{id}"'.encode()
-        eventually(lambda: call.done() or any(member in other.line for other in self.queued()))
+        eventually(lambda: call.done() or any(member in other.document for other in self.queued()))
         return call
 
     def release(self):
@@ -102,6 +114,19 @@ class Rig:
         calls = [self.enqueue(id) for id in ids]
         self.release()
         return calls
+
+    def time_out_in_a_batch(self, *ids, left=None):
+        """Return calls that have ended. On a busy machine, a short time can run out too early."""
+        for timeout in 0.5, 2, 8, 32:
+            self.seen.clear()
+            self.hold()
+            calls = [self.enqueue(id, timeout=timeout) for id in ids]
+            self.release()
+            futures.wait(calls, PATIENCE)
+            if left() if left else any(seen[2] == list(ids) for seen in self.seen):
+                return calls
+            self.core.batches._avoidance._avoided.clear()
+        raise AssertionError("the calls never left in a batch")
 
     def check_committed(self, calls, *requests):
         """Each request is a list of ids. A request with one id must not be a batch."""

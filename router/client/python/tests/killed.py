@@ -3,7 +3,8 @@
     python3 killed.py SERVERS GROUP PREFIX
 
 It calls the procedure `record` from many threads, from many tasks and through a stream. For each
-key, it prints `committed KEY`, `unknown KEY` or `not_applied KEY`.
+key, it prints `committed KEY`, `unknown KEY` or `not_applied KEY`. It fails if the threads
+or the tasks have sent no batch.
 """
 
 import asyncio
@@ -15,6 +16,8 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "src"))
+
+from batching import watch_batches
 
 import lockstep
 
@@ -60,12 +63,16 @@ async def call_async(client):
 
 def threads():
     with lockstep.Client(servers) as client, ThreadPoolExecutor(CALLERS) as callers:
+        batches = watch_batches(client._core)
         list(callers.map(call, [client] * CALLERS))
+    assert batches, "the threads have sent no batch"
 
 
 async def tasks():
     async with lockstep.AsyncClient(servers) as client:
+        batches = watch_batches(client._core)
         await asyncio.gather(*map(call_async, [client] * CALLERS))
+    assert batches, "the tasks have sent no batch"
 
 
 def stream():

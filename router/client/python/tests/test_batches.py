@@ -12,7 +12,7 @@ from pathlib import Path
 from unittest import mock
 
 import cluster
-from batching import STREAMED, Rig, commit, ids_of, is_batch, lines_of
+from batching import STREAMED, Rig, commit, ids_of, is_batch, lines_of, watch_batches
 from support import (
     COMMITTED,
     PATIENCE,
@@ -325,21 +325,12 @@ class Batches(Blocking, unittest.TestCase):
         self.assertLessEqual(rig.mocks[0].accepted, _batch.BUSY_REQUESTS + 1)
         self.assertEqual(rig.mocks[0].closed, 0)
 
-    def test_a_batch_that_nobody_waits_for_is_aborted(self):
-        rig = self.rig(lambda _, exchange: exchange.hang())
-        rig.hold()
-        calls = [rig.enqueue(id, timeout=1) for id in "ab"]
-        rig.release()
-        self.assertEqual([call.exception(PATIENCE).outcome for call in calls], ["unknown"] * 2)
-        eventually(lambda: rig.mocks[0].closed and not rig.core.batches._lanes)
-        self.assertFalse(rig.core.batches._avoidance.avoids(rig.core.routes[0]))
-
     def test_close_ends_an_answer_that_has_all_its_lines(self):
         rig = self.rig(lambda _, exchange: (commit(exchange, end=False), exchange.hang()))
         with mock.patch("lockstep._batch._END_PATIENCE", 2 * PATIENCE):
             rig.check_committed(rig.together("a", "b"), ["a", "b"])
             rig.client.close()
-        self.assertEqual((rig.core.batches._carried, rig.core.batches._lanes), (set(), {}))
+        self.assertEqual((rig.core.batches._carried, rig.core.batches._lanes), ({}, {}))
         eventually(lambda: rig.mocks[0].closed == rig.mocks[0].accepted)
 
     def test_queued_calls_continue_after_close(self):
@@ -425,10 +416,12 @@ class AsyncBatches(Async, Batches):
         async def scenario():
             async with lockstep.AsyncClient(cluster.servers(), compression="gzip") as client:
                 group, name = client.group("main"), f"batch-{time.time_ns()}"
+                batches = watch_batches(client._core)
                 await group.call("open", {"id": name, "balance": 0})
                 amounts = [1] * 200 + [-1000]
                 calls = (group.call("add", {"id": name, "amount": n}) for n in amounts)
                 results = await asyncio.gather(*calls, return_exceptions=True)
+                self.assertTrue(batches)
                 return results, client._core.batches._avoidance._avoided
 
         cluster.servers()
@@ -474,6 +467,11 @@ if os.fork() == 0:
     os._exit(0)
 assert os.wait()[1] == 0
 """
+
+    def test_no_property_has_a_lock_that_a_child_could_inherit(self):
+        # Before Python 3.12, all instances share the lock of a cached_property.
+        files = Path(lockstep.__file__).parent.glob("*.py")
+        self.assertEqual([f.name for f in files if "cached_property" in f.read_text()], [])
 
     def test_a_child_does_not_wait_for_the_calls_of_its_parent(self):
         held, seen = [], []

@@ -292,7 +292,7 @@ class Programs(unittest.TestCase):
         command = [sys.executable, cluster.HERE / "killed.py", ",".join(cluster.servers())]
         pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "text": True}
         with subprocess.Popen([*command, "main", prefix], **pipes) as program:
-            lines = [program.stdout.readline() for _ in range(30)]
+            lines = [program.stdout.readline() for _ in range(1000)]  # enough for batches
             program.stdin.close()
             lines += program.stdout
             self.assertEqual(program.wait(PATIENCE), 0)

@@ -6,7 +6,6 @@ import base64
 import ipaddress
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from functools import cached_property
 from urllib.parse import SplitResult, unquote, urlsplit
 
 
@@ -17,10 +16,10 @@ class Address:
     host: str
     port: int
     credentials: str | None = field(default=None, repr=False)  # of a proxy
+    url: str = field(init=False, repr=False)
 
-    @cached_property
-    def url(self) -> str:
-        return f"{self.scheme}://{self.authority}"
+    def __post_init__(self) -> None:
+        object.__setattr__(self, "url", f"{self.scheme}://{self.authority}")
 
     @property
     def host_and_port(self) -> str:

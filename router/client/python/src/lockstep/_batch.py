@@ -13,7 +13,7 @@ import enum
 import math
 import threading
 import time
-from collections.abc import Awaitable, Callable, Hashable, Mapping
+from collections.abc import Awaitable, Callable, Coroutine, Hashable, Mapping
 from dataclasses import dataclass
 from functools import partial
 from typing import Any, TypeVar
@@ -36,14 +36,14 @@ MAX_BYTES = 256 << 10
 # With so many requests in flight, a queue waits for one of them, but no longer than LINGER seconds.
 BUSY_REQUESTS = 4
 LINGER = 0.001
-# How many seconds the end of an answer may take after its last line.
+# How many seconds the end of an answer may take after its last line or its last deadline.
 _END_PATIENCE = 1.0
 # For how many seconds a server gets no batches after a failure.
 _FIRST_AVOIDANCE = 1.0
 _LONGEST_AVOIDANCE = 60.0
 
-Post = Callable[[Connection, str, Mapping[str, str], bytes], Awaitable[None]]
-"""Sends a batch with a group, headers and a body, and reads the head of a 2xx answer."""
+Post = Callable[[Connection, str, Mapping[str, str], bytes, float], Awaitable[None]]
+"""Sends a batch with a group, headers, body and deadline, and reads the head of a 2xx answer."""
 
 
 class Alone(enum.Enum):
@@ -59,22 +59,29 @@ Answer = tuple[dict[str, Any], Mapping[str, str]]
 
 @dataclass(eq=False, slots=True)
 class _Call:
-    line: bytes
+    form: LineForm
+    document: bytes
+    server_deadline: float
     deadline: float
     result: Slot[Answer | Broken | Alone]
     sent: bool = False
+
+    def line(self, now: float) -> bytes:
+        return self.form.line(self.document, max(self.server_deadline - now, 0.001))
 
 
 class _Lane:
     """The requests in flight that may share batches, and the calls that wait behind them."""
 
-    def __init__(self, key: Hashable, route: Route, group: str, form: LineForm) -> None:
-        self.key = key
+    def __init__(self, scope: Hashable, route: Route, group: str, form: LineForm) -> None:
+        self.key = scope, route, group, form.shared
+        self.scope = scope
         self.route = route
         self.group = group
         self.form = form
-        self.lock = threading.RLock()  # also guards the lane's batches; nobody waits within
-        self.requests = 0
+        self.lock = threading.RLock()  # also guards the lane's batches, and the start of their jobs
+        # No counter, so that the cleanup after a KeyboardInterrupt may repeat a step.
+        self.requests: set[object] = set()
         self.queue: _Batch | None = None
 
 
@@ -82,10 +89,9 @@ class _Batch:
     def __init__(self, lane: _Lane, first: _Call, runtime: Runtime) -> None:
         self.lane = lane
         self.first = first
-        self.scope = runtime.scope()
         self.waiting: dict[_Call, None] = {}  # an ordered set
         self.size = 0
-        self.may_leave: Slot[bool] = runtime.slot(self.scope)
+        self.may_leave: Slot[bool] = runtime.slot(lane.scope)
         self.cancel: Callable[[], object] | None = None  # of its job
         self.monitor = runtime.monitor()  # tells of the job's end
 
@@ -133,7 +139,8 @@ class Batches:
         self._avoidance = Avoidance(_FIRST_AVOIDANCE, _LONGEST_AVOIDANCE)
         self._form = LineForm({})  # of the last call, because headers rarely change
         self._lanes: dict[Hashable, _Lane] = {}  # only those in use
-        self._carried: set[_Batch] = set()
+        self._carried: dict[_Batch, Coroutine[Any, Any, None]] = {}  # with the work of their jobs
+        self._scopes: set[Hashable] = set()  # those that may have lanes
         self._closed = False
 
     async def attempt(
@@ -144,11 +151,12 @@ class Batches:
         document: bytes,
         timeout: float,
         deadline: float,
+        cutoff: float | None,
         alone: Callable[[], Awaitable[T]],
     ) -> Answer | Broken | Alone | T:
         """Send a transaction in a batch, or through `alone` if no other call joins it.
 
-        The server gets `timeout` seconds for it.
+        The server gets `timeout` seconds from now. A `cutoff` ends the wait before that.
         """
         form = self._form
         if form.headers != headers:
@@ -157,84 +165,111 @@ class Batches:
             return Alone.NOT_APPLIED
         scope = self._runtime.scope()
         key = scope, route, group, form.shared
-        # Threads may end up in two lanes with one key. That only makes batches smaller.
-        lane = self._lanes.get(key) or self._lanes.setdefault(key, _Lane(key, route, group, form))
-        with lane.lock:
-            if lane.requests or lane.queue:
-                call = _Call(form.line(document, timeout), deadline, self._runtime.slot(scope))
-                batch = self._join(lane, call)
-            else:
-                batch = None
-                lane.requests += 1
-        if batch:
-            try:
-                if batch.first is not call or await self._lead(batch):
-                    result = await call.result.get(deadline)
-                    if result is not None:
-                        return result
-                    batch.withdraw(call)  # from now on, `sent` doesn't change
-                    return _late(route, call)
-            except BaseException:
-                batch.withdraw(call)
-                raise
+        lane = self._lanes.get(key) or self._new_lane(scope, route, group, form)
+        batch = None
         try:
+            with lane.lock:
+                if lane.requests or lane.queue:
+                    slot, size = self._runtime.slot(scope), len(document) + form.overhead
+                    call = _Call(
+                        form, document, time.monotonic() + timeout, cutoff or deadline, slot
+                    )
+                    batch = self._queue_for(lane, call, size)
+                    lane.queue = batch  # only now, so that an interrupt finds `batch` below
+                    batch.waiting[call] = None
+                    batch.size += size
+                else:
+                    lane.requests.add(alone)
+            if batch and (batch.first is not call or await self._lead(batch, alone)):
+                return await call.result.get(call.deadline) or self._give_up(batch, call, cutoff)
             return await alone()
+        except BaseException:
+            if batch and not self._runtime.is_closed(scope):
+                batch.withdraw(call)
+                if batch.first is call:
+                    self._leave(batch, alone)
+            raise
         finally:
-            self._request_ended(lane)
+            if alone in lane.requests:
+                self._request_ended(lane, alone)
 
     async def close(self) -> None:
         """End the requests that no call waits for."""
         self._closed = True
+        self._drop_closed_scopes()
+        deadline = time.monotonic() + _END_PATIENCE
         for batch in list(self._carried):
-            if batch.scope == self._runtime.scope() and not batch.waiting:
+            if batch.lane.scope == self._runtime.scope() and not batch.waiting:
                 batch.abort_if_unwanted()
-                await batch.monitor.until(partial(self._has_ended, batch))
+                await batch.monitor.until(partial(self._has_ended, batch), deadline)
 
     def _has_ended(self, batch: _Batch) -> bool:
         return batch not in self._carried
 
-    def _join(self, lane: _Lane, call: _Call) -> _Batch:
-        batch = lane.queue
-        if batch and (len(batch.waiting) == MAX_LINES or batch.size + len(call.line) > MAX_BYTES):
+    def _new_lane(self, scope: Hashable, route: Route, group: str, form: LineForm) -> _Lane:
+        if self._scopes != {scope}:  # each lone call comes here, and most programs have one scope
+            self._drop_closed_scopes()
+            self._scopes.add(scope)
+        lane = _Lane(scope, route, group, form)
+        # Threads may end up in two lanes with one key. That only makes batches smaller.
+        return self._lanes.setdefault(lane.key, lane)
+
+    def _drop_closed_scopes(self) -> None:
+        """A program may close its event loop before a job has read the end of its answer."""
+        for batch, work in self._carried.copy().items():
+            if self._runtime.is_closed(batch.lane.scope):
+                self._carried.pop(batch, None)
+                self._runtime.drop(work)
+        for lane in list(self._lanes.values()):
+            if self._runtime.is_closed(lane.scope):
+                self._lanes.pop(lane.key, None)
+                lane.requests.clear()
+        self._scopes = {lane.scope for lane in list(self._lanes.values())}
+
+    def _queue_for(self, lane: _Lane, call: _Call, size: int) -> _Batch:
+        if batch := lane.queue:
+            if len(batch.waiting) < MAX_LINES and batch.size + size <= MAX_BYTES:
+                return batch
             batch.may_leave.put(True)
-            batch = None
-        if not batch:
-            batch = lane.queue = _Batch(lane, call, self._runtime)
-        batch.waiting[call] = None
-        batch.size += len(call.line)
-        return batch
+        return _Batch(lane, call, self._runtime)
 
-    async def _lead(self, batch: _Batch) -> bool:
+    def _give_up(self, batch: _Batch, call: _Call, cutoff: float | None) -> Broken:
+        with batch.lane.lock:
+            batch.withdraw(call)  # from now on, `sent` doesn't change
+            # A node answers each line before its deadline, but not always before a cutoff.
+            if call.sent and not cutoff and not batch.waiting:
+                self._avoidance.tried(batch.lane.route, worked=False)
+        return _late(batch.lane.route, call)
+
+    async def _lead(self, batch: _Batch, alone: object) -> bool:
         """Let the queue leave when it is time. Return false if its first call must go alone."""
-        try:
-            if batch.lane.requests < BUSY_REQUESTS:
-                await self._runtime.sleep(0)
-            else:
-                await batch.may_leave.get(min(time.monotonic() + self.linger, batch.first.deadline))
-        except BaseException:
-            batch.withdraw(batch.first)
-            self._leave(batch)
-            raise
-        return self._leave(batch)
+        if len(batch.lane.requests) < BUSY_REQUESTS:
+            await self._runtime.sleep(0)
+        else:
+            await batch.may_leave.get(min(time.monotonic() + self.linger, batch.first.deadline))
+        return self._leave(batch, alone)
 
-    def _leave(self, batch: _Batch) -> bool:
+    def _leave(self, batch: _Batch, alone: object) -> bool:
+        """May be called again, wherever it was interrupted."""
         lane, first = batch.lane, batch.first
         with lane.lock:
             if lane.queue is batch:
                 lane.queue = None
-            lane.requests += 1
-            if list(batch.waiting) == [first] and first.deadline > time.monotonic():
-                return False
-            if len(batch.waiting) < 2 or self._avoidance.avoids(lane.route):
-                self._job_ended(batch, None, None)
+            if batch in self._carried:
                 return True
-            self._carried.add(batch)
-            work = self._carry(batch)
+            if list(batch.waiting) == [first] and first.deadline > time.monotonic():
+                lane.requests.add(alone)
+                return False
             try:
-                batch.cancel = self._runtime.start(work, partial(self._job_ended, batch))
+                if len(batch.waiting) > 1 and not self._avoidance.avoids(lane.route):
+                    lane.requests.add(batch)
+                    work = self._carried[batch] = self._carry(batch)
+                    batch.cancel = self._runtime.start(work, partial(self._job_ended, batch))
             except RuntimeError:  # the system has no more threads
                 work.close()
-                self._job_ended(batch, None, None)
+            finally:
+                if not batch.cancel:  # a job that has begun all the same finds no call to send
+                    self._job_ended(batch, None, None)
         return True
 
     def _job_ended(self, batch: _Batch, _: None, error: BaseException | None) -> None:
@@ -249,20 +284,20 @@ class Batches:
             return Alone.NOT_APPLIED
 
         batch.give_all(result)
-        self._request_ended(batch.lane)
+        self._request_ended(batch.lane, batch)
         with batch.monitor:
-            self._carried.discard(batch)
+            self._carried.pop(batch, None)
 
-    def _request_ended(self, lane: _Lane) -> None:
+    def _request_ended(self, lane: _Lane, request: object) -> None:
         with lane.lock:
-            lane.requests -= 1
+            lane.requests.discard(request)
             if lane.queue:
                 lane.queue.may_leave.put(True)
             elif not lane.requests:
                 self._lanes.pop(lane.key, None)
 
     async def _carry(self, batch: _Batch) -> None:
-        """Only the dial has a deadline. After it, the last call that gives up cancels the job."""
+        """The last call that gives up cancels the job. Its own deadlines are a last resort."""
         route = batch.lane.route
         try:
             connection = await self._pool.take(route, math.inf)
@@ -277,9 +312,11 @@ class Batches:
             batch.give_all(lambda _: broken)
 
     async def _exchange(self, batch: _Batch, connection: Connection, calls: list[_Call]) -> None:
-        lane, body = batch.lane, b"".join([call.line for call in calls])
+        lane, now = batch.lane, time.monotonic()
+        body = b"".join([call.line(now) for call in calls])
+        deadline = max([call.deadline for call in calls]) + _END_PATIENCE
         try:
-            await self._post(connection, lane.group, dict(lane.form.shared), body)
+            await self._post(connection, lane.group, dict(lane.form.shared), body, deadline)
         except Problem as problem:
             self._refused(batch, in_doubt=problem.outcome != "not_applied")
             return
@@ -291,23 +328,26 @@ class Batches:
         buffered = "content-length" in headers
         if buffered:
             self._avoidance.tried(lane.route, worked=False)
-        if await self._deliver(batch, connection, calls) and not buffered:
+        if await self._deliver(batch, connection, calls, deadline) and not buffered:
             self._avoidance.tried(lane.route, worked=True)
 
     def _refused(self, batch: _Batch, *, in_doubt: bool) -> None:
         self._avoidance.tried(batch.lane.route, worked=False)
         with batch.lane.lock:
-            for call in [call for call in batch.waiting if call.sent]:
+            now = time.monotonic()
+            for call in [call for call in batch.waiting if call.sent and call.deadline > now]:
                 batch.give(call, Alone.IN_DOUBT if in_doubt else Alone.NOT_APPLIED)
 
-    async def _deliver(self, batch: _Batch, connection: Connection, calls: list[_Call]) -> bool:
+    async def _deliver(
+        self, batch: _Batch, connection: Connection, calls: list[_Call], deadline: float
+    ) -> bool:
         """Give each call its line. Return false if the rest of the answer is of no use."""
         route, headers = connection.route, connection.headers
         unanswered = dict(enumerate(calls))
         while unanswered:
             if not batch.waiting:
                 return False
-            lines = await connection.read_lines(None)
+            lines = await connection.read_lines(deadline)
             if not lines:
                 raise Broken(f"{route}: the answer to a batch ended before its last line")
             for line in lines:

@@ -33,6 +33,7 @@ class LineForm:
         valid = all(starmap(is_header, headers.items()))
         self.can_share = valid and shared.keys().isdisjoint(_UNSHARED)
         self._start = encode(own)[:-1] + b"," if own and self.can_share else b"{"
+        self.overhead = len(self.line(b"", 1e9))  # what a line adds to its document
 
     def line(self, document: bytes, timeout: float) -> bytes:
         """The document must come from `encode`, so that it is one value without a line break."""

@@ -150,9 +150,7 @@ class Core:
         route, given = self.routes[n], self._given_headers()
         asked, limit = self._attempt_time(request, deadline)
         alone = partial(self._attempt, request, deadline, route, cutoff, given)
-        result = await self.batches.attempt(
-            route, group, given, body, asked, cutoff or limit, alone
-        )
+        result = await self.batches.attempt(route, group, given, body, asked, limit, cutoff, alone)
         in_doubt = result is Alone.IN_DOUBT
         if isinstance(result, tuple):
             line, headers = result
@@ -377,7 +375,12 @@ class Core:
         await self.check(connection, deadline)
 
     async def _post_batch(
-        self, connection: Connection, group: str, given: Mapping[str, str], body: bytes
+        self,
+        connection: Connection,
+        group: str,
+        given: Mapping[str, str],
+        body: bytes,
+        deadline: float,
     ) -> None:
         extra = {"Content-Type": NDJSON}
         if self.compression and len(body) >= _LEAST_COMPRESSED:
@@ -385,7 +388,7 @@ class Core:
             extra["Content-Encoding"] = "gzip"
         request = Request("POST", path("groups", group, "batch"), body=body)
         head = self._head(connection.route, request, given, extra)
-        await self._ask(connection, request, head, None)
+        await self._ask(connection, request, head, deadline)
 
     async def check(self, connection: Connection, deadline: float | None) -> None:
         """Raise the problem of an answer that is not 2xx."""

@@ -13,7 +13,6 @@ from collections.abc import (
     Sequence,
 )
 from contextlib import aclosing
-from functools import cached_property
 from typing import Any, TypeVar
 
 from ._answers import Document, Outcome, Page, Read, Result, outcome_of, read_query, shaped
@@ -53,15 +52,12 @@ class AsyncGroup:
     def __init__(self, core: Core, name: str) -> None:
         self._core = core
         self._columns = Columns(core, name)
+        self._transactions = ""  # the path; the first call sets it, and fails if the name is bad
         self.name = name
         self.files = AsyncFiles(core, name)
 
     def _path(self, *names: str) -> str:
         return path("groups", self.name, *names)
-
-    @cached_property
-    def _transactions(self) -> str:
-        return self._path("transactions")
 
     async def call(
         self,
@@ -94,6 +90,7 @@ class AsyncGroup:
         if id is not None and id != document["id"]:
             raise ValueError(f"the document has the id {document['id']!r}: leave out id={id!r}")
         body, id = encode(document), document["id"]
+        self._transactions = self._transactions or self._path("transactions")
         request = Request("POST", self._transactions, {}, body, {}, self.name, id, write=True)
         try:
             return outcome_of(await self._core.transact(request, timeout), shape)

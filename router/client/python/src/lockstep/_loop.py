@@ -6,6 +6,7 @@ import asyncio
 import socket
 import time
 from collections.abc import Awaitable, Callable, Coroutine
+from contextlib import suppress
 from typing import Any, Generic, TypeVar
 
 from ._runtime import Cancellation, Interrupted
@@ -78,15 +79,19 @@ class _Alarm:
 
 
 class _Slot(Generic[T]):
-    __slots__ = ("_future", "_runtime")
+    __slots__ = ("_future", "_late", "_runtime")
 
     def __init__(self, runtime: Loop, loop: asyncio.AbstractEventLoop) -> None:
         self._runtime = runtime
         self._future: asyncio.Future[T | None] = asyncio.Future(loop=loop)
+        self._late: T | None = None
 
     def put(self, value: T) -> None:
         if not self._future.done():
             self._future.set_result(value)
+        elif self._late is None:
+            # After a stall of the loop, the alarm rings before an answer that has arrived is read.
+            self._late = value
 
     def is_open(self) -> bool:
         return not self._future.done()
@@ -98,7 +103,8 @@ class _Slot(Generic[T]):
         alarm = self._runtime.alarm(future.get_loop(), deadline)
         alarm.waiting.add(future)
         try:
-            return await future
+            value = await future
+            return self._late if value is None else value
         finally:
             alarm.waiting.discard(future)
             if not alarm.waiting:
@@ -122,7 +128,7 @@ class Loop:
     blocking = False
 
     def __init__(self) -> None:
-        self._tasks: set[asyncio.Task[Any]] = set()  # the loop has only weak references
+        self._tasks: dict[object, asyncio.Task[Any]] = {}  # by work; the loop's references are weak
         self._alarm: _Alarm | None = None  # the newest one
 
     def alarm(self, loop: asyncio.AbstractEventLoop, deadline: float) -> _Alarm:
@@ -193,15 +199,26 @@ class Loop:
     def scope(self) -> asyncio.AbstractEventLoop:
         return asyncio.get_running_loop()
 
+    def is_closed(self, scope: asyncio.AbstractEventLoop) -> bool:
+        return scope.is_closed()
+
+    def drop(self, work: Coroutine[Any, Any, Any]) -> None:
+        if task := self._tasks.pop(work, None):
+            self._alarm = None  # it may refer to the loop
+            # The program doesn't know this task, and asyncio has no public way to keep it quiet.
+            task._log_destroy_pending = False  # type: ignore[attr-defined]
+            with suppress(RuntimeError):  # a cleanup that needs the loop
+                work.close()
+
     def start(
         self, work: Coroutine[Any, Any, T], finish: Callable[[Any, BaseException | None], None]
     ) -> Callable[[], object]:
         def ended(task: asyncio.Task[T]) -> None:
-            self._tasks.discard(task)
+            del self._tasks[work]
             error = asyncio.CancelledError() if task.cancelled() else task.exception()
             finish(task.result() if error is None else None, error)
 
         task = asyncio.get_running_loop().create_task(work)
-        self._tasks.add(task)
+        self._tasks[work] = task
         task.add_done_callback(ended)
         return task.cancel

@@ -91,6 +91,12 @@ class Runtime(Protocol):
     def scope(self) -> Hashable:
         """Identify the event loop or the process. Work can only wait for work in the same one."""
 
+    def is_closed(self, scope: Any) -> bool:
+        """Report whether a scope is an event loop that will never run again."""
+
+    def drop(self, work: Coroutine[Any, Any, Any]) -> None:
+        """Release work that was started in a closed scope. Its `finish` is not called."""
+
     def slot(self, scope: Any) -> Slot[Any]:
         """Take the present scope, because asking asyncio for it again costs a system call."""
 

@@ -172,6 +172,12 @@ class Threads:
     def scope(self) -> int:
         return os.getpid()
 
+    def is_closed(self, scope: int) -> bool:
+        return False
+
+    def drop(self, work: Coroutine[Any, Any, Any]) -> None:
+        """Do nothing, because a process is never closed."""
+
     def start(
         self, work: Coroutine[Any, Any, T], finish: Callable[[Any, BaseException | None], None]
     ) -> Callable[[], object]:
