@@ -131,8 +131,8 @@ func (f *Flow) Check(name string) check.Result {
 // Queue is a client of a broker. Its methods return when the broker has confirmed the whole batch.
 type Queue interface {
 	Append(ctx context.Context, values [][]byte) error
-	// Consume receives up to limit messages. It doesn't wait for new ones. It acknowledges them at once or
-	// with the next call, so a queue has at most one batch.
+	// Consume receives up to limit messages. It doesn't wait for new ones. It acknowledges them with
+	// the next call, so a queue has at most one batch.
 	Consume(ctx context.Context, limit int) ([][]byte, error)
 	Close() error
 }

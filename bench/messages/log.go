@@ -24,13 +24,14 @@ type Delivery struct {
 type Log struct {
 	Messages int
 	Lease    time.Duration
-	Keys     int // 0: one for about 20 messages
+	Keys     int  // 0: one for about 20 messages
+	Spans    bool // some neighbours have no key, so that a consumer stores them together
 	All      []Delivery
 }
 
-// Key gives most even numbers a key. Some neighbours have none, because a consumer stores those together.
+// Key gives every second message a key, or fewer with Spans.
 func (l *Log) Key(number int) string {
-	if number%2 == 1 || number%8 == 6 {
+	if number%2 == 1 || l.Spans && number%8 == 6 {
 		return ""
 	}
 	return "k" + strconv.Itoa(number/2%l.keyCount())

@@ -30,3 +30,12 @@ func TestDeliveryChecksFindAnomalies(t *testing.T) {
 		}
 	}
 }
+
+// Keys make a consumer's work harder, so results are comparable only while their share stays the same.
+func TestEverySecondMessageHasAKey(t *testing.T) {
+	for number := range 16 {
+		if key := new(Log).Key(number); (key != "") != (number%2 == 0) {
+			t.Errorf("message %d has the key %q", number, key)
+		}
+	}
+}

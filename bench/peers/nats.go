@@ -13,6 +13,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+	"golang.org/x/sync/errgroup"
 
 	"lockstep/bench/cluster"
 	"lockstep/bench/compare"
@@ -132,6 +133,7 @@ func (b *natsBroker) Close() error { return b.programs.Close() }
 type natsQueue struct {
 	js       jetstream.JetStream
 	consumer jetstream.Consumer
+	handled  []jetstream.Msg // for the next call of Consume
 }
 
 func dialNATS(address string) (*natsQueue, error) {
@@ -168,25 +170,28 @@ func (q *natsQueue) Append(ctx context.Context, values [][]byte) (err error) {
 	return nil
 }
 
-// Consume waits only for the last acknowledgement, because the server handles them in order.
+// Consume acknowledges and receives in one round trip, as Lockstep does. It waits only for the last
+// acknowledgement, because the server handles them in order.
 func (q *natsQueue) Consume(ctx context.Context, limit int) (values [][]byte, err error) {
 	ctx, cancel := context.WithTimeout(ctx, answerTime)
 	defer cancel()
-	batch, err := q.consumer.FetchNoWait(limit)
-	if err != nil {
-		return nil, err
-	}
-	var last jetstream.Msg
-	for m := range batch.Messages() {
-		if last != nil {
-			err = errors.Join(err, last.Ack())
+	var confirming errgroup.Group
+	for i, m := range q.handled {
+		if i < len(q.handled)-1 {
+			err = errors.Join(err, m.Ack())
+		} else {
+			confirming.Go(func() error { return m.DoubleAck(ctx) })
 		}
-		last, values = m, append(values, m.Data())
 	}
-	if last != nil {
-		err = errors.Join(err, last.DoubleAck(ctx))
+	q.handled = nil
+	batch, refused := q.consumer.FetchNoWait(limit)
+	if refused != nil {
+		return nil, errors.Join(err, refused, confirming.Wait())
 	}
-	return values, errors.Join(err, batch.Error())
+	for m := range batch.Messages() {
+		q.handled, values = append(q.handled, m), append(values, m.Data())
+	}
+	return values, errors.Join(err, batch.Error(), confirming.Wait())
 }
 
 func (q *natsQueue) Close() error {

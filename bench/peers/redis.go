@@ -205,7 +205,7 @@ func (t *redisTeller) Pipeline(ctx context.Context, all []load.Transfer) ([]bool
 // execReplicated sends a pipeline, and waits until a majority has its writes.
 func execReplicated(ctx context.Context, pipe redis.Pipeliner) error {
 	copies := pipe.Do(ctx, "WAIT", redisReplicas, redisWait.Milliseconds())
-	if _, err := pipe.Exec(ctx); err != nil {
+	if _, err := pipe.Exec(ctx); err != nil && !errors.Is(err, redis.Nil) { // an empty result may follow a write
 		return err
 	}
 	n, err := copies.Int()

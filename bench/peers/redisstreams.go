@@ -68,9 +68,7 @@ func (q *redisQueue) Consume(ctx context.Context, limit int) (values [][]byte, e
 		Group: consumerName, Consumer: q.name, Streams: []string{topicName, ">"}, Count: int64(limit), Block: -1,
 	})
 	q.handled = nil
-	if err := execReplicated(ctx, pipe); errors.Is(err, redis.Nil) { // the stream has no more
-		return nil, nil
-	} else if err != nil {
+	if err := execReplicated(ctx, pipe); err != nil || errors.Is(read.Err(), redis.Nil) { // Nil: the stream has no more
 		return nil, err
 	}
 	for _, m := range read.Val()[0].Messages {

@@ -97,7 +97,7 @@ type featureWork struct {
 
 func newFeatureTrial(ctx context.Context, c *cluster.Cluster, seed uint64) (*featureTrial, error) {
 	t := &featureTrial{cluster: c, group: c.Group + "-features", began: time.Now(), relay: relay{guessed: map[int]int{}}}
-	t.sent.log = messages.Log{Lease: featureLease, Keys: featureKeys}
+	t.sent.log = messages.Log{Lease: featureLease, Keys: featureKeys, Spans: true}
 	t.files = &fileVersions{group: t.group, seed: seed}
 	if err := addStormGroup(ctx, c, t.group, stormGroups, featureSchema(0)); err != nil {
 		return nil, err
