@@ -24,39 +24,49 @@ func (c *Consumer) AckAndReceive(ctx context.Context, receipts []string, o Recei
 		return got, nil, err
 	}
 	o.Wait = 0
-	received := false
+	inDoubt := false
 	if at := c.refusedAck.Load(); at == nil || time.Since(*at) > olderNodeTime {
-		request := struct {
-			ReceiveOptions
-			Ack []string `json:"ack"`
-		}{o, receipts}
-		var answer struct {
-			Received
-			Acknowledged *int     `json:"acknowledged"`
-			Lost         []string `json:"lost"`
+		got, lost, err = c.receiveWithAck(ctx, receipts, o)
+		var p *Problem
+		if !errors.As(err, &p) || !refusesAck(p) {
+			return got, lost, err
 		}
-		answer.Raw, err = c.send(ctx, c.action("receive"), request, &answer)
-		if err != nil && !refusesAck(err) {
-			return Received{}, nil, err
-		}
-		if answer.Acknowledged != nil {
-			return answer.Received, answer.Lost, nil
-		}
-		got, received = answer.Received, err == nil
+		inDoubt = p.Outcome == Unknown
 		c.refusedAck.Store(new(time.Now()))
 	}
 	err = c.Ack(ctx, receipts...)
 	if lost = LostReceipts(err); err != nil && lost == nil {
 		return Received{}, nil, err
 	}
-	if !received {
-		got, _ = c.Receive(ctx, o) // an error would deny the acknowledgements
+	if inDoubt && lost != nil { // a newer node may have taken them in an attempt without an answer
+		return Received{}, nil, leaseLost(lost, len(receipts)).doubted("")
 	}
+	got, _ = c.Receive(ctx, o) // an error would deny the acknowledgements
 	return got, lost, nil
 }
 
+func (c *Consumer) receiveWithAck(ctx context.Context, receipts []string, o ReceiveOptions) (_ Received, lost []string, err error) {
+	request := struct {
+		ReceiveOptions
+		Ack []string `json:"ack"`
+	}{o, receipts}
+	var both struct {
+		Received
+		Acknowledged *int     `json:"acknowledged"`
+		Lost         []string `json:"lost"`
+	}
+	if both.Raw, err = c.send(ctx, c.action("receive"), request, &both); err != nil {
+		return Received{}, nil, err
+	}
+	if both.Acknowledged == nil {
+		return Received{}, nil, &Problem{Status: http.StatusOK, Code: codeUnexpected, Outcome: Unknown, Retryable: true,
+			Detail: "the answer to a receive doesn't confirm its receipts: " + excerpt(both.Raw)}
+	}
+	return both.Received, both.Lost, nil
+}
+
 // leaseLost returns the error that Ack has for these lost receipts.
-func leaseLost(lost []string, of int) error {
+func leaseLost(lost []string, of int) *Problem {
 	p := &Problem{Status: http.StatusConflict, Code: "lease_lost", Outcome: NotApplied, Detail: fmt.Sprintf("%d of %d receipts are no longer valid", len(lost), of)}
 	if len(lost) < of {
 		p.Outcome = Applied
@@ -69,7 +79,6 @@ func leaseLost(lost []string, of int) error {
 }
 
 // refusesAck recognizes a node that doesn't know the field ack.
-func refusesAck(err error) bool {
-	var p *Problem
-	return errors.As(err, &p) && p.Code == "malformed" && slices.ContainsFunc(p.Errors, func(d Detail) bool { return d.Pointer == "/ack" })
+func refusesAck(p *Problem) bool {
+	return p.Code == "malformed" && slices.ContainsFunc(p.Errors, func(d Detail) bool { return d.Pointer == "/ack" })
 }

@@ -135,6 +135,7 @@ func (w *worker) drain(ctx context.Context, present *workBatch) {
 		present.process()
 		fetching.Wait()
 		if next != nil && ctx.Err() != nil {
+			present.acknowledge() // first, because there may be no time for both
 			next.giveBack()
 			next.close()
 			next = nil

@@ -3,6 +3,7 @@ package client_test
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"path"
@@ -16,13 +17,15 @@ import (
 
 // lineNode has the messages a, b and c, and says that the lease of b is lost when it is acknowledged.
 type lineNode struct {
-	// acks is what it does with receipts in a receive: takes, refuses or ignores them.
+	// acks is what it does with receipts in a receive: takes, refuses or forbids them.
 	acks string
 
 	got  chan struct{} // has an element after each request
 	mu   sync.Mutex
 	next int
 	seen []string
+
+	reported []error // by the worker
 }
 
 func (n *lineNode) serve(w http.ResponseWriter, r *http.Request, body string) {
@@ -47,6 +50,8 @@ func (n *lineNode) serve(w http.ResponseWriter, r *http.Request, body string) {
 		fmt.Fprint(w, `{}`)
 	case doc.Ack != nil && n.acks == "refuses":
 		refuse(w, client.Problem{Status: 400, Code: "malformed", Outcome: client.NotApplied, Errors: []client.Detail{{Pointer: "/ack"}}})
+	case doc.Ack != nil && n.acks == "forbids":
+		refuse(w, client.Problem{Status: 403, Code: "forbidden", Outcome: client.NotApplied})
 	default:
 		answer := map[string]any{"lease": "3s"}
 		if n.next < 3 {
@@ -74,7 +79,9 @@ func (n *lineNode) work(t *testing.T, fetchAhead bool, last string, awaited map[
 	fake = newNode(t, func(i int, w http.ResponseWriter, r *http.Request) { n.serve(w, r, fake.requests()[i].body) })
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
-	o := client.WorkOptions{FetchAhead: fetchAhead, OnError: func(err error) { lost = append(lost, client.LostReceipts(err)...) }}
+	o := client.WorkOptions{FetchAhead: fetchAhead, OnError: func(err error) {
+		n.reported, lost = append(n.reported, err), append(lost, client.LostReceipts(err)...)
+	}}
 	err := newClient(t, client.Config{}, fake.URL).Topic("g", "t").Consumer("c").Work(ctx, o, func(_ context.Context, d *client.Delivery) error {
 		for !strings.Contains(n.requests(), awaited[d.ID]) {
 			<-n.got
@@ -94,7 +101,6 @@ func TestWorkAcknowledgesWithTheNextReceive(t *testing.T) {
 	for acks, want := range map[string]string{
 		"takes":   "receive receiveA receiveB ackC",
 		"refuses": "receive receiveA ackA receive ackB receive ackC",
-		"ignores": "receive receiveA ackA ackB receive ackC",
 	} {
 		got, lost := (&lineNode{acks: acks}).work(t, false, "c", nil)
 		if got != want || !slices.Equal(lost, []string{"B"}) {
@@ -115,8 +121,48 @@ func TestWorkFetchesAhead(t *testing.T) {
 func TestMessagesThatWereFetchedAheadAreRenewedAndGivenBack(t *testing.T) {
 	inFakeTime(t, func(t *testing.T) {
 		got, _ := (&lineNode{acks: "takes"}).work(t, true, "a", map[string]string{"a": "extendB"})
-		if !strings.Contains(got, "releaseB") || !strings.Contains(got, "ackA") || strings.Contains(got, "ackB") {
+		if strings.NewReplacer(" extendA", "", " extendB", "").Replace(got) != "receive receive ackA releaseB" {
 			t.Errorf("got %q", got)
 		}
 	})
+}
+
+func TestWorkContinuesAfterAFailedAcknowledgement(t *testing.T) {
+	n := &lineNode{acks: "forbids"}
+	got, _ := n.work(t, false, "b", nil)
+	var p *client.Problem
+	if got != "receive receiveA receive ackB" || len(n.reported) != 2 || !errors.As(n.reported[0], &p) || p.Code != "forbidden" {
+		t.Errorf("got %q, and the errors %v", got, n.reported)
+	}
+}
+
+func TestAnAnswerMustConfirmTheReceipts(t *testing.T) {
+	inFakeTime(t, func(t *testing.T) {
+		n := newNode(t, func(_ int, w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, `{"lease":"3s","messages":[]}`) })
+		_, _, err := newClient(t, client.Config{}, n.URL).Topic("g", "t").Consumer("c").AckAndReceive(t.Context(), []string{"A"}, client.ReceiveOptions{})
+		var p *client.Problem
+		if !errors.As(err, &p) || p.Code != "unexpected_answer" || p.Outcome != client.Unknown {
+			t.Errorf("got %v", err)
+		}
+	})
+}
+
+// A newer node may have taken the receipts before an older one refused the next attempt.
+func TestReceiptsThatAnEarlierAttemptMayHaveUsedAreInDoubt(t *testing.T) {
+	for receipt, inDoubt := range map[string]bool{"A": false, "B": true} {
+		older := &lineNode{acks: "refuses", got: make(chan struct{}, 100)}
+		var fake *node
+		fake = newNode(t, func(i int, w http.ResponseWriter, r *http.Request) {
+			if i == 0 {
+				w.WriteHeader(http.StatusBadGateway)
+				return
+			}
+			older.serve(w, r, fake.requests()[i].body)
+		})
+		_, lost, err := newClient(t, client.Config{}, fake.URL).Topic("g", "t").Consumer("c").AckAndReceive(t.Context(), []string{receipt}, client.ReceiveOptions{})
+		var p *client.Problem
+		if lost != nil || errors.As(err, &p) != inDoubt || inDoubt && p.Outcome != client.Unknown || !strings.Contains(older.requests(), "ack"+receipt) {
+			t.Errorf("%s: got %q, %v after %q", receipt, lost, err, older.requests())
+		}
+	}
 }

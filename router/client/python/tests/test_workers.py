@@ -234,6 +234,90 @@ class OlderNodes(Blocking, unittest.TestCase):
         self.assertEqual(seen, [("receive", ["a", "b"]), *separate, *separate])
 
 
+class Scripted(Blocking, unittest.TestCase):
+    UNKNOWN_FIELD = problem("malformed", 400, retryable=False, errors=[{"pointer": "/ack"}])
+    FORBIDDEN = problem("forbidden", 403, retryable=False)
+
+    def consumer(self, *receives, ack=None):
+        """Return a consumer of numbers. Its node repeats the last answer to a receive."""
+        self.seen, answers = [], list(receives)
+
+        def script(exchange):
+            action, body = exchange.path.split("/")[-1], json.loads(exchange.body)
+            self.seen.append(action + "".join(body.get("ack") or body.get("receipts") or ()))
+            answer = (action == "ack" and ack) or {"count": 1}
+            if action == "receive":
+                answer = answers.pop(0) if answers[1:] else answers[0]
+            exchange.answer(answer, answer.get("status", 200))
+
+        group = self.client(Mock(self, script).address).group("g")
+        return group.topic("t", shape="int").consumer("c")
+
+    @staticmethod
+    def message(receipt, value=1, lease="1h"):
+        fields = {"id": receipt, "offset": 0, "revision": 1, "time": "2026-01-01T00:00:00Z"}
+        message = {**fields, "receipt": receipt, "attempt": 1, "value": value}
+        return {"messages": [message], "lease": lease, "acknowledged": 1}
+
+    def work(self, consumer, last, awaited=lambda: True, **options):
+        stop, errors = threading.Event(), []
+
+        def handle(delivery):
+            eventually(awaited)
+            if delivery.id == last:
+                stop.set()
+
+        consumer.work(self.function(handle), stop=stop, on_error=errors.append, **options)
+        return [error.code for error in errors]
+
+    def test_a_wrong_shape_does_not_hide_the_acknowledgements(self):
+        for refusals in [], [self.UNKNOWN_FIELD]:
+            with self.subTest(older=bool(refusals)):
+                consumer = self.consumer(*refusals, self.message("B", "text"))
+                error = self.failure(lockstep.LockstepError, consumer.ack_and_receive, "A")
+                self.assertEqual((error.code, error.outcome), ("wrong_shape", "applied"))
+
+    def test_a_refused_receive_does_not_hide_them_either(self):
+        consumer = self.consumer(self.UNKNOWN_FIELD, self.FORBIDDEN)
+        self.assertEqual(consumer.ack_and_receive("A"), ([], []))
+
+    def test_a_wrong_shape_stops_a_busy_worker(self):
+        for ahead, last in (False, "receiveA"), (True, "ackA"):
+            consumer = self.consumer(self.message("A"), self.message("B", ""), self.message("C"))
+            error = self.failure(
+                lockstep.LockstepError, self.work, consumer, "C", fetch_ahead=ahead
+            )
+            self.assertEqual((error.code, self.seen[-1]), ("wrong_shape", last))
+
+    def test_a_worker_continues_after_a_failed_acknowledgement(self):
+        consumer = self.consumer(self.message("A"), self.FORBIDDEN, self.message("B"))
+        self.assertEqual(self.work(consumer, "B"), ["forbidden"])
+        self.assertEqual(self.seen, ["receive", "receiveA", "receive", "ackB"])
+
+    def test_what_was_fetched_ahead_is_renewed_and_given_back_last(self):
+        consumer = self.consumer(self.message("A"), self.message("B", lease="1500ms"))
+        self.work(consumer, "A", lambda: "extendB" in self.seen, fetch_ahead=True)
+        requests = [request for request in self.seen if request != "extendB"]
+        self.assertEqual(requests, ["receive", "receive", "ackA", "retryB"])
+
+    def test_receipts_that_an_earlier_attempt_may_have_used_are_in_doubt(self):
+        answers = {"status": 502}, self.UNKNOWN_FIELD, self.message("B")
+        self.assertEqual(self.consumer(*answers).ack_and_receive("A")[1], [])
+        lost = problem("lease_lost", 409, retryable=False, receipts=["A"])
+        used = self.consumer(*answers, ack=lost)
+        error = self.failure(lockstep.LeaseLost, used.ack_and_receive, "A")
+        self.assertEqual((error.outcome, error.receipts), ("unknown", ["A"]))
+
+    def test_an_answer_must_confirm_the_receipts(self):
+        consumer = self.consumer({"messages": [], "lease": "1s"})
+        error = self.failure(lockstep.LockstepError, consumer.ack_and_receive, "A", timeout=0.3)
+        self.assertEqual(error.outcome, "unknown")
+
+
+class AsyncScripted(Async, Scripted):
+    pass
+
+
 class Interrupt(unittest.TestCase):
     PROGRAM = """
 import signal, sys, lockstep

@@ -1,13 +1,13 @@
 import type { Call, Cluster } from "./cluster.js";
 import { shaped } from "./documents.js";
-import { hasCode, LockstepError, refusedAt } from "./errors.js";
+import { hasCode, LockstepError, refusedAt, settled } from "./errors.js";
 import { refuseGenerator } from "./handlers.js";
 import { stringify } from "./json.js";
 import { type CallOptions, callNames, check, newId } from "./options.js";
 import type { Shape } from "./shape.js";
 import { duration, millisOf, now } from "./time.js";
 import type { Message } from "./topic.js";
-import { type Handler, type WorkOptions, work } from "./work.js";
+import { type Handler, receiptsLost, type WorkOptions, work } from "./work.js";
 
 /** An end of the topic, or the position after a revision. */
 export type Position = "start" | "end" | number;
@@ -69,7 +69,6 @@ export interface Received<T = unknown> {
 interface ReceiveAnswer {
   messages: Delivery[];
   lease: string;
-  acknowledged?: number;
   lost?: string[];
 }
 
@@ -173,14 +172,14 @@ export class Consumer<T = unknown> {
     check(options, callNames, "max", "wait", "lease");
     if (receipts.length === 0) return { ...(await this.receive(options)), lost: [] };
     const { max, wait: _, lease, ...call } = options;
-    let got: Received<T> | undefined;
+    let doubt = false;
     if (now() - this.#refusedAck > olderNodeTime) {
       try {
         const both = await this.#receive({ ...call, max, lease }, receipts);
-        if (both.answer.acknowledged !== undefined) return { ...both.got, lost: both.answer.lost ?? [] };
-        got = both.got;
+        return { ...both.got, lost: both.answer.lost ?? [] };
       } catch (error) {
         if (!(hasCode(error, "malformed") && refusedAt(error, "/ack"))) throw error;
+        doubt = error.outcome === "unknown";
       }
       this.#refusedAck = now();
     }
@@ -189,8 +188,10 @@ export class Consumer<T = unknown> {
       if (!hasCode(error, "lease_lost")) throw error;
       lost = error.problem.receipts ?? [];
     });
-    got ??= await this.receive({ ...call, max, lease }).catch((error) => {
-      if (!(error instanceof LockstepError)) throw error;
+    // A newer node may have taken them in an attempt without an answer.
+    if (doubt && lost.length > 0) throw settled(receiptsLost(lost, receipts.length), undefined, true);
+    const got = await this.receive({ ...call, max, lease }).catch((error) => {
+      if (!(error instanceof LockstepError) || error.outcome === "applied") throw error; // such as a wrong shape
       return { messages: [], lease: lease ?? 0 }; // an error would deny the acknowledgements
     });
     return { ...got, lost };
@@ -244,7 +245,8 @@ export class Consumer<T = unknown> {
     const call = identifiedCall("POST", `${this.path}/receive`);
     const body = stringify({ max, wait: duration(wait), lease: duration(lease), ack });
     const group = wait ? undefined : this.group; // the shortcut would take a waiting primary for a frozen one
-    const answer = await this.cluster.json<ReceiveAnswer>({ ...call, body, wait, group }, options);
+    const valid = (answer: object) => !ack || "acknowledged" in answer;
+    const answer = await this.cluster.json<ReceiveAnswer>({ ...call, body, wait, group, valid }, options);
     const messages = answer.messages.map((message) => ({
       ...message,
       value: shaped<T>(this.shape, message.value, call.id),

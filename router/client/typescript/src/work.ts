@@ -47,7 +47,7 @@ const doubling = (attempt: number) => jitter(Math.min(1000 * 2 ** (attempt - 1),
 
 export async function work(consumer: Consumer, handle: Handler, options: WorkOptions): Promise<void> {
   check(options, ["signal", "concurrency", "batch", "fetchAhead", "grace", "backoff", "onError"]);
-  const raised: unknown[] = []; // by onError
+  const raised: unknown[] = []; // by onError, or while an answer was decoded
   const fail = (error: unknown) => {
     raised.push(error);
     running.abort();
@@ -87,7 +87,9 @@ export async function work(consumer: Consumer, handle: Handler, options: WorkOpt
       if (got.lost.length > 0) settings.onError(receiptsLost(got.lost, done.length));
       return hold(got);
     } catch (error) {
-      settings.onError(error); // if it lasts, the next receive ends the worker
+      // If a refusal lasts, the next receive ends the worker.
+      if (error instanceof LockstepError) settings.onError(error);
+      else fail(error);
       return undefined;
     } finally {
       await handled?.close();
@@ -101,6 +103,7 @@ export async function work(consumer: Consumer, handle: Handler, options: WorkOpt
       await present.process(handle);
       let next: Batch | undefined = await fetching;
       if (next && running.signal.aborted) {
+        await present.acknowledge(); // first, because there may be no time for both
         await next.release();
         await next.close();
         next = undefined;
@@ -281,7 +284,7 @@ function reasonOf(error: unknown): string {
 }
 
 /** Returns the error that ack throws for these lost receipts. */
-function receiptsLost(receipts: string[], of: number): LockstepError {
+export function receiptsLost(receipts: string[], of: number): LockstepError {
   const detail = `${receipts.length} of ${of} receipts are no longer valid`;
   const outcome = receipts.length < of ? "applied" : "not_applied";
   return new LockstepError({ code: "lease_lost", status: 409, outcome, retryable: false, detail, receipts });

@@ -8,6 +8,7 @@ from datetime import datetime, timedelta
 from typing import Any, Generic, TypeVar
 
 from ._answers import Document, shaped
+from ._errors import Effect
 from ._runtime import Cancellation
 from ._values import Duration, Shape, parse_timestamp
 
@@ -69,13 +70,15 @@ class Delivery(Message[T_co]):
         return self._cancellation
 
 
-def message_fields(raw: Document, shape: Shape | None) -> dict[str, Any]:
+def message_fields(
+    raw: Document, shape: Shape | None, effect: Effect = "not_applied"
+) -> dict[str, Any]:
     return {
         "id": raw["id"],
         "offset": raw["offset"],
         "revision": raw["revision"],
         "key": raw.get("key"),
-        "value": shaped(shape, raw.get("value")),
+        "value": shaped(shape, raw.get("value"), effect),
         "time": parse_timestamp(raw["time"]),
         "dead": raw.get("dead"),
     }

@@ -9,7 +9,7 @@ from contextlib import aclosing, suppress
 from typing import Any, Generic, Literal, TypeVar
 
 from ._core import Core
-from ._errors import LeaseLost, LockstepError, Problem, refused_at
+from ._errors import LeaseLost, Problem, Unavailable, doubted, refused_at
 from ._feed import TopicPosition, follow_feed
 from ._messages import Appended, Delivery, Message, NewMessage, message_fields
 from ._retry import JSON, NDJSON, Request, path
@@ -24,7 +24,7 @@ from ._values import (
     present,
     seconds,
 )
-from ._work import GRACE, Worker, doubling
+from ._work import GRACE, Worker, doubling, receipts_lost
 
 T = TypeVar("T")
 Start = Literal["start", "end"] | int
@@ -142,7 +142,8 @@ class AsyncConsumer(Generic[T]):
     ) -> dict[str, Any]:
         request = _once("POST", f"{self._path}/{action}", self._group, encode(present(body)))
         request.wait = wait
-        return await self._core.json(request, _ANSWERS[action], timeout)
+        needs = "acknowledged" if "ack" in body else _ANSWERS[action]
+        return await self._core.json(request, needs, timeout)
 
     async def put(
         self,
@@ -228,7 +229,7 @@ class AsyncConsumer(Generic[T]):
         """
         if not receipts:
             return await self.receive(limit=limit, wait=wait, lease=lease, timeout=timeout), []
-        deliveries, lost = None, []
+        doubt, lost = False, []
         if time.monotonic() - self._refused_ack > _OLDER_NODE_TIME:
             body = {"max": limit, "lease": optional_duration(lease), "ack": receipts}
             try:
@@ -236,25 +237,25 @@ class AsyncConsumer(Generic[T]):
             except Problem as problem:
                 if problem.code != "malformed" or not refused_at(problem, "/ack"):
                     raise
+                doubt = problem.outcome == "unknown"
             else:
-                deliveries = self._deliveries(raw)
-                if "acknowledged" in raw:
-                    return deliveries, list(raw.get("lost") or ())
+                return self._deliveries(raw), list(raw.get("lost") or ())
             self._refused_ack = time.monotonic()
         try:
             await self.ack(*receipts, timeout=timeout)
         except LeaseLost as error:
             lost = error.receipts
-        if deliveries is None:
-            with suppress(LockstepError):  # an error would deny the acknowledgements
-                deliveries = await self.receive(limit=limit, lease=lease, timeout=timeout)
-        return deliveries or [], lost
+        if doubt and lost:  # a newer node may have taken them in an attempt without an answer
+            raise doubted(receipts_lost(lost, len(receipts)), None)
+        with suppress(Problem, Unavailable):  # these would deny the acknowledgements
+            return await self.receive(limit=limit, lease=lease, timeout=timeout), lost
+        return [], lost
 
     def _deliveries(self, raw: Mapping[str, Any]) -> list[Delivery[T]]:
         granted = parse_duration(raw["lease"])
         return [
             Delivery(
-                **message_fields(message, self._shape),
+                **message_fields(message, self._shape, "applied"),
                 receipt=message["receipt"],
                 attempt=message["attempt"],
                 lease=granted,

@@ -12,7 +12,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
 from ._core import log
-from ._errors import LeaseLost, LockstepError
+from ._errors import LeaseLost, LockstepError, Problem, Unavailable
 from ._handlers import Listener, complete, refuse_unrunnable
 from ._messages import Delivery
 from ._retry import FIRST_PAUSE, LONGEST_PAUSE, jitter
@@ -52,7 +52,7 @@ def _reason(failure: Exception) -> str:
     return text.encode(errors="replace")[:_MAX_REASON].decode(errors="ignore")
 
 
-def _receipts_lost(lost: list[str], of: int) -> LeaseLost:
+def receipts_lost(lost: list[str], of: int) -> LeaseLost:
     """Return the error that ack raises for these lost receipts."""
     error = LeaseLost(f"{len(lost)} of {of} receipts are no longer valid", code="lease_lost")
     error.status, error.raw = 409, {"receipts": lost}
@@ -85,7 +85,7 @@ class Worker:
         self._on_error = on_error and Listener(runtime, on_error, self._fail)
         self._monitor = runtime.monitor()
         self._stopping = False
-        self._raised: list[Exception] = []  # by on_error
+        self._raised: list[Exception] = []  # by on_error, or while an answer was decoded
         self._batches: dict[int, list[_Batch]] = {}  # those that are open, by lane
 
     def report(self, what: str, error: Exception) -> None:
@@ -99,7 +99,7 @@ class Worker:
             log.warning("consumer %s, %s: %s", self.consumer.name, what, error, exc_info=details)
 
     def _fail(self, raised: Exception) -> None:
-        """A failure of on_error stops the worker, which first settles its messages."""
+        """Stop the worker, which first settles its messages."""
         with self._monitor:
             self._raised.append(raised)
             self._stopping = True
@@ -208,6 +208,7 @@ class Worker:
             else:
                 await present.process()
             if following and self._told_to_stop(stop):
+                await present.acknowledge()  # first, because there may be no time for both
                 await following.release()
                 following = None
             handled = present if following else None
@@ -222,13 +223,15 @@ class Worker:
         if not self._told_to_stop(stop) and (done or self._fetch_ahead):
             try:
                 deliveries, lost = await self.consumer.ack_and_receive(*done, limit=self._size)
-            except LockstepError as error:  # if it lasts, the next receive ends the worker
+            except (Problem, Unavailable) as error:  # if it lasts, the next receive ends the worker
                 self.report("acknowledging" if done else "fetching ahead", error)
+            except LockstepError as error:  # such as a wrong shape
+                self._fail(error)
             else:
                 if deliveries:
                     batches.append(following := _Batch(self, deliveries))
                 if lost:
-                    self.report("acknowledging", _receipts_lost(lost, len(done)))
+                    self.report("acknowledging", receipts_lost(lost, len(done)))
         elif handled:
             await handled.acknowledge()
         if handled:
