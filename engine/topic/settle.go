@@ -168,7 +168,11 @@ func AckStep(s record.Store, env Env, ref Ref, text string) (cost uint64, err er
 		if err != nil {
 			return abort(CodeLeaseLost, "the consumer of receipt %s does not exist", quote(text))
 		}
+		before, hasSpans := tx.cost, c.followers > 0
 		p, ok := c.held(r)
+		if hasSpans { // cutting one is bounded work, and must not push a transaction over its limit
+			tx.cost = before
+		}
 		if !ok && env.Guards && c.died(r) {
 			return abort(CodeLeaseLost, "receipt %s is no longer valid: its message is dead; redrive it, or discard it if its work is done", quote(text))
 		}

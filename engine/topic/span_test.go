@@ -1,12 +1,16 @@
 package topic_test
 
 import (
+	"encoding/json"
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"sort"
 	"strconv"
 	"testing"
 
+	"lockstep/engine"
+	"lockstep/engine/entry"
 	"lockstep/engine/program"
 	"lockstep/engine/topic"
 )
@@ -142,6 +146,71 @@ func TestASeekForgetsSpans(t *testing.T) {
 	same(t, "acknowledged", result[topic.Settled](g, topic.Ack(worker, again)).Count, 3)
 	g.pass(10 * second)
 	same(t, "records", g.records(), before)
+}
+
+// After a seek, a dead message can be leased again before it is redriven.
+func TestARedriveFindsAFollower(t *testing.T) {
+	g := guardedGroup(t, "jobs: {}")
+	g.consume(topic.Config{Attempts: 1})
+	g.send(3, "", "1")
+	g.do(topic.Retry(worker, receipts(g.receive(3))[1:2], 0, ""))
+	g.do(topic.Seek(worker, topic.From{}))
+	again := receipts(g.receive(3))
+	same(t, "redriven", result[topic.Redriven](g, topic.Redrive(worker, 0)).Count, 1)
+	same(t, "delivered twice", len(g.receive(3)), 0)
+	same(t, "acknowledged", result[topic.Settled](g, topic.Ack(worker, again)).Count, 3)
+	same(t, "open, acknowledged, dead", g.counts(), []uint64{0, 3, 0})
+}
+
+func TestASpanOutlastsAForkOrARestore(t *testing.T) {
+	for name, home := range map[string]engine.Home{"a fork": {Fork: true}, "a restore": {Revision: 1000}} {
+		g := guardedGroup(t, "jobs: {}")
+		g.consume(topic.Config{LeaseMillis: second})
+		g.send(5, "", "1")
+		before, old := g.records(), receipts(g.receive(5))
+		check(g.MoveTo(home))
+		must(g.Commit())
+		same(t, name+": leased", g.status().Leased, 5)
+		same(t, name+": a follower", result[topic.Settled](g, topic.Ack(worker, old[2:3])).Count, 1)
+		g.recover()
+		same(t, name+": lost in a new incarnation", result[topic.Settled](g, topic.Ack(worker, old[3:])).Lost, old[3:])
+		g.pass(10 * second)
+		again := g.receive(5)
+		var offsets []uint64
+		for _, d := range again {
+			offsets = append(offsets, d.Offset)
+		}
+		same(t, name+": delivered again", offsets, []uint64{0, 1, 3, 4})
+		g.do(topic.Ack(worker, receipts(again)))
+		same(t, name+": records", g.records(), before)
+	}
+}
+
+func TestSpansMakeAckStepsNoMoreCostly(t *testing.T) {
+	const messages = 2 * topic.MaxBatch
+	// most returns how many receipts one transaction can acknowledge.
+	most := func(g *group, stride int) int {
+		g.consume(topic.Config{})
+		g.send(messages, "", fmt.Sprintf(`"%200d"`, 0))
+		all, list := receipts(append(g.receive(topic.MaxBatch), g.receive(topic.MaxBatch)...)), []string{}
+		for i := range all {
+			list = append(list, all[i*stride%messages])
+		}
+		return sort.Search(messages, func(n int) bool {
+			typed, refusal := program.ParseTransaction(fmt.Appendf(nil, `{"params": {"all": %s}, "types": {"all": ["string"]}, "steps": [
+				{"each": {"in": "params.all", "as": "r", "do": [{"ack": {"receipt": "r"}}]}},
+				{"require": {"expr": "false", "code": "fits"}}]}`, must(json.Marshal(list[:n+1]))), g.Compiled())
+			same(t, "refusal", refusal, nil)
+			return g.try(typed).Code != "fits"
+		})
+	}
+	for name, stride := range map[string]int{"in order": 1, "backwards": messages - 1, "scattered": 7} {
+		older := newGroup(t, "jobs: {}")
+		older.apply(entry.Encode(&entry.Format{TimeMillis: older.now, Version: engine.FormatGuards - 1}))
+		if without, with := most(older, stride), most(guardedGroup(t, "jobs: {}"), stride); without < 800 || with < without {
+			t.Errorf("%s: %d receipts fit without spans, and %d with them", name, without, with)
+		}
+	}
 }
 
 func TestAHeldAckInASpan(t *testing.T) {
