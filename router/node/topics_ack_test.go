@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -15,6 +16,32 @@ import (
 func ackingJobs(receipts ...string) string {
 	list, _ := json.Marshal(receipts) // strings always fit
 	return fmt.Sprintf(`{"wait": "5m", "ack": %s}`, list)
+}
+
+// closeQueue closes the update window of the group queue.
+func (m *member) closeQueue() {
+	now := time.Now().UTC()
+	m.must("PUT", "/v1/groups/queue/settings", fmt.Sprintf(`{"update_windows": [{"deny": "updates", "from": %q, "to": %q}]}`,
+		now.Add(-time.Hour).Format("15:04"), now.Add(time.Hour).Format("15:04")))
+	m.awaitRedrive(`"code":"held"`)
+}
+
+// awaitRedrive waits until a request without effect has a certain answer.
+func (m *member) awaitRedrive(part string) {
+	awaits(m.t, part, func() bool {
+		_, text := m.as("", "POST", queueWork+"/redrive", "")
+		return strings.Contains(text, part)
+	})
+}
+
+// workOnJobs appends some jobs and leases the first. It returns a receive that acknowledges it under one key.
+func (m *member) workOnJobs(consumer string, jobs int) (receive func() string) {
+	m.createQueue(`"n1"`)
+	m.must("PUT", "/v1/groups/queue/schema", strings.Replace(queueSchema, `"int"`, `"int", "note?": "string"`, 1))
+	m.must("PUT", queueWork, consumer)
+	m.appendJobs(strings.Repeat(`{"value": {"n": 1}}`+"\n", jobs))
+	body := ackingJobs(m.leaseJob("").Receipt)
+	return func() string { return m.postKeyed("a", queueWork+"/receive", body) }
 }
 
 func TestAReceiveAcknowledges(t *testing.T) {
@@ -44,13 +71,8 @@ func TestAReceiveAcknowledges(t *testing.T) {
 			m.must("POST", queueWork+"/pause", "")
 			wantParts(t, m.must("POST", queueWork+"/receive", ackingJobs(second)), `{"messages":[],"lease":"1h","acknowledged":1,"lost":[]}`)
 			m.must("POST", queueWork+"/resume", "")
-			third, now := m.leaseJob(""), time.Now().UTC()
-			m.must("PUT", "/v1/groups/queue/settings", fmt.Sprintf(`{"update_windows": [{"deny": "updates", "from": %q, "to": %q}]}`,
-				now.Add(-time.Hour).Format("15:04"), now.Add(time.Hour).Format("15:04")))
-			awaits(t, "the closed window", func() bool {
-				_, text := m.as("", "POST", queueWork+"/redrive", "")
-				return strings.Contains(text, `"code":"held"`)
-			})
+			third := m.leaseJob("")
+			m.closeQueue()
 			for range 2 {
 				wantParts(t, m.postKeyed("b", queueWork+"/receive", ackingJobs(third.Receipt)), `{"messages":[],"lease":"1h","acknowledged":1,"lost":[]}`)
 			}
@@ -71,4 +93,70 @@ func TestAReceiveThatAcknowledgesPassesFilteredMessages(t *testing.T) {
 	answer := m.postKeyed("a", queueWork+"/receive", body)
 	wantParts(t, answer, `"offset":30001`, `"acknowledged":1`)
 	wantParts(t, m.postKeyed("a", queueWork+"/receive", body), answer)
+}
+
+func TestARetriedReceiveKeepsItsAcknowledgements(t *testing.T) {
+	t.Parallel()
+	for _, format := range []uint32{engine.FormatGuards - 1, engine.FormatGuards} {
+		t.Run(fmt.Sprint("format ", format), func(t *testing.T) {
+			t.Parallel()
+			m := cluster(t, 1, 0, func(cfg *node.Config) { node.KnowFormat(cfg, format) })[0]
+			awaits(t, "the cluster has its format", func() bool { return m.format().Version == format })
+			receive := m.workOnJobs(`{"lease": "1h"}`, 3)
+			answer := receive()
+			wantParts(t, answer, `"offset":1`, `"acknowledged":1,"lost":[]`)
+
+			m.closeQueue()
+			wantParts(t, receive(), answer)
+			m.must("PUT", "/v1/groups/queue/settings", `{"update_windows": []}`)
+			m.awaitRedrive(`"count":0`)
+			if format < engine.FormatGuards {
+				m.stop()
+				node.KnowFormat(&m.cfg, engine.FormatGuards)
+				m.start()
+				awaits(t, "the format is raised", func() bool { status, _ := m.as("", "PUT", "/v1/format", `{"version": 7}`); return status == 200 })
+				m.awaitRedrive(`"count":0`) // its copy is open again
+				awaits(t, "the group has the format", func() bool { return m.Follows("queue").Format == engine.FormatGuards })
+			}
+			wantParts(t, receive(), answer)
+			wantParts(t, m.must("GET", queueWork, ""), `"waiting":1,"leased":1,"acknowledged":1`)
+
+			m.must("DELETE", queueWork, "")
+			wantParts(t, receive(), `{"messages":[],`, `"acknowledged":1,"lost":[]`)
+			wantParts(t, m.postKeyed("new", queueWork+"/receive", ackingJobs("x")), "unknown_consumer", `"outcome":"not_applied"`)
+			m.must("PUT", "/v1/groups/queue/schema", `{"topics": {"failed": {}}}`)
+			wantParts(t, receive(), `{"messages":[],`, `"acknowledged":1,"lost":[]`)
+		})
+	}
+}
+
+func TestAReceiveFromAClosedWindowIsRetriedInAnOpenOne(t *testing.T) {
+	t.Parallel()
+	var used atomic.Uint64
+	m := cluster(t, 1, 0, func(cfg *node.Config) {
+		node.Disk(cfg, func() (free, total uint64) { return (100 - used.Load()) << 30, 100 << 30 })
+	})[0]
+	receive := m.workOnJobs(`{"lease": "1h"}`, 2)
+	m.closeQueue()
+	wantParts(t, receive(), `{"messages":[],"lease":"1h","acknowledged":1,"lost":[]}`)
+	m.must("PUT", "/v1/groups/queue/settings", `{"update_windows": []}`)
+
+	// Only the receive is refused, so the request as a whole has had an effect.
+	used.Store(100)
+	m.awaitRedrive("disk_full")
+	wantParts(t, receive(), "disk_full", `"outcome":"unknown"`)
+	used.Store(0)
+	m.awaitRedrive(`"count":0`)
+	wantParts(t, receive(), `"offset":1`, `"acknowledged":1,"lost":[]`)
+}
+
+func TestAReceiveAcknowledgesDespiteABrokenFilter(t *testing.T) {
+	t.Parallel()
+	m := cluster(t, 1, 0)[0]
+	receive := m.workOnJobs(`{"lease": "1h", "filter": "value.note == null"}`, 2)
+	m.must("PUT", "/v1/groups/queue/schema", `{"topics": {"jobs": {}}}`)
+	for range 2 {
+		wantParts(t, receive(), `{"messages":[],"lease":"1h","acknowledged":1,"lost":[]}`)
+	}
+	m.refuses("POST", queueWork+"/receive", "", 422, "invalid", "another filter")
 }

@@ -246,6 +246,8 @@ func checkTopicRights(t *testing.T, m *member) {
 			t.Errorf("%v: %s", c, text)
 		}
 	}
+	// A request with a key may have acknowledged its receipts before the caller lost the right.
+	m.files(t).send("POST", queueJobs+"/consumers/picky/receive", ackingJobs("x"), "Authorization: Bearer "+worker, "Idempotency-Key: k").is(403, `"outcome":"unknown"`)
 }
 
 // The next primary expires leases and releases delayed messages, although nobody writes.

@@ -1,6 +1,7 @@
 package topics
 
 import (
+	"cmp"
 	"strconv"
 
 	"lockstep/engine/topic"
@@ -18,7 +19,7 @@ func (r *receiver) ackAndReceive(receipts []string, most int, leaseMillis int64)
 		return r.Forward()
 	}
 	if p := r.check(); p != nil {
-		return p
+		return r.refuseUnlessRecorded(p)
 	}
 	got, revision, p := r.acknowledge(receipts, most, leaseMillis)
 	if p != nil {
@@ -35,7 +36,7 @@ func (r *receiver) ackAndReceive(receipts []string, most int, leaseMillis int64)
 		if p == nil {
 			return nil
 		}
-		if mayHaveLeased(p) {
+		if mayHaveLeased(p, r.key != "") {
 			p.Unknown = true
 			return p
 		}
@@ -55,6 +56,24 @@ func (r *receiver) check() *api.Problem {
 	return p
 }
 
+// refuseUnlessRecorded tells a retry what it has acknowledged, although the consumer has no messages for
+// it any more. A caller without the right learns nothing. After a passing problem, the next retry finds out.
+func (r *receiver) refuseUnlessRecorded(refusal *api.Problem) *api.Problem {
+	if refusal.Code == "forbidden" {
+		refusal.Unknown = r.key != ""
+	}
+	if refusal.Passing() || !refusal.NotApplied() {
+		return refusal
+	}
+	var got topic.AckedAndReceived
+	if revision, p := r.Recall(r.op, &got); revision == 0 || p != nil {
+		return cmp.Or(p, refusal)
+	}
+	r.settled = &got.Settled
+	r.answer(nil, cmp.Or(r.leaseMillis, got.LeaseMillis, topic.DefaultLeaseMillis))
+	return nil
+}
+
 // acknowledge runs the request's first operation, which also receives if the group allows that. Both
 // forms have the client's key. So a retry finds the outcome, even after the format or a window has changed.
 func (r *receiver) acknowledge(receipts []string, most int, leaseMillis int64) (got topic.AckedAndReceived, revision uint64, p *api.Problem) {
@@ -70,12 +89,12 @@ func (r *receiver) acknowledge(receipts []string, most int, leaseMillis int64) (
 	return got, revision, p
 }
 
-func closedWindow(p *api.Problem) bool { return p.Code == "held" && p.NotApplied() }
+func closedWindow(p *api.Problem) bool { return p.OpensAt != "" && p.NotApplied() }
 
 // mayHaveLeased reports whether a receive, or an earlier attempt of it, may have messages in spite of a
 // problem. The client must then retry to get them.
-func mayHaveLeased(p *api.Problem) bool {
-	return !p.NotApplied() || p.Status() >= 500 && !closedWindow(p)
+func mayHaveLeased(p *api.Problem, keyed bool) bool {
+	return !p.NotApplied() || keyed && (p.Code == "overloaded" || p.Status() >= 500 && !closedWindow(p))
 }
 
 func appendSettled(dst []byte, s *topic.Settled) []byte {

@@ -6,6 +6,8 @@ import (
 	"go.uber.org/goleak"
 
 	"lockstep/router"
+	"lockstep/router/api"
+	"lockstep/router/order"
 	"lockstep/router/testkit/described"
 )
 
@@ -29,6 +31,21 @@ func TestAnUnknownFieldListsTheKnownOnes(t *testing.T) {
 	} {
 		if p := router.DecodeJSON([]byte(body), new(consumerSpec)); p == nil || p.Detail != want {
 			t.Errorf("%s: got %v, want %s", body, p, want)
+		}
+	}
+}
+
+// These refusals don't look for an earlier attempt, except for that of a closed window.
+func TestARefusedReceiveMayHaveLeasedEarlier(t *testing.T) {
+	for p, want := range map[*api.Problem]bool{
+		router.ProblemOf(order.ErrOverloaded):           true,
+		router.ProblemOf(order.ErrHeld):                 true,
+		router.ProblemOf(order.ErrNoPrimary):            true,
+		{Code: "held", OpensAt: "2030-01-01T00:00:00Z"}: false,
+		{Code: "invalid"}:                               false,
+	} {
+		if keyed, plain := mayHaveLeased(p, true), mayHaveLeased(p, false); keyed != want || plain {
+			t.Errorf("%s (%s): got %t with a key, and %t without", p.Code, p.Detail, keyed, plain)
 		}
 	}
 }
