@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"lockstep/engine"
+	"lockstep/engine/across/coordinator"
 	"lockstep/engine/entry"
 	"lockstep/engine/feed"
 	"lockstep/engine/outcome"
@@ -72,6 +73,27 @@ type pair struct {
 	refusal  *program.Refusal // why it can't be typed against the new schema
 
 	emittedBefore, emittedAfter []feed.Message
+}
+
+// unwrap replaces the outcomes of a conclude by those of its part. A conclude commits even if that aborts.
+func (p *pair) unwrap() error {
+	if p.item.Proc >= 0 || !program.IsOperation(p.item.Source) {
+		return nil
+	}
+	if prog, _ := engine.CompileSource(p.compiled, p.item.Source); prog == nil || prog.Operation == nil || prog.Operation.Name != coordinator.OpConclude {
+		return nil
+	}
+	for _, o := range []**outcome.Outcome{&p.before, &p.after} {
+		if part := **o; part.Committed {
+			end, err := coordinator.ParseConcluded(part.Result)
+			if err != nil {
+				return err
+			}
+			part.Committed, part.Result, part.Code, part.Step, part.Message = end.Result != nil, end.Result, end.Code, end.Step, end.Message
+			*o = &part
+		}
+	}
+	return nil
 }
 
 // kind describes how the outcomes differ; empty if they are equal.

@@ -320,6 +320,9 @@ func (h *rehearsal) item(b entry.Batch, it *entry.Item, o *outcome.Outcome, c *p
 	if v.Outcome.Committed {
 		p.emittedAfter = h.copy.LastEmitted()
 	}
+	if err := p.unwrap(); err != nil {
+		return err
+	}
 	h.diffs.compare(p)
 	return nil
 }
