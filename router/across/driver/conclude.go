@@ -13,9 +13,9 @@ import (
 	"lockstep/router/order"
 )
 
-// beginAfter is how long an attempt waits for the other groups without a record. It then begins,
-// long before one of them would ask for it, so that its status and its deadline are as usual.
-const beginAfter = 250 * time.Millisecond
+// BeginAfter is how long an attempt waits for the other groups without a record. It then begins,
+// before one of them would ask for it, so that its status and its deadline are as usual.
+const BeginAfter = 250 * time.Millisecond
 
 // errUnconcluded means that a conclude may have taken effect. Only the log can end its attempt.
 var errUnconcluded = errors.New("the outcome of the decision is unknown")
@@ -33,7 +33,7 @@ func (rq *request) ownPart(pos Position) int {
 	return own
 }
 
-// lateBegin sends an attempt's begin once: after beginAfter, or when the attempt needs it.
+// lateBegin sends an attempt's begin once: after BeginAfter, or when the attempt needs it.
 type lateBegin struct {
 	send   func() error
 	stop   func() bool // ends the timer, and reports whether it has sent nothing
@@ -42,7 +42,7 @@ type lateBegin struct {
 
 func newLateBegin(send func() error) lateBegin {
 	result := make(chan error, 1)
-	timer := time.AfterFunc(beginAfter, func() { result <- send() })
+	timer := time.AfterFunc(BeginAfter, func() { result <- send() })
 	return lateBegin{send: send, stop: sync.OnceValue(timer.Stop), result: result}
 }
 

@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	// rivalWait is how long a repeated request lets an earlier attempt prepare. It exceeds heldWait.
+	// rivalWait is how long a repeated request lets an earlier attempt prepare. It exceeds HeldWait.
 	rivalWait = 1500 * time.Millisecond
 	// Pauses between tries double from minPause to maxPause.
 	minPause = time.Millisecond

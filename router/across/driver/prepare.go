@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	// heldWait is how long a transaction tries again after it first met a mark.
-	heldWait = time.Second
+	// HeldWait is how long a transaction tries again after it first met a mark.
+	HeldWait = time.Second
 	// prepareWait ends an attempt that the coordinating group would no longer commit.
 	prepareWait = coordinator.PrepareMillis * time.Millisecond
 )
@@ -70,7 +70,7 @@ func (a *attempt) prepare(whole context.Context) (err error) {
 			return nil
 		}
 		if held {
-			if time.Since(a.heldSince) >= heldWait {
+			if time.Since(a.heldSince) >= HeldWait {
 				return a.held
 			}
 			if a.lastGroup() >= a.tx.Parts[calls[0].Index].Group {

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"lockstep/engine/across/coordinator"
 	"lockstep/router/across/driver"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/process"
@@ -20,6 +21,9 @@ const (
 	sweepEvery = 250 * time.Millisecond
 	// driverGrace is how long a primary leaves an attempt to its driver.
 	driverGrace = 750 * time.Millisecond
+	// askAfter is how long a primary waits before it asks about a part. The sweeps round it to two
+	// or three of theirs. A living driver has begun by then, and the retry of a lost one still waits.
+	askAfter = 375 * time.Millisecond
 	// askEvery is the pause between two questions about the same prepared part.
 	askEvery = 2 * time.Second
 	// maxResolving limits the attempts that a primary continues at the same time.
@@ -148,9 +152,17 @@ func (s *Service) sweep(c *replica.Replica) {
 		}
 	}
 	for _, p := range prepared {
-		s.schedule(a, jobKey{p.Attempt, false}, driverGrace, askEvery, func(ctx context.Context) error { return s.Resolve(ctx, own, p.Note) })
+		s.schedule(a, jobKey{p.Attempt, false}, askDelay(own, p.Note), askEvery, func(ctx context.Context) error { return s.Resolve(ctx, own, p.Note) })
 	}
 	maps.DeleteFunc(a.jobs, func(_ jobKey, j *job) bool { return j.seen != a.sweeps })
+}
+
+// askDelay returns how long a prepared part is left to its driver.
+func askDelay(own coordinator.Group, note []byte) time.Duration {
+	if r, err := coordinator.Decode(note); err == nil && r.FirstPart(own) >= 0 {
+		return askAfter
+	}
+	return driverGrace // no record protects a repair, so asking ends it
 }
 
 // schedule starts a job after a delay, and again after each pause. a.mu is held.
