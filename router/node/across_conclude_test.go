@@ -1,12 +1,18 @@
 package node_test
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"lockstep/engine"
+	"lockstep/engine/across/coordinator"
+	"lockstep/engine/across/participant"
+	"lockstep/engine/entry"
+	"lockstep/router/across/driver"
 	"lockstep/router/node"
 )
 
@@ -58,4 +64,80 @@ func TestAnOwnPartEndsAlikeInEveryFormat(t *testing.T) {
 			}
 		})
 	}
+}
+
+const depositDocument = `{"procedure": "deposit", "params": {"id": "a", "amount": 1}}`
+
+// depositIn gives an attempt that eu coordinates one part, and returns its group and its prepare.
+func (m *member) depositIn(group string, r *coordinator.Record) (coordinator.Group, *driver.Prepare) {
+	m.t.Helper()
+	find := func(name string) coordinator.Group {
+		g, err := m.Groups().Find(m.t.Context(), name)
+		if err != nil {
+			m.t.Fatal(err)
+		}
+		return g
+	}
+	r.Coordinator, r.Parts = find("eu"), []coordinator.Part{{Group: find(group)}}
+	return r.Parts[0].Group, &driver.Prepare{Prepare: participant.Prepare{Attempt: r.Attempt, ID: r.ID, Note: r.Encode()}, Document: []byte(depositDocument)}
+}
+
+// A conclude has the own params twice, so it may be too large although the record fits.
+func TestALargeOwnPartIsPreparedAfterAll(t *testing.T) {
+	t.Parallel()
+	m := cluster(t, 1, 0)[0]
+	m.createRegions("n1", "n1")
+	// Params have at most 1 MiB, but an escaped byte takes six in a document or a result.
+	escaped := func(n int) string { return strings.Repeat(`\u0001`, n) }
+	large := escaped(280_000) + strings.Repeat("x", 700_000)
+	// A part has 120 kB and the padding, and returns the former so many times.
+	part := func(group, padding string, times int) string {
+		return fmt.Sprintf(`{"group": %q, "params": {"s": "%s", "padding": "%s"}, "return": "[%s'']",
+			"steps": [{"update": {"table": "accounts", "key": ["'a'"], "set": {"balance": "row.balance + 1"}}}]}`,
+			group, escaped(20_000), padding, strings.Repeat("params.s, ", times))
+	}
+	for _, c := range []struct {
+		name, own, other string
+		status           int
+	}{
+		{"the conclude is too large", part("eu", large, 0), part("us", "", 16), 200},
+		{"the record too", part("eu", large, 0), part("us", "", 24), 413},
+		{"only the own result doesn't fit", part("eu", "", 24), part("us", "", 24), 413},
+	} {
+		if status, answer := m.as("", "POST", euTransactions, `{"parts": [`+c.own+`, `+c.other+`]}`); status != c.status {
+			t.Fatalf("%s: %d %.300s, want %d", c.name, status, answer, c.status)
+		}
+		for _, group := range []string{"eu", "us"} {
+			m.awaitBalance(group, "a", 101)
+			if n := m.Follows(group).Prepared; n > 0 {
+				t.Errorf("%s: %s has %d prepared parts", c.name, group, n)
+			}
+		}
+	}
+}
+
+// raisedGroups reports the newest format, like a copy from before a recovery that has lost the raise.
+type raisedGroups struct{ driver.Groups }
+
+func (gs raisedGroups) Position(ctx context.Context, g coordinator.Group) (driver.Position, error) {
+	pos, err := gs.Groups.Position(ctx, g)
+	pos.Format = engine.NewestFormat
+	return pos, err
+}
+
+func TestAnOwnPartIsPreparedIfItsGroupHasAnEarlierFormat(t *testing.T) {
+	t.Parallel()
+	m := cluster(t, 1, 0, func(c *node.Config) { node.KnowFormat(c, engine.FormatFiles) })[0]
+	m.createRegions("n1", "n1")
+	document := func([][]byte) ([]byte, error) { return []byte(depositDocument), nil }
+	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	defer cancel()
+	r, err := driver.New(raisedGroups{m.Groups()}).Run(ctx, &driver.Transaction{
+		Coordinator: "eu", ID: entry.ID{Key: "pay"}, Parts: []driver.Part{{Group: "eu", Document: document}, {Group: "us", Document: document}},
+	})
+	if err != nil || r.Status != coordinator.Committed {
+		t.Fatalf("%+v, %v", r, err)
+	}
+	m.awaitBalance("eu", "a", 101)
+	m.awaitBalance("us", "a", 101)
 }

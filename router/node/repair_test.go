@@ -5,13 +5,13 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"lockstep/engine/across/coordinator"
 	"lockstep/engine/entry"
 	"lockstep/router/api"
 	"lockstep/router/node"
-	"lockstep/router/order"
 	"lockstep/testdata/bank"
 )
 
@@ -85,9 +85,14 @@ func TestSlowARecoveredGroupFindsWhatItLost(t *testing.T) {
 		t.Fatalf("missing are %+v, want %v", list, ids[2:5])
 	}
 	// A driver wakes up whose part in us was lost. The search is over, so its attempt must not go on.
-	late := coordinator.Begin(&coordinator.Record{ID: entry.ID{Key: "late"}, Attempt: "late", Revision: started.Revision, Incarnation: started.Incarnation})
-	if err := n1.Order("eu", &order.Request{Item: entry.Item{Proc: -1, Source: late.Source, Params: late.Params}, SchemaVersion: started.Schema}); err != nil {
-		t.Fatal(err)
+	late := &coordinator.Record{ID: entry.ID{Key: "late"}, Attempt: "late", Revision: started.Revision, Incarnation: started.Incarnation}
+	home, conclude := n1.depositIn("eu", late)
+	conclude.Concludes = true
+	if v, err := n1.Groups().Prepare(t.Context(), home, conclude); err != nil || v.Outcome.Code != coordinator.CodeStale {
+		t.Errorf("a late conclude gets %+v, %v", v, err)
+	}
+	if o, err := n1.Groups().Operate(t.Context(), home, coordinator.Begin(late)); err != nil || o.Code != coordinator.CodeStale {
+		t.Errorf("a late begin gets %+v, %v", o, err)
 	}
 	expect("GET", eu+"/late", "", 404)
 	n1.showsText("/v1/status", fmt.Sprintf("lockstep group repair us@%d --apply", list.Missing[0].Revision))
@@ -103,6 +108,39 @@ func TestSlowARecoveredGroupFindsWhatItLost(t *testing.T) {
 		n1.awaitBalance("us", id, 100+moved)
 	}
 	n1.untilStatus("nothing is in doubt", func(s *api.ClusterStatus) bool { return len(s.InDoubt) == 0 })
+}
+
+// A group that takes no writes can't raise its fence, but it still tells what it knows.
+func TestSlowAFullGroupTellsWhatAnotherHasLost(t *testing.T) {
+	t.Parallel()
+	const total, eu, repair = 100 << 30, "/v1/groups/eu/transactions", "/v1/groups/us/repair"
+	var free atomic.Uint64
+	free.Store(total / 2)
+	nodes := cluster(t, 6, 0, node.QuickRecovery, func(c *node.Config) {
+		if c.Name == "n2" {
+			node.Disk(c, func() (uint64, uint64) { return free.Load(), total })
+		}
+	})
+	n1, n4 := nodes[0], nodes[3]
+	n1.createBank("eu", `"n2"`, "part")
+	n1.createBank("us", `"n5", "n4", "n6"`, "part", "own")
+	n4.awaitBalance("us", "own", 100)
+	n4.stop()
+	n1.must("POST", eu, payment("part", ""))
+	free.Store(total / 1000)
+	awaits(t, "eu is full", func() bool { status, _ := n1.as("", "POST", eu, `{"steps": []}`); return status == 507 })
+	nodes[4].crash()
+	nodes[5].crash()
+	n4.start()
+	n1.showsText("/v1/groups/us/recover", `"token"`)
+	n1.rebuild("us")
+
+	n1.showsText(repair, `"id":"part"`)
+	expect := n1.expecter("")
+	expect("POST", "/v1/groups/us/transactions", payment("own", ""), 507, "disk_full")
+	expect("GET", repair, "", 200, `"searching":true`)
+	free.Store(total / 2)
+	awaits(t, "the search ends", func() bool { return !strings.Contains(n1.must("GET", repair, ""), `"searching":true`) })
 }
 
 // A fork aborts only its own parts, and a group in doubt can't be deleted.

@@ -151,8 +151,8 @@ func (x *execution) Find(_ context.Context, name string) (coordinator.Group, err
 }
 
 // Position is as far out of date as possible.
-func (x *execution) Position(context.Context, coordinator.Group) (driver.Position, error) {
-	return x.model.initial.position(0), nil
+func (x *execution) Position(_ context.Context, g coordinator.Group) (driver.Position, error) {
+	return x.model.starts[groupIndex(g.Name)].position(0), nil
 }
 
 func (g *groupState) position(period int) driver.Position {

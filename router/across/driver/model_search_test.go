@@ -17,7 +17,8 @@ import (
 
 // model searches all states of a scenario.
 type model struct {
-	t *testing.T
+	starts [3]*groupState // by group
+	t      *testing.T
 	modelScenario
 	*engines
 	messages    map[string]*message
@@ -52,7 +53,7 @@ var (
 func (m *model) search() (states int, err error) {
 	var first worldState
 	for i := range first.groups {
-		first.groups[i] = m.initial
+		first.groups[i] = m.starts[i]
 		m.primaries = append(m.primaries, m.replay(new(primaryOf(string(rune('a'+i)))), map[send]*answer{}))
 	}
 	actors := slices.Clone(m.others)

@@ -37,6 +37,7 @@ type modelScenario struct {
 	deadline bool // the deadlines may pass at any moment
 	slow     bool // prepares are answered only once the driver has sent a begin
 	format   uint32
+	older    string // a group that stays in the first format with parts
 	// want has every set of ids that can commit. It shows that the bounds leave room for each.
 	want []string
 }
@@ -85,6 +86,8 @@ func modelScenarios() []modelScenario {
 		{name: "both abort, the other first", txs: blaming(0, failB, failA), steps: 7, losses: 1, want: none},
 		{name: "both abort, the other a round later", txs: blaming(2, writeB, failB, failA), steps: 7, want: none},
 		{name: "slow participant", txs: []modelTx{x}, others: []actor{primaryOf("b")}, steps: 6, slow: true, want: one},
+		{name: "older participant", txs: []modelTx{x}, others: []actor{primaryOf("b")}, steps: 6, older: "b", want: one},
+		{name: "older coordinator", txs: []modelTx{x}, others: []actor{primaryOf("b")}, steps: 6, older: "a", want: one},
 		{name: "status", txs: []modelTx{x}, others: []actor{observer(x)}, steps: 6, want: one},
 		{name: "deadline", txs: []modelTx{x}, others: []actor{primaryOf("a")}, steps: 6, deadline: true, want: one},
 		{name: "participant asks", txs: []modelTx{x}, others: []actor{primaryOf("b")}, steps: 6, want: one},
@@ -105,6 +108,11 @@ func explore(t *testing.T, s modelScenario, bug modelBug) (outcomes []string, er
 		m := &model{
 			t: t, modelScenario: s, engines: newEngines(bug, s.format),
 			messages: map[string]*message{}, actorStates: map[string]*actorState{}, outcomes: map[string]bool{},
+		}
+		for i := range m.starts {
+			if m.starts[i] = m.initial; s.older != "" && i == groupIndex(s.older) {
+				m.starts[i] = newEngines(bug, engine.FormatServices).initial
+			}
 		}
 		var states int
 		states, err = m.search()

@@ -138,6 +138,7 @@ func (gs *Groups) fill(r *order.Request, c *replica.Replica, compiled *program.C
 		op = *q.Operate
 		r.Linger = lingers[string(op.Source)]
 	case q.Prepare.Concludes && c.State.Position().Format < coordinator.ConcludeFormat: // a recovery has lost the raise
+		// Nobody sees this problem: the driver begins, and sends the part as a prepare.
 		return &api.Problem{Code: "unavailable", Group: c.Group, Detail: "the group has gone back to an earlier format: try again"}
 	default:
 		if op, err = gs.checkPart(c, compiled, q.Prepare); err != nil {

@@ -55,6 +55,8 @@ type page struct {
 	Next      string   `json:"next,omitempty"`
 	// Undecided has the attempts that this group coordinates and that may yet commit with a lost part.
 	Undecided []string `json:"undecided,omitempty"`
+	// Unfenced says why the group couldn't raise its fence. It must then be asked again.
+	Unfenced string `json:"unfenced,omitempty"`
 }
 
 func (in *inquiry) mayLackPart(p coordinator.Part) bool {
@@ -86,8 +88,8 @@ func (rp *Repairer) manifests(ctx context.Context, group string, in inquiry) (p 
 		return p, err
 	}
 	if in.After == "" && group != in.Group.Name { // its new incarnation stops the recovered group's own attempts
-		if err := fence(ctx, c); err != nil {
-			return p, err
+		if err := fence(ctx, c); err != nil { // a group that takes no writes still knows its commits
+			p.Unfenced = err.Error()
 		}
 	}
 	v, err := freshView(ctx, c)

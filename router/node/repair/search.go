@@ -32,6 +32,9 @@ const (
 	maxSearchPause = 30 * time.Second
 )
 
+// errUnfenced means that a group has told all its commits, but that more may follow with a lost part.
+var errUnfenced = errors.New("it can't stop its running attempts")
+
 // progress is what a replica knows of its group's search. Each recovery opens a new replica.
 type progress struct {
 	done    atomic.Bool
@@ -74,7 +77,9 @@ func (rp *Repairer) Run(ctx context.Context, t *driver.Transaction) (*coordinato
 		name := t.Parts[i].Group
 		_, heard := replica.Local[progress](c).heard.Load(name)
 		if _, exists := rp.Catalog.Current().Group(name); exists && !heard {
-			_, err = rp.search(ctx, c, name, *in)
+			if _, err = rp.search(ctx, c, name, *in); errors.Is(err, errUnfenced) {
+				err = nil // its attempts have none of this group's ids
+			}
 		}
 	}
 	if err != nil {
@@ -144,10 +149,14 @@ func (rp *Repairer) searchDecided(c *replica.Replica, group string, in inquiry) 
 
 // search takes in what one group knows. It may be repeated, also by several nodes at once.
 func (rp *Repairer) search(ctx context.Context, c *replica.Replica, group string, in inquiry) (undecided []string, err error) {
+	var unfenced error
 	for {
 		p, err := rp.askManifests(ctx, group, in)
 		if err != nil {
 			return nil, fmt.Errorf("ask group %s: %w", group, err)
+		}
+		if p.Unfenced != "" {
+			unfenced = fmt.Errorf("ask group %s: %w: %s", group, errUnfenced, p.Unfenced)
 		}
 		undecided = append(undecided, p.Undecided...)
 		for manifests := range slices.Chunk(p.Manifests, maxTakers) {
@@ -157,7 +166,7 @@ func (rp *Repairer) search(ctx context.Context, c *replica.Replica, group string
 		}
 		if in.After = p.Next; p.Next == "" {
 			replica.Local[progress](c).heard.Store(group, true)
-			return undecided, nil
+			return undecided, unfenced
 		}
 	}
 }
