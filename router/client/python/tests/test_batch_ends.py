@@ -129,6 +129,25 @@ class Interrupts(unittest.TestCase):
         self.assertGreater(place, 5)
         rig.release()
 
+    def test_an_interrupt_as_a_lone_call_ends_leaves_no_lane_behind(self):
+        rig = Rig(self, Blocking)
+
+        def interrupt(*_):
+            del rig.core.batches._request_ended
+            raise KeyboardInterrupt
+
+        rig.core.batches._request_ended = interrupt
+        self.assertRaises(KeyboardInterrupt, rig.group.call, "p", id="a")
+        self.assertEqual(rig.core.batches._lanes, {})
+
+    def test_a_call_gets_its_result_when_an_interrupted_step_is_repeated(self):
+        call = mock.Mock(**{"result.put.side_effect": [KeyboardInterrupt, None]})
+        batch = _batch._Batch(mock.MagicMock(), call, mock.Mock())
+        batch.waiting[call] = None
+        self.assertRaises(KeyboardInterrupt, batch.give_all, bool)
+        batch.give_all(bool)
+        self.assertEqual((call.result.put.call_count, batch.waiting), (2, {}))
+
     def test_an_interrupt_as_the_job_starts_lets_the_others_go_alone(self):
         for has_started in True, False:
             rig = Rig(self, Blocking)

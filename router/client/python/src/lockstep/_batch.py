@@ -96,8 +96,8 @@ class _Batch:
         self.monitor = runtime.monitor()  # tells of the job's end
 
     def give(self, call: _Call, result: Answer | Broken | Alone) -> None:
+        call.result.put(result)  # first, so that a repetition after an interrupt finds the call
         self.waiting.pop(call, None)
-        call.result.put(result)
 
     def give_all(self, result: Callable[[_Call], Broken | Alone]) -> None:
         with self.lane.lock:
@@ -191,7 +191,11 @@ class Batches:
             raise
         finally:
             if alone in lane.requests:
-                self._request_ended(lane, alone)
+                try:
+                    self._request_ended(lane, alone)
+                except BaseException:  # an interrupt must not leave the lane busy for good
+                    self._request_ended(lane, alone)
+                    raise
 
     async def close(self) -> None:
         """End the requests that no call waits for."""
@@ -199,7 +203,9 @@ class Batches:
         self._drop_closed_scopes()
         deadline = time.monotonic() + _END_PATIENCE
         for batch in list(self._carried):
-            if batch.lane.scope == self._runtime.scope() and not batch.waiting:
+            # A call may return before `give` has removed it.
+            wanted = any(call.result.is_open() for call in list(batch.waiting))
+            if batch.lane.scope == self._runtime.scope() and not wanted:
                 batch.abort_if_unwanted()
                 await batch.monitor.until(partial(self._has_ended, batch), deadline)
 
