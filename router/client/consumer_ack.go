@@ -35,14 +35,29 @@ func (c *Consumer) AckAndReceive(ctx context.Context, receipts []string, o Recei
 		c.refusedAck.Store(new(time.Now()))
 	}
 	err = c.Ack(ctx, receipts...)
+	if err != nil && inDoubt {
+		return Received{}, nil, c.doubtedAck(err)
+	}
 	if lost = LostReceipts(err); err != nil && lost == nil {
 		return Received{}, nil, err
 	}
-	if inDoubt && lost != nil { // a newer node may have taken them in an attempt without an answer
-		return Received{}, nil, leaseLost(lost, len(receipts)).doubted("")
-	}
 	got, _ = c.Receive(ctx, o) // an error would deny the acknowledgements
 	return got, lost, nil
+}
+
+// doubtedAck corrects the error of an Ack whose receipts a newer node may have taken, in an attempt without
+// an answer. That attempt had another id, so even a recorded abort is not definite.
+func (c *Consumer) doubtedAck(err error) error {
+	switch e := err.(type) {
+	case *Problem:
+		p := e.doubted("")
+		p.Revision = 0
+		return p
+	case *Unavailable:
+		e.Outcome, e.ID = Unknown, ""
+		return e
+	}
+	return &Unavailable{Servers: c.topic.client.Servers(), Attempts: 1, Outcome: Unknown, Last: err}
 }
 
 func (c *Consumer) receiveWithAck(ctx context.Context, receipts []string, o ReceiveOptions) (_ Received, lost []string, err error) {

@@ -166,3 +166,29 @@ func TestReceiptsThatAnEarlierAttemptMayHaveUsedAreInDoubt(t *testing.T) {
 		}
 	}
 }
+
+func TestEveryFailureOfTheSeparateAckIsInDoubt(t *testing.T) {
+	for _, last := range []client.Problem{
+		{Status: 403, Code: "forbidden", Outcome: client.NotApplied},
+		{Status: 409, Code: "unknown_consumer", Outcome: client.NotApplied, Revision: 7, ID: "k"},
+		{Status: 503, Code: "no_quorum", Outcome: client.NotApplied, Retryable: true},
+	} {
+		inFakeTime(t, func(t *testing.T) {
+			n := newNode(t, func(i int, w http.ResponseWriter, _ *http.Request) {
+				switch i {
+				case 0:
+					w.WriteHeader(http.StatusBadGateway)
+				case 1:
+					refuse(w, client.Problem{Status: 400, Code: "malformed", Outcome: client.NotApplied, Errors: []client.Detail{{Pointer: "/ack"}}})
+				default:
+					refuse(w, last)
+				}
+			})
+			_, _, err := newClient(t, client.Config{}, n.URL).Topic("g", "t").Consumer("c").AckAndReceive(t.Context(), []string{"A"}, client.ReceiveOptions{})
+			var p *client.Problem
+			if !errors.As(err, &p) || p.Code != last.Code || p.Outcome != client.Unknown || p.Recorded() {
+				t.Errorf("%s: got %v, %#v", last.Code, err, p)
+			}
+		})
+	}
+}

@@ -289,6 +289,13 @@ class Scripted(Blocking, unittest.TestCase):
             )
             self.assertEqual((error.code, self.seen[-1]), ("wrong_shape", last))
 
+    def test_a_garbled_answer_stops_a_worker_after_its_acknowledgements(self):
+        garbled = {"acknowledged": 1, "messages": 1, "lease": "1h"}
+        for ahead, last in (False, "receiveB"), (True, "ackB"):
+            consumer = self.consumer(self.message("A"), self.message("B"), garbled)
+            self.failure(TypeError, self.work, consumer, "C", fetch_ahead=ahead)
+            self.assertEqual(self.seen[-1], last)
+
     def test_a_worker_continues_after_a_failed_acknowledgement(self):
         consumer = self.consumer(self.message("A"), self.FORBIDDEN, self.message("B"))
         self.assertEqual(self.work(consumer, "B"), ["forbidden"])
@@ -307,6 +314,13 @@ class Scripted(Blocking, unittest.TestCase):
         used = self.consumer(*answers, ack=lost)
         error = self.failure(lockstep.LeaseLost, used.ack_and_receive, "A")
         self.assertEqual((error.outcome, error.receipts), ("unknown", ["A"]))
+
+    def test_every_failure_of_the_separate_ack_is_then_in_doubt(self):
+        for last in self.FORBIDDEN, problem("unknown_consumer", 409, retryable=False, revision=7):
+            consumer = self.consumer({"status": 502}, self.UNKNOWN_FIELD, ack=last)
+            error = self.failure(lockstep.Problem, consumer.ack_and_receive, "A")
+            self.assertEqual((error.code, error.outcome), (last["code"], "unknown"))
+            self.assertNotIsInstance(error, lockstep.Aborted)
 
     def test_an_answer_must_confirm_the_receipts(self):
         consumer = self.consumer({"messages": [], "lease": "1s"})

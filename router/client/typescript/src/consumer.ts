@@ -1,13 +1,13 @@
 import type { Call, Cluster } from "./cluster.js";
 import { shaped } from "./documents.js";
-import { hasCode, LockstepError, refusedAt, settled } from "./errors.js";
+import { hasCode, LockstepError, refusedAt } from "./errors.js";
 import { refuseGenerator } from "./handlers.js";
 import { stringify } from "./json.js";
 import { type CallOptions, callNames, check, newId } from "./options.js";
 import type { Shape } from "./shape.js";
 import { duration, millisOf, now } from "./time.js";
 import type { Message } from "./topic.js";
-import { type Handler, receiptsLost, type WorkOptions, work } from "./work.js";
+import { type Handler, type WorkOptions, work } from "./work.js";
 
 /** An end of the topic, or the position after a revision. */
 export type Position = "start" | "end" | number;
@@ -185,11 +185,13 @@ export class Consumer<T = unknown> {
     }
     let lost: string[] = [];
     await this.ack(receipts, call).catch((error) => {
+      // A newer node may have taken the receipts under another id, so even a recorded abort is not definite.
+      if (doubt && error instanceof LockstepError) {
+        throw new LockstepError({ ...error.problem, outcome: "unknown", id: undefined, revision: undefined }, error);
+      }
       if (!hasCode(error, "lease_lost")) throw error;
       lost = error.problem.receipts ?? [];
     });
-    // A newer node may have taken them in an attempt without an answer.
-    if (doubt && lost.length > 0) throw settled(receiptsLost(lost, receipts.length), undefined, true);
     const got = await this.receive({ ...call, max, lease }).catch((error) => {
       if (!(error instanceof LockstepError) || error.outcome === "applied") throw error; // such as a wrong shape
       return { messages: [], lease: lease ?? 0 }; // an error would deny the acknowledgements

@@ -284,7 +284,7 @@ function reasonOf(error: unknown): string {
 }
 
 /** Returns the error that ack throws for these lost receipts. */
-export function receiptsLost(receipts: string[], of: number): LockstepError {
+function receiptsLost(receipts: string[], of: number): LockstepError {
   const detail = `${receipts.length} of ${of} receipts are no longer valid`;
   const outcome = receipts.length < of ? "applied" : "not_applied";
   return new LockstepError({ code: "lease_lost", status: 409, outcome, retryable: false, detail, receipts });

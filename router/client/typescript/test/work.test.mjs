@@ -92,6 +92,13 @@ test("receipts that an earlier attempt may have used are in doubt", async (t) =>
   assert.deepEqual((await unused.ackAndReceive(["A"])).lost, []);
 });
 
+test("every failure of the separate ack is then in doubt", async (t) => {
+  for (const last of [refusal("forbidden", 403), refusal("unknown_consumer", 409, { revision: 7, id: "k" })]) {
+    const consumer = await scripted(t, { status: 502 }, unknownField, last);
+    await assert.rejects(consumer.ackAndReceive(["A"]), { code: last.code, outcome: "unknown", recorded: false });
+  }
+});
+
 test("an answer must confirm the receipts", async (t) => {
   const consumer = await scripted(t, nothing);
   await assert.rejects(consumer.ackAndReceive(["A"], { timeout: 300 }), { outcome: "unknown" });

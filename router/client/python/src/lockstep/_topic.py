@@ -9,7 +9,15 @@ from contextlib import aclosing, suppress
 from typing import Any, Generic, Literal, TypeVar
 
 from ._core import Core
-from ._errors import LeaseLost, Problem, Unavailable, doubted, refused_at
+from ._errors import (
+    LeaseLost,
+    LockstepError,
+    Problem,
+    Unavailable,
+    doubted,
+    problem_from,
+    refused_at,
+)
 from ._feed import TopicPosition, follow_feed
 from ._messages import Appended, Delivery, Message, NewMessage, message_fields
 from ._retry import JSON, NDJSON, Request, path
@@ -24,7 +32,7 @@ from ._values import (
     present,
     seconds,
 )
-from ._work import GRACE, Worker, doubling, receipts_lost
+from ._work import GRACE, Worker, doubling
 
 T = TypeVar("T")
 Start = Literal["start", "end"] | int
@@ -34,6 +42,17 @@ _ANSWERS = {"receive": "messages", "pause": "name", "resume": "name", "seek": "n
 _ANSWERS |= dict.fromkeys(("ack", "retry", "extend", "redrive", "discard"), "count")
 # How long a consumer sends separate requests after it has met an older node.
 _OLDER_NODE_TIME = 60.0
+
+
+def _doubted_ack(error: LockstepError) -> LockstepError:
+    """A newer node may have taken the receipts under another id. So no abort is definite."""
+    if isinstance(error, Problem):
+        raw = {name: value for name, value in error.raw.items() if name not in ("id", "revision")}
+        unrecorded = problem_from(raw, error.server, error.status)
+        unrecorded.retry_after = error.retry_after
+        return doubted(unrecorded, None)
+    error.outcome, error.id = "unknown", None
+    return error
 
 
 def _once(
@@ -243,10 +262,12 @@ class AsyncConsumer(Generic[T]):
             self._refused_ack = time.monotonic()
         try:
             await self.ack(*receipts, timeout=timeout)
-        except LeaseLost as error:
+        except LockstepError as error:
+            if doubt:
+                raise _doubted_ack(error) from None
+            if not isinstance(error, LeaseLost):
+                raise
             lost = error.receipts
-        if doubt and lost:  # a newer node may have taken them in an attempt without an answer
-            raise doubted(receipts_lost(lost, len(receipts)), None)
         with suppress(Problem, Unavailable):  # these would deny the acknowledgements
             return await self.receive(limit=limit, lease=lease, timeout=timeout), lost
         return [], lost

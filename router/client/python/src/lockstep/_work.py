@@ -225,7 +225,7 @@ class Worker:
                 deliveries, lost = await self.consumer.ack_and_receive(*done, limit=self._size)
             except (Problem, Unavailable) as error:  # if it lasts, the next receive ends the worker
                 self.report("acknowledging" if done else "fetching ahead", error)
-            except LockstepError as error:  # such as a wrong shape
+            except Exception as error:  # such as a wrong shape
                 self._fail(error)
             else:
                 if deliveries:
