@@ -145,7 +145,9 @@ func authorize(rq *Request) *api.Problem {
 		return p
 	}
 	if v := rq.viewer(); rq.Group != "" && v.strangerIn(rq.Group) && !rq.mayBeRetry() {
-		return v.noRole(rq.Group)
+		p := v.noRole(rq.Group)
+		p.Unknown = rq.has(NeedsRole) && rq.hasKey() // an earlier attempt may have had a role
+		return p
 	}
 	return rq.checkSession()
 }
@@ -153,8 +155,10 @@ func authorize(rq *Request) *api.Problem {
 // mayBeRetry reports whether a request may be about something that its caller sent while it had a
 // role. Its handler tells a caller without one nothing else.
 func (rq *Request) mayBeRetry() bool {
-	return rq.has(recalls) || rq.has(Keyed) && !rq.has(NeedsRole) && rq.HTTP.Request.Header.Peek("Idempotency-Key") != nil
+	return rq.has(recalls) || rq.has(Keyed) && !rq.has(NeedsRole) && rq.hasKey()
 }
+
+func (rq *Request) hasKey() bool { return rq.HTTP.Request.Header.Peek("Idempotency-Key") != nil }
 
 // Require refuses a caller that lacks a right in a group, or in the cluster if group is empty.
 func (rq *Request) Require(right callers.Right, group string) *api.Problem {

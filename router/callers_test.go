@@ -13,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/valyala/fasthttp"
+
 	"lockstep/router/callers"
 	"lockstep/txlog/cert"
 )
@@ -141,5 +143,26 @@ func TestRequestsWaitForAccessRights(t *testing.T) {
 	}
 	if asked != 3 {
 		t.Errorf("the node tried to catch up %d times", asked)
+	}
+}
+
+// A receive may have acknowledged messages before its caller lost the last role.
+func TestAStrangersRetryIsInDoubtIfNobodyLooksItUp(t *testing.T) {
+	directory := callers.NewDirectory(true, []callers.Token{{ID: "t", Name: "eve"}}, nil)
+	for _, one := range []struct {
+		traits  Traits
+		key     string
+		inDoubt bool
+	}{{Keyed | NeedsRole, "k", true}, {Keyed | NeedsRole, "", false}, {0, "k", false}} {
+		rq := &Request{
+			HTTP: &fasthttp.RequestCtx{}, Group: "g", Directory: directory, Caller: &directory.Tokens[0],
+			method: &Method{Verb: POST, Needs: AnyCaller, Traits: one.traits},
+		}
+		if one.key != "" {
+			rq.HTTP.Request.Header.Set("Idempotency-Key", one.key)
+		}
+		if p := authorize(rq); p == nil || p.Code != "forbidden" || p.NotApplied() == one.inDoubt {
+			t.Errorf("%+v: got %+v", one, p)
+		}
 	}
 }
