@@ -201,7 +201,10 @@ func (c *Cluster) Served(ctx context.Context, route string, servers ...string) (
 			return 0, err
 		}
 		var count float64
-		_, rest, _ := strings.Cut(string(text), series)
+		_, rest, found := strings.Cut(string(text), series)
+		if !found {
+			return 0, fmt.Errorf("the node %s has no route %s: use a newer version", server, route)
+		}
 		if _, err := fmt.Sscan(rest, &count); err != nil {
 			return 0, fmt.Errorf("reading the metric %s of %s: %w", series, server, err)
 		}

@@ -138,3 +138,12 @@ func TestDigestsThatDifferAreFound(t *testing.T) {
 		}
 	}
 }
+
+func TestAnOlderNodeLacksARoute(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	defer server.Close()
+	c := &Cluster{http: *server.Client()}
+	if _, err := c.Served(t.Context(), "batch", server.URL); err == nil || !strings.Contains(err.Error(), "has no route batch") {
+		t.Errorf("got %v", err)
+	}
+}

@@ -34,7 +34,6 @@ type rqlitePeer struct {
 	nodes    []string // addresses
 	client   *http.Client
 	version  string
-	next     int // index of the node for the next client
 }
 
 func startRqlite(ctx context.Context, program, dir string) (compare.Peer, error) {
@@ -195,10 +194,10 @@ func (p *rqlitePeer) Open(ctx context.Context, accounts int, balance int64) erro
 	return nil
 }
 
-// Connect gives each client the next node. A node forwards writes to the leader.
+// Connect starts each client at the first node, which leads until it is killed. The others forward
+// writes to the leader.
 func (p *rqlitePeer) Connect(context.Context) (compare.Teller, error) {
-	p.next++
-	return &rqliteTeller{p, p.next % len(p.nodes)}, nil
+	return &rqliteTeller{peer: p}, nil
 }
 
 func (p *rqlitePeer) Balances(ctx context.Context) (balances []int64, err error) {
@@ -277,14 +276,14 @@ func (t *rqliteTeller) Transfer(ctx context.Context, x load.Transfer) (bool, err
 }
 
 // Pipeline sends one statement for each transfer. Without a transaction around them, each succeeds or
-// fails alone. Long pipelines leave few clients, so all use the first node, which leads until it is killed.
+// fails alone.
 func (t *rqliteTeller) Pipeline(ctx context.Context, all []load.Transfer) ([]bool, error) {
 	const update = "UPDATE accounts SET balance = balance + CASE id WHEN ? THEN ? ELSE ? END WHERE id IN (?, ?)"
 	var statements [][]any
 	for _, x := range all {
 		statements = append(statements, []any{update, x.From, -x.Amount, x.Amount, x.From, x.To})
 	}
-	results, err := t.peer.statements(ctx, t.peer.nodes[0], "/db/execute", statements)
+	results, err := t.peer.statements(ctx, t.peer.nodes[t.node], "/db/execute", statements)
 	if err != nil {
 		return nil, err
 	}

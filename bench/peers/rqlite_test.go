@@ -24,7 +24,11 @@ func TestRqlitePipeline(t *testing.T) {
 	follower := httptest.NewServer(http.NotFoundHandler())
 	defer follower.Close()
 	nodes := []string{server.Listener.Addr().String(), follower.Listener.Addr().String()}
-	teller := &rqliteTeller{&rqlitePeer{client: server.Client(), nodes: nodes}, 1}
+	connected, err := (&rqlitePeer{client: server.Client(), nodes: nodes}).Connect(t.Context())
+	teller, ok := connected.(*rqliteTeller)
+	if !ok || teller.node != 0 {
+		t.Fatalf("got %+v, %v", connected, err)
+	}
 	if done, err := teller.Pipeline(t.Context(), make([]load.Transfer, 2)); err != nil || done[0] || !done[1] {
 		t.Errorf("done %v, %v", done, err)
 	}

@@ -92,9 +92,9 @@ func TestSlowAProgramThatOnlyClaimsTransfersHasNoFigures(t *testing.T) {
 
 func TestWhatAProgramGetsAndPrints(t *testing.T) {
 	for script, want := range map[string]string{
-		`echo '{"committed":5,"seconds":2.1}'`: "",
-		`echo '{"committed":5,"seconds":1.7}'`: "it measured 1.7 seconds: that must be within 10% of --duration 2s",
-		`echo '{"committed":5,"seconds":2.3}'`: "it measured 2.3 seconds",
+		`echo '{"committed":5,"seconds":2.4}'`: "",
+		`echo '{"committed":5,"seconds":1.4}'`: "it measured 1.4 seconds: that must be within 500ms of --duration 2s",
+		`echo '{"committed":5,"seconds":2.6}'`: "it measured 2.6 seconds",
 		`echo done`:                            `it printed "done\n": it must print one JSON object`,
 		`echo "$@" >&2; exit 3`:                "exit status 3: --servers a,b --group g --accounts 9 --prefix x-a --callers 4 --warmup 0.5 --duration 2",
 	} {
@@ -105,6 +105,15 @@ func TestWhatAProgramGetsAndPrints(t *testing.T) {
 		told, err := cfg.callProgram(t.Context(), []string{"a", "b"}, "x-a")
 		if want == "" && (err != nil || told.Committed != 5) || want != "" && (err == nil || !strings.Contains(err.Error(), want)) {
 			t.Errorf("%s: got %+v, %v", script, told, err)
+		}
+	}
+}
+
+func TestALongMeasurementMayBeOffByATenth(t *testing.T) {
+	for seconds, fits := range map[string]bool{"18.5": true, "21.5": true, "17.5": false, "22.5": false} {
+		cfg := ThroughputConfig{Duration: 20 * time.Second, Program: []string{"sh", "-c", `echo '{"seconds":` + seconds + `}'`}}
+		if _, err := cfg.callProgram(t.Context(), nil, ""); (err == nil) != fits {
+			t.Errorf("%s seconds: got %v", seconds, err)
 		}
 	}
 }

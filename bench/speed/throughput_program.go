@@ -23,6 +23,10 @@ import (
 // programGrace is how long a load program may take beyond its warm-up and its measurement.
 const programGrace = time.Minute
 
+// programSlack is how far a program's measured time may always be from --duration. On a busy machine,
+// a tenth of a short one is too little.
+const programSlack = 500 * time.Millisecond
+
 // programFigures is the line that a load program prints.
 type programFigures struct {
 	Committed int64   `json:"committed"`
@@ -101,6 +105,7 @@ func (cfg *ThroughputConfig) callProgram(ctx context.Context, servers []string, 
 	var complaints bytes.Buffer
 	cmd.Stderr, cmd.WaitDelay = &complaints, time.Second
 	out, err := cmd.Output()
+	slack := max(cfg.Duration/10, programSlack)
 	switch {
 	case ctx.Err() != nil:
 		return told, context.Cause(ctx)
@@ -108,8 +113,8 @@ func (cfg *ThroughputConfig) callProgram(ctx context.Context, servers []string, 
 		return told, fmt.Errorf("%w: %.2000s", err, bytes.TrimSpace(complaints.Bytes()))
 	case json.Unmarshal(out, &told) != nil || told.Seconds <= 0:
 		return told, fmt.Errorf("it printed %.200q: it must print one JSON object with committed, aborted, seconds, p50_ms, p99_ms and cpu_seconds", out)
-	case math.Abs(told.Seconds/cfg.Duration.Seconds()-1) > 0.1:
-		return told, fmt.Errorf("it measured %.3g seconds: that must be within 10%% of --duration %v", told.Seconds, cfg.Duration)
+	case math.Abs(told.Seconds-cfg.Duration.Seconds()) > slack.Seconds():
+		return told, fmt.Errorf("it measured %.3g seconds: that must be within %v of --duration %v", told.Seconds, slack, cfg.Duration)
 	}
 	told.totalCPU = cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
 	return told, nil

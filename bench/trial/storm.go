@@ -218,6 +218,7 @@ func (cfg *StormConfig) run(ctx context.Context, c *cluster.Cluster, result *Sto
 	if err := errors.Join(s.counters.prepare(ctx), s.holders.prepare(ctx)); err != nil {
 		return err
 	}
+	var batches check.Result
 	err = t.during(ctx, func(ctx context.Context) error {
 		err := await.Beside(ctx, s.counters.work, func(ctx context.Context) error {
 			return await.Beside(ctx, s.holders.work, func(ctx context.Context) error {
@@ -226,10 +227,10 @@ func (cfg *StormConfig) run(ctx context.Context, c *cluster.Cluster, result *Sto
 				})
 			})
 		})
-		if err != nil {
-			return err
+		if err == nil {
+			batches = s.checkBatches(ctx)
 		}
-		return s.awaitBatches(ctx)
+		return err
 	})
 	stop()
 	s.sum()
@@ -261,7 +262,7 @@ func (cfg *StormConfig) run(ctx context.Context, c *cluster.Cluster, result *Sto
 	if err != nil {
 		return err
 	}
-	result.Checks = append(slices.Concat(result.Checks, counters, spanning, mixed), ended, checkHolders(s.holders.writes, s.holders.fenced), s.checkBusy())
+	result.Checks = append(slices.Concat(result.Checks, counters, spanning, mixed), ended, checkHolders(s.holders.writes, s.holders.fenced), s.checkBusy(), batches)
 	return result.Checks.Failure()
 }
 
@@ -279,13 +280,13 @@ func (s *storm) injectAndRecover(ctx context.Context) error {
 	return nil
 }
 
-// awaitBatches fails if the shared clients don't combine their calls. The other clients must have
+// checkBatches checks that the shared clients combine their calls. The other clients must have
 // stopped, because they send batches too. The transfers must still run.
-func (s *storm) awaitBatches(ctx context.Context) error {
+func (s *storm) checkBatches(ctx context.Context) check.Result {
 	ctx, cancel := context.WithTimeout(ctx, cluster.Patience)
 	defer cancel()
 	first := int64(-1)
-	return await.Until(ctx, "the shared clients send batches", func(ctx context.Context) (err error) {
+	err := await.Until(ctx, "the shared clients send batches", func(ctx context.Context) (err error) {
 		if s.result.Batches, err = s.cluster.Served(ctx, "batch", s.cluster.Servers()...); err != nil {
 			return err
 		}
@@ -297,6 +298,11 @@ func (s *storm) awaitBatches(ctx context.Context) error {
 		}
 		return nil
 	})
+	var f check.Finding
+	if err != nil {
+		f.Add("%v", err)
+	}
+	return f.Result("batches", "%d since the nodes last started", s.result.Batches)
 }
 
 // sum fills in the counts.

@@ -1,6 +1,7 @@
 package trial
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -135,5 +136,15 @@ func TestHoldersThatOverlapAreFound(t *testing.T) {
 		if got := checkHolders(c.all, 0); got.OK != c.ok {
 			t.Errorf("%s: %+v", name, got)
 		}
+	}
+}
+
+// It is no error, which would skip the checks of the data.
+func TestAStormWithoutBatchesFailsACheck(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	s := &storm{trial: &trial{cluster: &cluster.Cluster{}}, result: &Storm{}}
+	if got := s.checkBatches(ctx); got.OK || len(got.Anomalies) != 1 {
+		t.Errorf("got %+v", got)
 	}
 }
