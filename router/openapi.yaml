@@ -1146,7 +1146,7 @@ paths:
                 required: [missing]
                 properties:
                   more: {type: integer, format: int64, description: How many are not listed}
-                  searching: {type: boolean, description: Some groups have not answered yet}
+                  searching: {type: boolean, description: Some groups have not answered yet or take no writes}
                   missing:
                     type: array
                     items:

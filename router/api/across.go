@@ -52,7 +52,7 @@ type MissingParts struct {
 	Missing []MissingPart `json:"missing"`
 	// More counts those that are not listed.
 	More int `json:"more,omitempty"`
-	// Searching means that the group has yet to hear from some others.
+	// Searching means that some groups have not answered yet or take no writes.
 	Searching bool `json:"searching,omitempty"`
 }
 

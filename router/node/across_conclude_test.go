@@ -90,7 +90,7 @@ func TestALargeOwnPartIsPreparedAfterAll(t *testing.T) {
 	// Params have at most 1 MiB, but an escaped byte takes six in a document or a result.
 	escaped := func(n int) string { return strings.Repeat(`\u0001`, n) }
 	large := escaped(280_000) + strings.Repeat("x", 700_000)
-	// A part has 120 kB and the padding, and returns the former so many times.
+	// A part has a param s of 120 kB and a padding. Its result repeats s.
 	part := func(group, padding string, times int) string {
 		return fmt.Sprintf(`{"group": %q, "params": {"s": "%s", "padding": "%s"}, "return": "[%s'']",
 			"steps": [{"update": {"table": "accounts", "key": ["'a'"], "set": {"balance": "row.balance + 1"}}}]}`,
@@ -104,8 +104,12 @@ func TestALargeOwnPartIsPreparedAfterAll(t *testing.T) {
 		{"the record too", part("eu", large, 0), part("us", "", 24), 413},
 		{"only the own result doesn't fit", part("eu", "", 24), part("us", "", 24), 413},
 	} {
+		before := m.Follows("eu").Revision
 		if status, answer := m.as("", "POST", euTransactions, `{"parts": [`+c.own+`, `+c.other+`]}`); status != c.status {
 			t.Fatalf("%s: %d %.300s, want %d", c.name, status, answer, c.status)
+		}
+		if c.status == 200 { // a conclude and its finish would take only two
+			awaits(t, "eu has taken three revisions", func() bool { return m.Follows("eu").Revision >= before+3 })
 		}
 		for _, group := range []string{"eu", "us"} {
 			m.awaitBalance(group, "a", 101)

@@ -133,6 +133,9 @@ func TestSlowModelKeepsTheInvariants(t *testing.T) {
 	for _, s := range modelScenarios() {
 		s.steps, s.losses = s.steps+*moreSteps, s.losses+*moreLosses
 		inEachFormat(t, s.name, func(t *testing.T, format uint32) {
+			if s.older != "" && format == engine.FormatServices {
+				t.Skip("no format with parts is older")
+			}
 			s.format = format
 			outcomes, err := explore(t, s, "")
 			if err != nil {

@@ -21,8 +21,8 @@ const (
 	sweepEvery = 250 * time.Millisecond
 	// driverGrace is how long a primary leaves an attempt to its driver.
 	driverGrace = 750 * time.Millisecond
-	// askAfter is how long a primary waits before it asks about a part. The sweeps round it to two
-	// or three of theirs. A living driver has begun by then, and the retry of a lost one still waits.
+	// askAfter is how long a primary waits before it asks about a part. Sweeps turn this into 0.5 to
+	// 0.75 s. A living driver has begun by then, and the retry of a lost one still waits.
 	askAfter = 375 * time.Millisecond
 	// askEvery is the pause between two questions about the same prepared part.
 	askEvery = 2 * time.Second

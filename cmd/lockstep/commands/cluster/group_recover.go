@@ -196,7 +196,7 @@ func missingTable(w io.Writer, doc json.RawMessage) error {
 		return err
 	}
 	if list.Searching {
-		fmt.Fprintln(w, "The list may grow, because some groups have not answered yet.")
+		fmt.Fprintln(w, "The list may grow, because some groups have not answered yet or take no writes.")
 	}
 	if len(list.Missing) == 0 {
 		_, err := fmt.Fprintln(w, "No part is known to be missing.")
