@@ -65,14 +65,25 @@ func (l *lister) work(ctx context.Context, stop <-chan struct{}) error {
 }
 
 func (l *lister) client(ctx context.Context, number int, stop <-chan struct{}) error {
-	cl, err := clientAt(l.cluster, number)
-	if err != nil {
-		return err
+	// A client leaves a node at which it can't write, and only there would it read something stale.
+	// So the reads go to each node in turn, through clients that never write.
+	clients := make([]*client.Client, 1+len(l.cluster.Servers()))
+	for n := range clients {
+		cl, err := clientAt(l.cluster, number+n)
+		if err != nil {
+			return err
+		}
+		defer cl.Close()
+		clients[n] = cl
 	}
-	defer cl.Close()
+	writer, readers := clients[0], clients[1:]
 	random := rand.New(rand.NewPCG(l.seed, 0x115700+uint64(number)))
 	for n := range listTransactions / listClients {
 		t := serial.Tx{Name: fmt.Sprintf("client %d's transaction %d", number, n), Ops: l.plan(random)}
+		cl := writer
+		if !appends(t.Ops) {
+			cl = readers[n%len(readers)]
+		}
 		t.Begin = time.Since(l.origin).Nanoseconds()
 		happened, err := l.send(ctx, cl, &t, fmt.Sprintf("%s-l%d-%d", l.run, number, n))
 		if err != nil {
