@@ -52,6 +52,13 @@ func (s *Server) postBatch(rq *Request) *api.Problem {
 		return p
 	}
 	b := &batch{srv: s, rq: rq, lines: make([]batchLine, len(texts)), done: make(chan *batchLine, len(texts)), open: len(texts), out: s.getBuffer()}
+	defer func() {
+		if !rq.stream { // after a panic
+			for i := range b.lines {
+				b.leave(&b.lines[i])
+			}
+		}
+	}()
 	parser := s.lineParsers.Get().(*lineParser)
 	var together submission
 	for i, text := range texts {
@@ -107,6 +114,9 @@ func (b *batch) admit(l *batchLine, parser *lineParser, text []byte) *api.Proble
 	} else {
 		l.entered = true
 	}
+	if len(text) > rq.sizeLimit(MaxDocumentBytes)+b.srv.cfg.HeaderBytes {
+		return b.srv.tooLarge(rq, "the line", MaxDocumentBytes)
+	}
 	l.timeout = rq.Timeout
 	if p := parser.parse(text, &l.lineOptions); p != nil {
 		return p
@@ -118,6 +128,9 @@ func (b *batch) admit(l *batchLine, parser *lineParser, text []byte) *api.Proble
 	}
 	if len(l.transaction) > rq.sizeLimit(MaxDocumentBytes) {
 		return b.srv.tooLarge(rq, "the transaction", MaxDocumentBytes)
+	}
+	if len(text)-len(l.transaction) > b.srv.cfg.HeaderBytes {
+		return &api.Problem{Code: "header_too_large", Detail: "the line has over " + strconv.Itoa(b.srv.cfg.HeaderBytes) + " bytes beside its transaction"}
 	}
 	if rq.local != nil {
 		return b.srv.checkCrowd(rq)
@@ -140,6 +153,7 @@ func (b *batch) start(l *batchLine, together *submission) {
 	c.own = append(c.own[:0], l.transaction...)
 	c.raw, c.key, c.who, c.line = c.own, l.key, rq.Caller.Who(), l
 	l.call = c
+	s.metrics.inFlight.Add(1)
 	c.start(together)
 }
 
@@ -292,7 +306,15 @@ func (b *batch) end(l *batchLine) {
 	b.out.b = append(b.out.b, "}\n"...)
 	l.answered = true
 	b.open--
+	b.leave(l)
+}
+
+// leave takes a line out of the requests in flight.
+func (b *batch) leave(l *batchLine) {
 	if l.entered {
 		b.srv.usage.Leave(b.rq.Caller)
+	}
+	if l.call != nil {
+		b.srv.metrics.inFlight.Add(-1)
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"lockstep/engine/entry"
 	"lockstep/router/callers"
 	"lockstep/router/order"
+	"lockstep/txlog/testkit/wait"
 )
 
 const (
@@ -93,6 +94,7 @@ func TestTheLimitsOfACallerApplyToEachLine(t *testing.T) {
 		want   [][]int // for each time that the batch is sent
 	}{
 		{callers.Limits{MaxBytes: 100}, lineOf("") + long + lineOf(""), [][]int{{200, 413, 200}}},
+		{callers.Limits{}, lineOf(`"tracestate":"`+strings.Repeat("x", 16<<10)+`",`) + lineOf(""), [][]int{{431, 200}}},
 		{callers.Limits{Concurrency: 2}, strings.Repeat(lineOf(""), 3), [][]int{{200, 200, 429}, {200, 200, 429}}},
 		{callers.Limits{Rate: 2}, strings.Repeat(lineOf(""), 3), [][]int{{200, 200, 429}}},
 	} {
@@ -103,6 +105,39 @@ func TestTheLimitsOfACallerApplyToEachLine(t *testing.T) {
 			}
 		}
 	}
+}
+
+// Lines keep their places in a caller's limit until they end, and then free them, even without their client.
+func TestAClientMayLeaveItsBatch(t *testing.T) {
+	bank := newBank(t)
+	slow := make(chan *order.Request, 2)
+	bank.submit = func(r *order.Request) bool {
+		if r.Item.ID.Key != "" {
+			slow <- r
+		}
+		return r.Item.ID.Key != ""
+	}
+	secret, id, hash := callers.NewSecret()
+	directory := callers.NewDirectory(true, []callers.Token{{ID: id, Name: "till", Hash: hash, Limits: callers.Limits{Concurrency: 2}, Grants: []callers.Grant{{Role: "writer", Group: "*"}}}}, nil)
+	_, ln := startServer(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": bank}}, func(c *Config) { c.Callers = fakeCallers{directory: directory} })
+	conn, body := dial(t, ln), lineOf(`"key":"a",`)+lineOf(`"key":"b",`)
+	fmt.Fprintf(conn, "POST %s HTTP/1.1\r\nHost: lockstep\r\nAuthorization: Bearer %s\r\nContent-Type: %s\r\nContent-Length: %d\r\n\r\n%s", batchPath, secret, ndjson, len(body), body)
+	first, second := <-slow, <-slow
+	_ = conn.Close()
+	c := clientOf(t, ln)
+	committed := func() (string, int) {
+		_, _, text := send(t, c, "POST", batchPath, lineOf("")+lineOf(""), "Content-Type", ndjson, "Authorization", "Bearer "+secret)
+		return text, strings.Count(text, `"committed"`)
+	}
+	if text, n := committed(); n != 0 {
+		t.Errorf("the limit was passed: %s", text)
+	}
+	first.Done(order.Answer{Err: order.ErrDeadline})
+	second.Done(order.Answer{Err: order.ErrDeadline})
+	wait.Until(t, "both places are free", func() (string, bool) {
+		text, n := committed()
+		return text, n == 2
+	})
 }
 
 func TestABatchWithTooManyLinesExecutesNone(t *testing.T) {

@@ -209,7 +209,7 @@ func (c *call) done(a order.Answer) {
 	switch {
 	case c.waiting:
 		c.answered <- struct{}{}
-	case c.unsettled():
+	case c.unsettled(), c.line != nil && a.Reply.Kind == outcome.Duplicate:
 		go c.settle(ended)
 	default:
 		c.report()
@@ -290,6 +290,7 @@ func (c *call) settle(at step) {
 	defer c.srv.recoverPanic("a transaction of a stream")
 	c.waiting = true
 	c.follow(at)
+	c.end() // it may wait for the replica after a duplicate, and other lines must not
 	c.report()
 }
 

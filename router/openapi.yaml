@@ -226,6 +226,7 @@ paths:
         The response has one line for each, in any order, with these members in this order: `index` (the line's number,
         from 0, without blank lines), `status`, `retry_after` (seconds, if there is advice) and `body` (an outcome or a problem).
         A line that the response lacks has an unknown outcome. If the batch is refused as a whole, no line was executed.
+        The header `Lockstep-Revision` is from before the lines: for `min_revision`, use the `revision` of an outcome.
       requestBody:
         required: true
         content: {application/x-ndjson: {schema: {type: string, format: binary}}}

@@ -210,10 +210,7 @@ func (st *stream) pump() {
 			st.push(st.refusedLine(st.broken(err, number)))
 			return
 		default:
-			if !st.window.room() {
-				st.submit()
-			}
-			if !st.window.wait(len(line), st.stop) {
+			if !st.window.wait(len(line), st.submit, st.stop) {
 				return
 			}
 			if p := st.checkGrant(number); p != nil { // faster than the periodic check

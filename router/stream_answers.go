@@ -38,9 +38,10 @@ type window struct {
 	open     chan struct{}
 }
 
-// wait lets a line of n bytes through once there is room.
-func (w *window) wait(n int, stop <-chan struct{}) bool {
+// wait lets a line of n bytes through once there is room. It calls submit first if it has to wait.
+func (w *window) wait(n int, submit func(), stop <-chan struct{}) bool {
 	for !w.room() {
+		submit()
 		select {
 		case <-w.open:
 		case <-stop:

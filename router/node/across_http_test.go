@@ -70,6 +70,18 @@ func TestPartsOverHTTP(t *testing.T) {
 		t.Errorf("in a stream: %s", text)
 	}
 
+	line := func(key, doc string) string {
+		return `{"key": "` + key + `", "transaction": ` + strings.ReplaceAll(doc, "\n", "") + "}\n"
+	}
+	batch := line("paid", bothDeposits(`"id": "paid"`, "balance / 10")) + line("kept", `{"hold": "1m", "parts": [{"group": "eu", "steps": []}]}`) + line("plain", `{"steps": []}`)
+	_, _, text := m.ask("POST", "/v1/groups/eu/batch", "application/x-ndjson", []byte(batch))
+	for _, want := range []string{`"index":0,"status":200,"body":{"id":"paid"`, `"index":1,"status":202,"body":{"id":"kept"`, `"index":2,"status":200,"body":{"id":"plain"`} {
+		if !strings.Contains(text, want) {
+			t.Errorf("a batch lacks %s: %s", want, text)
+		}
+	}
+	expect("POST", euTransactions+"/kept/abort", "", 200)
+
 	expect("POST", euTransactions, bothDeposits(`"id": "held", "hold": "1m"`, "5"), 202, `"status":"prepared"`, `"expires"`, `"result":116`)
 	expect("GET", euTransactions+"/held", "", 200, `"status":"prepared"`)
 	expect("GET", "/v1/groups/us/tables/accounts/rows?key=a", "", 200, `"balance":111`)

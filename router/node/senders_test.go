@@ -86,6 +86,10 @@ func TestASessionSeesOnlyWhatItsRoleCouldHaveSent(t *testing.T) {
 		if line := m.asWith(in("pictures"), cardTransactions, "Content-Type: application/x-ndjson", addCard(2, "bob")); !strings.Contains(line, withheldUnknown) {
 			t.Errorf("in a stream: %s", line)
 		}
+		lines := `{"transaction": ` + addCard(2, "bob") + "}\n" + `{"transaction": ` + addCard(9, "bob") + "}"
+		if text := m.asWith(in("pictures"), "/v1/groups/cards/batch", "Content-Type: application/x-ndjson", lines); !strings.Contains(text, withheldUnknown) || strings.Count(text, `"code":"forbidden"`) != 2 {
+			t.Errorf("in a batch: %s", text)
+		}
 		m.expecter(in("clerk"))("POST", cardTransactions, addCard(2, "bob"), 200, "secret")
 		m.expecter(in("writer"))("GET", cardTransactions+"/card-2", "", 200, "secret")
 		m.expecter(in("reader"))("GET", "/v1/groups/cards/tables/cards/imports", "", 403, "can't import")
@@ -270,6 +274,7 @@ func TestStrangersLearnNothingOfASchema(t *testing.T) {
 	}
 	for _, answer := range []string{
 		m.asWith(eve, cardTransactions, "Content-Type: application/x-ndjson", `{"procedure": "ad"}`),
+		m.asWith(eve, cards+"/batch", "Content-Type: application/x-ndjson", `{"transaction": {"procedure": "ad"}}`),
 		m.asWith(eve, cards+"/topics/new", "Idempotency-Key: k", `{"value": 1}`),
 		m.asWith(eve, "/v1/groups/bank/transactions", "Idempotency-Key: k", `{"parts": [{"group": "cards", "procedure": "ad"}]}`),
 	} {
