@@ -1,6 +1,8 @@
 package client
 
 import (
+	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -35,7 +37,8 @@ const (
 type batcher struct {
 	off      bool
 	patience time.Duration // of a queue
-	readers  *sync.Pool    // of *bufio.Reader
+	readers  sync.Pool     // *bufio.Reader, for the answers of a usual batch
+	timers   sync.Pool     // *time.Timer
 
 	mu      sync.Mutex
 	lanes   map[laneKey]*lane
@@ -88,20 +91,23 @@ type result struct {
 // errQueued wraps the error of a call that ended before it was sent.
 var errQueued = errors.New("it was not sent")
 
-// mayBatch reports whether a configuration allows batches. An unknown transport may read each
-// request's context, for example for a token, and a batch has no single caller's context.
-func mayBatch(cfg *Config) bool {
-	_, plain := cfg.Transport.(*http.Transport)
-	return plain && !cfg.NoBatches
+// configure turns batches off for an unknown transport. It may read each request's context, for
+// example for a token, and a batch has no single caller's context.
+func (b *batcher) configure(cfg *Config) {
+	_, known := cfg.Transport.(*http.Transport)
+	b.off, b.patience = !known || cfg.NoBatches, queuePatience
+	b.readers.New = func() any { return bufio.NewReaderSize(nil, 32<<10) }
+	b.timers.New = func() any { return time.NewTimer(time.Hour) }
+	b.lanes, b.avoided = map[laneKey]*lane{}, newAvoidances[string](firstUnbatched, longestUnbatched)
 }
 
 // try makes an attempt. The first one of a transaction may be a line of a batch.
 func (c *Client) try(ctx context.Context, server string, r *call, t *tries) (*answer, error) {
 	first := t.last == nil
-	if !first || !r.transaction || c.batcher.off || len(r.body) > maxBatchedBytes || httptrace.ContextClientTrace(ctx) != nil {
+	if !first || ctx.Err() != nil || !r.transaction || c.batcher.off || len(r.body) > maxBatchedBytes || httptrace.ContextClientTrace(ctx) != nil {
 		return c.attempt(ctx, server, r)
 	}
-	m := &member{key: r.header.Get("Idempotency-Key")}
+	m := &member{key: r.key}
 	if c.cfg.AddHeaders != nil {
 		m.added = http.Header{}
 		c.cfg.AddHeaders(ctx, m.added)
@@ -112,9 +118,7 @@ func (c *Client) try(ctx context.Context, server string, r *call, t *tries) (*an
 	if m.document, ok = oneLine(r.body); !ok || !fitsLine(m) {
 		return c.attempt(ctx, server, r)
 	}
-	ctx, asked, cancel := attemptTime(ctx, c.attemptLimit(r))
-	defer cancel()
-	m.due = time.Now().Add(asked)
+	m.due = time.Now().Add(askedTime(ctx, c.attemptLimit(r)))
 	l, alone := c.join(laneKey{server, r.group, sharedHeader(m.added)}, m)
 	defer c.batcher.leave(l, m)
 	if !alone {
@@ -130,6 +134,8 @@ func (c *Client) try(ctx context.Context, server string, r *call, t *tries) (*an
 		}
 		t.ambiguous = t.ambiguous || got.doubt
 	}
+	ctx, cancel := context.WithDeadline(ctx, m.due.Add(answerGrace))
+	defer cancel()
 	return c.exchange(ctx, server, r, time.Until(m.due))
 }
 
@@ -186,7 +192,7 @@ func (l *lane) idle() bool {
 func (c *Client) tend(l *lane) {
 	if l.ready == nil && len(l.queue) > 0 {
 		l.ready = make(chan struct{}, 1)
-		go c.dispatch(l, l.ready)
+		go c.dispatch(l, l.ready, time.NewTimer(c.batcher.patience))
 	}
 	l.nudge()
 }
@@ -202,8 +208,7 @@ func (l *lane) nudge() {
 }
 
 // dispatch waits until a queue may leave, and sends it.
-func (c *Client) dispatch(l *lane, ready <-chan struct{}) {
-	patience := time.NewTimer(c.batcher.patience)
+func (c *Client) dispatch(l *lane, ready <-chan struct{}, patience *time.Timer) {
 	select {
 	case <-ready:
 	case <-patience.C:
@@ -241,19 +246,24 @@ func (c *Client) take(l *lane) *batch {
 	return nil
 }
 
-// await waits for a member's result, or for the end of ctx.
+// await waits for a member's result, or for the end of its attempt.
 func (b *batcher) await(ctx context.Context, l *lane, m *member) result {
+	limit := b.timers.Get().(*time.Timer)
+	limit.Reset(time.Until(m.due) + answerGrace)
+	defer b.timers.Put(limit)
+	defer limit.Stop()
 	select {
 	case <-m.done:
 		return m.result
 	case <-ctx.Done():
+	case <-limit.C:
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if m.state == waking || m.state == single {
 		return m.result
 	}
-	err := context.Cause(ctx)
+	err := cmp.Or(context.Cause(ctx), context.DeadlineExceeded)
 	if m.state == queued {
 		err = fmt.Errorf("%w: %w", errQueued, err)
 	}

@@ -11,7 +11,6 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 )
 
@@ -22,6 +21,7 @@ type batch struct {
 	open    int       // how many are not nil
 	body    []byte
 	header  http.Header
+	due     time.Time // of the last member
 	ctx     context.Context
 	cancel  context.CancelFunc
 
@@ -34,7 +34,6 @@ type batch struct {
 func newBatch(l *lane, members []*member) *batch {
 	b := &batch{lane: l, members: members, open: len(members), waiting: len(members), header: sharedPart(members[0].added)}
 	now, size := time.Now(), 0
-	last := now
 	for _, m := range members {
 		size += m.lineBytes()
 	}
@@ -42,12 +41,12 @@ func newBatch(l *lane, members []*member) *batch {
 	for _, m := range members {
 		m.state, m.batch = batched, b
 		b.body = m.appendLine(b.body, now)
-		if m.due.After(last) {
-			last = m.due
+		if m.due.After(b.due) {
+			b.due = m.due
 		}
 	}
 	// The members end before that. It only limits the wait for the end of a complete answer.
-	b.ctx, b.cancel = context.WithDeadline(context.Background(), last.Add(2*answerGrace))
+	b.ctx, b.cancel = context.WithDeadline(context.Background(), b.due.Add(2*answerGrace))
 	return b
 }
 
@@ -125,7 +124,10 @@ func (c *Client) sendBatch(b *batch) {
 	if rest.err != nil {
 		rest.err = fmt.Errorf("POST %s: %w", key.server+r.path, rest.err)
 	}
-	c.batcher.tried(key.server, works)
+	// If the callers have left early, that says nothing about the server. But one that is silent to the end has failed.
+	if b.ctx.Err() == nil || time.Now().After(b.due) {
+		c.batcher.tried(key.server, works)
+	}
 	var all []delivery
 	for _, m := range b.members {
 		if m != nil {
@@ -158,7 +160,7 @@ func (c *Client) exchangeBatch(b *batch, r *call) (rest result, works bool) {
 		c.batcher.tried(server, false) // before its callers call again
 	}
 	if err := c.readBatch(b, resp); err != nil {
-		return result{err: fmt.Errorf("reading the answer: %w", err)}, streamed && b.ctx.Err() != nil
+		return result{err: fmt.Errorf("reading the answer: %w", err)}, false
 	}
 	return result{}, streamed
 }
@@ -230,9 +232,4 @@ func (a batchAnswer) result(server string, header http.Header) result {
 		return result{answer: &answer{server: server, status: a.Status, header: header, body: a.Body}}
 	}
 	return result{err: problemOf(server, a.Status, http.Header{"Retry-After": {a.RetryAfter.String()}}, a.Body)}
-}
-
-// newReaders returns a pool of readers that each hold the answers of a usual batch.
-func newReaders() *sync.Pool {
-	return &sync.Pool{New: func() any { return bufio.NewReaderSize(nil, 32<<10) }}
 }

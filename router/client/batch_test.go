@@ -12,6 +12,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"lockstep/router/client"
 	"lockstep/txlog/testkit/wait"
@@ -169,6 +170,67 @@ func TestACallThatEndsInTheQueueIsNeverSent(t *testing.T) {
 	call.Wait()
 	release()
 	transact(t, c, "bank", "later")
+}
+
+// A batch ends when its last caller has left. That is no reason to avoid batches.
+func TestADesertedBatchIsAborted(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	aborted := make(chan struct{})
+	c := newClient(t, client.Config{}, batchNode(t, func(r *http.Request, batch bool, lines []sentLine) {
+		if !batch {
+			t.Errorf("%+v went alone", lines)
+		} else if lines[0].Key == "deserted" {
+			cancel()
+			<-r.Context().Done()
+			close(aborted)
+		}
+	}))
+	twice := func(ctx context.Context, id, outcome string) {
+		release := c.HoldCalls("bank")
+		var calls sync.WaitGroup
+		for range 2 {
+			calls.Go(func() {
+				if _, err := c.Transact(ctx, "bank", []byte(transfer), id); resultOf(err).Outcome != outcome {
+					t.Errorf("%s: %v", id, err)
+				}
+			})
+		}
+		awaitQueued(t, c, 2)
+		release()
+		calls.Wait()
+	}
+	twice(ctx, "deserted", client.Unknown)
+	<-aborted
+	twice(t.Context(), "later", "")
+}
+
+// The doubt of a failed batch stays if the primary then refuses the single request.
+func TestAShortcutKeepsTheDoubtOfItsBatch(t *testing.T) {
+	primary := newServer(t, func(w http.ResponseWriter, r *http.Request) {
+		if strings.HasSuffix(r.URL.Path, "/batch") {
+			http.Error(w, "lost", http.StatusBadGateway)
+			return
+		}
+		refuse(w, client.Problem{Status: 422, Code: "invalid", Outcome: client.NotApplied})
+	})
+	c := newClient(t, client.Config{}, newServer(t, func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Lockstep-Primary", strings.TrimPrefix(primary.URL, "http://"))
+		io.WriteString(w, committedOutcome)
+	}).URL, primary.URL)
+	c.SetShortcutPatience(10 * time.Second)
+	transact(t, c, "bank", "earlier")
+	release := c.HoldCallsTo(1, "bank")
+	var calls sync.WaitGroup
+	for range 2 {
+		calls.Go(func() {
+			if _, err := c.Transact(t.Context(), "bank", []byte(transfer), ""); resultOf(err) != (callResult{Code: "invalid", Outcome: client.Unknown}) {
+				t.Errorf("got %+v: %v", resultOf(err), err)
+			}
+		})
+	}
+	awaitQueued(t, c, 2)
+	release()
+	calls.Wait()
 }
 
 // Calls that hang keep a later one waiting only for a moment.

@@ -108,8 +108,7 @@ func New(cfg Config) (*Client, error) {
 	if c.cfg.Transport == nil {
 		c.cfg.Transport = newTransport(cfg.TLS)
 	}
-	c.batcher = batcher{off: !mayBatch(&c.cfg), patience: queuePatience, readers: newReaders(),
-		lanes: map[laneKey]*lane{}, avoided: newAvoidances[string](firstUnbatched, longestUnbatched)}
+	c.batcher.configure(&c.cfg)
 	c.http = &http.Client{
 		Transport:     c.cfg.Transport,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },

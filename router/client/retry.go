@@ -37,7 +37,8 @@ type call struct {
 	write bool   // an unanswered attempt may have changed something
 	long  bool   // one attempt may take all the remaining time
 
-	transaction bool // it may be a line of a batch
+	key         string // the header Idempotency-Key of a transaction
+	transaction bool   // it may be a line of a batch
 
 	wait time.Duration // how long the server may hold the request on purpose
 
@@ -294,15 +295,20 @@ func (r *call) check(a *answer) error {
 // attemptTime returns the time for one attempt to tell the server, and a context that ends a little
 // later.
 func attemptTime(ctx context.Context, limit time.Duration) (context.Context, time.Duration, context.CancelFunc) {
+	asked := askedTime(ctx, limit)
+	ctx, cancel := context.WithTimeout(ctx, asked+answerGrace)
+	return ctx, asked, cancel
+}
+
+// askedTime returns the time that the server gets for one attempt.
+func askedTime(ctx context.Context, limit time.Duration) time.Duration {
 	deadline, _ := ctx.Deadline()
 	left := time.Until(deadline)
 	asked := left - min(answerGrace, left/10)
 	if limit > 0 && limit < asked {
 		asked = limit
 	}
-	asked = max(asked, time.Millisecond)
-	ctx, cancel := context.WithTimeout(ctx, asked+answerGrace)
-	return ctx, asked, cancel
+	return max(asked, time.Millisecond)
 }
 
 // seconds formats a duration for the Request-Timeout header.
@@ -325,6 +331,9 @@ func (c *Client) request(ctx context.Context, server string, r *call) (*http.Req
 	}
 	for name, values := range r.header {
 		req.Header[name] = values
+	}
+	if r.key != "" {
+		req.Header.Set("Idempotency-Key", r.key)
 	}
 	if r.body != nil {
 		req.Header.Set("Content-Type", r.contentType)

@@ -32,15 +32,14 @@ func (c *Client) Transact(ctx context.Context, group string, doc []byte, id stri
 	own := documentID(doc)
 	r := &call{
 		method: http.MethodPost, path: groupPath(group, "transactions"),
-		body: doc, contentType: typeJSON, header: http.Header{},
+		body: doc, contentType: typeJSON,
 		group: group, id: own, write: true, transaction: true,
 	}
 	if own == "" {
 		if id == "" {
 			id = NewID()
 		}
-		r.id = id
-		r.header.Set("Idempotency-Key", id)
+		r.id, r.key = id, id
 	}
 	o, a, err := c.doOutcome(ctx, r)
 	if err != nil {
@@ -61,7 +60,12 @@ func (c *Client) Outcome(ctx context.Context, group, id string) (*Outcome, error
 // doOutcome makes a call whose answer is an outcome. No other 2xx answer acknowledges a write.
 func (c *Client) doOutcome(ctx context.Context, r *call) (o *Outcome, a *answer, err error) {
 	r.read = func(a *answer) error {
-		o = &Outcome{Raw: a.body}
+		o = new(Outcome)
+		var usual bool
+		if *o, usual = decodeCommit(a.body); usual {
+			return nil
+		}
+		*o = Outcome{Raw: a.body}
 		if err := a.decode(o); err != nil {
 			return err
 		}

@@ -1,6 +1,9 @@
 package client
 
 import (
+	"encoding/json"
+	"reflect"
+	"strings"
 	"testing"
 	"time"
 )
@@ -41,12 +44,14 @@ func BenchmarkDocumentID(b *testing.B) {
 }
 
 // HoldCalls keeps the calls without added headers to the first server in their queue, until release is called.
-func (c *Client) HoldCalls(group string) (release func()) {
-	c.batcher.patience = time.Hour
+func (c *Client) HoldCalls(group string) (release func()) { return c.HoldCallsTo(0, group) }
+
+func (c *Client) HoldCallsTo(server int, group string) (release func()) {
 	m := &member{}
-	l, _ := c.join(laneKey{server: c.servers[0], group: group}, m)
+	l, _ := c.join(laneKey{server: c.servers[server], group: group}, m)
 	c.batcher.mu.Lock()
 	defer c.batcher.mu.Unlock()
+	c.batcher.patience, c.batcher.avoided.first, c.batcher.avoided.longest = time.Hour, time.Hour, time.Hour
 	l.remove(m)
 	m.state = waking
 	l.waking++
@@ -61,4 +66,21 @@ func (c *Client) Lanes() (lanes, queued int) {
 		queued += len(l.queue)
 	}
 	return len(c.batcher.lanes), queued
+}
+
+// The fast decoder of commits agrees with encoding/json on whatever it accepts.
+func FuzzDecodeCommit(f *testing.F) {
+	const usual = `{"id":"t1","group":"bank","revision":7,"status":"committed","time":"2026-11-23T10:00:00.123Z","result":{"from":70}}`
+	if _, ok := decodeCommit([]byte(usual)); !ok {
+		f.Fatal("it refuses the usual form")
+	}
+	for _, change := range [][2]string{{"", ""}, {"t1", `t\"1`}, {"t1", `\u0074`}, {":7,", `:"7",`}, {":7,", ":07,"}, {"70}", `70},"parts":[]`}, {`{"from":70}`, "null"}, {"70}", "70"}} {
+		f.Add([]byte(strings.Replace(usual, change[0], change[1], 1)))
+	}
+	f.Fuzz(func(t *testing.T, doc []byte) {
+		want := Outcome{Raw: doc}
+		if got, ok := decodeCommit(doc); ok && (json.Unmarshal(doc, &want) != nil || !reflect.DeepEqual(got, want)) {
+			t.Fatalf("got %+v, want %+v", got, want)
+		}
+	})
 }
