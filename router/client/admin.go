@@ -193,9 +193,8 @@ func (c *Client) Ready(ctx context.Context, server string) error {
 	if err != nil {
 		return err
 	}
-	ctx, cancel := c.bounded(ctx)
-	defer cancel()
-	_, err = c.attempt(ctx, base, &call{method: http.MethodGet, path: "/readyz"})
+	t := tries{deadline: c.deadline(ctx)}
+	_, err = c.attempt(ctx, base, &call{method: http.MethodGet, path: "/readyz"}, &t, t.deadline)
 	return err
 }
 

@@ -101,42 +101,32 @@ func (b *batcher) configure(cfg *Config) {
 	b.lanes, b.avoided = map[laneKey]*lane{}, newAvoidances[string](firstUnbatched, longestUnbatched)
 }
 
-// try makes an attempt. The first one of a transaction may be a line of a batch.
-func (c *Client) try(ctx context.Context, server string, r *call, t *tries) (*answer, error) {
+// memberOf returns nil unless an attempt may be a line of a batch.
+func (c *Client) memberOf(ctx context.Context, r *call, t *tries) *member {
 	first := t.last == nil
 	if !first || ctx.Err() != nil || !r.transaction || c.batcher.off || len(r.body) > maxBatchedBytes || httptrace.ContextClientTrace(ctx) != nil {
-		return c.attempt(ctx, server, r)
+		return nil
 	}
-	m := &member{key: r.key}
 	if c.cfg.AddHeaders != nil {
-		m.added = http.Header{}
-		c.cfg.AddHeaders(ctx, m.added)
-		r.added = m.added
-		defer func() { r.added = nil }()
+		r.added = http.Header{}
+		c.cfg.AddHeaders(ctx, r.added)
 	}
-	var ok bool
-	if m.document, ok = oneLine(r.body); !ok || !fitsLine(m) {
-		return c.attempt(ctx, server, r)
+	document, ok := oneLine(r.body)
+	if m := (&member{document: document, key: r.key, added: r.added}); ok && fitsLine(m) {
+		return m
 	}
-	m.due = time.Now().Add(askedTime(ctx, c.attemptLimit(r)))
-	l, alone := c.join(laneKey{server, r.group, sharedHeader(m.added)}, m)
-	defer c.batcher.leave(l, m)
-	if !alone {
-		got := c.batcher.await(ctx, l, m)
-		if got.err != nil {
-			return nil, got.err
-		}
-		if got.answer != nil {
-			if p := r.unexpected(got.answer); p != nil {
-				return nil, p
-			}
-			return got.answer, nil
-		}
-		t.ambiguous = t.ambiguous || got.doubt
+	return nil
+}
+
+// checkedBy returns the result as that of a call's attempt.
+func (got result) checkedBy(r *call) (*answer, error) {
+	if got.err != nil {
+		return nil, got.err
 	}
-	ctx, cancel := context.WithDeadline(ctx, m.due.Add(answerGrace))
-	defer cancel()
-	return c.exchange(ctx, server, r, time.Until(m.due))
+	if p := r.unexpected(got.answer); p != nil {
+		return nil, p
+	}
+	return got.answer, nil
 }
 
 // lineHeaders are the headers that each line of a batch has for itself, with their names in the line.
@@ -247,9 +237,9 @@ func (c *Client) take(l *lane) *batch {
 }
 
 // await waits for a member's result, or for the end of its attempt.
-func (b *batcher) await(ctx context.Context, l *lane, m *member) result {
+func (b *batcher) await(ctx context.Context, l *lane, m *member, end time.Time) result {
 	limit := b.timers.Get().(*time.Timer)
-	limit.Reset(time.Until(m.due) + answerGrace)
+	limit.Reset(time.Until(end))
 	defer b.timers.Put(limit)
 	defer limit.Stop()
 	select {

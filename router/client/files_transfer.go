@@ -59,7 +59,8 @@ func (t *transfer) failed(ctx context.Context, r *call, err error) error {
 		wait, t.pause, t.wait = max(jitter(t.pause), t.wait), min(2*t.pause, longestPause), 0
 	}
 	since := time.Since(t.stalled)
-	if ctx.Err() != nil || wait >= t.left() || beyond(ctx, wait) || c.hopeless(&t.tries, since) || c.lacksQuorum(&t.tries, since) {
+	deadline, limited := ctx.Deadline()
+	if ctx.Err() != nil || wait >= t.left() || limited && wait > time.Until(deadline) || c.hopeless(&t.tries, since) || c.lacksQuorum(&t.tries, since) {
 		return t.abandoned(ctx)
 	}
 	if c.cfg.OnRetry != nil {

@@ -102,13 +102,10 @@ func (c *Client) shortcut(ctx context.Context, r *call, t *tries) (*answer, erro
 		return nil, nil
 	}
 	n, ok := c.primaries.of(r.group)
-	if !ok || n == int(c.current.Load()) || beyond(ctx, 2*c.primaries.patience) {
+	if !ok || n == int(c.current.Load()) || t.beyond(2*c.primaries.patience) {
 		return nil, nil
 	}
-	brief, cancel := context.WithCancelCause(ctx) // a deadline would also shorten the server's
-	defer cancel(nil)
-	defer time.AfterFunc(c.primaries.patience, func() { cancel(context.DeadlineExceeded) }).Stop()
-	a, err := c.try(brief, c.servers[n], r, t)
+	a, err := c.attempt(ctx, c.servers[n], r, t, time.Now().Add(c.primaries.patience))
 	if err == nil || !t.note(r, err) {
 		c.primaries.tried(n, true)
 		if err != nil && !t.problem.Recorded() {

@@ -56,6 +56,7 @@ type answer struct {
 
 // tries is the state of a call over its attempts.
 type tries struct {
+	deadline  time.Time
 	attempts  int
 	ambiguous bool // an unanswered attempt may have been applied
 	reached   bool // a server could be connected to
@@ -67,17 +68,15 @@ type tries struct {
 // do makes attempts until there is an answer, an error that repeating doesn't solve, or the
 // deadline passes.
 func (c *Client) do(ctx context.Context, r *call) (*answer, error) {
-	ctx, cancel := c.bounded(ctx)
-	defer cancel()
 	began := time.Now()
 	pause := firstPause
-	var t tries
+	t := tries{deadline: c.deadline(ctx)}
 	if a, err := c.shortcut(ctx, r, &t); a != nil || err != nil {
 		return a, err
 	}
 	for first := int(c.current.Load()); ; {
 		n := (first + t.attempts) % len(c.servers)
-		a, err := c.try(ctx, c.servers[n], r, &t)
+		a, err := c.attempt(ctx, c.servers[n], r, &t, t.deadline)
 		t.attempts++
 		if err == nil {
 			c.current.Store(int64(n))
@@ -90,7 +89,7 @@ func (c *Client) do(ctx context.Context, r *call) (*answer, error) {
 		if since := time.Since(began); c.hopeless(&t, since) || c.lacksQuorum(&t, since) {
 			return nil, t.failure(c, r)
 		}
-		if closedBeyond(ctx, err) {
+		if t.closedBeyond(err) {
 			c.current.Store(int64(n))
 			return nil, t.failure(c, r)
 		}
@@ -100,15 +99,23 @@ func (c *Client) do(ctx context.Context, r *call) (*answer, error) {
 		wait := time.Duration(0)
 		if t.attempts%len(c.servers) == 0 {
 			wait, pause = max(jitter(pause), t.wait), min(2*pause, longestPause)
-			if beyond(ctx, t.wait) {
+			if t.beyond(t.wait) {
 				return nil, t.failure(c, r) // according to the server, nothing changes before that
 			}
 			t.wait = 0
 		}
-		if heldToTheEnd(ctx, err, wait) || !sleep(ctx, wait) {
+		if t.heldToTheEnd(err, wait) || !sleep(ctx, min(wait, time.Until(t.deadline))) || t.beyond(0) {
 			return nil, t.failure(c, r)
 		}
 	}
+}
+
+// deadline returns when a call must end. A context for it would cost as much as the rest of a call in a batch.
+func (c *Client) deadline(ctx context.Context) time.Time {
+	if deadline, ok := ctx.Deadline(); ok {
+		return deadline
+	}
+	return time.Now().Add(c.cfg.Timeout)
 }
 
 // bounded adds the client's timeout if ctx has no deadline.
@@ -119,25 +126,22 @@ func (c *Client) bounded(ctx context.Context) (context.Context, context.CancelFu
 	return context.WithTimeout(ctx, c.cfg.Timeout)
 }
 
-// beyond reports whether a wait ends after the deadline of ctx.
-func beyond(ctx context.Context, wait time.Duration) bool {
-	deadline, ok := ctx.Deadline()
-	return ok && wait > time.Until(deadline)
-}
+// beyond reports whether a wait ends after the deadline.
+func (t *tries) beyond(wait time.Duration) bool { return wait >= time.Until(t.deadline) }
 
 // closedBeyond reports whether the whole group accepts nothing until after the deadline. That is a
 // setting of the group, so every other node would answer the same. Any other advice is about one
 // node only.
-func closedBeyond(ctx context.Context, err error) bool {
+func (t *tries) closedBeyond(err error) bool {
 	var p *Problem
-	return errors.As(err, &p) && p.Code == codeHeld && p.Outcome == NotApplied && beyond(ctx, p.RetryAfter)
+	return errors.As(err, &p) && p.Code == codeHeld && p.Outcome == NotApplied && t.beyond(p.RetryAfter)
 }
 
 // heldToTheEnd reports whether a row is held and too little time is left after wait. An attempt
 // that the deadline cuts off would turn this definite refusal into an unknown outcome.
-func heldToTheEnd(ctx context.Context, err error, wait time.Duration) bool {
+func (t *tries) heldToTheEnd(err error, wait time.Duration) bool {
 	var p *Problem
-	return errors.As(err, &p) && p.Code == "row_held" && beyond(ctx, wait+leastHeldAttempt)
+	return errors.As(err, &p) && p.Code == "row_held" && t.beyond(wait+leastHeldAttempt)
 }
 
 // hopeless reports whether no server could be connected to for DialPatience and nothing can have
@@ -228,9 +232,26 @@ func (t *tries) failure(c *Client, r *call) error {
 	return &Unavailable{Servers: c.Servers(), Attempts: t.attempts, Outcome: outcome, ID: r.id, Last: t.last}
 }
 
-// attempt sends the request once.
-func (c *Client) attempt(ctx context.Context, server string, r *call) (*answer, error) {
-	ctx, asked, cancel := attemptTime(ctx, c.attemptLimit(r))
+// attempt sends the request once, and waits until latest at most. The first attempt of a transaction
+// may be a line of a batch.
+func (c *Client) attempt(ctx context.Context, server string, r *call, t *tries, latest time.Time) (*answer, error) {
+	now := time.Now()
+	asked := askedTime(t.deadline.Sub(now), c.attemptLimit(r))
+	end := now.Add(min(asked+answerGrace, latest.Sub(now)))
+	defer func() { r.added = nil }()
+	if m := c.memberOf(ctx, r, t); m != nil {
+		m.due = now.Add(asked)
+		l, alone := c.join(laneKey{server, r.group, sharedHeader(m.added)}, m)
+		defer c.batcher.leave(l, m)
+		if !alone {
+			got := c.batcher.await(ctx, l, m, end)
+			if got.answer != nil || got.err != nil {
+				return got.checkedBy(r)
+			}
+			t.ambiguous, asked = t.ambiguous || got.doubt, time.Until(m.due)
+		}
+	}
+	ctx, cancel := context.WithDeadline(ctx, end)
 	defer cancel()
 	return c.exchange(ctx, server, r, asked)
 }
@@ -292,18 +313,8 @@ func (r *call) check(a *answer) error {
 	return nil
 }
 
-// attemptTime returns the time for one attempt to tell the server, and a context that ends a little
-// later.
-func attemptTime(ctx context.Context, limit time.Duration) (context.Context, time.Duration, context.CancelFunc) {
-	asked := askedTime(ctx, limit)
-	ctx, cancel := context.WithTimeout(ctx, asked+answerGrace)
-	return ctx, asked, cancel
-}
-
-// askedTime returns the time that the server gets for one attempt.
-func askedTime(ctx context.Context, limit time.Duration) time.Duration {
-	deadline, _ := ctx.Deadline()
-	left := time.Until(deadline)
+// askedTime returns the time that the server gets for one attempt: a little less than the client waits.
+func askedTime(left, limit time.Duration) time.Duration {
 	asked := left - min(answerGrace, left/10)
 	if limit > 0 && limit < asked {
 		asked = limit

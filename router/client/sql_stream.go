@@ -10,6 +10,7 @@ import (
 	"io"
 	"net/http"
 	"reflect"
+	"time"
 )
 
 // ErrIncomplete means that a stream of rows ended early. The error also wraps the cause, which is
@@ -41,10 +42,8 @@ func (c *Client) StreamSQL(ctx context.Context, group string, s Statement, o SQL
 		return nil, err
 	}
 	request.header = http.Header{"Accept": {typeNDJSON}}
-	if _, ok := ctx.Deadline(); ok {
-		_, asked, cancel := attemptTime(ctx, 0)
-		cancel()
-		request.header.Set("Request-Timeout", seconds(asked))
+	if deadline, ok := ctx.Deadline(); ok {
+		request.header.Set("Request-Timeout", seconds(askedTime(time.Until(deadline), 0)))
 	}
 	body, err := c.begin(ctx, request)
 	if err != nil {
