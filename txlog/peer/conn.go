@@ -41,7 +41,7 @@ type Conn struct {
 func newConn(n *Network, raw net.Conn, service byte) *Conn {
 	return &Conn{
 		network: n, raw: raw, service: service, maximum: n.cfg.MaxFrameBytes,
-		read: bufio.NewReaderSize(raw, bufferBytes), write: bufio.NewWriterSize(raw, bufferBytes),
+		read: bufio.NewReaderSize(direct(raw), bufferBytes), write: bufio.NewWriterSize(direct(raw), bufferBytes),
 	}
 }
 
