@@ -26,8 +26,7 @@ func (m *Machine) MustCommit() bool {
 
 // ShouldCommit reports whether a Commit is worthwhile when clients wait for small entries
 // one after the other. It then takes a few milliseconds. Larger commits would cost less
-// per row, but all replicas commit at the same entry, so every client would wait for
-// them.
+// per row, but every client would wait for them.
 func (m *Machine) ShouldCommit() bool { return m.changed(shouldCommitBytes, shouldCommitRows) }
 
 func (m *Machine) changed(bytes, rows int) bool {

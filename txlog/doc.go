@@ -32,6 +32,7 @@
 //
 //	group.go, read.go                      proposals, reads, reading the log
 //	leader.go                              who leads, transfer of leadership
+//	notices.go, idle.go                    messages that are left out
 //	fast_election.go, election_grace.go    elections that begin early or late
 //	members.go, witness.go, withhold.go    changes of members, witnesses
 //	compactor.go, catchup.go, pacing.go    compaction, replicas that are behind

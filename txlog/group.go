@@ -26,6 +26,7 @@ type Group struct {
 
 	known    knownVoters
 	inFlight atomic.Int64
+	hurried  atomic.Int64 // when Hurry last asked the leader, counted like machine.appliedAt
 	stopping chan struct{}
 
 	mu      sync.Mutex // guards stopped; begin fails once it is set

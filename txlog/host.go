@@ -105,7 +105,8 @@ func (h *Host) library(workers uint64) config.NodeHostConfig {
 		Expert: config.ExpertConfig{
 			TransportFactory: &transportFactory{
 				peers: h.cfg.Peers, service: h.cfg.Service, log: h.cfg.Log, lost: h.lost,
-				deployment: deployment(h.cfg.Peers.Cluster()), made: func(t *transport) { h.transport = t }, witness: h.isWitness, withheld: h.withheld, catchUp: h.catchUp, grace: h.grace, idleBeat: h.election() / idleBeats,
+				deployment: deployment(h.cfg.Peers.Cluster()), made: func(t *transport) { h.transport = t }, witness: h.isWitness, withheld: h.withheld, catchUp: h.catchUp, grace: h.grace,
+				heartbeat: h.ticks(h.cfg.Profile.HeartbeatTicks), idleBeat: h.election() / idleBeats,
 			},
 			NodeRegistryFactory: h.registry,
 			LogDBFactory:        logStoreFactory{wrote: h.withheld.wrote, timed: h.cfg.Wrote, stalled: h.stalled, opened: func(s *logStore) { h.store = s }, forFollower: h.readsForFollower, hasRoom: h.withheld.hasRoom},

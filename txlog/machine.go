@@ -44,12 +44,13 @@ type StateMachine interface {
 
 // machine adapts a StateMachine to the library.
 type machine struct {
-	sm      StateMachine
-	group   *Group
-	applied atomic.Uint64 // index of the last entry, including the library's own
-	bytes   atomic.Uint64 // total size of the entries applied since the start, for the compactor
-	batch   []entry.Raw   // reused between calls of Update
-	done    chan struct{} // closed after sm was closed
+	sm        StateMachine
+	group     *Group
+	applied   atomic.Uint64 // index of the last entry, including the library's own
+	appliedAt atomic.Int64  // when that was, in nanoseconds since the transport began
+	bytes     atomic.Uint64 // total size of the entries applied since the start, for the compactor
+	batch     []entry.Raw   // reused between calls of Update
+	done      chan struct{} // closed after sm was closed
 }
 
 var _ statemachine.IOnDiskStateMachine = (*machine)(nil)
@@ -91,6 +92,7 @@ func (m *machine) Update(entries []statemachine.Entry) ([]statemachine.Entry, er
 	clear(batch)
 	m.batch = batch
 	m.applied.Store(entries[len(entries)-1].Index)
+	m.appliedAt.Store(int64(time.Since(m.group.host.transport.began)))
 	m.bytes.Add(uint64(size))
 	m.group.noteApplied(entries[len(entries)-1].Index, m.bytes.Load())
 	return entries, nil

@@ -27,6 +27,7 @@ type transportFactory struct {
 	withheld   *withholding
 	catchUp    *catchUp
 	grace      *electionGrace
+	heartbeat  time.Duration // interval of heartbeats to busy groups
 	idleBeat   time.Duration // interval of heartbeats to idle groups
 }
 
@@ -224,7 +225,7 @@ func (t *transport) GetConnection(_ context.Context, target string) (raftio.ICon
 	if !ok {
 		return nil, errUnknownReplica
 	}
-	l := &link{transport: t, node: node, more: make(chan struct{}, 1), behind: map[replicaKey]int{}, beats: map[replicaKey]beat{}}
+	l := &link{transport: t, node: node, more: make(chan struct{}, 1), behind: map[replicaKey]int{}, beats: map[replicaKey]beat{}, notices: map[replicaKey]*notices{}}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.closed {
@@ -285,7 +286,9 @@ type link struct {
 	releasing bool
 	more      chan struct{}
 
-	beats map[replicaKey]beat // used by SendMessageBatch only
+	// Only SendMessageBatch uses these.
+	beats   map[replicaKey]beat
+	notices map[replicaKey]*notices
 }
 
 // SendMessageBatch is called by one goroutine of the library for each link. It writes and flushes
@@ -296,7 +299,7 @@ func (l *link) SendMessageBatch(batch raftpb.MessageBatch) error {
 		return nil
 	}
 	l.transport.catchUp.sent(batch.Requests)
-	batch.Requests = l.dropIdleHeartbeats(batch.Requests)
+	batch.Requests = l.dropNotices(l.dropIdleHeartbeats(batch.Requests), time.Now())
 	l.withhold(&batch)
 	if len(batch.Requests) == 0 {
 		return nil

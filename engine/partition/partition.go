@@ -42,6 +42,8 @@ type Config struct {
 	// Applied is called with the replies to entries of the local router. It must not
 	// block.
 	Applied func([]engine.Applied)
+	// Waiting, if set, is called when a reader begins to wait for more entries. It must not block.
+	Waiting func()
 	// Trace is called for each executed transaction (engine.Options). Tests use it to
 	// inject faults.
 	Trace func(*program.Trace)
@@ -221,18 +223,20 @@ func (p *Partition) apply(e entry.Raw, last bool) ([]engine.Applied, error) {
 		return append(before, done...), err
 	}
 	p.uncommittedEntries.add(e)
-	p.due = p.machine.MustCommit() || p.uncommittedEntries.full() || last && len(e.Cmd) < smallEntry && p.machine.ShouldCommit()
+	p.due = p.machine.MustCommit() || p.uncommittedEntries.full()
 	if !last && !p.due {
 		return nil, nil
 	}
 	p.publish()
-	return p.machine.Answers(), p.machine.Warm()
+	done := p.machine.Answers()
+	p.due = p.due || len(done) > 0 && len(e.Cmd) < smallEntry && p.machine.ShouldCommit()
+	return done, p.machine.Warm()
 }
 
-// smallEntry is the size below which an entry is assumed to come from clients that wait
-// for single transactions. Larger entries take so long themselves that throughput is more
-// important.
-const smallEntry = 16 << 10
+// smallEntry is the size below which an entry is assumed to come from a few clients that wait
+// for single transactions. Only the replica that answers them makes small commits. Larger
+// entries take so long themselves that throughput is more important.
+const smallEntry = 4 << 10
 
 // commitIfDue commits the accumulated changes if that is due. Their callers have been
 // answered. So nobody waits for the store while clients handle the answers and the log

@@ -43,15 +43,54 @@ func TestAnswersGoBeforeTheCommit(t *testing.T) {
 			t.Errorf("%d entries were answered only after their commit", len(done))
 		}
 	}
-	commits := 0
-	for range 60 {
-		c.apply(c.transfers(50))
+	if n := commitsOf(c, 150, 20); n != 2 {
+		t.Errorf("3,000 transfers among 2,000 accounts caused %d commits", n)
+	}
+}
+
+// commitsOf applies entries with transfers, and counts the commits.
+func commitsOf(c *bench, entries, transfers int) (n int) {
+	for range entries {
+		c.apply(c.transfers(transfers))
 		if !c.uncommitted.Load() {
-			commits++
+			n++
 		}
 	}
-	if commits != 2 {
-		t.Errorf("3,000 transfers among 2,000 accounts caused %d commits", commits)
+	return n
+}
+
+// A replica that answers nobody makes no small commits, so it writes a busy row less often.
+func TestAFollowerCommitsRarely(t *testing.T) {
+	c := newBench(t, 2_000)
+	if err := c.Settle(); err != nil {
+		t.Fatal(err)
+	}
+	c.cfg.Local++
+	if err := c.loadMachine(); err != nil {
+		t.Fatal(err)
+	}
+	if n := commitsOf(c, 150, 20); n != 0 {
+		t.Errorf("3,000 transfers among 2,000 accounts caused %d commits", n)
+	}
+}
+
+// The log learns of a reader that has to wait, and of no other.
+func TestAWaitingReaderIsReported(t *testing.T) {
+	h := newHistory(t, 7)
+	h.generate(2)
+	var c *testCopy
+	reported := 0
+	c = openTest(t, newDisk(), func(cfg *Config) {
+		cfg.Waiting = func() {
+			reported++
+			c.apply(h.entries)
+		}
+	})
+	defer c.close()
+	for range 2 {
+		if err := c.WaitIndex(t.Context(), h.entries[len(h.entries)-1].Index); err != nil || reported != 1 {
+			t.Errorf("%d readers were reported: %v", reported, err)
+		}
 	}
 }
 

@@ -39,6 +39,9 @@ func (ws *waiters) wait(ctx context.Context, p *Partition, w waiter) error {
 	}
 	ws.list = append(ws.list, w)
 	ws.mu.Unlock()
+	if p.cfg.Waiting != nil {
+		p.cfg.Waiting()
+	}
 	select {
 	case <-w.reached:
 		if pos := p.published.Load(); !w.served(pos.Index, pos.Revision) {

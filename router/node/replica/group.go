@@ -12,6 +12,7 @@ import (
 	"lockstep/router"
 	"lockstep/router/api"
 	"lockstep/router/node/catalog"
+	"lockstep/router/node/process"
 	"lockstep/router/order"
 	"lockstep/router/windows"
 	"lockstep/txlog"
@@ -21,10 +22,16 @@ import (
 var _ router.Group = (*Replica)(nil)
 
 // Submit hands a transaction to the orderer.
-func (c *Replica) Submit(r *order.Request) { c.orderer.Load().Submit(r) }
+func (c *Replica) Submit(r *order.Request) {
+	c.hurry() // its sender is likely to read here next
+	c.orderer.Load().Submit(r)
+}
 
 // SubmitAll hands it transactions that should share an entry.
-func (c *Replica) SubmitAll(requests []*order.Request) { c.orderer.Load().SubmitAll(requests) }
+func (c *Replica) SubmitAll(requests []*order.Request) {
+	c.hurry()
+	c.orderer.Load().SubmitAll(requests)
+}
 
 // Crowded reports whether a caller's transaction would be rejected because too many are waiting.
 func (c *Replica) Crowded(caller string) bool { return c.orderer.Load().Crowded(caller) }
@@ -73,6 +80,13 @@ func (c *Replica) WaitIndex(ctx context.Context, index uint64) error {
 // WaitRevision waits for a revision.
 func (c *Replica) WaitRevision(ctx context.Context, revision uint64) error {
 	return c.State.WaitRevision(ctx, revision)
+}
+
+// hurry tells the log that a reader waits for this replica.
+func (c *Replica) hurry() {
+	if process.Closed(c.Started) && c.Log != nil {
+		c.Log.Hurry()
+	}
 }
 
 // ReadIndex returns an index that includes every acknowledged transaction, confirmed by a majority.
