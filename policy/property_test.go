@@ -94,8 +94,9 @@ func TestOrderOfCandidatesDoesNotMatter(t *testing.T) {
 }
 
 // For every decision: new holders may be chosen, and no node holds two slots. A holder that may
-// keep its slot is replaced only after hold, by a candidate whose score is higher by margin. A
-// holder that may not keep it is replaced at once if there is a candidate.
+// keep its slot is replaced only after hold, by a candidate whose score is higher by margin. An equal score
+// is enough if the holder is a primary that should be spared. A holder that may not keep its slot is
+// replaced at once if there is a candidate.
 func TestHoldNeverDelaysRecovery(t *testing.T) {
 	s := newStory(t)
 	rapid.Check(t, func(t *rapid.T) {
@@ -123,7 +124,7 @@ func TestHoldNeverDelaysRecovery(t *testing.T) {
 					t.Fatalf("more than %d holders: %+v", d.Count, slot)
 				}
 			case healthy && slot.Changes():
-				if in.Holders[i].Held < p.Hold || now == nil || rounded(now.score-was.score) < p.Margin || now.score <= was.score {
+				if in.Holders[i].Held < p.Hold || now == nil || rounded(now.score-was.score) < p.Margin || now.score <= was.score && !was.spared {
 					t.Fatalf("held for %s of %s, scores %g, the new one %v: %+v", in.Holders[i].Held, p.Hold, was.score, now, slot)
 				}
 			case !healthy && slot.Node == "":

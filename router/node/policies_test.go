@@ -122,6 +122,7 @@ func TestAPolicyMovesThePrimary(t *testing.T) {
 	t.Parallel()
 	nodes := zoned(t)
 	n1, n2, n3 := nodes[0], nodes[1], nodes[2]
+	n1.untilTask("primary", "held by n1", func(s *api.TaskStatus) bool { return s.Holder == "n1" }) // n3 may have been first
 	n2.must("PUT", "/v1/policies/near", `{"policy": "near", "task": "primary", "prefer": [{"expr": "node.labels.zone == 'us'", "weight": 10}]}`)
 	holder := func(name, reason string) {
 		t.Helper()

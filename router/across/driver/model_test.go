@@ -122,9 +122,14 @@ func explore(t *testing.T, s modelScenario, bug modelBug) (outcomes []string, er
 	return outcomes, err
 }
 
-// inEachFormat runs a test in the formats whose protocols differ.
-func inEachFormat(t *testing.T, name string, test func(t *testing.T, format uint32)) {
-	for _, format := range []uint32{engine.FormatServices, engine.NewestFormat} {
+// inEachFormat runs a test in the formats whose protocols differ. If one group is older than
+// the others, only the newest format is left for them.
+func inEachFormat(t *testing.T, name string, oneIsOlder bool, test func(t *testing.T, format uint32)) {
+	formats := []uint32{engine.FormatServices, engine.NewestFormat}
+	if oneIsOlder {
+		formats = formats[1:]
+	}
+	for _, format := range formats {
 		t.Run(fmt.Sprintf("%s in format %d", name, format), func(t *testing.T) { test(t, format) })
 	}
 }
@@ -132,10 +137,7 @@ func inEachFormat(t *testing.T, name string, test func(t *testing.T, format uint
 func TestSlowModelKeepsTheInvariants(t *testing.T) {
 	for _, s := range modelScenarios() {
 		s.steps, s.losses = s.steps+*moreSteps, s.losses+*moreLosses
-		inEachFormat(t, s.name, func(t *testing.T, format uint32) {
-			if s.older != "" && format == engine.FormatServices {
-				t.Skip("no format with parts is older")
-			}
+		inEachFormat(t, s.name, s.older != "", func(t *testing.T, format uint32) {
 			s.format = format
 			outcomes, err := explore(t, s, "")
 			if err != nil {
@@ -171,7 +173,7 @@ func TestModelFindsDeliberateBugs(t *testing.T) {
 		{missingMark, []modelTx{x, y}, nil, errAnomaly},
 		{missingFence, []modelTx{x}, []actor{primaryOf("b")}, errNotAtomic},
 	} {
-		inEachFormat(t, string(c.bug), func(t *testing.T, format uint32) {
+		inEachFormat(t, string(c.bug), false, func(t *testing.T, format uint32) {
 			_, err := explore(t, modelScenario{txs: c.txs, others: c.others, steps: 5, format: format}, c.bug)
 			if !errors.Is(err, c.want) {
 				t.Fatalf("got %v, want: %v", err, c.want)
