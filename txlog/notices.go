@@ -13,8 +13,8 @@ import (
 // A follower then executes the entries of a whole interval at once, with fewer wake-ups and warmer caches.
 // If a reader waits there, it hears of each commit as before.
 //
-// Raft allows any message to be lost, so this can't cost an entry. A follower that hasn't heard of a commit
-// can stand for election at once, and executes the entry afterwards.
+// Apart from changes of members, Raft is safe however late a follower learns of a commit.
+// A follower that hasn't heard of one can stand for election at once, and executes the entry afterwards.
 
 const (
 	// busyGap is the longest time between two entries of a busy group. Notices are never dropped if
@@ -65,19 +65,21 @@ func (l *link) dropNotices(messages []raftpb.Message, now time.Time) []raftpb.Me
 		}
 	}
 	if late != nil {
-		return append(late, messages...)
+		return slices.Concat(messages, late) // after their entries; the library still uses the spare capacity
 	}
 	return messages
 }
 
 // drops may take the commit index out of a Replicate message, and reports whether all of it may be dropped.
-// An empty one without a new commit index is no notice: it finds out whether entries were lost.
+// An empty one without a new commit index is no notice: it finds out whether entries were lost, or
+// whether a follower that is behind has room.
 func (n *notices) drops(m *raftpb.Message, now time.Time) bool {
 	news := m.Commit > n.commit
 	n.commit, n.dropped = m.Commit, raftpb.Message{}
 	if len(m.Entries) > 0 {
 		n.entries, n.busy = now, now.Sub(n.entries) < busyGap
-		// A replica that is removed gets no more heartbeats, and a leader that is removed sends none.
+		// Safety depends on this: a follower must know that one change of members is committed before it gets the
+		// next, or it could stand for election among members that are two changes old.
 		if slices.ContainsFunc(m.Entries, func(e raftpb.Entry) bool { return e.Type == raftpb.ConfigChangeEntry }) {
 			n.prompt = now.Add(promptTime)
 		}
@@ -90,7 +92,7 @@ func (n *notices) drops(m *raftpb.Message, now time.Time) bool {
 		}
 		return false
 	}
-	if !news || !n.unhurried(now) {
+	if !news || m.Commit > m.LogIndex || !n.unhurried(now) {
 		return false
 	}
 	n.dropped = *m

@@ -26,3 +26,20 @@ func TestFollowersOfABusyGroupApplyEverything(t *testing.T) {
 		c.Same(30 * round)
 	}
 }
+
+// A follower asks for prompt commits, but not for each reader.
+func TestHurryAsksRarely(t *testing.T) {
+	t.Parallel()
+	c := txlogtest.Start(t, 3, txlogtest.Options{})
+	var follower *txlog.Group
+	c.Eventually("a follower asks", func() bool {
+		c.Propose("entry")
+		follower = c.Group((c.Leader() + 1) % 3)
+		follower.Hurry()
+		return follower.Hurried() > 0
+	})
+	first := follower.Hurried()
+	if follower.Hurry(); follower.Hurried() != first && follower.Hurried()-first < 250*time.Millisecond {
+		t.Errorf("it asked again after %v", follower.Hurried()-first)
+	}
+}

@@ -36,15 +36,16 @@ func TestNoticesOfABusyGroupAreDropped(t *testing.T) {
 		{"", 9 * time.Millisecond, usual(4), "entry/0 "},
 		{"it may get no heartbeats", 9 * time.Millisecond, usual(5), "entry/4 "},
 		{"it is behind", 0, behind, "entry/9 "},
+		{"it is behind", 0, raftpb.Message{Type: raftpb.Replicate, LogIndex: 6, Commit: 10}, "commit 10 "},
 		{"", 0, usual(11), "entry/0 "},
-		{"a reader waits for what was left out", 0, read, "commit 10 read "},
+		{"a reader waits for what was left out", 0, read, "read commit 10 "},
 		{"it was sent already", 0, read, "read "},
 		{"there are readers", time.Millisecond, usual(12), "entry/11 "},
 		{"there are readers", 0, notice(12), "commit 12 "},
 		{"", promptTime, usual(13), "entry/12 "},
 		{"", time.Millisecond, usual(14), "entry/0 "},
 		{"the readers have gone", 0, notice(14), ""},
-		{"a reader waits for the dropped notice", 0, read, "commit 14 read "},
+		{"a reader waits for the dropped notice", 0, read, "read commit 14 "},
 		{"", promptTime, usual(15), "entry/14 "},
 		{"the members change", time.Millisecond, entry(16, raftpb.ConfigChangeEntry), "entry/15 "},
 		{"the members change", 0, notice(16), "commit 16 "},
@@ -66,3 +67,6 @@ func TestNoticesOfABusyGroupAreDropped(t *testing.T) {
 		}
 	}
 }
+
+// Hurried returns when Hurry last asked the leader.
+func (g *Group) Hurried() time.Duration { return time.Duration(g.hurried.Load()) }
