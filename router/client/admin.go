@@ -193,8 +193,8 @@ func (c *Client) Ready(ctx context.Context, server string) error {
 	if err != nil {
 		return err
 	}
-	t := tries{deadline: c.deadline(ctx)}
-	_, err = c.attempt(ctx, base, &call{method: http.MethodGet, path: "/readyz"}, &t, t.deadline)
+	t := c.newTries(ctx)
+	_, err = c.attempt(ctx, base, &call{method: http.MethodGet, path: "/readyz"}, &t, 0)
 	return err
 }
 

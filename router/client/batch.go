@@ -102,14 +102,18 @@ func (b *batcher) configure(cfg *Config) {
 }
 
 // memberOf returns nil unless an attempt may be a line of a batch.
-func (c *Client) memberOf(ctx context.Context, r *call, t *tries) *member {
+func (c *Client) memberOf(ctx context.Context, r *call, t *tries, end time.Time) *member {
 	first := t.last == nil
 	if !first || ctx.Err() != nil || !r.transaction || c.batcher.off || len(r.body) > maxBatchedBytes || httptrace.ContextClientTrace(ctx) != nil {
 		return nil
 	}
 	if c.cfg.AddHeaders != nil {
+		attempt, cancel := context.WithDeadline(ctx, end)
+		defer cancel()
 		r.added = http.Header{}
-		c.cfg.AddHeaders(ctx, r.added)
+		if c.cfg.AddHeaders(attempt, r.added); attempt.Err() != nil {
+			return nil // its headers may be missing, and its own request fails unsent
+		}
 	}
 	document, ok := oneLine(r.body)
 	if m := (&member{document: document, key: r.key, added: r.added}); ok && fitsLine(m) {

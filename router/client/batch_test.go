@@ -233,6 +233,31 @@ func TestAShortcutKeepsTheDoubtOfItsBatch(t *testing.T) {
 	calls.Wait()
 }
 
+// A function for headers that waits, for example for a token, ends with the attempt.
+func TestAddHeadersEndsWithTheAttempt(t *testing.T) {
+	c := newClient(t, client.Config{Timeout: 50 * time.Millisecond, AddHeaders: func(ctx context.Context, _ http.Header) { <-ctx.Done() }},
+		batchNode(t, func(_ *http.Request, _ bool, lines []sentLine) { t.Errorf("the node got %+v", lines) }))
+	if _, err := c.Transact(t.Context(), "bank", []byte(transfer), ""); resultOf(err).Code != "unavailable" {
+		t.Error(err)
+	}
+}
+
+// Callers ask their context whether a call ran out of time.
+func TestACallDoesNotEndBeforeItsContext(t *testing.T) {
+	c := newClient(t, client.Config{}, batchNode(t, func(r *http.Request, _ bool, _ []sentLine) { <-r.Context().Done() }))
+	var calls sync.WaitGroup
+	for range 100 {
+		calls.Go(func() {
+			ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+			defer cancel()
+			if _, err := c.Transact(ctx, "bank", []byte(transfer), ""); err == nil || ctx.Err() == nil {
+				t.Errorf("it returned early, with %v", err)
+			}
+		})
+	}
+	calls.Wait()
+}
+
 // Calls that hang keep a later one waiting only for a moment.
 func TestHangingCallsDelayNoOther(t *testing.T) {
 	var hanging atomic.Int64

@@ -51,7 +51,7 @@ func (c *Consumer) doubtedAck(err error) error {
 	switch e := err.(type) {
 	case *Problem:
 		p := e.doubted("")
-		p.Revision = 0
+		p.Revision, p.Raw = 0, nil // the document would still read as a recorded abort
 		return p
 	case *Unavailable:
 		e.Outcome, e.ID = Unknown, ""

@@ -105,7 +105,7 @@ func (c *Client) shortcut(ctx context.Context, r *call, t *tries) (*answer, erro
 	if !ok || n == int(c.current.Load()) || t.beyond(2*c.primaries.patience) {
 		return nil, nil
 	}
-	a, err := c.attempt(ctx, c.servers[n], r, t, time.Now().Add(c.primaries.patience))
+	a, err := c.attempt(ctx, c.servers[n], r, t, c.primaries.patience)
 	if err == nil || !t.note(r, err) {
 		c.primaries.tried(n, true)
 		if err != nil && !t.problem.Recorded() {

@@ -2,6 +2,7 @@ package client
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -57,6 +58,7 @@ type answer struct {
 // tries is the state of a call over its attempts.
 type tries struct {
 	deadline  time.Time
+	inherited bool // the deadline is that of the caller's context, which must be the one that ends the call
 	attempts  int
 	ambiguous bool // an unanswered attempt may have been applied
 	reached   bool // a server could be connected to
@@ -70,13 +72,13 @@ type tries struct {
 func (c *Client) do(ctx context.Context, r *call) (*answer, error) {
 	began := time.Now()
 	pause := firstPause
-	t := tries{deadline: c.deadline(ctx)}
+	t := c.newTries(ctx)
 	if a, err := c.shortcut(ctx, r, &t); a != nil || err != nil {
 		return a, err
 	}
 	for first := int(c.current.Load()); ; {
 		n := (first + t.attempts) % len(c.servers)
-		a, err := c.attempt(ctx, c.servers[n], r, &t, t.deadline)
+		a, err := c.attempt(ctx, c.servers[n], r, &t, 0)
 		t.attempts++
 		if err == nil {
 			c.current.Store(int64(n))
@@ -104,18 +106,27 @@ func (c *Client) do(ctx context.Context, r *call) (*answer, error) {
 			}
 			t.wait = 0
 		}
-		if t.heldToTheEnd(err, wait) || !sleep(ctx, min(wait, time.Until(t.deadline))) || t.beyond(0) {
+		if t.heldToTheEnd(err, wait) || !sleep(ctx, t.limit(wait)) || !t.inherited && t.beyond(0) {
 			return nil, t.failure(c, r)
 		}
 	}
 }
 
-// deadline returns when a call must end. A context for it would cost as much as the rest of a call in a batch.
-func (c *Client) deadline(ctx context.Context) time.Time {
-	if deadline, ok := ctx.Deadline(); ok {
-		return deadline
+// newTries begins a call. A context for its deadline would cost as much as the rest of a call in a batch.
+func (c *Client) newTries(ctx context.Context) (t tries) {
+	if t.deadline, t.inherited = ctx.Deadline(); !t.inherited {
+		t.deadline = time.Now().Add(c.cfg.Timeout)
 	}
-	return time.Now().Add(c.cfg.Timeout)
+	return t
+}
+
+// limit returns for how long the client's own timer may run, if it is wanted for d.
+func (t *tries) limit(d time.Duration) time.Duration {
+	left := time.Until(t.deadline)
+	if t.inherited && d >= left {
+		return left + answerGrace
+	}
+	return min(d, left)
 }
 
 // bounded adds the client's timeout if ctx has no deadline.
@@ -232,14 +243,14 @@ func (t *tries) failure(c *Client, r *call) error {
 	return &Unavailable{Servers: c.Servers(), Attempts: t.attempts, Outcome: outcome, ID: r.id, Last: t.last}
 }
 
-// attempt sends the request once, and waits until latest at most. The first attempt of a transaction
-// may be a line of a batch.
-func (c *Client) attempt(ctx context.Context, server string, r *call, t *tries, latest time.Time) (*answer, error) {
+// attempt sends the request once, and gives up after patience unless that is 0. The first attempt of a
+// transaction may be a line of a batch.
+func (c *Client) attempt(ctx context.Context, server string, r *call, t *tries, patience time.Duration) (*answer, error) {
 	now := time.Now()
 	asked := askedTime(t.deadline.Sub(now), c.attemptLimit(r))
-	end := now.Add(min(asked+answerGrace, latest.Sub(now)))
+	end := now.Add(t.limit(min(asked+answerGrace, cmp.Or(patience, asked+answerGrace))))
 	defer func() { r.added = nil }()
-	if m := c.memberOf(ctx, r, t); m != nil {
+	if m := c.memberOf(ctx, r, t, end); m != nil {
 		m.due = now.Add(asked)
 		l, alone := c.join(laneKey{server, r.group, sharedHeader(m.added)}, m)
 		defer c.batcher.leave(l, m)
