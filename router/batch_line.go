@@ -72,8 +72,11 @@ func (lp *lineParser) parse(line []byte, l *lineOptions) *api.Problem {
 	if _, err := d.ReadToken(); err != nil {
 		return malformedJSON(err, reflect.TypeOf(l))
 	}
-	if _, err := d.ReadToken(); err != io.EOF || l.transaction == nil {
+	if _, err := d.ReadToken(); err != io.EOF {
 		return &api.Problem{Code: "malformed", Detail: form}
+	}
+	if l.transaction == nil {
+		return badMember("transaction", "it is missing; "+form)
 	}
 	return nil
 }

@@ -79,6 +79,9 @@ func TestABatchAnswersEachLineWhenItIsDone(t *testing.T) {
 			}
 		}
 		next(`{"index":2,"status":200,`)
+		if _, _, metrics := send(t, clientOf(t, ln), "GET", "/metrics", ""); !strings.Contains(metrics, "\nlockstep_http_in_flight 3\n") {
+			t.Errorf("two lines and this request aren't in flight:\n%s", metrics)
+		}
 		(<-slow).Done(order.Answer{Err: order.ErrDeadline})
 		next(`{"index":1,"status":504,"body":{"type":"/problems/deadline_exceeded"`)
 		next(`{"index":0,"status":504,"body":{"type":"/problems/outcome_unknown"`)

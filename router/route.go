@@ -104,7 +104,7 @@ const (
 	// OnlyReads marks a POST that changes nothing. It isn't audited, its outcome is never unknown, and
 	// it is refused if the caller loses its right before the answer.
 	OnlyReads
-	// IgnoresKey lets a POST that only reads carry an Idempotency-Key.
+	// IgnoresKey lets a POST carry an Idempotency-Key although it is no transaction. One that writes must refuse the key itself.
 	IgnoresKey
 	// Audit puts a method into the audit log although it needs only AnyCaller, or only reads.
 	Audit

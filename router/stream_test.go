@@ -358,3 +358,11 @@ func TestShutdownEndsAWaitForASchemaChange(t *testing.T) {
 		t.Errorf("%s %v", body, err)
 	}
 }
+
+// The pump may hold lines that only it can submit. So it must do that before each wait, however the window has changed.
+func TestAWindowSubmitsBeforeItWaits(t *testing.T) {
+	w := window{sent: 1, most: 1, open: make(chan struct{}, 1)}
+	if !w.wait(1, func() { w.done(0, 0) }, nil) {
+		t.Error("the line was not let through")
+	}
+}

@@ -66,7 +66,7 @@ func (l *lister) work(ctx context.Context, stop <-chan struct{}) error {
 
 func (l *lister) client(ctx context.Context, number int, stop <-chan struct{}) error {
 	// A client leaves a node at which it can't write, and only there would it read something stale.
-	// So the reads go to each node in turn, through clients that never write.
+	// So the reads have clients of their own, which begin at different nodes.
 	clients := make([]*client.Client, 1+len(l.cluster.Servers()))
 	for n := range clients {
 		cl, err := clientAt(l.cluster, number+n)
