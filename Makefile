@@ -191,7 +191,7 @@ bench-ratios: build
 	@.ci/bench-ratios
 
 # Measure the Go, TypeScript and Python clients relative to bench's own connections on commit BASE
-# (default: the last release). COUNT turns of WARMUP and DURATION take about five minutes.
+# (default: the last release). COUNT turns of WARMUP and DURATION take about seven minutes.
 bench-clients: build router/client/typescript/node_modules/.package-lock.json
 	npm --silent --prefix router/client/typescript run build
 	@base="$${BASE:-$(lastword $(RELEASES))}"; old=bin/earlier/$$(git rev-parse -q --verify "$$base^{commit}" || echo "$$base") && \
