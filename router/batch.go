@@ -85,9 +85,6 @@ func (s *Server) postBatch(rq *Request) *api.Problem {
 
 // splitBatch returns the lines that aren't blank.
 func splitBatch(rq *Request) ([][]byte, *api.Problem) {
-	if rq.HTTP.Request.Header.Peek("Idempotency-Key") != nil {
-		return nil, badKey(`Idempotency-Key: it names one transaction; give each line of a batch its own "key"`)
-	}
 	if !rq.HasLines() {
 		return nil, &api.Problem{Code: "malformed", Detail: "Content-Type: a batch has one JSON object on each line; send it as application/x-ndjson"}
 	}

@@ -81,7 +81,7 @@ func (s *Server) readBody(rq *Request, all int) *api.Problem {
 
 // bodyLimit is sizeLimit for a whole body.
 func (rq *Request) bodyLimit(limit int) int {
-	if rq.has(limitsLines) {
+	if rq.has(perLine) {
 		return limit
 	}
 	return rq.sizeLimit(limit)

@@ -49,6 +49,9 @@ func (rq *Request) conditions() *api.Problem {
 		}
 	}
 	if verb == POST && !rq.has(Keyed|IgnoresKey) && h.PeekCanonical(headerIdempotencyKey) != nil {
+		if rq.has(perLine) {
+			return refuse(headerIdempotencyKey, `it names one transaction; give each line of a batch its own "key"`)
+		}
 		return refuse(headerIdempotencyKey, "it is for transactions; other requests have no recorded outcome")
 	}
 	match, none := h.PeekCanonical(headerIfMatch), h.PeekCanonical(headerIfNoneMatch)

@@ -104,7 +104,7 @@ const (
 	// OnlyReads marks a POST that changes nothing. It isn't audited, its outcome is never unknown, and
 	// it is refused if the caller loses its right before the answer.
 	OnlyReads
-	// IgnoresKey lets a POST carry an Idempotency-Key although it is no transaction. One that writes must refuse the key itself.
+	// IgnoresKey lets a POST that only reads carry an Idempotency-Key.
 	IgnoresKey
 	// Audit puts a method into the audit log although it needs only AnyCaller, or only reads.
 	Audit
@@ -126,7 +126,7 @@ const (
 	anyReader     // any replica that may serve reads can answer
 	longRead      // such a read that may run for long
 	drains        // a refused body is read to its end
-	limitsLines   // the caller's size limit applies to each line, and the handler checks it
+	perLine       // each line has its own key and size limit, which the handler checks
 	guardsSchema  // see Request.guard
 )
 

@@ -48,7 +48,7 @@ func (s *Server) transactionRoutes() []Route {
 			{Verb: POST, Needs: AnyCaller, Params: []Param{ordered}, Traits: Compress | Keyed | idInBody | recalls, Serve: s.postTransactions},
 		}},
 		{Name: "batch", Path: "/v1/groups/{group}/batch", Where: HandlerDecides, Methods: []Method{
-			{Verb: POST, Needs: AnyCaller, Body: MaxDocumentBytes, Traits: Compress | IgnoresKey | recalls | limitsLines, Serve: s.postBatch},
+			{Verb: POST, Needs: AnyCaller, Body: MaxDocumentBytes, Traits: Compress | recalls | perLine, Serve: s.postBatch},
 		}},
 		{Name: "transaction", Path: "/v1/groups/{group}/transactions/{id}", Where: Replica, Methods: []Method{
 			{Verb: GET, Needs: AnyCaller, Body: MaxDocumentBytes, Traits: Compress | recalls, Serve: s.getOutcome},

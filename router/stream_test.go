@@ -361,8 +361,10 @@ func TestShutdownEndsAWaitForASchemaChange(t *testing.T) {
 
 // The pump may hold lines that only it can submit. So it must do that before each wait, however the window has changed.
 func TestAWindowSubmitsBeforeItWaits(t *testing.T) {
+	stop := make(chan struct{})
+	defer time.AfterFunc(wait.Patience, func() { close(stop) }).Stop()
 	w := window{sent: 1, most: 1, open: make(chan struct{}, 1)}
-	if !w.wait(1, func() { w.done(0, 0) }, nil) {
+	if !w.wait(1, func() { w.done(0, 0) }, stop) {
 		t.Error("the line was not let through")
 	}
 }

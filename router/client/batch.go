@@ -88,8 +88,8 @@ type result struct {
 	doubt  bool // the batch may have been executed
 }
 
-// errQueued wraps the error of a call that ended before it was sent.
-var errQueued = errors.New("it was not sent")
+// errUnsent wraps the error of a call that ended before it was sent.
+var errUnsent = errors.New("it was not sent")
 
 // configure turns batches off for an unknown transport. It may read each request's context, for
 // example for a token, and a batch has no single caller's context.
@@ -112,7 +112,7 @@ func (c *Client) memberOf(ctx context.Context, r *call, t *tries, end time.Time)
 		defer cancel()
 		r.added = http.Header{}
 		if c.cfg.AddHeaders(attempt, r.added); attempt.Err() != nil {
-			return nil // its headers may be missing, and its own request fails unsent
+			return nil // its headers may be missing, so it must not be sent
 		}
 	}
 	document, ok := oneLine(r.body)
@@ -259,7 +259,7 @@ func (b *batcher) await(ctx context.Context, l *lane, m *member, end time.Time) 
 	}
 	err := cmp.Or(context.Cause(ctx), context.DeadlineExceeded)
 	if m.state == queued {
-		err = fmt.Errorf("%w: %w", errQueued, err)
+		err = fmt.Errorf("%w: %w", errUnsent, err)
 	}
 	l.remove(m) // now, or it could still be sent
 	return result{err: fmt.Errorf("POST %s: %w", l.key.server+groupPath(l.key.group, "batch"), err)}

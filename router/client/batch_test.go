@@ -237,7 +237,7 @@ func TestAShortcutKeepsTheDoubtOfItsBatch(t *testing.T) {
 func TestAddHeadersEndsWithTheAttempt(t *testing.T) {
 	c := newClient(t, client.Config{Timeout: 50 * time.Millisecond, AddHeaders: func(ctx context.Context, _ http.Header) { <-ctx.Done() }},
 		batchNode(t, func(_ *http.Request, _ bool, lines []sentLine) { t.Errorf("the node got %+v", lines) }))
-	if _, err := c.Transact(t.Context(), "bank", []byte(transfer), ""); resultOf(err).Code != "unavailable" {
+	if _, err := c.Transact(t.Context(), "bank", []byte(transfer), ""); resultOf(err) != (callResult{Code: "unavailable", Outcome: client.NotApplied, Retryable: true}) {
 		t.Error(err)
 	}
 }

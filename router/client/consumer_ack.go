@@ -51,7 +51,13 @@ func (c *Consumer) doubtedAck(err error) error {
 	switch e := err.(type) {
 	case *Problem:
 		p := e.doubted("")
-		p.Revision, p.Raw = 0, nil // the document would still read as a recorded abort
+		p.Revision = 0
+		var members map[string]json.RawMessage
+		if json.Unmarshal(p.Raw, &members) == nil { // or the document would still read as a recorded abort
+			delete(members, "revision")
+			delete(members, "id")
+			p.Raw, _ = json.Marshal(members) // they were just decoded
+		}
 		return p
 	case *Unavailable:
 		e.Outcome, e.ID = Unknown, ""

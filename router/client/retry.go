@@ -193,7 +193,7 @@ func (t *tries) note(r *call, err error) (again bool) {
 func neverSent(err error) bool {
 	var op *net.OpError
 	var dns *net.DNSError
-	return errors.As(err, &op) && (op.Op == "dial" || op.Op == opProxyConnect) || errors.As(err, &dns) || distrust(err) || errors.Is(err, errQueued)
+	return errors.As(err, &op) && (op.Op == "dial" || op.Op == opProxyConnect) || errors.As(err, &dns) || distrust(err) || errors.Is(err, errUnsent)
 }
 
 // distrust reports whether one side refused the other's certificate. That happens before a request
@@ -264,6 +264,9 @@ func (c *Client) attempt(ctx context.Context, server string, r *call, t *tries, 
 	}
 	ctx, cancel := context.WithDeadline(ctx, end)
 	defer cancel()
+	if r.added != nil && ctx.Err() != nil { // AddHeaders has used up the time
+		return nil, fmt.Errorf("%s %s: %w: %w", r.method, server+r.path, errUnsent, context.Cause(ctx))
+	}
 	return c.exchange(ctx, server, r, asked)
 }
 

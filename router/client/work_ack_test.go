@@ -186,7 +186,7 @@ func TestEveryFailureOfTheSeparateAckIsInDoubt(t *testing.T) {
 			})
 			_, _, err := newClient(t, client.Config{}, n.URL).Topic("g", "t").Consumer("c").AckAndReceive(t.Context(), []string{"A"}, client.ReceiveOptions{})
 			var p *client.Problem
-			if !errors.As(err, &p) || p.Code != last.Code || p.Outcome != client.Unknown || p.Recorded() {
+			if !errors.As(err, &p) || p.Code != last.Code || p.Outcome != client.Unknown || p.Recorded() || p.Raw == nil || strings.Contains(string(p.Raw), "revision") {
 				t.Errorf("%s: got %v, %#v", last.Code, err, p)
 			}
 		})
