@@ -264,9 +264,6 @@ func (c *Client) attempt(ctx context.Context, server string, r *call, t *tries, 
 	}
 	ctx, cancel := context.WithDeadline(ctx, end)
 	defer cancel()
-	if r.added != nil && ctx.Err() != nil { // AddHeaders has used up the time
-		return nil, fmt.Errorf("%s %s: %w: %w", r.method, server+r.path, errUnsent, context.Cause(ctx))
-	}
 	return c.exchange(ctx, server, r, asked)
 }
 
@@ -283,6 +280,9 @@ func (c *Client) exchange(ctx context.Context, server string, r *call, asked tim
 	req, err := c.request(ctx, server, r)
 	if err != nil {
 		return nil, err
+	}
+	if ctx.Err() != nil { // for example, because AddHeaders has used up the time
+		return nil, fmt.Errorf("%s %s: %w: %w", r.method, server+r.path, errUnsent, context.Cause(ctx))
 	}
 	req.Header.Set("Request-Timeout", seconds(asked))
 	resp, err := c.send(req)

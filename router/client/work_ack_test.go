@@ -161,7 +161,7 @@ func TestReceiptsThatAnEarlierAttemptMayHaveUsedAreInDoubt(t *testing.T) {
 		})
 		_, lost, err := newClient(t, client.Config{}, fake.URL).Topic("g", "t").Consumer("c").AckAndReceive(t.Context(), []string{receipt}, client.ReceiveOptions{})
 		var p *client.Problem
-		if lost != nil || errors.As(err, &p) != inDoubt || inDoubt && p.Outcome != client.Unknown || !strings.Contains(older.requests(), "ack"+receipt) {
+		if lost != nil || errors.As(err, &p) != inDoubt || inDoubt && (p.Outcome != client.Unknown || len(client.LostReceipts(err)) != 1) || !strings.Contains(older.requests(), "ack"+receipt) {
 			t.Errorf("%s: got %q, %v after %q", receipt, lost, err, older.requests())
 		}
 	}
