@@ -393,8 +393,9 @@ func (v *viewer) phone(name string) {
 // consoleInterface looks up a route in the API reference.
 func (v *viewer) consoleInterface() {
 	v.open("#/http")
-	v.write("#find", "changes")
-	v.sees("summary", "GET /v1/groups/{group}/changes")
+	v.sees("summary", "POST /v1/groups/{group}/batch")
+	v.write("#find", "/changes")
+	v.sees("details:first-of-type summary", "GET /v1/groups/{group}/changes")
 	v.press("summary")
 	v.sees("th", "Last-Event-ID")
 	v.audit("interface")
