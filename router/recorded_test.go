@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"lockstep/engine/entry"
@@ -79,9 +80,9 @@ func TestOutcomeOfSchemaRefusal(t *testing.T) {
 		r.Done(order.Answer{Reply: outcome.Reply{Kind: outcome.StaleSchema}})
 		return true
 	}
-	majority := false
+	var majority atomic.Bool
 	bank.readIndex = func(context.Context) (uint64, error) {
-		if !majority {
+		if !majority.Load() {
 			return 0, errors.New("no leader")
 		}
 		return 7, nil
@@ -91,7 +92,7 @@ func TestOutcomeOfSchemaRefusal(t *testing.T) {
 	if _, _, body := send(t, c, "POST", transactionsPath+"?timeout=0.05", keyedTransfer); !strings.Contains(body, `"code":"outcome_unknown"`) {
 		t.Errorf("without a majority: %s", body)
 	}
-	majority = true
+	majority.Store(true)
 	bank.advance(func() { bank.schema = catalogOf(t, bankSchema(t), 1) })
 	for id, want := range map[string]string{"k": "not_applied", "ls-00000000000000ab-7": "unknown"} {
 		if _, _, body := send(t, c, "POST", transactionsPath, transferOfOne, "Idempotency-Key", id); !strings.Contains(body, `"code":"unknown_procedure","outcome":"`+want+`"`) {
