@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/lni/dragonboat/v4"
 )
@@ -44,15 +45,18 @@ func (g *Group) Members(ctx context.Context) (Membership, error) {
 	if _, err := g.ReadIndex(ctx); err != nil {
 		return Membership{}, fmt.Errorf("members: %w", err)
 	}
-	ctx, cancel := withDeadline(ctx)
-	defer cancel()
-	for {
-		m, err := g.host.nh.SyncGetShardMembership(ctx, g.id)
+	// The library makes a second round, and would wait for a lost one until the deadline.
+	for wait := g.host.readRound(); ; wait = min(2*wait, 100*g.host.readRound()) {
+		round, cancel := context.WithTimeout(ctx, 1000*g.host.readRound())
+		lost := time.AfterFunc(wait, cancel)
+		m, err := g.host.nh.SyncGetShardMembership(round, g.id)
+		lost.Stop()
+		cancel()
 		if err == nil {
 			return membership(m), nil
 		}
 		at, changed := g.leaders.wait()
-		if !retryable(err) {
+		if !retryable(err) && !errors.Is(err, dragonboat.ErrCanceled) {
 			return Membership{}, fmt.Errorf("members of group %d: %w", g.id, libraryError(err))
 		}
 		if !g.pause(ctx, changed, g.host.readRound()) {

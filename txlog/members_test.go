@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 
 	"lockstep/txlog"
@@ -115,4 +117,32 @@ func TestMembersAreRemovedForGood(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.Eventually("the new replica to catch up", func() bool { return machine.Len() == 1 })
+}
+
+// A change of leader drops the reads that are under way. Members must not wait for them.
+func TestMembersAreReadWhileTheLeaderChanges(t *testing.T) {
+	t.Parallel()
+	c := txlogtest.Start(t, 3, txlogtest.Options{})
+	c.Propose("x")
+	ctx := c.Context()
+	var readers sync.WaitGroup
+	var done atomic.Bool
+	for i := range 6 {
+		readers.Go(func() {
+			for !done.Load() {
+				if m, err := c.Group(i % 3).Members(ctx); err != nil || len(m.Members) != 3 {
+					t.Errorf("got %+v, %v", m, err)
+					return
+				}
+			}
+		})
+	}
+	defer readers.Wait()
+	defer done.Store(true)
+	for range 10 {
+		leader := c.Leader()
+		if err := c.Group(leader).Transfer(ctx, c.ID((leader+1)%3)); err != nil {
+			t.Fatal(err)
+		}
+	}
 }
