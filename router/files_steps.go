@@ -78,13 +78,26 @@ func (t *transfer) take(step *fileStep) (r stepResult, p *api.Problem) {
 		t.srv.rest(over.Wait) // a caller's cost limit slows its transfer down
 	}
 	t.Deadline = time.Now().Add(t.Timeout)
+	var before *api.Problem
 	for pause := retryPauseMin; ; pause = min(2*pause, maxStepPause) {
 		r, p = t.attempt(step)
+		if before != nil && before.Code == "row_held" && step.cutOff(p) {
+			return r, before // the hold has used up the time
+		}
 		passing := p != nil && !p.Unknown && (p.Code == "overloaded" || p.Code == "no_primary" || p.Code == "starting" || p.Code == "row_held")
 		if !passing || time.Until(t.Deadline) < 2*pause || !t.srv.rest(pause) {
 			return r, p
 		}
+		before = p
 	}
+}
+
+// cutOff reports whether an attempt has run out of time, and can't have stored the file.
+func (step *fileStep) cutOff(p *api.Problem) bool {
+	if p == nil || step.Write.Step.Finish && (p.Unknown || p.Code == "outcome_unknown") {
+		return false
+	}
+	return p.Code == "deadline_exceeded" || p.Code == "outcome_unknown"
 }
 
 func (t *transfer) attempt(step *fileStep) (stepResult, *api.Problem) {
