@@ -2,6 +2,7 @@ package router
 
 import (
 	"errors"
+	"sync"
 	"time"
 
 	"lockstep/engine/access"
@@ -48,6 +49,10 @@ type call struct {
 	answered chan struct{} // signals the orderer's answer; capacity 1
 	timer    *time.Timer
 
+	// A stream's writer may give up on the call while others still work on it, so it reads a copy of the id.
+	naming sync.Mutex
+	name   entry.ID
+
 	problem *api.Problem  // set if the transaction was refused
 	settled chan struct{} // signals a stream line's final result; capacity 1
 	cost    int           // bytes charged to the stream's window
@@ -73,7 +78,7 @@ func newCall(s *Server) *call {
 	c := &call{srv: s, answered: make(chan struct{}, 1), settled: make(chan struct{}, 1)}
 	c.timer = time.NewTimer(time.Hour)
 	c.timer.Stop()
-	c.req.Done, c.req.Patience = c.done, s.cfg.ReadPatience
+	c.req.Done, c.req.Named, c.req.Patience = c.done, c.named, s.cfg.ReadPatience
 	return c
 }
 
@@ -96,6 +101,7 @@ func (s *Server) putCall(c *call) {
 	c.keyed, c.caughtUp, c.begun, c.retryIfFull, c.waiting, c.cost = false, false, false, false, false, 0
 	c.op, c.answer, c.heldSince, c.since, c.cleared, c.line = nil, order.Answer{}, time.Time{}, 0, false, nil
 	c.req.Item, c.req.SchemaVersion, c.req.Attempted, c.req.Trace = entry.Item{}, 0, false, nil
+	c.name = entry.ID{}
 	s.calls.Put(c)
 }
 
@@ -320,9 +326,18 @@ func (c *call) await() bool {
 	}
 }
 
+// named publishes the call's id.
+func (c *call) named() {
+	c.naming.Lock()
+	defer c.naming.Unlock()
+	c.name = c.req.Item.ID
+}
+
 // unanswered returns the problem for a call that the orderer never answered.
 func (c *call) unanswered() *api.Problem {
-	return &api.Problem{Code: "outcome_unknown", Detail: "no answer came", Group: c.group.name, ID: c.req.Item.ID.String()}
+	c.naming.Lock()
+	defer c.naming.Unlock()
+	return &api.Problem{Code: "outcome_unknown", Detail: "no answer came", Group: c.group.name, ID: c.name.String()}
 }
 
 // catchUp waits until the local replica has everything that was acknowledged so far. If that fails

@@ -133,6 +133,7 @@ func (g *fakeGroup) Submit(r *order.Request) {
 	if r.Item.ID.IsZero() {
 		g.counter++
 		r.Item.ID = entry.ID{Session: 0xabc, Counter: g.counter}
+		r.Named()
 	}
 	hook := g.submit
 	g.mu.Unlock()

@@ -1,6 +1,7 @@
 package router
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"net/http"
@@ -241,5 +242,32 @@ func TestAStrangerThatGetsARoleMeanwhileChangesNoConsumer(t *testing.T) {
 	}
 	if _, revision := b.Applied(); revision != 4 {
 		t.Errorf("the group is at revision %d, want 4", revision)
+	}
+}
+
+// The check of a duplicate's sender may wait for the replica. The other lines of its batch must not.
+func TestADuplicateThatWaitsDelaysNoOtherLine(t *testing.T) {
+	b := newGuardedBank(t, bankWriter)
+	b.revision = 5
+	b.repeats(func(*order.Request) {})
+	looked := make(chan struct{})
+	b.view = func() (View, error) {
+		<-looked
+		return recordedAs{"": 4}.view()
+	}
+	rq, _ := http.NewRequest("POST", "http://lockstep"+batchPath, strings.NewReader(lineOf(`"key":"k",`)+lineOf("")))
+	rq.Header = http.Header{"Content-Type": {ndjson}, "Authorization": {"Bearer clerk"}}
+	resp, err := b.client.Do(rq)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	answers := bufio.NewScanner(resp.Body)
+	if !answers.Scan() || !strings.HasPrefix(answers.Text(), `{"index":1,"status":200,`) {
+		t.Errorf("first: %s", answers.Text())
+	}
+	close(looked)
+	if !answers.Scan() || !strings.Contains(answers.Text(), answerShown) {
+		t.Errorf("second: %s", answers.Text())
 	}
 }

@@ -8,7 +8,6 @@ import (
 	"io"
 	"net"
 	"strconv"
-	"sync"
 	"time"
 
 	"github.com/valyala/fasthttp"
@@ -37,8 +36,6 @@ type stream struct {
 	window  window
 	stop    chan struct{} // closed when answers can't be written any more
 	pumped  chan struct{} // closed when the pump has ended
-
-	submitting sync.Mutex // guards the ids that lines get from the orderer, when the writer already has them
 
 	grant *grant
 	while context.Context // ends when the caller loses its rights
@@ -234,18 +231,7 @@ func (st *stream) pump() {
 }
 
 // submit submits the lines that were read. The pump calls it before it may wait.
-func (st *stream) submit() {
-	st.submitting.Lock()
-	defer st.submitting.Unlock()
-	st.arrived.send(st.group)
-}
-
-// unanswered returns the problem for a line that the orderer never answered.
-func (st *stream) unanswered(c *call) *api.Problem {
-	st.submitting.Lock()
-	defer st.submitting.Unlock()
-	return c.unanswered()
-}
+func (st *stream) submit() { st.arrived.send(st.group) }
 
 // begin starts a line. In an ordered stream it waits for the result.
 func (st *stream) begin(line []byte, number int) *call {

@@ -99,7 +99,7 @@ func (st *stream) answers(w io.Writer) error {
 			st.window.done(c.cost, len(st.out)-before)
 			st.srv.putCall(c)
 		} else { // the orderer keeps the call
-			st.out = append(st.unanswered(c).AppendJSON(st.out), '\n')
+			st.out = append(c.unanswered().AppendJSON(st.out), '\n')
 			st.window.done(c.cost, len(st.out)-before)
 		}
 		st.srv.metrics.lines.Inc()

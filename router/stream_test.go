@@ -368,3 +368,30 @@ func TestAWindowSubmitsBeforeItWaits(t *testing.T) {
 		t.Error("the line was not let through")
 	}
 }
+
+// The client needs the id to find out what became of the line.
+func TestALineWithoutAnAnswerIsNamed(t *testing.T) {
+	inFakeTime(t, func(t *testing.T) {
+		bank, stalled := newBank(t), make(chan struct{})
+		bank.submit = func(r *order.Request) bool {
+			if r.Item.ID.Key == "stalls" {
+				<-stalled
+			}
+			return true
+		}
+		_, ln := startServer(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": bank}})
+		body := oneTransfer + "\n" + `{"id":"stalls",` + oneTransfer[1:] + "\n"
+		resp, err := clientOf(t, ln).Post("http://lockstep"+transactionsPath, ndjson, strings.NewReader(body))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer resp.Body.Close()
+		defer close(stalled)
+		answers := bufio.NewScanner(resp.Body)
+		for _, id := range []string{"ls-0000000000000abc-1", "stalls"} {
+			if !answers.Scan() || !strings.Contains(answers.Text(), `"code":"outcome_unknown"`) || !strings.Contains(answers.Text(), `"id":"`+id+`"`) {
+				t.Errorf("got %s (%v), want the id %s", answers.Text(), answers.Err(), id)
+			}
+		}
+	})
+}

@@ -235,6 +235,9 @@ func (o *Orderer) admit(r *Request, now int64) error {
 				return ErrOverloaded
 			}
 			r.Item.ID.Session, r.Item.ID.Counter = o.cfg.Session, counter
+			if r.Named != nil {
+				r.Named()
+			}
 			p.own = true
 		} else if o.byID[id] == nil {
 			o.byID[id] = p

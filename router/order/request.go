@@ -47,6 +47,8 @@ type Request struct {
 	// Done is called exactly once, perhaps before Submit returns, and often by the goroutine that
 	// applies entries. It must not block.
 	Done func(Answer)
+	// Named, if set, is called when the Orderer has given Item its id. It must not block.
+	Named func()
 	// Trace, if set, receives the times of the request's stages.
 	Trace *Trace
 
