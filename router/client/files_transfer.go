@@ -141,6 +141,10 @@ func (t *transfer) exchange(ctx context.Context, r *call, sent func(n int64)) er
 		return err
 	}
 	defer w.release()
+	server := t.client.servers[t.server]
+	if err := r.unsent(w.ctx, server); err != nil {
+		return err
+	}
 	if size := req.ContentLength; size > 0 {
 		body := &countedBody{from: req.Body, moved: func(n int64) {
 			w.restart()
@@ -150,7 +154,6 @@ func (t *transfer) exchange(ctx context.Context, r *call, sent func(n int64)) er
 		req.Body, req.GetBody = body, nil
 		defer body.Close()
 	}
-	server := t.client.servers[t.server]
 	resp, err := t.client.send(req)
 	if err != nil {
 		return fmt.Errorf("%s %s: %w", r.method, server+r.path, err)

@@ -1,8 +1,10 @@
 package client_test
 
 import (
+	"context"
 	"errors"
 	"net/http"
+	"strings"
 	"testing"
 	"time"
 
@@ -105,4 +107,19 @@ func TestAPrimaryThatRefusesIsForgotten(t *testing.T) {
 	}
 	transact(t, c, "bank", "c")
 	wantKeys(t, usual, "ac")
+}
+
+func TestACallThatEndsDuringItsShortcutNamesThePrimary(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	primary := newNode(t, func(_ int, _ http.ResponseWriter, r *http.Request) {
+		cancel()
+		<-r.Context().Done()
+	})
+	c := patientClient(t, followerOf(t, primary).URL, primary.URL)
+	transact(t, c, "bank", "a")
+	_, err := c.Transact(ctx, "bank", []byte(transfer), "b")
+	if u, ok := errors.AsType[*client.Unavailable](err); !ok || u.Outcome != client.Unknown || !strings.Contains(u.Last.Error(), primary.URL) {
+		t.Errorf("got %v, want an unknown outcome at %s", err, primary.URL)
+	}
 }

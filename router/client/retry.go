@@ -76,6 +76,10 @@ func (c *Client) do(ctx context.Context, r *call) (*answer, error) {
 	if a, err := c.shortcut(ctx, r, &t); a != nil || err != nil {
 		return a, err
 	}
+	if t.last != nil && ctx.Err() != nil { // it has ended during the shortcut
+		t.attempts++
+		return nil, t.failure(c, r)
+	}
 	for first := int(c.current.Load()); ; {
 		n := (first + t.attempts) % len(c.servers)
 		a, err := c.attempt(ctx, c.servers[n], r, &t, 0)
@@ -281,8 +285,8 @@ func (c *Client) exchange(ctx context.Context, server string, r *call, asked tim
 	if err != nil {
 		return nil, err
 	}
-	if ctx.Err() != nil { // for example, because AddHeaders has used up the time
-		return nil, fmt.Errorf("%s %s: %w: %w", r.method, server+r.path, errUnsent, context.Cause(ctx))
+	if err := r.unsent(ctx, server); err != nil {
+		return nil, err
 	}
 	req.Header.Set("Request-Timeout", seconds(asked))
 	resp, err := c.send(req)
@@ -305,6 +309,15 @@ func (c *Client) exchange(ctx context.Context, server string, r *call, asked tim
 		return nil, p
 	}
 	return a, nil
+}
+
+// unsent returns an error if an attempt has ended before it is sent, for example because AddHeaders has used
+// up the time. The error of net/http would leave the outcome in doubt.
+func (r *call) unsent(ctx context.Context, server string) error {
+	if ctx.Err() == nil {
+		return nil
+	}
+	return fmt.Errorf("%s %s: %w: %w", r.method, server+r.path, errUnsent, context.Cause(ctx))
 }
 
 // unexpected returns the problem of a 2xx answer that no node wrote, or nil.

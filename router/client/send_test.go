@@ -2,8 +2,10 @@ package client_test
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
 
 	"lockstep/router/client"
@@ -27,6 +29,29 @@ func TestEveryRequestHasTheAddedHeaders(t *testing.T) {
 	for path, send := range requestPaths {
 		if err := send(context.WithValue(t.Context(), traceKey{}, parent), c); !client.HasCode(err, "forbidden") {
 			t.Errorf("%s: %v", path, err)
+		}
+	}
+}
+
+func TestACallThatEndsBeforeItIsSentIsNotApplied(t *testing.T) {
+	for path, send := range map[string]func(context.Context, *client.Client) error{
+		"call": requestPaths["call"],
+		"file": func(ctx context.Context, c *client.Client) error {
+			_, err := c.Files("bank").Put(ctx, "a", strings.NewReader("text"), client.PutFileOptions{})
+			return err
+		},
+	} {
+		for _, atOnce := range []bool{true, false} {
+			ctx, cancel := context.WithCancel(t.Context())
+			if atOnce {
+				cancel()
+			}
+			n := newNode(t, committing)
+			err := send(ctx, newClient(t, client.Config{NoBatches: true, AddHeaders: func(context.Context, http.Header) { cancel() }}, n.URL))
+			if u, ok := errors.AsType[*client.Unavailable](err); !ok || u.Outcome != client.NotApplied || len(n.requests()) != 0 {
+				t.Errorf("%s, at once: %t: got %v after %d requests", path, atOnce, err, len(n.requests()))
+			}
+			cancel()
 		}
 	}
 }
