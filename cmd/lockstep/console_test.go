@@ -392,10 +392,11 @@ func (v *viewer) phone(name string) {
 
 // consoleInterface looks up a route in the API reference.
 func (v *viewer) consoleInterface() {
+	v.evaluate("hold the description back", `const real = fetch, typed = new Promise(ok => addEventListener("input", ok, { once: true }));
+		window.fetch = async (...args) => { await typed; window.fetch = real; return real(...args) }; return "held"`)
 	v.open("#/http")
-	v.sees("summary", "POST /v1/groups/{group}/batch")
 	v.write("#find", "/changes")
-	v.sees("details:first-of-type summary", "GET /v1/groups/{group}/changes")
+	v.waits("only the match", `document.querySelector("summary")?.innerText.includes("GET /v1/groups/{group}/changes")`)
 	v.press("summary")
 	v.sees("th", "Last-Event-ID")
 	v.audit("interface")

@@ -11,12 +11,13 @@ export function http(page) {
     h("p", { class: "quiet" }, "You can generate clients from ", h("a", { href: "/openapi.yaml" }, "/openapi.yaml"), "."),
     h("form", { class: "row" }, h("div", { class: "field" }, h("label", { for: "find" }, "Search"), text)), place);
   let description = null;
-  const draw = () => description && place.replaceChildren(...told(description, text.value.toLowerCase().split(/\s+/).filter(Boolean)));
+  const found = () => told(description, text.value.toLowerCase().split(/\s+/).filter(Boolean));
+  const draw = () => description && place.replaceChildren(...found());
   page.querySelector("form").addEventListener("submit", e => e.preventDefault());
   text.addEventListener("input", draw);
   busy(null, place, async () => {
     description = await call("GET", "/openapi.yaml");
-    return told(description, []);
+    return found();
   });
   return { title: "HTTP interface" };
 }
