@@ -117,6 +117,17 @@ type packer struct {
 	pending    []pendingRecord // not committed yet, in key order
 	buf        []byte
 	candidates []uint32
+
+	hashed   []byte // the last id
+	lastHash idHash
+}
+
+// hash remembers its last result, because an id is usually added right after it was looked for.
+func (p *packer) hash(id []byte) idHash {
+	if !bytes.Equal(id, p.hashed) {
+		p.hashed, p.lastHash = append(p.hashed[:0], id...), hashID(id)
+	}
+	return p.lastHash
 }
 
 // pendingRecord is a record or a block of an index.
@@ -163,7 +174,7 @@ func (p *packer) add(b keyspace.Batch, bucket uint32, id, encoded []byte) {
 
 // note adds an outcome of the open slice to what is kept in memory.
 func (p *packer) note(record uint32, id, encoded []byte) {
-	h := hashID(id)
+	h := p.hash(id)
 	p.index.add(h, record)
 	p.filter.recent.add(h, p.open)
 	p.count++
@@ -244,7 +255,7 @@ func (p *packer) find(id []byte) (found []byte, err error) {
 	if len(p.buckets) == 0 {
 		return nil, nil
 	}
-	h, get := hashID(id), packedGetter(p.get)
+	h, get := p.hash(id), packedGetter(p.get)
 	p.candidates = p.filter.appendCandidates(p.candidates[:0], h, p.oldest(), p.open)
 	for _, slice := range p.candidates {
 		if slice == p.open {
