@@ -207,10 +207,7 @@ func (b *batch) WriteTo(w io.Writer) (int64, error) {
 	count := &counter{w: w}
 	for b.open > 0 {
 		b.collect()
-		if err := b.rq.HTTP.Conn().SetWriteDeadline(time.Now().Add(b.srv.cfg.WriteTimeout)); err != nil {
-			return count.n, err
-		}
-		if _, err := count.Write(b.out.b); err != nil {
+		if err := b.srv.writeChunk(b.rq.HTTP.Conn(), count, b.out.b); err != nil {
 			return count.n, err
 		}
 	}

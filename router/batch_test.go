@@ -4,11 +4,14 @@ import (
 	"bufio"
 	"encoding/json"
 	"fmt"
+	"net"
 	"net/http"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
+	"github.com/valyala/fasthttp/fasthttputil"
 	sdk "go.opentelemetry.io/otel/sdk/trace"
 	"go.opentelemetry.io/otel/sdk/trace/tracetest"
 
@@ -207,4 +210,35 @@ func FuzzBatchLine(f *testing.F) {
 			t.Fatalf("got %+v, want %+v (%v)", got, want, err)
 		}
 	})
+}
+
+// countingListener counts the writes to its connections.
+type countingListener struct {
+	net.Listener
+	writes atomic.Int32
+}
+
+func (l *countingListener) Accept() (net.Conn, error) {
+	conn, err := l.Listener.Accept()
+	return countingConn{conn, &l.writes}, err
+}
+
+type countingConn struct {
+	net.Conn
+	writes *atomic.Int32
+}
+
+func (c countingConn) Write(p []byte) (int, error) {
+	c.writes.Add(1)
+	return c.Conn.Write(p)
+}
+
+func TestAnswersThatAreReadyTogetherTakeOneWrite(t *testing.T) {
+	inner := fasthttputil.NewInmemoryListener()
+	ln := &countingListener{Listener: inner}
+	serveOn(t, ln, &fakeCluster{groups: map[string]*fakeGroup{"bank": newBank(t)}})
+	_, _, text := send(t, clientOf(t, inner), "POST", batchPath, strings.Repeat(lineOf(""), 100), "Content-Type", ndjson, "Accept-Encoding", "identity")
+	if n := ln.writes.Load(); len(statusesOf(t, text)) != 100 || n != 2 {
+		t.Errorf("%d writes, want one for the answers and one for their end: %.200s", n, text)
+	}
 }

@@ -118,11 +118,61 @@ func (l lingeringListener) Accept() (net.Conn, error) {
 }
 
 // lingeringConn can discard what its client still sends before it closes. Closing with unread data
-// resets the connection, and the client loses the answer.
+// resets the connection, and the client loses the answer. It can also join writes.
 type lingeringConn struct {
 	net.Conn
 	linger atomic.Bool
+
+	mu     sync.Mutex // TLS may write on other goroutines
+	joined *buffer    // if set, it gets the writes
 }
+
+// clientConn returns the connection below TLS.
+func clientConn(conn net.Conn) (*lingeringConn, bool) {
+	if secure, ok := conn.(interface{ NetConn() net.Conn }); ok {
+		conn = secure.NetConn()
+	}
+	c, ok := conn.(*lingeringConn)
+	return c, ok
+}
+
+func (c *lingeringConn) Write(p []byte) (int, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.joined == nil {
+		return c.Conn.Write(p)
+	}
+	c.joined.b = append(c.joined.b, p...)
+	return len(p), nil
+}
+
+// writeChunk writes a part of a streamed answer to w, which leads to conn. fasthttp would make three
+// system calls of it, and each wakes the client.
+func (s *Server) writeChunk(conn net.Conn, w io.Writer, chunk []byte) error {
+	if err := conn.SetWriteDeadline(time.Now().Add(s.cfg.WriteTimeout)); err != nil {
+		return err
+	}
+	c, ok := clientConn(conn)
+	if !ok || len(chunk) > maxJoinedBytes {
+		_, err := w.Write(chunk)
+		return err
+	}
+	all := s.getBuffer()
+	defer s.putBuffer(all)
+	c.mu.Lock()
+	c.joined = all
+	c.mu.Unlock()
+	_, err := w.Write(chunk)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.joined = nil; err == nil && len(all.b) > 0 {
+		_, err = c.Conn.Write(all.b)
+	}
+	return err
+}
+
+// maxJoinedBytes is the largest chunk that is copied to save system calls.
+const maxJoinedBytes = 48 << 10
 
 func (c *lingeringConn) Close() error {
 	if c.linger.Swap(false) {
@@ -141,10 +191,7 @@ func (c *lingeringConn) Close() error {
 
 // setLinger says whether conn's client may still be sending when conn is closed.
 func setLinger(conn net.Conn, on bool) {
-	if secure, ok := conn.(interface{ NetConn() net.Conn }); ok {
-		conn = secure.NetConn()
-	}
-	if c, ok := conn.(*lingeringConn); ok {
+	if c, ok := clientConn(conn); ok {
 		c.linger.Store(on)
 	}
 }

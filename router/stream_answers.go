@@ -155,16 +155,15 @@ func (st *stream) waitFor(c *call, w io.Writer) (bool, error) {
 }
 
 // flush sends the buffered responses. A client that doesn't read them in time is disconnected.
-func (st *stream) flush(w io.Writer) error {
+func (st *stream) flush(w io.Writer) (err error) {
 	if len(st.out) == 0 {
 		return nil
 	}
 	if st.conn != nil {
-		if err := st.conn.SetWriteDeadline(time.Now().Add(st.srv.cfg.WriteTimeout)); err != nil {
-			return err
-		}
+		err = st.srv.writeChunk(st.conn, w, st.out)
+	} else {
+		_, err = w.Write(st.out)
 	}
-	_, err := w.Write(st.out)
 	st.out = st.out[:0]
 	if cap(st.out) > maxStreamBytes {
 		st.out = nil

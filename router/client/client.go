@@ -128,6 +128,8 @@ func newTransport(settings *tls.Config) *http.Transport {
 		OnProxyConnectResponse: checkTunnel,
 		DialContext:            (&net.Dialer{Timeout: dialTimeout}).DialContext,
 		MaxIdleConnsPerHost:    idleConnections,
+		ReadBufferSize:         connectionBuffer,
+		WriteBufferSize:        connectionBuffer,
 		IdleConnTimeout:        time.Minute,
 		TLSClientConfig:        settings,
 		TLSHandshakeTimeout:    dialTimeout,

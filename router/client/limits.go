@@ -94,6 +94,8 @@ const (
 	// idleConnections is the number of open connections per server, for programs with concurrent
 	// calls.
 	idleConnections = 256
+	// connectionBuffer lets a usual batch, and its answer, pass in one system call.
+	connectionBuffer = 16 << 10
 
 	// longestAdvice limits the server's advice when to try again. A time without updates lasts at
 	// most a week, so anything longer is an error.
