@@ -337,7 +337,11 @@ func (c *call) named() {
 func (c *call) unanswered() *api.Problem {
 	c.naming.Lock()
 	defer c.naming.Unlock()
-	return &api.Problem{Code: "outcome_unknown", Detail: "no answer came", Group: c.group.name, ID: c.name.String()}
+	p := &api.Problem{Code: "outcome_unknown", Detail: "no answer came", Group: c.group.name}
+	if !c.name.IsZero() {
+		p.ID = c.name.String()
+	}
+	return p
 }
 
 // catchUp waits until the local replica has everything that was acknowledged so far. If that fails

@@ -3,6 +3,7 @@ package router
 import (
 	"bufio"
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
 	"net"
@@ -380,7 +381,7 @@ func TestALineWithoutAnAnswerIsNamed(t *testing.T) {
 			return true
 		}
 		_, ln := startServer(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": bank}})
-		body := oneTransfer + "\n" + `{"id":"stalls",` + oneTransfer[1:] + "\n"
+		body := oneTransfer + "\n" + `{"id":"stalls",` + oneTransfer[1:] + "\n" + oneTransfer + "\n"
 		resp, err := clientOf(t, ln).Post("http://lockstep"+transactionsPath, ndjson, strings.NewReader(body))
 		if err != nil {
 			t.Fatal(err)
@@ -388,9 +389,10 @@ func TestALineWithoutAnAnswerIsNamed(t *testing.T) {
 		defer resp.Body.Close()
 		defer close(stalled)
 		answers := bufio.NewScanner(resp.Body)
-		for _, id := range []string{"ls-0000000000000abc-1", "stalls"} {
-			if !answers.Scan() || !strings.Contains(answers.Text(), `"code":"outcome_unknown"`) || !strings.Contains(answers.Text(), `"id":"`+id+`"`) {
-				t.Errorf("got %s (%v), want the id %s", answers.Text(), answers.Err(), id)
+		for _, id := range []string{"ls-0000000000000abc-1", "stalls", ""} { // the last line hasn't got its id yet
+			var got struct{ Code, ID string }
+			if !answers.Scan() || json.Unmarshal(answers.Bytes(), &got) != nil || got.Code != "outcome_unknown" || got.ID != id {
+				t.Errorf("got %s (%v), want the id %q", answers.Text(), answers.Err(), id)
 			}
 		}
 	})
