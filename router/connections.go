@@ -158,7 +158,6 @@ func (s *Server) writeChunk(conn net.Conn, w io.Writer, chunk []byte) error {
 		return err
 	}
 	all := s.getBuffer()
-	defer s.putBuffer(all)
 	c.mu.Lock()
 	c.joined = all
 	c.mu.Unlock()
@@ -168,6 +167,7 @@ func (s *Server) writeChunk(conn net.Conn, w io.Writer, chunk []byte) error {
 	if c.joined = nil; err == nil && len(all.b) > 0 {
 		_, err = c.Conn.Write(all.b)
 	}
+	s.putBuffer(all) // not after a panic: the connection would still write to it
 	return err
 }
 
