@@ -1,10 +1,14 @@
 package router
 
 import (
+	"crypto/sha256"
+	"encoding/json"
 	"strings"
 	"testing"
 	"time"
 
+	"lockstep/engine/entry"
+	"lockstep/engine/file"
 	"lockstep/engine/outcome"
 	"lockstep/router/order"
 	"lockstep/router/settings"
@@ -28,22 +32,39 @@ type filingCluster struct {
 func (c filingCluster) Lookup(string) (Group, bool) { return c.bank, true }
 
 // A step is repeated while the group is held, so its last attempt may have too little time.
-func TestAHeldUploadNamesTheHoldUnlessItIsInDoubt(t *testing.T) {
-	for last, want := range map[error]string{order.ErrDeadline: "row_held", order.ErrOutcomeUnknown: "outcome_unknown"} {
+func TestAHoldThatUsesUpTheTimeOfAnUpload(t *testing.T) {
+	const large = pieceBytes + 1 // it looks for an earlier upload before it writes
+	for _, c := range []struct {
+		size   int
+		stored bool // by an earlier request
+		last   error
+		want   string
+	}{
+		{4, false, order.ErrDeadline, `"code":"row_held"`},
+		{4, false, order.ErrOutcomeUnknown, `"code":"outcome_unknown"`},
+		{large, false, order.ErrOutcomeUnknown, `"code":"row_held"`},
+		{large, true, order.ErrDeadline, `"revision":2`},
+		{large, true, order.ErrOutcomeUnknown, `"revision":2`},
+	} {
 		inFakeTime(t, func(t *testing.T) {
-			bank, began := newBank(t), time.Now()
+			bank, began, content := newBank(t), time.Now(), strings.Repeat("x", c.size)
+			if c.stored {
+				stored, _ := json.Marshal(file.Stored{Size: large, SHA256: file.Hash(sha256.Sum256([]byte(content))).String(), Modified: "2027-01-15T08:00:00Z"})
+				id := entry.ID{Key: "k"}
+				bank.outcomes[id] = outcome.Outcome{ID: id, Fingerprint: finishing(&file.Write{Path: "a"}).Fingerprint, Revision: 2, Committed: true, Result: stored}
+			}
 			bank.submit = func(r *order.Request) bool {
 				if time.Since(began) < 2*heldPatience {
 					r.Done(order.Answer{Reply: outcome.Reply{Kind: outcome.Held}})
 				} else {
-					r.Done(order.Answer{Err: last})
+					r.Done(order.Answer{Err: c.last})
 				}
 				return true
 			}
 			cluster := &fakeCluster{}
 			_, ln := startServer(t, cluster, func(c *Config) { c.Cluster = filingCluster{cluster, filingBank{bank}} })
-			if _, _, got := send(t, clientOf(t, ln), "PUT", "/v1/groups/bank/files/a", "text"); !strings.Contains(got, `"code":"`+want+`"`) {
-				t.Errorf("after %v: got %s, want %s", last, got, want)
+			if _, _, got := send(t, clientOf(t, ln), "PUT", "/v1/groups/bank/files/a", content, "Idempotency-Key", "k"); !strings.Contains(got, c.want) {
+				t.Errorf("%+v: got %s", c, got)
 			}
 		})
 	}

@@ -393,10 +393,12 @@ func (v *viewer) phone(name string) {
 // consoleInterface looks up a route in the API reference.
 func (v *viewer) consoleInterface() {
 	v.evaluate("hold the description back", `const real = fetch, typed = new Promise(ok => addEventListener("input", ok, { once: true }));
-		window.fetch = async (...args) => { await typed; window.fetch = real; return real(...args) }; return "held"`)
+		window.fetch = async (...args) => { if (args[0] === "/openapi.yaml") await typed; return real(...args) }; return "held"`)
 	v.open("#/http")
-	v.write("#find", "/changes")
-	v.waits("only the match", `document.querySelector("summary")?.innerText.includes("GET /v1/groups/{group}/changes")`)
+	for _, route := range []string{"/v1/groups/{group}/batch", "/v1/groups/{group}/changes"} { // before and after it has loaded
+		v.write("#find", route)
+		v.waits("only "+route, fmt.Sprintf(`document.querySelectorAll("summary").length < 5 && document.querySelector("summary")?.innerText.includes(%q)`, route))
+	}
 	v.press("summary")
 	v.sees("th", "Last-Event-ID")
 	v.audit("interface")
