@@ -301,5 +301,7 @@ func (g *Group) readError(ctx context.Context, at LeaderEvent) error {
 func retryable(err error) bool {
 	return errors.Is(err, dragonboat.ErrSystemBusy) || errors.Is(err, dragonboat.ErrShardNotReady) ||
 		errors.Is(err, dragonboat.ErrShardNotInitialized) || errors.Is(err, dragonboat.ErrTimeout) ||
-		errors.Is(err, dragonboat.ErrAborted)
+		errors.Is(err, dragonboat.ErrAborted) ||
+		// These mean that a context has ended, or is about to. The pause before a retry finds its cause.
+		errors.Is(err, dragonboat.ErrCanceled) || errors.Is(err, dragonboat.ErrInvalidDeadline) || errors.Is(err, dragonboat.ErrTimeoutTooSmall)
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/lni/dragonboat/v4"
 )
@@ -45,29 +44,22 @@ func (g *Group) Members(ctx context.Context) (Membership, error) {
 	if _, err := g.ReadIndex(ctx); err != nil {
 		return Membership{}, fmt.Errorf("members: %w", err)
 	}
+	// The library makes a round of its own. A change of leader may drop it, and then it only times out.
 	for wait := g.host.readRound(); ; wait = min(2*wait, 100*g.host.readRound()) {
-		at, changed := g.leaders.wait()
-		m, err := g.askForMembers(ctx, wait)
-		switch {
-		case err == nil:
+		round, cancel := context.WithTimeout(ctx, wait)
+		m, err := g.host.nh.SyncGetShardMembership(round, g.id)
+		cancel()
+		if err == nil {
 			return membership(m), nil
-		case errors.Is(err, dragonboat.ErrCanceled) && ctx.Err() == nil: // lost or slow: ask again and wait longer
-		case !retryable(err) && ctx.Err() == nil:
+		}
+		at, changed := g.leaders.wait()
+		if !retryable(err) {
 			return Membership{}, fmt.Errorf("members of group %d: %w", g.id, libraryError(err))
-		case ctx.Err() != nil || !g.pause(ctx, changed, g.host.readRound()):
+		}
+		if !g.pause(ctx, changed, g.host.ticks(1)) {
 			return Membership{}, fmt.Errorf("members: %w", g.readError(ctx, at))
 		}
 	}
-}
-
-// askForMembers gives up after wait. The library makes a read-index round of its own, which a change of
-// leader may drop. It doesn't get ctx's deadline, because it refuses one that is near.
-func (g *Group) askForMembers(ctx context.Context, wait time.Duration) (*dragonboat.Membership, error) {
-	round, cancel := context.WithTimeout(context.Background(), 1000*g.host.readRound())
-	defer cancel()
-	defer context.AfterFunc(ctx, cancel)()
-	defer time.AfterFunc(wait, cancel).Stop()
-	return g.host.nh.SyncGetShardMembership(round, g.id)
 }
 
 func membership(m *dragonboat.Membership) Membership {

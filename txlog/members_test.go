@@ -1,6 +1,7 @@
 package txlog_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -8,6 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"lockstep/txlog"
 	"lockstep/txlog/txlogtest"
@@ -143,6 +145,25 @@ func TestMembersAreReadWhileTheLeaderChanges(t *testing.T) {
 		leader := c.Leader()
 		if err := c.Group(leader).Transfer(ctx, c.ID((leader+1)%3)); err != nil {
 			t.Fatal(err)
+		}
+	}
+}
+
+func TestRequestsAboutMembersEndWithTheirDeadline(t *testing.T) {
+	t.Parallel()
+	c := txlogtest.Start(t, 3, txlogtest.Options{})
+	c.Propose("x")
+	g := c.Group(c.Leader())
+	for i := range uint64(16) {
+		for _, ask := range []func(context.Context) error{
+			func(ctx context.Context) error { _, err := g.Members(ctx); return err },
+			func(ctx context.Context) error { return g.AddNonVoting(ctx, 100+i, txlog.NodeID(100+i)) },
+		} {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Duration(i)*time.Millisecond)
+			if err := ask(ctx); err != nil && !errors.Is(err, context.DeadlineExceeded) {
+				t.Errorf("within %d ms: %v", i, err)
+			}
+			cancel()
 		}
 	}
 }
