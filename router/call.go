@@ -338,7 +338,9 @@ func (c *call) unanswered() *api.Problem {
 	c.naming.Lock()
 	defer c.naming.Unlock()
 	p := &api.Problem{Code: "outcome_unknown", Detail: "no answer came", Group: c.group.name}
-	if !c.name.IsZero() {
+	if c.name.IsZero() {
+		p.Detail += ", and the transaction has no id yet, so a repetition may run twice: give transactions ids of your own"
+	} else {
 		p.ID = c.name.String()
 	}
 	return p

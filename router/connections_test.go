@@ -128,3 +128,15 @@ func TestAdministrationNeedsAMajority(t *testing.T) {
 		}
 	}
 }
+
+// A later write, such as the last one of TLS, must not go to a buffer that others use.
+func TestAPanicWhileWritesAreJoinedSharesNoBuffer(t *testing.T) {
+	s, ln := startServer(t, &fakeCluster{})
+	conn := &lingeringConn{Conn: dial(t, ln)}
+	defer func() {
+		if recover() == nil || s.getBuffer() == conn.joined {
+			t.Error("want a panic, after which the connection's buffer is not in the pool")
+		}
+	}()
+	_ = s.writeChunk(conn, nil, []byte("x"))
+}

@@ -43,8 +43,8 @@ func TestAHoldThatUsesUpTheTimeOfAnUpload(t *testing.T) {
 		{4, false, order.ErrDeadline, `"code":"row_held"`},
 		{4, false, order.ErrOutcomeUnknown, `"code":"outcome_unknown"`},
 		{large, false, order.ErrOutcomeUnknown, `"code":"row_held"`},
-		{large, true, order.ErrDeadline, `"revision":2`},
-		{large, true, order.ErrOutcomeUnknown, `"revision":2`},
+		{large, true, order.ErrDeadline, `"size":262145`},
+		{large, true, order.ErrOutcomeUnknown, `"size":262145`},
 	} {
 		inFakeTime(t, func(t *testing.T) {
 			bank, began, content := newBank(t), time.Now(), strings.Repeat("x", c.size)
@@ -64,7 +64,7 @@ func TestAHoldThatUsesUpTheTimeOfAnUpload(t *testing.T) {
 			cluster := &fakeCluster{}
 			_, ln := startServer(t, cluster, func(c *Config) { c.Cluster = filingCluster{cluster, filingBank{bank}} })
 			if _, _, got := send(t, clientOf(t, ln), "PUT", "/v1/groups/bank/files/a", content, "Idempotency-Key", "k"); !strings.Contains(got, c.want) {
-				t.Errorf("%+v: got %s", c, got)
+				t.Errorf("%d bytes, stored: %t, after %v: got %s, want %s", c.size, c.stored, c.last, got, c.want)
 			}
 		})
 	}

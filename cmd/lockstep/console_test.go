@@ -397,7 +397,7 @@ func (v *viewer) consoleInterface() {
 	v.open("#/http")
 	for _, route := range []string{"/v1/groups/{group}/batch", "/v1/groups/{group}/changes"} { // before and after it has loaded
 		v.write("#find", route)
-		v.waits("only "+route, fmt.Sprintf(`document.querySelectorAll("summary").length < 5 && document.querySelector("summary")?.innerText.includes(%q)`, route))
+		v.waits("only "+route, fmt.Sprintf(`document.querySelectorAll("summary").length === 1 && document.querySelector("summary")?.innerText.includes(%q)`, route))
 	}
 	v.press("summary")
 	v.sees("th", "Last-Event-ID")
