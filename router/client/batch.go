@@ -257,7 +257,7 @@ func (b *batcher) await(ctx context.Context, l *lane, m *member, end time.Time) 
 	if m.state == waking || m.state == single {
 		return m.result
 	}
-	err := cmp.Or(context.Cause(ctx), context.DeadlineExceeded)
+	err := ownError(ctx, cmp.Or(context.Cause(ctx), context.DeadlineExceeded))
 	if m.state == queued {
 		err = fmt.Errorf("%w: %w", errUnsent, err)
 	}

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -22,6 +23,18 @@ func sound(err error) (usable error) {
 	}()
 	_, _ = err.Error(), errors.Is(err, errAbsent)
 	return err
+}
+
+// ownError is sound for the error of an attempt, which may be the cause of ctx. An errgroup's cause is the
+// error of another call. If that tells an outcome, only its text is kept, or it would pass for this call's.
+func ownError(ctx context.Context, err error) error {
+	cause := sound(context.Cause(ctx))
+	_, refused := errors.AsType[*Problem](cause)
+	_, unanswered := errors.AsType[*Unavailable](cause)
+	if refused || unanswered || neverSent(cause) {
+		return fmt.Errorf("%w after another error: %v", ctx.Err(), cause)
+	}
+	return sound(err)
 }
 
 // soundReader is a reader of the caller whose errors are safe to look at.

@@ -55,7 +55,7 @@ type namedBody struct {
 func (b *namedBody) Read(p []byte) (int, error) {
 	n, err := b.ReadCloser.Read(p)
 	if err != nil && err != io.EOF {
-		err = b.client.withProxy(b.request, sound(err))
+		err = b.client.withProxy(b.request, ownError(b.request.Context(), err))
 	}
 	return n, err
 }

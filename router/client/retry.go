@@ -317,7 +317,7 @@ func (r *call) unsent(ctx context.Context, server string) error {
 	if ctx.Err() == nil {
 		return nil
 	}
-	return fmt.Errorf("%s %s: %w: %w", r.method, server+r.path, errUnsent, context.Cause(ctx))
+	return fmt.Errorf("%s %s: %w: %w", r.method, server+r.path, errUnsent, ownError(ctx, context.Cause(ctx)))
 }
 
 // unexpected returns the problem of a 2xx answer that no node wrote, or nil.

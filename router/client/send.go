@@ -39,7 +39,7 @@ func (c *Client) newRequestWith(ctx context.Context, method, target string, body
 func (c *Client) send(req *http.Request) (*http.Response, error) {
 	resp, err := c.http.Do(req)
 	if err != nil {
-		return nil, c.withProxy(req, explained(sound(unwrapURL(err))))
+		return nil, c.withProxy(req, explained(ownError(req.Context(), unwrapURL(err))))
 	}
 	resp.Body = &namedBody{c.compressor.decompress(resp), c, req}
 	return resp, nil
