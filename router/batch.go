@@ -246,11 +246,15 @@ func (b *batch) collect() {
 }
 
 // abandon answers the lines that have missed their deadlines. They may still change, so it reads
-// nothing of their state.
+// only their ids.
 func (b *batch) abandon() {
 	for i := range b.lines {
 		if l := &b.lines[i]; !l.answered {
-			b.appendProblem(l, &api.Problem{Code: "outcome_unknown", Detail: "no answer came", ID: l.key})
+			p := &api.Problem{Code: "outcome_unknown", Detail: "no answer came", ID: l.key}
+			if l.call != nil && !l.keyed {
+				p = l.call.unanswered()
+			}
+			b.appendProblem(l, p)
 			b.end(l)
 		}
 	}

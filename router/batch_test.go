@@ -242,3 +242,23 @@ func TestAnswersThatAreReadyTogetherTakeOneWrite(t *testing.T) {
 		t.Errorf("%d writes, want one for the answers and one for their end: %.200s", n, text)
 	}
 }
+
+// As for a single request, the client needs the id to find out what became of the line.
+func TestABatchNamesTheLinesWithoutAnAnswer(t *testing.T) {
+	inFakeTime(t, func(t *testing.T) {
+		bank := newBank(t)
+		bank.submit = func(*order.Request) bool { return true }
+		_, ln := startServer(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": bank}})
+		for id, line := range map[string]string{
+			"k":                     lineOf(`"key":"k",`),
+			"inside":                `{"transaction":{"id":"inside",` + oneTransfer[1:] + "}",
+			"ls-0000000000000abc-1": lineOf(""),
+		} {
+			_, _, text := send(t, clientOf(t, ln), "POST", batchPath+"?timeout=1", line, "Content-Type", ndjson)
+			var got struct{ Body struct{ Code, ID string } }
+			if json.Unmarshal([]byte(text), &got) != nil || got.Body.Code != "outcome_unknown" || got.Body.ID != id {
+				t.Errorf("got %s, want the id %q", text, id)
+			}
+		}
+	})
+}
