@@ -125,6 +125,20 @@ class Handlers(Blocking, unittest.TestCase):
                 self.failure(TypeError, self.group.certify, self.function(half))
         self.assertEqual(self.settled, [])
 
+    def test_another_iterator_that_has_the_attempt_is_logged(self):
+        for check, lazy in [
+            (self.assertLogs, lambda x: enumerate(x.delete("a", n) for n in [2])),
+            (self.assertLogs, lambda x: [filter(lambda n: x.delete("a", n), [2])]),
+            (self.assertNoLogs, lambda _: enumerate([2])),
+        ]:
+
+            def half(attempt, lazy=lazy):
+                attempt.delete("a", 1)
+                return lazy(getattr(attempt, "target", attempt))
+
+            with self.subTest(lazy), check("lockstep", "WARNING"):
+                self.group.certify(self.function(half))
+
     def test_the_value_of_certify_may_be_lazy(self):
         for action in "delete", "row":
             for value in map(str, [1]), (str(n) for n in [1]), generator(1), async_generator(1):

@@ -17,12 +17,14 @@ export function refuseGenerator(handler: unknown, name = "the handler"): void {
 /**
  * Waits for a function's result, also for an array of promises, and throws if that is work that nothing would run.
  * hasRun tells whether the function has visibly done its work, so that a generator is only its value.
+ * onLazy is told if such a value is accepted.
  */
-export async function complete<T>(returned: T, hasRun = () => false): Promise<Awaited<T>> {
+export async function complete<T>(returned: T, hasRun = () => false, onLazy?: () => void): Promise<Awaited<T>> {
   const result = await returned;
   const parts = Array.isArray(result) ? await Promise.all(result) : [result];
   if (parts.some((part) => kindOf(part).endsWith("Generator]")) && !hasRun())
     throw new TypeError("the function returned a generator, which never ran: loop over it");
+  if (onLazy && parts.some((part) => /(Generator|Iterator Helper)]$/.test(kindOf(part)))) onLazy();
   return result;
 }
 

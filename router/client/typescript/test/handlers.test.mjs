@@ -171,6 +171,7 @@ test("certify sends nothing for a generator", async (t) => {
 });
 
 test("the value of certify may be a generator", async (t) => {
+  t.mock.method(console, "warn", () => {});
   const { group } = await connect(t);
   function* numbers() {
     yield 1;
@@ -181,6 +182,31 @@ test("the value of certify may be a generator", async (t) => {
       return numbers();
     });
     assert.deepEqual([...value], [1]);
+  }
+});
+
+test("certify warns once of each function whose lazy value may hide writes", async (t) => {
+  const { group } = await connect(t);
+  const warned = t.mock.method(console, "warn", () => {}).mock;
+  function* writes(tx) {
+    yield tx.delete("a", 2);
+  }
+  async function* never() {
+    yield assert.fail("a value must stay lazy");
+  }
+  const helper = [1].values().map?.(String) ?? { [Symbol.toStringTag]: "Iterator Helper" }; // Node 20 has none
+  for (const [warnings, compute] of [
+    [1, (tx) => tx.delete("a", 1) ?? writes(tx)],
+    [1, (tx) => tx.row("a", 1).then(never)],
+    [1, (tx) => [tx.row("a", 1).then(() => writes(tx))]],
+    [1, (tx) => tx.delete("a", 1) ?? helper],
+    [0, (tx) => [...writes(tx)]],
+    [0, (tx) => tx.delete("a", 1) ?? { rows: never() }],
+  ]) {
+    warned.resetCalls();
+    await group.certify(compute);
+    await group.certify(compute);
+    assert.equal(warned.callCount(), warnings, `${compute}`);
   }
 });
 

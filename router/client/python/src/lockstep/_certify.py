@@ -6,7 +6,7 @@ import gc
 import inspect
 import random
 import time
-from collections.abc import Awaitable, Callable, Coroutine, Mapping
+from collections.abc import Awaitable, Callable, Coroutine, Iterator, Mapping
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from functools import partial
@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
 from ._answers import Outcome, Read, shaped
 from ._columns import Columns, Place
-from ._core import Core
+from ._core import Core, log
 from ._errors import Aborted, Contended, Problem
 from ._handlers import finish, refuse_unrunnable
 from ._retry import LONGEST_PAUSE, jitter
@@ -67,6 +67,12 @@ class Draft:
     def is_data(self, lazy: object) -> bool:
         """Tell a lazy value from work, which has the attempt or is all that the function made."""
         return bool(self.expects or self.steps) and not _reaches(lazy, self)
+
+    def warn_of_iterators(self, value: object) -> None:
+        """Unlike a generator, a `zip` or the like may have the attempt only in finished data."""
+        for part in value if isinstance(value, list | tuple) else [value]:
+            if isinstance(part, Iterator) and _reaches(part, self):
+                log.warning("certify sends no writes of the returned %r: make it a list", part)
 
     def check_open(self) -> None:
         if self._sealed:
@@ -257,6 +263,7 @@ async def certify(
         value = await compute(attempt)
         await finish(core.runtime, value, attempt._draft.is_data)
         attempt._draft.seal()
+        attempt._draft.warn_of_iterators(value)
         made += 1
         try:
             # Each attempt gets a new id, because the same id would return the conflict again.
