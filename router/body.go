@@ -54,14 +54,14 @@ func (s *Server) readBody(rq *Request, all int) *api.Problem {
 			rq.body.b = append(rq.body.b, rq.HTTP.Request.Body()...)
 		}
 		if len(rq.body.b) > limit {
-			return s.tooLarge(rq, "the body", all)
+			return s.bodyTooLarge(rq, "the body", all)
 		}
 		return nil
 	}
 	length := rq.HTTP.Request.Header.ContentLength()
 	if length > limit {
 		rq.HTTP.SetConnectionClose()
-		return s.tooLarge(rq, "the body", all)
+		return s.bodyTooLarge(rq, "the body", all)
 	}
 	if length > prefetchedBytes || length < 0 {
 		// The rest of the body must also arrive before the request's deadline.
@@ -74,7 +74,7 @@ func (s *Server) readBody(rq *Request, all int) *api.Problem {
 		return nil
 	case errors.Is(err, errOverLimit):
 		rq.HTTP.SetConnectionClose()
-		return s.tooLarge(rq, "the body", all)
+		return s.bodyTooLarge(rq, "the body", all)
 	}
 	return brokenBody(rq, err)
 }
@@ -85,6 +85,14 @@ func (rq *Request) bodyLimit(limit int) int {
 		return limit
 	}
 	return rq.sizeLimit(limit)
+}
+
+// bodyTooLarge is tooLarge for a whole body. It doesn't name the caller's limit if a higher one can't help.
+func (s *Server) bodyTooLarge(rq *Request, what string, limit int) *api.Problem {
+	if rq.has(perLine) || rq.HTTP.Request.Header.ContentLength() > limit {
+		return overNodeLimit(what, limit)
+	}
+	return s.tooLarge(rq, what, limit)
 }
 
 // brokenBody returns the problem of a body that couldn't be read.
@@ -217,7 +225,7 @@ func (s *Server) readCompressed(rq *Request, all int) *api.Problem {
 		return nil
 	case errors.Is(err, errOverLimit):
 		rq.HTTP.SetConnectionClose()
-		return s.tooLarge(rq, "the decompressed body", all)
+		return s.bodyTooLarge(rq, "the decompressed body", all)
 	}
 	return brokenBody(rq, err)
 }

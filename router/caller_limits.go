@@ -77,6 +77,11 @@ func (s *Server) tooLarge(rq *Request, what string, limit int) *api.Problem {
 	if most := rq.sizeLimit(limit); most < limit {
 		return s.limitReached(rq.Caller, callers.LimitBytes, "too_large", fmt.Sprintf("%s is over the %d bytes that %s may send at once: send less with each request", what, most, rq.Caller.Name))
 	}
+	return overNodeLimit(what, limit)
+}
+
+// overNodeLimit returns the problem for input that no caller may send.
+func overNodeLimit(what string, limit int) *api.Problem {
 	return &api.Problem{Code: "too_large", Detail: what + " is over the limit of " + strconv.Itoa(limit) + " bytes"}
 }
 

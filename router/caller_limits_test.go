@@ -19,6 +19,11 @@ func limitedCaller(t *testing.T, bank *fakeGroup, l callers.Limits) func(method,
 	secret, id, hash := callers.NewSecret()
 	directory := callers.NewDirectory(true, []callers.Token{{ID: id, Name: "till", Hash: hash, Limits: l, Grants: []callers.Grant{{Role: "operator", Group: "*"}, {Role: "writer", Group: "*"}}}}, nil)
 	_, address := startLoopback(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": bank}}, func(c *Config) { c.Callers = fakeCallers{directory: directory} })
+	return askAs(t, address, secret)
+}
+
+// askAs returns a function that sends requests with a token.
+func askAs(t *testing.T, address, secret string) func(method, path, kind string, body io.Reader) (*http.Response, string) {
 	return func(method, path, kind string, body io.Reader) (*http.Response, string) {
 		rq, err := http.NewRequest(method, "http://"+address+path, body)
 		if err != nil {
@@ -77,6 +82,24 @@ func TestCallerSizeLimit(t *testing.T) {
 			if rs.StatusCode != c.status || !strings.Contains(text, want) {
 				t.Errorf("%.30s…: %d %s, want %d with %s", c.body, rs.StatusCode, text, c.status, want)
 			}
+		}
+	}
+}
+
+// A higher limit for the caller wouldn't help.
+func TestABodyOverTheNodesLimitDoesNotBlameTheCallers(t *testing.T) {
+	ask := limitedCaller(t, newBank(t), callers.Limits{MaxBytes: 100})
+	long := strings.Repeat(" ", MaxDocumentBytes+1)
+	for name, c := range map[string]struct {
+		path, kind string
+		body       io.Reader
+	}{
+		"a batch":           {batchPath, ndjson, strings.NewReader(long)},
+		"a batch in chunks": {batchPath, ndjson, io.MultiReader(strings.NewReader(long))},
+		"a transaction":     {transactionsPath, "application/json", strings.NewReader(long)},
+	} {
+		if rs, text := ask("POST", c.path, c.kind, c.body); rs.StatusCode != 413 || !strings.Contains(text, "limit of 4194304 bytes") {
+			t.Errorf("%s: %d %s", name, rs.StatusCode, text)
 		}
 	}
 }
