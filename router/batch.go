@@ -75,7 +75,9 @@ func (s *Server) postBatch(rq *Request) *api.Problem {
 	if f := rq.local; f != nil {
 		stampLag(rq, f)
 		stampKeyWindow(rq, f)
-		stampPrimary(rq, f)
+		if !rq.viewer().strangerIn(rq.Group) {
+			stampPrimary(rq, f)
+		}
 	}
 	rq.HTTP.SetContentTypeBytes(typeLines)
 	rq.HTTP.Response.Header.Set("X-Accel-Buffering", "no") // or nginx would keep answers until the slowest is there

@@ -262,3 +262,24 @@ func TestABatchNamesTheLinesWithoutAnAnswer(t *testing.T) {
 		}
 	})
 }
+
+func TestABatchNamesThePrimaryOnlyToCallersWithARole(t *testing.T) {
+	for group, want := range map[string]string{"bank": "n2:7400", "shop": ""} {
+		bank := newBank(t)
+		bank.primary = "n2:7400"
+		secret, id, hash := callers.NewSecret()
+		directory := callers.NewDirectory(true, []callers.Token{{ID: id, Name: "till", Hash: hash, Grants: []callers.Grant{{Role: "writer", Group: group}}}}, nil)
+		_, address := startLoopback(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": bank}}, func(c *Config) { c.Callers = fakeCallers{directory: directory} })
+		ask := askAs(t, address, secret)
+		single, _ := ask("POST", transactionsPath, "application/json", strings.NewReader(`{"id":"a",`+oneTransfer[1:]))
+		batch, text := ask("POST", batchPath, ndjson, strings.NewReader(lineOf(`"key":"b",`)))
+		if got := batch.Header.Get("Lockstep-Primary"); got != want || batch.StatusCode != 200 {
+			t.Errorf("a writer of %s got the primary %q, want %q: %s", group, got, want, text)
+		}
+		for name := range batch.Header {
+			if strings.HasPrefix(name, "Lockstep-") && single.Header.Get(name) == "" {
+				t.Errorf("a writer of %s gets %s only in a batch", group, name)
+			}
+		}
+	}
+}

@@ -41,6 +41,7 @@ type fakeGroup struct {
 	watchers []func()
 	windows  *windows.Windows
 	backlog  time.Duration
+	primary  string
 
 	// Hooks for tests.
 	submit    func(*order.Request) bool // returns true if it handled the request
@@ -117,7 +118,7 @@ func (g *fakeGroup) Windows() *windows.Windows { return g.windows }
 func (*fakeGroup) Judge(access.Who, *program.Typed) api.Judgement { return api.Judgement{} }
 func (*fakeGroup) HasOpenBarrier() bool                           { return false }
 func (*fakeGroup) HasPrimary() bool                               { return true }
-func (*fakeGroup) PrimaryAddress() string                         { return "" }
+func (g *fakeGroup) PrimaryAddress() string                       { return g.primary }
 
 func (g *fakeGroup) advance(f func()) {
 	g.mu.Lock()

@@ -227,6 +227,8 @@ paths:
         from 0, without blank lines), `status`, `retry_after` (seconds, if there is advice) and `body` (an outcome or a problem).
         A line that the response lacks has an unknown outcome. If the batch is refused as a whole, no line was executed.
         The header `Lockstep-Revision` is from before the lines: for `min_revision`, use the `revision` of an outcome.
+        Only a node with a copy of the group sends it, `Lockstep-Lag` and `Lockstep-Key-Window`. A follower adds
+        `Lockstep-Primary` if the caller has a role in the group.
       requestBody:
         required: true
         content: {application/x-ndjson: {schema: {type: string, format: binary}}}
