@@ -26,7 +26,7 @@ func (p *pending) count() int { return 1 + len(p.followers) }
 // end returns the offset after those messages.
 func (p *pending) end() uint64 { return p.offset + uint64(p.count()) }
 
-// spanKey is where a span's first offset is stored. It sorts by the last one, so one seek finds
+// spanKey is where a span's first offset is stored. It sorts by the last one, so a short scan finds
 // the span of any follower.
 func (c *consumer) spanKey(last uint64) []byte { return numbered(subkey(c.prefix, areaSpan, ""), last) }
 
@@ -67,11 +67,16 @@ func (c *consumer) spanAround(offset uint64) *pending {
 	if c.followers == 0 || offset >= c.cursor {
 		return nil
 	}
-	first := number(offset)
-	c.tx.scan(subkey(c.prefix, areaSpan, ""), c.spanKey(offset), func(key, raw []byte) bool {
-		c.tx.expect(decode(raw, &first), key)
-		return false
-	})
+	// A scan without an end would pass over the deleted keys of all later spans. Only a prefix can
+	// end it, so each scan covers the keys that differ in their last byte. Two of them are enough.
+	first, found := number(offset), false
+	for last := offset; !found && last < offset+maxSpan; last = (last | 0xff) + 1 {
+		from := c.spanKey(last)
+		c.tx.scan(from[:len(from)-1], from, func(key, raw []byte) bool {
+			found = c.tx.expect(decode(raw, &first), key)
+			return false
+		})
+	}
 	p := &pending{offset: uint64(first)}
 	if p.offset >= offset || !c.tx.expect(c.tx.get(c.pending.key(place{offset: p.offset}), p) && offset < p.end(), c.prefix) {
 		return nil
