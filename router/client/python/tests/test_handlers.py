@@ -2,6 +2,8 @@
 
 import asyncio
 import inspect
+import io
+import itertools
 import threading
 import unittest
 from concurrent.futures import ThreadPoolExecutor
@@ -98,6 +100,18 @@ class Handlers(Blocking, unittest.TestCase):
             with self.subTest(lazy):
                 reason = self.retried(lambda delivery, lazy=lazy: lazy(delivery))["reason"]
                 self.assertIn("TypeError", reason)
+
+    def test_an_iterator_that_may_hide_work_is_logged(self):
+        for check, handle in [
+            (self.assertLogs, lambda x: filter(print, [x.value])),
+            (self.assertLogs, lambda x: [enumerate(generator(x))]),
+            (self.assertLogs, lambda x: itertools.starmap(print, [[x]])),
+            (self.assertNoLogs, lambda _: io.StringIO()),
+        ]:
+            self.stop.clear()
+            with self.subTest(handle), check("lockstep", "WARNING"):
+                self.consumer.work(self.function(handle), stop=self.stop)
+        self.assertEqual([action for action, _ in self.settled], ["ack"] * 4)
 
     def test_work_that_never_ran_is_not_certified(self):
         for lazy in LAZY:

@@ -3,7 +3,7 @@ import type { Outcome, Row, Shaped, Step, Transaction } from "./documents.js";
 import { shaped } from "./documents.js";
 import { cancelled, hasCode, LockstepError } from "./errors.js";
 import type { Group } from "./group.js";
-import { complete, refuseGenerator, warn } from "./handlers.js";
+import { complete, refuseGenerator, warnOfLazyValue } from "./handlers.js";
 import { type CallOptions, check, type Key, keyValues, type ReadOptions, readNames } from "./options.js";
 import { encode, isRounded, type Scalar } from "./shape.js";
 import { jitter, longestPause, now, sleep } from "./time.js";
@@ -187,18 +187,6 @@ async function send(group: Group, columns: Columns, attempt: Attempt, rest: () =
   }
 }
 
-/** The source texts of functions, because each call may bring a new closure. */
-const warned = new Set<string>();
-
-/** Only running a generator would show whether it writes. But it may be endless, or be meant for after the commit. */
-function warnOfLazyValue(compute: unknown): void {
-  const source = String(compute);
-  if (warned.has(source)) return;
-  warned.add(source);
-  const advice = "loop over it before the function returns, or put it into an object if it is only a value";
-  warn("certify doesn't run a returned iterator, so writes in it are not sent", new TypeError(advice));
-}
-
 export async function certify<T>(
   group: Group,
   columns: Columns,
@@ -216,7 +204,7 @@ export async function certify<T>(
     const value = await complete(
       compute(attempt),
       () => Attempt.isUsed(attempt),
-      () => warnOfLazyValue(compute),
+      () => warnOfLazyValue(compute, "certify doesn't run a returned iterator, so writes in it are not sent"),
     );
     Attempt.seal(attempt);
     try {

@@ -1,7 +1,7 @@
 import type { Call, Cluster } from "./cluster.js";
 import { shaped } from "./documents.js";
 import { hasCode, LockstepError, refusedAt } from "./errors.js";
-import { refuseGenerator } from "./handlers.js";
+import { refuseGenerator, runHandler } from "./handlers.js";
 import { stringify } from "./json.js";
 import { type CallOptions, callNames, check, newId } from "./options.js";
 import type { Shape } from "./shape.js";
@@ -234,7 +234,7 @@ export class Consumer<T = unknown> {
     const plain = new Consumer(this.cluster, this.group, this.path, undefined);
     return work(
       plain,
-      (message, signal) => handle({ ...message, value: shaped<T>(this.shape, message.value) }, signal),
+      (message, signal) => runHandler(handle, { ...message, value: shaped<T>(this.shape, message.value) }, signal),
       options,
     );
   }

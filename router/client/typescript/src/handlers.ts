@@ -28,6 +28,24 @@ export async function complete<T>(returned: T, hasRun = () => false, onLazy?: ()
   return result;
 }
 
+/** The source texts of functions, because each call may bring a new closure. */
+const warned = new Set<string>();
+
+/** Only running an iterator would show whether it has work. But it may be endless, or be meant for later. */
+export function warnOfLazyValue(handler: unknown, what: string): void {
+  const source = String(handler);
+  if (warned.has(source)) return;
+  warned.add(source);
+  const advice = "loop over it before the function returns, or put it into an object if it is only a value";
+  warn(what, new TypeError(advice));
+}
+
+/** Calls a handler whose return means that its work is done. */
+export function runHandler<A extends unknown[], T>(handler: (...values: A) => T, ...values: A): Promise<Awaited<T>> {
+  const onLazy = () => warnOfLazyValue(handler, "the handler counts as done, but nothing runs the returned iterator");
+  return complete(handler(...values), undefined, onLazy);
+}
+
 /** Logs any thrown value. */
 export function warn(what: string, error: unknown): void {
   try {

@@ -1,6 +1,6 @@
 import type { Step } from "./documents.js";
 import { hasCode, LockstepError } from "./errors.js";
-import { complete, Listener, refuseGenerator, warn } from "./handlers.js";
+import { Listener, refuseGenerator, runHandler, warn } from "./handlers.js";
 import type { Json } from "./json.js";
 import { check } from "./options.js";
 import type { Task, TaskHolder, TaskInfo } from "./task.js";
@@ -109,7 +109,7 @@ function heldOf(info: TaskInfo, { slot, epoch, reason }: TaskHolder, node: strin
 
 function start(work: Work, held: Held, signal: AbortSignal | undefined): Run {
   const scope = new Scope(signal);
-  const done = Promise.allSettled([(async () => complete(work(held, scope.signal)))()]).then(([result]) => {
+  const done = Promise.allSettled([(async () => runHandler(work, held, scope.signal))()]).then(([result]) => {
     if (!scope.signal.aborted) run.result = result;
     scope.abort();
   });

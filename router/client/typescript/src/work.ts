@@ -1,6 +1,6 @@
 import type { Consumer, Delivery, Received } from "./consumer.js";
 import { hasCode, LockstepError, messageOf } from "./errors.js";
-import { complete, Listener, warn } from "./handlers.js";
+import { Listener, warn } from "./handlers.js";
 import { check } from "./options.js";
 import { firstPause, jitter, longestPause, now, Scope, sleep, until } from "./time.js";
 
@@ -195,7 +195,7 @@ class Batch {
     try {
       if (!own) throw leaseLost();
       // A promise can't be stopped, so a handler that outlasts the grace is left behind.
-      const result = await until(complete(handle(message, own)), this.handling);
+      const result = await until(Promise.resolve(handle(message, own)), this.handling);
       if (result === acknowledged) this.#drop([receipt]);
       else this.done.push(receipt);
       return true;

@@ -260,6 +260,21 @@ test("a generator, which never runs, is not acknowledged", async (t) => {
   }
 });
 
+test("work warns once of each handler whose iterator may hide work", async (t) => {
+  const warned = t.mock.method(console, "warn", () => {}).mock;
+  const helper = [1].values().map?.(String) ?? { [Symbol.toStringTag]: "Iterator Helper" }; // Node 20 has none
+  for (const [warnings, handle] of [
+    [1, () => helper],
+    [1, async () => [helper]],
+    [0, () => [1].values()],
+  ]) {
+    warned.resetCalls();
+    await workOnce(t, handle);
+    const [{ action }] = await workOnce(t, handle);
+    assert.deepEqual([action, warned.callCount()], ["ack", warnings], `${handle}`);
+  }
+});
+
 test("a time beyond the limit of setTimeout ends, and not early", async (t) => {
   t.mock.timers.enable({ apis: ["setTimeout"] });
   let ended = false;

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import inspect
+import logging
 import time
 from collections.abc import Awaitable, Callable
 from concurrent.futures import Future
@@ -55,6 +56,12 @@ async def complete(runtime: Runtime, function: Callable[[T], Awaitable[R]], argu
     """Call a handler, and return only when all of its work is done."""
     result = await function(argument)
     await finish(runtime, result)
+    for part in result if isinstance(result, list | tuple) else [result]:
+        # Other iterators, such as a database's cursor, are usually the result of finished work.
+        if isinstance(part, filter | enumerate | zip) or type(part).__module__ == "itertools":
+            logging.getLogger("lockstep").warning(
+                "the handler counts as done, but nothing runs the returned %r: loop over it", part
+            )
     return result
 
 
