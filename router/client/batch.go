@@ -30,6 +30,8 @@ const (
 	// firstUnbatched and longestUnbatched limit the time without batches to a server after one has failed.
 	firstUnbatched   = time.Second
 	longestUnbatched = time.Minute
+	// longestSilence is for how long batches may time out without an answer before their server has failed.
+	longestSilence = time.Second
 )
 
 // batcher lets concurrent transactions share requests. It only sees a call's first attempt, so after
@@ -42,7 +44,8 @@ type batcher struct {
 
 	mu      sync.Mutex
 	lanes   map[laneKey]*lane
-	avoided avoidances[string] // by server
+	avoided avoidances[string]   // by server
+	silent  map[string]time.Time // by server: when the first batch left that has timed out since its last answer
 }
 
 // laneKey has all that the calls of a batch must share.
@@ -98,6 +101,7 @@ func (b *batcher) configure(cfg *Config) {
 	b.off, b.patience = !known || cfg.NoBatches, queuePatience
 	b.readers.New = func() any { return bufio.NewReaderSize(nil, 32<<10) }
 	b.timers.New = func() any { return time.NewTimer(time.Hour) }
+	b.silent = map[string]time.Time{}
 	b.lanes, b.avoided = map[laneKey]*lane{}, newAvoidances[string](firstUnbatched, longestUnbatched)
 }
 
@@ -301,6 +305,26 @@ func (b *batcher) tried(server string, works bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.avoided.tried(server, works)
+}
+
+// timedOut records that a batch's time ran out. Only a long silence is a failure, because a healthy
+// server misses short deadlines too.
+func (b *batcher) timedOut(server string, sent time.Time) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if _, ok := b.silent[server]; !ok {
+		b.silent[server] = sent
+	}
+	if time.Since(b.silent[server]) >= longestSilence {
+		b.avoided.tried(server, false)
+	}
+}
+
+// heard ends a server's silence.
+func (b *batcher) heard(server string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	delete(b.silent, server)
 }
 
 // delivery is a member's result.

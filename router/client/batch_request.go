@@ -120,13 +120,16 @@ func (c *Client) sendBatch(b *batch) {
 	if r.added == nil {
 		r.added = http.Header{}
 	}
+	sent := time.Now()
 	rest, works := c.exchangeBatch(b, r)
 	if rest.err != nil {
 		rest.err = fmt.Errorf("POST %s: %w", key.server+r.path, rest.err)
 	}
-	// If the callers have left early, that says nothing about the server. But one that is silent to the end has failed.
-	if b.ctx.Err() == nil || time.Now().After(b.due) {
+	// If the callers have left early, that says nothing about the server.
+	if works || b.ctx.Err() == nil {
 		c.batcher.tried(key.server, works)
+	} else if time.Now().After(b.due) {
+		c.batcher.timedOut(key.server, sent)
 	}
 	var all []delivery
 	for _, m := range b.members {
@@ -192,6 +195,9 @@ func (c *Client) readBatch(b *batch, resp *http.Response) error {
 		got, ok := parseBatchAnswer(line)
 		if !ok || got.Index < 0 || got.Index >= len(b.members) || b.members[got.Index] == nil {
 			return fmt.Errorf("a line is no answer to an open call: %s", excerpt(line))
+		}
+		if len(arrived) == 0 {
+			c.batcher.heard(b.lane.key.server)
 		}
 		arrived = append(arrived, delivery{b.members[got.Index], got.result(b.lane.key.server, resp.Header)})
 		b.members[got.Index] = nil

@@ -277,3 +277,39 @@ func TestHangingCallsDelayNoOther(t *testing.T) {
 	close(over)
 	calls.Wait()
 }
+
+// Short deadlines turn batches off only if the server answers none for a second.
+func TestShortDeadlinesAndBatches(t *testing.T) {
+	c := newClient(t, client.Config{}, batchNode(t, func(r *http.Request, batch bool, lines []sentLine) {
+		if batch && lines[0].Key == "short" {
+			<-r.Context().Done()
+		}
+	}))
+	// avoided makes two calls, and reports whether they went past the held queue.
+	avoided := func(id string, timeout time.Duration) bool {
+		ctx, cancel := context.WithTimeout(t.Context(), timeout)
+		defer cancel()
+		var calls sync.WaitGroup
+		defer calls.Wait()
+		defer c.HoldCalls("bank")()
+		var passed atomic.Bool
+		for range 2 {
+			calls.Go(func() {
+				if _, err := c.Transact(ctx, "bank", []byte(transfer), id); err == nil {
+					passed.Store(true)
+				}
+			})
+		}
+		wait.Until(t, "the calls are queued or have ended", func() (string, bool) {
+			_, n := c.Lanes()
+			return strconv.Itoa(n), n == 2 || passed.Load() || ctx.Err() != nil
+		})
+		return passed.Load()
+	}
+	for range 12 {
+		if avoided("short", 100*time.Millisecond) || avoided("patient", wait.Patience) {
+			t.Fatal("a server that answers batches gets single requests")
+		}
+	}
+	wait.Until(t, "a silent server gets single requests", func() (string, bool) { return "batches", avoided("short", 100*time.Millisecond) })
+}

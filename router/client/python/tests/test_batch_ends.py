@@ -38,12 +38,25 @@ class Deadlines(Blocking, unittest.TestCase):
     def test_a_batch_that_nobody_waits_for_is_aborted_and_silence_is_a_failure(self):
         with mock.patch("lockstep._batch._FIRST_AVOIDANCE", PATIENCE):
             rig = Rig(self, self.kind, silent_on_batches)
-        calls = rig.time_out_in_a_batch("a", "b")
-        self.assertEqual([call.exception().outcome for call in calls], ["unknown"] * 2)
+        for _ in range(3):  # each deadline alone is too short to count
+            if not rig.core.batches._avoidance.avoids(rig.core.routes[0]):
+                calls = rig.time_out_in_a_batch("a", "b")
+                self.assertEqual([call.exception().outcome for call in calls], ["unknown"] * 2)
         eventually(lambda: rig.mocks[0].closed and not rig.core.batches._lanes)
         self.assertTrue(rig.core.batches._avoidance.avoids(rig.core.routes[0]))
         rig.seen.clear()
         rig.check_committed(rig.together("c", "d"), ["c"], ["d"])
+
+    def test_short_deadlines_between_answers_say_nothing_about_batches(self):
+        rig = Rig(self, self.kind, lambda _, e: e.hang() if b'"a"' in e.body else commit(e))
+        tried = self.watch_avoidance(rig)
+        rig.core.batches._avoidance.longest_silence = PATIENCE
+        for now in 0, 10:
+            with mock.patch("lockstep._avoidance.time", monotonic=lambda now=now: now * PATIENCE):
+                rig.time_out_in_a_batch("a", "b")
+                rig.seen.clear()
+                rig.check_committed(rig.together("c", "d"), ["c", "d"])
+        self.assertNotIn(mock.call(mock.ANY, worked=False), tried.mock_calls)
 
     def test_the_cutoff_of_a_shortcut_says_nothing_about_batches(self):
         rig = Rig(self, self.kind, silent_on_batches, 2, attempt_timeout=PATIENCE)

@@ -46,12 +46,13 @@ export class Batch {
     this.#answered = members.map(() => false);
     this.#waiting = this.#unanswered = members.length;
     this.#scope = new Scope(sender.closed);
+    const sent = now();
     members.forEach(({ sending: { server, scope, due } }, index) => {
       scope.watch(() => {
         const member = this.#take(index);
         if (!member) return;
         // A node answers when a call is due. A cancel or the shorter limit of a shortcut says nothing about the server.
-        if (this.#waiting === 0 && scope.expired && now() >= due) sender.avoided.tried(server, false);
+        if (this.#waiting === 0 && scope.expired && now() >= due) sender.avoided.timedOut(server, sent);
         member.reject(scope.signal.reason);
         this.#endIfUnwanted();
       });
@@ -91,6 +92,7 @@ export class Batch {
     }
     this.#answered[index] = true;
     this.#unanswered--;
+    this.sender.avoided.heard(reply.server);
     const header: Whole["header"] =
       retry_after === undefined ? reply.header : (name) => (name === "retry-after" ? `${retry_after}` : undefined);
     this.#take(index)?.resolve({ server: reply.server, status, header, text, body });

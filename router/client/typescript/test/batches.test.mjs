@@ -294,10 +294,29 @@ for (const [name, custom] of Object.entries({ "Node's transport": undefined, fet
       for (const silent of [() => {}, (response) => sendLines(response, [], "stay")]) {
         const handle = (request, response) => (isBatch(request) ? silent(response) : commit(request, response));
         const { call, requests } = await start(t, handle, { timeout: 2000 });
-        await Promise.all([..."ab"].map((id) => assert.rejects(call(id, { timeout: 300 }), { outcome: "unknown" })));
+        await Promise.all([..."ab"].map((id) => assert.rejects(call(id, { timeout: 1500 }), { outcome: "unknown" })));
         await Promise.allSettled([call("c"), call("d")]);
         assert.deepEqual(summary(requests), ["alone c", "alone d", "batch ab"]);
       }
+    });
+
+    it("short deadlines turn them off only after a second without an answer", async (t) => {
+      const { all, call, requests } = await start(t, (request, response) => {
+        if (!isBatch(request) || idsOf(request)[0] !== "a") commit(request, response);
+      });
+      let time = performance.now();
+      t.mock.method(performance, "now", () => time);
+      const batchAfter = async (timeouts) => {
+        for (let n = 0; n < timeouts; n++) {
+          const calls = Promise.allSettled([..."ab"].map((id) => call(id, { timeout: 20 })));
+          await microtasks();
+          time += 600;
+          await calls;
+        }
+        await all("cd");
+        return summary(requests.splice(0)).includes("batch cd");
+      };
+      assert.deepEqual([await batchAfter(1), await batchAfter(1), await batchAfter(2)], [true, true, false]);
     });
 
     it("callers that give up count neither as a failure nor as a success", async (t) => {

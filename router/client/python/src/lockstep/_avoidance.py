@@ -13,6 +13,8 @@ class Avoidance:
         self._first = first
         self._longest = longest
         self._avoided: dict[Hashable, tuple[float, float]] = {}  # until when, and for how long
+        self.longest_silence = 1.0
+        self._silent_since: dict[Hashable, float] = {}
 
     def avoids(self, server: Hashable) -> bool:
         avoided = self._avoided.get(server)
@@ -26,3 +28,13 @@ class Avoidance:
         if not worked:
             length = min(max(2 * length, self._first), self._longest)
             self._avoided[server] = (time.monotonic() + length, length)
+
+    def timed_out(self, server: Hashable, waited: float) -> None:
+        """Only a long silence is a failure, because a healthy server misses short deadlines too."""
+        now = time.monotonic()
+        if now - self._silent_since.setdefault(server, now - waited) >= self.longest_silence:
+            self.tried(server, worked=False)
+
+    def heard(self, server: Hashable) -> None:
+        """End a server's silence."""
+        self._silent_since.pop(server, None)

@@ -91,6 +91,7 @@ class _Batch:
         self.first = first
         self.waiting: dict[_Call, None] = {}  # an ordered set
         self.size = 0
+        self.sent_at = 0.0
         self.may_leave: Slot[bool] = runtime.slot(lane.scope)
         self.cancel: Callable[[], object] | None = None  # of its job
         self.monitor = runtime.monitor()  # tells of the job's end
@@ -119,7 +120,7 @@ class _Batch:
     def seal(self) -> list[_Call]:
         """Return the calls to send. One whose task was just cancelled has not withdrawn yet."""
         with self.lane.lock:
-            now = time.monotonic()
+            now = self.sent_at = time.monotonic()
             calls = [call for call in self.waiting if call.deadline > now and call.result.is_open()]
             if len(calls) < 2:
                 return []
@@ -244,7 +245,7 @@ class Batches:
             batch.withdraw(call)  # from now on, `sent` doesn't change
             # A node answers each line before its deadline, but not always before a cutoff.
             if call.sent and not cutoff and not batch.waiting:
-                self._avoidance.tried(batch.lane.route, worked=False)
+                self._avoidance.timed_out(batch.lane.route, time.monotonic() - batch.sent_at)
         return _late(batch.lane.route, call)
 
     async def _lead(self, batch: _Batch, alone: object) -> bool:
@@ -356,6 +357,7 @@ class Batches:
             lines = await connection.read_lines(deadline)
             if not lines:
                 raise Broken(f"{route}: the answer to a batch ended before its last line")
+            self._avoidance.heard(route)
             for line in lines:
                 answer = parse_line(route, line)
                 call = unanswered.pop(answer["index"], None)
