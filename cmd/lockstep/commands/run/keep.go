@@ -41,6 +41,7 @@ func keepCommand(a *cli.App) *cobra.Command {
 				return cli.Usagef("%q is not a duration", args[1])
 			}
 			withCore(core)
+			restoreTimers()
 			tasks.Keep(args[2:], lease, os.Stdin, os.Stdout, os.Stderr)
 			return nil
 		}),

@@ -1,0 +1,6 @@
+//go:build !linux
+
+package run
+
+func relaxTimers(int) {}
+func restoreTimers()  {}
