@@ -73,7 +73,7 @@ func (lp *lineParser) parse(line []byte, l *lineOptions) *api.Problem {
 		return malformedJSON(err, reflect.TypeOf(l))
 	}
 	if _, err := d.ReadToken(); err != io.EOF {
-		return &api.Problem{Code: "malformed", Detail: form}
+		return &api.Problem{Code: "malformed", Detail: "something follows the object: put each on a line of its own (curl -d joins the lines of a file; use --data-binary)"}
 	}
 	if l.transaction == nil {
 		return badMember("transaction", "it is missing; "+form)
