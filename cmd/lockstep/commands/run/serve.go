@@ -93,7 +93,7 @@ func limitMemory() {
 // serve runs a node until a signal. read reads its configuration again.
 func serve(ctx context.Context, a *cli.App, cfg settings.Config, read func() (settings.Config, error)) error {
 	limitMemory()
-	relaxTimers(runtime.GOMAXPROCS(0))
+	relaxTimers(runtime.NumCPU(), runtime.GOMAXPROCS(0))
 	reloads := make(chan os.Signal, 1) // from the start: SIGHUP would end a node that is still joining
 	signal.Notify(reloads, syscall.SIGHUP)
 	defer signal.Stop(reloads)

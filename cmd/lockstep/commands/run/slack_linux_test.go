@@ -14,7 +14,7 @@ func inheritedSlack(t *testing.T) time.Duration {
 	t.Helper()
 	out, err := exec.Command("cat", "/proc/self/timerslack_ns").Output()
 	if err != nil {
-		t.Skipf("this kernel doesn't show the timer slack: %v", err)
+		t.Fatal(err)
 	}
 	slack, err := time.ParseDuration(strings.TrimSpace(string(out)) + "ns")
 	if err != nil {
@@ -27,20 +27,20 @@ func TestOnlyTheDefaultSlackOnTwoCoresIsRelaxedAndRestored(t *testing.T) {
 	first := inheritedSlack(t)
 	defer func() { replaceSlack(inheritedSlack(t), first) }()
 	for _, c := range []struct {
-		cores       int
+		cores, used int
 		given, want time.Duration
 	}{
-		{2, defaultSlack, nodeSlack},
-		{1, defaultSlack, defaultSlack},
-		{8, defaultSlack, defaultSlack},
-		{2, time.Millisecond, time.Millisecond},
+		{2, 2, defaultSlack, nodeSlack},
+		{2, 1, defaultSlack, defaultSlack},
+		{8, 2, defaultSlack, defaultSlack},
+		{2, 2, time.Millisecond, time.Millisecond},
 	} {
 		replaceSlack(inheritedSlack(t), c.given)
-		relaxTimers(c.cores)
+		relaxTimers(c.cores, c.used)
 		relaxed := inheritedSlack(t)
 		restoreTimers()
 		if restored := inheritedSlack(t); relaxed != c.want || restored != c.given {
-			t.Errorf("%d cores with %v: relaxed to %v, want %v; restored to %v", c.cores, c.given, relaxed, c.want, restored)
+			t.Errorf("%d of %d cores with %v: relaxed to %v, want %v; restored to %v", c.used, c.cores, c.given, relaxed, c.want, restored)
 		}
 	}
 }

@@ -2,5 +2,5 @@
 
 package run
 
-func relaxTimers(int) {}
-func restoreTimers()  {}
+func relaxTimers(_, _ int) {}
+func restoreTimers()       {}
