@@ -51,7 +51,8 @@ type Cursor struct {
 	stored  []int        // by column: its position in the table's Stored
 
 	gets   int
-	finder finder // reads rows by their keys, once there were many gets
+	finder finder      // reads rows by their keys, once there were many gets
+	shared *SharedRows // nil: none
 
 	// These describe an entry: the index's columns, then the key's.
 	entryColumns []int
@@ -255,10 +256,52 @@ func (c *Cursor) load() error {
 		return nil
 	}
 	c.key = append(keyspace.AppendPrefix(c.key[:0], keyspace.Rows, c.table.ID), c.it.Value()...)
-	if err := c.get(); err != nil || c.hasRaw {
+	if c.raw, c.hasRaw = c.shared.find(c.key); c.hasRaw {
+		return nil
+	}
+	if err := c.get(); err != nil {
 		return err
 	}
-	return fmt.Errorf("%w: an entry of an index of table %s leads to no row", keyspace.ErrCorrupt, c.table.Name)
+	if !c.hasRaw {
+		return fmt.Errorf("%w: an entry of an index of table %s leads to no row", keyspace.ErrCorrupt, c.table.Name)
+	}
+	c.shared.add(c.key, c.raw)
+	return nil
+}
+
+// SharedRows keeps the first rows that some cursors of one view have found through indexes, so that each
+// costs only one search in the store. Every cursor still checks expiry and its own filter.
+type SharedRows struct {
+	rows  map[string][]byte
+	bytes int
+}
+
+const (
+	// maxSharedBytes is small, because the rows are copied in vain if nothing reads them again.
+	maxSharedBytes = 1 << 20
+	sharedRowBytes = 80 // for a row's place in the map
+)
+
+// Share lets the cursor use and add to rows. All their cursors must run on one goroutine.
+func (c *Cursor) Share(rows *SharedRows) { c.shared = rows }
+
+func (s *SharedRows) find(key []byte) (raw []byte, found bool) {
+	if s != nil {
+		raw, found = s.rows[string(key)]
+	}
+	return raw, found
+}
+
+func (s *SharedRows) add(key, raw []byte) {
+	size := len(key) + len(raw) + sharedRowBytes
+	if s == nil || s.bytes+size > maxSharedBytes {
+		return
+	}
+	if s.rows == nil {
+		s.rows = map[string][]byte{}
+	}
+	s.rows[string(key)] = bytes.Clone(raw)
+	s.bytes += size
 }
 
 // Valid reports whether the cursor is at a row.

@@ -64,7 +64,8 @@ type statement struct {
 	columns    []string
 	kinds      []lang.Kind // of the columns; KNull for an expression
 	tables     []*schema.Table
-	stopsEarly bool // it may stop long before its reads end
+	mentions   map[string]int // how often it reads from each name, in lower case
+	stopsEarly bool           // it may stop long before its reads end
 
 	// These describe the columns that it reads. A name with several types has KNull.
 	reads       uint // a bit for each lang.Kind
@@ -98,7 +99,7 @@ func (c *conn) open() (err error) {
 			return err
 		}
 	}
-	c.db.SetInterrupt(progress{context.Background(), c})
+	c.db.SetInterrupt(progress{context.Background(), c, yieldCounter(c.db)})
 	return errors.Join(
 		// With a small cache, sorts go to spillFS instead of exhausting SQLite's own memory.
 		c.db.Exec("PRAGMA cache_size=-1000; PRAGMA temp_store=FILE"),
@@ -223,6 +224,13 @@ func (s *statement) parse() error {
 		return invalid("the types in the statement can't be checked (%v): write that part in another way", err)
 	}
 	s.prefixes, _, _ = namesIn(s.tree)
+	s.mentions = map[string]int{}
+	ast.Walk(s.tree, func(n ast.Node) bool {
+		if table, ok := n.(*ast.QualifiedName); ok {
+			s.mentions[strings.ToLower(table.Name.Name)]++
+		}
+		return true
+	})
 	return nil
 }
 

@@ -35,6 +35,7 @@ type joins struct {
 	lookups    map[*plan]*lookups
 	driver     *cursor // the outermost read that probably finds several rows; nil before the first
 	hashBytes  int
+	shared     engine.SharedRows
 }
 
 // lookups is what one execution of a statement knows about a plan with only equalities.

@@ -3,6 +3,9 @@ package sql
 import (
 	"cmp"
 	"context"
+	"reflect"
+
+	"github.com/ncruces/go-sqlite3"
 
 	"lockstep/engine"
 	"lockstep/engine/schema"
@@ -26,6 +29,8 @@ const (
 	copiedPerCost = 64
 	// pollEvery is the cost between two calls of Options.Poll.
 	pollEvery = 2000
+	// yieldAfter is the cost from which a statement yields the processor: about the 10 ms of a time slice in Go.
+	yieldAfter = 250_000
 )
 
 // Options say where one statement runs, and limit it.
@@ -125,19 +130,36 @@ func (r *run) open(t *schema.Table, x *schema.Index) (*engine.Cursor, error) {
 	if err != nil {
 		return nil, err
 	}
-	return r.view.Cursor(t, x, visible, r.countRow), nil
+	c := r.view.Cursor(t, x, visible, r.countRow)
+	if r.statement.mentions[t.Name] > 1 { // a subquery often reads the same rows, for example for their total
+		c.Share(&r.shared)
+	}
+	return c, nil
 }
 
 // progress is SQLite's progress handler. The library offers that only as calls of a context's Err.
 type progress struct {
 	context.Context
-	conn *conn
+	conn  *conn
+	calls *uint8 // see yieldCounter
+}
+
+// yieldCounter returns the library's private count of calls of the progress handler. The library yields
+// the processor at every 16th, which wakes an idle one. That takes up to a tenth of a short statement's time.
+func yieldCounter(db *sqlite3.Conn) *uint8 {
+	if f := reflect.ValueOf(db).Elem().FieldByName("gosched"); f.Kind() == reflect.Uint8 {
+		return (*uint8)(f.Addr().UnsafePointer())
+	}
+	return new(uint8)
 }
 
 func (p progress) Err() error {
 	if p.conn.stepping { // the library also asks before each row of the result
 		p.conn.stepping = false
 		return p.conn.run.charge(rowCost)
+	}
+	if p.conn.run.cost < yieldAfter {
+		*p.calls = 0
 	}
 	return p.conn.run.charge(progressCost)
 }
