@@ -1,9 +1,11 @@
 package node_test
 
 import (
+	"bufio"
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"strings"
 	"testing"
@@ -48,12 +50,32 @@ func checkGroupQuota(c fileClient) {
 	c.get(small+"/files").is(200, `"usage":{"files":1,"bytes":10,"uploads":0,"upload_bytes":0,"quota":10}`)
 }
 
+// openUnread begins a download on a connection with a fixed buffer. The kernel may have grown that of a
+// used connection until it takes the whole file.
+func (c fileClient) openUnread(path string) *http.Response {
+	c.t.Helper()
+	conn, err := net.Dial("tcp", c.address)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	c.t.Cleanup(func() { _ = conn.Close() })
+	if err := conn.(*net.TCPConn).SetReadBuffer(256 << 10); err != nil {
+		c.t.Fatal(err)
+	}
+	fmt.Fprintf(conn, "GET %s HTTP/1.1\r\nHost: %s\r\n\r\n", bankFiles+path, c.address)
+	rs, err := http.ReadResponse(bufio.NewReader(conn), nil)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	return rs
+}
+
 // A full folder deletes replaced content early. Its downloads then break off after right bytes.
 func checkDownloadOfDeletedContent(c fileClient) {
 	old := fileContent(1, 12<<20)
 	c.setFolder("tight", int64(len(old)), "")
 	c.put("tight/a", old).is(201)
-	rs := c.open("GET", "tight/a", "")
+	rs := c.openUnread("tight/a")
 	defer rs.Body.Close()
 	c.put("tight/a", "new").is(200)
 	c.put("tight/a", "newer").is(200)
@@ -68,7 +90,7 @@ func checkSlowDownloads(clients ...fileClient) {
 	c.put("slow", old).is(201)
 	var downloads []*http.Response
 	for _, at := range clients {
-		downloads = append(downloads, at.open("GET", "slow", "")) //nolint:bodyclose // read closes it
+		downloads = append(downloads, at.openUnread("slow")) //nolint:bodyclose // read closes it
 	}
 	c.put("slow", "new").is(200)
 	c.get("slow", "Range: bytes=1-", "If-Match: "+tagOfFile(old)).is(412, "changed")
