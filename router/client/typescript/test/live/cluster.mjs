@@ -76,14 +76,23 @@ export async function relay(t, port) {
   const cut = () => {
     for (const socket of sockets.splice(0)) socket.destroy();
   };
+  // A client doesn't notice a cut between two requests, but it must notice a lost answer.
+  let losing = false;
+  const loseAnswer = () => {
+    losing = true;
+  };
   const server = net.createServer((near) => {
     const far = net.connect(port, "127.0.0.1");
     for (const socket of [near, far]) sockets.push(socket.on("error", () => {}));
+    far.on("data", () => {
+      if (losing) cut();
+      losing = false;
+    });
     near.pipe(far).pipe(near);
   });
   t.after(() => {
     server.close();
     cut();
   });
-  return { servers: await listen(server), cut };
+  return { servers: await listen(server), cut, loseAnswer };
 }

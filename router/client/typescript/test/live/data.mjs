@@ -53,13 +53,13 @@ export default {
   },
 
   async "a stream survives broken connections, and pages return all its rows"(t, { shop, connect, port }) {
-    const { servers, cut } = await relay(t, port);
+    const { servers, loseAnswer } = await relay(t, port);
     const keys = Array.from({ length: 600 }, (_, i) => `s${1000 + i}`);
     const results = [];
     let retries = 0;
     const group = connect({ servers, onRetry: () => retries++ }).group("shop");
     for await (const line of group.stream(keys.map(record), { window: 200 })) {
-      if (results.push(line.outcome?.result ?? line.error) % 100 === 1) cut();
+      if (results.push(line.outcome?.result ?? line.error) % 100 === 1) loseAnswer();
     }
     assert.deepEqual(results, keys);
     assert.ok(retries > 0);
