@@ -63,7 +63,7 @@ const firstLanguage = 1
 
 // formatLanguage is the language version of a new group, by the format that it has before
 // its first schema.
-var formatLanguage = [NewestFormat + 1]uint32{FirstFormat: firstLanguage, 2: lang.TypedVersion, 3: lang.EvolutionVersion, 4: lang.ServicesVersion, 5: lang.TimersVersion, 6: lang.TimersVersion, 7: lang.NewestVersion}
+var formatLanguage = [NewestFormat + 1]uint32{FirstFormat: firstLanguage, 2: lang.TypedVersion, 3: lang.EvolutionVersion, 4: lang.ServicesVersion, 5: lang.TimersVersion, 6: lang.TimersVersion, 7: lang.ApplicationsVersion}
 
 func knownFormat(f uint32) error {
 	if f > NewestFormat {

@@ -43,7 +43,7 @@ func NewEnv() (*Env, error) {
 		return nil, err
 	}
 	e.versions = map[uint32]*Env{Version: e}
-	for _, v := range []uint32{CallerVersion, TypedVersion, EvolutionVersion, ServicesVersion, TimersVersion, NewestVersion} { // with the same functions at the same cost
+	for _, v := range []uint32{CallerVersion, TypedVersion, EvolutionVersion, ServicesVersion, TimersVersion, ApplicationsVersion} { // with the same functions at the same cost
 		later := *e
 		later.version = v
 		e.versions[v] = &later

@@ -31,8 +31,12 @@ const ServicesVersion uint32 = 5
 // schema and program).
 const TimersVersion uint32 = 6
 
-// NewestVersion is the version of new groups. It has the functions of TimersVersion.
-const NewestVersion uint32 = 7
+// ApplicationsVersion adds decimals, dates and a schema's own functions. It also adds calls,
+// references and sequences (packages schema and program).
+const ApplicationsVersion uint32 = 7
+
+// NewestVersion is the version of new groups.
+const NewestVersion = ApplicationsVersion
 
 // Kind is the outermost part of a static type.
 type Kind uint8

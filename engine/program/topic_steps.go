@@ -101,7 +101,7 @@ func (c *compiler) emitStep(body tree.Cursor, name string) step {
 		return nil
 	}
 	s := &emitStep{at: name, topic: label(body.Field("topic"), "topic")}
-	if s.topic == FilesTopic && c.env.Version() >= lang.NewestVersion {
+	if s.topic == FilesTopic && c.env.Version() >= lang.ApplicationsVersion {
 		body.Field("topic").Fail(tree.Invalid, forgedFiles)
 	}
 	s.declared = c.schema.Topic(s.topic)
