@@ -77,16 +77,18 @@ export async function relay(t, port) {
     for (const socket of sockets.splice(0)) socket.destroy();
   };
   // A client doesn't notice a cut between two requests, but it must notice a lost answer.
-  let losing = false;
-  const loseAnswer = () => {
-    losing = true;
+  let passing = Infinity;
+  const loseAnswer = (afterBytes = 0) => {
+    passing = afterBytes;
   };
   const server = net.createServer((near) => {
     const far = net.connect(port, "127.0.0.1");
     for (const socket of [near, far]) sockets.push(socket.on("error", () => {}));
-    far.on("data", () => {
-      if (losing) cut();
-      losing = false;
+    far.on("data", (data) => {
+      passing -= data.length;
+      if (passing >= 0) return;
+      passing = Infinity;
+      cut();
     });
     near.pipe(far).pipe(near);
   });

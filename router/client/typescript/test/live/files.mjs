@@ -50,7 +50,7 @@ export default {
   },
 
   async "a large file survives broken connections, and its id stores it once"(t, { connect, port }) {
-    const { servers, cut } = await relay(t, port);
+    const { servers, cut, loseAnswer } = await relay(t, port);
     let retries = 0;
     const { files } = connect({ servers, onRetry: () => retries++ }).group("shop");
     const content = randomBytes(6 << 20);
@@ -71,7 +71,8 @@ export default {
 
     retries = 0;
     const chunks = [];
-    for await (const chunk of await files.get("large")) if (chunks.push(chunk) === 1) cut();
+    loseAnswer(1 << 20);
+    for await (const chunk of await files.get("large")) chunks.push(chunk);
     assert.ok(content.equals(Buffer.concat(chunks)) && retries > 0);
     const range = await files.get("large", { offset: 300_000, length: 500_000 });
     assert.ok(content.subarray(300_000, 800_000).equals(await range.bytes()) && !range.verified);
