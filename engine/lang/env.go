@@ -33,6 +33,8 @@ type Env struct {
 
 	names      []string            // of functions, for suggestions
 	signatures map[string][]string // for messages
+
+	zones map[string]Zone // that the schema declares
 }
 
 // NewEnv builds the environments of all versions and returns that of Version. It fails

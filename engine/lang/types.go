@@ -52,6 +52,8 @@ const (
 	KBytes
 	KTimestamp
 	KDuration
+	KDecimal
+	KDate
 	KJSON
 	KList
 	KMap
@@ -178,17 +180,20 @@ func (t Type) bare() string {
 // String returns the name of the kind.
 func (k Kind) String() string {
 	names := [...]string{"null", "bool", "int", "uint", "double", "string", "bytes",
-		"timestamp", "duration", "json", "list", "map", "object"}
+		"timestamp", "duration", "decimal", "date", "json", "list", "map", "object"}
 	if int(k) < len(names) {
 		return names[k]
 	}
 	return "kind(" + strconv.Itoa(int(k)) + ")"
 }
 
-// KindOf finds a scalar type by its name in schemas.
-func KindOf(name string) (Kind, bool) {
+// KindOf finds a scalar type that all versions have, by its name in schemas.
+func KindOf(name string) (Kind, bool) { return KindAt(name, Version) }
+
+// KindAt finds a scalar type of a language version by its name in schemas.
+func KindAt(name string, version uint32) (Kind, bool) {
 	for k := KBool; k <= KJSON; k++ {
-		if k.String() == name {
+		if k.String() == name && (version >= ApplicationsVersion || k != KDecimal && k != KDate) {
 			return k, true
 		}
 	}

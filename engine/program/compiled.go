@@ -65,7 +65,7 @@ func BuildAt(old *Compiled, doc *schema.Document, env *lang.Env, tx *lang.Tx) (*
 		return nil, schema.Change{}, problems
 	}
 	var ps tree.Problems
-	c := compileAll(s, env, &ps)
+	c := compileAll(s, s.Env, &ps)
 	if !ps.None() {
 		return nil, schema.Change{}, ps.List()
 	}
@@ -78,11 +78,8 @@ func Load(canonical, layout []byte, env *lang.Env) (*Compiled, error) {
 	if err != nil {
 		return nil, err
 	}
-	if env, err = env.At(s.Language); err != nil {
-		return nil, fmt.Errorf("program: %w", err)
-	}
 	var ps tree.Problems
-	c := compileAll(s, env, &ps)
+	c := compileAll(s, s.Env, &ps)
 	if !ps.None() {
 		return nil, fmt.Errorf("program: compiling the stored procedures: %s", ps.List()[0])
 	}

@@ -22,6 +22,7 @@ func Evolve(old *Schema, doc *Document, env *lang.Env, tx *lang.Tx) (*Schema, Ch
 	if checkRenames(old, doc, env, &ps); !ps.None() {
 		return nil, Change{}, ps.List()
 	}
+	env = environment(doc, env, &ps)
 	tables, topics := compileTables(doc, env, &ps), compileTopics(doc, env, &ps)
 	if !ps.None() {
 		return nil, Change{}, ps.List()
@@ -46,6 +47,7 @@ func Evolve(old *Schema, doc *Document, env *lang.Env, tx *lang.Tx) (*Schema, Ch
 		return nil, Change{}, ps.List()
 	}
 	next := assemble(doc, e.layout, tables, topics)
+	next.Env = env
 	return next, Difference(old, next), nil
 }
 
@@ -63,6 +65,7 @@ func Load(canonical, layout []byte, env *lang.Env) (*Schema, error) {
 		return nil, fmt.Errorf("schema: the stored schema: %w", err)
 	}
 	var ps tree.Problems
+	env = environment(doc, env, &ps)
 	tables, topics := compileTables(doc, env, &ps), compileTopics(doc, env, &ps)
 	if !ps.None() {
 		return nil, fmt.Errorf("schema: compiling the stored schema document: %s", ps.List()[0])
@@ -75,7 +78,9 @@ func Load(canonical, layout []byte, env *lang.Env) (*Schema, error) {
 	if !bindTopics(topics, numbers.Topics) {
 		return nil, fmt.Errorf("%w: it has other topics than the document", errLayout)
 	}
-	return assemble(doc, numbers, tables, topics), nil
+	s := assemble(doc, numbers, tables, topics)
+	s.Env = env
+	return s, nil
 }
 
 type evolution struct {

@@ -11,8 +11,9 @@ import (
 // Schema is a compiled schema. It is immutable except for Version, and safe for
 // concurrent use.
 type Schema struct {
-	Version  uint64 // the revision that activated it; set by the machine
-	Language uint32 // the language version for which it was compiled
+	Version  uint64    // the revision that activated it; set by the machine
+	Language uint32    // the language version for which it was compiled
+	Env      *lang.Env // that version, with the time zones and functions of the schema
 	Doc      *Document
 	Layout   Layout
 	Tables   []*Table // in byte order of their names
