@@ -236,7 +236,7 @@ func (l *Log) appendFields(r []byte, t *schema.Table, u *overlay.Change) []byte 
 // same reports whether two values have the same stored form. For lists, maps and objects
 // that is stricter than equality: 1 and 1.0 are equal, but are stored differently.
 func (l *Log) same(a, b value.Value) bool {
-	if value.Same(a, b) || a.Kind() < value.List || a.Kind() != b.Kind() {
+	if value.Same(a, b) || a.Comp() == nil || a.Kind() != b.Kind() {
 		return value.Same(a, b)
 	}
 	l.scratch = value.AppendBinary(l.scratch[:0], a)

@@ -60,6 +60,14 @@ func DecodeOne(src []byte, kind value.Kind) (v value.Value, rest []byte, err err
 	case value.Duration:
 		i, rest, err := decodeInt(src)
 		return value.OfDuration(i), rest, err
+	case value.Decimal:
+		return decodeDecimal(src)
+	case value.Date:
+		days, rest, err := decodeInt(src)
+		if err == nil && !value.ValidDate(days) {
+			return v, src, ErrEncoding
+		}
+		return value.OfDate(days), rest, err
 	}
 	return v, src, ErrEncoding
 }

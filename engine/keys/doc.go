@@ -21,6 +21,9 @@
 //	bytes      like string
 //	timestamp  its Unix seconds as an int, its nanoseconds as a uint
 //	duration   its nanoseconds as an int
+//	date       its days since 1970 as an int
+//	decimal    80 for zero; otherwise a byte for the exponent and one for each pair of
+//	           digits, all inverted if negative. The scale is not encoded.
 //
 // Every value has exactly one encoding, and Decode rejects all others.
 //

@@ -56,6 +56,10 @@ func Append(dst []byte, v value.Value) []byte {
 		return appendUint(appendInt(dst, v.Seconds()), uint64(v.Nanos()))
 	case value.Duration:
 		return appendInt(dst, v.Duration())
+	case value.Decimal:
+		return appendDecimal(dst, v)
+	case value.Date:
+		return appendInt(dst, v.Days())
 	}
 	panic("keys: a " + v.Kind().String() + " has no place in a key")
 }

@@ -8,8 +8,8 @@ import (
 // The binary form of a value is a tag byte, followed by fields that depend on the tag.
 // Counts and lengths are unsigned varints (LEB128), signed numbers are zigzag varints,
 // and doubles have eight bytes in big-endian order. Every value has exactly one form, so
-// values are equal if and only if their bytes are. The form has no version, because what
-// contains it (an entry, a row) has one.
+// values are equal if and only if their bytes are, except that decimals keep their scale.
+// The form has no version, because what contains it (an entry, a row) has one.
 //
 //	0x00 null   0x01 false   0x02 true
 //	0x03 int: zigzag                       0x40..0x7f  int 0..63
@@ -23,6 +23,9 @@ import (
 //	0x0b map: count, then each key and its value, keys ascending
 //	0x0c object: count, fields in the order of the shape
 //	0x0d int of a json value that is written as a number: zigzag
+//	0x0e decimal: scale, zigzag coefficient
+//	0x0f decimal beyond 64 bits: a byte of scale and sign, 16 bytes of magnitude
+//	0x10 date: zigzag days
 const (
 	tagNull      = 0x00
 	tagFalse     = 0x01
@@ -38,6 +41,10 @@ const (
 	tagMap       = 0x0b
 	tagObject    = 0x0c
 	tagJSONInt   = 0x0d
+
+	tagDecimal     = 0x0e
+	tagWideDecimal = 0x0f
+	tagDate        = 0x10
 
 	tagSmallInt    = 0x40 // | the int
 	tagShortString = 0x80 // | the length
@@ -75,6 +82,10 @@ func AppendBinary(dst []byte, v Value) []byte {
 		return binary.AppendUvarint(dst, uint64(v.Nanos()))
 	case Duration:
 		return binary.AppendVarint(append(dst, tagDuration), v.Duration())
+	case Decimal:
+		return appendBinaryDecimal(dst, v)
+	case Date:
+		return binary.AppendVarint(append(dst, tagDate), v.Days())
 	case List:
 		return appendElems(append(dst, tagList), v.Comp().elems)
 	case Map:

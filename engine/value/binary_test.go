@@ -175,7 +175,7 @@ func TestDecodeRefusesSecondForms(t *testing.T) {
 		"a map with a key twice":        "0b0241004100",
 		"a map with 1 and 1u":           "0b024100040100",
 		"a map with 1 and '1'":          "0b024100813100",
-		"no such tag":                   "0e",
+		"no such tag":                   "3f",
 	} {
 		b, err := hex.DecodeString(text)
 		if err != nil {

@@ -22,6 +22,9 @@ import (
 // A Canonicalizer reuses its buffers, so that calls cause no allocations. Its zero value
 // is ready for use. It is not safe for concurrent use.
 type Canonicalizer struct {
+	// Exact keeps the digits of every decimal that the nearest double would lose.
+	Exact bool
+
 	cursor
 	out     []byte
 	members []member // members of the objects that are being read
@@ -165,8 +168,15 @@ func (c *Canonicalizer) number() *JSONError {
 		return c.fault(reasonNumber)
 	}
 	number := c.src[c.at:end]
+	from := len(c.out)
 	if c.out, ok = appendCanonicalNumber(c.out, number, integer); !ok {
 		return c.fault(reasonNumberFit)
+	}
+	if c.Exact && !bytes.Equal(c.out[from:], number) {
+		exact, err := ParseDecimal(number)
+		if written, _ := ParseDecimal(c.out[from:]); err == nil && !Equal(exact, written) {
+			c.out = AppendDecimal(c.out[:from], TrimDecimal(exact))
+		}
 	}
 	c.at = end
 	return nil
@@ -178,7 +188,7 @@ func appendCanonicalNumber(dst, number []byte, integer bool) ([]byte, bool) {
 	if integer && len(number) <= 18 && number[0] != '-' {
 		return append(dst, number...), true
 	}
-	if d, ok := parseDecimal(number); ok {
+	if d, ok := parseNumeral(number); ok {
 		if magnitude, err := d.whole(); err == nil && (!d.negative || magnitude <= 1<<63) {
 			if d.negative {
 				dst = append(dst, '-')

@@ -9,10 +9,11 @@ import (
 // Equal implements the equality of CEL. Numbers of different types are equal if their
 // exact values are: ints are not rounded to doubles. Other values of different types are
 // not equal. Lists are equal if their elements are, and maps if they have equal keys with
-// equal values. Objects must also have the same shape.
+// equal values. Objects must also have the same shape. A decimal never equals a double.
 func Equal(a, b Value) bool {
 	if a.Kind() != b.Kind() {
-		return a.IsNumber() && b.IsNumber() && compareNumbers(a, b) == 0
+		order, ok := Compare(a, b)
+		return ok && order == 0
 	}
 	switch a.Kind() {
 	case Null:
@@ -21,6 +22,8 @@ func Equal(a, b Value) bool {
 		return a.Str() == b.Str()
 	case Timestamp:
 		return a.bits == b.bits && a.Nanos() == b.Nanos()
+	case Decimal:
+		return compareDecimals(a, b) == 0
 	case List, Map, Object:
 		return equalComposites(a.Comp(), b.Comp())
 	}
@@ -28,10 +31,10 @@ func Equal(a, b Value) bool {
 }
 
 // Same reports whether a and b are identical, which is stricter than Equal. They must
-// have the same type, the same mark (OfJSONInt) and the same content. Lists, maps and
+// have the same type, the same mark (OfJSONInt), scale and content. Lists, maps and
 // objects must share the same body.
 func Same(a, b Value) bool {
-	return a.head == b.head && a.bits == b.bits && (a.ptr == b.ptr || (a.Kind() < List && a.Str() == b.Str()))
+	return a.head == b.head && a.bits == b.bits && (a.ptr == b.ptr || (a.Comp() == nil && Equal(a, b)))
 }
 
 // equalComposites compares two bodies of the same type. The keys of maps are sorted, so
@@ -57,20 +60,25 @@ func equalComposites(a, b *Composite) bool {
 }
 
 // Compare orders two numbers of any types by value. It also orders two bools (false
-// first), strings or bytes (by bytes), timestamps, or durations. ok is false for other
-// values.
+// first), strings or bytes (by bytes), timestamps, dates, or durations. ok is false for other
+// values, and for a decimal with a double.
 func Compare(a, b Value) (order int, ok bool) {
 	if a.Kind() != b.Kind() {
 		if a.IsNumber() && b.IsNumber() {
 			return compareNumbers(a, b), true
 		}
+		if a.IsExact() && b.IsExact() {
+			return compareDecimals(a, b), true
+		}
 		return 0, false
 	}
 	switch a.Kind() {
-	case Int, Duration:
+	case Int, Duration, Date:
 		return cmp.Compare(int64(a.bits), int64(b.bits)), true
 	case Bool, Uint:
 		return cmp.Compare(a.bits, b.bits), true
+	case Decimal:
+		return compareDecimals(a, b), true
 	case Double:
 		return compareDoubles(a.Double(), b.Double()), true
 	case String, Bytes:

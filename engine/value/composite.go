@@ -153,7 +153,7 @@ func ofComposite(kind Kind, c *Composite) Value {
 
 // Comp returns the body of a List, Map or Object; nil for scalars.
 func (v Value) Comp() *Composite {
-	if v.Kind() < List {
+	if v.Kind() < List || v.Kind() > Object {
 		return nil
 	}
 	return (*Composite)(v.ptr)

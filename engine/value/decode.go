@@ -133,6 +133,16 @@ func (d *Decoder) value(form *Form, depth int) (Value, error) {
 	case tagDuration:
 		n, err := d.varint()
 		return OfDuration(n), err
+	case tagDecimal:
+		return d.decimal()
+	case tagWideDecimal:
+		return d.wideDecimal()
+	case tagDate:
+		days, err := d.varint()
+		if !ValidDate(days) {
+			return Value{}, ErrEncoding
+		}
+		return OfDate(days), err
 	case tagList, tagMap, tagObject:
 		return d.composite(tag, form, depth+1)
 	}
@@ -344,7 +354,9 @@ func (d *Decoder) skipOne() (parts int, err error) {
 			return 0, err
 		}
 		return 0, d.advance(n)
-	case tagTimestamp:
+	case tagWideDecimal:
+		return 0, d.advance(1 + wideBytes)
+	case tagTimestamp, tagDecimal:
 		if _, err := d.Uvarint(); err != nil {
 			return 0, err
 		}
@@ -355,7 +367,7 @@ func (d *Decoder) skipOne() (parts int, err error) {
 	case tagMap:
 		entries, err := d.count(2)
 		return 2 * entries, err
-	case tagInt, tagJSONInt, tagUint, tagDuration:
+	case tagInt, tagJSONInt, tagUint, tagDuration, tagDate:
 		_, err = d.Uvarint()
 		return 0, err
 	}

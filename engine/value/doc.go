@@ -8,8 +8,8 @@
 //	                                     └──AppendJSON──▶ outcome, row, query result
 //
 // A Value is an immutable struct of three words. Scalars are stored in it, so that computing
-// with them causes no allocation. Lists, maps and objects have a shared body, so that copying
-// them is cheap.
+// with them causes no allocation, except for decimals of more than 18 digits. Lists, maps and
+// objects have a shared body, so that copying them is cheap.
 //
 // Each body knows its deep size. So limits can be checked before a value is visited, printed
 // or stored. Otherwise a short expression could create gigabytes by doubling a list.

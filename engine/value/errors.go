@@ -13,6 +13,8 @@ var (
 	ErrNegative = errors.New("negative number where an unsigned one is wanted")
 	// ErrRange: the form is correct, but the value is out of range.
 	ErrRange = errors.New("out of range")
+	// ErrRounding: a decimal has more digits after its point than the scale allows.
+	ErrRounding = errors.New("more digits after the point than the scale allows")
 )
 
 // Errors of encoded values. The bytes come from the log or from rows, so these mean

@@ -2,6 +2,7 @@ package value_test
 
 import (
 	"math"
+	"strconv"
 	"strings"
 
 	"pgregory.net/rapid"
@@ -72,6 +73,22 @@ func instants() *rapid.Generator[value.Value] {
 	})
 }
 
+// decimals prefers ties, zeros at the end, and coefficients near 64 bits and near the limit.
+func decimals() *rapid.Generator[value.Value] {
+	coefficients := rapid.OneOf(
+		rapid.Map(edgyInt(), func(i int64) string { return strconv.FormatInt(i, 10) }),
+		rapid.StringMatching(`-?([0-9]{1,38}|[0-9]{37,38}|9{37,38}|[0-9]?[125]0{0,36}|922337203685477580[789])`),
+	)
+	return rapid.Custom(func(t *rapid.T) value.Value {
+		scale := rapid.OneOf(rapid.IntRange(0, 3), rapid.IntRange(0, value.MaxScale)).Draw(t, "scale")
+		v, err := value.ParseDecimal(coefficients.Draw(t, "coefficient") + "e-" + strconv.Itoa(scale))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return v
+	})
+}
+
 func numbers() *rapid.Generator[value.Value] {
 	return rapid.OneOf(
 		rapid.Map(edgyInt(), value.OfInt),
@@ -89,6 +106,8 @@ func scalars() *rapid.Generator[value.Value] {
 		rapid.Map(edgyText(), value.OfString),
 		rapid.Map(rapid.SliceOfN(rapid.Byte(), 0, 8), func(b []byte) value.Value { return value.OfBytes(string(b)) }),
 		instants(),
+		decimals(),
+		rapid.Map(rapid.Int64Range(value.MinDate, value.MaxDate), value.OfDate),
 		rapid.Map(rapid.Int64(), value.OfDuration),
 	)
 }

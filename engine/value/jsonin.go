@@ -126,8 +126,8 @@ func jsonNumber(text []byte, integer bool) (Value, bool) {
 	v := OfDouble(f)
 	if integer {
 		var scratch [32]byte
-		was, _ := parseDecimal(text)
-		now, _ := parseDecimal(AppendDouble(scratch[:0], v.Double()))
+		was, _ := parseNumeral(text)
+		now, _ := parseNumeral(AppendDouble(scratch[:0], v.Double()))
 		if was.long || was.mantissa != now.mantissa || was.exponent != now.exponent {
 			return Value{}, false
 		}

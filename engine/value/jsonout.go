@@ -10,7 +10,7 @@ import (
 // AppendJSON appends the value as in outcomes and rows. An int or uint beyond ±(2^53-1)
 // is written as a string unless it came from JSON. Bytes are base64, timestamps RFC 3339,
 // and durations seconds with an s. Maps are written in key order, and objects in byte
-// order of their field names. The result is always valid JSON.
+// order of their field names. Decimals and dates are strings. The result is always valid JSON.
 func AppendJSON(dst []byte, v Value) []byte { return appendJSON(dst, v, 0) }
 
 // AppendRawJSON is AppendJSON with every int and uint as a number: the content of a json
@@ -64,6 +64,8 @@ func appendJSON(dst []byte, v Value, form jsonForm) []byte {
 		dst = append(dst, '"')
 		dst = AppendDuration(dst, v.Duration())
 		return append(dst, '"')
+	case Decimal, Date:
+		return append(AppendText(append(dst, '"'), v), '"')
 	case List:
 		return appendList(dst, v.Comp(), form)
 	case Map:

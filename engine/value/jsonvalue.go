@@ -3,7 +3,7 @@ package value
 import "encoding/base64"
 
 // AsJSON converts a value to the form of json columns, with the types that FromJSON
-// returns. Objects become maps, and map keys become strings. Bytes, timestamps and
+// returns. Objects become maps, and map keys become strings. Bytes, decimals, dates, timestamps and
 // durations become the strings of their JSON form. A uint becomes an int, and integers
 // are marked so that they stay numbers (OfJSONInt). ok is false if a uint is larger than
 // every int, or if the value exceeds MaxJSONDepth. A value that has this form already is
@@ -57,6 +57,8 @@ func asJSON(v Value) (Value, bool) {
 		return OfString(string(AppendTimestamp(nil, v))), true
 	case Duration:
 		return OfString(string(AppendDuration(nil, v.Duration()))), true
+	case Decimal, Date:
+		return OfString(string(AppendText(nil, v))), true
 	case List, Map, Object:
 		return compositeAsJSON(v)
 	}

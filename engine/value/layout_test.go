@@ -25,7 +25,7 @@ func TestAccessorsOfOtherKindsFindNothing(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		v := rapid.OneOf(anyValue(2), orders()).Draw(t, "v")
 		isText := v.Kind() == value.String || v.Kind() == value.Bytes
-		isBody := v.Kind() >= value.List
+		isBody := v.Kind() >= value.List && v.Kind() <= value.Object
 		if !isText && v.Str() != "" {
 			t.Errorf("%s has the text %q", v.Kind(), v.Str())
 		}

@@ -10,9 +10,9 @@ import (
 // Text is the input of the parsers: a string or bytes.
 type Text interface{ ~string | ~[]byte }
 
-// decimal is the exact value of a JSON number: ±mantissa × 10^exponent. The mantissa has
+// numeral is the exact value of a JSON number: ±mantissa × 10^exponent. The mantissa has
 // no trailing zeros.
-type decimal struct {
+type numeral struct {
 	negative bool
 	mantissa uint64
 	long     bool  // the mantissa exceeds 64 bits
@@ -22,8 +22,8 @@ type decimal struct {
 // exponentCap prevents overflows of exponents and digit counts.
 const exponentCap = 1 << 40
 
-// parseDecimal parses a text that must be a JSON number as a whole.
-func parseDecimal[T Text](text T) (d decimal, ok bool) {
+// parseNumeral parses a text that must be a JSON number as a whole.
+func parseNumeral[T Text](text T) (d numeral, ok bool) {
 	end, _, ok := scanNumber(text, 0)
 	if !ok || end != len(text) {
 		return d, false
@@ -57,7 +57,7 @@ func parseDecimal[T Text](text T) (d decimal, ok bool) {
 		zeros = 0
 	}
 	if d.mantissa == 0 && !d.long {
-		return decimal{}, true
+		return numeral{}, true
 	}
 	d.exponent += zeros
 	if i < end {
@@ -67,7 +67,7 @@ func parseDecimal[T Text](text T) (d decimal, ok bool) {
 }
 
 // push appends zeros and one digit to the mantissa.
-func (d *decimal) push(zeros int64, digit byte) {
+func (d *numeral) push(zeros int64, digit byte) {
 	for range min(zeros, 20) {
 		d.grow(0)
 	}
@@ -75,7 +75,7 @@ func (d *decimal) push(zeros int64, digit byte) {
 }
 
 // grow appends one digit to the mantissa, or marks it as too long.
-func (d *decimal) grow(digit uint64) {
+func (d *numeral) grow(digit uint64) {
 	hi, lo := bits.Mul64(d.mantissa, 10)
 	lo, carry := bits.Add64(lo, digit, 0)
 	if d.long || hi+carry != 0 {
@@ -100,7 +100,7 @@ func parseExponent[T Text](text T) int64 {
 }
 
 // whole returns the magnitude of the number if it is an integer of 64 bits.
-func (d decimal) whole() (uint64, error) {
+func (d numeral) whole() (uint64, error) {
 	if d.exponent < 0 {
 		return 0, ErrFraction
 	}
@@ -119,7 +119,7 @@ func (d decimal) whole() (uint64, error) {
 }
 
 // signed returns the number as an int64.
-func (d decimal) signed() (int64, error) {
+func (d numeral) signed() (int64, error) {
 	magnitude, err := d.whole()
 	if err != nil {
 		return 0, err
@@ -142,7 +142,7 @@ func ParseInt[T Text](number T) (Value, error) {
 	if i, ok := shortInt(number); ok {
 		return OfInt(i), nil
 	}
-	d, ok := parseDecimal(number)
+	d, ok := parseNumeral(number)
 	if !ok {
 		return Value{}, ErrSyntax
 	}
@@ -153,7 +153,7 @@ func ParseInt[T Text](number T) (Value, error) {
 // ParseUint parses a JSON number without a fractional value as a Uint. Errors are those
 // of ParseInt and ErrNegative.
 func ParseUint[T Text](number T) (Value, error) {
-	d, ok := parseDecimal(number)
+	d, ok := parseNumeral(number)
 	if !ok {
 		return Value{}, ErrSyntax
 	}

@@ -8,7 +8,7 @@ import (
 
 // ParseText parses a scalar in the form that URLs use for keys: text without quotes,
 // decimal numbers, base64url with or without padding, true and false, RFC 3339
-// timestamps, and durations in seconds with an s. Errors are ErrSyntax, ErrFraction,
+// timestamps and dates, and durations in seconds with an s. Errors are ErrSyntax, ErrFraction,
 // ErrNegative and ErrRange. Types that are not scalars give ErrSyntax.
 func ParseText(kind Kind, text string) (Value, error) {
 	switch kind {
@@ -35,6 +35,10 @@ func ParseText(kind Kind, text string) (Value, error) {
 		return ParseTimestamp(text)
 	case Duration:
 		return ParseDuration(text)
+	case Decimal:
+		return ParseDecimal(text)
+	case Date:
+		return ParseDate(text)
 	}
 	return Value{}, ErrSyntax
 }
@@ -62,6 +66,10 @@ func AppendText(dst []byte, v Value) []byte {
 		return AppendTimestamp(dst, v)
 	case Duration:
 		return AppendDuration(dst, v.Duration())
+	case Decimal:
+		return AppendDecimal(dst, v)
+	case Date:
+		return AppendDate(dst, v)
 	}
 	return dst
 }

@@ -6,11 +6,7 @@ import "strconv"
 // in its fraction: 2026-11-23T10:00:00.123Z.
 func AppendTimestamp(dst []byte, instant Value) []byte {
 	c := CivilOf(instant.Seconds())
-	dst = appendDigits(dst, c.Year, 4)
-	dst = append(dst, '-')
-	dst = appendDigits(dst, c.Month, 2)
-	dst = append(dst, '-')
-	dst = appendDigits(dst, c.Day, 2)
+	dst = appendDay(dst, c)
 	dst = append(dst, 'T')
 	dst = appendDigits(dst, c.Hour, 2)
 	dst = append(dst, ':')
@@ -65,11 +61,7 @@ func appendFraction(dst []byte, nanos int) []byte {
 // none.
 func ParseTimestamp[T Text](text T) (Value, error) {
 	p := timeParser[T]{text: text}
-	year := p.digits(4)
-	p.literal('-')
-	month := p.digits(2)
-	p.literal('-')
-	day := p.digits(2)
+	year, month, day := p.date()
 	p.letter('T')
 	hour := p.digits(2)
 	p.literal(':')
@@ -138,6 +130,16 @@ func (p *timeParser[T]) digits(n int) int {
 		p.at++
 	}
 	return value
+}
+
+// date expects the form 2026-03-01.
+func (p *timeParser[T]) date() (year, month, day int) {
+	year = p.digits(4)
+	p.literal('-')
+	month = p.digits(2)
+	p.literal('-')
+	day = p.digits(2)
+	return year, month, day
 }
 
 // fraction parses an optional point with one to nine digits, and returns nanoseconds.

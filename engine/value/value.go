@@ -22,6 +22,8 @@ const (
 	List
 	Map
 	Object
+	Decimal
+	Date
 )
 
 // String returns the name of the type in the language.
@@ -51,6 +53,10 @@ func (k Kind) String() string {
 		return "map"
 	case Object:
 		return "object"
+	case Decimal:
+		return "decimal"
+	case Date:
+		return "date"
 	}
 	return "invalid"
 }
@@ -65,15 +71,16 @@ func (k Kind) String() string {
 type Value struct {
 	_    [0]func()      // prevents == and use as a map key, which would compare text by its address
 	head uint64         // the type, the mark and additional data; see the constants below
-	bits uint64         // Bool, Int, Uint, Double (IEEE bits), Timestamp (Unix seconds), Duration (nanoseconds); otherwise 0
-	ptr  unsafe.Pointer // String, Bytes: the first byte, nil if empty; List, Map, Object: the *Composite; otherwise nil
+	bits uint64         // Bool, Int, Uint, Double (IEEE bits), Timestamp (Unix seconds), Duration (nanoseconds), Date (days), Decimal (coefficient); otherwise 0
+	ptr  unsafe.Pointer // String, Bytes: the first byte, nil if empty; List, Map, Object: the *Composite; a wide Decimal: the *big.Int; otherwise nil
 }
 
-// The head of a Value, from its low end: eight bits of Kind, the mark, and from aside on
+// The head of a Value, from its low end: eight bits of Kind, the mark, the scale, and from aside on
 // a number of 48 bits, which is enough for the length of any text in memory.
 const (
-	markJSON = 1 << 8 // Int beyond MaxSafeInt that is written as a JSON number; see OfJSONInt
-	aside    = 16     // String, Bytes: length in bytes; Timestamp: nanoseconds within the second; otherwise 0
+	markJSON   = 1 << 8 // Int beyond MaxSafeInt that is written as a JSON number; see OfJSONInt
+	scaleShift = 9      // Decimal: seven bits of scale
+	aside      = 16     // String, Bytes: length in bytes; Timestamp: nanoseconds within the second; otherwise 0
 )
 
 // OfBool makes a Bool.
@@ -157,7 +164,7 @@ func (v Value) Str() string {
 	if v.ptr == nil {
 		return ""
 	}
-	return unsafe.String((*byte)(v.ptr), v.head>>aside) // the length is 0 for a list, map or object
+	return unsafe.String((*byte)(v.ptr), v.head>>aside) // the length is 0 for the other types
 }
 
 // Seconds returns the Unix seconds of a Timestamp.
