@@ -37,6 +37,7 @@ func compileTables(doc *Document, env *lang.Env, ps *tree.Problems) []*Table {
 			tables = append(tables, t)
 		}
 	}
+	compileReferences(tables, section, env)
 	return tables
 }
 
@@ -69,6 +70,9 @@ func compileTable(name string, c tree.Cursor, env *lang.Env) *Table {
 	if env.Version() >= lang.TimersVersion {
 		optional = append(optional, "expires")
 	}
+	if env.Version() >= lang.ApplicationsVersion {
+		optional = append(optional, "references")
+	}
 	if expires.Here() && !NeedTimers(expires, env.Version(), "the field expires") || !c.Object([]string{"columns", "key"}, optional...) {
 		return nil
 	}
@@ -79,6 +83,7 @@ func compileTable(name string, c tree.Cursor, env *lang.Env) *Table {
 		return nil // further errors would only be consequences
 	}
 	t.RowType = rowType(t)
+	t.listRules()
 	compileKey(t, c.Field("key"))
 	compileIndexes(t, c.Field("indexes"), env)
 	compileExpiry(t, expires)
@@ -138,6 +143,7 @@ func compileColumn(name string, c tree.Cursor, env *lang.Env, scope *lang.Scope)
 		col.Default = Expression(def, env, scope, &col.Type)
 		col.defaultText = string(def.Node.AppendCanonical(nil))
 	}
+	compileRules(&col, c, env)
 	return col
 }
 

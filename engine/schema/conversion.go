@@ -23,6 +23,9 @@ func columnFields(env *lang.Env) []string {
 	if env.Version() >= lang.EvolutionVersion {
 		fields = append(fields, "from")
 	}
+	if env.Version() >= lang.ApplicationsVersion {
+		fields = append(fields, "references", "on_delete", "one_of", "sequence", "scale")
+	}
 	return fields
 }
 

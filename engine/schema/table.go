@@ -44,6 +44,11 @@ type Table struct {
 
 	RenamedFrom string // the old name, which also works; may be empty
 
+	References []*ForeignKey // in byte order of their names
+	Referrers  []*ForeignKey // the references to this table, by their tables and names
+	Fitted     []int         // positions of the columns whose values must pass Column.Fit
+	Sequences  []int         // positions of the columns with a sequence
+
 	// Rows are stored with their columns in the order of their numbers.
 	StoredIDs []uint32      // numbers of all columns, ascending
 	Stored    []int         // positions in Columns, parallel to StoredIDs
@@ -130,12 +135,17 @@ type Column struct {
 
 	RenamedFrom string // the old name, which also works; may be empty
 
-	defaultText string // canonical text of the default, to detect changes
+	OneOf    []value.Value // the allowed values, in the order of the document; nil: all
+	Scale    int           // of a decimal: its digits after the point
+	Sequence bool          // a new row that omits the column gets the next number
+
+	sorted      []value.Value // OneOf, ascending
+	defaultText string        // canonical text of the default, to detect changes
 	from        source
 }
 
 // MustBeGiven reports whether an insert must set the column.
-func (c *Column) MustBeGiven() bool { return !c.Optional && c.Default == nil }
+func (c *Column) MustBeGiven() bool { return !c.Optional && c.Default == nil && !c.Sequence }
 
 // Index is a compiled index.
 type Index struct {

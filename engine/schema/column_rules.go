@@ -1,0 +1,107 @@
+package schema
+
+import (
+	"bytes"
+	"slices"
+	"strconv"
+
+	"github.com/go-json-experiment/json/jsontext"
+
+	"lockstep/engine/lang"
+	"lockstep/engine/schema/tree"
+	"lockstep/engine/value"
+)
+
+// The limits of a column's rules, which are part of the language version.
+const (
+	MaxOneOf = 1_000 // more values belong in a table, with a reference
+	MaxScale = 38
+)
+
+// compileRules reads what restricts or supplies the values of a column.
+func compileRules(col *Column, c tree.Cursor, env *lang.Env) {
+	if env.Version() < lang.ApplicationsVersion {
+		return
+	}
+	compileScale(col, c)
+	compileOneOf(col, c.Field("one_of"))
+	at := c.Field("sequence")
+	switch col.Sequence = at.Flag(); {
+	case !col.Sequence:
+	case col.Type.Kind != lang.KInt:
+		at.Fail(tree.Invalid, "a sequence needs a column of type int, not %s", col.Type.Kind)
+	case c.Field("default").Here():
+		at.Fail(tree.Invalid, "the sequence supplies the values that an insert omits; remove the default")
+	}
+}
+
+func compileScale(col *Column, column tree.Cursor) {
+	switch c, decimal := column.Field("scale"), col.Type.Kind == lang.KDecimal; {
+	case decimal && !c.Here():
+		column.Fail(tree.Invalid, "a decimal column needs its number of digits after the point, such as scale: 2")
+	case decimal:
+		n, err := strconv.Atoi(c.Node.Text)
+		if c.Node.Kind != tree.Int || err != nil || n < 0 || n > MaxScale {
+			c.Fail(tree.Invalid, "the scale is a whole number from 0 to %d", MaxScale)
+			return
+		}
+		col.Scale = n
+	case c.Here():
+		c.Fail(tree.Invalid, "only a decimal has a scale; remove it, or write type: decimal")
+	}
+}
+
+func compileOneOf(col *Column, c tree.Cursor) {
+	if !c.IsList() {
+		return
+	}
+	if !slices.Contains([]lang.Kind{lang.KString, lang.KInt, lang.KUint, lang.KDecimal, lang.KDate}, col.Type.Kind) {
+		c.Fail(tree.Invalid, "one_of needs a column of type string, int, uint, decimal or date; use a check for %s", col.Type.Kind)
+		return
+	}
+	if n := len(c.Node.Items); n == 0 || n > MaxOneOf {
+		c.Fail(tree.Invalid, "one_of lists %d values; it needs 1 to %d", n, MaxOneOf)
+		return
+	}
+	for _, e := range c.Elements() {
+		text := e.Node.AppendCanonical(nil)
+		v, wrong := lang.DecodeJSON(jsontext.NewDecoder(bytes.NewBuffer(text)), lang.Type{Kind: col.Type.Kind})
+		switch {
+		case e.Node.Kind == tree.Null:
+			e.Fail(tree.Invalid, "one_of doesn't list null; optional: true allows it")
+		case wrong != nil:
+			e.Fail(tree.Invalid, "%.100s is not of type %s; one_of lists plain values, with quotes around text that looks like something else", text, col.Type.Kind)
+		default:
+			allow(col, v, e)
+		}
+	}
+}
+
+// allow adds the value at c to one_of.
+func allow(col *Column, v value.Value, c tree.Cursor) {
+	at, twice := slices.BinarySearchFunc(col.sorted, v, compareValues)
+	if twice {
+		c.Fail(tree.Invalid, "%.100s stands in one_of twice", value.AppendJSON(nil, v))
+		return
+	}
+	col.OneOf, col.sorted = append(col.OneOf, v), slices.Insert(col.sorted, at, v)
+}
+
+// compareValues orders two values of one column.
+func compareValues(a, b value.Value) int {
+	order, _ := value.Compare(a, b)
+	return order
+}
+
+// listRules lists the columns with rules, so that writes to other tables pay nothing for them.
+func (t *Table) listRules() {
+	for i := range t.Columns {
+		col := &t.Columns[i]
+		if col.OneOf != nil || col.Type.Kind == lang.KDecimal {
+			t.Fitted = append(t.Fitted, i)
+		}
+		if col.Sequence {
+			t.Sequences = append(t.Sequences, i)
+		}
+	}
+}
