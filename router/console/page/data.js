@@ -1,7 +1,7 @@
 // A group's data: paged tables, queries, and transaction forms generated from the schema.
 
 import { call, path } from "./api.js";
-import { read, write } from "./exact.js";
+import { verbatim, write } from "./exact.js";
 import { h, fill, number, plural, refusal, busy, grid } from "./dom.js";
 
 const pageRows = 50;
@@ -24,10 +24,10 @@ const ambiguous = /^$|^["[{ ]| $|^(null|true|false|-?\d+(\.\d+)?(e[-+]?\d+)?)$/i
 const escaped = character => character.split("").map(c => "\\u" + c.charCodeAt(0).toString(16).padStart(4, "0")).join("");
 
 // cell shows a value. Text is quoted if it looks like another value or has invisible characters.
-export function cell(v) {
+export function cell(v, type) {
   if (v === null) return h("span", { class: "null" }, "null");
   if (v === undefined) return null;
-  const text = typeof v === "string" && !ambiguous.test(v) && !v.match(invisible) ? v : write(v).replace(invisible, escaped);
+  const text = typeof v === "string" && (type === "decimal" || !ambiguous.test(v)) && !v.match(invisible) ? v : write(v).replace(invisible, escaped);
   return h("span", { class: "value", title: text.length > 30 && text }, text);
 }
 
@@ -60,11 +60,11 @@ export function tables(body, group, [wanted]) {
 function rowTable(table, { revision, rows, next }, after, page) {
   const columns = [...table.key, ...Object.keys(table.columns).filter(c => !table.key.includes(c)), "_revision"];
   const more = (words, from) => { const b = h("button", null, words); b.addEventListener("click", () => page(from)); return b; };
-  const numeric = c => c === "_revision" || /^u?int$|^double$/.test(table.columns[c].type);
+  const numeric = c => c === "_revision" || /^u?int$|^double$|^decimal$/.test(table.columns[c].type);
   return [
     rows.length ? h("div", { class: "scroll", role: "region", tabindex: 0, "aria-label": "Rows" }, h("table", null,
       h("thead", null, h("tr", null, columns.map(c => h("th", { scope: "col", class: numeric(c) && "number" }, c === "_revision" ? "written by revision" : c)))),
-      h("tbody", null, rows.map(r => h("tr", null, columns.map(c => h("td", { class: numeric(c) ? "cell number" : "cell" }, cell(r[c] ?? null))))))))
+      h("tbody", null, rows.map(r => h("tr", null, columns.map(c => h("td", { class: numeric(c) ? "cell number" : "cell" }, cell(r[c] ?? null, table.columns[c]?.type))))))))
       : h("p", { class: "card empty" }, after ? "There are no more rows." : "No rows."),
     h("div", { class: "buttons" }, after && more("First page"), next && more("Next page", next), h("span", { class: "quiet" }, `${plural(rows.length, "row")} at revision ${number(revision)}`)),
   ];
@@ -101,7 +101,7 @@ function answer({ revision, result, truncated, explain }) {
 
 export function transact(body, group, [wanted]) {
   busy(null, body, async () => {
-    const { derived, procedures } = await call("GET", path("groups", group, "schema")), all = derived?.procedures ?? {}, names = Object.keys(all).sort();
+    const { derived, procedures } = await call("GET", path("groups", group, "schema")), all = derived?.procedures ?? {}, names = Object.keys(all).filter(n => !procedures[n].private).sort();
     const name = names.includes(wanted) ? wanted : names.find(n => !all[n].reads_only) ?? names[0];
     if (!name) return h("p", { class: "card empty" }, "The schema has no procedures. A transaction can contain its own steps; see ", h("code", null, "lockstep tx --help"), ".");
     const place = h("div", { class: "stack", role: "status" }), steps = procedures[name].steps ?? [], run = h("button", { class: "main" }, all[name].reads_only ? "Query" : "Run");
@@ -149,13 +149,14 @@ function newID() {
   return "console-" + [...crypto.getRandomValues(new Uint8Array(12))].map(b => b.toString(16).padStart(2, "0")).join("");
 }
 
-// param is the input of a procedure's parameter. Integers are sent as text to keep all their
+// param is the input of a procedure's parameter. Integers and decimals are sent as text to keep all their
 // digits. Lists and maps are entered as JSON.
 function param(name, type) {
   const optional = type.endsWith("?"), plain = type.replace("?", "");
   const made = {
     bool: () => h("input", { type: "checkbox" }),
     int: () => h("input", { inputmode: "numeric", placeholder: "0" }), uint: () => h("input", { inputmode: "numeric", placeholder: "0" }), double: () => h("input", { inputmode: "decimal", placeholder: "0.0" }),
+    decimal: () => h("input", { inputmode: "decimal", placeholder: "0.00" }), date: () => h("input", { placeholder: new Date().toISOString().slice(0, 10) }),
     string: () => h("input"), bytes: () => h("input", { placeholder: "base64" }), timestamp: () => h("input", { placeholder: new Date().toISOString() }), duration: () => h("input", { placeholder: "1m30s" }),
   }[plain];
   const input = made ? made() : h("textarea", { rows: 4 });
@@ -167,7 +168,7 @@ function param(name, type) {
     if (plain === "double" && Number.isFinite(Number(input.value))) return Number(input.value);
     if (made) return input.value;
     try {
-      return read(input.value);
+      return verbatim(input.value);
     } catch {
       return input.value; // the node says what is wrong with it
     }

@@ -6,11 +6,11 @@ import { cell } from "./data.js";
 const maxBars = 30, maxPoints = 5000;
 const date = /^\d{4}-\d\d(-\d\d([T ]\d\d:\d\d(:[\d.]+)?Z?)?)?$/;
 
-export const numeric = column => ["int", "uint", "double"].includes(column.type);
+export const numeric = column => ["int", "uint", "double", "decimal"].includes(column.type);
 
 // SQLite's times have no zone, but are in UTC.
 const instant = text => date.test(text) ? Date.parse(text.length > 10 ? text.replace(" ", "T").replace(/Z?$/, "Z") : text) : NaN;
-const amount = v => typeof v === "string" ? BigInt(v).toLocaleString("en") : (v < 0 ? "-" : "") + number(Math.abs(v));
+const amount = v => typeof v === "string" ? v.replace(/\d+/, whole => BigInt(whole).toLocaleString("en")) : (v < 0 ? "-" : "") + number(Math.abs(v));
 
 // chart returns null unless the first column identifies the rows and another one has quantities.
 export function chart(columns, rows) {

@@ -8,13 +8,14 @@ import { chart, numeric } from "./sqlchart.js";
 const pageRows = 100;
 
 // exact turns a large integer, which the node sends as text, into a BigInt.
-const exact = (v, column) => typeof v === "string" && (numeric(column) || column.type === "any" && /^-?[1-9]\d{15,19}$/.test(v)) ? BigInt(v) : v;
+const exact = (v, column) => typeof v === "string" && column.type !== "decimal" && (numeric(column) || column.type === "any" && /^-?[1-9]\d{15,19}$/.test(v)) ? BigInt(v) : v;
 
 // sortKey returns a rank and a value. As in SQLite, null comes before numbers, and numbers before text.
 function sortKey(v, { type }) {
   if (v === null) return [0, 0];
   if (typeof v === "object") return [2, write(v)];
   if (typeof v !== "string") return [1, v];
+  if (type === "decimal") return [1, BigInt(v.replace(/\.(\d*)$|$/, (_, fraction = "") => fraction.padEnd(38, "0")))];
   if (type !== "timestamp" && type !== "duration") return [2, type === "bytes" ? atob(v) : v];
   const [whole, fraction = ""] = v.slice(0, -1).split("."), padded = whole + fraction.padEnd(9, "0");
   return [1, type === "duration" ? BigInt(padded) : padded];
@@ -52,7 +53,7 @@ export function result(group, { revision, columns, rows }, ms, plan) {
   function show(from) {
     const end = Math.min(from + pageRows, rows.length);
     first = from;
-    fill(body, rows.slice(from, end).map(row => h("tr", null, columns.map((c, i) => h("td", { class: plan ? null : numeric(c) ? "cell number" : "cell" }, cell(exact(row[i], c)))))));
+    fill(body, rows.slice(from, end).map(row => h("tr", null, columns.map((c, i) => h("td", { class: plan ? null : numeric(c) ? "cell number" : "cell" }, cell(exact(row[i], c), c.type))))));
     fill(range, `Rows ${number(from + 1)} to ${number(end)}`);
     previous.disabled = from === 0;
     next.disabled = end === rows.length;
