@@ -227,7 +227,7 @@ func (m *Machine) executeNew(b *entry.Batch, it *entry.Item, g *guess, wanted bo
 func (e *executor) bind(c *program.Compiled, it *entry.Item) (*program.Program, value.Value, bool) {
 	var prog *program.Program
 	if it.Proc >= 0 {
-		if int(it.Proc) >= len(c.Procs) {
+		if int(it.Proc) >= len(c.Procs) || c.Procs[it.Proc].Private {
 			return nil, value.Value{}, false
 		}
 		prog = c.Procs[it.Proc]

@@ -148,12 +148,31 @@ func (e *executor) runAs(by asker, it *entry.Item, prog *program.Program) (value
 		return value.Value{}, refused, nil
 	}
 	if abort != nil {
-		// The caller's own steps read only visible rows, but a procedure may read others.
 		prog.NameValues(abort, func(table string) bool {
-			return by.judge == nil || prog.Name == "" || by.judge.SeesAll(by.Who, by.nowMillis, table)
+			return by.judge == nil || by.judge.SeesAll(by.Who, by.nowMillis, table)
 		})
 	}
 	return result, abort, err
+}
+
+// Enter returns the state of a procedure that a caller's own steps call.
+func (e *executor) Enter(*program.Program, value.Value) (program.State, *program.Abort) {
+	return calledInline{e}, nil
+}
+
+// calledInline treats the timers of a procedure as if the caller had called it directly.
+type calledInline struct{ *executor }
+
+func (c calledInline) Later(call *program.Call) (*program.Abort, error) {
+	c.asker.inline = false
+	defer func() { c.asker.inline = true }()
+	return c.executor.Later(call)
+}
+
+func (c calledInline) Forget(id string) (bool, *program.Abort, error) {
+	c.asker.inline = false
+	defer func() { c.asker.inline = true }()
+	return c.executor.Forget(id)
 }
 
 // senderOf returns what an outcome records about the sender of an item.

@@ -115,6 +115,10 @@ func (c *compiler) call(at tree.Cursor, r *Rule) (rule callRule, ok bool) {
 		at.Fail(tree.Invalid, "the group's schema has no procedure %q", r.Name)
 		return rule, false
 	}
+	if c.schema.Procs[i].Private {
+		at.Fail(tree.Invalid, "the procedure %q is private, so no rule applies to it; permit the procedures that call it", r.Name)
+		return rule, false
+	}
 	rule.name = c.schema.Procs[i].Name // the role may use an old name
 	before := c.ps.Len()
 	c.current(at, "procedure", schema.Reference{Kind: schema.OfProcedure, Name: r.Name}, rule.name)

@@ -62,7 +62,7 @@ func Denied(err error) *program.Abort {
 // Over returns the state with only the caller's permissions. Afterwards, the Pass can
 // only be used by one run at a time.
 func (p *Pass) Over(st program.State) program.State {
-	if len(p.gates) == 0 {
+	if len(p.gates) == 0 && p.calling == nil {
 		return st
 	}
 	return &guarded{State: st, pass: p}

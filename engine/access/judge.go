@@ -105,6 +105,8 @@ type Request struct {
 type Pass struct {
 	gates map[string]*gate // by table; tables without a gate are not restricted
 	frame lang.Frame
+
+	calling *inlineCaller // nil unless inline steps call procedures
 }
 
 // Admit checks a request before it is executed. If it returns an abort, only that is
@@ -217,6 +219,12 @@ func (p *Pass) call(rq *Request, list []*rights) (*Pass, *program.Abort) {
 // rq.Inline says that the caller's own steps ask for it although it will run as the group, without
 // conditions on rows. A rule with such conditions is then not enough.
 func (j *Judge) AdmitDelayed(rq *Request) *program.Abort {
+	switch {
+	case rq.Program.Private && rq.Inline:
+		return refuse(Step, "the delayed call with this id is private; put the step into a procedure")
+	case rq.Program.Private:
+		return nil
+	}
 	c, _ := j.Find(rq.Who)
 	p := &Pass{frame: lang.Frame{Meter: rq.Meter, Slots: []value.Value{program.Caller(c.Name, c.Roles), rq.Params, {}}}}
 	// The right to read everything permits read-only procedures, but not storing a call.
@@ -235,6 +243,9 @@ func (j *Judge) AdmitDelayed(rq *Request) *program.Abort {
 // inline checks steps by the tables that they use.
 func (p *Pass) inline(rq *Request, list []*rights) (*Pass, *program.Abort) {
 	for _, use := range rq.Program.Uses() {
+		if use.Called {
+			continue
+		}
 		if use.Table == "" {
 			if !slices.ContainsFunc(list, func(r *rights) bool { return r.permits(use) }) {
 				return nil, refuse(use.Step, TopicRefusal(rq.Name, use))
@@ -250,7 +261,7 @@ func (p *Pass) inline(rq *Request, list []*rights) (*Pass, *program.Abort) {
 		}
 		p.limit(use.Table, g)
 	}
-	return p, nil
+	return p.inlineCalls(rq, list)
 }
 
 func (p *Pass) limit(table string, g *gate) {

@@ -80,6 +80,12 @@ func (l *breakList) procedures(old, next *Compiled) {
 		if last := l.params(place, was, is); last != nil {
 			last.Calls = []string{was.Name}
 		}
+		if was.Private {
+			continue // its callers are in the schema, and were checked with it
+		}
+		if is.Private {
+			l.add(place, "it becomes private, so clients and tasks can no longer call it")
+		}
 		if !is.ResultType.Provides(was.ResultType) {
 			l.add(place, "the result changes from %s to %s", before[i].Result, after[j].Result)
 		}

@@ -50,6 +50,9 @@ func (c *Compiled) Bind(call *Call) (*Program, value.Value, *Abort) {
 	if r := c.Namesake(schema.Reference{Kind: schema.OfProcedure, Name: call.Procedure}, p.Name); r != nil && call.Revision != 0 && call.Revision < r.Revision {
 		return nil, value.Value{}, &Abort{Code: CodeUnknownProcedure, Step: "call", Message: "the procedure " + call.Procedure + " was renamed after this call was stored, and another one has its name now"}
 	}
+	if p.Private && call.Sender != "" {
+		return nil, value.Value{}, &Abort{Code: CodeUnknownProcedure, Step: "call", Message: privateText(p.Name)}
+	}
 	params, fault := lang.Conform(call.Params, lang.Type{Kind: lang.KObject, Object: p.ParamsType})
 	if fault != nil {
 		return p, params, &Abort{Code: CodeInvalid, Step: "params", Message: clip("the params no longer fit " + p.Name + ": " + fault.Message())}
@@ -64,6 +67,8 @@ func (c *Compiled) Env() *lang.Env { return c.env }
 type callee struct {
 	name   string           // the present one
 	params *lang.ObjectType // nil if they have an error
+
+	private bool
 }
 
 // calleesOf reads the procedures' params before any steps are compiled, because procedures may call
@@ -71,10 +76,10 @@ type callee struct {
 func calleesOf(procedures []tree.Entry) map[string]callee {
 	callees := map[string]callee{}
 	for _, e := range procedures {
-		at := e.Value.Field("params")
+		at := e.Value
 		at.Problems = new(tree.Problems)
-		params, _ := paramsType(at)
-		callees[e.Key] = callee{e.Key, params}
+		params, _ := paramsType(at.Field("params"))
+		callees[e.Key] = callee{e.Key, params, at.Field("private").Flag()}
 		if old := schema.OldName(e.Value.Node); old != "" {
 			callees[old] = callees[e.Key]
 		}
@@ -121,31 +126,32 @@ func paramsTooLarge(at string) *Abort {
 // invocation compiles the fields that schedules and the step later share.
 func (c *compiler) invocation(body tree.Cursor) (in invocation) {
 	in.retry = readRetry(body.Field("retry"))
-	name, ok := body.Field("call").Text()
-	if !ok {
-		return in
+	if in.callee, _ = c.callee(body.Field("call")); in.params != nil {
+		in.args = c.arguments(body, body.Field("call").Node.Text, in.params)
 	}
-	if in.callee, ok = c.callees[name]; !ok {
-		body.Field("call").Fail(tree.Invalid, "there is no procedure %q; %s", name, listed("procedures", sortedNames(c.callees)))
-	}
+	return in
+}
+
+// arguments compiles the field params: an expression for each param of a procedure, or nil.
+func (c *compiler) arguments(body tree.Cursor, name string, params *lang.ObjectType) (args []*lang.Expr) {
 	given := body.Field("params")
-	if in.params == nil || given.Here() && !given.IsMap() {
-		return in
+	if given.Here() && !given.IsMap() {
+		return nil
 	}
-	known := in.params.Shape.Fields
+	known := params.Shape.Fields
 	for _, e := range given.Entries() {
 		if !slices.Contains(known, e.Key) {
 			e.Value.Fail(tree.Invalid, "the procedure %s has no param %q; %s", name, e.Key, listed("params", known))
 		}
 	}
 	for i, param := range known {
-		t := &in.params.Fields[i]
+		t := &params.Fields[i]
 		if !given.Field(param).Here() && !t.Nullable {
 			body.Fail(tree.Invalid, "the param %q (%s) of %s is missing; give it under params", param, t.Structure(), name)
 		}
-		in.args = append(in.args, c.shaped(given.Field(param), t, "the value doesn't fit the param "+param))
+		args = append(args, c.shaped(given.Field(param), t, "the value doesn't fit the param "+param))
 	}
-	return in
+	return args
 }
 
 func readRetry(at tree.Cursor) Retry {

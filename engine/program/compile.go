@@ -14,7 +14,8 @@ import (
 type compiler struct {
 	env     *lang.Env
 	schema  *schema.Schema
-	callees map[string]callee // the procedures that timers may call
+	callees map[string]callee // the procedures that steps and timers may call
+	link    link
 	scratch *scratch
 	budget  *compileBudget // shared by all programs of a schema
 	query   bool           // only steps that read are allowed
@@ -28,8 +29,9 @@ type compiler struct {
 	scans      bool
 	timers     bool
 	delays     []Delay
+	calls      []Called
 	mismatched map[string]bool // names that the branches of an if bound with different types
-	inlined    bool            // an unknown table has an error code of its own
+	inlined    bool            // the steps are a caller's own
 	// seesCaller is set if an expression may use the caller.
 	seesCaller bool
 	// namesCaller is the same, but not misled by names such as caller_id.
@@ -75,7 +77,7 @@ func (z *compileBudget) take(at tree.Cursor) bool {
 func (c *Compiled) newCompiler(tx lang.TxScope, params *lang.ObjectType, z *compileBudget) *compiler {
 	variable := lang.Var{Name: "params", Type: lang.Type{Kind: lang.KObject, Object: params}, Slot: schema.ParamsSlot}
 	comp := &compiler{
-		env: c.env, schema: c.Schema, callees: c.callees, scratch: c.scratch, budget: z, query: tx == lang.TxQuery,
+		env: c.env, schema: c.Schema, callees: c.callees, link: c.linkIn(tx), scratch: c.scratch, budget: z, query: tx == lang.TxQuery,
 		base:  lang.NewScope(tx).With(variable),
 		slots: map[string]int{}, next: schema.FirstSlot, mismatched: map[string]bool{},
 	}
@@ -105,6 +107,7 @@ func (c *compiler) program(name string, params *lang.ObjectType, steps, result t
 	}
 	p.Slots, p.ReadOnly, p.Scans = c.next, !c.writes, c.scans
 	p.uses, p.delays = usesOf(p.steps, nil), c.delays
+	p.setCalls(c.calls)
 	p.SeesCaller, p.NamesCaller, p.UsesTimers = c.seesCaller, c.namesCaller, c.timers
 	if name != "" {
 		p.KnownReads = p.knownReads()
@@ -216,6 +219,9 @@ func (c *compiler) stepNames() string {
 	if c.env.Version() >= lang.TimersVersion {
 		names += ", later, forget"
 	}
+	if c.env.Version() >= lang.ApplicationsVersion {
+		names += ", call"
+	}
 	return names
 }
 
@@ -250,6 +256,11 @@ func (c *compiler) step(at tree.Cursor, name string, depth int) step {
 			return nil
 		}
 		return c.writingStep(kind, body, name)
+	case "call":
+		if c.env.Version() >= lang.ApplicationsVersion {
+			return c.callStep(body, name)
+		}
+		fallthrough
 	default:
 		body.Fail(tree.Malformed, "unknown step %q; steps are %s", kind, c.stepNames())
 	}

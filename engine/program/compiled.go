@@ -99,11 +99,12 @@ func compileAll(s *schema.Schema, env *lang.Env, ps *tree.Problems) *Compiled {
 	if env.Version() >= lang.TimersVersion {
 		c.callees = calleesOf(entries)
 	}
+	l := linker{compiled: c, section: section, budget: z, done: map[string]*Program{}}
 	for _, e := range entries {
 		if !schema.Name(e.Value, "procedure", e.Key) {
 			continue
 		}
-		p := c.compileProcedure(e.Key, e.Value, lang.TxFull, z)
+		p, _ := l.link(e.Key)
 		if p == nil {
 			continue
 		}
@@ -118,15 +119,24 @@ func compileAll(s *schema.Schema, env *lang.Env, ps *tree.Problems) *Compiled {
 	return c
 }
 
-func (c *Compiled) compileProcedure(name string, at tree.Cursor, tx lang.TxScope, z *compileBudget) *Program {
-	if !at.Object(nil, schema.Renamable(c.env, "params", "steps", "return")...) {
+func (c *Compiled) compileProcedure(name string, at tree.Cursor, tx lang.TxScope, z *compileBudget, link link) *Program {
+	fields := schema.Renamable(c.env, "params", "steps", "return")
+	if c.env.Version() >= lang.ApplicationsVersion {
+		fields = append(fields, "private")
+	}
+	if !at.Object(nil, fields...) {
 		return nil
 	}
 	params, ok := paramsType(at.Field("params"))
 	if !ok {
 		return nil
 	}
-	return c.newCompiler(tx, params, z).program(name, params, at.Field("steps"), at.Field("return"))
+	comp := c.newCompiler(tx, params, z)
+	comp.link = link
+	p := comp.program(name, params, at.Field("steps"), at.Field("return"))
+	p.Private = c.env.Version() >= lang.ApplicationsVersion && at.Field("private").Flag()
+	p.returns = at.Field("return").Here()
+	return p
 }
 
 // paramsType reads the declared params. Without a declaration there are none.
@@ -156,7 +166,7 @@ func (c *Compiled) asQuery(p *Program, e tree.Entry) queryForm {
 	var ps tree.Problems
 	at := e.Value
 	at.Problems = &ps
-	q := c.compileProcedure(p.Name, at, lang.TxQuery, schemaBudget())
+	q := c.compileProcedure(p.Name, at, lang.TxQuery, schemaBudget(), c.linkIn(lang.TxQuery))
 	if !ps.None() {
 		return queryForm{refusal: "the procedure " + p.Name + " can't be run as a query: " + ps.List()[0].Detail}
 	}

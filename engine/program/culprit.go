@@ -28,6 +28,7 @@ type culprit struct {
 	positions  []int         // in the enclosing each steps, innermost first
 	table      *schema.Table // nil unless a check or a unique index rejected row
 	row        value.Value
+	within     *Program // the outermost called procedure, if it aborted in one
 }
 
 // failed returns the abort of a check or a require step. If the user gave no message, or it
@@ -62,12 +63,16 @@ func (p *Program) namePosition(a *Abort) {
 }
 
 // NameValues adds the values that a check or a unique index rejected to the message. They may
-// come from any table of the program, so sees must allow all of them. Call it directly after Run.
+// come from any table of the program, so sees must allow all of them. A caller's own steps read
+// only what it may see, but the procedures that they call don't. Call it directly after Run.
 func (p *Program) NameValues(a *Abort, sees func(table string) bool) {
 	if !p.namesRows || a.ownMessage || a.table == nil || len(a.Columns) == 0 {
 		return
 	}
-	if slices.ContainsFunc(p.uses, func(u Use) bool { return u.Table != "" && !sees(u.Table) }) {
+	if p.Name == "" {
+		p = a.within
+	}
+	if p != nil && slices.ContainsFunc(p.uses, func(u Use) bool { return u.Table != "" && !sees(u.Table) }) {
 		return
 	}
 	var list []string

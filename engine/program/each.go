@@ -142,12 +142,21 @@ func (c *compiler) bindText(at tree.Cursor, t lang.Type) int {
 type expectTaskStep struct {
 	at    string
 	task  string
+	named *lang.Expr // instead of task
 	epoch *lang.Expr
 }
 
 func (s *expectTaskStep) run(r *run) (*Abort, error) {
 	if abort := r.begin(s.at); abort != nil {
 		return abort, nil
+	}
+	task := s.task
+	if s.named != nil {
+		name, fault := s.named.Eval(r.f)
+		if fault != nil {
+			return faulted(s.at, fault), nil
+		}
+		task = clipTo(name.Str(), schema.MaxLabelBytes) // no task has a longer name
 	}
 	want, fault := s.epoch.Eval(r.f)
 	if fault == nil {
@@ -156,7 +165,7 @@ func (s *expectTaskStep) run(r *run) (*Abort, error) {
 	if fault != nil {
 		return faulted(s.at, fault), nil
 	}
-	epoch, err := r.st.TaskEpoch(s.task)
+	epoch, err := r.st.TaskEpoch(task)
 	if err != nil || epoch == want.Int() && epoch > 0 {
 		return nil, err
 	}
@@ -164,16 +173,26 @@ func (s *expectTaskStep) run(r *run) (*Abort, error) {
 	if epoch == 0 {
 		now = "is held by nobody"
 	}
-	return &Abort{Code: CodeFenced, Step: s.at, Message: "the task " + s.task + " " + now + ", not under " + strconv.FormatInt(want.Int(), 10)}, nil
+	return &Abort{Code: CodeFenced, Step: s.at, Message: "the task " + task + " " + now + ", not under " + strconv.FormatInt(want.Int(), 10)}, nil
 }
 
 // expectTaskStep compiles an expect_task step.
 func (c *compiler) expectTaskStep(body tree.Cursor, name string) step {
-	if !body.Object([]string{"task", "epoch"}) {
+	required, either := []string{"task", "epoch"}, []string(nil)
+	if c.env.Version() >= lang.ApplicationsVersion {
+		required, either = []string{"epoch"}, []string{"task", "task_expr"}
+	}
+	if !body.Object(required, either...) {
 		return nil
 	}
 	s := &expectTaskStep{at: name, epoch: c.expr(body.Field("epoch"), &lang.Type{Kind: lang.KInt})}
 	s.task = label(body.Field("task"), "task")
+	if named := body.Field("task_expr"); either != nil {
+		if named.Here() == body.Field("task").Here() {
+			body.Fail(tree.Malformed, "expect_task has either task, with a name, or task_expr, with an expression for one")
+		}
+		s.named = c.expr(named, &lang.Type{Kind: lang.KString})
+	}
 	return s
 }
 

@@ -17,7 +17,11 @@ func (c *Compiled) Inline(source []byte) (*Program, *Refusal) {
 		return nil, noOperation(source)
 	}
 	if IsOver(source) {
-		return c.compileOver(source)
+		p, refused := c.compileOver(source)
+		if refused == nil && p.Over.Procedure.Private {
+			return nil, privateRefusal(p.Over.Procedure.Name)
+		}
+		return p, refused
 	}
 	if IsImport(source) {
 		return c.compileImport(source)

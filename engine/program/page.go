@@ -33,8 +33,8 @@ type Extras struct {
 
 // truncated records that a scan stopped at its limit.
 func (r *run) truncated(at string) {
-	if list := r.extras.Truncated; list != nil && !slices.Contains(*list, at) {
-		*list = append(*list, at)
+	if list := r.extras.Truncated; list != nil && !slices.Contains(*list, r.calls.qualified(at)) {
+		*list = append(*list, r.calls.qualified(at))
 	}
 }
 

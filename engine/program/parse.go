@@ -43,6 +43,9 @@ func ParseTransaction(raw []byte, c *Compiled) (Typed, *Refusal) {
 		return Typed{}, refusal
 	}
 	if doc.over != nil && c != nil {
+		if i, ok := c.Procedure(doc.procedure); ok && c.Procs[i].Private {
+			return Typed{}, privateRefusal(doc.procedure)
+		}
 		return p.overBatch(doc, c)
 	}
 	if doc.procedure != "" {
@@ -101,16 +104,13 @@ func (c *Compiled) unknownProcedure(name string) *Refusal {
 	if c == nil {
 		return refusal(CodeUnknownProcedure, "/procedure", "the group has no schema yet, so no procedures; apply one first")
 	}
-	return refusal(CodeUnknownProcedure, "/procedure", "there is no procedure "+quote(name)+"; "+listed("procedures", sortedNames(c.byName)))
+	return refusal(CodeUnknownProcedure, "/procedure", "there is no procedure "+quote(name)+"; "+listed("procedures", c.publicNames()))
 }
 
 func (c *Compiled) queryProcedure(name string) (*Program, *Refusal) {
-	if c == nil {
-		return nil, c.unknownProcedure(name)
-	}
-	i, ok := c.byName[name]
-	if !ok {
-		return nil, c.unknownProcedure(name)
+	i, refused := c.public(name)
+	if refused != nil {
+		return nil, refused
 	}
 	q := c.queries[i]()
 	if q.program == nil {
@@ -239,7 +239,7 @@ func (p *parser) procedure(c *Compiled) int {
 		return -1
 	}
 	i, ok := c.byName[string(v[1:len(v)-1])]
-	if !ok {
+	if !ok || c.Procs[i].Private {
 		return -1
 	}
 	return i

@@ -22,12 +22,9 @@ func quote(text string) string { return strconv.Quote(clipTo(text, 64)) }
 
 // checkedCall reads a procedure call and explains its errors.
 func (p *parser) checkedCall(doc document, c *Compiled) (Typed, *Refusal) {
-	if c == nil {
-		return Typed{}, c.unknownProcedure(doc.procedure)
-	}
-	i, ok := c.byName[doc.procedure]
-	if !ok {
-		return Typed{}, c.unknownProcedure(doc.procedure)
+	i, refusal := c.public(doc.procedure)
+	if refusal != nil {
+		return Typed{}, refusal
 	}
 	fields, refusal := p.params(doc, c.Procs[i], false)
 	if refusal != nil {

@@ -7,7 +7,7 @@ import (
 )
 
 // Program is a compiled procedure, inline transaction or query. It is immutable and safe
-// for concurrent use.
+// for concurrent use. What it says of steps includes the procedures that they call.
 type Program struct {
 	Name       string  // of the procedure; empty for inline programs
 	Params     []Param // in byte order of their names, which is also the order of their encoding
@@ -20,6 +20,7 @@ type Program struct {
 	ResultType lang.Type // type of Run's result; json if it depends on the values
 
 	NamesCaller bool // its result may depend on the caller; SeesCaller can also be set without need
+	Private     bool // only the schema's procedures and schedules may call it
 
 	KnownReads []KnownRead // only of procedures
 	Over       *Over       // nil unless it is a batch of a run over a table
@@ -30,6 +31,10 @@ type Program struct {
 	delays []Delay
 	forms  []*value.Form // parallel to Params
 	result *lang.Expr    // nil: null
+
+	calls   []Called
+	depth   int  // of the calls below it
+	returns bool // it is a procedure with a return, even a wrong one
 
 	namesRows bool // aborts name positions and values: see culprit.go
 
@@ -98,7 +103,7 @@ const (
 // on every replica.
 type Abort struct {
 	Code    string
-	Step    string // steps[3], steps[2].then[0], return, or params
+	Step    string // steps[3], steps[2].then[0], return, params, or a path: see SplitStep
 	Message string // at most 1 KiB
 	Fault   *lang.Fault
 	Columns []string // of the row, that caused it; nil if they are not known

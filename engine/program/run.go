@@ -23,6 +23,8 @@ type run struct {
 	st  State
 	lim *Limits
 
+	calls callStack
+
 	extras  Extras    // of a query
 	paged   *scanStep // the scan that extras.Page applies to, nil if none
 	matched int       // rows that the last scan returned
@@ -46,7 +48,7 @@ func (s *scratch) getRun() *run {
 
 func (s *scratch) putRun(r *run) {
 	r.f, r.st, r.lim = nil, nil, nil
-	r.extras, r.paged = Extras{}, nil
+	r.extras, r.paged, r.calls.entered = Extras{}, nil, 0
 	clear(r.key[:])
 	clear(r.fields)
 	s.runs.Put(r)

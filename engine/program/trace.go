@@ -19,13 +19,15 @@ type Trace struct {
 	Cost      uint64      `json:"cost"`
 	CostLimit uint64      `json:"cost_limit"`
 
+	Called map[string]int `json:"-"` // how often steps called each procedure
+
 	at map[step]int
 }
 
 // StepTrace describes one step. Its figures are the sums of all its executions. Those of
 // an outer step include its nested steps.
 type StepTrace struct {
-	Step   string   `json:"step"` // steps[0], steps[1].do[0]
+	Step   string   `json:"step"` // steps[0], steps[1].do[0]; in a called procedure: post.steps[0]
 	Kind   string   `json:"kind"` // get, scan, …
 	Table  string   `json:"table,omitempty"`
 	Access string   `json:"access,omitempty"` // key: one row; key range, index: a part; full: the whole table or index
@@ -44,6 +46,14 @@ type StepTrace struct {
 func (t *Trace) begin(p *Program) {
 	t.Steps, t.at = []StepTrace{}, map[step]int{}
 	t.list(p.steps)
+	t.Called = map[string]int{}
+	for _, called := range p.Reached() {
+		first := len(t.Steps)
+		t.list(called.steps)
+		for i := first; i < len(t.Steps); i++ {
+			t.Steps[i].Step = called.Name + "." + t.Steps[i].Step
+		}
+	}
 }
 
 func (t *Trace) list(steps []step) {
@@ -126,6 +136,8 @@ func planOf(s step) StepTrace {
 		return StepTrace{Step: s.at, Kind: "if"}
 	case *eachStep:
 		return StepTrace{Step: s.at, Kind: "each"}
+	case *callStep:
+		return StepTrace{Step: s.at, Kind: "call"}
 	case *emitStep:
 		return StepTrace{Step: s.at, Kind: "emit"}
 	case *ackStep:

@@ -13,6 +13,7 @@ type Use struct {
 	Table  string // empty: it uses a topic or a file
 	Topic  string // empty: any
 	Writes bool
+	Called bool // by a procedure that the step calls
 
 	Right    TopicRight
 	Consumer string // with TopicConsume; empty: any

@@ -114,8 +114,10 @@ func (v *View) guardTable(name string) *program.Refusal {
 
 // guardQuery is guard for a query, either a procedure or inline steps.
 func (v *View) guardQuery(p *program.Program, params value.Value) *program.Refusal {
-	if refusal := v.guardReplaced(p.Name); refusal != nil {
-		return refusal
+	for _, used := range append([]*program.Program{p}, p.Reached()...) {
+		if refusal := v.guardReplaced(used.Name); refusal != nil {
+			return refusal
+		}
 	}
 	return v.guard(access.Request{Inline: p.Name == "", Program: p, Params: params})
 }
