@@ -82,7 +82,7 @@ func keyText(tuple []value.Value) string {
 
 // holderText returns the key in an index entry for messages.
 func (w *watch) holderText(holder []byte) string {
-	tuple, _, err := keys.Decode(holder, w.look.Table.KeyKinds(), nil)
+	tuple, err := w.look.Table.DecodeKey(holder)
 	if err != nil {
 		return "another"
 	}

@@ -379,7 +379,7 @@ func (c *Cursor) entryValue(at int) (v value.Value, err error) {
 		}
 		c.hasEntry = true
 	}
-	return c.entry[at], nil
+	return c.table.Columns[c.entryColumns[at]].FromKey(c.entry[at]), nil
 }
 
 func (c *Cursor) damaged(err error) error {

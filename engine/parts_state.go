@@ -8,7 +8,6 @@ import (
 
 	"lockstep/engine/across/participant"
 	"lockstep/engine/dedup"
-	"lockstep/engine/keys"
 	"lockstep/engine/keyspace"
 	"lockstep/engine/record"
 )
@@ -109,7 +108,7 @@ func (v *View) Marked(p *participant.Prepared) (tables, rows []string) {
 		if tables = append(tables, t.Name); mark.Kind == participant.OnTable {
 			continue
 		}
-		if tuple, _, err := keys.Decode([]byte(mark.Key[keyspace.PrefixBytes:]), t.KeyKinds(), nil); err == nil {
+		if tuple, err := t.DecodeKey([]byte(mark.Key[keyspace.PrefixBytes:])); err == nil {
 			rows = append(rows, t.Name+keyText(tuple))
 		}
 	}

@@ -73,12 +73,12 @@ type callee struct {
 
 // calleesOf reads the procedures' params before any steps are compiled, because procedures may call
 // each other. Errors are reported when each procedure is compiled.
-func calleesOf(procedures []tree.Entry) map[string]callee {
+func calleesOf(procedures []tree.Entry, language uint32) map[string]callee {
 	callees := map[string]callee{}
 	for _, e := range procedures {
 		at := e.Value
 		at.Problems = new(tree.Problems)
-		params, _ := paramsType(at.Field("params"))
+		params, _ := paramsType(at.Field("params"), language)
 		callees[e.Key] = callee{e.Key, params, at.Field("private").Flag()}
 		if old := schema.OldName(e.Value.Node); old != "" {
 			callees[old] = callees[e.Key]

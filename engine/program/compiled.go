@@ -97,7 +97,7 @@ func compileAll(s *schema.Schema, env *lang.Env, ps *tree.Problems) *Compiled {
 	}
 	z := schemaBudget()
 	if env.Version() >= lang.TimersVersion {
-		c.callees = calleesOf(entries)
+		c.callees = calleesOf(entries, c.env.Version())
 	}
 	l := linker{compiled: c, section: section, budget: z, done: map[string]*Program{}}
 	for _, e := range entries {
@@ -127,7 +127,7 @@ func (c *Compiled) compileProcedure(name string, at tree.Cursor, tx lang.TxScope
 	if !at.Object(nil, fields...) {
 		return nil
 	}
-	params, ok := paramsType(at.Field("params"))
+	params, ok := paramsType(at.Field("params"), c.env.Version())
 	if !ok {
 		return nil
 	}
@@ -140,7 +140,7 @@ func (c *Compiled) compileProcedure(name string, at tree.Cursor, tx lang.TxScope
 }
 
 // paramsType reads the declared params. Without a declaration there are none.
-func paramsType(at tree.Cursor) (*lang.ObjectType, bool) {
+func paramsType(at tree.Cursor, language uint32) (*lang.ObjectType, bool) {
 	if !at.Here() || at.Node.Kind == tree.Null {
 		return emptyParams(), true
 	}
@@ -151,7 +151,7 @@ func paramsType(at tree.Cursor) (*lang.ObjectType, bool) {
 		at.Fail(tree.Invalid, "%d params; a program has at most %d", n, MaxParams)
 		return nil, false
 	}
-	return schema.ObjectType(at, "params")
+	return schema.ObjectType(at, "params", language)
 }
 
 func emptyParams() *lang.ObjectType {

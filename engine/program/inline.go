@@ -33,7 +33,7 @@ func (c *Compiled) inlineIn(tx lang.TxScope, source []byte) (*Program, *Refusal)
 	if p := c.inline.get(tx, source); p != nil {
 		return p, nil
 	}
-	root, problems := tree.ParseJSON(source, inlineLimits())
+	root, problems := c.parseInline(source)
 	if problems != nil {
 		return nil, refusalOf(problems)
 	}
@@ -46,13 +46,22 @@ func (c *Compiled) inlineIn(tx lang.TxScope, source []byte) (*Program, *Refusal)
 	return p, nil
 }
 
+// parseInline parses the text of an inline program, in which any number may be meant as a decimal.
+func (c *Compiled) parseInline(source []byte) (*tree.Node, []tree.Problem) {
+	root, problems := tree.ParseJSON(source, inlineLimits())
+	if c.env.Version() >= lang.ApplicationsVersion {
+		root.KeepDigits()
+	}
+	return root, problems
+}
+
 // compileInline compiles the steps, the return expression and the param types of an
 // inline program.
 func (c *Compiled) compileInline(at tree.Cursor, tx lang.TxScope) *Program {
 	if !at.Object([]string{"steps"}, "return", "types") {
 		return nil
 	}
-	params, ok := inlineParams(at.Field("types"))
+	params, ok := inlineParams(at.Field("types"), c.env.Version())
 	if !ok {
 		return nil
 	}
@@ -65,7 +74,7 @@ func (c *Compiled) compileInline(at tree.Cursor, tx lang.TxScope) *Program {
 const nullType = "null"
 
 // inlineParams reads the param types of an inline program.
-func inlineParams(at tree.Cursor) (*lang.ObjectType, bool) {
+func inlineParams(at tree.Cursor, language uint32) (*lang.ObjectType, bool) {
 	if !at.Here() {
 		return emptyParams(), true
 	}
@@ -83,7 +92,7 @@ func inlineParams(at tree.Cursor) (*lang.ObjectType, bool) {
 		plain.Items[i] = item
 	}
 	at.Node = &plain
-	params, ok := paramsType(at)
+	params, ok := paramsType(at, language)
 	if !ok {
 		return nil, false
 	}

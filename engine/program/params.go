@@ -115,6 +115,10 @@ func kindOf(k lang.Kind) value.Kind {
 		return value.Timestamp
 	case lang.KDuration:
 		return value.Duration
+	case lang.KDecimal:
+		return value.Decimal
+	case lang.KDate:
+		return value.Date
 	}
 	return value.Null
 }

@@ -120,7 +120,7 @@ func (c *Compiled) inlineDocument(doc document, tx lang.TxScope) (*Program, []by
 	if n := len(doc.steps) + len(doc.result) + len(doc.types); n > MaxInlineBytes {
 		return nil, nil, refusal(CodeInvalid, "/steps", "the steps take "+itoa(n)+" bytes, too long for an inline transaction, which has at most "+itoa(MaxInlineBytes)+"; values belong in params, and long transactions in procedures")
 	}
-	source, problems := canonicalSource(doc)
+	source, problems := c.canonicalSource(doc)
 	if problems != nil {
 		return nil, nil, refusalOf(problems)
 	}
@@ -134,7 +134,7 @@ func (c *Compiled) inlineDocument(doc document, tx lang.TxScope) (*Program, []by
 
 // canonicalSource returns the text for Inline: the steps, the return expression, and the
 // types of all params. Types that were not declared are inferred from the JSON values.
-func canonicalSource(doc document) ([]byte, []tree.Problem) {
+func (c *Compiled) canonicalSource(doc document) ([]byte, []tree.Problem) {
 	text := append([]byte(`{"steps":`), doc.steps...)
 	if doc.result != nil {
 		text = append(append(text, `,"return":`...), doc.result...)
@@ -142,7 +142,7 @@ func canonicalSource(doc document) ([]byte, []tree.Problem) {
 	if doc.types != nil {
 		text = append(append(text, `,"types":`...), doc.types...)
 	}
-	root, problems := tree.ParseJSON(append(text, '}'), inlineLimits())
+	root, problems := c.parseInline(append(text, '}'))
 	if problems != nil {
 		return nil, problems
 	}

@@ -9,9 +9,6 @@ import (
 	"lockstep/engine/value"
 )
 
-// keyTypes lists the allowed types of keys and indexes for messages.
-const keyTypes = "bool, int, uint, string, bytes or timestamp"
-
 // compileTables compiles the tables of a document. They get their numbers later.
 func compileTables(doc *Document, env *lang.Env, ps *tree.Problems) []*Table {
 	section := doc.Cursor(ps).Field("tables")
@@ -76,7 +73,7 @@ func compileTable(name string, c tree.Cursor, env *lang.Env) *Table {
 	if expires.Here() && !NeedTimers(expires, env.Version(), "the field expires") || !c.Object([]string{"columns", "key"}, optional...) {
 		return nil
 	}
-	t := &Table{Name: name, RenamedFrom: OldName(c.Node)}
+	t := &Table{Name: name, RenamedFrom: OldName(c.Node), language: env.Version()}
 	before := c.Problems.Len()
 	compileColumns(t, c.Field("columns"), env)
 	if c.Problems.Len() > before || len(t.Columns) == 0 {
@@ -133,8 +130,8 @@ func compileColumn(name string, c tree.Cursor, env *lang.Env, scope *lang.Scope)
 	if !ok {
 		return col
 	}
-	if col.Type, ok = ScalarType(text); !ok {
-		typeField.Fail(tree.Invalid, "unknown type %q; a column's type is one of %s", text, typeNames)
+	if col.Type, ok = scalarType(text, env.Version()); !ok {
+		typeField.Fail(tree.Invalid, "unknown type %q; a column's type is one of %s", text, typeNames(env.Version()))
 		return col
 	}
 	col.Type.Nullable = col.Optional
@@ -199,7 +196,7 @@ func columnList(t *Table, c tree.Cursor, what string) []int {
 		case slices.Contains(columns, i):
 			e.Fail(tree.Invalid, "the column %q stands in the %s twice", name, what)
 		case !keyable(t.Columns[i].Type.Kind):
-			e.Fail(tree.Invalid, "the column %q is of type %s; in a key or an index, columns are %s", name, t.Columns[i].Type.Kind, keyTypes)
+			e.Fail(tree.Invalid, "the column %q is of type %s; in a key or an index, columns are %s", name, t.Columns[i].Type.Kind, keyTypes(t.language))
 		default:
 			columns = append(columns, i)
 		}

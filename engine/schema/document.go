@@ -42,6 +42,7 @@ func Parse(src []byte) (*Document, []Problem) {
 	if !ps.None() {
 		return nil, ps.List()
 	}
+	keepDecimals(root)
 	return &Document{root: root, canonical: root.AppendCanonical(nil)}, nil
 }
 

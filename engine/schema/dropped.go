@@ -72,6 +72,7 @@ func (s *Schema) Restore(d *Dropped, as string) (document, layout []byte, err er
 	if problems != nil {
 		return nil, nil, fmt.Errorf("reading its definition: %s", problems[0])
 	}
+	text.KeepDigits()
 	text.Drop(RenamedFrom)
 	if d.Relaxed {
 		setField(text, "optional", &tree.Node{Kind: tree.Bool, Bool: true})

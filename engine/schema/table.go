@@ -59,7 +59,8 @@ type Table struct {
 	// values.
 	Ints []int
 
-	isKey []bool // by position in Columns
+	isKey    []bool // by position in Columns
+	language uint32 // of the schema; it decides which types messages list
 }
 
 // RevisionIndex returns the position of _revision in a row.
@@ -200,6 +201,10 @@ func keyKind(kind lang.Kind) (value.Kind, bool) {
 		return value.Bytes, true
 	case lang.KTimestamp:
 		return value.Timestamp, true
+	case lang.KDecimal:
+		return value.Decimal, true
+	case lang.KDate:
+		return value.Date, true
 	}
 	return value.Null, false
 }

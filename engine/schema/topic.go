@@ -71,16 +71,16 @@ func compileTopics(doc *Document, env *lang.Env, ps *tree.Problems) (topics []*T
 		if !IsConsumerName(e.Key) {
 			e.Value.Fail(tree.Invalid, "a topic's name %s", ConsumerNameForm)
 		} else if e.Value.Node.Kind == tree.Null || e.Value.Object(nil, "value", "retain", "max_size") {
-			topics = append(topics, compileTopic(e.Key, e.Value))
+			topics = append(topics, compileTopic(e.Key, e.Value, env.Version()))
 		}
 	}
 	return topics
 }
 
-func compileTopic(name string, c tree.Cursor) *Topic {
+func compileTopic(name string, c tree.Cursor, language uint32) *Topic {
 	t := &Topic{Name: name, Value: lang.Type{Kind: lang.KJSON}, MaxBytes: defaultTopicBytes}
 	if at := c.Field("value"); at.Here() {
-		t.Value, _ = paramType(at, name, 0)
+		t.Value, _ = paramType(at, name, language, 0)
 	}
 	if size := readSize(c.Field("max_size")); size > 0 {
 		t.MaxBytes = size

@@ -11,17 +11,32 @@ import (
 )
 
 // typeNames lists the scalar types for messages.
-const typeNames = "bool, int, uint, double, string, bytes, timestamp, duration, json"
+func typeNames(language uint32) string {
+	if language < lang.ApplicationsVersion {
+		return "bool, int, uint, double, string, bytes, timestamp, duration, json"
+	}
+	return "bool, int, uint, double, decimal, string, bytes, date, timestamp, duration, json"
+}
 
-// ScalarType returns the type with a name.
-func ScalarType(name string) (lang.Type, bool) {
-	kind, ok := lang.KindOf(name)
+// keyTypes lists the allowed types of keys and indexes for messages.
+func keyTypes(language uint32) string {
+	if language < lang.ApplicationsVersion {
+		return "bool, int, uint, string, bytes or timestamp"
+	}
+	return "bool, int, uint, decimal, string, bytes, date or timestamp"
+}
+
+// ScalarType returns the type with a name in the newest language.
+func ScalarType(name string) (lang.Type, bool) { return scalarType(name, lang.ApplicationsVersion) }
+
+func scalarType(name string, language uint32) (lang.Type, bool) {
+	kind, ok := lang.KindAt(name, language)
 	return lang.Type{Kind: kind}, ok
 }
 
 // paramType reads the type of a param: a scalar's name, [T], or {name: T, "other?": T}.
 // Messages use name for an object of the type.
-func paramType(c tree.Cursor, name string, depth int) (lang.Type, bool) {
+func paramType(c tree.Cursor, name string, language uint32, depth int) (lang.Type, bool) {
 	switch {
 	case !c.Here():
 		return lang.Type{}, false
@@ -31,36 +46,38 @@ func paramType(c tree.Cursor, name string, depth int) (lang.Type, bool) {
 	}
 	switch c.Node.Kind {
 	case tree.String:
-		t, ok := ScalarType(c.Node.Text)
+		t, ok := scalarType(c.Node.Text, language)
 		if !ok {
-			c.Fail(tree.Invalid, "unknown type %q; types are %s, [T] for a list and {name: T} for an object", c.Node.Text, typeNames)
+			c.Fail(tree.Invalid, "unknown type %q; types are %s, [T] for a list and {name: T} for an object", c.Node.Text, typeNames(language))
 		}
 		return t, ok
 	case tree.List:
-		return listType(c, name, depth)
+		return listType(c, name, language, depth)
 	case tree.Map:
-		object, ok := objectType(c, name, depth)
+		object, ok := objectType(c, name, language, depth)
 		return lang.Type{Kind: lang.KObject, Object: object}, ok
 	}
-	c.Fail(tree.Malformed, "a type is wanted here, not %s; types are %s, [T] for a list and {name: T} for an object", c.Node.Kind, typeNames)
+	c.Fail(tree.Malformed, "a type is wanted here, not %s; types are %s, [T] for a list and {name: T} for an object", c.Node.Kind, typeNames(language))
 	return lang.Type{}, false
 }
 
-func listType(c tree.Cursor, name string, depth int) (lang.Type, bool) {
+func listType(c tree.Cursor, name string, language uint32, depth int) (lang.Type, bool) {
 	elements := c.Elements()
 	if len(elements) != 1 {
 		c.Fail(tree.Invalid, "a list's type names the type of its elements, once: [int]")
 		return lang.Type{}, false
 	}
-	elem, ok := paramType(elements[0], name, depth+1)
+	elem, ok := paramType(elements[0], name, language, depth+1)
 	return lang.Type{Kind: lang.KList, Elem: &elem}, ok
 }
 
 // ObjectType reads {name: T, "other?": T}. A field with ? is optional and null if it is
 // missing. Fields are kept in byte order of their names.
-func ObjectType(c tree.Cursor, name string) (*lang.ObjectType, bool) { return objectType(c, name, 0) }
+func ObjectType(c tree.Cursor, name string, language uint32) (*lang.ObjectType, bool) {
+	return objectType(c, name, language, 0)
+}
 
-func objectType(c tree.Cursor, name string, depth int) (*lang.ObjectType, bool) {
+func objectType(c tree.Cursor, name string, language uint32, depth int) (*lang.ObjectType, bool) {
 	ok := true
 	var names []string
 	var types []lang.Type
@@ -70,7 +87,7 @@ func objectType(c tree.Cursor, name string, depth int) (*lang.ObjectType, bool) 
 			ok = false
 			continue
 		}
-		t, good := paramType(e.Value, name+"."+field, depth+1)
+		t, good := paramType(e.Value, name+"."+field, language, depth+1)
 		t.Nullable = optional
 		ok = ok && good
 		names, types = append(names, field), append(types, t)
@@ -121,7 +138,7 @@ func numberLiteral(n *tree.Node, want *lang.Type) (value.Value, lang.Type, strin
 	}
 	if want != nil {
 		switch want.Kind {
-		case lang.KInt, lang.KUint, lang.KDouble:
+		case lang.KInt, lang.KUint, lang.KDouble, lang.KDecimal:
 			kind = want.Kind
 		}
 	}
@@ -141,6 +158,10 @@ func numberLiteral(n *tree.Node, want *lang.Type) (value.Value, lang.Type, strin
 		}
 		if ferr == nil && n.Kind == tree.Float && f >= 0 && f < 1<<64 && float64(uint64(f)) == f {
 			return value.OfUint(uint64(f)), t, ""
+		}
+	case lang.KDecimal:
+		if v, err := value.ParseDecimal(n.Text); err == nil {
+			return v, t, ""
 		}
 	case lang.KDouble:
 		if ferr == nil && (n.Kind == tree.Float || strconv.FormatFloat(f, 'f', -1, 64) == n.Text) {

@@ -129,7 +129,8 @@ func (r *jsonReader) value(at *Path, depth int) (*Node, *Problem) {
 	case '"':
 		n.Kind, n.Text = String, tok.String()
 	case '0':
-		if n.Kind, n.Text, err = number(tok.String()); err != nil {
+		n.written = tok.String()
+		if n.Kind, n.Text, err = number(n.written); err != nil {
 			return nil, r.fail(at, n.Line, n.Column, "%v", err)
 		}
 	default:

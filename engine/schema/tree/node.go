@@ -47,6 +47,8 @@ type Node struct {
 	Line    int      // line in the document, from 1
 	Column  int      // column in characters, from 1
 	KeyLine []int    // Map: the line of each key
+
+	written string // Float: the text in the document; see KeepDigits
 }
 
 // Get returns the value of a key in a Map, or nil.

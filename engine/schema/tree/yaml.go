@@ -166,7 +166,7 @@ func scalar(n *Node, y *yaml.Node) (problem string) {
 		if err != nil {
 			return fmt.Sprintf("the number %s does not fit a double", text)
 		}
-		n.Kind, n.Text = Float, FormatFloat(f)
+		n.Kind, n.Text, n.written = Float, FormatFloat(f), text
 	case coreOther.MatchString(text):
 		return "a number must be finite"
 	}
