@@ -49,6 +49,7 @@ const (
 	lists     = uint(value.List)<<8 | uint(value.List)
 	durations = uint(value.Duration)<<8 | uint(value.Duration)
 	times     = uint(value.Timestamp)<<8 | uint(value.Timestamp)
+	dates     = uint(value.Date)<<8 | uint(value.Date)
 	timeSpan  = uint(value.Timestamp)<<8 | uint(value.Duration)
 	spanTime  = uint(value.Duration)<<8 | uint(value.Timestamp)
 )
@@ -96,10 +97,10 @@ func add(f *Frame, a, b value.Value) (value.Value, *Fault) {
 	case spanTime:
 		return shift("+", b, a.Duration())
 	}
-	return noOperation("+", a, b)
+	return ofDecimals(f, "+", value.AddDecimal, a, b)
 }
 
-func subtract(_ *Frame, a, b value.Value) (value.Value, *Fault) {
+func subtract(f *Frame, a, b value.Value) (value.Value, *Fault) {
 	switch pair(a.Kind(), b.Kind()) {
 	case ints:
 		z, ok := subInts(a.Int(), b.Int())
@@ -127,11 +128,13 @@ func subtract(_ *Frame, a, b value.Value) (value.Value, *Fault) {
 		return shift("-", a, -b.Duration())
 	case times:
 		return since(a, b)
+	case dates:
+		return value.OfInt(a.Days() - b.Days()), nil
 	}
-	return noOperation("-", a, b)
+	return ofDecimals(f, "-", value.SubDecimal, a, b)
 }
 
-func multiply(_ *Frame, a, b value.Value) (value.Value, *Fault) {
+func multiply(f *Frame, a, b value.Value) (value.Value, *Fault) {
 	switch pair(a.Kind(), b.Kind()) {
 	case ints:
 		z, ok := mulInts(a.Int(), b.Int())
@@ -148,7 +151,7 @@ func multiply(_ *Frame, a, b value.Value) (value.Value, *Fault) {
 	case doubles:
 		return number("*", float64(a.Double()*b.Double()))
 	}
-	return noOperation("*", a, b)
+	return ofDecimals(f, "*", value.MulDecimal, a, b)
 }
 
 func divide(_ *Frame, a, b value.Value) (value.Value, *Fault) {
@@ -194,7 +197,7 @@ func modulo(_ *Frame, a, b value.Value) (value.Value, *Fault) {
 	return noOperation("%", a, b)
 }
 
-func negate(_ *Frame, a value.Value) (value.Value, *Fault) {
+func negate(f *Frame, a value.Value) (value.Value, *Fault) {
 	switch a.Kind() {
 	case value.Int:
 		if a.Int() == math.MinInt64 {
@@ -203,6 +206,8 @@ func negate(_ *Frame, a value.Value) (value.Value, *Fault) {
 		return value.OfInt(-a.Int()), nil
 	case value.Double:
 		return value.OfDouble(-a.Double()), nil
+	case value.Decimal:
+		return value.NegDecimal(a), f.Meter.Charge(decimalUnits)
 	case value.Duration:
 		if a.Duration() == math.MinInt64 {
 			return overflow("-")

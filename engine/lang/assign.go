@@ -36,7 +36,7 @@ func assignable(t, want Type) assignability {
 }
 
 func assignableKind(t, want Type) assignability {
-	if t.Kind == KMap && want.Kind == KObject {
+	if t.Kind == KMap && want.Kind == KObject || t.Kind == KInt && want.Kind == KDecimal {
 		return atRunTime
 	}
 	if t.Kind != want.Kind {
@@ -71,10 +71,14 @@ func mismatch(src string, t, want Type) *Problem {
 
 // castHint suggests how to convert a value to another type.
 func castHint(t, want Type) string {
-	numeric := func(k Kind) bool { return k == KInt || k == KUint || k == KDouble }
+	numeric := func(k Kind) bool { return k == KInt || k == KUint || k == KDouble || k == KDecimal }
 	switch {
 	case t.Kind == KNull:
 		return "only what is optional can be null"
+	case t.Kind == KDouble && want.Kind == KDecimal:
+		return hintNoDouble
+	case t.Kind == KTimestamp && want.Kind == KDate, t.Kind == KDate && want.Kind == KTimestamp:
+		return hintDateAndTime
 	case numeric(t.Kind) && numeric(want.Kind), want.Kind == KString && t.Kind < KJSON,
 		t.Kind == KString && want.Kind < KJSON, t.Kind == KInt && want.Kind == KTimestamp,
 		t.Kind == KTimestamp && want.Kind == KInt:
@@ -84,7 +88,8 @@ func castHint(t, want Type) string {
 }
 
 // Conform converts a value to a declared type: null if the type allows it, a map with the
-// right fields to an object, any value to json. It never rounds or parses.
+// right fields to an object, an int to a decimal, any value to json.
+// It never rounds or parses.
 func Conform(v value.Value, t Type) (value.Value, *Fault) {
 	f := Frame{Meter: &Meter{Limit: ^uint64(0)}}
 	return f.conform(v, t)
@@ -114,11 +119,14 @@ func (f *Frame) conform(v value.Value, t Type) (value.Value, *Fault) {
 			return v, nil
 		}
 		if v.Kind() == value.Map {
-			return f.conformObject(v, t.Object)
+			return f.conformObject(v, t.Object, f.conform)
 		}
 	default:
 		switch {
 		case v.Kind() != scalarKind(t.Kind):
+			if t.Kind == KDecimal && v.Kind() == value.Int {
+				return value.AsDecimal(v), nil
+			}
 		case t.Kind == KInt:
 			return value.OfInt(v.Int()), nil // the mark of a number in a json value has no meaning here
 		default:
@@ -131,7 +139,7 @@ func (f *Frame) conform(v value.Value, t Type) (value.Value, *Fault) {
 // scalarKind returns the kind of a scalar type's values.
 func scalarKind(k Kind) value.Kind {
 	return [...]value.Kind{value.Null, value.Bool, value.Int, value.Uint, value.Double, value.String,
-		value.Bytes, value.Timestamp, value.Duration, value.Null, value.List, value.Map, value.Object}[k]
+		value.Bytes, value.Timestamp, value.Duration, value.Decimal, value.Date, value.Null, value.List, value.Map, value.Object}[k]
 }
 
 // conformList converts the elements, and copies the list only if one changes.
@@ -180,7 +188,7 @@ func (f *Frame) conformMap(v value.Value, t Type) (value.Value, *Fault) {
 
 // conformObject converts a map to an object. The map must have exactly the fields of the
 // object.
-func (f *Frame) conformObject(v value.Value, o *ObjectType) (value.Value, *Fault) {
+func (f *Frame) conformObject(v value.Value, o *ObjectType, convert func(value.Value, Type) (value.Value, *Fault)) (value.Value, *Fault) {
 	if ft := f.Meter.Charge(uint64(len(o.Fields))); ft != nil {
 		return value.Value{}, ft
 	}
@@ -192,7 +200,7 @@ func (f *Frame) conformObject(v value.Value, o *ObjectType) (value.Value, *Fault
 		} else if !o.Fields[i].takesNull() {
 			return value.Value{}, fault2(FaultNoField, name, "map")
 		}
-		c, ft := f.conform(e, o.Fields[i])
+		c, ft := convert(e, o.Fields[i])
 		if ft != nil {
 			return value.Value{}, ft
 		}

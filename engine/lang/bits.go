@@ -74,12 +74,14 @@ func shiftOf(name string, fn func(a, n uint64) uint64) builder {
 
 // buildExtreme compiles the least or greatest of the arguments, or of a list.
 func buildExtreme(name string, want int) builder {
-	ofList := buildAggregate(name, func(elems []value.Value, _ value.Kind) (value.Value, *Fault) {
-		return extreme(name, elems, want)
-	})
-	ofArgs := variadic(func(_ *Frame, args []value.Value) (value.Value, *Fault) {
+	best := func(elems []value.Value, _ value.Kind) (value.Value, *Fault) { return extreme(name, elems, want) }
+	ofList := buildAggregate(name, best)
+	ofArgs := variadic(func(f *Frame, args []value.Value) (value.Value, *Fault) {
 		for _, a := range args {
-			if !a.IsNumber() || a.Kind() != args[0].Kind() {
+			if a.Kind() == value.Decimal {
+				return amongDecimals(f, name, args, best)
+			}
+			if !a.IsNumber() && a.Kind() != value.Date || a.Kind() != args[0].Kind() {
 				return noOperation(name, args[0], a)
 			}
 		}

@@ -1,6 +1,12 @@
 package lang
 
-import "lockstep/engine/value"
+import (
+	"cmp"
+
+	"github.com/google/cel-go/common/operators"
+
+	"lockstep/engine/value"
+)
 
 // orderOp is one of < <= > >=.
 type orderOp uint8
@@ -89,7 +95,8 @@ func buildEquality(negated bool) builder {
 func canEqual(a, b Type) bool {
 	number := func(k Kind) bool { return k == KInt || k == KUint || k == KDouble }
 	switch {
-	case a.Kind == KJSON || b.Kind == KJSON, number(a.Kind) && number(b.Kind):
+	case a.Kind == KJSON || b.Kind == KJSON, number(a.Kind) && number(b.Kind),
+		a.Kind == KDecimal && b.Kind == KInt, a.Kind == KInt && b.Kind == KDecimal:
 		return true
 	case a.Kind == KNull:
 		return b.takesNull() || b.Kind > KBytes // any object may be compared with null, to find out whether a row exists
@@ -113,7 +120,8 @@ func (c *compiler) incomparable(id int64, a, b Type) *Problem {
 	case b.Kind == KNull:
 		return c.problem(id, a.String()+" is never null", "")
 	}
-	return c.problem(id, a.String()+" and "+b.String()+" can't be compared", pairHint("+", a, b))
+	hint := cmp.Or(c.env.extendedHint(operators.Equals, []string{a.String(), b.String()}), pairHint("+", a, b))
+	return c.problem(id, a.String()+" and "+b.String()+" can't be compared", hint)
 }
 
 // equal compares two values after charging for their size.

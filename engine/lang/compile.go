@@ -50,6 +50,8 @@ type compiler struct {
 	locals    []local // variables of the enclosing comprehensions, innermost last
 	maxLocals int
 	draws     bool // see Expr.Draws
+	calls     []*defined
+	extended  bool // it has met a decimal or a date
 }
 
 // local is the variable of a comprehension.
@@ -63,6 +65,12 @@ func literal(v value.Value) node {
 }
 
 func (c *compiler) compile(e ast.Expr) (node, *Problem) {
+	n, p := c.byKind(e)
+	c.extended = c.extended || c.env.earlier != nil && n.typ.extended()
+	return n, p
+}
+
+func (c *compiler) byKind(e ast.Expr) (node, *Problem) {
 	switch e.Kind() {
 	case ast.LiteralKind:
 		return c.literal(e)
@@ -285,6 +293,9 @@ func hasField(v, key value.Value) (value.Value, *Fault) {
 // call compiles the arguments of a call and lets the function's builder compile the rest.
 func (c *compiler) call(e ast.Expr) (node, *Problem) {
 	call := e.AsCall()
+	if d := c.env.resolved(call.FunctionName()); d != nil {
+		return c.callDefined(d, call.Args())
+	}
 	build := c.env.builders[call.FunctionName()]
 	if build == nil {
 		return node{}, c.problem(e.ID(), "unknown function "+call.FunctionName(), "")

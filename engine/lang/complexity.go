@@ -13,6 +13,7 @@ import (
 // of `.map(x, [x])`, would take seconds. The estimate depends only on the source and the
 // types in scope, so that all replicas reject the same expressions.
 type complexity struct {
+	env    *Env
 	scope  *Scope
 	locals []typeSize // variables of the enclosing comprehensions, innermost last
 
@@ -209,7 +210,11 @@ func (x *complexity) call(call ast.CallExpr, depth int) typeSize {
 	if call.IsMemberFunction() {
 		args = append([]ast.Expr{call.Target()}, args...)
 	}
-	return x.result(name, args, depth)
+	of := x.result(name, args, depth)
+	if d := x.env.resolved(name); d != nil {
+		return typeSize{size: d.body.typ.size(MaxTypeSize + 1)}
+	}
+	return of
 }
 
 // result returns the size of a call's type. A function's result is never larger than its

@@ -20,7 +20,7 @@ func conversionTable() []function {
 			"double -> string", "bytes -> string", "timestamp -> string", "duration -> string"}},
 		{"bytes", unaryOf(toBytes), []string{"bytes -> bytes", "string -> bytes"}},
 		{"timestamp", unaryOf(toTimestamp), []string{"timestamp -> timestamp", "string -> timestamp", "int -> timestamp"}},
-		{"duration", unaryOf(toDuration), []string{"duration -> duration", "string -> duration"}},
+		{"duration", buildDuration, []string{"duration -> duration", "string -> duration"}},
 		{"dyn", unaryOf(func(_ *Frame, a value.Value) (value.Value, *Fault) { return a, nil }), []string{"A -> dyn"}},
 		{"sha256", unaryOf(hash), []string{"bytes -> bytes", "string -> bytes"}},
 		{"sha512", unaryOf(hash512), []string{"bytes -> bytes", "string -> bytes"}},
@@ -78,6 +78,8 @@ func toInt(f *Frame, a value.Value) (value.Value, *Fault) {
 		return v, nil
 	case value.Timestamp:
 		return value.OfInt(a.Seconds()), nil
+	case value.Decimal:
+		return wholePart(f, a)
 	}
 	return noOperation("int", a)
 }
@@ -117,6 +119,8 @@ func toDouble(f *Frame, a value.Value) (value.Value, *Fault) {
 		return value.OfDouble(float64(a.Int())), nil
 	case value.Uint:
 		return value.OfDouble(float64(a.Uint())), nil
+	case value.Decimal:
+		return value.OfDouble(value.DecimalToDouble(a)), f.Meter.Charge(roundUnits)
 	case value.String:
 		if ft := f.chargeText(len(a.Str())); ft != nil {
 			return value.Value{}, ft
@@ -137,7 +141,9 @@ func toString(f *Frame, a value.Value) (value.Value, *Fault) {
 		return a, nil
 	case value.Bool:
 		return value.OfString(strconv.FormatBool(a.Bool())), nil
-	case value.Int, value.Uint, value.Double, value.Timestamp, value.Duration:
+	case value.Decimal:
+		return value.OfString(string(value.AppendDecimal(scratch[:0], a))), f.Meter.Charge(decimalUnits)
+	case value.Int, value.Uint, value.Double, value.Timestamp, value.Duration, value.Date:
 		return value.OfString(string(value.AppendText(scratch[:0], a))), nil
 	case value.Bytes:
 		if ft := f.chargeText(len(a.Str())); ft != nil {
@@ -183,7 +189,12 @@ func toTimestamp(f *Frame, a value.Value) (value.Value, *Fault) {
 	return noOperation("timestamp", a)
 }
 
-func toDuration(f *Frame, a value.Value) (value.Value, *Fault) {
+func buildDuration(c *compiler, id int64, args []node, t Type) (node, *Problem) {
+	days := c.env.version >= ApplicationsVersion
+	return unaryOf(func(f *Frame, a value.Value) (value.Value, *Fault) { return toDuration(f, a, days) })(c, id, args, t)
+}
+
+func toDuration(f *Frame, a value.Value, days bool) (value.Value, *Fault) {
 	switch a.Kind() {
 	case value.Duration:
 		return a, nil
@@ -191,7 +202,7 @@ func toDuration(f *Frame, a value.Value) (value.Value, *Fault) {
 		if ft := f.chargeText(len(a.Str())); ft != nil {
 			return value.Value{}, ft
 		}
-		n, ok := parseSpan(a.Str())
+		n, ok := parseSpan(a.Str(), days)
 		if !ok {
 			return unconvertible("duration", a)
 		}

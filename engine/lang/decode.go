@@ -110,6 +110,8 @@ func decodeNumber(raw []byte, k Kind) (value.Value, error) {
 		return value.ParseUint(raw)
 	case KDouble:
 		return value.ParseDouble(raw)
+	case KDecimal:
+		return value.ParseDecimal(raw)
 	}
 	return value.Value{}, errKind
 }
@@ -129,6 +131,10 @@ func decodeText(text string, k Kind) (value.Value, error) {
 		return value.ParseTimestamp(text)
 	case KDuration:
 		return value.ParseDuration(text)
+	case KDecimal:
+		return value.ParseDecimal(text)
+	case KDate:
+		return value.ParseDate(text)
 	}
 	return value.Value{}, errKind
 }
@@ -318,6 +324,10 @@ func forms(k Kind) string {
 		return ": write RFC 3339, as 2026-11-23T10:00:00Z"
 	case KDuration:
 		return ": write seconds, as 1.5s"
+	case KDecimal:
+		return ": write digits with an optional point, as 19.99"
+	case KDate:
+		return ": write year, month and day, as 2026-03-01"
 	}
 	return ""
 }

@@ -29,12 +29,14 @@ type Env struct {
 
 	parser   *parser.Parser
 	declared *checker.Env // functions only; scopes add their variables to a child
+	earlier  *checker.Env // the same without decimals and dates; nil if the version has none
 	builders map[string]builder
 
 	names      []string            // of functions, for suggestions
 	signatures map[string][]string // for messages
 
-	zones map[string]Zone // that the schema declares
+	zones   map[string]Zone     // that the schema declares
+	defined map[string]*defined // the schema's functions; nil outside of a schema
 }
 
 // NewEnv builds the environments of all versions and returns that of Version. It fails
@@ -45,10 +47,13 @@ func NewEnv() (*Env, error) {
 		return nil, err
 	}
 	e.versions = map[uint32]*Env{Version: e}
-	for _, v := range []uint32{CallerVersion, TypedVersion, EvolutionVersion, ServicesVersion, TimersVersion, ApplicationsVersion} { // with the same functions at the same cost
+	for _, v := range []uint32{CallerVersion, TypedVersion, EvolutionVersion, ServicesVersion, TimersVersion} { // with the same functions at the same cost
 		later := *e
 		later.version = v
 		e.versions[v] = &later
+	}
+	if e.versions[ApplicationsVersion], err = e.extend(ApplicationsVersion, functions()); err != nil {
+		return nil, err
 	}
 	return e, nil
 }
@@ -122,21 +127,14 @@ func newEnv(version uint32, table []function) (*Env, error) {
 // must have; nil accepts any type. If the type is only known at run time, it is checked
 // then.
 func (e *Env) Compile(src string, s *Scope, want *Type) (*Expr, *Problem) {
-	if p := checkSource(src); p != nil {
-		return nil, p
-	}
-	reg := newRegistry()
-	checked, work, p := e.check(src, s, reg)
+	parsed, p := e.parse(src)
 	if p != nil {
 		return nil, p
 	}
-	c := &compiler{env: e, ast: checked, scope: s, reg: reg, src: src}
-	n, p := c.compile(checked.Expr())
+	x, p := e.compileTree(src, parsed, s)
 	if p != nil {
 		return nil, p
 	}
-	x := &Expr{src: src, work: work, typ: n.typ, eval: n.eval, cost: n.cost + e.extra, locals: c.maxLocals,
-		lit: n.lit, val: n.val, ref: n.ref, slot: n.slot, field: n.field, draws: c.draws}
 	if want != nil {
 		if p := x.conformTo(*want); p != nil {
 			return nil, p
@@ -158,45 +156,89 @@ func checkSource(src string) *Problem {
 	return nil
 }
 
-// check parses and type-checks a source. If the library panics because of a strange
-// source, the source is rejected.
-func (e *Env) check(src string, s *Scope, reg *registry) (checked *ast.AST, work int, problem *Problem) {
-	defer func() {
-		if r := recover(); r != nil {
-			checked, problem = nil, &Problem{Line: 1, Column: 1, Message: "the expression can't be read"}
-		}
-	}()
-	source := common.NewTextSource(src)
-	parsed, errs := e.parser.Parse(source)
-	if list := errs.GetErrors(); len(list) > 0 {
-		return nil, 0, syntaxProblem(src, list)
+// unreadable must be deferred. If the library panics because of a strange source, it rejects
+// the source.
+func unreadable(problem **Problem) {
+	if recover() != nil {
+		*problem = &Problem{Line: 1, Column: 1, Message: "the expression can't be read"}
 	}
-	measure := complexity{scope: s}
+}
+
+func (e *Env) parse(src string) (parsed *ast.AST, problem *Problem) {
+	if p := checkSource(src); p != nil {
+		return nil, p
+	}
+	defer unreadable(&problem)
+	parsed, errs := e.parser.Parse(common.NewTextSource(src))
+	if list := errs.GetErrors(); len(list) > 0 {
+		return nil, syntaxProblem(src, list)
+	}
+	return parsed, nil
+}
+
+// compileTree type-checks and compiles a syntax tree, which it changes.
+func (e *Env) compileTree(src string, parsed *ast.AST, s *Scope) (*Expr, *Problem) {
+	calls := e.resolve(parsed.Expr())
+	measure := complexity{env: e, scope: s}
 	measure.visit(parsed.Expr(), 0)
 	if message, hint := measure.tooComplex(); message != "" {
-		return nil, 0, problemAt(src, 1, 1, message, hint)
+		return nil, problemAt(src, 1, 1, message, hint)
 	}
+	// More signatures make the checker less sure: json * 2 was an int, and could now be a decimal.
+	// So an expression that needs none of them is checked without them, and keeps its meaning.
+	fresh, work := compiler{env: e, scope: s, src: src, calls: calls}, measure.work()
+	if e.earlier != nil {
+		c := fresh
+		if x, p := c.expression(parsed, e.earlier, work); p == nil && !c.extended {
+			return x, nil
+		}
+		work *= 2
+	}
+	return fresh.expression(parsed, e.declared, work)
+}
+
+// expression compiles a whole tree with a set of signatures.
+func (c *compiler) expression(parsed *ast.AST, declared *checker.Env, work int) (x *Expr, p *Problem) {
+	c.reg = newRegistry()
+	if c.ast, p = c.check(parsed, declared); p != nil {
+		return nil, p
+	}
+	n, p := c.compile(c.ast.Expr())
+	if p != nil {
+		return nil, p
+	}
+	return &Expr{src: c.src, work: work, typ: n.typ, eval: n.eval, cost: n.cost + c.env.extra, locals: c.maxLocals,
+		lit: n.lit, val: n.val, ref: n.ref, slot: n.slot, field: n.field, draws: c.draws, calls: c.calls}, nil
+}
+
+// check runs the library's type checker.
+func (c *compiler) check(parsed *ast.AST, declared *checker.Env) (checked *ast.AST, problem *Problem) {
+	defer unreadable(&problem)
+	e, s, reg := c.env, c.scope, c.reg
 	env, err := checker.NewEnv(containers.DefaultContainer, reg,
-		checker.CrossTypeNumericComparisons(true), checker.ValidatedDeclarations(e.declared))
+		checker.CrossTypeNumericComparisons(true), checker.ValidatedDeclarations(declared))
+	for i := 0; err == nil && i < len(c.calls); i++ {
+		err = c.calls[i].declare(env, reg)
+	}
 	if err != nil {
-		return nil, 0, &Problem{Line: 1, Column: 1, Message: "the expression can't be checked"}
+		return nil, &Problem{Line: 1, Column: 1, Message: "the expression can't be checked"}
 	}
 	for _, name := range s.names {
 		if err := env.AddIdents(decls.NewVariable(name, reg.celType(s.vars[name].Type))); err != nil {
-			return nil, 0, &Problem{Line: 1, Column: 1, Message: "the name " + name + " can't be declared"}
+			return nil, &Problem{Line: 1, Column: 1, Message: "the name " + name + " can't be declared"}
 		}
 	}
 	if s.tx != TxNone {
 		if err := env.AddIdents(decls.NewVariable("tx", reg.celType(e.txType(s.tx)))); err != nil {
-			return nil, 0, &Problem{Line: 1, Column: 1, Message: "the name tx can't be declared"}
+			return nil, &Problem{Line: 1, Column: 1, Message: "the name tx can't be declared"}
 		}
 	}
-	checked, errs = checker.Check(parsed, source, env)
+	checked, errs := checker.Check(parsed, common.NewTextSource(c.src), env)
 	if list := errs.GetErrors(); len(list) > 0 {
-		x := explainer{env: e, src: src, checked: checked, scope: s, reg: reg}
-		return nil, 0, x.problem(list)
+		x := explainer{env: e, src: c.src, checked: checked, scope: s, reg: reg}
+		return nil, x.problem(list)
 	}
-	return checked, measure.work(), nil
+	return checked, nil
 }
 
 // Expr is a compiled expression. It is immutable and can be evaluated concurrently with
@@ -209,6 +251,7 @@ type Expr struct {
 	cost   uint64 // charged before it starts
 	locals int    // maximum number of nested variables of comprehensions
 	draws  bool
+	calls  []*defined // the functions of the schema that it names
 
 	lit         bool
 	val         value.Value

@@ -1,6 +1,9 @@
 package lang
 
 import (
+	"cmp"
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/google/cel-go/common"
@@ -148,7 +151,7 @@ func (x *explainer) nameColumn(node ast.Expr, name string, line, column int) int
 	if node.Kind() != ast.CallKind && node.Kind() != ast.StructKind {
 		return column
 	}
-	if i := strings.LastIndexByte(name, '.'); i >= 0 {
+	if i := strings.LastIndexAny(name, "."+definedMark); i >= 0 {
 		name = name[i+1:]
 	}
 	if name != "" && strings.HasSuffix(textBefore(x.src, line, column), name) {
@@ -162,7 +165,10 @@ func (x *explainer) undeclared(node ast.Expr, name string) (message, hint string
 	case ast.StructKind:
 		return "objects can't be constructed by name", "an object is written as a map: {'name': value}"
 	case ast.CallKind:
-		return "unknown function " + name, didYouMean(name, x.env.names)
+		if d := x.env.defined[name]; d != nil {
+			return name + " is not a method", d.usage()
+		}
+		return "unknown function " + name, didYouMean(name, append(slices.Sorted(maps.Keys(x.env.defined)), x.env.names...))
 	}
 	if _, ok := KindOf(name); ok {
 		return name + " is a type, not a value", "a value is converted as in " + name + "(x)"
@@ -172,6 +178,12 @@ func (x *explainer) undeclared(node ast.Expr, name string) (message, hint string
 		return "unknown name " + name, "it is written " + strings.ToLower(name)
 	case "none", "nil":
 		return "unknown name " + name, "it is written null"
+	}
+	if x.scope.function && (name == "tx" || name == "params" || name == "row" || name == "caller") {
+		return name + " can't be used in a function", "it sees only its own params, by their plain names; pass the value as an argument"
+	}
+	if d := x.env.defined[name]; d != nil {
+		return name + " is a function, not a value", d.usage()
 	}
 	if name == "tx" {
 		return "tx can't be used here", ""
@@ -225,8 +237,14 @@ func (x *explainer) noOverload(call ast.CallExpr) (message, hint string) {
 	for i, a := range args {
 		kinds[i] = x.typeOf(a).String()
 	}
+	if d := x.env.resolved(name); d != nil {
+		return "wrong number of arguments for " + d.Name, d.usage()
+	}
+	if better := x.env.extendedHint(name, kinds); better != "" {
+		return cmp.Or(symbol, name) + " can't take " + strings.Join(kinds, ", "), better
+	}
 	if symbol == "" {
-		if strings.HasPrefix(name, "get") && len(args) == 2 && x.typeOf(args[0]).Kind == KTimestamp {
+		if x.env.version < ApplicationsVersion && strings.HasPrefix(name, "get") && len(args) == 2 && x.typeOf(args[0]).Kind == KTimestamp {
 			return name + " takes no time zone", "times are in UTC"
 		}
 		return name + " can't take " + strings.Join(kinds, ", "), x.env.usage(name)

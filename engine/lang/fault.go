@@ -35,6 +35,7 @@ const (
 	FaultEmptyList              // A: the function
 	FaultArgument               // A: the function, B: the argument
 	FaultNotText                // A: the operation on bytes that are not UTF-8
+	FaultZone                   // A: the name
 )
 
 // Fault is a runtime error. It is recorded in outcomes, so its text must be the same on
@@ -42,6 +43,7 @@ const (
 type Fault struct {
 	Kind FaultKind
 	A, B string
+	In   string // the innermost function of the schema in which it happened; may be empty
 }
 
 // Code returns the outcome's code: "cost_exceeded" or "evaluation_error".
@@ -67,6 +69,13 @@ func (f *Fault) Error() string { return f.Message() }
 
 // Message returns the text of the fault, which depends only on its kind and operands.
 func (f *Fault) Message() string {
+	if f.In != "" {
+		return "function " + f.In + ": " + f.cause()
+	}
+	return f.cause()
+}
+
+func (f *Fault) cause() string {
 	switch f.Kind {
 	case FaultCost:
 		return "the transaction's budget of cost is used up"
@@ -110,6 +119,8 @@ func (f *Fault) Message() string {
 		return f.A + " can't take " + f.B
 	case FaultNotText:
 		return f.A + " of bytes that are no UTF-8 text"
+	case FaultZone:
+		return "the time zone " + f.A + " is not among the time_zones of the schema"
 	}
 	return "fault " + strconv.Itoa(int(f.Kind))
 }
@@ -142,6 +153,8 @@ func show(v value.Value) string {
 		return strconv.FormatUint(v.Uint(), 10) + "u"
 	case value.Double:
 		return strconv.FormatFloat(v.Double(), 'g', -1, 64)
+	case value.Decimal, value.Date:
+		return string(value.AppendText(nil, v))
 	case value.String:
 		return strconv.QuoteToASCII(clip(v.Str()))
 	}
@@ -151,7 +164,7 @@ func show(v value.Value) string {
 // kindName returns the name of a value's type at run time.
 func kindName(v value.Value) string {
 	names := [...]string{"null", "bool", "int", "uint", "double", "string", "bytes",
-		"timestamp", "duration", "list", "map", "object"}
+		"timestamp", "duration", "list", "map", "object", "decimal", "date"}
 	if int(v.Kind()) < len(names) {
 		return names[v.Kind()]
 	}

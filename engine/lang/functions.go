@@ -19,7 +19,7 @@ type function struct {
 	signatures []string
 }
 
-// functions returns the table of all functions and operators.
+// functions returns the table of the functions and operators that all versions have.
 func functions() []function {
 	var all []function
 	all = append(all, operatorTable()...)
@@ -144,6 +144,8 @@ func parseCelType(s string) *types.Type {
 		return types.TimestampType
 	case "duration":
 		return types.DurationType
+	case "decimal", "date":
+		return types.NewOpaqueType(s)
 	}
 	if k, ok := KindOf(s); ok {
 		if t, ok := scalarType(k); ok {

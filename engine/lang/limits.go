@@ -31,6 +31,12 @@ const (
 	// unit is that of complexity.work, about 0.2 µs.
 	MaxCheckWork = 200_000
 
+	// MaxFunctionDepth limits how deep a schema's functions call each other, and so the stack.
+	MaxFunctionDepth = 32
+
+	// maxDefinedWork limits the time for type-checking a schema's functions to about a second.
+	maxDefinedWork = 5_000_000
+
 	// MaxNameBytes limits the names of tables, columns and variables.
 	MaxNameBytes = 64
 
@@ -54,6 +60,14 @@ const (
 
 	// patternUnitsPerByte is the cost of compiling one byte of a regular expression.
 	patternUnitsPerByte = 64
+
+	// decimalUnits is the cost of adding, multiplying, parsing or printing a decimal, and
+	// roundUnits that of dividing or rounding one. They cover coefficients beyond 64 bits.
+	decimalUnits = 4
+	roundUnits   = 12
+
+	// zoneUnits is the cost of finding a zone's offset at one instant.
+	zoneUnits = 4
 
 	// keyUnits is the cost of sorting one key of a map, in addition to its value.
 	keyUnits = 4

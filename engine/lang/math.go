@@ -34,12 +34,15 @@ func mathTable() []function {
 	return table
 }
 
+// aggregate computes a value from elements of one kind.
+type aggregate func(elems []value.Value, kind value.Kind) (value.Value, *Fault)
+
 // buildAggregate compiles a function of a list of numbers. For an empty list, the static
 // type determines the type of the sum.
-func buildAggregate(name string, fn func(elems []value.Value, kind value.Kind) (value.Value, *Fault)) builder {
+func buildAggregate(name string, fn aggregate) builder {
 	return func(c *compiler, _ int64, args []node, t Type) (node, *Problem) {
 		list, kind := args[0].eval, value.Int
-		if k := args[0].typ.elem().Kind; k == KUint || k == KDouble {
+		if k := args[0].typ.elem().Kind; k == KUint || k == KDouble || k == KDecimal {
 			kind = scalarKind(k)
 		}
 		return c.computed(node{typ: t, eval: func(f *Frame) (value.Value, *Fault) {
@@ -59,7 +62,10 @@ func buildAggregate(name string, fn func(elems []value.Value, kind value.Kind) (
 				kind = elems[0].Kind()
 			}
 			for _, e := range elems {
-				if !e.IsNumber() {
+				if e.Kind() == value.Decimal && name != "avg" {
+					return amongDecimals(f, name, elems, fn)
+				}
+				if !e.IsNumber() && (e.Kind() != value.Date || name == "sum" || name == "avg") {
 					return noOperation(name, e)
 				}
 				if e.Kind() != kind {
@@ -74,6 +80,8 @@ func buildAggregate(name string, fn func(elems []value.Value, kind value.Kind) (
 // sum adds the elements in order.
 func sum(elems []value.Value, kind value.Kind) (value.Value, *Fault) {
 	switch kind {
+	case value.Decimal:
+		return sumDecimals(elems)
 	case value.Double:
 		total := 0.0
 		for _, e := range elems {
@@ -146,7 +154,7 @@ func average(elems []value.Value, kind value.Kind) (value.Value, *Fault) {
 	return number("avg", d/float64(len(elems)))
 }
 
-func absolute(_ *Frame, a value.Value) (value.Value, *Fault) {
+func absolute(f *Frame, a value.Value) (value.Value, *Fault) {
 	switch a.Kind() {
 	case value.Uint:
 		return a, nil
@@ -157,6 +165,8 @@ func absolute(_ *Frame, a value.Value) (value.Value, *Fault) {
 		return value.OfInt(max(a.Int(), -a.Int())), nil
 	case value.Double:
 		return value.OfDouble(math.Abs(a.Double())), nil
+	case value.Decimal:
+		return value.AbsDecimal(a), f.Meter.Charge(decimalUnits)
 	}
 	return noOperation("math.abs", a)
 }
@@ -167,6 +177,8 @@ func sign(_ *Frame, a value.Value) (value.Value, *Fault) {
 		return value.OfUint(min(a.Uint(), 1)), nil
 	case value.Int:
 		return value.OfInt(max(-1, min(a.Int(), 1))), nil
+	case value.Decimal:
+		return value.OfDecimal(int64(a.Sign()), 0), nil
 	case value.Double:
 		switch d := a.Double(); {
 		case d > 0:

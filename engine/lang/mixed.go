@@ -20,25 +20,29 @@ func NewMixedEnv() (*Env, error) {
 		fn := &table[i]
 		if op := arithmetic[fn.name]; op != nil {
 			fn.build = buildArithmetic(operatorText(fn.name), mixing(op))
-			fn.signatures = slices.Concat(fn.signatures, mixedSignatures(2))
+			fn.signatures = slices.Concat(fn.signatures, mixedSignatures(2, "double"))
 		} else if fn.takes(3, "double") { // math.least and math.greatest
 			fn.build = asOneList(fn.adapting())
-			fn.signatures = slices.Concat(fn.signatures, mixedSignatures(2), mixedSignatures(3), mixedSignatures(4))
+			fn.signatures = slices.Concat(fn.signatures, mixedSignatures(2, "double"), mixedSignatures(3, "double"), mixedSignatures(4, "double"))
 		} else {
 			fn.build = fn.adapting()
 		}
 	}
-	return newEnv(ServicesVersion, table)
+	e, err := newEnv(ServicesVersion, table)
+	if err != nil {
+		return nil, err
+	}
+	return e.extend(ApplicationsVersion, table)
 }
 
-// mixedSignatures returns the signatures of n numbers with both ints and doubles among them.
-func mixedSignatures(n int) (all []string) {
-	for doubles := 1; doubles < 1<<n-1; doubles++ {
+// mixedSignatures returns the signatures of n numbers with both ints and a wider type among them.
+func mixedSignatures(n int, wider string) (all []string) {
+	for places := 1; places < 1<<n-1; places++ {
 		args := make([]string, n)
 		for i := range args {
-			args[i] = [...]string{"int", "double"}[doubles>>i&1]
+			args[i] = [...]string{"int", wider}[places>>i&1]
 		}
-		all = append(all, strings.Join(args, ", ")+" -> double")
+		all = append(all, strings.Join(args, ", ")+" -> "+wider)
 	}
 	return all
 }

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/google/cel-go/common"
 	"github.com/google/cel-go/common/ast"
 	"github.com/google/cel-go/common/operators"
 )
@@ -34,17 +33,9 @@ func (o *Outline) Names(what string) bool {
 // Outline analyses a source without checking its types. Compile must have accepted the
 // source.
 func (e *Env) Outline(src string) (o Outline, problem *Problem) {
-	if problem = checkSource(src); problem != nil {
+	parsed, problem := e.parse(src)
+	if problem != nil {
 		return o, problem
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			o, problem = Outline{}, &Problem{Line: 1, Column: 1, Message: "the expression can't be read"}
-		}
-	}()
-	parsed, errs := e.parser.Parse(common.NewTextSource(src))
-	if list := errs.GetErrors(); len(list) > 0 {
-		return o, syntaxProblem(src, list)
 	}
 	w := outliner{env: e}
 	w.visit(parsed.Expr())

@@ -41,6 +41,8 @@ func (r *registry) celType(t Type) *types.Type {
 		return types.TimestampType // the checker always accepts null for it
 	case KDuration:
 		return types.DurationType
+	case KDecimal, KDate:
+		return types.NewOpaqueType(t.Kind.String())
 	case KList, KMap:
 		if t.Nullable {
 			return types.DynType // the checker has no nullable lists; the compiler is more precise
@@ -102,6 +104,10 @@ func (r *registry) langType(t *types.Type) Type {
 		return Type{Kind: KTimestamp}
 	case types.DurationKind:
 		return Type{Kind: KDuration}
+	case types.OpaqueKind:
+		if kind, ok := KindAt(t.TypeName(), ApplicationsVersion); ok {
+			return Type{Kind: kind}
+		}
 	case types.ListKind:
 		elem := r.langType(t.Parameters()[0])
 		return Type{Kind: KList, Elem: &elem}

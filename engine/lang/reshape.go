@@ -12,7 +12,7 @@ import (
 // it compares objects by their fields, so rows and params fit too, and it checks the fields of
 // literal maps before they are evaluated. The error is meant for the user.
 func (x *Expr) Reshaped(want Type) (*Expr, error) {
-	if err := fitsByFields("value", x.typ, want); err != nil {
+	if err := fitsByFields("value", x.typ, want, systemField); err != nil {
 		return nil, err
 	}
 	y := *x
@@ -33,32 +33,33 @@ func (x *Expr) Reshaped(want Type) (*Expr, error) {
 // systemField reports whether the system adds a field to objects, like a row's _revision.
 func systemField(name string) bool { return strings.HasPrefix(name, "_") }
 
-// fitsByFields returns an error if values of type t can't be converted to want.
-func fitsByFields(place string, t, want Type) error {
+// fitsByFields returns an error if values of type t can't be converted to want. An object may
+// have additional fields if they are spare.
+func fitsByFields(place string, t, want Type, spare func(field string) bool) error {
 	switch {
 	case want.Kind == KObject && (t.Kind == KObject || t.known != nil):
-		return fieldsFit(place, t, want.Object)
+		return fieldsFit(place, t, want.Object, spare)
 	case want.Kind == KList && t.Kind == KList:
 		elem := t.elem()
 		elem.known = nil // the maps in a list may differ
-		return fitsByFields(place+"[]", elem, want.elem())
+		return fitsByFields(place+"[]", elem, want.elem(), spare)
 	case assignable(t, want) != never:
 		return nil
 	}
 	return &Problem{Message: place + " is " + article(t.checkedStructure()) + "; " + article(want.Structure()) + " is wanted", Hint: castHint(t, want)}
 }
 
-func fieldsFit(place string, t Type, want *ObjectType) error {
+func fieldsFit(place string, t Type, want *ObjectType, spare func(field string) bool) error {
 	given := t.known
 	if t.Kind == KObject {
 		given = t.Object.fields()
 	}
 	for i, name := range given.names {
 		if _, field, ok := want.Field(name); ok {
-			if err := fitsByFields(place+"."+name, given.types[i], field); err != nil {
+			if err := fitsByFields(place+"."+name, given.types[i], field, spare); err != nil {
 				return err
 			}
-		} else if t.Kind != KObject || !systemField(name) {
+		} else if t.Kind != KObject || !spare(name) {
 			return fmt.Errorf("%s has the unknown field %q%s", place, name, suggestion(name, want.Shape.Fields))
 		}
 	}

@@ -24,10 +24,11 @@ type Var struct {
 
 // Scope has the names that an expression may use. It is immutable.
 type Scope struct {
-	tx      TxScope
-	sqlNull bool
-	vars    map[string]Var
-	names   []string // in the order of declaration
+	tx       TxScope
+	sqlNull  bool
+	function bool // it has the params of a function
+	vars     map[string]Var
+	names    []string // in the order of declaration
 }
 
 // NewScope returns a scope without variables.

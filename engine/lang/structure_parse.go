@@ -49,7 +49,7 @@ func (p *structureParser) next() (t Type) {
 
 func (p *structureParser) scalar() Kind {
 	name := p.word()
-	kind, ok := KindOf(name)
+	kind, ok := KindAt(name, NewestVersion)
 	if !ok && name != KNull.String() && p.err == nil {
 		p.err = fmt.Errorf("unknown type %q", name)
 	}

@@ -66,7 +66,7 @@ func TestParseStructure(t *testing.T) {
 			t.Errorf("%s is read as %s (%v)", text, got.Structure(), err)
 		}
 	}
-	for _, text := range []string{"", "decimal", "list", "[int", "int]", "map(int)", "{a: int", "{a int}", `{"a: int}`} {
+	for _, text := range []string{"", "money", "list", "[int", "int]", "map(int)", "{a: int", "{a int}", `{"a: int}`} {
 		if got, err := ParseStructure(text); err == nil {
 			t.Errorf("%s is read as %s", text, got.Structure())
 		}

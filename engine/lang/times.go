@@ -7,8 +7,7 @@ import (
 )
 
 // timeTable has the functions for parts of timestamps and durations. They are CEL's, in
-// UTC. Variants with a time zone are left out, because the meaning of its name depends on
-// the host.
+// UTC. dateTable adds the variants with a time zone.
 func timeTable() []function {
 	instant := []string{".timestamp -> int"}
 	both := []string{".timestamp -> int", ".duration -> int"}
@@ -77,8 +76,9 @@ func since(a, b value.Value) (value.Value, *Fault) {
 }
 
 // parseSpan parses a duration in CEL's form: 1h30m, 1.5s, -250ms. The units are h, m, s,
-// ms, us and ns. Each number may have a fraction, which is truncated to nanoseconds.
-func parseSpan(s string) (int64, bool) {
+// ms, us and ns, and d if days is set.
+// Each number may have a fraction, which is truncated to nanoseconds.
+func parseSpan(s string, days bool) (int64, bool) {
 	negative := false
 	if s != "" && (s[0] == '-' || s[0] == '+') {
 		negative = s[0] == '-'
@@ -92,7 +92,7 @@ func parseSpan(s string) (int64, bool) {
 	}
 	var total uint64
 	for s != "" {
-		n, rest, ok := parseSpanPart(s)
+		n, rest, ok := parseSpanPart(s, days)
 		if !ok || total+n < total || total+n > 1<<63 {
 			return 0, false
 		}
@@ -105,7 +105,7 @@ func parseSpan(s string) (int64, bool) {
 }
 
 // parseSpanPart parses a number and its unit.
-func parseSpanPart(s string) (nanos uint64, rest string, ok bool) {
+func parseSpanPart(s string, days bool) (nanos uint64, rest string, ok bool) {
 	i := 0
 	var whole uint64
 	for ; i < len(s) && s[i] >= '0' && s[i] <= '9'; i++ {
@@ -127,7 +127,7 @@ func parseSpanPart(s string) (nanos uint64, rest string, ok bool) {
 	if digits == 0 {
 		return 0, "", false
 	}
-	unit, n := spanUnit(s[i:])
+	unit, n := spanUnit(s[i:], days)
 	if n == 0 || whole > 1<<63/unit {
 		return 0, "", false
 	}
@@ -136,7 +136,7 @@ func parseSpanPart(s string) (nanos uint64, rest string, ok bool) {
 }
 
 // spanUnit returns the unit at the start of a text, in nanoseconds, and its length.
-func spanUnit(s string) (uint64, int) {
+func spanUnit(s string, days bool) (uint64, int) {
 	two := ""
 	if len(s) >= 2 {
 		two = s[:2]
@@ -150,6 +150,8 @@ func spanUnit(s string) (uint64, int) {
 		return 1, 2
 	case s == "":
 		return 0, 0
+	case s[0] == 'd' && days:
+		return daySeconds * uint64(second), 1
 	case s[0] == 'h':
 		return 3600 * uint64(second), 1
 	case s[0] == 'm':

@@ -13,13 +13,13 @@ func NewTrialEnv() (*Env, error) {
 	if err != nil {
 		return nil, err
 	}
-	next, err := newEnv(TrialVersion, append(functions(), function{"trial", unaryOf(func(_ *Frame, a value.Value) (value.Value, *Fault) {
+	next, err := e.extend(TrialVersion, append(functions(), function{"trial", unaryOf(func(_ *Frame, a value.Value) (value.Value, *Fault) {
 		return value.OfInt(a.Int()), nil
 	}), []string{"int -> int"}}))
 	if err != nil {
 		return nil, err
 	}
 	next.extra = 1
-	e.versions[TrialVersion], next.versions = next, e.versions
+	e.versions[TrialVersion] = next
 	return e, nil
 }
