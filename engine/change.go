@@ -150,7 +150,7 @@ func (m *Machine) beginChange(next *program.Compiled) {
 			w.filters[i].StartEmpty() // the new indexes are empty
 		}
 	}
-	m.batch.Set(changeDocKey(), next.Doc.Canonical())
+	m.batch.Set(changeDocKey(), next.Doc.Stored())
 	m.batch.Set(changeLayoutKey(), next.Layout.AppendBinary(nil))
 	m.batch.Set(changeEndsKey(), appendEnds(nil, m.begun, m.ends))
 }

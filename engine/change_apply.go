@@ -6,6 +6,7 @@ import (
 
 	"lockstep/engine/across/participant"
 	"lockstep/engine/entry"
+	"lockstep/engine/keyspace"
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
@@ -47,19 +48,23 @@ func (m *Machine) changeSchema(e *entry.Schema) (outcome.Outcome, error) {
 	if e.Restore.Name != "" {
 		return m.changeDrop(e.Restore, e.IfMatch)
 	}
-	doc, problems := schema.Parse(e.Document)
+	doc, problems := schema.ParseLogged(e.Document, m.env.Version(), m.format >= FormatGuards)
 	if problems != nil {
 		return refusedChange(CodeInvalid, joinProblems(problems), m.schema), nil
 	}
 	if m.change != nil {
-		if string(doc.Canonical()) == string(m.change.next.Doc.Canonical()) {
+		if doc.Same(m.change.next.Doc) {
 			return m.inProgress(), nil // the same document was requested again: the second request waits for the same result
 		}
 		status := m.change.status()
 		return refusedChange(CodeInProgress, status.Sentence(), m.schema), nil
 	}
 	// Requesting the present schema succeeds, so that a change can safely be sent twice.
-	if m.compiled != nil && string(doc.Canonical()) == string(m.compiled.Doc.Canonical()) {
+	if m.compiled != nil && doc.Same(m.compiled.Doc) {
+		// No transaction can see lines, so they need no revision and pass holds.
+		if m.compiled.Doc.MoveTo(doc) {
+			m.batch.Set(keyspace.SchemaKey(), m.compiled.Doc.Stored())
+		}
 		return outcome.Outcome{Committed: true, Revision: m.schema}, nil
 	}
 	if e.IfBegun != 0 && e.IfBegun != m.begun+1 || e.IfMatch != 0 && e.IfMatch != m.schema && (e.IfMatch != entry.NoSchema || m.schema != 0) {
@@ -126,7 +131,7 @@ func (m *Machine) activate(next *program.Compiled, what schema.Change) {
 	m.storeSchema(next)
 	m.rows.Drop()
 	m.adaptSubjects(old)
-	m.chain([]byte("schema"), next.Doc.Canonical())
+	m.chain([]byte("schema"), next.Doc.Meaning())
 }
 
 func joinProblems(problems []schema.Problem) string {

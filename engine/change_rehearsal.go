@@ -12,7 +12,6 @@ import (
 
 // Rehearsal describes what a schema document would do.
 type Rehearsal struct {
-	Canonical  []byte              // the document as it would be logged
 	Schedules  []*program.Schedule // as the document declares them
 	Changed    bool                // false: it is the same as the present one
 	Plan       schema.Plan         // what it adds, drops and changes
@@ -69,8 +68,12 @@ func (v *View) Rehearse(document []byte, env *lang.Env, limit uint64, stop <-cha
 	if problems != nil {
 		return Rehearsal{Problems: problems}
 	}
-	r := Rehearsal{Canonical: doc.Canonical()}
-	if v.compiled != nil && string(r.Canonical) == string(v.compiled.Doc.Canonical()) {
+	return v.RehearseParsed(doc, env, limit, stop)
+}
+
+// RehearseParsed is Rehearse for a parsed document, which may have the rules of time zones.
+func (v *View) RehearseParsed(doc *schema.Document, env *lang.Env, limit uint64, stop <-chan struct{}) (r Rehearsal) {
+	if v.compiled != nil && doc.Same(v.compiled.Doc) {
 		return r
 	}
 	r.Changed = true

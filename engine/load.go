@@ -148,7 +148,7 @@ func (readOnlyStore) NewBatch() keyspace.Batch { return nil }
 
 // storeSchema writes the document and its layout.
 func (m *Machine) storeSchema(next *program.Compiled) {
-	m.batch.Set(keyspace.SchemaKey(), next.Doc.Canonical())
+	m.batch.Set(keyspace.SchemaKey(), next.Doc.Stored())
 	m.batch.Set(keyspace.LayoutKey(), next.Layout.AppendBinary(nil))
 }
 

@@ -87,7 +87,7 @@ func (m *Machine) retireSchema(old *program.Compiled, change *schema.Change) {
 	}
 	if old != nil {
 		past.version, past.narrowed = old.Version, narrowedTables(old.Schema, m.compiled.Schema)
-		m.batch.Set(keyspace.PastKey(keyspace.SchemaKey(), old.Version), old.Doc.Canonical())
+		m.batch.Set(keyspace.PastKey(keyspace.SchemaKey(), old.Version), old.Doc.Stored())
 		m.batch.Set(keyspace.PastKey(keyspace.LayoutKey(), old.Version), old.Layout.AppendBinary(nil))
 	}
 	m.recordTime()

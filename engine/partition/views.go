@@ -119,12 +119,12 @@ func (p *Partition) openSharedView() (*sharedView, error) {
 
 // Rehearse finds out what a schema document would do. It checks at most the given number
 // of rows (0: all), until stop is closed.
-func (v *View) Rehearse(document []byte, rows uint64, stop <-chan struct{}) engine.Rehearsal {
+func (v *View) Rehearse(doc *schema.Document, rows uint64, stop <-chan struct{}) engine.Rehearsal {
 	env, err := v.env.At(max(v.Position().Language, lang.Version)) // an empty group has none yet
 	if err != nil {
 		return engine.Rehearsal{Err: err}
 	}
-	r := v.View.Rehearse(document, env, rows, stop)
+	r := v.View.RehearseParsed(doc, env, rows, stop)
 	schema.HintLanguage(r.Problems, env.Version())
 	return r
 }

@@ -120,8 +120,8 @@ func RefuseSchema(problems []tree.Problem) *Refusal {
 	r.Status = statusOf(r.Code)
 	for _, p := range problems {
 		detail := p.Detail
-		if p.Line > 0 {
-			detail = "line " + itoa(p.Line) + ": " + detail
+		if where := tree.Where(p.File, p.Line); where != "" {
+			detail = where + ": " + detail
 		}
 		if p.Pointer != "" {
 			detail = p.Pointer + ": " + detail

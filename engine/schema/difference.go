@@ -49,7 +49,7 @@ func Difference(old, next *Schema) Change {
 			}
 		}
 		for _, k := range t.Checks {
-			if !before.hasCheck(k) || len(look.Conversions) > 0 {
+			if !before.hasCheck(k) || len(look.Conversions) > 0 || !old.Doc.keepsZones(next.Doc) {
 				look.Checks = append(look.Checks, k)
 			}
 		}

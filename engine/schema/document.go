@@ -1,9 +1,11 @@
 package schema
 
 import (
-	"fmt"
+	"bytes"
+	"sync/atomic"
 
 	"lockstep/engine/schema/tree"
+	"lockstep/engine/zone"
 )
 
 // Problem is an error in a document; see tree.Problem.
@@ -13,6 +15,9 @@ type Problem = tree.Problem
 type Document struct {
 	root      *tree.Node
 	canonical []byte
+	zones     map[string]*zone.Rules
+	outline   atomic.Pointer[tree.Outline] // the only part that may change
+	generated bool                         // it came as one line without a name, so its lines mean nothing
 }
 
 // Derived is a field of a document with derived information, like the types of results.
@@ -20,45 +25,68 @@ type Document struct {
 // be read, changed and applied.
 const Derived = "derived"
 
-// Parse parses a schema document in YAML or JSON. If the document is nil, there is at
-// least one problem, and all are of class tree.Malformed.
-func Parse(src []byte) (*Document, []Problem) {
-	root, problems := tree.Parse(src, DocumentLimits())
-	if problems != nil {
-		return nil, problems
-	}
-	if d := root.Get(Derived); d != nil && d.Kind == tree.Map {
-		root.Drop(Derived)
-	}
+// Sections returns the fields of a document.
+func Sections() []string {
+	return []string{"tables", "procedures", "topics", "schedules", "functions", TimeZones}
+}
+
+// earlySections is the number of Sections before lang.ApplicationsVersion.
+const earlySections = 4
+
+// Parse parses a user's schema document in YAML or JSON, or one that consists of Files. If the
+// document is nil, there is at least one problem.
+func Parse(src []byte) (*Document, []Problem) { return ParseFile("", src) }
+
+// ParseFile is Parse for a document whose file has a name.
+func ParseFile(name string, src []byte) (*Document, []Problem) {
 	var ps tree.Problems
-	top := tree.Root(root, &ps)
-	if sections := []string{"tables", "procedures", "topics", "schedules"}; top.Object(nil, sections...) {
-		for _, section := range sections {
-			if part := top.Field(section); part.Here() && part.Node.Kind != tree.Null {
-				part.IsMap()
-			}
-		}
+	root, generated := parseFile(name, src, &ps), false
+	switch {
+	case root == nil:
+	case len(root.Keys) == 1 && root.Keys[0] == Files:
+		root = mergeFiles(tree.Root(root, &ps).Field(Files))
+	default:
+		checkSections(root, Sections(), &ps)
+		generated = name == "" && !bytes.ContainsAny(bytes.TrimSpace(src), "\r\n")
 	}
 	if !ps.None() {
 		return nil, ps.List()
 	}
+	doc := newDocument(root)
+	doc.generated = generated
+	doc.outline.Store(tree.OutlineOf(root, !generated))
+	return doc, nil
+}
+
+// newDocument gives a tree its canonical form.
+func newDocument(root *tree.Node) *Document {
 	keepDecimals(root)
-	return &Document{root: root, canonical: root.AppendCanonical(nil)}, nil
+	return &Document{root: root, canonical: root.AppendCanonical(nil)}
+}
+
+// checkSections prepares the top of a file, and reports whether it has only these sections.
+func checkSections(root *tree.Node, sections []string, ps *tree.Problems) bool {
+	if d := root.Get(Derived); d != nil && d.Kind == tree.Map {
+		root.Drop(Derived)
+	}
+	top, before := tree.Root(root, ps), ps.Len()
+	top.Object(nil, sections...)
+	for _, section := range sections {
+		switch part := top.Field(section); {
+		case !part.Here() || part.Node.Kind == tree.Null:
+		case section == TimeZones:
+			part.IsList()
+		default:
+			part.IsMap()
+		}
+	}
+	return ps.Len() == before
 }
 
 // Canonical returns the document as JSON without white space and with sorted keys. This
-// form is logged, hashed and stored. Parsing it gives an equal document. The caller must
+// form is hashed, and begins the Stored one. Parsing it gives an equal document. The caller must
 // not change it.
 func (d *Document) Canonical() []byte { return d.canonical }
 
 // Cursor returns a cursor at the top of the document, which adds problems to ps.
 func (d *Document) Cursor(ps *tree.Problems) tree.Cursor { return tree.Root(d.root, ps) }
-
-// reparse parses a stored document. If that fails, the store is damaged.
-func reparse(canonical []byte) (*Document, error) {
-	doc, problems := Parse(canonical)
-	if problems != nil {
-		return nil, fmt.Errorf("reading the stored schema document: %s", problems[0])
-	}
-	return doc, nil
-}

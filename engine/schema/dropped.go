@@ -63,7 +63,7 @@ func (d *Document) table(name string) *tree.Node { return d.root.Get("tables").G
 // Restore returns the stored form of a schema that has d again, under its own name if as is
 // empty. The result may not compile. Errors are meant for the user.
 func (s *Schema) Restore(d *Dropped, as string) (document, layout []byte, err error) {
-	doc, err := reparse(s.Doc.Canonical())
+	doc, err := reparse(s.Doc.Stored())
 	if err != nil {
 		return nil, nil, err
 	}
@@ -97,7 +97,8 @@ func (s *Schema) Restore(d *Dropped, as string) (document, layout []byte, err er
 		return nil, nil, fmt.Errorf("the name %s is in use; choose another one with --as", name)
 	}
 	setField(parent, name, text)
-	return doc.root.AppendCanonical(nil), l.AppendBinary(nil), nil
+	doc.canonical = doc.root.AppendCanonical(nil)
+	return doc.Stored(), l.AppendBinary(nil), nil
 }
 
 func (l *Layout) addTable(t TableLayout, name string) {

@@ -62,6 +62,7 @@ func PlanOf(old, next *Schema) Plan {
 	p.procedures(section(was, "procedures"), section(is, "procedures"))
 	p.schedules(section(was, "schedules"), section(is, "schedules"))
 	p.topics(old, next)
+	p.zones(old, next)
 	for i := 0; old != nil && i < len(next.Topics); i++ {
 		if before := old.TopicByID(next.Topics[i].ID); before != nil {
 			p.retention(before, next.Topics[i])

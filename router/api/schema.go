@@ -15,6 +15,9 @@ type SchemaPut struct {
 	HideRoles    bool   // the caller may not read roles
 	Language     uint32 // language version to switch to, with the current schema; 0 keeps it
 
+	File            string // the name of the document's file; may be empty
+	UpdateTimeZones bool   // take this node's rules where they are newer
+
 	Restore entry.Restore // if it has a name, this drop is undone or purged, and there is no document
 }
 
@@ -23,6 +26,7 @@ type SchemaResult struct {
 	Version uint64 // of the current schema, which a dry run leaves unchanged
 	Created bool   // there was none before
 	Changed bool   // false if the group already had this schema
+	Moved   bool   // it had this schema, but in other files or lines
 	Plan    SchemaPlan
 }
 

@@ -50,11 +50,20 @@ func (r *Rules) Load(name string) (*time.Location, error) {
 	if name == "" || name == "UTC" {
 		return time.UTC, nil
 	}
+	data, err := r.read(name)
+	if err != nil {
+		return nil, err
+	}
+	return time.LoadLocationFromTZData(name, data)
+}
+
+// read returns a zone in the format TZif.
+func (r *Rules) read(name string) ([]byte, error) {
 	if data, err := fs.ReadFile(r.files(), name); err == nil {
-		return time.LoadLocationFromTZData(name, data)
+		return data, nil
 	}
 	if r != Current { // the zone may be younger than the rules
-		return Current.Load(name)
+		return Current.read(name)
 	}
 	for _, f := range r.files().File {
 		city := f.Name[strings.LastIndexByte(f.Name, '/')+1:]

@@ -33,7 +33,11 @@ func (c Cursor) FailAt(fault Fault, detail, snippet string) {
 	}
 	p := Problem{Fault: fault, Pointer: c.Path.String(), JSONPointer: c.Path.Pointer(), Detail: detail, Snippet: snippet}
 	if c.Node != nil {
-		p.Line, p.Column = c.Node.Line, c.Node.Column
+		p.File, p.Line, p.Column = c.Node.File, c.Node.Line, c.Node.Column
+		if cut := c.Node.cut; cut != nil {
+			p.Pointer, p.JSONPointer, p.Line, p.Column, p.Detail, p.Snippet = cut.Pointer, cut.JSONPointer, cut.Line, cut.Column, cut.Detail, ""
+			p.cut = true
+		}
 	}
 	c.Problems.Add(p)
 }

@@ -47,6 +47,9 @@ type Node struct {
 	Line    int      // line in the document, from 1
 	Column  int      // column in characters, from 1
 	KeyLine []int    // Map: the line of each key
+	File    string   // that has the node; empty if the document has no name
+
+	cut *Problem // replaces the problems of this node: see CutByComma
 
 	written string // Float: the text in the document; see KeepDigits
 }

@@ -27,21 +27,24 @@ type Problem struct {
 	Fault       Fault
 	Pointer     string // the place in readable form: procedures.transfer.steps[3].require.expr
 	JSONPointer string // the place as a JSON pointer: /steps/3/require/expr
+	File        string // of a schema; empty if the document has no name
 	Line        int    // line in the original document, from 1; 0 if unknown
 	Column      int    // column in that line in characters, from 1
 	Detail      string // what is wrong, with a remedy if there is one
 	Snippet     string // in an expression: its line with a caret below it; or empty
+
+	cut bool // one comma causes several problems, which are listed as one
 }
 
 // String returns the problem in one line: place (line 12): detail.
 func (p Problem) String() string {
 	var b strings.Builder
 	b.WriteString(p.Pointer)
-	if p.Line > 0 {
+	if where := Where(p.File, p.Line); where != "" {
 		if p.Pointer != "" {
 			b.WriteByte(' ')
 		}
-		fmt.Fprintf(&b, "(line %d)", p.Line)
+		fmt.Fprintf(&b, "(%s)", where)
 	}
 	if b.Len() > 0 {
 		b.WriteString(": ")
@@ -83,7 +86,7 @@ func (ps *Problems) Add(p Problem) {
 
 // Hint adds a text to the last problem.
 func (ps *Problems) Hint(text string) {
-	if n := len(ps.list); n > 0 {
+	if n := len(ps.list); n > 0 && !ps.list[n-1].cut {
 		ps.list[n-1].Detail += "; " + text
 	}
 }
@@ -101,8 +104,9 @@ func (ps *Problems) Noted() []Problem { return ps.list[:min(len(ps.list), MaxPro
 // List returns up to MaxProblems problems in the order of the document.
 func (ps *Problems) List() []Problem {
 	slices.SortStableFunc(ps.list, func(a, b Problem) int {
-		return cmp.Or(cmp.Compare(a.Line, b.Line), cmp.Compare(a.Column, b.Column), cmp.Compare(a.Pointer, b.Pointer), cmp.Compare(a.Detail, b.Detail))
+		return cmp.Or(cmp.Compare(a.File, b.File), cmp.Compare(a.Line, b.Line), cmp.Compare(a.Column, b.Column), cmp.Compare(a.Pointer, b.Pointer), cmp.Compare(a.Detail, b.Detail))
 	})
+	ps.list = slices.CompactFunc(ps.list, func(a, b Problem) bool { return a.cut && b.cut && a.String() == b.String() })
 	if len(ps.list) > MaxProblems {
 		return ps.list[:MaxProblems:MaxProblems]
 	}

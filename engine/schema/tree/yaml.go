@@ -106,6 +106,7 @@ func (r *yamlReader) node(y *yaml.Node, at *Path, depth int) *Node {
 	default:
 		return r.fail(Malformed, y, at, "this kind of YAML node is not taken")
 	}
+	markCut(n, y, at)
 	return n
 }
 
@@ -119,6 +120,10 @@ func (r *yamlReader) mapping(n *Node, y *yaml.Node, at *Path, depth int) {
 			continue
 		}
 		if line, again := first[k.Value]; again {
+			if cut := CutByComma(y); cut != nil {
+				r.ps.Add(*cut)
+				return
+			}
 			r.fail(Malformed, k, at.Key(k.Value), "the key %q stands here a second time; the first is on line %d", k.Value, line)
 			continue
 		}

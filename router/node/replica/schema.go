@@ -50,6 +50,9 @@ func (c *Replica) PutSchema(ctx context.Context, put api.SchemaPut) (api.SchemaR
 		case doubt != nil && doc.ended(&first) != nil:
 			return c.changeEnded(ctx, &first, doc.ended(&first))
 		case !doc.changed:
+			if err := c.move(ctx, &doc); err != nil {
+				return api.SchemaResult{}, cmp.Or(doubt, err)
+			}
 			r := doc.result(doc.base)
 			r.Changed, r.Created = doubt != nil, doc.base == 0 || doubt != nil && first.base == 0
 			return r, nil
@@ -66,7 +69,7 @@ func (c *Replica) PutSchema(ctx context.Context, put api.SchemaPut) (api.SchemaR
 				return api.SchemaResult{}, cmp.Or(doubt, err)
 			}
 		}
-		v, err := c.Order(ctx, &order.Request{Command: &entry.Schema{Document: doc.canonical, IfMatch: precondition(doc.base), IfBegun: doc.begun + 1}})
+		v, err := c.Order(ctx, &order.Request{Command: doc.entry()})
 		again := attempt < schemaAttempts && ctx.Err() == nil
 		switch {
 		case errors.Is(err, order.ErrOutcomeUnknown) && again:
@@ -130,23 +133,25 @@ func (c *Replica) changeEnded(ctx context.Context, doc *rehearsal, end *engine.C
 
 // rehearsal is the result of checking a document before it is proposed.
 type rehearsal struct {
-	canonical []byte
-	changed   bool   // it differs from the current schema
-	base      uint64 // the current schema's version, or 0
-	begun     uint64 // the number of multi-step changes so far
-	underWay  uint64 // the change in progress, if it has the same document
-	ends      []engine.ChangeEnd
-	plan      api.SchemaPlan
+	parsed   *schema.Document
+	annexed  bool   // the group's format stores zones and lines
+	moved    bool   // only its files or lines differ from the current schema
+	changed  bool   // it differs from the current schema
+	base     uint64 // the current schema's version, or 0
+	begun    uint64 // the number of multi-step changes so far
+	underWay uint64 // the change in progress, if it has the same document
+	ends     []engine.ChangeEnd
+	plan     api.SchemaPlan
 }
 
 func (r *rehearsal) result(version uint64) api.SchemaResult {
-	return api.SchemaResult{Version: version, Created: r.base == 0, Changed: r.changed, Plan: r.plan}
+	return api.SchemaResult{Version: version, Created: r.base == 0, Changed: r.changed, Moved: r.moved, Plan: r.plan}
 }
 
 // ended returns the end of the change that an attempt with an unknown outcome started, or nil.
 func (r *rehearsal) ended(attempt *rehearsal) *engine.ChangeEnd {
 	for i := range r.ends {
-		if e := &r.ends[i]; e.ID == attempt.begun+1 && e.Hash == sha256.Sum256(attempt.canonical) {
+		if e := &r.ends[i]; e.ID == attempt.begun+1 && e.Hash == sha256.Sum256(attempt.parsed.Canonical()) {
 			return e
 		}
 	}
@@ -171,6 +176,11 @@ func (c *Replica) rehearse(ctx context.Context, put api.SchemaPut) (rehearsal, e
 	if doc.begun, doc.ends, err = view.ChangeEnds(); err != nil {
 		return doc, err
 	}
+	var current *schema.Document
+	if compiled := view.Compiled(); compiled != nil {
+		current = compiled.Doc
+	}
+	doc.annexed = view.Position().Format >= engine.FormatGuards
 	if !put.DryRun {
 		status, present, err := view.Change()
 		if err != nil {
@@ -181,7 +191,7 @@ func (c *Replica) rehearse(ctx context.Context, put api.SchemaPut) (rehearsal, e
 				return doc, err
 			}
 			// The client that started the change accepted its plan. This one may not know of it.
-			r := view.Rehearse(put.Document, rehearsedRows, ctx.Done())
+			r := view.Rehearse(doc.parsed, rehearsedRows, ctx.Done())
 			if r.Err != nil {
 				return doc, cmp.Or(ctx.Err(), r.Err)
 			}
@@ -195,8 +205,11 @@ func (c *Replica) rehearse(ctx context.Context, put api.SchemaPut) (rehearsal, e
 	if put.DryRun {
 		limit = 0
 	}
-	r := view.Rehearse(put.Document, limit, ctx.Done())
-	doc.canonical, doc.changed = r.Canonical, r.Changed
+	if doc.parsed, err = c.parseSchema(&put, current); err != nil {
+		return doc, err
+	}
+	r := view.Rehearse(doc.parsed, limit, ctx.Done())
+	doc.changed, doc.moved = r.Changed, !r.Changed && doc.annexed && current != nil && current.Moved(doc.parsed)
 	if doc.plan, err = c.planOf(view, &r, &put); err != nil {
 		return doc, err
 	}
@@ -207,7 +220,7 @@ func (c *Replica) rehearse(ctx context.Context, put api.SchemaPut) (rehearsal, e
 	case r.Err != nil:
 		return doc, r.Err
 	case len(r.Problems) > 0:
-		return doc, c.invalidSchema(r.Problems)
+		return doc, c.invalidSchema(doc.parsed.Locate(r.Problems))
 	case r.Changed && put.IfMatch != 0 && put.IfMatch != precondition(doc.base):
 		return doc, c.versionMismatch(put.IfMatch, doc.base)
 	case r.Broken > 0:
@@ -218,16 +231,20 @@ func (c *Replica) rehearse(ctx context.Context, put api.SchemaPut) (rehearsal, e
 
 // join accepts the document of the change in progress and rejects any other.
 func (c *Replica) join(doc *rehearsal, put api.SchemaPut, status *engine.ChangeStatus, present []byte) error {
-	parsed, problems := schema.Parse(put.Document)
+	coming, err := schema.Reparse(present)
+	if err != nil {
+		return err
+	}
+	parsed, err := c.parseSchema(&put, coming)
 	switch {
-	case problems != nil:
-		return c.invalidSchema(problems)
+	case err != nil:
+		return err
 	case put.IfMatch != 0 && put.IfMatch != precondition(doc.base):
 		return c.versionMismatch(put.IfMatch, doc.base)
-	case string(parsed.Canonical()) != string(present):
+	case !parsed.Same(coming):
 		return &api.Problem{Code: engine.CodeInProgress, Group: c.Group, Detail: status.Sentence(), Change: c.changeOf(status)}
 	}
-	doc.canonical, doc.changed, doc.underWay = parsed.Canonical(), true, status.ID
+	doc.parsed, doc.changed, doc.underWay = parsed, true, status.ID
 	return nil
 }
 
@@ -281,7 +298,7 @@ func (c *Replica) switchLanguage(ctx context.Context, put api.SchemaPut) (api.Sc
 	if _, err := c.Log.ReadIndex(ctx); err != nil {
 		return none, &api.Problem{Code: "no_quorum", Group: c.Group, Detail: "no majority of the group's copies answers"}
 	}
-	doc, problems := schema.Parse(put.Document)
+	doc, problems := schema.ParseFile(put.File, put.Document)
 	present, at := c.State.Compiled(), c.State.Position()
 	switch {
 	case problems != nil:

@@ -1,0 +1,63 @@
+package tree
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+)
+
+var (
+	fieldName  = regexp.MustCompile(`^[A-Za-z_]\w*\??$`)
+	quotedText = regexp.MustCompile(`'[^']*'|"[^"]*"`)
+)
+
+// unfinished reports whether an expression ends inside of parentheses or quotes.
+func unfinished(text string) bool {
+	text = quotedText.ReplaceAllString(text, "")
+	return strings.ContainsAny(text, `'"`) || strings.Count(text, "(") > strings.Count(text, ")")
+}
+
+// CutByComma finds the first value of a {…} or […] that a comma has probably cut into pieces, as in
+// {n: min(a, 100)}. That is valid YAML and could be meant, so the problem only explains other ones.
+func CutByComma(y *yaml.Node) *Problem {
+	if y.Style&yaml.FlowStyle == 0 {
+		return nil
+	}
+	plain := func(n *yaml.Node) bool { return n.Kind == yaml.ScalarNode && n.Style == 0 }
+	stride, brackets := 1, "[…]"
+	if y.Kind == yaml.MappingNode {
+		stride, brackets = 2, "{…}"
+	}
+	for i := stride - 1; i+stride < len(y.Content); i += stride {
+		head, next, after := y.Content[i], y.Content[i+1], y.Content[i+stride]
+		stray := stride == 2 && plain(next) && !fieldName.MatchString(next.Value) && plain(after) && after.Value == ""
+		if plain(head) && head.Value != "" && (stray || unfinished(head.Value)) {
+			return &Problem{Line: head.Line, Column: head.Column,
+				Detail: fmt.Sprintf("inside %s a comma ends the value, so this expression or text needs quotes: %q", brackets, fmt.Sprintf("%.60s, …", head.Value))}
+		}
+	}
+	return nil
+}
+
+// markCut lets a cut value explain the problems of a collection and of its values.
+func markCut(n *Node, y *yaml.Node, at *Path) {
+	if n.cut = CutByComma(y); n.cut == nil {
+		return
+	}
+	n.cut.Pointer, n.cut.JSONPointer = at.String(), at.Pointer()
+	for _, item := range n.Items {
+		if item != nil && item.Kind < List {
+			item.cut = n.cut
+		}
+	}
+}
+
+// flowHint explains the syntax errors that an expression without quotes causes inside of {…} or […].
+func flowHint(message string) string {
+	if !strings.Contains(message, "did not find expected ',' or") {
+		return ""
+	}
+	return `; close the bracket, or put double quotes around an expression that has one of , ? : [ ] { } or begins with '`
+}
