@@ -90,16 +90,21 @@ func (h timerHost) Make(c *program.Call) (end timer.Attempt, err error) {
 		}
 		e.meter.Used += spent
 	}
-	if end.Abort != nil {
-		e.rollbackTo(before)
-	}
 	if c.ID != "" {
 		e.parts.timer(c.ID)
 	}
-	if end.Held = e.heldSince(before); end.Held {
-		e.rollbackTo(before)
+	return h.settle(end, before), nil
+}
+
+// settle undoes a call that has aborted or is held.
+func (h timerHost) settle(end timer.Attempt, before savepoint) timer.Attempt {
+	if end.Abort != nil {
+		h.rollbackTo(before)
 	}
-	return end, nil
+	if end.Held = h.heldSince(before); end.Held {
+		h.rollbackTo(before)
+	}
+	return end
 }
 
 func (h timerHost) RemoveExpired(t *schema.Table, rows int) (int, error) { return h.sweep(t, rows) }
@@ -165,6 +170,9 @@ func (e *executor) replaceCall(id string, c *program.Call) (found bool, abort *p
 	}
 	abort, err = e.chargeStep(timerCost, e.updateTimers(func(w *timer.Writer) error {
 		old := w.Call(id)
+		if old != nil && old.Row != nil {
+			return &program.Abort{Code: program.CodeConflict, Message: "this id belongs to a row that a schedule has set aside; use another id"}
+		}
 		if found = old != nil; found && e.asker.inline {
 			if refused := e.mayDelay(&old.Call); refused != nil {
 				return refused

@@ -41,13 +41,15 @@ func callDependants(v *View, next *program.Compiled, stop <-chan struct{}) ([]sc
 		if d.Failed() {
 			return true // it runs only if someone retries it
 		}
-		was, err := callRefusal(&before, v.compiled, &d.Call)
+		was, err := callRefusal(&before, v.compiled, d)
 		if failed = err; err != nil {
 			return false
 		}
-		will, err := callRefusal(&after, next, &d.Call)
+		will, err := callRefusal(&after, next, d)
 		what := ""
 		switch failed = err; {
+		case was == nil && will != nil && d.Row != nil:
+			what = "will fail: " + will.Message + "; keep the schedule until they have run, or forget them"
 		case was == nil && will != nil:
 			what = "will fail: " + will.Message + "; keep the procedure as they need it until they have run, or forget them"
 		case was != nil && was.Code == program.CodeUnknownProcedure && will == nil:
@@ -76,9 +78,14 @@ func callDependants(v *View, next *program.Compiled, stop <-chan struct{}) ([]sc
 	return all, calls.Err()
 }
 
-// mayBreakCalls reports whether a change concerns the names or params of procedures, or what the
-// conditions of senders refer to.
+// mayBreakCalls reports whether a change concerns the names or params of procedures, the table of a
+// schedule, or what the conditions of senders refer to.
 func mayBreakCalls(old, next *program.Compiled) bool {
+	for _, s := range old.Schedules {
+		if s.Over != nil && !next.Schedule(s.Name).RunsOver(s.Over.Table.ID) {
+			return true
+		}
+	}
 	plan := schema.PlanOf(old.Schema, next.Schema)
 	within := func(section string, places ...[]string) bool {
 		return slices.ContainsFunc(slices.Concat(places...), func(place string) bool { return strings.HasPrefix(place, section) })
@@ -99,8 +106,12 @@ func mayBreakCalls(old, next *program.Compiled) bool {
 }
 
 // callRefusal returns why a delayed call can't begin under a schema, or nil.
-func callRefusal(s *access.Senders, c *program.Compiled, call *program.Call) (*program.Abort, error) {
-	prog, params, abort := c.Bind(call)
+func callRefusal(s *access.Senders, c *program.Compiled, call *timer.Delayed) (*program.Abort, error) {
+	if call.Row != nil {
+		_, abort := call.Row.In(c)
+		return abort, nil
+	}
+	prog, params, abort := c.Bind(&call.Call)
 	if abort != nil && prog != nil {
 		abort.Message = cmp.Or(misfit(prog, call.Params), abort.Message)
 	}

@@ -119,27 +119,33 @@ func (c *Compiled) over(table, procedure string, constants []string) (*Over, *Re
 			r.add("/params/"+escapePointer(name), "unknown param "+quote(name)+"; "+listed("params", known))
 		}
 	}
-	var given []Param
-	for _, p := range o.Procedure.Params {
-		column, ok := t.Column(p.Name)
-		switch at := "/params/" + p.Name; {
-		case slices.Contains(constants, p.Name):
-			column, given = -1, append(given, p)
-		case !ok:
-			r.add(at, "give this param a value, or name it after a column: "+noColumn(t, p.Name))
-		case t.Columns[column].Type.Kind != p.Type.Kind:
-			r.add(at, "the param is "+p.Type.Structure()+", but the column is "+t.Columns[column].Type.Structure()+"; declare the param with the column's type")
-		case t.Columns[column].Optional && !fits(value.Value{}, p.Type):
-			r.add(at, "the column may be null; declare the param as "+quote(p.Name+"?"))
-		}
-		o.columns = append(o.columns, column)
-	}
+	o.match(constants, func(param, problem string) { r.add("/params/"+param, problem) })
 	if len(r.Errors) > 0 {
 		r.summarize()
 		return nil, r
 	}
-	o.constants = withParams(given)
 	return o, nil
+}
+
+// match finds the column for each param that is not among the constants.
+func (o *Over) match(constants []string, fail func(param, problem string)) {
+	t := o.Table
+	var given []Param
+	for _, p := range o.Procedure.Params {
+		column, ok := t.Column(p.Name)
+		switch {
+		case slices.Contains(constants, p.Name):
+			column, given = -1, append(given, p)
+		case !ok:
+			fail(p.Name, "give this param a value, or name it after a column: "+noColumn(t, p.Name))
+		case t.Columns[column].Type.Kind != p.Type.Kind:
+			fail(p.Name, "the param is "+p.Type.Structure()+", but the column is "+t.Columns[column].Type.Structure()+"; declare the param with the column's type")
+		case t.Columns[column].Optional && !fits(value.Value{}, p.Type):
+			fail(p.Name, "the column may be null; declare the param as "+quote(p.Name+"?"))
+		}
+		o.columns = append(o.columns, column)
+	}
+	o.constants = withParams(given)
 }
 
 // overBatch types a procedure call that has the field over.

@@ -35,6 +35,7 @@ type Schedule struct {
 	Name string
 	Timing
 	Missed Missed
+	Over   *Over // nil: a run is one call
 
 	invocation
 	slots int
@@ -48,9 +49,13 @@ func (s *Schedule) Retry() Retry { return s.retry }
 
 // Call returns the call of one run. The call has no params if their evaluation aborts.
 func (s *Schedule) Call(tx *lang.Tx, meter *lang.Meter) (Call, *Abort) {
+	return s.evaluate(s.frame(tx, meter), "params")
+}
+
+func (s *Schedule) frame(tx *lang.Tx, meter *lang.Meter) *lang.Frame {
 	f := lang.Frame{Slots: make([]value.Value, s.slots), Tx: tx, Meter: meter}
 	f.Slots[schema.ParamsSlot], f.Slots[callerSlot] = value.OfObject(emptyParams().Shape, nil), Caller("", nil)
-	return s.evaluate(&f, "params")
+	return &f
 }
 
 // Schedule returns the schedule with a name, or nil. c may be nil.
@@ -84,11 +89,20 @@ func (c *Compiled) compileSchedules(section tree.Cursor, z *compileBudget) {
 		section.Fail(tree.Invalid, "%d schedules; a schema has at most %d", len(entries), MaxSchedules)
 		return
 	}
+	fields := []string{"cron", "time_zone", "every", "params", "missed", "retry"}
+	if c.env.Version() >= lang.ApplicationsVersion {
+		fields = append(fields, "over")
+	}
 	for _, e := range entries {
 		at := e.Value
-		if schema.Name(at, "schedule", e.Key) && at.Object([]string{"call"}, "cron", "time_zone", "every", "params", "missed", "retry") {
+		if schema.Name(at, "schedule", e.Key) && at.Object([]string{"call"}, fields...) {
 			comp := c.newCompiler(lang.TxFull, emptyParams(), z)
-			s := &Schedule{Name: e.Key, Timing: readTiming(at), Missed: readMissed(at.Field("missed")), invocation: comp.invocation(at)}
+			s := &Schedule{Name: e.Key, Timing: readTiming(at), Missed: readMissed(at.Field("missed"))}
+			if at.Field("over").Here() && slices.Contains(fields, "over") {
+				c.compileOverSchedule(s, comp, at)
+			} else {
+				s.invocation = comp.invocation(at)
+			}
 			s.slots, c.Schedules = comp.next, append(c.Schedules, s)
 		}
 	}

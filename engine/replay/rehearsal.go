@@ -298,7 +298,7 @@ func (h *rehearsal) item(b entry.Batch, it *entry.Item, o *outcome.Outcome, c *p
 		typed, refusal = h.typer.retype(c, it)
 	}
 	if h.holds && refusal == nil && o.Committed {
-		if err := h.continueSchedule(&typed); err != nil {
+		if err := h.continueSchedule(&typed, o); err != nil {
 			return err
 		}
 	}
@@ -324,7 +324,10 @@ func (h *rehearsal) item(b entry.Batch, it *entry.Item, o *outcome.Outcome, c *p
 		return err
 	}
 	h.diffs.compare(p)
-	return nil
+	if refusal != nil {
+		return nil
+	}
+	return h.finishRun(b, typed, o)
 }
 
 // finish compares the states and completes the report.

@@ -14,6 +14,9 @@
 // If the procedure aborts, its writes are undone, but the operation commits: it counts the attempt.
 // A delayed call without attempts left stays as a failed call until someone retries or forgets it.
 //
+// A run over a table (over.go) keeps a cursor in its schedule's state, and each operation moves it past
+// a batch of rows. A row whose call aborts or is held is set aside as a delayed call.
+//
 // # What it never does
 //
 // It reads no clock, and knows neither cron nor time zones: the primary logs each due time.

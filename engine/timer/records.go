@@ -1,6 +1,10 @@
 package timer
 
-import "lockstep/engine/program"
+import (
+	"cmp"
+
+	"lockstep/engine/program"
+)
 
 // These limits are part of the meaning of the log.
 const (
@@ -26,6 +30,8 @@ type Summary struct {
 	// These count since the group began: delayed calls that committed, their attempts that
 	// aborted, and removed rows.
 	Made, Aborted, Expired int64
+	// RowsAside counts the delayed calls that exist for rows of schedules.
+	RowsAside int64
 
 	// floor is a key before which the queue is empty, so that scans needn't pass over the deleted
 	// keys there. It is raised after some calls have been dequeued.
@@ -38,6 +44,9 @@ func (s *Summary) fields(c *codec) {
 	numbers(c, &s.Pending, &s.Failed, &s.Bytes, &s.Made, &s.Aborted, &s.Expired)
 	numbers(c, &s.dequeued)
 	c.texts(&s.floor)
+	if c.more(s.RowsAside != 0) {
+		numbers(c, &s.RowsAside)
+	}
 }
 
 // Failure is the abort of an attempt. Its Code is empty if there was none.
@@ -60,6 +69,7 @@ func (a *Attempts) fields(c *codec) {
 type Delayed struct {
 	program.Call
 	Attempts
+	Row *Row // nil: a later step has stored it
 
 	bytes int // of the stored record; 0: it is not stored
 }
@@ -74,6 +84,10 @@ func (d *Delayed) fields(c *codec) {
 	numbers(c, &d.Retry.Attempts)
 	numbers(c, &d.Revision)
 	d.Attempts.fields(c)
+	if c.section(d.Row != nil) {
+		d.Row = cmp.Or(d.Row, &Row{})
+		d.Row.fields(c)
+	}
 	if c.more(d.Sender != "") {
 		c.texts(&d.Sender)
 	}
@@ -106,12 +120,18 @@ type Run struct {
 	TimeMillis int64 // tx.now of its last attempt
 	Revision   uint64
 	Attempts
+	Manual bool // Start has added it, so it is none of the timing's due times
+	Rows   Progress
 }
 
 func (r *Run) fields(c *codec) {
 	numbers(c, &r.DueMillis, &r.Missed, &r.TimeMillis)
 	numbers(c, &r.Revision)
 	r.Attempts.fields(c)
+	if c.section(r.Manual || r.OverTable()) {
+		c.flag(&r.Manual)
+		r.Rows.fields(c)
+	}
 }
 
 // Schedule is the state of a declared schedule.
@@ -146,7 +166,7 @@ type FormerTiming struct {
 	UntilMillis int64
 }
 
-// Unfinished returns the run that waits for another attempt, or nil. Later runs wait behind it.
+// Unfinished returns the run that waits for another attempt or batch, or nil. Later runs wait behind it.
 func (s *Schedule) Unfinished() *Run {
 	if len(s.Runs) > 0 && s.Runs[0].AtMillis != 0 {
 		return &s.Runs[0]

@@ -15,6 +15,9 @@ const (
 	opRunIn  = "timer.run_in"
 	opMissIn = "timer.miss_in"
 
+	opStart    = "timer.start"
+	opContinue = "timer.continue"
+
 	opExpire = "timer.expire"
 	opTick   = "timer.tick"
 	opPause  = "timer.pause"
@@ -30,18 +33,20 @@ func Operations() program.Operations {
 	after, due, until := program.IntParam("after"), program.IntParam("due"), program.IntParam("until")
 	zone, offset := program.StringParam("zone"), program.IntParam("zone_offset")
 	return program.Operations{
-		opCall:   {Params: []program.Param{id}},
-		opRun:    {Targets: 1, Params: []program.Param{after, due}},
-		opMiss:   {Targets: 1, Params: []program.Param{after, count, until}},
-		opRunIn:  {Targets: 1, Since: 7, Params: []program.Param{after, due, zone, offset}},
-		opMissIn: {Targets: 1, Since: 7, Params: []program.Param{after, count, until, zone, offset}},
-		opExpire: {Targets: 1, Params: []program.Param{program.IntParam("rows")}},
-		opTick:   {},
-		opPause:  {Targets: 1},
-		opResume: {Targets: 1, Params: []program.Param{program.BoolParam("skip")}},
-		opRerun:  {Targets: 1},
-		opRetry:  {Params: []program.Param{id}},
-		opForget: {Params: []program.Param{id}},
+		opCall:     {Params: []program.Param{id}},
+		opRun:      {Targets: 1, Params: []program.Param{after, due}},
+		opMiss:     {Targets: 1, Params: []program.Param{after, count, until}},
+		opRunIn:    {Targets: 1, Since: 7, Params: []program.Param{after, due, zone, offset}},
+		opMissIn:   {Targets: 1, Since: 7, Params: []program.Param{after, count, until, zone, offset}},
+		opStart:    {Targets: 1, Since: 7},
+		opContinue: {Targets: 1, Since: 7, Params: []program.Param{due, program.IntParam("rows")}},
+		opExpire:   {Targets: 1, Params: []program.Param{program.IntParam("rows")}},
+		opTick:     {},
+		opPause:    {Targets: 1},
+		opResume:   {Targets: 1, Params: []program.Param{program.BoolParam("skip")}},
+		opRerun:    {Targets: 1},
+		opRetry:    {Params: []program.Param{id}},
+		opForget:   {Params: []program.Param{id}},
 	}
 }
 
@@ -53,13 +58,16 @@ const (
 	CodeUnknownCall     = "unknown_call"
 	// CodeNotFailed means that there is nothing to retry.
 	CodeNotFailed = "not_failed"
+	// CodeNotReady means that a schedule is paused, or has an unfinished run.
+	CodeNotReady = "schedule_not_ready"
 )
 
-// The results of MakeCall and RunSchedule.
+// The results of MakeCall, RunSchedule and Continue. A batch of rows has a BatchResult.
 const (
 	ResultCommitted = "committed"
 	ResultAborted   = "aborted"
-	ResultHeld      = "held" // by a transaction across groups; that counts as no attempt
+	ResultBegun     = "begun" // a run over a table
+	ResultHeld      = "held"  // by a transaction across groups; that counts as no attempt
 )
 
 // MaxExpiredRows limits the rows that one Expire removes.
@@ -83,6 +91,18 @@ func RunSchedule(name string, afterMillis, dueMillis int64) program.Typed {
 func (c Clock) RunSchedule(name string, afterMillis, dueMillis int64) program.Typed {
 	return c.request(opRun, opRunIn, name, value.OfInt(afterMillis), value.OfInt(dueMillis))
 }
+
+// Start adds a run that is due now. Continue makes it.
+func Start(schedule string) program.Typed { return request(opStart, []string{schedule}) }
+
+// Continue makes the next attempt or batch of the unfinished run. Unlike RunSchedule, it never adds a
+// run. Primaries give 0 rows. Tests and rehearsals can ask for a number, whatever that costs.
+func Continue(schedule string, dueMillis int64, rows int) program.Typed {
+	return request(opContinue, []string{schedule}, value.OfInt(dueMillis), value.OfInt(int64(rows)))
+}
+
+// IsContinue reports whether an operation is that of Continue.
+func IsContinue(op *program.Operation) bool { return op.Name == opContinue }
 
 // MissRuns records that count runs after one due time and up to another will never be made.
 func MissRuns(name string, afterMillis, count, untilMillis int64) program.Typed {
@@ -130,7 +150,7 @@ func Resume(schedule string, skip bool) program.Typed {
 	return request(opResume, []string{schedule}, value.OfBool(skip))
 }
 
-// Rerun gives the last run of a schedule new attempts, if it has failed.
+// Rerun gives the last run of a schedule new attempts, if it has failed; or else its failed rows.
 func Rerun(schedule string) program.Typed { return request(opRerun, []string{schedule}) }
 
 // Retry gives a failed call new attempts.

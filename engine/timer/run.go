@@ -16,6 +16,14 @@ type Host interface {
 	Make(c *program.Call) (Attempt, error)
 	// CallOf returns the call for a run of a schedule.
 	CallOf(s *program.Schedule, dueMillis int64) (program.Call, *program.Abort)
+	// MakeRow is Make for a row that a run has set aside. A row that is gone gets no call.
+	MakeRow(d *Delayed) (end Attempt, gone bool, err error)
+	// EndOf returns Progress.End for a run that begins now.
+	EndOf(s *program.Schedule) (string, error)
+	// Walk calls the procedure for the next rows, as long as the batch lets them Pass.
+	Walk(b *Batch) error
+	// HoldsCall reports whether a prepared part will store or forget a call.
+	HoldsCall(id string) bool
 	// RemoveExpired removes up to some expired rows, and returns their number.
 	RemoveExpired(t *schema.Table, rows int) (int, error)
 	// Timers runs a change of the timers. Make may change them too, so it must be called outside.
@@ -64,6 +72,8 @@ func Execute(h Host, op *program.Operation, params value.Value) (result value.Va
 		return makeCall(h, p[0].Str())
 	case opRun, opRunIn:
 		return runSchedule(h, op.Targets[0], p[0].Int(), p[1].Int(), clockIn(p[2:]))
+	case opContinue:
+		return continueRun(h, op.Targets[0], p[0].Int(), p[1].Int())
 	case opExpire:
 		return expire(h, op.Targets[0], p[0].Int())
 	}
@@ -77,6 +87,8 @@ func Execute(h Host, op *program.Operation, params value.Value) (result value.Va
 			return w.pause(op.Targets[0], true, false)
 		case opResume:
 			return w.pause(op.Targets[0], false, p[0].Bool())
+		case opStart:
+			return w.start(op.Targets[0])
 		case opRerun:
 			return w.rerun(op.Targets[0])
 		case opRetry, opForget:
@@ -91,18 +103,25 @@ func stale() error { return &program.Abort{Code: CodeStale} }
 // makeCall removes the call before it runs, so that its procedure can use the id again.
 func makeCall(h Host, id string) (value.Value, error) {
 	var d *Delayed
+	var end Attempt
 	err := h.Timers(func(w *Writer) error {
 		if d = w.Call(id); d == nil || d.Failed() || d.AtMillis > w.nowMillis || w.counters().Paused {
 			return stale()
 		}
 		w.remove(d)
-		w.counters().Made++
+		if end.Held = w.postpones(d); !end.Held {
+			w.counters().Made++
+		}
 		return nil
 	})
-	if err != nil {
-		return value.Value{}, err
+	switch {
+	case err != nil || end.Held:
+		return end.result(), err
+	case d.Row != nil:
+		end, err = makeRow(h, d)
+	default:
+		end, err = h.Make(&d.Call)
 	}
-	end, err := h.Make(&d.Call)
 	if err != nil || end == (Attempt{}) {
 		return end.result(), err
 	}
@@ -148,6 +167,53 @@ func runSchedule(h Host, name string, afterMillis, dueMillis int64, clock Clock)
 	if err != nil {
 		return value.Value{}, err
 	}
+	return advance(h, s, 0)
+}
+
+func continueRun(h Host, name string, dueMillis, rows int64) (value.Value, error) {
+	var s *Schedule
+	err := h.Timers(func(w *Writer) error {
+		if s = w.Schedule(name); s == nil || s.Paused || w.Summary().Paused {
+			return stale()
+		}
+		if r := s.Unfinished(); r == nil || r.DueMillis != dueMillis || r.AtMillis > w.nowMillis {
+			return stale()
+		}
+		return nil
+	})
+	if err != nil {
+		return value.Value{}, err
+	}
+	return advance(h, s, rows)
+}
+
+// start leaves the last due time alone, so that the timing's own runs are still made.
+func (w *Writer) start(name string) error {
+	s := w.Schedule(name)
+	switch {
+	case s == nil:
+		return unknownSchedule(name)
+	case w.Summary().Paused:
+		return abort(CodeNotReady, "the group's timers are paused; first run: lockstep schedule resume GROUP")
+	case s.Paused:
+		return abort(CodeNotReady, "the schedule %s is paused; first run: lockstep schedule resume GROUP %[1]s", name)
+	case s.Unfinished() != nil:
+		return abort(CodeNotReady, "a run of %s has not ended yet; follow it with: lockstep schedule get GROUP %[1]s", name)
+	}
+	s.begin(Run{DueMillis: w.nowMillis, Manual: true, Attempts: Attempts{AtMillis: w.nowMillis}})
+	w.save(s)
+	return nil
+}
+
+// advance does the next work of a schedule's newest run.
+func advance(h Host, s *Schedule, rows int64) (_ value.Value, err error) {
+	switch {
+	case s.Runs[0].OverTable():
+		return passRows(h, s, rows)
+	case s.Over != nil:
+		return beginRows(h, s)
+	}
+	dueMillis := s.Runs[0].DueMillis
 	var end Attempt
 	call, abort := h.CallOf(s.Schedule, dueMillis)
 	if end.Abort = abort; abort == nil {
@@ -226,10 +292,13 @@ func (w *Writer) rerun(name string) error {
 		return unknownSchedule(name)
 	}
 	failed := s.Failing()
+	if failed == nil && s.Over != nil || failed != nil && failed.OverTable() {
+		return w.rerunRows(name) // the other rows must not get a second call
+	}
 	if failed == nil {
 		return abort(CodeNotFailed, "the last run of %s has not failed", name)
 	}
-	again := Run{DueMillis: failed.DueMillis, Attempts: Attempts{AtMillis: w.nowMillis, Failure: failed.Failure}}
+	again := Run{DueMillis: failed.DueMillis, Manual: failed.Manual, Attempts: Attempts{AtMillis: w.nowMillis, Failure: failed.Failure}}
 	if waiting := s.Unfinished(); waiting == nil {
 		s.begin(again)
 	} else if waiting == failed {
@@ -253,6 +322,8 @@ func (w *Writer) repair(id string, retry bool) error {
 	if w.remove(d); retry {
 		d.Attempts = Attempts{AtMillis: cmp.Or(w.nowMillis, 1), Failure: d.Failure}
 		w.insert(d)
+	} else if d.Row != nil {
+		w.countRow(d.Row, func(p *Progress) { p.Skipped++ })
 	}
 	return nil
 }

@@ -118,7 +118,7 @@ func (c *codec) value(v value.Value) value.Value {
 	return v
 }
 
-func numbers[T ~int | ~int64 | ~uint64](c *codec, fields ...*T) {
+func numbers[T ~int | ~int64 | ~uint32 | ~uint64](c *codec, fields ...*T) {
 	for _, f := range fields {
 		*f = T(c.value(value.OfInt(int64(*f))).Int())
 	}
@@ -129,6 +129,19 @@ func (c *codec) texts(fields ...*string) {
 	for _, f := range fields {
 		*f = c.value(value.OfBytes(*f)).Str()
 	}
+}
+
+// section is like more, but within a record. A bool announces the fields, so what follows otherwise
+// must be no bool.
+func (c *codec) section(has bool) bool {
+	if c.reading {
+		v, _, err := value.DecodeBinary(c.buf)
+		has = err == nil && v.Kind() == value.Bool
+	}
+	if has {
+		c.flag(&has)
+	}
+	return has
 }
 
 func (c *codec) flag(f *bool) { *f = c.value(value.OfBool(*f)).Bool() }

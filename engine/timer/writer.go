@@ -78,6 +78,9 @@ func (w *Writer) remove(d *Delayed) {
 // list adds a call to the queue or the failed ones, or takes it from there.
 func (w *Writer) list(d *Delayed, raw []byte, count int64) {
 	s := w.counters()
+	if d.Row != nil {
+		w.listRow(d, count)
+	}
 	s.Bytes += count * int64(d.bytes+2*len(d.ID))
 	if d.Failed() {
 		s.Failed += count
@@ -119,6 +122,8 @@ func (w *Writer) Declare(old *program.Compiled, keepOwed bool) {
 		for _, was := range old.Schedules {
 			if w.Schema.Schedule(was.Name) == nil {
 				w.store.Set(key(keySchedule, was.Name), nil)
+			} else if was.Over != nil {
+				w.endStranded(was.Name)
 			}
 		}
 	}

@@ -110,6 +110,7 @@ var rules = [...]rule{
 	{"quota_exceeded", 409, "The files would exceed their quota", false, notApplied, false},
 	{"upload_conflict", 409, "The data doesn't continue the upload", false, notApplied, false},
 	{"not_failed", 409, "There is nothing to retry", false, notApplied, false},
+	{"schedule_not_ready", 409, "The schedule is paused or still running", false, notApplied, false},
 	{"change_in_progress", 409, "Another change is under way", true, notApplied, false},
 	{"drops_data", 409, "Data would be dropped", false, notApplied, false},
 	{"breaks_dependants", 409, "The change would break what depends on the schema", false, notApplied, false},

@@ -48,6 +48,7 @@ type ScheduleInfo struct {
 	TimeZone     string        `json:"time_zone"`
 	Every        time.Duration `json:"every"`
 	Procedure    string        `json:"procedure"`
+	Over         string        `json:"over"` // the table whose rows each get a call, or empty
 	MissedPolicy string        `json:"missed_policy"`
 	Paused       bool          `json:"paused"`     // by its name
 	AllPaused    bool          `json:"all_paused"` // as TimersInfo.Paused
@@ -64,11 +65,22 @@ type ScheduleInfo struct {
 // ScheduleRun is a run of a schedule, or some that were missed one after the other.
 type ScheduleRun struct {
 	Due      time.Time `json:"due"`
-	Outcome  string    `json:"outcome"` // committed, failed, missed, retrying or pending
+	Outcome  string    `json:"outcome"` // committed, failed, missed, retrying, running or pending
 	Missed   uint64    `json:"missed"`
 	Time     time.Time `json:"time"` // of the last attempt
 	Revision uint64    `json:"revision"`
 	CallAttempts
+	Manual bool     `json:"manual"` // RunSchedule has started it
+	Rows   *RunRows `json:"rows"`   // nil unless it runs over a table
+}
+
+// RunRows is the progress of a schedule's run over a table. Waiting and failed rows are delayed calls.
+type RunRows struct {
+	Called  uint64 `json:"called"`
+	Waiting uint64 `json:"waiting"` // for another attempt
+	Failed  uint64 `json:"failed"`
+	Skipped uint64 `json:"skipped"`  // deleted or forgotten while they were waiting or failed
+	LastKey string `json:"last_key"` // for people; a long one is cut
 }
 
 // CallAttempts says how far a timer's call has come.
@@ -85,11 +97,12 @@ type CallFailure struct {
 	Message string `json:"message"`
 }
 
-// DelayedCall is a call that a step later has asked for.
+// DelayedCall is a call that a step later has asked for, or a row that a schedule has set aside.
 type DelayedCall struct {
 	ID        string             `json:"id"`
 	Status    string             `json:"status"` // pending, retrying or failed
 	Procedure string             `json:"procedure"`
+	Schedule  string             `json:"schedule"` // that has set a row aside; Params then has the row's key
 	Params    stdjson.RawMessage `json:"params"`
 	Due       time.Time          `json:"due"`
 	Attempts  int                `json:"attempts"` // how many it gets
@@ -150,7 +163,15 @@ func (t *Timers) ResumeSchedule(ctx context.Context, name string, skipMissed boo
 	return info, err
 }
 
-// RetrySchedule gives the last run new attempts. The error is not_failed unless that run has aborted.
+// RunSchedule starts an extra run that is due now, and doesn't wait for it. The error is
+// schedule_not_ready during a pause or another run.
+func (t *Timers) RunSchedule(ctx context.Context, name string) (info ScheduleInfo, err error) {
+	info.Raw, err = t.post(ctx, false, &info, "schedules", name, "run")
+	return info, err
+}
+
+// RetrySchedule gives new attempts to the last run, or to the failed rows of a schedule over a table.
+// The error is not_failed if there is nothing to retry.
 func (t *Timers) RetrySchedule(ctx context.Context, name string) (info ScheduleInfo, err error) {
 	info.Raw, err = t.post(ctx, false, &info, "schedules", name, "retry")
 	return info, err

@@ -19,6 +19,10 @@ func Dependants(schedules []*timer.Schedule, allPaused bool, next *program.Compi
 		if !s.Paused && !allPaused {
 			until, remedy = nowMillis-behindMillis, "let it catch up first"
 		}
+		if is := next.Schedule(s.Name); is != nil && s.Strands(is) {
+			all = append(all, schema.Dependant{Kind: schema.OnSchedule, Name: s.Name, Count: 1,
+				Detail: fmt.Sprintf("the schedule %s will end its run before the last row, because over changes; %s", s.Name, remedy)})
+		}
 		var count uint64
 		switch is := next.Schedule(s.Name); {
 		case is == nil && s.Unfinished() != nil:

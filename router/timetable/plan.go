@@ -14,6 +14,9 @@ const (
 	lateMillis = 60_000
 	// maxCounted limits the missed runs of one cron that a plan counts. The next plan continues.
 	maxCounted = 2000
+	// maxBatches is shared by the runs over tables in a plan. Together they cost about as much as one
+	// transaction may, so clients wait no longer than behind that.
+	maxBatches = 5
 )
 
 // Limits bounds a plan. The Agenda itself bounds the delayed calls.
@@ -89,6 +92,13 @@ func (w *Work) planSchedules(all []*timer.Schedule, nowMillis int64, runs int) {
 	}
 	var steps []step
 	for _, s := range due {
+		if r := s.Unfinished(); r != nil && r.OverTable() {
+			for range max(min(runs, maxBatches)/len(due), 1) {
+				steps = append(steps, step{timer.Continue(s.Name, r.DueMillis, 0), nowMillis}) // after the short runs
+			}
+			w.lookAt(nowMillis)
+			continue
+		}
 		own, next, err := stepsOf(s, nowMillis, max(runs/len(due), 1))
 		steps = append(steps, own...)
 		note(s, next, err)
@@ -102,7 +112,9 @@ func (w *Work) planSchedules(all []*timer.Schedule, nowMillis int64, runs int) {
 // stepsOf returns the operations of a schedule that is due, and the first due time that they leave.
 func stepsOf(s *timer.Schedule, nowMillis int64, runs int) (steps []step, nextMillis int64, err error) {
 	after := s.LastDueMillis
-	if r := s.Unfinished(); r != nil {
+	if r := s.Unfinished(); r != nil && r.Manual {
+		return []step{{timer.Continue(s.Name, r.DueMillis, 0), r.DueMillis}}, 0, nil
+	} else if r != nil {
 		return []step{{timer.RunSchedule(s.Name, after, r.DueMillis), r.DueMillis}}, 0, nil
 	}
 	count, last, all, err := missed(s, nowMillis)
@@ -111,6 +123,9 @@ func stepsOf(s *timer.Schedule, nowMillis int64, runs int) (steps []step, nextMi
 	}
 	if count > 0 {
 		steps, after = append(steps, step{clockToRecord(s, last).MissRuns(s.Name, after, count, last), last}), last
+	}
+	if s.Over != nil {
+		runs = 1 // the next one must wait for its rows
 	}
 	for ; ; runs-- {
 		due, err := nextOf(s, after)

@@ -19,6 +19,9 @@ import (
 // maxTimerRuns limits the runs, calls and removals of one test, so that a test always ends soon.
 const maxTimerRuns = 10_000
 
+// rowsPerRun is how many rows of a schedule count as one towards maxTimerRuns.
+const rowsPerRun = 10
+
 // errTooManyTimers ends a test that has reached maxTimerRuns.
 var errTooManyTimers = errors.New("too many timers")
 
@@ -86,7 +89,7 @@ func (r *testRun) call(op program.Typed, procedure string, failure func(*timer.R
 	r.replica.trace = r.under.coverage.tracer(procedure)
 	result, err := r.replica.runTimer(op)
 	r.replica.trace = nil
-	if err != nil || result == nil { // runs were missed
+	if err != nil || result == nil || result == timer.ResultBegun { // nil: runs were missed
 		return f, err
 	}
 	got := response{Status: committed}
@@ -105,6 +108,9 @@ func (r *testRun) runSchedule(all []*timer.Schedule) (end abortedCall, err error
 		if work.Runs == 0 {
 			continue
 		}
+		if run := s.Unfinished(); run != nil && run.OverTable() {
+			return r.passRow(s.Name, run)
+		}
 		end.by, end.call.Procedure = s.Name, s.Procedure()
 		end.call.Failure, err = r.call(work.Operations[0], s.Procedure(), func(t *timer.Reader) (f timer.Failure) {
 			if now := t.Schedule(s.Name); now != nil {
@@ -114,6 +120,32 @@ func (r *testRun) runSchedule(all []*timer.Schedule) (end abortedCall, err error
 		})
 		break
 	}
+	return end, err
+}
+
+// passRow continues a run over a table by one row, so that each call has its own coverage and abort.
+func (r *testRun) passRow(name string, before *timer.Run) (end abortedCall, err error) {
+	procedure := r.replica.machine.Compiled().Schedule(name).Procedure()
+	r.replica.trace = r.under.coverage.tracer(procedure)
+	_, err = r.replica.runTimer(timer.Continue(name, before.DueMillis, 1))
+	if r.replica.trace = nil; err != nil {
+		return end, err
+	}
+	err = r.replica.readTimers(func(t *timer.Reader) {
+		s := t.Schedule(name)
+		if s == nil {
+			return
+		}
+		rows := &s.Runs[0].Rows
+		if rows.Called > before.Rows.Called {
+			if r.under.coverage.recordCall(procedure, response{Status: committed}); rows.Called%rowsPerRun != 0 {
+				r.timerRuns--
+			}
+		} else if d := t.Call(rows.LastCall(name)); d != nil && d.ID != before.Rows.LastCall(name) {
+			end.call = *d
+			r.under.coverage.recordCall(procedure, response{Status: aborted, Step: d.Step})
+		}
+	})
 	return end, err
 }
 
@@ -155,17 +187,24 @@ func (r *testRun) expectAborts(e *expectation, failed []abortedCall, place strin
 	for _, f := range failed {
 		c := describe(&f.call)
 		c["schedule"], c["code"], c["step"], c["message"] = f.by, f.call.Code, f.call.Step, f.call.Message
+		if row := f.call.Row; row != nil {
+			c["schedule"], c["key"] = row.Schedule, testfile.JSONValue(value.AppendJSON(nil, row.Key))
+		}
 		list = append(list, c)
 	}
 	if e.fields["timer_aborts"] == nil {
 		if len(failed) > 0 {
 			first := &failed[0].call
 			got := response{Status: aborted, Code: first.Code, Step: first.Step, Message: first.Message}
-			r.Diff.Add(e.action.node, fmt.Sprintf("%s%s, due at %s", place, first.Procedure, list[0]["due"]), "committed, or listed in expect.timer_aborts", got.String())
+			called := first.Procedure
+			if first.Row != nil {
+				called += " for the row " + program.KeyText(first.Row.Key.Elems())
+			}
+			r.Diff.Add(e.action.node, fmt.Sprintf("%s%s, due at %s", place, called, list[0]["due"]), "committed, or listed in expect.timer_aborts", got.String())
 		}
 		return nil
 	}
-	return r.expectCalls(e.fields["timer_aborts"], list, place+"timer_aborts", "code", "call", "id", "schedule", "due", "step", "message")
+	return r.expectCalls(e.fields["timer_aborts"], list, place+"timer_aborts", "code", "call", "id", "schedule", "key", "due", "step", "message")
 }
 
 // expectPending compares the delayed calls that wait for an attempt, in the order of their ids.

@@ -85,6 +85,11 @@ const actions = {
     return `The last run of ${name} gets new attempts.`;
   }),
 
+  retryRows: ({ group, name }) => ask(`Retry the failed rows of ${name}?`, "Retry", [h("p", null, "Their attempts have changed nothing. Other rows get no second call.")], async () => {
+    await call("POST", path("groups", group, "schedules", name, "retry"), { body: {} });
+    return `The failed rows of ${name} get new attempts.`;
+  }),
+
   retryCall: ({ group, name }) => ask(`Retry ${name}?`, "Retry", [h("p", null, "Its attempts have changed nothing. It keeps its params.")], async () => {
     await call("POST", path("groups", group, "later", name, "retry"), { body: {} });
     return `${name} gets new attempts.`;

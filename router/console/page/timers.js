@@ -45,8 +45,13 @@ function when(time) {
   return time ? [clock(time), h("small", null, Math.abs(left) < 1000 ? "now" : left > 0 ? "in " + span(left) : span(-left) + " ago")] : "–";
 }
 
-const marks = { committed: "committed", pending: "notice", retrying: "warning", missed: "warning" };
+const marks = { committed: "committed", pending: "notice", running: "notice", retrying: "warning", missed: "warning" };
 const outcome = (state, error) => [is(marks[state] ?? state, state), error && h("small", null, h("code", null, error.code), error.message && " " + error.message)];
+
+// progress shows how far a run over a table has come.
+const progress = ({ rows, outcome }) => rows && h("small", null, [plural(rows.called, "row") + " called",
+  ...["waiting", "failed", "skipped"].filter(state => rows[state] > 0).map(state => `${number(rows[state])} ${state}`),
+  ...outcome === "running" && rows.last_key ? ["up to " + rows.last_key] : []].join(", "));
 
 // table turns into a list on a phone. The first cell is the row's header, and the last has its buttons.
 function table(heads, rows) {
@@ -65,18 +70,19 @@ function scheduleList(group, schedules, action) {
 function scheduleRow(group, s) {
   const last = s.runs.find(r => r.outcome !== "missed"); // missed runs must not hide a failure
   return [
-    [h("a", { href: `#/groups/${encodeURIComponent(group)}/timers/${encodeURIComponent(s.name)}` }, s.name), h("small", null, "calls " + s.procedure)],
+    [h("a", { href: `#/groups/${encodeURIComponent(group)}/timers/${encodeURIComponent(s.name)}` }, s.name), h("small", null, "calls " + s.procedure + (s.over ? " over " + s.over : ""))],
     [s.cron ? [h("code", null, s.cron), h("small", null, s.time_zone)] : "every " + s.every, h("small", null, "if missed: " + s.missed_policy)],
-    when(last?.due), last ? outcome(last.outcome, last.error) : "–",
+    when(last?.due), last ? [outcome(last.outcome, last.error), progress(last)] : "–",
     s.paused || s.all_paused ? is("warning", "paused") : s.unreadable ? [is("unknown"), h("small", null, s.unreadable)] : when(s.next),
     number(s.committed), number(s.failed), number(s.missed),
-    [s.paused ? button("resumeTimers", "Resume", group, s.name) : button("pauseTimers", "Pause", group, s.name), last?.error && button("retryRun", "Retry", group, s.name)],
+    [s.paused ? button("resumeTimers", "Resume", group, s.name) : button("pauseTimers", "Pause", group, s.name),
+      s.runs.some(r => r.rows?.failed > 0) ? button("retryRows", "Retry", group, s.name) : last?.error && !last.rows && button("retryRun", "Retry", group, s.name)],
   ];
 }
 
 function runList(s) {
   return h("section", { id: "runs", class: "timers" }, h("h2", null, "Last runs"), grid(["Due", "Outcome", "Last attempt", "Aborted attempts", "Revision"], s.runs.map(r => [
-    clock(r.due), [outcome(r.outcome, r.error), r.missed > 1 && h("small", null, `${number(r.missed)} runs up to this one`)],
+    [clock(r.due), r.manual && h("small", null, "extra run")], [outcome(r.outcome, r.error), progress(r), r.missed > 1 && h("small", null, `${number(r.missed)} runs up to this one`)],
     r.time && !r.missed ? clock(r.time) : "–", number(r.aborted), r.revision ? number(r.revision) : "–",
   ]), "The schedule has not run yet."));
 }

@@ -46,6 +46,7 @@ type scheduleStatus struct {
 	TimeZone     string      `json:"time_zone,omitempty"`
 	Every        string      `json:"every,omitempty"`
 	Procedure    string      `json:"procedure"`
+	Over         string      `json:"over,omitempty"`
 	MissedPolicy string      `json:"missed_policy"`
 	Paused       bool        `json:"paused"`
 	AllPaused    bool        `json:"all_paused"`
@@ -65,6 +66,17 @@ type runStatus struct {
 	Time     string `json:"time,omitempty"`
 	Revision uint64 `json:"revision,omitempty"`
 	attemptsStatus
+	Manual bool        `json:"manual,omitempty"`
+	Rows   *rowsStatus `json:"rows,omitempty"`
+}
+
+// rowsStatus is the progress of a run over a table.
+type rowsStatus struct {
+	Called  int64  `json:"called"`
+	Waiting int64  `json:"waiting"`
+	Failed  int64  `json:"failed"`
+	Skipped int64  `json:"skipped"`
+	LastKey string `json:"last_key,omitempty"`
 }
 
 // delayedStatus describes a delayed call.
@@ -72,6 +84,7 @@ type delayedStatus struct {
 	ID        string          `json:"id"`
 	Status    string          `json:"status"`
 	Procedure string          `json:"procedure"`
+	Schedule  string          `json:"schedule,omitempty"`
 	Params    json.RawMessage `json:"params"`
 	Due       string          `json:"due"`
 	Attempts  int             `json:"attempts"`
@@ -183,7 +196,13 @@ func describeSchedule(s *timer.Schedule, allPaused bool) scheduleStatus {
 		out.Every = api.FormatMillis(s.EveryMillis)
 	}
 	for i, r := range s.Runs {
-		out.Runs[i] = runStatus{api.OptionalTime(r.DueMillis), outcomeOfRun(&r), r.Missed, api.OptionalTime(r.TimeMillis), r.Revision, describeAttempts(&r.Attempts)}
+		out.Runs[i] = runStatus{api.OptionalTime(r.DueMillis), outcomeOfRun(&r), r.Missed, api.OptionalTime(r.TimeMillis), r.Revision, describeAttempts(&r.Attempts), r.Manual, nil}
+		if p := &r.Rows; r.OverTable() {
+			out.Runs[i].Rows = &rowsStatus{p.Called, p.Waiting, p.Failed, p.Skipped, p.LastKey}
+		}
+	}
+	if s.Over != nil {
+		out.Over = s.Over.Table.Name
 	}
 	return out
 }
@@ -192,7 +211,14 @@ func outcomeOfRun(r *timer.Run) string {
 	switch {
 	case r.Missed > 0:
 		return "missed"
-	case r.AtMillis == 0 && r.Code == "":
+	case r.Code != "":
+	case r.OverTable() && r.AtMillis != 0:
+		return "running"
+	case r.Rows.Waiting > 0:
+		return "retrying"
+	case r.Rows.Failed > 0:
+		return "failed"
+	case r.AtMillis == 0:
 		return "committed"
 	}
 	return stateOfAttempts(&r.Attempts)
@@ -218,10 +244,14 @@ func describeAttempts(a *timer.Attempts) attemptsStatus {
 }
 
 func describeCall(d *timer.Delayed) delayedStatus {
-	return delayedStatus{
+	out := delayedStatus{
 		ID: d.ID, Status: stateOfAttempts(&d.Attempts), Procedure: d.Procedure, Params: value.AppendJSON(nil, d.Params),
 		Due: string(outcome.AppendTime(nil, d.DueMillis)), Attempts: d.Retry.Attempts, Revision: d.Revision, attemptsStatus: describeAttempts(&d.Attempts),
 	}
+	if d.Row != nil {
+		out.Schedule = d.Row.Schedule
+	}
+	return out
 }
 
 func listCalls(rq *router.Request, _ View, r *timer.Reader) (any, *api.Problem) {

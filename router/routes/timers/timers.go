@@ -43,7 +43,8 @@ func Routes() []router.Route {
 		{Name: "schedule", Path: schedule, Where: router.Replica, Methods: []router.Method{show(findSchedule, 0)}},
 		{Name: "schedule_pause", Path: schedule + "/pause", Where: router.Replica, Methods: []router.Method{change(router.POST, pauser(findSchedule))}},
 		{Name: "schedule_resume", Path: schedule + "/resume", Where: router.Replica, Methods: []router.Method{change(router.POST, resumer(findSchedule))}},
-		{Name: "schedule_retry", Path: schedule + "/retry", Where: router.Replica, Methods: []router.Method{change(router.POST, rerun)}},
+		{Name: "schedule_retry", Path: schedule + "/retry", Where: router.Replica, Methods: []router.Method{change(router.POST, scheduleChanger(timer.Rerun))}},
+		{Name: "schedule_run", Path: schedule + "/run", Where: router.Replica, Methods: []router.Method{change(router.POST, scheduleChanger(timer.Start))}},
 
 		{Name: "later", Path: later, Where: router.Replica, Methods: []router.Method{show(listCalls, router.Compress, page...)}},
 		{Name: "later_call", Path: later + "/{call}", Where: router.Replica, Methods: []router.Method{show(findCall, 0), change(router.DELETE, callChanger(timer.Forget, "forgotten"))}},
@@ -87,12 +88,14 @@ func resumer(d describer) router.Handler {
 	}
 }
 
-// rerun retries the failed run of a schedule.
-func rerun(rq *router.Request) *api.Problem {
-	if p := cmp.Or(rq.Decode(&struct{}{}), checkScheduleName(rq.Arg)); p != nil {
-		return p
+// scheduleChanger runs an operation on the schedule in the path.
+func scheduleChanger(operation func(name string) program.Typed) router.Handler {
+	return func(rq *router.Request) *api.Problem {
+		if p := cmp.Or(rq.Decode(&struct{}{}), checkScheduleName(rq.Arg)); p != nil {
+			return p
+		}
+		return executeAndDescribe(rq, operation(rq.Arg), findSchedule)
 	}
-	return executeAndDescribe(rq, timer.Rerun(rq.Arg), findSchedule)
 }
 
 // callChanger changes a delayed call. It answers only with a status, because the call may be gone by then.

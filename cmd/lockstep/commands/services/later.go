@@ -51,6 +51,9 @@ func laterList(a *cli.App) *cobra.Command {
 		Table: func(w io.Writer, _ json.RawMessage) error {
 			t := cli.NewTable(w, "ID", "CALLS", "STATUS", "DUE", "NEXT", "ERROR")
 			for _, d := range page.Calls {
+				if d.Schedule != "" {
+					d.Procedure += " for " + string(d.Params)
+				}
 				t.Add(d.ID, d.Procedure, d.Status, dueText(d.Due), dueText(d.Next), callFailureText(d.Error))
 			}
 			err := t.Write(w)
@@ -84,7 +87,12 @@ func laterGet(a *cli.App) *cobra.Command {
 			t.Add("id", d.ID)
 			t.Add("status", d.Status)
 			t.Add("calls", d.Procedure)
-			t.Add("params", string(d.Params))
+			if d.Schedule != "" {
+				t.Add("schedule", d.Schedule)
+				t.Add("row", string(d.Params))
+			} else {
+				t.Add("params", string(d.Params))
+			}
 			t.Add("due", dueText(d.Due))
 			t.Add("next", dueText(d.Next))
 			t.Add("attempts", fmt.Sprintf("%d of %d used", d.Aborted, d.Attempts))

@@ -16,8 +16,8 @@ import (
 )
 
 func scheduleCommand(a *cli.App) *cobra.Command {
-	c := a.ParentCommand("schedule", "Show, pause and resume a group's schedules and other timers",
-		scheduleList(a), scheduleGet(a), schedulePause(a), scheduleResume(a), scheduleRetry(a))
+	c := a.ParentCommand("schedule", "Show, run, pause and resume a group's schedules and other timers",
+		scheduleList(a), scheduleGet(a), scheduleRun(a), schedulePause(a), scheduleResume(a), scheduleRetry(a))
 	c.SuggestFor = []string{"timer", "timers", "cron"}
 	return c
 }
@@ -66,6 +66,19 @@ func scheduleGet(a *cli.App) *cobra.Command {
 	}, nil, (*client.Timers).Schedule)
 }
 
+func scheduleRun(a *cli.App) *cobra.Command {
+	return timersCommand(a, &cobra.Command{
+		Use:   "run GROUP NAME",
+		Short: "Start an extra run of a schedule now",
+		Long: `Start an extra run of a schedule, with the present time as tx.due. Its regular runs
+still happen. The command doesn't wait: lockstep schedule get shows the progress.
+
+It is refused while the schedule is paused, or has a run that has not ended.`,
+		Example: `  lockstep schedule run bank interest`,
+		Args:    cobra.ExactArgs(2),
+	}, nil, (*client.Timers).RunSchedule)
+}
+
 func schedulePause(a *cli.App) *cobra.Command {
 	return timersCommand(a, &cobra.Command{
 		Use:   "pause GROUP [NAME]",
@@ -104,7 +117,7 @@ Delayed calls that are overdue always run at once, and expired files and message
 func scheduleRetry(a *cli.App) *cobra.Command {
 	return timersCommand(a, &cobra.Command{
 		Use:     "retry GROUP NAME",
-		Short:   "Try the last run of a schedule again, if it has failed",
+		Short:   "Try a schedule's failed last run, or its failed rows, again",
 		Example: `  lockstep schedule retry bank interest`,
 		Args:    cobra.ExactArgs(2),
 	}, nil, (*client.Timers).RetrySchedule)
@@ -151,9 +164,11 @@ func schedulesTable(w io.Writer, schedules []client.ScheduleInfo) error {
 			r := &s.Runs[i]
 			if last, outcome = dueText(r.Due), r.Outcome; r.Error != nil {
 				outcome += ": " + r.Error.Code
+			} else if r.Rows != nil {
+				outcome += ": " + rowsText(r)
 			}
 		}
-		t.Add(s.Name, timingText(&s), s.Procedure, nextRunText(&s), s.Committed, s.Failed, s.Missed, last, outcome)
+		t.Add(s.Name, timingText(&s), calledText(&s), nextRunText(&s), s.Committed, s.Failed, s.Missed, last, outcome)
 	}
 	return t.Write(w)
 }
@@ -165,7 +180,7 @@ func scheduleTable(w io.Writer, group string, s *client.ScheduleInfo) error {
 	t := cli.NewTable(w)
 	t.Add("schedule", s.Name)
 	t.Add("when", timingText(s))
-	t.Add("calls", s.Procedure)
+	t.Add("calls", calledText(s))
 	t.Add("if missed", s.MissedPolicy)
 	t.Add("next", nextRunText(s))
 	t.Add("runs", fmt.Sprintf("%d committed, %d failed, %d missed", s.Committed, s.Failed, s.Missed))
@@ -174,17 +189,60 @@ func scheduleTable(w io.Writer, group string, s *client.ScheduleInfo) error {
 	}
 	fmt.Fprintln(w)
 	t = cli.NewTable(w, "DUE", "OUTCOME", "AT", "REVISION", "ABORTS", "DETAIL")
+	aside := false
 	for _, r := range s.Runs {
-		detail, revision := callFailureText(r.Error), "-"
-		if r.Missed > 1 {
-			detail = fmt.Sprintf("%d runs up to this one", r.Missed)
-		}
+		aside = aside || r.Rows != nil && r.Rows.Waiting+r.Rows.Failed > 0
+		revision := "-"
 		if r.Revision > 0 {
 			revision = fmt.Sprint(r.Revision)
 		}
-		t.Add(dueText(r.Due), r.Outcome, dueText(r.Time), revision, r.Aborted, detail)
+		t.Add(dueText(r.Due), r.Outcome, dueText(r.Time), revision, r.Aborted, runDetail(&r))
 	}
-	return t.Write(w)
+	err := t.Write(w)
+	if aside {
+		fmt.Fprintf(w, "\nTo see the waiting and failed rows: lockstep later list %s --after %s:\n", group, s.Name)
+	}
+	return err
+}
+
+func calledText(s *client.ScheduleInfo) string {
+	if s.Over == "" {
+		return s.Procedure
+	}
+	return s.Procedure + " over " + s.Over
+}
+
+func runDetail(r *client.ScheduleRun) string {
+	var parts []string
+	if r.Missed > 1 {
+		parts = append(parts, fmt.Sprintf("%d runs up to this one", r.Missed))
+	}
+	if r.Manual {
+		parts = append(parts, "extra run")
+	}
+	if r.Rows != nil {
+		parts = append(parts, rowsText(r))
+	}
+	if r.Error != nil || parts == nil {
+		parts = append(parts, callFailureText(r.Error))
+	}
+	return strings.Join(parts, "; ")
+}
+
+func rowsText(r *client.ScheduleRun) string {
+	text := cli.Counted(int64(r.Rows.Called), "row") + " called"
+	add := func(n uint64, state string) {
+		if n > 0 {
+			text += fmt.Sprintf(", %d %s", n, state)
+		}
+	}
+	add(r.Rows.Waiting, "waiting")
+	add(r.Rows.Failed, "failed")
+	add(r.Rows.Skipped, "skipped")
+	if r.Rows.LastKey != "" && (r.Outcome == "running" || r.Error != nil) {
+		text += ", up to " + r.Rows.LastKey
+	}
+	return text
 }
 
 func timingText(s *client.ScheduleInfo) string {

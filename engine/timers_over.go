@@ -1,0 +1,90 @@
+package engine
+
+import (
+	"lockstep/engine/across/participant"
+	"lockstep/engine/program"
+	"lockstep/engine/schema"
+	"lockstep/engine/timer"
+	"lockstep/engine/value"
+)
+
+// A schedule's run meets the marks of prepared parts row by row. It doesn't mark its table, because
+// then one held row would stop all others.
+
+func (h timerHost) walkOf(s *program.Schedule) *rowWalk {
+	return &rowWalk{Over: s.Over, e: h.executor, entry: h.entry, item: h.item, nowMillis: h.NowMillis}
+}
+
+func (h timerHost) EndOf(s *program.Schedule) (string, error) {
+	w := h.walkOf(s)
+	err := w.findEnd()
+	return w.progress.end, err
+}
+
+func (h timerHost) HoldsCall(id string) bool {
+	return h.parts.Has(participant.Mark{Kind: participant.OnTimer, Mode: participant.Writes, Key: id})
+}
+
+func (h timerHost) Walk(b *timer.Batch) error {
+	w, r, rows := h.walkOf(b.Schedule), b.Progress, timer.MaxBatchRows
+	// All runs of a schedule share their marks, so that the next one deletes those of an abandoned
+	// one. The sign keeps them apart from the marks of callers' runs.
+	marks := int64(AccessPrint([]byte(b.Schedule.Name)) | 1<<63)
+	w.progress = runProgress{number: int64(r.Began), marks: marks, next: r.Next, end: r.End, called: r.Called}
+	if b.Exactly > 0 {
+		rows = min(rows, b.Exactly+1) // one more shows whether the table ends here
+	}
+	err := w.walk(rows, func(key []value.Value, tuple string) (bool, error) {
+		if b.Exactly == 0 && w.spent() || b.Exactly > 0 && b.Rows == b.Exactly {
+			return false, nil
+		}
+		if b.Exactly > 0 {
+			h.limits = program.DefaultLimits()
+		}
+		row, err := w.row(key, tuple)
+		if err != nil {
+			return false, err
+		}
+		before := h.savepoint()
+		end, err := h.callFor(w, b.Schedule, row, b.DueMillis)
+		switch {
+		case err != nil, b.Exactly == 0 && w.crowded(end.Abort):
+			return false, err
+		case end != timer.Attempt{}:
+			w.cost += 2 * timerCost
+		case !row.IsNull():
+			w.called(before, tuple)
+		}
+		return b.Pass(key, end), nil
+	})
+	r.Next, r.Called, b.Done = w.progress.next, w.progress.called, w.progress.done
+	h.meter.Used = w.cost
+	return err
+}
+
+func (h timerHost) MakeRow(d *timer.Delayed) (end timer.Attempt, gone bool, err error) {
+	s, abort := d.Row.In(h.machine.compiled)
+	if abort != nil {
+		return timer.Attempt{Abort: abort}, false, nil
+	}
+	row, err := h.Get(s.Over.Table, d.Row.Key.Elems())
+	if err == nil {
+		end, err = h.callFor(h.walkOf(s), s, row, d.DueMillis)
+	}
+	return end, row.IsNull(), err
+}
+
+// callFor is Make for a row that was just read. A missing row gets no call, but it can be held:
+// a prepared part may keep it from expiring.
+func (h timerHost) callFor(w *rowWalk, s *program.Schedule, row value.Value, dueMillis int64) (end timer.Attempt, err error) {
+	before := h.savepoint()
+	if !row.IsNull() {
+		w.prepare(value.Value{})
+		h.tx.Due, _ = value.TimestampOfMillis(dueMillis)
+		if h.frame.Slots[schema.ParamsSlot], end.Abort = s.ParamsFor(row, &h.tx, &h.meter); end.Abort == nil {
+			end.Abort, err = h.runCall("", w.Procedure)
+		}
+		w.cost += h.meter.Used
+	}
+	return h.settle(end, before), err
+}
