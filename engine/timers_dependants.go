@@ -101,7 +101,7 @@ func mayBreakCalls(old, next *program.Compiled) bool {
 	}
 	return slices.ContainsFunc(next.Procs, func(p *program.Program) bool {
 		at, existed := old.Procedure(p.Name)
-		return !existed || params(old, old.Procs[at].Name) != params(next, p.Name)
+		return !existed || params(old, old.Procs[at].Name) != params(next, p.Name) || p.Private && !old.Procs[at].Private
 	})
 }
 

@@ -29,6 +29,7 @@ var histories = []history{
 	{"guards", makeGuards},
 	{"redrives", makeRedrives},
 	{"seals", makeSeals},
+	{"scheduled-rows", makeScheduledRows},
 	{"spans", makeSpans},
 	{"concludes", makeConcludes},
 }

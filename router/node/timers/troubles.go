@@ -68,7 +68,9 @@ func diagnose(group string, f *findings, nowMillis int64) (out []api.Trouble) {
 		if err := f.unreadable[s.Name]; err != nil {
 			add(api.Warning, fmt.Sprintf("%s can't be read: %v", name, err), "it doesn't run", "correct its cron or time_zone in the schema, or upgrade the primary's node")
 		}
-		if r := s.Failing(); r != nil {
+		if r := s.Failing(); r != nil && r.OverTable() {
+			add(api.Warning, name+" is failing with "+r.Code, "its last run has not reached all rows", "find the cause with lockstep schedule get "+path)
+		} else if r != nil {
 			affects := "its last run had no effect"
 			if s.Unfinished() != nil {
 				affects = "its later runs wait for the next attempt"
