@@ -28,7 +28,7 @@ schedules:
 // makeScheduledRows returns a group with extra runs over a growing table. Their cost ends batches,
 // and some rows abort once or always.
 func makeScheduledRows(t testing.TB) *primary {
-	c := &courier{primary: newPrimary(t, 47, 1000)}
+	c := &partGroup{courier{primary: newPrimary(t, 47, 1000)}}
 	c.order(entry.Encode(&entry.Format{Origin: c.origin(), TimeMillis: c.now, Version: engine.FormatGuards}))
 	c.schema(scheduledRowsSchema, nil)
 	run := func(name string) (began uint64) {
