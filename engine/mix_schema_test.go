@@ -63,7 +63,7 @@ func (s mixSchema) String() string {
 	}
 	fmt.Fprintf(&b, "topics: {dead: {}, q: {value: %s}}\n", map[bool]string{false: "{id: int, at: timestamp}", true: "json"}[s.jsonMessages])
 	if s.scheduled {
-		b.WriteString("schedules: {tick: {every: 1s, call: tick}}\n")
+		b.WriteString("schedules: {tick: {every: 1s, call: tick}, rows: {every: 2s, call: tick, over: seats}}\n")
 	}
 	return b.String()
 }

@@ -802,13 +802,24 @@ paths:
       responses:
         '200': {$ref: '#/components/responses/ScheduleAnswer'}
         default: {$ref: '#/components/responses/ProblemAnswer'}
+  /v1/groups/{group}/schedules/{schedule}/run:
+    parameters: [{$ref: '#/components/parameters/GroupParam'}, {$ref: '#/components/parameters/ScheduleParam'}]
+    post:
+      tags: [timers]
+      operationId: runSchedule
+      summary: Start an extra run now
+      description: 'It needs the role operator and format 7. The answer does not wait for the run. It is `schedule_not_ready` during a pause or another run.'
+      parameters: [{$ref: '#/components/parameters/IdempotencyKeyParam'}]
+      responses:
+        '200': {$ref: '#/components/responses/ScheduleAnswer'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/groups/{group}/schedules/{schedule}/retry:
     parameters: [{$ref: '#/components/parameters/GroupParam'}, {$ref: '#/components/parameters/ScheduleParam'}]
     post:
       tags: [timers]
       operationId: retrySchedule
       summary: Give the last run new attempts
-      description: 'The answer is `not_failed` unless that run has aborted.'
+      description: 'The answer is `not_failed` unless that run has aborted. With `over`, the failed rows of all runs get the attempts, if they are at most 2,000.'
       parameters: [{$ref: '#/components/parameters/IdempotencyKeyParam'}]
       responses:
         '200': {$ref: '#/components/responses/ScheduleAnswer'}
@@ -2214,6 +2225,7 @@ components:
         time_zone: {type: string}
         every: {type: string}
         procedure: {type: string}
+        over: {type: string, description: 'The table whose rows each get a call'}
         missed_policy: {type: string, enum: [catch_up, latest, skip]}
         paused: {type: boolean, description: 'The schedule was paused by its name'}
         all_paused: {type: boolean, description: 'All timers of the group are paused'}
@@ -2228,7 +2240,18 @@ components:
       required: [due, outcome, aborted]
       properties:
         due: {type: string, format: date-time}
-        outcome: {type: string, enum: [committed, failed, missed, retrying, pending]}
+        outcome: {type: string, enum: [committed, failed, missed, retrying, pending, running]}
+        manual: {type: boolean, description: 'It is an extra run'}
+        rows:
+          type: object
+          description: 'The progress of a run over a table. Waiting and failed rows are delayed calls.'
+          required: [called, waiting, failed, skipped]
+          properties:
+            called: {type: integer, format: int64, description: 'Rows whose call has committed'}
+            waiting: {type: integer, format: int64, description: 'Rows that get another attempt'}
+            failed: {type: integer, format: int64, description: 'Rows that have used up their attempts'}
+            skipped: {type: integer, format: int64, description: 'Waiting or failed rows that were deleted or forgotten'}
+            last_key: {type: string, description: 'The last row that the run has passed, for people. A long key is cut.'}
         missed: {type: integer, format: int64, description: 'How many runs were missed in a row; `due` is that of the last one'}
         time: {type: string, format: date-time, description: 'Of the last attempt'}
         revision: {type: integer, format: int64}
@@ -2242,6 +2265,7 @@ components:
         id: {type: string}
         status: {type: string, enum: [pending, retrying, failed]}
         procedure: {type: string}
+        schedule: {type: string, description: 'The schedule that has set a row aside. `params` then has the key of that row.'}
         params: {type: object, additionalProperties: true}
         due: {type: string, format: date-time}
         attempts: {type: integer, format: int64, description: 'How many attempts it gets'}

@@ -180,6 +180,7 @@ GET /v1/groups/timed/timers
 POST /v1/groups/timed/schedules/often/pause
 POST /v1/groups/timed/schedules/often/retry
 POST /v1/groups/timed/schedules/nightly/resume
+POST /v1/groups/timed/schedules/nightly/run
 GET /v1/groups/timed/schedules/often
 GET /v1/groups/timed/later?limit=1
 GET /v1/groups/timed/later/doomed
