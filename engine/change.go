@@ -57,6 +57,9 @@ type change struct {
 	what    schema.Change
 	watches map[uint32]*watch // by table number
 	dirty   bool              // progress must be written
+
+	present   *schema.Schema
+	referrers map[uint32][]*schema.ForeignKey // the new references, by the number of their target
 }
 
 // progress is the replicated state of a change, apart from its document and layout.
@@ -133,9 +136,13 @@ func (p *progress) status() ChangeStatus {
 
 func newChange(p progress, present, next *program.Compiled) *change {
 	c := &change{progress: p, next: next, what: schema.Difference(present.Schema, next.Schema), watches: map[uint32]*watch{}}
+	c.present, c.referrers = present.Schema, map[uint32][]*schema.ForeignKey{}
 	for i := range c.what.Look {
 		w := newWatch(&c.what.Look[i], present.TableByID(c.what.Look[i].Table.ID))
 		c.watches[w.look.Table.ID] = w
+		for _, f := range w.look.References {
+			c.referrers[f.Target.ID] = append(c.referrers[f.Target.ID], f)
+		}
 	}
 	return c
 }
@@ -212,15 +219,15 @@ func (m *Machine) applyFinish() error {
 		return nil
 	}
 	if c.phase == PhaseBuilt {
-		if place, fault := c.next.Refill(m.compiled.Schema, &c.what, m.changeTx(m.revision+1)); fault != nil {
+		if place, why := c.next.Refill(m.compiled.Schema, &c.what, m.changeTx(m.revision+1)); why != nil {
 			c.phase = PhaseFailed
-			c.addViolation(Violation{Place: place, Detail: "the default, which existing rows would show, can't be evaluated: " + fault.Message()})
+			c.addViolation(Violation{Place: place, Detail: "the default, which existing rows would show, can't be evaluated: " + why.Error()})
 		}
 	}
 	if c.phase == PhaseBuilt {
 		m.activate(c.next, c.what)
 	} else {
-		c.dropIndexes(m.batch)
+		c.discard(m.batch)
 		m.reserveColumns(c)
 	}
 	m.endChange(c)
@@ -228,9 +235,13 @@ func (m *Machine) applyFinish() error {
 	return nil
 }
 
-// dropIndexes deletes the entries of indexes that were being built.
-func (c *change) dropIndexes(b keyspace.Batch) {
+// discard deletes the indexes and counters that were being built.
+func (c *change) discard(b keyspace.Batch) {
 	for i := range c.what.Look {
+		t := c.what.Look[i].Table
+		for _, column := range c.what.Look[i].Sequences {
+			b.Delete(counterOf(t.ID, t.Columns[column].ID))
+		}
 		for _, x := range c.what.Look[i].Indexes {
 			keyspace.DeletePrefix(b, keyspace.Prefix(keyspace.Indexes, x.ID))
 		}

@@ -71,9 +71,9 @@ func (w *watch) convert(stored []byte) ([]byte, *Violation, error) {
 	size := 0
 	for i := range w.look.Conversions {
 		c := &w.look.Conversions[i]
-		v, fault := c.Eval(&w.frame, old)
-		if fault != nil {
-			return nil, w.unconverted(c, old, fault.Message()), nil
+		v, why := c.Eval(&w.frame, old)
+		if why != nil {
+			return nil, w.unconverted(c, old, why.Error()), nil
 		}
 		if size += v.Size().Bytes; size > program.MaxBytesWritten {
 			return nil, w.unconverted(c, old, fmt.Sprintf("the result is larger than %d bytes", program.MaxBytesWritten)), nil
@@ -86,7 +86,7 @@ func (w *watch) convert(stored []byte) ([]byte, *Violation, error) {
 }
 
 func (w *watch) unconverted(c *schema.Conversion, old value.Value, why string) *Violation {
-	return w.violation("columns."+c.Column.Name+".from", keyText(w.present.KeyOf(nil, old)), "can't be converted: %s", why)
+	return w.violation(c.Place(), keyText(w.present.KeyOf(nil, old)), "can't be converted: %s", why)
 }
 
 // reserveColumns keeps later columns from showing the values of an abandoned change.

@@ -45,6 +45,13 @@ func (d *drop) leftMillis(now, clock int64) int64 {
 	return dropMillis - min(now-d.millis, clock-d.clock)
 }
 
+func (d *drop) indexes() (ids []uint32) {
+	for _, x := range d.Table.Indexes {
+		ids = append(ids, x.ID)
+	}
+	return ids
+}
+
 func newDrops(list []*drop) drops {
 	ds := drops{list: list, columns: map[uint32][]*drop{}}
 	for _, d := range list {
@@ -98,12 +105,11 @@ func (m *Machine) giveUpDrops(gone, rest []*drop) {
 	var tables, indexes []uint32
 	for _, d := range gone {
 		m.deleteDropRecords(d)
+		d.deleteCounters(m.batch)
 		if d.Column == "" {
 			tables = append(tables, d.Table.ID)
 		}
-		for _, x := range d.Table.Indexes {
-			indexes = append(indexes, x.ID)
-		}
+		indexes = append(indexes, d.indexes()...)
 	}
 	m.drops = newDrops(rest)
 	m.deleteUnused(tables, indexes)
@@ -194,7 +200,7 @@ func carryDropped(row, previous []byte, columns []*drop) ([]byte, error) {
 // completeKey has a record as long as no row was inserted after the drop of a required column. It
 // is an entry of the index 0, which no schema has, so that prepared parts carry its deletion.
 func (d *drop) completeKey() []byte {
-	return binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(keyspace.Prefix(keyspace.Indexes, 0), d.Table.ID), d.Table.Columns[0].ID)
+	return columnRecordKey(d.Table.ID, d.Table.Columns[0].ID)
 }
 
 // keepDropped is carryDropped for a row that the present item writes.

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -35,14 +36,14 @@ func (s *rowCheck) table(look *schema.Look) error {
 	}
 	w := newWatch(look, s.old.TableByID(look.Table.ID))
 	loss := s.expiryLoss(look.Table)
-	var err error
+	var err, unread error
 	pass.All, err = s.each(w, func(next nextRow) {
 		pass.Rows++
 		if next.failed != nil {
 			s.broken(next.failed)
 			return
 		}
-		s.judge(w, next.row)
+		unread = cmp.Or(unread, s.judge(w, next.row))
 		if loss != nil {
 			loss.count(next.row.Field(look.Table.Expiry.Columns[0]), s.now)
 		}
@@ -50,7 +51,7 @@ func (s *rowCheck) table(look *schema.Look) error {
 			u.add(look.Table, next.row)
 		}
 	})
-	if loss != nil {
+	if err = cmp.Or(err, unread); loss != nil {
 		loss.All = pass.All
 	}
 	s.out.Passes = append(s.out.Passes, pass)
@@ -103,16 +104,23 @@ func (s *rowCheck) each(w *watch, visit func(nextRow)) (all bool, err error) {
 }
 
 // judge checks a single row against the change.
-func (s *rowCheck) judge(w *watch, row value.Value) {
+func (s *rowCheck) judge(w *watch, row value.Value) (err error) {
 	w.meter = lang.Meter{Limit: program.CostLimit}
 	tuple := w.look.Table.KeyOf(nil, row)
 	v := w.check(tuple, row)
+	if v == nil {
+		v, err = w.checkReferences(row, func(_ uint32, key []byte) (bool, error) {
+			_, found, err := s.reader.Get(key, nil)
+			return found, err
+		})
+	}
 	for i := 0; v == nil && i < len(w.look.Indexes); i++ {
 		v = w.tooLong(w.look.Indexes[i], tuple, keyspace.AppendIndexKey(nil, w.look.Indexes[i], tuple, row))
 	}
 	if v != nil {
 		s.broken(v)
 	}
+	return err
 }
 
 func (s *rowCheck) broken(v *Violation) {
@@ -167,13 +175,22 @@ func (l *Loss) count(expiry, now value.Value) {
 func places(look *schema.Look) []string {
 	var out []string
 	for _, c := range look.Conversions {
-		out = append(out, "tables."+look.Table.Name+".columns."+c.Column.Name+".from")
+		out = append(out, "tables."+look.Table.Name+"."+c.Place())
 	}
 	for _, x := range look.Indexes {
 		out = append(out, "tables."+look.Table.Name+"."+x.Place())
 	}
 	for _, c := range look.Checks {
 		out = append(out, fmt.Sprintf("tables.%s.checks[%d] (%s)", look.Table.Name, slices.Index(look.Table.Checks, c), c.Code))
+	}
+	for _, f := range look.References {
+		out = append(out, "tables."+look.Table.Name+"."+f.Place())
+	}
+	for _, name := range look.Table.Names(look.Narrowed) {
+		out = append(out, "tables."+look.Table.Name+".columns."+name+".one_of")
+	}
+	for _, name := range look.Table.Names(look.Sequences) {
+		out = append(out, "tables."+look.Table.Name+".columns."+name+".sequence")
 	}
 	return out
 }

@@ -135,6 +135,9 @@ func (v *View) RehearseRestore(request entry.Restore, env *lang.Env, stop <-chan
 	}
 	r.Changed = true
 	r.Err = v.plan(&r, next, stop)
+	if found.HasReferences() {
+		r.Plan.Warnings = append(r.Plan.Warnings, request.Name+": it comes back without its references, because their targets may be gone; apply your schema file to check and add them")
+	}
 	return r
 }
 
@@ -166,6 +169,7 @@ func (m *Machine) changeDrop(r entry.Restore, ifMatch uint64) (outcome.Outcome, 
 	m.deleteDropRecords(found)
 	m.drops = newDrops(slices.DeleteFunc(m.drops.list, func(d *drop) bool { return d == found }))
 	m.activate(next, schema.Change{})
+	m.deleteUnused(nil, found.indexes()) // those of references don't come back
 	return outcome.Outcome{Committed: true, Revision: m.schema}, nil
 }
 

@@ -55,6 +55,12 @@ func (w *watch) violation(place, key, format string, args ...any) *Violation {
 
 // check runs the new checks on a row. It returns nil if the row passes.
 func (w *watch) check(tuple []value.Value, row value.Value) *Violation {
+	for _, c := range w.look.Narrowed {
+		col := &w.look.Table.Columns[c]
+		if _, misfit := col.Fit(row.Field(c)); misfit != nil {
+			return w.violation("columns."+col.Name+".one_of", keyText(tuple), "has %.100s, but %s", value.AppendJSON(nil, row.Field(c)), misfit)
+		}
+	}
 	for _, c := range w.look.Checks {
 		ok, fault := c.Passes(&w.frame, row)
 		place := func() string { return fmt.Sprintf("checks[%d]", slices.Index(w.look.Table.Checks, c)) }
@@ -132,7 +138,7 @@ func (b builder) watchItem() error {
 			}
 		}
 	}
-	return nil
+	return b.watchDeletes()
 }
 
 // watchBefore removes the index entries of the old row. This happens for all rows before
@@ -210,6 +216,9 @@ func (b builder) checkAndIndex(w *watch, next nextRow) (*Violation, error) {
 	tuple := w.look.Table.KeyOf(nil, row)
 	if v := w.check(tuple, row); v != nil {
 		return v, nil
+	}
+	if v, err := b.applyRules(w, row); v != nil || err != nil {
+		return v, err
 	}
 	own := keyspace.AppendTuple([]byte{}, tuple)
 	for i, x := range w.look.Indexes {

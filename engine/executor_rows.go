@@ -68,6 +68,11 @@ func (e *executor) Put(t *schema.Table, key []value.Value, row, old value.Value)
 			return nil, err
 		}
 	}
+	if len(t.Sequences) > 0 {
+		if err := e.raiseCounters(t, row, old); err != nil {
+			return nil, err
+		}
+	}
 	e.scratch = keyspace.AppendRow(e.scratch[:0], t, e.revision, row)
 	stored := e.scratch
 	if columns := e.dropped.columns[t.ID]; len(columns) > 0 {

@@ -195,6 +195,8 @@ func heldMessage(c *program.Compiled, use participant.Mark) string {
 		what = "a row of " + c.TableByID(keyspace.NumberOf(use.Key)).Name
 	case participant.OnUnique:
 		what = "a unique value of " + tableOfUnique(c, use.Key).Name
+	case participant.OnSequence:
+		what = "the next number of " + c.TableByID(counter(use.Key).table()).Name
 	case participant.OnTask:
 		what = "a task"
 	case participant.OnTimer:

@@ -72,14 +72,9 @@ func (b *bounds) within(x *schema.Index, t *schema.Table, row value.Value) bool 
 
 // Scan visits the rows of a span as the present item sees them.
 func (e *executor) Scan(t *schema.Table, span *program.Span, visit func(value.Value) bool) error {
-	b := spanBounds(t, span)
+	e.parts.scan(t)
 	expired := func(row value.Value) (bool, error) { return e.expired(t, row), nil }
-	return scanLive(t, expired, &e.meter, visit, func(visit func(value.Value) bool) error {
-		if span.Index == nil {
-			return e.scanRows(t, &b, span.Desc, visit)
-		}
-		return e.scanIndex(t, &b, span, visit)
-	})
+	return scanLive(t, expired, &e.meter, visit, func(visit func(value.Value) bool) error { return e.scanStored(t, span, visit) })
 }
 
 func (e *executor) scanRows(t *schema.Table, b *bounds, desc bool, visit func(value.Value) bool) error {
@@ -87,9 +82,12 @@ func (e *executor) scanRows(t *schema.Table, b *bounds, desc bool, visit func(va
 	return e.rows.ScanRows(t, b.low, b.high, desc, visit)
 }
 
-// scanIndex reads the row of each entry of an index.
-func (e *executor) scanIndex(t *schema.Table, b *bounds, span *program.Span, visit func(value.Value) bool) error {
-	e.parts.scan(t)
+// scanStored includes expired rows, and marks nothing.
+func (e *executor) scanStored(t *schema.Table, span *program.Span, visit func(value.Value) bool) error {
+	b := spanBounds(t, span)
+	if span.Index == nil {
+		return e.rows.ScanRows(t, b.low, b.high, span.Desc, visit)
+	}
 	var rowKey []byte
 	return e.rows.ScanEntries(b.low, b.high, span.Desc, func(_, tuple []byte) (bool, error) {
 		rowKey = append(keyspace.AppendPrefix(rowKey[:0], keyspace.Rows, t.ID), tuple...)

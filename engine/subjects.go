@@ -177,7 +177,9 @@ func (m *Machine) eachSubject(hook func(*subject) func(*Machine) error) error {
 func (m *Machine) adaptSubjects(old *program.Compiled) {
 	m.rows.Begin()
 	if old != nil && m.format >= FormatGuards && m.err == nil {
-		m.err = moveRuns(&m.rows, old, m.compiled)
+		if m.err = moveRuns(&m.rows, old, m.compiled); m.err == nil {
+			m.err = moveCounters(&m.rows, old.Schema, m.compiled.Schema)
+		}
 	}
 	for _, s := range m.subjects {
 		if s.newSchema != nil && m.err == nil {

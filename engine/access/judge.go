@@ -260,6 +260,9 @@ func (p *Pass) inline(rq *Request, list []*rights) (*Pass, *program.Abort) {
 			return nil, refuse(use.Step, rq.Name+" may not read "+use.Table)
 		}
 		p.limit(use.Table, g)
+		if abort := p.cascades(rq.Name, use, list); abort != nil {
+			return nil, abort
+		}
 	}
 	return p.inlineCalls(rq, list)
 }

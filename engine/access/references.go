@@ -127,7 +127,7 @@ func (r *Role) Broken(old, next *program.Compiled) (sentences []string) {
 			}
 		}
 	}
-	return sentences
+	return append(sentences, r.lostDeletes(old, next)...)
 }
 
 // Revived returns the places of the role's rules that permit nothing under a schema, but will under

@@ -26,8 +26,9 @@ const (
 type culprit struct {
 	ownMessage bool          // the user wrote the message, so nothing is added
 	positions  []int         // in the enclosing each steps, innermost first
-	table      *schema.Table // nil unless a check or a unique index rejected row
+	table      *schema.Table // nil unless a rule of the table rejected row
 	row        value.Value
+	stored     bool     // the state has the row until the transaction is undone
 	within     *Program // the outermost called procedure, if it aborted in one
 }
 
@@ -72,7 +73,8 @@ func (p *Program) NameValues(a *Abort, sees func(table string) bool) {
 	if p.Name == "" {
 		p = a.within
 	}
-	if p != nil && slices.ContainsFunc(p.uses, func(u Use) bool { return u.Table != "" && !sees(u.Table) }) {
+	hidden := func(u Use) bool { return u.Table != "" && !sees(u.Table) }
+	if p != nil && (slices.ContainsFunc(p.uses, hidden) || !sees(a.table.Name)) { // set_null writes tables that no step names
 		return
 	}
 	var list []string

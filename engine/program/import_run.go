@@ -76,7 +76,7 @@ func (p *Program) RunImport(f *lang.Frame, st State, lim *Limits, ledger Ledger,
 		})
 	}
 	shape, fields := importResultShape, []value.Value{
-		value.OfInt(b.inserted), value.OfBool(len(b.rest) > 0), value.OfList(b.rejected), value.OfInt(b.skipped), value.OfInt(b.updated),
+		value.OfInt(b.inserted), value.OfBool(b.more), value.OfList(b.rejected), value.OfInt(b.skipped), value.OfInt(b.updated),
 	}
 	if ownDefaults && slices.ContainsFunc(b.table.Columns, draws) {
 		shape, fields = ownDefaultsShape, slices.Insert(fields, 2, value.OfBool(true))
@@ -110,11 +110,13 @@ type importRun struct {
 
 	inserted, updated, skipped int64
 	rejected                   []value.Value
+	more                       bool // rows after the last rejected one may be wrong too
+	unchecked                  []selfReference
 }
 
 // rows tries the rows. An abort concerns the whole batch.
 func (b *importRun) rows() (*Abort, error) {
-	for n := int64(0); len(b.rest) > 0 && len(b.rejected) < maxRejectedRows; n++ {
+	for n := 0; len(b.rest) > 0 && len(b.rejected) < maxRejectedRows; n++ {
 		b.tried++
 		abort, err := b.row()
 		switch {
@@ -125,18 +127,35 @@ func (b *importRun) rows() (*Abort, error) {
 		case abort == errImportRows:
 			return &Abort{Code: CodeInvalid, Step: importStep, Message: "the rows do not fit the columns of " + b.table.Name}, nil
 		case b.lim.Rows < 0 || b.lim.Bytes < 0 || abort.Fault != nil && abort.Fault.Kind == lang.FaultCost:
-			return &Abort{Code: CodeCostExceeded, Step: importStep,
-				Message: "the batch exceeds the limits of a transaction after " + strconv.FormatInt(n, 10) + " rows; send fewer rows at once"}, nil
+			return batchTooLarge(n), nil
 		}
-		columns := make([]value.Value, len(abort.Columns))
-		for i, name := range abort.Columns {
-			columns[i] = value.OfString(name)
-		}
-		b.rejected = append(b.rejected, value.OfObject(rejectedRowShape, []value.Value{
-			value.OfString(abort.Code), value.OfList(columns), value.OfString(abort.Message), value.OfInt(n),
-		}))
+		b.reject(n, abort)
 	}
-	return nil, nil
+	if b.more = len(b.rest) > 0; b.more || len(b.unchecked) == 0 {
+		return nil, nil
+	}
+	abort, err := b.selfReferences()
+	position := func(rejected value.Value) int { return int(rejected.Field(len(rejectedRowShape.Fields) - 1).Int()) }
+	slices.SortFunc(b.rejected, func(x, y value.Value) int { return position(x) - position(y) })
+	if b.more = len(b.rejected) > maxRejectedRows; b.more {
+		b.rejected = b.rejected[:maxRejectedRows]
+	}
+	return abort, err
+}
+
+func batchTooLarge(rows int) *Abort {
+	return &Abort{Code: CodeCostExceeded, Step: importStep,
+		Message: "the batch exceeds the limits of a transaction after " + strconv.Itoa(rows) + " rows; send fewer rows at once"}
+}
+
+func (b *importRun) reject(position int, why *Abort) {
+	columns := make([]value.Value, len(why.Columns))
+	for i, name := range why.Columns {
+		columns[i] = value.OfString(name)
+	}
+	b.rejected = append(b.rejected, value.OfObject(rejectedRowShape, []value.Value{
+		value.OfString(why.Code), value.OfList(columns), value.OfString(why.Message), value.OfInt(int64(position)),
+	}))
 }
 
 // row writes the next row, or says why the table rejects it.
@@ -147,8 +166,8 @@ func (b *importRun) row() (*Abort, error) {
 	}
 	key := b.key[:0]
 	for _, c := range t.Key {
-		if abort := b.complete(c, value.Value{}); abort != nil {
-			return abort, nil
+		if abort, err := b.complete(c, value.Value{}); abort != nil || err != nil {
+			return abort, err
 		}
 		key = append(key, b.fields[c])
 	}
@@ -171,34 +190,38 @@ func (b *importRun) row() (*Abort, error) {
 		return &Abort{Code: CodeAlreadyExists, Columns: t.Names(t.Key), Message: t.Name + " already has a row with the key " + KeyText(key)}, nil
 	}
 	for c := range t.Columns {
-		if abort := b.complete(c, old); abort != nil {
-			return abort, nil
+		if abort, err := b.complete(c, old); abort != nil || err != nil {
+			return abort, err
 		}
 	}
-	if abort, err = b.write(importStep, t, key, b.fields, old, noSlot); abort == nil {
+	if abort, err = b.store(key, old); abort == nil {
 		*count++
 	}
 	return abort, err
 }
 
-// complete gives a missing column its old value, or else its default.
-func (b *importRun) complete(at int, old value.Value) *Abort {
+// complete gives a missing column its old value, or else its next number or its default.
+func (b *importRun) complete(at int, old value.Value) (*Abort, error) {
 	switch c := &b.table.Columns[at]; {
 	case b.given[at]:
 	case !old.IsNull():
 		b.fields[at] = old.Field(at)
+	case c.Sequence:
+		if abort, err := b.nextNumber(importStep, b.table, at); abort != nil || err != nil {
+			return abort, err
+		}
 	case c.Default != nil:
 		var fault *lang.Fault
 		if b.fields[at], fault = b.evalDefault(c.Default); fault != nil {
 			abort := faulted(importStep, fault)
 			abort.Columns = []string{c.Name}
-			return abort
+			return abort, nil
 		}
 	case !c.Optional:
-		return &Abort{Code: CodeInvalid, Columns: []string{c.Name}, Message: c.Name + " needs a value: it is not optional and has no default"}
+		return &Abort{Code: CodeInvalid, Columns: []string{c.Name}, Message: c.Name + " needs a value: it is not optional and has no default"}, nil
 	}
 	b.given[at] = true
-	return nil
+	return nil, nil
 }
 
 // errImportRows means that the rows were typed against another schema, or are damaged.

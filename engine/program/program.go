@@ -54,6 +54,7 @@ type Param struct {
 //
 // The slice key is valid only during a call.
 type State interface {
+	Integrity
 	// Get returns the row with a key, an object of t.RowType, or null.
 	Get(t *schema.Table, key []value.Value) (row value.Value, err error)
 	// Scan calls visit for each row of a span, in order, as this transaction sees it,

@@ -207,6 +207,11 @@ func rowBytes(row value.Value) int {
 // the table's columns, followed by one for the revision.
 func (r *run) write(at string, t *schema.Table, key, fields []value.Value, old value.Value, slot int) (*Abort, error) {
 	fields[t.RevisionIndex()] = value.OfInt(r.st.Revision())
+	if len(t.Fitted) > 0 {
+		if abort := r.fit(at, t, fields); abort != nil {
+			return abort, nil
+		}
+	}
 	row := r.f.Arena.Object(t.RowType.Shape, fields)
 	if row.TooLarge() {
 		return tooLarge(at), nil
@@ -223,6 +228,8 @@ func (r *run) write(at string, t *schema.Table, key, fields []value.Value, old v
 		if abort.Code == CodeUniqueViolation {
 			abort.table, abort.row = t, row
 		}
+	} else if err == nil && len(t.References) > 0 {
+		abort, err = r.checkReferences(at, t, row, old)
 	}
 	if slot >= 0 {
 		r.f.Slots[slot] = row

@@ -76,6 +76,9 @@ func (s *rowStep) run(r *run) (*Abort, error) {
 	if abort := r.agree(s.at, s.table, s.repeated, fields); abort != nil {
 		return abort, nil
 	}
+	if abort, err := r.numberOmitted(s.at, s.table, s.columns, true, value.Value{}); abort != nil || err != nil {
+		return abort, err
+	}
 	key := r.key[:0]
 	for _, c := range s.table.Key {
 		key = append(key, fields[c])
@@ -89,6 +92,9 @@ func (s *rowStep) run(r *run) (*Abort, error) {
 	}
 	if !old.IsNull() && !s.replace {
 		return &Abort{Code: CodeAlreadyExists, Step: s.at, Message: "the row " + KeyText(key) + " is in " + s.table.Name + " already"}, nil
+	}
+	if abort, err := r.numberOmitted(s.at, s.table, s.columns, false, old); abort != nil || err != nil {
+		return abort, err
 	}
 	return r.write(s.at, s.table, key, fields, old, s.as)
 }
@@ -123,7 +129,9 @@ func (s *setStep) run(r *run) (*Abort, error) {
 	r.f.Slots[schema.RowSlot] = old
 	fields := r.resetFields(len(s.table.Columns) + 1)
 	if old.IsNull() {
-		abort = s.newRow(r, key, fields)
+		if abort = s.newRow(r, key, fields); abort == nil {
+			abort, err = r.numberOmitted(s.at, s.table, s.insert, false, old)
+		}
 	} else {
 		copy(fields, old.Elems())
 		abort = s.assign(r, fields)
@@ -131,8 +139,8 @@ func (s *setStep) run(r *run) (*Abort, error) {
 	if abort == nil {
 		abort = r.agree(s.at, s.table, s.repeated, fields)
 	}
-	if abort != nil {
-		return abort, nil
+	if abort != nil || err != nil {
+		return abort, err
 	}
 	return r.write(s.at, s.table, key, fields, old, s.as)
 }
@@ -189,7 +197,10 @@ func (s *deleteStep) run(r *run) (*Abort, error) {
 		if fault := r.f.Meter.Charge(writeCost); fault != nil {
 			return faulted(s.at, fault), nil
 		}
-		return nil, r.st.Delete(s.table, key, old)
+		if err := r.st.Delete(s.table, key, old); err != nil || len(s.table.Referrers) == 0 {
+			return nil, err
+		}
+		return r.followDelete(s.at, s.table, key)
 	case !s.optional:
 		return notFound(s.at, s.table, key), nil
 	}

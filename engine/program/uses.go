@@ -13,7 +13,9 @@ type Use struct {
 	Table  string // empty: it uses a topic or a file
 	Topic  string // empty: any
 	Writes bool
-	Called bool // by a procedure that the step calls
+	// Deletes is the table if the step deletes a row. That can also change its Cascades.
+	Deletes *schema.Table
+	Called  bool // by a procedure that the step calls
 
 	Right    TopicRight
 	Consumer string // with TopicConsume; empty: any
@@ -84,7 +86,9 @@ func usesOf(list []step, into []Use) []Use {
 		case *setStep:
 			add(s.at, s.table, true)
 		case *deleteStep:
-			add(s.at, s.table, true)
+			if add(s.at, s.table, true); s.table != nil {
+				into[len(into)-1].Deletes = s.table
+			}
 		case *emitStep:
 			use := Use{Step: s.at, Topic: s.topic, Writes: true}
 			if s.declared != nil {

@@ -14,8 +14,8 @@ import (
 
 // The limits of a column's rules, which are part of the language version.
 const (
-	MaxOneOf = 1_000 // more values belong in a table, with a reference
-	MaxScale = 38
+	MaxOneOf     = 1_000 // more values belong in a table, with a reference
+	MaxSequences = 8     // of a table; an insert updates a counter for each
 )
 
 // compileRules reads what restricts or supplies the values of a column.
@@ -23,8 +23,17 @@ func compileRules(col *Column, c tree.Cursor, env *lang.Env) {
 	if env.Version() < lang.ApplicationsVersion {
 		return
 	}
-	compileScale(col, c)
-	compileOneOf(col, c.Field("one_of"))
+	before := c.Problems.Len()
+	if compileScale(col, c); c.Problems.Len() == before {
+		compileOneOf(col, c.Field("one_of"))
+	}
+	if col.Default != nil && c.Problems.Len() == before {
+		if v, constant := col.Default.Const(); constant {
+			if _, misfit := col.Fit(v); misfit != nil {
+				c.Field("default").Fail(tree.Invalid, "the default can't be stored: %s", misfit)
+			}
+		}
+	}
 	at := c.Field("sequence")
 	switch col.Sequence = at.Flag(); {
 	case !col.Sequence:
@@ -41,8 +50,8 @@ func compileScale(col *Column, column tree.Cursor) {
 		column.Fail(tree.Invalid, "a decimal column needs its number of digits after the point, such as scale: 2")
 	case decimal:
 		n, err := strconv.Atoi(c.Node.Text)
-		if c.Node.Kind != tree.Int || err != nil || n < 0 || n > MaxScale {
-			c.Fail(tree.Invalid, "the scale is a whole number from 0 to %d", MaxScale)
+		if c.Node.Kind != tree.Int || err != nil || n < 0 || n > value.MaxScale {
+			c.Fail(tree.Invalid, "the scale is a whole number from 0 to %d", value.MaxScale)
 			return
 		}
 		col.Scale = n
@@ -79,6 +88,11 @@ func compileOneOf(col *Column, c tree.Cursor) {
 
 // allow adds the value at c to one_of.
 func allow(col *Column, v value.Value, c tree.Cursor) {
+	v, misfit := col.rescale(v)
+	if misfit != nil {
+		c.Fail(tree.Invalid, "%s doesn't fit the scale %d", value.AppendJSON(nil, v), col.Scale)
+		return
+	}
 	at, twice := slices.BinarySearchFunc(col.sorted, v, compareValues)
 	if twice {
 		c.Fail(tree.Invalid, "%.100s stands in one_of twice", value.AppendJSON(nil, v))
@@ -94,7 +108,7 @@ func compareValues(a, b value.Value) int {
 }
 
 // listRules lists the columns with rules, so that writes to other tables pay nothing for them.
-func (t *Table) listRules() {
+func (t *Table) listRules(columns tree.Cursor) {
 	for i := range t.Columns {
 		col := &t.Columns[i]
 		if col.OneOf != nil || col.Type.Kind == lang.KDecimal {
@@ -103,5 +117,8 @@ func (t *Table) listRules() {
 		if col.Sequence {
 			t.Sequences = append(t.Sequences, i)
 		}
+	}
+	if len(t.Sequences) > MaxSequences {
+		columns.Fail(tree.Invalid, "%d sequences; a table has at most %d", len(t.Sequences), MaxSequences)
 	}
 }

@@ -80,7 +80,7 @@ func compileTable(name string, c tree.Cursor, env *lang.Env) *Table {
 		return nil // further errors would only be consequences
 	}
 	t.RowType = rowType(t)
-	t.listRules()
+	t.listRules(c.Field("columns"))
 	compileKey(t, c.Field("key"))
 	compileIndexes(t, c.Field("indexes"), env)
 	compileExpiry(t, expires)

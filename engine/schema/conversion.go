@@ -113,8 +113,8 @@ func (e *evolution) remedy(t *Table, col, was *Column) string {
 type Conversion struct {
 	Column *Column
 
-	expr     *lang.Expr
-	replaces int // position in the old row; -1: the column is new
+	expr     *lang.Expr // nil: only the scale changes
+	replaces int        // position in the old row; -1: the column is new
 }
 
 // conversions returns the computed columns of a table, ascending by number.
@@ -122,12 +122,15 @@ func conversions(old *Schema, t *Table) (list []Conversion) {
 	before, first := old.TableByID(t.ID), old.NextColumn(t.ID)
 	for _, i := range t.Stored {
 		col := &t.Columns[i]
-		if col.from.text == "" || col.ID < first {
-			continue
-		}
 		at, ok := before.Predecessor(col)
-		if !ok {
+		switch {
+		case col.ID < first || !ok && col.from.text == "":
+			continue
+		case !ok:
 			at = -1
+		case col.from.text == "" || col.from.text == before.Columns[at].from.text:
+			list = append(list, Conversion{Column: col, replaces: at})
+			continue
 		}
 		var none tree.Problems // Evolve has accepted the expression
 		list = append(list, Conversion{Column: col, expr: compileFrom(tree.Root(col.from.node, &none), col, before), replaces: at})
@@ -135,14 +138,25 @@ func conversions(old *Schema, t *Table) (list []Conversion) {
 	return list
 }
 
+// Place returns the field of its table's definition that causes the conversion.
+func (c *Conversion) Place() string {
+	if c.expr == nil {
+		return "columns." + c.Column.Name + ".scale"
+	}
+	return "columns." + c.Column.Name + ".from"
+}
+
 // Eval computes the value. f needs at least RowSlot+1 slots. If the expression meets a null,
 // an optional column becomes null, as in SQL, unless it would lose a value that way.
-func (c *Conversion) Eval(f *lang.Frame, old value.Value) (value.Value, *lang.Fault) {
+func (c *Conversion) Eval(f *lang.Frame, old value.Value) (value.Value, error) {
+	if c.expr == nil {
+		return c.Column.stored(old.Field(c.replaces))
+	}
 	f.Slots[RowSlot] = old
 	v, fault := c.expr.Eval(f)
 	switch {
 	case fault == nil:
-		return lang.Conform(v, c.Column.Type)
+		return c.Column.stored(v)
 	case fault.FromNull() && c.Column.Optional && (c.replaces < 0 || old.Field(c.replaces).IsNull()):
 		return value.Value{}, nil
 	}

@@ -24,6 +24,9 @@ type Look struct {
 	Checks  []*Check
 
 	Conversions []Conversion
+	References  []*ForeignKey
+	Narrowed    []int // positions of the columns whose one_of allows less than before
+	Sequences   []int // positions of the columns whose counters must pass the existing values
 }
 
 // Difference returns the effects of replacing a schema by its successor. It only compares
@@ -53,7 +56,8 @@ func Difference(old, next *Schema) Change {
 				look.Checks = append(look.Checks, k)
 			}
 		}
-		if len(look.Indexes)+len(look.Checks)+len(look.Conversions) > 0 {
+		look.addRules(before)
+		if len(look.Indexes)+len(look.Checks)+len(look.Conversions)+len(look.References)+len(look.Narrowed)+len(look.Sequences) > 0 {
 			c.Look = append(c.Look, look)
 		}
 	}
@@ -91,7 +95,7 @@ func (t *Table) hasCheck(k *Check) bool {
 // count. Columns of new indexes, and all new columns of tables with new checks, keep
 // their values, because rows were checked with them. The schema must not be in use yet.
 // If a default can't be evaluated, its place is returned.
-func (s *Schema) Refill(old *Schema, change *Change, tx *lang.Tx) (place string, fault *lang.Fault) {
+func (s *Schema) Refill(old *Schema, change *Change, tx *lang.Tx) (place string, err error) {
 	for _, t := range s.Tables {
 		before := old.TableByID(t.ID)
 		if before == nil {
@@ -102,9 +106,9 @@ func (s *Schema) Refill(old *Schema, change *Change, tx *lang.Tx) (place string,
 			if _, known := before.Predecessor(col); known || change.knew(t, i) {
 				continue
 			}
-			v, fault := evalFill(col, tx)
-			if fault != nil {
-				return "tables." + t.Name + ".columns." + col.Name + ".default", fault
+			v, err := evalFill(col, tx)
+			if err != nil {
+				return "tables." + t.Name + ".columns." + col.Name + ".default", err
 			}
 			s.setFill(t, col, v)
 		}
@@ -129,13 +133,13 @@ func (s *Schema) setFill(t *Table, col *Column, v value.Value) {
 }
 
 // evalFill returns the value of a new column in existing rows: its default, or null.
-func evalFill(col *Column, tx *lang.Tx) (value.Value, *lang.Fault) {
+func evalFill(col *Column, tx *lang.Tx) (value.Value, error) {
 	if col.Default == nil {
 		return value.Value{}, nil
 	}
 	v, fault := col.Default.Eval(&lang.Frame{Slots: make([]value.Value, FirstSlot), Tx: tx, Meter: &lang.Meter{Limit: fillCost}})
-	if fault == nil {
-		v, fault = lang.Conform(v, col.Type)
+	if fault != nil {
+		return v, fault
 	}
-	return v, fault
+	return col.stored(v)
 }

@@ -43,7 +43,7 @@ func Drops(old, next *Schema, tx *lang.Tx) []Dropped {
 				definition: string(text.Get("columns").Get(c.Name).AppendCanonical(nil)),
 			}
 			at, _ := was.Column(c.Name)
-			if v, fault := evalFill(&was.Columns[at], tx); fault == nil {
+			if v, err := evalFill(&was.Columns[at], tx); err == nil {
 				d.Inserted = v
 			}
 			d.Relaxed = d.Inserted.IsNull() && !was.Columns[at].Optional
@@ -74,6 +74,7 @@ func (s *Schema) Restore(d *Dropped, as string) (document, layout []byte, err er
 	}
 	text.KeepDigits()
 	text.Drop(RenamedFrom)
+	d.dropReferences(text)
 	if d.Relaxed {
 		setField(text, "optional", &tree.Node{Kind: tree.Bool, Bool: true})
 	}
@@ -102,7 +103,7 @@ func (s *Schema) Restore(d *Dropped, as string) (document, layout []byte, err er
 }
 
 func (l *Layout) addTable(t TableLayout, name string) {
-	t.Name = name
+	t.Name, t.Indexes = name, slices.DeleteFunc(slices.Clone(t.Indexes), IndexLayout.ofReference)
 	l.Tables = append(l.Tables, t)
 	slices.SortFunc(l.Tables, func(a, b TableLayout) int { return strings.Compare(a.Name, b.Name) })
 }

@@ -13,7 +13,8 @@ import (
 // Evolve compiles a document as the successor of an old schema, which is nil at first.
 // Tables, optional columns, columns with defaults, indexes and checks can be added, and
 // everything can be renamed or dropped. A column with a new "from" is computed from the old
-// row. Any other change is a problem. tx belongs to the entry that applies the document.
+// row. Defaults, scales, one_of, sequences and references may change too.
+// Any other change is a problem. tx belongs to the entry that applies the document.
 // The defaults of new columns are evaluated in it once, for all existing rows.
 //
 // The schema is nil if and only if there are problems.
@@ -132,7 +133,7 @@ func (e *evolution) carried(t, before *Table, numbers *TableLayout) {
 	l := TableLayout{Name: t.Name, ID: numbers.ID, NextColumn: numbers.NextColumn, Revised: numbers.Revised}
 	for i := range t.Columns {
 		col := &t.Columns[i]
-		if e.converts(t, i, before) {
+		if e.converts(t, i, before) || e.rescales(t, i, before) {
 			l.Columns = append(l.Columns, ColumnLayout{Name: col.Name, ID: l.NextColumn})
 			l.NextColumn++
 			continue
@@ -167,7 +168,7 @@ func (e *evolution) sameColumn(t *Table, col *Column, before *Table) {
 		e.place(t, "columns", col.Name, "type").Fail(tree.Invalid, "the type of column %s.%s was %s and can't be changed to %s%s", t.Name, col.Name, was.Type.Kind, col.Type.Kind, remedy)
 	case was.Optional != col.Optional:
 		e.place(t, "columns", col.Name).Fail(tree.Invalid, "the column %s.%s was %s and can't be made %s%s", t.Name, col.Name, presence(was), presence(col), remedy)
-	case was.defaultText != col.defaultText:
+	case was.defaultText != col.defaultText && e.layout.Language < lang.ApplicationsVersion:
 		e.place(t, "columns", col.Name).Fail(tree.Invalid, "the default of column %s.%s can't be changed%s", t.Name, col.Name, remedy)
 	}
 }
@@ -182,6 +183,9 @@ func presence(c *Column) string {
 // fill returns the value of a new column in existing rows.
 func (e *evolution) fill(t *Table, col *Column) value.Value {
 	c := e.place(t, "columns", col.Name)
+	if col.Sequence && !col.Optional {
+		c.Fail(tree.Invalid, "the new sequence %s.%s numbers only new rows, and rows may exist; make it optional, or compute their numbers with the field from", t.Name, col.Name)
+	}
 	if col.MustBeGiven() {
 		hint := ""
 		if e.layout.Language >= lang.EvolutionVersion {
@@ -190,9 +194,9 @@ func (e *evolution) fill(t *Table, col *Column) value.Value {
 		c.Fail(tree.Invalid, "the new column %s.%s must be optional or have a default, since rows may exist%s", t.Name, col.Name, hint)
 		return value.Value{}
 	}
-	v, fault := evalFill(col, e.tx)
-	if fault != nil {
-		c.Field("default").Fail(tree.Invalid, "the default, which existing rows would show, can't be evaluated: %s", fault.Message())
+	v, err := evalFill(col, e.tx)
+	if err != nil {
+		c.Field("default").Fail(tree.Invalid, "the default, which existing rows would show, can't be evaluated: %s", err)
 	}
 	return v
 }

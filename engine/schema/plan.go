@@ -106,6 +106,7 @@ func (p *Plan) table(before, t *Table) {
 		}
 	}
 	p.expiry(before, t)
+	p.rules(before, t)
 	for _, x := range t.Indexes {
 		was := cmp.Or(before.Index(x.Name), before.Index(x.RenamedFrom))
 		if was == nil {

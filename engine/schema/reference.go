@@ -71,6 +71,25 @@ func (f *ForeignKey) Optional() bool {
 	return slices.ContainsFunc(f.Columns, func(c int) bool { return f.Table.Columns[c].Optional })
 }
 
+// Cascades returns the tables that a delete in t can change through cascade and set_null.
+func (t *Table) Cascades() (changed []*Table) {
+	if len(t.Referrers) == 0 {
+		return nil
+	}
+	listed, deleted := map[*Table]bool{}, map[*Table]bool{t: true}
+	for queue := []*Table{t}; len(queue) > 0; queue = queue[1:] {
+		for _, f := range queue[0].Referrers {
+			if f.OnDelete != Restrict && !listed[f.Table] {
+				listed[f.Table], changed = true, append(changed, f.Table)
+			}
+			if f.OnDelete == Cascade && !deleted[f.Table] {
+				deleted[f.Table], queue = true, append(queue, f.Table)
+			}
+		}
+	}
+	return changed
+}
+
 // referenceIndex starts the name of an index that a reference adds. No declared name starts with it.
 const referenceIndex = "_by_"
 

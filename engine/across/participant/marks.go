@@ -20,6 +20,7 @@ const (
 	OnTask     Kind = 6 // its name
 	OnDelivery Kind = 7 // topic, consumer and offset; without the offset, all messages of the consumer
 	OnTimer    Kind = 8 // the id of a delayed call, whether it exists or not
+	OnSequence Kind = 9 // the key of its counter
 )
 
 // Mode says how something is used. The numbers are stored.

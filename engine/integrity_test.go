@@ -1,0 +1,194 @@
+package engine_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/cockroachdb/datadriven"
+
+	"lockstep/engine"
+	"lockstep/engine/entry"
+	"lockstep/engine/keyspace"
+	"lockstep/engine/outcome"
+	"lockstep/engine/schema"
+	"lockstep/engine/schema/tree"
+)
+
+// The transcripts show references, sequences, one_of and scales together with the other features.
+// No command may leave a dangling reference.
+func TestDataProtectsItself(t *testing.T) {
+	datadriven.Walk(t, "testdata/integrity", func(t *testing.T, path string) {
+		s := integrityScript{lab: newLab(t, engine.NewestFormat, "{}")}
+		datadriven.RunTest(t, path, func(t *testing.T, d *datadriven.TestData) string {
+			s.out.Reset()
+			s.command(d)
+			if broken := s.brokenRow(); broken != "" {
+				d.Fatalf(t, "%s", broken)
+			}
+			return s.out.String()
+		})
+	})
+}
+
+type integrityScript struct {
+	*lab
+	document, proposed string
+	before             schema.Layout
+	held               []string
+	out                strings.Builder
+}
+
+func (s *integrityScript) say(format string, args ...any) {
+	s.out.WriteString(strings.TrimSpace(fmt.Sprintf(format, args...)) + "\n")
+}
+
+func (s *integrityScript) report(v outcome.Reply) {
+	s.say("%s %s%s", said(v), strings.TrimPrefix(string(v.Outcome.Result), "null"), v.Outcome.Message)
+}
+
+func (s *integrityScript) command(d *datadriven.TestData) {
+	arg := "root"
+	if len(d.CmdArgs) > 0 {
+		arg = d.CmdArgs[0].Key
+	}
+	switch d.Cmd {
+	case "schema", "edit":
+		s.changeTo(d)
+	case "advance": // by one row
+		s.advanceChange(1)
+	case "complete":
+		s.complete()
+	case "tx", "hold": // as the caller arg
+		for line := range strings.Lines(d.Input) {
+			if d.Cmd == "tx" {
+				s.report(s.send(arg, documentOf(line)))
+				continue
+			}
+			attempt, v := s.hold(arg, documentOf(line))
+			s.held = append(s.held, attempt)
+			s.report(v)
+		}
+	case "commit", "abort":
+		for ; len(s.held) > 0; s.held = s.held[1:] {
+			s.decide(s.held[0], d.Cmd == "commit")
+		}
+	case "show":
+		for _, table := range d.CmdArgs {
+			rows := s.scan(table.Key)
+			for _, row := range rows {
+				delete(row, schema.RevisionField)
+			}
+			s.say("%s %s", table.Key, strings.ReplaceAll(fmt.Sprint(rows), "map", ""))
+		}
+	case "grant":
+		s.grant(arg, d.Input)
+	case "hour": // passes without a sweep; the claims of held transactions end
+		for range 3 {
+			s.millis += 1_200_000
+			s.send("root", documentOf("[{let: {n: 1}}]"))
+		}
+	case "undrop", "purge":
+		r := entry.Restore{Name: arg, Purge: d.Cmd == "purge"}
+		if plan := s.view().RehearseRestore(r, s.machine.Compiled().Env(), nil).Plan; !r.Purge && plan.Warnings != nil {
+			s.say("%s", plan.Warnings)
+		}
+		s.report(s.log(entry.Encode(&entry.Schema{Origin: s.origin(), TimeMillis: s.millis, Restore: r})))
+	case "restart":
+		s.reopen(s.backup())
+	case "fork", "restore":
+		s.restore(s.backup(), d.Cmd == "restore")
+	case "notices": // of the last change
+		is := s.machine.Compiled()
+		for _, n := range schema.Notices(&s.before, &is.Layout, is.Doc) {
+			s.say("%s", n.AppendJSON(nil))
+		}
+	case "counters":
+		n := 0
+		s.eachStored(keyspace.Prefix(keyspace.Indexes, 0), func([]byte) { n++ })
+		s.say("%d", n)
+	default:
+		s.say("%s", s.scene.command(s.t, d))
+	}
+}
+
+// documentOf converts a document, or only its steps, from YAML.
+func documentOf(line string) string {
+	if line[0] == '[' {
+		line = "steps: " + line
+	}
+	root, problems := tree.Parse([]byte(line), schema.DocumentLimits())
+	if problems != nil {
+		panic(fmt.Sprint(line, problems))
+	}
+	return string(root.AppendCanonical(nil))
+}
+
+// changeTo rehearses and applies a schema. An edit has lines of the form "old text => new text".
+func (s *integrityScript) changeTo(d *datadriven.TestData) {
+	if s.proposed = d.Input; d.Cmd == "edit" {
+		s.proposed = s.document
+		for line := range strings.SplitSeq(d.Input, "\n") {
+			was, is, _ := strings.Cut(line, " =>")
+			s.proposed = strings.ReplaceAll(s.proposed, was, strings.ReplaceAll(strings.TrimSpace(is), `\n`, "\n"))
+		}
+	}
+	s.before = s.machine.Compiled().Layout
+	r := s.view().Rehearse([]byte(s.proposed), s.machine.Compiled().Env(), 0, nil)
+	for i, places := range [][]string{r.Plan.Adds, r.Plan.Changes, r.Plan.Drops} {
+		if places != nil && d.Cmd == "edit" {
+			s.say("%s %s", []string{"adds", "changes", "drops"}[i], places)
+		}
+	}
+	for _, pass := range r.Passes {
+		s.say("checks %s: %d of %d rows fail", pass.For, r.Broken, pass.Rows)
+	}
+	switch v := s.propose(s.proposed); {
+	case s.machine.Change() == nil:
+		if s.report(v); v.Outcome.Committed {
+			s.document = s.proposed
+		}
+	case !d.HasArg("begin"):
+		s.complete()
+	}
+}
+
+func (s *integrityScript) complete() {
+	for s.machine.Change() != nil {
+		if !s.advanceChange(0).Outcome.Committed {
+			s.say("waits")
+			return
+		}
+	}
+	if _, ends := s.machine.ChangeEnds(); ends[len(ends)-1].Version == 0 {
+		s.say("abandoned %s", ends[len(ends)-1].First)
+		return
+	}
+	s.document = s.proposed
+	s.say("ok")
+}
+
+func (l *lab) eachStored(prefix []byte, visit func(stored []byte)) {
+	it := testStore{l.store}.NewIter(prefix, keyspace.PrefixEnd(prefix))
+	for ok := it.First(); ok; ok = it.Next() {
+		visit(it.Value())
+	}
+	if err := keyspace.Close(it, it.Err()); err != nil {
+		l.t.Fatal(err)
+	}
+}
+
+// brokenRow describes a stored row, expired or not, with a dangling reference; "" if there is none.
+func (l *lab) brokenRow() (broken string) {
+	for _, t := range l.machine.Compiled().Tables {
+		for _, f := range t.References {
+			l.eachStored(keyspace.Prefix(keyspace.Rows, t.ID), func(stored []byte) {
+				row, _, err := keyspace.DecodeRow(stored, t)
+				if key := f.TargetKey(nil, orFail(row, err)); key != nil && orFail(l.view().Get(f.Target, key)).IsNull() {
+					broken = fmt.Sprintf("%s.%s dangles in %s", t.Name, f.Name, show(row, nil))
+				}
+			})
+		}
+	}
+	return broken
+}

@@ -1,0 +1,55 @@
+package program
+
+import (
+	"math"
+
+	"lockstep/engine/lang"
+	"lockstep/engine/schema"
+	"lockstep/engine/value"
+)
+
+// fit gives the decimals of a new row their scales, and checks one_of.
+func (r *run) fit(at string, t *schema.Table, fields []value.Value) *Abort {
+	for _, c := range t.Fitted {
+		v, misfit := t.Columns[c].Fit(fields[c])
+		if misfit == nil {
+			fields[c] = v
+			continue
+		}
+		abort := &Abort{Code: CodeEvaluationError, Step: at, Message: clip(t.Name + "." + misfit.Error()), Columns: []string{t.Columns[c].Name}}
+		if misfit.OneOf {
+			abort.Code = CodeOneOfViolation
+		}
+		abort.table, abort.row = t, r.f.Arena.Object(t.RowType.Shape, fields)
+		return abort
+	}
+	return nil
+}
+
+// numberOmitted fills the sequences that have no expression, either those of the key or the others.
+// A row that replaces another keeps its numbers.
+func (r *run) numberOmitted(at string, t *schema.Table, given []*lang.Expr, ofKey bool, old value.Value) (*Abort, error) {
+	for _, c := range t.Sequences {
+		switch {
+		case given[c] != nil || t.IsKey(c) != ofKey:
+		case !old.IsNull() && !old.Field(c).IsNull():
+			r.fields[c] = old.Field(c)
+		default:
+			if abort, err := r.nextNumber(at, t, c); abort != nil || err != nil {
+				return abort, err
+			}
+		}
+	}
+	return nil, nil
+}
+
+// nextNumber fills a field of the new row. Only storing the row uses the number up.
+func (r *run) nextNumber(at string, t *schema.Table, column int) (*Abort, error) {
+	last, err := r.st.LastNumber(t, column)
+	if name := t.Columns[column].Name; last == math.MaxInt64 {
+		return &Abort{Code: CodeEvaluationError, Step: at, Columns: []string{name}, Message: "the sequence " + t.Name + "." + name +
+			" has reached the largest int; to restart it, remove the rows with such numbers, and apply the schema without the sequence and then with it"}, err
+	}
+	r.fields[column] = value.OfInt(last + 1)
+	return nil, err
+}
