@@ -1839,7 +1839,7 @@ components:
             required: [name, type]
             properties:
               name: {type: string}
-              type: {type: string, enum: [bool, int, uint, double, string, bytes, timestamp, duration, json, any]}
+              type: {type: string, enum: [bool, int, uint, double, decimal, string, bytes, date, timestamp, duration, json, any]}
         rows: {type: array, items: {type: array, items: {nullable: true}}}
     RowOrPage:
       description: 'A row if the request has `key`, and otherwise a page. Only a row has `_revision`.'

@@ -25,7 +25,7 @@ var allowedFunctions = strings.Fields(`
 	-> ->> json json_array json_array_length json_error_position json_extract json_group_array
 	json_group_object json_insert json_object json_pretty json_quote json_remove
 	json_replace json_set json_type json_valid
-	bytes duration timestamp`)
+	bytes decimal div duration timestamp`)
 
 var tableFunctions = []string{"json_each", "json_tree", "generate_series"}
 
@@ -39,7 +39,7 @@ func (c *conn) authorize(action sqlite3.AuthorizerActionCode, first, second, _, 
 		err = c.noteRead(strings.ToLower(first), second)
 	case action != sqlite3.AUTH_FUNCTION:
 		err = invalid("SQL can only read the tables of the group's schema: %s", c.tableNames())
-	case (second == convertFunction || second == unpackFunction) && c.run.statement.adapted:
+	case isInternal(second) && c.run.statement.adapted:
 	case !slices.Contains(allowedFunctions, second):
 		err = invalid("the function %s is not available: SQL can only compute values from the group's tables", second)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/sqlc-dev/meyer/ast"
 
 	"lockstep/engine/lang"
+	"lockstep/engine/value"
 )
 
 // SQLite has no timestamps, durations or uints, and compares anything with anything. So we find the
@@ -27,7 +28,8 @@ type analysis struct {
 	numbers map[conversion]int // their positions in conversions
 	err     error
 
-	uses       map[int]int            // of each parameter
+	terms      map[ast.Expr][]operand // of the calculations that become exact if they meet a decimal
+	choices    int                    // collations that the author wrote
 	columns    int                    // of all tables and stars so far
 	collations int                    // on the arguments of functions
 	named      map[*ast.TableRef]bool // subqueries that we gave an alias
@@ -50,12 +52,18 @@ const maxColumns = 200_000
 func (c *conn) adapt(s *statement) (string, error) {
 	assumed := map[*ast.CTE][]output{}
 	for range maxPasses {
-		a := &analysis{conn: c, statement: s, numbers: map[conversion]int{}, uses: map[int]int{}, named: map[*ast.TableRef]bool{},
+		a := &analysis{conn: c, statement: s, numbers: map[conversion]int{}, terms: map[ast.Expr][]operand{}, named: map[*ast.TableRef]bool{},
 			defined: map[*ast.CTE][]output{}, open: map[*ast.CTE]bool{}, assumed: assumed}
-		if a.query(s.tree, nil); !a.unsettled || a.columns > maxColumns {
+		a.uses, a.decimalUses = map[int]int{}, map[int]int{}
+		if columns := a.query(s.tree, nil); !a.unsettled || a.columns > maxColumns {
 			// In "?1 = 'all' or date(at) > ?1", the other use may keep a value from the comparison.
 			a.checks = slices.DeleteFunc(a.checks, func(c paramCheck) bool { return a.uses[c.param] > 1 })
 			s.adaptation = a.adaptation
+			if len(columns) == len(s.kinds) {
+				for i, column := range columns {
+					s.kinds[i] = cmp.Or(column.resultKind(), s.kinds[i])
+				}
+			}
 			return a.edits.apply(s.text), a.err
 		}
 		if err := c.run.charge(uint64(len(s.tokens) + a.columns)); err != nil {
@@ -89,12 +97,13 @@ type operand struct {
 	selected *string // a column of a projection
 	defined  *definition
 	collated bool // a function inside it has our collation
+	chosen   bool // a part of it has a collation of the author
 }
 
 func (a *analysis) operand(e ast.Expr, in *scope) operand {
-	before := a.collations
+	before, choices := a.collations, a.choices
 	f := a.expr(e, in)
-	return operand{form: f, node: bare(e), collated: a.collations > before}
+	return operand{form: f, node: bare(e), collated: a.collations > before, chosen: a.choices > choices}
 }
 
 func union(list []operand) (f form) {
@@ -125,10 +134,13 @@ func (a *analysis) rows(in *scope, list ...ast.Expr) (r operandRows) {
 		case *ast.SubqueryExpr:
 			columns := a.query(e.Select, in)
 			if len(columns) != 1 {
+				for i := range columns {
+					columns[i].form = columns[i].withoutOrder()
+				}
 				r.add(a.projection(e.Select, columns))
 				continue
 			}
-			row = []operand{{form: columns[0].form, node: e}}
+			row = []operand{{form: columns[0].withoutOrder(), node: e}}
 		default:
 			row = []operand{a.operand(e, in)}
 		}
@@ -148,6 +160,11 @@ func (a *analysis) member(e *ast.InExpr, in *scope) {
 		}
 	}
 	items := a.rows(in, list...)
+	for _, row := range items.rows {
+		for i := range row {
+			row[i].form = row[i].withoutOrder()
+		}
+	}
 	r.rows, r.finish = append(r.rows, items.rows...), append(r.finish, items.finish...)
 	if e.Select != nil {
 		r.add(a.projection(e.Select, a.query(e.Select, in)))
@@ -187,6 +204,8 @@ func (a *analysis) compareRows(ordered bool, r operandRows) {
 // comparedKind returns the type in which values are compared, or KNull if SQLite's rules are right.
 func (f form) comparedKind() lang.Kind {
 	switch {
+	case f.has(fromDecimal):
+		return lang.KDecimal
 	case f.has(fromTimestamp), f.has(anyTime) && !f.has(fromString): // a string is only text to date()
 		return lang.KTimestamp
 	case f.has(fromUint):
@@ -226,6 +245,10 @@ func (o operand) mayDiffer(kind lang.Kind) bool {
 // returned, or without an order the first one. Times are then only checked, and others may be packed.
 func (a *analysis) compare(ordered bool, list []operand, keep bool) (packed bool) {
 	all := union(list)
+	if all.has(fromDecimal) {
+		a.compareDecimals(list)
+		return false
+	}
 	c := conversion{kind: all.comparedKind(), keep: keep || all.layout != anyLayout, emptyFirst: all.has(fromDigits)}
 	if c.kind == lang.KNull && all.has(fromString) {
 		chosen := binaryCollation
@@ -275,6 +298,7 @@ func (a *analysis) compare(ordered bool, list []operand, keep bool) (packed bool
 	if keep && (c.kind != lang.KTimestamp && c.kind != lang.KInt || c.epoch != 0) { // an int has one form in answers
 		c.packs = list[0].mayDiffer(c.kind) || ordered && slices.ContainsFunc(list, func(o operand) bool { return o.mayDiffer(c.kind) })
 	}
+	c.days = c.kind == lang.KTimestamp && all.has(fromDay) && !all.has(fromTimestamp|fromEpoch)
 	c.anyNumber = !all.has(fromEpoch) && (searched || all.has(fromTimeText) || typed.has(fromNumber|fromString|fromJSON))
 	for _, o := range list {
 		_, literal := o.node.(*ast.Literal)
@@ -299,7 +323,7 @@ func (a *analysis) compare(ordered bool, list []operand, keep bool) (packed bool
 		default:
 			c.refuses = refusesDigits
 		}
-		if sameLayout := c.kind == lang.KTimestamp && o.layout != anyLayout && o.layout != epochLayout && c.keep; c.packs || o.mayDiffer(c.kind) && (literal || !sameLayout) {
+		if sameLayout := c.kind == lang.KTimestamp && o.layout != anyLayout && o.layout != epochLayout && (c.keep || c.days && o.layout == dayLayout); c.packs || o.mayDiffer(c.kind) && (literal || !sameLayout) {
 			a.convert(o, c)
 		}
 	}
@@ -326,7 +350,12 @@ func (a *analysis) restoreCollation(o operand, name string) {
 
 // convert puts a conversion around an operand. A literal is converted at once.
 func (a *analysis) convert(o operand, c conversion) {
-	if l, ok := o.node.(*ast.Literal); ok && o.only(anyGiven) && l.Kind != ast.LitCurrentTime {
+	if l, ok := o.node.(*ast.Literal); ok && c.kind == lang.KDecimal {
+		if l.Kind == ast.LitString { // it is refused even if no row meets it
+			_, err := c.decimal(value.OfString(l.Value))
+			a.fail(err)
+		}
+	} else if ok && o.only(anyGiven) && l.Kind != ast.LitCurrentTime {
 		text, err := c.literal(l)
 		if a.fail(err); text == "" {
 			c = conversion{packs: c.packs}
@@ -337,8 +366,10 @@ func (a *analysis) convert(o operand, c conversion) {
 			return
 		}
 	}
+	p, direct := o.node.(*ast.BindParam)
+	c.ofParam = c.ofParam && !direct
 	number := a.number(c)
-	if p, ok := o.node.(*ast.BindParam); ok {
+	if direct {
 		a.checks = append(a.checks, paramCheck{p.Number, number})
 	}
 	a.wrap(o, " "+convertFunction+"(", fmt.Sprintf(", %d) ", number), true)

@@ -27,6 +27,8 @@ type adaptation struct {
 	conversions []conversion
 	checks      []paramCheck
 	lists       []int // the numbers of the parameters that json_each reads
+
+	uses, decimalUses map[int]int // of each parameter
 }
 
 // paramCheck refuses a wrong parameter even if no row is compared with it.
@@ -57,8 +59,14 @@ type conversion struct {
 	packs bool
 	// smallNumber means that one may stand for a missing time, as in coalesce(t, -1). 0 always may.
 	smallNumber bool
-	// rounded means that a double may be a large integer that SQLite has rounded.
+	// rounded means that a double may be a number that SQLite has rounded.
 	rounded bool
+	// days means that midnight is written as a date. Other times sort correctly among those.
+	days bool
+	// key means that a decimal becomes text that needs no collation.
+	key bool
+	// ofParam means that a decimal may come from a parameter by a detour, such as a subquery.
+	ofParam bool
 }
 
 // instant returns text that sorts among timestamps like the time that a number stands for.
@@ -103,6 +111,9 @@ func isLongInteger(text string) bool {
 
 // apply converts a text or a number. It returns null if the value stays as it is.
 func (c *conversion) apply(v value.Value) (value.Value, error) {
+	if c.kind == lang.KDecimal {
+		return c.decimal(v)
+	}
 	if v.Kind() != value.String {
 		return c.number(v)
 	}
@@ -206,6 +217,8 @@ func (c *conversion) time(text string) (value.Value, error) {
 		instant, ok = parseTimestamp(text + ":00")
 	}
 	switch {
+	case ok && !c.keep && c.days:
+		return value.OfString(strings.TrimSuffix(string(appendTimestamp(nil, instant)), "T00:00:00.000000000Z")), nil
 	case ok && !c.keep:
 		return instant, nil
 	case ok, yearOrMonth.MatchString(text):
@@ -214,6 +227,9 @@ func (c *conversion) time(text string) (value.Value, error) {
 			return value.OfString(strings.Replace(text, " ", "T", 1)), nil
 		}
 	case c.refusesText(text), !c.anyNumber && !c.anyText && epochText.MatchString(text):
+		if c.days {
+			return value.Value{}, invalid("%s is a date, and %.40q is not: write it like '2026-03-01'", c.name, text)
+		}
 		return value.Value{}, invalid("%s is a timestamp, and %.40q is not: write it like '2026-03-01' or '2026-03-01T12:00:00Z'", c.name, text)
 	}
 	return value.Value{}, nil

@@ -195,7 +195,7 @@ func (t term) values(kind lang.Kind, arg sqlite3.Value) (list []value.Value, exa
 	if err != nil && !errors.Is(err, endOfList) {
 		return nil, false, err
 	}
-	slices.SortFunc(list, func(a, b value.Value) int { order, _ := value.Compare(a, b); return order })
+	slices.SortFunc(list, byValue)
 	return slices.CompactFunc(list, value.Equal), true, nil
 }
 

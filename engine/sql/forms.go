@@ -23,6 +23,8 @@ const (
 	fromDigits                       // with one of these two: strftime() returns the number as text
 	fromAmount                       // with fromNumber: it is computed from a duration, a uint or one of those numbers
 	fromYear                         // with fromNumber: it is computed from a date, of which SQLite reads the year
+	fromDay                          // a column of the type date
+	fromDecimal
 	fromUint
 	fromDuration
 	fromBytes
@@ -32,15 +34,16 @@ const (
 	fromJSON
 	fromTextLiteral
 	fromNumberLiteral
-	fromLongLiteral // an integer that SQLite rounds
+	fromLongLiteral  // an integer that SQLite rounds
+	fromLongFraction // with fromNumberLiteral: a double lacks some of its digits
 	fromParam
 	fromList // an item of JSON that is a literal or a parameter
 
 	fromEpoch  = fromSeconds | fromDays
-	anyInstant = fromTimestamp | fromDate
+	anyInstant = fromTimestamp | fromDate | fromDay
 	anyTime    = anyInstant | fromTimeText
 	// anyGiven are the values that come with the statement.
-	anyGiven = fromTextLiteral | fromNumberLiteral | fromLongLiteral | fromParam | fromList
+	anyGiven = fromTextLiteral | fromNumberLiteral | fromLongLiteral | fromLongFraction | fromParam | fromList
 )
 
 // form is what we know about the values of an expression. The zero form is that of null.
@@ -79,11 +82,15 @@ func (f form) or(g form) form {
 var columnOrigins = [...]origin{
 	lang.KNull: fromJSON, lang.KBool: fromBool, lang.KInt: fromNumber, lang.KUint: fromUint, lang.KDouble: fromNumber, lang.KString: fromString,
 	lang.KBytes: fromBytes, lang.KTimestamp: fromTimestamp, lang.KDuration: fromDuration, lang.KJSON: fromJSON,
+	lang.KDecimal: fromDecimal, lang.KDate: fromDay,
 }
 
 func formOfKind(kind lang.Kind, column string) form {
 	if kind == lang.KTimestamp {
 		return form{fromTimestamp, storedLayout, column}
+	}
+	if kind == lang.KDate {
+		return form{fromDay, dayLayout, column}
 	}
 	return form{columnOrigins[kind], anyLayout, column}
 }
@@ -131,10 +138,15 @@ func (a *analysis) expr(e ast.Expr, in *scope) form {
 	case *ast.ParenExpr:
 		return a.expr(e.X, in)
 	case *ast.CollateExpr:
-		return a.expr(e.X, in)
+		a.choices++
+		f := a.expr(e.X, in)
+		if f.has(fromDecimal) {
+			a.fail(invalid("%s is a decimal, which compares as a number: remove the collation, or write cast(x as text)", a.quote(e.X)))
+		}
+		return f
 	case *ast.SubqueryExpr:
 		if columns := a.query(e.Select, in); len(columns) > 0 {
-			return columns[0].form
+			return columns[0].form.withoutOrder()
 		}
 	case *ast.CastExpr:
 		return a.cast(e, a.operand(e.X, in))
@@ -148,7 +160,12 @@ func (a *analysis) expr(e ast.Expr, in *scope) form {
 		switch o := a.operand(e.X, in); e.Op {
 		case ast.OpPlus: // it only hides that the value is a column
 			return o.or(form{})
+		case ast.OpBitNot:
+			a.decimalOperator(e, e.Op, o)
 		case ast.OpMinus:
+			if a.decimalOperator(e, e.Op, o) {
+				return formOf(fromDecimal)
+			}
 			a.asNumber(o, false)
 			return o.asSum()
 		}
@@ -203,6 +220,9 @@ func literalForm(e *ast.Literal) form {
 		if isLongInteger(e.Value) {
 			return formOf(fromLongLiteral)
 		}
+		if !survivesDouble(e.Value) {
+			return formOf(fromNumberLiteral | fromLongFraction)
+		}
 		return formOf(fromNumberLiteral)
 	}
 	f := formOf(fromTextLiteral)
@@ -224,6 +244,9 @@ func (a *analysis) binary(e *ast.BinaryExpr, in *scope) form {
 		return formOf(fromNumber)
 	case ast.OpAdd, ast.OpSub, ast.OpMul, ast.OpDiv, ast.OpMod:
 		return a.arithmetic(e, a.operand(e.X, in), a.operand(e.Y, in))
+	case ast.OpBitAnd, ast.OpBitOr, ast.OpLShift, ast.OpRShift:
+		a.decimalOperator(e, e.Op, a.operand(e.X, in), a.operand(e.Y, in))
+		return formOf(fromNumber)
 	}
 	switch x, y := a.expr(e.X, in), a.expr(e.Y, in); e.Op {
 	case ast.OpConcat:
@@ -247,6 +270,9 @@ func (a *analysis) cast(e *ast.CastExpr, o operand) form {
 	f, typ := o.form, ""
 	if e.Type != nil {
 		typ = unquoted(e.Type.Name)
+	}
+	if f.has(fromDecimal) {
+		a.castDecimal(o, typ)
 	}
 	name, _, _ := strings.Cut(typ, " ")
 	switch {
@@ -277,6 +303,9 @@ func (a *analysis) choice(e *ast.CaseExpr, in *scope) form {
 // oneOf returns the form of an expression that chooses among operands.
 func (a *analysis) oneOf(list []operand) form {
 	f := union(list)
+	if f.has(fromDecimal) {
+		return a.oneOfDecimals(list)
+	}
 	for _, o := range list {
 		if _, literal := o.node.(*ast.Literal); literal && f.has(fromUint) && o.has(fromLongLiteral) {
 			a.convert(o, conversion{kind: lang.KUint})
@@ -307,10 +336,15 @@ func (a *analysis) call(e *ast.FuncCall, in *scope) form {
 	a.window(&ast.WindowDef{OrderBy: e.OrderBy}, in)
 	a.window(e.Over, in)
 	name := strings.ToLower(e.Name.Name)
+	if a.decimalCall(e, name, args) {
+		return formOf(fromDecimal)
+	}
 	extreme := name == "min" || name == "max"
 	switch {
 	case extreme && len(args) == 1:
-		a.extreme(e, args[0])
+		if a.extreme(e, args[0]); args[0].has(fromDecimal) {
+			return args[0].withoutOrder()
+		}
 	case extreme || name == "nullif":
 		a.compareAndKeep(e, extreme, args)
 	case e.Distinct && len(args) == 1:

@@ -33,6 +33,7 @@ func (c *conn) addFunctions() error {
 	return errors.Join(
 		stats.Register(db),
 		addSpreads(db),
+		c.addDecimals(),
 		db.CreateWindowFunction("median", 1, sqlite3.DETERMINISTIC, newPercentile),
 		db.CreateWindowFunction("percentile_cont", 2, sqlite3.DETERMINISTIC, newPercentile),
 		db.CreateCollation(timestampCollation, order.compare),

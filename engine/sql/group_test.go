@@ -3,6 +3,7 @@ package sql
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -55,6 +56,9 @@ func newGroup(t testing.TB, document string) *group {
 		cache.Close()
 	})
 	g.machine = must(engine.Open(g.store, engine.Options{Local: 1, Env: g.env}))
+	if strings.Contains(document, "decimal") { // the other tests also cover what early languages could store
+		g.apply(entry.Encode(&entry.Format{TimeMillis: 1, Version: engine.NewestFormat}))
+	}
 	g.setSchema(document)
 	return g
 }

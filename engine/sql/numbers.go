@@ -28,6 +28,9 @@ func (f form) asAmount() form {
 }
 
 func (a *analysis) arithmetic(e *ast.BinaryExpr, x, y operand) form {
+	if a.decimalOperator(e, e.Op, x, y) {
+		return formOf(fromDecimal)
+	}
 	both, adds := x.or(y.form), e.Op == ast.OpAdd || e.Op == ast.OpSub
 	for i, o := range []operand{x, y} {
 		_, literal := []ast.Expr{e.X, e.Y}[i].(*ast.Literal)
@@ -55,6 +58,8 @@ func noNumber(name string) error {
 // subtract them to get years.
 func (a *analysis) asNumber(o operand, isDuration bool) {
 	switch {
+	case o.has(fromDay) && !o.has(fromTimeText):
+		a.fail(invalid("%s is a date, and arithmetic would use only its year: write date(d, '+30 days'), or julianday(b) - julianday(a) for days", a.nameOf(o)))
 	case !o.has(fromTimestamp) || o.has(fromTimeText):
 		a.asNanoseconds(o, isDuration)
 	case o.only(anyInstant | anyGiven):
@@ -99,6 +104,9 @@ func (a *analysis) window(w *ast.WindowDef, in *scope) {
 	// SQLite ignores the offset for text. A window that only repeats another's order can't check its values.
 	if offset && order.has(anyInstant) && (order.only(anyTime|anyGiven) || len(w.OrderBy) == 0) {
 		a.fail(invalid("a range needs numbers, and %s is a timestamp: order by unixepoch(t) for seconds, or julianday(t) for days", a.quote(order.node)))
+	}
+	if offset && order.has(fromDecimal) {
+		a.inexact("a range", order, "cast(x * 100 as integer), or "+asDouble)
 	}
 	if w.Name != nil && in != nil && in.windows != nil && order.node != nil {
 		in.windows[lower(w.Name)] = order

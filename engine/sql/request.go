@@ -23,6 +23,8 @@ type Request struct {
 	Named      map[string]value.Value
 	// Explain returns the statement's plan instead of its rows.
 	Explain bool
+
+	written *Request // has the text of each parameter that is a double; may be nil
 }
 
 // ParseRequest reads {"sql": …, "params": …}. Its error is a *program.Refusal.
@@ -39,7 +41,7 @@ func ParseRequest(raw []byte) (*Request, error) {
 	if err != nil {
 		return nil, malformed("the body is not valid JSON (%s): %s", strings.TrimPrefix(err.Error(), "jsontext: "), form)
 	}
-	r := &Request{Text: doc.SQL}
+	r := &Request{Text: doc.SQL, written: &Request{Named: map[string]value.Value{}}}
 	switch doc.Params.Kind() {
 	case 0, 'n':
 	case '[':
@@ -47,13 +49,14 @@ func ParseRequest(raw []byte) (*Request, error) {
 		err = json.Unmarshal(doc.Params, &list)
 		for _, p := range list {
 			r.Positional = append(r.Positional, p.value)
+			r.written.Positional = append(r.written.Positional, p.written)
 		}
 	case '{':
 		var named map[string]parameter
 		err = json.Unmarshal(doc.Params, &named)
 		r.Named = make(map[string]value.Value, len(named))
 		for name, p := range named {
-			r.Named[name] = p.value
+			r.Named[name], r.written.Named[name] = p.value, p.written
 		}
 	default:
 		return nil, malformed("/params must be a list for ? and $1, or an object for :name")
@@ -66,7 +69,7 @@ func ParseRequest(raw []byte) (*Request, error) {
 
 // parameter keeps numbers as they are written: 2.0 is not an integer to SQL. Lists and objects
 // become JSON text.
-type parameter struct{ value value.Value }
+type parameter struct{ value, written value.Value }
 
 func (p *parameter) UnmarshalJSON(raw []byte) (err error) {
 	switch kind := jsontext.Value(raw).Kind(); {
@@ -75,6 +78,7 @@ func (p *parameter) UnmarshalJSON(raw []byte) (err error) {
 	case kind != '0':
 		p.value, err = value.FromJSON(raw)
 	case bytes.ContainsAny(raw, ".eE"):
+		p.written = value.OfString(string(raw))
 		p.value, err = value.ParseDouble(raw)
 	case raw[0] == '-':
 		p.value, err = value.ParseInt(raw)

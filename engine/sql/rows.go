@@ -50,6 +50,12 @@ func (r *Rows) start(request *Request) error {
 	if err != nil {
 		return err
 	}
+	if request.written != nil {
+		written, _ := request.written.arguments(s.params) // it has the same names
+		if err := s.keepDigits(args, written); err != nil {
+			return err
+		}
+	}
 	if err := s.adaptArguments(args); err != nil {
 		return err
 	}

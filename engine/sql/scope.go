@@ -62,6 +62,9 @@ func (a *analysis) lookUp(in *scope, table, column string) output {
 		return output{operand: operand{form: formOf(fromNumberLiteral)}}
 	}
 	// A query in WITH may use the columns of the place where it is read.
+	if a.statement.kindsByName[name.column] == lang.KNull && a.statement.readsKind(lang.KDecimal) {
+		a.fail(invalid("%.60s may be a decimal, but its type is unknown at this place: move the WITH into the subquery that reads it", column))
+	}
 	return output{operand: operand{form: formOfKind(a.statement.kindsByName[name.column], "")}}
 }
 
@@ -97,7 +100,11 @@ func (a *analysis) query(s *ast.SelectStmt, in *scope) []output {
 		a.distinct(columns)
 		a.matchOutside(s, columns)
 	}
-	if a.sortOutside(s, columns, branches) {
+	sorted := a.sortOutside(s, columns, branches)
+	if removesDuplicates(s) && (!sorted || len(s.Ops) > 0 && s.Ops[len(s.Ops)-1].All) {
+		a.needOnlyDecimals(columns...)
+	}
+	if sorted {
 		return columns
 	}
 	if last, ok := s.Cores[len(s.Cores)-1].(*ast.SelectQuery); ok {
@@ -113,6 +120,13 @@ func (a *analysis) query(s *ast.SelectStmt, in *scope) []output {
 		}
 	}
 	return columns
+}
+
+func removesDuplicates(s *ast.SelectStmt) bool {
+	if q, ok := s.Cores[0].(*ast.SelectQuery); ok && len(s.Ops) == 0 {
+		return q.Distinct == ast.DistinctDistinct
+	}
+	return slices.ContainsFunc(s.Ops, func(op ast.CompoundOp) bool { return op.Op == "UNION" && !op.All })
 }
 
 // unite adds the values of a branch to the columns of the earlier ones.
@@ -420,7 +434,7 @@ func (a *analysis) projection(n ast.Node, columns []output) (row []operand, fini
 	}
 	selected := slices.Clone(names)
 	for i, c := range columns {
-		row = append(row, operand{form: c.form, selected: &selected[i]})
+		row = append(row, operand{form: c.form, selected: &selected[i], chosen: c.chosen || c.collated})
 	}
 	return row, func() {
 		if !slices.Equal(names, selected) {

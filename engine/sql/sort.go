@@ -18,6 +18,10 @@ import (
 // sortKey returns the conversion that values need to sort correctly, if a collation isn't enough.
 func (f form) sortKey() (c conversion, needed bool) {
 	switch kind := f.comparedKind(); {
+	case kind == lang.KDecimal:
+		c = f.toDecimal("the sorted column")
+		c.key, c.anyText = true, true
+		return c, !f.hasDecimalOrder()
 	case f.has(anyInstant) && f.has(fromEpoch):
 		return conversion{kind: lang.KTimestamp, epoch: f.origin & fromEpoch, anyText: true}, true
 	case kind == lang.KDouble:
@@ -46,6 +50,9 @@ func (a *analysis) collateSorted(o operand) {
 // sort adapts a value in its place. That is the last resort, where we can't compare a copy.
 func (a *analysis) sort(o operand) {
 	switch c, needed := o.sortKey(); {
+	case c.kind == lang.KDecimal:
+		a.needOnlyDecimals(output{operand: o})
+		a.collateDecimals(o)
 	case c.epoch != 0:
 		a.fail(invalid("timestamps are sorted together with numbers from unixepoch() or julianday(): use the function for all of them, or for none"))
 	case needed && c.kind != lang.KDouble:
@@ -74,7 +81,9 @@ func (a *analysis) sortAll(columns []output) {
 // distinct adapts columns whose duplicates are removed. A time and its number may both stay.
 func (a *analysis) distinct(columns []output) {
 	for _, c := range columns {
-		if !c.has(fromEpoch) {
+		if c.has(fromDecimal) {
+			a.collateDecimals(c.operand)
+		} else if !c.has(fromEpoch) {
 			a.collateSorted(c.operand)
 		}
 	}

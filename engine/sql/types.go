@@ -30,6 +30,7 @@ const (
 	binaryCollation    = "BINARY"
 	timestampCollation = "timestamp"
 	uintCollation      = "uint"
+	decimalCollation   = "decimal"
 )
 
 var sqlTypes = [...]sqlType{
@@ -43,6 +44,8 @@ var sqlTypes = [...]sqlType{
 	lang.KBytes:     {"bytes", "BLOB", binaryCollation},
 	lang.KTimestamp: {"timestamp", "TIMESTAMP_TEXT", timestampCollation},
 	lang.KDuration:  {"duration", "DURATION_INT", binaryCollation},
+	lang.KDecimal:   {"decimal", "DECIMAL_TEXT", decimalCollation},
+	lang.KDate:      {"date", "DATE_TEXT", binaryCollation},
 	lang.KJSON:      {"json", "JSON_TEXT", binaryCollation},
 }
 
@@ -148,6 +151,8 @@ func setResult(ctx sqlite3.Context, kind lang.Kind, v value.Value) {
 		ctx.ResultRawText(appendTimestamp(room[:0], v))
 	case v.Kind() == value.Duration:
 		ctx.ResultInt64(v.Duration())
+	case v.Kind() == value.Decimal, v.Kind() == value.Date:
+		ctx.ResultRawText(value.AppendText(room[:0], v))
 	case v.Kind() == value.Bytes:
 		ctx.ResultBlob(append(room[:0], v.Str()...))
 	case v.Kind() == value.Uint && v.Uint() <= math.MaxInt64:
@@ -208,6 +213,8 @@ func fromInt(kind lang.Kind, i int64) (value.Value, bool) {
 		return value.OfDouble(float64(i)), -value.MaxSafeInt <= i && i <= value.MaxSafeInt
 	case lang.KDuration:
 		return value.OfDuration(i), true
+	case lang.KDecimal:
+		return value.OfDecimal(i, 0), true
 	}
 	return value.OfInt(i), kind == lang.KInt
 }
@@ -218,6 +225,12 @@ func fromText(kind lang.Kind, text []byte) (value.Value, bool) {
 		return value.OfString(string(text)), true
 	case lang.KTimestamp:
 		return parseTimestamp(string(text))
+	case lang.KDecimal:
+		v, err := value.ParseDecimal(text)
+		return v, err == nil
+	case lang.KDate:
+		v, err := value.ParseDate(text)
+		return v, err == nil
 	case lang.KUint:
 		u, err := strconv.ParseUint(string(text), 10, 64)
 		return value.OfUint(u), err == nil && u > math.MaxInt64

@@ -1,0 +1,242 @@
+package sql
+
+import (
+	"cmp"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/ncruces/go-sqlite3"
+	"github.com/sqlc-dev/meyer/ast"
+
+	"lockstep/engine/lang"
+	"lockstep/engine/value"
+)
+
+// To SQLite a decimal is text, which it would turn into a double for any calculation. So each
+// calculation becomes a function of ours (decimal_functions.go), or is refused.
+//
+// A table's column compares by its collation, so that its indexes serve. Other decimals are converted
+// to keys, because SQLite would pass an explicit collation on to the strings around them.
+
+const (
+	asDouble   = "cast(x as real) if a rounded result will do"
+	asDivision = "div(a, b, 2, 'half_up')"
+)
+
+func (a *analysis) inexact(what string, o operand, remedy string) {
+	a.fail(invalid("%s is a decimal, and %s would not be exact: write %s", a.nameOf(o), what, remedy))
+}
+
+func (a *analysis) nameOf(o operand) string {
+	if o.node != nil {
+		return a.quote(o.node)
+	}
+	return cmp.Or(o.column, "the subquery's column")
+}
+
+func firstDecimal(list ...operand) (operand, bool) {
+	for _, o := range list {
+		if o.has(fromDecimal) {
+			return o, true
+		}
+	}
+	return operand{}, false
+}
+
+// hasDecimalOrder reports whether SQLite compares the values by our collation.
+func (f form) hasDecimalOrder() bool { return f.origin == fromDecimal && f.column != "" }
+
+// withoutOrder returns the form at a place where SQLite ignores the collation of a column.
+func (f form) withoutOrder() form {
+	if f.has(fromDecimal) {
+		f.column = ""
+	}
+	return f
+}
+
+// toDecimal returns the conversion of these values.
+func (f form) toDecimal(name string) conversion {
+	return conversion{kind: lang.KDecimal, name: name, ofParam: f.has(fromParam),
+		rounded: !f.only(fromDecimal | fromNumberLiteral | fromTextLiteral | fromParam)}
+}
+
+// exact makes the numbers that an operand spells out decimals, before SQLite rounds them. So
+// amount * (1 + 0.19) is exact.
+func (a *analysis) exact(o operand) operand {
+	switch e := o.node.(type) {
+	case *ast.Literal:
+		text := e.Value
+		if e.Kind != ast.LitString {
+			text = strings.ReplaceAll(text, "_", "")
+		}
+		if v, err := value.ParseDecimal(text); err == nil && o.only(anyGiven) {
+			a.edits.replace(e, " "+sqlite3.Quote(decimalText(v))+" ")
+			o.form = formOf(fromDecimal)
+		} else if err == value.ErrRange {
+			a.fail(noDecimal(text))
+		}
+	case *ast.BindParam:
+		a.decimalUses[e.Number]++
+	case *ast.BinaryExpr, *ast.UnaryExpr:
+		if terms := a.terms[e]; terms != nil {
+			o.form = a.calculate(e, terms)
+		}
+	}
+	return o
+}
+
+// asDecimals makes operands the texts of decimals.
+func (a *analysis) asDecimals(list ...operand) {
+	for _, o := range list {
+		if o = a.exact(o); o.origin&^fromDecimal != 0 {
+			a.convert(o, o.toDecimal(a.nameOf(o)))
+		}
+	}
+}
+
+var exactOperators = map[ast.Operator]string{ast.OpAdd: "+", ast.OpSub: "-", ast.OpMul: "*", ast.OpMinus: "negate"}
+
+// decimalOperator adapts or refuses an operator for numbers, if one of its terms is a decimal.
+func (a *analysis) decimalOperator(e ast.Expr, op ast.Operator, terms ...operand) bool {
+	switch o, found := firstDecimal(terms...); {
+	case !found:
+		if exactOperators[op] != "" && union(terms).only(fromNumber|fromUint|fromAmount|anyGiven) {
+			a.terms[e] = terms
+		}
+		return false
+	case exactOperators[op] != "":
+		a.calculate(e, terms)
+	case op == ast.OpDiv:
+		a.inexact("/", o, asDivision+", or "+asDouble)
+	case op == ast.OpMod:
+		a.inexact("%", o, "a - b * div(a, b, 0, 'down')")
+	default:
+		a.inexact("an operator for bits", o, "cast(x as integer)")
+	}
+	return true
+}
+
+// calculate replaces one of exactOperators with its function.
+func (a *analysis) calculate(e ast.Expr, terms []operand) form {
+	a.asDecimals(terms...)
+	switch e := e.(type) {
+	case *ast.BinaryExpr:
+		a.edits.replace(part{ast.Span{Start: e.X.End(), Stop: e.Y.Pos()}}, ", ")
+		a.edits.wrap(e, exactName(exactOperators[e.Op])+"(", ") ")
+	case *ast.UnaryExpr:
+		a.edits.replace(part{ast.Span{Start: e.Pos(), Stop: e.X.Pos()}}, " ")
+		a.edits.wrap(e, exactName(exactOperators[e.Op])+"(", ") ")
+	}
+	return formOf(fromDecimal)
+}
+
+func exactName(name string) string { return " " + sqlite3.QuoteIdentifier(exactPrefix+name) }
+
+// compareDecimals converts operands of which the first is compared with the others.
+func (a *analysis) compareDecimals(list []operand) {
+	ordered, mixed := list[0].hasDecimalOrder(), false
+	ordered = ordered || !slices.ContainsFunc(list[1:], func(o operand) bool { return !o.hasDecimalOrder() })
+	for _, o := range list {
+		ordered = ordered && !o.collated && !o.chosen
+		mixed = mixed || o.has(fromString) || o.has(fromDecimal) && o.has(fromTextLiteral)
+	}
+	for _, o := range list {
+		o = a.exact(o)
+		// The conversion also hides the collation of a subquery's column.
+		if _, literal := o.node.(*ast.Literal); !ordered || !o.hasDecimalOrder() && !(literal && o.only(fromDecimal)) {
+			c := o.toDecimal(a.nameOf(o))
+			c.key, c.anyText = !ordered, mixed
+			a.convert(o, c)
+		}
+	}
+}
+
+// oneOfDecimals makes the numbers among some choices decimals. A word may stand for a missing value.
+func (a *analysis) oneOfDecimals(list []operand) (f form) {
+	for _, o := range list {
+		if o = a.exact(o); o.only(fromDecimal | fromNumber | fromUint | fromAmount | anyGiven&^fromTextLiteral) {
+			if o.origin != fromDecimal {
+				a.convert(o, o.toDecimal(a.nameOf(o)))
+			}
+			o.form = formOf(fromDecimal)
+		}
+		f = f.or(o.form)
+	}
+	return f
+}
+
+// collateDecimals is for the places that have no room for a key.
+func (a *analysis) collateDecimals(o operand) {
+	if !o.hasDecimalOrder() {
+		a.wrap(o, " (", ") collate "+decimalCollation+" ", false)
+	}
+}
+
+// needOnlyDecimals is for such places too, because a collation doesn't apply to SQLite's numbers.
+func (a *analysis) needOnlyDecimals(columns ...output) {
+	for _, c := range columns {
+		if c.has(fromDecimal) && !c.only(fromDecimal|fromTextLiteral|fromString) {
+			a.fail(invalid("a sorted or distinct column has both decimals and other numbers: write decimal(x) for the others"))
+		}
+	}
+}
+
+// keepingFunctions take a decimal as it is, or as its text.
+var keepingFunctions = strings.Fields(`coalesce ifnull if iif first_value last_value nth_value lag lead likely unlikely likelihood
+	min max count sign typeof length octet_length instr like glob substr substring`)
+
+var decimalRemedies = map[string]string{
+	"avg": "div(sum(x), count(x), 2, 'half_up'), or " + asDouble, "total": "coalesce(sum(x), 0)",
+	"printf": "cast(round(x, 2) as text) with %s", "format": "cast(round(x, 2) as text) with %s",
+}
+
+// decimalCall adapts a function that computes a decimal, and refuses one that would round it.
+func (a *analysis) decimalCall(e *ast.FuncCall, name string, args []operand) (computes bool) {
+	switch o, found := firstDecimal(args...); {
+	case name == "decimal" && len(args) == 1:
+		if a.terms[args[0].node] == nil || union(a.terms[args[0].node]).only(anyGiven) { // it may be meant for a double
+			a.exact(args[0])
+		}
+	case name == "div" && len(args) == 4, name == "round" && len(args) == 3:
+		a.asDecimals(args[:len(args)-2]...)
+	case !found:
+		return false
+	case name == "sum", exactFunctions[name] != nil && (len(args) > 1 || name != "min" && name != "max"):
+		a.edits.replace(e.Name, exactName(name))
+		if a.asDecimals(args...); e.Distinct {
+			a.collateDecimals(o)
+			a.collations++
+		}
+	case decimalRemedies[name] != "" || !slices.Contains(keepingFunctions, name) && !slices.Contains(textFunctions, name):
+		a.inexact(name+"()", o, cmp.Or(decimalRemedies[name], asDouble))
+	default:
+		return false
+	}
+	return true
+}
+
+var doubleType = regexp.MustCompile(`real|floa|doub`)
+
+// castDecimal adapts a cast. The order of the cases is that of SQLite's rules for names of types.
+func (a *analysis) castDecimal(o operand, typ string) {
+	switch {
+	case strings.Contains(typ, "int"): // SQLite would return the largest int for a larger number
+		a.wrap(o, exactName("integer")+"(", ") ", true)
+	case textType.MatchString(typ): // a cast keeps the collation
+		a.wrap(o, " (", ") || '' ", true)
+	case typ != "blob" && !doubleType.MatchString(typ) && foreignCasts[typ] == "":
+		a.inexact("this cast", o, "round(x, 2), or "+asDouble)
+	}
+}
+
+// resultKind returns the type of a result's column if SQLite has it as mere text, or else KNull.
+func (f form) resultKind() lang.Kind {
+	switch {
+	case f.has(fromDecimal) && f.only(fromDecimal|fromNumber|fromNumberLiteral):
+		return lang.KDecimal
+	case f.has(fromDay) && f.only(fromDay|fromDate) && f.layout == dayLayout:
+		return lang.KDate
+	}
+	return lang.KNull
+}
