@@ -188,7 +188,8 @@ func (c *compiler) table(at tree.Cursor, name string) *schema.Table {
 }
 
 func (c *compiler) expr(at tree.Cursor, src string, scope *lang.Scope) *lang.Expr {
-	x, problem := c.env.Compile(src, scope, &lang.Type{Kind: lang.KBool})
+	// Without the schema's functions, so that a schema change can't redefine a right.
+	x, problem := c.env.Plain().Compile(src, scope, &lang.Type{Kind: lang.KBool})
 	if problem != nil {
 		at.FailAt(tree.Invalid, problem.Error(), problem.Snippet)
 	}

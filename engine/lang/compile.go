@@ -50,6 +50,7 @@ type compiler struct {
 	locals    []local // variables of the enclosing comprehensions, innermost last
 	maxLocals int
 	draws     bool // see Expr.Draws
+	zones     bool // see Expr.UsesZones
 	calls     []*defined
 	extended  bool // it has met a decimal or a date
 }

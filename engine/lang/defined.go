@@ -109,6 +109,9 @@ func (e *Env) Meaning(function string) string {
 	return ""
 }
 
+// Params returns the params of a function that the schema has.
+func (e *Env) Params(function string) []Var { return e.defined[function].Params }
+
 // Functions returns the Meaning of all functions of the schema that the expression calls.
 func (x *Expr) Functions() string {
 	var all strings.Builder

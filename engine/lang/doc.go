@@ -9,11 +9,13 @@
 // # How data flows
 //
 //	NewEnv                       the grammar and functions of one language version
+//	WithZones, WithFunctions     the same with a schema's zones and functions (defined.go)
 //	Scope                        names, types and slots of the variables
 //	source, Scope --Compile--> Expr      parse, reject what is too complex to check
 //	                                     (complexity.go), type-check, compile (compile.go)
 //	                     or  Problem     with place and suggestion (explain.go)
 //	Expr, Frame --Eval--> value or Fault
+//	source --Inspector--> warnings       on which no outcome depends
 //
 // Scalars are not allocated, and arithmetic on ints has a fast path (fast.go).
 //
@@ -32,14 +34,15 @@
 //
 // # Differences from CEL
 //
-// There are no time zones, no type(), no Unicode classes or case folding in patterns, no
+// There is no type(), no Unicode classes or case folding in patterns, no
 // construction of named objects and no optional syntax, because these depend on the host or
 // the version of a library, or are not needed. Ints and doubles are compared exactly, -0 is
 // 0, and a double that is not finite is a fault.
 //
 // # What it never does
 //
-// It reads no clock, random numbers, locale or time zone. It never iterates over Go maps in
+// It reads no clock, random numbers, locale or time zone of the host.
+// It never iterates over Go maps in
 // their random order, folds no constants, and never puts a library's text into a Fault. It
 // knows nothing about tables, steps or documents.
 package lang

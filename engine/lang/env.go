@@ -208,7 +208,7 @@ func (c *compiler) expression(parsed *ast.AST, declared *checker.Env, work int) 
 		return nil, p
 	}
 	return &Expr{src: c.src, work: work, typ: n.typ, eval: n.eval, cost: n.cost + c.env.extra, locals: c.maxLocals,
-		lit: n.lit, val: n.val, ref: n.ref, slot: n.slot, field: n.field, draws: c.draws, calls: c.calls}, nil
+		lit: n.lit, val: n.val, ref: n.ref, slot: n.slot, field: n.field, draws: c.draws, zones: c.zones, calls: c.calls}, nil
 }
 
 // check runs the library's type checker.
@@ -251,6 +251,7 @@ type Expr struct {
 	cost   uint64 // charged before it starts
 	locals int    // maximum number of nested variables of comprehensions
 	draws  bool
+	zones  bool
 	calls  []*defined // the functions of the schema that it names
 
 	lit         bool
@@ -269,6 +270,9 @@ func (x *Expr) Type() Type { return x.typ }
 
 // Draws reports whether the expression uses tx.id, tx.uuid or tx.random, which depend on Tx.ID.
 func (x *Expr) Draws() bool { return x != nil && x.draws }
+
+// UsesZones reports whether the result may depend on the rules of a time zone.
+func (x *Expr) UsesZones() bool { return x != nil && x.zones }
 
 // Source returns the source text; empty for a Literal.
 func (x *Expr) Source() string { return x.src }

@@ -168,7 +168,11 @@ func (x *explainer) undeclared(node ast.Expr, name string) (message, hint string
 		if d := x.env.defined[name]; d != nil {
 			return name + " is not a method", d.usage()
 		}
-		return "unknown function " + name, didYouMean(name, append(slices.Sorted(maps.Keys(x.env.defined)), x.env.names...))
+		hint = didYouMean(name, append(slices.Sorted(maps.Keys(x.env.defined)), x.env.names...))
+		if hint == "" && x.env.version >= ApplicationsVersion && x.env.defined == nil {
+			hint = "the functions of a schema are known only in it and in its transactions"
+		}
+		return "unknown function " + name, hint
 	}
 	if _, ok := KindOf(name); ok {
 		return name + " is a type, not a value", "a value is converted as in " + name + "(x)"

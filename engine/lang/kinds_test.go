@@ -12,7 +12,7 @@ import (
 // kind, which json makes possible. The result is a value within the limits or a fault,
 // never a panic, and it is the same every time.
 func TestEverythingMeetsEveryKind(t *testing.T) {
-	env := newScene(t).env
+	env := newestEnv(t)
 	json := Type{Kind: KJSON}
 	scope := NewScope(TxFull).With(Var{"a", json, 0}).With(Var{"b", json, 1}).With(Var{"c", json, 2}).With(Var{"d", json, 3})
 	shape := value.NewShape("thing", []string{"x", "a"})
@@ -24,6 +24,7 @@ func TestEverythingMeetsEveryKind(t *testing.T) {
 		value.OfTimestamp(value.MinTimestamp, 0), value.OfTimestamp(value.MaxTimestamp, 999_999_999), value.OfDuration(math.MinInt64),
 		value.OfDuration(math.MaxInt64), value.OfList(nil), value.OfList([]value.Value{value.OfInt(3), value.OfString("a")}), m,
 		value.OfObject(shape, []value.Value{value.OfInt(1), {}}),
+		value.OfDecimal(math.MinInt64, value.MaxScale), value.OfDate(value.MaxDate), value.OfString("Europe/Berlin"),
 	}
 	for _, src := range everyForm() {
 		x, p := env.Compile(src, scope, nil)
@@ -56,7 +57,7 @@ func everyForm() []string {
 		forms = append(forms, "a "+op+" b")
 	}
 	seen := map[string]bool{}
-	for _, fn := range functions() {
+	for _, fn := range extendedTable(functions()) {
 		if operatorText(fn.name) != "" || strings.HasPrefix(fn.name, "@") {
 			continue
 		}

@@ -46,8 +46,9 @@ func (e *Env) Outline(src string) (o Outline, problem *Problem) {
 
 type outliner struct {
 	Outline
-	env   *Env
-	bound []string // variables of the enclosing comprehensions
+	env    *Env
+	growth bool     // only what GrowsWith returns
+	bound  []string // variables of the enclosing comprehensions
 }
 
 // field returns the name of a variable or of its field; empty for anything else. dyn() is
@@ -83,7 +84,9 @@ func (w *outliner) visit(e ast.Expr) {
 	case ast.SelectKind:
 		w.visit(e.AsSelect().Operand())
 	case ast.CallKind:
-		w.call(e.AsCall())
+		if !w.growth || w.env.carries(e.AsCall().FunctionName()) {
+			w.call(e.AsCall())
+		}
 	case ast.ListKind:
 		for _, el := range e.AsList().Elements() {
 			w.visit(el)
@@ -95,6 +98,9 @@ func (w *outliner) visit(e ast.Expr) {
 		}
 	case ast.ComprehensionKind:
 		c := e.AsComprehension()
+		if w.growth && macroOf(c).macro != macroMap {
+			return
+		}
 		w.visit(c.IterRange())
 		w.visit(c.AccuInit())
 		outer := len(w.bound)
@@ -135,4 +141,22 @@ func (w *outliner) compared(field, with ast.Expr) {
 	if text, ok := with.AsLiteral().Value().(string); ok {
 		w.Compared = append(w.Compared, Comparison{name, text})
 	}
+}
+
+// GrowsWith returns the variables and fields, named as in Outline.Reads, whose number of elements
+// may carry over to the value of an expression. A sum or one element of a list doesn't grow with it.
+func (e *Env) GrowsWith(src string) []string {
+	w := outliner{env: e, growth: true}
+	if parsed, p := e.parse(src); p == nil {
+		w.visit(parsed.Expr())
+	}
+	return w.Reads
+}
+
+// carries reports whether the result of a function may have all elements of an argument.
+func (e *Env) carries(function string) bool {
+	if d := e.defined[function]; d != nil {
+		return d.body.typ.Kind >= KJSON
+	}
+	return slices.Contains([]string{operators.Add, operators.Conditional, "coalesce", "when", "dyn", "flatten", "distinct", "reverse", "sort"}, function)
 }

@@ -64,12 +64,8 @@ type page struct {
 }
 
 func newPage(t *testing.T) *page {
-	env, err := NewEnv()
-	if err != nil {
-		t.Fatal(err)
-	}
-	p := &page{t: t, env: env, scope: NewScope(TxFull), functions: map[string]function{}}
-	for _, fn := range functions() {
+	p := &page{t: t, env: newestEnv(t), scope: NewScope(TxFull), functions: map[string]function{}}
+	for _, fn := range extendedTable(functions()) {
 		p.functions[fn.name] = fn
 	}
 	return p
@@ -92,8 +88,8 @@ func (p *page) eval(src string) (result string, cost uint64, bad bool) {
 }
 
 func (p *page) write(sections []librarySection) {
-	fmt.Fprintf(&p.out, libraryPreface, TimersVersion)
-	fmt.Fprintf(&p.out, libraryCosts, bytesPerUnit, keyUnits, hashUnits, patternUnitsPerByte, MaxPatternProgram)
+	fmt.Fprintf(&p.out, libraryPreface, NewestVersion)
+	fmt.Fprintf(&p.out, libraryCosts, bytesPerUnit, keyUnits, hashUnits, patternUnitsPerByte, MaxPatternProgram, decimalUnits, roundUnits, zoneUnits)
 	for _, s := range sections {
 		fmt.Fprintf(&p.out, "\n## %s\n", s.title)
 		if s.text != "" {
@@ -163,9 +159,9 @@ func shortened(fn function) string {
 		}
 		list = append(list, code(s))
 	}
-	const most = 10
+	const most = 12
 	if len(list) > most {
-		list = append(list[:most-2], "and so on for the other types")
+		list = append(list[:most-4], "and so on for the other types")
 	}
 	return strings.Join(list, "<br>")
 }
@@ -175,7 +171,9 @@ func (p *page) ofNull(fn function) string {
 	in, _, _ := strings.Cut(strings.TrimPrefix(fn.signatures[0], "."), " -> ")
 	args := splitTypes(in)
 	for i := range args {
-		args[i] = sampleOf(args[i])
+		if args[i] = sampleOf(args[i]); args[i] == "'a'" {
+			args[i] = "string('a')" // a literal mode or zone would be refused at once
+		}
 	}
 	args[0] = "dyn(null)"
 	result, _, bad := p.eval(called(fn, args))

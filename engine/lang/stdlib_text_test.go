@@ -11,9 +11,10 @@ result and every cost on it was computed by the engine. It covers versions 1 to 
 Expressions are [CEL](https://cel.dev). They appear in the steps of transactions, in defaults and in checks; the steps
 themselves are described in [program](../program/doc.go), how expressions are compiled in [doc.go](doc.go).
 
-**Types** are bool, int (64 bits, signed), uint, double, string, bytes, timestamp, duration, list, map, and json for values
+**Types** are bool, int (64 bits, signed), uint, double, [decimal](#decimals), string, bytes, [date](#dates-and-time-zones), timestamp, duration, list, map, and json for values
 whose type is known at run time only (` + "`dyn(x)`" + ` converts any value to json). Comparisons between int, uint and double are allowed and
-exact; arithmetic needs matching types, and the error names the cast.
+exact; arithmetic needs matching types, and the error names the cast. Decimals, dates, time zones and formatting need version 7.
+So do a schema's own [functions](../program/LANGUAGE.md#functions).
 
 **Large integers.** In JSON, an int or uint beyond ±(2^53-1) is written as a string, because many parsers would round it as a
 number. Within a json value it stays a number. From version 3 of the language on, a function's result has
@@ -34,14 +35,15 @@ const libraryCosts = `
 costs one, %[2]d more for each key of a map that is written out. Reading or building a larger value costs one more
 for each %[1]d bytes of text, each element of a list, each node of a comparison. A comprehension costs its body once for each
 element, a hash %[3]d for each block, a pattern %[4]d for each of its bytes (once, where it is a literal) and then the text's
-length times its size (%[5]d instructions at most). The column *cost* is that of the whole example.
+length times its size (%[5]d instructions at most). An operation on decimals costs %[6]d more, rounding %[7]d, and a time zone %[8]d.
+The column *cost* is that of the whole example.
 `
 
 func librarySections() []librarySection {
 	return []librarySection{
 		{"Operators", "", []libraryEntry{
 			{operators.Add, "sum; also concatenates strings, bytes and lists", "[1, 2] + [3]"},
-			{operators.Subtract, "difference; of two timestamps a duration", "timestamp('2026-03-01T00:00:00Z') - timestamp('2026-02-01T00:00:00Z')"},
+			{operators.Subtract, "difference; of two timestamps a duration, of two dates the days", "timestamp('2026-03-01T00:00:00Z') - timestamp('2026-02-01T00:00:00Z')"},
 			{operators.Multiply, "product", "6 * 7"},
 			{operators.Divide, "quotient, of integers towards zero", "-7 / 2"},
 			{operators.Modulo, "remainder, with the sign of the dividend", "-7 % 2"},
@@ -78,7 +80,7 @@ func librarySections() []librarySection {
 			{"string", "formats as in outcomes; decodes UTF-8 bytes", "string(timestamp(0))"},
 			{"bytes", "the text's UTF-8", "bytes('é')"},
 			{"timestamp", "of RFC 3339 text, or of seconds since 1970; the years 1 to 9999", "timestamp('2026-05-01T12:00:00+02:00')"},
-			{"duration", "of h, m, s, ms, us and ns", "duration('1h30m')"},
+			{"duration", "of h, m, s, ms, us and ns; from version 7 on also d, which is always 24 hours", "duration('1h30m')"},
 		}},
 		{"Text", "Positions count characters (Unicode code points), from 0. Case and white space are those of ASCII, since Unicode's tables\nchange. A pattern is one of RE2 that matches anywhere in the text, without Unicode classes and without ignoring case.\n", []libraryEntry{
 			{"size", "the number of characters, bytes, elements or entries", "size('né')"},
@@ -120,6 +122,11 @@ func librarySections() []librarySection {
 			{"max", "the greatest", "max([3, 1, 2])"},
 			{"avg", "the mean, a double", "avg([1, 2])"},
 		}},
+		{"Decimals", decimalText, []libraryEntry{
+			{"decimal", "of text or an integer; keeps the digits after the point", "decimal('19.90')"},
+			{"round", "to a scale from 0 to 38, by a mode", "round(decimal('2.345'), 2, 'half_even')"},
+			{"div", "the quotient, rounded likewise", "div(decimal('100'), 3, 2, 'half_up')"},
+		}},
 		{"Lists", "", []libraryEntry{
 			{"lists.range", "the numbers from 0 up to but not including n", "lists.range(4)"},
 			{"slice", "the elements from one position up to another", "[1, 2, 3, 4].slice(1, 3)"},
@@ -143,6 +150,23 @@ func librarySections() []librarySection {
 			{"getSeconds", "likewise", "tx.now.getSeconds()"},
 			{"getMilliseconds", "likewise", "tx.now.getMilliseconds()"},
 		}},
+		{"Dates and time zones", dateText, []libraryEntry{
+			{"date", "of text, of an instant in a zone, or of year, month and day", "date(timestamp('2026-02-28T23:30:00Z'), 'Europe/Berlin')"},
+			{"startOfDay", "its first instant in a zone, also if the clocks skip midnight", "date('2026-07-01').startOfDay('Europe/Berlin')"},
+			{"addDays", "a later or an earlier day", "date('2026-03-01').addDays(-1)"},
+			{"addMonths", "the same day of another month, or its last day", "date('2026-01-31').addMonths(1)"},
+			{"startOfMonth", "the first day of its month", "date('2026-03-17').startOfMonth()"},
+			{"endOfMonth", "the last day of its month", "date('2028-02-17').endOfMonth()"},
+			{"year", "the year", "date('2026-03-01').year()"},
+			{"month", "the month, from 1", "date('2026-03-01').month()"},
+			{"day", "the day of the month, from 1", "date('2026-03-01').day()"},
+			{"weekday", "from Monday 1 to Sunday 7", "date('2026-03-01').weekday()"},
+		}},
+		{"Formatting", formatText, []libraryEntry{
+			{"format", "by a pattern; a timestamp also needs a zone", "tx.now.format('%d.%m.%Y %H:%M', 'Europe/Berlin')"},
+			{"padStart", "repeats a character before the text, up to a length", "'7'.padStart(3, '*')"},
+			{"padEnd", "likewise after it", "'net'.padEnd(6, '.')"},
+		}},
 		{"The transaction, ids and randomness", txText, []libraryEntry{
 			{"=tx.id", "the transaction's id", "tx.id"},
 			{"=tx.revision", "its revision: the next one of its group", "tx.revision"},
@@ -164,11 +188,28 @@ func librarySections() []librarySection {
 
 const timeText = "`tx.now` is the time that the group's primary stamped into the log entry, in milliseconds. It is the same on every copy, now and\n" +
 	"at every replay, and never goes back within a group; all transactions of one entry share it. No function reads a clock. In\n" +
-	"defaults and transactions it is the entry's, in a query the snapshot's. All parts are in UTC: time zones are left out.\n\n" +
+	"defaults and transactions it is the entry's, in a query the snapshot's. Parts are in UTC unless you name a [zone](#dates-and-time-zones).\n\n" +
 	"From version 6 on, `tx.due` is the time for which a [timer](../program/LANGUAGE.md#timers) planned the call.\n\n" +
-	"For expiry, store the time and compare it: `tx.now - row.leased > duration('5m')`. The beginning of a day is\n" +
-	"`timestamp(int(t) - int(t) % 86400)`:\n\n" +
-	"> timestamp(int(tx.now) - int(tx.now) % 86400)\n"
+	"For expiry, store the time and compare it: `tx.now - row.leased > duration('5m')`.\n"
+
+const decimalText = "A decimal is exact, has up to 38 digits, and is a string in JSON. Its *scale* is the number of digits after the point.\n" +
+	"`1.50` keeps its scale and equals `1.5`. A sum has the larger scale, and a product the sum of both. A result that doesn't\n" +
+	"fit is a fault. Operators, `sum`, `min`, `max` and `sort` work as for ints, but there is no `/`: use `div`.\n\n" +
+	"Ints mix with decimals, and fit wherever a decimal is wanted. Only `?:`, `coalesce` and lists need `decimal(0)` for `0`.\n" +
+	"Doubles never mix, and `0.19` is a double: write `decimal('0.19')`. Within json a decimal is a string, which `decimal(x)` reads.\n\n" +
+	"| mode | rounds |\n|---|---|\n" +
+	"| `half_up`, `half_down`, `half_even` | to the nearest; a half away from zero, towards zero, or to the even digit |\n" +
+	"| `up`, `down` | away from zero, towards zero |\n" +
+	"| `ceiling`, `floor` | to the greater, to the lesser |\n"
+
+const dateText = "A date is a day in the years 1 to 9999, `2026-03-01` in JSON. Dates compare and sort, and `a - b` is the number of days from b to a.\n" +
+	"A zone is `'UTC'` or one of the schema's `time_zones`. Another name is refused if it is a literal, and a fault if it is computed.\n" +
+	"The start of next month in Berlin:\n\n" +
+	"> date(tx.now, 'Europe/Berlin').startOfMonth().addMonths(1).startOfDay('Europe/Berlin')\n"
+
+const formatText = "The pattern of a date has `%Y`, `%y`, `%m`, `%d`, `%j` (day of the year) and `%%`. That of a timestamp also has `%H`, `%M` and `%S`.\n" +
+	"A minus leaves out the zeros, as in `%-d`. The pattern of a number has a `0` for each digit that is always shown. It never rounds.\n\n" +
+	"> [date('2026-03-01').format('INV-%Y-') + (42).format('000000'), decimal('-7.5').format('0.00')]\n"
 
 const txText = "A random value is a hash (SHA-256) of the entry's seed, the transaction's id and n: the same on every copy, different in\n" +
 	"every transaction, and unpredictable before the entry is ordered. The same n gives the same value again. An inline\n" +
@@ -177,18 +218,14 @@ const txText = "A random value is a hash (SHA-256) of the entry's seed, the tran
 	"A number from 1 to 6 and one of a list:\n\n" +
 	"> [1 + int(tx.random(0) * 6.0), ['red', 'green', 'blue'][int(tx.random(1) * 3.0)]]\n"
 
-const moneyText = "Keep money in an `int` of the smallest unit (cents), and its currency in a column beside it. A double can't hold 0.1, and\n" +
-	"sums of doubles drift; an int is exact up to 9.2 · 10^18 cents, and an overflow is a fault, never a wrong balance.\n\n" +
-	"Apply rates with `muldiv`, which multiplies before it divides and rounds once, half to even. 19 % tax contained in 19.99,\n" +
-	"and 4.25 % interest for 30 of 360 days on 1,000,000.00 (rates in units of 0.01 %):\n\n" +
-	"> [muldiv(1999, 19, 119), muldiv(100000000, 425 * 30, 10000 * 360)]\n\n" +
+const moneyText = "Keep money in a column `{type: decimal, scale: 2}`, and its currency beside it. Declare params as `decimal`, so that they never\n" +
+	"pass through a double, which can't hold 0.1. Storing a value that needs rounding aborts, so you decide where to round.\n\n" +
+	"Multiply first and round once. 19 % tax on 19.99, the tax contained in 19.99, and 4.25 % interest for 30 of 360 days:\n\n" +
+	"> [round(decimal('19.99') * decimal('0.19'), 2, 'half_up'), div(decimal('19.99') * 19, 119, 2, 'half_up'), div(1000000 * decimal('0.0425') * 30, 360, 2, 'half_even')]\n\n" +
 	"Round one total, not its parts: the sum of rounded parts can differ. To share an amount so that not a cent is lost\n" +
-	"or made, give each the difference of two rounded running sums (here 100.00 by the weights 1, 1 and 1), or the whole part\n" +
-	"and the first ones a cent more:\n\n" +
-	"> lists.range(3).map(i, muldiv(10000, sum([1, 1, 1].slice(0, i + 1)), 3) - muldiv(10000, sum([1, 1, 1].slice(0, i)), 3))\n\n" +
-	"> lists.range(3).map(i, 10000 / 3 + (i < 10000 % 3 ? 1 : 0))\n\n" +
-	"Format amounts in the application. To format one in a message:\n\n" +
-	"> string(190005 / 100) + (190005 % 100 < 10 ? '.0' : '.') + string(190005 % 100)\n\n" +
+	"or made, give each the difference of two rounded running sums (here 100.00 in three):\n\n" +
+	"> lists.range(3).map(i, div(100 * (i + 1), 3, 2, 'half_up') - div(100 * i, 3, 2, 'half_up'))\n\n" +
+	"An `int` of cents is exact too, and works in every version. Apply rates to it with `muldiv`.\n\n" +
 	"Use a table check for rules that every transaction must follow: `row.balance >= 0`.\n"
 
 type left struct{ example, why string }
@@ -196,10 +233,9 @@ type left struct{ example, why string }
 func leftOut() []left {
 	return []left{
 		{"type(1)", "types are known when a schema is applied; json is checked when it is used"},
-		{"tx.now.getHours('Europe/Berlin')", "what a zone's name means depends on the host's tables, which change"},
 		{"'a'.matches('(?i)A')", "case folding and Unicode classes change with the tables; use lowerAscii()"},
 		{`'a'.matches('\\pL')`, "likewise"},
-		{"'%d'.format([1])", "its text of a double and its size are not bounded as other functions' are; put text together with +"},
+		{"'%d'.format([1])", "its text of a double and its size are not bounded as other functions' are; format each value and join them with +"},
 		{"'a1'.find('[0-9]')", "patterns only test for a match; use split, indexOf and substring"},
 		{"{'a': 1}.?a", "optional syntax: null does the same, with coalesce, when and has"},
 		{"cel.bind(x, 1, x + x)", "a let step names a value, and its cost is paid once"},

@@ -14,7 +14,7 @@ import (
 // TestTranscripts evaluates the expressions in testdata, one on each line.
 //
 // The command eval has the options `want=` a type, `tx=none|query`, `unknown-nulls`,
-// `cost` to show the cost, and `limit=` a budget.
+// `cost` to show the cost, and `limit=` a budget. The command newest leaves version 1.
 func TestTranscripts(t *testing.T) {
 	datadriven.Walk(t, "testdata/transcripts", func(t *testing.T, path string) {
 		s := newScene(t)
@@ -22,6 +22,9 @@ func TestTranscripts(t *testing.T) {
 			switch d.Cmd {
 			case "eval":
 				return s.transcript(t, d)
+			case "newest":
+				s.env = newestEnv(t)
+				return ""
 			case "decode":
 				return s.decode(t, d)
 			}
@@ -113,7 +116,7 @@ func (s *scene) typeNamed(t *testing.T, name string) Type {
 	if v, ok := s.scope.Lookup(bare); ok {
 		return v.Type
 	}
-	k, ok := KindOf(bare)
+	k, ok := KindAt(bare, NewestVersion)
 	if !ok {
 		t.Fatalf("unknown type %s", name)
 	}

@@ -42,6 +42,7 @@ func (e *Env) zone(name string) Zone {
 // zoned compiles a function that makes a timestamp from a value of a kind and a zone's name.
 func (c *compiler) zoned(id int64, name string, kind value.Kind, of, zone node, fn func(value.Value, Zone) (int64, int32)) (node, *Problem) {
 	env := c.env
+	c.zones = true
 	if zone.lit && env.zone(zone.val.Str()) == nil {
 		hint := "only 'UTC' is known outside of a schema and its transactions"
 		if text := clip(zone.val.Str()); env.defined != nil {

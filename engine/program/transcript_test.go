@@ -23,6 +23,7 @@ import (
 //	doc               runs the whole input as one transaction document
 //	query             answers each line as a query
 //	rows table=NAME   shows a table
+//	warnings          compiles a first schema and shows its warnings
 //	types             shows the derived types of the schema's procedures
 func TestTranscripts(t *testing.T) {
 	datadriven.Walk(t, "testdata/transcripts", func(t *testing.T, path string) {
@@ -60,6 +61,8 @@ func (s *story) run(t *testing.T, d *datadriven.TestData) string {
 		return s.tx(d.Input, program.CostLimit)
 	case "query":
 		return lines(d.Input, s.query)
+	case "warnings":
+		return s.warnings(d.Input)
 	case "types":
 		return s.types()
 	case "rows":

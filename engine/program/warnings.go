@@ -1,6 +1,160 @@
 package program
 
-import "lockstep/engine/schema"
+import (
+	"slices"
+	"strings"
+
+	"lockstep/engine/lang"
+	"lockstep/engine/schema"
+	"lockstep/engine/schema/tree"
+)
+
+// constantsCost limits the time for evaluating all constants of a schema.
+const constantsCost = 10 * CostLimit
 
 // Warnings lists what a schema accepts but will probably fail later. No outcome depends on them.
-func Warnings(c *Compiled) []schema.Problem { return nil }
+func Warnings(c *Compiled) []schema.Problem {
+	var ps tree.Problems
+	top, meter := c.Doc.Cursor(&ps), &lang.Meter{Limit: constantsCost}
+	fresh := func(vars ...lang.Var) *review {
+		r := &review{schema: c, Inspector: lang.Inspector{Env: c.env, Meter: meter}}
+		for _, v := range vars {
+			r.Declare(v.Name, v.Type)
+		}
+		return r
+	}
+	for _, f := range top.Field("functions").Entries() {
+		fresh(c.env.Params(f.Key)...).expressions(f.Value.Field("expr"), lang.Claim{})
+	}
+	for _, t := range top.Field("tables").Entries() {
+		for _, col := range t.Value.Field("columns").Entries() {
+			fresh().expressions(col.Value.Field("default"), lang.Claim{})
+			fresh().expressions(col.Value.Field("from"), lang.Claim{})
+		}
+		fresh().expressions(t.Value.Field("checks"), lang.Claim{})
+	}
+	for _, s := range top.Field("schedules").Entries() {
+		fresh().expressions(s.Value.Field("params"), lang.Claim{})
+	}
+	scans := scanReview{schema: c, procedures: top.Field("procedures"), flows: map[*Program]*flow{}, reported: map[*tree.Node]bool{}}
+	for _, p := range c.Procs {
+		at := scans.procedures.Field(p.Name)
+		r := fresh(lang.Var{Name: "params", Type: lang.Type{Kind: lang.KObject, Object: p.ParamsType}})
+		r.expressions(at.Field("return"), r.steps(at.Field("steps"), lang.Claim{}))
+		scans.of(p)
+	}
+	if ps.None() {
+		return nil
+	}
+	return ps.List()
+}
+
+// review follows the steps of a procedure in its document, which has the places.
+type review struct {
+	lang.Inspector
+	schema *Compiled
+}
+
+// written returns a name, an expression or a literal as text; empty if it is missing.
+func written(at tree.Cursor) string {
+	switch {
+	case !at.Here():
+		return ""
+	case at.Node.Kind == tree.String:
+		return at.Node.Text
+	}
+	return string(at.Node.AppendCanonical(nil))
+}
+
+// calledBy returns the procedure of a call step.
+func (c *Compiled) calledBy(body tree.Cursor) *Program {
+	return c.Procs[c.byName[written(body.Field("procedure"))]]
+}
+
+// expressions inspects all texts at and below a place. Plain names among them do no harm.
+func (r *review) expressions(at tree.Cursor, known lang.Claim) {
+	if at.Here() && at.Node.Kind == tree.String && !lang.IsColumnName(at.Node.Text) {
+		for _, p := range r.Inspect(at.Node.Text, known) {
+			at.FailAt(tree.Invalid, p.Message+"; "+p.Hint, p.Snippet)
+		}
+	}
+	for _, e := range at.Elements() {
+		r.expressions(e, known)
+	}
+	for _, e := range at.Entries() {
+		r.expressions(e.Value, known)
+	}
+}
+
+// steps returns what is known in addition after the steps.
+func (r *review) steps(list tree.Cursor, known lang.Claim) (learned lang.Claim) {
+	for _, e := range list.Elements() {
+		step := e.Entries()[0]
+		learned = learned.And(r.step(step.Key, step.Value, known.And(learned)))
+	}
+	return learned
+}
+
+func (r *review) step(kind string, body tree.Cursor, known lang.Claim) (learned lang.Claim) {
+	switch kind {
+	case "require":
+		r.expressions(body.Field("expr"), known)
+		learned = r.Holds(written(body.Field("expr")))
+		r.expressions(body.Field("message"), known.And(learned.Not()))
+	case "if":
+		r.expressions(body.Field("expr"), known)
+		yes := r.Holds(written(body.Field("expr")))
+		then, otherwise := r.steps(body.Field("then"), known.And(yes)), r.steps(body.Field("else"), known.And(yes.Not()))
+		learned = then.And(yes).Or(otherwise.And(yes.Not()))
+	case "let":
+		r.expressions(body, known)
+		for _, e := range body.Entries() {
+			learned = learned.And(r.Let(e.Key, written(e.Value)))
+		}
+	case "each":
+		r.expressions(body.Field("in"), known)
+		r.DeclareElement(written(body.Field("as")), written(body.Field("in")))
+		r.expressions(body.Field("collect"), known.And(r.steps(body.Field("do"), known)))
+		r.Declare(written(body.Field("into")), lang.Type{Kind: lang.KList})
+	default:
+		r.plainStep(kind, body, known)
+	}
+	return learned
+}
+
+func (r *review) plainStep(kind string, body tree.Cursor, known lang.Claim) {
+	bound := lang.Type{Kind: lang.KJSON}
+	if t := r.schema.Table(written(body.Field("table"))); t != nil {
+		bound = lang.Type{Kind: lang.KObject, Object: t.RowType, Nullable: body.Field("optional").Flag()}
+		r.Declare("row", lang.Type{Kind: lang.KObject, Object: t.RowType, Nullable: kind == "upsert"})
+	}
+	for _, e := range body.Entries() {
+		if !slices.Contains([]string{"topic", "consumer", "task"}, e.Key) {
+			r.expressions(e.Value, known)
+		}
+	}
+	switch kind {
+	case "scan":
+		bound = lang.Type{Kind: lang.KList, Elem: new(bound)}
+	case "call":
+		bound = r.schema.calledBy(body).ResultType
+		bound.Nullable = false // the callee may have checked it
+	case "expect_task":
+		r.task(body.Field("task"))
+	}
+	r.Declare(written(body.Field("as")), bound)
+}
+
+// task warns of a task's name that was meant as an expression.
+func (r *review) task(at tree.Cursor) {
+	name := written(at)
+	first, _, dotted := strings.Cut(name, ".")
+	if !at.Here() || !strings.ContainsAny(name, `'"+([`) && !r.Names(name) && !(dotted && (first == "params" || first == CallerName)) {
+		return
+	}
+	fix := "write task_expr instead of task"
+	if r.Env.Version() < lang.ApplicationsVersion {
+		fix += `, which needs version 7 of the language: "lockstep schema upgrade"`
+	}
+	at.Fail(tree.Invalid, "%q is taken as the task's name, not as an expression, so the step always aborts with fenced; %s", name, fix)
+}

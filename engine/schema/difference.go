@@ -52,7 +52,7 @@ func Difference(old, next *Schema) Change {
 			}
 		}
 		for _, k := range t.Checks {
-			if !before.hasCheck(k) || len(look.Conversions) > 0 || !old.Doc.keepsZones(next.Doc) {
+			if !before.verified(k) || len(look.Conversions) > 0 || k.Expr.UsesZones() && !old.Doc.keepsZones(next.Doc) {
 				look.Checks = append(look.Checks, k)
 			}
 		}
@@ -88,6 +88,11 @@ func (t *Table) indexByID(id uint32) *Index {
 
 func (t *Table) hasCheck(k *Check) bool {
 	return slices.ContainsFunc(t.Checks, func(was *Check) bool { return was.text == k.text })
+}
+
+// verified reports whether the rows have passed a check, with the same functions.
+func (t *Table) verified(k *Check) bool {
+	return slices.ContainsFunc(t.Checks, func(was *Check) bool { return was.text == k.text && was.Expr.Functions() == k.Expr.Functions() })
 }
 
 // Refill evaluates the defaults of new columns for existing rows again. A change of

@@ -60,6 +60,7 @@ func ParseFile(name string, src []byte) (*Document, []Problem) {
 
 // newDocument gives a tree its canonical form.
 func newDocument(root *tree.Node) *Document {
+	orderParams(root)
 	keepDecimals(root)
 	return &Document{root: root, canonical: root.AppendCanonical(nil)}
 }

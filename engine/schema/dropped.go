@@ -75,6 +75,7 @@ func (s *Schema) Restore(d *Dropped, as string) (document, layout []byte, err er
 	text.KeepDigits()
 	text.Drop(RenamedFrom)
 	d.dropReferences(text)
+	s.withoutCallingChecks(text)
 	if d.Relaxed {
 		setField(text, "optional", &tree.Node{Kind: tree.Bool, Bool: true})
 	}

@@ -8,6 +8,5 @@ import (
 // environment returns the environment of all expressions of a document. Nothing is inherited
 // if env belongs to another schema.
 func environment(doc *Document, env *lang.Env, ps *tree.Problems) *lang.Env {
-	env = zoned(doc, env.Plain(), ps)
-	return env
+	return withFunctions(doc, zoned(doc, env.Plain(), ps), ps)
 }

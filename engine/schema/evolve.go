@@ -23,7 +23,9 @@ func Evolve(old *Schema, doc *Document, env *lang.Env, tx *lang.Tx) (*Schema, Ch
 	if checkRenames(old, doc, env, &ps); !ps.None() {
 		return nil, Change{}, ps.List()
 	}
-	env = environment(doc, env, &ps)
+	if env = environment(doc, env, &ps); !ps.None() {
+		return nil, Change{}, ps.List() // further errors would only be consequences
+	}
 	tables, topics := compileTables(doc, env, &ps), compileTopics(doc, env, &ps)
 	if !ps.None() {
 		return nil, Change{}, ps.List()

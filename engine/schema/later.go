@@ -1,14 +1,14 @@
 package schema
 
 // SameProcedure reports whether a later schema has a procedure of s unchanged, under the same
-// name or with it as its old name.
+// name or with it as its old name. The functions that it calls must be unchanged too.
 func (s *Schema) SameProcedure(later *Schema, name string) bool {
 	was, section := member(s.Doc.root.Get("procedures"), name), later.Doc.root.Get("procedures")
 	is := member(section, name)
 	if is == nil {
 		is = member(section, newNames(section)[name])
 	}
-	return was != nil && is != nil && sameProcedure(was, is)
+	return was != nil && is != nil && sameProcedure(was, is) && !s.calls(was, s.redefined(later))
 }
 
 // ReusedName returns a name of a table of s, or of one of its columns, that means another one in

@@ -55,12 +55,13 @@ type Filter struct {
 // costs less than a transaction may.
 const filterBytesPerUnit = 8
 
-// CompileFilter compiles a consumer's filter. The error is meant for the user.
+// CompileFilter compiles a consumer's filter. It is stored outside of the schema, so it can't use
+// its functions and zones. The error is meant for the user.
 func (t *Topic) CompileFilter(env *lang.Env, src string) (*Filter, error) {
 	scope := lang.NewScope(lang.TxNone).With(
 		lang.Var{Name: "key", Type: lang.Type{Kind: lang.KString}, Slot: 0},
 		lang.Var{Name: "value", Type: t.Value, Slot: 1})
-	x, problem := env.Compile(src, scope, &lang.Type{Kind: lang.KBool})
+	x, problem := env.Plain().Compile(src, scope, &lang.Type{Kind: lang.KBool})
 	if problem != nil {
 		return nil, errors.New(describe(problem))
 	}

@@ -63,6 +63,7 @@ func PlanOf(old, next *Schema) Plan {
 	p.schedules(section(was, "schedules"), section(is, "schedules"))
 	p.topics(old, next)
 	p.zones(old, next)
+	p.functions(old, next)
 	for i := 0; old != nil && i < len(next.Topics); i++ {
 		if before := old.TopicByID(next.Topics[i].ID); before != nil {
 			p.retention(before, next.Topics[i])
@@ -126,6 +127,8 @@ func (p *Plan) table(before, t *Table) {
 	for i, k := range t.Checks {
 		if !before.hasCheck(k) {
 			p.Adds = append(p.Adds, fmt.Sprintf("%s.checks[%d] (%s)", at, i, k.Code))
+		} else if !before.verified(k) {
+			p.Changes = append(p.Changes, fmt.Sprintf("%s.checks[%d] (%s)", at, i, k.Code))
 		}
 	}
 	for i, k := range before.Checks {

@@ -63,6 +63,10 @@ func newFeedFilter(env *lang.Env, o *api.ChangesOptions) (*feedFilter, error) {
 	if len(o.Where) > maxWhere {
 		return nil, &api.Problem{Code: "too_large", Detail: "where: the expression is too long"}
 	}
+	env, err := env.At(lang.NewestVersion) // for decimal(new.total); no log depends on a filter
+	if err != nil {
+		return nil, err
+	}
 	text, any := lang.Type{Kind: lang.KString}, lang.Type{Kind: lang.KJSON}
 	scope := lang.NewScope(lang.TxNone).With(
 		lang.Var{Name: "table", Type: text, Slot: whereTable}, lang.Var{Name: "op", Type: text, Slot: whereOp},

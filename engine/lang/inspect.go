@@ -1,0 +1,281 @@
+package lang
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/google/cel-go/common/ast"
+	"github.com/google/cel-go/common/debug"
+	"github.com/google/cel-go/common/operators"
+	"github.com/google/cel-go/common/types"
+)
+
+// Inspector finds what will fail in the expressions of a program that compiles: constants, and
+// fields of values that may be null. It gets them in the order in which they run. If in doubt, it
+// finds nothing.
+type Inspector struct {
+	Env   *Env
+	Meter *Meter // for evaluating constants
+
+	names    map[string]Type // of the variables; json if that is not known
+	reported map[string]bool // variables and fields, which need only one fix each
+
+	src    string
+	parsed *ast.AST
+	found  []*Problem
+}
+
+// Declare gives a variable its type.
+func (in *Inspector) Declare(name string, t Type) {
+	if in.names == nil {
+		in.names, in.reported = map[string]Type{}, map[string]bool{}
+	}
+	in.names[name] = t
+	delete(in.reported, name)
+}
+
+// DeclareElement declares a variable for the elements of a list.
+func (in *Inspector) DeclareElement(name, list string) {
+	if parsed, p := in.Env.parse(list); p == nil {
+		in.Declare(name, in.typeOf(parsed.Expr()).elem())
+	}
+}
+
+// Let declares a variable for an expression, and returns what that says about it.
+func (in *Inspector) Let(name, src string) Claim {
+	parsed, p := in.Env.parse(src)
+	if p != nil {
+		return Claim{}
+	}
+	e := parsed.Expr()
+	in.Declare(name, in.typeOf(e))
+	return Claim{atom: name}.same(in.holds(e)).And(Claim{atom: "null " + name}.same(in.isNull(e)))
+}
+
+// Names reports whether a text is a variable or a field of one, and may be a string.
+func (in *Inspector) Names(text string) bool {
+	variable, field, dotted := strings.Cut(text, ".")
+	t, ok := in.names[variable]
+	if ok && dotted && t.Kind == KObject {
+		_, t, ok = t.Object.Field(field)
+	}
+	return ok && (t.Kind == KString || t.Kind == KJSON)
+}
+
+// Holds returns the claim that a condition is true.
+func (in *Inspector) Holds(src string) Claim {
+	parsed, p := in.Env.parse(src)
+	if p != nil {
+		return Claim{atom: src}
+	}
+	return in.holds(parsed.Expr())
+}
+
+// Inspect returns the warnings about an expression that only runs if known is true.
+func (in *Inspector) Inspect(src string, known Claim) []*Problem {
+	parsed, p := in.Env.parse(src)
+	if p != nil {
+		return nil
+	}
+	in.src, in.parsed, in.found = src, parsed, nil
+	in.visit(parsed.Expr(), known)
+	return in.found
+}
+
+func (in *Inspector) warn(at ast.Expr, message, hint string) {
+	name, _ := callOf(at)
+	c := compiler{src: in.src, ast: in.parsed}
+	in.found = append(in.found, c.callProblem(at.ID(), strings.TrimPrefix(name, definedMark), message, hint))
+}
+
+// callOf returns the function and the arguments of a call, starting with a method's target.
+func callOf(e ast.Expr) (name string, args []ast.Expr) {
+	if e.Kind() != ast.CallKind {
+		return "", nil
+	}
+	call := e.AsCall()
+	if call.IsMemberFunction() {
+		args = []ast.Expr{call.Target()}
+	}
+	return call.FunctionName(), append(args, call.Args()...)
+}
+
+// builtIn is callOf without a name if the schema hides the function.
+func (in *Inspector) builtIn(e ast.Expr) (name string, args []ast.Expr) {
+	if name, args = callOf(e); in.Env.defined[name] != nil || (name == "when" || name == "coalesce") && len(args) != 2 {
+		return "", args
+	}
+	return name, args
+}
+
+func (in *Inspector) visit(e ast.Expr, known Claim) {
+	if in.constant(e) {
+		return
+	}
+	switch e.Kind() {
+	case ast.SelectKind:
+		in.field(e, known)
+	case ast.CallKind:
+		name, args := in.builtIn(e)
+		for i, a := range args {
+			in.visit(a, known.And(in.matters(name, args, i)))
+		}
+	case ast.ListKind:
+		for _, el := range e.AsList().Elements() {
+			in.visit(el, known)
+		}
+	case ast.MapKind:
+		for _, entry := range e.AsMap().Entries() {
+			in.visit(entry.AsMapEntry().Key(), known)
+			in.visit(entry.AsMapEntry().Value(), known)
+		}
+	case ast.ComprehensionKind:
+		comp := e.AsComprehension()
+		hidden := in.names[comp.IterVar()]
+		in.visit(comp.IterRange(), known)
+		in.Declare(comp.IterVar(), in.typeOf(comp.IterRange()).elem())
+		in.visit(comp.LoopStep(), known)
+		in.Declare(comp.IterVar(), hidden)
+	}
+}
+
+// matters returns when a fault of a call's i-th argument is the fault of the call.
+func (in *Inspector) matters(name string, args []ast.Expr, i int) Claim {
+	switch {
+	case name == operators.LogicalAnd:
+		return in.holds(args[1-i])
+	case name == operators.LogicalOr:
+		return in.holds(args[1-i]).Not()
+	case i == 1 && (name == operators.Conditional || name == "when"):
+		return in.holds(args[0])
+	case i == 2 && name == operators.Conditional:
+		return in.holds(args[0]).Not()
+	case i == 1 && name == "coalesce":
+		return in.isNull(args[0])
+	}
+	return Claim{}
+}
+
+func (in *Inspector) field(e ast.Expr, known Claim) {
+	of := e.AsSelect().Operand()
+	in.visit(of, known)
+	if t := in.typeOf(of); t.Kind != KObject || !t.Nullable || of.Kind() == ast.CallKind {
+		return
+	}
+	if name := debug.ToDebugString(of); !in.reported[name] && known.And(in.isNull(of)).possible() {
+		in.reported[name] = true
+		in.warn(e, name+" may be null here, and "+name+"."+e.AsSelect().FieldName()+" then aborts with evaluation_error",
+			"check "+name+" != null first, with require, if, && or ?:")
+	}
+}
+
+// constant evaluates a call that uses no variable, and reports whether e is one.
+func (in *Inspector) constant(e ast.Expr) bool {
+	if e.Kind() != ast.CallKind && e.Kind() != ast.ComprehensionKind {
+		return false
+	}
+	uses := outliner{env: in.Env}
+	if uses.visit(e); len(uses.Reads) > 0 {
+		return false
+	}
+	alone := ast.NewAST(ast.NewExprFactory().CopyExpr(e), ast.NewSourceInfo(nil))
+	x, p := in.Env.compileTree(in.src, alone, NewScope(TxNone))
+	if p != nil {
+		return false
+	}
+	if _, ft := x.Eval(&Frame{Meter: in.Meter}); ft != nil && ft.Kind != FaultCost {
+		in.warn(e, "this constant always fails: "+ft.Message(), in.remedy(ft))
+	}
+	return true
+}
+
+func (in *Inspector) remedy(ft *Fault) string {
+	switch kind, _ := KindAt(ft.A, NewestVersion); {
+	case ft.Kind == FaultZone:
+		return "add it there"
+	case ft.Kind != FaultConversion:
+	case kind == KDuration && in.Env.version < ApplicationsVersion:
+		return `write h, m, s, ms, us and ns, as 1h30m; days need version 7 of the language: "lockstep schema upgrade"`
+	case kind == KDuration:
+		return "write d, h, m, s, ms, us and ns, as 1d12h"
+	case forms(kind) != "":
+		return strings.TrimPrefix(forms(kind), ": ")
+	}
+	return "correct it, or abort on purpose with a require step"
+}
+
+// typeOf follows variables and their fields. For most other expressions it returns json.
+func (in *Inspector) typeOf(e ast.Expr) Type {
+	switch name, args := in.builtIn(e); {
+	case e.Kind() == ast.IdentKind:
+		return in.names[e.AsIdent()]
+	case e.Kind() == ast.SelectKind && !e.AsSelect().IsTestOnly():
+		return in.typeOf(e.AsSelect().Operand()).Member(e.AsSelect().FieldName())
+	case name == operators.Index:
+		return in.typeOf(args[0]).elem()
+	case name == "when", name == "coalesce", name == operators.Conditional:
+		for _, a := range args {
+			if t := in.typeOf(a); t.Kind == KObject {
+				t.Nullable = true // isNull says when
+				return t
+			}
+		}
+	}
+	return Type{Kind: KJSON}
+}
+
+func nullLiteral(e ast.Expr) bool {
+	return e.Kind() == ast.LiteralKind && e.AsLiteral().Type() == types.NullType
+}
+
+// isNull returns the claim that an expression is null.
+func (in *Inspector) isNull(e ast.Expr) Claim {
+	switch name, args := in.builtIn(e); {
+	case nullLiteral(e):
+		return Claim{}
+	case name == "when":
+		return in.holds(args[0]).Not().Or(in.isNull(args[1]))
+	case name == "coalesce":
+		return in.isNull(args[0]).And(in.isNull(args[1]))
+	case name == operators.Conditional:
+		return in.holds(args[0]).choose(in.isNull(args[1]), in.isNull(args[2]))
+	case !in.typeOf(e).takesNull():
+		return Claim{}.Not()
+	}
+	return Claim{atom: "null " + debug.ToDebugString(e)}
+}
+
+func (in *Inspector) holds(e ast.Expr) Claim {
+	switch name, args := in.builtIn(e); {
+	case literalBool(e):
+		return Claim{negated: e.AsLiteral() == types.False}
+	case e.Kind() == ast.SelectKind && e.AsSelect().IsTestOnly():
+		return in.isNull(ast.NewExprFactory().NewSelect(0, e.AsSelect().Operand(), e.AsSelect().FieldName())).Not()
+	case name == operators.LogicalNot:
+		return in.holds(args[0]).Not()
+	case name == operators.LogicalAnd:
+		return in.holds(args[0]).And(in.holds(args[1]))
+	case name == operators.LogicalOr:
+		return in.holds(args[0]).Or(in.holds(args[1]))
+	case name == operators.Conditional:
+		return in.holds(args[0]).choose(in.holds(args[1]), in.holds(args[2]))
+	case name == operators.Equals:
+		return in.equal(args)
+	case name == operators.NotEquals:
+		return in.equal(args).Not()
+	case name == "": // a function of the schema may be the check for null
+		holds := Claim{atom: debug.ToDebugString(e)}
+		for _, a := range args {
+			holds = holds.And(in.isNull(a).Not())
+		}
+		return holds
+	}
+	return Claim{atom: debug.ToDebugString(e)}
+}
+
+func (in *Inspector) equal(sides []ast.Expr) Claim {
+	if i := slices.IndexFunc(sides, nullLiteral); i >= 0 {
+		return in.isNull(sides[1-i])
+	}
+	return Claim{atom: debug.ToDebugString(sides[0]) + " == " + debug.ToDebugString(sides[1])}
+}

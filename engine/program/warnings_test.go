@@ -1,0 +1,20 @@
+package program_test
+
+import (
+	"fmt"
+	"strings"
+
+	"lockstep/engine/program"
+)
+
+func (s *story) warnings(src string) string {
+	s.compiled = nil
+	if answer := s.schema(src); s.compiled == nil {
+		s.t.Fatal(answer)
+	}
+	var b strings.Builder
+	for _, p := range program.Warnings(s.compiled) {
+		fmt.Fprintf(&b, "%s: %s%s\n", p.Pointer, p.Detail, caret(p.Snippet))
+	}
+	return b.String()
+}
