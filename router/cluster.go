@@ -121,6 +121,8 @@ type Catalog interface {
 	Version() uint64
 	// Document is the schema as canonical JSON.
 	Document() []byte
+	// Compiled is nil before the first schema.
+	Compiled() *program.Compiled
 	// AppendDerived appends the compiler's results as JSON: the types of procedures and the
 	// language version.
 	AppendDerived(dst []byte) []byte

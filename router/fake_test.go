@@ -62,8 +62,9 @@ type fakeCatalog struct {
 	version  uint64
 }
 
-func (c *fakeCatalog) Version() uint64  { return c.version }
-func (c *fakeCatalog) Document() []byte { return c.compiled.Doc.Canonical() }
+func (c *fakeCatalog) Version() uint64             { return c.version }
+func (c *fakeCatalog) Compiled() *program.Compiled { return c.compiled }
+func (c *fakeCatalog) Document() []byte            { return c.compiled.Doc.Canonical() }
 func (c *fakeCatalog) AppendDerived(dst []byte) []byte {
 	return c.compiled.AppendDerived(dst)
 }

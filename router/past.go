@@ -76,6 +76,7 @@ func (c pastCatalog) Version() uint64 {
 	return c.compiled.Version
 }
 
+func (c pastCatalog) Compiled() *program.Compiled     { return c.compiled }
 func (c pastCatalog) Document() []byte                { return c.compiled.Doc.Canonical() }
 func (c pastCatalog) AppendDerived(dst []byte) []byte { return c.compiled.AppendDerived(dst) }
 

@@ -3,6 +3,7 @@ package router
 import (
 	"bytes"
 	"fmt"
+	"mime"
 	"strconv"
 	"time"
 
@@ -31,8 +32,12 @@ func getSchema(rq *Request, f *localGroup, v View) (*api.Problem, bool) {
 	rq.Stamp(max(v.Revision(), catalog.Version()))
 	h := &rq.HTTP.Response.Header
 	h.Set(fasthttp.HeaderETag, etag(catalog.Version()))
-	h.Set(fasthttp.HeaderVary, fasthttp.HeaderAccept)
+	h.Set(fasthttp.HeaderVary, "Accept, Prefer")
 	doc := catalog.Document()
+	// The order and a file's name are headers, because older nodes refuse parameters that they don't know.
+	if bytes.Contains(rq.HTTP.Request.Header.Peek("Prefer"), []byte("order=written")) {
+		doc = catalog.Compiled().Doc.AsWritten()
+	}
 	if rq.Flag("types", true) {
 		derived := catalog.AppendDerived(nil)
 		if rq.atRevision() == 0 {
@@ -64,6 +69,10 @@ func withDerived(doc, derived []byte) []byte {
 // putSchema replaces the schema, or only checks it.
 func (s *Server) putSchema(rq *Request) *api.Problem {
 	change := api.SchemaPut{Document: bytes.Clone(rq.body.b), DryRun: rq.Flag("dry_run", false), RefuseDrops: rq.HTTP.QueryArgs().Has("drops")}
+	change.UpdateTimeZones = rq.Flag("update_time_zones", false)
+	if _, about, err := mime.ParseMediaType(string(rq.HTTP.Request.Header.Peek(fasthttp.HeaderContentDisposition))); err == nil {
+		change.File = about["filename"]
+	}
 	if p := language(rq, &change); p != nil {
 		return p
 	}
@@ -95,6 +104,9 @@ func (s *Server) changeSchema(rq *Request, change api.SchemaPut) *api.Problem {
 	out := s.getBuffer()
 	out.b = fmt.Appendf(out.b, `{"group":%q,"version":%d,"created":%t,"changed":%t,"dry_run":%t`,
 		f.name, result.Version, result.Created, result.Changed, change.DryRun)
+	if result.Moved {
+		out.b = append(out.b, `,"moved":true`...)
+	}
 	if !result.Plan.Empty() {
 		plan, _ := api.Marshal(result.Plan) // it has only strings and numbers
 		out.b = append(append(out.b, `,"plan":`...), plan...)
@@ -115,6 +127,9 @@ func language(rq *Request, change *api.SchemaPut) *api.Problem {
 	}
 	if change.DryRun {
 		return &api.Problem{Code: "malformed", Detail: "language: a dry run checks the document in the group's current language; use only one of the two"}
+	}
+	if change.UpdateTimeZones {
+		return &api.Problem{Code: "malformed", Detail: "language: a switch changes nothing else; update the time zones afterwards"}
 	}
 	n, err := strconv.ParseUint(string(text), 10, 32)
 	if err != nil {
@@ -171,8 +186,9 @@ func (f *localGroup) catalog() Catalog {
 // noSchema stands for a group before its first schema.
 type noSchema struct{}
 
-func (noSchema) Version() uint64  { return 0 }
-func (noSchema) Document() []byte { return nil }
+func (noSchema) Version() uint64             { return 0 }
+func (noSchema) Compiled() *program.Compiled { return nil }
+func (noSchema) Document() []byte            { return nil }
 func (noSchema) AppendDerived(dst []byte) []byte {
 	return append(dst, "{}"...)
 }

@@ -7,7 +7,6 @@ import (
 	"lockstep/engine/entry"
 	"lockstep/engine/lang"
 	"lockstep/engine/program"
-	"lockstep/engine/schema"
 )
 
 // anticipate switches the replica to a later language if the new schema needs one. The group may get
@@ -34,11 +33,7 @@ func (h *rehearsal) neededLanguage(from uint32) (best uint32, err error) {
 		if err != nil {
 			return 0, err
 		}
-		doc, err := schema.Reparse(h.document)
-		if err != nil {
-			return 0, err
-		}
-		_, _, problems := program.BuildAt(nil, doc, env, &lang.Tx{})
+		_, _, problems := program.BuildAt(nil, h.document, env, &lang.Tx{})
 		if fewest < 0 || len(problems) < fewest {
 			best, fewest = version, len(problems)
 		}

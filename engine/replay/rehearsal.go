@@ -31,22 +31,22 @@ var ErrRefused = errors.New("the schema is refused")
 // rehearsal has the replica with the new schema, and the report.
 type rehearsal struct {
 	run      *run
-	document []byte   // canonical
-	copy     *replica // nil until the recorded replica is where the new schema should be activated
-	index    uint64   // of the last entry for this replica
-	holds    bool     // the new schema is active
-	needs    uint32   // the language of the new schema, if the group had an earlier one at its activation
+	document *schema.Document // canonical
+	copy     *replica         // nil until the recorded replica is where the new schema should be activated
+	index    uint64           // of the last entry for this replica
+	holds    bool             // the new schema is active
+	needs    uint32           // the language of the new schema, if the group had an earlier one at its activation
 	typer    typer
 	diffs    outcomeDiffs
 	report   Rehearsal
 }
 
 func newRehearsal(r *run) (*rehearsal, error) {
-	doc, problems := schema.Parse(r.opt.Schema)
+	doc, problems := schema.ParseFile(r.opt.SchemaFile, r.opt.Schema)
 	if problems != nil {
 		return nil, refusedSchema(problemLines(problems))
 	}
-	h := &rehearsal{run: r, document: doc.Canonical()}
+	h := &rehearsal{run: r, document: doc}
 	h.diffs.examples = min(max(r.opt.Examples, 0), MaxExamples)
 	h.report.From = max(r.opt.At, r.report.From.Revision)
 	if r.opt.FromMillis > 0 {
@@ -157,11 +157,14 @@ func (h *rehearsal) change(revision uint64, nowMillis int64) error {
 			return err
 		}
 	}
+	if err := h.attachZones(); err != nil {
+		return err
+	}
 	if err := h.anticipate(nowMillis); err != nil {
 		return err
 	}
-	if err := h.applyChange(entry.Encode(&entry.Schema{TimeMillis: nowMillis, Document: h.document})); err != nil {
-		return err
+	if err := h.applyChange(entry.Encode(&entry.Schema{TimeMillis: nowMillis, Document: h.document.Meaning()})); err != nil {
+		return h.withLines(err, nowMillis)
 	}
 	if err := h.steps(nowMillis); err != nil {
 		return err

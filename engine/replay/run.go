@@ -13,6 +13,7 @@ import (
 	"lockstep/engine/lang"
 	"lockstep/engine/outcome"
 	"lockstep/engine/recording"
+	"lockstep/engine/schema"
 	"lockstep/engine/store"
 )
 
@@ -36,6 +37,10 @@ type Options struct {
 
 	// Schema, if not nil, is the document to be rehearsed.
 	Schema []byte
+	// SchemaFile names it in errors; may be empty.
+	SchemaFile string
+	// Zones gives it the rules of its time zones, as zones.Attach does; nil: it declares none.
+	Zones func(doc, present *schema.Document) (*schema.Document, []schema.Problem)
 	// At is the last revision before the new schema is activated. Later transactions are
 	// executed with both schemas. If it is before the start of the recording, that
 	// counts.

@@ -65,6 +65,7 @@ func (r *Reader) Schedule(name string) *Schedule {
 	if s.Schedule == nil || r.get(key(keySchedule, name), s) == 0 {
 		return nil
 	}
+	s.Zones = r.Schema.Doc.Zones()
 	return s
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"lockstep/engine/program"
+	"lockstep/engine/zone"
 )
 
 // These limits are part of the meaning of the log.
@@ -152,6 +153,8 @@ type Schedule struct {
 	Clock Clock
 	// KeepsClock means that the group's format can record a Clock. It is not stored.
 	KeepsClock bool
+	// Zones has the rules of the zones that the schema declares. They are stored with it.
+	Zones map[string]*zone.Rules
 }
 
 // Clock says what the clocks of a zone showed at a due time, by the rules of the primary that logged it.

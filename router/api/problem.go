@@ -44,6 +44,8 @@ type Problem struct {
 
 	Part *int `json:"-"` // index of the part that failed, in a transaction across groups
 
+	Source []SourcePlace `json:"-"` // of an abort, outermost first
+
 	Explained []byte `json:"-"` // trace of an aborted query, as JSON
 
 	Receipts []string `json:"-"` // whose leases were lost
@@ -229,6 +231,10 @@ func (p *Problem) AppendJSON(dst []byte) []byte {
 	}
 	if p.Step != "" {
 		dst = value.AppendJSONString(append(dst, `,"step":`...), p.Step)
+	}
+	if len(p.Source) > 0 {
+		source, _ := Marshal(p.Source) // it has only strings and numbers
+		dst = append(append(dst, `,"source":`...), source...)
 	}
 	if p.Explained != nil {
 		dst = append(append(dst, `,"explain":`...), p.Explained...)

@@ -95,3 +95,10 @@ type SchemaChange struct {
 	RowsDone  uint64 `json:"rows_done"`
 	RowsTotal uint64 `json:"rows_total,omitempty"`
 }
+
+// SourcePlace says where a step or a check is in the schema's files.
+type SourcePlace struct {
+	Place string `json:"place"`
+	File  string `json:"file,omitempty"`
+	Line  int    `json:"line"`
+}

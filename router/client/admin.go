@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"mime"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -24,8 +25,14 @@ func (c *Client) TypedSchema(ctx context.Context, group string) (*Schema, error)
 	return c.schema(ctx, group, nil)
 }
 
-func (c *Client) schema(ctx context.Context, group string, query url.Values) (*Schema, error) {
-	a, err := c.do(ctx, &call{method: http.MethodGet, path: groupPath(group, "schema"), query: query})
+// SchemaAsWritten is Schema or TypedSchema with the keys in the order of the schema's files. They are
+// sorted if the group has not stored that order.
+func (c *Client) SchemaAsWritten(ctx context.Context, group string, types bool) (*Schema, error) {
+	return c.schema(ctx, group, url.Values{"types": {strconv.FormatBool(types)}}, "order=written")
+}
+
+func (c *Client) schema(ctx context.Context, group string, query url.Values, prefer ...string) (*Schema, error) {
+	a, err := c.do(ctx, &call{method: http.MethodGet, path: groupPath(group, "schema"), query: query, header: http.Header{"Prefer": prefer}})
 	if err != nil {
 		return nil, err
 	}
@@ -45,6 +52,10 @@ type SchemaOptions struct {
 	RefuseBreaks bool
 	// IfAbsent requires that the group has no schema yet.
 	IfAbsent bool
+	// File names the document in errors and aborts, such as schema.yaml.
+	File string
+	// UpdateTimeZones replaces the stored rules of time zones where the node has newer ones.
+	UpdateTimeZones bool
 }
 
 // PutSchema replaces a group's schema by a YAML or JSON document, and returns the server's answer.
@@ -57,6 +68,12 @@ func (c *Client) PutSchema(ctx context.Context, group string, doc []byte, o Sche
 	}
 	if o.DryRun {
 		r.query.Set("dry_run", "true")
+	}
+	if o.File != "" {
+		r.header.Set("Content-Disposition", mime.FormatMediaType("inline", map[string]string{"filename": o.File}))
+	}
+	if o.UpdateTimeZones {
+		r.query.Set("update_time_zones", "true")
 	}
 	if o.Language != 0 {
 		r.query.Set("language", strconv.FormatUint(uint64(o.Language), 10))

@@ -22,19 +22,20 @@ const codeUnexpected = "unexpected_answer"
 // Problem is a refusal or an abort: the server's application/problem+json document. Decide by Code,
 // Outcome and Retryable, never by Detail.
 type Problem struct {
-	Type      string   `json:"type,omitempty"`
-	Title     string   `json:"title,omitempty"`
-	Status    int      `json:"status"`
-	Detail    string   `json:"detail,omitempty"`
-	Code      string   `json:"code,omitempty"`
-	Outcome   string   `json:"outcome,omitempty"`
-	Retryable bool     `json:"retryable"`
-	ID        string   `json:"id,omitempty"`       // the transaction's id
-	Group     string   `json:"group,omitempty"`    //
-	Revision  uint64   `json:"revision,omitempty"` // of the recorded abort
-	Step      string   `json:"step,omitempty"`     // of the recorded abort
-	Part      *int     `json:"part,omitempty"`     // index of the part that failed, in a transaction across groups
-	Errors    []Detail `json:"errors,omitempty"`   // positions in the input
+	Type      string        `json:"type,omitempty"`
+	Title     string        `json:"title,omitempty"`
+	Status    int           `json:"status"`
+	Detail    string        `json:"detail,omitempty"`
+	Code      string        `json:"code,omitempty"`
+	Outcome   string        `json:"outcome,omitempty"`
+	Retryable bool          `json:"retryable"`
+	ID        string        `json:"id,omitempty"`       // the transaction's id
+	Group     string        `json:"group,omitempty"`    //
+	Revision  uint64        `json:"revision,omitempty"` // of the recorded abort
+	Step      string        `json:"step,omitempty"`     // of the recorded abort
+	Part      *int          `json:"part,omitempty"`     // index of the part that failed, in a transaction across groups
+	Errors    []Detail      `json:"errors,omitempty"`   // positions in the input
+	Source    []SourcePlace `json:"source,omitempty"`   // of an abort, outermost first
 
 	// RetryAfter is the document's retry_after_ms, or else the Retry-After header; 0 if there is
 	// neither.
@@ -43,6 +44,13 @@ type Problem struct {
 	Server string `json:"-"`
 	// Raw is the document as it was received; nil if the answer was none.
 	Raw json.RawMessage `json:"-"`
+}
+
+// SourcePlace says where a step or a check is in the schema's files.
+type SourcePlace struct {
+	Place string `json:"place"` // such as procedures.transfer.steps[3]
+	File  string `json:"file,omitempty"`
+	Line  int    `json:"line"`
 }
 
 // Detail is an error at one position in the input.

@@ -62,7 +62,7 @@ func (n hooks) CompletePrimaryReport(c *replica.Replica, r *monitor.ReplicaRepor
 	r.Tasks = monitor.ReportTasks(partition.Tasks{List: supervisor.TasksToReport(c)})
 	r.Wanted, r.WantedWhy = n.leadership.Wanted(c)
 	n.membership.AddToReport(c, r)
-	r.TopicTroubles, r.TimerTroubles = topics.Troubles(n.self, c), timers.Troubles(n.self, c)
+	r.TopicTroubles, r.TimerTroubles = topics.Troubles(n.self, c), append(timers.Troubles(n.self, c), c.ZoneTroubles()...)
 	r.BrokenRoles = c.BrokenRoles()
 	r.Doubts = across.InDoubt(n.self, c)
 	repair.AddToReport(c, &r.Doubts)

@@ -2,9 +2,11 @@ package timetable
 
 import (
 	"slices"
+	"time"
 
 	"lockstep/engine/program"
 	"lockstep/engine/timer"
+	"lockstep/engine/zone"
 	"lockstep/router/zones"
 )
 
@@ -29,13 +31,23 @@ func Misdated(s *timer.Schedule) bool {
 	return is != should
 }
 
-// rulesOf returns the rules for a schedule. A group that can't record clocks may have older programs
+// stored are rules from a schema.
+type stored struct{ *zone.Rules }
+
+func (s stored) Load(name string) (*time.Location, error) {
+	return time.LoadLocationFromTZData(name, s.Data)
+}
+
+// ruled returns a timing of a schedule with its rules. A group that can't record clocks may have older programs
 // as its next primary, and those would repeat a run that other rules have made an hour earlier.
-func rulesOf(s *timer.Schedule) *zones.Rules {
-	if s.KeepsClock {
-		return zones.Current
+func ruled(s *timer.Schedule, t program.Timing) timing {
+	if rules := s.Zones[t.TimeZone]; rules != nil {
+		return timing{t, stored{rules}}
 	}
-	return zones.Early
+	if s.KeepsClock {
+		return timing{t, zones.Current}
+	}
+	return timing{t, zones.Early}
 }
 
 // timingAt returns the timing that gives a schedule's due time.
@@ -53,7 +65,7 @@ func clockToRecord(s *timer.Schedule, dueMillis int64) timer.Clock {
 	if !s.KeepsClock {
 		return timer.Clock{}
 	}
-	return timing{timingAt(s, dueMillis), zones.Current}.clockAt(dueMillis)
+	return ruled(s, timingAt(s, dueMillis)).clockAt(dueMillis)
 }
 
 // recordedClock returns what the clock showed at a time, if that is the schedule's last due time.
@@ -71,10 +83,10 @@ func recordedClock(s *timer.Schedule, millis int64) timer.Clock {
 func nextOf(s *timer.Schedule, afterMillis int64) (int64, error) {
 	for _, f := range s.Former {
 		// A timing that can't be read must not stop the one that has replaced it.
-		if due, err := (timing{f.Timing, rulesOf(s)}).next(afterMillis, recordedClock(s, afterMillis)); err == nil && due <= f.UntilMillis {
+		if due, err := ruled(s, f.Timing).next(afterMillis, recordedClock(s, afterMillis)); err == nil && due <= f.UntilMillis {
 			return due, nil
 		}
 		afterMillis = max(afterMillis, f.UntilMillis)
 	}
-	return timing{s.Timing, rulesOf(s)}.next(afterMillis, recordedClock(s, afterMillis))
+	return ruled(s, s.Timing).next(afterMillis, recordedClock(s, afterMillis))
 }

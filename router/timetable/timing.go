@@ -27,7 +27,9 @@ type calendar struct {
 // timing is a schedule's timing under one release of the zones' rules.
 type timing struct {
 	program.Timing
-	rules *zones.Rules
+	rules interface {
+		Load(name string) (*time.Location, error)
+	}
 }
 
 var cache struct {

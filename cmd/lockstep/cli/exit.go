@@ -10,6 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"lockstep/engine/program"
+	"lockstep/engine/schema/tree"
 	"lockstep/router/client"
 )
 
@@ -91,8 +93,10 @@ var (
 func errorText(cmd *cobra.Command, err error) string {
 	p, ok := errors.AsType[*client.Problem](err)
 	switch {
-	case !ok || p.Step != "": // a step can abort with any code
+	case !ok:
 		return err.Error()
+	case p.Step != "": // a step can abort with any code
+		return err.Error() + abortPlaces(p)
 	case slices.Contains(codesWithHints, p.Code):
 		return apiHint.ReplaceAllStringFunc(err.Error(), func(hint string) string {
 			if cmd.Flag(apiHint.FindStringSubmatch(hint)[2]) == nil {
@@ -110,4 +114,20 @@ func errorText(cmd *cobra.Command, err error) string {
 		return " --" + parameter[1:]
 	})
 	return apiIfMatch.ReplaceAllString(text, "schema apply --if-match '$1'")
+}
+
+// abortPlaces returns a line for each step that led to an abort, outermost first, and for a failed check.
+func abortPlaces(p *client.Problem) (text string) {
+	steps := 0
+	for _, s := range p.Source {
+		text += fmt.Sprintf("\n  at %s (%s)", s.Place, Plain(tree.Where(s.File, s.Line)))
+		if strings.HasPrefix(s.Place, "procedures.") {
+			steps++
+		}
+	}
+	// An operation has no steps that users know. Those of a transaction itself have no lines.
+	if written := strings.HasPrefix(p.Step, "steps[") || p.Step == "return"; written && steps < len(program.SplitStep(p.Step)) {
+		return "\n  at " + p.Step + text
+	}
+	return text
 }

@@ -7,6 +7,7 @@ import (
 	"os"
 	"strings"
 
+	"lockstep/cmd/lockstep/schemafile"
 	"lockstep/engine/schema/tree"
 )
 
@@ -42,6 +43,18 @@ func (a *App) Document(given, file string) ([]byte, error) {
 	return doc, nil
 }
 
+// Schema reads a schema from a file or a folder; "-" is standard input.
+func (a *App) Schema(name string) ([]byte, error) {
+	if name == "-" || name == "" {
+		return a.Document("", name)
+	}
+	doc, err := schemafile.Read(name)
+	if errors.Is(err, os.ErrNotExist) || errors.Is(err, os.ErrPermission) {
+		return nil, Usagef("%w", err)
+	}
+	return doc, err
+}
+
 // OpenFile opens a file that the user named; "-" is standard input.
 func (a *App) OpenFile(file string) (io.ReadCloser, error) {
 	if file == "-" {
@@ -63,7 +76,7 @@ func ProblemsOf(file string, problems []tree.Problem) error {
 		fmt.Fprintf(&b, "%s has a problem", file)
 	}
 	for _, p := range problems {
-		b.WriteString("\n  " + file)
+		b.WriteString("\n  " + schemafile.Path(file, p.File))
 		for _, n := range []int{p.Line, p.Column} {
 			if n > 0 {
 				fmt.Fprintf(&b, ":%d", n)

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -84,9 +85,11 @@ func (t *Table) Write(w io.Writer) error {
 }
 
 // JSONTable shows any JSON value for people: a list of objects as a table, an
-// object as names and values, anything else as itself.
-func JSONTable(w io.Writer, doc json.RawMessage) error {
+// object as names and values, anything else as itself. The fields in order come last, in that order.
+func JSONTable(w io.Writer, doc json.RawMessage, order ...string) error {
+	byOrder := func(a, b string) int { return slices.Index(order, a) - slices.Index(order, b) }
 	if rows, names := listOfObjects(doc); len(rows) > 0 && len(names) > 0 {
+		slices.SortStableFunc(names, byOrder)
 		t := NewTable(w, upper(names)...)
 		for _, row := range rows {
 			cells := make([]any, len(names))
@@ -102,6 +105,7 @@ func JSONTable(w io.Writer, doc json.RawMessage) error {
 		for i, name := range names {
 			t.Add(name, Cell(values[i]))
 		}
+		slices.SortStableFunc(t.rows, func(a, b []string) int { return byOrder(a[0], b[0]) })
 		return t.Write(w)
 	}
 	_, err := fmt.Fprintln(w, Cell(doc))
@@ -189,6 +193,18 @@ func Members(doc json.RawMessage) (names []string, values []json.RawMessage) {
 		values = append(values, v)
 	}
 	return names, values
+}
+
+// Keys returns the fields of the object at a path, in order.
+func Keys(doc json.RawMessage, path ...string) []string {
+	names, values := Members(doc)
+	if len(path) == 0 {
+		return names
+	}
+	if i := slices.Index(names, path[0]); i >= 0 {
+		return Keys(values[i], path[1:]...)
+	}
+	return nil
 }
 
 // TableOf prints rows as a table. The first row has the headings.

@@ -21,6 +21,7 @@ type Options struct {
 	Group  string
 
 	Schema     []byte // applied to a new group
+	SchemaFile string // its name in messages; may be empty
 	Restart    bool   // restart children that exit unexpectedly
 	Executable string // the lockstep binary
 

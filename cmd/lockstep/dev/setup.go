@@ -36,7 +36,7 @@ func (c *Cluster) createGroup(ctx context.Context) error {
 	if _, err := cl.CreateGroup(ctx, group); err != nil {
 		return c.notInTime(ctx, fmt.Errorf("creating the group %s: %w", c.o.Group, err))
 	}
-	if _, err := cl.PutSchema(ctx, c.o.Group, c.o.Schema, client.SchemaOptions{RefuseDrops: true}); err != nil {
+	if _, err := cl.PutSchema(ctx, c.o.Group, c.o.Schema, client.SchemaOptions{File: c.o.SchemaFile, RefuseDrops: true}); err != nil {
 		return c.notInTime(ctx, fmt.Errorf("applying the schema: %w", err))
 	}
 	return nil

@@ -7,6 +7,7 @@ import (
 
 	"lockstep/cmd/lockstep/cli"
 	"lockstep/cmd/lockstep/dev"
+	"lockstep/cmd/lockstep/schemafile"
 	"lockstep/engine/schema"
 	"lockstep/router/api"
 	"lockstep/router/client"
@@ -42,8 +43,9 @@ func updateSchema(ctx context.Context, a *cli.App, s Offer, ask bool) error {
 	if err != nil {
 		return fmt.Errorf("the group %s keeps its schema: %w", s.Group, err)
 	}
-	if !r.Changed {
-		return nil
+	if !r.Changed { // its lines may have moved
+		_, err := cl.PutSchema(read, s.Group, s.Document, client.SchemaOptions{File: schemafile.Name(s.File), IfMatch: current.ETag})
+		return err
 	}
 	fmt.Fprintf(a.Err, "%s differs from the schema of the group %s:\n%s", s.File, s.Group, r.Lines())
 	if err := listDependants(ctx, a, cl, s); err != nil {
@@ -55,7 +57,7 @@ func updateSchema(ctx context.Context, a *cli.App, s Offer, ask bool) error {
 	}
 	// The user agreed to this difference only.
 	stop := ShowProgress(ctx, a, cl, s.Group, false)
-	_, err = cl.PutSchema(ctx, s.Group, s.Document, client.SchemaOptions{IfMatch: current.ETag, RefuseDrops: !r.DropsData})
+	_, err = cl.PutSchema(ctx, s.Group, s.Document, client.SchemaOptions{File: schemafile.Name(s.File), IfMatch: current.ETag, RefuseDrops: !r.DropsData})
 	stop()
 	if err == nil {
 		fmt.Fprintf(a.Err, "%s: applied\n\n", s.Group)
@@ -66,7 +68,7 @@ func updateSchema(ctx context.Context, a *cli.App, s Offer, ask bool) error {
 // listDependants adds what only the group knows to the comparison of the files.
 func listDependants(ctx context.Context, a *cli.App, cl *client.Client, s Offer) error {
 	stop := ShowProgress(ctx, a, cl, s.Group, true)
-	answer, err := cl.PutSchema(ctx, s.Group, s.Document, client.SchemaOptions{DryRun: true})
+	answer, err := cl.PutSchema(ctx, s.Group, s.Document, client.SchemaOptions{File: schemafile.Name(s.File), DryRun: true})
 	if stop(); err != nil {
 		return err
 	}

@@ -12,6 +12,7 @@ import (
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
 	"lockstep/engine/schema/tree"
+	"lockstep/router/zones"
 )
 
 // Review is the difference between two schemas.
@@ -152,7 +153,7 @@ func Compare(oldName string, was []byte, newName string, is []byte) (*Review, er
 
 // Build compiles a document as the successor of old, which may be nil.
 func Build(env *lang.Env, old *program.Compiled, src []byte) (*program.Compiled, []schema.Problem) {
-	doc, problems := schema.Parse(src)
+	doc, problems := zones.ParseSchema(src)
 	if len(problems) > 0 {
 		return nil, problems
 	}

@@ -22,6 +22,7 @@ type Coverage struct {
 // Procedure is the coverage of one procedure.
 type Procedure struct {
 	Name     string    `json:"procedure"`
+	File     string    `json:"file,omitempty"` // in the schema's folder
 	Line     int       `json:"line"`
 	Calls    int       `json:"calls"`
 	Steps    []*Step   `json:"steps"`
@@ -58,7 +59,7 @@ func newCoverage(file string, doc *schema.Document) *Coverage {
 	section := doc.Cursor(&ps).Field("procedures")
 	for _, e := range section.Entries() {
 		line := section.Node.KeyLine[slices.Index(section.Node.Keys, e.Key)]
-		p := &Procedure{Name: e.Key, Line: line, Steps: []*Step{}, Branches: []*Branch{}, byPlace: map[string]*Step{}}
+		p := &Procedure{Name: e.Key, File: e.Value.Node.File, Line: line, Steps: []*Step{}, Branches: []*Branch{}, byPlace: map[string]*Step{}}
 		p.list(e.Value.Field("steps"), "steps")
 		c.Procedures = append(c.Procedures, p)
 		c.byName[e.Key] = p

@@ -4,13 +4,13 @@ import (
 	"bytes"
 	"crypto/sha256"
 	"fmt"
-	"os"
 	"slices"
 	"strconv"
 	"time"
 
 	"go.yaml.in/yaml/v3"
 
+	"lockstep/cmd/lockstep/schemafile"
 	"lockstep/cmd/lockstep/testfile"
 	"lockstep/engine/access"
 	"lockstep/engine/schema"
@@ -162,7 +162,7 @@ func (r *reader) schema(n *yaml.Node, src []byte) schemaSource {
 		return schemaSource{}
 	}
 	path := r.Resolve(name)
-	text, err := os.ReadFile(path)
+	text, err := schemafile.Read(path)
 	if err != nil {
 		r.Fail(n, "reading the schema: %s", err)
 	}
@@ -313,6 +313,16 @@ func (r *reader) caller(n *yaml.Node) (w identity) {
 	return w
 }
 
+// checkCommas reports expressions that lack quotes. Their JSON would no longer show that.
+func (r *reader) checkCommas(n *yaml.Node) {
+	if cut := tree.CutByComma(n); cut != nil {
+		r.Fail(n, "%s", cut.Detail)
+	}
+	for _, child := range n.Content {
+		r.checkCommas(child)
+	}
+}
+
 // document writes a transaction document as a client sends it.
 func (r *reader) document(fields map[string]*yaml.Node) []byte {
 	doc := []byte{'{'}
@@ -326,6 +336,9 @@ func (r *reader) document(fields map[string]*yaml.Node) []byte {
 		}
 		doc = append(testfile.QuoteJSON(doc, name), ':')
 		doc = r.AppendJSON(doc, n)
+		if name == "steps" {
+			r.checkCommas(n)
+		}
 	}
 	return append(doc, '}')
 }

@@ -16,7 +16,7 @@ func timingProblems(c *program.Compiled, doc *schema.Document) []schema.Problem 
 		at := doc.Cursor(new(tree.Problems))
 		for name := range strings.SplitSeq(problems[i].Pointer, ".") {
 			if at = at.Field(name); at.Here() {
-				problems[i].Line, problems[i].Column = at.Node.Line, at.Node.Column
+				problems[i].File, problems[i].Line, problems[i].Column = at.Node.File, at.Node.Line, at.Node.Column
 			}
 		}
 	}
@@ -24,12 +24,15 @@ func timingProblems(c *program.Compiled, doc *schema.Document) []schema.Problem 
 }
 
 // Warnings returns what is probably a mistake in a valid schema.
-func Warnings(doc *schema.Document) []schema.Problem {
+func Warnings(c *program.Compiled) []schema.Problem {
 	var warnings tree.Problems
-	root := doc.Cursor(&warnings)
+	for _, w := range program.Warnings(c) {
+		warnings.Add(w)
+	}
+	root := c.Doc.Cursor(&warnings)
 	topics := root.Field("topics")
 	if len(topics.Entries()) == 0 {
-		return nil
+		return warnings.List()
 	}
 	eachStep(root, "emit", func(body tree.Cursor) {
 		if name, ok := body.Field("topic").Text(); ok && !topics.Field(name).Here() {

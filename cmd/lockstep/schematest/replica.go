@@ -62,7 +62,7 @@ func newReplica(env *lang.Env, under *underTest, s stamp) (*replica, error) {
 		_, err = r.order(entry.Encode(&entry.Language{Origin: r.origin(), TimeMillis: s.millis, Version: under.language}))
 	}
 	if err == nil {
-		e := entry.Schema{Origin: r.origin(), TimeMillis: s.millis, Document: under.doc.Canonical()}
+		e := entry.Schema{Origin: r.origin(), TimeMillis: s.millis, Document: under.doc.Meaning()}
 		_, err = r.order(entry.Encode(&e))
 	}
 	if err != nil {

@@ -3,6 +3,7 @@ package schematest
 import (
 	"fmt"
 
+	"lockstep/cmd/lockstep/schemafile"
 	"lockstep/cmd/lockstep/testfile"
 )
 
@@ -58,7 +59,7 @@ func count(n int) string {
 func (c *Coverage) Missing() (list []string) {
 	for _, p := range c.Procedures {
 		for _, m := range p.missing() {
-			list = append(list, c.Schema+":"+m)
+			list = append(list, schemafile.Path(c.Schema, p.File)+":"+m)
 		}
 	}
 	return list

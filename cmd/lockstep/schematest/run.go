@@ -7,10 +7,12 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"lockstep/cmd/lockstep/schemafile"
 	"lockstep/cmd/lockstep/testfile"
 	"lockstep/engine/lang"
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
+	"lockstep/router/zones"
 )
 
 // Options of a Suite.
@@ -65,7 +67,7 @@ func (s *Suite) schema(source *schemaSource) (*underTest, error) {
 	if u := s.schemas[source.path]; u != nil && (source.language == 0 || source.language == u.language && !u.initial) {
 		return u, nil
 	}
-	doc, problems := schema.Parse(source.src)
+	doc, problems := zones.ParseSchema(source.src)
 	u := &underTest{doc: doc}
 	versions := s.env.Versions()
 	if source.language != 0 {
@@ -80,7 +82,7 @@ func (s *Suite) schema(source *schemaSource) (*underTest, error) {
 	if problems != nil {
 		bad := &testfile.BadFile{}
 		for _, p := range problems {
-			bad.Problems = append(bad.Problems, testfile.Problem{File: source.path, Line: p.Line, Detail: p.Pointer + ": " + p.Shown("      ")})
+			bad.Problems = append(bad.Problems, testfile.Problem{File: schemafile.Path(source.path, p.File), Line: p.Line, Detail: p.Pointer + ": " + p.Shown("      ")})
 		}
 		return nil, bad
 	}
@@ -88,6 +90,11 @@ func (s *Suite) schema(source *schemaSource) (*underTest, error) {
 		// Test files contain revisions. They count a switch only if the schema needs one.
 		_, _, needs := program.Build(nil, doc, s.env)
 		u.initial = needs == nil
+	}
+	if u.language >= lang.ApplicationsVersion && !u.initial {
+		// What only this language has may need its format.
+		earlier, _, _ := compileIn(s.env, nil, doc, []uint32{lang.TimersVersion})
+		u.initial = earlier == nil
 	}
 	u.coverage = newCoverage(source.path, doc)
 	s.schemas[source.path] = u

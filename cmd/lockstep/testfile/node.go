@@ -81,6 +81,10 @@ func (r *Reader) Fields(n *yaml.Node, what string, known ...string) map[string]*
 	fields := map[string]*yaml.Node{}
 	r.Each(n, what, func(key, val *yaml.Node) {
 		if !slices.Contains(known, key.Value) {
+			if cut := tree.CutByComma(Follow(n)); cut != nil {
+				r.Fail(key, "%s", cut.Detail)
+				return
+			}
 			r.Fail(key, "%s has no field %q; its fields are %s", what, key.Value, strings.Join(known, ", "))
 			return
 		}

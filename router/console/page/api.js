@@ -94,3 +94,6 @@ export function signOut() {
   sessionStorage.removeItem(kept);
   location.reload();
 }
+
+// schemaOf returns a group's schema in the order of its files.
+export const schemaOf = (group, accept) => call("GET", path("groups", group, "schema"), { accept, headers: { Prefer: "order=written" } });

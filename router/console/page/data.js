@@ -1,6 +1,6 @@
 // A group's data: paged tables, queries, and transaction forms generated from the schema.
 
-import { call, path } from "./api.js";
+import { call, path, schemaOf } from "./api.js";
 import { verbatim, write } from "./exact.js";
 import { h, fill, number, plural, refusal, busy, grid } from "./dom.js";
 
@@ -35,7 +35,7 @@ export function tables(body, group, [wanted]) {
   const top = h("div", { class: "row" }), place = h("div");
   body.append(top, place);
   busy(null, place, async () => {
-    const all = (await call("GET", path("groups", group, "schema"))).tables ?? {}, names = Object.keys(all).sort();
+    const all = (await schemaOf(group)).tables ?? {}, names = Object.keys(all).sort();
     const name = names.includes(wanted) ? wanted : names[0];
     if (!name) return h("p", { class: "card empty" }, "The schema has no tables.");
     const table = all[name], orders = ["key: " + table.key.join(", "), ...Object.keys(table.indexes ?? {})];
@@ -179,6 +179,6 @@ function param(name, type) {
 // stepLine shows a step and its result in one line.
 function stepLine(step, went) {
   const [kind, what] = Object.entries(step)[0], inner = typeof what === "object" && what ? what : { expr: what };
-  const words = inner.expr ?? inner.if ?? [inner.table, inner.key && `[${inner.key.join(", ")}]`, inner.where, inner.set && Object.entries(inner.set).map(([c, v]) => `${c} = ${v}`).join(", ")].filter(Boolean).join(" ");
+  const words = inner.expr ?? inner.if ?? inner.procedure ?? [inner.table, inner.key && `[${inner.key.join(", ")}]`, inner.where, inner.set && Object.entries(inner.set).map(([c, v]) => `${c} = ${v}`).join(", ")].filter(Boolean).join(" ");
   return h("li", { class: went || "idle" }, h("span", { "aria-label": { good: "done", bad: "failed" }[went] ?? "not reached" }, { good: "✓", bad: "✗" }[went] ?? "·"), h("code", null, h("b", null, kind), " ", words || write(what)));
 }

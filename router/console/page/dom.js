@@ -91,6 +91,8 @@ export function refusal(problem) {
     h("p", null, h("strong", null, problem.title ?? "The request was refused"), " ", h("code", null, problem.code)),
     errors.length ? errors.map(e => [h("p", null, e.pointer && [h("code", null, e.pointer), ": "], e.detail), e.snippet && h("pre", { class: "caret" }, e.snippet)])
       : h("p", null, problem.detail),
+    /^steps\[|^return$/.test(problem.step) && h("p", null, "At ", h("code", null, problem.step)),
+    problem.source?.map(s => h("p", { class: "quiet" }, h("code", null, s.file ? `${s.file}:${s.line}` : `line ${s.line}`), " ", s.place)),
     problem.retryable && h("p", { class: "quiet" }, "You can try again."));
 }
 

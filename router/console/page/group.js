@@ -1,6 +1,6 @@
 // A group: its copies and tasks, its schema, and links to its data.
 
-import { call, path } from "./api.js";
+import { call, path, schemaOf } from "./api.js";
 import { h, fill, is, number, clock, busy, grid } from "./dom.js";
 import { rates, lags, last } from "./recent.js";
 import { plot, lag, events } from "./charts.js";
@@ -78,9 +78,9 @@ function schema(body, name) {
   const text = h("div");
   body.append(text);
   busy(null, text, async () => {
-    const document = await call("GET", path("groups", name, "schema"));
+    const document = await schemaOf(name);
     const { derived } = document, procedures = Object.entries(derived?.procedures ?? {});
-    const yaml = await call("GET", path("groups", name, "schema"), { accept: "application/yaml" });
+    const yaml = await schemaOf(name, "application/yaml");
     return h("div", { class: "stack" },
       h("section", null, h("h2", null, "Tables"), grid(["Table", "Columns", "Key", "Indexes"], Object.entries(document.tables ?? {}).map(([t, d]) =>
         [h("a", { href: `#/groups/${encodeURIComponent(name)}/tables/${encodeURIComponent(t)}` }, t), Object.entries(d.columns).map(([c, k]) => `${c} ${k.type}${k.optional ? "?" : ""}`).join(", "), d.key.join(", "), Object.keys(d.indexes ?? {}).join(", ")]), "The schema has no tables.")),

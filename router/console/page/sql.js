@@ -1,6 +1,6 @@
 // A group's SQL editor, with a list of its tables and columns.
 
-import { call, path } from "./api.js";
+import { call, path, schemaOf } from "./api.js";
 import { h, busy } from "./dom.js";
 import { result } from "./sqlresult.js";
 
@@ -23,7 +23,7 @@ export function sql(body, group) {
 
   let running = null;
   busy(null, names, async () => {
-    const tables = (await call("GET", path("groups", group, "schema"))).tables ?? {}, sorted = Object.keys(tables).sort();
+    const tables = (await schemaOf(group)).tables ?? {}, sorted = Object.keys(tables).sort();
     if (!sorted.length) return h("p", { class: "quiet" }, "The schema has no tables.");
     text.value ||= `select * from ${quoted(sorted[0])} limit 100`;
     return sorted.map(name => columnList(name, tables[name]));

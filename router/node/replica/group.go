@@ -172,6 +172,8 @@ type schemaCatalog struct {
 
 func (s *schemaCatalog) Version() uint64 { return s.compiled.Version }
 
+func (s *schemaCatalog) Compiled() *program.Compiled { return s.compiled }
+
 func (s *schemaCatalog) Document() []byte { return s.compiled.Doc.Canonical() }
 
 func (s *schemaCatalog) AppendDerived(dst []byte) []byte {

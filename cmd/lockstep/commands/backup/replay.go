@@ -14,14 +14,18 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockstep/cmd/lockstep/cli"
+	"lockstep/cmd/lockstep/schemafile"
 	"lockstep/engine/lang"
 	"lockstep/engine/replay"
+	"lockstep/engine/schema"
+	"lockstep/router/zones"
 	"lockstep/txlog/system"
 )
 
 type replayFlags struct {
 	form     cli.Format
 	schema   string
+	newZones bool
 	at       uint64
 	last     time.Duration
 	examples int
@@ -53,7 +57,8 @@ Exit codes: 0 all equal, 1 something differs or the file is damaged, 2 wrong usa
 	}
 	f.form.AddFlag(c)
 	f.from.flags(c)
-	c.Flags().StringVar(&f.schema, "schema", "", "rehearse the YAML or JSON schema in `FILE`")
+	c.Flags().StringVar(&f.schema, "schema", "", "rehearse the schema in a `FILE` or folder")
+	c.Flags().BoolVar(&f.newZones, "update-time-zones", false, "with --schema: rehearse this program's rules for time_zones where they are newer")
 	c.Flags().Uint64Var(&f.at, "at", 0, "with --schema: apply it after this `REVISION` (default: from the start)")
 	c.Flags().DurationVar(&f.last, "last", 0, "with --schema: apply it this long before the end of the recording")
 	c.Flags().IntVar(&f.examples, "examples", replay.DefaultExamples, "with --schema: how many of each kind of difference to show")
@@ -65,6 +70,8 @@ Exit codes: 0 all equal, 1 something differs or the file is damaged, 2 wrong usa
 // options checks the flags.
 func (f *replayFlags) options(a *cli.App) (opt replay.Options, err error) {
 	switch {
+	case f.schema == "" && f.newZones:
+		return opt, cli.Usagef("--update-time-zones needs --schema")
 	case f.schema == "" && (f.at != 0 || f.last != 0):
 		return opt, cli.Usagef("--at and --last need --schema")
 	case f.at != 0 && f.last != 0:
@@ -75,7 +82,13 @@ func (f *replayFlags) options(a *cli.App) (opt replay.Options, err error) {
 		return opt, cli.Usagef("--examples: must be from 0 to %d", replay.MaxExamples)
 	}
 	if f.schema != "" {
-		if opt.Schema, err = a.Document("", f.schema); err != nil {
+		opt.SchemaFile, opt.Zones = schemafile.Name(f.schema), func(doc, present *schema.Document) (*schema.Document, []schema.Problem) {
+			if f.newZones {
+				return zones.Attach(doc, present, zones.Outdated(present)...)
+			}
+			return zones.Attach(doc, present)
+		}
+		if opt.Schema, err = a.Schema(f.schema); err != nil {
 			return opt, err
 		}
 	}

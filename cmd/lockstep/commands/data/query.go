@@ -80,12 +80,12 @@ func runQuery(a *cli.App, cmd *cobra.Command, conn *cli.Connection, form cli.For
 	if err != nil {
 		return showAbort(a, form, err)
 	}
-	return a.Show(form, r.Raw, func(w io.Writer) error { return queryTable(w, r) })
+	return a.Show(form, r.Raw, func(w io.Writer) error { return queryTable(w, r, columnOrder(ctx, cl, group, r.Result)...) })
 }
 
 // queryTable prints a query's result, the cursor of the next page, and the explanation.
-func queryTable(w io.Writer, r *client.Result) error {
-	if err := cli.JSONTable(w, r.Result); err != nil {
+func queryTable(w io.Writer, r *client.Result, columns ...string) error {
+	if err := cli.JSONTable(w, r.Result, columns...); err != nil {
 		return err
 	}
 	if len(r.Truncated) > 0 {

@@ -17,6 +17,7 @@ import (
 	"lockstep/cmd/lockstep/cli"
 	"lockstep/cmd/lockstep/dev"
 	"lockstep/cmd/lockstep/schemachange"
+	"lockstep/cmd/lockstep/schemafile"
 	"lockstep/testdata/bank"
 )
 
@@ -55,7 +56,7 @@ lockstep dev restart NODE.`,
 	f.IntVar(&o.Port, "port", dev.DefaultPort, "HTTP port of the first node")
 	f.StringVar(&o.Data, "data", "", "the cluster's `DIR` (default: one per port in your cache folder)")
 	f.StringVar(&o.Group, "group", dev.DefaultGroup, "name of the group to create")
-	f.StringVar(&schema, "schema", "", "schema `FILE` of the group (default: the bank example)")
+	f.StringVar(&schema, "schema", "", "schema `FILE` or folder of the group (default: the bank example)")
 	f.BoolVar(&asJSON, "json", false, "print only one line of JSON, when the cluster is ready")
 	f.BoolVar(&o.Restart, "restart", false, "restart nodes that exit")
 	c.AddCommand(devRestart(a))
@@ -77,7 +78,8 @@ func devOptions(o *dev.Options, cmd *cobra.Command, schema string) (err error) {
 	}
 	o.Schema = []byte(bank.Schema)
 	if schema != "" {
-		if o.Schema, err = os.ReadFile(schema); err != nil {
+		o.SchemaFile = schemafile.Name(schema)
+		if o.Schema, err = schemafile.Read(schema); err != nil {
 			return cli.Usagef("--schema: %w", err)
 		}
 	}

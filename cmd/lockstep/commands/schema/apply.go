@@ -11,6 +11,7 @@ import (
 
 	"lockstep/cmd/lockstep/cli"
 	"lockstep/cmd/lockstep/schemachange"
+	"lockstep/cmd/lockstep/schemafile"
 	"lockstep/router/api"
 	"lockstep/router/client"
 )
@@ -18,14 +19,14 @@ import (
 func schemaApply(a *cli.App) *cobra.Command {
 	var (
 		conn   cli.Connection
-		form   cli.Format
+		report reporting
 		option client.SchemaOptions
 		yes    bool
 	)
 	c := &cobra.Command{
 		Use:   "apply GROUP FILE",
 		Short: "Replace a group's schema and wait until it is in effect",
-		Long: `Replace a group's schema with the YAML or JSON document in FILE (- is standard input),
+		Long: `Replace a group's schema with a YAML or JSON file or a folder of them (- is standard input),
 and wait until it is in effect. Tables and columns that the document lacks are dropped
 with their data; "schema restore" can undo that for a day. To rename one, use
 renamed_from.
@@ -39,24 +40,29 @@ the old schema. The change continues after --timeout; repeat the command to wait
 		Example: "  lockstep schema apply bank schema.yaml",
 		Args:    cobra.ExactArgs(2),
 		RunE: a.Runs(func(cmd *cobra.Command, args []string) error {
-			return putSchema(a, cmd, &conn, form, args[0], args[1], option, yes)
+			return putSchema(a, cmd, &conn, report, args[0], args[1], option, yes)
 		}),
 	}
 	conn.AddFlags(c)
-	form.AddFlag(c)
+	report.flags(c)
 	c.Flags().BoolVar(&yes, "yes", false, "drop and break without asking")
 	refusalFlags(c, &option)
 	c.Flags().BoolVar(&option.DryRun, "dry-run", false, "check against the current schema and change nothing")
 	c.Flags().StringVar(&option.IfMatch, "if-match", "", "only if the current schema has this `ETAG`")
 	c.Flags().Uint32Var(&option.Language, "language", 0, "switch the unchanged schema to this language `VERSION`, which every copy must support")
+	c.Flags().BoolVar(&option.UpdateTimeZones, "update-time-zones", false, "replace the stored rules of time_zones where the node has newer ones")
 	return c
 }
 
-func putSchema(a *cli.App, cmd *cobra.Command, conn *cli.Connection, form cli.Format, group, file string, o client.SchemaOptions, yes bool) error {
-	doc, err := a.Document("", file)
+func putSchema(a *cli.App, cmd *cobra.Command, conn *cli.Connection, report reporting, group, file string, o client.SchemaOptions, yes bool) error {
+	doc, err := a.Schema(file)
+	if err == nil {
+		err = report.warn(a, file, doc)
+	}
 	if err != nil {
 		return err
 	}
+	o.File = schemafile.Name(file)
 	conn.NeedsMajority(cmd)
 	cl, err := conn.Client()
 	if err != nil {
@@ -72,13 +78,12 @@ func putSchema(a *cli.App, cmd *cobra.Command, conn *cli.Connection, form cli.Fo
 	answer, refusal := putConfirmed(cmd.Context(), a, cl, group, o, yes, put)
 	if p, ok := errors.AsType[*client.Problem](refusal); ok && o.DryRun && (p.Code == codeDrops || p.Code == codeBreaks) {
 		answer = p.Raw // a check must show the plan
+	} else if ok && o.DryRun && report.form != cli.FormatTable && len(p.Raw) > 0 {
+		return errors.Join(refusal, a.Show(report.form, p.Raw, nil))
 	} else if refusal != nil {
 		return refusal
 	}
-	if o.DryRun {
-		warnOfSchema(a, file, doc)
-	}
-	return errors.Join(refusal, a.Show(form, answer, func(w io.Writer) error {
+	return errors.Join(refusal, a.Show(report.form, answer, func(w io.Writer) error {
 		return schemaText(w, group, answer, o.DryRun)
 	}))
 }
@@ -87,6 +92,7 @@ func putSchema(a *cli.App, cmd *cobra.Command, conn *cli.Connection, form cli.Fo
 type schemaAnswer struct {
 	Code    string         `json:"code"` // of a refusal
 	Changed bool           `json:"changed"`
+	Moved   bool           `json:"moved"`
 	Plan    api.SchemaPlan `json:"plan"`
 }
 
@@ -104,6 +110,8 @@ func schemaText(w io.Writer, group string, answer json.RawMessage, dry bool) err
 		done = "correct, nothing was changed; applying it would break something"
 	case dry && result.Changed:
 		done = "correct, nothing was changed"
+	case result.Moved && !dry:
+		done = "this is the schema that the group has; its files and lines are updated"
 	case !result.Changed:
 		done = "this is the schema that the group has"
 	}
@@ -123,7 +131,7 @@ func schemaText(w io.Writer, group string, answer json.RawMessage, dry bool) err
 	} {
 		for _, name := range part.names {
 			after := part.after
-			if strings.Contains(name, ".indexes.") || strings.Contains(name, ".checks[") || strings.HasPrefix(name, "procedures.") || strings.HasPrefix(name, "schedules.") || isExpiry(name) {
+			if strings.Contains(name, ".indexes.") || strings.Contains(name, ".checks[") || strings.HasPrefix(name, "procedures.") || strings.HasPrefix(name, "schedules.") || strings.HasPrefix(name, "time_zones.") || isExpiry(name) {
 				after = ""
 			}
 			if part.what == "changes" && strings.Contains(name, ".columns.") {

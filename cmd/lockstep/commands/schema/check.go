@@ -10,23 +10,21 @@ import (
 
 	"lockstep/cmd/lockstep/cli"
 	"lockstep/cmd/lockstep/schemachange"
-	"lockstep/cmd/lockstep/schematest"
-	"lockstep/engine/lang"
-	"lockstep/engine/schema"
 	"lockstep/router/client"
 )
 
 func schemaCheck(a *cli.App) *cobra.Command {
 	var (
 		conn   cli.Connection
-		form   cli.Format
+		report reporting
 		base   baseline
 		option = client.SchemaOptions{DryRun: true}
 	)
 	c := &cobra.Command{
 		Use:   "check [GROUP] FILE",
 		Short: "Check a schema and change nothing",
-		Long: `Compile and type-check a schema document. This needs no server.
+		Long: `Compile and type-check a schema, which is a file or a folder. This needs no server.
+Warnings name what will probably fail later; --strict makes them errors.
 
 With a group, also compare the document with the current schema and test new indexes and
 checks on the rows. The command lists additions, changes, drops and offending rows. It
@@ -40,62 +38,22 @@ With --against, compare it with another file instead, without a cluster. The exi
 		Args: cobra.RangeArgs(1, 2),
 		RunE: a.Runs(func(cmd *cobra.Command, args []string) error {
 			if cmd.Flags().Changed("against") || cmd.Flags().Changed("allow") {
-				return checkAgainst(a, form, base, option, args)
+				return checkAgainst(a, report, base, option, args)
 			}
 			if len(args) == 1 {
 				if option.RefuseDrops || option.RefuseBreaks {
 					return cli.Usagef("--drops and --breaks need a group or --against to compare with")
 				}
-				return checkSchema(a, args[0])
+				return report.check(a, args[0])
 			}
-			return putSchema(a, cmd, &conn, form, args[0], args[1], option, true)
+			return putSchema(a, cmd, &conn, report, args[0], args[1], option, true)
 		}),
 	}
 	base.flags(c)
 	refusalFlags(c, &option)
 	conn.AddFlags(c)
-	form.AddFlag(c)
+	report.flags(c)
 	return c
-}
-
-// checkSchema compiles a document locally.
-func checkSchema(a *cli.App, file string) error {
-	src, err := a.Document("", file)
-	if err != nil {
-		return err
-	}
-	problems, err := compileSchema(src)
-	if err != nil {
-		return err
-	}
-	if len(problems) == 0 {
-		warnOfSchema(a, file, src)
-		_, err := fmt.Fprintf(a.Out, "%s: correct\n", file)
-		return err
-	}
-	return cli.Exit(cli.ExitRefused, cli.ProblemsOf(file, problems))
-}
-
-// warnOfSchema prints the probable mistakes of a document that was found valid.
-func warnOfSchema(a *cli.App, file string, src []byte) {
-	if doc, problems := schema.Parse(src); len(problems) == 0 {
-		for _, w := range schematest.Warnings(doc) {
-			fmt.Fprintf(a.Err, "%s:%d: warning: %s: %s\n", file, w.Line, w.Pointer, w.Detail)
-		}
-	}
-}
-
-func compileSchema(src []byte) ([]schema.Problem, error) {
-	doc, problems := schema.Parse(src)
-	if len(problems) > 0 {
-		return problems, nil
-	}
-	env, err := lang.NewEnv()
-	if err != nil {
-		return nil, fmt.Errorf("making the language's environment: %w", err)
-	}
-	// The document may be meant for a newer language version.
-	return schematest.Compile(env, doc), nil
 }
 
 func schemaDiff(a *cli.App) *cobra.Command {
@@ -111,7 +69,7 @@ invalid or NEW can't replace OLD.`,
 		Example: "  git show main:schema.yaml | lockstep schema diff - schema.yaml",
 		Args:    cobra.ExactArgs(2),
 		RunE: a.Runs(func(_ *cobra.Command, args []string) error {
-			r, err := reviewFiles(a, form, args[0], args[1])
+			r, err := reviewFiles(a, reporting{form: form}, args[0], args[1])
 			switch {
 			case err != nil:
 				return cli.Exit(cli.ExitUsage, err)
@@ -137,7 +95,7 @@ func (b *baseline) flags(c *cobra.Command) {
 }
 
 // checkAgainst fails if a change is invalid, or is dangerous and was not allowed.
-func checkAgainst(a *cli.App, form cli.Format, b baseline, o client.SchemaOptions, args []string) error {
+func checkAgainst(a *cli.App, report reporting, b baseline, o client.SchemaOptions, args []string) error {
 	switch {
 	case b.file == "":
 		return cli.Usagef("--against: give the file with the old schema")
@@ -151,7 +109,7 @@ func checkAgainst(a *cli.App, form cli.Format, b baseline, o client.SchemaOption
 			return cli.Usagef("--allow: %q is unknown; use drops, breaks or both", kind)
 		}
 	}
-	r, err := reviewFiles(a, form, b.file, args[0])
+	r, err := reviewFiles(a, report, b.file, args[0])
 	if err != nil {
 		return err
 	}
@@ -170,23 +128,26 @@ func checkAgainst(a *cli.App, form cli.Format, b baseline, o client.SchemaOption
 }
 
 // reviewFiles compares two schema files and prints the result.
-func reviewFiles(a *cli.App, form cli.Format, oldFile, newFile string) (*schemachange.Review, error) {
+func reviewFiles(a *cli.App, report reporting, oldFile, newFile string) (*schemachange.Review, error) {
 	if oldFile == "-" && newFile == "-" {
 		return nil, cli.Usagef("only one of the two schemas can come from standard input")
 	}
-	was, err := a.Document("", oldFile)
+	was, err := a.Schema(oldFile)
 	if err != nil {
 		return nil, err
 	}
-	is, err := a.Document("", newFile)
+	is, err := a.Schema(newFile)
+	if err == nil {
+		err = report.warn(a, newFile, is)
+	}
 	if err != nil {
 		return nil, err
 	}
 	r, invalid := schemachange.Compare(oldFile, was, newFile, is)
-	if r == nil || invalid != nil && form == cli.FormatTable {
+	if r == nil || invalid != nil && report.form == cli.FormatTable {
 		return nil, invalid
 	}
-	return r, errors.Join(invalid, a.ShowValue(form, r, func(w io.Writer) error {
+	return r, errors.Join(invalid, a.ShowValue(report.form, r, func(w io.Writer) error {
 		relation := "is the same schema as"
 		if r.Changed {
 			relation = "differs from"

@@ -2,6 +2,8 @@ package schema
 
 import (
 	"cmp"
+	"context"
+	"encoding/json"
 	"fmt"
 	"io"
 	"maps"
@@ -28,7 +30,8 @@ func schemaGet(a *cli.App) *cobra.Command {
 		Short:   "Show a group's schema",
 		Long: `Show a group's tables, and its procedures with their param and result types. -o yaml or
 json prints the document, ready to edit and apply. --types adds the types in the field
-"derived", which is ignored when the document is applied.
+"derived", which is ignored when the document is applied. JSON has sorted keys; the other
+forms keep the order of the schema's files.
 
 The default output and "derived" also list the drops that "schema restore" can undo.`,
 		Example: "  lockstep schema get bank -o yaml > schema.yaml",
@@ -40,7 +43,11 @@ The default output and "derived" also list the drops that "schema restore" can u
 			}
 			defer release()
 			read := cl.Schema
-			if types || form == cli.FormatTable {
+			if form != cli.FormatJSON { // programs may compare the canonical text
+				read = func(ctx context.Context, group string) (*client.Schema, error) {
+					return cl.SchemaAsWritten(ctx, group, types || form == cli.FormatTable)
+				}
+			} else if types {
 				read = cl.TypedSchema
 			}
 			stop := a.Waiting("asking for the schema")
@@ -95,10 +102,14 @@ func schemaTable(w io.Writer, s *client.Schema) error {
 		fmt.Fprintf(w, "version %s, language %d\n\n", strings.Trim(s.ETag, `"`), doc.Derived.Language)
 	}
 	tables := cli.NewTable(w, "TABLE", "KEY", "COLUMNS")
+	var written struct{ Tables map[string]json.RawMessage }
+	if err := cli.DecodeAnswer(s.Document, &written); err != nil {
+		return err
+	}
 	for _, name := range slices.Sorted(maps.Keys(doc.Tables)) {
 		t := doc.Tables[name]
 		var columns []string
-		for _, c := range slices.Sorted(maps.Keys(t.Columns)) {
+		for _, c := range cli.Keys(written.Tables[name], "columns") {
 			text := c + " " + t.Columns[c].Type
 			if t.Columns[c].Optional {
 				text += "?"

@@ -14,7 +14,7 @@ import (
 const schemaTestHelp = `Test procedures against the real engine, without a cluster. Every
 test begins from a fresh state. A test file is YAML:
 
-  schema: schema.yaml             # a path relative to this file, or the document itself
+  schema: schema.yaml             # a file or folder, relative to this file; or the document
   language: 2                     # the language version (default: the newest that
                                   # the schema compiles in)
   time: 2026-01-01T00:00:00Z      # initial tx.now (this is the default)
@@ -43,7 +43,8 @@ test begins from a fresh state. A test file is YAML:
           - {id: bob, balance: 30}
         holds: {has: [{id: 7}], lacks: [{id: 8}]}   # only these are checked
 
-Omitted fields and columns are not compared. expect
+Rows are compared only in the columns that you list, and expect only in the fields that
+it has. But a result or an emitted value is compared whole: list all of its fields. expect
 may contain status (committed, aborted, refused; for a query answered, aborted,
 refused), result, code, step, message, emitted (a list of {topic, value}), and rows
 as above, right after it. Without expect a transaction has to commit; an empty

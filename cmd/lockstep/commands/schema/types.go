@@ -151,7 +151,7 @@ func typedSchemaOfGroup(a *cli.App, cmd *cobra.Command, conn *cli.Connection, gr
 
 // typedSchemaOfFile returns the document that a new group with this schema would send.
 func typedSchemaOfFile(a *cli.App, file string) ([]byte, error) {
-	src, err := a.Document("", file)
+	src, err := a.Schema(file)
 	if err != nil {
 		return nil, err
 	}

@@ -1,0 +1,110 @@
+package schema
+
+import (
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/spf13/cobra"
+
+	"lockstep/cmd/lockstep/cli"
+	"lockstep/cmd/lockstep/schemachange"
+	"lockstep/cmd/lockstep/schemafile"
+	"lockstep/cmd/lockstep/schematest"
+	"lockstep/engine/lang"
+	"lockstep/engine/schema"
+	"lockstep/engine/schema/tree"
+)
+
+// reporting has the flags that say how a schema's mistakes are reported.
+type reporting struct {
+	form   cli.Format
+	strict bool
+}
+
+func (r *reporting) flags(c *cobra.Command) {
+	r.form.AddFlag(c)
+	c.Flags().BoolVar(&r.strict, "strict", false, "treat the schema's warnings as errors")
+}
+
+// finding is an error or a warning for programs.
+type finding struct {
+	File    string `json:"file"`
+	Line    int    `json:"line,omitempty"`
+	Column  int    `json:"column,omitempty"`
+	Pointer string `json:"pointer"`
+	Detail  string `json:"detail"`
+	Snippet string `json:"snippet,omitempty"`
+}
+
+func findingsOf(file string, problems []schema.Problem) []finding {
+	list := make([]finding, len(problems))
+	for i, p := range problems {
+		list[i] = finding{schemafile.Path(file, p.File), p.Line, p.Column, p.JSONPointer, p.Detail, p.Snippet}
+	}
+	return list
+}
+
+// examine compiles a document locally. Only a valid one has warnings.
+func examine(src []byte) (problems, warnings []schema.Problem, err error) {
+	env, err := lang.NewEnv()
+	if err != nil {
+		return nil, nil, fmt.Errorf("making the language's environment: %w", err)
+	}
+	compiled, problems := schemachange.Build(env, nil, src)
+	if len(problems) > 0 {
+		return problems, nil, nil
+	}
+	return nil, schematest.Warnings(compiled), nil
+}
+
+// check reports on a schema without a cluster.
+func (r reporting) check(a *cli.App, file string) error {
+	src, err := a.Schema(file)
+	if err != nil {
+		return err
+	}
+	problems, warnings, err := examine(src)
+	if err != nil {
+		return err
+	}
+	return r.show(a, file, problems, warnings)
+}
+
+// warn prints a schema's warnings, or fails because of them. Its errors are left to whoever knows the old schema.
+func (r reporting) warn(a *cli.App, file string, src []byte) error {
+	problems, warnings, err := examine(src)
+	if r.strict && len(problems)+len(warnings) > 0 { // problems may hide warnings
+		return r.show(a, file, problems, warnings)
+	}
+	printWarnings(a, file, warnings)
+	return err
+}
+
+func (r reporting) show(a *cli.App, file string, problems, warnings []schema.Problem) error {
+	if r.strict {
+		problems, warnings = append(problems, warnings...), nil
+	}
+	var refusal error
+	if len(problems) > 0 {
+		refusal = cli.Exit(cli.ExitRefused, cli.ProblemsOf(file, problems))
+	}
+	report := struct {
+		Valid    bool      `json:"valid"`
+		Errors   []finding `json:"errors"`
+		Warnings []finding `json:"warnings"`
+	}{refusal == nil, findingsOf(file, problems), findingsOf(file, warnings)}
+	printWarnings(a, file, warnings)
+	return errors.Join(refusal, a.ShowValue(r.form, report, func(w io.Writer) (err error) {
+		if report.Valid {
+			_, err = fmt.Fprintf(w, "%s: correct\n", file)
+		}
+		return err
+	}))
+}
+
+func printWarnings(a *cli.App, file string, warnings []schema.Problem) {
+	for _, w := range warnings {
+		fmt.Fprintf(a.Err, "%s: warning: %s: %s\n", tree.Where(schemafile.Path(file, w.File), w.Line), w.Pointer, w.Shown("      "))
+	}
+}

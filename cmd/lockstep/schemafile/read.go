@@ -1,0 +1,141 @@
+package schemafile
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/go-json-experiment/json"
+	"go.yaml.in/yaml/v3"
+
+	"lockstep/engine/schema"
+	"lockstep/engine/schema/tree"
+)
+
+// maxFileBytes is well above the limit of a schema, because a test beside it may be larger.
+const maxFileBytes = 64 << 20
+
+// Read returns the document in a file or a folder.
+func Read(name string) ([]byte, error) {
+	if !isFolder(name) {
+		return readFile(name)
+	}
+	f := folder{root: name, texts: map[string]string{}}
+	if err := f.walk("", nil); err != nil {
+		return nil, err
+	}
+	if len(f.texts) == 0 {
+		return nil, fmt.Errorf("the folder %s has no schema: its files must end in .yaml, .yml or .json", name)
+	}
+	return json.Marshal(map[string]any{schema.Files: f.texts}, json.Deterministic(true))
+}
+
+// Name returns what a group should call a single file. It is empty for a folder, a pipe and standard input.
+func Name(name string) string {
+	if info, err := os.Stat(name); name == "-" || err != nil || !info.Mode().IsRegular() {
+		return ""
+	}
+	return strings.ToValidUTF8(filepath.Base(name), "?")
+}
+
+// Path returns the path of a problem's file in the schema that was read from name.
+func Path(name, file string) string {
+	if file == "" {
+		return name
+	}
+	return filepath.Join(name, file)
+}
+
+func isFolder(name string) bool {
+	info, err := os.Stat(name)
+	return err == nil && info.IsDir()
+}
+
+func readFile(name string) ([]byte, error) {
+	f, err := os.Open(name)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	text, err := io.ReadAll(io.LimitReader(f, maxFileBytes+1))
+	if len(text) > maxFileBytes {
+		return nil, fmt.Errorf("%s is larger than %d bytes", name, maxFileBytes)
+	}
+	return text, err
+}
+
+type folder struct {
+	root  string
+	texts map[string]string // by the path below root, with slashes
+	bytes int
+}
+
+// walk follows links, unlike filepath.WalkDir.
+func (f *folder) walk(dir string, parents []os.FileInfo) error {
+	info, err := os.Stat(Path(f.root, dir))
+	if err != nil {
+		return err
+	}
+	if slices.ContainsFunc(parents, func(p os.FileInfo) bool { return os.SameFile(p, info) }) {
+		return fmt.Errorf("%s leads back to a folder above it: remove the link", Path(f.root, dir))
+	}
+	entries, err := os.ReadDir(Path(f.root, dir))
+	for i := 0; err == nil && i < len(entries); i++ {
+		switch name := path.Join(dir, entries[i].Name()); {
+		case strings.HasPrefix(entries[i].Name(), "."):
+		case isFolder(Path(f.root, name)):
+			err = f.walk(name, append(parents, info))
+		case slices.Contains([]string{".yaml", ".yml", ".json"}, strings.ToLower(path.Ext(name))):
+			err = f.add(name)
+		}
+	}
+	return err
+}
+
+func (f *folder) add(name string) error {
+	at := Path(f.root, name)
+	text, err := readFile(at)
+	if err != nil {
+		return err
+	}
+	if doc, problem := tree.DecodeYAML(text); problem == nil {
+		if doc == nil || doc.Content[0].Tag == "!!null" || isNeighbour(doc.Content[0]) {
+			return nil
+		}
+		if !slices.ContainsFunc(schema.Sections(), func(s string) bool { return field(doc.Content[0], s) != 0 }) {
+			return fmt.Errorf("%s:%d: the file is no test, role or policy, and has none of %s: correct it, or move it out of the schema's folder",
+				at, doc.Content[0].Line, strings.Join(schema.Sections(), ", "))
+		}
+	}
+	if !utf8.Valid(text) || !utf8.ValidString(name) {
+		return fmt.Errorf("%s is not UTF-8 text: save it as UTF-8", at)
+	}
+	if f.bytes += len(text); f.bytes > schema.MaxDocumentBytes {
+		return fmt.Errorf("the schema in %s has more than %d bytes", f.root, schema.MaxDocumentBytes)
+	}
+	f.texts[name] = string(text)
+	return nil
+}
+
+// isNeighbour reports whether a document is a test, a role, a policy or a JSON Schema for editors.
+func isNeighbour(top *yaml.Node) bool {
+	has := func(name string) bool { return field(top, name) != 0 }
+	return has("tests") && (has("schema") || has("policies")) ||
+		field(top, "role") == yaml.ScalarNode || field(top, "policy") == yaml.ScalarNode ||
+		has("$schema") && !slices.ContainsFunc(schema.Sections(), has)
+}
+
+// field returns the kind of a field's value, or 0.
+func field(top *yaml.Node, name string) yaml.Kind {
+	for i := 0; top.Kind == yaml.MappingNode && i < len(top.Content); i += 2 {
+		if top.Content[i].Value == name {
+			return top.Content[i+1].Kind
+		}
+	}
+	return 0
+}
