@@ -11,7 +11,7 @@ EXAMPLES := $(sort $(dir $(wildcard ./testdata/*/*.go)))
 # Nothing needs C. With one setting, the programs, tests and linters share compiled packages.
 export CGO_ENABLED = 0
 
-.PHONY: build test test-slow clients client-packages race race-check golden golden-arm64 chaos storm-check planted network crashes day upgrade releases upgrade-releases model witnesses lint vulnerabilities sbom monitoring alerts dist platforms windows bench bench-workloads bench-ratios bench-clients bench-parts bench-diff bench-check dev fmt
+.PHONY: build test test-slow clients client-packages race race-check golden golden-arm64 chaos storm-check planted network crashes day upgrade releases upgrade-releases model numeric witnesses lint vulnerabilities sbom monitoring alerts dist platforms windows bench bench-workloads bench-ratios bench-clients bench-parts bench-diff bench-check dev fmt
 
 # Build without cgo, like the releases, so that the garbage collector limits all memory.
 build:
@@ -160,6 +160,10 @@ windows: build
 monitoring:
 	promtool check rules testdata/monitoring/alerts.yaml
 	promtool test rules testdata/monitoring/alerts_test.yaml
+
+# Compares decimals with the numeric of a real PostgreSQL.
+numeric:
+	go test -tags numeric ./bench/peers -count=1 -run '^TestDecimalsAgreeWithPostgreSQL$$' -v
 
 # Triggers every alert with a real cluster and a real Prometheus. It takes about three minutes.
 alerts:

@@ -47,6 +47,10 @@ type Config struct {
 	// Now is the clock for token expiry and update windows. The default is time.Now.
 	Now func() time.Time
 
+	// ExactNumbers reports whether numbers that only decimals can hold keep their digits in the
+	// fingerprint of a request. All nodes must agree on that, or they refuse each other's retries. It is optional.
+	ExactNumbers func() bool
+
 	// Applied returns a number that grows by one with each transaction that the node applies. Heavy
 	// SQL statements pause while it grows. It is optional.
 	Applied func() uint64

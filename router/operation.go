@@ -38,7 +38,7 @@ func (rq *Request) NewOperation(build BuildFunc, ignored ...string) (*Operation,
 	}
 	body := rq.body.b
 	if !rq.HasLines() {
-		var c value.Canonicalizer
+		c := value.Canonicalizer{Exact: rq.srv.cfg.ExactNumbers}
 		if canonical, err := c.Fingerprint(body, ignored...); err == nil { // build reports the error
 			body = canonical[:]
 		}

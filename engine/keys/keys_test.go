@@ -50,6 +50,13 @@ func column(kind value.Kind) *rapid.Generator[value.Value] {
 				rapid.OneOf(rapid.Int32Range(0, 300), rapid.Int32Range(0, 999_999_999)).Draw(t, "nanos"),
 			)
 		})
+	case value.Decimal:
+		some = rapid.Map(rapid.StringMatching(`-?([019]{1,5}e-[0-3]|[0-9]{1,38}e-[0-3][0-8])`), func(text string) value.Value {
+			v, _ := value.ParseDecimal(text)
+			return v
+		})
+	case value.Date:
+		some = rapid.Map(rapid.Int64Range(value.MinDate, value.MaxDate), value.OfDate)
 	default:
 		some = rapid.Map(ints, value.OfDuration)
 	}
@@ -58,7 +65,7 @@ func column(kind value.Kind) *rapid.Generator[value.Value] {
 
 func kinds() *rapid.Generator[value.Kind] {
 	return rapid.SampledFrom([]value.Kind{
-		value.Bool, value.Int, value.Uint, value.Double, value.String, value.Bytes, value.Timestamp, value.Duration,
+		value.Bool, value.Int, value.Uint, value.Double, value.String, value.Bytes, value.Timestamp, value.Duration, value.Decimal, value.Date,
 	})
 }
 
@@ -195,7 +202,7 @@ func TestAppendPanicsForLists(t *testing.T) {
 func TestGolden(t *testing.T) {
 	datadriven.RunTest(t, "testdata/keys.txt", func(t *testing.T, d *datadriven.TestData) string {
 		kind := value.Null
-		for k := value.Bool; k <= value.Duration; k++ {
+		for k := value.Bool; k <= value.Date; k++ {
 			if k.String() == d.Cmd {
 				kind = k
 			}

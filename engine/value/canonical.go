@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"math"
 	"slices"
+	"strconv"
 	"unicode/utf16"
 	"unicode/utf8"
 )
@@ -22,8 +23,9 @@ import (
 // A Canonicalizer reuses its buffers, so that calls cause no allocations. Its zero value
 // is ready for use. It is not safe for concurrent use.
 type Canonicalizer struct {
-	// Exact keeps the digits of every decimal that the nearest double would lose.
-	Exact bool
+	// Exact is asked whether to keep the digits of a number that only a decimal can hold. If it is
+	// nil, such a number is rounded like any other.
+	Exact func() bool
 
 	cursor
 	out     []byte
@@ -172,14 +174,28 @@ func (c *Canonicalizer) number() *JSONError {
 	if c.out, ok = appendCanonicalNumber(c.out, number, integer); !ok {
 		return c.fault(reasonNumberFit)
 	}
-	if c.Exact && !bytes.Equal(c.out[from:], number) {
-		exact, err := ParseDecimal(number)
-		if written, _ := ParseDecimal(c.out[from:]); err == nil && !Equal(exact, written) {
-			c.out = AppendDecimal(c.out[:from], TrimDecimal(exact))
+	if c.Exact != nil && len(number) > digitsOfDouble && !bytes.Equal(c.out[from:], number) {
+		if exact, ok := beyondDouble(number); ok && c.Exact() {
+			c.out = AppendDecimal(c.out[:from], exact)
 		}
 	}
 	c.at = end
 	return nil
+}
+
+// digitsOfDouble is the number of digits that every double keeps.
+const digitsOfDouble = 15
+
+// beyondDouble returns the decimal of a number, unless the number is a way to print a double.
+// Some libraries print 0.1 as 0.10000000000000001, and that must keep its fingerprint.
+func beyondDouble(number []byte) (Value, bool) {
+	exact, err := ParseDecimal(number)
+	if err != nil {
+		return Value{}, false
+	}
+	digits := len(bytes.TrimRight(AppendCoefficient(nil, exact), "0"))
+	printed, _ := ParseDecimal(strconv.FormatFloat(DecimalToDouble(exact), 'g', digits, 64))
+	return TrimDecimal(exact), !Equal(exact, printed)
 }
 
 // appendCanonicalNumber writes a number. If its exact value is an integer of 64 bits, it

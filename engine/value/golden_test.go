@@ -47,7 +47,7 @@ func TestGolden(t *testing.T) {
 func goldenValue(d *datadriven.TestData, line string) (value.Value, error) {
 	switch d.Cmd {
 	case "typed":
-		for k := value.Bool; k <= value.Duration; k++ {
+		for k := value.Bool; k <= value.Date; k++ {
 			if k.String() == d.CmdArgs[0].Key {
 				return value.ParseText(k, line)
 			}

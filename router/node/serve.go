@@ -11,6 +11,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"lockstep/engine"
 	"lockstep/router"
 	"lockstep/router/api"
 	"lockstep/router/node/admin"
@@ -148,6 +149,7 @@ func (n *Node) newRouter() error {
 	cfg.Across, cfg.Covers = n.repairer, n.across.Groups
 	cfg.Callers, cfg.Audit = n.authority, n.authority
 	cfg.Relays, cfg.Applied, cfg.SQLMaxRows = n.remote, n.replicas.Revisions, own.SQLMaxRows
+	cfg.ExactNumbers = func() bool { return n.catalog.ClusterFormat() >= engine.FormatGuards }
 	cfg.Log, cfg.Now = n.self.Log, n.self.Clock.Now
 	cfg.Tick, cfg.Election = profile.Tick, time.Duration(2*profile.ElectionTicks)*profile.Tick
 	host, _, _ := net.SplitHostPort(own.HTTP) // Validate has checked it

@@ -121,6 +121,9 @@ func (r *reader) column(t *schema.Table, key, val *yaml.Node, expected bool) (va
 		r.Fail(val, "the column %s of %s: %s", key.Value, t.Name, problem.Reason)
 		return value.Value{}, false
 	}
+	if i, ok := t.Column(key.Value); ok && expected {
+		v = t.Columns[i].FromKey(v) // 1.5 stands for 1.50
+	}
 	return v, true
 }
 

@@ -11,6 +11,8 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"lockstep/engine/value"
 )
 
 const (
@@ -105,7 +107,7 @@ func (d *Differ) compareList(n *yaml.Node, got []any, place string) {
 }
 
 // sameScalar compares a YAML scalar with a JSON scalar. Numbers are compared by value. An integer
-// that is too large for JSON readers arrives as a string, and matches either form.
+// that is too large for JSON readers arrives as a string, and matches either form. So does a decimal with a point.
 func sameScalar(n *yaml.Node, got any) bool {
 	raw, err := scalarJSON(nil, n)
 	if err != nil {
@@ -120,7 +122,7 @@ func sameScalar(n *yaml.Node, got any) bool {
 		case json.Number:
 			return sameNumber(number.String(), got.String())
 		case string:
-			return isLargeInt(got) && number.String() == got
+			return isLargeInt(got) && number.String() == got || sameDecimal(number.String(), got)
 		}
 		return false
 	}
@@ -131,6 +133,12 @@ func sameScalar(n *yaml.Node, got any) bool {
 func isLargeInt(s string) bool {
 	i, ok := new(big.Int).SetString(s, 10)
 	return ok && len(s) <= 21 && i.CmpAbs(big.NewInt(1<<53-1)) > 0
+}
+
+func sameDecimal(want, got string) bool {
+	x, errX := value.ParseDecimal(want)
+	y, errY := value.ParseDecimal(got)
+	return errX == nil && errY == nil && y.Scale() > 0 && value.Equal(x, y)
 }
 
 func sameNumber(a, b string) bool {
