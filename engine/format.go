@@ -2,6 +2,7 @@ package engine
 
 import (
 	"fmt"
+	"slices"
 
 	"lockstep/engine/across/participant"
 	"lockstep/engine/entry"
@@ -183,6 +184,9 @@ func FormatOfLanguage(version uint32) uint32 {
 func formatProblems(next *program.Compiled, what *schema.Change, format uint32) []schema.Problem {
 	if format < FormatGuards && len(next.Doc.Zones()) > 0 {
 		return []schema.Problem{{Fault: tree.Invalid, Pointer: schema.TimeZones, JSONPointer: "/" + schema.TimeZones, Detail: `time zones need format 7; run "lockstep cluster format 7"`}}
+	}
+	if format < FormatGuards && slices.ContainsFunc(next.Tables, (*schema.Table).HasRules) {
+		return []schema.Problem{{Fault: tree.Invalid, Pointer: "tables", JSONPointer: "/tables", Detail: `references, sequences, one_of and decimal columns need format 7; run "lockstep cluster format 7"`}}
 	}
 	if format < FormatTimers && (next.MakesCalls() || next.ExpiresRows()) {
 		return []schema.Problem{{Fault: tree.Invalid, Detail: `schedules, delayed calls and expiring rows need format 5; run "lockstep cluster format 5"`}}

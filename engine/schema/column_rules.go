@@ -122,3 +122,6 @@ func (t *Table) listRules(columns tree.Cursor) {
 		columns.Fail(tree.Invalid, "%d sequences; a table has at most %d", len(t.Sequences), MaxSequences)
 	}
 }
+
+// HasRules reports whether the table has a reference, a sequence, one_of or a scale.
+func (t *Table) HasRules() bool { return len(t.References)+len(t.Sequences)+len(t.Fitted) > 0 }
