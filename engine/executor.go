@@ -24,6 +24,7 @@ type executor struct {
 	dropped  *drops
 	revision uint64 // of the last item
 	trace    func(*program.Trace)
+	journal  *program.Journal // for the trace of a dry run
 	parts    partState
 	asker    asker // of the present program, if it uses timers
 	senders  access.Senders
@@ -134,7 +135,7 @@ func (e *executor) run(it *entry.Item, prog *program.Program, rows program.State
 	if e.trace == nil {
 		return prog.Run(&e.frame, rows, &e.limits)
 	}
-	var t program.Trace
+	t := program.Trace{Journal: e.journal}
 	result, abort, err := prog.RunWith(&e.frame, rows, &e.limits, program.Extras{Trace: &t})
 	e.trace(&t)
 	return result, abort, err
@@ -158,7 +159,7 @@ func (e *executor) rollbackTo(p savepoint) {
 // appendResult appends the result of the present item. That of a prepare keeps its doubles apart from
 // its ints, because later parts compute with it.
 func (e *executor) appendResult(dst []byte, result value.Value) []byte {
-	if e.parts.prepared != nil && e.machine.format >= FormatGuards {
+	if e.parts.prepared != nil && e.parts.request != nil && e.machine.format >= FormatGuards {
 		return value.AppendPointedJSON(dst, result)
 	}
 	return value.AppendJSON(dst, result)

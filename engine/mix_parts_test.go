@@ -13,7 +13,7 @@ func (m *mix) sendAnyhow(by, format string, args ...any) outcome.Reply {
 	if way == 1 && m.machine.Position().Format >= engine.FormatGuards {
 		return m.conclude(by, document)
 	} else if way < 2 {
-		return m.send(by, document)
+		return m.tryAndSend(by, document)
 	}
 	attempt, v := m.hold(by, document)
 	if v.Outcome.Committed && way == 2 {

@@ -157,8 +157,12 @@ files: {write: [ann/]}`)
 // misuse lets a caller try what its role forbids, and what it permits.
 func (m *mix) misuse() {
 	call := oneOf(m.rng, `"wipe"`, `"relay"`, `"clear", "params": {"id": 0}`, fmt.Sprintf(`"sign", "params": {"id": %d, "who": "'ann'"}`, m.id()))
+	now := `{"procedure": ` + strings.ReplaceAll(call, "'", "") + `}`
+	if m.step%2 == 0 && m.machine.Position().Format >= engine.FormatGuards {
+		now = calling(call)
+	}
 	v := m.sendAnyhow("ann", "%s", oneOf(m.rng,
-		`{"procedure": `+strings.ReplaceAll(call, "'", "")+`}`,
+		now,
 		fmt.Sprintf(`{"steps": [{"later": {"id": "'ann%d'", "in": "1s", "call": %s}}]}`, m.id(), call),
 		fmt.Sprintf(`{"steps": [{"later": {"id": "'ann%d'", "in": "0s", "call": %s}}]}`, m.id(), call),
 		oneOf(m.rng,

@@ -106,6 +106,8 @@ func (s *scene) command(t *testing.T, d *datadriven.TestData) string {
 		return s.entry(d)
 	case "query":
 		return s.query(d, d.Input)
+	case "dry-run":
+		return s.showDryRun(d.Input)
 	case "rows":
 		return s.rows(d)
 	case "outcome":

@@ -33,6 +33,7 @@
 // Everything that no role of the caller permits is denied. A permitted procedure may use all
 // tables and topics; only `rows` restricts its rows. Inline steps and queries need permission
 // for each. Scans skip hidden rows, while requests for a particular hidden row are denied.
+// A call among inline steps is judged like a direct one, when its params are known.
 //
 // The fields of a role belong to a language version, like expressions (ParseIn). So programs
 // of different ages make the same decisions.

@@ -28,6 +28,7 @@ var histories = []history{
 	{"files", makeFiles},
 	{"guards", makeGuards},
 	{"redrives", makeRedrives},
+	{"calls", makeCalls},
 	{"seals", makeSeals},
 	{"scheduled-rows", makeScheduledRows},
 	{"spans", makeSpans},

@@ -62,13 +62,16 @@ func (s *callStep) run(r *run) (*Abort, error) {
 	}
 	result, abort, err := r.call(s, st, params)
 	if abort != nil {
-		abort.Step, abort.within = s.at+pathSeparator+s.target.Name+"."+abort.Step, s.target
+		abort.Step, abort.within = s.prefix()+abort.Step, s.target
 	}
 	if s.as >= 0 {
 		r.f.Slots[s.as] = result
 	}
 	return abort, err
 }
+
+// prefix is what the step adds to the paths of the procedure's steps.
+func (s *callStep) prefix() string { return s.at + pathSeparator + s.target.Name + "." }
 
 // params begins the step and evaluates the procedure's params.
 func (s *callStep) params(r *run) (value.Value, *Abort) {

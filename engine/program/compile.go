@@ -23,6 +23,7 @@ type compiler struct {
 	base       *lang.Scope    // tx, params and caller
 	bound      []lang.Var     // the other names in scope, in the order in which they were bound
 	slots      map[string]int // the slot of a name; the same name in two branches has one slot
+	names      []string       // in the order of their slots
 	next       int            // the next free slot
 	count      int            // steps so far
 	writes     bool
@@ -108,6 +109,7 @@ func (c *compiler) program(name string, params *lang.ObjectType, steps, result t
 	p.Slots, p.ReadOnly, p.Scans = c.next, !c.writes, c.scans
 	p.uses, p.delays = usesOf(p.steps, nil), c.delays
 	p.setCalls(c.calls)
+	p.names = c.names
 	p.SeesCaller, p.NamesCaller, p.UsesTimers = c.seesCaller, c.namesCaller, c.timers
 	if name != "" {
 		p.KnownReads = p.knownReads()
@@ -367,7 +369,7 @@ func (c *compiler) bind(at tree.Cursor, name string, t lang.Type) int {
 	slot, ok := c.slots[name]
 	if !ok {
 		slot = c.next
-		c.slots[name] = slot
+		c.slots[name], c.names = slot, append(c.names, name)
 		c.next++
 	}
 	delete(c.mismatched, name)

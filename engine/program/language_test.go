@@ -76,6 +76,9 @@ func (s *story) block(kind, text string) string {
 	case "yaml version=5":
 		s.language(lang.ServicesVersion)
 		return s.schema(text)
+	case "yaml version=7":
+		s.language(lang.ApplicationsVersion)
+		return s.schema(text)
 	case "yaml version=6":
 		s.language(lang.TimersVersion)
 		return s.schema(text)

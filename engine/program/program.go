@@ -29,6 +29,7 @@ type Program struct {
 	steps  []step
 	uses   []Use
 	delays []Delay
+	names  []string      // of the last slots
 	forms  []*value.Form // parallel to Params
 	result *lang.Expr    // nil: null
 

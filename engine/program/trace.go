@@ -19,7 +19,8 @@ type Trace struct {
 	Cost      uint64      `json:"cost"`
 	CostLimit uint64      `json:"cost_limit"`
 
-	Called map[string]int `json:"-"` // how often steps called each procedure
+	Journal *Journal       `json:"-"` // if it is set before the run, it gets the values
+	Called  map[string]int `json:"-"` // how often steps called each procedure
 
 	at map[step]int
 }
@@ -46,6 +47,9 @@ type StepTrace struct {
 func (t *Trace) begin(p *Program) {
 	t.Steps, t.at = []StepTrace{}, map[step]int{}
 	t.list(p.steps)
+	if t.Journal != nil {
+		t.Journal.program = p
+	}
 	t.Called = map[string]int{}
 	for _, called := range p.Reached() {
 		first := len(t.Steps)
@@ -86,11 +90,15 @@ func (t *Trace) end(r *run) {
 
 // traced executes steps and records the cost of each.
 func (r *run) traced(list []step) (*Abort, error) {
+	journal := r.extras.Trace.Journal
+	journal.descend(r, list)
 	for _, s := range list {
 		t := &r.extras.Trace.Steps[r.extras.Trace.at[s]]
 		rows, cost := r.lim.Rows, r.f.Meter.Used
 		r.matched = 0
+		journal.begin(r, s)
 		abort, err := s.run(r)
+		journal.end(r, r.f.Meter.Used-cost, abort == nil && err == nil)
 		t.Runs++
 		t.RowsRead += rows - max(r.lim.Rows, 0)
 		t.Cost += r.f.Meter.Used - cost

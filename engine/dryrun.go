@@ -1,0 +1,123 @@
+package engine
+
+import (
+	"errors"
+	"fmt"
+
+	"lockstep/engine/access"
+	"lockstep/engine/across/participant"
+	"lockstep/engine/entry"
+	"lockstep/engine/keyspace"
+	"lockstep/engine/lang"
+	"lockstep/engine/program"
+	"lockstep/engine/schema"
+	"lockstep/engine/value"
+)
+
+// DryRunOptions has what the log's entry would give a transaction.
+type DryRunOptions struct {
+	ID         string // only for tx.id: it is neither looked up nor recorded
+	Who        access.Who
+	Judge      *access.Judge // for the view's schema; nil: the group's own access table decides
+	TimeMillis int64
+	Seed       [16]byte
+	Trace      bool
+}
+
+// DryRun executes a procedure or steps as the next transaction after the view, and reports what
+// that would do. A caller without the rights gets an abort with access.Code. The transaction must be
+// typed against the view's schema.
+func (v *View) DryRun(t *program.Typed, o DryRunOptions) (*DryRun, error) {
+	m, err := v.scratchMachine(o.Judge)
+	if err != nil {
+		return nil, fmt.Errorf("prepare a dry run: %w", err)
+	}
+	it := entry.Item{ID: entry.ID{Key: o.ID, Caller: o.Who.Name}, Token: o.Who.Token, Proc: int32(t.Proc), Params: t.Params, Source: t.Source}
+	prog, params, ok := m.bind(m.compiled, &it)
+	if !ok || prog.Operation != nil || prog.Over != nil || prog.ImportsInto() != nil {
+		return nil, &InputError{"dry_run", "it takes a procedure or steps; try a run's procedure with the params of one row, and an import with lockstep import --dry-run"}
+	}
+	d := &DryRun{DryRun: true, Revision: m.revision, CostLimit: program.CostLimit}
+	if a := m.access.askerOf(&it, o.TimeMillis).mayTry(m.compiled, prog, params); a != nil {
+		d.Status, d.Code, d.Step, d.Message = WouldAbort, a.Code, a.Step, a.Message
+		return d, nil
+	}
+	if o.Trace {
+		m.journal = new(program.Journal)
+		m.trace = func(*program.Trace) { d.Trace, d.Omitted.Trace = m.journal.Steps, m.journal.Omitted }
+	}
+	m.tick(o.TimeMillis)
+	m.retention.Advance(o.TimeMillis)
+	m.parts.Claims.Expire(m.nowMillis)
+	m.revision++
+	// The executor lists messages and timers only for a part.
+	m.parts.partItem = partItem{tracked: true, prepared: new(participant.Prepared)}
+	end, err := m.attempt(&entry.Batch{TimeMillis: o.TimeMillis, Seed: o.Seed}, &it, prog, params, m.nowMillis, true)
+	if err != nil {
+		return nil, err
+	}
+	d.Held = m.meetsMark(m.nowMillis)
+	return d, d.describe(&m.executor, &end)
+}
+
+// scratchMachine returns a machine on the view's snapshot, with what steps need. It has no batch, so it
+// can't write. Open would also read the outcomes and compile the schema.
+func (v *View) scratchMachine(judge *access.Judge) (*Machine, error) {
+	m := &Machine{store: &asyncStore{Store: readOnlyStore{v.reader}}, compiled: v.compiled}
+	m.rows.Init(m.store, v.reader, func() int { return 0 })
+	m.executor.init(&m.tasks, &m.access, &m.drops, nil)
+	m.machine, m.subjects = m, subjects
+	m.topics.paused = pausedIn(overlayRecords{&m.executor})
+	raw, _, err := v.reader.Get(keyspace.StateKey(), nil)
+	if err != nil {
+		return nil, err
+	}
+	err = errors.Join(m.decodeState(raw), m.tasks.load(m.store), m.loadFeed(), m.parts.load(m.store))
+	if m.access.judge = judge; judge == nil && err == nil {
+		err = m.access.load(m.store)
+		m.access.prepareJudge(m.compiled, m.compiled.Env().Plain())
+	}
+	return m, err
+}
+
+// mayTry checks the rights for a dry run. It shows rows and leaves no trace, so the caller must be able
+// to read all that the program can reach.
+func (a asker) mayTry(c *program.Compiled, prog *program.Program, params value.Value) *program.Abort {
+	if a.judge == nil {
+		return nil
+	}
+	if _, abort := a.admit(prog, params, &lang.Meter{Limit: program.CostLimit}); abort != nil {
+		return abort
+	}
+	for _, use := range prog.Uses() {
+		for _, t := range tablesReached(c, use) {
+			if !a.judge.SeesAll(a.Who, a.nowMillis, t.Name) {
+				return &program.Abort{Code: access.Code, Step: use.Step,
+					Message: "a dry run needs the right to read all rows of each table that it uses; " + a.Name + " needs a role with read: [" + t.Name + "]"}
+			}
+		}
+	}
+	return nil
+}
+
+// tablesReached returns the table of a step, and those that references make it check or change.
+func tablesReached(c *program.Compiled, use program.Use) []*schema.Table {
+	t := c.Table(use.Table)
+	if t == nil {
+		return nil
+	}
+	reached := []*schema.Table{t}
+	switch {
+	case use.Deletes != nil:
+		for _, changed := range append(t.Cascades(), t) {
+			for _, f := range changed.Referrers {
+				reached = append(reached, f.Table)
+			}
+		}
+	case use.Writes:
+		for _, f := range t.References {
+			reached = append(reached, f.Target)
+		}
+	}
+	return reached
+}
