@@ -6,12 +6,12 @@ import (
 	"lockstep/cmd/lockstep/cli"
 )
 
-// Commands returns the command schema.
+// Commands returns the commands init and schema.
 func Commands(a *cli.App) []*cobra.Command {
-	return cli.InSection(cli.SectionUse, schemaCommand(a))
+	return cli.InSection(cli.SectionUse, initCommand(a), schemaCommand(a))
 }
 
 func schemaCommand(a *cli.App) *cobra.Command {
 	return a.ParentCommand("schema", "Show, check, test and apply a group's schema",
-		schemaGet(a), schemaApply(a), schemaRestore(a), schemaPurge(a), schemaUpgrade(a), schemaCheck(a), schemaDiff(a), schemaTest(a), schemaRun(a), schemaTypes(a))
+		schemaGet(a), schemaApply(a), schemaRestore(a), schemaPurge(a), schemaUpgrade(a), schemaCheck(a), schemaDiff(a), schemaTest(a), schemaRun(a), schemaTypes(a), schemaEditor(a))
 }

@@ -1,0 +1,9 @@
+role: teller
+group: bank
+call: [open, {procedure: pay, when: "true", rows: {accounts: "true"}}]
+read: [rates, {table: accounts, when: "true"}, {topic: news}]
+write: [{table: notes}]
+emit: [log]
+append: [news]
+consume: [mail, {topic: news, consumer: desk}]
+files: {read: [logs/], write: [notes/]}
