@@ -18,6 +18,7 @@ var layers = []string{
 	"cmd/lockstep/testrun",
 	"cmd/lockstep/cli",
 	"cmd/lockstep/dev",
+	"cmd/lockstep/editor",
 	"cmd/lockstep/schematest",
 	"cmd/lockstep/schemafile",
 	"cmd/lockstep/policytest",

@@ -67,7 +67,7 @@ the test, unless the next expect lists it. A test has at most 10,000 runs of tim
   - wait: 30m
     expect:                          # also rows; a transaction can expect these too
       pending: [cancel-7]            # all delayed calls by id, or {id, call, due, params}
-      timer_aborts: [already_paid]   # codes, or {code, call, id, schedule, due, step, message}
+      timer_aborts: [already_paid]   # codes, or {code, call, id, schedule, key, due, step, message}
 
 Coverage counts all steps of the schema's procedures, and both branches of each if.
 
