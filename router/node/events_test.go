@@ -97,12 +97,13 @@ type eventGroup struct {
 
 const (
 	eventThings = `{key: [id], columns: {id: {type: int}, n: {type: int}}, indexes: {by_n: {columns: [n], unique: true}}}`
+	eventBills  = `bills: {key: [nr], columns: {nr: {type: int, sequence: true}, first: {type: int, references: bills}}}`
 	eventAct    = `{params: {id: int}, steps: [{let: {id: params.id}}], return: id}`
 )
 
 // eventSchema returns a schema. things and act have the definitions of tables and procedures, in which … stands for the usual one.
 func eventSchema(things, act, rest string) string {
-	return "tables: {seats: {key: [id], columns: {id: {type: int}, until: {type: timestamp}}, expires: until}, " + strings.ReplaceAll(things, "…", eventThings[1:len(eventThings)-1]) + "}\n" +
+	return "tables: {" + eventBills + ", seats: {key: [id], columns: {id: {type: int}, until: {type: timestamp}}, expires: until}, " + strings.ReplaceAll(things, "…", eventThings[1:len(eventThings)-1]) + "}\n" +
 		"procedures: {other: " + eventAct + ", " + strings.ReplaceAll(act, "…", eventAct[1:len(eventAct)-1]) + "}\n" + rest
 }
 
@@ -184,11 +185,12 @@ func (g *eventGroup) create(withHold bool) {
 	}
 	g.must(g.admin, "POST", "/v1/groups", fmt.Sprintf(`{"name": %q, "nodes": %s}`, g.name, nodes), "")
 	g.change("things: {…}", "act: {…}", eventRest)
-	g.must(g.admin, "PUT", "/v1/roles/"+g.name, fmt.Sprintf(`{role: %s, group: "%[1]s*", write: [things, seats], call: [act], append: [news], consume: [news], files: {write: ["*"]}}`, g.name), "")
+	g.must(g.admin, "PUT", "/v1/roles/"+g.name, fmt.Sprintf(`{role: %s, group: "%[1]s*", write: [things, seats, bills], call: [act], append: [news], consume: [news], files: {write: ["*"]}}`, g.name), "")
 	g.app = g.m.grant(g.admin, g.name, g.name)
 	g.first = g.must(g.app, "POST", "/transactions", eventFirst, "revision")
 	g.row = g.must(g.app, "POST", "/transactions", `{"steps": [
 		{"insert": {"table": "things", "row": {"id": 1, "n": 1}}},
+		{"insert": {"table": "bills", "row": {"first": 1}}},
 		{"insert": {"table": "seats", "row": {"id": 1, "until": "tx.now + duration('1h')"}}},
 		{"later": {"id": "'call'", "in": "1h", "call": "act", "params": {"id": 1}}}]}`, "revision")
 	g.must(g.app, "POST", "/transactions", `{"import": {"table": "things", "id": "x", "to": 1, "rows": [{"id": 2, "n": 2}]}}`, "")
@@ -237,6 +239,7 @@ var stateEvents = []struct {
 		var receipt string
 		_ = json.Unmarshal([]byte(g.receipt), &receipt)
 		g.hold(g.admin, "held", `"steps": [{"update": {"table": "things", "key": [1], "set": {"n": 5}}}, {"forget": {"id": "'call'"}},
+			{"insert": {"table": "bills", "row": {"first": 1}}},
 			{"update": {"table": "seats", "key": [1], "set": {"until": "tx.now + duration('2h')"}}}, {"ack": {"receipt": "'`+receipt+`'"}}]`)
 	}},
 	{"barrier", false, func(g *eventGroup) { g.hold(g.admin, "cut", `"barrier": true`) }},
@@ -293,6 +296,10 @@ var stateKinds = []stateKind{
 	}},
 	{"rows", "Rows", func(g *eventGroup) string {
 		return g.steps(`{"expect": {"table": "things", "key": [1], "revision": ` + g.row + `}}, {"update": {"table": "things", "key": [1], "set": {"n": 7}}}`)
+	}},
+	{"sequences", "", func(g *eventGroup) string {
+		const bill = `{"steps": [{"insert": {"table": "bills", "row": {"first": 1}, "as": "b"}}], "return": "b.nr"}`
+		return g.try("POST", "/transactions?timeout=3s", bill, "result")
 	}},
 	{"imports", "", func(g *eventGroup) string {
 		return g.try("POST", "/transactions?timeout=3s", `{"import": {"table": "things", "id": "x", "from": 1, "to": 2, "rows": [{"id": 4, "n": 4}]}}`)
