@@ -62,6 +62,12 @@ func TestSlowTopicsAndTimersInABrowser(t *testing.T) {
 
 	failTimers(t, addresses(info))
 	v.consoleTimers()
+	must(t, "schedule", "run", "timed", "visit", "--server", addresses(info))
+	v.open("#/groups/timed/timers/visit")
+	v.sees("#runs td", "0 rows called, 1 failed")
+	v.press("button[data-do=retryRows]")
+	v.press("dialog button.main")
+	v.sees("dialog .done", "The failed rows of visit get new attempts")
 	for _, message := range complaints() {
 		t.Errorf("the browser's console: %s", message)
 	}

@@ -11,7 +11,7 @@
 //
 //	commands/run        serve, dev, cert, debug
 //	commands/data       tx, query, sql, changes
-//	commands/schema     schema
+//	commands/schema     init, schema
 //	commands/transfer   import, export, group write-back
 //	commands/services   topic, consumer, schedule, later, file
 //	commands/backup     backup, restore, replay, verify, group fork

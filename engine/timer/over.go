@@ -264,7 +264,7 @@ func (w *Writer) rerunRows(name string) error {
 		return err
 	}
 	if len(ids) > maxRerunRows {
-		return abort(program.CodeInvalid, "more than %d rows of %s have failed; use lockstep later retry GROUP --all", maxRerunRows, name)
+		return abort(program.CodeInvalid, "more than %d rows of %s have failed; use lockstep later retry, with --all", maxRerunRows, name)
 	}
 	err = abort(CodeNotFailed, "no row of %s has used up its attempts; lockstep schedule run starts a new run", name)
 	for _, id := range ids {

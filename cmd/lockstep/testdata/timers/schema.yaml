@@ -18,4 +18,5 @@ procedures:
       - later: {id: "'remind ann'", in: 1h, call: note, params: {text: "'hello'"}}
 schedules:
   often: {every: 1s, call: fail}
+  visit: {every: 36500d, call: fail, over: visits, retry: {attempts: 1}}
   nightly: {cron: "0 3 * * *", time_zone: Europe/Paris, call: note, params: {text: "'night'"}}
