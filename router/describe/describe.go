@@ -3,7 +3,6 @@ package describe
 import (
 	"bytes"
 	_ "embed"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"strconv"
@@ -12,6 +11,7 @@ import (
 
 	"lockstep/engine/lang"
 	"lockstep/engine/program"
+	"lockstep/router/outline"
 )
 
 //go:embed common.yaml
@@ -36,11 +36,10 @@ type components struct {
 
 // builder collects one description.
 type builder struct {
-	doc      *Document
-	base     string // the group's path
-	compiled *program.Compiled
-	names    names
-	rows     map[*lang.ObjectType]string // the component of each table's rows
+	doc   *Document
+	base  string // the group's path
+	names names
+	rows  map[*lang.ObjectType]string // the component of each table's rows
 }
 
 // Group describes the procedures, tables and topics of a group's schema.
@@ -55,18 +54,18 @@ func Group(name string, c *program.Compiled) (*Document, error) {
 	if err := yaml.Unmarshal(common, &doc.Components); err != nil {
 		return nil, fmt.Errorf("read the common components: %w", err)
 	}
-	var source struct {
-		Procedures map[string]struct{ Steps []any }
+	source, err := outline.Read(c.Doc.Canonical())
+	if err != nil {
+		return nil, err
 	}
-	if err := json.Unmarshal(c.Doc.Canonical(), &source); err != nil {
-		return nil, fmt.Errorf("read the schema's steps: %w", err)
-	}
-	b := &builder{doc: doc, base: "/v1/groups/" + name, compiled: c, names: names{}, rows: map[*lang.ObjectType]string{}}
+	b := &builder{doc: doc, base: "/v1/groups/" + name, names: names{}, rows: map[*lang.ObjectType]string{}}
 	for _, t := range c.Tables { // first, because results refer to rows
 		b.table(t)
 	}
 	for _, p := range c.Procs {
-		b.procedure(p, source.Procedures[p.Name].Steps)
+		if !source.Procedures[p.Name].Private {
+			b.procedure(p, source.AbortCodes(p.Name))
+		}
 	}
 	for _, t := range c.Topics {
 		b.topic(t)

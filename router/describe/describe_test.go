@@ -27,7 +27,7 @@ func described(t *testing.T) []byte {
 	if problems != nil {
 		t.Fatal(problems)
 	}
-	compiled, _, problems := program.Build(nil, source, must(must(lang.NewEnv()).At(lang.TimersVersion)))
+	compiled, _, problems := program.Build(nil, source, must(must(lang.NewEnv()).At(lang.ApplicationsVersion)))
 	if problems != nil {
 		t.Fatal(problems)
 	}

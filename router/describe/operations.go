@@ -1,20 +1,17 @@
 package describe
 
 import (
-	"maps"
-	"slices"
 	"strings"
 
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
+	"lockstep/engine/value"
 )
 
-func (b *builder) procedure(p *program.Program, steps []any) {
+func (b *builder) procedure(p *program.Program, codes []string) {
 	name := b.names.claim(p.Name, "call", "Input", "Outcome", "AbortCode")
 	conflict := "An abort, or rows that a transaction across groups holds."
-	found := map[string]bool{}
-	if b.abortCodes(steps, found); len(found) > 0 {
-		codes := slices.Sorted(maps.Keys(found))
+	if len(codes) > 0 {
 		conflict += " The schema declares these codes: " + strings.Join(codes, ", ") + "."
 		b.component(name+"AbortCode", object{"type": "string", "enum": codes,
 			"description": "The codes that the schema declares for " + p.Name + ". Built-in codes, such as not_found, occur too."})
@@ -30,38 +27,32 @@ func (b *builder) procedure(p *program.Program, steps []any) {
 	})
 }
 
-// abortCodes collects the codes of require steps, and of the checks of the tables that steps write.
-func (b *builder) abortCodes(steps []any, found map[string]bool) {
-	for _, step := range steps {
-		kinds, _ := step.(object)
-		for kind, value := range kinds {
-			body, _ := value.(object)
-			switch kind {
-			case "require":
-				code, _ := body["code"].(string)
-				found[code] = true
-			case "insert", "update", "upsert":
-				name, _ := body["table"].(string)
-				if t := b.compiled.Table(name); t != nil {
-					for _, check := range t.Checks {
-						found[check.Code] = true
-					}
-				}
-			case "if", "each":
-				for _, field := range body {
-					nested, _ := field.([]any)
-					b.abortCodes(nested, found)
-				}
-			}
+// row describes a table's rows. Only text gets an enum, because an int has two forms in JSON.
+func (b *builder) row(t *schema.Table) object {
+	row := b.fields(t.RowType, received)
+	properties, _ := row["properties"].(object)
+	for _, c := range t.Columns {
+		property, ok := properties[c.Name].(object)
+		if !ok || len(c.OneOf) == 0 || c.OneOf[0].Kind() != value.String {
+			continue
 		}
+		var choices []any
+		for _, v := range c.OneOf {
+			choices = append(choices, v.Str())
+		}
+		if property["nullable"] != nil {
+			choices = append(choices, nil) // OpenAPI 3.0.3 applies an enum to null too
+		}
+		property["enum"] = choices
 	}
+	return row
 }
 
 // table describes pages only. The parameter key has another kind of answer, and a prefix can name
 // one row as well.
 func (b *builder) table(t *schema.Table) {
 	name := b.names.claim(t.Name, "list", "Row", "Page")
-	row := b.component(name+"Row", b.fields(t.RowType, received))
+	row := b.component(name+"Row", b.row(t))
 	b.rows[t.RowType] = name + "Row"
 	var key []string
 	for _, at := range t.Key {

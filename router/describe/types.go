@@ -55,6 +55,10 @@ func (b *builder) schema(t lang.Type, d direction) object {
 		schema = ref("Uint64")
 	case lang.KDouble:
 		schema = object{"type": "number", "format": "double"}
+	case lang.KDecimal:
+		schema = object{"type": "string", "pattern": `^-?[0-9]+(\.[0-9]+)?$`, "description": "An exact decimal, such as 19.90"}
+	case lang.KDate:
+		schema = object{"type": "string", "format": "date"}
 	case lang.KString:
 		schema = text()
 	case lang.KBytes:

@@ -149,7 +149,7 @@ paths:
             application/problem+json:
               schema:
                 $ref: '#/components/schemas/Problem'
-          description: 'An abort, or rows that a transaction across groups holds. The schema declares these codes: empty_id, overdrawn.'
+          description: 'An abort, or rows that a transaction across groups holds. The schema declares these codes: empty_id, one_of_violation, overdrawn.'
         default:
           content:
             application/problem+json:
@@ -187,7 +187,7 @@ paths:
             application/problem+json:
               schema:
                 $ref: '#/components/schemas/Problem'
-          description: An abort, or rows that a transaction across groups holds.
+          description: 'An abort, or rows that a transaction across groups holds. The schema declares these codes: anonymous.'
         default:
           content:
             application/problem+json:
@@ -763,6 +763,18 @@ components:
           $ref: '#/components/schemas/Int64'
         id:
           type: string
+        kind:
+          enum:
+            - savings
+            - "null"
+            - null
+          nullable: true
+          type: string
+        limit:
+          description: An exact decimal, such as 19.90
+          nullable: true
+          pattern: ^-?[0-9]+(\.[0-9]+)?$
+          type: string
         note:
           description: Any JSON value
           nullable: true
@@ -770,12 +782,19 @@ components:
           allOf:
             - $ref: '#/components/schemas/Uint64'
           nullable: true
+        since:
+          format: date
+          nullable: true
+          type: string
       required:
         - _revision
         - balance
         - id
+        - kind
+        - limit
         - note
         - revision
+        - since
       type: object
     DeleteInput:
       additionalProperties: false
@@ -824,6 +843,7 @@ components:
       description: The codes that the schema declares for open. Built-in codes, such as not_found, occur too.
       enum:
         - empty_id
+        - one_of_violation
         - overdrawn
       type: string
     OpenInput:
@@ -864,6 +884,11 @@ components:
         - status
         - time
       type: object
+    OpenWithBody2AbortCode:
+      description: The codes that the schema declares for open_with_body. Built-in codes, such as not_found, occur too.
+      enum:
+        - anonymous
+      type: string
     OpenWithBody2Input:
       additionalProperties: false
       properties: {}

@@ -6,6 +6,9 @@ tables:
       balance: {type: int, default: 0}
       revision: {type: uint, optional: true}
       note: {type: json, optional: true}
+      limit: {type: decimal, scale: 2, optional: true}
+      since: {type: date, optional: true}
+      kind: {type: string, optional: true, one_of: [savings, "null"]}
     key: [id]
     indexes: {by_balance: {columns: [balance]}}
     checks: [{expr: "row.balance >= 0", code: overdrawn}]
@@ -21,7 +24,8 @@ procedures:
       - get: {table: accounts, key: [params.id], as: account}
     return: account
   open_with_body:
-    steps: []
+    steps: [{call: {procedure: hidden}}]
+  hidden: {private: true, steps: [{require: {expr: "caller.name != ''", code: anonymous}}]}
   a_b:
     params: {a_b: int, a__b: uint, type: bool, class: double, default: bytes, at: timestamp, ttl: duration, any: json, items: [{n: int, "tags?": [string]}]}
     steps: []

@@ -1,0 +1,114 @@
+package outline
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+)
+
+// Schema is a schema document.
+type Schema struct {
+	Tables     map[string]Table
+	Procedures map[string]Procedure
+}
+
+// Table is a table of the document.
+type Table struct {
+	Key     []string
+	Columns map[string]Column
+	Indexes map[string]struct{ Columns []string }
+	Checks  []struct {
+		Expr json.RawMessage
+		Code string
+	}
+	// References include those of single columns, under the column's name.
+	References  map[string]Reference
+	RenamedFrom string `json:"renamed_from"`
+}
+
+// Column is a column of a table.
+type Column struct {
+	Type               string
+	Scale              int
+	Optional, Sequence bool
+	OneOf              []json.RawMessage `json:"one_of"`
+	References         string
+	OnDelete           string `json:"on_delete"`
+}
+
+// Reference says that columns hold the key of a row of Table.
+type Reference struct {
+	Columns  []string
+	Table    string
+	OnDelete string `json:"on_delete"` // restrict, cascade or set_null
+}
+
+// Procedure is a procedure of the document.
+type Procedure struct {
+	Private bool
+	Params  map[string]any
+	Steps   []any
+}
+
+// Read reads a document.
+func Read(document []byte) (*Schema, error) {
+	s := &Schema{}
+	if err := json.Unmarshal(document, s); err != nil {
+		return nil, fmt.Errorf("reading the schema: %w", err)
+	}
+	for name, t := range s.Tables {
+		all := map[string]Reference{}
+		maps.Copy(all, t.References)
+		for column, c := range t.Columns {
+			if c.References != "" {
+				all[column] = Reference{[]string{column}, c.References, c.OnDelete}
+			}
+		}
+		for name, r := range all {
+			all[name] = Reference{r.Columns, s.Name(r.Table), cmp.Or(r.OnDelete, "restrict")}
+		}
+		t.References = all
+		s.Tables[name] = t
+	}
+	return s, nil
+}
+
+// Name returns the present name of a table that may have been renamed.
+func (s *Schema) Name(table string) string {
+	if _, ok := s.Tables[table]; !ok && table != "" {
+		for name, t := range s.Tables {
+			if t.RenamedFrom == table {
+				return name
+			}
+		}
+	}
+	return table
+}
+
+// Optional returns the columns of a reference that may be null. A row with a null there needs no parent.
+func (t Table) Optional(r Reference) []string {
+	return slices.DeleteFunc(slices.Clone(r.Columns), func(c string) bool { return !t.Columns[c].Optional })
+}
+
+// IndexNames returns the declared indexes, and then those that references get by themselves.
+func (t Table) IndexNames() []string {
+	names, orders := sorted(t.Indexes), [][]string{t.Key}
+	for _, x := range t.Indexes {
+		orders = append(orders, x.Columns)
+	}
+	for _, name := range sorted(t.References) {
+		columns := t.References[name].Columns
+		serves := func(order []string) bool {
+			start := order[:min(len(order), len(columns))]
+			return !slices.ContainsFunc(columns, func(c string) bool { return !slices.Contains(start, c) })
+		}
+		if !slices.ContainsFunc(orders, serves) {
+			names, orders = append(names, "_by_"+name), append(orders, columns)
+		}
+	}
+	return names
+}
+
+func sorted[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }
