@@ -13,8 +13,8 @@ import (
 
 // Param adds a value as a parameter and returns the expression for it. So a value is never
 // interpreted as an expression. Integers (including uint64), strings, bools, float64, []byte,
-// time.Time and time.Duration get the corresponding type of the language. nil is null. Anything
-// else is json.
+// time.Time, time.Duration, Decimal and Date get the corresponding type of the language. nil is
+// null. Anything else is json.
 func (a *Attempt) Param(v any) string {
 	name := "p" + strconv.Itoa(len(a.params))
 	kind, plain, err := paramOf(v)
@@ -44,6 +44,10 @@ func paramOf(v any) (kind string, plain any, err error) {
 		return "timestamp", v.UTC().Format(time.RFC3339Nano), nil
 	case time.Duration:
 		return "duration", durationText(v), nil
+	case Decimal:
+		return "decimal", v, nil
+	case Date:
+		return "date", v, nil
 	}
 	if text, ok := integer(v); ok {
 		kind = "int"
@@ -124,6 +128,8 @@ func keyTexts(key []any) ([]string, error) {
 		switch v := v.(type) {
 		case string:
 			texts[i] = v
+		case Decimal, Date:
+			texts[i] = fmt.Sprint(v)
 		case bool:
 			texts[i] = strconv.FormatBool(v)
 		case []byte:
@@ -133,7 +139,7 @@ func keyTexts(key []any) ([]string, error) {
 		default:
 			text, ok := integer(v)
 			if !ok {
-				return nil, fmt.Errorf("client: a key column can't be a %T: use a string, an integer, a bool, []byte or time.Time", v)
+				return nil, fmt.Errorf("client: a key column can't be a %T: use a string, an integer, a bool, []byte, time.Time, Decimal or Date", v)
 			}
 			texts[i] = text
 		}

@@ -5,6 +5,8 @@
 //
 //	schema document with "derived" ──Read──▶ Schema ──TypeScript, Python, Go──▶ one source file
 //
+// Private procedures are left out. Package outline finds the abort codes.
+//
 // Params, columns and messages have the types that the document declares. Only the compiler knows
 // the types of results, so Read takes them from the field "derived" (structure.go).
 //
@@ -16,7 +18,8 @@
 // Data keeps the names of the schema; only Go's struct fields can't. Other names get the case of
 // the language. If the language, the generated code or another name of the schema already uses the
 // result, underscores are appended (names.go). Keys of maps in results may be any text, so they
-// are quoted where needed and never appear in comments.
+// are quoted where needed and never appear in comments. Indexes, abort codes, one_of and parts get
+// their names last, so they never take one that a program already uses.
 //
 // # What it never does
 //

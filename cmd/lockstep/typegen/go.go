@@ -1,12 +1,15 @@
 package typegen
 
 import (
+	"cmp"
 	_ "embed" // for the supporting code
 	"fmt"
 	"go/format"
 	"go/token"
 	"regexp"
 	"slices"
+	"strconv"
+	"strings"
 )
 
 var (
@@ -14,6 +17,8 @@ var (
 	goCalls string
 	//go:embed support/fields.go.txt
 	goFields string
+	//go:embed support/parts.go.txt
+	goParts string
 	//go:embed support/tables.go.txt
 	goTables string
 	//go:embed support/topics.go.txt
@@ -23,6 +28,7 @@ var (
 // goConvention also reserves the methods for which go vet demands the standard signature.
 var goConvention = convention{
 	typeCase: goCase, memberCase: goCase,
+	reservedTypes: "NewMessage",
 	reservedProcedures: `Tables Topics GobDecode GobEncode MarshalJSON MarshalXML ReadByte ReadRune
 		UnmarshalJSON UnmarshalXML UnreadByte UnreadRune WriteByte`,
 }
@@ -49,6 +55,8 @@ func (s *Schema) Go(pkg string) ([]byte, error) {
 	for _, o := range s.objects {
 		w.object(o)
 	}
+	w.constants()
+	w.parts()
 	w.line("%s", goCalls)
 	if slices.ContainsFunc(s.objects, lacksTags) {
 		w.line("%s", goFields)
@@ -104,6 +112,9 @@ func (w *goWriter) group() {
 		}
 		w.line("}")
 	}
+	if len(w.procedures) > 0 {
+		w.line("%s Parts", w.names.parts)
+	}
 	w.line("\nclient *client.Client\nname string\n}\n")
 	w.line("// New returns the group with this name. It sends no request.")
 	w.line("func New(c *client.Client, name string) *Group {\ng := &Group{client: c, name: name}")
@@ -112,6 +123,9 @@ func (w *goWriter) group() {
 	}
 	for i, t := range w.topics {
 		w.line("g.Topics.%s = Topic[%s]{c.Topic(name, %q)}", w.names.topics[i], w.typeOf(t.value), t.name)
+	}
+	if len(w.procedures) > 0 {
+		w.line("g.%s = Parts{name}", w.names.parts)
 	}
 	w.line("return g\n}\n")
 }
@@ -122,15 +136,75 @@ func (w *goWriter) procedure(method string, p procedure) {
 		declared, params = "params "+w.names.types[p.params]+", ", "params"
 	}
 	result := w.typeOf(p.result)
+	codes := ""
+	if len(p.codes.values) > 0 {
+		codes = "\n// Besides the built-in codes, it may abort with " + strings.Join(p.codes.values, ", ") + "."
+	}
 	if p.readsOnly {
-		w.line("// %s runs the procedure %s as a query.", method, p.name)
+		w.line("// %s runs the procedure %s as a query.%s", method, p.name, codes)
 		w.line("func (g *Group) %s(ctx context.Context, %so client.ReadOptions) (Answer[%s], error) {", method, declared, result)
 		w.line("return query[%s](ctx, g, %q, %s, o)\n}\n", result, p.name, params)
 		return
 	}
-	w.line("// %s runs the procedure %s as a transaction, once for each id. An empty id means a new one.", method, p.name)
+	w.line("// %s runs the procedure %s as a transaction, once for each id. An empty id means a new one.%s", method, p.name, codes)
 	w.line("func (g *Group) %s(ctx context.Context, %sid string) (Outcome[%s], error) {", method, declared, result)
 	w.line("return transact[%s](ctx, g, %q, %s, id)\n}\n", result, p.name, params)
+}
+
+// constants leaves codes and indexes untyped, because the client takes them as strings.
+func (w *goWriter) constants() {
+	if w.codes != nil {
+		w.line("// These are the codes of aborts, for client.HasCode.")
+		w.values("Code", "", kindString, slices.Concat(w.codes.also.values, w.codes.values))
+	}
+	for _, t := range w.tables {
+		if t.indexes != nil {
+			w.line("// These are the indexes of the table %s, for client.PageOptions.", t.name)
+			w.values(w.names.choices[t.indexes], "", kindString, t.indexes.values)
+		}
+		for _, f := range t.row.fields {
+			if c := f.of.choice; c != nil {
+				name := w.names.choices[c]
+				w.line("// %s is %s.\ntype %[1]s %[3]s\n\n// These are the values of %[1]s.", name, c.about, goScalars[c.kind])
+				w.values(name, name, c.kind, c.values)
+			}
+		}
+	}
+}
+
+func (w *goWriter) values(prefix, typ string, k kind, values []string) {
+	w.line("const (")
+	for _, v := range values {
+		name := strings.Replace(v, "-", "Minus", 1)
+		if k == kindString {
+			name, v = goCase(v), strconv.Quote(v)
+		}
+		w.line("%s %s = %s", w.names.claim(prefix+name), typ, v)
+	}
+	w.line(")\n")
+}
+
+func (w *goWriter) parts() {
+	if len(w.procedures) == 0 {
+		return
+	}
+	w.line("%s", goParts)
+	for i, p := range w.procedures {
+		method := w.names.procedures[i]
+		w.line("// %s returns a part that calls %s.", method, p.name)
+		if len(p.params.fields) == 0 {
+			w.line("func (p Parts) %s(as string) client.Part {\nreturn client.Part{Group: p.group, Procedure: %q, As: as}\n}\n", method, p.name)
+			continue
+		}
+		with, name := &object{about: "the expressions that compute params of " + p.name + " in a part"}, w.names.claim(goCase(p.name+"_with"))
+		for _, f := range p.params.fields {
+			with.fields = append(with.fields, field{f.name, &valueType{kind: kindString}, true})
+		}
+		w.line("func (p Parts) %s(params %s, as string, with ...%s) client.Part {", method, w.names.types[p.params], name)
+		w.line("return newPart(p.group, %q, params, as, with)\n}\n", p.name)
+		w.names.types[with] = name
+		w.object(with)
+	}
 }
 
 func (w *goWriter) object(o *object) {
@@ -171,11 +245,12 @@ func goFieldName(f field) string {
 var goScalars = map[kind]string{
 	kindNull: "struct{}", kindBool: "bool", kindInt: "int64", kindUint: "uint64", kindDouble: "float64", kindString: "string",
 	kindBytes: "[]byte", kindTimestamp: "time.Time", kindDuration: "Duration", kindJSON: "json.RawMessage",
+	kindDecimal: "client.Decimal", kindDate: "client.Date",
 }
 
 // typeOf uses a pointer for a nullable type that has no nil of its own.
 func (w *goWriter) typeOf(t *valueType) string {
-	name := goScalars[t.kind]
+	name := cmp.Or(w.names.choices[t.choice], goScalars[t.kind])
 	switch t.kind {
 	case kindList:
 		return "[]" + w.typeOf(t.elem)

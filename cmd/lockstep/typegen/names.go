@@ -82,19 +82,40 @@ type convention struct {
 type names struct {
 	types                      map[*object]string
 	procedures, tables, topics []string
+	choices                    map[*choice]string
+	parts                      string          // the group's member
+	taken                      map[string]bool // at the top of the file
 }
 
 func (c convention) names(s *Schema) names {
 	n := names{
 		types:      map[*object]string{},
+		choices:    map[*choice]string{},
+		taken:      map[string]bool{},
 		procedures: spell(s.procedures, func(p procedure) string { return c.memberCase(p.name) }, c.reservedProcedures+" "+c.reservedMembers),
 		tables:     spell(s.tables, func(t table) string { return c.memberCase(t.name) }, c.reservedMembers),
 		topics:     spell(s.topics, func(t topic) string { return c.memberCase(t.name) }, c.reservedMembers),
 	}
 	for i, name := range spell(s.objects, func(o *object) string { return c.typeCase(o.name) }, c.reservedTypes) {
-		n.types[s.objects[i]] = name
+		n.types[s.objects[i]], n.taken[name] = name, true
 	}
+	for word := range strings.FieldsSeq(c.reservedTypes) {
+		n.taken[word] = true
+	}
+	for _, choice := range s.choices {
+		n.choices[choice] = n.claim(c.typeCase(choice.name))
+	}
+	n.parts = spell([]string{"parts"}, c.memberCase, strings.Join(n.procedures, " "))[0]
 	return n
+}
+
+// claim returns a name that is still free at the top of the file.
+func (n names) claim(name string) string {
+	for n.taken[name] {
+		name += "_"
+	}
+	n.taken[name] = true
+	return name
 }
 
 func isOneOf(word, words string) bool { return slices.Contains(strings.Fields(words), word) }

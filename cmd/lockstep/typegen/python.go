@@ -2,14 +2,19 @@ package typegen
 
 import (
 	"bytes"
+	"cmp"
 	_ "embed" // for the supporting code
 	"fmt"
 	"slices"
 	"strings"
 )
 
-//go:embed support/tables.py.txt
-var pyTables string
+var (
+	//go:embed support/tables.py.txt
+	pyTables string
+	//go:embed support/parts.py.txt
+	pyParts string
+)
 
 const (
 	pyKeywords = `False None True and as assert async await break class continue def del elif else except finally for from
@@ -21,6 +26,8 @@ const (
 
 var pyConvention = convention{
 	typeCase: pascalCase, memberCase: snakeCase,
+	reservedTypes: `AsyncGenerator AsyncIndexedTable AsyncTable AsyncTables AsyncTopics AsyncTypedGroup IndexedTable
+		PartOf TypeVar TypedDict TypedGroup`,
 	reservedProcedures: "group tables topics " + pyTypeWords,
 	reservedMembers:    pyKeywords,
 }
@@ -34,11 +41,21 @@ func (s *Schema) Python() []byte {
 	for i, name := range spell(s.objects, func(o *object) string { return "_" + strings.ToUpper(snakeCase(o.name)) }, "") {
 		w.shapes[s.objects[i]] = name
 	}
+	for _, c := range s.choices {
+		w.line("\n\n# %s.", capital(c.about))
+		w.list(w.names.choices[c]+" = Literal[", c.members(w.names, ""), "]", pyStep)
+	}
 	for _, o := range s.objects {
 		w.object(o)
 	}
 	if len(s.tables) > 0 {
 		w.line("\n\n%s", strings.TrimSpace(pyTables))
+	}
+	if len(s.procedures) > 0 {
+		w.line("\n\ndef has_code(error: BaseException, code: %s) -> bool:", w.names.choices[s.codes])
+		w.line(`    """Report whether an error has the code of an abort."""`)
+		w.line("    return isinstance(error, lockstep.LockstepError) and error.code == code")
+		w.partsClass()
 	}
 	for _, flavor := range []pyFlavor{{"", "def", ""}, {"Async", "async def", "await "}} {
 		w.tablesClass(flavor)
@@ -65,16 +82,23 @@ func (w *pyWriter) head() []byte {
 	var head source
 	head.line("# %s\n", Header)
 	head.line(`"""Typed procedures, tables and topics for the Lockstep client."""` + "\n")
-	before, tables := head.Len(), len(w.tables) > 0
+	before, tables, parts := head.Len(), len(w.tables) > 0, len(w.procedures) > 0
 	from := func(module string, wanted map[string]bool) {
 		if names := slices.DeleteFunc(sortedKeys(wanted), func(name string) bool { return !wanted[name] }); len(names) > 0 {
-			slices.SortFunc(names, func(a, b string) int { return strings.Compare(strings.ToLower(a), strings.ToLower(b)) })
+			// isort puts classes first, and ignores case otherwise.
+			rank := func(name string) string { return name[:1] + strings.ToLower(name) }
+			slices.SortFunc(names, func(a, b string) int { return strings.Compare(rank(a), rank(b)) })
 			head.line("from %s import %s", module, strings.Join(names, ", "))
 		}
 	}
 	from("collections.abc", map[string]bool{"AsyncGenerator": tables, "Generator": tables, "Mapping": tables})
+	from("datetime", map[string]bool{"date as Date": w.used[kindDate]}) // a column or a procedure may be called date
 	from("datetime", map[string]bool{"datetime": w.used[kindTimestamp], "timedelta": w.used[kindDuration]})
-	from("typing", map[string]bool{"Any": tables || w.used[kindJSON], "Generic": tables, "TypeVar": tables, "TypedDict": len(w.objects) > 0})
+	from("decimal", map[string]bool{"Decimal": w.used[kindDecimal]})
+	from("typing", map[string]bool{
+		"Any": tables || parts || w.used[kindJSON], "Generic": tables || parts, "Literal": len(w.choices) > 0,
+		"TypeVar": tables || parts, "TypedDict": parts || len(w.objects) > 0, "overload": parts,
+	})
 	if head.Len() > before {
 		head.line("")
 	}
@@ -163,7 +187,8 @@ func (w *pyWriter) tablesClass(f pyFlavor) {
 		for _, column := range t.key.fields {
 			key = append(key, quoted(column.name))
 		}
-		open := fmt.Sprintf("        self.%s = %sTable[%s, %s](", w.names.tables[i], f.prefix, w.names.types[t.key], w.names.types[t.row])
+		open := fmt.Sprintf("        self.%s = %sIndexedTable[%s, %s, %s](", w.names.tables[i], f.prefix,
+			w.names.types[t.key], w.names.types[t.row], cmp.Or(w.names.choices[t.indexes], "None"))
 		w.list(open, []string{"group", quoted(t.name), "[" + strings.Join(key, ", ") + "]", w.shapes[t.row]}, ")", pyStep)
 	}
 }
@@ -179,6 +204,30 @@ func (w *pyWriter) topicsClass(f pyFlavor) {
 	}
 }
 
+// partsClass declares the params again, all optional, for parts that compute some of them.
+func (w *pyWriter) partsClass() {
+	w.line("\n\n%s", strings.TrimSpace(pyParts))
+	arguments := make([][]string, len(w.procedures))
+	for i, p := range w.procedures {
+		if len(p.params.fields) == 0 {
+			arguments[i] = []string{"_NoParams", "_NoParams", "None"}
+			continue
+		}
+		var names []string
+		for _, f := range p.params.fields {
+			names = append(names, quoted(f.name))
+		}
+		all := w.names.types[p.params]
+		w.typedDict("_"+all+"Some", "", p.params.fields, "total=False")
+		arguments[i] = []string{all, "_" + all + "Some", "Literal[" + strings.Join(names, ", ") + "]"}
+	}
+	w.line("\n\nclass Parts:\n    \"\"\"The procedures of a group, as parts of a transaction across groups.\"\"\"\n")
+	w.line("    def __init__(self, group: str) -> None:")
+	for i, p := range w.procedures {
+		w.list("        self."+w.names.procedures[i]+" = PartOf[", arguments[i], "](group, "+quoted(p.name)+")", pyStep)
+	}
+}
+
 func (w *pyWriter) groupClass(f pyFlavor) {
 	w.beginClass(f, "TypedGroup", "The procedures, tables and topics of a group.")
 	w.line("        self.group = group")
@@ -187,6 +236,9 @@ func (w *pyWriter) groupClass(f pyFlavor) {
 	}
 	if len(w.topics) > 0 {
 		w.line("        self.topics = %sTopics(group)", f.prefix)
+	}
+	if len(w.procedures) > 0 {
+		w.line("        self.%s = Parts(group.name)", w.names.parts)
 	}
 	for i, p := range w.procedures {
 		w.procedure(f, w.names.procedures[i], p)
@@ -217,11 +269,12 @@ func (w *pyWriter) procedure(f pyFlavor, method string, p procedure) {
 var pyScalars = map[kind]string{
 	kindNull: "None", kindBool: "bool", kindInt: "int", kindUint: "int", kindDouble: "float", kindString: "str",
 	kindBytes: "bytes", kindTimestamp: "datetime", kindDuration: "timedelta", kindJSON: "Any",
+	kindDecimal: "Decimal", kindDate: "Date",
 }
 
 func (w *pyWriter) typeOf(t *valueType) string {
 	w.used[t.kind] = true
-	name := pyScalars[t.kind]
+	name := cmp.Or(w.names.choices[t.choice], pyScalars[t.kind])
 	switch t.kind {
 	case kindList:
 		name = "list[" + w.typeOf(t.elem) + "]"

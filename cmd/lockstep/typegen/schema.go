@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"lockstep/engine/lang"
+	"lockstep/router/outline"
 )
 
 // revisionField is the last field of every row.
@@ -22,6 +23,8 @@ type Schema struct {
 	tables     []table
 	topics     []topic
 	objects    []*object // each after those that it contains
+	choices    []*choice
+	codes      *choice // of all aborts; nil without procedures
 }
 
 type procedure struct {
@@ -29,11 +32,13 @@ type procedure struct {
 	params    *object
 	result    *valueType
 	readsOnly bool
+	codes     *choice
 }
 
 type table struct {
 	name     string
 	row, key *object // the fields of key are in the order of the key
+	indexes  *choice // nil if it has none
 }
 
 type topic struct {
@@ -41,25 +46,15 @@ type topic struct {
 	value *valueType
 }
 
-// document has the parts of a schema document that determine types.
+// document has the parts of a schema document that determine types, and that its outline lacks.
 type document struct {
-	Tables     map[string]tableDocument
-	Procedures map[string]struct{ Params map[string]any }
-	Topics     map[string]struct{ Value any }
-	Derived    struct {
+	Topics  map[string]struct{ Value any }
+	Derived struct {
 		Procedures map[string]struct {
 			Result    string
 			ReadsOnly bool `json:"reads_only"`
 		}
 	}
-}
-
-type tableDocument struct {
-	Columns map[string]struct {
-		Type     string
-		Optional bool
-	}
-	Key []string
 }
 
 // Read reads a valid schema document in JSON, which must include the field "derived".
@@ -68,18 +63,25 @@ func Read(src []byte) (*Schema, error) {
 	if err := json.Unmarshal(src, &doc); err != nil {
 		return nil, fmt.Errorf("reading the schema: %w", err)
 	}
+	parts, err := outline.Read(src)
+	if err != nil {
+		return nil, err
+	}
 	s := &Schema{}
-	for _, name := range sortedKeys(doc.Tables) {
-		if err := s.addTable(name, doc.Tables[name]); err != nil {
+	for _, name := range sortedKeys(parts.Tables) {
+		if err := s.addTable(name, parts.Tables[name]); err != nil {
 			return nil, fmt.Errorf("tables.%s: %w", name, err)
 		}
 	}
-	for _, name := range sortedKeys(doc.Procedures) {
+	for _, name := range sortedKeys(parts.Procedures) {
+		if parts.Procedures[name].Private {
+			continue
+		}
 		derived, ok := doc.Derived.Procedures[name]
 		if !ok {
 			return nil, fmt.Errorf("procedures.%s: the schema has no derived types for it", name)
 		}
-		if err := s.addProcedure(name, doc.Procedures[name].Params, derived.Result, derived.ReadsOnly); err != nil {
+		if err := s.addProcedure(name, parts.Procedures[name].Params, derived.Result, derived.ReadsOnly); err != nil {
 			return nil, fmt.Errorf("procedures.%s: %w", name, err)
 		}
 	}
@@ -88,10 +90,11 @@ func Read(src []byte) (*Schema, error) {
 			return nil, fmt.Errorf("topics.%s: %w", name, err)
 		}
 	}
+	s.addCodes(parts)
 	return s, nil
 }
 
-func (s *Schema) addTable(name string, doc tableDocument) error {
+func (s *Schema) addTable(name string, doc outline.Table) error {
 	row := &object{}
 	for _, column := range sortedKeys(doc.Columns) {
 		t, err := scalar(doc.Columns[column].Type)
@@ -99,6 +102,7 @@ func (s *Schema) addTable(name string, doc tableDocument) error {
 			return err
 		}
 		t.nullable = doc.Columns[column].Optional
+		t.choice = s.oneOf(name, column, doc.Columns[column])
 		row.fields = append(row.fields, field{name: column, of: t})
 	}
 	row.fields = append(row.fields, field{name: revisionField, of: &valueType{kind: kindInt}})
@@ -112,7 +116,7 @@ func (s *Schema) addTable(name string, doc tableDocument) error {
 	}
 	s.declare(row.asType(), name+"_row", "a row of the table "+name)
 	s.declare(key.asType(), name+"_key", "the key of a row of the table "+name)
-	s.tables = append(s.tables, table{name, row, key})
+	s.tables = append(s.tables, table{name, row, key, s.indexes(name, doc)})
 	return nil
 }
 
@@ -138,7 +142,7 @@ func (s *Schema) addProcedure(name string, declared map[string]any, structure st
 	}
 	s.findRows(result)
 	s.declare(result, name+"_result", "the result of the procedure "+name)
-	s.procedures = append(s.procedures, procedure{name, params.object, result, readsOnly})
+	s.procedures = append(s.procedures, procedure{name: name, params: params.object, result: result, readsOnly: readsOnly})
 	return nil
 }
 

@@ -21,6 +21,11 @@ var rewrite = flag.Bool("rewrite", false, "make the golden files anew")
 // compiled reads a schema with the types that the real compiler derives.
 func compiled(t *testing.T, yaml string) *Schema {
 	t.Helper()
+	return read(t, build(t, yaml))
+}
+
+func build(t *testing.T, yaml string) *program.Compiled {
+	t.Helper()
 	env, err := lang.NewEnv()
 	if err == nil {
 		env, err = env.At(slices.Max(env.Versions()))
@@ -36,7 +41,12 @@ func compiled(t *testing.T, yaml string) *Schema {
 	if problems != nil {
 		t.Fatal(problems)
 	}
-	s, err := Read(fmt.Appendf(nil, `{"derived":%s,%s`, c.AppendDerived(nil), doc.Canonical()[1:]))
+	return c
+}
+
+func read(t *testing.T, c *program.Compiled) *Schema {
+	t.Helper()
+	s, err := Read(fmt.Appendf(nil, `{"derived":%s,%s`, c.AppendDerived(nil), c.Doc.Canonical()[1:]))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -108,10 +118,10 @@ func TestUnknownTypesAreRefused(t *testing.T) {
 		return fmt.Sprintf(`{"procedures":{"p":{}},"derived":{"procedures":{"p":{"result":%q}}}}`, structure)
 	}
 	for doc, want := range map[string]string{
-		`{"tables":{"t":{"columns":{"c":{"type":"decimal"}}}}}`: `tables.t: unknown type "decimal"`,
+		`{"tables":{"t":{"columns":{"c":{"type":"complex"}}}}}`: `tables.t: unknown type "complex"`,
 		`{"topics":{"t":{"value":{"a":["int","int"]}}}}`:        "topics.t: [int int] is not a type",
 		`{"procedures":{"p":{}}}`:                               "procedures.p: the schema has no derived types",
-		result("{a: decimal?}"):                                 `unknown type "decimal"`,
+		result("{a: complex?}"):                                 `unknown type "complex"`,
 		result("{a: int"):                                       `unexpected ""`,
 		result("[int]]"):                                        `unexpected "]"`,
 		result("map(int)"):                                      `unexpected ")"`,
@@ -127,5 +137,26 @@ func TestFreeNamesKeepTheirSpelling(t *testing.T) {
 	got := spell([]string{"class", "class_", "a-b", "a_b", "1st", "line_1", "line1"}, camelCase, "class")
 	if want := []string{"class__", "class_", "aB", "aB_", "x1st", "line_1", "line1"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+// The names of automatic indexes are derived from the document, so they must match the compiler's.
+func TestIndexesOfReferences(t *testing.T) {
+	c := build(t, `tables:
+  p: {key: [a], columns: {a: {type: int}}}
+  q: {key: [a, b], columns: {a: {type: int, references: p}, b: {type: int, references: p}}}
+  r:
+    key: [id]
+    columns: {id: {type: int}, x: {type: int, references: p}, y: {type: int}, z: {type: int}}
+    indexes: {by_z: {columns: [z, y]}}
+    references: {first: {columns: [x, y], table: q}, second: {columns: [y, z], table: q}}`)
+	for _, table := range read(t, c).tables[1:] {
+		var want []string
+		for _, x := range c.Table(table.name).Indexes {
+			want = append(want, x.Name)
+		}
+		if got := table.indexes.values; !slices.Equal(slices.Sorted(slices.Values(got)), slices.Sorted(slices.Values(want))) {
+			t.Errorf("%s: got %q, want %q", table.name, got, want)
+		}
 	}
 }

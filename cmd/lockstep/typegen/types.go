@@ -15,6 +15,8 @@ const (
 	kindInt       kind = "int"
 	kindUint      kind = "uint"
 	kindDouble    kind = "double"
+	kindDecimal   kind = "decimal"
+	kindDate      kind = "date"
 	kindString    kind = "string"
 	kindBytes     kind = "bytes"
 	kindTimestamp kind = "timestamp"
@@ -30,6 +32,7 @@ type valueType struct {
 	nullable bool
 	elem     *valueType // of a list or map
 	object   *object
+	choice   *choice // of a column with one_of
 }
 
 // object is a type with fields. Each is declared under a name.
@@ -60,7 +63,7 @@ func (t *valueType) addsNull() bool { return t.nullable && t.kind != kindJSON &&
 
 func scalar(name string) (*valueType, error) {
 	switch k := kind(name); k {
-	case kindNull, kindBool, kindInt, kindUint, kindDouble, kindString, kindBytes, kindTimestamp, kindDuration, kindJSON:
+	case kindNull, kindBool, kindInt, kindUint, kindDouble, kindDecimal, kindDate, kindString, kindBytes, kindTimestamp, kindDuration, kindJSON:
 		return &valueType{kind: k}, nil
 	}
 	return nil, fmt.Errorf("unknown type %q; upgrade this program to the version of the cluster", name)

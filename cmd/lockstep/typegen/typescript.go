@@ -1,18 +1,24 @@
 package typegen
 
 import (
+	"cmp"
 	_ "embed" // for the supporting code
 	"fmt"
 	"strings"
 )
 
-//go:embed support/tables.ts.txt
-var tsTables string
+var (
+	//go:embed support/tables.ts.txt
+	tsTables string
+	//go:embed support/parts.ts.txt
+	tsParts string
+)
 
 // tsConvention allows keywords, because any word may follow a dot. It reserves then, which would
 // make await call the procedure, and the methods that every object has.
 var tsConvention = convention{
 	typeCase: pascalCase, memberCase: camelCase,
+	reservedTypes:      "AsyncGenerator PartOf TypedGroup Uint8Array",
 	reservedProcedures: "constructor then group tables topics",
 	reservedMembers:    "hasOwnProperty isPrototypeOf propertyIsEnumerable toLocaleString toString valueOf",
 }
@@ -22,11 +28,20 @@ func (s *Schema) TypeScript() []byte {
 	w := &tsWriter{Schema: s, names: tsConvention.names(s)}
 	w.line("// %s\n", Header)
 	w.line("import type * as %s from %q;\n", "lockstep", "lockstep-client")
+	for _, c := range s.choices {
+		w.choice(c)
+	}
 	for _, o := range s.objects {
 		w.object(o)
 	}
 	if len(s.tables) > 0 {
 		w.line("%s", tsTables)
+	}
+	if len(s.procedures) > 0 {
+		w.line("%s\n/** Reports whether an error has the code of an abort. */", tsParts)
+		w.line("export function hasCode<Code extends %s>(\n  error: unknown,\n  code: Code,", w.names.choices[s.codes])
+		w.line("): error is lockstep.LockstepError & { code: Code } {")
+		w.line(`  return error instanceof Error && error.name === "LockstepError" && "code" in error && error.code === code;` + "\n}\n")
 	}
 	w.line("/** The procedures, tables and topics of a group. */\nexport class TypedGroup {")
 	w.members()
@@ -41,6 +56,15 @@ type tsWriter struct {
 	source
 	*Schema
 	names names
+}
+
+func (w *tsWriter) choice(c *choice) {
+	open, members := "export type "+w.names.choices[c]+" =", c.members(w.names, "n")
+	text := open + " " + strings.Join(members, " | ")
+	if len(text) >= maxLineBytes {
+		text = open + "\n  | " + strings.Join(members, "\n  | ")
+	}
+	w.line("/** %s. */\n%s;\n", capital(c.about), text)
 }
 
 func (w *tsWriter) object(o *object) {
@@ -78,7 +102,8 @@ func (w *tsWriter) members() {
 	if len(w.tables) > 0 {
 		w.line("  readonly tables: {")
 		for i, t := range w.tables {
-			w.line("    readonly %s: Table<%s, %s>;", w.names.tables[i], w.names.types[t.key], w.names.types[t.row])
+			w.line("    readonly %s: Table<%s, %s, %s>;", w.names.tables[i], w.names.types[t.key], w.names.types[t.row],
+				cmp.Or(w.names.choices[t.indexes], "never"))
 		}
 		w.line("  };")
 	}
@@ -86,6 +111,13 @@ func (w *tsWriter) members() {
 		w.line("  readonly topics: {")
 		for i, t := range w.topics {
 			w.line("    readonly %s: lockstep.Topic<%s>;", w.names.topics[i], w.typeOf(t.value))
+		}
+		w.line("  };")
+	}
+	if len(w.procedures) > 0 {
+		w.line("  readonly %s: {", w.names.parts)
+		for i, p := range w.procedures {
+			w.line("    readonly %s: PartOf<%s>;", w.names.procedures[i], cmp.Or(w.names.types[p.params], "Record<string, never>"))
 		}
 		w.line("  };")
 	}
@@ -106,6 +138,13 @@ func (w *tsWriter) members() {
 		w.line("    this.topics = {")
 		for i, t := range w.topics {
 			w.line("      %s: group.topic(%s, { shape: %s }),", w.names.topics[i], quoted(t.name), w.shapeOf(t.value))
+		}
+		w.line("    };")
+	}
+	if len(w.procedures) > 0 {
+		w.line("    this.%s = {", w.names.parts)
+		for i, p := range w.procedures {
+			w.line("      %s: partOf(group, %s),", w.names.procedures[i], quoted(p.name))
 		}
 		w.line("    };")
 	}
@@ -177,13 +216,14 @@ func tsProperty(name string) string {
 var tsScalars = map[kind]string{
 	kindNull: "null", kindBool: "boolean", kindInt: "lockstep.Int", kindUint: "lockstep.Int", kindDouble: "number", kindString: "string",
 	kindBytes: "Uint8Array", kindTimestamp: "string", kindDuration: "string", kindJSON: "lockstep.Json",
+	kindDecimal: "string", kindDate: "string",
 }
 
 func (w *tsWriter) typeOf(t *valueType) string { return w.typeIn(t, false) }
 
 // typeIn allows a Date in values that are only sent. Answers never have one.
 func (w *tsWriter) typeIn(t *valueType, onlySent bool) string {
-	name := tsScalars[t.kind]
+	name := cmp.Or(w.names.choices[t.choice], tsScalars[t.kind])
 	switch t.kind {
 	case kindTimestamp:
 		if onlySent {

@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -111,6 +112,7 @@ func TestGeneratedTypes(t *testing.T) {
 			if group != c.Group {
 				c.createGroup(t, group, textOfFile(t, file))
 			}
+			c.createGroup(t, group+"-other", textOfFile(t, file))
 			p := newTypedProject(t, c, "app")
 			types := func(args ...string) {
 				p.run(append([]string{lockstepBin(t), "schema", "types", "--lang", test.lang}, args...)...)
@@ -132,12 +134,14 @@ var compiledSchemas = map[string]string{
 	"empty":       "{}",
 	"only_tables": "tables: {t: {columns: {id: {type: int}}, key: [id]}}",
 	"only_topics": "topics: {t: {value: duration}}",
+	"only_calls":  "procedures: {p: {steps: []}}",
 	"words":       schemaOfWords(),
 }
 
 // schemaOfWords uses words of the three languages and of the generated code in every place.
 func schemaOfWords() string {
-	const words = `any async bytes class client constructor datetime dict error func group int lambda list lockstep marshal_json mro
+	const words = `any built_in parts
+		async bytes class client constructor date datetime decimal dict error func group int lambda list lockstep marshal_json mro
 		name new none options params promise prototype self static str string table tables then to_string topics type typed_group`
 	var columns, params, tables, procedures, topics []string
 	for word := range strings.FieldsSeq(words) {
@@ -148,6 +152,11 @@ func schemaOfWords() string {
 	}
 	join := func(members []string) string { return "{" + strings.Join(members, ", ") + "}" }
 	tables = append(tables, "all: {key: [any], columns: "+join(columns)+"}")
+	for _, name := range []string{"typed_group", "new_message", "part_of", "abort_code", "async_generator"} {
+		table, column, _ := strings.Cut(name, "_") // the type of one_of is named after both
+		tables = slices.DeleteFunc(tables, func(t string) bool { return strings.HasPrefix(t, table+":") })
+		tables = append(tables, fmt.Sprintf("%s: {key: [%s], columns: {%[2]s: {type: string, one_of: [a]}, %[1]s: {type: date}}}", table, column))
+	}
 	procedures = append(procedures, "all: {steps: [{let: {p: params}}], return: p, params: "+join(params)+"}")
 	return join([]string{"tables: " + join(tables), "procedures: " + join(procedures), "topics: " + join(topics)})
 }
@@ -163,7 +172,7 @@ func checkGoTypes(p *typedProject) []string {
 	program := textOfFile(p.T, "testdata/types/roundtrip.go.txt")
 	wrong := regexp.MustCompile(`// (.*) // wrong\n`)
 	p.write("main.go", wrong.ReplaceAllString(program, "$1\n"))
-	out, _ := p.try("go", "build") // the errors are expected
+	out, _ := p.try("go", "build", "-gcflags=-e") // the errors are expected
 	if want := len(wrong.FindAllString(program, -1)); want == 0 || strings.Count(out, "main.go:") != want {
 		p.Errorf("want %d errors for wrong params, got:\n%s", want, out)
 	}

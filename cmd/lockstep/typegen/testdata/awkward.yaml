@@ -28,6 +28,15 @@ tables:
   class:
     columns: {id: {type: int}, i_d: {type: int}, line_1: {type: int}, line1: {type: int}}
     key: [id]
+  bills:
+    columns:
+      date:   {type: date}
+      amount: {type: decimal, scale: 2}
+      number: {type: int, sequence: true}
+      thing:  {type: int, optional: true, references: things}
+      status: {type: string, one_of: [open, Open, "*/ \"%s\n", ""], default: "'open'"}
+      row:    {type: int, optional: true, one_of: [-1, 9007199254740993]}
+    key: [date, amount]
 topics:
   events: {value: {id: int, "note?": string, "in_1?": [{at: timestamp, from: duration}]}}
   2nd.try-again: {value: int}
@@ -73,6 +82,16 @@ procedures:
   then:
     steps:
       - emit: {topic: events, value: "{'id': 1}"}
+  bill:
+    params: {date: date, amount: decimal}
+    steps:
+      - call: {procedure: hidden, params: {amount: params.amount}}
+      - insert: {table: bills, row: {date: params.date, amount: params.amount}, as: bill}
+    return: bill
+  hidden:
+    private: true
+    params: {amount: decimal}
+    steps: [{require: {expr: "params.amount != 0", code: no_amount}}]
   tables:   {steps: [{let: {n: 1}}], return: n}
   class:    {steps: [{let: {n: 2}}], return: n}
   class_:   {steps: [{let: {n: 3}}], return: n}

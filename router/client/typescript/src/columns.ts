@@ -14,7 +14,7 @@ type Tables = Record<string, { key?: string[]; columns?: Record<string, { type: 
 const meanings: Record<string, readonly Scalar[]> = {
   number: ["int", "uint", "double"],
   bigint: ["int", "uint", "double"],
-  string: ["int", "uint", "bytes", "timestamp", "duration"],
+  string: ["int", "uint", "decimal", "bytes", "date", "timestamp", "duration"],
 };
 
 /** The types of a group's columns. They are unknown until a node refuses a type that was taken from a value. */

@@ -1,6 +1,7 @@
 import { isObject, stringify, toInt } from "./json.js";
 
-export type Scalar = "bool" | "int" | "uint" | "double" | "string" | "bytes" | "timestamp" | "duration" | "json";
+export type Scalar =
+  "bool" | "int" | "uint" | "double" | "decimal" | "string" | "bytes" | "date" | "timestamp" | "duration" | "json";
 
 /** Describes a type as plain data. Answers have large ints and bytes as strings, and a shape says which those are. */
 export type Shape =
@@ -54,6 +55,10 @@ function scalar(shape: Scalar, value: unknown): unknown {
       if (typeof value !== "string" || value.length % 4 !== 0 || !/^[A-Za-z0-9+/]*={0,2}$/.test(value))
         return undefined;
       return Uint8Array.from(atob(value), (char) => char.charCodeAt(0));
+    case "decimal": // it stays text, because a number would round it
+      return typeof value === "string" && /^-?\d+(\.\d+)?$/.test(value) ? value : undefined;
+    case "date": // it stays text, because a Date is another day in some time zones
+      return typeof value === "string" && /^\d{4}-\d\d-\d\d$/.test(value) ? value : undefined;
     case "string":
     case "timestamp":
     case "duration":

@@ -4,14 +4,26 @@ import asyncio
 import os
 import sys
 import threading
-from datetime import datetime, timedelta, timezone
+from datetime import date, datetime, timedelta, timezone
+from decimal import Decimal
 
 import lockstep
-from schema import AsyncTypedGroup, EventsValue, PutParams, ThingsRow, TypedGroup
+from schema import (
+    AsyncTypedGroup,
+    BillsRow,
+    EventsValue,
+    PutParams,
+    Table,
+    ThingsKey,
+    ThingsRow,
+    TypedGroup,
+    has_code,
+)
 
 SERVERS, GROUP = os.environ["LOCKSTEP_SERVER"], sys.argv[1]
 BIG = 2**53 + 1
 MOMENT = datetime(2026, 1, 2, 3, 4, 5, 123456, timezone(timedelta(hours=1)))
+DAY, AMOUNT = date(2026, 3, 1), Decimal("-123456789012345678901234567890123456.70")
 PARAMS: PutParams = {
     "id": BIG,
     "flag": True,
@@ -39,6 +51,34 @@ async def wrong(g: TypedGroup, a: AsyncTypedGroup) -> str:
     g.topics.events.append(1)  # type: ignore[arg-type]
     await a.dynamic({"n": 1})  # type: ignore[typeddict-item]
     return g.class_().result  # type: ignore[return-value]
+
+
+def typos(g: TypedGroup, error: Exception, bill: BillsRow) -> Table[ThingsKey, ThingsRow]:
+    g.tables.things.rows(index="by_clas")  # type: ignore[arg-type]
+    g.tables.class_.rows(index="by_class")  # type: ignore[arg-type]
+    has_code(error, "no_amont")  # type: ignore[arg-type]
+    print(bill["status"] == "opne")  # type: ignore[comparison-overlap]
+    g.bill({"date": DAY, "amount": 0.1})  # type: ignore[typeddict-item]
+    g.parts.bil({})  # type: ignore[attr-defined]
+    g.parts.bill({"date": DAY})  # type: ignore[typeddict-item]
+    g.parts.bill({"date": DAY}, with_={"amont": "1"})  # type: ignore[call-overload]
+    g.hidden()  # type: ignore[attr-defined]
+    g.tables.things.rows(index="by_class")
+    return g.tables.things
+
+
+def bills(g: TypedGroup, other: TypedGroup) -> None:
+    try:
+        equal(g.bill({"date": DAY, "amount": Decimal("0E-7")}), "an abort")
+    except lockstep.Aborted as abort:
+        assert has_code(abort, "no_amount")
+    first = other.parts.bill({"date": DAY, "amount": AMOUNT}, as_="first")
+    g.group.across([first, g.parts.bill({"date": DAY}, with_={"amount": "first.amount"})])
+    bill = g.tables.bills.get({"date": DAY, "amount": AMOUNT})
+    equal(bill and [bill["date"], repr(bill["amount"]), bill["number"]], [DAY, repr(AMOUNT), 1])
+    g.group.certify(lambda tx: tx.insert("bills", {"date": DAY, "amount": Decimal("1E+1")}))
+    sums = "select date, sum(amount) from bills where amount > ? and date = ? group by date"
+    equal(g.group.sql(sums, [Decimal("9.5"), DAY]).rows, [(DAY, Decimal(10))])
 
 
 def rows(g: TypedGroup) -> list[ThingsRow]:
@@ -104,5 +144,6 @@ with lockstep.Client(SERVERS) as blocking:
     written = rows(group)
     results(group)
     topics(group)
+    bills(group, TypedGroup(blocking.group(GROUP + "-other")))
 asyncio.run(awaited(written))
 print("ok")

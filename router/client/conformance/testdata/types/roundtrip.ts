@@ -1,7 +1,7 @@
 // This program uses the code for awkward.yaml. tsc fails if a line that expects an error has none.
 import { deepStrictEqual as equal, rejects } from "node:assert";
 import { Client } from "lockstep-client";
-import { type EventsValue, type PutParams, type ThingsRow, TypedGroup } from "./schema.js";
+import { type BillsRow, type EventsValue, hasCode, type ListAbortCode, type PutParams, type Table, type ThingsKey, type ThingsRow, TypedGroup } from "./schema.js";
 
 const client = new Client({ servers: String(process.env.LOCKSTEP_SERVER).split(",") });
 const g = await Promise.resolve(new TypedGroup(client.group(String(process.argv[2]))));
@@ -19,6 +19,33 @@ export function wrong(params: PutParams): void {
   g.topics.events.append({ value: 1 });
   // @ts-expect-error: an int may be a bigint
   g.class().then((answer): number => answer.result);
+}
+
+export function typos(error: unknown, bill: BillsRow, index: string): Table<ThingsKey, ThingsRow> {
+  // @ts-expect-error: there is no such index
+  g.tables.things.rows({ index: "by_clas" });
+  // @ts-expect-error: it is an index of another table
+  g.tables.class.rows({ index: "by_class" });
+  // @ts-expect-error: there is no such code
+  hasCode(error, "no_amont");
+  // @ts-expect-error: it is a code of another procedure
+  hasCode<ListAbortCode>(error, "no_amount");
+  // @ts-expect-error: there is no such status
+  bill.status === "opne";
+  // @ts-expect-error: a number may be rounded
+  g.bill({ date: "2026-03-01", amount: 0.1 });
+  // @ts-expect-error: there is no such procedure
+  g.parts.bil({});
+  // @ts-expect-error: a param is missing
+  g.parts.bill({ date: "2026-03-01" });
+  // @ts-expect-error: there is no such param
+  g.parts.bill({ date: "2026-03-01", amount: "1" }, { with: { amont: "1" } });
+  // @ts-expect-error: it is private
+  g.hidden;
+  hasCode(error, "reference_violation");
+  g.tables.things.rows({ index: "by_class" });
+  g.tables.things.rows({ index }); // programs for earlier generated code may do this and the next
+  return g.tables.things;
 }
 
 const params: PutParams = {
@@ -79,6 +106,22 @@ const worked: EventsValue[] = [];
 const stop = new AbortController();
 await consumer.work((message) => worked.push(message.value) === messages.length && stop.abort(), { signal: stop.signal });
 equal(worked, messages);
+
+const [date, amount] = ["2026-03-01", "-123456789012345678901234567890123456.70"];
+const other = new TypedGroup(client.group(`${g.group.name}-other`));
+await rejects(g.bill({ date, amount: "0.0" }), (error) => hasCode(error, "no_amount"));
+await g.group.across([
+  other.parts.bill({ date, amount }, { as: "first" }),
+  g.parts.bill({ date }, { with: { amount: "first.amount" } }),
+]);
+const bill = await g.tables.bills.get({ date, amount });
+equal([bill?.date, bill?.amount, bill?.number, bill?.status], [date, amount, 1, "open"]);
+await g.group.certify(async (tx) => {
+  await tx.row("bills", [date, amount]);
+  tx.insert("bills", { date, amount: "0.1" });
+});
+const sums = await g.group.sql("select date, sum(amount) as total from bills where amount < ? group by date", ["9.5"]);
+equal(sums.rows, [{ date, total: "-123456789012345678901234567890123456.60" }]);
 
 client.close();
 console.log("ok");

@@ -8,7 +8,8 @@ import random
 import time
 from collections.abc import Awaitable, Callable, Coroutine, Iterator, Mapping
 from dataclasses import dataclass, replace
-from datetime import datetime, timedelta
+from datetime import date, datetime, timedelta
+from decimal import Decimal
 from functools import partial
 from types import FunctionType, ModuleType
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
@@ -29,7 +30,14 @@ Backoff = Callable[[int, Aborted], float]
 
 _FIRST_PAUSE = 0.005  # about the duration of a transaction
 _PATIENT_CONFLICTS = 2
-_TYPES = (float, "double"), (bytes, "bytes"), (datetime, "timestamp"), (timedelta, "duration")
+_TYPES = (
+    (float, "double"),
+    (Decimal, "decimal"),
+    (bytes, "bytes"),
+    (datetime, "timestamp"),
+    (date, "date"),  # after datetime, which is a date too
+    (timedelta, "duration"),
+)
 
 
 @dataclass(frozen=True)

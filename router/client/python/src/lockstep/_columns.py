@@ -12,8 +12,8 @@ Place = tuple[str, str | int]
 
 # The types that a value may stand for, because reads without a shape return them in that form.
 _MEANINGS: dict[type, tuple[str, ...]] = {
-    int: ("int", "uint", "double"),
-    str: ("int", "uint", "bytes", "timestamp", "duration"),
+    int: ("int", "uint", "double", "decimal"),
+    str: ("int", "uint", "decimal", "bytes", "date", "timestamp", "duration"),
 }
 
 

@@ -8,14 +8,15 @@ import json
 import os
 import re
 from collections.abc import Callable, Mapping, Sequence
-from datetime import datetime, timedelta, timezone
+from datetime import date, datetime, timedelta, timezone
+from decimal import Decimal
 from fractions import Fraction
 from typing import Any, TypeAlias
 
 Shape: TypeAlias = str | Mapping[str, Any]
 """A scalar's name, {"list": shape}, {"map": shape} or {"fields": {name: shape}}."""
 
-KeyPart: TypeAlias = str | int | float | bool | bytes | datetime | timedelta
+KeyPart: TypeAlias = str | int | float | Decimal | bool | bytes | date | datetime | timedelta
 Key: TypeAlias = KeyPart | Sequence[KeyPart]
 """One value, or a tuple with one value for each column."""
 
@@ -24,6 +25,8 @@ Duration: TypeAlias = float | timedelta
 
 _URL_SAFE = bytes.maketrans(b"+/", b"-_")
 _MICROSECOND = timedelta(microseconds=1)
+_DECIMAL = re.compile(r"-?[0-9]+(\.[0-9]+)?")
+_DECIMAL_DIGITS = 38
 _TIMESTAMP = re.compile(r"(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d)(?:\.(\d+))?(Z|[+-]\d\d:\d\d)")
 _DURATION_PART = r"(\d+(?:\.\d+)?)(ns|us|µs|ms|s|m|h|d)"
 _NANOSECONDS = {"ns": 1, "us": 10**3, "µs": 10**3, "ms": 10**6, "s": 10**9}
@@ -61,6 +64,12 @@ def present(members: Mapping[str, Any]) -> dict[str, Any]:
     return {name: value for name, value in members.items() if value is not None}
 
 
+def _decimal_text(value: Decimal) -> str:
+    if not value.is_finite() or abs(value.adjusted()) > _DECIMAL_DIGITS:
+        raise ValueError(f"{value!r} is not a number of at most {_DECIMAL_DIGITS} digits")
+    return f"{value:f}"
+
+
 def _plain(value: object) -> Any:
     if isinstance(value, bytes | bytearray | memoryview):
         return base64.b64encode(value).decode()
@@ -68,6 +77,10 @@ def _plain(value: object) -> Any:
         if value.utcoffset() is None:
             raise ValueError(f"{value!r} has no time zone: add one, such as tzinfo=timezone.utc")
         return value.astimezone(timezone.utc).isoformat().replace("+00:00", "Z")
+    if isinstance(value, date):
+        return value.isoformat()
+    if isinstance(value, Decimal):
+        return _decimal_text(value)
     if isinstance(value, timedelta):
         return duration_text(value)
     if isinstance(value, Mapping):
@@ -76,7 +89,7 @@ def _plain(value: object) -> Any:
         return list(value)
     raise TypeError(
         f"Lockstep has no type for {type(value).__name__}: "
-        "use bool, int, float, str, bytes, datetime, timedelta, a list or a dict"
+        "use bool, int, float, Decimal, str, bytes, date, datetime, timedelta, a list or a dict"
     )
 
 
@@ -102,11 +115,18 @@ def url_text(value: KeyPart) -> str:
         return _encoder.encode(value)
     if isinstance(value, bytes):
         return base64.urlsafe_b64encode(value).decode().rstrip("=")
-    if isinstance(value, datetime | timedelta):
+    if isinstance(value, Decimal | date | timedelta):
         return str(_plain(value))
     raise TypeError(
-        f"a key can't contain {value!r}: use str, int, float, bool, bytes, datetime or timedelta"
+        f"a key can't contain {value!r}: "
+        "use str, int, float, Decimal, bool, bytes, date, datetime or timedelta"
     )
+
+
+def _parse_decimal(text: str) -> Decimal:
+    if not _DECIMAL.fullmatch(text):
+        raise ValueError(f"{text!r} is not a decimal")
+    return Decimal(text)
 
 
 def parse_timestamp(text: str) -> datetime:
@@ -131,15 +151,17 @@ _SCALARS: dict[str, tuple[tuple[type, ...], Callable[[Any], Any]]] = {
     "int": ((int, str), int),
     "uint": ((int, str), int),
     "double": ((int, float), float),
+    "decimal": ((str,), _parse_decimal),
     "string": ((str,), str),
     "bytes": ((str,), lambda text: base64.b64decode(text, validate=True)),
+    "date": ((str,), date.fromisoformat),
     "timestamp": ((str,), parse_timestamp),
     "duration": ((str,), parse_duration),
 }
 
 
 def decode(shape: Shape, value: Any) -> Any:
-    """Convert a value of an answer to int, float, bytes, datetime and timedelta.
+    """Convert a value of an answer to int, float, Decimal, bytes, date, datetime and timedelta.
 
     None passes through any shape, and so do fields that the shape doesn't name. Times are cut to
     microseconds. A value that doesn't fit raises ValueError.
