@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -10,6 +11,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/ncruces/go-sqlite3"
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"lockstep/cmd/lockstep/cli"
@@ -37,6 +39,11 @@ func TestSlowImportCommand(t *testing.T) {
 			Dir: "testdata/import", RequireExplicitExec: true,
 			Cmds: map[string]func(*testscript.TestScript, bool, []string){
 				"exits": exits,
+				"sqlite": func(ts *testscript.TestScript, _ bool, args []string) {
+					db, err := sqlite3.Open(ts.MkAbs(args[0]))
+					ts.Check(err)
+					ts.Check(errors.Join(db.Exec(ts.ReadFile(args[1])), db.Close()))
+				},
 				"keepid": func(ts *testscript.TestScript, _ bool, _ []string) {
 					ts.Setenv("ID", strings.Fields(ts.ReadFile("stderr"))[1])
 				},

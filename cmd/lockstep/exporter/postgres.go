@@ -24,6 +24,14 @@ type postgres struct {
 	rounded []bool   // by column of the present table
 	indexes []postgresIndex
 	later   []byte // statements for the end
+	names   map[*Table]postgresNames
+	unkeyed []*Table // their key may fail
+}
+
+// postgresNames are the names of a table and its columns in the dump.
+type postgresNames struct {
+	table   string
+	columns []string
 }
 
 // postgresIndex is the key or an index of the present table.
@@ -56,6 +64,7 @@ func (p *postgres) begin(t *Table) (table string, columns []string) {
 			return slices.Contains(systemColumns, name) || slices.Contains(columns, name) || name != c.Name && t.column(name) >= 0
 		}))
 	}
+	p.names[t] = postgresNames{table, columns}
 	p.rounded, p.indexes = make([]bool, len(columns)), nil
 	add := func(what, statement string, x index) {
 		var at []int
@@ -108,6 +117,9 @@ func hasNanoseconds(kind string, text []byte) bool {
 
 // end keeps a table's indexes for the end of the dump. They would take names such as orders_pkey, which a later table may have.
 func (p *postgres) end(t *Table) {
+	if p.indexes[0].mayFail {
+		p.unkeyed = append(p.unkeyed, t)
+	}
 	for _, x := range p.indexes {
 		if x.mayFail {
 			x.statement = fmt.Sprintf("DO $$BEGIN %s\nEXCEPTION WHEN program_limit_exceeded OR unique_violation THEN RAISE WARNING 'the table %s lacks %s: %%', SQLERRM; END$$;",

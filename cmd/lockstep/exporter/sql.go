@@ -16,12 +16,14 @@ import (
 const insertBytes = 32 << 10
 
 // sqlTypes has the column types of both dialects. In SQLite, a numeric type would round a large uint,
-// and the type JSON would convert numbers.
+// and the type JSON would convert numbers. The word TEXT keeps a decimal from becoming a double.
 var sqlTypes = map[string]struct{ sqlite, postgres string }{
 	"bool":      {"BOOLEAN", "BOOLEAN"},
 	"int":       {"BIGINT", "BIGINT"},
 	"uint":      {"", "NUMERIC(20)"},
 	"double":    {"DOUBLE PRECISION", "DOUBLE PRECISION"},
+	"decimal":   {"DECIMAL TEXT", "NUMERIC"},
+	"date":      {"DATE", "DATE"},
 	"string":    {"TEXT", "TEXT"},
 	"bytes":     {"BLOB", "BYTEA"},
 	"timestamp": {"TIMESTAMP", "TIMESTAMPTZ"},
@@ -34,14 +36,19 @@ type sqlFile struct {
 	postgres *postgres // nil for SQLite
 	table    string    // the quoted name of the present table
 	pending  int       // bytes of the open INSERT statement
+	tables   []*Table  // of the whole dump
+	warn     func(string)
 }
 
-// SQL writes one transaction that creates and fills tables in SQLite or PostgreSQL.
-func SQL(w io.Writer, forPostgres bool, warn func(string)) Format {
-	f := &sqlFile{textFile: newTextFile(w, "\nerror: the export is incomplete;\nROLLBACK;\n")}
+// SQL writes one transaction that creates and fills tables in SQLite or PostgreSQL. It keeps the
+// references among the given tables.
+func SQL(w io.Writer, forPostgres bool, warn func(string), tables ...*Table) Format {
+	f := &sqlFile{textFile: newTextFile(w, "\nerror: the export is incomplete;\nROLLBACK;\n"), tables: tables, warn: warn}
 	head := "-- For SQLite. For PostgreSQL, export with --dialect postgresql.\n"
 	if forPostgres {
-		f.postgres, head = &postgres{warn: warn}, "SET client_encoding = 'UTF8';\nSET standard_conforming_strings = on;\n"
+		f.postgres, head = &postgres{warn: warn, names: map[*Table]postgresNames{}}, "SET client_encoding = 'UTF8';\nSET standard_conforming_strings = on;\n"
+	} else if slices.ContainsFunc(tables, func(t *Table) bool { return len(t.rules.References) > 0 }) {
+		head += "PRAGMA foreign_keys = OFF;\n" // as in SQLite's own dumps: a row may come before its parent
 	}
 	_ = f.write([]byte(head + "BEGIN;\n")) // only buffered
 	return f
@@ -62,13 +69,15 @@ func (f *sqlFile) begin(t *Table) error {
 		if f.postgres != nil {
 			name, kind = names[i], sqlTypes[c.Type].postgres
 		}
+		kind = f.refineType(t, c, kind)
 		if !c.Optional && c.Type != "json" { // null is a json value
 			kind += " NOT NULL"
 		}
-		lines = append(lines, sqlNames(name)+" "+kind)
+		lines = append(lines, sqlNames(name)+" "+kind+f.oneOf(t, c, name))
 	}
 	if f.postgres == nil {
 		lines = append(lines, "PRIMARY KEY ("+sqlNames(t.key...)+")")
+		lines = append(lines, f.foreignKeys(t)...)
 	}
 	f.table = sqlNames(table)
 	return f.write(fmt.Appendf(b, "CREATE TABLE %s (\n  %s\n);\n", f.table, strings.Join(lines, ",\n  ")))
@@ -140,6 +149,9 @@ func (f *sqlFile) finish() error {
 	var rest []byte
 	if f.postgres != nil {
 		rest = f.postgres.later
+		for _, t := range f.tables {
+			rest = f.appendPostgresRules(rest, t)
+		}
 	}
 	_ = f.write(append(rest, "COMMIT;\n"...)) // Flush repeats its error
 	return f.out.Flush()

@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"github.com/go-json-experiment/json/jsontext"
+
+	"lockstep/router/outline"
 )
 
 // Table is a table of the schema.
@@ -17,6 +19,7 @@ type Table struct {
 	columns []column // the key, then the others by name, as the server sends them
 	key     []string
 	indexes map[string]index
+	rules   outline.Table
 
 	renamedFrom string
 	oldColumns  []string // old names, which follow the columns in a row
@@ -57,9 +60,13 @@ func parseTables(document []byte) (tables []*Table, err error) {
 	if err := json.Unmarshal(document, &doc); err != nil {
 		return nil, fmt.Errorf("the schema can't be read: %w", err)
 	}
+	rules, err := outline.Read(document)
+	if err != nil {
+		return nil, err
+	}
 	for _, name := range slices.Sorted(maps.Keys(doc.Tables)) {
 		d := doc.Tables[name]
-		t := &Table{Name: name, key: d.Key, indexes: d.Indexes, renamedFrom: d.RenamedFrom}
+		t := &Table{Name: name, key: d.Key, indexes: d.Indexes, rules: rules.Tables[name], renamedFrom: d.RenamedFrom}
 		others := slices.DeleteFunc(slices.Sorted(maps.Keys(d.Columns)), func(c string) bool { return slices.Contains(d.Key, c) })
 		for _, c := range slices.Concat(d.Key, others) {
 			t.columns = append(t.columns, column{c, d.Columns[c].Type, d.Columns[c].Optional})

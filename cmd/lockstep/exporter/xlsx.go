@@ -128,7 +128,7 @@ func (w *workbook) finish() error {
 		{"_rels/.rels", fmt.Sprintf(linkList, fmt.Sprintf(link, 1, "officeDocument", "xl/workbook"))},
 		{"xl/_rels/workbook.xml.rels", fmt.Sprintf(linkList, links)},
 		{"xl/workbook.xml", `<workbook ` + sheetSpace + ` xmlns:r="` + relationship + `"><bookViews><workbookView/></bookViews><sheets>` + string(sheets) + `</sheets></workbook>`},
-		{"xl/styles.xml", styles},
+		{"xl/styles.xml", styles()},
 	} {
 		if err := w.part(part[0], part[1]); err != nil {
 			return err

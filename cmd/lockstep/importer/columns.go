@@ -30,6 +30,7 @@ type table struct {
 	Columns map[string]struct {
 		Type     string          `json:"type"`
 		Optional bool            `json:"optional"`
+		Sequence bool            `json:"sequence"`
 		Default  json.RawMessage `json:"default"`
 
 		RenamedFrom string `json:"renamed_from"`
@@ -222,7 +223,7 @@ func (m *Matcher) missingColumn(given []string, onlyKey bool) error {
 	for _, name := range m.columns() {
 		c := m.table.Columns[name]
 		present := slices.ContainsFunc(given, func(g string) bool { return g == name || m.newNames[g] == name })
-		if !c.Optional && c.Default == nil && !present && (!onlyKey || slices.Contains(m.table.Key, name)) && name != m.numberedKey() {
+		if !c.Optional && !c.Sequence && c.Default == nil && !present && (!onlyKey || slices.Contains(m.table.Key, name)) && name != m.numberedKey() {
 			return m.needs(name)
 		}
 	}

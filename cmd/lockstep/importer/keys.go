@@ -164,6 +164,9 @@ func (w *keyWatch) encodeKey(row []byte, tx *lang.Tx) bool {
 				return false
 			}
 		}
+		if c.value.Kind() == value.Decimal {
+			c.value = value.TrimDecimal(c.value) // 1.5 and 1.50 are one key
+		}
 		w.encoded = value.AppendBinary(w.encoded, c.value)
 	}
 	return true

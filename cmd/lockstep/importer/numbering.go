@@ -26,7 +26,7 @@ func (m *Matcher) numberedKey() string {
 		return ""
 	}
 	key := m.table.Key[0]
-	if c := m.table.Columns[key]; !numberColumns.MatchString(key) || c.Type != "int" || c.Default != nil {
+	if c := m.table.Columns[key]; !numberColumns.MatchString(key) || c.Type != "int" || c.Default != nil || c.Sequence {
 		return ""
 	}
 	return key
@@ -41,6 +41,9 @@ type numbering struct {
 
 // startNumbering continues after the table's highest number, so that no earlier row is met.
 func (j *job) startNumbering(ctx context.Context) error {
+	if j.Existing != "" && j.Matcher != nil && len(j.columns) > 0 && slices.ContainsFunc(j.Matcher.table.Key, j.omitsSequence) {
+		return ErrNumbered
+	}
 	column := j.Matcher.numberedKey()
 	if column == "" || slices.Contains(j.columns, column) {
 		return nil
@@ -54,6 +57,11 @@ func (j *job) startNumbering(ctx context.Context) error {
 		j.Notify(fmt.Sprintf("the input has no %s, so its rows are added after number %d, even if the table has them already", column, last))
 	}
 	return err
+}
+
+func (j *job) omitsSequence(column string) bool {
+	c := j.Matcher.table.Columns[column]
+	return c.Sequence && !slices.Contains(j.columns, column) && !slices.Contains(j.columns, c.RenamedFrom)
 }
 
 // followHighest lets the next record follow the table's highest number, which it returns.

@@ -304,7 +304,7 @@ func Extend(current, proposed []byte) ([]byte, error) {
 	if len(problems) > 0 {
 		return nil, fmt.Errorf("the proposed schema: %s; import fewer tables", problems[0])
 	}
-	var doc, added map[string]map[string]json.RawMessage
+	var doc, added Parts
 	if err := json.Unmarshal(current, &doc); err != nil {
 		return nil, fmt.Errorf("reading the group's schema: %w", err)
 	}

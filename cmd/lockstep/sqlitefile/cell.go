@@ -8,6 +8,7 @@ import (
 	"math"
 	"strconv"
 	"strings"
+	"time"
 	"unicode/utf8"
 
 	"github.com/ncruces/go-sqlite3"
@@ -111,6 +112,15 @@ func (c *Column) appendJSON(dst []byte, v *cell, typ string) ([]byte, error) {
 		if err == nil && !math.IsInf(f, 0) && (math.Abs(f) <= value.MaxSafeInt || bytes.ContainsAny(text, "eE")) {
 			return strconv.AppendFloat(dst, f, 'g', -1, 64), nil
 		}
+	case "decimal": // the shortest digits of a REAL are those that were written
+		if d, err := value.ParseDecimal(text); err == nil {
+			return value.AppendJSON(dst, d), nil
+		}
+	case "date":
+		if _, _, ok := v.timestamp(); ok && len(bytes.Trim(text[len(time.DateOnly):], " T0:.Z+")) == 0 {
+			return value.AppendJSONString(dst, text[:len(time.DateOnly)]), nil
+		}
+		return dst, errors.New("the value is not a date like 2026-03-04: convert it with SQLite's date function")
 	case "timestamp":
 		if t, _, ok := v.timestamp(); ok {
 			return value.AppendJSON(dst, t), nil

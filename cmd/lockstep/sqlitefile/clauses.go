@@ -38,7 +38,7 @@ func (t *Table) readClauses() {
 					depth--
 				}
 				if depth == 0 {
-					t.omit("check %s", strings.Join(strings.Fields(t.sql[list[i+1].start:list[end].end]), " "))
+					t.checks = append(t.checks, t.sql[list[i+1].start:list[end].end])
 					break
 				}
 			}

@@ -2,7 +2,7 @@
 //
 // [Open] takes a snapshot and lists the tables. [Table.Inspect] reads a table's definition and all its
 // values, because SQLite doesn't enforce declared types. It then proposes types, a key and indexes
-// that accept every row. [Schema] formats the proposal, and [Extend] adds it to a group's schema.
+// that accept every row. [Link] adds the foreign keys that all rows satisfy. [Schema] formats the proposal.
 // [Table.Rows] streams the rows as the API's JSON.
 //
 // The package never changes or creates the database, and never rounds or repairs a value. Whatever

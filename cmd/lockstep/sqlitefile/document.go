@@ -3,7 +3,6 @@ package sqlitefile
 import (
 	"bytes"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -17,13 +16,24 @@ func Schema(tables []*Table) []byte {
 		fmt.Fprintf(b, "  %s:%s\n    key: [%s]\n    columns:\n", t.Name, importer.Comment(t.Source, t.Name, ""), strings.Join(namesOf(t.key), ", "))
 		for _, c := range t.Columns {
 			fmt.Fprintf(b, "      %s: {type: %s", c.Name, c.Type)
-			if c.seen.null || !c.notNull && !slices.Contains(t.key, c) {
+			if c.Type == "decimal" {
+				fmt.Fprintf(b, ", scale: %d", c.scale)
+			}
+			if t.isOptional(c) {
 				b.WriteString(", optional: true")
 			}
 			if c.celDefault != "" {
 				b.WriteString(", default: " + quoteYAML(c.celDefault))
 			}
+			t.writeRules(b, c)
 			fmt.Fprintf(b, "}%s\n", importer.Comment(c.Source, c.Name, c.remark))
+		}
+		heading := "    references:\n"
+		for _, r := range t.references {
+			if r.name != r.columns[0].Name {
+				fmt.Fprintf(b, "%s      %s: {columns: [%s], table: %s}\n", heading, r.name, strings.Join(namesOf(r.columns), ", "), r.destination())
+				heading = ""
+			}
 		}
 		if len(t.indexes) > 0 {
 			b.WriteString("    indexes:\n")
@@ -37,6 +47,27 @@ func Schema(tables []*Table) []byte {
 		}
 	}
 	return b.Bytes()
+}
+
+func (t *Table) writeRules(b *bytes.Buffer, c *Column) {
+	if c.sequence {
+		b.WriteString(", sequence: true")
+	}
+	if c.oneOf != nil {
+		fmt.Fprintf(b, ", one_of: [%s]", strings.Join(c.oneOf, ", "))
+	}
+	for _, r := range t.references {
+		if r.name == c.Name {
+			b.WriteString(", references: " + r.destination())
+		}
+	}
+}
+
+func (r *reference) destination() string {
+	if r.onDelete == "" {
+		return r.target.Name
+	}
+	return r.target.Name + ", on_delete: " + string(r.onDelete)
 }
 
 func quoteYAML(text string) string {

@@ -13,6 +13,9 @@ import (
 func (t *Table) propose() error {
 	for _, c := range t.Columns {
 		c.Type, c.remark = c.chooseType()
+		if t.Applications {
+			c.preferExactType()
+		}
 		if err := t.chooseDefault(c); err != nil {
 			return err
 		}

@@ -48,6 +48,9 @@ func describe(t *testing.T, db *Database) string {
 	out := []byte(strings.Join(db.Omitted, "\n"))
 	for _, table := range db.Tables {
 		check(t, table.Inspect())
+	}
+	check(t, Link(db.Tables))
+	for _, table := range db.Tables {
 		out = append(out, "\n"+strings.Join(table.Omitted, "\n")+"\nrows:"...)
 		rows, err := table.Rows()
 		check(t, err)
@@ -75,8 +78,17 @@ func describe(t *testing.T, db *Database) string {
 
 func expect(t *testing.T, sql string, wants ...string) {
 	t.Helper()
-	path, _ := create(t, sql)
-	got := describe(t, open(t, path))
+	expectIn(t, false, sql, wants...)
+}
+
+func expectIn(t *testing.T, applications bool, sql string, wants ...string) {
+	t.Helper()
+	path, _ := create(t, "PRAGMA foreign_keys=off;"+sql)
+	db := open(t, path)
+	for _, table := range db.Tables {
+		table.Applications = applications
+	}
+	got := describe(t, db)
 	for _, want := range wants {
 		if !strings.Contains(got, want) {
 			t.Errorf("%s\nwant %s in%s", sql, want, got)

@@ -18,10 +18,13 @@ type survey struct {
 
 	big, infinite                      bool // numbers that a double column can't hold
 	notUTF8, notBool, notTime, notJSON bool
+	notDate, notDecimal                bool
 	offset                             bool   // a time that isn't in UTC
 	timeLayout                         string // of the first time
 	otherLayout                        bool   // different texts may mean the same time
 	keyBytes                           int    // an upper bound for the longest value in a key
+	scale, wholeDigits                 int    // the most digits of a decimal behind and before its point
+	textScales                         uint64 // a bit for each scale that a decimal in text has
 }
 
 func (s *survey) number() bool { return s.integer || s.real }
@@ -54,6 +57,13 @@ func (s *survey) add(v *cell) {
 		_, ok := v.bool()
 		s.notBool = !ok
 	}
+	if !s.notDate {
+		_, err := value.ParseDate(v.text())
+		s.notDate = err != nil
+	}
+	if !s.notDecimal {
+		s.addDecimal(v)
+	}
 	if !s.notTime {
 		s.addTime(v)
 	}
@@ -69,6 +79,20 @@ func hasLongFraction(text []byte) bool {
 		}
 	}
 	return false
+}
+
+// addDecimal takes text only in its usual form, because 007 and 7 would become equal.
+func (s *survey) addDecimal(v *cell) {
+	d, err := value.ParseDecimal(v.text())
+	if s.notDecimal = err != nil; s.notDecimal {
+		return
+	}
+	text := value.AppendDecimal(nil, d)
+	whole, _, _ := bytes.Cut(bytes.TrimLeft(text, "-0"), []byte("."))
+	s.scale, s.wholeDigits = max(s.scale, d.Scale()), max(s.wholeDigits, len(whole))
+	if !v.isNumber() {
+		s.notDecimal, s.textScales = !bytes.Equal(text, v.data), s.textScales|1<<d.Scale()
+	}
 }
 
 func (s *survey) addTime(v *cell) {
@@ -90,6 +114,9 @@ func (s *survey) addTime(v *cell) {
 
 // survey reads all rows.
 func (t *Table) survey() error {
+	for _, c := range t.Columns {
+		c.seen.notDecimal = !scaledDecimal.MatchString(c.declared) // saves the work
+	}
 	rows, err := t.Rows()
 	if err != nil {
 		return err

@@ -10,10 +10,12 @@ import (
 	"github.com/ncruces/go-sqlite3"
 )
 
-// Table is a table of the database. Inspect sets the fields after Name.
+// Table is a table of the database. Inspect sets the fields after Applications.
 type Table struct {
 	Source string // its name in SQLite
 	Name   string // the proposed name
+	// Applications allows what language 7 adds: decimals, dates, references, one_of and sequences.
+	Applications bool
 
 	Columns []*Column
 	Count   int64    // of rows
@@ -25,6 +27,8 @@ type Table struct {
 	keyIsRowid   bool
 	key          []*Column
 	indexes      []*index
+	checks       []string // each with its parentheses
+	references   []*reference
 }
 
 // Column is a column of a table.
@@ -43,6 +47,9 @@ type Column struct {
 	celDefault string
 	remark     string // explains the proposal
 	seen       survey
+	scale      int      // of a decimal
+	oneOf      []string // as YAML
+	sequence   bool
 }
 
 type index struct {
@@ -54,7 +61,7 @@ type index struct {
 // Inspect reads the table's definition and all rows, and makes the proposal. Call it once.
 func (t *Table) Inspect() (err error) {
 	defer catch(&err)
-	for _, step := range []func() error{t.readColumns, t.readIndexes, t.readRules, t.survey, t.propose} {
+	for _, step := range []func() error{t.readColumns, t.readIndexes, t.readRules, t.survey, t.propose, t.chooseSequence, t.chooseChecks} {
 		if err := step(); err != nil {
 			return fmt.Errorf("table %q: %w", t.Source, explain(err))
 		}
@@ -132,9 +139,6 @@ func (t *Table) omitCollation(c *Column, collation string) {
 
 // readRules lists the behaviour that a schema doesn't take over.
 func (t *Table) readRules() error {
-	if t.keyIsRowid {
-		t.omit("autoincrement of %s; inserts must set it", t.key[0].Name)
-	}
 	for _, c := range t.Columns {
 		if c.Source == "" {
 			continue // the library would describe the table instead
@@ -146,13 +150,12 @@ func (t *Table) readRules() error {
 		t.omitCollation(c, collation)
 	}
 	t.readClauses()
-	name := sqlite3.Quote(t.Source)
-	return errors.Join(
-		t.db.each(`SELECT group_concat("from", ', '), "table" FROM pragma_foreign_key_list(`+name+") GROUP BY id ORDER BY id DESC",
-			func(s *sqlite3.Stmt) { t.omit("foreign key (%s) to %q", s.ColumnText(0), s.ColumnText(1)) }),
-		t.db.each("SELECT name FROM sqlite_schema WHERE type = 'trigger' AND tbl_name = "+name+" COLLATE NOCASE ORDER BY name",
-			func(s *sqlite3.Stmt) { t.omit("trigger %q", s.ColumnText(0)) }),
-	)
+	return t.db.each("SELECT name FROM sqlite_schema WHERE type = 'trigger' AND tbl_name = "+sqlite3.Quote(t.Source)+" COLLATE NOCASE ORDER BY name",
+		func(s *sqlite3.Stmt) { t.omit("trigger %q", s.ColumnText(0)) })
+}
+
+func (t *Table) isOptional(c *Column) bool {
+	return c.seen.null || !c.notNull && !slices.Contains(t.key, c)
 }
 
 // rowid returns the expression that selects the rowid, or "" if there is none.

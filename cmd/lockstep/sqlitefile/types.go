@@ -2,14 +2,39 @@ package sqlitefile
 
 import (
 	"fmt"
+	"math/bits"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/ncruces/go-sqlite3"
+
+	"lockstep/engine/value"
 )
 
 var wholeDecimal = regexp.MustCompile(`^(NUMERIC|DECIMAL|NUMBER)\s*\(\s*\d+\s*(,\s*0\s*)?\)`)
+
+// scaledDecimal also matches the DECIMAL TEXT(38, 2) of an export.
+var scaledDecimal = regexp.MustCompile(`^(?:NUMERIC|DECIMAL|NUMBER|DEC)(?: TEXT)?\s*\(\s*\d+\s*,\s*(\d\d?)\s*\)`)
+
+// preferExactType proposes a date or a decimal if the column declares one and all values fit.
+func (c *Column) preferExactType() {
+	s, declared := &c.seen, scaledDecimal.FindStringSubmatch(c.declared)
+	switch {
+	case s.blob:
+	case c.declared == "DATE" && !s.notDate && !currentTime.MatchString(c.sqlDefault):
+		c.Type, c.remark = "date", ""
+	case declared != nil && !wholeDecimal.MatchString(c.declared):
+		scale, _ := strconv.Atoi(declared[1])
+		mayMerge := c.unique && (s.mixed() || bits.OnesCount64(s.textScales) > 1)
+		if s.notDecimal || s.scale > scale || s.wholeDigits+scale > value.MaxDigits || mayMerge {
+			c.remark = fmt.Sprint("not all values fit a decimal of scale ", scale)
+		} else {
+			c.Type, c.scale, c.remark = "decimal", scale, ""
+		}
+	}
+}
 
 func (c *Column) declares(words ...string) bool {
 	return slices.ContainsFunc(words, func(w string) bool { return strings.Contains(c.declared, w) })
@@ -89,6 +114,7 @@ func (c *Column) chooseType() (typ, remark string) {
 
 var (
 	constant    = regexp.MustCompile(`(?i)^([-+]?[\d.]+(e[-+]?\d+)?|0x[\da-f]{1,16}|x?'([^']|'')*'|true|false)$`)
+	currentDate = regexp.MustCompile(`(?i)^(current_date|date\(\s*('now')?\s*\))$`)
 	currentTime = regexp.MustCompile(`(?i)^(current_timestamp|datetime\(\s*('now')?\s*\))$`)
 )
 
@@ -104,6 +130,8 @@ func (t *Table) chooseDefault(c *Column) (err error) {
 		return nil
 	case currentTime.MatchString(sql) && c.Type == "timestamp":
 		c.celDefault = "tx.now"
+	case currentDate.MatchString(sql) && c.Type == "date":
+		c.celDefault = `date(tx.now, "UTC")`
 	case len(sql) <= maxDefaultBytes && constant.MatchString(sql):
 		if c.declaredType() == "string" {
 			sql = "CAST(" + sql + " AS TEXT)"
@@ -131,8 +159,14 @@ func (c *Column) literal(v *cell) string {
 		return strings.Trim(text, `"`)
 	case c.Type == "double" && !strings.ContainsAny(text, ".e"):
 		return text + ".0"
-	case c.Type == "timestamp":
-		return "timestamp(" + text + ")"
+	case c.Type == "decimal":
+		d, _ := value.ParseDecimal(v.text())
+		if d, err = value.Rescale(d, c.scale); err != nil {
+			return ""
+		}
+		return fmt.Sprintf("decimal(%s)", value.AppendJSON(nil, d))
+	case c.Type == "timestamp" || c.Type == "date":
+		return c.Type + "(" + text + ")"
 	case c.Type == "bytes":
 		text = ""
 		for _, b := range v.text() {

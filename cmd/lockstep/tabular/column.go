@@ -64,9 +64,9 @@ func (r *Reader) newColumn(name string) *column {
 	c := &column{name: name, kind: r.options.Type(name), decided: r.streaming}
 	option := ""
 	switch c.kind {
-	case "int", "uint", "double":
+	case "int", "uint", "double", "decimal":
 		c.convention, c.allowed, option = &decimalMarks, 0b11, r.options.Decimal
-	case "timestamp":
+	case "timestamp", "date":
 		c.convention, c.allowed, option = &dateOrders, 0b111, r.options.DateOrder
 	}
 	if option != "" {
@@ -104,7 +104,10 @@ func (r *Reader) observe(rec *Record) {
 
 // impliesPoint reports whether the format itself says that a point is the decimal mark.
 func (r *Reader) impliesPoint(c *column, cell Cell) bool {
-	if c.kind != "double" || cell.Kind != Plain {
+	if c.kind == "decimal" && cell.Kind == String { // the API's form
+		return bytes.IndexByte(cell.Text, ',') < 0
+	}
+	if c.kind != "double" && c.kind != "decimal" || cell.Kind != Plain {
 		return false
 	}
 	return r.separator == ',' || (r.options.hasEscapes() || r.fromR && r.separator != ';') && bytes.IndexByte(cell.Text, ',') < 0

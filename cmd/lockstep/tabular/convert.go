@@ -118,8 +118,10 @@ func (r *Reader) scalarText(cell Cell) []byte {
 
 func (r *Reader) appendTyped(dst []byte, c *column, cell Cell, text []byte) ([]byte, error) {
 	switch c.kind {
-	case "int", "uint", "double":
+	case "int", "uint", "double", "decimal":
 		return r.appendNumber(dst, c, cell, text)
+	case "date":
+		return r.appendDate(dst, c, text)
 	case "timestamp":
 		return r.appendTimestamp(dst, c, text)
 	case "duration":

@@ -32,6 +32,16 @@ var conversions = [][3]string{
 	{"double", "5e-324", "5e-324"},
 	{"double", "NaN", "!expected a number…"},
 	{"double", "5%", "!expected a number…"},
+	{"decimal", "-123456789012345678901234567890123456.70", `"-123456789012345678901234567890123456.70"`},
+	{"decimal", "(1.234,50)", `"-1234.50"`},
+	{"decimal", "1,234", "!…ambiguous…"},
+	{"decimal", "1.23457E+11", "!…lost…"},
+	{"decimal", strings.Repeat("9", 39), "!…out of range…"},
+	{"date", "3. März 2026", `"2026-03-03"`},
+	{"date", "0001-01-01 00:00:00+02", `"0001-01-01"`},
+	{"date", "0000-01-01", "!the year…"},
+	{"date", "2026-03-01T23:00:00Z", "!a date has no time…"},
+	{"date", "03/04/2026", "!…--date-order…"},
 	{"bool", "Yes", "true"},
 	{"bool", "FALSCH", "false"},
 	{"bool", "2", "!expected true…"},
@@ -81,6 +91,9 @@ func TestOptions(t *testing.T) {
 		{Options{DateOrder: "mdy"}, "timestamp\n3/4/26\n13/4/26", `2:"2026-03-04T00:00:00Z" 3:!…--date-order is mdy`},
 		{Options{Decimal: "comma"}, "double\n1.234", "2:1234"},
 		{Options{Decimal: "comma"}, `{"double":1.234}`, "1:1.234"},
+		{Options{}, `{"decimal":"1.234"}`, `1:"1.234"`},
+		{Options{}, "decimal\n1.234", `2:"1.234"`},
+		{Options{}, `{"decimal":0.12345678901234567890}`, `1:"0.12345678901234567890"`},
 		{Options{Decimal: "dot"}, "id", "!unknown --decimal…"},
 		{Options{Raw: true}, "name\n'=1", `2:"'=1"`},
 		{Options{Encoding: "windows-1251"}, "name\n\xff", `2:"я"`},
@@ -89,5 +102,21 @@ func TestOptions(t *testing.T) {
 		{Options{Sheet: "b"}, `{"a":[{"id":1}],"b":[{"id":2}]}`, "1:2"},
 	} {
 		expect(t, readAll(t, strings.NewReader(c.input), c.options).rows, c.want)
+	}
+}
+
+func TestSpreadsheetsLoseOnlyTheirNoise(t *testing.T) {
+	r, err := Open(strings.NewReader("decimal\n"), Options{Type: testType})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer r.Close()
+	for number, want := range map[string]string{
+		"0.30000000000000004": "0.3", "-59.96999999999999": "-59.97", "1234567.8900000001": "1234567.89",
+		"0.3333333333333333": "", "12345678901200.01": "", "12345678901234568": "",
+	} {
+		if got, err := r.withoutNoise(&column{}, []byte(number)); string(got) != want {
+			t.Errorf("%s: got %s (%v), want %q", number, got, err, want)
+		}
 	}
 }

@@ -12,7 +12,10 @@ import (
 	"lockstep/engine/value"
 )
 
-var errNumber = errors.New("expected a number, without a unit, currency or percent sign")
+var (
+	errNumber     = errors.New("expected a number, without a unit, currency or percent sign")
+	errLostDigits = errors.New("the number may have lost its last digits; write all of them, in a spreadsheet as text")
+)
 
 func isDigit(c byte) bool { return '0' <= c && c <= '9' }
 
@@ -105,6 +108,13 @@ func (r *Reader) appendNumber(dst []byte, c *column, cell Cell, text []byte) ([]
 		v, err = value.ParseInt(text)
 	case "uint":
 		v, err = value.ParseUint(text)
+	case "decimal":
+		if cell.Kind == Literal && r.format == "xlsx" {
+			if text, err = r.withoutNoise(c, text); err != nil {
+				return nil, err
+			}
+		}
+		v, err = value.ParseDecimal(text)
 	default:
 		v, err = value.ParseDouble(text)
 	}
@@ -120,9 +130,26 @@ func (r *Reader) appendNumber(dst []byte, c *column, cell Cell, text []byte) ([]
 		return nil, fmt.Errorf("the number is out of range for the type %s", c.kind)
 	}
 	if c.kind != "double" && r.lostDigits(c, cell, text) {
-		return nil, errors.New("the number may have lost its last digits; write all of them, in a spreadsheet as text")
+		return nil, errLostDigits
 	}
 	return value.AppendJSON(dst, v), nil
+}
+
+// withoutNoise returns the decimal that a spreadsheet shows for a result such as 0.30000000000000004.
+// Any other number with that many digits isn't exact.
+func (r *Reader) withoutNoise(c *column, number []byte) ([]byte, error) {
+	const shownDigits, noiseDigits = 15, 6 // noise is a run of zeros or nines far behind the point
+	if len(significant(number)) <= shownDigits {
+		return number, nil
+	}
+	f, _ := strconv.ParseFloat(string(number), 64)
+	shown, _ := strconv.ParseFloat(strconv.FormatFloat(f, 'e', shownDigits-1, 64), 64)
+	text := strconv.AppendFloat(nil, shown, 'f', -1, 64)
+	if len(strconv.FormatFloat(f, 'f', -1, 64))-len(text) < noiseDigits {
+		return nil, errLostDigits
+	}
+	r.remark(c, "results such as 0.30000000000000004 are read with the 15 digits that a spreadsheet shows")
+	return text, nil
 }
 
 // chooseNumber returns a person's number as a JSON number.

@@ -16,7 +16,7 @@ import (
 
 var testTypes = map[string]string{
 	"id": "int", "name": "string", "int": "int", "uint": "uint", "double": "double", "bool": "bool",
-	"bytes": "bytes", "timestamp": "timestamp", "duration": "duration", "json": "json",
+	"bytes": "bytes", "timestamp": "timestamp", "duration": "duration", "json": "json", "decimal": "decimal", "date": "date",
 }
 
 func testType(name string) string { return testTypes[strings.ToLower(name)] }

@@ -34,7 +34,7 @@ type Options struct {
 	Piped      bool     // the input can break off without an error
 
 	// Type returns the type of the table's column for a name in the file: bool, int, uint, double,
-	// string, bytes, timestamp, duration or json. It returns "" for an unknown name. It is also called
+	// decimal, string, bytes, date, timestamp, duration or json. It returns "" for an unknown name. It is also called
 	// for other cells, to find the header, and with "" for columns without a name. It is required.
 	Type func(name string) string `json:"-"`
 }

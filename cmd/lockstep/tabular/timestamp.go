@@ -11,6 +11,8 @@ import (
 	"lockstep/router/zones"
 )
 
+var errYear = errors.New("the year must be from 1 to 9999")
+
 func loadZone(name string) (*time.Location, error) {
 	s := scanner{[]byte(name)}
 	if offset, ok := s.zone(); ok && len(s.rest) == 0 {
@@ -30,6 +32,42 @@ func loadZone(name string) (*time.Location, error) {
 	return zone, nil
 }
 
+// chooseDay reads a moment, and returns its day in the order of the column.
+func (r *Reader) chooseDay(c *column, text []byte) (day time.Time, m moment, err error) {
+	m, err = parseMoment(text)
+	if err != nil {
+		return day, m, err
+	}
+	i, j, err := c.choose(m.possible, func(i, j int) bool { return m.dates[i].Equal(m.dates[j]) })
+	if err != nil {
+		return day, m, err
+	}
+	if j >= 0 {
+		return day, m, c.ambiguous(i, j, m.dates[i].Format("2 January 2006"), m.dates[j].Format("2 January 2006"))
+	}
+	r.announce(c, i)
+	if m.shortYear {
+		r.remark(c, "years with two digits are read as 1969 to 2068")
+	}
+	return m.dates[i], m, nil
+}
+
+// appendDate accepts midnight, which programs add to dates. It takes the day as it is written.
+func (r *Reader) appendDate(dst []byte, c *column, text []byte) ([]byte, error) {
+	day, m, err := r.chooseDay(c, text)
+	switch {
+	case errors.Is(err, errDate):
+		return nil, errors.New("expected a date, such as 2026-04-03 or 3 April 2026")
+	case err != nil:
+		return nil, err
+	case m.clock != 0:
+		return nil, errors.New("a date has no time of day; remove the time, or use a timestamp column")
+	case day.Year() < 1:
+		return nil, errYear
+	}
+	return append(day.AppendFormat(append(dst, '"'), time.DateOnly), '"'), nil
+}
+
 func (r *Reader) appendTimestamp(dst []byte, c *column, text []byte) ([]byte, error) {
 	if v, err := value.ParseTimestamp(text); err == nil {
 		if text[len(text)-1] == 'Z' {
@@ -37,22 +75,11 @@ func (r *Reader) appendTimestamp(dst []byte, c *column, text []byte) ([]byte, er
 		}
 		return value.AppendJSON(dst, v), nil
 	}
-	m, err := parseMoment(text)
+	day, m, err := r.chooseDay(c, text)
 	if err != nil {
 		return nil, err
 	}
-	i, j, err := c.choose(m.possible, func(i, j int) bool { return m.dates[i].Equal(m.dates[j]) })
-	if err != nil {
-		return nil, err
-	}
-	if j >= 0 {
-		return nil, c.ambiguous(i, j, m.dates[i].Format("2 January 2006"), m.dates[j].Format("2 January 2006"))
-	}
-	r.announce(c, i)
-	if m.shortYear {
-		r.remark(c, "years with two digits are read as 1969 to 2068")
-	}
-	t := m.dates[i].Add(m.clock)
+	t := day.Add(m.clock)
 	switch {
 	case m.zoned:
 		t = t.Add(-time.Duration(m.offset) * time.Second)
@@ -64,7 +91,7 @@ func (r *Reader) appendTimestamp(dst []byte, c *column, text []byte) ([]byte, er
 		}
 	}
 	if t.Year() < 1 || t.Year() > 9999 {
-		return nil, errors.New("the year must be from 1 to 9999")
+		return nil, errYear
 	}
 	return value.AppendJSON(dst, value.OfTimestamp(t.Unix(), int32(t.Nanosecond()))), nil
 }

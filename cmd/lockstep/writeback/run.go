@@ -40,6 +40,9 @@ type job struct {
 	Options
 	client Client
 	old    bool // the nodes can't say when a row was committed
+
+	orphans     []orphan
+	orphanBytes int
 }
 
 type tableJob struct {
@@ -68,6 +71,9 @@ func Run(ctx context.Context, c Client, o Options) ([]*Report, error) {
 		if err := tj.run(ctx); err != nil {
 			return reports, fmt.Errorf("table %s is incomplete; repeat the command to continue: %w", tj.table.name, err)
 		}
+	}
+	if err := j.retryOrphans(ctx); err != nil {
+		return reports, fmt.Errorf("rows that refer to later ones are incomplete; repeat the command to continue: %w", err)
 	}
 	return reports, nil
 }
@@ -254,7 +260,7 @@ func (j *tableJob) write(ctx context.Context, writes []write) error {
 	default:
 		var p *client.Problem
 		errors.As(err, &p)
-		j.record(writes[0].Values, Refused, p.Code+": "+p.Detail)
+		j.refuse(writes[0], p)
 	}
 	return nil
 }

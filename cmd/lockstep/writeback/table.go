@@ -9,6 +9,9 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"lockstep/engine/value"
+	"lockstep/router/outline"
 )
 
 // table is a table of a schema document.
@@ -18,6 +21,7 @@ type table struct {
 	Columns map[string]struct {
 		Type     string          `json:"type"`
 		Optional bool            `json:"optional"`
+		Sequence bool            `json:"sequence"`
 		Default  json.RawMessage `json:"default"`
 
 		RenamedFrom string `json:"renamed_from"`
@@ -32,18 +36,18 @@ type object = map[string]any
 
 // tables returns the chosen tables of the source, if the target can take their rows.
 func (j *job) tables(ctx context.Context) ([]*table, error) {
-	source, err := j.schema(ctx, j.Source)
+	source, _, err := j.schema(ctx, j.Source)
 	if err != nil {
 		return nil, err
 	}
-	target, err := j.schema(ctx, j.Target)
+	target, references, err := j.schema(ctx, j.Target)
 	if err != nil {
 		return nil, err
 	}
 	all := slices.Sorted(maps.Keys(source))
 	names := j.Tables
 	if len(names) == 0 {
-		names = all
+		names, _ = references.Order(all)
 	}
 	var chosen []*table
 	for _, name := range names {
@@ -61,7 +65,7 @@ func (j *job) tables(ctx context.Context) ([]*table, error) {
 	return chosen, nil
 }
 
-func (j *job) schema(ctx context.Context, group string) (map[string]*table, error) {
+func (j *job) schema(ctx context.Context, group string) (map[string]*table, *outline.Schema, error) {
 	var doc struct {
 		Tables map[string]*table `json:"tables"`
 	}
@@ -70,9 +74,10 @@ func (j *job) schema(ctx context.Context, group string) (map[string]*table, erro
 		err = json.Unmarshal(s.Document, &doc)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("reading the schema of %s: %w", group, err)
+		return nil, nil, fmt.Errorf("reading the schema of %s: %w", group, err)
 	}
-	return doc.Tables, nil
+	references, err := outline.Read(s.Document)
+	return doc.Tables, references, err
 }
 
 // named returns the table with a name or old name, or nil.
@@ -118,7 +123,7 @@ func (t *table) fits(target *table) error {
 	}
 	for _, name := range slices.Sorted(maps.Keys(target.Columns)) {
 		c := target.Columns[name]
-		if _, known := t.Columns[name]; !known && !c.Optional && c.Default == nil {
+		if _, known := t.Columns[name]; !known && !c.Optional && !c.Sequence && c.Default == nil {
 			return fmt.Errorf("the additional column %s has no default", name)
 		}
 	}
@@ -127,13 +132,20 @@ func (t *table) fits(target *table) error {
 
 // differences returns the names of the source's columns in which two rows differ.
 func (t *table) differences(a, b row) (names []string) {
-	for name := range t.Columns {
-		if !bytes.Equal(a[name], b[name]) {
+	for name, c := range t.Columns {
+		if !bytes.Equal(a[name], b[name]) && (c.Type != "decimal" || !sameDecimal(a[name], b[name])) {
 			names = append(names, name)
 		}
 	}
 	slices.Sort(names)
 	return names
+}
+
+// sameDecimal ignores the scale, which may have been changed in one of the groups.
+func sameDecimal(a, b json.RawMessage) bool {
+	x, errX := value.ParseDecimal(bytes.Trim(a, `"`))
+	y, errY := value.ParseDecimal(bytes.Trim(b, `"`))
+	return errX == nil && errY == nil && value.Equal(x, y)
 }
 
 // keyOf returns the expressions for the key of the row in a variable.

@@ -134,12 +134,12 @@ func (e *tableExport) chooseFormat() error {
 	return nil
 }
 
-func (e *tableExport) newFormat(w io.Writer) exporter.Format {
+func (e *tableExport) newFormat(w io.Writer, tables []*exporter.Table) exporter.Format {
 	switch e.format {
 	case "jsonl":
 		return exporter.JSONLines(w)
 	case "sql":
-		return exporter.SQL(w, strings.HasPrefix(e.dialect, "postgres"), func(text string) { e.warnings = append(e.warnings, text) })
+		return exporter.SQL(w, strings.HasPrefix(e.dialect, "postgres"), func(text string) { e.warnings = append(e.warnings, text) }, tables...)
 	case "xlsx":
 		return exporter.XLSX(w)
 	}
@@ -201,7 +201,7 @@ func (e *tableExport) writeFile(ctx context.Context, source *exporter.Export, na
 	if err != nil {
 		return err
 	}
-	if err := source.Write(ctx, e.newFormat(w), tables...); err != nil {
+	if err := source.Write(ctx, e.newFormat(w, tables), tables...); err != nil {
 		_ = w.Close()
 		return err
 	}

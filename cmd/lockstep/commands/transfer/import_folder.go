@@ -27,14 +27,11 @@ const (
 	unfinishedSteps = `{"steps": [{"require": {"expr": "false", "code": "unfinished", "message": "'lockstep import --all replaces this procedure with the rest of the schema'"}}]}`
 )
 
-// schemaParts is a schema document: its tables, procedures and so on, each by name.
-type schemaParts map[string]map[string]json.RawMessage
-
 // folderImport is lockstep import --all, which reads what export --all wrote.
 type folderImport struct {
 	*importRun
 	path     string
-	exported schemaParts
+	exported importer.Parts
 	files    map[string]string // by table
 }
 
@@ -107,13 +104,13 @@ func (f *folderImport) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	var current schemaParts
+	var current importer.Parts
 	if err := cli.DecodeAnswer(s.document, &current); err != nil {
 		return err
 	}
 	// A group with a schema of its own gets only tables.
-	whole := !s.partial && (s.etag == "" || current.isUnfinished())
-	tables, err := f.addTables(s, s.etag == "" && len(f.rest(current)) > 0)
+	whole := !s.partial && (s.etag == "" || isUnfinished(current))
+	tables, err := f.addTables(s, current, s.etag == "" && len(f.rest(current)) > 0)
 	if err == nil && whole {
 		err = f.complete(ctx, s, true)
 	}
@@ -121,35 +118,43 @@ func (f *folderImport) run(ctx context.Context) error {
 		err = s.show()
 	}
 	if err == nil {
-		err = s.apply(ctx)
+		err = s.fill(ctx, slices.Sorted(maps.Keys(f.files)), func(i int) error {
+			if err := f.copyTable(ctx, tables[i]); err != nil {
+				return fmt.Errorf("%s: %w", f.files[tables[i].name], err)
+			}
+			return nil
+		})
+	}
+	if err == nil {
+		err = cli.DecodeAnswer(s.document, &current) // functions and time zones may have come with the tables
 	}
 	if err != nil {
 		return err
 	}
-	for _, t := range tables {
-		if err := f.copyTable(ctx, t); err != nil {
-			return fmt.Errorf("%s: %w", f.files[t.name], err)
-		}
-	}
 	return f.finish(ctx, current, whole)
 }
 
-func (p schemaParts) isUnfinished() bool { return p["procedures"][unfinishedMark] != nil }
+func isUnfinished(p importer.Parts) bool { return p["procedures"][unfinishedMark] != nil }
 
-// addTables adds those that the group lacks to s, with unfinishedMark if asked. It returns all tables.
-func (f *folderImport) addTables(s *growingSchema, mark bool) (tables []importTable, err error) {
-	added := map[string]json.RawMessage{}
+// addTables adds those that the group lacks to s, with unfinishedMark if asked. It returns all tables, by name.
+func (f *folderImport) addTables(s *growingSchema, current importer.Parts, mark bool) (tables []importTable, err error) {
+	var added []string
 	for _, name := range slices.Sorted(maps.Keys(f.files)) {
 		t := importTable{name: name, rejects: rejectsFor(f.rejects, name)}
 		if t.isNew, err = s.lacks(name); err != nil {
 			return nil, err
 		} else if t.isNew {
-			added[name] = f.exported["tables"][name]
+			added = append(added, name)
 		}
 		tables = append(tables, t)
 	}
 	if len(added) > 0 {
-		parts := schemaParts{"tables": added}
+		parts := f.exported.Tables(added)
+		for _, name := range slices.Sorted(maps.Keys(parts["functions"])) {
+			if current["functions"][name] != nil {
+				f.note(fmt.Sprintf("%s has a function %s already, so the new tables use that one", f.group, name))
+			}
+		}
 		if mark {
 			parts["procedures"] = map[string]json.RawMessage{unfinishedMark: []byte(unfinishedSteps)}
 		}
@@ -187,7 +192,7 @@ func (f *folderImport) copyTable(ctx context.Context, t importTable) error {
 }
 
 // rest names the parts of the folder's schema that aren't tables, and that the group lacks.
-func (f *folderImport) rest(current schemaParts) (names []string) {
+func (f *folderImport) rest(current importer.Parts) (names []string) {
 	for _, section := range slices.Sorted(maps.Keys(f.exported)) {
 		for _, name := range slices.Sorted(maps.Keys(f.exported[section])) {
 			if section != "tables" && current[section][name] == nil {
@@ -199,9 +204,9 @@ func (f *folderImport) rest(current schemaParts) (names []string) {
 }
 
 // finish applies the rest of the schema, or names it.
-func (f *folderImport) finish(ctx context.Context, current schemaParts, whole bool) error {
+func (f *folderImport) finish(ctx context.Context, current importer.Parts, whole bool) error {
 	list := strings.Join(f.rest(current), ", ")
-	if whole && !f.dryRun && (list != "" || current.isUnfinished()) {
+	if whole && !f.dryRun && (list != "" || isUnfinished(current)) {
 		s, err := f.readSchema(ctx)
 		if err == nil {
 			err = f.complete(ctx, s, false)
@@ -224,7 +229,7 @@ func (f *folderImport) finish(ctx context.Context, current schemaParts, whole bo
 
 // complete replaces unfinishedMark with the rest of the schema. What others have added meanwhile stays.
 func (f *folderImport) complete(ctx context.Context, s *growingSchema, dry bool) error {
-	var now schemaParts
+	var now importer.Parts
 	if err := cli.DecodeAnswer(s.document, &now); err != nil {
 		return err
 	}

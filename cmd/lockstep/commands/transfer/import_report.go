@@ -100,6 +100,9 @@ func resumeAdvice(err error) string {
 		if r.Keyless {
 			return "The rows before it are imported. The row has no key of its own, so --upsert and --skip-existing would lose rows. " +
 				"Give each row a key in the input, and continue with:"
+		} else if r.Code == "reference_violation" {
+			return "The rows before it are imported. If it refers to a later row, import the table with --upsert --ignore COLUMN, and again with only --upsert. " +
+				"Otherwise import the row that it refers to, or add " + flags + ", and continue with:"
 		} else if r.Code == "already_exists" {
 			flags = "--upsert (it replaces the other row), --skip-existing or " + flags
 		}

@@ -7,6 +7,7 @@ import (
 
 	"lockstep/cmd/lockstep/cli"
 	"lockstep/cmd/lockstep/importer"
+	"lockstep/engine/lang"
 	"lockstep/router/client"
 )
 
@@ -65,6 +66,19 @@ func (s *growingSchema) lacks(table string) (bool, error) {
 		return true, fmt.Errorf("%s has no table %s, so import %s didn't include it: name a table that it has, or leave out --resume", r.group, table, r.resume)
 	}
 	return true, nil
+}
+
+// hasApplications reports whether the group's language has decimals, dates, references and sequences.
+func (s *growingSchema) hasApplications(ctx context.Context) (bool, error) {
+	if s.etag == "" || s.partial { // only a schema shows its language
+		return s.accepts(ctx, []byte(`{"tables": {"t": {"key": ["day"], "columns": {"day": {"type": "date"}}}}}`))
+	}
+	var doc struct{ Derived struct{ Language uint32 } }
+	typed, err := s.run.cl.TypedSchema(ctx, s.run.group)
+	if err == nil {
+		err = cli.DecodeAnswer(typed.Document, &doc)
+	}
+	return doc.Derived.Language >= lang.ApplicationsVersion, err
 }
 
 // add takes the new tables as YAML.

@@ -100,6 +100,10 @@ func (s *sqliteImport) propose(ctx context.Context) (err error) {
 	if s.schema, err = s.readSchema(ctx); err != nil {
 		return err
 	}
+	applications, err := s.schema.hasApplications(ctx)
+	if err != nil {
+		return err
+	}
 	for _, t := range s.tables {
 		isNew, err := s.schema.lacks(t.Name)
 		if err != nil {
@@ -109,19 +113,26 @@ func (s *sqliteImport) propose(ctx context.Context) (err error) {
 			return cli.Usagef("--map and --ignore need a TABLE that the group has; to create it, edit and apply the output of --print-schema")
 		}
 		stop := s.Waiting("inspecting " + t.Name)
+		t.Applications = applications && isNew // an existing table may have the key of an earlier proposal
 		err = t.Inspect()
 		if stop(); err != nil {
 			return fmt.Errorf("%s: %w", s.path, err)
 		}
 		if isNew {
 			s.added = append(s.added, t)
-			for _, text := range t.Omitted {
-				s.omitted = append(s.omitted, t.Name+": "+text)
-			}
 		}
 	}
 	if len(s.added) == 0 {
 		return nil
+	}
+	defer s.Waiting("checking the foreign keys")()
+	if err := sqlitefile.Link(s.added); err != nil {
+		return fmt.Errorf("%s: %w", s.path, err)
+	}
+	for _, t := range s.added {
+		for _, text := range t.Omitted {
+			s.omitted = append(s.omitted, t.Name+": "+text)
+		}
 	}
 	return s.schema.add(sqlitefile.Schema(s.added))
 }
@@ -140,22 +151,20 @@ func (s *sqliteImport) showProposal() error {
 func (s *sqliteImport) copyTables(ctx context.Context) error {
 	// All columns must match before anything is changed.
 	var sources []*sqliteSource
+	var names []string
 	for _, t := range s.tables {
 		source, err := s.matchColumns(t)
 		if err != nil {
 			return err
 		}
-		sources = append(sources, source)
+		sources, names = append(sources, source), append(names, t.Name)
 	}
-	if err := s.schema.apply(ctx); err != nil {
-		return err
-	}
-	for _, source := range sources {
-		if err := s.copyRows(ctx, source); err != nil {
-			return fmt.Errorf("table %s: %w", source.table.Name, err)
+	return s.schema.fill(ctx, names, func(i int) error {
+		if err := s.copyRows(ctx, sources[i]); err != nil {
+			return fmt.Errorf("table %s: %w", names[i], err)
 		}
-	}
-	return nil
+		return nil
+	})
 }
 
 func (s *sqliteImport) copyRows(ctx context.Context, source *sqliteSource) (err error) {

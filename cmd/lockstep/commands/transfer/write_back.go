@@ -34,11 +34,14 @@ If a row has other values in GROUP, it is kept and reported. To undo wrong updat
 the revision of the last one as --overwrite-until. Rows written after it are still kept.
 No row is ever deleted.
 
+A row that refers to a later one is written after it. Missing rows that refer to each other
+are refused: insert one of them with null, and repeat the command with --overwrite-until.
+
 GROUP stays in use. Rows are written in many small transactions, so applications can see
 a part of them. If the command is interrupted, repeat it. --timeout applies to each request.
 
-If a row breaks a check or a unique index, the others are written and the exit code is 1.
-A dry run only compares rows, so it doesn't predict that.`,
+If a row breaks a check, a reference or a unique index, the others are written and the
+exit code is 1. A dry run only compares rows, so it doesn't predict that.`,
 		Example: `  lockstep group fork bank@1041 bank-before
   lockstep group write-back bank-before --to bank --dry-run
   lockstep group write-back bank-before --to bank --tables accounts --where 'row.balance > 0'
@@ -66,7 +69,7 @@ A dry run only compares rows, so it doesn't predict that.`,
 	conn.AddFlags(c)
 	form.AddFlag(c)
 	c.Flags().StringVar(&o.Target, "to", "", "the `GROUP` that gets the rows")
-	c.Flags().StringSliceVar(&o.Tables, "tables", nil, "only these `TABLES`, in this order (default: all)")
+	c.Flags().StringSliceVar(&o.Tables, "tables", nil, "only these `TABLES`, in this order (default: all, parents first)")
 	c.Flags().StringVar(&o.Where, "where", "", "only rows of SOURCE for which this `EXPRESSION` over row is true")
 	c.Flags().Uint64Var(&o.OverwriteUntil, "overwrite-until", 0, "overwrite rows that differ, unless they were written after this `REVISION` of GROUP")
 	c.Flags().BoolVar(&o.DryRun, "dry-run", false, "compare, and write nothing")

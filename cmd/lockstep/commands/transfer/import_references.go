@@ -1,0 +1,127 @@
+package transfer
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"lockstep/cmd/lockstep/cli"
+	"lockstep/cmd/lockstep/importer"
+	"lockstep/router/client"
+	"lockstep/router/outline"
+)
+
+// fill applies the schema and copies tables, parents first. No order satisfies a reference that closes
+// a cycle, so that is added after the rows.
+func (s *growingSchema) fill(ctx context.Context, tables []string, copyTable func(i int) error) error {
+	doc, err := outline.Read(s.document)
+	if err != nil {
+		return err
+	}
+	order, cyclic := doc.Order(tables)
+	changed := s.added != nil
+	for _, table := range order {
+		switch name := doc.Name(table); {
+		case s.run.dryRun && s.known[name] && len(doc.Tables[name].References) > 0 && len(tables) > 1:
+			s.run.note("a dry run writes no rows, so it rejects those of " + table + " that refer to other rows of the input")
+		case !s.run.dryRun && len(cyclic[table]) > 0:
+			postponed, err := s.postpone(ctx, name, cyclic[table])
+			if err != nil {
+				return err
+			}
+			changed = changed || postponed
+		}
+	}
+	if changed {
+		if err := s.put(ctx, s.document, s.run.dryRun); err != nil {
+			return err
+		}
+	}
+	for _, table := range order {
+		if err := copyTable(slices.Index(tables, table)); err != nil {
+			return err
+		}
+	}
+	for i, table := range order {
+		order[i] = doc.Name(table)
+	}
+	return s.addPostponed(ctx, order)
+}
+
+// postpone never takes references from a table that has rows, or if the group refuses that.
+func (s *growingSchema) postpone(ctx context.Context, table string, references []string) (bool, error) {
+	r, what := s.run, fmt.Sprintf("the references of %s that form a cycle (%s)", table, strings.Join(references, ", "))
+	var parts importer.Parts
+	if err := cli.DecodeAnswer(s.document, &parts); err != nil || parts.IsPostponed(table) {
+		return false, err
+	}
+	if err := parts.Postpone(table, references); err != nil {
+		return false, err
+	}
+	document, err := json.Marshal(parts)
+	if err != nil {
+		return false, err
+	}
+	if s.known[table] {
+		if may, err := s.mayLoosen(ctx, table, document); err != nil {
+			return false, err
+		} else if !may {
+			r.note(what + " stay in force, so a row that refers to a later one may be rejected")
+			return false, nil
+		}
+	}
+	r.note(what + " are added after the rows; until then, the procedure " + importer.MarkOf(table) + " holds them")
+	s.document = document
+	return true, nil
+}
+
+func (s *growingSchema) mayLoosen(ctx context.Context, table string, document []byte) (bool, error) {
+	if accepted, err := s.accepts(ctx, document); !accepted {
+		return false, err
+	}
+	page, err := s.run.cl.Rows(ctx, s.run.group, table, client.PageOptions{Limit: 1})
+	return err == nil && len(page.Rows) == 0, err
+}
+
+// accepts reports whether this caller could apply a document.
+func (s *growingSchema) accepts(ctx context.Context, document []byte) (bool, error) {
+	if s.partial {
+		return false, nil
+	}
+	err := s.put(ctx, document, true)
+	if p, ok := errors.AsType[*client.Problem](err); ok && !p.Retryable && p.Code != "changed" {
+		return false, nil
+	}
+	return err == nil, err
+}
+
+// addPostponed adds the references that this run or an earlier one has postponed.
+func (s *growingSchema) addPostponed(ctx context.Context, tables []string) error {
+	var parts importer.Parts
+	if err := cli.DecodeAnswer(s.document, &parts); err != nil || s.run.dryRun || !slices.ContainsFunc(tables, parts.IsPostponed) {
+		return err
+	}
+	defer s.run.Waiting("checking the references")()
+	now, err := s.run.readSchema(ctx)
+	if err == nil {
+		err = cli.DecodeAnswer(now.document, &parts)
+	}
+	for _, table := range tables {
+		if err == nil && parts.IsPostponed(table) {
+			err = parts.Restore(table)
+		}
+	}
+	if err == nil {
+		now.document, err = json.Marshal(parts)
+	}
+	if err == nil {
+		err = now.put(ctx, now.document, false)
+	}
+	if err != nil {
+		return fmt.Errorf("the rows are imported, but not the references that form a cycle: %w", err)
+	}
+	return nil
+}

@@ -1,0 +1,84 @@
+package sqlitefile
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/ncruces/go-sqlite3"
+
+	"lockstep/engine/schema"
+)
+
+// chooseSequence numbers the key that SQLite numbers.
+func (t *Table) chooseSequence() error {
+	c := t.key[0]
+	if !t.keyIsRowid {
+		return nil
+	}
+	if c.sequence = t.Applications && c.celDefault == ""; !c.sequence {
+		t.omit("autoincrement of %s; inserts must set it", c.Name)
+		return nil
+	}
+	if !slices.ContainsFunc(tokens(t.sql), func(k token) bool { return strings.EqualFold(k.text, "autoincrement") }) {
+		return nil
+	}
+	return t.db.each("SELECT seq FROM sqlite_sequence WHERE name = "+sqlite3.Quote(t.Source)+
+		" AND seq > (SELECT coalesce(max("+c.expression+"), 0) FROM "+sqlite3.QuoteIdentifier(t.Source)+")", func(s *sqlite3.Stmt) {
+		t.omit("the counter %d of %s; numbers continue after the highest row, so those of deleted rows come again", s.ColumnInt64(0), c.Name)
+	})
+}
+
+const listedValue = `(?:'(?:[^']|'')*'|-?\d+(?:\.\d+)?)`
+
+var inList = regexp.MustCompile(`(?i)^\(\s*(\w+\b|"[^"]+"|\x60[^\x60]+\x60|\[[^\]]+\])\s*in\s*\(\s*(` + listedValue + `(?:\s*,\s*` + listedValue + `)*)\s*\)\s*\)$`)
+
+// chooseChecks makes one_of of checks such as (status IN ('open', 'paid')).
+func (t *Table) chooseChecks() (err error) {
+	for _, check := range t.checks {
+		if m := inList.FindStringSubmatch(check); m != nil && t.Applications {
+			if c := t.column(strings.Trim(m[1], "\"`[]")); c != nil && c.oneOf == nil {
+				if c.oneOf, err = t.oneOf(c, m[2]); err != nil {
+					return err
+				} else if c.oneOf != nil {
+					continue
+				}
+			}
+		}
+		t.omit("check %s", strings.Join(strings.Fields(check), " "))
+	}
+	return nil
+}
+
+// oneOf returns nil unless the list has the default and all values. SQLite may have compared them
+// without case, or not at all.
+func (t *Table) oneOf(c *Column, list string) (values []string, err error) {
+	if !slices.Contains([]string{"string", "int", "decimal", "date"}, c.Type) || c.sequence || c.Added || strings.Count(list, ",") >= schema.MaxOneOf {
+		return nil, nil
+	}
+	var v cell
+	listed := map[string]bool{}
+	err = t.db.each("SELECT "+list, func(s *sqlite3.Stmt) {
+		for i := range s.ColumnCount() {
+			v.read(s, i)
+			literal := c.literal(&v)
+			if !listed[literal] && c.Type == "int" {
+				values = append(values, literal)
+			} else if !listed[literal] && c.Type == "string" {
+				values = append(values, quoteYAML(string(v.text())))
+			} else if !listed[literal] {
+				values = append(values, strings.Trim(strings.TrimPrefix(literal, c.Type), "()"))
+			}
+			listed[literal] = true
+		}
+	})
+	if err != nil || listed[""] || c.celDefault != "" && !listed[c.celDefault] {
+		return nil, err
+	}
+	err = t.db.each("SELECT "+c.expression+" FROM "+sqlite3.QuoteIdentifier(t.Source)+" NOT INDEXED", func(s *sqlite3.Stmt) {
+		if v.read(s, 0); v.class != sqlite3.NULL && !listed[c.literal(&v)] {
+			values = nil
+		}
+	})
+	return values, err
+}

@@ -1,0 +1,50 @@
+package writeback
+
+import (
+	"context"
+	"slices"
+
+	"lockstep/engine/program"
+	"lockstep/router/client"
+)
+
+// maxOrphanBytes limits the memory for rows that wait. Further ones are refused, and the next run writes them.
+const maxOrphanBytes = 256 << 20
+
+// orphan is a row whose parent may still be written, later in its own table or in a later table.
+type orphan struct {
+	of     *tableJob
+	write  write
+	reason string
+}
+
+// refuse records a row that the target has refused, or keeps it for retryOrphans.
+func (j *tableJob) refuse(w write, p *client.Problem) {
+	reason := p.Code + ": " + p.Detail
+	if p.Code != program.CodeReferenceViolation || j.orphanBytes > maxOrphanBytes {
+		j.record(w.Values, Refused, reason)
+		return
+	}
+	const bytesPerValue = 100 // in a map
+	for _, v := range w.Values {
+		j.orphanBytes += len(v) + bytesPerValue
+	}
+	j.orphans = append(j.orphans, orphan{j, w, reason})
+}
+
+// retryOrphans writes them until none finds its parent. It goes backwards, because the parents came later.
+func (j *job) retryOrphans(ctx context.Context) error {
+	for before := 0; len(j.orphans) != before; {
+		waiting := j.orphans
+		before, j.orphans, j.orphanBytes = len(waiting), nil, 0
+		for _, o := range slices.Backward(waiting) {
+			if err := o.of.write(ctx, []write{o.write}); err != nil {
+				return err
+			}
+		}
+	}
+	for _, o := range j.orphans {
+		o.of.record(o.write.Values, Refused, o.reason)
+	}
+	return nil
+}
