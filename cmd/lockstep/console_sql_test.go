@@ -32,6 +32,11 @@ func (v *viewer) consoleSQL() {
 	v.downloads("#csv", "column1,column2\r\n9007199254740993,\"\"\r\n9007199254740992,\"a,\"\"b\"\"\"\r\n10,x\r\n9,y\r\n,\r\n")
 	v.downloads("#json", `"rows":[["9007199254740993",""],`)
 
+	run(`select decimal(column1) as amount from (values ('10.50'), ('9'), ('-0.5'), ('0.10000000000000000002'), ('0.10000000000000000001'))`)
+	v.sees("td", "10.50")
+	v.press("th button")
+	v.equals(texts("td.number"), "-0.5|0.10000000000000000001|0.10000000000000000002|9|10.50")
+
 	run(endlessSQL + "\nselect date('2026-01-01', i || ' days') as day, i + i * i % 47 - 60 as profit from n limit 250")
 	v.sees("figcaption", "profit by day")
 	v.equals(`document.querySelector(".plot .one").getAttribute("d").split("L").length`, "250")

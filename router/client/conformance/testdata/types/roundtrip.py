@@ -60,7 +60,7 @@ def typos(g: TypedGroup, error: Exception, bill: BillsRow) -> Table[ThingsKey, T
     print(bill["status"] == "opne")  # type: ignore[comparison-overlap]
     g.bill({"date": DAY, "amount": 0.1})  # type: ignore[typeddict-item]
     g.parts.bil({})  # type: ignore[attr-defined]
-    g.parts.bill({"date": DAY})  # type: ignore[typeddict-item]
+    g.parts.bill({"date": DAY})  # type: ignore[call-overload]
     g.parts.bill({"date": DAY}, with_={"amont": "1"})  # type: ignore[call-overload]
     g.hidden()  # type: ignore[attr-defined]
     g.tables.things.rows(index="by_class")
