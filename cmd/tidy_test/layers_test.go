@@ -83,6 +83,7 @@ var layers = []string{
 	"router/routes/...",
 	"router",
 	"router/describe",
+	"router/outline",
 	"router/across/driver",
 	"router/order",
 	"router/api",
