@@ -228,6 +228,9 @@ func relayAnswer(rq *Request, raw []byte, again bool) error {
 	if rq.ignoredAtRevision(answer) {
 		return pastUnsupported()
 	}
+	if p := rq.lacksDryRun(answer); p != nil {
+		return p
+	}
 	if p := rq.unguarded(answer); p != nil {
 		return p
 	}

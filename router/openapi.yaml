@@ -200,6 +200,8 @@ paths:
       parameters:
         - {name: ordered, in: query, schema: {type: boolean}, description: 'For streams: propose each line after the previous one has an outcome, and stop at the first refusal'}
         - {name: Idempotency-Key, in: header, schema: {type: string}, description: 'The transaction id, if the document has none'}
+        - {$ref: '#/components/parameters/TryParam'}
+        - {$ref: '#/components/parameters/TraceParam'}
       requestBody:
         required: true
         content: {application/json: {schema: {$ref: '#/components/schemas/Transaction'}}}
@@ -244,13 +246,33 @@ paths:
       operationId: callProcedure
       summary: Call a procedure with its params as the body
       description: 'The same as a transaction with `procedure` and `params`. `/v1/groups/{group}/openapi.yaml` has the types of each procedure.'
-      parameters: [{name: Idempotency-Key, in: header, schema: {type: string}, description: The transaction id}]
+      parameters:
+        - {name: Idempotency-Key, in: header, schema: {type: string}, description: The transaction id}
+        - {$ref: '#/components/parameters/TryParam'}
+        - {$ref: '#/components/parameters/TraceParam'}
       requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: true}}}}
       responses:
         '200':
           description: The committed transaction
           headers: {Lockstep-Revision: {$ref: '#/components/headers/RevisionHeader'}, Lockstep-Lag: {$ref: '#/components/headers/LagHeader'}}
           content: {application/json: {schema: {$ref: '#/components/schemas/Outcome'}}}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
+  /v1/groups/{group}/dry-run:
+    parameters: [{$ref: '#/components/parameters/GroupParam'}]
+    post:
+      tags: [data]
+      operationId: dryRun
+      summary: Execute a procedure or steps on a snapshot, and write nothing
+      description: |
+        The caller needs the right to run the transaction, and to read all rows of every table that it can reach.
+        An abort returns 200 too. An id only sets `tx.id`. Parts, imports and runs over a table are refused.
+      parameters: [{$ref: '#/components/parameters/TraceParam'}]
+      requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/Transaction'}}}}
+      responses:
+        '200':
+          description: What the transaction would do
+          headers: {Lockstep-Revision: {$ref: '#/components/headers/RevisionHeader'}, Lockstep-Lag: {$ref: '#/components/headers/LagHeader'}}
+          content: {application/json: {schema: {$ref: '#/components/schemas/DryRunReport'}}}
         default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/groups/{group}/transactions/{id}:
     parameters: [{$ref: '#/components/parameters/GroupParam'}, {name: id, in: path, required: true, schema: {type: string}}]
@@ -1655,6 +1677,8 @@ components:
     TaskParam: {name: task, in: path, required: true, schema: {type: string}}
     OfGroupParam: {name: group, in: query, schema: {type: string}, description: 'Needed for tasks that every group has: primary, verify, backup'}
     WaitParam: {name: wait, in: query, schema: {type: boolean, default: true}, description: 'If false, respond immediately with 202 and a Location to poll'}
+    TryParam: {name: dry_run, in: query, schema: {type: boolean}, description: 'Write nothing, and answer as `/v1/groups/{group}/dry-run` does. Generated clients use that path, which has the type of the answer.'}
+    TraceParam: {name: trace, in: query, schema: {type: boolean}, description: 'In a dry run: list each step with its values'}
     DryRunParam: {name: dry_run, in: query, schema: {type: boolean}, description: 'Only check the document'}
     IfNoneMatchParam: {name: If-None-Match, in: header, schema: {type: string, enum: ['*']}, description: 'Only create; 412 if the resource exists'}
     IfMatchParam: {name: If-Match, in: header, schema: {type: string}, description: 'The ETag of the version to replace, or a list of them; 412 if none is current'}
@@ -1950,6 +1974,66 @@ components:
         tables: {type: array, items: {type: string}}
         rows: {type: array, items: {type: string}, description: Some of the held rows; only for admins}
         remedy: {type: string, description: What to do if it is stuck}
+    DryRunReport:
+      type: object
+      required: [dry_run, status, revision, rows, messages, delayed_calls, cost, cost_limit, steps_executed, rows_read, bytes_written]
+      properties:
+        dry_run: {type: boolean}
+        status: {type: string, description: '`would_commit` or `would_abort`'}
+        revision: {type: integer, format: int64, description: Of the snapshot}
+        result: {nullable: true}
+        code: {type: string}
+        step: {type: string}
+        message: {type: string}
+        source: {type: array, items: {$ref: '#/components/schemas/SourcePlace'}}
+        held: {type: string, description: Why it would have to wait for a transaction across groups}
+        rows: {type: array, items: {$ref: '#/components/schemas/DryRunRow'}}
+        messages: {type: array, items: {$ref: '#/components/schemas/DryRunMessage'}}
+        delayed_calls: {type: array, items: {$ref: '#/components/schemas/DryRunCall'}}
+        acks: {type: integer, format: int64}
+        trace: {type: array, items: {$ref: '#/components/schemas/DryRunStep'}}
+        omitted: {type: object, additionalProperties: {type: integer, format: int64}, description: 'For each list that was cut, how many entries it lacks'}
+        cost: {type: integer, format: int64}
+        cost_limit: {type: integer, format: int64}
+        steps_executed: {type: integer, format: int64}
+        rows_read: {type: integer, format: int64}
+        bytes_written: {type: integer, format: int64}
+    SourcePlace:
+      type: object
+      description: Where a step or a check is in the schema's files
+      required: [place, line]
+      properties: {place: {type: string}, file: {type: string}, line: {type: integer, format: int64}}
+    DryRunRow:
+      type: object
+      required: [table, op, key]
+      properties:
+        table: {type: string}
+        op: {type: string, description: '`insert`, `update` or `delete`'}
+        key: {type: array, items: {nullable: true}}
+        old: {type: object, additionalProperties: true}
+        new: {type: object, additionalProperties: true}
+    DryRunMessage:
+      type: object
+      required: [topic, value]
+      properties: {topic: {type: string}, value: {nullable: true}, key: {type: string}, delay_ms: {type: integer, format: int64}}
+    DryRunCall:
+      type: object
+      required: [id, op]
+      properties:
+        id: {type: string}
+        op: {type: string, description: '`later` or `forget`'}
+        procedure: {type: string}
+        params: {type: object, additionalProperties: true}
+        due: {type: string, format: date-time}
+    DryRunStep:
+      type: object
+      required: [step, kind, cost]
+      properties:
+        step: {type: string}
+        kind: {type: string, description: 'That of the step, or `round` for each element of a loop'}
+        cost: {type: integer, format: int64, description: With its nested steps}
+        values: {type: object, additionalProperties: true, description: 'The names that it has bound, the `row` of a write, the `params` of a call, or the `expr` of an if'}
+        too_large: {type: array, items: {type: string}, description: Values that are left out}
     Outcome:
       type: object
       description: The outcome of a transaction.

@@ -45,16 +45,19 @@ func (s *Server) transactionRoutes() []Route {
 	ordered.fits = onlyForStreams
 	return []Route{
 		{Name: "transactions", Path: "/v1/groups/{group}/transactions", Where: HandlerDecides, Methods: []Method{
-			{Verb: POST, Needs: AnyCaller, Params: []Param{ordered}, Traits: Compress | Keyed | idInBody | recalls, Serve: s.postTransactions},
+			{Verb: POST, Needs: AnyCaller, Params: withDryRun(ordered), Traits: Compress | Keyed | idInBody | recalls, Serve: s.postTransactions},
 		}},
 		{Name: "batch", Path: "/v1/groups/{group}/batch", Where: HandlerDecides, Methods: []Method{
-			{Verb: POST, Needs: AnyCaller, Body: MaxDocumentBytes, Traits: Compress | recalls | perLine, Serve: s.postBatch},
+			{Verb: POST, Needs: AnyCaller, Lacks: map[string]string{paramDryRun: dryRunsAlone}, Body: MaxDocumentBytes, Traits: Compress | recalls | perLine, Serve: s.postBatch},
 		}},
 		{Name: "transaction", Path: "/v1/groups/{group}/transactions/{id}", Where: Replica, Methods: []Method{
 			{Verb: GET, Needs: AnyCaller, Body: MaxDocumentBytes, Traits: Compress | recalls, Serve: s.getOutcome},
 		}},
 		{Name: "procedure", Path: "/v1/groups/{group}/procedures/{procedure}", Where: HandlerDecides, Methods: []Method{
-			{Verb: POST, Needs: AnyCaller, Body: MaxDocumentBytes, Traits: Keyed | idInBody | recalls, Serve: s.callProcedure},
+			{Verb: POST, Needs: AnyCaller, Params: withDryRun(), Body: MaxDocumentBytes, Traits: Keyed | idInBody | recalls, Serve: s.callProcedure},
+		}},
+		{Name: routeDryRun, Path: "/v1/groups/{group}/dry-run", Where: Replica, Methods: []Method{
+			{Verb: POST, Needs: AnyCaller, Params: []Param{Flag(paramTrace)}, Body: MaxDocumentBytes, Traits: Compress | OnlyReads | IgnoresKey, Serve: reading(s.dryRun)},
 		}},
 		{Name: "transaction_commit", Path: "/v1/groups/{group}/transactions/{id}/commit", Where: Replica, Methods: []Method{
 			{Verb: POST, Needs: AnyCaller, Body: MaxDocumentBytes, Traits: Compress | recalls, Serve: s.decider(true)},

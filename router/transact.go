@@ -24,7 +24,7 @@ func (s *Server) postTransactions(rq *Request) *api.Problem {
 	if p := s.readBody(rq, MaxDocumentBytes); p != nil {
 		return p
 	}
-	return rq.AtReplica(s.transact)
+	return s.transactOrTry(rq)
 }
 
 // transact serves one transaction.
@@ -98,7 +98,7 @@ func (s *Server) callProcedure(rq *Request) *api.Problem {
 	}
 	rq.route, rq.method, rq.Arg = s.transactions, s.transactions.method(POST), ""
 	rq.HTTP.URI().SetPath("/v1/groups/" + rq.Group + "/transactions") // in case it is forwarded
-	return rq.AtReplica(s.transact)
+	return s.transactOrTry(rq)
 }
 
 // answerOutcome answers with an outcome: 200 for a commit, 409 for an abort.

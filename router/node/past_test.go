@@ -88,7 +88,8 @@ func TestRolesDoNotPermitReplacedProcedures(t *testing.T) {
 	t.Parallel()
 	admin := sqlCluster(t, 1, 1)[0]
 	admin.do("POST", "groups", `{"name": "h", "nodes": ["n1"]}`)
-	const schema = `{"tables": {"t": {"columns": {"id": {"type": "int"}}, "key": ["id"]}}, "procedures": {"kept": %[1]s"1"}, "changed": %[1]s%[2]q}%[3]s}}`
+	const schema = `{"tables": {"t": {"columns": {"id": {"type": "int"}}, "key": ["id"]}}, "procedures": {
+		"calling": {"steps": [{"call": {"procedure": "changed"}}]}, "kept": %[1]s"1"}, "changed": %[1]s%[2]q}%[3]s}}`
 	const scan = `{"steps": [{"scan": {"table": "t", "limit": 9, "as": "found"}}], "return": `
 	admin.do("PUT", "groups/h/schema", fmt.Sprintf(schema, scan, "found", `, "removed": `+scan+`"found"}`))
 	admin.do("PUT", "groups/h/schema", fmt.Sprintf(schema, scan, "size(found)", ""))
@@ -104,7 +105,7 @@ func TestRolesDoNotPermitReplacedProcedures(t *testing.T) {
 	app.token = token("app")
 	const query = "groups/h/query?at_revision=1"
 	wait.Works(t, func() error { _, err := app.try("POST", query, `{"procedure": "kept"}`); return err })
-	for _, call := range []string{`{"procedure": "changed"}`, `{"procedure": "removed"}`} {
+	for _, call := range []string{`{"procedure": "changed"}`, `{"procedure": "removed"}`, `{"procedure": "calling"}`, `{"steps": [{"call": {"procedure": "changed"}}]}`} {
 		admin.do("POST", query, call)
 		if text, err := app.try("POST", query, call); err == nil || !strings.Contains(err.Error(), "may not call its earlier version") {
 			t.Errorf("%s: got %s, %v", call, text, err)

@@ -1,6 +1,7 @@
 package schematest
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -101,30 +102,41 @@ func (p *Procedure) list(at tree.Cursor, place string) (first *Step) {
 	return first
 }
 
-// tracer returns a function that counts the steps in a procedure's trace.
+// tracer returns a function that counts the steps in a procedure's trace. name is empty for
+// inline steps, which may call procedures.
 func (c *Coverage) tracer(name string) func(*program.Trace) {
-	p := c.byName[name]
-	if p == nil {
-		return nil
-	}
 	return func(t *program.Trace) {
+		for called, times := range t.Called {
+			c.byName[called].Calls += times
+		}
 		for i := range t.Steps {
-			if s := p.byPlace[t.Steps[i].Step]; s != nil {
+			if s := c.stepAt(name, program.SplitStep(t.Steps[i].Step)[0]); s != nil {
 				s.Executed += t.Steps[i].Runs
 			}
 		}
 	}
 }
 
+// stepAt returns the step at a place in a run of a procedure, or nil.
+func (c *Coverage) stepAt(name string, at program.Place) *Step {
+	if p := c.byName[cmp.Or(at.Procedure, name)]; p != nil {
+		return p.byPlace[at.Step]
+	}
+	return nil
+}
+
 // recordCall counts an executed call and the step that aborted it, if any.
 func (c *Coverage) recordCall(name string, got response) {
-	p := c.byName[name]
-	if p == nil || got.Status == refused || got.again {
+	if got.Status == refused || got.again {
 		return
 	}
-	p.Calls++
-	if s := p.byPlace[got.Step]; got.Status == aborted && s != nil {
-		s.Aborted++
+	if p := c.byName[name]; p != nil {
+		p.Calls++
+	}
+	for _, at := range program.SplitStep(got.Step) {
+		if s := c.stepAt(name, at); got.Status == aborted && s != nil {
+			s.Aborted++
+		}
 	}
 }
 

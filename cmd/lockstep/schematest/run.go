@@ -219,9 +219,7 @@ func (r *testRun) action(a *action, place string) error {
 // request runs one transaction or query and compares its outcome. An update may replace the expectation.
 func (r *testRun) request(want *expectation, place string) (*expectation, error) {
 	a := want.action
-	if a.proc != "" {
-		r.replica.trace = r.under.coverage.tracer(a.proc)
-	}
+	r.replica.trace = r.under.coverage.tracer(a.proc)
 	do := func() (response, error) { return r.replica.transact(r.withReceipts(a), a.id, a.caller) }
 	if a.query {
 		do = func() (response, error) { return r.replica.query(a.doc, a.caller) }

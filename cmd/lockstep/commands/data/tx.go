@@ -34,6 +34,8 @@ type txFlags struct {
 	stream  bool
 	ordered bool
 	quiet   bool
+	dryRun  bool
+	trace   bool
 }
 
 func txCommand(a *cli.App) *cobra.Command {
@@ -53,11 +55,16 @@ With --across the file has parts in several groups, and all of them happen or no
 GROUP coordinates them; the default is the first part's group. With --hold they are only
 prepared, until --commit or --abort.
 
+With --dry-run the transaction runs on a snapshot and writes nothing. You see its result
+or abort, the rows, messages and delayed calls that it would write, and its cost. --trace
+adds each step's values. You need the right to read all rows of the tables that it uses.
+
 Exit codes: 0 done as asked, 1 aborted or refused, 3 unavailable or unknown.`,
 		Example: `  lockstep tx bank transfer from=alice to=bob amount:=30
   lockstep tx bank '{"procedure": "transfer", "params": {"from": "alice", "to": "bob", "amount": 30}}'
   lockstep tx bank --file transaction.json --id order-1042
   lockstep tx bank --stream --file transfers.ndjson > answers.ndjson
+  lockstep tx bank transfer from=alice to=bob amount:=30 --dry-run --trace
   lockstep tx bank --outcome order-1042
   lockstep tx --across payment.json --id order-7 --hold 30s
   lockstep tx eu --commit order-7`,
@@ -89,6 +96,8 @@ Exit codes: 0 done as asked, 1 aborted or refused, 3 unavailable or unknown.`,
 	c.Flags().BoolVar(&f.stream, "stream", false, "send each line of --file (default standard input) as a transaction")
 	c.Flags().BoolVar(&f.ordered, "ordered", false, "with --stream: one after another, ending at the first refusal")
 	c.Flags().BoolVar(&f.quiet, "quiet", false, "with --stream: show only what did not commit")
+	c.Flags().BoolVar(&f.dryRun, "dry-run", false, "write nothing, and show what the transaction would do")
+	c.Flags().BoolVar(&f.trace, "trace", false, "with --dry-run: show each step's values")
 	return c
 }
 
@@ -97,6 +106,10 @@ func runTx(a *cli.App, cmd *cobra.Command, f *txFlags, group string, args []stri
 	switch {
 	case len(slices.DeleteFunc([]string{f.across, f.commit, f.abort, f.outcome}, func(s string) bool { return s == "" })) > 1:
 		return cli.Usagef("give only one of --across, --commit, --abort and --outcome")
+	case f.trace && !f.dryRun:
+		return cli.Usagef("--trace needs --dry-run")
+	case f.dryRun && (f.stream || f.across+f.commit+f.abort+f.outcome != ""):
+		return cli.Usagef("--dry-run takes one transaction in one group: it doesn't work with --stream, --across, --commit, --abort or --outcome")
 	case f.across != "" && sends:
 		return cli.Usagef("--across reads its own file: leave out the document, --file and --stream")
 	case f.across == "" && f.hold != "":
@@ -120,6 +133,9 @@ func runTx(a *cli.App, cmd *cobra.Command, f *txFlags, group string, args []stri
 	}
 	ctx, cancel := f.Context(cmd)
 	defer cancel()
+	if f.dryRun {
+		return dryRunTx(ctx, a, cl, f, group, args)
+	}
 	if f.outcome != "" {
 		o, err := cl.Outcome(ctx, group, f.outcome)
 		if err != nil {

@@ -89,6 +89,7 @@ func schemaTable(w io.Writer, s *client.Schema) error {
 				Params    map[string]string `json:"params"`
 				Result    string            `json:"result"`
 				ReadsOnly bool              `json:"reads_only"`
+				Private   bool              `json:"private"`
 			} `json:"procedures"`
 			Topics map[string]struct {
 				Value string `json:"value"`
@@ -160,6 +161,9 @@ func schemaTable(w io.Writer, s *client.Schema) error {
 		writes := "yes"
 		if p.ReadsOnly {
 			writes = "no"
+		}
+		if p.Private {
+			name += " (private)"
 		}
 		procedures.Add(name, strings.Join(params, ", "), p.Result, writes)
 	}

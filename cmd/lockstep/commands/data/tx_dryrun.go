@@ -1,0 +1,123 @@
+package data
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"lockstep/cmd/lockstep/cli"
+	"lockstep/engine/schema/tree"
+	"lockstep/router/client"
+)
+
+// dryRunTx shows what a transaction would do, and ends with the exit code that it would have.
+func dryRunTx(ctx context.Context, a *cli.App, cl *client.Client, f *txFlags, group string, args []string) error {
+	doc, err := transactionOf(a, args, f.file)
+	if err != nil {
+		return err
+	}
+	stop := a.Waiting("waiting for the answer")
+	d, err := cl.DryRun(ctx, group, doc, client.DryRunOptions{ID: f.id, Trace: f.trace})
+	stop()
+	if err != nil {
+		return showAbort(a, f.format, err)
+	}
+	if err := a.Show(f.format, d.Raw, func(w io.Writer) error { return writeDryRun(w, d) }); err != nil || d.Code == "" {
+		return err
+	}
+	return cli.Exit(cli.ExitRefused, nil)
+}
+
+func writeDryRun(w io.Writer, d *client.DryRun) error {
+	rows := cli.NewTable(w, "WRITE", "TABLE", "KEY", "COLUMNS")
+	for _, r := range d.Rows {
+		rows.Add(r.Op, r.Table, string(r.Key), changedColumns(&r))
+	}
+	messages := cli.NewTable(w, "TOPIC", "KEY", "DELAY", "VALUE")
+	for _, m := range d.Messages {
+		messages.Add(m.Topic, m.Key, time.Duration(m.DelayMillis)*time.Millisecond, string(m.Value))
+	}
+	calls := cli.NewTable(w, "TIMER", "ID", "DUE", "CALL")
+	for _, c := range d.Calls {
+		if c.Procedure == "" {
+			calls.Add(c.Op, c.ID)
+		} else {
+			calls.Add(c.Op, c.ID, c.Due.Format(time.RFC3339), c.Procedure+" "+string(c.Params))
+		}
+	}
+	steps := cli.NewTable(w, "STEP", "KIND", "COST", "VALUES")
+	for _, s := range d.Trace {
+		steps.Add(s.Step, s.Kind, s.Cost, stepValues(&s))
+	}
+	err := dryRunSummary(w, d).Write(w)
+	for _, t := range []*cli.Table{rows, messages, calls, steps} {
+		if err == nil && t.Len() > 1 {
+			fmt.Fprintln(w)
+			err = t.Write(w)
+		}
+	}
+	return err
+}
+
+func dryRunSummary(w io.Writer, d *client.DryRun) *cli.Table {
+	t := cli.NewTable(w)
+	t.Add("status", strings.ReplaceAll(d.Status, "_", " ")+" (dry run: nothing was written)")
+	t.Add("revision", d.Revision)
+	if d.Code == "" {
+		t.Add("result", cli.Cell(d.Result))
+	} else {
+		t.Add("code", d.Code)
+		t.Add("step", d.Step)
+		t.Add("message", d.Message)
+	}
+	for _, s := range d.Source {
+		t.Add("at", s.Place+" ("+tree.Where(s.File, s.Line)+")")
+	}
+	if d.Held != "" {
+		t.Add("held", d.Held)
+	}
+	if d.Acks > 0 {
+		t.Add("acks", d.Acks)
+	}
+	t.Add("cost", fmt.Sprintf("%d of %d (steps: %d, rows read: %d, bytes written: %d)", d.Cost, d.CostLimit, d.Steps, d.RowsRead, d.BytesWritten))
+	for _, list := range slices.Sorted(maps.Keys(d.Omitted)) {
+		t.Add("not shown", fmt.Sprintf("%s: %d more", strings.ReplaceAll(list, "_", " "), d.Omitted[list]))
+	}
+	return t
+}
+
+// changedColumns shows a new or deleted row, or the columns that an update changes.
+func changedColumns(r *client.DryRunRow) string {
+	names, values := cli.Members(r.New)
+	oldNames, old := cli.Members(r.Old)
+	if len(names) == 0 {
+		names, values, old = oldNames, old, nil
+	}
+	var list []string
+	for i, name := range names {
+		switch {
+		case name == "_revision":
+		case len(old) != len(values):
+			list = append(list, fmt.Sprintf("%s: %s", name, values[i]))
+		case !bytes.Equal(old[i], values[i]):
+			list = append(list, fmt.Sprintf("%s: %s -> %s", name, old[i], values[i]))
+		}
+	}
+	return strings.Join(list, ", ")
+}
+
+func stepValues(s *client.DryRunStep) string {
+	var list []string
+	for _, name := range slices.Sorted(maps.Keys(s.Values)) {
+		list = append(list, fmt.Sprintf("%s = %s", name, s.Values[name]))
+	}
+	for _, name := range s.TooLarge {
+		list = append(list, name+" is too large to show")
+	}
+	return strings.Join(list, ", ")
+}

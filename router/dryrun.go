@@ -1,0 +1,117 @@
+package router
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/rand"
+	"encoding/json"
+
+	"github.com/valyala/fasthttp"
+
+	"lockstep/engine"
+	"lockstep/engine/access"
+	"lockstep/engine/program"
+	"lockstep/router/across/document"
+	"lockstep/router/api"
+)
+
+// A dry run has a path of its own, because the first release ignores unknown parameters and would
+// commit. A request with dry_run=true gets that path before it can be forwarded.
+const (
+	routeDryRun = "dry_run"
+	paramDryRun = "dry_run"
+	paramTrace  = "trace"
+)
+
+const dryRunsAlone = "a dry run takes one transaction in one group: send each line or part by itself"
+
+// dryRunView is the View of a replica.
+type dryRunView interface {
+	DryRun(*program.Typed, engine.DryRunOptions) (*engine.DryRun, *program.Refusal, error)
+}
+
+// withDryRun adds the parameters that turn a transaction into a dry run.
+func withDryRun(more ...Param) []Param {
+	dry, trace := Flag(paramDryRun), Flag(paramTrace)
+	dry.fits = func(rq *Request) string {
+		if rq.wantsDryRun() && rq.HasLines() {
+			return dryRunsAlone
+		}
+		return ""
+	}
+	trace.fits = func(rq *Request) string {
+		if rq.Flag(paramTrace, false) && !rq.wantsDryRun() {
+			return "only a dry run has a trace: add dry_run=true"
+		}
+		return ""
+	}
+	return append(more, dry, trace)
+}
+
+func (rq *Request) wantsDryRun() bool {
+	return len(rq.HTTP.URI().QueryString()) > 0 && rq.Flag(paramDryRun, false)
+}
+
+// transactOrTry serves the transaction in the body, or its dry run.
+func (s *Server) transactOrTry(rq *Request) *api.Problem {
+	if !rq.wantsDryRun() {
+		return rq.AtReplica(s.transact)
+	}
+	rq.route = s.routes.named(routeDryRun)
+	rq.method = rq.route.method(POST)
+	rq.HTTP.URI().SetPath("/v1/groups/" + rq.Group + "/dry-run")
+	rq.HTTP.QueryArgs().Del(paramDryRun)
+	if p := authorize(rq); p != nil { // a caller without a role gets this far, because it might be retrying
+		return p
+	}
+	return rq.AtReplica(rq.method.Serve)
+}
+
+// dryRun executes a transaction on a snapshot.
+func (s *Server) dryRun(rq *Request, f *localGroup, v View) (*api.Problem, bool) {
+	if rq.HasLines() || document.Has(rq.body.b) {
+		return api.Malformed(paramDryRun, dryRunsAlone), false
+	}
+	key, _, p := rq.Key()
+	if p != nil {
+		return p, false
+	}
+	typed, refusal := program.ParseTransaction(rq.body.b, v.Unguarded().Compiled())
+	if refusal != nil {
+		return refusedRead(refusal)
+	}
+	o := engine.DryRunOptions{ID: cmp.Or(key, typed.Keyed, "dry-run"), Trace: rq.Flag(paramTrace, false)}
+	_, _ = rand.Read(o.Seed[:]) // it never fails
+	d, refusal, err := v.(dryRunView).DryRun(&typed, o)
+	switch {
+	case err != nil:
+		return ReadFailed(err), false
+	case refusal != nil:
+		return refusedRead(refusal)
+	}
+	s.usage.Spend(rq.Caller, pageCost+d.Cost, rq.Start)
+	if d.Code == access.Code {
+		return &api.Problem{Code: d.Code, Detail: d.Message, Step: d.Step, Group: f.name}, false
+	}
+	abort := api.Problem{Aborted: d.Status == engine.WouldAbort, Code: d.Code, Detail: d.Message, Step: d.Step, Revision: d.Revision}
+	placeAbort(&abort, f, rq.body.b)
+	answer := struct {
+		*engine.DryRun
+		Source []api.SourcePlace `json:"source,omitempty"`
+	}{d, abort.Source}
+	rq.HTTP.SetContentTypeBytes(typeJSON)
+	enc := json.NewEncoder(rq.HTTP)
+	enc.SetEscapeHTML(false) // keep paths of steps readable
+	if err := enc.Encode(answer); err != nil {
+		return ProblemOf(err), false
+	}
+	return nil, false
+}
+
+// lacksDryRun explains the answer of a node that doesn't know the path.
+func (rq *Request) lacksDryRun(answer *fasthttp.Response) *api.Problem {
+	if rq.route.Name != routeDryRun || !bytes.HasPrefix(answer.Body(), []byte(`{"type":"/problems/not_found"`)) {
+		return nil
+	}
+	return &api.Problem{Code: "not_implemented", Detail: "the nodes with the group's copies run an earlier version without dry runs: upgrade them first"}
+}

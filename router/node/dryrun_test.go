@@ -1,0 +1,51 @@
+package node_test
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestDryRunsWriteNothingThroughAnyNode(t *testing.T) {
+	t.Parallel()
+	nodes := cluster(t, 2, 1)
+	m := nodes[0]
+	const group, add = "/v1/groups/tried", `{"id": "once", "procedure": "add", "params": {"id": 1}}`
+	m.must("POST", "/v1/groups", `{"name": "tried", "nodes": ["n1"]}`)
+	m.must("PUT", group+"/schema", `{"tables": {"t": {"columns": {"id": {"type": "int"}}, "key": ["id"]}}, "procedures": {
+		"put": {"private": true, "params": {"id": "int"}, "steps": [{"insert": {"table": "t", "row": {"id": "params.id"}}}]},
+		"add": {"params": {"id": "int"}, "steps": [{"call": {"procedure": "put", "params": {"id": "params.id"}}}], "return": "caller.name"}}}`)
+	check := func(status int, text, want string) {
+		t.Helper()
+		if !strings.Contains(text, want) {
+			t.Errorf("want %s, got %d %s", want, status, text)
+		}
+	}
+	for _, n := range nodes {
+		for _, c := range [][3]string{
+			{"/transactions?dry_run=true", add, `"rows":[{"table":"t","op":"insert","key":[1]`},
+			{"/procedures/add?dry_run=true&trace=true", `{"id": 1}`, `"step":"steps[0] > put.steps[0]"`},
+			{"/transactions?dry_run=true", `{"parts": [{"group": "tried", "procedure": "add", "params": {"id": 1}}]}`, "each line or part by itself"},
+			{"/transactions?dry_run=true", `{"procedure": "add", "over": {"table": "t"}}`, "it takes a procedure or steps"},
+			{"/procedures/put?dry_run=true", `{"id": 1}`, "put is private"},
+			{"/transactions", `{"parts": [{"group": "tried", "procedure": "put", "params": {"id": 1}}]}`, "put is private"},
+		} {
+			status, text := n.as("", "POST", group+c[0], c[1])
+			check(status, text, c[2])
+		}
+	}
+	m.must("PUT", "/v1/roles/adder", `{"role": "adder", "group": "tried", "call": ["add"]}`)
+	root := m.grant("", "root", "admin")
+	wants := map[string]string{
+		root:                                `"result":"root"`,
+		m.grant("", "ann", "adder"):         "read: [t]",
+		m.grant("", "bob", "reader"):        "bob may not call add",
+		m.grant("", "eve", "writer@others"): "no role in the group",
+	}
+	m.expecter(root)("PUT", "/v1/auth", `{"enabled": true}`, 200)
+	for token, want := range wants {
+		status, text := m.as(token, "POST", group+"/transactions?dry_run=true", add)
+		check(status, text, want)
+	}
+	status, text := m.as(root, "POST", group+"/transactions", add)
+	check(status, text, `"status":"committed"`)
+}
