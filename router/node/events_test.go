@@ -107,7 +107,7 @@ func eventSchema(things, act, rest string) string {
 		"procedures: {other: " + eventAct + ", " + strings.ReplaceAll(act, "…", eventAct[1:len(eventAct)-1]) + "}\n" + rest
 }
 
-const eventRest = "topics: {news: {value: {at: timestamp}}}\nschedules: {daily: {every: 1000d, call: other, params: {id: 1}}}"
+const eventRest = "topics: {news: {value: {at: timestamp}}}\nschedules: {daily: {every: 1000d, call: other, params: {id: 1}}, rows: {every: 1000d, call: other, over: seats}}"
 
 func (g *eventGroup) ask(token, method, path, body string) (int, string) {
 	if !strings.HasPrefix(path, "/v1/") {
@@ -327,7 +327,11 @@ var stateKinds = []stateKind{
 		return g.try("POST", "/transactions?timeout=3s", `{"steps": [{"forget": {"id": "'call'", "as": "found"}}], "return": "found"}`, "result")
 	}},
 	{"schedules", "", func(g *eventGroup) string {
-		return g.tryAs(g.admin, "GET", "/timers", "", "paused") + "; " + g.tryAs(g.admin, "POST", "/schedules/daily/pause?timeout=3s", "")
+		cell := g.tryAs(g.admin, "GET", "/timers", "", "paused") + "; " + g.tryAs(g.admin, "POST", "/schedules/daily/pause?timeout=3s", "")
+		if strings.HasSuffix(cell, "row_held") {
+			return cell // the run would only wait for its timeout too
+		}
+		return cell + "; " + g.tryAs(g.admin, "POST", "/schedules/rows/run?timeout=3s", "")
 	}},
 	{"files", "file.Space file.PieceSpace file", func(g *eventGroup) string {
 		return g.try("GET", "/files/a", "") + "; " + g.try("DELETE", "/files/a?timeout=3s", "")
