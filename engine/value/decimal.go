@@ -42,11 +42,13 @@ func OfDecimal(coefficient int64, scale int) Value {
 // It keeps the coefficient, so the caller must not change it later.
 func fit(coefficient *big.Int, scale int) (Value, bool) {
 	for scale > MaxScale || coefficient.CmpAbs(powersOfTen[MaxDigits]) >= 0 {
-		shorter, digit := new(big.Int).QuoRem(coefficient, powersOfTen[1], new(big.Int))
-		if scale == 0 || digit.Sign() != 0 {
+		// At least so many must go, because ten bits are more than three digits.
+		zeros := min(max(1, scale-MaxScale, (coefficient.BitLen()-1)*3/10+1-MaxDigits), len(powersOfTen)-1)
+		shorter, rest := new(big.Int).QuoRem(coefficient, powersOfTen[zeros], new(big.Int))
+		if scale < zeros || rest.Sign() != 0 {
 			return Value{}, false
 		}
-		coefficient, scale = shorter, scale-1
+		coefficient, scale = shorter, scale-zeros
 	}
 	if coefficient.IsInt64() {
 		return OfDecimal(coefficient.Int64(), scale), true
