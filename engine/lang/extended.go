@@ -35,6 +35,11 @@ func extendedTable(table []function) []function {
 	return table
 }
 
+// IsBuiltIn reports whether the newest version has a function or a method.
+func IsBuiltIn(name string) bool {
+	return slices.ContainsFunc(extendedTable(functions()), func(fn function) bool { return fn.name == name })
+}
+
 // overloads returns entries that give existing functions more signatures.
 func overloads(signatures []string, names ...string) (table []function) {
 	for _, name := range names {

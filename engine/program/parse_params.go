@@ -127,6 +127,10 @@ func (c *Compiled) inlineDocument(doc document, tx lang.TxScope) (*Program, []by
 	program, refusal := c.inlineIn(tx, source)
 	if refusal != nil {
 		suggestTypes(refusal, doc)
+		for i, e := range refusal.Errors {
+			refusal.Errors[i].Detail += schema.UpgradeHint(e.Pointer, e.Detail, c.Language)
+		}
+		refusal.summarize()
 		return nil, nil, refusal
 	}
 	return program, source, nil

@@ -2,6 +2,7 @@ package schema
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 
 	"lockstep/engine/lang"
@@ -11,16 +12,33 @@ import (
 // HintLanguage explains how to switch the language version, in problems about fields that need a
 // later one. It is only for answers to users: outcomes of log entries must keep their text.
 func HintLanguage(problems []Problem, version uint32) {
-	if version >= lang.EvolutionVersion {
-		return
-	}
 	for i := range problems {
 		p := &problems[i]
-		if strings.HasPrefix(p.Detail, `unknown field "renamed_from"`) ||
-			strings.HasPrefix(p.Detail, `unknown field "from"`) && strings.HasPrefix(p.Pointer, "tables.") {
+		evolves := strings.HasPrefix(p.Detail, `unknown field "renamed_from"`) ||
+			strings.HasPrefix(p.Detail, `unknown field "from"`) && strings.HasPrefix(p.Pointer, "tables.")
+		if evolves && version < lang.EvolutionVersion {
 			p.Detail += "; " + languageAdvice("this field", lang.EvolutionVersion, version)
 		}
+		p.Detail += UpgradeHint(p.JSONPointer, p.Detail, version)
 	}
+}
+
+// How older versions refuse the features of lang.ApplicationsVersion, after the JSON pointer.
+var (
+	laterFeature = regexp.MustCompile(`^(/tables/\w+/references|/tables/\w+/columns/\w+/(references|on_delete|one_of|sequence|scale)` +
+		`|/procedures/\w+/private|/schedules/\w+/over|\S*/expect_task/task_expr) unknown field` +
+		`|^\S* (unknown type "(decimal|date)"|unknown step "call"|the default of column \S+ can't be changed)|takes no time zone`)
+	unknownFunction = regexp.MustCompile(`of the expression: unknown function (\w+)`)
+)
+
+// UpgradeHint returns what to append to a problem that lang.ApplicationsVersion would not have,
+// or "". Like HintLanguage, it is only for answers.
+func UpgradeHint(pointer, detail string, version uint32) string {
+	name := unknownFunction.FindStringSubmatch(detail)
+	if version < lang.ApplicationsVersion && (laterFeature.MatchString(pointer+" "+detail) || name != nil && lang.IsBuiltIn(name[1])) {
+		return "; " + languageAdvice("this", lang.ApplicationsVersion, version)
+	}
+	return ""
 }
 
 // NeedServices reports whether a language version has the features of lang.ServicesVersion.
@@ -53,9 +71,13 @@ func switchAdvice(language uint32) string {
 // HintFormat adds to the advice on a language if the cluster lacks the format of its features.
 func HintFormat(problems []Problem, format uint32) {
 	for i := range problems {
-		for language := max(format+2, lang.EvolutionVersion); language <= lang.TimersVersion; language++ {
-			if p := &problems[i]; strings.HasSuffix(p.Detail, switchAdvice(language)) {
-				p.Detail += fmt.Sprintf(". Before that, run: lockstep cluster format %d", language-1)
+		for language := lang.EvolutionVersion; language <= lang.NewestVersion; language++ {
+			needed := language - 1
+			if language >= lang.ApplicationsVersion {
+				needed = language
+			}
+			if p := &problems[i]; format < needed && strings.HasSuffix(p.Detail, switchAdvice(language)) {
+				p.Detail += fmt.Sprintf(". Before that, run: lockstep cluster format %d", needed)
 			}
 		}
 	}

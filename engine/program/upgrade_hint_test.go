@@ -1,0 +1,46 @@
+package program_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"lockstep/engine/lang"
+	"lockstep/engine/program"
+	"lockstep/engine/schema"
+)
+
+func TestAnOlderLanguageSaysHowToUpgrade(t *testing.T) {
+	env, err := newEnv(t).At(lang.TimersVersion)
+	if err != nil {
+		t.Fatal(err)
+	}
+	column := func(text string) string { return "tables: {t: {key: [id], columns: {id: {" + text + "}}}}" }
+	procedure := func(text string) string { return "procedures: {p: {" + text + "}}\n" }
+	for src, want := range map[string]bool{
+		column("type: date"):                true,
+		column("type: int, sequence: true"): true,
+		column("type: int, references: t"):  true,
+		column("type: int, private: true"):  false,
+		procedure("private: true"):          true,
+		procedure("params: {a: decimal}"):   true,
+		procedure("return: decimal(1)"):     true,
+		procedure("return: money(1)"):       false,
+		"functions: {}":                     true,
+
+		procedure("steps: [{call: {procedure: p}}]"):                    true,
+		procedure("steps: [{expect_task: {task_expr: a, epoch: 1}}]"):   true,
+		procedure("") + "schedules: {s: {every: 1h, call: p, over: t}}": true,
+	} {
+		doc, problems := schema.Parse([]byte(src))
+		if problems != nil {
+			t.Fatal(src, problems)
+		}
+		_, _, problems = program.Build(nil, doc, env)
+		schema.HintLanguage(problems, env.Version())
+		schema.HintFormat(problems, 6)
+		if got := strings.Contains(fmt.Sprint(problems), "--language 7. Before that, run: lockstep cluster format 7"); got != want {
+			t.Errorf("%s: got %v, want advice: %t", src, problems, want)
+		}
+	}
+}
