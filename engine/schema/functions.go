@@ -142,6 +142,13 @@ func (s *Schema) withoutCallingChecks(table *tree.Node) {
 	}
 }
 
+// LosesChecks reports whether a table has fewer checks in the schema that restores it.
+func (d *Dropped) LosesChecks(restored *Schema) bool {
+	definition, _ := tree.Parse([]byte(d.definition), DocumentLimits())
+	checks := member(definition, "checks")
+	return checks != nil && len(checks.Items) > len(restored.TableByID(d.Table.ID).Checks)
+}
+
 // functions lists the redefined functions, and what changes with them. It must run after the
 // texts were compared.
 func (p *Plan) functions(old, next *Schema) {

@@ -61,14 +61,15 @@ func TestAChangedFunctionChangesItsUsers(t *testing.T) {
 func TestARestoredTableHasNoUnverifiedCheck(t *testing.T) {
 	old, _ := evolveNewest(t, nil, usersOfFunctions)
 	next, _ := evolveNewest(t, old, "functions: {top: {expr: 0}}")
-	doc, layout, err := next.Restore(&schema.Drops(old, next, &lang.Tx{})[0], "")
+	dropped := &schema.Drops(old, next, &lang.Tx{})[0]
+	doc, layout, err := next.Restore(dropped, "")
 	if err == nil {
 		next, err = schema.Load(doc, layout, next.Env)
 	}
 	if err != nil {
 		t.Fatal(err)
 	}
-	if checks := next.Table("t").Checks; len(checks) != 1 || checks[0].Code != "small" {
+	if checks := next.Table("t").Checks; len(checks) != 1 || checks[0].Code != "small" || !dropped.LosesChecks(next) {
 		t.Errorf("got the checks %v, want only small", checks)
 	}
 }
