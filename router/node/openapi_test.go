@@ -176,12 +176,12 @@ HEAD /v1/groups/queue/files/logs%2Fa
 GET /v1/groups/queue/files?prefix=logs/&limit=1
 GET /v1/groups/queue/changes?from=0&follow=false&topics=$files
 DELETE /v1/groups/queue/files/logs%2Fa
+POST /v1/groups/timed/schedules/nightly/run
 POST /v1/groups/timed/timers/pause
 GET /v1/groups/timed/timers
 POST /v1/groups/timed/schedules/often/pause
 POST /v1/groups/timed/schedules/often/retry
 POST /v1/groups/timed/schedules/nightly/resume
-POST /v1/groups/timed/schedules/nightly/run
 GET /v1/groups/timed/schedules/often
 GET /v1/groups/timed/later?limit=1
 GET /v1/groups/timed/later/doomed
