@@ -20,6 +20,7 @@ import (
 	"lockstep/engine/schema"
 	"lockstep/engine/timer"
 	"lockstep/engine/topic"
+	"lockstep/router/zones"
 )
 
 var mixSeeds = flag.Uint64("mix.seeds", 12, "how many histories TestSlowTheRulesHoldWhereFeaturesMeet makes")
@@ -305,6 +306,9 @@ func (m *mix) endHold() {
 func (m *mix) changeSchema() {
 	before := m.machine.Compiled()
 	if m.machine.Change() == nil {
+		if m.machine.Position().Format >= engine.FormatGuards { // moved lines must disturb nothing
+			m.must(m.proposeStored(strings.Repeat("\n", int(m.index%5))+string(before.Doc.Canonical()), zones.Early))
+		}
 		m.next = m.schema.changed(m.rng)
 	}
 	plan := m.view().Rehearse([]byte(m.next.String()), before.Env(), 0, nil)

@@ -296,6 +296,7 @@ func (v *viewer) consoleData() {
 	v.write("#param-amount", "71")
 	v.press("form button")
 	v.sees(".problem", "insufficient_funds")
+	v.sees(".problem", "procedures.transfer.steps[3]")
 	v.sees(".steps .bad", "src.balance >= params.amount")
 	v.audit("transaction")
 

@@ -30,6 +30,7 @@ var histories = []history{
 	{"redrives", makeRedrives},
 	{"calls", makeCalls},
 	{"seals", makeSeals},
+	{"zones", makeZones},
 	{"scheduled-rows", makeScheduledRows},
 	{"spans", makeSpans},
 	{"concludes", makeConcludes},
