@@ -344,6 +344,7 @@ paths:
       operationId: listTables
       summary: The definitions of the tables that the caller may read
       parameters:
+        - {name: Prefer, in: header, schema: {type: string}, description: As for the schema}
         - {name: name, in: query, schema: {type: string}, description: Only this table}
         - {$ref: '#/components/parameters/ConsistencyParam'}
         - {$ref: '#/components/parameters/MinRevisionParam'}
@@ -473,6 +474,7 @@ paths:
       summary: The schema, as JSON or YAML
       parameters:
         - {name: types, in: query, schema: {type: boolean, default: true}, description: 'With the types of procedures and the kept drops, under `derived`'}
+        - {name: Prefer, in: header, schema: {type: string}, description: 'With `order=written`, keys keep the order of the schema''s files. Otherwise they are sorted'}
         - {$ref: '#/components/parameters/ConsistencyParam'}
         - {$ref: '#/components/parameters/MinRevisionParam'}
         - {$ref: '#/components/parameters/AtRevisionParam'}
@@ -488,11 +490,14 @@ paths:
       tags: [groups]
       operationId: putSchema
       summary: Replace the schema and wait until the change is complete
+      description: 'A schema of several files is sent as `{"files": {"NAME": "TEXT"}}`.'
       parameters:
         - {$ref: '#/components/parameters/DryRunParam'}
         - {$ref: '#/components/parameters/IfMatchParam'}
         - {$ref: '#/components/parameters/IfNoneMatchParam'}
         - {name: language, in: query, schema: {type: integer, format: int64, minimum: 1}, description: The language version to switch to}
+        - {name: update_time_zones, in: query, schema: {type: boolean, default: false}, description: Replace the stored rules of time zones where the node has newer ones}
+        - {name: Content-Disposition, in: header, schema: {type: string}, description: 'Names a single file in errors and aborts: `inline; filename=schema.yaml`'}
         - {name: drops, in: query, schema: {type: string, enum: [refuse]}, description: 'With refuse, a change that drops or deletes data fails with drops_data. By default tables and columns are dropped, and can be restored for a day'}
         - {name: breaks, in: query, schema: {type: string, enum: [refuse]}, description: 'With refuse, a change whose plan has dependants fails with breaks_dependants'}
       requestBody:
@@ -1763,7 +1768,7 @@ components:
           schema:
             type: object
             required: [group, version, created, changed, dry_run]
-            properties: {group: {type: string}, version: {type: integer, format: int64}, created: {type: boolean}, changed: {type: boolean}, dry_run: {type: boolean}, plan: {$ref: '#/components/schemas/SchemaPlan'}}
+            properties: {group: {type: string}, version: {type: integer, format: int64}, created: {type: boolean}, changed: {type: boolean}, dry_run: {type: boolean}, moved: {type: boolean, description: Only files or lines differ}, plan: {$ref: '#/components/schemas/SchemaPlan'}}
   schemas:
     Problem:
       type: object
@@ -1787,6 +1792,7 @@ components:
         group: {type: string}
         part: {type: integer, format: int64, description: The index of the part that failed}
         step: {type: string, description: The step that aborted}
+        source: {type: array, items: {$ref: '#/components/schemas/SourcePlace'}, description: 'The steps of the schema that led to an abort, outermost first, and the check that failed'}
         receipts: {type: array, items: {type: string}, description: Those whose leases were lost}
         explain: {type: object, additionalProperties: true}
         errors:

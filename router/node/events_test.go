@@ -104,7 +104,7 @@ const (
 // eventSchema returns a schema. things and act have the definitions of tables and procedures, in which … stands for the usual one.
 func eventSchema(things, act, rest string) string {
 	return "tables: {" + eventBills + ", seats: {key: [id], columns: {id: {type: int}, until: {type: timestamp}}, expires: until}, " + strings.ReplaceAll(things, "…", eventThings[1:len(eventThings)-1]) + "}\n" +
-		"procedures: {other: " + eventAct + ", " + strings.ReplaceAll(act, "…", eventAct[1:len(eventAct)-1]) + "}\n" + rest
+		"procedures: {other: " + eventAct + ", " + strings.ReplaceAll(act, "…", eventAct[1:len(eventAct)-1]) + "}\ntime_zones: [Asia/Tokyo]\n" + rest
 }
 
 const eventRest = "topics: {news: {value: {at: timestamp}}}\nschedules: {daily: {every: 1000d, call: other, params: {id: 1}}, rows: {every: 1000d, call: other, over: seats}}"
