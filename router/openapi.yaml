@@ -2039,7 +2039,7 @@ components:
         kind: {type: string, description: 'That of the step, or `round` for each element of a loop'}
         cost: {type: integer, format: int64, description: With its nested steps}
         values: {type: object, additionalProperties: true, description: 'The names that it has bound, the `row` of a write, the `params` of a call, or the `expr` of an if'}
-        too_large: {type: array, items: {type: string}, description: Values that are left out}
+        oversized: {type: array, items: {type: string}, description: Values that are left out}
     Outcome:
       type: object
       description: The outcome of a transaction.

@@ -34,7 +34,7 @@ type StepValues struct {
 	// call, and the expr of an if.
 	Values map[string]json.RawMessage `json:"values,omitempty"`
 	// TooLarge names the values that are left out.
-	TooLarge []string `json:"too_large,omitempty"`
+	TooLarge []string `json:"oversized,omitempty"`
 }
 
 // openStep is a step that has begun. Its entry is nil if it is omitted.

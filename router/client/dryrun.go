@@ -74,7 +74,7 @@ type DryRunStep struct {
 	Kind     string                     `json:"kind"`
 	Cost     uint64                     `json:"cost"`
 	Values   map[string]json.RawMessage `json:"values"`
-	TooLarge []string                   `json:"too_large"` // names of the values that are left out
+	TooLarge []string                   `json:"oversized"` // names of the values that are left out
 }
 
 // DryRun executes a transaction on a snapshot and writes nothing. An abort is a result, not an error.
