@@ -182,6 +182,9 @@ func sqlResultTable(w io.Writer, r *client.SQLResult) error {
 	for _, row := range r.Rows {
 		cells := make([]any, len(row))
 		for i, v := range row {
+			if r.Columns[i].Type == "decimal" { // it is a number, although JSON has it as text
+				v = []byte(strings.Trim(string(v), `"`))
+			}
 			cells[i] = cli.Cell(v)
 		}
 		t.Add(cells...)
