@@ -110,10 +110,10 @@ bin/earlier/%:
 	@git cat-file -e '$*^{commit}' 2>/dev/null || { echo "this clone lacks the commit $*: fetch the whole history (git fetch --unshallow)"; exit 1; }
 	@old="$$(mktemp -d)" && trap 'rm -rf "$$old"' EXIT && git archive $* | tar -x -C "$$old" && go -C "$$old" build -o "$(CURDIR)/$@" ./cmd/lockstep
 
-# Compare the engine with an independent model on a million random transactions. Takes about twenty
-# minutes.
+# Compare the engine with an independent model on a million random transactions. Takes about five
+# minutes on two cores.
 model:
-	go test ./engine/model -run TestTheEngineAgreesWithTheModel -v -timeout 3h -rapid.nofailfile -model.transactions 1000000
+	go test ./engine/model -run TestTheEngineAgreesWithTheModel -v -timeout 3h -model.transactions 1000000
 
 # Kill groups down to their last replica and bring them back, 300 times. Takes half an hour.
 witnesses:

@@ -2,11 +2,13 @@ package model_test
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"strings"
+	"testing"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
-	"pgregory.net/rapid"
 
 	"lockstep/engine"
 	"lockstep/engine/entry"
@@ -15,9 +17,9 @@ import (
 	"lockstep/engine/model"
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
-	"lockstep/engine/schema"
 	"lockstep/engine/store"
 	"lockstep/engine/value"
+	"lockstep/router/zones"
 )
 
 // testStore adapts a store on an in-memory disk to the machine.
@@ -30,23 +32,24 @@ const session = 0x5e55
 
 // pair has the engine and the model, which get the same input.
 type pair struct {
-	t        *rapid.T
-	g        *gen
-	env      *lang.Env
-	disk     *vfs.MemFS
-	store    *store.Store
-	machine  *engine.Machine
-	model    *model.Group
-	schema   *schemaDoc
-	opened   int // number of times
-	index    uint64
-	sequence uint64
-	counter  uint64
-	epoch    uint64
-	millis   int64
-	sent     []sent
-	seen     *coverage
-	told     strings.Builder // the history in readable form
+	t           *testing.T
+	g           *gen
+	env         *lang.Env
+	disk        *vfs.MemFS
+	store       *store.Store
+	machine     *engine.Machine
+	model       *model.Group
+	schema      *schemaDoc
+	opened      int // number of times
+	index       uint64
+	sequence    uint64
+	counter     uint64
+	epoch       uint64
+	millis      int64
+	sent        []sent
+	seen        coverage
+	told        []string // the history in readable form
+	onlyInserts bool
 }
 
 type sent struct {
@@ -54,29 +57,54 @@ type sent struct {
 	doc  string
 }
 
-func (p *pair) tell(format string, args ...any) { fmt.Fprintf(&p.told, format+"\n", args...) }
-
-func (p *pair) fail(format string, args ...any) {
-	p.t.Helper()
-	p.t.Fatalf("%s\n%s", p.told.String(), fmt.Sprintf(format, args...))
+func (p *pair) tell(format string, args ...any) {
+	p.told = append(p.told, fmt.Sprintf(format, args...))
 }
 
-func newPair(t *rapid.T, env *lang.Env, seen *coverage) *pair {
-	p := &pair{t: t, g: &gen{t: t}, env: env, disk: vfs.NewMem(), model: model.NewGroup(), millis: 1_700_000_000_000, seen: seen}
+// fail shows only the end of the history, because the state was still the same before that.
+func (p *pair) fail(format string, args ...any) {
+	p.t.Helper()
+	if p.schema != nil {
+		p.t.Logf("present schema: %s", p.schema.text())
+	}
+	p.t.Fatalf("%s\n%s", strings.Join(p.told[max(0, len(p.told)-*shownLines):], "\n"), fmt.Sprintf(format, args...))
+}
+
+func (p *pair) check(err error) {
+	if err != nil {
+		p.t.Helper()
+		p.fail("error: %v", err)
+	}
+}
+
+// same fails at the first line that differs.
+func (p *pair) same(what string, got, want []string) {
+	for len(got) > 0 && len(want) > 0 && got[0] == want[0] {
+		got, want = got[1:], want[1:]
+	}
+	if len(got)+len(want) > 0 {
+		p.fail("%s\nengine: %s\nmodel:  %s", what, got[:min(1, len(got))], want[:min(1, len(want))])
+	}
+}
+
+func newPair(t *testing.T, env *lang.Env, seed uint64) *pair {
+	rules := map[string]*time.Location{}
+	p := &pair{t: t, g: &gen{rng: rand.New(rand.NewPCG(seed, 0))}, env: env, disk: vfs.NewMem(), model: model.NewGroup(rules), millis: 1_700_000_000_000}
+	p.seen = p.model.Used
+	for _, name := range zoneNames() {
+		zone, err := zones.Current.Load(name)
+		p.check(err)
+		rules[name] = zone
+	}
 	p.open()
-	p.speak(lang.TypedVersion)
+	p.apply(entry.Encode(&entry.Format{Origin: p.origin(), TimeMillis: p.millis, Version: engine.NewestFormat}))
 	return p
 }
 
-// speak switches the group to a version of the language.
-func (p *pair) speak(version uint32) {
-	vs := p.apply(entry.Encode(&entry.Language{Origin: p.origin(), TimeMillis: p.millis, Version: version}))
-	if env, err := p.env.At(version); err != nil || len(vs) != 1 || !vs[0].Outcome.Committed {
-		p.fail("the language is not switched: %v %+v", err, vs)
-	} else {
-		p.env = env
-	}
-	p.model.Revision++
+func (p *pair) view() *engine.View {
+	v, err := engine.OpenView(testStore{p.store}, p.machine.Compiled(), p.env)
+	p.check(err)
+	return v
 }
 
 func (p *pair) open() {
@@ -102,15 +130,12 @@ func (p *pair) restart() {
 		p.t.Fatal(err)
 	}
 	p.open()
-	p.seen.kinds["restart"]++
+	p.seen["restart"]++
 }
 
 func (p *pair) close() {
 	if err := p.store.Close(); err != nil {
 		p.t.Fatal(err)
-	}
-	for what, n := range p.model.Used {
-		p.seen.kinds[what] += n
 	}
 }
 
@@ -139,44 +164,46 @@ func (p *pair) apply(cmds ...[]byte) []outcome.Reply {
 }
 
 // change applies a schema to both.
-func (p *pair) change(s *schemaDoc) {
+func (p *pair) change(s *schemaDoc, name string) {
 	src := s.text()
-	p.tell("schema at %d\n%s", p.millis, src)
-	d, problems := schema.Parse([]byte(src))
+	p.tell("schema at %d: %s\n%s", p.millis, name, src)
+	d, problems := zones.ParseSchema([]byte(src))
 	if problems != nil {
 		p.fail("refused: %v", problems)
 	}
-	if _, _, problems := program.Build(p.machine.Compiled(), d, p.env); problems != nil {
-		p.fail("refused: %v", problems)
-	}
-	vs := p.apply(entry.Encode(&entry.Schema{Origin: p.origin(), TimeMillis: p.millis, Document: d.Canonical()}))
+	vs := p.apply(entry.Encode(&entry.Schema{Origin: p.origin(), TimeMillis: p.millis, Document: d.Stored()}))
 	if len(vs) != 1 {
 		p.fail("%d replies of a schema", len(vs))
 	}
 	got := &vs[0].Outcome
 	if engine.Begun(got) > 0 {
-		p.steps(s, src)
+		p.steps(s, src, name)
 		return
 	}
-	if want := p.model.Apply([]byte(src), p.millis); got.Committed != want {
+	if want := p.model.Apply([]byte(src), p.millis); !got.Committed || !want {
 		p.fail("engine applied: %t (%s %s)\nmodel applied:  %t", got.Committed, got.Code, got.Message, want)
 	}
 	p.schema = s
-	p.seen.kinds["schema applied at once"]++
-	p.compareTables()
+	p.seen["change: "+name]++
+	p.compareState()
 }
 
 // steps completes a change that must check rows, with transactions in between.
-func (p *pair) steps(s *schemaDoc, src string) {
+func (p *pair) steps(s *schemaDoc, src, name string) {
+	// Whether a new sequence sees a value that is overwritten meanwhile depends on the backfill.
+	p.onlyInserts = name == addsSequence
+	defer func() { p.onlyInserts = false }()
 	p.model.Begin([]byte(src), p.millis)
 	id := p.machine.Change().ID
 	for p.machine.Change().Phase == engine.PhaseBuilding {
 		now := p.machine.Change()
-		rows := 1 + p.g.upTo(20)
+		rows := 1 + p.g.mostlyLow(6)
 		p.tell("backfill of %d rows", rows)
 		p.apply(entry.Encode(&entry.Backfill{Origin: p.origin(), TimeMillis: p.millis, Change: id, Step: now.Step, Rows: uint64(rows)}))
 		if p.g.one(2) {
 			p.entry(1 + p.g.upTo(3))
+		} else if !p.onlyInserts && p.g.one(3) {
+			p.timers()
 		}
 	}
 	p.tell("finish at %d", p.millis)
@@ -189,9 +216,11 @@ func (p *pair) steps(s *schemaDoc, src string) {
 	}
 	if applied {
 		p.schema = s
+		p.seen["change in steps: "+name]++
+	} else {
+		p.seen["change abandoned: "+name]++
 	}
-	p.seen.kinds[fmt.Sprintf("schema applied in steps: %t", applied)]++
-	p.compareTables()
+	p.compareState()
 }
 
 // batch is an entry of transactions with their ids.
@@ -219,25 +248,36 @@ func (p *pair) entry(n int) {
 			want, reply := p.model.Execute(b.Entry, name, []byte(b.docs[i]))
 			p.compare(replies[0], want, reply)
 			replies = replies[1:]
-			p.seen.transactions++
 		}
 	}
-	p.compareTables()
+	p.compareState()
+}
+
+func (p *pair) newBatch() (*entry.Batch, model.Entry) {
+	p.millis += int64(p.g.upTo(20)-2) * 100 // so that times often meet exactly
+	e := model.Entry{Millis: p.millis}
+	for i := range e.Seed {
+		e.Seed[i] = byte(p.sequence) + byte(i)
+	}
+	return &entry.Batch{Origin: p.origin(), TimeMillis: p.millis, Seed: e.Seed, SchemaVersion: p.machine.Compiled().Version}, e
+}
+
+func (p *pair) newID() entry.ID {
+	if p.counter++; p.g.one(4) {
+		return entry.ID{Key: fmt.Sprint("key-", p.counter)}
+	}
+	return entry.ID{Session: session, Counter: p.counter}
 }
 
 func (p *pair) batch(n int) (batch, []byte) {
-	p.millis += int64(p.g.upTo(2000)) - 200
-	out := batch{Entry: model.Entry{Millis: p.millis}}
-	for i := range out.Seed {
-		out.Seed[i] = byte(p.sequence) + byte(i)
-	}
-	b := entry.Batch{Origin: p.origin(), TimeMillis: p.millis, Seed: out.Seed, SchemaVersion: p.machine.Compiled().Version}
+	b, e := p.newBatch()
+	out := batch{Entry: e}
 	for range n {
 		s := p.transaction()
 		out.docs, out.ids = append(out.docs, s.doc), append(out.ids, string(s.item.ID.Append(nil)))
 		b.Items = append(b.Items, s.item)
 	}
-	return out, entry.AppendBatch(nil, &b)
+	return out, entry.AppendBatch(nil, b)
 }
 
 // transaction returns a new document with an id, or repeats one.
@@ -245,11 +285,10 @@ func (p *pair) transaction() sent {
 	if len(p.sent) > 0 && p.g.one(20) {
 		s := pick(p.g, p.sent)
 		if p.g.one(3) {
-			s.doc = text(p.document())
-			again, ok := p.typed(s.doc)
-			if ok {
+			d := text(p.document())
+			if again, ok := p.typed(d); ok {
 				again.ID = s.item.ID
-				s.item = again
+				return sent{again, d}
 			}
 		}
 		return s
@@ -257,11 +296,7 @@ func (p *pair) transaction() sent {
 	for {
 		d := text(p.document())
 		if it, ok := p.typed(d); ok {
-			p.counter++
-			it.ID = entry.ID{Session: session, Counter: p.counter}
-			if p.g.one(4) {
-				it.ID = entry.ID{Key: fmt.Sprintf("key-%d", p.counter)}
-			}
+			it.ID = p.newID()
 			p.sent = append(p.sent, sent{it, d})
 			return p.sent[len(p.sent)-1]
 		}
@@ -269,24 +304,42 @@ func (p *pair) transaction() sent {
 }
 
 func (p *pair) document() doc {
-	if p.g.one(500) {
+	// Each table has an upsert, an insert and a delete. These procedures come first.
+	tables := len(p.schema.tables)
+	ofTable := p.schema.procedures[3*p.g.upTo(tables-1):][:3]
+	switch {
+	case p.onlyInserts:
+		return p.g.call(ofTable[1])
+	case p.g.one(1500):
 		return p.g.large()
-	}
-	if p.g.one(40) {
+	case p.g.one(30):
 		return p.g.inline(p.schema, false)
+	case p.g.upTo(9) < 4:
+		return p.g.call(pick(p.g, ofTable))
 	}
-	fills := len(p.schema.tables) // procedures that fill tables come first
-	if p.g.one(4) {
-		return p.g.call(pick(p.g, p.schema.procedures[:fills]))
+	others := p.schema.procedures[3*tables:]
+	if len(p.g.receipts) > 0 && p.g.one(8) {
+		return p.g.call(others[len(others)-1]) // the worker
 	}
-	return p.g.call(pick(p.g, p.schema.procedures[fills:]))
+	return p.g.call(pick(p.g, others))
+}
+
+// refused checks that the engine refuses just the documents that name a private procedure.
+func (p *pair) refused(d string, refusal *program.Refusal) bool {
+	if p.model.Refuses([]byte(d)) != (refusal != nil) {
+		p.fail("%s\nrefused: %v", d, refusal)
+	}
+	if refusal != nil {
+		p.seen["private: "+refusal.Code]++
+	}
+	return refusal != nil
 }
 
 // typed types a document like the primary.
 func (p *pair) typed(d string) (entry.Item, bool) {
 	typed, refusal := program.ParseTransaction([]byte(d), p.machine.Compiled())
-	if refusal != nil {
-		p.fail("%s\nrefused: %v", d, refusal)
+	if p.refused(d, refusal) {
+		return entry.Item{}, false
 	}
 	fingerprint, err := value.Fingerprint([]byte(d))
 	if err != nil {
@@ -302,7 +355,7 @@ func (p *pair) compare(v outcome.Reply, want model.Outcome, reply model.Reply) {
 	if !known || kind != reply {
 		p.fail("engine's reply: %s\nmodel's reply:  %s", replyNames[kind], replyNames[reply])
 	}
-	p.seen.kinds[replyNames[reply]]++
+	p.seen[replyNames[reply]]++
 	if reply == model.KeyReused {
 		return
 	}
@@ -344,7 +397,7 @@ func (p *pair) assign() {
 	if want {
 		p.epoch = a.Epoch
 	}
-	p.seen.kinds[fmt.Sprintf("task assigned: %t", want)]++
+	p.seen[fmt.Sprintf("task assigned: %t", want)]++
 	p.compareTask(a.Task)
 }
 
@@ -365,33 +418,10 @@ func (p *pair) compareTask(name string) {
 	}
 }
 
-// compareFeed checks that both have the same messages in the same order.
-func (p *pair) compareFeed() {
-	v, err := engine.OpenView(testStore{p.store}, p.machine.Compiled(), p.env)
-	if err != nil {
-		p.fail("%v", err)
-	}
-	list, _, err := v.Emitted(0, 1_000_000)
-	if err != nil {
-		p.fail("%v", err)
-	}
-	var got []string
-	for _, e := range list {
-		for _, m := range e.Messages {
-			got = append(got, fmt.Sprintf("%d %s %s", e.Revision, m.Topic, m.Value))
-		}
-	}
-	if a, b := strings.Join(got, "\n"), strings.Join(p.model.Emitted, "\n"); a != b {
-		p.fail("emitted\nengine:\n%s\nmodel:\n%s", a, b)
-	}
-}
-
-// compareTables checks that both have the same rows.
-func (p *pair) compareTables() {
-	v, err := engine.OpenView(testStore{p.store}, p.machine.Compiled(), p.env)
-	if err != nil {
-		p.fail("%v", err)
-	}
+// compareState checks that both have the same timers and rows.
+func (p *pair) compareState() {
+	v := p.view()
+	p.compareTimers(v.Timers())
 	if int64(v.Position().Revision) != p.model.Revision {
 		p.fail("engine's revision %d, model's %d", v.Position().Revision, p.model.Revision)
 	}
@@ -409,9 +439,7 @@ func (p *pair) compareTables() {
 				break
 			}
 		}
-		if a, b := strings.Join(got, "\n"), strings.Join(p.model.Rows(t.name), "\n"); a != b {
-			p.fail("table %s\nengine:\n%s\nmodel:\n%s", t.name, a, b)
-		}
+		p.same("table "+t.name, got, p.model.Rows(t.name))
 	}
 }
 
@@ -423,20 +451,17 @@ func (p *pair) query() {
 	}
 	src := text(d)
 	p.tell("query %s", src)
-	v, err := engine.OpenView(testStore{p.store}, p.machine.Compiled(), p.env)
-	if err != nil {
-		p.fail("%v", err)
-	}
+	v := p.view()
 	prog, params, refusal := program.ParseQuery([]byte(src), v.Compiled())
-	if refusal != nil {
-		p.fail("refused: %v", refusal)
+	if p.refused(src, refusal) {
+		return
 	}
 	a, err := v.Run(prog, params, engine.QueryOptions{})
 	if err != nil {
 		p.fail("%v", err)
 	}
 	want := p.model.Query([]byte(src))
-	got := model.Outcome{Committed: a.Abort == nil}
+	got := model.Outcome{Revision: want.Revision, Millis: want.Millis, Committed: a.Abort == nil}
 	if a.Abort != nil {
 		got.Code, got.Step, got.Message = a.Abort.Code, a.Abort.Step, a.Abort.Message
 	} else {
@@ -445,7 +470,7 @@ func (p *pair) query() {
 	if got != want {
 		p.fail("engine: %+v\nmodel:  %+v", got, want)
 	}
-	p.seen.kinds["query"]++
+	p.seen["query"]++
 }
 
 func (p *pair) readers() []*procedure {
@@ -458,30 +483,28 @@ func (p *pair) readers() []*procedure {
 	return all
 }
 
-// fill writes some initial rows.
-func (p *pair) fill() {
-	for range p.g.upTo(8) {
-		p.entry(1 + p.g.upTo(3))
-	}
-}
-
 // history runs a random history on both.
 func (p *pair) history(entries int) {
-	p.change(p.g.newSchema())
-	p.fill()
+	p.change(p.g.newSchema(), "first")
+	p.addConsumers()
 	for range entries {
 		switch {
-		case p.g.one(30):
-			p.change(p.g.mutate(p.schema))
+		case p.g.one(20):
+			c := p.g.mutate(p.schema)
+			p.change(c.schemaDoc, c.name)
+		case p.g.one(6):
+			p.timers()
+		case p.g.one(12):
+			p.receive()
 		case p.g.one(10):
 			p.query()
 		case p.g.one(12):
 			p.assign()
-		case p.g.one(20):
+		case p.g.one(40):
 			p.restart()
 		default:
 			p.entry(1 + p.g.upTo(15))
 		}
 	}
-	p.compareFeed()
+	p.compareMessages()
 }

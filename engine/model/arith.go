@@ -59,6 +59,8 @@ func negate(a any) any {
 		return whole("-", new(big.Int).Neg(big.NewInt(a)), false)
 	case float64:
 		return unsigned(-a)
+	case Decimal:
+		return Decimal{new(big.Rat).Neg(a.rat), a.scale}
 	case time.Duration:
 		return time.Duration(whole("-", new(big.Int).Neg(big.NewInt(int64(a))), false).(int64))
 	}
@@ -86,7 +88,14 @@ func finite(op string, f float64) any {
 }
 
 func arithmetic(op string, a, b any) any {
+	if isDecimal(a) || isDecimal(b) {
+		return decimalArithmetic(op, a, b)
+	}
 	switch x := a.(type) {
+	case Date:
+		if y, ok := b.(Date); ok && op == "-" {
+			return (x.Unix() - y.Unix()) / (24 * 60 * 60)
+		}
 	case int64:
 		if y, ok := b.(int64); ok {
 			return wholes(op, big.NewInt(x), big.NewInt(y), false)

@@ -2,6 +2,7 @@ package model
 
 import (
 	"strconv"
+	"strings"
 
 	"github.com/google/cel-go/common/ast"
 	"github.com/google/cel-go/common/operators"
@@ -9,10 +10,9 @@ import (
 )
 
 type evaluator struct {
-	tx *tx
+	*run
 	// unknown: a comparison with a null column is neither true nor false, as in checks.
 	unknown bool
-	used    func(string) // is called for each operator and function
 }
 
 func (x *evaluator) eval(e ast.Expr, s *scope) any {
@@ -24,7 +24,7 @@ func (x *evaluator) eval(e ast.Expr, s *scope) any {
 	case ast.SelectKind:
 		sel := e.AsSelect()
 		if sel.Operand().Kind() == ast.IdentKind && sel.Operand().AsIdent() == "tx" {
-			x.used("tx." + sel.FieldName())
+			x.count("tx." + sel.FieldName())
 			switch sel.FieldName() {
 			case "id":
 				return x.tx.id
@@ -32,6 +32,9 @@ func (x *evaluator) eval(e ast.Expr, s *scope) any {
 				return x.tx.revision
 			case "now":
 				return x.tx.now
+			case "due":
+				x.countIf(x.byTimer, "tx.due in a timer")
+				return x.tx.due
 			}
 		}
 		return field(x.eval(sel.Operand(), s), sel.FieldName())
@@ -44,7 +47,7 @@ func (x *evaluator) eval(e ast.Expr, s *scope) any {
 	case ast.MapKind:
 		return x.mapLiteral(e.AsMap(), s)
 	case ast.CallKind:
-		return x.call(e.AsCall(), s)
+		return x.evalCall(e.AsCall(), s)
 	}
 	panic("no expression of the language")
 }
@@ -73,7 +76,7 @@ func field(v any, name string) any {
 	case nil:
 		failNull("field " + name + " of null")
 	case *Object:
-		f, ok := v.Fields[name]
+		f, ok := v.field(name)
 		if !ok {
 			fail("evaluation_error", "no field "+name+" in "+v.Type)
 		}
@@ -100,7 +103,7 @@ func (x *evaluator) has(e ast.Expr, s *scope) any {
 	case nil:
 		failNull("field " + name + " of null")
 	case *Object:
-		f, ok := v.Fields[name]
+		f, ok := v.field(name)
 		if !ok {
 			fail("evaluation_error", "no field "+name+" in "+v.Type)
 		}
@@ -134,29 +137,33 @@ func (x *evaluator) mapLiteral(m ast.MapExpr, s *scope) any {
 	return out
 }
 
-// call evaluates operators, macros and functions.
-func (x *evaluator) call(c ast.CallExpr, s *scope) any {
+// evalCall evaluates operators, macros and functions.
+func (x *evaluator) evalCall(c ast.CallExpr, s *scope) any {
 	name := c.FunctionName()
 	if c.IsMemberFunction() {
 		t := c.Target()
 		if isMacro(name, c.Args()) {
-			x.used(name)
+			x.count(name)
 			return x.comprehension(name, t, c.Args(), s)
 		}
 		if prefix := namespace(t); prefix != "" {
 			name = prefix + "." + name
-			x.used(name)
+			x.count(name)
 			return x.apply(name, x.all(c.Args(), s), nil)
 		}
-		x.used(name)
+		x.count(name)
 		target := x.eval(t, s)
 		if _, isList := target.(List); isList {
-			x.used(name + " of a list")
+			x.count(name + " of a list")
 		}
 		return x.apply(name, append([]any{target}, x.all(c.Args(), s)...), nil)
 	}
-	x.used(name)
 	args := c.Args()
+	if f := x.schema.functions[name]; f != nil {
+		return x.own(name, f, args, s)
+	}
+	name = strings.TrimPrefix(name, ".") // reaches a built-in function that the schema hides
+	x.count(name)
 	switch name {
 	case operators.LogicalAnd:
 		return x.junction("&&", false, args, s)
@@ -184,7 +191,7 @@ func (x *evaluator) call(c ast.CallExpr, s *scope) any {
 	case "dyn":
 		return x.eval(args[0], s)
 	case "sum", "avg", "min", "max":
-		return aggregate(name, x.eval(args[0], s), func() string { return elementOf(args[0], s) })
+		return aggregate(name, x.eval(args[0], s), func() string { return x.elementOf(args[0], s) })
 	}
 	return x.apply(name, x.all(args, s), args)
 }

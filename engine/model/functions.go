@@ -29,7 +29,7 @@ func (x *evaluator) apply(name string, args []any, _ []ast.Expr) any {
 		args[i] = plain(args[i])
 	}
 	for _, group := range []func(string, []any) (any, bool){
-		x.ofTx, conversions, texts, positions, numbers, bits, lists, parts, encodings,
+		x.ofTx, x.decimals, conversions, texts, positions, numbers, bits, lists, parts, encodings, x.dates, x.formats,
 	} {
 		if v, ok := group(name, args); ok {
 			return v
@@ -101,7 +101,7 @@ func conversions(name string, args []any) (any, bool) {
 		case time.Duration:
 			return a, true
 		case string:
-			d, err := time.ParseDuration(a)
+			d, err := parseDuration(a)
 			if err != nil {
 				return unconvertible("duration", a), true
 			}
@@ -123,9 +123,14 @@ func toWhole(kind string, a any) (any, bool) {
 			return unconvertible(kind, a), true
 		}
 		n, _ = big.NewFloat(a).Int(nil) // towards zero
+	case Decimal:
+		if kind == "uint" {
+			return nil, false
+		}
+		n = new(big.Int).Quo(a.rat.Num(), a.rat.Denom())
 	case string:
 		var ok bool
-		if n, ok = new(big.Int).SetString(a, 10); !ok {
+		if n, ok = new(big.Int).SetString(a, 10); !ok || !jsonNumber.MatchString(a) {
 			return unconvertible(kind, a), true
 		}
 	case time.Time:
@@ -145,7 +150,7 @@ func toWhole(kind string, a any) (any, bool) {
 	return unconvertible(kind, a), true
 }
 
-var decimal = regexp.MustCompile(`^[-+]?([0-9]+(\.[0-9]*)?|\.[0-9]+)([eE][-+]?[0-9]+)?$`)
+var jsonNumber = regexp.MustCompile(`^-?(0|[1-9][0-9]*)(\.[0-9]+)?([eE][-+]?[0-9]+)?$`)
 
 func toDouble(a any) (any, bool) {
 	switch a := a.(type) {
@@ -155,9 +160,12 @@ func toDouble(a any) (any, bool) {
 		return float64(a), true
 	case uint64:
 		return float64(a), true
+	case Decimal:
+		f, _ := a.rat.Float64()
+		return f, true
 	case string:
 		f, err := strconv.ParseFloat(a, 64)
-		if err != nil || !decimal.MatchString(a) {
+		if err != nil || !jsonNumber.MatchString(a) {
 			return unconvertible("double", a), true
 		}
 		return unsigned(f), true
@@ -189,6 +197,12 @@ func aggregate(name string, v any, of func() string) any {
 	l, ok := v.(List)
 	if !ok {
 		return noOperation(name, v)
+	}
+	switch {
+	case name == "sum" && (len(l) == 0 && of() == "decimal" || len(l) > 0 && isDecimal(l[0])):
+		return sumOfDecimals(l)
+	case name != "sum" && name != "avg" && len(l) > 0 && (isDecimal(l[0]) || kindName(l[0]) == "date"):
+		return extreme(name, l)
 	}
 	total := new(big.Int)
 	double := 0.0
@@ -354,6 +368,9 @@ func encodings(name string, args []any) (any, bool) {
 
 // parts implements the functions for parts of timestamps and durations.
 func parts(name string, args []any) (any, bool) {
+	if len(args) != 1 {
+		return nil, false
+	}
 	var n int
 	switch a := args[0].(type) {
 	case time.Time:

@@ -2,9 +2,8 @@ package model_test
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"strings"
-
-	"pgregory.net/rapid"
 )
 
 // path is an expression for a value in scope.
@@ -18,33 +17,48 @@ type path struct {
 // gen generates schemas, programs and histories. It knows what is in scope, so that the
 // results type-check.
 type gen struct {
-	t     *rapid.T
-	paths []path
-	names int
-	draws bool // tx.id, tx.uuid and tx.random are available
-	tx    bool // tx.now and tx.revision are available
+	rng       *rand.Rand
+	functions []function
+	receipts  []string // of received messages
+	paths     []path
+	calm      bool // few expressions are compound, so that long programs can commit
+	names     int
+	draws     bool // tx.id, tx.due, tx.uuid and tx.random are available
+	tx        bool // tx.now and tx.revision are available
 }
 
-// pick selects an element. Earlier ones are more likely, and preferred when a failure
-// shrinks.
-func pick[T any](g *gen, from []T) T { return from[g.upTo(len(from)-1)] }
+// pick selects an element. Earlier ones are more likely.
+func pick[T any](g *gen, from []T) T { return from[g.mostlyLow(len(from)-1)] }
+
+func evenly[T any](g *gen, from []T) T { return from[g.upTo(len(from)-1)] }
 
 // upTo draws a number from 0 to n.
-func (g *gen) upTo(n int) int { return rapid.IntRange(0, n).Draw(g.t, "n") }
+func (g *gen) upTo(n int) int { return g.rng.IntN(n + 1) }
 
-// one returns true with a probability of 1/n. When a failure shrinks, it becomes false.
-func (g *gen) one(n int) bool {
-	// rapid prefers the ends of a range. In between, the distribution is sufficiently
-	// even.
-	return rapid.Uint64().Draw(g.t, "chance")%uint64(n) == uint64(n)-1
+func (g *gen) mostlyLow(n int) int { return min(g.upTo(n), g.upTo(n)) }
+
+// one returns true with a probability of 1/n.
+func (g *gen) one(n int) bool { return g.rng.IntN(n) == 0 }
+
+// either returns a name, or sometimes its old one.
+func (g *gen) either(name, oldName string) string {
+	if oldName != "" && g.one(2) {
+		return oldName
+	}
+	return name
 }
+
+// common is how many of the first leaves and values of a type are used for most keys. They fit every column.
+const common = 3
+
+func (g *gen) commonLeaf(kind string) string { return pick(g, leaves[kind][:common]) }
 
 func (g *gen) fresh() string {
 	g.names++
 	return fmt.Sprintf("v%d", g.names)
 }
 
-var scalars = []string{"int", "string", "bool", "double", "uint", "bytes", "timestamp", "duration"}
+var scalars = []string{"int", "string", "decimal", "bool", "date", "double", "uint", "bytes", "timestamp", "duration"}
 
 // leaves are expressions without parts. There are few values for keys, so that
 // transactions use the same rows, and some at the limits of each type.
@@ -56,23 +70,43 @@ var leaves = map[string][]string{
 	"double": {"1.0", "0.5", "-2.25", "2.5", "0.0", "-0.0", "3.5", "1e21", "1e-7", "123456789.125", "1.7976931348623157e308", "9007199254740992.0"},
 	"string": {"'a'", "'b'", "''", "'ab'", "'c'", "'é'", "'B'", "'日本'", "' a\\t'", "'a,b,c'", "'12'", "'-7'", "'1.5'", "'x\"y\\\\'", "'\\u0001\\n'", "'😀z'"},
 	"bytes":  {"b'a'", "b'b'", "b''", "b'\\x00\\xff'", "b'abc'"},
-	"timestamp": {"timestamp('2026-11-23T10:00:00Z')", "timestamp('2026-11-23T10:00:00.123Z')", "timestamp(0)", "timestamp('1969-12-31T23:59:59.5Z')",
+	"timestamp": {"timestamp('2026-11-23T10:00:00Z')", "timestamp('2026-11-23T10:00:00.123Z')", "timestamp('1969-12-31T23:59:59.5Z')", "timestamp(0)",
+		"timestamp('2026-03-29T01:00:00Z')", "timestamp('2026-10-25T00:59:59Z')", "timestamp('2426-06-30T22:00:00Z')",
 		"timestamp('0001-01-01T00:00:00Z')", "timestamp('9999-12-31T23:59:59.999999999Z')", "timestamp('2024-02-29T12:30:45+02:00')"},
-	"duration": {"duration('1h')", "duration('1.5s')", "duration('0s')", "duration('-250ms')", "duration('1h15m30.918273645s')",
+	"duration": {"duration('1h')", "duration('1.5s')", "duration('0s')", "duration('14d')", "duration('-1.5d2h')", "duration('-250ms')", "duration('1h15m30.918273645s')",
 		"duration('9223372036s')", "duration('1ns')", "duration('-9223372036.854775808s')"},
-	"[int]":    {"[1, 2, 3]", "[0, -1]", "[5]", "[9223372036854775807, 1, -1]"},
-	"[uint]":   {"[1u, 2u]", "[0u]", "[18446744073709551615u]"},
-	"[double]": {"[1.5, 2.0]", "[0.5]", "[1e308, 1e308]"},
-	"[string]": {"['a', 'b']", "['']", "['é', 'B', 'a']"},
-	"{int}":    {"{'a': 1, 'b': 2}", "{'b': 0}", "{'Z': 3, 'é': 1, 'a': -1}"},
-	"json":     {"dyn(1)", "dyn('a')", "dyn(null)", "dyn([1, 2.5, 'x'])", "dyn({'a': 1, 'b': [true]})", "dyn(1.5)", "dyn(true)", "dyn(18446744073709551615u)"},
+	"decimal": {"decimal('1.5')", "decimal(2)", "decimal('-0.50')", "decimal('19.99')", "decimal('0.00')", "decimal('2.5')", "decimal('-0.125')", "decimal('1.500')", "decimal('12e2')",
+		"decimal('9223372036854775808')", "decimal('1.0000000000000000000000000000000000000')", "decimal('-1234567890123456789.0123456789')", "decimal('1e-38')", "decimal('99999999999999999999999999999999999999')"},
+	// The clocks of some zones change on these days.
+	"date":      {"date('2026-01-31')", "date('2024-02-29')", "date('2018-11-04')", "date('2026-03-08')", "date('2011-12-30')", "date('2026-11-01')", "date('1969-12-31')", "date('1893-04-01')", "date('0001-01-01')", "date('9999-12-31')"},
+	"zone":      {"'America/Sao_Paulo'", "'Europe/Berlin'", "'America/Havana'", "'Pacific/Apia'", "'Australia/Lord_Howe'", "'UTC'"},
+	"mode":      {"'half_up'", "'half_even'", "'half_down'", "'up'", "'down'", "'ceiling'", "'floor'"},
+	"scale":     {"0", "0", "2", "1", "20", "38"},
+	"[decimal]": {"[decimal('1.50'), decimal(-2), decimal('1.5')]", "[decimal('0.1')]", "[decimal('9e37'), decimal('9e37'), decimal('-9e37')]"},
+	"[int]":     {"[1, 2, 3]", "[0, -1]", "[5]", "[9223372036854775807, 1, -1]"},
+	"[uint]":    {"[1u, 2u]", "[0u]", "[18446744073709551615u]"},
+	"[double]":  {"[1.5, 2.0]", "[0.5]", "[1e308, 1e308]"},
+	"[string]":  {"['a', 'b']", "['']", "['é', 'B', 'a']"},
+	"{int}":     {"{'a': 1, 'b': 2}", "{'b': 0}", "{'Z': 3, 'é': 1, 'a': -1}"},
+	"json":      {"dyn(1)", "dyn('a')", "dyn(null)", "dyn([1, 2.5, 'x'])", "dyn({'a': 1, 'b': [true]})", "dyn(1.5)", "dyn(true)", "dyn(18446744073709551615u)"},
 }
 
 // forms are the compound expressions of each type. <kind> stands for an expression, @kind
 // for the name of a comprehension's variable that the following parts may use, and <null>
 // for an expression that may be null.
 var forms = map[string][]string{
-	"bool": {"<int> < <int>", "<int> >= <uint>", "<double> > <int>", "<uint> <= <double>", "<string> < <string>", "<bytes> >= <bytes>",
+	"decimal": {"<decimal> + <decimal>", "<decimal> - <decimal>", "<decimal> * <decimal>", "<decimal> * <int>", "<int> - <decimal>", "<decimal> + <json>", "-<decimal>",
+		"round(<decimal>, <scale>, <mode>)", "round(<decimal>, 0, <mode>)", "round(decimal('0.5') + <int>, 0, <mode>)", "round(<int>, 0 + <int>, <mode>)", "round(<decimal>, 2, '' + <string>)",
+		"div(<decimal>, <decimal>, <scale>, <mode>)", "div(<int>, 2, 0, <mode>)", "div(<decimal>, <int>, <scale>, <mode>)", "div(<int>, <decimal>, 0 + <int>, <mode>)",
+		"decimal(<int>)", "decimal(<uint>)", "decimal(<string>)", "decimal(<json>)", "decimal(string(<double>))", "math.abs(<decimal>)", "math.sign(<decimal>)",
+		"sum(<[decimal]>.map(@decimal, decimal(@@)))", "min(<[decimal]>)", "max(<[decimal]>)", "math.least(<decimal>, <decimal>)", "math.greatest(<decimal>, <int>)",
+		"<[decimal]>[<int>]", "<bool> ? <decimal> : <decimal>", "coalesce(<decimal?>, <decimal>)"},
+	"[decimal]": {"[<decimal>, <decimal>]", "<[decimal]> + <[decimal]>", "<[int]>.map(@int, <decimal>)", "<[decimal]>.filter(@decimal, <bool>)", "<[decimal]>.sort()", "<[decimal]>.distinct()"},
+	"date": {"date(<timestamp>, <zone>)", "date(<timestamp>, '' + <string>)", "date(<date>.startOfDay(<zone>), <zone>)", "date(string(<date>))", "date(<json>)", "date(<int>, <int>, <int>)", "date(2100, 2, 27 + <int>)",
+		"<date>.addDays(<int>)", "<date>.addDays(<int> * 12345)", "<date>.addMonths(<int>)", "<date>.addMonths(<int> * -13)", "<date>.startOfMonth()", "<date>.endOfMonth()",
+		"min([<date>, <date>])", "math.greatest(<date>, <date>)", "[<date>, <date>, <date>].sort()[1]", "<bool> ? <date> : <date>", "coalesce(<date?>, <date>)"},
+	"bool": {"<decimal> < <decimal>", "<decimal> == <decimal>", "<int> >= <decimal>", "<decimal> != <int>", "<decimal> > <json>", "<decimal> in <[decimal]>", "<[decimal]>.isSorted()", "<date> <= <date>", "<date?> == <date>",
+		"<int> < <int>", "<int> >= <uint>", "<double> > <int>", "<uint> <= <double>", "<string> < <string>", "<bytes> >= <bytes>",
 		"<timestamp> <= <timestamp>", "<duration> > <duration>", "<bool> < <bool>", "<bool> && <bool>", "<bool> || <bool>", "!<bool>",
 		"<bool> ? <bool> : <bool>", "<int> == <int>", "<int> == <double>", "<uint> != <int>", "<string> != <string>", "<bytes> == <bytes>",
 		"<timestamp> != <timestamp>", "<duration> == <duration>", "<bool> == <bool>", "<[int]> == <[int]>", "<[string]> != <[string]>",
@@ -87,7 +121,8 @@ var forms = map[string][]string{
 		"<double> == <uint>", "<int> < <double>", "<double> >= <double>", "<uint> > <uint>",
 		"<[int]>.isSorted()", "<[string]>.isSorted()", "<[double]>.isSorted()", "[<timestamp>, <timestamp>].isSorted()", "<json>.isSorted()", "sets.contains(<[int]>, <[int]>)", "sets.intersects(<[int]>, <[int]>)", "sets.equivalent(<[int]>, <[int]>)",
 		"sets.contains(<[string]>, <[string]>)", "sets.intersects(<[double]>, <[double]>)", "sets.equivalent(<json>, <[int]>)", "sets.contains(<[int]>, <json>)", "sets.intersects(<json>, <json>)", "sets.equivalent(<[string]>, <[string]>.distinct())"},
-	"int": {"<int> + <int>", "<int> - <int>", "<int> * <int>", "<int> / <int>", "<int> % <int>", "-<int>", "<[int]>[<int>]", "<[int]>[0]",
+	"int": {"int(<decimal>)", "<date> - <date>", "<date>.year()", "<date>.month()", "<date>.day()", "<date>.weekday()", "<timestamp>.getHours(<zone>)", "<timestamp>.getDayOfYear(<zone>)",
+		"<int> + <int>", "<int> - <int>", "<int> * <int>", "<int> / <int>", "<int> % <int>", "-<int>", "<[int]>[<int>]", "<[int]>[0]",
 		"<bool> ? <int> : <int>", "int(<uint>)", "int(<double>)", "int('12')", "int(<string>)", "int(<timestamp>)", "size(<string>)",
 		"<string>.size()", "size(<[int]>)", "<[string]>.size()", "size(<bytes>)", "size(<{int}>)", "<{int}>['a']", "<{int}>[<string>]", "<{int}>.b",
 		"sum(<[int]>)", "sum([])", "min(<[int]>)", "max(<[int]>)", "muldiv(<int>, <int>, <int>)", "math.abs(<int>)", "math.sign(<int>)",
@@ -105,12 +140,14 @@ var forms = map[string][]string{
 		"muldiv(<uint>, <uint>, <uint>)", "math.abs(<uint>)", "math.sign(<uint>)", "coalesce(<uint?>, <uint>)",
 		"math.bitAnd(<uint>, <uint>)", "math.bitOr(<uint>, <uint>)", "math.bitXor(<uint>, <uint>)", "math.bitNot(<uint>)", "math.bitShiftLeft(<uint>, <int>)", "math.bitShiftRight(<uint>, <int>)",
 		"math.least(<uint>, <uint>, <uint>)", "math.greatest(<uint>, <uint>)", "math.least(<[uint]>)", "sum(<[uint]>.slice(<int>, <int>))"},
-	"double": {"<double> + <double>", "<double> - <double>", "<double> * <double>", "<double> / <double>", "-<double>", "double(<int>)",
+	"double": {"double(<decimal>)", "<double> + <double>", "<double> - <double>", "<double> * <double>", "<double> / <double>", "-<double>", "double(<int>)",
 		"double(<uint>)", "double('1.5')", "double(<string>)", "<bool> ? <double> : <double>", "<[double]>[<int>]", "sum(<[double]>)",
 		"min(<[double]>)", "max(<[double]>)", "avg(<[double]>)", "avg(<[int]>)", "avg(<[uint]>)", "math.abs(<double>)", "math.sign(<double>)",
 		"math.ceil(<double>)", "math.floor(<double>)", "math.round(<double>)", "math.trunc(<double>)", "coalesce(<double?>, <double>)", "tx.random(<int>)",
 		"math.sqrt(<double>)", "math.sqrt(<int>)", "math.sqrt(<uint>)", "math.sqrt(<json>)", "math.least(<double>, <double>)", "math.greatest(<double>, <double>, <double>, <double>)", "math.greatest(<[double]>)"},
-	"string": {"<string> + <string>", "string(<int>)", "string(<uint>)", "string(<double>)", "string(<bool>)", "string(<bytes>)", "string(<timestamp>)",
+	"string": {"string(<decimal>)", "string(<date>)", "<date>.format('%d.%m.%Y %j%%')", "<date>.format('%-d/%-m/%y')", "<date>.format('%' + <string>)", "<timestamp>.format('%Y-%m-%d %-H:%M:%S', <zone>)",
+		"<int>.format('0000')", "<decimal>.format('00.00')", "<decimal>.format('0' + <string>)", "<string>.padStart(<int>, '0')", "<string>.padEnd(4, '' + <string>)",
+		"<string> + <string>", "string(<int>)", "string(<uint>)", "string(<double>)", "string(<bool>)", "string(<bytes>)", "string(<timestamp>)",
 		"string(<duration>)", "<bool> ? <string> : <string>", "<[string]>[<int>]", "<string>.lowerAscii()", "<string>.upperAscii()", "<string>.trim()",
 		"<string>.charAt(<int>)", "<string>.charAt(0)", "<string>.substring(<int>)", "<string>.substring(<int>, <int>)", "<string>.replace(<string>, <string>)",
 		"<string>.replace(<string>, <string>, <int>)", "<[string]>.join()", "<[string]>.join(<string>)", "hex(<bytes>)", "base64(<bytes>)",
@@ -119,7 +156,7 @@ var forms = map[string][]string{
 	"bytes": {"<bytes> + <bytes>", "bytes(<string>)", "sha256(<string>)", "sha256(<bytes>)", "fromHex(hex(<bytes>))", "fromHex(<string>)", "fromHex('00fF')",
 		"fromBase64(base64(<bytes>))", "fromBase64('AP8=')", "fromBase64(<string>)", "<bool> ? <bytes> : <bytes>", "coalesce(<bytes?>, <bytes>)",
 		"sha512(<string>)", "sha512(<bytes>)"},
-	"timestamp": {"<timestamp> + <duration>", "<duration> + <timestamp>", "<timestamp> - <duration>", "timestamp(<int>)", "timestamp(<string>)",
+	"timestamp": {"<date>.startOfDay(<zone>)", "<date>.addDays(<int>).startOfDay(<zone>)", "tx.due", "<timestamp> + <duration>", "<duration> + <timestamp>", "<timestamp> - <duration>", "timestamp(<int>)", "timestamp(<string>)",
 		"<bool> ? <timestamp> : <timestamp>", "tx.now", "timestamp(string(<timestamp>))", "coalesce(<timestamp?>, <timestamp>)"},
 	"duration": {"<duration> + <duration>", "<duration> - <duration>", "-<duration>", "<timestamp> - <timestamp>", "<bool> ? <duration> : <duration>",
 		"duration(string(<duration>))", "duration(<string>)", "coalesce(<duration?>, <duration>)"},
@@ -134,7 +171,7 @@ var forms = map[string][]string{
 		"<string>.split(<string>)", "<string>.split(<string>, <int>)", "'a,b,é'.split(',')", "<{int}>.map(@string, @@)", "<[string]>.map(@string, <string>)",
 		"<[string]>.sort()", "<[string]>.distinct()", "<[string]>.reverse()", "<[string]>.slice(<int>, <int>)", "[<[string]>].flatten()"},
 	"{int}": {"{'a': <int>, 'b': <int>}", "{<string>: <int>, 'k': 1}", "{<string>: <int>}", "{<string>: <int>, '' + <string>: 2}", "{'a': <int>, '' + <string>: 2}", "{<string?>: 1}", "<bool> ? <{int}> : <{int}>"},
-	"json": {"dyn(<int>)", "dyn(<string>)", "dyn(<double>)", "dyn(<bool>)", "dyn(<bytes>)", "dyn(<uint>)", "dyn(<timestamp>)", "dyn(<duration>)", "dyn(<[int]>)",
+	"json": {"dyn(<decimal>)", "dyn(<date>)", "dyn(<int>)", "dyn(<string>)", "dyn(<double>)", "dyn(<bool>)", "dyn(<bytes>)", "dyn(<uint>)", "dyn(<timestamp>)", "dyn(<duration>)", "dyn(<[int]>)",
 		"dyn({'x': <int>, 'y': [<string>, null]})", "dyn([<json>, <int>])", "dyn({'s': <string>, 'n': <json>})", "dyn({1: <int>, true: <string>, 'z': 2u})",
 		"<json>.a", "<json>['a']", "<json>[<int>]", "<bool> ? <json> : <json>", "dyn(<null>)", "dyn(<json>.map(@json, <json>))", "dyn(<json>.filter(@json, <bool>))", "<json> + <json>",
 		"dyn({<json>: <int>})", "<json> / <json>", "<json> - <json>", "<json> % <json>", "dyn([<double>, <bytes>])", "dyn(<{int}>)", "coalesce(<json>, <json>)", "when(<bool>, <json>)",
@@ -147,7 +184,7 @@ func (g *gen) usable(form string) bool {
 	if !g.tx && strings.Contains(form, "tx.") {
 		return false
 	}
-	return g.draws || !strings.Contains(form, "tx.id") && !strings.Contains(form, "tx.uuid") && !strings.Contains(form, "tx.random")
+	return g.draws || !strings.Contains(form, "tx.id") && !strings.Contains(form, "tx.due") && !strings.Contains(form, "tx.uuid") && !strings.Contains(form, "tx.random")
 }
 
 // expr generates an expression of a type.
@@ -160,6 +197,16 @@ func (g *gen) expr(kind string, depth int) string {
 		return g.nullable("", depth)
 	case "field":
 		return g.field()
+	case "zone", "mode", "scale":
+		return evenly(g, leaves[kind])
+	}
+	if g.calm && !g.one(8) {
+		depth = 0
+	}
+	for _, f := range g.functions {
+		if f.kind == kind && depth > 0 && g.one(6) {
+			return g.callFunction(f, depth-1)
+		}
 	}
 	var here []path
 	for _, p := range g.paths {
@@ -176,10 +223,13 @@ func (g *gen) expr(kind string, depth int) string {
 		}
 		return p.src
 	case depth <= 0 || way == 0:
+		if !g.calm && g.one(3) {
+			return evenly(g, leaves[kind])
+		}
 		return pick(g, leaves[kind])
 	}
 	for {
-		if f := pick(g, forms[kind]); g.usable(f) {
+		if f := evenly(g, forms[kind]); g.usable(f) {
 			return g.fill(f, depth-1)
 		}
 	}

@@ -7,52 +7,77 @@ import (
 	"strings"
 )
 
-var paramKinds = []string{"int", "string", "bool", "double", "uint", "json", "timestamp", "duration", "bytes", "[int]", "[string]", "[double]", "object", "[object]"}
+var (
+	columnKinds = append(slices.Clone(scalars), "json")
+	paramKinds  = append(slices.Clone(columnKinds), "object", "[int]", "[decimal]", "[object]", "[string]", "[double]")
+)
 
-func (g *gen) newParams() []param {
-	var params []param
-	for i := range 1 + g.upTo(3) {
-		p := param{name: fmt.Sprintf("p%d", i), kind: pick(g, paramKinds), optional: g.one(4)}
-		if strings.Contains(p.kind, "object") {
-			p.optional = false
-			for j := range 1 + g.upTo(2) {
-				p.fields = append(p.fields, param{name: fmt.Sprintf("f%d", j), kind: pick(g, paramKinds[:9]), optional: g.one(3)})
-			}
+func (g *gen) newParam(name string) param {
+	p := param{name: name, kind: pick(g, paramKinds), optional: g.one(4)}
+	if strings.Contains(p.kind, "object") {
+		p.optional = false
+		for j := range 1 + g.upTo(2) {
+			p.fields = append(p.fields, param{name: fmt.Sprint("f", j), kind: pick(g, columnKinds), optional: g.one(3)})
 		}
-		params = append(params, p)
+	}
+	return p
+}
+
+func (g *gen) newParams() (params []param) {
+	for i := range 1 + g.upTo(3) {
+		params = append(params, g.newParam(fmt.Sprint("p", i)))
 	}
 	return params
 }
 
-// addProcedures generates procedures for the existing tables.
+// addProcedures replaces the procedures and schedules. Most keep their params, so that delayed calls still fit.
 func (g *gen) addProcedures(s *schemaDoc) {
+	old := slices.DeleteFunc(s.procedures, func(p *procedure) bool { return p.name[0] != 'p' })
 	s.procedures = nil
 	for _, t := range s.tables {
-		s.procedures = append(s.procedures, fill(t))
+		s.procedures = append(s.procedures, simple("upsert", t), simple("insert", t), simple("delete", t))
 	}
-	for i := range 1 + g.upTo(5) {
-		p := &procedure{name: fmt.Sprintf("p%d", i), params: g.newParams(), reads: g.one(4)}
-		p.body = g.newProgram(s, p.reads, p.params)
+	for i := range 2 + g.upTo(4) {
+		p := &procedure{name: fmt.Sprint("p", i), params: g.newParams(), reads: g.one(4), private: i != 1 && g.one(5)}
+		if i < len(old) && !g.one(3) {
+			p.params = old[i].params
+		}
+		p.body = g.newProgram(&writer{schema: s, reads: p.reads, steps: 8}, p.params)
 		s.procedures = append(s.procedures, p)
 	}
+	g.addSchedules(s)
+	s.procedures = append(s.procedures, g.formula("money", []string{"decimal", "decimal"}, moneyForms),
+		g.formula("calendar", []string{"date", "timestamp"}, calendarForms), g.worker(s))
 }
 
-// fill returns a procedure that writes a row with its params.
-func fill(t *table) *procedure {
-	p := &procedure{name: "fill_" + t.name}
-	row := doc{}
-	for _, c := range t.columns {
-		row[c.name] = "params." + c.name
-		p.params = append(p.params, param{name: c.name, kind: c.kind, optional: c.optional})
+// simple returns a procedure of one step, with columns as its params. An insert leaves out those
+// that fill themselves.
+func simple(step string, t *table) *procedure {
+	p := &procedure{name: step + "_" + t.name, table: t}
+	if t.oldName != "" {
+		p.oldName = step + "_" + t.oldName
 	}
-	p.body = doc{"steps": []any{doc{"upsert": doc{"table": t.name, "row": row, "as": "it"}}}, "return": "it"}
+	row, key := doc{}, []string{}
+	for _, c := range t.columns {
+		if step == "delete" && !slices.Contains(t.key, c.name) || step == "insert" && (c.sequence || c.byDefault != nil) {
+			continue
+		}
+		row[c.name], key = "params."+c.name, append(key, "params."+c.name)
+		p.params = append(p.params, param{name: c.name, kind: c.kind, optional: c.optional, common: t.needs(c.name) || c.oneOf != nil})
+	}
+	b := doc{"table": t.name, "row": row, "as": "it"}
+	if step == "delete" {
+		b = doc{"table": t.name, "key": key, "as": "it", "optional": true}
+	}
+	p.body = doc{"steps": []any{doc{step: b}}, "return": "it"}
 	return p
 }
 
 func (g *gen) newSchema() *schemaDoc {
-	s := &schemaDoc{}
-	for range 1 + min(g.upTo(2), 1) {
-		s.tables = append(s.tables, g.newTable(s))
+	s := &schemaDoc{declared: g.newFunctions(), hidesHex: g.one(2)}
+	g.functions = s.declared
+	for range 1 + g.upTo(2) {
+		g.addTable(s)
 	}
 	g.addProcedures(s)
 	return s
@@ -62,10 +87,12 @@ func (g *gen) newSchema() *schemaDoc {
 var values = map[string][]any{
 	"int": {json.Number("1"), json.Number("0"), json.Number("2"), json.Number("-1"), json.Number("3"), json.Number("7"), json.Number("1.0"), json.Number("2e0"), "12",
 		"9223372036854775807", "-9223372036854775808", json.Number("9007199254740993")},
-	"uint":     {json.Number("1"), json.Number("0"), json.Number("5"), "18446744073709551615", json.Number("9007199254740992"), json.Number("3.0")},
+	"uint":     {json.Number("1"), json.Number("0"), json.Number("2"), "18446744073709551615", json.Number("9007199254740992"), json.Number("3.0")},
 	"double":   {json.Number("1"), json.Number("2.5"), json.Number("-0.0"), json.Number("1e300"), json.Number("0.1"), json.Number("-3")},
 	"string":   {"a", "b", "", "ab", "é", "12", "x\n\"", "日本", "😀", "a b", "[", "\u007f\u2028"},
-	"bool":     {true, false},
+	"bool":     {true, false, true},
+	"decimal":  {"1.50", json.Number("2"), json.Number("-0.5"), json.Number("19.99"), "0", "10", json.Number("1.250"), json.Number("25e-1"), "-0.00", "-0.005", json.Number("1234567890123456789.01"), "1e37"},
+	"date":     {"2026-01-31", "2024-02-29", "2018-11-04", "2026-03-29", "1900-02-28", "0001-01-01", "9999-12-31"},
 	"bytes":    {"YQ==", "Yg==", "", "AP8="},
 	"duration": {"1.5s", "0s", "-3600s", "90s", "0.000000001s"},
 	"timestamp": {"2026-11-23T10:00:00Z", "2026-11-23T10:00:00.123Z", "1969-12-31T23:59:59.5Z", "2024-02-29T12:30:45+02:00",
@@ -78,6 +105,12 @@ var values = map[string][]any{
 // argument returns a value for a param.
 func (g *gen) argument(p param) any {
 	switch {
+	case p.name == "receipt" && len(g.receipts) > 0 && !g.one(10):
+		return pick(g, g.receipts)
+	case p.common && !g.one(8):
+		return pick(g, values[p.kind][:common])
+	case p.wild && !g.one(4), p.kind == "decimal" && g.one(12):
+		return g.wildValue(p.kind)
 	case p.kind == "object":
 		return g.arguments(p.fields)
 	case p.kind == "[object]":
@@ -113,7 +146,7 @@ func (g *gen) arguments(params []param) doc {
 
 // call returns a transaction that calls a procedure.
 func (g *gen) call(p *procedure) doc {
-	d := doc{"procedure": p.name}
+	d := doc{"procedure": g.either(p.name, p.oldName)}
 	if len(p.params) > 0 {
 		d["params"] = g.arguments(p.params)
 	}
@@ -127,7 +160,7 @@ func (g *gen) inline(s *schemaDoc, reads bool) doc {
 	types := doc{}
 	given := doc{}
 	for _, p := range params {
-		if p.optional || slices.Contains([]string{"uint", "bytes", "timestamp", "duration", "[int]", "[string]", "[double]", "object", "[object]"}, p.kind) || g.one(3) {
+		if p.optional || !slices.Contains([]string{"int", "string", "bool", "double", "json"}, p.kind) || g.one(3) {
 			types[p.name] = p.declared()
 			if p.optional {
 				delete(types, p.name)
@@ -147,7 +180,7 @@ func (g *gen) inline(s *schemaDoc, reads bool) doc {
 			given[p.name] = g.argument(p)
 		}
 	}
-	d := g.newProgram(s, reads, params)
+	d := g.newProgram(&writer{schema: s, reads: reads, inline: true, steps: 8}, params)
 	d["params"] = given
 	if len(types) > 0 {
 		d["types"] = types

@@ -11,17 +11,18 @@ type writer struct {
 	*gen
 	schema *schemaDoc
 	reads  bool // read-only, so that it can run as a query
+	inline bool // sent by a client
 	steps  int  // remaining number of steps
 }
 
-var readingSteps = []string{"get", "require", "let", "if", "scan", "each"}
+var readingSteps = []string{"get", "require", "let", "if", "scan", "each", "call"}
 var writingSteps = []string{"insert", "update", "upsert", "upsert set", "insert", "delete", "get", "update", "require", "let", "if", "scan", "each",
-	"expect", "emit", "expect_task"}
+	"expect", "emit", "expect_task", "call", "call", "call", "emit", "later", "later", "forget"}
 
 // bindRow adds a row of a table to the scope.
 func (g *gen) bindRow(name string, t *table, nullable bool) {
 	for _, c := range t.columns {
-		g.paths = append(g.paths, path{src: name + "." + c.name, kind: c.kind, nullable: c.optional})
+		g.paths = append(g.paths, path{src: name + "." + g.either(c.name, c.oldName), kind: c.kind, nullable: c.optional})
 	}
 	g.paths = append(g.paths, path{src: name + "._revision", kind: "int"}, path{src: name, kind: "row", nullable: nullable})
 }
@@ -30,7 +31,7 @@ func (g *gen) bindRow(name string, t *table, nullable bool) {
 func (g *gen) bindRows(name string, t *table) {
 	for _, c := range t.columns {
 		g.paths = append(g.paths, path{src: name + "[0]." + c.name, kind: c.kind, nullable: c.optional, fails: true})
-		if !c.optional && slices.Contains([]string{"int", "uint", "double", "string"}, c.kind) {
+		if !c.optional && slices.Contains([]string{"int", "uint", "double", "string", "decimal"}, c.kind) {
 			g.paths = append(g.paths, path{src: name + ".map(r, r." + c.name + ")", kind: "[" + c.kind + "]"})
 		}
 	}
@@ -39,12 +40,13 @@ func (g *gen) bindRows(name string, t *table) {
 }
 
 // newProgram generates params, steps and a result.
-func (g *gen) newProgram(s *schemaDoc, reads bool, params []param) doc {
-	g.paths, g.tx, g.draws = nil, true, !reads
+func (g *gen) newProgram(p *writer, params []param) doc {
+	p.gen, g.functions, g.calm = g, p.schema.declared, p.steps > 0 && g.one(2)
+	defer func() { g.calm = false }()
+	g.paths, g.tx, g.draws = nil, true, !p.reads
 	for _, p := range params {
 		g.bindParam("params."+p.name, p)
 	}
-	p := &writer{gen: g, schema: s, reads: reads, steps: 8}
 	d := doc{"steps": p.block(3, 1+g.upTo(3))}
 	if !g.one(6) {
 		d["return"] = p.result()
@@ -98,7 +100,7 @@ func (p *writer) result() any {
 	return "{'z': " + any() + ", 'é': [" + any() + "], 'B': " + any() + "}"
 }
 
-var resultKinds = []string{"int", "string", "bool", "double", "json", "uint", "[int]", "[string]", "{int}", "bytes", "timestamp", "duration", "[double]", "[uint]"}
+var resultKinds = []string{"int", "decimal", "string", "date", "bool", "[decimal]", "double", "json", "uint", "[int]", "[string]", "{int}", "bytes", "timestamp", "duration", "[double]", "[uint]"}
 
 // block generates a list of steps.
 func (p *writer) block(depth, n int) []any {
@@ -117,11 +119,11 @@ func (p *writer) step(depth int) doc {
 		kinds = readingSteps
 	}
 	for {
-		kind := pick(p.gen, kinds)
-		if depth == 0 && (kind == "if" || kind == "each") {
+		kind := evenly(p.gen, kinds)
+		if depth == 0 && (kind == "if" || kind == "each") || strings.HasPrefix(kind, "expect") && p.calm {
 			continue
 		}
-		t := pick(p.gen, p.schema.tables)
+		t := evenly(p.gen, p.schema.tables)
 		switch kind {
 		case "get", "delete":
 			return p.get(kind, t)
@@ -140,11 +142,23 @@ func (p *writer) step(depth int) doc {
 		case "scan":
 			return doc{kind: p.scan(t)}
 		case "expect":
-			return doc{kind: doc{"table": t.name, "key": p.key(t), "revision": p.revision()}}
+			return doc{kind: doc{"table": p.either(t.name, t.oldName), "key": p.key(t), "revision": p.revision()}}
 		case "expect_task":
-			return doc{kind: doc{"task": pick(p.gen, taskNames), "epoch": pick(p.gen, []any{json.Number("1"), json.Number("2"), json.Number("3"), p.expr("int", 1)})}}
+			b := evenly(p.gen, []doc{{"task": pick(p.gen, taskNames)}, {"task_expr": p.fill("<bool> ? 'sweep' : <string>", 0)}})
+			b["epoch"] = pick(p.gen, []any{1, 2, 3, p.expr("int", 1)})
+			return doc{kind: b}
 		case "emit":
-			return doc{kind: doc{"topic": pick(p.gen, []string{"news", "orders"}), "value": p.expr(pick(p.gen, resultKinds), 2)}}
+			return doc{kind: p.emit()}
+		case "forget":
+			return doc{kind: p.forget()}
+		case "call":
+			if callee := p.callee(); callee != nil {
+				return doc{kind: p.callStep(callee)}
+			}
+		case "later":
+			if callee := p.callee(); callee != nil {
+				return doc{kind: p.later(callee)}
+			}
 		}
 	}
 }
@@ -159,30 +173,33 @@ func (p *writer) key(t *table) []any {
 }
 
 func (p *writer) keyValue(kind string) any {
-	if p.one(3) {
+	if p.one(5) {
 		return p.expr(kind, 1)
 	}
-	if kind == "int" && p.one(2) {
+	if (kind == "int" || kind == "decimal") && p.one(2) {
 		return pick(p.gen, []json.Number{"1", "2", "0", "-1", "1.0", "2e0"})
 	}
-	few := leaves[kind][:min(len(leaves[kind]), 3)]
-	return pick(p.gen, few)
+	return p.commonLeaf(kind)
 }
 
 // given generates the value of a column: an expression or a literal.
-func (p *writer) given(c column) any {
+func (p *writer) given(t *table, c column) any {
 	switch {
 	case c.optional && p.one(5):
 		return nil
 	case c.optional && p.one(4):
 		return p.nullable(c.kind, 1)
+	case c.name == t.expires && p.one(2):
+		return pick(p.gen, expiries)
+	case t.needs(c.name) || c.oneOf != nil:
+		return p.keyValue(c.kind)
 	case p.one(5):
 		switch c.kind {
 		case "int":
 			return pick(p.gen, []json.Number{"1", "7", "-3", "5.0", "1e3"})
 		case "uint":
 			return json.Number("7")
-		case "double":
+		case "double", "decimal":
 			return pick(p.gen, []json.Number{"1", "2.5", "-0.125"})
 		case "bool":
 			return true
@@ -194,7 +211,7 @@ func (p *writer) given(c column) any {
 }
 
 func (p *writer) get(kind string, t *table) doc {
-	b := doc{"table": t.name, "key": p.key(t)}
+	b := doc{"table": p.either(t.name, t.oldName), "key": p.key(t)}
 	optional := !p.one(4)
 	if optional {
 		b["optional"] = true
@@ -219,19 +236,33 @@ func (p *writer) insert(kind string, t *table) doc {
 	row := doc{}
 	for _, c := range t.columns {
 		switch {
+		case c.sequence && !p.one(4):
 		case slices.Contains(t.key, c.name):
 			row[c.name] = p.keyValue(c.kind)
 		case !c.optional && c.byDefault == nil || p.one(2):
-			row[c.name] = p.given(c)
+			row[c.name] = p.given(t, c)
 		}
 	}
-	b := doc{"table": t.name, "row": row}
+	b := doc{"table": p.either(t.name, t.oldName), "row": p.withOldNames(t, row)}
 	p.as(b, t)
 	return doc{kind: b}
 }
 
+// withOldNames gives some columns under their old name, or under both.
+func (p *writer) withOldNames(t *table, given doc) doc {
+	for _, c := range t.columns {
+		if v, ok := given[c.name]; ok && c.oldName != "" && !p.one(3) {
+			given[c.oldName] = pick(p.gen, []any{v, p.given(t, c)})
+			if p.one(2) {
+				delete(given, c.name)
+			}
+		}
+	}
+	return given
+}
+
 func (p *writer) update(kind string, t *table) doc {
-	b := doc{"table": t.name, "key": p.key(t)}
+	b := doc{"table": p.either(t.name, t.oldName), "key": p.key(t)}
 	upsert := kind == "upsert set"
 	before := len(p.paths)
 	p.bindRow("row", t, upsert)
@@ -239,8 +270,8 @@ func (p *writer) update(kind string, t *table) doc {
 	for _, c := range t.columns {
 		switch {
 		case slices.Contains(t.key, c.name):
-		case upsert && !c.optional && c.byDefault == nil || p.one(2):
-			set[c.name] = p.given(c)
+		case upsert && !c.optional && !c.sequence && c.byDefault == nil || p.one(2):
+			set[c.name] = p.given(t, c)
 			if upsert && p.one(2) {
 				set[c.name] = "row == null ? " + operand(p.expr(c.kind, 0)) + " : row." + c.name
 			}
@@ -249,13 +280,13 @@ func (p *writer) update(kind string, t *table) doc {
 	if len(set) == 0 {
 		for _, c := range t.columns {
 			if !slices.Contains(t.key, c.name) {
-				set[c.name] = p.given(c)
+				set[c.name] = p.given(t, c)
 				break
 			}
 		}
 	}
+	b["set"] = p.withOldNames(t, set)
 	p.paths = p.paths[:before]
-	b["set"] = set
 	p.as(b, t)
 	return doc{strings.Fields(kind)[0]: b}
 }
@@ -273,7 +304,7 @@ func (p *writer) require() doc {
 
 var taskNames = []string{"sweep", "mow"}
 
-var letKinds = []string{"int", "string", "bool", "double", "uint", "[int]", "json", "[string]", "timestamp", "duration", "{int}", "bytes", "[double]", "[uint]"}
+var letKinds = []string{"int", "decimal", "date", "string", "bool", "double", "uint", "[int]", "json", "[string]", "timestamp", "duration", "{int}", "bytes", "[double]", "[uint]"}
 
 func (p *writer) let() doc {
 	b := doc{}
@@ -376,11 +407,11 @@ func (p *writer) each(depth int) doc {
 
 // scan generates a scan with random options.
 func (p *writer) scan(t *table) doc {
-	b := doc{"table": t.name}
+	b := doc{"table": p.either(t.name, t.oldName)}
 	columns := slices.Clone(t.key)
-	if len(t.indexes) > 0 && p.one(2) {
-		x := pick(p.gen, t.indexes)
-		b["index"] = x.name
+	if all := t.allIndexes(); len(all) > 0 && !p.one(3) {
+		x := evenly(p.gen, all)
+		b["index"] = p.either(x.name, x.oldName)
 		columns = slices.Concat(x.columns, t.key)
 	}
 	value := func(i int) any {

@@ -4,31 +4,63 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"strconv"
 	"strings"
 	"time"
 )
 
 // Group is the whole state of a group.
 type Group struct {
-	Revision   int64
-	millis     int64 // the latest timestamp so far
-	schema     string
-	pending    []byte // the document of a schema change in progress
-	broken     bool   // a row has violated it since it began
-	tables     map[string]*Table
-	procedures map[string]*procedure
-	outcomes   map[string]recorded // by id
-	source     *source
-	epoch      int64            // the last one
-	tasks      map[string]int64 // the epoch under which each task is held
+	state
+	Revision  int64
+	Schedules map[string]*Schedule
+	millis    int64 // tx.now
+	stamp     int64 // of the last entry
+	schema    *schema
+	pending   *schema // of a change in progress
+	broken    bool    // a row has violated it since it began
+	zones     map[string]*time.Location
+	receipts  map[message]string  // of those that were received
+	outcomes  map[string]recorded // by id
+	source    *source
+	epoch     int64            // the last one
+	tasks     map[string]int64 // the epoch under which each task is held
 	// Assigned has the last assignments of each task, oldest first.
 	Assigned map[string][]string
+	// Used counts the steps, operators and functions that were executed, and the cases that occurred.
+	Used map[string]int
+}
+
+// state is what an abort undoes.
+type state struct {
+	tables   map[string]*Table
+	calls    map[string]delayed   // by id
+	messages map[string][]message // by topic
+	leased   map[string]bool      // by receipt
 	// Emitted has the messages of committed transactions in order: the revision, the
 	// topic and the value.
 	Emitted []string
-	// Used counts the steps, operators and functions that were executed.
-	Used map[string]int
+}
+
+// clone shares the lists, because they only grow.
+func (s *state) clone() state {
+	c := state{map[string]*Table{}, maps.Clone(s.calls), maps.Clone(s.messages), maps.Clone(s.leased), s.Emitted}
+	for name, t := range s.tables {
+		c.tables[name] = t.clone()
+	}
+	return c
+}
+
+// table finds a table by its name or its old one.
+func (s *state) table(name string) *Table {
+	if t := s.tables[name]; t != nil || name == "" {
+		return t
+	}
+	for _, t := range s.tables {
+		if t.oldName == name {
+			return t
+		}
+	}
+	return nil
 }
 
 type recorded struct {
@@ -56,14 +88,23 @@ const (
 	KeyReused       // its id was used for another document
 )
 
-// NewGroup returns a group without a schema.
-func NewGroup() *Group {
-	return &Group{tables: map[string]*Table{}, procedures: map[string]*procedure{}, outcomes: map[string]recorded{},
+// NewGroup returns a group without a schema. zones has the rules of those that a schema may declare.
+func NewGroup(zones map[string]*time.Location) *Group {
+	return &Group{state: state{calls: map[string]delayed{}, messages: map[string][]message{}, leased: map[string]bool{}},
+		schema: &schema{}, zones: zones, receipts: map[message]string{}, outcomes: map[string]recorded{},
 		source: newSource(), tasks: map[string]int64{}, Assigned: map[string][]string{}, Used: map[string]int{}}
 }
 
-// advance moves the time to that of an entry. It never goes back.
-func (g *Group) advance(millis int64) { g.millis = max(g.millis, millis) }
+// advance moves the time to that of an entry. It never goes back, but runs an eighth slower while
+// it is ahead.
+func (g *Group) advance(stamp int64) {
+	if stamp >= g.millis {
+		g.millis = stamp
+	} else if stamp > g.stamp {
+		g.millis += (stamp - stamp/8) - (g.stamp - g.stamp/8)
+	}
+	g.stamp = stamp
+}
 
 func (g *Group) now() time.Time { return time.UnixMilli(g.millis).UTC() }
 
@@ -71,6 +112,16 @@ func (g *Group) now() time.Time { return time.UnixMilli(g.millis).UTC() }
 type Entry struct {
 	Millis int64
 	Seed   [16]byte
+}
+
+// Tick stands for an operation that only takes a revision and moves the time.
+func (g *Group) Tick(e Entry) {
+	g.advance(e.Millis)
+	g.Revision++
+}
+
+func (g *Group) newRun(e Entry, id string) *run {
+	return &run{g: g, schema: g.schema, before: g.tables, tx: &tx{id: id, revision: g.Revision, now: g.now(), due: g.now(), seed: e.Seed}}
 }
 
 // Execute executes a transaction. name is its id.
@@ -86,21 +137,7 @@ func (g *Group) Execute(e Entry, name string, doc []byte) (Outcome, Reply) {
 		return r.outcome, Duplicate
 	}
 	g.Revision++
-	before := g.tables
-	g.tables = maps.Clone(before)
-	for name, t := range g.tables {
-		g.tables[name] = t.clone()
-	}
-	x := &run{g: g, before: before, tx: &tx{id: name, revision: g.Revision, now: g.now(), seed: e.Seed}}
-	o := x.program(d)
-	o.Revision, o.Millis = g.Revision, g.millis
-	if o.Committed {
-		for _, m := range x.emitted {
-			g.Emitted = append(g.Emitted, strconv.FormatInt(g.Revision, 10)+" "+m)
-		}
-	} else {
-		g.tables = before
-	}
+	o := g.newRun(e, name).program(d)
 	g.outcomes[name] = recorded{canonical, o}
 	g.watch()
 	return o, Executed
@@ -126,8 +163,7 @@ func (g *Group) Assign(millis int64, task string, holder uint64, epoch int64, re
 
 // Query runs read-only steps, or a read-only procedure.
 func (g *Group) Query(doc []byte) Outcome {
-	x := &run{g: g, before: g.tables, tx: &tx{revision: g.Revision, now: g.now()}}
-	return x.program(object(parseJSON(doc)))
+	return g.newRun(Entry{}, "").program(object(parseJSON(doc)))
 }
 
 // Rows returns the rows of a table in key order, each as JSON.
@@ -135,31 +171,42 @@ func (g *Group) Rows(table string) []string {
 	var out []string
 	if t := g.tables[table]; t != nil {
 		for _, row := range t.sorted(nil) {
-			out = append(out, JSON(row))
+			if !t.expired(row, g.now()) {
+				out = append(out, JSON(row))
+			}
 		}
 	}
 	return out
 }
 
 // program runs a document: a procedure call, or inline steps.
-func (x *run) program(d map[string]any) (o Outcome) {
+func (x *run) program(d map[string]any) Outcome {
 	p := &procedure{steps: list(d["steps"]), returns: d["return"]}
 	if name, ok := d["procedure"].(string); ok {
-		p = x.g.procedures[name]
+		p = x.schema.procedures[name]
 	} else {
 		p.params = inlineParams(object(d["params"]), object(d["types"]))
 	}
-	result, abort := try(func() any {
-		params := decode(mapOrEmpty(d["params"]), p.params)
-		x.scope = x.scope.with("params", params, p.params)
-		x.steps(p.steps, "steps")
-		x.at = "return"
-		return x.value(p.returns, nil, nil)
-	})
-	if abort != nil {
-		return Outcome{Code: abort.Code, Message: abort.Message, Step: x.at}
+	return x.atomically(func() any { return x.body(p, decode(mapOrEmpty(d["params"]), p.params), "") })
+}
+
+// atomically runs a function on a copy of the state, and keeps that unless it aborts.
+func (x *run) atomically(fn func() any) Outcome {
+	g, before := x.g, x.g.state
+	g.state = before.clone()
+	o := Outcome{Revision: g.Revision, Millis: g.millis}
+	if result, abort := try(fn); abort == nil {
+		o.Committed, o.Result = true, JSON(result)
+	} else {
+		g.state = before
+		if x.byTimer {
+			abort.values = nil // those who list timers may have no right to the rows
+		}
+		o.Code, o.Step, o.Message = abort.Code, x.at, abort.explained(x.positions)
+		x.countIf(x.tx.call > 0, "abort in a call")
+		x.countIf(len(x.positions) > 1, "abort in nested each")
 	}
-	return Outcome{Committed: true, Result: JSON(result)}
+	return o
 }
 
 func mapOrEmpty(v any) map[string]any {

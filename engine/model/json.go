@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/base64"
 	"encoding/json"
+	"fmt"
 	"math"
 	"math/big"
 	"slices"
@@ -40,7 +41,7 @@ func writeJSON(b *strings.Builder, v any) {
 		writeString(b, v)
 	case bool, float64, bigInJSON:
 		b.WriteString(text(v))
-	case Bytes, time.Time, time.Duration:
+	case Bytes, time.Time, time.Duration, Decimal, Date:
 		writeString(b, text(v))
 	case List:
 		b.WriteByte('[')
@@ -75,6 +76,9 @@ func (o *Object) asMap() *Map {
 	for name, v := range o.Fields {
 		m.put(name, v)
 	}
+	for old, name := range o.renamed {
+		m.put(old, o.Fields[name])
+	}
 	return m
 }
 
@@ -103,6 +107,8 @@ func text(v any) string {
 		return v.UTC().Format("2006-01-02T15:04:05.999999999Z")
 	case time.Duration:
 		return spanText(v)
+	case Decimal, Date:
+		return fmt.Sprint(v)
 	}
 	panic("no scalar")
 }
@@ -157,10 +163,14 @@ func parseJSON(doc []byte) any {
 	d := json.NewDecoder(bytes.NewReader(doc))
 	d.UseNumber()
 	var v any
-	if err := d.Decode(&v); err != nil {
+	must(d.Decode(&v))
+	return v
+}
+
+func must(err error) {
+	if err != nil {
 		panic(err)
 	}
-	return v
 }
 
 // canonical removes differences without a meaning: how numbers are written.
@@ -242,6 +252,10 @@ func number(s, kind string) any {
 		panic("no number: " + s)
 	}
 	switch {
+	case kind == "decimal":
+		if d, ok := parseDecimal(s); ok {
+			return d
+		}
 	case kind == "double":
 		f, _ := strconv.ParseFloat(s, 64)
 		return unsigned(f)
@@ -261,11 +275,14 @@ func decode(v any, t *Type) any {
 	switch t.Kind {
 	case "json":
 		return fromJSON(v, true)
-	case "int", "uint", "double":
+	case "int", "uint", "double", "decimal":
 		if s, ok := v.(string); ok {
 			return number(s, t.Kind)
 		}
 		return number(string(v.(json.Number)), t.Kind)
+	case "date":
+		d, _ := parseDate(v.(string))
+		return d
 	case "bytes":
 		return Bytes(unBase64(v.(string)))
 	case "timestamp":
@@ -335,7 +352,7 @@ func toJSON(v any) any {
 			fail("evaluation_error", "a uint beyond what json has")
 		}
 		return toJSON(int64(v))
-	case Bytes, time.Time, time.Duration:
+	case Bytes, time.Time, time.Duration, Decimal, Date:
 		return text(v)
 	case List:
 		l := List{}
@@ -380,6 +397,14 @@ func conform(v any, t *Type) any {
 			}
 			return out
 		}
+	case "decimal":
+		if d, ok := asDecimal(v); ok {
+			return d
+		}
+	case "object":
+		if m, ok := withoutObjects(v).(*Map); ok {
+			return conformObject(m, t)
+		}
 	default:
 		if kindName(v) == t.Kind {
 			return plain(v)
@@ -387,6 +412,24 @@ func conform(v any, t *Type) any {
 	}
 	fail("evaluation_error", "a value of type "+kindName(v)+" where "+t.String()+" is wanted")
 	return nil
+}
+
+// conformObject makes an object of a map with the same fields. Optional ones may be missing.
+func conformObject(m *Map, t *Type) *Object {
+	o := &Object{Type: t.Name, Fields: map[string]any{}}
+	for _, name := range sortedNames(t.Fields) {
+		v, given := m.get(name)
+		if ft := t.Fields[name]; !given && !ft.Optional && ft.Kind != "json" {
+			fail("evaluation_error", "no field "+name+" in map")
+		}
+		o.Fields[name] = conform(v, t.Fields[name])
+	}
+	for _, k := range m.Keys {
+		if t.Fields[text(k)] == nil {
+			fail("evaluation_error", "no field "+text(k)+" in "+t.Name)
+		}
+	}
+	return o
 }
 
 // sortedNames returns the keys of a JSON object in byte order.

@@ -1,6 +1,9 @@
 package model
 
-import "math/big"
+import (
+	"math/big"
+	"slices"
+)
 
 // lists implements the functions of lists, including those that treat them as sets.
 func lists(name string, args []any) (any, bool) {
@@ -163,15 +166,24 @@ func sets(name string, args []any) any {
 	}
 }
 
-// extreme returns the least or the greatest of several numbers.
+// extreme returns the least or the greatest of several numbers or dates, the first of equal ones.
 func extreme(name string, args []any) any {
+	if slices.ContainsFunc(args, isDecimal) {
+		args = slices.Clone(args)
+		for i, a := range args {
+			if d, ok := asDecimal(a); ok {
+				args[i] = d
+			}
+		}
+	}
 	best := args[0]
 	for _, a := range args {
-		o, ok := compareNumbers(plain(a), plain(best))
-		if !ok || kindName(a) != kindName(args[0]) {
+		o, ok := compare(a, best)
+		_, isNumber := rat(plain(a))
+		if !ok || !isNumber && kindName(a) != "date" || kindName(a) != kindName(args[0]) {
 			return noOperation(name, args[0], a)
 		}
-		if name == "math.least" && o < 0 || name == "math.greatest" && o > 0 {
+		if least := name == "math.least" || name == "min"; least && o < 0 || !least && o > 0 {
 			best = a
 		}
 	}
@@ -229,7 +241,7 @@ func bits(name string, args []any) (any, bool) {
 
 // squareRoot computes with far more digits than a double has, and rounds once.
 func squareRoot(a any) (any, bool) {
-	if _, isNumber := rat(a); !isNumber {
+	if _, isNumber := rat(a); !isNumber || isDecimal(a) {
 		return nil, false
 	}
 	d, _ := toDouble(a)

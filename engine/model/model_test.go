@@ -1,108 +1,119 @@
 package model_test
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"maps"
+	"runtime/debug"
 	"slices"
-	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
-	"pgregory.net/rapid"
-
+	"lockstep/engine"
 	"lockstep/engine/lang"
 	"lockstep/engine/model"
 )
 
 var (
-	longRun  = flag.Int("model.transactions", 0, "how many transactions to compare at least; 0: a few seconds of them")
-	longSeed = flag.Uint64("model.seed", 1, "the seed of the first histories")
+	longRun    = flag.Int("model.transactions", 0, "how many transactions to compare at least; 0: a second of them")
+	firstSeed  = flag.Uint64("model.seed", 1, "the seed of the first history; with -model.transactions 1, of the only one")
+	shownLines = flag.Int("model.lines", 20, "how many lines of its history a failure shows")
 )
 
-// The number of histories for each seed, in long and in short runs.
 const (
-	checksARound      = 20
-	checksOfAShortOne = 10
+	shortRun = 2000 // transactions
+	// completeRun is the number of transactions in which even the rare cases must occur.
+	completeRun = 100_000
+	// patience is how many more are tried to reach a missing case.
+	patience = 100_000
+	// historiesARound run in parallel. The number is fixed, so that every machine compares the same ones.
+	historiesARound = 8
 )
 
-// The engine and the model have the same outcomes, byte for byte, including errors.
+// The engine and the model have the same outcomes, byte for byte, including errors. Each history is
+// a subtest with its seed as the name.
 func TestTheEngineAgreesWithTheModel(t *testing.T) {
 	env, err := lang.NewEnv()
 	if err != nil {
 		t.Fatal(err)
 	}
-	seen := newCoverage(env)
-	if *longRun == 0 {
-		round(t, seen, *longSeed)
-		round(t, seen, 0) // rapid chooses its own seed, and reports it after a failure
-		t.Logf("%d transactions", seen.transactions)
+	defer debug.SetGCPercent(debug.SetGCPercent(400)) // the heap is small, and nearly all garbage
+	seen, goal, begin := coverage{}, cmp.Or(*longRun, shortRun), time.Now()
+	var missing []string
+	if goal >= shortRun {
+		missing = features()
+	}
+	if goal >= completeRun {
+		missing = append(missing, rareCases(t, env)...)
+	}
+	// It continues for a while if something is missing, so that it needs no lucky seeds.
+	for seed := *firstSeed; (seen["executed"] < goal || len(missing) > 0 && seen["executed"] < goal+patience) && !t.Failed(); seed += historiesARound {
+		before := seen["executed"]
+		if seen.round(t, env, seed, min(goal, historiesARound)); seen["executed"] == before {
+			return // -run has excluded them
+		}
+		missing = slices.DeleteFunc(missing, func(name string) bool { return seen[name] > 0 })
+	}
+	if t.Failed() {
 		return
 	}
-	begin := time.Now()
-	for seed := *longSeed; seen.transactions < *longRun && !t.Failed(); seed++ {
-		round(t, seen, seed)
-		if seed%20 == 0 {
-			t.Logf("%s: %d transactions, seed %d", time.Since(begin).Round(time.Second), seen.transactions, seed)
-		}
+	t.Logf("%s%d transactions in %s", seen, seen["executed"], time.Since(begin).Round(time.Millisecond))
+	if len(missing) > 0 {
+		t.Errorf("never occurred: %q", missing)
 	}
-	t.Logf("%d transactions in %s, seeds from %d on\n%s", seen.transactions, time.Since(begin).Round(time.Second), *longSeed, seen)
-	if missing := seen.missing(); len(missing) > 0 {
-		t.Errorf("never occurred: %s", strings.Join(missing, ", "))
-	}
-}
-
-// round compares some histories with the same seed.
-func round(t *testing.T, seen *coverage, seed uint64) {
-	checks, most := checksARound, 250
-	if *longRun == 0 {
-		checks, most = checksOfAShortOne, 60
-	}
-	for name, value := range map[string]string{"rapid.seed": strconv.FormatUint(seed, 10), "rapid.checks": strconv.Itoa(checks)} {
-		if err := flag.Set(name, value); err != nil {
-			t.Fatal(err)
-		}
-	}
-	rapid.Check(t, func(t *rapid.T) {
-		p := newPair(t, seen.env, seen)
-		defer p.close()
-		p.history(1 + p.g.upTo(most))
-	})
 }
 
 // coverage counts what was compared.
-type coverage struct {
-	env          *lang.Env
-	transactions int
-	kinds        map[string]int
+type coverage map[string]int
+
+// round compares some histories at once.
+func (c coverage) round(t *testing.T, env *lang.Env, seed uint64, histories int) {
+	var running sync.WaitGroup
+	seen := make([]coverage, histories)
+	for i := range seen {
+		running.Go(func() {
+			t.Run(fmt.Sprint(seed+uint64(i)), func(t *testing.T) {
+				p := newPair(t, env, seed+uint64(i))
+				defer p.close()
+				p.history(20 + p.g.mostlyLow(120))
+				seen[i] = p.seen
+			})
+		})
+	}
+	running.Wait()
+	for _, counts := range seen {
+		for what, n := range counts {
+			c[what] += n
+		}
+	}
 }
 
-func newCoverage(env *lang.Env) *coverage { return &coverage{env: env, kinds: map[string]int{}} }
-
-func (c *coverage) String() string {
+func (c coverage) String() string {
 	var b strings.Builder
-	for _, what := range slices.Sorted(maps.Keys(c.kinds)) {
-		fmt.Fprintf(&b, "%9d %s\n", c.kinds[what], what)
+	for _, what := range slices.Sorted(maps.Keys(c)) {
+		fmt.Fprintf(&b, "%9d %s\n", c[what], what)
 	}
 	return b.String()
 }
 
 // count records the kind of an outcome.
-func (c *coverage) count(o model.Outcome) {
+func (c coverage) count(o model.Outcome) {
 	switch {
 	case o.Committed:
-		c.kinds["committed"]++
+		c["committed"]++
 	case o.Code == "cost_exceeded":
 		for _, budget := range budgets {
 			if strings.Contains(o.Message, budget) {
-				c.kinds["cost_exceeded: "+budget]++
+				c["cost_exceeded: "+budget]++
 			}
 		}
 	case o.Code == "evaluation_error":
-		c.kinds[o.Code+": "+faultKind(o.Message)]++
+		c[o.Code+": "+faultKind(o.Message)]++
 	default:
-		c.kinds["aborted: "+o.Code]++
+		c["aborted: "+o.Code]++
 	}
 }
 
@@ -113,45 +124,69 @@ func faultKind(message string) string {
 			return k
 		}
 	}
-	return message
+	return "other"
 }
 
 var faultKinds = []string{"overflow in", "division by zero in", "is no finite number", "field", "no such key", "is outside a list of",
 	"is not defined for", "null where", "a value of type", "is repeated", "can't be a key", "is outside the years", "not a usable pattern", "of an empty list",
-	"can't take", "that are no UTF-8 text", "of null", " is no json", " is no ", "the limit is"}
+	"can't take", "that are no UTF-8 text", "of null", "is not among the time_zones", "is no json", "is no decimal", "is no date", "is no", "the limit is"}
 
 var budgets = []string{"steps", "rows read", "bytes written", "a value is larger"}
 
-// functions returns all functions of the language, so that new ones must occur as well.
-// Functions of text that also exist for lists are listed separately.
-func (c *coverage) functions() []string {
-	names := c.env.Functions()
-	for _, name := range []string{"size", "reverse", "indexOf", "lastIndexOf"} {
-		names = append(names, name+" of a list")
+// prefixed splits a list at its commas.
+func prefixed(prefix, list string) (names []string) {
+	for name := range strings.SplitSeq(list, ",") {
+		names = append(names, prefix+strings.TrimSpace(name))
 	}
 	return names
 }
 
-// missing returns what should have occurred in a long run, but did not.
-func (c *coverage) missing() []string {
-	names := c.functions()
-	for _, group := range []struct{ prefix, words string }{
-		{"step ", "get scan insert update upsert delete require let if each expect expect_task emit"},
-		{"type ", "bool int uint double string bytes timestamp duration json"},
-		{"", "all exists existsOne exists_one filter map has tx.id tx.revision tx.now"},
-		{"", "committed query executed duplicate"},
-		{"aborted: ", "not_found already_exists unique_violation limit_exceeded conflict fenced bad refused"},
-	} {
-		for _, w := range strings.Fields(group.words) {
-			names = append(names, group.prefix+w)
-		}
+const steps = "get, scan, insert, update, upsert, delete, require, let, if, each, expect, expect_task, emit, later, forget, call"
+
+// features returns what even a short run reaches many times.
+func features() []string {
+	return slices.Concat(
+		prefixed("step ", steps+", ack"),
+		prefixed("type ", strings.Join(columnKinds, ",")),
+		prefixed("aborted: ", "not_found, already_exists, unique_violation, conflict, fenced, lease_lost, reference_violation, one_of_violation"),
+		prefixed("on_delete ", "restrict, cascade, set_null"),
+		prefixed("delayed call: ", "committed, aborted, stale"),
+		prefixed("schedule: ", "committed, aborted, stale, begun"),
+		prefixed("", `committed, query, duplicate, key reused, restart, task assigned: true, task assigned: false, task_expr,
+			acknowledged, expired row removed, over: row called, over: row retried, sequence, own function, abort in a call,
+			call of a private procedure, private: unknown_procedure, decimal needs rounding, round, div, format, startOfDay, addMonths`),
+	)
+}
+
+// rareCases returns the combinations of features, and all functions of the language, so that new
+// ones must occur as well.
+func rareCases(t *testing.T, env *lang.Env) []string {
+	env, err := env.At(engine.LanguageOf(engine.NewestFormat))
+	if err != nil {
+		t.Fatal(err)
 	}
-	for _, k := range faultKinds {
-		names = append(names, "evaluation_error: "+k)
-	}
-	for _, b := range budgets {
-		names = append(names, "cost_exceeded: "+b)
-	}
-	names = append(names, "key reused", "schema applied at once", "schema applied in steps: true", "schema applied in steps: false", "task assigned: true", "task assigned: false")
-	return slices.DeleteFunc(names, func(n string) bool { return c.kinds[n] > 0 })
+	const checked = "add an index, add a check, add a reference, one_of, scale, compute a column, convert a column"
+	return slices.Concat(
+		env.Functions(),
+		prefixed("in a call: ", steps),
+		prefixed("in a timer: ", steps),
+		prefixed("change: ", strings.Join(changeNames, ",")),
+		prefixed("change in steps: ", checked+", function, add an expiry, "+addsSequence),
+		prefixed("change abandoned: ", checked),
+		prefixed("evaluation_error: ", strings.Join(faultKinds, ",")),
+		prefixed("cost_exceeded: ", strings.Join(budgets, ",")),
+		prefixed("aborted: ", "limit_exceeded, invalid, bad, refused"),
+		prefixed("rounded ", "half_up, half_even, half_down, up, down, ceiling, floor"),
+		prefixed("reference to ", strings.Join(keyKinds, ",")),
+		prefixed("on_delete ", "in a call, in a timer, of an expired row"),
+		prefixed("sequence ", "in a call, kept by upsert, exhausted"),
+		prefixed("delayed call ", "retried, of an old name, with old params, without its procedure"),
+		prefixed("over: ", "row left out, row without its table, run without its table"),
+		prefixed("", `all, exists, existsOne, exists_one, filter, map, has, tx.id, tx.revision, tx.now, tx.due in a timer,
+			size of a list, reverse of a list, indexOf of a list, lastIndexOf of a list, a day without midnight,
+			own function in a check, call in each, abort in nested each, private: invalid, call forgotten, schedule retried,
+			extra run: null, message not due, message behind its key, column written under both names,
+			unique value of an expired row, decimal too long for its column, reference of several columns,
+			reference within a table, cascade of a cascade, scan of a reference`),
+	)
 }

@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"encoding/hex"
+	"slices"
 	"time"
 
 	"github.com/google/cel-go/common"
@@ -15,8 +16,9 @@ import (
 type tx struct {
 	id       string
 	revision int64
-	now      time.Time
+	now, due time.Time
 	seed     [16]byte
+	call     uint64 // the number of the call step that is running; 0: none
 }
 
 // uuid and random return the n-th values of a transaction. The description does not say
@@ -35,7 +37,7 @@ func (t *tx) random(n int64) float64 {
 }
 
 func (t *tx) draw(purpose string, n int64) [32]byte {
-	b := append([]byte(nil), t.seed[:]...)
+	b := binary.BigEndian.AppendUint64(slices.Clone(t.seed[:8]), binary.BigEndian.Uint64(t.seed[8:])^t.call)
 	for _, s := range []string{t.id, purpose} {
 		b = binary.BigEndian.AppendUint32(b, uint32(len(s)))
 		b = append(b, s...)

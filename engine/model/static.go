@@ -7,13 +7,13 @@ import (
 
 // elementOf returns the static type of a list's elements, which the sum of an empty list
 // depends on. If it is unknown, it is int.
-func elementOf(e ast.Expr, s *scope) string {
-	t := typeOf(e, s)
+func (x *run) elementOf(e ast.Expr, s *scope) string {
+	t := x.typeOf(e, s)
 	if t == nil || t.Elem == nil {
 		return "int"
 	}
 	switch t.Elem.Kind {
-	case "uint", "double":
+	case "uint", "double", "decimal":
 		return t.Elem.Kind
 	}
 	return "int"
@@ -30,7 +30,7 @@ func listOf(t *Type) *Type {
 
 // typeOf returns the type of an expression, as far as lists of numbers need it; nil if it
 // is unknown.
-func typeOf(e ast.Expr, s *scope) *Type {
+func (x *run) typeOf(e ast.Expr, s *scope) *Type {
 	switch e.Kind() {
 	case ast.LiteralKind:
 		return kind(kindName(literal(e)))
@@ -39,7 +39,7 @@ func typeOf(e ast.Expr, s *scope) *Type {
 			return v.static
 		}
 	case ast.SelectKind:
-		if t := typeOf(e.AsSelect().Operand(), s); t != nil {
+		if t := x.typeOf(e.AsSelect().Operand(), s); t != nil {
 			if t.Fields != nil {
 				return t.Fields[e.AsSelect().FieldName()]
 			}
@@ -47,27 +47,27 @@ func typeOf(e ast.Expr, s *scope) *Type {
 		}
 	case ast.ListKind:
 		for _, el := range e.AsList().Elements() {
-			if t := typeOf(el, s); t != nil {
+			if t := x.typeOf(el, s); t != nil {
 				return listOf(t)
 			}
 		}
 	case ast.MapKind:
 		for _, en := range e.AsMap().Entries() {
-			return &Type{Kind: "map", Elem: typeOf(en.AsMapEntry().Value(), s), Key: typeOf(en.AsMapEntry().Key(), s)}
+			return &Type{Kind: "map", Elem: x.typeOf(en.AsMapEntry().Value(), s), Key: x.typeOf(en.AsMapEntry().Key(), s)}
 		}
 	case ast.CallKind:
-		return typeOfCall(e.AsCall(), s)
+		return x.typeOfCall(e.AsCall(), s)
 	}
 	return nil
 }
 
-func typeOfCall(c ast.CallExpr, s *scope) *Type {
+func (x *run) typeOfCall(c ast.CallExpr, s *scope) *Type {
 	args, name := c.Args(), c.FunctionName()
 	if c.IsMemberFunction() {
 		t := c.Target()
 		switch {
 		case isMacro(name, args) && (name == "map" || name == "filter"):
-			over := typeOf(t, s)
+			over := x.typeOf(t, s)
 			if over == nil {
 				over = &Type{}
 			}
@@ -78,30 +78,37 @@ func typeOfCall(c ast.CallExpr, s *scope) *Type {
 			if name == "filter" {
 				return listOf(el)
 			}
-			return listOf(typeOf(args[len(args)-1], s.with(args[0].AsIdent(), nil, el)))
+			return listOf(x.typeOf(args[len(args)-1], s.with(args[0].AsIdent(), nil, el)))
 		case namespace(t) != "":
-			return typeOfNamed(namespace(t)+"."+name, args, s)
+			return x.typeOfNamed(namespace(t)+"."+name, args, s)
 		case name == "slice" || name == "distinct" || name == "reverse" || name == "sort":
-			return typeOf(t, s)
+			return x.typeOf(t, s)
 		case name == "flatten":
-			if lists := typeOf(t, s); lists != nil {
+			if lists := x.typeOf(t, s); lists != nil {
 				return lists.Elem
 			}
 		}
 		return nil
 	}
+	if f := x.schema.functions[name]; f != nil {
+		var params *scope
+		for i, name := range f.names {
+			params = params.with(name, nil, f.types[i])
+		}
+		return x.typeOf(x.g.source.tree(f.expr), params)
+	}
 	switch name {
-	case "int", "uint", "double":
+	case "int", "uint", "double", "decimal":
 		return kind(name)
 	case "avg":
 		return kind("double")
 	case "sum", "min", "max":
-		if t := typeOf(args[0], s); t != nil {
+		if t := x.typeOf(args[0], s); t != nil {
 			return t.Elem
 		}
 		return nil
 	case operators.Index:
-		if t := typeOf(args[0], s); t != nil {
+		if t := x.typeOf(args[0], s); t != nil {
 			return t.Elem
 		}
 		return nil
@@ -110,14 +117,14 @@ func typeOfCall(c ast.CallExpr, s *scope) *Type {
 	}
 	// The operators of numbers and lists have the type of an operand with a known type.
 	for i := len(args) - 1; i >= 0; i-- {
-		if t := typeOf(args[i], s); t != nil && t.Kind != "null" {
+		if t := x.typeOf(args[i], s); t != nil && t.Kind != "null" {
 			return t
 		}
 	}
 	return nil
 }
 
-func typeOfNamed(name string, args []ast.Expr, s *scope) *Type {
+func (x *run) typeOfNamed(name string, args []ast.Expr, s *scope) *Type {
 	switch name {
 	case "math.ceil", "math.floor", "math.round", "math.trunc", "math.sqrt", "tx.random":
 		return kind("double")
@@ -125,14 +132,14 @@ func typeOfNamed(name string, args []ast.Expr, s *scope) *Type {
 		return listOf(kind("int"))
 	case "math.least", "math.greatest":
 		for _, a := range args {
-			if t := typeOf(a, s); t != nil && len(args) == 1 {
+			if t := x.typeOf(a, s); t != nil && len(args) == 1 {
 				return t.Elem
 			} else if t != nil {
 				return t
 			}
 		}
 	case "math.abs", "math.sign", "math.bitAnd", "math.bitOr", "math.bitXor", "math.bitNot", "math.bitShiftLeft", "math.bitShiftRight":
-		return typeOf(args[0], s)
+		return x.typeOf(args[0], s)
 	}
 	return nil
 }

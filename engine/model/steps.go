@@ -2,7 +2,6 @@ package model
 
 import (
 	"encoding/json"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -10,12 +9,16 @@ import (
 
 type run struct {
 	g      *Group
+	schema *schema
 	before map[string]*Table // before the transaction
 	tx     *tx
 	scope  *scope
 	at     string // the present step
 
-	emitted []string
+	positions []string // in the enclosing each steps, outermost first
+	inserted  []place
+	callsMade uint64
+	byTimer   bool
 
 	stepsRun, rowsRead, bytesWritten int
 }
@@ -37,7 +40,7 @@ func spend(used *int, n, most int) {
 // row reads a row.
 func (x *run) row(t *Table, key []any) *Object {
 	spend(&x.rowsRead, 1, maxRows)
-	return t.rows[keyOf(key)]
+	return t.live(key, x.tx.now)
 }
 
 // value evaluates a field of a document. Text is an expression; numbers, booleans and
@@ -49,10 +52,10 @@ func (x *run) value(v any, want *Type, s *scope) any {
 	var out any
 	switch v := v.(type) {
 	case string:
-		e := &evaluator{tx: x.tx, used: x.count}
+		e := &evaluator{run: x}
 		out = e.eval(x.g.source.tree(v), s)
 	case json.Number:
-		if want != nil && (want.Kind == "int" || want.Kind == "uint" || want.Kind == "double") {
+		if want != nil && (want.Kind == "int" || want.Kind == "uint" || want.Kind == "double" || want.Kind == "decimal") {
 			return number(string(v), want.Kind)
 		}
 		out = fromJSON(v, false)
@@ -68,6 +71,12 @@ func (x *run) value(v any, want *Type, s *scope) any {
 
 func (x *run) count(what string) { x.g.Used[what]++ }
 
+func (x *run) countIf(happened bool, what string) {
+	if happened {
+		x.count(what)
+	}
+}
+
 func (x *run) bind(name any, v any, static *Type) {
 	if n := str(name); n != "" {
 		x.scope = x.scope.with(n, v, static)
@@ -80,6 +89,12 @@ func (x *run) steps(steps []any, path string) {
 		for kind, body := range object(s) { // only one
 			x.at = at
 			x.count("step " + kind)
+			if x.tx.call > 0 {
+				x.count("in a call: " + kind)
+			}
+			if x.byTimer {
+				x.count("in a timer: " + kind)
+			}
 			spend(&x.stepsRun, 1, maxSteps)
 			x.step(kind, object(body), at)
 		}
@@ -89,7 +104,7 @@ func (x *run) steps(steps []any, path string) {
 var typeBool, typeInt = kind("bool"), kind("int")
 
 func (x *run) step(kind string, b map[string]any, at string) {
-	t := x.g.tables[str(b["table"])]
+	t := x.g.table(str(b["table"]))
 	switch kind {
 	case "get", "delete":
 		key := x.key(t, b)
@@ -102,20 +117,21 @@ func (x *run) step(kind string, b map[string]any, at string) {
 			return
 		}
 		if kind == "delete" {
-			delete(t.rows, keyOf(key))
+			x.remove(t, key)
 		}
 		x.bind(b["as"], row, t.rowType)
-	case "insert":
-		x.insert(t, b)
-	case "update":
-		x.update(t, b)
-	case "upsert":
-		x.upsert(t, b)
+	case "insert", "update", "upsert":
+		if b["row"] != nil {
+			x.put(t, b, kind == "upsert")
+		} else {
+			x.set(t, b, kind == "upsert")
+		}
 	case "scan":
 		x.scan(t, b)
 	case "require":
 		if !x.value(b["expr"], typeBool, nil).(bool) {
-			fail(str(b["code"]), x.message(b["message"], "not true: "+sourceText(b["expr"]), nil))
+			x.failWithOwn(str(b["code"]), b["message"], nil)
+			fail(str(b["code"]), "not true: "+sourceText(b["expr"]))
 		}
 	case "let":
 		vals := map[string]any{}
@@ -126,7 +142,7 @@ func (x *run) step(kind string, b map[string]any, at string) {
 		for name, v := range vals {
 			var static *Type
 			if src, ok := b[name].(string); ok {
-				static = typeOf(x.g.source.tree(src), outer)
+				static = x.typeOf(x.g.source.tree(src), outer)
 			}
 			x.bind(name, v, static)
 		}
@@ -141,24 +157,27 @@ func (x *run) step(kind string, b map[string]any, at string) {
 	case "expect":
 		x.expect(t, b)
 	case "expect_task":
-		x.expectTask(str(b["task"]), x.value(b["epoch"], typeInt, nil).(int64))
+		x.expectTask(b)
 	case "emit":
-		x.emitted = append(x.emitted, str(b["topic"])+" "+JSON(x.value(b["value"], nil, nil)))
+		x.emit(b)
+	case "ack":
+		x.ack(b)
+	case "later":
+		x.later(b)
+	case "forget":
+		x.forget(b)
+	case "call":
+		x.call(b, at)
 	default:
 		panic("unknown step " + kind)
 	}
 }
 
-// message evaluates a message. If it fails, the abort has the fallback.
-func (x *run) message(v any, otherwise string, s *scope) string {
-	if v == nil {
-		return otherwise
+// failWithOwn fails with the user's message. It returns if there is none, or if that fails too.
+func (x *run) failWithOwn(code string, message any, s *scope) {
+	if text, abort := try(func() any { return x.value(message, kind("string"), s) }); abort == nil {
+		panic(&Abort{Code: code, Message: text.(string), own: true})
 	}
-	text, abort := try(func() any { return x.value(v, &Type{Kind: "string"}, s) })
-	if abort != nil {
-		return otherwise
-	}
-	return text.(string)
 }
 
 // sourceText returns an expression for a message.
@@ -171,23 +190,14 @@ func sourceText(v any) string {
 }
 
 // keyText returns a key for a message: at most 128 bytes of whole characters.
-func keyText(key []any) string {
+func keyText(key []any) string { return clip("["+listed(key)+"]", 128) }
+
+func listed(values []any) string {
 	var words []string
-	for _, v := range key {
+	for _, v := range values {
 		words = append(words, JSON(v))
 	}
-	text := "[" + strings.Join(words, ", ") + "]"
-	if len(text) <= 128 {
-		return text
-	}
-	shown := ""
-	for _, c := range text {
-		if len(shown)+len(string(c)) > 128 {
-			break
-		}
-		shown += string(c)
-	}
-	return shown + "…"
+	return strings.Join(words, ", ")
 }
 
 func (x *run) key(t *Table, b map[string]any) []any {
@@ -198,121 +208,9 @@ func (x *run) key(t *Table, b map[string]any) []any {
 func (x *run) tuple(t *Table, columns []string, exprs []any) []any {
 	var vals []any
 	for i, e := range exprs {
-		vals = append(vals, x.value(e, t.columns[columns[i]], nil))
+		vals = append(vals, x.value(e, t.columns[columns[i]].Type, nil))
 	}
 	return vals
-}
-
-// fresh returns a new row. Its columns are evaluated in byte order of their names, from
-// the given expression or the default; otherwise they are null.
-func (x *run) fresh(t *Table, key map[string]any, given map[string]any, s *scope) *Object {
-	row := &Object{Type: t.name, Fields: map[string]any{}}
-	for _, c := range sortedNames(t.columns) {
-		e, isGiven := given[c]
-		d, hasDefault := t.defaults[c]
-		switch v, isKey := key[c]; {
-		case isKey:
-			row.Fields[c] = v
-		case isGiven:
-			row.Fields[c] = x.value(e, t.columns[c], s)
-		case hasDefault:
-			row.Fields[c] = x.value(d, t.columns[c], &scope{})
-		default:
-			row.Fields[c] = nil
-		}
-	}
-	return row
-}
-
-// columns evaluates the entries of set, in byte order of their names.
-func (x *run) columns(t *Table, exprs map[string]any, s *scope) map[string]any {
-	vals := map[string]any{}
-	for _, c := range sortedNames(exprs) {
-		vals[c] = x.value(exprs[c], t.columns[c], s)
-	}
-	return vals
-}
-
-func (x *run) insert(t *Table, b map[string]any) {
-	row := x.fresh(t, nil, object(b["row"]), nil)
-	if key := t.keyOfRow(row); x.row(t, key) != nil {
-		fail("already_exists", "the row "+keyText(key)+" is in "+t.name+" already")
-	}
-	x.write(t, row, b["as"])
-}
-
-func (x *run) update(t *Table, b map[string]any) {
-	key := x.key(t, b)
-	old := x.row(t, key)
-	if old == nil {
-		fail("not_found", "no row "+keyText(key)+" in "+t.name)
-	}
-	row := &Object{Type: t.name, Fields: maps.Clone(old.Fields)}
-	maps.Copy(row.Fields, x.columns(t, object(b["set"]), x.scope.with("row", old, t.rowType)))
-	x.write(t, row, b["as"])
-}
-
-func (x *run) upsert(t *Table, b map[string]any) {
-	if given := object(b["row"]); given != nil {
-		row := x.fresh(t, nil, given, nil)
-		x.row(t, t.keyOfRow(row))
-		x.write(t, row, b["as"])
-		return
-	}
-	key := x.key(t, b)
-	if t.rows[keyOf(key)] != nil {
-		x.update(t, b)
-		return
-	}
-	x.row(t, key)
-	fixed := map[string]any{}
-	for i, c := range t.key {
-		fixed[c] = key[i]
-	}
-	x.write(t, x.fresh(t, fixed, object(b["set"]), x.scope.with("row", nil, t.rowType)), b["as"])
-}
-
-// write writes a row if the checks and the unique indexes allow it.
-func (x *run) write(t *Table, row *Object, as any) {
-	row.Fields["_revision"] = x.tx.revision
-	size := 0
-	for _, v := range row.Fields {
-		size += 8
-		switch v := v.(type) {
-		case string:
-			size += len(v)
-		case Bytes:
-			size += len(v)
-		}
-	}
-	spend(&x.bytesWritten, size, maxBytes)
-	for _, c := range t.checks {
-		x.check(t, c, row)
-	}
-	for _, name := range sortedNames(t.indexes) {
-		if ix := t.indexes[name]; ix.unique && t.clash(ix, row) {
-			fail("unique_violation", "another row of "+t.name+" has the same values in the unique index "+name)
-		}
-	}
-	t.rows[keyOf(t.keyOfRow(row))] = row
-	x.bind(as, row, t.rowType)
-}
-
-// check fails if a row does not satisfy a check. If the check meets a null, the row
-// passes.
-func (x *run) check(t *Table, c check, row *Object) {
-	s := (&scope{}).with("row", row, t.rowType)
-	holds, abort := try(func() bool {
-		e := &evaluator{unknown: true, used: x.count}
-		return conform(e.eval(x.g.source.tree(c.expr), s), typeBool).(bool)
-	})
-	switch {
-	case abort != nil && abort.null:
-	case abort != nil:
-		panic(abort)
-	case !holds:
-		fail(c.code, x.message(c.message, "the row of "+t.name+" does not satisfy "+c.expr, s))
-	}
 }
 
 // each runs steps once for each element.
@@ -326,9 +224,9 @@ func (x *run) each(b map[string]any, at string) {
 	case !ok:
 		fail("evaluation_error", "a value of type "+kindName(v)+" where list is wanted")
 	}
-	outer, into := x.scope, List{}
+	outer, depth, into := x.scope, len(x.positions), List{}
 	for i, el := range elems {
-		x.scope = outer
+		x.scope, x.positions = outer, append(x.positions[:depth], strconv.Itoa(i))
 		x.bind(b["as"], el, static)
 		x.bind(b["index"], int64(i), kind("int"))
 		x.steps(list(b["do"]), at+".do")
@@ -337,14 +235,14 @@ func (x *run) each(b map[string]any, at string) {
 			into = append(into, x.value(c, nil, nil))
 		}
 	}
-	x.scope = outer
+	x.scope, x.positions = outer, x.positions[:depth]
 	x.bind(b["into"], into, nil)
 }
 
 // elementType returns the static type of the elements of an expression.
 func elementType(x *run, v any) *Type {
 	if src, ok := v.(string); ok {
-		if t := typeOf(x.g.source.tree(src), x.scope); t != nil {
+		if t := x.typeOf(x.g.source.tree(src), x.scope); t != nil {
 			return t.Elem
 		}
 	}
@@ -357,7 +255,7 @@ func (x *run) expect(t *Table, b map[string]any) {
 	key := x.key(t, b)
 	want := x.value(b["revision"], kind("int"), nil).(int64)
 	spend(&x.rowsRead, 1, maxRows)
-	row := x.before[t.name].rows[keyOf(key)]
+	row := x.before[t.name].live(key, x.tx.now)
 	is := "the row " + keyText(key) + " of " + t.name
 	expected := "; revision " + strconv.FormatInt(want, 10) + " was expected"
 	if want == 0 {
@@ -373,7 +271,13 @@ func (x *run) expect(t *Table, b map[string]any) {
 }
 
 // expectTask fails unless the task is held under this epoch.
-func (x *run) expectTask(task string, epoch int64) {
+func (x *run) expectTask(b map[string]any) {
+	task := str(b["task"])
+	if task == "" {
+		x.count("task_expr")
+		task = x.value(b["task_expr"], kind("string"), nil).(string)
+	}
+	epoch := x.value(b["epoch"], typeInt, nil).(int64)
 	under := ", not under " + strconv.FormatInt(epoch, 10)
 	switch held := x.g.tasks[task]; {
 	case held == 0:
@@ -391,7 +295,8 @@ func (x *run) scan(t *Table, b map[string]any) {
 	columns := t.key
 	var index []string
 	if name := str(b["index"]); name != "" {
-		index = t.indexes[name].columns
+		index = t.index(name)
+		x.countIf(strings.HasPrefix(name, "_by_"), "scan of a reference")
 		columns = slices.Concat(index, t.key)
 	}
 	prefix := x.tuple(t, columns, list(b["prefix"]))
@@ -410,7 +315,7 @@ func (x *run) scan(t *Table, b map[string]any) {
 		slices.Reverse(rows)
 	}
 	for _, row := range rows {
-		if !x.inRange(row, columns, prefix, from, to) {
+		if t.expired(row, x.tx.now) || !x.inRange(row, columns, prefix, from, to) {
 			continue
 		}
 		if limited && int64(len(found)) == limit {

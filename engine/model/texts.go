@@ -61,7 +61,7 @@ func texts(name string, args []any) (any, bool) {
 	case "matches":
 		re, err := regexp.Compile(b)
 		if err != nil {
-			fail("evaluation_error", "not a usable pattern: "+b)
+			fail("evaluation_error", "not a usable pattern: "+operand(b))
 		}
 		return re.MatchString(a), true
 	}

@@ -1,6 +1,8 @@
 package model
 
 import (
+	"cmp"
+	"maps"
 	"math/big"
 	"slices"
 	"strconv"
@@ -9,7 +11,7 @@ import (
 )
 
 // A value of the language is nil, bool, int64, uint64, float64, string, Bytes, time.Time
-// (in UTC), time.Duration, List, *Map, *Object, or bigInJSON.
+// (in UTC), time.Duration, Decimal, Date, List, *Map, *Object, or bigInJSON.
 type (
 	// Bytes is binary data.
 	Bytes string
@@ -18,13 +20,28 @@ type (
 	Map struct{ Keys, Vals []any }
 	// Object has named fields: a row, or a param of a declared object type.
 	Object struct {
-		Type   string
-		Fields map[string]any
+		Type    string
+		Fields  map[string]any
+		renamed map[string]string // the present names of fields by their old ones
 	}
 	// bigInJSON is an int in a json value that a double can't represent exactly. It is
 	// written as a number.
 	bigInJSON int64
 )
+
+func (o *Object) field(name string) (any, bool) {
+	v, ok := o.Fields[cmp.Or(o.renamed[name], name)]
+	return v, ok
+}
+
+func (o *Object) values(names []string) (vals []any) {
+	for _, name := range names {
+		vals = append(vals, o.Fields[name])
+	}
+	return vals
+}
+
+func (o *Object) clone() *Object { return &Object{o.Type, maps.Clone(o.Fields), o.renamed} }
 
 // safeInt is the largest int that is written as a JSON number.
 const safeInt = 1<<53 - 1
@@ -58,6 +75,10 @@ func kindName(v any) string {
 		return "timestamp"
 	case time.Duration:
 		return "duration"
+	case Decimal:
+		return "decimal"
+	case Date:
+		return "date"
 	case List:
 		return "list"
 	case *Map:
@@ -82,7 +103,9 @@ func show(v any) string {
 	case float64:
 		return strconv.FormatFloat(v, 'g', -1, 64)
 	case string:
-		return strconv.QuoteToASCII(v)
+		return operand(strconv.QuoteToASCII(v))
+	case Decimal, Date:
+		return text(v)
 	}
 	return kindName(v)
 }
@@ -96,11 +119,13 @@ func rat(v any) (*big.Rat, bool) {
 		return new(big.Rat).SetUint64(v), true
 	case float64:
 		return new(big.Rat).SetFloat64(v), true
+	case Decimal:
+		return v.rat, true
 	}
 	return nil, false
 }
 
-// compareNumbers compares numbers of any types by value.
+// compareNumbers compares numbers of any types by value, but no decimal with a double.
 func compareNumbers(a, b any) (order int, ok bool) {
 	x, isX := a.(int64)
 	y, isY := b.(int64)
@@ -115,7 +140,7 @@ func compareNumbers(a, b any) (order int, ok bool) {
 	}
 	r, isA := rat(a)
 	s, isB := rat(b)
-	if !isA || !isB {
+	if !isA || !isB || isDecimal(a) && kindName(b) == "double" || isDecimal(b) && kindName(a) == "double" {
 		return 0, false
 	}
 	return r.Cmp(s), true
@@ -143,6 +168,10 @@ func compare(a, b any) (order int, ok bool) {
 	case time.Time:
 		if b, ok := b.(time.Time); ok {
 			return a.Compare(b), true
+		}
+	case Date:
+		if b, ok := b.(Date); ok {
+			return a.Compare(b.Time), true
 		}
 	case time.Duration:
 		if b, ok := b.(time.Duration); ok {
