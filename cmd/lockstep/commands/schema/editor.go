@@ -24,7 +24,7 @@ Editors with the YAML language server use it in files that begin with this line:
 
 It describes the fields of the newest language, so print it again after an upgrade.
 It doesn't check names and expressions: lockstep schema check does.`,
-		Example: `  lockstep schema editor >lockstep.schema.json`,
+		Example: `  lockstep schema editor > lockstep.schema.json`,
 		Args:    cobra.NoArgs,
 		RunE: a.Runs(func(*cobra.Command, []string) error {
 			described, err := editor.JSONSchema()
