@@ -192,3 +192,19 @@ func (l *lab) brokenRow() (broken string) {
 	}
 	return broken
 }
+
+func TestOlderGroupsAreToldHowToGetTheRules(t *testing.T) {
+	const document = "tables: {t: {key: [id], columns: {id: {type: int, %s}}}}"
+	l := newLab(t, engine.FormatGuards-1, "{}")
+	for _, rule := range []string{"references: t", "sequence: true", "one_of: [1]"} {
+		env := l.machine.Compiled().Env()
+		problems := l.view().Rehearse(fmt.Appendf(nil, document, rule), env, 0, nil).Problems
+		if schema.HintLanguage(problems, env.Version()); !strings.Contains(fmt.Sprint(problems), "--language 7") {
+			t.Errorf("%s: %v", rule, problems)
+		}
+	}
+	l.must(l.log(entry.Encode(&entry.Language{Origin: l.origin(), TimeMillis: l.millis, Version: 7})))
+	if v := l.propose(fmt.Sprintf(document, "sequence: true")); !strings.Contains(v.Outcome.Message, "cluster format 7") {
+		t.Errorf("a counter in format 6: %+v", v.Outcome)
+	}
+}

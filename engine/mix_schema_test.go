@@ -14,6 +14,7 @@ type mixSchema struct {
 	identities         int
 	jsonMessages       bool // breaks the filter of a consumer
 	scheduled          bool
+	linked             bool // it has linkedTables, and the rest of language 7
 }
 
 type mixObject struct {
@@ -56,13 +57,18 @@ func (s mixSchema) String() string {
 		}
 		fmt.Fprintf(&b, "\n  %s: {key: [id], columns: {id: {type: int}, identity: {type: int, default: %d}, n: {type: int%s}}%s}", t.name, t.identity, from, renamed(t))
 	}
+	if s.linked {
+		b.WriteString(linkedTables)
+	}
 	b.WriteString(mixFixed)
 	for _, p := range s.procedures {
 		fmt.Fprintf(&b, "  %s: {params: {id: int%s}, steps: [{upsert: {table: ran, row: {id: params.id, by: %d}}}]%s}\n",
 			p.name, strings.Repeat(", more: int", p.version%2), p.identity, renamed(p))
 	}
 	fmt.Fprintf(&b, "topics: {dead: {}, q: {value: %s}}\n", map[bool]string{false: "{id: int, at: timestamp}", true: "json"}[s.jsonMessages])
-	if s.scheduled {
+	if s.scheduled && !s.linked {
+		b.WriteString("schedules: {tick: {every: 1s, call: tick}}\n")
+	} else if s.scheduled {
 		b.WriteString("schedules: {tick: {every: 1s, call: tick}, rows: {every: 2s, call: tick, over: seats}}\n")
 	}
 	return b.String()

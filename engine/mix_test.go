@@ -104,7 +104,7 @@ func (s mixState) clone() mixState {
 }
 
 func runMix(t *testing.T, format uint32, seed uint64) map[string]string {
-	first := mixSchema{tables: []mixObject{{identity: 1, name: "a"}}, procedures: []mixObject{{identity: 2, name: "a"}}, identities: 2}
+	first := mixSchema{tables: []mixObject{{identity: 1, name: "a"}}, procedures: []mixObject{{identity: 2, name: "a"}}, identities: 2, linked: format >= engine.FormatGuards}
 	m := &mix{
 		lab: newLab(t, format, first.String()), rng: rand.New(rand.NewPCG(seed, 0)), broken: map[string]string{},
 		mixState: mixState{schema: first, calls: map[int]bool{}, meant: map[int]int{}, expired: map[any]bool{}},
@@ -118,6 +118,9 @@ func runMix(t *testing.T, format uint32, seed uint64) map[string]string {
 	actions := []func(){
 		m.misuse, m.misuse, m.writeRow, m.writeRow, m.delayCall, m.appendMessage, m.appendMessage, m.consume, m.consume, m.useFile, m.keepSeat,
 		m.changeSchema, m.changeSchema, m.changeSchema, m.changeSchema, m.endHold, m.endHold, m.passTime, m.passTime, m.rareEvent,
+	}
+	if first.linked {
+		actions = append(actions, m.useReferences, m.useReferences, m.useReferences, m.useReferences)
 	}
 	for m.step = range 500 {
 		before, barrier := m.contents(), m.barrier
@@ -406,6 +409,7 @@ func (m *mix) contents() string {
 
 // check reads the group as its users do.
 func (m *mix) check() {
+	m.checkReferences()
 	if own := m.scan("own"); own[0]["text"] != "secret" {
 		m.fail(ruleRights, "ann changed the row of root: %v", own)
 	}

@@ -34,6 +34,7 @@ var histories = []history{
 	{"scheduled-rows", makeScheduledRows},
 	{"spans", makeSpans},
 	{"concludes", makeConcludes},
+	{"references", makeReferences},
 }
 
 // checkpoints is the number of checkpoints in a history, in addition to the one at its
