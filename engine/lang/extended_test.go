@@ -147,3 +147,15 @@ func BenchmarkDecimals(b *testing.B) {
 		})
 	}
 }
+
+func TestMixedExpressionsHaveDecimals(t *testing.T) {
+	s := newScene(t)
+	var err error
+	if s.env, err = NewMixedEnv(); err != nil {
+		t.Fatal(err)
+	}
+	v, ft, _ := s.eval(s.compile(t, "[decimal(dyn('1.50')) * params.doc.a[0], n * 0.5]", nil), 1000)
+	if got := string(value.AppendJSON(nil, v)); ft != nil || got != `["1.50",1.5]` {
+		t.Errorf("got %s and %v", got, ft)
+	}
+}

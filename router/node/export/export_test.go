@@ -35,6 +35,7 @@ func TestFilterKeepsOnlyRequestedChanges(t *testing.T) {
 		"accounts orders paid sent": {},
 		"paid":                      {Topics: []string{"paid"}},
 		"orders paid sent":          {Where: "table == 'orders'"},
+		"accounts paid sent":        {Where: "size(table) > decimal('6.5')"},
 	} {
 		e := &feed.Event{
 			Changes:  []feed.RowChange{{Table: "accounts"}, {Table: "orders"}},
