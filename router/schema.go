@@ -34,8 +34,7 @@ func getSchema(rq *Request, f *localGroup, v View) (*api.Problem, bool) {
 	h.Set(fasthttp.HeaderETag, etag(catalog.Version()))
 	h.Set(fasthttp.HeaderVary, "Accept, Prefer")
 	doc := catalog.Document()
-	// The order and a file's name are headers, because older nodes refuse parameters that they don't know.
-	if bytes.Contains(rq.HTTP.Request.Header.Peek("Prefer"), []byte("order=written")) {
+	if prefersWrittenOrder(rq) {
 		doc = catalog.Compiled().Doc.AsWritten()
 	}
 	if rq.Flag("types", true) {
@@ -54,6 +53,11 @@ func getSchema(rq *Request, f *localGroup, v View) (*api.Problem, bool) {
 		return nil, false
 	}
 	return rq.AnswerYAML(doc), false
+}
+
+// prefersWrittenOrder reads a header, because older nodes would refuse a parameter that they don't know.
+func prefersWrittenOrder(rq *Request) bool {
+	return bytes.Contains(rq.HTTP.Request.Header.Peek("Prefer"), []byte("order=written"))
 }
 
 // withDerived inserts the derived fields before the document's own.

@@ -23,7 +23,11 @@ func listTables(rq *Request, _ *localGroup, v View) (*api.Problem, bool) {
 	var doc struct {
 		Tables map[string]jsontext.Value `json:"tables"`
 	}
-	if err := json.Unmarshal(compiled.Doc.Canonical(), &doc); err != nil {
+	text := compiled.Doc.Canonical()
+	if prefersWrittenOrder(rq) {
+		text = compiled.Doc.AsWritten()
+	}
+	if err := json.Unmarshal(text, &doc); err != nil {
 		return ProblemOf(err), false
 	}
 	name := rq.Text("name")
@@ -51,6 +55,7 @@ func listTables(rq *Request, _ *localGroup, v View) (*api.Problem, bool) {
 		return ProblemOf(err), false
 	}
 	rq.HTTP.Response.Header.Set(fasthttp.HeaderETag, etag(compiled.Version))
+	rq.HTTP.Response.Header.Set(fasthttp.HeaderVary, "Prefer")
 	rq.HTTP.SetContentTypeBytes(typeJSON)
 	rq.HTTP.SetBody(body)
 	return nil, false

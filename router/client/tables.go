@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"encoding/json"
 	"net/http"
 )
 
@@ -25,4 +26,14 @@ func (c *Client) ReadableSchema(ctx context.Context, group, table string, revisi
 		return nil, err
 	}
 	return &Schema{Document: a.body, ContentType: a.header.Get("Content-Type"), ETag: a.header.Get("ETag")}, nil
+}
+
+// TablesAsWritten returns a document with the tables that the caller may read. Their columns are
+// ordered as in SchemaAsWritten.
+func (c *Client) TablesAsWritten(ctx context.Context, group string, o ReadOptions) (json.RawMessage, error) {
+	a, err := c.do(ctx, &call{method: http.MethodGet, path: groupPath(group, "tables"), query: o.values(), header: http.Header{"Prefer": {"order=written"}}})
+	if err != nil {
+		return nil, err
+	}
+	return a.body, nil
 }

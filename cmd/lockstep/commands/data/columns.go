@@ -12,14 +12,14 @@ import (
 )
 
 // columnOrder returns the columns as the schema lists them, if a result is a row or a list of rows.
-// It returns nil if the caller can't read the schema, because the result matters more than its order.
-func columnOrder(ctx context.Context, cl *client.Client, group string, result json.RawMessage) []string {
+// It returns nil if the tables can't be read, because the result matters more than its order.
+func columnOrder(ctx context.Context, cl *client.Client, group string, o client.ReadOptions, result json.RawMessage) []string {
 	fields, _ := cli.Members(bytes.TrimPrefix(result, []byte("[")))
 	if !slices.Contains(fields, schema.RevisionField) {
 		return nil
 	}
 	var doc struct{ Tables json.RawMessage }
-	if s, err := cl.SchemaAsWritten(ctx, group, false); err != nil || json.Unmarshal(s.Document, &doc) != nil {
+	if raw, err := cl.TablesAsWritten(ctx, group, o); err != nil || json.Unmarshal(raw, &doc) != nil {
 		return nil
 	}
 	slices.Sort(fields)

@@ -80,7 +80,9 @@ func runQuery(a *cli.App, cmd *cobra.Command, conn *cli.Connection, form cli.For
 	if err != nil {
 		return showAbort(a, form, err)
 	}
-	return a.Show(form, r.Raw, func(w io.Writer) error { return queryTable(w, r, columnOrder(ctx, cl, group, r.Result)...) })
+	return a.Show(form, r.Raw, func(w io.Writer) error {
+		return queryTable(w, r, columnOrder(ctx, cl, group, o.ReadOptions, r.Result)...)
+	})
 }
 
 // queryTable prints a query's result, the cursor of the next page, and the explanation.
