@@ -30,6 +30,7 @@ var histories = []history{
 	{"redrives", makeRedrives},
 	{"calls", makeCalls},
 	{"seals", makeSeals},
+	{"money", makeMoney},
 	{"zones", makeZones},
 	{"scheduled-rows", makeScheduledRows},
 	{"spans", makeSpans},
