@@ -364,11 +364,15 @@ func index(a, i any) any {
 			fail("evaluation_error", "no such key: "+show(i))
 		}
 		return v
+	case *Object:
+		if name, ok := i.(string); ok {
+			return field(c, name)
+		}
 	}
 	return noOperation("[]", a, i)
 }
 
-// in searches a list, or the keys of a map.
+// in searches a list, the keys of a map or the fields of an object.
 func in(a, of any) any {
 	switch c := of.(type) {
 	case List:
@@ -380,6 +384,9 @@ func in(a, of any) any {
 		return false
 	case *Map:
 		_, ok := c.get(plain(a))
+		return ok
+	case *Object:
+		_, ok := c.field(str(a))
 		return ok
 	}
 	return noOperation("in", of)
