@@ -32,13 +32,7 @@ func TestGoldenLogsCoverTheLanguage(t *testing.T) {
 	if executed < 20_000 {
 		t.Errorf("the golden logs have %d transactions", executed)
 	}
-	got := newReport()
-	r := newReplica(t)
-	defer r.close()
-	for _, e := range readLog(t, "kitchen") {
-		step(t, r, got, []logged{e})
-	}
-	seen := survey(got)
+	seen, later := survey(t, "kitchen"), survey(t, "money") // the kitchen has the first language
 	for _, code := range []string{
 		program.CodeNotFound, program.CodeAlreadyExists, program.CodeConflict, program.CodeUniqueViolation,
 		program.CodeCostExceeded, program.CodeEvaluationError, program.CodeLimitExceeded, program.CodeFenced,
@@ -48,8 +42,8 @@ func TestGoldenLogsCoverTheLanguage(t *testing.T) {
 		}
 	}
 	for kind := lang.FaultNone + 1; !strings.HasPrefix((&lang.Fault{Kind: kind}).Message(), "fault "); kind++ {
-		if seen.faults[kind] == 0 {
-			t.Errorf("no transaction of the kitchen meets fault %d: %s", kind, (&lang.Fault{Kind: kind, A: "A", B: "B"}).Message())
+		if seen.faults[kind]+later.faults[kind] == 0 {
+			t.Errorf("no transaction of kitchen or money meets fault %d: %s", kind, (&lang.Fault{Kind: kind, A: "A", B: "B"}).Message())
 		}
 	}
 	for kind := outcome.Executed; kind <= outcome.Deferred; kind++ {
@@ -64,7 +58,7 @@ func TestGoldenLogsCoverTheLanguage(t *testing.T) {
 	}
 }
 
-// surveyed has what occurs in a report.
+// surveyed has what occurs in a history.
 type surveyed struct {
 	codes   map[string]int
 	faults  map[lang.FaultKind]int
@@ -72,10 +66,15 @@ type surveyed struct {
 	text    string // all messages together
 }
 
-func survey(r *report) surveyed {
+func survey(t *testing.T, history string) surveyed {
+	got, r := newReport(), newReplica(t)
+	defer r.close()
+	for _, e := range readLog(t, history) {
+		step(t, r, got, []logged{e})
+	}
 	s := surveyed{codes: map[string]int{}, faults: map[lang.FaultKind]int{}, replies: map[outcome.Kind]int{}}
 	var text strings.Builder
-	for _, replies := range r.replies {
+	for _, replies := range got.replies {
 		for _, v := range replies {
 			s.replies[v.Kind]++
 			s.codes[v.Outcome.Code]++

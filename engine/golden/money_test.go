@@ -47,6 +47,7 @@ func makeMoney(t testing.TB) *primary {
 		for range 20 {
 			bill()
 		}
+		p.send(`{"steps": [], "params": {"zone": "Asia/Tokyo"}, "return": "date(tx.now, params.zone)"}`)
 		p.checkpoint()
 	}
 	return p

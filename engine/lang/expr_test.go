@@ -98,7 +98,7 @@ func TestNames(t *testing.T) {
 func TestFaultsAreFixed(t *testing.T) {
 	datadriven.RunTest(t, "testdata/faults.txt", func(*testing.T, *datadriven.TestData) string {
 		var out strings.Builder
-		for k := FaultCost; k <= FaultNotText; k++ {
+		for k := FaultCost; k <= FaultZone; k++ {
 			ft := &Fault{Kind: k, A: "A", B: "B"}
 			fmt.Fprintf(&out, "%2d %s: %s\n", k, ft.Code(), ft.Message())
 		}
