@@ -103,7 +103,7 @@ func show(v any) string {
 	case float64:
 		return strconv.FormatFloat(v, 'g', -1, 64)
 	case string:
-		return operand(strconv.QuoteToASCII(v))
+		return operand(strconv.QuoteToASCII(operand(v)))
 	case Decimal, Date:
 		return text(v)
 	}
