@@ -70,7 +70,7 @@ func (g *gen) bindParam(src string, p param) {
 	default:
 		g.paths = append(g.paths, path{src: src, kind: p.kind, nullable: p.optional})
 		if p.kind == "json" {
-			g.paths = append(g.paths, path{src: src + ".a", kind: "json"}, path{src: src + ".b", kind: "json"}, path{src: src + "[0]", kind: "json"})
+			g.paths = append(g.paths, path{src: src + ".a", kind: "json"}, path{src: src + ".b", kind: "json"}, path{src: "dyn(" + src + "[0])", kind: "json"})
 		}
 	}
 }

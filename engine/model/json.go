@@ -328,7 +328,7 @@ func unBase64(s string) string {
 
 // parseTime parses RFC 3339 within the years 1 to 9999.
 func parseTime(s string) (time.Time, bool) {
-	at, err := time.Parse(time.RFC3339Nano, s)
+	at, err := time.Parse(time.RFC3339Nano, strings.ToUpper(s))
 	if err != nil || !inRange(at) {
 		return time.Time{}, false
 	}

@@ -43,7 +43,7 @@ func (g *Group) batch(e Entry, id string, s *Schedule, rows int) string {
 			keys = append(keys, key)
 		}
 	}
-	calls, aside := 0, w.aside
+	calls, aside, before := 0, w.aside, g.tables
 	for _, w.last = range keys[:min(rows, len(keys))] {
 		row := g.tableOf(w).live(w.last, g.now())
 		if row == nil || w.inserted[keyOf(w.last)] {
@@ -53,6 +53,7 @@ func (g *Group) batch(e Entry, id string, s *Schedule, rows int) string {
 		calls++
 		var inserted []place
 		o := g.timed(e, fmt.Sprint(id, "/", calls), s.Run.DueMillis, func(x *run) any {
+			x.before = before // for expect, a batch is one transaction
 			s.call(x, row)
 			x.count("over: row called")
 			inserted = x.inserted
