@@ -348,11 +348,14 @@ func index(a, i any) any {
 	switch c := a.(type) {
 	case List:
 		n, ok := plain(i).(int64)
+		if u, isUint := i.(uint64); isUint {
+			n, ok = int64(u), true // negative if it is huge
+		}
 		if !ok {
 			return noOperation("[]", a, i)
 		}
 		if n < 0 || n >= int64(len(c)) {
-			fail("evaluation_error", "index "+strconv.FormatInt(n, 10)+" is outside a list of "+strconv.Itoa(len(c)))
+			fail("evaluation_error", "index "+show(i)+" is outside a list of "+strconv.Itoa(len(c)))
 		}
 		return c[n]
 	case *Map:

@@ -252,7 +252,10 @@ func (p *writer) insert(kind string, t *table) doc {
 func (p *writer) withOldNames(t *table, given doc) doc {
 	for _, c := range t.columns {
 		if v, ok := given[c.name]; ok && c.oldName != "" && !p.one(3) {
-			given[c.oldName] = pick(p.gen, []any{v, p.given(t, c)})
+			// The language doesn't say whether a difference or an exhausted sequence is reported first.
+			if given[c.oldName] = v; p.one(3) && !slices.ContainsFunc(t.columns, func(c column) bool { return c.sequence }) {
+				given[c.oldName] = p.given(t, c)
+			}
 			if p.one(2) {
 				delete(given, c.name)
 			}
