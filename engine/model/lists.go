@@ -168,19 +168,26 @@ func sets(name string, args []any) any {
 
 // extreme returns the least or the greatest of several numbers or dates, the first of equal ones.
 func extreme(name string, args []any) any {
+	if len(args) > 2 {
+		return extreme(name, append([]any{extreme(name, args[:2])}, args[2:]...))
+	}
+	if _, isNumber := rat(plain(args[0])); !isNumber && kindName(args[0]) != "date" {
+		return noOperation(name, args[0], args[0])
+	}
 	if slices.ContainsFunc(args, isDecimal) {
 		args = slices.Clone(args)
 		for i, a := range args {
-			if d, ok := asDecimal(a); ok {
-				args[i] = d
+			d, ok := asDecimal(a)
+			if !ok {
+				return noOperation(name, d, a)
 			}
+			args[i] = d
 		}
 	}
 	best := args[0]
 	for _, a := range args {
 		o, ok := compare(a, best)
-		_, isNumber := rat(plain(a))
-		if !ok || !isNumber && kindName(a) != "date" || kindName(a) != kindName(args[0]) {
+		if !ok || kindName(a) != kindName(args[0]) {
 			return noOperation(name, args[0], a)
 		}
 		if least := name == "math.least" || name == "min"; least && o < 0 || !least && o > 0 {

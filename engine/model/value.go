@@ -247,7 +247,7 @@ func keyRank(k any) int {
 // get finds the value of a key.
 func (m *Map) get(key any) (any, bool) {
 	for i, k := range m.Keys {
-		if equal(k, key) {
+		if equal(k, key) && !isDecimal(key) {
 			return m.Vals[i], true
 		}
 	}
