@@ -30,6 +30,6 @@ procedures:
 	expect("GET", "/v1/groups/eu/tables/paid/rows?key="+amount, "", 200, `"`+amount+`0"`, `"2026-03-01"`)
 	expect("POST", "/v1/groups/eu/sql", `{"sql": "select sum(amount), day from paid where amount = ?", "params": [`+amount+`]}`,
 		200, `"decimal"`, `"date"`, `[["`+amount+`0","2026-03-01"]]`)
-	m.must("POST", "/v1/groups/eu/topics/amounts/messages", `{"value": `+amount+`}`)
-	expect("GET", "/v1/groups/eu/topics/amounts/messages", "", 200, `"`+amount+`"`)
+	m.must("POST", "/v1/groups/eu/topics/amounts", `{"value": `+amount+`}`)
+	expect("GET", "/v1/groups/eu/topics/amounts?from=0&follow=false", "", 200, `"`+amount+`"`)
 }
