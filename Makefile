@@ -11,7 +11,7 @@ EXAMPLES := $(sort $(dir $(wildcard ./testdata/*/*.go)))
 # Nothing needs C. With one setting, the programs, tests and linters share compiled packages.
 export CGO_ENABLED = 0
 
-.PHONY: build test test-slow clients client-packages race race-check golden golden-arm64 chaos storm-check planted network crashes day upgrade releases upgrade-releases model numeric witnesses lint vulnerabilities sbom monitoring alerts dist platforms windows bench bench-workloads bench-ratios bench-clients bench-parts bench-diff bench-check dev fmt
+.PHONY: build test test-slow clients client-packages race race-check golden golden-arm64 chaos storm-check planted network crashes day upgrade releases upgrade-releases model numeric billing witnesses lint vulnerabilities sbom monitoring alerts dist platforms windows bench bench-workloads bench-ratios bench-clients bench-parts bench-diff bench-check dev fmt
 
 # Build without cgo, like the releases, so that the garbage collector limits all memory.
 build:
@@ -114,6 +114,10 @@ bin/earlier/%:
 # minutes on two cores.
 model:
 	go test ./engine/model -run TestTheEngineAgreesWithTheModel -v -timeout 3h -model.transactions 1000000
+
+# Bill 100,000 customers of testdata/billing while the primary is killed, and print the time.
+billing:
+	go test ./cmd/lockstep -count=1 -run TestSlowBillingSurvivesKilledPrimaries -v -timeout 1h -billing.customers 100000
 
 # Kill groups down to their last replica and bring them back, 300 times. Takes half an hour.
 witnesses:
