@@ -7,6 +7,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"reflect"
 	"regexp"
 	"slices"
 	"strings"
@@ -145,12 +146,31 @@ var (
 	knownValues = regexp.MustCompile(`\w+(?:(?:, | or )\w+)+`)
 )
 
+// explained has the places in a policy's test that are compared with a type, and not parsed.
+var explained = map[string]reflect.Type{
+	".expect":               reflect.TypeFor[policy.Explanation](),
+	".expect.candidates.n1": reflect.TypeFor[policy.CandidateExplanation](),
+}
+
+func jsonFields(t reflect.Type) string {
+	var names []string
+	for _, f := range reflect.VisibleFields(t) {
+		if name, _, _ := strings.Cut(f.Tag.Get("json"), ","); name != "node" { // a candidate's key
+			names = append(names, name)
+		}
+	}
+	return strings.Join(names, ", ")
+}
+
 // addField makes the parser list the fields that it knows.
 func (c *comparison) addField(s *jsonschema.Schema, v object, place string) {
 	v["zzz"] = 1
 	defer delete(v, "zzz")
 	refusal := c.refusal()
 	known := knownFields.FindStringSubmatch(refusal)
+	if of := explained[place[strings.LastIndex(place, "]")+1:]]; of != nil && strings.HasPrefix(place, "policy_tests") {
+		known = []string{"", jsonFields(of)}
+	}
 	if known == nil {
 		if s.Properties != nil {
 			c.Errorf("%s: the parser lists no fields: %s", place, refusal)

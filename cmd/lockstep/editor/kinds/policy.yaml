@@ -37,10 +37,35 @@ policy_tests:
           status: {is: status, doc: "Overrides the file's status, field by field."}
           change: &change {type: [object, "null"], additionalProperties: {is: node}, doc: "Changes of nodes before the decision, by name."}
           after: &after {is: text, doc: "The time that passes first, such as 10s."}
-          expect: &expect
-            type: [object, "null"]
-            doc: "The decision: any of choice, choices, best, holder, policy, reason, cause, candidates and not_used. --update fills in an empty one."
+          expect: &expect {is: decision, doc: "The decision. Omitted fields aren't compared. --update fills in an empty one."}
           steps: {type: array, items: {fields: {change: *change, after: *after, expect: *expect}}, doc: "Several decisions. Each applies to the next."}
+
+decision:
+  type: [object, "null"]
+  fields:
+    choice: {type: string, doc: "The chosen node, or \"\" for none."}
+    choices: {is: names, doc: "The chosen nodes, if there are several."}
+    best: {type: string, doc: "The best candidate, regardless of hold and margin."}
+    holder: {type: string, doc: "The node that held the task before."}
+    reason: {type: string, doc: "The explanation, for people."}
+    cause: {type: string, doc: "Why the holder changes."}
+    policy: {type: string, doc: "The policy that decided."}
+    hold: {type: string, doc: "That policy's hold."}
+    margin: {type: number, doc: "That policy's margin."}
+    group: {type: string, doc: "The name of the group."}
+    task: {type: string, doc: "The name of the task."}
+    kind: {type: string, doc: "The kind of the task."}
+    not_used: {type: object, additionalProperties: {type: string}, doc: "Why other policies did not decide, by name."}
+    candidates:
+      doc: "The results by node."
+      type: object
+      additionalProperties:
+        fields:
+          eligible: {type: boolean, doc: "The node may hold the task."}
+          reason: {type: string, doc: "Why it may not."}
+          score: {type: number, doc: "Its score."}
+          require: &results {type: object, doc: "The value or error of each expression, by its text."}
+          prefer: *results
 
 status:
   type: [object, "null"]

@@ -12,3 +12,11 @@ status:
 tests:
   - {name: one, status: {holders: [{node: n1, held: 1m}]}, change: {n1: {cpu: 0}}, after: 1s, expect: {choice: n1}}
   - {name: two, steps: [{change: {n1: {cpu: 0}}, after: 1s, expect: {choice: n1}}]}
+---
+policies: [{policy: any, task: reader, count: 2, hold: 1s, margin: 1}]
+status: {task: reader, group: bank, holders: [n1, n2], nodes: {n1: {}, n2: {}}}
+tests:
+  - name: all fields
+    expect: {choice: n1, choices: [n1, n2], best: n1, holder: n1, cause: "", policy: any, hold: 1s, margin: 1,
+             group: bank, task: reader, kind: reader, not_used: {}, reason: "n1 may hold it, and nothing is preferred",
+             candidates: {n1: {eligible: true, reason: "", score: 0, require: {}, prefer: {}}}}
