@@ -44,7 +44,7 @@ func (c *compiler) callDefined(d *defined, args []ast.Expr) (node, *Problem) {
 		if p != nil {
 			return node{}, p
 		}
-		if err := fitsByFields(param.Name, arg.typ, param.Type, func(string) bool { return true }); err != nil {
+		if err := fitsByFields(param.Name, arg.typ, param.Type, true); err != nil {
 			return node{}, c.problem(args[i].ID(), "in the call of "+d.Name+", "+err.Error(), d.usage())
 		}
 		if assignable(arg.typ, param.Type) != always {

@@ -12,7 +12,14 @@ import (
 // it compares objects by their fields, so rows and params fit too, and it checks the fields of
 // literal maps before they are evaluated. The error is meant for the user.
 func (x *Expr) Reshaped(want Type) (*Expr, error) {
-	if err := fitsByFields("value", x.typ, want, systemField); err != nil {
+	return x.reshaped(want, false)
+}
+
+// AsArgument is like Reshaped, but takes objects as a schema's functions do.
+func (x *Expr) AsArgument(want Type) (*Expr, error) { return x.reshaped(want, true) }
+
+func (x *Expr) reshaped(want Type, argument bool) (*Expr, error) {
+	if err := fitsByFields("value", x.typ, want, argument); err != nil {
 		return nil, err
 	}
 	y := *x
@@ -25,6 +32,9 @@ func (x *Expr) Reshaped(want Type) (*Expr, error) {
 		if ft != nil {
 			return v, ft
 		}
+		if argument {
+			return f.argument(v, want)
+		}
 		return f.conform(objectsToMaps(v, want), want)
 	}
 	return &y, nil
@@ -33,33 +43,41 @@ func (x *Expr) Reshaped(want Type) (*Expr, error) {
 // systemField reports whether the system adds a field to objects, like a row's _revision.
 func systemField(name string) bool { return strings.HasPrefix(name, "_") }
 
-// fitsByFields returns an error if values of type t can't be converted to want. An object may
-// have additional fields if they are spare.
-func fitsByFields(place string, t, want Type, spare func(field string) bool) error {
+// fitsByFields returns an error if values of type t can't be converted to want. In an argument,
+// an object may have additional fields, and the old names of its fields count too.
+func fitsByFields(place string, t, want Type, argument bool) error {
 	switch {
 	case want.Kind == KObject && (t.Kind == KObject || t.known != nil):
-		return fieldsFit(place, t, want.Object, spare)
+		return fieldsFit(place, t, want.Object, argument)
 	case want.Kind == KList && t.Kind == KList:
 		elem := t.elem()
 		elem.known = nil // the maps in a list may differ
-		return fitsByFields(place+"[]", elem, want.elem(), spare)
+		return fitsByFields(place+"[]", elem, want.elem(), argument)
 	case assignable(t, want) != never:
 		return nil
 	}
 	return &Problem{Message: place + " is " + article(t.checkedStructure()) + "; " + article(want.Structure()) + " is wanted", Hint: castHint(t, want)}
 }
 
-func fieldsFit(place string, t Type, want *ObjectType, spare func(field string) bool) error {
+func fieldsFit(place string, t Type, want *ObjectType, argument bool) error {
 	given := t.known
 	if t.Kind == KObject {
 		given = t.Object.fields()
 	}
+	if t.Kind == KObject && argument {
+		given = &fields{}
+		for _, name := range want.Shape.Fields {
+			if _, field, ok := t.Object.Field(name); ok {
+				given.names, given.types = append(given.names, name), append(given.types, field)
+			}
+		}
+	}
 	for i, name := range given.names {
 		if _, field, ok := want.Field(name); ok {
-			if err := fitsByFields(place+"."+name, given.types[i], field, spare); err != nil {
+			if err := fitsByFields(place+"."+name, given.types[i], field, argument); err != nil {
 				return err
 			}
-		} else if t.Kind != KObject || !spare(name) {
+		} else if t.Kind != KObject || !systemField(name) {
 			return fmt.Errorf("%s has the unknown field %q%s", place, name, suggestion(name, want.Shape.Fields))
 		}
 	}

@@ -138,7 +138,10 @@ func (c *compiler) arguments(body tree.Cursor, name string, params *lang.ObjectT
 	if given.Here() && !given.IsMap() {
 		return nil
 	}
-	known := params.Shape.Fields
+	known, convert := params.Shape.Fields, (*lang.Expr).Reshaped
+	if body.Field("procedure").Here() { // a call step; timers keep the rule of earlier languages
+		convert = (*lang.Expr).AsArgument
+	}
 	for _, e := range given.Entries() {
 		if !slices.Contains(known, e.Key) {
 			e.Value.Fail(tree.Invalid, "the procedure %s has no param %q; %s", name, e.Key, listed("params", known))
@@ -149,7 +152,7 @@ func (c *compiler) arguments(body tree.Cursor, name string, params *lang.ObjectT
 		if !given.Field(param).Here() && !t.Nullable {
 			body.Fail(tree.Invalid, "the param %q (%s) of %s is missing; give it under params", param, t.Structure(), name)
 		}
-		args = append(args, c.shaped(given.Field(param), t, "the value doesn't fit the param "+param))
+		args = append(args, c.shaped(given.Field(param), t, convert, "the value doesn't fit the param "+param))
 	}
 	return args
 }

@@ -111,16 +111,19 @@ func (c *compiler) emitStep(body tree.Cursor, name string) step {
 	if s.declared == nil || s.declared.Value.Kind == lang.KJSON {
 		s.value = c.expr(body.Field("value"), nil)
 	} else {
-		s.value = c.shaped(body.Field("value"), &s.declared.Value, "the message doesn't fit the topic "+s.declared.Name)
+		s.value = c.shaped(body.Field("value"), &s.declared.Value, (*lang.Expr).Reshaped, "the message doesn't fit the topic "+s.declared.Name)
 	}
 	s.key = c.expr(key, &lang.Type{Kind: lang.KString, Nullable: true})
 	s.delay = c.delay(delay)
 	return s
 }
 
+// reshaping converts an expression to a declared object or list.
+type reshaping func(*lang.Expr, lang.Type) (*lang.Expr, error)
+
 // shaped compiles an expression for a declared type. Objects fit if their fields do. misfit begins
 // the problem if they don't.
-func (c *compiler) shaped(at tree.Cursor, want *lang.Type, misfit string) *lang.Expr {
+func (c *compiler) shaped(at tree.Cursor, want *lang.Type, convert reshaping, misfit string) *lang.Expr {
 	if want.Kind != lang.KObject && want.Kind != lang.KList {
 		return c.expr(at, want)
 	}
@@ -128,7 +131,7 @@ func (c *compiler) shaped(at tree.Cursor, want *lang.Type, misfit string) *lang.
 	if x == nil {
 		return nil
 	}
-	x, err := x.Reshaped(*want)
+	x, err := convert(x, *want)
 	if err != nil {
 		at.Fail(tree.Invalid, "%s: %s", misfit, err)
 	}
