@@ -1,8 +1,11 @@
 package model_test
 
 import (
+	"encoding/binary"
+
 	"lockstep/engine"
 	"lockstep/engine/entry"
+	"lockstep/engine/keyspace"
 	"lockstep/router/zones"
 )
 
@@ -31,11 +34,23 @@ func (p *pair) change(s *schemaDoc, name string) {
 	p.compareState()
 }
 
+// referAgain drops the references of a table and adds them again. Rows seldom satisfy any other
+// new reference, but here the writes during the change decide.
+func (p *pair) referAgain() {
+	with, without := p.schema, p.schema.clone()
+	for _, t := range without.tables {
+		if len(t.references) > 0 && len(p.model.Rows(t.name)) > 0 {
+			t.references = nil
+			p.g.addProcedures(without)
+			p.change(without, "drop")
+			p.change(with, addsReference)
+			return
+		}
+	}
+}
+
 // steps completes a change that must check rows, with transactions in between.
 func (p *pair) steps(s *schemaDoc, src, name string) {
-	// Whether a new sequence sees a value that is overwritten meanwhile depends on the backfill.
-	p.onlyInserts = name == addsSequence
-	defer func() { p.onlyInserts = false }()
 	p.model.Begin([]byte(src), p.millis)
 	id := p.machine.Change().ID
 	for p.machine.Change().Phase == engine.PhaseBuilding {
@@ -43,9 +58,17 @@ func (p *pair) steps(s *schemaDoc, src, name string) {
 		rows := 1 + p.g.mostlyLow(6)
 		p.tell("backfill of %d rows", rows)
 		p.apply(entry.Encode(&entry.Backfill{Origin: p.origin(), TimeMillis: p.millis, Change: id, Step: now.Step, Rows: uint64(rows)}))
-		if p.g.one(2) {
+		if p.g.one(5) {
+			p.restart()
+			p.seen["restart in a change"]++
+		}
+		if name == addsReference && p.g.one(2) {
+			p.onlyDeletes = true
+			p.entry(3)
+			p.onlyDeletes = false
+		} else if p.g.one(2) {
 			p.entry(1 + p.g.upTo(3))
-		} else if !p.onlyInserts && p.g.one(3) {
+		} else if p.g.one(3) {
 			p.timers()
 		}
 	}
@@ -59,9 +82,29 @@ func (p *pair) steps(s *schemaDoc, src, name string) {
 	}
 	if applied {
 		p.schema = s
+		if name == addsSequence {
+			p.settleCounters()
+		}
 		p.seen["change in steps: "+name]++
 	} else {
 		p.seen["change abandoned: "+name]++
 	}
 	p.compareState()
+}
+
+// settleCounters tells the model where the sequences stand. No view shows that, so it reads their records.
+func (p *pair) settleCounters() {
+	for _, t := range p.machine.Compiled().Tables {
+		for _, i := range t.Sequences {
+			c, last := t.Columns[i], int64(0)
+			key := binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(keyspace.Prefix(keyspace.Indexes, 0), t.ID), c.ID)
+			raw, found, err := p.store.Get(append(key, 's'), nil)
+			if p.check(err); found {
+				last = int64(binary.BigEndian.Uint64(raw))
+			}
+			if !p.model.Settle(t.Name, c.Name, last) {
+				p.fail("the sequence %s.%s can't be at %d", t.Name, c.Name, last)
+			}
+		}
+	}
 }

@@ -49,7 +49,7 @@ type pair struct {
 	sent        []sent
 	seen        coverage
 	told        []string // the history in readable form
-	onlyInserts bool
+	onlyDeletes bool
 }
 
 type sent struct {
@@ -248,8 +248,8 @@ func (p *pair) document() doc {
 	tables := len(p.schema.tables)
 	ofTable := p.schema.procedures[3*p.g.upTo(tables-1):][:3]
 	switch {
-	case p.onlyInserts:
-		return p.g.call(ofTable[1])
+	case p.onlyDeletes:
+		return p.g.call(ofTable[2])
 	case p.g.one(1500):
 		return p.g.large()
 	case p.g.one(30):
@@ -432,6 +432,8 @@ func (p *pair) history(entries int) {
 		case p.g.one(20):
 			c := p.g.mutate(p.schema)
 			p.change(c.schemaDoc, c.name)
+		case p.g.one(60):
+			p.referAgain()
 		case p.g.one(6):
 			p.timers()
 		case p.g.one(12):

@@ -99,11 +99,12 @@ func (p *pair) compareTimers(r *timer.Reader) {
 		if len(s.Runs) > 0 {
 			last = s.Runs[0]
 		}
-		got = append(got, fmt.Sprint(s.Name, " ", s.LastDueMillis, attemptsOf(last.DueMillis, last.Attempts)))
+		rows := []int64{last.Rows.Called, last.Rows.Waiting, last.Rows.Failed, last.Rows.Skipped}
+		got = append(got, fmt.Sprint(s.Name, " ", s.LastDueMillis, attemptsOf(last.DueMillis, last.Attempts), rows))
 	}
 	for _, name := range slices.Sorted(maps.Keys(p.model.Schedules)) {
 		s := p.model.Schedules[name]
-		want = append(want, fmt.Sprint(name, " ", s.LastDueMillis, s.Run))
+		want = append(want, fmt.Sprint(name, " ", s.LastDueMillis, s.Run, p.model.Progress(s)))
 	}
 	p.check(r.Err())
 	p.same("schedules", got, want)

@@ -61,6 +61,21 @@ func (x *evaluator) own(name string, f *function, args []ast.Expr, outer *scope)
 	return within(name, func() any { return x.eval(x.g.source.tree(f.expr), s) })
 }
 
+// narrowed leaves out the columns of a row that a param doesn't declare.
+func narrowed(v any, t *Type) any {
+	row, ok := v.(*Object)
+	if !ok || row.Fields["_revision"] == nil {
+		return v
+	}
+	m := &Map{}
+	for name := range t.Fields {
+		if f, ok := row.field(name); ok {
+			m.put(name, f)
+		}
+	}
+	return m
+}
+
 // within adds the name of the innermost function to a fault.
 func within(name string, fn func() any) any {
 	v, abort := try(fn)

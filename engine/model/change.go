@@ -31,16 +31,30 @@ func (g *Group) activate(s *schema) bool {
 // rows have violated it at any time.
 func (g *Group) Begin(doc []byte, millis int64) {
 	g.advance(millis)
-	g.pending, g.broken = g.readSchema(doc), false
+	g.pending, g.broken, g.highest = g.readSchema(doc), false, map[string]int64{}
 	g.watch()
 }
 
 // watch checks whether the rows conform to the change in progress.
 func (g *Group) watch() {
 	if g.pending != nil && !g.broken {
-		_, ok := g.next(g.pending)
+		tables, ok := g.next(g.pending)
 		g.broken = !ok
+		for _, t := range tables {
+			for column, n := range t.counters {
+				g.highest[t.name+"."+column] = max(g.highest[t.name+"."+column], n)
+			}
+		}
 	}
+}
+
+// Settle takes the engine's counter of a sequence after Finish, and returns whether that is
+// possible. A new one has seen all present values, and perhaps those that went during the change.
+func (g *Group) Settle(table, column string, last int64) bool {
+	counters := g.tables[table].counters
+	least := counters[column]
+	counters[column] = last
+	return least <= last && last <= g.highest[table+"."+column]
 }
 
 // Finish ends the change in progress with the engine's result: applied or abandoned. It

@@ -168,7 +168,9 @@ func (g *gen) formula(name string, kinds, forms []string) *procedure {
 }
 
 var (
-	moneyForms    = []string{"[$0 + $1, $0 - $1]", "$0 * $1", "div($0, $1, <scale>, <mode>)", "[round($0, <scale>, <mode>), $0 < $1, double($1)]"}
+	moneyForms = []string{"[$0 + $1, $0 - $1]", "$0 * $1", "div($0, $1, <scale>, <mode>)", "[round($0, <scale>, <mode>), $0 < $1, double($1)]",
+		// Random digits hardly ever lie in the middle.
+		"['half_up', 'half_even', 'half_down'].map(m, [$0, $1].map(d, div(round(d, 0, 'down'), 2, 0, m)))"}
 	calendarForms = []string{"[$0.startOfDay(<zone>), $0.weekday(), $0.addMonths(<int>)]", "[$0 - date($1, <zone>), $1.format('%j %H:%M:%S', <zone>)]"}
 )
 
@@ -180,6 +182,28 @@ func (g *gen) wildValue(kind string) string {
 	}
 	at := time.Date(1880, 1, g.upTo(100_000), g.upTo(23), 0, 0, 0, time.UTC)
 	return at.Format(map[string]string{"date": time.DateOnly, "timestamp": time.RFC3339}[kind])
+}
+
+// handOver returns two procedures. The first gives whole rows to the second and to a function.
+func (g *gen) handOver(s *schemaDoc) []*procedure {
+	t := evenly(g, s.tables)
+	var fields []param
+	for _, c := range t.columns {
+		for _, name := range strings.Fields(c.name + " " + c.oldName) {
+			fields = append(fields, param{name: name, kind: c.kind, optional: c.optional || g.one(4)})
+			if c.kind == "int" && g.one(3) {
+				fields[len(fields)-1].kind = "decimal"
+			}
+		}
+	}
+	fields = append(fields, param{name: "absent", kind: "int", optional: true})
+	s.ofRows = function{name: "narrow", expr: "rows", params: []param{{name: "rows", kind: "[object]", fields: fields[g.upTo(len(fields)-2):]}}}
+	take := &procedure{name: "take", reads: true, body: doc{"steps": []any{}, "return": "{'one': params.one, 'all': params.all}"},
+		params: []param{{name: "one", kind: "object", fields: fields}, {name: "all", kind: "[object]", fields: fields[g.upTo(len(fields)-2):]}}}
+	return []*procedure{{name: "give", reads: true, body: doc{"return": "{'taken': taken, 'narrow': narrow(rows)}", "steps": []any{
+		doc{"scan": doc{"table": t.name, "limit": 2, "as": "rows"}},
+		doc{"call": doc{"procedure": take.name, "params": doc{"one": "rows[0]", "all": "rows"}, "as": "taken"}},
+	}}}, take}
 }
 
 // worker returns a procedure that acknowledges a message, and may still abort afterwards.

@@ -15,7 +15,7 @@ type change struct {
 	t    *table // the one to change
 }
 
-const addsSequence = "add a sequence"
+const addsSequence, addsReference = "add a sequence", "add a reference"
 
 // changes each report whether they could be made.
 var changes = map[string]func(*change) bool{
@@ -30,12 +30,12 @@ var changes = map[string]func(*change) bool{
 		c.t.columns = append(c.t.columns, c.newColumn(c.schemaDoc, true))
 		return true
 	},
-	"add an index":    func(c *change) bool { return c.addIndex(c.schemaDoc, c.t) },
-	"add a check":     func(c *change) bool { c.addCheck(c.t); return true },
-	"add a reference": func(c *change) bool { return c.addReference(c.schemaDoc, c.t, false) },
-	"add an expiry":   func(c *change) bool { return c.addExpiry(c.schemaDoc, c.t) },
+	"add an index":  func(c *change) bool { return c.addIndex(c.schemaDoc, c.t) },
+	"add a check":   func(c *change) bool { c.addCheck(c.t); return true },
+	addsReference:   func(c *change) bool { return c.addReference(c.schemaDoc, c.t, false) },
+	"add an expiry": func(c *change) bool { return c.addExpiry(c.schemaDoc, c.t) },
 	addsSequence: func(c *change) bool {
-		return c.t.expires == "" && c.edit(column.mayCount, func(col *column) { col.sequence = true })
+		return c.edit(column.mayCount, func(col *column) { col.sequence = true })
 	},
 	"one_of": func(c *change) bool { return c.edit(column.mayList, c.addOneOf) },
 	"default": func(c *change) bool {

@@ -78,7 +78,8 @@ type schemaDoc struct {
 	tables     []*table
 	procedures []*procedure
 	declared   []function
-	hidesHex   bool // by a function of that name
+	ofRows     function // changes with the tables, so only handOver uses it
+	hidesHex   bool     // by a function of that name
 	schedules  doc
 	made       int // names
 }
@@ -171,7 +172,7 @@ func (s *schemaDoc) text() string {
 	for _, p := range s.procedures {
 		procedures[p.name] = given(doc{"params": typesOf(p.params), "steps": p.body["steps"], "return": p.body["return"], "private": p.private, "renamed_from": p.oldName})
 	}
-	for _, f := range s.declared {
+	for _, f := range append([]function{s.ofRows}, s.declared...) {
 		var params []string // in their order
 		for _, p := range f.params {
 			params = append(params, strings.TrimSuffix(text(typesOf([]param{p}))[1:], "}"))

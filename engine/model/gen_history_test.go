@@ -47,7 +47,8 @@ func (g *gen) addProcedures(s *schemaDoc) {
 	}
 	g.addSchedules(s)
 	s.procedures = append(s.procedures, g.formula("money", []string{"decimal", "decimal"}, moneyForms),
-		g.formula("calendar", []string{"date", "timestamp"}, calendarForms), g.worker(s))
+		g.formula("calendar", []string{"date", "timestamp"}, calendarForms))
+	s.procedures = append(append(s.procedures, g.handOver(s)...), g.worker(s))
 }
 
 // simple returns a procedure of one step, with columns as its params. An insert leaves out those

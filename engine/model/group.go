@@ -16,8 +16,9 @@ type Group struct {
 	millis    int64 // tx.now
 	stamp     int64 // of the last entry
 	schema    *schema
-	pending   *schema // of a change in progress
-	broken    bool    // a row has violated it since it began
+	pending   *schema          // of a change in progress
+	broken    bool             // a row has violated it since it began
+	highest   map[string]int64 // what each table.column with a sequence in it has held since then
 	zones     map[string]*time.Location
 	receipts  map[message]string  // of those that were received
 	outcomes  map[string]recorded // by id

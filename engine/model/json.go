@@ -402,7 +402,7 @@ func conform(v any, t *Type) any {
 			return d
 		}
 	case "object":
-		if m, ok := withoutObjects(v).(*Map); ok {
+		if m, ok := withoutObjects(narrowed(v, t)).(*Map); ok {
 			return conformObject(m, t)
 		}
 	default:

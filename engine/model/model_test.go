@@ -103,7 +103,9 @@ func (c coverage) String() string {
 func (c coverage) count(o model.Outcome) {
 	switch {
 	case o.Committed:
-		c["committed"]++
+		if c["committed"]++; strings.HasPrefix(o.Result, `{"narrow":`) {
+			c["rows handed over"]++
+		}
 	case o.Code == "cost_exceeded":
 		for _, budget := range budgets {
 			if strings.Contains(o.Message, budget) {
@@ -154,6 +156,7 @@ func features() []string {
 		prefixed("schedule: ", "committed, aborted, stale, begun"),
 		prefixed("", `committed, query, duplicate, key reused, restart, task assigned: true, task assigned: false, task_expr,
 			acknowledged, expired row removed, over: row called, over: row retried, sequence, own function, abort in a call,
+			rows handed over, restart in a change,
 			call of a private procedure, private: unknown_procedure, decimal needs rounding, round, div, format, startOfDay, addMonths`),
 	)
 }

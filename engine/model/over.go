@@ -7,12 +7,13 @@ import (
 
 // walk is a schedule's run over a table.
 type walk struct {
-	schedule  string
-	began     int64           // revision
-	table     string          // its identity
-	last, end []any           // keys; nil: none
-	inserted  map[string]bool // by its own calls
-	aside     int
+	schedule        string
+	began           int64           // revision
+	table           string          // its identity
+	last, end       []any           // keys; nil: none
+	inserted        map[string]bool // by its own calls
+	aside           int
+	called, skipped int
 }
 
 // beginWalk fixes the last key.
@@ -64,7 +65,9 @@ func (g *Group) batch(e Entry, id string, s *Schedule, rows int) string {
 				w.inserted[keyOf(at.key)] = true
 			}
 		}
-		if !o.Committed {
+		if o.Committed {
+			w.called++
+		} else {
 			g.setAside(s, o)
 		}
 	}
@@ -94,6 +97,23 @@ func (c delayed) retryRow(x *run) any {
 		x.count("over: row retried")
 		x.tx.id += "/1"
 		x.g.Schedules[c.walk.schedule].call(x, row)
+		c.walk.called++
+	} else {
+		c.walk.skipped++
 	}
 	return nil
+}
+
+// Progress counts the rows of a schedule's latest run: called, waiting, failed and skipped.
+func (g *Group) Progress(s *Schedule) [4]int {
+	w, waiting, failed := s.latest, 0, 0
+	if w == nil {
+		return [4]int{}
+	}
+	for _, c := range g.calls {
+		if c.walk == w {
+			waiting, failed = waiting+rank(c.NextMillis != 0), failed+rank(c.NextMillis == 0)
+		}
+	}
+	return [4]int{w.called, waiting, failed, w.skipped}
 }

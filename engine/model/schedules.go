@@ -11,8 +11,9 @@ type Schedule struct {
 	LastDueMillis int64
 	Run           Attempts // the latest
 
-	doc  map[string]any
-	walk *walk // of the unfinished run
+	doc    map[string]any
+	walk   *walk // of the unfinished run
+	latest *walk // of Run, also when that is finished
 }
 
 // declare keeps the state of the schedules that stay. A new one starts now.
@@ -37,7 +38,7 @@ func (g *Group) RunSchedule(e Entry, id, name string, afterMillis, dueMillis int
 	if s.Run.NextMillis != 0 || afterMillis != s.LastDueMillis || dueMillis <= afterMillis || dueMillis > g.millis {
 		return stale
 	}
-	s.LastDueMillis, s.Run = dueMillis, Attempts{DueMillis: dueMillis, NextMillis: g.millis}
+	s.LastDueMillis, s.latest, s.Run = dueMillis, nil, Attempts{DueMillis: dueMillis, NextMillis: g.millis}
 	return g.attempt(e, id, name, 0)
 }
 
@@ -48,7 +49,7 @@ func (g *Group) Start(e Entry, name string) string {
 	if s.Run.NextMillis != 0 {
 		return "schedule_not_ready"
 	}
-	s.Run = Attempts{DueMillis: g.millis, NextMillis: g.millis}
+	s.latest, s.Run = nil, Attempts{DueMillis: g.millis, NextMillis: g.millis}
 	return "null"
 }
 
@@ -71,6 +72,7 @@ func (g *Group) attempt(e Entry, id, name string, rows int) string {
 		return g.batch(e, id, s, rows)
 	case t != nil:
 		s.walk, s.Run = g.beginWalk(name, t), Attempts{DueMillis: s.Run.DueMillis, NextMillis: g.millis}
+		s.latest = s.walk
 		return "begun"
 	case s.Run.Aborted > 0:
 		g.Used["schedule retried"]++
