@@ -130,8 +130,8 @@ crashes:
 
 lint:
 	@unformatted="$$(gofmt -l . | grep -v node_modules/)"; if [ -n "$$unformatted" ]; then echo "run make fmt, for these are not formatted:"; echo "$$unformatted"; exit 1; fi
-	go vet -tags clients ./... $(EXAMPLES)
-	go run $(STATICCHECK) -tags clients ./... $(EXAMPLES)
+	go vet -tags clients,numeric ./... $(EXAMPLES)
+	go run $(STATICCHECK) -tags clients,numeric ./... $(EXAMPLES)
 	@$(MAKE) --no-print-directory vulnerabilities
 
 # Check called code for known vulnerabilities. Exit code 3 means that some were found.

@@ -148,7 +148,7 @@ func TestDamagedRowsAreRefused(t *testing.T) {
 		{"a column twice", "01070201410041", rows.ErrEncoding},
 		{"a null", "0107020100", rows.ErrEncoding},
 		{"a dropped column cut short", "0107030383", value.ErrTruncated},
-		{"a column with no value's bytes", "010702010e", value.ErrEncoding},
+		{"a column with no value's bytes", "010702011f", value.ErrEncoding},
 		{"an object", "010702010c00", value.ErrShape},
 	} {
 		b, err := hex.DecodeString(c.b)

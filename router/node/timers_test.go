@@ -78,7 +78,7 @@ func TestTimersOfAnIdleGroup(t *testing.T) {
 	m.awaitMetric(`lockstep_delayed_calls_made_total{group="beat"} 100`)
 
 	for _, query := range []string{"", "?dry_run=true"} {
-		m.refuses("PUT", beatGroup+"/schema"+query, beatSchema+`schedules: {beat: {cron: "0 0 30 2 *", call: beat}}`, 422, "invalid", "schedules.beat.cron: this time never comes")
+		m.refuses("PUT", beatGroup+"/schema"+query, beatSchema+`schedules: {beat: {cron: "0 0 30 2 *", call: beat}}`, 422, "invalid", "schedules.beat.cron: line 9: this time never comes")
 	}
 	m.must("PUT", beatGroup+"/schema", beatSchema+everySecond)
 	m.awaitBeats(0, 1)

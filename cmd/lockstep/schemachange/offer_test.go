@@ -18,7 +18,7 @@ func TestDevOffersADifferentSchema(t *testing.T) {
 		command = "lockstep schema apply g 'my schema.yaml' --server "
 	)
 	for _, c := range []struct{ name, columns, typed, shown, put string }{
-		{"same", same, "y\n", "", ""},
+		{"same", same, "y\n", "", `"7" `}, // for its lines
 		{"script", more, "", command, ""},
 		{"declined", more, "\n", command, ""},
 		{"accepted", more, "y\n", "adds     tables.t.columns.b", `"7" refuse`},
