@@ -86,9 +86,12 @@ func (f *folder) walk(dir string, parents []os.FileInfo) error {
 	}
 	entries, err := os.ReadDir(Path(f.root, dir))
 	for i := 0; err == nil && i < len(entries); i++ {
-		switch name := path.Join(dir, entries[i].Name()); {
+		name := path.Join(dir, entries[i].Name())
+		switch target, missing := os.Stat(Path(f.root, name)); {
 		case strings.HasPrefix(entries[i].Name(), "."):
-		case isFolder(Path(f.root, name)):
+		case missing != nil:
+			err = fmt.Errorf("%w; it may be a folder of the schema, so repair or remove it", missing)
+		case target.IsDir():
 			err = f.walk(name, append(parents, info))
 		case slices.Contains([]string{".yaml", ".yml", ".json"}, strings.ToLower(path.Ext(name))):
 			err = f.add(name)
@@ -103,14 +106,13 @@ func (f *folder) add(name string) error {
 	if err != nil {
 		return err
 	}
-	if doc, problem := tree.DecodeYAML(text); problem == nil {
-		if doc == nil || doc.Content[0].Tag == "!!null" || isNeighbour(doc.Content[0]) {
-			return nil
-		}
-		if !slices.ContainsFunc(schema.Sections(), func(s string) bool { return field(doc.Content[0], s) != 0 }) {
-			return fmt.Errorf("%s:%d: the file is no test, role or policy, and has none of %s: correct it, or move it out of the schema's folder",
-				at, doc.Content[0].Line, strings.Join(schema.Sections(), ", "))
-		}
+	switch doc, problem := tree.DecodeYAML(text); {
+	case problem != nil || doc != nil && hasSection(doc.Content[0]): // the schema's parser reports its mistakes
+	case doc == nil || doc.Content[0].Tag == "!!null" || isNeighbour(doc.Content[0]):
+		return nil
+	default:
+		return fmt.Errorf("%s:%d: the file is no test, role or policy, and has none of %s: correct it, or move it out of the schema's folder",
+			at, doc.Content[0].Line, strings.Join(schema.Sections(), ", "))
 	}
 	if !utf8.Valid(text) || !utf8.ValidString(name) {
 		return fmt.Errorf("%s is not UTF-8 text: save it as UTF-8", at)
@@ -122,12 +124,15 @@ func (f *folder) add(name string) error {
 	return nil
 }
 
-// isNeighbour reports whether a document is a test, a role, a policy or a JSON Schema for editors.
+func hasSection(top *yaml.Node) bool {
+	return slices.ContainsFunc(schema.Sections(), func(s string) bool { return field(top, s) != 0 })
+}
+
+// isNeighbour reports whether a document without a section is a test, a role, a policy or a JSON Schema for editors.
 func isNeighbour(top *yaml.Node) bool {
 	has := func(name string) bool { return field(top, name) != 0 }
 	return has("tests") && (has("schema") || has("policies")) ||
-		field(top, "role") == yaml.ScalarNode || field(top, "policy") == yaml.ScalarNode ||
-		has("$schema") && !slices.ContainsFunc(schema.Sections(), has)
+		field(top, "role") == yaml.ScalarNode || field(top, "policy") == yaml.ScalarNode || has("$schema")
 }
 
 // field returns the kind of a field's value, or 0.
