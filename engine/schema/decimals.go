@@ -1,7 +1,10 @@
 package schema
 
 import (
+	"fmt"
 	"slices"
+	"strconv"
+	"strings"
 
 	"lockstep/engine/keys"
 	"lockstep/engine/lang"
@@ -17,7 +20,7 @@ func keepDecimals(root *tree.Node) {
 	for _, table := range itemsOf(root, "tables") {
 		for _, column := range itemsOf(table, "columns") {
 			if hasDecimal(column.Get("type")) {
-				column.KeepDigits()
+				keepDigits(column)
 				declared = true
 			}
 		}
@@ -26,9 +29,40 @@ func keepDecimals(root *tree.Node) {
 		declared = declared || hasDecimal(item.Get("params")) || hasDecimal(item.Get("value"))
 	}
 	if declared {
-		root.Get("procedures").KeepDigits()
-		root.Get("schedules").KeepDigits()
+		keepDigits(root.Get("procedures"))
+		keepDigits(root.Get("schedules"))
 	}
+}
+
+// keepDigits also gives exponents a point and a sign, without changing the scale. Otherwise writing
+// the schema as YAML would add them, and so change it. n may be nil.
+func keepDigits(n *tree.Node) {
+	if n == nil {
+		return
+	}
+	for _, item := range n.Items {
+		keepDigits(item)
+	}
+	if n.Kind != tree.Float {
+		return
+	}
+	n.KeepDigits()
+	digits, after, _ := strings.Cut(strings.ToLower(n.Text), "e")
+	exponent, err := strconv.Atoi(after)
+	switch {
+	case err != nil:
+		return
+	case strings.Contains(digits, "."):
+	case exponent > 0:
+		digits += ".0"
+	default:
+		whole, last := digits[:len(digits)-1], digits[len(digits)-1:]
+		if whole == "" || whole == "-" {
+			whole += "0"
+		}
+		digits, exponent = whole+"."+last, exponent+1
+	}
+	n.Text = fmt.Sprintf("%se%+d", digits, exponent)
 }
 
 func itemsOf(n *tree.Node, field string) []*tree.Node {

@@ -9,7 +9,7 @@ import (
 
 func TestOnlyNumbersThatMayBeDecimalsKeepTheirDigits(t *testing.T) {
 	for document, want := range map[string]string{
-		"tables: {t: {columns: {a: {type: decimal, one_of: [+.50, -01., 1.e2, 0.12345678901234567890]}}}}": "[0.50,-1.0,1.0e2,0.12345678901234567890]",
+		"tables: {t: {columns: {a: {type: decimal, one_of: [+.50, -01., 1.e2, 0.12345678901234567890]}}}}": "[0.50,-1.0,1.0e+2,0.12345678901234567890]",
 		"tables: {t: {columns: {a: {type: decimal}, b: {type: double, from: 1.50}}}}":                      `"from":1.5,`,
 		"{procedures: {p: {params: {a: [{b: decimal}]}}}, schedules: {s: {params: {a: [{b: 1.50}]}}}}":     `"b":1.50}`,
 		"procedures: {p: {params: {decimal: int}, steps: [{let: {decimal: 1.50}}], return: decimal}}":      `"decimal":1.5}`,

@@ -32,6 +32,9 @@ func CutByComma(y *yaml.Node) *Problem {
 	}
 	for i := stride - 1; i+stride < len(y.Content); i += stride {
 		head, next, after := y.Content[i], y.Content[i+1], y.Content[i+stride]
+		if stride == 2 && fieldName.MatchString(next.Value) && (!plain(after) || after.Value != "") {
+			continue // a whole field follows, as in {message: it's late, code: late}
+		}
 		stray := stride == 2 && plain(next) && !fieldName.MatchString(next.Value) && plain(after) && after.Value == ""
 		if plain(head) && head.Value != "" && (stray || unfinished(head.Value)) {
 			return &Problem{Line: head.Line, Column: head.Column,
