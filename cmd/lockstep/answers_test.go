@@ -3,8 +3,11 @@ package main
 import (
 	"bytes"
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"testing"
@@ -118,6 +121,37 @@ func TestErrorsHaveNoControlCharacters(t *testing.T) {
 	}, "tx", "bank", "open")
 	if !strings.Contains(errs, `a\u000db\u009b2J`) {
 		t.Errorf("got %q", errs)
+	}
+}
+
+func TestEarlierNodesGetAFolderAsOneDocument(t *testing.T) {
+	dir := t.TempDir()
+	for _, name := range []string{"a", "b"} {
+		if err := os.WriteFile(filepath.Join(dir, name+".yaml"), []byte("topics: {"+name+": {}}"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	code, errs := answers(t, func(w http.ResponseWriter, r *http.Request) {
+		if body, _ := io.ReadAll(r.Body); string(body) != `{"topics":{"a":{},"b":{}}}` || !r.URL.Query().Has("drops") {
+			refusal(w, 400, "malformed", `files: line 1: unknown field "files"; known here: tables, procedures, topics, schedules`)
+			return
+		}
+		fmt.Fprint(w, `{"changed": true}`)
+	}, "schema", "apply", "g", dir)
+	if code != cli.ExitDone {
+		t.Errorf("exit code %d: %s", code, errs)
+	}
+}
+
+func TestSchemaGetNamesTheTableOfASchedule(t *testing.T) {
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprint(w, `{"schedules": {"daily": {"every": "1d", "call": "bill", "over": "customers"}}}`)
+	}))
+	defer s.Close()
+	var out bytes.Buffer
+	execute(strings.Fields("schema get g --server "+s.URL), strings.NewReader(""), &out, io.Discard)
+	if !strings.Contains(out.String(), "bill over customers") {
+		t.Errorf("got %s", &out)
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"lockstep/cmd/lockstep/cli"
 	"lockstep/cmd/lockstep/schemachange"
 	"lockstep/cmd/lockstep/schemafile"
+	"lockstep/engine/schema"
 	"lockstep/router/api"
 	"lockstep/router/client"
 )
@@ -73,7 +74,15 @@ func putSchema(a *cli.App, cmd *cobra.Command, conn *cli.Connection, report repo
 		ctx, cancel := conn.Context(cmd)
 		defer cancel()
 		defer schemachange.ShowProgress(ctx, a, cl, group, o.DryRun)()
-		return cl.PutSchema(ctx, group, doc, o)
+		answer, err := cl.PutSchema(ctx, group, doc, o)
+		if !lacksFolders(err) {
+			return answer, err
+		}
+		merged, problems := schema.Parse(doc)
+		if problems != nil {
+			return nil, cli.Exit(cli.ExitRefused, cli.ProblemsOf(file, problems))
+		}
+		return cl.PutSchema(ctx, group, merged.AsWritten(), o)
 	}
 	answer, refusal := putConfirmed(cmd.Context(), a, cl, group, o, yes, put)
 	if p, ok := errors.AsType[*client.Problem](refusal); ok && o.DryRun && (p.Code == codeDrops || p.Code == codeBreaks) {
@@ -86,6 +95,12 @@ func putSchema(a *cli.App, cmd *cobra.Command, conn *cli.Connection, report repo
 	return errors.Join(refusal, a.Show(report.form, answer, func(w io.Writer) error {
 		return schemaText(w, group, answer, o.DryRun)
 	}))
+}
+
+// lacksFolders reports whether an earlier version has refused a schema of several files.
+func lacksFolders(err error) bool {
+	p, ok := errors.AsType[*client.Problem](err)
+	return ok && strings.HasPrefix(p.Detail, `files: line 1: unknown field "files"`)
 }
 
 // schemaAnswer is the answer to a schema change, or a refusal that has a plan.

@@ -81,6 +81,7 @@ func schemaTable(w io.Writer, s *client.Schema) error {
 			TimeZone string `json:"time_zone"`
 			Every    string `json:"every"`
 			Call     string `json:"call"`
+			Over     string `json:"over"`
 		} `json:"schedules"`
 		Derived struct {
 			Language   int           `json:"language"`
@@ -143,6 +144,9 @@ func schemaTable(w io.Writer, s *client.Schema) error {
 			when := "every " + s.Every
 			if s.Cron != "" {
 				when = s.Cron + " in " + cmp.Or(s.TimeZone, "UTC")
+			}
+			if s.Over != "" {
+				s.Call += " over " + s.Over
 			}
 			schedules.Add(name, when, s.Call)
 		}
