@@ -276,7 +276,7 @@ func (b *batch) answer(l *batchLine) {
 		defer b.srv.putCall(c)
 		if p = c.end(); p == nil {
 			p = c.group.account(&c.answer.Reply, b.rq.Start)
-			placeAbort(p, c.group, c.raw)
+			placeAbort(b.rq, p, c.group, c.raw)
 		}
 	}
 	if p != nil {

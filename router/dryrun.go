@@ -94,7 +94,7 @@ func (s *Server) dryRun(rq *Request, f *localGroup, v View) (*api.Problem, bool)
 		return &api.Problem{Code: d.Code, Detail: d.Message, Step: d.Step, Group: f.name}, false
 	}
 	abort := api.Problem{Aborted: d.Status == engine.WouldAbort, Code: d.Code, Detail: d.Message, Step: d.Step, Revision: d.Revision}
-	placeAbort(&abort, f, rq.body.b)
+	placeAbort(rq, &abort, f, rq.body.b)
 	answer := struct {
 		*engine.DryRun
 		Source []api.SourcePlace `json:"source,omitempty"`

@@ -11,12 +11,14 @@ import (
 	"lockstep/engine/schema"
 	"lockstep/engine/schema/tree"
 	"lockstep/router/api"
+	"lockstep/router/callers"
 )
 
 // placeAbort adds the files and lines of an abort's steps, and of the check that failed. They are no
-// part of the outcome, so an abort from before the present schema has none.
-func placeAbort(p *api.Problem, f *localGroup, request []byte) {
-	if p == nil || !p.Aborted {
+// part of the outcome, so an abort from before the present schema has none. Only a caller who may read
+// the schema gets them, because they name its tables and files.
+func placeAbort(rq *Request, p *api.Problem, f *localGroup, request []byte) {
+	if p == nil || !p.Aborted || rq.Require(callers.View, f.name) != nil {
 		return
 	}
 	c := f.catalog().Compiled()

@@ -53,7 +53,7 @@ func (s *Server) query(rq *Request, f *localGroup, v View) (*api.Problem, bool) 
 	if a.Abort != nil {
 		p := abortOf(a.Abort, f.name, v.Revision())
 		p.Explained = explained
-		placeAbort(p, f, rq.body.b)
+		placeAbort(rq, p, f, rq.body.b)
 		return p, false
 	}
 	out := s.getBuffer()

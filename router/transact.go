@@ -109,7 +109,7 @@ func (s *Server) answerOutcome(rq *Request, f *localGroup, v *outcome.Reply, key
 		stampKeyWindow(rq, f)
 	}
 	if p := f.account(v, rq.Start); p != nil {
-		placeAbort(p, f, rq.body.b)
+		placeAbort(rq, p, f, rq.body.b)
 		s.refuse(rq, p)
 		return
 	}

@@ -143,3 +143,22 @@ procedures:
 		t.Errorf("got %v", err)
 	}
 }
+
+func TestOnlyReadersOfTheSchemaSeeItsPlaces(t *testing.T) {
+	t.Parallel()
+	m := cluster(t, 1, 0)[0]
+	awaits(t, "the cluster has its format", func() bool { return m.format().Version == engine.NewestFormat })
+	m.must("POST", "/v1/groups", `{"name": "g", "nodes": ["n1"]}`)
+	m.must("PUT", "/v1/groups/g/schema", "procedures:\n  p: {steps: [{require: {expr: tx.revision < 0, code: refused}}]}")
+	m.must("PUT", "/v1/roles/app", `{role: app, group: g, call: [p]}`)
+	admin, app := m.grant("", "root", "admin"), m.grant("", "app", "app")
+	m.expecter(admin)("PUT", "/v1/auth", `{"enabled": true}`, 200)
+	for _, route := range []string{"transactions", "query", "dry-run"} {
+		for _, token := range []string{admin, app} {
+			_, got := m.as(token, "POST", "/v1/groups/g/"+route, `{"procedure": "p"}`)
+			if !strings.Contains(got, `"step":"steps[0]"`) || strings.Contains(got, `"source"`) != (token == admin) {
+				t.Errorf("%s, admin %t: %s", route, token == admin, got)
+			}
+		}
+	}
+}
