@@ -71,6 +71,12 @@ func (in *Inspector) Holds(src string) Claim {
 	return in.holds(parsed.Expr())
 }
 
+// MayBeNull reports whether an expression is a row or an object that can be null while known is true.
+func (in *Inspector) MayBeNull(src string, known Claim) bool {
+	parsed, p := in.Env.parse(src)
+	return p == nil && in.typeOf(parsed.Expr()).Kind == KObject && known.And(in.isNull(parsed.Expr())).possible()
+}
+
 // Inspect returns the warnings about an expression that only runs if known is true.
 func (in *Inspector) Inspect(src string, known Claim) []*Problem {
 	parsed, p := in.Env.parse(src)

@@ -16,8 +16,9 @@ const constantsCost = 10 * CostLimit
 func Warnings(c *Compiled) []schema.Problem {
 	var ps tree.Problems
 	top, meter := c.Doc.Cursor(&ps), &lang.Meter{Limit: constantsCost}
+	givesNull := map[*Program]bool{}
 	fresh := func(vars ...lang.Var) *review {
-		r := &review{schema: c, Inspector: lang.Inspector{Env: c.env, Meter: meter}}
+		r := &review{schema: c, givesNull: givesNull, Inspector: lang.Inspector{Env: c.env, Meter: meter}}
 		for _, v := range vars {
 			r.Declare(v.Name, v.Type)
 		}
@@ -37,10 +38,13 @@ func Warnings(c *Compiled) []schema.Problem {
 		fresh().expressions(s.Value.Field("params"), lang.Claim{})
 	}
 	scans := scanReview{schema: c, procedures: top.Field("procedures"), flows: map[*Program]*flow{}, reported: map[*tree.Node]bool{}}
-	for _, p := range c.Procs {
+	calledFirst := func(a, b *Program) int { return a.depth - b.depth }
+	for _, p := range slices.SortedStableFunc(slices.Values(c.Procs), calledFirst) {
 		at := scans.procedures.Field(p.Name)
 		r := fresh(lang.Var{Name: "params", Type: lang.Type{Kind: lang.KObject, Object: p.ParamsType}})
-		r.expressions(at.Field("return"), r.steps(at.Field("steps"), lang.Claim{}))
+		known := r.steps(at.Field("steps"), lang.Claim{})
+		r.expressions(at.Field("return"), known)
+		givesNull[p] = r.MayBeNull(written(at.Field("return")), known)
 		scans.of(p)
 	}
 	if ps.None() {
@@ -52,7 +56,8 @@ func Warnings(c *Compiled) []schema.Problem {
 // review follows the steps of a procedure in its document, which has the places.
 type review struct {
 	lang.Inspector
-	schema *Compiled
+	schema    *Compiled
+	givesNull map[*Program]bool // unlike the type of a result, this knows what the procedure has checked
 }
 
 // written returns a name, an expression or a literal as text; empty if it is missing.
@@ -127,6 +132,11 @@ func (r *review) plainStep(kind string, body tree.Cursor, known lang.Claim) {
 	if t := r.schema.Table(written(body.Field("table"))); t != nil {
 		bound = lang.Type{Kind: lang.KObject, Object: t.RowType, Nullable: body.Field("optional").Flag()}
 		r.Declare("row", lang.Type{Kind: lang.KObject, Object: t.RowType, Nullable: kind == "upsert"})
+		for _, e := range slices.Concat(body.Field("row").Entries(), body.Field("set").Entries()) {
+			if i, ok := t.Column(e.Key); ok && slices.Contains(t.Fitted, i) {
+				r.stored(e.Value, t, i)
+			}
+		}
 	}
 	for _, e := range body.Entries() {
 		if !slices.Contains([]string{"topic", "consumer", "task"}, e.Key) {
@@ -138,11 +148,26 @@ func (r *review) plainStep(kind string, body tree.Cursor, known lang.Claim) {
 		bound = lang.Type{Kind: lang.KList, Elem: new(bound)}
 	case "call":
 		bound = r.schema.calledBy(body).ResultType
-		bound.Nullable = false // the callee may have checked it
+		bound.Nullable = r.givesNull[r.schema.calledBy(body)]
 	case "expect_task":
 		r.task(body.Field("task"))
 	}
 	r.Declare(written(body.Field("as")), bound)
+}
+
+// stored warns of a constant that its column refuses.
+func (r *review) stored(at tree.Cursor, t *schema.Table, column int) {
+	quiet := at
+	quiet.Problems = new(tree.Problems)
+	x := schema.Expression(quiet, r.Env, lang.NewScope(lang.TxNone), &t.Columns[column].Type)
+	if x == nil {
+		return // it uses a variable
+	}
+	if v, fault := x.Eval(&lang.Frame{Meter: r.Meter}); fault == nil {
+		if _, misfit := t.Columns[column].Fit(v); misfit != nil {
+			at.Fail(tree.Invalid, "storing this constant always fails: %s", misfit.Error())
+		}
+	}
 }
 
 // task warns of a task's name that was meant as an expression.
