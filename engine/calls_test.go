@@ -8,6 +8,10 @@ import (
 	"testing"
 
 	"lockstep/engine"
+	"lockstep/engine/access"
+	"lockstep/engine/across/coordinator"
+	"lockstep/engine/entry"
+	"lockstep/engine/lang"
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
 	"lockstep/engine/timer"
@@ -158,5 +162,95 @@ func TestCallsAreBoundedInDepthAndWork(t *testing.T) {
 	}
 	if o := l.propose(levels(program.MaxCallDepth + 1)).Outcome; !strings.Contains(o.Message, "calls nest at most 16") {
 		t.Error(o.Message)
+	}
+}
+
+// callsLabIn has the language of calls in an earlier format.
+func callsLabIn(t *testing.T, format uint32, document, rules string) *lab {
+	l := newLab(t, format, "{}")
+	l.must(l.log(entry.Encode(&entry.Language{Origin: l.origin(), TimeMillis: l.millis, Version: lang.ApplicationsVersion})))
+	l.mustChange(document)
+	l.grant("ann", rules)
+	return l
+}
+
+func TestOwnStepsCallNoMoreThanPartsCan(t *testing.T) {
+	const document = `
+tables: {tries: {key: [pin], columns: {pin: {type: int}}}}
+procedures:
+  check: {params: {pin: int}, steps: [{upsert: {table: tries, row: {pin: params.pin}}}], return: params.pin == 7}
+  look: {params: {pin: int}, return: params.pin == 7}
+  many: {params: {pin: int}, steps: [%s]}`
+	loop := func(procedure string, n int) string {
+		return fmt.Sprintf(`{"each": {"in": "lists.range(%d)", "as": "i", "do": [{"call": {"procedure": %q, "params": {"pin": "i"}}}]}}`, n, procedure)
+	}
+	l := newLab(t, engine.FormatServices, fmt.Sprintf(document, ""))
+	l.grant("ann", "call: [check]")
+	attempt, v := l.hold("ann", `{"procedure": "check", "params": {"pin": 7}}`)
+	if l.decide(attempt, false); !strings.Contains(string(l.must(v)), "true") || len(l.scan("tries")) != 0 {
+		t.Errorf("a part no longer shows a result that it undoes, so own steps must not either: %+v", v.Outcome)
+	}
+
+	const most = coordinator.MaxParts
+	for _, c := range []struct{ by, rules, steps, want string }{
+		{"ann", "call: [check]", loop("check", most), "ok"},
+		{"ann", "call: [check, look]", loop("check", most) + "," + loop("look", 1), "forbidden"},
+		{"ann", "call: [look]", loop("look", most+1), "forbidden"},
+		{"ann", "call: [many]", loop("many", 2), "ok"},
+		{"ann", "read: ['*']", loop("look", most+1), "ok"},
+		{"root", "call: [look]", loop("check", most+1), "ok"},
+	} {
+		l := newLab(t, engine.FormatGuards, fmt.Sprintf(document, loop("check", most+1)))
+		l.grant("ann", c.rules)
+		if got := said(l.send(c.by, `{"steps": [`+c.steps+`]}`)); got != c.want {
+			t.Errorf("%+v: %s", c, got)
+		}
+	}
+
+	l = callsLabIn(t, engine.FormatGuards, fmt.Sprintf(document, ""), "call: [look]")
+	for n, want := range []string{"ok", "ok", "forbidden"} {
+		if _, v := l.hold("ann", `{"steps": [`+loop("look", n)+`]}`); said(v) != want {
+			t.Errorf("%d calls in a part: %+v", n, v.Outcome)
+		}
+	}
+
+	l = callsLabIn(t, engine.FormatServices-1, fmt.Sprintf(document, ""), "call: [check]")
+	if o := l.send("ann", calling(`"check", "params": {"pin": 7}`)).Outcome; o.Code != access.Code {
+		t.Errorf("in a format without parts: %+v", o)
+	}
+}
+
+func TestACallDoesNotHideADelayFromTheRouter(t *testing.T) {
+	l := callsLabIn(t, engine.FormatGuards-1, claimsSchema+"  outer: {steps: [{call: {procedure: order}}]}", "call: [outer]")
+	c := l.machine.Compiled()
+	typed, _ := program.ParseTransaction([]byte(delayed(`"outer"`)), c)
+	prog, _ := c.Inline(typed.Source)
+	for rules, refused := range map[string]bool{"call: [outer]": true, "call: [outer, wipe]": false} {
+		l.grant("ann", rules)
+		judge := access.NewJudge(orFail(access.Decode(l.accessTable())), c, c.Env(), false)
+		if abort := judge.Sheds(&access.Request{Who: access.Who{Name: "ann", Token: "t-ann"}, Program: prog, Inline: true}); (abort != nil) != refused {
+			t.Errorf("%s: %+v", rules, abort)
+		}
+	}
+}
+
+func TestAnAnonymousPendingCallFailsOnceItsProcedureIsPrivate(t *testing.T) {
+	for private, want := range []string{"1 :0, 2 :0", "1 nobody, 2 :0, own unknown_procedure"} {
+		l := claimsLab(t, engine.FormatGuards, "call: [sign]")
+		l.catalog++
+		l.must(l.log(entry.Encode(&entry.Access{Origin: l.origin(), TimeMillis: l.millis, Version: l.catalog, Table: new(access.Table).Append(nil)})))
+		l.must(l.send("", delayed(`"sign", "params": {"id": 1}`)))
+		l.must(l.send("", calling(`"remind"`)))
+		l.publish()
+		l.reopen(l.backup())
+		next := strings.Replace(callsSchema, "sign: {", fmt.Sprintf("sign: {private: %t, ", private == 1), 1)
+		if all := l.view().Rehearse([]byte(next), l.machine.Compiled().Env(), 0, nil).Dependants; strings.Count(fmt.Sprint(all), `"own" of sign will fail`) != private {
+			t.Errorf("the plan has %+v", all)
+		}
+		l.mustChange(next)
+		l.wait(1000)
+		if got := l.claimsAndCalls(); got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
 	}
 }

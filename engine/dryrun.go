@@ -89,6 +89,10 @@ func (a asker) mayTry(c *program.Compiled, prog *program.Program, params value.V
 	if _, abort := a.admit(prog, params, &lang.Meter{Limit: program.CostLimit}); abort != nil {
 		return abort
 	}
+	if prog.SeesTimers && !a.judge.SeesAll(a.Who, a.nowMillis, "") {
+		return &program.Abort{Code: access.Code, Step: access.Step,
+			Message: "a dry run of forget with as shows which delayed calls are pending; " + a.Name + ` needs a role with read: ["*"]`}
+	}
 	for _, use := range prog.Uses() {
 		for _, t := range tablesReached(c, use) {
 			if !a.judge.SeesAll(a.Who, a.nowMillis, t.Name) {

@@ -116,3 +116,15 @@ func TestADryRunCutsLongLists(t *testing.T) {
 		t.Errorf("%s: omitted %+v, first step %+v", d.Message, d.Omitted, d.Trace[0])
 	}
 }
+
+func TestADryRunHidesWhichCallsArePending(t *testing.T) {
+	l := callsLab(t, "call: [sign]")
+	for _, c := range [][3]string{{`"unplan"`, "claims", "forbidden"}, {`"unplan"`, "'*'", ""}, {`"plan"`, "claims", ""}} {
+		l.grant("ann", "call: [plan, unplan]\nread: ["+c[1]+"]")
+		for _, document := range []string{`{"procedure": ` + c[0] + `}`, calling(c[0])} {
+			if d := l.dryRun("ann", document); d.Code != c[2] {
+				t.Errorf("%s, reading %s: %+v", document, c[1], d)
+			}
+		}
+	}
+}

@@ -118,7 +118,9 @@ func (e *executor) runProgramOf(b *entry.Batch, request *participant.Prepare, no
 	}
 	overhead := e.meter.Used + sourceCost*uint64(len(it.Source))
 	e.prepare(b, it, prog, params, nowMillis)
-	result, abort, err = e.runFor(it, prog, judgedAt)
+	by := e.callers.askerOf(it, judgedAt)
+	by.part = true
+	result, abort, err = e.runAs(by, it, prog)
 	e.meter.Used += overhead
 	return result, abort, err
 }

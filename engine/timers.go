@@ -111,7 +111,7 @@ func (h timerHost) RemoveExpired(t *schema.Table, rows int) (int, error) { retur
 
 // runCall runs the prepared program of a call as its sender, or as the group if it has none.
 func (h timerHost) runCall(sender string, prog *program.Program) (*program.Abort, error) {
-	if sender == "" {
+	if access.AsGroup(sender) {
 		h.asker = asker{}
 		_, abort, err := h.executor.run(h.item, prog, h.executor)
 		return abort, err
@@ -145,8 +145,10 @@ func (e *executor) mayDelay(c *program.Call) *program.Abort {
 // Later stores the call of a later step. A procedure's call is the decision of the schema's author,
 // and runs as the group. One in a caller's own steps runs as that caller.
 func (e *executor) Later(c *program.Call) (*program.Abort, error) {
-	if by := &e.asker; by.inline && by.Name != "" && by.judge != nil && e.callers.guards() {
-		c.Sender = by.judge.Sender(by.Who)
+	if by := &e.asker; by.inline && e.callers.guards() {
+		if c.Sender = access.Anonymous; by.Name != "" && by.judge != nil {
+			c.Sender = by.judge.Sender(by.Who)
+		}
 		if abort, _ := e.chargeStep(senderCost(c.Sender), nil); abort != nil {
 			return abort, nil
 		}

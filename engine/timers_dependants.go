@@ -115,7 +115,7 @@ func callRefusal(s *access.Senders, c *program.Compiled, call *timer.Delayed) (*
 	if abort != nil && prog != nil {
 		abort.Message = cmp.Or(misfit(prog, call.Params), abort.Message)
 	}
-	if abort != nil || call.Sender == "" {
+	if abort != nil || access.AsGroup(call.Sender) {
 		return abort, nil
 	}
 	by, err := askerOfCall(s, call.Sender, c)

@@ -31,6 +31,7 @@ type Judge struct {
 	roles  map[string]func() *rights
 	parsed map[string]*Role
 	unread map[string][]tree.Problem // the roles that need a later language
+	guards bool                      // the group has format 7
 }
 
 // NewJudge returns a judge. env must have the group's language version. Roles are
@@ -39,7 +40,7 @@ type Judge struct {
 // A role with a rule for declared topics needs a language that has them. With byRule, which begins
 // with format 7, its other rules apply in earlier languages.
 func NewJudge(t *Table, s *program.Compiled, env *lang.Env, byRule bool) *Judge {
-	j := &Judge{table: t, schema: s, roles: map[string]func() *rights{}, parsed: map[string]*Role{}, unread: map[string][]tree.Problem{}}
+	j := &Judge{table: t, schema: s, guards: byRule, roles: map[string]func() *rights{}, parsed: map[string]*Role{}, unread: map[string][]tree.Problem{}}
 	language := env.Version()
 	if byRule {
 		language = max(language, lang.ServicesVersion)
@@ -97,6 +98,7 @@ type Request struct {
 	NowMillis int64
 	Program   *program.Program
 	Inline    bool        // its steps are the caller's own; otherwise it is a procedure of the schema
+	Part      bool        // it is a part of a transaction
 	Params    value.Value // of the program
 	Meter     *lang.Meter // is charged for conditions
 }
@@ -131,7 +133,7 @@ func (j *Judge) Admit(rq *Request) (*Pass, *program.Abort) {
 	list := j.rightsOf(c.Roles)
 	p := &Pass{frame: lang.Frame{Meter: rq.Meter, Slots: []value.Value{program.Caller(c.Name, c.Roles), rq.Params, {}}}}
 	if rq.Inline {
-		return p.inline(rq, list)
+		return p.inline(rq, list, j.guards)
 	}
 	return p.call(rq, list)
 }
@@ -241,7 +243,7 @@ func (j *Judge) AdmitDelayed(rq *Request) *program.Abort {
 }
 
 // inline checks steps by the tables that they use.
-func (p *Pass) inline(rq *Request, list []*rights) (*Pass, *program.Abort) {
+func (p *Pass) inline(rq *Request, list []*rights, guards bool) (*Pass, *program.Abort) {
 	for _, use := range rq.Program.Uses() {
 		if use.Called {
 			continue
@@ -264,7 +266,7 @@ func (p *Pass) inline(rq *Request, list []*rights) (*Pass, *program.Abort) {
 			return nil, abort
 		}
 	}
-	return p.inlineCalls(rq, list)
+	return p.inlineCalls(rq, list, guards)
 }
 
 func (p *Pass) limit(table string, g *gate) {

@@ -28,6 +28,13 @@ func (j *Judge) Sender(who Who) string {
 	return string(own.Append(record.AppendTexts(nil, who.Name, who.Token)))
 }
 
+// Anonymous is the stored sender of steps without a caller. Their call runs as the group, but never
+// reaches a private procedure.
+const Anonymous = "\x00"
+
+// AsGroup reports whether a delayed call with a stored sender runs as the group.
+func AsGroup(stored string) bool { return stored == "" || stored == Anonymous }
+
 // Senders judges the senders of delayed calls. Many share a role, so it keeps the compiled ones, which
 // affects no result. It is not safe for concurrent use.
 type Senders struct {
@@ -80,10 +87,13 @@ func (j *Judge) Sheds(rq *Request) *program.Abort {
 			return slices.ContainsFunc(r.call, func(c callRule) bool { return c.name == All || c.name == procedure && c.when == nil })
 		})
 	}
+	delaysOthers := func(p *program.Program) bool {
+		return slices.ContainsFunc(p.Delays(), func(d program.Delay) bool { return !always(d.Procedure) })
+	}
 	for _, delay := range rq.Program.Delays() {
 		at, _ := j.schema.Procedure(delay.Procedure)
 		called := j.schema.Procs[at]
-		if called.NamesCaller || slices.ContainsFunc(called.Delays(), func(d program.Delay) bool { return !always(d.Procedure) }) {
+		if called.NamesCaller || delaysOthers(called) || slices.ContainsFunc(called.Reached(), delaysOthers) {
 			return refuse(delay.Step, rq.Name+" may not delay "+called.Name+", because it depends on its caller and would run as the group; "+
 				"put the step into a procedure, or run lockstep cluster format 7, from which it runs as its caller")
 		}

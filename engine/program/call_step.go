@@ -185,6 +185,7 @@ func (c *compiler) inherit(s *callStep) {
 	c.calls = append(c.calls, Called{s.at, p})
 	c.budget.work -= useWork * len(p.uses)
 	c.writes, c.scans, c.timers = c.writes || !p.ReadOnly, c.scans || p.Scans, c.timers || p.UsesTimers
+	c.seesTimers = c.seesTimers || p.SeesTimers
 	c.seesCaller, c.namesCaller = c.seesCaller || p.SeesCaller, c.namesCaller || p.NamesCaller
 }
 

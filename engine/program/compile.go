@@ -29,6 +29,7 @@ type compiler struct {
 	writes     bool
 	scans      bool
 	timers     bool
+	seesTimers bool
 	delays     []Delay
 	calls      []Called
 	mismatched map[string]bool // names that the branches of an if bound with different types
@@ -109,7 +110,7 @@ func (c *compiler) program(name string, params *lang.ObjectType, steps, result t
 	p.Slots, p.ReadOnly, p.Scans = c.next, !c.writes, c.scans
 	p.uses, p.delays = usesOf(p.steps, nil), c.delays
 	p.setCalls(c.calls)
-	p.names = c.names
+	p.names, p.SeesTimers = c.names, c.seesTimers
 	p.SeesCaller, p.NamesCaller, p.UsesTimers = c.seesCaller, c.namesCaller, c.timers
 	if name != "" {
 		p.KnownReads = p.knownReads()

@@ -129,6 +129,7 @@ func (c *compiler) forgetStep(body tree.Cursor, name string) step {
 	c.timers = true
 	s := &forgetStep{at: name, id: c.expr(body.Field("id"), &lang.Type{Kind: lang.KString}), as: noSlot}
 	if as, ok := body.Field("as").Text(); ok {
+		c.seesTimers = true
 		s.as = c.bind(body.Field("as"), as, lang.Type{Kind: lang.KBool})
 	}
 	return s

@@ -49,3 +49,31 @@ func TestDryRunsWriteNothingThroughAnyNode(t *testing.T) {
 	status, text := m.as(root, "POST", group+"/transactions", add)
 	check(status, text, `"status":"committed"`)
 }
+
+func TestNoLineReachesAPrivateProcedure(t *testing.T) {
+	t.Parallel()
+	m := cluster(t, 1, 1)[0]
+	const group = "/v1/groups/closed"
+	m.must("POST", "/v1/groups", `{"name": "closed", "nodes": ["n1"]}`)
+	m.must("PUT", group+"/schema", `procedures: {inner: {private: true}, outer: {steps: [{call: {procedure: inner}}]}}`)
+	for path, line := range map[string]string{"/transactions": "DOC\n", "/batch": `{"transaction": DOC}` + "\n"} {
+		lines := ""
+		for _, doc := range []string{
+			`{"procedure":"inner","params":{}}`,
+			`{"steps": [{"expect_task": {"task": "job", "epoch": 1}}, {"call": {"procedure": "inner"}}]}`, // as a task's holder
+			`{"procedure":"outer","params":{}}`,
+		} {
+			lines += strings.Replace(line, "DOC", doc, 1)
+		}
+		_, _, text := m.ask("POST", group+path, "application/x-ndjson", []byte(lines))
+		refused := 0
+		for answer := range strings.Lines(text) {
+			if strings.Contains(answer, "inner is private") {
+				refused++
+			}
+		}
+		if refused != 2 || strings.Count(text, `"status":"committed"`) != 1 {
+			t.Errorf("%s: %s", path, text)
+		}
+	}
+}
