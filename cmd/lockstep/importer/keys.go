@@ -6,6 +6,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -20,6 +21,8 @@ import (
 
 const defaultCost = 100_000 // of evaluating a key's default
 
+var callThatDraws = regexp.MustCompile(`\btx\s*\.\s*(id|uuid|random)\b`)
+
 // keyWatch notices rows of one input that meet: by their keys, or by a default that they would share.
 type keyWatch struct {
 	matcher *Matcher
@@ -32,6 +35,10 @@ type keyWatch struct {
 	answered, ownDefaults bool // see client.ImportResult
 	warned                bool
 
+	assumed  string // an opaque column that some row has left out
+	numbered bool   // a row has left its key to a sequence
+	mixed    int64  // the line of the first row with a key after that
+
 	input   bytes.Buffer
 	decoder jsontext.Decoder
 	encoded []byte
@@ -41,6 +48,7 @@ type watched struct {
 	name     string
 	kind     lang.Type
 	fallback *lang.Expr  // the default, or nil
+	opaque   bool        // the default doesn't draw, and needs functions or zones, which a writer may not read
 	given    bool        // in the present row
 	value    value.Value // if it is given
 }
@@ -66,6 +74,7 @@ func newKeyWatch(m *Matcher, names []string) (*keyWatch, error) {
 		var source string
 		if json.Unmarshal(declared.Default, &source) == nil {
 			c.fallback, _ = env.Compile(source, lang.NewScope(lang.TxFull), nil) // the group has accepted it
+			c.opaque = c.fallback == nil && !callThatDraws.MatchString(source)
 		} else if v, problem := lang.DecodeJSON(jsontext.NewDecoder(bytes.NewReader(declared.Default)), c.kind); problem == nil {
 			c.fallback = lang.Literal(v, c.kind)
 		}
@@ -145,6 +154,9 @@ func (j *job) watchKeys(items []item, revision uint64) {
 	for i := range items {
 		if items[i].Rejected == nil && w.encodeKey(items[i].Row, tx) {
 			w.seen.add(0, w.encoded, items[i].Line)
+			if w.numbered {
+				w.mixed = cmp.Or(w.mixed, items[i].Line)
+			}
 		}
 	}
 }
@@ -154,8 +166,11 @@ func (w *keyWatch) encodeKey(row []byte, tx *lang.Tx) bool {
 	w.read(row)
 	w.encoded = w.encoded[:0]
 	for _, c := range w.columns[:w.key] {
-		if !c.given {
+		if !c.given && c.opaque {
+			c.value, w.assumed = value.Value{}, c.name
+		} else if !c.given {
 			if c.fallback == nil || c.fallback.Draws() {
+				w.numbered = w.numbered || w.matcher.table.Columns[c.name].Sequence
 				return false
 			}
 			var fault *lang.Fault
@@ -174,6 +189,10 @@ func (w *keyWatch) encodeKey(row []byte, tx *lang.Tx) bool {
 
 // reportRepeats says if rows of the input have met each other.
 func (j *job) reportRepeats(ctx context.Context) {
+	if j.keys.mixed > 0 && j.Existing != "" {
+		j.Notify(fmt.Sprintf("line %d has a key, and follows rows that got the next numbers of the sequence. "+
+			"If such a key was one of those numbers, only one of the two rows is kept: put rows without a key last", j.keys.mixed))
+	}
 	found, err := j.keys.seen.find(ctx)
 	if err != nil && ctx.Err() == nil {
 		j.Notify("it is unknown whether the input repeats a key, and so whether its rows have replaced each other: " + err.Error())
@@ -186,6 +205,9 @@ func (j *job) reportRepeats(ctx context.Context) {
 	rows := fmt.Sprintf("%d rows repeat", r.count)
 	if r.count == 1 {
 		rows = "1 row repeats"
+	}
+	if j.keys.assumed != "" {
+		rows = "unless the default of " + j.keys.assumed + " has changed between batches, " + rows
 	}
 	effect := map[string]string{"": "The later row is rejected", "skip": "The later row is skipped", "update": "The later row replaces the earlier one"}
 	j.Notify(fmt.Sprintf("%s the key (%s) of an earlier row of the input; the first is line %d, which repeats line %d. %s.",
