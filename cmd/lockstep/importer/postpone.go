@@ -77,6 +77,16 @@ func (p Parts) Restore(table string) error {
 	})
 }
 
+// RestoreAll undoes Postpone for every table.
+func (p Parts) RestoreAll() (err error) {
+	for table := range p["tables"] {
+		if err == nil && p.IsPostponed(table) {
+			err = p.Restore(table)
+		}
+	}
+	return err
+}
+
 func (p Parts) edit(table string, change func(object) error) (err error) {
 	var t object
 	d := json.NewDecoder(bytes.NewReader(p["tables"][table]))

@@ -74,6 +74,9 @@ func (f *folderImport) open() error {
 		return fmt.Errorf("%s is not a schema with tables", name)
 	}
 	delete(f.exported["procedures"], unfinishedMark)
+	if err := f.exported.RestoreAll(); err != nil { // it may have been exported during another import
+		return fmt.Errorf("%s: %w", name, err)
+	}
 	entries, err := os.ReadDir(f.path)
 	if err != nil {
 		return err
@@ -232,6 +235,11 @@ func (f *folderImport) complete(ctx context.Context, s *growingSchema, dry bool)
 	var now importer.Parts
 	if err := cli.DecodeAnswer(s.document, &now); err != nil {
 		return err
+	}
+	if dry { // the references are back by then, and procedures may scan their indexes
+		if err := now.RestoreAll(); err != nil {
+			return err
+		}
 	}
 	delete(now["procedures"], unfinishedMark)
 	for section, parts := range f.exported {
