@@ -1,6 +1,12 @@
 package node_test
 
-import "testing"
+import (
+	"encoding/json"
+	"fmt"
+	"net/url"
+	"strings"
+	"testing"
+)
 
 // Both amounts have the same nearest double.
 func TestADecimalKeepsItsDigitsOverHTTP(t *testing.T) {
@@ -32,4 +38,46 @@ procedures:
 		200, `"decimal"`, `"date"`, `[["`+amount+`0","2026-03-01"]]`)
 	m.must("POST", "/v1/groups/eu/topics/amounts", `{"value": `+amount+`}`)
 	expect("GET", "/v1/groups/eu/topics/amounts?from=0&follow=false", "", 200, `"`+amount+`"`)
+}
+
+func TestDecimalsInTheFeedAndInThePast(t *testing.T) {
+	t.Parallel()
+	const schema = `tables: {other: {key: [total], columns: {total: {type: int}}}, paid: {key: [day], columns: {day: {type: date}, total: {type: decimal, scale: 2}}}}`
+	m := cluster(t, 1, 1)[0]
+	m.must("POST", "/v1/groups", `{"name": "eu", "nodes": ["n1"]}`)
+	m.must("PUT", "/v1/groups/eu/schema", schema)
+	var done [2]struct{ Revision uint64 }
+	for i, total := range []string{"99.5", "10071992547409.93"} {
+		answer := m.must("POST", euTransactions, `{"steps": [{"upsert": {"table": "paid", "row": {"day": "date('2026-03-01')", "total": `+total+`}}}]}`)
+		if err := json.Unmarshal([]byte(answer), &done[i]); err != nil {
+			t.Fatal(err)
+		}
+	}
+	expect := m.expecter("")
+	expect("GET", fmt.Sprint("/v1/groups/eu/tables/paid/rows?key=2026-03-01&at_revision=", done[0].Revision), "", 200, `"99.50"`)
+	expect("POST", fmt.Sprint("/v1/groups/eu/sql?at_revision=", done[0].Revision), `{"sql": "select sum(total) from paid where total < 100"}`, 200, `[["99.50"]]`)
+
+	feed := func(where string) string {
+		return "/v1/groups/eu/changes?from=0&follow=false&where=" + url.QueryEscape(where)
+	}
+	for _, where := range []string{
+		"decimal(new.total) > 100",
+		"decimal(new.total) > decimal(old.total) && date(key[0]) == date('2026-03-01')",
+		"has(new.total) && new.total != null && new.total != old.total",
+	} {
+		got := m.must("GET", feed(where), "")
+		if strings.Contains(got, `"insert"`) || !strings.Contains(got, `"total":"99.50"`) || !strings.Contains(got, `"total":"10071992547409.93"`) {
+			t.Errorf("%s must show only the update: %s", where, got)
+		}
+	}
+	for where, fix := range map[string]string{
+		"new.total > 100":                    "decimal(new.total)",
+		"old['total'] == 99.5":               "decimal(old.total)",
+		"new.total > old.total":              "decimal(new.total)",
+		"decimal(new.total + old.total) > 0": "decimal(new.total)",
+		"key[0] == date('2026-03-01')":       "date(key[0])",
+	} {
+		expect("GET", feed(where), "", 422, "write "+fix)
+	}
+	expect("GET", feed("new.total > 100")+"&tables=other", "", 200)
 }

@@ -23,6 +23,7 @@ type feedFilter struct {
 	all            bool       // neither tables nor topics were named
 	where          *lang.Expr // nil matches every change
 	outline        lang.Outline
+	unconverted    []string // the fields that where uses as JSON has them
 	frame          lang.Frame
 
 	// The reader's access at the last refresh.
@@ -78,7 +79,7 @@ func newFeedFilter(env *lang.Env, o *api.ChangesOptions) (*feedFilter, error) {
 	if problem != nil {
 		return nil, invalidWhere(problem.Error(), problem.Snippet)
 	}
-	f.where = x
+	f.where, f.unconverted = x, env.Unconverted(o.Where)
 	f.frame = lang.Frame{Slots: make([]value.Value, whereSlots), Meter: &lang.Meter{}}
 	return f, nil
 }
@@ -129,7 +130,7 @@ func (f *feedFilter) refresh(v *replica.View) error {
 		return err
 	}
 	f.initialized = true
-	return nil
+	return f.checkTypes()
 }
 
 // show updates what the feed shows. Losing access to an existing table or to messages is an error.
