@@ -113,7 +113,7 @@ func breaksFilter(source string, was, t *schema.Topic, next *program.Compiled) b
 
 var (
 	// sameInJSON matches the uses of a field that don't depend on its declared type.
-	sameInJSON = regexp.MustCompile(`\b(has|timestamp|duration|double)\(\s*value[\w.]*\s*\)`)
+	sameInJSON = regexp.MustCompile(`\b(has|timestamp|duration|double|decimal|date)\(\s*value[\w.]*\s*\)`)
 	// hugeNumber matches the integers that JSON may have as text.
 	hugeNumber = regexp.MustCompile(`\d{16}|0[xX][[:xdigit:]]{14}`)
 	// nullTest matches what tells a missing field from null. Only JSON does that.

@@ -1,0 +1,56 @@
+package engine_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"lockstep/engine"
+	"lockstep/engine/topic"
+)
+
+// As text, 99 would be above 100. As a double, the last would be 100.
+var aroundHundred = []string{"99", "100.00", "100.00000000000000000001"}
+
+func TestRowConditionsCompareDecimalsAndDates(t *testing.T) {
+	l := newLab(t, engine.NewestFormat, `tables: {paid: {key: [total], columns: {total: {type: decimal, scale: 20}, day: {type: date, default: "date('2026-03-01')"}}}}`)
+	const rule = `[{table: paid, when: "row.total > 100 && row.day < date('2026-03-02')"}]`
+	l.grant("ann", "\nread: "+rule+"\nwrite: "+rule)
+	for i, total := range aroundHundred {
+		write := `{"steps": [{"upsert": {"table": "paid", "row": {"total": "decimal('` + total + `')"}}}]}`
+		if got := l.send("ann", write).Outcome; got.Committed != (i == 2) {
+			t.Errorf("writing %s: %+v", total, got)
+		}
+		l.must(l.send("root", write))
+	}
+	got := l.must(l.send("ann", `{"steps": [{"scan": {"table": "paid", "as": "all"}}], "return": "all.map(r, r.total)"}`))
+	if string(got) != `["`+aroundHundred[2]+`"]` {
+		t.Errorf("ann reads %s", got)
+	}
+}
+
+// In json, decimals and dates are text. A filter that doesn't convert them must then stop, not skip messages.
+func TestConsumerFiltersCompareDecimalsAndDates(t *testing.T) {
+	for filter, survives := range map[string]bool{
+		"value.total > 100":                       false,
+		"value.total != 100 && value.total != 99": false,
+		"value.day == date('2026-03-03')":         false,
+		"decimal(value.total) > 100":              true,
+		"date(value.day) == date('2026-03-03')":   true,
+	} {
+		l := newLab(t, engine.NewestFormat, "topics: {q: {value: {total: decimal, day: date}}}")
+		l.must(l.run("root", topic.PutConsumer(filtered, topic.Config{Filter: filter}, topic.From{})))
+		for round, works := range []bool{true, survives} {
+			for i, total := range aroundHundred {
+				l.must(l.run("root", topic.Append("q", []topic.Draft{{Value: fmt.Appendf(nil, `{"day":"2026-03-0%d","total":%q}`, i+1, total)}})))
+			}
+			if round == 1 {
+				l.mustChange("topics: {q: {value: json}}")
+			}
+			got, v := l.receive(filtered)
+			if v.Outcome.Committed != works || works && (len(got) != 1 || !strings.Contains(string(got[0].Value), aroundHundred[2])) {
+				t.Errorf("%s, round %d: %d messages, and %q", filter, round, len(got), v.Outcome.Message)
+			}
+		}
+	}
+}
