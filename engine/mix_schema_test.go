@@ -24,6 +24,21 @@ type mixObject struct {
 	version int
 }
 
+const ruleValues = "decimals and dates stay exact"
+
+const mixFunctions = `functions:
+  price: {params: {n: int}, expr: "decimal('90071992547409.93') + n"}
+  day: {expr: "date('2026-01-31').addMonths(1).addDays(1)"}
+`
+
+// checkValues checks what mixFunctions have computed for a row.
+func (m *mix) checkValues(t mixObject, row map[string]any) {
+	price := fmt.Sprint(90071992547409+int64(t.identity), ".93", strings.Repeat("0", t.version%2))
+	if m.schema.linked && (row["price"] != price || row["day"] != "2026-03-01") {
+		m.fail(ruleValues, "%+v has the row %v", t, row)
+	}
+}
+
 const mixFixed = `
   own:   {key: [id], columns: {id: {type: int}, owner: {type: string}, text: {type: string}}}
   signed: {key: [id], columns: {id: {type: int}, claimed: {type: string}, seen: {type: string}}}
@@ -49,13 +64,20 @@ func (s mixSchema) String() string {
 		}
 		return ", renamed_from: " + o.alias
 	}
+	if s.linked {
+		b.WriteString(mixFunctions)
+	}
 	b.WriteString("tables:")
 	for _, t := range s.tables {
 		from := ""
 		if t.version > 0 {
 			from = fmt.Sprintf(`, from: "old.n + %d"`, t.version)
 		}
-		fmt.Fprintf(&b, "\n  %s: {key: [id], columns: {id: {type: int}, identity: {type: int, default: %d}, n: {type: int%s}}%s}", t.name, t.identity, from, renamed(t))
+		priced := ""
+		if s.linked { // each conversion also changes the scale
+			priced = fmt.Sprintf(`, price: {type: decimal, scale: %d, default: "price(%d)"}, day: {type: date, default: "day()"}`, 2+t.version%2, t.identity)
+		}
+		fmt.Fprintf(&b, "\n  %s: {key: [id], columns: {id: {type: int}, identity: {type: int, default: %d}, n: {type: int%s}%s}%s}", t.name, t.identity, from, priced, renamed(t))
 	}
 	if s.linked {
 		b.WriteString(linkedTables)

@@ -432,6 +432,7 @@ func (m *mix) check() {
 				m.fail(rulePositions, "the row %s was %v and is %v", version, was, row["n"])
 			}
 			m.versions[version] = row["n"]
+			m.checkValues(t, row)
 		}
 	}
 	for _, message := range m.messages() {
