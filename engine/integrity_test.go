@@ -2,6 +2,7 @@ package engine_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -206,5 +207,48 @@ func TestOlderGroupsAreToldHowToGetTheRules(t *testing.T) {
 	l.must(l.log(entry.Encode(&entry.Language{Origin: l.origin(), TimeMillis: l.millis, Version: 7})))
 	if v := l.propose(fmt.Sprintf(document, "sequence: true")); !strings.Contains(v.Outcome.Message, "cluster format 7") {
 		t.Errorf("a counter in format 6: %+v", v.Outcome)
+	}
+}
+
+// A client sends the rows after the last listed one again.
+func TestAnImportCountsOnlyTheRowsUpToItsLastRejection(t *testing.T) {
+	l := newLab(t, engine.NewestFormat, "tables:"+linkedTables)
+	rows := "[0, 0]"
+	for id := 1; id <= 600; id++ {
+		rows += fmt.Sprintf(", [%d, -1]", id)
+	}
+	result := l.must(l.send("root", `{"import": {"table": "folders", "existing": "update", "columns": ["id", "parent"], "rows": [`+rows+`, [601, 0], [0, 0]]}}`))
+	if got := string(result); !strings.HasPrefix(got, `{"inserted":1,"more":true`) || !strings.HasSuffix(got, `"updated":0}`) {
+		t.Errorf("%s … %s", got[:30], got[len(got)-30:])
+	}
+}
+
+// Backfills read the targets of a table that they rewrite, so they must not depend on the cache.
+func TestRestartsDoNotAffectNewRules(t *testing.T) {
+	const document = "tables: {t: {key: [id], columns: {id: {type: int}, up: {type: int%s}, n: {type: int%s}, d: {type: decimal, scale: %d}}}}"
+	run := func(restarts bool) (state []string) {
+		l := newLab(t, engine.NewestFormat, fmt.Sprintf(document, "", "", 1))
+		do := func(steps string, args ...any) { l.must(l.send("root", documentOf(fmt.Sprintf(steps, args...)))) }
+		for id := range 12 {
+			do("[{insert: {table: t, row: {id: %d, up: %d, n: %[1]d, d: 1.5}}}]", id, id*5%6)
+		}
+		l.must(l.propose(fmt.Sprintf(document, ", references: t", ", sequence: true", 2)))
+		for i := 0; l.machine.Change() != nil; i++ {
+			do("[{update: {table: t, key: [0], set: {n: %d}}}, {delete: {table: t, key: [%d]}}]", 50-i, 11-i)
+			if l.advanceChange(3); restarts {
+				l.reopen(l.backup())
+			}
+		}
+		do("[{insert: {table: t, row: {id: 99, up: 0, d: 1.5}}}]")
+		if rows := l.scan("t"); rows[len(rows)-1]["n"] != 51.0 || strings.Count(fmt.Sprint(rows), "d:1.50") != len(rows) {
+			t.Errorf("the rows are %v", rows)
+		}
+		for _, space := range []byte{keyspace.Rows, keyspace.Indexes} {
+			l.eachStored([]byte{space}, func(stored []byte) { state = append(state, string(stored)) })
+		}
+		return append(state, fmt.Sprint(l.machine.Position()))
+	}
+	if running, restarted := run(false), run(true); !slices.Equal(running, restarted) {
+		t.Errorf("running: %q\nrestarted: %q", running, restarted)
 	}
 }

@@ -39,14 +39,14 @@ func (b *importRun) store(key []value.Value, old value.Value) (*Abort, error) {
 }
 
 // selfReferences checks the references within the table at the end of the batch, so that the order
-// of its rows doesn't matter. It also rejects the rows that need a rejected one.
-func (b *importRun) selfReferences() (*Abort, error) {
+// of its rows doesn't matter. It also rejects the rows that need a rejected one, and returns both.
+func (b *importRun) selfReferences() (late []selfReference, _ *Abort, _ error) {
 	var broken []selfReference
 	byTarget := map[string][]selfReference{}
 	for _, s := range b.unchecked {
 		switch found, abort, err := b.referred(importStep, s.ForeignKey, s.target); {
 		case abort != nil || err != nil:
-			return batchTooLarge(s.position), err
+			return nil, batchTooLarge(s.position), err
 		case found:
 			key := string(keys.AppendTuple(nil, s.target))
 			byTarget[key] = append(byTarget[key], s)
@@ -59,13 +59,24 @@ func (b *importRun) selfReferences() (*Abort, error) {
 		if rejected[s.position] {
 			continue
 		}
-		rejected[s.position] = true
+		rejected[s.position], late = true, append(late, s)
 		if b.reject(s.position, dangling(importStep, s.ForeignKey, s.row)); !s.inserted {
-			b.updated--
 			continue
 		}
-		b.inserted--
 		broken = append(broken, byTarget[string(keys.AppendTuple(nil, b.table.KeyOf(nil, s.row)))]...)
 	}
-	return nil, nil
+	return late, nil, nil
+}
+
+// uncount takes the rows that selfReferences has rejected from the counts.
+func (b *importRun) uncount(late []selfReference) {
+	for _, s := range late {
+		switch {
+		case s.position >= b.tried:
+		case s.inserted:
+			b.inserted--
+		default:
+			b.updated--
+		}
+	}
 }

@@ -112,12 +112,16 @@ type importRun struct {
 	rejected                   []value.Value
 	more                       bool // rows after the last rejected one may be wrong too
 	unchecked                  []selfReference
+	counts                     [][3]int64 // inserted, updated and skipped before each row, if the table is a target
 }
 
 // rows tries the rows. An abort concerns the whole batch.
 func (b *importRun) rows() (*Abort, error) {
 	for n := 0; len(b.rest) > 0 && len(b.rejected) < maxRejectedRows; n++ {
 		b.tried++
+		if len(b.table.Referrers) > 0 {
+			b.counts = append(b.counts, [3]int64{b.inserted, b.updated, b.skipped})
+		}
 		abort, err := b.row()
 		switch {
 		case err != nil:
@@ -134,12 +138,15 @@ func (b *importRun) rows() (*Abort, error) {
 	if b.more = len(b.rest) > 0; b.more || len(b.unchecked) == 0 {
 		return nil, nil
 	}
-	abort, err := b.selfReferences()
+	late, abort, err := b.selfReferences()
 	position := func(rejected value.Value) int { return int(rejected.Field(len(rejectedRowShape.Fields) - 1).Int()) }
 	slices.SortFunc(b.rejected, func(x, y value.Value) int { return position(x) - position(y) })
 	if b.more = len(b.rejected) > maxRejectedRows; b.more {
 		b.rejected = b.rejected[:maxRejectedRows]
+		b.tried = position(b.rejected[maxRejectedRows-1]) + 1 // the client sends the rest again
+		b.inserted, b.updated, b.skipped = b.counts[b.tried][0], b.counts[b.tried][1], b.counts[b.tried][2]
 	}
+	b.uncount(late)
 	return abort, err
 }
 
