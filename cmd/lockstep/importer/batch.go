@@ -204,6 +204,9 @@ func (b *batch) reject(result *client.ImportResult, columns []string) error {
 
 func (j *job) count(b *batch, result *client.ImportResult) {
 	r := &j.report
+	if j.dry != nil {
+		r.Inserted += j.dry.accept(b.items)
+	}
 	r.Records += int64(len(b.items))
 	r.Inserted += result.Inserted
 	r.Updated += result.Updated

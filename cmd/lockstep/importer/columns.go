@@ -21,6 +21,8 @@ type Matcher struct {
 	folded map[string][]string // the table's columns by their folded names
 	rules  []rule
 
+	document []byte // the whole schema
+
 	// Old names are sent as they are, so the server compares the values if a file has both.
 	newNames map[string]string // of renamed columns, by their old names
 }
@@ -77,7 +79,7 @@ func NewMatcher(document []byte, name string, mapped, ignored []string) (*Matche
 	} else if !ok {
 		return nil, fmt.Errorf("the group has no table %q; it has %s", name, strings.Join(slices.Sorted(maps.Keys(doc.Tables)), ", "))
 	}
-	m := &Matcher{name: name, table: t, folded: map[string][]string{}, newNames: map[string]string{}}
+	m := &Matcher{document: document, name: name, table: t, folded: map[string][]string{}, newNames: map[string]string{}}
 	for _, c := range m.columns() {
 		m.folded[fold(c)] = append(m.folded[fold(c)], c)
 		if from := t.Columns[c].RenamedFrom; from != "" {

@@ -28,6 +28,8 @@ type Options struct {
 	Existing         string // "", skip or update
 	DryRun           bool
 	Matcher          *Matcher // knows the table's key and defaults; without it, neither is watched
+	// Unwritten, if set, is shared by the tables of a dry run.
+	Unwritten *Unwritten
 	// Resume continues at the recorded position. There must be one, unless MayStart is set.
 	Resume, MayStart bool
 	// Rejects names the file for rejected rows, which starts with Header. Without one, the first
@@ -95,6 +97,7 @@ type job struct {
 	copies  copies
 	numbers numbering
 	keys    *keyWatch
+	dry     *dryReferences
 	rows    []byte // reused for each batch
 }
 
@@ -112,6 +115,9 @@ func Run(ctx context.Context, cl Client, s Source, o Options) (*Report, error) {
 		return nil, err
 	}
 	defer j.keys.seen.close()
+	if j.dry, err = newDryReferences(j); err != nil {
+		return nil, err
+	}
 	ctx, cancel := context.WithCancel(ctx)
 	var reading sync.WaitGroup
 	reading.Go(func() { j.queue.fill(ctx, s) })

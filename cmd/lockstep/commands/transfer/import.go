@@ -36,6 +36,7 @@ type importRun struct {
 	cl        *client.Client
 	group, id string
 	reports   []importReport
+	unwritten importer.Unwritten
 
 	mu    sync.Mutex // guards notes and standard error
 	notes []string
@@ -138,7 +139,7 @@ func (r *importRun) session(cmd *cobra.Command, group string, work func(ctx cont
 func (r *importRun) table(ctx context.Context, t importTable) error {
 	meter := newImportMeter(t.name)
 	o := importer.Options{
-		Group: r.group, Table: t.name, ID: r.id, DryRun: r.dryRun, Matcher: t.matcher,
+		Group: r.group, Table: t.name, ID: r.id, DryRun: r.dryRun, Matcher: t.matcher, Unwritten: &r.unwritten,
 		Resume: r.resume != "", MayStart: len(r.reports) > 0,
 		Rejects: t.rejects, Header: t.header, Interrupt: t.interrupt,
 		Patience: r.conn.Timeout, Notify: r.note, Progress: meter.set,

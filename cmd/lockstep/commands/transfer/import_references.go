@@ -25,8 +25,8 @@ func (s *growingSchema) fill(ctx context.Context, tables []string, copyTable fun
 	changed := s.added != nil
 	for _, table := range order {
 		switch name := doc.Name(table); {
-		case s.run.dryRun && s.known[name] && len(doc.Tables[name].References) > 0 && len(tables) > 1:
-			s.run.note("a dry run writes no rows, so it rejects those of " + table + " that refer to other rows of the input")
+		case s.run.dryRun && s.known[name] && len(cyclic[table]) > 0:
+			s.run.note("a dry run keeps the references that form a cycle, so it may reject rows of " + table + " that refer to later rows of the input")
 		case !s.run.dryRun && len(cyclic[table]) > 0:
 			postponed, err := s.postpone(ctx, name, cyclic[table])
 			if err != nil {
