@@ -188,6 +188,9 @@ func formatProblems(next *program.Compiled, what *schema.Change, format uint32) 
 	if format < FormatGuards && slices.ContainsFunc(next.Tables, (*schema.Table).HasRules) {
 		return []schema.Problem{{Fault: tree.Invalid, Pointer: "tables", JSONPointer: "/tables", Detail: `references, sequences, one_of and decimal columns need format 7; run "lockstep cluster format 7"`}}
 	}
+	if format < FormatGuards && slices.ContainsFunc(next.Schedules, func(s *program.Schedule) bool { return s.Over != nil }) {
+		return []schema.Problem{{Fault: tree.Invalid, Pointer: "schedules", JSONPointer: "/schedules", Detail: `a schedule with over needs format 7; run "lockstep cluster format 7"`}}
+	}
 	if format < FormatTimers && (next.MakesCalls() || next.ExpiresRows()) {
 		return []schema.Problem{{Fault: tree.Invalid, Detail: `schedules, delayed calls and expiring rows need format 5; run "lockstep cluster format 5"`}}
 	}

@@ -11,12 +11,16 @@ import (
 // A schedule's run meets the marks of prepared parts row by row. It doesn't mark its table, because
 // then one held row would stop all others.
 
-func (h timerHost) walkOf(s *program.Schedule) *rowWalk {
-	return &rowWalk{Over: s.Over, e: h.executor, entry: h.entry, item: h.item, nowMillis: h.NowMillis}
+func (h timerHost) walkOf(s *program.Schedule, r *timer.Progress) *rowWalk {
+	// All runs of a schedule share their marks, so that the next one deletes those of an abandoned
+	// one. The sign keeps them apart from the marks of callers' runs.
+	marks := int64(AccessPrint([]byte(s.Name)) | 1<<63)
+	progress := runProgress{number: int64(r.Began), marks: marks, next: r.Next, end: r.End, called: r.Called}
+	return &rowWalk{Over: s.Over, e: h.executor, entry: h.entry, item: h.item, nowMillis: h.NowMillis, progress: progress}
 }
 
 func (h timerHost) EndOf(s *program.Schedule) (string, error) {
-	w := h.walkOf(s)
+	w := h.walkOf(s, &timer.Progress{})
 	err := w.findEnd()
 	return w.progress.end, err
 }
@@ -26,11 +30,7 @@ func (h timerHost) HoldsCall(id string) bool {
 }
 
 func (h timerHost) Walk(b *timer.Batch) error {
-	w, r, rows := h.walkOf(b.Schedule), b.Progress, timer.MaxBatchRows
-	// All runs of a schedule share their marks, so that the next one deletes those of an abandoned
-	// one. The sign keeps them apart from the marks of callers' runs.
-	marks := int64(AccessPrint([]byte(b.Schedule.Name)) | 1<<63)
-	w.progress = runProgress{number: int64(r.Began), marks: marks, next: r.Next, end: r.End, called: r.Called}
+	w, r, rows := h.walkOf(b.Schedule, b.Progress), b.Progress, timer.MaxBatchRows
 	if b.Exactly > 0 {
 		rows = min(rows, b.Exactly+1) // one more shows whether the table ends here
 	}
@@ -62,14 +62,16 @@ func (h timerHost) Walk(b *timer.Batch) error {
 	return err
 }
 
-func (h timerHost) MakeRow(d *timer.Delayed) (end timer.Attempt, gone bool, err error) {
+func (h timerHost) MakeRow(d *timer.Delayed, run *timer.Progress) (end timer.Attempt, gone bool, err error) {
 	s, abort := d.Row.In(h.machine.compiled)
 	if abort != nil {
 		return timer.Attempt{Abort: abort}, false, nil
 	}
 	row, err := h.Get(s.Over.Table, d.Row.Key.Elems())
 	if err == nil {
-		end, err = h.callFor(h.walkOf(s), s, row, d.DueMillis)
+		w, before := h.walkOf(s, run), h.savepoint()
+		end, err = h.callFor(w, s, row, d.DueMillis)
+		w.called(before, run.Next) // only for its marks; a call that was undone has none
 	}
 	return end, row.IsNull(), err
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"lockstep/engine"
+	"lockstep/engine/entry"
 	"lockstep/engine/program"
 	"lockstep/engine/timer"
 )
@@ -248,5 +249,44 @@ func TestMistakesInAScheduleOverATable(t *testing.T) {
 	old := newLab(t, engine.FormatFiles, "{}")
 	if o := old.propose(billedWith("private: true", "")).Outcome; o.Committed || !strings.Contains(o.Message, `unknown field "over"`) {
 		t.Errorf("language 6 gave %q", o.Message)
+	}
+}
+
+func TestAScheduleOverATableNeedsItsFormat(t *testing.T) {
+	l := newLab(t, engine.FormatGuards-1, "{}")
+	l.must(l.log(entry.Encode(&entry.Language{Origin: l.origin(), TimeMillis: l.millis, Version: 7})))
+	if o := l.propose(billedSchema).Outcome; !strings.Contains(o.Message, "cluster format 7") {
+		t.Errorf("format 6, which can't continue a run, gave %+v", o)
+	}
+}
+
+func TestARunLeavesOutWhatARetriedRowInserts(t *testing.T) {
+	b := newBiller(t, billedWith("# more", `- insert: {table: customers, row: {id: "params.customer + 11", fee: 9}}`), 0, 2, 3)
+	b.pass(1, notLastBatch)
+	b.must(b.send("root", setFee(10, 1)))
+	b.wait(10_000)
+	b.has("10:1 20:2 30:3", 3, 0, 0, 0)
+}
+
+func TestAScheduledRunWaitsForASequenceAndCascades(t *testing.T) {
+	b := newBiller(t, billedWith("procedures:", `  rates: {key: [id], columns: {id: {type: decimal, scale: 1}}}
+  notes: {key: [id], columns: {id: {type: int, sequence: true}, rate: {type: decimal, scale: 3, references: rates, on_delete: cascade}}}
+procedures:
+  note:
+    params: {rate: decimal}
+    steps:
+      - delete: {table: rates, key: [params.rate], optional: true}
+      - insert: {table: rates, row: {id: params.rate}}
+      - insert: {table: notes, row: {rate: params.rate}}`, "# more", `- call: {procedure: note, params: {rate: "decimal('1.50')"}}`), 1, 2, 3, 4)
+	part, v := b.hold("root", `{"procedure": "note", "params": {"rate": "7"}}`)
+	b.must(v)
+	b.pass(2, notLastBatch)
+	b.has("", 0, 2, 0, 0)
+	b.reopen(b.backup())
+	b.decide(part, true)
+	b.wait(5000)
+	b.has("10:1 20:2 30:3 40:4", 4, 0, 0, 0)
+	if notes := b.scan("notes"); len(notes) != 2 || notes[1]["id"] != 5.0 || b.brokenRow() != "" {
+		t.Errorf("the notes are %v", notes)
 	}
 }

@@ -60,11 +60,7 @@ func (g *Group) batch(e Entry, id string, s *Schedule, rows int) string {
 			inserted = x.inserted
 			return nil
 		})
-		for _, at := range inserted {
-			if at.table.identity == w.table {
-				w.inserted[keyOf(at.key)] = true
-			}
-		}
+		w.leaveOut(inserted)
 		if o.Committed {
 			w.called++
 		} else {
@@ -97,6 +93,7 @@ func (c delayed) retryRow(x *run) any {
 		x.count("over: row retried")
 		x.tx.id += "/1"
 		x.g.Schedules[c.walk.schedule].call(x, row)
+		c.walk.leaveOut(x.inserted)
 		c.walk.called++
 	} else {
 		c.walk.skipped++
@@ -116,4 +113,13 @@ func (g *Group) Progress(s *Schedule) [4]int {
 		}
 	}
 	return [4]int{w.called, waiting, failed, w.skipped}
+}
+
+// leaveOut notes the rows that a call of the walk has inserted.
+func (w *walk) leaveOut(inserted []place) {
+	for _, at := range inserted {
+		if at.table.identity == w.table {
+			w.inserted[keyOf(at.key)] = true
+		}
+	}
 }

@@ -223,7 +223,17 @@ func (w *Writer) listRow(d *Delayed, count int64) {
 
 // makeRow makes the next attempt for a row.
 func makeRow(h Host, d *Delayed) (Attempt, error) {
-	end, gone, err := h.MakeRow(d)
+	var run Progress
+	err := h.Timers(func(w *Writer) error {
+		if s := w.Schedule(d.Row.Schedule); s != nil && s.Unfinished() != nil && s.Runs[0].Rows.Began == d.Row.Run {
+			run = s.Runs[0].Rows
+		}
+		return nil
+	})
+	if err != nil {
+		return Attempt{}, err
+	}
+	end, gone, err := h.MakeRow(d, &run)
 	if err != nil || end != (Attempt{}) {
 		return end, err
 	}

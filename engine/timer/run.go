@@ -17,7 +17,8 @@ type Host interface {
 	// CallOf returns the call for a run of a schedule.
 	CallOf(s *program.Schedule, dueMillis int64) (program.Call, *program.Abort)
 	// MakeRow is Make for a row that a run has set aside. A row that is gone gets no call.
-	MakeRow(d *Delayed) (end Attempt, gone bool, err error)
+	// run is zero if that run has ended.
+	MakeRow(d *Delayed, run *Progress) (end Attempt, gone bool, err error)
 	// EndOf returns Progress.End for a run that begins now.
 	EndOf(s *program.Schedule) (string, error)
 	// Walk calls the procedure for the next rows, as long as the batch lets them Pass.
