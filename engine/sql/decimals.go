@@ -86,6 +86,37 @@ func (a *analysis) exact(o operand) operand {
 	return o
 }
 
+// isGiven reports whether an operand is a literal, a parameter, or an exact calculation with those.
+func (a *analysis) isGiven(o operand) bool {
+	terms := a.terms[o.node]
+	return o.only(anyGiven) || terms != nil && !slices.ContainsFunc(terms, func(o operand) bool { return !a.isGiven(o) })
+}
+
+// exactBranches applies exact to the given numbers in those columns of a union that have decimals.
+// It leaves a column alone that another place reads, because that expects SQLite's number.
+func (a *analysis) exactBranches(rows [][]output, own []*scope) {
+	decimals := map[int]bool{}
+	for _, row := range rows {
+		for i, c := range row {
+			if c.has(fromDecimal) {
+				decimals[i] = true
+			}
+		}
+	}
+	for _, row := range rows {
+		for i, c := range row {
+			d := c.defined
+			if !decimals[i] || c.has(fromDecimal|fromTextLiteral) || d == nil || d.reused || !slices.Contains(own, d.in) {
+				continue
+			}
+			if o := (operand{form: c.form, node: bare(d.node)}); a.isGiven(o) {
+				row[i].form = a.exact(o).form
+				a.keepName(d)
+			}
+		}
+	}
+}
+
 // asDecimals makes operands the texts of decimals.
 func (a *analysis) asDecimals(list ...operand) {
 	for _, o := range list {
@@ -195,7 +226,7 @@ var decimalRemedies = map[string]string{
 func (a *analysis) decimalCall(e *ast.FuncCall, name string, args []operand) (computes bool) {
 	switch o, found := firstDecimal(args...); {
 	case name == "decimal" && len(args) == 1:
-		if a.terms[args[0].node] == nil || union(a.terms[args[0].node]).only(anyGiven) { // it may be meant for a double
+		if a.isGiven(args[0]) { // another calculation may be meant for a double
 			a.exact(args[0])
 		}
 	case name == "div" && len(args) == 4, name == "round" && len(args) == 3:
@@ -233,7 +264,7 @@ func (a *analysis) castDecimal(o operand, typ string) {
 // resultKind returns the type of a result's column if SQLite has it as mere text, or else KNull.
 func (f form) resultKind() lang.Kind {
 	switch {
-	case f.has(fromDecimal) && f.only(fromDecimal|fromNumber|fromNumberLiteral):
+	case f.has(fromDecimal) && f.only(fromDecimal|fromNumber|fromNumberLiteral|fromParam):
 		return lang.KDecimal
 	case f.has(fromDay) && f.only(fromDay|fromDate) && f.layout == dayLayout:
 		return lang.KDate

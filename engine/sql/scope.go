@@ -46,6 +46,7 @@ type definition struct {
 	branches []*definition
 	stored   bool // it is a table's column and no JSON, so it is never converted
 	wrapped  bool
+	reused   bool // its SELECT also uses it by its alias
 }
 
 func (a *analysis) lookUp(in *scope, table, column string) output {
@@ -55,6 +56,7 @@ func (a *analysis) lookUp(in *scope, table, column string) output {
 			return c
 		}
 		if c, ok := in.aliases[name.column]; ok && table == "" {
+			c.defined.reused = true
 			return c
 		}
 	}
@@ -78,23 +80,27 @@ func (a *analysis) query(s *ast.SelectStmt, in *scope) []output {
 	}
 	var columns []output
 	var scopes []*scope
-	var branches [][]output
+	var branches, rows [][]output // rows also has those of VALUES
 	for _, core := range s.Cores {
 		inner := &scope{outer: in, columns: map[columnName]output{}, stars: map[string][]output{}, windows: map[string]operand{}}
 		switch scopes = append(scopes, inner); core := core.(type) {
 		case *ast.SelectQuery:
 			list := a.branch(core, inner)
 			branches = append(branches, slices.Clone(list))
-			columns = unite(columns, list)
+			rows = append(rows, list)
 		case *ast.ValuesClause:
 			for _, row := range core.Rows {
 				var list []output
 				for i, e := range row {
-					list = append(list, output{name: "column" + strconv.Itoa(i+1), operand: operand{form: a.expr(e, inner), defined: &definition{node: e}}})
+					list = append(list, output{name: "column" + strconv.Itoa(i+1), operand: operand{form: a.expr(e, inner), defined: &definition{node: e, in: inner}}})
 				}
-				columns = unite(columns, list)
+				rows = append(rows, list)
 			}
 		}
+	}
+	a.exactBranches(rows, scopes)
+	for _, row := range rows {
+		columns = unite(columns, row)
 	}
 	if slices.ContainsFunc(s.Ops, func(op ast.CompoundOp) bool { return !op.All }) {
 		a.distinct(columns)
