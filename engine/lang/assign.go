@@ -77,6 +77,8 @@ func castHint(t, want Type) string {
 		return "only what is optional can be null"
 	case t.Kind == KDouble && want.Kind == KDecimal:
 		return hintNoDouble
+	case t.Kind == KInt && want.Kind == KDate:
+		return hintBareDate
 	case t.Kind == KTimestamp && want.Kind == KDate, t.Kind == KDate && want.Kind == KTimestamp:
 		return hintDateAndTime
 	case numeric(t.Kind) && numeric(want.Kind), want.Kind == KString && t.Kind < KJSON,

@@ -78,6 +78,7 @@ func (t Type) extended() bool {
 
 const (
 	hintNoDouble    = "a double is not exact; write decimal('19.99'), declare the param as decimal, or convert with decimal(string(x))"
+	hintBareDate    = "write a date like date('2026-03-01'); 2026-03-01 alone is a subtraction"
 	hintDateAndTime = "convert with date(timestamp, zone) or date.startOfDay(zone)"
 )
 
@@ -100,6 +101,8 @@ func (e *Env) extendedHint(function string, types []string) string {
 		return hintDateAndTime
 	case has("date") && (has("int") || has("duration")) && (function == operators.Add || function == operators.Subtract):
 		return "write date.addDays(n) or date.addMonths(n)"
+	case has("date") && has("int") && operator:
+		return hintBareDate
 	case has("date") && has("string") && operator && function != operators.Add:
 		return "write date(...) around the string"
 	case has("date") && strings.HasPrefix(function, "get"):

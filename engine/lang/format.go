@@ -12,7 +12,7 @@ func formatTable() []function {
 	padding := []string{".string, int, string -> string"}
 	return []function{
 		{"format", inZone("format", 2, buildFormat), []string{
-			".date, string -> string", ".timestamp, string, string -> string", ".int, string -> string", ".decimal, string -> string"}},
+			".date, string -> string", ".timestamp, string, string -> string", ".int, string -> string", ".uint, string -> string", ".decimal, string -> string"}},
 		{"padStart", padded("padStart", func(text, fill string) string { return fill + text }), padding},
 		{"padEnd", padded("padEnd", func(text, fill string) string { return text + fill }), padding},
 	}
@@ -23,7 +23,7 @@ func buildFormat(c *compiler, id int64, args []node, t Type) (node, *Problem) {
 	ok, hint, pattern := true, "", args[1].val
 	switch kind := args[0].typ.Kind; {
 	case !args[1].lit:
-	case kind == KInt, kind == KDecimal:
+	case kind == KInt, kind == KUint, kind == KDecimal:
 		_, ok = formatNumber(value.OfInt(0), pattern.Str())
 		hint = "write a 0 for each digit that is always shown, as in '000000' or '0.00'"
 	case kind == KDate, kind == KTimestamp:
@@ -45,7 +45,7 @@ func format(f *Frame, a, pattern value.Value) (value.Value, *Fault) {
 	}
 	text, ok := "", false
 	switch a.Kind() {
-	case value.Int, value.Decimal:
+	case value.Int, value.Uint, value.Decimal:
 		text, ok = formatNumber(a, pattern.Str())
 	case value.Date:
 		text, ok = formatTime(a.Civil(), false, pattern.Str())

@@ -15,7 +15,7 @@ func (x *evaluator) formats(name string, args []any) (any, bool) {
 		return formatTime(args[0].(Date).Time, args[1].(string), "Yymdj%"), true
 	case "format(timestamp, string, string)":
 		return formatTime(x.local(name, args[0], args[2]), args[1].(string), "YymdjHMS%"), true
-	case "format(int, string)", "format(decimal, string)":
+	case "format(int, string)", "format(uint, string)", "format(decimal, string)":
 		return formatNumber(text(args[0]), args[1].(string)), true
 	case "padStart(string, int, string)":
 		return padding(name, args) + args[0].(string), true
