@@ -11,8 +11,6 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
-
-	"lockstep/engine/value"
 )
 
 const (
@@ -108,6 +106,7 @@ func (d *Differ) compareList(n *yaml.Node, got []any, place string) {
 
 // sameScalar compares a YAML scalar with a JSON scalar. Numbers are compared by value. An integer
 // that is too large for JSON readers arrives as a string, and matches either form. So does a decimal with a point.
+// Their digits must be the same, because the string may be mere text.
 func sameScalar(n *yaml.Node, got any) bool {
 	raw, err := scalarJSON(nil, n)
 	if err != nil {
@@ -122,7 +121,7 @@ func sameScalar(n *yaml.Node, got any) bool {
 		case json.Number:
 			return sameNumber(number.String(), got.String())
 		case string:
-			return isLargeInt(got) && number.String() == got || sameDecimal(number.String(), got)
+			return number.String() == got && (isLargeInt(got) || strings.Contains(got, "."))
 		}
 		return false
 	}
@@ -133,12 +132,6 @@ func sameScalar(n *yaml.Node, got any) bool {
 func isLargeInt(s string) bool {
 	i, ok := new(big.Int).SetString(s, 10)
 	return ok && len(s) <= 21 && i.CmpAbs(big.NewInt(1<<53-1)) > 0
-}
-
-func sameDecimal(want, got string) bool {
-	x, errX := value.ParseDecimal(want)
-	y, errY := value.ParseDecimal(got)
-	return errX == nil && errY == nil && y.Scale() > 0 && value.Equal(x, y)
 }
 
 func sameNumber(a, b string) bool {
