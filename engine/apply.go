@@ -262,12 +262,12 @@ func (m *Machine) known(it *entry.Item) (bool, outcome.Reply, error) {
 		before := it.ID
 		before.Caller = ""
 		o, ok, err = m.outcomes.Find(before, m.revision)
-		ok = ok && o.Fingerprint == it.Fingerprint && o.Code != access.Code // an outcome of access.Code was aborted only because there was no caller
+		ok = ok && o.Fingerprint.Matches(it.Fingerprint) && o.Code != access.Code // an outcome of access.Code was aborted only because there was no caller
 	}
 	switch {
 	case err != nil:
 		return false, outcome.Reply{}, err
-	case ok && o.Fingerprint != it.Fingerprint:
+	case ok && !o.Fingerprint.Matches(it.Fingerprint):
 		return true, outcome.Reply{Kind: outcome.KeyReused}, nil
 	case ok:
 		return true, outcome.Reply{Kind: outcome.Duplicate, Outcome: o}, nil

@@ -156,7 +156,7 @@ func (a *acrossRequest) refuseUnlessRecorded(ctx context.Context, doc *document.
 	switch {
 	case err != nil:
 		return acrossProblem(err)
-	case r == nil || r.Fingerprint != fingerprint:
+	case r == nil || !r.Fingerprint.Matches(fingerprint):
 		return refusal
 	case r.Status == coordinator.Preparing:
 		return ProblemOf(order.ErrOutcomeUnknown)

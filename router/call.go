@@ -78,7 +78,6 @@ func newCall(s *Server) *call {
 	c := &call{srv: s, answered: make(chan struct{}, 1), settled: make(chan struct{}, 1)}
 	c.timer = time.NewTimer(time.Hour)
 	c.timer.Stop()
-	c.canonical.Exact = s.cfg.ExactNumbers
 	c.req.Done, c.req.Named, c.req.Patience = c.done, c.named, s.cfg.ReadPatience
 	return c
 }

@@ -48,7 +48,7 @@ type Config struct {
 	Now func() time.Time
 
 	// ExactNumbers reports whether numbers that only decimals can hold keep their digits in the
-	// fingerprint of a request. All nodes must agree on that, or they refuse each other's retries. It is optional.
+	// fingerprint of a request. All nodes must then know entry.Fingerprint.Refined. It is optional.
 	ExactNumbers func() bool
 
 	// Applied returns a number that grows by one with each transaction that the node applies. Heavy

@@ -36,20 +36,32 @@ func (rq *Request) NewOperation(build BuildFunc, ignored ...string) (*Operation,
 	if p != nil {
 		return nil, p
 	}
-	body := rq.body.b
 	if !rq.HasLines() {
-		c := value.Canonicalizer{Exact: rq.srv.cfg.ExactNumbers}
-		if canonical, err := c.Fingerprint(body, ignored...); err == nil { // build reports the error
-			body = canonical[:]
+		var c value.Canonicalizer
+		if rounded, exact, err := c.Fingerprints(rq.body.b, ignored...); err == nil { // build reports the error
+			return &Operation{Key: key, Build: build, Fingerprint: rq.srv.cfg.fingerprint(rq.hashWith(rounded[:]), rq.hashWith(exact[:]))}, nil
 		}
 	}
+	return &Operation{Key: key, Build: build, Fingerprint: rq.hashWith(rq.body.b)}, nil
+}
+
+// hashWith returns the fingerprint of the verb, the path and a body.
+func (rq *Request) hashWith(body []byte) entry.Fingerprint {
 	h := sha256.New()
 	fmt.Fprintf(h, "%s %s\n", rq.HTTP.Method(), rq.HTTP.Path())
 	if strings.Contains(rq.Arg+rq.SubArg, "/") { // the path's normal form is the same for a/b and a//b
 		fmt.Fprintf(h, "%q %q\n", rq.Arg, rq.SubArg)
 	}
 	h.Write(body)
-	return &Operation{Key: key, Build: build, Fingerprint: entry.Fingerprint(h.Sum(nil))}, nil
+	return entry.Fingerprint(h.Sum(nil))
+}
+
+// fingerprint returns the form that the cluster's format allows.
+func (c *Config) fingerprint(rounded, exact entry.Fingerprint) entry.Fingerprint {
+	if c.ExactNumbers == nil || !c.ExactNumbers() {
+		return rounded
+	}
+	return rounded.Refined(exact)
 }
 
 // Key returns the request's valid idempotency key, if it has one.
@@ -80,7 +92,8 @@ func (c *call) fingerprint() (entry.Fingerprint, error) {
 	if c.op != nil {
 		return c.op.Fingerprint, nil
 	}
-	return c.canonical.Fingerprint(c.raw, "id")
+	rounded, exact, err := c.canonical.Fingerprints(c.raw, "id")
+	return c.srv.cfg.fingerprint(rounded, exact), err
 }
 
 // Operate executes an operation, and decodes its result unless that is nil.

@@ -113,7 +113,7 @@ func (c *call) recorded() (bool, *api.Problem) {
 	if err == nil && !found && id.Caller != "" { // it may predate authentication
 		id.Caller = ""
 		o, found, err = v.Outcome(id)
-		found = found && o.Fingerprint == c.req.Item.Fingerprint && !abortedAsForbidden(&o)
+		found = found && o.Fingerprint.Matches(c.req.Item.Fingerprint) && !abortedAsForbidden(&o)
 	}
 	switch {
 	case err != nil:
@@ -122,7 +122,7 @@ func (c *call) recorded() (bool, *api.Problem) {
 		return false, nil
 	}
 	kind := outcome.Duplicate
-	if o.Fingerprint != c.req.Item.Fingerprint {
+	if !o.Fingerprint.Matches(c.req.Item.Fingerprint) {
 		kind = outcome.KeyReused
 	}
 	c.answer = order.Answer{Reply: outcome.Reply{Kind: kind, Outcome: o}}

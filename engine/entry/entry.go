@@ -72,10 +72,6 @@ type Raw struct {
 	Cmd   []byte
 }
 
-// Fingerprint identifies a transaction's document: the first 16 bytes of the SHA-256 of
-// its canonical JSON (RFC 8785).
-type Fingerprint [16]byte
-
 // Item is one transaction in an entry.
 type Item struct {
 	ID          ID

@@ -23,14 +23,12 @@ import (
 // A Canonicalizer reuses its buffers, so that calls cause no allocations. Its zero value
 // is ready for use. It is not safe for concurrent use.
 type Canonicalizer struct {
-	// Exact is asked whether to keep the digits of a number that only a decimal can hold. If it is
-	// nil, such a number is rounded like any other.
-	Exact func() bool
-
 	cursor
 	out     []byte
 	members []member // members of the objects that are being read
 	buffer  []byte   // for the output of Fingerprint
+	exact   bool     // numbers that only a decimal can hold keep their digits
+	rounded bool     // a number may have lost digits
 }
 
 // member is a member of an object in the output: its quoted name, a colon and the value.
@@ -64,6 +62,19 @@ func (c *Canonicalizer) Fingerprint(raw []byte, dropTopLevel ...string) (fp [16]
 		c.buffer = c.out
 	}
 	return fp, nil
+}
+
+// Fingerprints returns the Fingerprint, and a second one in which numbers keep the digits that only
+// a decimal can hold. For nearly all documents they are the same.
+func (c *Canonicalizer) Fingerprints(raw []byte, dropTopLevel ...string) (rounded, exact [16]byte, err error) {
+	c.rounded = false
+	if rounded, err = c.Fingerprint(raw, dropTopLevel...); err != nil || !c.rounded {
+		return rounded, rounded, err
+	}
+	c.exact = true
+	exact, err = c.Fingerprint(raw, dropTopLevel...)
+	c.exact = false
+	return rounded, exact, err
 }
 
 // keptBuffer is the largest buffer that is kept between calls, so that one large document
@@ -174,8 +185,10 @@ func (c *Canonicalizer) number() *JSONError {
 	if c.out, ok = appendCanonicalNumber(c.out, number, integer); !ok {
 		return c.fault(reasonNumberFit)
 	}
-	if c.Exact != nil && len(number) > digitsOfDouble && !bytes.Equal(c.out[from:], number) {
-		if exact, ok := beyondDouble(number); ok && c.Exact() {
+	if len(number) > digitsOfDouble && !bytes.Equal(c.out[from:], number) {
+		if !c.exact {
+			c.rounded = true
+		} else if exact, ok := beyondDouble(number); ok {
 			c.out = AppendDecimal(c.out[:from], exact)
 		}
 	}

@@ -105,10 +105,16 @@ func FuzzParseDecimal(f *testing.F) {
 }
 
 func TestExactFingerprintsTellDecimalsApart(t *testing.T) {
-	c := value.Canonicalizer{Exact: func() bool { return true }}
-	got, err := c.Append(nil, []byte(`[1.50, 90071992547409.93, 90071992547409.94, 100000000000000000000001, 0.10000000000000001]`))
-	if want := `[1.5,90071992547409.93,90071992547409.94,100000000000000000000001,0.1]`; string(got) != want {
-		t.Errorf("got %s (%v), want %s", got, err, want)
+	var c value.Canonicalizer
+	for pair, same := range map[[2]string]bool{
+		{"1.50", "1.5"}: true, {"0.10000000000000001", "0.1"}: true, {"90071992547409.930", "90071992547409.93"}: true,
+		{"90071992547409.93", "90071992547409.94"}: false, {"1.000000000000000001", "1"}: false,
+	} {
+		roundedA, a, errA := c.Fingerprints([]byte(pair[0]))
+		roundedB, b, errB := c.Fingerprints([]byte(pair[1]))
+		if err := errors.Join(errA, errB); err != nil || roundedA != roundedB || (a == b) != same {
+			t.Errorf("%s: the rounded ones are equal: %t, the exact ones: %t (%v)", pair, roundedA == roundedB, a == b, err)
+		}
 	}
 }
 

@@ -159,7 +159,7 @@ func (r *replica) transact(doc []byte, id string, by identity) (response, error)
 	if refused != nil {
 		return refusal(refused), nil
 	}
-	fingerprint, err := value.Fingerprint(doc)
+	_, fingerprint, err := new(value.Canonicalizer).Fingerprints(doc)
 	if err != nil {
 		return response{}, err
 	}

@@ -150,12 +150,12 @@ func (c *Coordinator) checkID(r *Record) error {
 	fingerprint, used, err := c.fingerprintOf(r.ID)
 	if !used && err == nil && r.ID.Caller != "" { // it may have been sent before the group knew callers
 		fingerprint, used, err = c.fingerprintOf(entry.ID{Key: r.ID.Key})
-		used = used && fingerprint == r.Fingerprint
+		used = used && fingerprint.Matches(r.Fingerprint)
 	}
 	switch {
 	case !used:
 		return err
-	case fingerprint == r.Fingerprint:
+	case fingerprint.Matches(r.Fingerprint):
 		return refuse(CodeTaken)
 	}
 	return refuse(CodeReused)

@@ -116,7 +116,7 @@ func (rq *request) earlier(ctx context.Context) (*coordinator.Record, Position, 
 	if r == nil && err == nil && rq.tx.ID.Caller != "" { // it may predate authentication
 		r, pos, err = rq.groups.Lookup(ctx, rq.home, entry.ID{Key: rq.tx.ID.Key})
 	}
-	if r != nil && r.Fingerprint != rq.tx.Fingerprint {
+	if r != nil && !r.Fingerprint.Matches(rq.tx.Fingerprint) {
 		r = nil
 	}
 	return r, pos, err
