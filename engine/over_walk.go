@@ -81,11 +81,16 @@ func (w *rowWalk) row(key []value.Value, tuple string) (value.Value, error) {
 	if err != nil || row.IsNull() {
 		return row, err
 	}
-	mark, err := w.e.rows.Entry(w.progress.markKey(tuple))
-	if err != nil || bytes.Equal(mark, w.progress.mark()) {
+	if own, err := w.inserted(tuple); own || err != nil {
 		return value.Value{}, err
 	}
 	return row, nil
+}
+
+// inserted reports whether a call of this run has inserted a row.
+func (w *rowWalk) inserted(tuple string) (bool, error) {
+	mark, err := w.e.rows.Entry(w.progress.markKey(tuple))
+	return bytes.Equal(mark, w.progress.mark()), err
 }
 
 // prepare begins the next call.

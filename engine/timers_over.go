@@ -41,7 +41,11 @@ func (h timerHost) Walk(b *timer.Batch) error {
 		if b.Exactly > 0 {
 			h.limits = program.DefaultLimits()
 		}
-		row, err := w.row(key, tuple)
+		// The run must not read its own rows. A held one would be set aside, and get a call later.
+		if own, err := w.inserted(tuple); own || err != nil {
+			return err == nil && b.Pass(key, timer.Attempt{}), err
+		}
+		row, err := h.Get(w.Table, key)
 		if err != nil {
 			return false, err
 		}

@@ -290,3 +290,14 @@ procedures:
 		t.Errorf("the notes are %v", notes)
 	}
 }
+
+func TestARunLeavesOutAHeldRowThatItHasInserted(t *testing.T) {
+	b := newBiller(t, billedWith("# more", `- insert: {table: customers, row: {id: "params.customer + 11", fee: 9}}`), 1, 2, 3)
+	b.pass(1, notLastBatch)
+	part, v := b.hold("root", setFee(21, 8))
+	b.must(v)
+	b.pass(0, lastBatch)
+	b.decide(part, true)
+	b.wait(10_000)
+	b.has("10:1 20:2 30:3", 3, 0, 0, 0)
+}
