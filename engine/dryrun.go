@@ -91,7 +91,7 @@ func (a asker) mayTry(c *program.Compiled, prog *program.Program, params value.V
 	}
 	if prog.SeesTimers && !a.judge.SeesAll(a.Who, a.nowMillis, "") {
 		return &program.Abort{Code: access.Code, Step: access.Step,
-			Message: "a dry run of forget with as shows which delayed calls are pending; " + a.Name + ` needs a role with read: ["*"]`}
+			Message: "this dry run would show which delayed calls are pending; " + a.Name + ` needs a role with read: ["*"]`}
 	}
 	for _, use := range prog.Uses() {
 		for _, t := range tablesReached(c, use) {

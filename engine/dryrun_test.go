@@ -128,3 +128,16 @@ func TestADryRunHidesWhichCallsArePending(t *testing.T) {
 		}
 	}
 }
+
+// A caller's own step is forbidden if its id has a call that the caller couldn't make.
+func TestADryRunOfOwnStepsHidesWhichCallsArePending(t *testing.T) {
+	l := callsLab(t, "call: [sign]")
+	for read, want := range map[string]string{"claims": "forbidden", "'*'": ""} {
+		l.grant("ann", "call: [plan]\nwrite: [claims]\nread: ["+read+"]")
+		for _, step := range []string{`{"forget": {"id": "'x'"}}`, `{"later": {"id": "'x'", "in": "1h", "call": "plan"}}`} {
+			if d := l.dryRun("ann", `{"steps": [`+step+`]}`); d.Code != want {
+				t.Errorf("%s, reading %s: %q %s", step, read, d.Code, d.Message)
+			}
+		}
+	}
+}

@@ -29,6 +29,7 @@ type compiler struct {
 	writes     bool
 	scans      bool
 	timers     bool
+	ownTimers  bool // not only through a call
 	seesTimers bool
 	delays     []Delay
 	calls      []Called
@@ -110,7 +111,7 @@ func (c *compiler) program(name string, params *lang.ObjectType, steps, result t
 	p.Slots, p.ReadOnly, p.Scans = c.next, !c.writes, c.scans
 	p.uses, p.delays = usesOf(p.steps, nil), c.delays
 	p.setCalls(c.calls)
-	p.names, p.SeesTimers = c.names, c.seesTimers
+	p.names, p.SeesTimers = c.names, c.seesTimers || name == "" && c.ownTimers
 	p.SeesCaller, p.NamesCaller, p.UsesTimers = c.seesCaller, c.namesCaller, c.timers
 	if name != "" {
 		p.KnownReads = p.knownReads()

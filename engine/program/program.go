@@ -20,7 +20,7 @@ type Program struct {
 	ResultType lang.Type // type of Run's result; json if it depends on the values
 
 	NamesCaller bool // its result may depend on the caller; SeesCaller can also be set without need
-	SeesTimers  bool // it binds whether a delayed call is pending
+	SeesTimers  bool // its values or refusals show whether a delayed call is pending
 	Private     bool // only the schema's procedures and schedules may call it
 
 	KnownReads []KnownRead // only of procedures

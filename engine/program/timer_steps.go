@@ -81,7 +81,7 @@ func (c *compiler) laterStep(body tree.Cursor, name string) step {
 	if !schema.NeedTimers(body, c.env.Version(), "the step later") || !body.Object([]string{"id", "call"}, "in", "at", "params", "retry") {
 		return nil
 	}
-	c.timers = true
+	c.timers, c.ownTimers = true, true
 	s := &laterStep{at: name, id: c.expr(body.Field("id"), &lang.Type{Kind: lang.KString}), invocation: c.invocation(body)}
 	c.delays = append(c.delays, Delay{name, s.name})
 	switch in, at := body.Field("in"), body.Field("at"); {
@@ -126,7 +126,7 @@ func (c *compiler) forgetStep(body tree.Cursor, name string) step {
 	if !schema.NeedTimers(body, c.env.Version(), "the step forget") || !body.Object([]string{"id"}, "as") {
 		return nil
 	}
-	c.timers = true
+	c.timers, c.ownTimers = true, true
 	s := &forgetStep{at: name, id: c.expr(body.Field("id"), &lang.Type{Kind: lang.KString}), as: noSlot}
 	if as, ok := body.Field("as").Text(); ok {
 		c.seesTimers = true
