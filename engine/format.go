@@ -180,13 +180,13 @@ func FormatOfLanguage(version uint32) uint32 {
 	return format
 }
 
-// formatProblems rejects timers, topics and conversions in a format that can't store them.
+// formatProblems rejects what a format can't store.
 func formatProblems(next *program.Compiled, what *schema.Change, format uint32) []schema.Problem {
 	if format < FormatGuards && len(next.Doc.Zones()) > 0 {
 		return []schema.Problem{{Fault: tree.Invalid, Pointer: schema.TimeZones, JSONPointer: "/" + schema.TimeZones, Detail: `time zones need format 7; run "lockstep cluster format 7"`}}
 	}
-	if format < FormatGuards && slices.ContainsFunc(next.Tables, (*schema.Table).HasRules) {
-		return []schema.Problem{{Fault: tree.Invalid, Pointer: "tables", JSONPointer: "/tables", Detail: `references, sequences, one_of and decimal columns need format 7; run "lockstep cluster format 7"`}}
+	if format < FormatGuards && slices.ContainsFunc(next.Tables, (*schema.Table).NeedsFormat7) {
+		return []schema.Problem{{Fault: tree.Invalid, Pointer: "tables", JSONPointer: "/tables", Detail: `references, sequences, one_of, and decimal or date columns need format 7; run "lockstep cluster format 7"`}}
 	}
 	if format < FormatGuards && slices.ContainsFunc(next.Schedules, func(s *program.Schedule) bool { return s.Over != nil }) {
 		return []schema.Problem{{Fault: tree.Invalid, Pointer: "schedules", JSONPointer: "/schedules", Detail: `a schedule with over needs format 7; run "lockstep cluster format 7"`}}

@@ -252,3 +252,13 @@ func TestRestartsDoNotAffectNewRules(t *testing.T) {
 		t.Errorf("running: %q\nrestarted: %q", running, restarted)
 	}
 }
+
+func TestColumnsOfNewTypesNeedTheirFormat(t *testing.T) {
+	for _, kind := range []string{"date", "decimal, scale: 2"} {
+		l := newLab(t, engine.FormatGuards-1, "{}")
+		l.must(l.log(entry.Encode(&entry.Language{Origin: l.origin(), TimeMillis: l.millis, Version: 7})))
+		if o := l.propose("tables: {t: {key: [id], columns: {id: {type: " + kind + "}}}}").Outcome; !strings.Contains(o.Message, "cluster format 7") {
+			t.Errorf("format 6 took a column of type %s: %+v", kind, o)
+		}
+	}
+}

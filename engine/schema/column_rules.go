@@ -123,5 +123,8 @@ func (t *Table) listRules(columns tree.Cursor) {
 	}
 }
 
-// HasRules reports whether the table has a reference, a sequence, one_of or a scale.
-func (t *Table) HasRules() bool { return len(t.References)+len(t.Sequences)+len(t.Fitted) > 0 }
+// NeedsFormat7 reports whether the table has a reference, a sequence, one_of, a decimal or a date.
+func (t *Table) NeedsFormat7() bool {
+	return len(t.References)+len(t.Sequences)+len(t.Fitted) > 0 ||
+		slices.ContainsFunc(t.Columns, func(c Column) bool { return c.Type.Kind == lang.KDate })
+}
