@@ -146,10 +146,10 @@ func schemaText(w io.Writer, group string, answer json.RawMessage, dry bool) err
 	} {
 		for _, name := range part.names {
 			after := part.after
-			if strings.Contains(name, ".indexes.") || strings.Contains(name, ".checks[") || strings.HasPrefix(name, "procedures.") || strings.HasPrefix(name, "schedules.") || strings.HasPrefix(name, "time_zones.") || isExpiry(name) {
+			if !holdsData(name) {
 				after = ""
 			}
-			if part.what == "changes" && strings.Contains(name, ".columns.") {
+			if part.what == "changes" && isColumn(name) {
 				after = ": from replaces its value in every row"
 			}
 			for _, l := range result.Plan.Lost {
@@ -185,8 +185,14 @@ func schemaText(w io.Writer, group string, answer json.RawMessage, dry bool) err
 	return err
 }
 
-// isExpiry reports whether a place of a plan is the field expires of a table.
-func isExpiry(place string) bool {
+// holdsData reports whether a place of a plan is a table, a column or a topic. The first release
+// doesn't list them as lost.
+func holdsData(place string) bool {
+	section, name, _ := strings.Cut(place, ".")
+	return section == "topics" || section == "tables" && !strings.Contains(name, ".") || isColumn(place)
+}
+
+func isColumn(place string) bool {
 	parts := strings.Split(place, ".")
-	return len(parts) == 3 && parts[0] == "tables" && parts[2] == "expires"
+	return len(parts) == 4 && parts[0] == "tables" && parts[2] == "columns"
 }
