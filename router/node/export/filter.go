@@ -64,7 +64,7 @@ func newFeedFilter(env *lang.Env, o *api.ChangesOptions) (*feedFilter, error) {
 	if len(o.Where) > maxWhere {
 		return nil, &api.Problem{Code: "too_large", Detail: "where: the expression is too long"}
 	}
-	env, err := env.At(lang.NewestVersion) // for decimal(new.total); no log depends on a filter
+	env, err := env.At(lang.ApplicationsVersion) // for decimal(new.total); no log depends on a filter
 	if err != nil {
 		return nil, err
 	}
