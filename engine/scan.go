@@ -77,11 +77,6 @@ func (e *executor) Scan(t *schema.Table, span *program.Span, visit func(value.Va
 	return scanLive(t, expired, &e.meter, visit, func(visit func(value.Value) bool) error { return e.scanStored(t, span, visit) })
 }
 
-func (e *executor) scanRows(t *schema.Table, b *bounds, desc bool, visit func(value.Value) bool) error {
-	e.parts.scan(t)
-	return e.rows.ScanRows(t, b.low, b.high, desc, visit)
-}
-
 // scanStored includes expired rows, and marks nothing.
 func (e *executor) scanStored(t *schema.Table, span *program.Span, visit func(value.Value) bool) error {
 	b := spanBounds(t, span)

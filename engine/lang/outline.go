@@ -7,7 +7,6 @@ import (
 
 	"github.com/google/cel-go/common/ast"
 	"github.com/google/cel-go/common/operators"
-	"github.com/google/cel-go/common/types"
 )
 
 // Outline lists what an expression uses, without evaluating it.
@@ -203,8 +202,7 @@ func (w *outliner) ignoresType(e ast.Expr) bool {
 	case operators.Equals, operators.NotEquals:
 		_, a, _ := strings.Cut(w.field(args[0]), ".")
 		_, b, _ := strings.Cut(w.field(args[1]), ".")
-		null := func(x ast.Expr) bool { return x.Kind() == ast.LiteralKind && x.AsLiteral().Type() == types.NullType }
-		return a+b != "" && (a == b || slices.ContainsFunc(args, null))
+		return a+b != "" && (a == b || slices.ContainsFunc(args, nullLiteral))
 	}
 	return false
 }
