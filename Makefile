@@ -110,8 +110,7 @@ bin/earlier/%:
 	@git cat-file -e '$*^{commit}' 2>/dev/null || { echo "this clone lacks the commit $*: fetch the whole history (git fetch --unshallow)"; exit 1; }
 	@old="$$(mktemp -d)" && trap 'rm -rf "$$old"' EXIT && git archive $* | tar -x -C "$$old" && go -C "$$old" build -o "$(CURDIR)/$@" ./cmd/lockstep
 
-# Compare the engine with an independent model on a million random transactions. Takes about five
-# minutes on two cores.
+# Compare the engine with an independent model on a million random transactions. Takes minutes.
 model:
 	go test ./engine/model -run TestTheEngineAgreesWithTheModel -v -timeout 3h -model.transactions 1000000
 
