@@ -20,6 +20,7 @@ import (
 type Reconciler struct {
 	Deps
 
+	opened   chan struct{}
 	ready    chan struct{} // closed when the node is first ready
 	swept    atomic.Uint64 // 1 + the catalog's revision for which all former replicas are wiped
 	unopened sync.Mutex    // held while a state on disk is used without a running log
@@ -29,6 +30,7 @@ type Reconciler struct {
 	kept    []uint64 // shards with a former replica still on disk
 
 	// Only Run uses these, and StartSystem before it.
+	opening        sync.Once // closes opened
 	begun          time.Time // when it began to wait for the catalog
 	caughtUp       bool      // it has caught up, or given up waiting
 	catalogRebuilt bool      // the catalog was rebuilt without this node, so its old one must not be used
@@ -36,7 +38,7 @@ type Reconciler struct {
 
 // New returns the node's Reconciler.
 func New(d Deps) (*Reconciler, error) {
-	rc := &Reconciler{Deps: d, ready: make(chan struct{})}
+	rc := &Reconciler{Deps: d, opened: make(chan struct{}), ready: make(chan struct{})}
 	return rc, rc.loadFormers()
 }
 

@@ -95,7 +95,9 @@ func (rc *Reconciler) reconcile(ctx context.Context, sys *replica.Replica) error
 	if err := rc.Backup.SweepRestores(ctx); err != nil && ctx.Err() == nil {
 		rc.Self.Log.Info("an interrupted restore is not cleaned up yet; retrying", "reason", err)
 	}
-	if err := rc.startMissing(ctx); err != nil {
+	err := rc.startMissing(ctx)
+	rc.opening.Do(func() { close(rc.opened) })
+	if err != nil {
 		return err
 	}
 	if err := rc.startWitnesses(); err != nil {
@@ -111,6 +113,9 @@ func (rc *Reconciler) reconcile(ctx context.Context, sys *replica.Replica) error
 	}
 	return nil
 }
+
+// Opened is closed when the node has tried to open its replicas for the first time.
+func (rc *Reconciler) Opened() <-chan struct{} { return rc.opened }
 
 // knowsCatalog reports whether the catalog has caught up since the start, or the wait has timed
 // out. The catalog on disk may list replaced replicas, and those must not form a majority of a

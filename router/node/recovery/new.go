@@ -64,5 +64,6 @@ type Monitor interface {
 
 // Reconciler is implemented by reconcile.Reconciler.
 type Reconciler interface {
+	Opened() <-chan struct{}
 	Replaced(group string) *reconcile.ReplacedReplica
 }

@@ -103,6 +103,14 @@ func (rp *Planner) AnswerRecover(ctx context.Context, _ uint64, raw []byte) ([]b
 
 // recoverable describes this node's data of a group.
 func (rp *Planner) recoverable(ctx context.Context, group string) (a recoverAnswer, err error) {
+	// A starting node must not say that it has no copy. The plan could then take an older one.
+	if group != catalog.SystemGroup {
+		select {
+		case <-rp.Reconciler.Opened():
+		case <-ctx.Done():
+			return a, ctx.Err()
+		}
+	}
 	a.Heard = map[string]heardReplica{}
 	for id, h := range rp.Monitor.LastReports() {
 		if r, ok := h.Report.Groups[group]; ok && !r.Witness {
