@@ -28,7 +28,7 @@ type analysis struct {
 	numbers map[conversion]int // their positions in conversions
 	err     error
 
-	terms      map[ast.Expr][]operand // of the calculations that become exact if they meet a decimal
+	terms      map[ast.Expr][]operand // of the calculations and choices that become exact if they meet a decimal
 	choices    int                    // collations that the author wrote
 	columns    int                    // of all tables and stars so far
 	collations int                    // on the arguments of functions
@@ -58,12 +58,13 @@ func (c *conn) adapt(s *statement) (string, error) {
 		if columns := a.query(s.tree, nil); !a.unsettled || a.columns > maxColumns {
 			// In "?1 = 'all' or date(at) > ?1", the other use may keep a value from the comparison.
 			a.checks = slices.DeleteFunc(a.checks, func(c paramCheck) bool { return a.uses[c.param] > 1 })
-			s.adaptation = a.adaptation
 			if len(columns) == len(s.kinds) {
+				a.decimalResults(columns)
 				for i, column := range columns {
 					s.kinds[i] = cmp.Or(column.resultKind(), s.kinds[i])
 				}
 			}
+			s.adaptation = a.adaptation
 			return a.edits.apply(s.text), a.err
 		}
 		if err := c.run.charge(uint64(len(s.tokens) + a.columns)); err != nil {

@@ -29,6 +29,10 @@ type adaptation struct {
 	lists       []int // the numbers of the parameters that json_each reads
 
 	uses, decimalUses map[int]int // of each parameter
+	// detours means that a parameter may become a decimal after SQLite has read it as a number.
+	// listDetours means the same for the numbers within a parameter's JSON.
+	detours, listDetours bool
+	results              []*conversion // for the doubles in each column with decimals; may be empty
 }
 
 // paramCheck refuses a wrong parameter even if no row is compared with it.

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/go-json-experiment/json/jsontext"
 	"github.com/ncruces/go-sqlite3"
 
 	"lockstep/engine/keys"
@@ -89,9 +90,13 @@ func (c *conversion) decimal(v value.Value) (value.Value, error) {
 
 // keepDigits gives the parameters that are only used as decimals the text of their numbers.
 func (a *adaptation) keepDigits(args, written []value.Value) error {
-	reaches := slices.ContainsFunc(a.conversions, func(c conversion) bool { return c.ofParam })
+	reaches := a.detours || slices.ContainsFunc(a.conversions, func(c conversion) bool { return c.ofParam })
 	for i, text := range written {
 		switch {
+		case args[i].Kind() == value.String && a.listDetours:
+			if number := roundedNumber(args[i].Str()); number != "" {
+				return invalid("the number %.50s in a parameter may become a decimal after SQLite has rounded it: send it as a string", number)
+			}
 		case args[i].Kind() != value.Double:
 		case a.decimalUses[i+1] > 0 && a.decimalUses[i+1] == a.uses[i+1]:
 			args[i] = text
@@ -100,6 +105,21 @@ func (a *adaptation) keepDigits(args, written []value.Value) error {
 		}
 	}
 	return nil
+}
+
+// roundedNumber returns the first number in JSON of which SQLite loses digits, or "".
+func roundedNumber(text string) string {
+	for d := jsontext.NewDecoder(strings.NewReader(text)); ; {
+		t, err := d.ReadToken()
+		if err != nil {
+			return ""
+		}
+		if t.Kind() == '0' && !survivesDouble(t.String()) {
+			if _, err := strconv.ParseInt(t.String(), 10, 64); err != nil {
+				return t.String()
+			}
+		}
+	}
 }
 
 func fitting(v value.Value, ok bool) (value.Value, error) {

@@ -2,6 +2,7 @@ package sql
 
 import (
 	"cmp"
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -78,7 +79,7 @@ func (a *analysis) exact(o operand) operand {
 		}
 	case *ast.BindParam:
 		a.decimalUses[e.Number]++
-	case *ast.BinaryExpr, *ast.UnaryExpr:
+	default:
 		if terms := a.terms[e]; terms != nil {
 			o.form = a.calculate(e, terms)
 		}
@@ -89,7 +90,7 @@ func (a *analysis) exact(o operand) operand {
 // isGiven reports whether an operand is a literal, a parameter, or an exact calculation with those.
 func (a *analysis) isGiven(o operand) bool {
 	terms := a.terms[o.node]
-	return o.only(anyGiven) || terms != nil && !slices.ContainsFunc(terms, func(o operand) bool { return !a.isGiven(o) })
+	return o.origin&^anyGiven == 0 || terms != nil && !slices.ContainsFunc(terms, func(o operand) bool { return !a.isGiven(o) })
 }
 
 // exactBranches applies exact to the given numbers in those columns of a union that have decimals.
@@ -106,7 +107,7 @@ func (a *analysis) exactBranches(rows [][]output, own []*scope) {
 	for _, row := range rows {
 		for i, c := range row {
 			d := c.defined
-			if !decimals[i] || c.has(fromDecimal|fromTextLiteral) || d == nil || d.reused || !slices.Contains(own, d.in) {
+			if !decimals[i] || c.origin == 0 || c.has(fromDecimal|fromTextLiteral) || d == nil || d.reused || !slices.Contains(own, d.in) {
 				continue
 			}
 			if o := (operand{form: c.form, node: bare(d.node)}); a.isGiven(o) {
@@ -132,8 +133,8 @@ var exactOperators = map[ast.Operator]string{ast.OpAdd: "+", ast.OpSub: "-", ast
 func (a *analysis) decimalOperator(e ast.Expr, op ast.Operator, terms ...operand) bool {
 	switch o, found := firstDecimal(terms...); {
 	case !found:
-		if exactOperators[op] != "" && union(terms).only(fromNumber|fromUint|fromAmount|anyGiven) {
-			a.terms[e] = terms
+		if exactOperators[op] != "" {
+			a.mayBecomeExact(e, terms)
 		}
 		return false
 	case exactOperators[op] != "":
@@ -148,8 +149,24 @@ func (a *analysis) decimalOperator(e ast.Expr, op ast.Operator, terms ...operand
 	return true
 }
 
-// calculate replaces one of exactOperators with its function.
+// mayBecomeExact notes the terms of a calculation or a choice, in case its result meets a decimal.
+func (a *analysis) mayBecomeExact(e ast.Expr, terms []operand) {
+	if union(terms).only(fromNumber | fromUint | fromAmount | anyGiven) {
+		a.terms[e] = terms
+	}
+}
+
+// calculate makes an operator, a function or a choice among terms exact.
 func (a *analysis) calculate(e ast.Expr, terms []operand) form {
+	switch e := e.(type) {
+	case *ast.CaseExpr:
+		return a.oneOfDecimals(terms)
+	case *ast.FuncCall:
+		if exactFunctions[lower(e.Name)] == nil {
+			return a.oneOfDecimals(terms)
+		}
+		a.edits.replace(e.Name, exactName(lower(e.Name)))
+	}
 	a.asDecimals(terms...)
 	switch e := e.(type) {
 	case *ast.BinaryExpr:
@@ -224,16 +241,18 @@ var decimalRemedies = map[string]string{
 
 // decimalCall adapts a function that computes a decimal, and refuses one that would round it.
 func (a *analysis) decimalCall(e *ast.FuncCall, name string, args []operand) (computes bool) {
+	scalar := exactFunctions[name] != nil && (len(args) > 1 || name != "min" && name != "max")
 	switch o, found := firstDecimal(args...); {
 	case name == "decimal" && len(args) == 1:
-		if a.isGiven(args[0]) { // another calculation may be meant for a double
-			a.exact(args[0])
-		}
+		a.decimalOf(args[0])
 	case name == "div" && len(args) == 4, name == "round" && len(args) == 3:
 		a.asDecimals(args[:len(args)-2]...)
 	case !found:
+		if scalar && union(args).only(anyGiven&^fromTextLiteral) { // with others, it may compare text
+			a.mayBecomeExact(e, args)
+		}
 		return false
-	case name == "sum", exactFunctions[name] != nil && (len(args) > 1 || name != "min" && name != "max"):
+	case name == "sum", scalar:
 		a.edits.replace(e.Name, exactName(name))
 		if a.asDecimals(args...); e.Distinct {
 			a.collateDecimals(o)
@@ -247,6 +266,27 @@ func (a *analysis) decimalCall(e *ast.FuncCall, name string, args []operand) (co
 	return true
 }
 
+// decimalOf adapts the argument of decimal(), which takes doubles too. But it must not get a given
+// number that SQLite has rounded on the way.
+func (a *analysis) decimalOf(o operand) {
+	if a.isGiven(o) { // another calculation may be meant for a double
+		o = a.exact(o)
+	}
+	if _, direct := o.node.(*ast.BindParam); direct || o.origin&^fromDecimal == 0 {
+		return
+	}
+	if o.has(fromLongLiteral | fromLongFraction) {
+		a.convert(o, o.toDecimal(a.nameOf(o)))
+	}
+	a.detours = a.detours || o.has(fromParam)
+	a.listDetours = a.listDetours || o.has(fromList)
+	ast.Walk(o.node, func(n ast.Node) bool {
+		_, param := n.(*ast.BindParam)
+		a.detours = a.detours || param
+		return !a.detours
+	})
+}
+
 var doubleType = regexp.MustCompile(`real|floa|doub`)
 
 // castDecimal adapts a cast. The order of the cases is that of SQLite's rules for names of types.
@@ -258,6 +298,17 @@ func (a *analysis) castDecimal(o operand, typ string) {
 		a.wrap(o, " (", ") || '' ", true)
 	case typ != "blob" && !doubleType.MatchString(typ) && foreignCasts[typ] == "":
 		a.inexact("this cast", o, "round(x, 2), or "+asDouble)
+	}
+}
+
+// decimalResults notes the conversion for doubles in each column of the result that has decimals.
+func (a *analysis) decimalResults(columns []output) {
+	a.results = make([]*conversion, len(columns))
+	for i, column := range columns {
+		if column.has(fromDecimal) {
+			c := column.toDecimal(fmt.Sprintf("the column %.60s", a.statement.columns[i]))
+			a.results[i], a.detours = &c, a.detours || column.has(fromParam)
+		}
 	}
 }
 

@@ -297,7 +297,13 @@ func (a *analysis) choice(e *ast.CaseExpr, in *scope) form {
 	if rows := a.rows(in, tests...); e.Operand != nil {
 		a.compareRows(false, rows)
 	}
-	return a.oneOf(results)
+	return a.choose(e, results)
+}
+
+// choose is oneOf for an expression that doesn't compare the operands.
+func (a *analysis) choose(e ast.Expr, list []operand) form {
+	a.mayBecomeExact(e, list)
+	return a.oneOf(list)
 }
 
 // oneOf returns the form of an expression that chooses among operands.
@@ -360,12 +366,14 @@ func (a *analysis) call(e *ast.FuncCall, in *scope) form {
 	}
 	first := args[:min(1, len(args))]
 	switch name {
-	case "coalesce", "ifnull", "min", "max":
+	case "coalesce", "ifnull":
+		return a.choose(e, args)
+	case "min", "max":
 		return a.oneOf(args)
 	case "nullif", "first_value", "last_value", "nth_value", "likely", "unlikely", "likelihood":
 		return union(first)
 	case "lag", "lead":
-		return a.oneOf(slices.Concat(first, args[min(2, len(args)):]))
+		return a.choose(e, slices.Concat(first, args[min(2, len(args)):]))
 	case "if", "iif":
 		var results []operand
 		for i, o := range args {
@@ -373,7 +381,7 @@ func (a *analysis) call(e *ast.FuncCall, in *scope) form {
 				results = append(results, o)
 			}
 		}
-		return a.oneOf(results)
+		return a.choose(e, results)
 	case "timestamp":
 		return formOfKind(lang.KTimestamp, "")
 	case "duration":

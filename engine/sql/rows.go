@@ -106,7 +106,14 @@ func (r *Rows) step() error {
 			kind = s.kindOfText(v.RawText())
 		}
 		var ok bool
-		if r.values[i], ok = exactly(kind, v); !ok { // an expression, or another type in a union
+		if stored == lang.KDouble && i < len(s.results) && s.results[i] != nil {
+			text, err := s.results[i].decimal(valueOf(v))
+			if err != nil {
+				return err
+			}
+			kind = lang.KDecimal
+			r.values[i], _ = fromText(kind, []byte(text.Str()))
+		} else if r.values[i], ok = exactly(kind, v); !ok { // an expression, or another type in a union
 			kind = stored
 			if r.values[i], ok = exactly(kind, v); !ok {
 				return failed("the column %s is infinite, which JSON can't express", r.names[i])
