@@ -4,6 +4,8 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+
+	"lockstep/engine/value"
 )
 
 // yearly is a rule for summer time, from a POSIX TZ string such as CET-1CEST,M3.5.0,M10.5.0/3.
@@ -105,8 +107,6 @@ func (m *moment) in(year int64) int64 {
 
 // firstDay returns the days from 1970-01-01 to a month, which may be the 13th.
 func firstDay(year, month int64) int64 {
-	if month < 3 { // a year that begins in March ends with its leap day
-		year, month = year-1, month+12
-	}
-	return 365*year + year/4 - year/100 + year/400 + (153*(month-3)+2)/5 - 719_468
+	first, _ := value.DateOf(year+(month-1)/12, (month-1)%12+1, 1) // offset keeps the years near 1970
+	return first.Days()
 }
