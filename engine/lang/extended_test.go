@@ -130,21 +130,57 @@ func FuzzFormat(f *testing.F) {
 	})
 }
 
-// The time of a unit shows whether the costs are fair.
+// The time of a unit shows whether the costs are fair. x-ordinary compares it with that of ordinary
+// operations in the same moments, so that it means the same on a busy machine.
 func BenchmarkDecimals(b *testing.B) {
-	s := newScene(b)
-	s.env, s.scope = newestEnv(b), s.scope.With(Var{"x", Type{Kind: KDecimal}, 3}, Var{"y", Type{Kind: KDecimal}, 4})
-	s.frame.Slots[3], _ = value.ParseDecimal("1." + strings.Repeat("0", 37))
-	s.frame.Slots[4], _ = value.ParseDecimal("1." + strings.Repeat("7", 30))
-	for _, src := range []string{"decimal('19.99') * 3", "x + y", "x * x", "x < y", "div(x, y, 37, 'up')", "round(y, 2, 'up')", "decimal(string(y))", "double(y)", "[x, y, x, y, x, y].sort()"} {
+	s := wideScene(b)
+	ordinary := s.compile(b, "[params.to + '-' + src.id, string(src.balance)]", nil)
+	for _, src := range wideOperations {
 		x := s.compile(b, src, nil)
 		b.Run(src, func(b *testing.B) {
-			s.frame.Meter = &Meter{Limit: 1 << 62}
+			fastest := [2]float64{1e9, 1e9}
 			for b.Loop() {
-				x.Eval(s.frame)
+				for i, x := range []*Expr{x, ordinary} {
+					s.frame.Meter = &Meter{Limit: 1 << 62}
+					begin := time.Now()
+					for range 1000 {
+						x.Eval(s.frame)
+					}
+					fastest[i] = min(fastest[i], float64(time.Since(begin))/float64(s.frame.Meter.Used))
+				}
 			}
-			b.ReportMetric(float64(b.Elapsed())/float64(s.frame.Meter.Used), "ns/unit")
+			b.ReportMetric(fastest[0], "ns/unit")
+			b.ReportMetric(fastest[0]/fastest[1], "x-ordinary")
 		})
+	}
+}
+
+var wideOperations = []string{"decimal('19.99') * 3", "x + y", "x - y", "x * x", "x < y", "div(x, y, 37, 'up')", "div(x, x, 38, 'up')", "round(y, 2, 'up')",
+	"string(y)", "decimal(string(y))", "double(y)", "y.format('0.00')", "sum(many)", "max(many)", "many.sort()", "many.isSorted()", "y in many", "many == many.reverse()"}
+
+// wideScene has decimals beyond 64 bits, with different scales.
+func wideScene(t testing.TB) *scene {
+	s, decimal := newScene(t), Type{Kind: KDecimal}
+	s.env, s.scope = newestEnv(t), s.scope.With(Var{"x", decimal, 3}, Var{"y", decimal, 4}, Var{"many", Type{Kind: KList, Elem: &decimal}, 5})
+	s.frame.Slots[3], _ = value.ParseDecimal("1." + strings.Repeat("0", 37))
+	s.frame.Slots[4], _ = value.ParseDecimal("1." + strings.Repeat("7", 30))
+	many := make([]value.Value, 16)
+	for i := range many {
+		many[i], _ = value.ParseDecimal("1." + strings.Repeat("0", 20+i))
+	}
+	s.frame.Slots[5] = value.OfList(many)
+	return s
+}
+
+// Allocations made wide decimals several times slower than their cost.
+func TestWideDecimalsAllocateOnlyTheirResult(t *testing.T) {
+	s := wideScene(t)
+	s.frame.Meter = &Meter{Limit: 1 << 62}
+	for src, most := range map[string]float64{"x < y": 0, "y in many": 0, "double(y)": 0, "x + y": 1, "x * x": 1, "string(y)": 1} {
+		x := s.compile(t, src, nil)
+		if n := testing.AllocsPerRun(10, func() { x.Eval(s.frame) }); n > most {
+			t.Errorf("%s allocates %g times", src, n)
+		}
 	}
 }
 

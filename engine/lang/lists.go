@@ -218,8 +218,12 @@ func comparables(f *Frame, name string, a value.Value) ([]value.Value, *Fault) {
 	if ft != nil {
 		return nil, ft
 	}
+	if len(elems) == 0 {
+		return elems, nil
+	}
+	_, ordered := value.Compare(elems[0], elems[0])
 	for _, e := range elems {
-		if _, ok := value.Compare(e, elems[0]); !ok || e.IsNull() || e.Kind() != elems[0].Kind() {
+		if !ordered || e.IsNull() || e.Kind() != elems[0].Kind() {
 			_, ft := noOperation(name, elems[0], e)
 			return nil, ft
 		}

@@ -3,15 +3,13 @@ package value
 import (
 	"cmp"
 	"math"
-	"math/big"
 	"math/bits"
-	"strconv"
 	"unsafe"
 )
 
 // A Decimal is coefficient × 10^-scale. It keeps its scale, as PostgreSQL's numeric does: 1.50
 // equals 1.5, but is printed differently. Nearly every amount has a coefficient of 64 bits, which
-// is stored in the Value. A wider one is a big.Int that never changes.
+// is stored in the Value. A wider one is a wideCoefficient that never changes.
 //
 // The functions for decimals also take an Int or a Uint, whose scale is 0.
 const (
@@ -21,14 +19,10 @@ const (
 	MaxScale = 38
 )
 
-// powersOfTen reaches as far as a division shifts its operands.
-var powersOfTen = func() (powers [2*MaxScale + 1]*big.Int) {
-	powers[0] = big.NewInt(1)
-	for i := 1; i < len(powers); i++ {
-		powers[i] = new(big.Int).Mul(powers[i-1], big.NewInt(10))
-	}
-	return powers
-}()
+type wideCoefficient struct {
+	low, high uint64
+	negative  bool
+}
 
 // narrowDigits is the number of digits that always fit into an int64.
 const narrowDigits = 18
@@ -39,22 +33,22 @@ func OfDecimal(coefficient int64, scale int) Value {
 }
 
 // fit makes a Decimal, and drops as few zeros from the end of the fraction as the limits require.
-// It keeps the coefficient, so the caller must not change it later.
-func fit(coefficient *big.Int, scale int) (Value, bool) {
-	for scale > MaxScale || coefficient.CmpAbs(powersOfTen[MaxDigits]) >= 0 {
-		// At least so many must go, because ten bits are more than three digits.
-		zeros := min(max(1, scale-MaxScale, (coefficient.BitLen()-1)*3/10+1-MaxDigits), len(powersOfTen)-1)
-		shorter, rest := new(big.Int).QuoRem(coefficient, powersOfTen[zeros], new(big.Int))
-		if scale < zeros || rest.Sign() != 0 {
+func fit(c wide, negative bool, scale int) (Value, bool) {
+	if scale > MaxScale || c.compare(&powersOfTen[MaxDigits]) >= 0 {
+		zeros, exact := max(scale-MaxScale, c.digits()-MaxDigits), false
+		if c, exact, _ = divide(c, powersOfTen[zeros]); scale < zeros || !exact {
 			return Value{}, false
 		}
-		coefficient, scale = shorter, scale-zeros
+		scale -= zeros
 	}
-	if coefficient.IsInt64() {
-		return OfDecimal(coefficient.Int64(), scale), true
+	switch {
+	case c[1] == 0 && negative && c[0] <= -math.MinInt64:
+		return OfDecimal(int64(-c[0]), scale), true
+	case c[1] == 0 && c[0] <= math.MaxInt64:
+		return OfDecimal(int64(c[0]), scale), true
 	}
 	v := OfDecimal(0, scale)
-	v.ptr = unsafe.Pointer(coefficient)
+	v.ptr = unsafe.Pointer(&wideCoefficient{c[0], c[1], negative})
 	return v, true
 }
 
@@ -66,10 +60,13 @@ func (v Value) Scale() int { return int(uint16(v.head) >> scaleShift) }
 
 // Sign returns -1, 0 or 1 for a Decimal.
 func (v Value) Sign() int {
-	if c, ok := v.narrow(0); ok {
-		return cmp.Compare(c, 0)
+	switch c := (*wideCoefficient)(v.ptr); {
+	case c != nil && c.negative:
+		return -1
+	case c != nil, v.Kind() == Uint && v.bits != 0:
+		return 1
 	}
-	return v.wide(0).Sign()
+	return cmp.Compare(v.Int(), 0)
 }
 
 // narrow returns the coefficient with zeros appended, if that fits into 64 bits.
@@ -80,21 +77,27 @@ func (v Value) narrow(zeros int) (int64, bool) {
 	case zeros == 0:
 		return v.Int(), true
 	}
-	return multiply(v.Int(), powersOfTen[zeros].Int64())
+	return multiply(v.Int(), int64(powersOfTen[zeros][0]))
 }
 
-// wide returns the coefficient with zeros appended. The caller must not change it.
-func (v Value) wide(zeros int) *big.Int {
-	c := (*big.Int)(v.ptr)
-	if v.Kind() == Uint {
-		c = new(big.Int).SetUint64(v.bits)
-	} else if c == nil {
-		c = big.NewInt(v.Int())
+// halves returns the two words of the coefficient without its sign.
+func (v Value) halves() (low, high uint64) {
+	switch c := (*wideCoefficient)(v.ptr); {
+	case c != nil:
+		return c.low, c.high
+	case v.Kind() == Uint:
+		return v.bits, 0
 	}
+	return magnitudeOf(v.Int()), 0
+}
+
+// magnitude returns the coefficient without its sign, and with zeros appended.
+func (v Value) magnitude(zeros int) (m wide) {
+	m[0], m[1] = v.halves()
 	if zeros == 0 {
-		return c
+		return m
 	}
-	return new(big.Int).Mul(c, powersOfTen[zeros])
+	return m.times(&powersOfTen[zeros])
 }
 
 func multiply(a, b int64) (int64, bool) {
@@ -125,7 +128,17 @@ func AddDecimal(a, b Value) (sum Value, ok bool) {
 	if xFits && yFits && (x+y > x) == (y > 0) {
 		return OfDecimal(x+y, scale), true
 	}
-	return fit(new(big.Int).Add(a.wide(scale-a.Scale()), b.wide(scale-b.Scale())), scale)
+	m, n := a.magnitude(scale-a.Scale()), b.magnitude(scale-b.Scale())
+	switch {
+	case a.Sign() == b.Sign():
+		m.add(&n)
+	case m.compare(&n) < 0:
+		n.subtract(&m)
+		return fit(n, b.Sign() < 0, scale)
+	default:
+		m.subtract(&n)
+	}
+	return fit(m, a.Sign() < 0, scale)
 }
 
 // SubDecimal is AddDecimal for the difference.
@@ -139,12 +152,16 @@ func MulDecimal(a, b Value) (product Value, ok bool) {
 	if z, fits := multiply(x, y); fits && xFits && yFits && scale <= MaxScale {
 		return OfDecimal(z, scale), true
 	}
-	return fit(new(big.Int).Mul(a.wide(0), b.wide(0)), scale)
+	m, n := a.magnitude(0), b.magnitude(0)
+	return fit(m.times(&n), a.Sign() != b.Sign(), scale)
 }
 
 // NegDecimal returns -a.
 func NegDecimal(a Value) Value {
-	v, _ := MulDecimal(a, OfInt(-1))
+	if c, ok := a.narrow(0); ok && c != math.MinInt64 {
+		return OfDecimal(-c, a.Scale())
+	}
+	v, _ := fit(a.magnitude(0), a.Sign() > 0, a.Scale())
 	return v
 }
 
@@ -176,8 +193,16 @@ func DecimalToInt(a Value) (i int64, ok bool) {
 
 // DecimalToDouble returns the nearest double.
 func DecimalToDouble(a Value) float64 {
-	f, _ := strconv.ParseFloat(string(AppendDecimal(nil, a)), 64) // every decimal is in range
-	return f
+	// The quotient gets 63 or 64 bits, of which the last stands for the remainder. So it is rounded once.
+	x, y := a.magnitude(0), powersOfTen[a.Scale()]
+	by := 63 + y.bitLen() - x.bitLen()
+	x.shift(by)
+	y.shift(-by)
+	q, exact, _ := divide(x, y)
+	if !exact {
+		q[0] |= 1
+	}
+	return math.Ldexp(float64(a.Sign())*float64(q[0]), -by)
 }
 
 func compareDecimals(a, b Value) int {
@@ -187,5 +212,26 @@ func compareDecimals(a, b Value) int {
 	if xFits && yFits {
 		return cmp.Compare(x, y)
 	}
-	return a.wide(scale - a.Scale()).Cmp(b.wide(scale - b.Scale()))
+	sign := a.Sign()
+	if sign != b.Sign() {
+		return cmp.Compare(sign, b.Sign())
+	}
+	if a.Scale() > b.Scale() {
+		a, b, sign = b, a, -sign
+	}
+	// Searching a list costs only a unit for each element, so this keeps to two words.
+	low, high := a.halves()
+	power := &powersOfTen[scale-a.Scale()]
+	over, cross := bits.Mul64(high, power[0])
+	if power[1] != 0 {
+		over, cross = bits.Mul64(low, power[1])
+		over |= high
+	}
+	carry, low := bits.Mul64(low, power[0])
+	high, carry = bits.Add64(cross, carry, 0)
+	if over|carry != 0 {
+		return sign
+	}
+	otherLow, otherHigh := b.halves()
+	return sign * cmp.Or(cmp.Compare(high, otherHigh), cmp.Compare(low, otherLow))
 }

@@ -59,6 +59,9 @@ func TestDecimalsAgreeWithRationals(t *testing.T) {
 			}
 			v, err := value.Rescale(a, scale)
 			check("rescaling", textOrNone(v, err == nil), rescaled)
+			if want, _ := x.Float64(); value.DecimalToDouble(a) != want {
+				t.Fatalf("%#v has the double %g", a, value.DecimalToDouble(a))
+			}
 			if order, ok := value.Compare(a, b); !ok || order != x.Cmp(y) || value.Equal(a, b) != (order == 0) {
 				t.Fatalf("%#v and %#v have the order %d", a, b, order)
 			}

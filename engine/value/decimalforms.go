@@ -2,7 +2,7 @@ package value
 
 import (
 	"encoding/binary"
-	"math/big"
+	"math/bits"
 	"strconv"
 	"strings"
 )
@@ -26,7 +26,7 @@ func ParseDecimal[T Text](text T) (Value, error) {
 	if digits = strings.TrimLeft(digits, "0"); digits == "" {
 		return OfDecimal(0, int(min(max(scale, 0), MaxScale))), nil
 	}
-	// The limits are applied to the text, because converting a long one takes quadratic time.
+	// The limits are applied to the text, which may have any length.
 	for scale > 0 && (scale > MaxScale || len(digits) > MaxDigits) && digits[len(digits)-1] == '0' {
 		digits, scale = digits[:len(digits)-1], scale-1
 	}
@@ -36,23 +36,23 @@ func ParseDecimal[T Text](text T) (Value, error) {
 	if scale < 0 {
 		digits, scale = digits+strings.Repeat("0", int(-scale)), 0
 	}
-	v := ofDigits(digits, int(scale))
-	if negative {
-		v = NegDecimal(v)
+	var c wide
+	for digits != "" {
+		n := min(len(digits), wordDigits)
+		var word uint64
+		for _, digit := range []byte(digits[:n]) {
+			word = 10*word + uint64(digit-'0')
+		}
+		high, low := bits.Mul64(c[0], powersOfTen[n][0]) // two words have all digits
+		low, carry := bits.Add64(low, word, 0)
+		c[0], c[1], digits = low, high+carry, digits[n:]
 	}
+	v, _ := fit(c, negative, int(scale))
 	return v, nil
 }
 
-// ofDigits makes a Decimal from a coefficient and a scale that are within the limits.
-func ofDigits(digits string, scale int) Value {
-	if len(digits) <= narrowDigits {
-		c, _ := strconv.ParseInt(digits, 10, 64)
-		return OfDecimal(c, scale)
-	}
-	c, _ := new(big.Int).SetString(strings.Clone(digits), 10) // the copy keeps short texts off the heap
-	v, _ := fit(c, scale)
-	return v
-}
+// wordDigits is the number of digits that always fit into a uint64.
+const wordDigits = 19
 
 func cutSign(text string) (rest string, negative bool) {
 	if text != "" && (text[0] == '-' || text[0] == '+') {
@@ -72,10 +72,14 @@ func onlyDigits(text string) bool {
 
 // AppendCoefficient appends the digits of a decimal without sign, point and leading zeros.
 func AppendCoefficient(dst []byte, v Value) []byte {
-	if c, ok := v.narrow(0); ok {
-		return strconv.AppendUint(dst, magnitudeOf(c), 10)
+	c := v.magnitude(0)
+	if c[1] == 0 {
+		return strconv.AppendUint(dst, c[0], 10)
 	}
-	return append(dst, strings.TrimPrefix(v.wide(0).String(), "-")...)
+	high, low := bits.Div64(c[1], c[0], powersOfTen[wordDigits][0])
+	var scratch [wordDigits]byte
+	digits := strconv.AppendUint(scratch[:0], low, 10)
+	return append(appendDigits(strconv.AppendUint(dst, high, 10), 0, wordDigits-len(digits)), digits...)
 }
 
 // AppendDecimal appends a decimal with all digits of its scale and no exponent: -0.50.
@@ -109,8 +113,8 @@ func appendBinaryDecimal(dst []byte, v Value) []byte {
 	if v.Sign() < 0 {
 		scale |= wideNegative
 	}
-	var magnitude [wideBytes]byte
-	return append(append(dst, tagWideDecimal, scale), v.wide(0).FillBytes(magnitude[:])...)
+	c := v.magnitude(0)
+	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(append(dst, tagWideDecimal, scale), c[1]), c[0])
 }
 
 func (d *Decoder) decimal() (Value, error) {
@@ -130,13 +134,10 @@ func (d *Decoder) wideDecimal() (Value, error) {
 	if err := d.advance(1 + wideBytes); err != nil {
 		return Value{}, err
 	}
-	c := new(big.Int).SetBytes([]byte(d.src[from+1 : d.at]))
-	if d.src[from]&wideNegative != 0 {
-		c.Neg(c)
-	}
+	words := []byte(d.src[from+1 : d.at])
 	scale := int(d.src[from] &^ wideNegative)
-	v, ok := fit(c, scale)
-	if !ok || v.Scale() != scale || c.IsInt64() {
+	v, ok := fit(wide{binary.BigEndian.Uint64(words[8:]), binary.BigEndian.Uint64(words)}, d.src[from]&wideNegative != 0, scale)
+	if !ok || v.Scale() != scale || v.ptr == nil {
 		return Value{}, ErrEncoding
 	}
 	return v, nil

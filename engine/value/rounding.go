@@ -3,7 +3,6 @@ package value
 import (
 	"cmp"
 	"math"
-	"math/big"
 	"slices"
 	"strings"
 )
@@ -66,12 +65,11 @@ func DivDecimal(a, b Value, scale int, mode Rounding) (quotient Value, ok bool) 
 		}
 		return OfDecimal(q, scale), true
 	}
-	divisor := b.wide(max(-shift, 0))
-	q, rest := new(big.Int).QuoRem(a.wide(max(shift, 0)), divisor, new(big.Int))
-	if rest.Sign() != 0 {
-		q.Add(q, big.NewInt(mode.step(sign, rest.Lsh(rest, 1).CmpAbs(divisor), q.Bit(0) != 0)))
+	q, exact, half := divide(a.magnitude(max(shift, 0)), b.magnitude(max(-shift, 0)))
+	if !exact && mode.step(sign, half, q[0]&1 != 0) != 0 {
+		q.add(&powersOfTen[0])
 	}
-	return fit(q, scale)
+	return fit(q, sign < 0, scale)
 }
 
 // RoundDecimal rounds to a scale, or appends zeros. ok is false if the scale is not from 0 to MaxScale.

@@ -72,7 +72,7 @@ type Value struct {
 	_    [0]func()      // prevents == and use as a map key, which would compare text by its address
 	head uint64         // the type, the mark and additional data; see the constants below
 	bits uint64         // Bool, Int, Uint, Double (IEEE bits), Timestamp (Unix seconds), Duration (nanoseconds), Date (days), Decimal (coefficient); otherwise 0
-	ptr  unsafe.Pointer // String, Bytes: the first byte, nil if empty; List, Map, Object: the *Composite; a wide Decimal: the *big.Int; otherwise nil
+	ptr  unsafe.Pointer // String, Bytes: the first byte, nil if empty; List, Map, Object: the *Composite; a wide Decimal: the *wideCoefficient; otherwise nil
 }
 
 // The head of a Value, from its low end: eight bits of Kind, the mark, the scale, and from aside on
