@@ -139,7 +139,7 @@ func (c *compiler) arguments(body tree.Cursor, name string, params *lang.ObjectT
 		return nil
 	}
 	known, convert := params.Shape.Fields, (*lang.Expr).Reshaped
-	if body.Field("procedure").Here() { // a call step; timers keep the rule of earlier languages
+	if c.env.Version() >= lang.ApplicationsVersion { // earlier timers refuse a row with more columns
 		convert = (*lang.Expr).AsArgument
 	}
 	for _, e := range given.Entries() {
