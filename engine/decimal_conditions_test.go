@@ -54,3 +54,43 @@ func TestConsumerFiltersCompareDecimalsAndDates(t *testing.T) {
 		}
 	}
 }
+
+// A json topic has decimals and dates as text, and its consumers can't know which fields were such.
+func TestFiltersOfJSONTopicsReadDecimalsAndDates(t *testing.T) {
+	const emit = `{"steps": [{"emit": {"topic": "q", "value": "{'total': decimal('%s'), 'day': date('2026-03-0%d'), 'rate': %[2]d.5, 'code': '00%[2]d'}"}}]}`
+	for filter, want := range map[string]int{
+		"value.total > 100":               1,
+		"99.5 < value.total":              2,
+		"value.total == 100":              1,
+		"value.total != 99":               2,
+		"value.total in [99, 100]":        2,
+		"value.total == decimal('100.0')": 1,
+		"value.total == '100'":            0,
+		"value.rate >= decimal('2.5')":    2,
+		"value.day == date('2026-03-02')": 1,
+		"value.code == 1":                 0,
+	} {
+		l := newLab(t, engine.NewestFormat, "topics: {q: {value: json}}")
+		l.must(l.run("root", topic.PutConsumer(filtered, topic.Config{Filter: filter}, topic.From{})))
+		for i, total := range aroundHundred {
+			l.must(l.send("root", fmt.Sprintf(emit, total, i+1)))
+		}
+		if got, v := l.receive(filtered); len(got) != want || !v.Outcome.Committed {
+			t.Errorf("%s: %d messages, want %d; %s", filter, len(got), want, v.Outcome.Message)
+		}
+	}
+}
+
+func TestADecimalFromAJSONColumnNamesItsConversion(t *testing.T) {
+	l := newLab(t, engine.NewestFormat, "tables: {t: {key: [id], columns: {id: {type: int}, doc: {type: json}}}}")
+	const steps = `{"steps": [{"upsert": {"table": "t", "row": {"id": 1, "doc": "{'total': decimal('1.50')}"}}},
+		{"get": {"table": "t", "key": [1], "as": "r"}}], "return": %q}`
+	if got := l.must(l.send("root", fmt.Sprintf(steps, "decimal(r.doc.total) * 2"))); string(got) != `"3.00"` {
+		t.Errorf("got %s", got)
+	}
+	for _, src := range []string{"r.doc.total * 2", "r.doc.total == decimal('1.5')"} {
+		if o := l.send("root", fmt.Sprintf(steps, src)).Outcome; !strings.Contains(o.Message, "write decimal(x)") {
+			t.Errorf("%s: %s %s", src, o.Result, o.Message)
+		}
+	}
+}

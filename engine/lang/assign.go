@@ -135,7 +135,7 @@ func (f *Frame) conform(v value.Value, t Type) (value.Value, *Fault) {
 			return v, nil
 		}
 	}
-	return value.Value{}, fault2(FaultWrongType, kindName(v), t.String())
+	return value.Value{}, unfitting(v, t)
 }
 
 // scalarKind returns the kind of a scalar type's values.

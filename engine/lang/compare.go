@@ -35,9 +35,16 @@ func (op orderOp) accepts(order int) bool {
 
 // buildOrder compiles < <= > and >=.
 func buildOrder(op orderOp) builder {
-	general := binaryOf(func(f *Frame, a, b value.Value) (value.Value, *Fault) { return order(f, op, a, b) })
 	return func(c *compiler, id int64, args []node, t Type) (node, *Problem) {
-		n, p := general(c, id, args, t)
+		reading := c.reading()
+		n, p := binaryOf(func(f *Frame, a, b value.Value) (_ value.Value, ft *Fault) {
+			if a.Kind() != b.Kind() {
+				if a, b, ft = reading.align(f, op.String(), a, b); ft != nil {
+					return value.Value{}, ft
+				}
+			}
+			return order(f, op, a, b)
+		})(c, id, args, t)
 		if l, r := args[0].ints, args[1].ints; l != nil && r != nil {
 			n = n.withBools(orderInts(op, l, r))
 		}
@@ -65,7 +72,7 @@ func buildEquality(negated bool) builder {
 		}
 		left, right := args[0].eval, args[1].eval
 		unknown := c.scope.sqlNull && args[0].typ.Kind != KNull && args[1].typ.Kind != KNull
-		op := "=="
+		op, reading := "==", c.reading()
 		if negated {
 			op = "!="
 		}
@@ -80,6 +87,11 @@ func buildEquality(negated bool) builder {
 			}
 			if unknown && (a.IsNull() || b.IsNull()) {
 				return value.Value{}, fault(FaultNull, op)
+			}
+			if a.Kind() != b.Kind() {
+				if a, b, ft = reading.align(f, op, a, b); ft != nil {
+					return value.Value{}, ft
+				}
 			}
 			same, ft := equal(f, a, b)
 			return value.OfBool(same != negated), ft
@@ -144,7 +156,7 @@ func compareCost(a, b value.Size) uint64 {
 // buildIn compiles `x in list` and `key in map`.
 func buildIn(c *compiler, _ int64, args []node, t Type) (node, *Problem) {
 	left, right := args[0].eval, args[1].eval
-	unknown := c.scope.sqlNull && args[0].typ.Kind != KNull
+	unknown, reading := c.scope.sqlNull && args[0].typ.Kind != KNull, c.reading()
 	return node{typ: t, eval: func(f *Frame) (value.Value, *Fault) {
 		a, ft := left(f)
 		if ft != nil {
@@ -157,11 +169,11 @@ func buildIn(c *compiler, _ int64, args []node, t Type) (node, *Problem) {
 		if unknown && a.IsNull() {
 			return value.Value{}, fault(FaultNull, "in")
 		}
-		return contains(f, a, b)
+		return contains(f, reading, a, b)
 	}}, nil
 }
 
-func contains(f *Frame, a, b value.Value) (value.Value, *Fault) {
+func contains(f *Frame, reading reading, a, b value.Value) (value.Value, *Fault) {
 	switch b.Kind() {
 	case value.List:
 		n, sa, sb := b.Len(), a.Size(), b.Size()
@@ -171,7 +183,14 @@ func contains(f *Frame, a, b value.Value) (value.Value, *Fault) {
 			return value.Value{}, ft
 		}
 		for _, e := range b.Elems() {
-			if value.Equal(a, e) {
+			wanted := a
+			if a.Kind() != e.Kind() {
+				var ft *Fault
+				if wanted, e, ft = reading.align(f, "in", a, e); ft != nil {
+					return value.Value{}, ft
+				}
+			}
+			if value.Equal(wanted, e) {
 				return value.OfBool(true), nil
 			}
 		}

@@ -71,7 +71,7 @@ func (c *compiler) callDefined(d *defined, args []ast.Expr) (node, *Problem) {
 // blame names the function in a fault. It is not to blame for being the last to use the budget.
 func (d *defined) blame(v value.Value, ft *Fault) (value.Value, *Fault) {
 	if ft != nil && ft.In == "" && ft.Kind != FaultCost {
-		ft = &Fault{Kind: ft.Kind, A: ft.A, B: ft.B, In: d.Name}
+		ft = &Fault{Kind: ft.Kind, A: ft.A, B: ft.B, In: d.Name, hint: ft.hint}
 	}
 	return v, ft
 }

@@ -208,7 +208,8 @@ func (c *compiler) expression(parsed *ast.AST, declared *checker.Env, work int) 
 		return nil, p
 	}
 	return &Expr{src: c.src, work: work, typ: n.typ, eval: n.eval, cost: n.cost + c.env.extra, locals: c.maxLocals,
-		lit: n.lit, val: n.val, ref: n.ref, slot: n.slot, field: n.field, draws: c.draws, zones: c.zones, calls: c.calls}, nil
+		lit: n.lit, val: n.val, ref: n.ref, slot: n.slot, field: n.field, draws: c.draws, zones: c.zones, calls: c.calls,
+		hints: c.env.version >= ApplicationsVersion}, nil
 }
 
 // check runs the library's type checker.
@@ -252,6 +253,7 @@ type Expr struct {
 	locals int    // maximum number of nested variables of comprehensions
 	draws  bool
 	zones  bool
+	hints  bool       // its faults may have one
 	calls  []*defined // the functions of the schema that it names
 
 	lit         bool
@@ -297,7 +299,11 @@ func (x *Expr) Eval(f *Frame) (value.Value, *Fault) {
 	if len(f.locals) < x.locals {
 		f.locals = make([]value.Value, x.locals)
 	}
-	return x.eval(f)
+	v, ft := x.eval(f)
+	if ft != nil && ft.hint != "" && !x.hints {
+		ft.hint = ""
+	}
+	return v, ft
 }
 
 // conformTo makes the expression return the wanted type. If the static type leaves that

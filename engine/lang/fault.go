@@ -44,6 +44,7 @@ type Fault struct {
 	Kind FaultKind
 	A, B string
 	In   string // the innermost function of the schema in which it happened; may be empty
+	hint string // how to convert an operand; only from ApplicationsVersion on
 }
 
 // Code returns the outcome's code: "cost_exceeded" or "evaluation_error".
@@ -69,10 +70,14 @@ func (f *Fault) Error() string { return f.Message() }
 
 // Message returns the text of the fault, which depends only on its kind and operands.
 func (f *Fault) Message() string {
-	if f.In != "" {
-		return "function " + f.In + ": " + f.cause()
+	text := f.cause()
+	if f.hint != "" {
+		text += ": " + f.hint
 	}
-	return f.cause()
+	if f.In != "" {
+		return "function " + f.In + ": " + text
+	}
+	return text
 }
 
 func (f *Fault) cause() string {

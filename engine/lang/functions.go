@@ -226,5 +226,7 @@ func noOperation(op string, args ...value.Value) (value.Value, *Fault) {
 		}
 		kinds += kindName(a)
 	}
-	return value.Value{}, fault2(FaultNoOperation, op, kinds)
+	ft := fault2(FaultNoOperation, op, kinds)
+	ft.hint = conversionHint(args...)
+	return value.Value{}, ft
 }

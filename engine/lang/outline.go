@@ -1,7 +1,6 @@
 package lang
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
@@ -49,7 +48,6 @@ type outliner struct {
 	Outline
 	env    *Env
 	growth bool     // only what GrowsWith returns
-	raw    bool     // only what Unconverted returns
 	bound  []string // variables of the enclosing comprehensions
 }
 
@@ -72,17 +70,12 @@ func (w *outliner) field(e ast.Expr) string {
 	case ast.CallKind:
 		if call := e.AsCall(); call.FunctionName() == "dyn" && len(call.Args()) == 1 {
 			return w.field(call.Args()[0])
-		} else if w.raw && call.FunctionName() == operators.Index {
-			return w.element(call.Args()[0], call.Args()[1])
 		}
 	}
 	return ""
 }
 
 func (w *outliner) visit(e ast.Expr) {
-	if w.raw && w.ignoresType(e) {
-		return
-	}
 	if name := w.field(e); name != "" {
 		w.Reads = append(w.Reads, name)
 		return
@@ -166,43 +159,4 @@ func (e *Env) carries(function string) bool {
 		return d.body.typ.Kind >= KJSON
 	}
 	return slices.Contains([]string{operators.Add, operators.Conditional, "coalesce", "when", "dyn", "flatten", "distinct", "reverse", "sort"}, function)
-}
-
-// Unconverted returns the fields whose type matters to an expression, because it doesn't convert
-// them. They are named as in Outline.Reads, and elements as "key[0]".
-func (e *Env) Unconverted(src string) []string {
-	w := outliner{env: e, raw: true}
-	if parsed, p := e.parse(src); p == nil {
-		w.visit(parsed.Expr())
-	}
-	return w.Reads
-}
-
-// element names what a literal index selects; empty for any other index.
-func (w *outliner) element(of, index ast.Expr) string {
-	name := w.field(of)
-	if name == "" || index.Kind() != ast.LiteralKind {
-		return ""
-	}
-	if text, ok := index.AsLiteral().Value().(string); ok {
-		return name + "." + text
-	}
-	return fmt.Sprintf("%s[%v]", name, index.AsLiteral().Value())
-}
-
-// ignoresType reports whether an expression only converts a field, tests that it is there, or tests
-// that it equals its namesake in another variable.
-func (w *outliner) ignoresType(e ast.Expr) bool {
-	if e.Kind() != ast.CallKind {
-		return e.Kind() == ast.SelectKind && e.AsSelect().IsTestOnly()
-	}
-	switch args := e.AsCall().Args(); e.AsCall().FunctionName() {
-	case "decimal", "date", "double", "string":
-		return len(args) == 1 && w.field(args[0]) != ""
-	case operators.Equals, operators.NotEquals:
-		_, a, _ := strings.Cut(w.field(args[0]), ".")
-		_, b, _ := strings.Cut(w.field(args[1]), ".")
-		return a+b != "" && (a == b || slices.ContainsFunc(args, nullLiteral))
-	}
-	return false
 }

@@ -11,7 +11,9 @@ import (
 // and a text may get into an int column.
 
 // keepsTypes reports whether the compiler's version guarantees types.
-func (c *compiler) keepsTypes() bool { return c.env.version >= TypedVersion }
+func (c *compiler) keepsTypes() bool {
+	return c.env.version >= TypedVersion && c.scope.reading != readsColumns
+}
 
 // open reports whether part of a type is only known at run time.
 func (t Type) open() bool {

@@ -61,7 +61,7 @@ func (t *Topic) CompileFilter(env *lang.Env, src string) (*Filter, error) {
 	scope := lang.NewScope(lang.TxNone).With(
 		lang.Var{Name: "key", Type: lang.Type{Kind: lang.KString}, Slot: 0},
 		lang.Var{Name: "value", Type: t.Value, Slot: 1})
-	x, problem := env.Plain().Compile(src, scope, &lang.Type{Kind: lang.KBool})
+	x, problem := env.Plain().Compile(src, scope.ForMessages(), &lang.Type{Kind: lang.KBool})
 	if problem != nil {
 		return nil, errors.New(describe(problem))
 	}

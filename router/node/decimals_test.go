@@ -64,20 +64,36 @@ func TestDecimalsInTheFeedAndInThePast(t *testing.T) {
 		"decimal(new.total) > 100",
 		"decimal(new.total) > decimal(old.total) && date(key[0]) == date('2026-03-01')",
 		"has(new.total) && new.total != null && new.total != old.total",
+		"new.total > 100",
+		"new.total * 2 > 199.5",
+		"old['total'] == 99.5",
+		"old.total == '99.50' && key[0] > '2026-02'",
+		"new.total > old.total && key[0] == date('2026-03-01')",
 	} {
 		got := m.must("GET", feed(where), "")
 		if strings.Contains(got, `"insert"`) || !strings.Contains(got, `"total":"99.50"`) || !strings.Contains(got, `"total":"10071992547409.93"`) {
 			t.Errorf("%s must show only the update: %s", where, got)
 		}
 	}
-	for where, fix := range map[string]string{
-		"new.total > 100":                    "decimal(new.total)",
-		"old['total'] == 99.5":               "decimal(old.total)",
-		"new.total > old.total":              "decimal(new.total)",
-		"decimal(new.total + old.total) > 0": "decimal(new.total)",
-		"key[0] == date('2026-03-01')":       "date(key[0])",
-	} {
-		expect("GET", feed(where), "", 422, "write "+fix)
+	expect("GET", feed("new.total / 2 > 100"), "", 422, "div(", "double(")
+}
+
+// A client that resumes sends the same filter, so it must be accepted then too.
+func TestANewTableWithOtherKeysLeavesAFeedAlone(t *testing.T) {
+	t.Parallel()
+	const users = `users: {key: [id], columns: {id: {type: int}}}`
+	m := cluster(t, 1, 1)[0]
+	m.must("POST", "/v1/groups", `{"name": "eu", "nodes": ["n1"]}`)
+	m.must("PUT", "/v1/groups/eu/schema", `tables: {`+users+`}`)
+	m.must("PUT", "/v1/groups/eu/schema", `tables: {`+users+`, days: {key: [id], columns: {id: {type: date}}}, prices: {key: [id], columns: {id: {type: decimal, scale: 1}}}}`)
+	m.must("POST", euTransactions, `{"steps": [{"insert": {"table": "users", "row": {"id": 8}}},
+		{"insert": {"table": "days", "row": {"id": "date('2026-03-01')"}}}, {"insert": {"table": "prices", "row": {"id": 7.5}}}]}`)
+	for where, want := range map[string]string{"key[0] == 8": "users", "key[0] % 2 == 0": "users", "new.id == 8": "users", "key[0] > 7": "prices users"} {
+		got := m.must("GET", "/v1/groups/eu/changes?from=0&follow=false&where="+url.QueryEscape(where), "")
+		for _, table := range []string{"days", "prices", "users"} {
+			if strings.Contains(got, `"table":"`+table+`"`) != strings.Contains(want, table) {
+				t.Errorf("%s must show %s: %s", where, want, got)
+			}
+		}
 	}
-	expect("GET", feed("new.total > 100")+"&tables=other", "", 200)
 }

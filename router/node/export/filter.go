@@ -1,7 +1,6 @@
 package export
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -23,7 +22,6 @@ type feedFilter struct {
 	all            bool       // neither tables nor topics were named
 	where          *lang.Expr // nil matches every change
 	outline        lang.Outline
-	unconverted    []string // the fields that where uses as JSON has them
 	frame          lang.Frame
 
 	// The reader's access at the last refresh.
@@ -72,14 +70,14 @@ func newFeedFilter(env *lang.Env, o *api.ChangesOptions) (*feedFilter, error) {
 	scope := lang.NewScope(lang.TxNone).With(
 		lang.Var{Name: "table", Type: text, Slot: whereTable}, lang.Var{Name: "op", Type: text, Slot: whereOp},
 		lang.Var{Name: "key", Type: any, Slot: whereKey}, lang.Var{Name: "old", Type: any, Slot: whereOld}, lang.Var{Name: "new", Type: any, Slot: whereNew})
-	x, problem := env.Compile(o.Where, scope, &lang.Type{Kind: lang.KBool})
+	x, problem := env.Compile(o.Where, scope.ForChanges(), &lang.Type{Kind: lang.KBool})
 	if problem == nil {
 		f.outline, problem = env.Outline(o.Where)
 	}
 	if problem != nil {
 		return nil, invalidWhere(problem.Error(), problem.Snippet)
 	}
-	f.where, f.unconverted = x, env.Unconverted(o.Where)
+	f.where = x
 	f.frame = lang.Frame{Slots: make([]value.Value, whereSlots), Meter: &lang.Meter{}}
 	return f, nil
 }
@@ -130,7 +128,7 @@ func (f *feedFilter) refresh(v *replica.View) error {
 		return err
 	}
 	f.initialized = true
-	return f.checkTypes()
+	return nil
 }
 
 // show updates what the feed shows. Losing access to an existing table or to messages is an error.
@@ -225,7 +223,7 @@ func listed(names []string) string {
 }
 
 // apply filters an event in place and reports whether anything is left. It returns a
-// *api.Problem if the where expression exceeds its limits.
+// *api.Problem if the where expression fails.
 func (f *feedFilter) apply(e *feed.Event) (bool, error) {
 	if e.Notices != nil {
 		e.Notices = f.notices(e.Notices)
@@ -239,9 +237,9 @@ func (f *feedFilter) apply(e *feed.Event) (bool, error) {
 		e.Changes[i].HideReplaced()
 	}
 	e.Changes = slices.DeleteFunc(e.Changes, func(c feed.RowChange) bool {
-		wanted, err := f.wants(&c)
-		if err != nil && failed == nil {
-			failed = invalidWhere(fmt.Sprintf("%v, for the change of %s at revision %d: use a cheaper expression", err, c.Table, e.Revision), "")
+		wanted, fault := f.wants(&c)
+		if remedy := f.remedy(fault); remedy != "" && failed == nil {
+			failed = invalidWhere(fmt.Sprintf("%v, for the change of %s at revision %d: %s", fault, c.Table, e.Revision, remedy), "")
 		}
 		return !wanted
 	})
@@ -255,7 +253,7 @@ func (f *feedFilter) apply(e *feed.Event) (bool, error) {
 	return len(e.Changes)+len(e.Messages) > 0, failed
 }
 
-func (f *feedFilter) wants(c *feed.RowChange) (bool, error) {
+func (f *feedFilter) wants(c *feed.RowChange) (bool, *lang.Fault) {
 	if !f.wantsTable(c.Table, c.Number) {
 		return false, nil
 	}
@@ -267,14 +265,8 @@ func (f *feedFilter) wants(c *feed.RowChange) (bool, error) {
 	if c.RenamedFrom != "" && f.compares(c.RenamedFrom) && !f.compares(c.Table) {
 		s[whereTable] = value.OfString(c.RenamedFrom)
 	}
-	s[whereKey], _ = value.AsJSON(value.OfList(c.Key))
-	s[whereOld], _ = value.AsJSON(c.Old)
-	s[whereNew], _ = value.AsJSON(c.New)
+	s[whereKey], s[whereOld], s[whereNew] = forFilter(value.OfList(c.Key)), forFilter(c.Old), forFilter(c.New)
 	*f.frame.Meter = lang.Meter{Limit: maxWhereCost}
 	v, fault := f.where.Eval(&f.frame)
-	if fault != nil && fault.Terminal() {
-		return false, errors.New(fault.Message())
-	}
-	// Other faults, such as a column that this table lacks, mean no match.
-	return fault == nil && v.Kind() == value.Bool && v.Bool(), nil
+	return fault == nil && v.Kind() == value.Bool && v.Bool(), fault
 }
