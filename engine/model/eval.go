@@ -252,14 +252,14 @@ func (x *evaluator) junction(op string, decisive bool, args []ast.Expr, s *scope
 
 func (x *evaluator) equality(not bool, args []ast.Expr, s *scope) any {
 	a, b := x.eval(args[0], s), x.eval(args[1], s)
+	op := "=="
+	if not {
+		op = "!="
+	}
 	if x.unknown && (a == nil || b == nil) && !isNull(args[0]) && !isNull(args[1]) {
-		op := "=="
-		if not {
-			op = "!="
-		}
 		failNull(op + " of null")
 	}
-	return equal(a, b) != not
+	return equalOperands(op, a, b) != not
 }
 
 func isNull(e ast.Expr) bool {
@@ -380,7 +380,7 @@ func in(a, of any) any {
 	switch c := of.(type) {
 	case List:
 		for _, e := range c {
-			if equal(a, e) {
+			if equalOperands("in", a, e) {
 				return true
 			}
 		}

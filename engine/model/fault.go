@@ -82,6 +82,6 @@ func noOperation(op string, args ...any) any {
 		}
 		kinds += kindName(a)
 	}
-	fail("evaluation_error", op+" is not defined for "+kinds)
+	fail("evaluation_error", op+" is not defined for "+kinds+remedy(args...))
 	return nil
 }

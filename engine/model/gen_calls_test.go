@@ -184,7 +184,7 @@ func (g *gen) wildValue(kind string) string {
 	return at.Format(map[string]string{"date": time.DateOnly, "timestamp": time.RFC3339}[kind])
 }
 
-// handOver returns two procedures. The first gives whole rows to the second and to a function.
+// handOver returns procedures that give whole rows to another one, at once or later, and to a function.
 func (g *gen) handOver(s *schemaDoc) []*procedure {
 	t := evenly(g, s.tables)
 	var fields []param
@@ -203,6 +203,9 @@ func (g *gen) handOver(s *schemaDoc) []*procedure {
 	return []*procedure{{name: "give", reads: true, body: doc{"return": "{'taken': taken, 'narrow': narrow(rows)}", "steps": []any{
 		doc{"scan": doc{"table": t.name, "limit": 2, "as": "rows"}},
 		doc{"call": doc{"procedure": take.name, "params": doc{"one": "rows[0]", "all": "rows"}, "as": "taken"}},
+	}}}, {name: "postpone", body: doc{"return": "{'postponed': size(rows)}", "steps": []any{
+		doc{"scan": doc{"table": t.name, "limit": 2, "as": "rows"}},
+		doc{"later": doc{"id": "'rows'", "in": "0s", "call": take.name, "params": doc{"one": "rows[0]", "all": "rows"}}},
 	}}}, take}
 }
 

@@ -410,7 +410,7 @@ func conform(v any, t *Type) any {
 			return plain(v)
 		}
 	}
-	fail("evaluation_error", "a value of type "+kindName(v)+" where "+t.String()+" is wanted")
+	fail("evaluation_error", "a value of type "+kindName(v)+" where "+t.String()+" is wanted"+remedyFor(v, t.Kind))
 	return nil
 }
 

@@ -5,6 +5,7 @@ import (
 	"flag"
 	"fmt"
 	"maps"
+	"runtime"
 	"runtime/debug"
 	"slices"
 	"strings"
@@ -29,8 +30,10 @@ const (
 	completeRun = 100_000
 	// patience is how many more are tried to reach a missing case.
 	patience = 100_000
-	// historiesARound run in parallel. The number is fixed, so that every machine compares the same ones.
-	historiesARound = 8
+	// A round has a history for so many missing transactions, which is more than a usual one has. So
+	// every machine compares the same ones, and cores seldom wait for the end of a round.
+	transactionsAHistory = 500
+	smallestRound        = 8
 )
 
 // The engine and the model have the same outcomes, byte for byte, including errors. Each history is
@@ -50,11 +53,13 @@ func TestTheEngineAgreesWithTheModel(t *testing.T) {
 		missing = append(missing, rareCases(t, env)...)
 	}
 	// It continues for a while if something is missing, so that it needs no lucky seeds.
-	for seed := *firstSeed; (seen["executed"] < goal || len(missing) > 0 && seen["executed"] < goal+patience) && !t.Failed(); seed += historiesARound {
+	for seed := *firstSeed; (seen["executed"] < goal || len(missing) > 0 && seen["executed"] < goal+patience) && !t.Failed(); {
 		before := seen["executed"]
-		if seen.round(t, env, seed, min(goal, historiesARound)); seen["executed"] == before {
+		histories := min(goal, max(smallestRound, (goal-before)/transactionsAHistory))
+		if seen.round(t, env, seed, histories); seen["executed"] == before {
 			return // -run has excluded them
 		}
+		seed += uint64(histories)
 		missing = slices.DeleteFunc(missing, func(name string) bool { return seen[name] > 0 })
 	}
 	if t.Failed() {
@@ -69,26 +74,28 @@ func TestTheEngineAgreesWithTheModel(t *testing.T) {
 // coverage counts what was compared.
 type coverage map[string]int
 
-// round compares some histories at once.
-func (c coverage) round(t *testing.T, env *lang.Env, seed uint64, histories int) {
+// round compares some histories, one on each core at a time. It begins no more after a failure.
+func (c coverage) round(t *testing.T, env *lang.Env, first uint64, histories int) {
 	var running sync.WaitGroup
-	seen := make([]coverage, histories)
-	for i := range seen {
+	var counting sync.Mutex
+	cores := make(chan struct{}, runtime.GOMAXPROCS(0))
+	for seed := first; seed < first+uint64(histories) && !t.Failed(); seed++ {
+		cores <- struct{}{}
 		running.Go(func() {
-			t.Run(fmt.Sprint(seed+uint64(i)), func(t *testing.T) {
-				p := newPair(t, env, seed+uint64(i))
+			defer func() { <-cores }()
+			t.Run(fmt.Sprint(seed), func(t *testing.T) {
+				p := newPair(t, env, seed)
 				defer p.close()
 				p.history(20 + p.g.mostlyLow(120))
-				seen[i] = p.seen
+				counting.Lock()
+				defer counting.Unlock()
+				for what, n := range p.seen {
+					c[what] += n
+				}
 			})
 		})
 	}
 	running.Wait()
-	for _, counts := range seen {
-		for what, n := range counts {
-			c[what] += n
-		}
-	}
 }
 
 func (c coverage) String() string {
@@ -105,6 +112,8 @@ func (c coverage) count(o model.Outcome) {
 	case o.Committed:
 		if c["committed"]++; strings.HasPrefix(o.Result, `{"narrow":`) {
 			c["rows handed over"]++
+		} else if strings.HasPrefix(o.Result, `{"postponed":`) {
+			c["rows handed over later"]++
 		}
 	case o.Code == "cost_exceeded":
 		for _, budget := range budgets {
@@ -129,7 +138,7 @@ func faultKind(message string) string {
 	return "other"
 }
 
-var faultKinds = []string{"overflow in", "division by zero in", "is no finite number", "field", "no such key", "is outside a list of",
+var faultKinds = []string{"so write decimal(x)", "write date(x)", "decimal(string(x))", "overflow in", "division by zero in", "is no finite number", "field", "no such key", "is outside a list of",
 	"is not defined for", "null where", "a value of type", "is repeated", "can't be a key", "is outside the years", "not a usable pattern", "of an empty list",
 	"can't take", "that are no UTF-8 text", "of null", "is not among the time_zones", "is no json", "is no decimal", "is no date", "is no", "the limit is"}
 
@@ -156,7 +165,7 @@ func features() []string {
 		prefixed("schedule: ", "committed, aborted, stale, begun"),
 		prefixed("", `committed, query, duplicate, key reused, restart, task assigned: true, task assigned: false, task_expr,
 			acknowledged, expired row removed, over: row called, over: row retried, sequence, own function, abort in a call,
-			rows handed over, restart in a change,
+			rows handed over, rows handed over later, restart in a change,
 			call of a private procedure, private: unknown_procedure, decimal needs rounding, round, div, format, startOfDay, addMonths`),
 	)
 }
