@@ -90,12 +90,12 @@ func within(name string, fn func() any) any {
 
 // body runs a procedure with only its params in scope. path is the way that led to it.
 func (x *run) body(p *procedure, params any, path string) any {
-	outer := x.scope
-	x.scope = &scope{name: "params", val: params, static: p.params}
+	outer, inline := x.scope, x.inline
+	x.scope, x.inline = &scope{name: "params", val: params, static: p.params}, p.name == ""
 	x.steps(p.steps, path+"steps")
 	x.at = path + "return"
 	result := x.value(p.returns, nil, nil)
-	x.scope = outer
+	x.scope, x.inline = outer, inline
 	return result
 }
 

@@ -19,6 +19,7 @@ type run struct {
 	inserted  []place
 	callsMade uint64
 	byTimer   bool
+	inline    bool // the present step is a client's own
 
 	stepsRun, rowsRead, bytesWritten int
 }

@@ -30,6 +30,7 @@ type delayed struct {
 	procedure string
 	params    *Map
 	retry     map[string]any
+	inline    bool // a client's own step has stored it
 
 	// A row that is set aside has these instead of a procedure and params.
 	walk *walk
@@ -61,7 +62,7 @@ func (x *run) later(b map[string]any) {
 	}
 	p := x.schema.procedures[str(b["call"])]
 	x.g.calls[id] = delayed{Attempts: Attempts{DueMillis: due, NextMillis: max(due, now)},
-		procedure: p.name, params: x.arguments(p, object(b["params"])), retry: object(b["retry"])}
+		procedure: p.name, params: x.arguments(p, object(b["params"])), retry: object(b["retry"]), inline: x.inline}
 }
 
 func (x *run) forget(b map[string]any) {
@@ -119,6 +120,9 @@ func (c delayed) make(x *run) any {
 	if x.at = "call"; p == nil {
 		x.count("delayed call without its procedure")
 		fail("unknown_procedure", "the schema no longer has the procedure "+c.procedure)
+	}
+	if p.private && c.inline {
+		fail("unknown_procedure", "the procedure "+p.name+" is private: only the schema's procedures and schedules can call it")
 	}
 	params, abort := try(func() any { return conform(c.params, p.params) })
 	if x.at = "params"; abort != nil {
