@@ -285,10 +285,7 @@ func (x *evaluator) comprehension(name string, over ast.Expr, args []ast.Expr, s
 	case *Map:
 		elems = v.Keys
 	default:
-		if v == nil {
-			failNull("a comprehension of null")
-		}
-		fail("evaluation_error", "a comprehension is not defined for "+kindName(v))
+		return noOperation("a comprehension", v)
 	}
 	inner := func(el any) *scope { return s.with(args[0].AsIdent(), el, nil) }
 	switch name {
