@@ -1,10 +1,12 @@
 package client
 
 import (
+	"encoding"
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
 	"math"
+	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -13,8 +15,8 @@ import (
 
 // Param adds a value as a parameter and returns the expression for it. So a value is never
 // interpreted as an expression. Integers (including uint64), strings, bools, float64, []byte,
-// time.Time, time.Duration, Decimal and Date get the corresponding type of the language. nil is
-// null. Anything else is json.
+// time.Time, time.Duration, Decimal, Date and pointers to the last two get the corresponding type of
+// the language. nil is null. Anything else is json. A decimal column also takes an int, but no string.
 func (a *Attempt) Param(v any) string {
 	name := "p" + strconv.Itoa(len(a.params))
 	kind, plain, err := paramOf(v)
@@ -48,6 +50,10 @@ func paramOf(v any) (kind string, plain any, err error) {
 		return "decimal", v, nil
 	case Date:
 		return "date", v, nil
+	case *Decimal:
+		return optionalParam(v)
+	case *Date:
+		return optionalParam(v)
 	}
 	if text, ok := integer(v); ok {
 		kind = "int"
@@ -61,6 +67,14 @@ func paramOf(v any) (kind string, plain any, err error) {
 		return "", nil, fmt.Errorf("client: writing a param: %w", err)
 	}
 	return "json", json.RawMessage(doc), nil
+}
+
+// optionalParam keeps the type of an optional column's value. As json, it would be a string.
+func optionalParam[T any](v *T) (kind string, plain any, err error) {
+	if v == nil {
+		return paramOf(nil)
+	}
+	return paramOf(*v)
 }
 
 // durationText formats seconds followed by s, with up to nine decimals.
@@ -125,17 +139,26 @@ func (a *Attempt) named(values map[string]any) map[string]string {
 func keyTexts(key []any) ([]string, error) {
 	texts := make([]string, len(key))
 	for i, v := range key {
+		if p := reflect.ValueOf(v); p.Kind() == reflect.Pointer {
+			return nil, fmt.Errorf("client: a key column can't be a %T: give the value itself", v)
+		}
 		switch v := v.(type) {
 		case string:
 			texts[i] = v
-		case Decimal, Date:
-			texts[i] = fmt.Sprint(v)
+		case Date:
+			texts[i] = string(v)
 		case bool:
 			texts[i] = strconv.FormatBool(v)
 		case []byte:
 			texts[i] = base64.RawURLEncoding.EncodeToString(v)
 		case time.Time:
 			texts[i] = v.UTC().Format(time.RFC3339Nano)
+		case encoding.TextMarshaler: // a Decimal, or a generated value of one_of
+			text, err := v.MarshalText()
+			if err != nil {
+				return nil, fmt.Errorf("client: writing a key: %w", err)
+			}
+			texts[i] = string(text)
 		default:
 			text, ok := integer(v)
 			if !ok {

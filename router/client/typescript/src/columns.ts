@@ -10,10 +10,13 @@ export interface Place {
 
 type Tables = Record<string, { key?: string[]; columns?: Record<string, { type: Scalar }> }>;
 
-/** The types that a value of JavaScript may stand for, because reads return them in that form. */
+/**
+ * The types that a value of JavaScript may stand for, because reads return them in that form or it is exact.
+ * Nodes take a whole number for a decimal by themselves, and any other number may have been rounded.
+ */
 const meanings: Record<string, readonly Scalar[]> = {
   number: ["int", "uint", "double"],
-  bigint: ["int", "uint", "double"],
+  bigint: ["int", "uint", "double", "decimal"],
   string: ["int", "uint", "decimal", "bytes", "date", "timestamp", "duration"],
 };
 
