@@ -11,7 +11,7 @@ import (
 	"lockstep/router/outline"
 )
 
-// choice is a type with a fixed list of values. Go has a constant for each.
+// choice is a type with a fixed list of values. Go has a variable for each.
 type choice struct {
 	name   string // before the change of case
 	about  string // completes the sentence "NAME is …"
@@ -55,6 +55,10 @@ func (s *Schema) indexes(table string, t outline.Table) *choice {
 		return nil
 	}
 	return s.addChoice(choice{table + "_index", "an index of the table " + table, kindString, names, nil})
+}
+
+func (s *Schema) hasIndexes() bool {
+	return slices.ContainsFunc(s.tables, func(t table) bool { return t.indexes != nil })
 }
 
 func (s *Schema) addCodes(parts *outline.Schema) {

@@ -15,6 +15,8 @@ import (
 var (
 	//go:embed support/calls.go.txt
 	goCalls string
+	//go:embed support/choices.go.txt
+	goChoices string
 	//go:embed support/fields.go.txt
 	goFields string
 	//go:embed support/parts.go.txt
@@ -28,7 +30,7 @@ var (
 // goConvention also reserves the methods for which go vet demands the standard signature.
 var goConvention = convention{
 	typeCase: goCase, memberCase: goCase,
-	reservedTypes: "NewMessage",
+	reservedTypes: "CodeOf HasCode NewMessage TableIndex",
 	reservedProcedures: `Tables Topics GobDecode GobEncode MarshalJSON MarshalXML ReadByte ReadRune
 		UnmarshalJSON UnmarshalXML UnreadByte UnreadRune WriteByte`,
 }
@@ -55,9 +57,13 @@ func (s *Schema) Go(pkg string) ([]byte, error) {
 	for _, o := range s.objects {
 		w.object(o)
 	}
-	w.constants()
+	w.abortCodes()
+	w.tableChoices()
 	w.parts()
 	w.line("%s", goCalls)
+	if len(s.choices) > 0 {
+		w.line("%s", goChoices)
+	}
 	if slices.ContainsFunc(s.objects, lacksTags) {
 		w.line("%s", goFields)
 	}
@@ -84,6 +90,9 @@ func (w *goWriter) imports() {
 	paths := []string{"context", "encoding/json", "fmt", "reflect", "strings", "time"}
 	if len(w.tables) > 0 {
 		paths = append(paths, "encoding/base64")
+	}
+	if len(w.procedures) > 0 {
+		paths = append(paths, "errors")
 	}
 	if len(w.tables)+len(w.topics) > 0 {
 		paths = append(paths, "iter")
@@ -151,37 +160,62 @@ func (w *goWriter) procedure(method string, p procedure) {
 	w.line("return transact[%s](ctx, g, %q, %s, id)\n}\n", result, p.name, params)
 }
 
-// constants leaves codes and indexes untyped, because the client takes them as strings.
-func (w *goWriter) constants() {
-	if w.codes != nil {
-		w.line("// These are the codes of aborts, for client.HasCode.")
-		w.values("Code", "", kindString, slices.Concat(w.codes.also.values, w.codes.values))
+func (w *goWriter) abortCodes() {
+	if w.codes == nil {
+		return
 	}
+	name := w.names.choices[w.codes]
+	w.line("// %s is %s.\ntype %[1]s struct{ oneOf[string] }\n", name, w.codes.about)
+	w.values("Code", name, kindString, slices.Concat(w.codes.also.values, w.codes.values))
+	w.line("// HasCode reports whether err is a *client.Problem with this code.")
+	w.line("func HasCode(err error, code %s) bool { return client.HasCode(err, code.value) }\n", name)
+	w.line("// CodeOf returns the code of a *client.Problem, for a switch. For other errors and nil, it is empty.")
+	w.line("func CodeOf(err error) (code %s) {\nif p, ok := errors.AsType[*client.Problem](err); ok {", name)
+	w.line("code.value = p.Code\n}\nreturn code\n}\n")
+}
+
+func (w *goWriter) tableChoices() {
 	for _, t := range w.tables {
-		if t.indexes != nil {
-			w.line("// These are the indexes of the table %s, for client.PageOptions.", t.name)
-			w.values(w.names.choices[t.indexes], "", kindString, t.indexes.values)
+		if c := t.indexes; c != nil {
+			name := w.names.choices[c]
+			w.line("// %s is %s.\ntype %[1]s = TableIndex[%[3]s]\n", name, c.about, w.names.types[t.row])
+			w.line("// These are the values of %s.\nvar (", name)
+			for _, index := range c.values {
+				w.line("%s = %s{%q}", w.names.claim(name+goCase(index)), name, index)
+			}
+			w.line(")\n")
 		}
 		for _, f := range t.row.fields {
-			if c := f.of.choice; c != nil {
-				name := w.names.choices[c]
-				w.line("// %s is %s.\ntype %[1]s %[3]s\n\n// These are the values of %[1]s.", name, c.about, goScalars[c.kind])
-				w.values(name, name, c.kind, c.values)
+			if f.of.choice != nil {
+				w.oneOf(f.of.choice)
 			}
 		}
 	}
 }
 
-func (w *goWriter) values(prefix, typ string, k kind, values []string) {
-	w.line("const (")
+func (w *goWriter) oneOf(c *choice) {
+	name, plain := w.names.choices[c], goScalars[c.kind]
+	w.line("// %s is %s.\ntype %[1]s struct{ oneOf[%[3]s] }\n", name, c.about, plain)
+	literals := w.values(name, name, c.kind, c.values)
+	parse := w.names.claim("Parse" + name)
+	w.line("// %s converts a value that is known only at run time, and reports whether it is allowed.", parse)
+	w.line("func %s(value %s) (v %s, ok bool) {\nswitch value {", parse, plain, name)
+	w.line("case %s:\nv.value, ok = value, true\n}\nreturn v, ok\n}\n", strings.Join(literals, ", "))
+}
+
+// values declares a variable for each value, and returns their literals.
+func (w *goWriter) values(prefix, typ string, k kind, values []string) (literals []string) {
+	w.line("// These are the values of %s.\nvar (", typ)
 	for _, v := range values {
 		name := strings.Replace(v, "-", "Minus", 1)
 		if k == kindString {
 			name, v = goCase(v), strconv.Quote(v)
 		}
-		w.line("%s %s = %s", w.names.claim(prefix+name), typ, v)
+		w.line("%s = %s{oneOf[%s]{%s}}", w.names.claim(prefix+name), typ, goScalars[k], v)
+		literals = append(literals, v)
 	}
 	w.line(")\n")
+	return literals
 }
 
 func (w *goWriter) parts() {

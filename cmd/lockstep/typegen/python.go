@@ -12,6 +12,8 @@ import (
 var (
 	//go:embed support/tables.py.txt
 	pyTables string
+	//go:embed support/indexes.py.txt
+	pyIndexes string
 	//go:embed support/parts.py.txt
 	pyParts string
 )
@@ -50,6 +52,9 @@ func (s *Schema) Python() []byte {
 	}
 	if len(s.tables) > 0 {
 		w.line("\n\n%s", strings.TrimSpace(pyTables))
+	}
+	if s.hasIndexes() {
+		w.line("\n\n%s", strings.TrimSpace(pyIndexes))
 	}
 	if len(s.procedures) > 0 {
 		w.line("\n\ndef has_code(error: BaseException, code: %s) -> bool:", w.names.choices[s.codes])
@@ -187,8 +192,11 @@ func (w *pyWriter) tablesClass(f pyFlavor) {
 		for _, column := range t.key.fields {
 			key = append(key, quoted(column.name))
 		}
-		open := fmt.Sprintf("        self.%s = %sIndexedTable[%s, %s, %s](", w.names.tables[i], f.prefix,
-			w.names.types[t.key], w.names.types[t.row], cmp.Or(w.names.choices[t.indexes], "None"))
+		class, types := "Table", w.names.types[t.key]+", "+w.names.types[t.row]
+		if t.indexes != nil {
+			class, types = "IndexedTable", types+", "+w.names.choices[t.indexes]
+		}
+		open := fmt.Sprintf("        self.%s = %s%s[%s](", w.names.tables[i], f.prefix, class, types)
 		w.list(open, []string{"group", quoted(t.name), "[" + strings.Join(key, ", ") + "]", w.shapes[t.row]}, ")", pyStep)
 	}
 }

@@ -9,6 +9,7 @@ from decimal import Decimal
 
 import lockstep
 from schema import (
+    AsyncTable,
     AsyncTypedGroup,
     BillsRow,
     EventsValue,
@@ -54,8 +55,8 @@ async def wrong(g: TypedGroup, a: AsyncTypedGroup) -> str:
 
 
 def typos(g: TypedGroup, error: Exception, bill: BillsRow) -> Table[ThingsKey, ThingsRow]:
-    g.tables.things.rows(index="by_clas")  # type: ignore[arg-type]
-    g.tables.class_.rows(index="by_class")  # type: ignore[arg-type]
+    g.tables.things.rows_by("by_clas")  # type: ignore[arg-type]
+    g.tables.class_.rows_by("by_class")  # type: ignore[attr-defined]
     has_code(error, "no_amont")  # type: ignore[arg-type]
     print(bill["status"] == "opne")  # type: ignore[comparison-overlap]
     g.bill({"date": DAY, "amount": 0.1})  # type: ignore[typeddict-item]
@@ -63,7 +64,6 @@ def typos(g: TypedGroup, error: Exception, bill: BillsRow) -> Table[ThingsKey, T
     g.parts.bill({"date": DAY})  # type: ignore[call-overload]
     g.parts.bill({"date": DAY}, with_={"amont": "1"})  # type: ignore[call-overload]
     g.hidden()  # type: ignore[attr-defined]
-    g.tables.things.rows(index="by_class")
     return g.tables.things
 
 
@@ -79,6 +79,8 @@ def bills(g: TypedGroup, other: TypedGroup) -> None:
     g.group.certify(lambda tx: tx.insert("bills", {"date": DAY, "amount": Decimal("1E+1")}))
     sums = "select date, sum(amount) from bills where amount > ? and date = ? group by date"
     equal(g.group.sql(sums, [Decimal("9.5"), DAY]).rows, [(DAY, Decimal(10))])
+    g.group.certify(lambda tx: tx.insert("bills", {"date": str(DAY), "amount": -(10**30)}))
+    assert g.tables.bills.get({"date": DAY, "amount": Decimal(-(10**30))})
 
 
 def rows(g: TypedGroup) -> list[ThingsRow]:
@@ -96,6 +98,10 @@ def rows(g: TypedGroup) -> list[ThingsRow]:
     equal(g.from_().result, None)
     small = g.put({**PARAMS, "id": 1, "class": "", "type": None}).result
     equal(list(g.tables.things.rows(page_size=1)), [small, want])
+    equal(list(g.tables.things.rows_by("by_class", prefix="")), [small])
+    index: str = "by_class"
+    equal(list(g.tables.things.rows(index=index, prefix="")), [small])
+    assert isinstance(g.tables.things, Table) and isinstance(g.tables.class_, Table)
     return g.list_().result
 
 
@@ -136,6 +142,8 @@ async def awaited(things: list[ThingsRow]) -> None:
         equal((await g.list_()).result, things)
         equal(await g.tables.things.get({"id": BIG}), things[1])
         equal([row async for row in g.tables.things.rows(page_size=1)], things)
+        equal([row async for row in g.tables.things.rows_by("by_class", prefix="")], things[:1])
+        assert isinstance(g.tables.things, AsyncTable)
         equal([message.value async for message in g.topics.events.read()], MESSAGES)
 
 

@@ -44,7 +44,8 @@ export function typos(error: unknown, bill: BillsRow, index: string): Table<Thin
   g.hidden;
   hasCode(error, "reference_violation");
   g.tables.things.rows({ index: "by_class" });
-  g.tables.things.rows({ index }); // programs for earlier generated code may do this and the next
+  g.tables.things.rows({ index }); // programs for earlier generated code may do this and the next two
+  g.tables.things.rows({ index: `by_${index}` });
   return g.tables.things;
 }
 
@@ -122,6 +123,15 @@ await g.group.certify(async (tx) => {
 });
 const sums = await g.group.sql("select date, sum(amount) as total from bills where amount < ? group by date", ["9.5"]);
 equal(sums.rows, [{ date, total: "-123456789012345678901234567890123456.60" }]);
+
+for (const whole of [7, 2n ** 63n, -(10n ** 30n)]) {
+  await client.group(g.group.name).certify(async (tx) => {
+    await tx.row("bills", [date, whole]);
+    tx.insert("bills", { date, amount: whole });
+  });
+  equal((await g.tables.bills.get({ date, amount: String(whole) }))?.amount, `${whole}.00`);
+}
+await rejects(g.group.certify((tx) => tx.insert("bills", { date, amount: 0.5 })), { code: "invalid" });
 
 client.close();
 console.log("ok");
