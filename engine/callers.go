@@ -99,7 +99,6 @@ type asker struct {
 	judge     *access.Judge // nil: the log has had no access table
 	nowMillis int64         // by which tokens expire
 	inline    bool          // the program's steps are the caller's own
-	part      bool          // the program is a part of a transaction
 }
 
 // askerOf returns the caller of an item.
@@ -116,7 +115,7 @@ func (a asker) value() value.Value {
 }
 
 func (a *asker) admit(prog *program.Program, params value.Value, meter *lang.Meter) (*access.Pass, *program.Abort) {
-	return a.judge.Admit(&access.Request{Who: a.Who, NowMillis: a.nowMillis, Program: prog, Inline: prog.Name == "", Part: a.part, Params: params, Meter: meter})
+	return a.judge.Admit(&access.Request{Who: a.Who, NowMillis: a.nowMillis, Program: prog, Inline: prog.Name == "", Params: params, Meter: meter})
 }
 
 // askerOfCall returns the sender of a delayed call. Its rights don't expire.

@@ -9,7 +9,6 @@ import (
 
 	"lockstep/engine"
 	"lockstep/engine/access"
-	"lockstep/engine/across/coordinator"
 	"lockstep/engine/entry"
 	"lockstep/engine/lang"
 	"lockstep/engine/outcome"
@@ -172,52 +171,6 @@ func callsLabIn(t *testing.T, format uint32, document, rules string) *lab {
 	l.mustChange(document)
 	l.grant("ann", rules)
 	return l
-}
-
-func TestOwnStepsCallNoMoreThanPartsCan(t *testing.T) {
-	const document = `
-tables: {tries: {key: [pin], columns: {pin: {type: int}}}}
-procedures:
-  check: {params: {pin: int}, steps: [{upsert: {table: tries, row: {pin: params.pin}}}], return: params.pin == 7}
-  look: {params: {pin: int}, return: params.pin == 7}
-  many: {params: {pin: int}, steps: [%s]}`
-	loop := func(procedure string, n int) string {
-		return fmt.Sprintf(`{"each": {"in": "lists.range(%d)", "as": "i", "do": [{"call": {"procedure": %q, "params": {"pin": "i"}}}]}}`, n, procedure)
-	}
-	l := newLab(t, engine.FormatServices, fmt.Sprintf(document, ""))
-	l.grant("ann", "call: [check]")
-	attempt, v := l.hold("ann", `{"procedure": "check", "params": {"pin": 7}}`)
-	if l.decide(attempt, false); !strings.Contains(string(l.must(v)), "true") || len(l.scan("tries")) != 0 {
-		t.Errorf("a part no longer shows a result that it undoes, so own steps must not either: %+v", v.Outcome)
-	}
-
-	const most = coordinator.MaxParts
-	for _, c := range []struct{ by, rules, steps, want string }{
-		{"ann", "call: [check]", loop("check", most), "ok"},
-		{"ann", "call: [check, look]", loop("check", most) + "," + loop("look", 1), "forbidden"},
-		{"ann", "call: [look]", loop("look", most+1), "forbidden"},
-		{"ann", "call: [many]", loop("many", 2), "ok"},
-		{"ann", "read: ['*']", loop("look", most+1), "ok"},
-		{"root", "call: [look]", loop("check", most+1), "ok"},
-	} {
-		l := newLab(t, engine.FormatGuards, fmt.Sprintf(document, loop("check", most+1)))
-		l.grant("ann", c.rules)
-		if got := said(l.send(c.by, `{"steps": [`+c.steps+`]}`)); got != c.want {
-			t.Errorf("%+v: %s", c, got)
-		}
-	}
-
-	l = callsLabIn(t, engine.FormatGuards, fmt.Sprintf(document, ""), "call: [look]")
-	for n, want := range []string{"ok", "ok", "forbidden"} {
-		if _, v := l.hold("ann", `{"steps": [`+loop("look", n)+`]}`); said(v) != want {
-			t.Errorf("%d calls in a part: %+v", n, v.Outcome)
-		}
-	}
-
-	l = callsLabIn(t, engine.FormatServices-1, fmt.Sprintf(document, ""), "call: [check]")
-	if o := l.send("ann", calling(`"check", "params": {"pin": 7}`)).Outcome; o.Code != access.Code {
-		t.Errorf("in a format without parts: %+v", o)
-	}
 }
 
 func TestACallDoesNotHideADelayFromTheRouter(t *testing.T) {

@@ -10,7 +10,6 @@ import (
 	"lockstep/engine/keyspace"
 	"lockstep/engine/lang"
 	"lockstep/engine/program"
-	"lockstep/engine/schema"
 	"lockstep/engine/value"
 )
 
@@ -38,7 +37,7 @@ func (v *View) DryRun(t *program.Typed, o DryRunOptions) (*DryRun, error) {
 		return nil, &InputError{"dry_run", "it takes a procedure or steps; try a run's procedure with the params of one row, and an import with lockstep import --dry-run"}
 	}
 	d := &DryRun{DryRun: true, Revision: m.revision, CostLimit: program.CostLimit}
-	if a := m.access.askerOf(&it, o.TimeMillis).mayTry(m.compiled, prog, params); a != nil {
+	if a := m.access.askerOf(&it, o.TimeMillis).mayTry(prog, params); a != nil {
 		d.Status, d.Code, d.Step, d.Message = WouldAbort, a.Code, a.Step, a.Message
 		return d, nil
 	}
@@ -82,46 +81,21 @@ func (v *View) scratchMachine(judge *access.Judge) (*Machine, error) {
 
 // mayTry checks the rights for a dry run. It shows rows and leaves no trace, so the caller must be able
 // to read all that the program can reach.
-func (a asker) mayTry(c *program.Compiled, prog *program.Program, params value.Value) *program.Abort {
+func (a asker) mayTry(prog *program.Program, params value.Value) *program.Abort {
 	if a.judge == nil {
 		return nil
 	}
 	if _, abort := a.admit(prog, params, &lang.Meter{Limit: program.CostLimit}); abort != nil {
 		return abort
 	}
-	if prog.SeesTimers && !a.judge.SeesAll(a.Who, a.nowMillis, "") {
-		return &program.Abort{Code: access.Code, Step: access.Step,
-			Message: "this dry run would show which delayed calls are pending; " + a.Name + ` needs a role with read: ["*"]`}
-	}
-	for _, use := range prog.Uses() {
-		for _, t := range tablesReached(c, use) {
-			if !a.judge.SeesAll(a.Who, a.nowMillis, t.Name) {
-				return &program.Abort{Code: access.Code, Step: use.Step,
-					Message: "a dry run needs the right to read all rows of each table that it uses; " + a.Name + " needs a role with read: [" + t.Name + "]"}
-			}
-		}
-	}
-	return nil
-}
-
-// tablesReached returns the table of a step, and those that references make it check or change.
-func tablesReached(c *program.Compiled, use program.Use) []*schema.Table {
-	t := c.Table(use.Table)
-	if t == nil {
+	switch step, table := a.judge.Unread(a.Who, a.nowMillis, prog); table {
+	case "":
 		return nil
+	case access.All:
+		return &program.Abort{Code: access.Code, Step: step,
+			Message: "this dry run would show which delayed calls are pending; " + a.Name + ` needs a role with read: ["*"]`}
+	default:
+		return &program.Abort{Code: access.Code, Step: step,
+			Message: "a dry run needs the right to read all rows of each table that it uses; " + a.Name + " needs a role with read: [" + table + "]"}
 	}
-	reached := []*schema.Table{t}
-	switch {
-	case use.Deletes != nil:
-		for _, changed := range append(t.Cascades(), t) {
-			for _, f := range changed.Referrers {
-				reached = append(reached, f.Table)
-			}
-		}
-	case use.Writes:
-		for _, f := range t.References {
-			reached = append(reached, f.Target)
-		}
-	}
-	return reached
 }

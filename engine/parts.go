@@ -118,9 +118,7 @@ func (e *executor) runProgramOf(b *entry.Batch, request *participant.Prepare, no
 	}
 	overhead := e.meter.Used + sourceCost*uint64(len(it.Source))
 	e.prepare(b, it, prog, params, nowMillis)
-	by := e.callers.askerOf(it, judgedAt)
-	by.part = true
-	result, abort, err = e.runAs(by, it, prog)
+	result, abort, err = e.runFor(it, prog, judgedAt)
 	e.meter.Used += overhead
 	return result, abort, err
 }

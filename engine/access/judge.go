@@ -1,6 +1,7 @@
 package access
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"sync"
@@ -31,7 +32,6 @@ type Judge struct {
 	roles  map[string]func() *rights
 	parsed map[string]*Role
 	unread map[string][]tree.Problem // the roles that need a later language
-	guards bool                      // the group has format 7
 }
 
 // NewJudge returns a judge. env must have the group's language version. Roles are
@@ -40,7 +40,7 @@ type Judge struct {
 // A role with a rule for declared topics needs a language that has them. With byRule, which begins
 // with format 7, its other rules apply in earlier languages.
 func NewJudge(t *Table, s *program.Compiled, env *lang.Env, byRule bool) *Judge {
-	j := &Judge{table: t, schema: s, guards: byRule, roles: map[string]func() *rights{}, parsed: map[string]*Role{}, unread: map[string][]tree.Problem{}}
+	j := &Judge{table: t, schema: s, roles: map[string]func() *rights{}, parsed: map[string]*Role{}, unread: map[string][]tree.Problem{}}
 	language := env.Version()
 	if byRule {
 		language = max(language, lang.ServicesVersion)
@@ -98,7 +98,6 @@ type Request struct {
 	NowMillis int64
 	Program   *program.Program
 	Inline    bool        // its steps are the caller's own; otherwise it is a procedure of the schema
-	Part      bool        // it is a part of a transaction
 	Params    value.Value // of the program
 	Meter     *lang.Meter // is charged for conditions
 }
@@ -132,10 +131,13 @@ func (j *Judge) Admit(rq *Request) (*Pass, *program.Abort) {
 	}
 	list := j.rightsOf(c.Roles)
 	p := &Pass{frame: lang.Frame{Meter: rq.Meter, Slots: []value.Value{program.Caller(c.Name, c.Roles), rq.Params, {}}}}
-	if rq.Inline {
-		return p.inline(rq, list, j.guards)
+	if !rq.Inline {
+		return p.call(rq, list)
 	}
-	return p.call(rq, list)
+	if abort := cmp.Or(p.inline(rq, list), j.inlineCalls(p, rq, list)); abort != nil {
+		return nil, abort
+	}
+	return p, nil
 }
 
 // free reports whether a role permits everything, which is the most frequent case and
@@ -161,7 +163,7 @@ func (j *Judge) SeesAll(who Who, nowMillis int64, table string) bool {
 	}
 	list := j.rightsAt(who, nowMillis)
 	if table == "" {
-		return slices.ContainsFunc(list, func(r *rights) bool { return r.readsAll })
+		return readsAll(list)
 	}
 	g := gateOf(list, table)
 	return g.readAll || g.writeAll
@@ -243,30 +245,30 @@ func (j *Judge) AdmitDelayed(rq *Request) *program.Abort {
 }
 
 // inline checks steps by the tables that they use.
-func (p *Pass) inline(rq *Request, list []*rights, guards bool) (*Pass, *program.Abort) {
+func (p *Pass) inline(rq *Request, list []*rights) *program.Abort {
 	for _, use := range rq.Program.Uses() {
 		if use.Called {
 			continue
 		}
 		if use.Table == "" {
 			if !slices.ContainsFunc(list, func(r *rights) bool { return r.permits(use) }) {
-				return nil, refuse(use.Step, TopicRefusal(rq.Name, use))
+				return refuse(use.Step, TopicRefusal(rq.Name, use))
 			}
 			continue
 		}
 		g := gateOf(list, use.Table)
 		switch {
 		case use.Writes && !g.writes():
-			return nil, refuse(use.Step, rq.Name+" may not write to "+use.Table)
+			return refuse(use.Step, rq.Name+" may not write to "+use.Table)
 		case !g.reads():
-			return nil, refuse(use.Step, rq.Name+" may not read "+use.Table)
+			return refuse(use.Step, rq.Name+" may not read "+use.Table)
 		}
 		p.limit(use.Table, g)
 		if abort := p.cascades(rq.Name, use, list); abort != nil {
-			return nil, abort
+			return abort
 		}
 	}
-	return p.inlineCalls(rq, list, guards)
+	return nil
 }
 
 func (p *Pass) limit(table string, g *gate) {

@@ -1,6 +1,7 @@
 package program
 
 import (
+	"cmp"
 	"encoding/binary"
 	"slices"
 	"strings"
@@ -214,6 +215,37 @@ type Called struct {
 
 // Calls returns the procedures that the program's own steps call.
 func (p *Program) Calls() []Called { return p.calls }
+
+// Undoes returns a step that calls a procedure although the program can still abort afterwards. It is
+// empty if there is none.
+func (p *Program) Undoes(called *Program) string { return p.undoesIn(p.steps, called, true) }
+
+// undoesIn searches a list of steps. ends says that no step follows the list.
+func (p *Program) undoesIn(list []step, called *Program, ends bool) (at string) {
+	for i := 0; i < len(list) && at == ""; i++ {
+		last := ends && i == len(list)-1
+		switch s := list[i].(type) {
+		case *callStep:
+			if s.target == called && (!last || !p.returnsOnly(s.as)) {
+				at = s.at
+			}
+		case *ifStep:
+			at = cmp.Or(p.undoesIn(s.then, called, last), p.undoesIn(s.otherwise, called, last))
+		case *eachStep:
+			at = p.undoesIn(s.do, called, false)
+		}
+	}
+	return at
+}
+
+// returnsOnly reports whether the program returns a slot as it is, or nothing. Even a field can be missing.
+func (p *Program) returnsOnly(slot int) bool {
+	if p.result == nil {
+		return true
+	}
+	returned, field, ok := p.result.SlotField()
+	return ok && returned == slot && field < 0
+}
 
 // Reached returns each procedure that the program calls directly or through others.
 func (p *Program) Reached() []*Program {

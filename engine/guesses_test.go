@@ -1,0 +1,69 @@
+package engine_test
+
+import (
+	"fmt"
+	"testing"
+
+	"lockstep/engine"
+)
+
+const pinsSchema = `
+tables:
+  pins: {key: [id], columns: {id: {type: int}, pin: {type: int}, failed: {type: int}}}
+  notes: {key: [id], columns: {id: {type: int}}}
+procedures:
+  check:
+    params: {pin: int}
+    steps:
+      - get: {table: pins, key: [1], as: p}
+      - require: {expr: p.failed < 3, code: locked}
+      - if: {expr: p.pin != params.pin, then: [{update: {table: pins, key: [1], set: {failed: p.failed + 1}}}]}
+    return: p.pin == params.pin
+  login: {params: {pin: int}, steps: [{call: {procedure: check, params: {pin: params.pin}, as: ok}}], return: ok}
+  look: {steps: [{get: {table: pins, key: [1], as: p}}], return: p.failed}
+  note: {params: {id: int}, steps: [{upsert: {table: notes, row: {id: params.id}}}]}`
+
+const wrongGuess = `{"call": {"procedure": "check", "params": {"pin": 1}, "as": "ok"}}`
+
+func withPin(l *lab) *lab {
+	l.must(l.send("root", `{"steps": [{"insert": {"table": "pins", "row": {"id": 1, "pin": 7, "failed": 0}}}]}`))
+	return l
+}
+
+func TestOwnStepsGetNoFreeGuess(t *testing.T) {
+	const again, note = `{"call": {"procedure": "check", "params": {"pin": 2}}}`, `{"call": {"procedure": "note", "params": {"id": 1}}}`
+	const refused, counted, never = "forbidden, 0 failed", "ok, 1 failed", `{"require": {"expr": "ok", "code": "wrong"}}`
+	spend := func(n int) string { return fmt.Sprintf(`{"let": {"n": "size(lists.range(%d).map(i, i + 1))"}}, `, n) }
+	for _, c := range []struct{ read, steps, result, want string }{
+		{"notes", wrongGuess, "ok", counted},
+		{"notes", wrongGuess, "", counted},
+		{"notes", note + "," + spend(100) + wrongGuess, "ok", counted},
+		{"notes", `{"if": {"expr": "true", "then": [` + wrongGuess + `], "else": [` + wrongGuess + `]}}`, "ok", counted},
+		{"notes", `{"each": {"in": "lists.range(40)", "as": "i", "do": [` + note + `, {"call": {"procedure": "look"}}]}}`, "", "ok, 0 failed"},
+		{"pins", wrongGuess + "," + never, "", "wrong, 0 failed"},
+		{"pins", spend(10_000) + wrongGuess + "," + again, "!ok", "ok, 2 failed"},
+
+		{"notes", wrongGuess + "," + never, "", refused},
+		{"{table: pins, when: row.id == 2}", wrongGuess + "," + never, "", refused},
+		{"notes", `{"call": {"procedure": "login", "params": {"pin": 1}, "as": "ok"}},` + never, "", refused},
+		{"notes", wrongGuess, "1 / (ok ? 1 : 0)", refused},
+		{"notes", `{"if": {"expr": "true", "then": [` + again + `]}},` + again, "", refused},
+		{"notes", `{"if": {"expr": "false", "then": [` + again + `], "else": [` + wrongGuess + "," + never + `]}}`, "", refused},
+		// The fourth guess aborts unless an earlier one was right.
+		{"notes", `{"each": {"in": "lists.range(4)", "as": "i", "do": [` + again + `]}}`, "", refused},
+		// Earlier steps could leave enough of the budget only for a right guess.
+		{"notes", spend(10_000) + wrongGuess, "ok", refused},
+	} {
+		for _, l := range []*lab{newLab(t, engine.FormatGuards, pinsSchema), callsLabIn(t, engine.FormatGuards-1, pinsSchema, "call: [look]")} {
+			withPin(l).grant("ann", "call: [check, login, look, note]\nread: ["+c.read+"]")
+			document := `{"steps": [` + c.steps + `]}`
+			if c.result != "" {
+				document = fmt.Sprintf(`{"steps": [%s], "return": %q}`, c.steps, c.result)
+			}
+			v := l.send("ann", document)
+			if got := fmt.Sprintf("%s, %v failed", said(v), l.scan("pins")[0]["failed"]); got != c.want {
+				t.Errorf("%s, reading %s: %s (%s); want %s", document, c.read, got, v.Outcome.Message, c.want)
+			}
+		}
+	}
+}
