@@ -59,16 +59,15 @@ func TestConsumerFiltersCompareDecimalsAndDates(t *testing.T) {
 func TestFiltersOfJSONTopicsReadDecimalsAndDates(t *testing.T) {
 	const emit = `{"steps": [{"emit": {"topic": "q", "value": "{'total': decimal('%s'), 'day': date('2026-03-0%d'), 'rate': %[2]d.5, 'code': '00%[2]d'}"}}]}`
 	for filter, want := range map[string]int{
-		"value.total > 100":               1,
-		"99.5 < value.total":              2,
-		"value.total == 100":              1,
-		"value.total != 99":               2,
-		"value.total in [99, 100]":        2,
-		"value.total == decimal('100.0')": 1,
-		"value.total == '100'":            0,
-		"value.rate >= decimal('2.5')":    2,
-		"value.day == date('2026-03-02')": 1,
-		"value.code == 1":                 0,
+		"value.total > decimal(100)":                 1,
+		"decimal('99.5') < value.total":              2,
+		"value.total != decimal(99)":                 2,
+		"value.total in [decimal(99), decimal(100)]": 2,
+		"value.total == decimal('100.0')":            1,
+		"value.total == '100'":                       0,
+		"value.rate >= decimal('2.5')":               2,
+		"value.day == date('2026-03-02')":            1,
+		"value.code == decimal(1)":                   0,
 	} {
 		l := newLab(t, engine.NewestFormat, "topics: {q: {value: json}}")
 		l.must(l.run("root", topic.PutConsumer(filtered, topic.Config{Filter: filter}, topic.From{})))
@@ -77,6 +76,18 @@ func TestFiltersOfJSONTopicsReadDecimalsAndDates(t *testing.T) {
 		}
 		if got, v := l.receive(filtered); len(got) != want || !v.Outcome.Committed {
 			t.Errorf("%s: %d messages, want %d; %s", filter, len(got), want, v.Outcome.Message)
+		}
+	}
+}
+
+// Text that looks like a number may be anything, such as an id. Language 6 tells the two apart.
+func TestFiltersTellTextFromNumbers(t *testing.T) {
+	for filter, want := range map[string]string{"value.x == 7": "7", "value.x != 7": `"7"`, "value.x in [7.0]": "7", "value.x > 6": "7"} {
+		l := newLab(t, engine.NewestFormat, "topics: {q: {value: json}}")
+		l.must(l.run("root", topic.PutConsumer(filtered, topic.Config{Filter: filter}, topic.From{})))
+		l.must(l.run("root", topic.Append("q", []topic.Draft{{Value: []byte(`{"x":7}`)}, {Value: []byte(`{"x":"7"}`)}})))
+		if got, _ := l.receive(filtered); len(got) != 1 || string(got[0].Value) != `{"x":`+want+`}` {
+			t.Errorf("%s: %d messages, want only the one with %s", filter, len(got), want)
 		}
 	}
 }

@@ -36,7 +36,7 @@ func (op orderOp) accepts(order int) bool {
 // buildOrder compiles < <= > and >=.
 func buildOrder(op orderOp) builder {
 	return func(c *compiler, id int64, args []node, t Type) (node, *Problem) {
-		reading := c.reading()
+		reading := c.scope.reading
 		n, p := binaryOf(func(f *Frame, a, b value.Value) (_ value.Value, ft *Fault) {
 			if a.Kind() != b.Kind() {
 				if a, b, ft = reading.align(f, op.String(), a, b); ft != nil {
@@ -72,7 +72,7 @@ func buildEquality(negated bool) builder {
 		}
 		left, right := args[0].eval, args[1].eval
 		unknown := c.scope.sqlNull && args[0].typ.Kind != KNull && args[1].typ.Kind != KNull
-		op, reading := "==", c.reading()
+		op, reading := "==", c.scope.reading
 		if negated {
 			op = "!="
 		}
@@ -156,7 +156,7 @@ func compareCost(a, b value.Size) uint64 {
 // buildIn compiles `x in list` and `key in map`.
 func buildIn(c *compiler, _ int64, args []node, t Type) (node, *Problem) {
 	left, right := args[0].eval, args[1].eval
-	unknown, reading := c.scope.sqlNull && args[0].typ.Kind != KNull, c.reading()
+	unknown, reading := c.scope.sqlNull && args[0].typ.Kind != KNull, c.scope.reading
 	return node{typ: t, eval: func(f *Frame) (value.Value, *Fault) {
 		a, ft := left(f)
 		if ft != nil {

@@ -58,15 +58,18 @@ func TestADayStartsAtItsFirstInstant(t *testing.T) {
 
 func TestVersion7KeepsTheMeaningOfExpressions(t *testing.T) {
 	s, random := newScene(t), rand.New(rand.NewPCG(7, 7))
-	forms := []string{"(? + ?)", "(? * ?)", "(? - ?)", "-(?)", "(? < ?)", "[?, ?]", "sum(?)", "max(?)", "math.abs(?)", "math.least(?, ?)", "(?).sort()", "string(?)"}
-	leaves := []string{"2", "date", "params.doc.big", "params.doc.a", "src.credit", "null", "[]", "tx.now", "2.5"}
+	forms := []string{"(? + ?)", "(? * ?)", "(? - ?)", "-(?)", "(? < ?)", "(? == ?)", "(? != ?)", "(? in [?])", "[?, ?]", "sum(?)", "max(?)", "math.abs(?)", "math.least(?, ?)", "(?).sort()", "string(?)"}
+	leaves := []string{"2", "date", "params.doc.big", "params.doc.a", "src.credit", "null", "[]", "tx.now", "2.5", "dyn('2')", "dyn('2.5')", "dyn('2026-03-01')"}
 	scope := s.scope.With(Var{"date", Type{Kind: KInt}, 3})
-	describe := func(version uint32, src string) string {
+	describe := func(version uint32, scope *Scope, src string) string {
 		x, p := s.env.versions[version].Compile(src, scope, nil)
 		if p != nil {
 			return ""
 		}
 		v, ft, cost := s.eval(x, 1000)
+		if ft != nil {
+			ft.hint = ""
+		}
 		return fmt.Sprintln(x.Type(), x.Work(), string(value.AppendJSON(nil, v)), ft, cost)
 	}
 	accepted := 0
@@ -78,10 +81,13 @@ func TestVersion7KeepsTheMeaningOfExpressions(t *testing.T) {
 		for strings.Contains(src, "?") {
 			src = strings.Replace(src, "?", leaves[random.IntN(len(leaves))], 1)
 		}
-		if was := describe(TimersVersion, src); was != "" {
+		if was := describe(TimersVersion, scope, src); was != "" {
 			accepted++
-			if is := describe(ApplicationsVersion, src); is != was {
+			if is := describe(ApplicationsVersion, scope, src); is != was {
 				t.Errorf("%s was %q and is %q", src, was, is)
+			}
+			if is := describe(ApplicationsVersion, scope.ForMessages(), src); is != was {
+				t.Errorf("the filter %s was %q and is %q", src, was, is)
 			}
 		}
 	}

@@ -7,24 +7,21 @@ import (
 )
 
 // Json holds decimals and dates as text, and nothing tells them from other text. So a transaction
-// must convert them, and a fault says how. A filter has nobody to tell and would skip what it was
-// meant to find, so its comparisons convert by themselves.
+// must convert them, and a fault says how. A filter has nobody to tell, so its comparisons convert
+// what is beside a decimal or a date. Beside another number, text stays text: "7" never equalled 7.
 
 // reading says what a comparison does with values that differ only in their form.
 type reading uint8
 
 const (
 	readsNothing reading = iota // it is a fault
-	// readsColumns converts only what is beside a decimal or a date.
-	readsColumns
-	// readsMessages also converts the text of a decimal that is beside another number.
-	readsMessages
+	readsText                   // it converts them
 )
 
 // ForMessages returns the scope of a consumer's filter.
 func (s *Scope) ForMessages() *Scope {
 	n := *s
-	n.reading = readsMessages
+	n.reading = readsText
 	return &n
 }
 
@@ -32,18 +29,12 @@ func (s *Scope) ForMessages() *Scope {
 // filters began in the first version, so values are not converted to the types of expressions.
 func (s *Scope) ForChanges() *Scope {
 	n := *s
-	n.reading = readsColumns
+	n.reading, n.untyped = readsText, true
 	return &n
 }
 
-func (c *compiler) reading() reading {
-	if c.env.version < ApplicationsVersion {
-		return readsNothing
-	}
-	return c.scope.reading
-}
-
-// align prepares two values of different kinds for a comparison.
+// align prepares two values of different kinds for a comparison. It changes nothing without a
+// decimal or a date, which earlier versions lack.
 func (r reading) align(f *Frame, op string, a, b value.Value) (_, _ value.Value, ft *Fault) {
 	if r == readsNothing {
 		if standsFor(a, b.Kind()) || standsFor(b, a.Kind()) {
@@ -51,16 +42,15 @@ func (r reading) align(f *Frame, op string, a, b value.Value) (_, _ value.Value,
 		}
 		return a, b, ft
 	}
-	x := r.beside(a, b)
-	y := r.beside(b, x)
-	if x = r.beside(x, y); x.Kind() != a.Kind() || y.Kind() != b.Kind() { // a double waits until the text is a decimal
+	x, y := beside(a, b), beside(b, a)
+	if x.Kind() != a.Kind() || y.Kind() != b.Kind() {
 		ft = f.Meter.Charge(2 * decimalUnits)
 	}
 	return x, y, ft
 }
 
 // beside returns a value in the form in which it can be compared with another.
-func (r reading) beside(v, other value.Value) value.Value {
+func beside(v, other value.Value) value.Value {
 	switch {
 	case v.Kind() == value.Date && other.Kind() == value.String: // the texts of dates have their order
 		return value.OfString(string(value.AppendText(nil, v)))
@@ -68,7 +58,7 @@ func (r reading) beside(v, other value.Value) value.Value {
 		if d, err := value.ParseDecimal(value.AppendText(nil, v)); err == nil {
 			return d
 		}
-	case (other.Kind() == value.Decimal || r == readsMessages && other.IsNumber()) && isDecimalText(v):
+	case other.Kind() == value.Decimal && isDecimalText(v):
 		if d, err := value.ParseDecimal(v.Str()); err == nil {
 			return d
 		}

@@ -27,6 +27,7 @@ type Scope struct {
 	tx       TxScope
 	sqlNull  bool
 	reading  reading
+	untyped  bool // as before TypedVersion
 	function bool // it has the params of a function
 	vars     map[string]Var
 	names    []string // in the order of declaration
@@ -38,7 +39,7 @@ func NewScope(tx TxScope) *Scope { return &Scope{tx: tx} }
 // With returns a scope with additional variables, which hide existing ones of the same
 // name.
 func (s *Scope) With(vars ...Var) *Scope {
-	n := &Scope{tx: s.tx, sqlNull: s.sqlNull, reading: s.reading, vars: maps.Clone(s.vars), names: slices.Clone(s.names)}
+	n := &Scope{tx: s.tx, sqlNull: s.sqlNull, reading: s.reading, untyped: s.untyped, vars: maps.Clone(s.vars), names: slices.Clone(s.names)}
 	if n.vars == nil {
 		n.vars = map[string]Var{}
 	}

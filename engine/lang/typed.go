@@ -11,9 +11,7 @@ import (
 // and a text may get into an int column.
 
 // keepsTypes reports whether the compiler's version guarantees types.
-func (c *compiler) keepsTypes() bool {
-	return c.env.version >= TypedVersion && c.scope.reading != readsColumns
-}
+func (c *compiler) keepsTypes() bool { return c.env.version >= TypedVersion && !c.scope.untyped }
 
 // open reports whether part of a type is only known at run time.
 func (t Type) open() bool {
