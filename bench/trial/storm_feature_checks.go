@@ -27,10 +27,11 @@ type featureState struct {
 
 // featureRow has the columns of all tables of featureSchema.
 type featureRow struct {
-	N, Revision, Age int
-	Text             string
-	Zip              json.RawMessage
-	Due, At          time.Time
+	N, Revision, Age           int
+	Number, Bill, Calls, Total int
+	Text, Gross                string
+	Zip                        json.RawMessage
+	Due, At                    time.Time
 }
 
 // check runs the checks after the clients have stopped. If clocks have jumped, leases may have
@@ -80,7 +81,7 @@ func (t *featureTrial) read(ctx context.Context) (*featureState, error) {
 	if s.timers, err = cl.Timers(t.group).Pause(ctx); err != nil {
 		return nil, err
 	}
-	for _, table := range []string{"handled", "made", "sessions", "runs", "items"} {
+	for _, table := range []string{"handled", "made", "sessions", "runs", "items", "payers", "bills", "debts", "rounds"} {
 		err := cluster.EachRow(ctx, t.cluster, t.group, table, func(r featureRow) { s.rows[table] = append(s.rows[table], r) })
 		if err != nil {
 			return nil, err
@@ -124,7 +125,7 @@ func (w *featureWork) check(s *featureState) check.Results {
 	if left := len(s.rows["sessions"]); left > 0 || int(s.timers.Expiry.Removed) != sent {
 		expired.Add("%d expired rows are visible, and the group counts %d removed ones", left, s.timers.Expiry.Removed)
 	}
-	return append(checks,
+	return append(slices.Concat(checks, checkBills(s.rows, w.billed)),
 		handled.Result("topic_handled_once", "%d messages, each acknowledged in a transaction", sent),
 		dead.Result("topic_dead_or_discarded", "%d dead messages are left, and %d were discarded", len(s.dead), len(w.discarded)),
 		made.Result("timers_calls_once", "%d delayed calls", sent),

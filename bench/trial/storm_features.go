@@ -42,14 +42,14 @@ func featureSchema(conversions int) string {
 		zip = []string{"zip: {type: int, from: int(old.zip)", "zip: {type: string, from: string(old.zip)"}[conversions%2]
 	}
 	zip += []string{", default: tx.revision}", ", default: string(tx.revision)}"}[conversions%2]
-	return strings.NewReplacer("AGE", age+"}", "ZIP", zip).Replace(messages.Schema + `
-tables:
+	return strings.NewReplacer("AGE", age+"}", "ZIP", zip).Replace(messages.Schema + billsSchema.head + `
+tables:` + billsSchema.tables + `
   handled: {key: [n, revision], columns: {n: {type: int}, revision: {type: int}, AGE}}
   made: {key: [n, revision], columns: {n: {type: int}, revision: {type: int}, AGE}}
   sessions: {key: [n], columns: {n: {type: int}, ends: {type: timestamp}, AGE}, expires: ends}
   runs: {key: [due, revision], columns: {due: {type: timestamp}, revision: {type: int}, at: {type: timestamp}, AGE}}
   items: {key: [n], columns: {n: {type: int}, text: {type: string}, revision: {type: int, default: tx.revision}, ZIP, AGE}}
-procedures:
+procedures:` + billsSchema.procedures + `
   handle:
     params: {n: int, receipt: string}
     steps:
@@ -64,7 +64,7 @@ procedures:
   note:
     steps:
       - insert: {table: runs, row: {due: tx.due, revision: tx.revision, at: tx.now}}
-schedules:
+schedules:` + billsSchema.schedules + `
   # Catching up with a clock that has jumped by years would never end.
   second: {every: 1s, call: note, missed: latest}
 `)
@@ -72,8 +72,8 @@ schedules:
 
 func ageAfter(conversions int) int { return conversions * (conversions + 1) / 2 }
 
-// featureTrial contains a storm's clients of topics, timers, files, imports and conversions. They
-// share a group of their own, because timers never leave it quiet. Each client repeats a request
+// featureTrial contains a storm's clients of topics, timers, files, imports, bills and conversions.
+// They share a group of their own, because timers never leave it quiet. Each client repeats a request
 // until it has an outcome.
 type featureTrial struct {
 	cluster *cluster.Cluster
@@ -89,7 +89,7 @@ type featureTrial struct {
 // featureWork is what the group has acknowledged.
 type featureWork struct {
 	log                   messages.Log
-	handled               int
+	handled, billed       int
 	imported, conversions int
 	discarded             []featureRow // the numbers of dead messages
 	nextDead              uint64       // the first offset that was not listed
@@ -140,7 +140,7 @@ func (t *featureTrial) work(ctx context.Context, stop <-chan struct{}) error {
 	return await.Beside(ctx, workers, func(ctx context.Context) error {
 		err := each(ctx, stop, map[string]step{
 			"appending": t.append, "importing": t.load, "converting": t.convert, "uploading": t.files.put, "downloading": t.files.get,
-			"discarding": t.discard,
+			"discarding": t.discard, "billing": t.bill,
 		}, 2)
 		if err == nil {
 			t.awaitWorkers(ctx)

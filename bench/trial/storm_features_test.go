@@ -11,9 +11,9 @@ import (
 	"lockstep/router/client"
 )
 
-// rightFeatures returns the end of a storm with two messages, two imported rows and one conversion.
+// rightFeatures returns the end of a storm with two messages, two imported rows, five bills and one conversion.
 func rightFeatures() (*featureWork, *featureState) {
-	w := &featureWork{handled: 2, imported: 2, conversions: 1, log: messages.Log{Messages: 2, All: []messages.Delivery{
+	w := &featureWork{handled: 2, billed: 5, imported: 2, conversions: 1, log: messages.Log{Messages: 2, All: []messages.Delivery{
 		{Number: 0, ID: "a", Attempt: 1, Acknowledged: true}, {Number: 1, ID: "b", Attempt: 1, Acknowledged: true},
 	}}}
 	numbered := func() []featureRow { return []featureRow{{N: 0, Age: 1}, {N: 1, Age: 1}} }
@@ -27,6 +27,11 @@ func rightFeatures() (*featureWork, *featureState) {
 		rows:    map[string][]featureRow{"handled": numbered(), "made": numbered(), "runs": {run(1), run(3)}, "items": {item(0), item(1)}},
 		imports: []client.ImportProgress{{Position: 2, ImportCounts: client.ImportCounts{Inserted: 2}}},
 	}
+	for i, gross := range []string{"0.60", "1.04", "1.48", "2.36"} {
+		s.rows["bills"] = append(s.rows["bills"], featureRow{Number: i + 1, N: i + i/3, Gross: gross, Revision: 10 * i, Age: 1})
+	}
+	s.rows["debts"] = []featureRow{{Bill: 2, N: 1, Age: 1}, {Bill: 3, N: 2, Age: 1}, {Bill: 4, N: 4, Age: 1}}
+	s.rows["rounds"] = []featureRow{{Calls: 2, Total: 3, Revision: 15, Age: 1}, {Calls: 2, Total: 3, Revision: 35, Age: 1}, {Calls: 1, Total: 1, Age: 1}}
 	s.dead, w.discarded = numbered()[:1], numbered()[1:]
 	s.timers.Calls.Made, s.timers.Expiry.Removed, s.timers.Schedules = 2, 2, []client.ScheduleInfo{{Committed: 2, Missed: 1}}
 	return w, s
@@ -60,6 +65,14 @@ func TestEachCheckOfFeaturesFindsItsFault(t *testing.T) {
 		{"imported_once", lose("items")},
 		{"imported_once", func() { s.rows["items"][0].Text = "" }},
 		{"imported_once", func() { s.imports[0].Inserted++ }},
+		{"bills_numbered", func() { s.rows["bills"][3].Number++ }},
+		{"bills_numbered", func() { s.rows["bills"][0].Gross = "0.59" }},
+		{"bills_numbered", repeat("bills")},
+		{"deletes_cascaded", lose("debts")},
+		{"deletes_cascaded", func() { s.rows["debts"] = slices.Insert(s.rows["debts"], 0, featureRow{Bill: 1, Age: 1}) }},
+		{"rows_called_once", func() { s.rows["rounds"][0].Calls, s.rows["rounds"][0].Total = 3, 5 }},
+		{"rows_called_once", func() { s.rows["rounds"][0].Revision = 25 }},
+		{"rows_called_once", func() { s.rows["rounds"] = nil }},
 		{"rows_converted", func() { s.rows["made"][0].Age++ }},
 		{"rows_converted", func() { s.rows["items"][0].Zip = []byte("7") }},
 	} {
