@@ -41,6 +41,24 @@ func (h *Host) LogEnd(shard, replica uint64) (index, term uint64, err error) {
 	return index, term, nil
 }
 
+// StateNeeded returns the index that a replica's state must have for its log to continue it. A state
+// is behind that while a snapshot is being installed.
+func (h *Host) StateNeeded(shard, replica uint64) (uint64, error) {
+	snapshot, err := h.lastSnapshot(shard, replica)
+	return snapshot.OnDiskIndex, err
+}
+
+func (h *Host) lastSnapshot(shard, replica uint64) (snapshot raftpb.Snapshot, err error) {
+	err = h.withLog(func(s *logStore) (err error) {
+		snapshot, err = s.GetSnapshot(shard, replica)
+		return err
+	})
+	if err != nil {
+		err = fmt.Errorf("txlog: the last snapshot of replica %d of group %d: %w", replica, shard, err)
+	}
+	return snapshot, err
+}
+
 // between reads entries from first to last, both included. It returns at least one of them, if
 // there is any, beginning with first.
 func (s *logStore) between(shard, replica, first, last uint64) ([]raftpb.Entry, error) {
@@ -65,6 +83,15 @@ func (h *Host) ReadTail(ctx context.Context, shard, replica, after uint64, each 
 	last, _, err := h.LogEnd(shard, replica)
 	if err != nil {
 		return err
+	}
+	snapshot, err := h.lastSnapshot(shard, replica)
+	if err != nil {
+		return err
+	}
+	// A snapshot may end with entries that no state sees, such as a change of members. A replica that
+	// was sent the snapshot never had them.
+	if after >= snapshot.OnDiskIndex {
+		after = max(after, snapshot.Index)
 	}
 	for next := after + 1; next <= last; {
 		if err := ctx.Err(); err != nil {

@@ -1,6 +1,7 @@
 package txlog_test
 
 import (
+	"errors"
 	"path/filepath"
 	"slices"
 	"testing"
@@ -127,5 +128,42 @@ func TestAGroupIsRebuiltFromItsLastReplica(t *testing.T) {
 	c.Eventually("the same on both", func() bool { return slices.Equal(joined.Entries(), machine.Entries()) })
 	if n := machine.Len(); n != had+70 || had < 70 {
 		t.Errorf("%d entries, %d of them from before", n, had)
+	}
+}
+
+// The snapshot for a new replica ends with the entry that added it, which is not in its log.
+func TestTheTailOfAReplicaThatWasSentTheState(t *testing.T) {
+	t.Parallel()
+	c := txlogtest.Start(t, 2, txlogtest.Options{Host: snapshotOften})
+	const shard, applied = 2, 5
+	first := txlogtest.NewMachine(t.TempDir())
+	if _, err := first.Open(nil); err != nil {
+		t.Fatal(err)
+	}
+	if err := errors.Join(first.Apply([]entry.Raw{{Index: applied, Cmd: []byte("before")}}), first.Sync(), c.Host(0).Begin(shard, 1, applied, 1)); err != nil {
+		t.Fatal(err)
+	}
+	g, err := c.Host(0).StartGroup(txlog.GroupConfig{Shard: shard, Replica: 1, StateMachine: first})
+	if err != nil {
+		t.Fatal(err)
+	}
+	c.Eventually("a new member", func() bool { return g.AddNonVoting(c.Context(), 2, c.ID(1)) == nil })
+	host, joined := c.Host(1), txlogtest.NewMachine(t.TempDir())
+	if _, err := host.StartGroup(txlog.GroupConfig{Shard: shard, Replica: 2, Join: true, NonVoting: true, StateMachine: joined}); err != nil {
+		t.Fatal(err)
+	}
+	c.Eventually("the new copy to be sent the state", func() bool { return joined.Recoveries() > 0 })
+	if err := host.StopGroup(c.Context(), shard); err != nil {
+		t.Fatal(err)
+	}
+	if needed, err := host.StateNeeded(shard, 2); err != nil || needed != applied {
+		t.Errorf("the log needs the state at %d: %v", needed, err)
+	}
+	ignore := func(entry.Raw) error { return nil }
+	if err := host.ReadTail(t.Context(), shard, 2, applied, ignore); err != nil {
+		t.Errorf("after the state that was sent: %v", err)
+	}
+	if err := host.ReadTail(t.Context(), shard, 2, applied-1, ignore); !errors.Is(err, txlog.ErrCompacted) {
+		t.Errorf("after an older state: %v", err)
 	}
 }

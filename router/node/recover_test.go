@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"lockstep/engine/store"
 	"lockstep/router/api"
 	"lockstep/router/node"
 	"lockstep/testdata/bank"
@@ -127,6 +128,41 @@ func TestSlowAGroupIsRecoveredFromTheCopyThatIsLeft(t *testing.T) {
 	if r := n5.group().Recoveries; len(r) != 1 || r[0].By != "somebody" || r[0].Node != "n4" || r[0].Revision != p.Revision || r[0].Time.IsZero() {
 		t.Errorf("the group's record is %+v", r)
 	}
+}
+
+// A copy that can't be opened is neither passed over, nor does it keep the node's other copies closed.
+func TestSlowARecoveryWaitsForACopyThatIsNotOpen(t *testing.T) {
+	t.Parallel()
+	nodes, n4 := lost(t)
+	n1 := nodes[0]
+	folders, err := filepath.Glob(filepath.Join(n4.cfg.Data, "groups", "*"))
+	if err != nil || len(folders) != 2 {
+		t.Fatal(folders, err)
+	}
+	n1.must("POST", "/v1/groups", `{"name": "later", "nodes": ["n4"]}`)
+	n4.stop()
+	locked, err := store.Open(store.Options{Dir: folders[1]})
+	if err != nil {
+		t.Fatal(err)
+	}
+	n4.start()
+	answers := func(path string, want int, part string) {
+		t.Helper()
+		eventually(t, func() error {
+			if status, _, text := n1.ask("GET", path, "", nil); status != want || !strings.Contains(text, part) {
+				return fmt.Errorf("%s: %d %s", path, status, text)
+			}
+			return nil
+		})
+	}
+	answers("/v1/groups/bank/recover", 503, "on node n4 and is not open yet")
+	answers("/v1/groups/later/recover", 409, "quorum_present")
+	if err := locked.Close(); err != nil {
+		t.Fatal(err)
+	}
+	answers("/v1/groups/bank/recover", 200, `"revision":2`)
+	n1.rebuild("bank")
+	n1.must("GET", "/v1/groups/bank/tables/accounts/rows?key=a19", "")
 }
 
 // Every step is repeatable. The replica's node stops before each one and resumes after a restart.

@@ -144,8 +144,8 @@ func (rc *Reconciler) knowsCatalog(ctx context.Context) (bool, error) {
 }
 
 // startMissing starts the replicas that should run here. It catches up before it creates one,
-// because a stale catalog may list a replica that was wiped.
-func (rc *Reconciler) startMissing(ctx context.Context) error {
+// because a stale catalog may list a replica that was wiped. One that fails doesn't keep the others closed.
+func (rc *Reconciler) startMissing(ctx context.Context) (failed error) {
 	cat := rc.Catalog.Current()
 	for _, g := range cat.Groups {
 		if rc.Replicas.Get(g.Name) != nil || rc.isFormer(g.Shard) {
@@ -154,7 +154,8 @@ func (rc *Reconciler) startMissing(ctx context.Context) error {
 		cfg, mine := rc.groupConfig(cat, g)
 		if mine && !rc.Replicas.Logs().HasData(cfg.Shard, cfg.Replica) {
 			if err := rc.Catalog.CatchUp(ctx); err != nil {
-				return err
+				failed = errors.Join(failed, err)
+				continue
 			}
 			if fresh := rc.Catalog.Current(); fresh.Revision != cat.Revision {
 				return rc.startMissing(ctx)
@@ -168,14 +169,15 @@ func (rc *Reconciler) startMissing(ctx context.Context) error {
 		}
 		c, err := rc.Replicas.Start(g.Name, cfg)
 		if err != nil {
-			return err
+			failed = errors.Join(failed, err)
+			continue
 		}
 		if !rc.Replicas.Add(c, cfg.Replica) {
 			continue // it diverged while opening; its successor starts after it stops
 		}
 		rc.Self.Log.Info("the copy of a group is open", "group", g.Name, "revision", c.State.Position().Revision)
 	}
-	return nil
+	return failed
 }
 
 // groupConfig returns the log configuration of this node's replica. mine is false if the node

@@ -4,9 +4,10 @@
 // # How data flows
 //
 // Every node reports what it has of the group. The plan names the replica that an election would
-// choose, and the revisions that may be lost. If only witnesses are left, it offers the data of
-// the replica that was replaced last. The operator confirms with the plan's token. One catalog
-// transaction records the decision in the table recoveries, and package reconcile carries it out.
+// choose, and the revisions that may be lost. There is no plan until that replica is open. If the
+// replica that was replaced last is ahead of all members that are left, the plan offers its data.
+// The operator confirms with the plan's token. One catalog transaction records the decision in the
+// table recoveries, and package reconcile carries it out.
 //
 // The group continues under a new shard, so that returning replicas can't pass for members. The
 // Raft library's snapshot import would keep the shard, and needs all other groups on the node to

@@ -52,7 +52,7 @@ func (rp *Planner) planRecovery(ctx context.Context, group string) (*planned, er
 }
 
 // statusReplaced marks a replica that was replaced while its node was away. It is no longer a
-// member, and is used only if no other replica is left.
+// member, and is used only if no member has as much.
 const statusReplaced = "replaced"
 
 // recoverQuestion asks a node about its data of a group.
@@ -72,6 +72,8 @@ type recoverAnswer struct {
 	LastIndex uint64 `json:"last_index"`
 	LastTerm  uint64 `json:"last_term"`
 	Diverged  bool   `json:"diverged"`
+	// Unready is set if the replica has a log, but its state is not open or is still being installed.
+	Unready bool `json:"unready,omitempty"`
 	// Majority is set if a majority has just confirmed the primary.
 	Majority bool `json:"majority"`
 	// Heard has the last reports of other nodes' replicas.
@@ -121,15 +123,39 @@ func (rp *Planner) recoverable(ctx context.Context, group string) (a recoverAnsw
 	a.Replaced = rp.Reconciler.Replaced(group)
 	c := rp.Replicas.Get(group)
 	if c == nil {
-		return a, nil
+		return a, rp.describeUnopened(&a, group)
+	}
+	needed, err := rp.Replicas.Logs().StateNeeded(c.Shard, c.Log.Replica())
+	if err != nil {
+		return a, err
 	}
 	pos := c.State.Position()
 	a.Open, a.Shard, a.Replica, a.Revision, a.Applied = true, c.Shard, c.Log.Replica(), pos.Revision, pos.Index
+	a.Unready = pos.Index < needed
 	if a.LastIndex, a.LastTerm, err = rp.Replicas.Logs().LogEnd(c.Shard, a.Replica); err != nil {
 		return a, err
 	}
 	a.Majority = rp.hasMajority(ctx, c.Log)
 	return a, nil
+}
+
+// describeUnopened adds the log of a member that should be open here and is not.
+func (rp *Planner) describeUnopened(a *recoverAnswer, group string) (err error) {
+	if a.Diverged {
+		return nil
+	}
+	if group == catalog.SystemGroup {
+		return &api.Problem{Code: "starting", Detail: "the node's copy of the catalog is not open yet"}
+	}
+	cat := rp.Catalog.Current()
+	g, _ := cat.Group(group)
+	row, mine := cat.Replica(group, rp.Self.ID)
+	if !mine || row.Away || row.Kind == catalog.KindWitness || !rp.Replicas.Logs().HasData(g.Shard, row.ID) {
+		return nil
+	}
+	a.Unready, a.Shard, a.Replica = true, g.Shard, row.ID
+	a.LastIndex, a.LastTerm, err = rp.Replicas.Logs().LogEnd(g.Shard, row.ID)
+	return err
 }
 
 // hasMajority reports whether a majority confirms the group's primary in time.
@@ -179,41 +205,46 @@ func recoveryOf(cat *catalog.Catalog, g catalog.Group, answers map[txlog.NodeID]
 	p := &planned{RecoveryPlan: api.RecoveryPlan{Group: g.Name, Copies: []api.SurvivingCopy{}, MayBeLost: []api.LostRevisions{}, Warnings: []string{}}}
 	var best *recoverAnswer
 	var spare *reconcile.ReplacedReplica // the replica that was replaced last
+	var spareAt txlog.NodeID
 	var away []string
 	for _, row := range cat.Replicas(g.Name) {
 		a, answered := answers[row.Node]
 		name := cat.NodeName(row.Node)
-		// A replica that has just started to join has no data.
-		has := answered && a.Open && a.Applied > 0 && a.Shard == g.Shard && a.Replica == row.ID
+		// The log counts, because after a crash it may hold everything and the state nothing yet.
+		has := (a.Open || a.Unready) && a.LastIndex > 0 && a.Shard == g.Shard && a.Replica == row.ID
 		s := api.SurvivingCopy{Node: name, Kind: row.Kind, Status: "unavailable"}
 		switch {
-		case row.Kind == catalog.KindWitness && answered:
-			s.Status = "none"
-		case answered && a.Diverged:
-			s.Status = "diverged"
-		case has:
-			s.Status, s.Revision, s.LastTerm, s.LastIndex = "available", a.Revision, a.LastTerm, a.LastIndex
-			if a.Majority {
-				return nil, &api.Problem{Code: "quorum_present", Group: g.Name, Detail: fmt.Sprintf("the majority of group %s answers, as node %s says: there is nothing to recover", g.Name, name)}
+		case !answered:
+			if row.Kind == catalog.KindData {
+				away = append(away, name)
+				lastHeard(&s, row.Node, answers)
 			}
-			if best == nil || cmp.Or(cmp.Compare(a.LastTerm, best.LastTerm), cmp.Compare(a.LastIndex, best.LastIndex)) > 0 {
+		case row.Kind == catalog.KindWitness:
+			s.Status = "none"
+		case a.Diverged:
+			s.Status = "diverged"
+		case has && a.Majority:
+			return nil, &api.Problem{Code: "quorum_present", Group: g.Name, Detail: fmt.Sprintf("the majority of group %s answers, as node %s says: there is nothing to recover", g.Name, name)}
+		case has && !isAhead(a.Replaced, &a):
+			s.Revision, s.LastTerm, s.LastIndex = a.Revision, a.LastTerm, a.LastIndex
+			if !a.Unready {
+				s.Status = "available"
+			}
+			if best == nil || isBetter(&a, best) {
 				best, p.Node, p.at, p.replica = &a, name, row.Node, row.ID
 			}
-		case answered && a.Replaced != nil:
+		case a.Replaced != nil:
 			s.Status, s.Revision, s.LastTerm, s.LastIndex = statusReplaced, a.Replaced.Revision, a.Replaced.LastTerm, a.Replaced.LastIndex
-			if best == nil && (spare == nil || a.Replaced.End() > spare.End()) {
-				spare, p.Node, p.at, p.replica = a.Replaced, name, row.Node, a.Replaced.Replica
+			if spare == nil || a.Replaced.End() > spare.End() {
+				spare, spareAt = a.Replaced, row.Node
 			}
-		case answered:
+		default:
 			s.Status = "none"
-		}
-		if s.Status == "unavailable" && row.Kind == catalog.KindData {
-			away = append(away, name)
-			lastHeard(&s, row.Node, answers)
 		}
 		p.Copies = append(p.Copies, s)
 	}
-	if best == nil && spare != nil {
+	if isAhead(spare, best) {
+		p.Node, p.at, p.replica = cat.NodeName(spareAt), spareAt, spare.Replica
 		best = &recoverAnswer{Revision: spare.Revision, Applied: spare.Applied, LastIndex: spare.LastIndex}
 		lost := fmt.Sprintf("the copy on %s was replaced while it was away and is no longer a member: all later updates are lost", p.Node)
 		if len(away) > 0 {
@@ -227,6 +258,9 @@ func recoveryOf(cat *catalog.Catalog, g catalog.Group, answers map[txlog.NodeID]
 	if best == nil {
 		return nil, &api.Problem{Code: "no_copy", Group: g.Name, Detail: fmt.Sprintf("no node that answers has a copy of group %s: start one of %s", g.Name, strings.Join(away, ", "))}
 	}
+	if best.Unready {
+		return nil, &api.Problem{Code: "starting", Group: g.Name, Detail: fmt.Sprintf("the best copy of group %s is on node %s and is not open yet: try again, and read that node's log if this lasts; to give that copy up, stop the node", g.Name, p.Node)}
+	}
 	p.Revision, p.Unapplied = best.Revision, best.LastIndex-min(best.LastIndex, best.Applied)
 	for _, s := range p.Copies {
 		if s.Status == "unavailable" && s.Revision > p.Revision {
@@ -238,6 +272,18 @@ func recoveryOf(cat *catalog.Catalog, g catalog.Group, answers map[txlog.NodeID]
 	}
 	p.Token = tokenOf(g, p)
 	return p, nil
+}
+
+// isBetter compares two members as an election does. Of two equal logs, the one that is ready wins.
+func isBetter(a, b *recoverAnswer) bool {
+	order := cmp.Or(cmp.Compare(a.LastTerm, b.LastTerm), cmp.Compare(a.LastIndex, b.LastIndex))
+	return order > 0 || order == 0 && b.Unready && !a.Unready
+}
+
+// isAhead reports whether a replaced replica has committed entries that a member lacks. That happens
+// while the member catches up. Both may be nil.
+func isAhead(replaced *reconcile.ReplacedReplica, member *recoverAnswer) bool {
+	return replaced != nil && (member == nil || replaced.Applied > member.LastIndex)
 }
 
 // awayWarnings explains the risks of rebuilding a group without its unreachable replicas.

@@ -29,11 +29,15 @@ func TestThePlanOfARecovery(t *testing.T) {
 		return recoverAnswer{Open: true, Shard: 7, Replica: uint64(id), Applied: index - 1, LastTerm: term, LastIndex: index, Revision: revision}
 	}
 	differs, joins, elsewhere, leads := has(b, 9, 99, 99), has(b, 9, 99, 99), has(b, 9, 99, 99), has(b, 3, 20, 15)
-	differs.Diverged, joins.Applied, elsewhere.Shard, leads.Majority = true, 0, 6, true
+	differs.Diverged, joins.Applied, joins.LastIndex, elsewhere.Shard, leads.Majority = true, 0, 0, 6, true
+	replays, closed := has(b, 3, 20, 0), recoverAnswer{Unready: true, Shard: 7, Replica: uint64(b), LastTerm: 3, LastIndex: 20}
+	replays.Applied = 0
 	// If the last replica is lost, the plan offers the data of replaced ones.
 	kept := func(applied, last, revision uint64) recoverAnswer {
 		return recoverAnswer{Replaced: &reconcile.ReplacedReplica{Replica: 9, Applied: applied, LastIndex: last, Revision: revision}}
 	}
+	rejoins := has(b, 3, 20, 15)
+	rejoins.Replaced = kept(99, 99, 99).Replaced
 	witness := recoverAnswer{Heard: map[string]heardReplica{c.String(): {Revision: 30}}}
 	for _, k := range []struct {
 		name    string
@@ -48,7 +52,12 @@ func TestThePlanOfARecovery(t *testing.T) {
 		{"one of a former shard", map[txlog.NodeID]recoverAnswer{a: has(a, 2, 9, 5), b: elsewhere}, "a", ""},
 		{"a majority", map[txlog.NodeID]recoverAnswer{a: has(a, 2, 9, 5), b: leads}, "", "quorum_present"},
 		{"the replica that was replaced last", map[txlog.NodeID]recoverAnswer{a: kept(10, 12, 9), b: kept(14, 0, 13), w: witness}, "b", ""},
-		{"a member and a replaced replica", map[txlog.NodeID]recoverAnswer{a: kept(99, 99, 99), b: has(b, 3, 20, 15), w: witness}, "b", ""},
+		{"a member and a replaced replica", map[txlog.NodeID]recoverAnswer{a: kept(20, 99, 15), b: has(b, 3, 20, 15), w: witness}, "b", ""},
+		{"a member that is behind a replaced replica", map[txlog.NodeID]recoverAnswer{a: kept(99, 99, 99), b: has(b, 3, 20, 15)}, "a", ""},
+		{"a member that is behind its predecessor", map[txlog.NodeID]recoverAnswer{a: has(a, 3, 50, 40), b: rejoins}, "b", ""},
+		{"one that has not replayed its log", map[txlog.NodeID]recoverAnswer{a: has(a, 2, 9, 5), b: replays}, "b", ""},
+		{"the best one is not open", map[txlog.NodeID]recoverAnswer{a: has(a, 2, 9, 5), b: closed}, "", "starting"},
+		{"an equal one is not open", map[txlog.NodeID]recoverAnswer{b: closed, c: has(c, 3, 20, 15)}, "c", ""},
 		{"a witness alone", map[txlog.NodeID]recoverAnswer{w: witness}, "", "no_copy"},
 	} {
 		p, err := recoveryOf(cat, g, k.answers)
