@@ -136,7 +136,7 @@ func (v *View) RehearseRestore(request entry.Restore, env *lang.Env, stop <-chan
 	r.Changed = true
 	r.Err = v.plan(&r, next, stop)
 	if found.LosesChecks(next.Schema) {
-		r.Plan.Warnings = append(r.Plan.Warnings, request.Name+": it comes back without the checks that call functions, because those may have changed; apply your schema file to verify and add them")
+		r.Plan.Warnings = append(r.Plan.Warnings, request.Name+": it comes back without the checks whose functions or time zones have changed since the drop; apply your schema file to verify and add them")
 	}
 	if found.HasReferences() {
 		r.Plan.Warnings = append(r.Plan.Warnings, request.Name+": it comes back without its references, because their targets may be gone; apply your schema file to check and add them")

@@ -78,6 +78,20 @@ func TestOtherRulesMustKeepTheChecks(t *testing.T) {
 	l.wantDay("without the row", "15", 8)
 }
 
+func TestARestoredCheckNeedsTheRulesThatVerifiedIt(t *testing.T) {
+	for rules, want := range map[*zones.Rules]int{zones.Early: 1, zones.Current: 0} {
+		l := newLab(t, engine.FormatGuards, "{}")
+		l.must(l.proposeStored(zonedSchema, zones.Early))
+		l.must(l.send("root", addDay))
+		l.must(l.proposeStored("time_zones: [Africa/Casablanca]", rules))
+		l.reopen(l.backup())
+		l.must(l.log(entry.Encode(&entry.Schema{Origin: l.origin(), TimeMillis: l.millis, Restore: entry.Restore{Name: "days"}})))
+		if got := len(l.machine.Compiled().Table("days").Checks); got != want {
+			t.Errorf("the table has %d checks, want %d", got, want)
+		}
+	}
+}
+
 func TestLinesPassAHoldAndRulesWait(t *testing.T) {
 	l := newLab(t, engine.FormatGuards, "{}")
 	l.must(l.proposeStored(zonedSchema, zones.Early))

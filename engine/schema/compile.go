@@ -218,21 +218,27 @@ func compileChecks(t *Table, c tree.Cursor, env *lang.Env) {
 		c.Fail(tree.Invalid, "%d checks; a table has at most %d", len(elements), MaxChecks)
 		return
 	}
+	for _, e := range elements {
+		if check := compileCheck(t, e, env); check != nil {
+			t.Checks = append(t.Checks, check)
+		}
+	}
+}
+
+func compileCheck(t *Table, c tree.Cursor, env *lang.Env) *Check {
+	if !c.Object([]string{"expr", "code"}, "message") {
+		return nil
+	}
 	row := lang.Var{Name: "row", Type: lang.Type{Kind: lang.KObject, Object: t.RowType}, Slot: RowSlot}
 	scope := lang.NewScope(lang.TxNone).With(row)
-	for _, e := range elements {
-		if !e.Object([]string{"expr", "code"}, "message") {
-			continue
-		}
-		check := &Check{text: string(e.Node.AppendCanonical(nil))}
-		check.Code, _ = Code(e.Field("code"))
-		check.Expr = Expression(e.Field("expr"), env, scope.UnknownNulls(), &lang.Type{Kind: lang.KBool})
-		check.Message = Expression(e.Field("message"), env, scope, &lang.Type{Kind: lang.KString})
-		if check.Expr != nil {
-			check.Columns = t.namedIn(check.Expr)
-		}
-		t.Checks = append(t.Checks, check)
+	check := &Check{text: string(c.Node.AppendCanonical(nil))}
+	check.Code, _ = Code(c.Field("code"))
+	check.Expr = Expression(c.Field("expr"), env, scope.UnknownNulls(), &lang.Type{Kind: lang.KBool})
+	check.Message = Expression(c.Field("message"), env, scope, &lang.Type{Kind: lang.KString})
+	if check.Expr != nil {
+		check.Columns = t.namedIn(check.Expr)
 	}
+	return check
 }
 
 // bind assigns the numbers of a layout to a table and its parts. ok is false if the

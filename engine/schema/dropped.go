@@ -21,7 +21,8 @@ type Dropped struct {
 	// back as an optional column.
 	Relaxed bool
 
-	definition string // its part of the document, canonical
+	definition string   // its part of the document, canonical
+	bases      []string // of a table's checks at the drop; see Schema.bases
 }
 
 // Drops returns the columns and then the tables that a schema's successor lacks. Defaults
@@ -31,7 +32,7 @@ func Drops(old, next *Schema, tx *lang.Tx) []Dropped {
 	for _, l := range old.Layout.Tables {
 		text, was, t := old.Doc.table(l.Name), old.TableByID(l.ID), next.TableByID(l.ID)
 		if t == nil {
-			tables = append(tables, Dropped{Table: l, definition: string(text.AppendCanonical(nil))})
+			tables = append(tables, Dropped{Table: l, definition: string(text.AppendCanonical(nil)), bases: old.bases(was)})
 			continue
 		}
 		for _, c := range l.Columns {
@@ -75,7 +76,9 @@ func (s *Schema) Restore(d *Dropped, as string) (document, layout []byte, err er
 	text.KeepDigits()
 	text.Drop(RenamedFrom)
 	d.dropReferences(text)
-	s.withoutCallingChecks(text)
+	if err := s.fitUses(d, text); err != nil {
+		return nil, nil, err
+	}
 	if d.Relaxed {
 		setField(text, "optional", &tree.Node{Kind: tree.Bool, Bool: true})
 	}
@@ -121,9 +124,13 @@ func setField(n *tree.Node, key string, v *tree.Node) {
 }
 
 // AppendBinary appends the stored form: column, definition, inserted value, relaxed, and
-// a layout with one table.
+// a layout with one table. If there are bases, they follow annexMark within the definition.
 func (d *Dropped) AppendBinary(dst []byte) []byte {
-	dst = record.AppendTexts(dst, d.Column, d.definition)
+	definition := d.definition
+	if d.bases != nil {
+		definition += string(record.AppendTexts(record.AppendNumbers([]byte{annexMark}, uint64(len(d.bases))), d.bases...))
+	}
+	dst = record.AppendTexts(dst, d.Column, definition)
 	dst = value.AppendBinary(value.AppendBinary(dst, d.Inserted), value.OfBool(d.Relaxed))
 	return (&Layout{Tables: []TableLayout{d.Table}}).AppendBinary(dst)
 }
@@ -137,5 +144,14 @@ func DecodeDropped(src []byte) (Dropped, error) {
 		return Dropped{}, cmp.Or(err, errLayout)
 	}
 	d.Table = l.Tables[0]
+	if definition, annex, annexed := strings.Cut(d.definition, string(rune(annexMark))); annexed {
+		in := record.NewDecoder([]byte(annex))
+		for range in.UpTo(MaxChecks) {
+			d.bases = append(d.bases, in.Text())
+		}
+		if d.definition = definition; !in.Done() {
+			return Dropped{}, errLayout
+		}
+	}
 	return d, nil
 }

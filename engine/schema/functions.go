@@ -134,21 +134,6 @@ func (s *Schema) calls(part *tree.Node, functions []string) bool {
 	return s.Env.Calls(part.Text, functions) || slices.ContainsFunc(part.Items, func(n *tree.Node) bool { return s.calls(n, functions) })
 }
 
-// withoutCallingChecks removes the checks that call functions from the definition of a dropped
-// table. The functions may have changed since, and only a schema change verifies rows.
-func (s *Schema) withoutCallingChecks(table *tree.Node) {
-	if checks := table.Get("checks"); checks != nil {
-		checks.Items = slices.DeleteFunc(checks.Items, func(check *tree.Node) bool { return s.calls(check.Get("expr"), s.functionNames()) })
-	}
-}
-
-// LosesChecks reports whether a table has fewer checks in the schema that restores it.
-func (d *Dropped) LosesChecks(restored *Schema) bool {
-	definition, _ := tree.Parse([]byte(d.definition), DocumentLimits())
-	checks := member(definition, "checks")
-	return checks != nil && len(checks.Items) > len(restored.TableByID(d.Table.ID).Checks)
-}
-
 // functions lists the redefined functions, and what changes with them. It must run after the
 // texts were compared.
 func (p *Plan) functions(old, next *Schema) {

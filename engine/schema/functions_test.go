@@ -58,19 +58,61 @@ func TestAChangedFunctionChangesItsUsers(t *testing.T) {
 	}
 }
 
-func TestARestoredTableHasNoUnverifiedCheck(t *testing.T) {
-	old, _ := evolveNewest(t, nil, usersOfFunctions)
-	next, _ := evolveNewest(t, old, "functions: {top: {expr: 0}}")
-	dropped := &schema.Drops(old, next, &lang.Tx{})[0]
-	doc, layout, err := next.Restore(dropped, "")
-	if err == nil {
-		next, err = schema.Load(doc, layout, next.Env)
-	}
+// restoreInto drops the only table of a schema, and restores it into another one.
+func restoreInto(t *testing.T, was, is string) (*schema.Schema, schema.Dropped, error) {
+	t.Helper()
+	old, _ := evolveNewest(t, nil, was)
+	next, _ := evolveNewest(t, old, is)
+	dropped, err := schema.DecodeDropped(schema.Drops(old, next, &lang.Tx{})[0].AppendBinary(nil))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if checks := next.Table("t").Checks; len(checks) != 1 || checks[0].Code != "small" || !dropped.LosesChecks(next) {
-		t.Errorf("got the checks %v, want only small", checks)
+	doc, layout, err := next.Restore(&dropped, "")
+	if err == nil {
+		next, err = schema.Load(doc, layout, next.Env)
+	}
+	return next, dropped, err
+}
+
+func TestARestoredTableHasNoUnverifiedCheck(t *testing.T) {
+	const top, size = `top: {expr: 9}, `, `size: {params: {s: string}, expr: 0}, `
+	const table = `
+tables:
+  t:
+    key: [s]
+    columns: {s: {type: string}}
+    checks:
+      - {expr: "row.s != ''", code: plain}
+      - {expr: "row.s.size() < top()", code: top}
+      - {expr: "size(row.s) == 0", code: size}
+      - {expr: "row.s != 'x'", code: message, message: "string(top())"}`
+	for _, c := range []struct{ was, is, want string }{
+		{top + size, top + size, "plain top size message"},
+		{top + size, "top: {expr: 0}, " + size, "plain size message"},
+		{top + size, size, "plain size"},
+		{top + size, top, "plain top message"},
+		{top, top + size, "plain top message"},
+	} {
+		restored, dropped, err := restoreInto(t, "functions: {"+c.was+"}"+table, "functions: {"+c.is+"}")
+		if err != nil {
+			t.Errorf("with %s: %v", c.is, err)
+			continue
+		}
+		var codes []string
+		for _, k := range restored.Table("t").Checks {
+			codes = append(codes, k.Code)
+		}
+		if got := strings.Join(codes, " "); got != c.want || dropped.LosesChecks(restored) != (c.was != c.is) {
+			t.Errorf("from %s to %s: got the checks %s, want %s", c.was, c.is, got, c.want)
+		}
+	}
+}
+
+func TestARestoreNamesWhatADefaultLacks(t *testing.T) {
+	for _, is := range []string{"{}", "tables: {t: {key: [id], columns: {id: {type: int}, m: {type: int, from: \"1\"}}}}"} {
+		if _, _, err := restoreInto(t, usersOfFunctions, is); err == nil || !strings.Contains(err.Error(), "default of n") || !strings.Contains(err.Error(), "top") {
+			t.Errorf("into %s: got %v, want a refusal that names the column and the function", is, err)
+		}
 	}
 }
 

@@ -1,0 +1,97 @@
+package schema
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"slices"
+
+	"lockstep/engine/lang"
+	"lockstep/engine/schema/tree"
+)
+
+// basis returns a digest of the functions and zone rules on which the result of a check depends.
+// It is empty if there are none, as in all languages before lang.ApplicationsVersion.
+func (s *Schema) basis(k *Check) string {
+	uses := []byte(k.Expr.Functions())
+	if k.Expr.UsesZones() {
+		uses = s.Doc.appendZones(uses)
+	}
+	if len(uses) == 0 {
+		return ""
+	}
+	sum := sha256.Sum256(uses)
+	return string(sum[:])
+}
+
+// bases returns the basis of each check of a table, or nil if none has one.
+func (s *Schema) bases(t *Table) []string {
+	list := make([]string, len(t.Checks))
+	for i, k := range t.Checks {
+		list[i] = s.basis(k)
+	}
+	if slices.ContainsFunc(list, func(basis string) bool { return basis != "" }) {
+		return list
+	}
+	return nil
+}
+
+// fitUses adapts the definition of a drop to the functions and zones that s has now. Errors are
+// meant for the user.
+func (s *Schema) fitUses(d *Dropped, definition *tree.Node) error {
+	if s.Language < lang.ApplicationsVersion && d.bases == nil {
+		return nil
+	}
+	if d.Column != "" {
+		return s.keepsDefault(d.Column, definition)
+	}
+	columns := definition.Get("columns")
+	for i, name := range columns.Keys {
+		if err := s.keepsDefault(name, columns.Items[i]); err != nil {
+			return err
+		}
+	}
+	s.dropUnverifiedChecks(d, definition)
+	return nil
+}
+
+// keepsDefault returns an error if the default of a column no longer compiles.
+func (s *Schema) keepsDefault(name string, column *tree.Node) error {
+	var ps tree.Problems
+	if compileColumn(name, tree.Root(column, &ps), s.Env, lang.NewScope(lang.TxFull)); ps.None() {
+		return nil
+	}
+	return fmt.Errorf("the default of %s no longer compiles (%s); first apply a schema with the functions and time zones that it uses", name, ps.List()[0].Detail)
+}
+
+// dropUnverifiedChecks removes the checks that no longer compile or have another basis than at the
+// drop. Only a schema change verifies rows.
+func (s *Schema) dropUnverifiedChecks(d *Dropped, definition *tree.Node) {
+	checks := definition.Get("checks")
+	if checks == nil {
+		return
+	}
+	all, kept := checks.Items, []*tree.Node(nil)
+	checks.Items = nil
+	t := compileTable(d.Table.Name, tree.Root(definition, new(tree.Problems)), s.Env)
+	if t == nil {
+		return // loading the restored schema says why
+	}
+	for i, check := range all {
+		var ps tree.Problems
+		was := ""
+		if i < len(d.bases) {
+			was = d.bases[i]
+		}
+		if k := compileCheck(t, tree.Root(check, &ps), s.Env); ps.None() && s.basis(k) == was {
+			kept = append(kept, check)
+		}
+	}
+	checks.Items = kept
+}
+
+// LosesChecks reports whether a table has fewer checks in the schema that restores it.
+func (d *Dropped) LosesChecks(restored *Schema) bool {
+	definition, _ := tree.Parse([]byte(d.definition), DocumentLimits())
+	checks := member(definition, "checks")
+	return checks != nil && len(checks.Items) > len(restored.TableByID(d.Table.ID).Checks)
+}
