@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"crypto/sha256"
 	"fmt"
 	"slices"
 
@@ -99,7 +98,7 @@ type ChangeEnd struct {
 	Rows    uint64 // rows checked
 	Broken  uint64 // rows known to violate the change
 	First   []Violation
-	Hash    [32]byte // SHA-256 of its canonical document
+	Hash    [32]byte // of its document, with the rules of its zones
 }
 
 // ChangeStatus describes a schema change in progress to other packages.
@@ -250,7 +249,7 @@ func (c *change) discard(b keyspace.Batch) {
 
 // endChange removes the change and records its result.
 func (m *Machine) endChange(c *change) {
-	end := ChangeEnd{ID: c.id, Base: c.base, Rows: c.rows, Broken: c.broken, First: c.first, Hash: sha256.Sum256(c.next.Doc.Canonical())}
+	end := ChangeEnd{ID: c.id, Base: c.base, Rows: c.rows, Broken: c.broken, First: c.first, Hash: c.next.Doc.Hash()}
 	if c.phase == PhaseBuilt {
 		end.Version = m.schema
 	}

@@ -92,6 +92,22 @@ func TestARestoredCheckNeedsTheRulesThatVerifiedIt(t *testing.T) {
 	}
 }
 
+// A node that has lost an answer recognizes its own change by the hash.
+func TestChangesThatDifferInRulesEndWithOtherHashes(t *testing.T) {
+	l := newLab(t, engine.FormatGuards, "{}")
+	l.must(l.proposeStored(zonedSchema, zones.Early))
+	l.must(l.send("root", addDay))
+	for _, rules := range []*zones.Rules{zones.Current, zones.Early} {
+		l.must(l.proposeStored(strings.Replace(zonedSchema, "wrong_day", "other_day", 1), rules))
+		for l.machine.Change() != nil {
+			l.advanceChange(0)
+		}
+	}
+	if _, ends := l.machine.ChangeEnds(); len(ends) != 2 || ends[0].Hash == ends[1].Hash {
+		t.Errorf("the changes ended with %+v", ends)
+	}
+}
+
 func TestLinesPassAHoldAndRulesWait(t *testing.T) {
 	l := newLab(t, engine.FormatGuards, "{}")
 	l.must(l.proposeStored(zonedSchema, zones.Early))

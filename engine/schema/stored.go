@@ -2,6 +2,7 @@ package schema
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"fmt"
 	"maps"
 	"slices"
@@ -33,6 +34,9 @@ func (d *Document) Stored() []byte {
 func (d *Document) Meaning() []byte {
 	return (&Document{canonical: d.canonical, zones: d.zones}).Stored()
 }
+
+// Hash returns the SHA-256 of the Meaning.
+func (d *Document) Hash() [sha256.Size]byte { return sha256.Sum256(d.Meaning()) }
 
 // Same reports whether two documents have the same meaning.
 func (d *Document) Same(other *Document) bool {

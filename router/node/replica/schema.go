@@ -3,7 +3,6 @@ package replica
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 
@@ -151,7 +150,7 @@ func (r *rehearsal) result(version uint64) api.SchemaResult {
 // ended returns the end of the change that an attempt with an unknown outcome started, or nil.
 func (r *rehearsal) ended(attempt *rehearsal) *engine.ChangeEnd {
 	for i := range r.ends {
-		if e := &r.ends[i]; e.ID == attempt.begun+1 && e.Hash == sha256.Sum256(attempt.parsed.Canonical()) {
+		if e := &r.ends[i]; e.ID == attempt.begun+1 && e.Hash == attempt.parsed.Hash() {
 			return e
 		}
 	}
