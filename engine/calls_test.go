@@ -187,6 +187,34 @@ func TestACallDoesNotHideADelayFromTheRouter(t *testing.T) {
 	}
 }
 
+// Before format 7, nothing says who has stored a call.
+func TestEarlierPendingCallsFailOnceTheirProcedureIsPrivate(t *testing.T) {
+	l := claimsLab(t, engine.FormatGuards-1, "call: [sign, remind]")
+	l.must(l.send("ann", delayed(`"sign", "params": {"id": 1}`)))
+	l.must(l.send("ann", `{"procedure": "remind"}`))
+	l.must(l.log(entry.Encode(&entry.Format{Origin: l.origin(), TimeMillis: l.millis, Version: engine.FormatGuards})))
+	l.must(l.log(entry.Encode(&entry.Language{Origin: l.origin(), TimeMillis: l.millis, Version: lang.ApplicationsVersion})))
+	next := strings.Replace(claimsSchema, "sign: {", "sign: {private: true, ", 1)
+	if all := l.view().Rehearse([]byte(next), l.machine.Compiled().Env(), 0, nil).Dependants; !strings.Contains(fmt.Sprint(all), `2 pending delayed calls of sign, such as "own", will fail`) {
+		t.Errorf("the plan has %+v", all)
+	}
+	l.mustChange(next)
+	l.wait(1000)
+	if got := l.claimsAndCalls(); got != "1 nobody, 2 nobody, own unknown_procedure, sign unknown_procedure" {
+		t.Error(got)
+	}
+}
+
+func TestAProcedureDelaysAPrivateOneBeforeFormat7(t *testing.T) {
+	l := callsLabIn(t, engine.FormatGuards-1, callsSchema, "call: [plan]")
+	l.must(l.send("root", `{"steps": [{"insert": {"table": "claims", "row": {"id": 2, "owner": "'bob'"}}}]}`))
+	l.must(l.send("ann", `{"procedure": "plan"}`))
+	l.wait(1000)
+	if got := l.claimsAndCalls(); got != "2 :0" {
+		t.Error(got)
+	}
+}
+
 func TestAnAnonymousPendingCallFailsOnceItsProcedureIsPrivate(t *testing.T) {
 	for private, want := range []string{"1 :0, 2 :0", "1 nobody, 2 :0, own unknown_procedure"} {
 		l := claimsLab(t, engine.FormatGuards, "call: [sign]")

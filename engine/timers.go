@@ -5,6 +5,7 @@ import (
 
 	"lockstep/engine/access"
 	"lockstep/engine/across/participant"
+	"lockstep/engine/lang"
 	"lockstep/engine/program"
 	"lockstep/engine/record"
 	"lockstep/engine/schema"
@@ -145,10 +146,12 @@ func (e *executor) mayDelay(c *program.Call) *program.Abort {
 // Later stores the call of a later step. A procedure's call is the decision of the schema's author,
 // and runs as the group. One in a caller's own steps runs as that caller.
 func (e *executor) Later(c *program.Call) (*program.Abort, error) {
-	if by := &e.asker; by.inline && e.callers.guards() {
-		if c.Sender = access.Anonymous; by.Name != "" && by.judge != nil {
-			c.Sender = by.judge.Sender(by.Who)
-		}
+	by, guards := &e.asker, e.callers.guards()
+	switch {
+	case !by.inline && (guards || e.machine.language >= lang.ApplicationsVersion): // that language has private procedures
+		c.Sender = program.BySchema
+	case by.inline && guards && by.Name != "" && by.judge != nil:
+		c.Sender = by.judge.Sender(by.Who)
 		if abort, _ := e.chargeStep(senderCost(c.Sender), nil); abort != nil {
 			return abort, nil
 		}

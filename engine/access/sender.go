@@ -28,12 +28,8 @@ func (j *Judge) Sender(who Who) string {
 	return string(own.Append(record.AppendTexts(nil, who.Name, who.Token)))
 }
 
-// Anonymous is the stored sender of steps without a caller. Their call runs as the group, but never
-// reaches a private procedure.
-const Anonymous = "\x00"
-
 // AsGroup reports whether a delayed call with a stored sender runs as the group.
-func AsGroup(stored string) bool { return stored == "" || stored == Anonymous }
+func AsGroup(stored string) bool { return stored == "" || stored == program.BySchema }
 
 // Senders judges the senders of delayed calls. Many share a role, so it keeps the compiled ones, which
 // affects no result. It is not safe for concurrent use.

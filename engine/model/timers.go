@@ -122,7 +122,7 @@ func (c delayed) make(x *run) any {
 		fail("unknown_procedure", "the schema no longer has the procedure "+c.procedure)
 	}
 	if p.private && c.inline {
-		fail("unknown_procedure", "the procedure "+p.name+" is private: only the schema's procedures and schedules can call it")
+		fail("unknown_procedure", "the procedure "+p.name+" is private: only the schema's procedures and schedules can call it, and this call is a client's or from before format 7")
 	}
 	params, abort := try(func() any { return conform(c.params, p.params) })
 	if x.at = "params"; abort != nil {

@@ -20,9 +20,14 @@ type Call struct {
 	Retry     Retry
 	// Revision is that of the transaction that stored the call; 0 if it is not stored.
 	Revision uint64
-	// Sender is the caller that it runs as, in the form of package access; empty: the group.
+	// Sender is the caller that it runs as, in the form of package access. With BySchema or
+	// none, it runs as the group.
 	Sender string
 }
+
+// BySchema is the Sender of a call that a procedure or a schedule makes. Only such a call reaches a
+// private procedure: one without a Sender may be a client's, because early formats record none.
+const BySchema = "\x00"
 
 // Retry says how a call that aborts is tried again.
 type Retry struct {
@@ -50,8 +55,8 @@ func (c *Compiled) Bind(call *Call) (*Program, value.Value, *Abort) {
 	if r := c.Namesake(schema.Reference{Kind: schema.OfProcedure, Name: call.Procedure}, p.Name); r != nil && call.Revision != 0 && call.Revision < r.Revision {
 		return nil, value.Value{}, &Abort{Code: CodeUnknownProcedure, Step: "call", Message: "the procedure " + call.Procedure + " was renamed after this call was stored, and another one has its name now"}
 	}
-	if p.Private && call.Sender != "" {
-		return nil, value.Value{}, &Abort{Code: CodeUnknownProcedure, Step: "call", Message: privateText(p.Name)}
+	if p.Private && call.Sender != BySchema {
+		return nil, value.Value{}, &Abort{Code: CodeUnknownProcedure, Step: "call", Message: privateText(p.Name) + ", and this call is a client's or from before format 7"}
 	}
 	params, fault := lang.Conform(call.Params, lang.Type{Kind: lang.KObject, Object: p.ParamsType})
 	if fault != nil {

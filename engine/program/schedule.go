@@ -49,7 +49,9 @@ func (s *Schedule) Retry() Retry { return s.retry }
 
 // Call returns the call of one run. The call has no params if their evaluation aborts.
 func (s *Schedule) Call(tx *lang.Tx, meter *lang.Meter) (Call, *Abort) {
-	return s.evaluate(s.frame(tx, meter), "params")
+	call, abort := s.evaluate(s.frame(tx, meter), "params")
+	call.Sender = BySchema
+	return call, abort
 }
 
 func (s *Schedule) frame(tx *lang.Tx, meter *lang.Meter) *lang.Frame {
