@@ -3,6 +3,7 @@ package engine
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"lockstep/engine/access"
 	"lockstep/engine/across/participant"
@@ -21,6 +22,8 @@ type DryRunOptions struct {
 	TimeMillis int64
 	Seed       [16]byte
 	Trace      bool
+	// ReadsSchema says that the caller may read the schema, which the group's access table doesn't decide.
+	ReadsSchema bool
 }
 
 // DryRun executes a procedure or steps as the next transaction after the view, and reports what
@@ -37,12 +40,13 @@ func (v *View) DryRun(t *program.Typed, o DryRunOptions) (*DryRun, error) {
 		return nil, &InputError{"dry_run", "it takes a procedure or steps; try a run's procedure with the params of one row, and an import with lockstep import --dry-run"}
 	}
 	d := &DryRun{DryRun: true, Revision: m.revision, CostLimit: program.CostLimit}
-	if a := m.access.askerOf(&it, o.TimeMillis).mayTry(prog, params); a != nil {
+	by := m.access.askerOf(&it, o.TimeMillis)
+	if a := by.mayTry(prog, params); a != nil {
 		d.Status, d.Code, d.Step, d.Message = WouldAbort, a.Code, a.Step, a.Message
 		return d, nil
 	}
 	if o.Trace {
-		m.journal = new(program.Journal)
+		m.journal = &program.Journal{OnlyInline: !o.ReadsSchema}
 		m.trace = func(*program.Trace) { d.Trace, d.Omitted.Trace = m.journal.Steps, m.journal.Omitted }
 	}
 	m.tick(o.TimeMillis)
@@ -56,7 +60,32 @@ func (v *View) DryRun(t *program.Typed, o DryRunOptions) (*DryRun, error) {
 		return nil, err
 	}
 	d.Held = m.meetsMark(m.nowMillis)
-	return d, d.describe(&m.executor, &end)
+	err = d.describe(&m.executor, &end)
+	d.withhold(by, m.compiled, o.ReadsSchema)
+	if o.Trace && m.journal.Withheld {
+		d.Withheld = append(d.Withheld, "the steps of procedures need the right to read the schema, which the role reader has")
+	}
+	return d, err
+}
+
+// withhold removes the messages and delayed calls that the caller couldn't read after a commit.
+// Whoever may read the schema is an operator or reads all tables, and so sees timers.
+func (d *DryRun) withhold(by asker, c *program.Compiled, readsSchema bool) {
+	if by.judge == nil || by.judge.SeesAll(by.Who, by.nowMillis, "") {
+		return
+	}
+	all := len(d.Messages)
+	d.Messages = slices.DeleteFunc(d.Messages, func(m DryRunMessage) bool {
+		return c.Topic(m.Topic) == nil || !by.judge.MayTopic(by.Who, by.nowMillis, program.Use{Topic: m.Topic, Right: program.TopicRead})
+	})
+	if hidden := all - len(d.Messages); hidden > 0 {
+		d.Omitted.Messages += hidden
+		d.Withheld = append(d.Withheld, `messages need a role with read: [{topic: NAME}], or read: ["*"] if their topic is not declared`)
+	}
+	if len(d.Calls) > 0 && !readsSchema {
+		d.Calls, d.Omitted.Calls = []DryRunCall{}, d.Omitted.Calls+len(d.Calls)
+		d.Withheld = append(d.Withheld, `delayed calls need a role with read: ["*"], or the role operator`)
+	}
 }
 
 // scratchMachine returns a machine on the view's snapshot, with what steps need. It has no batch, so it

@@ -44,6 +44,7 @@ type DryRun struct {
 	Acks     int                   `json:"acks,omitempty"`
 	Trace    []*program.StepValues `json:"trace,omitempty"`
 	Omitted  DryRunOmitted         `json:"omitted,omitzero"`
+	Withheld []string              `json:"withheld,omitempty"` // why entries are omitted, if the caller lacks a right
 
 	Cost         uint64 `json:"cost"`
 	CostLimit    uint64 `json:"cost_limit"`
@@ -78,7 +79,7 @@ type DryRunCall struct {
 	Due       string          `json:"due,omitempty"`
 }
 
-// DryRunOmitted counts the entries beyond the end of each list.
+// DryRunOmitted counts the entries that each list lacks: they are beyond its end, or withheld.
 type DryRunOmitted struct {
 	Rows     int `json:"rows,omitempty"`
 	Messages int `json:"messages,omitempty"`

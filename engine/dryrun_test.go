@@ -3,6 +3,7 @@ package engine_test
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -18,7 +19,7 @@ func (s *scene) dryRun(by, document string) *engine.DryRun {
 	if refusal != nil {
 		s.t.Fatal(refusal)
 	}
-	return orFail(s.view().DryRun(&typed, engine.DryRunOptions{ID: "dry", Who: access.Who{Name: by, Token: "t-" + by}, TimeMillis: s.millis, Trace: true}))
+	return orFail(s.view().DryRun(&typed, engine.DryRunOptions{ID: "dry", Who: access.Who{Name: by, Token: "t-" + by}, TimeMillis: s.millis, Trace: true, ReadsSchema: by != "ann"}))
 }
 
 // showDryRun puts each entry of a list on its own line.
@@ -137,6 +138,41 @@ func TestADryRunOfOwnStepsHidesWhichCallsArePending(t *testing.T) {
 		for _, step := range []string{`{"forget": {"id": "'x'"}}`, `{"later": {"id": "'x'", "in": "1h", "call": "plan"}}`} {
 			if d := l.dryRun("ann", `{"steps": [`+step+`]}`); d.Code != want {
 				t.Errorf("%s, reading %s: %q %s", step, read, d.Code, d.Message)
+			}
+		}
+	}
+}
+
+func TestADryRunWithholdsWhatTheCallerMayNotRead(t *testing.T) {
+	l := newLab(t, engine.FormatGuards, `
+topics: {mail: {}, news: {}}
+procedures:
+  send: {private: true, params: {code: string}}
+  reset:
+    steps:
+      - let: {salt: "'in-a-step'"}
+      - emit: {topic: mail, key: "'in-a-key'", value: "'in-mail'"}
+      - emit: {topic: news, key: "'headline'", value: "'in-news'"}
+      - emit: {topic: log, value: "'in-the-feed'"}
+      - later: {id: "'in-an-id'", in: 1h, call: send, params: {code: "'in-params'"}}`)
+	const all = "in-a-key in-mail headline in-news in-the-feed in-an-id in-params"
+	for _, c := range []struct {
+		by, read, shown string
+		omitted         engine.DryRunOmitted
+		reasons         int
+	}{
+		{"ann", "", "", engine.DryRunOmitted{Messages: 3, Calls: 1, Trace: 5}, 3},
+		{"ann", "{topic: news}", "headline in-news", engine.DryRunOmitted{Messages: 2, Calls: 1, Trace: 5}, 3},
+		{"ann", "'*'", all, engine.DryRunOmitted{Trace: 5}, 1},
+		{"root", "", "in-a-step " + all, engine.DryRunOmitted{}, 0},
+	} {
+		l.grant("ann", "call: [reset]\nread: ["+c.read+"]")
+		for own, document := range []string{`{"procedure": "reset"}`, calling(`"reset"`)} {
+			d := l.dryRun(c.by, document)
+			answer := string(orFail(json.Marshal(d)))
+			shown := slices.DeleteFunc(strings.Fields("in-a-step "+all), func(word string) bool { return !strings.Contains(answer, word) })
+			if strings.Join(shown, " ") != c.shown || d.Omitted != c.omitted || len(d.Withheld) != c.reasons || len(d.Trace)+d.Omitted.Trace != 5+own {
+				t.Errorf("%s, reading %s: %s", c.by, c.read, answer)
 			}
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"lockstep/engine/program"
 	"lockstep/router/across/document"
 	"lockstep/router/api"
+	"lockstep/router/callers"
 )
 
 // A dry run has a path of its own, because the first release ignores unknown parameters and would
@@ -81,6 +82,7 @@ func (s *Server) dryRun(rq *Request, f *localGroup, v View) (*api.Problem, bool)
 		return refusedRead(refusal)
 	}
 	o := engine.DryRunOptions{ID: cmp.Or(key, typed.Keyed, "dry-run"), Trace: rq.Flag(paramTrace, false)}
+	o.ReadsSchema = rq.Require(callers.View, f.name) == nil
 	_, _ = rand.Read(o.Seed[:]) // it never fails
 	d, refusal, err := v.(dryRunView).DryRun(&typed, o)
 	switch {

@@ -1998,7 +1998,8 @@ components:
         delayed_calls: {type: array, items: {$ref: '#/components/schemas/DryRunCall'}}
         acks: {type: integer, format: int64}
         trace: {type: array, items: {$ref: '#/components/schemas/DryRunStep'}}
-        omitted: {type: object, additionalProperties: {type: integer, format: int64}, description: 'For each list that was cut, how many entries it lacks'}
+        omitted: {type: object, additionalProperties: {type: integer, format: int64}, description: 'For each list, how many entries were cut or withheld'}
+        withheld: {type: array, items: {type: string}, description: 'The rights that the caller lacks to see messages, delayed calls or steps'}
         cost: {type: integer, format: int64}
         cost_limit: {type: integer, format: int64}
         steps_executed: {type: integer, format: int64}

@@ -17,8 +17,12 @@ const (
 
 // Journal lists the first steps of a run in their order, with their values.
 type Journal struct {
-	Steps   []*StepValues
-	Omitted int // steps beyond the limits
+	// OnlyInline leaves out the steps of procedures, for a caller who may not read the schema.
+	OnlyInline bool
+
+	Steps    []*StepValues
+	Omitted  int  // steps that are left out, or beyond the limits
+	Withheld bool // OnlyInline has left out a step
 
 	program *Program
 	open    []openStep
@@ -43,9 +47,10 @@ type openStep struct {
 	entry *StepValues
 }
 
-// add returns a new entry, or nil if the journal is full.
+// add returns a new entry, or nil if the step is omitted.
 func (j *Journal) add(r *run, s step) *StepValues {
-	if len(j.Steps) == maxJournalSteps || j.bytes > maxJournalBytes {
+	hidden := j.OnlyInline && (j.program.Name != "" || len(r.calls.open) > 0)
+	if j.Withheld = j.Withheld || hidden; hidden || len(j.Steps) == maxJournalSteps || j.bytes > maxJournalBytes {
 		j.Omitted++
 		return nil
 	}

@@ -31,7 +31,8 @@ type DryRun struct {
 	Calls    []DryRunCall    `json:"delayed_calls"`
 	Acks     int             `json:"acks"`
 	Trace    []DryRunStep    `json:"trace"`
-	Omitted  map[string]int  `json:"omitted"` // entries that were cut, by the JSON name of their list
+	Omitted  map[string]int  `json:"omitted"`  // entries that were cut or withheld, by the JSON name of their list
+	Withheld []string        `json:"withheld"` // the rights that the caller lacks for them
 
 	Cost         uint64 `json:"cost"`
 	CostLimit    uint64 `json:"cost_limit"`

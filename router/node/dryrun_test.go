@@ -46,6 +46,11 @@ func TestDryRunsWriteNothingThroughAnyNode(t *testing.T) {
 		status, text := m.as(token, "POST", group+"/transactions?dry_run=true", add)
 		check(status, text, want)
 	}
+	m.expecter(root)("PUT", "/v1/roles/tester", `{"role": "tester", "group": "tried", "call": ["add"], "read": ["t"]}`, 201)
+	for token, want := range map[string]string{root: `"trace":[`, m.grant(root, "tom", "tester"): `"omitted":{"trace":2},"withheld":["the steps of procedures need`} {
+		status, text := m.as(token, "POST", group+"/dry-run?trace=true", add)
+		check(status, text, want)
+	}
 	status, text := m.as(root, "POST", group+"/transactions", add)
 	check(status, text, `"status":"committed"`)
 }
