@@ -1682,7 +1682,7 @@ components:
     TaskParam: {name: task, in: path, required: true, schema: {type: string}}
     OfGroupParam: {name: group, in: query, schema: {type: string}, description: 'Needed for tasks that every group has: primary, verify, backup'}
     WaitParam: {name: wait, in: query, schema: {type: boolean, default: true}, description: 'If false, respond immediately with 202 and a Location to poll'}
-    TryParam: {name: dry_run, in: query, schema: {type: boolean}, description: 'Write nothing, and answer as `/v1/groups/{group}/dry-run` does. Generated clients use that path, which has the type of the answer.'}
+    TryParam: {name: dry_run, in: query, schema: {type: boolean}, description: 'Write nothing, and answer as `/v1/groups/{group}/dry-run` does. **A node of the first release ignores this parameter and commits.** If you may reach one, post to that path, which older nodes refuse. Generated clients use it too, because it has the type of the answer.'}
     TraceParam: {name: trace, in: query, schema: {type: boolean}, description: 'In a dry run: list each step with its values'}
     DryRunParam: {name: dry_run, in: query, schema: {type: boolean}, description: 'Only check the document'}
     IfNoneMatchParam: {name: If-None-Match, in: header, schema: {type: string, enum: ['*']}, description: 'Only create; 412 if the resource exists'}
