@@ -20,6 +20,15 @@ import (
 // maxFileBytes is well above the limit of a schema, because a test beside it may be larger.
 const maxFileBytes = 64 << 20
 
+// Error is a mistake in one file of a folder.
+type Error struct {
+	File   string
+	Line   int // 0 if unknown
+	Detail string
+}
+
+func (e *Error) Error() string { return tree.Where(e.File, e.Line) + ": " + e.Detail }
+
 // Read returns the document in a file or a folder.
 func Read(name string) ([]byte, error) {
 	if !isFolder(name) {
@@ -111,11 +120,11 @@ func (f *folder) add(name string) error {
 	case doc == nil || doc.Content[0].Tag == "!!null" || isNeighbour(doc.Content[0]):
 		return nil
 	default:
-		return fmt.Errorf("%s:%d: the file is no test, role or policy, and has none of %s: correct it, or move it out of the schema's folder",
-			at, doc.Content[0].Line, strings.Join(schema.Sections(), ", "))
+		return &Error{at, doc.Content[0].Line, "the file is no test, role or policy, and has none of " + strings.Join(schema.Sections(), ", ") +
+			": correct it, or move it out of the schema's folder"}
 	}
 	if !utf8.Valid(text) || !utf8.ValidString(name) {
-		return fmt.Errorf("%s is not UTF-8 text: save it as UTF-8", at)
+		return &Error{File: at, Detail: "the file is not UTF-8 text: save it as UTF-8"}
 	}
 	if f.bytes += len(text); f.bytes > schema.MaxDocumentBytes {
 		return fmt.Errorf("the schema in %s has more than %d bytes", f.root, schema.MaxDocumentBytes)

@@ -56,7 +56,7 @@ the old schema. The change continues after --timeout; repeat the command to wait
 }
 
 func putSchema(a *cli.App, cmd *cobra.Command, conn *cli.Connection, report reporting, group, file string, o client.SchemaOptions, yes bool) error {
-	doc, err := a.Schema(file)
+	doc, err := report.read(a, file)
 	if err == nil {
 		err = report.warn(a, file, doc)
 	}
@@ -80,7 +80,7 @@ func putSchema(a *cli.App, cmd *cobra.Command, conn *cli.Connection, report repo
 		}
 		merged, problems := schema.Parse(doc)
 		if problems != nil {
-			return nil, cli.Exit(cli.ExitRefused, cli.ProblemsOf(file, problems))
+			return nil, report.show(a, file, problems, nil)
 		}
 		return cl.PutSchema(ctx, group, merged.AsWritten(), o)
 	}

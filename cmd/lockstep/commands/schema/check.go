@@ -132,20 +132,23 @@ func reviewFiles(a *cli.App, report reporting, oldFile, newFile string) (*schema
 	if oldFile == "-" && newFile == "-" {
 		return nil, cli.Usagef("only one of the two schemas can come from standard input")
 	}
-	was, err := a.Schema(oldFile)
-	if err != nil {
-		return nil, err
+	var is []byte
+	was, invalid := a.Schema(oldFile)
+	if invalid == nil {
+		is, invalid = a.Schema(newFile)
 	}
-	is, err := a.Schema(newFile)
-	if err == nil {
-		err = report.warn(a, newFile, is)
+	var r *schemachange.Review
+	if invalid == nil {
+		if err := report.warn(a, newFile, is); err != nil {
+			return nil, err
+		}
+		r, invalid = schemachange.Compare(oldFile, was, newFile, is)
 	}
-	if err != nil {
-		return nil, err
-	}
-	r, invalid := schemachange.Compare(oldFile, was, newFile, is)
-	if r == nil || invalid != nil && report.form == cli.FormatTable {
+	if invalid != nil && report.form == cli.FormatTable {
 		return nil, invalid
+	}
+	if r == nil { // like an invalid successor, so that no program takes the files for the same
+		r = &schemachange.Review{Changed: true, Changes: []schemachange.Change{}, Problems: []string{invalid.Error()}}
 	}
 	return r, errors.Join(invalid, a.ShowValue(report.form, r, func(w io.Writer) error {
 		relation := "is the same schema as"

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 
 	"github.com/spf13/cobra"
 
@@ -37,6 +38,13 @@ type finding struct {
 	Snippet string `json:"snippet,omitempty"`
 }
 
+// verdict is the result of a check for programs.
+type verdict struct {
+	Valid    bool      `json:"valid"`
+	Errors   []finding `json:"errors"`
+	Warnings []finding `json:"warnings"`
+}
+
 func findingsOf(file string, problems []schema.Problem) []finding {
 	list := make([]finding, len(problems))
 	for i, p := range problems {
@@ -58,9 +66,24 @@ func examine(src []byte) (problems, warnings []schema.Problem, err error) {
 	return nil, schematest.Warnings(compiled), nil
 }
 
+// read reads a schema. If that fails, programs get the reason like any other mistake.
+func (r reporting) read(a *cli.App, file string) ([]byte, error) {
+	src, err := a.Schema(file)
+	if err == nil || r.form == cli.FormatTable {
+		return src, err
+	}
+	f := finding{File: file, Detail: err.Error()}
+	if e, ok := errors.AsType[*schemafile.Error](err); ok {
+		f = finding{File: e.File, Line: e.Line, Detail: e.Detail}
+	} else if e, ok := errors.AsType[*fs.PathError](err); ok {
+		f.File = e.Path
+	}
+	return nil, errors.Join(err, a.ShowValue(r.form, verdict{Errors: []finding{f}, Warnings: []finding{}}, nil))
+}
+
 // check reports on a schema without a cluster.
 func (r reporting) check(a *cli.App, file string) error {
-	src, err := a.Schema(file)
+	src, err := r.read(a, file)
 	if err != nil {
 		return err
 	}
@@ -89,11 +112,7 @@ func (r reporting) show(a *cli.App, file string, problems, warnings []schema.Pro
 	if len(problems) > 0 {
 		refusal = cli.Exit(cli.ExitRefused, cli.ProblemsOf(file, problems))
 	}
-	report := struct {
-		Valid    bool      `json:"valid"`
-		Errors   []finding `json:"errors"`
-		Warnings []finding `json:"warnings"`
-	}{refusal == nil, findingsOf(file, problems), findingsOf(file, warnings)}
+	report := verdict{refusal == nil, findingsOf(file, problems), findingsOf(file, warnings)}
 	printWarnings(a, file, warnings)
 	return errors.Join(refusal, a.ShowValue(r.form, report, func(w io.Writer) (err error) {
 		if report.Valid {
