@@ -128,6 +128,13 @@ func TestNoCallerReachesAPrivateProcedure(t *testing.T) {
 	}
 }
 
+func TestAPrivateProcedureHasNoCallersToBreak(t *testing.T) {
+	l := newLab(t, engine.FormatGuards, "procedures: {p: {private: true, return: 1}}")
+	if r := l.view().Rehearse([]byte("{}"), l.machine.Compiled().Env(), 0, nil); r.Err != nil || !r.Changed || len(r.Dependants) > 0 {
+		t.Errorf("got %+v", r)
+	}
+}
+
 func TestACallersPendingCallFailsOnceItsProcedureIsPrivate(t *testing.T) {
 	l := claimsLab(t, engine.FormatGuards, "call: [sign, remind]")
 	l.must(l.send("ann", delayed(`"sign", "params": {"id": 1}`)))

@@ -129,7 +129,9 @@ func (v *View) plan(r *Rehearsal, next *program.Compiled, stop <-chan struct{}) 
 		return err
 	}
 	for _, b := range program.Breaks(v.compiled, next, &r.Plan) {
-		r.Dependants = append(r.Dependants, schema.Dependant{Kind: schema.OnCallers, Name: b.Place, Detail: b.Place + ": " + b.Detail})
+		if !b.OnlyDelayed() { // the calls that are really pending are listed above
+			r.Dependants = append(r.Dependants, schema.Dependant{Kind: schema.OnCallers, Name: b.Place, Detail: b.Place + ": " + b.Detail})
+		}
 	}
 	for _, d := range r.Plan.ReaderDependants() {
 		if v.pos.Feed || d.Kind != schema.OnFeed {

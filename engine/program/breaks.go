@@ -11,11 +11,15 @@ import (
 type Break struct {
 	Place  string // procedures.transfer
 	Detail string
-	// Calls names the procedures whose pending delayed calls may fail too. Retired means that only
-	// those from before a renaming may.
-	Calls   []string
-	Retired bool
+	// Procedure is the one of the old schema whose pending delayed calls may fail too, or nil.
+	// Retired means that only those from before a renaming may.
+	Procedure *Program
+	Retired   bool
 }
+
+// OnlyDelayed reports whether nothing but pending delayed calls can fail. The other callers of a
+// private procedure are in the schema, and were checked with it.
+func (b Break) OnlyDelayed() bool { return b.Procedure != nil && b.Procedure.Private }
 
 type breakList []Break
 
@@ -29,8 +33,8 @@ func Breaks(old, next *Compiled, plan *schema.Plan) []Break {
 	var l breakList
 	for _, name := range plan.Retires {
 		b := l.add(name.Place, "the old name %s stops working", name.From)
-		if is, ok := strings.CutPrefix(name.Place, "procedures."); ok {
-			b.Calls, b.Retired = []string{is, name.From}, true
+		if i, ok := old.Procedure(name.From); ok && strings.HasPrefix(name.Place, "procedures.") {
+			b.Procedure, b.Retired = old.Procs[i], true
 		}
 	}
 	for _, was := range old.Tables {
@@ -72,14 +76,12 @@ func (l *breakList) procedures(old, next *Compiled) {
 	for i, was := range old.Procs {
 		j, ok := next.Procedure(was.Name)
 		if !ok {
-			l.add("procedures."+was.Name, "it can no longer be called").Calls = []string{was.Name}
+			l.add("procedures."+was.Name, "it can no longer be called").Procedure = was
 			continue
 		}
 		is := next.Procs[j]
 		place := "procedures." + is.Name
-		if last := l.params(place, was, is); last != nil {
-			last.Calls = []string{was.Name}
-		}
+		l.params(place, was, is)
 		if was.Private {
 			continue // its callers are in the schema, and were checked with it
 		}
@@ -95,19 +97,17 @@ func (l *breakList) procedures(old, next *Compiled) {
 	}
 }
 
-// params returns the last break that it adds, or nil.
-func (l *breakList) params(place string, was, is *Program) (last *Break) {
+func (l *breakList) params(place string, was, is *Program) {
 	for _, p := range was.Params {
 		if _, t, ok := is.ParamsType.Field(p.Name); !ok {
-			last = l.add(place, "the param %s is removed", p.Name)
+			l.add(place, "the param %s is removed", p.Name).Procedure = was
 		} else if !t.Accepts(p.Type) {
-			last = l.add(place, "the param %s changes from %s to %s", p.Name, p.Type.Structure(), t.Structure())
+			l.add(place, "the param %s changes from %s to %s", p.Name, p.Type.Structure(), t.Structure()).Procedure = was
 		}
 	}
 	for _, p := range is.Params {
 		if _, _, ok := was.ParamsType.Field(p.Name); !ok && !p.Type.Nullable {
-			last = l.add(place, "the new param %s is required", p.Name)
+			l.add(place, "the new param %s is required", p.Name).Procedure = was
 		}
 	}
-	return last
 }

@@ -52,7 +52,7 @@ func (r *Review) compare(old, next *program.Compiled) {
 			r.add("drops", l.Place[:strings.LastIndex(l.Place, ".")], "only "+l.Deletes)
 		}
 	}
-	r.callers(program.Breaks(old, next, &plan), schematest.DelayedProcedures(old.Doc))
+	r.callers(old, program.Breaks(old, next, &plan))
 	for _, d := range plan.ReaderDependants() {
 		r.BreaksFeed = true
 		r.add("warns", d.Name, strings.TrimPrefix(d.Detail, d.Name+": "))
@@ -75,20 +75,29 @@ func (r *Review) compare(old, next *program.Compiled) {
 	}
 }
 
-// callers lists what breaks callers. Files don't show which calls are pending, but delayed has the
-// procedures that later steps call.
-func (r *Review) callers(breaks []program.Break, delayed []string) {
-	for _, b := range breaks {
-		r.BreaksCallers = true
-		r.add("breaks", b.Place, b.Detail)
+// callers lists what breaks callers. Files don't show which calls are pending, only which
+// procedures the old schema delays.
+func (r *Review) callers(old *program.Compiled, breaks []program.Break) {
+	delayed := map[*program.Program]bool{}
+	for _, name := range schematest.DelayedProcedures(old.Doc) {
+		if i, ok := old.Procedure(name); ok {
+			delayed[old.Procs[i]] = true
+		}
+	}
+	before := len(r.Changes)
+	for i, b := range breaks {
+		if !b.OnlyDelayed() {
+			r.add("breaks", b.Place, b.Detail)
+		}
 		switch {
-		case !slices.ContainsFunc(b.Calls, func(name string) bool { return slices.Contains(delayed, name) }):
+		case !delayed[b.Procedure]:
 		case b.Retired:
 			r.add("breaks", b.Place, "delayed calls from before its renaming may fail")
-		default:
+		case i+1 == len(breaks) || breaks[i+1].Procedure != b.Procedure: // once for all params
 			r.add("breaks", b.Place, "its pending delayed calls may fail")
 		}
 	}
+	r.BreaksCallers = len(r.Changes) > before
 }
 
 // conversions lists the columns that are computed for existing rows, and returns their places.
