@@ -177,9 +177,25 @@ func (r *reader) step(n *yaml.Node, fields map[string]*yaml.Node) step {
 			s.empty = true
 		} else if m.Kind != yaml.MappingNode {
 			r.Fail(s.expect, "expect must be a mapping: choice, policy, candidates and so on")
+		} else {
+			r.expectation(s.expect)
 		}
 	}
 	return s
+}
+
+// expectation refuses the fields that no decision has. An update would remove them like those
+// that only this decision lacks.
+func (r *reader) expectation(n *yaml.Node) {
+	fields := r.Fields(n, "expect", "choice", "choices", "best", "holder", "policy", "reason", "cause", "candidates", "not_used",
+		"group", "task", "kind", "hold", "margin")
+	if list := fields["candidates"]; list != nil && testfile.Follow(list).Kind == yaml.MappingNode {
+		r.Each(list, "candidates", func(node, c *yaml.Node) {
+			if testfile.Follow(c).Kind == yaml.MappingNode {
+				r.Fields(c, "the candidate "+node.Value, "eligible", "score", "reason", "require", "prefer")
+			}
+		})
+	}
 }
 
 // merged overlays one object on another. It merges nested objects and replaces other values.

@@ -139,9 +139,8 @@ func hasSection(top *yaml.Node) bool {
 
 // isNeighbour reports whether a document without a section is a test, a role, a policy or a JSON Schema for editors.
 func isNeighbour(top *yaml.Node) bool {
-	has := func(name string) bool { return field(top, name) != 0 }
-	return has("tests") && (has("schema") || has("policies")) ||
-		field(top, "role") == yaml.ScalarNode || field(top, "policy") == yaml.ScalarNode || has("$schema")
+	return field(top, "tests") != 0 || field(top, "$schema") != 0 ||
+		field(top, "role") == yaml.ScalarNode || field(top, "policy") == yaml.ScalarNode
 }
 
 // field returns the kind of a field's value, or 0.

@@ -1,5 +1,5 @@
-// Package testrun has the flags, the JUnit file and the exit codes that lockstep schema test and
-// lockstep policy test share.
+// Package testrun has the flags, the search of folders, the JUnit file and the exit codes that
+// lockstep schema test and lockstep policy test share.
 //
-// It never interprets a test file. Packages schematest and policytest do that.
+// It only tells the two kinds of test files apart. Packages schematest and policytest interpret them.
 package testrun

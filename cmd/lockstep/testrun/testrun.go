@@ -41,9 +41,10 @@ func (f *Flags) Filter() (*regexp.Regexp, error) {
 	return re, nil
 }
 
-// Files calls runFile for each file. It continues after unreadable and malformed ones, so that one
-// run reports all of them. bad has the errors from finding the files.
-func Files(runFile func(path string) error, files []string, bad []error) error {
+// Files calls runFile for the named files, and for the tests of a kind in the named folders. It
+// continues after unreadable and malformed ones, so that one run reports all of them.
+func Files(runFile func(path string) error, kind Kind, args []string) error {
+	files, bad := kind.find(args)
 	for _, path := range files {
 		var malformed *testfile.BadFile
 		switch err := runFile(path); {

@@ -4,10 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
-	"os"
-	"path/filepath"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -58,8 +54,8 @@ Exit codes: 0 all are valid, 1 at least one is not.`,
 }
 
 const policyTestHelp = `Test policies without a cluster. A test gives the status of nodes and the expected
-choice. Folders are searched recursively for *.test.yaml and tests.yaml.
-A test file is YAML:
+choice. Folders are searched recursively for *.test.yaml and tests.yaml; tests of
+schemas are left out. A test file is YAML:
 
   policies:                          # paths relative to this file, or documents
     - near-users.yaml
@@ -133,8 +129,7 @@ func testPolicies(option policytest.Options, args []string) (*testfile.Report, e
 	if err != nil {
 		return nil, err
 	}
-	files, bad := policyTestFiles(args)
-	if err := testrun.Files(suite.Add, files, bad); err != nil {
+	if err := testrun.Files(suite.Add, testrun.Policy, args); err != nil {
 		return nil, err
 	}
 	report := suite.Report()
@@ -142,36 +137,4 @@ func testPolicies(option policytest.Options, args []string) (*testfile.Report, e
 		return nil, cli.Usagef("--run: no test's name matches %s", option.Run)
 	}
 	return report, nil
-}
-
-// policyTestFiles expands folders into test files, in the order of the arguments.
-func policyTestFiles(args []string) (files []string, bad []error) {
-	if len(args) == 0 {
-		args = []string{"."}
-	}
-	for _, arg := range args {
-		info, err := os.Stat(arg)
-		if err != nil {
-			bad = append(bad, err)
-			continue
-		}
-		if !info.IsDir() {
-			files = append(files, arg)
-			continue
-		}
-		before := len(files)
-		err = filepath.WalkDir(arg, func(path string, d fs.DirEntry, err error) error {
-			if err == nil && !d.IsDir() && (d.Name() == "tests.yaml" || strings.HasSuffix(d.Name(), ".test.yaml")) {
-				files = append(files, path)
-			}
-			return err
-		})
-		if err == nil && len(files) == before {
-			err = fmt.Errorf("%s has no file *.test.yaml or tests.yaml", arg)
-		}
-		if err != nil {
-			bad = append(bad, err)
-		}
-	}
-	return files, bad
 }

@@ -12,7 +12,8 @@ import (
 )
 
 const schemaTestHelp = `Test procedures against the real engine, without a cluster. Every
-test begins from a fresh state. A test file is YAML:
+test begins from a fresh state. Folders are searched recursively for *.test.yaml and
+tests.yaml; tests of policies are left out. A test file is YAML:
 
   schema: schema.yaml             # a file or folder, relative to this file; or the document
   language: 2                     # the language version (default: the newest that
@@ -81,7 +82,7 @@ func schemaTest(a *cli.App) *cobra.Command {
 		steps bool
 	)
 	c := &cobra.Command{
-		Use:   "test FILE...",
+		Use:   "test FILE|FOLDER...",
 		Short: "Run tests of procedures, without a cluster",
 		Long:  schemaTestHelp,
 		Example: `  lockstep schema test bank.test.yaml
@@ -114,12 +115,12 @@ func schemaTest(a *cli.App) *cobra.Command {
 	return c
 }
 
-func testSchemas(option schematest.Options, files []string) (*schematest.Report, error) {
+func testSchemas(option schematest.Options, args []string) (*schematest.Report, error) {
 	suite, err := schematest.NewSuite(option)
 	if err != nil {
 		return nil, err
 	}
-	if err := testrun.Files(suite.Add, files, nil); err != nil {
+	if err := testrun.Files(suite.Add, testrun.Schema, args); err != nil {
 		return nil, err
 	}
 	report := suite.Report()
