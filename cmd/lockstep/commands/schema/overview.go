@@ -1,0 +1,240 @@
+package schema
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"lockstep/cmd/lockstep/cli"
+	"lockstep/router/client"
+)
+
+// shownValues keeps a one_of within a line. It may have 1,000 values.
+const shownValues = 8
+
+// overview has the parts of a schema that schema get shows as tables.
+type overview struct {
+	Tables map[string]struct {
+		Columns    map[string]shownColumn `json:"columns"`
+		Key        []string               `json:"key"`
+		Expires    string                 `json:"expires"`
+		References map[string]struct {
+			Columns  []string `json:"columns"`
+			Table    string   `json:"table"`
+			OnDelete string   `json:"on_delete"`
+		} `json:"references"`
+	} `json:"tables"`
+	Schedules map[string]struct {
+		Cron     string `json:"cron"`
+		TimeZone string `json:"time_zone"`
+		Every    string `json:"every"`
+		Call     string `json:"call"`
+		Over     string `json:"over"`
+	} `json:"schedules"`
+	TimeZones []string `json:"time_zones"`
+	Functions map[string]struct {
+		Params []map[string]json.RawMessage `json:"params"` // each has one name with its type
+	} `json:"functions"`
+	Derived struct {
+		Language   int           `json:"language"`
+		Dropped    []client.Drop `json:"dropped"`
+		Procedures map[string]struct {
+			Params    map[string]string `json:"params"`
+			Result    string            `json:"result"`
+			ReadsOnly bool              `json:"reads_only"`
+			Private   bool              `json:"private"`
+		} `json:"procedures"`
+		Topics map[string]struct {
+			Value string `json:"value"`
+		} `json:"topics"`
+	} `json:"derived"`
+}
+
+type shownColumn struct {
+	Type       string            `json:"type"`
+	Optional   bool              `json:"optional"`
+	Scale      json.Number       `json:"scale"`
+	Sequence   bool              `json:"sequence"`
+	OneOf      []json.RawMessage `json:"one_of"`
+	References string            `json:"references"`
+	OnDelete   string            `json:"on_delete"`
+}
+
+// schemaTable prints an overview. The document must include derived types.
+func schemaTable(w io.Writer, s *client.Schema) error {
+	var doc overview
+	var written struct{ Tables map[string]json.RawMessage }
+	if err := cmp.Or(cli.DecodeAnswer(s.Document, &doc), cli.DecodeAnswer(s.Document, &written)); err != nil {
+		return err
+	}
+	if s.ETag != "" {
+		fmt.Fprintf(w, "version %s, language %d\n\n", strings.Trim(s.ETag, `"`), doc.Derived.Language)
+	}
+	for i, list := range []func(io.Writer) *cli.Table{
+		func(w io.Writer) *cli.Table { return doc.tables(w, written.Tables) },
+		doc.references, doc.topics, doc.schedules, doc.zones, doc.functions,
+	} {
+		if t := list(w); i == 0 || t.Len() > 1 {
+			if err := t.Write(w); err != nil {
+				return err
+			}
+			fmt.Fprintln(w)
+		}
+	}
+	if err := doc.procedures(w).Write(w); err != nil {
+		return err
+	}
+	return dropsTable(w, doc.Derived.Dropped)
+}
+
+func sortedNames[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }
+
+// tables takes the order of columns from the written definitions.
+func (o *overview) tables(w io.Writer, written map[string]json.RawMessage) *cli.Table {
+	list := cli.NewTable(w, "TABLE", "KEY", "COLUMNS")
+	for _, name := range sortedNames(o.Tables) {
+		t := o.Tables[name]
+		var columns []string
+		for _, c := range cli.Keys(written[name], "columns") {
+			columns = append(columns, c+" "+t.Columns[c].text(c == t.Expires))
+		}
+		list.Add(name, strings.Join(t.Key, ", "), strings.Join(columns, ", "))
+	}
+	return list
+}
+
+// text returns a column's type and rules.
+func (c shownColumn) text(expires bool) string {
+	text := c.Type
+	if c.Optional {
+		text += "?"
+	}
+	if c.Scale != "" {
+		text += " (scale " + c.Scale.String() + ")"
+	}
+	if c.Sequence {
+		text += " (sequence)"
+	}
+	if expires {
+		text += " (expires)"
+	}
+	if len(c.OneOf) == 0 {
+		return text
+	}
+	var values []string
+	for _, v := range c.OneOf[:min(len(c.OneOf), shownValues)] {
+		values = append(values, string(v))
+	}
+	text += " (one of " + strings.Join(values, ", ")
+	if more := len(c.OneOf) - len(values); more > 0 {
+		text += fmt.Sprintf(" and %d more", more)
+	}
+	return text + ")"
+}
+
+func (o *overview) references(w io.Writer) *cli.Table {
+	list := cli.NewTable(w, "REFERENCE", "COLUMNS", "TARGET", "ON DELETE")
+	for _, table := range sortedNames(o.Tables) {
+		t := o.Tables[table]
+		for _, name := range sortedNames(t.Columns) {
+			if c := t.Columns[name]; c.References != "" {
+				list.Add(table+"."+name, name, c.References, cmp.Or(c.OnDelete, "restrict"))
+			}
+		}
+		for _, name := range sortedNames(t.References) {
+			r := t.References[name]
+			list.Add(table+"."+name, strings.Join(r.Columns, ", "), r.Table, cmp.Or(r.OnDelete, "restrict"))
+		}
+	}
+	return list
+}
+
+func (o *overview) topics(w io.Writer) *cli.Table {
+	list := cli.NewTable(w, "TOPIC", "VALUE")
+	for _, name := range sortedNames(o.Derived.Topics) {
+		list.Add(name, o.Derived.Topics[name].Value)
+	}
+	return list
+}
+
+func (o *overview) schedules(w io.Writer) *cli.Table {
+	list := cli.NewTable(w, "SCHEDULE", "WHEN", "CALLS")
+	for _, name := range sortedNames(o.Schedules) {
+		s := o.Schedules[name]
+		when := "every " + s.Every
+		if s.Cron != "" {
+			when = s.Cron + " in " + cmp.Or(s.TimeZone, "UTC")
+		}
+		if s.Over != "" {
+			s.Call += " over " + s.Over
+		}
+		list.Add(name, when, s.Call)
+	}
+	return list
+}
+
+func (o *overview) zones(w io.Writer) *cli.Table {
+	list := cli.NewTable(w, "TIME ZONE")
+	for _, name := range o.TimeZones {
+		list.Add(name)
+	}
+	return list
+}
+
+// functions lists params in the order of the arguments, with types that look like those of procedures.
+func (o *overview) functions(w io.Writer) *cli.Table {
+	list, plain := cli.NewTable(w, "FUNCTION", "PARAMS"), strings.NewReplacer(`"`, "", " ", "", ":", ": ", ",", ", ")
+	for _, name := range sortedNames(o.Functions) {
+		var params []string
+		for _, one := range o.Functions[name].Params {
+			for param, written := range one {
+				text := plain.Replace(string(written))
+				if bare, optional := strings.CutSuffix(param, "?"); optional {
+					param, text = bare, text+"?"
+				}
+				params = append(params, param+" "+text)
+			}
+		}
+		list.Add(name, cmp.Or(strings.Join(params, ", "), "-"))
+	}
+	return list
+}
+
+func (o *overview) procedures(w io.Writer) *cli.Table {
+	list := cli.NewTable(w, "PROCEDURE", "PARAMS", "RESULT", "WRITES")
+	for _, name := range sortedNames(o.Derived.Procedures) {
+		p := o.Derived.Procedures[name]
+		var params []string
+		for _, param := range sortedNames(p.Params) {
+			params = append(params, param+" "+p.Params[param])
+		}
+		writes := "yes"
+		if p.ReadsOnly {
+			writes = "no"
+		}
+		if p.Private {
+			name += " (private)"
+		}
+		list.Add(name, strings.Join(params, ", "), p.Result, writes)
+	}
+	return list
+}
+
+// dropsTable lists what can be restored, if there is anything.
+func dropsTable(w io.Writer, drops []client.Drop) error {
+	if len(drops) == 0 {
+		return nil
+	}
+	fmt.Fprintln(w)
+	t := cli.NewTable(w, "DROPPED", "REVISION", "TIME", "KEPT AT LEAST UNTIL")
+	for _, d := range drops {
+		t.Add(d.Name, strconv.FormatUint(d.Revision, 10), d.Time.Format(time.RFC3339), d.KeptUntil.Format(time.RFC3339))
+	}
+	return t.Write(w)
+}
