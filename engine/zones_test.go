@@ -92,6 +92,17 @@ func TestARestoredCheckNeedsTheRulesThatVerifiedIt(t *testing.T) {
 	}
 }
 
+func TestARestoredCheckOutlivesAnotherZone(t *testing.T) {
+	l := newLab(t, engine.FormatGuards, "{}")
+	l.must(l.proposeStored(zonedSchema, zones.Early))
+	l.must(l.proposeStored("time_zones: [Africa/Casablanca, Europe/Berlin]", zones.Early))
+	l.reopen(l.backup())
+	l.must(l.log(entry.Encode(&entry.Schema{Origin: l.origin(), TimeMillis: l.millis, Restore: entry.Restore{Name: "days"}})))
+	if len(l.machine.Compiled().Table("days").Checks) != 1 {
+		t.Error("the check is gone, although its rules are the same")
+	}
+}
+
 // A node that has lost an answer recognizes its own change by the hash.
 func TestChangesThatDifferInRulesEndWithOtherHashes(t *testing.T) {
 	l := newLab(t, engine.FormatGuards, "{}")

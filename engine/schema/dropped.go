@@ -10,6 +10,7 @@ import (
 	"lockstep/engine/record"
 	"lockstep/engine/schema/tree"
 	"lockstep/engine/value"
+	"lockstep/engine/zone"
 )
 
 // Dropped has what is needed to put a dropped table or column back into a schema.
@@ -21,8 +22,9 @@ type Dropped struct {
 	// back as an optional column.
 	Relaxed bool
 
-	definition string   // its part of the document, canonical
-	bases      []string // of a table's checks at the drop; see Schema.bases
+	definition string                 // its part of the document, canonical
+	bases      []string               // of a table's checks at the drop; see basis
+	zones      map[string]*zone.Rules // at the drop, if a check uses any
 }
 
 // Drops returns the columns and then the tables that a schema's successor lacks. Defaults
@@ -32,7 +34,9 @@ func Drops(old, next *Schema, tx *lang.Tx) []Dropped {
 	for _, l := range old.Layout.Tables {
 		text, was, t := old.Doc.table(l.Name), old.TableByID(l.ID), next.TableByID(l.ID)
 		if t == nil {
-			tables = append(tables, Dropped{Table: l, definition: string(text.AppendCanonical(nil)), bases: old.bases(was)})
+			d := Dropped{Table: l, definition: string(text.AppendCanonical(nil))}
+			d.noteUses(old, was)
+			tables = append(tables, d)
 			continue
 		}
 		for _, c := range l.Columns {
@@ -124,11 +128,12 @@ func setField(n *tree.Node, key string, v *tree.Node) {
 }
 
 // AppendBinary appends the stored form: column, definition, inserted value, relaxed, and
-// a layout with one table. If there are bases, they follow annexMark within the definition.
+// a layout with one table. If there are bases, they and the zones follow annexMark within the definition.
 func (d *Dropped) AppendBinary(dst []byte) []byte {
 	definition := d.definition
 	if d.bases != nil {
 		definition += string(record.AppendTexts(record.AppendNumbers([]byte{annexMark}, uint64(len(d.bases))), d.bases...))
+		definition += string((&Document{zones: d.zones}).appendZones(nil))
 	}
 	dst = record.AppendTexts(dst, d.Column, definition)
 	dst = value.AppendBinary(value.AppendBinary(dst, d.Inserted), value.OfBool(d.Relaxed))
@@ -149,9 +154,11 @@ func DecodeDropped(src []byte) (Dropped, error) {
 		for range in.UpTo(MaxChecks) {
 			d.bases = append(d.bases, in.Text())
 		}
-		if d.definition = definition; !in.Done() {
+		var rest Document
+		if !rest.decodeAnnex(in.Rest()) {
 			return Dropped{}, errLayout
 		}
+		d.definition, d.zones = definition, rest.zones
 	}
 	return d, nil
 }

@@ -3,36 +3,35 @@ package schema
 import (
 	"crypto/sha256"
 	"fmt"
-	"slices"
+	"strings"
 
 	"lockstep/engine/lang"
 	"lockstep/engine/schema/tree"
 )
 
-// basis returns a digest of the functions and zone rules on which the result of a check depends.
-// It is empty if there are none, as in all languages before lang.ApplicationsVersion.
-func (s *Schema) basis(k *Check) string {
-	uses := []byte(k.Expr.Functions())
-	if k.Expr.UsesZones() {
-		uses = s.Doc.appendZones(uses)
-	}
-	if len(uses) == 0 {
+// basis returns a digest of the functions on which the result of a check depends. It is empty if
+// there are none, as in all languages before lang.ApplicationsVersion.
+func basis(k *Check) string {
+	uses := k.Expr.Functions()
+	if uses == "" {
 		return ""
 	}
-	sum := sha256.Sum256(uses)
+	sum := sha256.Sum256([]byte(uses))
 	return string(sum[:])
 }
 
-// bases returns the basis of each check of a table, or nil if none has one.
-func (s *Schema) bases(t *Table) []string {
-	list := make([]string, len(t.Checks))
-	for i, k := range t.Checks {
-		list[i] = s.basis(k)
+// noteUses records what the checks of a dropped table were verified with. It records nothing if
+// they use no functions and no declared zones.
+func (d *Dropped) noteUses(s *Schema, t *Table) {
+	for _, k := range t.Checks {
+		d.bases = append(d.bases, basis(k))
+		if k.Expr.UsesZones() {
+			d.zones = s.Doc.zones
+		}
 	}
-	if slices.ContainsFunc(list, func(basis string) bool { return basis != "" }) {
-		return list
+	if len(d.zones) == 0 && strings.Join(d.bases, "") == "" {
+		d.bases = nil
 	}
-	return nil
 }
 
 // fitUses adapts the definition of a drop to the functions and zones that s has now. Errors are
@@ -63,8 +62,8 @@ func (s *Schema) keepsDefault(name string, column *tree.Node) error {
 	return fmt.Errorf("the default of %s no longer compiles (%s); first apply a schema with the functions and time zones that it uses", name, ps.List()[0].Detail)
 }
 
-// dropUnverifiedChecks removes the checks that no longer compile or have another basis than at the
-// drop. Only a schema change verifies rows.
+// dropUnverifiedChecks removes the checks that no longer compile, or that a schema change would
+// verify again. A restore doesn't look at rows.
 func (s *Schema) dropUnverifiedChecks(d *Dropped, definition *tree.Node) {
 	checks := definition.Get("checks")
 	if checks == nil {
@@ -76,13 +75,14 @@ func (s *Schema) dropUnverifiedChecks(d *Dropped, definition *tree.Node) {
 	if t == nil {
 		return // loading the restored schema says why
 	}
+	sameRules := (&Document{zones: d.zones}).keepsZones(s.Doc)
 	for i, check := range all {
 		var ps tree.Problems
 		was := ""
 		if i < len(d.bases) {
 			was = d.bases[i]
 		}
-		if k := compileCheck(t, tree.Root(check, &ps), s.Env); ps.None() && s.basis(k) == was {
+		if k := compileCheck(t, tree.Root(check, &ps), s.Env); ps.None() && basis(k) == was && (sameRules || !k.Expr.UsesZones()) {
 			kept = append(kept, check)
 		}
 	}
