@@ -12,6 +12,9 @@ func (t Type) Or(u Type) Type {
 		return t
 	}
 	t.absent = false
+	if t.listed != u.listed {
+		t.listed = nil
+	}
 	if t.shown() != nil && !t.describes(u) {
 		t.mixed = true
 	}

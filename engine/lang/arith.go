@@ -3,6 +3,7 @@ package lang
 import (
 	"math"
 	"math/bits"
+	"slices"
 
 	"lockstep/engine/value"
 )
@@ -30,7 +31,7 @@ func (c *compiler) concatType(a, b, found Type) Type {
 	switch {
 	case a.Kind == KList && b.Kind == KList:
 		elem := c.either(a.elem(), b.elem(), found.elem())
-		return Type{Kind: KList, Elem: &elem}
+		return Type{Kind: KList, Elem: &elem}.listing(slices.Concat(a.elemTypes(), b.elemTypes()))
 	case c.keepsTypes():
 		return Type{Kind: KList} // one is json, with elements of any type
 	}

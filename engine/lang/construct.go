@@ -15,6 +15,7 @@ func (c *compiler) list(e ast.Expr) (node, *Problem) {
 	vals := make([]value.Value, len(elems))
 	n := node{cost: 1 + uint64(len(elems)), lit: true}
 	var elem Type
+	var nested []Type
 	for i, el := range elems {
 		en, p := c.compile(el)
 		if p != nil {
@@ -23,6 +24,9 @@ func (c *compiler) list(e ast.Expr) (node, *Problem) {
 		evals[i], vals[i] = en.eval, en.val
 		n.lit = n.lit && en.lit
 		n.cost += en.cost
+		if en.typ.nests() {
+			nested = append(nested, en.typ)
+		}
 		if i == 0 {
 			elem = en.typ
 		} else {
@@ -36,6 +40,7 @@ func (c *compiler) list(e ast.Expr) (node, *Problem) {
 	if len(elems) == 0 {
 		n.typ = n.typ.emptied()
 	}
+	n.typ = n.typ.listing(nested)
 	if n.lit {
 		n.val = value.OfList(vals)
 		v := n.val

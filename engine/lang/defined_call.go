@@ -1,6 +1,7 @@
 package lang
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -44,7 +45,7 @@ func (c *compiler) callDefined(d *defined, args []ast.Expr) (node, *Problem) {
 		if p != nil {
 			return node{}, p
 		}
-		if err := fitsByFields(param.Name, arg.typ, param.Type, true); err != nil {
+		if err := cmp.Or(fitsByFields(param.Name, arg.typ, param.Type, true), strayKey(param.Name, arg.typ, param.Type, new(int))); err != nil {
 			return node{}, c.problem(args[i].ID(), "in the call of "+d.Name+", "+err.Error(), d.usage())
 		}
 		if assignable(arg.typ, param.Type) != always {

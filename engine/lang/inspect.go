@@ -8,15 +8,20 @@ import (
 	"github.com/google/cel-go/common/debug"
 	"github.com/google/cel-go/common/operators"
 	"github.com/google/cel-go/common/types"
+
+	"lockstep/engine/value"
 )
 
-// Inspector finds what will fail in the expressions of a program that compiles: constants, and
-// fields of values that may be null. It gets them in the order in which they run. If in doubt, it
-// finds nothing.
+// Inspector finds what will fail in the expressions of a program that compiles: constants, fields
+// of values that may be null, and comparisons that are never true. It gets them in the order in which
+// they run. If in doubt, it finds nothing.
 type Inspector struct {
 	Env   *Env
 	Meter *Meter // for evaluating constants
+	// Excludes says why a field of an object never has a value. It returns "" if it can.
+	Excludes func(o *ObjectType, field string, v value.Value) string
 
+	results  map[*defined]nullness
 	names    map[string]Type // of the variables; json if that is not known
 	reported map[string]bool // variables and fields, which need only one fix each
 
@@ -71,10 +76,10 @@ func (in *Inspector) Holds(src string) Claim {
 	return in.holds(parsed.Expr())
 }
 
-// MayBeNull reports whether an expression is a row or an object that can be null while known is true.
+// MayBeNull reports whether an expression is a row, an object or a map that can be null while known is true.
 func (in *Inspector) MayBeNull(src string, known Claim) bool {
 	parsed, p := in.Env.parse(src)
-	return p == nil && in.typeOf(parsed.Expr()).Kind == KObject && known.And(in.isNull(parsed.Expr())).possible()
+	return p == nil && in.typeOf(parsed.Expr()).hasFields() && known.And(in.isNull(parsed.Expr())).possible()
 }
 
 // Inspect returns the warnings about an expression that only runs if known is true.
@@ -126,6 +131,7 @@ func (in *Inspector) visit(e ast.Expr, known Claim) {
 		for i, a := range args {
 			in.visit(a, known.And(in.matters(name, args, i)))
 		}
+		in.comparison(name, args)
 	case ast.ListKind:
 		for _, el := range e.AsList().Elements() {
 			in.visit(el, known)
@@ -165,13 +171,58 @@ func (in *Inspector) matters(name string, args []ast.Expr, i int) Claim {
 func (in *Inspector) field(e ast.Expr, known Claim) {
 	of := e.AsSelect().Operand()
 	in.visit(of, known)
-	if t := in.typeOf(of); t.Kind != KObject || !t.Nullable || of.Kind() == ast.CallKind {
+	if t := in.typeOf(of); !t.hasFields() || !t.Nullable || of.Kind() == ast.CallKind && in.function(of) == nil {
 		return
 	}
-	if name := debug.ToDebugString(of); !in.reported[name] && known.And(in.isNull(of)).possible() {
-		in.reported[name] = true
+	if key, name := debug.ToDebugString(of), shortText(of); !in.reported[key] && known.And(in.isNull(of)).possible() {
+		in.reported[key] = true
 		in.warn(e, name+" may be null here, and "+name+"."+e.AsSelect().FieldName()+" then aborts with evaluation_error",
 			"check "+name+" != null first, with require, if, && or ?:")
+	}
+}
+
+func (t Type) hasFields() bool { return t.Kind == KObject || t.Kind == KMap }
+
+// shortText names a value in a message, without arguments and indexes.
+func shortText(e ast.Expr) string {
+	switch name, args := callOf(e); {
+	case e.Kind() == ast.IdentKind:
+		return e.AsIdent()
+	case e.Kind() == ast.SelectKind:
+		return shortText(e.AsSelect().Operand()) + "." + e.AsSelect().FieldName()
+	case name == operators.Index:
+		return shortText(args[0]) + "[…]"
+	case IsColumnName(name):
+		return name + "(…)"
+	}
+	return "(…)"
+}
+
+// comparison warns if a field is compared with a constant that it can't have.
+func (in *Inspector) comparison(operator string, args []ast.Expr) {
+	switch {
+	case operator == operators.Equals, operator == operators.NotEquals:
+		in.compared(args[0], args[1])
+		in.compared(args[1], args[0])
+	case operator == operators.In && args[1].Kind() == ast.ListKind:
+		for _, element := range args[1].AsList().Elements() {
+			in.compared(args[0], element)
+		}
+	}
+}
+
+func (in *Inspector) compared(field, other ast.Expr) {
+	if field.Kind() != ast.SelectKind || field.AsSelect().IsTestOnly() || in.Excludes == nil {
+		return
+	}
+	of := in.typeOf(field.AsSelect().Operand())
+	if of.Kind != KObject {
+		return
+	}
+	if v, ft, ok := in.evaluate(other); ok && ft == nil {
+		if why := in.Excludes(of.Object, field.AsSelect().FieldName(), v); why != "" {
+			in.warn(other, shortText(field)+" never equals "+show(v)+": "+why, "correct the constant, or allow it")
+		}
 	}
 }
 
@@ -180,19 +231,26 @@ func (in *Inspector) constant(e ast.Expr) bool {
 	if e.Kind() != ast.CallKind && e.Kind() != ast.ComprehensionKind {
 		return false
 	}
+	_, ft, ok := in.evaluate(e)
+	if ft != nil && ft.Kind != FaultCost {
+		in.warn(e, "this constant always fails: "+ft.Message(), in.remedy(ft))
+	}
+	return ok
+}
+
+// evaluate returns the result of an expression, if it uses no variable.
+func (in *Inspector) evaluate(e ast.Expr) (v value.Value, ft *Fault, constant bool) {
 	uses := outliner{env: in.Env}
 	if uses.visit(e); len(uses.Reads) > 0 {
-		return false
+		return v, nil, false
 	}
 	alone := ast.NewAST(ast.NewExprFactory().CopyExpr(e), ast.NewSourceInfo(nil))
 	x, p := in.Env.compileTree(in.src, alone, NewScope(TxNone))
 	if p != nil {
-		return false
+		return v, nil, false
 	}
-	if _, ft := x.Eval(&Frame{Meter: in.Meter}); ft != nil && ft.Kind != FaultCost {
-		in.warn(e, "this constant always fails: "+ft.Message(), in.remedy(ft))
-	}
-	return true
+	v, ft = x.Eval(&Frame{Meter: in.Meter})
+	return v, ft, true
 }
 
 func (in *Inspector) remedy(ft *Fault) string {
@@ -210,7 +268,7 @@ func (in *Inspector) remedy(ft *Fault) string {
 	return "correct it, or abort on purpose with a require step"
 }
 
-// typeOf follows variables and their fields. For most other expressions it returns json.
+// typeOf follows variables, results of functions and their fields. For most other expressions it returns json.
 func (in *Inspector) typeOf(e ast.Expr) Type {
 	switch name, args := in.builtIn(e); {
 	case e.Kind() == ast.IdentKind:
@@ -219,15 +277,32 @@ func (in *Inspector) typeOf(e ast.Expr) Type {
 		return in.typeOf(e.AsSelect().Operand()).Member(e.AsSelect().FieldName())
 	case name == operators.Index:
 		return in.typeOf(args[0]).elem()
-	case name == "when", name == "coalesce", name == operators.Conditional:
-		for _, a := range args {
-			if t := in.typeOf(a); t.Kind == KObject {
-				t.Nullable = true // isNull says when
-				return t
-			}
+	case e.Kind() == ast.MapKind:
+		return Type{Kind: KMap}
+	case name == "coalesce":
+		return in.typeOfEither(args)
+	case name == "when", name == operators.Conditional:
+		return in.typeOfEither(args[1:])
+	case in.function(e) != nil:
+		if t := in.function(e).body.typ; t.hasFields() {
+			return Type{Kind: t.Kind, Object: t.Object, Nullable: t.Nullable}
 		}
 	}
 	return Type{Kind: KJSON}
+}
+
+// typeOfEither returns the type of one of several values. It is nullable, and isNull says when.
+func (in *Inspector) typeOfEither(values []ast.Expr) Type {
+	result := Type{Kind: KMap, Nullable: true}
+	for _, v := range values {
+		if t := in.typeOf(v); t.Kind == KObject {
+			t.Nullable = true
+			return t
+		} else if t.Kind != KMap && !nullLiteral(v) {
+			result = Type{Kind: KJSON}
+		}
+	}
+	return result
 }
 
 func nullLiteral(e ast.Expr) bool {
@@ -247,6 +322,8 @@ func (in *Inspector) isNull(e ast.Expr) Claim {
 		return in.holds(args[0]).choose(in.isNull(args[1]), in.isNull(args[2]))
 	case !in.typeOf(e).takesNull():
 		return Claim{}.Not()
+	case in.function(e) != nil:
+		return in.givesNull(e)
 	}
 	return Claim{atom: "null " + debug.ToDebugString(e)}
 }

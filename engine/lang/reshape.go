@@ -1,6 +1,7 @@
 package lang
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -17,6 +18,15 @@ func (x *Expr) Reshaped(want Type) (*Expr, error) {
 
 // AsArgument is like Reshaped, but takes objects as a schema's functions do.
 func (x *Expr) AsArgument(want Type) (*Expr, error) { return x.reshaped(want, true) }
+
+// AsStrictArgument is like AsArgument, but also refuses a StrayKey.
+func (x *Expr) AsStrictArgument(want Type) (*Expr, error) {
+	y, err := x.AsArgument(want)
+	if err = cmp.Or(err, x.StrayKey(want)); err != nil {
+		return nil, err
+	}
+	return y, nil
+}
 
 func (x *Expr) reshaped(want Type, argument bool) (*Expr, error) {
 	if err := fitsByFields("value", x.typ, want, argument); err != nil {
@@ -51,7 +61,7 @@ func fitsByFields(place string, t, want Type, argument bool) error {
 		return fieldsFit(place, t, want.Object, argument)
 	case want.Kind == KList && t.Kind == KList:
 		elem := t.elem()
-		elem.known = nil // the maps in a list may differ
+		elem.known = nil // the maps in a list may differ; see StrayKey
 		return fitsByFields(place+"[]", elem, want.elem(), argument)
 	case assignable(t, want) != never:
 		return nil
@@ -78,7 +88,7 @@ func fieldsFit(place string, t Type, want *ObjectType, argument bool) error {
 				return err
 			}
 		} else if t.Kind != KObject || !systemField(name) {
-			return fmt.Errorf("%s has the unknown field %q%s", place, name, suggestion(name, want.Shape.Fields))
+			return unknownField(place, name, want)
 		}
 	}
 	for i, name := range want.Shape.Fields {
@@ -87,6 +97,10 @@ func fieldsFit(place string, t Type, want *ObjectType, argument bool) error {
 		}
 	}
 	return nil
+}
+
+func unknownField(place, name string, want *ObjectType) error {
+	return fmt.Errorf("%s has the unknown field %q%s", place, name, suggestion(name, want.Shape.Fields))
 }
 
 // Portable returns a value of type t without objects. So it can be stored without its type, and

@@ -77,6 +77,10 @@ type Type struct {
 	// it, so the language version fixes it. Descriptions use shown instead.
 	known *fields
 
+	// listed has the types of a literal list's elements, whose common type loses keys that
+	// differ. Only StrayKey uses it.
+	listed *[]Type
+
 	// These only affect descriptions (alternatives.go).
 	mixed  bool // some values of the map don't have the known fields
 	absent bool // the type of the elements of an empty literal, so no value has it

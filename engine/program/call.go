@@ -132,21 +132,22 @@ func paramsTooLarge(at string) *Abort {
 func (c *compiler) invocation(body tree.Cursor) (in invocation) {
 	in.retry = readRetry(body.Field("retry"))
 	if in.callee, _ = c.callee(body.Field("call")); in.params != nil {
-		in.args = c.arguments(body, body.Field("call").Node.Text, in.params)
+		convert := (*lang.Expr).Reshaped
+		if c.env.Version() >= lang.ApplicationsVersion { // earlier timers refuse a row with more columns
+			convert = (*lang.Expr).AsArgument
+		}
+		in.args = c.arguments(body, body.Field("call").Node.Text, in.params, convert)
 	}
 	return in
 }
 
 // arguments compiles the field params: an expression for each param of a procedure, or nil.
-func (c *compiler) arguments(body tree.Cursor, name string, params *lang.ObjectType) (args []*lang.Expr) {
+func (c *compiler) arguments(body tree.Cursor, name string, params *lang.ObjectType, convert reshaping) (args []*lang.Expr) {
 	given := body.Field("params")
 	if given.Here() && !given.IsMap() {
 		return nil
 	}
-	known, convert := params.Shape.Fields, (*lang.Expr).Reshaped
-	if c.env.Version() >= lang.ApplicationsVersion { // earlier timers refuse a row with more columns
-		convert = (*lang.Expr).AsArgument
-	}
+	known := params.Shape.Fields
 	for _, e := range given.Entries() {
 		if !slices.Contains(known, e.Key) {
 			e.Value.Fail(tree.Invalid, "the procedure %s has no param %q; %s", name, e.Key, listed("params", known))

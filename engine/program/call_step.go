@@ -148,7 +148,7 @@ func (c *compiler) callStep(body tree.Cursor, name string) step {
 		c.bindText(as, lang.Type{Kind: lang.KJSON}) // so that later steps don't report the name
 		return nil
 	}
-	s.args = c.arguments(body, s.target.Name, s.target.ParamsType)
+	s.args = c.arguments(body, s.target.Name, s.target.ParamsType, (*lang.Expr).AsStrictArgument)
 	result := s.target.ResultType
 	if s.target.result == nil {
 		result = lang.Type{Kind: lang.KJSON}

@@ -35,6 +35,7 @@ type compiler struct {
 	calls      []Called
 	mismatched map[string]bool // names that the branches of an if bound with different types
 	inlined    bool            // the steps are a caller's own
+	warnings   []schema.Problem
 	// seesCaller is set if an expression may use the caller.
 	seesCaller bool
 	// namesCaller is the same, but not misled by names such as caller_id.
@@ -111,6 +112,7 @@ func (c *compiler) program(name string, params *lang.ObjectType, steps, result t
 	p.Slots, p.ReadOnly, p.Scans = c.next, !c.writes, c.scans
 	p.uses, p.delays = usesOf(p.steps, nil), c.delays
 	p.setCalls(c.calls)
+	p.warnings = c.warnings
 	p.names, p.SeesTimers = c.names, c.seesTimers || name == "" && c.ownTimers
 	p.SeesCaller, p.NamesCaller, p.UsesTimers = c.seesCaller, c.namesCaller, c.timers
 	if name != "" {

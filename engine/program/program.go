@@ -40,6 +40,8 @@ type Program struct {
 
 	namesRows bool // aborts name positions and values: see culprit.go
 
+	warnings []schema.Problem // those that need the types of expressions
+
 	importer *importer // nil unless it is a batch of an import
 
 	scratch *scratch

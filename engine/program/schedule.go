@@ -38,7 +38,8 @@ type Schedule struct {
 	Over   *Over // nil: a run is one call
 
 	invocation
-	slots int
+	slots    int
+	warnings []schema.Problem // like those of a Program
 }
 
 // Procedure returns the name of the procedure that the schedule calls.
@@ -105,7 +106,7 @@ func (c *Compiled) compileSchedules(section tree.Cursor, z *compileBudget) {
 			} else {
 				s.invocation = comp.invocation(at)
 			}
-			s.slots, c.Schedules = comp.next, append(c.Schedules, s)
+			s.slots, s.warnings, c.Schedules = comp.next, comp.warnings, append(c.Schedules, s)
 		}
 	}
 }

@@ -48,7 +48,7 @@ func (c *Compiled) compileOverSchedule(s *Schedule, comp *compiler, at tree.Curs
 	s.Over, s.name, s.params = o, o.Procedure.Name, o.constants.ParamsType
 	comp.base = comp.base.With(lang.Var{Name: "row", Type: lang.Type{Kind: lang.KObject, Object: t.RowType}, Slot: schema.RowSlot})
 	for _, p := range o.constants.Params {
-		s.args = append(s.args, comp.shaped(given.Field(p.Name), &p.Type, (*lang.Expr).AsArgument, "the value doesn't fit the param "+p.Name))
+		s.args = append(s.args, comp.shaped(given.Field(p.Name), &p.Type, (*lang.Expr).AsStrictArgument, "the value doesn't fit the param "+p.Name))
 	}
 }
 

@@ -131,11 +131,15 @@ func (c *compiler) shaped(at tree.Cursor, want *lang.Type, convert reshaping, mi
 	if x == nil {
 		return nil
 	}
-	x, err := convert(x, *want)
+	shaped, err := convert(x, *want)
 	if err != nil {
 		at.Fail(tree.Invalid, "%s: %s", misfit, err)
+	} else if err := x.StrayKey(*want); err != nil { // released versions accept it in emit and in timers
+		at.Problems = new(tree.Problems)
+		at.Fail(tree.Invalid, "%s: %s", misfit, err)
+		c.warnings = append(c.warnings, at.Problems.List()...)
 	}
-	return x
+	return shaped
 }
 
 // delay compiles an expression, or a plain duration like 5m.

@@ -7,6 +7,7 @@ import (
 	"lockstep/engine/lang"
 	"lockstep/engine/schema"
 	"lockstep/engine/schema/tree"
+	"lockstep/engine/value"
 )
 
 // constantsCost limits the time for evaluating all constants of a schema.
@@ -18,7 +19,7 @@ func Warnings(c *Compiled) []schema.Problem {
 	top, meter := c.Doc.Cursor(&ps), &lang.Meter{Limit: constantsCost}
 	givesNull := map[*Program]bool{}
 	fresh := func(vars ...lang.Var) *review {
-		r := &review{schema: c, givesNull: givesNull, Inspector: lang.Inspector{Env: c.env, Meter: meter}}
+		r := &review{schema: c, givesNull: givesNull, Inspector: lang.Inspector{Env: c.env, Meter: meter, Excludes: c.excludes}}
 		for _, v := range vars {
 			r.Declare(v.Name, v.Type)
 		}
@@ -32,10 +33,13 @@ func Warnings(c *Compiled) []schema.Problem {
 			fresh().expressions(col.Value.Field("default"), lang.Claim{})
 			fresh().expressions(col.Value.Field("from"), lang.Claim{})
 		}
-		fresh().expressions(t.Value.Field("checks"), lang.Claim{})
+		fresh(c.rowOf(t.Key)...).expressions(t.Value.Field("checks"), lang.Claim{})
 	}
 	for _, s := range top.Field("schedules").Entries() {
-		fresh().expressions(s.Value.Field("params"), lang.Claim{})
+		fresh(c.rowOf(written(s.Value.Field("over")))...).expressions(s.Value.Field("params"), lang.Claim{})
+	}
+	for _, s := range c.Schedules {
+		addAll(&ps, s.warnings)
 	}
 	scans := scanReview{schema: c, procedures: top.Field("procedures"), flows: map[*Program]*flow{}, reported: map[*tree.Node]bool{}}
 	calledFirst := func(a, b *Program) int { return a.depth - b.depth }
@@ -46,11 +50,44 @@ func Warnings(c *Compiled) []schema.Problem {
 		r.expressions(at.Field("return"), known)
 		givesNull[p] = r.MayBeNull(written(at.Field("return")), known)
 		scans.of(p)
+		addAll(&ps, p.warnings)
 	}
 	if ps.None() {
 		return nil
 	}
 	return ps.List()
+}
+
+func addAll(to *tree.Problems, list []schema.Problem) {
+	for _, p := range list {
+		to.Add(p)
+	}
+}
+
+// rowOf returns the variable row, if there is such a table.
+func (c *Compiled) rowOf(table string) []lang.Var {
+	if t := c.Table(table); t != nil {
+		return []lang.Var{{Name: "row", Type: lang.Type{Kind: lang.KObject, Object: t.RowType}}}
+	}
+	return nil
+}
+
+// excludes returns the message of a one_of that doesn't allow a value in a field of a row.
+func (c *Compiled) excludes(row *lang.ObjectType, field string, v value.Value) string {
+	t := c.Table(row.Name)
+	if t == nil || t.RowType != row {
+		return ""
+	}
+	i, ok := t.Column(field)
+	if !ok {
+		return ""
+	}
+	if v, fault := lang.Conform(v, t.Columns[i].Type); fault == nil {
+		if _, misfit := t.Columns[i].Fit(v); misfit != nil && misfit.OneOf {
+			return misfit.Error()
+		}
+	}
+	return ""
 }
 
 // review follows the steps of a procedure in its document, which has the places.
