@@ -57,8 +57,10 @@ func (s *Schema) indexes(table string, t outline.Table) *choice {
 	return s.addChoice(choice{table + "_index", "an index of the table " + table, kindString, names, nil})
 }
 
-func (s *Schema) hasIndexes() bool {
-	return slices.ContainsFunc(s.tables, func(t table) bool { return t.indexes != nil })
+func (s *Schema) choicesWithoutIndexes() []*choice {
+	return slices.DeleteFunc(slices.Clone(s.choices), func(c *choice) bool {
+		return slices.ContainsFunc(s.tables, func(t table) bool { return t.indexes == c })
+	})
 }
 
 func (s *Schema) addCodes(parts *outline.Schema) {

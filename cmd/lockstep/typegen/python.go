@@ -12,8 +12,6 @@ import (
 var (
 	//go:embed support/tables.py.txt
 	pyTables string
-	//go:embed support/indexes.py.txt
-	pyIndexes string
 	//go:embed support/parts.py.txt
 	pyParts string
 )
@@ -28,8 +26,8 @@ const (
 
 var pyConvention = convention{
 	typeCase: pascalCase, memberCase: snakeCase,
-	reservedTypes: `AsyncGenerator AsyncIndexedTable AsyncTable AsyncTables AsyncTopics AsyncTypedGroup IndexedTable
-		PartOf TypeVar TypedDict TypedGroup`,
+	reservedTypes: `AsyncGenerator AsyncTable AsyncTables AsyncTopics AsyncTypedGroup
+		PartOf TableIndex TypeVar TypedDict TypedGroup`,
 	reservedProcedures: "group tables topics " + pyTypeWords,
 	reservedMembers:    pyKeywords,
 }
@@ -43,7 +41,7 @@ func (s *Schema) Python() []byte {
 	for i, name := range spell(s.objects, func(o *object) string { return "_" + strings.ToUpper(snakeCase(o.name)) }, "") {
 		w.shapes[s.objects[i]] = name
 	}
-	for _, c := range s.choices {
+	for _, c := range s.choicesWithoutIndexes() {
 		w.line("\n\n# %s.", capital(c.about))
 		w.list(w.names.choices[c]+" = Literal[", c.members(w.names, ""), "]", pyStep)
 	}
@@ -53,8 +51,8 @@ func (s *Schema) Python() []byte {
 	if len(s.tables) > 0 {
 		w.line("\n\n%s", strings.TrimSpace(pyTables))
 	}
-	if s.hasIndexes() {
-		w.line("\n\n%s", strings.TrimSpace(pyIndexes))
+	for _, t := range s.tables {
+		w.indexesClass(t)
 	}
 	if len(s.procedures) > 0 {
 		w.line("\n\ndef has_code(error: BaseException, code: %s) -> bool:", w.names.choices[s.codes])
@@ -101,7 +99,7 @@ func (w *pyWriter) head() []byte {
 	from("datetime", map[string]bool{"datetime": w.used[kindTimestamp], "timedelta": w.used[kindDuration]})
 	from("decimal", map[string]bool{"Decimal": w.used[kindDecimal]})
 	from("typing", map[string]bool{
-		"Any": tables || parts || w.used[kindJSON], "Generic": tables || parts, "Literal": len(w.choices) > 0,
+		"Any": tables || parts || w.used[kindJSON], "Generic": tables || parts, "Literal": len(w.choicesWithoutIndexes()) > 0,
 		"TypeVar": tables || parts, "TypedDict": parts || len(w.objects) > 0, "overload": parts,
 	})
 	if head.Len() > before {
@@ -182,6 +180,18 @@ func (w *pyWriter) beginClass(f pyFlavor, name, about string) {
 	w.line("    def __init__(self, group: lockstep.%sGroup) -> None:", f.prefix)
 }
 
+// indexesClass ties indexes to the type of the rows. Literals would need another type for the
+// table, and programs rely on its being Table[Key, Row].
+func (w *pyWriter) indexesClass(t table) {
+	if t.indexes == nil {
+		return
+	}
+	w.line("\n\nclass %s:\n    \"\"\"The indexes of the table %s.\"\"\"\n", w.names.choices[t.indexes], t.name)
+	for i, name := range spell(t.indexes.values, snakeCase, pyKeywords) {
+		w.line("    %s = TableIndex[%s](%s)", name, w.names.types[t.row], quoted(t.indexes.values[i]))
+	}
+}
+
 func (w *pyWriter) tablesClass(f pyFlavor) {
 	if len(w.tables) == 0 {
 		return
@@ -192,11 +202,7 @@ func (w *pyWriter) tablesClass(f pyFlavor) {
 		for _, column := range t.key.fields {
 			key = append(key, quoted(column.name))
 		}
-		class, types := "Table", w.names.types[t.key]+", "+w.names.types[t.row]
-		if t.indexes != nil {
-			class, types = "IndexedTable", types+", "+w.names.choices[t.indexes]
-		}
-		open := fmt.Sprintf("        self.%s = %s%s[%s](", w.names.tables[i], f.prefix, class, types)
+		open := fmt.Sprintf("        self.%s = %sTable[%s, %s](", w.names.tables[i], f.prefix, w.names.types[t.key], w.names.types[t.row])
 		w.list(open, []string{"group", quoted(t.name), "[" + strings.Join(key, ", ") + "]", w.shapes[t.row]}, ")", pyStep)
 	}
 }

@@ -133,6 +133,7 @@ func TestGeneratedTypes(t *testing.T) {
 var compiledSchemas = map[string]string{
 	"empty":       "{}",
 	"only_tables": "tables: {t: {columns: {id: {type: int}}, key: [id]}}",
+	"only_index":  "tables: {table: {columns: {id: {type: int}, n: {type: int}}, key: [id], indexes: {class: {columns: [n]}}}}",
 	"only_topics": "topics: {t: {value: duration}}",
 	"only_calls":  "procedures: {p: {steps: []}}",
 	"words":       schemaOfWords(),

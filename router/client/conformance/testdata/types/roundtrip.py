@@ -15,6 +15,7 @@ from schema import (
     EventsValue,
     PutParams,
     Table,
+    ThingsIndex,
     ThingsKey,
     ThingsRow,
     TypedGroup,
@@ -54,9 +55,10 @@ async def wrong(g: TypedGroup, a: AsyncTypedGroup) -> str:
     return g.class_().result  # type: ignore[return-value]
 
 
-def typos(g: TypedGroup, error: Exception, bill: BillsRow) -> Table[ThingsKey, ThingsRow]:
+def typos(g: TypedGroup, error: Exception, bill: BillsRow) -> None:
     g.tables.things.rows_by("by_clas")  # type: ignore[arg-type]
-    g.tables.class_.rows_by("by_class")  # type: ignore[attr-defined]
+    g.tables.things.rows_by(ThingsIndex.by_clas)  # type: ignore[attr-defined]
+    g.tables.class_.rows_by(ThingsIndex.by_class)  # type: ignore[arg-type]
     has_code(error, "no_amont")  # type: ignore[arg-type]
     print(bill["status"] == "opne")  # type: ignore[comparison-overlap]
     g.bill({"date": DAY, "amount": 0.1})  # type: ignore[typeddict-item]
@@ -64,7 +66,16 @@ def typos(g: TypedGroup, error: Exception, bill: BillsRow) -> Table[ThingsKey, T
     g.parts.bill({"date": DAY})  # type: ignore[call-overload]
     g.parts.bill({"date": DAY}, with_={"amont": "1"})  # type: ignore[call-overload]
     g.hidden()  # type: ignore[attr-defined]
-    return g.tables.things
+
+
+def released(
+    g: TypedGroup, a: AsyncTypedGroup, plain: Table[ThingsKey, ThingsRow]
+) -> list[Table[ThingsKey, ThingsRow]]:
+    """Programs for earlier generated code may do this."""
+    g.tables.things = plain
+    a.tables.things = AsyncTable[ThingsKey, ThingsRow](a.group, "things", ["id"], {"fields": {}})
+    tables = [g.tables.things]
+    return tables
 
 
 def bills(g: TypedGroup, other: TypedGroup) -> None:
@@ -98,7 +109,7 @@ def rows(g: TypedGroup) -> list[ThingsRow]:
     equal(g.from_().result, None)
     small = g.put({**PARAMS, "id": 1, "class": "", "type": None}).result
     equal(list(g.tables.things.rows(page_size=1)), [small, want])
-    equal(list(g.tables.things.rows_by("by_class", prefix="")), [small])
+    equal(list(g.tables.things.rows_by(ThingsIndex.by_class, prefix="")), [small])
     index: str = "by_class"
     equal(list(g.tables.things.rows(index=index, prefix="")), [small])
     assert isinstance(g.tables.things, Table) and isinstance(g.tables.class_, Table)
@@ -142,7 +153,8 @@ async def awaited(things: list[ThingsRow]) -> None:
         equal((await g.list_()).result, things)
         equal(await g.tables.things.get({"id": BIG}), things[1])
         equal([row async for row in g.tables.things.rows(page_size=1)], things)
-        equal([row async for row in g.tables.things.rows_by("by_class", prefix="")], things[:1])
+        by_class = g.tables.things.rows_by(ThingsIndex.by_class, prefix="")
+        equal([row async for row in by_class], things[:1])
         assert isinstance(g.tables.things, AsyncTable)
         equal([message.value async for message in g.topics.events.read()], MESSAGES)
 

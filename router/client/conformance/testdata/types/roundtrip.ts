@@ -21,11 +21,11 @@ export function wrong(params: PutParams): void {
   g.class().then((answer): number => answer.result);
 }
 
-export function typos(error: unknown, bill: BillsRow, index: string): Table<ThingsKey, ThingsRow> {
+export function typos(error: unknown, bill: BillsRow): void {
   // @ts-expect-error: there is no such index
-  g.tables.things.rows({ index: "by_clas" });
+  g.tables.things.rowsBy("by_clas");
   // @ts-expect-error: it is an index of another table
-  g.tables.class.rows({ index: "by_class" });
+  g.tables.class.rowsBy("by_class");
   // @ts-expect-error: there is no such code
   hasCode(error, "no_amont");
   // @ts-expect-error: it is a code of another procedure
@@ -43,10 +43,21 @@ export function typos(error: unknown, bill: BillsRow, index: string): Table<Thin
   // @ts-expect-error: it is private
   g.hidden;
   hasCode(error, "reference_violation");
-  g.tables.things.rows({ index: "by_class" });
-  g.tables.things.rows({ index }); // programs for earlier generated code may do this and the next two
+}
+
+/** Programs for earlier generated code may do this. */
+export function released<Name extends string>(
+  index: Name,
+  plain: Table<ThingsKey, ThingsRow>,
+  twin: Table<ThingsKey, ThingsRow, "by_other">,
+): Table<ThingsKey, ThingsRow> {
+  g.tables.things.rows({ index });
   g.tables.things.rows({ index: `by_${index}` });
-  return g.tables.things;
+  g.tables.class.rows({ index: "not_yet_in_the_schema" });
+  let table = g.tables.things;
+  table = plain;
+  table = twin;
+  return table;
 }
 
 const params: PutParams = {
@@ -77,6 +88,9 @@ const small = (await g.put({ ...params, id: 1, class: "" })).result;
 equal([small.id, small.type], [1, null]);
 const all: ThingsRow[] = [];
 for await (const row of g.tables.things.rows({ limit: 1 })) all.push(row);
+const byClass: ThingsRow[] = [];
+for await (const row of g.tables.things.rowsBy("by_class", { prefix: [params.class] })) byClass.push(row);
+equal(byClass.map((row) => row.id), [big]);
 equal(all, [small, want]);
 equal((await g.list()).result, all);
 
