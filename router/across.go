@@ -96,7 +96,9 @@ func (a *acrossRequest) answerSent(ctx context.Context, doc *document.Document, 
 	}
 	a.observe(r)
 	if r.Status == coordinator.Aborted {
-		return failureOf(r)
+		p := failureOf(r)
+		a.srv.placePart(a.Request, p, doc)
+		return p
 	}
 	return a.answer(r)
 }

@@ -285,7 +285,7 @@ func (b *batch) answer(l *batchLine) {
 	}
 	b.srv.transactions.series.observe(fasthttp.StatusOK, time.Since(b.rq.Start))
 	b.appendHead(l, fasthttp.StatusOK, 0)
-	b.out.b = c.outcome().AppendJSON(b.out.b, c.group.name)
+	b.out.b = appendOutcome(b.out.b, b.rq, c.group, c.outcome(), c.raw)
 }
 
 func (b *batch) appendProblem(l *batchLine, p *api.Problem) {

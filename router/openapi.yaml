@@ -2058,6 +2058,8 @@ components:
         time: {type: string, format: date-time}
         result: {nullable: true, description: Set for a commit}
         code: {type: string, description: Set for an abort}
+        source: {type: array, items: {$ref: '#/components/schemas/SourcePlace'}, description: 'For an abort in a stream: as in a problem'}
+        failed_sources: {type: array, items: {type: array, items: {$ref: '#/components/schemas/SourcePlace'}}, description: 'For a batch of a run over a table: the source of each row in `result.failed`'}
         message: {type: string}
         step: {type: string}
     Settings:
@@ -2372,6 +2374,7 @@ components:
         code: {type: string}
         step: {type: string}
         message: {type: string}
+        source: {type: array, items: {$ref: '#/components/schemas/SourcePlace'}, description: 'As in a problem. A delayed call has it only if it was stored under the present schema.'}
     FileInfo:
       type: object
       required: [path, size, sha256, type, revision, modified]

@@ -95,7 +95,7 @@ func (st *stream) answers(w io.Writer) error {
 		}
 		before := len(st.out)
 		if answered {
-			st.out = append(c.appendLine(st.out), '\n')
+			st.out = append(c.appendLine(st.out, st.rq), '\n')
 			st.window.done(c.cost, len(st.out)-before)
 			st.srv.putCall(c)
 		} else { // the orderer keeps the call
@@ -172,7 +172,7 @@ func (st *stream) flush(w io.Writer) (err error) {
 }
 
 // appendLine appends the answer: an outcome, or a problem.
-func (c *call) appendLine(dst []byte) []byte {
+func (c *call) appendLine(dst []byte, rq *Request) []byte {
 	if p := c.end(); p != nil {
 		return p.AppendJSON(dst)
 	}
@@ -180,7 +180,7 @@ func (c *call) appendLine(dst []byte) []byte {
 	if c.answer.Reply.Kind == outcome.Executed {
 		c.group.contention.answered.Add(1)
 	}
-	return c.outcome().AppendJSON(dst, c.group.name)
+	return appendOutcome(dst, rq, c.group, c.outcome(), c.raw)
 }
 
 // counter counts what is written.

@@ -114,7 +114,7 @@ func (s *Server) answerOutcome(rq *Request, f *localGroup, v *outcome.Reply, key
 		return
 	}
 	out := s.getBuffer()
-	out.b = o.AppendJSON(out.b, f.name)
+	out.b = appendOutcome(out.b, rq, f, o, rq.body.b)
 	rq.HTTP.SetContentTypeBytes(typeJSON)
 	rq.HTTP.SetBody(out.b)
 	s.putBuffer(out)

@@ -19,6 +19,7 @@ type Outcome struct {
 	Code     string          `json:"code,omitempty"`
 	Message  string          `json:"message,omitempty"`
 	Step     string          `json:"step,omitempty"`
+	Source   []SourcePlace   `json:"source,omitempty"` // of an abort in a stream, outermost first
 
 	// These belong to transactions across groups, whose Status may also be preparing or prepared.
 	Parts   []PartOutcome `json:"parts,omitempty"`

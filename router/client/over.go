@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"time"
 )
@@ -41,6 +42,7 @@ type FailedRow struct {
 	Code    string          `json:"code"`
 	Step    string          `json:"step"`
 	Message string          `json:"message"`
+	Source  []SourcePlace   `json:"source,omitempty"` // outermost first
 }
 
 // RunOver executes one batch.
@@ -58,8 +60,14 @@ func (c *Client) RunOver(ctx context.Context, group string, b *OverBatch) (*Over
 		return nil, err
 	}
 	var p OverProgress
-	if err := json.Unmarshal(o.Result, &p); err != nil {
+	var places struct {
+		OfFailed [][]SourcePlace `json:"failed_sources"`
+	}
+	if err := errors.Join(json.Unmarshal(o.Result, &p), json.Unmarshal(o.Raw, &places)); err != nil {
 		return nil, fmt.Errorf("client: reading the progress of a run: %w", err)
+	}
+	for i := range min(len(p.Failed), len(places.OfFailed)) {
+		p.Failed[i].Source = places.OfFailed[i]
 	}
 	return &p, nil
 }

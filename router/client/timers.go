@@ -92,9 +92,10 @@ type CallAttempts struct {
 
 // CallFailure is the abort of an attempt.
 type CallFailure struct {
-	Code    string `json:"code"`
-	Step    string `json:"step"`
-	Message string `json:"message"`
+	Code    string        `json:"code"`
+	Step    string        `json:"step"`
+	Message string        `json:"message"`
+	Source  []SourcePlace `json:"source"` // outermost first
 }
 
 // DelayedCall is a call that a step later has asked for, or a row that a schedule has set aside.

@@ -161,4 +161,52 @@ func TestOnlyReadersOfTheSchemaSeeItsPlaces(t *testing.T) {
 			}
 		}
 	}
+	for _, token := range []string{admin, app} {
+		_, got := m.as(token, "POST", "/v1/groups/g/transactions", `{"parts": [{"group": "g", "procedure": "p"}]}`)
+		if !strings.Contains(got, `"step":"steps[0]"`) || strings.Contains(got, `"source"`) != (token == admin) {
+			t.Errorf("a part, admin %t: %s", token == admin, got)
+		}
+	}
+}
+
+func TestEveryKindOfAbortHasItsPlace(t *testing.T) {
+	t.Parallel()
+	m := cluster(t, 1, 0)[0]
+	awaits(t, "the cluster has its format", func() bool { return m.format().Version == engine.NewestFormat })
+	for _, group := range []string{"first", "g"} {
+		m.must("POST", "/v1/groups", `{"name": "`+group+`", "nodes": ["n1"]}`)
+	}
+	m.must("PUT", "/v1/groups/first/schema", "procedures: {p: {}}")
+	m.must("PUT", "/v1/groups/g/schema", `tables: {t: {key: [id], columns: {id: {type: int}}}}
+procedures:
+  p: {params: {id: int}, steps: [{require: {expr: params.id < 0, code: refused}}]}
+schedules:
+  once: {every: 36500d, call: p, params: {id: 1}}
+  rows: {every: 36500d, call: p, over: t, retry: {attempts: 1}}`)
+	const group, call, place = "/v1/groups/g", `"procedure": "p", "params": {"id": 1}`, `[{"place":"procedures.p.steps[0]","line":3}]`
+	m.must("POST", group+"/transactions", `{"steps": [{"insert": {"table": "t", "row": {"id": 1}}}]}`)
+	for _, c := range [][3]string{
+		{group + "/transactions", "application/x-ndjson", "{" + call + "}\n"},
+		{"/v1/groups/first/transactions", "application/json", `{"parts": [{"group": "first", "procedure": "p"}, {"group": "g", ` + call + `}]}`},
+	} {
+		if _, _, got := m.ask("POST", c[0], c[1], []byte(c[2])); !strings.Contains(got, `"source":`+place) {
+			t.Errorf("%s: %s", c[2], got)
+		}
+	}
+	cl, err := client.New(client.Config{Servers: []string{m.cfg.HTTP}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer cl.Close()
+	p, err := cl.RunOver(t.Context(), "g", &client.OverBatch{Table: "t", Procedure: "p", Run: 1, Rows: 1})
+	if err != nil || len(p.Failed) != 1 || fmt.Sprint(p.Failed[0].Source) != "[{procedures.p.steps[0]  3}]" {
+		t.Errorf("a run has given %+v, %v", p, err)
+	}
+	for schedule, path := range map[string]string{"once": "/schedules/once", "rows": "/later?failed=true"} {
+		m.must("POST", group+"/schedules/"+schedule+"/run", "")
+		awaits(t, "the run has failed", func() bool { return strings.Contains(m.must("GET", group+path, ""), `"refused"`) })
+		if got := m.must("GET", group+path, ""); !strings.Contains(got, `"source":`+place) {
+			t.Errorf("%s: %s", path, got)
+		}
+	}
 }

@@ -116,11 +116,16 @@ func errorText(cmd *cobra.Command, err error) string {
 	return apiIfMatch.ReplaceAllString(text, "schema apply --if-match '$1'")
 }
 
+// Place names a step or a check, with its file and line.
+func Place(s client.SourcePlace) string {
+	return s.Place + " (" + Plain(tree.Where(s.File, s.Line)) + ")"
+}
+
 // abortPlaces returns a line for each step that led to an abort, outermost first, and for a failed check.
 func abortPlaces(p *client.Problem) (text string) {
 	steps := 0
 	for _, s := range p.Source {
-		text += fmt.Sprintf("\n  at %s (%s)", s.Place, Plain(tree.Where(s.File, s.Line)))
+		text += "\n  at " + Place(s)
 		if strings.HasPrefix(s.Place, "procedures.") {
 			steps++
 		}

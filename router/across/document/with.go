@@ -78,6 +78,12 @@ func (p *Part) Document(results [][]byte) ([]byte, error) {
 	return json.Marshal(fields, json.Deterministic(true))
 }
 
+// Written returns the part as an ordinary transaction, without its computed params.
+func (p *Part) Written() []byte {
+	text, _ := json.Marshal(p.fields) // they were parsed
+	return text
+}
+
 // compute returns the given and the computed params.
 func (p *Part) compute(results [][]byte) ([]byte, error) {
 	frame := lang.Frame{Slots: make([]value.Value, len(results)), Meter: &lang.Meter{Limit: program.CostLimit}}

@@ -46,7 +46,8 @@ function when(time) {
 }
 
 const marks = { committed: "committed", pending: "notice", running: "notice", retrying: "warning", missed: "warning" };
-const outcome = (state, error) => [is(marks[state] ?? state, state), error && h("small", null, h("code", null, error.code), error.message && " " + error.message)];
+const outcome = (state, error) => [is(marks[state] ?? state, state), error && h("small", null, h("code", null, error.code), error.message && " " + error.message),
+  error?.source?.map(s => h("small", null, h("code", null, s.file ? `${s.file}:${s.line}` : `line ${s.line}`), " ", s.place))];
 
 // progress shows how far a run over a table has come.
 const progress = ({ rows, outcome }) => rows && h("small", null, [plural(rows.called, "row") + " called",

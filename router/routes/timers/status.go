@@ -7,6 +7,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"lockstep/engine/outcome"
+	"lockstep/engine/program"
 	"lockstep/engine/timer"
 	"lockstep/engine/value"
 	"lockstep/router"
@@ -99,9 +100,10 @@ type attemptsStatus struct {
 }
 
 type failureStatus struct {
-	Code    string `json:"code"`
-	Step    string `json:"step,omitempty"`
-	Message string `json:"message,omitempty"`
+	Code    string            `json:"code"`
+	Step    string            `json:"step,omitempty"`
+	Message string            `json:"message,omitempty"`
+	Source  []api.SourcePlace `json:"source,omitempty"`
 }
 
 type delayedPage struct {
@@ -137,7 +139,7 @@ func findSchedule(rq *router.Request, _ View, r *timer.Reader) (any, *api.Proble
 		return nil, p
 	}
 	if s := r.Schedule(rq.Arg); s != nil {
-		return describeSchedule(s, r.Summary().Paused), nil
+		return describeSchedule(rq, r, s, r.Summary().Paused), nil
 	}
 	return nil, &api.Problem{Code: timer.CodeUnknownSchedule, Detail: fmt.Sprintf("the schema has no schedule %q; lockstep schedule list shows those that it has", rq.Arg)}
 }
@@ -147,17 +149,17 @@ func findCall(rq *router.Request, _ View, r *timer.Reader) (any, *api.Problem) {
 		return nil, p
 	}
 	if d := r.Call(rq.Arg); d != nil {
-		return describeCall(d), nil
+		return describeCall(rq, r, d), nil
 	}
 	return nil, &api.Problem{Code: timer.CodeUnknownCall, Detail: fmt.Sprintf("there is no delayed call %q; it may have run, or been forgotten", rq.Arg)}
 }
 
-func describeAll(_ *router.Request, v View, r *timer.Reader) (any, *api.Problem) {
+func describeAll(rq *router.Request, v View, r *timer.Reader) (any, *api.Problem) {
 	var out timersStatus
 	sum := r.Summary()
 	out.Paused, out.Schedules = sum.Paused, []scheduleStatus{}
 	for _, s := range r.Schedules() {
-		out.Schedules = append(out.Schedules, describeSchedule(s, sum.Paused))
+		out.Schedules = append(out.Schedules, describeSchedule(rq, r, s, sum.Paused))
 	}
 	_, next := r.Due(0, 0)
 	out.Calls.Pending, out.Calls.Failed, out.Calls.Made, out.Calls.Next = sum.Pending, sum.Failed, sum.Made, api.OptionalTime(next)
@@ -181,7 +183,7 @@ func describeAll(_ *router.Request, v View, r *timer.Reader) (any, *api.Problem)
 	return out, nil
 }
 
-func describeSchedule(s *timer.Schedule, allPaused bool) scheduleStatus {
+func describeSchedule(rq *router.Request, timers *timer.Reader, s *timer.Schedule, allPaused bool) scheduleStatus {
 	out := scheduleStatus{
 		Name: s.Name, Cron: s.Cron, TimeZone: s.TimeZone, Procedure: s.Procedure(), MissedPolicy: string(s.Schedule.Missed),
 		Paused: s.Paused, AllPaused: allPaused,
@@ -196,7 +198,8 @@ func describeSchedule(s *timer.Schedule, allPaused bool) scheduleStatus {
 		out.Every = api.FormatMillis(s.EveryMillis)
 	}
 	for i, r := range s.Runs {
-		out.Runs[i] = runStatus{api.OptionalTime(r.DueMillis), outcomeOfRun(&r), r.Missed, api.OptionalTime(r.TimeMillis), r.Revision, describeAttempts(&r.Attempts), r.Manual, nil}
+		attempts := describeAttempts(rq, timers, s.Procedure(), r.Revision, &r.Attempts)
+		out.Runs[i] = runStatus{api.OptionalTime(r.DueMillis), outcomeOfRun(&r), r.Missed, api.OptionalTime(r.TimeMillis), r.Revision, attempts, r.Manual, nil}
 		if p := &r.Rows; r.OverTable() {
 			out.Runs[i].Rows = &rowsStatus{p.Called, p.Waiting, p.Failed, p.Skipped, p.LastKey}
 		}
@@ -235,18 +238,21 @@ func stateOfAttempts(a *timer.Attempts) string {
 	return "pending"
 }
 
-func describeAttempts(a *timer.Attempts) attemptsStatus {
+// describeAttempts describes the attempts to call a procedure. The last one was at a revision, or later.
+func describeAttempts(rq *router.Request, r *timer.Reader, procedure string, revision uint64, a *timer.Attempts) attemptsStatus {
 	out := attemptsStatus{Next: api.OptionalTime(a.AtMillis), Aborted: a.Aborted}
 	if a.Code != "" {
-		out.Error = &failureStatus{a.Code, a.Step, a.Message}
+		places := rq.PlacesOfCall(r.Schema, revision, procedure, &program.Abort{Code: a.Code, Step: a.Step, Message: a.Message})
+		out.Error = &failureStatus{a.Code, a.Step, a.Message, places}
 	}
 	return out
 }
 
-func describeCall(d *timer.Delayed) delayedStatus {
+func describeCall(rq *router.Request, r *timer.Reader, d *timer.Delayed) delayedStatus {
 	out := delayedStatus{
 		ID: d.ID, Status: stateOfAttempts(&d.Attempts), Procedure: d.Procedure, Params: value.AppendJSON(nil, d.Params),
-		Due: string(outcome.AppendTime(nil, d.DueMillis)), Attempts: d.Retry.Attempts, Revision: d.Revision, attemptsStatus: describeAttempts(&d.Attempts),
+		Due: string(outcome.AppendTime(nil, d.DueMillis)), Attempts: d.Retry.Attempts, Revision: d.Revision,
+		attemptsStatus: describeAttempts(rq, r, d.Procedure, d.Revision, &d.Attempts),
 	}
 	if d.Row != nil {
 		out.Schedule = d.Row.Schedule
@@ -261,7 +267,7 @@ func listCalls(rq *router.Request, _ View, r *timer.Reader) (any, *api.Problem) 
 			page.Next = page.Calls[i-1].ID
 			break
 		}
-		page.Calls = append(page.Calls, describeCall(d))
+		page.Calls = append(page.Calls, describeCall(rq, r, d))
 		size += len(page.Calls[i].Params)
 	}
 	return page, nil

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"lockstep/cmd/lockstep/cli"
-	"lockstep/engine/schema/tree"
 	"lockstep/router/client"
 )
 
@@ -76,7 +75,7 @@ func dryRunSummary(w io.Writer, d *client.DryRun) *cli.Table {
 		t.Add("message", d.Message)
 	}
 	for _, s := range d.Source {
-		t.Add("at", s.Place+" ("+tree.Where(s.File, s.Line)+")")
+		t.Add("at", cli.Place(s))
 	}
 	if d.Held != "" {
 		t.Add("held", d.Held)

@@ -138,6 +138,9 @@ func (r *tableRun) batches(ctx context.Context) (last *client.OverProgress, err 
 		rows.Store(p.Called + p.Skipped)
 		for _, f := range p.Failed {
 			what := fmt.Sprintf("row %s of %s: %s at %s: %s", f.Key, r.batch.Table, f.Code, f.Step, f.Message)
+			for _, s := range f.Source {
+				what += ", at " + cli.Place(s)
+			}
 			if !r.batch.SkipFailed {
 				return p, fmt.Errorf("stopped at %s; fix the row or the procedure, or add --skip-failed", what)
 			}

@@ -97,6 +97,11 @@ func laterGet(a *cli.App) *cobra.Command {
 			t.Add("next", dueText(d.Next))
 			t.Add("attempts", fmt.Sprintf("%d of %d used", d.Aborted, d.Attempts))
 			t.Add("error", callFailureText(d.Error))
+			if d.Error != nil {
+				for _, s := range d.Error.Source {
+					t.Add("at", cli.Place(s))
+				}
+			}
 			t.Add("revision", d.Revision)
 			return t.Write(w)
 		},

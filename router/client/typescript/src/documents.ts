@@ -38,10 +38,11 @@ export interface Outcome<T = unknown> {
   status: "committed" | "aborted" | "pending" | "preparing" | "prepared";
   time?: string;
   result: T;
-  /** These three describe an abort. */
+  /** These four describe an abort. */
   code?: string;
   message?: string;
   step?: string;
+  source?: { place: string; file?: string; line: number }[];
   /** These three belong to transactions across groups. */
   parts?: { group: string; as?: string; revision?: number; result?: unknown }[];
   part?: number;

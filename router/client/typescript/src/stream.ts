@@ -241,9 +241,10 @@ class Stream<T> {
   /** An abort becomes the same error as in a single call, so that nobody takes it for a commit. */
   #record(item: Item<T>, outcome: Outcome, server: string): void {
     if (outcome.status !== "committed") {
-      const { code = "aborted", message: detail, id, group, revision, step } = outcome;
+      const { code = "aborted", message: detail, id, group, revision, step, source } = outcome;
       const abort = { type: "/problems/aborted", status: 409, outcome: "not_applied", retryable: false } as const;
-      this.#finish(item, new LockstepError({ ...abort, code, detail, id, group, revision, step }, { server }));
+      const problem = { ...abort, code, detail, id, group, revision, step, ...(source && { source }) };
+      this.#finish(item, new LockstepError(problem, { server }));
       return;
     }
     try {
