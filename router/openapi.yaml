@@ -2327,6 +2327,7 @@ components:
         committed: {type: integer, format: int64}
         failed: {type: integer, format: int64, description: 'Runs that have used up their attempts'}
         missed: {type: integer, format: int64}
+        has_failed_rows: {type: boolean, description: 'A row has used up its attempts, perhaps in a run that is no longer listed'}
         runs: {type: array, description: 'The last ten, newest first', items: {$ref: '#/components/schemas/ScheduleRun'}}
     ScheduleRun:
       type: object

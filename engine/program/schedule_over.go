@@ -19,7 +19,7 @@ func (c *Compiled) compileOverSchedule(s *Schedule, comp *compiler, at tree.Curs
 		s.retry.Attempts = rowAttempts
 	}
 	table, hasTable := at.Field("over").Text()
-	name, hasName := at.Field("call").Text()
+	called, hasName := comp.callee(at.Field("call"))
 	given := at.Field("params")
 	if !hasTable || !hasName || given.Here() && !given.IsMap() {
 		return
@@ -29,11 +29,9 @@ func (c *Compiled) compileOverSchedule(s *Schedule, comp *compiler, at tree.Curs
 		at.Field("over").Fail(tree.Invalid, "%s", refused.Errors[0].Detail)
 		return
 	}
+	name := called.name
 	index, ok := c.Procedure(name)
-	if !ok {
-		if _, broken := c.callees[name]; !broken { // a broken one has its own error
-			at.Field("call").Fail(tree.Invalid, "there is no procedure %q; %s", name, listed("procedures", sortedNames(c.callees)))
-		}
+	if !ok { // a broken procedure has its own error
 		return
 	}
 	o := &Over{Table: t, Procedure: c.Procs[index]}

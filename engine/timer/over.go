@@ -1,6 +1,7 @@
 package timer
 
 import (
+	"bytes"
 	"fmt"
 
 	"lockstep/engine/program"
@@ -260,6 +261,21 @@ func (w *Writer) postpones(d *Delayed) bool {
 	d.AtMillis = w.nowMillis + pausedRowMillis
 	w.insert(d)
 	return true
+}
+
+// HasFailedRows reports whether a row of any run of a schedule has used up its attempts. The schedule
+// itself remembers only its last runs.
+func (r *Reader) HasFailedRows(name string) (found bool) {
+	prefix, seen := key(keyFailed, name+":"), 0
+	r.keys(keyFailed, prefix, func(key []byte) bool {
+		if seen++; seen > maxRerunRows || !bytes.HasPrefix(key, prefix) {
+			return false
+		}
+		d := r.Call(string(key[2:])) // a later step can choose such an id too
+		found = d != nil && d.Row != nil
+		return !found
+	})
+	return found
 }
 
 // rerunRows gives the failed rows of all runs of a schedule new attempts.

@@ -58,6 +58,8 @@ type ScheduleInfo struct {
 	Failed       uint64        `json:"failed"`
 	Missed       uint64        `json:"missed"`
 	Runs         []ScheduleRun `json:"runs"` // newest first
+	// HasFailedRows also covers the runs that are too old for Runs.
+	HasFailedRows bool `json:"has_failed_rows"`
 
 	Raw stdjson.RawMessage `json:"-"` // nil within a list
 }

@@ -3,6 +3,8 @@ package node_test
 import (
 	"strings"
 	"testing"
+
+	"lockstep/engine/timer"
 )
 
 const countedSchema = `
@@ -55,5 +57,32 @@ func TestAScheduledRunOverATableThroughAFailover(t *testing.T) {
 	}
 	if got := m.must("GET", beatGroup+"/later?failed=true", ""); !strings.Contains(got, `"schedule":"all","params":{"id":7}`) {
 		t.Errorf("the failed rows: %s", got)
+	}
+}
+
+func TestAScheduleReportsFailedRowsOfRunsThatItHasForgotten(t *testing.T) {
+	t.Parallel()
+	const schedule = beatGroup + "/schedules/all"
+	m := cluster(t, 1, 0)[0]
+	m.must("POST", "/v1/groups", `{"name": "beat", "nodes": ["n1"]}`)
+	m.must("PUT", beatGroup+"/schema", countedSchema)
+	run := func() {
+		m.must("POST", schedule+"/run", "")
+		awaits(t, "the run has ended", func() bool {
+			got := m.must("GET", schedule, "")
+			return !strings.Contains(got, `"outcome":"running"`) && !strings.Contains(got, `"outcome":"pending"`)
+		})
+	}
+	m.must("POST", beatTransactions, `{"steps": [{"insert": {"table": "cells", "row": {"id": 7}}}]}`)
+	run()
+	m.must("POST", beatTransactions, `{"steps": [{"delete": {"table": "cells", "key": [7]}}]}`)
+	for range timer.KeptRuns {
+		run()
+	}
+	if got := m.must("GET", schedule, ""); strings.Contains(got, `"outcome":"failed"`) || !strings.Contains(got, `"has_failed_rows":true`) {
+		t.Errorf("after later runs: %s", got)
+	}
+	if got := m.must("POST", schedule+"/retry", ""); strings.Contains(got, "has_failed_rows") {
+		t.Errorf("after a retry: %s", got)
 	}
 }

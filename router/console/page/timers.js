@@ -77,7 +77,7 @@ function scheduleRow(group, s) {
     s.paused || s.all_paused ? is("warning", "paused") : s.unreadable ? [is("unknown"), h("small", null, s.unreadable)] : when(s.next),
     number(s.committed), number(s.failed), number(s.missed),
     [s.paused ? button("resumeTimers", "Resume", group, s.name) : button("pauseTimers", "Pause", group, s.name),
-      s.runs.some(r => r.rows?.failed > 0) ? button("retryRows", "Retry", group, s.name) : last?.error && !last.rows && button("retryRun", "Retry", group, s.name)],
+      s.has_failed_rows ? button("retryRows", "Retry", group, s.name) : last?.error && !last.rows && button("retryRun", "Retry", group, s.name)],
   ];
 }
 

@@ -42,21 +42,22 @@ type expiringTable struct {
 
 // scheduleStatus describes a schedule.
 type scheduleStatus struct {
-	Name         string      `json:"name"`
-	Cron         string      `json:"cron,omitempty"`
-	TimeZone     string      `json:"time_zone,omitempty"`
-	Every        string      `json:"every,omitempty"`
-	Procedure    string      `json:"procedure"`
-	Over         string      `json:"over,omitempty"`
-	MissedPolicy string      `json:"missed_policy"`
-	Paused       bool        `json:"paused"`
-	AllPaused    bool        `json:"all_paused"`
-	Next         string      `json:"next,omitempty"`
-	Unreadable   string      `json:"unreadable,omitempty"`
-	Committed    int64       `json:"committed"`
-	Failed       int64       `json:"failed"`
-	Missed       int64       `json:"missed"`
-	Runs         []runStatus `json:"runs"`
+	Name          string      `json:"name"`
+	Cron          string      `json:"cron,omitempty"`
+	TimeZone      string      `json:"time_zone,omitempty"`
+	Every         string      `json:"every,omitempty"`
+	Procedure     string      `json:"procedure"`
+	Over          string      `json:"over,omitempty"`
+	MissedPolicy  string      `json:"missed_policy"`
+	Paused        bool        `json:"paused"`
+	AllPaused     bool        `json:"all_paused"`
+	Next          string      `json:"next,omitempty"`
+	Unreadable    string      `json:"unreadable,omitempty"`
+	Committed     int64       `json:"committed"`
+	Failed        int64       `json:"failed"`
+	Missed        int64       `json:"missed"`
+	Runs          []runStatus `json:"runs"`
+	HasFailedRows bool        `json:"has_failed_rows,omitempty"`
 }
 
 // runStatus describes a run, or some that were missed one after the other.
@@ -205,7 +206,7 @@ func describeSchedule(rq *router.Request, timers *timer.Reader, s *timer.Schedul
 		}
 	}
 	if s.Over != nil {
-		out.Over = s.Over.Table.Name
+		out.Over, out.HasFailedRows = s.Over.Table.Name, timers.HasFailedRows(s.Name)
 	}
 	return out
 }

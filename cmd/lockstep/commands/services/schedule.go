@@ -189,7 +189,7 @@ func scheduleTable(w io.Writer, group string, s *client.ScheduleInfo) error {
 	}
 	fmt.Fprintln(w)
 	t = cli.NewTable(w, "DUE", "OUTCOME", "AT", "REVISION", "ABORTS", "DETAIL")
-	aside := false
+	aside := s.HasFailedRows
 	for _, r := range s.Runs {
 		aside = aside || r.Rows != nil && r.Rows.Waiting+r.Rows.Failed > 0
 		revision := "-"
