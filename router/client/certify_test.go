@@ -226,3 +226,44 @@ func TestValuesAreParams(t *testing.T) {
 		t.Errorf("an invalid type of a key: %v", err)
 	}
 }
+
+// status writes itself as text, like a generated value of one_of.
+type status struct{ value string }
+
+func (s status) MarshalText() ([]byte, error) { return []byte(s.value), nil }
+func (s status) MarshalJSON() ([]byte, error) { return json.Marshal(s.value) }
+
+func TestAKeyTakesValuesOfOneOfButNoPointers(t *testing.T) {
+	asked := make(chan string, 1)
+	n := newNode(t, func(_ int, w http.ResponseWriter, r *http.Request) {
+		if r.Method != http.MethodGet {
+			commit(w, r.Header.Get("Idempotency-Key"))
+			return
+		}
+		select {
+		case asked <- strings.Join(r.URL.Query()["key"], " "):
+		default:
+		}
+		fmt.Fprint(w, `{"_revision":7}`)
+	})
+	c := newClient(t, client.Config{}, n.URL)
+	read := func(key ...any) error {
+		_, err := c.Certify(t.Context(), "bank", client.CertifyOptions{}, func(a *client.Attempt) error {
+			_, err := a.Row("t", new(struct{}), key...)
+			return err
+		})
+		return err
+	}
+	if err := read(status{"open"}, client.Decimal("1.50"), client.Date("2026-03-01")); err != nil {
+		t.Fatal(err)
+	}
+	if got := <-asked; got != "open 1.50 2026-03-01" {
+		t.Errorf("asked for the key %q", got)
+	}
+	// These pointers have MarshalText too, which panics for nil.
+	for _, pointer := range []any{&status{"open"}, (*status)(nil), (*client.Decimal)(nil), new(time.Now())} {
+		if err := read(pointer); err == nil || !strings.Contains(err.Error(), "give the value itself") {
+			t.Errorf("a key of the type %T: %v", pointer, err)
+		}
+	}
+}
