@@ -36,10 +36,9 @@ func (op orderOp) accepts(order int) bool {
 // buildOrder compiles < <= > and >=.
 func buildOrder(op orderOp) builder {
 	return func(c *compiler, id int64, args []node, t Type) (node, *Problem) {
-		reading := c.scope.reading
 		n, p := binaryOf(func(f *Frame, a, b value.Value) (_ value.Value, ft *Fault) {
 			if a.Kind() != b.Kind() {
-				if a, b, ft = reading.align(f, op.String(), a, b); ft != nil {
+				if a, b, ft = f.reading.align(f, op.String(), a, b); ft != nil {
 					return value.Value{}, ft
 				}
 			}
@@ -72,7 +71,7 @@ func buildEquality(negated bool) builder {
 		}
 		left, right := args[0].eval, args[1].eval
 		unknown := c.scope.sqlNull && args[0].typ.Kind != KNull && args[1].typ.Kind != KNull
-		op, reading := "==", c.scope.reading
+		op := "=="
 		if negated {
 			op = "!="
 		}
@@ -89,7 +88,7 @@ func buildEquality(negated bool) builder {
 				return value.Value{}, fault(FaultNull, op)
 			}
 			if a.Kind() != b.Kind() {
-				if a, b, ft = reading.align(f, op, a, b); ft != nil {
+				if a, b, ft = f.reading.align(f, op, a, b); ft != nil {
 					return value.Value{}, ft
 				}
 			}
@@ -139,12 +138,12 @@ func (c *compiler) incomparable(id int64, a, b Type) *Problem {
 // equal compares two values after charging for their size.
 func equal(f *Frame, a, b value.Value) (bool, *Fault) {
 	if a.Kind() < value.String && b.Kind() < value.String {
-		return value.Equal(a, b), nil
+		return f.same(a, b)
 	}
 	if ft := f.Meter.Charge(compareCost(a.Size(), b.Size())); ft != nil {
 		return false, ft
 	}
-	return value.Equal(a, b), nil
+	return f.same(a, b)
 }
 
 // compareCost returns the maximum cost of comparing two values of these sizes.
@@ -156,7 +155,7 @@ func compareCost(a, b value.Size) uint64 {
 // buildIn compiles `x in list` and `key in map`.
 func buildIn(c *compiler, _ int64, args []node, t Type) (node, *Problem) {
 	left, right := args[0].eval, args[1].eval
-	unknown, reading := c.scope.sqlNull && args[0].typ.Kind != KNull, c.scope.reading
+	unknown := c.scope.sqlNull && args[0].typ.Kind != KNull
 	return node{typ: t, eval: func(f *Frame) (value.Value, *Fault) {
 		a, ft := left(f)
 		if ft != nil {
@@ -169,11 +168,11 @@ func buildIn(c *compiler, _ int64, args []node, t Type) (node, *Problem) {
 		if unknown && a.IsNull() {
 			return value.Value{}, fault(FaultNull, "in")
 		}
-		return contains(f, reading, a, b)
+		return contains(f, a, b)
 	}}, nil
 }
 
-func contains(f *Frame, reading reading, a, b value.Value) (value.Value, *Fault) {
+func contains(f *Frame, a, b value.Value) (value.Value, *Fault) {
 	switch b.Kind() {
 	case value.List:
 		n, sa, sb := b.Len(), a.Size(), b.Size()
@@ -186,12 +185,12 @@ func contains(f *Frame, reading reading, a, b value.Value) (value.Value, *Fault)
 			wanted := a
 			if a.Kind() != e.Kind() {
 				var ft *Fault
-				if wanted, e, ft = reading.align(f, "in", a, e); ft != nil {
+				if wanted, e, ft = f.reading.align(f, "in", a, e); ft != nil {
 					return value.Value{}, ft
 				}
 			}
-			if value.Equal(wanted, e) {
-				return value.OfBool(true), nil
+			if same, ft := f.same(wanted, e); same || ft != nil {
+				return value.OfBool(same), ft
 			}
 		}
 		return value.OfBool(false), nil
@@ -199,7 +198,7 @@ func contains(f *Frame, reading reading, a, b value.Value) (value.Value, *Fault)
 		if ft := f.chargeText(len(a.Str())); ft != nil {
 			return value.Value{}, ft
 		}
-		_, ok := b.MapGet(a)
+		_, ok := b.MapGet(f.mapKey(a))
 		return value.OfBool(ok), nil
 	case value.Object: // only if dyn() hides the type
 		_, ok := b.Shape().Index(a.Str())
@@ -245,7 +244,7 @@ func index(f *Frame, a, b value.Value) (value.Value, *Fault) {
 		if ft := f.chargeText(len(b.Str())); ft != nil {
 			return value.Value{}, ft
 		}
-		if v, ok := a.MapGet(b); ok {
+		if v, ok := a.MapGet(f.mapKey(b)); ok {
 			return v, nil
 		}
 		if b.IsNull() {

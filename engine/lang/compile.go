@@ -316,6 +316,9 @@ func (c *compiler) call(e ast.Expr) (node, *Problem) {
 		}
 		args = append(args, n)
 	}
+	if c.scope.reading == readsText {
+		passText(call.FunctionName(), args)
+	}
 	n, p := build(c, e.ID(), args, c.typeOf(e))
 	if p != nil {
 		return node{}, p

@@ -209,7 +209,7 @@ func (c *compiler) expression(parsed *ast.AST, declared *checker.Env, work int) 
 	}
 	return &Expr{src: c.src, work: work, typ: n.typ, eval: n.eval, cost: n.cost + c.env.extra, locals: c.maxLocals,
 		lit: n.lit, val: n.val, ref: n.ref, slot: n.slot, field: n.field, draws: c.draws, zones: c.zones, calls: c.calls,
-		hints: c.env.version >= ApplicationsVersion}, nil
+		hints: c.env.version >= ApplicationsVersion, reading: c.scope.reading}, nil
 }
 
 // check runs the library's type checker.
@@ -256,6 +256,8 @@ type Expr struct {
 	hints  bool       // its faults may have one
 	calls  []*defined // the functions of the schema that it names
 
+	reading reading
+
 	lit         bool
 	val         value.Value
 	ref         refKind
@@ -299,6 +301,7 @@ func (x *Expr) Eval(f *Frame) (value.Value, *Fault) {
 	if len(f.locals) < x.locals {
 		f.locals = make([]value.Value, x.locals)
 	}
+	f.reading = x.reading
 	v, ft := x.eval(f)
 	if ft != nil && ft.hint != "" && !x.hints {
 		ft.hint = ""

@@ -9,7 +9,8 @@ type Frame struct {
 	Tx    *Tx           // nil if the scope is TxNone
 	Arena *value.Arena  // memory for results; nil: the heap
 
-	locals []value.Value // variables of comprehensions, by nesting
+	locals  []value.Value // variables of comprehensions, by nesting
+	reading reading       // of the expression that is being evaluated
 }
 
 // Tx has the values of `tx` in expressions.

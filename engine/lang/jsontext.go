@@ -1,6 +1,7 @@
 package lang
 
 import (
+	"slices"
 	"strings"
 
 	"lockstep/engine/value"
@@ -53,7 +54,7 @@ func (r reading) align(f *Frame, op string, a, b value.Value) (_, _ value.Value,
 func beside(v, other value.Value) value.Value {
 	switch {
 	case v.Kind() == value.Date && other.Kind() == value.String: // the texts of dates have their order
-		return value.OfString(string(value.AppendText(nil, v)))
+		return jsonText(v)
 	case other.Kind() == value.Decimal && v.Kind() == value.Double:
 		if d, err := value.ParseDecimal(value.AppendText(nil, v)); err == nil {
 			return d
@@ -62,6 +63,63 @@ func beside(v, other value.Value) value.Value {
 		if d, err := value.ParseDecimal(v.Str()); err == nil {
 			return d
 		}
+	}
+	return v
+}
+
+// same is value.Equal, but a filter aligns the values first, also within lists and maps.
+func (f *Frame) same(a, b value.Value) (_ bool, ft *Fault) {
+	switch {
+	case f.reading == readsNothing:
+	case a.Kind() != b.Kind():
+		if a, b, ft = f.reading.align(f, "==", a, b); ft != nil {
+			return false, ft
+		}
+	case a.Kind() == value.List || a.Kind() == value.Map:
+		sameKey := func(x, y value.Value) bool { return value.CompareKeys(x, y) == 0 }
+		if a.Len() != b.Len() || !slices.EqualFunc(a.Keys(), b.Keys(), sameKey) {
+			return false, nil
+		}
+		for i, e := range a.Elems() {
+			if same, ft := f.same(e, b.Elems()[i]); !same {
+				return false, ft
+			}
+		}
+		return true, nil
+	}
+	return value.Equal(a, b), nil
+}
+
+// mapKey lets a filter look up a date, which no map has as a key.
+func (f *Frame) mapKey(v value.Value) value.Value {
+	if f.reading == readsText && v.Kind() == value.Date {
+		return jsonText(v)
+	}
+	return v
+}
+
+// passText gives decimals and dates as text to the functions of text in a filter.
+func passText(name string, args []node) {
+	switch {
+	case name == "size", name == "indexOf", name == "lastIndexOf":
+		args = args[:1] // a list may be searched for a decimal
+	case !slices.ContainsFunc(stringTable(), func(fn function) bool { return fn.name == name }):
+		return
+	}
+	for i, a := range args {
+		if a.typ.Kind == KJSON {
+			args[i].eval = func(f *Frame) (value.Value, *Fault) {
+				v, ft := a.eval(f)
+				return jsonText(v), ft
+			}
+		}
+	}
+}
+
+// jsonText returns the text of a decimal or a date, and any other value as it is.
+func jsonText(v value.Value) value.Value {
+	if v.Kind() == value.Decimal || v.Kind() == value.Date {
+		return value.OfString(string(value.AppendText(nil, v)))
 	}
 	return v
 }

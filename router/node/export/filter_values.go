@@ -34,15 +34,17 @@ func forFilter(v value.Value) value.Value {
 }
 
 // remedy returns the advice for a fault of where that ends the feed, or "". Most faults, such as a column
-// that this table lacks, only mean no match. But a calculation with a decimal column is meant to
-// match. One with only the key may be meant for other tables.
+// that this table lacks, only mean no match. But a calculation with a decimal or date column is meant
+// to match. One with only the key may be meant for other tables.
 func (f *feedFilter) remedy(fault *lang.Fault) string {
 	switch {
 	case fault == nil:
 	case fault.Terminal():
 		return "use a cheaper expression"
-	case fault.Kind == lang.FaultNoOperation && slices.Contains([]string{"+", "-", "*", "/", "%"}, fault.A) &&
-		strings.Contains(fault.B, "decimal") && (f.outline.Names("old") || f.outline.Names("new")):
+	case fault.Kind != lang.FaultNoOperation, !f.outline.Names("old") && !f.outline.Names("new"):
+	case strings.Contains(fault.B, "date") && (fault.A == "+" || fault.A == "-" || fault.A == "timestamp" || strings.HasPrefix(fault.A, "get")):
+		return "a date has methods such as addDays(1), year() and startOfDay('UTC'), and string(x) is its text"
+	case strings.Contains(fault.B, "decimal") && slices.Contains([]string{"+", "-", "*", "/", "%"}, fault.A):
 		return "write div(a, b, 2, 'half_up') for a quotient, decimal('0.19') for a fraction, or double(x) around the column"
 	}
 	return ""

@@ -1,0 +1,59 @@
+package export
+
+import (
+	"strings"
+	"testing"
+
+	"lockstep/engine/feed"
+	"lockstep/engine/value"
+	"lockstep/router/api"
+	"lockstep/router/node/nodetest"
+)
+
+// A reader sees dates and decimals as text in events, and writes filters accordingly.
+func TestFiltersTakeDatesAndDecimalsAsText(t *testing.T) {
+	env := nodetest.Process(t).Env
+	due, err := value.ParseDate("2026-03-01")
+	if err != nil {
+		t.Fatal(err)
+	}
+	change := feed.RowChange{Table: "t", Key: []value.Value{due}, New: value.OfObject(
+		value.NewShape("t", []string{"due", "total"}), []value.Value{due, value.OfDecimal(9950, 2)})}
+	for where, want := range map[string]string{
+		"key == ['2026-03-01']":                       "match",
+		"key != ['2026-03-01']":                       "",
+		"key == ['2026-03-02']":                       "",
+		"key == ['2026-03-01', 1]":                    "",
+		"key in [['2026-02-01'], ['2026-03-01']]":     "match",
+		"new == {'due': '2026-03-01', 'total': 99.5}": "match",
+		"new == {'due': '2026-03-01', 'totel': 99.5}": "",
+		"sets.contains(key, ['2026-03-01'])":          "match",
+		"[99.5].indexOf(new.total) == 0":              "match",
+		"new.due in {'2026-03-01': 1}":                "match",
+		"{'2026-03-01': 1}[new.due] == 1":             "match",
+		"new.due.startsWith('2026')":                  "match",
+		"new.due.startsWith('2027')":                  "",
+		"key[0].matches('-03-')":                      "match",
+		"new.total.endsWith('.50')":                   "match",
+		"size(new.due) == 10":                         "match",
+		"new.due > 7":                                 "",
+		"key[0] + 1 == 8":                             "",
+		"new.due + 1 > '2026'":                        "addDays",
+		"new.due.getFullYear() == 2026":               "year()",
+	} {
+		f, err := newFeedFilter(env, &api.ChangesOptions{Where: where})
+		if err != nil {
+			t.Errorf("%s: %v", where, err)
+			continue
+		}
+		f.sees, f.everything = func(string) bool { return true }, true
+		matches, fault := f.wants(&change)
+		got := f.remedy(fault)
+		if matches {
+			got = "match"
+		}
+		if !strings.Contains(got, want) || want == "" && got != "" {
+			t.Errorf("%s: got %q (%v), want %q", where, got, fault, want)
+		}
+	}
+}
