@@ -85,22 +85,30 @@ func compareImports(a, b program.Progress) int {
 }
 
 func encodeImport(p *program.Progress) []byte {
-	return value.AppendBinary(nil, value.OfList([]value.Value{
+	fields := []value.Value{
 		value.OfString(p.ID), value.OfInt(p.Position), value.OfInt(p.Inserted), value.OfInt(p.Updated), value.OfInt(p.Skipped),
 		value.OfString(p.Note), value.OfBool(p.Done), p.Time,
-	}))
+	}
+	if p.Drawn.First > 0 { // only with a sequence, so earlier formats keep their bytes
+		fields = append(fields, value.OfInt(p.Drawn.First), value.OfInt(p.Drawn.Last))
+	}
+	return value.AppendBinary(nil, value.OfList(fields))
 }
 
 func decodeImport(raw []byte) (program.Progress, error) {
 	v, _, err := value.DecodeBinary(raw)
 	f := v.Elems()
-	if err != nil || len(f) != 8 {
+	if err != nil || len(f) != 8 && len(f) != 10 {
 		return program.Progress{}, fmt.Errorf("%w: progress of an import", keyspace.ErrCorrupt)
 	}
-	return program.Progress{
+	p := program.Progress{
 		ID: f[0].Str(), Position: f[1].Int(), Inserted: f[2].Int(), Updated: f[3].Int(), Skipped: f[4].Int(),
 		Note: f[5].Str(), Done: f[6].Bool(), Time: f[7],
-	}, nil
+	}
+	if len(f) == 10 {
+		p.Drawn = program.Drawn{First: f[8].Int(), Last: f[9].Int()}
+	}
+	return p, nil
 }
 
 // Imports returns a caller's imports into a table, newest first.

@@ -21,6 +21,7 @@ type Progress struct {
 	Note                       string
 	Done                       bool
 	Time                       value.Value // of the last batch
+	Drawn                      Drawn
 }
 
 // Ledger keeps the progress of one caller's imports into one table.
@@ -62,6 +63,7 @@ func (p *Program) RunImport(f *lang.Frame, st State, lim *Limits, ledger Ledger,
 	b := importRun{
 		run: run{f: f, st: st, lim: lim}, importer: p.importer, existing: params[importExisting].Str(),
 		rest: []byte(params[importRows].Str()), given: make([]bool, len(p.importer.table.Columns)), ownDefaults: ownDefaults,
+		drawn: before.Drawn,
 	}
 	abort, err := b.rows()
 	switch {
@@ -71,7 +73,7 @@ func (p *Program) RunImport(f *lang.Frame, st State, lim *Limits, ledger Ledger,
 		ledger.Discard()
 	case recorded:
 		err = ledger.Record(Progress{
-			ID: id, Position: to, Note: params[importNote].Str(), Done: params[importDone].Bool(), Time: f.Tx.Now,
+			ID: id, Position: to, Note: params[importNote].Str(), Done: params[importDone].Bool(), Time: f.Tx.Now, Drawn: b.drawn,
 			Inserted: before.Inserted + b.inserted, Updated: before.Updated + b.updated, Skipped: before.Skipped + b.skipped,
 		})
 	}
@@ -106,7 +108,8 @@ type importRun struct {
 	given    []bool // by column, for the present row
 
 	ownDefaults bool
-	tried       int // rows, with the present one
+	tried       int   // rows, with the present one
+	drawn       Drawn // also by earlier batches
 
 	inserted, updated, skipped int64
 	rejected                   []value.Value
@@ -171,12 +174,15 @@ func (b *importRun) row() (*Abort, error) {
 	if abort := b.decode(); abort != nil {
 		return abort, nil
 	}
-	key := b.key[:0]
+	key, drawn := b.key[:0], b.drawn
 	for _, c := range t.Key {
+		numbered := t.Columns[c].Sequence && !b.given[c]
 		if abort, err := b.complete(c, value.Value{}); abort != nil || err != nil {
 			return abort, err
 		}
-		key = append(key, b.fields[c])
+		if key = append(key, b.fields[c]); numbered {
+			drawn = drawn.with(b.fields[c].Int())
+		}
 	}
 	if abort := b.checkKey(importStep, key); abort != nil {
 		abort.Columns = t.Names(t.Key)
@@ -188,6 +194,8 @@ func (b *importRun) row() (*Abort, error) {
 	case abort != nil || err != nil:
 		return abort, err
 	case old.IsNull():
+	case b.drawn.mayHave(t, old):
+		return meetsDrawn(t, key), nil
 	case b.existing == existingSkip:
 		b.skipped++
 		return nil, nil
@@ -203,6 +211,7 @@ func (b *importRun) row() (*Abort, error) {
 	}
 	if abort, err = b.store(key, old); abort == nil {
 		*count++
+		b.drawn = drawn
 	}
 	return abort, err
 }

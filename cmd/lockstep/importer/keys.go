@@ -35,9 +35,7 @@ type keyWatch struct {
 	answered, ownDefaults bool // see client.ImportResult
 	warned                bool
 
-	assumed  string // an opaque column that some row has left out
-	numbered bool   // a row has left its key to a sequence
-	mixed    int64  // the line of the first row with a key after that
+	assumed string // an opaque column that some row has left out
 
 	input   bytes.Buffer
 	decoder jsontext.Decoder
@@ -154,9 +152,6 @@ func (j *job) watchKeys(items []item, revision uint64) {
 	for i := range items {
 		if items[i].Rejected == nil && w.encodeKey(items[i].Row, tx) {
 			w.seen.add(0, w.encoded, items[i].Line)
-			if w.numbered {
-				w.mixed = cmp.Or(w.mixed, items[i].Line)
-			}
 		}
 	}
 }
@@ -170,7 +165,6 @@ func (w *keyWatch) encodeKey(row []byte, tx *lang.Tx) bool {
 			c.value, w.assumed = value.Value{}, c.name
 		} else if !c.given {
 			if c.fallback == nil || c.fallback.Draws() {
-				w.numbered = w.numbered || w.matcher.table.Columns[c.name].Sequence
 				return false
 			}
 			var fault *lang.Fault
@@ -189,10 +183,6 @@ func (w *keyWatch) encodeKey(row []byte, tx *lang.Tx) bool {
 
 // reportRepeats says if rows of the input have met each other.
 func (j *job) reportRepeats(ctx context.Context) {
-	if j.keys.mixed > 0 && j.Existing != "" {
-		j.Notify(fmt.Sprintf("line %d has a key, and follows rows that got the next numbers of the sequence. "+
-			"If such a key was one of those numbers, only one of the two rows is kept: put rows without a key last", j.keys.mixed))
-	}
 	found, err := j.keys.seen.find(ctx)
 	if err != nil && ctx.Err() == nil {
 		j.Notify("it is unknown whether the input repeats a key, and so whether its rows have replaced each other: " + err.Error())

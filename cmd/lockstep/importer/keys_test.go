@@ -85,7 +85,6 @@ func TestRowsThatReplaceEachOtherAreReported(t *testing.T) {
 		{`{"type": "date", "default": "day_of(tx.now)"}`, `[null,1] [null,2]`, "unless the default of k has changed between batches, 1 row repeats"},
 		{`{"type": "date", "default": "date(tx.now, 'Europe/Berlin')"}`, `[null,1] [null,2]`, "unless the default of k"},
 		{`{"type": "string", "default": "tagged(tx.uuid(0))"}`, `[null,1] [null,2]`, ""},
-		{`{"type": "int", "sequence": true}`, `[null,1] [1,2]`, "line 2 has a key"},
 		{`{"type": "int", "sequence": true}`, `[1,1] [null,2] [null,3]`, ""},
 	} {
 		if notes := new(sink).upsert(t, `"k": `+c[0], c[1]); !strings.HasPrefix(notes, c[2]) || c[2] == "" && notes != "" {
