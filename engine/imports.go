@@ -27,7 +27,7 @@ func (e *executor) runImport(prog *program.Program, rows program.State, caller s
 	t := prog.ImportsInto()
 	e.rows.ReadAhead(keyspace.Prefix(keyspace.Rows, t.ID))
 	defer e.rows.EndReadAhead()
-	return prog.RunImport(&e.frame, rows, &e.limits, &ledger{&e.rows, importsOf(t, caller)}, e.callers.guards())
+	return prog.RunImport(&e.frame, rows, &e.limits, &ledger{rows: &e.rows, prefix: importsOf(t, caller)}, e.callers.guards())
 }
 
 // ledger implements program.Ledger. The overlay treats its records like index entries, so
@@ -35,11 +35,16 @@ func (e *executor) runImport(prog *program.Program, rows program.State, caller s
 type ledger struct {
 	rows   *overlay.Overlay
 	prefix []byte
+	mark   overlay.Mark
 }
 
 func (l *ledger) key(id string) []byte { return append(slices.Clip(l.prefix), id...) }
 
 func (l *ledger) Discard() { l.rows.Rollback() }
+
+func (l *ledger) Mark() { l.mark = l.rows.Mark() }
+
+func (l *ledger) Undo() { l.rows.RollbackTo(l.mark) }
 
 func (l *ledger) Progress(id string) (program.Progress, error) {
 	raw, err := l.rows.Entry(l.key(id))

@@ -31,6 +31,9 @@ type Ledger interface {
 	Record(p Progress) error
 	// Discard undoes the writes of this transaction.
 	Discard()
+	// Undo undoes those since the last Mark.
+	Mark()
+	Undo()
 }
 
 // The shapes of a batch's result. They are read-only.
@@ -63,7 +66,7 @@ func (p *Program) RunImport(f *lang.Frame, st State, lim *Limits, ledger Ledger,
 	b := importRun{
 		run: run{f: f, st: st, lim: lim}, importer: p.importer, existing: params[importExisting].Str(),
 		rest: []byte(params[importRows].Str()), given: make([]bool, len(p.importer.table.Columns)), ownDefaults: ownDefaults,
-		drawn: before.Drawn,
+		drawn: before.Drawn, ledger: ledger,
 	}
 	abort, err := b.rows()
 	switch {
@@ -103,6 +106,7 @@ func (p *Progress) admit(id string, from, to int64, hasRows bool) *Abort {
 type importRun struct {
 	run
 	*importer
+	ledger   Ledger
 	existing string
 	rest     []byte // the rows that were not tried yet
 	given    []bool // by column, for the present row
@@ -114,17 +118,12 @@ type importRun struct {
 	inserted, updated, skipped int64
 	rejected                   []value.Value
 	more                       bool // rows after the last rejected one may be wrong too
-	unchecked                  []selfReference
-	counts                     [][3]int64 // inserted, updated and skipped before each row, if the table is a target
 }
 
 // rows tries the rows. An abort concerns the whole batch.
 func (b *importRun) rows() (*Abort, error) {
 	for n := 0; len(b.rest) > 0 && len(b.rejected) < maxRejectedRows; n++ {
 		b.tried++
-		if len(b.table.Referrers) > 0 {
-			b.counts = append(b.counts, [3]int64{b.inserted, b.updated, b.skipped})
-		}
 		abort, err := b.row()
 		switch {
 		case err != nil:
@@ -138,19 +137,8 @@ func (b *importRun) rows() (*Abort, error) {
 		}
 		b.reject(n, abort)
 	}
-	if b.more = len(b.rest) > 0; b.more || len(b.unchecked) == 0 {
-		return nil, nil
-	}
-	late, abort, err := b.selfReferences()
-	position := func(rejected value.Value) int { return int(rejected.Field(len(rejectedRowShape.Fields) - 1).Int()) }
-	slices.SortFunc(b.rejected, func(x, y value.Value) int { return position(x) - position(y) })
-	if b.more = len(b.rejected) > maxRejectedRows; b.more {
-		b.rejected = b.rejected[:maxRejectedRows]
-		b.tried = position(b.rejected[maxRejectedRows-1]) + 1 // the client sends the rest again
-		b.inserted, b.updated, b.skipped = b.counts[b.tried][0], b.counts[b.tried][1], b.counts[b.tried][2]
-	}
-	b.uncount(late)
-	return abort, err
+	b.more = len(b.rest) > 0
+	return nil, nil
 }
 
 func batchTooLarge(rows int) *Abort {

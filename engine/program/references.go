@@ -38,7 +38,7 @@ func newTarget(f *schema.ForeignKey, row, old value.Value) []value.Value {
 func (r *run) checkReferences(at string, t *schema.Table, row, old value.Value) (*Abort, error) {
 	for _, f := range t.References {
 		key := newTarget(f, row, old)
-		if key == nil || f.Target == t && at == importStep { // see selfReferences
+		if key == nil {
 			continue
 		}
 		found, abort, err := r.referred(at, f, key)

@@ -81,30 +81,18 @@ func (d *dryReferences) hashOf(k keyOf, row []byte) (hash uint64, known bool) {
 
 // accept takes back the rejections of the rows whose target would exist, and counts them.
 func (d *dryReferences) accept(items []item) (count int64) {
-	var good []*item
-	waiting := map[uint64][]*item{} // by their target, which may follow in the batch
 	for i := range items {
 		it := &items[i]
-		if it.Rejected == nil {
-			good = append(good, it)
-		} else if it.Rejected.Code == program.CodeReferenceViolation {
+		if it.Rejected != nil && it.Rejected.Code == program.CodeReferenceViolation {
 			name, _, _ := strings.Cut(it.Rejected.Reason, " ")
 			target, known := d.hashOf(d.targets[name], it.Row)
 			if _, exists := d.keys[target]; known && exists {
-				good = append(good, it)
-			} else if known {
-				waiting[target] = append(waiting[target], it)
+				it.Rejected = nil
+				count++
 			}
 		}
-	}
-	for ; len(good) > 0; good = good[1:] {
-		if good[0].Rejected != nil {
-			good[0].Rejected = nil
-			count++
-		}
-		if key, ok := d.remember(good[0].Row); ok {
-			good = append(good, waiting[key]...)
-			delete(waiting, key)
+		if it.Rejected == nil {
+			d.remember(it.Row)
 		}
 	}
 	return count
