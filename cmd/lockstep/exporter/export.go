@@ -2,6 +2,7 @@ package exporter
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -9,6 +10,7 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"lockstep/cmd/lockstep/importer"
 	"lockstep/router/client"
 )
 
@@ -17,6 +19,7 @@ type Export struct {
 	Revision uint64
 	Schema   []byte // as JSON
 	Tables   []*Table
+	Warnings []string
 
 	client *client.Client
 	group  string
@@ -70,10 +73,29 @@ func (e *Export) readSchema(ctx context.Context, table string) error {
 		}
 	}
 	e.Schema = s.Document
-	if e.Tables, err = parseTables(e.Schema); err == nil && len(e.Tables) == 0 {
+	declared, err := e.withPostponed()
+	if err != nil {
+		return fmt.Errorf("reading the schema: %w", err)
+	}
+	if e.Tables, err = parseTables(declared); err == nil && len(e.Tables) == 0 {
 		return fmt.Errorf("the group %s has no tables", e.group)
 	}
 	return err
+}
+
+// withPostponed returns the schema with the references that an unfinished import has taken out.
+func (e *Export) withPostponed() ([]byte, error) {
+	var parts importer.Parts
+	if err := json.Unmarshal(e.Schema, &parts); err != nil {
+		return nil, err
+	}
+	if e.Warnings = parts.Warnings(); len(e.Warnings) == 0 {
+		return e.Schema, nil
+	}
+	if err := parts.RestoreAll(); err != nil {
+		e.Warnings = append(e.Warnings, err.Error()) // the rows are worth having anyway
+	}
+	return json.Marshal(parts)
 }
 
 func (e *Export) stream(ctx context.Context, table string) (*client.TableRows, error) {

@@ -5,7 +5,11 @@ import (
 	"encoding/json"
 	"fmt"
 	"hash/crc32"
+	"maps"
+	"slices"
 	"strings"
+
+	"lockstep/router/outline"
 )
 
 type object = map[string]any
@@ -18,13 +22,15 @@ type mark struct {
 	} `json:"steps"`
 }
 
+const markPrefix = "unfinished_references_"
+
 // MarkOf returns the name of the procedure that holds a table's postponed references.
 func MarkOf(table string) string {
 	const longest = 40 // leaves room for the prefix
 	if len(table) > longest {
 		table = fmt.Sprintf("%s%08x", table[:longest-8], crc32.ChecksumIEEE([]byte(table)))
 	}
-	return "unfinished_references_" + table
+	return markPrefix + table
 }
 
 // Postpone takes references out of a table, so that its rows may come in any order.
@@ -55,36 +61,124 @@ func (p Parts) Postpone(table string, references []string) error {
 	return err
 }
 
-// IsPostponed reports whether a table waits for references.
-func (p Parts) IsPostponed(table string) bool { return p["procedures"][MarkOf(table)] != nil }
+// Postponed is a reference that a mark holds.
+type Postponed struct {
+	Table string // the present name; empty if no table has or had the mark's name
+	Name  string
 
-// Restore undoes Postpone.
-func (p Parts) Restore(table string) error {
-	var m mark
-	if err := json.Unmarshal(p["procedures"][MarkOf(table)], &m); err != nil {
+	mark, variable string
+	taken          object // a part of the table's JSON
+}
+
+// Postponed lists the references that are not in force. It follows the renames of tables.
+func (p Parts) Postponed() (list []Postponed) {
+	tables := map[string]string{} // by mark
+	for name, text := range p["tables"] {
+		var t table
+		if json.Unmarshal(text, &t) == nil {
+			tables[MarkOf(name)], tables[MarkOf(t.RenamedFrom)] = name, name
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(p["procedures"])) {
+		var m mark
+		if !strings.HasPrefix(name, markPrefix) || json.Unmarshal(p["procedures"][name], &m) != nil {
+			continue
+		}
+		for _, variable := range slices.Sorted(maps.Keys(m.Steps[0].Let)) {
+			r := Postponed{Table: tables[name], mark: name, variable: variable}
+			_ = json.Unmarshal([]byte(strings.Trim(m.Steps[0].Let[variable], "'")), &r.taken) // otherwise it is no mark
+			for _, section := range []string{"columns", "references"} {
+				for r.Name = range member(r.taken, section) {
+					list = append(list, r)
+				}
+			}
+		}
+	}
+	return list
+}
+
+// IsPostponed reports whether a table waits for references.
+func (p Parts) IsPostponed(table string) bool {
+	return slices.ContainsFunc(p.Postponed(), func(r Postponed) bool { return r.Table == table })
+}
+
+// Warnings has a sentence for each table whose references are not in force.
+func (p Parts) Warnings() (texts []string) {
+	list := p.Postponed()
+	for len(list) > 0 {
+		first := list[0]
+		var names []string
+		for ; len(list) > 0 && list[0].mark == first.mark; list = list[1:] {
+			names = append(names, list[0].Name)
+		}
+		format := "the references of %[1]s (%[2]s) are not in force, and the procedure %[3]s holds them: finish the import with --all or --sqlite, or apply a schema that has them"
+		if first.Table == "" {
+			format = "the procedure %[3]s holds references (%[2]s) that are not in force, but no table has that name now: declare them in the schema, and remove the procedure"
+		}
+		texts = append(texts, fmt.Sprintf(format, first.Table, strings.Join(names, ", "), first.mark))
+	}
+	return texts
+}
+
+// Restore undoes Postpone for references that have a table.
+func (p Parts) Restore(references ...Postponed) error {
+	document, err := json.Marshal(p)
+	if err != nil {
 		return err
 	}
-	p.Set("procedures", MarkOf(table), nil)
-	return p.edit(table, func(t object) error {
-		for _, literal := range m.Steps[0].Let {
-			var taken object
-			if err := json.Unmarshal([]byte(strings.Trim(literal, "'")), &taken); err != nil {
+	doc, err := outline.Read(document)
+	if err != nil {
+		return err
+	}
+	for _, r := range references {
+		var m mark
+		if r.Table == "" || json.Unmarshal(p["procedures"][r.mark], &m) != nil {
+			continue
+		}
+		if err := p.edit(r.Table, func(t object) error { return r.declare(t, doc) }); err != nil {
+			return err
+		}
+		var rest []byte
+		if delete(m.Steps[0].Let, r.variable); len(m.Steps[0].Let) > 0 {
+			if rest, err = json.Marshal(m); err != nil {
 				return err
 			}
-			merge(t, taken)
 		}
-		return nil
-	})
+		p.Set("procedures", r.mark, rest)
+	}
+	return nil
 }
 
 // RestoreAll undoes Postpone for every table.
-func (p Parts) RestoreAll() (err error) {
-	for table := range p["tables"] {
-		if err == nil && p.IsPostponed(table) {
-			err = p.Restore(table)
+func (p Parts) RestoreAll() error { return p.Restore(p.Postponed()...) }
+
+// declare adds the reference to a table, with the present names of its columns and its target.
+func (r Postponed) declare(t object, doc *outline.Schema) error {
+	present := func(column any) string {
+		for name := range member(t, "columns") {
+			if member(member(t, "columns"), name)["renamed_from"] == column {
+				return name
+			}
 		}
+		return fmt.Sprint(column)
 	}
-	return err
+	if declared := maps.Clone(member(member(r.taken, "references"), r.Name)); declared != nil {
+		was, _ := declared["columns"].([]any)
+		var columns []string
+		for _, column := range was {
+			columns = append(columns, present(column))
+		}
+		declared["columns"], declared["table"] = columns, doc.Name(fmt.Sprint(declared["table"]))
+		merge(t, object{"references": object{r.Name: declared}})
+		return nil
+	}
+	column, declared := member(member(t, "columns"), present(r.Name)), maps.Clone(member(member(r.taken, "columns"), r.Name))
+	if column == nil || declared == nil {
+		return fmt.Errorf("%s has no column %s for the reference that the procedure %s holds: declare it in the schema, and remove the procedure", r.Table, r.Name, r.mark)
+	}
+	declared["references"] = doc.Name(fmt.Sprint(declared["references"]))
+	merge(column, declared)
+	return nil
 }
 
 func (p Parts) edit(table string, change func(object) error) (err error) {

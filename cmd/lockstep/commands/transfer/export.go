@@ -160,7 +160,7 @@ func (e *tableExport) run(ctx context.Context) error {
 	if err := e.write(ctx, source); err != nil {
 		return err
 	}
-	for _, text := range e.warnings {
+	for _, text := range append(source.Warnings, e.warnings...) {
 		fmt.Fprintln(e.app.Err, "lockstep: warning:", text)
 	}
 	if cli.IsOutput(e.out) {

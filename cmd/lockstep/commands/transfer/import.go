@@ -38,6 +38,8 @@ type importRun struct {
 	reports   []importReport
 	unwritten importer.Unwritten
 
+	lastSchema []byte // as it was read or applied
+
 	mu    sync.Mutex // guards notes and standard error
 	notes []string
 }
@@ -132,6 +134,7 @@ func (r *importRun) session(cmd *cobra.Command, group string, work func(ctx cont
 		}
 		err = fmt.Errorf("%w\n%s\n  %s", err, resumeAdvice(err), resumeCommand(cmd, r.id))
 	}
+	r.warnOfPostponed()
 	return errors.Join(err, r.showReports())
 }
 
@@ -248,6 +251,7 @@ func (r *importRun) readFile(ctx context.Context, table string, in io.Reader, si
 	if err != nil {
 		return err
 	}
+	r.lastSchema = s.Document
 	matcher, err := importer.NewMatcher(s.Document, table, r.mapped, r.ignored)
 	if err != nil {
 		if known, _ := tableNames(s.Document); !known[table] {

@@ -98,30 +98,58 @@ func (s *growingSchema) accepts(ctx context.Context, document []byte) (bool, err
 	return err == nil, err
 }
 
-// addPostponed adds the references that this run or an earlier one has postponed.
+// addPostponed adds the references that this run or an earlier one has postponed. If the group
+// refuses them together, it gets them one by one, so that a wrong row keeps only its own reference off.
 func (s *growingSchema) addPostponed(ctx context.Context, tables []string) error {
 	var parts importer.Parts
-	if err := cli.DecodeAnswer(s.document, &parts); err != nil || s.run.dryRun || !slices.ContainsFunc(tables, parts.IsPostponed) {
+	if err := cli.DecodeAnswer(s.document, &parts); err != nil {
 		return err
 	}
+	own := slices.DeleteFunc(parts.Postponed(), func(p importer.Postponed) bool { return !slices.Contains(tables, p.Table) })
+	if s.run.dryRun || len(own) == 0 {
+		return nil
+	}
 	defer s.run.Waiting("checking the references")()
-	now, err := s.run.readSchema(ctx)
-	if err == nil {
-		err = cli.DecodeAnswer(now.document, &parts)
-	}
-	for _, table := range tables {
-		if err == nil && parts.IsPostponed(table) {
-			err = parts.Restore(table)
-		}
-	}
-	if err == nil {
-		now.document, err = json.Marshal(parts)
-	}
-	if err == nil {
-		err = now.put(ctx, now.document, false)
-	}
-	if err != nil {
+	if err := s.run.restore(ctx, own...); err == nil {
+		return nil
+	} else if p, ok := errors.AsType[*client.Problem](err); ctx.Err() != nil || cli.ExitCode(err) == cli.ExitUnavailable || ok && p.Retryable {
 		return fmt.Errorf("the rows are imported, but not the references that form a cycle: %w", err)
 	}
-	return nil
+	var failures error
+	for _, p := range own {
+		if err := s.run.restore(ctx, p); err != nil {
+			failures = errors.Join(failures, fmt.Errorf("the rows are imported, but not the reference %s.%s: %w", p.Table, p.Name, err))
+		}
+	}
+	return failures
+}
+
+// restore adds references in one change of the schema.
+func (r *importRun) restore(ctx context.Context, references ...importer.Postponed) error {
+	now, err := r.readSchema(ctx)
+	if err != nil {
+		return err
+	}
+	var parts importer.Parts
+	if err := cli.DecodeAnswer(now.document, &parts); err != nil {
+		return err
+	}
+	if err := parts.Restore(references...); err != nil {
+		return err
+	}
+	document, err := json.Marshal(parts)
+	if err != nil {
+		return err
+	}
+	return now.put(ctx, document, false)
+}
+
+// warnOfPostponed names the references that were not in force in the last schema that the run saw.
+func (r *importRun) warnOfPostponed() {
+	var parts importer.Parts
+	if json.Unmarshal(r.lastSchema, &parts) == nil {
+		for _, text := range parts.Warnings() {
+			r.say("lockstep: warning: " + text)
+		}
+	}
 }

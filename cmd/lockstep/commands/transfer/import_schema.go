@@ -35,6 +35,7 @@ func (r *importRun) readSchema(ctx context.Context) (*growingSchema, error) {
 	case err != nil:
 		return nil, err
 	}
+	r.lastSchema = current.Document
 	known, err := tableNames(current.Document)
 	return &growingSchema{run: r, etag: current.ETag, document: current.Document, known: known, partial: partial}, err
 }
@@ -126,6 +127,9 @@ func (s *growingSchema) put(ctx context.Context, document []byte, dry bool) erro
 		return fmt.Errorf("%w\nThe schema was changed meanwhile: repeat the command", err)
 	} else if err != nil {
 		return fmt.Errorf("adding to the schema: %w", err)
+	}
+	if !dry {
+		r.lastSchema = document
 	}
 	return nil
 }
