@@ -27,12 +27,14 @@ func (e *executor) runImport(prog *program.Program, rows program.State, caller s
 	t := prog.ImportsInto()
 	e.rows.ReadAhead(keyspace.Prefix(keyspace.Rows, t.ID))
 	defer e.rows.EndReadAhead()
-	return prog.RunImport(&e.frame, rows, &e.limits, &ledger{rows: &e.rows, prefix: importsOf(t, caller)}, e.callers.guards())
+	return prog.RunImport(&e.frame, rows, &e.limits, &ledger{exec: e, table: t, rows: &e.rows, prefix: importsOf(t, caller)}, e.callers.guards())
 }
 
 // ledger implements program.Ledger. The overlay treats its records like index entries, so
 // they are committed and undone together with the rows.
 type ledger struct {
+	exec   *executor
+	table  *schema.Table
 	rows   *overlay.Overlay
 	prefix []byte
 	mark   overlay.Mark
@@ -41,6 +43,10 @@ type ledger struct {
 func (l *ledger) key(id string) []byte { return append(slices.Clip(l.prefix), id...) }
 
 func (l *ledger) Discard() { l.rows.Rollback() }
+
+func (l *ledger) Raise(column int, last value.Value) error {
+	return l.exec.raiseCounter(l.table, column, last)
+}
 
 func (l *ledger) Mark() { l.mark = l.rows.Mark() }
 

@@ -29,9 +29,16 @@ func (c counter) table() uint32 { return binary.BigEndian.Uint32(c[keyspace.Pref
 
 func (c counter) last(rows *overlay.Overlay) (int64, error) {
 	raw, err := rows.Entry(c)
+	if err != nil {
+		return 0, err
+	}
+	return decodeCounter(raw)
+}
+
+func decodeCounter(raw []byte) (int64, error) {
 	switch {
 	case raw == nil:
-		return 0, err
+		return 0, nil
 	case len(raw) != 8:
 		return 0, fmt.Errorf("%w: the counter of a sequence", keyspace.ErrCorrupt)
 	}
@@ -64,14 +71,39 @@ func (e *executor) raiseCounters(t *schema.Table, row, old value.Value) error {
 		if !old.IsNull() && value.Same(row.Field(column), old.Field(column)) {
 			continue
 		}
-		c := counterOf(t.ID, t.Columns[column].ID)
-		if raised, err := c.raise(&e.rows, row.Field(column)); err != nil {
+		if err := e.raiseCounter(t, column, row.Field(column)); err != nil {
 			return err
-		} else if raised {
-			e.parts.use(participant.OnSequence, participant.Writes, string(c))
 		}
 	}
 	return nil
+}
+
+func (e *executor) raiseCounter(t *schema.Table, column int, v value.Value) error {
+	c := counterOf(t.ID, t.Columns[column].ID)
+	raised, err := c.raise(&e.rows, v)
+	if raised {
+		e.parts.use(participant.OnSequence, participant.Writes, string(c))
+	}
+	return err
+}
+
+// Counters returns the counters of a table's sequences by the names of their columns.
+func (v *View) Counters(table string) (map[string]int64, error) {
+	t, err := v.table(table)
+	if err != nil {
+		return nil, err
+	}
+	counters := map[string]int64{}
+	for _, column := range t.Sequences {
+		raw, err := v.Records().Get(counterOf(t.ID, t.Columns[column].ID))
+		if err == nil {
+			counters[t.Columns[column].Name], err = decodeCounter(raw)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return counters, nil
 }
 
 // moveCounters follows a schema change. A converted column continues its sequence, and a column

@@ -143,6 +143,8 @@ type View interface {
 	Query(raw []byte, o api.QueryOptions) (api.QueryAnswer, *program.Refusal, error)
 	// Imports lists the caller's imports into a table.
 	Imports(table string) ([]program.Progress, *program.Refusal, error)
+	// Counters returns the counters of a table's sequences, if the caller may read all its rows.
+	Counters(table string) (map[string]int64, *program.Refusal, error)
 	// Drops lists the dropped tables and columns that can be restored.
 	Drops() ([]engine.Drop, error)
 	// Outcome looks up a transaction's recorded outcome.

@@ -316,6 +316,10 @@ func (v *fakeView) Imports(string) ([]program.Progress, *program.Refusal, error)
 	return nil, nil, nil
 }
 
+func (v *fakeView) Counters(string) (map[string]int64, *program.Refusal, error) {
+	return nil, nil, nil
+}
+
 func (v *fakeView) Row(table string, key []string) (value.Value, *program.Refusal, error) {
 	if r := v.table(table); r != nil {
 		return value.Value{}, r, nil

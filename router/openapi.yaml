@@ -466,6 +466,24 @@ paths:
                         done: {type: boolean}
                         time: {type: string, format: date-time, description: Of the last batch}
         default: {$ref: '#/components/responses/ProblemAnswer'}
+  /v1/groups/{group}/tables/{table}/sequences:
+    parameters: [{$ref: '#/components/parameters/GroupParam'}, {name: table, in: path, required: true, schema: {type: string}}]
+    get:
+      tags: [data]
+      operationId: listSequences
+      summary: The counters of a table's sequences
+      description: 'The caller needs the right to read all rows of the table.'
+      responses:
+        '200':
+          description: The counters
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [sequences]
+                properties:
+                  sequences: {type: object, additionalProperties: true, description: 'The largest value that each sequence has stored, by column: a number, or a string from 2^53 on'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/groups/{group}/schema:
     parameters: [{$ref: '#/components/parameters/GroupParam'}]
     get:
@@ -1933,6 +1951,7 @@ components:
         table: {type: string}
         columns: {type: array, items: {type: string}, description: The columns of rows that are arrays}
         rows: {type: array, maxItems: 5000, items: {}, description: "Arrays or objects. Null counts as missing if the column can't be null."}
+        sequences: {type: object, additionalProperties: true, description: 'An int for each sequence, by column. Its counter rises to that before the rows are written, and never falls.'}
         existing: {type: string, enum: [reject, skip, update], description: 'The default is reject; update sets the given columns and keeps the others'}
         dry_run: {type: boolean}
         id: {type: string, description: The name under which the progress is recorded}

@@ -94,6 +94,9 @@ func (s *Server) readRoutes() []Route {
 		{Name: "imports", Path: "/v1/groups/{group}/tables/{table}/imports", Where: Replica, Methods: []Method{
 			{Verb: GET, Needs: AnyCaller, Body: MaxDocumentBytes, Traits: Compress, Serve: reading(listImports)},
 		}},
+		{Name: "sequences", Path: "/v1/groups/{group}/tables/{table}/sequences", Where: Replica, Methods: []Method{
+			{Verb: GET, Needs: AnyCaller, Body: MaxDocumentBytes, Serve: reading(listSequences)},
+		}},
 	}
 }
 

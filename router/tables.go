@@ -92,3 +92,19 @@ func listImports(rq *Request, _ *localGroup, v View) (*api.Problem, bool) {
 	}
 	return rq.Answer(fasthttp.StatusOK, map[string]any{"imports": list}), false
 }
+
+// listSequences answers with the counters of a table's sequences.
+func listSequences(rq *Request, _ *localGroup, v View) (*api.Problem, bool) {
+	counters, refusal, err := v.Counters(rq.Arg)
+	switch {
+	case err != nil:
+		return ReadFailed(err), false
+	case refusal != nil:
+		return refusedRead(refusal)
+	}
+	texts := map[string]jsontext.Value{}
+	for column, last := range counters {
+		texts[column] = value.AppendJSON(nil, value.OfInt(last))
+	}
+	return rq.Answer(fasthttp.StatusOK, map[string]any{"sequences": texts}), false
+}

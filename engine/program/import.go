@@ -15,6 +15,8 @@ import (
 //	the number of cells plus one, then for each cell its column's position in the source
 //	and its value; or
 //	0, a column's name and a message, if the router could not type the row
+//
+// Before the rows, it may have 0, the name of a sequence and an int, to which its counter rises.
 const importPrefix = "import "
 
 // IsImport reports whether Typed.Source stands for a batch of an import.

@@ -13,10 +13,11 @@ import (
 
 // importDocument is the field import of a transaction document.
 type importDocument struct {
-	table   string
-	columns []value.Value
-	params  [len(importParams)]value.Value
-	rows    []byte // JSON
+	table     string
+	columns   []value.Value
+	params    [len(importParams)]value.Value
+	rows      []byte // JSON
+	sequences map[string]int64
 }
 
 // importBatch types a batch of an import. Its JSON is known to be valid. A row with a wrong
@@ -44,8 +45,12 @@ func (p *parser) importBatch(doc document, c *Compiled) (Typed, *Refusal) {
 		}
 		w.columns = append(w.columns, at)
 	}
+	rows, refused := appendCounters(make([]byte, 0, len(d.rows)), t, d.sequences)
+	if refused != nil {
+		return Typed{}, refused
+	}
 	p.reset(d.rows)
-	rows, refused := w.rows(make([]byte, 0, len(d.rows)))
+	rows, refused = w.rows(rows)
 	if refused != nil {
 		return Typed{}, refused
 	}
@@ -68,6 +73,11 @@ func (p *parser) importFields(raw []byte) (*importDocument, *Refusal) {
 		case name == "columns":
 			v, problem = lang.DecodeJSON(&p.dec, lang.Type{Kind: lang.KList, Elem: &text})
 			d.columns = v.Elems()
+		case name == "sequences":
+			var refused *Refusal
+			if d.sequences, refused = p.importCounters(); refused != nil {
+				return nil, refused
+			}
 		case i == importRows:
 			rows, _ := p.dec.ReadValue()
 			if rows.Kind() != '[' {
@@ -79,7 +89,7 @@ func (p *parser) importFields(raw []byte) (*importDocument, *Refusal) {
 			d.params[i], problem = lang.DecodeJSON(&p.dec, importParams[i].Type)
 		default:
 			return nil, refusal(CodeMalformed, "/import/"+escapePointer(name),
-				"unknown field "+quote(name)+"; known here: table, columns, rows, existing, dry_run, id, from, to, note, done")
+				"unknown field "+quote(name)+"; known here: table, columns, rows, sequences, existing, dry_run, id, from, to, note, done")
 		}
 		if problem != nil {
 			return nil, refusal(CodeMalformed, "/import"+problem.Pointer, problem.Reason)

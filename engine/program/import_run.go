@@ -29,6 +29,8 @@ type Ledger interface {
 	// Progress returns the zero value for an unknown import.
 	Progress(id string) (Progress, error)
 	Record(p Progress) error
+	// Raise makes the counter of a column's sequence at least last.
+	Raise(column int, last value.Value) error
 	// Discard undoes the writes of this transaction.
 	Discard()
 	// Undo undoes those since the last Mark.
@@ -53,20 +55,30 @@ func (p *Program) RunImport(f *lang.Frame, st State, lim *Limits, ledger Ledger,
 	params := f.Slots[schema.ParamsSlot].Elems()
 	id, from, to, dry := params[importID].Str(), params[importFrom].Int(), params[importTo].Int(), params[importDryRun].Bool()
 	recorded := id != "" && !dry
+	b := importRun{
+		run: run{f: f, st: st, lim: lim}, importer: p.importer, existing: params[importExisting].Str(),
+		rest: []byte(params[importRows].Str()), given: make([]bool, len(p.importer.table.Columns)), ownDefaults: ownDefaults,
+		ledger: ledger,
+	}
+	counters := b.takeCounters()
 	var before Progress
 	if recorded {
 		var err error
 		if before, err = ledger.Progress(id); err != nil {
 			return value.Value{}, nil, err
 		}
-		if abort := before.admit(id, from, to, params[importRows].Str() != ""); abort != nil {
+		if abort := before.admit(id, from, to, len(b.rest) > 0); abort != nil {
 			return value.Value{}, abort, nil
 		}
 	}
-	b := importRun{
-		run: run{f: f, st: st, lim: lim}, importer: p.importer, existing: params[importExisting].Str(),
-		rest: []byte(params[importRows].Str()), given: make([]bool, len(p.importer.table.Columns)), ownDefaults: ownDefaults,
-		drawn: before.Drawn, ledger: ledger,
+	b.drawn = before.Drawn
+	for column, last := range counters {
+		if last.IsNull() {
+			continue
+		}
+		if err := ledger.Raise(column, last); err != nil {
+			return value.Value{}, nil, err
+		}
 	}
 	abort, err := b.rows()
 	switch {

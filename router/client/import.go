@@ -33,6 +33,8 @@ type ImportBatch struct {
 	Done bool `json:"done,omitempty"`
 	// DryRun returns the result and changes nothing.
 	DryRun bool `json:"dry_run,omitempty"`
+	// Sequences raises the counters of these columns to at least these numbers, before the rows.
+	Sequences map[string]int64 `json:"sequences,omitempty"`
 	// Columns names the values of rows that are arrays.
 	Columns []string `json:"columns,omitempty"`
 	// Rows is a JSON array. A row is an array of values, or an object. Null counts as missing if the
@@ -119,4 +121,23 @@ func (c *Client) Imports(ctx context.Context, group, table string) ([]ImportProg
 	}
 	err = a.decode(&list)
 	return list.Imports, err
+}
+
+// Sequences returns the counters of a table's sequences by column. The caller must see all its rows.
+func (c *Client) Sequences(ctx context.Context, group, table string) (map[string]int64, error) {
+	a, err := c.do(ctx, &call{method: http.MethodGet, path: groupPath(group, "tables", table, "sequences")})
+	if err != nil {
+		return nil, err
+	}
+	var list struct {
+		Sequences map[string]json.Number `json:"sequences"` // a large one is a string
+	}
+	err = json.Unmarshal(a.body, &list)
+	counters := map[string]int64{}
+	for column, last := range list.Sequences {
+		if err == nil {
+			counters[column], err = last.Int64()
+		}
+	}
+	return counters, err
 }

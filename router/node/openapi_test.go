@@ -131,6 +131,7 @@ POST /v1/groups/bank/dry-run?trace=true  {"steps": [{"update": {"table": "accoun
 POST /v1/groups/bank/query?explain=true  {"procedure": "balance", "params": {"id": "a"}}
 POST /v1/groups/bank/transactions  {"import": {"table": "accounts", "id": "first", "to": 1}}
 GET /v1/groups/bank/tables/accounts/imports
+GET /v1/groups/bank/tables/accounts/sequences
 GET /v1/groups/bank/tables/accounts/rows?key=a
 GET /v1/groups/bank/tables/accounts/rows
 GET /v1/groups/bank/tables/accounts/rows Accept: text/csv

@@ -254,6 +254,7 @@ func TestStrangersLearnNothingOfASchema(t *testing.T) {
 		`GET /tables?name=TABLE`,
 		`GET /tables/TABLE/rows`,
 		`GET /tables/TABLE/imports`,
+		`GET /tables/TABLE/sequences`,
 		`GET /changes?follow=false&tables=TABLE`,
 		`GET /topics/TOPIC?follow=false`,
 		`POST /topics/TOPIC {"value": 1}`,

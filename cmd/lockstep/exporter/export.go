@@ -46,6 +46,9 @@ func Open(ctx context.Context, cl *client.Client, group, table string, revision 
 	if err == nil && (len(e.Tables) == 0 || !e.Tables[0].hasName(first)) {
 		err = errors.New("the schema changed while the export started: try again")
 	}
+	for i := 0; err == nil && i < len(e.Tables); i++ {
+		err = e.readCounters(ctx, e.Tables[i])
+	}
 	if err != nil {
 		e.Close()
 		return nil, err
@@ -128,6 +131,7 @@ func (e *Export) writeTable(ctx context.Context, f Format, t *Table) (err error)
 	for rows.Next() {
 		cells, err := s.split(t, rows.Row())
 		if err == nil {
+			t.watchNumbers(cells)
 			err = f.row(t, cells)
 		}
 		if err != nil {

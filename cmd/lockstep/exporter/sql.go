@@ -76,7 +76,11 @@ func (f *sqlFile) begin(t *Table) error {
 		lines = append(lines, sqlNames(name)+" "+kind+f.oneOf(t, c, name))
 	}
 	if f.postgres == nil {
-		lines = append(lines, "PRIMARY KEY ("+sqlNames(t.key...)+")")
+		key := sqlNames(t.key...)
+		if t.keyCounter() > 0 {
+			key += " AUTOINCREMENT"
+		}
+		lines = append(lines, "PRIMARY KEY ("+key+")")
 		lines = append(lines, f.foreignKeys(t)...)
 	}
 	f.table = sqlNames(table)
@@ -137,6 +141,9 @@ func (f *sqlFile) end(t *Table) error {
 	if f.postgres != nil {
 		f.postgres.end(t)
 		return f.write(b)
+	}
+	if last := t.keyCounter(); last > 0 {
+		b = fmt.Appendf(b, "DELETE FROM sqlite_sequence WHERE name = '%s';\nINSERT INTO sqlite_sequence VALUES ('%[1]s', %d);\n", t.Name, last)
 	}
 	for _, name := range slices.Sorted(maps.Keys(t.indexes)) {
 		x := t.indexes[name]

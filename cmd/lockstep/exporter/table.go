@@ -15,12 +15,16 @@ import (
 
 // Table is a table of the schema.
 type Table struct {
-	Name    string
+	Name string
+	// Counters are those of its sequences, by column.
+	Counters map[string]int64
+
 	columns []column // the key, then the others by name, as the server sends them
 	key     []string
 	indexes map[string]index
 	rules   outline.Table
 
+	highest     map[string]int64 // of the written rows, for each counter
 	renamedFrom string
 	oldColumns  []string // old names, which follow the columns in a row
 }

@@ -114,6 +114,9 @@ func (j *job) send(ctx context.Context, b *batch, n note, dry bool) (*client.Imp
 	}
 	j.rows = append(j.rows, ']')
 	request := &client.ImportBatch{Table: j.Table, Existing: j.Existing, DryRun: dry, Columns: j.columns, Rows: j.rows}
+	if j.DryRun || len(b.items) == 0 { // see begin
+		request.Sequences = j.Counters
+	}
 	if j.numbers.column != "" {
 		request.Columns = append([]string{j.numbers.column}, j.columns...)
 	}

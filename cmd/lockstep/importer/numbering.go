@@ -1,6 +1,7 @@
 package importer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -118,4 +119,9 @@ func (n numbering) bytes() int {
 		return 0
 	}
 	return len(n.column) + len(`"":9007199254740991,`)
+}
+
+// IsSequence reports whether a column, which may have been renamed, has a sequence.
+func (m *Matcher) IsSequence(column string) bool {
+	return m.table.Columns[cmp.Or(m.newNames[column], column)].Sequence
 }

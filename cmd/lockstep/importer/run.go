@@ -28,6 +28,8 @@ type Options struct {
 	Existing         string // "", skip or update
 	DryRun           bool
 	Matcher          *Matcher // knows the table's key and defaults; without it, neither is watched
+	// Counters are those of the source's sequences, by column. The table's own rise to them.
+	Counters map[string]int64
 	// Unwritten, if set, is shared by the tables of a dry run.
 	Unwritten *Unwritten
 	// Resume continues at the recorded position. There must be one, unless MayStart is set.

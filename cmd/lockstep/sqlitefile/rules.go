@@ -18,14 +18,13 @@ func (t *Table) chooseSequence() error {
 	}
 	if c.sequence = t.Applications && c.celDefault == ""; !c.sequence {
 		t.omit("autoincrement of %s; inserts must set it", c.Name)
-		return nil
 	}
 	if !slices.ContainsFunc(tokens(t.sql), func(k token) bool { return strings.EqualFold(k.text, "autoincrement") }) {
 		return nil
 	}
 	return t.db.each("SELECT seq FROM sqlite_sequence WHERE name = "+sqlite3.Quote(t.Source)+
 		" AND seq > (SELECT coalesce(max("+c.expression+"), 0) FROM "+sqlite3.QuoteIdentifier(t.Source)+")", func(s *sqlite3.Stmt) {
-		t.omit("the counter %d of %s; numbers continue after the highest row, so those of deleted rows come again", s.ColumnInt64(0), c.Name)
+		c.Counter = s.ColumnInt64(0)
 	})
 }
 

@@ -33,6 +33,9 @@ type Table struct {
 
 // Column is a column of a table.
 type Column struct {
+	// Counter is that of AUTOINCREMENT if it is above the highest row, and otherwise 0.
+	Counter int64
+
 	Source string // its name in SQLite
 	Name   string // the proposed name
 	Type   string // the proposed type

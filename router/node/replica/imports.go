@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"errors"
 	"fmt"
 
 	"lockstep/engine"
@@ -60,4 +61,20 @@ func (v *View) Imports(table string) ([]program.Progress, *program.Refusal, erro
 	list, err := v.View.Imports(table, caller)
 	refusal, err := readRefusal(table, err)
 	return list, refusal, err
+}
+
+// Counters returns the counters of a table's sequences. They tell how many rows others have, so the
+// caller must see all rows.
+func (v *View) Counters(table string) (map[string]int64, *program.Refusal, error) {
+	filter, err := v.RowFilter(table)
+	if refusal, ok := errors.AsType[*program.Refusal](err); ok {
+		return nil, refusal, nil
+	} else if err != nil {
+		return nil, nil, err
+	} else if filter != nil {
+		return nil, &program.Refusal{Status: 403, Code: "forbidden", Detail: "the counters of " + table + " need the right to read all its rows"}, nil
+	}
+	counters, err := v.View.Counters(table)
+	refusal, err := readRefusal(table, err)
+	return counters, refusal, err
 }

@@ -3,6 +3,7 @@ package transfer
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -160,6 +161,14 @@ func (e *tableExport) run(ctx context.Context) error {
 	if err := e.write(ctx, source); err != nil {
 		return err
 	}
+	for _, t := range source.Tables {
+		if !e.writesFolder() && e.format != "sql" {
+			e.warnings = append(e.warnings, t.LostCounters()...)
+		}
+	}
+	if e.all {
+		e.warnings = append(e.warnings, source.Omitted(ctx)...)
+	}
 	for _, text := range append(source.Warnings, e.warnings...) {
 		fmt.Fprintln(e.app.Err, "lockstep: warning:", text)
 	}
@@ -233,5 +242,22 @@ func (e *tableExport) writeFolder(ctx context.Context, source *exporter.Export) 
 			return err
 		}
 	}
+	if err := writeCounters(folder.Path(exportedCounters), source.Tables); err != nil {
+		return err
+	}
 	return folder.Commit()
+}
+
+func writeCounters(name string, tables []*exporter.Table) error {
+	counters := map[string]map[string]int64{}
+	for _, t := range tables {
+		if len(t.Counters) > 0 {
+			counters[t.Name] = t.Counters
+		}
+	}
+	text, err := json.MarshalIndent(counters, "", "  ")
+	if err != nil || len(counters) == 0 {
+		return err
+	}
+	return outfile.Write(name, append(text, '\n'), outfile.Private)
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -49,10 +50,11 @@ type importTable struct {
 	name      string
 	source    importer.Source
 	matcher   *importer.Matcher
-	rejects   string // the file for its rejected rows
-	header    []byte // of that file
-	isNew     bool   // this run creates the table
-	interrupt func() // unblocks the source; it may be nil
+	rejects   string           // the file for its rejected rows
+	header    []byte           // of that file
+	counters  map[string]int64 // of the source's sequences, by column
+	isNew     bool             // this run creates the table
+	interrupt func()           // unblocks the source; it may be nil
 }
 
 func importCommand(a *cli.App) *cobra.Command {
@@ -147,6 +149,13 @@ func (r *importRun) table(ctx context.Context, t importTable) error {
 		Rejects: t.rejects, Header: t.header, Interrupt: t.interrupt,
 		Patience: r.conn.Timeout, Notify: r.note, Progress: meter.set,
 		Highest: func(ctx context.Context, column string) (int64, error) { return r.highest(ctx, t.name, column) },
+	}
+	o.Counters = maps.Clone(t.counters)
+	for _, column := range slices.Sorted(maps.Keys(t.counters)) {
+		if !t.matcher.IsSequence(column) {
+			delete(o.Counters, column)
+			r.note(fmt.Sprintf("the counter %d is not carried over, because %s.%s is no sequence here", t.counters[column], t.name, column))
+		}
 	}
 	if r.upsert {
 		o.Existing = "update"

@@ -3,7 +3,9 @@ package transfer
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
@@ -16,9 +18,14 @@ import (
 	"lockstep/cmd/lockstep/importer"
 	"lockstep/engine/schema"
 	"lockstep/engine/schema/tree"
+	"lockstep/router/outline"
 )
 
-const exportedSchema = "schema.yaml"
+// The files of a folder beside those of its tables.
+const (
+	exportedSchema   = "schema.yaml"
+	exportedCounters = "sequences.json" // missing if the schema has no sequence
+)
 
 // The procedure unfinishedMark says that a group still waits for the rest of a folder's schema. It comes
 // with the tables and goes with the rest, each in one change. So a later run knows, wherever this one stops.
@@ -32,7 +39,8 @@ type folderImport struct {
 	*importRun
 	path     string
 	exported importer.Parts
-	files    map[string]string // by table
+	files    map[string]string           // by table
+	counters map[string]map[string]int64 // by table and column
 }
 
 func isExportFolder(path string) bool {
@@ -84,7 +92,7 @@ func (f *folderImport) open() error {
 	for _, e := range entries {
 		table, _, _ := strings.Cut(e.Name(), ".")
 		switch format, compression := exportExtensions(e.Name()); {
-		case e.Name() == exportedSchema || table == "":
+		case e.Name() == exportedSchema || e.Name() == exportedCounters || table == "":
 		case f.exported["tables"][table] == nil || e.Name() != table+"."+format+compression || format != "csv" && format != "jsonl":
 			f.note(e.Name() + " is skipped, because it isn't the file of a table in " + exportedSchema)
 		case f.files[table] != "":
@@ -96,6 +104,33 @@ func (f *folderImport) open() error {
 	for _, table := range slices.Sorted(maps.Keys(f.exported["tables"])) {
 		if f.files[table] == "" {
 			return fmt.Errorf("%s has no file for the table %s: export it again, or remove the table from %s", f.path, table, exportedSchema)
+		}
+	}
+	if err := f.readCounters(doc.Canonical()); err != nil {
+		return fmt.Errorf("%s: %w", filepath.Join(f.path, exportedCounters), err)
+	}
+	return nil
+}
+
+func (f *folderImport) readCounters(document []byte) error {
+	text, err := os.ReadFile(filepath.Join(f.path, exportedCounters))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	if err := json.Unmarshal(text, &f.counters); err != nil {
+		return err
+	}
+	doc, err := outline.Read(document)
+	if err != nil {
+		return err
+	}
+	for table, counters := range f.counters {
+		for column := range counters {
+			if t, ok := doc.Tables[table]; ok && !t.Columns[column].Sequence {
+				return fmt.Errorf("%s.%s is no sequence in %s: remove its counter", table, column, exportedSchema)
+			}
 		}
 	}
 	return nil
@@ -143,7 +178,7 @@ func isUnfinished(p importer.Parts) bool { return p["procedures"][unfinishedMark
 func (f *folderImport) addTables(s *growingSchema, current importer.Parts, mark bool) (tables []importTable, err error) {
 	var added []string
 	for _, name := range slices.Sorted(maps.Keys(f.files)) {
-		t := importTable{name: name, rejects: rejectsFor(f.rejects, name)}
+		t := importTable{name: name, rejects: rejectsFor(f.rejects, name), counters: f.counters[name]}
 		if t.isNew, err = s.lacks(name); err != nil {
 			return nil, err
 		} else if t.isNew {

@@ -173,6 +173,11 @@ func (s *sqliteImport) copyRows(ctx context.Context, source *sqliteSource) (err 
 	}
 	defer source.rows.Close()
 	t := importTable{name: source.table.Name, source: source, matcher: source.matcher, rejects: s.rejects}
+	for _, c := range source.columns {
+		if last := source.table.Columns[c.index].Counter; last > 0 {
+			t.counters = map[string]int64{c.Column: last}
+		}
+	}
 	if !s.oneTable {
 		t.rejects = rejectsFor(s.rejects, t.name)
 	}
