@@ -57,14 +57,17 @@ func (m *Machine) applyBackfill() error {
 	}
 	c.step++
 	c.dirty = true
-	m.answerStep(e.Origin, true)
+	m.answerStep(e.Origin, !left.waits)
 	return nil
 }
 
 // budget is the rest of a backfill's limits.
-type budget struct{ rows, bytes, cost int }
+type budget struct {
+	rows, bytes, cost int
+	waits             bool // for the removal of an expired row
+}
 
-func (b *budget) some() bool { return b.rows > 0 && b.bytes > 0 && b.cost > 0 }
+func (b *budget) some() bool { return !b.waits && b.rows > 0 && b.bytes > 0 && b.cost > 0 }
 
 // backfillTable continues in the present table and moves to the next one at its end.
 func (b builder) backfillTable(stored keyspace.Reader, left *budget) error {
@@ -93,6 +96,9 @@ func (b builder) backfillTable(stored keyspace.Reader, left *budget) error {
 			return keyspace.Close(it, err)
 		}
 		if v != nil {
+			if left.waits, err = w.awaitsSweep(it.Value(), instant(b.exec.machine.nowMillis)); left.waits || err != nil {
+				return keyspace.Close(it, err)
+			}
 			b.addViolation(*v)
 		}
 		b.rows++

@@ -37,9 +37,10 @@ type converter struct {
 
 // nextRow is a row under the new schema.
 type nextRow struct {
-	row    value.Value
-	stored []byte     // with the computed columns, nil if there are none; valid until the next row
-	failed *Violation // a column can't be computed; the row is null
+	excused bool // only in a rehearsal; see awaitsSweep
+	row     value.Value
+	stored  []byte     // with the computed columns, nil if there are none; valid until the next row
+	failed  *Violation // a column can't be computed; the row is null
 }
 
 // carried returns a stored row as the new schema will show it.

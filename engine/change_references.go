@@ -1,7 +1,9 @@
 package engine
 
 import (
+	"bytes"
 	"fmt"
+	"slices"
 
 	"lockstep/engine/keyspace"
 	"lockstep/engine/overlay"
@@ -12,6 +14,9 @@ import (
 // A new reference is checked from both ends. Backfills and writes look up the target of a row, and
 // put the row into the reference's index. A delete of a target looks into that index. A row that
 // isn't there yet has its own check still to come.
+//
+// An expired row is absent, so it must not fail the change. But it must not stay either, because a
+// later change can make it visible again. So the backfill waits at such a row until a sweep removes it.
 
 // The costs of these look-ups, which are part of the meaning of the log.
 const (
@@ -33,6 +38,25 @@ func (w *watch) checkReferences(row value.Value, has func(table uint32, key []by
 		}
 	}
 	return nil, nil
+}
+
+// awaitsSweep reports whether a stored row that breaks the change is excused, because it has expired.
+func (w *watch) awaitsSweep(stored []byte, now value.Value) (bool, error) {
+	if len(w.look.References) == 0 || w.present.Expiry == nil {
+		return false, nil // earlier formats have no references, and excuse no row
+	}
+	row, _, err := keyspace.DecodeRow(stored, w.present)
+	return err == nil && w.present.Expired(row, now), err
+}
+
+// revisit moves the backfill back to a row, unless that is still ahead.
+func (b builder) revisit(w *watch, row value.Value) {
+	look := slices.IndexFunc(b.what.Look, func(l schema.Look) bool { return l.Table.ID == w.present.ID })
+	key := keyspace.AppendRowKey(nil, w.present, w.present.KeyOf(nil, row))
+	before := key[keyspace.PrefixBytes : len(key)-1]
+	if look < b.look || look == b.look && bytes.Compare(before, b.cursor) < 0 {
+		b.look, b.cursor, b.phase, b.dirty = look, before, PhaseBuilding, true
+	}
 }
 
 func (w *watch) dangling(f *schema.ForeignKey, key string, target []value.Value) *Violation {
@@ -76,6 +100,11 @@ func (b builder) watchDeletes() error {
 			b.exec.meter.Used += referrerLookCost
 			w, target := b.watches[f.Table.ID], b.present.TableByID(table).KeyOf(nil, u.Old)
 			err := b.exec.scanStored(w.present, referringSpan(f, target), func(row value.Value) bool {
+				if w.present.Expired(row, instant(b.exec.machine.nowMillis)) {
+					b.exec.meter.Used += expiredRowCost
+					b.revisit(w, row)
+					return true
+				}
 				v := w.dangling(f, keyText(w.present.KeyOf(nil, row)), target)
 				v.Detail += fmt.Sprintf("; revision %d deleted that", b.exec.revision)
 				b.addViolation(*v)

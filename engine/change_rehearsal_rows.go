@@ -38,7 +38,9 @@ func (s *rowCheck) table(look *schema.Look) error {
 	loss := s.expiryLoss(look.Table)
 	var err, unread error
 	pass.All, err = s.each(w, func(next nextRow) {
-		pass.Rows++
+		if pass.Rows++; next.excused {
+			return
+		}
 		if next.failed != nil {
 			s.broken(next.failed)
 			return
@@ -95,6 +97,9 @@ func (s *rowCheck) each(w *watch, visit func(nextRow)) (all bool, err error) {
 			}
 		}
 		next, err := w.carried(stored)
+		if err == nil {
+			next.excused, err = w.awaitsSweep(it.Value(), s.now)
+		}
 		if err != nil {
 			return false, keyspace.Close(it, err)
 		}

@@ -89,6 +89,8 @@ func (s *integrityScript) command(d *datadriven.TestData) {
 			s.millis += 1_200_000
 			s.send("root", documentOf("[{let: {n: 1}}]"))
 		}
+	case "sweep":
+		s.wait(1)
 	case "undrop", "purge":
 		r := entry.Restore{Name: arg, Purge: d.Cmd == "purge"}
 		if plan := s.view().RehearseRestore(r, s.machine.Compiled().Env(), nil).Plan; !r.Purge && plan.Warnings != nil {
