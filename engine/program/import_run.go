@@ -44,6 +44,7 @@ var (
 	// ownDefaultsShape tells a client that it needn't send the rows one by one.
 	ownDefaultsShape = value.NewShape("import", []string{"inserted", "more", "own_defaults", "rejected", "skipped", "updated"})
 	rejectedRowShape = value.NewShape("rejected", []string{"code", "columns", "message", "row"})
+	danglingRowShape = value.NewShape("rejected", []string{"code", "columns", "message", "references", "row"})
 )
 
 // RunImport executes a batch of an import. It tries every row. If any is rejected, it
@@ -128,6 +129,7 @@ type importRun struct {
 	drawn       Drawn // also by earlier batches
 
 	inserted, updated, skipped int64
+	missing                    []value.Value // names of the references that reject the present row
 	rejected                   []value.Value
 	more                       bool // rows after the last rejected one may be wrong too
 }
@@ -163,9 +165,13 @@ func (b *importRun) reject(position int, why *Abort) {
 	for i, name := range why.Columns {
 		columns[i] = value.OfString(name)
 	}
-	b.rejected = append(b.rejected, value.OfObject(rejectedRowShape, []value.Value{
+	shape, fields := rejectedRowShape, []value.Value{
 		value.OfString(why.Code), value.OfList(columns), value.OfString(why.Message), value.OfInt(int64(position)),
-	}))
+	}
+	if b.missing != nil {
+		shape, fields, b.missing = danglingRowShape, slices.Insert(fields, 3, value.OfList(b.missing)), nil
+	}
+	b.rejected = append(b.rejected, value.OfObject(shape, fields))
 }
 
 // row writes the next row, or says why the table rejects it.

@@ -68,6 +68,8 @@ type RejectedRow struct {
 	Columns []string `json:"columns"` // that caused it, as far as known
 	Code    string   `json:"code"`    // as in aborts; invalid for a wrong or missing value
 	Message string   `json:"message"`
+	// References names all whose target is missing. Columns and Message describe the first.
+	References []string `json:"references,omitempty"`
 }
 
 // Import executes one batch. If it aborts with cost_exceeded, send fewer rows at once.

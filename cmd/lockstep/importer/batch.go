@@ -114,7 +114,9 @@ func (j *job) send(ctx context.Context, b *batch, n note, dry bool) (*client.Imp
 	}
 	j.rows = append(j.rows, ']')
 	request := &client.ImportBatch{Table: j.Table, Existing: j.Existing, DryRun: dry, Columns: j.columns, Rows: j.rows}
-	if j.DryRun || len(b.items) == 0 { // see begin
+	if j.dry != nil {
+		request.Sequences = j.dry.counters
+	} else if len(b.items) == 0 { // see begin
 		request.Sequences = j.Counters
 	}
 	if j.numbers.column != "" {
@@ -184,25 +186,27 @@ func (b *batch) reject(result *client.ImportResult, columns []string) error {
 			return fmt.Errorf("the server rejected row %d of a batch of %d", r.Row, len(b.sent))
 		}
 		last = b.sent[r.Row]
-		it := &b.items[last]
-		var row map[string]json.RawMessage
-		_ = json.Unmarshal(asObject(it.Row, columns), &row) // the reason is useful without values
-		var values []string
-		for _, name := range r.Columns {
-			if v, ok := row[name]; ok {
-				values = append(values, shortened(string(v)))
-			}
-		}
-		it.Rejected = &Rejection{
-			Line: it.Line, Column: strings.Join(r.Columns, " and "), Value: strings.Join(values, " and "),
-			Code: r.Code, Reason: r.Message,
-		}
-		it.Rejected.Keyless = r.Code == "already_exists" && len(values) == 0
+		b.items[last].reject(r, columns)
 	}
 	if result.More {
 		b.cut(last + 1)
 	}
 	return nil
+}
+
+func (it *item) reject(r client.RejectedRow, columns []string) {
+	var row map[string]json.RawMessage
+	_ = json.Unmarshal(asObject(it.Row, columns), &row) // the reason is useful without values
+	var values []string
+	for _, name := range r.Columns {
+		if v, ok := row[name]; ok {
+			values = append(values, shortened(string(v)))
+		}
+	}
+	it.Rejected = &Rejection{
+		Line: it.Line, Column: strings.Join(r.Columns, " and "), Value: strings.Join(values, " and "),
+		Code: r.Code, Reason: r.Message, Keyless: r.Code == "already_exists" && len(values) == 0, references: r.References,
+	}
 }
 
 func (j *job) count(b *batch, result *client.ImportResult) {

@@ -159,6 +159,11 @@ func (j *job) watchKeys(items []item, revision uint64) {
 // encodeKey reports whether it knows the row's key. tx stands in for the transaction of the row's batch.
 func (w *keyWatch) encodeKey(row []byte, tx *lang.Tx) bool {
 	w.read(row)
+	return w.encodeRead(tx)
+}
+
+// encodeRead is encodeKey for the row that was read last.
+func (w *keyWatch) encodeRead(tx *lang.Tx) bool {
 	w.encoded = w.encoded[:0]
 	for _, c := range w.columns[:w.key] {
 		if !c.given && c.opaque {

@@ -19,6 +19,7 @@ const firstBatchRows = 500
 type Client interface {
 	Import(ctx context.Context, group string, b *client.ImportBatch) (*client.ImportResult, error)
 	Imports(ctx context.Context, group, table string) ([]client.ImportProgress, error)
+	Sequences(ctx context.Context, group, table string) (map[string]int64, error)
 	Partitions(ctx context.Context, group string) (json.RawMessage, error)
 }
 
@@ -32,6 +33,8 @@ type Options struct {
 	Counters map[string]int64
 	// Unwritten, if set, is shared by the tables of a dry run.
 	Unwritten *Unwritten
+	// Postponed names the references that a dry run leaves to Unwritten.Dangling.
+	Postponed []string
 	// Resume continues at the recorded position. There must be one, unless MayStart is set.
 	Resume, MayStart bool
 	// Rejects names the file for rejected rows, which starts with Header. Without one, the first
@@ -117,7 +120,7 @@ func Run(ctx context.Context, cl Client, s Source, o Options) (*Report, error) {
 		return nil, err
 	}
 	defer j.keys.seen.close()
-	if j.dry, err = newDryReferences(j); err != nil {
+	if j.dry, err = newDryReferences(ctx, j); err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithCancel(ctx)

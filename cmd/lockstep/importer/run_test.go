@@ -35,6 +35,7 @@ func (s *numbers) Next() (Record, error) {
 
 // group rejects duplicates and multiples of 7, lists 2 rejections at most, and affords 20 rows at once.
 type group struct {
+	Client   // these tests call none of its other methods
 	progress []client.ImportProgress
 	rows     []int64
 	batches  uint64

@@ -35,6 +35,8 @@ type Rejection struct {
 	Reason string `json:"reason"`
 	// Keyless says that the row met an existing one by its defaults, not by a value of the input.
 	Keyless bool `json:"-"`
+
+	references []string // whose targets are missing
 }
 
 func (r *Rejection) Error() string {

@@ -34,7 +34,7 @@ func (emptyTable) Import(_ context.Context, _ string, b *client.ImportBatch) (*c
 		if has[row[0]] = row[0] == row[1] || has[row[1]]; has[row[0]] {
 			result.Inserted++
 		} else {
-			result.Rejected = append(result.Rejected, client.RejectedRow{Row: i, Code: "reference_violation", Message: "t.up refers to a row that is not in t"})
+			result.Rejected = append(result.Rejected, client.RejectedRow{Row: i, Code: "reference_violation", Message: "t.up refers to a row that is not in t", References: []string{"up"}})
 		}
 	}
 	return result, err

@@ -38,6 +38,7 @@ type importRun struct {
 	group, id string
 	reports   []importReport
 	unwritten importer.Unwritten
+	postponed map[string][]string // in a dry run, the references that the import would postpone, by table
 
 	lastSchema []byte // as it was read or applied
 
@@ -144,7 +145,7 @@ func (r *importRun) session(cmd *cobra.Command, group string, work func(ctx cont
 func (r *importRun) table(ctx context.Context, t importTable) error {
 	meter := newImportMeter(t.name)
 	o := importer.Options{
-		Group: r.group, Table: t.name, ID: r.id, DryRun: r.dryRun, Matcher: t.matcher, Unwritten: &r.unwritten,
+		Group: r.group, Table: t.name, ID: r.id, DryRun: r.dryRun, Matcher: t.matcher, Unwritten: &r.unwritten, Postponed: r.postponed[t.name],
 		Resume: r.resume != "", MayStart: len(r.reports) > 0,
 		Rejects: t.rejects, Header: t.header, Interrupt: t.interrupt,
 		Patience: r.conn.Timeout, Notify: r.note, Progress: meter.set,

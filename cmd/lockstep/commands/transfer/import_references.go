@@ -23,10 +23,17 @@ func (s *growingSchema) fill(ctx context.Context, tables []string, copyTable fun
 	}
 	order, cyclic := doc.Order(tables)
 	changed := s.added != nil
+	s.run.postponed = map[string][]string{}
 	for _, table := range order {
 		switch name := doc.Name(table); {
 		case s.run.dryRun && s.known[name] && len(cyclic[table]) > 0:
-			s.run.note("a dry run keeps the references that form a cycle, so it may reject rows of " + table + " that refer to later rows of the input")
+			// The schema stays as it is, so the run must pass over these rejections itself.
+			trial := *s
+			if postponed, err := trial.postpone(ctx, name, cyclic[table]); err != nil {
+				return err
+			} else if postponed {
+				s.run.postponed[table] = cyclic[table]
+			}
 		case !s.run.dryRun && len(cyclic[table]) > 0:
 			postponed, err := s.postpone(ctx, name, cyclic[table])
 			if err != nil {
@@ -44,6 +51,9 @@ func (s *growingSchema) fill(ctx context.Context, tables []string, copyTable fun
 		if err := copyTable(slices.Index(tables, table)); err != nil {
 			return err
 		}
+	}
+	if s.run.dryRun {
+		return s.run.unwritten.Dangling()
 	}
 	for i, table := range order {
 		order[i] = doc.Name(table)
@@ -106,7 +116,7 @@ func (s *growingSchema) addPostponed(ctx context.Context, tables []string) error
 		return err
 	}
 	own := slices.DeleteFunc(parts.Postponed(), func(p importer.Postponed) bool { return !slices.Contains(tables, p.Table) })
-	if s.run.dryRun || len(own) == 0 {
+	if len(own) == 0 {
 		return nil
 	}
 	defer s.run.Waiting("checking the references")()
