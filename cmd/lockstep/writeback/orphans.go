@@ -2,7 +2,6 @@ package writeback
 
 import (
 	"context"
-	"slices"
 
 	"lockstep/engine/program"
 	"lockstep/router/client"
@@ -32,13 +31,19 @@ func (j *tableJob) refuse(w write, p *client.Problem) {
 	j.orphans = append(j.orphans, orphan{j, w, reason})
 }
 
-// retryOrphans writes them until none finds its parent. It goes backwards, because the parents came later.
+// retryOrphans writes them, parents first, until none finds its parent.
 func (j *job) retryOrphans(ctx context.Context) error {
 	for before := 0; len(j.orphans) != before; {
 		waiting := j.orphans
 		before, j.orphans, j.orphanBytes = len(waiting), nil, 0
-		for _, o := range slices.Backward(waiting) {
-			if err := o.of.write(ctx, []write{o.write}); err != nil {
+		for _, group := range j.cycles(waiting) {
+			var err error
+			if len(group) == 1 {
+				err = group[0].of.write(ctx, []write{group[0].write})
+			} else {
+				err = j.writeCycle(ctx, group)
+			}
+			if err != nil {
 				return err
 			}
 		}

@@ -11,6 +11,7 @@ import (
 
 	"lockstep/engine/schema"
 	"lockstep/router/client"
+	"lockstep/router/outline"
 )
 
 // pageRows keeps transactions short, because those of applications wait behind them.
@@ -41,6 +42,7 @@ type job struct {
 	client Client
 	old    bool // the nodes can't say when a row was committed
 
+	rules       *outline.Schema // of the target
 	orphans     []orphan
 	orphanBytes int
 }
@@ -242,11 +244,7 @@ func (j *tableJob) write(ctx context.Context, writes []write) error {
 	switch err := j.send(ctx, writes); {
 	case err == nil:
 		for _, w := range writes {
-			result := Inserted
-			if w.Revision > 0 {
-				result = Overwritten
-			}
-			j.record(w.Values, result, w.detail)
+			j.recordWritten(w)
 		}
 	case !causedByRows(err):
 		return err
@@ -263,6 +261,14 @@ func (j *tableJob) write(ctx context.Context, writes []write) error {
 		j.refuse(writes[0], p)
 	}
 	return nil
+}
+
+func (j *tableJob) recordWritten(w write) {
+	result := Inserted
+	if w.Revision > 0 {
+		result = Overwritten
+	}
+	j.record(w.Values, result, w.detail)
 }
 
 func (j *tableJob) send(ctx context.Context, writes []write) error {

@@ -27,6 +27,8 @@ type table struct {
 		RenamedFrom string `json:"renamed_from"`
 	} `json:"columns"`
 	RenamedFrom string `json:"renamed_from"`
+
+	sourceNames map[string]string // of the target's columns
 }
 
 // row keeps values as JSON, so that they are written exactly as they were read.
@@ -44,6 +46,7 @@ func (j *job) tables(ctx context.Context) ([]*table, error) {
 	if err != nil {
 		return nil, err
 	}
+	j.rules = references
 	all := slices.Sorted(maps.Keys(source))
 	names := j.Tables
 	if len(names) == 0 {
@@ -57,6 +60,12 @@ func (j *job) tables(ctx context.Context) ([]*table, error) {
 		}
 		if err := t.fits(named(target, name).withNamesOf(t)); err != nil {
 			return nil, fmt.Errorf("table %s: %w in %s; change the schema of either group, or choose other --tables", name, err, j.Target)
+		}
+		t.sourceNames = map[string]string{}
+		for column, c := range named(target, name).Columns {
+			if t.sourceNames[column] = column; t.Columns[c.RenamedFrom].Type != "" {
+				t.sourceNames[column] = c.RenamedFrom
+			}
 		}
 		if t.name = name; !slices.Contains(chosen, t) {
 			chosen = append(chosen, t)
@@ -185,9 +194,15 @@ type write struct {
 	detail   string
 }
 
-// transaction returns the document for writes. Columns that only the target has keep their values
-// in existing rows, and get their defaults in new ones.
+// transaction returns the document for writes.
 func (t *table) transaction(writes []write) ([]byte, error) {
+	steps, itemType := t.steps()
+	return document(object{"in": "params.items", "as": "w", "do": steps}, itemType, writes, "null")
+}
+
+// steps returns an expect and then the step for the write w. Columns that only the target has keep
+// their values in existing rows, and get their defaults in new ones.
+func (t *table) steps() (steps []object, itemType object) {
 	types, all, set := object{}, object{}, object{}
 	for name, c := range t.Columns {
 		if c.Optional {
@@ -205,19 +220,23 @@ func (t *table) transaction(writes []write) ([]byte, error) {
 	if len(set) == 0 { // rows that are only a key can be missing, but not different
 		step = object{"insert": object{"table": t.name, "row": all}}
 	}
-	steps := []object{{"expect": object{"table": t.name, "key": key, "revision": "w.revision"}}, step}
-	return document(object{"in": "params.items", "as": "w", "do": steps}, object{"values": types, "revision": "int"}, writes, "null")
+	steps = []object{{"expect": object{"table": t.name, "key": key, "revision": "w.revision"}}, step}
+	return steps, object{"values": types, "revision": "int"}
 }
 
 func document(each, itemType object, items any, result string) ([]byte, error) {
-	var out bytes.Buffer
-	enc := json.NewEncoder(&out)
-	enc.SetEscapeHTML(false) // escapes could make a row too large for a request
-	err := enc.Encode(object{
+	return encode(object{
 		"steps":  []object{{"each": each}},
 		"types":  object{"items": []object{itemType}},
 		"params": object{"items": items},
 		"return": result,
 	})
+}
+
+func encode(doc object) ([]byte, error) {
+	var out bytes.Buffer
+	enc := json.NewEncoder(&out)
+	enc.SetEscapeHTML(false) // escapes could make a row too large for a request
+	err := enc.Encode(doc)
 	return out.Bytes(), err
 }

@@ -35,7 +35,7 @@ the revision of the last one as --overwrite-until. Rows written after it are sti
 No row is ever deleted.
 
 A row that refers to a later one is written after it. Missing rows that refer to each other
-are refused: insert one of them with null, and repeat the command with --overwrite-until.
+are written in one transaction, so they are refused if they exceed its limits.
 
 GROUP stays in use. Rows are written in many small transactions, so applications can see
 a part of them. If the command is interrupted, repeat it. --timeout applies to each request.
