@@ -24,6 +24,8 @@ const (
 	earlyRepeats = 1000
 	// maxProposedKey is the size in bytes from which a unique text is a description, not a key.
 	maxProposedKey = 256
+	// Amounts of money have between these numbers of digits after the point.
+	minMoneyScale, maxMoneyScale = 2, 4
 )
 
 // Proposal is a table that holds all rows of a file.
@@ -40,6 +42,7 @@ type proposed struct {
 	name   string // in the table; empty if it is left out
 	mapped bool   // by a flag
 	unique bool   // so far
+	scale  int    // the most digits after the point, if it is a double
 }
 
 // Propose reads the input, and names and types its columns. o.Table names the table. mapped and ignored
@@ -188,6 +191,9 @@ func (p *Proposal) convertAll(ctx context.Context) (again bool, err error) {
 			if err != nil && c.Type != "string" && rec.Cells[i].Kind != tabular.Broken {
 				c.Type, c.Remark, again = "string", whyText(err, rec.Line), true
 			}
+			if err == nil && c.Type == "double" {
+				c.scale = max(c.scale, scaleOf(text))
+			}
 			if c.unique = c.unique && err == nil && canBeKey(text); c.unique {
 				seen.add(i, sameForm(text, c.Type), rec.Line)
 			}
@@ -205,6 +211,23 @@ func (p *Proposal) dropRepeated(ctx context.Context, seen *repeats) error {
 		p.columns[i].unique = false
 	}
 	return err
+}
+
+// scaleOf counts the digits after the point. A number with an exponent is no amount.
+func scaleOf(number []byte) int {
+	if bytes.ContainsAny(number, "eE") {
+		return maxMoneyScale + 1
+	}
+	_, fraction, _ := bytes.Cut(number, []byte("."))
+	return len(fraction)
+}
+
+// remark explains the type. A file doesn't say what scale later rows have, so decimal is only a hint.
+func (c *proposed) remark() string {
+	if c.Type != "double" || c.scale > maxMoneyScale {
+		return c.Remark
+	}
+	return strings.TrimPrefix(fmt.Sprintf("%s; for money, use type: decimal, scale: %d", c.Remark, max(c.scale, minMoneyScale)), "; ")
 }
 
 func canBeKey(json []byte) bool {
@@ -277,7 +300,7 @@ func (p *Proposal) Schema() []byte {
 			optional = ""
 		}
 		if c.name != "" {
-			fmt.Fprintf(&columns, "      %s: {type: %s%s}%s\n", c.name, c.Type, optional, Comment(c.Title, c.name, c.Remark))
+			fmt.Fprintf(&columns, "      %s: {type: %s%s}%s\n", c.name, c.Type, optional, Comment(c.Title, c.name, c.remark()))
 		}
 	}
 	var why string
