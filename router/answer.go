@@ -212,6 +212,7 @@ func ProblemOf(err error) *api.Problem {
 		{order.ErrUnknownID, "invalid"},
 		{order.ErrOutcomeUnknown, "outcome_unknown"},
 		{context.DeadlineExceeded, "deadline_exceeded"},
+		{context.Canceled, "outcome_unknown"}, // the node stops, and may have proposed something
 	} {
 		if errors.Is(err, known.err) {
 			p.Code = known.code
