@@ -8,9 +8,11 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/datadir"
+	"lockstep/router/node/timing"
 	"lockstep/txlog/system"
 )
 
@@ -29,15 +31,19 @@ func (r *ReplacedReplica) End() uint64 { return max(r.Applied, r.LastIndex) }
 
 // Replaced returns this node's most advanced replaced replica of a group, or nil if it has no
 // readable one.
-func (rc *Reconciler) Replaced(group string) *ReplacedReplica {
+func (rc *Reconciler) Replaced(ctx context.Context, group string) (*ReplacedReplica, error) {
 	cat := rc.Catalog.Current()
 	g, ok := cat.Group(group)
 	p, mine := cat.Replica(group, rc.Self.ID)
 	if !ok || !mine || p.Kind == catalog.KindWitness || p.Leaving {
-		return nil
+		return nil, nil
 	}
-	if !rc.unopened.TryLock() {
-		return nil // the group is being rebuilt from it
+	for !rc.unopened.TryLock() {
+		select {
+		case <-time.After(timing.Poll):
+		case <-ctx.Done():
+			return nil, errors.New("it is rebuilding or removing a copy")
+		}
 	}
 	defer rc.unopened.Unlock()
 	var found []*ReplacedReplica
@@ -57,9 +63,9 @@ func (rc *Reconciler) Replaced(group string) *ReplacedReplica {
 		look(filepath.Join(rc.Dir.Path, datadir.AsideDir, datadir.ReplicaName(r.Shard, r.Replica)), r)
 	}
 	if len(found) == 0 {
-		return nil
+		return nil, nil
 	}
-	return slices.MaxFunc(found, func(a, b *ReplacedReplica) int { return cmp.Compare(a.End(), b.End()) })
+	return slices.MaxFunc(found, func(a, b *ReplacedReplica) int { return cmp.Compare(a.End(), b.End()) }), nil
 }
 
 // inspect returns the position of a stopped replica. rc.unopened is held.

@@ -65,5 +65,5 @@ type Monitor interface {
 // Reconciler is implemented by reconcile.Reconciler.
 type Reconciler interface {
 	Opened() <-chan struct{}
-	Replaced(group string) *reconcile.ReplacedReplica
+	Replaced(ctx context.Context, group string) (*reconcile.ReplacedReplica, error)
 }

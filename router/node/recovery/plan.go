@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"strings"
 	"sync"
@@ -74,6 +75,8 @@ type recoverAnswer struct {
 	Diverged  bool   `json:"diverged"`
 	// Unready is set if the replica has a log, but its state is not open or is still being installed.
 	Unready bool `json:"unready,omitempty"`
+	// Unsure says why a running node can't describe its data. The other fields are then empty.
+	Unsure string `json:"unsure,omitempty"`
 	// Majority is set if a majority has just confirmed the primary.
 	Majority bool `json:"majority"`
 	// Heard has the last reports of other nodes' replicas.
@@ -103,14 +106,28 @@ func (rp *Planner) AnswerRecover(ctx context.Context, _ uint64, raw []byte) ([]b
 	return json.Marshal(a)
 }
 
-// recoverable describes this node's data of a group.
-func (rp *Planner) recoverable(ctx context.Context, group string) (a recoverAnswer, err error) {
+// recoverable describes this node's data of a group. A failure is an answer too, or the plan would
+// take the node for lost. But a catalog that is closed may wait for the very recovery that is planned.
+func (rp *Planner) recoverable(ctx context.Context, group string) (recoverAnswer, error) {
+	if group == catalog.SystemGroup && rp.Replicas.Get(group) == nil && rp.Replicas.Rebuilding(group) == nil {
+		return recoverAnswer{}, &api.Problem{Code: "starting", Detail: "the node's copy of the catalog is not open yet"}
+	}
+	a, err := rp.describe(ctx, group)
+	if err != nil {
+		a = recoverAnswer{Unsure: err.Error()}
+	}
+	return a, nil
+}
+
+func (rp *Planner) describe(ctx context.Context, group string) (a recoverAnswer, err error) {
+	waiting, cancel := context.WithTimeout(ctx, timing.AskWait/2) // the answer must arrive in time
+	defer cancel()
 	// A starting node must not say that it has no copy. The plan could then take an older one.
 	if group != catalog.SystemGroup {
 		select {
 		case <-rp.Reconciler.Opened():
-		case <-ctx.Done():
-			return a, ctx.Err()
+		case <-waiting.Done():
+			return a, errors.New("it has not opened its copies yet")
 		}
 	}
 	a.Heard = map[string]heardReplica{}
@@ -120,7 +137,9 @@ func (rp *Planner) recoverable(ctx context.Context, group string) (a recoverAnsw
 		}
 	}
 	a.Diverged = rp.Replicas.Rebuilding(group) != nil
-	a.Replaced = rp.Reconciler.Replaced(group)
+	if a.Replaced, err = rp.Reconciler.Replaced(waiting, group); err != nil {
+		return a, err
+	}
 	c := rp.Replicas.Get(group)
 	if c == nil {
 		return a, rp.describeUnopened(&a, group)
@@ -143,9 +162,6 @@ func (rp *Planner) recoverable(ctx context.Context, group string) (a recoverAnsw
 func (rp *Planner) describeUnopened(a *recoverAnswer, group string) (err error) {
 	if a.Diverged {
 		return nil
-	}
-	if group == catalog.SystemGroup {
-		return &api.Problem{Code: "starting", Detail: "the node's copy of the catalog is not open yet"}
 	}
 	cat := rp.Catalog.Current()
 	g, _ := cat.Group(group)
@@ -206,7 +222,7 @@ func recoveryOf(cat *catalog.Catalog, g catalog.Group, answers map[txlog.NodeID]
 	var best *recoverAnswer
 	var spare *reconcile.ReplacedReplica // the replica that was replaced last
 	var spareAt txlog.NodeID
-	var away []string
+	var away, unsure []string
 	for _, row := range cat.Replicas(g.Name) {
 		a, answered := answers[row.Node]
 		name := cat.NodeName(row.Node)
@@ -221,6 +237,8 @@ func recoveryOf(cat *catalog.Catalog, g catalog.Group, answers map[txlog.NodeID]
 			}
 		case row.Kind == catalog.KindWitness:
 			s.Status = "none"
+		case a.Unsure != "":
+			unsure = append(unsure, fmt.Sprintf("node %s can't describe its copy of group %s (%s)", name, g.Name, a.Unsure))
 		case a.Diverged:
 			s.Status = "diverged"
 		case has && a.Majority:
@@ -242,6 +260,9 @@ func recoveryOf(cat *catalog.Catalog, g catalog.Group, answers map[txlog.NodeID]
 			s.Status = "none"
 		}
 		p.Copies = append(p.Copies, s)
+	}
+	if len(unsure) > 0 {
+		return nil, &api.Problem{Code: "starting", Group: g.Name, Detail: strings.Join(unsure, ", and ") + ": try again; to give a copy up, stop its node"}
 	}
 	if isAhead(spare, best) {
 		p.Node, p.at, p.replica = cat.NodeName(spareAt), spareAt, spare.Replica
