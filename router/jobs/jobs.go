@@ -100,6 +100,7 @@ type running struct {
 	ended  chan struct{}
 	cancel context.CancelCauseFunc
 	last   time.Time // when the run before it began
+	worked bool      // the job has returned, and only the record of its end remains
 }
 
 var (
@@ -158,6 +159,9 @@ func (r *Runner) Hold(list []Assignment) {
 
 // Start runs a job now, or finds it running. It returns when the run is recorded.
 func (r *Runner) Start(ctx context.Context, key Key, by string) (Run, error) {
+	if err := r.awaitEnding(ctx, key); err != nil {
+		return Run{}, err
+	}
 	x, err := r.begin(key, by)
 	if err != nil {
 		return Run{}, err
@@ -174,6 +178,24 @@ func (r *Runner) Start(ctx context.Context, key Key, by string) (Run, error) {
 		return x.run, fmt.Errorf("the run could not be recorded: %s", x.run.Detail)
 	}
 	return x.run, nil
+}
+
+// awaitEnding waits for a run whose work is done. The caller may already have seen its end, and
+// expects a new run.
+func (r *Runner) awaitEnding(ctx context.Context, key Key) error {
+	r.mu.Lock()
+	x := r.running[key]
+	ending := x != nil && x.worked
+	r.mu.Unlock()
+	if !ending {
+		return nil
+	}
+	select {
+	case <-x.ended:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
 }
 
 // Running returns the current runs with their progress.
@@ -224,6 +246,9 @@ func (r *Runner) do(ctx context.Context, key Key, x *running) {
 		r.mu.Unlock()
 		close(x.begun)
 		result, err = r.attempt(ctx, run, x)
+		r.mu.Lock()
+		x.worked = true
+		r.mu.Unlock()
 	}
 	run.Ended, run.Status, run.Detail = r.cfg.Now().UTC().Truncate(time.Millisecond), Done, ""
 	if result != nil {

@@ -93,6 +93,35 @@ func TestAJobRunsOnceAtATime(t *testing.T) {
 	})
 }
 
+// Callers can see a run's end before the runner has heard that it is recorded. Their next request
+// must not get that run, because it lacks what they have written since.
+func TestARequestNeverJoinsARunWhoseWorkIsDone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := &history{}
+		recorded := make(chan struct{})
+		r := New(Config{
+			Do: func(context.Context, Run, func(string)) (any, error) { return nil, nil },
+			Record: func(ctx context.Context, run *Run) error {
+				err := b.record(ctx, run)
+				if run.Status == Done {
+					<-recorded
+				}
+				return err
+			},
+		})
+		defer r.Stop()
+		if _, err := r.Start(t.Context(), verify, ByRequest); err != nil {
+			t.Fatal(err)
+		}
+		synctest.Wait()
+		time.AfterFunc(time.Second, func() { close(recorded) })
+		if next, err := r.Start(t.Context(), verify, ByRequest); err != nil || next.ID != 2 {
+			t.Errorf("%+v %v", next, err)
+		}
+		<-recorded
+	})
+}
+
 // A scheduled run ends with its assignment. A requested run continues.
 func TestARunEndsWithItsAssignment(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
