@@ -1,6 +1,7 @@
 package importer
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -25,6 +26,8 @@ type batch struct {
 	items []item
 	end   error // what follows them: nil for more records, io.EOF, or why the import stops
 	sent  []int // indexes of the items in the last request
+
+	existing string // replaces Options.Existing
 }
 
 func (b *batch) last() bool { return b.end == io.EOF } // a wrapped io.EOF is a damaged input
@@ -95,6 +98,9 @@ func (j *job) settle(ctx context.Context, b *batch) error {
 		}
 		if checked = true; j.DryRun || !dry && len(result.Rejected) == 0 {
 			j.note = next
+			if err := j.countExcused(ctx, b, result); err != nil {
+				return err
+			}
 			j.count(b, result)
 			return nil
 		}
@@ -113,7 +119,7 @@ func (j *job) send(ctx context.Context, b *batch, n note, dry bool) (*client.Imp
 		}
 	}
 	j.rows = append(j.rows, ']')
-	request := &client.ImportBatch{Table: j.Table, Existing: j.Existing, DryRun: dry, Columns: j.columns, Rows: j.rows}
+	request := &client.ImportBatch{Table: j.Table, Existing: cmp.Or(b.existing, j.Existing), DryRun: dry, Columns: j.columns, Rows: j.rows}
 	if j.dry != nil {
 		request.Sequences = j.dry.counters
 	} else if len(b.items) == 0 { // see begin
@@ -211,9 +217,6 @@ func (it *item) reject(r client.RejectedRow, columns []string) {
 
 func (j *job) count(b *batch, result *client.ImportResult) {
 	r := &j.report
-	if j.dry != nil {
-		r.Inserted += j.dry.accept(b.items)
-	}
 	r.Records += int64(len(b.items))
 	r.Inserted += result.Inserted
 	r.Updated += result.Updated

@@ -127,19 +127,39 @@ func (d *dryReferences) hashOfEncoded(k keyOf) uint64 {
 	return d.hash.Sum64()
 }
 
-// accept takes back the rejections of the rows whose target would exist, and counts them.
-func (d *dryReferences) accept(items []item) (count int64) {
+// countExcused adds the rows that only a dry run rejects to the result of their batch.
+func (j *job) countExcused(ctx context.Context, b *batch, result *client.ImportResult) error {
+	if j.dry == nil {
+		return nil
+	}
+	excused := j.dry.accept(b.items)
+	var existing int64
+	if j.Existing == "update" && len(excused) > 0 {
+		// A rejection doesn't say whether the row exists. The group skips those that do, whatever they refer to.
+		probe, err := j.send(ctx, &batch{items: excused, existing: "skip"}, j.note, true)
+		if err != nil {
+			return err
+		}
+		existing = probe.Skipped
+	}
+	result.Updated += existing
+	result.Inserted += int64(len(excused)) - existing
+	return nil
+}
+
+// accept takes back the rejections of the rows whose target would exist, and returns these rows.
+func (d *dryReferences) accept(items []item) (excused []item) {
 	for i := range items {
 		it := &items[i]
 		if it.Rejected != nil && len(it.Rejected.references) > 0 && d.excuse(it) {
 			it.Rejected = nil
-			count++
+			excused = append(excused, *it)
 		}
 		if it.Rejected == nil {
 			d.remember(it.Row)
 		}
 	}
-	return count
+	return excused
 }
 
 // excuse reports whether the import would accept a row that references have rejected. Otherwise the
