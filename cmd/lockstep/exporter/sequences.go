@@ -10,7 +10,8 @@ import (
 	"lockstep/router/client"
 )
 
-// readCounters reads the present counters. They have passed every number of the export's revision.
+// readCounters reads the present counters. They have passed every number of the export's revision,
+// unless the table was dropped and added again since.
 func (e *Export) readCounters(ctx context.Context, t *Table) error {
 	for _, c := range t.columns {
 		if !t.rules.Columns[c.Name].Sequence {
