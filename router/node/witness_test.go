@@ -1,6 +1,8 @@
 package node_test
 
 import (
+	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -8,6 +10,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"lockstep/engine/store"
 	"lockstep/router/api"
 	"lockstep/router/node"
 	"lockstep/testdata/bank"
@@ -178,4 +181,40 @@ func TestSettingsOfTheLastCopyAreChecked(t *testing.T) {
 			t.Errorf("%s: %d %s", settings, status, text)
 		}
 	}
+}
+
+// The node still votes in its other groups, and keeps its entry in the catalog up to date.
+func TestSlowABrokenCopyOrWitnessHarmsNoOtherGroup(t *testing.T) {
+	t.Parallel()
+	nodes := cluster(t, 4, 0)
+	n1, n4 := nodes[0], nodes[3]
+	n1.must("POST", "/v1/groups", `{"name": "locked", "nodes": ["n4"]}`)
+	for _, group := range []string{"blocked", "sound"} {
+		n1.must("POST", "/v1/groups", `{"name": "`+group+`", "nodes": ["n1", "n2", "n3"], "settings": {"last_copy": "serve", "replace_after": "1s"}}`)
+	}
+	nodes[2].stop()
+	var folders []string // of the catalog, and then of the groups in their order
+	awaits(t, "n4 has both witnesses", func() bool {
+		folders, _ = filepath.Glob(filepath.Join(n4.cfg.Data, "groups", "*"))
+		return len(folders) == 4
+	})
+	n4.stop()
+	locked, err := store.Open(store.Options{Dir: folders[1]})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer locked.Close()
+	if err := errors.Join(os.Remove(folders[2]), os.WriteFile(folders[2], nil, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	n4.cfg.Labels = map[string]string{"zone": "new"}
+	n4.start()
+	eventually(t, func() error {
+		_, _, unready := n4.ask("GET", "/readyz", "", nil)
+		zone := n1.node("n4").Labels["zone"]
+		if zone != "new" || strings.Contains(unready, "sound") || !strings.Contains(unready, `"locked"`) || !strings.Contains(unready, `"blocked"`) {
+			return fmt.Errorf("n4 is in the zone %q, and answers %s", zone, unready)
+		}
+		return nil
+	})
 }

@@ -25,8 +25,8 @@ import (
 //   - Rename the state's folder.
 //
 // Each step can be repeated after a crash. Once the new folder exists, the replica starts like any
-// other.
-func (rc *Reconciler) rebuildGroups(ctx context.Context) error {
+// other. A group that fails doesn't stop the rest.
+func (rc *Reconciler) rebuildGroups(ctx context.Context) (failed error) {
 	cat := rc.Catalog.Current()
 	for _, g := range cat.Groups {
 		p, mine := cat.Replica(g.Name, rc.Self.ID)
@@ -38,15 +38,17 @@ func (rc *Reconciler) rebuildGroups(ctx context.Context) error {
 				continue
 			}
 			if err := rc.retire(ctx, c); err != nil {
-				return err
+				failed = errors.Join(failed, err)
+				continue
 			}
 		}
 		if err := rc.moveToShard(ctx, g, p.ID); err != nil {
-			return fmt.Errorf("rebuild group %s: %w", g.Name, err)
+			failed = errors.Join(failed, fmt.Errorf("rebuild group %s: %w", g.Name, err))
+			continue
 		}
 		rc.Self.Log.Info("rebuilt a group from this node's copy", "group", g.Name, "incarnation", g.Incarnation)
 	}
-	return nil
+	return failed
 }
 
 func (rc *Reconciler) moveToShard(ctx context.Context, g catalog.Group, replica uint64) error {

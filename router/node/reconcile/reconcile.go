@@ -97,14 +97,15 @@ func (rc *Reconciler) reconcile(ctx context.Context, sys *replica.Replica) error
 	}
 	err := rc.startMissing(ctx)
 	rc.opening.Do(func() { close(rc.opened) })
-	if err != nil {
+	// Other groups need the next steps, so only a loss of data, which stops the node, skips them.
+	if errors.Is(err, datadir.ErrLost) {
 		return err
 	}
-	if err := rc.startWitnesses(); err != nil {
+	if err = errors.Join(err, rc.startWitnesses()); errors.Is(err, datadir.ErrLost) {
 		return err
 	}
 	rc.Replicas.ClearReplaced(ctx)
-	if err := rc.Joiner.UpdateSelf(ctx, sys); err != nil {
+	if err = errors.Join(err, rc.Joiner.UpdateSelf(ctx, sys)); err != nil {
 		return err
 	}
 	// Until the catalog has a leader, the node may still be searching for peers that moved.
@@ -194,8 +195,8 @@ func (rc *Reconciler) groupConfig(cat *catalog.Catalog, g catalog.Group) (cfg tx
 	return cfg, true
 }
 
-// startWitnesses starts the witnesses that should be here and are not.
-func (rc *Reconciler) startWitnesses() error {
+// startWitnesses starts the witnesses that should be here and are not. One that fails doesn't stop the rest.
+func (rc *Reconciler) startWitnesses() (failed error) {
 	cat := rc.Catalog.Current()
 	running := map[string]*txlog.Group{}
 	for _, p := range cat.AllReplicas {
@@ -209,25 +210,30 @@ func (rc *Reconciler) startWitnesses() error {
 			}
 			continue
 		}
-		name := datadir.ReplicaName(g.Shard, p.ID)
-		if !rc.Replicas.Logs().HasData(g.Shard, p.ID) {
-			// After a crash the node must know about its witness, even if the catalog has no
-			// majority then.
-			if err := rc.Replicas.System().State.Flush(); err != nil {
-				return err
-			}
-		}
-		// The empty folder marks that the witness was here. Its votes are in the log.
-		if _, err := rc.Dir.OpenReplica(name, rc.Replicas.Logs().HasData(g.Shard, p.ID)); err != nil {
-			return fmt.Errorf("start the witness of group %s: %w", p.Group, err)
-		}
-		w, err := rc.Replicas.Logs().StartGroup(txlog.GroupConfig{Shard: g.Shard, Replica: p.ID, Join: true, Witness: true})
+		w, err := rc.startWitness(g.Shard, p.ID)
 		if err != nil {
-			return fmt.Errorf("start the witness of group %s: %w", p.Group, err)
+			failed = errors.Join(failed, fmt.Errorf("start the witness of group %s: %w", p.Group, err))
+			continue
 		}
 		running[p.Group] = w
 		rc.Self.Log.Info("started a witness", "group", p.Group, "replica", p.ID)
 	}
 	rc.Replicas.SetWitnesses(running)
-	return nil
+	return failed
+}
+
+func (rc *Reconciler) startWitness(shard, id uint64) (*txlog.Group, error) {
+	logged := rc.Replicas.Logs().HasData(shard, id)
+	if !logged {
+		// After a crash the node must know about its witness, even if the catalog has no
+		// majority then.
+		if err := rc.Replicas.System().State.Flush(); err != nil {
+			return nil, err
+		}
+	}
+	// The empty folder marks that the witness was here. Its votes are in the log.
+	if _, err := rc.Dir.OpenReplica(datadir.ReplicaName(shard, id), logged); err != nil {
+		return nil, err
+	}
+	return rc.Replicas.Logs().StartGroup(txlog.GroupConfig{Shard: shard, Replica: id, Join: true, Witness: true})
 }

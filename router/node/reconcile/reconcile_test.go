@@ -12,6 +12,7 @@ import (
 	"lockstep/router/node/datadir"
 	"lockstep/router/node/nodetest"
 	"lockstep/router/node/replica"
+	"lockstep/txlog"
 )
 
 func TestOnlyACurrentCatalogWipesData(t *testing.T) {
@@ -58,6 +59,19 @@ func TestAFormerShardStaysClosedAfterARestart(t *testing.T) {
 	}
 }
 
+func TestARebuildThatFailsDoesNotStopTheNext(t *testing.T) {
+	cat := &catalog.Catalog{}
+	for i, name := range []string{"first", "next"} {
+		cat.Groups = append(cat.Groups, catalog.Group{Name: name, Shard: uint64(20 + i), Origin: &catalog.Origin{NodeID: 1, Shard: uint64(10 + i)}})
+		cat.AllReplicas = append(cat.AllReplicas, catalog.Replica{Group: name, Node: 1, ID: 1, FirstID: 1, Kind: catalog.KindData})
+	}
+	rc := newReconciler(t, openDir(t), &staleCatalog{local: cat})
+	rc.Self.Config.Overrides.Halt = func(string) bool { return true }
+	if err := rc.rebuildGroups(t.Context()); err == nil || !strings.Contains(err.Error(), "group first") || !strings.Contains(err.Error(), "group next") {
+		t.Errorf("got %v, want an attempt for each group", err)
+	}
+}
+
 func newReconciler(t *testing.T, dir *datadir.Dir, cat Catalog) *Reconciler {
 	t.Helper()
 	rc, err := New(Deps{Self: nodetest.Process(t), Dir: dir, Catalog: cat, Replicas: noReplicas{}})
@@ -72,6 +86,7 @@ type noReplicas struct{ Replicas }
 
 func (noReplicas) All() []*replica.Replica     { return nil }
 func (noReplicas) Get(string) *replica.Replica { return nil }
+func (noReplicas) Logs() *txlog.Host           { return new(txlog.Host) }
 
 // staleCatalog returns local until it catches up with latest. Without latest it has no majority.
 type staleCatalog struct {
