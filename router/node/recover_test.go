@@ -184,11 +184,15 @@ func TestSlowInterruptedRecovery(t *testing.T) {
 	n1 := nodes[0]
 	steps := []string{"tail of bank", "begin bank", "move bank"}
 	at.Store(&steps[0])
-	p := n1.plan("bank")
-	status, _, text := n1.ask("POST", "/v1/groups/bank/recover?timeout=6", "application/json", fmt.Appendf(nil, `{"token": %q}`, p.Token))
-	if status != 504 {
-		t.Fatalf("%d %s", status, text)
-	}
+	var p api.RecoveryPlan
+	awaits(t, "a plan is confirmed", func() bool { // it can still change just after nodes stop
+		p = n1.plan("bank")
+		status, _, text := n1.ask("POST", "/v1/groups/bank/recover?timeout=6", "application/json", fmt.Appendf(nil, `{"token": %q}`, p.Token))
+		if status != 504 && status != 412 {
+			t.Fatalf("%d %s", status, text)
+		}
+		return status == 504
+	})
 	for _, step := range steps {
 		at.Store(&step)
 		met.Store(0)
