@@ -2,9 +2,13 @@ package engine_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"lockstep/engine"
+	"lockstep/engine/outcome"
+	"lockstep/engine/program"
+	"lockstep/engine/schema"
 )
 
 const pinsSchema = `
@@ -65,5 +69,64 @@ func TestOwnStepsGetNoFreeGuess(t *testing.T) {
 				t.Errorf("%s, reading %s: %s (%s); want %s", document, c.read, got, v.Outcome.Message, c.want)
 			}
 		}
+	}
+}
+
+var wholePinsSchema = strings.Replace(pinsSchema, "  check:\n", "  check:\n    parts: false\n", 1) + `
+  outer: {parts: true, steps: [{if: {expr: "false", then: [{call: {procedure: login, params: {pin: 1}}}]}}]}
+  soon: {steps: [{later: {id: "'g'", call: check, params: {pin: 1}, in: 1s}}]}`
+
+const directGuess = `{"procedure": "check", "params": {"pin": 1}}`
+
+func TestPartsGetNoFreeGuess(t *testing.T) {
+	l := withPin(newLab(t, engine.FormatGuards, wholePinsSchema))
+	l.grant("ann", "call: [check, login, outer, note, soon]")
+	for _, document := range []string{
+		directGuess, `{"procedure": "login", "params": {"pin": 7}}`, `{"procedure": "outer"}`,
+		`{"steps": [` + wrongGuess + `], "return": "ok"}`, calling(`"login", "params": {"pin": 1}`),
+	} {
+		for _, by := range []string{"ann", "root"} {
+			_, held := l.hold(by, document)
+			for _, v := range []outcome.Reply{held, l.conclude(by, document)} {
+				if o := v.Outcome; said(v) != "invalid" || !strings.Contains(o.Message, "the procedure check has parts: false") {
+					t.Fatalf("%s by %s: %s %s %s", document, by, said(v), o.Result, o.Message)
+				}
+			}
+		}
+	}
+	l.must(l.send("ann", directGuess))
+	l.must(l.conclude("ann", `{"procedure": "note", "params": {"id": 1}}`))
+	l.must(l.conclude("ann", `{"procedure": "soon"}`)) // its call runs after the commit
+	l.wait(1000)
+	if got := fmt.Sprint(l.scan("pins")[0]["failed"]); got != "2" {
+		t.Errorf("%s guesses were counted; want the direct and the delayed one", got)
+	}
+}
+
+func TestNoPartOutlastsTheSchemaThatAllowedIt(t *testing.T) {
+	l := withPin(newLab(t, engine.FormatGuards, pinsSchema))
+	attempt, v := l.hold("root", directGuess)
+	l.must(v)
+	if v := l.propose(wholePinsSchema); v.Kind != outcome.Held {
+		t.Fatalf("the change didn't wait: %+v", v)
+	}
+	l.decide(attempt, true)
+	l.mustChange(wholePinsSchema)
+	if _, v := l.hold("root", directGuess); said(v) != "invalid" {
+		t.Errorf("%+v", v)
+	}
+}
+
+func TestForbiddingPartsBreaksCallers(t *testing.T) {
+	before, after := newLab(t, engine.FormatGuards, pinsSchema).machine.Compiled(), newLab(t, engine.FormatGuards, wholePinsSchema).machine.Compiled()
+	var places []string
+	for _, b := range program.Breaks(before, after, &schema.Plan{}) {
+		places = append(places, b.Place)
+	}
+	if got := strings.Join(places, " "); got != "procedures.check procedures.login" {
+		t.Error(got)
+	}
+	if got := string(after.AppendDerived(nil)); strings.Count(got, `"parts":false`) != 3 {
+		t.Errorf("want check, login and outer marked: %s", got)
 	}
 }

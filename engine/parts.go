@@ -116,6 +116,10 @@ func (e *executor) runProgramOf(b *entry.Batch, request *participant.Prepare, no
 	if !ok || prog.Operation != nil || prog.Over != nil || prog.ImportsInto() != nil {
 		return result, partAbort(program.CodeInvalid, "a part must be a procedure or steps that fit the group's schema"), nil
 	}
+	if prog.NoPart != "" {
+		return result, partAbort(program.CodeInvalid, "the procedure %s has parts: false, so no part may run it, not even through a call: "+
+			"its result could be seen and then undone; send it as a transaction of its own", prog.NoPart), nil
+	}
 	overhead := e.meter.Used + sourceCost*uint64(len(it.Source))
 	e.prepare(b, it, prog, params, nowMillis)
 	result, abort, err = e.runFor(it, prog, judgedAt)

@@ -88,6 +88,9 @@ func (l *breakList) procedures(old, next *Compiled) {
 		if is.Private {
 			l.add(place, "it becomes private, so clients and tasks can no longer call it")
 		}
+		if is.NoPart != "" && was.NoPart == "" {
+			l.add(place, "it can no longer run as a part, because %s has parts: false", is.NoPart)
+		}
 		if !is.ResultType.Provides(was.ResultType) {
 			l.add(place, "the result changes from %s to %s", before[i].Result, after[j].Result)
 		}

@@ -197,6 +197,7 @@ func (p *Program) setCalls(calls []Called) {
 	seen := map[Use]bool{}
 	for _, call := range calls {
 		p.depth = max(p.depth, call.Procedure.depth+1)
+		p.NoPart = cmp.Or(p.NoPart, call.Procedure.NoPart)
 		for _, use := range call.Procedure.uses {
 			if use.Step, use.Called = "", true; !seen[use] {
 				seen[use] = true

@@ -122,7 +122,7 @@ func compileAll(s *schema.Schema, env *lang.Env, ps *tree.Problems) *Compiled {
 func (c *Compiled) compileProcedure(name string, at tree.Cursor, tx lang.TxScope, z *compileBudget, link link) *Program {
 	fields := schema.Renamable(c.env, "params", "steps", "return")
 	if c.env.Version() >= lang.ApplicationsVersion {
-		fields = append(fields, "private")
+		fields = append(fields, "private", "parts")
 	}
 	if !at.Object(nil, fields...) {
 		return nil
@@ -135,6 +135,9 @@ func (c *Compiled) compileProcedure(name string, at tree.Cursor, tx lang.TxScope
 	comp.link = link
 	p := comp.program(name, params, at.Field("steps"), at.Field("return"))
 	p.Private = c.env.Version() >= lang.ApplicationsVersion && at.Field("private").Flag()
+	if parts := at.Field("parts"); c.env.Version() >= lang.ApplicationsVersion && parts.Here() && !parts.Flag() {
+		p.NoPart = name
+	}
 	p.returns = at.Field("return").Here()
 	return p
 }

@@ -23,6 +23,9 @@ type Program struct {
 	SeesTimers  bool // its values or refusals show whether a delayed call is pending
 	Private     bool // only the schema's procedures and schedules may call it
 
+	// NoPart names a procedure with parts: false that the program is or reaches. Empty: it may be a part.
+	NoPart string
+
 	KnownReads []KnownRead // only of procedures
 	Over       *Over       // nil unless it is a batch of a run over a table
 	Operation  *Operation  // nil unless the engine runs a function instead of steps

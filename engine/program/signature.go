@@ -14,6 +14,7 @@ type Signature struct {
 	Result    string      // type of its result; null if it returns nothing
 	ReadsOnly bool        // it can run as a query: it writes nothing and uses nothing that only transactions have
 	Private   bool
+	NoPart    bool // it has parts: false, or calls a procedure that has
 }
 
 // TypedName is a param and its type. A param whose type ends in ? is optional.
@@ -23,7 +24,7 @@ type TypedName struct{ Name, Type string }
 func (c *Compiled) Signatures() []Signature {
 	list := make([]Signature, len(c.Procs))
 	for i, p := range c.Procs {
-		list[i] = Signature{Name: p.Name, Private: p.Private, Result: p.ResultType.Structure(), ReadsOnly: c.queries[i]().program != nil}
+		list[i] = Signature{Name: p.Name, Private: p.Private, NoPart: p.NoPart != "", Result: p.ResultType.Structure(), ReadsOnly: c.queries[i]().program != nil}
 		for _, param := range p.Params {
 			list[i].Params = append(list[i].Params, TypedName{param.Name, param.Type.Structure()})
 		}
@@ -45,6 +46,9 @@ func (c *Compiled) AppendDerived(dst []byte) []byte {
 			dst = value.AppendJSONString(append(dst, ':'), p.Type)
 		}
 		dst = value.AppendJSONString(append(dst, `},"result":`...), s.Result)
+		if s.NoPart {
+			dst = append(dst, `,"parts":false`...)
+		}
 		if s.Private {
 			dst = append(dst, `,"private":true`...)
 		}

@@ -23,6 +23,7 @@ func TestAnOlderLanguageSaysHowToUpgrade(t *testing.T) {
 		column("type: int, references: t"):  true,
 		column("type: int, private: true"):  false,
 		procedure("private: true"):          true,
+		procedure("parts: false"):           true,
 		procedure("params: {a: decimal}"):   true,
 		procedure("return: decimal(1)"):     true,
 		procedure("return: money(1)"):       false,

@@ -26,7 +26,7 @@ func HintLanguage(problems []Problem, version uint32) {
 // How older versions refuse the features of lang.ApplicationsVersion, after the JSON pointer.
 var (
 	laterFeature = regexp.MustCompile(`^(/tables/\w+/references|/tables/\w+/columns/\w+/(references|on_delete|one_of|sequence|scale)` +
-		`|/procedures/\w+/private|/schedules/\w+/over|\S*/expect_task/task_expr) unknown field` +
+		`|/procedures/\w+/(private|parts)|/schedules/\w+/over|\S*/expect_task/task_expr) unknown field` +
 		`|^\S* (unknown type "(decimal|date)"|unknown step "call"|the default of column \S+ can't be changed)|takes no time zone`)
 	unknownFunction = regexp.MustCompile(`of the expression: unknown function (\w+)`)
 )

@@ -49,6 +49,7 @@ type overview struct {
 			Result    string            `json:"result"`
 			ReadsOnly bool              `json:"reads_only"`
 			Private   bool              `json:"private"`
+			Parts     *bool             `json:"parts"`
 		} `json:"procedures"`
 		Topics map[string]struct {
 			Value string `json:"value"`
@@ -220,6 +221,9 @@ func (o *overview) procedures(w io.Writer) *cli.Table {
 		}
 		if p.Private {
 			name += " (private)"
+		}
+		if p.Parts != nil && !*p.Parts {
+			name += " (no parts)"
 		}
 		list.Add(name, strings.Join(params, ", "), p.Result, writes)
 	}

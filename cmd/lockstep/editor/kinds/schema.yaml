@@ -59,6 +59,7 @@ procedure:
     steps: {is: steps, doc: "The steps, in order. They commit together or not at all."}
     return: {is: expr, doc: "An expression for the result."}
     private: {type: boolean, doc: "Only the schema's own steps and schedules can call it. Language 7."}
+    parts: {type: boolean, doc: "With false, no part of a transaction across groups can run it, so nobody sees its result and then aborts. Language 7."}
     renamed_from: *renamed
 
 function:

@@ -19,7 +19,7 @@ tables:
 tables: {t: {key: [id], columns: {id: {type: int}, n: {type: int, default: 0}}, indexes: {by_n: {columns: [n]}}}}
 topics: {news: {}}
 procedures:
-  other: {params: {id: int}, return: 1, private: true, renamed_from: former}
+  other: {params: {id: int}, return: 1, private: true, parts: false, renamed_from: former}
   steps:
     steps:
       - get: {table: t, key: [1], as: a, optional: true}
