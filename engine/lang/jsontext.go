@@ -116,6 +116,18 @@ func passText(name string, args []node) {
 	}
 }
 
+// joined returns the elements that join takes. A filter gives it decimals and dates as text.
+func (f *Frame) joined(elems []value.Value) []value.Value {
+	if f.reading == readsNothing {
+		return elems
+	}
+	texts := make([]value.Value, len(elems))
+	for i, e := range elems {
+		texts[i] = jsonText(e)
+	}
+	return texts
+}
+
 // jsonText returns the text of a decimal or a date, and any other value as it is.
 func jsonText(v value.Value) value.Value {
 	if v.Kind() == value.Decimal || v.Kind() == value.Date {

@@ -277,6 +277,7 @@ func join(f *Frame, args []value.Value) (value.Value, *Fault) {
 	if ft := f.Meter.Charge(uint64(len(elems))); ft != nil {
 		return value.Value{}, ft
 	}
+	elems = f.joined(elems)
 	total := max(0, len(elems)-1) * len(sep)
 	for _, e := range elems {
 		if e.Kind() != value.String {
