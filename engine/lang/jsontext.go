@@ -67,10 +67,9 @@ func beside(v, other value.Value) value.Value {
 	return v
 }
 
-// same is value.Equal, but a filter aligns the values first, also within lists and maps.
+// same is value.Equal, but aligns the values first, also within lists and maps.
 func (f *Frame) same(a, b value.Value) (_ bool, ft *Fault) {
 	switch {
-	case f.reading == readsNothing:
 	case a.Kind() != b.Kind():
 		if a, b, ft = f.reading.align(f, "==", a, b); ft != nil {
 			return false, ft

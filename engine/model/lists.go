@@ -40,14 +40,14 @@ func lists(name string, args []any) (any, bool) {
 		return ascending, true
 	case name == "indexOf" && len(args) == 2:
 		for i := 0; i < len(l); i++ {
-			if equal(l[i], args[1]) {
+			if equalElements(args[1], l[i]) {
 				return int64(i), true
 			}
 		}
 		return int64(-1), true
 	case name == "lastIndexOf" && len(args) == 2:
 		for i := len(l) - 1; i >= 0; i-- {
-			if equal(l[i], args[1]) {
+			if equalElements(args[1], l[i]) {
 				return int64(i), true
 			}
 		}
@@ -110,7 +110,7 @@ func flatten(l List) any {
 func distinct(l List) List {
 	out := List{}
 	for _, e := range l {
-		if !in(e, out).(bool) {
+		if !out.has(e) {
 			out = append(out, e)
 		}
 	}
@@ -148,21 +148,16 @@ func sets(name string, args []any) any {
 		}
 		set[i] = l
 	}
-	common := func(a, b List) (n int) {
-		for _, e := range a {
-			if in(e, b).(bool) {
-				n++
-			}
-		}
-		return n
+	covers := func(whole, part List) bool {
+		return !slices.ContainsFunc(part, func(e any) bool { return !whole.has(e) })
 	}
 	switch a, b := set[0], set[1]; name {
 	case "sets.contains":
-		return common(b, a) == len(b)
+		return covers(a, b)
 	case "sets.intersects":
-		return common(a, b) > 0
+		return slices.ContainsFunc(a, b.has)
 	default:
-		return common(a, b) == len(a) && common(b, a) == len(b)
+		return covers(b, a) && covers(a, b)
 	}
 }
 

@@ -28,7 +28,23 @@ func equalOperands(op string, a, b any) bool {
 	if unconverted(a, kindName(b)) || unconverted(b, kindName(a)) {
 		noOperation(op, a, b)
 	}
+	switch a := a.(type) {
+	case List:
+		b, ok := b.(List)
+		return ok && slices.EqualFunc(a, b, equalElements)
+	case *Map:
+		b, ok := b.(*Map)
+		return ok && slices.EqualFunc(a.Keys, b.Keys, equal) && slices.EqualFunc(a.Vals, b.Vals, equalElements)
+	}
 	return equal(a, b)
+}
+
+// equalElements compares within lists and maps, and for the functions that search lists.
+func equalElements(a, b any) bool { return equalOperands("==", a, b) }
+
+// has reports whether a list has a value.
+func (l List) has(v any) bool {
+	return slices.ContainsFunc(l, func(e any) bool { return equalElements(v, e) })
 }
 
 // remedy returns the end of the message for operands that need a conversion.
