@@ -107,7 +107,7 @@ func (e *executor) prepare(b *entry.Batch, it *entry.Item, prog *program.Program
 	e.limits = program.DefaultLimits()
 	e.meter = lang.Meter{Limit: program.CostLimit}
 	e.tx = lang.Tx{
-		ID: it.ID.String(), Revision: int64(e.revision), Seed: b.Seed,
+		Item: &it.ID, Revision: int64(e.revision), Seed: b.Seed,
 		Now: instant(nowMillis),
 	}
 	if cap(e.frame.Slots) < prog.Slots {

@@ -1,6 +1,10 @@
 package lang
 
-import "lockstep/engine/value"
+import (
+	"fmt"
+
+	"lockstep/engine/value"
+)
 
 // Frame has the inputs for evaluating expressions of one transaction. It can be reused.
 type Frame struct {
@@ -15,11 +19,20 @@ type Frame struct {
 
 // Tx has the values of `tx` in expressions.
 type Tx struct {
+	// tx.id is the text of Item, if there is one, and then ID. Most programs never need that text.
+	Item     fmt.Stringer
 	ID       string
 	Revision int64
 	Now      value.Value // a timestamp in milliseconds
 	Due      value.Value // when a timer was to make this call; null: no timer makes it
-	Seed     [16]byte    // of the entry; uuid and random are derived from it and ID
+	Seed     [16]byte    // of the entry; uuid and random are derived from it and tx.id
+}
+
+func (t *Tx) id() string {
+	if t.Item == nil {
+		return t.ID
+	}
+	return t.Item.String() + t.ID
 }
 
 // Meter counts cost up to a limit, in the language's own units. Used never exceeds Limit.

@@ -50,7 +50,7 @@ func (c *compiler) txField(id int64, field string, test bool) (node, *Problem) {
 		}
 	default:
 		c.draws = true
-		n.eval = func(f *Frame) (value.Value, *Fault) { return value.OfString(f.Tx.ID), nil }
+		n.eval = func(f *Frame) (value.Value, *Fault) { return value.OfString(f.Tx.id()), nil }
 	}
 	return n, nil
 }
@@ -82,8 +82,9 @@ func buildDrawn(name string, draw func(d [32]byte) value.Value) builder {
 func (t *Tx) draw(purpose string, n int64) [32]byte {
 	b := make([]byte, 0, 128)
 	b = append(b, t.Seed[:]...)
-	b = binary.BigEndian.AppendUint32(b, uint32(len(t.ID)))
-	b = append(b, t.ID...)
+	id := t.id()
+	b = binary.BigEndian.AppendUint32(b, uint32(len(id)))
+	b = append(b, id...)
 	b = binary.BigEndian.AppendUint32(b, uint32(len(purpose)))
 	b = append(b, purpose...)
 	b = binary.BigEndian.AppendUint64(b, uint64(n))
