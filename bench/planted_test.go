@@ -40,7 +40,7 @@ func plants() []plant {
 		// A transfer adds money to an account. Columns are in the order of their names, so the balance is first.
 	const credit = `t.Name == "accounts" && !old.IsNull() && row.Field(0).Int() > old.Field(0).Int()`
 	some := func(bug, which string) string {
-		return put + "\tif planted == \"" + bug + "\" && strings.HasSuffix(e.tx.ID, \"7\") && " + which + " {\n\t\treturn nil, nil\n\t}\n"
+		return put + "\tif planted == \"" + bug + "\" && e.tx.Revision%10 == 7 && " + which + " {\n\t\treturn nil, nil\n\t}\n"
 	}
 	const deliver, oneKill = "router/across/driver/deliver.go", "1 0s 5s kill 4\n"
 	const decide, clone, mark = "\top := decision.Operation()\n", "\tr = r.Clone()\n", "\t\ts.holders[mark] = append(s.holders[mark], p)\n"
@@ -94,7 +94,7 @@ func plantAll(t *testing.T) string {
 	overlay := map[string]map[string]string{"Replace": {}}
 	for file, text := range texts {
 		if strings.Contains(text, "os.Args, \"n2\"") { // the bugs need these imports
-			for _, name := range []string{"os", "slices", "strings"} {
+			for _, name := range []string{"os", "slices"} {
 				if line := "\t\"" + name + "\"\n"; !strings.Contains(text, line) {
 					text = strings.Replace(text, "import (\n", "import (\n"+line, 1)
 				}
