@@ -2951,6 +2951,15 @@ components:
         restart: {type: string, description: 'When to restart a command that has exited: always (the default), on-failure or never'}
         stop_timeout: {type: string, description: 'Time between SIGTERM and SIGKILL; 10s by default'}
         health: {$ref: '#/components/schemas/TaskHealth'}
+        role: {type: string, description: 'The role of the token that the command gets in `LOCKSTEP_TOKEN`'}
+        env: {type: object, additionalProperties: {type: string}, description: 'Variables for the command. Nodes need the setting `tasks.deployed`'}
+        secrets: {type: object, additionalProperties: {type: string}, description: 'Variables, each with the name of a secret in the node''s configuration'}
+        program: {$ref: '#/components/schemas/TaskProgram'}
+        healthy_for: {type: string, description: 'How long a new version must stay healthy on each holder; 10s by default'}
+        verify: {type: array, items: {type: string}, description: 'A command that must then exit with 0'}
+        healthy_within: {type: string, description: 'The time that each holder has for all that, including the download; 5m by default'}
+        deployed: {type: string, description: 'The id of the version that the definition belongs to'}
+        rollout: {$ref: '#/components/schemas/TaskRollout'}
         execution: {$ref: '#/components/schemas/TaskExecution'}
         runs: {type: array, items: {$ref: '#/components/schemas/TaskRun'}, description: 'The latest runs of verify or backup, newest first. `schedule` is a cron expression in UTC, or empty if the task only runs on request'}
         schedule: {type: string}
@@ -3054,6 +3063,36 @@ components:
         restart: {type: string, description: 'When to restart a command that has exited: always (the default), on-failure or never'}
         stop_timeout: {type: string, description: 'Time between SIGTERM and SIGKILL; 10s by default'}
         health: {$ref: '#/components/schemas/TaskHealth'}
+        role: {type: string, description: 'The role of the token that the command gets in `LOCKSTEP_TOKEN`'}
+        env: {type: object, additionalProperties: {type: string}, description: 'Variables for the command. Nodes need the setting `tasks.deployed`'}
+        secrets: {type: object, additionalProperties: {type: string}, description: 'Variables, each with the name of a secret in the node''s configuration'}
+        program: {$ref: '#/components/schemas/TaskProgram'}
+        healthy_for: {type: string, description: 'How long a new version must stay healthy on each holder; 10s by default'}
+        verify: {type: array, items: {type: string}, description: 'A command that must then exit with 0'}
+        healthy_within: {type: string, description: 'The time that each holder has for all that, including the download; 5m by default'}
+    TaskProgram:
+      type: object
+      description: 'The code of a deployed task. Store its content first, as the file `$tasks/TASK/programs/SHA256` of the group.'
+      required: [sha256]
+      properties:
+        sha256: {type: string}
+        archive: {type: string, description: 'One of tar, tar.gz and zip. Leave it out for a single executable'}
+    TaskRollout:
+      type: object
+      description: 'How a version of a deployed task replaces another.'
+      required: [id, to, status, started]
+      properties:
+        id: {type: integer, format: int64}
+        from: {type: string, description: 'The former version, unless this is the first'}
+        to: {type: string}
+        status: {type: string, description: 'Running, done, returning (it has failed, and holders get the former version back) or failed'}
+        started: {type: string, format: date-time}
+        ended: {type: string, format: date-time}
+        passed: {type: array, items: {type: string}, description: 'The slots where the new version has passed'}
+        slot: {type: string, description: 'The slot that changes now'}
+        why: {type: string, description: 'What it waits for, or why it has failed'}
+        node: {type: string}
+        output: {type: array, items: {type: string}, description: 'The last lines of the failed version. Only operators see them'}
     TaskHealth:
       type: object
       description: 'A health check for a running command.'
@@ -3081,6 +3120,9 @@ components:
         exit: {type: string, description: 'How the command ended last'}
         next: {type: string, format: date-time, description: 'When it is started or called again'}
         health: {type: string, description: 'Healthy or unhealthy, as last checked'}
+        version: {type: integer, format: int64, description: 'Of the definition that runs, or is to run next'}
+        trial: {type: string, description: 'The verdict on a new version: running, passed or failed'}
+        trial_detail: {type: string, description: 'Why it has failed, or what it waits for'}
     TaskRun:
       type: object
       description: 'One run of a job.'

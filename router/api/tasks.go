@@ -35,6 +35,10 @@ type TaskStatus struct {
 	// Version and Definition are set for application tasks.
 	Version           uint64 `json:"version,omitempty"`
 	*tasks.Definition `json:",omitempty"`
+	// Deployed is the id of the version that Definition belongs to. Rollout is the last change of
+	// versions, which may be under way.
+	Deployed string       `json:"deployed,omitempty"`
+	Rollout  *TaskRollout `json:"rollout,omitempty"`
 	// Execution is the holder's report on the command or webhook.
 	Execution *tasks.State `json:"execution,omitempty"`
 	// Runs lists the latest runs of verify or backup, newest first. Schedule is a cron expression

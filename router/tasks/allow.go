@@ -20,6 +20,8 @@ type Allow struct {
 	// Proxy is the URL of a proxy for webhooks. If it is empty, they use none, whatever the
 	// environment says.
 	Proxy string
+	// Deployed permits deployed programs and variables, and so any code.
+	Deployed bool
 }
 
 // Valid returns an error for the first invalid entry.

@@ -49,6 +49,20 @@ type Definition struct {
 	// StopTimeout is the time between SIGTERM and SIGKILL. The default is 10s.
 	StopTimeout string  `json:"stop_timeout,omitempty"`
 	Health      *Health `json:"health,omitempty"`
+	// Role is the role of the token that the command gets.
+	Role string `json:"role,omitempty"`
+	// Env has the values of variables. Secrets has, for other variables, the names of secrets in the
+	// node's configuration.
+	Env     map[string]string `json:"env,omitempty"`
+	Secrets map[string]string `json:"secrets,omitempty"`
+	// Program makes this a deployed task. The first word of Run is then a path in the archive, or the
+	// name that a single executable gets.
+	Program *Program `json:"program,omitempty"`
+	// A new version must stay healthy for HealthyFor (10s) on each holder, and then pass the command
+	// Verify. Each holder has the time HealthyWithin (5m) for that, including the download.
+	HealthyFor    string   `json:"healthy_for,omitempty"`
+	Verify        []string `json:"verify,omitempty"`
+	HealthyWithin string   `json:"healthy_within,omitempty"`
 }
 
 // Health configures the health check of a running command.

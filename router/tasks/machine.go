@@ -44,7 +44,16 @@ type Held struct {
 	// Definition and Version come from the catalog.
 	Definition *Definition
 	Version    uint64
+	// OnTrial asks for a verdict on the definition (State.Trial). Changing it restarts nothing.
+	OnTrial bool
 }
+
+// Values of State.Trial.
+const (
+	TrialRunning = "running"
+	TrialPassed  = "passed"
+	TrialFailed  = "failed"
+)
 
 // Phase is the state of a task on its holder.
 type Phase string
@@ -76,6 +85,12 @@ type State struct {
 	Exit     string    `json:"exit,omitempty"`     // how the command ended last
 	Next     time.Time `json:"next,omitzero"`      // when it is started or called again
 	Health   string    `json:"health,omitempty"`   // healthy or unhealthy, as last checked
+	// Version is that of the definition that runs, or is to run next.
+	Version uint64 `json:"version,omitempty"`
+	// Trial is the verdict on a new version, which is final for its epoch. TrialDetail says why it
+	// has failed, or what it waits for.
+	Trial       string `json:"trial,omitempty"`
+	TrialDetail string `json:"trial_detail,omitempty"`
 }
 
 // Effect is something to do. Exactly one member is set.

@@ -2,6 +2,7 @@ package tasks
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
@@ -39,8 +40,17 @@ type Config struct {
 	Times  Times
 	// Reach checks that a majority of the group is reachable.
 	Reach func(ctx context.Context, group string) error
-	Log   *slog.Logger
+	// Secrets has the values of the node's secrets by name.
+	Secrets map[string]string
+	// Token returns the token for a task with a role. Program returns the folder with the verified
+	// program of a deployed task. Neither waits. An error refuses the task, unless it wraps ErrPending.
+	Token   func(*Held) (string, error)
+	Program func(*Held) (folder string, err error)
+	Log     *slog.Logger
 }
+
+// ErrPending says that something is under way. Its source calls Runner.Wake when it has ended.
+var ErrPending = errors.New("not ready yet")
 
 // Runner runs the commands and webhooks of a node's tasks.
 type Runner struct {
@@ -102,6 +112,9 @@ func (r *Runner) Hold(held []Held, lost map[Key]string) {
 		}
 	})
 }
+
+// Wake makes the runner ask again for what was pending.
+func (r *Runner) Wake() { r.send(r.machine.Tick) }
 
 // States returns all tasks, sorted by group and name.
 func (r *Runner) States() []State {

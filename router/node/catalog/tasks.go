@@ -16,6 +16,15 @@ type Task struct {
 	Unreadable  error // why this version can't read the definition
 }
 
+// TaskVersion is a definition with the revision that wrote it.
+type TaskVersion struct {
+	Version    uint64
+	Definition *tasks.Definition
+}
+
+// Versions returns the definitions that holders may run now. During a rollout, the new one is last.
+func (t Task) Versions() []TaskVersion { return []TaskVersion{{t.Version, t.Definition}} }
+
 // TaskDeleted is the reason given for releasing a deleted task.
 const TaskDeleted = "the task was deleted"
 

@@ -78,7 +78,10 @@ type Config struct {
 	WebhookHosts  []string
 	WebhookSecret string
 	WebhookProxy  string
-	// Secrets has the values of the secrets that push consumers name.
+	// Deployed lets this node run deployed programs, and set the variables of tasks. OpenDeploy
+	// accepts such tasks even without authentication. Only lockstep dev sets it.
+	Deployed, OpenDeploy bool
+	// Secrets has the values of the secrets that tasks and push consumers name.
 	Secrets push.Secrets
 	// BackupDir is a folder or s3://BUCKET/PREFIX. If it is empty, this node makes no backups. They
 	// are encrypted for the public keys in BackupRecipients. BackupIdentity is the file with a secret

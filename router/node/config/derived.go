@@ -13,7 +13,7 @@ const sendingDir = "sending"
 
 // TaskAllowList returns the commands and hosts that tasks may use.
 func (c *Config) TaskAllowList() *tasks.Allow {
-	return &tasks.Allow{Commands: c.Commands, Hosts: c.WebhookHosts, Proxy: c.WebhookProxy}
+	return &tasks.Allow{Commands: c.Commands, Hosts: c.WebhookHosts, Proxy: c.WebhookProxy, Deployed: c.Deployed}
 }
 
 // RaftProfile returns the log's timeouts for Profile.
