@@ -17,7 +17,7 @@ import (
 
 // The values are the test vector of the libraries for Standard Webhooks.
 func TestSignature(t *testing.T) {
-	key, err := Secrets{"s": keyPrefix + "MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw"}.key("s")
+	key, err := Secrets{"s": tasks.KeyPrefix + "MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw"}.key("s")
 	got := sign(key, "msg_p5jXN8AQM9LWM0D4loKWxJek", "1614265330", []byte(`{"test": 2432232314}`))
 	if err != nil || got != "v1,g0hM9SsE+OTPJTGt/tmIKtSyZlE3uFJELVlNIOLJ1OE=" {
 		t.Errorf("%s, %v", got, err)
@@ -41,7 +41,7 @@ func TestInvalidTargetsAndSecrets(t *testing.T) {
 	for want, target := range map[string]Target{
 		"write a URL":       {URL: "example.org"},
 		"in a header":       {URL: u + "${token}"},
-		"not its value":     {URL: u, Secret: keyPrefix + "abcd"},
+		"not its value":     {URL: u, Secret: tasks.KeyPrefix + "abcd"},
 		"name of a header":  {URL: u, Headers: map[string]string{"a b": ""}},
 		"sets Host itself":  {URL: u, Headers: map[string]string{"Host": "x"}},
 		"twice":             {URL: u, Headers: map[string]string{"a": "", "A": ""}},
@@ -52,7 +52,7 @@ func TestInvalidTargetsAndSecrets(t *testing.T) {
 			t.Errorf("%+v: got %v, want %q", target, w, want)
 		}
 	}
-	for _, s := range []Secrets{{"a": ""}, {"a": "hidden\n"}, {"a": keyPrefix + "hidden!"}, {keyPrefix + "hidden": "="}} {
+	for _, s := range []Secrets{{"a": ""}, {"a": "hidden\n"}, {"a": tasks.KeyPrefix + "hidden!"}, {tasks.KeyPrefix + "hidden": "="}} {
 		if err := s.Valid(); err == nil || strings.Contains(err.Error(), "hidden") {
 			t.Errorf("%q: %v", s, err)
 		}

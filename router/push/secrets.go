@@ -10,30 +10,19 @@ import (
 	"slices"
 	"strings"
 	"unicode"
+
+	"lockstep/router/tasks"
 )
 
 // Secrets has the values of a node's secrets by name.
 type Secrets map[string]string
 
-// keyPrefix marks a key in base64, as the libraries for Standard Webhooks expect it.
-const keyPrefix = "whsec_"
-
-const namePattern = `[A-Za-z][A-Za-z0-9_.-]{0,62}`
-
-var (
-	secretName      = regexp.MustCompile(`^` + namePattern + `$`)
-	secretReference = regexp.MustCompile(`\$\{` + namePattern + `\}`)
-)
-
-// isSecretName refuses keys too, so that a key in the place of its name is never stored.
-func isSecretName(name string) bool {
-	return secretName.MatchString(name) && !strings.HasPrefix(name, keyPrefix)
-}
+var secretReference = regexp.MustCompile(`\$\{` + tasks.SecretNamePattern + `\}`)
 
 // Valid returns an error for the first invalid secret. The error never contains a value.
 func (s Secrets) Valid() error {
 	for _, name := range slices.Sorted(maps.Keys(s)) {
-		if !isSecretName(name) {
+		if !tasks.IsSecretName(name) {
 			return errors.New("tasks.secrets has an invalid name: write NAME=VALUE, with up to 63 letters, digits, '-', '_' and '.' in the name, and a letter first")
 		}
 		if s[name] == "" || strings.ContainsFunc(s[name], unicode.IsControl) {
@@ -60,13 +49,13 @@ func (s Secrets) key(name string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	encoded, ok := strings.CutPrefix(value, keyPrefix)
+	encoded, ok := strings.CutPrefix(value, tasks.KeyPrefix)
 	if !ok {
 		return []byte(value), nil
 	}
 	key, err := base64.RawStdEncoding.DecodeString(strings.TrimRight(encoded, "="))
 	if err != nil || len(key) == 0 {
-		return nil, fmt.Errorf("tasks.secrets: the value of %s must have base64 after %s", name, keyPrefix)
+		return nil, fmt.Errorf("tasks.secrets: the value of %s must have base64 after %s", name, tasks.KeyPrefix)
 	}
 	return key, nil
 }

@@ -42,7 +42,7 @@ func (t Target) Valid() *tasks.Wrong {
 	if strings.Contains(t.URL, "${") {
 		return &tasks.Wrong{Pointer: "/push/url", Detail: "a URL can't contain secrets: send them in a header"}
 	}
-	if t.Secret != "" && !isSecretName(t.Secret) {
+	if t.Secret != "" && !tasks.IsSecretName(t.Secret) {
 		return &tasks.Wrong{Pointer: "/push/secret", Detail: "give the name of a secret in the nodes' tasks.secrets, not its value"}
 	}
 	if err := validHeaders(t.Headers); err != nil {

@@ -114,24 +114,31 @@ func (a *Allow) Host(raw string) error {
 	return fmt.Errorf("this node's configuration does not list the host %q: add it to tasks.webhook_hosts and restart the node", u.Host)
 }
 
-// Refuse returns an error if the task needs a command or host that is not allowed.
+// Refuse returns an error if the task needs a command, host or setting that is not allowed.
 func (a *Allow) Refuse(d *Definition) error {
-	if len(d.Run) > 0 {
+	if d.RunsAnyCode() && !a.Deployed {
+		what := "run deployed programs"
+		if d.Program == nil {
+			what = "set a task's variables, because they can run any code"
+		}
+		return fmt.Errorf("this node's configuration does not let it %s: set tasks.deployed to true and restart the node", what)
+	}
+	if len(d.Run) > 0 && d.Program == nil {
 		if _, err := a.Program(d.Run[0]); err != nil {
 			return err
 		}
 	}
-	if d.Webhook != "" {
-		if err := a.Host(d.Webhook); err != nil {
+	for _, c := range d.checks() {
+		if _, err := a.Program(c.words[0]); err != nil && !d.mayContain(c.words[0]) {
 			return err
 		}
 	}
-	if h := d.Health; h != nil {
-		if h.HTTP != "" {
-			return a.Host(h.HTTP)
-		}
-		_, err := a.Program(h.Run[0])
-		return err
+	if d.Webhook != "" {
+		return a.Host(d.Webhook)
+	}
+	// A deployed program could call any host itself.
+	if h := d.Health; h != nil && h.HTTP != "" && d.Program == nil {
+		return a.Host(h.HTTP)
 	}
 	return nil
 }

@@ -11,6 +11,8 @@ import (
 
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
+
+	"lockstep/engine/access"
 )
 
 // Bounds of a task's definition.
@@ -106,7 +108,10 @@ func wrong(pointer, format string, args ...any) *Wrong {
 
 // Valid checks a definition. The error is a *Wrong.
 func (d *Definition) Valid() error {
-	checks := []func() *Wrong{d.validGroup, d.validLabels, d.validPayload, d.validRun, d.validHealth}
+	checks := []func() *Wrong{
+		d.validGroup, d.validLabels, d.validPayload, d.validProgram, d.validRun, d.validHealth,
+		d.validRole, d.validEnv, d.validSecrets, d.validChecks, d.validTrial,
+	}
 	for _, check := range checks {
 		if w := check(); w != nil {
 			return w
@@ -161,7 +166,17 @@ func (d *Definition) validRun() *Wrong {
 	if d.Run == nil && (d.Restart != "" || d.StopTimeout != "" || d.Health != nil) {
 		return wrong("/run", "restart, stop_timeout and health are about a command: give run, or leave them out")
 	}
+	if d.Run == nil && (d.Role != "" || len(d.Env) > 0 || len(d.Secrets) > 0) {
+		return wrong("/run", "role, env and secrets are for a command's environment: give run, or leave them out")
+	}
 	return validTime("/stop_timeout", d.StopTimeout, 0)
+}
+
+func (d *Definition) validRole() *Wrong {
+	if d.Role != "" && !access.IsName(d.Role) {
+		return wrong("/role", "give the name of one role, as lockstep role list shows it")
+	}
+	return nil
 }
 
 func (d *Definition) validHealth() *Wrong {

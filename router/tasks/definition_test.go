@@ -5,6 +5,14 @@ import (
 	"testing"
 )
 
+// These begin definitions.
+const (
+	someHash = "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
+	listed   = `{"group": "bank", "run": ["x"], `
+	single   = `{"group": "bank", "program": {"sha256": "` + someHash + `"}, `
+	archive  = `{"group": "bank", "program": {"sha256": "` + someHash + `", "archive": "zip"}, `
+)
+
 // An error names the place and the fix.
 func TestADefinitionThatIsWrongSaysWhere(t *testing.T) {
 	for _, c := range []struct{ doc, pointer, detail string }{
@@ -22,10 +30,40 @@ func TestADefinitionThatIsWrongSaysWhere(t *testing.T) {
 		{`{"group": "bank", "run": ["x"], "health": {"run": ["y"], "interval": "1ms"}}`, "/health/interval", "100ms"},
 		{`{"group": "bank", "payload": "` + strings.Repeat("x", MaxPayloadBytes) + `"}`, "/payload", "keep more in a table"},
 		{`{"group": "bank", "labels": {"a\nb": ""}}`, "/labels", "label"},
+		{`{"group": "bank", "role": "mailer"}`, "/run", "give run"},
+		{`{"group": "bank", "webhook": "https://a.example", "secrets": {"A": "a"}}`, "/run", "give run"},
+		{`{"group": "bank", "env": {"A": "a"}}`, "/run", "give run"},
+		{listed + `"role": "a,b"}`, "/role", "one role"},
+		{listed + `"env": {"A=hunter2": ""}}`, "/env", `"A": a variable's name`},
+		{listed + `"env": {"1A": ""}}`, "/env", "no digit first"},
+		{listed + `"env": {"Lockstep_Token": ""}}`, "/env/Lockstep_Token", "only the node"},
+		{listed + `"env": {"A": "\u0000"}}`, "/env/A", "NUL"},
+		{listed + `"env": {"A": "` + strings.Repeat("x", MaxVariableBytes) + `"}}`, "/env", "keep more"},
+		{listed + `"secrets": {"LOCKSTEP_TOKEN": "a"}}`, "/secrets/LOCKSTEP_TOKEN", "only the node"},
+		{listed + `"secrets": {"A": "whsec_hunter2"}}`, "/secrets/A", "not its value"},
+		{listed + `"secrets": {"A": "a"}, "env": {"A": ""}}`, "/secrets/A", "remove one"},
+		{listed + `"healthy_for": "1s"}`, "/program", "task deploy"},
+		{listed + `"healthy_within": "1m"}`, "/program", "task deploy"},
+		{listed + `"verify": ["x"]}`, "/program", "task deploy"},
+		{listed + `"program": {"sha256": "` + strings.ToUpper(someHash) + `"}}`, "/program/sha256", "64 digits"},
+		{listed + `"program": {"sha256": "` + someHash + `", "archive": "rar"}}`, "/program/archive", "tar.gz"},
+		{single + `"webhook": "https://a.example"}`, "/run", "a program needs run"},
+		{single + `"run": ["bin/x"]}`, "/run/0", "program.archive"},
+		{archive + `"run": ["/bin/sh"]}`, "/run/0", "inside"},
+		{archive + `"run": ["bin/../../x"]}`, "/run/0", "inside"},
+		{archive + `"run": ["..\\x"]}`, "/run/0", "inside"},
+		{archive + `"run": ["C:x"]}`, "/run/0", "inside"},
+		{archive + `"run": ["."]}`, "/run/0", "inside"},
+		{archive + `"run": ["x"], "verify": ["../x"]}`, "/verify/0", "inside"},
+		{single + `"run": ["x"], "health": {"run": ["./y"]}}`, "/health/run/0", "inside"},
+		{single + `"run": ["x"], "verify": []}`, "/verify", "name a file"},
+		{single + `"run": ["x"], "healthy_for": "-1s"}`, "/healthy_for", "such as 5s"},
+		{single + `"run": ["x"], "healthy_for": "5m"}`, "/healthy_within", "raise it"},
+		{single + `"run": ["x"], "healthy_within": "10s"}`, "/healthy_within", "raise it"},
 	} {
 		_, err := Parse([]byte(c.doc))
 		w, ok := err.(*Wrong)
-		if !ok || w.Pointer != c.pointer || !strings.Contains(w.Detail, c.detail) {
+		if !ok || w.Pointer != c.pointer || !strings.Contains(w.Detail, c.detail) || strings.Contains(w.Detail, "hunter2") {
 			t.Errorf("%.80s: %v", c.doc, err)
 		}
 	}
@@ -108,10 +146,40 @@ func TestWhatANodeAllows(t *testing.T) {
 	}
 }
 
+func TestANodeSaysInAdvanceWhatItRefuses(t *testing.T) {
+	for _, c := range []struct {
+		deployed bool
+		doc, why string
+	}{
+		{false, listed + `"role": "mailer", "secrets": {"A": "smtp"}}`, ""},
+		{false, listed + `"secrets": {"A": "imap"}}`, `no secret "imap"`},
+		{false, listed + `"env": {"A": "a"}}`, "tasks.deployed"},
+		{true, listed + `"env": {"A": "a"}}`, ""},
+		{true, listed + `"health": {"http": "http://127.0.0.1:1"}}`, "tasks.webhook_hosts"},
+		{false, single + `"run": ["mailer"]}`, "tasks.deployed"},
+		{true, single + `"run": ["mailer"], "health": {"http": "http://127.0.0.1:1"}, "verify": ["./mailer", "-t"]}`, ""},
+		{true, single + `"run": ["./mailer"], "health": {"run": ["mailer"]}, "verify": ["x"], "healthy_for": "0s"}`, ""},
+		{true, single + `"run": ["mailer"], "verify": ["curl"]}`, "tasks.commands"},
+		{true, archive + `"run": ["bin/start"], "health": {"run": ["check"]}, "verify": ["bin/verify"]}`, ""},
+		{true, archive + `"run": ["bin/start"], "health": {"run": ["/bin/curl"]}}`, "tasks.commands"},
+	} {
+		d, err := Parse([]byte(c.doc))
+		if err != nil {
+			t.Fatalf("%s: %v", c.doc, err)
+		}
+		cfg := testConfig(Times{})
+		cfg.Allow, cfg.Secrets = Allow{Commands: []string{"/bin/x"}, Deployed: c.deployed}, map[string]string{"smtp": "hunter2"}
+		if err := runnerOf(t, cfg).Refuse(d); (err == nil) != (c.why == "") || err != nil && !strings.Contains(err.Error(), c.why) {
+			t.Errorf("%s: %v", c.doc, err)
+		}
+	}
+}
+
 // No document causes a panic, and the stored form of a valid one is valid and stable.
 func FuzzParse(f *testing.F) {
 	f.Add([]byte(`{"group": "bank", "run": ["x"], "health": {"http": "http://a", "failures": 2}, "payload": [1, null]}`))
 	f.Add([]byte(`{"group": "bank", "webhook": "https://a.example/%zz"}`))
+	f.Add([]byte(archive + `"run": ["./a/b"], "verify": ["c"], "role": "r", "env": {"A": ""}, "secrets": {"B": "b"}}`))
 	f.Fuzz(func(t *testing.T, raw []byte) {
 		d, err := Parse(raw)
 		if err != nil {

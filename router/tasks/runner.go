@@ -90,17 +90,27 @@ func New(cfg Config) *Runner {
 		asked: map[string]time.Time{}, asking: map[string]bool{}, runs: map[uint64]*kept{}, outputs: map[Key]*output{}, changed: make(chan struct{}),
 	}
 	r.cfg.Times = cfg.Times.withDefaults()
-	r.machine = NewMachine(r.cfg.Times, r.refuse)
+	r.machine = NewMachine(r.cfg.Times, r.Refuse)
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	r.work.Go(r.loop)
 	return r
 }
 
-func (r *Runner) refuse(d *Definition) error {
+// Refuse returns an error if this node's settings don't let it run the task. They never change while
+// it runs, so a node can say this before it gets the task.
+func (r *Runner) Refuse(d *Definition) error {
 	if len(d.Run) > 0 && len(r.cfg.Keeper) == 0 {
 		return fmt.Errorf("this node runs within another program and can start no commands")
 	}
-	return r.cfg.Allow.Refuse(d)
+	if err := r.cfg.Allow.Refuse(d); err != nil {
+		return err
+	}
+	for _, variable := range sortedNames(d.Secrets) {
+		if _, ok := r.cfg.Secrets[d.Secrets[variable]]; !ok {
+			return fmt.Errorf("this node's configuration has no secret %q: add it to tasks.secrets and restart the node", d.Secrets[variable])
+		}
+	}
+	return nil
 }
 
 // Hold replaces the set of held tasks. lost has the reasons for tasks that were removed. Calls

@@ -72,7 +72,7 @@ func (wl *Runner) startRunner() {
 	server, authority := wl.Self.Config.TaskServer()
 	wl.runner = tasks.New(tasks.Config{
 		Node: wl.Self.Config.Name, Server: server, CACert: authority, Keeper: wl.Self.Config.Keeper, Allow: *wl.Self.Config.TaskAllowList(), Secret: []byte(wl.Self.Config.WebhookSecret),
-		Times: times, Reach: wl.reachMajority, Log: wl.Self.Log,
+		Secrets: wl.Self.Config.Secrets, Times: times, Reach: wl.reachMajority, Log: wl.Self.Log,
 	})
 }
 
