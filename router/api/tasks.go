@@ -16,6 +16,14 @@ type TaskPut struct {
 	Name       string
 	Definition *tasks.Definition
 	Only       Precondition
+	By         TaskAuthor
+}
+
+// TaskAuthor is the caller that defines or deletes a task.
+type TaskAuthor struct {
+	Name, Token string // empty without a token
+	Admin       bool   // of the whole cluster
+	Session     bool   // the token is that of a session
 }
 
 // TaskStatus describes a task and its current and past holders.

@@ -8,8 +8,8 @@ import (
 	"lockstep/router/callers"
 )
 
-// callersCounter is 1 if authentication is required, and otherwise 0 or missing.
-const callersCounter = "callers_required"
+// CallersCounter is 1 if authentication is required, and otherwise 0 or missing.
+const CallersCounter = "callers_required"
 
 // callerRows collects the rows of callers and roles, from which build makes the directory.
 type callerRows struct {

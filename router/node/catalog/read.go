@@ -53,7 +53,7 @@ func (c *Catalog) addCounter(row value.Value) error {
 		c.Version = Number(row, "next")
 	case tokenCounter:
 		c.TokenDecided, c.TokenRequired = true, Number(row, "next") != 0
-	case callersCounter:
+	case CallersCounter:
 		c.callers.on = Number(row, "next") != 0
 	default:
 		c.addReached(row)

@@ -12,6 +12,7 @@ import (
 type Task struct {
 	Name, Group string
 	Version     uint64 // the revision that wrote it
+	Revision    uint64 // the revision that last changed the row
 	Definition  *tasks.Definition
 	Unreadable  error // why this version can't read the definition
 }
@@ -44,7 +45,7 @@ func (c *Catalog) TaskOf(group, name string) (Task, bool) {
 }
 
 func (c *Catalog) addTask(row value.Value) error {
-	t := Task{Name: Text(row, "name"), Group: Text(row, "group"), Version: uint64(Number(row, "version"))}
+	t := Task{Name: Text(row, "name"), Group: Text(row, "group"), Version: uint64(Number(row, "version")), Revision: uint64(Number(row, "_revision"))}
 	if t.Definition, t.Unreadable = tasks.Stored([]byte(Text(row, "definition"))); t.Unreadable != nil {
 		t.Definition = &tasks.Definition{} // runs nothing, and keeps the rest of the catalog readable
 	}

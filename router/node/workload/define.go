@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 
+	"lockstep/engine/outcome"
 	"lockstep/engine/partition"
 	"lockstep/router/api"
 	"lockstep/router/node/catalog"
@@ -21,11 +22,12 @@ func (wl *Runner) PutTask(ctx context.Context, put api.TaskPut) (api.TaskStatus,
 	if err != nil {
 		return api.TaskStatus{}, false, err
 	}
-	tx, err := putTask(put.Name, put.Definition.Group, string(doc), put.Only)
-	if err != nil {
-		return api.TaskStatus{}, false, err
-	}
-	o, err := wl.Catalog.Execute(ctx, tx)
+	o, err := wl.changeTask(ctx, put.Name, func(cat *catalog.Catalog) (transaction, error) {
+		if err := mayDefine(cat, put, wl.Self.Config.OpenDeploy); err != nil {
+			return transaction{}, err
+		}
+		return putTask(put.Name, put.Definition.Group, string(doc), put.Only), nil
+	})
 	if err != nil {
 		return api.TaskStatus{}, false, taskRefusal(err, put.Name, put.Definition.Group)
 	}
@@ -46,16 +48,60 @@ func (wl *Runner) PutTask(ctx context.Context, put api.TaskPut) (api.TaskStatus,
 }
 
 // DeleteTask removes a task from the catalog. The group's primary then unassigns it.
-func (wl *Runner) DeleteTask(ctx context.Context, name string, only api.Precondition) error {
-	tx, err := deleteTask(name, only)
+func (wl *Runner) DeleteTask(ctx context.Context, name string, only api.Precondition, by api.TaskAuthor) error {
+	_, err := wl.changeTask(ctx, name, func(cat *catalog.Catalog) (transaction, error) {
+		return deleteTask(name, only), mayReplace(cat, name, by)
+	})
 	if err != nil {
-		return err
-	}
-	if _, err := wl.Catalog.Execute(ctx, tx); err != nil {
 		return taskRefusal(err, name, "")
 	}
 	wl.Catalog.Refresh()
 	return nil
+}
+
+// transaction is a change of a task's row. Its parameter name is the task's name.
+type transaction struct {
+	Steps  []step         `json:"steps"`
+	Params map[string]any `json:"params"`
+	Return string         `json:"return,omitempty"`
+}
+
+type step map[string]any
+
+// changeTask runs the transaction that plan makes from the current catalog. It plans again if the
+// task or the need for tokens has changed in between, so what plan has checked holds at the commit.
+func (wl *Runner) changeTask(ctx context.Context, name string, plan func(*catalog.Catalog) (transaction, error)) (outcome.Outcome, error) {
+	for {
+		if err := wl.Catalog.CatchUp(ctx); err != nil {
+			return outcome.Outcome{}, err
+		}
+		cat := wl.Catalog.Current()
+		tx, err := plan(cat)
+		if err != nil {
+			return outcome.Outcome{}, err
+		}
+		o, err := wl.executeUnchanged(ctx, cat, name, tx)
+		if p, ok := errors.AsType[*api.Problem](err); !ok || p.Code != catalog.CodeStale {
+			return o, err
+		}
+	}
+}
+
+// executeUnchanged aborts as stale unless the task and the need for tokens are still as in cat.
+func (wl *Runner) executeUnchanged(ctx context.Context, cat *catalog.Catalog, name string, tx transaction) (outcome.Outcome, error) {
+	row, _ := cat.Task(name)
+	tx.Params["seen"], tx.Params["tokens"] = row.Revision, cat.Directory().On
+	tx.Steps = append([]step{
+		{"get": step{"table": "tasks", "key": []string{"params.name"}, "as": "seen", "optional": true}},
+		{"get": step{"table": "counters", "key": []string{"'" + catalog.CallersCounter + "'"}, "as": "tokens", "optional": true}},
+		{"require": step{"expr": "(seen == null ? 0 : seen._revision) == params.seen", "code": catalog.CodeStale}},
+		{"require": step{"expr": "(tokens != null && tokens.next != 0) == params.tokens", "code": catalog.CodeStale}},
+	}, tx.Steps...)
+	doc, err := json.Marshal(tx)
+	if err != nil {
+		return outcome.Outcome{}, err
+	}
+	return wl.Catalog.Execute(ctx, doc)
 }
 
 // taskRefusal translates an aborted task transaction into an API error.
@@ -83,8 +129,7 @@ func taskRefusal(err error, name, group string) error {
 }
 
 // putTask builds the transaction that defines a task.
-func putTask(name, group, definition string, only api.Precondition) ([]byte, error) {
-	type step map[string]any
+func putTask(name, group, definition string, only api.Precondition) transaction {
 	expr, version := catalog.Precondition(only)
 	steps := []step{
 		{"get": step{"table": "groups", "key": []string{"params.group"}, "as": "g", "optional": true}},
@@ -101,24 +146,23 @@ func putTask(name, group, definition string, only api.Precondition) ([]byte, err
 			}}}},
 		}},
 	}
-	return json.Marshal(map[string]any{
-		"steps":  steps,
-		"params": map[string]any{"name": name, "group": group, "definition": definition, "match": version},
-		"return": "{'created': t == null}",
-	})
+	return transaction{
+		Steps:  steps,
+		Params: map[string]any{"name": name, "group": group, "definition": definition, "match": version},
+		Return: "{'created': t == null}",
+	}
 }
 
 // deleteTask builds the transaction that deletes a task.
-func deleteTask(name string, only api.Precondition) ([]byte, error) {
-	type step map[string]any
+func deleteTask(name string, only api.Precondition) transaction {
 	expr, version := catalog.Precondition(only)
-	return json.Marshal(map[string]any{
-		"steps": []step{
+	return transaction{
+		Steps: []step{
 			{"get": step{"table": "tasks", "key": []string{"params.name"}, "as": "t", "optional": true}},
 			{"require": step{"expr": "t != null", "code": catalog.AbortNoTask}},
 			{"require": step{"expr": expr, "code": catalog.AbortOtherVersion}},
 			{"delete": step{"table": "tasks", "key": []string{"params.name"}}},
 		},
-		"params": map[string]any{"name": name, "match": version},
-	})
+		Params: map[string]any{"name": name, "match": version},
+	}
 }

@@ -14,6 +14,7 @@ import (
 	"lockstep/engine/schema/tree"
 	"lockstep/router"
 	"lockstep/router/api"
+	"lockstep/router/callers"
 	"lockstep/router/jobs"
 	"lockstep/router/push"
 	"lockstep/router/tasks"
@@ -31,7 +32,7 @@ type Tasks interface {
 	// PutTask defines a task. It is idempotent.
 	PutTask(ctx context.Context, put api.TaskPut) (status api.TaskStatus, created bool, err error)
 	// DeleteTask deletes a task.
-	DeleteTask(ctx context.Context, name string, only api.Precondition) error
+	DeleteTask(ctx context.Context, name string, only api.Precondition, by api.TaskAuthor) error
 	// ReleaseTask releases a task that is held under epoch.
 	ReleaseTask(ctx context.Context, group, name string, epoch uint64) (api.TaskStatus, error)
 	// RunTask starts verify or backup unless it is running. With wait, it waits until the run or
@@ -174,7 +175,7 @@ func (h taskHandlers) put(ctx context.Context, rq *router.Request) *api.Problem 
 	if p != nil {
 		return p
 	}
-	put := api.TaskPut{Name: rq.Arg, Only: rq.Precondition}
+	put := api.TaskPut{Name: rq.Arg, Only: rq.Precondition, By: authorOf(rq)}
 	var err error
 	if put.Definition, err = tasks.Parse(raw); err != nil {
 		return invalidTask(err)
@@ -191,6 +192,16 @@ func (h taskHandlers) put(ctx context.Context, rq *router.Request) *api.Problem 
 		return answerTask(rq, fasthttp.StatusCreated, status)
 	}
 	return answerTask(rq, fasthttp.StatusOK, status)
+}
+
+// authorOf describes the caller. Whether it needs to be an admin depends on the stored task, so the
+// node decides that.
+func authorOf(rq *router.Request) api.TaskAuthor {
+	who := rq.Caller.Who()
+	return api.TaskAuthor{
+		Name: who.Name, Token: who.Token, Admin: rq.Caller.May(callers.Administer, ""),
+		Session: rq.Caller != nil && rq.Caller.Session.ExpiresMillis != 0,
+	}
 }
 
 // jsonOf converts a YAML or JSON document to JSON.
@@ -230,7 +241,7 @@ func (h taskHandlers) delete(ctx context.Context, rq *router.Request) *api.Probl
 		}
 		return &api.Problem{Code: "invalid", Detail: detail}
 	}
-	if err := h.tasks.DeleteTask(ctx, rq.Arg, rq.Precondition); err != nil {
+	if err := h.tasks.DeleteTask(ctx, rq.Arg, rq.Precondition, authorOf(rq)); err != nil {
 		return router.ProblemOf(err)
 	}
 	return rq.Answer(fasthttp.StatusOK, map[string]any{"task": rq.Arg, "deleted": true})

@@ -1,0 +1,73 @@
+package node_test
+
+import (
+	"strings"
+	"testing"
+
+	"lockstep/engine"
+	"lockstep/router/node"
+)
+
+// answers sends a request with a token, and checks the status and a part of the answer.
+func (m *member) answers(token, method, path, body string, status int, part string) string {
+	m.t.Helper()
+	got, text := m.as(token, method, path, body)
+	if got != status || !strings.Contains(text, part) {
+		m.t.Errorf("%s %s %s: got %d %s, want %d with %q", method, path, body, got, text, status, part)
+	}
+	return text
+}
+
+func TestOnlyAdminsDefinePrivilegedTasks(t *testing.T) {
+	t.Parallel()
+	m := cluster(t, 1, 1)[0]
+	const (
+		path    = "/v1/tasks/mailer"
+		plain   = `{"group": "bank", "run": ["mail"]}`
+		role    = `{"group": "bank", "run": ["mail"], "role": "writer"}`
+		env     = `{"group": "bank", "run": ["mail"], "env": {"A": "b"}}`
+		secrets = `{"group": "bank", "run": ["mail"], "secrets": {"A": "smtp"}}`
+	)
+	program := `{"group": "bank", "run": ["mail"], "program": {"sha256": "` + strings.Repeat("a", 64) + `"}}`
+	admin := m.grant("", "admin", "admin")
+	for _, doc := range []string{env, program} {
+		m.answers(admin, "PUT", path, doc, 403, "lockstep auth enable")
+	}
+	m.answers("", "PUT", path, role, 201, `"role":"writer"`)
+	m.answers(admin, "PUT", "/v1/auth", `{"enabled": true}`, 200, "")
+
+	for _, token := range []string{m.grant(admin, "operator", "operator"), m.grant(admin, "owner", "operator", "admin@bank")} {
+		for _, doc := range []string{role, env, secrets, program} {
+			m.answers(token, "PUT", "/v1/tasks/other", doc, 403, "an admin of the whole cluster")
+		}
+		m.answers(token, "PUT", path, plain, 403, "an admin of the whole cluster")
+		m.answers(token, "DELETE", path, "", 403, "an admin of the whole cluster")
+	}
+	_, session, _ := strings.Cut(m.answers(admin, "POST", "/v1/auth/session", `{}`, 200, ""), `"token":"`)
+	session, _, _ = strings.Cut(session, `"`)
+	m.answers(session, "PUT", path, env, 403, "the caller's own token")
+	m.answers(admin, "PUT", path, env, 200, `"env"`)
+
+	// Without authentication such a task stays, but nobody can give it other code.
+	m.answers(admin, "PUT", "/v1/auth", `{"enabled": false}`, 200, "")
+	m.answers("", "PUT", path, strings.Replace(env, `"b"`, `"c"`, 1), 403, "lockstep auth enable")
+	m.answers("", "GET", path, "", 200, `"A":"b"`)
+	m.answers(admin, "PUT", "/v1/auth", `{"enabled": true}`, 200, "")
+
+	operator := m.grant(admin, "night", "operator")
+	m.answers(admin, "PUT", path, plain, 200, "")
+	m.answers(operator, "PUT", path, `{"group": "bank"}`, 200, "")
+	m.answers(operator, "DELETE", path, "", 200, "")
+	// Clients can't write the catalog's rows themselves.
+	m.answers(admin, "POST", "/v1/groups/system/transactions", `{"steps": [{"delete": {"table": "tasks", "key": ["'mailer'"]}}]}`, 404, "unknown_group")
+}
+
+// An older node would run the task without its role and variables.
+func TestPrivilegedTasksNeedFormat7(t *testing.T) {
+	t.Parallel()
+	m := cluster(t, 1, 1, func(cfg *node.Config) { node.KnowFormat(cfg, engine.FormatGuards-1); cfg.OpenDeploy = true })[0]
+	for _, field := range []string{`"role": "writer"`, `"env": {"A": "b"}`, `"secrets": {"A": "smtp"}`} {
+		m.answers("", "PUT", "/v1/tasks/mailer", `{"group": "bank", "run": ["mail"], `+field+`}`, 422, "lockstep cluster format 7")
+	}
+	m.answers("", "PUT", "/v1/tasks/mailer", `{"group": "bank", "run": ["mail"]}`, 201, "")
+}

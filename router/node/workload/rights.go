@@ -1,0 +1,46 @@
+package workload
+
+import (
+	"fmt"
+	"slices"
+
+	"lockstep/engine"
+	"lockstep/router/api"
+	"lockstep/router/node/catalog"
+)
+
+// mayDefine returns why a definition must not be stored. open is config.OpenDeploy.
+//
+// An admin of one group is not enough: a deployed program can read the node's recovery token, and
+// the node's secrets belong to no group.
+func mayDefine(cat *catalog.Catalog, put api.TaskPut, open bool) error {
+	d, on := put.Definition, cat.Directory().On
+	refuse := func(code, format string, args ...any) error {
+		return &api.Problem{Code: code, Group: d.Group, Detail: fmt.Sprintf(format, args...)}
+	}
+	switch {
+	case !d.Privileged():
+	case on && !put.By.Admin:
+		return refuse("forbidden", "a task with a role, env, secrets or a program needs an admin of the whole cluster: use a token with the role admin")
+	case on && put.By.Session:
+		return refuse("forbidden", "a session can't define a task with a role, env, secrets or a program, which would outlast it: use the caller's own token")
+	case cat.Format < engine.FormatGuards:
+		return refuse("invalid", "a task's role, env, secrets and program need format %d: upgrade all nodes, then run: lockstep cluster format %[1]d", engine.FormatGuards)
+	case d.RunsAnyCode() && !on && !open:
+		return refuse("forbidden", "a task with a program or env can run any code, so it needs authentication: run lockstep auth enable, or try it with lockstep dev --allow-deploy")
+	}
+	return mayReplace(cat, put.Name, put.By)
+}
+
+// mayReplace returns why a caller must not change or delete a stored task.
+func mayReplace(cat *catalog.Catalog, name string, by api.TaskAuthor) error {
+	row, ok := cat.Task(name)
+	if !ok || by.Admin || !cat.Directory().On {
+		return nil
+	}
+	if !slices.ContainsFunc(row.Versions(), func(v catalog.TaskVersion) bool { return v.Definition.Privileged() }) && !row.Definition.Privileged() {
+		return nil
+	}
+	return &api.Problem{Code: "forbidden", Group: row.Group, Detail: fmt.Sprintf(
+		"the task %s has a role, env, secrets or a program, so only an admin of the whole cluster may change or delete it: use a token with the role admin", name)}
+}
