@@ -126,6 +126,9 @@ func (o *Options) member(i int) *member {
 	m.data = filepath.Join(o.Data, m.name)
 	m.log = filepath.Join(o.Data, m.name+".log")
 	m.args = []string{"serve", "--name", m.name, "--data", m.data, "--http", m.http, "--raft", m.raft}
+	if o.AllowDeploy {
+		m.args = append(m.args, "--tasks-deployed", "--"+OpenDeployFlag)
+	}
 	if i == 0 {
 		m.args = append(m.args, "--bootstrap")
 	} else {

@@ -24,12 +24,18 @@ type Options struct {
 	SchemaFile string // its name in messages; may be empty
 	Restart    bool   // restart children that exit unexpectedly
 	Executable string // the lockstep binary
+	// AllowDeploy lets the nodes run deployed programs without authentication. The cluster's record
+	// doesn't keep it, so each start must ask for it.
+	AllowDeploy bool
 
 	// Notice receives one line per event, without a line break. It may be called concurrently.
 	Notice func(line string)
 }
 
 const defaultCopies = 3
+
+// OpenDeployFlag is the hidden flag of serve that stands for Options.AllowDeploy.
+const OpenDeployFlag = "dev-allow-deploy"
 
 // OptionError reports an invalid option. It is a usage error.
 type OptionError struct{ text string }

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"net"
+
+	"lockstep/router/api"
 )
 
 // Security has a node's TLS settings. Without certificates, nothing is encrypted and anyone who
@@ -67,6 +69,26 @@ func (c *Config) validateExposure() error {
 		return fmt.Errorf("%s is %s, which other machines reach: nothing would be encrypted, and anyone who reaches it could do anything. "+
 			"lockstep cert ca && lockstep cert node %[3]s --host %[4]s makes certificates; then add --cacert ca.crt --cert %[3]s.crt --key %[3]s.key; "+
 			"--insecure skips this check, on a network that you trust", a.Setting, a.Addr, c.Name, host)
+	}
+	return nil
+}
+
+// validateOpenDeploy keeps a node that runs anybody's code out of reach of other machines and of
+// unknown web pages. Certificates don't help, because they admit every client.
+func (c *Config) validateOpenDeploy() error {
+	if !c.OpenDeploy {
+		return nil
+	}
+	const remedy = "or leave out --allow-deploy, set tasks.deployed and turn authentication on"
+	for _, a := range []Listener{c.HTTPListener(), c.RaftListener()} {
+		if Exposed(a.Addr) {
+			return fmt.Errorf("%s is %s, so with --allow-deploy other machines could run any code here: listen on 127.0.0.1, %s", a.Setting, a.Addr, remedy)
+		}
+	}
+	for _, text := range c.CORSOrigins {
+		if origin, _ := api.ParseOrigin(text); origin == "*" {
+			return fmt.Errorf("cors_origins has *, so with --allow-deploy every site that you visit could run any code here: list your own pages, %s", remedy)
+		}
 	}
 	return nil
 }

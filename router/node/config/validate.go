@@ -39,7 +39,7 @@ func (c *Config) Validate() error {
 	if err := c.validateListening(); err != nil {
 		return err
 	}
-	if err := errors.Join(c.Security.validate(), c.validateExposure()); err != nil {
+	if err := errors.Join(c.Security.validate(), c.validateExposure(), c.validateOpenDeploy()); err != nil {
 		return err
 	}
 	for _, origin := range c.CORSOrigins {

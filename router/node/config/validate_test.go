@@ -36,3 +36,19 @@ func TestExposedAddressNeedsCertificatesOrInsecure(t *testing.T) {
 		}
 	}
 }
+
+func TestDeployingWithoutAuthenticationStaysOnThisMachine(t *testing.T) {
+	for want, change := range map[string]func(*Config){
+		"":                     func(c *Config) { c.CORSOrigins = []string{"http://localhost:3000"} },
+		"http_listen is :7400": func(c *Config) { c.HTTPListen = ":7400" },
+		"raft_listen is :7500": func(c *Config) { c.RaftListen = ":7500" },
+		"cors_origins has *":   func(c *Config) { c.CORSOrigins = []string{"*"} },
+	} {
+		c := Defaults()
+		c.Name, c.Data, c.Security.Insecure, c.OpenDeploy = "n1", t.TempDir(), true, true
+		change(&c)
+		if err := c.Validate(); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+}

@@ -59,6 +59,7 @@ lockstep dev restart NODE.`,
 	f.StringVar(&schema, "schema", "", "schema `FILE` or folder of the group (default: the bank example)")
 	f.BoolVar(&asJSON, "json", false, "print only one line of JSON, when the cluster is ready")
 	f.BoolVar(&o.Restart, "restart", false, "restart nodes that exit")
+	f.BoolVar(&o.AllowDeploy, "allow-deploy", false, "run deployed programs, even without authentication; every user of this machine can then run code as you")
 	c.AddCommand(devRestart(a))
 	return c
 }

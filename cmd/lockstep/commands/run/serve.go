@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockstep/cmd/lockstep/cli"
+	"lockstep/cmd/lockstep/dev"
 	"lockstep/cmd/lockstep/settings"
 	"lockstep/router/node"
 	"lockstep/router/node/config"
@@ -32,8 +33,8 @@ const stopGrace = 5 * time.Second
 func serveCommand(a *cli.App) *cobra.Command {
 	given := map[string]string{}
 	var (
-		file  string
-		check bool
+		file              string
+		check, openDeploy bool
 	)
 	c := &cobra.Command{
 		Use:   "serve --name NAME --data DIR --http ADDR --raft ADDR [--bootstrap] [--join ADDR,...]",
@@ -65,6 +66,11 @@ overrides the file. Write durations as 10s or 30d, sizes as 512MiB or 1GB.`,
 			if err != nil {
 				return err
 			}
+			if cfg.Node.OpenDeploy = openDeploy; openDeploy {
+				if err := node.Validate(&cfg.Node); err != nil {
+					return cli.Usagef("%w", err)
+				}
+			}
 			if check {
 				return checkConfig(cmd.Context(), a, cfg)
 			}
@@ -73,6 +79,9 @@ overrides the file. Write durations as 10s or 30d, sizes as 512MiB or 1GB.`,
 	}
 	c.Flags().StringVar(&file, "config", "", "read settings from the YAML `FILE` (LOCKSTEP_CONFIG)")
 	c.Flags().BoolVar(&check, "check-config", false, "check the settings and their files and addresses, then exit")
+	// It is no setting, so that no file or variable can turn it on.
+	c.Flags().BoolVar(&openDeploy, dev.OpenDeployFlag, false, "")
+	c.Flags().Lookup(dev.OpenDeployFlag).Hidden = true
 	settings.AddFlags(c, given)
 	c.Flags().SortFlags = false
 	return c
