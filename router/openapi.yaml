@@ -3049,7 +3049,8 @@ components:
       required: [time, text]
       properties:
         time: {type: string, format: date-time}
-        text: {type: string}
+        text: {type: string, description: 'The task''s secrets and its token are replaced with `***`'}
+        version: {type: integer, format: int64, description: 'For a deployed task: the version of the definition that the line belongs to'}
     TaskDefinition:
       type: object
       description: 'The definition of an application task.'

@@ -22,6 +22,8 @@ type Allow struct {
 	Proxy string
 	// Deployed permits deployed programs and variables, and so any code.
 	Deployed bool
+
+	anyHost bool // Hosts doesn't apply
 }
 
 // Valid returns an error for the first invalid entry.
@@ -92,6 +94,9 @@ func (a *Allow) Host(raw string) error {
 	u, err := url.Parse(raw)
 	if err != nil {
 		return fmt.Errorf("%q is not a URL", raw)
+	}
+	if a.anyHost {
+		return nil
 	}
 	host, port := strings.ToLower(u.Hostname()), u.Port()
 	if port == "" {

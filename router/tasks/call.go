@@ -67,7 +67,7 @@ func (r *Runner) callWebhook(ctx context.Context, c *Call) string {
 	if len(r.cfg.Secret) > 0 {
 		req.Header.Set("X-Lockstep-Signature-256", Sign(r.cfg.Secret, body))
 	}
-	return ask(r.webhooks, req, 200, 299)
+	return ask(r.webhooks, req, 200, 299, nil)
 }
 
 // Sign gives the signature of a webhook's body, in the form of GitHub's
@@ -79,29 +79,21 @@ func Sign(secret, body []byte) string {
 }
 
 // ask sends a request. It returns the failure, or "" if the status is in range.
-func ask(client *http.Client, req *http.Request, least, most int) string {
+func ask(client *http.Client, req *http.Request, least, most int, m mask) string {
 	resp, err := client.Do(req)
 	if err != nil {
 		var u *url.Error
 		if errors.As(err, &u) {
 			err = u.Err
 		}
-		return fmt.Sprintf("%s %s: %v", req.Method, req.URL, err)
+		text := err.Error() // it quotes an answer that is not HTTP
+		return fmt.Sprintf("%s %s: %s", req.Method, req.URL, m.hide(text, len(text), false))
 	}
 	defer resp.Body.Close()
-	text, _ := io.ReadAll(io.LimitReader(resp.Body, maxAnswerBytes))
+	body, err := io.ReadAll(io.LimitReader(resp.Body, int64(maxAnswerBytes+m.reach())))
 	if resp.StatusCode < least || resp.StatusCode > most {
-		return oneLine(fmt.Sprintf("%s %s: answered %s %s", req.Method, req.URL, resp.Status, text))
+		status, text := m.hide(resp.Status, len(resp.Status), false), m.hide(string(body), maxAnswerBytes, err != nil)
+		return oneLine(fmt.Sprintf("%s %s: answered %s %s", req.Method, req.URL, status, text))
 	}
 	return ""
-}
-
-// checkURL makes one health check by HTTP.
-func (r *Runner) checkURL(ctx context.Context, address string) string {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
-	if err != nil {
-		return err.Error()
-	}
-	req.Header.Set("User-Agent", "lockstep")
-	return ask(r.checks, req, 200, 399)
 }

@@ -25,6 +25,18 @@
 // then SIGKILL. It is restarted with exponential backoff. The node reports recent failures, so
 // that policies can move the task.
 //
+// A task may add variables, secrets of the node and the token of a role (setup.go). Its checks get
+// the same. Captured output is masked before anything can read it (mask.go). A proxy asks Serves
+// whether a command is running and healthy here, and early probes make that true soon (health.go).
+//
+// # Deployed programs
+//
+// A deployed program runs in the folder that Config.Program gives. A new version replaces the
+// running one only when that folder and its token are ready, under the same epoch. If it is on trial,
+// the machine reports a verdict (trial.go), and a failure stops the version without moving the task.
+// Only the rollout brings the former version back. A trial is in memory, so a new holder or epoch
+// begins it again. So does the loss of the majority, within the same deadline.
+//
 // # Webhooks
 //
 // The node sends a POST when it gets the task and another when it loses it, in that order. It
@@ -33,5 +45,5 @@
 // # What it never does
 //
 // It never chooses holders or reads a log. It never uses a shell or PATH, and it never runs
-// anything that the node's owner did not list (Allow).
+// anything that the node's owner did not list or allow (Allow).
 package tasks

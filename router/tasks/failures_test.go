@@ -29,7 +29,7 @@ func TestFailuresAreCountedAndExpire(t *testing.T) {
 		{"runs only once", "never", "exit code 1", []int{1}, false, 2, ""},
 		{"no program", "never", NotStarted + "no such file", []int{1}, false, 2, "3 true"},
 	} {
-		m := NewMachine(Times{}, func(*Definition) error { return nil })
+		m := NewMachine(Times{}, func(*Held) (Setup, error) { return Setup{}, nil })
 		h := heldOf("sweep#2", 1)
 		h.Definition.Restart = tt.restart
 		m.Hold(time.Unix(0, 0), []Held{h}, nil)

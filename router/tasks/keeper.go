@@ -9,6 +9,8 @@ import (
 	"os"
 	"os/exec"
 	"runtime"
+	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -143,14 +145,20 @@ type kept struct {
 	orders *os.File // nil once the keeper has ended
 }
 
-// startKeeper starts a keeper with its command. A goroutine calls report for each of its lines, and
-// done after it exits.
-func startKeeper(keeper, argv, env []string, lease time.Duration, output io.Writer, report func(line string), done func()) (*kept, error) {
-	words := append(append([]string{}, keeper[1:]...), lease.String())
-	cmd := exec.Command(keeper[0], append(words, argv...)...)
+// launch describes a command to start under a keeper.
+type launch struct {
+	keeper, argv, env []string
+	folder            string // the working directory; empty: the node's
+	lease             time.Duration
+	output            io.Writer
+}
+
+// start starts the keeper. A goroutine calls started when the command runs, and exited after the keeper
+// has exited and all output is written.
+func (l *launch) start(started func(pid int), exited func(how string)) (*kept, error) {
+	cmd := exec.Command(l.keeper[0], slices.Concat(l.keeper[1:], []string{l.lease.String()}, l.argv)...)
 	cmd.Args[0] = os.Args[0] // the name in process listings
-	cmd.Env = env
-	cmd.Stderr = output
+	cmd.Env, cmd.Dir, cmd.Stderr = l.env, l.folder, l.output
 	cmd.SysProcAttr = keeperAttributes()
 	cmd.WaitDelay = killWait
 	taken, orders, err := os.Pipe()
@@ -168,9 +176,14 @@ func startKeeper(keeper, argv, env []string, lease time.Duration, output io.Writ
 	}
 	k := &kept{cmd: cmd, orders: orders, ended: make(chan struct{})}
 	go func() {
-		lines := bufio.NewScanner(reports)
-		for lines.Scan() {
-			report(lines.Text())
+		exit := keeperDied
+		for lines := bufio.NewScanner(reports); lines.Scan(); {
+			if text, ok := strings.CutPrefix(lines.Text(), keptPID); ok {
+				pid, _ := strconv.Atoi(text)
+				started(pid)
+			} else if how, ok := strings.CutPrefix(lines.Text(), keptExit); ok {
+				exit = how
+			}
 		}
 		_ = cmd.Wait()
 		k.mu.Lock()
@@ -178,7 +191,7 @@ func startKeeper(keeper, argv, env []string, lease time.Duration, output io.Writ
 		k.orders = nil
 		k.mu.Unlock()
 		close(k.ended)
-		done()
+		exited(exit)
 	}()
 	return k, nil
 }
@@ -200,23 +213,4 @@ func (k *kept) awaitKill() {
 		_ = k.cmd.Process.Kill()
 	case <-k.ended:
 	}
-}
-
-// environment returns a command's environment: the node's, without its LOCKSTEP_ settings
-// (addresses, tokens), plus the task's variables.
-func environment(own []string, task map[string]string) []string {
-	var env []string
-	for _, pair := range own {
-		name := pair
-		if runtime.GOOS == "windows" { // which ignores the case of names
-			name = strings.ToUpper(pair)
-		}
-		if !strings.HasPrefix(name, "LOCKSTEP_") {
-			env = append(env, pair)
-		}
-	}
-	for _, name := range sortedNames(task) {
-		env = append(env, name+"="+task[name])
-	}
-	return env
 }

@@ -63,7 +63,7 @@ const (
 	PhaseWatched  Phase = "watched"  // nothing to do: the application watches
 	PhaseRefused  Phase = "refused"  // the node's configuration does not allow it
 	PhasePaused   Phase = "paused"   // no majority of the group is reachable
-	PhaseWaiting  Phase = "waiting"  // waiting for a restart
+	PhaseWaiting  Phase = "waiting"  // waiting for a restart, its program or its token
 	PhaseRunning  Phase = "running"  // the command runs
 	PhaseStopping Phase = "stopping" // it was asked to stop
 	PhaseFinished Phase = "finished" // it has ended and is not started again
@@ -85,7 +85,8 @@ type State struct {
 	Exit     string    `json:"exit,omitempty"`     // how the command ended last
 	Next     time.Time `json:"next,omitzero"`      // when it is started or called again
 	Health   string    `json:"health,omitempty"`   // healthy or unhealthy, as last checked
-	// Version is that of the definition that runs, or is to run next.
+	// Version is that of the definition that runs, or is to run next. With a Trial, it is the one on
+	// trial, even while the former one still runs.
 	Version uint64 `json:"version,omitempty"`
 	// Trial is the verdict on a new version, which is final for its epoch. TrialDetail says why it
 	// has failed, or what it waits for.
@@ -98,14 +99,16 @@ type Effect struct {
 	Start  *Start
 	Signal *Signal
 	Probe  *Probe
+	Verify *Verify
 	Call   *Call
 	Renew  *Renew
 }
 
 // Start starts a command.
 type Start struct {
-	Run  uint64 // unique id
-	Held Held
+	Run   uint64 // unique id
+	Held  Held
+	Setup Setup
 }
 
 // Signal ends a command: with SIGTERM, or with SIGKILL.
@@ -118,6 +121,16 @@ type Signal struct {
 type Probe struct {
 	Run     uint64
 	Held    Held
+	Setup   Setup
+	Timeout time.Duration
+}
+
+// Verify runs the verify command of a version on trial. It ends when its Run does.
+type Verify struct {
+	Verify  uint64 // unique id
+	Run     uint64
+	Held    Held
+	Setup   Setup
 	Timeout time.Duration
 }
 
@@ -142,7 +155,7 @@ type Renew struct{ Run uint64 }
 // never goes back. It is not safe for concurrent use.
 type Machine struct {
 	times   Times
-	refuse  func(*Definition) error
+	prepare func(*Held) (Setup, error)
 	slots   map[Key]*slot
 	reached map[string]time.Time // by group: when a majority was last reached
 	last    uint64               // number of the last run or call
@@ -151,9 +164,10 @@ type Machine struct {
 	failures map[Key]*failureRecord // by task, not by slot
 }
 
-// NewMachine returns an idle machine. refuse returns an error if this node can't run a task.
-func NewMachine(times Times, refuse func(*Definition) error) *Machine {
-	return &Machine{times: times.withDefaults(), refuse: refuse, slots: map[Key]*slot{}, reached: map[string]time.Time{}, failures: map[Key]*failureRecord{}}
+// NewMachine returns an idle machine. prepare returns an error if this node can't run a task, and
+// ErrPending if it can't yet.
+func NewMachine(times Times, prepare func(*Held) (Setup, error)) *Machine {
+	return &Machine{times: times.withDefaults(), prepare: prepare, slots: map[Key]*slot{}, reached: map[string]time.Time{}, failures: map[Key]*failureRecord{}}
 }
 
 func (t Times) withDefaults() Times {
@@ -178,14 +192,11 @@ func (m *Machine) Hold(now time.Time, held []Held, lost map[Key]string) {
 			s = &slot{key: h.Key, since: now}
 			m.slots[h.Key] = s
 		}
-		if s.wanted == nil || s.wanted.Epoch != h.Epoch || s.wanted.Version != h.Version {
-			s.assigned(now)
-		}
-		s.wanted = &h
+		s.hold(now, &h)
 	}
 	for key, s := range m.slots {
 		if wanted[key] == nil {
-			s.wanted = nil
+			s.hold(now, nil)
 			s.lost = cmp.Or(lost[key], s.lost, "normal")
 		}
 	}
@@ -209,6 +220,10 @@ func (m *Machine) Confirmed(now, at time.Time, group string) {
 func (m *Machine) Started(now time.Time, run uint64, pid int) {
 	if s := m.running(run); s != nil {
 		s.run.pid = pid
+		if s.run.held.Definition.Health == nil {
+			s.run.healthySince = now
+		}
+		m.settle(now)
 	}
 }
 
@@ -223,7 +238,7 @@ func (m *Machine) Exited(now time.Time, run uint64, how string) {
 // Probed records a health check. how is empty if it passed.
 func (m *Machine) Probed(now time.Time, run uint64, how string) {
 	if s := m.running(run); s != nil {
-		s.probed(now, how)
+		m.probed(now, s, how)
 		m.settle(now)
 	}
 }
@@ -310,13 +325,22 @@ func (m *Machine) inOrder() []*slot {
 // settle takes every step that is due.
 func (m *Machine) settle(now time.Time) {
 	for _, s := range m.inOrder() {
+		s.expireTrial(now)
+		m.settleNext(s)
 		m.settleRun(now, s)
+		m.settleTrial(now, s)
 		m.settleHook(now, s)
 		if s.wanted == nil && s.run == nil && s.hook.told == nil {
 			delete(m.slots, s.key)
 		}
 	}
 	m.forgetFailures(now)
+}
+
+// refuses reports whether this node can't run a task.
+func (m *Machine) refuses(h *Held) bool {
+	_, err := m.prepare(h)
+	return err != nil
 }
 
 // leased reports whether the group's lease is valid.

@@ -1,6 +1,8 @@
 package tasks
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -13,17 +15,21 @@ import (
 // TestTranscripts runs the machine on a simulated clock.
 func TestTranscripts(t *testing.T) {
 	datadriven.Walk(t, "testdata/transcripts", func(t *testing.T, path string) {
-		s := &transcript{now: time.Unix(0, 0)}
-		allow := Allow{Commands: []string{"/bin/sweep", "/bin/check"}, Hosts: []string{"hooks.example.org"}}
-		s.machine = NewMachine(Times{Lease: 3 * time.Second, LeaseStop: time.Second}, allow.Refuse)
+		s := &transcript{now: time.Unix(0, 0), programs: map[uint64]error{}}
+		allow := Allow{Commands: []string{"/bin/sweep", "/bin/check"}, Hosts: []string{"hooks.example.org"}, Deployed: true}
+		s.machine = NewMachine(Times{Lease: 3 * time.Second, LeaseStop: time.Second}, func(h *Held) (Setup, error) {
+			return Setup{}, cmp.Or(allow.Refuse(h.Definition), s.programs[h.Version])
+		})
 		datadriven.RunTest(t, path, s.command)
 	})
 }
 
 type transcript struct {
-	now     time.Time
-	machine *Machine
-	held    []Held
+	now      time.Time
+	machine  *Machine
+	held     []Held
+	programs map[uint64]error // by version
+	verbose  bool             // show versions, trials, failures and who serves
 }
 
 func (s *transcript) at(seconds string) time.Time {
@@ -47,7 +53,7 @@ func (s *transcript) command(t *testing.T, d *datadriven.TestData) string {
 		s.now = s.at(seconds)
 	}
 	switch d.Cmd {
-	case "hold": // hold task=NAME epoch=N [reason=] [version=], the definition below
+	case "hold": // hold task=NAME epoch=N [reason=] [version=] [trial], the definition below
 		s.hold(t, d)
 	case "lose":
 		var reason string
@@ -60,6 +66,20 @@ func (s *transcript) command(t *testing.T, d *datadriven.TestData) string {
 		s.machine.Hold(s.now, nil, lost)
 	case "reach":
 		s.machine.Confirmed(s.now, s.now, group)
+	case "program": // program version=N [pending|how=]
+		var version uint64
+		d.ScanArgs(t, "version", &version)
+		s.programs[version] = nil
+		if d.HasArg("pending") {
+			s.programs[version] = fmt.Errorf("the program is %w", ErrPending)
+		} else if text != "" {
+			s.programs[version] = errors.New(text)
+		}
+		s.machine.Tick(s.now)
+	case "started":
+		s.machine.Started(s.now, number, 1)
+	case "verified":
+		s.machine.Verified(s.now, number, text)
 	case "exited":
 		s.machine.Exited(s.now, number, text)
 	case "probed":
@@ -75,16 +95,16 @@ func (s *transcript) command(t *testing.T, d *datadriven.TestData) string {
 }
 
 func (s *transcript) hold(t *testing.T, d *datadriven.TestData) {
-	h := Held{Key: Key{Group: "bank"}, Reason: "normal", Version: 1}
+	h := Held{Key: Key{Group: "bank"}, Reason: "normal", Version: 1, OnTrial: d.HasArg("trial")}
 	d.ScanArgs(t, "task", &h.Task)
 	d.ScanArgs(t, "epoch", &h.Epoch)
 	d.MaybeScanArgs(t, "reason", &h.Reason)
 	d.MaybeScanArgs(t, "version", &h.Version)
-	def, err := Parse([]byte(d.Input))
+	def, err := Parse([]byte(strings.Replace(d.Input, "{deployed, ", archive, 1)))
 	if err != nil {
 		t.Fatal(err)
 	}
-	h.Definition = def
+	h.Definition, s.verbose = def, def.Program != nil
 	s.held = []Held{h}
 	s.machine.Hold(s.now, s.held, nil)
 }
@@ -131,6 +151,8 @@ func (s *transcript) effects(out *strings.Builder) {
 			fmt.Fprintf(out, "%s terminate %d\n", s.clock(s.now), e.Signal.Run)
 		case e.Probe != nil:
 			fmt.Fprintf(out, "%s probe %d within %v\n", s.clock(s.now), e.Probe.Run, e.Probe.Timeout)
+		case e.Verify != nil:
+			fmt.Fprintf(out, "%s verify %d within %v\n", s.clock(s.now), e.Verify.Verify, e.Verify.Timeout)
 		case e.Call != nil:
 			fmt.Fprintf(out, "%s call %d: %s, epoch %d, %s\n", s.clock(s.now), e.Call.Call, e.Call.Event, e.Call.Held.Epoch, e.Call.Reason)
 		}
@@ -161,9 +183,26 @@ func (s *transcript) show() string {
 			fmt.Fprintf(&out, " (%s)", st.Detail)
 		}
 		out.WriteByte('\n')
+		if s.verbose {
+			s.showVersion(&out, st)
+		}
 	}
 	if s.machine.Idle() {
 		out.WriteString("nothing\n")
 	}
 	return out.String()
+}
+
+func (s *transcript) showVersion(out *strings.Builder, st State) {
+	fmt.Fprintf(out, "  version %d", st.Version)
+	if s.now.Before(s.machine.Serving()[st.Task]) {
+		out.WriteString(", serving")
+	}
+	if st.Trial != "" {
+		out.WriteString(strings.TrimSuffix(", trial "+st.Trial+": "+st.TrialDetail, ": "))
+	}
+	for _, f := range s.machine.recentFailures() {
+		fmt.Fprintf(out, ", reports %d failures", f.Count)
+	}
+	out.WriteByte('\n')
 }

@@ -15,38 +15,60 @@ const (
 	outputLines = 200
 	outputBytes = 64 << 10
 	lineBytes   = 4 << 10
+	// maxOutputs is the number of outputs at which those of former tasks are dropped.
+	maxOutputs = 128
 )
 
 // Line is a line of a command's output.
 type Line struct {
 	Time time.Time `json:"time"`
 	Text string    `json:"text"`
+	// Version is the Held.Version of the deployed program that the line is from or about.
+	Version uint64 `json:"version,omitzero"`
 
 	note bool // written by the node, not by the command
 }
 
-// output keeps a command's last lines across restarts.
+// output keeps the last lines of a slot's commands across restarts.
 type output struct {
-	mu    sync.Mutex
-	lines []Line
-	bytes int
-	part  []byte // the incomplete line
-	cut   bool   // part was truncated
-	more  bool   // there were earlier lines
-	now   func() time.Time
+	mu      sync.Mutex
+	lines   []Line
+	bytes   int
+	more    bool      // there were earlier lines
+	streams []*stream // those that are open
+	now     func() time.Time
+}
+
+// stream is what one process writes to an output. Each has its own incomplete line, or a line of
+// another process could split a secret.
+type stream struct {
+	to      *output
+	version uint64
+	mask    mask
+	part    []byte // the incomplete line, up to the mask's reach beyond lineBytes
+	cut     bool   // it has more than lineBytes
+}
+
+// open returns a stream for a new process. The caller closes it.
+func (o *output) open(version uint64, m mask) *stream {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	s := &stream{to: o, version: version, mask: m}
+	o.streams = append(o.streams, s)
+	return s
 }
 
 // Write never fails, so that dropped output can't end a command.
-func (o *output) Write(b []byte) (int, error) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
+func (s *stream) Write(b []byte) (int, error) {
+	s.to.mu.Lock()
+	defer s.to.mu.Unlock()
 	for rest := b; len(rest) > 0; {
 		line, after, ended := bytes.Cut(rest, []byte{'\n'})
-		room := lineBytes - len(o.part)
-		o.part = append(o.part, line[:min(room, len(line))]...)
-		o.cut = o.cut || len(line) > room
+		s.cut = s.cut || len(s.part)+len(line) > lineBytes
+		room := lineBytes + s.mask.reach() - len(s.part)
+		s.part = append(s.part, line[:min(room, len(line))]...)
 		if ended {
-			o.end()
+			s.end(false)
 		}
 		rest = after
 	}
@@ -54,34 +76,41 @@ func (o *output) Write(b []byte) (int, error) {
 }
 
 // end completes the current line.
-func (o *output) end() {
-	o.add(o.partialLine())
-	o.part, o.cut = o.part[:0], false
+func (s *stream) end(unfinished bool) {
+	s.to.add(s.line(unfinished))
+	s.part, s.cut = s.part[:0], false
 }
 
-// partialLine formats the incomplete line.
-func (o *output) partialLine() string {
-	text := strings.ToValidUTF8(strings.TrimRight(string(o.part), "\r"), "\uFFFD")
-	if o.cut {
+// line formats the incomplete line.
+func (s *stream) line(unfinished bool) Line {
+	text := s.mask.hide(string(s.part), lineBytes, unfinished)
+	text = strings.ToValidUTF8(strings.TrimRight(text, "\r"), "\uFFFD")
+	if s.cut {
 		text += "…"
 	}
-	return text
+	return Line{Time: s.to.now(), Text: text, Version: s.version}
 }
 
-// note adds a line from the node.
-func (o *output) note(text string) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if len(o.part) > 0 {
-		o.end()
+// close keeps the last line of a process that has ended.
+func (s *stream) close() {
+	s.to.mu.Lock()
+	defer s.to.mu.Unlock()
+	if len(s.part) > 0 {
+		s.end(true)
 	}
-	o.add(text)
-	o.lines[len(o.lines)-1].note = true
+	s.to.streams = slices.DeleteFunc(s.to.streams, func(other *stream) bool { return other == s })
 }
 
-func (o *output) add(text string) {
-	o.lines = append(o.lines, Line{Time: o.now(), Text: text})
-	o.bytes += len(text)
+// note adds a line from the node about the process.
+func (s *stream) note(text string) {
+	s.to.mu.Lock()
+	defer s.to.mu.Unlock()
+	s.to.add(Line{Time: s.to.now(), Text: "lockstep: " + text, Version: s.version, note: true})
+}
+
+func (o *output) add(l Line) {
+	o.lines = append(o.lines, l)
+	o.bytes += len(l.Text)
 	drop := 0
 	for left := o.bytes; drop < len(o.lines)-1 && (len(o.lines)-drop > outputLines || left > outputBytes); drop++ {
 		left -= len(o.lines[drop].Text)
@@ -98,10 +127,61 @@ func (o *output) last() []Line {
 		out = append(out, Line{Time: o.lines[0].Time, Text: "(earlier lines are not kept)", note: true})
 	}
 	out = append(out, o.lines...)
-	if len(o.part) > 0 {
-		out = append(out, Line{Time: o.now(), Text: o.partialLine()})
+	for _, s := range o.streams {
+		if len(s.part) > 0 {
+			out = append(out, s.line(true))
+		}
 	}
 	return out
+}
+
+// Output returns a command's last lines across restarts and versions. Secrets are masked.
+func (r *Runner) Output(k Key) []Line {
+	r.mu.Lock()
+	o := r.outputs[k]
+	r.mu.Unlock()
+	if o == nil {
+		return nil
+	}
+	return o.last()
+}
+
+// OutputOf returns the lines of one version of a deployed program, including those of its verify
+// command. It has none if the version was never started.
+func OutputOf(lines []Line, version uint64) []Line {
+	return slices.DeleteFunc(slices.Clone(lines), func(l Line) bool { return l.Version != version })
+}
+
+// openOutput returns a stream into the output of an assignment's slot.
+func (r *Runner) openOutput(h *Held, m mask) *stream {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	o := r.outputs[h.Key]
+	if o == nil {
+		r.forgetOutputs()
+		o = &output{now: func() time.Time { return time.Now().UTC().Truncate(time.Millisecond) }}
+		r.outputs[h.Key] = o
+	}
+	if h.Definition.Program == nil {
+		return o.open(0, m)
+	}
+	return o.open(h.Version, m)
+}
+
+// forgetOutputs drops the output of former tasks if the limit is reached.
+func (r *Runner) forgetOutputs() {
+	if len(r.outputs) < maxOutputs {
+		return
+	}
+	here := map[Key]bool{}
+	for _, s := range r.states {
+		here[Key{s.Group, s.Task}] = true
+	}
+	for k := range r.outputs {
+		if !here[k] {
+			delete(r.outputs, k)
+		}
+	}
 }
 
 func sortedNames[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }

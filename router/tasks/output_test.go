@@ -1,6 +1,7 @@
 package tasks
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -9,9 +10,10 @@ import (
 // Truncated lines and dropped lines are marked.
 func TestCutOutputSaysSo(t *testing.T) {
 	o := &output{now: func() time.Time { return time.Unix(1, 0) }}
+	s := o.open(0, nil)
 	write := func(text string) {
 		t.Helper()
-		if _, err := o.Write([]byte(text)); err != nil {
+		if _, err := s.Write([]byte(text)); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -24,5 +26,37 @@ func TestCutOutputSaysSo(t *testing.T) {
 	write(strings.Repeat("line\n", outputLines))
 	if got := o.last(); len(got) != 1+outputLines || got[0].Text != "(earlier lines are not kept)" || got[1].Text != "line" {
 		t.Fatalf("%d lines, the first is %q", len(got), got[0].Text)
+	}
+}
+
+// However a process splits its writes, no moment shows more of a secret than its first three bytes.
+func TestOutputMasksSecrets(t *testing.T) {
+	m := newMask("", "hunter2-secret", "secret-garden", "-----BEGIN-----\r\nMIIEvQIBADAN\n")
+	long := strings.Repeat("x", lineBytes-5)
+	for _, c := range []struct{ written, kept string }{
+		{"a hunter2-secret b\n", "a *** b"},
+		{"hunter2-secrethunter2-secret hunter2-secret-garden\n", "*** ***"},
+		{"> -----BEGIN-----\n> MIIEvQIBADAN\n", "> ***\n> ***"},
+		{long + "hunter2-secret and more than fits beyond the limit\n", long + "***…"},
+		{long + "12345hunter2-secret\n", long + "12345…"},
+		{"killed at hunter2-s", "killed at ***"},
+		{"a hunter\nhun", "a hunter\nhun"},
+	} {
+		for _, size := range []int{1, 3, 5000} {
+			o := &output{now: time.Now}
+			s, other := o.open(0, m), o.open(0, nil)
+			for piece := range slices.Chunk([]byte(c.written), size) {
+				_, _ = s.Write(piece)
+				if now := texts(o.last()); strings.Contains(now, "hunt") && !strings.Contains(c.kept, "hunt") || strings.Contains(now, "MIIE") {
+					t.Fatalf("%.30q in pieces of %d shows …%q", c.written, size, now[max(0, len(now)-30):])
+				}
+				_, _ = other.Write([]byte("|"))
+			}
+			s.close()
+			lines := o.last()
+			if got := texts(lines[:len(lines)-1]); got != c.kept {
+				t.Errorf("%.30q in pieces of %d is kept as …%q", c.written, size, got[max(0, len(got)-30):])
+			}
+		}
 	}
 }

@@ -2,23 +2,14 @@ package tasks
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"log/slog"
 	"net/http"
-	"os"
 	"slices"
-	"strconv"
-	"strings"
 	"sync"
 	"time"
-
-	"github.com/go-json-experiment/json"
 )
 
 const (
-	// maxOutputs is the number of outputs at which those of former tasks are dropped.
-	maxOutputs = 128
 	// confirms is the number of majority checks per lease.
 	confirms = 4
 	// maxEvents is the size of the machine's queue. Senders block if it is full.
@@ -31,6 +22,8 @@ type Config struct {
 	Node, Server string
 	// CACert is the CA file that verifies Server, if one is needed.
 	CACert string
+	// Cert and Key are the files that a task with a role shows if Server requires a client certificate.
+	Cert, Key string
 	// Keeper is the command line that runs Keep. The lease and the command are appended. If it is
 	// empty, no command can run.
 	Keeper []string
@@ -49,16 +42,13 @@ type Config struct {
 	Log     *slog.Logger
 }
 
-// ErrPending says that something is under way. Its source calls Runner.Wake when it has ended.
-var ErrPending = errors.New("not ready yet")
-
 // Runner runs the commands and webhooks of a node's tasks.
 type Runner struct {
 	cfg    Config
 	events chan func(now time.Time)
 
 	webhooks *http.Client
-	checks   *http.Client // no proxy, because a health check asks a command of this node
+	checks   *http.Client // no proxy, because a health check asks a command of this node; Refuse checks the host
 
 	// Only loop uses these. asked and asking track each group's majority check.
 	machine  *Machine
@@ -69,7 +59,8 @@ type Runner struct {
 	mu       sync.Mutex
 	states   []State
 	failures []failureRecord
-	runs     map[uint64]*kept
+	serving  map[string]time.Time // see Machine.Serving
+	runs     map[uint64]*process
 	outputs  map[Key]*output
 	changed  chan struct{} // closed and replaced when states changes
 
@@ -86,31 +77,14 @@ func New(cfg Config) *Runner {
 	}
 	r := &Runner{
 		cfg: cfg, events: make(chan func(time.Time), maxEvents),
-		webhooks: NewHTTPClient(cfg.Allow, 2), checks: NewHTTPClient(Allow{Hosts: cfg.Allow.Hosts}, 2),
-		asked: map[string]time.Time{}, asking: map[string]bool{}, runs: map[uint64]*kept{}, outputs: map[Key]*output{}, changed: make(chan struct{}),
+		webhooks: NewHTTPClient(cfg.Allow, 2), checks: NewHTTPClient(Allow{anyHost: true}, 2),
+		asked: map[string]time.Time{}, asking: map[string]bool{}, runs: map[uint64]*process{}, outputs: map[Key]*output{}, changed: make(chan struct{}),
 	}
 	r.cfg.Times = cfg.Times.withDefaults()
-	r.machine = NewMachine(r.cfg.Times, r.Refuse)
+	r.machine = NewMachine(r.cfg.Times, r.prepare)
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	r.work.Go(r.loop)
 	return r
-}
-
-// Refuse returns an error if this node's settings don't let it run the task. They never change while
-// it runs, so a node can say this before it gets the task.
-func (r *Runner) Refuse(d *Definition) error {
-	if len(d.Run) > 0 && len(r.cfg.Keeper) == 0 {
-		return fmt.Errorf("this node runs within another program and can start no commands")
-	}
-	if err := r.cfg.Allow.Refuse(d); err != nil {
-		return err
-	}
-	for _, variable := range sortedNames(d.Secrets) {
-		if _, ok := r.cfg.Secrets[d.Secrets[variable]]; !ok {
-			return fmt.Errorf("this node's configuration has no secret %q: add it to tasks.secrets and restart the node", d.Secrets[variable])
-		}
-	}
-	return nil
 }
 
 // Hold replaces the set of held tasks. lost has the reasons for tasks that were removed. Calls
@@ -151,15 +125,12 @@ func (r *Runner) Changed() <-chan struct{} {
 	return r.changed
 }
 
-// Output returns a command's last lines across restarts.
-func (r *Runner) Output(k Key) []Line {
+// Serves reports whether a command of the task is running and healthy on this node. It compares the
+// lease with the clock itself, because after a pause of the node it may run before the loop does.
+func (r *Runner) Serves(task string) bool {
 	r.mu.Lock()
-	o := r.outputs[k]
-	r.mu.Unlock()
-	if o == nil {
-		return nil
-	}
-	return o.last()
+	defer r.mu.Unlock()
+	return time.Now().Before(r.serving[task])
 }
 
 // Stop ends all tasks gracefully. It kills the commands that still run when ctx ends.
@@ -186,19 +157,6 @@ func (r *Runner) Stop(ctx context.Context) {
 	r.checks.CloseIdleConnections()
 }
 
-// killAll kills all remaining commands.
-func (r *Runner) killAll() {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for run, k := range r.runs {
-		k.send(keepKill)
-		r.effect(func() {
-			k.awaitKill()
-			r.cfg.Log.Warn("killed a task's command because it did not stop in time", "run", run)
-		})
-	}
-}
-
 // send queues an event for the loop. It drops the event if the runner has stopped.
 func (r *Runner) send(event func(now time.Time)) {
 	select {
@@ -220,11 +178,11 @@ func (r *Runner) loop() {
 		case <-r.ctx.Done():
 			return
 		}
+		r.publish() // first, so that a command that gets SIGTERM no longer counts as serving
 		for _, e := range r.machine.Effects() {
 			r.perform(e)
 		}
 		r.renewLeases()
-		r.publish()
 		timer.Reset(r.wait(time.Now()))
 	}
 }
@@ -272,7 +230,7 @@ func (r *Runner) publish() {
 	states := r.machine.States()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.failures = r.machine.recentFailures()
+	r.failures, r.serving = r.machine.recentFailures(), r.machine.Serving()
 	if !slices.Equal(states, r.states) {
 		r.states = states
 		close(r.changed)
@@ -289,14 +247,15 @@ func (r *Runner) perform(e Effect) {
 	case e.Signal != nil:
 		r.signal(e.Signal)
 	case e.Renew != nil:
-		if k := r.runOf(e.Renew.Run); k != nil {
-			k.send(keepHold)
+		if p := r.runOf(e.Renew.Run); p != nil {
+			p.send(keepHold)
 		}
 	case e.Probe != nil:
-		r.effect(func() {
-			how := r.probe(e.Probe)
-			r.send(func(now time.Time) { r.machine.Probed(now, e.Probe.Run, how) })
-		})
+		r.examine(e.Probe.Run, func(ctx context.Context) string { return r.probe(ctx, e.Probe) },
+			func(now time.Time, how string) { r.machine.Probed(now, e.Probe.Run, how) })
+	case e.Verify != nil:
+		r.examine(e.Verify.Run, func(ctx context.Context) string { return r.verify(ctx, e.Verify) },
+			func(now time.Time, how string) { r.machine.Verified(now, e.Verify.Verify, how) })
 	case e.Call != nil:
 		r.effect(func() {
 			how := r.callWebhook(r.ctx, e.Call)
@@ -306,171 +265,4 @@ func (r *Runner) perform(e Effect) {
 			r.send(func(now time.Time) { r.machine.Called(now, e.Call.Call, how) })
 		})
 	}
-}
-
-func (r *Runner) runOf(run uint64) *kept {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.runs[run]
-}
-
-func (r *Runner) start(s *Start) {
-	h := &s.Held
-	exited := func(how string) {
-		r.send(func(now time.Time) { r.machine.Exited(now, s.Run, how) })
-	}
-	// Report failures from another goroutine, because the loop must not wait for its own queue.
-	failed := func(how string) { r.effect(func() { exited(how) }) }
-	argv, err := r.command(h.Definition.Run)
-	if err != nil {
-		failed(err.Error())
-		return
-	}
-	out := r.outputOf(h.Key)
-	out.note(fmt.Sprintf("lockstep: %s is started on %s, epoch %d, %s", strings.Join(h.Definition.Run, " "), r.cfg.Node, h.Epoch, h.Reason))
-	exit := keeperDied
-	r.doing.Add(1)
-	k, err := startKeeper(r.cfg.Keeper, argv, r.environment(h), r.cfg.Times.Lease, out,
-		func(line string) {
-			if pid, ok := strings.CutPrefix(line, keptPID); ok {
-				n, _ := strconv.Atoi(pid)
-				r.send(func(now time.Time) { r.machine.Started(now, s.Run, n) })
-			}
-			if how, ok := strings.CutPrefix(line, keptExit); ok {
-				exit = how
-			}
-		},
-		func() {
-			defer r.doing.Done()
-			how := exit
-			if how == "" {
-				out.note("lockstep: it has ended: exit code 0")
-			} else {
-				out.note("lockstep: it has ended: " + how)
-			}
-			r.cfg.Log.Info("a task's command has ended", "group", h.Group, "task", h.Task, "epoch", h.Epoch, "how", how)
-			r.mu.Lock()
-			delete(r.runs, s.Run)
-			r.mu.Unlock()
-			exited(how)
-		})
-	if err != nil {
-		r.doing.Done()
-		failed(fmt.Sprintf("its keeper can't be started: %v", err))
-		return
-	}
-	r.mu.Lock()
-	select {
-	case <-k.ended: // its cleanup may have run already
-	default:
-		r.runs[s.Run] = k
-	}
-	r.mu.Unlock()
-	r.cfg.Log.Info("a task's command was started", "group", h.Group, "task", h.Task, "epoch", h.Epoch, "reason", h.Reason)
-}
-
-// command replaces the command's name with its configured path.
-func (r *Runner) command(words []string) ([]string, error) {
-	path, err := r.cfg.Allow.Program(words[0])
-	if err != nil {
-		return nil, err
-	}
-	return append([]string{path}, words[1:]...), nil
-}
-
-func (r *Runner) environment(h *Held) []string {
-	// Don't escape HTML: each escape takes six bytes, and a variable is limited to 128 KiB.
-	labels, err := json.Marshal(h.Definition.Labels, json.Deterministic(true))
-	if err != nil || h.Definition.Labels == nil {
-		labels = []byte("{}")
-	}
-	told := map[string]string{
-		"LOCKSTEP_TASK": SlotOf(h.Task), "LOCKSTEP_SLOT": h.Task, "LOCKSTEP_GROUP": h.Group,
-		"LOCKSTEP_EPOCH": strconv.FormatUint(h.Epoch, 10), "LOCKSTEP_REASON": h.Reason,
-		"LOCKSTEP_LABELS": string(labels), "LOCKSTEP_PAYLOAD": compact(h.Definition.Payload),
-		"LOCKSTEP_SERVER": r.cfg.Server, "LOCKSTEP_NODE": r.cfg.Node,
-	}
-	if r.cfg.CACert != "" {
-		told["LOCKSTEP_CACERT"] = r.cfg.CACert
-	}
-	return environment(os.Environ(), told)
-}
-
-func (r *Runner) outputOf(k Key) *output {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	o := r.outputs[k]
-	if o == nil {
-		r.forgetOutputs()
-		o = &output{now: func() time.Time { return time.Now().UTC().Truncate(time.Millisecond) }}
-		r.outputs[k] = o
-	}
-	return o
-}
-
-// forgetOutputs drops the output of former tasks if the limit is reached.
-func (r *Runner) forgetOutputs() {
-	if len(r.outputs) < maxOutputs {
-		return
-	}
-	here := map[Key]bool{}
-	for _, s := range r.states {
-		here[Key{s.Group, s.Task}] = true
-	}
-	for k := range r.outputs {
-		if !here[k] {
-			delete(r.outputs, k)
-		}
-	}
-}
-
-// signal ends a command.
-func (r *Runner) signal(s *Signal) {
-	k := r.runOf(s.Run)
-	if k == nil {
-		return
-	}
-	if !s.Kill {
-		k.send(keepTerm)
-		return
-	}
-	k.send(keepKill)
-	r.effect(k.awaitKill)
-}
-
-// probe runs a health check. It returns the failure, or "".
-func (r *Runner) probe(p *Probe) string {
-	ctx, cancel := context.WithTimeout(r.ctx, p.Timeout)
-	defer cancel()
-	h := p.Held.Definition.Health
-	if h.HTTP != "" {
-		return r.checkURL(ctx, h.HTTP)
-	}
-	argv, err := r.command(h.Run)
-	if err != nil {
-		return err.Error()
-	}
-	out := &output{now: time.Now}
-	done, exit := make(chan struct{}), keeperDied
-	k, err := startKeeper(r.cfg.Keeper, argv, r.environment(&p.Held), 0, out,
-		func(line string) {
-			if how, ok := strings.CutPrefix(line, keptExit); ok {
-				exit = how
-			}
-		},
-		func() { close(done) })
-	if err != nil {
-		return err.Error()
-	}
-	select {
-	case <-done:
-	case <-ctx.Done():
-		k.send(keepKill)
-		<-done
-		return fmt.Sprintf("the check took longer than %v", p.Timeout)
-	}
-	if lines := out.last(); exit != "" && len(lines) > 0 {
-		exit += ": " + lines[len(lines)-1].Text
-	}
-	return exit
 }

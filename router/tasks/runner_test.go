@@ -312,7 +312,7 @@ func TestACheckFailsIfItsKeeperDies(t *testing.T) {
 	cfg.Keeper = []string{"/bin/sh", "-c", "exit 1"}
 	h := heldOf("sweep", 1, "polite")
 	h.Definition.Health = &Health{Run: h.Definition.Run}
-	if how := runnerOf(t, cfg).probe(&Probe{Held: h, Timeout: wait.Patience}); how != keeperDied {
+	if how := runnerOf(t, cfg).probe(t.Context(), &Probe{Held: h, Timeout: wait.Patience}); how != keeperDied {
 		t.Errorf("got %q", how)
 	}
 }

@@ -1,16 +1,10 @@
 package tasks
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"time"
-)
-
-const (
-	// Health checks have the defaults of Kubernetes' probes, with half the interval.
-	defaultInterval = 5 * time.Second
-	defaultTimeout  = time.Second
-	defaultFailures = 3
 )
 
 // slot has the desired and the actual state of one task on its holder.
@@ -21,35 +15,76 @@ type slot struct {
 	run    *run   // nil if no command is running
 	hook   hook
 
+	// next is a new definition for the same epoch. It replaces wanted when it is ready to start, and
+	// pending says why it isn't.
+	next    *Held
+	pending string
+	trial   *trial // nil unless the newest definition is on trial
+
 	phase     Phase
 	detail    string
 	since     time.Time // of the phase
 	restarts  int
 	failures  int       // in a row, for the pause
 	notBefore time.Time // no start before
+	started   bool      // wanted has been started, so it stays until next is ready
 	finished  bool      // the command has ended for good
+	rejected  bool      // wanted has failed its trial
 	exit      string
 	health    string
 }
 
 // run is a command that was started and has not ended.
 type run struct {
-	id           uint64
-	held         Held
-	began        time.Time
-	pid          int
-	ending       string    // why it is being stopped, or empty
-	killAt       time.Time // when SIGKILL is due, or zero
-	probeAt      time.Time // the next health check; zero if one is running or none is needed
-	failedChecks int       // checks in a row that failed
+	id     uint64
+	held   Held
+	setup  Setup
+	began  time.Time
+	pid    int
+	ending string    // why it is being stopped, or empty
+	killAt time.Time // when SIGKILL is due, or zero
+	checkup
 }
 
-// unhealthy is why a command is stopped after its health checks have failed.
-const unhealthy = "it is not healthy"
+// A command is stopped for these reasons after its health checks or its trial have failed.
+const (
+	unhealthy = "it is not healthy"
+	rejected  = "this version has failed its trial"
+)
 
-// assigned resets the slot for a new epoch or definition.
-func (s *slot) assigned(now time.Time) {
-	s.restarts, s.failures, s.finished = 0, 0, false
+// hold takes the slot's newest assignment, or nil if the task is no longer held.
+func (s *slot) hold(now time.Time, h *Held) {
+	switch {
+	case h == nil || h.same(s.wanted):
+		s.wanted, s.next = h, nil
+	case s.wanted != nil && s.wanted.Epoch == h.Epoch && s.started:
+		s.next = h
+	default:
+		s.assign(h)
+	}
+	s.holdTrial(now, h)
+}
+
+// settleNext lets a new definition replace the one that runs, unless it isn't ready or fails its trial
+// before it has started.
+func (m *Machine) settleNext(s *slot) {
+	if s.next == nil || s.trial != nil && s.trial.verdict == TrialFailed {
+		return
+	}
+	switch _, err := m.prepare(s.next); {
+	case errors.Is(err, ErrPending):
+		s.pending = err.Error()
+	case err != nil && s.tries(s.next):
+		s.failTrial(err.Error())
+	default:
+		s.assign(s.next)
+	}
+}
+
+// assign resets the slot for a new epoch or definition.
+func (s *slot) assign(h *Held) {
+	s.wanted, s.next = h, nil
+	s.restarts, s.failures, s.started, s.finished, s.rejected = 0, 0, false, false, false
 	s.notBefore, s.exit, s.health = time.Time{}, "", ""
 	s.hook.failures, s.hook.notBefore = 0, time.Time{}
 }
@@ -67,10 +102,20 @@ func (m *Machine) settleRun(now time.Time, s *slot) {
 		m.settleRunning(now, s)
 		return
 	}
-	switch w := s.wanted; {
-	case w == nil:
-	case m.refuse(w.Definition) != nil:
-		s.enter(now, PhaseRefused, m.refuse(w.Definition).Error())
+	w := s.wanted
+	if w == nil {
+		return
+	}
+	setup, err := m.prepare(w)
+	pending := errors.Is(err, ErrPending)
+	if err != nil && !pending && s.tries(w) {
+		s.failTrial(err.Error())
+	}
+	switch {
+	case s.rejected:
+		s.enter(now, PhaseFinished, rejected)
+	case err != nil && !pending:
+		s.enter(now, PhaseRefused, err.Error())
 		m.failed(now, w, s.detail, true)
 	case !w.acts():
 		s.enter(now, PhaseWatched, "")
@@ -79,21 +124,21 @@ func (m *Machine) settleRun(now time.Time, s *slot) {
 		s.enter(now, PhaseFinished, "restart is "+w.Definition.Restart)
 	case !m.leased(now, s.key.Group):
 		s.enter(now, PhasePaused, "no majority of the group can be reached from this node")
+	case pending:
+		s.enter(now, PhaseWaiting, err.Error())
 	case now.Before(s.notBefore):
 		s.enter(now, PhaseWaiting, "")
 	default:
-		m.start(now, s)
+		m.start(now, s, setup)
 	}
 }
 
-func (m *Machine) start(now time.Time, s *slot) {
-	r := &run{id: m.number(), held: *s.wanted, began: now}
-	if h := r.held.Definition.Health; h != nil {
-		r.probeAt = now.Add(timeOf(h.Delay, h.interval()))
-	}
-	s.run, s.health = r, ""
+func (m *Machine) start(now time.Time, s *slot, setup Setup) {
+	r := &run{id: m.number(), held: *s.wanted, setup: setup, began: now}
+	r.beginChecks(now)
+	s.run, s.started, s.health = r, true, ""
 	s.enter(now, PhaseRunning, "")
-	m.do(Effect{Start: &Start{Run: r.id, Held: r.held}})
+	m.do(Effect{Start: &Start{Run: r.id, Held: r.held, Setup: setup}})
 }
 
 // settleRunning ends a command that should not run, and checks one that should.
@@ -101,7 +146,7 @@ func (m *Machine) settleRunning(now time.Time, s *slot) {
 	r := s.run
 	if r.ending == "" {
 		if why, grace := m.mustEnd(now, s); why != "" {
-			r.ending, r.killAt, r.probeAt = why, now.Add(grace), time.Time{}
+			r.ending, r.killAt = why, now.Add(grace)
 			s.enter(now, PhaseStopping, why)
 			m.do(Effect{Signal: &Signal{Run: r.id}})
 		}
@@ -112,10 +157,7 @@ func (m *Machine) settleRunning(now time.Time, s *slot) {
 		r.killAt = time.Time{}
 		m.do(Effect{Signal: &Signal{Run: r.id, Kill: true}})
 	}
-	if !r.probeAt.IsZero() && !now.Before(r.probeAt) {
-		r.probeAt = time.Time{}
-		m.do(Effect{Probe: &Probe{Run: r.id, Held: r.held, Timeout: r.held.Definition.Health.timeout()}})
-	}
+	m.settleProbe(now, s)
 }
 
 // mustEnd returns the reason to stop a command, if any, and its grace period.
@@ -131,6 +173,8 @@ func (m *Machine) mustEnd(now time.Time, s *slot) (why string, grace time.Durati
 		return "the task's definition changed", grace
 	case !m.leased(now, s.key.Group):
 		return "no majority of the group can be reached from this node", min(grace, m.times.LeaseStop)
+	case s.rejected:
+		return rejected, grace
 	case r.held.Definition.Health != nil && r.failedChecks >= r.held.Definition.Health.failures():
 		return unhealthy, grace
 	}
@@ -141,14 +185,22 @@ func (m *Machine) mustEnd(now time.Time, s *slot) (why string, grace time.Durati
 func (m *Machine) ended(now time.Time, s *slot, how string) {
 	r := s.run
 	s.run = nil
-	s.exit = how
-	if how == "" {
-		s.exit = "exit code 0"
-	}
+	s.exit = exitOrZero(how)
 	if s.wanted == nil || !s.wanted.same(&r.held) {
 		return
 	}
 	own := r.ending == ""
+	if s.tries(&r.held) {
+		// A rollout judges this failure, so it must not move the task. Without a lease, the keeper may
+		// have ended the command.
+		if own && m.leased(now, s.key.Group) {
+			s.failTrial(exitOnTrial(how))
+		}
+		return
+	}
+	if s.rejected {
+		return
+	}
 	s.finished = own && !r.held.Definition.restarts(how != "")
 	switch {
 	case strings.HasPrefix(how, NotStarted):
@@ -173,27 +225,11 @@ func (m *Machine) ended(now time.Time, s *slot, how string) {
 	s.notBefore = now.Add(m.pause(s.failures))
 }
 
-func (s *slot) probed(now time.Time, how string) {
-	r := s.run
-	if r.ending != "" {
-		return
-	}
-	h := r.held.Definition.Health
-	r.probeAt = now.Add(h.interval())
-	if how == "" {
-		r.failedChecks, s.health, s.detail = 0, "healthy", ""
-		return
-	}
-	r.failedChecks++
-	s.health = "unhealthy"
-	s.detail = fmt.Sprintf("health check failed (%d of %d): %s", r.failedChecks, h.failures(), how)
-}
-
 // deadlines returns the times at which the slot needs attention.
 func (s *slot) deadlines(m *Machine) []time.Time {
-	due := []time.Time{s.hook.due()}
+	due := []time.Time{s.hook.due(), s.trial.deadline(), s.provenAt()}
 	if r := s.run; r != nil {
-		due = append(due, r.killAt, r.probeAt)
+		due = append(due, r.killAt, s.probeDue())
 		if r.ending == "" {
 			due = append(due, m.lease(s.key.Group))
 		}
@@ -212,12 +248,17 @@ func (s *slot) state() State {
 		Restarts: s.restarts, Exit: s.exit, Health: s.health,
 	}
 	if s.wanted != nil {
-		out.Epoch, out.Failures = s.wanted.Epoch, max(s.failures, s.hook.failures)
+		out.Epoch, out.Version, out.Failures = s.wanted.Epoch, s.wanted.Version, max(s.failures, s.hook.failures)
 	}
 	if s.run != nil {
-		out.PID, out.Epoch = s.run.pid, s.run.held.Epoch
-	} else if s.phase == PhaseWaiting {
+		out.PID, out.Epoch, out.Version = s.run.pid, s.run.held.Epoch, s.run.held.Version
+	} else if s.phase == PhaseWaiting && s.detail == "" {
 		out.Next = s.notBefore
+	}
+	if t := s.trial; t != nil && t.held.Epoch == out.Epoch {
+		out.Version, out.Trial, out.TrialDetail = t.held.Version, t.verdict, shorten(t.detail)
+	} else if s.next != nil && out.Detail == "" {
+		out.Detail = "its new definition waits: " + s.pending
 	}
 	if h := &s.hook; h.told != nil && h.call == 0 && !h.answered {
 		out.Next = h.notBefore
@@ -226,14 +267,4 @@ func (s *slot) state() State {
 		out.Epoch = h.told.Epoch
 	}
 	return out
-}
-
-func (h *Health) interval() time.Duration { return timeOf(h.Interval, defaultInterval) }
-func (h *Health) timeout() time.Duration  { return timeOf(h.Timeout, defaultTimeout) }
-
-func (h *Health) failures() int {
-	if h.Failures == 0 {
-		return defaultFailures
-	}
-	return h.Failures
 }

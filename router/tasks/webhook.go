@@ -23,7 +23,7 @@ func (m *Machine) settleHook(now time.Time, s *slot) {
 		return
 	}
 	w := s.wanted
-	if w != nil && (w.Definition.Webhook == "" || m.refuse(w.Definition) != nil) {
+	if w != nil && (w.Definition.Webhook == "" || m.refuses(w)) {
 		w = nil
 	}
 	paused := w != nil && !m.leased(now, s.key.Group)

@@ -41,9 +41,22 @@ func (c *Config) TaskServer() (server, authority string) {
 	if c.Security.HTTPCert != "" {
 		return "https://" + c.HTTP, ""
 	}
-	// A command runs in another working directory.
-	if authority, err := filepath.Abs(c.Security.CACert); err == nil {
-		return "https://" + c.HTTP, authority
+	return "https://" + c.HTTP, absolute(c.Security.CACert)
+}
+
+// TaskCertificate returns the files that a task with a role shows if clients need a certificate. The
+// node's own certificate opens a connection, but identifies no caller.
+func (c *Config) TaskCertificate() (cert, key string) {
+	if !c.Security.ClientCertAuth {
+		return "", ""
 	}
-	return "https://" + c.HTTP, c.Security.CACert
+	return absolute(c.Security.Cert), absolute(c.Security.Key)
+}
+
+// absolute returns a path for a command, which may run in another working directory.
+func absolute(path string) string {
+	if abs, err := filepath.Abs(path); err == nil {
+		return abs
+	}
+	return path
 }

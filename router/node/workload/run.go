@@ -70,8 +70,10 @@ func (wl *Runner) startRunner() {
 		times.Lease = timing.WANLease
 	}
 	server, authority := wl.Self.Config.TaskServer()
+	cert, key := wl.Self.Config.TaskCertificate()
 	wl.runner = tasks.New(tasks.Config{
-		Node: wl.Self.Config.Name, Server: server, CACert: authority, Keeper: wl.Self.Config.Keeper, Allow: *wl.Self.Config.TaskAllowList(), Secret: []byte(wl.Self.Config.WebhookSecret),
+		Node: wl.Self.Config.Name, Server: server, CACert: authority, Cert: cert, Key: key,
+		Keeper: wl.Self.Config.Keeper, Allow: *wl.Self.Config.TaskAllowList(), Secret: []byte(wl.Self.Config.WebhookSecret),
 		Secrets: wl.Self.Config.Secrets, Times: times, Reach: wl.reachMajority, Log: wl.Self.Log,
 	})
 }
