@@ -1609,6 +1609,21 @@ paths:
       responses:
         '200': {description: The output on the holder, content: {application/json: {schema: {$ref: '#/components/schemas/TaskLogs'}}}}
         default: {$ref: '#/components/responses/ProblemAnswer'}
+  /v1/tasks/{task}/health:
+    parameters: [{$ref: '#/components/parameters/TaskParam'}]
+    get:
+      tags: [tasks]
+      operationId: getTaskHealth
+      security: []
+      summary: Check whether the task's command is running and healthy on this node
+      description: |
+        For health checks of proxies. It needs no token, responds immediately from local state, and is
+        never forwarded. An unknown task gets the same 503 as one that runs on another node.
+      responses:
+        '200': {$ref: '#/components/responses/StateAnswer'}
+        '503': {$ref: '#/components/responses/NotServingAnswer'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
+    options: {tags: [tasks], operationId: checkTaskHealth, security: [], summary: The same for proxies that check with OPTIONS, responses: {'200': {$ref: '#/components/responses/StateAnswer'}, '503': {$ref: '#/components/responses/NotServingAnswer'}, default: {$ref: '#/components/responses/ProblemAnswer'}}}
   /v1/tasks/{task}/run:
     parameters: [{$ref: '#/components/parameters/TaskParam'}, {$ref: '#/components/parameters/OfGroupParam'}]
     post:
@@ -1769,6 +1784,7 @@ components:
     CallChangeAnswer: {description: The result, content: {application/json: {schema: {type: object, required: [status, revision], properties: {status: {type: string, enum: [pending, forgotten]}, revision: {type: integer, format: int64}}}}}}
     SettledAnswer: {description: All receipts were valid, content: {application/json: {schema: {type: object, required: [revision, count], properties: {revision: {type: integer, format: int64}, count: {type: integer, format: int64}}}}}}
     StateAnswer: {description: The check passed, content: {application/json: {schema: {type: object, required: [status], properties: {status: {type: string}}}}}}
+    NotServingAnswer: {description: This node has no healthy command of the task, content: {application/json: {schema: {type: object, required: [status], properties: {status: {type: string}}}}}}
     GroupAnswer: {description: The group, content: {application/json: {schema: {$ref: '#/components/schemas/GroupStatus'}}}}
     PartitionAnswer: {description: The copy, content: {application/json: {schema: {$ref: '#/components/schemas/PartitionStatus'}}}}
     RemovalAnswer: {description: Progress of the removal, content: {application/json: {schema: {$ref: '#/components/schemas/Removal'}}}}

@@ -40,6 +40,9 @@ func healthCheck(serve Handler, traits Traits) []Method {
 	return []Method{{Verb: GET, Needs: Public, Traits: traits, Serve: serve}, {Verb: OPTIONS, Needs: Public, Traits: traits, Serve: serve}}
 }
 
+// HealthCheck returns the methods of a subject's route for probes. They are public, and are not traced.
+func HealthCheck(serve Handler) []Method { return healthCheck(serve, untraced) }
+
 func (s *Server) transactionRoutes() []Route {
 	ordered := Flag("ordered")
 	ordered.fits = onlyForStreams

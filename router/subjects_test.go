@@ -12,11 +12,13 @@ import (
 	"lockstep/router/routes/topics"
 )
 
-// unfaked has the methods that the fake cluster lacks. They panic.
+// unfaked has the methods that the fake cluster lacks. Most panic.
 type unfaked struct {
 	admin.Tasks
 	admin.Policies
 }
+
+func (unfaked) ServesTask(string) bool { return false }
 
 // subjectRoutes returns the routes that a node adds, so that the tests cover the whole API.
 func subjectRoutes(cluster *router.FakeCluster) []router.Route {

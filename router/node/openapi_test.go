@@ -12,6 +12,7 @@ import (
 	"lockstep/router/node"
 	"lockstep/router/testkit/described"
 	"lockstep/testdata/bank"
+	"lockstep/txlog/testkit/wait"
 )
 
 // Real answers match /openapi.yaml, and every operation is requested at least once.
@@ -20,6 +21,8 @@ func TestAnswersAreAsDescribed(t *testing.T) {
 	n1 := cluster(t, 3, 0, func(cfg *node.Config) {
 		if cfg.Name == "n1" {
 			cfg.BackupDir = t.TempDir()
+			// This keeper only claims that its command runs.
+			cfg.Commands, cfg.Keeper = []string{"/bin/true"}, []string{"/bin/sh", "-c", `echo "pid $$"; while read order && [ "$order" = hold ]; do :; done`}
 		}
 	})[0]
 	n1.failTimers()
@@ -42,6 +45,16 @@ func TestAnswersAreAsDescribed(t *testing.T) {
 			if name, value, ok := strings.Cut(field, ": "); ok {
 				rq.Header.Set(name, value)
 			}
+		}
+		if path == "/v1/tasks/web/health" {
+			wait.Until(t, "the task runs", func() (int, bool) {
+				rs, err := client.Do(rq)
+				if err != nil {
+					t.Fatal(err)
+				}
+				_ = rs.Body.Close()
+				return rs.StatusCode, rs.StatusCode == http.StatusOK
+			})
 		}
 		rs, err := client.Do(rq)
 		if err != nil {
@@ -232,6 +245,10 @@ GET /v1/policies
 POST /v1/placements/explain  {"group": "bank", "task": "report"}
 DELETE /v1/policies/near
 DELETE /v1/tasks/report
+PUT /v1/tasks/web  {"group": "bank", "run": ["true"]}
+GET /v1/tasks/web/health
+OPTIONS /v1/tasks/web/health
+DELETE /v1/tasks/web
 DELETE /v1/groups/bank/partitions/n2
 POST /v1/nodes/n2/drain
 POST /v1/nodes/n2/undrain

@@ -30,6 +30,9 @@ func (wl *Runner) TaskGroup(name string) (string, bool) {
 	return t.Group, ok
 }
 
+// ServesTask reports whether this node's own command of the task is running and healthy.
+func (wl *Runner) ServesTask(name string) bool { return wl.runner.Serves(name) }
+
 // Task returns a task's status from a local or remote replica.
 func (wl *Runner) Task(ctx context.Context, group, name string, after *uint64) (api.TaskStatus, error) {
 	var s api.TaskStatus

@@ -40,6 +40,8 @@ type Tasks interface {
 	RunTask(ctx context.Context, group, name string, wait bool) (api.TaskRun, error)
 	// TaskLogs fetches the latest output of a task's command from its holder.
 	TaskLogs(ctx context.Context, group, name string) (api.TaskLogs, error)
+	// ServesTask reports whether this node's own command of the task is running and healthy.
+	ServesTask(name string) bool
 }
 
 // catchUpTime limits the wait for changes to tasks. After it, the node uses what it knows.
@@ -68,6 +70,7 @@ func taskRoutes(all Tasks, groups Groups) []router.Route {
 		{Name: "task_logs", Path: "/v1/tasks/{task}/logs", Methods: []router.Method{
 			{Verb: router.GET, Needs: router.MayOperate, Params: []router.Param{group}, Body: router.MaxAdminBytes, Serve: waiting(h.logs)},
 		}},
+		{Name: "task_health", Path: "/v1/tasks/{task}/health", Methods: router.HealthCheck(h.health)},
 		{Name: "task_run", Path: "/v1/tasks/{task}/run", Methods: []router.Method{
 			{Verb: router.POST, Needs: router.MayOperate, Params: []router.Param{group, router.Flag("wait")}, Body: router.MaxAdminBytes, Serve: waiting(h.run)},
 		}},
@@ -79,6 +82,15 @@ func (h taskHandlers) logs(ctx context.Context, rq *router.Request) *api.Problem
 		return p
 	}
 	return rq.Reply(h.tasks.TaskLogs(ctx, rq.Group, rq.Arg))
+}
+
+// health answers anybody, so an unknown task looks like one that runs elsewhere. Most nodes answer 503
+// all the time. That is no problem document, because it must not count as a refusal.
+func (h taskHandlers) health(rq *router.Request) *api.Problem {
+	if !h.tasks.ServesTask(rq.Arg) {
+		return rq.Answer(fasthttp.StatusServiceUnavailable, map[string]string{"status": "not_serving"})
+	}
+	return rq.Answer(fasthttp.StatusOK, map[string]string{"status": "serving"})
 }
 
 // findGroup sets the group of the task that a request names. name is that of its definition.

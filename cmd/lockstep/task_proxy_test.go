@@ -1,0 +1,153 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"lockstep/cmd/lockstep/dev"
+	"lockstep/txlog/testkit/ports"
+	"lockstep/txlog/testkit/wait"
+)
+
+// The configuration in tasks.md runs in the real HAProxy, and follows a task when its holder is killed.
+// The application's port answers on every node, so only the health route can tell them apart.
+func TestSlowHAProxyFollowsATask(t *testing.T) {
+	t.Parallel()
+	if _, err := exec.LookPath("haproxy"); err != nil {
+		t.Log("NOT TESTED: this machine has no haproxy (apt-get install haproxy)")
+		return
+	}
+	var listens atomic.Bool
+	check := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		if !listens.Load() {
+			w.WriteHeader(http.StatusServiceUnavailable)
+		}
+	}))
+	defer check.Close()
+	dir := t.TempDir()
+	_, info := startDevWith(t, []string{"LOCKSTEP_TASKS_COMMANDS=/bin/sleep", "LOCKSTEP_TASKS_WEBHOOK_HOSTS=127.0.0.1"},
+		"--port", fmt.Sprint(freePort(t, 3)), "--data", filepath.Join(dir, "data"), "--schema", project+"/testdata/bank/schema.yaml")
+	proxy := startTaskProxy(t, info)
+	// The first check that counts is an hour away, so early probes must find the application.
+	definition := `{"group": "bank", "run": ["sleep", "1000"], "health": {"http": "` + check.URL + `", "delay": "1h"}}`
+	if code, text := plainRequest(t, "PUT", info.Nodes[0].HTTP+"/v1/tasks/web", definition); code != http.StatusCreated {
+		t.Fatal(code, text)
+	}
+	answersOf := func(what string, good func(node string) bool) string {
+		t.Helper()
+		return wait.Until(t, what, func() ([]string, bool) {
+			var from []string
+			for range 2 * len(info.Nodes) {
+				code, text := plainRequest(t, "GET", proxy, "")
+				if code != http.StatusOK {
+					text = "nobody"
+				}
+				from = append(from, text)
+			}
+			return from, len(slices.Compact(from)) == 1 && good(from[0])
+		})[0]
+	}
+	answersOf("nobody serves before the application listens", func(node string) bool { return node == "nobody" })
+	listens.Store(true)
+	holder := answersOf("one node serves", func(node string) bool { return node != "nobody" })
+
+	var pid int
+	for _, n := range info.Nodes {
+		want := http.StatusServiceUnavailable
+		if n.Name == holder {
+			want, pid = http.StatusOK, n.PID
+		}
+		for _, method := range []string{"GET", "HEAD", "OPTIONS"} {
+			if code, text := plainRequest(t, method, n.HTTP+"/v1/tasks/web/health", ""); code != want {
+				t.Errorf("%s at %s, while %s serves: %d %s", method, n.Name, holder, code, text)
+			}
+		}
+		_, known := plainRequest(t, "GET", n.HTTP+"/v1/tasks/web/health", "")
+		if _, unknown := plainRequest(t, "GET", n.HTTP+"/v1/tasks/none/health", ""); n.Name != holder && known != unknown {
+			t.Errorf("the answer shows whether a task exists: %s, %s", known, unknown)
+		}
+	}
+	if err := syscall.Kill(pid, syscall.SIGKILL); err != nil {
+		t.Fatal(err)
+	}
+	killed := time.Now()
+	next := answersOf("another node serves", func(node string) bool { return node != "nobody" && node != holder })
+	t.Logf("%s serves %v after %s was killed", next, time.Since(killed), holder)
+}
+
+// startTaskProxy runs the manual's configuration until the test ends, and returns its address. Each
+// node gets an application that answers with the node's name.
+func startTaskProxy(t *testing.T, info dev.Info) string {
+	page, err := os.ReadFile(project + "/router/docs/tasks.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	proxy, err := ports.TakeAddress()
+	if err != nil {
+		t.Fatal(err)
+	}
+	config := string(regexp.MustCompile("(?s)```haproxy\n(.*?)```").FindSubmatch(page)[1])
+	replace := func(shown, real string) {
+		if !strings.Contains(config, shown) {
+			t.Fatalf("the configuration lacks %q", shown)
+		}
+		config = strings.Replace(config, shown, real, 1)
+	}
+	replace("*:80", proxy)
+	for i, n := range info.Nodes {
+		app := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, n.Name) }))
+		t.Cleanup(app.Close)
+		_, port, _ := net.SplitHostPort(n.HTTP)
+		replace(fmt.Sprintf("10.0.0.%d:8080 port 7400", i+1), app.Listener.Addr().String()+" port "+port)
+	}
+	file := filepath.Join(t.TempDir(), "haproxy.cfg")
+	if err := os.WriteFile(file, []byte(config), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	cmd := exec.CommandContext(t.Context(), "haproxy", "-db", "-f", file)
+	cmd.Stderr = t.Output()
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = cmd.Wait() })
+	wait.Works(t, func() error {
+		conn, err := net.Dial("tcp", proxy)
+		if err != nil {
+			return err
+		}
+		return conn.Close()
+	})
+	return proxy
+}
+
+// plainRequest sends a request on a new connection, and returns the status and the body.
+func plainRequest(t *testing.T, method, address, body string) (int, string) {
+	t.Helper()
+	rq, err := http.NewRequestWithContext(t.Context(), method, "http://"+address, strings.NewReader(body))
+	if err != nil {
+		t.Fatal(err)
+	}
+	rs, err := (&http.Client{Timeout: patience, Transport: &http.Transport{DisableKeepAlives: true}}).Do(rq)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer rs.Body.Close()
+	text, err := io.ReadAll(rs.Body)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return rs.StatusCode, string(text)
+}
