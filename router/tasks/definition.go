@@ -5,14 +5,13 @@ import (
 	stdjson "encoding/json"
 	"fmt"
 	"net/url"
+	"regexp"
 	"strings"
 	"time"
 	"unicode/utf8"
 
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
-
-	"lockstep/engine/access"
 )
 
 // Bounds of a task's definition.
@@ -172,8 +171,11 @@ func (d *Definition) validRun() *Wrong {
 	return validTime("/stop_timeout", d.StopTimeout, 0)
 }
 
+// roleName is the form of a role's name. Only the catalog knows whether the role exists.
+var roleName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.-]{0,63}$`)
+
 func (d *Definition) validRole() *Wrong {
-	if d.Role != "" && !access.IsName(d.Role) {
+	if d.Role != "" && !roleName.MatchString(d.Role) {
 		return wrong("/role", "give the name of one role, as lockstep role list shows it")
 	}
 	return nil

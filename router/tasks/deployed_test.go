@@ -7,6 +7,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -136,7 +137,8 @@ func TestAFailedVersionShowsItsOwnOutputWithoutSecrets(t *testing.T) {
 		t.Errorf("%+v", s)
 	}
 	d.until(t, "it has stopped", func() bool { return d.only().Phase == PhaseFinished })
-	if out := texts(OutputOf(d.Output(h.Key), 2)); strings.Contains(out, "old") || !strings.Contains(out, "\nnew ***\n") || !strings.Contains(out, "\nwrong password ***\n") {
+	own := slices.DeleteFunc(d.Output(h.Key), func(l Line) bool { return l.Version != 2 })
+	if out := texts(own); strings.Contains(out, "old") || !strings.Contains(out, "\nnew ***\n") || !strings.Contains(out, "\nwrong password ***\n") {
 		t.Errorf("the output of the new version is\n%s", out)
 	}
 	if d.Serves("app") || len(d.Failures()) > 0 {

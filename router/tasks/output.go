@@ -146,12 +146,6 @@ func (r *Runner) Output(k Key) []Line {
 	return o.last()
 }
 
-// OutputOf returns the lines of one version of a deployed program, including those of its verify
-// command. It has none if the version was never started.
-func OutputOf(lines []Line, version uint64) []Line {
-	return slices.DeleteFunc(slices.Clone(lines), func(l Line) bool { return l.Version != version })
-}
-
 // openOutput returns a stream into the output of an assignment's slot.
 func (r *Runner) openOutput(h *Held, m mask) *stream {
 	r.mu.Lock()
