@@ -92,6 +92,7 @@ var layers = []string{
 	"router/backups",
 	"router/node/traces",
 	"router/push",
+	"router/tasks/programs",
 	"router/tasks",
 	"router/spread",
 	"router/callers",

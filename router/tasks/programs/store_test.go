@@ -1,0 +1,197 @@
+//go:build unix
+
+package programs
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"testing/iotest"
+	"time"
+
+	"lockstep/router/tasks"
+)
+
+// node is a store with its group and its disk.
+type node struct {
+	*Store
+	t     *testing.T
+	files sync.Map // func() io.Reader by path
+	full  atomic.Bool
+}
+
+func newNode(t *testing.T, dir string) *node {
+	n := &node{t: t}
+	n.Store = New(Config{
+		Dir: dir, Log: slog.New(slog.DiscardHandler), Changed: func() {},
+		Listed: func(word string) bool { return word == "curl" },
+		Room:   func(context.Context, int64) bool { return !n.full.Load() },
+		Open: func(_, path string) (io.Reader, int64, error) {
+			open, ok := n.files.Load(path)
+			if !ok {
+				return nil, 0, errors.New("no such file")
+			}
+			size, _ := io.Copy(io.Discard, open.(func() io.Reader)())
+			return open.(func() io.Reader)(), size, nil
+		},
+	})
+	t.Cleanup(n.Close)
+	return n
+}
+
+func definitionOf(content []byte) *tasks.Definition {
+	archive, _ := Detect(bytes.NewReader(content), int64(len(content)))
+	return &tasks.Definition{Group: "shop", Run: []string{"start"}, Program: &tasks.Program{SHA256: tasks.VersionID(content), Archive: archive}}
+}
+
+func (n *node) put(d *tasks.Definition, content []byte) *tasks.Definition {
+	n.files.Store(tasks.ProgramPath("web", d.Program.SHA256), func() io.Reader { return bytes.NewReader(content) })
+	return d
+}
+
+func (n *node) deploy(content []byte) *tasks.Definition { return n.put(definitionOf(content), content) }
+
+func eventually(t *testing.T, wrong func() string) {
+	t.Helper()
+	for end := time.Now().Add(time.Minute); ; time.Sleep(time.Millisecond) {
+		if why := wrong(); why == "" {
+			return
+		} else if time.Now().After(end) {
+			t.Fatal(why)
+		}
+	}
+}
+
+// await waits for a reason, or for the folder if why is empty.
+func (n *node) await(d *tasks.Definition, unable bool, why string) (s Status) {
+	n.t.Helper()
+	eventually(n.t, func() string {
+		if s = n.Get("web", d, false); s.Unable != unable || !strings.Contains(s.Why, why) || (why == "") != (s.Folder != "") {
+			return fmt.Sprintf("got %+v, want %q", s, why)
+		}
+		return ""
+	})
+	return s
+}
+
+func (n *node) awaitFolders(count int) {
+	n.t.Helper()
+	eventually(n.t, func() string {
+		if left, _ := os.ReadDir(n.cfg.Dir); len(left) != count {
+			return fmt.Sprintf("the store has %v", left)
+		}
+		return ""
+	})
+}
+
+func runs(t *testing.T, folder string) {
+	t.Helper()
+	if out, err := exec.Command(filepath.Join(folder, "start")).Output(); string(out) != "hello\n" {
+		t.Errorf("it prints %q: %v", out, err)
+	}
+}
+
+func TestPassingTroublesAreNoRefusal(t *testing.T) {
+	n, content := newNode(t, t.TempDir()), gzipOf(tarOf(t, start))
+	d := definitionOf(content)
+	since := n.await(d, false, "no such file").Since
+	n.put(d, []byte("#!/bin/sh\necho planted\n"))
+	n.await(d, false, "not that of its name")
+	n.files.Store(tasks.ProgramPath("web", d.Program.SHA256), func() io.Reader { return iotest.ErrReader(syscall.ENOSPC) })
+	if s := n.await(d, false, "no room"); !s.Since.Equal(since) {
+		t.Errorf("it is pending since %v, then since %v", since, s.Since)
+	}
+	n.put(d, content)
+	runs(t, n.await(d, false, "").Folder)
+	n.awaitFolders(1)
+}
+
+func TestTheDiskKeepsItsReserve(t *testing.T) {
+	n := newNode(t, t.TempDir())
+	n.full.Store(true)
+	d := n.deploy([]byte(script))
+	n.await(d, false, "disk_reserve")
+	n.awaitFolders(0)
+	n.full.Store(false)
+	runs(t, n.await(d, false, "").Folder)
+}
+
+func TestABadArchiveLeavesNothing(t *testing.T) {
+	n := newNode(t, t.TempDir())
+	n.await(n.deploy(tarOf(t, start, symlink("up", ".."))), true, "leads outside")
+	d := n.deploy(tarOf(t, start))
+	d.Health, d.Verify = &tasks.Health{Run: []string{"curl"}}, []string{"smoke"}
+	n.await(d, true, "no file smoke")
+	n.awaitFolders(0)
+}
+
+func TestANodeBecomesAbleWhenTheInterpreterIsInstalled(t *testing.T) {
+	n, interpreter := newNode(t, t.TempDir()), filepath.Join(t.TempDir(), "python")
+	d := n.deploy([]byte("#!" + interpreter + "\n"))
+	n.await(d, true, "which this node lacks")
+	must(t, os.Symlink("/bin/sh", interpreter))
+	n.await(d, false, "")
+}
+
+func TestARestartTrustsNoFolder(t *testing.T) {
+	n := newNode(t, t.TempDir())
+	folder := n.await(n.deploy([]byte(script)), false, "").Folder
+	n.Close()
+	must(t, os.WriteFile(filepath.Join(folder, "start"), []byte("#!/bin/sh\necho changed\n"), 0o700))
+	must(t, os.WriteFile(filepath.Join(n.cfg.Dir, "download-1"), nil, 0o600))
+	must(t, os.Chmod(folder, 0o500))
+	n = newNode(t, n.cfg.Dir)
+	runs(t, n.await(n.deploy([]byte(script)), false, "").Folder)
+	n.awaitFolders(1)
+}
+
+func TestARemovedFolderReturns(t *testing.T) {
+	n := newNode(t, t.TempDir())
+	d := n.deploy([]byte(script))
+	first := n.await(d, false, "").Folder
+	must(t, os.RemoveAll(n.cfg.Dir))
+	eventually(t, func() string {
+		if n.Get("web", d, false).Folder == first {
+			return "the store hasn't noticed"
+		}
+		return ""
+	})
+	runs(t, n.await(d, false, "").Folder)
+}
+
+func TestAProgramStaysWhileItIsWantedOrRuns(t *testing.T) {
+	n := newNode(t, t.TempDir())
+	d := n.deploy([]byte(script))
+	running := n.await(d, false, "").Folder
+	n.await(n.deploy([]byte(script+"\n")), false, "")
+	n.Sweep(time.Now(), nil)
+	if len(n.kept) != 2 {
+		t.Error("a program that was just asked for is dropped")
+	}
+	n.Sweep(time.Now().Add(time.Hour), []string{running})
+	n.awaitFolders(1)
+	runs(t, running)
+	n.Sweep(time.Now().Add(time.Hour), nil)
+	n.awaitFolders(0)
+}
+
+func TestAHolderDoesNotQueue(t *testing.T) {
+	n := newNode(t, t.TempDir())
+	for range atOnce {
+		n.turns <- struct{}{}
+	}
+	d := n.deploy([]byte(script))
+	n.Get("web", d, true)
+	runs(t, n.await(d, false, "").Folder)
+}
