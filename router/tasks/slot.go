@@ -29,7 +29,6 @@ type slot struct {
 	notBefore time.Time // no start before
 	started   bool      // wanted has been started, so it stays until next is ready
 	finished  bool      // the command has ended for good
-	rejected  bool      // wanted has failed its trial
 	exit      string
 	health    string
 }
@@ -68,7 +67,7 @@ func (s *slot) hold(now time.Time, h *Held) {
 // settleNext lets a new definition replace the one that runs, unless it isn't ready or fails its trial
 // before it has started.
 func (m *Machine) settleNext(s *slot) {
-	if s.next == nil || s.trial != nil && s.trial.verdict == TrialFailed {
+	if s.next == nil || s.rejects(s.next) {
 		return
 	}
 	switch _, err := m.prepare(s.next); {
@@ -84,7 +83,7 @@ func (m *Machine) settleNext(s *slot) {
 // assign resets the slot for a new epoch or definition.
 func (s *slot) assign(h *Held) {
 	s.wanted, s.next = h, nil
-	s.restarts, s.failures, s.started, s.finished, s.rejected = 0, 0, false, false, false
+	s.restarts, s.failures, s.started, s.finished = 0, 0, false, false
 	s.notBefore, s.exit, s.health = time.Time{}, "", ""
 	s.hook.failures, s.hook.notBefore = 0, time.Time{}
 }
@@ -112,7 +111,7 @@ func (m *Machine) settleRun(now time.Time, s *slot) {
 		s.failTrial(err.Error())
 	}
 	switch {
-	case s.rejected:
+	case s.rejects(s.wanted):
 		s.enter(now, PhaseFinished, rejected)
 	case err != nil && !pending:
 		s.enter(now, PhaseRefused, err.Error())
@@ -173,7 +172,7 @@ func (m *Machine) mustEnd(now time.Time, s *slot) (why string, grace time.Durati
 		return "the task's definition changed", grace
 	case !m.leased(now, s.key.Group):
 		return "no majority of the group can be reached from this node", min(grace, m.times.LeaseStop)
-	case s.rejected:
+	case s.rejects(s.wanted):
 		return rejected, grace
 	case r.held.Definition.Health != nil && r.failedChecks >= r.held.Definition.Health.failures():
 		return unhealthy, grace
@@ -198,7 +197,7 @@ func (m *Machine) ended(now time.Time, s *slot, how string) {
 		}
 		return
 	}
-	if s.rejected {
+	if s.rejects(s.wanted) {
 		return
 	}
 	s.finished = own && !r.held.Definition.restarts(how != "")

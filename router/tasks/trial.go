@@ -23,7 +23,6 @@ func (s *slot) holdTrial(now time.Time, h *Held) {
 		s.trial = nil
 	case s.trial == nil || !s.trial.held.same(h):
 		s.trial = &trial{held: *h, began: now, verdict: TrialRunning}
-		s.rejected = s.rejected && !h.same(s.wanted)
 	}
 }
 
@@ -37,8 +36,13 @@ func (s *slot) tries(h *Held) bool {
 func (s *slot) failTrial(why string) {
 	s.trial.verdict, s.trial.detail = TrialFailed, why
 	if s.trial.held.same(s.wanted) {
-		s.rejected, s.started = true, false
+		s.started = false
 	}
+}
+
+// rejects reports whether an assignment has failed a trial that the rollout has not ended yet.
+func (s *slot) rejects(h *Held) bool {
+	return s.trial != nil && s.trial.verdict == TrialFailed && s.trial.held.same(h)
 }
 
 // deadline returns the end of healthy_within, or zero if the trial has a verdict.
