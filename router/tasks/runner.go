@@ -87,14 +87,20 @@ func New(cfg Config) *Runner {
 	return r
 }
 
-// Hold replaces the set of held tasks. lost has the reasons for tasks that were removed. Calls
-// after Stop are ignored.
+// Hold replaces the set of held tasks. lost has the reasons for tasks that were removed. It
+// returns when States shows the change. Calls after Stop are ignored.
 func (r *Runner) Hold(held []Held, lost map[Key]string) {
 	r.send(func(now time.Time) {
 		if !r.stopping {
 			r.machine.Hold(now, held, lost)
 		}
 	})
+	published := make(chan struct{})
+	r.send(func(time.Time) { close(published) }) // the loop publishes after each event
+	select {
+	case <-published:
+	case <-r.ctx.Done():
+	}
 }
 
 // Wake makes the runner ask again for what was pending.

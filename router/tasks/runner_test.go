@@ -316,3 +316,14 @@ func TestACheckFailsIfItsKeeperDies(t *testing.T) {
 		t.Errorf("got %q", how)
 	}
 }
+
+// A rollout reads the states after it has changed a slot's version, and must not see earlier ones.
+func TestTheStatesShowWhatWasHeld(t *testing.T) {
+	r := runnerOf(t, testConfig(Times{}))
+	for version := uint64(1); version <= 100; version++ {
+		r.Hold([]Held{{Key: Key{"bank", "watch"}, Epoch: 1, Version: version, Definition: &Definition{Group: "bank"}}}, nil)
+		if s := r.only(); s.Version != version {
+			t.Fatalf("after version %d: %+v", version, s)
+		}
+	}
+}
