@@ -99,6 +99,9 @@ func (h *holding) round(ctx context.Context) error {
 		<-answered
 		return h.returned(ctx, err)
 	case r := <-answered:
+		if IsFenced(r.err) { // this program is the former holder of a task, so asking again can't help
+			return r.err
+		}
 		h.heard(ctx, began, r.task, r.err)
 	}
 	if h.held != nil && time.Since(h.confirmed) >= h.options.Lease {
@@ -163,11 +166,10 @@ func (h *holding) returned(ctx context.Context, err error) error {
 		return ctx.Err()
 	}
 	t, release := h.client.ReleaseTask(ctx, h.options.Group, held.Task, held.Epoch)
-	var p *Problem
 	switch {
 	case release == nil:
 		h.known = max(h.known, t.last())
-	case errors.As(release, &p) && p.Code == "fenced":
+	case IsFenced(release):
 		return nil // the task was lost meanwhile, which is probably why work returned
 	case err == nil:
 		err = fmt.Errorf("give the task %s back: %w", held.Task, release)

@@ -64,6 +64,9 @@ type WorkOptions struct {
 // When ctx ends, Work finishes its batches, gives back those that it has fetched ahead, and returns
 // nil. After Grace it cancels the handlers and gives the remaining messages back. It waits out outages,
 // and returns an error only if repeating can't help, such as unknown_consumer or forbidden.
+//
+// If one of its own requests is fenced, its task has another holder. Work then cancels the handlers at
+// once, and returns that error.
 func (c *Consumer) Work(ctx context.Context, o WorkOptions, handle Handler) error {
 	if o.Concurrency < 0 || o.Batch < 0 || o.Grace < 0 {
 		return errors.New("client: Concurrency, Batch and Grace must not be negative")
@@ -83,7 +86,10 @@ func (c *Consumer) Work(ctx context.Context, o WorkOptions, handle Handler) erro
 	defer cancel()
 	handling, cancel := outlive(ctx, cmp.Or(o.Grace, DefaultGrace))
 	defer cancel()
+	handling, abort := context.WithCancelCause(handling)
+	defer abort(nil)
 	w := &worker{WorkOptions: o, consumer: c, handle: handle, receiving: receiving, handling: handling}
+	w.fence = func(err error) { abort(err); stop() }
 	failures := make([]error, max(o.Concurrency, 1))
 	var all sync.WaitGroup
 	for i := range failures {
@@ -93,6 +99,9 @@ func (c *Consumer) Work(ctx context.Context, o WorkOptions, handle Handler) erro
 		})
 	}
 	all.Wait()
+	if cause := context.Cause(handling); IsFenced(cause) {
+		return cause
+	}
 	return cmp.Or(failures...)
 }
 
@@ -103,6 +112,7 @@ type worker struct {
 	handle   Handler
 	// These end some time after Work's context.
 	receiving, handling context.Context
+	fence               func(error) // ends handling at once
 }
 
 // run handles one batch after another until ctx ends.
@@ -112,6 +122,8 @@ func (w *worker) run(ctx context.Context) error {
 		switch {
 		case err == nil:
 			w.drain(ctx, w.hold(&got))
+		case IsFenced(err):
+			w.fence(err)
 		case ctx.Err() != nil:
 		case isOutage(err):
 			w.OnError(err)

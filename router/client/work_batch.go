@@ -112,7 +112,7 @@ func (b *workBatch) fail(d *Delivery, err, lost error) {
 		b.report("message "+d.ID, lost)
 		return
 	}
-	b.report(fmt.Sprintf("message %s, attempt %d", d.ID, d.Attempt), err)
+	b.OnError(fmt.Errorf("message %s, attempt %d: %w", d.ID, d.Attempt, err))
 	// A delay that the group refuses would leave the message leased.
 	after := min(max(b.Backoff(d.Attempt), 0), longestDelay)
 	b.report("giving a message back", b.consumer.Retry(b.requests, after, reasonOf(err), d.Receipt))
@@ -151,8 +151,11 @@ func (w *worker) renew(ctx context.Context, l *leases, lease time.Duration) {
 	}
 }
 
+// report handles the error of one of the worker's own requests.
 func (w *worker) report(what string, err error) {
-	if err != nil {
+	if IsFenced(err) {
+		w.fence(err)
+	} else if err != nil {
 		w.OnError(fmt.Errorf("%s: %w", what, err))
 	}
 }
