@@ -29,6 +29,11 @@ type Task struct {
 	Payload json.RawMessage   `json:"payload"`
 	Run     []string          `json:"run"`
 	Webhook string            `json:"webhook"`
+	Role    string            `json:"role"`
+
+	Program  *TaskProgram `json:"program"`  // nil unless the task is deployed
+	Deployed string       `json:"deployed"` // the id of the version that the definition belongs to
+	Rollout  *TaskRollout `json:"rollout"`  // the last change of versions, which may be under way
 
 	Execution *TaskExecution `json:"execution"` // state of the holder's command; nil: the holder couldn't be asked
 	Stale     bool           `json:"stale"`     // no majority of the group could confirm this
@@ -98,7 +103,8 @@ type TaskExecution struct {
 
 // TaskOptions are the options of changing a task.
 type TaskOptions struct {
-	IfMatch string // ETag that the task must have, "*" for any; empty: the task need not exist
+	IfMatch  string // ETag that the task must have, "*" for any; empty: the task need not exist
+	IfAbsent bool   // only create the task
 }
 
 // TaskLogs has the latest output of a task's command.
@@ -212,6 +218,9 @@ func (o *TaskOptions) header() http.Header {
 	h := http.Header{}
 	if o.IfMatch != "" {
 		h.Set("If-Match", o.IfMatch)
+	}
+	if o.IfAbsent {
+		h.Set("If-None-Match", "*")
 	}
 	return h
 }
