@@ -1,4 +1,5 @@
 import { type Answer, Cluster } from "./cluster.js";
+import { environmentOptions, variable } from "./environment.js";
 import { LockstepError, refusedAt } from "./errors.js";
 import { Group } from "./group.js";
 import { Listener } from "./handlers.js";
@@ -44,10 +45,7 @@ export interface ClientOptions {
   fetch?: typeof fetch;
 }
 
-const clientNames = [
-  "servers",
-  "token",
-  "tls",
+const tuningNames = [
   "timeout",
   "attemptTimeout",
   "dialPatience",
@@ -89,7 +87,7 @@ export class Client {
   constructor(options: ClientOptions) {
     if (!options?.servers?.length)
       throw new TypeError('name at least one node: new Client({ servers: ["127.0.0.1:7400"] })');
-    check(options, clientNames);
+    check(options, tuningNames, "servers", "token", "tls");
     const { servers, tls, compression, batches = !options.fetch } = options;
     check(tls ?? {}, ["ca", "cert", "key"]);
     if (!tls?.cert !== !tls?.key) throw new TypeError("give both tls.cert and tls.key, or neither");
@@ -112,13 +110,25 @@ export class Client {
     this.#cluster = new Cluster(urls, wire, patience, batches);
   }
 
+  /**
+   * Makes a client from LOCKSTEP_SERVER, LOCKSTEP_TOKEN or LOCKSTEP_TOKEN_FILE, and the files LOCKSTEP_CACERT,
+   * LOCKSTEP_CERT and LOCKSTEP_KEY. A task's command needs nothing else, because its node sets the variables.
+   */
+  static fromEnvironment(options: Omit<ClientOptions, "servers" | "token" | "tls"> = {}): Client {
+    check(options, tuningNames);
+    return new this({ ...options, ...environmentOptions() });
+  }
+
   protected createTransport(tls: TlsOptions | undefined): Transport {
     return new FetchTransport(tls, undefined);
   }
 
-  /** Refers to a group. It sends no request. */
-  group(name: string): Group {
-    return new Group(this.#cluster, name);
+  /** Refers to a group, by default the task's own in LOCKSTEP_GROUP. It sends no request. */
+  group(...named: [name: string] | []): Group {
+    // An undefined name is a mistake, which must not reach another group.
+    const name = named.length > 0 ? (named[0] as string) : variable("LOCKSTEP_GROUP");
+    if (name === undefined && named.length === 0) throw new TypeError("name the group, or set LOCKSTEP_GROUP");
+    return new Group(this.#cluster, name as string);
   }
 
   /** Refers to a task. The tasks that every group has need the group's name. */

@@ -59,6 +59,11 @@ export class LockstepError extends Error {
     this.problem = problem;
   }
 
+  /** Whether the sender no longer holds its task. That is final: another node may already do the work. */
+  get fenced(): boolean {
+    return this.code === "fenced";
+  }
+
   /** Whether the transaction was ordered and aborted. The same id would get the same answer again. */
   get recorded(): boolean {
     const { revision, type, id } = this.problem;

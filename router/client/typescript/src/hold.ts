@@ -79,7 +79,7 @@ export async function hold(task: Task, work: Work, options: HoldOptions): Promis
         info = await task.info({ afterEpoch: known, timeout: lease / 3, signal: asking });
       } catch (error) {
         if (asking.aborted) continue;
-        if (!(error instanceof LockstepError) || error.code === "cancelled") throw error;
+        if (!(error instanceof LockstepError) || error.code === "cancelled" || error.fenced) throw error;
         errors.tell(error);
         if (error.code === "not_found") await end(); // the task was deleted
         await sleep(lease / 6, signal);

@@ -1,7 +1,9 @@
 import { AsyncResource } from "node:async_hooks";
 import { createHash } from "node:crypto";
+import { readFileSync } from "node:fs";
 import { detachWith } from "./batches.js";
 import { Client as PortableClient } from "./client.js";
+import { readFilesWith } from "./environment.js";
 import { hashWith } from "./sha256.js";
 import type { TlsOptions, Transport } from "./transport.js";
 import { NodeTransport } from "./transport-node.js";
@@ -9,6 +11,7 @@ import { NodeTransport } from "./transport-node.js";
 export * from "./index.js";
 
 hashWith(createHash);
+readFilesWith((path) => readFileSync(path, "utf8"));
 // A client may be made within a caller's context, so batches get that of this module.
 detachWith(AsyncResource.bind((send: () => void) => send()));
 

@@ -41,19 +41,28 @@ const maxReasonLength = 250;
 /** The longest delay that a group accepts. */
 const longestDelay = 366 * 86_400_000;
 
-type Settings = Required<Omit<WorkOptions, "signal">>;
+interface Settings extends Required<Omit<WorkOptions, "signal">> {
+  /** Gets the errors of the worker's own requests. */
+  failed(error: unknown): void;
+}
 
 const doubling = (attempt: number) => jitter(Math.min(1000 * 2 ** (attempt - 1), 300_000));
 
 export async function work(consumer: Consumer, handle: Handler, options: WorkOptions): Promise<void> {
   check(options, ["signal", "concurrency", "batch", "fetchAhead", "grace", "backoff", "onError"]);
-  const raised: unknown[] = []; // by onError, or while an answer was decoded
+  const raised: unknown[] = []; // by onError, while an answer was decoded, or fenced
   const fail = (error: unknown) => {
     raised.push(error);
     running.abort();
   };
   const errors = new Listener("onError", options.onError ?? ((error: unknown) => warn("a worker failed", error)), fail);
   const settings: Settings = {
+    failed: (error) => {
+      if (!hasCode(error, "fenced")) return settings.onError(error);
+      // The task has another holder, so no handler may go on.
+      handling.abort(error);
+      fail(error);
+    },
     concurrency: options.concurrency ?? 1,
     batch: options.batch ?? 1,
     fetchAhead: options.fetchAhead ?? false,
@@ -88,7 +97,7 @@ export async function work(consumer: Consumer, handle: Handler, options: WorkOpt
       return hold(got);
     } catch (error) {
       // If a refusal lasts, the next receive ends the worker.
-      if (error instanceof LockstepError) settings.onError(error);
+      if (error instanceof LockstepError) settings.failed(error);
       else fail(error);
       return undefined;
     } finally {
@@ -117,6 +126,7 @@ export async function work(consumer: Consumer, handle: Handler, options: WorkOpt
       try {
         await drain(hold(await consumer.receive({ max: settings.batch, wait: receiveWait, signal: receiving.signal })));
       } catch (error) {
+        if (hasCode(error, "fenced")) return settings.failed(error);
         if (running.signal.aborted && error instanceof LockstepError) return;
         if (!(error instanceof LockstepError && error.retryable)) throw error;
         settings.onError(error);
@@ -177,7 +187,7 @@ class Batch {
   async acknowledge(): Promise<void> {
     const { done } = this;
     this.done = [];
-    await this.consumer.ack(done, { signal: this.requests }).catch((error) => this.settings.onError(error));
+    await this.consumer.ack(done, { signal: this.requests }).catch((error) => this.settings.failed(error));
     this.#drop(done);
   }
 
@@ -229,7 +239,7 @@ class Batch {
 
   /** A message whose lease was lost is already back. */
   async #giveBack(request: Promise<void>): Promise<void> {
-    await request.catch((error) => hasCode(error, "lease_lost") || this.settings.onError(error));
+    await request.catch((error) => hasCode(error, "lease_lost") || this.settings.failed(error));
   }
 
   /** If the mode is unknown, keeping the order is the safe choice. */
@@ -255,7 +265,7 @@ class Batch {
           await this.consumer.extend([...this.#held.keys()], { lease, signal });
         } catch (error) {
           if (!hasCode(error, "lease_lost")) {
-            if (!signal.aborted) this.settings.onError(error);
+            if (!signal.aborted) this.settings.failed(error);
             continue;
           }
           this.#drop(error.problem.receipts ?? [], leaseLost());

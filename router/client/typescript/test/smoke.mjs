@@ -45,6 +45,11 @@ for (const compression of [undefined, "gzip"]) {
   client.close();
 }
 
+env.LOCKSTEP_GROUP = "shop";
+const task = Client.fromEnvironment({ timeout: 20_000 });
+assert.equal((await task.group().call("record", { key: `${name}-task` })).group, "shop");
+task.close();
+
 const stranger = new Client({ ...options, tls: { cert, key }, dialPatience: 0 });
 const outcome = name === "node" ? "not_applied" : "unknown";
 await assert.rejects(stranger.group("shop").call("record", { key: "never" }), {

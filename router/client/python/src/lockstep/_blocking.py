@@ -18,6 +18,7 @@ from ._answers import FileInfo, Read
 from ._certify import AsyncAttempt, Backoff, Certified, Writes, advised
 from ._client import AsyncClient, BaseClient
 from ._download import AsyncDownload
+from ._environment import OWN_GROUP
 from ._files import AsyncFiles
 from ._group import ATTEMPTS, STALL, WINDOW, AsyncGroup
 from ._handlers import refuse_unrunnable
@@ -112,8 +113,8 @@ class Client(BaseClient):
     def __exit__(self, *exception: object) -> None:
         self.close()
 
-    def group(self, name: str) -> Group:
-        """Refer to a group. This sends no request."""
+    def group(self, name: str = OWN_GROUP) -> Group:
+        """Refer to a group, by default the task's own in LOCKSTEP_GROUP. This sends no request."""
         return Group(self._twin.group(name))
 
     def task(self, name: str, *, group: str | None = None) -> Task:

@@ -6,11 +6,12 @@ import os
 import re
 import ssl
 from collections.abc import Callable, Mapping, Sequence
-from typing import Any, ClassVar, Literal
+from typing import Any, ClassVar, Literal, TypeVar
 
 from ._address import route_to
 from ._answers import Session
 from ._core import Core, Response, Settings
+from ._environment import OWN_GROUP, connection, group_named
 from ._errors import Problem, refused_at
 from ._group import AsyncGroup
 from ._loop import Loop
@@ -20,6 +21,7 @@ from ._task import AsyncTask
 from ._values import Duration, encode, new_id, optional_duration, parse_timestamp, positive, present
 
 File = str | os.PathLike[str]
+C = TypeVar("C", bound="BaseClient")
 
 # The routes that need an id to be repeated safely. The others are idempotent.
 _RECORDED = re.compile(
@@ -105,6 +107,16 @@ class BaseClient:
         )
         self._core = Core(type(self)._runtime(), settings)
 
+    @classmethod
+    def from_environment(cls: type[C], **options: Any) -> C:
+        """Make a client from the variables that a node sets for a task's command.
+
+        They are LOCKSTEP_SERVER, LOCKSTEP_TOKEN or LOCKSTEP_TOKEN_FILE, and the files
+        LOCKSTEP_CACERT, LOCKSTEP_CERT and LOCKSTEP_KEY. `options` are the other arguments of a
+        client, such as `timeout`.
+        """
+        return cls(**connection(), **options)
+
     @property
     def servers(self) -> list[str]:
         """The URLs of the servers."""
@@ -154,9 +166,9 @@ class AsyncClient(BaseClient):
         """Close the idle connections, and keep no more. Calls in progress continue."""
         await self._core.close()
 
-    def group(self, name: str) -> AsyncGroup:
-        """Refer to a group. This sends no request."""
-        return AsyncGroup(self._core, name)
+    def group(self, name: str = OWN_GROUP) -> AsyncGroup:
+        """Refer to a group, by default the task's own in LOCKSTEP_GROUP. This sends no request."""
+        return AsyncGroup(self._core, group_named(name))
 
     def task(self, name: str, *, group: str | None = None) -> AsyncTask:
         """Refer to a task. `group` is needed for the tasks that every group has."""

@@ -41,6 +41,11 @@ class LockstepError(Exception):
         self.id: str | None = None
         self.document: dict[str, Any] | None = None
 
+    @property
+    def fenced(self) -> bool:
+        """Whether the sender no longer holds its task. That is final: the program should stop."""
+        return self.code == "fenced"
+
     def __str__(self) -> str:
         text = f"{self.code}: {self.detail}"
         if self.outcome == "unknown" and self.id:

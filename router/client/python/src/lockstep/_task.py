@@ -158,6 +158,8 @@ class _Holding:
         try:
             state = asking.result()
         except LockstepError as error:
+            if error.fenced:  # this program is the former holder of a task
+                raise
             if self._on_error:
                 self._on_error.tell(error)
             else:
@@ -228,7 +230,7 @@ class _Holding:
         try:
             await self._task.release(held.epoch)
         except LockstepError as error:
-            if error.code == "fenced":
+            if error.fenced:
                 return  # the task was lost meanwhile, which is probably why the work ended
             job.result()
             raise

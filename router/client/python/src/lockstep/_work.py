@@ -85,7 +85,7 @@ class Worker:
         self._on_error = on_error and Listener(runtime, on_error, self._fail)
         self._monitor = runtime.monitor()
         self._stopping = False
-        self._raised: list[Exception] = []  # by on_error, or while an answer was decoded
+        self._raised: list[Exception] = []  # by on_error, while an answer was decoded, or fenced
         self._batches: dict[int, list[_Batch]] = {}  # those that are open, by lane
 
     def report(self, what: str, error: Exception) -> None:
@@ -97,6 +97,20 @@ class Worker:
         else:
             details = None if isinstance(error, LockstepError) else error
             log.warning("consumer %s, %s: %s", self.consumer.name, what, error, exc_info=details)
+
+    def failed(self, what: str, error: LockstepError) -> None:
+        """Handle the error of one of the worker's own requests."""
+        if error.fenced:  # the task has another holder, so no handler may go on
+            self._fail(error)
+            self._cancel_handlers()
+        else:
+            self.report(what, error)
+
+    def _cancel_handlers(self) -> None:
+        self.out_of_time = True
+        for batches in list(self._batches.values()):
+            for batch in list(batches):
+                batch.cancel_handlers()
 
     def _fail(self, raised: Exception) -> None:
         """Stop the worker, which first settles its messages."""
@@ -143,17 +157,11 @@ class Worker:
                 if n not in self._batches:
                     lane.cancel()
 
-        def cancel_handlers() -> None:
-            self.out_of_time = True
-            for batches in list(self._batches.values()):
-                for batch in list(batches):
-                    batch.cancel_handlers()
-
         def ended() -> bool:
             return all(lane.done for lane in lanes)
 
         began, receiving = time.monotonic(), _RECEIVE_WAIT + _LAST_REQUEST
-        steps = [(receiving, cancel_receives), (grace, cancel_handlers)]
+        steps = [(receiving, cancel_receives), (grace, self._cancel_handlers)]
         with self._monitor:
             self._stopping = True
         try:
@@ -162,7 +170,7 @@ class Worker:
                 step()
             await self._monitor.until(ended, began + max(receiving, grace + _LAST_REQUEST))
         finally:
-            cancel_handlers()
+            self._cancel_handlers()
             for lane in lanes:
                 lane.cancel()
         await self._monitor.until(ended)
@@ -172,9 +180,9 @@ class Worker:
             try:
                 deliveries = await self.consumer.receive(limit=self._size, wait=_RECEIVE_WAIT)
             except LockstepError as error:
-                if not error.retryable:
+                if not error.retryable and not error.fenced:
                     raise
-                self.report("receiving", error)
+                self.failed("receiving", error)
                 pause = jitter(LONGEST_PAUSE)
                 await self._monitor.until(lambda: self._stopping, time.monotonic() + pause)
                 continue
@@ -224,7 +232,7 @@ class Worker:
             try:
                 deliveries, lost = await self.consumer.ack_and_receive(*done, limit=self._size)
             except (Problem, Unavailable) as error:  # if it lasts, the next receive ends the worker
-                self.report("acknowledging" if done else "fetching ahead", error)
+                self.failed("acknowledging" if done else "fetching ahead", error)
             except Exception as error:  # such as a wrong shape
                 self._fail(error)
             else:
@@ -325,7 +333,7 @@ class _Batch:
         try:
             await self._consumer.ack(*done)
         except LockstepError as error:
-            self._worker.report("acknowledging", error)
+            self._worker.failed("acknowledging", error)
         self._drop(*done)
 
     async def _give_back(self, request: Awaitable[None]) -> None:
@@ -334,7 +342,7 @@ class _Batch:
         except LeaseLost:
             pass  # the group has already taken them back
         except LockstepError as error:
-            self._worker.report("giving messages back", error)
+            self._worker.failed("giving messages back", error)
 
     async def _is_shared(self) -> bool:
         if self._shared is None:
@@ -361,6 +369,6 @@ class _Batch:
             except LeaseLost as error:
                 self._drop(*error.receipts, lost=True)
             except LockstepError as error:
-                self._worker.report("renewing leases", error)
+                self._worker.failed("renewing leases", error)
                 continue
             expires = sent + lease
