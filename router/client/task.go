@@ -30,6 +30,8 @@ type Task struct {
 	Run     []string          `json:"run"`
 	Webhook string            `json:"webhook"`
 	Role    string            `json:"role"`
+	Env     map[string]string `json:"env"`
+	Secrets map[string]string `json:"secrets"` // the name of each variable's secret
 
 	Program  *TaskProgram `json:"program"`  // nil unless the task is deployed
 	Deployed string       `json:"deployed"` // the id of the version that the definition belongs to

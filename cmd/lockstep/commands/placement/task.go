@@ -17,8 +17,9 @@ import (
 const watchTime = 20 * time.Second
 
 func taskCommand(a *cli.App) *cobra.Command {
-	return a.ParentCommand("task", "Define tasks and show their holders",
-		taskList(a), taskGet(a), taskApply(a), taskDelete(a), taskWatch(a), taskRelease(a), taskRun(a), taskLogs(a))
+	return a.ParentCommand("task", "Define and deploy tasks, and show their holders",
+		taskList(a), taskGet(a), taskApply(a), taskDeploy(a), taskVersions(a), taskRollback(a),
+		taskDelete(a), taskWatch(a), taskRelease(a), taskRun(a), taskLogs(a))
 }
 
 // taskFlags are shared by the task commands.

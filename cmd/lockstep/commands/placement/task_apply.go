@@ -29,39 +29,82 @@ func taskApply(a *cli.App) *cobra.Command {
 		Long: `Define a task with flags, or with a YAML or JSON document (- is standard input). The
 holder runs a command or calls a webhook. Commands must be listed in the node's setting
 tasks.commands. A task with neither is for an application that watches it
-(lockstep task watch, or Hold in the Go client).`,
+(lockstep task watch, or Hold in the Go client).
+
+The definition replaces the former one. The output of task get -o yaml is accepted too.
+A definition with a program begins a rollout, and --wait then waits for its end.`,
 		Example: `  lockstep task apply close --group bank --label team=ops -- close-of-day --verbose
   lockstep task apply close close.yaml --wait`,
 		Args: cobra.MinimumNArgs(1),
 	}
-	c.RunE = a.WithClient(&f.conn, "defining the task", func(ctx context.Context, cl *client.Client, args []string) error {
+	c.RunE = a.Runs(func(cmd *cobra.Command, args []string) error {
 		doc, err := readTaskDocument(a, c, &f, &given, args)
 		if err != nil {
 			return err
 		}
-		t, _, err := cl.PutTask(ctx, args[0], doc, client.TaskOptions{IfMatch: ifMatch})
-		if err == nil && wait {
-			t, err = awaitHolder(ctx, cl, t, "the task is defined")
+		// The node reports the mistakes of a document, so one that can't be read here is sent as it is.
+		d, described, _ := definitionIn(doc)
+		if described {
+			doc, _ = json.Marshal(d) // it was decoded from JSON
 		}
-		if err == nil && wait {
-			t, err = awaitAccepted(ctx, cl, t)
+		if d["program"] != nil {
+			return f.runs(a, func(ctx context.Context, cl *client.Client, _ []string) error {
+				warnOfRemovals(ctx, a, cl, args[0], d)
+				return applyDeployed(ctx, a, cl, f.form, args[0], d, ifMatch, wait)
+			})(cmd, args)
 		}
-		if err != nil {
-			return err
-		}
-		return showTask(a, f.form, t)
+		return a.WithClient(&f.conn, "defining the task", func(ctx context.Context, cl *client.Client, _ []string) error {
+			warnOfRemovals(ctx, a, cl, args[0], d)
+			t, _, err := cl.PutTask(ctx, args[0], doc, client.TaskOptions{IfMatch: ifMatch})
+			if err == nil && wait {
+				t, err = awaitHolder(ctx, cl, t, "the task is defined")
+			}
+			if err == nil && wait {
+				t, err = awaitAccepted(ctx, cl, t)
+			}
+			if err != nil {
+				return err
+			}
+			return showTask(a, f.form, t)
+		})(cmd, args)
 	})
 	f.add(c, "the task's `GROUP`, if no file is given")
 	c.Flags().StringSliceVar(&given.labels, "label", nil, "a label, `NAME=VALUE`; repeat for more")
 	c.Flags().StringVar(&given.payload, "payload", "", "the application's own `JSON`")
 	c.Flags().StringVar(&given.webhook, "webhook", "", "the `URL` that the holder calls")
+	given.add(c)
 	c.Flags().StringVar(&ifMatch, "if-match", "", "only if the task's current version has this `ETAG`")
 	c.Flags().BoolVar(&wait, "wait", false, "wait until a node holds it")
 	return c
 }
 
+// warnOfRemovals shows the changes to a task that is deployed or has a role, variables or secrets,
+// because a file from before those would remove them unnoticed.
+func warnOfRemovals(ctx context.Context, a *cli.App, cl *client.Client, name string, d client.TaskDefinition) {
+	former, err := readFormer(ctx, cl, name)
+	if err != nil || former.task == nil || d == nil { // the change itself will report an error
+		return
+	}
+	if t := former.task; t.Program != nil || t.Role != "" || len(t.Env) > 0 || len(t.Secrets) > 0 {
+		showChanges(a, former.definition, d)
+	}
+}
+
+// applyDeployed begins the rollout of a definition, and shows the task.
+func applyDeployed(ctx context.Context, a *cli.App, cl *client.Client, form cli.Format, name string, d client.TaskDefinition, ifMatch string, wait bool) error {
+	deployment, err := cl.DeployStored(ctx, name, d, client.TaskOptions{IfMatch: ifMatch})
+	if err == nil && wait {
+		err = awaitRollout(ctx, a, deployment)
+	}
+	if err != nil {
+		return err
+	}
+	return showTask(a, form, deployment.Task)
+}
+
 // taskDocument holds the flags that define a task.
 type taskDocument struct {
+	identityFlags
 	labels           []string
 	payload, webhook string
 }
@@ -80,7 +123,7 @@ func readTaskDocument(a *cli.App, cmd *cobra.Command, f *taskFlags, given *taskD
 		return nil, cli.Usagef("%q: put -- before a command and its arguments", file[1])
 	}
 	if len(file) == 1 {
-		if f.group != "" || given.payload != "" || given.webhook != "" || len(given.labels) > 0 || len(words) > 0 {
+		if f.group != "" || given.payload != "" || given.webhook != "" || len(given.labels) > 0 || given.given() || len(words) > 0 {
 			return nil, cli.Usagef("give a file or the flags, not both")
 		}
 		return a.Document("", file[0])
@@ -107,6 +150,9 @@ func readTaskDocument(a *cli.App, cmd *cobra.Command, f *taskFlags, given *taskD
 	}
 	if len(words) > 0 {
 		doc["run"] = words
+	}
+	if err := given.apply(doc); err != nil {
+		return nil, err
 	}
 	return json.Marshal(doc)
 }

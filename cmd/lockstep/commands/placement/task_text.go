@@ -1,6 +1,7 @@
 package placement
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"maps"
@@ -13,7 +14,11 @@ import (
 )
 
 func taskTable(w io.Writer, list []client.Task, now time.Time) error {
-	t := cli.NewTable(w, "TASK", "GROUP", "HOLDER", "EPOCH", "SINCE", "REASON", "STATE")
+	columns := []string{"TASK", "GROUP", "HOLDER", "EPOCH", "SINCE", "REASON", "STATE"}
+	if slices.ContainsFunc(list, func(t client.Task) bool { return t.Program != nil }) {
+		columns = append(columns, "VERSION")
+	}
+	t := cli.NewTable(w, columns...)
 	for i := range list {
 		task := &list[i]
 		holders := []string{task.Holder}
@@ -29,9 +34,23 @@ func taskTable(w io.Writer, list []client.Task, now time.Time) error {
 		if !task.Since.IsZero() {
 			since = ago(now.Sub(task.Since))
 		}
-		t.Add(task.Task, task.Group, strings.Join(holders, ", "), task.Epoch, since, task.Reason, taskState(task))
+		cells := []any{task.Task, task.Group, strings.Join(holders, ", "), task.Epoch, since, task.Reason, taskState(task), taskVersion(task)}
+		t.Add(cells[:len(columns)]...)
 	}
 	return t.Write(w)
+}
+
+// taskVersion names the version of a deployed task, and one that is coming or has failed.
+func taskVersion(t *client.Task) string {
+	r := t.Rollout
+	if r == nil || r.Status == client.RolloutDone {
+		return client.ShortVersion(t.Deployed)
+	}
+	other := "has failed"
+	if r.Status == client.RolloutRunning {
+		other = "is rolling out"
+	}
+	return fmt.Sprintf("%s (%s %s)", cmp.Or(client.ShortVersion(r.From), "none"), client.ShortVersion(r.To), other)
 }
 
 // taskState is a task's state in a few words.
@@ -84,6 +103,7 @@ func taskSheet(w io.Writer, t *client.Task) error {
 	}
 	head.Add("state", taskState(t))
 	addHolders(head, t)
+	addDeployment(head, t)
 	if e := t.Execution; e != nil {
 		if e.PID != 0 {
 			head.Add("process", e.PID)
@@ -154,6 +174,29 @@ func addHolders(head *cli.Table, t *client.Task) {
 		default:
 			head.Add("holder", fmt.Sprintf("%s, epoch %d (%s)", h.Holder, h.Epoch, h.Slot))
 		}
+	}
+}
+
+// addDeployment adds the version, the rollout and the command's identity. It only names variables,
+// because their values may be passwords.
+func addDeployment(head *cli.Table, t *client.Task) {
+	if t.Deployed != "" {
+		head.Add("version", client.ShortVersion(t.Deployed))
+	}
+	if r := t.Rollout; r != nil && r.Status != client.RolloutDone {
+		head.Add("rollout", rolloutState(t))
+		for _, line := range r.Output {
+			head.Add("", "| "+line)
+		}
+	}
+	if t.Role != "" {
+		head.Add("role", t.Role)
+	}
+	if len(t.Env) > 0 {
+		head.Add("variables", strings.Join(slices.Sorted(maps.Keys(t.Env)), ", "))
+	}
+	for _, name := range slices.Sorted(maps.Keys(t.Secrets)) {
+		head.Add("secret "+name, t.Secrets[name])
 	}
 }
 

@@ -42,7 +42,9 @@ class Environment(Blocking, unittest.TestCase):
     def test_a_task_connects_with_tls(self):
         address, files, token = cluster.secure()
         certificates = {"cacert": files["ca"], "cert": files["cert"], "key": files["key"]}
-        client = self.connect(server=f"https://{address}", group="main", token=token, **certificates)
+        client = self.connect(
+            server=f"https://{address}", group="main", token=token, **certificates
+        )
         self.assertEqual(client.group().transact({"steps": [], "return": "7"}).result, 7)
 
     def test_a_wrong_environment_names_its_variable(self):

@@ -1,0 +1,276 @@
+package placement
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+
+	"github.com/dustin/go-humanize"
+	"github.com/spf13/cobra"
+
+	"lockstep/cmd/lockstep/cli"
+	"lockstep/router/client"
+	"lockstep/router/tasks"
+)
+
+// deployFlags are the flags that change the definition of a deployed task.
+type deployFlags struct {
+	identityFlags
+	definition, run, health, verify string
+	healthyFor, healthyWithin       string
+	unset                           []string
+	args                            []string // nil unless the command line has --
+}
+
+func taskDeploy(a *cli.App) *cobra.Command {
+	var (
+		f     rolloutFlags
+		given deployFlags
+	)
+	c := &cobra.Command{
+		Use:   "deploy TASK FILE [--group GROUP] [-- ARGUMENT...]",
+		Short: "Install or upgrade a task's program on the nodes",
+		Long: `Store FILE in the task's group and run it. It is an executable, or a tar, tar.gz or zip
+archive in which --run names the program. Holders get the new version one at a time. If it
+doesn't stay healthy, the former version returns.
+
+An upgrade keeps all settings that you leave out, and prints those that change. Arguments
+after -- replace the former ones. --unset removes a setting. With --definition, the file
+replaces all former settings, and other flags apply on top of it.
+
+` + rolloutExitCodes,
+		Example: `  lockstep task deploy mailer ./mailer --group shop --role mailer -- --verbose
+  lockstep task deploy mailer worker.tar.gz --group shop --run bin/start
+  lockstep task deploy mailer ./mailer --env LEVEL=info --unset env.DEBUG`,
+		Args: func(cmd *cobra.Command, args []string) error {
+			if at := cmd.ArgsLenAtDash(); at != 2 && (at >= 0 || len(args) != 2) {
+				return errors.New("give TASK and FILE, and put -- before the program's arguments")
+			}
+			return nil
+		},
+	}
+	c.RunE = f.runs(a, func(ctx context.Context, cl *client.Client, args []string) error {
+		for _, name := range []string{"group", "role", "run", "health", "verify", "healthy-for", "healthy-within", "definition"} {
+			if flag := c.Flag(name); flag.Changed && flag.Value.String() == "" {
+				return cli.Usagef("--%s is empty: leave it out to keep a setting, or remove that with --unset", name)
+			}
+		}
+		if c.ArgsLenAtDash() >= 0 {
+			given.args = append([]string{}, args[2:]...)
+		}
+		return deploy(ctx, a, cl, &f, &given, args[0], args[1])
+	})
+	f.add(c, "the task's `GROUP`; an upgrade doesn't need it")
+	given.add(c)
+	flags := c.Flags()
+	flags.StringVar(&given.run, "run", "", "the `PATH` of the program in an archive, or the name that an executable gets")
+	flags.StringVar(&given.health, "health", "", "a `URL` that answers with 2xx or 3xx while the program is healthy")
+	flags.StringVar(&given.verify, "verify", "", "a `COMMAND` that must succeed after --healthy-for: words, or a JSON list")
+	flags.StringVar(&given.healthyFor, "healthy-for", "", "the `TIME` for which it must stay healthy on each holder (default 10s)")
+	flags.StringVar(&given.healthyWithin, "healthy-within", "", "the `TIME` that each holder has to pass, with the download (default 5m)")
+	flags.StringVar(&given.definition, "definition", "", "a YAML or JSON `FILE` with all settings, as for task apply")
+	flags.StringSliceVar(&given.unset, "unset", nil, "remove a `SETTING`, such as role, health, args or env.DEBUG; repeat for more")
+	return c
+}
+
+func deploy(ctx context.Context, a *cli.App, cl *client.Client, f *rolloutFlags, given *deployFlags, name, path string) error {
+	if err := tasks.ValidName(name); err != nil {
+		return cli.Usagef("%w", err)
+	}
+	file, err := openProgram(path)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	former, err := readFormer(ctx, cl, name)
+	if err != nil {
+		return err
+	}
+	d, err := given.base(a, former, f.group)
+	if err != nil {
+		return err
+	}
+	if err := given.apply(a, d, file); err != nil {
+		return err
+	}
+	if err := file.check(d); err != nil {
+		return err
+	}
+	showChanges(a, former.definition, d)
+	var sent atomic.Int64
+	stop := a.LoggedProgress(func() string {
+		return fmt.Sprintf("uploading %s: %s of %s", path, humanize.IBytes(uint64(sent.Load())), humanize.IBytes(uint64(file.size)))
+	}, logTo(a))
+	deployment, err := cl.Deploy(ctx, name, d, file, client.DeployOptions{
+		TaskOptions: former.unchanged(), Archive: file.program.Archive, Progress: func(p client.FileProgress) { sent.Store(p.Bytes) },
+	})
+	if stop(); err != nil {
+		return notBegun(ctx, name, err)
+	}
+	return f.follow(ctx, a, former, deployment)
+}
+
+// base returns the definition that the flags change.
+func (f *deployFlags) base(a *cli.App, former *formerTask, group string) (d client.TaskDefinition, err error) {
+	if d = (client.TaskDefinition{}); f.definition != "" {
+		doc, err := a.Document("", f.definition)
+		if err != nil {
+			return nil, err
+		}
+		if d, _, err = definitionIn(doc); err != nil {
+			return nil, cli.Usagef("%s: %w", f.definition, err)
+		}
+	} else if former.task != nil {
+		if d, err = former.task.Definition(); err != nil { // a copy of its own
+			return nil, err
+		}
+	}
+	if d["group"] = cmp.Or(group, settingText(d["group"]), settingText(former.definition["group"])); d["group"] == "" {
+		return nil, cli.Usagef("--group is missing: there is no such task yet, so name the group that it belongs to")
+	}
+	if former.task != nil && d["group"] != former.task.Group {
+		return nil, fmt.Errorf("%s is a task of the group %s: names are unique in the cluster; choose another, or delete that one first", former.task.Task, former.task.Group)
+	}
+	return d, nil
+}
+
+// apply changes a definition as the flags say, and gives it the program.
+func (f *deployFlags) apply(a *cli.App, d client.TaskDefinition, file *programFile) error {
+	for _, path := range f.unset {
+		if found, err := unset(d, path); err != nil {
+			return err
+		} else if !found { // no error, so that the command can be repeated
+			fmt.Fprintf(a.Err, "lockstep: nothing to unset: the task has no %s\n", cli.Plain(path))
+		}
+	}
+	if err := f.identityFlags.apply(d); err != nil {
+		return err
+	}
+	for setting, value := range map[string]string{"healthy_for": f.healthyFor, "healthy_within": f.healthyWithin} {
+		if value != "" {
+			d[setting] = value
+		}
+	}
+	if f.health != "" {
+		section(d, "health")["http"] = f.health
+		removeEntry(d, "health", "run")
+	}
+	if f.verify != "" {
+		words, err := commandWords(f.verify)
+		if err != nil {
+			return cli.Usagef("--verify: %w", err)
+		}
+		d["verify"] = listOf(words)
+	}
+	return f.setCommand(d, file)
+}
+
+// setCommand sets run and program. The former path stays while it means the same, so that the name
+// of the local file doesn't matter to an upgrade.
+func (f *deployFlags) setCommand(d client.TaskDefinition, file *programFile) error {
+	run, isList := d["run"].([]any)
+	if !isList && d["run"] != nil {
+		return cli.Usagef("%s: run is a list, such as [bin/start, --verbose]", f.definition)
+	}
+	path, isArchive := f.run, file.program.Archive != ""
+	if len(run) > 0 {
+		former, deployed := d["program"].(map[string]any)
+		if path == "" && (f.definition != "" || deployed && (former["archive"] != nil) == isArchive) {
+			path = settingText(run[0])
+		}
+		run = run[1:]
+	}
+	if path == "" && isArchive {
+		return cli.Usagef("--run is missing: %s is an archive, so give the path of the program in it", file.Name())
+	}
+	if f.args != nil {
+		run = listOf(f.args)
+	}
+	d["run"] = append([]any{cmp.Or(path, filepath.Base(file.Name()))}, run...)
+	program := map[string]any{"sha256": file.program.SHA256}
+	if isArchive {
+		program["archive"] = file.program.Archive
+	}
+	d["program"] = program
+	return nil
+}
+
+// commandWords splits a command. No shell runs it, so quotes would be taken literally.
+func commandWords(text string) (words []string, err error) {
+	const asList = `write a JSON list, such as ["bin/check", "two words"]`
+	switch {
+	case strings.HasPrefix(text, "["):
+		if json.Unmarshal([]byte(text), &words) != nil {
+			return nil, errors.New(asList)
+		}
+		return words, nil
+	case strings.ContainsAny(text, `"'`):
+		return nil, errors.New("no shell reads these quotes: " + asList)
+	}
+	return strings.Fields(text), nil
+}
+
+func listOf(words []string) []any {
+	list := make([]any, len(words))
+	for i, word := range words {
+		list[i] = word
+	}
+	return list
+}
+
+// programFile is the local file of a deployment.
+type programFile struct {
+	*os.File
+	program tasks.Program
+	size    int64
+}
+
+func openProgram(path string) (*programFile, error) {
+	switch info, err := os.Stat(path); {
+	case err != nil:
+		return nil, cli.Usagef("%w", err)
+	case info.IsDir():
+		return nil, cli.Usagef("%s is a folder: pack it first, as in: %s", path, cli.CommandLine("tar", "-czf", "program.tar.gz", "-C", path, "."))
+	case !info.Mode().IsRegular() || info.Size() == 0:
+		return nil, cli.Usagef("%s is empty or no regular file: give an executable or an archive", path)
+	}
+	file, err := os.Open(path)
+	if err != nil {
+		return nil, cli.Usagef("%w", err)
+	}
+	p := &programFile{File: file}
+	if p.program.SHA256, p.size, err = client.HashProgram(file); err != nil {
+		file.Close()
+		return nil, err
+	}
+	p.program.Archive = sniff(file)
+	return p, nil
+}
+
+func sniff(f *os.File) string {
+	var head [262]byte
+	_, _ = f.ReadAt(head[:], 0)
+	switch {
+	case string(head[:2]) == "\x1f\x8b":
+		return tasks.ArchiveTarGzip
+	case string(head[:4]) == "PK\x03\x04":
+		return tasks.ArchiveZip
+	case string(head[257:]) == "ustar":
+		return tasks.ArchiveTar
+	}
+	return ""
+}
+
+// check finds the mistakes that need no node.
+func (p *programFile) check(d client.TaskDefinition) error {
+	if d["webhook"] != nil {
+		return cli.Usagef("the task calls a webhook, so it can't run a program too: add --unset webhook")
+	}
+	return nil
+}
