@@ -3,7 +3,9 @@ package cluster
 import (
 	"crypto/tls"
 	"net/http"
+	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"lockstep/router/client"
@@ -55,6 +57,18 @@ func (c *Cluster) Credentials() (config *tls.Config, authorization string) {
 		authorization = bearer(c.token)
 	}
 	return c.tls, authorization
+}
+
+// Environment returns the variables with which a lockstep command reaches a cluster that bench started.
+func (c *Cluster) Environment(servers ...string) []string {
+	env := append(nodeEnvironment(os.Environ()), "LOCKSTEP_SERVER="+strings.Join(servers, ","))
+	if c.authority != nil {
+		env = append(env, "LOCKSTEP_CACERT="+c.certFile("ca"))
+	}
+	if c.token != "" {
+		env = append(env, "LOCKSTEP_TOKEN="+c.token)
+	}
+	return env
 }
 
 func bearer(token string) string { return "Bearer " + token }

@@ -19,17 +19,18 @@ func RunUpgrade(ctx context.Context, cfg DayConfig) (*Day, error) {
 	if cfg.Cluster.Binary == "" {
 		return nil, errors.New("name the earlier version's program, which the nodes start with")
 	}
-	var least uint32 // the format of another version is unknown
+	var least uint32    // the format of another version is unknown
+	first := upgradeAll // and it may lack the command
 	if cfg.Upgrade == "" {
 		later, err := cluster.FindBinary()
 		if err != nil {
 			return nil, err
 		}
-		cfg.Upgrade, least = later, engine.NewestFormat
+		cfg.Upgrade, least, first = later, engine.NewestFormat, upgradeByCommand
 	}
 	raise := func(ctx context.Context, d *day) (string, error) { return raiseFormat(ctx, d, least) }
 	cfg.nodes = cluster.DefaultNodes
-	cfg.events = []dayEvent{{"quiet", doNothing}, {"upgrade", upgradeAll}, {"back", rollBackAll}, {"again", upgradeAll}, {"format", raise}}
+	cfg.events = []dayEvent{{"quiet", doNothing}, {"upgrade", first}, {"back", rollBackAll}, {"again", upgradeAll}, {"format", raise}}
 	return cfg.start(ctx)
 }
 

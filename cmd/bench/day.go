@@ -60,8 +60,9 @@ func (a *app) upgradeCommand() *cobra.Command {
 		Short: "Test a rolling upgrade and rollback under load",
 		Long: `Start three nodes of an older version. While transfers run, restart each node with the
 newer version, then with the older one, then with the newer one again. Compare the copies
-after each round. At the end, check that every acknowledged id committed exactly once.
-make upgrade builds the older version from a commit.`,
+after each round. lockstep cluster restart leads the first round. At the end, check that
+every acknowledged id committed exactly once. make upgrade builds the older version from
+a commit.`,
 		Example: `  bench upgrade --from ./lockstep-0.1.0`,
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {

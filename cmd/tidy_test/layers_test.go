@@ -12,6 +12,7 @@ import (
 var layers = []string{
 	"cmd/...",
 	"cmd/lockstep/commands/...",
+	"cmd/lockstep/rolling",
 	"cmd/lockstep/schemachange",
 	"cmd/lockstep/settings",
 	"cmd/lockstep/taskrun",

@@ -241,6 +241,20 @@ type VerifiedPartition struct {
 	Error    string `json:"error,omitempty"`
 }
 
+// Differ reports whether two of the copies that could be compared are different.
+func (v *Verification) Differ() bool {
+	first := ""
+	for _, p := range v.Partitions {
+		if first == "" {
+			first = p.Digest
+		}
+		if p.Digest != "" && p.Digest != first {
+			return true
+		}
+	}
+	return false
+}
+
 // Complete reports whether every copy could be compared.
 func (v *Verification) Complete() bool {
 	for _, p := range v.Partitions {

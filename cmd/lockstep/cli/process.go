@@ -2,12 +2,15 @@ package cli
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"os/signal"
 	"os/user"
 	"runtime"
 	"syscall"
 	"time"
+
+	"lockstep/router/tasks"
 )
 
 // UntilSignal returns a context that ends at SIGINT, SIGTERM or a signal in more. A second signal
@@ -47,6 +50,19 @@ func OwnExecutable() (string, error) {
 		return "/proc/self/exe", nil
 	}
 	return os.Executable()
+}
+
+// StartGuard starts the process that ends this program's commands if the program is killed.
+func StartGuard() (*tasks.Guard, error) {
+	self, err := OwnExecutable()
+	if err != nil {
+		return nil, fmt.Errorf("starting the guard of the commands: this program can't find its own file: %w", err)
+	}
+	guard, err := tasks.StartGuard([]string{self, "consumer", "guard"})
+	if err != nil {
+		return nil, fmt.Errorf("starting the guard of the commands: %w", err)
+	}
+	return guard, nil
 }
 
 // WhoAmI returns the local user and host, which the cluster records with a restore or a recovery.

@@ -50,7 +50,7 @@ Exit codes: 0 all equal, 1 digests differ, 3 a copy could not be checked.`,
 // verifyError turns a comparison into an exit code. Different digests take precedence over a replica
 // that could not be checked.
 func verifyError(v *client.Verification) error {
-	if differ(v.Partitions) {
+	if v.Differ() {
 		return cli.Exit(cli.ExitRefused, fmt.Errorf("the copies of %s differ at revision %d", v.Group, v.Revision))
 	}
 	if !v.Complete() {
@@ -62,28 +62,12 @@ func verifyError(v *client.Verification) error {
 	return nil
 }
 
-func differ(partitions []client.VerifiedPartition) bool {
-	first := ""
-	for _, p := range partitions {
-		if p.Digest == "" {
-			continue
-		}
-		if first == "" {
-			first = p.Digest
-		}
-		if p.Digest != first {
-			return true
-		}
-	}
-	return false
-}
-
 func verifyTable(w io.Writer, v *client.Verification) error {
 	equal := "no"
 	switch {
 	case v.Equal:
 		equal = "yes"
-	case !differ(v.Partitions):
+	case !v.Differ():
 		equal = "unknown: the copies that could be checked agree"
 	}
 	head := cli.NewTable(w)

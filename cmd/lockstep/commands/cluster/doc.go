@@ -6,5 +6,5 @@
 // computes rates from two samples.
 //
 // These commands never keep state of their own. The cluster finishes an operation even if its command
-// has ended.
+// has ended. Only cluster restart needs its command; package rolling does its work.
 package cluster

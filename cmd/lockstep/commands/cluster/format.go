@@ -17,7 +17,7 @@ import (
 )
 
 func clusterCommand(a *cli.App) *cobra.Command {
-	return a.ParentCommand("cluster", "Manage the cluster as a whole", clusterFormat(a))
+	return a.ParentCommand("cluster", "Manage the cluster as a whole", clusterFormat(a), clusterRestart(a))
 }
 
 func clusterFormat(a *cli.App) *cobra.Command {

@@ -56,9 +56,9 @@ SIGTERM, and SIGKILL two seconds later. If a command succeeds, they keep running
 				return err
 			}
 			defer cl.Close()
-			guard, err := startGuard()
+			guard, err := cli.StartGuard()
 			if err != nil {
-				return fmt.Errorf("starting the guard of the commands: %w", err)
+				return err
 			}
 			defer guard.Close()
 			ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM)
@@ -84,16 +84,7 @@ func commandHandler(a *cli.App, guard *tasks.Guard, argv []string) client.Handle
 	}
 }
 
-// startGuard starts the process that ends a worker's commands if the worker is killed.
-func startGuard() (*tasks.Guard, error) {
-	self, err := cli.OwnExecutable()
-	if err != nil {
-		return nil, errors.New("this program can't find its own file")
-	}
-	return tasks.StartGuard([]string{self, "consumer", "guard"})
-}
-
-// consumerGuard is that process. Only workers run it.
+// consumerGuard is the process that cli.StartGuard starts.
 func consumerGuard(a *cli.App) *cobra.Command {
 	return &cobra.Command{
 		Use: "guard", Short: "End the commands of a worker that was killed", Hidden: true, Args: cobra.NoArgs,
