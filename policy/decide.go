@@ -187,7 +187,7 @@ func (c *choosing) lost(holder string) (Cause, string) {
 		return Maintenance, holder + ": " + j.excluded
 	case j.eligible():
 		return Normal, holder + " holds another slot"
-	case j.Node.Failures != Failures{}, j.Node.Status != Available || j.Partition == nil || j.Partition.Diverged || j.Partition.Status == Unavailable:
+	case j.Node.Failures != Failures{Unready: j.Node.Failures.Unready}, j.Node.Status != Available || j.Partition == nil || j.Partition.Diverged || j.Partition.Status == Unavailable:
 		return Recovery, holder + ": " + j.excluded
 	}
 	return Normal, holder + ": " + j.excluded

@@ -9,6 +9,11 @@ const FailureLimit = 3
 type Failures struct {
 	Count  int64 // the value of task.failures
 	Unable bool  // the node lacks the program, or its configuration doesn't allow the task
+
+	// These have the reason why a node is worse than the others for a deployed task, if it is. A Barred
+	// node is no candidate. A Hindered one loses the task to a node without any such reason. An Unready
+	// one keeps it, and gets it last.
+	Barred, Hindered, Unready string
 }
 
 // ReadsFailures reports whether an expression names task.failures, which older programs don't know.
@@ -23,22 +28,49 @@ func (p *Policy) avoidFailing(in *Input, list []judged) {
 			spare++
 		}
 	}
-	// The worst go first. A node that can start the program is better than one that can't.
-	for _, unable := range []bool{true, false} {
-		for _, holds := range []bool{false, true} {
-			for i := len(list) - 1; i >= 0 && spare > 0; i-- {
-				j := &list[i]
-				why := p.failing(j.Node.Failures)
-				if why == "" || !j.eligible() || j.Node.Failures.Unable != unable {
-					continue
-				}
-				if holds == (holderAs(in.Holders, j.Node.Name).Node == j.Node.Name) {
+	for level := cannotStart; level > noFault; level-- {
+		for i := len(list) - 1; i >= 0 && spare > 0; i-- {
+			if j := &list[i]; j.eligible() && j.Node.Failures != (Failures{}) {
+				if fault, why := p.faultOf(in, &j.Node); fault == level {
 					j.excluded = why
 					spare--
 				}
 			}
 		}
 	}
+}
+
+// The faults of a candidate. Higher ones are excluded first, so a holder gives way only to a better node.
+const (
+	noFault = iota
+	hinderedHolder
+	unready
+	hindered
+	failingHolder
+	failsThere
+	holderCannotStart
+	cannotStart
+)
+
+func (p *Policy) faultOf(in *Input, n *Node) (fault int, why string) {
+	f, holds := &n.Failures, holderAs(in.Holders, n.Name).Node == n.Name
+	switch why = p.failing(*f); {
+	case f.Unable && holds:
+		return holderCannotStart, why
+	case f.Unable:
+		return cannotStart, why
+	case why != "" && holds:
+		return failingHolder, why
+	case why != "":
+		return failsThere, why
+	case f.Hindered != "" && holds:
+		return hinderedHolder, f.Hindered
+	case f.Hindered != "":
+		return hindered, f.Hindered
+	case f.Unready != "" && !holds && len(in.Holders) > 0: // a new task doesn't go to the fastest download
+		return unready, f.Unready
+	}
+	return noFault, ""
 }
 
 // failing returns why a node with these failures is avoided, or an empty string.

@@ -91,7 +91,7 @@ func (p *Policy) exclusion(in *Input, c *Candidate) string {
 	case part.Status == Unavailable && !p.seesPartStatus && !p.seesStatus:
 		return "its copy is unavailable"
 	}
-	return ""
+	return c.Node.Failures.Barred
 }
 
 // evaluate evaluates a candidate's expressions: all of them for an explanation, otherwise up to the

@@ -10,6 +10,7 @@ import (
 // process is a task's running command.
 type process struct {
 	*kept
+	folder    string          // of its deployed program
 	checks    context.Context // of its probes and its verify command, which end with it
 	endChecks context.CancelFunc
 }
@@ -18,6 +19,18 @@ func (r *Runner) runOf(run uint64) *process {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.runs[run]
+}
+
+// Folders returns the folders of the deployed programs whose commands have not ended.
+func (r *Runner) Folders() (out []string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, p := range r.runs {
+		if p.folder != "" {
+			out = append(out, p.folder)
+		}
+	}
+	return out
 }
 
 // launchOf describes the start of one of a task's commands.
@@ -40,7 +53,7 @@ func (r *Runner) start(s *Start) {
 	}
 	out := r.openOutput(h, r.maskOf(h.Definition, s.Setup))
 	out.note(fmt.Sprintf("%s is started on %s, epoch %d, %s", strings.Join(h.Definition.Run, " "), r.cfg.Node, h.Epoch, h.Reason))
-	p := &process{}
+	p := &process{folder: s.Setup.Folder}
 	p.checks, p.endChecks = context.WithCancel(r.ctx)
 	l.lease, l.output = r.cfg.Times.Lease, out
 	r.doing.Add(1)

@@ -49,6 +49,10 @@ func (d *Definition) Privileged() bool {
 // some of them make a program load other code.
 func (d *Definition) RunsAnyCode() bool { return d.Program != nil || len(d.Env) > 0 }
 
+// NeedsReport reports whether nodes say in advance if they can run the definition. Others keep the
+// placement of earlier releases, whose nodes don't report.
+func (d *Definition) NeedsReport() bool { return d.RunsAnyCode() || len(d.Secrets) > 0 }
+
 // The defaults of a trial are those of Nomad's min_healthy_time and healthy_deadline.
 const (
 	defaultHealthyFor    = 10 * time.Second

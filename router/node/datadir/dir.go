@@ -12,8 +12,9 @@ import (
 
 // Names within a data folder.
 const (
-	RaftDir   = "raft"
-	GroupsDir = "groups"
+	RaftDir     = "raft"
+	GroupsDir   = "groups"
+	DeployedDir = "deployed"
 )
 
 // ErrInUse says that another process has the data folder open.

@@ -15,6 +15,7 @@
 //	aside/S-R/                a replica that was replaced while away; only the latest
 //	restores/S-1/             a state that is being restored from a backup
 //	sending/                  backups that wait for their upload
+//	deployed/                 the unpacked programs of tasks; each start makes them anew
 //	history/S.ndjson          status and assignments while this node led the shard
 //
 // Evidence and quarantined data stay while the node has a replica of the group. Data in aside is

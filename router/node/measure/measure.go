@@ -10,6 +10,7 @@
 package measure
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"time"
@@ -89,6 +90,12 @@ func (m *Meter) Sample() Sample {
 func (m *Meter) Holds(ctx context.Context, bytes int64) bool {
 	free, _, err := m.disk(ctx, m.dir)
 	return err != nil || bytes <= 0 || uint64(bytes) <= free
+}
+
+// Spares is like Holds, but leaves the reserve free.
+func (m *Meter) Spares(ctx context.Context, bytes int64) bool {
+	free, total, err := m.disk(ctx, m.dir)
+	return err != nil || total == 0 || uint64(bytes)+cmp.Or(m.reserve, reserveOf(total)) <= free
 }
 
 func (m *Meter) measure() {

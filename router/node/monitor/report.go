@@ -13,6 +13,7 @@ import (
 	"lockstep/router/node/measure"
 	"lockstep/router/node/replica"
 	"lockstep/router/tasks"
+	"lockstep/router/tasks/programs"
 	"lockstep/router/version"
 	"lockstep/router/zones"
 	"lockstep/txlog"
@@ -55,6 +56,8 @@ type NodeReport struct {
 	Holds []string `json:"holds,omitempty"`
 	// Failures are the tasks that have recently failed on it, including those that have moved away.
 	Failures []tasks.Failure `json:"failures,omitempty"`
+	// Programs says which versions of tasks it can run.
+	Programs programs.Report `json:"programs,omitempty"`
 	// Failing are the tasks that it holds but can't run.
 	Failing []api.TaskFailure        `json:"failing,omitempty"`
 	Groups  map[string]ReplicaReport `json:"groups"`

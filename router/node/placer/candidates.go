@@ -46,18 +46,13 @@ func (pl *Placer) TaskInput(group, task string) (policy.Input, error) {
 	return *in, nil
 }
 
-// TaskToPlace returns an application's task with the failures that the nodes report.
-func (pl *Placer) TaskToPlace(cat *catalog.Catalog, t catalog.Task) placement.Task {
-	return placement.Task{Name: t.Name, Labels: t.Definition.Labels, Failures: pl.failuresOf(cat, t.Group, t.Name, t.Version)}
-}
-
-// failuresOf returns the failures of one version of a task by node.
-func (pl *Placer) failuresOf(cat *catalog.Catalog, group, task string, version uint64) map[string]policy.Failures {
+// failuresOf returns the failures of some versions of a task by node.
+func (pl *Placer) failuresOf(cat *catalog.Catalog, group, task string, versions ...uint64) map[string]policy.Failures {
 	out := map[string]policy.Failures{}
 	for _, p := range cat.Replicas(group) {
 		r, _ := pl.Monitor.CachedReport(p.Node)
 		for _, f := range r.Failures {
-			if f.Group == group && f.Task == task && f.Version == version {
+			if f.Group == group && f.Task == task && slices.Contains(versions, f.Version) {
 				out[cat.NodeName(p.Node)] = policy.Failures{Count: int64(f.Count), Unable: f.Unable}
 			}
 		}

@@ -9,6 +9,9 @@
 // decides. So any node forwards a request for an explanation to the primary (explain.go). Policies
 // also rank the nodes for new replicas (replicas.go).
 //
+// Nodes report in advance which versions of deployed tasks they can run. One that can run none of a
+// task's versions is no candidate, and one that is not ready comes last (programs.go).
+//
 // Readers are not assigned through the log. Each node computes them periodically from the reports
 // and the policies for the task "reader" (readers.go), for the groups that are being read
 // (readercache.go). The router picks among them by the load it observes.

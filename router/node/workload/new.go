@@ -26,11 +26,14 @@ type Runner struct {
 	jobs    *jobs.Runner  // backups and verifications
 	pushes  *push.Runner  // push consumers
 	recheck chan struct{} // wakes Run
+
+	programs programWork
 }
 
 // New returns a runner without tasks. The caller closes it.
 func New(d Deps) *Runner {
 	wl := &Runner{Deps: d, recheck: make(chan struct{}, 1)}
+	wl.startPrograms()
 	wl.startRunner()
 	wl.startJobs()
 	wl.pushes = push.New(push.Config{Allow: *d.Self.Config.TaskAllowList(), Secrets: d.Self.Config.Secrets, Log: d.Self.Log})
@@ -44,6 +47,7 @@ func (wl *Runner) Close() {
 	cancel()
 	wl.runner.Stop(ended)
 	wl.pushes.Stop(ended)
+	wl.programs.store.Close()
 }
 
 // Collector returns the metrics of backups and verifications.

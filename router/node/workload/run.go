@@ -42,6 +42,7 @@ func (wl *Runner) Run() {
 			wl.jobs.Hold(wl.heldJobs())
 			wl.pushes.Hold(wl.heldPushes())
 			wl.forgetPushFailures()
+			wl.keepPrograms()
 			clear(before)
 			for _, h := range held {
 				before[h.Key] = true
@@ -75,6 +76,7 @@ func (wl *Runner) startRunner() {
 		Node: wl.Self.Config.Name, Server: server, CACert: authority, Cert: cert, Key: key,
 		Keeper: wl.Self.Config.Keeper, Allow: *wl.Self.Config.TaskAllowList(), Secret: []byte(wl.Self.Config.WebhookSecret),
 		Secrets: wl.Self.Config.Secrets, Times: times, Reach: wl.reachMajority, Log: wl.Self.Log,
+		Program: wl.programOf,
 	})
 }
 

@@ -55,7 +55,7 @@ func (s *Store) install(ctx context.Context, n need) (in installed, err error) {
 	case !s.cfg.Room(ctx, l.bytes+int64(len(l.entries))*blockBytes):
 		return installed{}, errNoRoom
 	}
-	if in.folder, err = system.MkdirTemp(s.cfg.Dir, n.prefix()); err == nil {
+	if in.folder, err = system.MkdirTemp(s.cfg.Dir, folderPrefix+n.task+"-"); err == nil {
 		err = l.unpack(content, size, in.folder)
 	}
 	if err != nil {
@@ -77,7 +77,7 @@ func (s *Store) fetch(ctx context.Context, n need) (*os.File, int64, error) {
 	if !s.cfg.Room(ctx, size) {
 		return nil, 0, errNoRoom
 	}
-	f, err := os.CreateTemp(s.cfg.Dir, "download-")
+	f, err := os.CreateTemp(s.cfg.Dir, downloadPrefix)
 	if err != nil {
 		return nil, 0, err
 	}

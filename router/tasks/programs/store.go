@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -26,13 +27,14 @@ const (
 	longestPause = 5 * time.Second
 	// restFactor keeps an attempt that fails late, as on a full disk, from taking most of the time.
 	restFactor = 4
-	// defaultLinger covers the time between Get and the start of a command.
-	defaultLinger = 5 * time.Second
+	// linger is how long a program stays after it was last asked for. That covers the time between Get and
+	// the start of a command.
+	linger = 5 * time.Second
 )
 
 // Config configures a Store. Its functions may be called concurrently.
 type Config struct {
-	// Dir is the store's own folder. Whatever is in it at the start is removed.
+	// Dir is the store's own folder. The programs of an earlier store in it are removed.
 	Dir string
 	// Open returns a file of the local copy of a group.
 	Open func(group, path string) (content io.Reader, size int64, err error)
@@ -42,9 +44,7 @@ type Config struct {
 	Listed func(word string) bool
 	// Changed is called after the Status of a program has changed.
 	Changed func()
-	// Linger is how long a program stays after it was last asked for.
-	Linger time.Duration
-	Log    *slog.Logger
+	Log     *slog.Logger
 }
 
 // Status says whether a node can run a program. It is pending unless Folder or Unable is set.
@@ -74,8 +74,11 @@ func needOf(task string, d *tasks.Definition) need {
 	return n
 }
 
-// prefix begins the name of a folder. Windows would refuse one that begins with a task called "con.x".
-func (n need) prefix() string { return "task-" + n.task + "-" }
+// These begin the store's names. It leaves others alone, in case its folder had another use before.
+const (
+	folderPrefix   = "task-"
+	downloadPrefix = "download-"
+)
 
 // kept is a program that a goroutine keeps ready.
 type kept struct {
@@ -100,7 +103,6 @@ type Store struct {
 
 // New returns an empty store. The caller closes it.
 func New(cfg Config) *Store {
-	cfg.Linger = cmp.Or(cfg.Linger, defaultLinger)
 	s := &Store{cfg: cfg, turns: make(chan struct{}, atOnce), kept: map[need]*kept{}}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	left, err := os.ReadDir(cfg.Dir)
@@ -109,7 +111,9 @@ func New(cfg Config) *Store {
 	}
 	s.work.Go(func() {
 		for i := 0; i < len(left) && s.ctx.Err() == nil; i++ {
-			s.remove(filepath.Join(cfg.Dir, left[i].Name()))
+			if name := left[i].Name(); strings.HasPrefix(name, folderPrefix) || strings.HasPrefix(name, downloadPrefix) {
+				s.remove(filepath.Join(cfg.Dir, name))
+			}
 		}
 	})
 	return s
@@ -157,7 +161,7 @@ func (s *Store) Sweep(began time.Time, inUse []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for n, k := range s.kept {
-		if began.Sub(k.asked) > s.cfg.Linger && (k.status.Folder == "" || !slices.Contains(inUse, k.status.Folder)) {
+		if began.Sub(k.asked) > linger && (k.status.Folder == "" || !slices.Contains(inUse, k.status.Folder)) {
 			k.drop()
 			delete(s.kept, n)
 		}

@@ -150,10 +150,11 @@ func TestARestartTrustsNoFolder(t *testing.T) {
 	n.Close()
 	must(t, os.WriteFile(filepath.Join(folder, "start"), []byte("#!/bin/sh\necho changed\n"), 0o700))
 	must(t, os.WriteFile(filepath.Join(n.cfg.Dir, "download-1"), nil, 0o600))
+	must(t, os.WriteFile(filepath.Join(n.cfg.Dir, "notes"), nil, 0o600))
 	must(t, os.Chmod(folder, 0o500))
 	n = newNode(t, n.cfg.Dir)
 	runs(t, n.await(n.deploy([]byte(script)), false, "").Folder)
-	n.awaitFolders(1)
+	n.awaitFolders(2) // with the notes, which aren't the store's
 }
 
 func TestARemovedFolderReturns(t *testing.T) {

@@ -1,0 +1,135 @@
+package placer
+
+import (
+	"slices"
+	"strings"
+
+	"lockstep/policy"
+	"lockstep/router/node/catalog"
+	"lockstep/router/node/placement"
+	"lockstep/router/tasks/programs"
+)
+
+// TaskToPlace returns an application's task with what the nodes report about it.
+func (pl *Placer) TaskToPlace(cat *catalog.Catalog, t catalog.Task) placement.Task {
+	goal, former := versionsToPlace(t)
+	failures := pl.failuresOf(cat, t.Group, t.Name, append(numbersOf(former), goal.Version)...)
+	if goal.Definition.NeedsReport() {
+		addReadiness(failures, pl.programReports(cat, t.Group), goal, former)
+	}
+	return placement.Task{Name: t.Name, Labels: t.Definition.Labels, Failures: failures}
+}
+
+// versionsToPlace returns the version that all slots are to get, and those that some may still need. A
+// version that has failed doesn't count.
+func versionsToPlace(t catalog.Task) (goal catalog.TaskVersion, former []catalog.TaskVersion) {
+	if all := t.Versions(); all[len(all)-1].Version == t.Version {
+		former = all[:len(all)-1]
+	}
+	return catalog.TaskVersion{Version: t.Version, Definition: t.Definition}, former
+}
+
+func numbersOf(versions []catalog.TaskVersion) (out []uint64) {
+	for _, v := range versions {
+		out = append(out, v.Version)
+	}
+	return out
+}
+
+// programReports returns the reports of a group's nodes by name.
+func (pl *Placer) programReports(cat *catalog.Catalog, group string) map[string]programs.Report {
+	out := map[string]programs.Report{}
+	for _, p := range cat.DataReplicas(group) {
+		if r, ok := pl.Monitor.CachedReport(p.Node); ok {
+			out[cat.NodeName(p.Node)] = r.Programs
+		}
+	}
+	return out
+}
+
+// addReadiness translates the nodes' reports for the policies. A node is barred only if it can run none
+// of the versions. So a version that no node can run never takes the former one from its holders.
+func addReadiness(into map[string]policy.Failures, reports map[string]programs.Report, goal catalog.TaskVersion, former []catalog.TaskVersion) {
+	unable := func(r programs.Report) func(catalog.TaskVersion) bool {
+		return func(v catalog.TaskVersion) bool {
+			is, _ := readiness(r, v)
+			return is == programs.Unable
+		}
+	}
+	// If no node can run both, as after a change of processors, the task must get to those for the new one.
+	bridged := false
+	for _, r := range reports {
+		bridged = bridged || !unable(r)(goal) && !slices.ContainsFunc(former, unable(r))
+	}
+	for node, r := range reports {
+		f := into[node]
+		is, why := readiness(r, goal)
+		switch {
+		case is == programs.Unable && !slices.ContainsFunc(former, func(v catalog.TaskVersion) bool { return !unable(r)(v) }):
+			f.Barred = "it can't run the task: " + why
+		case is == programs.Unable:
+			f.Hindered = "it can't run the new version: " + why
+		case is == programs.Late && len(former) == 0: // otherwise the former version runs meanwhile
+			f.Hindered = "it is not ready: " + why
+		case is != programs.Ready:
+			f.Unready = "it is not ready: " + why
+		}
+		for _, v := range former {
+			switch is, why := readiness(r, v); {
+			case !bridged || is == programs.Ready:
+			case is == programs.Fetching:
+				f.Unready = "it is not ready: " + why
+			case f.Hindered == "":
+				f.Hindered = "it can't run the former version: " + why
+			}
+		}
+		into[node] = f
+	}
+}
+
+func readiness(r programs.Report, v catalog.TaskVersion) (is programs.Readiness, why string) {
+	if !v.Definition.NeedsReport() {
+		return programs.Ready, ""
+	}
+	return r.Of(v.Version)
+}
+
+// Prospect says where a new version of a task may run.
+type Prospect struct {
+	// Impossible has the reason of each node if all that the policy allows have refused the version.
+	Impossible string
+	// Leaving lists the holders that don't have the version ready, while a free node has or may get it.
+	// If such a holder refuses the version, its slot will move, and the version has not failed.
+	Leaving []string
+}
+
+// ProspectOf returns the prospect of a version. in is the task's input, from TaskInput.
+func (pl *Placer) ProspectOf(cat *catalog.Catalog, in policy.Input, version uint64) Prospect {
+	return prospectOf(pl.PolicySet(), in, pl.programReports(cat, in.Group.Name), version)
+}
+
+func prospectOf(set *policy.Set, in policy.Input, reports map[string]programs.Report, version uint64) (p Prospect) {
+	in.Candidates = slices.Clone(in.Candidates)
+	for i := range in.Candidates {
+		in.Candidates[i].Node.Failures = policy.Failures{}
+	}
+	allowed := slices.Sorted(slices.Values(set.Decide(&in).Best))
+	var reasons []string
+	free := false
+	for _, node := range allowed {
+		if is, why := reports[node].Of(version); is == programs.Unable {
+			reasons = append(reasons, node+": "+why)
+		} else if !slices.ContainsFunc(in.Holders, func(h policy.Holder) bool { return h.Node == node }) {
+			free = true
+		}
+	}
+	if len(allowed) > 0 && len(reasons) == len(allowed) {
+		p.Impossible = "no node can run it (" + strings.Join(reasons, "; ") + ")"
+	}
+	for _, h := range in.Holders {
+		if is, _ := reports[h.Node].Of(version); free && h.Node != "" && is != programs.Ready {
+			p.Leaving = append(p.Leaving, h.Node)
+		}
+	}
+	return p
+}
