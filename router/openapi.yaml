@@ -1624,6 +1624,16 @@ paths:
         '503': {$ref: '#/components/responses/NotServingAnswer'}
         default: {$ref: '#/components/responses/ProblemAnswer'}
     options: {tags: [tasks], operationId: checkTaskHealth, security: [], summary: The same for proxies that check with OPTIONS, responses: {'200': {$ref: '#/components/responses/StateAnswer'}, '503': {$ref: '#/components/responses/NotServingAnswer'}, default: {$ref: '#/components/responses/ProblemAnswer'}}}
+  /v1/tasks/{task}/versions:
+    parameters: [{$ref: '#/components/parameters/TaskParam'}, {$ref: '#/components/parameters/OfGroupParam'}]
+    get:
+      tags: [tasks]
+      operationId: listTaskVersions
+      summary: List the stored versions of a deployed task
+      description: With `group`, the task need not be defined. A `PUT` of a version's definition starts it.
+      responses:
+        '200': {description: 'The versions, last deployed first', content: {application/json: {schema: {$ref: '#/components/schemas/TaskVersions'}}}}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/tasks/{task}/run:
     parameters: [{$ref: '#/components/parameters/TaskParam'}, {$ref: '#/components/parameters/OfGroupParam'}]
     post:
@@ -3094,6 +3104,22 @@ components:
       properties:
         sha256: {type: string}
         archive: {type: string, description: 'One of tar, tar.gz and zip. Leave it out for a single executable'}
+    TaskVersions:
+      type: object
+      required: [task, group, versions]
+      properties:
+        task: {type: string}
+        group: {type: string}
+        versions: {type: array, items: {$ref: '#/components/schemas/TaskVersion'}}
+    TaskVersion:
+      type: object
+      required: [id, stored, bytes, status, definition]
+      properties:
+        id: {type: string, description: The SHA-256 of the stored definition}
+        stored: {type: string, format: date-time, description: When it was last deployed}
+        bytes: {type: integer, format: int64, description: The size of its program}
+        status: {type: string, enum: [current, former, rolling_out, failed, earlier, stored]}
+        definition: {$ref: '#/components/schemas/TaskDefinition'}
     TaskRollout:
       type: object
       description: 'How a version of a deployed task replaces another.'

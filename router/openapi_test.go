@@ -126,6 +126,7 @@ func TestEveryMemberIsDescribed(t *testing.T) {
 		"RecoveryPlan": api.RecoveryPlan{}, "SurvivingCopy": api.SurvivingCopy{}, "RecoveryOrder": api.RecoveryOrder{}, "RecoveryResult": api.RecoveryResult{},
 		"Format": api.FormatStatus{}, "TokenList": api.TokenList{}, "TokenStatus": api.TokenStatus{}, "Token": api.Token{},
 		"Task": api.TaskStatus{}, "TaskHolder": api.TaskHolder{}, "TaskAssignment": api.TaskAssignment{}, "TaskLogs": api.TaskLogs{}, "TaskLine": tasks.Line{},
+		"TaskVersions": api.TaskVersions{}, "TaskVersion": api.TaskVersion{},
 		"TaskDefinition": tasks.Definition{}, "TaskHealth": tasks.Health{}, "TaskExecution": tasks.State{}, "TaskRun": jobs.Run{},
 		"Caller": api.CallerStatus{}, "CallerSpec": api.CallerSpec{}, "NewCaller": api.NewCaller{}, "CallersResult": api.CallersResult{}, "RoleResult": api.RoleResult{}, "Action": api.Action{},
 		"FileInfo": api.FileInfo{}, "FilePage": api.FileList{}, "FileUsage": api.FileUsage{}, "FileProgress": FileProgress{}, "FileRules": access.FileRules{},

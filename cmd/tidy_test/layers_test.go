@@ -72,6 +72,7 @@ var layers = []string{
 	"router/node/monitor",
 	"router/node/replica",
 	"router/node/catalog",
+	"router/node/rollout",
 	"router/node/datadir",
 	"router/node/process",
 	"router/node/config",

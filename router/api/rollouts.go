@@ -33,13 +33,21 @@ type TaskRollout struct {
 	Output []string `json:"output,omitempty"`
 }
 
+// Values of TaskVersion.Status.
+const (
+	VersionCurrent    = "current"
+	VersionFormer     = "former" // a rollback returns to it
+	VersionRollingOut = "rolling_out"
+	VersionFailed     = "failed"
+	VersionEarlier    = "earlier"
+	VersionStored     = "stored" // the task, if there is one, has never run it
+)
+
 // TaskVersion is a stored version of a deployed task.
 type TaskVersion struct {
-	ID     string    `json:"id"`
-	Stored time.Time `json:"stored"`
-	Bytes  int64     `json:"bytes"` // of its program
-	// Status is current, former (a rollback returns to it), rolling_out, failed, earlier, or stored
-	// if this cluster has never run it.
+	ID         string            `json:"id"`
+	Stored     time.Time         `json:"stored"` // when it was last deployed
+	Bytes      int64             `json:"bytes"`  // of its program
 	Status     string            `json:"status"`
 	Definition *tasks.Definition `json:"definition"`
 }

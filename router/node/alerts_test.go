@@ -55,6 +55,11 @@ var alertCases = []alertCase{{
 	fires: []string{"LockstepTaskVacant"},
 	once:  (*faultyCluster).loseVerifier,
 }, {
+	name:   "no node may run a deployed program",
+	fires:  []string{"LockstepRolloutFailed"},
+	config: func(cfg *node.Config) { cfg.OpenDeploy = true },
+	once:   func(c *faultyCluster) { c.n1.deploy("bank", "mailer", sleeper) },
+}, {
 	name:    "a consumer fails and its topic fills up",
 	fires:   []string{"LockstepTopicNearlyFull", "LockstepConsumerBehind", "LockstepDeadLetters"},
 	lowered: [][2]string{{"oldest_seconds) > 900", "oldest_seconds) > 3"}},

@@ -234,6 +234,7 @@ GET /v1/tasks/report?after_epoch=0
 POST /v1/tasks/report/release  {"epoch": EPOCH}
 GET /v1/tasks
 GET /v1/tasks/report/logs
+GET /v1/tasks/report/versions
 POST /v1/tasks/verify/run?group=bank
 GET /v1/tasks/verify?group=bank
 POST /v1/tasks/backup/run?group=bank

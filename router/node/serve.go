@@ -199,7 +199,7 @@ func (n *Node) metrics() (*prometheus.Registry, error) {
 	}
 	registry := prometheus.NewRegistry()
 	for _, c := range slices.Concat(
-		[]prometheus.Collector{info, n.workload.Collector()}, n.monitor.Collectors(isNode),
+		[]prometheus.Collector{info, n.workload.Collector(), n.workload.RolloutCollector()}, n.monitor.Collectors(isNode),
 		[]prometheus.Collector{topics.Collector(n.replicas.All, n.self.Clock.Now), timers.Collector(n.self, n.replicas.All)},
 		n.replicas.Collectors(isGroup), n.verifier.Collectors(isGroup), n.placer.Collectors(isGroup),
 	) {

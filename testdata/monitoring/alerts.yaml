@@ -211,6 +211,13 @@ groups:
           summary: '{{ $value }} tasks of {{ $labels.group }} fail on the nodes that hold them.'
           runbook: 'lockstep status names them with the reason, and lockstep task logs shows what they wrote last.'
           runbook_url: '{{ with query "lockstep_node_info" }}{{ . | first | label "url" }}{{ end }}/alerts/LockstepTaskFailing'
+      - alert: LockstepRolloutFailed
+        expr: max by (group, task) (lockstep_rollout_failed) == 1
+        labels: {severity: warning}
+        annotations:
+          summary: 'A new version of the task {{ $labels.task }} of {{ $labels.group }} has failed.'
+          runbook: 'lockstep task get {{ $labels.task }} says why, and which version runs now. Fix the cause, and deploy again.'
+          runbook_url: '{{ with query "lockstep_node_info" }}{{ . | first | label "url" }}{{ end }}/alerts/LockstepRolloutFailed'
       - alert: LockstepPrimaryMisplaced
         expr: min by (group) (lockstep_group_primary_misplaced) == 1
         for: 30m

@@ -193,6 +193,21 @@ tests:
               summary: 'The last backup of shop has failed.'
               runbook: 'lockstep task get backup --group shop says why, and lockstep task run backup --group shop tries again.'
               runbook_url: '/alerts/LockstepJobFailed'
+  - name: A failed rollout is reported at once, and until the next one begins
+    interval: 1m
+    input_series:
+      - {series: 'lockstep_rollout_failed{group="shop",task="mailer",instance="a"}', values: '0x4 1x9 0x9'}
+    alert_rule_test:
+      - {alertname: LockstepRolloutFailed, eval_time: 4m}
+      - alertname: LockstepRolloutFailed
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: warning, group: shop, task: mailer}
+            exp_annotations:
+              summary: 'A new version of the task mailer of shop has failed.'
+              runbook: 'lockstep task get mailer says why, and which version runs now. Fix the cause, and deploy again.'
+              runbook_url: '/alerts/LockstepRolloutFailed'
+      - {alertname: LockstepRolloutFailed, eval_time: 20m}
   - name: An election that never ends, and copies that nobody can choose from
     interval: 15s
     input_series:

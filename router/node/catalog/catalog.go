@@ -14,12 +14,13 @@ var Schema []byte
 // SchemaVersion counts the changes of Schema. The leader of the system group installs its own
 // schema if that is newer. The counter VersionCounter has the installed version.
 const (
-	SchemaVersion    = 13
+	SchemaVersion    = 14
 	LifecycleVersion = 8  // added draining, leaving and join tokens
 	AuditVersion     = 10 // added the audit log
 	RateVersion      = 11 // added rate limits
 	LimitsVersion    = 12 // added the other limits for callers
 	SessionsVersion  = 13 // added the keys of session tokens
+	RolloutsVersion  = 14 // added the rollouts of tasks
 	VersionCounter   = "catalog_schema"
 )
 

@@ -59,6 +59,8 @@ tables:
       group:      {type: string}
       definition: {type: string}  # canonical JSON
       version:    {type: int}     # the revision that wrote it
+      rollout:    {type: string, default: "''"}  # JSON of package rollout; '' without a program
+      rollout_id: {type: int, default: "0"}      # the revision that began it
     key: [name]
     indexes:
       by_group: {columns: [group]}

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"lockstep/engine/value"
+	"lockstep/router/node/rollout"
 	"lockstep/router/tasks"
 )
 
@@ -15,6 +16,9 @@ type Task struct {
 	Revision    uint64 // the revision that last changed the row
 	Definition  *tasks.Definition
 	Unreadable  error // why this version can't read the definition
+	// Rollout is nil without a program. While it is under way, Definition is the one that the slots are
+	// to get, and VersionOf says what each runs.
+	Rollout *rollout.Rollout
 }
 
 // TaskVersion is a definition with the revision that wrote it.
@@ -24,7 +28,25 @@ type TaskVersion struct {
 }
 
 // Versions returns the definitions that holders may run now. During a rollout, the new one is last.
-func (t Task) Versions() []TaskVersion { return []TaskVersion{{t.Version, t.Definition}} }
+func (t Task) Versions() (all []TaskVersion) {
+	if t.Rollout == nil {
+		return []TaskVersion{{t.Version, t.Definition}}
+	}
+	for _, v := range t.Rollout.Versions() {
+		all = append(all, TaskVersion{v.Number, v.Definition})
+	}
+	return all
+}
+
+// VersionOf returns what the holder of a slot must run. Its definition is nil if that is nothing,
+// because the task's first version has not reached the slot, or has failed.
+func (t Task) VersionOf(slot string) (v TaskVersion, onTrial bool) {
+	if t.Rollout == nil {
+		return TaskVersion{t.Version, t.Definition}, false
+	}
+	version, onTrial := t.Rollout.VersionOf(slot)
+	return TaskVersion{version.Number, version.Definition}, onTrial
+}
 
 // TaskDeleted is the reason given for releasing a deleted task.
 const TaskDeleted = "the task was deleted"
@@ -46,7 +68,11 @@ func (c *Catalog) TaskOf(group, name string) (Task, bool) {
 
 func (c *Catalog) addTask(row value.Value) error {
 	t := Task{Name: Text(row, "name"), Group: Text(row, "group"), Version: uint64(Number(row, "version")), Revision: uint64(Number(row, "_revision"))}
-	if t.Definition, t.Unreadable = tasks.Stored([]byte(Text(row, "definition"))); t.Unreadable != nil {
+	t.Definition, t.Unreadable = tasks.Stored([]byte(Text(row, "definition")))
+	if text := Text(row, "rollout"); text != "" && t.Unreadable == nil {
+		t.Rollout, t.Unreadable = rollout.Decode(text, uint64(Number(row, "rollout_id")))
+	}
+	if t.Unreadable != nil {
 		t.Definition = &tasks.Definition{} // runs nothing, and keeps the rest of the catalog readable
 	}
 	c.Tasks = append(c.Tasks, t)

@@ -31,7 +31,8 @@ func (mon *Monitor) Status() api.ClusterStatus {
 		s.Groups[i].FailedRuns = mon.failedRuns(s.Groups[i].Name)
 	}
 	explainDoubts(s.Groups, mon.Self.Clock.Now())
-	s.Troubles = diagnose(&s)
+	s.Troubles = append(diagnose(&s), rolloutTroubles(cat, mon.Self.Clock.Now())...)
+	api.SortTroubles(s.Troubles)
 	return s
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"lockstep/router/api"
 	"lockstep/router/jobs"
+	"lockstep/router/node/catalog"
 	"lockstep/router/push"
 	"lockstep/router/tasks"
 )
@@ -68,6 +69,19 @@ func failedTrouble(n *api.NodeStatus, f tasks.Failure) api.Trouble {
 		t.Severity = api.Warning
 	}
 	return t
+}
+
+// rolloutTroubles describes the rollouts that are under way or have failed.
+func rolloutTroubles(cat *catalog.Catalog, now time.Time) (out []api.Trouble) {
+	for _, t := range cat.Tasks {
+		if t.Rollout == nil {
+			continue
+		}
+		if trouble, ok := t.Rollout.Trouble(t.Group, t.Name, now); ok {
+			out = append(out, trouble)
+		}
+	}
+	return out
 }
 
 // failedRunTrouble describes a failed backup or verification.

@@ -20,6 +20,9 @@ const taskStateWait = 500 * time.Millisecond
 func (wl *Runner) Answer(ctx context.Context, q remote.Question) (any, error) {
 	switch q.Op {
 	case "states":
+		if q.After != nil {
+			return wl.statesAfter(*q.After), nil
+		}
 		return wl.states(), nil
 	case "logs":
 		return wl.runner.Output(tasks.Key{Group: q.Group, Task: q.Task}), nil
@@ -34,6 +37,10 @@ func (wl *Runner) Answer(ctx context.Context, q remote.Question) (any, error) {
 		return wl.localTask(ctx, c, q.Task, q.After)
 	case "list":
 		return wl.localTasks(ctx, c), nil
+	case "versions":
+		return wl.TaskVersions(ctx, q.Group, q.Task)
+	case "store_version":
+		return nil, wl.storeVersionHere(ctx, q.Group, q.Task, q.Document)
 	case "run":
 		return wl.beginHere(ctx, q.Group, q.Task)
 	case "release":

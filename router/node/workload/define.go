@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 
 	"lockstep/engine/outcome"
 	"lockstep/engine/partition"
@@ -26,7 +27,13 @@ func (wl *Runner) PutTask(ctx context.Context, put api.TaskPut) (api.TaskStatus,
 		if err := mayDefine(cat, put, wl.Self.Config.OpenDeploy); err != nil {
 			return transaction{}, err
 		}
-		return putTask(put.Name, put.Definition.Group, string(doc), put.Only), nil
+		if put.Definition.Program != nil {
+			return wl.planDeployment(ctx, cat, put)
+		}
+		tx := putTask(put.Name, put.Definition.Group, string(doc), put.Only, nil)
+		row, _ := cat.Task(put.Name)
+		wl.auditCancel(&tx, row, put.By, "the task has no program any more")
+		return tx, nil
 	})
 	if err != nil {
 		return api.TaskStatus{}, false, taskRefusal(err, put.Name, put.Definition.Group)
@@ -50,7 +57,10 @@ func (wl *Runner) PutTask(ctx context.Context, put api.TaskPut) (api.TaskStatus,
 // DeleteTask removes a task from the catalog. The group's primary then unassigns it.
 func (wl *Runner) DeleteTask(ctx context.Context, name string, only api.Precondition, by api.TaskAuthor) error {
 	_, err := wl.changeTask(ctx, name, func(cat *catalog.Catalog) (transaction, error) {
-		return deleteTask(name, only), mayReplace(cat, name, by)
+		tx := deleteTask(name, only)
+		row, _ := cat.Task(name)
+		wl.auditCancel(&tx, row, by, catalog.TaskDeleted)
+		return tx, mayReplace(cat, name, by)
 	})
 	if err != nil {
 		return taskRefusal(err, name, "")
@@ -128,8 +138,15 @@ func taskRefusal(err error, name, group string) error {
 	return err
 }
 
-// putTask builds the transaction that defines a task.
-func putTask(name, group, definition string, only api.Precondition) transaction {
+// putTask builds the transaction that defines a task. rollout has the columns of a rollout that
+// begins. Without one, the same definition changes nothing, and another ends the task's rollout.
+func putTask(name, group, definition string, only api.Precondition, rollout step) transaction {
+	row := step{"name": "params.name", "group": "params.group", "definition": "params.definition", "version": "tx.revision"}
+	changes := "t == null || t.definition != params.definition"
+	if rollout != nil {
+		maps.Copy(row, rollout)
+		changes = "true"
+	}
 	expr, version := catalog.Precondition(only)
 	steps := []step{
 		{"get": step{"table": "groups", "key": []string{"params.group"}, "as": "g", "optional": true}},
@@ -139,12 +156,7 @@ func putTask(name, group, definition string, only api.Precondition) transaction 
 		{"require": step{"expr": "t == null || t.group == params.group", "code": catalog.AbortOtherGroup, "message": "t.group"}},
 		{"scan": step{"table": "tasks", "index": "by_group", "prefix": []string{"params.group"}, "count": true, "as": "tasks_of_group", "limit": maxGroupTasks + 1}},
 		{"require": step{"expr": fmt.Sprintf("t != null || tasks_of_group < %d", maxGroupTasks), "code": catalog.AbortManyTasks}},
-		{"if": step{
-			"expr": "t == null || t.definition != params.definition",
-			"then": []step{{"upsert": step{"table": "tasks", "row": step{
-				"name": "params.name", "group": "params.group", "definition": "params.definition", "version": "tx.revision",
-			}}}},
-		}},
+		{"if": step{"expr": changes, "then": []step{{"upsert": step{"table": "tasks", "row": row}}}}},
 	}
 	return transaction{
 		Steps:  steps,

@@ -12,6 +12,12 @@
 // A group's primary unassigns deleted tasks. A stopping node ends and
 // releases its tasks before it hands over its groups.
 //
+// A definition with a program is first stored in its group as a version (versions.go). The task's row
+// then gets a rollout (deploy.go), which the group's primary drives (rollouts.go, package rollout).
+// Only the first step writes to the group, so a hold delays a deployment, but no rollout. Forks and
+// restored groups have the versions, but no row. Every write of a row is a compare-and-set, and no
+// other part writes one; the row goes with its group.
+//
 // # What it never does
 //
 // It never assigns a task to a node; package supervisor does. It never runs a command or calls a

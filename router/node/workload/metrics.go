@@ -53,6 +53,40 @@ func (m *jobMetrics) Collect(ch chan<- prometheus.Metric) {
 	}
 }
 
+// rolloutMetrics reports the last rollout of each deployed task.
+type rolloutMetrics struct {
+	runner           *Runner
+	underway, failed *prometheus.Desc
+}
+
+// RolloutCollector returns the metrics of rollouts.
+func (wl *Runner) RolloutCollector() prometheus.Collector {
+	desc := func(name, help string) *prometheus.Desc {
+		return prometheus.NewDesc("lockstep_rollout_"+name, help, []string{"group", "task"}, nil)
+	}
+	return &rolloutMetrics{
+		runner:   wl,
+		underway: desc("underway", "1 while the holders of a deployed task get a new version, or return to the former one."),
+		failed:   desc("failed", "1 for an hour after a task's last rollout has failed, and for as long as the task has no version to run."),
+	}
+}
+
+// Describe implements prometheus.Collector.
+func (m *rolloutMetrics) Describe(ch chan<- *prometheus.Desc) {
+	ch <- m.underway
+	ch <- m.failed
+}
+
+// Collect implements prometheus.Collector.
+func (m *rolloutMetrics) Collect(ch chan<- prometheus.Metric) {
+	for _, t := range m.runner.Catalog.Current().Tasks {
+		if r := t.Rollout; r != nil {
+			ch <- prometheus.MustNewConstMetric(m.underway, prometheus.GaugeValue, float64(b2i(r.Underway())), t.Group, t.Name)
+			ch <- prometheus.MustNewConstMetric(m.failed, prometheus.GaugeValue, float64(b2i(r.Alarms(m.runner.now()))), t.Group, t.Name)
+		}
+	}
+}
+
 // lastBegun returns the time from which the schedule counts: the start of the last uninterrupted
 // run, or else the time of the assignment.
 func (wl *Runner) lastBegun(group, task string, runs []jobs.Run) time.Time {

@@ -2,6 +2,8 @@ package workload
 
 import (
 	"context"
+	"sync"
+	"sync/atomic"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -10,6 +12,7 @@ import (
 	"lockstep/router/api"
 	"lockstep/router/jobs"
 	"lockstep/router/node/catalog"
+	"lockstep/router/node/placer"
 	"lockstep/router/node/process"
 	"lockstep/router/node/remote"
 	"lockstep/router/node/replica"
@@ -28,6 +31,9 @@ type Runner struct {
 	recheck chan struct{} // wakes Run
 
 	programs programWork
+
+	holding atomic.Uint64 // the revision of the catalog that runner has been given
+	driving sync.Map      // the names of the tasks whose rollouts have a driver here
 }
 
 // New returns a runner without tasks. The caller closes it.
@@ -103,6 +109,7 @@ type Verifier interface {
 // Placer is implemented by placer.Placer.
 type Placer interface {
 	PolicySet() *policy.Set
+	ProspectOf(cat *catalog.Catalog, in policy.Input, version uint64) placer.Prospect
 	TaskInput(group, task string) (policy.Input, error)
 }
 

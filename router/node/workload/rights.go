@@ -38,7 +38,7 @@ func mayReplace(cat *catalog.Catalog, name string, by api.TaskAuthor) error {
 	if !ok || by.Admin || !cat.Directory().On {
 		return nil
 	}
-	if !slices.ContainsFunc(row.Versions(), func(v catalog.TaskVersion) bool { return v.Definition.Privileged() }) && !row.Definition.Privileged() {
+	if !slices.ContainsFunc(row.Versions(), func(v catalog.TaskVersion) bool { return v.Definition.Privileged() }) {
 		return nil
 	}
 	return &api.Problem{Code: "forbidden", Group: row.Group, Detail: fmt.Sprintf(

@@ -37,8 +37,11 @@ func (wl *Runner) Run() {
 	var taking atomic.Bool // unassignDeleted is running
 	for {
 		if !wl.Self.Draining.Load() {
+			revision := wl.Catalog.Current().Revision
 			held, lost := wl.heldTasks(before)
 			wl.runner.Hold(held, lost)
+			wl.holding.Store(revision)
+			wl.driveRollouts()
 			wl.jobs.Hold(wl.heldJobs())
 			wl.pushes.Hold(wl.heldPushes())
 			wl.forgetPushFailures()
@@ -122,10 +125,11 @@ func (wl *Runner) heldTasks(before map[tasks.Key]bool) (held []tasks.Held, lost 
 		for _, t := range c.State.Tasks().List {
 			key := tasks.Key{Group: c.Group, Task: t.Name}
 			row, defined := cat.TaskOf(c.Group, tasks.SlotOf(t.Name))
+			v, onTrial := row.VersionOf(t.Name)
 			switch {
-			case t.Holder == uint64(wl.Self.ID) && defined:
+			case t.Holder == uint64(wl.Self.ID) && defined && v.Definition != nil:
 				held = append(held, tasks.Held{
-					Key: key, Epoch: t.Epoch, Reason: t.Reason.String(), Definition: row.Definition, Version: row.Version,
+					Key: key, Epoch: t.Epoch, Reason: t.Reason.String(), Definition: v.Definition, Version: v.Version, OnTrial: onTrial,
 				})
 			case before[key]:
 				lost[key] = t.Reason.String()
@@ -262,7 +266,7 @@ func (wl *Runner) RecentFailures() []tasks.Failure {
 	}
 	failures := slices.DeleteFunc(wl.runner.Failures(), func(f tasks.Failure) bool {
 		t, ok := wl.Catalog.Current().Task(f.Task)
-		return !ok || t.Version != f.Version
+		return !ok || !slices.ContainsFunc(t.Versions(), func(v catalog.TaskVersion) bool { return v.Version == f.Version })
 	})
 	pushes := wl.pushes.Failures()
 	return append(failures, pushes[:min(len(pushes), reportedFailures)]...)

@@ -191,6 +191,9 @@ func taskStatus(cat *catalog.Catalog, group, name string, now partition.Tasks) a
 	s := api.TaskStatus{Task: name, Group: group, Kind: policy.KindOf(name), Status: "unassigned", History: []api.TaskAssignment{}}
 	if row, ok := cat.Task(name); ok && row.Group == group {
 		s.Version, s.Definition = row.Version, row.Definition
+		if r := row.Rollout; r != nil {
+			s.Deployed, s.Rollout = r.Shown().ID, r.Describe()
+		}
 	}
 	at := slotsOf(now, name)
 	for i, t := range at {
@@ -299,14 +302,20 @@ func (wl *Runner) TaskLogs(ctx context.Context, group, name string) (api.TaskLog
 		return api.TaskLogs{}, &api.Problem{Code: "not_found", Group: group, Detail: fmt.Sprintf("no node has held the task %s yet", name)}
 	}
 	logs := api.TaskLogs{Task: name, Group: group, Node: holder}
-	q := remote.Question{Op: "logs", Group: group, Task: name}
-	if row.ID == wl.Self.ID {
-		logs.Lines = wl.runner.Output(tasks.Key{Group: group, Task: name})
-	} else if err := wl.Remote.AskNode(ctx, row.ID, q, &logs.Lines); err != nil {
+	if logs.Lines, err = wl.outputAt(ctx, row.ID, tasks.Key{Group: group, Task: name}); err != nil {
 		return logs, &api.Problem{Code: "behind", Group: group, Detail: fmt.Sprintf("the node %s, which held the task last, does not answer: %v", holder, err)}
 	}
 	if logs.Lines == nil {
 		logs.Lines = []tasks.Line{}
 	}
 	return logs, nil
+}
+
+// outputAt returns the output that a node has of a slot.
+func (wl *Runner) outputAt(ctx context.Context, node txlog.NodeID, slot tasks.Key) (lines []tasks.Line, err error) {
+	if node == wl.Self.ID {
+		return wl.runner.Output(slot), nil
+	}
+	err = wl.Remote.AskNode(ctx, node, remote.Question{Op: "logs", Group: slot.Group, Task: slot.Task}, &lines)
+	return lines, err
 }

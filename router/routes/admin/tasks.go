@@ -38,6 +38,8 @@ type Tasks interface {
 	// RunTask starts verify or backup unless it is running. With wait, it waits until the run or
 	// ctx ends.
 	RunTask(ctx context.Context, group, name string, wait bool) (api.TaskRun, error)
+	// TaskVersions lists the versions that a group has of a task, even if that is not defined.
+	TaskVersions(ctx context.Context, group, name string) (api.TaskVersions, error)
 	// TaskLogs fetches the latest output of a task's command from its holder.
 	TaskLogs(ctx context.Context, group, name string) (api.TaskLogs, error)
 	// ServesTask reports whether this node's own command of the task is running and healthy.
@@ -71,6 +73,9 @@ func taskRoutes(all Tasks, groups Groups) []router.Route {
 			{Verb: router.GET, Needs: router.MayOperate, Params: []router.Param{group}, Body: router.MaxAdminBytes, Serve: waiting(h.logs)},
 		}},
 		{Name: "task_health", Path: "/v1/tasks/{task}/health", Methods: router.HealthCheck(h.health)},
+		{Name: "task_versions", Path: "/v1/tasks/{task}/versions", Methods: []router.Method{
+			{Verb: router.GET, Needs: router.MayView, Params: []router.Param{group}, Body: router.MaxAdminBytes, Serve: waiting(h.versions)},
+		}},
 		{Name: "task_run", Path: "/v1/tasks/{task}/run", Methods: []router.Method{
 			{Verb: router.POST, Needs: router.MayOperate, Params: []router.Param{group, router.Flag("wait")}, Body: router.MaxAdminBytes, Serve: waiting(h.run)},
 		}},
@@ -144,6 +149,9 @@ func (h taskHandlers) list(ctx context.Context, rq *router.Request) *api.Problem
 	if err != nil {
 		return router.ProblemOf(err)
 	}
+	for i := range list {
+		list[i] = visibleTask(rq, list[i])
+	}
 	return rq.Answer(fasthttp.StatusOK, map[string]any{"tasks": list})
 }
 
@@ -176,7 +184,7 @@ func answerTask(rq *router.Request, code int, status api.TaskStatus) *api.Proble
 	if status.History == nil {
 		status.History = []api.TaskAssignment{}
 	}
-	return rq.Answer(code, status)
+	return rq.Answer(code, visibleTask(rq, status))
 }
 
 func (h taskHandlers) put(ctx context.Context, rq *router.Request) *api.Problem {

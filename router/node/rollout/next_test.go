@@ -1,0 +1,137 @@
+package rollout
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"lockstep/router/api"
+	"lockstep/router/tasks"
+)
+
+var start = time.Unix(1e9, 0).UTC()
+
+// upgrade returns a rollout from the version with the number 1 to that with 2.
+func upgrade() Rollout {
+	from, to := versionThat("works", 1), versionThat("works", 2)
+	from.Number, to.Number = 1, 2
+	return First(from, to, start)
+}
+
+func running(i int, version uint64, trial string) Slot {
+	return Slot{Name: slotName(i), Node: fmt.Sprint("n", i+1), Epoch: 1, State: &tasks.State{Phase: tasks.PhaseRunning, PID: 1, Version: version, Trial: trial}}
+}
+
+func crashing(i int, version uint64) Slot {
+	s := running(i, version, "")
+	s.State.Phase, s.State.Exit, s.State.Failures = tasks.PhaseWaiting, "exit code 1", 1
+	return s
+}
+
+func after(d time.Duration, slots ...Slot) View {
+	return View{Now: start.Add(d), Watching: start, Slots: slots, Vacant: "all nodes are drained"}
+}
+
+func expect(t *testing.T, r Rollout, status, slot, why string) {
+	t.Helper()
+	if r.Status != status || r.Slot != slot || !strings.Contains(r.Why, why) {
+		t.Fatalf("got %s, %q, %q; want %s, %q, %q", r.Status, r.Slot, r.Why, status, slot, why)
+	}
+}
+
+func TestWithoutAHolderARolloutSaysWhyAndEnds(t *testing.T) {
+	r := upgrade()
+	r = r.Next(after(time.Second))
+	expect(t, r, api.RolloutRunning, "", "no node holds the task: all nodes are drained")
+	r = r.Next(after(2 * time.Minute))
+	r = r.Next(after(2 * time.Minute))
+	expect(t, r, api.RolloutFailed, "", "longer than 1m0s (healthy_within): no node holds the task")
+}
+
+func TestAVersionThatNoNodeCanRunStopsNothing(t *testing.T) {
+	r, v := upgrade(), after(0, running(0, 1, ""))
+	v.Impossible = "n1: it is for arm64"
+	expect(t, r.Next(v), api.RolloutFailed, "", "arm64")
+}
+
+func TestAHolderThatCannotRunAVersionDoesNotFailIt(t *testing.T) {
+	r, refuses := upgrade(), running(0, 2, tasks.TrialFailed)
+	r = r.Next(after(0, running(0, 1, "")))
+	refuses.Leaving = true
+	expect(t, r.Next(after(0, refuses)), api.RolloutRunning, "app#1", "")
+}
+
+// Otherwise a fix could never replace a version that crashes.
+func TestASlotThatIsDownGoesFirst(t *testing.T) {
+	r := upgrade()
+	expect(t, r.Next(after(0, running(0, 1, ""), crashing(1, 1))), api.RolloutRunning, "app#2", "")
+}
+
+func TestAVersionThatCrashesAfterItsTrialGetsNoFurtherSlot(t *testing.T) {
+	r := upgrade()
+	r.Passed = []string{"app#1"}
+	r = r.Next(after(0, crashing(0, 2), running(1, 1, "")))
+	expect(t, r, api.RolloutRunning, "", "app#1 is waiting on n1: exit code 1")
+	for range 2 {
+		r = r.Next(after(2*time.Minute, crashing(0, 2), running(1, 1, "")))
+	}
+	expect(t, r, api.RolloutReturning, "app#1", "exit code 1")
+}
+
+func TestAReturnToABrokenVersionEnds(t *testing.T) {
+	r := upgrade()
+	r = r.Next(after(0, crashing(0, 1)))
+	r = r.Next(after(0, running(0, 2, tasks.TrialFailed)))
+	expect(t, r.Next(after(0, crashing(0, 1))), api.RolloutFailed, "", "not up with the former version either")
+}
+
+func TestAVersionThatKillsItsHoldersFails(t *testing.T) {
+	r := upgrade()
+	r = r.Next(after(0, running(0, 1, "")))
+	for epoch := range uint64(maxHolders) {
+		expect(t, r, api.RolloutRunning, "app#1", "")
+		r = r.Next(after(time.Duration(epoch)*time.Minute, Slot{Name: "app#1", Node: "n2", Epoch: epoch + 2}))
+	}
+	expect(t, r, api.RolloutReturning, "app#1", "lost its holder 10 times")
+}
+
+func TestAFailureIsReportedForAnHourUnlessNothingRuns(t *testing.T) {
+	v := after(0)
+	v.Impossible = "no node"
+	first, later := First(Version{}, upgrade().To, start), upgrade()
+	first, later = first.Next(v), later.Next(v)
+	for _, c := range []struct {
+		r        Rollout
+		age      time.Duration
+		severity string
+	}{{later, 0, api.Notice}, {later, alarmFor, ""}, {first, alarmFor, api.Warning}} {
+		if got, ok := c.r.Trouble("shop", "app", start.Add(c.age)); ok != (c.severity != "") || ok && got.Severity != c.severity {
+			t.Errorf("after %v: %+v, %t; want %q", c.age, got, ok, c.severity)
+		}
+	}
+}
+
+func TestObsoleteFiles(t *testing.T) {
+	now, old := start.Add(2*time.Hour), start
+	var versions, programs []File
+	for i := uint64(8); i > 0; i-- {
+		versions = append(versions, File{ID: fmt.Sprint("v", i), Revision: 10*i + 1, Stored: old, Program: fmt.Sprint("p", i)})
+		programs = append(programs, File{ID: fmt.Sprint("p", i), Revision: 10 * i, Stored: now})
+	}
+	versions[3].Program = "p8" // v5
+	programs[3].Stored = old   // nothing names p5
+	programs[4].Revision = 99  // p4 was uploaded again
+	versions[5].Stored = now   // the request for v3 is under way
+	programs = append(programs, File{ID: "new", Revision: 100, Stored: now})
+	r := &Rollout{Status: api.RolloutDone, To: Version{ID: "v2"}, Former: "v1"}
+	gotVersions, gotPrograms := Obsolete(r, versions, programs, now)
+	if !slices.Equal(gotVersions, []string{"v5", "v4"}) || !slices.Equal(gotPrograms, []string{"p5"}) {
+		t.Errorf("got %v and %v", gotVersions, gotPrograms)
+	}
+	programs[4].Revision = 40
+	if _, got := Obsolete(r, versions, programs, now); !slices.Equal(got, []string{"p5", "p4"}) {
+		t.Errorf("a program must go with its last version, but got %v", got)
+	}
+}

@@ -1,0 +1,114 @@
+package node_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+	"testing"
+
+	"lockstep/router/api"
+	"lockstep/router/node"
+	"lockstep/router/tasks"
+	"lockstep/txlog/testkit/wait"
+)
+
+// sleeper is a program that runs until it is stopped.
+const sleeper = "#!/bin/sh\nexec sleep 3600\n"
+
+// deployment returns the definition of a task with a program. more has further members.
+func deployment(group, program string, more ...string) string {
+	return fmt.Sprintf(`{"group": %q, "run": ["app"], "program": {"sha256": %q}, "healthy_for": "300ms"%s}`,
+		group, tasks.VersionID([]byte(program)), strings.Join(append([]string{""}, more...), ", "))
+}
+
+func programURL(group, task, program string) string {
+	return "/v1/groups/" + group + "/files/" + tasks.ProgramPath(task, tasks.VersionID([]byte(program)))
+}
+
+// deploy uploads a program and begins its rollout.
+func (m *member) deploy(group, task, program string, more ...string) api.TaskStatus {
+	m.t.Helper()
+	m.must("PUT", programURL(group, task, program), program)
+	return m.define(task, deployment(group, program, more...))
+}
+
+func (m *member) define(task, definition string) (s api.TaskStatus) {
+	m.t.Helper()
+	if err := json.Unmarshal([]byte(m.must("PUT", "/v1/tasks/"+task, definition)), &s); err != nil {
+		m.t.Fatal(err)
+	}
+	return s
+}
+
+// rolledOut waits for the end of the rollout that a task had, which must have a status.
+func (m *member) rolledOut(began api.TaskStatus, status string) (s api.TaskStatus) {
+	m.t.Helper()
+	wait.Until(m.t, "the rollout ends", func() (*api.TaskRollout, bool) {
+		s = m.task("/v1/tasks/" + began.Task)
+		return s.Rollout, s.Rollout != nil && s.Rollout.ID == began.Rollout.ID && !s.Rollout.Ended.IsZero()
+	})
+	if s.Rollout.Status != status {
+		m.t.Fatalf("the rollout is not %s: %+v", status, s.Rollout)
+	}
+	return s
+}
+
+func (m *member) versions(group, task string) (list []api.TaskVersion, statuses string) {
+	m.t.Helper()
+	var all api.TaskVersions
+	if err := json.Unmarshal([]byte(m.must("GET", "/v1/tasks/"+task+"/versions?group="+group, "")), &all); err != nil {
+		m.t.Fatal(err)
+	}
+	for _, v := range all.Versions {
+		statuses += " " + v.Status
+	}
+	return all.Versions, strings.TrimSpace(statuses)
+}
+
+// rolloutActions returns the audit log's entries about rollouts.
+func (m *member) rolloutActions(token string) (lines []string) {
+	m.t.Helper()
+	var log struct{ Actions []api.Action }
+	if err := json.Unmarshal([]byte(m.answers(token, "GET", "/v1/audit", "", 200, "")), &log); err != nil {
+		m.t.Fatal(err)
+	}
+	for _, a := range log.Actions {
+		if what, ok := strings.CutPrefix(a.Action, "rollout "); ok {
+			lines = append(lines, strings.TrimSpace(a.Caller+" "+what))
+		}
+	}
+	return lines
+}
+
+// No node has tasks.deployed here, so every rollout fails.
+func TestVersionsAreStoredAndPruned(t *testing.T) {
+	t.Parallel()
+	nodes := cluster(t, 2, 1, func(cfg *node.Config) { cfg.OpenDeploy = true })
+	m := nodes[1] // without a copy
+	m.refuses("PUT", "/v1/tasks/app", deployment("bank", sleeper), 404, "unknown_file", "upload it as the file $tasks/app/programs/")
+	m.refuses("GET", "/v1/tasks/app/versions", "", 404, "not_found", "?group=")
+	const early = sleeper + "# its definition comes last\n"
+	m.must("PUT", programURL("bank", "app", early), early)
+	for i := range 6 {
+		s := m.rolledOut(m.deploy("bank", "app", fmt.Sprint(sleeper, "#", i)), api.RolloutFailed)
+		if s.Deployed != s.Rollout.To || s.Rollout.Why == "" {
+			t.Fatalf("after a first version has failed: %+v, %+v", s, s.Rollout)
+		}
+	}
+	if list, statuses := m.versions("bank", "app"); statuses != "failed failed failed failed failed" || list[0].Bytes != int64(len(sleeper))+2 {
+		t.Errorf("the versions are %+v", list)
+	}
+	m.refuses("PUT", "/v1/tasks/app", deployment("bank", sleeper+"#0"), 404, "unknown_file", "")
+	first := m.rolledOut(m.define("app", deployment("bank", early)), api.RolloutFailed)
+	again := m.rolledOut(m.define("app", deployment("bank", early)), api.RolloutFailed)
+	if again.Rollout.ID <= first.Rollout.ID {
+		t.Errorf("a failed version was not tried again: %+v", again.Rollout)
+	}
+	m.answers("", "GET", "/v1/status", "", 200, "the task is not running, because it has no former version")
+	m.answers("", "GET", "/metrics", "", 200, `lockstep_rollout_failed{group="bank",task="app"} 1`)
+
+	m.must("DELETE", "/v1/tasks/app", "")
+	if _, statuses := m.versions("bank", "app"); statuses != "stored stored stored stored stored" {
+		t.Errorf("the versions of a deleted task are %s", statuses)
+	}
+}
