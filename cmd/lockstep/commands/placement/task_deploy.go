@@ -17,6 +17,7 @@ import (
 	"lockstep/cmd/lockstep/cli"
 	"lockstep/router/client"
 	"lockstep/router/tasks"
+	"lockstep/router/tasks/programs"
 )
 
 // deployFlags are the flags that change the definition of a deployed task.
@@ -245,32 +246,30 @@ func openProgram(path string) (*programFile, error) {
 		return nil, cli.Usagef("%w", err)
 	}
 	p := &programFile{File: file}
-	if p.program.SHA256, p.size, err = client.HashProgram(file); err != nil {
-		file.Close()
-		return nil, err
+	if p.program.SHA256, p.size, err = client.HashProgram(file); err == nil {
+		p.program.Archive, err = programs.Detect(file, p.size)
 	}
-	p.program.Archive = sniff(file)
+	if err != nil {
+		file.Close()
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
 	return p, nil
 }
 
-func sniff(f *os.File) string {
-	var head [262]byte
-	_, _ = f.ReadAt(head[:], 0)
-	switch {
-	case string(head[:2]) == "\x1f\x8b":
-		return tasks.ArchiveTarGzip
-	case string(head[:4]) == "PK\x03\x04":
-		return tasks.ArchiveZip
-	case string(head[257:]) == "ustar":
-		return tasks.ArchiveTar
-	}
-	return ""
-}
-
-// check finds the mistakes that need no node.
+// check finds the reasons why no node could run the file. The node checks the definition itself.
 func (p *programFile) check(d client.TaskDefinition) error {
 	if d["webhook"] != nil {
 		return cli.Usagef("the task calls a webhook, so it can't run a program too: add --unset webhook")
+	}
+	first := func(command any) string {
+		if words, _ := command.([]any); len(words) > 0 {
+			return settingText(words[0])
+		}
+		return ""
+	}
+	health, _ := d["health"].(map[string]any)
+	if err := programs.Check(p, p.size, p.program.Archive, first(d["run"]), first(health["run"]), first(d["verify"])); err != nil {
+		return fmt.Errorf("%s: %w", p.Name(), err)
 	}
 	return nil
 }

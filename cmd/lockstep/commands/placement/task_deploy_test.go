@@ -1,6 +1,7 @@
 package placement
 
 import (
+	"archive/zip"
 	"cmp"
 	"encoding/json"
 	"fmt"
@@ -67,6 +68,32 @@ func inFolderWith(t *testing.T, files map[string]string) {
 	}
 }
 
+func archiveWith(t *testing.T, script string) string {
+	var out strings.Builder
+	archive, header := zip.NewWriter(&out), &zip.FileHeader{Name: script}
+	header.SetMode(0o755)
+	w, err := archive.CreateHeader(header)
+	if err != nil {
+		t.Fatal(err)
+	}
+	fmt.Fprintln(w, "#!/bin/sh")
+	if err := archive.Close(); err != nil {
+		t.Fatal(err)
+	}
+	return out.String()
+}
+
+func TestThePathToRunStaysOnlyWhileItMeansTheSame(t *testing.T) {
+	inFolderWith(t, map[string]string{"app.zip": archiveWith(t, "bin/start")})
+	const task = `{"task":"mailer","group":"shop","run":["bin/start","-v"]`
+	packed := task + `,"program":{"sha256":"00","archive":"zip"}}`
+	for _, c := range [][3]string{{packed, "app.zip", "bin/start -v"}, {packed, "./mailer-2", "mailer-2 -v"}, {task + "}", "mailer-2", "mailer-2 -v"}} {
+		if _, output, stored := deployTo(t, c[0], passed, "deploy", "mailer", c[1]); flatten(stored)["run"] != c[2] {
+			t.Errorf("%q: %s", c, output)
+		}
+	}
+}
+
 func TestAnUpgradeKeepsWhatIsLeftOutAndShowsWhatChanges(t *testing.T) {
 	inFolderWith(t, map[string]string{"all.yaml": "run: [mailer, -q]\nrole: mailer\n"})
 	before, _, _ := definitionIn([]byte(formerMailer))
@@ -92,14 +119,18 @@ func TestAnUpgradeKeepsWhatIsLeftOutAndShowsWhatChanges(t *testing.T) {
 }
 
 func TestDeployFindsMistakesBeforeItChangesAnything(t *testing.T) {
-	inFolderWith(t, map[string]string{"empty": "", "list.yaml": "[1]"})
+	inFolderWith(t, map[string]string{"empty": "", "list.yaml": "[1]", "app.zip": archiveWith(t, "app/bin/start")})
 	for line, want := range map[string]string{
-		"mailer":                                 "give TASK and FILE",
-		"mailer mailer-2 extra":                  "put -- before",
-		"mailer -- mailer-2":                     "give TASK and FILE",
-		"Mailer mailer-2":                        "a task's name",
-		"mailer missing":                         "missing",
-		"mailer .":                               "pack it first",
+		"mailer":                         "give TASK and FILE",
+		"mailer mailer-2 extra":          "put -- before",
+		"mailer -- mailer-2":             "give TASK and FILE",
+		"Mailer mailer-2":                "a task's name",
+		"mailer missing":                 "missing",
+		"mailer .":                       "pack it first",
+		"mailer list.yaml":               "neither an executable nor a script",
+		"mailer app.zip":                 "--run is missing",
+		"mailer app.zip --run bin/start": "app/bin/start",
+		"mailer app.zip --run app/bin/start --verify bin/check": "no file bin/check",
 		"mailer empty":                           "is empty",
 		"mailer mailer-2 --role=":                "--unset",
 		"mailer mailer-2 --env hunter2":          "VARIABLE=VALUE",
