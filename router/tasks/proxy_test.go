@@ -84,3 +84,25 @@ func TestAWildcardMatchesNoZoneOfAnAddress(t *testing.T) {
 		t.Errorf("%s is allowed", address)
 	}
 }
+
+func TestACommandReachesItsNodeWithoutAProxy(t *testing.T) {
+	cfg := testConfig(Times{})
+	cfg.Server = "https://n1.invalid:7400"
+	r := runnerOf(t, cfg)
+	for _, c := range []struct{ proxy, except, want string }{
+		{"", "", ""}, {"127.0.0.1:1", "", "n1.invalid"}, {"127.0.0.1:1", ".lan", ".lan,n1.invalid"}, {"127.0.0.1:1", "*", "*"},
+	} {
+		for name, value := range map[string]string{"HTTP_PROXY": "", "http_proxy": "", "https_proxy": "", "HTTPS_PROXY": c.proxy, "NO_PROXY": "", "no_proxy": c.except} {
+			t.Setenv(name, value)
+		}
+		got := ""
+		for _, pair := range r.environment(&Held{Definition: &Definition{}}, Setup{}) {
+			if hosts, ok := strings.CutPrefix(pair, "no_proxy="); ok {
+				got = hosts
+			}
+		}
+		if got != c.want {
+			t.Errorf("%+v: no_proxy is %q", c, got)
+		}
+	}
+}
