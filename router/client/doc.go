@@ -42,6 +42,8 @@
 //     stops cleanly.
 //   - Client.Files stores and reads files of any size in bounded memory. A transfer continues at
 //     the next server, and is verified with SHA-256. Timeouts limit its time without progress.
+//   - Client.Deploy stores a task's program and begins its rollout. Deployment.Await follows that.
+//     The program itself connects with FromEnvironment.
 //   - Client.Hold runs a function while a task is assigned to a node. The context may end too
 //     late, so every transaction of a holder should begin with the step of Held.Expect.
 //
