@@ -244,7 +244,16 @@ func (e *executor) bind(c *program.Compiled, it *entry.Item) (*program.Program, 
 
 // known reports whether an item was executed before or never may be, and with which
 // reply.
-func (m *Machine) known(it *entry.Item) (bool, outcome.Reply, error) {
+func (m *Machine) known(it *entry.Item) (known bool, v outcome.Reply, err error) {
+	// The id comes first: a former holder learns the outcome of what it has sent in time.
+	if known, v, err = m.usedID(it); !known && err == nil && m.fenced(it) {
+		return true, outcome.Reply{Kind: outcome.Fenced}, nil
+	}
+	return known, v, err
+}
+
+// usedID is known for the item's id alone.
+func (m *Machine) usedID(it *entry.Item) (bool, outcome.Reply, error) {
 	if it.ID.Key == "" {
 		switch m.sessions.State(it.ID) {
 		case dedup.New:

@@ -29,7 +29,8 @@ import (
 //	6  sessions (access.Session) and files
 //	7  the guards that all features share: outcomes and delayed calls know their sender,
 //	   references never pass to a namesake, a position means one state, and holds and
-//	   pauses cover every subject. New groups start with version 7 of the language
+//	   pauses cover every subject. Tasks can be callers, whose former holders are fenced.
+//	   New groups start with version 7 of the language
 const (
 	FirstFormat      = 1
 	formatAgreedTime = 2

@@ -21,7 +21,7 @@ import (
 )
 
 // lab is a group with what its primary and its operators would do, for tests that combine features.
-// The caller root is an admin. Every other caller has the role of its own name.
+// The caller root is an admin, and worker is a task with the role writer. Every other caller has the role of its own name.
 type lab struct {
 	*scene
 	roles    map[string]string // stored documents by caller
@@ -101,6 +101,7 @@ func (l *lab) revoke(name string) {
 
 func (l *lab) accessTable() []byte {
 	t := access.Table{On: true, Callers: []access.Caller{{ID: "t-root", Name: "root", Roles: []string{access.Admin}}}}
+	t.Callers = append(t.Callers, access.Caller{ID: "t-" + worker, Name: worker, Roles: []string{access.Writer}})
 	for name, document := range l.roles {
 		t.Callers, t.Roles = append(t.Callers, access.Caller{ID: "t-" + name, Name: name, Roles: []string{name}}), append(t.Roles, document)
 	}
@@ -118,10 +119,16 @@ func (l *lab) publish() {
 func (l *lab) run(by string, t program.Typed) outcome.Reply {
 	l.t.Helper()
 	l.counter++
-	it := entry.Item{ID: entry.ID{Key: fmt.Sprint("k", l.counter), Caller: by}, Fingerprint: t.Fingerprint(), Proc: int32(t.Proc), Source: t.Source, Params: t.Params}
+	who := access.Who{Name: by}
 	if by != "" {
-		it.Token = "t-" + by
+		who.Token = "t-" + by
 	}
+	return l.runKeyed(who, fmt.Sprint("k", l.counter), t)
+}
+
+func (l *lab) runKeyed(by access.Who, key string, t program.Typed) outcome.Reply {
+	l.t.Helper()
+	it := entry.Item{ID: entry.ID{Key: key, Caller: by.Name}, Token: by.Token, Fingerprint: t.Fingerprint(), Proc: int32(t.Proc), Source: t.Source, Params: t.Params}
 	return l.log(entry.AppendBatch(nil, &entry.Batch{Origin: l.origin(), TimeMillis: l.millis, SchemaVersion: l.machine.Compiled().Version, Items: []entry.Item{it}}))
 }
 

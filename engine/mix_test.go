@@ -120,7 +120,7 @@ func runMix(t *testing.T, format uint32, seed uint64) map[string]string {
 		m.changeSchema, m.changeSchema, m.changeSchema, m.changeSchema, m.endHold, m.endHold, m.passTime, m.passTime, m.rareEvent,
 	}
 	if first.linked {
-		actions = append(actions, m.useReferences, m.useReferences, m.useReferences, m.useReferences)
+		actions = append(actions, m.useReferences, m.useReferences, m.useReferences, m.useReferences, m.failOver)
 	}
 	for m.step = range 500 {
 		before, barrier := m.contents(), m.barrier

@@ -71,6 +71,9 @@ func (j *Judge) Find(who Who) (Caller, bool) { return j.table.find(who) }
 
 func (t *Table) find(who Who) (Caller, bool) {
 	id, session := SplitTokenID(who.Token)
+	if who.IsTask() {
+		id, _ = SplitHolderID(id)
+	}
 	i, ok := slices.BinarySearchFunc(t.Callers, id, func(c Caller, id string) int { return strings.Compare(c.ID, id) })
 	if !ok || t.Callers[i].Name != who.Name {
 		return Caller{}, false

@@ -17,7 +17,7 @@ type Table struct {
 	Roles   []string // the documents of users' roles that they have, in byte order of their names
 }
 
-// Caller is the owner of a token or a certificate.
+// Caller is the owner of a token or a certificate, or a task in one of its roles.
 type Caller struct {
 	ID            string // of the token, which is never stored here
 	Name          string
@@ -72,7 +72,7 @@ func Decode(src []byte) (*Table, error) {
 	}
 	d := record.NewStrictDecoder(src[2:])
 	t := &Table{On: src[1] == 1}
-	for n := d.UpTo(MaxCallers); n > 0 && !d.Failed(); n-- {
+	for n := d.UpTo(MaxCallers + maxTaskCallers); n > 0 && !d.Failed(); n-- {
 		c := Caller{ID: d.TextUpTo(MaxNameBytes), Name: d.TextUpTo(MaxNameBytes)}
 		c.ExpiresMillis = int64(d.UpTo(math.MaxInt64))
 		c.Roles = decodeList(&d, MaxCallerRoles, MaxNameBytes)

@@ -36,6 +36,7 @@ var histories = []history{
 	{"spans", makeSpans},
 	{"concludes", makeConcludes},
 	{"references", makeReferences},
+	{"holders", makeHolders},
 }
 
 // checkpoints is the number of checkpoints in a history, in addition to the one at its

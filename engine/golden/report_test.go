@@ -148,6 +148,8 @@ func replyLine(v *outcome.Reply, id string) string {
 		return id + " is too old to tell"
 	case outcome.Deferred:
 		return id + " is deferred"
+	case outcome.Fenced:
+		return id + " is from a former holder"
 	case outcome.Held:
 		return "held: " + v.Outcome.Message
 	}

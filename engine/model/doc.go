@@ -30,7 +30,7 @@
 //   - earlier versions of the language, which the golden logs cover
 //   - the limit of cost, which generated programs don't reach, and the messages for other budgets
 //   - errors of documents that are rejected before they are ordered, except for private procedures
-//   - callers and their rights, prepared parts, imports and pauses
+//   - callers with their rights and task tokens, prepared parts, imports and pauses
 //   - cron, the retention and size of topics, and leases that end
 //
 // Only tests import this package.

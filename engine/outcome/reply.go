@@ -31,6 +31,8 @@ const (
 	// Held: it met a mark of a transaction across groups. It had no effect and may be ordered
 	// again. The outcome has only CodeHeld and a message.
 	Held Kind = 7
+	// Fenced: its caller is a former holder of a task. It had no effect, and its id is still free.
+	Fenced Kind = 8
 )
 
 // CodeHeld is the code of the reply Held.
@@ -56,7 +58,7 @@ func AppendReply(dst []byte, v *Reply) []byte {
 // DecodeReply decodes the reply to an item at the start of src. The result refers to
 // src.
 func DecodeReply(src []byte, id entry.ID) (v Reply, rest []byte, err error) {
-	if len(src) == 0 || src[0] < byte(Executed) || src[0] > byte(Expired) && src[0] != byte(Held) {
+	if len(src) == 0 || src[0] < byte(Executed) || src[0] > byte(Fenced) || src[0] == byte(Deferred) {
 		return Reply{}, nil, fmt.Errorf("%w: kind of reply", ErrCorrupt)
 	}
 	v.Kind, rest = Kind(src[0]), src[1:]

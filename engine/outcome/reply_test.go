@@ -14,3 +14,10 @@ func TestHeldReachesOtherRoutersWithItsReason(t *testing.T) {
 		t.Errorf("got %+v, rest %x, error %v", got, rest, err)
 	}
 }
+
+func TestFencedReachesOtherRouters(t *testing.T) {
+	got, rest, err := DecodeReply(AppendReply(nil, &Reply{Kind: Fenced}), entry.ID{})
+	if err != nil || len(rest) > 0 || got.Kind != Fenced {
+		t.Errorf("got %+v, rest %x, error %v", got, rest, err)
+	}
+}
