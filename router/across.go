@@ -170,6 +170,12 @@ func (a *acrossRequest) refuseUnlessRecorded(ctx context.Context, doc *document.
 // group where it has no role or learning its schema, and from blocking the writers of a group that
 // it may only read.
 func (a *acrossRequest) missingRight(doc *document.Document) (p *api.Problem) {
+	for i, part := range doc.Parts {
+		if p = outsideOfTask(a.Caller, part.Group); p != nil {
+			p.Group, p.Part = part.Group, &i
+			return p
+		}
+	}
 	v := a.viewer()
 	if !v.restricted() {
 		return nil
@@ -218,7 +224,7 @@ func (a *acrossRequest) decide(ctx context.Context, commit bool) *api.Problem {
 		return p
 	}
 	decision := driver.ByCaller(commit)
-	decision.Only = a.sees
+	decision.Only, decision.By = a.sees, a.Caller.Who()
 	r, err := a.srv.cfg.Across.Decide(ctx, a.Group, a.id, decision)
 	if errors.Is(err, driver.ErrUnknown) && a.id.Caller != "" { // it may predate authentication
 		r, err = a.srv.cfg.Across.Decide(ctx, a.Group, entry.ID{Key: a.id.Key}, decision)

@@ -398,6 +398,8 @@ func (c *call) end() *api.Problem {
 		p = ProblemOf(c.answer.Err)
 	case c.answer.Reply.Kind == outcome.KeyReused:
 		p = &api.Problem{Code: "idempotency_key_reused", Detail: "another document was sent under this id"}
+	case c.answer.Reply.Kind == outcome.Fenced:
+		p = api.Fenced(c.group.name, c.who)
 	case c.answer.Reply.Kind == outcome.Expired:
 		p = &api.Problem{Code: "unknown_transaction", Detail: "the id is too old: its outcome is no longer known, and it won't be executed now"}
 	default:

@@ -49,7 +49,8 @@ func (s *Server) awaitDirectory(rq *Request) *api.Problem {
 	return nil
 }
 
-// identify authenticates the caller. An unknown token is accepted while authentication is off.
+// identify authenticates the caller. An unknown token is accepted while authentication is off,
+// unless it is a task's.
 func (s *Server) identify(rq *Request) *api.Problem {
 	if rq.method.Needs == Public {
 		return nil
@@ -57,14 +58,15 @@ func (s *Server) identify(rq *Request) *api.Problem {
 	var err error
 	c := credentialsOf(rq)
 	rq.Caller, err = s.authenticate(c, rq.Directory)
-	if errors.Is(err, callers.ErrSessionKey) && rq.Directory.On { // another node may have added the key just now
+	// Another node may have added the key or the task just now.
+	if errors.Is(err, callers.ErrSessionKey) && rq.Directory.On || errors.Is(err, callers.ErrTaskGone) {
 		if err := rq.SyncCatalog(); err != nil {
 			return ProblemOf(err)
 		}
 		rq.Directory = s.cfg.Callers.Directory()
 		rq.Caller, err = s.authenticate(c, rq.Directory)
 	}
-	if err == nil || !rq.Directory.On {
+	if err == nil || !rq.Directory.On && !c.fromTask() {
 		return nil
 	}
 	return api.Unauthenticated(err.Error())
@@ -110,6 +112,9 @@ func (s *Server) authenticate(c credentials, d *callers.Directory) (*callers.Tok
 		if t := d.Find(*c.caller); t != nil {
 			return t, nil
 		}
+		if c.caller.IsTask() {
+			return nil, callers.ErrTaskGone
+		}
 		return nil, callers.ErrUnknown
 	case c.authorization != "":
 		scheme, token, _ := strings.Cut(c.authorization, " ")
@@ -138,6 +143,9 @@ const nodeUnit = "lockstep-node"
 
 // authorize checks the caller's rights. If authentication is on, it denies by default.
 func authorize(rq *Request) *api.Problem {
+	if p := rq.confineTask(); p != nil {
+		return p
+	}
 	if rq.method.Needs == Public || !rq.Directory.On {
 		return nil
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"go.opentelemetry.io/otel/trace"
 
+	"lockstep/engine/access"
 	"lockstep/engine/sql"
 )
 
@@ -46,6 +47,9 @@ type Config struct {
 
 	// Now is the clock for token expiry and update windows. The default is time.Now.
 	Now func() time.Time
+
+	// EpochEnded reports whether this node knows that a caller holds its task no longer. It is optional.
+	EpochEnded func(group string, who access.Who) bool
 
 	// ExactNumbers reports whether numbers that only decimals can hold keep their digits in the
 	// fingerprint of a request. All nodes must then know entry.Fingerprint.Refined. It is optional.

@@ -13,20 +13,26 @@ import (
 const grantCheckInterval = time.Second
 
 // grant records how a request was authorized. A long response rechecks it regularly, and ends if
-// the token has expired or was revoked, the caller has lost a role, or authentication was turned
-// on.
+// the token has expired or was revoked, the caller has lost a role or its task, or authentication was
+// turned on.
 type grant struct {
 	srv   *Server
 	by    credentials
 	needs Need
 	group string
+	// holder is the caller if the request ends with its epoch. The log refuses each line of a stream instead.
+	holder *callers.Token
 	// settled is a directory that allows the request for as long as it is current.
 	settled atomic.Pointer[callers.Directory]
 }
 
 // grantOf must be called from the handler. Its result is safe for concurrent use.
 func (s *Server) grantOf(rq *Request) *grant {
-	return &grant{srv: s, by: credentialsOf(rq), needs: rq.method.Needs, group: rq.Group}
+	st := &grant{srv: s, by: credentialsOf(rq), needs: rq.method.Needs, group: rq.Group}
+	if rq.Caller.IsTask() && !rq.has(recalls) {
+		st.holder = rq.Caller
+	}
+	return st
 }
 
 // check returns why the request would be refused now, or nil.
@@ -34,12 +40,15 @@ func (st *grant) check() *api.Problem {
 	if st.needs == Public || st.needs == Guest {
 		return nil
 	}
+	if p := st.srv.formerHolder(st.holder); p != nil {
+		return p
+	}
 	d := st.srv.cfg.Callers.Directory()
 	if d == nil || d == st.settled.Load() {
 		return nil
 	}
 	who, err := st.srv.authenticate(st.by, d)
-	if d.On {
+	if d.On || err != nil && st.by.fromTask() {
 		if err != nil {
 			return api.Unauthenticated(err.Error())
 		}
@@ -91,8 +100,11 @@ func RevocationCause(ctx context.Context) *api.Problem {
 // rights meanwhile. The result of a write is always returned.
 func (s *Server) answer(rq *Request) *api.Problem {
 	p := s.dispatch(rq)
-	if p != nil || rq.stream || !rq.reads() || time.Since(rq.Start) < grantCheckInterval {
+	if p != nil || rq.stream || !rq.reads() {
 		return p
+	}
+	if time.Since(rq.Start) < grantCheckInterval {
+		return rq.confineTask() // the replica may have learned of a failover as it caught up for the read
 	}
 	return s.grantOf(rq).check()
 }

@@ -1713,7 +1713,7 @@ paths:
         default: {$ref: '#/components/responses/ProblemAnswer'}
 components:
   securitySchemes:
-    bearer: {type: http, scheme: bearer, description: 'A token from `lockstep token create`, or a session token'}
+    bearer: {type: http, scheme: bearer, description: 'A token from `lockstep token create`, a session token, or the token of a task'}
   parameters:
     GroupParam: {name: group, in: path, required: true, schema: {type: string}}
     TopicParam: {name: topic, in: path, required: true, schema: {type: string}}
@@ -1781,6 +1781,13 @@ components:
               caller: {$ref: '#/components/schemas/Caller'}
               admins: {type: array, items: {type: string}}
               pending: {type: array, items: {type: string}}
+              locked_out:
+                description: The tasks that have no access, in the answer that turns authentication on
+                type: array
+                items:
+                  type: object
+                  required: [task, group, why]
+                  properties: {task: {type: string}, group: {type: string}, why: {type: string}}
     AccessChangeAnswer:
       description: The result
       content: {application/json: {schema: {$ref: '#/components/schemas/CallersResult'}}}

@@ -2,8 +2,10 @@ package api
 
 import (
 	"encoding/json"
+	"fmt"
 	"time"
 
+	"lockstep/engine/access"
 	"lockstep/engine/program"
 	"lockstep/router/callers"
 )
@@ -158,4 +160,17 @@ type Judgement struct {
 	// Unfit refuses an allowed transaction that needs a later format, or would give a wrong result
 	// with the replica's rows.
 	Unfit *program.Refusal
+}
+
+// Fenced refuses a former holder of a task.
+func Fenced(group string, who access.Who) *Problem {
+	_, epoch := access.SplitHolderID(who.Token)
+	return &Problem{Code: "fenced", Group: group, Detail: fmt.Sprintf("the token of %s was for epoch %d, and this holder's turn has ended: stop, and leave the work to its successor", who.Name, epoch)}
+}
+
+// LockedOutTask is a task whose program gets no token that works while authentication is on.
+type LockedOutTask struct {
+	Task  string `json:"task"`
+	Group string `json:"group"`
+	Why   string `json:"why"`
 }

@@ -14,9 +14,10 @@ type Directory struct {
 	Tokens []Token // by name, then id
 	Roles  []Role  // user-defined, by name
 
-	SessionKeys SessionKeys
+	SessionKeys, TaskKeys Keys
 
-	byID map[string]*Token
+	byID  map[string]*Token
+	tasks []Token // by id
 }
 
 // Role is a user-defined role. Its document is canonical JSON.
@@ -62,8 +63,7 @@ func (d *Directory) Role(name string) (Role, bool) {
 func (d *Directory) Table(group string) access.Table {
 	t := access.Table{On: d.On}
 	used := map[string]bool{}
-	for i := range d.Tokens {
-		token := &d.Tokens[i]
+	for _, token := range slices.Concat(d.Tokens, d.tasks) {
 		c := access.Caller{ID: token.ID, Name: token.Name, ExpiresMillis: token.Expires}
 		for _, g := range token.Grants {
 			if !access.Covers(g.Group, group) || slices.Contains(c.Roles, g.Role) {

@@ -14,7 +14,7 @@
 //
 // A token is shown once, when it is created. The id inside it finds the stored hash, which is
 // compared in constant time. A session token is signed instead ([Signer]). It stands for a token
-// with fewer rights, for a short time.
+// with fewer rights, for a short time. The token of a [Task] is signed too, and names its holder's epoch.
 //
 // # What it never does
 //

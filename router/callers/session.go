@@ -19,8 +19,8 @@ import (
 // neither a disk nor a backup is enough to forge a session.
 const sessionPrefix = secretPrefix + "session_"
 
-// maxSessionBytes limits the work for a forged token. Real ones have at most 250 bytes.
-const maxSessionBytes = 512
+// maxSignedBytes limits the work for a forged token. Real ones have at most 250 bytes.
+const maxSignedBytes = 512
 
 // ErrSessionKey means that a session token's key is not in the directory. The directory may be
 // behind the node that issued the token.
@@ -29,10 +29,10 @@ var ErrSessionKey = errors.New("the session token is not one of this cluster's, 
 // ErrSessionExpired rejects a session token after its lifetime.
 var ErrSessionExpired = errors.New("the session has expired: ask for a new session token")
 
-// SessionKeys are the public keys of session tokens, by id.
-type SessionKeys map[string]ed25519.PublicKey
+// Keys are the public keys of signed tokens, by id.
+type Keys map[string]ed25519.PublicKey
 
-// Signer issues session tokens.
+// Signer issues session tokens or task tokens.
 type Signer struct {
 	ID      string
 	Public  ed25519.PublicKey
@@ -45,11 +45,15 @@ func NewSigner() *Signer {
 	return &Signer{ID: NewID(), Public: public, private: private}
 }
 
-// Sign returns the secret for a token from [Token.InSession].
+// Sign returns the secret for a token from [Token.InSession] or [Task.Holder].
 func (s *Signer) Sign(t *Token) string {
 	payload := []byte(s.ID + " " + t.Who().Token)
 	encode := base64.RawURLEncoding.EncodeToString
-	return sessionPrefix + encode(payload) + "." + encode(ed25519.Sign(s.private, payload))
+	prefix := sessionPrefix
+	if t.IsTask() {
+		prefix = taskPrefix
+	}
+	return prefix + encode(payload) + "." + encode(ed25519.Sign(s.private, payload))
 }
 
 // IsSession reports whether a secret has the form of a session token.
@@ -80,25 +84,34 @@ func (t *Token) includes(held, role string) bool {
 	return access.Includes(held, role)
 }
 
-// identifySession checks a session token. Its rights come from the present rights of its caller.
-func (d *Directory) identifySession(secret string, now time.Time) (*Token, error) {
-	if len(secret) > maxSessionBytes {
-		return nil, ErrUnknown
+// verify checks a signed token without its prefix, and returns the id in it.
+func (keys Keys) verify(signed string, unknownKey error) (tokenID string, err error) {
+	if len(signed) > maxSignedBytes {
+		return "", ErrUnknown
 	}
 	decode := base64.RawURLEncoding.Strict().DecodeString
-	first, second, _ := strings.Cut(secret[len(sessionPrefix):], ".")
+	first, second, _ := strings.Cut(signed, ".")
 	payload, badPayload := decode(first)
 	signature, badSignature := decode(second)
 	if badPayload != nil || badSignature != nil || len(signature) != ed25519.SignatureSize {
-		return nil, ErrUnknown
+		return "", ErrUnknown
 	}
 	keyID, tokenID, _ := strings.Cut(string(payload), " ")
-	key := d.SessionKeys[keyID]
+	key := keys[keyID]
 	if len(key) != ed25519.PublicKeySize {
-		return nil, ErrSessionKey
+		return "", unknownKey
 	}
 	if !ed25519.Verify(key, payload, signature) {
-		return nil, ErrUnknown
+		return "", ErrUnknown
+	}
+	return tokenID, nil
+}
+
+// identifySession checks a session token. Its rights come from the present rights of its caller.
+func (d *Directory) identifySession(secret string, now time.Time) (*Token, error) {
+	tokenID, err := d.SessionKeys.verify(secret[len(sessionPrefix):], ErrSessionKey)
+	if err != nil {
+		return nil, err
 	}
 	t := d.ByID(tokenID)
 	if t == nil {

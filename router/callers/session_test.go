@@ -14,7 +14,7 @@ func TestSessionTokens(t *testing.T) {
 	signer, now := NewSigner(), time.UnixMilli(1000)
 	directory := func(grants ...Grant) *Directory {
 		d := NewDirectory(true, []Token{{ID: "1", Name: "app", Grants: grants}}, nil)
-		d.SessionKeys = SessionKeys{signer.ID: signer.Public}
+		d.SessionKeys = Keys{signer.ID: signer.Public}
 		return d
 	}
 	d := directory(Grant{access.Writer, "bank"}, Grant{access.Operator, access.All})

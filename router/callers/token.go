@@ -53,6 +53,10 @@ type Token struct {
 	// Session is set in a copy from InSession.
 	Session access.Session
 
+	// Task and Epoch are set for the holder of a task.
+	Task  Task
+	Epoch uint64
+
 	// CustomMetrics is set by NewDirectory if a user-defined role has the name Metrics.
 	CustomMetrics bool
 }
@@ -75,6 +79,9 @@ func (t *Token) valid(now time.Time) error {
 func (t *Token) Who() access.Who {
 	if t == nil {
 		return access.Who{}
+	}
+	if t.IsTask() {
+		return access.Who{Name: t.Name, Token: access.HolderID(t.ID, t.Epoch)}
 	}
 	return access.Who{Name: t.Name, Token: t.Session.TokenID(t.ID)}
 }
@@ -133,6 +140,9 @@ func (d *Directory) Identify(secret string, now time.Time) (*Token, error) {
 	if IsSession(secret) {
 		return d.identifySession(secret, now)
 	}
+	if IsTaskToken(secret) {
+		return d.identifyHolder(secret)
+	}
 	t := d.byID[IDOf(secret)]
 	if t == nil || t.Hash == "" || !Matches(secret, t.Hash) {
 		return nil, ErrUnknown
@@ -174,10 +184,13 @@ func (d *Directory) Knows(who access.Who, now time.Time) error {
 }
 
 // ByID finds a token by its id. If the id is that of a session, the token has only its rights.
-func (d *Directory) ByID(id string) *Token {
-	id, session := access.SplitTokenID(id)
+func (d *Directory) ByID(text string) *Token {
+	id, session := access.SplitTokenID(text)
 	t := d.byID[id]
-	if t == nil || session.ExpiresMillis == 0 {
+	if t == nil {
+		return d.holder(text)
+	}
+	if session.ExpiresMillis == 0 {
 		return t
 	}
 	return t.InSession(session)

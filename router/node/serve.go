@@ -147,7 +147,7 @@ func (n *Node) newRouter() error {
 	}), topicroutes.Routes(), timerroutes.Routes())
 	cfg.Forwarder, cfg.Readers = n.remote, &readersAPI{n.placer, n.remote}
 	cfg.Across, cfg.Covers = n.repairer, n.across.Groups
-	cfg.Callers, cfg.Audit = n.authority, n.authority
+	cfg.Callers, cfg.Audit, cfg.EpochEnded = n.authority, n.authority, n.replicas.EpochEnded
 	cfg.Relays, cfg.Applied, cfg.SQLMaxRows = n.remote, n.replicas.Revisions, own.SQLMaxRows
 	cfg.ExactNumbers = func() bool { return n.catalog.ClusterFormat() >= engine.FormatGuards }
 	cfg.Log, cfg.Now = n.self.Log, n.self.Clock.Now

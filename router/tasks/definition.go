@@ -178,6 +178,9 @@ func (d *Definition) validRole() *Wrong {
 	if d.Role != "" && !roleName.MatchString(d.Role) {
 		return wrong("/role", "give the name of one role, as lockstep role list shows it")
 	}
+	if d.Role == "admin" || d.Role == "operator" {
+		return wrong("/role", "a task can't have the role %s, because only transactions are fenced: use writer, reader or a role of your own", d.Role)
+	}
 	return nil
 }
 

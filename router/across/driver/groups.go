@@ -24,6 +24,8 @@ type Groups interface {
 	Prepare(ctx context.Context, g coordinator.Group, p *Prepare) (outcome.Reply, error)
 	// Operate orders an operation. An abort is an outcome, not an error.
 	Operate(ctx context.Context, g coordinator.Group, op program.Typed) (outcome.Outcome, error)
+	// OperateAs is Operate for the holder of a task. Like Prepare, it fails for a former holder.
+	OperateAs(ctx context.Context, g coordinator.Group, holder access.Who, op program.Typed) (outcome.Outcome, error)
 	// Lookup reads an id's record, which may be nil, from its coordinating group.
 	Lookup(ctx context.Context, g coordinator.Group, id entry.ID) (*coordinator.Record, Position, error)
 	// Inspect reads what has become of an attempt's parts in a group.

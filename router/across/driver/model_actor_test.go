@@ -11,6 +11,7 @@ import (
 	"testing/cryptotest"
 	"testing/synctest"
 
+	"lockstep/engine/access"
 	"lockstep/engine/across/coordinator"
 	"lockstep/engine/entry"
 	"lockstep/engine/outcome"
@@ -173,6 +174,10 @@ func (x *execution) Prepare(_ context.Context, g coordinator.Group, p *driver.Pr
 func (x *execution) Operate(_ context.Context, g coordinator.Group, op program.Typed) (outcome.Outcome, error) {
 	a := x.order(g.Name, op, "")
 	return a.Reply.Outcome, a.err
+}
+
+func (x *execution) OperateAs(ctx context.Context, g coordinator.Group, _ access.Who, op program.Typed) (outcome.Outcome, error) {
+	return x.Operate(ctx, g, op)
 }
 
 func (x *execution) Lookup(_ context.Context, g coordinator.Group, id entry.ID) (*coordinator.Record, driver.Position, error) {

@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"slices"
 
+	"lockstep/engine/access"
 	"lockstep/engine/across/coordinator"
 	"lockstep/engine/entry"
+	"lockstep/engine/outcome"
 	"lockstep/engine/program"
 	"lockstep/router/order"
 )
@@ -28,6 +30,8 @@ type Decision struct {
 	Abort *coordinator.Failure
 	// Only selects the records that the sender may decide; nil: all. Others count as unknown.
 	Only func(*coordinator.Record) bool
+	// By is the sender, so that a former holder of a task decides nothing.
+	By access.Who
 }
 
 // ByCaller returns the decision of a transaction's own caller.
@@ -57,11 +61,11 @@ func (d *Driver) Decide(ctx context.Context, group string, id entry.ID, decision
 		case r.Status.Decided():
 			return r, nil
 		case decision.Abort != nil:
-			err = d.abortFor(ctx, r, pos, *decision.Abort)
+			err = d.abortFor(ctx, decision.By, r, pos, *decision.Abort)
 		case r.Status == coordinator.Preparing:
 			return nil, ErrNotPrepared
 		default:
-			err = d.commitHeld(ctx, r, pos)
+			err = d.commitHeld(ctx, decision.By, r, pos)
 		}
 		if !errors.Is(err, errAgain) {
 			return nil, err
@@ -138,7 +142,7 @@ func (d *Driver) advance(ctx context.Context, r *coordinator.Record, pos Positio
 }
 
 // commitHeld commits unless a group has lost its part while the application was deciding.
-func (d *Driver) commitHeld(ctx context.Context, r *coordinator.Record, pos Position) error {
+func (d *Driver) commitHeld(ctx context.Context, by access.Who, r *coordinator.Record, pos Position) error {
 	manifest, lost, err := d.survey(ctx, r)
 	switch {
 	case err != nil:
@@ -147,26 +151,38 @@ func (d *Driver) commitHeld(ctx context.Context, r *coordinator.Record, pos Posi
 		return errAgain
 	case lost >= 0:
 		message := fmt.Sprintf("group %s has lost its prepared part", r.Parts[lost].Group.Name)
-		return d.abortFor(ctx, r, pos, coordinator.Failure{Part: lost, Code: coordinator.CodePartLost, Message: message})
+		return d.abortFor(ctx, by, r, pos, coordinator.Failure{Part: lost, Code: coordinator.CodePartLost, Message: message})
 	}
-	if _, err := d.groups.Operate(ctx, r.Coordinator, coordinator.Commit(r, pos.Incarnation)); err != nil {
+	if _, err := d.operateFor(ctx, by, r.Coordinator, coordinator.Commit(r, pos.Incarnation)); err != nil {
 		return err
 	}
 	return errAgain
 }
 
-func (d *Driver) abortFor(ctx context.Context, r *coordinator.Record, pos Position, why coordinator.Failure) error {
+// operateFor orders a decision that a caller has asked for.
+func (d *Driver) operateFor(ctx context.Context, by access.Who, g coordinator.Group, op program.Typed) (outcome.Outcome, error) {
+	if by.IsTask() {
+		return d.groups.OperateAs(ctx, g, by, op)
+	}
+	return d.groups.Operate(ctx, g, op)
+}
+
+func (d *Driver) abortFor(ctx context.Context, by access.Who, r *coordinator.Record, pos Position, why coordinator.Failure) error {
 	r = r.Clone()
 	r.Failure = &why
-	return d.abort(ctx, r, pos, coordinator.Abort)
+	return d.abortBy(ctx, by, r, pos, coordinator.Abort)
 }
 
 // abort proposes the end of an undecided or unknown attempt. Everybody but its driver does it here.
 func (d *Driver) abort(ctx context.Context, r *coordinator.Record, pos Position, op func(*coordinator.Record, uint64) program.Typed) error {
+	return d.abortBy(ctx, access.Who{}, r, pos, op)
+}
+
+func (d *Driver) abortBy(ctx context.Context, by access.Who, r *coordinator.Record, pos Position, op func(*coordinator.Record, uint64) program.Typed) error {
 	if err := d.recall(ctx, r, pos); err != nil {
 		return err
 	}
-	o, err := d.groups.Operate(ctx, r.Coordinator, op(r, pos.Incarnation))
+	o, err := d.operateFor(ctx, by, r.Coordinator, op(r, pos.Incarnation))
 	if err != nil {
 		return err
 	}

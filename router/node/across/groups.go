@@ -70,6 +70,12 @@ func (gs *Groups) Operate(ctx context.Context, g coordinator.Group, op program.T
 	return a.Reply.Outcome, err
 }
 
+// OperateAs orders an operation that the log refuses after a holder's epoch.
+func (gs *Groups) OperateAs(ctx context.Context, g coordinator.Group, holder access.Who, op program.Typed) (outcome.Outcome, error) {
+	a, err := gs.call(ctx, &question{Group: g, Operate: &op, Holder: holder})
+	return a.Reply.Outcome, err
+}
+
 // Lookup reads the record of an id.
 func (gs *Groups) Lookup(ctx context.Context, g coordinator.Group, id entry.ID) (*coordinator.Record, driver.Position, error) {
 	a, err := gs.call(ctx, &question{Group: g, Lookup: &id})

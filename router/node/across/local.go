@@ -97,6 +97,8 @@ func (gs *Groups) order(ctx context.Context, c *replica.Replica, q *question, r 
 			switch {
 			case err != nil, v.Kind == outcome.Executed, v.Kind == outcome.Duplicate, v.Kind == outcome.Held:
 				return v, err
+			case v.Kind == outcome.Fenced:
+				return outcome.Reply{}, api.Fenced(c.Group, q.sender())
 			case v.Kind != outcome.StaleSchema:
 				return v, order.ErrOutcomeUnknown
 			}
@@ -147,6 +149,9 @@ func (gs *Groups) fill(r *order.Request, c *replica.Replica, compiled *program.C
 	}
 	// The orderer issues the id and nobody else repeats it, so the item needs no fingerprint.
 	r.Item = entry.Item{ID: r.Item.ID, Proc: int32(op.Proc), Params: op.Params, Source: op.Source}
+	if who := q.sender(); who.IsTask() { // the log fences by the item's caller
+		r.Item.ID.Caller, r.Item.Token = who.Name, who.Token
+	}
 	r.SchemaVersion = compiled.Version
 	return nil
 }

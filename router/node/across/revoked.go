@@ -22,6 +22,9 @@ func (s *Service) orphaned(r *coordinator.Record) bool {
 			return false
 		}
 	}
+	if cat.Directory().HasTask(name) { // the next holder may decide it
+		return false
+	}
 	tokens, now := cat.Directory().Tokens, s.Groups.Self.Clock.Now()
 	at, _ := slices.BinarySearchFunc(tokens, name, func(t callers.Token, name string) int { return strings.Compare(t.Name, name) })
 	for ; at < len(tokens) && tokens[at].Name == name; at++ {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 
+	"lockstep/engine/access"
 	"lockstep/engine/across/coordinator"
 	"lockstep/engine/entry"
 	"lockstep/engine/outcome"
@@ -24,12 +25,21 @@ type question struct {
 	Group   coordinator.Group
 	Prepare *driver.Prepare `json:",omitzero"`
 	Operate *program.Typed  `json:",omitzero"`
+	Holder  access.Who      `json:",omitzero"` // of a task, if the operation is its decision
 	Lookup  *entry.ID       `json:",omitzero"`
 	Inspect string          `json:",omitzero"`
 	Cover   *driver.Prepare `json:",omitzero"`
 }
 
 func (q *question) writes() bool { return q.Prepare != nil || q.Operate != nil }
+
+// sender returns the caller of a write, if it has one.
+func (q *question) sender() access.Who {
+	if q.Prepare != nil {
+		return q.Prepare.Who
+	}
+	return q.Holder
+}
 
 type answer struct {
 	Reply      outcome.Reply       `json:"Verdict,omitzero"` // its name in released versions

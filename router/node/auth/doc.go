@@ -12,6 +12,7 @@
 // # Files
 //
 //	recovery.token   an admin token for this node, replaced at each start
+//	task.key         signs the tokens of the tasks that this node holds
 //	callers.known    empty; exists while authentication is on
 //
 // # What it never does

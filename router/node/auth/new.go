@@ -2,6 +2,7 @@ package auth
 
 import (
 	"context"
+	"errors"
 	"sync/atomic"
 
 	"lockstep/engine/outcome"
@@ -29,12 +30,13 @@ type Authority struct {
 
 	signing chan struct{} // a lock for key that a request can give up waiting for
 	key     *signingKey
+	taskKey atomic.Pointer[callers.Signer]
 }
 
 // New returns the node's Authority.
 func New(d Deps) (*Authority, error) {
 	au := &Authority{Deps: d, recording: make(chan struct{}, maxRecording), signing: make(chan struct{}, 1)}
-	return au, au.start()
+	return au, errors.Join(au.start(), au.loadTaskKey())
 }
 
 // Deps has the other parts that this package uses.

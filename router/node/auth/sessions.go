@@ -52,6 +52,8 @@ func sessionOf(d *callers.Directory, by *callers.Token, spec api.SessionSpec, no
 	switch {
 	case by.Session != access.Session{}:
 		return nil, &api.Problem{Code: "forbidden", Detail: "a session token can't issue sessions, or it would never expire: use the caller's own token"}
+	case by.IsTask():
+		return nil, &api.Problem{Code: "forbidden", Detail: "a task token can't issue sessions, because they would outlast its epoch"}
 	case d.ByID(by.ID) == nil:
 		return nil, &api.Problem{Code: "forbidden", Detail: "the recovery token can't issue sessions, because only its node knows it: use a token from lockstep token create"}
 	}

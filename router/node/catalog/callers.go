@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"strings"
 	"time"
 
 	"lockstep/engine/access"
@@ -16,7 +17,9 @@ type callerRows struct {
 	on        bool
 	tokens    []callers.Token
 	roles     []callers.Role
-	keys      callers.SessionKeys
+	keys      callers.Keys // of sessions
+	taskKeys  callers.Keys
+	created   map[string]uint64 // the revisions that created tasks, by name
 	directory *callers.Directory
 }
 
@@ -60,10 +63,14 @@ func (c *Catalog) addRole(row value.Value) error {
 }
 
 func (c *Catalog) addSessionKey(row value.Value) error {
-	if c.callers.keys == nil {
-		c.callers.keys = callers.SessionKeys{}
+	id, keys := Text(row, "id"), &c.callers.keys
+	if strings.HasPrefix(id, taskKeyPrefix) {
+		keys = &c.callers.taskKeys
 	}
-	c.callers.keys[Text(row, "id")] = []byte(Text(row, "key"))
+	if *keys == nil {
+		*keys = callers.Keys{}
+	}
+	(*keys)[id] = []byte(Text(row, "key"))
 	return nil
 }
 

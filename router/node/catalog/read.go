@@ -43,6 +43,7 @@ func Read(p *partition.Partition) (*Catalog, error) {
 		c.deriveFirstMembers(&c.Groups[i])
 	}
 	c.callers.build()
+	c.addTaskCallers()
 	c.buildIndex()
 	return c, nil
 }
@@ -57,6 +58,7 @@ func (c *Catalog) addCounter(row value.Value) error {
 		c.callers.on = Number(row, "next") != 0
 	default:
 		c.addReached(row)
+		c.addCreated(row)
 	}
 	return nil
 }

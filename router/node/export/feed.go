@@ -234,6 +234,9 @@ func (f *changeFeed) collect() error {
 	}
 	defer v.Close()
 	shown := v.(*replica.View)
+	if err := shown.CheckHolder(); err != nil {
+		return err
+	}
 	if f.o.Topic != nil {
 		if err := f.collectMessages(shown); err != nil {
 			return api.TopicError(err)

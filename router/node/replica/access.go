@@ -64,7 +64,7 @@ func (c *Replica) Judge(who access.Who, t *program.Typed) api.Judgement {
 
 func (c *Replica) judgeAccess(who access.Who, t *program.Typed) api.Judgement {
 	pos := c.State.Position()
-	answer := api.Judgement{Named: pos.Access > 0 && who.Name != ""}
+	answer := api.Judgement{Named: pos.Access > 0 && who.Name != "" || who.IsTask()}
 	guarded := pos.Format >= engine.FormatGuards // otherwise, the log lacks some checks
 	if !guarded {
 		answer.Refusal = forgery(programOf(c.State.Compiled(), t))
@@ -123,6 +123,21 @@ func (c *Replica) judgeAccess(who access.Who, t *program.Typed) api.Judgement {
 		}
 	}
 	return answer
+}
+
+// EpochEnded reports whether this node's replica of a group knows that a caller holds its task no longer.
+func (rs *Set) EpochEnded(group string, who access.Who) bool {
+	c := rs.Get(group)
+	return c != nil && c.epochEnded(who)
+}
+
+func (c *Replica) epochEnded(who access.Who) bool {
+	if !who.IsTask() {
+		return false
+	}
+	now := c.State.Tasks()
+	_, epoch := access.SplitHolderID(who.Token)
+	return epoch <= now.Epoch && !engine.Holds(now.List, who) // the replica may be behind the holder's
 }
 
 // programOf returns the program of a transaction, or nil if it doesn't fit the schema.

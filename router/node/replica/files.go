@@ -57,8 +57,8 @@ func (v *View) WritableFiles(prefix string) (func(path string) bool, error) {
 
 // CheckFiles returns an *api.Problem unless the caller may read all paths with a prefix.
 func (v *View) CheckFiles(prefix string) error {
-	if v.Rules == nil || !v.Rules.On() {
-		return nil
+	if err := v.CheckHolder(); err != nil || v.Rules == nil || !v.Rules.On() {
+		return err
 	}
 	now := v.Now()
 	if err := v.Directory.Knows(v.Who, now); err != nil {

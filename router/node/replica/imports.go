@@ -55,7 +55,7 @@ func (v *View) Imports(table string) ([]program.Progress, *program.Refusal, erro
 		return nil, refusal, nil
 	}
 	caller := v.Who.Name
-	if !v.Directory.On && v.Position().Access == 0 {
+	if !v.Directory.On && v.Position().Access == 0 && !v.Who.IsTask() {
 		caller = "" // transactions don't name their callers yet: see Judge
 	}
 	list, err := v.View.Imports(table, caller)

@@ -19,13 +19,14 @@ import (
 // View is one caller's snapshot of a replica. It turns errors into refusals for users.
 type View struct {
 	*partition.View
-	queryBudget int
-	Who         access.Who
-	group       string
-	Directory   *callers.Directory
-	clock       *clock.Clock
-	Rules       *Rules            // nil if authentication is off
-	laterSchema *program.Compiled // the present schema, if the view has an earlier one
+	queryBudget  int
+	Who          access.Who
+	group        string
+	Directory    *callers.Directory
+	clock        *clock.Clock
+	Rules        *Rules            // nil if authentication is off
+	laterSchema  *program.Compiled // the present schema, if the view has an earlier one
+	formerHolder bool              // the caller's epoch has ended
 }
 
 // Revision returns the snapshot's revision.
@@ -33,6 +34,15 @@ func (v *View) Revision() uint64 { return v.Position().Revision }
 
 // Now returns the time that the nodes agree on.
 func (v *View) Now() time.Time { return v.clock.Now() }
+
+// CheckHolder returns an *api.Problem if the caller is a former holder of a task. It is for reads
+// that a node without a replica passes on piece by piece; the router checks the others.
+func (v *View) CheckHolder() error {
+	if v.formerHolder {
+		return api.Fenced(v.group, v.Who)
+	}
+	return nil
+}
 
 // Row reads one row by its key.
 func (v *View) Row(table string, key []string) (value.Value, *program.Refusal, error) {

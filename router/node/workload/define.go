@@ -156,6 +156,7 @@ func putTask(name, group, definition string, only api.Precondition, rollout step
 		{"require": step{"expr": "t == null || t.group == params.group", "code": catalog.AbortOtherGroup, "message": "t.group"}},
 		{"scan": step{"table": "tasks", "index": "by_group", "prefix": []string{"params.group"}, "count": true, "as": "tasks_of_group", "limit": maxGroupTasks + 1}},
 		{"require": step{"expr": fmt.Sprintf("t != null || tasks_of_group < %d", maxGroupTasks), "code": catalog.AbortManyTasks}},
+		{"if": step{"expr": "t == null", "then": []step{{"upsert": step{"table": "counters", "row": step{"name": createdCounter, "next": "tx.revision"}}}}}},
 		{"if": step{"expr": changes, "then": []step{{"upsert": step{"table": "tasks", "row": row}}}}},
 	}
 	return transaction{
@@ -173,6 +174,7 @@ func deleteTask(name string, only api.Precondition) transaction {
 			{"get": step{"table": "tasks", "key": []string{"params.name"}, "as": "t", "optional": true}},
 			{"require": step{"expr": "t != null", "code": catalog.AbortNoTask}},
 			{"require": step{"expr": expr, "code": catalog.AbortOtherVersion}},
+			{"delete": step{"table": "counters", "key": []string{createdCounter}, "optional": true}},
 			{"delete": step{"table": "tasks", "key": []string{"params.name"}}},
 		},
 		Params: map[string]any{"name": name, "match": version},

@@ -31,6 +31,7 @@ type Runner struct {
 	recheck chan struct{} // wakes Run
 
 	programs programWork
+	tokens   tokenWork
 
 	holding atomic.Uint64 // the revision of the catalog that runner has been given
 	driving sync.Map      // the names of the tasks whose rollouts have a driver here
@@ -69,6 +70,7 @@ type Deps struct {
 	Verifier Verifier
 	Placer   Placer
 	Backup   Backup
+	Keys     Keys
 }
 
 // Catalog is implemented by catalog.Store.

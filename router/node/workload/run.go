@@ -37,6 +37,7 @@ func (wl *Runner) Run() {
 	var taking atomic.Bool // unassignDeleted is running
 	for {
 		if !wl.Self.Draining.Load() {
+			wl.publishKey()
 			revision := wl.Catalog.Current().Revision
 			held, lost := wl.heldTasks(before)
 			wl.runner.Hold(held, lost)
@@ -79,7 +80,7 @@ func (wl *Runner) startRunner() {
 		Node: wl.Self.Config.Name, Server: server, CACert: authority, Cert: cert, Key: key,
 		Keeper: wl.Self.Config.Keeper, Allow: *wl.Self.Config.TaskAllowList(), Secret: []byte(wl.Self.Config.WebhookSecret),
 		Secrets: wl.Self.Config.Secrets, Times: times, Reach: wl.reachMajority, Log: wl.Self.Log,
-		Program: wl.programOf,
+		Program: wl.programOf, Token: wl.token,
 	})
 }
 

@@ -23,6 +23,8 @@ type Rights interface {
 	Directory() *callers.Directory
 	// RequireCallers turns authentication on or off on behalf of by.
 	RequireCallers(ctx context.Context, required bool, by *callers.Token) (api.CallersResult, error)
+	// LockedOutTasks returns the tasks that have no access while authentication is on.
+	LockedOutTasks() []api.LockedOutTask
 	// AddCaller creates a token, or registers a certificate name.
 	AddCaller(ctx context.Context, spec api.CallerSpec) (api.NewCaller, error)
 	// LimitCaller changes the limits of the tokens with this name or id.
@@ -57,7 +59,7 @@ func callerRoutes(rights Rights, now func() time.Time) []router.Route {
 	}
 }
 
-func (h callerHandlers) getMode(rq *router.Request) *api.Problem { return h.answerMode(rq, nil) }
+func (h callerHandlers) getMode(rq *router.Request) *api.Problem { return h.answerMode(rq, authMode{}) }
 
 // setMode turns authentication on or off.
 func (h callerHandlers) setMode(ctx context.Context, rq *router.Request) *api.Problem {
@@ -74,18 +76,25 @@ func (h callerHandlers) setMode(ctx context.Context, rq *router.Request) *api.Pr
 	if err != nil {
 		return router.ProblemOf(err)
 	}
-	return h.answerMode(rq, result.Pending)
+	doc := authMode{Pending: result.Pending}
+	if *o.Enabled {
+		doc.LockedOut = h.rights.LockedOutTasks()
+	}
+	return h.answerMode(rq, doc)
+}
+
+type authMode struct {
+	Enabled   bool                `json:"enabled"`
+	Caller    *api.CallerStatus   `json:"caller,omitempty"`
+	Admins    []string            `json:"admins,omitempty"`
+	Pending   []string            `json:"pending,omitempty"`
+	LockedOut []api.LockedOutTask `json:"locked_out,omitempty"`
 }
 
 // answerMode reports whether authentication is on, and who the caller is.
-func (h callerHandlers) answerMode(rq *router.Request, pending []string) *api.Problem {
+func (h callerHandlers) answerMode(rq *router.Request, doc authMode) *api.Problem {
 	d := h.rights.Directory()
-	doc := struct {
-		Enabled bool              `json:"enabled"`
-		Caller  *api.CallerStatus `json:"caller,omitempty"`
-		Admins  []string          `json:"admins,omitempty"`
-		Pending []string          `json:"pending,omitempty"`
-	}{Enabled: d.On, Pending: pending}
+	doc.Enabled = d.On
 	if rq.Caller != nil {
 		who := api.StatusOf(rq.Caller, h.now())
 		doc.Caller = &who

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockstep/cmd/lockstep/cli"
+	"lockstep/router/api"
 	"lockstep/router/client"
 	"lockstep/txlog/outfile"
 )
@@ -35,6 +36,8 @@ type authState struct {
 	Caller  *callerStatus `json:"caller,omitempty"`
 	Admins  []string      `json:"admins,omitempty"`
 	Pending []string      `json:"pending,omitempty"`
+
+	LockedOut []api.LockedOutTask `json:"locked_out,omitempty"`
 }
 
 func authEnable(a *cli.App) *cobra.Command {
@@ -48,7 +51,7 @@ func authEnable(a *cli.App) *cobra.Command {
 		Short: "Turn authentication on and create the first admin token",
 		Long: `Turn authentication on. The command first creates and prints an admin token, so you are
 not locked out even if the last response is lost. With --token or --token-file it
-creates no token.
+creates no token. It names the tasks that lose access, because they have no role.
 
 Later commands need the token: export LOCKSTEP_TOKEN=…`,
 		Args: cobra.NoArgs,
@@ -91,6 +94,9 @@ Later commands need the token: export LOCKSTEP_TOKEN=…`,
 			fmt.Fprintf(a.Err, "Authentication is on. Admins: %s\n", strings.Join(done.Admins, ", "))
 			if made != "" {
 				fmt.Fprintln(a.Err, "Keep the token: it is not shown again. Use it with export LOCKSTEP_TOKEN=… or --token-file FILE.")
+			}
+			for _, t := range done.LockedOut {
+				fmt.Fprintf(a.Err, "The task %s loses access to %s, because %s.\n", t.Task, t.Group, t.Why)
 			}
 			return notePending(a, done.Pending)
 		})
