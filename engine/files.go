@@ -60,7 +60,7 @@ func (m *Machine) runFile(c *opCall) (value.Value, uint64, error) {
 		if err != nil {
 			return value.Value{}, 0, err
 		}
-		env.RetiresByFolder, env.Seals, env.KeepsExpired = true, true, paused
+		env.RetiresByFolder, env.Seals, env.GuardsVersions, env.KeepsExpired = true, true, true, paused
 	}
 	result, cost, err := file.Run(fileHost{overlayRecords{&m.executor}, m}, env, c.Operation, c.Params)
 	if err != nil {

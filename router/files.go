@@ -8,6 +8,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"lockstep/engine/access"
 	"lockstep/engine/file"
 	"lockstep/engine/program"
 	"lockstep/router/api"
@@ -194,7 +195,11 @@ func listFiles(rq *Request, f *localGroup, v View) (*api.Problem, bool) {
 	if p != nil {
 		return p, false
 	}
-	files, more := r.List(prefix, rq.Text("after"), limit)
+	hidden := ""
+	if strings.HasPrefix(access.Versions, prefix) && v.CheckFiles(access.Versions) != nil {
+		hidden = access.Versions // or whoever copies all files would fail on these
+	}
+	files, more := r.ListExcept(prefix, hidden, rq.Text("after"), limit)
 	list := api.FileList{Revision: v.Revision(), Files: make([]api.FileInfo, len(files)), Usage: fileUsage(f, v, file.Folder(prefix))}
 	if err := r.Err(); err != nil {
 		return ReadFailed(err), false

@@ -33,3 +33,20 @@ func TestRightsToReadFiles(t *testing.T) {
 		}
 	}
 }
+
+func TestVersionsAreForAdminsFromFormat7(t *testing.T) {
+	s, env := topicSchema(t)
+	who, path := access.Who{Name: "ann", Token: "1"}, access.Versions+"web/versions/1"
+	for _, role := range []string{access.Admin, access.Writer, "r"} {
+		for _, guards := range []bool{false, true} {
+			j := access.NewJudge(&access.Table{
+				On: true, Roles: []string{"role: r\nfiles: {write: ['*', $tasks/]}"},
+				Callers: []access.Caller{{ID: who.Token, Name: who.Name, Roles: []string{role}}},
+			}, s, env, guards)
+			want := role == access.Admin || !guards
+			if reads, writes := j.ReadsFiles(who, 0, path), j.WritableFiles(who, 0, "")(path); reads != want || writes != want || !j.ReadsFiles(who, 0, "") {
+				t.Errorf("%s, format 7 %v: reads %v, writes %v", role, guards, reads, writes)
+			}
+		}
+	}
+}

@@ -32,15 +32,16 @@ type Judge struct {
 	roles  map[string]func() *rights
 	parsed map[string]*Role
 	unread map[string][]tree.Problem // the roles that need a later language
+	guards bool                      // the group has format 7
 }
 
 // NewJudge returns a judge. env must have the group's language version. Roles are
 // compiled on first use.
 //
 // A role with a rule for declared topics needs a language that has them. With byRule, which begins
-// with format 7, its other rules apply in earlier languages.
+// with format 7, its other rules apply in earlier languages, and Versions is reserved.
 func NewJudge(t *Table, s *program.Compiled, env *lang.Env, byRule bool) *Judge {
-	j := &Judge{table: t, schema: s, roles: map[string]func() *rights{}, parsed: map[string]*Role{}, unread: map[string][]tree.Problem{}}
+	j := &Judge{table: t, schema: s, guards: byRule, roles: map[string]func() *rights{}, parsed: map[string]*Role{}, unread: map[string][]tree.Problem{}}
 	language := env.Version()
 	if byRule {
 		language = max(language, lang.ServicesVersion)
@@ -128,6 +129,8 @@ func (j *Judge) Admit(rq *Request) (*Pass, *program.Abort) {
 		return nil, refuse(Step, rq.Name+" may do nothing in this group, or its token was revoked")
 	case c.ExpiresMillis != 0 && rq.NowMillis >= c.ExpiresMillis:
 		return nil, refuse(Step, "the time of the token of "+rq.Name+" is over")
+	case j.reserved(rq):
+		return nil, refuse(Step, VersionsRefusal(rq.Name))
 	}
 	if free(c.Roles) {
 		return &Pass{}, nil

@@ -18,6 +18,10 @@
 // continue it. Each piece has the state before it and the hash after it, so it can be verified
 // alone (piece.go).
 //
+// The versions of deployed tasks are files below access.Versions. From format 7 on, each is named by
+// its SHA-256 and has no retention (path.go). An older file there may break both rules, so nobody may
+// trust its name.
+//
 // # What it never does
 //
 // It checks no rights and reads no clock. Operations never read pieces.

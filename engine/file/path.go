@@ -5,6 +5,9 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"lockstep/engine/access"
+	"lockstep/engine/program"
 )
 
 // CheckPath says what is wrong with a path, or returns "". Proxies and HTTP libraries rewrite empty
@@ -31,4 +34,21 @@ func Folder(path string) string {
 		return folder
 	}
 	return ""
+}
+
+// checkVersion checks an upload below access.Versions, whose state includes its last data. A file there
+// can be removed, but never changes or expires.
+func (u *pending) checkVersion(finishes bool) error {
+	name := u.path[strings.LastIndexByte(u.path, '/')+1:]
+	const rule = "the last name of a path below " + access.Versions + " is the SHA-256 of its content"
+	switch {
+	case u.RetainMillis > 0:
+		return abort(program.CodeInvalid, "files below %s have no retention; give none, and set none for that folder under file_folders", access.Versions)
+	case len(name) != len(Hash{}.String()) || strings.Trim(name, "0123456789abcdef") != "":
+		return abort(program.CodeInvalid, "%s; use lockstep task deploy, or another folder", rule)
+	}
+	if sum := sumOf(u.State.resume()).String(); finishes && sum != name {
+		return abort(CodeChecksum, "%s, and this content has %s", rule, sum)
+	}
+	return nil
 }

@@ -57,6 +57,11 @@ func (r *Reader) File(path string) *File {
 
 // List returns up to limit files whose paths have a prefix, in byte order, after a path.
 func (r *Reader) List(prefix, after string, limit int) (files []File, more bool) {
+	return r.ListExcept(prefix, "", after, limit)
+}
+
+// ListExcept is like List, but passes over the paths that begin with hidden, unless that is empty.
+func (r *Reader) ListExcept(prefix, hidden, after string, limit int) (files []File, more bool) {
 	from := prefix
 	if after != "" {
 		from = max(prefix, after+"\x00")
@@ -66,6 +71,9 @@ func (r *Reader) List(prefix, after string, limit int) (files []File, more bool)
 		return nil, false
 	}
 	r.scan(all, key(keyFile, from), func(key, raw []byte) (ok bool) {
+		if hidden != "" && bytes.HasPrefix(key[2:], []byte(hidden)) {
+			return true
+		}
 		if more = len(files) == limit; more {
 			return false
 		}

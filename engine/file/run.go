@@ -28,6 +28,8 @@ type Env struct {
 	RetiresByFolder bool
 	// Seals enables Seal.
 	Seals bool
+	// GuardsVersions enables the rules for the files below access.Versions.
+	GuardsVersions bool
 	// KeepsExpired stops the removal of files whose retention has ended.
 	KeepsExpired bool
 }

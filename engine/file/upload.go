@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"strings"
 
+	"lockstep/engine/access"
 	"lockstep/engine/program"
 	"lockstep/engine/value"
 )
@@ -77,6 +78,11 @@ func (w *writer) write(rq *Write) (value.Value, error) {
 	}
 	if step.Finish {
 		if err := u.checkComplete(); err != nil {
+			return value.Value{}, err
+		}
+	}
+	if w.GuardsVersions && strings.HasPrefix(u.path, access.Versions) {
+		if err := u.checkVersion(step.Finish); err != nil {
 			return value.Value{}, err
 		}
 	}

@@ -52,7 +52,14 @@ func (v *View) WritableFiles(prefix string) (func(path string) bool, error) {
 	if writable := v.Rules.WritableFiles(v.Who, now.UnixMilli(), prefix); writable != nil {
 		return writable, nil
 	}
-	return nil, &api.Problem{Code: access.Code, Detail: access.FileRefusal(v.Who.Name, true) + v.Rules.Why(v.Who)}
+	return nil, v.fileRefusal(prefix, true)
+}
+
+func (v *View) fileRefusal(prefix string, writes bool) error {
+	if v.Rules.Reserves(v.Who, prefix) {
+		return &api.Problem{Code: access.Code, Detail: access.VersionsRefusal(v.Who.Name)}
+	}
+	return &api.Problem{Code: access.Code, Detail: access.FileRefusal(v.Who.Name, writes) + v.Rules.Why(v.Who)}
 }
 
 // CheckFiles returns an *api.Problem unless the caller may read all paths with a prefix.
@@ -67,7 +74,7 @@ func (v *View) CheckFiles(prefix string) error {
 	if v.Rules.ReadsFiles(v.Who, now.UnixMilli(), prefix) {
 		return nil
 	}
-	return &api.Problem{Code: access.Code, Detail: access.FileRefusal(v.Who.Name, false) + v.Rules.Why(v.Who)}
+	return v.fileRefusal(prefix, false)
 }
 
 // FileHousekeeping is the due.Schedule of a group's files.
