@@ -1,0 +1,105 @@
+//go:build unix
+
+package node_test
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"lockstep/engine/access"
+	"lockstep/router/api"
+	"lockstep/router/node"
+	"lockstep/router/node/datadir"
+	"lockstep/router/tasks"
+	"lockstep/txlog/testkit/wait"
+)
+
+// storeProgram stores a script for a task of the bank, and returns the task's definition.
+func (m *member) storeProgram(task, script, more string) string {
+	m.t.Helper()
+	m.files(m.t).put(tasks.ProgramPath(task, hashOfFile(script)), script).is(201)
+	return fmt.Sprintf(`{"group": "bank", "run": ["start"], "program": {"sha256": %q}, "healthy_for": "100ms"%s}`, hashOfFile(script), more)
+}
+
+func (m *member) awaitPrograms(count int) (found []string) {
+	m.t.Helper()
+	return wait.Until(m.t, fmt.Sprintf("%s has %d programs", m.cfg.Name, count), func() ([]string, bool) {
+		found, _ := filepath.Glob(filepath.Join(m.cfg.Data, datadir.DeployedDir, "*", "start"))
+		return found, len(found) == count
+	})
+}
+
+// Only n2 and n3 run deployed programs, and only n3 has the secret (patent, paragraph 49).
+func TestSlowAProgramIsReadyWhereItCanRun(t *testing.T) {
+	t.Parallel()
+	nodes := three(t, func(cfg *node.Config) {
+		cfg.Deployed, cfg.OpenDeploy = cfg.Name != "n1", true
+		// This keeper only claims that its command runs.
+		cfg.Keeper = []string{"/bin/sh", "-c", `test -x "$1" && echo "pid $$" && while read order && [ "$order" = hold ]; do :; done`}
+		if cfg.Name == "n3" {
+			cfg.Secrets = map[string]string{"smtp": "correct-horse-battery"}
+		}
+	})
+	n1, n2, n3 := nodes[0], nodes[1], nodes[2]
+	runsOn := func(holder, rollout string) api.TaskStatus {
+		t.Helper()
+		return wait.Until(t, "web runs on "+holder, func() (api.TaskStatus, bool) {
+			s := n1.task("/v1/tasks/web")
+			return s, s.Holder == holder && s.Execution != nil && s.Execution.PID != 0 && s.Rollout.Status == rollout
+		})
+	}
+	script := "#!/bin/sh\n#" + strings.Repeat("x", 3*filePiece)
+	n1.must("PUT", "/v1/tasks/web", n1.storeProgram("web", script, ""))
+	first := runsOn("n2", api.RolloutDone)
+	wait.Until(t, "n3 has the program in advance", func() (int, bool) {
+		got, _ := os.ReadFile(n3.awaitPrograms(1)[0])
+		return len(got), string(got) == script
+	})
+	n1.awaitPrograms(0)
+	if text := n1.must("POST", "/v1/placements/explain", `{"group": "bank", "task": "web"}`); !strings.Contains(text, "set tasks.deployed to true") {
+		t.Errorf("the explanation lacks the reason of n1: %s", text)
+	}
+
+	n1.must("PUT", "/v1/tasks/web", n1.storeProgram("web", "#!/no/python\n", ""))
+	s := runsOn("n2", api.RolloutFailed)
+	if s.Execution.PID != first.Execution.PID || !strings.Contains(s.Rollout.Why, `needs "/no/python"`) {
+		t.Errorf("a version that nobody can run leaves %+v after %+v: %s", s.Execution, first.Execution, s.Rollout.Why)
+	}
+
+	n1.must("PUT", "/v1/tasks/web", n1.storeProgram("web", "#!/bin/sh\n", `, "secrets": {"PASSWORD": "smtp"}`))
+	runsOn("n3", api.RolloutDone)
+
+	n1.must("DELETE", "/v1/tasks/web", "")
+	n2.awaitPrograms(0)
+	n3.awaitPrograms(0)
+}
+
+func TestOnlyAdminsUseTheFilesOfVersions(t *testing.T) {
+	t.Parallel()
+	if tasks.Folder != access.Versions {
+		t.Fatalf("tasks keep their versions in %s, and the engine guards %s", tasks.Folder, access.Versions)
+	}
+	m := cluster(t, 1, 1)[0]
+	files, path := m.files(t), tasks.ProgramPath("web", hashOfFile("a"))
+	files.put(path, "b").is(422, "SHA-256 of its content")
+	files.put(path+"?retain=1h", "a").is(422, "no retention")
+	files.put(path, "a").is(201)
+	files.put("notes", "a").is(201)
+	token := m.grant("", "ann", "admin")
+	admin, writer := "Authorization: Bearer "+token, "Authorization: Bearer "+m.grant("", "bob", "writer")
+	awaits(t, "authentication is on", func() bool {
+		status, _ := m.as(token, "PUT", "/v1/auth", `{"enabled": true}`)
+		return status == 200
+	})
+	files.put(path, "a", writer).is(403, "needs the role admin")
+	files.send("DELETE", path, "", writer).is(403, "needs the role admin")
+	files.get(path, writer).is(403, "needs the role admin")
+	if list := files.list("limit=1", writer); len(list.Files) != 1 || list.Files[0].Path != "notes" || list.Next != "" {
+		t.Errorf("a writer sees %+v", list)
+	}
+	files.get(path, admin).has(200, "a")
+	files.send("DELETE", path, "", admin).is(200)
+}
