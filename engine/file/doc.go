@@ -19,8 +19,8 @@
 // alone (piece.go).
 //
 // The versions of deployed tasks are files below access.Versions. From format 7 on, each is named by
-// its SHA-256 and has no retention (path.go). An older file there may break both rules, so nobody may
-// trust its name.
+// its SHA-256 and has no retention (path.go). An older file there may break both rules, so its
+// users ask File.IsVersion.
 //
 // # What it never does
 //

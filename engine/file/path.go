@@ -52,3 +52,8 @@ func (u *pending) checkVersion(finishes bool) error {
 	}
 	return nil
 }
+
+// IsVersion reports whether a file keeps the rules of checkVersion, as one from an older format may not.
+func (f *File) IsVersion() bool {
+	return f.ExpiresMillis == 0 && strings.HasSuffix(f.Path, "/"+f.SHA256.String())
+}

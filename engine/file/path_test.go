@@ -28,6 +28,9 @@ func TestAVersionIsNamedByItsContentAndStays(t *testing.T) {
 		if got := h.write(t, c.path, "old", c.step, c.data); got != "" {
 			t.Errorf("%s in an earlier format: %s", c.path, got)
 		}
+		if f := h.reader().File(c.path); f != nil && f.IsVersion() != (c.path == path && c.want == "") {
+			t.Errorf("%+v from an earlier format is a version: %v", f, f.IsVersion())
+		}
 		h.GuardsVersions = true
 		if got := h.write(t, c.path, "new", c.step, c.data); got != c.want {
 			t.Errorf("%s with %q: got %q, want %q", c.path, c.data, got, c.want)

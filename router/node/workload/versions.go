@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -45,7 +44,7 @@ func readShelf(c *replica.Replica, task string) (shelf, error) {
 	files := v.Files()
 	list := func(prefix string) []file.File {
 		all, _ := files.List(prefix, "", maxTaskFiles)
-		all = slices.DeleteFunc(all, func(f file.File) bool { return strings.TrimPrefix(f.Path, prefix) != f.SHA256.String() })
+		all = slices.DeleteFunc(all, func(f file.File) bool { return !f.IsVersion() || f.Path != prefix+f.SHA256.String() })
 		slices.SortFunc(all, func(a, b file.File) int { return cmp.Compare(b.Revision, a.Revision) })
 		return all
 	}
