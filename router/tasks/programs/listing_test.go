@@ -1,3 +1,5 @@
+//go:build unix
+
 package programs
 
 import (
@@ -10,7 +12,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"testing"
 )
@@ -77,6 +78,22 @@ func zipOf(t *testing.T, members ...packed) []byte {
 	return b.Bytes()
 }
 
+// unixZipOf packs a script and a link to it as Info-ZIP does.
+func unixZipOf(t *testing.T) []byte {
+	t.Helper()
+	var b bytes.Buffer
+	w := zip.NewWriter(&b)
+	for name, mode := range map[string]fs.FileMode{"start": 0o755, "plain": 0o644, "run": fs.ModeSymlink | 0o777} {
+		h := &zip.FileHeader{Name: name, Method: zip.Deflate}
+		h.SetMode(mode)
+		f, err := w.CreateHeader(h)
+		must(t, err)
+		f.Write([]byte(map[bool]string{true: script, false: "start"}[mode.IsRegular()]))
+	}
+	must(t, w.Close())
+	return b.Bytes()
+}
+
 func check(content []byte, run string, checks ...string) error {
 	archive, err := Detect(bytes.NewReader(content), int64(len(content)))
 	if err != nil {
@@ -88,9 +105,6 @@ func check(content []byte, run string, checks ...string) error {
 // unpacked returns a line for each file and link that an archive leaves.
 func unpacked(t *testing.T, content []byte) string {
 	t.Helper()
-	if runtime.GOOS == "windows" {
-		t.Skip("it compares modes and links")
-	}
 	r, dir := bytes.NewReader(content), t.TempDir()
 	archive, err := Detect(r, r.Size())
 	must(t, err)
@@ -187,6 +201,7 @@ func TestArchivesOfCommonToolsAreUnpacked(t *testing.T) {
 		"setuid":      {tarOf(t, file("./start", 0o6777, script), other(tar.TypeDir, "./", ""), file("a/b", 0o400, "x")), "a/b -rw------- x; start -rwx------ #!"},
 		"git":         {gzipOf(tarOf(t, commit, start)), "start -rwx------ #!"},
 		"bsdtar":      {append(gzipOf(tarOf(t, file("._start", 0o755, attributes), start, file("._own", 0o644, "x"))), make([]byte, 999)...), "._own -rw------- x; start -rwx------ #!"},
+		"Info-ZIP":    {unixZipOf(t), "plain -rw------- #!; run -> start; start -rwx------ #!"},
 		"Finder":      {zipOf(t, start, file("__MACOSX/", 0, ""), file("__MACOSX/._start", 0, attributes)), "start -rwx------ #!"},
 		"PowerShell":  {zipOf(t, file(`bin\`, 0, ""), file(`bin\start`, 0, script), file(`ü.txt`, 0, "x")), "bin/start -rwx------ #!; ü.txt -rw------- x"},
 		"named twice": {tarOf(t, start, other(tar.TypeLink, "start", "start")), "start -rwx------ #!"},
@@ -205,15 +220,10 @@ func TestArchivesOfThisMachineAreUnpacked(t *testing.T) {
 	must(t, os.WriteFile(filepath.Join(dir, "app", "bin", "start"), []byte(script), 0o755))
 	long := strings.Repeat("n", 150)
 	must(t, os.WriteFile(filepath.Join(dir, "app", long), []byte("x"), 0o644))
-	if os.Symlink("bin/start", filepath.Join(dir, "app", "run")) != nil {
-		t.Skip("this user can't make links")
-	}
-	for _, line := range []string{"tar cf ../out .", "tar czf ../out .", "tar --format=pax -czf ../out .", "zip -qry ../out.zip ."} {
+	must(t, os.Symlink("bin/start", filepath.Join(dir, "app", "run")))
+	for _, line := range []string{"tar cf ../out .", "tar czf ../out .", "tar --format=pax -czf ../out ."} {
 		t.Run(line, func(t *testing.T) {
 			words := strings.Fields(line)
-			if _, err := exec.LookPath(words[0]); err != nil {
-				t.Skip(err)
-			}
 			cmd := exec.Command(words[0], words[1:]...)
 			cmd.Dir = filepath.Join(dir, "app")
 			must(t, cmd.Run())

@@ -1,3 +1,5 @@
+//go:build unix
+
 package programs
 
 import (
@@ -8,7 +10,6 @@ import (
 	"encoding/binary"
 	"os"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"testing"
 )
@@ -31,9 +32,6 @@ func elfOf(machine elf.Machine, loader string) string {
 }
 
 func TestANodeSaysWhyItCannotStartAFile(t *testing.T) {
-	if runtime.GOOS == "windows" {
-		t.Skip("it needs /bin/sh")
-	}
 	linux, mac, windows := platform{"linux", "amd64"}, platform{"darwin", "arm64"}, platform{"windows", "amd64"}
 	forMac := encoded(macho.FileHeader{Magic: macho.Magic64, Cpu: macho.CpuArm64, Type: macho.TypeExec}, uint32(0))
 	forWindows := "MZ" + encoded([58]byte{}, uint32(64), []byte("PE\x00\x00"), pe.FileHeader{Machine: pe.IMAGE_FILE_MACHINE_AMD64}, [32]byte{})

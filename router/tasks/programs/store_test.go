@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"lockstep/router/tasks"
+	"lockstep/txlog/testkit/wait"
 )
 
 // node is a store with its group and its disk.
@@ -64,13 +65,10 @@ func (n *node) deploy(content []byte) *tasks.Definition { return n.put(definitio
 
 func eventually(t *testing.T, wrong func() string) {
 	t.Helper()
-	for end := time.Now().Add(time.Minute); ; time.Sleep(time.Millisecond) {
-		if why := wrong(); why == "" {
-			return
-		} else if time.Now().After(end) {
-			t.Fatal(why)
-		}
-	}
+	wait.Until(t, "the store has settled", func() (string, bool) {
+		why := wrong()
+		return why, why == ""
+	})
 }
 
 // await waits for a reason, or for the folder if why is empty.
