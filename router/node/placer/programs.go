@@ -115,15 +115,21 @@ func prospectOf(set *policy.Set, in policy.Input, reports map[string]programs.Re
 	}
 	allowed := slices.Sorted(slices.Values(set.Decide(&in).Best))
 	var reasons []string
-	free := false
+	refusers, refusals, free := map[string][]string{}, 0, false
 	for _, node := range allowed {
 		if is, why := reports[node].Of(version); is == programs.Unable {
-			reasons = append(reasons, node+": "+why)
+			if refusers[why] == nil {
+				reasons = append(reasons, why)
+			}
+			refusers[why], refusals = append(refusers[why], node), refusals+1
 		} else if !slices.ContainsFunc(in.Holders, func(h policy.Holder) bool { return h.Node == node }) {
 			free = true
 		}
 	}
-	if len(allowed) > 0 && len(reasons) == len(allowed) {
+	if len(allowed) > 0 && refusals == len(allowed) {
+		for i, why := range reasons {
+			reasons[i] = strings.Join(refusers[why], ", ") + ": " + why
+		}
 		p.Impossible = "no node can run it (" + strings.Join(reasons, "; ") + ")"
 	}
 	for _, h := range in.Holders {

@@ -27,7 +27,7 @@ func TestATaskGoesWhereItsVersionsCanRun(t *testing.T) {
 	for _, c := range []struct{ story, nodes, holder, want, prospect string }{
 		{"the first holder is the policy's choice", "f r r", "", "n1", ""},
 		{"an unable node is no candidate", "u u f", "", "n3", ""},
-		{"nobody holds what nobody can run", "u u u", "n1", "", "no node can run it (n1: u; n2: u; n3: u)"},
+		{"nobody holds what nobody can run", "u u u", "n1", "", "no node can run it (n1, n2, n3: u)"},
 		{"a failover waits for no download", "- f r", "n1", "n3", "[n1]"},
 		{"a download is better than nothing", "- u l", "n1", "n3", "[n1]"},
 		{"a holder may take a moment", "f r r", "n1", "n1", "[n1]"},
@@ -35,7 +35,7 @@ func TestATaskGoesWhereItsVersionsCanRun(t *testing.T) {
 		{"unless nobody is ready", "l f l", "n1", "n1", "[n1]"},
 		{"the former version runs during a long download", "rl rr rr", "n1", "n1", "[n1]"},
 		{"the former version stays while the others are undecided", "ru rf ru", "n1", "n1", "[n1]"},
-		{"and if nobody can run the new one", "ru ru -", "n1", "n1", "no node can run it (n1: u; n2: u)"},
+		{"and if nobody can run the new one", "ru ru -", "n1", "n1", "no node can run it (n1, n2: u)"},
 		{"the task moves to a node that can run both", "ru ur rr", "n1", "n3", "[n1]"},
 		{"or else to one that can run the new one", "ru ru ur", "n1", "n3", "[n1]"},
 		{"a failover in a rollout needs both", "- ru rr", "n1", "n3", "[n1]"},
