@@ -17,9 +17,10 @@ import (
 )
 
 const (
-	mailSchema = `{"tables": {"sent": {"key": ["id"], "columns": {"id": {"type": "int"}}}}, "topics": {"jobs": {}}}`
+	mailSchema = `{"tables": {"sent": {"key": ["id"], "columns": {"id": {"type": "int"}}}}, "topics": {"jobs": {}, "idle": {}}}`
 	mailPath   = "/v1/groups/mail"
 	mailWork   = mailPath + "/topics/jobs/consumers/work"
+	mailIdle   = mailPath + "/topics/idle/consumers/work"
 )
 
 // mailScene is a cluster whose task mailer writes its tokens to files. n4 has no copy of its group.
@@ -48,6 +49,7 @@ func newMailScene(t *testing.T) *mailScene {
 	s.n4.must("PUT", mailPath+"/schema", mailSchema)
 	s.n4.must("PUT", "/v1/groups/other/schema", mailSchema)
 	s.n4.must("PUT", mailWork, `{}`)
+	s.n4.must("PUT", mailIdle, `{}`)
 	return s
 }
 
@@ -190,6 +192,7 @@ func TestSlowAFormerHolderIsFencedByItsToken(t *testing.T) {
 		s.expect(m, successor, mailRequest{"POST", mailPath + "/query", "", `{"steps": [{"scan": {"table": "sent", "as": "all"}}], "return": "all.map(r, r.id)"}`}, 200, "[1,2,3,4,5]")
 	}
 	awaitFenced(t, feed)
+	s.expect(n4, former, mailRequest{"POST", mailIdle + "/receive", "", `{"wait": "20s"}`}, 409, `"code":"fenced"`)
 
 	// Open reads also end where the node has no copy, and a new epoch needs no majority of the catalog.
 	feed = s.open(n4, successor, mailRequest{"GET", mailPath + "/changes", "", ""})

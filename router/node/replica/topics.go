@@ -67,8 +67,8 @@ func (v *View) KnowsTopic(name string) bool {
 
 // CheckTopic returns an *api.Problem if the caller may not read or consume a topic.
 func (v *View) CheckTopic(use program.Use) error {
-	if v.Rules == nil || !v.Rules.On() {
-		return nil
+	if err := v.CheckHolder(); err != nil || v.Rules == nil || !v.Rules.On() {
+		return err
 	}
 	now := v.Now()
 	if err := v.Directory.Knows(v.Who, now); err != nil {

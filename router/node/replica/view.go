@@ -35,8 +35,8 @@ func (v *View) Revision() uint64 { return v.Position().Revision }
 // Now returns the time that the nodes agree on.
 func (v *View) Now() time.Time { return v.clock.Now() }
 
-// CheckHolder returns an *api.Problem if the caller is a former holder of a task. It is for reads
-// that a node without a replica passes on piece by piece; the router checks the others.
+// CheckHolder returns an *api.Problem if the caller is a former holder of a task. It is for receives,
+// and for reads that a node without a replica passes on piece by piece. The router checks other reads.
 func (v *View) CheckHolder() error {
 	if v.formerHolder {
 		return api.Fenced(v.group, v.Who)
