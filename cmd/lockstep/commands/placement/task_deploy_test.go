@@ -234,3 +234,15 @@ func TestARollbackReturnsToTheLastGoodVersion(t *testing.T) {
 		}
 	}
 }
+
+func TestATaskWithoutAWorkingVersionSaysSo(t *testing.T) {
+	const failed = `{"task":"mailer","status":"assigned","deployed":"aa","rollout":{"to":"aa","status":"failed","output":["\u001b[2J"]}}`
+	if _, output, _ := deployTo(t, failed, "", "get", "mailer"); !strings.Contains(output, "assigned, runs nothing") || !strings.Contains(output, `| \x1b[2J`) {
+		t.Error(output)
+	}
+	for _, verb := range []string{"versions", "rollback"} {
+		if code, output, _ := deployTo(t, "", "", verb, "mailer"); code != cli.ExitRefused || !strings.Contains(output, "--group") {
+			t.Errorf("exit code %d: %s", code, output)
+		}
+	}
+}

@@ -67,6 +67,9 @@ func taskState(t *client.Task) string {
 			state += ": " + e.Detail
 		}
 	}
+	if r := t.Rollout; r != nil && r.Status == client.RolloutFailed && r.To == t.Deployed && r.From == "" {
+		state += ", runs nothing" // its first version has failed
+	}
 	if t.Status == "unassigned" && t.Why != "" {
 		state += ": " + t.Why
 	}

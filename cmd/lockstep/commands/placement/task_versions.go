@@ -17,6 +17,15 @@ import (
 
 const versionsGroupUsage = "the `GROUP` that has the versions, if the task isn't defined, as after a restore"
 
+// readVersions names the flag where the node would name a parameter.
+func readVersions(ctx context.Context, cl *client.Client, group, name string) (*client.TaskVersions, error) {
+	list, err := cl.TaskVersions(ctx, group, name)
+	if group == "" && client.HasCode(err, "not_found") {
+		return nil, fmt.Errorf("there is no task %q: if a group still has its versions, name that with --group", name)
+	}
+	return list, err
+}
+
 func taskVersions(a *cli.App) *cobra.Command {
 	var f taskFlags
 	c := &cobra.Command{
@@ -25,7 +34,7 @@ func taskVersions(a *cli.App) *cobra.Command {
 		Long:  "List the versions that a task's group keeps, newest first. -o yaml shows their definitions.",
 		Args:  cobra.ExactArgs(1),
 		RunE: a.WithClient(&f.conn, "asking for the versions", func(ctx context.Context, cl *client.Client, args []string) error {
-			list, err := cl.TaskVersions(ctx, f.group, args[0])
+			list, err := readVersions(ctx, cl, f.group, args[0])
 			if err != nil {
 				return err
 			}
@@ -62,7 +71,7 @@ rollout, it is the one that is being replaced. So a second rollback undoes the f
 			if err != nil {
 				return err
 			}
-			list, err := cl.TaskVersions(ctx, f.group, name)
+			list, err := readVersions(ctx, cl, f.group, name)
 			if err != nil {
 				return err
 			}
