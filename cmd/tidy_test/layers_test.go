@@ -101,6 +101,7 @@ var layers = []string{
 	"router/console",
 	"router/docs",
 	"router/client/conformance", // only tests
+	"testdata/boxoffice",        // an application
 	"router/client",
 	"router/compress",
 	"policy/history",
