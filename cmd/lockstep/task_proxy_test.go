@@ -26,8 +26,7 @@ import (
 // The application's port answers on every node, so only the health route can tell them apart.
 func TestSlowHAProxyFollowsATask(t *testing.T) {
 	t.Parallel()
-	if _, err := exec.LookPath("haproxy"); err != nil {
-		t.Log("NOT TESTED: this machine has no haproxy (apt-get install haproxy)")
+	if !hasHAProxy(t) {
 		return
 	}
 	var listens atomic.Bool
@@ -40,29 +39,15 @@ func TestSlowHAProxyFollowsATask(t *testing.T) {
 	dir := t.TempDir()
 	_, info := startDevWith(t, []string{"LOCKSTEP_TASKS_COMMANDS=/bin/sleep", "LOCKSTEP_TASKS_WEBHOOK_HOSTS=127.0.0.1"},
 		"--port", fmt.Sprint(freePort(t, 3)), "--data", filepath.Join(dir, "data"), "--schema", project+"/testdata/bank/schema.yaml")
-	proxy := startTaskProxy(t, info)
+	proxy := startTaskProxy(t, info.Nodes, "")
 	// The first check that counts is an hour away, so early probes must find the application.
 	definition := `{"group": "bank", "run": ["sleep", "1000"], "health": {"http": "` + check.URL + `", "delay": "1h"}}`
 	if code, text := plainRequest(t, "PUT", info.Nodes[0].HTTP+"/v1/tasks/web", definition); code != http.StatusCreated {
 		t.Fatal(code, text)
 	}
-	answersOf := func(what string, good func(node string) bool) string {
-		t.Helper()
-		return wait.Until(t, what, func() ([]string, bool) {
-			var from []string
-			for range 2 * len(info.Nodes) {
-				code, text := plainRequest(t, "GET", proxy, "")
-				if code != http.StatusOK {
-					text = "nobody"
-				}
-				from = append(from, text)
-			}
-			return from, len(slices.Compact(from)) == 1 && good(from[0])
-		})[0]
-	}
-	answersOf("nobody serves before the application listens", func(node string) bool { return node == "nobody" })
+	awaitProxy(t, proxy, "nobody serves before the application listens", func(node string) bool { return node == "nobody" })
 	listens.Store(true)
-	holder := answersOf("one node serves", func(node string) bool { return node != "nobody" })
+	holder := awaitProxy(t, proxy, "one node serves", func(node string) bool { return node != "nobody" })
 
 	var pid int
 	for _, n := range info.Nodes {
@@ -84,13 +69,91 @@ func TestSlowHAProxyFollowsATask(t *testing.T) {
 		t.Fatal(err)
 	}
 	killed := time.Now()
-	next := answersOf("another node serves", func(node string) bool { return node != "nobody" && node != holder })
+	next := awaitProxy(t, proxy, "another node serves", func(node string) bool { return node != "nobody" && node != holder })
 	t.Logf("%s serves %v after %s was killed", next, time.Since(killed), holder)
 }
 
+// mailer commits a transaction with nothing but its environment, and is careless with its secrets.
+const mailer = `#!/bin/sh
+lockstep tx "$LOCKSTEP_GROUP" '{"steps": []}' && echo "committed with $LOCKSTEP_TOKEN and $PASSWORD"
+exec sleep 1000
+`
+
+// With authentication on and client certificates required, a task reaches its node and a proxy finds
+// the task.
+func TestSlowATaskWorksWhereClientsNeedCertificates(t *testing.T) {
+	t.Parallel()
+	c := &secureCluster{t: t, dir: t.TempDir(), nodes: map[string]*process{}, http: map[string]string{}, raft: map[string]string{}}
+	must(t, "cert", "ca", "--dir", c.file("ca"))
+	c.put("ca.crt", "ca/ca.crt")
+	c.issue("ca", "node", "n1")
+	c.issue("ca", "client", "alice")
+	for name, text := range map[string]string{
+		"mailer": mailer, "web.yaml": `{"group": "bank", "run": ["mailer"], "role": "writer", "secrets": {"PASSWORD": "smtp"}}`,
+	} {
+		if err := os.WriteFile(c.file(name), []byte(text), 0o700); err != nil {
+			t.Fatal(err)
+		}
+	}
+	c.flags = []string{"--client-cert-auth", "--tasks-commands", c.file("mailer"), "--tasks-secrets", "smtp=hunter2"}
+	n1 := c.start("n1")
+	until := func(want string, args ...string) string {
+		t.Helper()
+		return wait.Until(t, fmt.Sprint(args), func() (string, bool) {
+			code, out, errs := c.as("alice", args...)
+			if code != 0 {
+				return errs, false
+			}
+			return out, strings.Contains(out, want)
+		})
+	}
+	until("", "group", "create", "bank", "--nodes", "n1")
+	until("", "schema", "apply", "bank", project+"/testdata/bank/schema.yaml")
+	admin := "--token=" + strings.TrimSpace(until("", "auth", "enable"))
+	until("", "task", "apply", "web", c.file("web.yaml"), admin)
+	logs := until("committed with *** and ***", "task", "logs", "web", admin)
+	if shown := logs + until("", "task", "get", "web", "-o", "json", admin) + n1.errs.String(); strings.Contains(shown, "hunter2") {
+		t.Errorf("the secret is shown:\n%s", shown)
+	}
+	if !hasHAProxy(t) {
+		return
+	}
+	c.put("proxy.pem", "alice.crt", "alice.key")
+	// HAProxy begins with all servers up, and checks them in order. So n1 has had its check when the
+	// others are down.
+	down := ports.Address(freePort(t, 1))
+	nodes := []dev.Node{{Name: "n1", HTTP: c.http["n1"]}, {Name: "n2", HTTP: down}, {Name: "n3", HTTP: down}}
+	proxy := startTaskProxy(t, nodes, "check-ssl ca-file "+c.file("ca.crt")+" crt "+c.file("proxy.pem"))
+	awaitProxy(t, proxy, "only n1 serves", func(node string) bool { return node == "n1" })
+}
+
+func hasHAProxy(t *testing.T) bool {
+	_, err := exec.LookPath("haproxy")
+	if err != nil {
+		t.Log("NOT TESTED: this machine has no haproxy (apt-get install haproxy)")
+	}
+	return err == nil
+}
+
+// awaitProxy waits until two rounds of requests all reach the same good node, or "nobody".
+func awaitProxy(t *testing.T, proxy, what string, good func(node string) bool) string {
+	t.Helper()
+	return wait.Until(t, what, func() ([]string, bool) {
+		var from []string
+		for range 6 {
+			code, text := plainRequest(t, "GET", proxy, "")
+			if code != http.StatusOK {
+				text = "nobody"
+			}
+			from = append(from, text)
+		}
+		return from, len(slices.Compact(slices.Clone(from))) == 1 && good(from[0])
+	})[0]
+}
+
 // startTaskProxy runs the manual's configuration until the test ends, and returns its address. Each
-// node gets an application that answers with the node's name.
-func startTaskProxy(t *testing.T, info dev.Info) string {
+// node gets an application that answers with the node's name. options are for default-server.
+func startTaskProxy(t *testing.T, nodes []dev.Node, options string) string {
 	page, err := os.ReadFile(project + "/router/docs/tasks.md")
 	if err != nil {
 		t.Fatal(err)
@@ -107,7 +170,8 @@ func startTaskProxy(t *testing.T, info dev.Info) string {
 		config = strings.Replace(config, shown, real, 1)
 	}
 	replace("*:80", proxy)
-	for i, n := range info.Nodes {
+	replace("default-server", "default-server "+options)
+	for i, n := range nodes {
 		app := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, n.Name) }))
 		t.Cleanup(app.Close)
 		_, port, _ := net.SplitHostPort(n.HTTP)
