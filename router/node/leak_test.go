@@ -4,12 +4,23 @@ import (
 	"fmt"
 	"os"
 	"testing"
+	"time"
 
 	"go.uber.org/goleak"
+
+	"lockstep/router/tasks"
 )
 
 // No goroutine may outlive its owner, except those of fasthttp, which stop later.
 func TestMain(m *testing.M) {
+	if len(os.Args) > 3 && os.Args[1] == "keep" { // the test binary is the keeper of tasks; see runsPrograms
+		lease, err := time.ParseDuration(os.Args[2])
+		if err != nil {
+			panic(err)
+		}
+		tasks.Keep(os.Args[3:], lease, os.Stdin, os.Stdout, os.Stderr)
+		os.Exit(0)
+	}
 	goleak.VerifyTestMain(withShared{m},
 		goleak.IgnoreAnyFunction("github.com/valyala/fasthttp.updateServerDate.func1"),
 		goleak.IgnoreAnyFunction("github.com/valyala/fasthttp.(*workerPool).Start.func2"))

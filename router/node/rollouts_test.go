@@ -3,11 +3,14 @@ package node_test
 import (
 	"encoding/json"
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 
+	"lockstep/engine"
 	"lockstep/router/api"
 	"lockstep/router/node"
+	"lockstep/router/node/catalog"
 	"lockstep/router/tasks"
 	"lockstep/txlog/testkit/wait"
 )
@@ -110,5 +113,32 @@ func TestVersionsAreStoredAndPruned(t *testing.T) {
 	m.must("DELETE", "/v1/tasks/app", "")
 	if _, statuses := m.versions("bank", "app"); statuses != "stored stored stored stored stored" {
 		t.Errorf("the versions of a deleted task are %s", statuses)
+	}
+}
+
+// Released versions have no columns for rollouts. Their tasks stay as they are when the catalog gets them.
+func TestTasksOutlastTheUpgradeOfTheCatalog(t *testing.T) {
+	t.Parallel()
+	m := cluster(t, 1, 1, func(cfg *node.Config) {
+		node.KnowFormat(cfg, engine.FormatGuards-1)
+		cfg.OpenDeploy = true
+		cfg.Overrides.CatalogSchema = regexp.MustCompile(`(?m)^ +rollout(_id)?:.*\n`).ReplaceAll(catalog.Schema, nil)
+		cfg.Overrides.CatalogVersion = catalog.RolloutsVersion - 1
+	})[0]
+	const plain = `{"group": "bank", "payload": 1}`
+	before := m.define("app", plain)
+	m.stop()
+	node.KnowFormat(&m.cfg, 0)
+	m.cfg.Overrides.CatalogSchema = nil
+	m.start()
+	m.awaitReady()
+	awaits(t, "the catalog has the new schema", func() bool { is, latest := m.CatalogVersion(); return is == latest })
+	if s := m.define("app", plain); s.Version != before.Version || s.Rollout != nil || s.Deployed != "" {
+		t.Errorf("the task was %+v, and is %+v", before, s)
+	}
+	m.refuses("PUT", "/v1/tasks/app", deployment("bank", sleeper), 422, "invalid", "lockstep cluster format 7")
+	m.must("PUT", "/v1/format", `{"version": 7}`)
+	if s := m.rolledOut(m.deploy("bank", "app", sleeper), api.RolloutFailed); s.Version != before.Version || !strings.Contains(s.Rollout.Why, "tasks.deployed") {
+		t.Errorf("after a version that no node may run: %+v, %+v", s, s.Rollout)
 	}
 }
