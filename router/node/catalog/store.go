@@ -42,7 +42,8 @@ func (cs *Store) Reload() error {
 	cs.reading.Lock()
 	defer cs.reading.Unlock()
 	sys := cs.source.Load()
-	if sys.State.Position().Revision <= cs.Current().Revision {
+	// A new format takes no revision.
+	if at, known := sys.State.Position(), cs.Current(); at.Revision < known.Revision || at.Revision == known.Revision && at.Format <= known.Format {
 		return nil // a reopened replica may have to catch up first
 	}
 	c, err := Read(sys.State)
