@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -143,7 +144,16 @@ func TestSlowWhatEndsOrDelaysARollout(t *testing.T) {
 	m := cluster(t, 1, 1, runsPrograms)[0]
 	onTrial := func(name string) api.TaskStatus {
 		t.Helper()
-		m.deploy("bank", "app", d.program(name), verified)
+		m.must("PUT", programURL("bank", "app", d.program(name)), d.program(name))
+		var clients sync.WaitGroup
+		for range 4 { // only one of them begins a rollout
+			clients.Go(func() {
+				if status, text := m.as("", "PUT", "/v1/tasks/app", deployment("bank", d.program(name), verified)); status/100 != 2 {
+					t.Errorf("%d %s", status, text)
+				}
+			})
+		}
+		clients.Wait()
 		d.has("app starts " + name)
 		return m.verifies("app", "app")
 	}
