@@ -138,7 +138,7 @@ func TestTasksOutlastTheUpgradeOfTheCatalog(t *testing.T) {
 	}
 	m.refuses("PUT", "/v1/tasks/app", deployment("bank", sleeper), 422, "invalid", "lockstep cluster format 7")
 	m.must("PUT", "/v1/format", `{"version": 7}`)
-	if s := m.rolledOut(m.deploy("bank", "app", sleeper), api.RolloutFailed); s.Version != before.Version || !strings.Contains(s.Rollout.Why, "tasks.deployed") {
+	if s := m.rolledOut(m.deploy("bank", "app", sleeper), api.RolloutFailed); s.Version != before.Version || !strings.Contains(s.Rollout.Why, "no node can run it (n1: ") {
 		t.Errorf("after a version that no node may run: %+v, %+v", s, s.Rollout)
 	}
 }
