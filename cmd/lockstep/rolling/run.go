@@ -357,7 +357,10 @@ func (r *Run) Cancel(ctx context.Context) error {
 			return err
 		}
 	}
-	return r.removeMarks(ctx, func(mark) bool { return true })
+	if err = r.removeMarks(ctx, func(mark) bool { return true }); err == nil {
+		r.Say("the restart is cancelled")
+	}
+	return err
 }
 
 // Left describes what a run that has stopped leaves behind. It is empty if that is nothing.
