@@ -195,7 +195,9 @@ func (p *Pulse) send(ctx context.Context, s *sender) {
 		}
 		peer := *s.peer.Load()
 		pause := peer.Every
-		if !p.beat(ctx, &peer, &to) {
+		// A connection that breaks is dialed again at once. If the peer's process has ended, the refusal
+		// lets its tasks move without waiting for their lease.
+		if connected := to.conn != nil; !p.beat(ctx, &peer, &to) && !(connected && p.beat(ctx, &peer, &to)) {
 			pause = max(pause, dialPause)
 		}
 		tick.Reset(pause)

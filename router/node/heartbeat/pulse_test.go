@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"lockstep/policy/supervision"
@@ -234,4 +235,22 @@ func TestPeersChange(t *testing.T) {
 	if one.board.Status("other") != nil || one.board.Settled("other") {
 		t.Error("a removed group is still watched")
 	}
+}
+
+// The tasks of a killed node move only when its address has refused a connection.
+func TestABrokenConnectionIsDialedAgainAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWire(t, 2)
+		<-time.After(3*interval + interval/2)
+		w.mu.Lock()
+		w.down[2] = true
+		w.mu.Unlock()
+		<-time.After(interval)
+		n1 := w.nodes[1]
+		n1.mu.Lock()
+		defer n1.mu.Unlock()
+		if !n1.gone[2] {
+			t.Error("n1 has not found out with its next heartbeat that n2 is gone")
+		}
+	})
 }

@@ -83,12 +83,18 @@ func (mon *Monitor) touch(id txlog.NodeID) {
 	}
 }
 
-// markGone marks a peer as unreachable at once, because nothing listens at its address.
+// markGone marks a peer as unreachable at once, because nothing listens at its address. The first
+// time, it wakes the supervisor, which may be waiting for that to move the peer's tasks.
 func (mon *Monitor) markGone(id txlog.NodeID) {
 	mon.mu.Lock()
-	defer mon.mu.Unlock()
-	if h, ok := mon.reports[id]; ok {
+	h, ok := mon.reports[id]
+	news := ok && !h.at.IsZero()
+	if news {
 		h.at = time.Time{}
 		mon.reports[id] = h
+	}
+	mon.mu.Unlock()
+	if news {
+		mon.Hooks.Reassess()
 	}
 }

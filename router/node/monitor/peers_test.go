@@ -12,8 +12,17 @@ import (
 	"lockstep/txlog"
 )
 
+// countedHooks counts the calls of Reassess.
+type countedHooks struct {
+	Hooks
+	reassessed int
+}
+
+func (h *countedHooks) Reassess() { h.reassessed++ }
+
 func TestStatusFollowsReports(t *testing.T) {
-	mon := New(Deps{Self: nodetest.Process(t), Dir: &datadir.Dir{}})
+	hooks := &countedHooks{}
+	mon := New(Deps{Self: nodetest.Process(t), Dir: &datadir.Dir{}, Hooks: hooks})
 	cat := &catalog.Catalog{}
 	for id := txlog.NodeID(2); id <= 4; id++ {
 		cat.Nodes = append(cat.Nodes, catalog.Node{ID: id, Name: fmt.Sprintf("n%d", id)})
@@ -37,6 +46,9 @@ func TestStatusFollowsReports(t *testing.T) {
 	expect(api.HealthDegraded)
 	mon.markGone(3)
 	expect(api.HealthNoQuorum)
+	if mon.markGone(3); hooks.reassessed != 2 {
+		t.Errorf("the supervisor was woken %d times, want once for each node that is gone", hooks.reassessed)
+	}
 }
 
 func TestEntitlementNeverGoesBack(t *testing.T) {

@@ -159,14 +159,22 @@ func (sup *Supervisor) dueAssignments(c *replica.Replica, in *policy.Input, list
 		if !ok {
 			return false
 		}
-		if r, heard := sup.Monitor.ReportOf(row.ID); heard && r.Status == "draining" && row.State == "" {
+		r, heard := sup.Monitor.ReportOf(row.ID)
+		if heard && r.Status == "draining" && row.State == "" {
 			return true
 		}
 		name, _ := placement.TaskOf(a.Slot)
-		s := states[row.Name]
-		return a.Cause == policy.Recovery && policy.KindOf(name) == policy.KindApplication &&
-			s.Code != supervision.CodeDown && s.State != supervision.Available && s.Age < sup.leaseTimeout()
+		return a.Cause == policy.Recovery && policy.KindOf(name) == policy.KindApplication && mayStillRun(states[row.Name], heard, sup.leaseTimeout())
 	})
+}
+
+// mayStillRun reports whether a node may run a command without learning that its task has moved. A refused
+// connection drops the node's report, but shows its end only once its heartbeats have stopped too.
+func mayStillRun(s supervision.Status, reports bool, lease time.Duration) bool {
+	if s.State == supervision.Available {
+		return !reports
+	}
+	return s.Code != supervision.CodeDown && s.Age < lease
 }
 
 // leaseTimeout returns the silence after which a node has stopped the commands of its tasks.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"lockstep/policy"
+	"lockstep/policy/supervision"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/datadir"
 	"lockstep/router/node/nodetest"
@@ -72,3 +73,20 @@ type openShard struct {
 }
 
 func (r openShard) All() []*replica.Replica { return []*replica.Replica{{Shard: r.shard}} }
+
+func TestATaskMovesOnlyWhenItsHolderKnowsOrHasEnded(t *testing.T) {
+	for name, c := range map[string]struct {
+		status         supervision.Status
+		reports, waits bool
+	}{
+		"it answers":                  {supervision.Status{State: supervision.Available}, true, false},
+		"it refuses, but is heard":    {supervision.Status{State: supervision.Available}, false, true},
+		"it refuses, and is silent":   {supervision.Status{State: supervision.Suspect, Code: supervision.CodeDown}, false, false},
+		"it is silent within a lease": {supervision.Status{State: supervision.Unavailable, Code: supervision.CodeSilent, Age: time.Second}, true, true},
+		"it is silent beyond a lease": {supervision.Status{State: supervision.Unavailable, Code: supervision.CodeSilent, Age: 2 * time.Second}, false, false},
+	} {
+		if got := mayStillRun(c.status, c.reports, 2*time.Second); got != c.waits {
+			t.Errorf("%s: waits: %t", name, got)
+		}
+	}
+}
