@@ -180,6 +180,7 @@ bench: build
 	bin/bench throughput --connections 64 --workload read --duration 5s
 	bin/bench throughput --connections 16 --workload certify --duration 5s
 	bin/bench failover --fault kill --repeat 5 --connections 16
+	bin/bench failover --application --repeat 6
 	bin/bench schema --rows 50000 --connections 64
 
 # A twenty-second subset for .ci/run. It fails only if a check fails, never for being slow.

@@ -55,6 +55,9 @@ type Config struct {
 	// ExactLogs makes the nodes log times with more precision than milliseconds.
 	ExactLogs bool
 
+	// Deployed lets the nodes run deployed programs.
+	Deployed bool
+
 	// SmallDisks gives each node a small disk of its own, which can be filled.
 	SmallDisks bool
 
@@ -102,6 +105,7 @@ type Cluster struct {
 	binary   string
 	profile  string
 	exact    bool
+	deployed bool
 	small    bool
 	clocks   bool
 	syncs    *tamper.Syncs // nil: syncs work normally
@@ -153,6 +157,7 @@ func (c *Cluster) launch(cfg Config) (err error) {
 	}
 	c.launcher = newLauncher()
 	c.profile, c.exact, c.small, c.clocks = cfg.Profile, cfg.ExactLogs, cfg.SmallDisks, cfg.OwnClocks
+	c.deployed = cfg.Deployed
 	if cfg.FaultySyncs {
 		if err := c.launcher.start(func() (err error) { c.syncs, err = tamper.Watch(); return err }); err != nil {
 			return err

@@ -121,6 +121,9 @@ func (c *Cluster) add(p place, binary string, join ...string) (*Node, error) {
 	if c.exact {
 		n.args = append(n.args, "--log-format", "json")
 	}
+	if c.deployed {
+		n.args = append(n.args, "--tasks-deployed")
+	}
 	if p.within != nil {
 		n.args = append(n.args, "--insecure") // its network namespace can't be reached from outside
 	}

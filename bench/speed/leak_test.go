@@ -1,6 +1,9 @@
 package speed
 
 import (
+	"context"
+	"log"
+	"os"
 	"testing"
 
 	"go.uber.org/goleak"
@@ -8,4 +11,9 @@ import (
 	"lockstep/bench/benchtest"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m, benchtest.Lingering()...) }
+func TestMain(m *testing.M) {
+	if len(os.Args) == 3 && os.Args[1] == ApplicationCommand { // a test has deployed this program
+		log.Fatal(Application(context.Background(), os.Args[2]))
+	}
+	goleak.VerifyTestMain(m, benchtest.Lingering()...)
+}

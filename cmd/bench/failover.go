@@ -1,6 +1,8 @@
 package main
 
 import (
+	"fmt"
+	"os"
 	"strings"
 	"time"
 
@@ -11,8 +13,9 @@ import (
 
 func (a *app) failoverCommand() *cobra.Command {
 	var (
-		c   common
-		cfg speed.FailoverConfig
+		c           common
+		cfg         speed.FailoverConfig
+		application bool
 	)
 	cmd := &cobra.Command{
 		Use:   "failover",
@@ -28,11 +31,20 @@ memory. none measures the longest gap without a fault, as a baseline for the oth
 With bench's own cluster, each gap is split into detection (until another node gives up on
 the primary), election (until a node leads), client retry (until the request that ended
 the gap was sent; 0 if it waited at a node), first commit, and other (time that no
-election explains).`,
+election explains).
+
+--application measures an application instead. bench deploys itself as a task with a role,
+kills the holder's node, and measures the time until the task commits on another node.
+Every second kill hits the group's primary too. Meanwhile bench writes with the former
+holder's token, and checks that the log has no such write after the next epoch began.`,
 		Example: `  bench failover --fault kill --repeat 5
-  bench failover --fault restart-all --connections 64 -o json`,
+  bench failover --fault restart-all --connections 64 -o json
+  bench failover --application --repeat 12`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if application {
+				return a.applicationFailover(cmd, &c, cfg.Repeat)
+			}
 			cfg.Cluster, cfg.Seed = c.cluster, c.seed
 			return a.execute(&c, cfg.Validate, func(progress func(string)) error {
 				cfg.Progress = progress
@@ -48,7 +60,34 @@ election explains).`,
 	f.IntVar(&cfg.Repeat, "repeat", 5, "number of faults")
 	f.IntVar(&cfg.Connections, "connections", 16, "connections, one transfer at a time on each")
 	f.IntVar(&cfg.Accounts, "accounts", 10_000, "number of accounts")
+	f.BoolVar(&application, "application", false, "kill the node of a deployed application, and measure until it commits again")
+	for _, other := range []string{"fault", "connections", "accounts", "seed"} {
+		cmd.MarkFlagsMutuallyExclusive("application", other)
+	}
 	return cmd
+}
+
+func (a *app) applicationFailover(cmd *cobra.Command, c *common, repeat int) error {
+	cfg := speed.ApplicationConfig{Cluster: c.cluster, Repeat: repeat}
+	return a.execute(c, cfg.Validate, func(progress func(string)) (err error) {
+		if cfg.Program, err = os.Executable(); err != nil {
+			return fmt.Errorf("finding bench's own file, to deploy it: %w", err)
+		}
+		cfg.Progress = progress
+		result, err := speed.RunApplicationFailover(cmd.Context(), cfg)
+		return finish(cmd.Context(), a, c, result, err)
+	})
+}
+
+// applicationCommand is what the nodes run for failover --application.
+func (a *app) applicationCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: speed.ApplicationCommand + " FOLDER", Short: "Commit as the holder of a task", Hidden: true, Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			a.started = true
+			return speed.Application(cmd.Context(), args[0])
+		},
+	}
 }
 
 func (a *app) schemaCommand() *cobra.Command {

@@ -36,6 +36,8 @@ func TestUsage(t *testing.T) {
 		{"throughput -o yaml", exitUsage, "must be json or table"},
 		{"failover --fault partition --server " + nobody, exitUsage, "fault partition"},
 		{"failover --fault kill --server " + nobody, exitUsage, "leave the servers out"},
+		{"failover --application --server " + nobody, exitUsage, "leave the servers out"},
+		{"failover --application --fault pause", exitUsage, "[application fault]"},
 		{"idle --groups 0", exitUsage, "groups 0: must be 1 to"},
 		{"chaos --batch 1", exitUsage, "batch 1"},
 		{"network --fault flood", exitUsage, "fault \"flood\": there are partition,"},
