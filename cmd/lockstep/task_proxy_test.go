@@ -73,8 +73,8 @@ func TestSlowHAProxyFollowsATask(t *testing.T) {
 	t.Logf("%s serves %v after %s was killed", next, time.Since(killed), holder)
 }
 
-// mailer commits a transaction with nothing but its environment, and is careless with its secrets.
-const mailer = `#!/bin/sh
+// carelessMailer commits a transaction with nothing but its environment, and prints its secrets.
+const carelessMailer = `#!/bin/sh
 lockstep tx "$LOCKSTEP_GROUP" '{"steps": []}' && echo "committed with $LOCKSTEP_TOKEN and $PASSWORD"
 exec sleep 1000
 `
@@ -89,7 +89,7 @@ func TestSlowATaskWorksWhereClientsNeedCertificates(t *testing.T) {
 	c.issue("ca", "node", "n1")
 	c.issue("ca", "client", "alice")
 	for name, text := range map[string]string{
-		"mailer": mailer, "web.yaml": `{"group": "bank", "run": ["mailer"], "role": "writer", "secrets": {"PASSWORD": "smtp"}}`,
+		"mailer": carelessMailer, "web.yaml": `{"group": "bank", "run": ["mailer"], "role": "writer", "secrets": {"PASSWORD": "smtp"}}`,
 	} {
 		if err := os.WriteFile(c.file(name), []byte(text), 0o700); err != nil {
 			t.Fatal(err)
