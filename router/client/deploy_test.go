@@ -81,6 +81,8 @@ func TestAwaitTellsHowARolloutHasEnded(t *testing.T) {
 		"done, and then replaced":    {[]string{own("running"), deployedTask(9, "bb", "cc", "running")}, "<nil>"},
 		"deployed again by another":  {[]string{own("running"), deployedTask(9, "aa", "bb", "running"), deployedTask(9, "aa", "bb", "done")}, "<nil>"},
 		"current since before":       {[]string{deployedTask(7, "bb", "cc", "returning"), deployedTask(7, "bb", "cc", "failed")}, "<nil>"},
+		"taken back, and replaced":   {[]string{deployedTask(7, "bb", "bb", "running"), deployedTask(9, "bb", "cc", "running")}, "version bb of mailer was replaced by version cc"},
+		"only the former version":    {[]string{deployedTask(5, "bb", "cc", "done")}, "version bb of mailer was replaced by version cc"},
 		"deleted":                    {[]string{own("running"), "not_found"}, "version bb of mailer has not passed"},
 		"defined without a program":  {[]string{own("running"), `{"task":"mailer","version":9}`}, "version bb of mailer has not passed"},
 		"a node is behind":           {[]string{own("running"), deployedTask(5, "aa", "bb", "failed"), `{"version":3}`, own("done")}, "<nil>"},

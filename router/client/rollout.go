@@ -76,15 +76,13 @@ type Deployment struct {
 // Await continues through failovers. It gives up when ctx ends, or when no server has answered for
 // Config.Timeout.
 func (d *Deployment) Await(ctx context.Context, progress func(*Task)) error {
-	var first uint64
-	if d.Task.Rollout != nil {
-		first = d.Task.Rollout.ID
-	}
+	r := d.Task.Rollout
+	wasNew := r != nil && r.To == d.Version && r.From != d.Version
 	for {
 		if progress != nil {
 			progress(d.Task)
 		}
-		if ended, err := d.verdict(first); ended {
+		if ended, err := d.verdict(wasNew); ended {
 			return err
 		}
 		switch err := d.refresh(ctx); {
@@ -97,8 +95,9 @@ func (d *Deployment) Await(ctx context.Context, progress func(*Task)) error {
 	}
 }
 
-// verdict judges the last state. first is the rollout that the task had just after the deployment.
-func (d *Deployment) verdict(first uint64) (ended bool, err error) {
+// verdict judges the last state. wasNew says that the version was on its way to replace another, so
+// that only passing can have made it the current one.
+func (d *Deployment) verdict(wasNew bool) (ended bool, err error) {
 	r := d.Task.Rollout
 	switch {
 	case d.failed != nil && (r == nil || r.ID != d.failed.ID):
@@ -113,8 +112,10 @@ func (d *Deployment) verdict(first uint64) (ended bool, err error) {
 		return r.Status == RolloutFailed, d.failure("")
 	case r.To == d.Version:
 		return r.Status == RolloutDone, nil
-	case r.From == d.Version: // it has passed, and another has followed or is being taken back
-		return r.ID != first || r.Status != RolloutReturning, nil
+	case r.From == d.Version && wasNew: // it has passed, and another has followed
+		return true, nil
+	case r.From == d.Version && (r.Status == RolloutReturning || r.Status == RolloutFailed): // another is taken back
+		return r.Status == RolloutFailed, nil
 	}
 	return true, d.failure(r.To)
 }
