@@ -219,18 +219,33 @@ func TestADefinitionHasNoneOfATasksState(t *testing.T) {
 
 func TestARollbackReturnsToTheLastGoodVersion(t *testing.T) {
 	for statuses, want := range map[string]string{
-		"current former earlier":     "former",
-		"failed current former":      "former",
-		"rolling_out current former": "current",
-		"failed current":             "",
-		"stored stored":              "",
+		"current former earlier": "former",
+		"failed current former":  "former",
+		"failed current":         "",
+		"stored stored":          "",
 	} {
 		var list client.TaskVersions
 		for status := range strings.FieldsSeq(statuses) {
 			list.Versions = append(list.Versions, client.TaskVersion{Status: status})
 		}
-		if v, err := rollbackTarget(&list, nil); cmp.Or(v, &client.TaskVersion{}).Status != want || (err != nil) != (want == "") {
+		if v, err := rollbackTarget(&list, nil, nil); cmp.Or(v, &client.TaskVersion{}).Status != want || (err != nil) != (want == "") {
 			t.Errorf("%s: %v, %v", statuses, v, err)
+		}
+	}
+}
+
+// Holders may be on their way back already, by themselves or after another rollback.
+func TestARollbackDuringARolloutGoesBackOnlyOneVersion(t *testing.T) {
+	const versions = `"versions":[{"id":"cc","status":"failed"},{"id":"bb","status":"current","definition":{"role":"bb"}},
+		{"id":"aa","status":"former","definition":{"role":"aa"}}]}`
+	for rollout, want := range map[string]string{
+		`{"from":"bb","to":"cc","status":"running"}`:   "bb",
+		`{"from":"bb","to":"cc","status":"returning"}`: "bb",
+		`{"from":"bb","to":"bb","status":"running"}`:   "bb",
+		`{"from":"bb","to":"cc","status":"failed"}`:    "aa",
+	} {
+		if _, output, stored := deployTo(t, `{"task":"mailer","rollout":`+rollout+","+versions, passed, "rollback", "mailer"); stored["role"] != want {
+			t.Errorf("%s: %s", rollout, output)
 		}
 	}
 }

@@ -81,7 +81,7 @@ func (f *formerTask) unchanged() client.TaskOptions {
 func notBegun(ctx context.Context, name string, err error) error {
 	switch {
 	case ctx.Err() != nil:
-		return cli.Exit(cli.ExitUnavailable, fmt.Errorf("%s before the cluster confirmed the version: see lockstep task get %s, or repeat the command", whyEnded(ctx), name))
+		return cli.Exit(cli.ExitUnavailable, fmt.Errorf("%s before the cluster confirmed the version: see lockstep task get %s before you repeat the command", whyEnded(ctx), name))
 	case client.HasCode(err, "changed"):
 		return fmt.Errorf("the task %s has changed meanwhile: look at it with lockstep task get %[1]s, then repeat the command", name)
 	}

@@ -58,8 +58,8 @@ func taskRollback(a *cli.App) *cobra.Command {
 		Use:   "rollback TASK [VERSION]",
 		Short: "Return a deployed task to an earlier version",
 		Long: `Roll out a stored version with its program and all its settings. The first digits of its id
-are enough. Without VERSION, it is the one that ran before the current one; during a
-rollout, it is the one that is being replaced. So a second rollback undoes the first.
+are enough. Without VERSION, it is the one that ran before the current one, so a second
+rollback undoes the first. During a rollout, it is the last one that all holders had.
 
 ` + rolloutExitCodes,
 		Example: `  lockstep task rollback mailer
@@ -75,7 +75,7 @@ rollout, it is the one that is being replaced. So a second rollback undoes the f
 			if err != nil {
 				return err
 			}
-			v, err := rollbackTarget(list, args[1:])
+			v, err := rollbackTarget(list, former.task, args[1:])
 			if err != nil {
 				return fmt.Errorf("%w (lockstep task versions %s --group %s)", err, name, list.Group)
 			}
@@ -91,18 +91,16 @@ rollout, it is the one that is being replaced. So a second rollback undoes the f
 	return c
 }
 
-// rollbackTarget returns the version that named has, or else the one to return to.
-func rollbackTarget(list *client.TaskVersions, named []string) (*client.TaskVersion, error) {
+// rollbackTarget returns the version that named has, or else the one to return to. t may be nil.
+func rollbackTarget(list *client.TaskVersions, t *client.Task, named []string) (*client.TaskVersion, error) {
 	if len(named) > 0 {
 		return list.Find(named[0])
 	}
-	with := func(status string) int {
-		return slices.IndexFunc(list.Versions, func(v client.TaskVersion) bool { return v.Status == status })
+	status := "former"
+	if t != nil && t.Rollout != nil && (t.Rollout.Status == client.RolloutRunning || t.Rollout.Status == client.RolloutReturning) {
+		status = "current"
 	}
-	i := with("current")
-	if i < 0 || with("rolling_out") < 0 {
-		i = with("former")
-	}
+	i := slices.IndexFunc(list.Versions, func(v client.TaskVersion) bool { return v.Status == status })
 	if i < 0 {
 		return nil, errors.New("no version ran before this one: name a stored version")
 	}
