@@ -43,18 +43,20 @@ A definition with a program begins a rollout, and --wait then waits for its end.
 			return err
 		}
 		// The node reports the mistakes of a document, so one that can't be read here is sent as it is.
-		d, described, _ := definitionIn(doc)
-		if described {
+		d, described, err := definitionIn(doc)
+		if described && err != nil {
+			return cli.Usagef("%s: %w", args[1], err)
+		} else if described {
 			doc, _ = json.Marshal(d) // it was decoded from JSON
 		}
 		if d["program"] != nil {
 			return f.runs(a, func(ctx context.Context, cl *client.Client, _ []string) error {
-				warnOfRemovals(ctx, a, cl, args[0], d)
+				warnOfRemovals(ctx, a, cl, args[0], d, f.conn.Timeout)
 				return applyDeployed(ctx, a, cl, f.form, args[0], d, ifMatch, wait)
 			})(cmd, args)
 		}
 		return a.WithClient(&f.conn, "defining the task", func(ctx context.Context, cl *client.Client, _ []string) error {
-			warnOfRemovals(ctx, a, cl, args[0], d)
+			warnOfRemovals(ctx, a, cl, args[0], d, f.conn.Timeout)
 			t, _, err := cl.PutTask(ctx, args[0], doc, client.TaskOptions{IfMatch: ifMatch})
 			if err == nil && wait {
 				t, err = awaitHolder(ctx, cl, t, "the task is defined")
@@ -78,9 +80,15 @@ A definition with a program begins a rollout, and --wait then waits for its end.
 	return c
 }
 
+// formerWait limits the wait for a task's former definition. Reading that needs the task's group, but
+// storing the new one doesn't.
+const formerWait = 2 * time.Second
+
 // warnOfRemovals shows the changes to a task that is deployed or has a role, variables or secrets,
 // because a file from before those would remove them unnoticed.
-func warnOfRemovals(ctx context.Context, a *cli.App, cl *client.Client, name string, d client.TaskDefinition) {
+func warnOfRemovals(ctx context.Context, a *cli.App, cl *client.Client, name string, d client.TaskDefinition, timeout time.Duration) {
+	ctx, cancel := context.WithTimeout(ctx, min(formerWait, timeout/4))
+	defer cancel()
 	former, err := readFormer(ctx, cl, name)
 	if err != nil || former.task == nil || d == nil { // the change itself will report an error
 		return

@@ -196,6 +196,33 @@ func TestTheOutputOfTaskGetCanBeAppliedAgain(t *testing.T) {
 	}
 }
 
+func TestHiddenValuesAreNotApplied(t *testing.T) {
+	inFolderWith(t, map[string]string{"task": strings.Replace(formerMailer, "hunter2", "(hidden)", 1)})
+	for _, line := range []string{"apply mailer task", "deploy mailer mailer-2 --definition task"} {
+		if code, output, stored := deployTo(t, formerMailer, passed, strings.Fields(line)...); code != cli.ExitUsage || stored != nil || !strings.Contains(output, "env.A") {
+			t.Errorf("%s: exit code %d: %s", line, code, output)
+		}
+	}
+}
+
+// Only the catalog stores a definition, but reading a task needs its group.
+func TestATaskIsAppliedWhileItsGroupIsDown(t *testing.T) {
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodGet {
+			w.WriteHeader(http.StatusServiceUnavailable)
+			fmt.Fprint(w, `{"code":"no_primary","retryable":true}`)
+			return
+		}
+		fmt.Fprint(w, `{"task":"close","group":"bank","stale":true}`)
+	}))
+	defer node.Close()
+	var out strings.Builder
+	a := cli.New(strings.NewReader(""), &out, &out)
+	if code := a.Execute(taskCommand(a), strings.Fields("apply close --group bank --timeout 4s --server "+node.URL)); code != 0 {
+		t.Errorf("exit code %d: %s", code, &out)
+	}
+}
+
 // A new member of a task's state would otherwise be sent back as a setting, and be refused.
 func TestADefinitionHasNoneOfATasksState(t *testing.T) {
 	members := func(of any) map[string]any {

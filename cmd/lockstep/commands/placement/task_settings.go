@@ -114,6 +114,12 @@ func definitionIn(doc []byte) (d client.TaskDefinition, described bool, err erro
 	}
 	if described = d["task"] != nil && d["kind"] != nil && d["status"] != nil; described {
 		d, err = (&client.Task{Raw: doc}).Definition()
+		env, _ := d["env"].(map[string]any)
+		for _, name := range slices.Sorted(maps.Keys(env)) {
+			if env[name] == "(hidden)" {
+				return nil, true, fmt.Errorf("env.%s is (hidden): write its value, or get the task with an admin's token", name)
+			}
+		}
 	}
 	return d, described, err
 }
