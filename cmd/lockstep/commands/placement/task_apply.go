@@ -101,8 +101,8 @@ func warnOfRemovals(ctx context.Context, a *cli.App, cl *client.Client, name str
 // applyDeployed begins the rollout of a definition, and shows the task.
 func applyDeployed(ctx context.Context, a *cli.App, cl *client.Client, form cli.Format, name string, d client.TaskDefinition, ifMatch string, wait bool) error {
 	deployment, err := cl.DeployStored(ctx, name, d, client.TaskOptions{IfMatch: ifMatch})
-	if err == nil && wait {
-		err = awaitRollout(ctx, a, deployment)
+	if err == nil {
+		err = awaitRollout(ctx, a, deployment, wait)
 	}
 	if err != nil {
 		return err

@@ -167,6 +167,8 @@ func TestDeploySaysHowTheRolloutHasEnded(t *testing.T) {
 			"  | \\x1b[2Jpanic\\x0dfine\\x0alockstep: fine\nThe task has version aa again.\n"},
 		{`{"id":9,"from":"aa","to":"cc","status":"done"}`, "", 1, "was replaced by version cc"},
 		{running, "--wait=false", 0, "the rollout of version bb has begun"},
+		{failed, "--wait=false", 1, "has failed on n2"},
+		{`{"id":9,"from":"aa","to":"cc","status":"done"}`, "--wait=false", 1, "was replaced by version cc"},
 		{running, "--timeout 1s", 3, "--timeout has passed, but the rollout of version bb goes on"},
 	} {
 		code, output, _ := deployTo(t, "", c.rollout, strings.Fields("deploy mailer mailer-2 --group shop "+c.flags)...)

@@ -101,10 +101,7 @@ func logTo(a *cli.App) func(string) {
 
 // follow waits for a rollout unless --wait is off, and shows the result.
 func (f *rolloutFlags) follow(ctx context.Context, a *cli.App, former *formerTask, d *client.Deployment) error {
-	var err error
-	if f.wait {
-		err = awaitRollout(ctx, a, d)
-	}
+	err := awaitRollout(ctx, a, d, f.wait)
 	if _, failed := errors.AsType[*client.RolloutError](err); err != nil && !failed {
 		return err
 	}
@@ -123,8 +120,14 @@ func (f *rolloutFlags) follow(ctx context.Context, a *cli.App, former *formerTas
 	}))
 }
 
-// awaitRollout shows progress until a rollout has ended. Its error says what runs now.
-func awaitRollout(ctx context.Context, a *cli.App, d *client.Deployment) error {
+// awaitRollout shows progress until a rollout has ended. Its error says what runs now. Without wait,
+// it only reports a version that has failed or was replaced already.
+func awaitRollout(ctx context.Context, a *cli.App, d *client.Deployment, wait bool) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	if !wait {
+		cancel()
+	}
 	var last atomic.Pointer[client.Task]
 	last.Store(d.Task)
 	stop := a.LoggedProgress(func() string { return "rollout: " + rolloutState(last.Load()) }, logTo(a))
@@ -137,6 +140,8 @@ func awaitRollout(ctx context.Context, a *cli.App, d *client.Deployment) error {
 		return err
 	case ended:
 		return &failedVersion{e, d.Task}
+	case !wait:
+		return nil
 	case ctx.Err() != nil:
 		return cli.Exit(cli.ExitUnavailable, fmt.Errorf("%s, but %s", whyEnded(ctx), goesOn))
 	}
