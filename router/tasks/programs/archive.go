@@ -5,6 +5,7 @@ import (
 	"archive/zip"
 	"bufio"
 	"bytes"
+	"cmp"
 	"compress/gzip"
 	"errors"
 	"fmt"
@@ -111,22 +112,43 @@ func walk(content io.ReaderAt, size int64, archive string, visit func(*member) e
 	if archive == tasks.ArchiveZip {
 		return walkZip(content, size, visit)
 	}
-	var r io.Reader = bufio.NewReaderSize(io.NewSectionReader(content, 0, size), 64<<10)
+	raw := bufio.NewReaderSize(io.NewSectionReader(content, 0, size), 64<<10)
 	if archive == tasks.ArchiveTar {
-		return walkTar(r, archive, visit)
+		return walkTar(raw, archive, visit)
 	}
-	r, err := gzip.NewReader(r)
+	z, err := gzip.NewReader(raw)
 	if err != nil {
 		return damaged(archive, err)
 	}
+	r := paddedGzip{z, raw}
 	if err := walkTar(r, archive, visit); err != nil {
 		return err
 	}
-	// The checksum is at the end. In a pipe, bsdtar adds zeros after it, which look like a bad header.
+	// The checksum is at the end. Like gzip, this accepts other data after it.
 	if _, err := io.Copy(io.Discard, io.LimitReader(r, maxPaddingBytes)); err != nil && !errors.Is(err, gzip.ErrHeader) {
 		return damaged(archive, err)
 	}
 	return nil
+}
+
+// paddedGzip reads gzip streams until a zero follows one. In a pipe, bsdtar fills its last block with
+// zeros, and the library takes fewer than ten of them for a file that is cut short.
+type paddedGzip struct {
+	z   *gzip.Reader
+	raw *bufio.Reader
+}
+
+func (g paddedGzip) Read(b []byte) (int, error) {
+	g.z.Multistream(false)
+	n, err := g.z.Read(b)
+	if err != io.EOF {
+		return n, err
+	}
+	next, err := g.raw.Peek(1)
+	if err != nil || next[0] == 0 {
+		return n, cmp.Or(err, io.EOF)
+	}
+	return n, g.z.Reset(g.raw)
 }
 
 func walkTar(r io.Reader, archive string, visit func(*member) error) error {

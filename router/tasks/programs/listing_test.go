@@ -201,6 +201,8 @@ func TestArchivesOfCommonToolsAreUnpacked(t *testing.T) {
 		"setuid":      {tarOf(t, file("./start", 0o6777, script), other(tar.TypeDir, "./", ""), file("a/b", 0o400, "x")), "a/b -rw------- x; start -rwx------ #!"},
 		"git":         {gzipOf(tarOf(t, commit, start)), "start -rwx------ #!"},
 		"bsdtar":      {append(gzipOf(tarOf(t, file("._start", 0o755, attributes), start, file("._own", 0o644, "x"))), make([]byte, 999)...), "._own -rw------- x; start -rwx------ #!"},
+		"few zeros":   {append(gzipOf(tarOf(t, start)), 0, 0, 0), "start -rwx------ #!"},
+		"bgzip":       {append(gzipOf(tarOf(t, start)[:520]), gzipOf(tarOf(t, start)[520:])...), "start -rwx------ #!"},
 		"Info-ZIP":    {unixZipOf(t), "plain -rw------- #!; run -> start; start -rwx------ #!"},
 		"Finder":      {zipOf(t, start, file("__MACOSX/", 0, ""), file("__MACOSX/._start", 0, attributes)), "start -rwx------ #!"},
 		"PowerShell":  {zipOf(t, file(`bin\`, 0, ""), file(`bin\start`, 0, script), file(`ü.txt`, 0, "x")), "bin/start -rwx------ #!; ü.txt -rw------- x"},
