@@ -2,6 +2,7 @@ package programs
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"io/fs"
@@ -73,6 +74,8 @@ func (l *listing) commands(run string, checks []string, listed func(word string)
 		switch {
 		case i > 0 && (word == "" || !inside || e.kind != kindFile && listed(word)):
 			continue
+		case !found && i > 0 && !strings.Contains(word, "/"):
+			return nil, fmt.Errorf("the program has no file %s: give the path of a file in its archive, or add the command to tasks.commands", name)
 		case !found:
 			return nil, l.missing(name)
 		case e.kind != kindFile:
@@ -80,6 +83,8 @@ func (l *listing) commands(run string, checks []string, listed func(word string)
 		case startsOnWindows(name):
 		case e.form == formWindowsText:
 			return nil, fmt.Errorf("%s has Windows line ends or a byte order mark, so its #! line doesn't work: save it as UTF-8 with LF", name)
+		case e.form == formData && l.archive == "":
+			return nil, errors.New("the program is neither an executable nor a script, and no tar, tar.gz or zip archive: begin a script with a line such as #!/bin/sh")
 		case e.form == formData:
 			return nil, fmt.Errorf("%s is neither an executable nor a script: begin it with a line such as #!/bin/sh, or run a script that starts it", name)
 		case !e.executable:

@@ -167,6 +167,8 @@ func TestAProgramIsRefusedWithItsFix(t *testing.T) {
 		{"byte order mark", []byte("\xef\xbb\xbf" + script)},
 		{"#!/bin/sh", []byte("echo hello\n")},
 		{"#!/bin/sh", nil},
+		{"no tar, tar.gz or zip archive", []byte("\x04\x22\x4d\x18 from lz4")},
+		{"start is neither", tarOf(t, file("start", 0o755, "echo hello\n"))},
 	} {
 		if err := check(c.content, "./start"); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("got %v, want %q", err, c.want)

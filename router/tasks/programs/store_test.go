@@ -29,15 +29,16 @@ type node struct {
 	*Store
 	t     *testing.T
 	files sync.Map // func() io.Reader by path
-	full  atomic.Bool
+	room  atomic.Int64
 }
 
 func newNode(t *testing.T, dir string) *node {
 	n := &node{t: t}
+	n.room.Store(MaxBytes)
 	n.Store = New(Config{
 		Dir: dir, Log: slog.New(slog.DiscardHandler), Changed: func() {},
 		Listed: func(word string) bool { return word == "curl" },
-		Room:   func(context.Context, int64) bool { return !n.full.Load() },
+		Room:   func(_ context.Context, bytes int64) bool { return bytes <= n.room.Load() },
 		Open: func(_, path string) (io.Reader, int64, error) {
 			open, ok := n.files.Load(path)
 			if !ok {
@@ -117,11 +118,11 @@ func TestPassingTroublesAreNoRefusal(t *testing.T) {
 
 func TestTheDiskKeepsItsReserve(t *testing.T) {
 	n := newNode(t, t.TempDir())
-	n.full.Store(true)
-	d := n.deploy([]byte(script))
+	n.room.Store(100_000) // enough for the archive, but not for its content
+	d := n.deploy(gzipOf(tarOf(t, start, file("zeros", 0o644, string(make([]byte, 200_000))))))
 	n.await(d, false, "disk_reserve")
 	n.awaitFolders(0)
-	n.full.Store(false)
+	n.room.Store(MaxBytes)
 	runs(t, n.await(d, false, "").Folder)
 }
 
@@ -130,7 +131,7 @@ func TestABadArchiveLeavesNothing(t *testing.T) {
 	n.await(n.deploy(tarOf(t, start, symlink("up", ".."))), true, "leads outside")
 	d := n.deploy(tarOf(t, start))
 	d.Health, d.Verify = &tasks.Health{Run: []string{"curl"}}, []string{"smoke"}
-	n.await(d, true, "no file smoke")
+	n.await(d, true, "no file smoke: give the path of a file in its archive, or add the command to tasks.commands")
 	n.awaitFolders(0)
 }
 
