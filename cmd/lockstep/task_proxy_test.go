@@ -41,7 +41,7 @@ func TestSlowHAProxyFollowsATask(t *testing.T) {
 		"--port", fmt.Sprint(freePort(t, 3)), "--data", filepath.Join(dir, "data"), "--schema", project+"/testdata/bank/schema.yaml")
 	proxy := startTaskProxy(t, info.Nodes, "")
 	// The first check that counts is an hour away, so early probes must find the application.
-	definition := `{"group": "bank", "run": ["sleep", "1000"], "health": {"http": "` + check.URL + `", "delay": "1h"}}`
+	definition := `{"group": "bank", "run": ["sleep", "1000"], "health": {"http": "` + check.URL + `", "interval": "1h"}}`
 	if code, text := plainRequest(t, "PUT", info.Nodes[0].HTTP+"/v1/tasks/web", definition); code != http.StatusCreated {
 		t.Fatal(code, text)
 	}

@@ -42,9 +42,15 @@ func (r *run) beginChecks(now time.Time) {
 // planEarly schedules an early probe, unless it would get in the way of the next check.
 func (r *run) planEarly(now time.Time) {
 	pause := min(max(now.Sub(r.began)/earlyShare, leastEarlyPause), mostEarlyPause)
-	if at := now.Add(pause); at.Add(pause).Before(r.probeAt) {
+	if at := now.Add(pause); r.held.Definition.probesEarly() && at.Add(pause).Before(r.probeAt) {
 		r.earlyAt = at
 	}
+}
+
+// probesEarly reports whether a task with a health check gets early probes. A listed command may rely on
+// its delay, and its health command may have effects.
+func (d *Definition) probesEarly() bool {
+	return d.Program != nil || d.Health.HTTP != "" && d.Health.Delay == ""
 }
 
 // probeDue returns the time of the next probe, or zero if none is planned.
