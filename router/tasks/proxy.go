@@ -16,7 +16,7 @@ func bypassProxy(told map[string]string, server string, inherited func(name stri
 		return inherited(name)
 	}
 	host, _, err := net.SplitHostPort(strings.TrimPrefix(server, "https://"))
-	if err != nil || cmp.Or(get("HTTP_PROXY"), get("http_proxy"), get("HTTPS_PROXY"), get("https_proxy")) == "" {
+	if err != nil || cmp.Or(get("HTTP_PROXY"), get("http_proxy"), get("HTTPS_PROXY"), get("https_proxy"), get("ALL_PROXY"), get("all_proxy")) == "" {
 		return
 	}
 	// Programs differ in the spelling that they prefer.

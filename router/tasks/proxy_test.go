@@ -89,14 +89,20 @@ func TestACommandReachesItsNodeWithoutAProxy(t *testing.T) {
 	cfg := testConfig(Times{})
 	cfg.Server = "https://n1.invalid:7400"
 	r := runnerOf(t, cfg)
-	for _, c := range []struct{ proxy, except, want string }{
-		{"", "", ""}, {"127.0.0.1:1", "", "n1.invalid"}, {"127.0.0.1:1", ".lan", ".lan,n1.invalid"}, {"127.0.0.1:1", "*", "*"},
+	for _, c := range []struct{ role, proxy, except, want string }{
+		{"writer", "", "", ""}, {"writer", "HTTPS_PROXY", "", "n1.invalid"}, {"writer", "all_proxy", ".lan", ".lan,n1.invalid"},
+		{"writer", "http_proxy", "*", "*"},
+		{"", "HTTPS_PROXY", ".lan", ".lan"}, // a plain task keeps the node's variables
 	} {
-		for name, value := range map[string]string{"HTTP_PROXY": "", "http_proxy": "", "https_proxy": "", "HTTPS_PROXY": c.proxy, "NO_PROXY": "", "no_proxy": c.except} {
-			t.Setenv(name, value)
+		for _, name := range []string{"HTTP_PROXY", "HTTPS_PROXY", "ALL_PROXY", "NO_PROXY"} {
+			t.Setenv(name, "")
+			t.Setenv(strings.ToLower(name), "")
+		}
+		if t.Setenv("no_proxy", c.except); c.proxy != "" {
+			t.Setenv(c.proxy, "127.0.0.1:1")
 		}
 		got := ""
-		for _, pair := range r.environment(&Held{Definition: &Definition{}}, Setup{}) {
+		for _, pair := range r.environment(&Held{Definition: &Definition{Role: c.role}}, Setup{}) {
 			if hosts, ok := strings.CutPrefix(pair, "no_proxy="); ok {
 				got = hosts
 			}

@@ -109,7 +109,9 @@ func (r *Runner) environment(h *Held, s Setup) []string {
 	for variable, name := range d.Secrets {
 		told[variable] = r.cfg.Secrets[name]
 	}
-	bypassProxy(told, r.cfg.Server, os.Getenv)
+	if d.Privileged() { // a plain task has no token, and may rely on the node's proxy
+		bypassProxy(told, r.cfg.Server, os.Getenv)
+	}
 	env := inherited(os.Environ(), d.Program != nil)
 	for _, name := range sortedNames(told) { // the last value of a name counts
 		env = append(env, name+"="+told[name])
