@@ -24,7 +24,12 @@ func (r *Runner) examine(run uint64, check func(context.Context) string, report 
 func (r *Runner) probe(ctx context.Context, p *Probe) string {
 	d := p.Held.Definition
 	if d.Health.HTTP == "" {
-		return r.checkCommand(ctx, &p.Held, p.Setup, d.Health.Run, p.Timeout, io.Discard)
+		out := &output{now: time.Now}
+		how := r.checkCommand(ctx, &p.Held, p.Setup, d.Health.Run, p.Timeout, out.open(0, r.maskOf(d, p.Setup)))
+		if lines := out.last(); how != "" && len(lines) > 0 {
+			how += ": " + lines[len(lines)-1].Text
+		}
+		return how
 	}
 	ctx, cancel := context.WithTimeout(ctx, p.Timeout)
 	defer cancel()
@@ -36,7 +41,8 @@ func (r *Runner) probe(ctx context.Context, p *Probe) string {
 	return ask(r.checks, req, 200, 399, r.maskOf(d, p.Setup))
 }
 
-// verify runs the last step of a trial. Its output joins that of the command.
+// verify runs the last step of a trial. Its output joins that of the command. The result doesn't quote it,
+// because callers who may not read the output see the result.
 func (r *Runner) verify(ctx context.Context, v *Verify) string {
 	d := v.Held.Definition
 	out := r.openOutput(&v.Held, r.maskOf(d, v.Setup))
@@ -51,16 +57,15 @@ func (r *Runner) verify(ctx context.Context, v *Verify) string {
 	return how
 }
 
-// checkCommand runs a command to its end. It returns the failure with the last line of output, or "".
-func (r *Runner) checkCommand(ctx context.Context, h *Held, s Setup, words []string, timeout time.Duration, also io.Writer) string {
+// checkCommand runs a command to its end. It returns the failure, or "".
+func (r *Runner) checkCommand(ctx context.Context, h *Held, s Setup, words []string, timeout time.Duration, out io.Writer) string {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	l, err := r.launchOf(h, s, words)
 	if err != nil {
 		return err.Error()
 	}
-	own := &output{now: time.Now}
-	l.output = io.MultiWriter(own.open(0, r.maskOf(h.Definition, s)), also)
+	l.output = out
 	exited := make(chan string, 1)
 	k, err := l.start(func(int) {}, func(how string) { exited <- how })
 	if err != nil {
@@ -68,9 +73,6 @@ func (r *Runner) checkCommand(ctx context.Context, h *Held, s Setup, words []str
 	}
 	select {
 	case how := <-exited:
-		if lines := own.last(); how != "" && len(lines) > 0 {
-			how += ": " + lines[len(lines)-1].Text
-		}
 		return how
 	case <-ctx.Done():
 		k.send(keepKill)

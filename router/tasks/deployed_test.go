@@ -133,7 +133,8 @@ func TestAFailedVersionShowsItsOwnOutputWithoutSecrets(t *testing.T) {
 		"bin/start": `printf 'new %s' "$LOCKSTEP_TOKEN"; touch written; exec sleep 1000`,
 		"verify":    `until test -f written; do sleep 0.01; done; echo "wrong password $PASSWORD"; exit 4`,
 	})
-	if s := d.verdict(2); s.Trial != TrialFailed || s.TrialDetail != "verify has failed: exit code 4: wrong password ***" || s.Epoch != 7 {
+	// Those who may not read the output can read the verdict.
+	if s := d.verdict(2); s.Trial != TrialFailed || s.TrialDetail != "verify has failed: exit code 4" || s.Epoch != 7 {
 		t.Errorf("%+v", s)
 	}
 	d.until(t, "it has stopped", func() bool { return d.only().Phase == PhaseFinished })
