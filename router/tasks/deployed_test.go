@@ -207,3 +207,15 @@ func TestServingEndsWithTheLeaseEvenIfTheRunnerStalls(t *testing.T) {
 	d.send(func(time.Time) { <-resume })
 	wait.Until(t, "it no longer serves", func() (State, bool) { return d.only(), !d.Serves("sweep") })
 }
+
+// Not every event makes the machine look at the time.
+func TestAStepIsTakenEvenIfItFallsDueDuringAnotherEvent(t *testing.T) {
+	d := newDeployment(t, Times{Lease: time.Hour}) // no renewal wakes the machine
+	d.arrives(1, map[string]string{"bin/start": "exec sleep 1000"})
+	d.try(1, `"healthy_for": "300ms", "healthy_within": "1h"`)
+	d.until(t, "it serves", func() bool { return d.Serves("app") })
+	d.send(func(time.Time) { <-time.After(300 * time.Millisecond) })
+	if s := d.verdict(1); s.Trial != TrialPassed {
+		t.Errorf("%+v", s)
+	}
+}

@@ -158,6 +158,7 @@ type Machine struct {
 	prepare func(*Held) (Setup, error)
 	slots   map[Key]*slot
 	reached map[string]time.Time // by group: when a majority was last reached
+	settled time.Time            // when all due steps were last taken
 	last    uint64               // number of the last run or call
 	effects []Effect
 
@@ -285,12 +286,12 @@ func (m *Machine) Groups() []string {
 	return slices.Sorted(maps.Keys(seen))
 }
 
-// Next returns the next time after now at which Tick has work, or zero if there is none.
-func (m *Machine) Next(now time.Time) time.Time {
+// Next returns the next time at which Tick has work, or zero if there is none. It may have passed already.
+func (m *Machine) Next() time.Time {
 	var next time.Time
 	for _, s := range m.slots {
 		for _, t := range s.deadlines(m) {
-			if t.After(now) && (next.IsZero() || t.Before(next)) {
+			if t.After(m.settled) && (next.IsZero() || t.Before(next)) {
 				next = t
 			}
 		}
@@ -324,6 +325,7 @@ func (m *Machine) inOrder() []*slot {
 
 // settle takes every step that is due.
 func (m *Machine) settle(now time.Time) {
+	m.settled = now
 	for _, s := range m.inOrder() {
 		s.expireTrial(now)
 		m.settleNext(s)

@@ -115,7 +115,7 @@ func (s *transcript) until(t *testing.T, d *datadriven.TestData) string {
 	end := s.at(seconds)
 	var out strings.Builder
 	for {
-		next := s.machine.Next(s.now)
+		next := s.machine.Next()
 		if d.HasArg("reached") {
 			if tick := s.now.Add(time.Second); next.IsZero() || tick.Before(next) {
 				next = tick

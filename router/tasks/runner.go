@@ -199,7 +199,7 @@ func (r *Runner) wait(now time.Time) time.Duration {
 	if len(r.machine.failures) > 0 {
 		wait = time.Second // they expire
 	}
-	if next := r.machine.Next(now); !next.IsZero() {
+	if next := r.machine.Next(); !next.IsZero() {
 		wait = min(wait, next.Sub(now))
 	}
 	for _, group := range r.machine.Groups() {
