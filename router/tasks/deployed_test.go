@@ -167,6 +167,15 @@ func TestReportsOfFailuresHaveNoSecrets(t *testing.T) {
 	d.until(t, "it is reported", func() bool { f := d.Failures(); return len(f) == 1 && fmt.Sprint(f[0].Output) == "[*** and ***]" })
 }
 
+func TestAHealthCommandsLastLineHasNoSecrets(t *testing.T) {
+	d := newDeployment(t, Times{})
+	d.arrives(1, map[string]string{"bin/start": "exec sleep 1000", "check": `echo "no login with $PASSWORD"; exit 1`})
+	d.try(1, `"health": {"run": ["check"], "delay": "0s", "timeout": "1m", "failures": 1}`)
+	if s := d.verdict(1); s.TrialDetail != "its health check has failed: exit code 1: no login with ***" {
+		t.Errorf("%+v", s)
+	}
+}
+
 // The health URL of a deployed program needs no entry in the list of hosts. The first check that counts
 // is an hour away, so only an early probe can find the program.
 func TestANodeServesSoonAfterItsProgramListens(t *testing.T) {
