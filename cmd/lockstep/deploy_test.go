@@ -4,10 +4,13 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 
@@ -102,6 +105,31 @@ func TestSlowDeployFollowsItsRolloutToAnyEnd(t *testing.T) {
 
 	must(t, task("delete", "--yes")...)
 	says("app runs version "+first, task("rollback", first[:6], "--group", "bank")...)
+}
+
+func TestASignalEndsADeployThatWaitsForItsInput(t *testing.T) {
+	t.Parallel()
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "{}") }))
+	defer node.Close()
+	input := filepath.Join(t.TempDir(), "input")
+	if err := syscall.Mkfifo(input, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	p := begin(t, "task", "deploy", "app", writeFileIn(t, t.TempDir(), "app", gated), "--definition", input, "--server", node.URL)
+	writer, err := os.OpenFile(input, os.O_WRONLY, 0) // returns once the command reads
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer writer.Close()
+	var ended atomic.Bool
+	go func() {
+		_, _ = io.Copy(io.Discard, p.out)
+		ended.Store(true)
+	}()
+	wait.Until(t, "the command has ended", func() (string, bool) {
+		_ = p.cmd.Process.Signal(syscall.SIGTERM) // it may have ended already
+		return p.errs.String(), ended.Load()
+	})
 }
 
 // mailer appends a message, and leaves its token where the test can use it as a former holder.

@@ -43,6 +43,7 @@ func (f *taskFlags) runs(a *cli.App, run func(context.Context, *client.Client, [
 		defer cl.Close()
 		ctx, cancel := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM)
 		defer cancel()
+		context.AfterFunc(ctx, cancel) // a second signal ends the program, also while it reads a file
 		if cmd.Flags().Changed("timeout") {
 			ctx, cancel = context.WithTimeout(ctx, f.conn.Timeout)
 			defer cancel()
