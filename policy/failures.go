@@ -1,6 +1,9 @@
 package policy
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 // FailureLimit is the number of failures after which a task leaves a node by default.
 const FailureLimit = 3
@@ -22,19 +25,16 @@ func (p *Policy) ReadsFailures() bool { return p.readsFailures }
 // avoidFailing excludes the candidates on which the task fails, as long as enough others remain.
 // A task that fails everywhere stays with its holder, which keeps trying.
 func (p *Policy) avoidFailing(in *Input, list []judged) {
-	spare := -p.Count
-	for i := range list {
-		if list[i].eligible() {
-			spare++
-		}
+	if !slices.ContainsFunc(list, func(j judged) bool { return j.Node.Failures != Failures{} }) {
+		return
 	}
+	ranked := rank(list)
+	spare := len(ranked) - p.Count
 	for level := cannotStart; level > noFault; level-- {
-		for i := len(list) - 1; i >= 0 && spare > 0; i-- {
-			if j := &list[i]; j.eligible() && j.Node.Failures != (Failures{}) {
-				if fault, why := p.faultOf(in, &j.Node); fault == level {
-					j.excluded = why
-					spare--
-				}
+		for _, j := range slices.Backward(ranked) { // so the preference decides among equal faults
+			if fault, why := p.faultOf(in, &j.Node); fault == level && spare > 0 {
+				j.excluded = why
+				spare--
 			}
 		}
 	}
