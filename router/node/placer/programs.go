@@ -105,10 +105,15 @@ type Prospect struct {
 
 // ProspectOf returns the prospect of a version. in is the task's input, from TaskInput.
 func (pl *Placer) ProspectOf(cat *catalog.Catalog, in policy.Input, version uint64) Prospect {
-	return prospectOf(pl.PolicySet(), in, pl.programReports(cat, in.Group.Name), version)
+	t, _ := cat.Task(in.Task.Name)
+	return prospectOf(pl.PolicySet(), in, pl.programReports(cat, in.Group.Name), version, len(t.Versions()) > 1)
 }
 
-func prospectOf(set *policy.Set, in policy.Input, reports map[string]programs.Report, version uint64) (p Prospect) {
+func prospectOf(set *policy.Set, in policy.Input, reports map[string]programs.Report, version uint64, upgrade bool) (p Prospect) {
+	// If the nodes that run the task are away, the refusals of the others are not about the new version.
+	if upgrade && slices.ContainsFunc(in.Candidates, isAway) && len(set.Decide(&in).Best) == 0 {
+		return p
+	}
 	in.Candidates = slices.Clone(in.Candidates)
 	for i := range in.Candidates {
 		in.Candidates[i].Node.Failures = policy.Failures{}
@@ -138,4 +143,8 @@ func prospectOf(set *policy.Set, in policy.Input, reports map[string]programs.Re
 		}
 	}
 	return p
+}
+
+func isAway(c policy.Candidate) bool {
+	return c.Node.Status != policy.Available || c.Partition != nil && c.Partition.Status == policy.Unavailable
 }

@@ -36,6 +36,9 @@ func TestATaskGoesWhereItsVersionsCanRun(t *testing.T) {
 		{"the former version runs during a long download", "rl rr rr", "n1", "n1", "[n1]"},
 		{"the former version stays while the others are undecided", "ru rf ru", "n1", "n1", "[n1]"},
 		{"and if nobody can run the new one", "ru ru -", "n1", "n1", "no node can run it (n1, n2: u)"},
+		{"an upgrade waits for the only node that runs the task", "- uu uu", "n1", "", ""},
+		{"but not if all are there", "uu uu uu", "n1", "", "no node can run it (n1, n2, n3: u)"},
+		{"and a first version waits for nobody", "- u u", "", "", "no node can run it (n2, n3: u)"},
 		{"the task moves to a node that can run both", "ru ur rr", "n1", "n3", "[n1]"},
 		{"or else to one that can run the new one", "ru ru ur", "n1", "n3", "[n1]"},
 		{"a failover in a rollout needs both", "- ru rr", "n1", "n3", "[n1]"},
@@ -65,7 +68,7 @@ func TestATaskGoesWhereItsVersionsCanRun(t *testing.T) {
 		if d := set.Decide(&in); d.Choice() != c.want {
 			t.Errorf("%s: got %q, want %q: %s", c.story, d.Choice(), c.want, d.Reason())
 		}
-		p := prospectOf(set, in, reports, uint64(last))
+		p := prospectOf(set, in, reports, uint64(last), last > 0)
 		if got := strings.TrimSuffix(p.Impossible+fmt.Sprint(p.Leaving), "[]"); got != c.prospect {
 			t.Errorf("%s: the prospect is %q, want %q", c.story, got, c.prospect)
 		}
