@@ -116,6 +116,20 @@ func TestVersionsAreStoredAndPruned(t *testing.T) {
 	}
 }
 
+// A released client that reads a task and stores it again leaves out the program.
+func TestAForgottenProgramIsRefused(t *testing.T) {
+	t.Parallel()
+	m := cluster(t, 1, 1, func(cfg *node.Config) { cfg.OpenDeploy = true })[0]
+	const plain = `{"group": "bank", "run": ["app"]}`
+	before := m.deploy("bank", "app", sleeper)
+	m.refuses("PUT", "/v1/tasks/app", plain, 422, "invalid", "lockstep task delete app")
+	if s := m.task("/v1/tasks/app"); s.Deployed != before.Deployed {
+		t.Errorf("the task was %+v, and is %+v", before, s)
+	}
+	m.must("DELETE", "/v1/tasks/app", "")
+	m.define("app", plain)
+}
+
 // Released versions have no columns for rollouts. Their tasks stay as they are when the catalog gets them.
 func TestTasksOutlastTheUpgradeOfTheCatalog(t *testing.T) {
 	t.Parallel()

@@ -157,7 +157,9 @@ func TestSlowWhatEndsOrDelaysARollout(t *testing.T) {
 		d.has("app starts " + name)
 		return m.verifies("app", "app")
 	}
+	m.define("app", `{"group": "bank"}`)
 	onTrial("one")
+	m.refuses("PUT", "/v1/tasks/app", `{"group": "bank", "payload": 1}`, 422, "invalid", "has a program")
 	if s := m.define("app", `{"group": "bank"}`); s.Rollout != nil || s.Deployed != "" {
 		t.Errorf("without a program: %+v", s)
 	}
@@ -190,6 +192,30 @@ func TestSlowWhatEndsOrDelaysARollout(t *testing.T) {
 	d.has("web stops")
 	if text := m.must("GET", "/metrics", "") + m.must("GET", "/v1/status", ""); strings.Contains(text, `task="web"`) || strings.Contains(text, "rolled out") {
 		t.Errorf("the rollout of a deleted group is still reported: %s", text)
+	}
+}
+
+// The former definition changes nothing while the holders return to it, so it cancels nothing.
+func TestTheAuditLogHasNoCancelThatDidNotHappen(t *testing.T) {
+	t.Parallel()
+	d := newDiary(t)
+	m := cluster(t, 1, 1, runsPrograms)[0]
+	// This version fails verify, and keeps the rollout returning until the test lets it stop.
+	program := fmt.Sprintf(`#!/bin/sh
+if [ "$1" = verify ]; then until [ -e %[1]q ]; do sleep 0.05; done; exit 1; fi
+trap '' TERM
+: >%[1]q
+until [ -e %[1]q.stop ]; do sleep 0.05; done
+`, d.path)
+	const plain = `{"group": "bank"}`
+	m.define("app", plain)
+	began := m.deploy("bank", "app", program, verified, `"stop_timeout": "1m"`)
+	m.untilTask("app", "returning", func(s *api.TaskStatus) bool { return s.Rollout.Status == api.RolloutReturning })
+	m.define("app", plain)
+	d.release("stop")
+	m.rolledOut(began, api.RolloutFailed)
+	if got := strings.Join(m.rolloutActions(""), " "); got != "begun failed returned" {
+		t.Errorf("the audit log has %s", got)
 	}
 }
 

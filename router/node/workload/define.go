@@ -30,10 +30,7 @@ func (wl *Runner) PutTask(ctx context.Context, put api.TaskPut) (api.TaskStatus,
 		if put.Definition.Program != nil {
 			return wl.planDeployment(ctx, cat, put)
 		}
-		tx := putTask(put.Name, put.Definition.Group, string(doc), put.Only, nil)
-		row, _ := cat.Task(put.Name)
-		wl.auditCancel(&tx, row, put.By, "the task has no program any more")
-		return tx, nil
+		return wl.planDefinition(cat, put, string(doc))
 	})
 	if err != nil {
 		return api.TaskStatus{}, false, taskRefusal(err, put.Name, put.Definition.Group)
@@ -52,6 +49,25 @@ func (wl *Runner) PutTask(ctx context.Context, put api.TaskPut) (api.TaskStatus,
 		s.Stale = true
 	}
 	return s, done.Created, nil
+}
+
+// planDefinition returns the transaction that stores doc, a definition without a program.
+//
+// Older clients and files leave out the program, and that would stop all holders at once. So only the
+// definition that a rollout is still replacing may take the place of a program.
+func (wl *Runner) planDefinition(cat *catalog.Catalog, put api.TaskPut, doc string) (transaction, error) {
+	tx := putTask(put.Name, put.Definition.Group, doc, put.Only, nil)
+	row, _ := cat.TaskOf(put.Definition.Group, put.Name)
+	r := row.Rollout
+	if r == nil || doc == r.Shown().Document || !put.Only.Holds(row.Version) {
+		return tx, nil
+	}
+	if row.Definition.Program != nil && doc != r.Current().Document {
+		return tx, &api.Problem{Code: "invalid", Group: row.Group, Detail: fmt.Sprintf(
+			"the task %s has a program, and this definition has none: add it, or change the task with lockstep task deploy; to do without it, first run lockstep task delete %[1]s", put.Name)}
+	}
+	wl.auditCancel(&tx, row, put.By, "the task has no program any more")
+	return tx, nil
 }
 
 // DeleteTask removes a task from the catalog. The group's primary then unassigns it.
