@@ -112,9 +112,10 @@ func TestSlowARolloutReplacesOneHolderAtATime(t *testing.T) {
 	m.answers("", "GET", "/v1/status", "", 200, "is being rolled out: verify is running")
 	m.deploy("bank", "app", d.program("four"), verified)
 	d.has("app stops", "app starts three", "app stops", "app starts four")
-	s = m.rolledOut(m.define("app", deployment("bank", d.program("two"))), api.RolloutDone)
+	back := m.define("app", deployment("bank", d.program("two")))
+	s = m.rolledOut(back, api.RolloutDone)
 	d.has("app stops", "app starts two")
-	if s.Version != two.Version || s.Holders[0].Epoch != before.Holders[0].Epoch || s.Holders[1].Epoch != before.Holders[1].Epoch {
+	if back.Version != two.Version || s.Version != two.Version || s.Holders[0].Epoch != before.Holders[0].Epoch || s.Holders[1].Epoch != before.Holders[1].Epoch {
 		t.Errorf("the task was %+v, and is %+v", before, s)
 	}
 

@@ -40,7 +40,11 @@ func (wl *Runner) planDeployment(ctx context.Context, cat *catalog.Catalog, put 
 	}
 	r.By, r.Token = put.By.Name, put.By.Token
 	text, err := r.Encode()
-	tx := putTask(put.Name, group, to.Document, put.Only, step{"rollout": "params.rollout", "rollout_id": "tx.revision"})
+	columns := step{"rollout": "params.rollout", "rollout_id": "tx.revision"}
+	if r.To.Number != 0 { // the current version keeps its number, which is the task's ETag
+		columns["version"] = fmt.Sprint(r.To.Number)
+	}
+	tx := putTask(put.Name, group, to.Document, put.Only, columns)
 	tx.Params["rollout"] = text
 	wl.audit(&tx, api.Action{Action: "rollout begun", Status: http.StatusAccepted, Group: group, Caller: r.By, Token: r.Token, Detail: r.Summary()})
 	return tx, err
