@@ -130,6 +130,20 @@ func TestAForgottenProgramIsRefused(t *testing.T) {
 	m.define("app", plain)
 }
 
+func TestStatusNamesNodesThatAnybodyCouldDeployTo(t *testing.T) {
+	t.Parallel()
+	const trouble = "tasks.deployed is set on n2, and authentication is off"
+	m := cluster(t, 3, 1, func(cfg *node.Config) {
+		cfg.Deployed, cfg.OpenDeploy = cfg.Name != "n1", cfg.Name == "n3" // n3 is like dev --allow-deploy
+	})[0]
+	awaits(t, "the status names the node", func() bool { return strings.Contains(m.must("GET", "/v1/status", ""), trouble) })
+	admin := m.grant("", "ann", "admin")
+	m.answers(admin, "PUT", "/v1/auth", `{"enabled": true}`, 200, "")
+	if text := m.answers(admin, "GET", "/v1/status", "", 200, ""); strings.Contains(text, "tasks.deployed") {
+		t.Errorf("with authentication, the status is %s", text)
+	}
+}
+
 // Released versions have no columns for rollouts. Their tasks stay as they are when the catalog gets them.
 func TestTasksOutlastTheUpgradeOfTheCatalog(t *testing.T) {
 	t.Parallel()

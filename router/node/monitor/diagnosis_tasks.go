@@ -84,6 +84,27 @@ func rolloutTroubles(cat *catalog.Catalog, now time.Time) (out []api.Trouble) {
 	return out
 }
 
+// unguardedDeploys names the nodes that run deployed programs while authentication is off.
+func (mon *Monitor) unguardedDeploys(cat *catalog.Catalog) []api.Trouble {
+	if cat.Directory().On {
+		return nil
+	}
+	var nodes []string
+	for _, row := range cat.Nodes {
+		if r, ok := mon.ReportOf(row.ID); ok && r.Deploys {
+			nodes = append(nodes, row.Name)
+		}
+	}
+	if len(nodes) == 0 {
+		return nil
+	}
+	return []api.Trouble{{
+		Severity: api.Warning, What: fmt.Sprintf("tasks.deployed is set on %s, and authentication is off", strings.Join(nodes, ", ")),
+		Affects: "anyone who can reach the cluster can make themselves its admin, and then run any code there",
+		Do:      "lockstep auth enable turns authentication on; or remove the setting, and restart each such node",
+	}}
+}
+
 // failedRunTrouble describes a failed backup or verification.
 func failedRunTrouble(r *jobs.Run) api.Trouble {
 	job, affects := "verification", "the copies are not confirmed to be equal"

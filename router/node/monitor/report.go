@@ -44,6 +44,8 @@ type NodeReport struct {
 	Feed bool `json:"feed,omitempty"`
 	// NoBackups means that it has no place for backups. Older versions don't report it.
 	NoBackups bool `json:"no_backups,omitempty"`
+	// Deploys means that it has tasks.deployed, and expects authentication to protect that.
+	Deploys bool `json:"deploys,omitempty"`
 	// Format is the newest format that it supports. 0 means the first.
 	Format uint32 `json:"format,omitempty"`
 	OS     string `json:"os,omitempty"`
@@ -151,7 +153,7 @@ func (mon *Monitor) OwnReport() NodeReport {
 	r := NodeReport{
 		Name: mon.Self.Config.Name, Version: version.String(), TimeZones: zones.Version(), Status: "available", Languages: mon.Self.Env.Versions(), Callers: true, Feed: true, Format: mon.Self.Config.Overrides.NewestFormat, Groups: make(map[string]ReplicaReport, len(replicas)),
 		OS: runtime.GOOS, Arch: runtime.GOARCH, UptimeSeconds: int64(time.Since(mon.pulse.started) / time.Second), Sample: mon.Self.Meter.Sample(),
-		NoBackups: mon.Self.Config.BackupDir == "",
+		NoBackups: mon.Self.Config.BackupDir == "", Deploys: mon.Self.Config.Deployed && !mon.Self.Config.OpenDeploy,
 	}
 	if mon.Self.Draining.Load() {
 		r.Status = "draining"
