@@ -58,11 +58,11 @@ class Environment(Blocking, unittest.TestCase):
         """Its node delivers two messages, and then refuses all changes."""
         message = {"offset": 1, "revision": 1, "time": "2026-01-01T00:00:00Z", "attempt": 1}
         waiting = [{**message, "id": name, "receipt": name, "value": 1} for name in "AB"]
+        self.asked = []
 
         def script(exchange):
-            if exchange.path.endswith("/c"):
-                exchange.answer({"mode": "shared"})
-            elif waiting and exchange.path.endswith("/receive"):
+            self.asked.append(exchange.path)
+            if waiting and exchange.path.endswith("/receive"):
                 messages, waiting[:] = waiting[:], []
                 exchange.answer({"lease": "3s", "messages": messages})
             else:
@@ -85,6 +85,7 @@ class Environment(Blocking, unittest.TestCase):
             error = self.failure(lockstep.Problem, work, self.function(handle), **options)
             self.assertTrue(error.fenced)
             self.assertEqual((handled, len(errors)), (["A"], int(refused == "retry")))
+            self.assertNotIn("/v1/groups/g/topics/t/consumers/c", self.asked)  # for its mode
 
     def test_hold_ends_if_its_caller_is_fenced(self):
         hold, work = self.fenced_client().task("t").hold, self.function(self.fail)

@@ -326,7 +326,8 @@ class _Batch:
             reason, after = _reason(failure), worker.delay(delivery.attempt)
             await self._give_back(self._consumer.retry(receipt, after=after, reason=reason))
             self._drop(receipt)
-        return delivery is not self._deliveries[-1] and await self._is_shared()
+        is_last = worker.out_of_time or delivery is self._deliveries[-1]
+        return not is_last and await self._is_shared()
 
     async def acknowledge(self) -> None:
         done, self.done = self.done, []
