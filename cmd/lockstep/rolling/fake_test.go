@@ -1,6 +1,7 @@
 package rolling
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -38,6 +39,7 @@ type fake struct {
 	groups  map[string][]string // the nodes of each group; a witness ends with "*"
 	differ  bool
 	refusal error // of drains
+	denial  error // of all changes
 	events  []string
 	// changes counts the requests that change something, and the commands. After that with the number
 	// killAt, kill is called and nothing more has an effect.
@@ -65,7 +67,7 @@ func (f *fake) answers(ctx context.Context) error {
 }
 
 func (f *fake) change(ctx context.Context, apply func()) (json.RawMessage, error) {
-	if err := f.answers(ctx); err != nil {
+	if err := cmp.Or(f.answers(ctx), f.denial); err != nil {
 		return nil, err
 	}
 	apply()

@@ -63,8 +63,11 @@ func marksOf(nodes []client.NodeDetail) (map[string]mark, error) {
 func (r *Run) setMark(ctx context.Context, node string, m mark) error {
 	m.run, m.command, m.at = r.id, r.Command.digest(), time.Now().Unix()
 	text := m.String()
-	r.marks[node] = m // also if the request fails, because it may have been applied
-	return r.setLabel(ctx, node, &text)
+	err := r.setLabel(ctx, node, &text)
+	if !refused(err) { // a request without an answer may have been applied
+		r.marks[node] = m
+	}
+	return err
 }
 
 func (r *Run) removeMark(ctx context.Context, node string) error {

@@ -185,6 +185,9 @@ func (r *Run) restart(ctx context.Context, t Turn) error {
 			return err
 		}
 		drained, err := r.drain(ctx, v, node)
+		if refused(err) && !m.begun() { // the node is as it was, so its turn has not begun
+			return errors.Join(err, r.removeMark(ctx, node))
+		}
 		if err != nil {
 			return err
 		}

@@ -151,12 +151,16 @@ func TestDowntimeMustBeAllowed(t *testing.T) {
 	})
 }
 
-func TestARefusalEndsTheRunAtOnce(t *testing.T) {
+func TestARefusalEndsTheRunAtOnceAndLeavesNothing(t *testing.T) {
 	onThree(t, func(t *testing.T, f *fake) {
-		f.refusal = &client.Problem{Status: 403, Code: "forbidden"}
-		began := time.Now()
-		if f.want(f.run(f.newRun("restart")), "draining n1: forbidden", ""); time.Since(began) > 0 {
-			t.Errorf("it waited for %v", time.Since(began))
+		f.denial, f.refusal = &client.Problem{Status: 403, Code: "forbidden"}, &client.Problem{Status: 409, Code: "last_copy"}
+		for _, text := range []string{"noting the progress of n1: forbidden", "draining n1: last_copy"} {
+			r, began := f.newRun("restart"), time.Now()
+			if f.want(f.run(r), text, ""); time.Since(began) > 0 || r.Left() != "" {
+				t.Errorf("%s: it waited for %v, and left %q", text, time.Since(began), r.Left())
+			}
+			f.wantClean()
+			f.denial = nil
 		}
 	})
 }

@@ -36,6 +36,12 @@ func interrupted(doing string) error {
 	return cli.Exit(cli.ExitUnavailable, errors.New("interrupted while "+doing))
 }
 
+// refused reports whether the cluster has answered no, and so has changed nothing.
+func refused(err error) bool {
+	_, answered := errors.AsType[*client.Problem](err)
+	return answered && cli.ExitCode(err) != cli.ExitUnavailable
+}
+
 // until repeats an attempt until it succeeds or is refused. The node that answers may be the one that
 // restarts, so a missing answer is a reason to wait.
 func (r *Run) until(ctx context.Context, doing string, limit time.Duration, attempt func(context.Context) error) error {
@@ -48,11 +54,10 @@ func (r *Run) until(ctx context.Context, doing string, limit time.Duration, atte
 		err := attempt(once)
 		cancel()
 		_, isFinal := errors.AsType[final](err)
-		_, answered := errors.AsType[*client.Problem](err)
 		switch {
 		case err == nil:
 			return nil
-		case isFinal, answered && cli.ExitCode(err) != cli.ExitUnavailable:
+		case isFinal, refused(err):
 			return fmt.Errorf("%s: %w", doing, err)
 		case last == nil || limited.Err() == nil: // the reason before the end is the more useful one
 			last = err
