@@ -2,6 +2,7 @@
 //
 //	command.go   the operator's command, and how names get into it
 //	view.go      what the cluster reports, and whether a node may stop or has caught up
+//	holders.go   waiting for the applications that run on several nodes
 //	mark.go      a node's progress, stored as one of its labels
 //	plan.go      which nodes a run restarts, and what it refuses before it changes anything
 //	run.go       the steps for one node, and the end of a run

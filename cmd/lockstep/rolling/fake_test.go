@@ -13,6 +13,7 @@ import (
 
 	"lockstep/router/api"
 	"lockstep/router/client"
+	"lockstep/router/tasks"
 )
 
 // bootTime is how long a fake node is away when it restarts, and catchUpTime how long it lags after that.
@@ -26,6 +27,7 @@ type fakeNode struct {
 	began   time.Time // in the future while it boots
 	dead    bool
 	drained bool
+	serves  time.Time // when its holder of the task web is healthy, unless it is drained
 	labels  map[string]string
 }
 
@@ -40,7 +42,9 @@ type fake struct {
 	differ  bool
 	refusal error // of drains
 	denial  error // of all changes
-	events  []string
+	// warmUp, if set, gives bank the task web. Each node holds it, and is healthy this long after an undrain.
+	warmUp time.Duration
+	events []string
 	// changes counts the requests that change something, and the commands. After that with the number
 	// killAt, kill is called and nothing more has an effect.
 	changes, killAt int
@@ -143,11 +147,34 @@ func (f *fake) DrainNode(ctx context.Context, node string, _, _ bool) (json.RawM
 	if f.refusal != nil {
 		return nil, f.refusal
 	}
+	for _, other := range f.nodes {
+		if time.Now().Before(other.serves) {
+			f.events = append(f.events, "web starts on "+other.name)
+		}
+	}
 	return f.change(ctx, func() { f.node(node).drained, f.events = true, append(f.events, "drain "+node) })
 }
 
 func (f *fake) UndrainNode(ctx context.Context, node string) (json.RawMessage, error) {
-	return f.change(ctx, func() { f.node(node).drained, f.events = false, append(f.events, "undrain "+node) })
+	n := f.node(node)
+	return f.change(ctx, func() {
+		n.drained, n.serves, f.events = false, time.Now().Add(f.warmUp), append(f.events, "undrain "+node)
+	})
+}
+
+func (f *fake) Tasks(ctx context.Context, _ string) ([]client.Task, json.RawMessage, error) {
+	web := api.TaskStatus{Task: "web", Definition: &tasks.Definition{Health: &tasks.Health{HTTP: "http://localhost/"}}}
+	for _, n := range f.nodes {
+		var h api.TaskHolder
+		if f.warmUp > 0 && n.up() && !n.drained {
+			if h.Execution = (&tasks.State{Phase: tasks.PhaseRunning}); !time.Now().Before(n.serves) {
+				h.Execution.Health = "healthy"
+			}
+		}
+		web.Holders = append(web.Holders, h)
+	}
+	doc, err := json.Marshal(map[string]any{"tasks": []api.TaskStatus{web}})
+	return nil, doc, errors.Join(err, f.answers(ctx))
 }
 
 func (f *fake) Verify(ctx context.Context, group string, _ time.Duration) (*client.Verification, error) {

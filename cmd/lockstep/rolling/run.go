@@ -33,6 +33,7 @@ const (
 type Cluster interface {
 	Status(ctx context.Context) (*client.Status, error)
 	Nodes(ctx context.Context) (json.RawMessage, error)
+	Tasks(ctx context.Context, group string) ([]client.Task, json.RawMessage, error)
 	SetNode(ctx context.Context, node string, change client.NodeChange) (json.RawMessage, error)
 	DrainNode(ctx context.Context, node string, partitions, wait bool) (json.RawMessage, error)
 	UndrainNode(ctx context.Context, node string) (json.RawMessage, error)
@@ -61,6 +62,8 @@ type Run struct {
 	began time.Time
 	found map[string]mark // the marks when it began
 	marks map[string]mark
+
+	holders map[string]holders // by group, before the current turn
 }
 
 func newID() string { return strings.ToLower(rand.Text()[:6]) }
@@ -109,6 +112,7 @@ func (r *Run) Restart(ctx context.Context, turns []Turn) (*Outcome, error) {
 
 // take takes one node's turn, or what is left of it.
 func (r *Run) take(ctx context.Context, t Turn) error {
+	r.holders = map[string]holders{}
 	restarted, err := r.resume(ctx, t.Node)
 	if err == nil && !restarted {
 		err = r.restart(ctx, t)
@@ -125,7 +129,10 @@ func (r *Run) take(ctx context.Context, t Turn) error {
 	if err := r.undrain(ctx, v, t.Node); err != nil {
 		return err
 	}
-	return r.setMark(ctx, t.Node, mark{step: stepDone})
+	if err := r.setMark(ctx, t.Node, mark{step: stepDone}); err != nil {
+		return err
+	}
+	return r.awaitHolders(ctx)
 }
 
 // resume takes over a turn that an earlier run has begun, and reports whether its command has worked.
@@ -181,6 +188,9 @@ func (r *Run) restart(ctx context.Context, t Turn) error {
 	}
 	next := mark{step: stepDraining, undrain: m.undrain || v.node(node).Status == "available"}
 	if !down(v) {
+		if err := r.countHolders(ctx, v, node); err != nil {
+			return err
+		}
 		if err := r.setMark(ctx, node, next); err != nil {
 			return err
 		}

@@ -165,6 +165,18 @@ func TestARefusalEndsTheRunAtOnceAndLeavesNothing(t *testing.T) {
 	})
 }
 
+func TestTheNextNodeWaitsForTheHoldersOfATask(t *testing.T) {
+	onThree(t, func(_ *testing.T, f *fake) {
+		f.warmUp = time.Minute
+		f.want(f.run(f.newRun("restart")), "", events(turn("n1"), turn("n2"), turn("n3"), "verify bank"))
+
+		f.warmUp = time.Hour
+		f.want(f.run(f.newRun("restart")), "healthy holders of task web: 2, and 3 before", turn("n1"))
+		f.warmUp = time.Minute
+		f.want(f.run(f.newRun("restart")), "", events("web starts on n1", turn("n2"), "web starts on n1", turn("n3"), "verify bank"))
+	})
+}
+
 func TestARunStopsWhenAnotherHasBegun(t *testing.T) {
 	onThree(t, func(t *testing.T, f *fake) {
 		first := f.newRun("restart")

@@ -23,8 +23,8 @@ const defaultStepTimeout = 10 * time.Minute
 
 const restartHelp = `Restart all nodes, or the named ones, one at a time. For each node: wait until every group
 and the catalog can do without it, drain it, run the command, wait until it runs in a new
-process and has caught up, and undrain it. At the end, compare the copies. A node that was
-drained before stays drained.
+process and has caught up, undrain it, and wait until tasks with several holders are as healthy
+as before. At the end, compare the copies. A node that was drained before stays drained.
 
 No shell runs the command. Spaces separate its words, and quotes keep them together. {node}
 is the node's name, and {host} the host of its HTTP address. The command also gets them as
