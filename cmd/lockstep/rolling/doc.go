@@ -12,7 +12,8 @@
 // is why it keeps its progress in labels, and recognises a restart by the node's uptime.
 //
 // A mark is written before its step begins, and every step can be repeated. So a run that was stopped
-// or killed continues from any machine. A run stops when it sees a new mark of another one.
+// or killed continues from any machine. A run stops when it sees a new mark of another one, or
+// misses its own.
 //
 // It never uses a shell, never connects to an address that the operator didn't give, and never undrains
 // a node that it didn't drain.

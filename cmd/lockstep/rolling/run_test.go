@@ -177,6 +177,20 @@ func TestTheNextNodeWaitsForTheHoldersOfATask(t *testing.T) {
 	})
 }
 
+func TestACancelStopsARunThatIsUnderWay(t *testing.T) {
+	onThree(t, func(t *testing.T, f *fake) {
+		r := f.newRun("restart")
+		r.Exec = func(ctx context.Context, call Call) error {
+			if call.Words[1] == "n2" {
+				f.want(f.newRun("").Cancel(ctx), "", events(turn("n1"), "drain n2, undrain n2"))
+			}
+			return f.exec(ctx, call)
+		}
+		f.want(f.run(r), "this restart was cancelled", "restart n2")
+		f.wantClean()
+	})
+}
+
 func TestARunStopsWhenAnotherHasBegun(t *testing.T) {
 	onThree(t, func(t *testing.T, f *fake) {
 		first := f.newRun("restart")

@@ -1,6 +1,7 @@
 package rolling
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,9 @@ import (
 
 // ErrTakenOver reports that another run has begun. Two at once could stop two nodes.
 var ErrTakenOver = errors.New("another lockstep cluster restart has taken over")
+
+// ErrCancelled reports that somebody has removed this run's marks.
+var ErrCancelled = errors.New("this restart was cancelled")
 
 // final marks an error that waiting doesn't cure.
 type final struct{ error }
@@ -75,6 +79,7 @@ func (r *Run) until(ctx context.Context, doing string, limit time.Duration, atte
 
 // await looks at the cluster until lacks returns nil, and returns that view.
 func (r *Run) await(ctx context.Context, doing string, limit time.Duration, lacks func(*view) error) (v *view, err error) {
+	var missed time.Time // since when a mark of this run is missing
 	err = r.until(ctx, doing, limit, func(ctx context.Context) (err error) {
 		if v, err = look(ctx, r.Cluster); err != nil {
 			return err
@@ -89,6 +94,17 @@ func (r *Run) await(ctx context.Context, doing string, limit time.Duration, lack
 				return final{fmt.Errorf("%w, and has reached %s", ErrTakenOver, node)}
 			}
 		}
+		for _, n := range v.nodes {
+			if _, has := marks[n.Name]; has || r.marks[n.Name].run != r.id {
+				continue
+			}
+			// The node that answers may be behind, so give it time.
+			if missed = cmp.Or(missed, v.at); v.at.Sub(missed) > lateness {
+				return final{fmt.Errorf("%w: the label %s of %s is gone", ErrCancelled, Label, n.Name)}
+			}
+			return fmt.Errorf("the label %s of %s is missing", Label, n.Name)
+		}
+		missed = time.Time{}
 		return lacks(v)
 	})
 	return v, err

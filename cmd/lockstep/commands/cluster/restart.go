@@ -165,7 +165,7 @@ func showSteps(a *cli.App, run *rolling.Run) {
 
 // withWayOn adds the state of a restart that has stopped, and how to continue it.
 func withWayOn(err error, left string, again bool) error {
-	if errors.Is(err, rolling.ErrTakenOver) {
+	if errors.Is(err, rolling.ErrTakenOver) || errors.Is(err, rolling.ErrCancelled) {
 		return err
 	}
 	if left == "" {
