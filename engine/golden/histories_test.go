@@ -37,6 +37,7 @@ var histories = []history{
 	{"concludes", makeConcludes},
 	{"references", makeReferences},
 	{"holders", makeHolders},
+	{"versions", makeVersions},
 }
 
 // checkpoints is the number of checkpoints in a history, in addition to the one at its

@@ -108,7 +108,7 @@ func originOf(cmd []byte) (uint64, []entry.Item) {
 	case entry.KindAssign:
 		e, _ := r.Assign()
 		return e.Sequence, nil
-	case entry.KindBatch:
+	case entry.KindBatch, entry.KindCalls:
 		b, err := r.Batch()
 		if err != nil {
 			return 0, nil
