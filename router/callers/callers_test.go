@@ -45,6 +45,14 @@ func TestTableOfAGroup(t *testing.T) {
 	}
 }
 
+// Each query that uses its caller asks for the table.
+func TestATableCopiesNoCallersOfOtherGroups(t *testing.T) {
+	d := callers.NewDirectory(true, []callers.Token{{ID: "1", Name: "bob", Grants: grants(t, "writer@shop")}}, nil)
+	if n := testing.AllocsPerRun(10, func() { d.Table("bank") }); n != 0 {
+		t.Errorf("an empty table takes %v allocations", n)
+	}
+}
+
 // Each right includes the lower ones within its groups. A role in one group only allows viewing
 // the cluster.
 func TestRights(t *testing.T) {

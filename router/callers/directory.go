@@ -63,7 +63,7 @@ func (d *Directory) Role(name string) (Role, bool) {
 func (d *Directory) Table(group string) access.Table {
 	t := access.Table{On: d.On}
 	used := map[string]bool{}
-	for _, token := range slices.Concat(d.Tokens, d.tasks) {
+	add := func(token *Token) {
 		c := access.Caller{ID: token.ID, Name: token.Name, ExpiresMillis: token.Expires}
 		for _, g := range token.Grants {
 			if !access.Covers(g.Group, group) || slices.Contains(c.Roles, g.Role) {
@@ -79,6 +79,11 @@ func (d *Directory) Table(group string) access.Table {
 		}
 		if c.Roles != nil {
 			t.Callers = append(t.Callers, c)
+		}
+	}
+	for _, tokens := range [][]Token{d.Tokens, d.tasks} {
+		for i := range tokens {
+			add(&tokens[i])
 		}
 	}
 	slices.SortFunc(t.Callers, func(a, b access.Caller) int { return strings.Compare(a.ID, b.ID) })
