@@ -18,6 +18,7 @@ import (
 
 	"lockstep/engine/access"
 	"lockstep/engine/file"
+	"lockstep/engine/program"
 	"lockstep/router/api"
 	"lockstep/router/compress"
 	"lockstep/router/settings"
@@ -242,11 +243,12 @@ func (u *uploader) lookBack() (done bool, p *api.Problem) {
 // recallDespite answers the retry of a finished upload although the group takes no operation of its
 // caller now. The refusal would say that the file was not stored.
 func (u *uploader) recallDespite(refusal *api.Problem) (done bool, p *api.Problem) {
-	if !slices.Contains([]string{"held", "row_held", "disk_full", "diverged", access.Code}, refusal.Code) {
+	final := refusal.Code == access.Code || refusal.Code == program.CodeFenced
+	if !final && !slices.Contains([]string{"held", "row_held", "disk_full", "diverged"}, refusal.Code) {
 		return false, refusal
 	}
 	switch earlier, p := u.take(&fileStep{Kind: stepRecall, Write: u.next, Level: "linearizable"}); {
-	case p != nil && (p.Revision != 0 || refusal.Code == access.Code): // only this refusal is final, so it must be certain
+	case p != nil && (p.Revision != 0 || final): // a final refusal must be certain
 		return false, p
 	case p == nil && earlier.Stored != nil:
 		return true, u.repeat(earlier)

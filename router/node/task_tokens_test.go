@@ -103,7 +103,7 @@ func (s *mailScene) expect(m *member, token string, r mailRequest, status int, p
 		return got < 500
 	})
 	if got != status || !strings.Contains(text, part) {
-		s.t.Errorf("%v at %s: got %d %s, want %d with %s", r, m.cfg.Name, got, text, status, part)
+		s.t.Errorf("%.200v at %s: got %d %s, want %d with %s", r, m.cfg.Name, got, text, status, part)
 	}
 	return text
 }
@@ -145,6 +145,8 @@ func TestSlowAFormerHolderIsFencedByItsToken(t *testing.T) {
 	s.expect(n4, former, mailRequest{"POST", mailPath + "/topics/jobs", "", `{"value": 1}`}, 200, "")
 	_, receipt, _ := strings.Cut(s.expect(n4, former, mailRequest{"POST", mailWork + "/receive", "", `{"lease": "5m"}`}, 200, "receipt"), `"receipt":"`)
 	receipt, _, _ = strings.Cut(receipt, `"`)
+	large := mailRequest{"PUT", mailPath + "/files/large", "large", strings.Repeat("x", filePiece+1)}
+	s.expect(n4, former, large, 201, "")
 
 	for _, r := range []mailRequest{
 		{"POST", "/v1/groups/other/transactions", "k", `{"steps": []}`}, mailPart(9, "other", ""),
@@ -182,6 +184,8 @@ func TestSlowAFormerHolderIsFencedByItsToken(t *testing.T) {
 		s.expect(m, former, mailTransaction(1), 200, inTime)
 		s.expect(m, successor, mailTransaction(1), 200, inTime)
 		s.expect(m, former, mailPart(2, "mail", ""), 200, "committed")
+		s.expect(m, former, large, 201, "")
+		s.expect(m, former, mailRequest{"PUT", large.path, "late", large.body}, 409, `"code":"fenced"`)
 		s.expect(m, former, mailRequest{"POST", mailPath + "/transactions", "", "{" + sendMail(7) + "}\n"}, 200, `"code":"fenced"`)
 		s.expect(m, former, mailRequest{"POST", mailPath + "/batch", "", `{"key": "b", "transaction": {` + sendMail(8) + "}}\n"}, 200, `"code":"fenced"`)
 		s.expect(m, former, mailRequest{"POST", mailPath + "/transactions?dry_run=true", "", "{" + sendMail(8) + "}"}, 409, `"code":"fenced"`)
