@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"lockstep/engine/access"
 	"lockstep/engine/feed"
 	"lockstep/engine/file"
 	"lockstep/engine/lang"
@@ -31,6 +32,7 @@ type feedFilter struct {
 	shown       map[string]bool // the tables that the feed shows, including dropped ones
 	messages    bool            // it shows messages too
 	files       bool            // the reader may see the messages about files
+	versions    bool            // also those about the files below access.Versions
 	sees        func(table string) bool
 	named       func(table string) bool // the reader's roles name it, although it may be gone
 	everything  bool                    // the reader may read all tables and topics, also former ones
@@ -108,6 +110,7 @@ func (f *feedFilter) refresh(v *replica.View) error {
 	f.sees = func(table string) bool { return rules == nil || rules.SeesAll(v.Who, now.UnixMilli(), table) }
 	f.named = func(table string) bool { return rules == nil || rules.NamesTable(v.Who, table) }
 	f.files = rules == nil || rules.ReadsFiles(v.Who, now.UnixMilli(), "")
+	f.versions = rules == nil || rules.ReadsFiles(v.Who, now.UnixMilli(), access.Versions)
 	hidden := func(topic string) bool {
 		if topic == file.Topic {
 			return !f.files

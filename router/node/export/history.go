@@ -1,8 +1,11 @@
 package export
 
 import (
+	"encoding/json"
 	"slices"
+	"strings"
 
+	"lockstep/engine/access"
 	"lockstep/engine/feed"
 	"lockstep/engine/file"
 	"lockstep/engine/schema"
@@ -39,9 +42,15 @@ func (f *feedFilter) wantsMessage(m *feed.Message) bool {
 	case !f.wantsTopic(m.Topic):
 		return false
 	case m.Topic == file.Topic:
-		return f.files
+		return f.files && (f.versions || !aboutVersion(m))
 	}
 	return f.everything || f.followed.topics[m.Number]
+}
+
+// aboutVersion reports whether a message on file.Topic names a path below access.Versions.
+func aboutVersion(m *feed.Message) bool {
+	var event struct{ Path string }
+	return json.Unmarshal(m.Value, &event) == nil && strings.HasPrefix(event.Path, access.Versions)
 }
 
 func (f *feedFilter) wantsTopic(name string) bool {
