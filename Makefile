@@ -11,7 +11,7 @@ EXAMPLES := $(sort $(dir $(wildcard ./testdata/*/*.go)))
 # Nothing needs C. With one setting, the programs, tests and linters share compiled packages.
 export CGO_ENABLED = 0
 
-.PHONY: build test test-slow clients client-packages race race-check golden golden-arm64 chaos storm-check planted network crashes day upgrade releases upgrade-releases model numeric billing witnesses lint vulnerabilities sbom monitoring alerts dist platforms windows bench bench-workloads bench-ratios bench-clients bench-parts bench-diff bench-check dev fmt
+.PHONY: build test test-slow clients client-packages race race-check golden golden-arm64 chaos storm-check rollout-kills planted network crashes day upgrade releases upgrade-releases model numeric billing witnesses lint vulnerabilities sbom monitoring alerts dist platforms windows bench bench-workloads bench-ratios bench-clients bench-parts bench-diff bench-check dev fmt
 
 # Build without cgo, like the releases, so that the garbage collector limits all memory.
 build:
@@ -79,6 +79,10 @@ chaos: build
 # A short storm for .ci/run. On one machine its waves are always the same; a slow run makes fewer of them.
 storm-check: build
 	bin/bench storm --time 40s --longest 4s --connections 4 --least 1 --seed 1
+
+# Kill the primary and each holder at every step of a rollout. Takes minutes.
+rollout-kills:
+	go test ./bench/trial -count=1 -run TestSlowARolloutSurvivesKills -kills -v -timeout 1h
 
 # Plant a bug for each chaos check, which must find it. Takes minutes.
 planted:

@@ -209,5 +209,8 @@ func (c *Cluster) Retire(gone *Node) {
 	c.nodes = slices.DeleteFunc(slices.Clone(c.nodes), func(n *Node) bool { return n == gone })
 }
 
+// Binary returns the program that nodes are started with.
+func (c *Cluster) Binary() string { return c.binary }
+
 // SetBinary changes the program that nodes are started with from now on.
 func (c *Cluster) SetBinary(path string) { c.binary = path }

@@ -12,8 +12,8 @@
 // lists, which must be strictly serializable (lists.go).
 //
 // A storm adds certified writes, holders of a task, transactions across three groups, and topics,
-// timers, files, imports and conversions in a fourth group. Each kind of client has a file
-// storm_*.go with its checks.
+// timers, files, imports and conversions in a fourth group. With authentication, it rolls out versions
+// of an application (deployed.go) in a fifth. Each kind of client has a file storm_*.go with its checks.
 //
 // A trial never runs on a cluster that it didn't start.
 package trial

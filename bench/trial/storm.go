@@ -44,6 +44,9 @@ type StormConfig struct {
 	Accounts    int
 	Least       float64 // average operations per second below which the run proves nothing
 	Seed        uint64
+	// Program is run by a deployed task, if the cluster has authentication; empty: there is no such task.
+	// It is a program as for speed.ApplicationConfig.
+	Program string
 
 	// Progress receives messages about the progress. OnStroke receives each stroke as a line; the lines
 	// together form a list that repeats the storm. nil: none.
@@ -80,7 +83,7 @@ type Storm struct {
 	Faults     map[string]int   `json:"faults"` // how often each was injected
 	Damage     map[string]int   `json:"damage,omitempty"`
 	Refused    int              `json:"operations_refused"` // operators' actions that failed during faults
-	LeftOut    []string         `json:"left_out,omitempty"` // faults that this system doesn't support, with the reason
+	LeftOut    []string         `json:"left_out,omitempty"` // faults and clients that this run can't have, with the reason
 	Missing    int64            `json:"packets_missing"`
 	Transfers  int64            `json:"transfers"`                   // acknowledged
 	Shared     int64            `json:"transfers_of_shared_clients"` // of these, commits through Go clients
@@ -108,6 +111,7 @@ type storm struct {
 	holders  *taskHolders
 	across   *acrossTrial
 	features *featureTrial
+	deployed *deployTrial // nil: the cluster runs no deployed programs
 	course   *record.Course
 	faults   []stormFault // the faults to draw from
 	began    time.Time
@@ -125,13 +129,16 @@ type storm struct {
 // then kept.
 func RunStorm(ctx context.Context, cfg StormConfig) (*Storm, error) {
 	cfg.Cluster.Schema, cfg.Cluster.Nodes, cfg.Cluster.Copies = trialSchema, stormNodes, cluster.DefaultNodes
-	cfg.Cluster.WireSeed = cfg.Seed
+	cfg.Cluster.WireSeed, cfg.Cluster.Deployed = cfg.Seed, cfg.Cluster.Auth && cfg.Program != ""
 	cfg.Progress = load.OrDiscard(cfg.Progress)
 	cfg.OnStroke = load.OrDiscard(cfg.OnStroke)
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
 	result := &Storm{Seed: cfg.Seed, Faults: map[string]int{}, Damage: map[string]int{}}
+	if !cfg.Cluster.Auth {
+		result.LeftOut = append(result.LeftOut, "deployed tasks need authentication: add --tls --auth")
+	}
 	c, err := cfg.open(ctx, result)
 	if err != nil {
 		return nil, err
@@ -218,15 +225,16 @@ func (cfg *StormConfig) run(ctx context.Context, c *cluster.Cluster, result *Sto
 	if err := errors.Join(s.counters.prepare(ctx), s.holders.prepare(ctx)); err != nil {
 		return err
 	}
+	clients := []func(context.Context, <-chan struct{}) error{s.counters.work, s.holders.work, across.work, features.work, uploads.work}
+	if cfg.Cluster.Deployed {
+		if s.deployed, err = newDeployTrial(ctx, c, cfg.Program); err != nil {
+			return err
+		}
+		clients, s.began = append(clients, s.deployed.work), time.Now()
+	}
 	var batches check.Result
 	err = t.during(ctx, func(ctx context.Context) error {
-		err := await.Beside(ctx, s.counters.work, func(ctx context.Context) error {
-			return await.Beside(ctx, s.holders.work, func(ctx context.Context) error {
-				return await.Beside(ctx, across.work, func(ctx context.Context) error {
-					return await.Beside(ctx, features.work, func(ctx context.Context) error { return await.Beside(ctx, uploads.work, s.injectAndRecover) })
-				})
-			})
-		})
+		err := s.injectBeside(ctx, clients)
 		if err == nil {
 			batches = s.checkBatches(ctx)
 		}
@@ -263,7 +271,23 @@ func (cfg *StormConfig) run(ctx context.Context, c *cluster.Cluster, result *Sto
 		return err
 	}
 	result.Checks = append(slices.Concat(result.Checks, counters, spanning, mixed), ended, checkHolders(s.holders.writes, s.holders.fenced), s.checkBusy(), batches)
+	if s.deployed != nil {
+		cfg.Progress("checking the deployed application")
+		deployed, err := s.deployed.check(ctx)
+		if err != nil {
+			return err
+		}
+		result.Checks = append(result.Checks, deployed...)
+	}
 	return result.Checks.Failure()
+}
+
+// injectBeside runs clients during injectAndRecover, and then stops them, the last first.
+func (s *storm) injectBeside(ctx context.Context, clients []func(context.Context, <-chan struct{}) error) error {
+	if len(clients) == 0 {
+		return s.injectAndRecover(ctx)
+	}
+	return await.Beside(ctx, clients[0], func(ctx context.Context) error { return s.injectBeside(ctx, clients[1:]) })
 }
 
 // injectAndRecover makes all waves, and waits until the cluster has recovered.
@@ -355,7 +379,11 @@ func (s *storm) awaitEqualCopies(ctx context.Context) error {
 
 // equal compares the copies of every group. It returns an error if some are still missing.
 func (s *storm) equal(ctx context.Context) error {
-	for _, group := range append([]string{s.features.group}, s.across.groups...) {
+	groups := append([]string{s.features.group}, s.across.groups...)
+	if s.deployed != nil {
+		groups = append(groups, s.deployed.group)
+	}
+	for _, group := range groups {
 		if err := s.equalIn(ctx, group); err != nil {
 			return fmt.Errorf("group %s: %w", group, err)
 		}

@@ -26,6 +26,8 @@ until the cluster is healthy, and check the same properties as bench chaos. A ru
 completes too few operations fails. Other clients send transactions across three groups,
 which must be atomic and serialisable, and must not stay in doubt. In a fourth group,
 clients use topics, timers, files and imports while schema changes convert its rows.
+With --auth, a deployed application commits in a fifth group, while good and broken
+versions of it roll out.
 
 The transfers come from --connections, and from 38 callers that share Go clients, which
 combine their calls into batches. One client follows the primary, and each node has another.
@@ -60,6 +62,9 @@ Unavailable faults are skipped, and the result says so.`,
 			}
 			return a.executeWithLines(&c, cfg.Validate, func(p *progress) (err error) {
 				cfg.Progress, cfg.OnStroke = p.set, p.keep
+				if cfg.Program, err = os.Executable(); err != nil {
+					return fmt.Errorf("finding bench's own file, which a deployed task runs: %w", err)
+				}
 				if list != "" {
 					f, err := os.Create(list)
 					if err != nil {

@@ -33,8 +33,8 @@ var layers = []string{
 	"bench", // only tests
 	"bench/peers",
 	"bench/benchtest",
-	"bench/speed",
 	"bench/trial",
+	"bench/speed",
 	"bench/compare",
 	"bench/load",
 	"bench/messages",
