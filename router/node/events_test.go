@@ -14,13 +14,16 @@ import (
 	"time"
 
 	"github.com/cockroachdb/datadriven"
+
+	"lockstep/router/node"
 )
 
 // Each event happens to a group that has every kind of replicated state. Then a caller goes on with
 // what it was doing. testdata/events.txt has the cells.
 func TestSlowEachKindOfStateMeetsEachEvent(t *testing.T) {
 	t.Parallel()
-	nodes := cluster(t, 4, 0)
+	self, _ := os.Executable()
+	nodes := cluster(t, 4, 0, func(cfg *node.Config) { cfg.Keeper, cfg.Deployed = []string{self, "keep"}, cfg.Name == "n1" })
 	n1 := nodes[0]
 	admin := n1.grant("", "admin", "admin")
 	awaits(t, "authentication is on", func() bool { status, _ := n1.as(admin, "PUT", "/v1/auth", `{"enabled": true}`); return status == 200 })
@@ -93,6 +96,9 @@ type eventGroup struct {
 	// What the caller has read before the event.
 	first, row, epoch, receipt string
 	held                       bool // it has a hold
+
+	// A deployed task, its program, and the token of its holder.
+	task, program, holder string
 }
 
 const (
@@ -208,9 +214,24 @@ func (g *eventGroup) create(withHold bool) {
 		return g.epoch != "0"
 	})
 	g.epoch = fmt.Sprintf(`{"task": "%s-job", "epoch": %s}`, g.name, g.epoch)
+	g.deploy()
 	if g.held = withHold; withHold {
 		g.hold(g.app, "earlier", eventHeld)
 	}
+}
+
+// deploy starts a task whose program hands over its token.
+func (g *eventGroup) deploy() {
+	note := filepath.Join(g.t.TempDir(), "token")
+	g.task, g.program = g.name+"-app", fmt.Sprintf("#!/bin/sh\necho $LOCKSTEP_TOKEN >%q\nexec sleep 3600\n", note)
+	g.must(g.admin, "PUT", programURL(g.name, g.task, g.program), g.program, "")
+	g.must(g.admin, "PUT", "/v1/tasks/"+g.task, deployment(g.name, g.program, `"role": "writer"`), "")
+	awaits(g.t, "the task is deployed", func() bool {
+		_, status := g.ask(g.admin, "GET", "/v1/tasks/"+g.task, "")
+		token, _ := os.ReadFile(note)
+		g.holder = strings.TrimSpace(string(token))
+		return g.holder != "" && strings.Contains(status, `"status":"done"`)
+	})
 }
 
 var stateEvents = []struct {
@@ -255,6 +276,7 @@ var stateEvents = []struct {
 	{"restore", true, func(g *eventGroup) {
 		_, backup := g.ask(g.admin, "GET", "/export", "")
 		g.must(g.admin, "DELETE", "/v1/tasks/restore-job", "", "")
+		g.must(g.admin, "DELETE", "/v1/tasks/"+g.task, "", "")
 		g.must(g.app, "POST", "/transactions/earlier/abort", "", "")
 		awaits(g.m.t, "the group is deleted", func() bool { return g.tryAs(g.admin, "DELETE", "", "") == "ok" })
 		g.must(g.admin, "POST", "/restore?nodes=n1", backup, "")
@@ -308,6 +330,14 @@ var stateKinds = []stateKind{
 		return g.steps(`{"update": {"table": "seats", "key": [1], "set": {"until": "tx.now"}}}`) + "; " + g.try("GET", "/tables/seats/rows?key=1", "")
 	}},
 	{"tasks", "Tasks", func(g *eventGroup) string { return g.steps(`{"expect_task": ` + g.epoch + `}`) }},
+	{"holders", "", func(g *eventGroup) string {
+		return g.tryAs(g.holder, "POST", "/transactions?timeout=3s", `{"steps": [{"delete": {"table": "seats", "key": [0], "optional": true}}]}`)
+	}},
+	{"versions", "", func(g *eventGroup) string {
+		path := "/v1/tasks/" + g.task
+		return g.tryAs(g.admin, "GET", path+"/versions?group="+g.name, "", "status") + "; " +
+			g.tryAs(g.admin, "PUT", path+"?timeout=3s", deployment(g.name, g.program, `"role": "reader"`))
+	}},
 	{"messages", "Messages topic", func(g *eventGroup) string {
 		appended := g.try("POST", "/topics/news?timeout=3s", `{"value": {"at": "2026-06-02T00:00:00Z"}}`, "first_offset")
 		if _, offset, _ := strings.Cut(appended, "first_offset "); len(offset) > 1 {
