@@ -269,3 +269,22 @@ func TestOnlyOperatorsSeeVariablesAndTheOutputOfRollouts(t *testing.T) {
 		t.Errorf("the audit log has %q", got)
 	}
 }
+
+// Other tasks wait for a missing role. A version on trial must not, or the rollout would hang.
+func TestAVersionWhoseRoleIsMissingFails(t *testing.T) {
+	t.Parallel()
+	m, d := cluster(t, 1, 1, runsPrograms)[0], newDiary(t)
+	m.rolledOut(m.deploy("bank", "app", d.program("one"), `"role": "writer"`), api.RolloutDone)
+	d.has("app starts one")
+	m.must("PUT", programURL("bank", "app", d.program("two")), d.program("two"))
+	admin := m.grant("", "ann", "admin")
+	m.answers(admin, "PUT", "/v1/auth", `{"enabled": true}`, 200, "")
+	m.answers(admin, "PUT", "/v1/tasks/app", deployment("bank", d.program("two"), `"role": "sender"`), 200, "")
+	wait.Until(t, "the rollout fails for the role", func() (string, bool) {
+		text := m.answers(admin, "GET", "/v1/tasks/app", "", 200, "")
+		return text, strings.Contains(text, `"status":"failed"`) && strings.Contains(text, "there is no role sender")
+	})
+	if text, err := os.ReadFile(d.path); err != nil || len(text) > 0 {
+		t.Errorf("the former version has not kept running: %q, %v", text, err)
+	}
+}
