@@ -20,7 +20,7 @@
 //
 // The versions of deployed tasks are files below access.Versions. From format 7 on, each is named by
 // its SHA-256 and has no retention (path.go). An older file there may break both rules, so its
-// users ask File.IsVersion.
+// users ask File.IsVersion. Prune removes old ones, unless the task has got another since (prune.go).
 //
 // # What it never does
 //

@@ -16,6 +16,8 @@ const (
 	maxFiles = 100_000_000
 	// maxUploads limits the unfinished uploads of a group.
 	maxUploads = 100_000
+	// maxPruneFiles limits the files that Prune looks at: about a millisecond. A task has a few dozen.
+	maxPruneFiles = 2000
 
 	// UploadMillis is how long an upload can be continued after its last data.
 	UploadMillis = 60 * 60 * 1000

@@ -9,6 +9,7 @@ const (
 	opWrite     = "file.write"
 	opRemove    = "file.remove"
 	opCancel    = "file.cancel"
+	opPrune     = "file.prune"
 	opHousekeep = "file.housekeep"
 )
 
@@ -18,6 +19,7 @@ func Operations() program.Operations {
 		opWrite:     {Targets: 1, Uses: usesFile, Uncached: true, Params: []program.Param{program.BytesParam("data"), program.StringParam("key"), program.BytesParam("step")}},
 		opRemove:    {Targets: 1, Uses: usesFile, Uncached: true, Params: []program.Param{program.BytesParam("only")}},
 		opCancel:    {Targets: 1, Uses: usesFile, Since: 7, Uncached: true, Params: []program.Param{program.StringParam("key"), program.BoolParam("own"), program.StringParam("owner")}},
+		opPrune:     {Targets: 1, Since: 7, Uncached: true, Params: []program.Param{program.StringParam("prefix"), program.UintParam("revision")}},
 		opHousekeep: {Uncached: true},
 	}
 }

@@ -67,6 +67,8 @@ func Run(h Host, env Env, op *program.Operation, params value.Value) (result val
 			owner = w.Caller
 		}
 		result = w.cancel(uploadName(owner, p[0].Str(), op.Targets[0]), op.Targets[0])
+	case opPrune:
+		result, err = w.prune(op.Targets[0], p[0].Str(), p[1].Uint())
 	case opHousekeep:
 		w.housekeep()
 	default:

@@ -51,7 +51,7 @@ func TestABarrierHoldsEverySubject(t *testing.T) {
 	for format, during := range map[uint32]string{engine.FormatFiles: passes, engine.FormatGuards: isHeld} {
 		p, operations := newBoxOffice(t, format), operations
 		if format >= engine.FormatGuards {
-			operations = append(operations, topic.AckAndReceive(ref, nil, 1, 0))
+			operations = append(operations, topic.AckAndReceive(ref, nil, 1, 0), upload.Operation(), file.Prune("a", "b", 0))
 		}
 		p.expect(p.operate(participant.Prepare{Attempt: "cut", Program: participant.Barrier()}.Operation()), passes)
 		for _, op := range operations {

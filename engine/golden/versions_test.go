@@ -78,5 +78,14 @@ func makeVersions(t testing.TB) *primary {
 		t.Errorf("an upload of other content from format 6 ends with the code %q", o.Code)
 	}
 	p.checkpoint()
+
+	decided := as(access.Admin, put(named("a"), whole, "a")).Revision
+	deployed := as(access.Admin, put(named("b"), whole, "b")).Revision
+	for i, revision := range []uint64{decided, deployed, deployed} {
+		if o, want := as(access.Admin, file.Prune(named("a"), access.Versions+"web/", revision)), []string{file.CodeChanged, "", file.CodeUnknown}[i]; o.Code != want {
+			t.Errorf("prune %d: got %q %s, want %q", i, o.Code, o.Message, want)
+		}
+	}
+	p.checkpoint()
 	return p
 }
