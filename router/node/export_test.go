@@ -18,6 +18,7 @@ import (
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/config"
 	"lockstep/router/node/datadir"
+	"lockstep/router/node/remote"
 	"lockstep/router/order"
 	"lockstep/txlog"
 )
@@ -282,3 +283,8 @@ func KnowFormat(c *config.Config, newest uint32) { c.Overrides.NewestFormat = ne
 
 // SetClock replaces a node's clock.
 func SetClock(c *config.Config, wall func() time.Time) { c.Overrides.Wall = wall }
+
+// AnswerAboutTasks answers a question as if another node had asked it.
+func (n *Node) AnswerAboutTasks(ctx context.Context, q remote.Question) (any, error) {
+	return n.workload.Answer(ctx, q)
+}

@@ -11,6 +11,7 @@ import (
 	"lockstep/router/api"
 	"lockstep/router/node"
 	"lockstep/router/node/catalog"
+	"lockstep/router/node/remote"
 	"lockstep/router/tasks"
 	"lockstep/txlog/testkit/wait"
 )
@@ -110,8 +111,25 @@ func TestVersionsAreStoredAndPruned(t *testing.T) {
 	m.answers("", "GET", "/v1/status", "", 200, "the task is not running, because it has no former version")
 	m.answers("", "GET", "/metrics", "", 200, `lockstep_rollout_failed{group="bank",task="app"} 1`)
 
+	// Slow requests have stored their versions, and have yet to reach the catalog. A removal that was
+	// decided before them arrives now.
+	ask := func(q remote.Question) any {
+		q.Group, q.Task = "bank", "app"
+		answer, err := nodes[0].AnswerAboutTasks(t.Context(), q)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return answer
+	}
+	before, _ := m.versions("bank", "app")
+	decided, _ := ask(remote.Question{Op: "store_version", Document: deployment("bank", early)}).(uint64)
+	for i := range 6 {
+		ask(remote.Question{Op: "store_version", Document: deployment("bank", early, fmt.Sprintf(`"payload": %d`, i))})
+	}
+	ask(remote.Question{Op: "prune", After: &decided})
+
 	m.must("DELETE", "/v1/tasks/app", "")
-	if _, statuses := m.versions("bank", "app"); statuses != "stored stored stored stored stored" {
+	if _, statuses := m.versions("bank", "app"); statuses != "stored"+strings.Repeat(" stored", len(before)+6) {
 		t.Errorf("the versions of a deleted task are %s", statuses)
 	}
 }

@@ -23,7 +23,7 @@ type Question struct {
 	Op    string  `json:"op"`
 	Group string  `json:"group,omitempty"`
 	Task  string  `json:"task,omitempty"`
-	After *uint64 `json:"after,omitempty"` // the epoch to wait beyond or to release; for states, a revision of the catalog
+	After *uint64 `json:"after,omitempty"` // the epoch to wait beyond or to release; for states, a revision of the catalog; for prune, one of the group
 	// WaitMillis is how long the asker waits.
 	WaitMillis int64 `json:"wait_ms,omitempty"`
 	// Catalog is the catalog revision that the asker has read. The answer must not use an older one.

@@ -123,15 +123,14 @@ func TestObsoleteFiles(t *testing.T) {
 	versions[3].Program = "p8" // v5
 	programs[3].Stored = old   // nothing names p5
 	programs[4].Revision = 99  // p4 was uploaded again
-	versions[5].Stored = now   // the request for v3 is under way
 	programs = append(programs, File{ID: "new", Revision: 100, Stored: now})
 	r := &Rollout{Status: api.RolloutDone, To: Version{ID: "v2"}, Former: "v1"}
 	gotVersions, gotPrograms := Obsolete(r, versions, programs, now)
-	if !slices.Equal(gotVersions, []string{"v5", "v4"}) || !slices.Equal(gotPrograms, []string{"p5"}) {
+	if !slices.Equal(gotVersions, []string{"v5", "v4", "v3"}) || !slices.Equal(gotPrograms, []string{"p5", "p3"}) {
 		t.Errorf("got %v and %v", gotVersions, gotPrograms)
 	}
 	programs[4].Revision = 40
-	if _, got := Obsolete(r, versions, programs, now); !slices.Equal(got, []string{"p5", "p4"}) {
+	if _, got := Obsolete(r, versions, programs, now); !slices.Equal(got, []string{"p5", "p4", "p3"}) {
 		t.Errorf("a program must go with its last version, but got %v", got)
 	}
 }

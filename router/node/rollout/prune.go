@@ -3,15 +3,11 @@ package rollout
 import (
 	"slices"
 	"time"
-
-	"lockstep/router/api"
 )
 
 const (
 	// keptVersions is how many versions of a task stay in its group.
 	keptVersions = 5
-	// versionGrace protects a version whose request has stored it but not yet written the catalog.
-	versionGrace = time.Minute
 	// programGrace protects an uploaded program whose definition is yet to come.
 	programGrace = time.Hour
 )
@@ -25,11 +21,8 @@ type File struct {
 }
 
 // Obsolete returns the ids of the versions and programs that a group no longer needs. versions is
-// sorted newest first. r is nil if the task has no rollout.
+// sorted newest first.
 func Obsolete(r *Rollout, versions, programs []File, now time.Time) (oldVersions, oldPrograms []string) {
-	if r == nil {
-		r = &Rollout{}
-	}
 	keep := map[string]bool{}
 	for i, f := range versions {
 		runs := slices.ContainsFunc(r.Versions(), func(v Version) bool { return v.ID == f.ID })
@@ -39,7 +32,7 @@ func Obsolete(r *Rollout, versions, programs []File, now time.Time) (oldVersions
 	}
 	needed, lastNamed := map[string]bool{}, map[string]uint64{}
 	for _, f := range versions {
-		if len(keep) < keptVersions || r.StatusOf(f.ID) == api.VersionStored && now.Sub(f.Stored) < versionGrace {
+		if len(keep) < keptVersions {
 			keep[f.ID] = true
 		}
 		if keep[f.ID] {

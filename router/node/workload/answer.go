@@ -40,7 +40,12 @@ func (wl *Runner) Answer(ctx context.Context, q remote.Question) (any, error) {
 	case "versions":
 		return wl.TaskVersions(ctx, q.Group, q.Task)
 	case "store_version":
-		return nil, wl.storeVersionHere(ctx, q.Group, q.Task, q.Document)
+		return wl.storeVersionHere(ctx, q.Group, q.Task, q.Document)
+	case "prune":
+		if q.After == nil {
+			return nil, errors.New("the revision is missing")
+		}
+		return nil, wl.pruneHere(ctx, q.Group, q.Task, *q.After)
 	case "run":
 		return wl.beginHere(ctx, q.Group, q.Task)
 	case "release":

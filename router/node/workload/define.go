@@ -90,6 +90,8 @@ type transaction struct {
 	Steps  []step         `json:"steps"`
 	Params map[string]any `json:"params"`
 	Return string         `json:"return,omitempty"`
+
+	committed func() // what changeTask does after the commit, if anything
 }
 
 type step map[string]any
@@ -107,6 +109,9 @@ func (wl *Runner) changeTask(ctx context.Context, name string, plan func(*catalo
 			return outcome.Outcome{}, err
 		}
 		o, err := wl.executeUnchanged(ctx, cat, name, tx)
+		if err == nil && tx.committed != nil {
+			tx.committed()
+		}
 		if p, ok := errors.AsType[*api.Problem](err); !ok || p.Code != catalog.CodeStale {
 			return o, err
 		}

@@ -28,7 +28,8 @@ func (wl *Runner) planDeployment(ctx context.Context, cat *catalog.Catalog, put 
 	if err != nil {
 		return transaction{}, err
 	}
-	if err := wl.storeVersion(ctx, group, put.Name, to.Document); err != nil {
+	stored, err := wl.storeVersion(ctx, group, put.Name, to.Document)
+	if err != nil {
 		return transaction{}, err
 	}
 	if row.Rollout != nil && row.Rollout.Wanted().ID == to.ID {
@@ -46,6 +47,7 @@ func (wl *Runner) planDeployment(ctx context.Context, cat *catalog.Catalog, put 
 	}
 	tx := putTask(put.Name, group, to.Document, put.Only, columns)
 	tx.Params["rollout"] = text
+	tx.committed = func() { wl.prune(ctx, group, put.Name, stored) }
 	wl.audit(&tx, api.Action{Action: "rollout begun", Status: http.StatusAccepted, Group: group, Caller: r.By, Token: r.Token, Detail: r.Summary()})
 	return tx, err
 }

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 	"time"
 
 	"lockstep/engine/file"
@@ -15,6 +14,7 @@ import (
 	"lockstep/router/node/remote"
 	"lockstep/router/node/replica"
 	"lockstep/router/node/rollout"
+	"lockstep/router/node/timing"
 	"lockstep/router/tasks"
 )
 
@@ -24,14 +24,11 @@ const maxTaskFiles = 1000
 
 // shelf has the stored versions and programs of a task.
 type shelf struct {
+	revision           uint64         // of the group
 	versions, programs []rollout.File // newest first
 	definitions        map[string]*tasks.Definition
 	bytes              map[string]int64 // by program
 }
-
-// shelfLock is held by a group's primary while it stores a version and removes old ones. So no
-// program is removed between the check that it exists and the version that names it.
-type shelfLock struct{ sync.Mutex }
 
 // readShelf reads a task's files. A file is a version only if it has the name and the content of one.
 func readShelf(c *replica.Replica, task string) (shelf, error) {
@@ -41,6 +38,7 @@ func readShelf(c *replica.Replica, task string) (shelf, error) {
 		return s, err
 	}
 	defer v.Close()
+	s.revision = v.Position().Revision
 	files := v.Files()
 	list := func(prefix string) []file.File {
 		all, _ := files.List(prefix, "", maxTaskFiles)
@@ -95,53 +93,47 @@ func (wl *Runner) TaskVersions(ctx context.Context, group, name string) (api.Tas
 	return out, err
 }
 
-// storeVersion has the group's primary store a canonical definition as the task's newest version.
-func (wl *Runner) storeVersion(ctx context.Context, group, name, doc string) error {
-	if wl.led(group) != nil {
-		if err := wl.storeVersionHere(ctx, group, name, doc); !errors.Is(err, errNotPrimary) {
-			return err
-		}
+// storeVersion has the group's primary store a canonical definition as the task's newest version. It
+// returns a revision of the group that has the version and its program.
+func (wl *Runner) storeVersion(ctx context.Context, group, name, doc string) (revision uint64, err error) {
+	if revision, err = wl.storeVersionHere(ctx, group, name, doc); errors.Is(err, errNotPrimary) {
+		err = wl.Remote.AskGroup(ctx, group, remote.Question{Op: "store_version", Group: group, Task: name, Document: doc}, &revision)
 	}
-	return wl.Remote.AskGroup(ctx, group, remote.Question{Op: "store_version", Group: group, Task: name, Document: doc}, new(any))
+	return revision, err
 }
 
 // errNotPrimary makes the asker try the next node.
 var errNotPrimary = &api.Problem{Code: "starting", Detail: "this node is not the group's primary"}
 
-func (wl *Runner) storeVersionHere(ctx context.Context, group, name, doc string) error {
+func (wl *Runner) storeVersionHere(ctx context.Context, group, name, doc string) (revision uint64, err error) {
 	c := wl.led(group)
-	if c == nil {
-		return errNotPrimary
+	if c == nil || !wl.catchUp(ctx, c) {
+		return 0, errNotPrimary
 	}
 	d, err := tasks.Stored([]byte(doc))
 	if err != nil {
-		return err
+		return 0, err
 	}
-	lock := replica.Local[shelfLock](c)
-	lock.Lock()
-	defer lock.Unlock()
-	if !wl.catchUp(ctx, c) {
-		return errNotPrimary
-	}
-	s, err := readShelf(c, name)
-	if err != nil {
-		return err
-	}
-	if _, ok := s.bytes[d.Program.SHA256]; !ok {
-		return &api.Problem{Code: file.CodeUnknown, Group: group, Detail: fmt.Sprintf(
-			"the group %s lacks the program: upload it as the file %s first, as lockstep task deploy does", group, tasks.ProgramPath(name, d.Program.SHA256))}
-	}
-	// An older version is written again, so that it is the last to be removed.
-	if id := tasks.VersionID([]byte(doc)); len(s.versions) == 0 || s.versions[0].ID != id {
+	// An older version is written again, which stops all removals that were decided before.
+	s, err := shelfWith(c, name, d.Program.SHA256)
+	if id := tasks.VersionID([]byte(doc)); err == nil && (len(s.versions) == 0 || s.versions[0].ID != id) {
 		write := file.Write{Path: tasks.VersionPath(name, id), Key: "version", Type: "application/json", Data: []byte(doc), Step: file.Step{Begin: true, Finish: true}}
 		if _, err := c.Operate(ctx, write.Operation()); err != nil {
-			return notStored(group, err)
+			return 0, notStored(group, err)
 		}
+		s, err = shelfWith(c, name, d.Program.SHA256) // one of them may have come first
 	}
-	if err := wl.prune(ctx, c, name); err != nil {
-		wl.Self.Log.Warn("old versions of a task stay until its next deployment", "group", group, "task", name, "reason", err)
+	return s.revision, err
+}
+
+// shelfWith is readShelf for a deployment. Its refusal makes the clients upload the program.
+func shelfWith(c *replica.Replica, task, sha256 string) (shelf, error) {
+	s, err := readShelf(c, task)
+	if _, ok := s.bytes[sha256]; err == nil && !ok {
+		err = &api.Problem{Code: file.CodeUnknown, Group: c.Group, Detail: fmt.Sprintf(
+			"the group %s lacks the program: upload it as the file %s first, as lockstep task deploy does", c.Group, tasks.ProgramPath(task, sha256))}
 	}
-	return nil
+	return s, err
 }
 
 // notStored explains a failed write of a version. Even if its outcome is unknown, the task is unchanged.
@@ -155,13 +147,43 @@ func notStored(group string, err error) error {
 	return &api.Problem{Code: p.Code, Group: group, Detail: "the task is unchanged, because its group can't store the version: " + p.Detail}
 }
 
-// prune removes a task's obsolete files. Versions go first, so that none is left without its program.
-func (wl *Runner) prune(ctx context.Context, c *replica.Replica, name string) error {
+// prune removes a task's obsolete files. The caller has stored a version by a revision of the group,
+// and has then changed the task in the catalog.
+//
+// That order protects other deployments, however slow any node is. One that stored its version before
+// the revision is in the catalog by now, or finds the task changed and stores it again. If one stores
+// anything later, the log refuses the remaining removals.
+func (wl *Runner) prune(ctx context.Context, group, name string, revision uint64) {
+	ctx, cancel := context.WithTimeout(ctx, timing.CatalogWait)
+	defer cancel()
+	err := wl.pruneHere(ctx, group, name, revision)
+	if errors.Is(err, errNotPrimary) {
+		err = wl.Remote.AskGroup(ctx, group, remote.Question{Op: "prune", Group: group, Task: name, After: &revision}, new(any))
+	}
+	if err != nil {
+		wl.Self.Log.Warn("old versions of a task stay until its next deployment", "group", group, "task", name, "reason", err)
+	}
+}
+
+// pruneHere removes versions first, so that none is left without its program.
+func (wl *Runner) pruneHere(ctx context.Context, group, name string, revision uint64) error {
+	c := wl.led(group)
+	if c == nil {
+		return errNotPrimary
+	}
 	s, err := readShelf(c, name)
 	if err != nil {
 		return err
+	} else if s.revision < revision {
+		return errNotPrimary
 	}
-	row, _ := wl.Catalog.Current().Task(name)
+	if err := wl.Catalog.CatchUp(ctx); err != nil {
+		return err
+	}
+	row, _ := wl.Catalog.Current().TaskOf(group, name)
+	if row.Rollout == nil {
+		return nil // a deleted task keeps its versions
+	}
 	versions, programs := rollout.Obsolete(row.Rollout, s.versions, s.programs, wl.now())
 	var paths []string
 	for _, id := range versions {
@@ -171,10 +193,11 @@ func (wl *Runner) prune(ctx context.Context, c *replica.Replica, name string) er
 		paths = append(paths, tasks.ProgramPath(name, id))
 	}
 	for _, path := range paths {
-		if !c.Log.IsLeader() {
-			return errNotPrimary
-		}
-		if _, err := c.Operate(ctx, file.Remove(path, file.Condition{})); err != nil {
+		_, err := c.Operate(ctx, file.Prune(path, tasks.Folder+name+"/", revision))
+		switch abort, ok := errors.AsType[*program.Abort](err); {
+		case ok && abort.Code == file.CodeChanged:
+			return nil // the later deployment prunes
+		case err != nil && !(ok && abort.Code == file.CodeUnknown):
 			return err
 		}
 	}
