@@ -87,6 +87,23 @@ func TestAReturnToABrokenVersionEnds(t *testing.T) {
 	expect(t, r.Next(after(0, crashing(0, 1))), api.RolloutFailed, "", "not up with the former version either")
 }
 
+func TestAFailedReturnToTheCurrentVersionCanBeTriedAgain(t *testing.T) {
+	r := upgrade()
+	current := r.From
+	r = r.Next(after(0, running(0, 1, "")))
+	r = r.Begin(current, start)
+	if !r.Delivers(current.ID) {
+		t.Error("the same request would begin another rollout")
+	}
+	r = r.Next(after(0, crashing(0, 1)))
+	expect(t, r, api.RolloutFailed, "", "exit code 1")
+	if r.Delivers(current.ID) {
+		t.Fatal("the same request would only report the failure again")
+	}
+	r = r.Begin(current, start)
+	expect(t, r.Next(after(0, running(0, 1, ""))), api.RolloutDone, "", "")
+}
+
 func TestAVersionThatKillsItsHoldersFails(t *testing.T) {
 	r := upgrade()
 	r = r.Next(after(0, running(0, 1, "")))

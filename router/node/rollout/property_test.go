@@ -85,7 +85,7 @@ func (w *world) store(next Rollout) {
 }
 
 func (w *world) deploy(v Version) {
-	if w.row.Wanted().ID != v.ID {
+	if !w.row.Delivers(v.ID) {
 		w.store(w.row.Begin(v, w.now))
 	}
 }

@@ -128,6 +128,12 @@ func (r *Rollout) Wanted() Version {
 	return r.To
 }
 
+// Delivers reports whether deploying a version would change nothing. A failed return to the current
+// version can be tried again, like any other failure.
+func (r *Rollout) Delivers(id string) bool {
+	return r.Wanted().ID == id && !(r.HasFailed() && r.To.ID == id)
+}
+
 // Shown returns the version that is the task's definition. A first version stays that if it fails,
 // although nothing runs.
 func (r *Rollout) Shown() Version {

@@ -32,7 +32,7 @@ func (wl *Runner) planDeployment(ctx context.Context, cat *catalog.Catalog, put 
 	if err != nil {
 		return transaction{}, err
 	}
-	if row.Rollout != nil && row.Rollout.Wanted().ID == to.ID {
+	if row.Rollout != nil && row.Rollout.Delivers(to.ID) {
 		return putTask(put.Name, group, to.Document, put.Only, nil), nil
 	}
 	r, err := beginRollout(row, to, wl.now())
