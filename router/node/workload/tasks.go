@@ -43,6 +43,8 @@ func (wl *Runner) Task(ctx context.Context, group, name string, after *uint64) (
 		}
 	} else if err := wl.Remote.AskGroup(ctx, group, remote.Question{Op: "task", Group: group, Task: name, After: after}, &s); err != nil {
 		return s, err
+	} else {
+		addDefinition(wl.Catalog.Current(), &s)
 	}
 	wl.addRuns(&s)
 	list := []api.TaskStatus{s}
@@ -77,6 +79,10 @@ func (wl *Runner) AllTasks(ctx context.Context, group string) ([]api.TaskStatus,
 			list = wl.localTasks(ctx, c)
 		} else if err := wl.Remote.AskGroup(ctx, g.Name, remote.Question{Op: "list", Group: g.Name}, &list); err != nil {
 			return nil, err
+		} else {
+			for i := range list {
+				addDefinition(wl.Catalog.Current(), &list[i])
+			}
 		}
 		out = append(out, list...)
 	}
@@ -189,12 +195,7 @@ func lastEpoch(now partition.Tasks, name string) (last uint64) {
 // taskStatus combines a task's assignments with its definition.
 func taskStatus(cat *catalog.Catalog, group, name string, now partition.Tasks) api.TaskStatus {
 	s := api.TaskStatus{Task: name, Group: group, Kind: policy.KindOf(name), Status: "unassigned", History: []api.TaskAssignment{}}
-	if row, ok := cat.Task(name); ok && row.Group == group {
-		s.Version, s.Definition = row.Version, row.Definition
-		if r := row.Rollout; r != nil {
-			s.Deployed, s.Rollout = r.Shown().ID, r.Describe()
-		}
-	}
+	addDefinition(cat, &s)
 	at := slotsOf(now, name)
 	for i, t := range at {
 		slot := ""
@@ -222,6 +223,19 @@ func taskStatus(cat *catalog.Catalog, group, name string, now partition.Tasks) a
 	return s
 }
 
+// addDefinition takes a task's definition and rollout from a catalog. It also corrects another node's
+// answer, whose catalog may lack a change that this node has just acknowledged.
+func addDefinition(cat *catalog.Catalog, s *api.TaskStatus) {
+	row, ok := cat.TaskOf(s.Group, s.Task)
+	if !ok {
+		return
+	}
+	s.Version, s.Definition, s.Deployed, s.Rollout = row.Version, row.Definition, "", nil
+	if r := row.Rollout; r != nil {
+		s.Deployed, s.Rollout = r.Shown().ID, r.Describe()
+	}
+}
+
 func assignmentOf(cat *catalog.Catalog, slot string, a engine.Assignment) api.TaskAssignment {
 	out := api.TaskAssignment{Slot: slot, Epoch: a.Epoch, Since: time.UnixMilli(a.SinceMillis).UTC(), Reason: a.Reason.String(), Why: a.Text}
 	if a.Holder != 0 {
@@ -236,6 +250,7 @@ func (wl *Runner) ReleaseTask(ctx context.Context, group, name string, epoch uin
 	if c == nil {
 		var s api.TaskStatus
 		err := wl.Remote.AskGroup(ctx, group, remote.Question{Op: "release", Group: group, Task: name, After: &epoch}, &s)
+		addDefinition(wl.Catalog.Current(), &s)
 		return s, err
 	}
 	for {

@@ -76,21 +76,28 @@ func (wl *Runner) TaskVersions(ctx context.Context, group, name string) (api.Tas
 	c := wl.Replicas.Get(group)
 	if c == nil {
 		err := wl.Remote.AskGroup(ctx, group, remote.Question{Op: "versions", Group: group, Task: name}, &out)
+		wl.addStatuses(&out)
 		return out, err
 	}
 	wl.catchUp(ctx, c) // without a majority, this copy still knows what can be started
 	s, err := readShelf(c, name)
-	row, defined := wl.Catalog.Current().TaskOf(group, name)
 	for _, f := range s.versions {
 		v := api.TaskVersion{ID: f.ID, Stored: f.Stored, Bytes: s.bytes[f.Program], Status: api.VersionStored, Definition: s.definitions[f.ID]}
-		if defined && row.Rollout != nil {
-			v.Status = row.Rollout.StatusOf(f.ID)
-		}
 		// In a fork, the stored definition names the original. Whoever starts it must not change that.
 		v.Definition.Group = group
 		out.Versions = append(out.Versions, v)
 	}
+	wl.addStatuses(&out)
 	return out, err
+}
+
+// addStatuses is like addDefinition for a list of versions.
+func (wl *Runner) addStatuses(list *api.TaskVersions) {
+	if row, ok := wl.Catalog.Current().TaskOf(list.Group, list.Task); ok && row.Rollout != nil {
+		for i := range list.Versions {
+			list.Versions[i].Status = row.Rollout.StatusOf(list.Versions[i].ID)
+		}
+	}
 }
 
 // storeVersion has the group's primary store a canonical definition as the task's newest version. It
