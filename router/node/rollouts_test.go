@@ -99,7 +99,7 @@ func TestVersionsAreStoredAndPruned(t *testing.T) {
 			t.Fatalf("after a first version has failed: %+v, %+v", s, s.Rollout)
 		}
 	}
-	if list, statuses := m.versions("bank", "app"); statuses != "failed failed failed failed failed" || list[0].Bytes != int64(len(sleeper))+2 {
+	if list, statuses := m.versions("bank", "app"); statuses != "failed failed failed" || list[0].Bytes != int64(len(sleeper))+2 {
 		t.Errorf("the versions are %+v", list)
 	}
 	m.refuses("PUT", "/v1/tasks/app", deployment("bank", sleeper+"#0"), 404, "unknown_file", "")

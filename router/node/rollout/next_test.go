@@ -151,3 +151,46 @@ func TestObsoleteFiles(t *testing.T) {
 		t.Errorf("a program must go with its last version, but got %v", got)
 	}
 }
+
+func TestBrokenVersionsPushOutNoneThatHasWorked(t *testing.T) {
+	for _, ending := range []string{api.RolloutFailed, api.RolloutRunning} { // the next one may also replace it
+		r := Rollout{}
+		stored := []File{{ID: "from before a restore"}}
+		deploy := func(id, status string) {
+			stored = slices.Insert(stored, 0, File{ID: id})
+			r = r.Begin(Version{ID: id}, start)
+			old, _ := Obsolete(&r, stored, nil, start)
+			stored = slices.DeleteFunc(stored, func(f File) bool { return slices.Contains(old, f.ID) })
+			if r.Status = status; status == api.RolloutDone {
+				r.Former = r.From.ID
+			}
+		}
+		has := func(want string) {
+			t.Helper()
+			var ids []string
+			for _, f := range stored {
+				ids = append(ids, f.ID)
+			}
+			if got := strings.Join(ids, ", "); got != want {
+				t.Errorf("%s: the group has %s; want %s", ending, got, want)
+			}
+		}
+		for i := range 5 {
+			deploy(fmt.Sprint("b", i), ending)
+		}
+		has("b4, b3, b2, from before a restore")
+		for i := range 7 {
+			deploy(fmt.Sprint("g", i), api.RolloutDone)
+		}
+		for i := range 3 * maxPast {
+			deploy(fmt.Sprint("c", i), ending)
+		}
+		deploy("x", ending)
+		deploy("y", ending)
+		deploy("z", ending)
+		has("z, y, x, g6, g5, g4, g3, g2")
+		if got := r.StatusOf("g2"); got != api.VersionEarlier {
+			t.Errorf("%s: the oldest is %s", ending, got)
+		}
+	}
+}

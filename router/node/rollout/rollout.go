@@ -10,8 +10,9 @@ import (
 	"lockstep/router/tasks"
 )
 
-// maxPast is how many versions a rollout remembers. It is well above the number that a group keeps.
-const maxPast = 16
+// maxPast is how many versions that have worked a rollout remembers, and how many others. It is well
+// above the numbers that a group keeps.
+const maxPast = 10
 
 // Version is a definition that holders may run. The zero value runs nothing.
 type Version struct {
@@ -77,7 +78,8 @@ type Left struct {
 // Past is the version of an earlier rollout.
 type Past struct {
 	ID     string `json:"id"`
-	Failed bool   `json:"failed,omitempty"`
+	Failed bool   `json:"failed,omitempty"` // the last time
+	Worked bool   `json:"worked,omitempty"` // all slots have had it at some time
 }
 
 // First returns the rollout that replaces a definition without a program, or nothing. The number of
@@ -97,9 +99,22 @@ func (r *Rollout) Begin(to Version, now time.Time) Rollout {
 		next.Left = append(next.Left, Left{r.To, r.Passed})
 	}
 	next.Past = slices.DeleteFunc(slices.Clone(r.Past), func(p Past) bool { return p.ID == r.To.ID })
-	next.Past = append(next.Past, Past{r.To.ID, r.HasFailed() && r.To.ID != r.From.ID})
-	next.Past = next.Past[max(len(next.Past)-maxPast, 0):]
+	last := Past{ID: r.To.ID, Failed: r.HasFailed() && r.To.ID != r.From.ID, Worked: r.hasWorked(r.To.ID)}
+	next.Past = append(next.Past, last)
+	alike := 0
+	for i := len(next.Past) - 1; i >= 0; i-- {
+		if next.Past[i].Worked == last.Worked {
+			if alike++; alike > maxPast {
+				next.Past = slices.Delete(next.Past, i, i+1)
+			}
+		}
+	}
 	return next
+}
+
+// hasWorked reports whether a rollout of a version has been done.
+func (r *Rollout) hasWorked(id string) bool {
+	return id == r.Current().ID || id == r.Former || slices.ContainsFunc(r.Past, func(p Past) bool { return p.ID == id && p.Worked })
 }
 
 // Underway reports whether slots may still change.
