@@ -41,7 +41,7 @@ func (pl *Placer) TaskInput(group, task string) (policy.Input, error) {
 		in.Holders = PresentPrimary(in)
 	}
 	if row, ok := cat.Task(task); ok && row.Group == group {
-		pl.TaskToPlace(cat, row).Into(in)
+		pl.TaskToPlace(cat, row, *in, held).Into(in)
 	}
 	return *in, nil
 }

@@ -10,12 +10,14 @@ import (
 	"lockstep/router/tasks/programs"
 )
 
-// TaskToPlace returns an application's task with what the nodes report about it.
-func (pl *Placer) TaskToPlace(cat *catalog.Catalog, t catalog.Task) placement.Task {
+// TaskToPlace returns an application's task with what the nodes report about it. in and held describe its
+// group, as for placement.Make.
+func (pl *Placer) TaskToPlace(cat *catalog.Catalog, t catalog.Task, in policy.Input, held []placement.Held) placement.Task {
 	goal, former := versionsToPlace(t)
 	failures := pl.failuresOf(cat, t.Group, t.Name, append(numbersOf(former), goal.Version)...)
 	if goal.Definition.NeedsReport() {
-		addReadiness(failures, pl.programReports(cat, t.Group), goal, former)
+		in.Task, in.Holders = policy.Task{Name: t.Name, Labels: t.Definition.Labels}, placement.Holders(in.Now, t.Name, held)
+		addReadiness(failures, pl.PolicySet(), in, pl.programReports(cat, t.Group), t)
 	}
 	return placement.Task{Name: t.Name, Labels: t.Definition.Labels, Failures: failures}
 }
@@ -49,7 +51,8 @@ func (pl *Placer) programReports(cat *catalog.Catalog, group string) map[string]
 
 // addReadiness translates the nodes' reports for the policies. A node is barred only if it can run none
 // of the versions. So a version that no node can run never takes the former one from its holders.
-func addReadiness(into map[string]policy.Failures, reports map[string]programs.Report, goal catalog.TaskVersion, former []catalog.TaskVersion) {
+func addReadiness(into map[string]policy.Failures, set *policy.Set, in policy.Input, reports map[string]programs.Report, t catalog.Task) {
+	goal, former := versionsToPlace(t)
 	unable := func(r programs.Report) func(catalog.TaskVersion) bool {
 		return func(v catalog.TaskVersion) bool {
 			is, _ := readiness(r, v)
@@ -62,6 +65,12 @@ func addReadiness(into map[string]policy.Failures, reports map[string]programs.R
 		bridged = bridged || !unable(r)(goal) && !slices.ContainsFunc(former, unable(r))
 	}
 	for node, r := range reports {
+		// A holder needs only the version of its own slot. So it moves when that has its turn.
+		if v, _ := t.VersionOf(slotOf(in, node)); slotOf(in, node) != "" && v.Definition != nil {
+			if is, _ := readiness(r, v); is == programs.Ready {
+				continue
+			}
+		}
 		f := into[node]
 		is, why := readiness(r, goal)
 		switch {
@@ -85,6 +94,14 @@ func addReadiness(into map[string]policy.Failures, reports map[string]programs.R
 		}
 		into[node] = f
 	}
+}
+
+// slotOf returns the slot that a node holds, or "".
+func slotOf(in policy.Input, node string) string {
+	if i := slices.IndexFunc(in.Holders, func(h policy.Holder) bool { return h.Node == node }); i >= 0 {
+		return placement.SlotName(in.Task.Name, i)
+	}
+	return ""
 }
 
 func readiness(r programs.Report, v catalog.TaskVersion) (is programs.Readiness, why string) {

@@ -118,7 +118,7 @@ func (sup *Supervisor) supervise(c *replica.Replica, wakes uint64) {
 	if t, ok := tasks.Find(policy.TaskPrimary); ok && t.Holder == uint64(sup.Self.ID) {
 		leader.Since = time.UnixMilli(t.SinceMillis)
 	}
-	plan := placement.Make(sup.Placer.PolicySet(), in, leader, sup.groupTasks(cat, c), held)
+	plan := placement.Make(sup.Placer.PolicySet(), in, leader, sup.groupTasks(cat, c, in, held), held)
 	for _, f := range plan.Failed {
 		sup.Placer.CountFailures(f.Policy, c.Group, f.Task, f.Expressions)
 	}
@@ -186,11 +186,11 @@ func (sup *Supervisor) leaseTimeout() time.Duration {
 }
 
 // groupTasks returns the group's tasks that need a holder, except primary.
-func (sup *Supervisor) groupTasks(cat *catalog.Catalog, c *replica.Replica) []placement.Task {
+func (sup *Supervisor) groupTasks(cat *catalog.Catalog, c *replica.Replica, in *policy.Input, held []placement.Held) []placement.Task {
 	out := []placement.Task{{Name: policy.TaskVerify}, sup.Placer.BackupToPlace(cat, c.Group)}
 	for _, t := range cat.Tasks {
 		if t.Group == c.Group && t.Unreadable == nil {
-			out = append(out, sup.Placer.TaskToPlace(cat, t))
+			out = append(out, sup.Placer.TaskToPlace(cat, t, *in, held))
 		}
 	}
 	return append(out, sup.Placer.PushesToPlace(cat, c)...)

@@ -81,5 +81,5 @@ type Placer interface {
 	PolicySet() *policy.Set
 	PushesToPlace(cat *catalog.Catalog, c *replica.Replica) []placement.Task
 	TaskInput(group, task string) (policy.Input, error)
-	TaskToPlace(cat *catalog.Catalog, t catalog.Task) placement.Task
+	TaskToPlace(cat *catalog.Catalog, t catalog.Task, in policy.Input, held []placement.Held) placement.Task
 }
