@@ -60,10 +60,12 @@ func addReadiness(into map[string]policy.Failures, set *policy.Set, in policy.In
 		}
 	}
 	// If no node can run both, as after a change of processors, the task must get to those for the new one.
-	bridged := false
-	for _, r := range reports {
-		bridged = bridged || !unable(r)(goal) && !slices.ContainsFunc(former, unable(r))
-	}
+	// Only nodes count that the slot whose turn it is could get.
+	bridged := len(former) > 0 && slices.ContainsFunc(allowedNodes(set, in), func(node string) bool {
+		r, reported := reports[node]
+		slot, turn := slotOf(in, node), t.Rollout.Slot
+		return reported && (slot == "" || turn == "" || slot == turn) && !unable(r)(goal) && !slices.ContainsFunc(former, unable(r))
+	})
 	for node, r := range reports {
 		// A holder needs only the version of its own slot. So it moves when that has its turn.
 		if v, _ := t.VersionOf(slotOf(in, node)); slotOf(in, node) != "" && v.Definition != nil {
@@ -131,11 +133,7 @@ func prospectOf(set *policy.Set, in policy.Input, reports map[string]programs.Re
 	if upgrade && slices.ContainsFunc(in.Candidates, isAway) && len(set.Decide(&in).Best) == 0 {
 		return p
 	}
-	in.Candidates = slices.Clone(in.Candidates)
-	for i := range in.Candidates {
-		in.Candidates[i].Node.Failures = policy.Failures{}
-	}
-	allowed := slices.Sorted(slices.Values(set.Decide(&in).Best))
+	allowed := allowedNodes(set, in)
 	var reasons []string
 	refusers, refusals, free := map[string][]string{}, 0, false
 	for _, node := range allowed {
@@ -160,6 +158,15 @@ func prospectOf(set *policy.Set, in policy.Input, reports map[string]programs.Re
 		}
 	}
 	return p
+}
+
+// allowedNodes returns the nodes that the policy would let hold a task if they could run it, by name.
+func allowedNodes(set *policy.Set, in policy.Input) []string {
+	in.Candidates = slices.Clone(in.Candidates)
+	for i := range in.Candidates {
+		in.Candidates[i].Node.Failures = policy.Failures{}
+	}
+	return slices.Sorted(slices.Values(set.Decide(&in).Best))
 }
 
 func isAway(c policy.Candidate) bool {

@@ -95,6 +95,8 @@ func TestATaskGoesWhereItsVersionsCanRun(t *testing.T) {
 		{"and a first version waits for nobody", "- u u", "", "", "no node can run it (n2, n3: u)"},
 		{"the task moves to a node that can run both", "ru ur rr", "n1", "n3", "[n1]"},
 		{"or else to one that can run the new one", "ru ru ur", "n1", "n3", "[n1]"},
+		{"a drained node that can run both is no reason to wait", "ru rr. ur", "n1", "n3", "[n1]"},
+		{"nor is one that the policy excludes", "ru rr! ur", "n1", "n3", "[n1]"},
 		{"a failover in a rollout needs both", "- ru rr", "n1", "n3", "[n1]"},
 		{"a holder with the version is judged by its trial", "rr rr rr", "n1", "n1", ""},
 	} {
@@ -115,6 +117,7 @@ func TestARolloutMovesOneHolderAtATime(t *testing.T) {
 		{"the first slot moves", "ru ru rr rr", "n1 n2", "n3 n2", turnOf("web")},
 		{"then the second", "ru ru rr rr", "n3 n2", "n3 n4", turnOf("web#2", "web")},
 		{"also to other processors", "ru ru ur ur", "n1 n2", "n3 n2", turnOf("web")},
+		{"another slot's holder is no reason to wait", "ru rr ur", "n1 n2", "n3 n2", turnOf("web")},
 		{"a slot that has passed stays", "ur rr rr", "n1 n2", "n1 n2", turnOf("web#2", "web")},
 		{"they return one at a time too", "ru ru ur ur", "n3 n4", "n3 n1", returning},
 	} {
