@@ -195,3 +195,17 @@ func TestAHolderDoesNotQueue(t *testing.T) {
 	n.Get("web", d, true)
 	runs(t, n.await(d, false, "").Folder)
 }
+
+func TestWhatADiskCanNeverStoreIsARefusal(t *testing.T) {
+	link := func(err error) error { return &os.LinkError{Op: "symlinkat", Old: "a", New: "b", Err: err} }
+	open := func(err error) error { return &os.PathError{Op: "openat", Path: "b", Err: err} }
+	for err, want := range map[error]bool{
+		link(syscall.EPERM): true, link(syscall.EOPNOTSUPP): true, link(syscall.ENOSYS): true, link(syscall.EMLINK): true,
+		open(syscall.ENAMETOOLONG): true, open(syscall.EILSEQ): true, open(syscall.EINVAL): true,
+		link(syscall.ENOSPC): false, link(syscall.EIO): false, link(syscall.EACCES): false, open(syscall.EPERM): false,
+	} {
+		if got := notCreated("b", err); isUnable(got) != want {
+			t.Errorf("%v is a refusal: %t", err, !want)
+		}
+	}
+}

@@ -7,7 +7,9 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
+	"syscall"
 	"time"
 )
 
@@ -36,7 +38,7 @@ func (l *listing) unpack(content io.ReaderAt, size int64, folder string) error {
 			links = append(links, name)
 		case name != ".":
 			if err := root.Mkdir(name, executableMode); err != nil {
-				return collision(name, err)
+				return notCreated(name, err)
 			}
 		}
 	}
@@ -51,7 +53,7 @@ func (l *listing) unpack(content io.ReaderAt, size int64, folder string) error {
 		err = walk(content, size, l.archive, write)
 	}
 	for i := 0; err == nil && i < len(links); i++ {
-		err = collision(links[i], root.Symlink(filepath.FromSlash(l.entries[links[i]].target), links[i]))
+		err = notCreated(links[i], root.Symlink(filepath.FromSlash(l.entries[links[i]].target), links[i]))
 	}
 	return err
 }
@@ -67,7 +69,7 @@ func (l *listing) writeFiles(root *os.Root, names []string, m *member) error {
 	}
 	f, err := root.OpenFile(first, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
 	if err != nil {
-		return collision(first, err)
+		return notCreated(first, err)
 	}
 	if _, err = io.Copy(f, m.content); err == nil && mode == executableMode {
 		err = closeExecutable(root, first, f)
@@ -79,15 +81,25 @@ func (l *listing) writeFiles(root *os.Root, names []string, m *member) error {
 		err = root.Chtimes(first, time.Time{}, m.modified)
 	}
 	for i := 1; err == nil && i < len(names); i++ {
-		err = collision(names[i], root.Link(first, names[i]))
+		err = notCreated(names[i], root.Link(first, names[i]))
 	}
 	return err
 }
 
-// collision explains why a path of the listing exists in a new folder.
-func collision(name string, err error) error {
-	if errors.Is(err, fs.ErrExist) {
+// notCreated explains why a path of the listing was not created. It tells lasting faults from others.
+func notCreated(name string, err error) error {
+	errno, _ := errors.AsType[syscall.Errno](err)
+	_, isLink := errors.AsType[*os.LinkError](err)
+	switch {
+	case errors.Is(err, fs.ErrExist):
 		return unable("the program has %q and a name that differs only in case or accents, which this node's disk can't tell apart", name)
+	case isLink && (errno == syscall.EPERM || errno == syscall.EMLINK || errors.Is(err, errors.ErrUnsupported) || runtime.GOOS == "windows" && slices.Contains(noLinksOnWindows, errno)):
+		return unable("this node can't create the program's link %q (%v): pack a copy instead, or allow links and restart the node", name, errno)
+	case errno == syscall.ENAMETOOLONG || errno == syscall.EILSEQ || errno == syscall.EINVAL:
+		return unable("the program has the file %q, a name that this node's disk doesn't allow", name)
 	}
 	return err
 }
+
+// noLinksOnWindows has ERROR_INVALID_FUNCTION, as on FAT, and ERROR_PRIVILEGE_NOT_HELD.
+var noLinksOnWindows = []syscall.Errno{1, 1314}
