@@ -121,11 +121,19 @@ func (wl *Runner) openProgram(group, path string) (io.Reader, int64, error) {
 	if r.replica == nil {
 		return nil, 0, errors.New("this node's copy of the group is not open yet")
 	}
-	if err := r.read(func(files *file.Reader) { r.file = files.File(path) }); err != nil {
-		return nil, 0, err
+	find := func(files *file.Reader) { r.file = files.File(path) }
+	err := r.read(find)
+	if err == nil && r.file == nil { // only a current copy can tell that it is gone
+		if !wl.catchUp(wl.Self.Ctx, r.replica) {
+			return nil, 0, errors.New("this node's copy of the group is catching up, and doesn't have the program yet")
+		}
+		err = r.read(find)
 	}
-	if r.file == nil {
-		return nil, 0, errors.New("this node's copy of the group doesn't have the program yet; if somebody has removed it, deploy it again")
+	switch {
+	case err != nil:
+		return nil, 0, err
+	case r.file == nil:
+		return nil, 0, errors.New("the program was removed from the group: deploy it again")
 	}
 	return r, r.file.Size, nil
 }

@@ -35,8 +35,17 @@ type installed struct {
 }
 
 // install fetches a program and unpacks it to a new folder. After an error it leaves nothing.
-func (s *Store) install(ctx context.Context, n need) (in installed, err error) {
-	download, size, err := s.fetch(ctx, n)
+func (s *Store) install(ctx context.Context, n need, k *kept) (in installed, err error) {
+	from, size, err := s.cfg.Open(n.group, tasks.ProgramPath(n.task, n.program.SHA256))
+	if err != nil {
+		k.missing = true
+		return in, err
+	}
+	if k.missing { // that reason must not outlast a long unpacking
+		k.missing = false
+		s.publish(n, k, "", errors.New(fetching))
+	}
+	download, err := s.fetch(ctx, n, from, size)
 	if err != nil {
 		return in, err
 	}
@@ -66,20 +75,16 @@ func (s *Store) install(ctx context.Context, n need) (in installed, err error) {
 }
 
 // fetch copies a program to a file, and verifies it. A zip can't be read as a stream.
-func (s *Store) fetch(ctx context.Context, n need) (*os.File, int64, error) {
-	from, size, err := s.cfg.Open(n.group, tasks.ProgramPath(n.task, n.program.SHA256))
-	if err != nil {
-		return nil, 0, err
-	}
+func (s *Store) fetch(ctx context.Context, n need, from io.Reader, size int64) (*os.File, error) {
 	if err := system.MkdirAll(s.cfg.Dir, 0o700); err != nil {
-		return nil, 0, err
+		return nil, err
 	}
 	if !s.cfg.Room(ctx, size) {
-		return nil, 0, errNoRoom
+		return nil, errNoRoom
 	}
 	f, err := os.CreateTemp(s.cfg.Dir, downloadPrefix)
 	if err != nil {
-		return nil, 0, err
+		return nil, err
 	}
 	sum := sha256.New()
 	for err == nil {
@@ -88,13 +93,13 @@ func (s *Store) fetch(ctx context.Context, n need) (*os.File, int64, error) {
 		}
 	}
 	if got := hex.EncodeToString(sum.Sum(nil)); err == io.EOF && got == n.program.SHA256 {
-		return f, size, nil
+		return f, nil
 	} else if err == io.EOF {
 		err = fmt.Errorf("the stored program has the SHA-256 %s, not that of its name: deploy it again", got)
 	}
 	f.Close()
 	s.remove(f.Name())
-	return nil, 0, err
+	return nil, err
 }
 
 // inspect returns why this machine can't start one of the task's commands.

@@ -86,6 +86,8 @@ type kept struct {
 	asked  time.Time
 	urgent chan struct{} // closed when a holder waits for it
 	drop   context.CancelFunc
+	// missing says that the last attempt could not open the file. Only the goroutine uses it.
+	missing bool
 }
 
 // Store is a node's folder of programs. It is safe for concurrent use.
@@ -213,7 +215,7 @@ func (s *Store) installInTurn(ctx context.Context, n need, k *kept) (in installe
 		return in, 0, ctx.Err()
 	}
 	began := time.Now()
-	if in, err = s.install(ctx, n); err == nil {
+	if in, err = s.install(ctx, n, k); err == nil {
 		return in, 0, nil
 	}
 	if system.DiskFull(err) {

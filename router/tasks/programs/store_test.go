@@ -209,3 +209,22 @@ func TestWhatADiskCanNeverStoreIsARefusal(t *testing.T) {
 		}
 	}
 }
+
+// A node that has just started gets the file late, and may then take long to unpack it.
+func TestAFileThatHasArrivedIsNotReportedAsMissing(t *testing.T) {
+	n, content := newNode(t, t.TempDir()), gzipOf(tarOf(t, start))
+	d := definitionOf(content)
+	since := n.await(d, false, "no such file").Since
+	slow, rest := io.Pipe()
+	defer rest.Close()
+	var opened atomic.Int32
+	n.files.Store(tasks.ProgramPath("web", d.Program.SHA256), func() io.Reader {
+		if opened.Add(1) == 2 { // the first reader is for the size
+			return slow
+		}
+		return bytes.NewReader(content)
+	})
+	if s := n.await(d, false, fetching); !s.Since.Equal(since) {
+		t.Errorf("it is pending since %v, then since %v", since, s.Since)
+	}
+}
