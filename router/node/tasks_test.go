@@ -14,6 +14,7 @@ import (
 	"lockstep/engine/entry"
 	"lockstep/router/api"
 	"lockstep/router/node"
+	"lockstep/router/node/catalog"
 	"lockstep/router/tasks"
 )
 
@@ -129,6 +130,11 @@ func TestSlowTasksAreDefinedAtAnyNode(t *testing.T) {
 	n3.must("PUT", "/v1/tasks/solo", `{"group": "alone"}`)
 	n2.must("DELETE", "/v1/groups/alone", "")
 	n1.refuses("GET", "/v1/tasks/solo", "", 404, "not_found", "solo")
+	if err := node.EditCatalog(t.Context(), n2.Node, catalog.CreatedCounter+"solo",
+		json.RawMessage(`{"get": {"table": "counters", "key": ["params.row"], "as": "left", "optional": true}}`),
+		json.RawMessage(`{"require": {"expr": "left == null", "code": "left"}}`)); err != nil {
+		t.Errorf("the catalog keeps the counter of a deleted group's task: %v", err)
+	}
 	n1.must("PUT", "/v1/tasks/solo", `{"group": "bank"}`)
 	n2.must("DELETE", "/v1/tasks/sweep", "")
 	n3.refuses("GET", "/v1/tasks/sweep", "", 404, "not_found", "sweep")

@@ -304,6 +304,7 @@ procedures:
                 as: t
                 do:
                   - delete: {table: tasks, key: ["t.name"]}
+                  - delete: {table: counters, key: ["'task_created/' + t.name"], optional: true}
             - scan: {table: runs, prefix: ["params.group"], as: runs_of_group}
             - each:
                 in: runs_of_group
