@@ -3122,7 +3122,7 @@ components:
       type: object
       required: [id, stored, bytes, status, definition]
       properties:
-        id: {type: string, description: The SHA-256 of the stored definition}
+        id: {type: string, description: The SHA-256 of the definition without its group}
         stored: {type: string, format: date-time, description: When it was last deployed}
         bytes: {type: integer, format: int64, description: The size of its program}
         status: {type: string, enum: [current, former, rolling_out, failed, earlier, stored]}

@@ -174,4 +174,31 @@ func TestSlowATasksCommandLineNeedsOnlyItsEnvironment(t *testing.T) {
 	worker.errs.await(t, "working")
 	admin("task", "release", "mailer", "--token-file", c.file("admin"))
 	worker.ends(cli.ExitRefused, "lockstep: fenced")
+
+	// The version starts in a fork, under its id, once it has a role for that group.
+	token := []string{"--token-file", c.file("admin")}
+	root := func(line string, more ...string) string {
+		t.Helper()
+		return admin(slices.Concat(strings.Fields(line), more, token)...)
+	}
+	refused := func(line, want string) {
+		t.Helper()
+		if code, _, errs := c.as("alice", append(strings.Fields(line), token...)...); code != cli.ExitRefused || !strings.Contains(errs, want) {
+			t.Fatalf("%s: exit code %d, want %q:\n%s", line, code, want, errs)
+		}
+	}
+	_, versions, _ := strings.Cut(root("task versions mailer"), "\n")
+	id := strings.Fields(versions)[0]
+	root("group fork jobs copy --copies 1")
+	start := "task rollback mailer " + id + " --group copy"
+	refused(start, "first run lockstep task delete mailer")
+	root("task delete mailer --yes")
+	refused("task rollback mailer --group copy", id+"  stored")
+	refused(start, "version "+id+" of mailer has failed on n1: the role mailer is for the group jobs, not for copy: give the task another, with --role")
+	root("role apply", writeFileIn(t, c.dir, "role.yaml", "{role: copier, group: copy, call: [welcome]}"))
+	root(start+" --role copier --env", "OUT="+c.file("forked"))
+	wait.Until(t, "the task has committed a transaction in the fork", func() ([]string, bool) {
+		tokens, _ := filepath.Glob(c.file("forked.[0-9]*"))
+		return tokens, len(tokens) > 0
+	})
 }

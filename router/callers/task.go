@@ -78,7 +78,11 @@ func (d *Directory) CheckRole(t Task) error {
 	if d.HasRole(new(t.token()), t.Group) {
 		return nil
 	}
-	return fmt.Errorf("there is no role %s for the group %s: create it with lockstep role apply, or give the task another", t.Role, t.Group)
+	const another = "give the task another, with --role of lockstep task deploy, rollback or apply"
+	if r, ok := d.Role(t.Role); ok { // as after a fork or a restore
+		return fmt.Errorf("the role %s is for the group %s, not for %s: %s", t.Role, r.Group, t.Group, another)
+	}
+	return fmt.Errorf("there is no role %s for the group %s: create it with lockstep role apply, or %s", t.Role, t.Group, another)
 }
 
 // holder finds the caller for an access.HolderID.

@@ -30,11 +30,19 @@ const Folder = "$tasks/"
 // ProgramPath returns the path of a program's content.
 func ProgramPath(task, sha256 string) string { return Folder + task + "/programs/" + sha256 }
 
-// VersionPath returns the path of a version. Its content is the canonical definition, which names
+// VersionPath returns the path of a version. Its content is a VersionDocument, which names
 // the program.
 func VersionPath(task, id string) string { return Folder + task + "/versions/" + id }
 
-// VersionID returns the name of the version with a canonical definition.
+// VersionDocument returns the content of a definition's version. It has no group, so that a version
+// keeps its id in a fork or a restored group.
+func (d *Definition) VersionDocument() ([]byte, error) {
+	portable := *d
+	portable.Group = ""
+	return portable.Canonical()
+}
+
+// VersionID returns the name of the version with a VersionDocument.
 func VersionID(canonical []byte) string {
 	sum := sha256.Sum256(canonical)
 	return hex.EncodeToString(sum[:])

@@ -29,7 +29,8 @@ type Version struct {
 func NewVersion(number uint64, d *tasks.Definition) (Version, error) {
 	doc, err := d.Canonical()
 	v := Version{Number: number, Document: string(doc), Definition: d}
-	if d.Program != nil {
+	if err == nil && d.Program != nil {
+		doc, err = d.VersionDocument()
 		v.ID = tasks.VersionID(doc)
 	}
 	return v, err

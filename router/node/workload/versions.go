@@ -83,8 +83,7 @@ func (wl *Runner) TaskVersions(ctx context.Context, group, name string) (api.Tas
 	s, err := readShelf(c, name)
 	for _, f := range s.versions {
 		v := api.TaskVersion{ID: f.ID, Stored: f.Stored, Bytes: s.bytes[f.Program], Status: api.VersionStored, Definition: s.definitions[f.ID]}
-		// In a fork, the stored definition names the original. Whoever starts it must not change that.
-		v.Definition.Group = group
+		v.Definition.Group = group // a stored version has none
 		out.Versions = append(out.Versions, v)
 	}
 	wl.addStatuses(&out)
@@ -121,10 +120,14 @@ func (wl *Runner) storeVersionHere(ctx context.Context, group, name, doc string)
 	if err != nil {
 		return 0, err
 	}
+	content, err := d.VersionDocument()
+	if err != nil {
+		return 0, err
+	}
 	// An older version is written again, which stops all removals that were decided before.
 	s, err := shelfWith(c, name, d.Program.SHA256)
-	if id := tasks.VersionID([]byte(doc)); err == nil && (len(s.versions) == 0 || s.versions[0].ID != id) {
-		write := file.Write{Path: tasks.VersionPath(name, id), Key: "version", Type: "application/json", Data: []byte(doc), Step: file.Step{Begin: true, Finish: true}}
+	if id := tasks.VersionID(content); err == nil && (len(s.versions) == 0 || s.versions[0].ID != id) {
+		write := file.Write{Path: tasks.VersionPath(name, id), Key: "version", Type: "application/json", Data: content, Step: file.Step{Begin: true, Finish: true}}
 		if _, err := c.Operate(ctx, write.Operation()); err != nil {
 			return 0, notStored(group, err)
 		}

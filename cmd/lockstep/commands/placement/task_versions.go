@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/dustin/go-humanize"
@@ -38,22 +39,31 @@ func taskVersions(a *cli.App) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return a.Show(f.form, list.Raw, func(w io.Writer) error {
-				t := cli.NewTable(w, "VERSION", "STATUS", "STORED", "PROGRAM", "SIZE", "RUNS")
-				for _, v := range list.Versions {
-					settings := flatten(v.Definition)
-					t.Add(client.ShortVersion(v.ID), v.Status, v.Stored.UTC().Format(time.RFC3339), settings["program"], humanize.IBytes(uint64(v.Bytes)), settings["run"])
-				}
-				return t.Write(w)
-			})
+			return a.Show(f.form, list.Raw, func(w io.Writer) error { return versionTable(w, list) })
 		}),
 	}
 	f.add(c, versionsGroupUsage)
 	return c
 }
 
+func versionTable(w io.Writer, list *client.TaskVersions) error {
+	t := cli.NewTable(w, "VERSION", "STATUS", "STORED", "PROGRAM", "SIZE", "RUNS")
+	for _, v := range list.Versions {
+		settings := flatten(v.Definition)
+		t.Add(client.ShortVersion(v.ID), v.Status, v.Stored.UTC().Format(time.RFC3339), settings["program"], humanize.IBytes(uint64(v.Bytes)), settings["run"])
+	}
+	if err := t.Write(w); err != nil || !slices.ContainsFunc(list.Versions, func(v client.TaskVersion) bool { return v.Status == "stored" }) {
+		return err
+	}
+	_, err := fmt.Fprintln(w, "\nstored: the group has it from before a fork, a restore or a deletion, and doesn't know whether it worked")
+	return err
+}
+
 func taskRollback(a *cli.App) *cobra.Command {
-	var f rolloutFlags
+	var (
+		f     rolloutFlags
+		given identityFlags
+	)
 	c := &cobra.Command{
 		Use:   "rollback TASK [VERSION]",
 		Short: "Return a deployed task to an earlier version",
@@ -61,34 +71,58 @@ func taskRollback(a *cli.App) *cobra.Command {
 are enough. Without VERSION, it is the one that ran before the current one, so a second
 rollback undoes the first. During a rollout, it is the last one that all holders had.
 
+In a fork or a restored group, give VERSION and --group. If the version's role is only for
+the original group, give --role too. A changed setting makes it a new version.
+
 ` + rolloutExitCodes,
 		Example: `  lockstep task rollback mailer
-  lockstep task rollback mailer 3fa9c2 --group restored`,
+  lockstep task rollback mailer 3fa9c2 --group restored --role restored-mailer`,
 		Args: cobra.RangeArgs(1, 2),
-		RunE: f.runs(a, func(ctx context.Context, cl *client.Client, args []string) error {
-			name := args[0]
-			former, err := readFormer(ctx, cl, name)
-			if err != nil {
-				return err
-			}
-			list, err := readVersions(ctx, cl, f.group, name)
-			if err != nil {
-				return err
-			}
-			v, err := rollbackTarget(list, former.task, args[1:])
-			if err != nil {
-				return fmt.Errorf("%w (lockstep task versions %s --group %s)", err, name, list.Group)
-			}
-			showChanges(a, former.definition, v.Definition)
-			d, err := cl.DeployStored(ctx, name, v.Definition, former.unchanged())
-			if err != nil {
-				return notBegun(ctx, name, err)
-			}
-			return f.follow(ctx, a, former, d)
-		}),
 	}
+	c.RunE = f.runs(a, func(ctx context.Context, cl *client.Client, args []string) error {
+		if c.Flag("role").Changed && given.role == "" {
+			return cli.Usagef("--role is empty: name a role, or leave it out to keep that of the version")
+		}
+		return rollback(ctx, a, cl, &f, &given, args[0], args[1:])
+	})
 	f.add(c, versionsGroupUsage)
+	given.add(c)
 	return c
+}
+
+func rollback(ctx context.Context, a *cli.App, cl *client.Client, f *rolloutFlags, given *identityFlags, name string, named []string) error {
+	former, err := readFormer(ctx, cl, name)
+	if err != nil {
+		return err
+	}
+	if t := former.task; t != nil && f.group != "" && f.group != t.Group {
+		return fmt.Errorf("%s is a task of the group %s, and names are unique in the cluster: to start it in %s, first run lockstep task delete %[1]s; its versions stay", name, t.Group, f.group)
+	}
+	list, err := readVersions(ctx, cl, f.group, name)
+	if err != nil {
+		return err
+	}
+	if len(list.Versions) == 0 {
+		return fmt.Errorf("the group %s has no versions of %s: lockstep task deploy stores one", list.Group, name)
+	}
+	v, err := rollbackTarget(list, former.task, named)
+	if err != nil {
+		var table strings.Builder
+		_ = versionTable(&table, list) // a Builder takes everything
+		return fmt.Errorf("%w\nName one of these, as in: lockstep task rollback %s VERSION --group %s\n%s", err, name, list.Group, strings.TrimSpace(table.String()))
+	}
+	if err := given.apply(v.Definition); err != nil {
+		return err
+	}
+	showChanges(a, former.definition, v.Definition)
+	d, err := cl.DeployStored(ctx, name, v.Definition, former.unchanged())
+	if err != nil {
+		return notBegun(ctx, name, err)
+	}
+	if d.Version != v.ID && given.given() {
+		fmt.Fprintf(a.Err, "version %s with your changes is version %s\n", client.ShortVersion(v.ID), client.ShortVersion(d.Version))
+	}
+	return f.follow(ctx, a, former, d)
 }
 
 // rollbackTarget returns the version that named has, or else the one to return to. t may be nil.
@@ -101,8 +135,11 @@ func rollbackTarget(list *client.TaskVersions, t *client.Task, named []string) (
 		status = "current"
 	}
 	i := slices.IndexFunc(list.Versions, func(v client.TaskVersion) bool { return v.Status == status })
-	if i < 0 {
-		return nil, errors.New("no version ran before this one: name a stored version")
+	switch {
+	case i < 0 && t == nil:
+		return nil, errors.New("the task is not defined, so you must name the version to start")
+	case i < 0:
+		return nil, errors.New("the task has no former version to return to")
 	}
 	return &list.Versions[i], nil
 }
