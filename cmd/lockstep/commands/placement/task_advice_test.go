@@ -28,3 +28,24 @@ func TestARollbackListsTheVersionsAndTakesAnotherRole(t *testing.T) {
 		t.Errorf("it has sent %v", stored)
 	}
 }
+
+func TestSettingsAreKeptOnlyFromAVersionThatHasPassed(t *testing.T) {
+	inFolderWith(t, map[string]string{})
+	const task = `{"task":"mailer","group":"shop","deployed":"bb","run":["mailer"],"program":{"sha256":"00"},"role":"new","rollout":`
+	for _, c := range [][3]string{
+		{`{"to":"bb","status":"failed"}`, "", "none of its settings are kept"},
+		{`{"to":"bb","status":"running"}`, "", "- role: new"},
+		{`{"from":"aa","to":"bb","status":"running"}`, "old", "= kept: env.A, role, run\n"},
+		{`{"from":"aa","to":"bb","status":"done"}`, "new", "= kept: role, run"},
+		{`{"from":"bb","to":"cc","status":"failed"}`, "new", "= kept: role, run"},
+	} {
+		answer := task + c[0] + "}"
+		if c[1] == "old" {
+			answer = task + c[0] + "," + twoVersions + "}"
+		}
+		_, output, stored := deployTo(t, answer, passed, "deploy", "mailer", "mailer-2")
+		if wantAll(t, output, c[2]); stored["group"] != "shop" || settingText(stored["role"]) != c[1] {
+			t.Errorf("%s: it has sent %v", c[0], stored)
+		}
+	}
+}

@@ -41,9 +41,10 @@ func taskDeploy(a *cli.App) *cobra.Command {
 archive in which --run names the program. Holders get the new version one at a time. If it
 doesn't stay healthy, the former version returns.
 
-An upgrade keeps all settings that you leave out, and prints those that change. Arguments
-after -- replace the former ones. --unset removes a setting. With --definition, the file
-replaces all former settings, and other flags apply on top of it.
+An upgrade keeps the settings that you leave out, from the last version that has passed. It
+prints what it changes and keeps. Arguments after -- replace the former ones. --unset removes
+a setting. With --definition, the file replaces all former settings, and other flags apply
+on top of it.
 
 ` + rolloutExitCodes,
 		Example: `  lockstep task deploy mailer ./mailer --group shop --role mailer -- --verbose
@@ -93,7 +94,14 @@ func deploy(ctx context.Context, a *cli.App, cl *client.Client, f *rolloutFlags,
 	if err != nil {
 		return err
 	}
-	d, err := given.base(a, former, f.group)
+	var proven client.TaskDefinition
+	if given.definition == "" {
+		if proven, err = provenSettings(ctx, a, cl, former); err != nil {
+			return err
+		}
+	}
+	before := flatten(proven) // the flags change it
+	d, err := given.base(a, former, proven, f.group)
 	if err != nil {
 		return err
 	}
@@ -104,6 +112,7 @@ func deploy(ctx context.Context, a *cli.App, cl *client.Client, f *rolloutFlags,
 		return err
 	}
 	showChanges(a, former.definition, d)
+	showKept(a, before, flatten(d))
 	var sent atomic.Int64
 	stop := a.LoggedProgress(func() string {
 		return fmt.Sprintf("uploading %s: %s of %s", path, humanize.IBytes(uint64(sent.Load())), humanize.IBytes(uint64(file.size)))
@@ -117,8 +126,35 @@ func deploy(ctx context.Context, a *cli.App, cl *client.Client, f *rolloutFlags,
 	return f.follow(ctx, a, former, deployment)
 }
 
+// provenSettings returns a copy of the settings that an upgrade may keep, or nil. Those of a version
+// that has not passed may be the reason for that.
+func provenSettings(ctx context.Context, a *cli.App, cl *client.Client, former *formerTask) (client.TaskDefinition, error) {
+	t := former.task
+	if t == nil {
+		return nil, nil
+	}
+	r := t.Rollout
+	if r == nil || r.Status == client.RolloutDone || r.To != t.Deployed || r.To == r.From {
+		return t.Definition()
+	}
+	if r.From == "" {
+		fmt.Fprintf(a.Err, "version %s has not passed, so none of its settings are kept: give all that you need\n", client.ShortVersion(r.To))
+		return nil, nil
+	}
+	list, err := cl.TaskVersions(ctx, t.Group, t.Task)
+	if err != nil {
+		return nil, err
+	}
+	v, err := list.Find(r.From)
+	if err != nil {
+		return nil, fmt.Errorf("%w, whose settings would be kept: give all settings with --definition", err)
+	}
+	fmt.Fprintf(a.Err, "version %s has not passed yet, so the settings start from version %s\n", client.ShortVersion(r.To), client.ShortVersion(r.From))
+	return v.Definition, nil
+}
+
 // base returns the definition that the flags change.
-func (f *deployFlags) base(a *cli.App, former *formerTask, group string) (d client.TaskDefinition, err error) {
+func (f *deployFlags) base(a *cli.App, former *formerTask, proven client.TaskDefinition, group string) (d client.TaskDefinition, err error) {
 	if d = (client.TaskDefinition{}); f.definition != "" {
 		doc, err := a.Document("", f.definition)
 		if err != nil {
@@ -127,10 +163,8 @@ func (f *deployFlags) base(a *cli.App, former *formerTask, group string) (d clie
 		if d, _, err = definitionIn(doc); err != nil {
 			return nil, cli.Usagef("%s: %w", f.definition, err)
 		}
-	} else if former.task != nil {
-		if d, err = former.task.Definition(); err != nil { // a copy of its own
-			return nil, err
-		}
+	} else if proven != nil {
+		d = proven
 	}
 	if d["group"] = cmp.Or(group, settingText(d["group"]), settingText(former.definition["group"])); d["group"] == "" {
 		return nil, cli.Usagef("--group is missing: there is no such task yet, so name the group that it belongs to")

@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"reflect"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -112,6 +113,7 @@ func TestAnUpgradeKeepsWhatIsLeftOutAndShowsWhatChanges(t *testing.T) {
 		code, output, stored := deployTo(t, formerMailer, passed, strings.Fields("deploy mailer mailer-2 "+flags)...)
 		const program = "~ program: 00 -> a8076d3d28d2\n"
 		sent := strings.Join(changes(before, stored), "\n") + "\n"
+		output = regexp.MustCompile(`= kept: .*\n`).ReplaceAllString(output, "")
 		if code != 0 || output != sent+"mailer runs version bb\n" || strings.Replace(sent, program, "", 1) != want {
 			t.Errorf("%s: exit code %d:\n%s\nIt has sent:\n%s", flags, code, output, sent)
 		}

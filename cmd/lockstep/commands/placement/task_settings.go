@@ -194,3 +194,14 @@ func showChanges(a *cli.App, before, after client.TaskDefinition) {
 		fmt.Fprintln(a.Err, cli.Plain(line))
 	}
 }
+
+// showKept names the settings that two flattened definitions share.
+func showKept(a *cli.App, before, after map[string]string) {
+	kept := slices.DeleteFunc(slices.Sorted(maps.Keys(before)), func(name string) bool {
+		value, has := after[name]
+		return !has || value != before[name] || name == "group"
+	})
+	if len(kept) > 0 {
+		fmt.Fprintln(a.Err, cli.Plain("= kept: "+strings.Join(kept, ", ")))
+	}
+}
