@@ -228,3 +228,13 @@ func TestAStepIsTakenEvenIfItFallsDueDuringAnotherEvent(t *testing.T) {
 		t.Errorf("%+v", s)
 	}
 }
+
+// The keeper is a Go program, which doesn't start with such a limit.
+func TestATasksVariablesDoNotActOnItsKeeper(t *testing.T) {
+	d := newDeployment(t, Times{})
+	d.arrives(1, map[string]string{"bin/start": "exec sleep 1000", "verify": `test "$GOMEMLIMIT" = plenty && ! env | grep FOR_COMMAND`})
+	d.try(1, `"env": {"GOMEMLIMIT": "plenty"}, "verify": ["verify"], "healthy_for": "0s"`)
+	if s := d.verdict(1); s.Trial != TrialPassed {
+		t.Errorf("%+v", s)
+	}
+}

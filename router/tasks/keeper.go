@@ -54,7 +54,7 @@ func Keep(argv []string, lease time.Duration, orders io.Reader, reports, output 
 	defer runtime.UnlockOSThread()
 	discardSignals() // the node handles the terminal's signals
 	cmd := exec.Command(argv[0], argv[1:]...)
-	cmd.Stdout, cmd.Stderr = output, output
+	cmd.Env, cmd.Stdout, cmd.Stderr = commandEnvironment(os.Environ()), output, output
 	if err := startKept(cmd); err != nil {
 		fmt.Fprintf(reports, "%s%s\n", keptExit, oneLine(fmt.Sprint(NotStarted, argv[0], ": ", cmp.Or(errors.Unwrap(err), err))))
 		return
@@ -71,6 +71,24 @@ func Keep(argv []string, lease time.Duration, orders io.Reader, reports, output 
 		how = strings.TrimSuffix(k.why+"; "+how, "; ")
 	}
 	fmt.Fprintf(reports, "%s%s\n", keptExit, oneLine(how))
+}
+
+// forCommand disguises a task's variable in its keeper's environment. Under its own name, one such as
+// GODEBUG or LD_PRELOAD would act on the keeper, which must be able to kill the command.
+const forCommand = ownPrefix + "FOR_COMMAND_"
+
+// commandEnvironment turns a keeper's environment into its command's. The task's variables come last,
+// because the last value of a name counts.
+func commandEnvironment(keepers []string) []string {
+	var shared, own []string
+	for _, pair := range keepers {
+		if plain, ok := strings.CutPrefix(pair, forCommand); ok {
+			own = append(own, plain)
+		} else {
+			shared = append(shared, pair)
+		}
+	}
+	return append(shared, own...)
 }
 
 type keeper struct {

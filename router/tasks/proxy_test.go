@@ -102,7 +102,7 @@ func TestACommandReachesItsNodeWithoutAProxy(t *testing.T) {
 			t.Setenv(c.proxy, "127.0.0.1:1")
 		}
 		got := ""
-		for _, pair := range r.environment(&Held{Definition: &Definition{Role: c.role}}, Setup{}) {
+		for _, pair := range commandEnvironment(r.environment(&Held{Definition: &Definition{Role: c.role}}, Setup{})) {
 			if hosts, ok := strings.CutPrefix(pair, "no_proxy="); ok {
 				got = hosts
 			}

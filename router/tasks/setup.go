@@ -85,7 +85,7 @@ func (r *Runner) command(d *Definition, s Setup, words []string) ([]string, erro
 	return append([]string{path}, words[1:]...), nil
 }
 
-// environment returns the environment of a task's command and of its checks.
+// environment returns the environment for the keepers of a task's command and of its checks.
 func (r *Runner) environment(h *Held, s Setup) []string {
 	d := h.Definition
 	// Don't escape HTML: each escape takes six bytes, and a variable is limited to 128 KiB.
@@ -113,8 +113,12 @@ func (r *Runner) environment(h *Held, s Setup) []string {
 		bypassProxy(told, r.cfg.Server, os.Getenv)
 	}
 	env := inherited(os.Environ(), d.Program != nil)
-	for _, name := range sortedNames(told) { // the last value of a name counts
-		env = append(env, name+"="+told[name])
+	for _, name := range sortedNames(told) {
+		pair := name + "=" + told[name]
+		if !strings.HasPrefix(name, ownPrefix) {
+			pair = forCommand + pair
+		}
+		env = append(env, pair)
 	}
 	return env
 }
