@@ -238,3 +238,19 @@ func TestATasksVariablesDoNotActOnItsKeeper(t *testing.T) {
 		t.Errorf("%+v", s)
 	}
 }
+
+func TestAShortJobIsToldWhatKeepsItOnTrial(t *testing.T) {
+	d, version := newDeployment(t, Times{}), uint64(0)
+	for fields, want := range map[string]string{
+		`"healthy_for": "0s", "restart": "never", "verify": ["wait"]`:        "remove verify",
+		`"healthy_for": "0s", "restart": "never", "health": {"run": ["no"]}`: "remove health",
+		`"healthy_for": "1m"`: "set healthy_for to 0s, and set restart to on-failure",
+	} {
+		version++
+		d.arrives(version, map[string]string{"bin/start": "exit 0", "wait": "exec sleep 1000", "no": "exit 1"})
+		d.try(version, fields)
+		if s := d.verdict(version); !strings.HasSuffix(s.TrialDetail, "for a short job, "+want) {
+			t.Errorf("%s: %s", fields, s.TrialDetail)
+		}
+	}
+}

@@ -193,7 +193,7 @@ func (m *Machine) ended(now time.Time, s *slot, how string) {
 		// A rollout judges this failure, so it must not move the task. Without a lease, the keeper may
 		// have ended the command.
 		if own && m.leased(now, s.key.Group) {
-			s.failTrial(exitOnTrial(how))
+			s.failTrial(exitOnTrial(r.held.Definition, how))
 		}
 		return
 	}

@@ -91,9 +91,10 @@ func (m *Machine) settleTrial(now time.Time, s *slot) {
 	if d.Health != nil {
 		known = r.checked
 	}
-	switch {
+	switch healthyFor, _ := d.TrialTimes(); {
+	case known.Before(proven) && healthyFor == 0:
+		t.detail = "it must pass a health check"
 	case known.Before(proven):
-		healthyFor, _ := d.TrialTimes()
 		t.detail = fmt.Sprintf("it must stay healthy for %v", healthyFor)
 	case len(d.Verify) == 0:
 		t.verdict, t.detail = TrialPassed, ""
@@ -136,12 +137,25 @@ func (m *Machine) Verified(now time.Time, verify uint64, how string) {
 }
 
 // exitOnTrial explains an exit that fails a trial.
-func exitOnTrial(how string) string {
-	if how == "" {
-		return "it has ended with exit code 0, but must keep running; for a short job, set healthy_for to 0s"
-	}
+func exitOnTrial(d *Definition, how string) string {
 	if strings.HasPrefix(how, NotStarted) {
 		return how
 	}
-	return "it has ended: " + how
+	if how != "" {
+		return "it has ended: " + how
+	}
+	var fixes []string
+	if healthyFor, _ := d.TrialTimes(); healthyFor > 0 {
+		fixes = append(fixes, "set healthy_for to 0s")
+	}
+	if d.Health != nil {
+		fixes = append(fixes, "remove health")
+	}
+	if len(d.Verify) > 0 {
+		fixes = append(fixes, "remove verify")
+	}
+	if d.restarts(false) {
+		fixes = append(fixes, "set restart to "+RestartOnFailure)
+	}
+	return "it has ended with exit code 0, but must keep running until it has passed; for a short job, " + strings.Join(fixes, ", and ")
 }
