@@ -193,7 +193,7 @@ func (d *Definition) validHealth() *Wrong {
 		return wrong("/health", "give http, a URL that answers with 2xx, or run, a command that exits with 0")
 	}
 	if h.HTTP != "" {
-		if w := ValidURL("/health/http", h.HTTP); w != nil {
+		if w := ValidHealthURL(h.HTTP); w != nil {
 			return w
 		}
 	}
@@ -240,6 +240,15 @@ func ValidURL(pointer, text string) *Wrong {
 		return wrong(pointer, "write a URL such as https://example.org/hooks/lockstep, without a password in it")
 	}
 	return nil
+}
+
+// ValidHealthURL is ValidURL with advice that fits a health check.
+func ValidHealthURL(text string) *Wrong {
+	w := ValidURL("/health/http", text)
+	if w != nil {
+		w.Detail = "write a whole URL that begins with http:// or https://, such as http://127.0.0.1:8080/ok, without a password in it"
+	}
+	return w
 }
 
 func validTime(pointer, text string, least time.Duration) *Wrong {

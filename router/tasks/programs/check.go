@@ -76,6 +76,8 @@ func (l *listing) commands(run string, checks []string, listed func(word string)
 			continue
 		case !found && i > 0 && !strings.Contains(word, "/"):
 			return nil, fmt.Errorf("the program has no file %s: give the path of a file in its archive, or add the command to tasks.commands", name)
+		case !found && i == 0 && isInterpreter(name):
+			return nil, fmt.Errorf("the program has no file %s: run the script itself, and begin it with a line such as #!/usr/bin/env %s", name, path.Base(name))
 		case !found:
 			return nil, l.missing(name)
 		case e.kind != kindFile:
@@ -110,4 +112,9 @@ func (l *listing) missing(name string) error {
 // startsOnWindows reports whether Windows, which goes by the name, takes a file for a program.
 func startsOnWindows(name string) bool {
 	return slices.Contains([]string{".exe", ".com", ".bat", ".cmd"}, strings.ToLower(path.Ext(name)))
+}
+
+// isInterpreter reports whether a path names a program that people put before a script.
+func isInterpreter(name string) bool {
+	return slices.Contains([]string{"sh", "bash", "python", "node", "ruby", "perl", "php"}, strings.TrimRight(path.Base(name), "0123456789."))
 }

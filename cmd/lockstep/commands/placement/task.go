@@ -2,11 +2,13 @@ package placement
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"lockstep/cmd/lockstep/cli"
 	"lockstep/cmd/lockstep/taskrun"
@@ -250,4 +252,12 @@ that case the run continues, and its result appears in lockstep task get.`,
 	f.add(c, "the `GROUP`")
 	c.Flags().BoolVar(&wait, "wait", true, "wait until it has ended")
 	return c
+}
+
+// explainUnknownFlag is for commands that take a program's arguments.
+func explainUnknownFlag(_ *cobra.Command, err error) error {
+	if _, unknown := errors.AsType[*pflag.NotExistError](err); unknown {
+		return fmt.Errorf("%w: if it is for the program, put -- before the program's arguments", err)
+	}
+	return err
 }

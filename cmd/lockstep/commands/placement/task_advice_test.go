@@ -49,3 +49,21 @@ func TestSettingsAreKeptOnlyFromAVersionThatHasPassed(t *testing.T) {
 		}
 	}
 }
+
+func TestHabitsFromAShellGetTheirFix(t *testing.T) {
+	inFolderWith(t, map[string]string{"app.zip": archiveWith(t, "my worker.py")})
+	for line, want := range map[string]string{
+		"deploy,mailer,mailer-2,--verify,a && b":            "put the commands into a script",
+		"deploy,mailer,mailer-2,--health,127.0.0.1:8080/ok": "--health: write a whole URL that begins with http://",
+		"deploy,mailer,mailer-2,--run,python3 worker.py":    "#!/usr/bin/env python3",
+		"deploy,mailer,app.zip,--run,python3 worker.py":     "#!/usr/bin/env python3",
+		"deploy,mailer,app.zip,--run,python3,--,worker.py":  "#!/usr/bin/env python3",
+		"deploy,mailer,app.zip,--run,my worker.py":          "mailer runs version",
+		"deploy,mailer,mailer-2,--listen,:80":               "put -- before",
+		"deploy,mailer,mailer-2,-listen,:80":                "put -- before",
+		"apply,mailer,--group,shop,mailer,--verbose":        "put -- before",
+	} {
+		_, output, _ := deployTo(t, "", passed, strings.Split(strings.Replace(line, ",", ",--group=shop,", 1), ",")...)
+		wantAll(t, output, want)
+	}
+}

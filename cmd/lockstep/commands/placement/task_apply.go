@@ -75,6 +75,7 @@ A definition with a program begins a rollout, and --wait then waits for its end.
 	c.Flags().StringVar(&given.payload, "payload", "", "the application's own `JSON`")
 	c.Flags().StringVar(&given.webhook, "webhook", "", "the `URL` that the holder calls")
 	given.add(c)
+	c.SetFlagErrorFunc(explainUnknownFlag)
 	c.Flags().StringVar(&ifMatch, "if-match", "", "only if the task's current version has this `ETAG`")
 	c.Flags().BoolVar(&wait, "wait", false, "wait until a node holds it")
 	return c

@@ -70,6 +70,7 @@ on top of it.
 	})
 	f.add(c, "the task's `GROUP`; an upgrade doesn't need it")
 	given.add(c)
+	c.SetFlagErrorFunc(explainUnknownFlag)
 	flags := c.Flags()
 	flags.StringVar(&given.run, "run", "", "the `PATH` of the program in an archive, or the name that an executable gets")
 	flags.StringVar(&given.health, "health", "", "a `URL` that answers with 2xx or 3xx while the program is healthy")
@@ -193,6 +194,9 @@ func (f *deployFlags) apply(a *cli.App, d client.TaskDefinition, file *programFi
 		}
 	}
 	if f.health != "" {
+		if w := tasks.ValidHealthURL(f.health); w != nil {
+			return cli.Usagef("--health: %s", w.Detail)
+		}
 		section(d, "health")["http"] = f.health
 		removeEntry(d, "health", "run")
 	}
@@ -224,6 +228,10 @@ func (f *deployFlags) setCommand(d client.TaskDefinition, file *programFile) err
 	if path == "" && isArchive {
 		return cli.Usagef("--run is missing: %s is an archive, so give the path of the program in it", file.Name())
 	}
+	// Only a file in an archive may really have such a name.
+	if strings.ContainsAny(f.run, " \t") && (!isArchive || programs.Check(file, file.size, file.program.Archive, f.run) != nil) {
+		return cli.Usagef("--run takes the path of one file, not a command line: put arguments after --, and an interpreter into the script's first line, such as #!/usr/bin/env python3")
+	}
 	if f.args != nil {
 		run = listOf(f.args)
 	}
@@ -247,6 +255,8 @@ func commandWords(text string) (words []string, err error) {
 		return words, nil
 	case strings.ContainsAny(text, `"'`):
 		return nil, errors.New("no shell reads these quotes: " + asList)
+	case strings.ContainsAny(text, "&|;<>$`\n"):
+		return nil, errors.New("no shell runs it, so &&, |, ;, > and $ don't work: put the commands into a script in the archive, and name that; to pass such characters as they are, " + asList)
 	}
 	return strings.Fields(text), nil
 }
