@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -13,6 +15,7 @@ import (
 	"lockstep/cmd/lockstep/cli"
 	"lockstep/policy"
 	"lockstep/router/client"
+	"lockstep/router/tasks"
 )
 
 const policyExplainHelp = `Show which node the policies choose for a task, and why: each candidate, the value of
@@ -32,7 +35,7 @@ func policyExplain(a *cli.App) *cobra.Command {
 		nodes               []string
 	)
 	c := &cobra.Command{
-		Use:   "explain (TASK --group GROUP [--policy FILE] | [FILE]... --status FILE)",
+		Use:   "explain (TASK [--group GROUP] [--policy FILE] | [FILE]... --status FILE)",
 		Short: "Show which node the policies choose, and why",
 		Long:  policyExplainHelp,
 		Example: `  lockstep policy explain primary --group orders
@@ -45,8 +48,10 @@ func policyExplain(a *cli.App) *cobra.Command {
 			return cli.Usagef("with --status no cluster is asked: leave --group and --policy out, and give the policies' files")
 		case status != "":
 			return a.Runs(func(*cobra.Command, []string) error { return explainFiles(a, form, args, status, nodes) })(cmd, args)
-		case group == "" || len(args) != 1:
+		case len(args) != 1 || group == "" && slices.Contains([]string{".yaml", ".yml", ".json"}, filepath.Ext(args[0])):
 			return cli.Usagef("give TASK and --group to ask the cluster, or --status to use a file")
+		case group == "" && tasks.ValidName(args[0]) != nil:
+			return cli.Usagef("--group is missing: only an application's task is found by its name alone")
 		}
 		return a.WithClient(&conn, "asking the group's primary", func(ctx context.Context, cl *client.Client, _ []string) error {
 			return explainInCluster(ctx, a, cl, form, group, args[0], file, nodes)
@@ -54,7 +59,7 @@ func policyExplain(a *cli.App) *cobra.Command {
 	}
 	conn.AddFlags(c)
 	form.AddFlag(c)
-	c.Flags().StringVar(&group, "group", "", "the `GROUP` that the task belongs to")
+	c.Flags().StringVar(&group, "group", "", "the `GROUP` that the task belongs to; an application's task doesn't need it")
 	c.Flags().StringVar(&file, "policy", "", "assume that the policy in `FILE` is applied")
 	c.Flags().StringVar(&status, "status", "", "the status of nodes, a `FILE`; - for standard input")
 	c.Flags().StringArrayVar(&nodes, "node", nil, "assume `NODE=STATUS`, or NODE={field: value, …}; repeat for more")
@@ -78,6 +83,15 @@ func explainInCluster(ctx context.Context, a *cli.App, cl *client.Client, form c
 		if doc, err = p.MarshalJSON(); err != nil {
 			return err
 		}
+	}
+	if group == "" {
+		t, err := cl.Task(ctx, "", task)
+		if client.HasCode(err, "not_found") {
+			return cli.Usagef("there is no task %q: give --group to see where it would run, or --status to use a file", task)
+		} else if err != nil {
+			return err
+		}
+		group = t.Group
 	}
 	e, err := explainTask(ctx, cl, group, task, overridden(nodes), doc)
 	if err != nil {

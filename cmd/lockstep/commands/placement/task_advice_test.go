@@ -1,8 +1,14 @@
 package placement
 
 import (
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
+
+	"lockstep/cmd/lockstep/cli"
 )
 
 // The fake node gives one answer, so it has both a task and its versions.
@@ -65,5 +71,21 @@ func TestHabitsFromAShellGetTheirFix(t *testing.T) {
 	} {
 		_, output, _ := deployTo(t, "", passed, strings.Split(strings.Replace(line, ",", ",--group=shop,", 1), ",")...)
 		wantAll(t, output, want)
+	}
+}
+
+func TestExplainFindsTheGroupOfATask(t *testing.T) {
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if question, _ := io.ReadAll(r.Body); r.Method == http.MethodPost && !strings.Contains(string(question), `group: "shop"`) {
+			t.Errorf("it asks %s", question)
+		}
+		fmt.Fprint(w, `{"task":"mailer","group":"shop"}`)
+	}))
+	defer node.Close()
+	for task, want := range map[string]string{"mailer": "mailer of shop", "primary": "--group is missing"} {
+		var out strings.Builder
+		a := cli.New(strings.NewReader(""), &out, &out)
+		a.Execute(policyExplain(a), []string{task, "--server", node.URL})
+		wantAll(t, out.String(), want)
 	}
 }
