@@ -78,7 +78,7 @@ func (cs *Store) RecordRun(ctx context.Context, r *jobs.Run) error {
 		"procedure": "record_run",
 		"params": map[string]any{
 			"group": r.Group, "task": r.Task, "id": r.ID, "node": r.Node, "epoch": r.Epoch, "by": r.By, "started": r.Started.UnixMilli(),
-			"ended": ended, "status": r.Status, "detail": shortenDetail(detail), "result": string(r.Result), "keep": timing.RunsKept,
+			"ended": ended, "status": r.Status, "detail": Truncate(detail, maxRunDetail), "result": string(r.Result), "keep": timing.RunsKept,
 		},
 	})
 	if err != nil {
@@ -91,21 +91,14 @@ func (cs *Store) RecordRun(ctx context.Context, r *jobs.Run) error {
 	return json.Unmarshal(o.Result, &r.ID)
 }
 
-// shortenDetail cuts a run's detail to maxRunDetail.
-func shortenDetail(detail string) string {
-	if len(detail) <= maxRunDetail {
-		return detail
-	}
-	return Truncate(detail, maxRunDetail-len("…")) + "…"
-}
-
-// Truncate cuts text to at most n bytes, at a character boundary.
+// Truncate cuts text to at most n bytes, at a character boundary. An ellipsis shows the cut.
 func Truncate(text string, n int) string {
 	if len(text) <= n {
 		return text
 	}
+	n = max(n-len("…"), 0)
 	for n > 0 && !utf8.RuneStart(text[n]) {
 		n--
 	}
-	return text[:n]
+	return text[:n] + "…"
 }

@@ -89,3 +89,9 @@ func TestExplainFindsTheGroupOfATask(t *testing.T) {
 		wantAll(t, out.String(), want)
 	}
 }
+
+func TestGetShowsTheChecksAndWhereALongReasonGoesOn(t *testing.T) {
+	const task = `{"task":"mailer","group":"shop","health":{"http":"http://127.0.0.1:1/ok"},"verify":["check","-q"],"history":[{"why":"n1 can't…"}]}`
+	_, output, _ := deployTo(t, task, "", "get", "mailer")
+	wantAll(t, output, "health.http  http://127.0.0.1:1/ok", "verify       check -q", "lockstep policy explain mailer --group shop")
+}

@@ -107,6 +107,7 @@ func taskSheet(w io.Writer, t *client.Task) error {
 	head.Add("state", taskState(t))
 	addHolders(head, t)
 	addDeployment(head, t)
+	addChecks(head, t)
 	if e := t.Execution; e != nil {
 		if e.PID != 0 {
 			head.Add("process", e.PID)
@@ -156,8 +157,14 @@ func taskSheet(w io.Writer, t *client.Task) error {
 		}
 		history.Add(h.Epoch, holder, h.Since.UTC().Format(time.RFC3339), h.Reason, h.Why)
 	}
-	if err := history.Write(w); err != nil || !slices.Contains(t.Truncated, "history") {
+	if err := history.Write(w); err != nil {
 		return err
+	}
+	if strings.HasSuffix(t.History[len(t.History)-1].Why, "…") {
+		fmt.Fprintf(w, "\nthe log keeps only the start of a long reason: lockstep policy explain %s --group %s shows each node's\n", cli.Plain(t.Task), cli.Plain(t.Group))
+	}
+	if !slices.Contains(t.Truncated, "history") {
+		return nil
 	}
 	_, err := fmt.Fprintln(w, "\nthere may be earlier ones: --history shows all that were recorded")
 	return err
@@ -200,6 +207,18 @@ func addDeployment(head *cli.Table, t *client.Task) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(t.Secrets)) {
 		head.Add("secret "+name, t.Secrets[name])
+	}
+}
+
+// addChecks adds the settings that decide when a command has failed, and what follows.
+func addChecks(head *cli.Table, t *client.Task) {
+	d, _ := t.Definition() // t was decoded from the same document
+	settings := flatten(d)
+	for name := range strings.FieldsSeq(`health.http health.run health.interval health.timeout health.failures health.delay
+		verify healthy_for healthy_within restart stop_timeout`) {
+		if value := settings[name]; value != "" {
+			head.Add(name, value)
+		}
 	}
 }
 
