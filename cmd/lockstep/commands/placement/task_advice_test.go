@@ -95,3 +95,11 @@ func TestGetShowsTheChecksAndWhereALongReasonGoesOn(t *testing.T) {
 	_, output, _ := deployTo(t, task, "", "get", "mailer")
 	wantAll(t, output, "health.http  http://127.0.0.1:1/ok", "verify       check -q", "lockstep policy explain mailer --group shop")
 }
+
+func TestVersionsShowWhatHasChanged(t *testing.T) {
+	_, output, _ := deployTo(t, "{"+twoVersions+"}", "", "versions", "mailer")
+	wantAll(t, output, "~ env.A", "~ role: old -> new, ~ run\n")
+	const hidden = `{"definition":{"env":{"A":"(hidden)"}}}`
+	_, output, _ = deployTo(t, `{"versions":[`+hidden+","+hidden+"]}", "", "versions", "mailer")
+	wantAll(t, output, "~ env\n")
+}

@@ -32,7 +32,7 @@ func taskVersions(a *cli.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "versions TASK",
 		Short: "List the stored versions of a deployed task",
-		Long:  "List the versions that a task's group keeps, newest first. -o yaml shows their definitions.",
+		Long:  "List the versions that a task's group keeps, newest first. CHANGES compares each with the\none below it, without the values of variables. -o yaml shows their definitions.",
 		Args:  cobra.ExactArgs(1),
 		RunE: a.WithClient(&f.conn, "asking for the versions", func(ctx context.Context, cl *client.Client, args []string) error {
 			list, err := readVersions(ctx, cl, f.group, args[0])
@@ -47,16 +47,33 @@ func taskVersions(a *cli.App) *cobra.Command {
 }
 
 func versionTable(w io.Writer, list *client.TaskVersions) error {
-	t := cli.NewTable(w, "VERSION", "STATUS", "STORED", "PROGRAM", "SIZE", "RUNS")
-	for _, v := range list.Versions {
-		settings := flatten(v.Definition)
-		t.Add(client.ShortVersion(v.ID), v.Status, v.Stored.UTC().Format(time.RFC3339), settings["program"], humanize.IBytes(uint64(v.Bytes)), settings["run"])
+	t := cli.NewTable(w, "VERSION", "STATUS", "STORED", "PROGRAM", "SIZE", "RUNS", "CHANGES")
+	for i, v := range list.Versions {
+		settings, changed := flatten(v.Definition), ""
+		if i+1 < len(list.Versions) {
+			changed = changeSummary(list.Versions[i+1].Definition, v.Definition)
+		}
+		t.Add(client.ShortVersion(v.ID), v.Status, v.Stored.UTC().Format(time.RFC3339), settings["program"], humanize.IBytes(uint64(v.Bytes)), settings["run"], changed)
 	}
 	if err := t.Write(w); err != nil || !slices.ContainsFunc(list.Versions, func(v client.TaskVersion) bool { return v.Status == "stored" }) {
 		return err
 	}
 	_, err := fmt.Fprintln(w, "\nstored: the group has it from before a fork, a restore or a deletion, and doesn't know whether it worked")
 	return err
+}
+
+// changeSummary says in one line how a version differs from another.
+func changeSummary(before, after client.TaskDefinition) string {
+	lines := changes(before, after)
+	if len(lines) == 0 { // versions always differ, so the node has hidden it
+		return "~ env"
+	}
+	for i, line := range lines {
+		if name, _, _ := strings.Cut(line, ":"); name == "~ program" || name == "~ run" { // they have columns
+			lines[i] = name
+		}
+	}
+	return strings.Join(lines, ", ")
 }
 
 func taskRollback(a *cli.App) *cobra.Command {
