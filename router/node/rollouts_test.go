@@ -109,6 +109,9 @@ func TestVersionsAreStoredAndPruned(t *testing.T) {
 		t.Errorf("a failed version was not tried again: %+v", again.Rollout)
 	}
 	m.answers("", "GET", "/v1/status", "", 200, "the task is not running, because it has no former version")
+	if text := nodes[0].must("GET", "/v1/status", ""); strings.Count(text, "the task is not running") != 1 {
+		t.Errorf("one failure is not one warning: %s", text)
+	}
 	m.answers("", "GET", "/metrics", "", 200, `lockstep_rollout_failed{group="bank",task="app"} 1`)
 
 	// Slow requests have stored their versions, and have yet to reach the catalog. A removal that was

@@ -31,7 +31,7 @@ func (mon *Monitor) Status() api.ClusterStatus {
 		s.Groups[i].FailedRuns = mon.failedRuns(s.Groups[i].Name)
 	}
 	explainDoubts(s.Groups, mon.Self.Clock.Now())
-	s.Troubles = slices.Concat(diagnose(&s), rolloutTroubles(cat, mon.Self.Clock.Now()), mon.unguardedDeploys(cat))
+	s.Troubles = slices.Concat(withoutEchoes(diagnose(&s), cat), rolloutTroubles(cat, mon.Self.Clock.Now()), mon.unguardedDeploys(cat))
 	api.SortTroubles(s.Troubles)
 	return s
 }

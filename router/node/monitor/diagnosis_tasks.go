@@ -84,6 +84,21 @@ func rolloutTroubles(cat *catalog.Catalog, now time.Time) (out []api.Trouble) {
 	return out
 }
 
+// withoutEchoes drops the trouble that nobody holds a task whose first version has failed. A holder
+// would run nothing, and the rollout's trouble has the reason.
+func withoutEchoes(all []api.Trouble, cat *catalog.Catalog) []api.Trouble {
+	for _, t := range cat.Tasks {
+		if r := t.Rollout; r != nil && r.HasFailed() && r.From.Number == 0 {
+			all = slices.DeleteFunc(all, func(x api.Trouble) bool { return strings.HasPrefix(x.What, nobodyHolds(t.Name, t.Group)) })
+		}
+	}
+	return all
+}
+
+func nobodyHolds(task, group string) string {
+	return fmt.Sprintf("nobody holds the task %s of %s: ", task, group)
+}
+
 // unguardedDeploys names the nodes that run deployed programs while authentication is off.
 func (mon *Monitor) unguardedDeploys(cat *catalog.Catalog) []api.Trouble {
 	if cat.Directory().On {
@@ -145,7 +160,7 @@ func vacantTasks(g *api.GroupStatus) (out []api.Trouble) {
 		if p.why == "" {
 			continue
 		}
-		x := api.Trouble{Severity: api.Warning, Group: g.Name, What: fmt.Sprintf("nobody holds the task %s of %s: %s", name, g.Name, p.why), Affects: "the task is not running",
+		x := api.Trouble{Severity: api.Warning, Group: g.Name, What: nobodyHolds(name, g.Name) + p.why, Affects: "the task is not running",
 			Do: fmt.Sprintf("lockstep policy explain %s --group %s shows why each node is ineligible", name, g.Name)}
 		if p.held > 0 {
 			x.What = fmt.Sprintf("the task %s of %s has %d holders, and its policy wants %d: %s", name, g.Name, p.held, p.all, p.why)
