@@ -11,7 +11,7 @@ import (
 	"lockstep/cmd/lockstep/cli"
 )
 
-// The fake node gives one answer, so it has both a task and its versions.
+// twoVersions can end the task that deployTo gets.
 const twoVersions = `"versions":[
 	{"id":"bb","status":"failed","definition":{"run":["mailer"],"role":"new","env":{"A":"hunter2"}}},
 	{"id":"aa","status":"current","definition":{"group":"shop","run":["mailer","-v"],"program":{"sha256":"00"},"role":"old","env":{"A":"hunter1"}}}]`

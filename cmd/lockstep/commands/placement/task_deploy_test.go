@@ -49,7 +49,11 @@ func deployTo(t *testing.T, former, rollout string, args ...string) (code int, o
 			fmt.Fprint(w, `{"code":"not_found"}`)
 		default:
 			w.Header().Set("ETag", `"5"`)
-			fmt.Fprint(w, former)
+			if task, _, both := strings.Cut(former, `,"versions":`); both && !strings.HasSuffix(r.URL.Path, "/versions") {
+				fmt.Fprint(w, task+"}")
+			} else {
+				fmt.Fprint(w, former)
+			}
 		}
 	}))
 	defer node.Close()
