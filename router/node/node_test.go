@@ -19,6 +19,7 @@ import (
 	"lockstep/router/order"
 	"lockstep/testdata/bank"
 	"lockstep/txlog/testkit/ports"
+	"lockstep/txlog/testkit/wait"
 )
 
 // member is a node of a test's cluster, in this process.
@@ -113,7 +114,12 @@ func (m *member) must(method, path, body string) string {
 	if strings.Contains(path, "schema") {
 		kind = "application/yaml"
 	}
-	status, _, text := m.ask(method, path, kind, []byte(body))
+	var status int
+	// A busy machine may cause an election at any time. A read that meets one is repeated, as clients do.
+	text := wait.Until(m.t, "a majority answers "+path, func() (text string, answered bool) {
+		status, _, text = m.ask(method, path, kind, []byte(body))
+		return text, method != "GET" || status != http.StatusServiceUnavailable || !strings.Contains(text, `"code":"no_quorum"`)
+	})
 	if status/100 != 2 {
 		m.t.Fatalf("%s %s at %s: %d %s", method, path, m.cfg.Name, status, text)
 	}
