@@ -142,7 +142,7 @@ func cleanName(name string) (string, error) {
 	case strings.ContainsRune(name, 0):
 		return "", fmt.Errorf("the path %q has a NUL byte: pack the archive again", name)
 	case isAbsolute(name) || slices.Contains(parts, ".."):
-		return "", fmt.Errorf("the path %q leads outside the program's folder: pack it from within, as in tar czf app.tar.gz -C FOLDER .", name)
+		return "", fmt.Errorf("the path %q leads outside the program's folder: pack it from within, as tar -C FOLDER does", name)
 	}
 	return path.Clean(name), nil
 }
