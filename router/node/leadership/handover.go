@@ -290,7 +290,7 @@ func (ld *Leadership) checkSuccessor(ctx context.Context, c *replica.Replica, to
 		case !ok:
 			return refused("unavailable", "it does not answer; bring it back, or choose another node")
 		case r.Status == "draining":
-			return refused("draining", "it is draining; undrain it, or choose another node")
+			return refused("draining", "it is stopping; choose another node")
 		case !open:
 			return refused("unavailable", "its copy is not open yet; try again later")
 		case reported.Diverged != nil:

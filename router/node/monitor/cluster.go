@@ -47,6 +47,9 @@ func (mon *Monitor) failedRuns(group string) (out []jobs.Run) {
 	return out
 }
 
+// reasonStopping tells a node that shuts down from one that an operator drains. Both are "draining".
+const reasonStopping = "it is stopping"
+
 func (mon *Monitor) nodeStatus(row catalog.Node, states map[string]supervision.Status) api.NodeStatus {
 	s := api.NodeStatus{Name: row.Name, HTTP: row.HTTP, Version: row.Version, Status: string(supervision.Unavailable)}
 	s.ClockAheadMillis = mon.clockOf(row.ID)
@@ -74,7 +77,7 @@ func (mon *Monitor) nodeStatus(row catalog.Node, states map[string]supervision.S
 	s.Certificate = r.Certificate
 	s.CPU, s.MemoryFree, s.DiskFree, s.DiskLow = &r.CPU, &r.MemoryFree, &r.DiskFree, r.DiskLow
 	if r.Status == "draining" && s.Status == string(supervision.Available) {
-		s.Status, s.Reason, s.Since = r.Status, "it is stopping", heard
+		s.Status, s.Reason, s.Since = r.Status, reasonStopping, heard
 	}
 	return s
 }

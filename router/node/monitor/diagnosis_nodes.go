@@ -75,7 +75,11 @@ func nodeTroubles(n *api.NodeStatus, s *api.ClusterStatus) (out []api.Trouble) {
 	case "suspect":
 		add(api.Warning, why, affected(n.Name, s), "wait until it comes back or is marked unavailable")
 	case "draining":
-		add(api.Notice, why, "its tasks move to other nodes", "lockstep node undrain "+n.Name+" returns it to service")
+		do := "lockstep node undrain " + n.Name + " returns it to service"
+		if n.Reason == reasonStopping {
+			do = "start it again when it has stopped"
+		}
+		add(api.Notice, why, "its tasks move to other nodes", do)
 	case "drained":
 		add(api.Notice, why, "it is given no tasks", "stop it, remove it, or return it to service with lockstep node undrain "+n.Name)
 	}
