@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -48,6 +49,17 @@ func TestTablesRoundTrip(t *testing.T) {
 }
 
 // No input may cause a panic, and every accepted table has only one encoding.
+// A rollout that replaces another leaves a task with a third role. A refused table would hold up revocations too.
+func TestATableHasRoomForEveryRoleOfEveryTask(t *testing.T) {
+	var table access.Table
+	for i := range access.MaxCallers + 512*3 {
+		table.Callers = append(table.Callers, access.Caller{ID: fmt.Sprintf("t%016x", i), Name: "task:mailer", Roles: []string{"writer"}})
+	}
+	if got, err := access.Decode(table.Append(nil)); err != nil || len(got.Callers) != len(table.Callers) {
+		t.Error(err)
+	}
+}
+
 func FuzzTable(f *testing.F) {
 	table := access.Table{On: true, Callers: []access.Caller{{ID: "1", Name: "a", Roles: []string{"reader"}}}, Roles: []string{"{}"}}
 	f.Add(table.Append(nil))

@@ -12,9 +12,6 @@ const (
 	MaxTableBytes = 1 << 20
 	// MaxCallers limits the number of valid tokens in a cluster.
 	MaxCallers = 4096
-	// maxTaskCallers is the room for a group's tasks besides them: 512 tasks, each with two roles
-	// during a rollout.
-	maxTaskCallers = 1024
 	// MaxRoles limits the number of users' roles. MaxCallerRoles limits those of one
 	// caller, because each transaction checks all of them.
 	MaxRoles       = 256

@@ -72,7 +72,8 @@ func Decode(src []byte) (*Table, error) {
 	}
 	d := record.NewStrictDecoder(src[2:])
 	t := &Table{On: src[1] == 1}
-	for n := d.UpTo(MaxCallers + maxTaskCallers); n > 0 && !d.Failed(); n-- {
+	// Only the size limits the callers. Tasks add to the tokens, and each of their holders may have another role.
+	for n := d.UpTo(MaxTableBytes); n > 0 && !d.Failed(); n-- {
 		c := Caller{ID: d.TextUpTo(MaxNameBytes), Name: d.TextUpTo(MaxNameBytes)}
 		c.ExpiresMillis = int64(d.UpTo(math.MaxInt64))
 		c.Roles = decodeList(&d, MaxCallerRoles, MaxNameBytes)

@@ -24,7 +24,7 @@ const taskPrefix = secretPrefix + "task_"
 // ErrTaskGone rejects a task token. The directory may also be behind the node that issued it.
 var ErrTaskGone = errors.New("the task token is no longer valid: its task was deleted or has another role, or its node has left the cluster")
 
-// Task is a task in one of its roles. It has two while a rollout changes the role.
+// Task is a task in one of its roles. It has several while rollouts change the role.
 type Task struct {
 	Name, Group, Role string
 	// Created is the catalog's revision that created the task. It keeps a namesake from inheriting tokens.
