@@ -1548,7 +1548,7 @@ paths:
     get:
       tags: [tasks]
       operationId: listTasks
-      summary: The tasks of a group, or of all
+      summary: The tasks of a group, or of all that the caller may see
       parameters: [{$ref: '#/components/parameters/OfGroupParam'}]
       responses:
         '200':

@@ -261,7 +261,17 @@ func TestOnlyOperatorsSeeVariablesAndTheOutputOfRollouts(t *testing.T) {
 			t.Errorf("a reader gets %s", text)
 		}
 	}
-	m.answers(m.grant(admin, "sam", "reader@shop"), "GET", "/v1/tasks/app/versions", "", 403, "in the group bank")
+	stranger := m.grant(admin, "sam", "admin@shop")
+	for _, path := range []string{"/app", "/app?after_epoch=0", "/app/versions", "?group=bank", "/none?group=bank", "/backup?group=bank", "/push:a:b?group=bank"} {
+		m.answers(stranger, "GET", "/v1/tasks"+path, "", 403, "in the group bank")
+	}
+	question := `{"group": "bank", "task": "app"}`
+	m.answers(stranger, "POST", "/v1/placements/explain", question, 403, "in the group bank")
+	m.answers(reader, "POST", "/v1/placements/explain", question, 200, "")
+	m.answers(stranger, "GET", "/v1/tasks", "", 200, `"tasks":[]`)
+	if text := m.answers(stranger, "GET", "/v1/status", "", 200, "n1"); strings.Contains(text, "bank") {
+		t.Errorf("the admin of another group gets %s", text)
+	}
 	if text := m.answers(admin, "GET", "/v1/audit", "", 200, "nothing runs"); strings.Contains(text, "atlantis") {
 		t.Errorf("the audit log has a variable: %s", text)
 	}

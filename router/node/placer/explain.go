@@ -27,10 +27,10 @@ type explained struct {
 
 // Explain reports which node would hold a task, and why. It asks the group's primary, which makes
 // that decision. If no primary answers, it uses the local view, because the question matters most
-// during an outage.
-func (pl *Placer) Explain(ctx context.Context, question []byte) (json.RawMessage, error) {
+// during an outage. check may refuse the question's group.
+func (pl *Placer) Explain(ctx context.Context, question []byte, check func(group string) *api.Problem) (json.RawMessage, error) {
 	fresh := pl.Catalog.TryCatchUp(ctx)
-	q, in, err := pl.question(question)
+	q, in, err := pl.question(question, check)
 	if err != nil {
 		return nil, err
 	}
@@ -62,8 +62,8 @@ func (pl *Placer) Explain(ctx context.Context, question []byte) (json.RawMessage
 
 // ExplainLocal answers another node's question.
 func (pl *Placer) ExplainLocal(ctx context.Context, question []byte) (json.RawMessage, error) {
-	pl.Catalog.TryCatchUp(ctx) // include the caller's latest writes
-	q, in, err := pl.question(question)
+	pl.Catalog.TryCatchUp(ctx)                                                    // include the caller's latest writes
+	q, in, err := pl.question(question, func(string) *api.Problem { return nil }) // the asker has checked the caller
 	if err != nil {
 		return nil, err
 	}
@@ -79,10 +79,13 @@ func (pl *Placer) explain(q *policy.Question, in *policy.Input, note string) (js
 }
 
 // question parses a question and returns it with the local input for its task.
-func (pl *Placer) question(text []byte) (*policy.Question, *policy.Input, error) {
+func (pl *Placer) question(text []byte, check func(group string) *api.Problem) (*policy.Question, *policy.Input, error) {
 	q, problems := pl.policies.compiler.ReadQuestion(text)
 	if problems != nil {
 		return nil, nil, catalog.InvalidDocument("the question", problems)
+	}
+	if p := check(q.Group); p != nil {
+		return nil, nil, p
 	}
 	cat := pl.Catalog.Current()
 	if _, ok := cat.Group(q.Group); !ok {

@@ -12,6 +12,7 @@ import (
 
 	"lockstep/router"
 	"lockstep/router/api"
+	"lockstep/router/callers"
 )
 
 // Policies manages placement policies.
@@ -30,8 +31,8 @@ type Policies interface {
 	// DeletePolicy deletes a policy.
 	DeletePolicy(ctx context.Context, name string, only api.Precondition) error
 	// Explain answers a question in JSON or YAML (policy.Question) with the explanation
-	// as JSON, as the group's primary sees it.
-	Explain(ctx context.Context, question []byte) (json.RawMessage, error)
+	// as JSON, as the group's primary sees it. check may refuse the question's group.
+	Explain(ctx context.Context, question []byte, check func(group string) *api.Problem) (json.RawMessage, error)
 }
 
 type policyHandlers struct{ policies Policies }
@@ -125,7 +126,7 @@ func (h policyHandlers) put(ctx context.Context, rq *router.Request) *api.Proble
 
 // explain answers who would hold a task, and why.
 func (h policyHandlers) explain(ctx context.Context, rq *router.Request) *api.Problem {
-	doc, err := h.policies.Explain(ctx, bytes.Clone(rq.Body()))
+	doc, err := h.policies.Explain(ctx, bytes.Clone(rq.Body()), func(group string) *api.Problem { return rq.Require(callers.View, group) })
 	if err != nil {
 		return router.ProblemOf(err)
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/valyala/fasthttp"
 
@@ -23,10 +24,26 @@ func statusRoutes(groups Groups) []router.Route {
 func visibleStatus(rq *router.Request, status api.ClusterStatus) api.ClusterStatus {
 	status.Groups = visibleGroups(rq, status.Groups)
 	status.InDoubt = listInDoubt(rq, status.Groups)
+	for i := range status.Nodes {
+		hideTasks(rq, &status.Nodes[i].NodeFacts)
+	}
+	status.Troubles = slices.DeleteFunc(status.Troubles, func(t api.Trouble) bool { return hidden(rq, t.Group) })
 	hideOutput(rq, status.Troubles)
 	_, notices := brokenRoles(rq, status.Groups)
 	status.Troubles = append(status.Troubles, notices...)
 	return status
+}
+
+// hidden reports whether the caller must not see what belongs to a group.
+func hidden(rq *router.Request, group string) bool { return rq.Require(callers.View, group) != nil }
+
+// hideTasks removes the tasks of hidden groups. It copies the lists, which are those of the node's report.
+func hideTasks(rq *router.Request, n *api.NodeFacts) {
+	n.Holds = slices.DeleteFunc(slices.Clone(n.Holds), func(slot string) bool {
+		group, _, _ := strings.Cut(slot, "/")
+		return hidden(rq, group)
+	})
+	n.Failing = slices.DeleteFunc(slices.Clone(n.Failing), func(f api.TaskFailure) bool { return hidden(rq, f.Group) })
 }
 
 // visibleGroups removes the groups in which the caller has no role.

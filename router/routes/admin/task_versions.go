@@ -19,8 +19,8 @@ func (h taskHandlers) versions(ctx context.Context, rq *router.Request) *api.Pro
 	if err := tasks.ValidName(rq.Arg); err != nil {
 		return &api.Problem{Code: "invalid", Detail: "only tasks of applications have versions: " + err.Error()}
 	}
-	if rq.Group = rq.Text("group"); rq.Group != "" {
-		if p := rq.CheckGroup(); p != nil {
+	if group := rq.Text("group"); group != "" {
+		if p := useGroup(rq, group); p != nil {
 			return p
 		}
 		_ = h.catchUp(ctx) // on failure, use the local view
@@ -28,9 +28,6 @@ func (h taskHandlers) versions(ctx context.Context, rq *router.Request) *api.Pro
 		if p.Code == "not_found" {
 			p.Detail += ": name a group to list the versions that it has stored (?group=)"
 		}
-		return p
-	}
-	if p := rq.Require(callers.View, rq.Group); p != nil {
 		return p
 	}
 	list, err := h.tasks.TaskVersions(ctx, rq.Group, rq.Arg)
@@ -63,10 +60,10 @@ func withoutValues(d *tasks.Definition) *tasks.Definition {
 	if d == nil || len(d.Env) == 0 {
 		return d
 	}
-	hidden := *d
-	hidden.Env = map[string]string{}
+	shown := *d
+	shown.Env = map[string]string{}
 	for name := range d.Env {
-		hidden.Env[name] = hiddenValue
+		shown.Env[name] = hiddenValue
 	}
-	return &hidden
+	return &shown
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"math"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -98,7 +99,8 @@ func (h taskHandlers) health(rq *router.Request) *api.Problem {
 	return rq.Answer(fasthttp.StatusOK, map[string]string{"status": "serving"})
 }
 
-// findGroup sets the group of the task that a request names. name is that of its definition.
+// findGroup sets the group of the task that a request names, if the caller may see that group. name is
+// that of its definition.
 func (h taskHandlers) findGroup(ctx context.Context, rq *router.Request, name string) *api.Problem {
 	group := rq.Text("group")
 	if push.IsTask(rq.Arg) && group == "" {
@@ -108,8 +110,10 @@ func (h taskHandlers) findGroup(ctx context.Context, rq *router.Request, name st
 		if group == "" {
 			return &api.Problem{Code: "ambiguous", Detail: "every group has a task " + rq.Arg + ": say which with ?group="}
 		}
-		rq.Group = group
-		return rq.CheckGroup()
+		return useGroup(rq, group)
+	}
+	if p := rq.Require(callers.View, group); p != nil { // before it learns whether the task exists
+		return p
 	}
 	err := h.catchUp(ctx)
 	owner, known := h.tasks.TaskGroup(name)
@@ -120,7 +124,16 @@ func (h taskHandlers) findGroup(ctx context.Context, rq *router.Request, name st
 		return noTask(rq.Arg, group)
 	}
 	rq.Group = owner
-	return nil
+	return rq.Require(callers.View, owner)
+}
+
+// useGroup sets the group that a parameter names. The router checks rights only for a group in the path.
+func useGroup(rq *router.Request, group string) *api.Problem {
+	rq.Group = group
+	if p := rq.Require(callers.View, group); p != nil {
+		return p
+	}
+	return rq.CheckGroup()
 }
 
 // catchUp waits briefly until this node knows all task changes from before the call.
@@ -139,8 +152,8 @@ func noTask(name, group string) *api.Problem {
 }
 
 func (h taskHandlers) list(ctx context.Context, rq *router.Request) *api.Problem {
-	if rq.Group = rq.Text("group"); rq.Group != "" {
-		if p := rq.CheckGroup(); p != nil {
+	if group := rq.Text("group"); group != "" {
+		if p := useGroup(rq, group); p != nil {
 			return p
 		}
 	}
@@ -149,6 +162,7 @@ func (h taskHandlers) list(ctx context.Context, rq *router.Request) *api.Problem
 	if err != nil {
 		return router.ProblemOf(err)
 	}
+	list = slices.DeleteFunc(list, func(s api.TaskStatus) bool { return hidden(rq, s.Group) })
 	for i := range list {
 		list[i] = visibleTask(rq, list[i])
 	}
