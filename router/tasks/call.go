@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -67,7 +68,8 @@ func (r *Runner) callWebhook(ctx context.Context, c *Call) string {
 	if len(r.cfg.Secret) > 0 {
 		req.Header.Set("X-Lockstep-Signature-256", Sign(r.cfg.Secret, body))
 	}
-	return ask(r.webhooks, req, 200, 299, nil)
+	how, _ := ask(r.webhooks, req, 200, 299, nil)
+	return how
 }
 
 // Sign gives the signature of a webhook's body, in the form of GitHub's
@@ -78,8 +80,10 @@ func Sign(secret, body []byte) string {
 	return "sha256=" + hex.EncodeToString(h.Sum(nil))
 }
 
-// ask sends a request. It returns the failure, or "" if the status is in range.
-func ask(client *http.Client, req *http.Request, least, most int, m mask) string {
+// ask sends a request. It returns the failure, or "" if the status is in range. unquoted is the failure
+// without any text that the server has sent.
+func ask(client *http.Client, req *http.Request, least, most int, m mask) (how, unquoted string) {
+	asked := fmt.Sprintf("%s %s: ", req.Method, req.URL)
 	resp, err := client.Do(req)
 	if err != nil {
 		var u *url.Error
@@ -87,13 +91,18 @@ func ask(client *http.Client, req *http.Request, least, most int, m mask) string
 			err = u.Err
 		}
 		text := err.Error() // it quotes an answer that is not HTTP
-		return fmt.Sprintf("%s %s: %s", req.Method, req.URL, m.hide(text, len(text), false))
+		how = asked + m.hide(text, len(text), false)
+		if _, network := errors.AsType[net.Error](err); network || errors.Is(err, io.EOF) {
+			return how, how
+		}
+		return how, asked + "no usable answer"
 	}
 	defer resp.Body.Close()
 	body, err := io.ReadAll(io.LimitReader(resp.Body, int64(maxAnswerBytes+m.reach())))
 	if resp.StatusCode < least || resp.StatusCode > most {
 		status, text := m.hide(resp.Status, len(resp.Status), false), m.hide(string(body), maxAnswerBytes, err != nil)
-		return oneLine(fmt.Sprintf("%s %s: answered %s %s", req.Method, req.URL, status, text))
+		return oneLine(fmt.Sprintf("%sanswered %s %s", asked, status, text)),
+			oneLine(fmt.Sprintf("%sanswered %d %s", asked, resp.StatusCode, http.StatusText(resp.StatusCode)))
 	}
-	return ""
+	return "", ""
 }

@@ -27,7 +27,7 @@ func (r *Runner) probe(ctx context.Context, p *Probe) string {
 		out := &output{now: time.Now}
 		how := r.checkCommand(ctx, &p.Held, p.Setup, d.Health.Run, p.Timeout, out.open(0, r.maskOf(d, p.Setup)))
 		if lines := out.last(); how != "" && len(lines) > 0 {
-			how += ": " + lines[len(lines)-1].Text
+			return r.quoteCheck(&p.Held, how, lines[len(lines)-1].Text)
 		}
 		return how
 	}
@@ -38,7 +38,20 @@ func (r *Runner) probe(ctx context.Context, p *Probe) string {
 		return err.Error()
 	}
 	req.Header.Set("User-Agent", "lockstep")
-	return ask(r.checks, req, 200, 399, r.maskOf(d, p.Setup))
+	how, unquoted := ask(r.checks, req, 200, 399, r.maskOf(d, p.Setup))
+	if how != unquoted {
+		return r.quoteCheck(&p.Held, unquoted, how)
+	}
+	return how
+}
+
+// quoteCheck puts what a failed health check has said into the output, and returns the failure with a hint.
+// Callers who may not read the output see the failure, and the text may have the task's variables.
+func (r *Runner) quoteCheck(h *Held, how, said string) string {
+	out := r.openOutput(h, nil) // said is masked already
+	defer out.close()
+	out.quoteCheck(said)
+	return how + " (the task's output has more)"
 }
 
 // verify runs the last step of a trial. Its output joins that of the command. The result doesn't quote it,

@@ -170,9 +170,34 @@ func TestReportsOfFailuresHaveNoSecrets(t *testing.T) {
 func TestAHealthCommandsLastLineHasNoSecrets(t *testing.T) {
 	d := newDeployment(t, Times{})
 	d.arrives(1, map[string]string{"bin/start": "exec sleep 1000", "check": `echo "no login with $PASSWORD"; exit 1`})
-	d.try(1, `"health": {"run": ["check"], "delay": "0s", "timeout": "1m", "failures": 1}`)
-	if s := d.verdict(1); s.TrialDetail != "its health check has failed: exit code 1: no login with ***" {
+	h := d.try(1, `"health": {"run": ["check"], "delay": "0s", "timeout": "1m", "failures": 1}`)
+	if s := d.verdict(1); s.TrialDetail != "its health check has failed: exit code 1 (the task's output has more)" {
 		t.Errorf("%+v", s)
+	}
+	if lines := fmt.Sprint(d.Output(h.Key)); !strings.Contains(lines, "health check: no login with ***") {
+		t.Error(lines)
+	}
+}
+
+// Readers see why a check has failed, and a program may put its variables anywhere in an answer.
+func TestOnlyTheOutputQuotesAHealthCheck(t *testing.T) {
+	for _, answer := range []string{"HTTP/1.1 500 Oops\r\n\r\natlantis", "HTTP/1.1 500 atlantis\r\n\r\n", "atlantis\r\n\r\n"} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			if conn, _, err := http.NewResponseController(w).Hijack(); err == nil {
+				fmt.Fprint(conn, answer)
+				conn.Close()
+			}
+		}))
+		defer server.Close()
+		r, h := runnerOf(t, Config{}), Held{Key: Key{"bank", "web"}, Definition: &Definition{Health: &Health{HTTP: server.URL}}}
+		for range 3 {
+			if how := r.probe(t.Context(), &Probe{Held: h, Timeout: time.Minute}); !strings.Contains(how, server.URL) || strings.Contains(how, "atlantis") {
+				t.Errorf("%q: %s", answer, how)
+			}
+		}
+		if lines := r.Output(h.Key); len(lines) != 1 || !strings.Contains(lines[0].Text, "atlantis") {
+			t.Errorf("%q: the output is %v", answer, lines)
+		}
 	}
 }
 
@@ -189,12 +214,15 @@ func TestANodeServesSoonAfterItsProgramListens(t *testing.T) {
 	d := newDeployment(t, Times{})
 	folder := d.arrives(1, map[string]string{"bin/start": "trap '' TERM; echo deaf; until test -f end; do sleep 0.01; done"})
 	h := d.try(1, `"stop_timeout": "1h", "health": {"http": "`+app.URL+`", "delay": "1h"}`)
-	d.until(t, "a probe has failed", func() bool { return strings.HasSuffix(d.only().TrialDetail, "no login with ***") })
+	d.until(t, "a probe has failed", func() bool { return strings.Contains(d.only().TrialDetail, "answered 503") })
+	if lines := texts(d.Output(h.Key)); !strings.Contains(lines, "no login with ***") {
+		t.Errorf("the output lacks the answer: %s", lines)
+	}
 	if d.Serves("app") || d.only().Health != "" {
 		t.Errorf("an early failure counts: %+v", d.only())
 	}
 	listens.Store(true)
-	d.until(t, "it serves", func() bool { return d.Serves("app") && strings.HasSuffix(texts(d.Output(h.Key)), "deaf") })
+	d.until(t, "it serves", func() bool { return d.Serves("app") && strings.Contains(texts(d.Output(h.Key)), "deaf") })
 	d.Hold(nil, nil)
 	d.until(t, "it is stopping", func() bool { return d.only().Phase == PhaseStopping })
 	if d.Serves("app") {

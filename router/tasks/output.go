@@ -26,7 +26,8 @@ type Line struct {
 	// Version is the Held.Version of the deployed program that the line is from or about.
 	Version uint64 `json:"version,omitzero"`
 
-	note bool // written by the node, not by the command
+	note  bool // written by the node, not by the command
+	check bool // quotes a health check
 }
 
 // output keeps the last lines of a slot's commands across restarts.
@@ -106,6 +107,18 @@ func (s *stream) note(text string) {
 	s.to.mu.Lock()
 	defer s.to.mu.Unlock()
 	s.to.add(Line{Time: s.to.now(), Text: "lockstep: " + text, Version: s.version, note: true})
+}
+
+// quoteCheck adds what a health check has said. It replaces such a line at the end, so that frequent checks
+// don't push out the command's lines.
+func (s *stream) quoteCheck(text string) {
+	o := s.to
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if last := len(o.lines) - 1; last >= 0 && o.lines[last].check {
+		o.bytes, o.lines = o.bytes-len(o.lines[last].Text), o.lines[:last]
+	}
+	o.add(Line{Time: o.now(), Text: "lockstep: health check: " + text, Version: s.version, check: true})
 }
 
 func (o *output) add(l Line) {
