@@ -16,7 +16,7 @@ func (c credentials) fromTask() bool {
 		return c.caller.IsTask()
 	}
 	_, token, _ := strings.Cut(c.authorization, " ")
-	return callers.IsTaskToken(strings.TrimSpace(token))
+	return callers.IsTaskToken(strings.TrimSpace(token)) || callers.IsTaskToken(c.inAddress)
 }
 
 // confineTask keeps a task's holder within its group. It refuses the reads of a former holder, but

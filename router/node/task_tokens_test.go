@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
@@ -253,12 +254,19 @@ func TestSlowATaskTokenFollowsItsDefinition(t *testing.T) {
 	s.expect(n4, former, mailTransaction(2), 409, `"code":"fenced"`)
 	s.expect(n4, holder, mailTransaction(1), 200, inTime)
 	s.expect(n4, holder, mailPart(9, "other", ""), 403, "works only in the group mail")
+	inAddress := func(group, token string) string {
+		return "/v1/groups/" + group + "/files/a?access_token=" + url.QueryEscape(token)
+	}
+	n1.answers("", "GET", inAddress("mail", former), "", 409, `"code":"fenced"`)
+	n1.answers("", "GET", inAddress("mail", holder), "", 404, "unknown_file")
+	n1.answers("", "GET", inAddress("other", holder), "", 403, "works only in the group mail")
 
 	// A namesake doesn't inherit tokens, even if it gets the epoch.
 	n4.must("DELETE", "/v1/tasks/mailer", "")
 	define("mailer", `, "run": ["true"], "role": "writer"`, 201, "")
 	namesake := s.next("mailer")
 	s.expect(n4, holder, mailTransaction(2), 401, "its task was deleted")
+	n4.answers("", "GET", inAddress("mail", holder), "", 401, "its task was deleted")
 
 	define("bare", `, "run": ["true"]`, 201, "")
 	define("watched", "", 201, "")
@@ -270,6 +278,7 @@ func TestSlowATaskTokenFollowsItsDefinition(t *testing.T) {
 		t.Errorf("a task that keeps its access is named: %s", answer)
 	}
 	s.expect(n4, namesake, mailTransaction(2), 200, "committed")
+	n4.answers("", "GET", inAddress("mail", namesake), "", 401, "proxies log addresses")
 
 	// A missing role keeps the command from starting until it exists. The token of the former role ends at once.
 	define("mailer", `, "run": ["true"], "role": "sender"`, 200, "")
