@@ -206,6 +206,8 @@ func permitted(who *callers.Token, right callers.Right, group string) *api.Probl
 	where := ""
 	if group != "" {
 		where = " in the group " + group
+	} else if slices.ContainsFunc(who.Grants, func(g callers.Grant) bool { return who.May(right, g.Group) }) {
+		where = " in the whole cluster"
 	}
 	if who.Session.Role != "" {
 		where += "; this session has only the role " + who.Session.Role

@@ -26,6 +26,9 @@ type TaskAuthor struct {
 	Session     bool   // the token is that of a session
 }
 
+// TaskNeedsAdmin explains the refusal of a privileged definition.
+const TaskNeedsAdmin = "a task with a role, env, secrets or a program needs an admin of the whole cluster: use a token with the role admin"
+
 // TaskStatus describes a task and its current and past holders.
 type TaskStatus struct {
 	Task   string `json:"task"`

@@ -1,10 +1,13 @@
 package node_test
 
 import (
+	"encoding/json"
+	"slices"
 	"strings"
 	"testing"
 
 	"lockstep/engine"
+	"lockstep/router/api"
 	"lockstep/router/node"
 )
 
@@ -43,6 +46,22 @@ func TestOnlyAdminsDefinePrivilegedTasks(t *testing.T) {
 		m.answers(token, "PUT", path, plain, 403, "an admin of the whole cluster")
 		m.answers(token, "DELETE", path, "", 403, "an admin of the whole cluster")
 	}
+	for _, role := range []string{"writer", "admin@bank", "metrics"} {
+		name := strings.Replace(role, "@", "-of-", 1)
+		token := m.grant(admin, name, role)
+		m.answers(token, "PUT", path, program, 403, "an admin of the whole cluster")
+		for _, doc := range []string{plain, "[]"} {
+			m.answers(token, "PUT", path, doc, 403, "or admin if the task has")
+		}
+		m.answers(token, "DELETE", path, "", 403, "or admin if the task has")
+		awaits(t, "the audit log has the four refusals", func() bool {
+			var log struct{ Actions []api.Action }
+			_ = json.Unmarshal([]byte(m.answers(admin, "GET", "/v1/audit", "", 200, "")), &log)
+			return len(slices.DeleteFunc(log.Actions, func(a api.Action) bool { return a.Caller != name || a.Status != 403 })) == 4
+		})
+	}
+	m.answers("", "PUT", path, plain, 401, "")
+	m.answers(m.grant(admin, "local", "admin@bank"), "GET", "/v1/audit", "", 403, "the role admin in the whole cluster")
 	_, session, _ := strings.Cut(m.answers(admin, "POST", "/v1/auth/session", `{}`, 200, ""), `"token":"`)
 	session, _, _ = strings.Cut(session, `"`)
 	m.answers(session, "PUT", path, env, 403, "the caller's own token")

@@ -21,7 +21,7 @@ func mayDefine(cat *catalog.Catalog, put api.TaskPut, open bool) error {
 	switch {
 	case !d.Privileged():
 	case on && !put.By.Admin:
-		return refuse("forbidden", "a task with a role, env, secrets or a program needs an admin of the whole cluster: use a token with the role admin")
+		return refuse("forbidden", api.TaskNeedsAdmin)
 	case on && put.By.Session:
 		return refuse("forbidden", "a session can't define a task with a role, env, secrets or a program, which would outlast it: use the caller's own token")
 	case cat.Format < engine.FormatGuards:

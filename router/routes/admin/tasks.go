@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"net/url"
@@ -64,8 +65,9 @@ func taskRoutes(all Tasks, groups Groups) []router.Route {
 		}},
 		{Name: "task", Path: "/v1/tasks/{task}", Methods: []router.Method{
 			{Verb: router.GET, Needs: router.MayView, Params: []router.Param{group, router.Number("after_epoch", 0, math.MaxInt64)}, Body: router.MaxAdminBytes, Serve: waiting(h.get)},
-			{Verb: router.PUT, Needs: router.MayOperate, Body: router.MaxAdminBytes, Traits: router.Conditional, Serve: waiting(h.put)},
-			{Verb: router.DELETE, Needs: router.MayOperate, Body: router.MaxAdminBytes, Traits: router.Conditional, Serve: waiting(h.delete)},
+			// The right depends on the definition, so the handlers check it.
+			{Verb: router.PUT, Needs: router.AnyCaller, Body: router.MaxAdminBytes, Traits: router.Conditional | router.Audit, Serve: waiting(h.put)},
+			{Verb: router.DELETE, Needs: router.AnyCaller, Body: router.MaxAdminBytes, Traits: router.Conditional | router.Audit, Serve: waiting(h.delete)},
 		}},
 		{Name: "task_release", Path: "/v1/tasks/{task}/release", Methods: []router.Method{
 			{Verb: router.POST, Needs: router.MayWork, Params: []router.Param{group}, Body: router.MaxAdminBytes, Serve: waiting(h.release)},
@@ -202,18 +204,11 @@ func answerTask(rq *router.Request, code int, status api.TaskStatus) *api.Proble
 }
 
 func (h taskHandlers) put(ctx context.Context, rq *router.Request) *api.Problem {
-	if err := tasks.ValidName(rq.Arg); err != nil {
-		return &api.Problem{Code: "invalid", Detail: err.Error()}
-	}
-	raw, p := jsonOf(rq.Body())
-	if p != nil {
+	d, wrong := definitionOf(rq)
+	if p := cmp.Or(requireOperator(rq, d), wrong); p != nil {
 		return p
 	}
-	put := api.TaskPut{Name: rq.Arg, Only: rq.Precondition, By: authorOf(rq)}
-	var err error
-	if put.Definition, err = tasks.Parse(raw); err != nil {
-		return invalidTask(err)
-	}
+	put := api.TaskPut{Name: rq.Arg, Definition: d, Only: rq.Precondition, By: authorOf(rq)}
 	rq.Group = put.Definition.Group
 	if p := rq.CheckGroup(); p != nil {
 		return p
@@ -226,6 +221,35 @@ func (h taskHandlers) put(ctx context.Context, rq *router.Request) *api.Problem 
 		return answerTask(rq, fasthttp.StatusCreated, status)
 	}
 	return answerTask(rq, fasthttp.StatusOK, status)
+}
+
+func definitionOf(rq *router.Request) (*tasks.Definition, *api.Problem) {
+	if err := tasks.ValidName(rq.Arg); err != nil {
+		return nil, &api.Problem{Code: "invalid", Detail: err.Error()}
+	}
+	raw, p := jsonOf(rq.Body())
+	if p != nil {
+		return nil, p
+	}
+	d, err := tasks.Parse(raw)
+	if err != nil {
+		return nil, invalidTask(err)
+	}
+	return d, nil
+}
+
+// requireOperator refuses a caller that may change no task, and names the role that would help. d is the
+// new definition, if there is one.
+func requireOperator(rq *router.Request, d *tasks.Definition) *api.Problem {
+	p := rq.Require(callers.Operate, "")
+	switch {
+	case p == nil:
+	case d != nil && d.Privileged():
+		p.Detail = api.TaskNeedsAdmin
+	default:
+		p.Detail += "; changing a task needs an operator, or admin if the task has a role, env, secrets or a program"
+	}
+	return p
 }
 
 // authorOf describes the caller. Whether it needs to be an admin depends on the stored task, so the
@@ -263,6 +287,9 @@ func invalidTask(err error) *api.Problem {
 }
 
 func (h taskHandlers) delete(ctx context.Context, rq *router.Request) *api.Problem {
+	if p := requireOperator(rq, nil); p != nil {
+		return p
+	}
 	if push.IsTask(rq.Arg) {
 		return &api.Problem{Code: "invalid", Detail: "a push task ends with its consumer: pause or delete that (lockstep consumer)"}
 	}
