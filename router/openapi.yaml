@@ -2999,6 +2999,7 @@ components:
         stale: {type: boolean, description: 'No majority of the group could confirm this'}
         history: {type: array, items: {$ref: '#/components/schemas/TaskAssignment'}, description: 'The latest assignments, oldest first'}
         truncated: {type: array, items: {type: string}, description: 'Which of `runs` and `history` may omit older entries'}
+        warnings: {type: array, items: {type: string}, description: 'Valid but probably unintended settings, such as a command without a role while authentication is on. Only the answer to a PUT has them'}
     BackupList:
       type: object
       description: 'Backups and their locations.'

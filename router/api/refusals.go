@@ -44,10 +44,14 @@ func EngineProblem(code, detail string) *Problem {
 
 // Unauthenticated returns the problem for an unknown caller.
 func Unauthenticated(why string) *Problem {
-	if why == callers.ErrSessionExpired.Error() { // it has its own advice
-		return &Problem{Code: "unauthenticated", Detail: why}
+	advice := ": send a token (Authorization: Bearer TOKEN; lockstep --token); lockstep token create NAME --role ROLE creates one"
+	switch why {
+	case callers.ErrSessionExpired.Error(), callers.ErrTaskGone.Error(): // a lasting token is no remedy
+		advice = ""
+	case callers.ErrNobody.Error():
+		advice += "; a task's command gets one in LOCKSTEP_TOKEN if the task has a role"
 	}
-	return &Problem{Code: "unauthenticated", Detail: why + ": send a token (Authorization: Bearer TOKEN; lockstep --token); lockstep token create NAME --role ROLE creates one"}
+	return &Problem{Code: "unauthenticated", Detail: why + advice}
 }
 
 // UnknownRevision returns the problem for a revision beyond the group's current one, at.

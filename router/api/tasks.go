@@ -62,6 +62,8 @@ type TaskStatus struct {
 	History []TaskAssignment `json:"history"`
 	// Truncated names the lists above that omit older entries.
 	Truncated []string `json:"truncated,omitempty"`
+	// Warnings point out valid but probably unintended settings. Only the answer to a definition has them.
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 // TaskHolder is one slot of a task with several holders.

@@ -48,6 +48,9 @@ type Task struct {
 	// Truncated names those of runs and history that may be incomplete.
 	Truncated []string `json:"truncated"`
 
+	// Warnings point out valid but probably unintended settings. Only the answer to a definition has them.
+	Warnings []string `json:"warnings"`
+
 	// ETag is the task's version, for TaskOptions.IfMatch.
 	ETag string          `json:"-"`
 	Raw  json.RawMessage `json:"-"`

@@ -26,7 +26,7 @@ func (d *TaskDefinition) UnmarshalJSON(doc []byte) error {
 // stateMembers are the members that a node adds to a definition when it describes a task.
 var stateMembers = []string{
 	"task", "kind", "status", "holder", "epoch", "since", "reason", "why", "holders", "version", "deployed", "rollout",
-	"execution", "runs", "schedule", "stale", "history", "truncated",
+	"execution", "runs", "schedule", "stale", "history", "truncated", "warnings",
 }
 
 // Definition returns the task's document without its state, so that it can be stored again.

@@ -265,7 +265,9 @@ func TestSlowATaskTokenFollowsItsDefinition(t *testing.T) {
 	n4.must("DELETE", "/v1/tasks/mailer", "")
 	define("mailer", `, "run": ["true"], "role": "writer"`, 201, "")
 	namesake := s.next("mailer")
-	s.expect(n4, holder, mailTransaction(2), 401, "its task was deleted")
+	if text := s.expect(n4, holder, mailTransaction(2), 401, "its task was deleted"); strings.Contains(text, "token create") {
+		t.Errorf("a former holder is told to get another token: %s", text)
+	}
 	n4.answers("", "GET", inAddress("mail", holder), "", 401, "its task was deleted")
 
 	define("bare", `, "run": ["true"]`, 201, "")

@@ -90,3 +90,28 @@ func TestPrivilegedTasksNeedFormat7(t *testing.T) {
 	}
 	m.answers("", "PUT", "/v1/tasks/mailer", `{"group": "bank", "run": ["mail"]}`, 201, "")
 }
+
+func TestADefinitionWithoutAccessGetsAWarning(t *testing.T) {
+	t.Parallel()
+	m := cluster(t, 1, 1)[0]
+	admin := m.grant("", "admin", "admin")
+	define := func(fields, want string) {
+		t.Helper()
+		_, text := m.as(admin, "PUT", "/v1/tasks/mailer", `{"group": "bank"`+fields+`}`)
+		var s struct {
+			Task     string
+			Warnings []string
+		}
+		if err := json.Unmarshal([]byte(text), &s); err != nil || s.Task == "" || (want == "") != (s.Warnings == nil) || !strings.Contains(strings.Join(s.Warnings, ""), want) {
+			t.Errorf("%s: want the warning %q: %s", fields, want, text)
+		}
+	}
+	define(`, "run": ["mail"]`, "")
+	m.answers(admin, "PUT", "/v1/auth", `{"enabled": true}`, 200, "")
+	define(`, "run": ["mail"]`, "give the task a role")
+	define(`, "run": ["mail"], "role": "sender"`, "there is no role sender")
+	define(`, "run": ["mail"], "role": "writer"`, "")
+	define(`, "webhook": "http://127.0.0.1:1/"`, "")
+	define("", "")
+	m.answers("", "GET", "/v1/groups/bank/tables", "", 401, "if the task has a role")
+}

@@ -11,7 +11,6 @@ import (
 	"lockstep/router/api"
 	"lockstep/router/callers"
 	"lockstep/router/node/catalog"
-	"lockstep/router/tasks"
 	"lockstep/txlog/system"
 )
 
@@ -63,26 +62,11 @@ func (au *Authority) LockedOutTasks() (list []api.LockedOutTask) {
 	cat := au.Catalog.Current()
 	for _, t := range cat.Tasks {
 		for _, v := range t.Versions() {
-			if why := lockedOut(cat, t, v.Definition); why != "" {
+			if why := cat.LockedOut(t, v.Definition); why != "" {
 				list = append(list, api.LockedOutTask{Task: t.Name, Group: t.Group, Why: why})
 				break
 			}
 		}
 	}
 	return list
-}
-
-// lockedOut says why a definition gives no access, with the remedy. One that runs nothing needs none.
-func lockedOut(cat *catalog.Catalog, t catalog.Task, d *tasks.Definition) string {
-	switch {
-	case d.Role != "":
-		if err := cat.Directory().CheckRole(cat.TaskCaller(t, d.Role)); err != nil {
-			return err.Error()
-		}
-	case d.Run != nil:
-		return "its command gets no token: give the task a role"
-	case d.Webhook != "":
-		return "its webhook gets no token: give the receiver one from lockstep token create"
-	}
-	return ""
 }

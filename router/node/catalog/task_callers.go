@@ -9,6 +9,7 @@ import (
 
 	"lockstep/engine/value"
 	"lockstep/router/callers"
+	"lockstep/router/tasks"
 	"lockstep/txlog"
 )
 
@@ -25,6 +26,22 @@ func TaskKeyID(node txlog.NodeID) string { return fmt.Sprintf("%s%d", taskKeyPre
 // TaskCaller returns a task in a role.
 func (c *Catalog) TaskCaller(t Task, role string) callers.Task {
 	return callers.Task{Name: t.Name, Group: t.Group, Role: role, Created: c.callers.created[t.Name]}
+}
+
+// LockedOut says why a definition gives no access while authentication is on, with the remedy. One that
+// runs nothing needs none.
+func (c *Catalog) LockedOut(t Task, d *tasks.Definition) string {
+	switch {
+	case d.Role != "":
+		if err := c.Directory().CheckRole(c.TaskCaller(t, d.Role)); err != nil {
+			return err.Error()
+		}
+	case d.Run != nil:
+		return "its command gets no token: give the task a role"
+	case d.Webhook != "":
+		return "its webhook gets no token: give the receiver one from lockstep token create"
+	}
+	return ""
 }
 
 func (c *Catalog) addCreated(counter value.Value) {

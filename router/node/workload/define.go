@@ -48,6 +48,7 @@ func (wl *Runner) PutTask(ctx context.Context, put api.TaskPut) (api.TaskStatus,
 		s = taskStatus(wl.Catalog.Current(), put.Definition.Group, put.Name, partition.Tasks{})
 		s.Stale = true
 	}
+	s.Warnings = accessWarnings(wl.Catalog.Current(), put)
 	return s, done.Created, nil
 }
 

@@ -44,3 +44,12 @@ func mayReplace(cat *catalog.Catalog, name string, by api.TaskAuthor) error {
 	return &api.Problem{Code: "forbidden", Group: row.Group, Detail: fmt.Sprintf(
 		"the task %s has a role, env, secrets or a program, so only an admin of the whole cluster may change or delete it: use a token with the role admin", name)}
 }
+
+// accessWarnings says if the cluster will refuse a task's command. The receiver of a webhook has its own token.
+func accessWarnings(cat *catalog.Catalog, put api.TaskPut) []string {
+	d := put.Definition
+	if why := cat.LockedOut(catalog.Task{Name: put.Name, Group: d.Group}, d); why != "" && d.Run != nil && cat.Directory().On {
+		return []string{"authentication is on, and the task has no access to its group: " + why}
+	}
+	return nil
+}

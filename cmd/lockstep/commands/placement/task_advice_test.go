@@ -103,3 +103,11 @@ func TestVersionsShowWhatHasChanged(t *testing.T) {
 	_, output, _ = deployTo(t, `{"versions":[`+hidden+","+hidden+"]}", "", "versions", "mailer")
 	wantAll(t, output, "~ env\n")
 }
+
+func TestEachChangeOfATaskShowsTheWarnings(t *testing.T) {
+	inFolderWith(t, map[string]string{"deployed.json": `{"group":"shop","run":["mailer"],"program":{"sha256":"00"}}`})
+	for _, line := range []string{"apply mailer --group shop -- mailer", "apply mailer deployed.json", "deploy mailer mailer-2", "rollback mailer aa"} {
+		_, output, _ := deployTo(t, `{"task":"mailer","group":"shop",`+twoVersions+"}", passed+`,"warnings":["no role"]`, strings.Fields(line)...)
+		wantAll(t, output, "lockstep: warning: no role\n")
+	}
+}

@@ -58,7 +58,11 @@ A definition with a program begins a rollout, and --wait then waits for its end.
 		return a.WithClient(&f.conn, "defining the task", func(ctx context.Context, cl *client.Client, _ []string) error {
 			warnOfRemovals(ctx, a, cl, args[0], d, f.conn.Timeout)
 			t, _, err := cl.PutTask(ctx, args[0], doc, client.TaskOptions{IfMatch: ifMatch})
-			if err == nil && wait {
+			if err != nil {
+				return err
+			}
+			showWarnings(a, t)
+			if wait {
 				t, err = awaitHolder(ctx, cl, t, "the task is defined")
 			}
 			if err == nil && wait {

@@ -124,6 +124,7 @@ func (f *rolloutFlags) follow(ctx context.Context, a *cli.App, former *formerTas
 // awaitRollout shows progress until a rollout has ended. Its error says what runs now. Without wait,
 // it only reports a version that has failed or was replaced already.
 func awaitRollout(ctx context.Context, a *cli.App, d *client.Deployment, wait bool) error {
+	showWarnings(a, d.Task)
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	if !wait {

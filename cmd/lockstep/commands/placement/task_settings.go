@@ -195,6 +195,13 @@ func showChanges(a *cli.App, before, after client.TaskDefinition) {
 	}
 }
 
+// showWarnings prints what the node has said about a new definition.
+func showWarnings(a *cli.App, t *client.Task) {
+	for _, warning := range t.Warnings {
+		fmt.Fprintln(a.Err, "lockstep: warning:", cli.Plain(warning))
+	}
+}
+
 // showKept names the settings that two flattened definitions share.
 func showKept(a *cli.App, before, after map[string]string) {
 	kept := slices.DeleteFunc(slices.Sorted(maps.Keys(before)), func(name string) bool {
