@@ -2986,7 +2986,7 @@ components:
         health: {$ref: '#/components/schemas/TaskHealth'}
         role: {type: string, description: 'The role of the token that the command gets in `LOCKSTEP_TOKEN`'}
         env: {type: object, additionalProperties: {type: string}, description: 'Variables for the command. Nodes need the setting `tasks.deployed`'}
-        secrets: {type: object, additionalProperties: {type: string}, description: 'Variables, each with the name of a secret in the node''s configuration'}
+        secrets: {type: object, additionalProperties: {type: string}, description: 'Variables, each with the name of a secret in the node''s configuration. A new name that no node has is refused'}
         program: {$ref: '#/components/schemas/TaskProgram'}
         healthy_for: {type: string, description: 'How long a new version must stay healthy on each holder; 10s by default'}
         verify: {type: array, items: {type: string}, description: 'A command that must then exit with 0'}
@@ -3100,7 +3100,7 @@ components:
         health: {$ref: '#/components/schemas/TaskHealth'}
         role: {type: string, description: 'The role of the token that the command gets in `LOCKSTEP_TOKEN`'}
         env: {type: object, additionalProperties: {type: string}, description: 'Variables for the command. Nodes need the setting `tasks.deployed`'}
-        secrets: {type: object, additionalProperties: {type: string}, description: 'Variables, each with the name of a secret in the node''s configuration'}
+        secrets: {type: object, additionalProperties: {type: string}, description: 'Variables, each with the name of a secret in the node''s configuration. A new name that no node has is refused'}
         program: {$ref: '#/components/schemas/TaskProgram'}
         healthy_for: {type: string, description: 'How long a new version must stay healthy on each holder; 10s by default'}
         verify: {type: array, items: {type: string}, description: 'A command that must then exit with 0'}

@@ -72,9 +72,23 @@ func TestSlowAProgramIsReadyWhereItCanRun(t *testing.T) {
 	n1.must("PUT", "/v1/tasks/web", n1.storeProgram("web", "#!/bin/sh\n", `, "secrets": {"PASSWORD": "smtp"}`))
 	runsOn("n3", api.RolloutDone)
 
+	// A name that no node has may be a value.
+	mistaken := `{"group": "bank", "run": ["mail"], "secrets": {"A": "smtp", "DB": "hunter2"}}`
+	if text := n1.answers("", "PUT", "/v1/tasks/other", mistaken, 422, "/secrets/DB"); strings.Contains(text, "hunter2") {
+		t.Errorf("the refusal repeats the value: %s", text)
+	}
+	n1.answers("", "GET", "/v1/tasks/other", "", 404, "")
+
 	n1.must("DELETE", "/v1/tasks/web", "")
 	n2.awaitPrograms(0)
 	n3.awaitPrograms(0)
+
+	// A name that the task has already needs no node.
+	known := `{"group": "bank", "run": ["mail"], "secrets": {"A": "smtp"}}`
+	n1.must("PUT", "/v1/tasks/kept", known)
+	n3.stop()
+	n1.must("PUT", "/v1/tasks/kept", strings.Replace(known, "mail", "send", 1))
+	n1.answers("", "PUT", "/v1/tasks/other", known, 422, "n3 did not answer")
 }
 
 func TestOnlyAdminsUseTheFilesOfVersions(t *testing.T) {

@@ -24,6 +24,8 @@ func (wl *Runner) Answer(ctx context.Context, q remote.Question) (any, error) {
 			return wl.statesAfter(*q.After), nil
 		}
 		return wl.states(), nil
+	case "secrets":
+		return wl.secretNames(), nil
 	case "logs":
 		return wl.runner.Output(tasks.Key{Group: q.Group, Task: q.Task}), nil
 	}
