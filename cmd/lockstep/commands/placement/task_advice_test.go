@@ -111,3 +111,16 @@ func TestEachChangeOfATaskShowsTheWarnings(t *testing.T) {
 		wantAll(t, output, "lockstep: warning: no role\n")
 	}
 }
+
+func TestApplyRemovesNothingSilently(t *testing.T) {
+	const task = `{"task":"mailer","group":"shop","run":["mailer"],`
+	for former, want := range map[string]string{
+		task + `"role":"mailer"}`:        "- role: mailer\n",
+		task + `"env":{"A":"hunter2"}}`:  "- env.A\n",
+		task + `"secrets":{"B":"smtp"}}`: "- secrets.B: smtp\n",
+		"unreadable":                     "the former definition could not be read",
+	} {
+		_, output, _ := deployTo(t, former, "null", "apply", "mailer", "--group", "shop", "--", "mailer")
+		wantAll(t, output, want)
+	}
+}

@@ -51,16 +51,16 @@ A definition with a program begins a rollout, and --wait then waits for its end.
 		}
 		if d["program"] != nil {
 			return f.runs(a, func(ctx context.Context, cl *client.Client, _ []string) error {
-				warnOfRemovals(ctx, a, cl, args[0], d, f.conn.Timeout)
-				return applyDeployed(ctx, a, cl, f.form, args[0], d, ifMatch, wait)
+				return applyDeployed(ctx, a, cl, &f, args[0], d, ifMatch, wait)
 			})(cmd, args)
 		}
 		return a.WithClient(&f.conn, "defining the task", func(ctx context.Context, cl *client.Client, _ []string) error {
-			warnOfRemovals(ctx, a, cl, args[0], d, f.conn.Timeout)
+			warnings := warnOfRemovals(ctx, a, cl, args[0], d, f.conn.Timeout)
 			t, _, err := cl.PutTask(ctx, args[0], doc, client.TaskOptions{IfMatch: ifMatch})
 			if err != nil {
 				return err
 			}
+			t.Warnings = append(t.Warnings, warnings...)
 			showWarnings(a, t)
 			if wait {
 				t, err = awaitHolder(ctx, cl, t, "the task is defined")
@@ -90,29 +90,36 @@ A definition with a program begins a rollout, and --wait then waits for its end.
 const formerWait = 2 * time.Second
 
 // warnOfRemovals shows the changes to a task that is deployed or has a role, variables or secrets,
-// because a file from before those would remove them unnoticed.
-func warnOfRemovals(ctx context.Context, a *cli.App, cl *client.Client, name string, d client.TaskDefinition, timeout time.Duration) {
+// because a file from before those would remove them unnoticed. If it can't tell, it returns a warning
+// for the case that the change succeeds.
+func warnOfRemovals(ctx context.Context, a *cli.App, cl *client.Client, name string, d client.TaskDefinition, timeout time.Duration) (warnings []string) {
 	ctx, cancel := context.WithTimeout(ctx, min(formerWait, timeout/4))
 	defer cancel()
 	former, err := readFormer(ctx, cl, name)
-	if err != nil || former.task == nil || d == nil { // the change itself will report an error
-		return
+	if err != nil {
+		return []string{"the former definition could not be read: if it had a role, env or secrets that this one lacks, they are removed"}
+	}
+	if former.task == nil || d == nil { // the change itself will report a document that can't be read
+		return nil
 	}
 	if t := former.task; t.Program != nil || t.Role != "" || len(t.Env) > 0 || len(t.Secrets) > 0 {
 		showChanges(a, former.definition, d)
 	}
+	return nil
 }
 
 // applyDeployed begins the rollout of a definition, and shows the task.
-func applyDeployed(ctx context.Context, a *cli.App, cl *client.Client, form cli.Format, name string, d client.TaskDefinition, ifMatch string, wait bool) error {
+func applyDeployed(ctx context.Context, a *cli.App, cl *client.Client, f *taskFlags, name string, d client.TaskDefinition, ifMatch string, wait bool) error {
+	warnings := warnOfRemovals(ctx, a, cl, name, d, f.conn.Timeout)
 	deployment, err := cl.DeployStored(ctx, name, d, client.TaskOptions{IfMatch: ifMatch})
 	if err == nil {
+		deployment.Task.Warnings = append(deployment.Task.Warnings, warnings...)
 		err = awaitRollout(ctx, a, deployment, wait)
 	}
 	if err != nil {
 		return err
 	}
-	return showTask(a, form, deployment.Task)
+	return showTask(a, f.form, deployment.Task)
 }
 
 // taskDocument holds the flags that define a task.
