@@ -158,12 +158,15 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'The group {{ $labels.group }} had {{ $value }} elections within 15 minutes.'
-          runbook: 'Look for lossy links and nodes without processor time; if nodes are far apart, raft_profile must be wan.'
+          runbook: 'Handovers and restarts count too. Otherwise look for lossy links and nodes without processor time; if nodes are far apart, raft_profile must be wan.'
           runbook_url: '{{ with query "lockstep_node_info" }}{{ . | first | label "url" }}{{ end }}/alerts/LockstepManyElections'
   - name: lockstep-service
     rules:
       - alert: LockstepServerFaults
-        expr: sum by (instance) (rate(lockstep_http_requests_total{status="5xx"}[5m])) / sum by (instance) (rate(lockstep_http_requests_total[5m])) > 0.05
+        # Health checks don't count: 503 is one of their ordinary answers, and their number would hide other faults.
+        expr: >-
+          sum by (instance) (rate(lockstep_http_requests_total{route!~"healthz|readyz|.*_health",status="5xx"}[5m]))
+          / sum by (instance) (rate(lockstep_http_requests_total{route!~"healthz|readyz|.*_health"}[5m])) > 0.05
         for: 5m
         labels: {severity: critical}
         annotations:

@@ -70,6 +70,11 @@ tests:
       - {series: 'lockstep_transaction_seconds_bucket{group="bank",le="+Inf"}', values: '0+20x100'}
       - {series: 'lockstep_http_requests_total{instance="a",route="transactions",status="2xx"}', values: '0+10x100'}
       - {series: 'lockstep_http_requests_total{instance="a",route="transactions",status="5xx"}', values: '0+10x100'}
+      # Proxies ask these all the time, and 503 is an ordinary answer.
+      - {series: 'lockstep_http_requests_total{instance="a",route="healthz",status="2xx"}', values: '0+900x100'}
+      - {series: 'lockstep_http_requests_total{instance="b",route="task_health",status="5xx"}', values: '0+60x100'}
+      - {series: 'lockstep_http_requests_total{instance="b",route="group_health",status="5xx"}', values: '0+60x100'}
+      - {series: 'lockstep_http_requests_total{instance="b",route="readyz",status="5xx"}', values: '0+60x100'}
     alert_rule_test:
       - alertname: LockstepGroupDiskFull
         eval_time: 2m
