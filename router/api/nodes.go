@@ -17,6 +17,9 @@ type NodeStatus struct {
 	NodeFacts
 }
 
+// RestartLabel has a node's progress while lockstep cluster restart is unfinished.
+const RestartLabel = "lockstep.restart"
+
 // NodeFacts are a node's reported and desired state.
 type NodeFacts struct {
 	// Reason explains the status, Code is its short form (package policy/supervision), and Since is

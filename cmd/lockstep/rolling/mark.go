@@ -6,11 +6,12 @@ import (
 	"slices"
 	"time"
 
+	"lockstep/router/api"
 	"lockstep/router/client"
 )
 
 // Label is the label that holds a node's mark while a restart is unfinished.
-const Label = "lockstep.restart"
+const Label = api.RestartLabel
 
 // The steps that a mark records.
 const (

@@ -32,6 +32,7 @@ func diagnose(s *api.ClusterStatus) []api.Trouble {
 	for i := range s.Groups {
 		out = append(out, groupTroubles(&s.Groups[i])...)
 	}
+	out = append(out, unfinishedRestart(s.Nodes)...)
 	for i := range s.Nodes {
 		out = append(out, nodeTroubles(&s.Nodes[i], s)...)
 	}

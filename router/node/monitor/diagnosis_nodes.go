@@ -61,6 +61,24 @@ func clockAhead(n *api.NodeStatus) time.Duration {
 	return time.Duration(*n.ClockAheadMillis) * time.Millisecond
 }
 
+// unfinishedRestart explains the marks of lockstep cluster restart. Without it, its drained node would
+// look like an operator's decision.
+func unfinishedRestart(nodes []api.NodeStatus) []api.Trouble {
+	var reached []string
+	for i := range nodes {
+		if _, ok := nodes[i].Labels[api.RestartLabel]; ok {
+			reached = append(reached, nodes[i].Name)
+		}
+	}
+	if reached == nil {
+		return nil
+	}
+	return []api.Trouble{{
+		Severity: api.Notice, What: "a restart of the cluster is unfinished; it has reached " + strings.Join(reached, ", "), Affects: "the node that has its turn stays drained",
+		Do: "if lockstep cluster restart has ended, repeat it to continue, or give up with lockstep cluster restart --cancel",
+	}}
+}
+
 func nodeTroubles(n *api.NodeStatus, s *api.ClusterStatus) (out []api.Trouble) {
 	add := func(severity, what, affects, do string) {
 		out = append(out, api.Trouble{Severity: severity, Node: n.Name, What: what, Affects: affects, Do: do})

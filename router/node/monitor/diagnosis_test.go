@@ -37,6 +37,9 @@ func TestTroubles(t *testing.T) {
 					}
 					n.Reason, n.DiskFree = "", &share
 				}
+				if mark, ok := strings.CutPrefix(n.Reason, "restart="); ok {
+					n.Reason, n.Labels = "", map[string]string{"lockstep.restart": mark}
+				}
 				s.Nodes = append(s.Nodes, n)
 			case len(f) >= 4 && f[0] == "fails":
 				x := api.TaskFailure{Refused: f[2] == "refused", Why: strings.Join(f[3:], " ")}
