@@ -64,6 +64,7 @@ func (r *Rollout) Trouble(group, task string, now time.Time) (t api.Trouble, ok 
 	switch {
 	case r.From.Number == 0:
 		t.Severity, t.Affects = api.Warning, "the task is not running, because it has no former version"
+		t.Do = "fix the cause, and deploy again with all settings: lockstep task deploy " + task + " PROGRAM …"
 	case r.Underway():
 		t.Severity, t.Affects = api.Warning, "its holders are returning to "+r.former()
 	default:

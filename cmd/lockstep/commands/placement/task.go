@@ -81,11 +81,16 @@ func taskDelete(a *cli.App) *cobra.Command {
 	conn.AddFlags(c)
 	c.Flags().StringVar(&ifMatch, "if-match", "", "only if its current version has this `ETAG`")
 	a.Destroys(c, &conn, func(ctx context.Context, cl *client.Client, args []string) *cli.Destruction {
-		if _, err := cl.Task(ctx, "", args[0]); err != nil {
+		t, err := cl.Task(ctx, "", args[0])
+		if err != nil {
 			return nil
 		}
 		// The document itself may hold secrets, and standard error goes into logs.
-		return &cli.Destruction{Does: "deletes the task " + cli.Plain(args[0]), Name: args[0], Back: "To get it back, define it again: lockstep task apply"}
+		back := "To get it back, define it again: lockstep task apply"
+		if t.Deployed != "" {
+			back = cli.Plain(fmt.Sprintf("To get it back: lockstep task rollback %s %s --group %s", t.Task, client.ShortVersion(t.Deployed), t.Group))
+		}
+		return &cli.Destruction{Does: "deletes the task " + cli.Plain(args[0]), Name: args[0], Back: back}
 	})
 	return c
 }

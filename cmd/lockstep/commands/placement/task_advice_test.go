@@ -74,6 +74,19 @@ func TestHabitsFromAShellGetTheirFix(t *testing.T) {
 	}
 }
 
+func TestAShortJobNeedsNoDefinitionFile(t *testing.T) {
+	inFolderWith(t, map[string]string{})
+	_, output, stored := deployTo(t, "", passed, strings.Fields("deploy mailer mailer-2 --group shop --healthy-for 0s --restart on-failure")...)
+	if stored["restart"] != "on-failure" {
+		t.Errorf("it has sent %v:\n%s", stored, output)
+	}
+}
+
+func TestDeletingADeployedTaskNamesTheWayBack(t *testing.T) {
+	_, output, _ := deployTo(t, `{"task":"mailer","group":"shop","deployed":"bb"}`, "", "delete", "mailer")
+	wantAll(t, output, "lockstep task rollback mailer bb --group shop")
+}
+
 func TestExplainFindsTheGroupOfATask(t *testing.T) {
 	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if question, _ := io.ReadAll(r.Body); r.Method == http.MethodPost && !strings.Contains(string(question), `group: "shop"`) {

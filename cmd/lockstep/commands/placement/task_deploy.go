@@ -23,10 +23,10 @@ import (
 // deployFlags are the flags that change the definition of a deployed task.
 type deployFlags struct {
 	identityFlags
-	definition, run, health, verify string
-	healthyFor, healthyWithin       string
-	unset                           []string
-	args                            []string // nil unless the command line has --
+	definition, run, health, verify    string
+	healthyFor, healthyWithin, restart string
+	unset                              []string
+	args                               []string // nil unless the command line has --
 }
 
 func taskDeploy(a *cli.App) *cobra.Command {
@@ -58,7 +58,7 @@ on top of it.
 		},
 	}
 	c.RunE = f.runs(a, func(ctx context.Context, cl *client.Client, args []string) error {
-		for _, name := range []string{"group", "role", "run", "health", "verify", "healthy-for", "healthy-within", "definition"} {
+		for _, name := range []string{"group", "role", "run", "health", "verify", "healthy-for", "healthy-within", "restart", "definition"} {
 			if flag := c.Flag(name); flag.Changed && flag.Value.String() == "" {
 				return cli.Usagef("--%s is empty: leave it out to keep a setting, or remove that with --unset", name)
 			}
@@ -77,6 +77,7 @@ on top of it.
 	flags.StringVar(&given.verify, "verify", "", "a `COMMAND` that must succeed after --healthy-for: words, or a JSON list")
 	flags.StringVar(&given.healthyFor, "healthy-for", "", "the `TIME` for which it must stay healthy on each holder (default 10s)")
 	flags.StringVar(&given.healthyWithin, "healthy-within", "", "the `TIME` that each holder has to pass, with the download (default 5m)")
+	flags.StringVar(&given.restart, "restart", "", "`WHEN` a program that has ended starts again: always (the default), on-failure or never")
 	flags.StringVar(&given.definition, "definition", "", "a YAML or JSON `FILE` with all settings, as for task apply")
 	flags.StringSliceVar(&given.unset, "unset", nil, "remove a `SETTING`, such as role, health, args or env.DEBUG; repeat for more")
 	return c
@@ -188,7 +189,7 @@ func (f *deployFlags) apply(a *cli.App, d client.TaskDefinition, file *programFi
 	if err := f.identityFlags.apply(d); err != nil {
 		return err
 	}
-	for setting, value := range map[string]string{"healthy_for": f.healthyFor, "healthy_within": f.healthyWithin} {
+	for setting, value := range map[string]string{"healthy_for": f.healthyFor, "healthy_within": f.healthyWithin, "restart": f.restart} {
 		if value != "" {
 			d[setting] = value
 		}
