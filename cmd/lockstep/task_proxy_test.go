@@ -49,6 +49,10 @@ func TestSlowHAProxyFollowsATask(t *testing.T) {
 	listens.Store(true)
 	holder := awaitProxy(t, proxy, "one node serves", func(node string) bool { return node != "nobody" })
 
+	if code, text := plainRequest(t, "POST", proxy+"/fenced-once", "an order"); code != http.StatusOK {
+		t.Errorf("a request that a holder has refused is not sent again: %d %s", code, text)
+	}
+
 	var pid int
 	for _, n := range info.Nodes {
 		want := http.StatusServiceUnavailable
@@ -171,8 +175,14 @@ func startTaskProxy(t *testing.T, nodes []dev.Node, options string) string {
 	}
 	replace("*:80", proxy)
 	replace("default-server", "default-server "+options)
+	var fenced atomic.Bool
 	for i, n := range nodes {
-		app := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, n.Name) }))
+		app := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Path == "/fenced-once" && !fenced.Swap(true) {
+				w.WriteHeader(http.StatusServiceUnavailable)
+			}
+			_, _ = io.WriteString(w, n.Name)
+		}))
 		t.Cleanup(app.Close)
 		_, port, _ := net.SplitHostPort(n.HTTP)
 		replace(fmt.Sprintf("10.0.0.%d:8080 port 7400", i+1), app.Listener.Addr().String()+" port "+port)

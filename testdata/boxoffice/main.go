@@ -106,10 +106,14 @@ func (o office) buy(w http.ResponseWriter, r *http.Request) {
 }
 
 func refuse(w http.ResponseWriter, err error) {
-	if p, ok := errors.AsType[*client.Problem](err); ok && p.Recorded() && !client.IsFenced(err) {
+	if client.IsFenced(err) { // the task has moved and nothing was done, so a proxy may ask its next holder
+		http.Error(w, "try again", http.StatusServiceUnavailable)
+		return
+	}
+	if p, ok := errors.AsType[*client.Problem](err); ok && p.Recorded() {
 		http.Error(w, p.Code, http.StatusConflict)
 		return
 	}
 	log.Print(err)
-	http.Error(w, "try again with the same key", http.StatusServiceUnavailable)
+	http.Error(w, "try again with the same key", http.StatusInternalServerError)
 }
