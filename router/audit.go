@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"lockstep/router/api"
+	"lockstep/router/callers"
 	"lockstep/txlog/loglimit"
 )
 
@@ -47,13 +48,11 @@ func (s *Server) record(rq *Request, do func(*Request) *api.Problem) *api.Proble
 		Action: strings.ToLower(string(rq.HTTP.Method())) + " " + rq.route.Name, Group: rq.Group, Target: cmp.Or(rq.Arg, rq.route.Target),
 		Request: string(rq.HTTP.Response.Header.Peek(headerRequestID)),
 	}
-	ctx, cancel := context.WithDeadline(s.ctx, earlier(rq.Deadline, time.Now().Add(auditWait)))
-	number, err := s.cfg.Audit.Begin(ctx, &a)
-	cancel()
-	if err != nil {
-		loglimit.Exempt(s.log).Warn("can't write the audit log now; the request will be recorded later", "action", a.Action, "group", a.Group, "target", a.Target, "caller", a.Caller, "from", a.From, "request", a.Request, "reason", err)
+	// The audit log is short. If it had the refusals that any caller can cause, they could push out the rest.
+	unchecked := rq.method.Needs == AnyCaller && rq.Require(callers.Operate, rq.Group) != nil
+	if !unchecked {
+		s.beginRecord(rq, &a)
 	}
-	a.Number = number
 	p := do(rq)
 	if a.Status = rq.HTTP.Response.StatusCode(); p != nil {
 		a.Status, a.Detail = p.Status(), truncateDetail(p.Detail)
@@ -61,8 +60,23 @@ func (s *Server) record(rq *Request, do func(*Request) *api.Problem) *api.Proble
 	if rq.About != "" {
 		a.Target = rq.About
 	}
-	s.cfg.Audit.End(a)
+	if unchecked && a.Status/100 == 4 {
+		s.log.Warn("an administrative request was refused", "action", a.Action, "group", a.Group, "target", a.Target, "caller", a.Caller, "from", a.From, "request", a.Request, "status", a.Status)
+	} else {
+		s.cfg.Audit.End(a)
+	}
 	return p
+}
+
+// beginRecord records an action before it is executed, and gives it its number.
+func (s *Server) beginRecord(rq *Request, a *api.Action) {
+	ctx, cancel := context.WithDeadline(s.ctx, earlier(rq.Deadline, time.Now().Add(auditWait)))
+	defer cancel()
+	number, err := s.cfg.Audit.Begin(ctx, a)
+	if err != nil {
+		loglimit.Exempt(s.log).Warn("can't write the audit log now; the request will be recorded later", "action", a.Action, "group", a.Group, "target", a.Target, "caller", a.Caller, "from", a.From, "request", a.Request, "reason", err)
+	}
+	a.Number = number
 }
 
 // truncateDetail shortens a detail for the audit log.

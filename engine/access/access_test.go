@@ -48,7 +48,6 @@ func TestTablesRoundTrip(t *testing.T) {
 	})
 }
 
-// No input may cause a panic, and every accepted table has only one encoding.
 // A rollout that replaces another leaves a task with a third role. A refused table would hold up revocations too.
 func TestATableHasRoomForEveryRoleOfEveryTask(t *testing.T) {
 	var table access.Table
@@ -60,6 +59,7 @@ func TestATableHasRoomForEveryRoleOfEveryTask(t *testing.T) {
 	}
 }
 
+// No input may cause a panic, and every accepted table has only one encoding.
 func FuzzTable(f *testing.F) {
 	table := access.Table{On: true, Callers: []access.Caller{{ID: "1", Name: "a", Roles: []string{"reader"}}}, Roles: []string{"{}"}}
 	f.Add(table.Append(nil))

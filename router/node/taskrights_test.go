@@ -2,12 +2,10 @@ package node_test
 
 import (
 	"encoding/json"
-	"slices"
 	"strings"
 	"testing"
 
 	"lockstep/engine"
-	"lockstep/router/api"
 	"lockstep/router/node"
 )
 
@@ -54,11 +52,12 @@ func TestOnlyAdminsDefinePrivilegedTasks(t *testing.T) {
 			m.answers(token, "PUT", path, doc, 403, "or admin if the task has")
 		}
 		m.answers(token, "DELETE", path, "", 403, "or admin if the task has")
-		awaits(t, "the audit log has the four refusals", func() bool {
-			var log struct{ Actions []api.Action }
-			_ = json.Unmarshal([]byte(m.answers(admin, "GET", "/v1/audit", "", 200, "")), &log)
-			return len(slices.DeleteFunc(log.Actions, func(a api.Action) bool { return a.Caller != name || a.Status != 403 })) == 4
-		})
+		// The log is short, so refusals that anybody can cause would let them push out the rest.
+		m.as(token, "POST", "/v1/groups/bank/topics/none/consumers/none/pause", "")
+		if log := m.answers(admin, "GET", "/v1/audit", "", 200, `"status":403`); strings.Contains(log, `"caller":"`+name+`"`) != (role == "admin@bank") ||
+			strings.Count(log, `"caller":"`+name+`"`) > 1 {
+			t.Errorf("the refusals of %s are in the audit log: %s", role, log)
+		}
 	}
 	m.answers("", "PUT", path, plain, 401, "")
 	m.answers(m.grant(admin, "local", "admin@bank"), "GET", "/v1/audit", "", 403, "the role admin in the whole cluster")
