@@ -132,7 +132,7 @@ func TestVersionsAreStoredAndPruned(t *testing.T) {
 	ask(remote.Question{Op: "prune", After: &decided})
 
 	m.must("DELETE", "/v1/tasks/app", "")
-	if _, statuses := m.versions("bank", "app"); statuses != "stored"+strings.Repeat(" stored", len(before)+6) {
+	if _, statuses := m.versions("bank", "app"); statuses+" " != strings.Repeat("stored ", len(before)+6) {
 		t.Errorf("the versions of a deleted task are %s", statuses)
 	}
 }
