@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"strings"
+	"sync"
 	"time"
 
 	"lockstep/router/api"
@@ -16,6 +17,8 @@ const (
 	auditWait = 2 * time.Second
 	// auditDetailBytes limits the recorded reason for a refusal.
 	auditDetailBytes = 400
+	// auditedRefusals is a caller's refusalBudget per hour at each node.
+	auditedRefusals = 20
 )
 
 // AuditLog records administrative requests.
@@ -48,9 +51,9 @@ func (s *Server) record(rq *Request, do func(*Request) *api.Problem) *api.Proble
 		Action: strings.ToLower(string(rq.HTTP.Method())) + " " + rq.route.Name, Group: rq.Group, Target: cmp.Or(rq.Arg, rq.route.Target),
 		Request: string(rq.HTTP.Response.Header.Peek(headerRequestID)),
 	}
-	// The audit log is short. If it had the refusals that any caller can cause, they could push out the rest.
-	unchecked := rq.method.Needs == AnyCaller && rq.Require(callers.Operate, rq.Group) != nil
-	if !unchecked {
+	limited := (rq.method.Needs == AnyCaller || rq.method.Needs == MayWork) && rq.Require(callers.Operate, rq.Group) != nil
+	begun := !limited || s.refusals.take(a.Caller, rq.Start)
+	if begun {
 		s.beginRecord(rq, &a)
 	}
 	p := do(rq)
@@ -60,12 +63,42 @@ func (s *Server) record(rq *Request, do func(*Request) *api.Problem) *api.Proble
 	if rq.About != "" {
 		a.Target = rq.About
 	}
-	if unchecked && a.Status/100 == 4 {
-		s.log.Warn("an administrative request was refused", "action", a.Action, "group", a.Group, "target", a.Target, "caller", a.Caller, "from", a.From, "request", a.Request, "status", a.Status)
-	} else {
-		s.cfg.Audit.End(a)
+	switch refused := p != nil && p.NotApplied(); {
+	case refused && !begun:
+		s.log.Warn("a caller has too many refusals for the audit log", "action", a.Action, "group", a.Group, "target", a.Target, "caller", a.Caller, "from", a.From, "request", a.Request, "status", a.Status, "detail", a.Detail)
+		return p
+	case limited && begun && !refused:
+		s.refusals.giveBack(a.Caller)
 	}
+	s.cfg.Audit.End(a)
 	return p
+}
+
+// refusalBudget limits the refusals in the audit log of each caller that isn't an operator. That log is
+// short, so they could push out the rest. A request counts until it turns out not to be refused.
+type refusalBudget struct {
+	mu    sync.Mutex
+	since time.Time
+	used  map[string]int
+}
+
+func (b *refusalBudget) take(caller string, now time.Time) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.used == nil || now.Sub(b.since) >= time.Hour {
+		b.since, b.used = now, map[string]int{}
+	}
+	if b.used[caller] >= auditedRefusals {
+		return false
+	}
+	b.used[caller]++
+	return true
+}
+
+func (b *refusalBudget) giveBack(caller string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.used[caller] = max(b.used[caller]-1, 0)
 }
 
 // beginRecord records an action before it is executed, and gives it its number.

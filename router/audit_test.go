@@ -6,10 +6,12 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/valyala/fasthttp"
 
 	"lockstep/router/api"
+	"lockstep/router/callers"
 	"lockstep/txlog/loglimit"
 )
 
@@ -34,5 +36,50 @@ func TestTheLogHasEachRequestThatIsNotAuditedYet(t *testing.T) {
 	}
 	if n := strings.Count(out.String(), `action="put role"`); n != 10 {
 		t.Errorf("the log has %d of 10 requests:\n%s", n, &out)
+	}
+}
+
+// countingAudit counts the actions that are recorded before they run, and all that are recorded.
+type countingAudit struct{ begun, ended int }
+
+func (c *countingAudit) Begin(context.Context, *api.Action) (int64, error) {
+	c.begun++
+	return int64(c.begun), nil
+}
+func (c *countingAudit) End(api.Action) { c.ended++ }
+
+func TestOnlyRefusalsAreLeftOutOfTheAuditLog(t *testing.T) {
+	var out strings.Builder
+	audit := &countingAudit{}
+	s := &Server{ctx: t.Context(), log: slog.New(slog.NewTextHandler(&out, nil))}
+	s.cfg.Audit, s.cfg.Callers = audit, struct{ Callers }{}
+	rq := &Request{
+		HTTP: &fasthttp.RequestCtx{}, route: allRoutes(t).named("role"), method: &Method{Verb: PUT, Needs: AnyCaller, Traits: Audit | ChangesRights},
+		Directory: &callers.Directory{On: true}, Caller: &callers.Token{}, Start: time.Now(),
+	}
+	rq.HTTP.Request.Header.SetMethod(fasthttp.MethodPut)
+	refusal := &api.Problem{Code: "forbidden", Detail: "the reason"}
+	for _, step := range []struct {
+		name                string
+		after               time.Duration
+		answer              *api.Problem
+		times, begun, ended int
+	}{
+		{"changes", 0, nil, 30, 30, 30},
+		{"refusals", 0, refusal, 30, 20, 20},
+		{"a change after them", 0, nil, 1, 0, 1},
+		{"a possible change", 0, &api.Problem{Code: "outcome_unknown"}, 1, 0, 1},
+		{"a refusal in the next hour", time.Hour, refusal, 1, 1, 1},
+	} {
+		*audit, rq.Start = countingAudit{}, rq.Start.Add(step.after)
+		for range step.times {
+			s.record(rq, func(*Request) *api.Problem { return step.answer })
+		}
+		if want := (countingAudit{step.begun, step.ended}); *audit != want {
+			t.Errorf("%s: got %+v, want %+v", step.name, *audit, want)
+		}
+	}
+	if n := strings.Count(out.String(), "the reason"); n != 10 {
+		t.Errorf("the node's log has %d of the other 10 refusals:\n%s", n, &out)
 	}
 }

@@ -49,6 +49,7 @@ type Server struct {
 
 	idPrefix string
 	requests atomic.Uint64
+	refusals refusalBudget
 
 	calls   sync.Pool // *call
 	buffers sync.Pool // *buffer

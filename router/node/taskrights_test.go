@@ -44,6 +44,9 @@ func TestOnlyAdminsDefinePrivilegedTasks(t *testing.T) {
 		m.answers(token, "PUT", path, plain, 403, "an admin of the whole cluster")
 		m.answers(token, "DELETE", path, "", 403, "an admin of the whole cluster")
 	}
+	audited := func(caller string) int {
+		return strings.Count(m.answers(admin, "GET", "/v1/audit", "", 200, ""), `"caller":"`+caller+`"`)
+	}
 	for _, role := range []string{"writer", "admin@bank", "metrics"} {
 		name := strings.Replace(role, "@", "-of-", 1)
 		token := m.grant(admin, name, role)
@@ -52,12 +55,17 @@ func TestOnlyAdminsDefinePrivilegedTasks(t *testing.T) {
 			m.answers(token, "PUT", path, doc, 403, "or admin if the task has")
 		}
 		m.answers(token, "DELETE", path, "", 403, "or admin if the task has")
-		// The log is short, so refusals that anybody can cause would let them push out the rest.
-		m.as(token, "POST", "/v1/groups/bank/topics/none/consumers/none/pause", "")
-		if log := m.answers(admin, "GET", "/v1/audit", "", 200, `"status":403`); strings.Contains(log, `"caller":"`+name+`"`) != (role == "admin@bank") ||
-			strings.Count(log, `"caller":"`+name+`"`) > 1 {
-			t.Errorf("the refusals of %s are in the audit log: %s", role, log)
+		if n := audited(name); n != 4 {
+			t.Errorf("the audit log has %d of the 4 refusals of %s", n, role)
 		}
+	}
+	// The audit log is short, so nobody may push out the rest with refusals.
+	eager := m.grant(admin, "eager", "writer")
+	for range 25 {
+		m.answers(eager, "POST", "/v1/tasks/none/release?group=bank", `{"epoch": 1}`, 404, "")
+	}
+	if n := audited("eager"); n != 20 {
+		t.Errorf("the audit log has %d of 25 refusals, want 20", n)
 	}
 	m.answers("", "PUT", path, plain, 401, "")
 	m.answers(m.grant(admin, "local", "admin@bank"), "GET", "/v1/audit", "", 403, "the role admin in the whole cluster")
