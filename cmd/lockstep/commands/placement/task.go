@@ -87,8 +87,8 @@ func taskDelete(a *cli.App) *cobra.Command {
 		}
 		// The document itself may hold secrets, and standard error goes into logs.
 		back := "To get it back, define it again: lockstep task apply"
-		if t.Deployed != "" {
-			back = cli.Plain(fmt.Sprintf("To get it back: lockstep task rollback %s %s --group %s", t.Task, client.ShortVersion(t.Deployed), t.Group))
+		if version := provenVersion(t); version != "" {
+			back = cli.Plain(fmt.Sprintf("To get it back: lockstep task rollback %s %s --group %s", t.Task, client.ShortVersion(version), t.Group))
 		}
 		return &cli.Destruction{Does: "deletes the task " + cli.Plain(args[0]), Name: args[0], Back: back}
 	})

@@ -128,6 +128,15 @@ func deploy(ctx context.Context, a *cli.App, cl *client.Client, f *rolloutFlags,
 	return f.follow(ctx, a, former, deployment)
 }
 
+// provenVersion returns the version that a task runs, or the one before if that has not passed. It is
+// empty if none has.
+func provenVersion(t *client.Task) string {
+	if r := t.Rollout; r != nil && r.Status != client.RolloutDone && r.To == t.Deployed {
+		return r.From
+	}
+	return t.Deployed
+}
+
 // provenSettings returns a copy of the settings that an upgrade may keep, or nil. Those of a version
 // that has not passed may be the reason for that.
 func provenSettings(ctx context.Context, a *cli.App, cl *client.Client, former *formerTask) (client.TaskDefinition, error) {
@@ -136,7 +145,7 @@ func provenSettings(ctx context.Context, a *cli.App, cl *client.Client, former *
 		return nil, nil
 	}
 	r := t.Rollout
-	if r == nil || r.Status == client.RolloutDone || r.To != t.Deployed || r.To == r.From {
+	if provenVersion(t) == t.Deployed {
 		return t.Definition()
 	}
 	if r.From == "" {

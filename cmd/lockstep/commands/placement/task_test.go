@@ -137,3 +137,17 @@ func TestATaskIsAcceptedOnlyOnceItHasStarted(t *testing.T) {
 		}
 	}
 }
+
+func TestTheWayBackNamesNoVersionThatHasNotPassed(t *testing.T) {
+	for _, c := range []struct{ deployed, from, status, want string }{
+		{"new", "old", client.RolloutDone, "new"},
+		{"new", "old", client.RolloutRunning, "old"},
+		{"old", "old", client.RolloutFailed, "old"},
+		{"new", "", client.RolloutFailed, ""},
+	} {
+		task := &client.Task{Deployed: c.deployed, Rollout: &client.TaskRollout{From: c.from, To: "new", Status: c.status}}
+		if got := provenVersion(task); got != c.want {
+			t.Errorf("%+v: got %q", c, got)
+		}
+	}
+}
