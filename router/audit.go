@@ -63,7 +63,8 @@ func (s *Server) record(rq *Request, do func(*Request) *api.Problem) *api.Proble
 	if rq.About != "" {
 		a.Target = rq.About
 	}
-	switch refused := p != nil && p.NotApplied(); {
+	// A forwarded request has the other node's refusal in its body.
+	switch refused := a.Status/100 == 4 || p != nil && p.NotApplied() || p == nil && a.Status/100 == 5 && isRefusal(rq.HTTP.Response.Body()); {
 	case refused && !begun:
 		s.log.Warn("a caller has too many refusals for the audit log", "action", a.Action, "group", a.Group, "target", a.Target, "caller", a.Caller, "from", a.From, "request", a.Request, "status", a.Status, "detail", a.Detail)
 		return p

@@ -82,4 +82,18 @@ func TestOnlyRefusalsAreLeftOutOfTheAuditLog(t *testing.T) {
 	if n := strings.Count(out.String(), "the reason"); n != 10 {
 		t.Errorf("the node's log has %d of the other 10 refusals:\n%s", n, &out)
 	}
+	// A forwarded request returns no problem, but the other node's answer.
+	for _, answer := range []*api.Problem{refusal, {Code: "forbidden", Unknown: true}, {Code: "no_quorum"}} {
+		*audit, rq.Start = countingAudit{}, rq.Start.Add(time.Hour)
+		for range 30 {
+			s.record(rq, func(*Request) *api.Problem {
+				rq.HTTP.SetStatusCode(answer.Status())
+				rq.HTTP.SetBody(answer.Document())
+				return nil
+			})
+		}
+		if audit.ended != 20 {
+			t.Errorf("the audit log has %d of 30 relayed answers %s", audit.ended, answer.Document())
+		}
+	}
 }

@@ -59,7 +59,7 @@ func TestOnlyAdminsDefinePrivilegedTasks(t *testing.T) {
 			t.Errorf("the audit log has %d of the 4 refusals of %s", n, role)
 		}
 	}
-	// The audit log is short, so nobody may push out the rest with refusals.
+	// The audit log is short, so refusals must not push out the rest.
 	eager := m.grant(admin, "eager", "writer")
 	for range 25 {
 		m.answers(eager, "POST", "/v1/tasks/none/release?group=bank", `{"epoch": 1}`, 404, "")
