@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"lockstep/bench/await"
@@ -98,6 +99,13 @@ type deployedApp struct {
 	versions int // deployed so far
 	late     int // writes that were sent with the tokens of holders
 	fenced   int // of these, refused ones
+
+	nodeLeft atomic.Bool // a node may have left the cluster, and with it the key of its holders' tokens
+}
+
+// shutOut reports whether an error is the refusal that a former holder must get.
+func (a *deployedApp) shutOut(err error) bool {
+	return client.IsFenced(err) || a.nodeLeft.Load() && client.HasCode(err, "unauthenticated")
 }
 
 // deployedRow has the columns of all tables of deployedSchema.
@@ -229,7 +237,7 @@ func (a *deployedApp) tryTokens(ctx context.Context, t *client.Task) error {
 	tokens, err := a.tokens()
 	for epoch, token := range tokens {
 		holds := slices.ContainsFunc(t.Holders, func(h client.TaskHolder) bool { return h.Epoch == epoch })
-		if got := a.writeAs(ctx, a.group, epoch, token); holds && got != nil || !holds && !client.IsFenced(got) {
+		if got := a.writeAs(ctx, a.group, epoch, token); holds && got != nil || !holds && !a.shutOut(got) {
 			err = errors.Join(err, fmt.Errorf("a write with the token of epoch %d (still held: %v) has the error %v", epoch, holds, got))
 		}
 	}

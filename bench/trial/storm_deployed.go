@@ -43,6 +43,13 @@ func newDeployTrial(ctx context.Context, c *cluster.Cluster, program string) (*d
 	return t, t.roll(ctx, noFlaw, true)
 }
 
+// expectLeaving is called before a node leaves the cluster. t is nil in a storm that deploys nothing.
+func (t *deployTrial) expectLeaving() {
+	if t != nil {
+		t.nodeLeft.Store(true)
+	}
+}
+
 // work rolls out versions until stop closes, and writes with the tokens of the last epochs.
 func (t *deployTrial) work(ctx context.Context, stop <-chan struct{}) error {
 	late := func(ctx context.Context, stop <-chan struct{}) error {
@@ -73,7 +80,7 @@ func (t *deployTrial) writeLate(ctx context.Context) error {
 	}
 	epochs := slices.Sorted(maps.Keys(tokens))
 	epoch := epochs[len(epochs)-1-t.late%min(4, len(epochs))]
-	if err := t.writeAs(ctx, t.group, epoch, tokens[epoch]); err != nil && !client.IsFenced(err) && !temporary(err) {
+	if err := t.writeAs(ctx, t.group, epoch, tokens[epoch]); err != nil && !t.shutOut(err) && !temporary(err) {
 		return fmt.Errorf("writing with the token of epoch %d: %w", epoch, err)
 	}
 	return nil
@@ -101,7 +108,9 @@ func (t *deployTrial) roll(ctx context.Context, flaw string, calm bool) error {
 	if t.ended[task.Rollout.Status]++; done {
 		t.current = version
 	}
-	if done && flaw != noFlaw || !done && flaw == noFlaw && calm {
+	// Faults may leave only one node for both slots. A flaw of the vacant one can't show then.
+	shows := flaw == crashes || slices.Contains(task.Rollout.Passed, flaw)
+	if done && shows || !done && flaw == noFlaw && calm {
 		t.wrong.Add("the rollout of %s with the flaw %q is %+v", version, flaw, task.Rollout)
 	}
 	return nil

@@ -253,6 +253,7 @@ func (s *storm) remove(ctx context.Context, n *cluster.Node) error {
 		return err
 	}
 	n.MayEnd(true)
+	s.deployed.expectLeaving()
 	_, err := s.cluster.Request(ctx, "DELETE", cluster.NodePath(n.Name), nil)
 	if err != nil {
 		n.MayEnd(false)

@@ -244,6 +244,7 @@ func mentionsDamage(said string) bool {
 
 // replace starts a node with an empty folder as the replacement of itself.
 func (s *storm) replace(n *cluster.Node) error {
+	s.deployed.expectLeaving()
 	if err := s.cluster.Rejoin(n, "--replace"); err != nil {
 		return err
 	}
