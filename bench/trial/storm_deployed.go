@@ -109,7 +109,7 @@ func (t *deployTrial) roll(ctx context.Context, flaw string, calm bool) error {
 		t.current = version
 	}
 	// Faults may leave only one node for both slots. A flaw of the vacant one can't show then.
-	shows := flaw == crashes || slices.Contains(task.Rollout.Passed, flaw)
+	shows := flaw == crashes || calm && flaw != noFlaw || slices.Contains(task.Rollout.Passed, flaw)
 	if done && shows || !done && flaw == noFlaw && calm {
 		t.wrong.Add("the rollout of %s with the flaw %q is %+v", version, flaw, task.Rollout)
 	}
@@ -132,6 +132,10 @@ func (t *deployTrial) check(ctx context.Context) (check.Results, error) {
 		if err != nil {
 			t.wrong.Add("%v", err)
 		}
+	}
+	settle()
+	if err := t.roll(ctx, failsLater, true); err != nil {
+		return nil, err
 	}
 	settle()
 	clones, err := t.clone(ctx)
