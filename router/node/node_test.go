@@ -47,6 +47,7 @@ func newMember(t *testing.T, name string, join ...string) *member {
 	cfg.Bootstrap, cfg.Join = len(join) == 0, join
 	node.Patient(&cfg)
 	node.EndsWith(&cfg, t.Context())
+	node.Disk(&cfg, func() (free, total uint64) { return 50 << 30, 100 << 30 }) // a fuller one would be a trouble in status
 	return &member{t: t, cfg: cfg, bank: "bank"}
 }
 
