@@ -17,9 +17,10 @@ import (
 // than it can apply them, and the whole group would stand still for seconds. So such a replica
 // counts what it still has to apply. While that is much, its answers say so, and its leader reads
 // no more of the log for it (pacing.go) and continues with the others. The library's own report is
-// suppressed.
+// suppressed. Replicas without a vote follow stricter rules (nonvoting.go).
 type catchUp struct {
 	applied func(replicaKey) uint64 // the last entry that a replica on this host has applied
+	refuses func(replicaKey) (nonVoting, refusing bool)
 
 	catching atomic.Bool // behind isn't empty
 	mu       sync.Mutex
@@ -48,14 +49,24 @@ const (
 )
 
 func newCatchUp(applied func(replicaKey) uint64) *catchUp {
-	return &catchUp{applied: applied, behind: map[replicaKey]*backlog{}}
+	return &catchUp{applied: applied, refuses: func(replicaKey) (bool, bool) { return false, false }, behind: map[replicaKey]*backlog{}}
 }
 
-// received counts entries that arrive after others have committed later ones.
+// received counts entries that arrive after others have committed later ones. It takes out the
+// entries that a replica without a vote refuses.
 func (r *catchUp) received(messages []raftpb.Message) {
 	for i := range messages {
 		m := &messages[i]
-		if m.Type != raftpb.Replicate || len(m.Entries) == 0 || m.Commit <= m.Entries[len(m.Entries)-1].Index {
+		if m.Type != raftpb.Replicate || len(m.Entries) == 0 {
+			continue
+		}
+		key := replicaKey{m.ShardID, m.To}
+		nonVoting, refusing := r.refuses(key)
+		if refusing {
+			m.Entries = nil
+		}
+		// A replica that doesn't run sends no answers, so nothing would remove its parts.
+		if nonVoting || m.Commit <= m.Entries[len(m.Entries)-1].Index || r.applied(key) == math.MaxUint64 {
 			continue
 		}
 		p := part{last: m.Entries[len(m.Entries)-1].Index}
@@ -63,7 +74,6 @@ func (r *catchUp) received(messages []raftpb.Message) {
 			p.bytes += m.Entries[j].SizeUpperLimit()
 		}
 		r.mu.Lock()
-		key := replicaKey{m.ShardID, m.To}
 		b := r.behind[key]
 		if b == nil {
 			b = &backlog{}
@@ -81,6 +91,13 @@ func (r *catchUp) received(messages []raftpb.Message) {
 func (r *catchUp) sent(messages []raftpb.Message) {
 	for i := range messages {
 		m := &messages[i]
+		if m.Type != raftpb.RateLimit && m.Type != raftpb.ReplicateResp && m.Type != raftpb.HeartbeatResp {
+			continue
+		}
+		if nonVoting, refusing := r.refuses(replicaKey{m.ShardID, m.From}); nonVoting {
+			answerWithoutVote(m, refusing)
+			continue
+		}
 		switch m.Type {
 		case raftpb.RateLimit:
 			// If all entries in memory are uncommitted, the library computes a negative size.

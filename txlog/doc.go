@@ -28,6 +28,10 @@
 // StartGroup with Join and NonVoting on the new node, and Promote when it has caught up. A witness
 // votes without having data (witness.go).
 //
+// A replica may stay without a vote for good. No commit waits for it, even if it is stopped, far
+// away or slow. It falls behind instead, with limited memory, and catches up from the log or is sent
+// the state. It serves ReadIndex like any other.
+//
 // # Where to look
 //
 //	group.go, read.go                      proposals, reads, reading the log
@@ -36,6 +40,7 @@
 //	fast_election.go, election_grace.go    elections that begin early or late
 //	members.go, witness.go, withhold.go    changes of members, witnesses
 //	compactor.go, catchup.go, pacing.go    compaction, replicas that are behind
+//	nonvoting.go                           replicas without a vote
 //	recover.go                             rebuilding a group from one replica
 //	host.go, logstore.go, transport.go     configuration, log store and network of the library
 //

@@ -45,12 +45,13 @@ type eventQueueOf struct {
 	once    sync.Once
 	dropped atomic.Uint64
 	changes atomic.Uint64 // changes of members of any group
+	changed chan struct{} // signals such a change; capacity 1
 }
 
 var _ raftio.ISystemEventListener = (*eventQueueOf)(nil)
 
 func newEventQueue(call func(Event), log *slog.Logger) *eventQueueOf {
-	q := &eventQueueOf{call: call, log: log, queue: make(chan Event, eventQueue), done: make(chan struct{})}
+	q := &eventQueueOf{call: call, log: log, queue: make(chan Event, eventQueue), done: make(chan struct{}), changed: make(chan struct{}, 1)}
 	go q.run()
 	return q
 }
@@ -107,5 +108,9 @@ func (q *eventQueueOf) LogCompacted(i raftio.EntryInfo) {
 
 func (q *eventQueueOf) MembershipChanged(i raftio.NodeInfo) {
 	q.changes.Add(1)
+	select {
+	case q.changed <- struct{}{}:
+	default:
+	}
 	q.node(MembersChanged, i)
 }

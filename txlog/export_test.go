@@ -7,3 +7,6 @@ func KeepOn(c *Config, fs config.IFS) { c.fs = fs }
 
 // AsBefore makes a host create its files as earlier versions did.
 func AsBefore(c *Config) { c.workers = formerStepWorkers }
+
+// Votes reports whether a replica takes itself for a voter.
+func Votes(g *Group) bool { return g.votes() }

@@ -24,6 +24,9 @@ type Group struct {
 	leaders   *leaderFeed
 	compactor *compactor
 
+	joinedNonVoting bool // it may have been promoted since: see votes
+	intake          intake
+
 	known    knownVoters
 	inFlight atomic.Int64
 	hurried  atomic.Int64 // when Hurry last asked the leader, counted like machine.appliedAt
@@ -36,7 +39,7 @@ type Group struct {
 
 func newGroup(h *Host, cfg GroupConfig) *Group {
 	g := &Group{
-		host: h, id: cfg.Shard, replica: cfg.Replica, witness: cfg.Witness,
+		host: h, id: cfg.Shard, replica: cfg.Replica, witness: cfg.Witness, joinedNonVoting: cfg.NonVoting,
 		session: h.nh.GetNoOPSession(cfg.Shard), stopping: make(chan struct{}),
 	}
 	g.machine = &machine{sm: cfg.StateMachine, group: g, done: make(chan struct{})}

@@ -62,11 +62,13 @@ func Open(cfg Config) (*Host, error) {
 	h := &Host{cfg: cfg, registry: newRegistry(), unlock: unlock, groups: map[uint64]*Group{}}
 	h.events = newEventQueue(cfg.OnEvent, cfg.Log)
 	h.withheld, h.catchUp, h.grace = newWithholding(h.copyPatience()), newCatchUp(h.applied), newElectionGrace(h.election())
+	h.withheld.votes, h.catchUp.refuses = h.registry.votes, h.refuses
 	if h.nh, err = h.start(); err != nil {
 		h.events.close()
 		unlock()
 		return nil, fmt.Errorf("txlog: opening %s: %w", cfg.Dir, openError(err))
 	}
+	go h.watchVoters()
 	return h, nil
 }
 
@@ -109,7 +111,7 @@ func (h *Host) library(workers uint64) config.NodeHostConfig {
 				heartbeat: h.ticks(h.cfg.Profile.HeartbeatTicks), idleBeat: h.election() / idleBeats,
 			},
 			NodeRegistryFactory: h.registry,
-			LogDBFactory:        logStoreFactory{wrote: h.withheld.wrote, timed: h.cfg.Wrote, stalled: h.stalled, opened: func(s *logStore) { h.store = s }, forFollower: h.readsForFollower, hasRoom: h.withheld.hasRoom},
+			LogDBFactory:        logStoreFactory{wrote: h.wrote, timed: h.cfg.Wrote, stalled: h.stalled, opened: func(s *logStore) { h.store = s }, forFollower: h.readsForFollower, hasRoom: h.withheld.hasRoom},
 			LogDB:               logStoreConfig(),
 			FS:                  snapshotFS{h.cfg.fs, h.cfg.Dir},
 			Engine: config.EngineConfig{

@@ -69,8 +69,8 @@ func (g *Group) Transfer(ctx context.Context, to NodeID) error {
 	}
 }
 
-// mayLead refuses a witness: the library would accept the request, but a witness can't lead.
-// Without a leader there is no transfer, so nothing is checked.
+// mayLead refuses a witness and a replica without a vote: the library would accept the request, but
+// they can't lead. Without a leader there is no transfer, so nothing is checked.
 func (g *Group) mayLead(ctx context.Context, replica uint64) error {
 	if !g.IsLeader() {
 		return nil
@@ -81,8 +81,11 @@ func (g *Group) mayLead(ctx context.Context, replica uint64) error {
 	if err != nil {
 		return nil // checked again in the next round
 	}
-	if m, ok := members.Find(replica); ok && m.Witness {
+	switch m, ok := members.Find(replica); {
+	case ok && m.Witness:
 		return fmt.Errorf("%w: replica %d is a witness", ErrRefused, replica)
+	case ok && !m.Voting:
+		return fmt.Errorf("%w: replica %d has no vote: promote it first", ErrRefused, replica)
 	}
 	return nil
 }

@@ -8,8 +8,8 @@ const (
 	MaxEntryBytes = 16 << 20
 
 	// MaxInMemoryBytes limits the entries of a group that a replica has received but not applied.
-	// Above it proposals return ErrBusy, unless only a replica that is catching up has more
-	// (catchup.go). There must be room for several of the largest entries.
+	// Above it proposals return ErrBusy, unless only a replica that is catching up or has no
+	// vote has more (catchup.go). There must be room for several of the largest entries.
 	MaxInMemoryBytes = 64 << 20
 
 	// MaxInFlight limits a group's proposals without an outcome. The orderer has only a few.
@@ -81,6 +81,9 @@ const (
 	// catchUpBytes limits what a replica that is behind may have received and not applied: some
 	// seconds' work.
 	catchUpBytes = MaxInMemoryBytes / 2
+	// resumeBytes: a replica without a vote refuses entries above catchUpBytes, until only this much
+	// is left. Each new beginning costs a round trip and entries that are sent twice.
+	resumeBytes = catchUpBytes / 2
 
 	// behindAlone: if nothing was committed for this long, reads for a follower aren't limited. It
 	// may be the one that is missing for a majority.

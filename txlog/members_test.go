@@ -55,6 +55,7 @@ func TestANewReplicaIsStreamedTheStateAndPromoted(t *testing.T) {
 	for range 2 { // soon after the promotion, and after the next snapshot
 		c.Crash(i)
 		c.Restart(i) // still started with NonVoting, although it has a vote by now
+		c.Eventually("the replica to know that it votes", func() bool { return txlog.Votes(c.Group(i)) })
 		for range 60 {
 			c.Propose("after the restart")
 		}

@@ -16,6 +16,9 @@ type registry struct {
 	mu      sync.RWMutex
 	nodes   map[replicaKey]NodeID
 	targets map[NodeID]string // saves formatting a target for every message
+
+	// voters has the voters with data by group and replica, as the replicas on this host have applied them.
+	voters map[uint64]map[uint64]string
 }
 
 type replicaKey struct{ shard, replica uint64 }
@@ -101,14 +104,34 @@ func (r *registry) replica(shard uint64, node NodeID) (uint64, bool) {
 	return found, found != 0
 }
 
-// rank returns a replica's position in its group in ascending order, not counting the replica
-// without.
+func (r *registry) setVoters(voters map[uint64]map[uint64]string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.voters = voters
+}
+
+// voter reports whether a replica is a voter with data, and whether its group's voters are known.
+func (r *registry) voter(key replicaKey) (voter, known bool) {
+	r.mu.RLock()
+	defer r.mu.RUnlock()
+	_, voter = r.voters[key.shard][key.replica]
+	return voter, len(r.voters[key.shard]) > 0
+}
+
+// votes reports whether a replica with data must be taken for a voter.
+func (r *registry) votes(key replicaKey) bool {
+	voter, known := r.voter(key)
+	return voter || !known
+}
+
+// rank returns a replica's position among those of its group that can lead, in ascending order, not
+// counting the replica without.
 func (r *registry) rank(shard, replica, without uint64) uint64 {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
 	before := uint64(0)
-	for key := range r.nodes {
-		if key.shard == shard && key.replica < replica && key.replica != without {
+	for voter := range r.voters[shard] {
+		if voter < replica && voter != without {
 			before++
 		}
 	}

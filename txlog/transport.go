@@ -148,6 +148,7 @@ func (t *transport) receiveMessages(from uint64, c *peer.Conn) {
 		}
 		batch.SourceAddress = source
 		t.grace.hear(batch.Requests, time.Now())
+		batch.Requests = t.withheld.dropRefusals(batch.Requests)
 		if len(batch.Requests) > 0 && !t.deliver(batch) {
 			return
 		}

@@ -23,10 +23,11 @@ import (
 // stand still if that copy is lost. So a witness is sent an entry only after the copies that keep
 // up have it. Copies whose process is gone aren't waited for. A copy that takes longer than
 // copyPatience or an election timeout isn't waited for until it has caught up. This makes the
-// situation rare, but doesn't exclude it.
+// situation rare, but doesn't exclude it. Copies without a vote are never waited for.
 type withholding struct {
-	grace time.Duration // how long to wait for a copy
-	limit time.Duration // how long a message may wait
+	grace time.Duration         // how long to wait for a copy
+	limit time.Duration         // how long a message may wait
+	votes func(replicaKey) bool // reports whether a replica with data votes
 
 	mu     sync.Mutex
 	saved  map[replicaKey]uint64    // replicas on this host: last entry on disk
@@ -53,7 +54,7 @@ type heldBack struct {
 func newWithholding(grace time.Duration) *withholding {
 	return &withholding{
 		grace: grace, limit: max(leastHold, holdGraces*grace), saved: map[replicaKey]uint64{}, copies: map[replicaKey]*follower{}, changed: make(chan struct{}),
-		following: newFollowing(),
+		following: newFollowing(), votes: func(replicaKey) bool { return true },
 	}
 }
 
@@ -138,7 +139,8 @@ func (w *withholding) heard(messages []raftpb.Message) {
 			continue
 		}
 		f.full = time.Time{}
-		if m.Commit == receiverFull {
+		// The library stops trying only after it has sent entries, so the log is read once more for a refusal.
+		if m.Commit == receiverFull && !w.refusal(m) {
 			f.full = time.Now()
 		}
 		if m.Type != raftpb.ReplicateResp || m.Reject || m.LogIndex <= f.acked {
@@ -215,7 +217,7 @@ func (w *withholding) maySend(h *heldBack, now time.Time) bool {
 		return false
 	}
 	for key, f := range w.copies {
-		if key.shard != m.ShardID || f.term != m.Term || f.slow || f.acked >= last {
+		if key.shard != m.ShardID || f.term != m.Term || f.slow || f.acked >= last || !w.votes(key) {
 			continue
 		}
 		if now.Sub(h.since) < w.grace {
