@@ -92,7 +92,8 @@ func (c *Client) Changes(ctx context.Context, group string, o ChangesOptions) it
 		o := o
 		o.OnShown = whenNew(o.OnShown)
 		for ctx.Err() == nil {
-			body, err := c.begin(ctx, changesCall(group, &o))
+			r := changesCall(group, &o)
+			body, err := c.begin(ctx, r)
 			if err != nil {
 				yield(nil, err)
 				return
@@ -109,9 +110,9 @@ func (c *Client) Changes(ctx context.Context, group string, o ChangesOptions) it
 				yield(nil, err)
 				return
 			case c.cfg.OnRetry != nil && ctx.Err() == nil:
-				c.cfg.OnRetry(c.servers[c.current.Load()], errors.Join(err, errEnded))
+				c.cfg.OnRetry(c.servers[r.server], errors.Join(err, errEnded))
 			}
-			c.current.Store((c.current.Load() + 1) % int64(len(c.servers)))
+			c.passOver(ctx, r, err)
 			sleep(ctx, jitter(firstPause))
 		}
 		yield(nil, ctx.Err())

@@ -22,6 +22,11 @@ type Config struct {
 	// so one is enough while it runs.
 	Servers []string
 
+	// Nearby are those of Servers that reads of rows, queries, SQL, feeds, topics and files ask
+	// first, such as the nodes of this site. The others follow if they fail. It affects neither
+	// writes nor the consistency of reads.
+	Nearby []string
+
 	// Timeout limits each call whose context has no deadline; 0 means DefaultTimeout.
 	Timeout time.Duration
 
@@ -79,6 +84,7 @@ type Client struct {
 	current atomic.Int64 // index of the server that answered last
 
 	primaries  primaries
+	nearby     nearby
 	batcher    batcher
 	compressor compressor
 }
@@ -98,6 +104,9 @@ func New(cfg Config) (*Client, error) {
 			return nil, err
 		}
 		c.servers = append(c.servers, base)
+	}
+	if err := c.configureNearby(); err != nil {
+		return nil, err
 	}
 	setDefault(&c.cfg.Timeout, DefaultTimeout)
 	setDefault(&c.cfg.AttemptTimeout, DefaultAttemptTimeout)

@@ -44,16 +44,22 @@ func (c *Client) begin(ctx context.Context, r *call) (io.ReadCloser, error) {
 // beginResponse is begin for callers that need the headers.
 func (c *Client) beginResponse(ctx context.Context, r *call) (*http.Response, error) {
 	var t tries
-	for first := int(c.current.Load()); t.attempts < exportRounds*len(c.servers); {
-		n := (first + t.attempts) % len(c.servers)
+	for way := c.itineraryOf(r); t.attempts < exportRounds*len(c.servers); {
+		n, running := way.at(t.attempts), ctx.Err() == nil
+		if running { // otherwise this server gets no request, and is not to blame
+			r.server = n
+		}
 		resp, err := c.open(ctx, c.servers[n], r)
 		t.attempts++
 		if err == nil {
-			c.current.Store(int64(n))
+			way.answered(n, resp.Header)
 			return resp, nil
 		}
 		if !t.note(r, err) {
 			return nil, t.settle(r, err)
+		}
+		if running {
+			way.failed(ctx, n, err)
 		}
 		if c.cfg.OnRetry != nil {
 			c.cfg.OnRetry(c.servers[n], err)

@@ -69,7 +69,7 @@ func (f *Files) Get(ctx context.Context, path string, o GetFileOptions) (*FileRe
 	}
 	setTag(ask.header, "If-Match", o.IfMatch)
 	setTag(ask.header, "If-None-Match", o.IfNoneMatch)
-	r := &FileReader{transfer: f.client.newTransfer(""), call: ask}
+	r := &FileReader{transfer: f.client.transferOf("", ask), call: ask}
 	r.ctx, r.cancel = context.WithCancelCause(ctx)
 	if err := r.connect(func(resp *http.Response) error { return r.describe(resp, path, &o) }); err != nil {
 		r.cancel(nil)

@@ -20,6 +20,8 @@ type transfer struct {
 	tries
 	client *Client
 	key    string
+	way    itinerary
+	turn   int // how often the server has changed
 	server int
 
 	moved   time.Time // when the present attempt began, or last moved data
@@ -27,14 +29,18 @@ type transfer struct {
 	pause   time.Duration
 }
 
-func (c *Client) newTransfer(key string) *transfer {
-	return &transfer{client: c, key: key, server: int(c.current.Load()), pause: firstPause}
+func (c *Client) newTransfer(key string) *transfer { return c.transferOf(key, &call{write: true}) }
+
+// transferOf returns a transfer that chooses its servers as r does.
+func (c *Client) transferOf(key string, r *call) *transfer {
+	way := c.itineraryOf(r)
+	return &transfer{client: c, key: key, way: way, server: way.at(0), pause: firstPause}
 }
 
 // progressed forgets the failures so far, except that one of them may have been applied.
 func (t *transfer) progressed() {
 	t.tries, t.stalled, t.pause = tries{ambiguous: t.ambiguous, reached: true}, time.Time{}, firstPause
-	t.client.current.Store(int64(t.server))
+	t.way.answered(t.server, nil)
 }
 
 // left returns the time until the transfer gives up, unless there is progress.
@@ -54,6 +60,9 @@ func (t *transfer) failed(ctx context.Context, r *call, err error) error {
 	if !t.note(r, err) {
 		return t.refused(t.problem, r.write)
 	}
+	if ctx.Err() == nil {
+		t.way.failed(ctx, t.server, err)
+	}
 	var wait time.Duration
 	if t.attempts%len(c.servers) == 0 {
 		wait, t.pause, t.wait = max(jitter(t.pause), t.wait), min(2*t.pause, longestPause), 0
@@ -66,7 +75,8 @@ func (t *transfer) failed(ctx context.Context, r *call, err error) error {
 	if c.cfg.OnRetry != nil {
 		c.cfg.OnRetry(c.servers[t.server], err)
 	}
-	if t.server = (t.server + 1) % len(c.servers); !sleep(ctx, wait) {
+	t.turn++
+	if t.server = t.way.at(t.turn); !sleep(ctx, wait) {
 		return t.abandoned(ctx)
 	}
 	return nil

@@ -20,10 +20,11 @@ const (
 	// usual server. The nodes need about as long to replace a frozen primary.
 	shortcutPatience = 200 * time.Millisecond
 	// firstAvoidance and longestAvoidance limit the time without shortcuts to a server after one has
-	// failed. It doubles each time, because the client may be unable to reach that server at all.
+	// failed. It doubles each time, because the client may be unable to reach that server at all. A nearby
+	// server that has failed is asked last for as long.
 	firstAvoidance   = 5 * time.Second
 	longestAvoidance = 10 * time.Minute
-	// maxPrimaries limits the groups whose primary is remembered.
+	// maxPrimaries limits the groups whose primary or nearby server is remembered.
 	maxPrimaries = 16_384
 
 	// dialTimeout limits one TCP connection. It allows several retransmissions of a SYN.

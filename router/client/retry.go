@@ -43,6 +43,8 @@ type call struct {
 
 	wait time.Duration // how long the server may hold the request on purpose
 
+	server int // the index of the server that beginResponse has asked last
+
 	// read, if set, decodes a 2xx answer. If it fails, the attempt counts as unanswered.
 	read func(*answer) error
 }
@@ -80,23 +82,24 @@ func (c *Client) do(ctx context.Context, r *call) (*answer, error) {
 		t.attempts++
 		return nil, t.failure(c, r)
 	}
-	for first := int(c.current.Load()); ; {
-		n := (first + t.attempts) % len(c.servers)
+	for way := c.itineraryOf(r); ; {
+		n := way.at(t.attempts)
 		a, err := c.attempt(ctx, c.servers[n], r, &t, 0)
 		t.attempts++
 		if err == nil {
-			c.current.Store(int64(n))
+			way.answered(n, a.header)
 			return a, nil
 		}
 		if !t.note(r, err) {
-			c.current.Store(int64(n))
+			way.answered(n, nil)
 			return nil, t.settle(r, err)
 		}
+		way.failed(ctx, n, err)
 		if since := time.Since(began); c.hopeless(&t, since) || c.lacksQuorum(&t, since) {
 			return nil, t.failure(c, r)
 		}
 		if t.closedBeyond(err) {
-			c.current.Store(int64(n))
+			way.answered(n, nil)
 			return nil, t.failure(c, r)
 		}
 		if c.cfg.OnRetry != nil {

@@ -31,6 +31,7 @@ type TableRows struct {
 	client  *Client
 	ctx     context.Context
 	path    string
+	request *call // of the present stream
 	options TableOptions
 
 	body     *watchedBody
@@ -70,6 +71,7 @@ func (r *TableRows) open() (err error) {
 	if r.options.Index != "" {
 		request.query.Set("index", r.options.Index)
 	}
+	r.request = request
 	for range r.client.servers {
 		ctx, cancel := context.WithCancelCause(r.ctx)
 		patience := r.client.cfg.Timeout
@@ -84,13 +86,9 @@ func (r *TableRows) open() (err error) {
 		if cancel(nil); !silent {
 			break
 		}
-		r.nextServer()
+		r.client.passOver(r.ctx, request, errStalled)
 	}
 	return err
-}
-
-func (r *TableRows) nextServer() {
-	r.client.current.Store((r.client.current.Load() + 1) % int64(len(r.client.servers)))
 }
 
 func (r *TableRows) accept(h http.Header) error {
@@ -155,7 +153,7 @@ func (r *TableRows) resume(cause error) {
 	case r.failures > exportRounds*len(r.client.servers):
 		r.fail(&Unavailable{Servers: r.client.Servers(), Attempts: r.failures, Outcome: NotApplied, Last: cause})
 	default:
-		r.nextServer()
+		r.client.passOver(r.ctx, r.request, cause)
 		if err := r.open(); err != nil {
 			r.fail(fmt.Errorf("%v; continuing at revision %d: %w", cause, r.Revision, err))
 		}

@@ -57,7 +57,8 @@ func (t *Topic) Read(ctx context.Context, o TopicReadOptions) iter.Seq2[*TopicMe
 			return
 		}
 		for pause := firstPause; ctx.Err() == nil; pause = min(2*pause, longestPause) {
-			body, err := c.begin(ctx, &call{method: http.MethodGet, path: t.path(), query: o.query(), header: http.Header{"Accept": {typeNDJSON}}})
+			r := &call{method: http.MethodGet, path: t.path(), query: o.query(), header: http.Header{"Accept": {typeNDJSON}}}
+			body, err := c.begin(ctx, r)
 			if err != nil {
 				yield(nil, err)
 				return
@@ -72,9 +73,9 @@ func (t *Topic) Read(ctx context.Context, o TopicReadOptions) iter.Seq2[*TopicMe
 				yield(nil, err)
 				return
 			case c.cfg.OnRetry != nil && ctx.Err() == nil:
-				c.cfg.OnRetry(c.servers[c.current.Load()], err)
+				c.cfg.OnRetry(c.servers[r.server], err)
 			}
-			c.current.Store((c.current.Load() + 1) % int64(len(c.servers)))
+			c.passOver(ctx, r, err)
 			sleep(ctx, jitter(pause))
 		}
 		yield(nil, ctx.Err())

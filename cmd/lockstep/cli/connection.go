@@ -18,16 +18,17 @@ const defaultServer = "127.0.0.1:7400"
 
 // Connection holds the flags of every command that talks to a cluster.
 type Connection struct {
-	servers          string
+	servers, nearby  string
 	Timeout          time.Duration
 	quorumPatience   time.Duration
 	Files            cert.Files
 	Token, tokenFile string
 }
 
-// AddFlags adds --server, --timeout and the flags for certificates and tokens to a command.
+// AddFlags adds --server, --nearby, --timeout and the flags for certificates and tokens to a command.
 func (c *Connection) AddFlags(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&c.servers, "server", "", "nodes to ask, `ADDR[,ADDR...]`, tried in turn (LOCKSTEP_SERVER; default "+defaultServer+")")
+	cmd.Flags().StringVar(&c.nearby, "nearby", "", "those of the servers that reads ask first, `ADDR[,ADDR...]`")
 	cmd.Flags().StringVar(&c.Files.CA, "cacert", "", "use HTTPS and trust the authority in `FILE` (LOCKSTEP_CACERT)")
 	cmd.Flags().StringVar(&c.Files.Cert, "cert", "", "client certificate `FILE` (LOCKSTEP_CERT)")
 	cmd.Flags().StringVar(&c.Files.Key, "key", "", "private key `FILE` of --cert (LOCKSTEP_KEY)")
@@ -48,6 +49,9 @@ func (c *Connection) Client() (*client.Client, error) {
 	if servers == "" {
 		servers = defaultServer
 	}
+	if c.nearby != "" {
+		source += ", --nearby"
+	}
 	settings, err := c.secure()
 	if err != nil {
 		return nil, err
@@ -60,6 +64,7 @@ func (c *Connection) Client() (*client.Client, error) {
 		TLS:       settings,
 		Token:     token,
 		Servers:   SplitList(servers),
+		Nearby:    SplitList(c.nearby),
 		Timeout:   c.Timeout,
 		UserAgent: "lockstep",
 

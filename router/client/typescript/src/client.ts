@@ -16,6 +16,11 @@ import { type HeaderSource, Wire } from "./wire.js";
 export interface ClientOptions {
   /** The HTTP addresses of nodes, as "host:port" or a URL. A string may have several, separated by commas. */
   servers: string | readonly string[];
+  /**
+   * Those of servers that reads of rows, queries, SQL, feeds, topics and files ask first, such as the nodes of this
+   * site. The others follow if they fail. It affects neither writes nor the consistency of reads.
+   */
+  nearby?: string | readonly string[];
   token?: Token;
   /** With it, servers without a scheme use HTTPS. */
   tls?: TlsOptions;
@@ -46,6 +51,7 @@ export interface ClientOptions {
 }
 
 const tuningNames = [
+  "nearby",
   "timeout",
   "attemptTimeout",
   "dialPatience",
@@ -93,9 +99,14 @@ export class Client {
     if (!tls?.cert !== !tls?.key) throw new TypeError("give both tls.cert and tls.key, or neither");
     if (compression !== undefined && compression !== "gzip") throw new TypeError('the only compression is "gzip"');
     if (typeof batches !== "boolean") throw new TypeError("the option batches must be true or false");
-    const urls = (typeof servers === "string" ? servers.split(",") : servers).map((server) =>
-      baseUrl(server, tls ? "https" : "http"),
-    );
+    const urls = baseUrls(servers, tls ? "https" : "http");
+    const nearby = [...new Set(baseUrls(options.nearby || [], tls ? "https" : "http"))];
+    const stranger = nearby.find((server) => !urls.includes(server));
+    if (stranger) {
+      throw new TypeError(
+        `the nearby server "${stranger}" is not one of the servers: add it to them, with the same spelling`,
+      );
+    }
     const tokens = new Tokens(options.token);
     const transport = options.fetch ? new FetchTransport(tls, options.fetch) : this.createTransport(tls);
     const wire = new Wire(transport, tokens, options.headers, compression !== undefined);
@@ -107,7 +118,7 @@ export class Client {
       shortcutPatience: options.shortcutPatience ?? 200,
       onRetry: options.onRetry && new Listener("onRetry", options.onRetry).tell,
     };
-    this.#cluster = new Cluster(urls, wire, patience, batches);
+    this.#cluster = new Cluster(urls, wire, patience, batches, nearby);
   }
 
   /**
@@ -175,6 +186,13 @@ export class Client {
   close(): void {
     this.#cluster.close();
   }
+}
+
+function baseUrls(servers: string | readonly string[], scheme: string): string[] {
+  const listed = typeof servers === "string" ? servers.split(",") : servers;
+  if (!Array.isArray(listed))
+    throw new TypeError(`servers and nearby take addresses such as ["127.0.0.1:7400"], not ${servers}`);
+  return listed.map((server) => baseUrl(server, scheme));
 }
 
 function baseUrl(server: string, scheme: string): string {

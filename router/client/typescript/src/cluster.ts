@@ -1,5 +1,6 @@
 import { Batches } from "./batches.js";
 import { cancelled, excerpt, LockstepError } from "./errors.js";
+import { Nearby, type Read, rotated } from "./nearby.js";
 import type { CallOptions } from "./options.js";
 import { Primaries } from "./primaries.js";
 import type { Reply, Whole } from "./reply.js";
@@ -56,6 +57,7 @@ export class Cluster {
   readonly #primaries = new Primaries();
   readonly #closed = new Scope();
   readonly #batches: Batches | undefined;
+  readonly #nearby: Nearby;
   #current = 0;
 
   constructor(
@@ -63,7 +65,9 @@ export class Cluster {
     readonly wire: Wire,
     readonly patience: Patience,
     batches: boolean,
+    nearby: readonly string[],
   ) {
+    this.#nearby = new Nearby(nearby);
     this.#batches = batches ? new Batches(wire, this.#closed.signal) : undefined;
   }
 
@@ -72,9 +76,11 @@ export class Cluster {
     return this.#server(this.#current);
   }
 
-  /** Makes the next call begin elsewhere. */
-  passOver(server: string, error: unknown): void {
-    if (server === this.current) this.#current++;
+  /** Makes the next call begin elsewhere. call is the one whose answer has broken off. */
+  passOver(server: string, error: unknown, call?: Call): void {
+    const read = call && this.#nearby.readOf(call);
+    if (this.#prefers(read, server)) this.#nearby.failed(read, server, error);
+    else if (server === this.current) this.#current++;
     this.patience.onRetry?.(server, error);
   }
 
@@ -138,7 +144,7 @@ export class Cluster {
     return tries.problem?.code === "no_quorum" && !tries.doubt && since >= this.patience.quorumPatience;
   }
 
-  async #repeat<T>(call: Call, options: CallOptions, attempt: Attempt<T>): Promise<T> {
+  async #repeat<T extends Pick<Reply, "header">>(call: Call, options: CallOptions, attempt: Attempt<T>): Promise<T> {
     const { signal } = options;
     const began = now();
     const deadline = began + (options.timeout ?? this.patience.timeout + (call.wait ?? 0));
@@ -153,13 +159,21 @@ export class Cluster {
     checkRunning();
     const direct = await this.#shortcut(call, tries, left(), signal, attempt);
     if (direct) return direct;
-    for (let n = this.#current; ; n++) {
+    const read = this.#nearby.readOf(call);
+    const order = read ? this.#nearby.order(read, rotated(this.servers, this.#current)) : this.servers;
+    for (let n = read ? 0 : this.#current; ; n++) {
       checkRunning();
-      const server = this.#server(n);
+      const server = order[n % order.length] as string;
+      const near = this.#prefers(read, server);
+      // A nearby server doesn't become the current one, because writes would follow it there.
+      const answered = (answer?: T) => {
+        if (near) this.#nearby.answered(read, server, Boolean(answer?.header("lockstep-served-by")));
+        else this.#current = read ? this.servers.indexOf(server) : n % order.length;
+      };
       let error: unknown;
       try {
         const answer = await attempt(server, left(), Infinity, tries);
-        this.#current = n % this.servers.length;
+        answered(answer);
         return answer;
       } catch (caught) {
         error = caught;
@@ -169,10 +183,11 @@ export class Cluster {
       // held is a setting of the group, so every node would answer the same. Other advice is about one node.
       const closed = refusal?.code === "held" && refusal.outcome === "not_applied" && refusal.retryAfter > left();
       if (!tries.note(error) || closed) {
-        this.#current = n % this.servers.length;
+        answered();
         throw tries.failure();
       }
       checkRunning();
+      if (near) this.#nearby.failed(read, server, error);
       if (this.hopeless(tries, now() - began)) throw tries.failure();
       this.#retrying(tries, server, error);
       const wait = tries.nextPause();
@@ -226,6 +241,11 @@ export class Cluster {
     const address = reply.header("lockstep-primary")?.toLowerCase();
     if (!address && reply.server === this.#primaries.of(group)) return;
     this.#primaries.set(group, address ? this.servers.find((server) => server.endsWith(`://${address}`)) : undefined);
+  }
+
+  /** Reports whether a server is asked because it is nearby. */
+  #prefers(read: Read | undefined, server: string): read is Read {
+    return read !== undefined && this.#nearby.servers.includes(server);
   }
 
   #attemptLimit(call: Call): number {

@@ -145,7 +145,7 @@ export class Download implements AsyncIterable<Uint8Array> {
           const detail = `${this.info.path} made no progress at byte ${this.#at}: ${messageOf(error)}`;
           throw failure("unavailable", detail, error);
         }
-        this.#cluster.passOver(this.#reply.server, error);
+        this.#cluster.passOver(this.#reply.server, error, this.#call);
       } finally {
         this.#reply.close();
       }

@@ -29,7 +29,8 @@ export async function* follow<T>(cluster: Cluster, source: Resumable<T>, options
     pause = firstPause;
   };
   for (let resumed = false; ; resumed = true) {
-    const reply = await cluster.open({ ...source.call(), resumed }, options);
+    const call = { ...source.call(), resumed };
+    const reply = await cluster.open(call, options);
     try {
       return yield* source.read(reply.lines(stall), reply, moved);
     } catch (error) {
@@ -41,7 +42,7 @@ export async function* follow<T>(cluster: Cluster, source: Resumable<T>, options
       if (expired) failingSince = undefined;
       failingSince ??= now();
       if (now() - failingSince > timeout) throw error instanceof LockstepError ? error : brokenOff(error, timeout);
-      cluster.passOver(reply.server, error);
+      cluster.passOver(reply.server, error, call);
     } finally {
       reply.close();
     }

@@ -1,9 +1,9 @@
 import { Avoidance } from "./avoidance.js";
 
 /** The time without shortcuts to a server after one has failed. It doubles, because the server may be out of reach. */
-const firstAvoidance = 5000;
-const longestAvoidance = 600_000;
-const maxGroups = 16_384;
+export const firstAvoidance = 5000;
+export const longestAvoidance = 600_000;
+export const maxGroups = 16_384;
 
 /** Remembers which of the configured servers is each group's primary. */
 export class Primaries {

@@ -5,7 +5,7 @@ import net from "node:net";
 import { describe, it } from "node:test";
 import { setTimeout } from "node:timers/promises";
 import { Client } from "lockstep-client";
-import { listen, mock } from "./support.mjs";
+import { collect, listen, mock } from "./support.mjs";
 
 const file = new URL("../../testdata/retries.json", import.meta.url);
 const { responses, cases, ...unknownSections } = JSON.parse(readFileSync(file));
@@ -83,4 +83,48 @@ async function runCase(t, { name, call, servers: kinds, primary, attempts, resul
 
 describe("the shared retry cases", { concurrency: 8 }, () => {
   for (const one of cases) it(one.name, (t) => runCase(t, one));
+});
+
+const nearbyFile = JSON.parse(readFileSync(new URL("../../testdata/nearby.json", import.meta.url)));
+const nearbyCalls = {
+  write: (group) => group.call("transfer"),
+  query: (group) => group.query({ procedure: "transfer" }),
+  local: (group) => group.query({ procedure: "transfer" }, { consistency: "local" }),
+  row: (group) => group.row("accounts", "a"),
+  sql: (group) => group.sql("select 1"),
+  changes: (group) => collect(group.changes({ from: 0, follow: false })),
+  file: async (group) => collect(await group.files.get("a.txt")),
+};
+
+async function runNearbyCase(t, { name, nearby, steps, ...unknown }) {
+  assert.deepEqual(unknown, {});
+  let [clock, script, seen] = [performance.now(), [], []];
+  t.mock.method(performance, "now", () => clock);
+  const start = (index) =>
+    mock(t, (_, response) => {
+      const name = script[seen.push(index) - 1]?.response ?? "internal";
+      return answer(response, nearbyFile.responses[name] ?? responses[name]);
+    });
+  const servers = await Promise.all([0, 1, 2, 3].map(start));
+  const client = new Client({ servers, nearby: nearby.map((index) => servers[index]), attemptTimeout: 30_000 });
+  t.after(() => client.close());
+  for (const { call, group = "bank", after_ms = 0, attempts, code, ...rest } of steps) {
+    assert.deepEqual(rest, {});
+    [clock, script, seen] = [clock + after_ms, attempts, []];
+    const result = nearbyCalls[call](client.group(group));
+    await (code ? assert.rejects(result, { code }) : result);
+    assert.deepEqual(
+      seen,
+      attempts.map(({ server }) => server),
+    );
+  }
+}
+
+describe("nearby servers", () => {
+  for (const one of nearbyFile.cases) it(one.name, (t) => runNearbyCase(t, one));
+
+  it("must be among the servers", () => {
+    assert.throws(() => new Client({ servers: "127.0.0.1:1", nearby: "127.0.0.1:2" }), /is not one of the servers/);
+    assert.throws(() => new Client({ servers: "127.0.0.1:1", nearby: true }), /take addresses/);
+  });
 });

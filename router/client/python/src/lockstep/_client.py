@@ -5,10 +5,10 @@ from __future__ import annotations
 import os
 import re
 import ssl
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any, ClassVar, Literal, TypeVar
 
-from ._address import route_to
+from ._address import Route, route_to
 from ._answers import Session
 from ._core import Core, Response, Settings
 from ._environment import OWN_GROUP, connection, group_named
@@ -37,6 +37,7 @@ class BaseClient:
         servers: str | Sequence[str],
         token: str | Callable[[], str] | None = None,
         *,
+        nearby: str | Sequence[str] | None = None,
         ca: File | None = None,
         cert: File | None = None,
         key: File | None = None,
@@ -56,6 +57,8 @@ class BaseClient:
         Args:
             servers: Nodes as host:port or URLs, in a list or separated by commas.
             token: A bearer token, or a function that returns the current one.
+            nearby: Those of `servers` that reads of rows, queries, SQL, feeds, topics and files ask
+                first. It affects neither writes nor the consistency of reads.
             ca: The file with the cluster's authority. With it, `cert` or `tls`, host:port is HTTPS.
             cert: The file with this client's certificate.
             key: The file with the certificate's key, unless `cert` has it.
@@ -94,7 +97,8 @@ class BaseClient:
             None if dial_patience is None else positive("dial_patience", dial_patience),
             None if quorum_patience is None else positive("quorum_patience", quorum_patience),
         )
-        routes = [route_to(server, "https" if context else "http", os.environ) for server in listed]
+        scheme = "https" if context else "http"
+        routes = [route_to(server, scheme, os.environ) for server in listed]
         settings = Settings(
             routes,
             patience,
@@ -104,6 +108,7 @@ class BaseClient:
             on_retry,
             renews=callable(token),
             batches=batches,
+            nearby=_places(nearby or (), routes, scheme),
         )
         self._core = Core(type(self)._runtime(), settings)
 
@@ -121,6 +126,22 @@ class BaseClient:
     def servers(self) -> list[str]:
         """The URLs of the servers."""
         return [route.server.url for route in self._core.routes]
+
+
+def _places(nearby: str | Sequence[str], routes: Sequence[Route], scheme: str) -> list[int]:
+    """Return the index of each nearby server, once."""
+    listed = nearby.split(",") if isinstance(nearby, str) else nearby
+    if not isinstance(listed, Iterable):
+        raise TypeError(f"nearby is {nearby!r}: give addresses, such as ['127.0.0.1:7400']")
+    urls, places = [route.server.url for route in routes], []
+    for server in listed:
+        if (url := route_to(server, scheme, os.environ).server.url) not in urls:
+            raise ValueError(
+                f"the nearby server {server!r} is not one of the servers: "
+                "add it to them, with the same spelling"
+            )
+        places.append(urls.index(url))
+    return list(dict.fromkeys(places))
 
 
 def _checked(token: object) -> str:

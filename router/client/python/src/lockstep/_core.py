@@ -21,6 +21,7 @@ from ._batch_lines import failure_of
 from ._errors import Aborted, Broken, Problem, foreign, problem_from, refusal
 from ._handlers import Listener
 from ._http import Connection, head
+from ._nearby import Nearby, Read
 from ._pool import Pool
 from ._primaries import SHORTCUT_PATIENCE, Primaries
 from ._retry import JSON, LONGEST_PAUSE, NDJSON, Failure, Patience, Request, Tries, jitter, path
@@ -71,6 +72,7 @@ class Settings:
     on_retry: Callable[[str, Exception], object] | None
     renews: bool  # each request asks a function for its token
     batches: bool
+    nearby: Sequence[int]  # indexes of routes
 
 
 def parse_object(route: Route, data: bytes, needs: str | None = None) -> dict[str, Any]:
@@ -101,6 +103,7 @@ class Core:
         self.shortcut_patience = SHORTCUT_PATIENCE
         self._settings = settings
         self._primaries = Primaries()
+        self._nearby = Nearby(settings.nearby)
         self._by_authority: dict[str, int] = {}
         for n, route in enumerate(self.routes):
             self._by_authority.setdefault(route.server.authority.lower(), n)
@@ -124,6 +127,35 @@ class Core:
         if self._on_retry:
             self._on_retry.tell(route.server.url, failure)
 
+    def pass_over(self, request: Request, route: Route, failure: Failure) -> None:
+        """Make a long answer that has broken off continue on another server."""
+        n = self.routes.index(route)
+        if read := self._near(request, n):
+            self._nearby.failed(read, n, failure)
+        else:
+            self.current = (n + 1) % len(self.routes)
+
+    def _near(self, request: Request, n: int) -> Read | None:
+        """Return the kind of read, if the server `n` is asked because it is nearby."""
+        return self._nearby.read_of(request) if n in self._nearby.servers else None
+
+    def _order(self, request: Request, first: int) -> list[int]:
+        """Return all servers in the order in which a call asks them."""
+        usual = [*range(first, len(self.routes)), *range(first)]
+        read = self._nearby.read_of(request)
+        return self._nearby.order(read, usual) if read else usual
+
+    def _stay(self, request: Request, n: int, headers: Mapping[str, str]) -> None:
+        """Record an answer. A nearby server doesn't become current, because writes would follow."""
+        if read := self._near(request, n):
+            self._nearby.answered(read, n, forwarded="lockstep-served-by" in headers)
+        else:
+            self.current = n
+
+    def _failed(self, request: Request, n: int, failure: Failure) -> None:
+        if read := self._near(request, n):
+            self._nearby.failed(read, n, failure)
+
     async def json(self, request: Request, needs: str, timeout: Duration | None) -> dict[str, Any]:
         """Return an answer with the member `needs`. Any other one can't come from a node."""
         request.needs = needs
@@ -135,6 +167,14 @@ class Core:
         """Make attempts until there is an answer, a final refusal, or no time left."""
         await self._compress(request)
         began = time.monotonic()
+        if self._nearby.read_of(request):
+            attempt, order = (
+                partial(self._attempt, request, deadline),
+                self._order(request, self.current),
+            )
+            n, response = await self._repeat(self.tries(request), began, deadline, attempt, order)
+            self._stay(request, n, response.headers)
+            return response
         n, cutoff = self._first_server(request, deadline - began)
         result = await self._attempt(request, deadline, self.routes[n], cutoff)
         return await self._conclude(request, began, deadline, n, cutoff, result)
@@ -193,9 +233,11 @@ class Core:
         try:
             if cutoff and request.group:
                 self._shortcut_failed(n, request.group, tries, result)
-                n, response = await self._repeat(tries, began, deadline, attempt, self.current)
+                order = self._order(request, self.current)
+                n, response = await self._repeat(tries, began, deadline, attempt, order)
             else:
-                n, response = await self._repeat(tries, began, deadline, attempt, n, result)
+                order = self._order(request, n)
+                n, response = await self._repeat(tries, began, deadline, attempt, order, result)
         except Exception as error:
             # If one of the program's functions fails, the caller still needs the outcome and id.
             if tries.ambiguous and error is not tries.final and (doubt := tries.error()) != error:
@@ -216,7 +258,9 @@ class Core:
                 return failure
 
         tries, began = self.tries(request), time.monotonic()
-        self.current, connection = await self._repeat(tries, began, deadline, attempt, self.current)
+        order = self._order(request, self.current)
+        n, connection = await self._repeat(tries, began, deadline, attempt, order)
+        self._stay(request, n, connection.headers)
         return connection
 
     async def _repeat(
@@ -225,19 +269,20 @@ class Core:
         began: float,
         deadline: float,
         attempt: Callable[[Route], Awaitable[T | Failure]],
-        first: int,
+        order: Sequence[int],
         failure: Failure | None = None,
     ) -> tuple[int, T]:
-        """Return who answered, and what. With `failure`, the server `first` was asked already."""
+        """Return who answered, and what. With `failure`, the first server was asked already."""
         while True:
-            n = (first + tries.attempts) % len(self.routes)
+            n = order[tries.attempts % len(order)]
             tries.attempts += 1
             result, failure = failure or await attempt(self.routes[n]), None
             if not isinstance(result, Failure):
                 return n, result
             if not tries.note(result):
-                self.current = n
+                self._stay(tries.request, n, {})
                 raise tries.error()
+            self._failed(tries.request, n, result)
             pause = tries.pause(deadline - time.monotonic())
             if pause is None or tries.is_hopeless(time.monotonic() - began):
                 raise tries.error()
@@ -249,9 +294,9 @@ class Core:
     async def open(self, request: Request, deadline: float | None) -> Connection:
         """Return a connection with a 2xx answer whose body is a stream. The caller closes it."""
         await self._compress(request)
-        tries, first = self.tries(request), self.current
+        tries, order = self.tries(request), self._order(request, self.current)
         while True:
-            n = (first + tries.attempts) % len(self.routes)
+            n = order[tries.attempts % len(order)]
             tries.attempts += 1
             now = time.monotonic()
             # A statement may compute for a long time before its first row.
@@ -263,10 +308,13 @@ class Core:
             except (Problem, Broken) as error:
                 failure = error
             else:
-                self.current = n
+                self._stay(request, n, connection.headers)
                 return connection
             left = self.patience.call if deadline is None else deadline - time.monotonic()
-            pause = tries.pause(left) if tries.note(failure) else None
+            if not tries.note(failure):
+                raise tries.error()
+            self._failed(request, n, failure)
+            pause = tries.pause(left)
             if pause is None or tries.attempts == _OPENING_ROUNDS * len(self.routes):
                 raise tries.error()
             self.retrying(self.routes[n], failure)

@@ -159,7 +159,7 @@ class AsyncDownload:
                         detail, code="unavailable", outcome="not_applied", retryable=True
                     ) from failure
                 core.retrying(connection.route, failure)
-            core.current = (core.routes.index(connection.route) + 1) % len(core.routes)
+                core.pass_over(self._request, connection.route, failure)
             await core.runtime.sleep(jitter(pause))
             pause = min(2 * pause, LONGEST_PAUSE)
 

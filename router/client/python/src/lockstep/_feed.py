@@ -169,8 +169,8 @@ async def follow_feed(core: Core, path: str, position: Position) -> AsyncGenerat
             if not tries.note(failure) or stuck:
                 raise tries.error() from failure.__cause__
             core.retrying(route, failure)
+            core.pass_over(request, route, failure)
         finally:
             connection.tcp.close()
-        core.current = (core.routes.index(route) + 1) % len(core.routes)
         await core.runtime.sleep(jitter(pause))
         pause = min(2 * pause, LONGEST_PAUSE)

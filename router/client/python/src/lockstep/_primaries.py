@@ -6,9 +6,9 @@ from ._avoidance import Avoidance
 
 # The nodes need about as long to replace a frozen primary.
 SHORTCUT_PATIENCE = 0.2
-_FIRST_AVOIDANCE = 5.0
-_LONGEST_AVOIDANCE = 600.0
-_MAX_GROUPS = 16_384
+FIRST_AVOIDANCE = 5.0
+LONGEST_AVOIDANCE = 600.0
+MAX_GROUPS = 16_384
 
 
 class Primaries:
@@ -16,7 +16,7 @@ class Primaries:
 
     def __init__(self) -> None:
         self._by_group: dict[str, int] = {}
-        self._avoidance = Avoidance(_FIRST_AVOIDANCE, _LONGEST_AVOIDANCE)
+        self._avoidance = Avoidance(FIRST_AVOIDANCE, LONGEST_AVOIDANCE)
 
     def of(self, group: str) -> int | None:
         server = self._by_group.get(group)
@@ -28,7 +28,7 @@ class Primaries:
         if server is None:
             self._by_group.pop(group, None)
             return
-        if len(self._by_group) >= _MAX_GROUPS:
+        if len(self._by_group) >= MAX_GROUPS:
             self._by_group.clear()
         self._by_group[group] = server
 

@@ -67,7 +67,7 @@ class Tries:
     """What a call has learnt from its attempts."""
 
     def __init__(self, request: Request, routes: Sequence[Route], patience: Patience) -> None:
-        self._request = request
+        self.request = request
         self._routes = routes
         self._patience = patience
         self.attempts = 0
@@ -84,12 +84,12 @@ class Tries:
         self._last = failure
         if isinstance(failure, Broken):
             self.reached |= failure.sent
-            self.ambiguous |= failure.sent and self._request.write
+            self.ambiguous |= failure.sent and self.request.write
             return True
         self.reached, self._problem = True, failure
         self._advice = max(self._advice, failure.retry_after)
         again = failure.retryable and not isinstance(failure, Aborted)
-        self.ambiguous |= again and self._request.write and failure.outcome != "not_applied"
+        self.ambiguous |= again and self.request.write and failure.outcome != "not_applied"
         return again
 
     def is_hopeless(self, elapsed: float) -> bool:
@@ -122,7 +122,7 @@ class Tries:
 
     def error(self) -> LockstepError:
         """Return the call's error. A node's answer says more than a later timeout."""
-        last, id = self._last, self._request.id
+        last, id = self._last, self.request.id
         error: LockstepError
         if self._problem and not (isinstance(last, Broken) and last.sent and not last.timed_out):
             error = doubted(self._problem, id) if self.ambiguous else self._problem
