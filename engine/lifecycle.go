@@ -87,6 +87,8 @@ type Home struct {
 	// held any of its tasks. Its push consumers and timers are paused, and it has no share in undecided
 	// transactions across groups.
 	Fork bool
+	// Pause pauses its push consumers and timers, which may have acted on a later state before.
+	Pause bool
 }
 
 // MoveTo adapts a restored state to its new home. It is not an entry, because the new log
@@ -114,8 +116,16 @@ func (m *Machine) MoveTo(h Home) error {
 			m.tasks.markDirty(m.tasks.list[i].Name)
 		}
 		m.tasks.list = nil
+	}
+	if h.Fork || h.Pause {
 		m.rows.Begin()
-		if err := m.eachSubject(func(s *subject) func(*Machine) error { return s.forked }); err != nil {
+		err := m.eachSubject(func(s *subject) func(*Machine) error {
+			if h.Fork && s.forked != nil {
+				return s.forked
+			}
+			return s.paused
+		})
+		if err != nil {
 			return err
 		}
 	}

@@ -38,7 +38,8 @@ type subject struct {
 	// These may be nil.
 	load      func(*Machine) error
 	newSchema func(m *Machine, old *program.Compiled) error // old is nil at first
-	forked    func(*Machine) error                          // the state becomes that of another group
+	forked    func(*Machine) error                          // the state becomes that of another group; nil: paused
+	paused    func(*Machine) error                          // the state continues elsewhere, and must cause nothing by itself
 	newFormat func(*Machine) error                          // an entry has raised or repeated the format
 	skipped   func(*Machine) error                          // an operator had one of its operations skipped
 	// dependants returns what a successor of the view's schema would destroy or break.

@@ -38,7 +38,7 @@ func timerSubject() subject {
 				return nil
 			})
 		},
-		forked: func(m *Machine) error {
+		paused: func(m *Machine) error {
 			if m.change != nil && m.change.next.MakesCalls() {
 				return m.updateTimers((*timer.Writer).Pause)
 			}

@@ -49,7 +49,7 @@ func topicSubject() subject {
 			}
 			return all, nil
 		},
-		forked: func(m *Machine) error {
+		paused: func(m *Machine) error {
 			records := overlayRecords{&m.executor}
 			aging, err := topic.NewReader(records, m.topicEnv()).Aging(readingMillis)
 			if aging && err == nil && m.format >= FormatTimers {

@@ -54,6 +54,7 @@ type Policy struct {
 	reads          [slots]bool // variables that an expression of require or prefer reads
 	seesStatus     bool        // require reads node.status, so unavailable nodes aren't excluded automatically
 	seesPartStatus bool        // require reads partition.status
+	seesKind       bool        // an expression reads partition.kind, so standbys aren't excluded automatically
 	measures       bool        // an expression reads a node's measurements
 	follows        bool        // an expression reads a copy's progress
 	timed          bool        // an expression reads the time
@@ -136,6 +137,7 @@ func (p *Policy) noteReads() {
 	}
 	p.seesStatus = mentions(p.require, "node.status")
 	p.seesPartStatus = mentions(p.require, "partition.status")
+	p.seesKind = mentions(p.require, "partition.kind") || mentions(p.prefer, "partition.kind")
 	p.limitsFailures = mentions(p.require, "task.failures")
 	p.readsFailures = p.limitsFailures || mentions(p.prefer, "task.failures")
 	load := mentions(p.prefer, "node.cpu", "node.memory_free", "node.tasks", "node.primaries", "partition.lag", "partition.lag_time", "partition.apply_rate")

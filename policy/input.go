@@ -78,7 +78,7 @@ func (in *Input) count(given [3]bool) {
 	var size, available int64
 	for i := range in.Candidates {
 		c := &in.Candidates[i]
-		if c.Partition == nil || c.Partition.Role == RoleWitness {
+		if c.Partition == nil || c.Partition.kind() != kindData {
 			continue
 		}
 		size++
@@ -268,7 +268,8 @@ func nodeFields() []fieldReader[Node] {
 
 func partitionFields() []fieldReader[Partition] {
 	return []fieldReader[Partition]{
-		text("role", func(p *Partition) *string { return &p.Role }, RolePrimary, RoleSubscriber, RoleJoining, RoleWitness),
+		text("role", func(p *Partition) *string { return &p.Role }, RolePrimary, RoleSubscriber, RoleJoining, RoleWitness, RoleStandby),
+		{"kind", readKind},
 		text("status", func(p *Partition) *string { return &p.Status }),
 		whole("revision", func(p *Partition) *int64 { return &p.Revision }),
 		whole("lag", func(p *Partition) *int64 { return &p.Lag }),
@@ -276,6 +277,19 @@ func partitionFields() []fieldReader[Partition] {
 		share("apply_rate", math.MaxFloat64, func(p *Partition) *float64 { return &p.ApplyRate }),
 		whole("size_bytes", func(p *Partition) *int64 { return &p.SizeBytes }),
 		{"diverged", func(f tree.Cursor, p *Partition) { p.Diverged = f.Flag() }},
+	}
+}
+
+// readKind gives a partition a role of that kind, unless it has one.
+func readKind(f tree.Cursor, p *Partition) {
+	kind := p.kind()
+	text("kind", func(*Partition) *string { return &kind }, kindData, RoleStandby, RoleWitness).read(f, p)
+	switch {
+	case kind == p.kind():
+	case kind == kindData:
+		p.Role = RoleSubscriber
+	default:
+		p.Role = kind
 	}
 }
 

@@ -86,6 +86,10 @@ func (p *Policy) exclusion(in *Input, c *Candidate) string {
 		return "it is a witness, without data"
 	case part.Role == RoleJoining:
 		return "its copy has no vote yet"
+	case part.Role == RoleStandby && in.Task.Name == TaskPrimary:
+		return "its copy is a standby, without a vote"
+	case part.Role == RoleStandby && in.Task.Name != TaskReader && !p.seesKind:
+		return "its copy is a standby, and the policy doesn't mention partition.kind"
 	case part.Diverged:
 		return "its copy has diverged"
 	case part.Status == Unavailable && !p.seesPartStatus && !p.seesStatus:

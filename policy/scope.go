@@ -54,7 +54,8 @@ func Variables() []Variable {
 		{"node.tasks", integer, "tasks that it holds now, of all groups", nil},
 		{"node.primaries", integer, "groups that it is the primary of now", nil},
 		{"node.partitions", integer, "copies that it has now, of all groups", nil},
-		{"partition.role", text, "of the group's copy on the node", []string{RolePrimary, RoleSubscriber, RoleJoining, RoleWitness}},
+		{"partition.role", text, "of the group's copy on the node", []string{RolePrimary, RoleSubscriber, RoleJoining, RoleWitness, RoleStandby}},
+		{"partition.kind", text, "a standby has no vote; a policy must read this to [give it a task](#standbys)", []string{kindData, RoleStandby, RoleWitness}},
 		{"partition.status", text, "as status shows it", nil},
 		{"partition.revision", integer, "the last one that it has applied", nil},
 		{"partition.lag", integer, "revisions behind the primary", nil},
@@ -64,7 +65,7 @@ func Variables() []Variable {
 		{"partition.diverged", flag, "its content differs from the majority's", nil},
 		{"group.name", text, "", nil},
 		{"group.labels", labels, "likewise", nil},
-		{"group.size", integer, "data copies", nil},
+		{"group.size", integer, "data copies, without standbys", nil},
 		{"group.available", integer, "of these, on available nodes", nil},
 		{"group.zones", countsType(), "label zone to the data copies there; a zone without one reads as 0", nil},
 		{"task.name", text, "", nil},
@@ -145,7 +146,7 @@ func (s *scopes) partition(p *Partition) value.Value {
 	if p == nil {
 		return value.Value{}
 	}
-	return s.object(slotPartition, value.OfString(p.Role), value.OfString(p.Status), value.OfInt(p.Revision), value.OfInt(p.Lag),
+	return s.object(slotPartition, value.OfString(p.Role), value.OfString(p.kind()), value.OfString(p.Status), value.OfInt(p.Revision), value.OfInt(p.Lag),
 		span(p.LagTime), number(p.ApplyRate), value.OfInt(p.SizeBytes), value.OfBool(p.Diverged))
 }
 

@@ -22,7 +22,11 @@ const (
 	RoleSubscriber = "subscriber" // voting copy that follows
 	RoleJoining    = "joining"    // copy without a vote that is catching up
 	RoleWitness    = "witness"    // vote without data
+	RoleStandby    = "standby"    // copy that follows and never votes
 )
+
+// kindData is the kind of a partition with data and a vote. The other kinds have the names of their roles.
+const kindData = "data"
 
 // These tasks are built in. Any other name is an application's task.
 const (
@@ -82,11 +86,18 @@ type Partition struct {
 	Diverged  bool
 }
 
+func (p *Partition) kind() string {
+	if p.Role == RoleStandby || p.Role == RoleWitness {
+		return p.Role
+	}
+	return kindData
+}
+
 // Group is the state of a group.
 type Group struct {
 	Name      string
 	Labels    map[string]string
-	Size      int64            // data copies
+	Size      int64            // data copies, without standbys
 	Available int64            // data copies on available nodes
 	Zones     map[string]int64 // number of data copies by label zone
 }

@@ -156,6 +156,7 @@ func (s *Server) noteRefusal(group string, p *api.Problem) {
 
 // refuse answers with a problem document.
 func (s *Server) refuse(rq *Request, p *api.Problem) {
+	s.explainFence(p)
 	s.noteRefusal(rq.Group, p)
 	setProblemHeaders(&rq.HTTP.Response.Header, p)
 	if p.Revision != 0 && (p.Part == nil || p.Group == rq.Group) { // the header is about the group in the path
@@ -168,6 +169,17 @@ func (s *Server) refuse(rq *Request, p *api.Problem) {
 	rq.HTTP.SetContentTypeBytes(typeProblem)
 	rq.HTTP.SetBody(out.b)
 	s.putBuffer(out)
+}
+
+// explainFence gives the real reason why a fenced node finds no primary or majority. The usual advice
+// would be wrong there.
+func (s *Server) explainFence(p *api.Problem) {
+	if s.cfg.Fenced == nil || p.Code != "no_primary" && p.Code != "no_quorum" {
+		return
+	}
+	if why := s.cfg.Fenced(); why != "" {
+		p.Detail = why
+	}
 }
 
 // setProblemHeaders sets the standard HTTP headers for a problem.

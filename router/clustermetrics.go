@@ -118,7 +118,7 @@ func (m *clusterMetrics) group(gauge gauging, g *api.GroupStatus) {
 		if p.Kind == api.KindWitness { // it has no revision
 			continue
 		}
-		if p.Status == "available" && p.Role != "joining" {
+		if p.Status == "available" && p.Role != "joining" && p.Role != api.KindStandby {
 			copies++
 		}
 		gauge(m.revision, float64(p.Revision), g.Name, p.Node)

@@ -235,6 +235,12 @@ func (g *Group) ReadIndex(ctx context.Context) (uint64, error) {
 	wait := g.host.readRound()
 	for {
 		at, changed := g.leaders.wait()
+		if g.host.fenced(g.id) { // the library would confirm the reads of an only voter
+			if !g.pause(ctx, changed, g.host.election()) {
+				return 0, g.readError(ctx, at)
+			}
+			continue
+		}
 		request, err := g.host.nh.ReadIndex(g.id, 1000*g.host.readRound())
 		if err != nil && !retryable(err) {
 			return 0, fmt.Errorf("read index of group %d: %w", g.id, libraryError(err))

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -21,6 +22,8 @@ import (
 
 // Host is a node's part in all its groups.
 type Host struct {
+	fence atomic.Pointer[func(shard uint64) bool] // see Fence
+
 	cfg       Config
 	registry  *registry
 	unlock    func()
@@ -106,7 +109,7 @@ func (h *Host) library(workers uint64) config.NodeHostConfig {
 		MaxReceiveQueueSize: receiveQueueBytes,
 		Expert: config.ExpertConfig{
 			TransportFactory: &transportFactory{
-				peers: h.cfg.Peers, service: h.cfg.Service, log: h.cfg.Log, lost: h.lost,
+				peers: h.cfg.Peers, service: h.cfg.Service, log: h.cfg.Log, lost: h.lost, dropFenced: h.dropFenced,
 				deployment: deployment(h.cfg.Peers.Cluster()), made: func(t *transport) { h.transport = t }, witness: h.isWitness, withheld: h.withheld, catchUp: h.catchUp, grace: h.grace,
 				heartbeat: h.ticks(h.cfg.Profile.HeartbeatTicks), idleBeat: h.election() / idleBeats,
 			},
@@ -286,6 +289,7 @@ func (h *Host) enter(g *Group) error {
 		return ErrGroupExists
 	}
 	h.groups[g.id] = g
+	g.leaders.hide(h.fenced(g.id))
 	return nil
 }
 

@@ -122,6 +122,8 @@ func (l *leaderListener) LeaderUpdated(info raftio.LeaderInfo) {
 type leaderFeed struct {
 	mu       sync.Mutex
 	now      LeaderEvent
+	elected  LeaderEvent // now, if the leader weren't hidden
+	hidden   bool
 	changed  chan struct{} // closed at the next event
 	queue    []delivery
 	wake     chan struct{}
@@ -162,13 +164,33 @@ func (f *leaderFeed) wait() (LeaderEvent, <-chan struct{}) {
 
 func (f *leaderFeed) post(e LeaderEvent) {
 	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.elected = e
+	f.publish()
+}
+
+// hide makes the feed report no leader, or ends that.
+func (f *leaderFeed) hide(hidden bool) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.hidden != hidden {
+		f.hidden = hidden
+		f.publish()
+	}
+}
+
+// publish tells everyone of a change. The caller holds f.mu.
+func (f *leaderFeed) publish() {
+	e := f.elected
+	if f.hidden {
+		e = LeaderEvent{Term: e.Term}
+	}
 	f.now = e
 	close(f.changed)
 	f.changed = make(chan struct{})
 	for w := range f.watchers {
 		f.queue = append(f.queue, delivery{e, w})
 	}
-	f.mu.Unlock()
 	f.signal()
 }
 

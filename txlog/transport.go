@@ -24,6 +24,7 @@ type transportFactory struct {
 	lost       func(NodeID)                     // called if a peer that was connected is gone
 	made       func(*transport)                 // called with the result of Create
 	witness    func(shard, replica uint64) bool // reports whether a replica on this host is a witness
+	dropFenced func([]raftpb.Message) []raftpb.Message
 	withheld   *withholding
 	catchUp    *catchUp
 	grace      *electionGrace
@@ -138,6 +139,7 @@ func (t *transport) receiveMessages(from uint64, c *peer.Conn) {
 		}
 		batch, dropped, err := decodeBatch(frame, room)
 		dropped += t.dropWitnessEntries(&batch)
+		batch.Requests = t.dropFenced(batch.Requests)
 		t.catchUp.received(batch.Requests)
 		t.withheld.heard(batch.Requests)
 		if err != nil || dropped > 0 {
@@ -299,6 +301,7 @@ func (l *link) SendMessageBatch(batch raftpb.MessageBatch) error {
 	if conn == nil {
 		return nil
 	}
+	batch.Requests = l.transport.dropFenced(batch.Requests)
 	l.transport.catchUp.sent(batch.Requests)
 	batch.Requests = l.dropNotices(l.dropIdleHeartbeats(batch.Requests), time.Now())
 	l.withhold(&batch)

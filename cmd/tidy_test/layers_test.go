@@ -50,6 +50,7 @@ var layers = []string{
 	"router/node", // the composition root
 	"router/node/nodetest",
 	"router/node/repair",
+	"router/node/site",
 	"router/node/recovery",
 	"router/node/reconcile",
 	"router/node/workload",

@@ -99,7 +99,9 @@ type PartitionStatus struct {
 	Status   string `json:"status"`
 	Revision uint64 `json:"revision"`
 	Lag      uint64 `json:"lag"`
-	// Kind is data or witness. A witness votes but has no data.
+	// LagMillis is a standby's lag in time.
+	LagMillis int64 `json:"lag_ms,omitempty"`
+	// Kind is KindData, KindStandby or KindWitness.
 	Kind string `json:"kind,omitempty"`
 	// Votes means that the replica counts towards majorities: it has joined and wasn't replaced.
 	Votes bool `json:"votes,omitempty"`
@@ -142,6 +144,13 @@ type PartitionSpec struct {
 	Replaces string `json:"replaces,omitempty"`
 	// From is another group that the node leaves.
 	From string `json:"from,omitempty"`
+	// Kind is KindData or KindStandby. It defaults to that of the replaced replica, or else to KindData.
+	Kind string `json:"kind,omitempty"`
+}
+
+// PartitionChange gives a replica its vote (KindData) or takes it (KindStandby).
+type PartitionChange struct {
+	Kind string `json:"kind"`
 }
 
 // Removal is the progress of removing replicas.
@@ -197,8 +206,12 @@ type BrokenRole struct {
 	OldLanguage bool `json:"old_language,omitempty"`
 }
 
-// KindWitness is a member that votes but has no data.
-const KindWitness = "witness"
+// Kinds of replicas.
+const (
+	KindData    = "data"    // has data and a vote
+	KindStandby = "standby" // has data and no vote; also its role once it has caught up
+	KindWitness = "witness" // has a vote and no data
+)
 
 // maxGroupName limits group names, which appear in paths and metrics.
 const maxGroupName = 63

@@ -138,7 +138,9 @@ type Recovered struct {
 	Revision uint64 `json:"revision"`
 	// Backup names the recording that the group was restored from. It is empty if the group was
 	// rebuilt from a replica.
-	Backup    string          `json:"backup,omitempty"`
+	Backup string `json:"backup,omitempty"`
+	// Failover names the site that took over, if the recovery was part of a failover.
+	Failover  string          `json:"failover,omitempty"`
 	MayBeLost []LostRevisions `json:"may_be_lost,omitempty"`
 }
 

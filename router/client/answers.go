@@ -203,7 +203,7 @@ type PartitionStatus struct {
 	Revision uint64 `json:"revision"`
 	Lag      uint64 `json:"lag"` // revisions behind the primary
 	Reason   string `json:"reason"`
-	Kind     string `json:"kind"`     // data or witness
+	Kind     string `json:"kind"`     // data, standby (no vote) or witness (no data)
 	Leaving  bool   `json:"leaving"`  // it is being removed from its group
 	Replaces string `json:"replaces"` // the node whose copy is removed when this one votes
 	// Progress is the progress of a copy that is joining; nil for others.

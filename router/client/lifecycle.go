@@ -13,6 +13,7 @@ type Partition struct {
 	Node     string `json:"node"`
 	Replaces string `json:"replaces,omitempty"` // the node whose copy of the group it replaces
 	From     string `json:"from,omitempty"`     // the group whose copy on this node it replaces
+	Kind     string `json:"kind,omitempty"`     // standby for a copy without a vote
 }
 
 // Partitions returns the server's list of a group's copies.
@@ -37,6 +38,11 @@ func (c *Client) Partition(ctx context.Context, group, node string) (*PartitionS
 // otherwise at once.
 func (c *Client) AddPartition(ctx context.Context, group string, p Partition, wait bool) (json.RawMessage, error) {
 	return c.administer(ctx, http.MethodPost, groupPath(group, "partitions"), waiting(wait), p)
+}
+
+// SetPartitionKind gives a copy its vote (kind data) or takes it (kind standby).
+func (c *Client) SetPartitionKind(ctx context.Context, group, node, kind string, wait bool) (json.RawMessage, error) {
+	return c.administer(ctx, http.MethodPatch, groupPath(group, "partitions", node), waiting(wait), map[string]string{"kind": kind})
 }
 
 // RemovePartition removes a node's copy from its group and deletes its data.

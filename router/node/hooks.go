@@ -9,6 +9,7 @@ import (
 	"lockstep/router/callers"
 	"lockstep/router/node/across"
 	"lockstep/router/node/catalog"
+	"lockstep/router/node/datadir"
 	"lockstep/router/node/due"
 	"lockstep/router/node/monitor"
 	"lockstep/router/node/remote"
@@ -27,13 +28,17 @@ type hooks struct{ *Node }
 
 // CatalogChanged is called after each new revision of the catalog was read.
 func (n hooks) CatalogChanged(c *catalog.Catalog) {
+	n.sites.CatalogChanged()
 	n.authority.SaveEnabled(false)
 	n.workload.Wake()
 	n.monitor.WatchNodes(c)
 }
 
 // CatalogConfirmed is called after a majority confirmed that the catalog here is current.
-func (n hooks) CatalogConfirmed() { n.authority.SaveEnabled(true) }
+func (n hooks) CatalogConfirmed() {
+	n.sites.CatalogConfirmed()
+	n.authority.SaveEnabled(true)
+}
 
 // NodeMoved is called if the catalog has a new address for a node. The catalog here may be behind.
 func (n hooks) NodeMoved(id txlog.NodeID, addr string) { n.peers.Suggest(uint64(id), addr) }
@@ -52,6 +57,7 @@ func (n hooks) ReplicaOpened(c *replica.Replica) {
 // CompleteReport adds to this node's report what the upper parts know.
 func (n hooks) CompleteReport(r *monitor.NodeReport) {
 	n.certs.AddToReport(r)
+	n.sites.AddToReport(r)
 	r.Kept, r.Catalog = n.reconciler.Leftovers()
 	r.Blocked = n.admin.BlockedDrains()
 	r.Failing, r.Failures = n.workload.FailingTasks(), n.workload.RecentFailures()
@@ -63,6 +69,7 @@ func (n hooks) CompletePrimaryReport(c *replica.Replica, r *monitor.ReplicaRepor
 	r.Tasks = monitor.ReportTasks(partition.Tasks{List: supervisor.TasksToReport(c)})
 	r.Wanted, r.WantedWhy = n.leadership.Wanted(c)
 	n.membership.AddToReport(c, r)
+	n.placer.AddToReport(c, r)
 	r.TopicTroubles, r.TimerTroubles = topics.Troubles(n.self, c), append(timers.Troubles(n.self, c), c.ZoneTroubles()...)
 	r.BrokenRoles = c.BrokenRoles()
 	r.Doubts = across.InDoubt(n.self, c)
@@ -131,4 +138,16 @@ func (n hooks) CheckLanguage(group string, version uint32) error {
 
 func (n hooks) Spent(token string, cost uint64, atMillis int64) {
 	n.authority.Spent(token, cost, atMillis)
+}
+
+func (n hooks) HeardFailover(f datadir.Failover) uint64 { return n.sites.HeardFailover(f) }
+
+func (n hooks) LastFailover() datadir.Failover { return n.sites.LastFailover() }
+
+func (n hooks) Fenced() string { return n.sites.Fenced() }
+
+func (n hooks) SiteTroubles(s *api.ClusterStatus) []api.Trouble { return n.sites.SiteTroubles(s) }
+
+func (n hooks) CompleteFailover(ctx context.Context, sys *replica.Replica, r *datadir.Renewal) error {
+	return n.sites.CompleteFailover(ctx, sys, r)
 }

@@ -98,6 +98,7 @@ func (n *Node) start(ctx context.Context, cfg Config) (err error) {
 	if err := n.replicas.OpenLogs(); err != nil {
 		return err
 	}
+	n.sites.Start()
 	if err := n.reconciler.StartSystem(); err != nil {
 		return err
 	}
@@ -119,6 +120,7 @@ func (n *Node) run() error {
 	n.monitor.WatchNodes(n.catalog.Current())
 	n.front.Store(n.server)
 	n.self.Go(n.serveClients)
+	n.self.Go(n.sites.Run)
 	n.self.Go(n.reconciler.Run)
 	n.self.Go(n.reconciler.LeadCatalog)
 	n.self.Go(n.leadGroups)

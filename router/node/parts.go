@@ -18,6 +18,7 @@ import (
 	"lockstep/router/node/remote"
 	"lockstep/router/node/repair"
 	"lockstep/router/node/replica"
+	"lockstep/router/node/site"
 	"lockstep/router/node/supervisor"
 	"lockstep/router/node/verify"
 	"lockstep/router/node/workload"
@@ -45,6 +46,7 @@ type parts struct {
 	workload   *workload.Runner
 	reconciler *reconcile.Reconciler
 	recovery   *recovery.Planner
+	sites      *site.Keeper
 	repairer   *repair.Repairer
 }
 
@@ -119,7 +121,7 @@ func (n *Node) wire() (err error) {
 	n.reconciler, err = reconcile.New(reconcile.Deps{
 		Self: n.self, Dir: n.dir, Catalog: n.catalog, Replicas: n.replicas, Monitor: n.monitor,
 		Leadership: n.leadership, Membership: n.membership, Verifier: n.verifier, Admin: n.admin, Joiner: n.joiner,
-		Backup: n.backups,
+		Backup: n.backups, Hooks: hooks{n},
 	})
 	if err != nil {
 		return err
@@ -128,6 +130,13 @@ func (n *Node) wire() (err error) {
 		Self: n.self, Peers: n.peers, Catalog: n.catalog, Replicas: n.replicas, Monitor: n.monitor,
 		Reconciler: n.reconciler,
 	})
+	n.sites, err = site.New(site.Deps{
+		Self: n.self, Dir: n.dir, Peers: n.peers, Catalog: n.catalog, Replicas: n.replicas, Monitor: n.monitor,
+		Placer: n.placer, Admin: n.admin, Recovery: n.recovery,
+	})
+	if err != nil {
+		return err
+	}
 	n.repairer = &repair.Repairer{
 		Driver: n.across.Driver, Groups: n.across.Groups, Self: n.self, Catalog: n.catalog, Replicas: n.replicas, Remote: n.remote,
 	}

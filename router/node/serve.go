@@ -73,6 +73,7 @@ func (n *Node) servePeers() {
 	n.peers.HandleCall(service.HandOver, n.leadership.AnswerHandOver)
 	n.peers.HandleCall(service.Digest, n.verifier.AnswerDigest)
 	n.peers.HandleCall(service.Recover, n.recovery.AnswerRecover)
+	n.peers.HandleCall(service.Site, n.sites.AnswerSite)
 	n.peers.HandleCall(service.Questions, n.remote.Serve)
 	n.peers.HandleCall(service.Across, n.across.Groups.Answer)
 	n.peers.HandleCall(service.Forward, n.answerForward)
@@ -142,7 +143,7 @@ func (n *Node) newRouter() error {
 	cfg.Cluster = cluster
 	cfg.Routes = slices.Concat(adminroutes.Routes(adminroutes.Services{
 		Groups: cluster, Settings: n.admin, Partitions: cluster, Copies: n.verifier, Recovery: n.recovery, Repairs: n.repairer, Backups: n.backups,
-		Tasks: n.workload, Policies: &policiesAPI{n.placer, n.supervisor}, Nodes: cluster, Tokens: n.joiner, Formats: cluster,
+		Tasks: n.workload, Policies: &policiesAPI{n.placer, n.supervisor}, Nodes: cluster, Sites: n.sites, Tokens: n.joiner, Formats: cluster,
 		Rights: n.authority, Actions: n.authority, Now: n.self.Clock.Now,
 	}), topicroutes.Routes(), timerroutes.Routes())
 	cfg.Forwarder, cfg.Readers = n.remote, &readersAPI{n.placer, n.remote}
@@ -150,6 +151,7 @@ func (n *Node) newRouter() error {
 	cfg.Callers, cfg.Audit, cfg.EpochEnded = n.authority, n.authority, n.replicas.EpochEnded
 	cfg.Relays, cfg.Applied, cfg.SQLMaxRows = n.remote, n.replicas.Revisions, own.SQLMaxRows
 	cfg.ExactNumbers = func() bool { return n.catalog.ClusterFormat() >= engine.FormatGuards }
+	cfg.Fenced = n.sites.Fenced
 	cfg.Log, cfg.Now = n.self.Log, n.self.Clock.Now
 	cfg.Tick, cfg.Election = profile.Tick, time.Duration(2*profile.ElectionTicks)*profile.Tick
 	host, _, _ := net.SplitHostPort(own.HTTP) // Validate has checked it
@@ -199,7 +201,7 @@ func (n *Node) metrics() (*prometheus.Registry, error) {
 	}
 	registry := prometheus.NewRegistry()
 	for _, c := range slices.Concat(
-		[]prometheus.Collector{info, n.workload.Collector(), n.workload.RolloutCollector()}, n.monitor.Collectors(isNode),
+		[]prometheus.Collector{info, n.workload.Collector(), n.workload.RolloutCollector(), n.sites.Collector()}, n.monitor.Collectors(isNode),
 		[]prometheus.Collector{topics.Collector(n.replicas.All, n.self.Clock.Now), timers.Collector(n.self, n.replicas.All)},
 		n.replicas.Collectors(isGroup), n.verifier.Collectors(isGroup), n.placer.Collectors(isGroup),
 	) {

@@ -101,7 +101,7 @@ func (a *App) OperationCommand(c *cobra.Command, w Operation) *cobra.Command {
 			return err
 		}
 		defer release()
-		doc, err := a.follow(ctx, cl, args, w, wait)
+		doc, err := a.Follow(ctx, cl, args, w, wait)
 		for _, code := range w.Gone {
 			if client.HasCode(err, code) {
 				return a.NothingToDo(err)
@@ -127,9 +127,9 @@ func (a *App) NothingToDo(why error) error {
 	return err
 }
 
-// follow runs the operation and shows progress. It repeats the request if the operation outlasts
+// Follow runs the operation and shows progress. It repeats the request if the operation outlasts
 // it.
-func (a *App) follow(ctx context.Context, cl *client.Client, args []string, w Operation, wait bool) (json.RawMessage, error) {
+func (a *App) Follow(ctx context.Context, cl *client.Client, args []string, w Operation, wait bool) (json.RawMessage, error) {
 	stop := a.PolledProgress(ctx, w.What(args), func(ctx context.Context) string {
 		if w.Progress == nil || !wait {
 			return ""

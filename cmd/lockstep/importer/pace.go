@@ -94,7 +94,7 @@ func (j *job) slowestCopy(ctx context.Context) (node string, revision uint64) {
 		if at, stuck := j.copies.stuck[p.Node]; stuck && at == p.Revision {
 			continue
 		}
-		if p.Status == "available" && p.Kind != "witness" && p.Role != "joining" && p.Revision < revision {
+		if p.Status == "available" && p.Kind != "witness" && p.Kind != "standby" && p.Role != "joining" && p.Revision < revision {
 			node, revision = p.Node, p.Revision
 		}
 	}

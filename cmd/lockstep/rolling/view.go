@@ -99,7 +99,7 @@ func unfit(p *api.PartitionStatus) string {
 		return "is " + p.Status
 	case p.Reason != "":
 		return "is not ready: " + p.Reason
-	case !p.Votes:
+	case !p.Votes && p.Role != api.KindStandby:
 		return "is still joining"
 	case p.Lag > maxLag:
 		return fmt.Sprintf("is %d revisions behind", p.Lag)
@@ -170,7 +170,7 @@ func (v *view) obstacle(node string, downtime bool) error {
 func (g *group) obstacle(node string, downtime bool) error {
 	own := g.copyOn(node)
 	switch {
-	case own == nil:
+	case own == nil, own.Role == api.KindStandby:
 		return nil
 	case g.Status != api.HealthAvailable && g.Status != api.HealthDegraded:
 		return fmt.Errorf("group %s has the status %s: %s", g.Name, g.Status, g.Reason)

@@ -43,6 +43,14 @@ func (adm *Admin) Change(ctx context.Context, decide func(cat *catalog.Catalog) 
 	return false, &api.Problem{Code: plan.InProgress, Detail: "other requests keep changing the same nodes and copies: try again"}
 }
 
+// changer returns changeWhenFree for a caller that waits, and Change for others.
+func (adm *Admin) changer(wait bool) func(context.Context, func(*catalog.Catalog) (map[string]any, error)) (bool, error) {
+	if wait {
+		return adm.changeWhenFree
+	}
+	return adm.Change
+}
+
 // changeWhenFree is like Change, but waits for conflicting changes to finish until ctx ends.
 func (adm *Admin) changeWhenFree(ctx context.Context, decide func(cat *catalog.Catalog) (doc map[string]any, err error)) (changed bool, err error) {
 	var refused error

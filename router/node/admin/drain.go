@@ -112,8 +112,9 @@ func (adm *Admin) evacuate(ctx context.Context, sys *replica.Replica, g catalog.
 			return refused.Detail, nil
 		}
 	}
+	old, _ := cat.Replica(g.Name, row.ID)
 	doc := catalog.Call("add_partition", map[string]any{
-		"group": g.Name, "node": txlog.NodeID(to.ID).String(), "kind": catalog.KindData, "replaces": row.ID.String(), "from": "",
+		"group": g.Name, "node": txlog.NodeID(to.ID).String(), "kind": kindAfter(old), "replaces": row.ID.String(), "from": "",
 	})
 	refused := c.Move(g.Name, row.Name, to.Name)
 	if _, has := cat.Replica(g.Name, txlog.NodeID(to.ID)); has {

@@ -120,7 +120,7 @@ func (adm *Admin) ChooseNodes(cat *catalog.Catalog, spec api.GroupSpec) ([]catal
 // spec.
 func (adm *Admin) existing(ctx context.Context, cat *catalog.Catalog, spec api.GroupSpec) (api.GroupStatus, bool, error) {
 	g, _ := cat.Group(spec.Name)
-	replicas := cat.Members(spec.Name)
+	replicas := slices.DeleteFunc(cat.Members(spec.Name), func(p catalog.Replica) bool { return p.Kind == catalog.KindStandby })
 	same := len(replicas) == len(spec.Nodes)
 	for _, p := range replicas {
 		same = same && slices.Contains(spec.Nodes, cat.NodeName(p.Node))
@@ -135,7 +135,7 @@ func (adm *Admin) existing(ctx context.Context, cat *catalog.Catalog, spec api.G
 	return status, false, err
 }
 
-// waitForGroup waits until the group has a primary and all its replicas are open.
+// waitForGroup waits until the group has a primary and all its replicas are open, except standbys.
 func (adm *Admin) waitForGroup(ctx context.Context, name string) (api.GroupStatus, error) {
 	tick := time.NewTicker(timing.Poll)
 	defer tick.Stop()
@@ -143,12 +143,12 @@ func (adm *Admin) waitForGroup(ctx context.Context, name string) (api.GroupStatu
 		cat := adm.Catalog.Current()
 		if g, ok := cat.Group(name); ok {
 			for _, p := range cat.Replicas(name) {
-				if p.Node != adm.Self.ID {
+				if p.Node != adm.Self.ID && p.Kind != catalog.KindStandby {
 					adm.Monitor.AskStatus(p.Node)
 				}
 			}
 			s := adm.Monitor.GroupStatus(cat, g)
-			if s.Primary != "" && !slices.ContainsFunc(s.Partitions, func(p api.PartitionStatus) bool { return p.Status != "available" }) {
+			if s.Primary != "" && !slices.ContainsFunc(s.Partitions, func(p api.PartitionStatus) bool { return p.Status != "available" && p.Kind != api.KindStandby }) {
 				return s, nil
 			}
 		}

@@ -62,6 +62,7 @@ type Monitor interface {
 	NodeDetail(name string) api.NodeDetail
 	ReportOf(id txlog.NodeID) (monitor.NodeReport, bool)
 	ReportedVoters(cat *catalog.Catalog, g catalog.Group) []uint64
+	StandsBy(cat *catalog.Catalog, p catalog.Replica) bool
 }
 
 // Placer is implemented by placer.Placer.

@@ -1,10 +1,12 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 
+	"lockstep/engine"
 	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/monitor"
@@ -15,11 +17,11 @@ import (
 
 // AddPartition adds a replica of a group to a node. It reports whether the replica is new.
 func (adm *Admin) AddPartition(ctx context.Context, group string, spec api.PartitionSpec, wait bool) (api.PartitionStatus, bool, error) {
-	change := adm.Change
-	if wait {
-		change = adm.changeWhenFree
-	}
-	created, err := change(ctx, func(cat *catalog.Catalog) (map[string]any, error) {
+	created, err := adm.changer(wait)(ctx, func(cat *catalog.Catalog) (map[string]any, error) {
+		kind, err := kindToAdd(cat, group, spec)
+		if err != nil {
+			return nil, err
+		}
 		if err := orNil(checkAdd(adm.Placer.Cluster(cat), group, spec)); err != nil {
 			return nil, err
 		}
@@ -34,14 +36,89 @@ func (adm *Admin) AddPartition(ctx context.Context, group string, spec api.Parti
 		if old, ok := cat.NodeNamed(spec.Replaces); ok {
 			replaces = old.ID.String()
 		}
-		return catalog.Call("add_partition", map[string]any{"group": group, "node": at.ID.String(), "kind": catalog.KindData, "replaces": replaces, "from": spec.From}), nil
+		return catalog.Call("add_partition", map[string]any{"group": group, "node": at.ID.String(), "kind": kind, "replaces": replaces, "from": spec.From}), nil
 	})
 	if err != nil {
 		return api.PartitionStatus{}, false, err
 	}
+	s, err := adm.awaitPartition(ctx, group, spec, wait)
+	return s, created, err
+}
+
+// SetPartitionKind gives a replica its vote or makes it a standby.
+func (adm *Admin) SetPartitionKind(ctx context.Context, group, node, kind string, wait bool) (api.PartitionStatus, error) {
+	_, err := adm.changer(wait)(ctx, func(cat *catalog.Catalog) (map[string]any, error) {
+		standby := kind == catalog.KindStandby
+		if err := orNil(adm.Placer.Cluster(cat).SetKind(group, node, standby)); err != nil {
+			return nil, err
+		}
+		at, _ := cat.NodeNamed(node)
+		if p, _ := cat.Replica(group, at.ID); p.Kind == kind {
+			return nil, nil
+		}
+		return Arrange(cat, group, []plan.Change{{Node: uint64(at.ID), Standby: standby}}), CheckStandbys(cat)
+	})
+	if err != nil {
+		return api.PartitionStatus{}, err
+	}
+	return adm.awaitPartition(ctx, group, api.PartitionSpec{Node: node}, wait)
+}
+
+// Arrange returns the transaction that makes changes to the kinds of a group's replicas.
+func Arrange(cat *catalog.Catalog, group string, changes []plan.Change) map[string]any {
+	var copies []map[string]any
+	for _, change := range changes {
+		node, kind := txlog.NodeID(change.Node), catalog.KindData
+		if change.Standby {
+			kind = catalog.KindStandby
+		}
+		p, _ := cat.Replica(group, node)
+		copies = append(copies, map[string]any{"node": node.String(), "replica": p.ID, "kind": kind})
+	}
+	g, _ := cat.Group(group)
+	return catalog.Call("arrange_partitions", map[string]any{"group": group, "shard": g.Shard, "copies": copies})
+}
+
+// CheckStandbys refuses standbys while the cluster may have older nodes, which would give them votes.
+func CheckStandbys(cat *catalog.Catalog) error {
+	switch {
+	case cat.Format < engine.FormatGuards:
+		return &api.Problem{Code: "invalid", Detail: fmt.Sprintf("copies without a vote need format %d, and the cluster writes format %d: upgrade all nodes, then run lockstep cluster format %[1]d", engine.FormatGuards, max(cat.Format, engine.FirstFormat))}
+	case cat.Version < catalog.StandbyVersion:
+		return &api.Problem{Code: "unavailable", Detail: "the catalog is still being upgraded: try again"}
+	}
+	return nil
+}
+
+// kindToAdd returns the kind of a new replica. One that moves keeps its kind.
+func kindToAdd(cat *catalog.Catalog, group string, spec api.PartitionSpec) (string, error) {
+	kind := cmp.Or(spec.Kind, catalog.KindData)
+	from, _ := cat.NodeNamed(spec.Replaces)
+	if old, ok := cat.Replica(group, from.ID); ok {
+		if kind = kindAfter(old); spec.Kind != "" && spec.Kind != kind {
+			return "", api.Invalid("/kind", "a copy that moves keeps its kind, "+kind+": promote or demote it afterwards")
+		}
+	}
+	if kind == catalog.KindStandby {
+		return kind, CheckStandbys(cat)
+	}
+	return kind, nil
+}
+
+// kindAfter returns the kind of the replica that replaces another.
+func kindAfter(old catalog.Replica) string {
+	if old.Kind == catalog.KindStandby {
+		return old.Kind
+	}
+	return catalog.KindData
+}
+
+// awaitPartition returns the status of a replica that was added or changed. With wait, it first waits
+// until the change is complete.
+func (adm *Admin) awaitPartition(ctx context.Context, group string, spec api.PartitionSpec, wait bool) (api.PartitionStatus, error) {
 	status := func() (s api.PartitionStatus, done bool) { return adm.addedStatus(group, spec) }
 	if s, _ := status(); !wait {
-		return s, created, nil
+		return s, nil
 	}
 	s, err := process.Await(ctx, adm.Self, status)
 	if err != nil {
@@ -53,19 +130,24 @@ func (adm *Admin) AddPartition(ctx context.Context, group string, spec api.Parti
 		if g, ok := cat.Group(group); ok && adm.Monitor.ReportedVoters(cat, g) == nil {
 			detail += ", and group " + group + " has no primary that could add it: bring back nodes that are away (lockstep status says how)"
 		}
-		return s, created, &api.Problem{Code: "outcome_unknown", Group: group, Detail: detail + "; the change continues: repeat the request to wait for it"}
+		return s, &api.Problem{Code: "outcome_unknown", Group: group, Detail: detail + "; the change continues: repeat the request to wait for it"}
 	}
-	return s, created, nil
+	return s, nil
 }
 
-func checkAdd(c *plan.Cluster, group string, spec api.PartitionSpec) *plan.Refusal {
+func checkAdd(c *plan.Cluster, group string, spec api.PartitionSpec) (r *plan.Refusal) {
 	switch {
 	case spec.Replaces != "":
 		return c.Move(group, spec.Replaces, spec.Node)
 	case spec.From != "":
-		return c.Across(spec.From, group, spec.Node)
+		r = c.Across(spec.From, group, spec.Node)
+	default:
+		r = c.Add(group, spec.Node)
 	}
-	return c.Add(group, spec.Node)
+	if r != nil {
+		return r
+	}
+	return c.AddAs(group, spec.Node, spec.Kind == catalog.KindStandby)
 }
 
 // addedStatus returns the status of a new replica and whether the change is complete. The replica
@@ -86,7 +168,11 @@ func (adm *Admin) addedStatus(group string, spec api.PartitionSpec) (s api.Parti
 	_, source := cat.Replica(spec.From, at.ID)
 	old, _ := cat.NodeNamed(spec.Replaces)
 	_, replaced := cat.Replica(group, old.ID)
-	return s, s.Status == "available" && s.Role != monitor.RoleJoining && slices.Contains(adm.Monitor.ReportedVoters(cat, g), p.ID) && !source && !replaced
+	placed := s.Role != monitor.RoleJoining && slices.Contains(adm.Monitor.ReportedVoters(cat, g), p.ID)
+	if p.Kind == catalog.KindStandby {
+		placed = adm.Monitor.StandsBy(cat, p)
+	}
+	return s, s.Status == "available" && placed && !source && !replaced
 }
 
 // RemovePartition removes a node's replica from its group.

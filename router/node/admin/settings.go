@@ -86,7 +86,7 @@ func (adm *Admin) checkStop(g catalog.Group) error {
 	chosen, there, witnesses := 0, 0, 0
 	for _, p := range adm.Monitor.GroupStatus(cat, g).Partitions {
 		switch {
-		case p.Leaving:
+		case p.Leaving, p.Kind == catalog.KindStandby:
 			continue
 		case p.Kind == catalog.KindWitness:
 			witnesses++

@@ -103,7 +103,7 @@ func (bk *Manager) mayRestore(ctx context.Context, spec *api.RestoreSpec) ([]cat
 	}
 	cat := bk.Catalog.Current()
 	if len(spec.Nodes) == 0 && spec.Copies == 0 {
-		spec.Copies = min(restoredCopies, len(cat.Nodes))
+		spec.Copies = min(restoredCopies, len(slices.DeleteFunc(slices.Clone(cat.Nodes), cat.Passive)))
 	}
 	if err := admin.CheckSpec(spec.GroupSpec); err != nil {
 		return nil, err

@@ -14,13 +14,14 @@ var Schema []byte
 // SchemaVersion counts the changes of Schema. The leader of the system group installs its own
 // schema if that is newer. The counter VersionCounter has the installed version.
 const (
-	SchemaVersion    = 14
+	SchemaVersion    = 15
 	LifecycleVersion = 8  // added draining, leaving and join tokens
 	AuditVersion     = 10 // added the audit log
 	RateVersion      = 11 // added rate limits
 	LimitsVersion    = 12 // added the other limits for callers
 	SessionsVersion  = 13 // added the keys of session tokens
 	RolloutsVersion  = 14 // added the rollouts of tasks
+	StandbyVersion   = 15 // added copies without a vote, and sites
 	VersionCounter   = "catalog_schema"
 )
 
@@ -45,6 +46,7 @@ type Catalog struct {
 	Policies           []Policy                // users' policies, sorted by name
 	Removed            map[txlog.NodeID]string // the names of removed nodes
 	Recoveries         []Recovery
+	Sites              Sites
 
 	// The join tokens, whether one is required, and whether that was ever set.
 	Tokens                      []JoinToken

@@ -46,12 +46,18 @@ tables:
       node:    {type: string}
       replica: {type: int}
       first:   {type: int}  # the replica id on this node when the group was created, or 0
-      kind:     {type: string, default: "'data'"}  # data or witness
+      kind:     {type: string, default: "'data'"}  # data, standby or witness
       state:    {type: string, default: "''"}      # '', leaving (to be removed and wiped) or away (a witness replaces it)
       replaces: {type: string, default: "''"}      # the node whose replica leaves once this one votes
     key: [group, node]
     indexes:
       by_node: {columns: [node]}
+  # The active site and its standby. Both names are '' if the cluster has no standby.
+  sites:
+    columns:
+      role: {type: string}  # active or standby
+      name: {type: string}
+    key: [role]
   # Applications' tasks, without the built-in ones.
   tasks:
     columns:
@@ -225,6 +231,41 @@ procedures:
           table: partitions
           row: {group: "params.group", node: "params.node", replica: "counter.next", first: "0", kind: "params.kind", replaces: "params.replaces"}
     return: "counter.next"
+  # Changes the kinds of a group's replicas, and adds those with replica 0. One replica must remain
+  # that can be primary.
+  arrange_partitions:
+    params: {group: string, shard: int, copies: [{node: string, replica: int, kind: string}]}
+    steps:
+      - get: {table: groups, key: ["params.group"], as: group}
+      - require: {expr: "group.shard == params.shard", code: stale}
+      - each:
+          in: "params.copies"
+          as: c
+          do:
+            - if:
+                expr: "c.replica == 0"
+                then:
+                  - get: {table: nodes, key: ["c.node"], as: node}
+                  - require: {expr: "node.state == '' && !node.leaving && (node.dedicated == '' || node.dedicated == params.group)", code: stale}
+                  - get: {table: counters, key: ["'replica/' + params.group"], as: counter}
+                  - update: {table: counters, key: ["'replica/' + params.group"], set: {next: "row.next + 1"}}
+                  - insert: {table: partitions, row: {group: "params.group", node: "c.node", replica: "counter.next", first: "0", kind: "c.kind"}}
+                else:
+                  - get: {table: partitions, key: ["params.group", "c.node"], as: known}
+                  - require: {expr: "known.replica == c.replica && known.kind != 'witness' && known.state != 'leaving'", code: stale}
+                  - update: {table: partitions, key: ["params.group", "c.node"], set: {kind: "c.kind", state: "''"}}
+      - scan: {table: partitions, prefix: ["params.group"], as: all}
+      - require: {expr: "all.exists(p, p.kind == 'data' && p.state == '')", code: stale}
+  raise_counter:
+    params: {name: string, to: int}
+    steps:
+      - get: {table: counters, key: ["params.name"], as: known, optional: true}
+      - upsert: {table: counters, row: {name: "params.name", next: "known == null || known.next < params.to ? params.to : known.next"}}
+  set_sites:
+    params: {active: string, standby: string}
+    steps:
+      - upsert: {table: sites, row: {role: "'active'", name: "params.active"}}
+      - upsert: {table: sites, row: {role: "'standby'", name: "params.standby"}}
   # Marks a replica as leaving. A group keeps at least one.
   leave_partition:
     params: {group: string, node: string}

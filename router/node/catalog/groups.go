@@ -41,6 +41,8 @@ type Origin struct {
 	Node    string   `json:"node"`
 	Token   string   `json:"token"`
 	Formers []uint64 `json:"formers"` // all its former shards
+	// Pause means that timers and push consumers start paused.
+	Pause bool `json:"pause,omitempty"`
 
 	NodeID txlog.NodeID `json:"-"`
 }
@@ -51,7 +53,7 @@ type Replica struct {
 	Node    txlog.NodeID
 	ID      uint64
 	FirstID uint64 // the replica id on this node when the group was created, or 0
-	Kind    string // KindData or KindWitness
+	Kind    string // KindData, KindStandby or KindWitness
 	// Leaving means that it will be removed from the group and wiped. Away means that a witness
 	// replaces it until its node is back.
 	Leaving, Away bool
@@ -60,8 +62,9 @@ type Replica struct {
 
 // Kinds of replicas.
 const (
-	KindData    = "data"
-	KindWitness = "witness"
+	KindData    = "data"    // has data, and votes once it has caught up
+	KindStandby = "standby" // has data and no vote
+	KindWitness = "witness" // has a vote and no data
 )
 
 // Group finds a group by name.
@@ -114,4 +117,9 @@ func (c *Catalog) Members(group string) []Replica {
 // DataReplicas returns the replicas of a group that have data or will get it.
 func (c *Catalog) DataReplicas(group string) []Replica {
 	return slices.DeleteFunc(c.Replicas(group), func(p Replica) bool { return p.Kind == KindWitness || p.Away })
+}
+
+// VotingReplicas returns the DataReplicas that vote or will do so.
+func (c *Catalog) VotingReplicas(group string) []Replica {
+	return slices.DeleteFunc(c.DataReplicas(group), func(p Replica) bool { return p.Kind == KindStandby })
 }

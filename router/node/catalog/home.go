@@ -19,6 +19,7 @@ func HomeOf(cat *Catalog, g Group) engine.Home {
 		after.Revision = 0
 	}
 	home := engine.Home{Revision: after.Revision, Epoch: after.Epoch, Catalog: cat.Revision, KeyRetentionMillis: g.Settings().KeyRetention.Milliseconds()}
+	home.Pause = g.Origin != nil && g.Origin.Pause
 	if d := cat.Directory(); d.On {
 		table := d.Table(g.Name)
 		home.Access = table.Append(nil)

@@ -44,11 +44,11 @@ func (c *Catalog) addReached(row value.Value) {
 }
 
 // BeginsAfter returns the revision and epoch after which the next group of this name starts. They
-// are 0 for a new name.
+// are 0 for a new name, except after a failover: the old site may have used that name since.
 func (c *Catalog) BeginsAfter(group string) Progress {
-	r, ok := c.reached[group]
-	if !ok {
-		return Progress{}
+	after := Progress{c.Sites.Era * EraGap, c.Sites.Era * EraGap}
+	if r, ok := c.reached[group]; ok {
+		after.Raise(r.Revision+reachedMargin, r.Epoch+reachedMargin)
 	}
-	return Progress{r.Revision + reachedMargin, r.Epoch + reachedMargin}
+	return after
 }

@@ -33,6 +33,7 @@ func Read(p *partition.Partition) (*Catalog, error) {
 		{"counters", c.addCounter}, {"nodes", c.addNode}, {"groups", c.addGroup}, {"partitions", c.addReplica},
 		{"removed_nodes", c.addRemoved}, {"tasks", c.addTask}, {"policies", c.addPolicy}, {"tokens", c.addToken},
 		{"recoveries", c.addRecovery}, {"callers", c.addCaller}, {"roles", c.addRole}, {"session_keys", c.addSessionKey},
+		{"sites", c.addSite},
 	} {
 		if err := EachRow(v, t.table, t.add); err != nil {
 			return c, fmt.Errorf("read the catalog: %w", err)
@@ -54,6 +55,8 @@ func (c *Catalog) addCounter(row value.Value) error {
 		c.Version = Number(row, "next")
 	case tokenCounter:
 		c.TokenDecided, c.TokenRequired = true, Number(row, "next") != 0
+	case EraCounter:
+		c.Sites.Era = uint64(Number(row, "next"))
 	case CallersCounter:
 		c.callers.on = Number(row, "next") != 0
 	default:
@@ -181,6 +184,8 @@ func readOrigin(v value.Value) (*Origin, error) {
 			o.Shard = toUint(at)
 		case "replica":
 			o.Replica = toUint(at)
+		case "pause":
+			o.Pause = at.Kind() == value.Bool && at.Bool()
 		case "formers":
 			for j := range at.Len() {
 				o.Formers = append(o.Formers, toUint(at.At(j)))

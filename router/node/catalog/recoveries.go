@@ -68,6 +68,16 @@ func (c *Catalog) KeptAfter(g Group, incarnation uint64) (revisions []uint64) {
 	return revisions
 }
 
+// KeptInFailovers returns the revisions from which failovers rebuilt a group. They skip EraGap revisions.
+func (c *Catalog) KeptInFailovers(g Group) (revisions []uint64) {
+	for _, r := range c.RecoveriesOf(g) {
+		if r.Failover != "" {
+			revisions = append(revisions, r.Revision)
+		}
+	}
+	return revisions
+}
+
 // LastIncarnation returns the highest known incarnation of any group of this name, including
 // deleted ones. It is 0 if none was rebuilt.
 func (c *Catalog) LastIncarnation(group string) (last uint64) {

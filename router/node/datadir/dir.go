@@ -110,6 +110,22 @@ func (f *Dir) MarkLogsOpened() error {
 	return f.Save()
 }
 
+// ReadJSON reads a file in the folder. It leaves into unchanged if there is none.
+func (f *Dir) ReadJSON(name string, into any) error {
+	path := filepath.Join(f.Path, name)
+	raw, err := os.ReadFile(path)
+	if errors.Is(err, os.ErrNotExist) {
+		return nil
+	}
+	if err == nil {
+		err = json.Unmarshal(raw, into)
+	}
+	if err != nil {
+		return fmt.Errorf("read %s: %w", path, err)
+	}
+	return nil
+}
+
 // WriteJSON replaces a file atomically.
 func (f *Dir) WriteJSON(path string, content any, durably bool) error {
 	raw, err := json.MarshalIndent(content, "", "  ")

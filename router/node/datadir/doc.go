@@ -6,6 +6,8 @@
 //
 //	lock                      locked while a node uses the folder
 //	node.json                 the Identity
+//	failover.json             the latest failover that the node has heard of
+//	shards.json               in a cluster with sites: the groups' names, and which data a failover left
 //	raft/                     the logs of all groups
 //	groups/S-R/               a replica's state; empty for a witness, so that a loss shows
 //	checks/S-R.begins         exists until the log knows a new replica

@@ -49,6 +49,21 @@ type Renewal struct {
 	By      string          `json:"by"`
 	Time    time.Time       `json:"time"`
 	Plan    json.RawMessage `json:"plan"`
+	// Era is set if the catalog is rebuilt in a failover. Failover is then package site's part of the order.
+	Era      uint64          `json:"era,omitempty"`
+	Failover json.RawMessage `json:"failover,omitempty"`
+}
+
+// Failover identifies an operator's order that a site takes over. Nodes store and report the latest.
+type Failover struct {
+	Era  uint64 `json:"era"`
+	Site string `json:"site"`
+	// Catalog is the catalog's next incarnation, and Shard is its shard.
+	Catalog uint64 `json:"catalog"`
+	Shard   uint64 `json:"catalog_shard"`
+	Token   string `json:"token"`
+	// Nodes answered when it was planned, and must all store it.
+	Nodes []txlog.NodeID `json:"nodes"`
 }
 
 // NodeID returns the node's permanent id.

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -278,6 +279,8 @@ func (ld *Leadership) checkSuccessor(ctx context.Context, c *replica.Replica, to
 		return refused("invalid", "it has no copy of the group; lockstep partition add %s %s, or choose another node", c.Group, name)
 	case members.Members[at].Witness:
 		return refused("invalid", "it has a witness of the group, which votes but has no data; choose a node with a copy (lockstep partition list %s)", c.Group)
+	case ld.isStandby(c, to):
+		return refused("invalid", "it is a standby, which has no vote; choose another node, or see lockstep partition promote and lockstep site switch")
 	case !members.Members[at].Voting:
 		return refused("behind", "its copy is joining and has no vote yet; try again when it has caught up")
 	}
@@ -302,6 +305,25 @@ func (ld *Leadership) checkSuccessor(ctx context.Context, c *replica.Replica, to
 		}
 		process.Sleep(ctx, handOverAsk)
 	}
+}
+
+// isStandby reports whether a node's replica has no vote or is about to lose it. It is false while
+// only such replicas vote: one of them must lead until the others have their votes.
+func (ld *Leadership) isStandby(c *replica.Replica, node txlog.NodeID) bool {
+	cat := ld.Catalog.Current()
+	voters, _ := c.Log.KnownVoters()
+	stays := func(id txlog.NodeID) bool {
+		if c.Group == catalog.SystemGroup {
+			row, ok := cat.Node(id)
+			return ok && !cat.Passive(row) && slices.Contains(voters, row.Replica)
+		}
+		p, _ := cat.Replica(c.Group, id)
+		return p.Kind == catalog.KindData && slices.Contains(voters, p.ID)
+	}
+	row, _ := cat.Node(node)
+	p, _ := cat.Replica(c.Group, node)
+	standby := p.Kind == catalog.KindStandby || c.Group == catalog.SystemGroup && cat.Passive(row)
+	return standby && slices.ContainsFunc(cat.Nodes, func(row catalog.Node) bool { return stays(row.ID) })
 }
 
 // HandOverAll hands over every group that this node leads, so that clients see no outage when it
@@ -367,7 +389,7 @@ func (ld *Leadership) HandOverGroup(ctx context.Context, c *replica.Replica) err
 		for _, m := range members.Members {
 			r, ok := ld.Monitor.PeerReport(m.Node)
 			drains := ld.Catalog.IsDraining(m.Node)
-			if tried[m.Node] || !m.Voting || m.Witness || !ok || r.Status == "draining" || r.Groups[c.Group].Diverged != nil || drains && ld.Catalog.IsDraining(ld.Self.ID) {
+			if tried[m.Node] || !m.Voting || m.Witness || ld.isStandby(c, m.Node) || !ok || r.Status == "draining" || r.Groups[c.Group].Diverged != nil || drains && ld.Catalog.IsDraining(ld.Self.ID) {
 				continue // two draining nodes would pass the group back and forth forever
 			}
 			if at := r.Groups[c.Group].Revision; best == 0 || bestDrains && !drains || bestDrains == drains && at > most {

@@ -2,7 +2,8 @@
 //
 // Each group's primary does this for its group (groups.go). A new replica joins without a vote and
 // is promoted when it has caught up. A replica that it replaces leaves only then. A leaving replica
-// votes until it is removed. Then its catalog row is deleted, and its node wipes it.
+// votes until it is removed. Then its catalog row is deleted, and its node wipes it. A standby is
+// never promoted. A voter that becomes one is removed, and joins again under a new replica id.
 //
 // Every node is a member of the system group (voters.go). Up to five vote, spread over zones. A
 // voter that stays away loses its vote to another node, and returns under a new replica id.

@@ -7,10 +7,20 @@ import (
 	"slices"
 	"time"
 
+	"lockstep/engine"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/replica"
 	"lockstep/router/node/timing"
 	"lockstep/txlog"
+)
+
+const (
+	// markLife is how long a joining replica has to report the revision that it must reach. The
+	// report of a distant node is several round trips old.
+	markLife = time.Second
+	// tasksMoveWait is how long a demoted replica stays while its node holds a task. A policy may keep
+	// the task there.
+	tasksMoveWait = 5 * time.Second
 )
 
 // reconcileMembers moves a group's members towards the catalog. It returns the catalog's revision
@@ -41,13 +51,13 @@ func (mem *Membership) reconcileMembers(c *replica.Replica, g *ledGroup) (settle
 	return 0, mem.changeMembers(ctx, c, g, cat, &members)
 }
 
-// matchesCatalog reports whether the members are exactly the catalog's replicas, all of them vote,
-// and none is leaving or replacing another.
+// matchesCatalog reports whether the members are exactly the catalog's replicas, all but the standbys
+// vote, and none is leaving or replacing another.
 func (mem *Membership) matchesCatalog(cat *catalog.Catalog, group string, members *txlog.Membership) bool {
 	replicas := slices.DeleteFunc(cat.Replicas(group), func(p catalog.Replica) bool { return p.Away })
 	return len(replicas) == len(members.Members) && !slices.ContainsFunc(replicas, func(p catalog.Replica) bool {
 		m, ok := members.Find(p.ID)
-		return !ok || !m.Voting || m.Node != p.Node || p.Leaving || p.Replaces != 0
+		return !ok || m.Voting == (p.Kind == catalog.KindStandby) || m.Node != p.Node || p.Leaving || p.Replaces != 0
 	})
 }
 
@@ -59,15 +69,19 @@ func (mem *Membership) changeMembers(ctx context.Context, c *replica.Replica, g 
 		return err
 	}
 	replicas := cat.Members(c.Group)
-	var leaving []txlog.Member
+	var leaving, demoted []txlog.Member
 	joining, voters := false, 0
 	for _, m := range members.Members {
-		wanted := slices.ContainsFunc(replicas, func(p catalog.Replica) bool { return p.ID == m.Replica })
+		i := slices.IndexFunc(replicas, func(p catalog.Replica) bool { return p.ID == m.Replica })
 		if m.Voting {
 			voters++
 		}
 		switch {
-		case wanted:
+		case i >= 0 && replicas[i].Kind == catalog.KindStandby:
+			if m.Voting {
+				demoted = append(demoted, m)
+			}
+		case i >= 0:
 			joining = joining || !m.Voting
 		case m.Voting:
 			leaving = append(leaving, m)
@@ -88,8 +102,31 @@ func (mem *Membership) changeMembers(ctx context.Context, c *replica.Replica, g 
 		if err := mem.promote(ctx, c, g, cat, members); err != nil || voters <= 2 {
 			return err
 		}
+	} else if len(leaving) == 0 {
+		return mem.demote(ctx, c, g, members, demoted)
 	}
 	return mem.removeOneVoter(ctx, c, members, leaving)
+}
+
+// demote removes one voter that has become a standby. The Raft library can't take a vote away, so
+// addMissing then lets its node join again under a new replica id. The primary and the tasks move first.
+func (mem *Membership) demote(ctx context.Context, c *replica.Replica, g *ledGroup, members *txlog.Membership, demoted []txlog.Member) error {
+	if len(demoted) == 0 {
+		return nil
+	}
+	if slices.ContainsFunc(demoted, func(m txlog.Member) bool { return m.Node == mem.Self.ID }) {
+		return mem.Leadership.HandOverGroup(ctx, c)
+	}
+	if g.demoting.IsZero() {
+		g.demoting = time.Now()
+	}
+	if time.Since(g.demoting) < tasksMoveWait {
+		tasks := c.State.Tasks().List
+		demoted = slices.DeleteFunc(demoted, func(m txlog.Member) bool {
+			return slices.ContainsFunc(tasks, func(t engine.Task) bool { return t.Holder == uint64(m.Node) })
+		})
+	}
+	return mem.removeOneVoter(ctx, c, members, demoted)
 }
 
 // removeOneVoter removes one leaving voter. Unreachable ones go first, so that the others can still
@@ -108,7 +145,14 @@ func (mem *Membership) removeOneVoter(ctx context.Context, c *replica.Replica, m
 	if leaving[0].Node == mem.Self.ID {
 		return mem.Leadership.HandOverGroup(ctx, c) // the next primary removes this replica
 	}
-	return mem.removeMember(ctx, c, leaving[0])
+	if err := mem.removeMember(ctx, c, leaving[0]); err != nil {
+		return err
+	}
+	cat := mem.Catalog.Current()
+	if len(mem.rosterOf(c).voters) == 1 && len(cat.VotingReplicas(c.Group)) < len(cat.DataReplicas(c.Group)) {
+		return mem.reopen(ctx, c) // for its standbys
+	}
+	return nil
 }
 
 // majorityWithout reports whether a majority of the other voters is reachable.
@@ -127,7 +171,7 @@ func (mem *Membership) majorityWithout(members *txlog.Membership, replica uint64
 }
 
 // recordProgress writes finished steps to the catalog. If a leaving replica is no longer a member,
-// its node may wipe it. If a replacement votes, the old replica may leave.
+// its node may wipe it. If a replacement votes, or follows as a standby, the old replica may leave.
 func (mem *Membership) recordProgress(ctx context.Context, c *replica.Replica, cat *catalog.Catalog, members *txlog.Membership) error {
 	for _, p := range cat.Replicas(c.Group) {
 		m, member := members.Find(p.ID)
@@ -135,7 +179,7 @@ func (mem *Membership) recordProgress(ctx context.Context, c *replica.Replica, c
 		switch {
 		case p.Leaving && !member:
 			procedure = "end_partition"
-		case !p.Leaving && p.Replaces != 0 && member && m.Voting:
+		case !p.Leaving && p.Replaces != 0 && member && (m.Voting || p.Kind == catalog.KindStandby && mem.follows(p)):
 			procedure = "end_move"
 		}
 		if procedure == "" || mem.Self.Halted(procedure+" "+c.Group) {
@@ -151,6 +195,12 @@ func (mem *Membership) recordProgress(ctx context.Context, c *replica.Replica, c
 		mem.Catalog.Refresh()
 	}
 	return nil
+}
+
+func (mem *Membership) follows(p catalog.Replica) bool {
+	r, ok := mem.Monitor.ReportOf(p.Node)
+	report := r.Groups[p.Group]
+	return ok && report.Follows(p)
 }
 
 func boolToInt(b bool) int {
@@ -203,12 +253,14 @@ func (mem *Membership) addMember(ctx context.Context, c *replica.Replica, p cata
 	})
 }
 
-// promote gives a vote to members that have reached the primary's revision of the previous round.
+// promote gives a vote to members that have reached a recent revision of the primary.
 func (mem *Membership) promote(ctx context.Context, c *replica.Replica, g *ledGroup, cat *catalog.Catalog, members *txlog.Membership) error {
 	sent := mem.snapshotInProgress(c, members)
 	mem.mu.Lock()
-	mark, marked := g.mark, g.marked
-	g.mark, g.marked = c.State.Position().Revision, true
+	mark, marked := g.mark, !g.marked.IsZero()
+	if time.Since(g.marked) > markLife {
+		g.mark, g.marked = c.State.Position().Revision, time.Now()
+	}
 	if !marked || sent {
 		g.waiting = time.Now()
 	}
@@ -217,6 +269,9 @@ func (mem *Membership) promote(ctx context.Context, c *replica.Replica, g *ledGr
 	for _, m := range members.Members {
 		report, ok := mem.Monitor.ReportOf(m.Node)
 		reported := report.Groups[c.Group]
+		if p, _ := cat.Replica(c.Group, m.Node); p.Kind == catalog.KindStandby {
+			continue
+		}
 		if m.Voting || !marked || !ok || reported.Replica != m.Replica || reported.Diverged != nil {
 			continue
 		}
@@ -234,7 +289,7 @@ func (mem *Membership) promote(ctx context.Context, c *replica.Replica, g *ledGr
 		}
 		mem.Self.Log.Info("a copy has its vote", "group", c.Group, "replica", m.Replica, "at", cat.NodeName(m.Node))
 		mem.mu.Lock()
-		g.marked = false // the next member gets a new target
+		g.marked = time.Time{} // the next member gets a new target
 		mem.mu.Unlock()
 	}
 	return nil

@@ -18,8 +18,10 @@ type ledGroup struct {
 	settled uint64
 	roster
 	mark    uint64
-	marked  bool      // whether mark, the revision that a new member must reach, is set
+	marked  time.Time // when mark, the revision that a new member must reach, was set
 	waiting time.Time // when a member started to wait for its vote
+	// demoting is when this primary first waited for tasks to leave a demoted replica.
+	demoting time.Time
 
 	// away has the time at which each node with a replica or witness went silent. stepping is set
 	// while a lastcopy step runs.
@@ -47,7 +49,9 @@ func (mem *Membership) Reconcile(c *replica.Replica) {
 		mem.Self.Go(func() {
 			revision, err := mem.reconcileMembers(c, g)
 			mem.mu.Lock()
-			g.reconciling, g.settled = false, revision
+			if g.reconciling, g.settled = false, revision; revision != 0 {
+				g.demoting = time.Time{}
+			}
 			mem.mu.Unlock()
 			if err != nil && mem.Self.Ctx.Err() == nil {
 				mem.Self.Log.Info("the members of a group do not match the catalog yet", "group", c.Group, "reason", err)

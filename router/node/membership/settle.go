@@ -143,5 +143,10 @@ func (mem *Membership) noteMembers(c *replica.Replica, members *txlog.Membership
 func (mem *Membership) AddToReport(c *replica.Replica, r *monitor.ReplicaReport) {
 	s := mem.rosterOf(c)
 	r.Voters, r.VotersAt, r.Altering = s.voters, s.members.Version, s.altering || s.members.Version == 0
+	for _, m := range s.members.Members {
+		if !m.Voting {
+			r.NonVoters = append(r.NonVoters, m.Replica)
+		}
+	}
 	r.KeepingUp = c.Log.KeepingUp(&s.members)
 }

@@ -11,11 +11,8 @@ import (
 	"lockstep/txlog"
 )
 
-// maxSystemVoters is the most replicas of the catalog that vote.
-const maxSystemVoters = 5
-
 // ReconcileVoters makes the next change to the system group's members. It runs on that group's
-// leader. Every node in the catalog becomes a member, up to maxSystemVoters vote, and removed nodes
+// leader. Every node in the catalog becomes a member, up to plan.MaxVoters vote, and removed nodes
 // leave. Each step is idempotent.
 func (mem *Membership) ReconcileVoters(ctx context.Context, sys *replica.Replica) error {
 	members, err := mem.settleMembers(ctx, sys)
@@ -28,7 +25,7 @@ func (mem *Membership) ReconcileVoters(ctx context.Context, sys *replica.Replica
 	}
 	cat := mem.Catalog.Current()
 	all := mem.catalogMembers(cat, sys, &members)
-	step := plan.NextMember(all, maxSystemVoters)
+	step := plan.NextMember(all, plan.MaxVoters)
 	mem.busy.Store(step.Kind != plan.Nothing || mem.hasPendingWork(cat, all))
 	if step.Kind != plan.Nothing && mem.Self.Halted("catalog "+cat.NodeName(txlog.NodeID(step.Node))) {
 		return nil
@@ -69,7 +66,7 @@ func (mem *Membership) hasPendingWork(cat *catalog.Catalog, members []plan.Membe
 	for i := range soon {
 		soon[i].CaughtUp = true
 	}
-	return plan.NextMember(soon, maxSystemVoters).Kind != plan.Nothing || len(members) < len(cat.Nodes) ||
+	return plan.NextMember(soon, plan.MaxVoters).Kind != plan.Nothing || len(members) < len(cat.Nodes) ||
 		slices.ContainsFunc(cat.Nodes, func(row catalog.Node) bool { return row.State == catalog.StateDraining || row.Leaving })
 }
 
@@ -99,7 +96,7 @@ func (mem *Membership) catalogMembers(cat *catalog.Catalog, sys *replica.Replica
 		row, known := cat.Node(m.Node)
 		_, removed := cat.Removed[m.Node]
 		out = append(out, plan.Member{
-			Replica: m.Replica, Node: uint64(m.Node), Zone: row.Labels["zone"], Votes: m.Voting, Self: m.Node == mem.Self.ID,
+			Replica: m.Replica, Node: uint64(m.Node), Zone: cat.ZoneOf(row), Passive: known && cat.Passive(row), Votes: m.Voting, Self: m.Node == mem.Self.ID,
 			Available: m.Node == mem.Self.ID || mem.Monitor.Reachable(m.Node), Away: m.Node != mem.Self.ID && mem.Monitor.AwayFor(m.Node) > mem.Self.Config.Overrides.VoterPatience,
 			CaughtUp: mem.Monitor.ReportedReplica(m.Node, catalog.SystemGroup) == m.Replica && mem.Monitor.ReportedRevision(m.Node, catalog.SystemGroup) >= own,
 			Draining: row.State != "", Gone: removed || known && row.Replica != m.Replica,

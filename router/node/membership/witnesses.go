@@ -46,8 +46,11 @@ func (mem *Membership) lastCopyInput(cat *catalog.Catalog, row catalog.Group, g 
 	replicas := cat.Replicas(row.Name)
 	for _, p := range replicas {
 		m, member := g.members.Find(p.ID)
+		if p.Kind == catalog.KindStandby && !m.Voting {
+			continue
+		}
 		held := lastcopy.Replica{
-			Node: uint64(p.Node), Name: cat.NodeName(p.Node), Witness: p.Kind == catalog.KindWitness, Away: p.Away, Leaving: p.Leaving,
+			Node: uint64(p.Node), Name: cat.NodeName(p.Node), Witness: p.Kind == catalog.KindWitness, Away: p.Away, Leaving: p.Leaving || p.Kind == catalog.KindStandby,
 			Member: member, Votes: member && m.Voting,
 		}
 		if p.Node != mem.Self.ID && !mem.Monitor.Reachable(p.Node) {
@@ -60,15 +63,15 @@ func (mem *Membership) lastCopyInput(cat *catalog.Catalog, row catalog.Group, g 
 		}
 		out.Replicas = append(out.Replicas, held)
 		at, _ := cat.Node(p.Node)
-		out.Zones[uint64(p.Node)] = at.Labels["zone"]
+		out.Zones[uint64(p.Node)] = cat.ZoneOf(at)
 	}
 	g.away = away
 	for _, node := range cat.Nodes {
-		fits := node.State == "" && !node.Leaving && (node.Dedicated == "" || node.Dedicated == row.Name)
+		fits := node.State == "" && !node.Leaving && !cat.Passive(node) && (node.Dedicated == "" || node.Dedicated == row.Name)
 		if !fits || node.ID != mem.Self.ID && !mem.Monitor.Reachable(node.ID) || slices.ContainsFunc(replicas, func(p catalog.Replica) bool { return p.Node == node.ID }) {
 			continue
 		}
-		out.Free = append(out.Free, lastcopy.Candidate{Node: uint64(node.ID), Name: node.Name, Zone: node.Labels["zone"], Held: cat.CountOn(node.ID)})
+		out.Free = append(out.Free, lastcopy.Candidate{Node: uint64(node.ID), Name: node.Name, Zone: cat.ZoneOf(node), Held: cat.CountOn(node.ID)})
 	}
 	return out
 }

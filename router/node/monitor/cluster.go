@@ -31,7 +31,7 @@ func (mon *Monitor) Status() api.ClusterStatus {
 		s.Groups[i].FailedRuns = mon.failedRuns(s.Groups[i].Name)
 	}
 	explainDoubts(s.Groups, mon.Self.Clock.Now())
-	s.Troubles = slices.Concat(withoutEchoes(diagnose(&s), cat), rolloutTroubles(cat, mon.Self.Clock.Now()), mon.unguardedDeploys(cat))
+	s.Troubles = slices.Concat(mon.Hooks.SiteTroubles(&s), withoutEchoes(diagnose(&s), cat), rolloutTroubles(cat, mon.Self.Clock.Now()), mon.unguardedDeploys(cat))
 	api.SortTroubles(s.Troubles)
 	return s
 }
@@ -175,7 +175,11 @@ func (mon *Monitor) SystemGroupOf(cat *catalog.Catalog) (*catalog.Catalog, catal
 	with := *cat
 	with.AllReplicas = nil
 	for _, row := range cat.Nodes {
-		with.AllReplicas = append(with.AllReplicas, catalog.Replica{Group: catalog.SystemGroup, Node: row.ID, ID: row.Replica, Kind: catalog.KindData})
+		p := catalog.Replica{Group: catalog.SystemGroup, Node: row.ID, ID: row.Replica, Kind: catalog.KindData}
+		if cat.Passive(row) {
+			p.Kind = catalog.KindStandby
+		}
+		with.AllReplicas = append(with.AllReplicas, p)
 	}
 	return &with, catalog.Group{Name: catalog.SystemGroup, Shard: mon.Replicas.System().Shard, Incarnation: cat.Incarnation}
 }

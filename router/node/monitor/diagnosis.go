@@ -63,8 +63,11 @@ func groupTroubles(g *api.GroupStatus) (out []api.Trouble) {
 			away = append(away, p.Node)
 		}
 		if p.Status == "available" && p.Role != "joining" && p.Lag > laggingRevisions {
-			add(api.Warning, fmt.Sprintf("the copy of %s on %s is %d revisions behind", g.Name, p.Node, p.Lag),
-				"its reads are stale or delayed, and it can't become primary", "look at that node's load and disk; it catches up by itself")
+			affects := "its reads are stale or delayed"
+			if p.Kind != api.KindStandby {
+				affects += ", and it can't become primary"
+			}
+			add(api.Warning, fmt.Sprintf("the copy of %s on %s is %d revisions behind", g.Name, p.Node, p.Lag), affects, "look at that node's load and disk; it catches up by itself")
 		}
 	}
 	switch g.Status {
@@ -109,7 +112,7 @@ func missingReplicas(g *api.GroupStatus) (what, do string) {
 		switch {
 		case p.Kind == api.KindWitness:
 			witnesses++
-		case !p.Leaving:
+		case !p.Leaving && p.Kind != api.KindStandby:
 			if copies++; p.Status != "available" {
 				away = append(away, p.Node)
 			}

@@ -140,8 +140,12 @@ func affected(name string, s *api.ClusterStatus) string {
 		g := &s.Groups[i]
 		has, there, all := false, 0, 0
 		for _, p := range g.Partitions {
-			has = has || p.Node == name
-			if p.Kind == api.KindWitness || p.Role == "joining" {
+			if p.Node == name && p.Role == api.KindStandby {
+				parts = append(parts, g.Name+" (a copy without a vote)")
+			} else if p.Node == name {
+				has = true
+			}
+			if p.Kind == api.KindWitness || p.Role == "joining" || p.Role == api.KindStandby {
 				continue
 			}
 			if all++; p.Status == "available" {

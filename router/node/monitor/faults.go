@@ -23,7 +23,7 @@ type Stall struct {
 
 // Stall sorts a group's replicas by their reported position relative to a fault.
 func (mon *Monitor) Stall(cat *catalog.Catalog, group string, f *engine.Fault) (s Stall) {
-	for _, p := range cat.DataReplicas(group) {
+	for _, p := range cat.VotingReplicas(group) {
 		if p.Leaving {
 			continue
 		}

@@ -92,14 +92,14 @@ func (mon *Monitor) Refuses(group string) *api.Problem {
 }
 
 // LowDisks returns the nodes of a group whose disks are nearly full. few means that no majority of
-// the replicas has room. The system group is exempt.
+// the voting replicas has room. The system group is exempt.
 func (mon *Monitor) LowDisks(cat *catalog.Catalog, group string) (names []string, few bool) {
 	if group == catalog.SystemGroup {
 		return nil, false
 	}
 	all := 0
-	for _, p := range cat.Replicas(group) {
-		if p.Away || p.Leaving || p.Kind == catalog.KindWitness {
+	for _, p := range cat.VotingReplicas(group) {
+		if p.Leaving {
 			continue
 		}
 		all++
@@ -185,7 +185,7 @@ func heldText(cat *catalog.Catalog, replicas []catalog.Replica, differ []uint64)
 		"or compare the data, and say which copy is right with lockstep group trust %s NODE: the others are then rebuilt from it", strings.Join(names, ", "), replicas[0].Group)
 }
 
-// RoleJoining is the role of a replica that has no vote yet.
+// RoleJoining is the role of a replica that has no vote yet, or of a standby that hasn't caught up.
 const RoleJoining = "joining"
 
 func (mon *Monitor) partitionStatus(cat *catalog.Catalog, p catalog.Replica, reports map[txlog.NodeID]ReplicaReport, primary txlog.NodeID, voters []uint64, revision uint64) api.PartitionStatus {
@@ -196,17 +196,19 @@ func (mon *Monitor) partitionStatus(cat *catalog.Catalog, p catalog.Replica, rep
 	if p.Replaces != 0 {
 		s.Replaces = cat.NodeName(p.Replaces)
 	}
+	r, ok := reports[p.Node]
 	switch {
 	case p.Node == primary:
 		s.Role = "primary"
 	case p.Away:
 		s.Reason = "a witness replaces it until its node is back; then it joins again"
+	case !s.Votes && p.Kind == catalog.KindStandby && (!ok || r.Follows(p)):
+		s.Role = api.KindStandby
 	case !s.Votes:
 		s.Role = RoleJoining
 	case p.Kind == catalog.KindWitness:
 		s.Role = "witness"
 	}
-	r, ok := reports[p.Node]
 	switch {
 	case !ok:
 		s.Revision = mon.ReportedRevision(p.Node, p.Group)
@@ -220,7 +222,7 @@ func (mon *Monitor) partitionStatus(cat *catalog.Catalog, p catalog.Replica, rep
 		}
 	}
 	if s.Revision < revision && p.Kind != catalog.KindWitness {
-		s.Lag = revision - s.Revision
+		s.Lag, s.LagMillis = revision-s.Revision, reports[primary].BehindMillis[p.ID]
 	}
 	if s.Role == RoleJoining && p.Kind != catalog.KindWitness {
 		s.Progress = &api.Progress{Revision: s.Revision, Of: max(revision, s.Revision)}
@@ -257,7 +259,7 @@ func (mon *Monitor) addHealth(cat *catalog.Catalog, s *api.GroupStatus, at Repli
 				present++ // a suspect one may still vote
 			}
 		}
-		if p.Status != "available" {
+		if p.Status != "available" && (p.Votes || p.Kind != api.KindStandby) {
 			away = append(away, fmt.Sprintf("%s is %s", p.Node, p.Status))
 		}
 	}
@@ -297,13 +299,13 @@ func primaryAway(s *api.GroupStatus) bool {
 	return true
 }
 
-// durability returns the number of working data replicas as text, or "" if none is missing. Joining
-// replicas count neither as working nor as missing.
+// durability returns the number of working data replicas as text, or "" if none is missing. Standbys and
+// joining replicas count neither as working nor as missing.
 func durability(replicas []api.PartitionStatus, made int) string {
 	data, have := 0, 0
 	for _, p := range replicas {
 		switch {
-		case p.Kind == catalog.KindWitness || p.Role == RoleJoining:
+		case p.Kind == catalog.KindWitness || p.Role == RoleJoining || p.Role == api.KindStandby:
 			continue
 		case p.Votes && (p.Status == "available" || p.Status == "suspect"):
 			have++

@@ -100,5 +100,7 @@ type Replicas interface {
 type Hooks interface {
 	CompletePrimaryReport(c *replica.Replica, r *ReplicaReport)
 	CompleteReport(r *NodeReport)
+	HeardFailover(f datadir.Failover) (era uint64)
 	Reassess()
+	SiteTroubles(s *api.ClusterStatus) []api.Trouble
 }

@@ -67,6 +67,9 @@ func (mon *Monitor) ReportedReplica(id txlog.NodeID, group string) uint64 {
 }
 
 func (mon *Monitor) noteReport(id txlog.NodeID, r NodeReport) {
+	if mon.Hooks.HeardFailover(r.Failover) > r.Failover.Era {
+		r.Groups = nil // its groups may still run, and they aren't this cluster's any more
+	}
 	mon.mu.Lock()
 	defer mon.mu.Unlock()
 	r.count(id)

@@ -10,6 +10,8 @@ import (
 	"lockstep/engine"
 	"lockstep/engine/partition"
 	"lockstep/router/api"
+	"lockstep/router/node/catalog"
+	"lockstep/router/node/datadir"
 	"lockstep/router/node/measure"
 	"lockstep/router/node/replica"
 	"lockstep/router/tasks"
@@ -67,6 +69,10 @@ type NodeReport struct {
 	// it still has files of a former replica.
 	Catalog uint64   `json:"catalog"`
 	Kept    []uint64 `json:"kept,omitempty"`
+	// Failover is the latest one that it has stored. Unconfirmed is set until it knows that it has
+	// missed none while it was stopped.
+	Failover    datadir.Failover `json:"failover,omitzero"`
+	Unconfirmed bool             `json:"unconfirmed,omitempty"`
 	// Blocked says why nodes can't drain, by id; the system group's leader sets it. You is the
 	// asker's entitlement, and Where has the Raft addresses of reachable peers. Heartbeats have
 	// neither.
@@ -109,6 +115,8 @@ type ReplicaReport struct {
 	Replica   uint64 `json:"replica"`
 	// Receiving is set while it receives a snapshot.
 	Receiving bool `json:"receiving,omitempty"`
+	// CatchingUp is set from when it joins without data until it has been up to date once.
+	CatchingUp bool `json:"catching_up,omitempty"`
 	// SizeBytes is its size on disk. ApplyRate is in revisions per second.
 	SizeBytes int64   `json:"size_bytes,omitempty"`
 	ApplyRate float64 `json:"apply_rate,omitempty"`
@@ -129,6 +137,10 @@ type ReplicaReport struct {
 	VotersAt  uint64   `json:"voters_at,omitempty"`
 	Altering  bool     `json:"altering,omitempty"`
 	KeepingUp []uint64 `json:"keeping_up,omitempty"`
+	// NonVoters is the primary's list of the other members.
+	NonVoters []uint64 `json:"non_voters,omitempty"`
+	// BehindMillis says how far the standbys are behind in time, by replica id. Only the primary reports it.
+	BehindMillis map[uint64]int64 `json:"behind_ms,omitempty"`
 	// Known lists the voting data replicas according to this replica's log, at membership version
 	// KnownAt. That is 0 until the replica has joined.
 	Known   []uint64 `json:"known,omitempty"`
@@ -145,6 +157,11 @@ type ReplicaReport struct {
 	api.Doubts
 
 	Change *api.SchemaChange `json:"schema_change,omitempty"`
+}
+
+// Follows reports whether this is the report of the catalog's replica, and that has joined and caught up.
+func (r *ReplicaReport) Follows(p catalog.Replica) bool {
+	return r.Replica == p.ID && r.KnownAt != 0 && !r.CatchingUp && !r.Receiving && r.Diverged == nil
 }
 
 // OwnReport builds this node's current report.
@@ -185,7 +202,7 @@ func (mon *Monitor) replicaReport(c *replica.Replica) ReplicaReport {
 	if leader, term, ok := c.Log.Leader(); ok {
 		report.Leader, report.Term = leader.String(), term
 	}
-	report.Fault = c.State.Fault()
+	report.Fault, report.CatchingUp = c.State.Fault(), !c.CaughtUp()
 	mon.reportChecks(c, &report)
 	report.SizeBytes, report.ApplyRate = replica.Local[pace](c).measure(c, pos.Revision)
 	return report

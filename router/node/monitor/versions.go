@@ -27,7 +27,7 @@ const (
 // have run for the given time.
 func (mon *Monitor) FeedSupport(group string, seconds int64) Support {
 	all := Supported
-	for _, p := range mon.Catalog.Current().DataReplicas(group) {
+	for _, p := range mon.Catalog.Current().VotingReplicas(group) { // every version with standbys does
 		r, ok := mon.CachedReport(p.Node)
 		switch {
 		case !ok:

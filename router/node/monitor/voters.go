@@ -112,7 +112,7 @@ func votersAmong(replicas []catalog.Replica, reports map[txlog.NodeID]ReplicaRep
 		case p.Kind == catalog.KindWitness: // Known omits witnesses
 			votes = !open || r.Witness
 		case version == 0: // those that answer have not joined, so the silent ones have the group
-			votes = !open && !p.Away
+			votes = !open && !p.Away && p.Kind != catalog.KindStandby
 		}
 		if votes {
 			voters = append(voters, p.ID)
@@ -131,4 +131,20 @@ func (mon *Monitor) ReportedVoters(cat *catalog.Catalog, g catalog.Group) []uint
 		}
 	}
 	return voters
+}
+
+// StandsBy reports whether a replica is a member without a vote, and has caught up. Only the primary
+// knows the members: a demoted replica that was just removed still looks like a standby to itself.
+func (mon *Monitor) StandsBy(cat *catalog.Catalog, p catalog.Replica) bool {
+	own, ok := mon.groupReport(p.Node, p.Group)
+	if !ok || !own.Follows(p) {
+		return false
+	}
+	var latest ReplicaReport
+	for _, other := range cat.Replicas(p.Group) {
+		if r, ok := mon.groupReport(other.Node, p.Group); ok && r.Voters != nil && r.Term >= latest.Term {
+			latest = r
+		}
+	}
+	return slices.Contains(latest.NonVoters, p.ID)
 }

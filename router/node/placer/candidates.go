@@ -10,6 +10,7 @@ import (
 	"lockstep/policy/supervision"
 	"lockstep/router/api"
 	"lockstep/router/node/catalog"
+	"lockstep/router/node/monitor"
 	"lockstep/router/node/placement"
 	"lockstep/router/node/replica"
 	"lockstep/txlog"
@@ -104,7 +105,7 @@ func (pl *Placer) remoteInput(cat *catalog.Catalog, group string) (*policy.Input
 	for _, p := range cat.Replicas(group) {
 		if row, ok := cat.Node(p.Node); ok {
 			x := pl.candidate(row, states)
-			x.Partition = pl.candidatePart(p, leader.ID, status.Revision)
+			x.Partition = pl.candidatePart(cat, p, leader.ID, status.Revision)
 			in.Candidates = append(in.Candidates, x)
 		}
 	}
@@ -150,7 +151,7 @@ func (pl *Placer) GroupInput(cat *catalog.Catalog, c *replica.Replica) *policy.I
 			continue
 		}
 		x := pl.candidate(row, states)
-		x.Partition = pl.candidatePart(p, leader, own)
+		x.Partition = pl.candidatePart(cat, p, leader, own)
 		if p.Node == pl.Self.ID { // the report may be older
 			x.Partition.Revision, x.Partition.Lag = int64(own), 0
 		}
@@ -190,18 +191,13 @@ func (pl *Placer) candidate(row catalog.Node, states map[string]supervision.Stat
 }
 
 // candidatePart describes a replica for the policies. Its lag is relative to the revision own.
-func (pl *Placer) candidatePart(p catalog.Replica, leader txlog.NodeID, own uint64) *policy.Partition {
-	part := &policy.Partition{Role: policy.RoleSubscriber, Status: policy.Unavailable}
+func (pl *Placer) candidatePart(cat *catalog.Catalog, p catalog.Replica, leader txlog.NodeID, own uint64) *policy.Partition {
 	r, ok := pl.Monitor.CachedReport(p.Node)
 	report, open := r.Groups[p.Group]
-	switch {
-	case p.Kind == catalog.KindWitness:
-		part.Role, part.Status = policy.RoleWitness, policy.Available
+	part := &policy.Partition{Role: roleOf(cat, p, p.Node == leader, &report, pl.Membership.Votes), Status: policy.Unavailable}
+	if p.Kind == catalog.KindWitness {
+		part.Status = policy.Available
 		return part
-	case p.Node == leader:
-		part.Role = policy.RolePrimary
-	case p.Leaving || !pl.Membership.Votes(p):
-		part.Role = policy.RoleJoining
 	}
 	revision := pl.Monitor.ReportedRevision(p.Node, p.Group)
 	if ok && open {
@@ -214,4 +210,23 @@ func (pl *Placer) candidatePart(p catalog.Replica, leader txlog.NodeID, own uint
 		part.Lag = int64(own - revision)
 	}
 	return part
+}
+
+// roleOf returns a replica's role for the policies. A demoted replica keeps its tasks until the
+// replicas that could take them have their votes.
+func roleOf(cat *catalog.Catalog, p catalog.Replica, leads bool, report *monitor.ReplicaReport, votes func(catalog.Replica) bool) string {
+	joins := func(p catalog.Replica) bool { return !p.Leaving && !votes(p) }
+	switch {
+	case p.Kind == catalog.KindWitness:
+		return policy.RoleWitness
+	case leads:
+		return policy.RolePrimary
+	case p.Leaving:
+		return policy.RoleJoining
+	case p.Kind != catalog.KindStandby && !votes(p), p.Kind == catalog.KindStandby && report.Replica != 0 && !report.Follows(p):
+		return policy.RoleJoining
+	case p.Kind == catalog.KindStandby && !(votes(p) && slices.ContainsFunc(cat.VotingReplicas(p.Group), joins)):
+		return policy.RoleStandby
+	}
+	return policy.RoleSubscriber
 }

@@ -1,14 +1,17 @@
 package placer
 
 import (
+	"math"
 	"slices"
 	"sync"
 	"time"
 
+	"lockstep/router/node/catalog"
+	"lockstep/router/node/monitor"
 	"lockstep/router/node/replica"
 )
 
-// revisionSamples is how many samples a primary keeps: one minute's worth under load.
+// revisionSamples is how many samples a primary keeps. The older ones are thinned out.
 const revisionSamples = 300
 
 // revisionLog has the recent revisions of a primary with their times, oldest first.
@@ -39,10 +42,40 @@ func NoteRevision(c *replica.Replica) (newTerm bool) {
 		return newTerm
 	}
 	if len(s.samples) == revisionSamples {
-		s.samples = slices.Delete(s.samples, 0, 1)
+		s.thin()
 	}
 	s.samples = append(s.samples, revisionTime{time.Now(), revision})
 	return newTerm
+}
+
+// thin drops the sample whose loss matters least: its neighbours are closest together for their age.
+func (s *revisionLog) thin() {
+	now, drop, least := time.Now(), 1, math.Inf(1)
+	for i := 1; i < len(s.samples)-1; i++ {
+		if gap := float64(s.samples[i+1].at.Sub(s.samples[i-1].at)) / float64(now.Sub(s.samples[i].at)+1); gap < least {
+			drop, least = i, gap
+		}
+	}
+	s.samples = slices.Delete(s.samples, drop, drop+1)
+}
+
+// AddToReport adds to a primary's report how far the group's standbys are behind in time.
+func (pl *Placer) AddToReport(c *replica.Replica, r *monitor.ReplicaReport) {
+	for _, p := range pl.Catalog.Current().DataReplicas(c.Group) {
+		if p.Kind != catalog.KindStandby || p.Node == pl.Self.ID {
+			continue
+		}
+		if behind := replica.Local[revisionLog](c).behind(pl.Monitor.ReportedRevision(p.Node, c.Group)); behind > 0 {
+			if r.BehindMillis == nil {
+				r.BehindMillis = map[uint64]int64{}
+			}
+			// Unchanged reports aren't sent, so a standby that is away must not change each one.
+			if behind > time.Minute {
+				behind = behind.Truncate(time.Second)
+			}
+			r.BehindMillis[p.ID] = behind.Milliseconds()
+		}
+	}
 }
 
 // behind returns how long the primary has been past a revision.

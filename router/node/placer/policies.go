@@ -271,6 +271,8 @@ func (pl *Placer) idealCandidates(cat *catalog.Catalog, group string) (there, fr
 		c.Partition = &policy.Partition{Role: policy.RoleSubscriber, Status: policy.Available}
 		if p.Kind == catalog.KindWitness {
 			c.Partition.Role = policy.RoleWitness
+		} else if p.Kind == catalog.KindStandby {
+			c.Partition.Role = policy.RoleStandby
 		}
 		if r, ok := pl.Monitor.ReportOf(row.ID); ok {
 			c.Partition.Revision = int64(r.Groups[group].Revision)

@@ -13,9 +13,10 @@ import (
 	"lockstep/txlog"
 )
 
-// readersOf returns the data replicas that vote, are open and reachable, and are not draining,
-// diverged or far behind. Suspect ones are marked as a last resort. A non-voting replica is joining
-// or was replaced, so it can be arbitrarily stale whatever it reports.
+// readersOf returns the voting replicas and standbys that are open and reachable, and are not draining,
+// diverged or far behind. Suspect ones are marked as a last resort. Any other replica is joining
+// or was replaced, so it can be arbitrarily stale whatever it reports. Reads go to a standby in
+// another site, or between the active site and its standby, only if no other replica can answer.
 func (pl *Placer) readersOf(cat *catalog.Catalog, group string, reports map[txlog.NodeID]monitor.NodeReport, states map[string]supervision.Status) *spread.Set {
 	set := &spread.Set{}
 	var ahead uint64
@@ -23,11 +24,17 @@ func (pl *Placer) readersOf(cat *catalog.Catalog, group string, reports map[txlo
 		ahead = max(ahead, reports[p.Node].Groups[group].Revision)
 	}
 	voters := reportedVoters(cat.Replicas(group), reports)
+	self, _ := cat.Node(pl.Self.ID)
+	var far []spread.Copy
 	for _, p := range cat.Replicas(group) {
 		row, _ := cat.Node(p.Node)
 		r, state := reports[p.Node], states[row.Name].State
 		report, open := r.Groups[group]
-		if p.Kind == catalog.KindWitness || p.Leaving || !votesAmong(voters, p) || !open || state == supervision.Unavailable || report.Diverged != nil || report.Fault != nil && report.Revision < ahead || ahead-min(ahead, report.Revision) > timing.ReadyLag {
+		joined := votesAmong(voters, p)
+		if p.Kind == catalog.KindStandby {
+			joined = report.Follows(p)
+		}
+		if p.Kind == catalog.KindWitness || p.Leaving || !joined || !open || state == supervision.Unavailable || report.Diverged != nil || report.Fault != nil && report.Revision < ahead || ahead-min(ahead, report.Revision) > timing.ReadyLag {
 			continue
 		}
 		c := spread.Copy{Node: uint64(p.Node), Name: row.Name, Revision: report.Revision, Load: r.CPU, Suspect: state == supervision.Suspect}
@@ -38,7 +45,14 @@ func (pl *Placer) readersOf(cat *catalog.Catalog, group string, reports map[txlo
 		if r.Status == "draining" || row.State != "" {
 			continue
 		}
+		if row.Site() != self.Site() && (cat.Sites.On() || p.Kind == catalog.KindStandby) {
+			far = append(far, c)
+			continue
+		}
 		set.Others = append(set.Others, c)
+	}
+	if set.Own.Node == 0 && set.Others == nil {
+		set.Others = far
 	}
 	return set
 }
@@ -116,22 +130,16 @@ func (pl *Placer) readerInput(now time.Time, cat *catalog.Catalog, g catalog.Gro
 			x.Node.Status = policy.Draining // its process is stopping
 		}
 		x.Node.Primaries = r.Primaries
-		part := &policy.Partition{Role: policy.RoleSubscriber, Status: policy.Unavailable}
-		if reported, open := r.Groups[g.Name]; heard && open {
+		reported, open := r.Groups[g.Name]
+		role := roleOf(cat, p, row.ID.String() == leader, &reported, func(p catalog.Replica) bool { return votesAmong(voters, p) })
+		part := &policy.Partition{Role: role, Status: policy.Unavailable}
+		if heard && open {
 			part.Status, part.Diverged = policy.Available, reported.Diverged != nil
 			part.Revision, part.Lag = int64(reported.Revision), int64(ahead-reported.Revision)
 			part.ApplyRate, part.SizeBytes = reported.ApplyRate, reported.SizeBytes
 			if part.Lag > 0 && part.ApplyRate > 0 {
 				part.LagTime = time.Duration(float64(part.Lag) / part.ApplyRate * float64(time.Second))
 			}
-		}
-		switch {
-		case p.Kind == catalog.KindWitness:
-			part.Role = policy.RoleWitness
-		case row.ID.String() == leader:
-			part.Role = policy.RolePrimary
-		case p.Leaving || !votesAmong(voters, p):
-			part.Role = policy.RoleJoining
 		}
 		x.Partition = part
 		in.Candidates = append(in.Candidates, x)

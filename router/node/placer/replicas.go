@@ -12,14 +12,14 @@ import (
 
 // Cluster describes the cluster for package plan.
 func (pl *Placer) Cluster(cat *catalog.Catalog) *plan.Cluster {
-	c := &plan.Cluster{}
+	c := &plan.Cluster{Standby: cat.Sites.Standby}
 	reports := map[txlog.NodeID]monitor.NodeReport{}
 	for _, row := range cat.Nodes {
 		if r, ok := pl.Monitor.ReportOf(row.ID); ok {
 			reports[row.ID] = r
 		}
 		c.Nodes = append(c.Nodes, plan.Node{
-			ID: uint64(row.ID), Name: row.Name, Zone: row.Labels["zone"], Available: row.ID == pl.Self.ID || pl.Monitor.Reachable(row.ID),
+			ID: uint64(row.ID), Name: row.Name, Zone: cat.ZoneOf(row), Site: row.Site(), Passive: cat.Passive(row), Available: row.ID == pl.Self.ID || pl.Monitor.Reachable(row.ID),
 			Draining: row.State != "", Leaving: row.Leaving, Dedicated: row.Dedicated,
 		})
 	}
@@ -29,11 +29,12 @@ func (pl *Placer) Cluster(cat *catalog.Catalog) *plan.Cluster {
 		voters := pl.Monitor.VotersOf(cat, g)
 		for _, p := range cat.Replicas(g.Name) {
 			if p.Away {
-				continue // a witness has replaced it
+				group.Away = append(group.Away, uint64(p.Node))
+				continue
 			}
 			report, ok := reports[p.Node]
 			group.Replicas = append(group.Replicas, plan.Replica{
-				Node: uint64(p.Node), Witness: p.Kind == catalog.KindWitness, Leaving: p.Leaving, Replaces: uint64(p.Replaces),
+				Node: uint64(p.Node), Witness: p.Kind == catalog.KindWitness, Standby: p.Kind == catalog.KindStandby, Leaving: p.Leaving, Replaces: uint64(p.Replaces),
 				Votes:     slices.Contains(voters, p.ID),
 				Available: ok && report.Groups[g.Name].Diverged == nil,
 			})
@@ -96,6 +97,8 @@ func (pl *Placer) rankInput(cat *catalog.Catalog, g *plan.Group, from uint64, la
 			x.Partition = &policy.Partition{Role: policy.RoleSubscriber, Status: policy.Available}
 			if o.Witness {
 				x.Partition.Role = policy.RoleWitness
+			} else if o.Standby {
+				x.Partition.Role = policy.RoleStandby
 			}
 		}
 		in.Candidates = append(in.Candidates, x)

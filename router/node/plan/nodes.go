@@ -1,6 +1,9 @@
 package plan
 
-import "strings"
+import (
+	"cmp"
+	"strings"
+)
 
 // groupsOn returns the groups that have a replica on a node, except replicas that are leaving.
 func (c *Cluster) groupsOn(node uint64) (groups []*Group, names []string) {
@@ -39,7 +42,7 @@ func (c *Cluster) Drain(node string, evacuate bool) *Refusal {
 // canLeadElsewhere reports whether another node could be the group's primary.
 func (c *Cluster) canLeadElsewhere(g *Group, node uint64) bool {
 	for _, o := range g.Replicas {
-		if at := c.byID(o.Node); o.Node != node && o.Votes && !o.Witness && !o.Leaving && o.Available && !at.Draining {
+		if at := c.byID(o.Node); o.Node != node && o.Votes && o.stays() && o.Available && !at.Draining {
 			return true
 		}
 	}
@@ -115,7 +118,7 @@ func (c *Cluster) ReplaceNode(node, with string) *Refusal {
 		if r := c.checkEligible(g, next); r != nil && (r.Code != Dedicated || next.Dedicated != n.Dedicated) {
 			return r
 		}
-		if r := c.checkMajority(g); r != nil {
+		if r := cmp.Or(c.checkVote(next, g.on(n.ID).Standby), c.checkMajority(g)); r != nil {
 			return r
 		}
 	}

@@ -12,9 +12,9 @@ func (c *Cluster) New(group string, replicas int) ([]Node, *Refusal) {
 	g := &Group{Name: group}
 	var chosen []Node
 	for len(chosen) < replicas {
-		n, refused := c.best(g, 0)
+		n, refused := c.best(g, 0, isActive)
 		if n == nil {
-			return nil, refuse(TooFewNodes, "%d copies need as many nodes, but only %d of the cluster's %d are eligible: a node must not be away, draining or dedicated to another group%s", replicas, len(chosen), len(c.Nodes), refused)
+			return nil, refuse(TooFewNodes, "%d copies need as many nodes, but only %d of the cluster's %d are eligible: a node must not be away, draining or dedicated to another group%s%s", replicas, len(chosen), len(c.Nodes), c.standbyHint(), refused)
 		}
 		g.Replicas = append(g.Replicas, Replica{Node: n.ID})
 		chosen = append(chosen, *n)
@@ -31,7 +31,7 @@ func (c *Cluster) On(group string, nodes []string) ([]Node, *Refusal) {
 		if r != nil {
 			return nil, r
 		}
-		if r := c.checkEligible(g, n); r != nil {
+		if r := cmp.Or(c.checkEligible(g, n), c.checkVote(n, false)); r != nil {
 			return nil, r
 		}
 		chosen = append(chosen, *n)
@@ -45,22 +45,26 @@ func (c *Cluster) Place(group string, from uint64) (Node, *Refusal) {
 	if r != nil {
 		return Node{}, r
 	}
-	n, refused := c.best(g, from)
+	fits := isActive
+	if old, at := g.on(from), c.byID(from); old != nil && old.Standby && at.Passive {
+		fits = func(n *Node) bool { return n.Site == at.Site }
+	}
+	n, refused := c.best(g, from, fits)
 	if n == nil {
 		return Node{}, refuse(TooFewNodes, "no other node may have the copy of group %s that is on node %s: add a node, or remove the copy (lockstep partition remove %s %s)%s", group, c.byID(from).Name, group, c.byID(from).Name, refused)
 	}
 	return *n, nil
 }
 
-// best returns the node for a group's next replica, ignoring the replica on the node from. It
+// best returns the node that fits for a group's next replica, ignoring the replica on the node from. It
 // prefers the highest policy score, then the zone with the fewest of the group's replicas, then the
 // node with the fewest replicas, then the first name. If no node is eligible, it returns nil and
 // describes the nodes that only the policies exclude.
-func (c *Cluster) best(g *Group, from uint64) (best *Node, refused string) {
+func (c *Cluster) best(g *Group, from uint64, fits func(*Node) bool) (best *Node, refused string) {
 	var candidates []*Node
 	for i := range c.Nodes {
 		n := &c.Nodes[i]
-		if g.on(n.ID) == nil && c.checkEligible(g, n) == nil {
+		if fits(n) && g.on(n.ID) == nil && !slices.Contains(g.Away, n.ID) && c.checkEligible(g, n) == nil {
 			candidates = append(candidates, n)
 		}
 	}

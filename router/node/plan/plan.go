@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,6 +12,8 @@ type Node struct {
 	ID        uint64
 	Name      string
 	Zone      string // its "zone" label
+	Site      string // its "site" label
+	Passive   bool   // it is outside the active site, and gets no vote
 	Available bool
 	Draining  bool   // or drained
 	Leaving   bool   // it is being removed
@@ -21,16 +24,21 @@ type Node struct {
 type Replica struct {
 	Node      uint64
 	Witness   bool // it votes and has no data
+	Standby   bool // it has data, and has no vote or will lose it
 	Leaving   bool
 	Votes     bool // it counts in majorities now
 	Available bool
 	Replaces  uint64 // the node whose replica leaves when this one votes, or 0
 }
 
+// stays reports whether the replica has data and keeps or gets a vote.
+func (o *Replica) stays() bool { return !o.Witness && !o.Standby && !o.Leaving }
+
 // Group is a redundancy group.
 type Group struct {
 	Name     string
 	Replicas []Replica
+	Away     []uint64 // the nodes whose replicas witnesses have replaced; Replicas lacks them
 }
 
 // Cluster combines the catalog with the known status of nodes and replicas.
@@ -38,6 +46,7 @@ type Cluster struct {
 	Nodes   []Node
 	Groups  []Group
 	Catalog []Replica // of the system group
+	Standby string    // the standby site, or empty
 
 	// Rank ranks the nodes for a group's next replica, which replaces the one on the node from (0
 	// for none). If Rank is nil, all nodes rank equally.
@@ -71,6 +80,7 @@ const (
 	LastCopy      = "last_copy"
 	TooFewNodes   = "too_few_nodes"
 	InUse         = "node_in_use"
+	Invalid       = "invalid"
 	InProgress    = "change_in_progress" // a later retry may succeed
 )
 
@@ -175,6 +185,9 @@ func (c *Cluster) TakeOut(group, node string) *Refusal {
 			if have := g.on(n.ID); have != nil && have.Witness && !have.Leaving {
 				return refuse(InUse, "node %s has a witness of group %s, not a copy, and it would only go to another node: %s", node, group, witnessHint(group))
 			}
+			if c.returns(g, n) {
+				return refuse(InUse, "node %s is in the standby site %s, which would get this copy of group %s again: move it (lockstep partition move %s --from %s --to NODE), drain the node first, or end the standby (lockstep site standby --off)", node, c.Standby, group, group, node)
+			}
 		}
 	}
 	return c.Remove(group, node)
@@ -204,7 +217,7 @@ func (c *Cluster) without(g *Group, gone uint64) *Refusal {
 	leaving := g.on(gone)
 	name := c.byID(gone).Name
 	if !leaving.Votes {
-		if !slices.ContainsFunc(g.Replicas, func(o Replica) bool { return o.Node != gone && !o.Witness && !o.Leaving }) {
+		if !slices.ContainsFunc(g.Replicas, func(o Replica) bool { return o.Node != gone && o.stays() }) {
 			return refuse(LastCopy, "the copy on node %s is the last of group %s: lockstep group delete %s deletes the whole group", name, g.Name, g.Name)
 		}
 		return nil // the group doesn't depend on a non-voting replica
@@ -215,7 +228,7 @@ func (c *Cluster) without(g *Group, gone uint64) *Refusal {
 		if !o.Votes {
 			continue
 		}
-		if o.Node == gone || o.Leaving {
+		if o.Node == gone || o.Leaving || o.Standby {
 			continue
 		}
 		voters++
@@ -278,7 +291,7 @@ func (c *Cluster) Move(group, from, to string) *Refusal {
 		at := c.byID(other.Node).Name
 		return refuse(AlreadyExists, "the copy of group %s on node %s is on its way to node %s already: cancel that with lockstep partition remove %s %s, or move it again when it has arrived", group, from, at, group, at)
 	}
-	if r := c.checkEligible(g, next); r != nil {
+	if r := cmp.Or(c.checkEligible(g, next), c.checkVote(next, have.Standby)); r != nil {
 		return r
 	}
 	return c.checkMajority(g)

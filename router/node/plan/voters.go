@@ -6,6 +6,9 @@ import (
 	"slices"
 )
 
+// MaxVoters is the most replicas of the catalog that vote.
+const MaxVoters = 5
+
 // Member is a member of the system group: one node's replica of the catalog.
 type Member struct {
 	Replica, Node uint64
@@ -16,6 +19,7 @@ type Member struct {
 	Away          bool // silent for long enough to lose its vote
 	CaughtUp      bool
 	Draining      bool
+	Passive       bool // it is outside the active site
 	// Gone means that its node has left the cluster or has a newer replica id.
 	Gone bool
 }
@@ -66,6 +70,9 @@ func NextMember(members []Member, limit int) Step {
 			return Step{HandOver, m}
 		}
 	}
+	if slices.ContainsFunc(members, func(m Member) bool { return m.Votes && m.Passive }) {
+		return leavePassive(members, limit, safe)
+	}
 	able := promotable(members, zones)
 	old, unfit := worstVoter(members, zones, able, safe)
 	odd := voters > 1 && voters%2 == 1
@@ -74,6 +81,29 @@ func NextMember(members []Member, limit int) Step {
 		return Step{Promote, able[0]}
 	case unfit && (len(able) > 0 || !odd && voters > 2 || old.Away && away > 1):
 		return Step{Demote, old}
+	}
+	return Step{}
+}
+
+// leavePassive moves the votes to the active site. That site first gets all the votes that it will have.
+func leavePassive(members []Member, limit int, safe func(Member) bool) Step {
+	active := slices.DeleteFunc(slices.Clone(members), func(m Member) bool { return m.Passive || m.Gone })
+	if step := NextMember(active, limit); step.Kind == Promote {
+		return step
+	}
+	for i := range active {
+		active[i].CaughtUp = true
+	}
+	if NextMember(active, limit).Kind == Promote || !slices.ContainsFunc(active, func(m Member) bool { return m.Votes && m.Available }) {
+		return Step{}
+	}
+	passive := slices.DeleteFunc(slices.Clone(members), func(m Member) bool { return !m.Votes || !m.Passive })
+	if i := slices.IndexFunc(passive, func(m Member) bool { return m.Self }); i >= 0 {
+		return Step{HandOver, passive[i]}
+	}
+	slices.SortStableFunc(passive, func(a, b Member) int { return count(a.Available) - count(b.Available) })
+	if safe(passive[0]) {
+		return Step{Demote, passive[0]}
 	}
 	return Step{}
 }
@@ -88,7 +118,7 @@ func count(is bool) int {
 // promotable returns the members that could vote, those in the zones with the fewest voters first.
 func promotable(members []Member, zones map[string]int) []Member {
 	able := slices.DeleteFunc(slices.Clone(members), func(m Member) bool {
-		return m.Votes || m.Gone || !m.Available || !m.CaughtUp || m.Draining
+		return m.Votes || m.Gone || !m.Available || !m.CaughtUp || m.Draining || m.Passive
 	})
 	slices.SortFunc(able, func(a, b Member) int {
 		return cmp.Or(cmp.Compare(zones[a.Zone], zones[b.Zone]), cmp.Compare(a.Replica, b.Replica))

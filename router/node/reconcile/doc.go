@@ -18,6 +18,7 @@
 //
 //	groups/S-R     replica R of shard S; empty for a witness, because no folder means data loss
 //	aside/S-R      the last replaced replica of a group; wiped when the group is deleted
+//	shards.json    the shards that failovers left here, and the names of their groups
 //	formers.json   a JSON array of the shards that rebuilt groups had before
 //
 // # What it never does

@@ -3,6 +3,7 @@ package reconcile
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"time"
 
@@ -51,7 +52,7 @@ func (rc *Reconciler) reconcileCluster(ctx context.Context, sys *replica.Replica
 	if rc.Catalog.Current().Version < catalog.LifecycleVersion {
 		return nil // this schema has no leaving nodes
 	}
-	return rc.Admin.ReconcileNodes(ctx, sys)
+	return errors.Join(rc.Admin.ReconcileNodes(ctx, sys), rc.Admin.ReconcileSites(ctx, sys))
 }
 
 // upgradeSchema installs this version's schema if the catalog has none or an older one. Older nodes

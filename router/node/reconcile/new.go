@@ -2,6 +2,7 @@ package reconcile
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -24,10 +25,12 @@ type Reconciler struct {
 	ready    chan struct{} // closed when the node is first ready
 	swept    atomic.Uint64 // 1 + the catalog's revision for which all former replicas are wiped
 	unopened sync.Mutex    // held while a state on disk is used without a running log
+	saving   sync.Mutex    // held while shards is changed
 
 	mu      sync.Mutex
 	formers []uint64 // shards that groups had before they were rebuilt
 	kept    []uint64 // shards with a former replica still on disk
+	shards  shardList
 
 	// Only Run uses these, and StartSystem before it.
 	opening        sync.Once // closes opened
@@ -39,7 +42,7 @@ type Reconciler struct {
 // New returns the node's Reconciler.
 func New(d Deps) (*Reconciler, error) {
 	rc := &Reconciler{Deps: d, opened: make(chan struct{}), ready: make(chan struct{})}
-	return rc, rc.loadFormers()
+	return rc, errors.Join(d.Dir.ReadJSON(formersFile, &rc.formers), d.Dir.ReadJSON(shardsFile, &rc.shards))
 }
 
 // Deps has the other parts that this package uses.
@@ -55,6 +58,14 @@ type Deps struct {
 	Admin      Admin
 	Joiner     Joiner
 	Backup     Backup
+	Hooks      Hooks
+}
+
+// Hooks are calls into package site.
+type Hooks interface {
+	CompleteFailover(ctx context.Context, sys *replica.Replica, r *datadir.Renewal) error
+	Fenced() (why string)
+	LastFailover() datadir.Failover
 }
 
 // Catalog is implemented by catalog.Store.
@@ -123,6 +134,7 @@ type Verifier interface {
 // Admin is implemented by admin.Admin.
 type Admin interface {
 	ReconcileNodes(ctx context.Context, sys *replica.Replica) error
+	ReconcileSites(ctx context.Context, sys *replica.Replica) error
 }
 
 // Joiner is implemented by join.Joiner.

@@ -19,6 +19,9 @@ func (rc *Reconciler) Unready() []api.Unready {
 	if rc.Self.Draining.Load() {
 		out = append(out, api.Unready{Code: "draining", Detail: "the node is stopping"})
 	}
+	if why := rc.Hooks.Fenced(); why != "" {
+		out = append(out, api.Unready{Code: "starting", Detail: why})
+	}
 	cat := rc.Catalog.Current()
 	if _, ok := cat.Node(rc.Self.ID); !ok {
 		out = append(out, api.Unready{Code: "starting", Detail: "the node has not found itself in the catalog yet"})

@@ -2,14 +2,13 @@ package reconcile
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"sync/atomic"
 
+	"lockstep/engine"
 	"lockstep/engine/entry"
 	"lockstep/engine/partition"
 	"lockstep/router/node/catalog"
@@ -42,7 +41,7 @@ func (rc *Reconciler) rebuildGroups(ctx context.Context) (failed error) {
 				continue
 			}
 		}
-		if err := rc.moveToShard(ctx, g, p.ID); err != nil {
+		if err := rc.moveToShard(ctx, g, p.ID, func(engine.Position) *engine.Home { return new(catalog.HomeOf(cat, g)) }); err != nil {
 			failed = errors.Join(failed, fmt.Errorf("rebuild group %s: %w", g.Name, err))
 			continue
 		}
@@ -51,7 +50,10 @@ func (rc *Reconciler) rebuildGroups(ctx context.Context) (failed error) {
 	return failed
 }
 
-func (rc *Reconciler) moveToShard(ctx context.Context, g catalog.Group, replica uint64) error {
+// homeFunc returns the values that a rebuilt state takes from the catalog, or nil if it needs none.
+type homeFunc func(at engine.Position) *engine.Home
+
+func (rc *Reconciler) moveToShard(ctx context.Context, g catalog.Group, replica uint64, home homeFunc) error {
 	old := g.Origin
 	rc.unopened.Lock()
 	defer rc.unopened.Unlock()
@@ -67,7 +69,7 @@ func (rc *Reconciler) moveToShard(ctx context.Context, g catalog.Group, replica 
 	if err != nil {
 		return err
 	}
-	index, err := rc.finishState(ctx, g)
+	index, err := rc.finishState(ctx, g, home)
 	if err != nil {
 		return err
 	}
@@ -85,7 +87,7 @@ func (rc *Reconciler) moveToShard(ctx context.Context, g catalog.Group, replica 
 
 // finishState applies the rest of the old log and the entry that starts the incarnation. It
 // returns the last applied index.
-func (rc *Reconciler) finishState(ctx context.Context, g catalog.Group) (index uint64, err error) {
+func (rc *Reconciler) finishState(ctx context.Context, g catalog.Group, home homeFunc) (index uint64, err error) {
 	old := g.Origin
 	var differs atomic.Bool
 	part := rc.Replicas.OfflineState(g.Name, filepath.Join(rc.Dir.Path, datadir.GroupsDir, datadir.ReplicaName(old.Shard, old.Replica)), func(partition.Finding) { differs.Store(true) })
@@ -112,8 +114,8 @@ func (rc *Reconciler) finishState(ctx context.Context, g catalog.Group) (index u
 			return 0, err
 		}
 	}
-	if g.Name != catalog.SystemGroup {
-		if err := part.MoveTo(catalog.HomeOf(rc.Catalog.Current(), g)); err != nil {
+	if h := home(part.Position()); h != nil {
+		if err := part.MoveTo(*h); err != nil {
 			return 0, err
 		}
 	}
@@ -123,22 +125,6 @@ func (rc *Reconciler) finishState(ctx context.Context, g catalog.Group) (index u
 // formersFile lists the shards that groups had before they were rebuilt. The catalog has them too,
 // but after a restart it may be behind, and without a majority it stays behind.
 const formersFile = "formers.json"
-
-// loadFormers reads formersFile at startup.
-func (rc *Reconciler) loadFormers() error {
-	path := filepath.Join(rc.Dir.Path, formersFile)
-	raw, err := os.ReadFile(path)
-	if errors.Is(err, os.ErrNotExist) {
-		return nil
-	}
-	if err == nil {
-		err = json.Unmarshal(raw, &rc.formers)
-	}
-	if err != nil {
-		return fmt.Errorf("read the list of rebuilt groups in %s: %w", path, err)
-	}
-	return nil
-}
 
 // saveFormers adds the catalog's former shards to formersFile.
 func (rc *Reconciler) saveFormers(cat *catalog.Catalog) error {

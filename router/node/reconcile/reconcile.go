@@ -66,7 +66,7 @@ func (rc *Reconciler) reconcile(ctx context.Context, sys *replica.Replica) error
 		return err // don't act on a stale or empty catalog
 	}
 	cat := rc.Catalog.Current()
-	if err := rc.saveFormers(cat); err != nil {
+	if err := errors.Join(rc.saveFormers(cat), rc.saveShards(cat)); err != nil {
 		return err
 	}
 	if _, removed := cat.Removed[rc.Self.ID]; removed {
@@ -105,6 +105,7 @@ func (rc *Reconciler) reconcile(ctx context.Context, sys *replica.Replica) error
 		return err
 	}
 	rc.Replicas.ClearReplaced(ctx)
+	err = errors.Join(err, rc.dropSpares(ctx))
 	if err = errors.Join(err, rc.Joiner.UpdateSelf(ctx, sys)); err != nil {
 		return err
 	}

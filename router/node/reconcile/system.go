@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"lockstep/engine"
 	"lockstep/engine/value"
 	"lockstep/router/api"
 	"lockstep/router/node/catalog"
@@ -78,6 +79,11 @@ func (rc *Reconciler) renewCatalog(ctx context.Context) error {
 	if err := rc.recordRenewal(ctx, r); err != nil {
 		return fmt.Errorf("record the rebuild of the catalog: %w", err)
 	}
+	if r.Era > 0 {
+		if err := rc.Hooks.CompleteFailover(ctx, rc.Replicas.System(), r); err != nil {
+			return fmt.Errorf("record the failover: %w", err)
+		}
+	}
 	id.Renewal = nil
 	if err := rc.Dir.Save(); err != nil {
 		id.Renewal = r
@@ -99,7 +105,13 @@ func (rc *Reconciler) moveCatalog(ctx context.Context) error {
 	}
 	if !rc.Dir.Has(r.Shard, r.Replica) {
 		g := catalog.Group{Name: catalog.SystemGroup, Shard: r.Shard, Incarnation: r.Catalog, Origin: &catalog.Origin{Shard: catalog.SystemShardOf(id), Replica: r.Replica}}
-		if err := rc.moveToShard(ctx, g, r.Replica); err != nil {
+		home := func(at engine.Position) *engine.Home {
+			if r.Era == 0 {
+				return nil
+			}
+			return &engine.Home{Revision: r.Era * catalog.EraGap, Epoch: r.Era * catalog.EraGap, Catalog: at.Settings, KeyRetentionMillis: at.KeyRetentionMillis}
+		}
+		if err := rc.moveToShard(ctx, g, r.Replica, home); err != nil {
 			return fmt.Errorf("rebuild the catalog: %w", err)
 		}
 	}
@@ -122,6 +134,7 @@ func (rc *Reconciler) recordRenewal(ctx context.Context, r *datadir.Renewal) err
 			"group": "'" + catalog.SystemGroup + "'", "shard": "params.shard", "node": "params.node", "by": "params.by", "time": "timestamp(params.time)", "plan": "params.plan"}}},
 	}
 	params := map[string]any{"shard": r.Shard, "node": rc.Self.ID.String(), "by": r.By, "time": r.Time.Format(time.RFC3339Nano), "plan": r.Plan}
+	skip := catalog.CountersSkip * max(r.Era, 1) // a failover that was given up may have skipped from the same values
 	v, err := sys.State.View()
 	if err != nil {
 		return err
@@ -130,7 +143,7 @@ func (rc *Reconciler) recordRenewal(ctx context.Context, r *datadir.Renewal) err
 		if name := catalog.Text(row, "name"); name == "shard" || name == "system_replica" || strings.HasPrefix(name, "replica/") {
 			param := fmt.Sprintf("counter%d", len(steps))
 			params[param] = name
-			steps = append(steps, step{"update": step{"table": "counters", "key": []string{"params." + param}, "set": step{"next": fmt.Sprintf("row.next + %d", catalog.CountersSkip)}}})
+			steps = append(steps, step{"update": step{"table": "counters", "key": []string{"params." + param}, "set": step{"next": fmt.Sprintf("row.next + %d", skip)}}})
 		}
 		return nil
 	})

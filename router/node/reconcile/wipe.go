@@ -76,7 +76,9 @@ func (rc *Reconciler) sweepAside(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("look for data that was put aside: %w", err)
 	}
-	over := slices.DeleteFunc(entries, func(e os.DirEntry) bool { return rc.Catalog.Current().KnowsShardOf(e.Name()) })
+	over := slices.DeleteFunc(entries, func(e os.DirEntry) bool {
+		return rc.Catalog.Current().KnowsShardOf(e.Name()) || rc.isLostFolder(e.Name())
+	})
 	if len(over) == 0 {
 		return nil
 	}
@@ -198,6 +200,9 @@ func (rc *Reconciler) Leftovers() (shards []uint64, revision uint64) {
 // keepsAside reports whether a replica's data is set aside instead of wiped: another replica here
 // or a witness replaced it, or its group was rebuilt.
 func (rc *Reconciler) keepsAside(r datadir.ReplicaID) bool {
+	if rc.isLostFolder(datadir.ReplicaName(r.Shard, r.Replica)) {
+		return true
+	}
 	cat := rc.Catalog.Current()
 	i := slices.IndexFunc(cat.Groups, func(g catalog.Group) bool {
 		return g.Shard == r.Shard || g.Origin != nil && slices.Contains(g.Origin.Formers, r.Shard)
@@ -209,5 +214,5 @@ func (rc *Reconciler) keepsAside(r datadir.ReplicaID) bool {
 		return true // it may have lost transactions, even if it was leaving
 	}
 	p, mine := cat.Replica(cat.Groups[i].Name, rc.Self.ID)
-	return mine && p.Kind == catalog.KindData && !p.Leaving
+	return mine && p.Kind != catalog.KindWitness && !p.Leaving
 }

@@ -43,7 +43,7 @@ func (rp *Planner) recoverCatalog(ctx context.Context, order api.RecoveryOrder) 
 			Catalog: rp.Catalog.Current().Incarnation + 1, Shard: catalog.RenewedShard + rand.Uint64N(catalog.RenewedShard), Replica: p.replica,
 			Token: order.Token, By: order.By, Time: time.Now().UTC(), Plan: plan,
 		}
-		if err := rp.orderRenewal(ctx, p.at, &next); err != nil {
+		if err := rp.OrderRenewal(ctx, p.at, &next); err != nil {
 			return r, err
 		}
 		loglimit.Exempt(rp.Self.Log).Warn("rebuilding the catalog from one of its copies", "from", p.Node, "revision", p.Revision, "may_be_lost", p.MayBeLost, "by", order.By)
@@ -67,8 +67,8 @@ func (rp *Planner) recoverCatalog(ctx context.Context, order api.RecoveryOrder) 
 	return r, nil
 }
 
-// orderRenewal sends the order to the node that has the replica.
-func (rp *Planner) orderRenewal(ctx context.Context, at txlog.NodeID, r *datadir.Renewal) error {
+// OrderRenewal sends the order to the node that has the replica.
+func (rp *Planner) OrderRenewal(ctx context.Context, at txlog.NodeID, r *datadir.Renewal) error {
 	if at == rp.Self.ID {
 		return rp.acceptRenewal(ctx, r)
 	}
@@ -86,6 +86,9 @@ func (rp *Planner) acceptRenewal(ctx context.Context, r *datadir.Renewal) error 
 		return &api.Problem{Code: "starting", Detail: "the node that has the best copy of the catalog is starting"}
 	}
 	switch {
+	case r.Era > 0 && (sys.Shard == r.Shard || sys.State.Position().Incarnation >= r.Catalog):
+		return nil // a repeated order
+	case r.Era > 0 && r.Replica == sys.Log.Replica(): // the failover has fenced the catalog
 	case rp.hasMajority(ctx, sys.Log):
 		return &api.Problem{Code: "quorum_present", Group: catalog.SystemGroup, Detail: "the majority of the catalog answers: there is nothing to recover"}
 	case r.Replica != sys.Log.Replica() || r.Catalog != sys.State.Position().Incarnation+1 || r.Shard < catalog.RenewedShard:

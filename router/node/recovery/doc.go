@@ -19,8 +19,10 @@
 // Nodes that missed a recovery and reach only each other can still form the old majority. So the
 // plan asks the operator to make sure that they are down.
 //
+// Package site recovers all groups at once from the same kind of plans (sources.go).
+//
 // # What it never does
 //
-// It never recovers a group without an operator, while its majority answers, or from a diverged
+// It never recovers a group without an operator, while its majority takes updates, or from a diverged
 // replica.
 package recovery

@@ -34,7 +34,7 @@ func (rp *Planner) Recover(ctx context.Context, group string, order api.Recovery
 	}
 	cat := rp.Catalog.Current()
 	g, _ := cat.Group(group)
-	doc, err := recoverGroup(cat, g, p, order.By, time.Now())
+	doc, err := Rebuild(cat, g, p.source(g), Decision{By: order.By, Time: time.Now()})
 	if err != nil {
 		return api.RecoveryResult{}, err
 	}
@@ -71,10 +71,19 @@ func (rp *Planner) awaitRecovered(ctx context.Context, group string) (api.Recove
 	return r, nil
 }
 
-// recoverGroup builds the transaction that restarts a group from one replica under a new shard.
-func recoverGroup(cat *catalog.Catalog, g catalog.Group, p *planned, by string, now time.Time) ([]byte, error) {
+// Decision is an operator's order to rebuild a group.
+type Decision struct {
+	By   string
+	Time time.Time
+	// Failover names the site that takes over, if any. Pause pauses timers and push consumers.
+	Failover string
+	Pause    bool
+}
+
+// Rebuild returns the transaction that restarts a group from one replica under a new shard.
+func Rebuild(cat *catalog.Catalog, g catalog.Group, p Source, d Decision) ([]byte, error) {
 	type step map[string]any
-	plan, err := json.Marshal(p.RecoveryPlan)
+	plan, err := p.Record(d.Failover)
 	if err != nil {
 		return nil, err
 	}
@@ -83,10 +92,10 @@ func recoverGroup(cat *catalog.Catalog, g catalog.Group, p *planned, by string, 
 		formers = append(slices.Clone(g.Origin.Formers), g.Shard)
 	}
 	params := map[string]any{
-		"group": g.Name, "shard": g.Shard, "node": p.at.String(), "by": by, "plan": json.RawMessage(plan),
-		"first":  map[string]string{"1": p.at.String()},
-		"origin": catalog.Origin{Shard: g.Shard, Replica: p.replica, Node: p.at.String(), Token: p.Token, Formers: formers},
-		"time":   now.UTC().Format(time.RFC3339Nano),
+		"group": g.Name, "shard": g.Shard, "node": p.At.String(), "by": d.By, "plan": plan,
+		"first":  map[string]string{"1": p.At.String()},
+		"origin": catalog.Origin{Shard: g.Shard, Replica: p.Replica, Pause: d.Pause, Node: p.At.String(), Token: p.Token, Formers: formers},
+		"time":   d.Time.UTC().Format(time.RFC3339Nano),
 	}
 	replicas := cat.Replicas(g.Name)
 	steps := []step{
@@ -106,8 +115,8 @@ func recoverGroup(cat *catalog.Catalog, g catalog.Group, p *planned, by string, 
 		params[param] = row.Node.String()
 		key := []string{"params.group", "params." + param}
 		switch {
-		case row.Node == p.at: // the source stays, even if it was leaving
-			steps = append(steps, step{"update": step{"table": "partitions", "key": key, "set": step{"replica": "1", "first": "1", "state": "''", "replaces": "''"}}})
+		case row.Node == p.At: // the source stays, even if it was leaving
+			steps = append(steps, step{"update": step{"table": "partitions", "key": key, "set": step{"replica": "1", "first": "1", "kind": "'data'", "state": "''", "replaces": "''"}}})
 		case row.Kind == catalog.KindWitness || row.Leaving:
 			steps = append(steps, step{"delete": step{"table": "partitions", "key": key}})
 		default:

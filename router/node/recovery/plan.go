@@ -26,6 +26,7 @@ type planned struct {
 	api.RecoveryPlan
 	at      txlog.NodeID
 	replica uint64
+	time    int64 // of the replica's state, in Unix milliseconds; 0 if unknown
 }
 
 // RecoveryPlan reports a group's surviving replicas and what a recovery would lose.
@@ -59,6 +60,8 @@ const statusReplaced = "replaced"
 // recoverQuestion asks a node about its data of a group.
 type recoverQuestion struct {
 	Group string `json:"group"`
+	// Quick skips the wait for a majority. A failover doesn't depend on that.
+	Quick bool `json:"quick,omitempty"`
 	// Renew orders the node to rebuild the catalog from its replica.
 	Renew *datadir.Renewal `json:"renew,omitempty"`
 }
@@ -70,6 +73,7 @@ type recoverAnswer struct {
 	Replica   uint64 `json:"replica"`
 	Revision  uint64 `json:"revision"`
 	Applied   uint64 `json:"applied"`
+	Time      int64  `json:"time_ms,omitempty"`
 	LastIndex uint64 `json:"last_index"`
 	LastTerm  uint64 `json:"last_term"`
 	Diverged  bool   `json:"diverged"`
@@ -99,7 +103,7 @@ func (rp *Planner) AnswerRecover(ctx context.Context, _ uint64, raw []byte) ([]b
 	if q.Renew != nil {
 		return nil, rp.acceptRenewal(ctx, q.Renew)
 	}
-	a, err := rp.recoverable(ctx, q.Group)
+	a, err := rp.recoverable(ctx, q)
 	if err != nil {
 		return nil, err
 	}
@@ -108,18 +112,19 @@ func (rp *Planner) AnswerRecover(ctx context.Context, _ uint64, raw []byte) ([]b
 
 // recoverable describes this node's data of a group. A failure is an answer too, or the plan would
 // take the node for lost. But a catalog that is closed may wait for the very recovery that is planned.
-func (rp *Planner) recoverable(ctx context.Context, group string) (recoverAnswer, error) {
+func (rp *Planner) recoverable(ctx context.Context, q recoverQuestion) (recoverAnswer, error) {
+	group := q.Group
 	if group == catalog.SystemGroup && rp.Replicas.Get(group) == nil && rp.Replicas.Rebuilding(group) == nil {
 		return recoverAnswer{}, &api.Problem{Code: "starting", Detail: "the node's copy of the catalog is not open yet"}
 	}
-	a, err := rp.describe(ctx, group)
+	a, err := rp.describe(ctx, group, q.Quick)
 	if err != nil {
 		a = recoverAnswer{Unsure: err.Error()}
 	}
 	return a, nil
 }
 
-func (rp *Planner) describe(ctx context.Context, group string) (a recoverAnswer, err error) {
+func (rp *Planner) describe(ctx context.Context, group string, quick bool) (a recoverAnswer, err error) {
 	waiting, cancel := context.WithTimeout(ctx, timing.AskWait/2) // the answer must arrive in time
 	defer cancel()
 	// A starting node must not say that it has no copy. The plan could then take an older one.
@@ -150,11 +155,11 @@ func (rp *Planner) describe(ctx context.Context, group string) (a recoverAnswer,
 	}
 	pos := c.State.Position()
 	a.Open, a.Shard, a.Replica, a.Revision, a.Applied = true, c.Shard, c.Log.Replica(), pos.Revision, pos.Index
-	a.Unready = pos.Index < needed
+	a.Time, a.Unready = pos.NowMillis, pos.Index < needed
 	if a.LastIndex, a.LastTerm, err = rp.Replicas.Logs().LogEnd(c.Shard, a.Replica); err != nil {
 		return a, err
 	}
-	a.Majority = rp.hasMajority(ctx, c.Log)
+	a.Majority = !quick && rp.hasMajority(ctx, c.Log)
 	return a, nil
 }
 
@@ -184,21 +189,25 @@ func (rp *Planner) hasMajority(ctx context.Context, log *txlog.Group) bool {
 
 // askRecoverable asks all nodes what they have of a group.
 func (rp *Planner) askRecoverable(ctx context.Context, cat *catalog.Catalog, group string) map[txlog.NodeID]recoverAnswer {
-	raw, err := json.Marshal(recoverQuestion{Group: group})
+	return rp.askNodes(ctx, cat.Nodes, recoverQuestion{Group: group})
+}
+
+func (rp *Planner) askNodes(ctx context.Context, nodes []catalog.Node, q recoverQuestion) map[txlog.NodeID]recoverAnswer {
+	raw, err := json.Marshal(q)
 	if err != nil {
 		return nil
 	}
 	var mu sync.Mutex
 	answers := map[txlog.NodeID]recoverAnswer{}
 	var asking sync.WaitGroup
-	for _, row := range cat.Nodes {
+	for _, row := range nodes {
 		asking.Go(func() {
 			ctx, cancel := context.WithTimeout(ctx, timing.AskWait)
 			defer cancel()
 			var a recoverAnswer
 			var err error
 			if row.ID == rp.Self.ID {
-				a, err = rp.recoverable(ctx, group)
+				a, err = rp.recoverable(ctx, q)
 			} else if raw, failed := rp.Peers.Call(ctx, uint64(row.ID), service.Recover, raw); failed == nil {
 				err = json.Unmarshal(raw, &a)
 			} else {
@@ -231,7 +240,7 @@ func recoveryOf(cat *catalog.Catalog, g catalog.Group, answers map[txlog.NodeID]
 		s := api.SurvivingCopy{Node: name, Kind: row.Kind, Status: "unavailable"}
 		switch {
 		case !answered:
-			if row.Kind == catalog.KindData {
+			if row.Kind != catalog.KindWitness {
 				away = append(away, name)
 				lastHeard(&s, row.Node, answers)
 			}
@@ -282,7 +291,7 @@ func recoveryOf(cat *catalog.Catalog, g catalog.Group, answers map[txlog.NodeID]
 	if best.Unready {
 		return nil, &api.Problem{Code: "starting", Group: g.Name, Detail: fmt.Sprintf("the best copy of group %s is on node %s and is not open yet: try again, and read that node's log if this lasts; to give that copy up, stop the node", g.Name, p.Node)}
 	}
-	p.Revision, p.Unapplied = best.Revision, best.LastIndex-min(best.LastIndex, best.Applied)
+	p.time, p.Revision, p.Unapplied = best.Time, best.Revision, best.LastIndex-min(best.LastIndex, best.Applied)
 	for _, s := range p.Copies {
 		if s.Status == "unavailable" && s.Revision > p.Revision {
 			p.MayBeLost = append(p.MayBeLost, api.LostRevisions{Node: s.Node, From: p.Revision + 1, To: s.Revision})

@@ -74,6 +74,10 @@ func (rm *Caller) Servers(cat *catalog.Catalog, group string) []txlog.NodeID {
 	copies := cat.DataReplicas(group)
 	slices.SortStableFunc(copies, func(a, b catalog.Replica) int { return rank(cat.NodeName(a.Node)) - rank(cat.NodeName(b.Node)) })
 	for _, p := range copies {
+		// A silent node of the old site may not have heard of a failover yet, and would take writes.
+		if row, _ := cat.Node(p.Node); cat.Sites.Era > 0 && cat.Passive(row) && rank(row.Name) == 2 {
+			continue
+		}
 		if p.Node != rm.Self.ID {
 			out = append(out, p.Node)
 		}

@@ -8,6 +8,7 @@ import (
 
 	"lockstep/engine/across/coordinator"
 	"lockstep/engine/across/participant"
+	"lockstep/router/node/catalog"
 	"lockstep/router/node/remote"
 	"lockstep/router/node/replica"
 )
@@ -45,6 +46,8 @@ type inquiry struct {
 	Incarnation uint64            `json:"incarnation"`
 	// Kept has, for each recovery, a revision up to which nothing was lost.
 	Kept []uint64 `json:"kept"`
+	// Failovers has those of Kept after which many more revisions may be lost.
+	Failovers []uint64 `json:"failovers,omitempty"`
 	// After is the Next of the previous page.
 	After string `json:"after,omitempty"`
 }
@@ -60,7 +63,9 @@ type page struct {
 }
 
 func (in *inquiry) mayLackPart(p coordinator.Part) bool {
-	return p.Group == in.Group && slices.ContainsFunc(in.Kept, func(kept uint64) bool { return kept < p.PreparedAt && p.PreparedAt <= kept+skipped })
+	return p.Group == in.Group && slices.ContainsFunc(in.Kept, func(kept uint64) bool {
+		return kept < p.PreparedAt && (p.PreparedAt <= kept+skipped || p.PreparedAt <= kept+catalog.EraGap && slices.Contains(in.Failovers, kept))
+	})
 }
 
 func (in *inquiry) mayLackRecord(r *coordinator.Record) bool {

@@ -12,6 +12,7 @@ const (
 	Export    byte = 'X' // recordings of groups of which the sender has no replica
 	Changes   byte = 'C' // change feeds of such groups
 	SQL       byte = 'Q' // streamed results of SQL statements
+	Site      byte = 'W' // failovers between sites
 	Across    byte = 'G' // steps of transactions across groups
 
 	HandOver byte = 'P' // a planned change of the primary

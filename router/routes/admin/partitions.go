@@ -18,6 +18,8 @@ type Partitions interface {
 	// AddPartition adds a replica on a node. created is false if it already existed or was
 	// requested. With wait, it returns once the replica is complete.
 	AddPartition(ctx context.Context, group string, spec api.PartitionSpec, wait bool) (status api.PartitionStatus, created bool, err error)
+	// SetPartitionKind gives a replica its vote or takes it. With wait, it returns once that is done.
+	SetPartitionKind(ctx context.Context, group, node, kind string, wait bool) (api.PartitionStatus, error)
 	// RemovePartition removes and wipes a replica. With wait, it returns once that is done.
 	RemovePartition(ctx context.Context, group, node string, wait bool) (api.Removal, error)
 }
@@ -33,6 +35,7 @@ func partitionRoutes(partitions Partitions) []router.Route {
 		}},
 		{Name: "partition", Path: "/v1/groups/{group}/partitions/{node}", Where: router.KnownGroup, Methods: []router.Method{
 			{Verb: router.GET, Needs: router.MayView, Serve: h.get},
+			{Verb: router.PATCH, Needs: router.MayOperate, Params: waitParam, Body: router.MaxAdminBytes, Serve: timed(h.change)},
 			{Verb: router.DELETE, Needs: router.MayOperate, Params: waitParam, Serve: timed(h.remove)},
 		}},
 	}
@@ -68,6 +71,8 @@ func (h partitionHandlers) add(ctx context.Context, rq *router.Request) *api.Pro
 		return api.Invalid("/node", "name the node that gets the copy")
 	case spec.Replaces != "" && spec.From != "":
 		return api.Invalid("/from", "a new copy can replace another copy of the group, or move its node from another group, but not both")
+	case spec.Kind != "" && spec.Kind != api.KindData && spec.Kind != api.KindStandby:
+		return api.Invalid("/kind", kindHint)
 	}
 	status, created, err := h.partitions.AddPartition(ctx, rq.Group, spec, wait)
 	if err != nil {
@@ -75,6 +80,21 @@ func (h partitionHandlers) add(ctx context.Context, rq *router.Request) *api.Pro
 	}
 	rq.HTTP.Response.Header.Set(fasthttp.HeaderLocation, partitionPath(rq.Group, spec.Node))
 	return rq.Answer(doneStatus(wait, created), status)
+}
+
+const kindHint = "give data for a copy that votes, or standby for one that doesn't"
+
+func (h partitionHandlers) change(ctx context.Context, rq *router.Request) *api.Problem {
+	var change api.PartitionChange
+	if p := router.DecodeJSON(rq.Body(), &change); p != nil {
+		return p
+	}
+	if change.Kind != api.KindData && change.Kind != api.KindStandby {
+		return api.Invalid("/kind", kindHint)
+	}
+	return answerChange(rq, partitionPath(rq.Group, rq.Arg), func(wait bool) (any, error) {
+		return h.partitions.SetPartitionKind(ctx, rq.Group, rq.Arg, change.Kind, wait)
+	})
 }
 
 func (h partitionHandlers) remove(ctx context.Context, rq *router.Request) *api.Problem {

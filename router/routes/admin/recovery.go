@@ -144,13 +144,20 @@ func (h recoveryHandlers) recover(ctx context.Context, rq *router.Request) *api.
 	if p := router.DecodeJSON(rq.Body(), &order); p != nil {
 		return p
 	}
+	if p := checkOrder(order); p != nil {
+		return p
+	}
+	return rq.Reply(h.recovery.Recover(ctx, rq.Group, order))
+}
+
+func checkOrder(order api.RecoveryOrder) *api.Problem {
 	switch {
 	case order.Token == "":
 		return api.Invalid("/token", "give the token of the plan that GET answered with")
 	case len(order.By) > api.MaxByBytes:
 		return api.Invalid("/by", "it is too long")
 	}
-	return rq.Reply(h.recovery.Recover(ctx, rq.Group, order))
+	return nil
 }
 
 // Backups gives access to the nodes' backups.

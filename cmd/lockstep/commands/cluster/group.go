@@ -191,8 +191,8 @@ func groupTable(w io.Writer, doc json.RawMessage) error {
 		var replicas []string
 		for _, p := range g.Partitions {
 			name := p.Node
-			if p.Kind == "witness" {
-				name += " (witness)"
+			if p.Kind == "witness" || p.Kind == "standby" {
+				name += " (" + p.Kind + ")"
 			}
 			replicas = append(replicas, name)
 		}

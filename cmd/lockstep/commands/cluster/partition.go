@@ -9,11 +9,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockstep/cmd/lockstep/cli"
+	"lockstep/router/api"
 	"lockstep/router/client"
 )
 
 func partitionCommand(a *cli.App) *cobra.Command {
-	return a.ParentCommand("partition", "List, add, move and remove the copies of groups", partitionList(a), partitionAdd(a), partitionRemove(a), partitionMove(a))
+	return a.ParentCommand("partition", "List, add, move and remove the copies of groups", partitionList(a), partitionAdd(a), partitionPromote(a), partitionDemote(a), partitionRemove(a), partitionMove(a))
 }
 
 func partitionList(a *cli.App) *cobra.Command {
@@ -50,6 +51,8 @@ func partitionNote(p *client.PartitionStatus) string {
 		return "is being removed"
 	case p.Replaces != "":
 		return "takes the place of the one on " + p.Replaces
+	case p.Kind == api.KindStandby && p.Role != api.KindStandby && p.Reason == "":
+		return "becomes a standby"
 	}
 	return p.Reason
 }
@@ -69,17 +72,61 @@ func replicaProgress(ctx context.Context, cl *client.Client, group, node string)
 }
 
 func partitionAdd(a *cli.App) *cobra.Command {
-	return a.OperationCommand(&cobra.Command{
+	var noVote bool
+	c := a.OperationCommand(&cobra.Command{
 		Use:   "add GROUP NODE",
 		Short: "Add a copy of a group to a node",
 		Long: `Add a copy of a group to a node while the group keeps working. The copy receives the
-group's state and starts voting once it has caught up.`,
-		Example: "  lockstep partition add orders n4",
-		Args:    cobra.ExactArgs(2),
+group's state and starts voting once it has caught up.
+
+With --no-vote it becomes a standby. It serves reads, and never delays a commit.`,
+		Example: `  lockstep partition add orders n4
+  lockstep partition add orders n5 --no-vote`,
+		Args: cobra.ExactArgs(2),
 	}, cli.Operation{
 		Request: cli.Request{What: func(args []string) string { return "adding a copy of " + args[0] + " on " + args[1] }},
 		Work: func(ctx context.Context, cl *client.Client, args []string, wait bool) (json.RawMessage, error) {
-			return cl.AddPartition(ctx, args[0], client.Partition{Node: args[1]}, wait)
+			p := client.Partition{Node: args[1]}
+			if noVote {
+				p.Kind = api.KindStandby
+			}
+			return cl.AddPartition(ctx, args[0], p, wait)
+		},
+		Progress: func(ctx context.Context, cl *client.Client, args []string) string {
+			return replicaProgress(ctx, cl, args[0], args[1])
+		},
+	})
+	c.Flags().BoolVar(&noVote, "no-vote", false, "add a standby, which never votes")
+	return c
+}
+
+func partitionPromote(a *cli.App) *cobra.Command {
+	return kindCommand(a, api.KindData, "promoting", &cobra.Command{
+		Use:     "promote GROUP NODE",
+		Short:   "Give a standby copy a vote",
+		Long:    "Give a standby copy a vote, as soon as it has caught up. It can then become primary.",
+		Example: "  lockstep partition promote orders n4",
+	})
+}
+
+func partitionDemote(a *cli.App) *cobra.Command {
+	return kindCommand(a, api.KindStandby, "demoting", &cobra.Command{
+		Use:   "demote GROUP NODE",
+		Short: "Take a copy's vote, and keep it as a standby",
+		Long: `Take a copy's vote, and keep it as a standby. The primary and tasks move away first. The
+copy then receives the group's whole state again, and other nodes answer for it meanwhile.
+The command refuses if the group would lose its reachable majority or its last vote.`,
+		Example: "  lockstep partition demote orders n3",
+	})
+}
+
+// kindCommand completes a command that changes a copy's kind.
+func kindCommand(a *cli.App, kind, doing string, c *cobra.Command) *cobra.Command {
+	c.Args = cobra.ExactArgs(2)
+	return a.OperationCommand(c, cli.Operation{
+		Request: cli.Request{What: func(args []string) string { return doing + " the copy of " + args[0] + " on " + args[1] }},
+		Work: func(ctx context.Context, cl *client.Client, args []string, wait bool) (json.RawMessage, error) {
+			return cl.SetPartitionKind(ctx, args[0], args[1], kind, wait)
 		},
 		Progress: func(ctx context.Context, cl *client.Client, args []string) string {
 			return replicaProgress(ctx, cl, args[0], args[1])

@@ -1,0 +1,290 @@
+package cluster
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"lockstep/cmd/lockstep/cli"
+	"lockstep/router/api"
+	"lockstep/router/client"
+)
+
+func siteCommand(a *cli.App) *cobra.Command {
+	return a.ParentCommand("site", "Keep a standby site, and change over to it", siteStatus(a), siteStandby(a), siteSwitch(a), siteFailover(a), siteOverride(a))
+}
+
+func siteStatus(a *cli.App) *cobra.Command {
+	return a.RequestCommand(&cobra.Command{
+		Use:   "status",
+		Short: "Show the sites, and how far the standby is behind",
+		Args:  cobra.NoArgs,
+	}, cli.Request{
+		What: cli.FixedText("asking for the sites"),
+		Do: func(ctx context.Context, cl *client.Client, _ []string) (json.RawMessage, error) {
+			return cl.Sites(ctx)
+		},
+		Table: siteTable,
+	})
+}
+
+func siteTable(w io.Writer, doc json.RawMessage) error {
+	var s api.SiteStatus
+	if err := cli.DecodeAnswer(doc, &s); err != nil {
+		return err
+	}
+	t := cli.NewTable(w, "SITE", "ROLE", "NODES", "AWAY")
+	for _, site := range s.Sites {
+		name, role := site.Name, ""
+		switch name {
+		case "":
+			name = "(no label)"
+		case s.Active:
+			role = "active"
+		case s.Standby:
+			role = "standby"
+		}
+		t.Add(name, role, strings.Join(site.Nodes, " "), strings.Join(site.Away, " "))
+	}
+	if err := t.Write(w); err != nil {
+		return err
+	}
+	if len(s.Groups) > 0 {
+		fmt.Fprintln(w)
+		t = cli.NewTable(w, "GROUP", "REVISION", "STANDBY COPIES", "BEST ON", "REVISIONS BEHIND", "SECONDS BEHIND", "NOTE")
+		for _, g := range s.Groups {
+			if g.Node == "" {
+				t.Add(g.Group, g.Revision, 0, "", "", "", g.Reason)
+			} else {
+				t.Add(g.Group, g.Revision, g.Copies, g.Node, g.Lag, fmt.Sprintf("%.1f", float64(g.LagMillis)/1000), "")
+			}
+		}
+		if err := t.Write(w); err != nil {
+			return err
+		}
+	}
+	var notes []string
+	if s.Standby == "" && s.Fenced == "" {
+		notes = append(notes, "The cluster has no standby. lockstep site standby SITE makes one.")
+	}
+	if s.Fenced != "" {
+		notes = append(notes, "Fenced: "+s.Fenced+".")
+	}
+	for _, step := range s.Pending {
+		notes = append(notes, "Pending: "+step+".")
+	}
+	for i, note := range notes {
+		if i == 0 {
+			fmt.Fprintln(w)
+		}
+		fmt.Fprintln(w, cli.Plain(note))
+	}
+	return nil
+}
+
+// siteProgress names the next step of a change of sites.
+func siteProgress(ctx context.Context, cl *client.Client, _ []string) string {
+	var s api.SiteStatus
+	if doc, err := cl.Sites(ctx); err != nil || cli.DecodeAnswer(doc, &s) != nil || len(s.Pending) == 0 {
+		return ""
+	}
+	if len(s.Pending) == 1 {
+		return s.Pending[0]
+	}
+	return fmt.Sprintf("%s, and %d more", s.Pending[0], len(s.Pending)-1)
+}
+
+func siteStandby(a *cli.App) *cobra.Command {
+	var off bool
+	c := a.OperationCommand(&cobra.Command{
+		Use:   "standby SITE",
+		Short: "Keep copies without a vote of everything in a site",
+		Long: `Make a site the standby. Its nodes keep copies without a vote of the catalog and of every
+group, also of future ones. They serve reads and forward writes. Votes that they have now
+move to the other site. Every node must name one of two sites with the label "site".
+
+From now on, a site that starts again waits for most nodes of the other one, because that
+may have taken over. See "lockstep site override --help".
+
+--off ends this. The copies stay, and you can promote or remove them.`,
+		Example: "  lockstep site standby west",
+		Args:    cobra.ExactArgs(1),
+	}, cli.Operation{
+		Request: cli.Request{What: func(args []string) string { return "changing the standby site " + args[0] }, Table: siteTable},
+		Work: func(ctx context.Context, cl *client.Client, args []string, wait bool) (json.RawMessage, error) {
+			if off {
+				return cl.EndStandby(ctx, args[0])
+			}
+			return cl.SetStandby(ctx, args[0], wait)
+		},
+		Progress: siteProgress,
+	})
+	c.Flags().BoolVar(&off, "off", false, "stop treating the site as the standby")
+	return c
+}
+
+func siteSwitch(a *cli.App) *cobra.Command {
+	return a.OperationCommand(&cobra.Command{
+		Use:   "switch SITE",
+		Short: "Make the standby the active site, and lose nothing",
+		Long: `Move all votes, primaries and tasks to the standby site, while both sites run. No request
+fails. The old site becomes the standby, and receives all data again. The command returns
+when it has caught up. Repeat it after any interruption.
+
+On a terminal it asks for the site's name; in a script give --yes.`,
+		Example: "  lockstep site switch west",
+		Args:    cobra.ExactArgs(1),
+	}, cli.Operation{
+		Request: cli.Request{
+			What: func(args []string) string { return "switching to site " + args[0] }, Table: siteTable,
+			Destroys: func(_ context.Context, _ *client.Client, args []string) *cli.Destruction {
+				return &cli.Destruction{Does: "moves all votes, primaries and tasks to site " + args[0], Name: args[0], NeedsYes: true}
+			},
+		},
+		Work: func(ctx context.Context, cl *client.Client, args []string, wait bool) (json.RawMessage, error) {
+			return cl.SwitchSite(ctx, args[0], wait)
+		},
+		Progress: siteProgress,
+	})
+}
+
+func siteOverride(a *cli.App) *cobra.Command {
+	return a.RequestCommand(&cobra.Command{
+		Use:   "override SITE",
+		Short: "Let a site serve that has started while the other one is down",
+		Long: `A site that starts serves nothing but local reads until most nodes of the other site say
+that they have not taken over. If they are down, this command says so in their place.
+
+Be sure that nobody has run "lockstep site failover" there. Otherwise both sites take
+writes, and those of this one are set aside when the two meet.
+
+On a terminal it asks for the site's name; in a script give --yes.`,
+		Example: "  lockstep site override east --server n1:7400",
+		Args:    cobra.ExactArgs(1),
+	}, cli.Request{
+		What: func(args []string) string { return "opening site " + args[0] },
+		Destroys: func(_ context.Context, _ *client.Client, args []string) *cli.Destruction {
+			return &cli.Destruction{Does: "lets site " + args[0] + " take writes without knowing whether the other site has taken over", Name: args[0], NeedsYes: true}
+		},
+		Do: func(ctx context.Context, cl *client.Client, args []string) (json.RawMessage, error) {
+			return cl.OverrideFence(ctx, args[0])
+		},
+	})
+}
+
+func siteFailover(a *cli.App) *cobra.Command {
+	var (
+		conn              cli.Connection
+		form              cli.Format
+		yes, plan, resume bool
+	)
+	c := &cobra.Command{
+		Use:   "failover SITE",
+		Short: "Let the standby take over from a lost site",
+		Long: `Rebuild the catalog and all groups from their best copies in SITE, and give its nodes the
+votes. Send the command to one of them. It refuses while a node of the other site answers.
+
+It first shows the last revision and time that each group keeps. What only the lost site
+had is gone, unless that returns. Revisions and epochs jump, so none is used twice.
+
+Schedules, delayed calls and push consumers could repeat what was lost. So they are
+paused, unless you give --resume.
+
+On a terminal it asks for the site's name; in a script give --yes.`,
+		Example: "  lockstep site failover west --server n4:7400",
+		Args:    cobra.ExactArgs(1),
+	}
+	c.RunE = a.Runs(func(cmd *cobra.Command, args []string) error {
+		if !plan && !cmd.Flags().Changed("timeout") {
+			conn.Timeout = cli.OperationTimeout
+		}
+		ctx, cl, release, err := conn.Open(cmd)
+		if err != nil {
+			return err
+		}
+		defer release()
+		p, doc, err := askFailoverPlan(ctx, a, cl, args[0])
+		switch {
+		case err != nil:
+			return err
+		case p.Token == "":
+			return a.NothingToDo(fmt.Errorf("site %s is the active site already", args[0]))
+		case plan:
+			return a.Show(form, doc, func(w io.Writer) error { return failoverTable(w, p) })
+		}
+		if err := failoverTable(a.Err, p); err != nil {
+			return err
+		}
+		if !yes {
+			if err := a.Confirm(&cli.Destruction{Does: "gives up the other site, and what only it has", Name: args[0], NeedsYes: true}); err != nil {
+				return err
+			}
+		}
+		ctx, cancel := conn.Context(cmd) // the time at the prompt doesn't count against --timeout
+		defer cancel()
+		doc, err = a.Follow(ctx, cl, args, cli.Operation{
+			Request: cli.Request{What: cli.FixedText("failing over to site " + args[0])}, Progress: siteProgress,
+			Work: func(ctx context.Context, cl *client.Client, _ []string, _ bool) (json.RawMessage, error) {
+				return cl.Failover(ctx, args[0], p.Token, cli.WhoAmI(), resume)
+			},
+		}, true)
+		if err != nil {
+			return err
+		}
+		if !resume {
+			fmt.Fprintln(a.Err, pausedAdvice)
+		}
+		return a.Show(form, doc, func(w io.Writer) error { return siteTable(w, doc) })
+	})
+	conn.AddFlags(c)
+	form.AddFlag(c)
+	c.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
+	c.Flags().BoolVar(&plan, "plan", false, "show what would be kept, and do nothing")
+	c.Flags().BoolVar(&resume, "resume", false, "don't pause schedules, delayed calls and push consumers")
+	return c
+}
+
+const pausedAdvice = "Timers and push consumers are paused. lockstep status lists them with the commands that resume them, and any parts to repair."
+
+// planPatience is how long the command waits for nodes that are starting.
+const planPatience = 15 * time.Second
+
+func askFailoverPlan(ctx context.Context, a *cli.App, cl *client.Client, site string) (*api.FailoverPlan, json.RawMessage, error) {
+	ctx, cancel := context.WithTimeout(ctx, planPatience)
+	defer cancel()
+	defer a.Waiting("looking for what site " + site + " has")()
+	doc, err := cl.FailoverPlan(ctx, site)
+	if err != nil {
+		return nil, nil, err
+	}
+	p := &api.FailoverPlan{}
+	return p, doc, cli.DecodeAnswer(doc, p)
+}
+
+func failoverTable(w io.Writer, p *api.FailoverPlan) error {
+	t := cli.NewTable(w, "GROUP", "FROM", "KEEPS REVISION", "OF THE TIME", "KNOWN TO BE LOST")
+	for _, g := range p.Groups {
+		at, lost := "", ""
+		if !g.Time.IsZero() {
+			at = g.Time.Format("2006-01-02T15:04:05.000Z")
+		}
+		if g.Heard > g.Revision {
+			lost = fmt.Sprintf("up to %d", g.Heard)
+		}
+		t.Add(g.Group, g.Node, g.Revision, at, lost)
+	}
+	if len(p.Groups) > 0 {
+		if err := t.Write(w); err != nil {
+			return err
+		}
+	}
+	for _, s := range p.Warnings {
+		fmt.Fprintln(w, cli.Plain("warning: "+s))
+	}
+	return nil
+}

@@ -1,0 +1,67 @@
+package catalog
+
+import "lockstep/engine/value"
+
+const (
+	// SiteLabel is the label by which a node names its site.
+	SiteLabel = "site"
+	// EraCounter is the name of the counter of failovers.
+	EraCounter = "era"
+	// EraGap is how many revisions and epochs a failover skips, because the old site may keep running.
+	// It is 10,000 revisions per second for seven months. A larger gap would soon make the offsets of
+	// topics too large for JavaScript.
+	EraGap = 200_000_000_000
+)
+
+// Sites names the site that votes and its standby. Both are empty if the cluster has no standby.
+type Sites struct {
+	Active, Standby string
+	// Era counts the failovers.
+	Era uint64
+	// Revision is the one that last named the sites.
+	Revision uint64
+}
+
+// On reports whether the cluster has a standby site.
+func (s *Sites) On() bool { return s.Standby != "" }
+
+// Other returns the site that a node of the given one must ask about failovers.
+func (s *Sites) Other(site string) string {
+	if site == s.Standby {
+		return s.Active
+	}
+	return s.Standby
+}
+
+func (c *Catalog) addSite(row value.Value) error {
+	if c.Sites.Revision = uint64(Number(row, "_revision")); Text(row, "role") == "active" {
+		c.Sites.Active = Text(row, "name")
+	} else {
+		c.Sites.Standby = Text(row, "name")
+	}
+	return nil
+}
+
+// Site returns the name of the node's site, or "".
+func (row *Node) Site() string { return row.Labels[SiteLabel] }
+
+// Passive reports whether a node must get no vote, because it is outside the active site.
+func (c *Catalog) Passive(row Node) bool { return c.Sites.On() && row.Site() != c.Sites.Active }
+
+// ZoneOf returns a node's zone. Two sites may use the same names for theirs.
+func (c *Catalog) ZoneOf(row Node) string {
+	if c.Sites.On() {
+		return row.Site() + "/" + row.Labels["zone"]
+	}
+	return row.Labels["zone"]
+}
+
+// NodesIn returns the nodes of a site.
+func (c *Catalog) NodesIn(site string) (nodes []Node) {
+	for _, row := range c.Nodes {
+		if row.Site() == site {
+			nodes = append(nodes, row)
+		}
+	}
+	return nodes
+}

@@ -1,0 +1,167 @@
+package reconcile
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"lockstep/router/node/catalog"
+	"lockstep/router/node/datadir"
+	"lockstep/router/node/timing"
+	"lockstep/txlog/system"
+)
+
+// shardsFile has a shardList. After a failover, the catalog can't tell the old site which data is whose:
+// it doesn't know the groups that were created there since.
+const shardsFile = "shards.json"
+
+// shardList names the groups of this node's replicas in a cluster with sites.
+type shardList struct {
+	Era    uint64            `json:"era"`
+	Groups map[uint64]string `json:"groups"`
+	// Lost has the shards that failovers left in the old site. Spare has those that they left in the new
+	// one, which have no more than the groups kept.
+	Lost  []LostCopy `json:"lost,omitempty"`
+	Spare []LostCopy `json:"spare,omitempty"`
+}
+
+// LostCopy is a replica that a failover has replaced. It may have transactions that the cluster lacks.
+type LostCopy struct {
+	Group string `json:"group"`
+	Shard uint64 `json:"shard"`
+	// Era is that of the failover.
+	Era uint64 `json:"era"`
+	// Dir is the folder with its state.
+	Dir string `json:"-"`
+}
+
+// saveShards updates shardsFile. It must run before any replica is created or wiped.
+func (rc *Reconciler) saveShards(cat *catalog.Catalog) error {
+	rc.saving.Lock()
+	defer rc.saving.Unlock()
+	old := rc.shardList()
+	if !cat.Sites.On() && len(old.Groups) == 0 || cat.Sites.Era < old.Era {
+		return nil
+	}
+	next := shardList{Era: cat.Sites.Era, Groups: map[uint64]string{}, Lost: old.Lost, Spare: old.Spare}
+	for _, g := range cat.Groups {
+		if _, mine := cat.Replica(g.Name, rc.Self.ID); mine && cat.Sites.On() {
+			next.Groups[g.Shard] = g.Name
+		}
+	}
+	if next.Era > old.Era {
+		self, _ := cat.Node(rc.Self.ID)
+		into := &next.Lost
+		if f := rc.Hooks.LastFailover(); f.Era == old.Era+1 && f.Site == self.Site() && slices.Contains(f.Nodes, self.ID) {
+			into = &next.Spare
+		}
+		for _, shard := range slices.Sorted(maps.Keys(old.Groups)) {
+			if cat.GroupOf(shard) == "" {
+				*into = append(slices.Clip(*into), LostCopy{Group: old.Groups[shard], Shard: shard, Era: old.Era + 1})
+			}
+		}
+	} else if maps.Equal(next.Groups, old.Groups) {
+		return nil
+	}
+	return rc.writeShards(next)
+}
+
+func (rc *Reconciler) shardList() shardList {
+	rc.mu.Lock()
+	defer rc.mu.Unlock()
+	return rc.shards
+}
+
+// writeShards replaces the list. The caller holds rc.saving.
+func (rc *Reconciler) writeShards(list shardList) error {
+	if err := rc.Dir.WriteJSON(filepath.Join(rc.Dir.Path, shardsFile), list, true); err != nil {
+		return fmt.Errorf("record the groups of this node's copies: %w", err)
+	}
+	rc.mu.Lock()
+	defer rc.mu.Unlock()
+	rc.shards = list
+	return nil
+}
+
+// isLostFolder reports whether the named replica belongs to a lost shard.
+func (rc *Reconciler) isLostFolder(name string) bool {
+	return slices.ContainsFunc(rc.shardList().Lost, func(l LostCopy) bool { return strings.HasPrefix(name, strconv.FormatUint(l.Shard, 10)+"-") })
+}
+
+// LostCopies returns the data that this node has set aside as a member of a site that was given up.
+// The latest comes first.
+func (rc *Reconciler) LostCopies() (found []LostCopy) {
+	for _, l := range rc.shardList().Lost {
+		for _, r := range rc.Dir.Aside(l.Shard) {
+			l.Dir = rc.asideDir(r)
+			found = append(found, l)
+		}
+	}
+	slices.SortStableFunc(found, func(a, b LostCopy) int { return cmp.Compare(b.Era, a.Era) })
+	return found
+}
+
+func (rc *Reconciler) asideDir(r datadir.ReplicaID) string {
+	return filepath.Join(rc.Dir.Path, datadir.AsideDir, datadir.ReplicaName(r.Shard, r.Replica))
+}
+
+// wipeAside deletes what is set aside of a shard.
+func (rc *Reconciler) wipeAside(shard uint64) (err error) {
+	rc.unopened.Lock()
+	defer rc.unopened.Unlock()
+	for _, r := range rc.Dir.Aside(shard) {
+		err = errors.Join(err, system.RemoveAll(rc.asideDir(r)))
+	}
+	return err
+}
+
+// dropSpares deletes set-aside data that a new replica has caught up with: that of a demoted voter,
+// and what the new site had before a failover. Otherwise each change would double the size on disk.
+func (rc *Reconciler) dropSpares(ctx context.Context) error {
+	cat := rc.Catalog.Current()
+	for _, g := range cat.Groups {
+		p, _ := cat.Replica(g.Name, rc.Self.ID)
+		if p.Kind == catalog.KindStandby && rc.Dir.Aside(g.Shard) != nil && rc.isCurrent(ctx, cat, g.Name) {
+			if err := rc.wipeAside(g.Shard); err != nil {
+				return err
+			}
+		}
+	}
+	if swept := rc.swept.Load(); swept != cat.Revision+1 {
+		return nil // a spare may not be aside yet
+	}
+	rc.saving.Lock()
+	defer rc.saving.Unlock()
+	list := rc.shardList()
+	var left []LostCopy
+	for _, l := range list.Spare {
+		if _, mine := cat.Replica(l.Group, rc.Self.ID); mine && !rc.isCurrent(ctx, cat, l.Group) {
+			left = append(left, l)
+		} else if err := rc.wipeAside(l.Shard); err != nil {
+			return err
+		}
+	}
+	if len(left) == len(list.Spare) {
+		return nil
+	}
+	list.Spare = left
+	return rc.writeShards(list)
+}
+
+// isCurrent reports whether this node's replica has all that its group has committed.
+func (rc *Reconciler) isCurrent(ctx context.Context, cat *catalog.Catalog, group string) bool {
+	c := rc.Replicas.Get(group)
+	if c == nil || !c.IsIn(cat) || !c.CaughtUp() || !c.HasPrimary() || c.Lag() > timing.ReadyLag {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, timing.CatchUpWait)
+	defer cancel()
+	_, err := c.Log.ReadIndex(ctx)
+	return err == nil
+}

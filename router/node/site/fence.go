@@ -1,0 +1,320 @@
+package site
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"lockstep/router/api"
+	"lockstep/router/node/catalog"
+	"lockstep/router/node/datadir"
+	"lockstep/router/node/monitor"
+	"lockstep/router/node/service"
+	"lockstep/router/node/timing"
+	"lockstep/txlog"
+	"lockstep/txlog/loglimit"
+)
+
+// failoverFile has the type stored.
+const failoverFile = "failover.json"
+
+// stored is what a node must remember of failovers.
+type stored struct {
+	Failover datadir.Failover `json:"failover"`
+	// Order is set on the node that coordinates this failover, until it has passed it on.
+	Order *order `json:"order,omitempty"`
+}
+
+// fence says which of this node's logs must not run.
+type fence struct {
+	// heard is the latest failover that the node knows of. confirmed is set once it knows that it
+	// missed none while it was stopped.
+	heard     datadir.Failover
+	confirmed bool
+
+	why string   // why groups are fenced, or empty
+	old []uint64 // the shards of earlier eras that still run
+	// behind is set until the catalog has the era of heard.
+	behind bool
+}
+
+// Run opens the fence when it may, and continues a failover that this node coordinates. It ends with the node.
+func (k *Keeper) Run() {
+	var last error
+	for {
+		k.confirm()
+		k.update()
+		err := k.store(k.LastFailover(), nil)
+		if err == nil {
+			err = k.flushCatalog()
+		}
+		if err == nil {
+			err = k.coordinate()
+		}
+		if err != nil && k.Self.Ctx.Err() == nil && (last == nil || last.Error() != err.Error()) {
+			k.Self.Log.Warn("a change of sites doesn't get on yet; retrying", "reason", err)
+		}
+		last = err
+		k.mu.Lock()
+		k.stuck = err
+		var again <-chan time.Time
+		if err != nil || k.fence.why != "" || k.fence.old != nil {
+			again = time.After(timing.Poll)
+		}
+		k.mu.Unlock()
+		select {
+		case <-again:
+		case <-k.wake:
+		case <-k.Self.Ctx.Done():
+			return
+		}
+	}
+}
+
+func (k *Keeper) wakeUp() {
+	select {
+	case k.wake <- struct{}{}:
+	default:
+	}
+}
+
+// CatalogChanged closes the fence before this node acts on a catalog with sites.
+func (k *Keeper) CatalogChanged() {
+	k.update()
+	k.wakeUp()
+}
+
+// CatalogConfirmed notes that a majority has confirmed the catalog. Without sites, that is proof enough.
+func (k *Keeper) CatalogConfirmed() {
+	if cat := k.Catalog.Current(); !cat.Sites.On() {
+		k.mu.Lock()
+		defer k.mu.Unlock()
+		k.fence.confirmed = true
+	}
+}
+
+// flushCatalog writes new names of sites to disk. After a crash, the node would otherwise need its
+// peers to learn that it must be fenced.
+func (k *Keeper) flushCatalog() error {
+	sites := k.Catalog.Current().Sites
+	if sites.Revision == k.flushed {
+		return nil
+	}
+	if err := k.Replicas.System().State.Flush(); err != nil {
+		return fmt.Errorf("write the names of the sites to disk: %w", err)
+	}
+	k.flushed = sites.Revision
+	return nil
+}
+
+// HeardFailover notes a failover that a peer has stored, and returns the latest era. A later one
+// closes the fence before this returns.
+func (k *Keeper) HeardFailover(f datadir.Failover) (era uint64) {
+	k.mu.Lock()
+	news := f.Era > k.fence.heard.Era
+	if news {
+		k.fence.heard = f
+	}
+	era = k.fence.heard.Era
+	k.mu.Unlock()
+	if news {
+		k.CatalogChanged()
+	}
+	return era
+}
+
+// LastFailover returns the latest failover that this node has heard of.
+func (k *Keeper) LastFailover() datadir.Failover {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.fence.heard
+}
+
+// store writes a failover to disk, with the order if this node coordinates it. It refuses a second
+// failover of one era.
+func (k *Keeper) store(f datadir.Failover, o *order) error {
+	k.storing.Lock()
+	defer k.storing.Unlock()
+	k.mu.Lock()
+	has := k.file.Failover
+	k.mu.Unlock()
+	switch {
+	case f.Era == has.Era && f.Shard == has.Shard && o == nil:
+		return nil
+	case f.Era < has.Era || f.Era == has.Era && f.Shard != has.Shard:
+		return &api.Problem{Code: "changed", Detail: "another failover was ordered meanwhile: see lockstep site status, and repeat the command if that one doesn't end"}
+	}
+	return k.write(stored{f, o})
+}
+
+// write replaces failoverFile. The caller holds k.storing.
+func (k *Keeper) write(s stored) error {
+	if err := k.Dir.WriteJSON(filepath.Join(k.Dir.Path, failoverFile), s, true); err != nil {
+		return fmt.Errorf("store the failover: %w", err)
+	}
+	k.mu.Lock()
+	k.file = s
+	if s.Failover.Era >= k.fence.heard.Era {
+		k.fence.heard = s.Failover
+	}
+	k.mu.Unlock()
+	k.update()
+	return nil
+}
+
+// AddToReport tells the peers of the latest failover, and whether this node may vouch for its site.
+func (k *Keeper) AddToReport(r *monitor.NodeReport) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	r.Failover, r.Unconfirmed = k.fence.heard, !k.fence.confirmed
+}
+
+// confirm looks for proof that this node has missed no failover. Any peer that knows of one has told it
+// by the time that it counts as reachable.
+func (k *Keeper) confirm() {
+	cat := k.Catalog.Current()
+	self, known := cat.Node(k.Self.ID)
+	if !cat.Sites.On() || !known {
+		return
+	}
+	own, other := cat.NodesIn(self.Site()), cat.NodesIn(cat.Sites.Other(self.Site()))
+	serving := 0
+	for _, row := range own {
+		if r, ok := k.Monitor.PeerReport(row.ID); ok && !r.Unconfirmed {
+			serving++
+		}
+	}
+	if len(other) == 0 || 2*len(k.answering(other)) > len(other) || 2*serving >= len(own) {
+		k.open()
+	}
+}
+
+func (k *Keeper) open() {
+	k.mu.Lock()
+	k.fence.confirmed = true
+	k.mu.Unlock()
+	k.update()
+}
+
+// answering returns those nodes that were heard recently.
+func (k *Keeper) answering(nodes []catalog.Node) []catalog.Node {
+	return slices.DeleteFunc(slices.Clone(nodes), func(row catalog.Node) bool { return row.ID != k.Self.ID && !k.Monitor.Reachable(row.ID) })
+}
+
+// Start sets the fence. Call it when the host of the logs is open, before any of them starts.
+func (k *Keeper) Start() {
+	k.mu.Lock()
+	k.logs = k.Replicas.Logs()
+	k.mu.Unlock()
+	k.update()
+}
+
+// update fences the logs that must not run now.
+func (k *Keeper) update() {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	f, cat, logs := &k.fence, k.Catalog.Current(), k.logs
+	if logs == nil {
+		return
+	}
+	behind := f.heard.Era > cat.Sites.Era
+	running := logs.Shards()
+	if f.behind && !behind {
+		// The new catalog has arrived, and package reconcile hasn't stopped the old replicas yet.
+		f.old = slices.DeleteFunc(slices.Clone(running), func(shard uint64) bool { return shard == cat.Shard || cat.GroupOf(shard) != "" })
+	}
+	f.old = slices.DeleteFunc(slices.Clone(f.old), func(shard uint64) bool { return !slices.Contains(running, shard) })
+	f.behind = behind
+	self, _ := cat.Node(k.Self.ID)
+	var closed func(shard uint64) bool
+	var why string
+	switch {
+	case behind:
+		// Only the new catalog may run. It has another shard if it was recovered since.
+		ordered, followed := f.heard.Shard, f.heard.Shard
+		if t := k.Monitor.Entitlement(); t.Catalog >= f.heard.Catalog {
+			followed = t.Shard
+		}
+		closed = func(shard uint64) bool { return shard != ordered && shard != followed }
+		why = fmt.Sprintf("the cluster has failed over to site %s, and this node serves again when it follows the new catalog: if this lasts, see lockstep site status at a node of that site", f.heard.Site)
+	case !f.confirmed && cat.Sites.On():
+		closed = func(uint64) bool { return true }
+		why = fmt.Sprintf("this node has started, and can't know whether site %s has taken over meanwhile: it serves again when most nodes of that site answer; if they are down and did not take over: lockstep site override %s",
+			cat.Sites.Other(self.Site()), self.Site())
+	case len(f.old) > 0:
+		old := f.old
+		closed = func(shard uint64) bool { return slices.Contains(old, shard) }
+	default:
+		f.old = nil
+	}
+	if why == "" && f.why != "" {
+		k.Self.Log.Info("this node takes part in its groups again")
+	} else if why != f.why {
+		k.Self.Log.Info("this node is fenced", "reason", why)
+	}
+	f.why = why
+	logs.Fence(closed)
+}
+
+// Fenced says why this node takes no part in its groups, or returns "".
+func (k *Keeper) Fenced() (why string) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.fence.why
+}
+
+// Override opens the fence of the site's nodes that answer. It doesn't help a node that knows of a failover.
+func (k *Keeper) Override(ctx context.Context, site string) (api.Overridden, error) {
+	cat := k.Catalog.Current()
+	if err := k.checkOwnSite(cat, site); err != nil {
+		return api.Overridden{}, err
+	}
+	k.Monitor.AskSilent(cat)
+	if f := k.LastFailover(); f.Era > cat.Sites.Era {
+		return api.Overridden{}, invalid("the cluster has failed over to site %s, so the old data must not serve again: this node continues by itself when it follows the new catalog", f.Site)
+	}
+	done := api.Overridden{Site: site}
+	for _, row := range k.answering(cat.NodesIn(site)) {
+		if err := k.tell(ctx, row.ID, datadir.Failover{}); err != nil {
+			return done, &api.Problem{Code: "unavailable", Detail: fmt.Sprintf("node %s did not get the order (%v): repeat the command", row.Name, err)}
+		}
+		done.Nodes = append(done.Nodes, row.Name)
+	}
+	loglimit.Exempt(k.Self.Log).Warn("an operator lets this site serve without asking the other one", "site", site)
+	return done, nil
+}
+
+// tell makes a node store a failover, if there is one, and tells it that an operator wants its site to serve.
+func (k *Keeper) tell(ctx context.Context, node txlog.NodeID, f datadir.Failover) error {
+	raw, err := json.Marshal(f)
+	if err != nil {
+		return err
+	}
+	if node == k.Self.ID {
+		_, err = k.AnswerSite(ctx, uint64(node), raw)
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, timing.AskWait)
+	defer cancel()
+	_, err = k.Peers.Call(ctx, uint64(node), service.Site, raw)
+	return err
+}
+
+// AnswerSite handles another node's tell.
+func (k *Keeper) AnswerSite(_ context.Context, _ uint64, raw []byte) ([]byte, error) {
+	var f datadir.Failover
+	if err := json.Unmarshal(raw, &f); err != nil {
+		return nil, fmt.Errorf("read a failover: %w", err)
+	}
+	if f.Era > 0 {
+		if err := k.store(f, nil); err != nil {
+			return nil, err
+		}
+	}
+	k.open()
+	k.wakeUp()
+	return nil, nil
+}

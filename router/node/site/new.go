@@ -1,0 +1,99 @@
+package site
+
+import (
+	"context"
+	"sync"
+
+	"lockstep/router/api"
+	"lockstep/router/node/catalog"
+	"lockstep/router/node/datadir"
+	"lockstep/router/node/monitor"
+	"lockstep/router/node/plan"
+	"lockstep/router/node/process"
+	"lockstep/router/node/recovery"
+	"lockstep/router/node/replica"
+	"lockstep/txlog"
+)
+
+// Keeper keeps this node in line with its cluster's sites, and executes the operators' orders.
+type Keeper struct {
+	Deps
+
+	wake    chan struct{}
+	storing sync.Mutex // held while failoverFile is written
+	flushed uint64     // the catalog's Sites.Revision that is on disk; only Run uses it
+
+	mu    sync.Mutex
+	logs  *txlog.Host // nil before Start
+	fence fence
+	file  stored // as failoverFile has it
+	stuck error  // why the failover that this node coordinates doesn't get on
+}
+
+// New returns the node's Keeper.
+func New(d Deps) (*Keeper, error) {
+	k := &Keeper{Deps: d, wake: make(chan struct{}, 1)}
+	err := d.Dir.ReadJSON(failoverFile, &k.file)
+	k.fence.heard = k.file.Failover
+	return k, err
+}
+
+// Deps has the other parts that this package uses.
+type Deps struct {
+	Self     *process.Process
+	Dir      *datadir.Dir
+	Peers    Peers
+	Catalog  Catalog
+	Replicas Replicas
+	Monitor  Monitor
+	Placer   Placer
+	Admin    Admin
+	Recovery Recovery
+}
+
+// Peers reaches the other nodes.
+type Peers interface {
+	Call(ctx context.Context, node uint64, service byte, request []byte) ([]byte, error)
+}
+
+// Catalog is implemented by catalog.Store.
+type Catalog interface {
+	Apply(ctx context.Context, sys catalog.Executor, doc map[string]any) error
+	Current() *catalog.Catalog
+	Reload() error
+}
+
+// Replicas is implemented by replica.Set.
+type Replicas interface {
+	Logs() *txlog.Host
+	System() *replica.Replica
+}
+
+// Monitor is implemented by monitor.Monitor.
+type Monitor interface {
+	AskSilent(cat *catalog.Catalog)
+	CatalogHealth(cat *catalog.Catalog) api.CatalogStatus
+	CatalogVoters() []uint64
+	Entitlement() *monitor.Entitlement
+	GroupStatus(cat *catalog.Catalog, g catalog.Group) api.GroupStatus
+	PeerReport(id txlog.NodeID) (monitor.NodeReport, bool)
+	Reachable(id txlog.NodeID) bool
+	ReportOf(id txlog.NodeID) (monitor.NodeReport, bool)
+	StandsBy(cat *catalog.Catalog, p catalog.Replica) bool
+}
+
+// Placer is implemented by placer.Placer.
+type Placer interface {
+	RankedCluster(cat *catalog.Catalog, labels map[string]string) *plan.Cluster
+}
+
+// Admin is implemented by admin.Admin.
+type Admin interface {
+	Change(ctx context.Context, decide func(cat *catalog.Catalog) (map[string]any, error)) (changed bool, err error)
+}
+
+// Recovery is implemented by recovery.Planner.
+type Recovery interface {
+	OrderRenewal(ctx context.Context, at txlog.NodeID, r *datadir.Renewal) error
+	Sources(ctx context.Context, nodes []catalog.Node) (sources []recovery.Source, lacking []string, err error)
+}

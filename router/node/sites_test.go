@@ -1,0 +1,283 @@
+package node_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"lockstep/router/api"
+	"lockstep/router/node"
+	"lockstep/router/node/catalog"
+	"lockstep/txlog/testkit/wait"
+)
+
+// sites starts size nodes in each of the sites east and west, with the bank in the east and the west as standby.
+func sites(t *testing.T, size int, change ...func(*node.Config)) (east, west []*member) {
+	all := cluster(t, 2*size, size, append(change, func(cfg *node.Config) {
+		cfg.Labels = map[string]string{"site": "east"}
+		if cfg.Name > fmt.Sprint("n", size) {
+			cfg.Labels["site"] = "west"
+		}
+	})...)
+	all[0].settle("PUT", "/v1/sites/west/standby", "")
+	return all[:size], all[size:]
+}
+
+// settle repeats a request until its change is complete, as the commands do.
+func (m *member) settle(method, path, body string) (s api.SiteStatus) {
+	m.t.Helper()
+	text := wait.Until(m.t, path+" is done", func() (string, bool) {
+		status, _, text := m.ask(method, path, "application/json", []byte(body))
+		if status/100 == 4 && !strings.Contains(text, "node_unavailable") {
+			m.t.Fatalf("%s %s: %d %s", method, path, status, text)
+		}
+		return text, status == 200
+	})
+	if err := json.Unmarshal([]byte(text), &s); err != nil {
+		m.t.Fatal(err)
+	}
+	return s
+}
+
+func (m *member) failoverPlan(site string) (p api.FailoverPlan) {
+	m.t.Helper()
+	text := wait.Until(m.t, "a plan", func() (string, bool) {
+		status, _, text := m.ask("GET", "/v1/sites/"+site+"/failover", "", nil)
+		return text, status == 200
+	})
+	if err := json.Unmarshal([]byte(text), &p); err != nil {
+		m.t.Fatal(err)
+	}
+	return p
+}
+
+func (m *member) failover(site string) api.FailoverPlan {
+	m.t.Helper()
+	p := m.failoverPlan(site)
+	m.settle("POST", "/v1/sites/"+site+"/failover", fmt.Sprintf(`{"token": %q, "by": "ann"}`, p.Token))
+	return p
+}
+
+func (m *member) sites() (s api.SiteStatus) {
+	m.t.Helper()
+	return m.settle("GET", "/v1/sites", "")
+}
+
+// openAccount opens an account and returns the revision.
+func (m *member) openAccount(id string) uint64 {
+	m.t.Helper()
+	var o struct{ Revision uint64 }
+	text := wait.Until(m.t, m.cfg.Name+" takes a write", func() (string, bool) {
+		status, _, text := m.ask("POST", "/v1/groups/bank/transactions", "application/json", fmt.Appendf(nil, `{"id": "open-%s", "procedure": "open", "params": {"id": %[1]q, "owner": "O", "balance": 1}}`, id))
+		return text, status == 200
+	})
+	if err := json.Unmarshal([]byte(text), &o); err != nil {
+		m.t.Fatal(err)
+	}
+	return o.Revision
+}
+
+func (m *member) hasAccount(id string) bool {
+	m.t.Helper()
+	return strings.Contains(m.must("GET", "/v1/groups/bank/tables/accounts/rows?limit=1000", ""), fmt.Sprintf(`"id":%q`, id))
+}
+
+// servesNothing checks that a node is fenced for the given reason.
+func (m *member) servesNothing(why string) {
+	m.t.Helper()
+	wait.Until(m.t, m.cfg.Name+" has opened its copy and is fenced", func() (string, bool) {
+		status, _, text := m.ask("GET", "/v1/groups/bank/tables/accounts/rows?consistency=local", "", nil)
+		return text, status == 200 && strings.Contains(m.sites().Fenced, why)
+	})
+	m.denies("POST", "/v1/groups/bank/transactions?timeout=2", `{"procedure": "open", "params": {"id": "x", "owner": "X", "balance": 1}}`, why)
+	m.denies("GET", "/v1/groups/bank/tables/accounts/rows?timeout=2", "", why)
+}
+
+func each(nodes []*member, do func(*member)) {
+	var all sync.WaitGroup
+	for _, m := range nodes {
+		all.Go(func() { do(m) })
+	}
+	all.Wait()
+}
+
+func TestSlowSitesAreSwitchedUnderLoad(t *testing.T) {
+	t.Parallel()
+	east, west := sites(t, 3)
+	n1, n4 := east[0], west[0]
+	if got, voters := n1.kinds("bank"), n1.status().Catalog.Voters; got != "n1 n2 n3 (n4) (n5) (n6)" || !slices.Equal(voters, []string{"n1", "n2", "n3"}) {
+		t.Fatalf("the copies are %s, and %v vote on the catalog", got, voters)
+	}
+	n4.must("POST", "/v1/groups", `{"name": "later", "copies": 1}`)
+	n1.untilKinds("later", "n1 (n4)")
+	n1.denies("POST", "/v1/groups", `{"name": "far", "nodes": ["n5"]}`, "outside the active site")
+	n1.denies("PATCH", bankCopies+"/n4", `{"kind": "data"}`, "outside the active site")
+	n1.denies("DELETE", bankCopies+"/n4", "", "would get this copy")
+	n4.denies("GET", "/v1/sites/west/failover", "", "site east still answers")
+	n1.denies("POST", "/v1/sites/north/switch", "", "are east and west")
+
+	l := startLoad(t, slices.Concat(east, west))
+	l.through("there", func() { n1.settle("POST", "/v1/sites/west/switch", "") })
+	if got, s := n1.kinds("bank"), n1.status(); got != "(n1) (n2) (n3) n4 n5 n6" || !slices.Equal(s.Catalog.Voters, []string{"n4", "n5", "n6"}) {
+		t.Errorf("the copies are %s, and %v vote on the catalog", got, s.Catalog.Voters)
+	}
+	l.through("back", func() { n4.settle("POST", "/v1/sites/east/switch", "") })
+	n1.untilKinds("bank", "n1 n2 n3 (n4) (n5) (n6)")
+	n1.untilKinds("later", "n1 (n4)")
+	l.stop(n4)
+
+	n1.must("DELETE", "/v1/sites/west/standby", "")
+	n1.must("PATCH", bankCopies+"/n4", `{"kind": "data"}`)
+}
+
+func TestSlowAStandbySiteTakesOver(t *testing.T) {
+	t.Parallel()
+	east, west := sites(t, 3)
+	n1, n4 := east[0], west[0]
+	kept := n1.openAccount("kept")
+	each(west, func(m *member) { m.hasAccount("kept") })
+	each(west, (*member).crash)
+	lost := n1.openAccount("lost")
+	n1.must("POST", "/v1/groups", `{"name": "unknown", "nodes": ["n1"]}`)
+	each(east, (*member).crash)
+
+	n4.start()
+	wait.Until(t, "one node can't fail over", func() (string, bool) {
+		_, _, text := n4.ask("GET", "/v1/sites/west/failover", "", nil)
+		return text, strings.Contains(text, "only 1 of 3 answer")
+	})
+	each(west[1:], (*member).start)
+	p := n4.failover("west")
+	if i := slices.IndexFunc(p.Groups, func(g api.KeptGroup) bool { return g.Group == "bank" }); i < 0 || p.Groups[i].Revision != kept || p.Groups[i].Time.IsZero() {
+		t.Errorf("the plan keeps %+v, want revision %d", p.Groups, kept)
+	}
+	if got, voters := n4.kinds("bank"), n4.status().Catalog.Voters; got != "(n1) (n2) (n3) n4 n5 n6" || len(voters) != 3 {
+		t.Errorf("the copies are %s, and %v vote on the catalog", got, voters)
+	}
+	if first := n4.openAccount("new"); first < catalog.EraGap || !n4.hasAccount("kept") || n4.hasAccount("lost") {
+		t.Errorf("the new era begins at %d", first)
+	}
+	n4.denies("GET", fmt.Sprintf("/v1/groups/bank/changes?from=%d&follow=false", lost), "", "compacted")
+	if again := n4.failoverPlan("west"); again.Token != "" {
+		t.Errorf("a second failover is offered: %+v", again)
+	}
+	each(west, func(m *member) {
+		awaits(t, "the new site's old data is deleted", func() bool { return m.aside() == nil })
+	})
+
+	// The old site starts alone, and then meets the new one.
+	each(west, (*member).stop)
+	each(east, (*member).start)
+	each(east, func(m *member) { m.servesNothing("can't know whether site west has taken over") })
+	each(west, (*member).start)
+	n4.untilKinds("bank", "(n1) (n2) (n3) n4 n5 n6")
+	n4.settle("POST", "/v1/sites/west/switch", "")
+	if r := n1.verify(); !r.Equal || len(r.Partitions) != 6 || n1.hasAccount("lost") {
+		t.Errorf("the old site has %+v", r)
+	}
+	if got := n1.aside(); len(got) != 2 {
+		t.Errorf("n1 has set aside %v, want its bank and the group that only it knew", got)
+	}
+	n4.settle("POST", "/v1/sites/east/switch", "")
+	n1.openAccount("back")
+}
+
+// With one node in each site, no election and no message stands between a start and a write.
+func TestSlowASiteStartsWithoutItsStandby(t *testing.T) {
+	t.Parallel()
+	east, west := sites(t, 1)
+	n1, n2 := east[0], west[0]
+	n2.crash()
+	n1.openAccount("a")
+	n1.crash()
+	n1.start()
+	n1.servesNothing("lockstep site override east")
+	n1.denies("POST", "/v1/sites/west/override", "", "not in site west")
+	n1.must("POST", "/v1/sites/east/override", "")
+	n1.openAccount("b")
+	n1.crash()
+	n1.start()
+	n1.servesNothing("lockstep site override east")
+	n2.start()
+	n1.openAccount("c")
+}
+
+func TestSlowSingleNodesRestartWithoutTheStandby(t *testing.T) {
+	t.Parallel()
+	east, west := sites(t, 3)
+	each(west, (*member).crash)
+	for _, m := range east {
+		m.stop()
+		m.start()
+		m.awaitReady()
+		m.openAccount(m.cfg.Name)
+	}
+}
+
+// A failover continues by itself if all nodes of the new site crash at any step.
+func TestSlowAFailoverSurvivesCrashes(t *testing.T) {
+	t.Parallel()
+	for _, step := range []string{"tell n4", "order the renewal", "begin system", "record of system", "fail over bank", "move bank"} {
+		t.Run(step, func(t *testing.T) {
+			t.Parallel()
+			var halting, reached atomic.Bool
+			east, west := sites(t, 2, func(cfg *node.Config) {
+				node.Halt(cfg, func(at string) bool {
+					halts := at == step && halting.Load()
+					reached.CompareAndSwap(false, halts)
+					return halts
+				})
+			})
+			n3 := west[0]
+			east[0].openAccount("a")
+			n3.hasAccount("a")
+			each(east, (*member).crash)
+			halting.Store(true)
+			order := fmt.Sprintf(`{"token": %q}`, n3.failoverPlan("west").Token)
+			n3.ask("POST", "/v1/sites/west/failover?timeout=1", "application/json", []byte(order))
+			awaits(t, "the step", reached.Load)
+			each(west, (*member).crash)
+			halting.Store(false)
+			each(west, (*member).start)
+			if step == "move bank" { // the new era has begun, so this is a site that starts again
+				wait.Until(t, "the override", func() (int, bool) {
+					status, _, _ := n3.ask("POST", "/v1/sites/west/override", "", nil)
+					return status, status == 200
+				})
+			}
+			if s := n3.settle("POST", "/v1/sites/west/failover", order); s.Failovers != 1 || s.Active != "west" {
+				t.Errorf("the sites are %+v", s)
+			}
+			if n3.openAccount("b"); !n3.hasAccount("a") {
+				t.Error("the account is lost")
+			}
+		})
+	}
+}
+
+// The active site is lost while a switch has moved only some votes.
+func TestSlowAFailoverEndsASwitch(t *testing.T) {
+	t.Parallel()
+	var halting atomic.Bool
+	east, west := sites(t, 2, func(cfg *node.Config) {
+		node.Halt(cfg, func(at string) bool { return at == "take out of bank" && halting.Load() })
+	})
+	n3 := west[0]
+	halting.Store(true)
+	n3.must("POST", "/v1/sites/west/switch?wait=false", "")
+	n3.untilStatus("both sites vote", func(s *api.ClusterStatus) bool {
+		return !slices.ContainsFunc(s.Groups[0].Partitions, func(p api.PartitionStatus) bool { return !p.Votes })
+	})
+	n3.openAccount("a")
+	each(east, (*member).crash)
+	halting.Store(false)
+	n3.failover("west")
+	if n3.openAccount("b"); !n3.hasAccount("a") {
+		t.Error("the account is lost")
+	}
+	n3.untilKinds("bank", "(n1) (n2) n3 n4")
+}
