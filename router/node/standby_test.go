@@ -79,7 +79,7 @@ func TestSlowAStandbyServesReadsAndNeverVotes(t *testing.T) {
 	n1.denies("POST", bankCopies, `{"node": "n3", "kind": "witness"}`, "standby for one that doesn't")
 	n1.denies("PATCH", bankCopies+"/n1", `{"kind": "standby"}`, "last_copy")
 	n1.denies("DELETE", bankCopies+"/n1", "", "last_copy")
-	n1.denies("POST", "/v1/groups/bank/handover", `{"to": "n4"}`, "it is a standby")
+	n1.denies("POST", "/v1/groups/bank/primary", `{"node": "n4"}`, "it is a standby")
 
 	n1.must("POST", bankCopies, `{"node": "n3", "replaces": "n4"}`)
 	n1.untilKinds("bank", "n1 (n3)")
@@ -100,7 +100,7 @@ func TestSlowCopiesArePromotedAndDemotedUnderLoad(t *testing.T) {
 	n4.untilStatus("the standby doesn't count", func(s *api.ClusterStatus) bool { return s.Groups[0].Tolerates == 1 })
 	l.through("promote", func() { n4.must("PATCH", bankCopies+"/n4", `{"kind": "data"}`) })
 	n4.untilKinds("bank", "n1 n2 n3 n4")
-	n4.must("POST", "/v1/groups/bank/handover", `{"to": "n1"}`)
+	n4.must("POST", "/v1/groups/bank/primary", `{"node": "n1"}`)
 	l.through("demote the primary", func() { n4.must("PATCH", bankCopies+"/n1", `{"kind": "standby"}`) })
 	if got := n4.kinds("bank"); got != "(n1) n2 n3 n4" {
 		t.Errorf("the command has returned, and the copies are %s", got)
