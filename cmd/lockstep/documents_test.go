@@ -200,6 +200,7 @@ func startSession(t *testing.T, port int) *documents.Session {
 	env := []string{
 		"PATH=" + os.Getenv("PATH"), "LC_ALL=C.UTF-8",
 		"LOCKSTEP_CHECK_EVERY=1h",   // otherwise slower machines record more comparisons
+		"LOCKSTEP_DISK_WARNING=0",   // as in TestMain
 		"LOCKSTEP_RAFT_PROFILE=wan", // otherwise a busy machine causes elections that no document shows
 	}
 	for _, name := range []string{"GOCACHE", "GOMODCACHE", "GOPROXY", "GOFLAGS", "GOTOOLCHAIN", "CGO_ENABLED"} {

@@ -20,6 +20,11 @@ func TestMain(m *testing.M) {
 type leakCheck struct{ *testing.M }
 
 func (m leakCheck) Run() int {
+	// Otherwise the status of all nodes would have a warning on a machine with a rather full disk.
+	if err := os.Setenv("LOCKSTEP_DISK_WARNING", "0"); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		return 1
+	}
 	code := m.M.Run()
 	if err := goleak.Find(); err != nil && code == 0 {
 		fmt.Fprintln(os.Stderr, err)

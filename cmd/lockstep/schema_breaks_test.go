@@ -65,7 +65,7 @@ func TestCommandsShowWhatAChangeBreaks(t *testing.T) {
 	script(cli.ExitRefused, "not_found", "schema", "restore", "g", "t")
 
 	script(cli.ExitDone, "applied", "schema", "apply", "g", schemaFile(t, "tables: {}"), "--language", "1")
-	script(cli.ExitDone, "NOTICE: new groups get language version "+fmt.Sprint(lang.NewestVersion)+", and these have an earlier one: g (1)", "status")
+	script(cli.ExitDone, "earlier one: g (1)", "status", "--check")
 	script(cli.ExitDone, "LANGUAGE\ng ", "cluster", "format")
 	script(cli.ExitRefused, "has 1. Switch it with its current schema: lockstep schema upgrade", "schema", "apply", "g", schemaFile(t, "topics: {q: {}}"))
 	script(cli.ExitUsage, "either", "schema", "upgrade")

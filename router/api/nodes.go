@@ -37,6 +37,8 @@ type NodeFacts struct {
 	CPU        *float64 `json:"cpu,omitempty"`
 	MemoryFree *float64 `json:"memory_free,omitempty"`
 	DiskFree   *float64 `json:"disk_free,omitempty"`
+	// DiskWarning is the percentage of free space below which it wants a warning, or nil for the default.
+	DiskWarning *int `json:"-"`
 	// DiskLow means that the node lacks the disk space to accept writes.
 	DiskLow bool `json:"disk_low,omitempty"`
 	// ClockAheadMillis is how far its clock is ahead of the nodes' agreed time, or nil if unknown.

@@ -64,3 +64,16 @@ func TestSlowWritesStopBeforeADiskIsFull(t *testing.T) {
 	answers(n1, 200)
 	answers(n2, 200)
 }
+
+func TestEachNodeSaysWhenItsDiskDeservesAWarning(t *testing.T) {
+	t.Parallel()
+	nodes := cluster(t, 2, 0, func(cfg *node.Config) {
+		node.Disk(cfg, func() (free, total uint64) { return 80 << 30, 1000 << 30 })
+		if cfg.Name == "n1" {
+			cfg.DiskWarning = 5
+		}
+	})
+	nodes[0].untilStatus("only n2 wants a warning at 8%", func(s *api.ClusterStatus) bool {
+		return len(s.Troubles) == 1 && s.Troubles[0].What == "the disk of n2 has 8% free"
+	})
+}

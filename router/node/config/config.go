@@ -63,6 +63,8 @@ type Config struct {
 	// DiskReserve is how many bytes must stay free on the data disk. A group accepts writes only
 	// while a majority of its replicas has more. If it is 0, the disk's size decides.
 	DiskReserve uint64
+	// DiskWarning is the percentage of free disk space below which status warns.
+	DiskWarning int
 	// The replicas of a group that this node leads compare their running digests after CheckEvery or
 	// after CheckRevisions, whichever comes first.
 	CheckEvery     time.Duration
@@ -147,9 +149,12 @@ func Defaults() Config {
 		ApplyCores: applyCores(runtime.GOMAXPROCS(0)), QueryBudget: program.DefaultQueryBudget, SQLMaxRows: sql.DefaultMaxRows,
 		CheckEvery: defaultCheckEvery, CheckRevisions: defaultCheckRevisions,
 		ScrubEvery: defaultScrubEvery, ScrubBytes: defaultScrubBytes,
-		BackupKeep: defaultBackupKeep,
+		BackupKeep: defaultBackupKeep, DiskWarning: DefaultDiskWarning,
 	}
 }
+
+// DefaultDiskWarning also applies to nodes of versions without the setting.
+const DefaultDiskWarning = 10
 
 // applyCores returns half of the cores. The others serve clients and other groups, write the log
 // and compact. So a machine with two cores, which several nodes often share, executes on one:

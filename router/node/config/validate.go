@@ -70,6 +70,9 @@ func (c *Config) Validate() error {
 	if c.SQLMaxRows < 1 {
 		return fmt.Errorf("sql_max_rows is %d: give how many rows a SQL statement may read, at least 1", c.SQLMaxRows)
 	}
+	if c.DiskWarning < 0 || c.DiskWarning > 100 {
+		return fmt.Errorf("disk_warning is %d: give the percentage of free disk space below which status warns, 0 to 100", c.DiskWarning)
+	}
 	if c.QueryBudget < 1 || c.QueryBudget > program.MaxQueryBudget {
 		return fmt.Errorf("query_budget is %d: give how many times a transaction's budget a query may use, 1 to %d", c.QueryBudget, program.MaxQueryBudget)
 	}

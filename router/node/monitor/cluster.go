@@ -74,7 +74,7 @@ func (mon *Monitor) nodeStatus(row catalog.Node, states map[string]supervision.S
 		s.TimeZones = zones.EarlyVersion
 	}
 	s.Failures = r.Failures
-	s.Certificate = r.Certificate
+	s.Certificate, s.DiskWarning = r.Certificate, r.DiskWarning
 	s.CPU, s.MemoryFree, s.DiskFree, s.DiskLow = &r.CPU, &r.MemoryFree, &r.DiskFree, r.DiskLow
 	if r.Status == "draining" && s.Status == string(supervision.Available) {
 		s.Status, s.Reason, s.Since = r.Status, reasonStopping, heard

@@ -13,8 +13,6 @@ import (
 const (
 	// laggingRevisions is the lag that gets reported: about a second under load.
 	laggingRevisions = 20_000
-	// lowDiskShare is the fraction of free disk space that triggers a warning.
-	lowDiskShare = 0.10
 	// clockOff is the clock skew that gets reported.
 	clockOff = time.Second
 )

@@ -1,12 +1,14 @@
 package monitor
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"lockstep/router/api"
+	"lockstep/router/node/config"
 )
 
 const setClock = "correct it, and keep it in sync with chrony or another NTP client"
@@ -116,7 +118,7 @@ func nodeTroubles(n *api.NodeStatus, s *api.ClusterStatus) (out []api.Trouble) {
 			"make room, or move copies elsewhere; writes resume automatically")
 	case n.DiskLow:
 		add(api.Critical, fmt.Sprintf("the disk of %s is nearly full", n.Name), "when it is full the node stops, and the others continue", "make room, or move copies elsewhere")
-	case n.DiskFree != nil && *n.DiskFree < lowDiskShare:
+	case n.DiskFree != nil && *n.DiskFree < float64(*cmp.Or(n.DiskWarning, new(config.DefaultDiskWarning)))/100:
 		add(api.Warning, fmt.Sprintf("the disk of %s has %.0f%% free", n.Name, *n.DiskFree*100), "when it is full, writes stop (507 disk_full)", "make room, or move copies elsewhere")
 	}
 	return out

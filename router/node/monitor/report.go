@@ -53,6 +53,8 @@ type NodeReport struct {
 	// UptimeSeconds is the age of its process.
 	UptimeSeconds int64 `json:"uptime_seconds"`
 	measure.Sample
+	// DiskWarning is its setting of that name. Older versions don't report it.
+	DiskWarning *int                   `json:"disk_warning,omitempty"`
 	Certificate *api.CertificateStatus `json:"certificate,omitempty"`
 	// Holds lists its tasks according to its replicas' logs, as group/slot.
 	Holds []string `json:"holds,omitempty"`
@@ -153,7 +155,7 @@ func (mon *Monitor) OwnReport() NodeReport {
 	r := NodeReport{
 		Name: mon.Self.Config.Name, Version: version.String(), TimeZones: zones.Version(), Status: "available", Languages: mon.Self.Env.Versions(), Callers: true, Feed: true, Format: mon.Self.Config.Overrides.NewestFormat, Groups: make(map[string]ReplicaReport, len(replicas)),
 		OS: runtime.GOOS, Arch: runtime.GOARCH, UptimeSeconds: int64(time.Since(mon.pulse.started) / time.Second), Sample: mon.Self.Meter.Sample(),
-		NoBackups: mon.Self.Config.BackupDir == "", Deploys: mon.Self.Config.Deployed && !mon.Self.Config.OpenDeploy,
+		DiskWarning: &mon.Self.Config.DiskWarning, NoBackups: mon.Self.Config.BackupDir == "", Deploys: mon.Self.Config.Deployed && !mon.Self.Config.OpenDeploy,
 	}
 	if mon.Self.Draining.Load() {
 		r.Status = "draining"
