@@ -16,6 +16,7 @@ type Node struct {
 	Name string `json:"name"`
 	HTTP string `json:"http"`
 	PID  int    `json:"pid"`
+	Site string `json:"site,omitempty"`
 }
 
 // Info describes a ready cluster. It is the output of --json.
@@ -29,6 +30,7 @@ type Info struct {
 type member struct {
 	name, http, raft string
 	data, log        string
+	site             string
 	args             []string
 
 	turn sync.Mutex // held while the member is being started or stopped
@@ -126,6 +128,10 @@ func (o *Options) member(i int) *member {
 	m.data = filepath.Join(o.Data, m.name)
 	m.log = filepath.Join(o.Data, m.name+".log")
 	m.args = []string{"serve", "--name", m.name, "--data", m.data, "--http", m.http, "--raft", m.raft}
+	if o.Sites != nil {
+		m.site = o.Sites[i*len(o.Sites)/o.Nodes]
+		m.args = append(m.args, "--label", "site="+m.site)
+	}
 	if o.AllowDeploy {
 		m.args = append(m.args, "--tasks-deployed", "--"+OpenDeployFlag)
 	}
@@ -180,7 +186,7 @@ func (c *Cluster) bringUp(ctx context.Context) error {
 func (c *Cluster) writeRecord(made bool) error {
 	c.rec = &record{
 		Version: recordVersion,
-		Nodes:   c.o.Nodes, Copies: c.o.Copies, Group: c.o.Group, Port: c.o.Port, Made: made,
+		Nodes:   c.o.Nodes, Copies: c.o.Copies, Group: c.o.Group, Port: c.o.Port, Sites: c.o.Sites, Made: made,
 		PID: os.Getpid(), Control: c.control.address(), Token: c.control.token,
 	}
 	return c.rec.write(c.dir)
@@ -226,7 +232,7 @@ func (c *Cluster) Info() Info {
 
 // node describes a member. The cluster's lock is held.
 func (m *member) node() Node {
-	n := Node{Name: m.name, HTTP: m.http}
+	n := Node{Name: m.name, HTTP: m.http, Site: m.site}
 	if m.proc != nil {
 		n.PID = m.proc.pid()
 	}

@@ -1,12 +1,15 @@
 package dev
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
+	"strings"
 
 	"lockstep/txlog/system"
 )
@@ -19,6 +22,8 @@ type Options struct {
 	Port   int    // the first node's HTTP port
 	Data   string // folder; default: in the user's cache, named after the port
 	Group  string
+	// Sites names the active site, which gets the first half of the nodes, and its standby.
+	Sites []string
 
 	Schema     []byte // applied to a new group
 	SchemaFile string // its name in messages; may be empty
@@ -51,13 +56,20 @@ func (o *Options) complete(r *record) error {
 			return err
 		}
 	}
-	fill(&o.Nodes, DefaultNodes)
-	fill(&o.Copies, min(o.Nodes, defaultCopies))
+	sites := max(len(o.Sites), 1)
+	fill(&o.Nodes, sites*DefaultNodes)
+	fill(&o.Copies, min(o.Nodes/sites, defaultCopies))
 	fill(&o.Port, DefaultPort)
 	fill(&o.Group, DefaultGroup)
 	switch {
 	case o.Nodes < 1 || o.Nodes > maxNodes:
 		return refusef("--nodes: %d: must be 1 to %d", o.Nodes, maxNodes)
+	case o.Sites != nil && (len(o.Sites) != 2 || o.Sites[0] == o.Sites[1] || slices.Contains(o.Sites, "")):
+		return refusef("--sites: name the active site and its standby, such as east,west")
+	case o.Nodes%sites != 0:
+		return refusef("--nodes: %d: must be even, because each site gets half of them", o.Nodes)
+	case o.Sites != nil && o.Copies > o.Nodes/sites:
+		return refusef("--copies: %d: must be at most %d, the number of nodes in a site", o.Copies, o.Nodes/sites)
 	case o.Copies < 1 || o.Copies > o.Nodes:
 		return refusef("--copies: %d: must be 1 to the number of nodes, %d", o.Copies, o.Nodes)
 	case o.Port < 1 || o.Port+raftOffset+o.Nodes+controlTries > 65535:
@@ -81,7 +93,10 @@ func (o *Options) adopt(r *record) error {
 	if o.Port != 0 && o.Port != r.Port {
 		return refusef("--port: the cluster in %s was made on port %d, and its nodes know each other by their ports: %s", o.Data, r.Port, remedy)
 	}
-	o.Nodes, o.Copies, o.Group, o.Port = r.Nodes, r.Copies, r.Group, r.Port
+	if o.Sites != nil && !slices.Equal(o.Sites, r.Sites) {
+		return refusef("--sites: the cluster in %s was made with %s: %s", o.Data, cmp.Or(strings.Join(r.Sites, ","), "no sites"), remedy)
+	}
+	o.Nodes, o.Copies, o.Group, o.Port, o.Sites = r.Nodes, r.Copies, r.Group, r.Port, r.Sites
 	return nil
 }
 

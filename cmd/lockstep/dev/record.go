@@ -15,12 +15,13 @@ const recordVersion = 1
 
 // record is dev.json: the cluster's options, and how to reach the dev that runs it.
 type record struct {
-	Version int    `json:"version"`
-	Nodes   int    `json:"nodes"`
-	Copies  int    `json:"copies"`
-	Group   string `json:"group"`
-	Port    int    `json:"port"`
-	Made    bool   `json:"made"` // group and schema are in place
+	Version int      `json:"version"`
+	Nodes   int      `json:"nodes"`
+	Copies  int      `json:"copies"`
+	Group   string   `json:"group"`
+	Port    int      `json:"port"`
+	Sites   []string `json:"sites,omitempty"`
+	Made    bool     `json:"made"` // group and schema are in place
 
 	// These fields are only set while dev runs.
 	PID     int    `json:"pid,omitempty"`

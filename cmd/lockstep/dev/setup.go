@@ -39,7 +39,13 @@ func (c *Cluster) createGroup(ctx context.Context) error {
 	if _, err := cl.PutSchema(ctx, c.o.Group, c.o.Schema, client.SchemaOptions{File: c.o.SchemaFile, RefuseDrops: true}); err != nil {
 		return c.notInTime(ctx, fmt.Errorf("applying the schema: %w", err))
 	}
-	return nil
+	if c.o.Sites == nil {
+		return nil
+	}
+	return c.poll(ctx, c.members[0], "has not set up the standby site", func(ctx context.Context) error {
+		_, err := cl.SetStandby(ctx, c.o.Sites[1], true)
+		return err
+	})
 }
 
 // waitAlive waits until a node answers at all.

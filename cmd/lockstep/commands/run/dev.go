@@ -37,9 +37,13 @@ group's schema, the command shows the difference and offers to apply it.
 
 Nodes serve HTTP on consecutive ports from --port, and talk to each other on ports from
 --port + 100. A node that exits stays down, so you can try failures. To start it again:
-lockstep dev restart NODE.`,
+lockstep dev restart NODE.
+
+With --sites, n1 to n3 are in the first site, and n4 to n6 are its standby. Use that to
+rehearse lockstep site switch and lockstep site failover.`,
 		Example: `  lockstep dev
   lockstep dev --nodes 5 --copies 3 --port 8400 --data /tmp/cluster --schema schema.yaml
+  lockstep dev --sites east,west
   lockstep dev restart n2 --data /tmp/cluster`,
 		Args: cobra.NoArgs,
 		RunE: a.Runs(func(cmd *cobra.Command, _ []string) error {
@@ -53,6 +57,7 @@ lockstep dev restart NODE.`,
 	f := c.Flags()
 	f.IntVar(&o.Nodes, "nodes", dev.DefaultNodes, "number of nodes")
 	f.IntVar(&o.Copies, "copies", 3, "number of copies of the group, on the first nodes; the others are control nodes")
+	f.StringSliceVar(&o.Sites, "sites", nil, "the `NAMES` of an active site and its standby, which each get half of the nodes (default then: 6)")
 	f.IntVar(&o.Port, "port", dev.DefaultPort, "HTTP port of the first node")
 	f.StringVar(&o.Data, "data", "", "the cluster's `DIR` (default: one per port in your cache folder)")
 	f.StringVar(&o.Group, "group", dev.DefaultGroup, "name of the group to create")
@@ -222,6 +227,7 @@ func printCluster(w io.Writer, c *dev.Cluster, withBank bool, took time.Duration
 	if withBank {
 		fmt.Fprint(w, bankRequests(info))
 	}
+	fmt.Fprint(w, siteRequests(info))
 	_, err := fmt.Fprint(w, "\nCtrl-C stops it.\n")
 	return err
 }
@@ -254,4 +260,18 @@ func bankRequests(info dev.Info) string {
 	fmt.Fprintf(&b, "  lockstep dev restart %s --data %s\n", victim.Name, info.Data)
 	fmt.Fprintf(&b, "  lockstep verify %s\n", info.Group)
 	return b.String()
+}
+
+// siteRequests returns the commands that rehearse the loss of the first site, if there are two.
+func siteRequests(info dev.Info) string {
+	first, second := info.Nodes[:len(info.Nodes)/2], info.Nodes[len(info.Nodes)/2:]
+	if second[0].Site == "" {
+		return ""
+	}
+	var pids strings.Builder
+	for _, n := range first {
+		fmt.Fprint(&pids, " ", n.PID)
+	}
+	return fmt.Sprintf("\nOr lose the site %s, and let %s take over:\n\n  lockstep site status --server %s\n  kill -9%s\n  lockstep site failover %[2]s --server %[3]s\n",
+		first[0].Site, second[0].Site, second[0].HTTP, &pids)
 }
