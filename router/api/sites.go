@@ -56,6 +56,8 @@ type KeptGroup struct {
 	Node     string    `json:"node"`
 	Revision uint64    `json:"revision"`
 	Time     time.Time `json:"time,omitzero"`
+	// Unapplied counts later entries of that replica's log. They are kept too.
+	Unapplied uint64 `json:"unapplied,omitempty"`
 	// Heard is the highest revision that the lost site has reported, if that is higher.
 	Heard uint64 `json:"heard,omitempty"`
 }

@@ -128,7 +128,7 @@ func (n *Node) wire() (err error) {
 	}
 	n.recovery = recovery.New(recovery.Deps{
 		Self: n.self, Peers: n.peers, Catalog: n.catalog, Replicas: n.replicas, Monitor: n.monitor,
-		Reconciler: n.reconciler,
+		Reconciler: n.reconciler, Hooks: hooks{n},
 	})
 	n.sites, err = site.New(site.Deps{
 		Self: n.self, Dir: n.dir, Peers: n.peers, Catalog: n.catalog, Replicas: n.replicas, Monitor: n.monitor,

@@ -152,7 +152,7 @@ func TestSlowAStandbySiteTakesOver(t *testing.T) {
 	})
 	each(west[1:], (*member).start)
 	p := n4.failover("west")
-	if i := slices.IndexFunc(p.Groups, func(g api.KeptGroup) bool { return g.Group == "bank" }); i < 0 || p.Groups[i].Revision != kept || p.Groups[i].Time.IsZero() {
+	if i := slices.IndexFunc(p.Groups, func(g api.KeptGroup) bool { return g.Group == "bank" }); i < 0 || p.Groups[i].Revision+p.Groups[i].Unapplied < kept || p.Groups[i].Revision > kept || p.Groups[i].Time.IsZero() {
 		t.Errorf("the plan keeps %+v, want revision %d", p.Groups, kept)
 	}
 	if got, voters := n4.kinds("bank"), n4.status().Catalog.Voters; got != "(n1) (n2) (n3) n4 n5 n6" || len(voters) != 3 {
@@ -161,7 +161,7 @@ func TestSlowAStandbySiteTakesOver(t *testing.T) {
 	if first := n4.openAccount("new"); first < catalog.EraGap || !n4.hasAccount("kept") || n4.hasAccount("lost") {
 		t.Errorf("the new era begins at %d", first)
 	}
-	n4.denies("GET", fmt.Sprintf("/v1/groups/bank/changes?from=%d&follow=false", lost), "", "compacted")
+	n4.denies("GET", fmt.Sprintf("/v1/groups/bank/changes?from=%d&follow=false", lost), "", "unknown_revision")
 	if again := n4.failoverPlan("west"); again.Token != "" {
 		t.Errorf("a second failover is offered: %+v", again)
 	}
@@ -221,7 +221,7 @@ func TestSlowSingleNodesRestartWithoutTheStandby(t *testing.T) {
 // A failover continues by itself if all nodes of the new site crash at any step.
 func TestSlowAFailoverSurvivesCrashes(t *testing.T) {
 	t.Parallel()
-	for _, step := range []string{"tell n4", "order the renewal", "begin system", "record of system", "fail over bank", "move bank"} {
+	for _, step := range []string{"promise of n4", "tell n4", "order the renewal", "begin system", "record of system", "fail over bank", "move bank"} {
 		t.Run(step, func(t *testing.T) {
 			t.Parallel()
 			var halting, reached atomic.Bool
@@ -243,13 +243,14 @@ func TestSlowAFailoverSurvivesCrashes(t *testing.T) {
 			each(west, (*member).crash)
 			halting.Store(false)
 			each(west, (*member).start)
-			if step == "move bank" { // the new era has begun, so this is a site that starts again
-				wait.Until(t, "the override", func() (int, bool) {
-					status, _, _ := n3.ask("POST", "/v1/sites/west/override", "", nil)
-					return status, status == 200
-				})
-			}
-			if s := n3.settle("POST", "/v1/sites/west/failover", order); s.Failovers != 1 || s.Active != "west" {
+			wait.Until(t, "the failover ends", func() (string, bool) {
+				status, _, text := n3.ask("POST", "/v1/sites/west/failover?timeout=2", "application/json", []byte(order))
+				if strings.Contains(text, "lockstep site override west") { // it ended before, so this is a site that starts again
+					n3.ask("POST", "/v1/sites/west/override", "", nil)
+				}
+				return text, status == 200
+			})
+			if s := n3.settle("POST", "/v1/sites/west/failover", order); s.Failovers == 0 || s.Active != "west" {
 				t.Errorf("the sites are %+v", s)
 			}
 			if n3.openAccount("b"); !n3.hasAccount("a") {
@@ -280,4 +281,70 @@ func TestSlowAFailoverEndsASwitch(t *testing.T) {
 		t.Error("the account is lost")
 	}
 	n3.untilKinds("bank", "(n1) (n2) n3 n4")
+}
+
+// A node that slept through a switch has replicas that its own catalog takes for members.
+func TestSlowAFailoverIsPlannedByTheNewestCatalog(t *testing.T) {
+	t.Parallel()
+	east, west := sites(t, 3)
+	n1, n4, n6 := east[0], west[0], west[2]
+	n6.crash()
+	n1.must("POST", "/v1/groups", `{"name": "later", "copies": 1}`)
+	n1.settle("PUT", "/v1/sites/west/standby", "")
+	n1.openAccount("a")
+	n4.hasAccount("a")
+	each(east, (*member).crash)
+	n6.start()
+	n6.failover("west")
+	n6.untilKinds("later", "(n1) n4")
+	if !n6.hasAccount("a") {
+		t.Error("the account is lost")
+	}
+}
+
+// The node that a group was rebuilt on is lost before the others have copied its state.
+func TestSlowTheSourceOfAFailoverIsLost(t *testing.T) {
+	t.Parallel()
+	var halting atomic.Bool
+	east, west := sites(t, 3, node.QuickRecovery, func(cfg *node.Config) {
+		node.Halt(cfg, func(at string) bool { return at == "let in to bank" && halting.Load() })
+	})
+	n4, n5 := west[0], west[1]
+	east[0].openAccount("a")
+	each(west, func(m *member) { m.hasAccount("a") })
+	each(east, (*member).crash)
+	halting.Store(true)
+	p := n5.failoverPlan("west")
+	n5.ask("POST", "/v1/sites/west/failover?timeout=1", "application/json", fmt.Appendf(nil, `{"token": %q}`, p.Token))
+	source := west[slices.IndexFunc(west, func(m *member) bool { return m.cfg.Name == p.Groups[1].Node })]
+	lost := source.openAccount("lost")
+	if source != n4 {
+		n5 = n4
+	}
+	n5.untilStatus("the catalog has its votes", func(s *api.ClusterStatus) bool { return len(s.Catalog.Voters) == 3 && s.Catalog.Incarnation == 1 })
+	awaits(t, "the old copy is aside", func() bool { return n5.aside() != nil })
+	source.crash()
+	halting.Store(false)
+	n5.rebuild("bank")
+	if next := n5.openAccount("b"); next < lost+1_000_000 || !n5.hasAccount("a") {
+		t.Errorf("the group continues at revision %d after %d", next, lost)
+	}
+}
+
+// An order that reached no majority must not stop the cluster later.
+func TestSlowAFailoverThatWasNotStoredHasNoEffect(t *testing.T) {
+	t.Parallel()
+	east, west := sites(t, 3, func(cfg *node.Config) { node.Halt(cfg, func(at string) bool { return at == "promise of n5" }) })
+	n4 := west[0]
+	each(east, (*member).crash)
+	n4.denies("POST", "/v1/sites/west/failover", fmt.Sprintf(`{"token": %q}`, n4.failoverPlan("west").Token), "nothing has changed")
+	n4.denies("GET", "/v1/groups/system/recover", "", "use lockstep site failover west")
+	n4.crash()
+	each(east, (*member).start)
+	east[0].openAccount("a")
+	n4.start()
+	n4.openAccount("b")
+	if s := n4.sites(); s.Active != "east" || s.Failovers != 0 {
+		t.Errorf("the sites are %+v", s)
+	}
 }

@@ -130,7 +130,7 @@ func (o *Options) member(i int) *member {
 	m.args = []string{"serve", "--name", m.name, "--data", m.data, "--http", m.http, "--raft", m.raft}
 	if o.Sites != nil {
 		m.site = o.Sites[i*len(o.Sites)/o.Nodes]
-		m.args = append(m.args, "--label", "site="+m.site)
+		m.args = append(m.args, "--labels", "site="+m.site)
 	}
 	if o.AllowDeploy {
 		m.args = append(m.args, "--tasks-deployed", "--"+OpenDeployFlag)

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -146,6 +147,10 @@ func (adm *Admin) SetNode(ctx context.Context, node string, change api.NodeChang
 		overrides := row.Overridden(change.Labels)
 		if len(overrides) > max(maxLabels, len(row.Overrides)) { // a node above the limit can still lose labels
 			return nil, &api.Problem{Code: "invalid", Detail: fmt.Sprintf("a node has at most %d labels, and %s would have %d: remove some", maxLabels, node, len(overrides))}
+		}
+		site := cmp.Or(overrides[catalog.SiteLabel], row.Configured[catalog.SiteLabel])
+		if was := row.Site(); cat.Sites.On() && site != was && (was == cat.Sites.Active || was == cat.Sites.Standby) {
+			return nil, &api.Problem{Code: "invalid", Detail: fmt.Sprintf("node %s is in site %s, and votes and failovers depend on that: first end the standby (lockstep site standby %s --off)", node, was, cat.Sites.Standby)}
 		}
 		if dedicated == row.Dedicated && maps.Equal(overrides, row.Overrides) {
 			return nil, nil

@@ -56,7 +56,7 @@ func (adm *Admin) SetPartitionKind(ctx context.Context, group, node, kind string
 		if p, _ := cat.Replica(group, at.ID); p.Kind == kind {
 			return nil, nil
 		}
-		return Arrange(cat, group, []plan.Change{{Node: uint64(at.ID), Standby: standby}}), CheckStandbys(cat)
+		return Arrange(cat, group, plan.Arrangement{Changes: []plan.Change{{Node: uint64(at.ID), Standby: standby}}}), CheckStandbys(cat)
 	})
 	if err != nil {
 		return api.PartitionStatus{}, err
@@ -65,9 +65,9 @@ func (adm *Admin) SetPartitionKind(ctx context.Context, group, node, kind string
 }
 
 // Arrange returns the transaction that makes changes to the kinds of a group's replicas.
-func Arrange(cat *catalog.Catalog, group string, changes []plan.Change) map[string]any {
+func Arrange(cat *catalog.Catalog, group string, a plan.Arrangement) map[string]any {
 	var copies []map[string]any
-	for _, change := range changes {
+	for _, change := range a.Changes {
 		node, kind := txlog.NodeID(change.Node), catalog.KindData
 		if change.Standby {
 			kind = catalog.KindStandby
@@ -76,7 +76,7 @@ func Arrange(cat *catalog.Catalog, group string, changes []plan.Change) map[stri
 		copies = append(copies, map[string]any{"node": node.String(), "replica": p.ID, "kind": kind})
 	}
 	g, _ := cat.Group(group)
-	return catalog.Call("arrange_partitions", map[string]any{"group": group, "shard": g.Shard, "copies": copies})
+	return catalog.Call("arrange_partitions", map[string]any{"group": group, "shard": g.Shard, "votes": a.Votes, "copies": copies})
 }
 
 // CheckStandbys refuses standbys while the cluster may have older nodes, which would give them votes.

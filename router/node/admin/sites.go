@@ -21,7 +21,7 @@ func (adm *Admin) ReconcileSites(ctx context.Context, sys *replica.Replica) (fai
 		var doc map[string]any
 		switch a := c.Arrange(g.Name, 0); {
 		case a.Changes != nil:
-			doc = Arrange(cat, g.Name, a.Changes)
+			doc = Arrange(cat, g.Name, a)
 			c.Apply(g.Name, a.Changes)
 		case a.Witness != 0:
 			doc = catalog.Call("leave_partition", map[string]any{"group": g.Name, "node": txlog.NodeID(a.Witness).String()})

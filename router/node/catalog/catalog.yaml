@@ -39,6 +39,7 @@ tables:
       first:    {type: json, optional: true}    # the initial members, from replica id to node; never changes
       incarnation: {type: int, default: "0"}    # the number of recoveries
       origin:   {type: json, optional: true}    # the last recovery's source: shard, replica id, node and plan
+      votes:    {type: int, default: "0"}       # the votes that it had before it moved to a site with fewer nodes
     key: [name]
   partitions:
     columns:
@@ -234,10 +235,14 @@ procedures:
   # Changes the kinds of a group's replicas, and adds those with replica 0. One replica must remain
   # that can be primary.
   arrange_partitions:
-    params: {group: string, shard: int, copies: [{node: string, replica: int, kind: string}]}
+    params: {group: string, shard: int, votes: int, copies: [{node: string, replica: int, kind: string}]}
     steps:
       - get: {table: groups, key: ["params.group"], as: group}
       - require: {expr: "group.shard == params.shard", code: stale}
+      - if:
+          expr: "group.votes != params.votes"
+          then:
+            - update: {table: groups, key: ["params.group"], set: {votes: "params.votes"}}
       - each:
           in: "params.copies"
           as: c

@@ -16,6 +16,8 @@ type Group struct {
 	Shard  uint64
 	Labels map[string]string
 	Copies int // the number of replicas that it was created with
+	// Votes is how many replicas voted before the group moved to a site with fewer nodes, or 0.
+	Votes int
 	// Incarnation counts the group's recoveries. Origin describes the last one, or is nil.
 	Incarnation uint64
 	Origin      *Origin

@@ -88,7 +88,7 @@ func (c *Catalog) addGroup(row value.Value) error {
 		Name: Text(row, "name"), Shard: uint64(Number(row, "shard")), Labels: labels(row, "labels"), Copies: int(Number(row, "copies")),
 		FirstMembers: map[uint64]txlog.NodeID{}, RawSettings: object(row, "settings"), Revision: uint64(Number(row, "_revision")),
 	}
-	g.Incarnation = uint64(Number(row, "incarnation"))
+	g.Incarnation, g.Votes = uint64(Number(row, "incarnation")), int(Number(row, "votes"))
 	if v := Field(row, "origin"); v.Kind() == value.Map {
 		o, err := readOrigin(v)
 		if err != nil {

@@ -122,6 +122,9 @@ func (jn *Joiner) greet(ctx context.Context) error {
 			var r monitor.NodeReport
 			if err == nil && json.Unmarshal(raw, &r) == nil {
 				jn.Peers.Learn(from, addr)
+				if jn.Monitor.Outdated(&r) {
+					r.You = monitor.Entitlement{}
+				}
 				if r.You.Removed {
 					answers <- jn.Monitor.RemovedError()
 					return

@@ -145,14 +145,7 @@ func (mem *Membership) removeOneVoter(ctx context.Context, c *replica.Replica, m
 	if leaving[0].Node == mem.Self.ID {
 		return mem.Leadership.HandOverGroup(ctx, c) // the next primary removes this replica
 	}
-	if err := mem.removeMember(ctx, c, leaving[0]); err != nil {
-		return err
-	}
-	cat := mem.Catalog.Current()
-	if len(mem.rosterOf(c).voters) == 1 && len(cat.VotingReplicas(c.Group)) < len(cat.DataReplicas(c.Group)) {
-		return mem.reopen(ctx, c) // for its standbys
-	}
-	return nil
+	return mem.removeMember(ctx, c, leaving[0])
 }
 
 // majorityWithout reports whether a majority of the other voters is reachable.

@@ -1,11 +1,13 @@
 package membership
 
 import (
+	"context"
 	"slices"
 	"time"
 
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/replica"
+	"lockstep/router/node/timing"
 	"lockstep/txlog"
 )
 
@@ -20,6 +22,10 @@ type ledGroup struct {
 	mark    uint64
 	marked  time.Time // when mark, the revision that a new member must reach, was set
 	waiting time.Time // when a member started to wait for its vote
+	// hadOthers is set if the group had several voters in this term. cutOff is since when a standby
+	// has known no primary.
+	hadOthers bool
+	cutOff    time.Time
 	// demoting is when this primary first waited for tasks to leave a demoted replica.
 	demoting time.Time
 
@@ -44,17 +50,47 @@ func (mem *Membership) Reconcile(c *replica.Replica) {
 		mem.led[c.Group] = g
 	}
 	mem.reconcileWitnesses(c, g)
+	mem.reachStandbys(c, g)
 	if g.settled != mem.Catalog.Current().Revision && !g.reconciling {
 		g.reconciling = true
 		mem.Self.Go(func() {
 			revision, err := mem.reconcileMembers(c, g)
 			mem.mu.Lock()
 			if g.reconciling, g.settled = false, revision; revision != 0 {
-				g.demoting = time.Time{}
+				g.demoting, g.marked = time.Time{}, time.Time{}
 			}
 			mem.mu.Unlock()
 			if err != nil && mem.Self.Ctx.Err() == nil {
 				mem.Self.Log.Info("the members of a group do not match the catalog yet", "group", c.Group, "reason", err)
+			}
+		})
+	}
+}
+
+// reachStandbys reopens an only voter that can't reach its standbys, as described at reopen. That starts
+// a new term, so a standby with other problems causes it only once. The caller holds mem.mu.
+func (mem *Membership) reachStandbys(c *replica.Replica, g *ledGroup) {
+	if len(g.voters) != 1 {
+		g.hadOthers = g.hadOthers || g.members.Version != 0
+		return
+	}
+	cutOff := g.hadOthers && !c.SendingSnapshot() && slices.ContainsFunc(mem.Catalog.Current().DataReplicas(c.Group), func(p catalog.Replica) bool {
+		r, ok := mem.Monitor.PeerReport(p.Node)
+		own := r.Groups[c.Group]
+		return ok && p.Kind == catalog.KindStandby && own.Replica == p.ID && own.Leader == "" && !own.Receiving
+	})
+	switch {
+	case !cutOff:
+		g.cutOff = time.Time{}
+	case g.cutOff.IsZero():
+		g.cutOff = time.Now()
+	case time.Since(g.cutOff) > mem.Self.Config.Overrides.AloneWait:
+		g.hadOthers = false
+		mem.Self.Go(func() {
+			ctx, cancel := context.WithTimeout(mem.Self.Ctx, timing.MembersWait)
+			defer cancel()
+			if err := mem.reopen(ctx, c); err != nil {
+				mem.Self.Log.Warn("a standby may not reach its group", "group", c.Group, "error", err)
 			}
 		})
 	}

@@ -44,13 +44,15 @@ func (mem *Membership) lastCopyInput(cat *catalog.Catalog, row catalog.Group, g 
 	out := &lastcopy.Group{Serve: row.LastCopy.Serve, ReplaceAfter: row.LastCopy.ReplaceAfter, Zones: map[uint64]string{}}
 	away := map[txlog.NodeID]time.Time{}
 	replicas := cat.Replicas(row.Name)
+	// A demoted replica is an ordinary voter until it may leave, which can take hours.
+	joining := slices.ContainsFunc(cat.VotingReplicas(row.Name), func(p catalog.Replica) bool { return !p.Leaving && !slices.Contains(g.voters, p.ID) })
 	for _, p := range replicas {
 		m, member := g.members.Find(p.ID)
-		if p.Kind == catalog.KindStandby && !m.Voting {
+		if p.Kind == catalog.KindStandby && !m.Voting && !p.Away {
 			continue
 		}
 		held := lastcopy.Replica{
-			Node: uint64(p.Node), Name: cat.NodeName(p.Node), Witness: p.Kind == catalog.KindWitness, Away: p.Away, Leaving: p.Leaving || p.Kind == catalog.KindStandby,
+			Node: uint64(p.Node), Name: cat.NodeName(p.Node), Witness: p.Kind == catalog.KindWitness, Away: p.Away, Leaving: p.Leaving || p.Kind == catalog.KindStandby && m.Voting && !p.Away && !joining,
 			Member: member, Votes: member && m.Voting,
 		}
 		if p.Node != mem.Self.ID && !mem.Monitor.Reachable(p.Node) {

@@ -37,7 +37,9 @@ func (mon *Monitor) AskStatus(id txlog.NodeID) (answered bool) {
 		return true
 	}
 	mon.noteReport(id, r)
-	mon.NoteEntitlement(r.You)
+	if !mon.Outdated(&r) {
+		mon.NoteEntitlement(r.You)
+	}
 	mon.SuggestAddresses(r.Where)
 	return true
 }
@@ -109,7 +111,9 @@ func (mon *Monitor) AnswerStatus(_ context.Context, from uint64, report []byte) 
 		mon.receiveReport(from, report)
 	}
 	r := mon.OwnReport()
-	r.You, r.Where = mon.EntitlementOf(txlog.NodeID(from)), mon.peerAddresses()
+	if r.Where = mon.peerAddresses(); mon.Catalog.Current().Sites.Era == r.Era { // You must be of that era
+		r.You = mon.EntitlementOf(txlog.NodeID(from))
+	}
 	return json.Marshal(r)
 }
 

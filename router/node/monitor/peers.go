@@ -66,8 +66,12 @@ func (mon *Monitor) ReportedReplica(id txlog.NodeID, group string) uint64 {
 	return mon.reports[id].Report.Groups[group].Replica
 }
 
+// Outdated notes the failover in a peer's report, and reports whether the peer's catalog is from before
+// the latest one. What it says of groups and of this node must then be ignored.
+func (mon *Monitor) Outdated(r *NodeReport) bool { return mon.Hooks.HeardFailover(r.Failover) > r.Era }
+
 func (mon *Monitor) noteReport(id txlog.NodeID, r NodeReport) {
-	if mon.Hooks.HeardFailover(r.Failover) > r.Failover.Era {
+	if mon.Outdated(&r) {
 		r.Groups = nil // its groups may still run, and they aren't this cluster's any more
 	}
 	mon.mu.Lock()

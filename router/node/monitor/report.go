@@ -71,9 +71,12 @@ type NodeReport struct {
 	// it still has files of a former replica.
 	Catalog uint64   `json:"catalog"`
 	Kept    []uint64 `json:"kept,omitempty"`
-	// Failover is the latest one that it has stored. Unconfirmed is set until it knows that it has
-	// missed none while it was stopped.
+	// Era is its catalog's, and Failover is the latest one that it has heard of. Promised is the era of a
+	// later one that may have been ordered. Unconfirmed is set until it knows that it has missed none
+	// while it was stopped.
+	Era         uint64           `json:"era,omitempty"`
 	Failover    datadir.Failover `json:"failover,omitzero"`
+	Promised    uint64           `json:"promised,omitempty"`
 	Unconfirmed bool             `json:"unconfirmed,omitempty"`
 	// Blocked says why nodes can't drain, by id; the system group's leader sets it. You is the
 	// asker's entitlement, and Where has the Raft addresses of reachable peers. Heartbeats have
@@ -99,6 +102,8 @@ func (r *NodeReport) count(id txlog.NodeID) {
 // ReplicaReport is the status of a node's replica of one group.
 type ReplicaReport struct {
 	Revision uint64 `json:"revision"`
+	// TimeMillis is the group's time at that revision. Only a standby reports it.
+	TimeMillis int64 `json:"time_ms,omitempty"`
 	// Incarnation counts the group's recoveries, as far as the replica knows.
 	Incarnation uint64 `json:"incarnation,omitempty"`
 	Schema      uint64 `json:"schema"`
@@ -178,7 +183,11 @@ func (mon *Monitor) OwnReport() NodeReport {
 		r.Status = "draining"
 	}
 	mon.Hooks.CompleteReport(&r)
+	r.Era = mon.Catalog.Current().Sites.Era
 	for _, c := range replicas {
+		if mon.superseded(c) {
+			continue
+		}
 		r.Groups[c.Group] = mon.replicaReport(c)
 		for _, t := range c.State.Tasks().List {
 			if t.Holder == uint64(mon.Self.ID) {
@@ -197,12 +206,22 @@ func (mon *Monitor) OwnReport() NodeReport {
 	return r
 }
 
+// superseded reports whether a replica is about to be replaced after a failover. Its voters' ids mean
+// other replicas in the new group.
+func (mon *Monitor) superseded(c *replica.Replica) bool {
+	cat := mon.Catalog.Current()
+	return cat.Sites.Era > 0 && c.Group != catalog.SystemGroup && !c.IsIn(cat)
+}
+
 // replicaReport builds the report of an open replica.
 func (mon *Monitor) replicaReport(c *replica.Replica) ReplicaReport {
 	pos := c.State.Position()
 	report := ReplicaReport{Revision: pos.Revision, Format: pos.Format, Language: pos.Language, Incarnation: pos.Incarnation, Schema: pos.Schema, Access: pos.Access, AccessPrint: pos.AccessPrint, Keys: pos.KeyWindowMillis / 1000, TimeAhead: mon.ahead(c).Milliseconds(), Change: c.SchemaChange(), Receiving: c.ReceivingSnapshot()}
 	if leader, term, ok := c.Log.Leader(); ok {
 		report.Leader, report.Term = leader.String(), term
+	}
+	if p, _ := mon.Catalog.Current().Replica(c.Group, mon.Self.ID); p.Kind == catalog.KindStandby {
+		report.TimeMillis = pos.NowMillis
 	}
 	report.Fault, report.CatchingUp = c.State.Fault(), !c.CaughtUp()
 	mon.reportChecks(c, &report)
@@ -224,7 +243,7 @@ func (mon *Monitor) groupReport(id txlog.NodeID, group string) (report ReplicaRe
 	if replicaID, ok := mon.Replicas.Witnesses()[group]; ok {
 		return ReplicaReport{Replica: replicaID, Witness: true}, true
 	}
-	if c := mon.Replicas.Get(group); c != nil {
+	if c := mon.Replicas.Get(group); c != nil && !mon.superseded(c) {
 		return mon.replicaReport(c), true
 	}
 	return report, false

@@ -65,7 +65,13 @@ func (pl *Placer) AddToReport(c *replica.Replica, r *monitor.ReplicaReport) {
 		if p.Kind != catalog.KindStandby || p.Node == pl.Self.ID {
 			continue
 		}
-		if behind := replica.Local[revisionLog](c).behind(pl.Monitor.ReportedRevision(p.Node, c.Group)); behind > 0 {
+		last, _ := pl.Monitor.PeerReport(p.Node) // also if it is old
+		has, samples := last.Groups[c.Group], replica.Local[revisionLog](c)
+		behind := samples.behind(has.Revision)
+		if samples.beganAfter(has.Revision) && has.TimeMillis > 0 {
+			behind = max(behind, pl.Self.Clock.Now().Sub(time.UnixMilli(has.TimeMillis)))
+		}
+		if behind > 0 {
 			if r.BehindMillis == nil {
 				r.BehindMillis = map[uint64]int64{}
 			}
@@ -76,6 +82,13 @@ func (pl *Placer) AddToReport(c *replica.Replica, r *monitor.ReplicaReport) {
 			r.BehindMillis[p.ID] = behind.Milliseconds()
 		}
 	}
+}
+
+// beganAfter reports whether the primary was past a revision when it was elected.
+func (s *revisionLog) beganAfter(revision uint64) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.samples) > 0 && s.samples[0].revision > revision
 }
 
 // behind returns how long the primary has been past a revision.

@@ -25,7 +25,7 @@ func (pl *Placer) Cluster(cat *catalog.Catalog) *plan.Cluster {
 	}
 	c.Catalog = pl.catalogReplicas(cat)
 	for _, g := range cat.Groups {
-		group := plan.Group{Name: g.Name}
+		group := plan.Group{Name: g.Name, Votes: g.Votes}
 		voters := pl.Monitor.VotersOf(cat, g)
 		for _, p := range cat.Replicas(g.Name) {
 			if p.Away {

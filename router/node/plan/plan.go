@@ -38,6 +38,7 @@ func (o *Replica) stays() bool { return !o.Witness && !o.Standby && !o.Leaving }
 type Group struct {
 	Name     string
 	Replicas []Replica
+	Votes    int      // as in Arrangement
 	Away     []uint64 // the nodes whose replicas witnesses have replaced; Replicas lacks them
 }
 

@@ -91,6 +91,9 @@ func (c *Cluster) Apply(group string, changes []Change) {
 // Arrangement says how a group must change to match the sites.
 type Arrangement struct {
 	Changes []Change
+	// Votes is how many votes the group should have, if the active site has too few nodes for them. The
+	// next move restores them. Otherwise it is 0.
+	Votes int
 	// Witness is a node outside the active site whose witness must leave, or 0.
 	Witness uint64
 	// Refused gives the policies' reasons if they keep a missing replica out of the standby site.
@@ -113,19 +116,34 @@ func (c *Cluster) Arrange(group string, first uint64) (a Arrangement) {
 		g.apply(Change{node, standby})
 		a.Changes = append(a.Changes, Change{node, standby})
 	}
-	for _, o := range slices.Clone(g.Replicas) {
-		if !o.stays() || !c.byID(o.Node).Passive {
-			continue
+	// votes counts the replicas that have or get a vote, without those that are being replaced.
+	votes := func(where func(*Node) bool) (n int) {
+		for _, o := range g.Replicas {
+			n += count(o.stays() && where(c.byID(o.Node)) && g.replacement(o.Node) == nil)
 		}
-		if g.replacement(o.Node) == nil {
-			if heir := c.heir(g, first); heir != 0 {
-				set(heir, false)
+		return n
+	}
+	a.Votes = known.Votes
+	if slices.ContainsFunc(g.Replicas, func(o Replica) bool { return o.stays() && c.byID(o.Node).Passive }) {
+		wanted := max(known.Votes, votes(func(*Node) bool { return true }))
+		for votes(isActive) < wanted {
+			heir := c.heir(g, first)
+			if heir == 0 {
+				break
+			}
+			set(heir, false)
+		}
+		taken := slices.ContainsFunc(g.Replicas, func(o Replica) bool {
+			return o.stays() && isActive(c.byID(o.Node)) && !slices.Contains(known.Away, o.Node)
+		})
+		for _, o := range slices.Clone(g.Replicas) {
+			// A node in neither site may only have lost its label, so its vote isn't given up.
+			if n := c.byID(o.Node); taken && o.stays() && n.Passive && (n.Site == c.Standby || votes(isActive) >= wanted) {
+				set(o.Node, true)
 			}
 		}
-		if slices.ContainsFunc(g.Replicas, func(o Replica) bool {
-			return o.stays() && !c.byID(o.Node).Passive && !slices.Contains(known.Away, o.Node)
-		}) {
-			set(o.Node, true)
+		if a.Votes = 0; votes(func(*Node) bool { return true }) < wanted {
+			a.Votes = wanted
 		}
 	}
 	for c.missing(g) > 0 {

@@ -46,12 +46,12 @@ func (rc *Reconciler) saveShards(cat *catalog.Catalog) error {
 	rc.saving.Lock()
 	defer rc.saving.Unlock()
 	old := rc.shardList()
-	if !cat.Sites.On() && len(old.Groups) == 0 || cat.Sites.Era < old.Era {
+	if !cat.Sites.On() && old.Groups == nil || cat.Sites.Era < old.Era {
 		return nil
 	}
 	next := shardList{Era: cat.Sites.Era, Groups: map[uint64]string{}, Lost: old.Lost, Spare: old.Spare}
 	for _, g := range cat.Groups {
-		if _, mine := cat.Replica(g.Name, rc.Self.ID); mine && cat.Sites.On() {
+		if _, mine := cat.Replica(g.Name, rc.Self.ID); mine {
 			next.Groups[g.Shard] = g.Name
 		}
 	}
@@ -66,7 +66,7 @@ func (rc *Reconciler) saveShards(cat *catalog.Catalog) error {
 				*into = append(slices.Clip(*into), LostCopy{Group: old.Groups[shard], Shard: shard, Era: old.Era + 1})
 			}
 		}
-	} else if maps.Equal(next.Groups, old.Groups) {
+	} else if old.Groups != nil && maps.Equal(next.Groups, old.Groups) {
 		return nil
 	}
 	return rc.writeShards(next)

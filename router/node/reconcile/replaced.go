@@ -19,6 +19,8 @@ import (
 // ReplacedReplica describes the data of a replica that was replaced while its node was away. Once
 // the node learns of a successor, it moves the data aside and deletes the log.
 type ReplacedReplica struct {
+	// Shard is set if it is from before the last failover, whose source was lost before it was copied.
+	Shard     uint64 `json:"shard,omitempty"`
 	Replica   uint64 `json:"replica"`
 	Revision  uint64 `json:"revision"`
 	Applied   uint64 `json:"applied"`
@@ -61,6 +63,14 @@ func (rc *Reconciler) Replaced(ctx context.Context, group string) (*ReplacedRepl
 	}
 	for _, r := range rc.Dir.Aside(g.Shard) {
 		look(filepath.Join(rc.Dir.Path, datadir.AsideDir, datadir.ReplicaName(r.Shard, r.Replica)), r)
+	}
+	if len(found) == 0 && g.Origin != nil && slices.ContainsFunc(rc.shardList().Spare, func(l LostCopy) bool { return l.Shard == g.Origin.Shard }) {
+		for _, r := range rc.Dir.Aside(g.Origin.Shard) {
+			look(rc.asideDir(r), r)
+		}
+		for _, c := range found {
+			c.Shard = g.Origin.Shard
+		}
 	}
 	if len(found) == 0 {
 		return nil, nil

@@ -57,6 +57,9 @@ func (rc *Reconciler) renewCatalog(ctx context.Context) error {
 	if r == nil {
 		return nil
 	}
+	if f := rc.Hooks.LastFailover(); r.Shard != f.Shard && r.Catalog <= f.Catalog {
+		return rc.abandonRenewal(r) // its shard is fenced for good
+	}
 	if id.Renewal == nil {
 		id.Renewal = r
 		if err := rc.Dir.Save(); err != nil {
@@ -92,6 +95,17 @@ func (rc *Reconciler) renewCatalog(ctx context.Context) error {
 	rc.Catalog.EndRenewal()
 	rc.Catalog.Refresh()
 	loglimit.Exempt(rc.Self.Log).Warn("rebuilt the catalog from this node's copy", "incarnation", r.Catalog, "by", r.By)
+	return nil
+}
+
+// abandonRenewal gives up an order that a failover has overtaken.
+func (rc *Reconciler) abandonRenewal(r *datadir.Renewal) error {
+	rc.Dir.Identity.Renewal = nil
+	if err := rc.Dir.Save(); err != nil {
+		return err
+	}
+	rc.Catalog.EndRenewal()
+	rc.Self.Log.Warn("a later failover replaces the rebuild of the catalog from this node's copy", "incarnation", r.Catalog)
 	return nil
 }
 

@@ -19,8 +19,15 @@ import (
 
 // planCatalog plans the rebuild of the catalog.
 func (rp *Planner) planCatalog(ctx context.Context) (*planned, error) {
+	if why := rp.Hooks.Fenced(); why != "" {
+		return nil, &api.Problem{Code: "invalid", Group: catalog.SystemGroup, Detail: "there is nothing to recover: " + why}
+	}
 	cat, g := rp.Monitor.SystemGroupOf(rp.Catalog.Current())
-	return recoveryOf(cat, g, rp.askRecoverable(ctx, cat, catalog.SystemGroup))
+	answers := rp.askRecoverable(ctx, cat, catalog.SystemGroup)
+	if cat.Sites.On() && !slices.ContainsFunc(cat.NodesIn(cat.Sites.Active), func(row catalog.Node) bool { return answers[row.ID].Open }) {
+		return nil, &api.Problem{Code: "invalid", Group: catalog.SystemGroup, Detail: "no node of the active site answers, and it could come back and take writes: use lockstep site failover " + cat.Sites.Standby}
+	}
+	return recoveryOf(cat, g, answers)
 }
 
 // recoverCatalog orders the node with the best replica to rebuild the catalog, and waits until it

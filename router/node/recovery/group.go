@@ -71,6 +71,9 @@ func (rp *Planner) awaitRecovered(ctx context.Context, group string) (api.Recove
 	return r, nil
 }
 
+// spareGap is more revisions than the source of a failover can commit while no other replica has its state.
+const spareGap = catalog.EraGap / 100
+
 // Decision is an operator's order to rebuild a group.
 type Decision struct {
 	By   string
@@ -94,7 +97,7 @@ func Rebuild(cat *catalog.Catalog, g catalog.Group, p Source, d Decision) ([]byt
 	params := map[string]any{
 		"group": g.Name, "shard": g.Shard, "node": p.At.String(), "by": d.By, "plan": plan,
 		"first":  map[string]string{"1": p.At.String()},
-		"origin": catalog.Origin{Shard: g.Shard, Replica: p.Replica, Pause: d.Pause, Node: p.At.String(), Token: p.Token, Formers: formers},
+		"origin": catalog.Origin{Shard: p.Shard, Replica: p.Replica, Pause: d.Pause || p.Spare && g.Origin.Pause, Node: p.At.String(), Token: p.Token, Formers: formers},
 		"time":   d.Time.UTC().Format(time.RFC3339Nano),
 	}
 	replicas := cat.Replicas(g.Name)
@@ -108,6 +111,13 @@ func Rebuild(cat *catalog.Catalog, g catalog.Group, p Source, d Decision) ([]byt
 			"shard": "counter.next", "first": "params.first", "incarnation": "row.incarnation + 1", "origin": "params.origin"}}},
 		{"insert": step{"table": "recoveries", "row": step{
 			"group": "params.group", "shard": "counter.next", "node": "params.node", "by": "params.by", "time": "timestamp(params.time)", "plan": "params.plan"}}},
+	}
+	if p.Spare {
+		// The lost source began where this state would begin, and nobody knows how far it got.
+		after := cat.BeginsAfter(g.Name)
+		for counter, begun := range map[string]uint64{catalog.RevisionCounter: after.Revision, catalog.EpochCounter: after.Epoch} {
+			steps = append(steps, step{"upsert": step{"table": "counters", "row": step{"name": fmt.Sprintf("'%s' + params.group", counter), "next": fmt.Sprint(begun + spareGap)}}})
+		}
 	}
 	next := 2
 	for i, row := range replicas {

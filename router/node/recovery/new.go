@@ -30,6 +30,12 @@ type Deps struct {
 	Replicas   Replicas
 	Monitor    Monitor
 	Reconciler Reconciler
+	Hooks      Hooks
+}
+
+// Hooks are calls into package site.
+type Hooks interface {
+	Fenced() (why string)
 }
 
 // Peers reaches the other nodes.

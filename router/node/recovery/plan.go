@@ -26,7 +26,8 @@ type planned struct {
 	api.RecoveryPlan
 	at      txlog.NodeID
 	replica uint64
-	time    int64 // of the replica's state, in Unix milliseconds; 0 if unknown
+	shard   uint64 // set if the replica belongs to a former shard
+	time    int64  // of the replica's state, in Unix milliseconds; 0 if unknown
 }
 
 // RecoveryPlan reports a group's surviving replicas and what a recovery would lose.
@@ -62,6 +63,8 @@ type recoverQuestion struct {
 	Group string `json:"group"`
 	// Quick skips the wait for a majority. A failover doesn't depend on that.
 	Quick bool `json:"quick,omitempty"`
+	// Sources asks for the best replicas of all groups on these nodes instead.
+	Sources []txlog.NodeID `json:"sources,omitempty"`
 	// Renew orders the node to rebuild the catalog from its replica.
 	Renew *datadir.Renewal `json:"renew,omitempty"`
 }
@@ -102,6 +105,9 @@ func (rp *Planner) AnswerRecover(ctx context.Context, _ uint64, raw []byte) ([]b
 	}
 	if q.Renew != nil {
 		return nil, rp.acceptRenewal(ctx, q.Renew)
+	}
+	if q.Sources != nil {
+		return json.Marshal(rp.findSources(ctx, q.Sources))
 	}
 	a, err := rp.recoverable(ctx, q)
 	if err != nil {
@@ -274,7 +280,7 @@ func recoveryOf(cat *catalog.Catalog, g catalog.Group, answers map[txlog.NodeID]
 		return nil, &api.Problem{Code: "starting", Group: g.Name, Detail: strings.Join(unsure, ", and ") + ": try again; to give a copy up, stop its node"}
 	}
 	if isAhead(spare, best) {
-		p.Node, p.at, p.replica = cat.NodeName(spareAt), spareAt, spare.Replica
+		p.Node, p.at, p.replica, p.shard = cat.NodeName(spareAt), spareAt, spare.Replica, spare.Shard
 		best = &recoverAnswer{Revision: spare.Revision, Applied: spare.Applied, LastIndex: spare.LastIndex}
 		lost := fmt.Sprintf("the copy on %s was replaced while it was away and is no longer a member: all later updates are lost", p.Node)
 		if len(away) > 0 {
@@ -313,7 +319,7 @@ func isBetter(a, b *recoverAnswer) bool {
 // isAhead reports whether a replaced replica has committed entries that a member lacks. That happens
 // while the member catches up. Both may be nil.
 func isAhead(replaced *reconcile.ReplacedReplica, member *recoverAnswer) bool {
-	return replaced != nil && (member == nil || replaced.Applied > member.LastIndex)
+	return replaced != nil && (member == nil || replaced.Applied > member.LastIndex && replaced.Shard == 0)
 }
 
 // awayWarnings explains the risks of rebuilding a group without its unreachable replicas.

@@ -1,18 +1,21 @@
 package recovery
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 
 	"lockstep/router/api"
 	"lockstep/router/node/catalog"
+	"lockstep/router/node/service"
 	"lockstep/txlog"
 )
 
-// groupsAtOnce is how many groups Sources asks about at a time.
+// groupsAtOnce is how many groups Survey asks about at a time.
 const groupsAtOnce = 8
 
 // Source is the replica that a group is rebuilt from.
@@ -21,12 +24,14 @@ type Source struct {
 	Shard   uint64       `json:"shard"`
 	At      txlog.NodeID `json:"at"`
 	Replica uint64       `json:"replica"`
+	// Spare means that Shard is the group's former one.
+	Spare bool `json:"spare,omitempty"`
 	// TimeMillis is the time of its state, or 0 if that is unknown.
 	TimeMillis int64 `json:"time_ms"`
 }
 
 func (p *planned) source(g catalog.Group) Source {
-	return Source{RecoveryPlan: p.RecoveryPlan, Shard: g.Shard, At: p.at, Replica: p.replica, TimeMillis: p.time}
+	return Source{RecoveryPlan: p.RecoveryPlan, Shard: cmp.Or(p.shard, g.Shard), Spare: p.shard != 0, At: p.at, Replica: p.replica, TimeMillis: p.time}
 }
 
 // Record returns the plan as the table recoveries keeps it.
@@ -37,10 +42,52 @@ func (s *Source) Record(failover string) (json.RawMessage, error) {
 	}{s.RecoveryPlan, failover})
 }
 
-// Sources finds the best replica of the catalog and of each group on some nodes, which must all
-// answer. The catalog's comes first. lacking names the groups of which these nodes have nothing.
-func (rp *Planner) Sources(ctx context.Context, nodes []catalog.Node) (sources []Source, lacking []string, err error) {
+// Survey has the best replicas on some nodes.
+type Survey struct {
+	// Sources begins with the catalog's. Lacking names the groups of which the nodes have nothing.
+	Sources []Source `json:"sources"`
+	Lacking []string `json:"lacking"`
+	// Refused is set instead if a node can't tell yet.
+	Refused string `json:"refused,omitempty"`
+}
+
+// Survey finds the best replica of the catalog and of each group on some nodes, which must all answer.
+// The node with the newest catalog does that. An older one may lack groups, and take replicas for
+// members that were replaced long ago.
+func (rp *Planner) Survey(ctx context.Context, nodes []catalog.Node) (s Survey, err error) {
+	answers := rp.askNodes(ctx, nodes, recoverQuestion{Group: catalog.SystemGroup, Quick: true})
+	newest := rp.Self.ID
+	var ids []txlog.NodeID
+	for _, row := range nodes {
+		if ids = append(ids, row.ID); answers[row.ID].Revision > answers[newest].Revision {
+			newest = row.ID
+		}
+	}
+	if newest == rp.Self.ID {
+		s = rp.findSources(ctx, ids)
+	} else {
+		raw, err := json.Marshal(recoverQuestion{Sources: ids})
+		if err == nil {
+			raw, err = rp.Peers.Call(ctx, uint64(newest), service.Recover, raw)
+		}
+		if err == nil {
+			err = json.Unmarshal(raw, &s)
+		}
+		if err != nil {
+			s.Refused = fmt.Sprintf("node %s has the newest catalog and did not answer (%v): try again", rp.Catalog.Current().NodeName(newest), err)
+		}
+	}
+	if s.Refused != "" {
+		return s, &api.Problem{Code: "starting", Detail: s.Refused}
+	}
+	return s, nil
+}
+
+// findSources is Survey by this node's catalog.
+func (rp *Planner) findSources(ctx context.Context, ids []txlog.NodeID) (s Survey) {
+	rp.Catalog.Refresh()
 	cat := rp.Catalog.Current()
+	nodes := slices.DeleteFunc(slices.Clone(cat.Nodes), func(row catalog.Node) bool { return !slices.Contains(ids, row.ID) })
 	withSystem, system := rp.Monitor.SystemGroupOf(cat)
 	groups := append([]catalog.Group{system}, cat.Groups...)
 	plans, errs := make([]*planned, len(groups)), make([]error, len(groups))
@@ -62,15 +109,15 @@ func (rp *Planner) Sources(ctx context.Context, nodes []catalog.Node) (sources [
 		p, refused := errors.AsType[*api.Problem](errs[i])
 		switch {
 		case refused && p.Code == "no_copy" && i > 0:
-			lacking = append(lacking, g.Name)
+			s.Lacking = append(s.Lacking, g.Name)
 		case errs[i] != nil:
-			return nil, nil, errs[i]
+			return Survey{Refused: errs[i].Error()}
 		default:
 			plans[i].Copies, plans[i].Warnings = nil, nil // an order has all groups, and must stay small
-			sources = append(sources, plans[i].source(g))
+			s.Sources = append(s.Sources, plans[i].source(g))
 		}
 	}
-	return sources, lacking, nil
+	return s
 }
 
 func (rp *Planner) planOn(ctx context.Context, cat *catalog.Catalog, g catalog.Group, nodes []catalog.Node) (*planned, error) {

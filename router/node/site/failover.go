@@ -1,6 +1,7 @@
 package site
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -42,9 +43,9 @@ func (k *Keeper) FailoverPlan(ctx context.Context, site string) (api.FailoverPla
 		p.Warnings = append(p.Warnings, "this failover was ordered before, and continues as it was ordered then")
 		return p, nil
 	}
-	sources, lacking, err := k.Recovery.Sources(ctx, nodes)
-	for _, s := range sources {
-		kept := api.KeptGroup{Group: s.Group, Node: s.Node, Revision: s.Revision}
+	found, err := k.Recovery.Survey(ctx, nodes)
+	for _, s := range found.Sources {
+		kept := api.KeptGroup{Group: s.Group, Node: s.Node, Revision: s.Revision, Unapplied: s.Unapplied}
 		if s.TimeMillis > 0 {
 			kept.Time = time.UnixMilli(s.TimeMillis).UTC()
 		}
@@ -54,8 +55,8 @@ func (k *Keeper) FailoverPlan(ctx context.Context, site string) (api.FailoverPla
 		p.Groups = append(p.Groups, kept)
 	}
 	other := cat.Sites.Other(site)
-	if lacking != nil {
-		p.Warnings = append(p.Warnings, fmt.Sprintf("no node that answers has a copy of %s: these groups stay unavailable until site %s is back, or until you delete and restore them", api.JoinNames(lacking, "and"), other))
+	if found.Lacking != nil {
+		p.Warnings = append(p.Warnings, fmt.Sprintf("no node that answers has a copy of %s: these groups stay unavailable until site %s is back, or until you delete and restore them", api.JoinNames(found.Lacking, "and"), other))
 	}
 	if away := k.away(cat.NodesIn(site)); away != nil {
 		p.Warnings = append(p.Warnings, fmt.Sprintf("no answer from %s in site %s, whose copies may have more: if possible, start them first", api.JoinNames(away, "and"), site))
@@ -103,13 +104,18 @@ func (k *Keeper) propose(cat *catalog.Catalog, site string) (f datadir.Failover,
 	if err := k.checkOwnSite(cat, site); err != nil {
 		return f, nil, err
 	}
-	era := max(cat.Sites.Era, last.Era) + 1
-	f = datadir.Failover{Era: era, Site: site, Catalog: max(cat.Incarnation, last.Catalog) + 1, Shard: catalog.RenewedShard + rand.Uint64N(catalog.RenewedShard)}
+	known := max(cat.Sites.Era, last.Era)
+	era := known + 1
+	for _, row := range nodes {
+		r, _ := k.Monitor.ReportOf(row.ID)
+		era = max(era, r.Promised+1)
+	}
+	f = datadir.Failover{Era: era, Site: site, Catalog: max(cat.Incarnation, last.Catalog) + era - known, Shard: catalog.RenewedShard + rand.Uint64N(catalog.RenewedShard)}
 	for _, row := range nodes {
 		f.Nodes = append(f.Nodes, row.ID)
 	}
 	// The revisions aren't part of the token. As long as the same nodes answer, they can only grow.
-	sum := sha256.Sum256(fmt.Append(nil, f.Era, site, f.Nodes))
+	sum := sha256.Sum256(fmt.Append(nil, known, site, f.Nodes))
 	f.Token = hex.EncodeToString(sum[:16])
 	return f, nodes, nil
 }
@@ -138,11 +144,9 @@ func (k *Keeper) Failover(ctx context.Context, site string, given api.FailoverOr
 			return api.SiteStatus{}, &api.Problem{Code: "changed", Detail: "other nodes answer than when this plan was made: look at the plan again (GET) and confirm the new one"}
 		}
 		if f.Era > k.LastFailover().Era {
-			if err := k.store(f, &order{By: given.By, Time: time.Now().UTC(), Resume: given.Resume}); err != nil {
+			if err := k.order(ctx, f, &order{By: given.By, Time: time.Now().UTC(), Resume: given.Resume}); err != nil {
 				return api.SiteStatus{}, err
 			}
-			loglimit.Exempt(k.Self.Log).Warn("an operator orders a failover", "site", site, "era", f.Era, "by", given.By)
-			k.wakeUp()
 		}
 	}
 	if f.Era > k.Catalog.Current().Sites.Era {
@@ -154,13 +158,35 @@ func (k *Keeper) Failover(ctx context.Context, site string, given api.FailoverOr
 	return k.await(ctx, func(s *api.SiteStatus) bool { return s.Failovers >= f.Era })
 }
 
+// order collects the promises for a failover, and then decides it by storing it here.
+func (k *Keeper) order(ctx context.Context, f datadir.Failover, o *order) error {
+	ctx, cancel := context.WithTimeout(ctx, timing.AskWait)
+	defer cancel()
+	for _, id := range f.Nodes {
+		name := k.Catalog.Current().NodeName(id)
+		err := errHalted
+		if !k.Self.Halted("promise of " + name) {
+			err = k.tell(ctx, id, message{Promise: promise{f.Era, f.Shard, k.Self.ID}})
+		}
+		if err = cmp.Or(err, ctx.Err()); err != nil {
+			return &api.Problem{Code: "unavailable", Detail: fmt.Sprintf("node %s has not stored the failover (%v), and nothing has changed: try again", name, err)}
+		}
+	}
+	if err := k.store(f, o); err != nil {
+		return err
+	}
+	loglimit.Exempt(k.Self.Log).Warn("an operator orders a failover", "site", f.Site, "era", f.Era, "by", o.By)
+	k.wakeUp()
+	return nil
+}
+
 // tellAll stores a failover on its nodes.
 func (k *Keeper) tellAll(ctx context.Context, f datadir.Failover) error {
 	for _, id := range f.Nodes {
 		if k.Self.Halted("tell " + k.Catalog.Current().NodeName(id)) {
 			return errHalted
 		}
-		if err := k.tell(ctx, id, f); err != nil {
+		if err := k.tell(ctx, id, message{Failover: f}); err != nil {
 			return fmt.Errorf("node %s has not stored the failover (%w): start it, or plan the failover again without it", k.Catalog.Current().NodeName(id), err)
 		}
 	}
@@ -196,7 +222,7 @@ func (k *Keeper) coordinate() error {
 	if k.Self.Halted("order the renewal") {
 		return errHalted
 	}
-	// That node has the order on its disk by the time that the new catalog arrives here.
+	// That node may crash before it has stored the order, so it is repeated until the new catalog is here.
 	for k.Catalog.Current().Sites.Era < f.Era {
 		if err := k.Recovery.OrderRenewal(ctx, o.At, o.Renewal); err != nil {
 			return fmt.Errorf("node %s has the best copy of the catalog and doesn't rebuild it (%w): start it, or plan the failover again without it", k.Catalog.Current().NodeName(o.At), err)
@@ -208,10 +234,14 @@ func (k *Keeper) coordinate() error {
 	}
 	k.storing.Lock()
 	defer k.storing.Unlock()
-	if k.LastFailover().Era > f.Era {
-		return nil // Run stores that one
+	k.mu.Lock()
+	next := k.file
+	k.mu.Unlock()
+	next.Order = nil
+	if next.Failover.Era != f.Era {
+		return nil // a later one has replaced it
 	}
-	return k.write(stored{Failover: f})
+	return k.write(next)
 }
 
 // choose finds the best replicas, and completes the order with them.
@@ -221,15 +251,15 @@ func (k *Keeper) choose(ctx context.Context, f datadir.Failover, o order) (*orde
 	if len(nodes) < len(f.Nodes) {
 		return nil, errors.New("this node has not read its catalog yet")
 	}
-	sources, _, err := k.Recovery.Sources(ctx, nodes)
+	found, err := k.Recovery.Survey(ctx, nodes)
 	if err != nil {
 		return nil, err
 	}
-	system := sources[0]
+	system := found.Sources[0]
 	o.At, o.Renewal = system.At, &datadir.Renewal{Catalog: f.Catalog, Shard: f.Shard, Replica: system.Replica, Token: f.Token, By: o.By, Time: o.Time, Era: f.Era}
 	if o.Renewal.Plan, err = system.Record(f.Site); err != nil {
 		return nil, err
 	}
-	o.Renewal.Failover, err = json.Marshal(takeover{Site: f.Site, Other: cat.Sites.Other(f.Site), Pause: !o.Resume, Groups: sources[1:]})
+	o.Renewal.Failover, err = json.Marshal(takeover{Site: f.Site, Other: cat.Sites.Other(f.Site), Pause: !o.Resume, Groups: found.Sources[1:]})
 	return &o, err
 }

@@ -2,9 +2,7 @@ package site
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
-	"path/filepath"
 	"slices"
 	"time"
 
@@ -12,21 +10,9 @@ import (
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/datadir"
 	"lockstep/router/node/monitor"
-	"lockstep/router/node/service"
 	"lockstep/router/node/timing"
-	"lockstep/txlog"
 	"lockstep/txlog/loglimit"
 )
-
-// failoverFile has the type stored.
-const failoverFile = "failover.json"
-
-// stored is what a node must remember of failovers.
-type stored struct {
-	Failover datadir.Failover `json:"failover"`
-	// Order is set on the node that coordinates this failover, until it has passed it on.
-	Order *order `json:"order,omitempty"`
-}
 
 // fence says which of this node's logs must not run.
 type fence struct {
@@ -49,6 +35,9 @@ func (k *Keeper) Run() {
 		k.update()
 		err := k.store(k.LastFailover(), nil)
 		if err == nil {
+			err = k.dropPromise()
+		}
+		if err == nil {
 			err = k.flushCatalog()
 		}
 		if err == nil {
@@ -61,7 +50,7 @@ func (k *Keeper) Run() {
 		k.mu.Lock()
 		k.stuck = err
 		var again <-chan time.Time
-		if err != nil || k.fence.why != "" || k.fence.old != nil {
+		if err != nil || k.fence.why != "" || k.fence.old != nil || k.file.Promise.Era > 0 {
 			again = time.After(timing.Poll)
 		}
 		k.mu.Unlock()
@@ -133,43 +122,11 @@ func (k *Keeper) LastFailover() datadir.Failover {
 	return k.fence.heard
 }
 
-// store writes a failover to disk, with the order if this node coordinates it. It refuses a second
-// failover of one era.
-func (k *Keeper) store(f datadir.Failover, o *order) error {
-	k.storing.Lock()
-	defer k.storing.Unlock()
-	k.mu.Lock()
-	has := k.file.Failover
-	k.mu.Unlock()
-	switch {
-	case f.Era == has.Era && f.Shard == has.Shard && o == nil:
-		return nil
-	case f.Era < has.Era || f.Era == has.Era && f.Shard != has.Shard:
-		return &api.Problem{Code: "changed", Detail: "another failover was ordered meanwhile: see lockstep site status, and repeat the command if that one doesn't end"}
-	}
-	return k.write(stored{f, o})
-}
-
-// write replaces failoverFile. The caller holds k.storing.
-func (k *Keeper) write(s stored) error {
-	if err := k.Dir.WriteJSON(filepath.Join(k.Dir.Path, failoverFile), s, true); err != nil {
-		return fmt.Errorf("store the failover: %w", err)
-	}
-	k.mu.Lock()
-	k.file = s
-	if s.Failover.Era >= k.fence.heard.Era {
-		k.fence.heard = s.Failover
-	}
-	k.mu.Unlock()
-	k.update()
-	return nil
-}
-
 // AddToReport tells the peers of the latest failover, and whether this node may vouch for its site.
 func (k *Keeper) AddToReport(r *monitor.NodeReport) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	r.Failover, r.Unconfirmed = k.fence.heard, !k.fence.confirmed
+	r.Failover, r.Promised, r.Unconfirmed = k.fence.heard, k.file.Promise.Era, !k.fence.confirmed
 }
 
 // confirm looks for proof that this node has missed no failover. Any peer that knows of one has told it
@@ -181,13 +138,18 @@ func (k *Keeper) confirm() {
 		return
 	}
 	own, other := cat.NodesIn(self.Site()), cat.NodesIn(cat.Sites.Other(self.Site()))
-	serving := 0
+	serving, denying := 0, 0
+	for _, row := range other {
+		if r, ok := k.Monitor.PeerReport(row.ID); ok && r.Promised == 0 {
+			denying++
+		}
+	}
 	for _, row := range own {
 		if r, ok := k.Monitor.PeerReport(row.ID); ok && !r.Unconfirmed {
 			serving++
 		}
 	}
-	if len(other) == 0 || 2*len(k.answering(other)) > len(other) || 2*serving >= len(own) {
+	if len(other) == 0 || 2*denying > len(other) || 2*serving >= len(own) {
 		k.open()
 	}
 }
@@ -228,7 +190,7 @@ func (k *Keeper) update() {
 	}
 	f.old = slices.DeleteFunc(slices.Clone(f.old), func(shard uint64) bool { return !slices.Contains(running, shard) })
 	f.behind = behind
-	self, _ := cat.Node(k.Self.ID)
+	self, known := cat.Node(k.Self.ID) // a node that joins must get the rest of the catalog
 	var closed func(shard uint64) bool
 	var why string
 	switch {
@@ -240,7 +202,7 @@ func (k *Keeper) update() {
 		}
 		closed = func(shard uint64) bool { return shard != ordered && shard != followed }
 		why = fmt.Sprintf("the cluster has failed over to site %s, and this node serves again when it follows the new catalog: if this lasts, see lockstep site status at a node of that site", f.heard.Site)
-	case !f.confirmed && cat.Sites.On():
+	case !f.confirmed && cat.Sites.On() && known:
 		closed = func(uint64) bool { return true }
 		why = fmt.Sprintf("this node has started, and can't know whether site %s has taken over meanwhile: it serves again when most nodes of that site answer; if they are down and did not take over: lockstep site override %s",
 			cat.Sites.Other(self.Site()), self.Site())
@@ -278,43 +240,11 @@ func (k *Keeper) Override(ctx context.Context, site string) (api.Overridden, err
 	}
 	done := api.Overridden{Site: site}
 	for _, row := range k.answering(cat.NodesIn(site)) {
-		if err := k.tell(ctx, row.ID, datadir.Failover{}); err != nil {
+		if err := k.tell(ctx, row.ID, message{}); err != nil {
 			return done, &api.Problem{Code: "unavailable", Detail: fmt.Sprintf("node %s did not get the order (%v): repeat the command", row.Name, err)}
 		}
 		done.Nodes = append(done.Nodes, row.Name)
 	}
 	loglimit.Exempt(k.Self.Log).Warn("an operator lets this site serve without asking the other one", "site", site)
 	return done, nil
-}
-
-// tell makes a node store a failover, if there is one, and tells it that an operator wants its site to serve.
-func (k *Keeper) tell(ctx context.Context, node txlog.NodeID, f datadir.Failover) error {
-	raw, err := json.Marshal(f)
-	if err != nil {
-		return err
-	}
-	if node == k.Self.ID {
-		_, err = k.AnswerSite(ctx, uint64(node), raw)
-		return err
-	}
-	ctx, cancel := context.WithTimeout(ctx, timing.AskWait)
-	defer cancel()
-	_, err = k.Peers.Call(ctx, uint64(node), service.Site, raw)
-	return err
-}
-
-// AnswerSite handles another node's tell.
-func (k *Keeper) AnswerSite(_ context.Context, _ uint64, raw []byte) ([]byte, error) {
-	var f datadir.Failover
-	if err := json.Unmarshal(raw, &f); err != nil {
-		return nil, fmt.Errorf("read a failover: %w", err)
-	}
-	if f.Era > 0 {
-		if err := k.store(f, nil); err != nil {
-			return nil, err
-		}
-	}
-	k.open()
-	k.wakeUp()
-	return nil, nil
 }

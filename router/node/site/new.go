@@ -3,6 +3,7 @@ package site
 import (
 	"context"
 	"sync"
+	"time"
 
 	"lockstep/router/api"
 	"lockstep/router/node/catalog"
@@ -23,16 +24,17 @@ type Keeper struct {
 	storing sync.Mutex // held while failoverFile is written
 	flushed uint64     // the catalog's Sites.Revision that is on disk; only Run uses it
 
-	mu    sync.Mutex
-	logs  *txlog.Host // nil before Start
-	fence fence
-	file  stored // as failoverFile has it
-	stuck error  // why the failover that this node coordinates doesn't get on
+	mu       sync.Mutex
+	logs     *txlog.Host // nil before Start
+	fence    fence
+	file     stored    // as failoverFile has it
+	promised time.Time // when file.Promise was made, or else the start
+	stuck    error     // why the failover that this node coordinates doesn't get on
 }
 
 // New returns the node's Keeper.
 func New(d Deps) (*Keeper, error) {
-	k := &Keeper{Deps: d, wake: make(chan struct{}, 1)}
+	k := &Keeper{Deps: d, wake: make(chan struct{}, 1), promised: time.Now()}
 	err := d.Dir.ReadJSON(failoverFile, &k.file)
 	k.fence.heard = k.file.Failover
 	return k, err
@@ -95,5 +97,5 @@ type Admin interface {
 // Recovery is implemented by recovery.Planner.
 type Recovery interface {
 	OrderRenewal(ctx context.Context, at txlog.NodeID, r *datadir.Renewal) error
-	Sources(ctx context.Context, nodes []catalog.Node) (sources []recovery.Source, lacking []string, err error)
+	Survey(ctx context.Context, nodes []catalog.Node) (recovery.Survey, error)
 }

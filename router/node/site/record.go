@@ -34,11 +34,11 @@ func (k *Keeper) CompleteFailover(ctx context.Context, sys *replica.Replica, r *
 	cat := k.Catalog.Current()
 	c := k.Placer.RankedCluster(cat, nil)
 	err := k.eachSource(ctx, sys, &t, func(g catalog.Group, s recovery.Source) ([]byte, error) {
-		changes := c.Arrange(g.Name, uint64(s.At)).Changes
-		if changes == nil {
+		a := c.Arrange(g.Name, uint64(s.At))
+		if a.Changes == nil {
 			return nil, nil
 		}
-		return json.Marshal(admin.Arrange(cat, g.Name, changes))
+		return json.Marshal(admin.Arrange(cat, g.Name, a))
 	})
 	if err != nil {
 		return err
@@ -71,7 +71,7 @@ func (k *Keeper) eachSource(ctx context.Context, sys *replica.Replica, t *takeov
 	cat := k.Catalog.Current()
 	for _, s := range t.Groups {
 		g, ok := cat.Group(s.Group)
-		if !ok || g.Shard != s.Shard {
+		if !ok || g.Shard != s.Shard && !s.Spare || g.Origin != nil && g.Origin.Token == s.Token {
 			continue
 		}
 		if p, has := cat.Replica(g.Name, s.At); !has || p.Kind == catalog.KindWitness {

@@ -118,6 +118,7 @@ func (k *Keeper) pendingIn(cat *catalog.Catalog, g *api.GroupStatus, a plan.Arra
 		}
 		return "it has no primary"
 	}
+	var absent string
 	var steps [3]string // in the order in which they happen
 	for i, p := range replicas {
 		row, _ := cat.Node(p.Node)
@@ -125,11 +126,16 @@ func (k *Keeper) pendingIn(cat *catalog.Catalog, g *api.GroupStatus, a plan.Arra
 		switch s := g.Partitions[i]; {
 		case p.Kind == catalog.KindData && !s.Votes && !p.Leaving && !p.Away && answers:
 			steps[0] = "the copy on " + s.Node + " has no vote yet" + progress(&s)
+		case p.Kind == catalog.KindData && !s.Votes && !p.Leaving && !p.Away:
+			absent = s.Node
 		case s.Votes && cat.Passive(row):
 			steps[1] = "the copy on " + s.Node + " still votes"
 		case p.Kind == catalog.KindStandby && cat.Passive(row) && !p.Leaving && answers && !k.Monitor.StandsBy(cat, p):
 			steps[2] = "the copy on " + s.Node + " is catching up" + progress(&s)
 		}
+	}
+	if steps[1] != "" && absent != "" {
+		steps[1] += fmt.Sprintf(" until %s is back, or until lockstep partition remove %s %[1]s", absent, g.Name)
 	}
 	return cmp.Or(steps[:]...)
 }

@@ -50,7 +50,7 @@ func (k *Keeper) SetStandby(ctx context.Context, site string, wait bool) (api.Si
 // onlyOtherSite returns the site of all nodes outside the given one.
 func onlyOtherSite(cat *catalog.Catalog, site string) (other string, err error) {
 	if cat.NodesIn(site) == nil {
-		return "", &api.Problem{Code: "not_found", Detail: fmt.Sprintf("no node is in a site %q: start its nodes with --label site=%[1]s, or use lockstep node set NODE --label site=%[1]s", site)}
+		return "", &api.Problem{Code: "not_found", Detail: fmt.Sprintf("no node is in a site %q: start its nodes with --labels site=%[1]s, or use lockstep node set NODE --label site=%[1]s", site)}
 	}
 	if unnamed := cat.NodesIn(""); unnamed != nil {
 		return "", invalid("every node must name its site, and %s can't: lockstep node set %s --label site=NAME", api.JoinNames(names(unnamed), "and"), unnamed[0].Name)

@@ -37,7 +37,7 @@ func (wl *Runner) heldJobs() []jobs.Assignment {
 	var out []jobs.Assignment
 	for _, g := range cat.Groups {
 		c := wl.Replicas.Get(g.Name)
-		if c == nil {
+		if c == nil || !c.CaughtUp() { // a replica that catches up replays assignments of the past
 			continue
 		}
 		for _, t := range c.State.Tasks().List {
@@ -143,7 +143,7 @@ func (wl *Runner) beginRun(ctx context.Context, group, name string) (api.TaskRun
 		order = append(order, row.ID)
 	}
 	primary, _ := cat.NodeNamed(wl.Monitor.PrimaryOf(cat, group))
-	replicas := cat.DataReplicas(group)
+	replicas := cat.VotingReplicas(group)
 	slices.SortStableFunc(replicas, func(a, b catalog.Replica) int {
 		return cmp.Compare(b2i(a.Node == primary.ID), b2i(b.Node == primary.ID))
 	})

@@ -22,6 +22,9 @@ const pushCheckEvery = 20 * time.Millisecond
 // heldPushes returns the push tasks that this node holds.
 func (wl *Runner) heldPushes() (held []push.Held) {
 	for _, c := range wl.Replicas.All() {
+		if !c.CaughtUp() {
+			continue // it replays assignments of the past
+		}
 		var consumers map[string]*push.Consumer
 		for _, t := range c.State.Tasks().List {
 			if t.Holder != uint64(wl.Self.ID) || !push.IsTask(t.Name) {

@@ -276,7 +276,11 @@ func failoverTable(w io.Writer, p *api.FailoverPlan) error {
 		if g.Heard > g.Revision {
 			lost = fmt.Sprintf("up to %d", g.Heard)
 		}
-		t.Add(g.Group, g.Node, g.Revision, at, lost)
+		kept := fmt.Sprint(g.Revision)
+		if g.Unapplied > 0 {
+			kept += " or later"
+		}
+		t.Add(g.Group, g.Node, kept, at, lost)
 	}
 	if len(p.Groups) > 0 {
 		if err := t.Write(w); err != nil {
