@@ -48,6 +48,7 @@ tags:
   - {name: groups, description: 'Groups, their schemas, settings and copies'}
   - {name: recovery, description: 'Operator decisions: trust a copy, skip a transaction, recover a group'}
   - {name: nodes, description: 'Nodes and join tokens'}
+  - {name: sites, description: 'The active site and its standby. A standby needs format 7.'}
   - {name: tasks, description: 'Tasks and their holders'}
   - {name: policies, description: 'Placement policies'}
   - {name: access, description: 'Access control and the audit log'}
@@ -1156,6 +1157,16 @@ paths:
       responses:
         '200': {$ref: '#/components/responses/PartitionAnswer'}
         default: {$ref: '#/components/responses/ProblemAnswer'}
+    patch:
+      tags: [groups]
+      operationId: changePartition
+      summary: Give a copy a vote, or make it a standby
+      parameters: [{$ref: '#/components/parameters/WaitParam'}]
+      requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/PartitionChange'}}}}
+      responses:
+        '200': {$ref: '#/components/responses/PartitionAnswer'}
+        '202': {$ref: '#/components/responses/PartitionAnswer'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
     delete:
       tags: [groups]
       operationId: removePartition
@@ -1334,6 +1345,75 @@ paths:
       responses:
         '200': {$ref: '#/components/responses/NodeAnswer'}
         '202': {$ref: '#/components/responses/NodeAnswer'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
+  /v1/sites:
+    get:
+      tags: [sites]
+      operationId: getSites
+      summary: The sites, and how far the standby is behind
+      description: 'The view of the responding node. It needs no majority.'
+      responses:
+        '200': {$ref: '#/components/responses/SitesAnswer'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
+  /v1/sites/{site}/standby:
+    parameters: [{$ref: '#/components/parameters/SiteParam'}]
+    put:
+      tags: [sites]
+      operationId: setStandby
+      summary: Keep copies without a vote of everything in a site
+      description: 'Every node must name one of two sites with its label `site`, and must answer. The request waits until the standby has caught up. After `outcome_unknown` the change continues: repeat the request to wait for it.'
+      parameters: [{$ref: '#/components/parameters/WaitParam'}]
+      responses:
+        '200': {$ref: '#/components/responses/SitesAnswer'}
+        '202': {$ref: '#/components/responses/SitesAnswer'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
+    delete:
+      tags: [sites]
+      operationId: endStandby
+      summary: Stop treating a site as the standby; its copies stay
+      responses:
+        '200': {$ref: '#/components/responses/SitesAnswer'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
+  /v1/sites/{site}/switch:
+    parameters: [{$ref: '#/components/parameters/SiteParam'}]
+    post:
+      tags: [sites]
+      operationId: switchSite
+      summary: Make the standby the active site, and lose nothing
+      description: 'Both sites must run. The old site becomes the standby. If the site is active already, the request only waits until nothing is pending.'
+      parameters: [{$ref: '#/components/parameters/WaitParam'}]
+      responses:
+        '200': {$ref: '#/components/responses/SitesAnswer'}
+        '202': {$ref: '#/components/responses/SitesAnswer'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
+  /v1/sites/{site}/failover:
+    parameters: [{$ref: '#/components/parameters/SiteParam'}]
+    get:
+      tags: [sites]
+      operationId: planFailover
+      summary: Plan the failover to a site; changes nothing
+      description: 'Ask a node of that site. It refuses with `quorum_present` while a node of the other site answers, and with `node_unavailable` unless most nodes of its own site do.'
+      responses:
+        '200': {description: The plan, content: {application/json: {schema: {$ref: '#/components/schemas/FailoverPlan'}}}}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
+    post:
+      tags: [sites]
+      operationId: failOver
+      summary: Execute a failover plan
+      description: 'What only the other site has is lost. After `outcome_unknown` the failover continues: repeat the request to wait for it.'
+      requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/FailoverOrder'}}}}
+      responses:
+        '200': {$ref: '#/components/responses/SitesAnswer'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
+  /v1/sites/{site}/override:
+    parameters: [{$ref: '#/components/parameters/SiteParam'}]
+    post:
+      tags: [sites]
+      operationId: overrideFence
+      summary: Let a site serve that has started while the other one is down
+      description: 'Ask a node of that site. If the other site has taken over meanwhile, both take writes, and those of this site are set aside when the two meet.'
+      responses:
+        '200': {description: The nodes that got the order, content: {application/json: {schema: {$ref: '#/components/schemas/Overridden'}}}}
         default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/tokens:
     get:
@@ -1722,6 +1802,7 @@ components:
     CallParam: {name: call, in: path, required: true, schema: {type: string}, description: 'The id of a delayed call, percent-encoded: a slash is %2F'}
     IdempotencyKeyParam: {name: Idempotency-Key, in: header, schema: {type: string}, description: 'A retry with the same key is executed only once'}
     NodeParam: {name: node, in: path, required: true, schema: {type: string}}
+    SiteParam: {name: site, in: path, required: true, schema: {type: string}, description: 'A value of the node label `site`'}
     TaskParam: {name: task, in: path, required: true, schema: {type: string}}
     OfGroupParam: {name: group, in: query, schema: {type: string}, description: 'Needed for tasks that every group has: primary, verify, backup'}
     WaitParam: {name: wait, in: query, schema: {type: boolean, default: true}, description: 'If false, respond immediately with 202 and a Location to poll'}
@@ -1807,6 +1888,7 @@ components:
     RemovalAnswer: {description: Progress of the removal, content: {application/json: {schema: {$ref: '#/components/schemas/Removal'}}}}
     SettingsAnswer: {description: All settings, content: {application/json: {schema: {$ref: '#/components/schemas/Settings'}}}}
     NodeAnswer: {description: The node, content: {application/json: {schema: {$ref: '#/components/schemas/Node'}}}}
+    SitesAnswer: {description: The sites, content: {application/json: {schema: {$ref: '#/components/schemas/SiteStatus'}}}}
     FormatAnswer: {description: The format, content: {application/json: {schema: {$ref: '#/components/schemas/Format'}}}}
     TokensAnswer: {description: The tokens without their secrets, content: {application/json: {schema: {$ref: '#/components/schemas/TokenList'}}}}
     TaskAnswer: {description: The task, headers: {ETag: {$ref: '#/components/headers/ETagHeader'}}, content: {application/json: {schema: {$ref: '#/components/schemas/Task'}}}}
@@ -2634,7 +2716,8 @@ components:
         status: {type: string}
         revision: {type: integer, format: int64}
         lag: {type: integer, format: int64}
-        kind: {type: string, description: 'Data or witness. A witness votes but has no data'}
+        lag_ms: {type: integer, format: int64, description: 'For a standby: the age of the oldest revision that it lacks'}
+        kind: {type: string, description: 'Data, standby or witness. A standby has data but no vote, and its `role` is joining until it has caught up. A witness votes but has no data'}
         votes: {type: boolean, description: 'The copy counts towards majorities: it has joined and was not replaced'}
         leaving: {type: boolean, description: 'The copy is being removed and wiped'}
         replaces: {type: string, description: 'The node whose copy leaves when this one votes'}
@@ -2681,6 +2764,7 @@ components:
         node: {type: string, description: '`node` and `revision` identify the copy that the group was rebuilt from'}
         revision: {type: integer, format: int64}
         backup: {type: string, description: 'The recording that the group was restored from'}
+        failover: {type: string, description: 'The site that took over, if the recovery was part of a failover'}
         may_be_lost: {type: array, items: {$ref: '#/components/schemas/LostRevisions'}}
     LostRevisions:
       type: object
@@ -2837,6 +2921,13 @@ components:
         node: {type: string}
         replaces: {type: string, description: 'The node whose copy of the group leaves when this one votes'}
         from: {type: string, description: 'Another group that the node leaves'}
+        kind: {type: string, enum: [data, standby], description: 'A standby has no vote, and needs format 7. The default is the kind of the replaced copy, or else data'}
+    PartitionChange:
+      type: object
+      description: 'The kind that a copy gets.'
+      required: [kind]
+      properties:
+        kind: {type: string, enum: [data, standby], description: 'A standby has no vote, and needs format 7'}
     Removal:
       type: object
       description: 'The progress of removing copies.'
@@ -2935,6 +3026,72 @@ components:
         node: {type: string}
         incarnation: {type: integer, format: int64, description: 'How often the group was rebuilt. Each recovery skips a million revisions'}
         revision: {type: integer, format: int64}
+    SiteStatus:
+      type: object
+      description: 'The sites of a cluster, as one node sees them.'
+      required: [active, standby, failovers, pending, sites, groups]
+      properties:
+        active: {type: string, description: 'The site that votes. It and `standby` are empty if the cluster has no standby'}
+        standby: {type: string}
+        failovers: {type: integer, format: int64, description: 'The number of failovers so far'}
+        fenced: {type: string, description: 'If set, why this node takes no part in its groups, and what to do'}
+        pending: {type: array, items: {type: string}, description: 'What does not match the sites yet. It is empty once a change is complete'}
+        sites: {type: array, items: {$ref: '#/components/schemas/Site'}}
+        groups: {type: array, items: {$ref: '#/components/schemas/StandbyGroup'}}
+    Site:
+      type: object
+      description: 'The nodes with one value of the label `site`.'
+      required: [name, nodes]
+      properties:
+        name: {type: string, description: 'Empty for the nodes without that label'}
+        nodes: {type: array, items: {type: string}}
+        away: {type: array, items: {type: string}, description: 'Those of `nodes` that do not answer'}
+    StandbyGroup:
+      type: object
+      description: 'How far the standby site is behind in one group.'
+      required: [group, revision, copies, lag, lag_ms]
+      properties:
+        group: {type: string}
+        revision: {type: integer, format: int64}
+        copies: {type: integer, format: int64, description: 'The copies in the site that answer and have caught up once'}
+        node: {type: string, description: 'The node with the best copy in the site, if there is one'}
+        lag: {type: integer, format: int64, description: 'The revisions that this copy lacks'}
+        lag_ms: {type: integer, format: int64, description: 'The age of the oldest of them'}
+        reason: {type: string, description: 'Why the site has no copy'}
+    FailoverPlan:
+      type: object
+      description: 'A proposed failover for an operator to approve.'
+      required: [site, token, groups, warnings]
+      properties:
+        site: {type: string}
+        token: {type: string, description: 'Identifies the plan. It is empty if the site is active already'}
+        groups: {type: array, items: {$ref: '#/components/schemas/KeptGroup'}, description: 'The catalog, named system, and each group of which the site has a copy'}
+        warnings: {type: array, items: {type: string}}
+    KeptGroup:
+      type: object
+      description: 'How much of a group a failover keeps at least.'
+      required: [group, node, revision]
+      properties:
+        group: {type: string}
+        node: {type: string, description: 'The node with the copy to rebuild from'}
+        revision: {type: integer, format: int64}
+        time: {type: string, format: date-time, description: 'The time of that revision'}
+        heard: {type: integer, format: int64, description: 'The highest revision that the lost site has reported, if that is higher'}
+    FailoverOrder:
+      type: object
+      description: 'The approval of a failover plan.'
+      required: [token]
+      properties:
+        token: {type: string}
+        by: {type: string, description: 'Who decided, for the record'}
+        resume: {type: boolean, description: 'Leave schedules, delayed calls and push consumers running. By default they are paused, because they could repeat what was lost'}
+    Overridden:
+      type: object
+      description: 'The nodes whose fence an operator has opened.'
+      required: [site, nodes]
+      properties:
+        site: {type: string}
+        nodes: {type: array, items: {type: string}}
     TokenList:
       type: object
       description: 'The join tokens without their secrets.'

@@ -124,6 +124,8 @@ func TestEveryMemberIsDescribed(t *testing.T) {
 		"Node": api.NodeDetail{}, "NodeChange": api.NodeChange{}, "GroupSpec": api.GroupSpec{}, "PartitionSpec": api.PartitionSpec{}, "Removal": api.Removal{},
 		"Handover": api.Handover{}, "VerifyReport": api.VerifyReport{}, "VerifiedCopy": api.VerifiedCopy{},
 		"RecoveryPlan": api.RecoveryPlan{}, "SurvivingCopy": api.SurvivingCopy{}, "RecoveryOrder": api.RecoveryOrder{}, "RecoveryResult": api.RecoveryResult{},
+		"PartitionChange": api.PartitionChange{}, "SiteStatus": api.SiteStatus{}, "Site": api.Site{}, "StandbyGroup": api.StandbyGroup{},
+		"FailoverPlan": api.FailoverPlan{}, "KeptGroup": api.KeptGroup{}, "FailoverOrder": api.FailoverOrder{}, "Overridden": api.Overridden{},
 		"Format": api.FormatStatus{}, "TokenList": api.TokenList{}, "TokenStatus": api.TokenStatus{}, "Token": api.Token{},
 		"Task": api.TaskStatus{}, "TaskHolder": api.TaskHolder{}, "TaskAssignment": api.TaskAssignment{}, "TaskLogs": api.TaskLogs{}, "TaskLine": tasks.Line{},
 		"TaskVersions": api.TaskVersions{}, "TaskVersion": api.TaskVersion{},

@@ -85,12 +85,12 @@ func TestAnswersAreAsDescribed(t *testing.T) {
 		t.Error(err)
 	}
 	// A healthy group refuses these. Package router checks their types against the description.
-	if refused := []string{"planRecovery", "recoverGroup", "repairPart", "skipTransaction", "trustCopy"}; !slices.Equal(c.Unseen(), refused) {
+	if refused := []string{"failOver", "planRecovery", "recoverGroup", "repairPart", "skipTransaction", "trustCopy"}; !slices.Equal(c.Unseen(), refused) {
 		t.Errorf("never succeeded: %v; want only %v", c.Unseen(), refused)
 	}
 }
 
-var refusedWhileWell = regexp.MustCompile(`/(recover|repair|trust|skip)$`)
+var refusedWhileWell = regexp.MustCompile(`/(failover|recover|repair|trust|skip)$`)
 
 // describedSteps are requests, with " | " between their headers, and after two spaces their bodies.
 const describedSteps = `
@@ -207,6 +207,9 @@ PUT /v1/groups/bank/settings  {"replace_after": "30m"}
 POST /v1/groups/bank/partitions  {"node": "n2"}
 GET /v1/groups/bank/partitions
 GET /v1/groups/bank/partitions/n2
+POST /v1/groups/bank/partitions  {"node": "n3", "kind": "standby"}
+PATCH /v1/groups/bank/partitions/n3  {"kind": "data"}
+DELETE /v1/groups/bank/partitions/n3
 POST /v1/groups/bank/primary  {"node": "n2"}
 POST /v1/groups/bank/primary  {"node": "n1"}
 POST /v1/groups/bank/trust  {"node": "n1"}
@@ -251,6 +254,20 @@ GET /v1/tasks/web/health
 OPTIONS /v1/tasks/web/health
 DELETE /v1/tasks/web
 DELETE /v1/groups/bank/partitions/n2
+DELETE /v1/groups/copied
+DELETE /v1/groups/queue
+DELETE /v1/groups/timed
+PATCH /v1/nodes/n1  {"labels": {"site": "east"}}
+PATCH /v1/nodes/n2  {"labels": {"site": "east"}}
+PATCH /v1/nodes/n3  {"labels": {"site": "west"}}
+PUT /v1/sites/west/standby
+GET /v1/sites
+POST /v1/sites/east/switch
+GET /v1/sites/east/failover
+POST /v1/sites/east/failover  {"token": "none"}
+POST /v1/sites/east/override
+DELETE /v1/sites/west/standby
+DELETE /v1/groups/bank/partitions/n3
 POST /v1/nodes/n2/drain
 POST /v1/nodes/n2/undrain
 POST /v1/nodes/n2/replace  {"with": "n3"}

@@ -65,7 +65,7 @@ const page = "https://app.example"
 // startServer serves the routes in memory until the test ends, and returns a client.
 func startServer(t *testing.T) *http.Client {
 	cluster, cfg := &fakeCluster{}, router.Defaults()
-	cfg.Cluster, cfg.Routes = cluster, Routes(Services{Groups: fakeGroups{}, Partitions: cluster, Nodes: cluster, Tokens: cluster})
+	cfg.Cluster, cfg.Routes = cluster, Routes(Services{Groups: fakeGroups{}, Partitions: cluster, Nodes: cluster, Sites: fakeSites{}, Tokens: cluster})
 	cfg.Callers, cfg.Readers = cluster, unused{}
 	cfg.Forwarder, cfg.Relays, cfg.Audit, cfg.Across, cfg.Covers = unused{}, unused{}, unused{}, unused{}, unused{}
 	cfg.Origins = []string{page}

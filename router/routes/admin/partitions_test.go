@@ -27,6 +27,12 @@ func TestPartitionsOverHTTP(t *testing.T) {
 		{"POST /v1/groups/bank/partitions", `{}`, 422, `/node: name the node`},
 		{"POST /v1/groups/bank/partitions", `{"node": "n4", "from": "a", "replaces": "n1"}`, 422, `not both`},
 		{"POST /v1/groups/bank/partitions", `{"knot": "n4"}`, 400, `unknown field`},
+		{"POST /v1/groups/bank/partitions", `{"node": "n4", "kind": "standby"}`, 201, `"kind":"standby"`},
+		{"POST /v1/groups/bank/partitions", `{"node": "n4", "kind": "witness"}`, 422, `/kind: give data`},
+		{"PATCH /v1/groups/bank/partitions/n2", `{"kind": "standby"}`, 200, `"kind":"standby"`},
+		{"PATCH /v1/groups/bank/partitions/n2?wait=false", `{"kind": "data"}`, 202, `"kind":"data"`},
+		{"PATCH /v1/groups/bank/partitions/n2", `{}`, 422, `/kind: give data`},
+		{"PATCH /v1/groups/nobody/partitions/n2", `{"kind": "data"}`, 404, `"code":"unknown_group"`},
 		{"DELETE /v1/groups/bank/partitions/n2", "", 200, `"status":"removed"`},
 		{"DELETE /v1/groups/bank/partitions/n1", "", 409, `"code":"last_copy"`},
 		{"DELETE /v1/groups/bank?wait=false", "", 202, `"status":"removed"`},
@@ -55,7 +61,11 @@ func (c *fakeCluster) AddPartition(_ context.Context, group string, spec api.Par
 	case "n9":
 		return api.PartitionStatus{}, false, &api.Problem{Code: "node_draining", Group: group, Detail: "node n9 is drained"}
 	}
-	return api.PartitionStatus{Node: spec.Node, Role: "joining", Replaces: spec.Replaces}, true, nil
+	return api.PartitionStatus{Node: spec.Node, Role: "joining", Replaces: spec.Replaces, Kind: spec.Kind}, true, nil
+}
+
+func (c *fakeCluster) SetPartitionKind(_ context.Context, _, node, kind string, _ bool) (api.PartitionStatus, error) {
+	return api.PartitionStatus{Node: node, Kind: kind}, nil
 }
 
 func (c *fakeCluster) RemovePartition(_ context.Context, group, node string, wait bool) (api.Removal, error) {
