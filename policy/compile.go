@@ -149,7 +149,21 @@ func (p *Policy) noteReads() {
 	}) {
 		p.Warnings = append(p.Warnings, "it mentions node.status without comparing it: so unavailable nodes may be chosen too")
 	}
+	if p.compares("partition.role", RoleStandby) && !p.seesKind && p.Task != TaskReader {
+		p.Warnings = append(p.Warnings, "it names the role standby, but a standby gets no task except reader unless the policy mentions partition.kind: compare that instead")
+	}
 }
+
+// compares reports whether an expression of require or prefer compares a variable with a text.
+func (p *Policy) compares(variable, text string) bool {
+	return slices.ContainsFunc(slices.Concat(p.require, p.prefer), func(x *expression) bool {
+		return slices.ContainsFunc(x.outline.Compared, func(c lang.Comparison) bool { return c.Field == variable && c.Text == text })
+	})
+}
+
+// NamesStandbys reports whether an expression names partition.kind or the role standby. Older programs
+// can't compile those.
+func (p *Policy) NamesStandbys() bool { return p.seesKind || p.compares("partition.role", RoleStandby) }
 
 // noField matches the language's error about an unknown field.
 var noField = regexp.MustCompile(`^no field (\w+) in (node|group|task)$`)

@@ -21,6 +21,7 @@ import (
 //	  n1: {status: suspect, labels: {zone: eu-1}, cpu: 0.3, partition: {lag: 2}}
 //	  n2: {failures: 3}        # task.failures; unable: true if it lacks the program
 //	  n3: {partition: none}    # no copy of the group
+//	  n4: {partition: {kind: standby}}
 //
 // By default a node is available and has a subscriber's copy, or the primary's if it holds the task
 // primary. size, available and zones of the group are counted from its nodes if they are missing.
@@ -325,6 +326,9 @@ func readNode(at tree.Cursor, c *Candidate) {
 			c.Partition = &Partition{Role: RoleSubscriber, Status: Available}
 		}
 		readFields(part, partitionFields(), c.Partition)
+		if role, kind := part.Field("role"), part.Field("kind"); role.Here() && kind.Here() && role.Node.Text != c.Partition.Role && part.Problems.None() {
+			kind.Fail(tree.Invalid, "a copy with the role %s can't have the kind %s: give only one of the two", role.Node.Text, kind.Node.Text)
+		}
 	}
 }
 

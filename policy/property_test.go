@@ -14,7 +14,7 @@ import (
 // anyDocument returns a random policy with all kinds of expressions, hold and margin.
 func anyDocument(t *rapid.T, task string) string {
 	require := []string{"node.status == 'available'", "partition.lag < 10", "node.labels.zone != 'a'", "node.status in ['available', 'unavailable']", "10 / node.tasks > 0"}
-	prefer := []string{"1.0 - node.cpu", "node.labels.zone == 'b'", "partition.role == 'subscriber'", "1 / partition.lag", "node.name == task.holder", "now.getHours() < 12"}
+	prefer := []string{"1.0 - node.cpu", "node.labels.zone == 'b'", "partition.role == 'subscriber'", "1 / partition.lag", "node.name == task.holder", "now.getHours() < 12", "partition.kind == 'standby'"}
 	var b strings.Builder
 	fmt.Fprintf(&b, "policy: p\ntask: %s\nhold: %ds\nmargin: %d\n", task, rapid.IntRange(0, 60).Draw(t, "hold"), rapid.IntRange(0, 30).Draw(t, "margin"))
 	if task == "mailer" {
@@ -43,7 +43,7 @@ func anyInput(t *rapid.T, task string) *Input {
 			Status: rapid.SampledFrom([]string{Available, Available, Available, Suspect, Unavailable, Draining, Drained}).Draw(t, "status"),
 			Labels: map[string]string{"zone": rapid.SampledFrom([]string{"a", "b", "c"}).Draw(t, "zone")}, Tasks: int64(rapid.IntRange(0, 2).Draw(t, "tasks"))}}
 		if rapid.IntRange(0, 9).Draw(t, "copy") > 0 {
-			c.Partition = &Partition{Role: rapid.SampledFrom([]string{RolePrimary, RoleSubscriber, RoleSubscriber, RoleJoining, RoleWitness}).Draw(t, "role"),
+			c.Partition = &Partition{Role: rapid.SampledFrom([]string{RolePrimary, RoleSubscriber, RoleSubscriber, RoleJoining, RoleWitness, RoleStandby}).Draw(t, "role"),
 				Lag: int64(rapid.IntRange(0, 12).Draw(t, "lag")), Diverged: rapid.IntRange(0, 9).Draw(t, "diverged") == 0}
 		}
 		in.Candidates = append(in.Candidates, c)
@@ -231,7 +231,7 @@ func TestVariablesHaveTheirValues(t *testing.T) {
 	for name, want := range map[string]string{
 		"node.name": "'name'", "node.status": "'suspect'", "node.labels.zone": "'z'", "node.labels['no/such']": "''", "node.version": "'version'", "node.os": "'os'", "node.arch": "'arch'",
 		"node.cpu": "0.1", "node.memory_free": "0.2", "node.disk_free": "0.3", "node.heartbeat_age": "duration('1s')", "node.uptime": "duration('2s')",
-		"node.tasks": "3", "node.primaries": "4", "node.partitions": "5", "partition.role": "'primary'", "partition.status": "'status'",
+		"node.tasks": "3", "node.primaries": "4", "node.partitions": "5", "partition.role": "'primary'", "partition.kind": "'data'", "partition.status": "'status'",
 		"partition.revision": "6", "partition.lag": "7", "partition.lag_time": "duration('8s')", "partition.apply_rate": "9.5", "partition.size_bytes": "10", "partition.diverged": "true",
 		"group.name": "'group'", "group.labels.a": "'b'", "group.size": "12", "group.available": "13", "group.zones.z": "14", "group.zones.other": "0",
 		"task.name": "'backup'", "task.kind": "'backup'", "task.holder": "'holder'", "task.held_for": "duration('15s')", "task.labels.c": "'d'", "task.failures": "16", "now": "timestamp(11)",

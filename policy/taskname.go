@@ -2,7 +2,6 @@ package policy
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"lockstep/engine/schema/tree"
@@ -71,12 +70,5 @@ func oneTypo(a, b string) bool {
 
 // NamesPush reports whether the policy names push tasks or their kind, which older programs don't know.
 func (p *Policy) NamesPush() bool {
-	for _, x := range slices.Concat(p.require, p.prefer) {
-		for _, c := range x.outline.Compared {
-			if c.Field == "task.kind" && c.Text == KindPush {
-				return true
-			}
-		}
-	}
-	return KindOf(p.Task) == KindPush
+	return p.compares("task.kind", KindPush) || KindOf(p.Task) == KindPush
 }

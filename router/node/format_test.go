@@ -72,6 +72,9 @@ func TestTheFormatIsRaisedByAnOperator(t *testing.T) {
 	if status, _, text := n2.ask("POST", "/v1/groups/bank/transactions", "application/json", []byte(`{"import": {"table": "t"}}`)); status != 422 || !strings.Contains(text, "lockstep cluster format 3") {
 		t.Errorf("an import in format 2: %d %s", status, text)
 	}
+	for _, expr := range []string{"partition.kind == 'data'", "partition.role in ['subscriber', 'standby']"} {
+		n2.denies("PUT", "/v1/policies/far", fmt.Sprintf(`{"policy": "far", "task": "reader", "prefer": [{"expr": %q}]}`, expr), "lockstep cluster format 7")
+	}
 	n3 := newMember(t, "n3", n1.cfg.Raft)
 	node.KnowFormat(&n3.cfg, 1)
 	if err := n3.refused(); !strings.Contains(err.Error(), "the cluster writes format 2") {

@@ -101,6 +101,9 @@ func (pl *Placer) PutPolicy(ctx context.Context, put api.PolicyPut) (api.PolicyR
 	if p.NamesPush() && pl.Catalog.ClusterFormat() < engine.FormatServices {
 		return result, &api.Problem{Code: "invalid", Detail: fmt.Sprintf("push tasks need format %d: upgrade all nodes, then run: lockstep cluster format %[1]d", engine.FormatServices)}
 	}
+	if p.NamesStandbys() && pl.Catalog.ClusterFormat() < engine.FormatGuards {
+		return result, &api.Problem{Code: "invalid", Detail: fmt.Sprintf("partition.kind and the role standby need format %d, because older nodes would ignore the policy: upgrade all nodes, then run: lockstep cluster format %[1]d", engine.FormatGuards)}
+	}
 	row, there := cat.Policy(put.Name)
 	same := there && row.Document == string(doc)
 	if !same {

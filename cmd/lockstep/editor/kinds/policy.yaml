@@ -117,7 +117,8 @@ node:
       doc: "Its copy of the group, or none."
       type: [string, object, "null"]
       fields:
-        role: {enum: [primary, subscriber, joining, witness], doc: "The role of the copy."}
+        role: {enum: [primary, subscriber, joining, witness, standby], doc: "The role of the copy."}
+        kind: {enum: [data, standby, witness], doc: "A standby has no vote, and a witness has no data. The default follows from the role."}
         status: {type: string, doc: "The default is available."}
         revision: {type: integer, doc: "The revision that it has applied."}
         lag: {type: integer, doc: "How many revisions it is behind."}

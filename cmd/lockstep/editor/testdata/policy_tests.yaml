@@ -8,7 +8,7 @@ status:
   nodes:
     n1: {status: available, labels: {zone: eu}, version: v1, os: linux, arch: arm64, cpu: 0.5, memory_free: 1, disk_free: 1,
          heartbeat_age: 1s, uptime: 1h, tasks: 1, primaries: 0, partitions: 1, dedicated: bank, failures: 0, unable: false,
-         partition: {role: subscriber, status: available, revision: 5, lag: 0, lag_time: 0s, apply_rate: 1, size_bytes: 1, diverged: false}}
+         partition: {role: subscriber, kind: data, status: available, revision: 5, lag: 0, lag_time: 0s, apply_rate: 1, size_bytes: 1, diverged: false}}
 tests:
   - {name: one, status: {holders: [{node: n1, held: 1m}]}, change: {n1: {cpu: 0}}, after: 1s, expect: {choice: n1}}
   - {name: two, steps: [{change: {n1: {cpu: 0}}, after: 1s, expect: {choice: n1}}]}
