@@ -117,6 +117,29 @@ var alertCases = []alertCase{{
 		}
 	},
 }, {
+	name:  "the standby hangs",
+	fires: []string{"LockstepStandbyBehind"},
+	once: func(c *faultyCluster) {
+		c.makeStandby()
+		c.delay[2].Store(int64(time.Hour))
+		c.n1.must("POST", transactions, emptyTransaction)
+	},
+}, {
+	name:  "the standby site is lost",
+	fires: []string{"LockstepStandbyNoCopy"},
+	once: func(c *faultyCluster) {
+		c.makeStandby()
+		c.n3.crash()
+	},
+}, {
+	name:  "a site starts while the other one is down",
+	fires: []string{"LockstepNodeFenced"},
+	once: func(c *faultyCluster) {
+		c.makeStandby()
+		each([]*member{c.n1, c.n2, c.n3}, (*member).crash)
+		c.n1.start()
+	},
+}, {
 	name:  "the preferred primary is slow",
 	fires: []string{"LockstepPrimaryMisplaced"},
 	once: func(c *faultyCluster) {
@@ -177,12 +200,12 @@ var alertCases = []alertCase{{
 
 // faultyCluster holds the switches for faults. Arrays have one element for each node.
 type faultyCluster struct {
-	n1, n3   *member
-	targets  []string
-	clock    wrongClock      // of n3
-	diskUsed atomic.Uint64   // percent of every disk
-	delay    [3]atomic.Int64 // extra time to execute an entry of the bank
-	random   [3]divider
+	n1, n2, n3 *member
+	targets    []string
+	clock      wrongClock      // of n3
+	diskUsed   atomic.Uint64   // percent of every disk
+	delay      [3]atomic.Int64 // extra time to execute an entry of the bank
+	random     [3]divider
 }
 
 func startFaulty(t *testing.T, config func(*node.Config)) *faultyCluster {
@@ -207,7 +230,7 @@ func startFaulty(t *testing.T, config func(*node.Config)) *faultyCluster {
 			config(cfg)
 		}
 	})
-	c.n1, c.n3 = nodes[0], nodes[2]
+	c.n1, c.n2, c.n3 = nodes[0], nodes[1], nodes[2]
 	c.n1.lead()
 	return c
 }
@@ -216,6 +239,14 @@ func startFaulty(t *testing.T, config func(*node.Config)) *faultyCluster {
 func (c *faultyCluster) loseVerifier() {
 	c.n1.must("PUT", "/v1/policies/third", `{"policy": "third", "task": "verify", "schedule": "* * * * *", "require": ["node.name == 'n3'"]}`)
 	c.n3.crash()
+}
+
+// makeStandby makes n3 the standby site of the others.
+func (c *faultyCluster) makeStandby() {
+	for name, site := range map[string]string{"n1": "east", "n2": "east", "n3": "west"} {
+		c.n1.must("PATCH", "/v1/nodes/"+name, fmt.Sprintf(`{"labels": {"site": %q}}`, site))
+	}
+	c.n1.settle("PUT", "/v1/sites/west/standby", "")
 }
 
 // burst sends transactions at the same time and waits for their answers, which may be refusals.

@@ -160,6 +160,33 @@ groups:
           summary: 'The group {{ $labels.group }} had {{ $value }} elections within 15 minutes.'
           runbook: 'Handovers and restarts count too. Otherwise look for lossy links and nodes without processor time; if nodes are far apart, raft_profile must be wan.'
           runbook_url: '{{ with query "lockstep_node_info" }}{{ . | first | label "url" }}{{ end }}/alerts/LockstepManyElections'
+  - name: lockstep-sites
+    rules:
+      - alert: LockstepStandbyNoCopy
+        # Only the primary's view counts: a standby that is cut off still sees its own copies.
+        expr: max by (group) (lockstep_standby_copies and lockstep_raft_leader == 1) == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The standby site has no working copy of {{ $labels.group }}.'
+          runbook: 'lockstep site status names the nodes that are away, and why a group has no copy. Start them, or repair the link between the sites.'
+          runbook_url: '{{ with query "lockstep_node_info" }}{{ . | first | label "url" }}{{ end }}/alerts/LockstepStandbyNoCopy'
+      - alert: LockstepStandbyBehind
+        expr: max by (group) (lockstep_standby_lag_seconds and lockstep_standby_copies > 0 and lockstep_raft_leader == 1) > 10
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The standby site is {{ $value | humanizeDuration }} behind in {{ $labels.group }}.'
+          runbook: 'Look at the link between the sites and at the disks of the standby: a failover would lose that much.'
+          runbook_url: '{{ with query "lockstep_node_info" }}{{ . | first | label "url" }}{{ end }}/alerts/LockstepStandbyBehind'
+      - alert: LockstepNodeFenced
+        expr: max by (instance) (lockstep_site_fenced) == 1
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: 'The node at {{ $labels.instance }} is fenced: it takes no part in its groups.'
+          runbook: 'lockstep site status at that node says why. Start the other site or repair the link; do not recover its groups.'
+          runbook_url: '{{ with query "lockstep_node_info" }}{{ . | first | label "url" }}{{ end }}/alerts/LockstepNodeFenced'
   - name: lockstep-service
     rules:
       - alert: LockstepServerFaults

@@ -367,3 +367,67 @@ tests:
               summary: 'The schedules and delayed calls of shop have been paused for an hour.'
               runbook: 'Forked and restored groups begin like this. If they should run: lockstep schedule resume shop.'
               runbook_url: '/alerts/LockstepTimersPaused'
+  - name: The standby site is cut off and still sees its own copies; one alert fires
+    interval: 15s
+    input_series:
+      - {series: 'lockstep_raft_leader{group="bank",instance="a"}', values: '1x48'}
+      - {series: 'lockstep_raft_leader{group="bank",instance="b"}', values: '0x48'}
+      - {series: 'lockstep_standby_copies{group="bank",instance="a"}', values: '3x4 0x44'}
+      - {series: 'lockstep_standby_copies{group="bank",instance="b"}', values: '3x48'}
+      - {series: 'lockstep_standby_lag_seconds{group="bank",instance="a"}', values: '0x4 0+15x44'}
+    alert_rule_test:
+      - {alertname: LockstepStandbyNoCopy, eval_time: 5m}
+      - alertname: LockstepStandbyNoCopy
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: {severity: warning, group: bank}
+            exp_annotations:
+              summary: 'The standby site has no working copy of bank.'
+              runbook: 'lockstep site status names the nodes that are away, and why a group has no copy. Start them, or repair the link between the sites.'
+              runbook_url: '/alerts/LockstepStandbyNoCopy'
+      - {alertname: LockstepStandbyBehind, eval_time: 8m}
+  - name: One node is cut off; the standby still follows the primary
+    interval: 15s
+    input_series:
+      - {series: 'lockstep_raft_leader{group="bank",instance="a"}', values: '1x48'}
+      - {series: 'lockstep_raft_leader{group="bank",instance="b"}', values: '0x48'}
+      - {series: 'lockstep_standby_copies{group="bank",instance="a"}', values: '3x48'}
+      - {series: 'lockstep_standby_copies{group="bank",instance="b"}', values: '0x48'}
+      - {series: 'lockstep_standby_lag_seconds{group="bank",instance="a"}', values: '0.1x48'}
+      - {series: 'lockstep_standby_lag_seconds{group="bank",instance="b"}', values: '60x48'}
+    alert_rule_test:
+      - {alertname: LockstepStandbyNoCopy, eval_time: 10m}
+      - {alertname: LockstepStandbyBehind, eval_time: 10m}
+  - name: The standby site is behind for a moment, and later for long
+    interval: 15s
+    input_series:
+      - {series: 'lockstep_raft_leader{group="bank",instance="a"}', values: '1x48'}
+      - {series: 'lockstep_raft_leader{group="bank",instance="b"}', values: '0x48'}
+      - {series: 'lockstep_standby_copies{group="bank",instance="a"}', values: '3x48'}
+      - {series: 'lockstep_standby_lag_seconds{group="bank",instance="a"}', values: '0 45x4 0x10 45x30'}
+    alert_rule_test:
+      - {alertname: LockstepStandbyBehind, eval_time: 1m15s}
+      - alertname: LockstepStandbyBehind
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: {severity: warning, group: bank}
+            exp_annotations:
+              summary: 'The standby site is 45s behind in bank.'
+              runbook: 'Look at the link between the sites and at the disks of the standby: a failover would lose that much.'
+              runbook_url: '/alerts/LockstepStandbyBehind'
+      - {alertname: LockstepStandbyNoCopy, eval_time: 8m}
+  - name: Every node starts fenced; one stays so
+    interval: 15s
+    input_series:
+      - {series: 'lockstep_site_fenced{instance="a"}', values: '1 0x47'}
+      - {series: 'lockstep_site_fenced{instance="b"}', values: '1x48'}
+    alert_rule_test:
+      - {alertname: LockstepNodeFenced, eval_time: 1m}
+      - alertname: LockstepNodeFenced
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: b}
+            exp_annotations:
+              summary: 'The node at b is fenced: it takes no part in its groups.'
+              runbook: 'lockstep site status at that node says why. Start the other site or repair the link; do not recover its groups.'
+              runbook_url: '/alerts/LockstepNodeFenced'
