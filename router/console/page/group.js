@@ -64,7 +64,7 @@ function copyRow(group, p, inService, free, rate) {
   return h("tr", null, h("th", { scope: "row" }, p.node), h("td", null, role(p)), h("td", null, is(joins && inService ? "joining" : p.status)),
     h("td", { class: "number" }, number(p.revision)), h("td", null, p.kind !== "witness" && lag(p), h("small", null, behind(p, rate))),
     h("td", null, h("div", { class: "buttons" },
-      inService && p.status === "available" && p.role !== "primary" && p.votes && p.kind !== "witness" && h("button", { class: "small", "data-do": "handover", ...data, "aria-label": `Make primary … (${p.node})` }, "Make primary …"),
+      inService && p.status === "available" && p.role !== "primary" && p.votes && !["witness", "standby"].includes(p.kind) && h("button", { class: "small", "data-do": "handover", ...data, "aria-label": `Make primary … (${p.node})` }, "Make primary …"),
       p.kind !== "witness" && !joins && p.status !== "unknown" && h("button", { class: "small", "data-do": "move", ...data, "data-free": free, "aria-label": `Move … (${p.node})` }, "Move …"))));
 }
 

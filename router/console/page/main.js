@@ -13,7 +13,7 @@ import { http } from "./interface.js";
 
 const second = 1000;
 const main = document.getElementById("main");
-const state = { status: null, heard: null, problem: null };
+const state = { status: null, sites: null, heard: null, problem: null };
 let shown = null; // the page: {title, draw(status)}
 let pastAsked = false, pulses = 0;
 
@@ -47,7 +47,7 @@ function draw() {
     (token() || wantsToken()) && h("button", { class: "small", "data-do": "sign" }, token() ? "Sign out" : "Sign in"));
   fill(document.getElementById("lost"), state.problem && lost());
   main.hidden = !state.status && needsToken() && !["audit", "http", "groups"].includes(place); // these work without the status
-  if (state.status) shown.draw?.(state.problem ? outdated(state.status) : state.status);
+  if (state.status) shown.draw?.(state.problem ? outdated(state.status) : { ...state.status, sites: state.sites });
 }
 
 // A node that has just started suspects all others. That says nothing about them.
@@ -74,6 +74,16 @@ function lost() {
     state.problem.code === "unreachable" && others.length > 0 && ["Open the console of another node: ", others.map(n => h("a", { href: `${location.protocol}//${n.http}/console/${location.hash}` }, n.name))]);
 }
 
+// askSites learns the roles of the sites. Without an answer, the page shows only their names.
+async function askSites() {
+  try {
+    state.sites = state.status.nodes.some(n => n.labels?.site) ? await call("GET", "/v1/sites", { patience: 5 * second }) : null;
+  } catch (refused) {
+    if (!refused.problem) throw refused;
+    state.sites = null;
+  }
+}
+
 async function pulse() {
   try {
     state.status = await call("GET", "/v1/status", { patience: 5 * second });
@@ -85,6 +95,7 @@ async function pulse() {
       pastAsked = true;
       recent.past(state.status).then(draw, refused => { pastAsked = !refused.problem?.retryable; });
     }
+    if (!document.hidden && pulses % 2 === 0) askSites();
     if (!document.hidden && pulses++ % 2 === 0) recent.measure().catch(refused => {
       if (!refused.problem) throw refused; // without metrics, only the latency chart is empty
     });

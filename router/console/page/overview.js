@@ -72,9 +72,17 @@ function nodeHead(n, status) {
   const heard = status.outdated ? "no current data" : n.name === status.node ? "serves this page" : n.code === "watching" ? "not heard yet" : n.status === "unavailable" ? `silent for ${span(n.heartbeat_age_ms)}` : `heard ${(n.heartbeat_age_ms / 1000).toFixed(1)} s ago`;
   return h("th", { scope: "col", role: "columnheader" },
     h("div", { class: "node" }, h("b", null, n.name), is(n.status)),
+    site(n, status),
     beat(beats.get(n.name) ?? []),
     h("div", { class: "line" }, h("small", null, heard), running && h("button", { class: "small", "data-do": drained ? "undrain" : "drain", "data-node": n.name, "aria-label": (drained ? "Undrain " : "Drain ") + n.name }, drained ? "Undrain" : "Drain")),
     n.cpu !== undefined && h("small", null, `CPU ${percent(n.cpu)}, free: memory ${percent(n.memory_free)}, disk ${percent(n.disk_free)}`));
+}
+
+// site shows a node's site with its role. Only the node that answers says whether it is fenced.
+function site(n, { sites, node }) {
+  const name = n.labels?.site, part = name === sites?.active ? "active" : name === sites?.standby && "standby";
+  return name && h("div", { class: "line" }, h("small", null, `site ${name}`, part && ", " + part),
+    sites?.fenced && n.name === node && h("span", { class: "tag warn", title: sites.fenced }, "fenced"));
 }
 
 function groupRow(g, nodes) {
@@ -107,15 +115,17 @@ function cell(g, n, now) {
 
 // role shows a copy's role. A primary that doesn't answer may have been replaced.
 export function role(p) {
-  if (p.role !== "primary") return h("span", { class: "tag" }, p.role);
+  if (p.role !== "primary") return h("span", { class: "tag" }, p.role, p.kind === "standby" && p.role !== "standby" && ", becomes a standby");
   return ["unknown", "unavailable"].includes(p.status) ? h("span", { class: "tag" }, "was primary") : h("span", { class: "tag main" }, "primary");
 }
 
-// behind describes a copy's lag in revisions, and in time at the group's current rate.
+// behind describes a copy's lag in revisions, and in time. That is measured for a standby, and otherwise
+// estimated from the group's current rate.
 export function behind(p, rate) {
   if (p.progress) return `has ${number(p.progress.revision)} of ${number(p.progress.of)}`;
   if (p.status !== "available") return p.revision ? `had revision ${number(p.revision)}` : "revision unknown";
   if (!p.lag) return "up to date";
+  if (p.lag_ms) return `${number(p.lag)} behind, ${span(p.lag_ms)}`;
   return `${number(p.lag)} behind` + (rate >= 1 ? `, about ${span(1000 * p.lag / rate)}` : "");
 }
 

@@ -56,7 +56,7 @@ export function note(status) {
     for (const p of g.partitions) {
       if (p.divergence) event(`differs/${g.name}/${p.divergence.replica}`, p.divergence.found, "bad", `The copy of ${g.name} on ${p.node} differed`, p.divergence.reason, g.name);
     }
-    for (const r of g.recoveries ?? []) event(`rebuilt/${g.name}/${r.time}`, r.time, "warn", `${g.name} was rebuilt from the copy on ${r.node}`, r.by && "by " + r.by, g.name);
+    for (const r of g.recoveries ?? []) event(`rebuilt/${g.name}/${r.time}`, r.time, "warn", `${g.name} ${r.failover ? `failed over to site ${r.failover},` : "was rebuilt"} from the copy on ${r.node}`, r.by && "by " + r.by, g.name);
     const before = schemas.get(g.name);
     if (!current || !g.schema_version) continue; // a starting node doesn't know the version yet
     schemas.set(g.name, g.schema_version);

@@ -31,7 +31,8 @@ func topCommand(a *cli.App) *cobra.Command {
 
 TX/S is the rate of transactions with an outcome since the last frame. P50 and P99 are
 latency percentiles of single transactions, in milliseconds. In COPIES, * marks the
-primary, ! an unavailable copy, and -N a lag of N revisions.`,
+primary, ! an unavailable copy, and -N a lag of N revisions. Standbys are in
+parentheses.`,
 		Example: `  lockstep top
   lockstep top --every 5s
   lockstep top --once > now.txt`,

@@ -73,6 +73,7 @@ func percentUsed(share *float64) string {
 }
 
 // replicasText lists a group's replicas: * for the primary, ! if unavailable, otherwise the lag.
+// Standbys are in parentheses.
 func replicasText(g *client.GroupStatus) string {
 	var all []string
 	for _, p := range g.Partitions {
@@ -84,6 +85,9 @@ func replicasText(g *client.GroupStatus) string {
 			text += "*"
 		case p.Lag > 0:
 			text += "-" + strconv.FormatUint(p.Lag, 10)
+		}
+		if p.Role == "standby" {
+			text = "(" + text + ")"
 		}
 		all = append(all, text)
 	}

@@ -19,7 +19,7 @@ func TestTopFitsATerminal(t *testing.T) {
 	status := &client.Status{
 		Nodes: []client.NodeStatus{{Name: "n1", Status: "available", CPU: &half, MemoryFree: &half, DiskFree: &half}, {Name: "n2", Status: "unavailable"}},
 		Groups: []client.GroupStatus{{Name: "bank", Primary: "n1", Revision: 123456, Status: "degraded", Partitions: []client.PartitionStatus{
-			{Node: "n1", Status: "available"}, {Node: "n2", Status: "unavailable"}, {Node: "n3", Status: "available", Lag: 12}}}},
+			{Node: "n1", Status: "available"}, {Node: "n2", Status: "unavailable"}, {Node: "n3", Status: "available", Lag: 12}, {Node: "n4", Role: "standby", Status: "available"}}}},
 		Troubles: []client.Trouble{{Severity: "warning", What: "n2 is unavailable: it was not heard for 4 s", Do: "start it again: it catches up by itself; if it is lost for good: lockstep node replace n2 --with NODE"}},
 	}
 	last := sample{at: at, counts: counts(100, 50, 100)}
@@ -31,7 +31,7 @@ n1             available     50%    50%    50%  bank
 n2             unavailable
 
 GROUP          STATUS        TX/S    P50    P99   REVISION  COPIES
-bank           degraded       100    0.7    9.6     123456  n1* n2! n3-12
+bank           degraded       100    0.7    9.6     123456  n1* n2! n3-12 (n4)
 
 WARNING: n2 is unavailable: it was not heard for 4 s
   Do: start it again: it catches up by itself; if it is lost for good: lockstep

@@ -1,0 +1,37 @@
+package main
+
+import (
+	"fmt"
+	"testing"
+)
+
+func TestSlowTheConsoleShowsSitesAndStandbys(t *testing.T) {
+	v, there := openBrowser(t)
+	if !there {
+		t.Log("NOT TESTED: the web console needs a browser (apt-get install chromium)")
+		return
+	}
+	_, info := startDev(t, "--data", t.TempDir(), "--port", fmt.Sprint(freePort(t, 4)), "--nodes", "4", "--copies", "2")
+	servers := addresses(info)
+	must(t, "partition", "add", "bank", "n3", "--no-vote", "--server", servers)
+	v.load("http://" + info.Nodes[0].HTTP + "/console/")
+	v.open("#/groups/bank")
+	v.sees(".copies", "standby")
+	v.equals(`String(document.querySelector("[data-do=handover][data-node=n3]"))`, "null")
+	v.audit("standby")
+
+	// A standby that moves is complete without a vote.
+	v.press("[data-do=move][data-node=n3]")
+	v.press("dialog button.main")
+	v.sees("dialog", "n4 has the copy, and n3 has none any more.")
+	v.press("dialog [data-do=close]")
+
+	for name, site := range map[string]string{"n1": "east", "n2": "east", "n3": "east", "n4": "west"} {
+		must(t, "node", "set", name, "--label", "site="+site, "--server", servers)
+	}
+	must(t, "site", "standby", "west", "--server", servers)
+	v.open("#/")
+	v.sees(".map", "site east, active")
+	v.sees(".map", "site west, standby")
+	v.audit("sites")
+}
