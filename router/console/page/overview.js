@@ -123,7 +123,7 @@ export function role(p) {
 // estimated from the group's current rate.
 export function behind(p, rate) {
   if (p.progress) return `has ${number(p.progress.revision)} of ${number(p.progress.of)}`;
-  if (p.status !== "available") return p.revision ? `had revision ${number(p.revision)}` : "revision unknown";
+  if (p.status !== "available") return p.revision ? `had revision ${number(p.revision)}` + (p.lag_ms && p.status !== "unknown" ? `, ${span(p.lag_ms)} behind` : "") : "revision unknown";
   if (!p.lag) return "up to date";
   if (p.lag_ms) return `${number(p.lag)} behind, ${span(p.lag_ms)}`;
   return `${number(p.lag)} behind` + (rate >= 1 ? `, about ${span(1000 * p.lag / rate)}` : "");
