@@ -3033,7 +3033,7 @@ components:
       properties:
         active: {type: string, description: 'The site that votes. It and `standby` are empty if the cluster has no standby'}
         standby: {type: string}
-        failovers: {type: integer, format: int64, description: 'The number of failovers so far'}
+        failovers: {type: integer, format: int64, description: 'Grows with each failover, and is 0 before the first'}
         fenced: {type: string, description: 'If set, why this node takes no part in its groups, and what to do'}
         pending: {type: array, items: {type: string}, description: 'What does not match the sites yet. It is empty once a change is complete'}
         sites: {type: array, items: {$ref: '#/components/schemas/Site'}}
@@ -3076,6 +3076,7 @@ components:
         node: {type: string, description: 'The node with the copy to rebuild from'}
         revision: {type: integer, format: int64}
         time: {type: string, format: date-time, description: 'The time of that revision'}
+        unapplied: {type: integer, format: int64, description: 'Later entries in that copy''s log, which are kept too'}
         heard: {type: integer, format: int64, description: 'The highest revision that the lost site has reported, if that is higher'}
     FailoverOrder:
       type: object

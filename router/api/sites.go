@@ -7,7 +7,7 @@ type SiteStatus struct {
 	// Active is the site that votes. It and Standby are empty if the cluster has no standby.
 	Active  string `json:"active"`
 	Standby string `json:"standby"`
-	// Failovers counts the failovers so far.
+	// Failovers grows with each failover. One that was given up counts too.
 	Failovers uint64 `json:"failovers"`
 	// Fenced says why this node takes no part in its groups, and what to do.
 	Fenced string `json:"fenced,omitempty"`

@@ -146,7 +146,7 @@ func (n hooks) LastFailover() datadir.Failover { return n.sites.LastFailover() }
 
 func (n hooks) Fenced() string { return n.sites.Fenced() }
 
-func (n hooks) SiteTroubles(s *api.ClusterStatus) []api.Trouble { return n.sites.SiteTroubles(s) }
+func (n hooks) SiteTroubles(s *api.ClusterStatus) ([]api.Trouble, bool) { return n.sites.SiteTroubles(s) }
 
 func (n hooks) CompleteFailover(ctx context.Context, sys *replica.Replica, r *datadir.Renewal) error {
 	return n.sites.CompleteFailover(ctx, sys, r)

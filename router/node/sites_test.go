@@ -95,6 +95,9 @@ func (m *member) servesNothing(why string) {
 	})
 	m.denies("POST", "/v1/groups/bank/transactions?timeout=2", `{"procedure": "open", "params": {"id": "x", "owner": "X", "balance": 1}}`, why)
 	m.denies("GET", "/v1/groups/bank/tables/accounts/rows?timeout=2", "", why)
+	if text := m.must("GET", "/v1/status", ""); strings.Contains(text, "group recover") || strings.Contains(text, "elect one") {
+		m.t.Errorf("the status gives wrong advice: %s", text)
+	}
 }
 
 func each(nodes []*member, do func(*member)) {

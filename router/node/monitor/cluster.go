@@ -31,7 +31,15 @@ func (mon *Monitor) Status() api.ClusterStatus {
 		s.Groups[i].FailedRuns = mon.failedRuns(s.Groups[i].Name)
 	}
 	explainDoubts(s.Groups, mon.Self.Clock.Now())
-	s.Troubles = slices.Concat(mon.Hooks.SiteTroubles(&s), withoutEchoes(diagnose(&s), cat), rolloutTroubles(cat, mon.Self.Clock.Now()), mon.unguardedDeploys(cat))
+	ofSites, stopped := mon.Hooks.SiteTroubles(&s)
+	rest := s
+	if stopped { // the advice to wait for elections or to recover groups would be wrong
+		rest.Catalog.Status, rest.Groups = "", slices.Clone(s.Groups)
+		for i := range rest.Groups {
+			rest.Groups[i].GroupHealth.Status = ""
+		}
+	}
+	s.Troubles = slices.Concat(ofSites, withoutEchoes(diagnose(&rest), cat), rolloutTroubles(cat, mon.Self.Clock.Now()), mon.unguardedDeploys(cat))
 	api.SortTroubles(s.Troubles)
 	return s
 }

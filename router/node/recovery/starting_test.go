@@ -38,7 +38,7 @@ func TestAStartingNodeDoesNotDenyItsCopy(t *testing.T) {
 	rp := New(Deps{Self: &process.Process{}, Catalog: n, Replicas: n, Monitor: n, Reconciler: n})
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()
-	if a, err := rp.recoverable(ended, "orders"); err != nil || a.Unsure == "" {
+	if a, err := rp.recoverable(ended, recoverQuestion{Group: "orders"}); err != nil || a.Unsure == "" {
 		t.Errorf("it answered before it opened its copies: %+v", a)
 	}
 	// The catalog's recovery can't wait for other groups.
@@ -46,7 +46,7 @@ func TestAStartingNodeDoesNotDenyItsCopy(t *testing.T) {
 		t.Errorf("about a catalog that is not open: %+v, %v", a, err)
 	}
 	close(n.opened)
-	if a, err := rp.recoverable(t.Context(), "orders"); err != nil || a.Open || a.Unsure != "" {
+	if a, err := rp.recoverable(t.Context(), recoverQuestion{Group: "orders"}); err != nil || a.Open || a.Unsure != "" {
 		t.Errorf("after its start: %+v, %v", a, err)
 	}
 }

@@ -140,6 +140,9 @@ func (k *Keeper) Failover(ctx context.Context, site string, given api.FailoverOr
 		if f, _, err = k.propose(k.Catalog.Current(), site); err != nil {
 			return api.SiteStatus{}, err
 		}
+		if f.Era == 0 {
+			return api.SiteStatus{}, invalid("site %s is the active site already", site)
+		}
 		if f.Token != given.Token {
 			return api.SiteStatus{}, &api.Problem{Code: "changed", Detail: "other nodes answer than when this plan was made: look at the plan again (GET) and confirm the new one"}
 		}

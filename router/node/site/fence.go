@@ -85,17 +85,17 @@ func (k *Keeper) CatalogConfirmed() {
 	}
 }
 
-// flushCatalog writes new names of sites to disk. After a crash, the node would otherwise need its
-// peers to learn that it must be fenced.
+// flushCatalog writes a catalog with sites to disk. After a crash, the node would otherwise need a
+// leader to learn that it must be fenced, and which groups a failover must include.
 func (k *Keeper) flushCatalog() error {
-	sites := k.Catalog.Current().Sites
-	if sites.Revision == k.flushed {
+	cat := k.Catalog.Current()
+	if cat.Revision == k.flushed || !cat.Sites.On() && cat.Sites.Revision <= k.flushed {
 		return nil
 	}
 	if err := k.Replicas.System().State.Flush(); err != nil {
-		return fmt.Errorf("write the names of the sites to disk: %w", err)
+		return fmt.Errorf("write the catalog to disk: %w", err)
 	}
-	k.flushed = sites.Revision
+	k.flushed = cat.Revision
 	return nil
 }
 

@@ -22,7 +22,7 @@ type Keeper struct {
 
 	wake    chan struct{}
 	storing sync.Mutex // held while failoverFile is written
-	flushed uint64     // the catalog's Sites.Revision that is on disk; only Run uses it
+	flushed uint64     // the catalog's revision that is on disk; only Run uses it
 
 	mu       sync.Mutex
 	logs     *txlog.Host // nil before Start

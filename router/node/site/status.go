@@ -166,8 +166,9 @@ const (
 	shownGroups = 5
 )
 
-// SiteTroubles returns what an operator should know of the sites.
-func (k *Keeper) SiteTroubles(s *api.ClusterStatus) (out []api.Trouble) {
+// SiteTroubles returns what an operator should know of the sites. stopped means that these troubles are
+// why groups have no primary or majority.
+func (k *Keeper) SiteTroubles(s *api.ClusterStatus) (out []api.Trouble, stopped bool) {
 	cat := k.Catalog.Current()
 	sites := cat.Sites
 	add := func(severity, what, affects, do string) {
@@ -175,15 +176,16 @@ func (k *Keeper) SiteTroubles(s *api.ClusterStatus) (out []api.Trouble) {
 	}
 	if why := k.Fenced(); why != "" {
 		what, do, _ := strings.Cut(why, ": ")
-		add(api.Critical, what, "it serves no writes, linearizable reads, timers, push or tasks; the groups only seem to have lost their majority, so don't recover them", do)
+		add(api.Critical, what, "it serves no writes, linearizable reads, timers, push or tasks", do)
+		return out, true
 	}
 	if !sites.On() {
-		return out
+		return nil, false
 	}
 	if len(k.answering(cat.NodesIn(sites.Active))) == 0 {
 		add(api.Critical, "no node of the active site "+sites.Active+" answers", "the standby serves only reads with consistency=local",
-			fmt.Sprintf("start that site, or repair the network; only if it is lost: lockstep site failover %s, instead of recovering single groups", sites.Standby))
-		return out
+			fmt.Sprintf("start that site, or repair the network; only if it is lost: lockstep site failover %s", sites.Standby))
+		return out, true
 	}
 	var unprotected, lagging []string
 	for i := range s.Groups {
@@ -206,7 +208,7 @@ func (k *Keeper) SiteTroubles(s *api.ClusterStatus) (out []api.Trouble) {
 		add(api.Warning, fmt.Sprintf("the cluster has nodes outside the sites %s and %s: %s", sites.Active, sites.Standby, some(names(strays))),
 			"they get no votes, and a failover doesn't use their copies", fmt.Sprintf("lockstep node set %s --label site=NAME", strays[0].Name))
 	}
-	return out
+	return out, false
 }
 
 // some joins the first few names.
