@@ -40,7 +40,7 @@
 //	fast_election.go, election_grace.go    elections that begin early or late
 //	members.go, witness.go, withhold.go    changes of members, witnesses
 //	compactor.go, catchup.go, pacing.go    compaction, replicas that are behind
-//	nonvoting.go                           replicas without a vote
+//	nonvoting.go, nonvoting_beats.go       replicas without a vote
 //	recover.go                             rebuilding a group from one replica
 //	host.go, logstore.go, transport.go     configuration, log store and network of the library
 //

@@ -65,12 +65,21 @@ func (l *electionGrace) hear(messages []raftpb.Message, now time.Time) {
 		case raftpb.Heartbeat, raftpb.Replicate:
 			l.note(m, true, now)
 		case raftpb.HeartbeatResp, raftpb.ReplicateResp:
-			l.note(m, false, now)
-		case raftpb.RequestPreVote, raftpb.RequestVote:
-			if h := l.groups[m.ShardID]; h != nil && h.others[m.From] != nil {
-				h.others[m.From].at = time.Time{} // it no longer leads or follows
+			if m.LogTerm == refusesEntries {
+				l.endGrace(m) // it has no vote, and after a sign the library would send it entries in vain
+			} else {
+				l.note(m, false, now)
 			}
+		case raftpb.RequestPreVote, raftpb.RequestVote:
+			l.endGrace(m) // it no longer leads or follows
 		}
+	}
+}
+
+// endGrace ends the signs in the name of a message's sender, until it is heard again.
+func (l *electionGrace) endGrace(m *raftpb.Message) {
+	if h := l.groups[m.ShardID]; h != nil && h.others[m.From] != nil {
+		h.others[m.From].at = time.Time{}
 	}
 }
 

@@ -71,3 +71,17 @@ func TestLateReplicasGetMoreTime(t *testing.T) {
 		t.Error("a forgotten group still has signs")
 	}
 }
+
+// After a sign of life, the library would read and send entries that the replica discards.
+func TestARefusingNonVoterGetsNoSignsOfLife(t *testing.T) {
+	now, l := time.Unix(1000, 0), newElectionGrace(100*time.Millisecond)
+	for _, refusing := range []bool{false, false, true, true} {
+		now = now.Add(200 * time.Millisecond)
+		m := raftpb.Message{Type: raftpb.HeartbeatResp, ShardID: 1, From: 4, To: 1, Term: 2}
+		answerWithoutVote(&m, refusing)
+		l.hear([]raftpb.Message{m}, now)
+		if signs, _ := l.signs(now.Add(50 * time.Millisecond)); refusing && len(signs) > 0 {
+			t.Errorf("%d signs of life for a replica that refuses entries", len(signs))
+		}
+	}
+}

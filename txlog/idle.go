@@ -19,6 +19,7 @@ const (
 // heartbeats of many.
 type beat struct {
 	turn    time.Duration
+	read    time.Duration // the interval in which it was last asked to confirm a read
 	entries time.Time
 	limited bool // the last RateLimit message asked it to slow down
 }
@@ -28,7 +29,7 @@ type beat struct {
 // an election, and each heartbeat wakes two processes twice.
 //
 // It also drops a follower's repeated reports that its leader need not slow down. A leader assumes
-// that if it has no recent report.
+// that if it has no recent report. And it passes one heartbeat of reads per interval to sendBeats.
 func (l *link) dropIdleHeartbeats(messages []raftpb.Message) []raftpb.Message {
 	now := time.Now()
 	turn := now.Sub(l.transport.began)/l.transport.idleBeat + 1
@@ -47,6 +48,13 @@ func (l *link) dropIdleHeartbeats(messages []raftpb.Message) []raftpb.Message {
 		case m.Type == raftpb.Heartbeat:
 			if m.Hint == 0 && now.Sub(b.entries) > idleAfter && b.turn == turn {
 				return true
+			}
+			if m.Hint != 0 && b.read != turn {
+				b.read = turn
+				select {
+				case l.transport.reading <- m:
+				default:
+				}
 			}
 			b.turn = turn
 			l.beats[key] = b

@@ -56,13 +56,14 @@ func TestALeaderLeavesARefusingNonVoterAlone(t *testing.T) {
 	c := newCatcher()
 	c.take(1, 0, 1)
 	refusing := true
+	var retained []uint64
 	c.refuses = func(replicaKey) (bool, bool) { return true, refusing }
 	report := func(voters ...uint64) []raftpb.Message {
 		c.leader.votes = withVoters(voters...).votes
 		said := []raftpb.Message{{Type: raftpb.RateLimit, ShardID: 1, From: 4, To: 1, Term: 2, Hint: 2 * MaxInMemoryBytes}}
 		c.sent(said)
 		c.leader.heard(said)
-		return c.leader.dropRefusals(said)
+		return c.leader.dropRefusals(said, func(_, from uint64) { retained = append(retained, from) })
 	}
 	if heard := report(1); len(heard) != 0 || !c.leader.hasRoom(1, 2) {
 		t.Errorf("the library gets %v, or no entries after which it would wait", heard)
@@ -73,6 +74,9 @@ func TestALeaderLeavesARefusingNonVoterAlone(t *testing.T) {
 	refusing = false
 	if heard := report(1); len(heard) != 1 || heard[0].Type != raftpb.HeartbeatResp || heard[0].Hint != 0 {
 		t.Errorf("the replica has room, and the library gets %v", heard)
+	}
+	if len(retained) != 1 || retained[0] != 2 {
+		t.Errorf("the log is retained from %v, want once from entry 2", retained)
 	}
 }
 

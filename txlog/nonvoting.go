@@ -108,8 +108,8 @@ func (h *Host) refuses(key replicaKey) (nonVoting, refusing bool) {
 }
 
 // answerWithoutVote changes an answer or a RateLimit of a replica without a vote. The RateLimit
-// becomes an answer to a heartbeat. The leader needs one to continue, and sends this replica no
-// heartbeats while reads are pending.
+// becomes an answer to a heartbeat. The leader needs one to continue, and one of an earlier version
+// sends this replica no heartbeats while reads are pending.
 func answerWithoutVote(m *raftpb.Message, refusing bool) {
 	if m.Type == raftpb.RateLimit {
 		m.Type, m.Hint = raftpb.HeartbeatResp, 0
@@ -127,8 +127,32 @@ func (w *withholding) refusal(m *raftpb.Message) bool {
 }
 
 // dropRefusals drops the answers to heartbeats after which the library would send entries in vain.
-func (w *withholding) dropRefusals(messages []raftpb.Message) []raftpb.Message {
-	return slices.DeleteFunc(messages, func(m raftpb.Message) bool { return m.Type == raftpb.HeartbeatResp && w.refusal(&m) })
+// It then doesn't read the log for the replica, so each of them must retain what the replica lacks.
+func (w *withholding) dropRefusals(messages []raftpb.Message, retain func(shard, from uint64)) []raftpb.Message {
+	return slices.DeleteFunc(messages, func(m raftpb.Message) bool {
+		if m.Type != raftpb.HeartbeatResp || !w.refusal(&m) {
+			return false
+		}
+		retain(m.ShardID, w.confirmed(replicaKey{m.ShardID, m.From}, m.Term)+1)
+		return true
+	})
+}
+
+// confirmed returns the last entry that a replica has confirmed in a term; 0 if there is none.
+func (w *withholding) confirmed(key replicaKey, term uint64) uint64 {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if at := w.acked[key]; at.term == term {
+		return at.index
+	}
+	return 0
+}
+
+// retain keeps a leader's log from an entry on for a follower.
+func (h *Host) retain(shard, from uint64) {
+	if g, ok := h.Group(shard); ok && g.IsLeader() {
+		g.compactor.retain(from, retainTime)
+	}
 }
 
 // watchVoters tells the registry who votes, after each change of members. The library must not be

@@ -1,7 +1,9 @@
 package txlog_test
 
 import (
+	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"strings"
@@ -31,6 +33,13 @@ func addFar(t *testing.T, c *txlogtest.Cluster) int {
 	if _, err := c.Group(i).ReadIndex(c.Context()); err != nil {
 		t.Fatal(err)
 	}
+	delayTo(t, c, leader, i)
+	return i
+}
+
+// delayTo makes what the leader sends to a node arrive after farAway.
+func delayTo(t *testing.T, c *txlogtest.Cluster, leader, i int) {
+	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -48,9 +57,8 @@ func addFar(t *testing.T, c *txlogtest.Cluster) int {
 			go delay(from, target)
 		}
 	}()
-	c.Peers(leader).Learn(uint64(node), listener.Addr().String())
+	c.Peers(leader).Learn(uint64(c.ID(i)), listener.Addr().String())
 	c.Eventually("the leader to take the long way", dialled.Load)
-	return i
 }
 
 // delay passes a connection on, farAway later.
@@ -115,6 +123,14 @@ func TestAStuckNonVoterDoesNotStopItsGroup(t *testing.T) {
 	if n := waiting(); n*large > txlog.MaxInMemoryBytes {
 		t.Errorf("the replica has taken %d entries that it can't execute", n)
 	}
+	// However long that takes, the leader keeps the log that the replica lacks.
+	for range 3 {
+		txlog.ExpireRetentions(c.Group(0))
+		c.Eventually("the log to be retained", func() bool {
+			applied, waiting := c.Group(far).Progress()
+			return txlog.Retains(c.Group(0), applied+waiting+1)
+		})
+	}
 	resume()
 	if _, err := c.Group(far).ReadIndex(c.Context()); err != nil {
 		t.Fatal(err)
@@ -157,5 +173,46 @@ func TestANonVoterIsRefusedTheLeadership(t *testing.T) {
 	far := addFar(t, c)
 	if err := c.Group(0).Transfer(c.Context(), c.ID(far)); !errors.Is(err, txlog.ErrRefused) {
 		t.Error(err)
+	}
+}
+
+// The library sends no heartbeats to a replica without a vote while a read is pending. After a
+// restart in a group without writes, nothing else would tell that replica of its leader.
+func TestARestartedNonVoterCatchesUpDuringReads(t *testing.T) {
+	t.Parallel()
+	for _, missed := range []int{0, 5} {
+		t.Run(fmt.Sprint(missed, " entries missed"), func(t *testing.T) {
+			t.Parallel()
+			c := txlogtest.Start(t, 2, txlogtest.Options{})
+			c.Propose("first")
+			leader := c.Leader()
+			replica, node := c.Next()
+			if err := c.Group(leader).AddNonVoting(c.Context(), replica, node); err != nil {
+				t.Fatal(err)
+			}
+			standby := c.Join()
+			c.Same(1)
+			delayTo(t, c, leader, 1-leader) // so that reads overlap
+			c.Stop(standby)
+			for range missed {
+				c.Propose("missed")
+			}
+			ctx, stop := context.WithCancel(t.Context())
+			var readers sync.WaitGroup
+			defer readers.Wait()
+			defer stop()
+			g := c.Group(leader)
+			readers.Go(func() {
+				for tick := time.Tick(farAway / 20); ctx.Err() == nil; <-tick {
+					readers.Go(func() { _, _ = g.ReadIndex(ctx) })
+				}
+			})
+			if _, err := g.ReadIndex(c.Context()); err != nil {
+				t.Fatal(err)
+			}
+			c.Restart(standby)
+			c.Eventually("the replica to find its leader", func() bool { _, _, ok := c.Group(standby).Leader(); return ok })
+			c.Same(1 + missed)
+		})
 	}
 }

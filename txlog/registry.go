@@ -19,6 +19,8 @@ type registry struct {
 
 	// voters has the voters with data by group and replica, as the replicas on this host have applied them.
 	voters map[uint64]map[uint64]string
+	// rest has the other replicas of those groups. Its maps are replaced, never changed.
+	rest map[uint64]map[uint64]NodeID
 }
 
 type replicaKey struct{ shard, replica uint64 }
@@ -107,7 +109,23 @@ func (r *registry) replica(shard uint64, node NodeID) (uint64, bool) {
 func (r *registry) setVoters(voters map[uint64]map[uint64]string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.voters = voters
+	r.voters, r.rest = voters, map[uint64]map[uint64]NodeID{}
+	for key, node := range r.nodes {
+		if _, voter := voters[key.shard][key.replica]; voter || len(voters[key.shard]) == 0 {
+			continue
+		}
+		if r.rest[key.shard] == nil {
+			r.rest[key.shard] = map[uint64]NodeID{}
+		}
+		r.rest[key.shard][key.replica] = node
+	}
+}
+
+// others returns a group's replicas without a vote, and its witnesses. The registry can't tell them apart.
+func (r *registry) others(shard uint64) map[uint64]NodeID {
+	r.mu.RLock()
+	defer r.mu.RUnlock()
+	return r.rest[shard]
 }
 
 // voter reports whether a replica is a voter with data, and whether its group's voters are known.

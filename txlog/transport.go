@@ -25,6 +25,8 @@ type transportFactory struct {
 	made       func(*transport)                 // called with the result of Create
 	witness    func(shard, replica uint64) bool // reports whether a replica on this host is a witness
 	dropFenced func([]raftpb.Message) []raftpb.Message
+	others     func(shard uint64) map[uint64]NodeID // see registry.others
+	retain     func(shard, from uint64)             // keeps the log from an entry on for a follower
 	withheld   *withholding
 	catchUp    *catchUp
 	grace      *electionGrace
@@ -37,6 +39,7 @@ var _ config.TransportFactory = (*transportFactory)(nil)
 // Create is called once per host.
 func (f *transportFactory) Create(_ config.NodeHostConfig, messages raftio.MessageHandler, chunks raftio.ChunkHandler) raftio.ITransport {
 	t := &transport{transportFactory: *f, messages: messages, chunks: chunks, links: map[*link]struct{}{}, began: time.Now()}
+	t.reading = make(chan raftpb.Message, readingQueue)
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	f.made(t)
 	return t
@@ -58,6 +61,7 @@ type transport struct {
 	cancel   context.CancelFunc
 	serving  sync.WaitGroup
 	began    time.Time
+	reading  chan raftpb.Message // heartbeats that confirm reads, see sendBeats
 
 	mu     sync.Mutex
 	closed bool
@@ -73,6 +77,9 @@ func (t *transport) Start() error {
 	t.peers.Handle(t.service+1, t.guarded(t.receiveChunks))
 	if t.begin() {
 		go t.sendSigns()
+	}
+	if t.begin() {
+		go t.sendBeats()
 	}
 	return nil
 }
@@ -150,7 +157,7 @@ func (t *transport) receiveMessages(from uint64, c *peer.Conn) {
 		}
 		batch.SourceAddress = source
 		t.grace.hear(batch.Requests, time.Now())
-		batch.Requests = t.withheld.dropRefusals(batch.Requests)
+		batch.Requests = t.withheld.dropRefusals(batch.Requests, t.retain)
 		if len(batch.Requests) > 0 && !t.deliver(batch) {
 			return
 		}
