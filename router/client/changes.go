@@ -132,7 +132,7 @@ func whenNew(tell func([]string, bool)) func([]string, bool) {
 }
 
 func changesCall(group string, o *ChangesOptions) *call {
-	r := &call{method: http.MethodGet, path: groupPath(group, "changes"), query: url.Values{}, header: http.Header{"Accept": {"application/x-ndjson"}}}
+	r := &call{method: http.MethodGet, path: groupPath(group, "changes"), query: url.Values{}, header: http.Header{"Accept": {"application/x-ndjson"}}, feed: true}
 	if !o.Now {
 		r.query.Set("from", strconv.FormatUint(o.From, 10))
 	}

@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"time"
 )
 
 // ExportOptions select what a recording of a group contains.
@@ -49,7 +50,7 @@ func (c *Client) beginResponse(ctx context.Context, r *call) (*http.Response, er
 		if running { // otherwise this server gets no request, and is not to blame
 			r.server = n
 		}
-		resp, err := c.open(ctx, c.servers[n], r)
+		resp, err := c.openWithin(ctx, c.servers[n], r, c.headerPatience(ctx, r, &way, t.attempts))
 		t.attempts++
 		if err == nil {
 			way.answered(n, resp.Header)
@@ -69,6 +70,49 @@ func (c *Client) beginResponse(ctx context.Context, r *call) (*http.Response, er
 		}
 	}
 	return nil, t.failure(c, r)
+}
+
+// headerPatience returns how long an attempt waits for the headers of a long answer; 0: as long as ctx.
+func (c *Client) headerPatience(ctx context.Context, r *call, way *itinerary, attempt int) time.Duration {
+	switch {
+	case !r.feed:
+		return way.patience(r, attempt, time.Until(c.newTries(ctx).deadline))
+	case len(c.servers) == 1 || r.query.Get("follow") == "false": // its headers may wait for a search
+		return c.cfg.Timeout + feedHeartbeat
+	}
+	return c.cfg.AttemptTimeout + feedHeartbeat
+}
+
+// openWithin is open, but gives up if the headers take longer than patience, unless that is 0.
+func (c *Client) openWithin(ctx context.Context, server string, r *call, patience time.Duration) (*http.Response, error) {
+	if patience == 0 {
+		return c.open(ctx, server, r)
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	silence := fmt.Errorf("the server sent nothing for %s: %w", patience.Round(time.Millisecond), context.DeadlineExceeded)
+	timer := time.AfterFunc(patience, func() { cancel(silence) })
+	resp, err := c.open(ctx, server, r)
+	if late := !timer.Stop(); late && err == nil {
+		_ = resp.Body.Close() // it is cancelled already
+		err = fmt.Errorf("%s %s: %w", r.method, server+r.path, silence)
+	}
+	if err != nil {
+		cancel(nil)
+		return nil, err
+	}
+	resp.Body = releasingBody{resp.Body, cancel}
+	return resp, nil
+}
+
+// releasingBody ends its request's context when it is closed.
+type releasingBody struct {
+	io.ReadCloser
+	cancel context.CancelCauseFunc
+}
+
+func (b releasingBody) Close() error {
+	defer b.cancel(nil)
+	return b.ReadCloser.Close()
 }
 
 // open sends the request and returns a 2xx answer.

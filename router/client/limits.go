@@ -64,6 +64,9 @@ const (
 	// are computed after the wait.
 	verifyGrace = 30 * time.Second
 
+	// feedHeartbeat is the interval of a feed's heartbeats. Its headers may come only with the first.
+	feedHeartbeat = 10 * time.Second
+
 	// exportRounds is how often all servers are asked to begin a recording.
 	exportRounds = 3
 

@@ -5,9 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 	"regexp"
 	"slices"
+	"strings"
 	"sync"
+	"time"
 )
 
 // headerServedBy names the node that served a read, if that isn't the node that was asked.
@@ -66,7 +69,7 @@ func (c *Client) itineraryOf(r *call) itinerary {
 		return way
 	}
 	match := readRoute.FindStringSubmatch(r.method + " " + r.path)
-	if match == nil {
+	if match == nil || needsPresent(match[2], r.query) {
 		return way
 	}
 	way.kind = readKind{match[1], match[2], r.query.Get("consistency")}
@@ -90,6 +93,16 @@ func (c *Client) itineraryOf(r *call) itinerary {
 	return way
 }
 
+// needsPresent reports whether a feed ends or begins at the present. That would be the present of a
+// nearby copy, which may be far behind, and a feed has no consistency that could demand more.
+func needsPresent(route string, query url.Values) bool {
+	if route != "changes" && !strings.HasPrefix(route, "topics/") {
+		return false
+	}
+	now := !query.Has("offset") && slices.Contains([]string{"", "now", "end"}, query.Get("from"))
+	return now || query.Get("follow") == "false"
+}
+
 // at returns the server for an attempt. The first attempt is 0.
 func (way *itinerary) at(attempt int) int {
 	if way.order == nil {
@@ -101,6 +114,15 @@ func (way *itinerary) at(attempt int) int {
 // prefers reports whether a server is asked because it is nearby.
 func (way *itinerary) prefers(n int) bool {
 	return way.order != nil && slices.Contains(way.client.nearby.servers, n)
+}
+
+// patience returns when to give up an attempt of r with so much time left; 0: no earlier than usual.
+// A statement may take all its time, but a frozen nearby server must leave some to the next.
+func (way *itinerary) patience(r *call, attempt int, left time.Duration) time.Duration {
+	if !r.long || attempt+1 >= len(way.order) || !way.prefers(way.at(attempt)) {
+		return 0
+	}
+	return max(left/2, 0)
 }
 
 // answered records an answer or a final refusal. A nearby server doesn't become the current one,
@@ -122,7 +144,7 @@ func (way *itinerary) answered(n int, h http.Header) {
 
 // failed records a failure that another attempt may solve.
 func (way *itinerary) failed(ctx context.Context, n int, err error) {
-	if !way.prefers(n) || errors.Is(ctx.Err(), context.Canceled) {
+	if !way.prefers(n) || errors.Is(ctx.Err(), context.Canceled) || errors.Is(err, errUnsent) {
 		return
 	}
 	near := &way.client.nearby

@@ -115,8 +115,18 @@ func (step nearbyStep) call(ctx context.Context, c *client.Client) (err error) {
 		_, _, err = c.Row(ctx, group, "accounts", []string{"a"}, client.ReadOptions{})
 	case "sql":
 		_, err = c.SQL(ctx, group, client.Statement{SQL: "select 1"}, client.SQLOptions{})
-	case "changes":
-		for _, err = range c.Changes(ctx, group, client.ChangesOptions{Once: true}) {
+	case "sql stream":
+		var rows *client.SQLRows
+		if rows, err = c.StreamSQL(ctx, group, client.Statement{SQL: "select 1"}, client.SQLOptions{}); err == nil {
+			rows.Close()
+		}
+	case "changes", "history", "now":
+		for _, err = range c.Changes(ctx, group, client.ChangesOptions{Once: step.Call == "history", Now: step.Call == "now"}) {
+			break
+		}
+	case "topic", "messages":
+		for _, err = range c.Topic(group, "mail").Read(ctx, client.TopicReadOptions{Follow: step.Call == "topic"}) {
+			break
 		}
 	case "file":
 		var r *client.FileReader
@@ -161,5 +171,62 @@ func TestATableStreamLeavesOnlyTheSilentNearbyServer(t *testing.T) {
 		}
 		rows.Close()
 		wantAsked(t, &s, 2, 3)
+	})
+}
+
+// oneLine is a whole answer to a query or a statement, and the first line of any stream.
+var oneLine = scriptedResponse{
+	Status: 200, Headers: map[string]string{"Content-Type": "application/x-ndjson"},
+	Text: `{"revision":7,"id":"a","columns":[{"name":"n","type":"int"}]}` + "\n",
+}
+
+func TestAFeedFromNowDoesNotBeginAtANearbyServer(t *testing.T) {
+	inFakeTime(t, func(t *testing.T) {
+		var s script
+		c := nearbyClient(t, &s, 2)
+		s.load(oneLine)
+		if err := (nearbyStep{Call: "now"}).call(t.Context(), c); err != nil {
+			t.Fatal(err)
+		}
+		wantAsked(t, &s, 0)
+	})
+}
+
+func TestReadsLeaveAFrozenServerInTime(t *testing.T) {
+	for call, asked := range map[string][]int{
+		"changes": {2, 0}, "topic": {2, 0}, "sql": {2, 0}, "sql stream": {2, 0}, "history": {0, 1}, "messages": {0, 1},
+	} {
+		t.Run(call, func(t *testing.T) {
+			inFakeTime(t, func(t *testing.T) {
+				var s script
+				c := nearbyClient(t, &s, 2)
+				s.load(scriptedResponse{Fault: "hang"}, oneLine)
+				ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+				defer cancel()
+				if err := (nearbyStep{Call: call}).call(ctx, c); err != nil {
+					t.Fatal(err)
+				}
+				wantAsked(t, &s, asked...)
+			})
+		})
+	}
+}
+
+func TestAnExpiredReadIsNoFailureOfANearbyServer(t *testing.T) {
+	inFakeTime(t, func(t *testing.T) {
+		var s script
+		c := nearbyClient(t, &s, 2)
+		expired, cancel := context.WithTimeout(t.Context(), 0)
+		defer cancel()
+		for _, call := range []string{"query", "sql", "sql stream", "changes", "file"} {
+			if err := (nearbyStep{Call: call}).call(expired, c); err == nil {
+				t.Fatalf("%s has not expired", call)
+			}
+			s.load(oneLine)
+			if err := (nearbyStep{Call: "query"}).call(t.Context(), c); err != nil {
+				t.Fatal(err)
+			}
+			wantAsked(t, &s, 2)
+		}
 	})
 }

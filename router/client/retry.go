@@ -43,7 +43,8 @@ type call struct {
 
 	wait time.Duration // how long the server may hold the request on purpose
 
-	server int // the index of the server that beginResponse has asked last
+	feed   bool // beginResponse waits only so long for its headers
+	server int  // the index of the server that beginResponse has asked last
 
 	// read, if set, decodes a 2xx answer. If it fails, the attempt counts as unanswered.
 	read func(*answer) error
@@ -84,7 +85,7 @@ func (c *Client) do(ctx context.Context, r *call) (*answer, error) {
 	}
 	for way := c.itineraryOf(r); ; {
 		n := way.at(t.attempts)
-		a, err := c.attempt(ctx, c.servers[n], r, &t, 0)
+		a, err := c.attempt(ctx, c.servers[n], r, &t, way.patience(r, t.attempts, time.Until(t.deadline)))
 		t.attempts++
 		if err == nil {
 			way.answered(n, a.header)

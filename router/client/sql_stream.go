@@ -34,8 +34,9 @@ type SQLRows struct {
 // StreamSQL runs a statement at one revision and returns its rows as they arrive. Call Next until
 // it returns false, then check Err. Call Close if you stop earlier.
 //
-// Only ctx limits its time. It tries the servers in turn until one answers. It doesn't repeat a
-// stream that fails later, because the remaining rows would come from another revision.
+// Only ctx limits its time. It tries the servers in turn until one answers, and gives a nearby one
+// half the time to begin. It doesn't repeat a stream that fails later, because the remaining rows
+// would come from another revision.
 func (c *Client) StreamSQL(ctx context.Context, group string, s Statement, o SQLOptions) (*SQLRows, error) {
 	request, err := s.call(group, o)
 	if err != nil {

@@ -57,7 +57,7 @@ func (t *Topic) Read(ctx context.Context, o TopicReadOptions) iter.Seq2[*TopicMe
 			return
 		}
 		for pause := firstPause; ctx.Err() == nil; pause = min(2*pause, longestPause) {
-			r := &call{method: http.MethodGet, path: t.path(), query: o.query(), header: http.Header{"Accept": {typeNDJSON}}}
+			r := &call{method: http.MethodGet, path: t.path(), query: o.query(), header: http.Header{"Accept": {typeNDJSON}}, feed: true}
 			body, err := c.begin(ctx, r)
 			if err != nil {
 				yield(nil, err)

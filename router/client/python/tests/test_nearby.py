@@ -1,6 +1,8 @@
 """Runs the cases with nearby servers that all clients share."""
 
+import asyncio
 import json
+import time
 import unittest
 from functools import partial
 from pathlib import Path
@@ -20,6 +22,17 @@ def download(group):
         file.read()
 
 
+def first(items):
+    for item in items:
+        return item
+    raise AssertionError("the feed is empty")
+
+
+def stream(group):
+    with group.sql_stream("select 1", timeout=4):
+        pass
+
+
 CALLS = {
     "write": lambda group: group.call("transfer"),
     "query": lambda group: group.query({"procedure": "transfer"}),
@@ -28,7 +41,10 @@ CALLS = {
     ),
     "row": lambda group: group.row("accounts", "a"),
     "sql": lambda group: group.sql("select 1"),
-    "changes": lambda group: list(group.changes(follow=False)),
+    "changes": lambda group: first(group.changes(after=0)),
+    "history": lambda group: list(group.changes(follow=False)),
+    "topic": lambda group: first(group.topic("mail").read(follow=True)),
+    "messages": lambda group: list(group.topic("mail").read()),
     "file": download,
 }
 
@@ -62,6 +78,51 @@ class Nearby(unittest.TestCase):
         self.seen.append(server)
         response = RESPONSES[self.attempts[len(self.seen) - 1]["response"]]
         test_retries.Script.respond(exchange, **response)
+
+    def with_frozen_nearby(self, asked):
+        """Return options with a nearby server that calls `asked` and never answers."""
+
+        def frozen(exchange):
+            asked()
+            exchange.hang()
+
+        line = json.dumps(RESPONSES["sql"]["json"] | {"result": 1}) + "\n"
+        far = Mock(self, lambda exchange: exchange.answer(line.encode())).address
+        near = Mock(self, frozen).address
+        return {"servers": [far, near], "nearby": near, "attempt_timeout": PATIENCE}
+
+    def test_a_frozen_server_leaves_a_statement_half_of_its_time(self):
+        for kind, call in (Blocking, lambda g: g.sql("select 1", timeout=4)), (Async, stream):
+            options = self.with_frozen_nearby(lambda: None)
+            with self.subTest(kind.__name__), kind.new_client(**options) as client:
+                call(client.group("bank"))
+
+    def test_a_server_is_avoided_if_callers_give_up_on_it_for_a_second(self):
+        async def run(call):
+            def give_up():
+                self.now += 0.6
+                loop.call_soon_threadsafe(task.cancel)
+
+            loop, cancelled = asyncio.get_running_loop(), []
+            async with lockstep.AsyncClient(**self.with_frozen_nearby(give_up)) as client:
+                for _ in range(3):
+                    task = asyncio.ensure_future(call(client.group("bank")))
+                    await asyncio.wait([task])
+                    cancelled.append(task.cancelled() or not task.result())
+            self.assertEqual(cancelled, [True, True, False])
+
+        async def open_stream(group):
+            async with group.sql_stream("select 1"):
+                return True
+
+        for call in CALLS["query"], open_stream:
+            self.now, clock = time.monotonic(), mock.Mock(monotonic=lambda: self.now)
+            with (
+                self.subTest(call.__name__),
+                mock.patch("lockstep._avoidance.time", clock),
+                mock.patch("lockstep._nearby.time", clock),
+            ):
+                asyncio.run(run(call))
 
     def test_a_nearby_server_must_be_one_of_the_servers(self):
         with self.assertRaisesRegex(ValueError, "is not one of the servers"):

@@ -170,9 +170,12 @@ export class Cluster {
         if (near) this.#nearby.answered(read, server, Boolean(answer?.header("lockstep-served-by")));
         else this.#current = read ? this.servers.indexOf(server) : n % order.length;
       };
+      // A statement may take all its time, but a frozen nearby server must leave some to the next.
+      const most = near && call.long && n + 1 < order.length ? left() / 2 : Infinity;
+      const sent = now();
       let error: unknown;
       try {
-        const answer = await attempt(server, left(), Infinity, tries);
+        const answer = await attempt(server, left(), most, tries);
         answered(answer);
         return answer;
       } catch (caught) {
@@ -186,6 +189,7 @@ export class Cluster {
         answered();
         throw tries.failure();
       }
+      if (near && signal?.aborted) this.#nearby.abandoned(server, sent);
       checkRunning();
       if (near) this.#nearby.failed(read, server, error);
       if (this.hopeless(tries, now() - began)) throw tries.failure();

@@ -29,7 +29,7 @@ export class Nearby {
 
   readOf({ method, path, query, write }: Request): Read | undefined {
     const match = this.servers.length > 0 && !write && readRoute.exec(`${method} ${path}`);
-    if (!match) return undefined;
+    if (!match || needsPresent(match[2] as string, query)) return undefined;
     return { group: match[1] as string, kind: `${match[1]} ${match[2]} ${query?.consistency ?? ""}` };
   }
 
@@ -45,6 +45,7 @@ export class Nearby {
 
   /** Records an answer or a final refusal. A server that has forwarded the read may have no copy, and the next may. */
   answered({ group, kind }: Read, server: string, forwarded: boolean): void {
+    this.#silent.heard(server);
     this.#silent.tried(server, true);
     this.#refusing.get(kind)?.tried(server, true);
     if (forwarded) this.#moveOn(group, server);
@@ -53,6 +54,7 @@ export class Nearby {
   /** Records a failure that another attempt may solve. */
   failed({ group, kind }: Read, server: string, error: unknown): void {
     const refused = error instanceof LockstepError;
+    if (refused) this.#silent.heard(server);
     if (refused && error.code === "unauthenticated") return; // a feed's session has expired
     this.#moveOn(group, server);
     if (refused && !this.#refusing.has(kind)) {
@@ -62,10 +64,25 @@ export class Nearby {
     (refused ? this.#refusing.get(kind) : this.#silent)?.tried(server, false);
   }
 
+  /** Records that the caller has given up. Its own timeout may be shorter than that of an attempt. */
+  abandoned(server: string, sent: number): void {
+    this.#silent.timedOut(server, sent);
+  }
+
   #moveOn(group: string, server: string): void {
     if (this.#start.size >= maxGroups) this.#start.clear();
     this.#start.set(group, this.servers.indexOf(server) + 1);
   }
+}
+
+/**
+ * Reports whether a feed ends or begins at the present. That would be the present of a nearby copy, which may be far
+ * behind, and a feed has no consistency that could demand more.
+ */
+function needsPresent(route: string, query: Request["query"]): boolean {
+  if (route !== "changes" && !route.startsWith("topics/")) return false;
+  const now = query?.offset === undefined && ["", "now", "end"].includes(String(query?.from ?? ""));
+  return now || String(query?.follow) === "false";
 }
 
 /** Returns all servers, beginning with the one at first. */

@@ -92,9 +92,26 @@ const nearbyCalls = {
   local: (group) => group.query({ procedure: "transfer" }, { consistency: "local" }),
   row: (group) => group.row("accounts", "a"),
   sql: (group) => group.sql("select 1"),
-  changes: (group) => collect(group.changes({ from: 0, follow: false })),
+  changes: (group) => firstOf(group.changes({ from: 0 })),
+  history: (group) => collect(group.changes({ from: 0, follow: false })),
+  topic: (group) => firstOf(group.topic("mail").read({ follow: true })),
+  messages: (group) => collect(group.topic("mail").read()),
   file: async (group) => collect(await group.files.get("a.txt")),
 };
+
+async function firstOf(items) {
+  for await (const item of items) return item;
+}
+
+/** Returns a group whose nearby server never answers. That server calls asked. */
+async function withFrozenNearby(t, asked) {
+  const line = `${JSON.stringify({ revision: 7, columns: [{ name: "n", type: "int" }], rows: [] })}\n`;
+  const far = await mock(t, (_, response) => response.setHeader("content-type", "application/x-ndjson").end(line));
+  const near = await mock(t, asked);
+  const client = new Client({ servers: [far, near], nearby: [near], attemptTimeout: 30_000 });
+  t.after(() => client.close());
+  return client.group("bank");
+}
 
 async function runNearbyCase(t, { name, nearby, steps, ...unknown }) {
   assert.deepEqual(unknown, {});
@@ -122,6 +139,30 @@ async function runNearbyCase(t, { name, nearby, steps, ...unknown }) {
 
 describe("nearby servers", () => {
   for (const one of nearbyFile.cases) it(one.name, (t) => runNearbyCase(t, one));
+
+  for (const call of ["sql", "streamSql"]) {
+    it(`leave ${call} half of its time if they are frozen`, async (t) => {
+      const group = await withFrozenNearby(t, () => {});
+      await (await group[call]("select 1", [], { timeout: 4000 })).close?.();
+    });
+  }
+
+  it("are avoided if callers give up on them for a second", async (t) => {
+    let [clock, asked, caller] = [performance.now(), 0, undefined];
+    t.mock.method(performance, "now", () => clock);
+    const group = await withFrozenNearby(t, () => {
+      [clock, asked] = [clock + 600, asked + 1];
+      caller.abort();
+    });
+    const query = () => {
+      caller = new AbortController();
+      return group.query({ procedure: "transfer" }, { signal: caller.signal });
+    };
+    await assert.rejects(query());
+    await assert.rejects(query());
+    await query();
+    assert.equal(asked, 2);
+  });
 
   it("must be among the servers", () => {
     assert.throws(() => new Client({ servers: "127.0.0.1:1", nearby: "127.0.0.1:2" }), /is not one of the servers/);

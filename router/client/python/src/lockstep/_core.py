@@ -168,11 +168,13 @@ class Core:
         await self._compress(request)
         began = time.monotonic()
         if self._nearby.read_of(request):
-            attempt, order = (
-                partial(self._attempt, request, deadline),
-                self._order(request, self.current),
-            )
-            n, response = await self._repeat(self.tries(request), began, deadline, attempt, order)
+            tries, order = self.tries(request), self._order(request, self.current)
+
+            async def attempt(route: Route) -> Response | Failure:
+                cutoff = self._nearby.cutoff(request, order, tries.attempts - 1, deadline)
+                return await self._attempt(request, deadline, route, cutoff)
+
+            n, response = await self._repeat(tries, began, deadline, attempt, order)
             self._stay(request, n, response.headers)
             return response
         n, cutoff = self._first_server(request, deadline - began)
@@ -276,7 +278,8 @@ class Core:
         while True:
             n = order[tries.attempts % len(order)]
             tries.attempts += 1
-            result, failure = failure or await attempt(self.routes[n]), None
+            with self._nearby.asking(tries.request, n):
+                result, failure = failure or await attempt(self.routes[n]), None
             if not isinstance(result, Failure):
                 return n, result
             if not tries.note(result):
@@ -297,14 +300,18 @@ class Core:
         tries, order = self.tries(request), self._order(request, self.current)
         while True:
             n = order[tries.attempts % len(order)]
+            cutoff = self._nearby.cutoff(
+                request, order, tries.attempts, deadline or self.deadline(None)
+            )
             tries.attempts += 1
-            now = time.monotonic()
+            route, now = self.routes[n], time.monotonic()
             # A statement may compute for a long time before its first row.
             limit = deadline if request.long else self.deadline(None, request.wait)
             extra = {} if deadline is None else _timeout_header(server_time(deadline - now))
             try:
-                head = self.head(self.routes[n], request, extra)
-                connection = await self._exchange(self.routes[n], request, head, limit)
+                head = self.head(route, request, extra)
+                with self._nearby.asking(request, n):
+                    connection = await self._exchange(route, request, head, cutoff or limit)
             except (Problem, Broken) as error:
                 failure = error
             else:
@@ -317,7 +324,7 @@ class Core:
             pause = tries.pause(left)
             if pause is None or tries.attempts == _OPENING_ROUNDS * len(self.routes):
                 raise tries.error()
-            self.retrying(self.routes[n], failure)
+            self.retrying(route, failure)
             if pause:
                 await self.runtime.sleep(min(max(pause, jitter(LONGEST_PAUSE)), left))
 

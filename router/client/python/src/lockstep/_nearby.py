@@ -6,8 +6,11 @@ It learns only from the answers to reads, so it needs no rights, requests or tim
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
-from typing import NamedTuple
+import time
+from asyncio import CancelledError
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from typing import Any, NamedTuple
 
 from ._avoidance import Avoidance
 from ._errors import Problem
@@ -29,6 +32,18 @@ class Read(NamedTuple):
     consistency: str
 
 
+def _needs_present(route: str, query: Mapping[str, Any]) -> bool:
+    """Report whether a feed ends or begins at the present.
+
+    That would be the present of a nearby copy, which may be far behind, and a feed has no
+    consistency that could demand more.
+    """
+    if route != "changes" and not route.startswith("topics/"):
+        return False
+    now = query.get("offset") is None and query.get("from") in (None, "", "now", "end")
+    return now or query.get("follow") in (False, "false")
+
+
 class Nearby:
     """Has no lock: these are only hints, so a lost update costs one attempt."""
 
@@ -43,7 +58,9 @@ class Nearby:
         if not self.servers or request.write:
             return None
         match = _READ_ROUTE.match(f"{request.method} {request.path}")
-        return match and Read(match[1], match[2], str(request.query.get("consistency") or ""))
+        if not match or _needs_present(match[2], request.query):
+            return None
+        return Read(match[1], match[2], str(request.query.get("consistency") or ""))
 
     def order(self, read: Read, usual: Sequence[int]) -> list[int]:
         """Put the nearby servers first, and those that are avoided last."""
@@ -52,8 +69,31 @@ class Nearby:
         avoided = [n for n in near if self._silent.avoids(n) or (refusing and refusing.avoids(n))]
         return [n for n in near if n not in avoided] + [n for n in usual if n not in near] + avoided
 
+    def cutoff(
+        self, request: Request, order: Sequence[int], attempt: int, deadline: float
+    ) -> float | None:
+        """Return when to give up a statement, so that a frozen server leaves time to the next."""
+        if request.long and attempt + 1 < len(order) and self._prefers(request, order[attempt]):
+            return (time.monotonic() + deadline) / 2
+        return None
+
+    @contextmanager
+    def asking(self, request: Request, server: int) -> Iterator[None]:
+        """Record a caller that gives up. Its own timeout may be shorter than that of an attempt."""
+        sent = time.monotonic()
+        try:
+            yield
+        except CancelledError:
+            if self._prefers(request, server):
+                self._silent.timed_out(server, time.monotonic() - sent)
+            raise
+
+    def _prefers(self, request: Request, server: int) -> bool:
+        return server in self.servers and self.read_of(request) is not None
+
     def answered(self, read: Read, server: int, *, forwarded: bool) -> None:
         """Record an answer or a final refusal."""
+        self._silent.heard(server)
         self._silent.tried(server, worked=True)
         if refusing := self._refusing.get(read):
             refusing.tried(server, worked=True)
@@ -64,6 +104,7 @@ class Nearby:
         """Record a failure that another attempt may solve."""
         avoidance = self._silent
         if isinstance(failure, Problem):
+            self._silent.heard(server)
             if failure.code == "unauthenticated":
                 return  # a feed's session has expired
             if len(self._refusing) >= MAX_GROUPS:
