@@ -1525,6 +1525,50 @@ paths:
             application/json: {schema: {type: object, required: [actions], properties: {actions: {type: array, items: {$ref: '#/components/schemas/Action'}}, truncated: {type: array, items: {type: string}, description: 'Contains `actions` if older ones were omitted; otherwise absent'}}}}
           x-other-content: {application/x-ndjson: {schema: {type: string, description: One Action on each line}}}
         default: {$ref: '#/components/responses/ProblemAnswer'}
+  /v1/salvage:
+    get:
+      tags: [groups]
+      operationId: listSetAside
+      summary: The data that nodes have set aside after a failover
+      responses:
+        '200': {description: By group, content: {application/json: {schema: {$ref: '#/components/schemas/SetAsideList'}}}}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
+  /v1/salvage/{name}:
+    parameters: [{name: name, in: path, required: true, schema: {type: string}, description: 'A group, which only the old site may have had'}]
+    get:
+      tags: [groups]
+      operationId: listLostTransactions
+      summary: The transactions that only the most advanced set-aside copy has
+      parameters:
+        - {name: failover, in: query, schema: {type: integer, format: int64, minimum: 1}, description: 'Needed if several failovers have set data of the group aside'}
+        - {name: after, in: query, schema: {type: integer, format: int64, minimum: 0}, description: 'The `next` of the previous page'}
+        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 1000}}
+      responses:
+        '200': {description: A page, content: {application/json: {schema: {$ref: '#/components/schemas/Salvage'}}}}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
+    post:
+      tags: [groups]
+      operationId: forkSetAside
+      summary: Open the most advanced set-aside copy as a paused fork
+      description: 'The fork continues after `outcome_unknown`. Repeat the request to wait for it.'
+      parameters:
+        - {name: as, in: query, required: true, schema: {type: string}, description: 'The new group'}
+        - {name: by, in: query, schema: {type: string}, description: 'Who asks, for the record'}
+        - {name: failover, in: query, schema: {type: integer, format: int64, minimum: 1}, description: 'Needed if several failovers have set data of the group aside'}
+        - {name: after, in: query, schema: {type: integer, format: int64, minimum: 0}, description: 'The `next` of the previous page'}
+        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 1000}}
+      responses:
+        '200': {description: The fork exists, content: {application/json: {schema: {$ref: '#/components/schemas/Salvage'}}}}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
+    delete:
+      tags: [groups]
+      operationId: discardSetAside
+      summary: Delete the set-aside data of a group on all nodes that answer
+      parameters:
+        - {name: failover, in: query, schema: {type: integer, format: int64, minimum: 1}, description: 'Needed if several failovers have set data of the group aside'}
+      responses:
+        '200': {description: What was deleted, content: {application/json: {schema: {$ref: '#/components/schemas/SetAsideList'}}}}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/backups:
     get:
       tags: [groups]
@@ -3000,6 +3044,48 @@ components:
         history: {type: array, items: {$ref: '#/components/schemas/TaskAssignment'}, description: 'The latest assignments, oldest first'}
         truncated: {type: array, items: {type: string}, description: 'Which of `runs` and `history` may omit older entries'}
         warnings: {type: array, items: {type: string}, description: 'Valid but probably unintended settings, such as a command without a role while authentication is on. Only the answer to a PUT has them'}
+    SetAsideList:
+      type: object
+      description: 'Data from before a failover.'
+      required: [copies]
+      properties:
+        copies: {type: array, items: {$ref: '#/components/schemas/SetAside'}}
+        missing: {type: array, items: {type: string}, description: 'Nodes that did not answer, or are still setting their data aside'}
+    SetAside:
+      type: object
+      description: 'A node''s data of a group, with revisions that the cluster lacks.'
+      required: [group, node, failover, kept_revision, last_revision]
+      properties:
+        group: {type: string}
+        node: {type: string}
+        failover: {type: integer, format: int64, description: 'The number of the failover that gave it up'}
+        kept_revision: {type: integer, format: int64, description: 'The last revision that the cluster has too'}
+        kept_at_least: {type: boolean, description: 'The cluster may have a few more'}
+        unknown_group: {type: boolean, description: 'The cluster has kept nothing of the group'}
+        last_revision: {type: integer, format: int64}
+        error: {type: string, description: 'Why the data can''t be read'}
+    Salvage:
+      type: object
+      description: 'A page of the transactions that only set-aside data has.'
+      required: [from, transactions]
+      properties:
+        from: {$ref: '#/components/schemas/SetAside'}
+        fork: {type: string}
+        transactions: {type: array, items: {$ref: '#/components/schemas/LostTransaction'}}
+        next: {type: integer, format: int64, description: 'The `after` of the next page. The last page has none'}
+        notes: {type: array, items: {type: string}, description: 'What the list lacks'}
+        missing: {type: array, items: {type: string}, description: 'Nodes that did not answer, or are still setting their data aside'}
+    LostTransaction:
+      type: object
+      description: 'An event of the change feed, with its caller.'
+      required: [revision, time, id, changes, emitted]
+      properties:
+        revision: {type: integer, format: int64}
+        time: {type: string, format: date-time}
+        id: {type: string}
+        caller: {type: string}
+        changes: {type: array, items: {$ref: '#/components/schemas/RowChange'}}
+        emitted: {type: array, items: {type: object, required: [topic, value], properties: {topic: {type: string}, value: {nullable: true}}}}
     BackupList:
       type: object
       description: 'Backups and their locations.'

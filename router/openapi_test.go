@@ -132,6 +132,7 @@ func TestEveryMemberIsDescribed(t *testing.T) {
 		"FileInfo": api.FileInfo{}, "FilePage": api.FileList{}, "FileUsage": api.FileUsage{}, "FileProgress": FileProgress{}, "FileRules": access.FileRules{},
 		"Upload": api.UploadInfo{}, "UploadPage": api.UploadList{}, "UploadCancellation": api.UploadCancellation{},
 		"Session": api.Session{}, "SessionSpec": api.SessionSpec{},
+		"SetAsideList": api.SetAsideList{}, "SetAside": api.SetAside{}, "Salvage": api.Salvage{}, "LostTransaction": api.LostTransaction{},
 		"BackupList": api.BackupList{}, "Backup": api.BackupStatus{}, "BackupPlace": api.BackupPlace{}, "BackupCheck": api.BackupCheck{},
 		"PolicyResult": api.PolicyResult{}, "Unready": api.Unready{}, "Explanation": policy.Explanation{}, "CandidateExplanation": policy.CandidateExplanation{},
 		"RequireExplained": policy.RequireExplained{}, "PreferExplained": policy.PreferExplained{}, "NotUsed": policy.NotUsed{},

@@ -15,6 +15,7 @@ import (
 	"lockstep/router/node/remote"
 	"lockstep/router/node/repair"
 	"lockstep/router/node/replica"
+	"lockstep/router/node/site"
 	"lockstep/router/node/supervisor"
 	"lockstep/router/node/timers"
 	"lockstep/router/node/topics"
@@ -58,6 +59,7 @@ func (n hooks) ReplicaOpened(c *replica.Replica) {
 func (n hooks) CompleteReport(r *monitor.NodeReport) {
 	n.certs.AddToReport(r)
 	n.sites.AddToReport(r)
+	n.salvager.AddToReport(r)
 	r.Kept, r.Catalog = n.reconciler.Leftovers()
 	r.Blocked = n.admin.BlockedDrains()
 	r.Failing, r.Failures = n.workload.FailingTasks(), n.workload.RecentFailures()
@@ -85,6 +87,8 @@ func (n hooks) Answer(ctx context.Context, q remote.Question) (any, error) {
 		return n.backups.CheckLocal(ctx, q.Document)
 	case repair.OpManifests, repair.OpUnfinished:
 		return n.repairer.Answer(ctx, q)
+	case site.OpSalvage:
+		return n.salvager.Answer(ctx, q)
 	case "history":
 		return n.supervisor.AnswerHistory(q)
 	case "explain":
@@ -146,7 +150,9 @@ func (n hooks) LastFailover() datadir.Failover { return n.sites.LastFailover() }
 
 func (n hooks) Fenced() string { return n.sites.Fenced() }
 
-func (n hooks) SiteTroubles(s *api.ClusterStatus) []api.Trouble { return n.sites.SiteTroubles(s) }
+func (n hooks) SiteTroubles(s *api.ClusterStatus) []api.Trouble {
+	return append(n.sites.SiteTroubles(s), n.salvager.Troubles()...)
+}
 
 func (n hooks) CompleteFailover(ctx context.Context, sys *replica.Replica, r *datadir.Renewal) error {
 	return n.sites.CompleteFailover(ctx, sys, r)

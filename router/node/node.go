@@ -128,6 +128,7 @@ func (n *Node) run() error {
 	n.self.Go(n.monitor.PollPeers)
 	n.self.Go(n.verifier.WatchReplicas)
 	n.self.Go(n.placer.ReadersLoop)
+	n.self.Go(n.salvager.Run)
 	n.self.Go(n.supervisor.Run)
 	n.self.Go(n.supervisor.HistoryLoop)
 	n.self.Go(n.workload.Run)

@@ -85,7 +85,7 @@ func TestAnswersAreAsDescribed(t *testing.T) {
 		t.Error(err)
 	}
 	// A healthy group refuses these. Package router checks their types against the description.
-	if refused := []string{"planRecovery", "recoverGroup", "repairPart", "skipTransaction", "trustCopy"}; !slices.Equal(c.Unseen(), refused) {
+	if refused := []string{"forkSetAside", "listLostTransactions", "planRecovery", "recoverGroup", "repairPart", "skipTransaction", "trustCopy"}; !slices.Equal(c.Unseen(), refused) {
 		t.Errorf("never succeeded: %v; want only %v", c.Unseen(), refused)
 	}
 }
@@ -238,6 +238,8 @@ GET /v1/tasks/report/versions
 POST /v1/tasks/verify/run?group=bank
 GET /v1/tasks/verify?group=bank
 POST /v1/tasks/backup/run?group=bank
+GET /v1/salvage
+DELETE /v1/salvage/bank
 GET /v1/backups?group=bank
 POST /v1/backups/BACKUP/verify
 PUT /v1/policies/near  {"policy": "near", "task": "report", "prefer": [{"expr": "node.labels.zone == 'eu-1'", "weight": 10}]}

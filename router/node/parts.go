@@ -47,6 +47,7 @@ type parts struct {
 	reconciler *reconcile.Reconciler
 	recovery   *recovery.Planner
 	sites      *site.Keeper
+	salvager   *site.Salvager
 	repairer   *repair.Repairer
 }
 
@@ -136,6 +137,9 @@ func (n *Node) wire() (err error) {
 	})
 	if err != nil {
 		return err
+	}
+	n.salvager = &site.Salvager{
+		Self: n.self, Catalog: n.catalog, Replicas: n.replicas, Monitor: n.monitor, Remote: n.remote, Backup: n.backups, Reconciler: n.reconciler,
 	}
 	n.repairer = &repair.Repairer{
 		Driver: n.across.Driver, Groups: n.across.Groups, Self: n.self, Catalog: n.catalog, Replicas: n.replicas, Remote: n.remote,

@@ -144,7 +144,7 @@ func (n *Node) newRouter() error {
 	cfg.Routes = slices.Concat(adminroutes.Routes(adminroutes.Services{
 		Groups: cluster, Settings: n.admin, Partitions: cluster, Copies: n.verifier, Recovery: n.recovery, Repairs: n.repairer, Backups: n.backups,
 		Tasks: n.workload, Policies: &policiesAPI{n.placer, n.supervisor}, Nodes: cluster, Sites: n.sites, Tokens: n.joiner, Formats: cluster,
-		Rights: n.authority, Actions: n.authority, Now: n.self.Clock.Now,
+		Rights: n.authority, Actions: n.authority, Salvage: n.salvager, Now: n.self.Clock.Now,
 	}), topicroutes.Routes(), timerroutes.Routes())
 	cfg.Forwarder, cfg.Readers = n.remote, &readersAPI{n.placer, n.remote}
 	cfg.Across, cfg.Covers = n.repairer, n.across.Groups

@@ -75,6 +75,8 @@ type NodeReport struct {
 	// missed none while it was stopped.
 	Failover    datadir.Failover `json:"failover,omitzero"`
 	Unconfirmed bool             `json:"unconfirmed,omitempty"`
+	// SetAside counts its copies from before a failover that have more than the cluster.
+	SetAside int `json:"set_aside,omitempty"`
 	// Blocked says why nodes can't drain, by id; the system group's leader sets it. You is the
 	// asker's entitlement, and Where has the Raft addresses of reachable peers. Heartbeats have
 	// neither.

@@ -1,7 +1,6 @@
 package reconcile
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -37,7 +36,7 @@ type LostCopy struct {
 	Shard uint64 `json:"shard"`
 	// Era is that of the failover.
 	Era uint64 `json:"era"`
-	// Dir is the folder with its state.
+	// Dir is the folder with its state. It is empty if there is none, as for a witness.
 	Dir string `json:"-"`
 }
 
@@ -95,16 +94,38 @@ func (rc *Reconciler) isLostFolder(name string) bool {
 }
 
 // LostCopies returns the data that this node has set aside as a member of a site that was given up.
-// The latest comes first.
-func (rc *Reconciler) LostCopies() (found []LostCopy) {
-	for _, l := range rc.shardList().Lost {
+// It returns nothing until that is complete for all failovers up to an era.
+func (rc *Reconciler) LostCopies(era uint64) (found []LostCopy, complete bool) {
+	list := rc.shardList()
+	if list.Era < era && len(list.Groups) > 0 {
+		return nil, false
+	}
+	inPlace, err := rc.Dir.Replicas()
+	if err != nil {
+		return nil, false
+	}
+	for _, l := range list.Lost {
+		if slices.ContainsFunc(inPlace, func(r datadir.ReplicaID) bool { return r.Shard == l.Shard }) {
+			return nil, false
+		}
 		for _, r := range rc.Dir.Aside(l.Shard) {
 			l.Dir = rc.asideDir(r)
-			found = append(found, l)
 		}
+		found = append(found, l)
 	}
-	slices.SortStableFunc(found, func(a, b LostCopy) int { return cmp.Compare(b.Era, a.Era) })
-	return found
+	return found, true
+}
+
+// DropLost deletes the data of a lost shard, and then forgets it.
+func (rc *Reconciler) DropLost(shard uint64) error {
+	if err := rc.wipeAside(shard); err != nil {
+		return fmt.Errorf("delete set-aside data: %w", err)
+	}
+	rc.saving.Lock()
+	defer rc.saving.Unlock()
+	list := rc.shardList()
+	list.Lost = slices.DeleteFunc(slices.Clone(list.Lost), func(l LostCopy) bool { return l.Shard == shard })
+	return rc.writeShards(list)
 }
 
 func (rc *Reconciler) asideDir(r datadir.ReplicaID) string {

@@ -25,6 +25,7 @@ type Services struct {
 	Policies   Policies
 	Nodes      Nodes
 	Sites      Sites
+	Salvage    Salvage
 	Tokens     Tokens
 	Formats    Formats
 	Rights     Rights
@@ -40,6 +41,7 @@ func Routes(s Services) []router.Route {
 		recoveryRoutes(s.Copies, s.Recovery, s.Repairs), taskRoutes(s.Tasks, s.Groups), policyRoutes(s.Policies),
 		nodeRoutes(s.Nodes), siteRoutes(s.Sites), tokenRoutes(s.Tokens), formatRoutes(s.Formats),
 		callerRoutes(s.Rights, s.Now), roleRoutes(s.Rights, s.Groups), auditRoutes(s.Actions), backupRoutes(s.Backups),
+		salvageRoutes(s.Salvage),
 	)
 }
 

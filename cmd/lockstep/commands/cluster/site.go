@@ -16,7 +16,7 @@ import (
 )
 
 func siteCommand(a *cli.App) *cobra.Command {
-	return a.ParentCommand("site", "Keep a standby site, and change over to it", siteStatus(a), siteStandby(a), siteSwitch(a), siteFailover(a), siteOverride(a))
+	return a.ParentCommand("site", "Keep a standby site, and change over to it", siteStatus(a), siteStandby(a), siteSwitch(a), siteFailover(a), siteOverride(a), siteSalvage(a))
 }
 
 func siteStatus(a *cli.App) *cobra.Command {

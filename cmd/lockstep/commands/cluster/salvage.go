@@ -1,0 +1,224 @@
+package cluster
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"lockstep/cmd/lockstep/cli"
+	"lockstep/router/api"
+	"lockstep/router/client"
+)
+
+// shownChanges limits the changes in a line of the table. JSON has all.
+const shownChanges = 3
+
+// salvage has the flags of its command.
+type salvage struct {
+	*cli.App
+	client.SalvageOptions
+	conn         cli.Connection
+	form         cli.Format
+	discard, yes bool
+}
+
+func siteSalvage(a *cli.App) *cobra.Command {
+	s := &salvage{App: a}
+	c := &cobra.Command{
+		Use:   "salvage [GROUP]",
+		Short: "Show, fork or discard what a failover left in the old site",
+		Long: `When the old site returns after a failover, it sets aside the data that the cluster lacks.
+Without arguments, this command lists that data. With a group, it lists the transactions
+that only the most advanced copy has. The last ones may never have been acknowledged.
+
+--as also opens that copy as a new group, whose timers and push consumers are paused.
+It is safe to repeat. The set-aside data stays until --discard deletes it on all nodes.
+
+--discard asks for the group's name on a terminal; in a script give --yes.`,
+		Example: "  lockstep site salvage\n  lockstep site salvage bank --as bank-lost\n  lockstep site salvage bank --discard",
+		Args:    cobra.MaximumNArgs(1),
+	}
+	c.RunE = a.Runs(s.run)
+	s.conn.AddFlags(c)
+	s.form.AddFlag(c)
+	c.Flags().StringVar(&s.As, "as", "", "open the data as a paused fork with this `name`")
+	c.Flags().Uint64Var(&s.After, "after", 0, "list the transactions after this `revision`")
+	c.Flags().Uint64Var(&s.Limit, "limit", 0, "list at most this `number` of transactions")
+	c.Flags().Uint64Var(&s.Failover, "failover", 0, "the failover's `number`, if several have set data of the group aside")
+	c.Flags().BoolVar(&s.discard, "discard", false, "delete the group's set-aside data on all nodes")
+	c.Flags().BoolVar(&s.yes, "yes", false, "do not ask for confirmation")
+	return c
+}
+
+func (s *salvage) run(cmd *cobra.Command, args []string) error {
+	switch {
+	case len(args) == 0 && (s.discard || s.SalvageOptions != client.SalvageOptions{}):
+		return cli.Usagef("name a group; lockstep site salvage without flags lists them")
+	case s.discard && s.SalvageOptions != client.SalvageOptions{Failover: s.Failover}:
+		return cli.Usagef("--discard can't be combined with --as, --after or --limit: look at the data first, and then discard it")
+	case s.As != "" && !cmd.Flags().Changed("timeout"):
+		s.conn.Timeout = cli.OperationTimeout
+	}
+	s.conn.NeedsMajority(cmd)
+	ctx, cl, release, err := s.conn.Open(cmd)
+	if err != nil {
+		return err
+	}
+	defer release()
+	if len(args) == 0 {
+		doc, err := cl.SetAside(ctx)
+		if err != nil {
+			return err
+		}
+		return s.Show(s.form, doc, func(w io.Writer) error { return setAsideTable(w, doc) })
+	}
+	if s.discard {
+		return s.discardGroup(ctx, cmd, cl, args[0])
+	}
+	s.By = cli.WhoAmI()
+	doc, err := s.Follow(ctx, cl, args, cli.Operation{
+		Request: cli.Request{What: cli.FixedText("reading the set-aside data of " + args[0])},
+		Work: func(ctx context.Context, cl *client.Client, _ []string, _ bool) (json.RawMessage, error) {
+			return cl.Salvage(ctx, args[0], s.SalvageOptions)
+		},
+	}, true)
+	if err != nil {
+		return err
+	}
+	return s.Show(s.form, doc, func(w io.Writer) error { return lostTable(w, doc) })
+}
+
+func (s *salvage) discardGroup(ctx context.Context, cmd *cobra.Command, cl *client.Client, group string) error {
+	var list api.SetAsideList
+	if !s.yes {
+		d := &cli.Destruction{Does: "deletes the set-aside data of group " + group, Name: group, NeedsYes: true}
+		if doc, err := cl.SetAside(ctx); err == nil && cli.DecodeAnswer(doc, &list) == nil {
+			for _, c := range list.Copies {
+				if c.Group == group && (s.Failover == 0 || s.Failover == c.Failover) {
+					d.Parts = append(d.Parts, cli.Plain(fmt.Sprintf("on %s, up to revision %d", c.Node, c.Last)))
+				}
+			}
+		}
+		if err := s.Confirm(d); err != nil {
+			return err
+		}
+	}
+	ctx, cancel := s.conn.Context(cmd) // the time at the prompt doesn't count against --timeout
+	defer cancel()
+	doc, err := cl.DiscardSetAside(ctx, group, s.Failover)
+	if err != nil {
+		return err
+	}
+	var done api.SetAsideList
+	if err := cli.DecodeAnswer(doc, &done); err != nil {
+		return err
+	}
+	if len(done.Copies) == 0 && done.Missing == nil {
+		return s.NothingToDo(fmt.Errorf("no such data of group %s is set aside", group))
+	}
+	err = s.Show(s.form, doc, func(w io.Writer) error {
+		for _, c := range done.Copies {
+			fmt.Fprintln(w, cli.Plain(fmt.Sprintf("Deleted the set-aside data of %s on %s.", c.Group, c.Node)))
+		}
+		return nil
+	})
+	if err == nil && done.Missing != nil {
+		err = fmt.Errorf("%s did not answer, and may still have such data: repeat the command later", api.JoinNames(done.Missing, "and"))
+	}
+	return err
+}
+
+func setAsideTable(w io.Writer, doc json.RawMessage) error {
+	var list api.SetAsideList
+	if err := cli.DecodeAnswer(doc, &list); err != nil {
+		return err
+	}
+	t := cli.NewTable(w, "GROUP", "NODE", "FAILOVER", "KEPT REVISION", "LAST REVISION", "NOTE")
+	for _, c := range list.Copies {
+		kept := strconv.FormatUint(c.Kept, 10)
+		switch {
+		case c.Error != "":
+			t.Add(c.Group, c.Node, c.Failover, kept, "", "can't be read: "+c.Error)
+		case c.Unknown:
+			t.Add(c.Group, c.Node, c.Failover, "", c.Last, "only the old site had this group")
+		case c.AtLeast:
+			t.Add(c.Group, c.Node, c.Failover, kept, c.Last, "a few more revisions may have been kept")
+		default:
+			t.Add(c.Group, c.Node, c.Failover, kept, c.Last, "")
+		}
+	}
+	if len(list.Copies) == 0 {
+		fmt.Fprintln(w, "No node that answers has data set aside.")
+	} else if err := t.Write(w); err != nil {
+		return err
+	}
+	warnOfMissing(w, list.Missing)
+	return nil
+}
+
+func warnOfMissing(w io.Writer, nodes []string) {
+	if nodes != nil {
+		fmt.Fprintln(w, cli.Plain("warning: "+api.JoinNames(nodes, "and")+" did not answer, and may have more"))
+	}
+}
+
+func lostTable(w io.Writer, doc json.RawMessage) error {
+	var page api.Salvage
+	if err := cli.DecodeAnswer(doc, &page); err != nil {
+		return err
+	}
+	from := page.From
+	kept := fmt.Sprintf("The failover kept revision %d.", from.Kept)
+	if from.Unknown {
+		kept = "Only the old site had this group."
+	}
+	fmt.Fprintln(w, cli.Plain(fmt.Sprintf("%s has %s up to revision %d. %s", from.Node, from.Group, from.Last, kept)))
+	if page.Fork != "" {
+		fmt.Fprintln(w, cli.Plain("The group "+page.Fork+" is a paused fork of that data."))
+	}
+	if len(page.Transactions) > 0 {
+		fmt.Fprintln(w)
+		t := cli.NewTable(w, "REVISION", "TIME", "ID", "CALLER", "CHANGES")
+		for _, tx := range page.Transactions {
+			t.Add(tx.Revision, tx.Time.UTC().Format("2006-01-02T15:04:05.000Z"), tx.ID, tx.Caller, briefChanges(tx))
+		}
+		if err := t.Write(w); err != nil {
+			return err
+		}
+	}
+	for _, note := range page.Notes {
+		fmt.Fprintln(w, cli.Plain("note: "+note))
+	}
+	warnOfMissing(w, page.Missing)
+	if page.Next != 0 {
+		fmt.Fprintf(w, "There are more: add --after %d.\n", page.Next)
+	}
+	return nil
+}
+
+// briefChanges names the first rows and topics that a transaction wrote.
+func briefChanges(tx api.LostTransaction) string {
+	all := slices.Concat(tx.Changes, tx.Emitted)
+	var parts []string
+	for _, raw := range all[:min(len(all), shownChanges)] {
+		var c struct {
+			Op, Table, Topic string
+			Key              json.RawMessage
+		}
+		if _ = json.Unmarshal(raw, &c); c.Op == "" { // the answer was decoded before
+			parts = append(parts, "emit "+c.Topic)
+		} else {
+			parts = append(parts, fmt.Sprintf("%s %s %s", c.Op, c.Table, c.Key))
+		}
+	}
+	if more := len(all) - shownChanges; more > 0 {
+		parts = append(parts, fmt.Sprintf("%d more", more))
+	}
+	return strings.Join(parts, ", ")
+}

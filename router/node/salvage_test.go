@@ -1,0 +1,132 @@
+package node_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"lockstep/router/api"
+	"lockstep/txlog/testkit/wait"
+)
+
+// setAside waits until exactly the given nodes are missing, and lists the data of the others.
+func (m *member) setAside(missing ...string) (copies []string) {
+	m.t.Helper()
+	list := wait.Until(m.t, "the nodes answer", func() (list api.SetAsideList, ok bool) {
+		status, _, text := m.ask("GET", "/v1/salvage", "", nil)
+		return list, status == 200 && json.Unmarshal([]byte(text), &list) == nil && slices.Equal(list.Missing, missing)
+	})
+	for _, c := range list.Copies {
+		copies = append(copies, c.Group+" on "+c.Node)
+	}
+	return copies
+}
+
+func (m *member) salvage(method, path string) (page api.Salvage) {
+	m.t.Helper()
+	if err := json.Unmarshal([]byte(m.must(method, "/v1/salvage/"+path, "")), &page); err != nil {
+		m.t.Fatal(err)
+	}
+	return page
+}
+
+func lostIDs(page api.Salvage) (ids string) {
+	for _, tx := range page.Transactions {
+		ids += tx.ID + " "
+	}
+	return ids
+}
+
+func advisesSalvage(s *api.ClusterStatus) bool {
+	return slices.ContainsFunc(s.Troubles, func(t api.Trouble) bool {
+		return t.Severity == api.Notice && strings.Contains(t.Do, "lockstep site salvage")
+	})
+}
+
+func TestSlowLostTransactionsAreSalvaged(t *testing.T) {
+	t.Parallel()
+	east, west := sites(t, 2)
+	n1, n2, n3 := east[0], east[1], west[0]
+	n1.must("POST", "/v1/groups", `{"name": "idle", "nodes": ["n1"]}`)
+	n1.must("PUT", "/v1/groups/idle/schema", `{"topics": {"jobs": {}}}`)
+	n1.settle("PUT", "/v1/sites/west/standby", "")
+	kept := n1.openAccount("kept")
+	each(west, func(m *member) {
+		m.hasAccount("kept")
+		m.must("GET", "/v1/groups/idle/topics", "")
+		m.crash()
+	})
+	n1.openAccount("a")
+	n1.denies("POST", "/v1/groups/bank/transactions", `{"steps": [{"require": {"expr": "false", "code": "no"}}]}`, "no")
+	last := n1.openAccount("b")
+	n1.must("POST", "/v1/groups", `{"name": "empty", "nodes": ["n1"]}`)
+	n1.failTimers()
+	each(east, (*member).crash)
+	each(west, (*member).start)
+	n3.failover("west")
+	n3.openAccount("new")
+	n3.denies("GET", "/v1/salvage/bank", "", "except perhaps on n1 and n2")
+
+	n2.start()
+	if got := n3.setAside("n1"); !slices.Equal(got, []string{"bank on n2"}) {
+		t.Errorf("with n2 alone, the list has %v", got)
+	}
+	n1.start()
+	if got := n3.setAside(); !slices.Equal(got, []string{"bank on n1", "bank on n2", "empty on n1", "timed on n1"}) {
+		t.Errorf("the list has %v", got)
+	}
+	n3.untilStatus("data is set aside", advisesSalvage)
+
+	for _, m := range []*member{n3, n2} { // the second request finds the fork
+		page := m.salvage("POST", "bank?as=found")
+		if from := page.From; from.Kept != kept || from.AtLeast || from.Last != last || lostIDs(page) != "open-a open-b " || len(page.Transactions[0].Changes) == 0 {
+			t.Errorf("revisions %d to %d are lost, and the answer is %+v", kept+1, last, page)
+		}
+	}
+	if rows := n3.must("GET", "/v1/groups/found/tables/accounts/rows", ""); !strings.Contains(rows, `"id":"b"`) || strings.Contains(rows, `"id":"new"`) || n3.hasAccount("b") {
+		t.Errorf("the fork has %s", rows)
+	}
+	first := n1.salvage("GET", "bank?limit=1")
+	if second := n1.salvage("GET", fmt.Sprint("bank?limit=1&after=", first.Next)); lostIDs(first) != "open-a " || lostIDs(second) != "open-b " || second.Next != 0 {
+		t.Errorf("the pages are %+v and %+v", first, second)
+	}
+	n3.denies("POST", "/v1/salvage/bank?as=bank", "", "already_exists")
+	n3.denies("POST", "/v1/salvage/bank", "", "name the fork")
+	n3.denies("GET", "/v1/salvage/bank?failover=2", "", "not_found")
+
+	n3.salvage("POST", "empty?as=empty")
+	if page := n3.salvage("POST", "timed?as=timed"); !page.From.Unknown || len(page.Transactions) == 0 {
+		t.Errorf("the group that only the old site knew has %+v", page)
+	}
+	if text := n3.must("GET", timedGroup+"/timers", ""); !strings.Contains(text, `"paused":true`) {
+		t.Errorf("the fork's timers are %s", text)
+	}
+
+	for _, group := range []string{"bank", "empty", "timed", "bank"} {
+		n3.must("DELETE", "/v1/salvage/"+group, "")
+	}
+	n3.untilStatus("nothing is set aside", func(s *api.ClusterStatus) bool { return !advisesSalvage(s) })
+	n1.stop()
+	n1.start()
+	if got := slices.Concat(n3.setAside(), n1.aside(), n2.aside()); got != nil {
+		t.Errorf("%v is left", got)
+	}
+	n3.must("GET", "/v1/groups/found/tables/accounts/rows?key=b", "")
+}
+
+func TestSlowAFailoverThatLosesNothingLeavesNothing(t *testing.T) {
+	t.Parallel()
+	east, west := sites(t, 1)
+	n1, n2 := east[0], west[0]
+	n1.openAccount("a")
+	n2.hasAccount("a")
+	n1.crash()
+	n2.crash() // so that its state lacks the end of its log
+	n2.start()
+	n2.failover("west")
+	n1.start()
+	awaits(t, "the old data is deleted", func() bool { return n2.setAside() == nil && n1.aside() == nil })
+	n2.untilStatus("nothing is set aside", func(s *api.ClusterStatus) bool { return !advisesSalvage(s) })
+}

@@ -1,0 +1,233 @@
+package site
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"sync"
+
+	"lockstep/engine/outcome"
+	"lockstep/engine/partition"
+	"lockstep/router/api"
+	"lockstep/router/node/catalog"
+	"lockstep/router/node/monitor"
+	"lockstep/router/node/process"
+	"lockstep/router/node/reconcile"
+	"lockstep/router/node/remote"
+	"lockstep/router/node/replica"
+	"lockstep/router/node/timing"
+	"lockstep/txlog"
+)
+
+// OpSalvage is the question that Salvager.Answer answers.
+const OpSalvage = "salvage"
+
+// Salvager shows, forks and discards the data that a failover left in the old site. Any node takes the
+// requests, and the one with the data does the work.
+type Salvager struct {
+	Self    *process.Process
+	Catalog interface {
+		CatchUp(ctx context.Context) error
+		Current() *catalog.Catalog
+		Execute(ctx context.Context, doc []byte) (outcome.Outcome, error)
+		View() (*partition.View, error)
+		WaitRevision(ctx context.Context, revision uint64)
+	}
+	Replicas interface {
+		Get(name string) *replica.Replica
+		OfflineState(group, dir string, diverged func(partition.Finding)) *partition.Partition
+	}
+	Monitor Monitor
+	Remote  interface {
+		AskNode(ctx context.Context, at txlog.NodeID, q remote.Question, into any) error
+	}
+	Backup interface {
+		Restore(ctx context.Context, spec api.RestoreSpec, recording io.Reader) (api.Restored, error)
+	}
+	Reconciler interface {
+		DropLost(shard uint64) error
+		LostCopies(era uint64) (found []reconcile.LostCopy, complete bool)
+	}
+
+	mu      sync.Mutex
+	held    []*heldCopy // what this node has set aside
+	era     uint64      // held is complete up to this failover
+	forking *forkJob    // the latest fork, until someone has its result
+}
+
+// salvageQuestion asks a node for its list, unless it has a shard to read or is told to discard.
+type salvageQuestion struct {
+	api.SalvageSpec
+	Era     uint64 `json:"era"`
+	Shard   uint64 `json:"shard,omitempty"`
+	Discard bool   `json:"discard,omitempty"`
+}
+
+type salvageAnswer struct {
+	Copies []foundCopy `json:"copies,omitempty"`
+	Page   api.Salvage `json:"page,omitzero"`
+}
+
+type foundCopy struct {
+	api.SetAside
+	At    txlog.NodeID `json:"at"`
+	Shard uint64       `json:"shard"`
+}
+
+func (s *Salvager) ask(ctx context.Context, at txlog.NodeID, q salvageQuestion) (a salvageAnswer, err error) {
+	if at == s.Self.ID {
+		return s.answer(ctx, q)
+	}
+	doc, err := json.Marshal(q)
+	if err == nil {
+		err = s.Remote.AskNode(ctx, at, remote.Question{Op: OpSalvage, Document: string(doc)}, &a)
+	}
+	return a, err
+}
+
+// survey asks all nodes for their data. Of each group, the latest and most advanced copy comes first.
+func (s *Salvager) survey(ctx context.Context) (found []foundCopy, missing []string, err error) {
+	if err := s.Catalog.CatchUp(ctx); err != nil { // a node of the old site may not know of the failover
+		return nil, nil, err
+	}
+	cat := s.Catalog.Current()
+	if cat.Sites.Era == 0 {
+		return nil, nil, nil
+	}
+	s.Monitor.AskSilent(cat)
+	ctx, cancel := context.WithTimeout(ctx, timing.AskWait)
+	defer cancel()
+	answers := make([]*salvageAnswer, len(cat.Nodes))
+	var asking sync.WaitGroup
+	for i, row := range cat.Nodes {
+		if row.ID == s.Self.ID || s.Monitor.Reachable(row.ID) {
+			asking.Go(func() {
+				if a, err := s.ask(ctx, row.ID, salvageQuestion{Era: cat.Sites.Era}); err == nil {
+					answers[i] = &a
+				}
+			})
+		}
+	}
+	asking.Wait()
+	for i, a := range answers {
+		if a == nil {
+			missing = append(missing, cat.Nodes[i].Name)
+		} else {
+			found = append(found, a.Copies...)
+		}
+	}
+	slices.Sort(missing)
+	slices.SortFunc(found, func(a, b foundCopy) int {
+		return cmp.Or(cmp.Compare(a.Group, b.Group), cmp.Compare(b.Failover, a.Failover), cmp.Compare(b.Last, a.Last), cmp.Compare(a.Error, b.Error), cmp.Compare(a.Node, b.Node))
+	})
+	return found, missing, nil
+}
+
+// SetAside lists the set-aside data of all nodes.
+func (s *Salvager) SetAside(ctx context.Context) (api.SetAsideList, error) {
+	found, missing, err := s.survey(ctx)
+	list := api.SetAsideList{Copies: []api.SetAside{}, Missing: missing}
+	for _, c := range found {
+		list.Copies = append(list.Copies, c.SetAside)
+	}
+	return list, err
+}
+
+// copiesOf is like survey, for one group and one failover.
+func (s *Salvager) copiesOf(ctx context.Context, spec api.SalvageSpec) (found []foundCopy, missing []string, err error) {
+	found, missing, err = s.survey(ctx)
+	found = slices.DeleteFunc(found, func(c foundCopy) bool {
+		return c.Group != spec.Group || spec.Failover != 0 && c.Failover != spec.Failover
+	})
+	if n := len(found); n > 0 && found[0].Failover != found[n-1].Failover {
+		err = &api.Problem{Code: "invalid", Group: spec.Group, Detail: fmt.Sprintf("several failovers have set data of group %s aside: choose one, such as --failover %d", spec.Group, found[0].Failover)}
+	}
+	return found, missing, err
+}
+
+// Salvage lists the transactions that only the most advanced copy has. With spec.As it first forks
+// that copy, which continues if ctx ends. Repeating the call only waits again.
+func (s *Salvager) Salvage(ctx context.Context, spec api.SalvageSpec) (api.Salvage, error) {
+	found, missing, err := s.copiesOf(ctx, spec)
+	if err != nil {
+		return api.Salvage{}, err
+	}
+	if len(found) == 0 {
+		detail := fmt.Sprintf("no such data of group %s is set aside", spec.Group)
+		if missing != nil {
+			detail += ", except perhaps on " + some(missing) + ", which did not answer"
+		}
+		return api.Salvage{}, &api.Problem{Code: "not_found", Group: spec.Group, Detail: detail + ": lockstep site salvage lists what there is"}
+	}
+	best := found[0]
+	a, err := s.ask(ctx, best.At, salvageQuestion{SalvageSpec: spec, Era: best.Failover, Shard: best.Shard})
+	if err != nil {
+		return api.Salvage{}, salvageProblem(best, err)
+	}
+	a.Page.Missing = missing
+	for _, c := range found {
+		if c.Error != "" {
+			a.Page.Notes = append(a.Page.Notes, fmt.Sprintf("the data on %s can't be read, and may have more: %s", c.Node, c.Error))
+		}
+	}
+	return a.Page, nil
+}
+
+// Discard deletes a group's set-aside data on all nodes that answer, and returns what it has deleted.
+func (s *Salvager) Discard(ctx context.Context, spec api.SalvageSpec) (api.SetAsideList, error) {
+	found, missing, err := s.copiesOf(ctx, spec)
+	list := api.SetAsideList{Copies: []api.SetAside{}, Missing: missing}
+	if err != nil {
+		return list, err
+	}
+	for _, c := range found { // the best comes first, and a fork of it stops the whole request
+		if _, err := s.ask(ctx, c.At, salvageQuestion{Era: c.Failover, Shard: c.Shard, Discard: true}); err != nil {
+			return list, salvageProblem(c, err)
+		}
+		list.Copies = append(list.Copies, c.SetAside)
+	}
+	return list, nil
+}
+
+func salvageProblem(c foundCopy, err error) error {
+	if p, ok := errors.AsType[*api.Problem](err); ok {
+		return p
+	}
+	return &api.Problem{Code: "node_unavailable", Group: c.Group, Detail: fmt.Sprintf("node %s has the set-aside data of group %s, and failed: %v; look at its log, and repeat the command", c.Node, c.Group, err)}
+}
+
+// AddToReport counts the copies that this node has set aside.
+func (s *Salvager) AddToReport(r *monitor.NodeReport) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	r.SetAside = len(s.held)
+}
+
+// Troubles returns a notice while any node that answers has set-aside data.
+func (s *Salvager) Troubles() []api.Trouble {
+	var own monitor.NodeReport
+	s.AddToReport(&own)
+	var holders []string
+	for _, row := range s.Catalog.Current().Nodes {
+		r := own
+		if row.ID != s.Self.ID {
+			r, _ = s.Monitor.PeerReport(row.ID)
+		}
+		if r.SetAside > 0 {
+			holders = append(holders, row.Name)
+		}
+	}
+	if holders == nil {
+		return nil
+	}
+	slices.Sort(holders)
+	return []api.Trouble{{
+		Severity: api.Notice, What: "data from before a failover is set aside on " + some(holders),
+		Affects: "it has transactions that the cluster lacks, and uses disk space",
+		Do:      "lockstep site salvage lists it; lockstep site salvage GROUP --as NEW opens it as a paused fork; lockstep site salvage GROUP --discard deletes it",
+	}}
+}

@@ -1,0 +1,92 @@
+package site
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"slices"
+	"sort"
+	"strconv"
+
+	"lockstep/engine"
+	"lockstep/engine/feed"
+	"lockstep/router/node/catalog"
+)
+
+// longestTail limits the search for the revision that a failover kept. Every recovery skips more.
+const longestTail = 999_000
+
+// keptCounter names the catalog's counter with the first revision of a shard that a failover lost.
+func keptCounter(shard uint64) string { return "lost/" + strconv.FormatUint(shard, 10) }
+
+// recordKept writes to the catalog where the histories part, for the groups that a failover rebuilt
+// from this node. The plan has only a lower bound, because the rest of the log was applied later. The
+// group knows the revisions that it skipped, but may forget them before the old site returns.
+func (s *Salvager) recordKept(ctx context.Context, cat *catalog.Catalog, done map[uint64]bool) (complete bool) {
+	complete = true
+	for _, g := range cat.Groups {
+		if g.Origin == nil || g.Origin.NodeID != s.Self.ID || done[g.Shard] {
+			continue
+		}
+		least, rebuilt := keptAtLeast(cat, g, g.Origin.Shard)
+		if rebuilt && slices.Contains(cat.KeptInFailovers(g), least) && s.recordKeptOf(ctx, g, least) != nil {
+			complete = false
+			continue
+		}
+		done[g.Shard] = true
+	}
+	return complete
+}
+
+func (s *Salvager) recordKeptOf(ctx context.Context, g catalog.Group, least uint64) error {
+	if _, known, err := s.recordedKept(g.Origin.Shard); known || err != nil {
+		return err
+	}
+	c := s.Replicas.Get(g.Name)
+	if c == nil || c.Shard != g.Shard {
+		return errors.New("the group is not rebuilt yet")
+	}
+	v, err := c.State.View()
+	if err != nil {
+		return err
+	}
+	n := sort.Search(longestTail, func(i int) bool {
+		return errors.Is(v.Events(least+1+uint64(i), func(*feed.Event) bool { return false }), engine.ErrNeverHad)
+	})
+	v.Close()
+	if n == longestTail {
+		return nil // the group doesn't know, so the lower bound stays
+	}
+	doc, err := json.Marshal(raise(keptCounter(g.Origin.Shard), least+1+uint64(n)))
+	if err == nil {
+		_, err = s.Catalog.Execute(ctx, doc)
+	}
+	return err
+}
+
+// recordedKept returns what recordKept has written.
+func (s *Salvager) recordedKept(shard uint64) (revision uint64, known bool, err error) {
+	v, err := s.Catalog.View()
+	if err != nil {
+		return 0, false, err
+	}
+	defer v.Close()
+	row, err := v.Row("counters", []string{keptCounter(shard)})
+	if err != nil || row.IsNull() {
+		return 0, false, err
+	}
+	return uint64(catalog.Number(row, "next")) - 1, true, nil
+}
+
+// keptAtLeast returns the planned revision of the recovery that replaced one of a group's shards.
+func keptAtLeast(cat *catalog.Catalog, g catalog.Group, shard uint64) (revision uint64, ok bool) {
+	if g.Origin == nil || !slices.Contains(g.Origin.Formers, shard) {
+		return 0, false
+	}
+	since := len(g.Origin.Formers) - slices.Index(g.Origin.Formers, shard)
+	kept := cat.KeptAfter(g, g.Incarnation-uint64(since))
+	if kept == nil {
+		return 0, false
+	}
+	return slices.Min(kept), true
+}
