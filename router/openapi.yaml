@@ -1542,7 +1542,7 @@ paths:
       parameters:
         - {name: failover, in: query, schema: {type: integer, format: int64, minimum: 1}, description: 'Needed if several failovers have set data of the group aside'}
         - {name: after, in: query, schema: {type: integer, format: int64, minimum: 0}, description: 'The `next` of the previous page'}
-        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 1000}}
+        - {name: limit, in: query, schema: {type: integer, format: int64, minimum: 1, maximum: 1000}}
       responses:
         '200': {description: A page, content: {application/json: {schema: {$ref: '#/components/schemas/Salvage'}}}}
         default: {$ref: '#/components/responses/ProblemAnswer'}
@@ -1556,7 +1556,7 @@ paths:
         - {name: by, in: query, schema: {type: string}, description: 'Who asks, for the record'}
         - {name: failover, in: query, schema: {type: integer, format: int64, minimum: 1}, description: 'Needed if several failovers have set data of the group aside'}
         - {name: after, in: query, schema: {type: integer, format: int64, minimum: 0}, description: 'The `next` of the previous page'}
-        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 1000}}
+        - {name: limit, in: query, schema: {type: integer, format: int64, minimum: 1, maximum: 1000}}
       responses:
         '200': {description: The fork exists, content: {application/json: {schema: {$ref: '#/components/schemas/Salvage'}}}}
         default: {$ref: '#/components/responses/ProblemAnswer'}
