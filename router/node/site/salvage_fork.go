@@ -175,7 +175,7 @@ func listLost(v *engine.View, spec api.SalvageSpec, page *api.Salvage) error {
 	if errors.Is(err, engine.ErrNeverHad) {
 		return api.UnknownRevision("after", after, pos.Revision)
 	}
-	if end := cmp.Or(page.Next, pos.Revision); after > 0 && end > after+uint64(len(page.Transactions)) {
+	if end := cmp.Or(page.Next, pos.Revision); end > after+uint64(len(page.Transactions)) {
 		note("the other revisions from %d to %d have no entry in the change feed, such as aborted transactions and schema changes", after+1, end)
 	}
 	return errors.Join(err, failed)

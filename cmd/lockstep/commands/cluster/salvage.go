@@ -82,10 +82,17 @@ func (s *salvage) run(cmd *cobra.Command, args []string) error {
 		return s.discardGroup(ctx, cmd, cl, args[0])
 	}
 	s.By = cli.WhoAmI()
+	var forking error
 	doc, err := s.Follow(ctx, cl, args, cli.Operation{
 		Request: cli.Request{What: cli.FixedText("reading the set-aside data of " + args[0])},
 		Work: func(ctx context.Context, cl *client.Client, _ []string, _ bool) (json.RawMessage, error) {
-			return cl.Salvage(ctx, args[0], s.SalvageOptions)
+			doc, err := cl.Salvage(ctx, args[0], s.SalvageOptions)
+			if client.HasCode(err, "outcome_unknown") {
+				forking = err
+			} else if err != nil && forking != nil && ctx.Err() != nil {
+				err = forking // the last request had no time left, so its error would mislead
+			}
+			return doc, err
 		},
 	}, true)
 	if err != nil {
