@@ -110,9 +110,14 @@ func TestSlowLostTransactionsAreSalvaged(t *testing.T) {
 	n3.untilStatus("nothing is set aside", func(s *api.ClusterStatus) bool { return !advisesSalvage(s) })
 	n1.stop()
 	n1.start()
-	if got := slices.Concat(n3.setAside(), n1.aside(), n2.aside()); got != nil {
+	if got := n3.setAside(); got != nil {
 		t.Errorf("%v is left", got)
 	}
+	// A fork's first copy is aside too for a while, because it gives up its vote.
+	wait.Until(t, "the folders are deleted", func() ([]string, bool) {
+		left := slices.Concat(n1.aside(), n2.aside())
+		return left, left == nil
+	})
 	n3.must("GET", "/v1/groups/found/tables/accounts/rows?key=b", "")
 }
 
