@@ -151,6 +151,7 @@ func (n *Node) leadGroups() {
 			return
 		}
 		for _, r := range n.replicas.All() {
+			n.membership.Retire(r)
 			if r.Group != catalog.SystemGroup && r.Log.IsLeader() {
 				n.verifier.CheckIfDue(r)
 				n.membership.Reconcile(r)

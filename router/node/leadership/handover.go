@@ -28,6 +28,8 @@ const (
 	handOverRound = 250 * time.Millisecond
 	handOverTries = 4
 	handOverPause = 100 * time.Millisecond
+	// handOverFar replaces handOverRound between sites. An attempt takes about five round trips.
+	handOverFar = time.Second
 	// handOverLag is how many revisions the successor may lag, which is the normal lag under load.
 	// The primary polls it every handOverAsk, for up to handOverPatience.
 	handOverLag      = 10_000
@@ -235,7 +237,11 @@ func (s *handoverSlot) channel() chan struct{} {
 
 // transfer makes one attempt. Its timeout limits how long transactions wait.
 func (ld *Leadership) transfer(ctx context.Context, c *replica.Replica, to txlog.NodeID) (time.Duration, error) {
-	ctx, cancel := context.WithTimeout(ctx, attemptTimeout(ld.Self.Config.Profile))
+	limit, cat := attemptTimeout(ld.Self.Config.Profile), ld.Catalog.Current()
+	if self, _ := cat.Node(ld.Self.ID); cat.Passive(self) {
+		limit = max(limit, handOverFar)
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	began := time.Now()
 	resume, err := c.Orderer().Pause(ctx)

@@ -18,8 +18,8 @@ const (
 	// markLife is how long a joining replica has to report the revision that it must reach. The
 	// report of a distant node is several round trips old.
 	markLife = time.Second
-	// tasksMoveWait is how long a demoted replica stays while its node holds a task. A policy may keep
-	// the task there.
+	// tasksMoveWait is how long a demoted replica stays while it has requests or its node holds a task. A
+	// stream may never end, and a policy may keep the task there.
 	tasksMoveWait = 5 * time.Second
 )
 
@@ -109,7 +109,8 @@ func (mem *Membership) changeMembers(ctx context.Context, c *replica.Replica, g 
 }
 
 // demote removes one voter that has become a standby. The Raft library can't take a vote away, so
-// addMissing then lets its node join again under a new replica id. The primary and the tasks move first.
+// addMissing then lets its node join again under a new replica id. The primary, the tasks and
+// the requests move first.
 func (mem *Membership) demote(ctx context.Context, c *replica.Replica, g *ledGroup, members *txlog.Membership, demoted []txlog.Member) error {
 	if len(demoted) == 0 {
 		return nil
@@ -123,10 +124,25 @@ func (mem *Membership) demote(ctx context.Context, c *replica.Replica, g *ledGro
 	if time.Since(g.demoting) < tasksMoveWait {
 		tasks := c.State.Tasks().List
 		demoted = slices.DeleteFunc(demoted, func(m txlog.Member) bool {
-			return slices.ContainsFunc(tasks, func(t engine.Task) bool { return t.Holder == uint64(m.Node) })
+			r, answers := mem.Monitor.PeerReport(m.Node)
+			return answers && !r.Groups[c.Group].Retired || slices.ContainsFunc(tasks, func(t engine.Task) bool { return t.Holder == uint64(m.Node) })
 		})
 	}
 	return mem.removeOneVoter(ctx, c, members, demoted)
+}
+
+// Retire sends the requests for a local replica to other nodes once demote may remove it. Those in
+// progress at the removal would end with an unknown outcome.
+func (mem *Membership) Retire(c *replica.Replica) {
+	cat := mem.Catalog.Current()
+	p, _ := cat.Replica(c.Group, mem.Self.ID)
+	if p.Kind != catalog.KindStandby || c.Log.IsLeader() || !c.HasPrimary() {
+		c.SetRetiring(false)
+		return
+	}
+	voters, _ := c.Log.KnownVoters()
+	joins := func(p catalog.Replica) bool { return !p.Leaving && !slices.Contains(voters, p.ID) }
+	c.SetRetiring(slices.Contains(voters, c.Log.Replica()) && !slices.ContainsFunc(cat.VotingReplicas(c.Group), joins))
 }
 
 // removeOneVoter removes one leaving voter. Unreachable ones go first, so that the others can still

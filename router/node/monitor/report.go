@@ -126,6 +126,9 @@ type ReplicaReport struct {
 	Receiving bool `json:"receiving,omitempty"`
 	// CatchingUp is set from when it joins without data until it has been up to date once.
 	CatchingUp bool `json:"catching_up,omitempty"`
+	// Retiring is set while it gets no requests, because it is demoted. Retired means that it has none left.
+	Retiring bool `json:"retiring,omitempty"`
+	Retired  bool `json:"retired,omitempty"`
 	// SizeBytes is its size on disk. ApplyRate is in revisions per second.
 	SizeBytes int64   `json:"size_bytes,omitempty"`
 	ApplyRate float64 `json:"apply_rate,omitempty"`
@@ -170,7 +173,7 @@ type ReplicaReport struct {
 
 // Follows reports whether this is the report of the catalog's replica, and that has joined and caught up.
 func (r *ReplicaReport) Follows(p catalog.Replica) bool {
-	return r.Replica == p.ID && r.KnownAt != 0 && !r.CatchingUp && !r.Receiving && r.Diverged == nil
+	return r.Replica == p.ID && r.KnownAt != 0 && !r.CatchingUp && !r.Retiring && !r.Receiving && r.Diverged == nil
 }
 
 // OwnReport builds this node's current report.
@@ -225,6 +228,7 @@ func (mon *Monitor) replicaReport(c *replica.Replica) ReplicaReport {
 	if p, _ := mon.Catalog.Current().Replica(c.Group, mon.Self.ID); p.Kind == catalog.KindStandby {
 		report.TimeMillis = pos.NowMillis
 	}
+	report.Retiring, report.Retired = c.Retiring()
 	report.Fault, report.CatchingUp = c.State.Fault(), !c.CaughtUp()
 	mon.reportChecks(c, &report)
 	report.SizeBytes, report.ApplyRate = replica.Local[pace](c).measure(c, pos.Revision)

@@ -13,6 +13,10 @@ import (
 	"lockstep/txlog"
 )
 
+// retireWait is the time for requests that have found a retiring replica to reach its orderer, and for
+// its reads to end.
+const retireWait = 250 * time.Millisecond
+
 // Replica is this node's replica of one group: its state, its log and its orderer.
 type Replica struct {
 	Group   string
@@ -29,6 +33,7 @@ type Replica struct {
 	transfer  transfer
 	began     atomic.Int64 // the start of the last Apply, in Unix nanoseconds
 	caughtUp  atomic.Bool
+	retiring  atomic.Int64 // see SetRetiring; in Unix nanoseconds, or 0
 	disksFull atomic.Bool
 	locals    sync.Map // see Local
 
@@ -67,6 +72,24 @@ func (c *Replica) Orderer() *order.Orderer { return c.orderer.Load() }
 
 // CaughtUp reports whether the replica has been up to date once. Until then, others answer for it.
 func (c *Replica) CaughtUp() bool { return c.caughtUp.Load() }
+
+// SetRetiring makes other nodes answer for a replica that is about to be removed, or ends that.
+func (c *Replica) SetRetiring(is bool) {
+	if is {
+		c.retiring.CompareAndSwap(0, time.Now().UnixNano())
+	} else {
+		c.retiring.Store(0)
+	}
+}
+
+// Retiring reports whether the replica gets no new requests. done means that it has answered the others.
+func (c *Replica) Retiring() (is, done bool) {
+	since := c.retiring.Load()
+	if since == 0 {
+		return false, false
+	}
+	return true, time.Since(time.Unix(0, since)) > retireWait && c.Orderer().Stats().UnderWay == 0
+}
 
 // SetDisksFull stops or resumes writes because of full disks, and returns the previous state.
 func (c *Replica) SetDisksFull(full bool) (was bool) { return c.disksFull.Swap(full) }

@@ -20,9 +20,9 @@ func (rs *Set) Get(name string) *Replica {
 	return rs.replicas[name]
 }
 
-// Serving returns this node's replica of a group, or nil if it has none that has caught up.
+// Serving returns this node's replica of a group, or nil if it has none that has caught up and stays.
 func (rs *Set) Serving(name string) *Replica {
-	if c := rs.Get(name); c != nil && c.CaughtUp() && !process.Closed(c.State.Closed()) { // a removed replica closes by itself
+	if c := rs.Get(name); c != nil && c.CaughtUp() && c.retiring.Load() == 0 && !process.Closed(c.State.Closed()) { // a removed replica closes by itself
 		return c
 	}
 	return nil
