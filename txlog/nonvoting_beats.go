@@ -30,6 +30,7 @@ func (t *transport) sendBeats() {
 				if err != nil {
 					return // closed
 				}
+				l.(*link).hasty = true
 				links[node] = l
 			}
 			// As in the library: a replica may commit only what it has confirmed to this leader.

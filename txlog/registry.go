@@ -2,6 +2,7 @@ package txlog
 
 import (
 	"errors"
+	"maps"
 	"sync"
 
 	"github.com/lni/dragonboat/v4/config"
@@ -21,6 +22,8 @@ type registry struct {
 	voters map[uint64]map[uint64]string
 	// rest has the other replicas of those groups. Its maps are replaced, never changed.
 	rest map[uint64]map[uint64]NodeID
+	// removed has the former members. A late message of one adds it to nodes again.
+	removed map[replicaKey]bool
 }
 
 type replicaKey struct{ shard, replica uint64 }
@@ -28,7 +31,7 @@ type replicaKey struct{ shard, replica uint64 }
 var _ raftio.INodeRegistry = (*registry)(nil)
 
 func newRegistry() *registry {
-	return &registry{nodes: map[replicaKey]NodeID{}, targets: map[NodeID]string{}}
+	return &registry{nodes: map[replicaKey]NodeID{}, targets: map[NodeID]string{}, removed: map[replicaKey]bool{}}
 }
 
 // Create makes the registry its own factory.
@@ -60,6 +63,7 @@ func (r *registry) Remove(shard, replica uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	delete(r.nodes, replicaKey{shard, replica})
+	r.removed[replicaKey{shard, replica}] = true
 }
 
 func (r *registry) RemoveShard(shard uint64) {
@@ -70,6 +74,7 @@ func (r *registry) RemoveShard(shard uint64) {
 			delete(r.nodes, key)
 		}
 	}
+	maps.DeleteFunc(r.removed, func(key replicaKey, _ bool) bool { return key.shard == shard })
 }
 
 // Resolve returns the target twice: as the address, and as the key by which connections are shared.
@@ -111,7 +116,7 @@ func (r *registry) setVoters(voters map[uint64]map[uint64]string) {
 	defer r.mu.Unlock()
 	r.voters, r.rest = voters, map[uint64]map[uint64]NodeID{}
 	for key, node := range r.nodes {
-		if _, voter := voters[key.shard][key.replica]; voter || len(voters[key.shard]) == 0 {
+		if _, voter := voters[key.shard][key.replica]; voter || len(voters[key.shard]) == 0 || r.removed[key] {
 			continue
 		}
 		if r.rest[key.shard] == nil {

@@ -279,6 +279,7 @@ func (t *transport) GetSnapshotConnection(ctx context.Context, target string) (r
 // link sends messages to one peer. Without a connection it drops them, which Raft allows, and dials
 // in the background.
 type link struct {
+	hasty     bool // it drops messages instead of waiting for a dial, because its sender serves other nodes too
 	transport *transport
 	node      NodeID
 	buf       []byte // used by SendMessageBatch only
@@ -343,7 +344,7 @@ func (l *link) connection() *peer.Conn {
 		l.dialing = make(chan struct{})
 		go l.run()
 	}
-	if dialing := l.dialing; l.conn == nil && dialing != nil {
+	if dialing := l.dialing; l.conn == nil && dialing != nil && !l.hasty {
 		l.mu.Unlock()
 		wait := time.NewTimer(dialPatience)
 		select {

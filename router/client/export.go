@@ -77,8 +77,8 @@ func (c *Client) headerPatience(ctx context.Context, r *call, way *itinerary, at
 	switch {
 	case !r.feed:
 		return way.patience(r, attempt, time.Until(c.newTries(ctx).deadline))
-	case len(c.servers) == 1 || r.query.Get("follow") == "false": // its headers may wait for a search
-		return c.cfg.Timeout + feedHeartbeat
+	case !way.prefers(way.at(attempt)) || attempt+1 >= len(way.order):
+		return 0 // its headers may wait for a long search
 	}
 	return c.cfg.AttemptTimeout + feedHeartbeat
 }

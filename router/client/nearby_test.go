@@ -194,7 +194,7 @@ func TestAFeedFromNowDoesNotBeginAtANearbyServer(t *testing.T) {
 
 func TestReadsLeaveAFrozenServerInTime(t *testing.T) {
 	for call, asked := range map[string][]int{
-		"changes": {2, 0}, "topic": {2, 0}, "sql": {2, 0}, "sql stream": {2, 0}, "history": {0, 1}, "messages": {0, 1},
+		"changes": {2, 0}, "topic": {2, 0}, "sql": {2, 0}, "sql stream": {2, 0},
 	} {
 		t.Run(call, func(t *testing.T) {
 			inFakeTime(t, func(t *testing.T) {

@@ -156,7 +156,7 @@ func (pl *Placer) GroupInput(cat *catalog.Catalog, c *replica.Replica) *policy.I
 			x.Partition.Revision, x.Partition.Lag = int64(own), 0
 		}
 		if p.Node != leader && x.Partition.Lag > 0 {
-			x.Partition.LagTime = replica.Local[revisionLog](c).behind(uint64(x.Partition.Revision))
+			x.Partition.LagTime = pl.lagTime(c, p.Node)
 		}
 		in.Candidates = append(in.Candidates, x)
 	}

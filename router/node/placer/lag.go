@@ -9,6 +9,7 @@ import (
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/monitor"
 	"lockstep/router/node/replica"
+	"lockstep/txlog"
 )
 
 // revisionSamples is how many samples a primary keeps. The older ones are thinned out.
@@ -65,13 +66,7 @@ func (pl *Placer) AddToReport(c *replica.Replica, r *monitor.ReplicaReport) {
 		if p.Kind != catalog.KindStandby || p.Node == pl.Self.ID {
 			continue
 		}
-		last, _ := pl.Monitor.PeerReport(p.Node) // also if it is old
-		has, samples := last.Groups[c.Group], replica.Local[revisionLog](c)
-		behind := samples.behind(has.Revision)
-		if samples.beganAfter(has.Revision) && has.TimeMillis > 0 {
-			behind = max(behind, pl.Self.Clock.Now().Sub(time.UnixMilli(has.TimeMillis)))
-		}
-		if behind > 0 {
+		if behind := pl.lagTime(c, p.Node); behind > 0 {
 			if r.BehindMillis == nil {
 				r.BehindMillis = map[uint64]int64{}
 			}
@@ -82,6 +77,18 @@ func (pl *Placer) AddToReport(c *replica.Replica, r *monitor.ReplicaReport) {
 			r.BehindMillis[p.ID] = behind.Milliseconds()
 		}
 	}
+}
+
+// lagTime returns how far another node's replica is behind the local one. The samples begin at the
+// election, so for a standby that was behind before, the time of its state counts.
+func (pl *Placer) lagTime(c *replica.Replica, node txlog.NodeID) time.Duration {
+	last, _ := pl.Monitor.PeerReport(node) // also if it is old
+	has, samples := last.Groups[c.Group], replica.Local[revisionLog](c)
+	behind := samples.behind(has.Revision)
+	if samples.beganAfter(has.Revision) && has.TimeMillis > 0 {
+		return max(behind, pl.Self.Clock.Now().Sub(time.UnixMilli(has.TimeMillis)))
+	}
+	return behind
 }
 
 // beganAfter reports whether the primary was past a revision when it was elected.

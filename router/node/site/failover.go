@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"sync"
 	"time"
 
 	"lockstep/router/api"
@@ -80,7 +81,7 @@ func (k *Keeper) propose(cat *catalog.Catalog, site string) (f datadir.Failover,
 	if err := checkSite(cat, site); err != nil {
 		return f, nil, err
 	}
-	k.Monitor.AskSilent(cat)
+	answering := k.ask(cat.Nodes)
 	if last = k.LastFailover(); underWay() {
 		return last, nil, nil
 	}
@@ -91,15 +92,18 @@ func (k *Keeper) propose(cat *catalog.Catalog, site string) (f datadir.Failover,
 		return f, nil, nil
 	}
 	all := cat.NodesIn(site)
-	others := slices.DeleteFunc(k.answering(cat.Nodes), func(row catalog.Node) bool { return row.Site() != cat.Sites.Other(site) })
-	switch nodes = k.answering(all); {
+	in := func(site string) []catalog.Node {
+		return slices.DeleteFunc(slices.Clone(answering), func(row catalog.Node) bool { return row.Site() != site })
+	}
+	others := in(cat.Sites.Other(site))
+	switch nodes = in(site); {
 	case len(others) > 0:
 		return f, nil, &api.Problem{Code: "quorum_present", Detail: fmt.Sprintf(
 			"site %s still answers (%s): lockstep site switch %s changes sites and loses nothing; if that site has lost its majority for good, stop these nodes, and give this command to a node of site %[3]s",
 			others[0].Site(), api.JoinNames(names(others), "and"), site)}
 	case 2*len(nodes) <= len(all):
 		return f, nil, &api.Problem{Code: "node_unavailable", Detail: fmt.Sprintf(
-			"a failover must be stored on most nodes of site %s, and only %d of %d answer: start %s", site, len(nodes), len(all), api.JoinNames(k.away(all), "or"))}
+			"a failover must be stored on most nodes of site %s, and only %d of %d answer: start the others", site, len(nodes), len(all))}
 	}
 	if err := k.checkOwnSite(cat, site); err != nil {
 		return f, nil, err
@@ -118,6 +122,22 @@ func (k *Keeper) propose(cat *catalog.Catalog, site string) (f datadir.Failover,
 	sum := sha256.Sum256(fmt.Append(nil, known, site, f.Nodes))
 	f.Token = hex.EncodeToString(sum[:16])
 	return f, nodes, nil
+}
+
+// ask returns the nodes that answer now. The last heartbeats of a lost site look recent for a while.
+func (k *Keeper) ask(nodes []catalog.Node) (answering []catalog.Node) {
+	answered := make([]bool, len(nodes))
+	var asking sync.WaitGroup
+	for i, row := range nodes {
+		asking.Go(func() { answered[i] = row.ID == k.Self.ID || k.Monitor.AskStatus(row.ID) })
+	}
+	asking.Wait()
+	for i, row := range nodes {
+		if answered[i] {
+			answering = append(answering, row)
+		}
+	}
+	return answering
 }
 
 // hasAllVotes reports whether the active site has all votes of the catalog, and of the groups that it has.

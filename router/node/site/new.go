@@ -74,6 +74,7 @@ type Replicas interface {
 // Monitor is implemented by monitor.Monitor.
 type Monitor interface {
 	AskSilent(cat *catalog.Catalog)
+	AskStatus(id txlog.NodeID) (answered bool)
 	CatalogHealth(cat *catalog.Catalog) api.CatalogStatus
 	CatalogVoters() []uint64
 	Entitlement() *monitor.Entitlement
