@@ -310,14 +310,17 @@ func TestSlowTheSourceOfAFailoverIsLost(t *testing.T) {
 	t.Parallel()
 	var halting atomic.Bool
 	east, west := sites(t, 3, node.QuickRecovery, func(cfg *node.Config) {
-		node.Halt(cfg, func(at string) bool { return at == "let in to bank" && halting.Load() })
+		node.Halt(cfg, func(at string) bool {
+			return at == "let in to bank" && halting.Load() || at == "promise of n6" && !halting.Load()
+		})
 	})
 	n4, n5 := west[0], west[1]
 	east[0].openAccount("a")
 	each(west, func(m *member) { m.hasAccount("a") })
 	each(east, (*member).crash)
-	halting.Store(true)
 	p := n5.failoverPlan("west")
+	n5.denies("POST", "/v1/sites/west/failover", fmt.Sprintf(`{"token": %q}`, p.Token), "nothing has changed") // the next try skips an era
+	halting.Store(true)
 	n5.ask("POST", "/v1/sites/west/failover?timeout=1", "application/json", fmt.Appendf(nil, `{"token": %q}`, p.Token))
 	source := west[slices.IndexFunc(west, func(m *member) bool { return m.cfg.Name == p.Groups[1].Node })]
 	lost := source.openAccount("lost")

@@ -17,6 +17,8 @@ type Recovery struct {
 	Token string // the plan's token
 	// incarnation is the group's new incarnation.
 	incarnation uint64
+	// lostUntil is set if the recovery may have lost more than a million revisions.
+	lostUntil uint64
 	api.Recovered
 }
 
@@ -25,12 +27,13 @@ func (c *Catalog) addRecovery(row value.Value) error {
 	var plan struct {
 		Token       string `json:"token"`
 		Incarnation uint64 `json:"incarnation"` // set for a restore; otherwise the previous one plus 1
+		LostUntil   uint64 `json:"lost_until"`
 		api.Recovered
 	}
 	// Skip unreadable parts of the plan, because the rest of the record is still useful.
 	_ = json.Unmarshal(value.AppendJSON(nil, Field(row, "plan")), &plan)
 	r.Token, r.incarnation, r.Recovered = plan.Token, plan.Incarnation, plan.Recovered
-	if r.incarnation == 0 {
+	if r.lostUntil = plan.LostUntil; r.incarnation == 0 {
 		r.incarnation = c.LastIncarnation(r.Group) + 1
 	}
 	at := Field(row, "time")
@@ -76,6 +79,19 @@ func (c *Catalog) KeptInFailovers(g Group) (revisions []uint64) {
 		}
 	}
 	return revisions
+}
+
+// LongGaps returns the last revision that may be lost for each revision in KeptAfter that has one.
+func (c *Catalog) LongGaps(group string) (until map[uint64]uint64) {
+	for _, r := range c.Recoveries {
+		if r.Group == group && r.lostUntil > 0 {
+			if until == nil {
+				until = map[uint64]uint64{}
+			}
+			until[r.Revision] = max(until[r.Revision], r.lostUntil)
+		}
+	}
+	return until
 }
 
 // LastIncarnation returns the highest known incarnation of any group of this name, including

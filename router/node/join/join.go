@@ -122,7 +122,7 @@ func (jn *Joiner) greet(ctx context.Context) error {
 			var r monitor.NodeReport
 			if err == nil && json.Unmarshal(raw, &r) == nil {
 				jn.Peers.Learn(from, addr)
-				if jn.Monitor.Outdated(&r) {
+				if jn.Monitor.Outdated(txlog.NodeID(from), &r) {
 					r.You = monitor.Entitlement{}
 				}
 				if r.You.Removed {

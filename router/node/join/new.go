@@ -60,7 +60,7 @@ type Replicas interface {
 type Monitor interface {
 	AskStatus(id txlog.NodeID) (answered bool)
 	NoteEntitlement(t monitor.Entitlement)
-	Outdated(r *monitor.NodeReport) bool
+	Outdated(peer txlog.NodeID, r *monitor.NodeReport) bool
 	Reachable(id txlog.NodeID) bool
 	RemovedError() error
 	SuggestAddresses(where map[string]string)

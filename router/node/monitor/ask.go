@@ -37,7 +37,7 @@ func (mon *Monitor) AskStatus(id txlog.NodeID) (answered bool) {
 		return true
 	}
 	mon.noteReport(id, r)
-	if !mon.Outdated(&r) {
+	if !mon.Outdated(id, &r) {
 		mon.NoteEntitlement(r.You)
 	}
 	mon.SuggestAddresses(r.Where)

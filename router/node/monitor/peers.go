@@ -68,10 +68,17 @@ func (mon *Monitor) ReportedReplica(id txlog.NodeID, group string) uint64 {
 
 // Outdated notes the failover in a peer's report, and reports whether the peer's catalog is from before
 // the latest one. What it says of groups and of this node must then be ignored.
-func (mon *Monitor) Outdated(r *NodeReport) bool { return mon.Hooks.HeardFailover(r.Failover) > r.Era }
+//
+// A node that was removed may start with an order that nobody else knows. It counts only if it was carried out.
+func (mon *Monitor) Outdated(peer txlog.NodeID, r *NodeReport) bool {
+	if _, removed := mon.Catalog.Current().Removed[peer]; removed && r.Failover.Era > r.Era {
+		return true
+	}
+	return mon.Hooks.HeardFailover(r.Failover) > r.Era
+}
 
 func (mon *Monitor) noteReport(id txlog.NodeID, r NodeReport) {
-	if mon.Outdated(&r) {
+	if mon.Outdated(id, &r) {
 		r.Groups = nil // its groups may still run, and they aren't this cluster's any more
 	}
 	mon.mu.Lock()

@@ -28,7 +28,7 @@ func (pl *Placer) Cluster(cat *catalog.Catalog) *plan.Cluster {
 		group := plan.Group{Name: g.Name, Votes: g.Votes}
 		voters := pl.Monitor.VotersOf(cat, g)
 		for _, p := range cat.Replicas(g.Name) {
-			if p.Away {
+			if p.Away && p.Kind != catalog.KindStandby {
 				group.Away = append(group.Away, uint64(p.Node))
 				continue
 			}

@@ -86,7 +86,13 @@ type Decision struct {
 // Rebuild returns the transaction that restarts a group from one replica under a new shard.
 func Rebuild(cat *catalog.Catalog, g catalog.Group, p Source, d Decision) ([]byte, error) {
 	type step map[string]any
-	plan, err := p.Record(d.Failover)
+	var lostUntil uint64
+	if p.Spare {
+		lostUntil = cat.BeginsAfter(g.Name).Revision + spareGap
+	} else if d.Failover != "" {
+		lostUntil = p.Revision + catalog.EraGap
+	}
+	plan, err := p.Record(d.Failover, lostUntil)
 	if err != nil {
 		return nil, err
 	}

@@ -34,12 +34,14 @@ func (p *planned) source(g catalog.Group) Source {
 	return Source{RecoveryPlan: p.RecoveryPlan, Shard: cmp.Or(p.shard, g.Shard), Spare: p.shard != 0, At: p.at, Replica: p.replica, TimeMillis: p.time}
 }
 
-// Record returns the plan as the table recoveries keeps it.
-func (s *Source) Record(failover string) (json.RawMessage, error) {
+// Record returns the plan as the table recoveries keeps it. lostUntil is the last revision that may be
+// lost, or 0 if that is less than a million later.
+func (s *Source) Record(failover string, lostUntil uint64) (json.RawMessage, error) {
 	return json.Marshal(struct {
 		api.RecoveryPlan
-		Failover string `json:"failover,omitempty"`
-	}{s.RecoveryPlan, failover})
+		Failover  string `json:"failover,omitempty"`
+		LostUntil uint64 `json:"lost_until,omitempty"`
+	}{s.RecoveryPlan, failover, lostUntil})
 }
 
 // Survey has the best replicas on some nodes.

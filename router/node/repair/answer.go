@@ -8,7 +8,6 @@ import (
 
 	"lockstep/engine/across/coordinator"
 	"lockstep/engine/across/participant"
-	"lockstep/router/node/catalog"
 	"lockstep/router/node/remote"
 	"lockstep/router/node/replica"
 )
@@ -46,8 +45,8 @@ type inquiry struct {
 	Incarnation uint64            `json:"incarnation"`
 	// Kept has, for each recovery, a revision up to which nothing was lost.
 	Kept []uint64 `json:"kept"`
-	// Failovers has those of Kept after which many more revisions may be lost.
-	Failovers []uint64 `json:"failovers,omitempty"`
+	// Until has the last lost revision for those of Kept after which more than skipped may be lost.
+	Until map[uint64]uint64 `json:"until,omitempty"`
 	// After is the Next of the previous page.
 	After string `json:"after,omitempty"`
 }
@@ -64,7 +63,7 @@ type page struct {
 
 func (in *inquiry) mayLackPart(p coordinator.Part) bool {
 	return p.Group == in.Group && slices.ContainsFunc(in.Kept, func(kept uint64) bool {
-		return kept < p.PreparedAt && (p.PreparedAt <= kept+skipped || p.PreparedAt <= kept+catalog.EraGap && slices.Contains(in.Failovers, kept))
+		return kept < p.PreparedAt && p.PreparedAt <= max(kept+skipped, in.Until[kept])
 	})
 }
 

@@ -108,7 +108,7 @@ func (rp *Repairer) pending(c *replica.Replica) (*inquiry, error) {
 	if err != nil {
 		return nil, err
 	}
-	in := &inquiry{Group: across.Identity(g), Incarnation: g.Incarnation, Kept: cat.KeptAfter(g, searched), Failovers: cat.KeptInFailovers(g)}
+	in := &inquiry{Group: across.Identity(g), Incarnation: g.Incarnation, Kept: cat.KeptAfter(g, searched), Until: cat.LongGaps(g.Name)}
 	if len(in.Kept) == 0 || len(cat.Groups) < 2 || at.Format < engine.FormatServices {
 		state.done.Store(true)
 		return nil, nil

@@ -280,7 +280,7 @@ func (k *Keeper) choose(ctx context.Context, f datadir.Failover, o order) (*orde
 	}
 	system := found.Sources[0]
 	o.At, o.Renewal = system.At, &datadir.Renewal{Catalog: f.Catalog, Shard: f.Shard, Replica: system.Replica, Token: f.Token, By: o.By, Time: o.Time, Era: f.Era}
-	if o.Renewal.Plan, err = system.Record(f.Site); err != nil {
+	if o.Renewal.Plan, err = system.Record(f.Site, 0); err != nil {
 		return nil, err
 	}
 	o.Renewal.Failover, err = json.Marshal(takeover{Site: f.Site, Other: cat.Sites.Other(f.Site), Pause: !o.Resume, Groups: found.Sources[1:]})

@@ -204,7 +204,7 @@ func (k *Keeper) update() {
 		why = fmt.Sprintf("the cluster has failed over to site %s, and this node serves again when it follows the new catalog: if this lasts, see lockstep site status at a node of that site", f.heard.Site)
 	case !f.confirmed && cat.Sites.On() && known:
 		closed = func(uint64) bool { return true }
-		why = fmt.Sprintf("this node has started, and can't know whether site %s has taken over meanwhile: it serves again when most nodes of that site answer; if they are down and did not take over: lockstep site override %s",
+		why = fmt.Sprintf("this node has started, and can't know whether site %s has taken over meanwhile: it serves again when most nodes of that site deny it; if they are down and did not take over: lockstep site override %s",
 			cat.Sites.Other(self.Site()), self.Site())
 	case len(f.old) > 0:
 		old := f.old

@@ -9,6 +9,7 @@ import (
 
 	"lockstep/router/api"
 	"lockstep/router/node/datadir"
+	"lockstep/router/node/monitor"
 	"lockstep/router/node/service"
 	"lockstep/router/node/timing"
 	"lockstep/txlog"
@@ -93,7 +94,7 @@ func (k *Keeper) promise(p promise) error {
 	return k.write(next)
 }
 
-// dropPromise withdraws a promise once its coordinator has shown that it ordered nothing.
+// dropPromise withdraws a promise once its coordinator has shown that it ordered nothing, or is removed.
 func (k *Keeper) dropPromise() error {
 	k.storing.Lock()
 	defer k.storing.Unlock()
@@ -103,7 +104,8 @@ func (k *Keeper) dropPromise() error {
 	if next.Promise.Era == 0 || time.Since(since) < promiseLife {
 		return nil
 	}
-	if r, ok := k.Monitor.ReportOf(next.Promise.Coordinator); !ok || r.Failover.Era >= next.Promise.Era {
+	_, removed := k.Catalog.Current().Removed[next.Promise.Coordinator]
+	if r, ok := k.Monitor.ReportOf(next.Promise.Coordinator); !removed && (!ok || r.Failover.Era >= next.Promise.Era) {
 		return nil
 	}
 	next.Promise = promise{}
@@ -134,7 +136,10 @@ func (k *Keeper) tell(ctx context.Context, node txlog.NodeID, m message) error {
 }
 
 // AnswerSite handles another node's message.
-func (k *Keeper) AnswerSite(_ context.Context, _ uint64, raw []byte) ([]byte, error) {
+func (k *Keeper) AnswerSite(_ context.Context, from uint64, raw []byte) ([]byte, error) {
+	if _, removed := k.Catalog.Current().Removed[txlog.NodeID(from)]; removed {
+		return nil, monitor.ErrRemoved
+	}
 	var m message
 	if err := json.Unmarshal(raw, &m); err != nil {
 		return nil, fmt.Errorf("read a message about a failover: %w", err)
