@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"lockstep/bench/await"
+	"lockstep/router/api"
 	"lockstep/router/client"
 )
 
@@ -132,15 +133,16 @@ func NodePath(node string, action ...string) string {
 	return strings.Join(append([]string{"/v1/nodes", url.PathEscape(node)}, action...), "/")
 }
 
-// Successor returns the copy after the primary, in the order of the status.
+// Successor returns the copy after the primary, in the order of the status. It skips standbys.
 func Successor(s *client.Status, group string) (string, error) {
 	for _, g := range s.Groups {
 		if g.Name != group {
 			continue
 		}
-		for i, p := range g.Partitions {
-			if p.Node == g.Primary && len(g.Partitions) > 1 {
-				return g.Partitions[(i+1)%len(g.Partitions)].Node, nil
+		voters := slices.DeleteFunc(slices.Clone(g.Partitions), func(p client.PartitionStatus) bool { return p.Kind == api.KindStandby })
+		for i, p := range voters {
+			if p.Node == g.Primary && len(voters) > 1 {
+				return voters[(i+1)%len(voters)].Node, nil
 			}
 		}
 	}

@@ -9,9 +9,10 @@ import (
 	"lockstep/bench/await"
 	"lockstep/bench/cluster"
 	"lockstep/bench/load"
+	"lockstep/router/api"
 )
 
-// copies returns the nodes that have a complete copy of a group or are building one, in the order
+// copies returns the nodes that have a voting copy of a group or are building one, in the order
 // of the status.
 func (d *day) copies(ctx context.Context, group string) (nodes []string, err error) {
 	s, err := d.cluster.Client().Status(ctx)
@@ -23,7 +24,7 @@ func (d *day) copies(ctx context.Context, group string) (nodes []string, err err
 			continue
 		}
 		for _, p := range g.Partitions {
-			if !p.Leaving && p.Kind != "witness" {
+			if !p.Leaving && p.Kind != api.KindWitness && p.Kind != api.KindStandby {
 				nodes = append(nodes, p.Node)
 			}
 		}

@@ -222,10 +222,11 @@ func (cfg *StormConfig) run(ctx context.Context, c *cluster.Cluster, result *Sto
 	defer stop()
 	s.counters = &contenders{cluster: c, run: load.NewRun(), seed: cfg.Seed}
 	s.holders = &taskHolders{cluster: c, task: stormTask, seed: cfg.Seed}
-	if err := errors.Join(s.counters.prepare(ctx), s.holders.prepare(ctx)); err != nil {
+	reader := &standbyReader{day: s.day, cell: load.NewRun()}
+	if err := errors.Join(s.counters.prepare(ctx), s.holders.prepare(ctx), reader.prepare(ctx)); err != nil {
 		return err
 	}
-	clients := []func(context.Context, <-chan struct{}) error{s.counters.work, s.holders.work, across.work, features.work, uploads.work}
+	clients := []func(context.Context, <-chan struct{}) error{s.counters.work, s.holders.work, reader.work, across.work, features.work, uploads.work}
 	if cfg.Cluster.Deployed {
 		if s.deployed, err = newDeployTrial(ctx, c, cfg.Program); err != nil {
 			return err
@@ -270,7 +271,7 @@ func (cfg *StormConfig) run(ctx context.Context, c *cluster.Cluster, result *Sto
 	if err != nil {
 		return err
 	}
-	result.Checks = append(slices.Concat(result.Checks, counters, spanning, mixed), ended, checkHolders(s.holders.writes, s.holders.fenced), s.checkBusy(), batches)
+	result.Checks = append(slices.Concat(result.Checks, counters, spanning, mixed), ended, checkHolders(s.holders.writes, s.holders.fenced), reader.check(), s.checkBusy(), batches)
 	if s.deployed != nil {
 		cfg.Progress("checking the deployed application")
 		deployed, err := s.deployed.check(ctx)

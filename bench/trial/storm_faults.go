@@ -100,10 +100,13 @@ func stormFaults() []stormFault {
 		onAllLinks("overtaken", wire.Condition{Late: 0.1}),
 		onAllLinks("slow", wire.Condition{Rate: 200_000}),
 		{"schema", operators, 0, false, changeSchemaOnce},
-		{"move", operators, 0, false, operate(moveCopy)},
+		{"move", operators, 0, false, withRoom(operate(moveCopy))},
 		{"handover", operators, 0, false, operate(handOverPrimary)},
 		{"task", operators, 0, false, operate(moveTask)},
-		{"renew", operators, 1, false, renewOne},
+		{"renew", operators, 1, false, withRoom(renewOne)},
+		{"standby", operators, 0, false, operate(renewStandby)},
+		{"promote", operators, 0, false, operate(promoteStandby)},
+		{"demote", operators, 0, false, operate(demotePrimary)},
 	}
 }
 

@@ -33,6 +33,12 @@ const shortStorm = `
 6 0s    1s    sync-fail   1
 6 0s    1s    memory-none 2
 6 0s    0s    renew       3
+7 0s    500ms pause       2
+7 100ms 0s    standby     -
+8 0s    1s    loss        -
+8 0s    0s    promote     -
+9 0s    0s    demote      -
+9 100ms 500ms kill        4
 `
 
 // This is a short form of "make chaos", with real processes. No acknowledged transaction may be
@@ -64,7 +70,7 @@ func TestSlowAStormLosesNothing(t *testing.T) {
 	if err != nil || len(again) != len(script) {
 		t.Errorf("the logged list has %d strokes, want %d: %v", len(again), len(script), err)
 	}
-	if result.Waves != 6 || result.Faults["kill"] != 2 || len(result.Damage) != 3 || result.Unknown != result.Resolved {
+	if result.Waves != 9 || result.Faults["kill"] != 3 || len(result.Damage) != 3 || result.Unknown != result.Resolved {
 		t.Errorf("%d waves, faults %v, damage %v, %d of %d unknown outcomes resolved", result.Waves, result.Faults, result.Damage, result.Resolved, result.Unknown)
 	}
 	if result.Shared == 0 || result.Shared >= result.Transfers || result.Batches == 0 {

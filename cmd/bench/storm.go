@@ -41,6 +41,9 @@ Faults: ` + strings.Join(trial.StormFaults(), ", ") + `.
   bridge     only one node can reach both sides
   schema, move, handover, task and renew are operator actions; renew replaces a node
              with a new one
+  standby    the copy without a vote, which the fourth node has at first, is added anew
+  promote    it gets a vote
+  demote     it gets a vote, and the primary's copy loses its own
 
 The same seed gives the same waves. --list saves each fault and its result as a line.
 --replay injects the faults of such a list, which you may shorten.
