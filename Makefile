@@ -11,7 +11,7 @@ EXAMPLES := $(sort $(dir $(wildcard ./testdata/*/*.go)))
 # Nothing needs C. With one setting, the programs, tests and linters share compiled packages.
 export CGO_ENABLED = 0
 
-.PHONY: build test test-slow clients client-packages race race-check golden golden-arm64 chaos storm-check rollout-kills planted network crashes day upgrade releases upgrade-releases model numeric billing witnesses lint vulnerabilities sbom monitoring alerts dist platforms windows bench bench-workloads bench-ratios bench-clients bench-parts bench-diff bench-check dev fmt
+.PHONY: build test test-slow clients client-packages race race-check golden golden-arm64 chaos storm-check rollout-kills planted network sites crashes day upgrade releases upgrade-releases model numeric billing witnesses lint vulnerabilities sbom monitoring alerts dist platforms windows bench bench-workloads bench-ratios bench-clients bench-parts bench-diff bench-check dev fmt
 
 # Build without cgo, like the releases, so that the garbage collector limits all memory.
 build:
@@ -92,6 +92,11 @@ planted:
 network: build
 	bin/bench network
 	bin/bench network --profile wan
+
+# Measure a standby site, switch to it and fail over. Needs root or a user namespace. Takes minutes.
+sites: build
+	bin/bench sites
+	bin/bench sites --only switch --data 1GiB
 
 # Simulate a day of operations on five nodes under load. Takes minutes.
 day: build

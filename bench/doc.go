@@ -9,7 +9,7 @@
 // The runs:
 //
 //	speed      measures throughput, overload, failovers, schema changes, topics, timers and files
-//	trial      injects faults and checks the data: chaos, network, day, upgrade, mixed, storm
+//	trial      injects faults and checks the data: chaos, network, day, upgrade, mixed, storm, sites
 //	compare    gives Lockstep and other systems the same transfers and messages
 //	peers      starts these other systems
 //

@@ -15,8 +15,28 @@ import (
 // longer than any recovery.
 const Patience = 90 * time.Second
 
+const userAgent = "lockstep-bench"
+
 // Client returns the client for requests that are not measured.
 func (c *Cluster) Client() *client.Client { return c.client }
+
+// Use makes Servers, Client and all clients that are made later use only these nodes. No request of
+// Client may be under way.
+func (c *Cluster) Use(nodes ...*Node) error {
+	var servers []string
+	for _, n := range nodes {
+		servers = append(servers, n.HTTP)
+	}
+	next, err := c.NewClient(client.Config{Servers: servers, UserAgent: userAgent, DialPatience: -1})
+	if err != nil {
+		return err
+	}
+	c.client.Close()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.client, c.servers = next, servers
+	return nil
+}
 
 // NewClient is client.New for this cluster.
 func (c *Cluster) NewClient(cfg client.Config) (*client.Client, error) {

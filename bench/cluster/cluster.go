@@ -49,6 +49,9 @@ type Config struct {
 	// slowed down or made lossy (Cluster.Wire).
 	Apart bool
 
+	// Sites are the values of the nodes' label site. Each gets an equal share of the nodes, in order.
+	Sites []string
+
 	// WireSeed determines the packets that the links lose.
 	WireSeed uint64
 
@@ -173,6 +176,9 @@ func (c *Cluster) launch(cfg Config) (err error) {
 		if i == 0 {
 			join = []string{"--bootstrap"}
 		}
+		if len(cfg.Sites) > 0 {
+			join = append(join, "--labels", "site="+cfg.Sites[i*len(cfg.Sites)/len(places)])
+		}
 		if _, err := c.add(p, "", join...); err != nil {
 			return err
 		}
@@ -183,7 +189,7 @@ func (c *Cluster) launch(cfg Config) (err error) {
 // connect creates the group and its schema, and waits until all nodes are ready.
 func (c *Cluster) connect(ctx context.Context, cfg Config) (err error) {
 	own := len(c.nodes) > 0
-	config := client.Config{Servers: c.servers, UserAgent: "lockstep-bench"}
+	config := client.Config{Servers: c.servers, UserAgent: userAgent}
 	if own {
 		config.DialPatience = -1
 	}

@@ -6,12 +6,14 @@
 //	RunUpgrade   rolling upgrades to another version of lockstep, and back
 //	RunMixed     a node of another program joins, leads and is killed
 //	RunStorm     faults of all kinds, in waves
+//	RunSites     a standby site follows, is switched to, and takes over (sites*.go)
 //
-// All have the same clients (trial.go). Transfers leave rows in a ledger, which shows how often each
+// All have the same clients (trial.go), except where a lost site may lose writes.
+// Transfers leave rows in a ledger, which shows how often each
 // was executed. A few more clients record histories of registers, which must be linearizable, and of
 // lists, which must be strictly serializable (lists.go).
 //
-// A storm adds certified writes, holders of a task, transactions across three groups, and topics,
+// A storm adds certified writes, holders of a task, a standby, transactions across three groups, and topics,
 // timers, files, imports and conversions in a fourth group. With authentication, it rolls out versions
 // of an application (deployed.go) in a fifth. Each kind of client has a file storm_*.go with its checks.
 //

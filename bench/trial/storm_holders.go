@@ -32,6 +32,7 @@ type taskHolders struct {
 	cluster *cluster.Cluster
 	task    string
 	seed    uint64
+	keep    bool // they never release the task
 
 	mu     sync.Mutex
 	writes []heldWrite
@@ -83,7 +84,7 @@ func (k *taskHolders) holder(ctx context.Context, number int, stop <-chan struct
 			if err := k.write(ctx, node, t, 1+random.IntN(holderWrites)); err != nil {
 				return err
 			}
-			if random.IntN(2) == 0 {
+			if !k.keep && random.IntN(2) == 0 {
 				// If the node no longer holds the task, or no node answers, there is nothing to
 				// release.
 				_, _ = node.ReleaseTask(ctx, k.cluster.Group, k.task, t.Epoch)

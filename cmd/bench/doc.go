@@ -17,6 +17,7 @@
 //	bench day          the same during a day of operations on five nodes
 //	bench upgrade      the same during rolling upgrades and a rollback
 //	bench mixed        the same while a node of another program joins, leads and is killed
+//	bench sites        what a standby site costs, a planned switch, and a failover
 //	bench report       results saved with --out, side by side
 //
 // Each command turns its flags into the configuration of a run, and prints the result. Without
