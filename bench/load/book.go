@@ -7,6 +7,9 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
+
+	"lockstep/bench/check"
 )
 
 // answer is the acknowledged outcome of a transaction: its revision and whether it committed. 0:
@@ -65,6 +68,7 @@ type tally struct {
 	mu      sync.Mutex
 	seen    map[string]int64 // answers that were no outcome, by code
 	refused map[string]int64 // aborted transactions, by code
+	first   []string         // the first of those that were no outcome, in full
 }
 
 // acknowledged returns the number of transactions that have an outcome.
@@ -78,6 +82,17 @@ func (t *tally) error(code string) {
 		t.seen = map[string]int64{}
 	}
 	t.seen[code]++
+}
+
+// problem counts a node's answer that was no outcome, and keeps the first few to show their cause.
+func (t *tally) problem(r reply, server string, sent time.Time) {
+	t.error(r.code)
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if len(t.first) < check.MaxReported {
+		t.first = append(t.first, fmt.Sprintf("%s from %s at %s, after %v: %s",
+			r.code, server, time.Now().UTC().Format("15:04:05.000"), time.Since(sent).Round(time.Millisecond), r.detail))
+	}
 }
 
 // abort counts an aborted transaction.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -182,6 +183,13 @@ func (p *Pool) Counts() Counts {
 		Committed: t.committed.Load(), Aborted: t.aborted.Load(), Retries: t.retries.Load(),
 		Unknown: t.doubted.Load(), Resolved: t.resolved.Load(), Aborts: t.aborts(), Errors: t.errors(),
 	}
+}
+
+// FirstProblems describes the first answers that were no outcome.
+func (p *Pool) FirstProblems() []string {
+	p.tally.mu.Lock()
+	defer p.tally.mu.Unlock()
+	return slices.Clone(p.tally.first)
 }
 
 // Budget hands out a number of transactions.

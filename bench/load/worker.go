@@ -288,11 +288,11 @@ func (w *worker) take(p *waiting, r reply, doc []byte) error {
 	case aborted:
 		w.tally.abort(r.code)
 	case unknown:
-		w.tally.error(r.code)
+		w.tally.problem(r, w.servers.hosts[w.shortcut.or(w.node)].Addr, w.x.sent)
 		w.doubt(p)
 		return fmt.Errorf("%s: %s", r.code, r.detail)
 	case later:
-		w.tally.error(r.code)
+		w.tally.problem(r, w.servers.hosts[w.shortcut.or(w.node)].Addr, w.x.sent)
 		if w.yields != nil && !p.doubted && r.code == "overloaded" {
 			w.yields.took(w.x.sent, false)
 			p.done, w.yielded, w.page = true, true, w.page[:p.number]

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 
 	"lockstep/bench/await"
 	"lockstep/bench/check"
@@ -86,8 +87,8 @@ func (s *twoSites) switchAndBack(ctx context.Context) (check.Results, error) {
 			w.stayed.Add("no holder in site %s has written", at.name)
 		}
 	}
-	for code, n := range t.pool.Counts().Errors {
-		w.failed.Add("%d requests failed with %s", n, code)
+	if failed := t.pool.Counts().Errors; len(failed) > 0 {
+		w.failed.Add("requests failed, by code: %v; the first:\n      %s", failed, strings.Join(t.pool.FirstProblems(), "\n      "))
 	}
 	equal, err := s.checkAllCopies(ctx, s.cluster.Group)
 	if err != nil {
