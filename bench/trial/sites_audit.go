@@ -39,7 +39,6 @@ type legID struct{ id, group string }
 // Until the time apart, east couldn't forward requests to west.
 func (t *takeover) audit(ctx context.Context, apart time.Time) (check.Results, error) {
 	t.Progress("checking what was kept")
-	resolved := (&payments{cluster: t.cluster}).checkNoDoubt(ctx)
 	listed, err := t.missingParts(ctx)
 	if err != nil {
 		return nil, err
@@ -59,6 +58,7 @@ func (t *takeover) audit(ctx context.Context, apart time.Time) (check.Results, e
 			return nil, fmt.Errorf("repairing the part of %s in %s: %w", part.id, part.group, err)
 		}
 	}
+	resolved := (&payments{cluster: t.cluster}).checkNoDoubt(ctx)
 	stored, total, err := t.readLegs(ctx)
 	if err != nil {
 		return nil, err
@@ -90,6 +90,21 @@ func (t *takeover) audit(ctx context.Context, apart time.Time) (check.Results, e
 func (t *takeover) missingParts(ctx context.Context) (map[legID]uint64, error) {
 	ctx, cancel := context.WithTimeout(ctx, cluster.Patience)
 	defer cancel()
+	err := await.Until(ctx, "only missing parts are in doubt", func(ctx context.Context) error {
+		s, err := t.cluster.Client().Status(ctx)
+		if err != nil {
+			return err
+		}
+		for _, d := range s.InDoubt {
+			if d.Status != "missing" {
+				return fmt.Errorf("%s of %s is %s in %s", d.ID, d.Coordinator, d.Status, d.Group)
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
 	listed := map[legID]uint64{}
 	for _, group := range t.clients.groups {
 		var list api.MissingParts

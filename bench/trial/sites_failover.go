@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -13,12 +14,16 @@ import (
 	"lockstep/bench/check"
 	"lockstep/bench/cluster"
 	"lockstep/bench/stats"
+	"lockstep/bench/wire"
 	"lockstep/router/api"
 	"lockstep/router/client"
 )
 
 // failoverGoalSeconds is the goal for the time from a site's loss to a write in every group.
 const failoverGoalSeconds = 15
+
+// tearTime is long enough for the standby to learn that an entry is committed.
+const tearTime = 200 * time.Millisecond
 
 // takeover is the state of a scenario in which west takes over from east.
 type takeover struct {
@@ -160,9 +165,12 @@ func (s *twoSites) oldSiteReturns(ctx context.Context) (check.Results, error) {
 		return nil, err
 	}
 	err = t.underLoad(ctx, func(ctx context.Context) error {
+		defer s.cluster.Kill(s.east.nodes...)
+		if err := t.tear(ctx); err != nil {
+			return err
+		}
 		s.cut() // so that east has data that it must give up
 		cut := time.Now()
-		defer s.cluster.Kill(s.east.nodes...)
 		return t.clients.await(ctx, "east commits alone", func(c *siteCall) bool { return c.kind == singleWrite && c.sent.After(cut) })
 	})
 	if err != nil {
@@ -195,6 +203,30 @@ func (s *twoSites) oldSiteReturns(ctx context.Context) (check.Results, error) {
 		since[n.Name] = started
 	}
 	return t.auditOldSite(ctx, since, connected)
+}
+
+// tear cuts off the first group's primary before the second group's, so that the standby gets only
+// one part of some transfers. A site that fails at one instant rarely leaves such a transfer.
+func (t *takeover) tear(ctx context.Context) error {
+	c, groups := t.cluster, t.clients.groups[:2]
+	for i, group := range groups {
+		err := t.order(ctx, "moving the primary of "+group, func(ctx context.Context) (json.RawMessage, error) {
+			_, err := c.Client().HandOver(ctx, group, t.east.nodes[i].Name)
+			return nil, err
+		})
+		if err != nil {
+			return err
+		}
+	}
+	for i := range t.west.nodes {
+		c.Wire().Between(1, len(t.east.nodes)+i+1, wire.Condition{Cut: true})
+	}
+	cut := time.Now()
+	err := t.clients.await(ctx, "a transfer between "+strings.Join(groups, " and ")+" commits", func(call *siteCall) bool {
+		return call.sent.After(cut) && slices.Contains(call.groups, groups[0]) && slices.Contains(call.groups, groups[1])
+	})
+	await.Sleep(ctx, t.RoundTrip+tearTime)
+	return err
 }
 
 // cutOff fails over while the active site is only cut off and keeps running. Then the sites meet.
