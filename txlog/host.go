@@ -109,7 +109,7 @@ func (h *Host) library(workers uint64) config.NodeHostConfig {
 		MaxReceiveQueueSize: receiveQueueBytes,
 		Expert: config.ExpertConfig{
 			TransportFactory: &transportFactory{
-				peers: h.cfg.Peers, service: h.cfg.Service, log: h.cfg.Log, lost: h.lost, dropFenced: h.dropFenced,
+				peers: h.cfg.Peers, service: h.cfg.Service, log: h.cfg.Log, lost: h.lost, hasVote: h.registry.hasVote, dropFenced: h.dropFenced,
 				deployment: deployment(h.cfg.Peers.Cluster()), made: func(t *transport) { h.transport = t }, witness: h.isWitness, withheld: h.withheld, catchUp: h.catchUp, grace: h.grace,
 				heartbeat: h.ticks(h.cfg.Profile.HeartbeatTicks), idleBeat: h.election() / idleBeats, others: h.registry.others, retain: h.retain,
 			},

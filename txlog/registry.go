@@ -22,6 +22,8 @@ type registry struct {
 	voters map[uint64]map[uint64]string
 	// rest has the other replicas of those groups. Its maps are replaced, never changed.
 	rest map[uint64]map[uint64]NodeID
+	// voting has the nodes of voters.
+	voting map[NodeID]bool
 	// removed has the former members. A late message of one adds it to nodes again.
 	removed map[replicaKey]bool
 }
@@ -115,6 +117,13 @@ func (r *registry) setVoters(voters map[uint64]map[uint64]string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.voters, r.rest = voters, map[uint64]map[uint64]NodeID{}
+	r.voting = map[NodeID]bool{}
+	for _, targets := range voters {
+		for _, target := range targets {
+			node, _ := parseTarget(target)
+			r.voting[node] = true
+		}
+	}
 	for key, node := range r.nodes {
 		if _, voter := voters[key.shard][key.replica]; voter || len(voters[key.shard]) == 0 || r.removed[key] {
 			continue
@@ -124,6 +133,13 @@ func (r *registry) setVoters(voters map[uint64]map[uint64]string) {
 		}
 		r.rest[key.shard][key.replica] = node
 	}
+}
+
+// hasVote reports whether a node may have a voter with data in a group of this host.
+func (r *registry) hasVote(node NodeID) bool {
+	r.mu.RLock()
+	defer r.mu.RUnlock()
+	return r.voting[node] || len(r.voting) == 0
 }
 
 // others returns a group's replicas without a vote, and its witnesses. The registry can't tell them apart.

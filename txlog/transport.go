@@ -27,6 +27,7 @@ type transportFactory struct {
 	dropFenced func([]raftpb.Message) []raftpb.Message
 	others     func(shard uint64) map[uint64]NodeID // see registry.others
 	retain     func(shard, from uint64)             // keeps the log from an entry on for a follower
+	hasVote    func(NodeID) bool
 	withheld   *withholding
 	catchUp    *catchUp
 	grace      *electionGrace
@@ -300,6 +301,7 @@ type link struct {
 	// Only SendMessageBatch uses these.
 	beats   map[replicaKey]beat
 	notices map[replicaKey]*notices
+	urgent  time.Time // it gathers nothing until then
 }
 
 // SendMessageBatch is called by one goroutine of the library for each link. It writes and flushes
@@ -312,6 +314,9 @@ func (l *link) SendMessageBatch(batch raftpb.MessageBatch) error {
 	batch.Requests = l.transport.dropFenced(batch.Requests)
 	l.transport.catchUp.sent(batch.Requests)
 	batch.Requests = l.dropNotices(l.dropIdleHeartbeats(batch.Requests), time.Now())
+	if l.gathers(batch.Requests, time.Now()) {
+		defer l.gather()
+	}
 	l.withhold(&batch)
 	if len(batch.Requests) == 0 {
 		return nil
