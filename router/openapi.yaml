@@ -1646,6 +1646,7 @@ paths:
       summary: Delete the set-aside data of a group on all nodes that answer
       parameters:
         - {name: failover, in: query, schema: {type: integer, format: int64, minimum: 1}, description: 'Needed if several failovers have set data of the group aside'}
+        - {name: through, in: query, schema: {type: integer, format: int64, minimum: 0}, description: 'Delete nothing if a copy has a later revision'}
       responses:
         '200': {description: What was deleted, content: {application/json: {schema: {$ref: '#/components/schemas/SetAsideList'}}}}
         default: {$ref: '#/components/responses/ProblemAnswer'}
@@ -3211,17 +3212,18 @@ components:
         missing: {type: array, items: {type: string}, description: 'Nodes that did not answer, or are still setting their data aside'}
     SetAside:
       type: object
-      description: 'A node''s data of a group, with revisions that the cluster lacks.'
+      description: 'A node''s data of a group, with revisions that the cluster may lack.'
       required: [group, node, failover, kept_revision, last_revision]
       properties:
         group: {type: string}
         node: {type: string}
         failover: {type: integer, format: int64, description: 'The number of the failover that gave it up'}
         kept_revision: {type: integer, format: int64, description: 'The last revision that the cluster has too'}
-        kept_at_least: {type: boolean, description: 'The cluster may have a few more'}
+        kept_at_least: {type: boolean, description: 'The cluster may have a few more, or other transactions under the next revisions'}
         unknown_group: {type: boolean, description: 'The cluster has kept nothing of the group'}
         last_revision: {type: integer, format: int64}
         error: {type: string, description: 'Why the data can''t be read'}
+        incomplete: {type: string, description: 'Why the data lacks the end of its log'}
     Salvage:
       type: object
       description: 'A page of the transactions that only set-aside data has.'

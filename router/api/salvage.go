@@ -5,13 +5,14 @@ import (
 	"time"
 )
 
-// SetAside is a node's data of a group from before a failover, with revisions that the cluster lacks.
+// SetAside is a node's data of a group from before a failover, with revisions that the cluster may lack.
 type SetAside struct {
 	Group string `json:"group"`
 	Node  string `json:"node"`
 	// Failover is the number of the failover that gave the data up.
 	Failover uint64 `json:"failover"`
-	// Kept is the last revision that the cluster has too. With AtLeast, it may have a few more.
+	// Kept is the last revision that the cluster has too. With AtLeast, it may have a few more,
+	// or other transactions under the next revisions.
 	Kept    uint64 `json:"kept_revision"`
 	AtLeast bool   `json:"kept_at_least,omitempty"`
 	// Unknown means that the cluster has kept nothing of the group.
@@ -19,6 +20,8 @@ type SetAside struct {
 	Last    uint64 `json:"last_revision"`
 	// Error says why the data can't be read.
 	Error string `json:"error,omitempty"`
+	// Incomplete says why the data lacks the end of its log.
+	Incomplete string `json:"incomplete,omitempty"`
 }
 
 // SetAsideList has the set-aside data of all nodes, except those in Missing.
@@ -38,6 +41,8 @@ type SalvageSpec struct {
 	By    string `json:"by,omitempty"`
 	After uint64 `json:"after,omitempty"`
 	Limit int    `json:"limit,omitempty"`
+	// Through, if set, makes a discard fail if a copy has a later revision.
+	Through *uint64 `json:"through,omitempty"`
 }
 
 // Salvage has a page of the transactions that only set-aside data has.

@@ -45,7 +45,11 @@ func (c *Client) Salvage(ctx context.Context, group string, o SalvageOptions) (j
 }
 
 // DiscardSetAside deletes a group's set-aside data on all nodes that answer. failover may be 0, as in
-// SalvageOptions.
-func (c *Client) DiscardSetAside(ctx context.Context, group string, failover uint64) (json.RawMessage, error) {
-	return c.administer(ctx, http.MethodDelete, salvagePath(group), SalvageOptions{Failover: failover}.query(), nil)
+// SalvageOptions. If through is not nil, nothing is deleted if a copy has a later revision.
+func (c *Client) DiscardSetAside(ctx context.Context, group string, failover uint64, through *uint64) (json.RawMessage, error) {
+	query := SalvageOptions{Failover: failover}.query()
+	if through != nil {
+		query.Set("through", strconv.FormatUint(*through, 10))
+	}
+	return c.administer(ctx, http.MethodDelete, salvagePath(group), query, nil)
 }

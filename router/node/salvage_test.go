@@ -3,11 +3,15 @@ package node_test
 import (
 	"encoding/json"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"lockstep/router/api"
+	"lockstep/router/node"
 	"lockstep/txlog/testkit/wait"
 )
 
@@ -56,7 +60,7 @@ func TestSlowLostTransactionsAreSalvaged(t *testing.T) {
 	each(west, func(m *member) {
 		m.hasAccount("kept")
 		m.must("GET", "/v1/groups/idle/topics", "")
-		m.crash()
+		m.stop() // after a crash, the plan might announce an earlier revision
 	})
 	n1.openAccount("a")
 	n1.denies("POST", "/v1/groups/bank/transactions", `{"steps": [{"require": {"expr": "false", "code": "no"}}]}`, "no")
@@ -74,9 +78,10 @@ func TestSlowLostTransactionsAreSalvaged(t *testing.T) {
 		t.Errorf("with n2 alone, the list has %v", got)
 	}
 	n1.start()
-	if got := n3.setAside(); !slices.Equal(got, []string{"bank on n1", "bank on n2", "empty on n1", "timed on n1"}) {
-		t.Errorf("the list has %v", got)
-	}
+	wait.Until(t, "only the idle group's data is deleted", func() ([]string, bool) {
+		got := n3.setAside()
+		return got, slices.Equal(got, []string{"bank on n1", "bank on n2", "empty on n1", "timed on n1"})
+	})
 	n3.untilStatus("data is set aside", advisesSalvage)
 
 	for _, m := range []*member{n3, n2} { // the second request finds the fork
@@ -95,6 +100,8 @@ func TestSlowLostTransactionsAreSalvaged(t *testing.T) {
 	n3.denies("POST", "/v1/salvage/bank?as=bank", "", "already_exists")
 	n3.denies("POST", "/v1/salvage/bank", "", "name the fork")
 	n3.denies("GET", "/v1/salvage/bank?failover=2", "", "not_found")
+	n3.denies("DELETE", fmt.Sprint("/v1/salvage/bank?through=", last-1), "", "nothing was deleted")
+	n3.must("DELETE", fmt.Sprint("/v1/salvage/bank?through=", last), "")
 
 	n3.salvage("POST", "empty?as=empty")
 	if page := n3.salvage("POST", "timed?as=timed"); !page.From.Unknown || len(page.Transactions) == 0 {
@@ -128,10 +135,111 @@ func TestSlowAFailoverThatLosesNothingLeavesNothing(t *testing.T) {
 	n1.openAccount("a")
 	n2.hasAccount("a")
 	n1.crash()
-	n2.crash() // so that its state lacks the end of its log
-	n2.start()
 	n2.failover("west")
 	n1.start()
 	awaits(t, "the old data is deleted", func() bool { return n2.setAside() == nil && n1.aside() == nil })
 	n2.untilStatus("nothing is set aside", func(s *api.ClusterStatus) bool { return !advisesSalvage(s) })
+}
+
+func TestSlowOldDataOutlivesTheSourceOfAFailover(t *testing.T) {
+	t.Parallel()
+	var halting atomic.Bool
+	east, west := sites(t, 3, node.QuickRecovery, func(cfg *node.Config) {
+		node.Halt(cfg, func(at string) bool { return at == "let in to bank" && halting.Load() })
+	})
+	n1, n4, n5 := east[0], west[0], west[1]
+	n1.openAccount("a")
+	each(west[1:], func(m *member) {
+		m.hasAccount("a")
+		m.stop()
+	})
+	n1.openAccount("b")
+	n4.hasAccount("b")
+	each(east, (*member).crash)
+	halting.Store(true)
+	each(west[1:], (*member).start)
+	n5.ask("POST", "/v1/sites/west/failover?timeout=1", "application/json", fmt.Appendf(nil, `{"token": %q}`, n5.failoverPlan("west").Token))
+	n5.untilStatus("the catalog has its votes", func(s *api.ClusterStatus) bool { return len(s.Catalog.Voters) == 3 && s.Catalog.Incarnation == 1 })
+	awaits(t, "the old copy is aside", func() bool { return n5.aside() != nil })
+	n1.start()
+	if got := n5.setAside("n2", "n3"); got == nil {
+		t.Fatal("the old data was deleted while only n4 had the group")
+	}
+	awaits(t, "n4 has recorded what it kept", func() bool { return !n5.salvage("GET", "bank").From.AtLeast })
+	n4.crash()
+	halting.Store(false)
+	n5.rebuild("bank")
+	n5.openAccount("c")
+	if page := n1.salvage("GET", "bank"); lostIDs(page) != "open-b " || n5.hasAccount("b") {
+		t.Errorf("the recovery has lost b, and the answer is %+v", page)
+	}
+}
+
+func TestSlowDamagedOldDataDoesNotStopItsNode(t *testing.T) {
+	t.Parallel()
+	east, west := sites(t, 1)
+	n1, n2 := east[0], west[0]
+	n1.openAccount("a")
+	n2.hasAccount("a")
+	n1.stop()
+	n2.failover("west")
+	states, _ := filepath.Glob(filepath.Join(n1.cfg.Data, "groups", "*"))
+	bank := states[slices.IndexFunc(states, func(dir string) bool { return !strings.HasPrefix(filepath.Base(dir), "1-") })]
+	node.Halt(&n1.cfg, func(at string) bool {
+		if at == "wipe 1-1" { // the old catalog goes first, when all old replicas have stopped
+			damageTables(t, bank)
+		}
+		return false
+	})
+	for range 2 {
+		n1.start()
+		n2.setAside()
+		if text := n2.must("GET", "/v1/salvage", ""); !strings.Contains(text, `"error"`) || !strings.Contains(text, `"incomplete"`) {
+			t.Errorf("the data is damaged, and the list is %s", text)
+		}
+		n1.openAccount("b")
+		n1.stop()
+	}
+}
+
+// damageTables overwrites the first block of each table of a state.
+func damageTables(t *testing.T, state string) {
+	tables, _ := filepath.Glob(filepath.Join(state, "*", "*.sst"))
+	if tables == nil {
+		t.Errorf("%s has no tables", state)
+	}
+	for _, path := range tables {
+		data, err := os.ReadFile(path)
+		if err == nil {
+			copy(data, "damaged damaged")
+			err = os.WriteFile(path, data, 0o600)
+		}
+		if err != nil {
+			t.Error(err)
+		}
+	}
+}
+
+// The old site may have committed other transactions than those at the end of the standby's log.
+func TestSlowRevisionsBeyondThePlanAreNotDeleted(t *testing.T) {
+	t.Parallel()
+	east, west := sites(t, 2)
+	primary, other := east[0], east[1]
+	kept := primary.openAccount("a")
+	if !strings.Contains(primary.must("GET", "/v1/groups/bank", ""), `"primary":"n1"`) {
+		primary, other = other, primary
+	}
+	each(west, func(m *member) { m.hasAccount("a") })
+	other.crash()
+	primary.ask("POST", "/v1/groups/bank/transactions?timeout=1", "application/json", []byte(`{"id": "open-b", "procedure": "open", "params": {"id": "b", "owner": "O", "balance": 1}}`))
+	primary.crash()
+	west[0].failover("west")
+	if !west[0].hasAccount("b") {
+		t.Skip("the primary stepped down before it sent the transaction")
+	}
+	primary.start()
+	west[0].setAside(other.cfg.Name)
+	if page := west[0].salvage("GET", "bank"); page.From.Kept != kept || !page.From.AtLeast || lostIDs(page) != "open-b " {
+		t.Errorf("the plan had revision %d, and the answer is %+v", kept, page)
+	}
 }

@@ -146,15 +146,18 @@ func (f *Dir) SetAside(r ReplicaID) error {
 }
 
 // Aside returns the replicas of a shard whose data was set aside.
-func (f *Dir) Aside(shard uint64) (found []ReplicaID) {
-	paths, _ := f.matching(AsideDir, strconv.FormatUint(shard, 10)+"-*") // best effort
+func (f *Dir) Aside(shard uint64) (found []ReplicaID, err error) {
+	paths, err := f.matching(AsideDir, strconv.FormatUint(shard, 10)+"-*")
+	if err != nil {
+		return nil, fmt.Errorf("look for set-aside data: %w", err)
+	}
 	for _, path := range paths {
 		_, replica, _ := strings.Cut(filepath.Base(path), "-")
 		if r, err := strconv.ParseUint(replica, 10, 64); err == nil {
 			found = append(found, ReplicaID{Shard: shard, Replica: r})
 		}
 	}
-	return found
+	return found, nil
 }
 
 // Wipe removes a replica's files, its state last.

@@ -36,6 +36,8 @@ type LostCopy struct {
 	Shard uint64 `json:"shard"`
 	// Era is that of the failover.
 	Era uint64 `json:"era"`
+	// Incomplete says why the end of its log was not applied.
+	Incomplete string `json:"incomplete,omitempty"`
 	// Dir is the folder with its state. It is empty if there is none, as for a witness.
 	Dir string `json:"-"`
 }
@@ -93,27 +95,44 @@ func (rc *Reconciler) isLostFolder(name string) bool {
 	return slices.ContainsFunc(rc.shardList().Lost, func(l LostCopy) bool { return strings.HasPrefix(name, strconv.FormatUint(l.Shard, 10)+"-") })
 }
 
+// markIncomplete records that a shard's data lacks the end of its log, if the shard is lost.
+func (rc *Reconciler) markIncomplete(shard uint64, why error) error {
+	rc.saving.Lock()
+	defer rc.saving.Unlock()
+	list := rc.shardList()
+	i := slices.IndexFunc(list.Lost, func(l LostCopy) bool { return l.Shard == shard })
+	if i < 0 {
+		return nil
+	}
+	list.Lost = slices.Clone(list.Lost)
+	list.Lost[i].Incomplete = why.Error()
+	return rc.writeShards(list)
+}
+
 // LostCopies returns the data that this node has set aside as a member of a site that was given up.
 // It returns nothing until that is complete for all failovers up to an era.
-func (rc *Reconciler) LostCopies(era uint64) (found []LostCopy, complete bool) {
-	list := rc.shardList()
-	if list.Era < era && len(list.Groups) > 0 {
-		return nil, false
+func (rc *Reconciler) LostCopies(era uint64) (found []LostCopy, complete bool, err error) {
+	if list := rc.shardList(); list.Era < era && len(list.Groups) > 0 {
+		return nil, false, nil
 	}
 	inPlace, err := rc.Dir.Replicas()
 	if err != nil {
-		return nil, false
+		return nil, false, err
 	}
-	for _, l := range list.Lost {
+	for _, l := range rc.shardList().Lost { // read again: a copy is marked incomplete before it moves
 		if slices.ContainsFunc(inPlace, func(r datadir.ReplicaID) bool { return r.Shard == l.Shard }) {
-			return nil, false
+			return nil, false, nil
 		}
-		for _, r := range rc.Dir.Aside(l.Shard) {
+		aside, err := rc.Dir.Aside(l.Shard)
+		if err != nil {
+			return nil, false, err
+		}
+		for _, r := range aside {
 			l.Dir = rc.asideDir(r)
 		}
 		found = append(found, l)
 	}
-	return found, true
+	return found, true, nil
 }
 
 // DropLost deletes the data of a lost shard, and then forgets it.
@@ -133,10 +152,11 @@ func (rc *Reconciler) asideDir(r datadir.ReplicaID) string {
 }
 
 // wipeAside deletes what is set aside of a shard.
-func (rc *Reconciler) wipeAside(shard uint64) (err error) {
+func (rc *Reconciler) wipeAside(shard uint64) error {
 	rc.unopened.Lock()
 	defer rc.unopened.Unlock()
-	for _, r := range rc.Dir.Aside(shard) {
+	aside, err := rc.Dir.Aside(shard)
+	for _, r := range aside {
 		err = errors.Join(err, system.RemoveAll(rc.asideDir(r)))
 	}
 	return err
@@ -147,8 +167,14 @@ func (rc *Reconciler) wipeAside(shard uint64) (err error) {
 func (rc *Reconciler) dropSpares(ctx context.Context) error {
 	cat := rc.Catalog.Current()
 	for _, g := range cat.Groups {
-		p, _ := cat.Replica(g.Name, rc.Self.ID)
-		if p.Kind == catalog.KindStandby && rc.Dir.Aside(g.Shard) != nil && rc.isCurrent(ctx, cat, g.Name) {
+		if p, _ := cat.Replica(g.Name, rc.Self.ID); p.Kind != catalog.KindStandby {
+			continue
+		}
+		aside, err := rc.Dir.Aside(g.Shard)
+		if err != nil {
+			return err
+		}
+		if aside != nil && rc.IsCurrent(ctx, cat, g.Name) {
 			if err := rc.wipeAside(g.Shard); err != nil {
 				return err
 			}
@@ -162,7 +188,7 @@ func (rc *Reconciler) dropSpares(ctx context.Context) error {
 	list := rc.shardList()
 	var left []LostCopy
 	for _, l := range list.Spare {
-		if _, mine := cat.Replica(l.Group, rc.Self.ID); mine && !rc.isCurrent(ctx, cat, l.Group) {
+		if _, mine := cat.Replica(l.Group, rc.Self.ID); mine && !rc.IsCurrent(ctx, cat, l.Group) {
 			left = append(left, l)
 		} else if err := rc.wipeAside(l.Shard); err != nil {
 			return err
@@ -175,8 +201,8 @@ func (rc *Reconciler) dropSpares(ctx context.Context) error {
 	return rc.writeShards(list)
 }
 
-// isCurrent reports whether this node's replica has all that its group has committed.
-func (rc *Reconciler) isCurrent(ctx context.Context, cat *catalog.Catalog, group string) bool {
+// IsCurrent reports whether this node's replica has all that its group has committed.
+func (rc *Reconciler) IsCurrent(ctx context.Context, cat *catalog.Catalog, group string) bool {
 	c := rc.Replicas.Get(group)
 	if c == nil || !c.IsIn(cat) || !c.CaughtUp() || !c.HasPrimary() || c.Lag() > timing.ReadyLag {
 		return false

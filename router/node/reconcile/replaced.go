@@ -61,11 +61,18 @@ func (rc *Reconciler) Replaced(ctx context.Context, group string) (*ReplacedRepl
 	if r := (datadir.ReplicaID{Shard: g.Shard, Replica: p.ID}); p.Away && rc.Replicas.Get(group) == nil && rc.Dir.Has(r.Shard, r.Replica) {
 		look(filepath.Join(rc.Dir.Path, datadir.GroupsDir, datadir.ReplicaName(r.Shard, r.Replica)), r)
 	}
-	for _, r := range rc.Dir.Aside(g.Shard) {
+	aside, err := rc.Dir.Aside(g.Shard)
+	if err != nil {
+		return nil, err
+	}
+	for _, r := range aside {
 		look(filepath.Join(rc.Dir.Path, datadir.AsideDir, datadir.ReplicaName(r.Shard, r.Replica)), r)
 	}
 	if len(found) == 0 && g.Origin != nil && slices.ContainsFunc(rc.shardList().Spare, func(l LostCopy) bool { return l.Shard == g.Origin.Shard }) {
-		for _, r := range rc.Dir.Aside(g.Origin.Shard) {
+		if aside, err = rc.Dir.Aside(g.Origin.Shard); err != nil {
+			return nil, err
+		}
+		for _, r := range aside {
 			look(rc.asideDir(r), r)
 		}
 		for _, c := range found {
@@ -114,6 +121,9 @@ func (rc *Reconciler) applyTail(ctx context.Context, r datadir.ReplicaID) (err e
 	defer func() { err = errors.Join(err, part.Close()) }()
 	if part.Position().Index >= last {
 		return nil
+	}
+	if err := part.Flush(); err != nil {
+		return err // it failed while it opened, so nothing would end a failed Apply
 	}
 	return errors.Join(rc.Replicas.ApplyTail(ctx, part, r), part.Flush())
 }

@@ -157,6 +157,9 @@ func (rc *Reconciler) wipe(ctx context.Context, r datadir.ReplicaID) error {
 				return ctx.Err() // progress is kept: a long tail takes several rounds
 			} else if err != nil {
 				rc.Self.Log.Warn("a set-aside copy lacks the end of its log", "replica", name, "error", err)
+				if err := rc.markIncomplete(r.Shard, err); err != nil {
+					return err
+				}
 			}
 		}
 		ctx, cancel := context.WithTimeout(ctx, timing.StopWait)

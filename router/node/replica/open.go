@@ -167,10 +167,16 @@ func pipelineOf(profile string) int {
 	return 0
 }
 
-// OfflineState returns a stored state that can be opened without its log.
-func (rs *Set) OfflineState(group, dir string, diverged func(partition.Finding)) *partition.Partition {
+// OfflineState returns a stored state that can be opened without its log. diverged is nil for data
+// that no replica will run on. If that is damaged, its calls fail and the node continues.
+func (rs *Set) OfflineState(group, dir string, diverged func(partition.Finding)) (part *partition.Partition) {
+	fatal := rs.Self.Fatal
 	if diverged == nil {
 		diverged = func(partition.Finding) {}
+		fatal = func(err error) {
+			rs.Self.Log.Warn("set-aside data can't be used", "folder", dir, "error", err)
+			go func() { _ = part.Close() }() // a failed Apply returns its error only after this
+		}
 	}
 	return partition.New(partition.Config{
 		Group: group,
@@ -178,7 +184,7 @@ func (rs *Set) OfflineState(group, dir string, diverged func(partition.Finding))
 			Dir: dir, Cache: rs.cache, Log: rs.Self.Log.With("group", group),
 			MemTableBytes: store.MinMemTableBytes,
 		},
-		Env: rs.Self.Env, Log: rs.Self.Log, Fatal: rs.Self.Fatal, Applied: func([]engine.Applied) {}, Pacer: rs.pacer, Diverged: diverged,
+		Env: rs.Self.Env, Log: rs.Self.Log, Fatal: fatal, Applied: func([]engine.Applied) {}, Pacer: rs.pacer, Diverged: diverged,
 	})
 }
 

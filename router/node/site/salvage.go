@@ -26,17 +26,20 @@ import (
 // OpSalvage is the question that Salvager.Answer answers.
 const OpSalvage = "salvage"
 
+// salvageCatalog is this node's copy of the catalog.
+type salvageCatalog interface {
+	CatchUp(ctx context.Context) error
+	Current() *catalog.Catalog
+	Execute(ctx context.Context, doc []byte) (outcome.Outcome, error)
+	View() (*partition.View, error)
+	WaitRevision(ctx context.Context, revision uint64)
+}
+
 // Salvager shows, forks and discards the data that a failover left in the old site. Any node takes the
 // requests, and the one with the data does the work.
 type Salvager struct {
-	Self    *process.Process
-	Catalog interface {
-		CatchUp(ctx context.Context) error
-		Current() *catalog.Catalog
-		Execute(ctx context.Context, doc []byte) (outcome.Outcome, error)
-		View() (*partition.View, error)
-		WaitRevision(ctx context.Context, revision uint64)
-	}
+	Self     *process.Process
+	Catalog  salvageCatalog
 	Replicas interface {
 		Get(name string) *replica.Replica
 		OfflineState(group, dir string, diverged func(partition.Finding)) *partition.Partition
@@ -50,13 +53,14 @@ type Salvager struct {
 	}
 	Reconciler interface {
 		DropLost(shard uint64) error
-		LostCopies(era uint64) (found []reconcile.LostCopy, complete bool)
+		IsCurrent(ctx context.Context, cat *catalog.Catalog, group string) bool
+		LostCopies(era uint64) (found []reconcile.LostCopy, complete bool, err error)
 	}
 
 	mu      sync.Mutex
 	held    []*heldCopy // what this node has set aside
 	era     uint64      // held is complete up to this failover
-	forking *forkJob    // the latest fork, until someone has its result
+	forking *forkJob    // the latest fork
 }
 
 // salvageQuestion asks a node for its list, unless it has a shard to read or is told to discard.
@@ -172,6 +176,8 @@ func (s *Salvager) Salvage(ctx context.Context, spec api.SalvageSpec) (api.Salva
 	for _, c := range found {
 		if c.Error != "" {
 			a.Page.Notes = append(a.Page.Notes, fmt.Sprintf("the data on %s can't be read, and may have more: %s", c.Node, c.Error))
+		} else if c.Incomplete != "" {
+			a.Page.Notes = append(a.Page.Notes, fmt.Sprintf("the data on %s lacks the end of its log, so later transactions may be missing: %s", c.Node, c.Incomplete))
 		}
 	}
 	return a.Page, nil
@@ -183,6 +189,11 @@ func (s *Salvager) Discard(ctx context.Context, spec api.SalvageSpec) (api.SetAs
 	list := api.SetAsideList{Copies: []api.SetAside{}, Missing: missing}
 	if err != nil {
 		return list, err
+	}
+	for _, c := range found {
+		if spec.Through != nil && c.Last > *spec.Through {
+			return list, &api.Problem{Code: "changed", Group: c.Group, Detail: fmt.Sprintf("nothing was deleted, because %s has group %s up to revision %d, and only %d was confirmed: look at it with lockstep site salvage %[2]s, and repeat the command", c.Node, c.Group, c.Last, *spec.Through)}
+		}
 	}
 	for _, c := range found { // the best comes first, and a fork of it stops the whole request
 		if _, err := s.ask(ctx, c.At, salvageQuestion{Era: c.Failover, Shard: c.Shard, Discard: true}); err != nil {
@@ -200,11 +211,16 @@ func salvageProblem(c foundCopy, err error) error {
 	return &api.Problem{Code: "node_unavailable", Group: c.Group, Detail: fmt.Sprintf("node %s has the set-aside data of group %s, and failed: %v; look at its log, and repeat the command", c.Node, c.Group, err)}
 }
 
-// AddToReport counts the copies that this node has set aside.
+// AddToReport counts the copies that this node has set aside, except those that it will delete by itself.
 func (s *Salvager) AddToReport(r *monitor.NodeReport) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	r.SetAside = len(s.held)
+	r.SetAside = 0
+	for _, h := range s.held {
+		if !h.spare.Load() {
+			r.SetAside++
+		}
+	}
 }
 
 // Troubles returns a notice while any node that answers has set-aside data.
@@ -227,7 +243,7 @@ func (s *Salvager) Troubles() []api.Trouble {
 	slices.Sort(holders)
 	return []api.Trouble{{
 		Severity: api.Notice, What: "data from before a failover is set aside on " + some(holders),
-		Affects: "it has transactions that the cluster lacks, and uses disk space",
+		Affects: "it may have transactions that the cluster lacks, and uses disk space",
 		Do:      "lockstep site salvage lists it; lockstep site salvage GROUP --as NEW opens it as a paused fork; lockstep site salvage GROUP --discard deletes it",
 	}}
 }

@@ -54,15 +54,13 @@ func (s *Salvager) salvage(ctx context.Context, h *heldCopy, spec api.SalvageSpe
 func (s *Salvager) awaitFork(ctx context.Context, h *heldCopy, spec api.SalvageSpec) error {
 	s.mu.Lock()
 	job := s.forking
-	if job == nil || job.of != h || job.name != spec.As {
-		if job != nil && !job.ended() {
-			s.mu.Unlock()
-			return &api.Problem{Code: "overloaded", Detail: fmt.Sprintf("node %s is making the fork %s: try again when that is done", s.Self.Config.Name, job.name)}
-		}
+	if job == nil || job.ended() { // an earlier result may no longer be true
 		job = &forkJob{of: h, name: spec.As, done: make(chan struct{})}
 		started := s.Self.GoUnlessStopping(func() {
 			defer close(job.done)
-			job.err = s.fork(s.Self.Ctx, h, spec)
+			if job.err = s.fork(s.Self.Ctx, h, spec); job.err != nil {
+				s.Self.Log.Warn("set-aside data was not forked", "group", h.Group, "fork", spec.As, "error", job.err)
+			}
 		})
 		if !started {
 			s.mu.Unlock()
@@ -71,17 +69,15 @@ func (s *Salvager) awaitFork(ctx context.Context, h *heldCopy, spec api.SalvageS
 		s.forking = job
 	}
 	s.mu.Unlock()
+	if job.of != h || job.name != spec.As {
+		return &api.Problem{Code: "overloaded", Detail: fmt.Sprintf("node %s is making the fork %s: try again when that is done", s.Self.Config.Name, job.name)}
+	}
 	select {
 	case <-job.done:
+		return job.err
 	case <-ctx.Done():
 		return &api.Problem{Code: "outcome_unknown", Detail: fmt.Sprintf("node %s is still making the fork %s: repeat the command to wait for it", s.Self.Config.Name, spec.As)}
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.forking == job {
-		s.forking = nil
-	}
-	return job.err
 }
 
 func (j *forkJob) ended() bool {
@@ -145,7 +141,7 @@ func listLost(v *engine.View, spec api.SalvageSpec, page *api.Salvage) error {
 	note := func(format string, args ...any) { page.Notes = append(page.Notes, fmt.Sprintf(format, args...)) }
 	from, pos := page.From.Kept, v.Position()
 	if page.From.AtLeast {
-		note("the failover may have kept a few revisions after %d: ask the group for the first ids before you repeat them", from)
+		note("the group may have the first transactions after revision %d too, or others under the same revisions: ask the group for the first ids before you repeat them", from)
 	}
 	if pos.Schema > from {
 		note("the schema was changed, last at revision %d; a fork has that schema", pos.Schema)

@@ -22,6 +22,7 @@ func keptCounter(shard uint64) string { return "lost/" + strconv.FormatUint(shar
 // recordKept writes to the catalog where the histories part, for the groups that a failover rebuilt
 // from this node. The plan has only a lower bound, because the rest of the log was applied later. The
 // group knows the revisions that it skipped, but may forget them before the old site returns.
+// The rest of the log may never have been committed, so this proves only that nothing more was kept.
 func (s *Salvager) recordKept(ctx context.Context, cat *catalog.Catalog, done map[uint64]bool) (complete bool) {
 	complete = true
 	for _, g := range cat.Groups {

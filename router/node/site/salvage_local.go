@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"lockstep/engine/partition"
@@ -26,6 +27,7 @@ type heldCopy struct {
 	reconcile.LostCopy
 	last   uint64
 	broken error
+	spare  atomic.Bool   // the cluster has all of it, but perhaps only once
 	turn   chan struct{} // has an element while the folder is in use
 }
 
@@ -52,7 +54,11 @@ func (s *Salvager) examine(ctx context.Context, cat *catalog.Catalog) (complete 
 	s.mu.Unlock()
 	var fresh []*heldCopy
 	if era < cat.Sites.Era {
-		lost, complete := s.Reconciler.LostCopies(cat.Sites.Era)
+		lost, complete, err := s.Reconciler.LostCopies(cat.Sites.Era)
+		if err != nil {
+			s.Self.Log.Warn("the set-aside data can't be listed; retrying", "error", err)
+			process.Sleep(ctx, timing.AskWait)
+		}
 		if !complete {
 			return false
 		}
@@ -64,8 +70,16 @@ func (s *Salvager) examine(ctx context.Context, cat *catalog.Catalog) (complete 
 	}
 	complete = true
 	dropped := func(h *heldCopy) bool {
-		if c := s.describe(h); h.Dir != "" && (c.Error != "" || c.Unknown || c.Last > c.Kept) {
-			return false
+		if h.Dir != "" {
+			g, _ := cat.Group(h.Group)
+			kept, known := keptAtLeast(cat, g, h.Shard)
+			if h.spare.Store(known && h.last <= kept && h.broken == nil && h.Incomplete == ""); !h.spare.Load() {
+				return false
+			}
+			if !s.isCopied(ctx, cat, g) {
+				complete = false
+				return false
+			}
 		}
 		err := s.drop(ctx, h)
 		if err != nil {
@@ -84,6 +98,20 @@ func (s *Salvager) examine(ctx context.Context, cat *catalog.Catalog) (complete 
 	return complete
 }
 
+// isCopied reports whether a rebuilt group would survive the loss of its source: this node's replica is
+// current, or another one if this node gets none.
+func (s *Salvager) isCopied(ctx context.Context, cat *catalog.Catalog, g catalog.Group) bool {
+	if p, mine := cat.Replica(g.Name, s.Self.ID); mine && p.Kind != catalog.KindWitness {
+		return s.Reconciler.IsCurrent(ctx, cat, g.Name)
+	}
+	return slices.ContainsFunc(cat.Replicas(g.Name), func(p catalog.Replica) bool {
+		node, _ := s.Monitor.PeerReport(p.Node)
+		r, ok := node.Groups[g.Name]
+		return ok && p.Node != g.Origin.NodeID && s.Monitor.Reachable(p.Node) && !p.Leaving &&
+			r.Replica == p.ID && r.Incarnation == g.Incarnation && !r.CatchingUp && !r.Witness && r.Diverged == nil
+	})
+}
+
 func (s *Salvager) inspect(l reconcile.LostCopy) *heldCopy {
 	h := &heldCopy{LostCopy: l, turn: make(chan struct{}, 1)}
 	if l.Dir != "" {
@@ -96,15 +124,13 @@ func (s *Salvager) inspect(l reconcile.LostCopy) *heldCopy {
 }
 
 func (s *Salvager) describe(h *heldCopy) api.SetAside {
-	c := api.SetAside{Group: h.Group, Node: s.Self.Config.Name, Failover: h.Era, Last: h.last}
-	kept, exact, err := s.recordedKept(h.Shard)
-	if !exact {
-		cat := s.Catalog.Current()
-		g, _ := cat.Group(h.Group)
-		kept, c.AtLeast = keptAtLeast(cat, g, h.Shard)
-		c.Unknown = !c.AtLeast && err == nil
-	}
-	if c.Kept = kept; h.broken != nil {
+	c := api.SetAside{Group: h.Group, Node: s.Self.Config.Name, Failover: h.Era, Last: h.last, Incomplete: h.Incomplete}
+	cat := s.Catalog.Current()
+	g, _ := cat.Group(h.Group)
+	kept, known := keptAtLeast(cat, g, h.Shard)
+	parted, recorded, _ := s.recordedKept(h.Shard) // without it, kept is shown as a lower bound
+	c.Kept, c.Unknown, c.AtLeast = kept, !known, known && (!recorded || parted != kept)
+	if h.broken != nil {
 		c.Error = h.broken.Error()
 	}
 	return c

@@ -35,7 +35,11 @@ func salvageRoutes(s Salvage) []router.Route {
 		return rq.Reply(s.Salvage(ctx, spec))
 	}
 	discard := func(ctx context.Context, rq *router.Request) *api.Problem {
-		return rq.Reply(s.Discard(ctx, salvageSpec(rq)))
+		spec := salvageSpec(rq)
+		if through, err := strconv.ParseUint(rq.Text("through"), 10, 64); err == nil {
+			spec.Through = &through
+		}
+		return rq.Reply(s.Discard(ctx, spec))
 	}
 	failover, after, limit := router.Number("failover", 1, math.MaxInt64), router.Number("after", 0, math.MaxInt64), router.Number("limit", 1, router.MaxPageRows)
 	return []router.Route{
@@ -43,7 +47,7 @@ func salvageRoutes(s Salvage) []router.Route {
 		{Name: "salvage", Path: "/v1/salvage/{name}", Methods: []router.Method{
 			{Verb: router.GET, Needs: router.MayAdminister, Params: []router.Param{failover, after, limit}, Serve: waiting(show)},
 			{Verb: router.POST, Needs: router.MayAdminister, Params: []router.Param{router.Text("as"), router.Text("by"), failover, after, limit}, Serve: waiting(fork)},
-			{Verb: router.DELETE, Needs: router.MayAdminister, Params: []router.Param{failover}, Serve: waiting(discard)},
+			{Verb: router.DELETE, Needs: router.MayAdminister, Params: []router.Param{failover, router.Number("through", 0, math.MaxInt64)}, Serve: waiting(discard)},
 		}},
 	}
 }

@@ -101,24 +101,43 @@ func (s *salvage) run(cmd *cobra.Command, args []string) error {
 	return s.Show(s.form, doc, func(w io.Writer) error { return lostTable(w, doc) })
 }
 
-func (s *salvage) discardGroup(ctx context.Context, cmd *cobra.Command, cl *client.Client, group string) error {
+// confirm shows what a discard would delete, and returns the highest revision that it has shown.
+func (s *salvage) confirm(ctx context.Context, cl *client.Client, group string) (through uint64, err error) {
 	var list api.SetAsideList
-	if !s.yes {
-		d := &cli.Destruction{Does: "deletes the set-aside data of group " + group, Name: group, NeedsYes: true}
-		if doc, err := cl.SetAside(ctx); err == nil && cli.DecodeAnswer(doc, &list) == nil {
-			for _, c := range list.Copies {
-				if c.Group == group && (s.Failover == 0 || s.Failover == c.Failover) {
-					d.Parts = append(d.Parts, cli.Plain(fmt.Sprintf("on %s, up to revision %d", c.Node, c.Last)))
-				}
-			}
+	doc, err := cl.SetAside(ctx)
+	if err == nil {
+		err = cli.DecodeAnswer(doc, &list)
+	}
+	if err != nil {
+		return 0, err
+	}
+	d := &cli.Destruction{Does: "deletes the set-aside data of group " + group, Name: group, NeedsYes: true}
+	for _, c := range list.Copies {
+		if c.Group != group || s.Failover != 0 && s.Failover != c.Failover {
+			continue
 		}
-		if err := s.Confirm(d); err != nil {
+		has := fmt.Sprint("up to revision ", c.Last)
+		if c.Error != "" {
+			has = "which can't be read"
+		}
+		d.Parts, through = append(d.Parts, cli.Plain("on "+c.Node+", "+has)), max(through, c.Last)
+	}
+	warnOfMissing(s.Err, list.Missing)
+	return through, s.Confirm(d)
+}
+
+func (s *salvage) discardGroup(ctx context.Context, cmd *cobra.Command, cl *client.Client, group string) error {
+	var through *uint64
+	if !s.yes {
+		shown, err := s.confirm(ctx, cl, group)
+		if err != nil {
 			return err
 		}
+		through = &shown
 	}
 	ctx, cancel := s.conn.Context(cmd) // the time at the prompt doesn't count against --timeout
 	defer cancel()
-	doc, err := cl.DiscardSetAside(ctx, group, s.Failover)
+	doc, err := cl.DiscardSetAside(ctx, group, s.Failover, through)
 	if err != nil {
 		return err
 	}
@@ -152,8 +171,12 @@ func setAsideTable(w io.Writer, doc json.RawMessage) error {
 		switch {
 		case c.Error != "":
 			t.Add(c.Group, c.Node, c.Failover, kept, "", "can't be read: "+c.Error)
+		case c.Incomplete != "":
+			t.Add(c.Group, c.Node, c.Failover, kept, c.Last, "lacks the end of its log: "+c.Incomplete)
 		case c.Unknown:
 			t.Add(c.Group, c.Node, c.Failover, "", c.Last, "only the old site had this group")
+		case c.Last <= c.Kept:
+			t.Add(c.Group, c.Node, c.Failover, kept, c.Last, "nothing is lost; it is deleted once the group is copied")
 		case c.AtLeast:
 			t.Add(c.Group, c.Node, c.Failover, kept, c.Last, "a few more revisions may have been kept")
 		default:
@@ -184,6 +207,8 @@ func lostTable(w io.Writer, doc json.RawMessage) error {
 	kept := fmt.Sprintf("The failover kept revision %d.", from.Kept)
 	if from.Unknown {
 		kept = "Only the old site had this group."
+	} else if from.AtLeast {
+		kept = fmt.Sprintf("The failover kept at least revision %d.", from.Kept)
 	}
 	fmt.Fprintln(w, cli.Plain(fmt.Sprintf("%s has %s up to revision %d. %s", from.Node, from.Group, from.Last, kept)))
 	if page.Fork != "" {
