@@ -223,6 +223,15 @@ func damageTables(t *testing.T, state string) {
 // The old site may have committed other transactions than those at the end of the standby's log.
 func TestSlowRevisionsBeyondThePlanAreNotDeleted(t *testing.T) {
 	t.Parallel()
+	for range 3 {
+		if failsOverWithAnUncommittedTail(t) {
+			return
+		}
+	}
+	t.Error("each time, the primary stepped down before it sent the transaction")
+}
+
+func failsOverWithAnUncommittedTail(t *testing.T) (staged bool) {
 	east, west := sites(t, 2)
 	primary, other := east[0], east[1]
 	kept := primary.openAccount("a")
@@ -235,11 +244,13 @@ func TestSlowRevisionsBeyondThePlanAreNotDeleted(t *testing.T) {
 	primary.crash()
 	west[0].failover("west")
 	if !west[0].hasAccount("b") {
-		t.Skip("the primary stepped down before it sent the transaction")
+		each(west, (*member).stop)
+		return false
 	}
 	primary.start()
 	west[0].setAside(other.cfg.Name)
 	if page := west[0].salvage("GET", "bank"); page.From.Kept != kept || !page.From.AtLeast || lostIDs(page) != "open-b " {
 		t.Errorf("the plan had revision %d, and the answer is %+v", kept, page)
 	}
+	return true
 }
