@@ -149,10 +149,19 @@ func (w *withholding) hasRoom(shard, from uint64) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	var reader *follower
+	continuing, full, now := 0, 0, time.Now()
 	for key, f := range w.copies {
+		if key.shard == shard && f.flight.continuesAt(from) {
+			if continuing++; f.flight.full(now) {
+				full++
+			}
+		}
 		if key.shard == shard && f.acked < from && (reader == nil || f.acked > reader.acked || f.acked == reader.acked && f.full.IsZero()) {
 			reader = f
 		}
+	}
+	if continuing > 0 && full == continuing {
+		return false // others that are at this entry wait until these have moved on
 	}
 	return reader == nil || time.Since(reader.full) > fullTime
 }

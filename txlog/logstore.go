@@ -42,6 +42,8 @@ type logStoreFactory struct {
 	forFollower func(shard, replica, from uint64) bool
 	// hasRoom, if not nil, reports whether that follower can take more entries.
 	hasRoom func(shard, from uint64) bool
+	// voterLacks reports whether a voter may be the follower for which the log is read.
+	voterLacks func(shard, from uint64) bool
 }
 
 var _ config.LogDBFactory = logStoreFactory{}
@@ -59,7 +61,7 @@ func (f logStoreFactory) Create(cfg config.NodeHostConfig, busy config.LogDBCall
 		return nil, err
 	}
 	workers := cfg.Expert.Engine.ExecShards
-	s := &logStore{ILogDB: store, own: workers, wrote: f.wrote, timed: f.timed, forFollower: f.forFollower, hasRoom: f.hasRoom, replicas: map[replicaKey]*hardState{}, scratch: make([][]raftpb.Update, workers)}
+	s := &logStore{ILogDB: store, own: workers, wrote: f.wrote, timed: f.timed, forFollower: f.forFollower, hasRoom: f.hasRoom, voterLacks: f.voterLacks, replicas: map[replicaKey]*hardState{}, scratch: make([][]raftpb.Update, workers)}
 	if f.stalled != nil {
 		s.stalls = newStallWatch(workers)
 		go s.stalls.run(stallInterval, f.stalled)
@@ -89,6 +91,7 @@ type logStore struct {
 	timed       func(time.Duration)
 	forFollower func(shard, replica, from uint64) bool
 	hasRoom     func(shard, from uint64) bool
+	voterLacks  func(shard, from uint64) bool
 	stalls      *stallWatch // nil: stuck writes are not reported
 
 	// The library's workers hold writing shared, this wrapper's own writes hold it alone. Otherwise
@@ -155,8 +158,11 @@ func (s *logStore) prepareUpdate(u *raftpb.Update) (raftpb.Update, bool) {
 	key := replicaKey{u.ShardID, u.ReplicaID}
 	h := s.of(key)
 	needed := len(u.EntriesToSave) > 0 || !raftpb.IsEmptySnapshot(u.Snapshot)
+	if n := len(u.EntriesToSave); n > 0 {
+		h.paced.last = u.EntriesToSave[n-1].Index
+	}
 	if !raftpb.IsEmptyState(u.State) {
-		if u.State.Commit > max(h.written.Commit, h.held.Commit) {
+		if h.paced.commit = u.State.Commit; u.State.Commit > max(h.written.Commit, h.held.Commit) {
 			h.paced.committed = time.Now()
 		}
 		h.held = u.State

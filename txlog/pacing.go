@@ -19,10 +19,15 @@ func (s *logStore) IterateEntries(entries []raftpb.Entry, size, shard, replica, 
 	if s.hasRoom != nil && !s.hasRoom(shard, low) {
 		return entries, most + 1, nil // no entries, but there are more: the library asks again after the next answer to a heartbeat
 	}
+	needed, now := s.voterLacks == nil || s.voterLacks(shard, low), time.Now()
 	s.mu.Lock()
 	p := &s.of(replicaKey{shard, replica}).paced
-	allowed := p.earn(time.Now())
+	allowed := p.earn(now, needed)
+	wait := p.inBurst(now) || !needed && p.strained(now)
 	s.mu.Unlock()
+	if wait {
+		return entries, most + 1, nil
+	}
 	entries, size, err := s.ILogDB.IterateEntries(entries, size, shard, replica, low, high, allowed)
 	given := size
 	if size > allowed {
@@ -32,7 +37,7 @@ func (s *logStore) IterateEntries(entries []raftpb.Entry, size, shard, replica, 
 		size = max(size, most+1)
 	}
 	s.mu.Lock()
-	p.left = max(p.left-int64(given), -behindBytes)
+	p.left, p.read = max(p.left-int64(given), -behindBytes), time.Now()
 	s.mu.Unlock()
 	return entries, size, err
 }
@@ -49,19 +54,75 @@ func (h *Host) readsForFollower(shard, replica, from uint64) bool {
 	return true
 }
 
-// pace limits how much of a replica's log may be read for followers. At least one entry may always
-// be read.
+// pace limits how much of a replica's log may be read for followers. At least one entry may be read,
+// except in a burst.
 type pace struct {
-	left      int64 // bytes that may be read now; negative after an entry that was larger than that
-	at        time.Time
-	committed time.Time // time of the last commit
+	left         int64 // bytes that may be read now; negative after an entry that was larger than that
+	at           time.Time
+	read         time.Time // the end of the last read
+	last, commit uint64    // the log's last index and its commit index
+	committed    time.Time // time of the last commit
 }
 
-func (p *pace) earn(now time.Time) uint64 {
+// earn returns how much may be read. needed means that the majority may depend on the follower.
+func (p *pace) earn(now time.Time, needed bool) uint64 {
 	earned := min(now.Sub(p.at), time.Second) * behindBytesPerSecond / time.Second
 	p.left, p.at = min(p.left+int64(earned), behindBytes), now
-	if now.Sub(p.committed) > behindAlone {
+	if now.Sub(p.committed) > behindAlone && (needed || p.commit >= p.last) && now.Sub(p.read) >= burstGap {
 		p.left = behindBytes
 	}
 	return uint64(max(p.left, 0))
+}
+
+// burstGap is the least time between two reads once the allowance is used up. A distant follower's
+// answers arrive in bursts, and reading for each of them at once would hold up the heartbeats.
+const burstGap = 2 * time.Millisecond
+
+func (p *pace) inBurst(now time.Time) bool { return p.left < repeatBytes && now.Sub(p.read) < burstGap }
+
+// strainTime is how long entries may wait for their commit before replicas without a vote are sent
+// nothing. Serving those costs the leader so much that it could lose the next election too.
+const strainTime = 100 * time.Millisecond
+
+func (p *pace) strained(now time.Time) bool {
+	return p.commit < p.last && now.Sub(p.committed) > strainTime
+}
+
+// strained reports whether a leader on this host waits unusually long for a commit.
+func (s *logStore) strained(key replicaKey) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	h := s.replicas[key]
+	return h != nil && h.paced.strained(time.Now())
+}
+
+// voterLacks reports whether a voter with data has not confirmed an entry to a leader on this host.
+func (w *withholding) voterLacks(shard, index uint64) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	var term uint64
+	lacks := false
+	for key, f := range w.copies {
+		if key.shard != shard || f.term < term {
+			continue
+		}
+		if f.term > term { // the others are from earlier terms
+			term, lacks = f.term, false
+		}
+		lacks = lacks || f.acked < index && w.votes(key)
+	}
+	return lacks
+}
+
+// yields reports whether a state that is sent to a replica should wait for its group's commits.
+func (h *Host) yields(shard, from, to uint64) bool {
+	return !h.registry.votes(replicaKey{shard, to}) && h.store.strained(replicaKey{shard, from})
+}
+
+// yield pauses the sending of a state while its group is strained, but lets it go on slowly.
+func (t *transport) yield(chunk *raftpb.Chunk) {
+	const longest, step = time.Second, 10 * time.Millisecond
+	for end := time.Now().Add(longest); t.yields(chunk.ShardID, chunk.From, chunk.ReplicaID) && time.Now().Before(end) && t.ctx.Err() == nil; {
+		time.Sleep(step)
+	}
 }

@@ -28,6 +28,7 @@ type transportFactory struct {
 	others     func(shard uint64) map[uint64]NodeID // see registry.others
 	retain     func(shard, from uint64)             // keeps the log from an entry on for a follower
 	hasVote    func(NodeID) bool
+	yields     func(shard, from, to uint64) bool
 	withheld   *withholding
 	catchUp    *catchUp
 	grace      *electionGrace
@@ -274,7 +275,7 @@ func (t *transport) GetSnapshotConnection(ctx context.Context, target string) (r
 		return nil, err
 	}
 	stop := context.AfterFunc(t.ctx, func() { _ = c.Close() })
-	return &stream{conn: c, stop: stop}, nil
+	return &stream{yield: t.yield, conn: c, stop: stop}, nil
 }
 
 // link sends messages to one peer. Without a connection it drops them, which Raft allows, and dials
@@ -429,10 +430,11 @@ func (l *link) Close() {
 
 // stream sends one snapshot. The receiver answers each chunk. A few chunks may be unanswered.
 type stream struct {
-	conn *peer.Conn
-	stop func() bool
-	open int // unanswered chunks
-	buf  []byte
+	yield func(*raftpb.Chunk)
+	conn  *peer.Conn
+	stop  func() bool
+	open  int // unanswered chunks
+	buf   []byte
 }
 
 // streamWindow is how many chunks of 2 MiB may be unanswered.
@@ -441,6 +443,7 @@ const streamWindow = 8
 var errChunkRefused = errors.New("the receiver refused a piece of the snapshot")
 
 func (s *stream) SendChunk(chunk raftpb.Chunk) error {
+	s.yield(&chunk)
 	s.buf = slices.Grow(s.buf[:0], chunk.Size())[:chunk.Size()]
 	n, err := chunk.MarshalTo(s.buf)
 	if err != nil {

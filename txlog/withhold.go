@@ -41,6 +41,7 @@ type withholding struct {
 type follower struct {
 	term, acked uint64
 	slow        bool
+	flight      flight
 	full        time.Time // when it last reported that it has enough to catch up with (catchUp)
 }
 
@@ -109,10 +110,10 @@ func (w *withholding) early(m *raftpb.Message) bool {
 	return w.unsaved(m)
 }
 
-// sent notes a message to a replica with data.
-func (w *withholding) sent(m *raftpb.Message) {
+// sent notes a message to a replica with data, and reports whether it only repeats what is on its way.
+func (w *withholding) sent(m *raftpb.Message) (repeat bool) {
 	if m.Type != raftpb.Replicate || len(m.Entries) == 0 {
-		return
+		return false
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -120,6 +121,7 @@ func (w *withholding) sent(m *raftpb.Message) {
 	if f := w.copies[key]; f == nil || f.term != m.Term {
 		w.copies[key] = &follower{term: m.Term}
 	}
+	return w.copies[key].flight.send(m, time.Now())
 }
 
 // heard notes what replicas with data confirm.
@@ -137,6 +139,9 @@ func (w *withholding) heard(messages []raftpb.Message) {
 		f := w.copies[replicaKey{m.ShardID, m.From}]
 		if f == nil || f.term != m.Term {
 			continue
+		}
+		if m.Type == raftpb.ReplicateResp && len(f.flight.parts) > 0 {
+			f.flight.answer(m, time.Now())
 		}
 		f.full = time.Time{}
 		// The library stops trying only after it has sent entries, so the log is read once more for a refusal.
@@ -243,8 +248,8 @@ func (l *link) withhold(batch *raftpb.MessageBatch) {
 		m := &batch.Requests[i]
 		key := replicaKey{m.ShardID, m.To}
 		witness := w.forWitness(m)
-		if !witness {
-			w.sent(m)
+		if !witness && w.sent(m) {
+			continue
 		}
 		if m.Type == raftpb.Replicate && (witness || l.behind[key] > 0 || w.early(m)) {
 			if len(l.held) < maxHeldBack {
