@@ -58,13 +58,16 @@ func (rc *Reconciler) saveShards(cat *catalog.Catalog) error {
 	}
 	if next.Era > old.Era {
 		self, _ := cat.Node(rc.Self.ID)
-		into := &next.Lost
-		if f := rc.Hooks.LastFailover(); f.Era == old.Era+1 && f.Site == self.Site() && slices.Contains(f.Nodes, self.ID) {
-			into = &next.Spare
-		}
+		f := rc.Hooks.LastFailover()
+		tookOver := f.Era == next.Era && f.Site == self.Site() && slices.Contains(f.Nodes, self.ID)
 		for _, shard := range slices.Sorted(maps.Keys(old.Groups)) {
-			if cat.GroupOf(shard) == "" {
-				*into = append(slices.Clip(*into), LostCopy{Group: old.Groups[shard], Shard: shard, Era: old.Era + 1})
+			left := LostCopy{Group: old.Groups[shard], Shard: shard, Era: next.Era}
+			switch g, _ := cat.Group(left.Group); {
+			case cat.GroupOf(shard) != "":
+			case tookOver && g.Origin != nil && g.Origin.Shard == shard:
+				next.Spare = append(slices.Clip(next.Spare), left)
+			default:
+				next.Lost = append(slices.Clip(next.Lost), left)
 			}
 		}
 	} else if old.Groups != nil && maps.Equal(next.Groups, old.Groups) {

@@ -74,7 +74,7 @@ func TestARebuildThatFailsDoesNotStopTheNext(t *testing.T) {
 
 func newReconciler(t *testing.T, dir *datadir.Dir, cat Catalog) *Reconciler {
 	t.Helper()
-	rc, err := New(Deps{Self: nodetest.Process(t), Dir: dir, Catalog: cat, Replicas: noReplicas{}})
+	rc, err := New(Deps{Self: nodetest.Process(t), Dir: dir, Catalog: cat, Replicas: noReplicas{}, Hooks: noSites{}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -113,3 +113,7 @@ func openDir(t *testing.T) *datadir.Dir {
 	t.Cleanup(func() { _ = dir.Close() })
 	return dir
 }
+
+type noSites struct{ Hooks }
+
+func (noSites) Fenced() string { return "" }

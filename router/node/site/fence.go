@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"lockstep/router"
 	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/datadir"
@@ -92,7 +93,9 @@ func (k *Keeper) flushCatalog() error {
 	if cat.Revision == k.flushed || !cat.Sites.On() && cat.Sites.Revision <= k.flushed {
 		return nil
 	}
-	if err := k.Replicas.System().State.Flush(); err != nil {
+	if err := k.Replicas.System().State.Flush(); router.ReplicaClosed(err) {
+		return nil // its successor brings the next change
+	} else if err != nil {
 		return fmt.Errorf("write the catalog to disk: %w", err)
 	}
 	k.flushed = cat.Revision
