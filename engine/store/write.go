@@ -210,7 +210,7 @@ func (c *contents) wait(flush <-chan struct{}) error {
 
 // waitForCompaction waits while level 0 has too many sublevels.
 func (c *contents) waitForCompaction() error {
-	for c.db.Metrics().Levels[0].Sublevels >= l0StopSublevels {
+	for c.compactionsLag() {
 		timer := time.NewTimer(l0PollInterval)
 		select {
 		case <-timer.C:
@@ -223,6 +223,13 @@ func (c *contents) waitForCompaction() error {
 		}
 	}
 	return nil
+}
+
+// compactionsLag reports whether level 0 has too many sublevels, and Pebble is working on that. It doesn't
+// if few tables overlap at any key, as with nearly ascending keys. Reads then skip most sublevels anyway.
+func (c *contents) compactionsLag() bool {
+	m := c.db.Metrics()
+	return m.Levels[0].Sublevels >= l0StopSublevels && (m.Compact.NumInProgress > 0 || m.Levels[0].Score > 0)
 }
 
 // Flush makes all earlier commits durable before it returns. If there is nothing new, it
