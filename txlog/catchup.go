@@ -151,7 +151,8 @@ func (w *withholding) hasRoom(shard, from uint64) bool {
 	var reader *follower
 	continuing, full, now := 0, 0, time.Now()
 	for key, f := range w.copies {
-		if key.shard == shard && f.flight.continuesAt(from) {
+		// A voter that has confirmed all before this entry may be the reader too.
+		if key.shard == shard && (f.flight.continuesAt(from) || f.acked+1 == from && len(f.flight.parts) == 0 && w.votes(key)) {
 			if continuing++; f.flight.full(now) {
 				full++
 			}

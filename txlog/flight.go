@@ -51,11 +51,21 @@ func (f *flight) send(m *raftpb.Message, now time.Time) (repeat bool) {
 
 // answer notes a follower's answer to entries. If it didn't take them, they may be sent again.
 func (f *flight) answer(m *raftpb.Message, now time.Time) {
-	if m.Reject && m.LogIndex == f.after || m.LogTerm == refusesEntries {
+	lost := m.LogIndex == f.after || len(f.parts) == 1 && m.LogIndex == f.parts[0].last
+	if m.Reject && lost || m.LogTerm == refusesEntries {
 		*f = flight{}
 	}
 	for !m.Reject && len(f.parts) > 0 && f.parts[0].last <= m.LogIndex {
 		f.parts, f.bytes, f.moved = f.parts[1:], f.bytes-f.parts[0].bytes, now
+	}
+}
+
+// disconnected forgets what was on its way, because a connection has ended.
+func (w *withholding) disconnected() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, f := range w.copies {
+		f.flight = flight{}
 	}
 }
 

@@ -30,7 +30,8 @@ func TestEntriesOnTheirWayAreNotSentAgain(t *testing.T) {
 }
 
 func TestAFollowerIsSentNoMoreThanItsWindow(t *testing.T) {
-	w := newWithholding(time.Second, func(replicaKey) bool { return false })
+	w := newWithholding(time.Second)
+	w.votes = func(replicaKey) bool { return false }
 	next := uint64(1)
 	for ; w.hasRoom(1, next) && next < 50; next++ {
 		w.sent(behindMessage(2, next))
@@ -47,7 +48,7 @@ func TestAFollowerIsSentNoMoreThanItsWindow(t *testing.T) {
 	}
 }
 
-func TestOnlyVotersAreServedWhileCommitsWait(t *testing.T) {
+func TestOnlyVotersGetMoreWhileCommitsWait(t *testing.T) {
 	now := time.Now()
 	p := pace{last: 9, commit: 8, committed: now.Add(-2 * strainTime), at: now, read: now.Add(-time.Second)}
 	if !p.strained(now) || p.earn(now, false) != 0 {

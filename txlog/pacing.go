@@ -23,7 +23,7 @@ func (s *logStore) IterateEntries(entries []raftpb.Entry, size, shard, replica, 
 	s.mu.Lock()
 	p := &s.of(replicaKey{shard, replica}).paced
 	allowed := p.earn(now, needed)
-	wait := p.inBurst(now) || !needed && p.strained(now)
+	wait := p.inBurst(now) || !needed && p.strained(now) && now.Sub(p.read) < strainTime
 	s.mu.Unlock()
 	if wait {
 		return entries, most + 1, nil
@@ -80,8 +80,9 @@ const burstGap = 2 * time.Millisecond
 
 func (p *pace) inBurst(now time.Time) bool { return p.left < repeatBytes && now.Sub(p.read) < burstGap }
 
-// strainTime is how long entries may wait for their commit before replicas without a vote are sent
-// nothing. Serving those costs the leader so much that it could lose the next election too.
+// strainTime is how long entries may wait for their commit before the log is read only once in that time
+// for replicas without a vote. Serving those costs the leader so much that it could lose the next
+// election too. The reads must not stop, because the reader may be a witness, which voterLacks can't see.
 const strainTime = 100 * time.Millisecond
 
 func (p *pace) strained(now time.Time) bool {

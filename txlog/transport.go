@@ -374,6 +374,7 @@ func (l *link) run() {
 		}
 		_, _ = conn.ReadFrame() // peers send nothing back, so this returns when the connection ends
 		_ = conn.Close()
+		l.transport.withheld.disconnected() // one more repeat for others is harmless
 		l.mu.Lock()
 		l.conn = nil
 		again := !l.closed

@@ -146,3 +146,23 @@ func TestLimitsOfAWitness(t *testing.T) {
 		}
 	}
 }
+
+// The leader must read its log for the witness although no commit happens meanwhile.
+func TestAWitnessThatIsBehindCompletesAMajority(t *testing.T) {
+	t.Parallel()
+	c := txlogtest.Start(t, 2, txlogtest.Options{})
+	leader := c.Leader()
+	replica, node := c.Next()
+	if err := c.Group(leader).AddWitness(c.Context(), replica, node); err != nil {
+		t.Fatal(err)
+	}
+	witness := c.JoinWitness()
+	c.Propose("with all")
+	c.Crash(witness)
+	for range 5 {
+		c.Propose("without the witness")
+	}
+	c.Crash(c.Leader())
+	c.Restart(witness)
+	c.Propose("with one copy and the witness")
+}

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"lockstep/engine/store"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/datadir"
 	"lockstep/router/node/replica"
@@ -155,6 +156,8 @@ func (rc *Reconciler) wipe(ctx context.Context, r datadir.ReplicaID) error {
 		if rc.keepsAside(r) {
 			if err := rc.applyTail(ctx, r); ctx.Err() != nil {
 				return ctx.Err() // progress is kept: a long tail takes several rounds
+			} else if err != nil && rc.isLostFolder(name) && !errors.Is(err, store.ErrCorrupt) && !errors.Is(err, txlog.ErrCompacted) {
+				return fmt.Errorf("apply the rest of the log of %s, which may have what the cluster lacks: %w", name, err) // a full disk may pass
 			} else if err != nil {
 				rc.Self.Log.Warn("a set-aside copy lacks the end of its log", "replica", name, "error", err)
 				if err := rc.markIncomplete(r.Shard, err); err != nil {
