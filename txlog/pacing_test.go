@@ -42,7 +42,7 @@ func library(t *testing.T, s *logStore, low, high uint64) (entries int) {
 }
 
 // Reads for a follower return less at a time and are limited to a rate, but return at least one
-// entry.
+// entry unless they come in a burst.
 func TestReadsForFollowersAreLimited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := wrap(sized{each: 100_000})
@@ -55,6 +55,10 @@ func TestReadsForFollowersAreLimited(t *testing.T) {
 		if n := library(t, s, 1, 10_000); n != 10 {
 			t.Errorf("the first read has %d entries of 100 kB, want 1 MiB", n)
 		}
+		if n := library(t, s, 1, 10_000); n != 0 {
+			t.Errorf("a read in the same burst has %d entries", n)
+		}
+		<-time.After(burstGap)
 		if n := library(t, s, 1, 10_000); n != 1 {
 			t.Errorf("the next read has %d entries, want one", n)
 		}
@@ -72,6 +76,7 @@ func TestReadsForFollowersAreLimited(t *testing.T) {
 			if n := library(t, s, 1, 10_000); n != 10 {
 				t.Errorf("%d entries while nothing can be committed, want 1 MiB", n)
 			}
+			<-time.After(burstGap)
 		}
 		if n := library(t, s, 1, 3); n != 2 {
 			t.Errorf("%d entries of the last 2", n)
