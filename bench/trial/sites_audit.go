@@ -13,6 +13,13 @@ import (
 	"lockstep/bench/cluster"
 	"lockstep/bench/load"
 	"lockstep/router/api"
+	"lockstep/router/client"
+)
+
+// These are documented: the epochs that a failover skips, and the most parts of a transaction.
+const (
+	eraGap    = 200_000_000_000
+	mostParts = 32
 )
 
 // eras are the revisions around a failover, by group.
@@ -39,6 +46,12 @@ type legID struct{ id, group string }
 // Until the time apart, east couldn't forward requests to west.
 func (t *takeover) audit(ctx context.Context, apart time.Time) (check.Results, error) {
 	t.Progress("checking what was kept")
+	if err := t.checkVotes(ctx, t.west, "at the end", &t.stayed); err != nil {
+		return nil, err
+	}
+	if err := t.settle(ctx); err != nil {
+		return nil, err
+	}
 	listed, err := t.missingParts(ctx)
 	if err != nil {
 		return nil, err
@@ -65,6 +78,7 @@ func (t *takeover) audit(ctx context.Context, apart time.Time) (check.Results, e
 	}
 	repaired := checkWhole(calls, stored, nil)
 	repaired.Name = "whole_after_repair"
+	repaired.Detail += "; " + describeRepairs(len(listed))
 	var money, reused check.Finding
 	if want := int64(len(t.clients.groups)) * wallets * load.FirstBalance; total != want {
 		money.Add("the wallets must hold %d", want)
@@ -76,14 +90,44 @@ func (t *takeover) audit(ctx context.Context, apart time.Time) (check.Results, e
 			}
 		}
 	}
-	if t.newEpoch <= t.oldEpoch {
-		reused.Add("the task's epoch went from %d to %d", t.oldEpoch, t.newEpoch)
+	if !inLaterEra(t.oldEpoch, t.newEpoch) {
+		reused.Add("the task's epoch went from %d to %d, which the old site can reach: it must be %d or more", t.oldEpoch, t.newEpoch, eraGap)
 	}
 	return check.Results{
 		kept, resolved, whole, repaired, t.cluster.CheckNodes(),
 		money.Result("money_conserved", "the wallets hold %d after the repair", total),
 		reused.Result("revisions_grow", "in %d groups, and the epoch of a task", len(t.clients.groups)),
+		t.stayed.Result("votes_moved", "those of %d groups and of the catalog, after the failover and at the end", len(t.clients.groups)),
 	}, nil
+}
+
+// inLaterEra reports whether the epoch after is beyond those that the old site may issue while it is cut off.
+func inLaterEra(before, after uint64) bool { return after/eraGap > before/eraGap }
+
+func describeRepairs(parts int) string {
+	if parts == 0 {
+		return "no part needed a repair, so this run didn't test it"
+	}
+	return fmt.Sprintf("%d parts were repaired", parts)
+}
+
+// settle waits for transfers whose clients gave up. A transaction that reads all wallets commits only
+// after those that hold one have ended.
+func (t *takeover) settle(ctx context.Context) error {
+	for groups := range slices.Chunk(t.clients.groups, mostParts) {
+		var read client.Across
+		for _, group := range groups {
+			read.Parts = append(read.Parts, client.Part{Group: group, Procedure: "wallet_balances"})
+		}
+		err := t.order(ctx, "reading the wallets of all groups at once", func(ctx context.Context) (json.RawMessage, error) {
+			_, err := t.cluster.Client().TransactAcross(ctx, groups[0], read)
+			return nil, err
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // missingParts returns what lockstep group repair lists, with the revisions that name the parts.

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -48,13 +49,16 @@ type siteClients struct {
 	calls []siteCall
 }
 
-// at returns a function that runs a client of each kind at each node, until stop closes.
+// at returns a function that runs a client of each kind at each node, until stop closes. The
+// last calls then finish, because a node goes on with a request that its client has cancelled.
 func (c *siteClients) at(where site, kinds ...callKind) func(context.Context, <-chan struct{}) error {
 	return func(ctx context.Context, stop <-chan struct{}) error {
-		var all sync.WaitGroup
-		defer all.Wait()
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
+		var all sync.WaitGroup
+		defer all.Wait()
+		sending, stopSending := context.WithCancel(ctx)
+		defer stopSending()
 		for _, n := range where.nodes {
 			for _, kind := range kinds {
 				cl, err := c.cluster.NewClient(client.Config{Servers: []string{n.HTTP}, Timeout: await.ProbeTime})
@@ -64,7 +68,7 @@ func (c *siteClients) at(where site, kinds ...callKind) func(context.Context, <-
 				random := rand.New(rand.NewPCG(c.seed, c.started.Add(1)))
 				all.Go(func() {
 					defer cl.Close()
-					for await.Sleep(ctx, siteCallPause) {
+					for await.Sleep(sending, siteCallPause) {
 						call := siteCall{kind: kind, node: n.Name}
 						for _, i := range random.Perm(len(c.groups))[:kind.groups()] {
 							call.groups = append(call.groups, c.groups[i])
@@ -77,6 +81,9 @@ func (c *siteClients) at(where site, kinds ...callKind) func(context.Context, <-
 		select {
 		case <-stop:
 		case <-ctx.Done():
+		}
+		if !slices.ContainsFunc(where.nodes, func(n *cluster.Node) bool { return n.PID() != 0 }) {
+			cancel() // no answer can come, and waiting for one would delay the failover
 		}
 		return nil
 	}

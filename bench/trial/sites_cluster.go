@@ -22,6 +22,8 @@ const (
 	slowestCopyBytes = 1 << 20
 	// siteStatusEvery is the interval of asking for the sites' status, which is too costly to poll.
 	siteStatusEvery = 200 * time.Millisecond
+	// siteReportTime is how long a node's status may be behind that of the node that ended a change.
+	siteReportTime = 3 * time.Second
 	// siteTask is the task that must follow the active site.
 	siteTask = "ferry"
 )
@@ -186,6 +188,47 @@ func (s *twoSites) awaitHolder(ctx context.Context, at site) (task *client.Task,
 		return err
 	})
 	return task, err
+}
+
+// checkVotes checks that all nodes of the site, and no others, vote in each group and in the catalog.
+func (s *twoSites) checkVotes(ctx context.Context, at site, when string, f *check.Finding) error {
+	for began := time.Now(); ; await.Sleep(ctx, siteStatusEvery) {
+		status, err := s.cluster.Client().Status(ctx)
+		if err != nil {
+			return fmt.Errorf("reading the cluster's status: %w", err)
+		}
+		var rest struct{ Catalog api.CatalogStatus }
+		if err := json.Unmarshal(status.Raw, &rest); err != nil {
+			return fmt.Errorf("reading the catalog's voters: %w", err)
+		}
+		wrong := at.wrongVotes(status.Groups, rest.Catalog.Voters)
+		if len(wrong) == 0 || time.Since(began) > siteReportTime {
+			for _, one := range wrong {
+				f.Add("%s, %s", when, one)
+			}
+			return nil
+		}
+	}
+}
+
+// wrongVotes describes the groups, and the catalog, whose voters aren't exactly the site's nodes.
+func (s site) wrongVotes(groups []client.GroupStatus, catalog []string) (wrong []string) {
+	compare := func(what string, voters []string) {
+		if len(voters) != len(s.nodes) || slices.ContainsFunc(voters, func(n string) bool { return !s.has(n) }) {
+			wrong = append(wrong, fmt.Sprintf("the voters of %s are %v, and not the nodes of %s", what, voters, s.name))
+		}
+	}
+	compare("the catalog", catalog)
+	for _, g := range groups {
+		var voters []string
+		for _, p := range g.Partitions {
+			if p.Votes {
+				voters = append(voters, p.Node)
+			}
+		}
+		compare("group "+g.Name, voters)
+	}
+	return wrong
 }
 
 // checkAllCopies checks that every node has a copy of each group, and that they are equal.

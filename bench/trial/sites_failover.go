@@ -19,8 +19,12 @@ import (
 	"lockstep/router/client"
 )
 
-// failoverGoalSeconds is the goal for the time from a site's loss to a write in every group.
-const failoverGoalSeconds = 15
+const (
+	// failoverGoalSeconds is the goal for the time from a site's loss to a write in every group.
+	failoverGoalSeconds = 15
+	// silenceGoalMillis is the goal for the time from a link's return to the last answer from old data.
+	silenceGoalMillis = 5000
+)
 
 // tearTime is long enough for the standby to learn that an entry is committed.
 const tearTime = 200 * time.Millisecond
@@ -30,6 +34,7 @@ type takeover struct {
 	*twoSites
 	clients *siteClients
 	eras    eras
+	stayed  check.Finding // votes that aren't in west
 
 	oldEpoch, newEpoch           uint64 // of the task
 	planned, writable, completed time.Time
@@ -151,6 +156,9 @@ func (t *takeover) takeOver(ctx context.Context) error {
 		t.eras.first[groups[i]] = call.revisions[0]
 	}
 	t.writable = slices.MaxFunc(first, func(a, b siteCall) int { return a.answered.Compare(b.answered) }).answered
+	if err := t.checkVotes(ctx, t.west, "after the failover", &t.stayed); err != nil {
+		return err
+	}
 	task, err := t.awaitHolder(ctx, t.west)
 	if err == nil {
 		t.newEpoch = task.Epoch
@@ -267,7 +275,7 @@ func (s *twoSites) cutOff(ctx context.Context) (check.Results, error) {
 			last = call.answered
 		}
 	}
-	s.note("from the link's return to the last answer from old data", stats.Millis(last.Sub(connected)), "ms")
+	s.note("from the link's return to the last answer from old data", stats.Millis(last.Sub(connected)), "ms").below(silenceGoalMillis)
 	return t.auditOldSite(ctx, knew, connected)
 }
 

@@ -21,6 +21,8 @@ import (
 const (
 	latencyGoal   = 1.2
 	lagGoalMillis = 1000
+	// lagLeastRate is the share of the target rate below which a short lag proves nothing.
+	lagLeastRate = 0.9
 )
 
 // transfers loads a group for the transfers of bench throughput. They go to the primary.
@@ -122,8 +124,9 @@ func (s *twoSites) lag(ctx context.Context) (check.Results, error) {
 		return check.Results{equal}, err
 	}
 	var half stats.Figures
+	target := *peak.PerSecond / 2
 	err = await.Beside(ctx, m.watch, func(ctx context.Context) (err error) {
-		half, err = s.measure(ctx, &gs, *peak.PerSecond/2)
+		half, err = s.measure(ctx, &gs, target)
 		return err
 	})
 	if err != nil {
@@ -134,10 +137,16 @@ func (s *twoSites) lag(ctx context.Context) (check.Results, error) {
 	s.note("best copy behind, median", stats.Median(m.best), "ms")
 	s.note("best copy behind, most", slices.Max(m.best), "ms")
 	s.note("last copy behind, median", stats.Median(m.last), "ms")
-	s.note("last copy behind, most", slices.Max(m.last), "ms").below(lagGoalMillis)
+	s.note("last copy behind, most", slices.Max(m.last), "ms").judgeLag(*half.PerSecond, target)
 	s.note("by site status, median", stats.Median(m.reported), "ms")
-	s.note("by site status, most", slices.Max(m.reported), "ms").below(lagGoalMillis)
+	s.note("by site status, most", slices.Max(m.reported), "ms").judgeLag(*half.PerSecond, target)
 	return s.auditTransfers(ctx, &gs)
+}
+
+// judgeLag sets the goal of a lag that was measured at a rate.
+func (f *SiteFigure) judgeLag(rate, target float64) {
+	least := lagLeastRate * target
+	f.judge(fmt.Sprintf("below %d at %.0f %s or more", lagGoalMillis, least, perSecond), f.Value < lagGoalMillis && rate >= least)
 }
 
 // lagMeter measures the standby's lag in milliseconds, with this process's clock alone.

@@ -11,6 +11,7 @@ import (
 
 	"lockstep/bench/await"
 	"lockstep/bench/check"
+	"lockstep/bench/cluster"
 	"lockstep/bench/load"
 	"lockstep/router/api"
 )
@@ -39,6 +40,21 @@ func (s *twoSites) loadBallast(ctx context.Context) error {
 		dst = fmt.Appendf(dst, `{"id":%q,"procedure":"store","params":{"id":%d,"text":"`, id, i)
 		return append(base64.StdEncoding.AppendEncode(dst, raw[:]), `"}}`...)
 	})
+}
+
+// checkBallast counts the rows of further data.
+func (s *twoSites) checkBallast(ctx context.Context) (check.Result, error) {
+	s.Progress("counting the rows of 4 KiB")
+	var rows int64
+	_, _, err := cluster.EachRawRow(ctx, s.cluster, s.cluster.Group, "ballast", func(json.RawMessage) error {
+		rows++
+		return nil
+	})
+	var f check.Finding
+	if want := s.DataBytes / ballastBytes; rows != want {
+		f.Add("%d were loaded", want)
+	}
+	return f.Result("data_kept", "%d rows of 4 KiB after the switches", rows), err
 }
 
 // siteSwitch is the state of the scenario switch.
@@ -95,9 +111,14 @@ func (s *twoSites) switchAndBack(ctx context.Context) (check.Results, error) {
 		return nil, err
 	}
 	checks, err := t.check(ctx, load.MaxResend)
+	if err == nil && s.DataBytes > 0 {
+		var kept check.Result
+		kept, err = s.checkBallast(ctx)
+		checks = append(checks, kept)
+	}
 	return append(checks, equal, checkHolders(holders.writes, holders.fenced),
 		w.failed.Result("no_failed_request", "%d transfers, at the nodes of both sites", t.pool.Acknowledged()),
-		w.stayed.Result("moved", "the votes, the primary and the task's holder, there and back")), err
+		w.stayed.Result("moved", "the votes of the group and of the catalog, the primary and the task's holder, there and back")), err
 }
 
 // change makes one switch.
@@ -171,5 +192,5 @@ func (w *siteSwitch) checkMoved(ctx context.Context, to site) error {
 			}
 		}
 	}
-	return nil
+	return w.checkVotes(ctx, to, "after the switch to "+to.name, &w.stayed)
 }

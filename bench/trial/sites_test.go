@@ -9,6 +9,7 @@ import (
 	"lockstep/bench/benchtest"
 	"lockstep/bench/cluster"
 	"lockstep/bench/wire"
+	"lockstep/router/client"
 )
 
 // This is a short form of "bench sites". Its scenario has a failover, and the old site's return.
@@ -35,6 +36,18 @@ func TestSlowALostSiteReturnsAsTheStandby(t *testing.T) {
 	}
 }
 
+func TestALagMeetsItsGoalOnlyAtTheTargetRate(t *testing.T) {
+	for _, c := range []struct {
+		lag, rate float64
+		want      string
+	}{{50, 900, "met"}, {50, 899, "missed"}, {1000, 1000, "missed"}} {
+		f := SiteFigure{Value: c.lag}
+		if f.judgeLag(c.rate, 1000); f.Verdict != c.want {
+			t.Errorf("%v ms at %v of 1000 tx/s: %+v", c.lag, c.rate, f)
+		}
+	}
+}
+
 // The checks of a failover find what it must not do, and accept what it may.
 func TestTheChecksOfAFailover(t *testing.T) {
 	e := eras{kept: map[string]uint64{"a": 10, "b": 10}, first: map[string]uint64{"a": 100, "b": 100}}
@@ -48,7 +61,18 @@ func TestTheChecksOfAFailover(t *testing.T) {
 		return r.OK
 	}
 	listed, since := map[legID]uint64{{"t", "b"}: 11}, map[string]time.Time{"n1": stop}
+	west := site{"west", []*cluster.Node{{Name: "n2"}}}
+	moved := func(catalog string, oldVotes, newVotes bool) bool {
+		copies := []client.PartitionStatus{{Node: "n1", Kind: "standby", Votes: oldVotes}, {Node: "n2", Kind: "data", Votes: newVotes}}
+		return west.wrongVotes([]client.GroupStatus{{Partitions: copies}}, []string{catalog}) == nil
+	}
 	for name, c := range map[string]struct{ got, want bool }{
+		"the votes have moved":               {moved("n2", false, true), true},
+		"a standby still votes":              {moved("n2", true, true), false},
+		"a copy has no vote yet":             {moved("n2", false, false), false},
+		"the catalog's vote has stayed":      {moved("n1", false, true), false},
+		"the epoch jumps":                    {inLaterEra(3, eraGap+1), true},
+		"the epoch only grows":               {inLaterEra(3, 4), false},
 		"lost after the announced revision":  {kept(call(11, 11), nil), true},
 		"lost at the announced revision":     {kept(call(10, 11), nil), false},
 		"lost after the failover":            {kept(call(101, 101), stored(1, 0)), false},

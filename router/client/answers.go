@@ -206,6 +206,8 @@ type PartitionStatus struct {
 	Kind     string `json:"kind"`     // data, standby (no vote) or witness (no data)
 	Leaving  bool   `json:"leaving"`  // it is being removed from its group
 	Replaces string `json:"replaces"` // the node whose copy is removed when this one votes
+	// Votes means that it counts towards majorities now. Kind only says whether it is meant to.
+	Votes bool `json:"votes"`
 	// LagMillis is a standby's lag in time.
 	LagMillis int64 `json:"lag_ms"`
 	// Progress is the progress of a copy that is joining; nil for others.
