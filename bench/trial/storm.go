@@ -235,11 +235,12 @@ func (cfg *StormConfig) run(ctx context.Context, c *cluster.Cluster, result *Sto
 	}
 	var batches check.Result
 	err = t.during(ctx, func(ctx context.Context) error {
-		err := s.injectBeside(ctx, clients)
-		if err == nil {
-			batches = s.checkBatches(ctx)
+		if err := s.injectBeside(ctx, clients); err != nil {
+			return err
 		}
-		return err
+		batches = s.checkBatches(ctx)
+		reader.finish(ctx)
+		return s.awaitEqualCopies(ctx) // the standby may be new
 	})
 	stop()
 	s.sum()

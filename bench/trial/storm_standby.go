@@ -3,7 +3,6 @@ package trial
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -88,6 +87,18 @@ func (d *day) setKind(ctx context.Context, node, kind string) error {
 	return err
 }
 
+// ensureStandby adds a standby, or takes the vote from one of four voters.
+func (d *day) ensureStandby(ctx context.Context) error {
+	l, err := d.steadyLayout(ctx)
+	if err != nil || len(l.standbys) > 0 {
+		return err
+	}
+	if len(l.voters) < stormNodes {
+		return d.addStandby(ctx)
+	}
+	return d.setKind(ctx, l.voters[0], api.KindStandby)
+}
+
 // renewStandby replaces the fourth copy with a new standby.
 func renewStandby(ctx context.Context, d *day) (string, error) {
 	if err := d.removeFourth(ctx); err != nil {
@@ -160,8 +171,10 @@ type standbyReader struct {
 	day   *day
 	cell  string
 	value int64
-	reads int
+	reads map[string]int // by consistency, in the present phase: before, during or after the faults
 	stale check.Finding
+
+	during int // reads from the first wave until the recovery
 }
 
 // prepare adds the standby, and reads from it before a stroke can promote it.
@@ -171,13 +184,41 @@ func (r *standbyReader) prepare(ctx context.Context) error {
 	if err := r.day.addStandby(ctx); err != nil {
 		return fmt.Errorf("adding a copy without a vote: %w", err)
 	}
+	defer func() { clear(r.reads) }() // they say nothing about faults
+	return r.readBoth(ctx)
+}
+
+// finish reads from a standby after the recovery, because the strokes may have left none for most of
+// the storm. work must have ended.
+func (r *standbyReader) finish(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, cluster.StartTime)
+	defer cancel()
+	r.during = r.count()
+	clear(r.reads)
+	err := r.day.ensureStandby(ctx)
+	if err == nil {
+		err = r.readBoth(ctx)
+	}
+	if err != nil {
+		r.stale.Add("after the faults: %v", err)
+	}
+}
+
+// readBoth waits until the standby has answered a read of each consistency.
+func (r *standbyReader) readBoth(ctx context.Context) error {
+	r.reads = map[string]int{}
 	return await.Until(ctx, "the standby answers reads", func(ctx context.Context) error {
-		if err := r.round(ctx); err != nil || r.reads > 0 {
+		if err := r.round(ctx); err != nil || r.answeredBoth() {
 			return err
 		}
-		return errors.New("the status shows no standby")
+		return fmt.Errorf("it has answered only %v, or the status shows no standby", r.reads)
 	})
 }
+
+func (r *standbyReader) answeredBoth() bool {
+	return r.reads["linearizable"] > 0 && r.reads["session"] > 0
+}
+func (r *standbyReader) count() int { return r.reads["linearizable"] + r.reads["session"] }
 
 // work reads until stop closes.
 func (r *standbyReader) work(ctx context.Context, stop <-chan struct{}) error {
@@ -219,7 +260,7 @@ func (r *standbyReader) round(ctx context.Context) error {
 	if err != nil && !client.HasCode(err, "not_found") {
 		return err
 	}
-	r.reads++
+	r.reads[how.Consistency]++
 	var row counter
 	if err != nil || json.Unmarshal(raw, &row) != nil || row.Value != r.value {
 		r.stale.Add("a %s read at %s found %q at revision %d, after %d was written at revision %d", how.Consistency, n.Name, raw, revision, r.value, o.Revision)
@@ -228,5 +269,9 @@ func (r *standbyReader) round(ctx context.Context) error {
 }
 
 func (r *standbyReader) check() check.Result {
-	return r.stale.Result("standby_reads_fresh", "%d linearizable and session reads at the node of a copy without a vote", r.reads)
+	f := r.stale
+	if !r.answeredBoth() {
+		f.Add("no standby has answered both kinds of reads after the faults")
+	}
+	return f.Result("standby_reads_fresh", "%d linearizable and session reads at the node of a copy without a vote during the storm, and %d after it", r.during, r.count())
 }

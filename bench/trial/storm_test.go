@@ -15,7 +15,7 @@ import (
 )
 
 // shortStorm has faults of each realm, alone and together. Faults that this system doesn't support
-// are left out.
+// are left out. The last calmStrokes have no fault beside them, so they must succeed.
 const shortStorm = `
 1 0s    1s    kill        1,2      # a majority of the copies
 1 200ms 1s    loss        -
@@ -39,7 +39,12 @@ const shortStorm = `
 8 0s    0s    promote     -
 9 0s    0s    demote      -
 9 100ms 500ms kill        4
+10 0s   0s    standby     -
+11 0s   0s    promote     -
+12 0s   0s    demote      -
 `
+
+const calmStrokes = 3
 
 // This is a short form of "make chaos", with real processes. No acknowledged transaction may be
 // lost, none may be executed twice, no node may serve damaged data, and the cluster must recover
@@ -70,7 +75,12 @@ func TestSlowAStormLosesNothing(t *testing.T) {
 	if err != nil || len(again) != len(script) {
 		t.Errorf("the logged list has %d strokes, want %d: %v", len(again), len(script), err)
 	}
-	if result.Waves != 9 || result.Faults["kill"] != 3 || len(result.Damage) != 3 || result.Unknown != result.Resolved {
+	for _, line := range told[len(told)-calmStrokes:] {
+		if strings.Contains(line, "refused") || !strings.Contains(line, "voters") {
+			t.Errorf("an operation failed without a fault: %s", line)
+		}
+	}
+	if result.Waves != 12 || result.Faults["kill"] != 3 || len(result.Damage) != 3 || result.Unknown != result.Resolved {
 		t.Errorf("%d waves, faults %v, damage %v, %d of %d unknown outcomes resolved", result.Waves, result.Faults, result.Damage, result.Resolved, result.Unknown)
 	}
 	if result.Shared == 0 || result.Shared >= result.Transfers || result.Batches == 0 {
@@ -140,6 +150,21 @@ func TestHoldersThatOverlapAreFound(t *testing.T) {
 		"nobody":                          {nil, false},
 	} {
 		if got := checkHolders(c.all, 0); got.OK != c.ok {
+			t.Errorf("%s: %+v", name, got)
+		}
+	}
+}
+
+func TestAStandbyMustAnswerAfterTheFaults(t *testing.T) {
+	for name, c := range map[string]struct {
+		after map[string]int
+		ok    bool
+	}{
+		"no read":    {nil, false},
+		"one kind":   {map[string]int{"session": 5}, false},
+		"both kinds": {map[string]int{"session": 1, "linearizable": 1}, true},
+	} {
+		if got := (&standbyReader{during: 1, reads: c.after}).check(); got.OK != c.ok {
 			t.Errorf("%s: %+v", name, got)
 		}
 	}
