@@ -82,7 +82,7 @@ func (p *pace) inBurst(now time.Time) bool { return p.left < repeatBytes && now.
 
 // strainTime is how long entries may wait for their commit before the log is read only once in that time
 // for replicas without a vote. Serving those costs the leader so much that it could lose the next
-// election too. The reads must not stop, because the reader may be a witness, which voterLacks can't see.
+// election too. The reads must not stop, because a witness may be behind too.
 const strainTime = 100 * time.Millisecond
 
 func (p *pace) strained(now time.Time) bool {
@@ -97,22 +97,25 @@ func (s *logStore) strained(key replicaKey) bool {
 	return h != nil && h.paced.strained(time.Now())
 }
 
-// voterLacks reports whether a voter with data has not confirmed an entry to a leader on this host.
+// voterLacks reports whether a voter may lack an entry of a leader on this host. It doesn't know the
+// witnesses, so it assumes one unless a replica without a vote lacks the entry.
 func (w *withholding) voterLacks(shard, index uint64) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	var term uint64
-	lacks := false
+	voter, other := false, false
 	for key, f := range w.copies {
 		if key.shard != shard || f.term < term {
 			continue
 		}
 		if f.term > term { // the others are from earlier terms
-			term, lacks = f.term, false
+			term, voter, other = f.term, false, false
 		}
-		lacks = lacks || f.acked < index && w.votes(key)
+		if f.acked < index {
+			voter, other = voter || w.votes(key), other || !w.votes(key)
+		}
 	}
-	return lacks
+	return voter || !other
 }
 
 // yields reports whether a state that is sent to a replica should wait for its group's commits.

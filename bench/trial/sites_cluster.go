@@ -22,8 +22,8 @@ const (
 	slowestCopyBytes = 1 << 20
 	// siteStatusEvery is the interval of asking for the sites' status, which is too costly to poll.
 	siteStatusEvery = 200 * time.Millisecond
-	// siteReportTime is how long a node's status may be behind that of the node that ended a change.
-	siteReportTime = 3 * time.Second
+	// siteReportTime is how long votes may take after a change. It doesn't wait for a node that seems away.
+	siteReportTime = 30 * time.Second
 	// siteTask is the task that must follow the active site.
 	siteTask = "ferry"
 )

@@ -35,12 +35,14 @@ const (
 
 // StormConfig configures a run that injects faults of all kinds, alone and together, under load.
 type StormConfig struct {
-	Cluster     cluster.Config // bench must start it itself: no Servers
-	Time        time.Duration  // after this time, no new wave of faults begins
-	Longest     time.Duration  // longest duration of a fault
-	Faults      []string       // those of StormFaults to draw from; none: all
-	Script      []Stroke       // strokes to make instead of random ones
-	Connections int            // each sends one transfer after another; spread over the nodes
+	Cluster cluster.Config // bench must start it itself: no Servers
+	Time    time.Duration  // after this time, no new wave of faults begins
+	Longest time.Duration  // longest duration of a fault
+	Faults  []string       // those of StormFaults to draw from; none: all
+	Script  []Stroke       // strokes to make instead of random ones
+	// CalmWave is the number of a wave that begins only when the cluster has recovered, or 0.
+	CalmWave    int
+	Connections int // each sends one transfer after another; spread over the nodes
 	Accounts    int
 	Least       float64 // average operations per second below which the run proves nothing
 	Seed        uint64

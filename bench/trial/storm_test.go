@@ -59,7 +59,7 @@ func TestSlowAStormLosesNothing(t *testing.T) {
 	var told []string
 	result, err := RunStorm(ctx, StormConfig{
 		Cluster: cluster.Config{Binary: benchtest.Program(t), Dir: dir, Group: "storm"}, Time: time.Minute, Longest: 5 * time.Second,
-		Script: script, Connections: 6, Accounts: 100, Least: 1, Seed: 1,
+		Script: script, CalmWave: 10, Connections: 6, Accounts: 100, Least: 1, Seed: 1,
 		OnStroke: func(line string) { told = append(told, line) },
 	})
 	t.Log(strings.Join(told, "\n"))

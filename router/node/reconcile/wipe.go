@@ -156,7 +156,7 @@ func (rc *Reconciler) wipe(ctx context.Context, r datadir.ReplicaID) error {
 		if rc.keepsAside(r) {
 			if err := rc.applyTail(ctx, r); ctx.Err() != nil {
 				return ctx.Err() // progress is kept: a long tail takes several rounds
-			} else if err != nil && rc.isLostFolder(name) && !errors.Is(err, store.ErrCorrupt) && !errors.Is(err, txlog.ErrCompacted) {
+			} else if err != nil && rc.isLostFolder(name) && (errors.Is(err, store.ErrDiskFull) || errors.Is(err, store.ErrIO) || errors.Is(err, store.ErrLocked)) {
 				return fmt.Errorf("apply the rest of the log of %s, which may have what the cluster lacks: %w", name, err) // a full disk may pass
 			} else if err != nil {
 				rc.Self.Log.Warn("a set-aside copy lacks the end of its log", "replica", name, "error", err)
