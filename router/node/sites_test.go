@@ -354,3 +354,23 @@ func TestSlowAFailoverThatWasNotStoredHasNoEffect(t *testing.T) {
 		t.Errorf("the sites are %+v", s)
 	}
 }
+
+// The first node has no --join, so it knows its peers only from a catalog that it can no longer read.
+func TestSlowANodeStartsAfterLosingItsVoteInTheCatalog(t *testing.T) {
+	t.Parallel()
+	var halting atomic.Bool
+	halting.Store(true)
+	nodes := cluster(t, 4, 0, func(cfg *node.Config) {
+		node.Halt(cfg, func(at string) bool { return at == "rejoin" && halting.Load() })
+	})
+	n1, n2 := nodes[0], nodes[1]
+	n2.untilStatus("three nodes vote", func(s *api.ClusterStatus) bool { return len(s.Catalog.Voters) == 3 })
+	n2.must("POST", "/v1/nodes/n1/drain", "")
+	n2.untilStatus("n1 has no vote", func(s *api.ClusterStatus) bool {
+		return len(s.Catalog.Voters) == 3 && !slices.Contains(s.Catalog.Voters, "n1")
+	})
+	n1.stop()
+	halting.Store(false)
+	n1.start()
+	n1.awaitReady()
+}

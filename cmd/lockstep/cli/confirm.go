@@ -19,18 +19,23 @@ type Destruction struct {
 	Back     string   // a sentence on how to get it back; empty: impossible
 	Name     string   // the user types this to confirm
 	NeedsYes bool     // without a terminal, refuse unless --yes is given
+	Passing  bool     // it is risky, but destroys nothing by itself
 }
 
 // Confirm asks the user to type a name, because "y" is easily typed without reading. Without a
 // terminal it prints the loss and the remedy to standard error.
 func (a *App) Confirm(d *Destruction) error {
 	person := IsInteractive(a.In) && IsInteractive(a.Err)
+	forGood := " for good"
+	if d.Passing {
+		forGood = ""
+	}
 	if !person && d.NeedsYes {
-		return Usagef("this %s for good: give --yes to confirm", d.Does)
+		return Usagef("this %s%s: give --yes to confirm", d.Does, forGood)
 	}
 	text := "This " + d.Does
 	if d.Back == "" {
-		text += " for good"
+		text += forGood
 	}
 	if len(d.Parts) > 0 {
 		text += ":\n  " + strings.Join(d.Parts, "\n  ")

@@ -23,6 +23,8 @@ const (
 	startTime = 2 * time.Minute
 	// restartTime limits dev restart. The node may have a long log to replay.
 	restartTime = 90 * time.Second
+	// fencedTime is how long dev restart waits for a node that is fenced.
+	fencedTime = 3 * time.Second
 	// stopTime is how long a child may take to stop before it is killed.
 	stopTime = 15 * time.Second
 	// minorityStopTime replaces stopTime once the majority has stopped. Any work that can still

@@ -2,6 +2,7 @@ package dev
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -99,6 +100,7 @@ const probe = `{"steps": [{"let": {"x": "1"}}], "return": "x"}`
 // waitReady waits until a node reports ready and a linearizable query through it succeeds. Then
 // writes through it can commit.
 func (c *Cluster) waitReady(ctx context.Context, m *member) error {
+	began := time.Now()
 	return c.poll(ctx, m, "is not ready", func(ctx context.Context) error {
 		// If access control is on, the node's recovery token identifies us. It changes at each
 		// start.
@@ -111,6 +113,9 @@ func (c *Cluster) waitReady(ctx context.Context, m *member) error {
 			return err
 		}
 		defer cl.Close()
+		if c.up.Load() && m.site != "" && time.Since(began) > fencedTime && isFenced(ctx, cl) {
+			return nil // it runs, and waits for other nodes or for an operator
+		}
 		if err := cl.Ready(ctx, m.http); err != nil {
 			return err
 		}
@@ -120,6 +125,12 @@ func (c *Cluster) waitReady(ctx context.Context, m *member) error {
 		}
 		return err
 	})
+}
+
+func isFenced(ctx context.Context, cl *client.Client) bool {
+	var s struct{ Fenced string }
+	doc, err := cl.Sites(ctx)
+	return err == nil && json.Unmarshal(doc, &s) == nil && s.Fenced != ""
 }
 
 // poll calls look until it succeeds, the node exits, or time runs out. failing describes the

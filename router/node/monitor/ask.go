@@ -4,7 +4,9 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"maps"
 	"net"
+	"slices"
 	"sync"
 	"time"
 
@@ -83,12 +85,25 @@ func (mon *Monitor) PollPeers() {
 		case <-mon.Self.Ctx.Done():
 			return
 		}
-		if nodes := mon.Catalog.Current().Nodes; len(nodes) > 0 {
-			if row := nodes[i%len(nodes)]; row.ID != mon.Self.ID {
-				mon.AskStatus(row.ID)
-			}
+		if peers := mon.peersToPoll(); len(peers) > 0 {
+			mon.AskStatus(peers[i%len(peers)])
 		}
 	}
+}
+
+// peersToPoll returns the other nodes. A node that starts with a removed replica of the catalog can't
+// read that, and knows only those that have sent it heartbeats.
+func (mon *Monitor) peersToPoll() (peers []txlog.NodeID) {
+	nodes := mon.Catalog.Current().Nodes
+	if len(nodes) == 0 {
+		return slices.Sorted(maps.Keys(mon.LastReports()))
+	}
+	for _, row := range nodes {
+		if row.ID != mon.Self.ID {
+			peers = append(peers, row.ID)
+		}
+	}
+	return peers
 }
 
 // Broadcast sends this node's report to all reachable peers now.

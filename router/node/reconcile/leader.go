@@ -32,9 +32,7 @@ func (rc *Reconciler) LeadCatalog() {
 				wait = timing.Poll
 			}
 		}
-		ctx, cancel := context.WithTimeout(rc.Self.Ctx, wait)
-		_ = sys.State.WaitRevision(ctx, rc.Catalog.Current().Revision+1)
-		cancel()
+		rc.awaitChange(sys, wait)
 	}
 }
 

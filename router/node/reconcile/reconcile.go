@@ -9,6 +9,7 @@ import (
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/datadir"
 	"lockstep/router/node/monitor"
+	"lockstep/router/node/process"
 	"lockstep/router/node/replica"
 	"lockstep/router/node/timing"
 	"lockstep/txlog"
@@ -33,9 +34,16 @@ func (rc *Reconciler) Run() {
 		if !rc.isReady() || rc.Catalog.IsDraining(rc.Self.ID) {
 			wait = timing.Poll
 		}
-		ctx, cancel := context.WithTimeout(rc.Self.Ctx, wait)
-		_ = sys.State.WaitRevision(ctx, rc.Catalog.Current().Revision+1)
-		cancel()
+		rc.awaitChange(sys, wait)
+	}
+}
+
+// awaitChange waits for the next revision of the catalog, at most for the given time.
+func (rc *Reconciler) awaitChange(sys *replica.Replica, wait time.Duration) {
+	ctx, cancel := context.WithTimeout(rc.Self.Ctx, wait)
+	defer cancel()
+	if sys.State.WaitRevision(ctx, rc.Catalog.Current().Revision+1) != nil && rc.Replicas.System() == sys {
+		process.Sleep(ctx, timing.Poll) // a closed replica fails at once
 	}
 }
 

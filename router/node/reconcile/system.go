@@ -214,7 +214,7 @@ func (rc *Reconciler) leave(ctx context.Context, sys *replica.Replica) (leaving 
 // rejoinSystem restarts the system group if this node was given a new replica id. The old replica's
 // data is wiped after the node has caught up.
 func (rc *Reconciler) rejoinSystem(ctx context.Context) error {
-	if !rc.Monitor.Entitlement().After(monitor.EntitlementIn(&rc.Dir.Identity)) {
+	if !rc.Monitor.Entitlement().After(monitor.EntitlementIn(&rc.Dir.Identity)) || rc.Self.Halted("rejoin") {
 		return nil
 	}
 	if err := rc.stopSystem(ctx); err != nil {

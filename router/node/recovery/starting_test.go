@@ -42,7 +42,7 @@ func TestAStartingNodeDoesNotDenyItsCopy(t *testing.T) {
 		t.Errorf("it answered before it opened its copies: %+v", a)
 	}
 	// The catalog's recovery can't wait for other groups.
-	if a, err := rp.recoverable(ended, catalog.SystemGroup); err == nil || errors.Is(err, context.Canceled) {
+	if a, err := rp.recoverable(ended, recoverQuestion{Group: catalog.SystemGroup}); err == nil || errors.Is(err, context.Canceled) {
 		t.Errorf("about a catalog that is not open: %+v, %v", a, err)
 	}
 	close(n.opened)

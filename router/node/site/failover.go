@@ -86,6 +86,9 @@ func (k *Keeper) propose(cat *catalog.Catalog, site string) (f datadir.Failover,
 		return last, nil, nil
 	}
 	if cat.Sites.Active == site && last.Era <= cat.Sites.Era && k.hasAllVotes(cat) {
+		if !slices.ContainsFunc(answering, func(row catalog.Node) bool { return row.Site() == site }) {
+			return f, nil, invalid("site %s is the active site, and doesn't answer: name the site that should take over, %s", site, cat.Sites.Standby)
+		}
 		if why := k.Fenced(); why != "" {
 			return f, nil, invalid("site %s is the active site already, but %s", site, why)
 		}

@@ -44,7 +44,7 @@ func (k *Keeper) SiteStatus() api.SiteStatus {
 	for _, g := range cat.Groups {
 		status, a := k.Monitor.GroupStatus(cat, g), c.Arrange(g.Name, 0)
 		standby := standbyOf(cat, &status)
-		if standby.Node == "" && a.Changes == nil {
+		if standby.Node == "" && standby.Reason == "" && a.Changes == nil {
 			standby.Reason = "no node of the site can take it: they are away, drained or dedicated" + a.Refused
 		}
 		s.Groups = append(s.Groups, standby)
@@ -73,6 +73,10 @@ func standbyOf(cat *catalog.Catalog, g *api.GroupStatus) api.StandbyGroup {
 	}
 	if copies != nil {
 		best := slices.MinFunc(copies, func(a, b api.PartitionStatus) int { return cmp.Compare(a.Lag, b.Lag) })
+		if best.Revision == 0 && best.Status == "unavailable" {
+			s.Reason = "its copies are away, and have not said how far they are"
+			return s
+		}
 		s.Node, s.Lag, s.LagMillis = best.Node, best.Lag, best.LagMillis
 	}
 	return s

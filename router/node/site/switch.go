@@ -31,6 +31,8 @@ func (k *Keeper) SetStandby(ctx context.Context, site string, wait bool) (api.Si
 			return nil, nil
 		case sites.Active == site:
 			return nil, invalid("site %s is the active site: lockstep site switch %s exchanges the two", site, sites.Standby)
+		case sites.On() && cat.NodesIn(site) == nil:
+			return nil, checkSite(cat, site)
 		case sites.On():
 			return nil, invalid("site %s is the standby, and a cluster has only one: end that first with lockstep site standby %[1]s --off", sites.Standby)
 		}

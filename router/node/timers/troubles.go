@@ -42,7 +42,7 @@ func diagnose(group string, f *findings, nowMillis int64) (out []api.Trouble) {
 	}
 	if f.Paused {
 		add(api.Notice, "the timers of "+group+" are paused", "its schedules and delayed calls don't run, and its expired files stay, like the old messages of topics that are less than half full",
-			"forked and restored groups begin like this; if they should run: lockstep schedule resume "+group)
+			"groups begin like this after a fork, a restore or a failover; if they should run: lockstep schedule resume "+group)
 	}
 	late := func(kind, what, affects, do string) {
 		if f.behind(kind, nowMillis) > behindAfter {

@@ -58,7 +58,7 @@ func diagnose(group string, all []topic.Status, now time.Time) (out []api.Troubl
 					"check its URL, or fix the receiver; then: lockstep consumer resume "+path)
 			} else if c.Push != nil && c.Paused {
 				add(api.Notice, "push delivery is paused for "+name, "its webhook isn't called, and its messages wait",
-					"forked and restored groups begin like this; check its URL, then: lockstep consumer resume "+path)
+					"groups begin like this after a fork, a restore or a failover; check its URL, then: lockstep consumer resume "+path)
 			}
 			if age(c.OldestMillis, now) > behindAfter {
 				do := "start more workers, or look at the last error: lockstep consumer get "

@@ -143,7 +143,7 @@ On a terminal it asks for the site's name; in a script give --yes.`,
 		Request: cli.Request{
 			What: func(args []string) string { return "switching to site " + args[0] }, Table: siteTable,
 			Destroys: func(_ context.Context, _ *client.Client, args []string) *cli.Destruction {
-				return &cli.Destruction{Does: "moves all votes, primaries and tasks to site " + args[0], Name: args[0], NeedsYes: true}
+				return &cli.Destruction{Does: "moves all votes, primaries and tasks to site " + args[0], Name: args[0], NeedsYes: true, Passing: true}
 			},
 		},
 		Work: func(ctx context.Context, cl *client.Client, args []string, wait bool) (json.RawMessage, error) {
@@ -169,7 +169,7 @@ On a terminal it asks for the site's name; in a script give --yes.`,
 	}, cli.Request{
 		What: func(args []string) string { return "opening site " + args[0] },
 		Destroys: func(_ context.Context, _ *client.Client, args []string) *cli.Destruction {
-			return &cli.Destruction{Does: "lets site " + args[0] + " take writes without knowing whether the other site has taken over", Name: args[0], NeedsYes: true}
+			return &cli.Destruction{Does: "lets site " + args[0] + " take writes without knowing whether the other site has taken over", Name: args[0], NeedsYes: true, Passing: true}
 		},
 		Do: func(ctx context.Context, cl *client.Client, args []string) (json.RawMessage, error) {
 			return cl.OverrideFence(ctx, args[0])
@@ -221,7 +221,7 @@ On a terminal it asks for the site's name; in a script give --yes.`,
 			return err
 		}
 		if !yes {
-			if err := a.Confirm(&cli.Destruction{Does: "gives up the other site, and what only it has", Name: args[0], NeedsYes: true}); err != nil {
+			if err := a.Confirm(&cli.Destruction{Does: "gives up the last transactions of the other site", Name: args[0], NeedsYes: true}); err != nil {
 				return err
 			}
 		}
