@@ -156,7 +156,7 @@ func (rc *Reconciler) wipe(ctx context.Context, r datadir.ReplicaID) error {
 		if rc.keepsAside(r) {
 			if err := rc.applyTail(ctx, r); ctx.Err() != nil {
 				return ctx.Err() // progress is kept: a long tail takes several rounds
-			} else if err != nil && rc.isLostFolder(name) && (errors.Is(err, store.ErrDiskFull) || errors.Is(err, store.ErrIO) || errors.Is(err, store.ErrLocked)) {
+			} else if err != nil && rc.isLostFolder(name) && !isUnreadable(err) {
 				return fmt.Errorf("apply the rest of the log of %s, which may have what the cluster lacks: %w", name, err) // a full disk may pass
 			} else if err != nil {
 				rc.Self.Log.Warn("a set-aside copy lacks the end of its log", "replica", name, "error", err)
@@ -185,6 +185,12 @@ func (rc *Reconciler) wipe(ctx context.Context, r datadir.ReplicaID) error {
 	rc.Replicas.ForgetEvidence(r)
 	rc.Self.Log.Info("a copy was wiped", "shard", r.Shard, "replica", r.Replica)
 	return nil
+}
+
+// isUnreadable reports whether an error proves that a log can never be applied. A full disk may
+// show only as a closed store, so every other error counts as passing.
+func isUnreadable(err error) bool {
+	return errors.Is(err, store.ErrCorrupt) || errors.Is(err, store.ErrFormat) || errors.Is(err, txlog.ErrCompacted) || errors.Is(err, txlog.ErrDamaged)
 }
 
 // waitsForWipe reports whether a former replica of the shard is still on disk, not counting
