@@ -2,6 +2,7 @@ package node_test
 
 import (
 	"fmt"
+	"net/http"
 	"os"
 	"testing"
 	"time"
@@ -35,5 +36,6 @@ func (m withShared) Run() int {
 		fmt.Fprintln(os.Stderr, "the shared cluster did not stop cleanly:", err)
 		return 1
 	}
+	http.DefaultClient.CloseIdleConnections() // Crash doesn't wait for a connection that has just been answered
 	return code
 }

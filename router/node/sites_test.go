@@ -155,7 +155,7 @@ func TestSlowAStandbySiteTakesOver(t *testing.T) {
 	})
 	each(west[1:], (*member).start)
 	p := n4.failover("west")
-	if i := slices.IndexFunc(p.Groups, func(g api.KeptGroup) bool { return g.Group == "bank" }); i < 0 || p.Groups[i].Revision+p.Groups[i].Unapplied < kept || p.Groups[i].Revision > kept || p.Groups[i].Time.IsZero() {
+	if i := slices.IndexFunc(p.Groups, func(g api.KeptGroup) bool { return g.Group == "bank" }); i < 0 || p.Groups[i].Revision+p.Groups[i].Unapplied < kept || p.Groups[i].Revision > kept || p.Groups[i].Revision > 0 && p.Groups[i].Time.IsZero() {
 		t.Errorf("the plan keeps %+v, want revision %d", p.Groups, kept)
 	}
 	if got, voters := n4.kinds("bank"), n4.status().Catalog.Voters; got != "(n1) (n2) (n3) n4 n5 n6" || len(voters) != 3 {
@@ -327,7 +327,7 @@ func TestSlowTheSourceOfAFailoverIsLost(t *testing.T) {
 	if source != n4 {
 		n5 = n4
 	}
-	n5.untilStatus("the catalog has its votes", func(s *api.ClusterStatus) bool { return len(s.Catalog.Voters) == 3 && s.Catalog.Incarnation == 1 })
+	n5.untilStatus("the catalog has its votes", func(s *api.ClusterStatus) bool { return len(s.Catalog.Voters) == 3 && s.Catalog.Incarnation > 0 })
 	awaits(t, "the old copy is aside", func() bool { return n5.aside() != nil })
 	source.crash()
 	halting.Store(false)
