@@ -190,7 +190,7 @@ func (rc *Reconciler) wipe(ctx context.Context, r datadir.ReplicaID) error {
 // isUnreadable reports whether an error proves that a log can never be applied. A full disk may
 // show only as a closed store, so every other error counts as passing.
 func isUnreadable(err error) bool {
-	return errors.Is(err, store.ErrCorrupt) || errors.Is(err, store.ErrFormat) || errors.Is(err, txlog.ErrCompacted) || errors.Is(err, txlog.ErrDamaged)
+	return errors.Is(err, store.ErrCorrupt) || errors.Is(err, txlog.ErrCompacted) || errors.Is(err, txlog.ErrDamaged)
 }
 
 // waitsForWipe reports whether a former replica of the shard is still on disk, not counting

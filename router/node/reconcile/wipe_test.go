@@ -16,6 +16,7 @@ func TestOnlyDamageGivesUpALogWithLostTransactions(t *testing.T) {
 		txlog.ErrDamaged:    true,
 		store.ErrDiskFull:   false,
 		store.ErrClosed:     false, // after a flush in the background found the disk full
+		store.ErrFormat:     false, // another version may read it
 		io.ErrUnexpectedEOF: false,
 	} {
 		if got := isUnreadable(fmt.Errorf("apply: %w", cause)); got != want {
