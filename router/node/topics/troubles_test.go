@@ -35,7 +35,7 @@ func TestEveryPauseOfAPushAdvisesToCheckTheURL(t *testing.T) {
 		c := topic.ConsumerStatus{Config: topic.Config{Push: &topic.Push{}}, Paused: true, LastError: lastError}
 		got := diagnose("shop", []topic.Status{{MaxSize: 1, Consumers: []topic.ConsumerStatus{c}}}, time.Now())
 		if len(got) != 1 || !strings.Contains(got[0].Do, "check its URL") || strings.Contains(got[0].What, "410") != (lastError != "") ||
-			strings.Contains(got[0].Do, "forked") != (lastError == "") {
+			strings.Contains(got[0].Do, "after a fork") != (lastError == "") {
 			t.Errorf("after %q: %+v", lastError, got)
 		}
 	}
