@@ -279,6 +279,14 @@ func TestSlowATaskTokenFollowsItsDefinition(t *testing.T) {
 	if strings.Contains(answer, "mailer") || strings.Contains(answer, "watched") {
 		t.Errorf("a task that keeps its access is named: %s", answer)
 	}
+	// The namesake may have begun in the deleted task's turn, which then ends.
+	for range 3 {
+		rs := s.open(n4, namesake, mailTransaction(2))
+		if rs.Body.Close(); rs.StatusCode != http.StatusConflict {
+			break
+		}
+		namesake = s.next("mailer")
+	}
 	s.expect(n4, namesake, mailTransaction(2), 200, "committed")
 	n4.answers("", "GET", inAddress("mail", namesake), "", 401, "proxies log addresses")
 
