@@ -41,6 +41,7 @@ type StormConfig struct {
 	Faults  []string       // those of StormFaults to draw from; none: all
 	Script  []Stroke       // strokes to make instead of random ones
 	// CalmWave is the number of a wave that begins only when the cluster has recovered, or 0.
+	// Its operations and later ones get more time.
 	CalmWave    int
 	Connections int // each sends one transfer after another; spread over the nodes
 	Accounts    int

@@ -195,8 +195,12 @@ func bridge(net wire.Links, some []int) {
 
 // operate makes an event of RunDay happen. During a storm it may fail.
 func operate(event func(context.Context, *day) (string, error)) func(context.Context, *storm, Stroke) (func() error, string, error) {
-	return func(ctx context.Context, s *storm, _ Stroke) (func() error, string, error) {
-		ctx, cancel := context.WithTimeout(ctx, operationTime)
+	return func(ctx context.Context, s *storm, k Stroke) (func() error, string, error) {
+		limit := operationTime
+		if s.CalmWave > 0 && k.Wave >= s.CalmWave {
+			limit = cluster.StartTime // it must succeed, and a busy machine copies slowly
+		}
+		ctx, cancel := context.WithTimeout(ctx, limit)
 		defer cancel()
 		what, err := event(ctx, s.day)
 		if err != nil {
