@@ -16,6 +16,7 @@ import (
 	"lockstep/router/api"
 	"lockstep/router/client"
 	"lockstep/router/node"
+	"lockstep/router/node/timing"
 	"lockstep/testdata/bank"
 )
 
@@ -283,5 +284,38 @@ func TestSlowRefusedChangesOfCopies(t *testing.T) {
 	n1.must("DELETE", partitions+"/n1?timeout=60", "")
 	if _, err := os.Stat(filepath.Join(n1.cfg.Data, "groups")); err != nil {
 		t.Error(err) // the catalog's replica is still there
+	}
+}
+
+// While a node opens a copy, it doesn't read the catalog. Its other loops must not spin meanwhile.
+func TestABusyNodeWaitsForChangesOfTheCatalog(t *testing.T) {
+	t.Parallel()
+	var rounds atomic.Int64
+	var opening atomic.Bool
+	opened := make(chan struct{})
+	nodes := cluster(t, 3, 0, func(cfg *node.Config) {
+		if cfg.Name != "n3" {
+			return
+		}
+		node.Halt(cfg, func(step string) bool {
+			if step == "lead the catalog" && opening.Load() {
+				rounds.Add(1)
+			} else if step == "opened slow" {
+				opening.Store(true)
+				<-opened
+			}
+			return false
+		})
+	})
+	defer close(opened)
+	nodes[0].ask("POST", "/v1/groups?timeout=1", "application/json", []byte(`{"name": "slow", "nodes": ["n3"]}`))
+	awaits(t, "n3 opens its copy", opening.Load)
+	began := time.Now()
+	const changes = 20
+	for i := range changes {
+		nodes[0].must("PATCH", "/v1/nodes/n2", fmt.Sprintf(`{"labels": {"turn": "%d"}}`, i))
+	}
+	if n, most := rounds.Load(), changes+10+int64(time.Since(began)/timing.Poll); n > most {
+		t.Errorf("%d rounds for %d changes, want at most %d", n, changes, most)
 	}
 }

@@ -93,8 +93,20 @@ func (m *member) servesNothing(why string) {
 		status, _, text := m.ask("GET", "/v1/groups/bank/tables/accounts/rows?consistency=local", "", nil)
 		return text, status == 200 && strings.Contains(m.sites().Fenced, why)
 	})
-	m.denies("POST", "/v1/groups/bank/transactions?timeout=2", `{"procedure": "open", "params": {"id": "x", "owner": "X", "balance": 1}}`, why)
-	m.denies("GET", "/v1/groups/bank/tables/accounts/rows?timeout=2", "", why)
+	for method, path := range map[string]string{"POST": "transactions", "GET": "tables/accounts/rows"} {
+		var body []byte
+		if method == "POST" {
+			body = []byte(`{"procedure": "open", "params": {"id": "x", "owner": "X", "balance": 1}}`)
+		}
+		// The node asks its peers, and on a busy machine their refusals may come too late.
+		wait.Until(m.t, m.cfg.Name+" refuses "+path, func() (string, bool) {
+			status, _, text := m.ask(method, "/v1/groups/bank/"+path+"?timeout=2", "application/json", body)
+			if status < 500 {
+				m.t.Fatalf("%s %s at %s: %d %s", method, path, m.cfg.Name, status, text)
+			}
+			return text, strings.Contains(text, why)
+		})
+	}
 	if text := m.must("GET", "/v1/status", ""); strings.Contains(text, "group recover") || strings.Contains(text, "elect one") {
 		m.t.Errorf("the status gives wrong advice: %s", text)
 	}

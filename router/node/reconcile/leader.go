@@ -20,8 +20,8 @@ const leaderRoundWait = 2 * time.Second
 func (rc *Reconciler) LeadCatalog() {
 	for rc.Self.Ctx.Err() == nil {
 		sys := rc.Replicas.System()
-		wait := reconcileEvery
-		if sys.Log.IsLeader() && rc.Catalog.PendingRenewal() == nil {
+		seen, wait := sys.State.Position().Revision, reconcileEvery
+		if !rc.Self.Halted("lead the catalog") && sys.Log.IsLeader() && rc.Catalog.PendingRenewal() == nil {
 			ctx, cancel := context.WithTimeout(rc.Self.Ctx, leaderRoundWait)
 			err := rc.reconcileCluster(ctx, sys)
 			cancel()
@@ -32,7 +32,7 @@ func (rc *Reconciler) LeadCatalog() {
 				wait = timing.Poll
 			}
 		}
-		rc.awaitChange(sys, wait)
+		rc.awaitChange(sys, seen, wait)
 	}
 }
 

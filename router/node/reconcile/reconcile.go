@@ -22,6 +22,7 @@ const reconcileEvery = 500 * time.Millisecond
 func (rc *Reconciler) Run() {
 	for rc.Self.Ctx.Err() == nil {
 		sys := rc.Replicas.System()
+		seen := sys.State.Position().Revision
 		err := rc.reconcile(rc.Self.Ctx, sys)
 		if errors.Is(err, datadir.ErrLost) {
 			rc.Self.Fatal(err)
@@ -34,15 +35,16 @@ func (rc *Reconciler) Run() {
 		if !rc.isReady() || rc.Catalog.IsDraining(rc.Self.ID) {
 			wait = timing.Poll
 		}
-		rc.awaitChange(sys, wait)
+		rc.awaitChange(sys, seen, wait)
 	}
 }
 
-// awaitChange waits for the next revision of the catalog, at most for the given time.
-func (rc *Reconciler) awaitChange(sys *replica.Replica, wait time.Duration) {
+// awaitChange waits for the next revision of the catalog, at most for the given time. seen is the
+// revision from before the round. A round that didn't read it would otherwise be repeated without a pause.
+func (rc *Reconciler) awaitChange(sys *replica.Replica, seen uint64, wait time.Duration) {
 	ctx, cancel := context.WithTimeout(rc.Self.Ctx, wait)
 	defer cancel()
-	if sys.State.WaitRevision(ctx, rc.Catalog.Current().Revision+1) != nil && rc.Replicas.System() == sys {
+	if sys.State.WaitRevision(ctx, max(seen, rc.Catalog.Current().Revision)+1) != nil && rc.Replicas.System() == sys {
 		process.Sleep(ctx, timing.Poll) // a closed replica fails at once
 	}
 }
