@@ -40,9 +40,8 @@ type StormConfig struct {
 	Longest time.Duration  // longest duration of a fault
 	Faults  []string       // those of StormFaults to draw from; none: all
 	Script  []Stroke       // strokes to make instead of random ones
-	// CalmWave is the number of a wave that begins only when the cluster has recovered, or 0.
-	// Its operations and later ones get more time.
-	CalmWave    int
+	// CalmWaves is the number of waves at the start whose operations get more time.
+	CalmWaves   int
 	Connections int // each sends one transfer after another; spread over the nodes
 	Accounts    int
 	Least       float64 // average operations per second below which the run proves nothing

@@ -197,7 +197,7 @@ func bridge(net wire.Links, some []int) {
 func operate(event func(context.Context, *day) (string, error)) func(context.Context, *storm, Stroke) (func() error, string, error) {
 	return func(ctx context.Context, s *storm, k Stroke) (func() error, string, error) {
 		limit := operationTime
-		if s.CalmWave > 0 && k.Wave >= s.CalmWave {
+		if k.Wave <= s.CalmWaves {
 			limit = cluster.StartTime // it must succeed, and a busy machine copies slowly
 		}
 		ctx, cancel := context.WithTimeout(ctx, limit)

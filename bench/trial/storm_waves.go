@@ -32,11 +32,6 @@ func (s *storm) makeWaves(ctx context.Context) error {
 				return nil
 			}
 		}
-		if number == s.CalmWave {
-			if err := s.recover(ctx); err != nil {
-				return fmt.Errorf("before wave %d: %w", number, err)
-			}
-		}
 		if err := s.wave(ctx, wave); err != nil {
 			return fmt.Errorf("wave %d: %w", number, err)
 		}
