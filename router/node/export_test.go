@@ -30,6 +30,9 @@ func Patient(cfg *config.Config) { cfg.Overrides.ElectionTicks = 30 }
 // waits for its first one.
 func Alone(cfg *config.Config) { cfg.Overrides.ElectionTicks = 0 }
 
+// Headroom sets how many revisions a group may make without its standby.
+func Headroom(cfg *config.Config, revisions uint64) { cfg.Overrides.Headroom = revisions }
+
 // EndsWith lets a node stop without a handover once its test has ended.
 func EndsWith(cfg *config.Config, test context.Context) {
 	cfg.Overrides.NoSuccessor = func() bool { return test.Err() != nil }
@@ -142,6 +145,9 @@ func (n *Node) CopyFolder(group string) string {
 	c := n.replicas.Get(group)
 	return filepath.Join(n.dir.Path, datadir.GroupsDir, datadir.ReplicaName(c.Shard, c.Log.Replica()))
 }
+
+// StandbyMark returns a group's mark in the catalog.
+func (n *Node) StandbyMark(group string) uint64 { return n.catalog.Current().StandbyMark(group) }
 
 // HasLog reports whether a replica's log is on disk.
 func (n *Node) HasLog(group string, replica uint64) bool {

@@ -221,6 +221,43 @@ func TestSlowASiteStartsWithoutItsStandby(t *testing.T) {
 	n1.openAccount("c")
 }
 
+// A site that is cut off stops long before the revisions of a failover, however long it runs.
+func TestSlowASiteStopsBeforeTheRevisionsOfAFailover(t *testing.T) {
+	t.Parallel()
+	const headroom = 20
+	east, west := sites(t, 1, func(cfg *node.Config) { node.Headroom(cfg, headroom) })
+	n1, n2 := east[0], west[0]
+	accounts := 0
+	write := func() (revision uint64) {
+		accounts++
+		return n1.openAccount(fmt.Sprint("a", accounts))
+	}
+	exhaust := func() {
+		n2.crash()
+		wait.Until(t, "the group stops", func() (string, bool) {
+			status, _, text := n1.ask("POST", "/v1/groups/bank/transactions?timeout=1", "application/json", []byte(`{"steps": [{"upsert": {"table": "accounts", "row": {"id": "'x'", "owner": "'X'", "balance": "1"}}}]}`))
+			return text, status == 503 && strings.Contains(text, "lockstep site standby west --off")
+		})
+	}
+
+	// With its standby, a group goes on. Without it, all of the headroom is left.
+	var last uint64
+	for range 2 * headroom {
+		last = write()
+	}
+	awaits(t, "the mark moves", func() bool { return n1.StandbyMark("bank") >= last-1 })
+	exhaust()
+	if got := n1.status().Groups[0].Revision; got < last+headroom-1 {
+		t.Errorf("the group stopped at revision %d, only %d after the standby was lost", got, got-last)
+	}
+	n2.start()
+	last = write()
+	awaits(t, "the mark moves again", func() bool { return n1.StandbyMark("bank") >= last-1 })
+	exhaust()
+	n1.must("DELETE", "/v1/sites/west/standby", "")
+	write()
+}
+
 func TestSlowSingleNodesRestartWithoutTheStandby(t *testing.T) {
 	t.Parallel()
 	east, west := sites(t, 3)

@@ -55,4 +55,5 @@ type Catalog struct {
 	index   index
 	callers callerRows
 	reached map[string]Progress // by the names of deleted groups; see names.go
+	marks   map[string]uint64   // by the names of groups; see StandbyMark
 }

@@ -62,6 +62,7 @@ func (c *Catalog) addCounter(row value.Value) error {
 	default:
 		c.addReached(row)
 		c.addCreated(row)
+		c.addMark(row)
 	}
 	return nil
 }

@@ -1,15 +1,20 @@
 package catalog
 
-import "lockstep/engine/value"
+import (
+	"strings"
+
+	"lockstep/engine/value"
+)
 
 const (
 	// SiteLabel is the label by which a node names its site.
 	SiteLabel = "site"
 	// EraCounter is the name of the counter of failovers.
 	EraCounter = "era"
+	// MarkCounter and a group's name are the name of its StandbyMark.
+	MarkCounter = "standby_mark/"
 	// EraGap is how many revisions and epochs a failover skips, because the old site may keep running.
-	// It is 10,000 revisions per second for seven months. A larger gap would soon make the offsets of
-	// topics too large for JavaScript.
+	// A larger gap would soon make the offsets of topics too large for JavaScript.
 	EraGap = 200_000_000_000
 )
 
@@ -40,6 +45,25 @@ func (c *Catalog) addSite(row value.Value) error {
 		c.Sites.Standby = Text(row, "name")
 	}
 	return nil
+}
+
+// StandbyMark returns a revision that a group had reached while the standby answered, or else its beginning.
+func (c *Catalog) StandbyMark(group string) uint64 {
+	return max(c.marks[group], c.BeginsAfter(group).Revision)
+}
+
+// BeginsAfterFailover returns the revision after which a group continues if a failover keeps the given one.
+func (c *Catalog) BeginsAfterFailover(group string, kept uint64) uint64 {
+	return max(kept, c.marks[group]) + EraGap
+}
+
+func (c *Catalog) addMark(row value.Value) {
+	if group, ok := strings.CutPrefix(Text(row, "name"), MarkCounter); ok {
+		if c.marks == nil {
+			c.marks = map[string]uint64{}
+		}
+		c.marks[group] = uint64(Number(row, "next"))
+	}
 }
 
 // Site returns the name of the node's site, or "".

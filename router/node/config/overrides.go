@@ -38,6 +38,8 @@ type Overrides struct {
 	AloneWait time.Duration
 	// MajorityWait replaces timing.MajorityWait unless it is 0, where a recovery checks that the majority is gone.
 	MajorityWait time.Duration
+	// Headroom replaces the number of revisions that a group may make without its standby, unless it is 0.
+	Headroom uint64
 	// MaxSleep shortens due.MaxSleep unless it is 0, so that a node soon notices a jump of Wall.
 	MaxSleep time.Duration
 	// NoSuccessor reports that the whole cluster is stopping. A node then hands over neither groups nor

@@ -90,7 +90,7 @@ func Rebuild(cat *catalog.Catalog, g catalog.Group, p Source, d Decision) ([]byt
 	if p.Spare {
 		lostUntil = cat.BeginsAfter(g.Name).Revision + spareGap
 	} else if d.Failover != "" {
-		lostUntil = p.Revision + catalog.EraGap
+		lostUntil = cat.BeginsAfterFailover(g.Name, p.Revision)
 	}
 	plan, err := p.Record(d.Failover, lostUntil)
 	if err != nil {

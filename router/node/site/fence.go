@@ -1,8 +1,10 @@
 package site
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -26,6 +28,8 @@ type fence struct {
 	old []uint64 // the shards of earlier eras that still run
 	// behind is set until the catalog has the era of heard.
 	behind bool
+	// exhausted has the names of the groups that have no headroom, by shard.
+	exhausted map[uint64]string
 }
 
 // Run opens the fence when it may, and continues a failover that this node coordinates. It ends with the node.
@@ -33,6 +37,10 @@ func (k *Keeper) Run() {
 	var last error
 	for {
 		k.confirm()
+		exhausted, unmarked := k.watchHeadroom()
+		k.mu.Lock()
+		k.fence.exhausted = exhausted
+		k.mu.Unlock()
 		k.update()
 		err := k.store(k.LastFailover(), nil)
 		if err == nil {
@@ -42,7 +50,7 @@ func (k *Keeper) Run() {
 			err = k.flushCatalog()
 		}
 		if err == nil {
-			err = k.coordinate()
+			err = cmp.Or(k.coordinate(), unmarked)
 		}
 		if err != nil && k.Self.Ctx.Err() == nil && (last == nil || last.Error() != err.Error()) {
 			k.Self.Log.Warn("a change of sites doesn't get on yet; retrying", "reason", err)
@@ -53,6 +61,8 @@ func (k *Keeper) Run() {
 		var again <-chan time.Time
 		if err != nil || k.fence.why != "" || k.fence.old != nil || k.file.Promise.Era > 0 {
 			again = time.After(timing.Poll)
+		} else if k.Catalog.Current().Sites.On() {
+			again = time.After(headroomEvery)
 		}
 		k.mu.Unlock()
 		select {
@@ -215,6 +225,11 @@ func (k *Keeper) update() {
 	case len(f.old) > 0:
 		old := f.old
 		closed = func(shard uint64) bool { return slices.Contains(old, shard) }
+	case len(f.exhausted) > 0:
+		exhausted := f.exhausted
+		closed = func(shard uint64) bool { return exhausted[shard] != "" }
+		why = fmt.Sprintf("site %s has been away for so long that a failover there could use the next revisions of %s again: connect the sites; if that site is gone and did not take over: lockstep site standby %[1]s --off",
+			cat.Sites.Standby, some(slices.Sorted(maps.Values(exhausted))))
 	default:
 		f.old = nil
 	}

@@ -67,6 +67,7 @@ type Catalog interface {
 
 // Replicas is implemented by replica.Set.
 type Replicas interface {
+	All() []*replica.Replica
 	Logs() *txlog.Host
 	System() *replica.Replica
 }

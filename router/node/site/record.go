@@ -44,7 +44,7 @@ func (k *Keeper) CompleteFailover(ctx context.Context, sys *replica.Replica, r *
 		return err
 	}
 	err = k.eachSource(ctx, sys, &t, func(g catalog.Group, s recovery.Source) ([]byte, error) {
-		return json.Marshal(raise(catalog.RevisionCounter+g.Name, s.Revision+catalog.EraGap))
+		return json.Marshal(raise(catalog.RevisionCounter+g.Name, cat.BeginsAfterFailover(g.Name, s.Revision)))
 	})
 	if err != nil {
 		return err
