@@ -391,3 +391,16 @@ func readAllRight(t *testing.T, s *Store, want map[string]string) error {
 	}
 	return first
 }
+
+// A node gives up for good on an unknown format, but a disk may recover.
+func TestAnUnlistedDirectoryIsNotAnUnknownFormat(t *testing.T) {
+	fs := errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
+		if op.Kind == errorfs.OpList {
+			return syscall.EIO
+		}
+		return nil
+	}))
+	if _, err := Open(Options{Dir: "data/group", FS: fs}); !errors.Is(err, ErrIO) || errors.Is(err, ErrFormat) {
+		t.Errorf("got %v, want only ErrIO", err)
+	}
+}

@@ -54,7 +54,9 @@ func (s *Store) open() error {
 
 	fail := newFailure(s.onFailure)
 	marker, name, err := atomicfs.LocateMarker(&guardFS{FS: fs, fail: fail}, s.opt.Dir, markerName)
-	if err != nil {
+	if _, ofSystem := errors.AsType[syscall.Errno](err); ofSystem {
+		return diskError("look for the pointer in", s.opt.Dir, err)
+	} else if err != nil {
 		return fmt.Errorf("%w: %w", ErrFormat, err)
 	}
 	s.marker = marker
