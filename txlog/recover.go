@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/lni/dragonboat/v4/raftio"
 	"github.com/lni/dragonboat/v4/raftpb"
@@ -15,7 +16,7 @@ import (
 // committed or not; 0 if there is none. An election compares the same: first the term, then the
 // index.
 func (h *Host) LogEnd(shard, replica uint64) (index, term uint64, err error) {
-	err = h.withLog(func(s *logStore) error {
+	err = h.withOldLog(func(s *logStore) error {
 		snapshot, err := s.GetSnapshot(shard, replica)
 		if err != nil {
 			return err
@@ -39,6 +40,18 @@ func (h *Host) LogEnd(shard, replica uint64) (index, term uint64, err error) {
 		return 0, 0, fmt.Errorf("txlog: the end of the log of replica %d of group %d: %w", replica, shard, err)
 	}
 	return index, term, nil
+}
+
+// withOldLog is withLog for a replica that may never run again. The library panics if it can't read a
+// block or an entry, but that must not stop the other groups.
+func (h *Host) withOldLog(read func(*logStore) error) (err error) {
+	defer func() {
+		if r := recover(); r != nil {
+			reason, _, _ := strings.Cut(fmt.Sprint(r), "\n") // a stack may follow
+			err = fmt.Errorf("the log on disk is damaged or can't be read: %s", reason)
+		}
+	}()
+	return h.withLog(read)
 }
 
 // StateNeeded returns the index that a replica's state must have for its log to continue it. A state
@@ -98,7 +111,7 @@ func (h *Host) ReadTail(ctx context.Context, shard, replica, after uint64, each 
 			return err
 		}
 		var entries []raftpb.Entry
-		err := h.withLog(func(s *logStore) (err error) {
+		err := h.withOldLog(func(s *logStore) (err error) {
 			entries, err = s.between(shard, replica, next, last)
 			return err
 		})
