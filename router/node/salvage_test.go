@@ -3,8 +3,6 @@ package node_test
 import (
 	"encoding/json"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -172,51 +170,6 @@ func TestSlowOldDataOutlivesTheSourceOfAFailover(t *testing.T) {
 	n5.openAccount("c")
 	if page := n1.salvage("GET", "bank"); lostIDs(page) != "open-b " || n5.hasAccount("b") {
 		t.Errorf("the recovery has lost b, and the answer is %+v", page)
-	}
-}
-
-func TestSlowDamagedOldDataDoesNotStopItsNode(t *testing.T) {
-	t.Parallel()
-	east, west := sites(t, 1)
-	n1, n2 := east[0], west[0]
-	n1.openAccount("a")
-	n2.hasAccount("a")
-	n1.stop()
-	n2.failover("west")
-	states, _ := filepath.Glob(filepath.Join(n1.cfg.Data, "groups", "*"))
-	bank := states[slices.IndexFunc(states, func(dir string) bool { return !strings.HasPrefix(filepath.Base(dir), "1-") })]
-	node.Halt(&n1.cfg, func(at string) bool {
-		if at == "wipe 1-1" { // the old catalog goes first, when all old replicas have stopped
-			damageTables(t, bank)
-		}
-		return false
-	})
-	for range 2 {
-		n1.start()
-		n2.setAside()
-		if text := n2.must("GET", "/v1/salvage", ""); !strings.Contains(text, `"error"`) || !strings.Contains(text, `"incomplete"`) {
-			t.Errorf("the data is damaged, and the list is %s", text)
-		}
-		n1.openAccount("b")
-		n1.stop()
-	}
-}
-
-// damageTables overwrites the first block of each table of a state.
-func damageTables(t *testing.T, state string) {
-	tables, _ := filepath.Glob(filepath.Join(state, "*", "*.sst"))
-	if tables == nil {
-		t.Errorf("%s has no tables", state)
-	}
-	for _, path := range tables {
-		data, err := os.ReadFile(path)
-		if err == nil {
-			copy(data, "damaged damaged")
-			err = os.WriteFile(path, data, 0o600)
-		}
-		if err != nil {
-			t.Error(err)
-		}
 	}
 }
 

@@ -1,10 +1,12 @@
 package reconcile
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
+	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -36,10 +38,12 @@ type LostCopy struct {
 	Shard uint64 `json:"shard"`
 	// Era is that of the failover.
 	Era uint64 `json:"era"`
-	// Incomplete says why the end of its log was not applied.
-	Incomplete string `json:"incomplete,omitempty"`
-	// Dir is the folder with its state. It is empty if there is none, as for a witness.
-	Dir string `json:"-"`
+	// Dropped means that its deletion has begun.
+	Dropped bool `json:"dropped,omitempty"`
+	// Dir is the folder with the state of Replica. It is empty if there is nothing to keep, as for a
+	// witness or a dropped copy.
+	Dir     string `json:"-"`
+	Replica uint64 `json:"-"`
 }
 
 // saveShards updates shardsFile. It must run before any replica is created or wiped.
@@ -98,31 +102,51 @@ func (rc *Reconciler) isLostFolder(name string) bool {
 	return slices.ContainsFunc(rc.shardList().Lost, func(l LostCopy) bool { return strings.HasPrefix(name, strconv.FormatUint(l.Shard, 10)+"-") })
 }
 
-// markIncomplete records that a shard's data lacks the end of its log, if the shard is lost.
-func (rc *Reconciler) markIncomplete(shard uint64, why error) error {
-	rc.saving.Lock()
-	defer rc.saving.Unlock()
-	list := rc.shardList()
-	i := slices.IndexFunc(list.Lost, func(l LostCopy) bool { return l.Shard == shard })
-	if i < 0 {
-		return nil
+// setLostAside moves the state of a lost copy aside without reading it, so that no fault in the state or
+// the log holds up the node. It reports whether the replica is such a copy, and has a state.
+func (rc *Reconciler) setLostAside(r datadir.ReplicaID) (isAside bool, err error) {
+	if !rc.isLostFolder(datadir.ReplicaName(r.Shard, r.Replica)) {
+		return false, nil
 	}
-	list.Lost = slices.Clone(list.Lost)
-	list.Lost[i].Incomplete = why.Error()
-	return rc.writeShards(list)
+	if err := rc.Dir.SetAside(r); err != nil {
+		return false, err
+	}
+	aside, err := rc.Dir.Aside(r.Shard)
+	return slices.Contains(aside, r), err
+}
+
+// CompleteLost applies the rest of a lost copy's log to its state, and then deletes the log. After any
+// error the log stays, because it may have acknowledged transactions that exist nowhere else. The caller
+// has the only access to the copy's folder.
+func (rc *Reconciler) CompleteLost(ctx context.Context, l LostCopy) error {
+	if slices.ContainsFunc(rc.shardList().Lost, func(now LostCopy) bool { return now.Shard == l.Shard && now.Dropped }) {
+		return errors.New("it is partly deleted: discard it again")
+	}
+	r := datadir.ReplicaID{Shard: l.Shard, Replica: l.Replica}
+	if !rc.Replicas.Logs().HasData(r.Shard, r.Replica) {
+		return rc.Self.Ctx.Err() // a stopping node finds no logs
+	}
+	if _, err := os.Stat(l.Dir); err != nil { // opening it would create it
+		return err
+	}
+	if err := rc.applyTail(ctx, r, l.Dir); err != nil {
+		return err
+	}
+	return rc.removeLog(ctx, r)
 }
 
 // LostCopies returns the data that this node has set aside as a member of a site that was given up.
 // It returns nothing until that is complete for all failovers up to an era.
 func (rc *Reconciler) LostCopies(era uint64) (found []LostCopy, complete bool, err error) {
-	if list := rc.shardList(); list.Era < era && len(list.Groups) > 0 {
+	list := rc.shardList()
+	if list.Era < era && len(list.Groups) > 0 {
 		return nil, false, nil
 	}
 	inPlace, err := rc.Dir.Replicas()
 	if err != nil {
 		return nil, false, err
 	}
-	for _, l := range rc.shardList().Lost { // read again: a copy is marked incomplete before it moves
+	for _, l := range list.Lost {
 		if slices.ContainsFunc(inPlace, func(r datadir.ReplicaID) bool { return r.Shard == l.Shard }) {
 			return nil, false, nil
 		}
@@ -131,21 +155,50 @@ func (rc *Reconciler) LostCopies(era uint64) (found []LostCopy, complete bool, e
 			return nil, false, err
 		}
 		for _, r := range aside {
-			l.Dir = rc.asideDir(r)
+			if !l.Dropped && r.Replica > l.Replica { // a crash may have left an earlier one too
+				l.Dir, l.Replica = rc.asideDir(r), r.Replica
+			}
 		}
 		found = append(found, l)
 	}
 	return found, true, nil
 }
 
-// DropLost deletes the data of a lost shard, and then forgets it.
-func (rc *Reconciler) DropLost(shard uint64) error {
+// DropLost deletes the log and the state of a lost shard, and then forgets it. It records its intent
+// first, so that what a crash leaves is never taken for a complete copy.
+func (rc *Reconciler) DropLost(ctx context.Context, shard uint64) error {
+	aside, err := rc.Dir.Aside(shard)
+	if err != nil {
+		return fmt.Errorf("delete set-aside data: %w", err)
+	}
+	rc.saving.Lock()
+	list := rc.shardList()
+	if i := slices.IndexFunc(list.Lost, func(l LostCopy) bool { return l.Shard == shard }); i >= 0 {
+		list.Lost = slices.Clone(list.Lost)
+		list.Lost[i].Dropped = true
+		err = rc.writeShards(list)
+	}
+	rc.saving.Unlock()
+	if err != nil {
+		return err
+	}
+	for _, r := range aside { // the log goes first, because only the folder names it
+		if rc.Replicas.Logs().HasData(r.Shard, r.Replica) {
+			err = rc.removeLog(ctx, r)
+		}
+		if err := cmp.Or(err, rc.Self.Ctx.Err()); err != nil { // a stopping node finds no logs
+			return fmt.Errorf("delete the log of set-aside data: %w", err)
+		}
+	}
+	if rc.Self.Halted("discard " + strconv.FormatUint(shard, 10)) {
+		return errors.New("halted")
+	}
 	if err := rc.wipeAside(shard); err != nil {
 		return fmt.Errorf("delete set-aside data: %w", err)
 	}
 	rc.saving.Lock()
 	defer rc.saving.Unlock()
-	list := rc.shardList()
+	list = rc.shardList()
 	list.Lost = slices.DeleteFunc(slices.Clone(list.Lost), func(l LostCopy) bool { return l.Shard == shard })
 	return rc.writeShards(list)
 }

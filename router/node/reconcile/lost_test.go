@@ -14,7 +14,7 @@ func TestAnUnreadableFolderIsNotTakenForAnEmptyOne(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(rc.Dir.Path, datadir.AsideDir), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := rc.DropLost(7); err == nil || len(rc.shardList().Lost) != 1 {
+	if err := rc.DropLost(t.Context(), 7); err == nil || len(rc.shardList().Lost) != 1 {
 		t.Errorf("got %v, and %+v is left", err, rc.shardList().Lost)
 	}
 }

@@ -103,13 +103,19 @@ func (rc *Reconciler) inspect(group, dir string, r datadir.ReplicaID) (*Replaced
 	return c, part.Close()
 }
 
-// applyTail applies the rest of a log before the log is deleted and the state is moved aside. After
-// a crash the state can be far behind. rc.unopened is held.
-func (rc *Reconciler) applyTail(ctx context.Context, r datadir.ReplicaID) (err error) {
+// applyTailInPlace applies the rest of a log before the log is deleted and the state is moved aside.
+// rc.unopened is held.
+func (rc *Reconciler) applyTailInPlace(ctx context.Context, r datadir.ReplicaID) error {
 	dir := filepath.Join(rc.Dir.Path, datadir.GroupsDir, datadir.ReplicaName(r.Shard, r.Replica))
 	if entries, err := os.ReadDir(dir); errors.Is(err, os.ErrNotExist) || err == nil && len(entries) == 0 {
 		return nil // a witness has no state
 	}
+	return rc.applyTail(ctx, r, dir)
+}
+
+// applyTail returns nil only if the state in dir has durably executed all of its log. After a crash
+// the state can be far behind.
+func (rc *Reconciler) applyTail(ctx context.Context, r datadir.ReplicaID, dir string) (err error) {
 	last, _, err := rc.Replicas.Logs().LogEnd(r.Shard, r.Replica)
 	if err != nil {
 		return err
@@ -119,13 +125,23 @@ func (rc *Reconciler) applyTail(ctx context.Context, r datadir.ReplicaID) (err e
 		return err
 	}
 	defer func() { err = errors.Join(err, part.Close()) }()
-	if part.Position().Index >= last {
-		return nil
+	if part.Position().Index < last {
+		if err := part.Flush(); err != nil {
+			return err // it failed while it opened, so nothing would end a failed Apply
+		}
+		if err := cmp.Or(rc.Replicas.ApplyTail(ctx, part, r), part.Flush()); err != nil {
+			return err
+		}
 	}
-	if err := part.Flush(); err != nil {
-		return err // it failed while it opened, so nothing would end a failed Apply
+	// A state that has halted or diverged takes further entries without executing them.
+	if f := part.Fault(); f != nil {
+		return fmt.Errorf("this program can't execute entry %d: %s", f.Index, f.Reason)
 	}
-	return errors.Join(rc.Replicas.ApplyTail(ctx, part, r), part.Flush())
+	v, err := part.View()
+	if err == nil {
+		v.Close()
+	}
+	return err
 }
 
 // moveSeeds moves the data that a group is rebuilt from into the groups folder. It comes from

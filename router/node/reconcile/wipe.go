@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"slices"
 
-	"lockstep/engine/store"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/datadir"
 	"lockstep/router/node/replica"
@@ -142,7 +141,8 @@ func (rc *Reconciler) retire(ctx context.Context, c *replica.Replica) error {
 	return nil
 }
 
-// wipe removes a replica's log, evidence and data, in this order.
+// wipe removes a replica's log, evidence and data, in this order. A lost copy is only set aside, and
+// keeps its log for CompleteLost.
 func (rc *Reconciler) wipe(ctx context.Context, r datadir.ReplicaID) error {
 	name := datadir.ReplicaName(r.Shard, r.Replica)
 	if g, ok := rc.Replicas.Logs().Group(r.Shard); ok && g.Replica() == r.Replica {
@@ -152,22 +152,19 @@ func (rc *Reconciler) wipe(ctx context.Context, r datadir.ReplicaID) error {
 	}
 	rc.unopened.Lock()
 	defer rc.unopened.Unlock()
-	if rc.Replicas.Logs().HasData(r.Shard, r.Replica) {
+	keepsLog, err := rc.setLostAside(r)
+	if err != nil {
+		return fmt.Errorf("keep the data of the copy %s aside: %w", name, err)
+	}
+	if !keepsLog && rc.Replicas.Logs().HasData(r.Shard, r.Replica) {
 		if rc.keepsAside(r) {
-			if err := rc.applyTail(ctx, r); ctx.Err() != nil {
+			if err := rc.applyTailInPlace(ctx, r); ctx.Err() != nil {
 				return ctx.Err() // progress is kept: a long tail takes several rounds
-			} else if err != nil && rc.isLostFolder(name) && !isUnreadable(err) {
-				return fmt.Errorf("apply the rest of the log of %s, which may have what the cluster lacks: %w", name, err) // a full disk may pass
 			} else if err != nil {
 				rc.Self.Log.Warn("a set-aside copy lacks the end of its log", "replica", name, "error", err)
-				if err := rc.markIncomplete(r.Shard, err); err != nil {
-					return err
-				}
 			}
 		}
-		ctx, cancel := context.WithTimeout(ctx, timing.StopWait)
-		defer cancel()
-		if err := rc.Replicas.Logs().RemoveData(ctx, r.Shard, r.Replica); err != nil {
+		if err := rc.removeLog(ctx, r); err != nil {
 			return fmt.Errorf("wipe the copy %s: %w", name, err)
 		}
 	}
@@ -187,10 +184,10 @@ func (rc *Reconciler) wipe(ctx context.Context, r datadir.ReplicaID) error {
 	return nil
 }
 
-// isUnreadable reports whether an error proves that a log can never be applied. A full disk may
-// show only as a closed store, so every other error counts as passing.
-func isUnreadable(err error) bool {
-	return errors.Is(err, store.ErrCorrupt) || errors.Is(err, txlog.ErrCompacted) || errors.Is(err, txlog.ErrDamaged)
+func (rc *Reconciler) removeLog(ctx context.Context, r datadir.ReplicaID) error {
+	ctx, cancel := context.WithTimeout(ctx, timing.StopWait)
+	defer cancel()
+	return rc.Replicas.Logs().RemoveData(ctx, r.Shard, r.Replica)
 }
 
 // waitsForWipe reports whether a former replica of the shard is still on disk, not counting
@@ -212,9 +209,6 @@ func (rc *Reconciler) Leftovers() (shards []uint64, revision uint64) {
 // keepsAside reports whether a replica's data is set aside instead of wiped: another replica here
 // or a witness replaced it, or its group was rebuilt.
 func (rc *Reconciler) keepsAside(r datadir.ReplicaID) bool {
-	if rc.isLostFolder(datadir.ReplicaName(r.Shard, r.Replica)) {
-		return true
-	}
 	cat := rc.Catalog.Current()
 	i := slices.IndexFunc(cat.Groups, func(g catalog.Group) bool {
 		return g.Shard == r.Shard || g.Origin != nil && slices.Contains(g.Origin.Formers, r.Shard)

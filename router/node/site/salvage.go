@@ -52,7 +52,8 @@ type Salvager struct {
 		Restore(ctx context.Context, spec api.RestoreSpec, recording io.Reader) (api.Restored, error)
 	}
 	Reconciler interface {
-		DropLost(shard uint64) error
+		CompleteLost(ctx context.Context, l reconcile.LostCopy) error
+		DropLost(ctx context.Context, shard uint64) error
 		IsCurrent(ctx context.Context, cat *catalog.Catalog, group string) bool
 		LostCopies(era uint64) (found []reconcile.LostCopy, complete bool, err error)
 	}
@@ -125,10 +126,14 @@ func (s *Salvager) survey(ctx context.Context) (found []foundCopy, missing []str
 		}
 	}
 	slices.Sort(missing)
-	slices.SortFunc(found, func(a, b foundCopy) int {
-		return cmp.Or(cmp.Compare(a.Group, b.Group), cmp.Compare(b.Failover, a.Failover), cmp.Compare(b.Last, a.Last), cmp.Compare(a.Error, b.Error), cmp.Compare(a.Node, b.Node))
-	})
+	slices.SortFunc(found, bestFirst)
 	return found, missing, nil
+}
+
+// bestFirst prefers a complete copy, unless an incomplete one has later revisions.
+func bestFirst(a, b foundCopy) int {
+	return cmp.Or(cmp.Compare(a.Group, b.Group), cmp.Compare(b.Failover, a.Failover), cmp.Compare(b.Last, a.Last),
+		cmp.Compare(a.Error, b.Error), cmp.Compare(a.Incomplete, b.Incomplete), cmp.Compare(a.Node, b.Node))
 }
 
 // SetAside lists the set-aside data of all nodes.
@@ -177,7 +182,7 @@ func (s *Salvager) Salvage(ctx context.Context, spec api.SalvageSpec) (api.Salva
 		if c.Error != "" {
 			a.Page.Notes = append(a.Page.Notes, fmt.Sprintf("the data on %s can't be read, and may have more: %s", c.Node, c.Error))
 		} else if c.Incomplete != "" {
-			a.Page.Notes = append(a.Page.Notes, fmt.Sprintf("the data on %s lacks the end of its log, so later transactions may be missing: %s", c.Node, c.Incomplete))
+			a.Page.Notes = append(a.Page.Notes, fmt.Sprintf("the data on %s lacks the end of its log, so later transactions may be missing; the node keeps the log and tries again: %s", c.Node, c.Incomplete))
 		}
 	}
 	return a.Page, nil
@@ -196,7 +201,7 @@ func (s *Salvager) Discard(ctx context.Context, spec api.SalvageSpec) (api.SetAs
 		}
 	}
 	for _, c := range found { // the best comes first, and a fork of it stops the whole request
-		if _, err := s.ask(ctx, c.At, salvageQuestion{Era: c.Failover, Shard: c.Shard, Discard: true}); err != nil {
+		if _, err := s.ask(ctx, c.At, salvageQuestion{SalvageSpec: spec, Era: c.Failover, Shard: c.Shard, Discard: true}); err != nil {
 			return list, salvageProblem(c, err)
 		}
 		list.Copies = append(list.Copies, c.SetAside)

@@ -97,7 +97,7 @@ func (s *Salvager) fork(ctx context.Context, h *heldCopy, spec api.SalvageSpec) 
 	}
 	cat := s.Catalog.Current()
 	if g, ok := cat.Group(spec.As); ok && slices.ContainsFunc(cat.RecoveriesOf(g), func(r api.Recovered) bool {
-		return strings.HasSuffix(r.Backup, " "+h.Group) && r.Revision == h.last
+		return strings.HasSuffix(r.Backup, " "+h.Group) && r.Revision == h.found.Load().last
 	}) {
 		return nil
 	}

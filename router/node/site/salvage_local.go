@@ -1,16 +1,19 @@
 package site
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
 	"lockstep/engine/partition"
+	"lockstep/engine/store"
 	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/process"
@@ -19,61 +22,120 @@ import (
 	"lockstep/router/node/timing"
 )
 
-// salvageEvery is how often Run looks for a new catalog.
-const salvageEvery = 250 * time.Millisecond
+const (
+	// salvageEvery is how often Run looks for a new catalog.
+	salvageEvery = 250 * time.Millisecond
+	// A copy with a fault is tried again after firstRetry. The pause doubles up to lastRetry, because
+	// damage doesn't pass and each try may write to the node's log.
+	firstRetry = time.Second
+	lastRetry  = 5 * time.Minute
+	// closeWait limits the wait for a state that has failed, which closes in the background.
+	closeWait = time.Second
+)
 
-// heldCopy is data that this node has set aside. It never changes, so it is examined once.
+// heldCopy is data that this node has set aside.
 type heldCopy struct {
 	reconcile.LostCopy
-	last   uint64
-	broken error
-	spare  atomic.Bool   // the cluster has all of it, but perhaps only once
-	turn   chan struct{} // has an element while the folder is in use
+	found atomic.Pointer[condition]
+	spare atomic.Bool   // the cluster has all of it, but perhaps only once
+	turn  chan struct{} // has an element while the folder is in use
+
+	// Only Run uses these.
+	pause time.Duration
+	tried time.Time
 }
+
+// condition is the result of the latest look at a copy. Once it is whole, it never changes.
+type condition struct {
+	last       uint64
+	broken     string // why the state can't be read
+	incomplete string // why the rest of the log is not applied
+}
+
+func (c *condition) isWhole() bool { return c.broken == "" && c.incomplete == "" }
 
 // Run records what failovers have kept, and follows this node's set-aside data, until the node stops.
 func (s *Salvager) Run() {
 	recorded := map[uint64]bool{}
 	for seen := uint64(0); s.Self.Ctx.Err() == nil; process.Sleep(s.Self.Ctx, salvageEvery) {
 		cat := s.Catalog.Current()
-		if cat.Sites.Era == 0 || cat.Revision == seen {
+		if cat.Sites.Era == 0 {
 			continue
 		}
+		if s.retry() {
+			seen = 0
+		}
+		if cat.Revision == seen {
+			continue
+		}
+		fresh, listed := s.findFresh(cat)
 		ctx, cancel := context.WithTimeout(s.Self.Ctx, timing.CatalogWait)
-		if examined := s.examine(ctx, cat); s.recordKept(ctx, cat, recorded) && examined {
+		if examined := listed && s.examine(ctx, cat, fresh); s.recordKept(ctx, cat, recorded) && examined {
 			seen = cat.Revision
 		}
 		cancel()
 	}
 }
 
-// examine finds new set-aside data, and deletes what has nothing that the cluster lacks.
-func (s *Salvager) examine(ctx context.Context, cat *catalog.Catalog) (complete bool) {
-	s.mu.Lock()
-	held, era := slices.Clone(s.held), s.era
-	s.mu.Unlock()
-	var fresh []*heldCopy
-	if era < cat.Sites.Era {
-		lost, complete, err := s.Reconciler.LostCopies(cat.Sites.Era)
-		if err != nil {
-			s.Self.Log.Warn("the set-aside data can't be listed; retrying", "error", err)
-			process.Sleep(ctx, timing.AskWait)
-		}
-		if !complete {
-			return false
-		}
-		for _, l := range lost {
-			if !slices.ContainsFunc(held, func(h *heldCopy) bool { return h.Shard == l.Shard }) {
-				fresh = append(fresh, s.inspect(l))
+// findFresh inspects the data that was set aside since the last failover that s.held covers.
+func (s *Salvager) findFresh(cat *catalog.Catalog) (fresh []*heldCopy, complete bool) {
+	held, era := s.holds()
+	if era >= cat.Sites.Era {
+		return nil, true
+	}
+	lost, complete, err := s.Reconciler.LostCopies(cat.Sites.Era)
+	if err != nil {
+		s.Self.Log.Warn("the set-aside data can't be listed; retrying", "error", err)
+		process.Sleep(s.Self.Ctx, timing.AskWait)
+	}
+	for _, l := range lost {
+		if !slices.ContainsFunc(held, func(h *heldCopy) bool { return h.Shard == l.Shard }) {
+			h := &heldCopy{LostCopy: l, turn: make(chan struct{}, 1)}
+			if h.found.Store(&condition{}); l.Dir != "" {
+				s.inspect(h)
 			}
+			fresh = append(fresh, h)
 		}
 	}
+	return fresh, complete
+}
+
+// retry inspects the copies with a fault whose pause is over. It reports whether one is whole now.
+func (s *Salvager) retry() (mended bool) {
+	held, _ := s.holds()
+	for _, h := range held {
+		if h.found.Load().isWhole() || time.Since(h.tried) < h.pause {
+			continue
+		}
+		select {
+		case h.turn <- struct{}{}:
+			if now, _ := s.holds(); slices.Contains(now, h) {
+				s.inspect(h)
+			}
+			<-h.turn
+			mended = mended || h.found.Load().isWhole()
+		default: // it is being read
+		}
+	}
+	return mended
+}
+
+func (s *Salvager) holds() (held []*heldCopy, era uint64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Clone(s.held), s.era
+}
+
+// examine adds fresh to the set-aside data, and deletes what has nothing that the cluster lacks.
+func (s *Salvager) examine(ctx context.Context, cat *catalog.Catalog, fresh []*heldCopy) (complete bool) {
+	held, _ := s.holds()
 	complete = true
 	dropped := func(h *heldCopy) bool {
 		if h.Dir != "" {
 			g, _ := cat.Group(h.Group)
 			kept, known := keptAtLeast(cat, g, h.Shard)
-			if h.spare.Store(known && h.last <= kept && h.broken == nil && h.Incomplete == ""); !h.spare.Load() {
+			found := h.found.Load()
+			if h.spare.Store(known && found.last <= kept && found.isWhole()); !h.spare.Load() {
 				return false
 			}
 			if !s.isCopied(ctx, cat, g) {
@@ -81,7 +143,7 @@ func (s *Salvager) examine(ctx context.Context, cat *catalog.Catalog) (complete 
 				return false
 			}
 		}
-		err := s.drop(ctx, h)
+		err := s.drop(ctx, h, nil)
 		if err != nil {
 			complete = false
 			s.Self.Log.Info("set-aside data that the cluster has too is not deleted yet; retrying", "group", h.Group, "reason", err)
@@ -112,27 +174,40 @@ func (s *Salvager) isCopied(ctx context.Context, cat *catalog.Catalog, g catalog
 	})
 }
 
-func (s *Salvager) inspect(l reconcile.LostCopy) *heldCopy {
-	h := &heldCopy{LostCopy: l, turn: make(chan struct{}, 1)}
-	if l.Dir != "" {
-		h.broken = s.read(context.Background(), h, func(part *partition.Partition) error {
-			h.last = part.Position().Revision
-			return nil
-		})
+// inspect applies the rest of a copy's log, and notes what the state has then. The caller has the only
+// access to the folder.
+func (s *Salvager) inspect(h *heldCopy) {
+	var found condition
+	if err := s.Reconciler.CompleteLost(s.Self.Ctx, h.LostCopy); err != nil {
+		found.incomplete = oneLine(err)
 	}
-	return h
+	if err := s.open(s.Self.Ctx, h, func(part *partition.Partition) error {
+		found.last = part.Position().Revision
+		return nil
+	}); err != nil {
+		found.broken = oneLine(err)
+	}
+	h.tried, h.pause = time.Now(), min(max(2*h.pause, firstRetry), lastRetry)
+	switch before := h.found.Swap(&found); {
+	case *before == found || s.Self.Ctx.Err() != nil:
+	case !found.isWhole():
+		s.Self.Log.Warn("set-aside data has a fault; it stays until it is discarded, and is tried again", "group", h.Group, "folder", h.Dir, "error", cmp.Or(found.incomplete, found.broken))
+	case !before.isWhole():
+		s.Self.Log.Info("set-aside data is complete now", "group", h.Group, "revision", found.last)
+	}
 }
 
+// oneLine makes joined errors fit into a table.
+func oneLine(err error) string { return strings.ReplaceAll(err.Error(), "\n", "; ") }
+
 func (s *Salvager) describe(h *heldCopy) api.SetAside {
-	c := api.SetAside{Group: h.Group, Node: s.Self.Config.Name, Failover: h.Era, Last: h.last, Incomplete: h.Incomplete}
+	found := h.found.Load()
+	c := api.SetAside{Group: h.Group, Node: s.Self.Config.Name, Failover: h.Era, Last: found.last, Error: found.broken, Incomplete: found.incomplete}
 	cat := s.Catalog.Current()
 	g, _ := cat.Group(h.Group)
 	kept, known := keptAtLeast(cat, g, h.Shard)
 	parted, recorded, _ := s.recordedKept(h.Shard) // without it, kept is shown as a lower bound
 	c.Kept, c.Unknown, c.AtLeast = kept, !known, known && (!recorded || parted != kept)
-	if h.broken != nil {
-		c.Error = h.broken.Error()
-	}
 	return c
 }
 
@@ -151,24 +226,38 @@ func (s *Salvager) use(ctx context.Context, h *heldCopy, work func() error) erro
 
 // read opens a copy's state. Nothing is applied to it.
 func (s *Salvager) read(ctx context.Context, h *heldCopy, work func(*partition.Partition) error) error {
-	return s.use(ctx, h, func() error {
-		if _, err := os.Stat(h.Dir); err != nil { // it was discarded meanwhile, and Open would create it
-			return err
-		}
-		part := s.Replicas.OfflineState(h.Group, h.Dir, nil)
-		if _, err := part.Open(ctx.Done()); err != nil {
-			return err
-		}
-		return errors.Join(work(part), part.Close())
-	})
+	return s.use(ctx, h, func() error { return s.open(ctx, h, work) })
 }
 
-func (s *Salvager) drop(ctx context.Context, h *heldCopy) error {
+// open is read for a caller that has the only access to the folder.
+func (s *Salvager) open(ctx context.Context, h *heldCopy, work func(*partition.Partition) error) error {
+	if _, err := os.Stat(h.Dir); err != nil { // it was discarded meanwhile, and Open would create it
+		return err
+	}
+	part := s.Replicas.OfflineState(h.Group, h.Dir, nil)
+	soon, cancel := context.WithTimeout(ctx, closeWait)
+	defer cancel()
+	failed, _ := process.Await(soon, s.Self, func() (error, bool) {
+		_, err := part.Open(ctx.Done())
+		return err, !errors.Is(err, store.ErrLocked)
+	})
+	if failed != nil {
+		return failed
+	}
+	return errors.Join(work(part), part.Close())
+}
+
+// drop deletes a copy, unless through is set and it has a later revision.
+func (s *Salvager) drop(ctx context.Context, h *heldCopy, through *uint64) error {
 	return s.use(ctx, h, func() error {
-		if err := s.Reconciler.DropLost(h.Shard); err != nil {
+		last := h.found.Load().last
+		if through != nil && last > *through {
+			return &api.Problem{Code: "changed", Group: h.Group, Detail: fmt.Sprintf("%s has just read group %s up to revision %d, and only %d was confirmed: look at it with lockstep site salvage %[2]s, and repeat the command", s.Self.Config.Name, h.Group, last, *through)}
+		}
+		if err := s.Reconciler.DropLost(ctx, h.Shard); err != nil {
 			return err
 		}
-		s.Self.Log.Info("deleted set-aside data", "group", h.Group, "failover", h.Era, "revision", h.last)
+		s.Self.Log.Info("deleted set-aside data", "group", h.Group, "failover", h.Era, "revision", last)
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.held = slices.DeleteFunc(s.held, func(other *heldCopy) bool { return other == h })
@@ -187,9 +276,7 @@ func (s *Salvager) Answer(ctx context.Context, asked remote.Question) (any, erro
 }
 
 func (s *Salvager) answer(ctx context.Context, q salvageQuestion) (a salvageAnswer, err error) {
-	s.mu.Lock()
-	held, era := slices.Clone(s.held), s.era
-	s.mu.Unlock()
+	held, era := s.holds()
 	if era < q.Era {
 		return a, &api.Problem{Code: "starting", Detail: fmt.Sprintf("node %s is still looking at its data from before the failover: try again", s.Self.Config.Name)}
 	}
@@ -203,9 +290,9 @@ func (s *Salvager) answer(ctx context.Context, q salvageQuestion) (a salvageAnsw
 	case i < 0:
 		err = &api.Problem{Code: "not_found", Detail: fmt.Sprintf("the set-aside data of group %s was just deleted", q.Group)}
 	case q.Discard:
-		err = s.drop(ctx, held[i])
-	case held[i].broken != nil:
-		err = &api.Problem{Code: "invalid", Detail: fmt.Sprintf("node %s can't read its set-aside data of group %s in %s, and tries again when it starts: %v", s.Self.Config.Name, q.Group, held[i].Dir, held[i].broken)}
+		err = s.drop(ctx, held[i], q.Through)
+	case held[i].found.Load().broken != "":
+		err = &api.Problem{Code: "invalid", Detail: fmt.Sprintf("node %s can't read its set-aside data of group %s in %s, and keeps trying: %s", s.Self.Config.Name, q.Group, held[i].Dir, held[i].found.Load().broken)}
 	default:
 		a.Page, err = s.salvage(ctx, held[i], q.SalvageSpec)
 	}

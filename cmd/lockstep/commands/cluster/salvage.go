@@ -120,6 +120,9 @@ func (s *salvage) confirm(ctx context.Context, cl *client.Client, group string) 
 		if c.Error != "" {
 			has = "which can't be read"
 		}
+		if c.Incomplete != "" {
+			has += ", and a log that may have later transactions"
+		}
 		d.Parts, through = append(d.Parts, cli.Plain("on "+c.Node+", "+has)), max(through, c.Last)
 	}
 	warnOfMissing(s.Err, list.Missing)
@@ -169,10 +172,12 @@ func setAsideTable(w io.Writer, doc json.RawMessage) error {
 	for _, c := range list.Copies {
 		kept := strconv.FormatUint(c.Kept, 10)
 		switch {
+		case c.Error != "" && c.Incomplete != "":
+			t.Add(c.Group, c.Node, c.Failover, kept, "", "can't be read, so its log is kept and tried again: "+c.Error)
 		case c.Error != "":
 			t.Add(c.Group, c.Node, c.Failover, kept, "", "can't be read: "+c.Error)
 		case c.Incomplete != "":
-			t.Add(c.Group, c.Node, c.Failover, kept, c.Last, "lacks the end of its log: "+c.Incomplete)
+			t.Add(c.Group, c.Node, c.Failover, kept, c.Last, "lacks the end of its log, which is kept and tried again: "+c.Incomplete)
 		case c.Unknown:
 			t.Add(c.Group, c.Node, c.Failover, "", c.Last, "only the old site had this group")
 		case c.Last <= c.Kept:
