@@ -149,6 +149,9 @@ func (n *Node) CopyFolder(group string) string {
 // StandbyMark returns a group's mark in the catalog.
 func (n *Node) StandbyMark(group string) uint64 { return n.catalog.Current().StandbyMark(group) }
 
+// AwaitsCatalog reports whether the node's replica of the catalog is empty.
+func (n *Node) AwaitsCatalog() bool { return n.replicas.System().State.Position().Revision == 0 }
+
 // HasLog reports whether a replica's log is on disk.
 func (n *Node) HasLog(group string, replica uint64) bool {
 	return n.replicas.Logs().HasData(n.replicas.Get(group).Shard, replica)

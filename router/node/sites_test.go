@@ -423,3 +423,44 @@ func TestSlowANodeStartsAfterLosingItsVoteInTheCatalog(t *testing.T) {
 	n1.start()
 	n1.awaitReady()
 }
+
+// The others have left their catalog for one that they never receive. They return to it, also after a restart.
+func TestSlowTheNodeThatRebuildsTheCatalogIsLost(t *testing.T) {
+	t.Parallel()
+	var halting atomic.Bool
+	var invited sync.Map
+	east, west := sites(t, 3, func(cfg *node.Config) {
+		node.Halt(cfg, func(at string) bool {
+			halts := at == "rejoin" && halting.Load()
+			if halts {
+				invited.Store(cfg.Name, true)
+			}
+			return halts
+		})
+	})
+	east[0].openAccount("a")
+	each(west, func(m *member) { m.hasAccount("a") })
+	each(east, (*member).crash)
+	order := fmt.Sprintf(`{"token": %q}`, west[0].failoverPlan("west").Token)
+	halting.Store(true)
+	west[0].ask("POST", "/v1/sites/west/failover?timeout=1", "application/json", []byte(order))
+	var others []*member
+	awaits(t, "two nodes know of the new catalog", func() bool {
+		others = slices.DeleteFunc(slices.Clone(west), func(m *member) bool { _, is := invited.Load(m.cfg.Name); return !is })
+		return len(others) == 2
+	})
+	source := west[slices.IndexFunc(west, func(m *member) bool { return !slices.Contains(others, m) })]
+	source.crash()
+	halting.Store(false)
+	awaitsAll(t, others, "the catalog is left", (*member).AwaitsCatalog)
+	others[1].crash()
+	others[1].start()
+	awaitsAll(t, others, "the former catalog is back", func(m *member) bool { return !m.AwaitsCatalog() })
+	others[0].failover("west")
+	// The lost node may have used the revisions of the first failover.
+	if first := others[1].openAccount("b"); first < 2*catalog.EraGap+1_000_000 || !others[1].hasAccount("a") {
+		t.Errorf("the group goes on at revision %d, or has lost its account", first)
+	}
+	source.start()
+	awaits(t, "the lost node follows", func() bool { return source.sites().Failovers == 2 && source.sites().Fenced == "" })
+}

@@ -37,6 +37,15 @@ type Identity struct {
 	Catalog uint64   `json:"catalog,omitempty"`
 	Shard   uint64   `json:"catalog_shard,omitempty"`
 	Renewal *Renewal `json:"catalog_renewal,omitempty"`
+	// Former is the replica of the catalog that this node left in a failover.
+	Former *FormerCatalog `json:"former_catalog,omitempty"`
+}
+
+// FormerCatalog has earlier values of an identity's Catalog, Shard and System.
+type FormerCatalog struct {
+	Catalog uint64 `json:"catalog"`
+	Shard   uint64 `json:"shard"`
+	Replica uint64 `json:"replica"`
 }
 
 // Renewal is an order to rebuild the catalog from this node's replica. It stays in the identity

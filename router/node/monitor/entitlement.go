@@ -58,6 +58,9 @@ func (mon *Monitor) NoteEntitlement(t Entitlement) {
 	}
 }
 
+// ResetEntitlement forgets all entitlements but the one in the node's identity.
+func (mon *Monitor) ResetEntitlement() { mon.entitled.Store(EntitlementIn(&mon.Dir.Identity)) }
+
 // RemovedError returns ErrRemoved with advice for the operator.
 func (mon *Monitor) RemovedError() error {
 	return fmt.Errorf("%w: its data folder %s can't be used again; to bring it back, give it an empty folder and join it again", ErrRemoved, mon.Dir.Path)

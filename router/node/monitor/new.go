@@ -38,7 +38,7 @@ type Monitor struct {
 func New(d Deps) *Monitor {
 	mon := &Monitor{Deps: d, reports: map[txlog.NodeID]LastReport{}, missed: map[txlog.NodeID]time.Time{}}
 	mon.pulse.board, mon.pulse.started = heartbeat.NewBoard(d.Self.Config.Name, catalog.SystemGroup), time.Now()
-	mon.entitled.Store(EntitlementIn(&d.Dir.Identity))
+	mon.ResetEntitlement()
 	mon.stateChanges = prometheus.NewCounterVec(prometheus.CounterOpts{Name: "lockstep_supervision_changes_total",
 		Help: "How often a node was found available, suspect or unavailable by this one, for any of their groups."}, []string{"peer", "state"})
 	return mon

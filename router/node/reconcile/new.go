@@ -110,6 +110,7 @@ type Monitor interface {
 	Entitlement() *monitor.Entitlement
 	EntitlementOf(peer txlog.NodeID) monitor.Entitlement
 	NoteEntitlement(t monitor.Entitlement)
+	ResetEntitlement()
 	RemovedError() error
 	RemovedSince() int64
 }

@@ -214,17 +214,43 @@ func (rc *Reconciler) leave(ctx context.Context, sys *replica.Replica) (leaving 
 // rejoinSystem restarts the system group if this node was given a new replica id. The old replica's
 // data is wiped after the node has caught up.
 func (rc *Reconciler) rejoinSystem(ctx context.Context) error {
-	if !rc.Monitor.Entitlement().After(monitor.EntitlementIn(&rc.Dir.Identity)) || rc.Self.Halted("rejoin") {
+	returns := rc.waitsInVain()
+	if !returns && !rc.Monitor.Entitlement().After(monitor.EntitlementIn(&rc.Dir.Identity)) || rc.Self.Halted("rejoin") {
 		return nil
 	}
-	if err := rc.stopSystem(ctx); err != nil {
+	err := rc.stopSystem(ctx)
+	if err != nil {
 		return err
 	}
-	if err := rc.StartSystem(); err != nil {
+	if returns {
+		err = rc.returnToFormer()
+	}
+	if err == nil {
+		err = rc.StartSystem()
+	}
+	if err != nil {
 		rc.Self.Fatal(err) // no catalog is open now; a restart continues from here
-		return err
 	}
-	return nil
+	return err
+}
+
+// waitsInVain reports whether this node has left its catalog in a failover, and the new one doesn't come.
+// The node that rebuilt it may be lost, and another failover needs the former one.
+func (rc *Reconciler) waitsInVain() bool {
+	sys, id := rc.Replicas.System(), &rc.Dir.Identity
+	return id.Former != nil && sys.State.Position().Revision == 0 && !sys.HasPrimary() && time.Since(sys.Opened) > timing.CatalogPatience &&
+		rc.Dir.Has(catalog.SystemShardOf(&datadir.Identity{Shard: id.Former.Shard}), id.Former.Replica)
+}
+
+// returnToFormer lets the former replica of the catalog start again. It stays fenced, and any node that
+// has a newer catalog ends this.
+func (rc *Reconciler) returnToFormer() error {
+	id := &rc.Dir.Identity
+	id.Catalog, id.Shard, id.System, id.Former = id.Former.Catalog, id.Former.Shard, id.Former.Replica, nil
+	rc.catalogRebuilt = false
+	rc.Monitor.ResetEntitlement()
+	rc.Self.Log.Warn("the node with the failover's catalog doesn't answer: start it, or repeat lockstep site failover")
+	return rc.Dir.Save()
 }
 
 // adoptEntitlement stores this node's new replica id in the system group, before the replica starts.
@@ -235,6 +261,12 @@ func (rc *Reconciler) adoptEntitlement() error {
 	}
 	if t.Catalog > id.Catalog {
 		rc.caughtUp, rc.begun, rc.catalogRebuilt = false, time.Time{}, true
+	}
+	if sys := rc.Replicas.System(); sys != nil && sys.State.Position().Revision > 0 {
+		id.Former = nil
+		if id.Catalog < rc.Hooks.LastFailover().Catalog && id.Catalog < t.Catalog {
+			id.Former = &datadir.FormerCatalog{Catalog: id.Catalog, Shard: id.Shard, Replica: id.System}
+		}
 	}
 	id.System, id.Catalog, id.Shard = t.Replica, t.Catalog, t.Shard
 	if err := rc.Dir.Save(); err != nil {

@@ -44,7 +44,9 @@ func (k *Keeper) CompleteFailover(ctx context.Context, sys *replica.Replica, r *
 		return err
 	}
 	err = k.eachSource(ctx, sys, &t, func(g catalog.Group, s recovery.Source) ([]byte, error) {
-		return json.Marshal(raise(catalog.RevisionCounter+g.Name, cat.BeginsAfterFailover(g.Name, s.Revision)))
+		// The source of a failover that was given up may have taken writes.
+		abandoned := r.Era - min(cat.Sites.Era+1, r.Era)
+		return json.Marshal(raise(catalog.RevisionCounter+g.Name, cat.BeginsAfterFailover(g.Name, s.Revision)+abandoned*catalog.EraGap))
 	})
 	if err != nil {
 		return err
