@@ -338,5 +338,5 @@ groups:
         labels: {severity: notice}
         annotations:
           summary: 'The schedules and delayed calls of {{ $labels.group }} have been paused for an hour.'
-          runbook: 'Forked and restored groups begin like this. If they should run: lockstep schedule resume {{ $labels.group }}.'
+          runbook: 'A fork, a restore or a failover pauses them. If they should run: lockstep schedule resume {{ $labels.group }}.'
           runbook_url: '{{ with query "lockstep_node_info" }}{{ . | first | label "url" }}{{ end }}/alerts/LockstepTimersPaused'

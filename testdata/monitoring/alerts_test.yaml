@@ -365,7 +365,7 @@ tests:
           - exp_labels: {severity: notice, group: shop}
             exp_annotations:
               summary: 'The schedules and delayed calls of shop have been paused for an hour.'
-              runbook: 'Forked and restored groups begin like this. If they should run: lockstep schedule resume shop.'
+              runbook: 'A fork, a restore or a failover pauses them. If they should run: lockstep schedule resume shop.'
               runbook_url: '/alerts/LockstepTimersPaused'
   - name: The standby site is cut off and still sees its own copies; one alert fires
     interval: 15s
