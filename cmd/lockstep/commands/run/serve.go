@@ -178,10 +178,13 @@ func newLog(w io.Writer, cfg settings.Config, debug *debugServer) *slog.Logger {
 	if cfg.Debug != "" {
 		w = io.MultiWriter(w, &debug.recent)
 	}
+	var format slog.Handler = slog.NewTextHandler(w, options)
 	if cfg.LogFormat == "json" {
-		return slog.New(loglimit.Handler(slog.NewJSONHandler(w, options)))
+		format = slog.NewJSONHandler(w, options)
 	}
-	return slog.New(loglimit.Handler(slog.NewTextHandler(w, options)))
+	log := slog.New(loglimit.Handler(format))
+	slog.SetDefault(log) // the Raft library's store uses package log, and repeats an error without a pause
+	return log
 }
 
 // checkConfig reports mistakes in a node's configuration without starting it.
