@@ -177,7 +177,7 @@ func (s *Server) explainFence(p *api.Problem) {
 	if s.cfg.Fenced == nil || p.Code != "no_primary" && p.Code != "no_quorum" {
 		return
 	}
-	if why := s.cfg.Fenced(); why != "" {
+	if why := s.cfg.Fenced(p.Group); why != "" {
 		p.Detail = why
 	}
 }

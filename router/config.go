@@ -54,8 +54,8 @@ type Config struct {
 	// ExactNumbers reports whether numbers that only decimals can hold keep their digits in the
 	// fingerprint of a request. All nodes must then know entry.Fingerprint.Refined. It is optional.
 	ExactNumbers func() bool
-	// Fenced says why the node takes no part in its groups, or returns "". It is optional.
-	Fenced func() string
+	// Fenced says why the node takes no part in a group, or returns "". It is optional.
+	Fenced func(group string) string
 
 	// Applied returns a number that grows by one with each transaction that the node applies. Heavy
 	// SQL statements pause while it grows. It is optional.

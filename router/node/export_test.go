@@ -152,6 +152,9 @@ func (n *Node) StandbyMark(group string) uint64 { return n.catalog.Current().Sta
 // AwaitsCatalog reports whether the node's replica of the catalog is empty.
 func (n *Node) AwaitsCatalog() bool { return n.replicas.System().State.Position().Revision == 0 }
 
+// CatalogHasLeader reports whether the node's replica of the catalog knows a leader.
+func (n *Node) CatalogHasLeader() bool { return n.replicas.System().HasPrimary() }
+
 // HasLog reports whether a replica's log is on disk.
 func (n *Node) HasLog(group string, replica uint64) bool {
 	return n.replicas.Logs().HasData(n.replicas.Get(group).Shard, replica)

@@ -3,6 +3,7 @@ package node_test
 import (
 	"encoding/json"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 	"sync"
@@ -12,6 +13,7 @@ import (
 	"lockstep/router/api"
 	"lockstep/router/node"
 	"lockstep/router/node/catalog"
+	"lockstep/txlog"
 	"lockstep/txlog/testkit/wait"
 )
 
@@ -250,6 +252,12 @@ func TestSlowASiteStopsBeforeTheRevisionsOfAFailover(t *testing.T) {
 	if got := n1.status().Groups[0].Revision; got < last+headroom-1 {
 		t.Errorf("the group stopped at revision %d, only %d after the standby was lost", got, got-last)
 	}
+	if s := n1.sites(); s.Fenced != "" {
+		t.Errorf("one group has fenced the whole node: %s", s.Fenced)
+	}
+	if text := n1.must("GET", "/v1/status", ""); !strings.Contains(text, "next revisions of bank") || strings.Contains(text, "group recover") {
+		t.Errorf("the status is %s", text)
+	}
 	n2.start()
 	last = write()
 	awaits(t, "the mark moves again", func() bool { return n1.StandbyMark("bank") >= last-1 })
@@ -424,35 +432,46 @@ func TestSlowANodeStartsAfterLosingItsVoteInTheCatalog(t *testing.T) {
 	n1.awaitReady()
 }
 
+// heldSnapshot sends no state while held is set.
+type heldSnapshot struct {
+	txlog.StateMachine
+	held *atomic.Bool
+}
+
+func (s heldSnapshot) SaveSnapshot(fixed any, w io.Writer, stop <-chan struct{}) error {
+	if s.held.Load() {
+		<-stop
+		return txlog.ErrStopped
+	}
+	return s.StateMachine.SaveSnapshot(fixed, w, stop)
+}
+
 // The others have left their catalog for one that they never receive. They return to it, also after a restart.
 func TestSlowTheNodeThatRebuildsTheCatalogIsLost(t *testing.T) {
 	t.Parallel()
-	var halting atomic.Bool
-	var invited sync.Map
+	var held atomic.Bool
 	east, west := sites(t, 3, func(cfg *node.Config) {
-		node.Halt(cfg, func(at string) bool {
-			halts := at == "rejoin" && halting.Load()
-			if halts {
-				invited.Store(cfg.Name, true)
+		cfg.Overrides.Plant = func(group string, sm txlog.StateMachine) txlog.StateMachine {
+			if group != catalog.SystemGroup {
+				return sm
 			}
-			return halts
-		})
+			return heldSnapshot{sm, &held}
+		}
 	})
 	east[0].openAccount("a")
 	each(west, func(m *member) { m.hasAccount("a") })
 	each(east, (*member).crash)
 	order := fmt.Sprintf(`{"token": %q}`, west[0].failoverPlan("west").Token)
-	halting.Store(true)
-	west[0].ask("POST", "/v1/sites/west/failover?timeout=1", "application/json", []byte(order))
+	held.Store(true)
 	var others []*member
-	awaits(t, "two nodes know of the new catalog", func() bool {
-		others = slices.DeleteFunc(slices.Clone(west), func(m *member) bool { _, is := invited.Load(m.cfg.Name); return !is })
+	awaits(t, "two nodes have heard the new catalog's leader", func() bool {
+		west[0].ask("POST", "/v1/sites/west/failover?timeout=1", "application/json", []byte(order))
+		others = slices.DeleteFunc(slices.Clone(west), func(m *member) bool { return !m.AwaitsCatalog() || !m.CatalogHasLeader() })
 		return len(others) == 2
 	})
 	source := west[slices.IndexFunc(west, func(m *member) bool { return !slices.Contains(others, m) })]
 	source.crash()
-	halting.Store(false)
-	awaitsAll(t, others, "the catalog is left", (*member).AwaitsCatalog)
+	held.Store(false)
 	others[1].crash()
 	others[1].start()
 	awaitsAll(t, others, "the former catalog is back", func(m *member) bool { return !m.AwaitsCatalog() })

@@ -3,6 +3,7 @@ package catalog
 import (
 	"encoding/json"
 	"slices"
+	"strings"
 	"time"
 
 	"lockstep/engine/value"
@@ -124,4 +125,16 @@ func SystemShardOf(id *datadir.Identity) uint64 {
 		return id.Shard
 	}
 	return SystemShard
+}
+
+// SkippedInRenewal returns how much a counter skips when the catalog is rebuilt, because lost replicas
+// may have used its next values. era is the catalog's, and next is that of the failover, or else 0.
+func SkippedInRenewal(counter string, value, era, next uint64) uint64 {
+	switch {
+	case counter == "shard" || counter == "system_replica" || strings.HasPrefix(counter, "replica/"):
+		return CountersSkip * max(next, 1) // a failover that was given up may have skipped from the same values
+	case strings.HasPrefix(counter, RevisionCounter) && next > era && value > era*EraGap+EraGap/2:
+		return (next - era) * EraGap // the next era's beginning is not far enough for this name
+	}
+	return 0
 }

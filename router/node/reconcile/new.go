@@ -111,6 +111,7 @@ type Monitor interface {
 	EntitlementOf(peer txlog.NodeID) monitor.Entitlement
 	NoteEntitlement(t monitor.Entitlement)
 	ResetEntitlement()
+	Reachable(id txlog.NodeID) bool
 	RemovedError() error
 	RemovedSince() int64
 }

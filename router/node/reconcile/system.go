@@ -5,7 +5,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"strings"
+	"maps"
+	"slices"
 	"time"
 
 	"lockstep/engine"
@@ -148,22 +149,25 @@ func (rc *Reconciler) recordRenewal(ctx context.Context, r *datadir.Renewal) err
 			"group": "'" + catalog.SystemGroup + "'", "shard": "params.shard", "node": "params.node", "by": "params.by", "time": "timestamp(params.time)", "plan": "params.plan"}}},
 	}
 	params := map[string]any{"shard": r.Shard, "node": rc.Self.ID.String(), "by": r.By, "time": r.Time.Format(time.RFC3339Nano), "plan": r.Plan}
-	skip := catalog.CountersSkip * max(r.Era, 1) // a failover that was given up may have skipped from the same values
 	v, err := sys.State.View()
 	if err != nil {
 		return err
 	}
+	counters := map[string]uint64{}
 	err = catalog.EachRow(v, "counters", func(row value.Value) error {
-		if name := catalog.Text(row, "name"); name == "shard" || name == "system_replica" || strings.HasPrefix(name, "replica/") {
-			param := fmt.Sprintf("counter%d", len(steps))
-			params[param] = name
-			steps = append(steps, step{"update": step{"table": "counters", "key": []string{"params." + param}, "set": step{"next": fmt.Sprintf("row.next + %d", skip)}}})
-		}
+		counters[catalog.Text(row, "name")] = uint64(catalog.Number(row, "next"))
 		return nil
 	})
 	v.Close()
 	if err != nil {
 		return err
+	}
+	for _, name := range slices.Sorted(maps.Keys(counters)) {
+		if skip := catalog.SkippedInRenewal(name, counters[name], counters[catalog.EraCounter], r.Era); skip > 0 {
+			param := fmt.Sprintf("counter%d", len(steps))
+			params[param] = name
+			steps = append(steps, step{"update": step{"table": "counters", "key": []string{"params." + param}, "set": step{"next": fmt.Sprintf("row.next + %d", skip)}}})
+		}
 	}
 	doc, err := json.Marshal(map[string]any{"steps": steps, "params": params})
 	if err != nil {
@@ -238,7 +242,8 @@ func (rc *Reconciler) rejoinSystem(ctx context.Context) error {
 // The node that rebuilt it may be lost, and another failover needs the former one.
 func (rc *Reconciler) waitsInVain() bool {
 	sys, id := rc.Replicas.System(), &rc.Dir.Identity
-	return id.Former != nil && sys.State.Position().Revision == 0 && !sys.HasPrimary() && time.Since(sys.Opened) > timing.CatalogPatience &&
+	leader, _, led := sys.Log.Leader() // a replica without a vote never forgets its leader
+	return id.Former != nil && sys.State.Position().Revision == 0 && (!led || !rc.Monitor.Reachable(leader)) && time.Since(sys.Opened) > timing.CatalogPatience &&
 		rc.Dir.Has(catalog.SystemShardOf(&datadir.Identity{Shard: id.Former.Shard}), id.Former.Replica)
 }
 

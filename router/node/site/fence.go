@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -39,8 +38,12 @@ func (k *Keeper) Run() {
 		k.confirm()
 		exhausted, unmarked := k.watchHeadroom()
 		k.mu.Lock()
+		stops := len(exhausted) > len(k.fence.exhausted)
 		k.fence.exhausted = exhausted
 		k.mu.Unlock()
+		if stops {
+			k.Self.Log.Warn("groups have stopped", "reason", k.explainExhausted(k.exhaustedGroups()))
+		}
 		k.update()
 		err := k.store(k.LastFailover(), nil)
 		if err == nil {
@@ -228,8 +231,6 @@ func (k *Keeper) update() {
 	case len(f.exhausted) > 0:
 		exhausted := f.exhausted
 		closed = func(shard uint64) bool { return exhausted[shard] != "" }
-		why = fmt.Sprintf("site %s has been away for so long that a failover there could use the next revisions of %s again: connect the sites; if that site is gone and did not take over: lockstep site standby %[1]s --off",
-			cat.Sites.Standby, some(slices.Sorted(maps.Values(exhausted))))
 	default:
 		f.old = nil
 	}
@@ -247,6 +248,14 @@ func (k *Keeper) Fenced() (why string) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.fence.why
+}
+
+// GroupFenced says why this node takes no part in a group, or returns "".
+func (k *Keeper) GroupFenced(group string) (why string) {
+	if why = k.Fenced(); why == "" && slices.Contains(k.exhaustedGroups(), group) {
+		return k.explainExhausted([]string{group})
+	}
+	return why
 }
 
 // Override opens the fence of the site's nodes that answer. It doesn't help a node that knows of a failover.

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"lockstep/router/node/catalog"
@@ -62,4 +64,15 @@ func (k *Keeper) moveMark(group string, revision uint64) error {
 		return fmt.Errorf("tell the standby how far group %s is: %w", group, err)
 	}
 	return nil
+}
+
+func (k *Keeper) exhaustedGroups() []string {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return slices.Sorted(maps.Values(k.fence.exhausted))
+}
+
+func (k *Keeper) explainExhausted(groups []string) string {
+	return fmt.Sprintf("site %s doesn't answer, and a failover there could use the next revisions of %s again: connect the sites; if that site is gone and did not take over: lockstep site standby %[1]s --off",
+		k.Catalog.Current().Sites.Standby, some(groups))
 }

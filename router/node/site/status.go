@@ -191,6 +191,11 @@ func (k *Keeper) SiteTroubles(s *api.ClusterStatus) (out []api.Trouble, stopped 
 			fmt.Sprintf("start that site, or repair the network; only if it is lost: lockstep site failover %s", sites.Standby))
 		return out, true
 	}
+	if groups := k.exhaustedGroups(); groups != nil {
+		what, do, _ := strings.Cut(k.explainExhausted(groups), ": ")
+		add(api.Critical, what, "these groups serve only reads with consistency=local", do)
+		stopped = true
+	}
 	var unprotected, lagging []string
 	for i := range s.Groups {
 		switch g := standbyOf(cat, &s.Groups[i]); {
@@ -212,7 +217,7 @@ func (k *Keeper) SiteTroubles(s *api.ClusterStatus) (out []api.Trouble, stopped 
 		add(api.Warning, fmt.Sprintf("the cluster has nodes outside the sites %s and %s: %s", sites.Active, sites.Standby, some(names(strays))),
 			"they get no votes, and a failover doesn't use their copies", fmt.Sprintf("lockstep node set %s --label site=NAME", strays[0].Name))
 	}
-	return out, false
+	return out, stopped
 }
 
 // some joins the first few names.

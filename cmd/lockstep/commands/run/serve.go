@@ -184,6 +184,7 @@ func newLog(w io.Writer, cfg settings.Config, debug *debugServer) *slog.Logger {
 	}
 	log := slog.New(loglimit.Handler(format))
 	slog.SetDefault(log) // the Raft library's store uses package log, and repeats an error without a pause
+	slog.SetLogLoggerLevel(slog.LevelWarn)
 	return log
 }
 

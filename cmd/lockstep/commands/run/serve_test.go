@@ -2,6 +2,7 @@ package run
 
 import (
 	"log"
+	"log/slog"
 	"strings"
 	"testing"
 
@@ -10,7 +11,7 @@ import (
 
 func TestLinesOfLibrariesAreFormattedAndLimited(t *testing.T) {
 	var out strings.Builder
-	newLog(&out, settings.Config{LogFormat: "json"}, &debugServer{})
+	newLog(&out, settings.Config{LogFormat: "json", LogLevel: slog.LevelWarn}, &debugServer{})
 	for range 100 {
 		log.Print("background error")
 	}
