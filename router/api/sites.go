@@ -36,7 +36,7 @@ type StandbyGroup struct {
 	// Lag is how many revisions that replica lacks. LagMillis is the age of the oldest of them.
 	Lag       uint64 `json:"lag"`
 	LagMillis int64  `json:"lag_ms"`
-	// Reason says why the site has no replica.
+	// Reason says why the site has no replica, or why the figures are old.
 	Reason string `json:"reason,omitempty"`
 }
 

@@ -162,6 +162,7 @@ func TestSlowADamagedOldLogStaysUntilItIsDiscarded(t *testing.T) {
 	})
 	o.lists("the log is damaged", func(c api.SetAside) bool { return c.Error == "" && strings.Contains(c.Incomplete, "damaged") })
 	o.isStandby()
+	o.successor.denies("POST", "/v1/salvage/bank?as=bank", "", "give the fork a new name")
 	if page := o.successor.salvage("POST", "bank?as=found"); !strings.HasPrefix(lostIDs(page), "open-flushed ") || !strings.Contains(strings.Join(page.Notes, "\n"), "lacks the end of its log") {
 		t.Errorf("the answer is %+v", page)
 	}

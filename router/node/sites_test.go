@@ -210,7 +210,15 @@ func TestSlowASiteStartsWithoutItsStandby(t *testing.T) {
 	n1, n2 := east[0], west[0]
 	n2.crash()
 	n1.openAccount("a")
+	awaits(t, "the status says that the standby is away", func() bool { return strings.Contains(n1.sites().Groups[0].Reason, "are away") })
+	n1.denies("PUT", "/v1/sites/west/standby", "", "no answer from n2")
 	n1.crash()
+	n2.start()
+	wait.Until(t, "the standby can't be overridden", func() (string, bool) {
+		_, _, text := n2.ask("POST", "/v1/sites/west/override", "", nil)
+		return text, strings.Contains(text, "lockstep site failover west")
+	})
+	n2.crash()
 	n1.start()
 	n1.servesNothing("lockstep site override east")
 	n1.denies("POST", "/v1/sites/west/override", "", "not in site west")
@@ -276,6 +284,19 @@ func TestSlowSingleNodesRestartWithoutTheStandby(t *testing.T) {
 		m.awaitReady()
 		m.openAccount(m.cfg.Name)
 	}
+
+	// An override reaches only the nodes that run, so the status names the others.
+	each(east, (*member).crash)
+	east[0].start()
+	wait.Until(t, "the override", func() (string, bool) {
+		status, _, text := east[0].ask("POST", "/v1/sites/east/override", "", nil)
+		return text, status == 200
+	})
+	each(east[1:], (*member).start)
+	wait.Until(t, "the advice", func() (string, bool) {
+		text := east[0].must("GET", "/v1/status", "")
+		return text, strings.Contains(text, "n2 and n3 have started") && !strings.Contains(text, "elect one")
+	})
 }
 
 // A failover continues by itself if all nodes of the new site crash at any step.

@@ -114,11 +114,17 @@ func (a *App) OperationCommand(c *cobra.Command, w Operation) *cobra.Command {
 	})
 	conn.AddFlags(c)
 	form.AddFlag(c)
+	ShowOperationTimeout(c)
 	c.Flags().BoolVar(&wait, "wait", true, "wait until it is done; with --wait=false it continues in the background")
 	if w.Destroys != nil {
 		a.Destroys(c, &conn, w.Destroys)
 	}
 	return c
+}
+
+// ShowOperationTimeout puts OperationTimeout into the help of a command that uses it.
+func ShowOperationTimeout(c *cobra.Command) {
+	c.Flags().Lookup("timeout").DefValue = OperationTimeout.String()
 }
 
 // NothingToDo prints a note instead of failing, so that commands can be repeated.

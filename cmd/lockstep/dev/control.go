@@ -107,7 +107,7 @@ func AskRestart(ctx context.Context, dir, node string) (Node, error) {
 		return Node{}, err
 	}
 	if rec.Control == "" {
-		return Node{}, fmt.Errorf("%s: %w: start it with lockstep dev --data %s", dir, ErrNotRunning, dir)
+		return Node{}, fmt.Errorf("%s: %w: name the folder of the one that runs with --data, or start it with lockstep dev --data %s", dir, ErrNotRunning, dir)
 	}
 	body, err := json.Marshal(restartRequest{Node: node})
 	if err != nil {
@@ -122,7 +122,7 @@ func AskRestart(ctx context.Context, dir, node string) (Node, error) {
 	resp, err := cl.Do(req)
 	var dial *net.OpError
 	if errors.As(err, &dial) && dial.Op == "dial" {
-		return Node{}, fmt.Errorf("%s: %w: start it with lockstep dev --data %s (%v)", dir, ErrNotRunning, dir, dial)
+		return Node{}, fmt.Errorf("%s: %w: name the folder of the one that runs with --data, or start it with lockstep dev --data %s (%v)", dir, ErrNotRunning, dir, dial)
 	}
 	if err != nil {
 		return Node{}, fmt.Errorf("asking lockstep dev: %w", err)

@@ -80,7 +80,7 @@ func (o *Options) complete(r *record) error {
 
 // adopt takes the record's values and rejects options that contradict them.
 func (o *Options) adopt(r *record) error {
-	const remedy = "leave the flag out to start it again, or name another folder with --data for a new cluster"
+	const remedy = "leave the flag out to start it again, or make a new cluster: delete that folder, or name another with --data"
 	if o.Nodes != 0 && o.Nodes != r.Nodes {
 		return refusef("--nodes: the cluster in %s has %d nodes: %s", o.Data, r.Nodes, remedy)
 	}

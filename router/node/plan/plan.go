@@ -242,7 +242,9 @@ func (c *Cluster) without(g *Group, gone uint64) *Refusal {
 			data++
 		}
 	}
-	switch {
+	switch standby := slices.IndexFunc(g.Replicas, func(o Replica) bool { return o.Standby && !o.Leaving && o.Node != gone }); {
+	case data == 0 && len(away) == 0 && standby >= 0:
+		return refuse(LastCopy, "the copy on node %s is the last of group %s that votes: give another a vote first (lockstep partition promote %[2]s %s)", name, g.Name, c.byID(g.Replicas[standby].Node).Name)
 	case data == 0 && len(away) == 0:
 		return refuse(LastCopy, "the copy on node %s is the last of group %s that is complete: add another first (lockstep partition add %s NODE), or lockstep group delete %s deletes the whole group", name, g.Name, g.Name, g.Name)
 	case data == 0:

@@ -92,6 +92,10 @@ func TestRefusals(t *testing.T) {
 		{"remove one while another is away", away(3), remove("n1"), plan.NoMajority, "bring back n3"},
 		{"remove without a majority", away(2, 3), remove("n3"), plan.NoMajority, "1 of the 3"},
 		{"remove the last that answers", away(2, 3), remove("n1"), plan.LastCopy, "bring back n2, n3"},
+		{"remove the last beside a standby", func(c *plan.Cluster) {
+			c.Groups[0].Replicas = c.Groups[0].Replicas[:2]
+			c.Groups[0].Replicas[1].Standby, c.Groups[0].Replicas[1].Votes = true, false
+		}, remove("n1"), plan.LastCopy, "lockstep partition promote bank n2"},
 		{"remove the last", func(c *plan.Cluster) { c.Groups[0].Replicas = c.Groups[0].Replicas[:1] }, remove("n1"), plan.LastCopy, "lockstep group delete bank"},
 		{"remove one beside a witness", func(c *plan.Cluster) {
 			c.Groups[0].Replicas[1].Witness, c.Groups[0].Replicas[2].Witness = true, true

@@ -268,6 +268,9 @@ func (k *Keeper) Override(ctx context.Context, site string) (api.Overridden, err
 	if f := k.LastFailover(); f.Era > cat.Sites.Era {
 		return api.Overridden{}, invalid("the cluster has failed over to site %s, so the old data must not serve again: this node continues by itself when it follows the new catalog", f.Site)
 	}
+	if site == cat.Sites.Standby && len(k.answering(cat.NodesIn(cat.Sites.Active))) == 0 {
+		return api.Overridden{}, invalid("site %s is the standby, and takes no writes without site %s: start that site; only if it is lost: lockstep site failover %[1]s", site, cat.Sites.Active)
+	}
 	done := api.Overridden{Site: site}
 	for _, row := range k.answering(cat.NodesIn(site)) {
 		if err := k.tell(ctx, row.ID, message{}); err != nil {

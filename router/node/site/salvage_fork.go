@@ -100,6 +100,8 @@ func (s *Salvager) fork(ctx context.Context, h *heldCopy, spec api.SalvageSpec) 
 		return strings.HasSuffix(r.Backup, " "+h.Group) && r.Revision == h.found.Load().last
 	}) {
 		return nil
+	} else if ok {
+		return &api.Problem{Code: "already_exists", Group: spec.As, Detail: fmt.Sprintf("there is a group %s: give the fork a new name, such as %s-lost", spec.As, spec.As)}
 	}
 	return s.read(ctx, h, func(part *partition.Partition) error {
 		out, in := io.Pipe()

@@ -5,10 +5,12 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/plan"
+	"lockstep/router/node/timing"
 )
 
 // SiteStatus describes the sites, and how far the standby is behind.
@@ -77,7 +79,13 @@ func standbyOf(cat *catalog.Catalog, g *api.GroupStatus) api.StandbyGroup {
 			s.Reason = "its copies are away, and have not said how far they are"
 			return s
 		}
-		s.Node, s.Lag, s.LagMillis = best.Node, best.Lag, best.LagMillis
+		if best.Lag >= catalog.EraGap && best.Status == "unavailable" {
+			s.Reason = "its copies have been away since the failover"
+			return s
+		}
+		if s.Node, s.Lag, s.LagMillis = best.Node, best.Lag, best.LagMillis; best.Status == "unavailable" {
+			s.Reason = "its copies are away, and this is how far they were"
+		}
 	}
 	return s
 }
@@ -191,6 +199,12 @@ func (k *Keeper) SiteTroubles(s *api.ClusterStatus) (out []api.Trouble, stopped 
 			fmt.Sprintf("start that site, or repair the network; only if it is lost: lockstep site failover %s", sites.Standby))
 		return out, true
 	}
+	active := cat.NodesIn(sites.Active)
+	if waiting := k.unconfirmed(active); 2*len(waiting) >= len(active) {
+		add(api.Critical, fmt.Sprintf("%s have started, and can't know whether site %s has taken over", some(names(waiting)), sites.Standby),
+			"they take no part in their groups", fmt.Sprintf("start that site; if it is down and did not take over: lockstep site override %s", sites.Active))
+		stopped = true
+	}
 	if groups := k.exhaustedGroups(); groups != nil {
 		what, do, _ := strings.Cut(k.explainExhausted(groups), ": ")
 		add(api.Critical, what, "these groups serve only reads with consistency=local", do)
@@ -218,6 +232,14 @@ func (k *Keeper) SiteTroubles(s *api.ClusterStatus) (out []api.Trouble, stopped 
 			"they get no votes, and a failover doesn't use their copies", fmt.Sprintf("lockstep node set %s --label site=NAME", strays[0].Name))
 	}
 	return out, stopped
+}
+
+// unconfirmed returns those nodes that have been fenced since their start, for longer than usual.
+func (k *Keeper) unconfirmed(nodes []catalog.Node) []catalog.Node {
+	return slices.DeleteFunc(slices.Clone(nodes), func(row catalog.Node) bool {
+		r, ok := k.Monitor.PeerReport(row.ID)
+		return !ok || !r.Unconfirmed || time.Duration(r.UptimeSeconds)*time.Second < timing.StaleAfter
+	})
 }
 
 // some joins the first few names.

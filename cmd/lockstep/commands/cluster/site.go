@@ -61,7 +61,7 @@ func siteTable(w io.Writer, doc json.RawMessage) error {
 			if g.Node == "" {
 				t.Add(g.Group, g.Revision, 0, "", "", "", g.Reason)
 			} else {
-				t.Add(g.Group, g.Revision, g.Copies, g.Node, g.Lag, fmt.Sprintf("%.1f", float64(g.LagMillis)/1000), "")
+				t.Add(g.Group, g.Revision, g.Copies, g.Node, g.Lag, fmt.Sprintf("%.1f", float64(g.LagMillis)/1000), g.Reason)
 			}
 		}
 		if err := t.Write(w); err != nil {
@@ -221,7 +221,7 @@ On a terminal it asks for the site's name; in a script give --yes.`,
 			return err
 		}
 		if !yes {
-			if err := a.Confirm(&cli.Destruction{Does: "gives up the last transactions of the other site", Name: args[0], NeedsYes: true}); err != nil {
+			if err := a.Confirm(&cli.Destruction{Does: "takes the last transactions of the other site out of the cluster", Name: args[0], NeedsYes: true, Passing: true}); err != nil {
 				return err
 			}
 		}
@@ -242,6 +242,7 @@ On a terminal it asks for the site's name; in a script give --yes.`,
 		return a.Show(form, doc, func(w io.Writer) error { return siteTable(w, doc) })
 	})
 	conn.AddFlags(c)
+	cli.ShowOperationTimeout(c)
 	form.AddFlag(c)
 	c.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
 	c.Flags().BoolVar(&plan, "plan", false, "show what would be kept, and do nothing")
@@ -249,7 +250,7 @@ On a terminal it asks for the site's name; in a script give --yes.`,
 	return c
 }
 
-const pausedAdvice = "Timers and push consumers are paused. lockstep status lists them with the commands that resume them, and any parts to repair."
+const pausedAdvice = "Timers and push consumers are paused, if there are any. lockstep status lists them with the commands that resume them, and any parts to repair."
 
 // planPatience is how long the command waits for nodes that are starting.
 const planPatience = 15 * time.Second
