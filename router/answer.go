@@ -156,8 +156,8 @@ func (s *Server) noteRefusal(group string, p *api.Problem) {
 
 // refuse answers with a problem document.
 func (s *Server) refuse(rq *Request, p *api.Problem) {
-	s.explainFence(p)
 	s.noteRefusal(rq.Group, p)
+	s.explainFence(p)
 	setProblemHeaders(&rq.HTTP.Response.Header, p)
 	if p.Revision != 0 && (p.Part == nil || p.Group == rq.Group) { // the header is about the group in the path
 		rq.Stamp(p.Revision)

@@ -3102,7 +3102,7 @@ components:
         node: {type: string, description: 'The node with the best copy in the site, if there is one'}
         lag: {type: integer, format: int64, description: 'The revisions that this copy lacks'}
         lag_ms: {type: integer, format: int64, description: 'The age of the oldest of them'}
-        reason: {type: string, description: 'Why the site has no copy'}
+        reason: {type: string, description: 'Why the site has no copy, or why the figures are old'}
     FailoverPlan:
       type: object
       description: 'A proposed failover for an operator to approve.'

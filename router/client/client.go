@@ -38,8 +38,8 @@ type Config struct {
 	// DefaultDialPatience, and a negative value the call's deadline.
 	DialPatience time.Duration
 
-	// QuorumPatience is how long a call continues if it is refused with no_quorum or node_unavailable,
-	// and nothing can have been applied; 0 means until the call's deadline.
+	// QuorumPatience is how long a call continues if it is refused with no_quorum and nothing can
+	// have been applied; 0 means until the call's deadline.
 	QuorumPatience time.Duration
 
 	// TLS has the cluster's authority and this client's certificate (package cert). With it,

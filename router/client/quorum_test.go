@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -24,7 +23,6 @@ func TestQuorumPatienceEndsOnlyCallsWithoutEffect(t *testing.T) {
 		fails    bool
 	}{
 		{"refused", time.Nanosecond, []string{refused}, true},
-		{"a node is away", time.Nanosecond, []string{strings.Replace(refused, "no_quorum", "node_unavailable", 1)}, true},
 		{"not set", 0, []string{refused}, false},
 		{"perhaps accepted", time.Nanosecond, []string{unknown, refused}, false},
 	} {
@@ -45,7 +43,7 @@ func TestQuorumPatienceEndsOnlyCallsWithoutEffect(t *testing.T) {
 		}
 		_, err = cl.DrainNode(t.Context(), "n4", false, true)
 		cl.Close()
-		if (err != nil) != tt.fails || (client.HasCode(err, "no_quorum") || client.HasCode(err, "node_unavailable")) != tt.fails {
+		if (err != nil) != tt.fails || client.HasCode(err, "no_quorum") != tt.fails {
 			t.Errorf("%s: %v", tt.name, err)
 		}
 	}

@@ -170,10 +170,10 @@ func (c *Client) hopeless(t *tries, since time.Duration) bool {
 		t.attempts >= len(c.servers) && since >= c.cfg.DialPatience
 }
 
-// lacksQuorum reports whether every server was tried, the answer is still no_quorum or node_unavailable after
+// lacksQuorum reports whether every server was tried, the answer is still no_quorum after
 // QuorumPatience, and nothing can have been applied.
 func (c *Client) lacksQuorum(t *tries, since time.Duration) bool {
-	return t.problem != nil && (t.problem.Code == "no_quorum" || t.problem.Code == "node_unavailable") && !t.ambiguous && c.cfg.QuorumPatience > 0 &&
+	return t.problem != nil && t.problem.Code == "no_quorum" && !t.ambiguous && c.cfg.QuorumPatience > 0 &&
 		t.attempts >= len(c.servers) && since >= c.cfg.QuorumPatience
 }
 

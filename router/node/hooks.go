@@ -150,7 +150,7 @@ func (n hooks) LastFailover() datadir.Failover { return n.sites.LastFailover() }
 
 func (n hooks) Fenced() string { return n.sites.Fenced() }
 
-func (n hooks) SiteTroubles(s *api.ClusterStatus) ([]api.Trouble, bool) {
+func (n hooks) SiteTroubles(s *api.ClusterStatus) ([]api.Trouble, []string) {
 	troubles, stopped := n.sites.SiteTroubles(s)
 	return append(troubles, n.salvager.Troubles()...), stopped
 }

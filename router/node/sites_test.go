@@ -260,6 +260,7 @@ func TestSlowASiteStopsBeforeTheRevisionsOfAFailover(t *testing.T) {
 	if got := n1.status().Groups[0].Revision; got < last+headroom-1 {
 		t.Errorf("the group stopped at revision %d, only %d after the standby was lost", got, got-last)
 	}
+	n1.denies("GET", "/v1/groups/bank/tables/accounts/rows?timeout=1", "", "next revisions of bank")
 	if s := n1.sites(); s.Fenced != "" {
 		t.Errorf("one group has fenced the whole node: %s", s.Fenced)
 	}
@@ -292,10 +293,10 @@ func TestSlowSingleNodesRestartWithoutTheStandby(t *testing.T) {
 		status, _, text := east[0].ask("POST", "/v1/sites/east/override", "", nil)
 		return text, status == 200
 	})
-	each(east[1:], (*member).start)
+	east[1].start()
 	wait.Until(t, "the advice", func() (string, bool) {
 		text := east[0].must("GET", "/v1/status", "")
-		return text, strings.Contains(text, "n2 and n3 have started") && !strings.Contains(text, "elect one")
+		return text, strings.Contains(text, "fenced since their start: n2") && !strings.Contains(text, "elect one") && !strings.Contains(text, "group recover")
 	})
 }
 

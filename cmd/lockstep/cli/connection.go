@@ -112,7 +112,7 @@ func (c *Connection) Open(cmd *cobra.Command) (ctx context.Context, cl *client.C
 	return ctx, cl, func() { cancel(); cl.Close() }, nil
 }
 
-// NeedsMajority makes a command give up on a missing majority or node as soon as a node does, unless the
+// NeedsMajority makes a command give up on a missing majority as soon as a node does, unless the
 // user chose a --timeout.
 func (c *Connection) NeedsMajority(cmd *cobra.Command) {
 	if !cmd.Flags().Changed("timeout") {

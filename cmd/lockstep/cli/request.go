@@ -124,7 +124,7 @@ func (a *App) OperationCommand(c *cobra.Command, w Operation) *cobra.Command {
 
 // ShowOperationTimeout puts OperationTimeout into the help of a command that uses it.
 func ShowOperationTimeout(c *cobra.Command) {
-	c.Flags().Lookup("timeout").DefValue = OperationTimeout.String()
+	c.Flags().Lookup("timeout").Usage += "; an hour by default while it waits for the work to end"
 }
 
 // NothingToDo prints a note instead of failing, so that commands can be repeated.

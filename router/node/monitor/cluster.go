@@ -33,9 +33,12 @@ func (mon *Monitor) Status() api.ClusterStatus {
 	explainDoubts(s.Groups, mon.Self.Clock.Now())
 	ofSites, stopped := mon.Hooks.SiteTroubles(&s)
 	rest := s
-	if stopped { // the advice to wait for elections or to recover groups would be wrong
-		rest.Catalog.Status, rest.Groups = "", slices.Clone(s.Groups)
-		for i := range rest.Groups {
+	// For these, the advice to wait for elections or to recover groups would be wrong.
+	if rest.Groups = slices.Clone(s.Groups); slices.Contains(stopped, catalog.SystemGroup) {
+		rest.Catalog.Status = ""
+	}
+	for i, g := range rest.Groups {
+		if slices.Contains(stopped, g.Name) {
 			rest.Groups[i].GroupHealth.Status = ""
 		}
 	}

@@ -126,7 +126,7 @@ func missingReplicas(g *api.GroupStatus) (what, do string) {
 	do = fmt.Sprintf("lockstep partition add %s NODE gives it a copy on another node", g.Name)
 	if slices.ContainsFunc(g.Partitions, func(p api.PartitionStatus) bool { return p.Kind == api.KindStandby }) {
 		what += "; standbys don't count"
-		do += fmt.Sprintf(", and lockstep partition promote %s NODE gives a standby a vote", g.Name)
+		do += fmt.Sprintf(", and lockstep partition promote %s NODE gives a standby a vote, unless it is in a standby site", g.Name)
 	}
 	if len(away) > 0 && witnesses == 0 { // adding a replica would keep the dead vote
 		do = fmt.Sprintf("lockstep partition move %s --from %s --to NODE moves its copy to another node", g.Name, away[0])

@@ -102,5 +102,5 @@ type Hooks interface {
 	CompleteReport(r *NodeReport)
 	HeardFailover(f datadir.Failover) (era uint64)
 	Reassess()
-	SiteTroubles(s *api.ClusterStatus) (troubles []api.Trouble, stopped bool)
+	SiteTroubles(s *api.ClusterStatus) (troubles []api.Trouble, stopped []string)
 }

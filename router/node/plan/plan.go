@@ -242,7 +242,7 @@ func (c *Cluster) without(g *Group, gone uint64) *Refusal {
 			data++
 		}
 	}
-	switch standby := slices.IndexFunc(g.Replicas, func(o Replica) bool { return o.Standby && !o.Leaving && o.Node != gone }); {
+	switch standby := slices.IndexFunc(g.Replicas, func(o Replica) bool { return o.Standby && !o.Leaving && o.Node != gone && !c.byID(o.Node).Passive }); {
 	case data == 0 && len(away) == 0 && standby >= 0:
 		return refuse(LastCopy, "the copy on node %s is the last of group %s that votes: give another a vote first (lockstep partition promote %[2]s %s)", name, g.Name, c.byID(g.Replicas[standby].Node).Name)
 	case data == 0 && len(away) == 0:

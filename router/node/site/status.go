@@ -178,37 +178,39 @@ const (
 	shownGroups = 5
 )
 
-// SiteTroubles returns what an operator should know of the sites. stopped means that these troubles are
-// why groups have no primary or majority.
-func (k *Keeper) SiteTroubles(s *api.ClusterStatus) (out []api.Trouble, stopped bool) {
+// SiteTroubles returns what an operator should know of the sites. stopped names the groups for which
+// these troubles are why they have no primary or majority.
+func (k *Keeper) SiteTroubles(s *api.ClusterStatus) (out []api.Trouble, stopped []string) {
 	cat := k.Catalog.Current()
-	sites := cat.Sites
+	sites, all := cat.Sites, []string{catalog.SystemGroup}
+	for _, g := range s.Groups {
+		all = append(all, g.Name)
+	}
 	add := func(severity, what, affects, do string) {
 		out = append(out, api.Trouble{Severity: severity, What: what, Affects: affects, Do: do})
 	}
 	if why := k.Fenced(); why != "" {
 		what, do, _ := strings.Cut(why, ": ")
 		add(api.Critical, what, "it serves no writes, linearizable reads, timers, push or tasks", do)
-		return out, true
+		return out, all
 	}
 	if !sites.On() {
-		return nil, false
+		return nil, nil
 	}
 	if len(k.answering(cat.NodesIn(sites.Active))) == 0 {
 		add(api.Critical, "no node of the active site "+sites.Active+" answers", "the standby serves only reads with consistency=local",
 			fmt.Sprintf("start that site, or repair the network; only if it is lost: lockstep site failover %s", sites.Standby))
-		return out, true
+		return out, all
 	}
-	active := cat.NodesIn(sites.Active)
-	if waiting := k.unconfirmed(active); 2*len(waiting) >= len(active) {
-		add(api.Critical, fmt.Sprintf("%s have started, and can't know whether site %s has taken over", some(names(waiting)), sites.Standby),
-			"they take no part in their groups", fmt.Sprintf("start that site; if it is down and did not take over: lockstep site override %s", sites.Active))
-		stopped = true
+	if waiting := k.unconfirmed(cat.NodesIn(sites.Active)); len(waiting) > 0 { // so less than half of the site serves
+		add(api.Critical, "these nodes are fenced since their start: "+some(names(waiting)), "they take no part in their groups",
+			fmt.Sprintf("start site %s; if it is down and did not take over: lockstep site override %s", sites.Standby, sites.Active))
+		stopped = all
 	}
 	if groups := k.exhaustedGroups(); groups != nil {
 		what, do, _ := strings.Cut(k.explainExhausted(groups), ": ")
 		add(api.Critical, what, "these groups serve only reads with consistency=local", do)
-		stopped = true
+		stopped = append(stopped, groups...)
 	}
 	var unprotected, lagging []string
 	for i := range s.Groups {

@@ -27,7 +27,7 @@ func setSites(active, standby string) map[string]any {
 func (k *Keeper) SetStandby(ctx context.Context, site string, wait bool) (api.SiteStatus, error) {
 	return k.change(ctx, wait, func(cat *catalog.Catalog) (map[string]any, error) {
 		switch sites := cat.Sites; {
-		case sites.Standby == site && wait && 2*len(k.answering(cat.NodesIn(site))) <= len(cat.NodesIn(site)):
+		case sites.Standby == site && 2*len(k.answering(cat.NodesIn(site))) <= len(cat.NodesIn(site)):
 			return nil, k.checkAnswers(cat, site) // it could not take over, so it hasn't caught up
 		case sites.Standby == site:
 			return nil, nil

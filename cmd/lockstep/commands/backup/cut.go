@@ -73,6 +73,7 @@ FILE gets the revisions, for lockstep restore --cut. The data goes to backup.dir
 		}),
 	}
 	conn.AddFlags(c)
+	cli.ShowOperationTimeout(c)
 	form.AddFlag(c)
 	c.Flags().StringVar(&out, "out", "", "the `FILE` to write; - is standard output")
 	return c

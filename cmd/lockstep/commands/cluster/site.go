@@ -99,6 +99,19 @@ func siteProgress(ctx context.Context, cl *client.Client, _ []string) string {
 	return fmt.Sprintf("%s, and %d more", s.Pending[0], len(s.Pending)-1)
 }
 
+// nodePatience is how long a change of sites waits for nodes that are starting.
+const nodePatience = 5 * time.Second
+
+// changeSites gives up soon if nodes are away. Otherwise a forgotten command would change the sites when they return.
+func changeSites(ctx context.Context, change func(context.Context, string, bool) (json.RawMessage, error), site string, wait bool) (json.RawMessage, error) {
+	soon, cancel := context.WithTimeout(ctx, nodePatience)
+	defer cancel()
+	if _, err := change(soon, site, false); client.HasCode(err, "node_unavailable") {
+		return nil, err
+	}
+	return change(ctx, site, wait)
+}
+
 func siteStandby(a *cli.App) *cobra.Command {
 	var off bool
 	c := a.OperationCommand(&cobra.Command{
@@ -120,7 +133,7 @@ may have taken over. See "lockstep site override --help".
 			if off {
 				return cl.EndStandby(ctx, args[0])
 			}
-			return cl.SetStandby(ctx, args[0], wait)
+			return changeSites(ctx, cl.SetStandby, args[0], wait)
 		},
 		Progress: siteProgress,
 	})
@@ -147,7 +160,7 @@ On a terminal it asks for the site's name; in a script give --yes.`,
 			},
 		},
 		Work: func(ctx context.Context, cl *client.Client, args []string, wait bool) (json.RawMessage, error) {
-			return cl.SwitchSite(ctx, args[0], wait)
+			return changeSites(ctx, cl.SwitchSite, args[0], wait)
 		},
 		Progress: siteProgress,
 	})
