@@ -256,7 +256,7 @@ func (s *slot) state() State {
 	}
 	if t := s.trial; t != nil && t.held.Epoch == out.Epoch {
 		out.Version, out.Trial, out.TrialDetail = t.held.Version, t.verdict, shorten(t.detail)
-	} else if s.next != nil && out.Detail == "" {
+	} else if s.next != nil && (out.Detail == "" || s.phase == PhaseWaiting) { // the former one may never be ready again
 		out.Detail = "its new definition waits: " + s.pending
 	}
 	if h := &s.hook; h.told != nil && h.call == 0 && !h.answered {
