@@ -3,6 +3,7 @@ package node_test
 import (
 	"fmt"
 	"net/http"
+	"log/slog"
 	"os"
 	"testing"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"go.uber.org/goleak"
 
 	"lockstep/router/tasks"
+	"lockstep/txlog/loglimit"
 )
 
 // No goroutine may outlive its owner, except those of fasthttp, which stop later.
@@ -22,6 +24,7 @@ func TestMain(m *testing.M) {
 		tasks.Keep(os.Args[3:], lease, os.Stdin, os.Stdout, os.Stderr)
 		os.Exit(0)
 	}
+	slog.SetDefault(slog.New(loglimit.Handler(slog.NewTextHandler(os.Stderr, nil)))) // as in serve: a damaged log floods it
 	goleak.VerifyTestMain(withShared{m},
 		goleak.IgnoreAnyFunction("github.com/valyala/fasthttp.updateServerDate.func1"),
 		goleak.IgnoreAnyFunction("github.com/valyala/fasthttp.(*workerPool).Start.func2"))
