@@ -99,15 +99,15 @@ func siteProgress(ctx context.Context, cl *client.Client, _ []string) string {
 	return fmt.Sprintf("%s, and %d more", s.Pending[0], len(s.Pending)-1)
 }
 
-// nodePatience is how long a change of sites waits for nodes that are starting.
-const nodePatience = 5 * time.Second
+// nodePatience is how long a change of sites may take to begin. It allows for nodes that are starting, and elections.
+const nodePatience = 15 * time.Second
 
 // changeSites gives up soon if nodes are away. Otherwise a forgotten command would change the sites when they return.
 func changeSites(ctx context.Context, change func(context.Context, string, bool) (json.RawMessage, error), site string, wait bool) (json.RawMessage, error) {
 	soon, cancel := context.WithTimeout(ctx, nodePatience)
 	defer cancel()
-	if _, err := change(soon, site, false); client.HasCode(err, "node_unavailable") {
-		return nil, err
+	if doc, err := change(soon, site, false); err != nil || !wait {
+		return doc, err
 	}
 	return change(ctx, site, wait)
 }
