@@ -75,6 +75,34 @@ func (v *View) At(revision uint64, past Past, env *lang.Env) (*View, error) {
 	return then, err
 }
 
+// SchemaAt returns the schema of a revision, or nil, and the revision that replaced it, or 0. It
+// returns known if that is the one. The error is a *CompactedError or one of the store.
+func (v *View) SchemaAt(revision uint64, known *program.Compiled, env *lang.Env) (c *program.Compiled, until uint64, err error) {
+	if v.compiled == nil || revision >= v.compiled.Version {
+		return v.compiled, 0, nil
+	}
+	h, err := loadHistory(v.reader)
+	if err != nil {
+		return nil, 0, err
+	}
+	if !h.on || max(revision, v.feed.GroupStart) < h.earliest {
+		return nil, 0, &CompactedError{Earliest: max(h.earliest, v.feed.Since)}
+	}
+	i := slices.IndexFunc(h.schemas, func(s pastSchema) bool { return revision < s.until })
+	if i < 0 {
+		return nil, 0, &CompactedError{Earliest: v.compiled.Version}
+	}
+	switch s := h.schemas[i]; {
+	case s.version == 0:
+		return nil, s.until, nil
+	case known != nil && known.Version == s.version:
+		return known, s.until, nil
+	default:
+		c, err = loadSchemaFrom(v.reader, keyspace.PastKey(keyspace.SchemaKey(), s.version), keyspace.PastKey(keyspace.LayoutKey(), s.version), s.version, env)
+		return c, s.until, err
+	}
+}
+
 // CollectReplaced finds the rows that a table had at a revision, and that transactions
 // after another one have replaced. It passes them and their index entries to put, as the
 // store would have them. It reads about a megabyte of the feed, and returns the revision

@@ -198,6 +198,9 @@ func changesOptions(rq *Request) (o api.ChangesOptions, p *api.Problem) {
 	o.Where = string(args.Peek("where"))
 	o.Tables, o.Topics = names(args.Peek("tables")), names(args.Peek("topics"))
 	o.Who = rq.Caller.Who()
+	if o.Layout = rq.Flag("layout", false); o.Layout && (o.Events || o.Where != "" || len(o.Tables)+len(o.Topics) > 0) {
+		return o, &api.Problem{Code: "invalid", Detail: "layout: send Accept: application/x-ndjson, and leave out tables, topics and where"}
+	}
 	field, from := "Last-Event-ID", string(h.Peek("Last-Event-ID"))
 	if from == "" {
 		field, from = "from", string(args.Peek("from"))

@@ -133,7 +133,7 @@ func (s *Server) recordingRoutes() []Route {
 		}},
 		{Name: "changes", Path: "/v1/groups/{group}/changes", Where: KnownGroup, Methods: []Method{{
 			Verb: GET, Needs: AnyCaller, Traits: Compress | tokenInURL, Serve: changes,
-			Params: []Param{Text("from"), Flag("follow"), Text("tables"), Text("topics"), Text("where"), Text(paramAccessToken)},
+			Params: []Param{Text("from"), Flag("follow"), Text("tables"), Text("topics"), Text("where"), Flag("layout"), Text(paramAccessToken)},
 		}}},
 		// The group doesn't exist yet.
 		{Name: "restore", Path: "/v1/groups/{group}/restore", Where: AnyNode, Methods: []Method{{

@@ -79,6 +79,8 @@ type ChangesOptions struct {
 	Tables []string `json:"tables,omitempty"`
 	Topics []string `json:"topics,omitempty"`
 	Where  string   `json:"where,omitempty"`
+	// Layout describes the tables at the start and after each schema change, and leaves out messages.
+	Layout bool `json:"layout,omitempty"`
 
 	Topic *TopicRead `json:"topic,omitempty"`
 }

@@ -28,6 +28,10 @@ type ChangesOptions struct {
 	// old and new that selects changes.
 	Tables, Topics []string
 	Where          string
+	// Layout is for programs that keep a copy of tables. The first event has their Layout, and so has
+	// that of each schema change. Changes use the names of the last Layout. Events without an ID mark
+	// the position, at least every few seconds. It needs format 7, and excludes the filters.
+	Layout bool
 	// OnShown, if set, receives what a feed without Tables and Topics includes, at the beginning
 	// and whenever it changes: the tables of which the caller may read every row, and whether
 	// messages are included. It must not block.
@@ -44,6 +48,11 @@ type Event struct {
 	// Schema lists what a schema change did to the tables and topics of the feed. The rows that it
 	// affects have no changes, so a copy of them is out of date.
 	Schema []SchemaNotice `json:"schema,omitempty"`
+
+	// Layout and Current come only with ChangesOptions.Layout. Current means that the server has no
+	// later event yet.
+	Layout  *Layout `json:"layout,omitempty"`
+	Current bool    `json:"current,omitempty"`
 
 	raw json.RawMessage
 }
@@ -98,6 +107,9 @@ func (c *Client) Changes(ctx context.Context, group string, o ChangesOptions) it
 				yield(nil, err)
 				return
 			}
+			if o.Layout {
+				body = watchSilence(body, layoutSilence)
+			}
 			more, err := readChanges(body, &o, yield)
 			_ = body.Close()
 			var refused *Problem
@@ -139,6 +151,9 @@ func changesCall(group string, o *ChangesOptions) *call {
 	if o.Once {
 		r.query.Set("follow", "false")
 	}
+	if o.Layout {
+		r.query.Set("layout", "true")
+	}
 	for name, value := range map[string]string{"tables": strings.Join(o.Tables, ","), "topics": strings.Join(o.Topics, ","), "where": o.Where} {
 		if value != "" {
 			r.query.Set(name, value)
@@ -173,6 +188,12 @@ func readChanges(body io.Reader, o *ChangesOptions, yield func(*Event, error) bo
 		}
 		e.raw = line[:len(line)-1]
 		o.From, o.Now = e.Revision, false
+		if e.ID == "" && o.Layout {
+			if more := yield(&e.Event, nil); !more || o.Once && e.Current {
+				return more, nil
+			}
+			continue
+		}
 		if e.ID == "" { // the feed was searched up to here
 			if o.Once {
 				return true, nil

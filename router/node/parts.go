@@ -70,7 +70,7 @@ func (n *Node) wire() (err error) {
 		Self: n.self, Peers: n.peers, Catalog: n.catalog, Replicas: n.replicas, Remote: n.remote,
 	})
 	n.exporter = export.New(export.Deps{
-		Self: n.self, Peers: n.peers, Catalog: n.catalog, Replicas: n.replicas, Remote: n.remote,
+		Self: n.self, Dir: n.dir, Peers: n.peers, Catalog: n.catalog, Replicas: n.replicas, Remote: n.remote,
 	})
 	n.leadership = leadership.New(leadership.Deps{
 		Self: n.self, Peers: n.peers, Catalog: n.catalog, Replicas: n.replicas, Monitor: n.monitor,

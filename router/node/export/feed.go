@@ -44,6 +44,9 @@ func (ex *Exporter) Changes(ctx context.Context, group string, o api.ChangesOpti
 	if group == catalog.SystemGroup {
 		return nil, &api.Problem{Code: "unknown_group", Group: group, Detail: fmt.Sprintf("there is no group %q", group)}
 	}
+	if o.Layout && ex.Catalog.Current().Format < engine.FormatGuards {
+		return nil, &api.Problem{Code: "invalid", Group: group, Detail: fmt.Sprintf("layout: this needs format %d: upgrade all nodes, then run: lockstep cluster format %[1]d", engine.FormatGuards)}
+	}
 	if c := ex.Replicas.Serving(group); c != nil {
 		return ex.openFeed(ctx, c, o)
 	}
@@ -72,6 +75,7 @@ type changeFeed struct {
 	cursor      *topicCursor      // nil unless the feed shows a topic
 	at          uint64            // events up to this revision were collected or filtered out
 	passed      *program.Compiled // the last schema whose version at has reached
+	layout      layoutCursor      // only with o.Layout
 	lastRefresh time.Time
 	buf         []byte
 	lastWrite   time.Time
@@ -101,6 +105,12 @@ func (ex *Exporter) openFeed(ctx context.Context, c *replica.Replica, o api.Chan
 func (f *changeFeed) begin(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, feedFreshWait)
 	defer cancel()
+	if f.o.Layout {
+		if err := f.confirm(ctx); err != nil {
+			return err
+		}
+		return f.start()
+	}
 	soon, cancelSoon := context.WithTimeout(ctx, exportFreshWait)
 	defer cancelSoon()
 	current := f.replica.CatchUp(soon) == nil
@@ -189,6 +199,8 @@ func (f *changeFeed) next(ctx context.Context) (more bool, err error) {
 	switch {
 	case len(f.buf) > 0 || f.at > before:
 		return true, nil
+	case !f.o.Follow && f.o.Layout:
+		return false, nil
 	case !f.o.Follow:
 		f.buf = f.appendPosition(f.buf)
 		return false, nil
@@ -220,6 +232,9 @@ func (f *changeFeed) wait(ctx context.Context) error {
 	if err := f.replica.State.WaitRevision(round, f.at+1); errors.Is(err, partition.ErrClosed) {
 		return err
 	}
+	if f.o.Layout && ctx.Err() == nil && time.Since(f.lastWrite) >= feedRefresh {
+		return f.confirm(ctx)
+	}
 	return context.Cause(ctx)
 }
 
@@ -248,6 +263,9 @@ func (f *changeFeed) collect() error {
 		return err
 	}
 	f.lastRefresh = time.Now()
+	if f.o.Layout {
+		return f.collectWithLayout(shown)
+	}
 	if f.filter.unannounced && (f.o.Events || f.o.Follow) {
 		f.buf = f.appendPosition(f.buf)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"lockstep/router/node/catalog"
+	"lockstep/router/node/datadir"
 	"lockstep/router/node/process"
 	"lockstep/router/node/replica"
 	"lockstep/txlog"
@@ -34,6 +35,7 @@ func New(d Deps) *Exporter {
 // Deps has the other parts that this package uses.
 type Deps struct {
 	Self     *process.Process
+	Dir      *datadir.Dir
 	Peers    Peers
 	Catalog  Catalog
 	Replicas Replicas
