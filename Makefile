@@ -11,7 +11,7 @@ EXAMPLES := $(sort $(dir $(wildcard ./testdata/*/*.go)))
 # Nothing needs C. With one setting, the programs, tests and linters share compiled packages.
 export CGO_ENABLED = 0
 
-.PHONY: build test test-slow clients client-packages race race-check golden golden-arm64 chaos storm-check rollout-kills planted network sites crashes day upgrade releases upgrade-releases model numeric billing witnesses lint vulnerabilities sbom monitoring alerts dist platforms windows bench bench-workloads bench-ratios bench-clients bench-parts bench-diff bench-check dev fmt
+.PHONY: build test test-slow clients client-packages race race-check golden golden-arm64 chaos storm-check rollout-kills planted network sites mirror crashes day upgrade releases upgrade-releases model numeric billing witnesses lint vulnerabilities sbom monitoring alerts dist platforms windows bench bench-workloads bench-ratios bench-clients bench-parts bench-diff bench-check dev fmt
 
 # Build without cgo, like the releases, so that the garbage collector limits all memory.
 build:
@@ -23,6 +23,7 @@ build:
 # first, or they would run alone at the end.
 LONGEST := ./router/node ./cmd/lockstep
 test:
+	@command -v initdb >/dev/null || ls /usr/lib/postgresql/*/bin/initdb >/dev/null 2>&1 || echo "SKIPPED: the tests of mirrors, because PostgreSQL is not installed"
 	go test -p 4 -parallel 4 -timeout 30m -skip '^TestSlow' $(LONGEST) ./... $(EXAMPLES)
 
 SLOW = $(sort $(dir $(shell grep -rl --include='*_test.go' '^func TestSlow' ./bench ./cmd ./engine ./policy ./router ./testdata ./txlog)))
@@ -97,6 +98,10 @@ network: build
 sites: build
 	bin/bench sites
 	bin/bench sites --only switch --data 1GiB
+
+# Measure a mirror in PostgreSQL, and kill all its parts. Takes minutes.
+mirror: build
+	bin/bench mirror
 
 # Simulate a day of operations on five nodes under load. Takes minutes.
 day: build

@@ -103,6 +103,7 @@ var layers = []string{
 	"router/docs",
 	"router/client/conformance", // only tests
 	"testdata/boxoffice",        // an application
+	"router/mirror",
 	"router/client",
 	"router/compress",
 	"policy/history",
@@ -210,7 +211,7 @@ var importers = map[string][]string{
 	"go.uber.org/zap":                   {"bench/peers"},
 	"github.com/redis/go-redis/v9":      {"bench/peers"},
 	"github.com/nats-io":                {"bench/peers"},
-	"github.com/jackc/pgx/v5":           {"bench/peers"},
+	"github.com/jackc/pgx/v5":           {"router/mirror", "router/testkit/postgres", "bench/..."},
 }
 
 // impure lists what the engine must not import. All replicas must compute the same result from the
@@ -287,10 +288,10 @@ func TestLibrariesAreImportedInOnePlace(t *testing.T) {
 	}
 }
 
-// benchOnly lists bench's packages and the client libraries of other databases. Only bench may be
+// benchOnly lists bench's packages and the client libraries of the databases that it compares with. Only bench may be
 // linked with them, not lockstep.
 var benchOnly = []string{
-	"go.etcd.io/etcd/...", "go.uber.org/zap/...", "github.com/redis/...", "github.com/jackc/...", "github.com/nats-io/...",
+	"go.etcd.io/etcd/...", "go.uber.org/zap/...", "github.com/redis/...", "github.com/nats-io/...",
 	module + "/bench/...",
 }
 

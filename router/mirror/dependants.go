@@ -1,0 +1,77 @@
+package mirror
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+)
+
+// checkRoom refuses changes that need a name which is taken, or would destroy something of the users.
+// PostgreSQL would drop their indexes silently.
+func (t *target) checkRoom(ctx context.Context, changes []change) error {
+	for _, c := range changes {
+		if c.to != nil && !slices.ContainsFunc(changes, func(o change) bool { return o.from != nil && o.from.Name == c.to.Name }) {
+			var taken bool
+			if err := t.QueryRow(ctx, "SELECT to_regclass($1) IS NOT NULL", t.name(c.to.Name)).Scan(&taken); err != nil {
+				return err
+			} else if taken {
+				return stopf("%s exists, and the mirror didn't create it: rename or drop it, or choose another schema with --schema", t.name(c.to.Name))
+			}
+		}
+		if c.from != nil && c.load {
+			if err := t.checkReferrers(ctx, c.from); err != nil {
+				return err
+			}
+		}
+		if c.from != nil && c.to == nil {
+			if err := t.checkDependants(ctx, c.from, "", true); err != nil {
+				return err
+			}
+		}
+		for _, p := range c.columns {
+			if p.to == nil || p.retypes() {
+				if err := t.checkDependants(ctx, c.from, p.from.Name, p.to == nil); err != nil {
+					return err
+				}
+			}
+		}
+	}
+	return nil
+}
+
+// checkReferrers refuses to delete rows that come back at once, if a foreign key could pass that on.
+func (t *target) checkReferrers(ctx context.Context, to *table) error {
+	rows, _ := t.Query(ctx, "SELECT pg_describe_object(tableoid, oid, 0) FROM pg_constraint WHERE contype = 'f' AND confrelid = to_regclass($1) ORDER BY 1", t.name(to.Name))
+	names, err := pgx.CollectRows(rows, pgx.RowTo[string])
+	if err != nil || len(names) == 0 {
+		return err
+	}
+	return stopf("the rows of %s must be replaced, and these refer to them: %s: drop these constraints in PostgreSQL", to.Name, strings.Join(names, ", "))
+}
+
+// checkDependants names what keeps a table or a column from being dropped, or else from getting another type.
+func (t *target) checkDependants(ctx context.Context, of *table, column string, drops bool) error {
+	rows, _ := t.Query(ctx, `SELECT DISTINCT CASE WHEN r.oid IS NULL THEN pg_describe_object(d.classid, d.objid, 0) ELSE pg_describe_object('pg_class'::regclass, r.ev_class, 0) END
+		FROM pg_depend d
+		LEFT JOIN pg_rewrite r ON d.classid = 'pg_rewrite'::regclass AND r.oid = d.objid
+		LEFT JOIN pg_constraint k ON d.classid = 'pg_constraint'::regclass AND k.oid = d.objid
+		WHERE d.refclassid = 'pg_class'::regclass AND d.refobjid = to_regclass($1) AND d.deptype IN ('n', 'a')
+		AND ($2::text = '' OR d.refobjsubid = (SELECT attnum FROM pg_attribute WHERE attrelid = d.refobjid AND attname = $2::text))
+		AND (k.oid IS NULL OR k.contype NOT IN ('p', 'n'))
+		AND ($3 OR d.classid NOT IN ('pg_class'::regclass, 'pg_constraint'::regclass, 'pg_statistic_ext'::regclass))
+		ORDER BY 1`, t.name(of.Name), column, drops)
+	names, err := pgx.CollectRows(rows, pgx.RowTo[string])
+	if err != nil || len(names) == 0 {
+		return err
+	}
+	what, does, then := "the table "+of.Name, "must be dropped", ""
+	if column != "" {
+		what = "the column " + of.Name + "." + column
+	}
+	if !drops {
+		does, then = "gets another type", ", and create them again when the mirror has gone on"
+	}
+	return stopf("%s %s, and these depend on it: %s: drop them in PostgreSQL%s", what, does, strings.Join(names, ", "), then)
+}

@@ -1,0 +1,189 @@
+package mirror
+
+import (
+	"fmt"
+	"slices"
+
+	"lockstep/router/client"
+)
+
+// These are limits of PostgreSQL.
+const maxName, maxKeyColumns = 63, 32
+
+var systemColumns = []string{"tableoid", "xmin", "cmin", "xmax", "cmax", "ctid"}
+
+const noConditions = "a mirror can't use a role with row conditions, because the feed can't follow them"
+
+// table is the definition of a mirrored table, as the target stores it.
+type table struct {
+	client.TableLayout
+	// ChosenAs is the name by which Config.Tables chose it.
+	ChosenAs string `json:"chosen_as,omitempty"`
+}
+
+func (t *table) column(id uint32) *client.ColumnLayout {
+	return &t.Columns[slices.IndexFunc(t.Columns, func(c client.ColumnLayout) bool { return c.ID == id })]
+}
+
+func (t *table) isKey(id uint32) bool { return slices.Contains(t.Key, id) }
+
+// names returns the quoted names of columns.
+func (t *table) names(ids []uint32) (names []string) {
+	for _, id := range ids {
+		names = append(names, quote(t.column(id).Name))
+	}
+	return names
+}
+
+// all returns the ids of all columns.
+func (t *table) all() (ids []uint32) {
+	for _, c := range t.Columns {
+		ids = append(ids, c.ID)
+	}
+	return ids
+}
+
+// check returns an error if PostgreSQL can't have the table.
+func (t *table) check() error {
+	const rename = "rename it with renamed_from, or leave the table out with --tables"
+	tooLong := fmt.Sprintf("PostgreSQL's names have at most %d characters", maxName)
+	switch {
+	case len(t.Name) > maxName:
+		return &unfitError{table: t, why: tooLong, remedy: rename}
+	case len(t.Key) > maxKeyColumns:
+		return &unfitError{table: t, why: fmt.Sprintf("PostgreSQL's keys have at most %d columns", maxKeyColumns), remedy: "leave the table out with --tables"}
+	}
+	for _, c := range t.Columns {
+		switch {
+		case len(c.Name) > maxName:
+			return &unfitError{table: t, column: c.Name, why: tooLong, remedy: rename}
+		case slices.Contains(systemColumns, c.Name):
+			return &unfitError{table: t, column: c.Name, why: "PostgreSQL has a system column of this name", remedy: rename}
+		case sqlType(&c) == "":
+			return stopf("table %s, column %s: this version doesn't know the type %s: upgrade it", t.Name, c.Name, c.Type)
+		}
+	}
+	return nil
+}
+
+// choose returns the tables of a layout that the mirror shall have. had are the present ones, whose ids
+// mean something only in the same history.
+func choose(wanted []string, l *client.Layout, had []*table, sameHistory bool) (chosen []*table, err error) {
+	for _, t := range had {
+		gone := !slices.ContainsFunc(l.Tables, func(d client.TableLayout) bool { return d.Name == t.Name })
+		withheld := sameHistory && slices.Contains(l.Withheld, t.ID) || !sameHistory && len(l.Withheld) > 0 && gone
+		if withheld && slices.Contains(wanted, t.ChosenAs) {
+			return nil, stopf("the caller may no longer read all rows of %s: give it that right again, or leave the table out (%s)", t.Name, noConditions)
+		}
+	}
+	if len(wanted) == 0 && len(l.Withheld) > 0 {
+		return nil, stopf("the caller may not read all rows of all tables: use the role reader, or name its tables with --tables (%s)", noConditions)
+	}
+	for _, d := range l.Tables {
+		t := &table{TableLayout: d}
+		names := []string{d.Name, d.RenamedFrom}
+		if i := slices.IndexFunc(had, func(was *table) bool { return sameHistory && was.ID == d.ID || !sameHistory && was.Name == d.Name }); i >= 0 {
+			names = append(names, had[i].ChosenAs)
+		}
+		if i := slices.IndexFunc(names, func(name string) bool { return name != "" && slices.Contains(wanted, name) }); i >= 0 {
+			t.ChosenAs = names[i]
+		} else if len(wanted) > 0 {
+			continue
+		}
+		if err := t.check(); err != nil {
+			return nil, err
+		}
+		chosen = append(chosen, t)
+	}
+	return chosen, nil
+}
+
+// checkChoice refuses names that match no table. A name that was valid once may be that of a table which
+// is renamed or dropped now.
+func checkChoice(wanted []string, present *client.Layout, validOnce []string) error {
+	for _, name := range wanted {
+		if !slices.Contains(validOnce, name) && !slices.ContainsFunc(present.Tables, func(t client.TableLayout) bool { return t.Name == name || t.RenamedFrom == name }) {
+			return stopf("--tables: the group has no table %s, or the caller may not read all its rows (%s)", name, noConditions)
+		}
+	}
+	return nil
+}
+
+// change is what happens to one table. from is nil for a new one, and to for one that goes.
+type change struct {
+	from, to *table
+	columns  []columnChange
+	load     bool // its rows must be read from the group
+}
+
+type columnChange struct{ from, to *client.ColumnLayout }
+
+func (c columnChange) retypes() bool {
+	return c.from != nil && c.to != nil && sqlType(c.from) != sqlType(c.to)
+}
+
+// rekeys reports whether a table is followed by a namesake with another key.
+func (c *change) rekeys() bool {
+	return !slices.EqualFunc(c.from.Key, c.to.Key, func(was, is uint32) bool {
+		return slices.ContainsFunc(c.columns, func(p columnChange) bool { return p.from != nil && p.to != nil && p.from.ID == was && p.to.ID == is })
+	})
+}
+
+// plan compares the mirror's tables with those that it shall have. What has the same id or else the same
+// name stays the same object in PostgreSQL, with all that users have built on it. In another history,
+// names come first. e is the event with the layout.
+func plan(from, to []*table, e *client.Event, sameHistory bool) (changes []change) {
+	for _, p := range pair(from, to, sameHistory, func(t *table) (uint32, string, string) { return t.ID, t.Name, t.RenamedFrom }) {
+		c := change{from: p[0], to: p[1], load: p[1] != nil}
+		if c.from != nil && c.to != nil {
+			same := sameHistory && c.from.ID == c.to.ID
+			c.load = !same || c.from.Expires != c.to.Expires || slices.ContainsFunc(e.Schema, func(n client.SchemaNotice) bool {
+				return n.Table == c.to.Name && n.Op != "dropped"
+			})
+			for _, p := range pair(pointers(c.from.Columns), pointers(c.to.Columns), same, func(c *client.ColumnLayout) (uint32, string, string) { return c.ID, c.Name, c.RenamedFrom }) {
+				column := columnChange{p[0], p[1]}
+				c.columns = append(c.columns, column)
+				// Only the event of a schema change says whether a new column has nothing but its fill.
+				isNew := column.to != nil && (column.from == nil && e.ID == "" || column.from != nil && column.from.ID != column.to.ID)
+				c.load = c.load || isNew || column.retypes()
+			}
+		}
+		changes = append(changes, c)
+	}
+	return changes
+}
+
+func pointers[T any](list []T) (out []*T) {
+	for i := range list {
+		out = append(out, &list[i])
+	}
+	return out
+}
+
+// pair matches two lists. An element without a partner is paired with nil.
+func pair[T any](from, to []*T, idsFirst bool, identify func(*T) (id uint32, name, oldName string)) (pairs [][2]*T) {
+	byID := func(a, b *T) bool { x, _, _ := identify(a); y, _, _ := identify(b); return x == y }
+	byName := func(a, b *T) bool { _, x, _ := identify(a); _, y, _ := identify(b); return x == y }
+	byOldName := func(a, b *T) bool { _, x, _ := identify(a); _, _, y := identify(b); return x == y }
+	rules := []func(a, b *T) bool{byName, byOldName}
+	if idsFirst {
+		rules = slices.Insert(rules, 0, byID)
+	}
+	from, to = slices.Clone(from), slices.Clone(to)
+	for _, matches := range rules {
+		to = slices.DeleteFunc(to, func(b *T) bool {
+			i := slices.IndexFunc(from, func(a *T) bool { return matches(a, b) })
+			if i >= 0 {
+				pairs, from = append(pairs, [2]*T{from[i], b}), slices.Delete(from, i, i+1)
+			}
+			return i >= 0
+		})
+	}
+	for _, a := range from {
+		pairs = append(pairs, [2]*T{a, nil})
+	}
+	for _, b := range to {
+		pairs = append(pairs, [2]*T{nil, b})
+	}
+	return pairs
+}

@@ -1,0 +1,244 @@
+package mirror
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+
+	"lockstep/router/client"
+)
+
+// lockTime limits the wait for a table. Other readers queue behind a change of its definition.
+const lockTime = 2 * time.Second
+
+// reshape brings the target to an event's layout and revision, in one transaction. With all, it loads
+// every table. Otherwise the target must have all changes before that revision.
+func (s *session) reshape(ctx context.Context, e *client.Event, all bool) error {
+	t, was := s.target, s.target.state
+	sameHistory := was.history == e.Layout.History
+	tables, err := choose(s.cfg.Tables, e.Layout, slices.Concat(was.tables, was.dropped), sameHistory)
+	if err != nil {
+		return err
+	}
+	if !all && e.Revision == was.revision && was.dropped == nil && slices.Equal(was.choice, s.cfg.Tables) && sameTables(tables, was.tables) {
+		return nil
+	}
+	changes := plan(was.tables, tables, e, sameHistory)
+	for i := range changes {
+		c := &changes[i]
+		c.load = c.to != nil && (c.load || all || !s.canFill(c))
+	}
+	defer t.rollback(ctx)
+	if _, err := t.Exec(ctx, "BEGIN"); err != nil {
+		return err
+	}
+	if was.history == "" {
+		if err := t.create(ctx); err != nil {
+			return fmt.Errorf("creating the schema %s: %w", t.schema, err)
+		}
+	}
+	if err := t.checkRoom(ctx, changes); err != nil {
+		return err
+	}
+	// Rows are staged first, so that readers wait as briefly as possible.
+	staged := make([]string, len(changes))
+	for i, c := range changes {
+		if c.load {
+			s.enter(Loading)
+			if staged[i], err = s.stage(ctx, t, c.to, e.Revision, c.from == nil); err != nil {
+				return err
+			}
+		}
+	}
+	if err := s.whenUnlocked(ctx, func() error { return s.alter(ctx, changes, staged) }); err != nil {
+		return err
+	}
+	next := state{group: s.cfg.Group, history: e.Layout.History, revision: e.Revision, time: was.time, choice: s.cfg.Tables, tables: tables}
+	if all {
+		next.time = e.Time
+	}
+	if err := t.commit(ctx, next); err != nil {
+		return err
+	}
+	s.committed = true
+	s.reached(next, false)
+	return nil
+}
+
+func sameTables(a, b []*table) bool {
+	return len(a) == len(b) && !slices.ContainsFunc(a, func(t *table) bool {
+		return !slices.ContainsFunc(b, func(o *table) bool { return reflect.DeepEqual(t.stored(), o.stored()) })
+	})
+}
+
+// stored returns the definition without the values of fills, which jsonb may be unable to hold.
+func (t *table) stored() *table {
+	d := *t
+	d.Columns = slices.Clone(d.Columns)
+	for i := range d.Columns {
+		d.Columns[i].Fill = nil
+	}
+	return &d
+}
+
+// canFill reports whether PostgreSQL can hold the values that existing rows get in new columns.
+func (s *session) canFill(c *change) bool {
+	return !slices.ContainsFunc(c.columns, func(p columnChange) bool {
+		if p.from != nil || p.to.Fill == nil {
+			return false
+		}
+		_, why, _ := s.encoder(c.to).cell(p.to, []byte(p.to.Fill), false)
+		return why != ""
+	})
+}
+
+// whenUnlocked repeats work until no reader is in its way. That keeps the staged rows.
+func (s *session) whenUnlocked(ctx context.Context, work func() error) error {
+	if _, err := s.target.Exec(ctx, "SAVEPOINT staged"); err != nil {
+		return err
+	}
+	for {
+		err := work()
+		if !hasState(err, lockNotAvailable, deadlock) {
+			return err
+		}
+		s.failed(fmt.Errorf("a long transaction in PostgreSQL uses a table that must change: %w", err), false)
+		if _, err := s.target.Exec(ctx, "ROLLBACK TO staged"); err != nil {
+			return err
+		}
+		select {
+		case <-time.After(lockTime): // for the readers that have queued
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+// alter makes the changes. staged names the table with the rows for each change that loads.
+func (s *session) alter(ctx context.Context, changes []change, staged []string) error {
+	t := s.target
+	if err := t.claim(ctx, changes); err != nil {
+		return err
+	}
+	if err := t.checkRoom(ctx, changes); err != nil { // users had time while the rows were staged
+		return err
+	}
+	// Names may be exchanged, so all that change become free first.
+	interim := func(i int) string { return fmt.Sprint(ownPrefix, "_renamed_", i) }
+	for i, c := range changes {
+		var err error
+		if c.to == nil {
+			_, err = t.Exec(ctx, "DROP TABLE "+t.name(c.from.Name))
+		} else if c.from != nil && c.from.Name != c.to.Name {
+			_, err = t.Exec(ctx, "ALTER TABLE "+t.name(c.from.Name)+" RENAME TO "+interim(i))
+		}
+		if err != nil {
+			return fmt.Errorf("table %s: %w", c.from.Name, err)
+		}
+	}
+	if _, err := t.Exec(ctx, "DELETE FROM "+t.name(tablesTable)); err != nil {
+		return err
+	}
+	for i, c := range changes {
+		if c.to == nil {
+			continue
+		}
+		var statements []string
+		switch {
+		case c.from == nil:
+			statements = []string{"ALTER TABLE " + staged[i] + " RENAME TO " + quote(c.to.Name)}
+		case c.from.Name != c.to.Name:
+			statements = []string{"ALTER TABLE " + t.name(interim(i)) + " RENAME TO " + quote(c.to.Name)}
+		}
+		err := t.execAll(ctx, statements...)
+		if err == nil && c.from != nil {
+			err = s.alterTable(ctx, &c, staged[i])
+		}
+		if err == nil {
+			_, err = t.Exec(ctx, "INSERT INTO "+t.name(tablesTable)+" VALUES ($1::text::regclass, $2)", t.name(c.to.Name), c.to.stored())
+		}
+		if err != nil {
+			return fmt.Errorf("table %s: %w", c.to.Name, err)
+		}
+	}
+	return nil
+}
+
+// alterTable changes the columns of a table, and replaces its rows if some are staged. TRUNCATE would
+// show an empty table to queries that began before.
+func (s *session) alterTable(ctx context.Context, c *change, staged string) error {
+	t, name := s.target, s.target.name(c.to.Name)
+	var first, later []string
+	alter := func(list *[]string, format string, args ...any) {
+		*list = append(*list, "ALTER TABLE "+name+" "+fmt.Sprintf(format, args...))
+	}
+	if staged != "" {
+		first = append(first, "DELETE FROM "+name)
+	}
+	if c.rekeys() {
+		var key string
+		if err := t.QueryRow(ctx, "SELECT conname::text FROM pg_constraint WHERE conrelid = $1::text::regclass AND contype = 'p'", name).Scan(&key); err != nil {
+			return fmt.Errorf("looking for its key: %w", err)
+		}
+		alter(&first, "DROP CONSTRAINT %s", quote(key))
+	}
+	for i, p := range c.columns {
+		switch {
+		case p.to == nil:
+			alter(&first, "DROP COLUMN %s", quote(p.from.Name))
+			continue
+		case p.from == nil && p.to.Fill != nil && staged == "":
+			fill, _, _ := s.encoder(c.to).cell(p.to, []byte(p.to.Fill), false)
+			alter(&later, "ADD COLUMN %s DEFAULT %s", columnDefinition(p.to), literal(string(fill)))
+			alter(&later, "ALTER COLUMN %s DROP DEFAULT", quote(p.to.Name))
+			continue
+		case p.from == nil && p.to.Type == "json" && !p.to.Optional && staged == "":
+			alter(&later, "ADD COLUMN %s DEFAULT 'null'", columnDefinition(p.to))
+			alter(&later, "ALTER COLUMN %s DROP DEFAULT", quote(p.to.Name))
+			continue
+		case p.from == nil:
+			alter(&later, "ADD COLUMN %s", columnDefinition(p.to))
+			continue
+		case p.from.Name != p.to.Name:
+			alter(&first, "RENAME COLUMN %s TO %s_renamed_%d", quote(p.from.Name), ownPrefix, i)
+			alter(&later, "RENAME COLUMN %s_renamed_%d TO %s", ownPrefix, i, quote(p.to.Name))
+		}
+		if p.retypes() {
+			alter(&later, "ALTER COLUMN %s TYPE %s USING NULL", quote(p.to.Name), sqlType(p.to))
+		}
+		if p.from.Optional && !p.to.Optional {
+			alter(&later, "ALTER COLUMN %s SET NOT NULL", quote(p.to.Name))
+		} else if p.to.Optional && !p.from.Optional {
+			alter(&later, "ALTER COLUMN %s DROP NOT NULL", quote(p.to.Name))
+		}
+	}
+	if staged != "" {
+		columns := strings.Join(c.to.names(c.to.all()), ", ")
+		later = append(later, fmt.Sprintf("INSERT INTO %s (%s) SELECT %[2]s FROM %s", name, columns, staged), "DROP TABLE "+staged)
+	}
+	if c.rekeys() {
+		later = append(later, addKey(name, c.to))
+	}
+	return t.execAll(ctx, slices.Concat(first, later)...)
+}
+
+func columnDefinition(c *client.ColumnLayout) string {
+	if c.Optional {
+		return quote(c.Name) + " " + sqlType(c)
+	}
+	return quote(c.Name) + " " + sqlType(c) + " NOT NULL"
+}
+
+// addKey names the key itself, because the usual name, such as orders_pkey, may be that of a table.
+func addKey(name string, t *table) string {
+	return fmt.Sprintf("ALTER TABLE %s ADD CONSTRAINT %s PRIMARY KEY (%s)", name, ownName("key"), strings.Join(t.names(t.Key), ", "))
+}
+
+// ownName returns a new name that needs no quotes.
+func ownName(kind string) string {
+	return ownPrefix + "_" + kind + "_" + strings.ToLower(rand.Text()[:10])
+}
