@@ -6,6 +6,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"lockstep/router/api"
+	"lockstep/router/mirror"
 )
 
 // clusterMetrics exports this node's view of the cluster status at each scrape.
@@ -20,6 +21,8 @@ type clusterMetrics struct {
 
 	available, age, cpu, memory, disk, crowded *prometheus.Desc
 	certificate                                *prometheus.Desc
+
+	mirrorDelay, mirrorFailing *prometheus.Desc
 
 	catalog, troubles *prometheus.Desc
 }
@@ -58,6 +61,9 @@ func newClusterMetrics(cluster Cluster) *clusterMetrics {
 
 		certificate: peer("certificate_end_time_seconds", "Expiry of a node's certificate in Unix time; absent without TLS."),
 
+		mirrorDelay:   prometheus.NewDesc("lockstep_mirror_delay_seconds", "Age of the newest time up to which a mirror is complete; 0 if it is paused, or if that is unknown.", []string{"group", "mirror"}, nil),
+		mirrorFailing: prometheus.NewDesc("lockstep_mirror_failing", "1 if a mirror neither loads nor follows its group, and is not paused.", []string{"group", "mirror"}, nil),
+
 		catalog:  prometheus.NewDesc("lockstep_catalog_available", "1 if nodes, groups, settings, policies and tasks can be changed.", nil, nil),
 		troubles: prometheus.NewDesc("lockstep_troubles", "Number of troubles in the cluster; lockstep status explains them.", []string{"severity"}, nil),
 	}
@@ -67,7 +73,7 @@ func newClusterMetrics(cluster Cluster) *clusterMetrics {
 func (m *clusterMetrics) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
 		m.revision, m.lag, m.primary, m.keeping, m.diverged, m.held, m.quorum, m.copies, m.made, m.elsewhere, m.vacant, m.failing, m.full, m.inDoubt, m.stuck,
-		m.available, m.age, m.cpu, m.memory, m.disk, m.crowded, m.certificate, m.catalog, m.troubles,
+		m.available, m.age, m.cpu, m.memory, m.disk, m.crowded, m.certificate, m.mirrorDelay, m.mirrorFailing, m.catalog, m.troubles,
 	} {
 		ch <- d
 	}
@@ -91,6 +97,10 @@ func (m *clusterMetrics) Collect(ch chan<- prometheus.Metric) {
 	}
 	for i := range s.Nodes {
 		m.peer(gauge, &s.Nodes[i])
+	}
+	for _, x := range s.Mirrors {
+		gauge(m.mirrorDelay, float64(x.DelayMillis)/1000, x.Group, x.Mirror)
+		gauge(m.mirrorFailing, boolValue(x.Phase != mirror.Loading && x.Phase != mirror.Following && x.Phase != api.MirrorPaused), x.Group, x.Mirror)
 	}
 	gauge(m.catalog, boolValue(s.Catalog.Status != api.HealthNoQuorum))
 	count := map[string]int{}

@@ -589,6 +589,7 @@ paths:
         - {name: topics, in: query, schema: {type: string}, description: 'Only messages on these topics. `$files` has the changes of files'}
         - {name: access_token, in: query, schema: {type: string}, description: 'A session token, for EventSource, which can''t set the Authorization header. Other tokens are refused here'}
         - {name: where, in: query, schema: {type: string}, description: 'Only changes for which this expression over table, op, key, old and new is true. It may use columns of the tables in the feed'}
+        - {name: layout, in: query, schema: {type: boolean, default: false}, description: 'For exact copies: describe the tables at the start and at each schema change, use the names of that time, and leave out messages. It needs JSON lines and format 7, and excludes the filters'}
       responses:
         '200':
           description: The feed. The schema describes the data of one event, or one line
@@ -1734,6 +1735,16 @@ paths:
       responses:
         '200': {description: The output on the holder, content: {application/json: {schema: {$ref: '#/components/schemas/TaskLogs'}}}}
         default: {$ref: '#/components/responses/ProblemAnswer'}
+  /v1/tasks/{task}/verify:
+    parameters: [{$ref: '#/components/parameters/TaskParam'}, {$ref: '#/components/parameters/OfGroupParam'}]
+    post:
+      tags: [tasks]
+      operationId: verifyMirror
+      summary: Compare all rows of a mirror with its group
+      description: 'It goes on after `outcome_unknown`. Repeat the request to wait for it.'
+      responses:
+        '200': {description: The result, content: {application/json: {schema: {$ref: '#/components/schemas/MirrorReport'}}}}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/tasks/{task}/health:
     parameters: [{$ref: '#/components/parameters/TaskParam'}]
     get:
@@ -2089,6 +2100,36 @@ components:
               topic: {type: string}
         tables: {type: array, items: {type: string}, description: The tables that the feed includes}
         messages: {type: boolean, description: The feed includes messages}
+        layout: {$ref: '#/components/schemas/Layout'}
+        current: {type: boolean, description: 'With `layout`: no later event exists yet'}
+    Layout:
+      type: object
+      required: [history, tables]
+      properties:
+        history: {type: string, description: 'Changes when the group is restored, recovered or created again'}
+        tables: {type: array, items: {$ref: '#/components/schemas/TableLayout'}, description: 'Those of which the caller may read every row'}
+        withheld: {type: array, items: {type: integer, format: int64}, description: 'The numbers of the others'}
+    TableLayout:
+      type: object
+      required: [id, name, columns, key]
+      properties:
+        id: {type: integer, format: int64, description: 'Stays when it is renamed'}
+        name: {type: string}
+        renamed_from: {type: string}
+        columns: {type: array, items: {$ref: '#/components/schemas/ColumnLayout'}}
+        key: {type: array, items: {type: integer, format: int64}, description: 'The numbers of its columns'}
+        expires: {type: integer, format: int64, description: 'The number of the column with the expiry'}
+    ColumnLayout:
+      type: object
+      required: [id, name, type]
+      properties:
+        id: {type: integer, format: int64, description: 'Stays when it is renamed, but not when it is converted'}
+        name: {type: string}
+        renamed_from: {type: string}
+        type: {type: string}
+        scale: {type: integer, format: int64}
+        optional: {type: boolean}
+        fill: {description: 'The value in rows that are older than the column'}
     RowChange:
       type: object
       required: [table, op, key]
@@ -2668,6 +2709,49 @@ components:
         format: {$ref: '#/components/schemas/Format'}
         troubles: {type: array, items: {$ref: '#/components/schemas/Trouble'}, description: 'Sorted by severity, worst first'}
         in_doubt: {type: array, items: {$ref: '#/components/schemas/InDoubt'}, description: 'The oldest of each group; a trouble says if there are more'}
+        mirrors: {type: array, items: {$ref: '#/components/schemas/MirrorStatus'}}
+    MirrorStatus:
+      type: object
+      required: [mirror, group, target, schema, phase, revision, delay_ms]
+      properties:
+        mirror: {type: string, description: 'The name of its task'}
+        group: {type: string}
+        target: {type: string}
+        schema: {type: string}
+        node: {type: string}
+        epoch: {type: integer, format: int64}
+        version: {type: integer, format: int64, description: 'That of the definition which the other members are about'}
+        phase: {type: string, description: 'starting, loading, following, retrying, stopped, paused or vacant'}
+        revision: {type: integer, format: int64, description: 'The one in PostgreSQL'}
+        delay_ms: {type: integer, format: int64, description: 'The age of the newest time up to which that is complete'}
+        table: {type: string, description: 'The table that is being loaded'}
+        rows: {type: integer, format: int64, description: 'The rows of that load so far'}
+        last_error: {type: string, description: 'Without values of rows'}
+        row: {type: string, description: 'The key of the row that it is about. Only admins get it'}
+        last_error_time: {type: string, format: date-time}
+        waits_for: {type: string, description: 'After a restore or recovery: the value of `reload` that lets it go on'}
+    MirrorReport:
+      type: object
+      required: [revision, present, equal, tables]
+      properties:
+        revision: {type: integer, format: int64, description: 'That of the mirror'}
+        present: {type: integer, format: int64, description: 'That of the group when the comparison began'}
+        equal: {type: boolean}
+        tables: {type: array, items: {$ref: '#/components/schemas/MirroredTable'}}
+    MirroredTable:
+      type: object
+      required: [table, rows, differing]
+      properties:
+        table: {type: string}
+        rows: {type: integer, format: int64, description: 'Those of the group'}
+        differing: {type: integer, format: int64}
+        examples: {type: array, items: {$ref: '#/components/schemas/DifferingRow'}, description: 'The first ten'}
+    DifferingRow:
+      type: object
+      required: [key, is]
+      properties:
+        key: {type: string, description: 'A list in JSON'}
+        is: {type: string, description: 'missing, extra or changed in PostgreSQL'}
     Format:
       type: object
       description: 'The format of the cluster''s logs and data.'
@@ -3191,6 +3275,7 @@ components:
         env: {type: object, additionalProperties: {type: string}, description: 'Variables for the command. Nodes need the setting `tasks.deployed`'}
         secrets: {type: object, additionalProperties: {type: string}, description: 'Variables, each with the name of a secret in the node''s configuration. A new name that no node has is refused'}
         program: {$ref: '#/components/schemas/TaskProgram'}
+        mirror: {$ref: '#/components/schemas/TaskMirror'}
         healthy_for: {type: string, description: 'How long a new version must stay healthy on each holder; 10s by default'}
         verify: {type: array, items: {type: string}, description: 'A command that must then exit with 0'}
         healthy_within: {type: string, description: 'The time that each holder has for all that, including the download; 5m by default'}
@@ -3348,9 +3433,22 @@ components:
         env: {type: object, additionalProperties: {type: string}, description: 'Variables for the command. Nodes need the setting `tasks.deployed`'}
         secrets: {type: object, additionalProperties: {type: string}, description: 'Variables, each with the name of a secret in the node''s configuration. A new name that no node has is refused'}
         program: {$ref: '#/components/schemas/TaskProgram'}
+        mirror: {$ref: '#/components/schemas/TaskMirror'}
         healthy_for: {type: string, description: 'How long a new version must stay healthy on each holder; 10s by default'}
         verify: {type: array, items: {type: string}, description: 'A command that must then exit with 0'}
         healthy_within: {type: string, description: 'The time that each holder has for all that, including the download; 5m by default'}
+    TaskMirror:
+      type: object
+      description: 'Makes the task keep a copy of its group in PostgreSQL. It needs a `role`.'
+      required: [target]
+      properties:
+        target: {type: string, description: 'A name in the nodes'' setting `tasks.mirror_targets`'}
+        schema: {type: string, description: 'The group''s name by default'}
+        tables: {type: array, items: {type: string}, description: 'All by default'}
+        round_times: {type: boolean, description: 'Round nanoseconds to microseconds'}
+        replace_nul: {type: boolean, description: 'Write U+FFFD for NUL'}
+        paused: {type: boolean}
+        reload: {type: string, description: 'The `waits_for` of its status lets it replace all rows'}
     TaskProgram:
       type: object
       description: 'The code of a deployed task. Store its content first, as the file `$tasks/TASK/programs/SHA256` of the group.'

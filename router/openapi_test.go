@@ -13,6 +13,7 @@ import (
 	"lockstep/engine/access"
 	"lockstep/policy"
 	"lockstep/router/api"
+	"lockstep/router/client"
 	"lockstep/router/jobs"
 	"lockstep/router/tasks"
 	"lockstep/router/testkit/described"
@@ -128,6 +129,8 @@ func TestEveryMemberIsDescribed(t *testing.T) {
 		"FailoverPlan": api.FailoverPlan{}, "KeptGroup": api.KeptGroup{}, "FailoverOrder": api.FailoverOrder{}, "Overridden": api.Overridden{},
 		"Format": api.FormatStatus{}, "TokenList": api.TokenList{}, "TokenStatus": api.TokenStatus{}, "Token": api.Token{},
 		"Task": api.TaskStatus{}, "TaskHolder": api.TaskHolder{}, "TaskAssignment": api.TaskAssignment{}, "TaskLogs": api.TaskLogs{}, "TaskLine": tasks.Line{},
+		"TaskMirror": tasks.Mirror{}, "MirrorStatus": api.MirrorStatus{}, "MirrorReport": client.MirrorReport{}, "MirroredTable": client.MirroredTable{}, "DifferingRow": client.DifferingRow{},
+		"Layout": client.Layout{}, "TableLayout": client.TableLayout{}, "ColumnLayout": client.ColumnLayout{},
 		"TaskVersions": api.TaskVersions{}, "TaskVersion": api.TaskVersion{},
 		"TaskDefinition": tasks.Definition{}, "TaskHealth": tasks.Health{}, "TaskExecution": tasks.State{}, "TaskRun": jobs.Run{},
 		"Caller": api.CallerStatus{}, "CallerSpec": api.CallerSpec{}, "NewCaller": api.NewCaller{}, "CallersResult": api.CallersResult{}, "RoleResult": api.RoleResult{}, "Action": api.Action{},

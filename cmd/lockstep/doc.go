@@ -13,6 +13,7 @@
 //	commands/data       tx, query, sql, changes
 //	commands/schema     init, schema
 //	commands/transfer   import, export, group write-back
+//	commands/mirrors    mirror
 //	commands/services   topic, consumer, schedule, later, file
 //	commands/backup     backup, restore, replay, verify, group fork
 //	commands/placement  policy, task

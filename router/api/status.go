@@ -22,6 +22,8 @@ type ClusterStatus struct {
 	Open bool `json:"open,omitempty"`
 	// Format is the cluster's storage format.
 	Format FormatStatus `json:"format,omitzero"`
+	// Mirrors are the tasks that keep copies of groups in PostgreSQL.
+	Mirrors []MirrorStatus `json:"mirrors,omitempty"`
 	// Troubles are sorted by severity, worst first.
 	Troubles []Trouble `json:"troubles,omitempty"`
 	// InDoubt has the oldest transactions in doubt of each group.

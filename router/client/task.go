@@ -29,6 +29,7 @@ type Task struct {
 	Payload json.RawMessage   `json:"payload"`
 	Run     []string          `json:"run"`
 	Webhook string            `json:"webhook"`
+	Mirror  json.RawMessage   `json:"mirror"` // the settings of a mirror
 	Role    string            `json:"role"`
 	Env     map[string]string `json:"env"`
 	Secrets map[string]string `json:"secrets"` // the name of each variable's secret

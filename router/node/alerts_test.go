@@ -60,6 +60,11 @@ var alertCases = []alertCase{{
 	config: func(cfg *node.Config) { cfg.OpenDeploy = true },
 	once:   func(c *faultyCluster) { c.n1.deploy("bank", "mailer", sleeper) },
 }, {
+	name:   "a mirror's PostgreSQL is down",
+	config: func(cfg *node.Config) { cfg.MirrorTargets = map[string]string{"warehouse": "host=" + cfg.Data} },
+	fires:  []string{"LockstepMirrorBehind"},
+	once:   func(c *faultyCluster) { c.n1.must("PUT", "/v1/tasks/reports", fmt.Sprintf(reportsTask, "")) },
+}, {
 	name:    "a consumer fails and its topic fills up",
 	fires:   []string{"LockstepTopicNearlyFull", "LockstepConsumerBehind", "LockstepDeadLetters"},
 	lowered: [][2]string{{"oldest_seconds) > 900", "oldest_seconds) > 3"}},

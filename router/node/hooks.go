@@ -63,7 +63,7 @@ func (n hooks) CompleteReport(r *monitor.NodeReport) {
 	r.Kept, r.Catalog = n.reconciler.Leftovers()
 	r.Blocked = n.admin.BlockedDrains()
 	r.Failing, r.Failures = n.workload.FailingTasks(), n.workload.RecentFailures()
-	r.Programs = n.workload.Programs()
+	r.Programs, r.Mirrors = n.workload.Programs(), n.workload.Mirrors()
 }
 
 // CompletePrimaryReport adds what only a group's primary knows.

@@ -44,6 +44,7 @@ func TestSlowMetricsAreThoseThatAlertsAskFor(t *testing.T) {
 	// These appear only after their first event.
 	later := []string{"lockstep_policy_failures_total", "lockstep_scrub_verdict_time_seconds", "lockstep_job_failed", "lockstep_rollout_failed", "lockstep_job_due_time_seconds", "lockstep_peer_certificate_end_time_seconds"}
 	later = append(later, "lockstep_standby_copies", "lockstep_standby_lag_seconds") // these need a standby site
+	later = append(later, "lockstep_mirror_delay_seconds", "lockstep_mirror_failing")
 	name := regexp.MustCompile(`\b(lockstep|process|go)_\w+`)
 	for _, file := range []string{"alerts.yaml", "dashboard.json"} {
 		raw, err := os.ReadFile(monitoring + file)

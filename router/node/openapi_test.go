@@ -84,8 +84,8 @@ func TestAnswersAreAsDescribed(t *testing.T) {
 	if err := c.Wrong(); err != nil {
 		t.Error(err)
 	}
-	// A healthy group refuses these. Package router checks their types against the description.
-	if refused := []string{"failOver", "forkSetAside", "listLostTransactions", "planRecovery", "recoverGroup", "repairPart", "skipTransaction", "trustCopy"}; !slices.Equal(c.Unseen(), refused) {
+	// A healthy group without PostgreSQL refuses these. Package router checks their types against the description.
+	if refused := []string{"failOver", "forkSetAside", "listLostTransactions", "planRecovery", "recoverGroup", "repairPart", "skipTransaction", "trustCopy", "verifyMirror"}; !slices.Equal(c.Unseen(), refused) {
 		t.Errorf("never succeeded: %v; want only %v", c.Unseen(), refused)
 	}
 }

@@ -116,7 +116,7 @@ func (n *Node) wire() (err error) {
 		return err
 	}
 	n.workload = workload.New(workload.Deps{
-		Self: n.self, Catalog: n.catalog, Replicas: n.replicas, Monitor: n.monitor, Remote: n.remote,
+		Self: n.self, Dir: n.dir, Catalog: n.catalog, Replicas: n.replicas, Monitor: n.monitor, Remote: n.remote,
 		Verifier: n.verifier, Placer: n.placer, Backup: n.backups, Keys: n.authority,
 	})
 	n.reconciler, err = reconcile.New(reconcile.Deps{

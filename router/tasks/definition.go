@@ -44,6 +44,8 @@ type Definition struct {
 	// empty, the application watches the assignment itself.
 	Run     []string `json:"run,omitempty"`
 	Webhook string   `json:"webhook,omitempty"`
+	// Mirror is a third thing that a task can do.
+	Mirror *Mirror `json:"mirror,omitempty"`
 	// Restart says when a command that has ended is started again: always (the
 	// default), on-failure or never.
 	Restart string `json:"restart,omitempty"`
@@ -108,7 +110,7 @@ func wrong(pointer, format string, args ...any) *Wrong {
 // Valid checks a definition. The error is a *Wrong.
 func (d *Definition) Valid() error {
 	checks := []func() *Wrong{
-		d.validGroup, d.validLabels, d.validPayload, d.validProgram, d.validRun, d.validHealth,
+		d.validGroup, d.validLabels, d.validPayload, d.validMirror, d.validProgram, d.validRun, d.validHealth,
 		d.validRole, d.validEnv, d.validSecrets, d.validChecks, d.validTrial,
 	}
 	for _, check := range checks {
@@ -165,7 +167,7 @@ func (d *Definition) validRun() *Wrong {
 	if d.Run == nil && (d.Restart != "" || d.StopTimeout != "" || d.Health != nil) {
 		return wrong("/run", "restart, stop_timeout and health are about a command: give run, or leave them out")
 	}
-	if d.Run == nil && (d.Role != "" || len(d.Env) > 0 || len(d.Secrets) > 0) {
+	if d.Run == nil && (d.Role != "" && d.Mirror == nil || len(d.Env) > 0 || len(d.Secrets) > 0) {
 		return wrong("/run", "role, env and secrets are for a command's environment: give run, or leave them out")
 	}
 	return validTime("/stop_timeout", d.StopTimeout, 0)

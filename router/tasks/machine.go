@@ -367,7 +367,10 @@ func (m *Machine) pause(failures int) time.Duration {
 }
 
 // acts reports whether the task has a command or a webhook.
-func (h *Held) acts() bool { return len(h.Definition.Run) > 0 || h.Definition.Webhook != "" }
+func (h *Held) acts() bool {
+	d := h.Definition
+	return len(d.Run) > 0 || d.Webhook != "" || d.Mirror != nil
+}
 
 // same reports whether both have the same epoch and definition.
 func (h *Held) same(other *Held) bool {

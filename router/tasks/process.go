@@ -9,7 +9,7 @@ import (
 
 // process is a task's running command.
 type process struct {
-	*kept
+	*kept                     // nil for a mirror, which ends with checks
 	folder    string          // of its deployed program
 	checks    context.Context // of its probes and its verify command, which end with it
 	endChecks context.CancelFunc
@@ -46,30 +46,37 @@ func (r *Runner) start(s *Start) {
 	}
 	// Report failures from another goroutine, because the loop must not wait for its own queue.
 	failed := func(how string) { r.effect(func() { exited(how) }) }
-	l, err := r.launchOf(h, s.Setup, h.Definition.Run)
-	if err != nil {
-		failed(err.Error())
-		return
+	what, l := "the mirror", launch{}
+	var err error
+	if h.Definition.Mirror == nil {
+		what = strings.Join(h.Definition.Run, " ")
+		if l, err = r.launchOf(h, s.Setup, h.Definition.Run); err != nil {
+			failed(err.Error())
+			return
+		}
 	}
 	out := r.openOutput(h, r.maskOf(h.Definition, s.Setup))
-	out.note(fmt.Sprintf("%s is started on %s, epoch %d, %s", strings.Join(h.Definition.Run, " "), r.cfg.Node, h.Epoch, h.Reason))
+	out.note(fmt.Sprintf("%s is started on %s, epoch %d, %s", what, r.cfg.Node, h.Epoch, h.Reason))
 	p := &process{folder: s.Setup.Folder}
 	p.checks, p.endChecks = context.WithCancel(r.ctx)
 	l.lease, l.output = r.cfg.Times.Lease, out
 	r.doing.Add(1)
-	p.kept, err = l.start(
-		func(pid int) { r.send(func(now time.Time) { r.machine.Started(now, s.Run, pid) }) },
-		func(how string) {
-			defer r.doing.Done()
-			out.close()
-			out.note("it has ended: " + exitOrZero(how))
-			r.cfg.Log.Info("a task's command has ended", "group", h.Group, "task", h.Task, "epoch", h.Epoch, "how", how)
-			r.mu.Lock()
-			delete(r.runs, s.Run)
-			r.mu.Unlock()
-			exited(how)
-			p.endChecks() // after the exit, which is the better explanation
-		})
+	ended := func(how string) {
+		defer r.doing.Done()
+		out.close()
+		out.note("it has ended: " + exitOrZero(how))
+		r.cfg.Log.Info("a task's command has ended", "group", h.Group, "task", h.Task, "epoch", h.Epoch, "how", how)
+		r.mu.Lock()
+		delete(r.runs, s.Run)
+		r.mu.Unlock()
+		exited(how)
+		p.endChecks() // after the exit, which is the better explanation
+	}
+	if h.Definition.Mirror != nil {
+		r.startMirror(s, p, out, ended)
+		return
+	}
+	p.kept, err = l.start(func(pid int) { r.send(func(now time.Time) { r.machine.Started(now, s.Run, pid) }) }, ended)
 	if err != nil {
 		r.doing.Done()
 		out.close()
@@ -101,7 +108,9 @@ func (r *Runner) signal(s *Signal) {
 	if p == nil {
 		return
 	}
-	p.endChecks()
+	if p.endChecks(); p.kept == nil {
+		return
+	}
 	if !s.Kill {
 		p.send(keepTerm)
 		return
@@ -115,6 +124,9 @@ func (r *Runner) killAll() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for run, p := range r.runs {
+		if p.kept == nil {
+			continue
+		}
 		p.send(keepKill)
 		r.effect(func() {
 			p.awaitKill()

@@ -2,6 +2,7 @@ package tasks
 
 import (
 	"context"
+	"io"
 	"log/slog"
 	"net/http"
 	"slices"
@@ -39,7 +40,10 @@ type Config struct {
 	// program of a deployed task. Neither waits. An error refuses the task, unless it wraps ErrPending.
 	Token   func(*Held) (string, error)
 	Program func(*Held) (folder string, err error)
-	Log     *slog.Logger
+	// Mirror runs a mirror until its context ends or it fails. MirrorTargets are the names that it knows.
+	Mirror        func(ctx context.Context, h *Held, s Setup, output io.Writer) error
+	MirrorTargets []string
+	Log           *slog.Logger
 }
 
 // Runner runs the commands and webhooks of a node's tasks.
@@ -253,7 +257,7 @@ func (r *Runner) perform(e Effect) {
 	case e.Signal != nil:
 		r.signal(e.Signal)
 	case e.Renew != nil:
-		if p := r.runOf(e.Renew.Run); p != nil {
+		if p := r.runOf(e.Renew.Run); p != nil && p.kept != nil {
 			p.send(keepHold)
 		}
 	case e.Probe != nil:

@@ -1,6 +1,7 @@
 package tasks
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -29,7 +30,7 @@ func (r *Runner) Refuse(d *Definition) error {
 	if len(d.Run) > 0 && len(r.cfg.Keeper) == 0 {
 		return errors.New("this node runs within another program and can start no commands")
 	}
-	if err := r.cfg.Allow.Refuse(d); err != nil {
+	if err := cmp.Or(r.cfg.Allow.Refuse(d), r.refuseMirror(d.Mirror)); err != nil {
 		return err
 	}
 	for _, variable := range sortedNames(d.Secrets) {

@@ -118,7 +118,9 @@ func (m *Machine) settleRun(now time.Time, s *slot) {
 		m.failed(now, w, s.detail, true)
 	case !w.acts():
 		s.enter(now, PhaseWatched, "")
-	case len(w.Definition.Run) == 0: // a webhook
+	case w.Definition.Webhook != "":
+	case w.Definition.Mirror != nil && w.Definition.Mirror.Paused:
+		s.enter(now, PhasePaused, "lockstep mirror resume continues it")
 	case s.finished:
 		s.enter(now, PhaseFinished, "restart is "+w.Definition.Restart)
 	case !m.leased(now, s.key.Group):

@@ -59,7 +59,9 @@ func (d *Definition) RunsAnyCode() bool { return d.Program != nil || len(d.Env) 
 
 // NeedsReport reports whether nodes say in advance if they can run the definition. Others keep the
 // placement of earlier releases, whose nodes don't report.
-func (d *Definition) NeedsReport() bool { return d.RunsAnyCode() || len(d.Secrets) > 0 }
+func (d *Definition) NeedsReport() bool {
+	return d.RunsAnyCode() || len(d.Secrets) > 0 || d.Mirror != nil
+}
 
 // The defaults of a trial are those of Nomad's min_healthy_time and healthy_deadline.
 const (

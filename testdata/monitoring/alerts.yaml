@@ -248,6 +248,14 @@ groups:
           summary: 'A new version of the task {{ $labels.task }} of {{ $labels.group }} has failed.'
           runbook: 'lockstep task get {{ $labels.task }} says why, and which version runs now. Fix the cause, and deploy again.'
           runbook_url: '{{ with query "lockstep_node_info" }}{{ . | first | label "url" }}{{ end }}/alerts/LockstepRolloutFailed'
+      - alert: LockstepMirrorBehind
+        expr: max by (group, mirror) (lockstep_mirror_delay_seconds > bool 300) + max by (group, mirror) (lockstep_mirror_failing) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The mirror {{ $labels.mirror }} of {{ $labels.group }} is far behind, or has stopped.'
+          runbook: 'lockstep mirror list shows its delay and its last error.'
+          runbook_url: '{{ with query "lockstep_node_info" }}{{ . | first | label "url" }}{{ end }}/alerts/LockstepMirrorBehind'
       - alert: LockstepPrimaryMisplaced
         expr: min by (group) (lockstep_group_primary_misplaced) == 1
         for: 30m

@@ -213,6 +213,22 @@ tests:
               runbook: 'lockstep task get mailer says why, and which version runs now. Fix the cause, and deploy again.'
               runbook_url: '/alerts/LockstepRolloutFailed'
       - {alertname: LockstepRolloutFailed, eval_time: 20m}
+  - name: A mirror stops, and is then late for a while
+    interval: 1m
+    input_series:
+      - {series: 'lockstep_mirror_failing{group="bank",mirror="reports",instance="a"}', values: '0x4 1x9 0x19'}
+      - {series: 'lockstep_mirror_delay_seconds{group="bank",mirror="reports",instance="a"}', values: '0x14 600x4 1x14'}
+    alert_rule_test:
+      - {alertname: LockstepMirrorBehind, eval_time: 8m}
+      - alertname: LockstepMirrorBehind
+        eval_time: 17m
+        exp_alerts:
+          - exp_labels: {severity: warning, group: bank, mirror: reports}
+            exp_annotations:
+              summary: 'The mirror reports of bank is far behind, or has stopped.'
+              runbook: 'lockstep mirror list shows its delay and its last error.'
+              runbook_url: '/alerts/LockstepMirrorBehind'
+      - {alertname: LockstepMirrorBehind, eval_time: 25m}
   - name: An election that never ends, and copies that nobody can choose from
     interval: 15s
     input_series:

@@ -176,6 +176,7 @@ func definitions() []setting {
 		{"tasks-webhook-proxy", "URL", oneValue, "proxy for webhooks and push delivery, for example http://proxy.example.org:3128 (default none, whatever HTTPS_PROXY says)",
 			func(c *Config, t string) error { c.Node.WebhookProxy = t; return nil }, nil},
 		{"tasks-secrets", "NAME=VALUE,...", pairs, "secrets that tasks and push consumers may name; prefer the file or the environment to this flag", setSecrets, nil},
+		{"tasks-mirror-targets", "NAME=URL,...", pairs, "databases of PostgreSQL that mirrors may name; prefer the file or the environment to this flag", setMirrorTargets, nil},
 		{"backup-dir", "DIR", oneValue, "destination of this node's backups: a folder, or s3://BUCKET/PREFIX (default none)",
 			func(c *Config, t string) error { c.Node.BackupDir = t; return nil }, nil},
 		{"backup-endpoint", "URL", oneValue, "address of the object store, for example https://s3.example.org (default AWS_ENDPOINT_URL, or Amazon's)",

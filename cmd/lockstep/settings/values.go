@@ -81,6 +81,14 @@ func setSecrets(c *Config, text string) (err error) {
 	return nil
 }
 
+// setMirrorTargets replaces that error too, because an address may have a password.
+func setMirrorTargets(c *Config, text string) (err error) {
+	if c.Node.MirrorTargets, err = cli.ParsePairs(cli.SplitList(text)); err != nil {
+		return errors.New("write NAME=URL, with each name once and no comma in an address")
+	}
+	return nil
+}
+
 // CheckDebugAddress accepts only loopback, because profiles are revealing and expensive.
 func CheckDebugAddress(text string) error {
 	host, _, err := net.SplitHostPort(text)

@@ -58,7 +58,7 @@ const needsToken = () => ["unauthenticated", "forbidden"].includes(state.problem
 function outdated(status) {
   const unknown = it => ({ ...it, status: "unknown" });
   return {
-    ...status, outdated: true, troubles: [], in_doubt: [],
+    ...status, outdated: true, troubles: [], in_doubt: [], mirrors: [],
     nodes: status.nodes.map(({ name }) => ({ name, status: name === status.node && state.problem.code === "unreachable" ? "unreachable" : "unknown" })),
     groups: status.groups.map(g => ({ ...unknown(g), tolerates: undefined, partitions: g.partitions.map(unknown) })),
     catalog: status.catalog && unknown(status.catalog),

@@ -7,9 +7,9 @@ import { plot, lag, beat, events } from "./charts.js";
 const severities = { critical: "bad", warning: "warn", notice: "idle" };
 
 export function overview(page) {
-  const head = h("div", { class: "head" }), wrong = h("div"), map = h("div"), doubts = h("div"), plots = h("div", { class: "columns" }), log = h("div");
+  const head = h("div", { class: "head" }), wrong = h("div"), map = h("div"), doubts = h("div"), copies = h("div"), plots = h("div", { class: "columns" }), log = h("div");
   fill(head, h("h1", { tabindex: -1 }, "Loading …"));
-  page.append(head, wrong, map, plots, doubts, log);
+  page.append(head, wrong, map, copies, plots, doubts, log);
   return {
     title: "Overview",
     draw(status) {
@@ -22,6 +22,7 @@ export function overview(page) {
         h("div", { class: "card" }, plot("Transactions per second", [{ name: "now", values: all, now: last(all) }], { least: 10 })),
         h("div", { class: "card" }, plot(`Latency at ${status.node}`, [{ name: "median", values: half, now: last(half) }, { name: "99th percentile", values: most, now: last(most) }],
           { unit: " ms", least: 5, empty: "no transactions at this node" })));
+      fill(copies, mirrors(status.mirrors ?? []));
       fill(doubts, inDoubt(status.in_doubt ?? []));
       fill(log, h("h2", null, "Events"), h("div", { class: "card" }, events()));
     },
@@ -48,6 +49,14 @@ export function troubleList(troubles) {
 }
 
 // inDoubt lists the transactions across groups that are not applied yet.
+const mirrorPhases = { following: "good", stopped: "bad", retrying: "warn", vacant: "warn" };
+
+function mirrors(list) {
+  return list.length > 0 && [h("h2", null, "Mirrors"), grid(["Mirror", "Group", "Target", "Schema", "Node", "Phase", "Behind", "Last error"], list.map(m =>
+    [m.mirror, m.group, m.target, m.schema, m.node ?? "–", h("span", { class: `is ${mirrorPhases[m.phase] ?? "idle"}` }, m.phase),
+      m.revision ? `${(m.delay_ms / 1000).toFixed(1)} s` : "–", m.last_error ? h("span", null, clock(m.last_error_time), " ", m.last_error) : "–"]))];
+}
+
 function inDoubt(list) {
   return list.length > 0 && [h("h2", null, "Transactions in doubt"), grid(["Id", "Owner", "Coordinator", "Group", "Status", "Since", "Expires", "Holds"], list.map(d =>
     [d.id, d.owner ?? "–", d.coordinator, d.group, h("span", { class: d.remedy ? "is bad" : "is idle", title: d.remedy }, d.status), clock(d.since), d.expires ? clock(d.expires) : "–", (d.rows ?? d.tables ?? []).join(", ")]))];

@@ -85,6 +85,8 @@ type Config struct {
 	Deployed, OpenDeploy bool
 	// Secrets has the values of the secrets that tasks and push consumers name.
 	Secrets push.Secrets
+	// MirrorTargets has the addresses of the databases that mirrors name.
+	MirrorTargets map[string]string
 	// BackupDir is a folder or s3://BUCKET/PREFIX. If it is empty, this node makes no backups. They
 	// are encrypted for the public keys in BackupRecipients. BackupIdentity is the file with a secret
 	// key to read them. BackupKeep and BackupMaxAge limit their number per group and their age; 0

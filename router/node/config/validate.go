@@ -11,7 +11,9 @@ import (
 	"lockstep/engine/program"
 	"lockstep/router/api"
 	"lockstep/router/backups"
+	"lockstep/router/mirror"
 	"lockstep/router/node/timing"
+	"lockstep/router/tasks"
 	"lockstep/txlog"
 )
 
@@ -81,6 +83,14 @@ func (c *Config) Validate() error {
 	}
 	if err := c.Secrets.Valid(); err != nil {
 		return err
+	}
+	for name, address := range c.MirrorTargets {
+		if !tasks.TargetName.MatchString(name) { // it may be a part of an address
+			return errors.New("tasks.mirror_targets: write NAME=URL, with up to 64 letters, digits, '_', '.' and '-' in each name")
+		}
+		if err := mirror.CheckTarget(address); err != nil {
+			return fmt.Errorf("tasks.mirror_targets: %s: %w", name, err)
+		}
 	}
 	if err := c.validateBackups(); err != nil {
 		return err

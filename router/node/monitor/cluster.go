@@ -31,6 +31,7 @@ func (mon *Monitor) Status() api.ClusterStatus {
 		s.Groups[i].FailedRuns = mon.failedRuns(s.Groups[i].Name)
 	}
 	explainDoubts(s.Groups, mon.Self.Clock.Now())
+	s.Mirrors = mon.mirrors(cat)
 	ofSites, stopped := mon.Hooks.SiteTroubles(&s)
 	rest := s
 	// For these, the advice to wait for elections or to recover groups would be wrong.
@@ -42,7 +43,7 @@ func (mon *Monitor) Status() api.ClusterStatus {
 			rest.Groups[i].GroupHealth.Status = ""
 		}
 	}
-	s.Troubles = slices.Concat(ofSites, withoutEchoes(diagnose(&rest), cat), rolloutTroubles(cat, mon.Self.Clock.Now()), mon.unguardedDeploys(cat))
+	s.Troubles = slices.Concat(ofSites, withoutEchoes(diagnose(&rest), cat), rolloutTroubles(cat, mon.Self.Clock.Now()), mirrorTroubles(s.Mirrors), mon.unguardedDeploys(cat))
 	api.SortTroubles(s.Troubles)
 	return s
 }

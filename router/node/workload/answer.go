@@ -26,6 +26,8 @@ func (wl *Runner) Answer(ctx context.Context, q remote.Question) (any, error) {
 		return wl.states(), nil
 	case "secrets":
 		return wl.secretNames(), nil
+	case "mirror_targets":
+		return wl.targetNames(), nil
 	case "logs":
 		return wl.runner.Output(tasks.Key{Group: q.Group, Task: q.Task}), nil
 	}
@@ -39,6 +41,8 @@ func (wl *Runner) Answer(ctx context.Context, q remote.Question) (any, error) {
 		return wl.localTask(ctx, c, q.Task, q.After)
 	case "list":
 		return wl.localTasks(ctx, c), nil
+	case "compare_mirror":
+		return wl.verifyHere(ctx, q.Task)
 	case "versions":
 		return wl.TaskVersions(ctx, q.Group, q.Task)
 	case "store_version":

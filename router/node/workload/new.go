@@ -12,6 +12,7 @@ import (
 	"lockstep/router/api"
 	"lockstep/router/jobs"
 	"lockstep/router/node/catalog"
+	"lockstep/router/node/datadir"
 	"lockstep/router/node/placer"
 	"lockstep/router/node/process"
 	"lockstep/router/node/remote"
@@ -32,6 +33,7 @@ type Runner struct {
 
 	programs programWork
 	tokens   tokenWork
+	mirrors  mirrorWork
 
 	holding atomic.Uint64 // the revision of the catalog that runner has been given
 	driving sync.Map      // the names of the tasks whose rollouts have a driver here
@@ -40,6 +42,7 @@ type Runner struct {
 // New returns a runner without tasks. The caller closes it.
 func New(d Deps) *Runner {
 	wl := &Runner{Deps: d, recheck: make(chan struct{}, 1)}
+	wl.mirrors.running, wl.mirrors.verifying = map[string]heldMirror{}, map[string]*verification{}
 	wl.startPrograms()
 	wl.startRunner()
 	wl.startJobs()
@@ -63,6 +66,7 @@ func (wl *Runner) Collector() prometheus.Collector { return newJobMetrics(wl) }
 // Deps has the other parts that this package uses.
 type Deps struct {
 	Self     *process.Process
+	Dir      *datadir.Dir
 	Catalog  Catalog
 	Replicas Replicas
 	Monitor  Monitor

@@ -47,6 +47,7 @@ func (wl *Runner) Run() {
 			wl.pushes.Hold(wl.heldPushes())
 			wl.forgetPushFailures()
 			wl.keepPrograms()
+			wl.dropVerifications()
 			clear(before)
 			for _, h := range held {
 				before[h.Key] = true
@@ -80,7 +81,7 @@ func (wl *Runner) startRunner() {
 		Node: wl.Self.Config.Name, Server: server, CACert: authority, Cert: cert, Key: key,
 		Keeper: wl.Self.Config.Keeper, Allow: *wl.Self.Config.TaskAllowList(), Secret: []byte(wl.Self.Config.WebhookSecret),
 		Secrets: wl.Self.Config.Secrets, Times: times, Reach: wl.reachMajority, Log: wl.Self.Log,
-		Program: wl.programOf, Token: wl.token,
+		Program: wl.programOf, Token: wl.token, Mirror: wl.runMirror, MirrorTargets: wl.targetNames(),
 	})
 }
 

@@ -32,7 +32,7 @@ func (wl *Runner) checkSecrets(ctx context.Context, cat *catalog.Catalog, put ap
 	if found(wl.secretNames()) {
 		return nil
 	}
-	silent := wl.askForSecrets(ctx, cat, found)
+	silent := wl.askForNames(ctx, cat, "secrets", found)
 	if len(unknown) == 0 {
 		return nil
 	}
@@ -43,9 +43,9 @@ func (wl *Runner) checkSecrets(ctx context.Context, cat *catalog.Catalog, put ap
 	return api.Invalid("/secrets/"+slices.Min(slices.Collect(maps.Keys(unknown))), detail)
 }
 
-// askForSecrets passes each other node's names to found, until that has all that it needs. It returns
+// askForNames passes each other node's secrets or targets to found, until that has all that it needs. It returns
 // the nodes that did not answer.
-func (wl *Runner) askForSecrets(ctx context.Context, cat *catalog.Catalog, found func(names []string) (all bool)) (silent []string) {
+func (wl *Runner) askForNames(ctx context.Context, cat *catalog.Catalog, op string, found func(names []string) (all bool)) (silent []string) {
 	ctx, cancel := context.WithTimeout(ctx, secretsWait)
 	defer cancel()
 	var mu sync.Mutex
@@ -56,7 +56,7 @@ func (wl *Runner) askForSecrets(ctx context.Context, cat *catalog.Catalog, found
 		}
 		asking.Go(func() {
 			var names []string
-			err := wl.Remote.AskNode(ctx, row.ID, remote.Question{Op: "secrets"}, &names)
+			err := wl.Remote.AskNode(ctx, row.ID, remote.Question{Op: op}, &names)
 			mu.Lock()
 			defer mu.Unlock()
 			if err != nil {

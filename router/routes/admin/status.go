@@ -27,6 +27,12 @@ func visibleStatus(rq *router.Request, status api.ClusterStatus) api.ClusterStat
 	for i := range status.Nodes {
 		hideTasks(rq, &status.Nodes[i].NodeFacts)
 	}
+	status.Mirrors = slices.DeleteFunc(status.Mirrors, func(m api.MirrorStatus) bool { return hidden(rq, m.Group) })
+	for i, m := range status.Mirrors {
+		if rq.Require(callers.Administer, m.Group) != nil {
+			status.Mirrors[i].Row = ""
+		}
+	}
 	status.Troubles = slices.DeleteFunc(status.Troubles, func(t api.Trouble) bool { return hidden(rq, t.Group) })
 	hideOutput(rq, status.Troubles)
 	_, notices := brokenRoles(rq, status.Groups)

@@ -17,6 +17,7 @@ import (
 	"lockstep/router"
 	"lockstep/router/api"
 	"lockstep/router/callers"
+	"lockstep/router/client"
 	"lockstep/router/jobs"
 	"lockstep/router/push"
 	"lockstep/router/tasks"
@@ -44,6 +45,8 @@ type Tasks interface {
 	TaskVersions(ctx context.Context, group, name string) (api.TaskVersions, error)
 	// TaskLogs fetches the latest output of a task's command from its holder.
 	TaskLogs(ctx context.Context, group, name string) (api.TaskLogs, error)
+	// VerifyMirror compares a mirror with its group.
+	VerifyMirror(ctx context.Context, group, name string) (client.MirrorReport, error)
 	// ServesTask reports whether this node's own command of the task is running and healthy.
 	ServesTask(name string) bool
 }
@@ -79,6 +82,10 @@ func taskRoutes(all Tasks, groups Groups) []router.Route {
 		{Name: "task_versions", Path: "/v1/tasks/{task}/versions", Methods: []router.Method{
 			{Verb: router.GET, Needs: router.MayView, Params: []router.Param{group}, Body: router.MaxAdminBytes, Serve: waiting(h.versions)},
 		}},
+		{Name: "task_verify", Path: "/v1/tasks/{task}/verify", Methods: []router.Method{
+			// Its answer has keys of rows, which operators must not see.
+			{Verb: router.POST, Needs: router.MayAdminister, Params: []router.Param{group}, Body: router.MaxAdminBytes, Serve: waiting(h.verify)},
+		}},
 		{Name: "task_run", Path: "/v1/tasks/{task}/run", Methods: []router.Method{
 			{Verb: router.POST, Needs: router.MayOperate, Params: []router.Param{group, router.Flag("wait")}, Body: router.MaxAdminBytes, Serve: waiting(h.run)},
 		}},
@@ -90,6 +97,13 @@ func (h taskHandlers) logs(ctx context.Context, rq *router.Request) *api.Problem
 		return p
 	}
 	return rq.Reply(h.tasks.TaskLogs(ctx, rq.Group, rq.Arg))
+}
+
+func (h taskHandlers) verify(ctx context.Context, rq *router.Request) *api.Problem {
+	if p := h.findGroup(ctx, rq, rq.Arg); p != nil {
+		return p
+	}
+	return rq.Reply(h.tasks.VerifyMirror(ctx, rq.Group, rq.Arg))
 }
 
 // health answers anybody, so an unknown task looks like one that runs elsewhere. Most nodes answer 503

@@ -228,6 +228,8 @@ func taskDoes(t *client.Task) string {
 		return "runs " + strings.Join(t.Run, " ")
 	case t.Webhook != "":
 		return "calls " + t.Webhook
+	case t.Mirror != nil:
+		return "mirrors its group: see lockstep mirror list"
 	}
 	return "nothing: the application watches"
 }
