@@ -18,6 +18,7 @@ import (
 	"lockstep/bench/cluster"
 	"lockstep/bench/compare"
 	"lockstep/bench/load"
+	"lockstep/router/testkit/postgres"
 )
 
 const (
@@ -48,7 +49,7 @@ func startPostgres(ctx context.Context, program, dir string) (_ compare.Peer, er
 	if p.version, err = version(ctx, program); err != nil {
 		return nil, err
 	}
-	if p.as, err = ordinaryUser(); err != nil {
+	if p.as, err = postgres.OrdinaryUser(); err != nil {
 		return nil, err
 	}
 	ports, err := cluster.FreePorts(processes)

@@ -98,30 +98,10 @@ func (c *SitesConfig) Validate() error {
 type Sites struct {
 	Profile   string        `json:"profile"`
 	RoundTrip string        `json:"round_trip"`
-	Figures   []SiteFigure  `json:"figures,omitempty"`
+	Figures   []Figure      `json:"figures,omitempty"`
 	Checks    check.Results `json:"checks"`
 
 	record record.Run
-}
-
-// SiteFigure is a measured value. Missing a goal doesn't fail a run, because it depends on the machine.
-type SiteFigure struct {
-	Scenario string    `json:"scenario"`
-	Name     string    `json:"figure"`
-	Value    float64   `json:"value"`
-	Unit     string    `json:"unit"`
-	Goal     string    `json:"goal,omitempty"`
-	Verdict  string    `json:"verdict,omitempty"` // met or missed
-	Runs     []float64 `json:"runs,omitempty"`
-}
-
-func (f *SiteFigure) atMost(limit float64) { f.judge(fmt.Sprint("at most ", limit), f.Value <= limit) }
-func (f *SiteFigure) below(limit float64)  { f.judge(fmt.Sprint("below ", limit), f.Value < limit) }
-
-func (f *SiteFigure) judge(goal string, met bool) {
-	if f.Goal, f.Verdict = goal, "missed"; met {
-		f.Verdict = "met"
-	}
 }
 
 // RunSites runs each scenario on a new cluster of two sites, whose nodes have a network namespace
@@ -169,37 +149,12 @@ func (cfg SitesConfig) runOne(ctx context.Context, scenario siteScenario, result
 		if err != nil {
 			return nil, errors.Join(err, c.Fault())
 		}
-		for i := range checks {
-			checks[i].Name = scenario.name + "_" + checks[i].Name
-		}
-		result.Checks = append(result.Checks, checks...)
-		if err := checks.Failure(); err != nil {
-			return nil, err
-		}
-		for _, f := range s.figures {
-			f.Scenario = scenario.name
-			if result.Figures = append(result.Figures, *f); f.Goal != "" {
-				cfg.OnGoal(fmt.Sprintf("%s: %s: %.2f %s; the goal is %s: %s", f.Scenario, f.Name, f.Value, f.Unit, f.Goal, f.Verdict))
-			}
-		}
-		return result, nil
+		return result, s.hand(scenario.name, checks, &result.Checks, &result.Figures, cfg.OnGoal)
 	})
 	return err
 }
 
 // Report shows the figures, and those with a goal once more.
 func (r *Sites) Report(ctx context.Context) report.Result {
-	all := r.record.Report(ctx, "two sites", r.Checks)
-	table := report.Table{Title: "Goals", Columns: []string{"scenario", "figure", "value", "unit", "goal", "verdict"}}
-	for _, f := range r.Figures {
-		all.Figures = append(all.Figures, report.Figure{Name: f.Scenario + ": " + f.Name, Unit: f.Unit, Value: f.Value, Runs: f.Runs, More: f.Unit == perSecond})
-		if f.Goal != "" {
-			table.Rows = append(table.Rows, []any{f.Scenario, f.Name, f.Value, f.Unit, f.Goal, f.Verdict})
-		}
-	}
-	all.Tables = []report.Table{table}
-	return all
+	return withGoals(r.record.Report(ctx, "two sites", r.Checks), r.Figures)
 }
-
-// perSecond is the unit of the only figures for which more is better.
-const perSecond = "tx/s"

@@ -60,7 +60,7 @@ type twoSites struct {
 	*SitesConfig
 	cluster    *cluster.Cluster
 	east, west site
-	figures    []*SiteFigure
+	figures
 }
 
 func newTwoSites(ctx context.Context, cfg *SitesConfig, c *cluster.Cluster) (*twoSites, error) {
@@ -75,13 +75,6 @@ func newTwoSites(ctx context.Context, cfg *SitesConfig, c *cluster.Cluster) (*tw
 		return c.Client().SetStandby(ctx, s.west.name, true)
 	})
 	return s, err
-}
-
-// note adds a figure.
-func (s *twoSites) note(name string, value float64, unit string) *SiteFigure {
-	f := &SiteFigure{Name: name, Value: value, Unit: unit}
-	s.figures = append(s.figures, f)
-	return f
 }
 
 func (s *twoSites) connect() { s.between(wire.Condition{Delay: s.RoundTrip / 2}) }

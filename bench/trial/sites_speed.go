@@ -144,7 +144,7 @@ func (s *twoSites) lag(ctx context.Context) (check.Results, error) {
 }
 
 // judgeLag sets the goal of a lag that was measured at a rate.
-func (f *SiteFigure) judgeLag(rate, target float64) {
+func (f *Figure) judgeLag(rate, target float64) {
 	least := lagLeastRate * target
 	f.judge(fmt.Sprintf("below %d at %.0f %s or more", lagGoalMillis, least, perSecond), f.Value < lagGoalMillis && rate >= least)
 }

@@ -28,7 +28,7 @@ func TestSlowALostSiteReturnsAsTheStandby(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Logf("%+v", result.Checks)
-	if !slices.ContainsFunc(result.Figures, func(f SiteFigure) bool { return f.Unit == "writes" && f.Value > 0 }) {
+	if !slices.ContainsFunc(result.Figures, func(f Figure) bool { return f.Unit == "writes" && f.Value > 0 }) {
 		t.Errorf("the old site had nothing to give up: %+v", result.Figures)
 	}
 	if r := result.Report(ctx); !r.OK() || len(r.Figures) != len(result.Figures) {
@@ -41,7 +41,7 @@ func TestALagMeetsItsGoalOnlyAtTheTargetRate(t *testing.T) {
 		lag, rate float64
 		want      string
 	}{{50, 900, "met"}, {50, 899, "missed"}, {1000, 1000, "missed"}} {
-		f := SiteFigure{Value: c.lag}
+		f := Figure{Value: c.lag}
 		if f.judgeLag(c.rate, 1000); f.Verdict != c.want {
 			t.Errorf("%v ms at %v of 1000 tx/s: %+v", c.lag, c.rate, f)
 		}

@@ -40,6 +40,7 @@ type StormConfig struct {
 	Longest time.Duration  // longest duration of a fault
 	Faults  []string       // those of StormFaults to draw from; none: all
 	Script  []Stroke       // strokes to make instead of random ones
+	Mirror  bool           // also mirror a group into PostgreSQL
 	// CalmWaves is the number of waves at the start whose operations get more time.
 	CalmWaves   int
 	Connections int // each sends one transfer after another; spread over the nodes
@@ -235,6 +236,14 @@ func (cfg *StormConfig) run(ctx context.Context, c *cluster.Cluster, result *Sto
 		}
 		clients, s.began = append(clients, s.deployed.work), time.Now()
 	}
+	var mirrored *following
+	if cfg.Mirror {
+		if mirrored, err = s.newStormMirror(ctx); err != nil {
+			return err
+		}
+		defer mirrored.pg.Close()
+		clients, s.began = append(clients, mirrored.work), time.Now()
+	}
 	var batches check.Result
 	err = t.during(ctx, func(ctx context.Context) error {
 		if err := s.injectBeside(ctx, clients); err != nil {
@@ -275,6 +284,13 @@ func (cfg *StormConfig) run(ctx context.Context, c *cluster.Cluster, result *Sto
 		return err
 	}
 	result.Checks = append(slices.Concat(result.Checks, counters, spanning, mixed), ended, checkHolders(s.holders.writes, s.holders.fenced), reader.check(), s.checkBusy(), batches)
+	if mirrored != nil {
+		equal, err := mirrored.verify(ctx, "mirror_equal")
+		if err != nil {
+			return err
+		}
+		result.Checks = append(result.Checks, equal)
+	}
 	if s.deployed != nil {
 		cfg.Progress("checking the deployed application")
 		deployed, err := s.deployed.check(ctx)

@@ -18,6 +18,7 @@
 //	bench upgrade      the same during rolling upgrades and a rollback
 //	bench mixed        the same while a node of another program joins, leads and is killed
 //	bench sites        what a standby site costs, a planned switch, and a failover
+//	bench mirror       a mirror in PostgreSQL: its load, its delay, and kills
 //	bench report       results saved with --out, side by side
 //
 // Each command turns its flags into the configuration of a run, and prints the result. Without

@@ -27,7 +27,7 @@ completes too few operations fails. Other clients send transactions across three
 which must be atomic and serialisable, and must not stay in doubt. In a fourth group,
 clients use topics, timers, files and imports while schema changes convert its rows.
 With --auth, a deployed application commits in a fifth group, while good and broken
-versions of it roll out.
+versions of it roll out. With --mirror, a mirror follows the fourth group.
 
 The transfers come from --connections, and from 38 callers that share Go clients, which
 combine their calls into batches. One client follows the primary, and each node has another.
@@ -92,6 +92,7 @@ Unavailable faults are skipped, and the result says so.`,
 	f.StringSliceVar(&cfg.Faults, "fault", nil, "`NAMES` of the faults (default: all)")
 	f.StringVar(&list, "list", "", "`FILE` to write the list of faults to")
 	f.StringVar(&replay, "replay", "", "`FILE` with a list of faults to replay")
+	f.BoolVar(&cfg.Mirror, "mirror", false, "mirror a group into PostgreSQL, which must be installed")
 	f.Float64Var(&cfg.Least, "least", 20, "minimum operations per second for a valid run")
 	f.IntVar(&cfg.Connections, "connections", 16, "connections, one transfer at a time on each")
 	f.IntVar(&cfg.Accounts, "accounts", 1000, "number of accounts")
