@@ -70,7 +70,9 @@ func (t *table) check() error {
 // mean something only in the same history.
 func choose(wanted []string, l *client.Layout, had []*table, sameHistory bool) (chosen []*table, err error) {
 	for _, t := range had {
-		gone := !slices.ContainsFunc(l.Tables, func(d client.TableLayout) bool { return d.Name == t.Name })
+		gone := !slices.ContainsFunc(l.Tables, func(d client.TableLayout) bool {
+			return d.Name == t.Name || d.RenamedFrom == t.Name || d.Name == t.ChosenAs
+		})
 		withheld := sameHistory && slices.Contains(l.Withheld, t.ID) || !sameHistory && len(l.Withheld) > 0 && gone
 		if withheld && slices.Contains(wanted, t.ChosenAs) {
 			return nil, stopf("the caller may no longer read all rows of %s: give it that right again, or leave the table out (%s)", t.Name, noConditions)

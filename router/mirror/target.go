@@ -158,7 +158,7 @@ func (t *target) read(ctx context.Context) error {
 	var at *time.Time
 	err := t.QueryRow(ctx, `SELECT "group", history, revision, time, choice FROM `+t.name(positionTable)).Scan(&s.group, &s.history, &s.revision, &at, &s.choice)
 	if errors.Is(err, pgx.ErrNoRows) {
-		return stopf("%s has lost its row, so the mirror's position is unknown: drop the schema in PostgreSQL, or choose another with --schema", t.name(positionTable))
+		return stopf("%s has lost its row, so the mirror's position is unknown: choose another schema with --schema", t.name(positionTable))
 	} else if err != nil {
 		return fmt.Errorf("reading the mirror's position: %w", err)
 	}

@@ -2,8 +2,8 @@ package node_test
 
 import (
 	"fmt"
-	"net/http"
 	"log/slog"
+	"net/http"
 	"os"
 	"testing"
 	"time"
