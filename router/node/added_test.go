@@ -41,3 +41,21 @@ func TestAnEmptyCopyIsNotInPlace(t *testing.T) {
 		t.Errorf("an empty replica is reported as in place: %d %s", status, text)
 	}
 }
+
+// A new copy serves once a majority has confirmed that it is up to date. If it got its vote before
+// that, it could be the last copy left, and answer nothing.
+func TestACopyServesBeforeItVotes(t *testing.T) {
+	t.Parallel()
+	var h halting
+	nodes := cluster(t, 2, 1, func(cfg *node.Config) { node.Halt(cfg, h.of(cfg.Name)) })
+	n1, n2 := nodes[0], nodes[1]
+	n1.openAccount("ada")
+	h.at("serve bank")
+	if status, _, text := n1.ask("POST", "/v1/groups/bank/partitions?timeout=3", "application/json", []byte(`{"node": "n2"}`)); !strings.Contains(text, "outcome_unknown") {
+		t.Errorf("a copy that doesn't serve is reported as in place: %d %s", status, text)
+	}
+	h.at("")
+	n1.must("POST", "/v1/groups/bank/partitions", `{"node": "n2"}`)
+	n1.crash()
+	n2.answered("GET", "/v1/groups/bank/tables/accounts/rows?consistency=local", 200, `"ada"`)
+}

@@ -262,7 +262,8 @@ func (mem *Membership) addMember(ctx context.Context, c *replica.Replica, p cata
 	})
 }
 
-// promote gives a vote to members that have reached a recent revision of the primary.
+// promote gives a vote to members that have reached a recent revision of the primary, and serve. A
+// replica needs a majority to begin serving, and as a voter it may be all that is left.
 func (mem *Membership) promote(ctx context.Context, c *replica.Replica, g *ledGroup, cat *catalog.Catalog, members *txlog.Membership) error {
 	sent := mem.snapshotInProgress(c, members)
 	mem.mu.Lock()
@@ -290,7 +291,7 @@ func (mem *Membership) promote(ctx context.Context, c *replica.Replica, g *ledGr
 			}
 			continue
 		}
-		if mem.Self.Halted("promote in " + c.Group) {
+		if reported.CatchingUp || mem.Self.Halted("promote in "+c.Group) {
 			continue
 		}
 		if err := mem.alter(ctx, c, func() error { return c.Log.Promote(ctx, m.Replica, m.Node) }); err != nil {

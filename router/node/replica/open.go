@@ -149,7 +149,7 @@ func (rs *Set) awaitCaughtUp(c *Replica) {
 		ctx, cancel := context.WithTimeout(rs.Self.Ctx, timing.MembersWait)
 		_, err := c.Log.ReadIndex(ctx)
 		cancel()
-		if err == nil {
+		if err == nil && !rs.Self.Halted("serve "+c.Group) {
 			c.caughtUp.Store(true)
 			return
 		}
