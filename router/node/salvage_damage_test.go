@@ -9,7 +9,9 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
+	"lockstep/engine/program"
 	"lockstep/router/api"
 	"lockstep/router/node"
 	"lockstep/txlog/testkit/wait"
@@ -218,4 +220,47 @@ func TestSlowAnOldLogWithAGapIsNotDeleted(t *testing.T) {
 	if _, err := os.Stat(o.asideState()); !os.IsNotExist(err) || o.HasLogOf(o.state) {
 		t.Errorf("after the discard, the state or the log is left: %v", err)
 	}
+}
+
+// A witness has an empty folder too, but nothing in its log.
+func TestSlowAnOldLogWithoutAStateIsApplied(t *testing.T) {
+	t.Parallel()
+	o := loseSite(t, []string{"flushed"}, func(*member) {})
+	o.returnsWith(func() {
+		o.check(os.RemoveAll(o.state))
+		o.check(os.Mkdir(o.state, 0o700))
+	})
+	o.offers("open-flushed open-logged ")
+}
+
+func TestSlowAnOldStateThatHaltsIsNotComplete(t *testing.T) {
+	t.Parallel()
+	o := loseSite(t, nil, func(*member) {})
+	var mended atomic.Bool
+	o.cfg.Overrides.Trace = func(name string) func(*program.Trace) {
+		return func(*program.Trace) {
+			if name == filepath.Base(o.state) && !mended.Load() {
+				panic("a defect")
+			}
+		}
+	}
+	o.returnsWith(func() {})
+	o.lists("the state has halted", func(c api.SetAside) bool { return strings.Contains(c.Incomplete, "can't execute entry") })
+	mended.Store(true)
+	o.offers("open-logged ")
+}
+
+// A state that has diverged takes entries without executing them, so its log must stay.
+func TestSlowAnOldLogOutlivesADivergence(t *testing.T) {
+	t.Parallel()
+	o := loseSite(t, nil, func(m *member) {
+		m.awaitMetric(fmt.Sprintf(`lockstep_verified_revision{digest="running",group="bank"} %d`, m.group().Revision))
+		m.openAccount("last")
+	}, func(cfg *node.Config) { // the verdicts in the log will not fit a correct replay
+		cfg.CheckEvery = 200 * time.Millisecond
+		node.Plant(cfg, "bank", func(cmd []byte) []byte { return bytes.ReplaceAll(cmd, []byte("logged"), []byte("loggex")) })
+	})
+	o.cfg.Overrides.Plant = nil
+	o.returnsWith(func() {})
+	o.offers("open-logged open-last ")
 }

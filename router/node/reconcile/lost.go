@@ -26,6 +26,8 @@ const shardsFile = "shards.json"
 type shardList struct {
 	Era    uint64            `json:"era"`
 	Groups map[uint64]string `json:"groups"`
+	// Data has the ids of the replicas that are not witnesses.
+	Data map[uint64]uint64 `json:"data,omitempty"`
 	// Lost has the shards that failovers left in the old site. Spare has those that they left in the new
 	// one, which have no more than the groups kept.
 	Lost  []LostCopy `json:"lost,omitempty"`
@@ -38,6 +40,8 @@ type LostCopy struct {
 	Shard uint64 `json:"shard"`
 	// Era is that of the failover.
 	Era uint64 `json:"era"`
+	// Data is the id that it had last, or 0 for a witness.
+	Data uint64 `json:"data,omitempty"`
 	// Dropped means that its deletion has begun.
 	Dropped bool `json:"dropped,omitempty"`
 	// Dir is the folder with the state of Replica. It is empty if there is nothing to keep, as for a
@@ -54,10 +58,12 @@ func (rc *Reconciler) saveShards(cat *catalog.Catalog) error {
 	if !cat.Sites.On() && old.Groups == nil || cat.Sites.Era < old.Era {
 		return nil
 	}
-	next := shardList{Era: cat.Sites.Era, Groups: map[uint64]string{}, Lost: old.Lost, Spare: old.Spare}
+	next := shardList{Era: cat.Sites.Era, Groups: map[uint64]string{}, Data: map[uint64]uint64{}, Lost: old.Lost, Spare: old.Spare}
 	for _, g := range cat.Groups {
-		if _, mine := cat.Replica(g.Name, rc.Self.ID); mine {
-			next.Groups[g.Shard] = g.Name
+		if p, mine := cat.Replica(g.Name, rc.Self.ID); mine {
+			if next.Groups[g.Shard] = g.Name; p.Kind != catalog.KindWitness {
+				next.Data[g.Shard] = p.ID
+			}
 		}
 	}
 	if next.Era > old.Era {
@@ -65,7 +71,7 @@ func (rc *Reconciler) saveShards(cat *catalog.Catalog) error {
 		f := rc.Hooks.LastFailover()
 		tookOver := f.Era == next.Era && f.Site == self.Site() && slices.Contains(f.Nodes, self.ID)
 		for _, shard := range slices.Sorted(maps.Keys(old.Groups)) {
-			left := LostCopy{Group: old.Groups[shard], Shard: shard, Era: next.Era}
+			left := LostCopy{Group: old.Groups[shard], Shard: shard, Era: next.Era, Data: old.Data[shard]}
 			switch g, _ := cat.Group(left.Group); {
 			case cat.GroupOf(shard) != "":
 			case tookOver && g.Origin != nil && g.Origin.Shard == shard:
@@ -74,7 +80,7 @@ func (rc *Reconciler) saveShards(cat *catalog.Catalog) error {
 				next.Lost = append(slices.Clip(next.Lost), left)
 			}
 		}
-	} else if old.Groups != nil && maps.Equal(next.Groups, old.Groups) {
+	} else if old.Groups != nil && maps.Equal(next.Groups, old.Groups) && maps.Equal(next.Data, old.Data) {
 		return nil
 	}
 	return rc.writeShards(next)
@@ -103,13 +109,21 @@ func (rc *Reconciler) isLostFolder(name string) bool {
 }
 
 // setLostAside moves the state of a lost copy aside without reading it, so that no fault in the state or
-// the log holds up the node. It reports whether the replica is such a copy, and has a state.
+// the log holds up the node. It reports whether the replica is such a copy, and may have data.
 func (rc *Reconciler) setLostAside(r datadir.ReplicaID) (isAside bool, err error) {
 	if !rc.isLostFolder(datadir.ReplicaName(r.Shard, r.Replica)) {
 		return false, nil
 	}
 	if err := rc.Dir.SetAside(r); err != nil {
 		return false, err
+	}
+	hasData := func(l LostCopy) bool { return l.Shard == r.Shard && l.Data == r.Replica }
+	if slices.ContainsFunc(rc.shardList().Lost, hasData) && rc.Replicas.Logs().HasData(r.Shard, r.Replica) {
+		// Its state may be gone, and its log may still have every transaction.
+		if err := os.MkdirAll(rc.asideDir(r), 0o750); err != nil {
+			return false, err
+		}
+		return true, errors.Join(system.SyncDir(filepath.Dir(rc.asideDir(r))), system.SyncDir(rc.Dir.Path))
 	}
 	aside, err := rc.Dir.Aside(r.Shard)
 	return slices.Contains(aside, r), err

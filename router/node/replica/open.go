@@ -65,10 +65,6 @@ func (rs *Set) Start(name string, cfg txlog.GroupConfig) (*Replica, error) {
 	if err != nil {
 		return nil, fmt.Errorf("start the copy of group %s: %w", name, err)
 	}
-	var trace func(*program.Trace)
-	if rs.Self.Config.Overrides.Trace != nil {
-		trace = rs.Self.Config.Overrides.Trace(name)
-	}
 	c.State = partition.New(partition.Config{
 		Group: name,
 		Store: store.Options{
@@ -77,7 +73,7 @@ func (rs *Set) Start(name string, cfg txlog.GroupConfig) (*Replica, error) {
 		},
 		Cores: engine.Cores{Many: rs.Self.Config.ApplyCores}, Memory: func() int { return max(config.RowMemory/rs.groups(), config.MinRowMemory) },
 		Local: c.session, Env: rs.Self.Env, Log: rs.Self.Log, Fatal: rs.Self.Fatal,
-		Applied: c.applied, Waiting: c.hurry, Trace: trace, Spent: rs.Hooks.Spent,
+		Applied: c.applied, Waiting: c.hurry, Trace: rs.traceOf(name), Spent: rs.Hooks.Spent,
 		Pacer: rs.pacer, Known: rs.Dir.Compared(cfg.Shard, cfg.Replica),
 		Compared: func(k partition.Compared) {
 			if err := rs.Dir.SaveCompared(cfg.Shard, cfg.Replica, k); err != nil {
@@ -185,7 +181,16 @@ func (rs *Set) OfflineState(group, dir string, diverged func(partition.Finding))
 			MemTableBytes: store.MinMemTableBytes,
 		},
 		Env: rs.Self.Env, Log: rs.Self.Log, Fatal: fatal, Applied: func([]engine.Applied) {}, Pacer: rs.pacer, Diverged: diverged,
+		Trace: rs.traceOf(group),
 	})
+}
+
+// traceOf returns nil, unless a test injects a defect.
+func (rs *Set) traceOf(group string) func(*program.Trace) {
+	if of := rs.Self.Config.Overrides.Trace; of != nil {
+		return of(group)
+	}
+	return nil
 }
 
 // ApplyTail applies the entries of a replica's log that its state lacks.
