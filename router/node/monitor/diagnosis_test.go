@@ -18,7 +18,7 @@ import (
 //	nodes: NAME STATUS [REASON]   a line each; then an empty line
 //	then a line for each task that the node fails at: fails GROUP/TASK TIMES|refused WHY
 //	catalog: STATUS AWAY…
-//	groups: NAME STATUS NODE=STATUS[+LAG]… witness=NODE made=COPIES durability=COPIES
+//	groups: NAME STATUS NODE=STATUS[+LAG]… witness=NODE standby=NODE made=COPIES durability=COPIES
 func TestTroubles(t *testing.T) {
 	datadriven.RunTest(t, "testdata/troubles", func(t *testing.T, d *datadriven.TestData) string {
 		var s api.ClusterStatus
@@ -58,8 +58,8 @@ func TestTroubles(t *testing.T) {
 					case "wanted":
 						g.Wanted, g.WantedWhy = value, "its copy lags"
 						continue
-					case "witness":
-						g.Partitions = append(g.Partitions, api.PartitionStatus{Node: value, Status: "available", Kind: "witness"})
+					case "witness", "standby":
+						g.Partitions = append(g.Partitions, api.PartitionStatus{Node: value, Status: "available", Kind: name})
 						continue
 					case "made":
 						g.Made = int(value[0] - '0')

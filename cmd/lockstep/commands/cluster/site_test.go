@@ -24,3 +24,15 @@ func TestASwitchDoesNotWaitForALostSite(t *testing.T) {
 		}
 	})
 }
+
+// The second request would wait for an hour, and begin the switch when the operator has long gone.
+func TestASwitchEndsIfItsFirstRequestFails(t *testing.T) {
+	calls := 0
+	_, err := changeSites(t.Context(), func(context.Context, string, bool) (json.RawMessage, error) {
+		calls++
+		return nil, &client.Problem{Code: "no_quorum"}
+	}, "west", true)
+	if !client.HasCode(err, "no_quorum") || calls != 1 {
+		t.Errorf("%v after %d requests", err, calls)
+	}
+}
