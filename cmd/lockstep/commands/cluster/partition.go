@@ -63,6 +63,8 @@ func replicaProgress(ctx context.Context, cl *client.Client, group, node string)
 	switch {
 	case err != nil:
 		return ""
+	case p.Status == "unavailable":
+		return "waiting for " + node + ", which is away or has not opened the copy"
 	case p.Progress != nil && p.Progress.Of > 0:
 		return fmt.Sprintf("revision %d of %d (%d%%)", p.Progress.Revision, p.Progress.Of, 100*p.Progress.Revision/p.Progress.Of)
 	case p.Leaving:
