@@ -70,9 +70,7 @@ func (t *table) check() error {
 // mean something only in the same history.
 func choose(wanted []string, l *client.Layout, had []*table, sameHistory bool) (chosen []*table, err error) {
 	for _, t := range had {
-		gone := !slices.ContainsFunc(l.Tables, func(d client.TableLayout) bool {
-			return d.Name == t.Name || d.RenamedFrom == t.Name || d.Name == t.ChosenAs
-		})
+		gone := !slices.ContainsFunc(l.Tables, func(d client.TableLayout) bool { return formerOf(&d, had, sameHistory) == t })
 		withheld := sameHistory && slices.Contains(l.Withheld, t.ID) || !sameHistory && len(l.Withheld) > 0 && gone
 		if withheld && slices.Contains(wanted, t.ChosenAs) {
 			return nil, stopf("the caller may no longer read all rows of %s: give it that right again, or leave the table out (%s)", t.Name, noConditions)
@@ -84,8 +82,8 @@ func choose(wanted []string, l *client.Layout, had []*table, sameHistory bool) (
 	for _, d := range l.Tables {
 		t := &table{TableLayout: d}
 		names := []string{d.Name, d.RenamedFrom}
-		if i := slices.IndexFunc(had, func(was *table) bool { return sameHistory && was.ID == d.ID || !sameHistory && was.Name == d.Name }); i >= 0 {
-			names = append(names, had[i].ChosenAs)
+		if was := formerOf(&d, had, sameHistory); was != nil {
+			names = append(names, was.ChosenAs)
 		}
 		if i := slices.IndexFunc(names, func(name string) bool { return name != "" && slices.Contains(wanted, name) }); i >= 0 {
 			t.ChosenAs = names[i]
@@ -98,6 +96,25 @@ func choose(wanted []string, l *client.Layout, had []*table, sameHistory bool) (
 		chosen = append(chosen, t)
 	}
 	return chosen, nil
+}
+
+// formerOf returns the one of had that a table of the group continues, or nil. Another history may have
+// renamed it, or lack a rename.
+func formerOf(d *client.TableLayout, had []*table, sameHistory bool) *table {
+	rules := []func(*table) bool{func(t *table) bool { return t.ID == d.ID }}
+	if !sameHistory {
+		rules = []func(*table) bool{
+			func(t *table) bool { return t.Name == d.Name },
+			func(t *table) bool { return t.Name == d.RenamedFrom },
+			func(t *table) bool { return t.ChosenAs != "" && (t.ChosenAs == d.Name || t.ChosenAs == d.RenamedFrom) },
+		}
+	}
+	for _, matches := range rules {
+		if i := slices.IndexFunc(had, matches); i >= 0 {
+			return had[i]
+		}
+	}
+	return nil
 }
 
 // checkChoice refuses names that match no table. A name that was valid once may be that of a table which
