@@ -228,14 +228,20 @@ func (e *encoder) cell(c *client.ColumnLayout, v jsontext.Value, isKey bool) (ce
 			return append(cell[:0:0], bytes.ReplaceAll(cell, []byte{0}, []byte("\uFFFD"))...), "", ""
 		}
 	case "bytes":
-		raw, _ := base64.StdEncoding.AppendDecode(nil, cell)
+		raw, err := base64.StdEncoding.AppendDecode(nil, cell)
+		if err != nil { // its text may quote the value
+			return nil, "this version can't read the value as bytes", ""
+		}
 		return hex.AppendEncode([]byte(`\x`), raw), "", ""
 	case "timestamp":
 		if _, fraction, _ := bytes.Cut(cell, []byte(".")); len(bytes.TrimRight(fraction, "0Z")) > 6 && (isKey || !e.roundTimes) {
 			return nil, tooFine, timeFlag
 		}
 	case "duration":
-		d, _ := time.ParseDuration(string(cell))
+		d, err := time.ParseDuration(string(cell))
+		if err != nil {
+			return nil, "this version can't read the value as a duration", ""
+		}
 		if d%time.Microsecond != 0 && (isKey || !e.roundTimes) {
 			return nil, tooFine, timeFlag
 		}
