@@ -4,10 +4,13 @@ package main
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
 	"lockstep/router/testkit/postgres"
+	"lockstep/txlog/testkit/wait"
 )
 
 // These are the commands of the manual's page.
@@ -19,7 +22,7 @@ func TestSlowMirrorCommands(t *testing.T) {
 	run := func(code int, want, line string) {
 		t.Helper()
 		got, out, errs := outcome(t, append(strings.Fields(strings.ReplaceAll(line, "URL", to)), "--server", addresses(info))...)
-		if text := strings.Join(strings.Fields(out+errs), " "); got != code || !strings.Contains(text, want) || strings.Contains(text, "hunter2") {
+		if text := strings.Join(strings.Fields(errs+out), " "); got != code || !strings.Contains(text, want) || strings.Contains(text, "hunter2") {
 			t.Fatalf("%s: exit code %d with %s\nwant %d with %q", line, got, text, code, want)
 		}
 	}
@@ -37,7 +40,7 @@ func TestSlowMirrorCommands(t *testing.T) {
 	run(0, "The mirror of abroad is at revision 2.", "mirror run abroad --to URL --once")
 	sql("SELECT owner, b.balance + a.balance FROM bank.accounts b JOIN abroad.accounts a USING (owner)", "Alice|140")
 	run(0, "All rows are equal at revision 2.", "mirror verify bank --to URL")
-	run(1, "the schema bank mirrors the group bank", "mirror run abroad --to URL --schema bank --once")
+	run(1, "the schema bank mirrors the group bank: choose another schema with --schema", "mirror run abroad --to URL --schema bank --once")
 	run(1, `connecting to PostgreSQL: FATAL: database "none" does not exist`, "mirror run bank --to "+strings.Replace(pg.URL("postgres", "none"), "disable", "prefer", 1))
 	run(2, "no address of PostgreSQL", "mirror run bank --to postgres://ann:hunter2@127.0.0.1:port/db")
 	run(2, "only mirror run takes an address", "mirror create bank reports --target postgres://ann:hunter2@127.0.0.1/db")
@@ -47,12 +50,24 @@ func TestSlowMirrorCommands(t *testing.T) {
 	run(0, "following 2", "mirror create bank reports --target warehouse --round-times")
 	sql("SELECT to_regclass('bank.savings')", "NULL")
 	run(1, "give its group and --to", "mirror verify bank")
+	verify := command(t, "mirror", "verify", "reports", "--server", addresses(info))
+	verify.Env = append(verify.Environ(), "LOCKSTEP_MIRROR_TO="+to)
+	if out, err := verify.CombinedOutput(); err != nil {
+		t.Fatalf("the variable hides the mirror of the cluster: %s", out)
+	}
+	file := filepath.Join(t.TempDir(), "reports.yaml")
+	if err := os.WriteFile(file, []byte("group: bank\nrole: reader\nmirror: {target: warehouse}\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	run(2, "lockstep mirror create, which waits", "task apply reports "+file+" --wait")
 	run(0, "reports bank warehouse bank paused", "mirror pause reports")
+	run(0, "", "tx bank open id=bob owner=Bob balance:=0")
+	run(0, "The mirror is behind: the group was at revision 3. All rows are equal at revision 2.", "mirror verify reports")
 	sql("UPDATE bank.accounts SET balance = 1", "")
 	run(1, `accounts ["alice"] is changed in PostgreSQL`, "mirror verify reports")
 	sql("DROP TABLE bank.accounts", "")
 	run(0, "following", "mirror resume reports")
-	run(0, "accounts 1 0", "mirror verify reports")
+	run(0, "accounts 2 0", "mirror verify reports")
 	run(0, "mirrors its group", "task get reports")
 
 	run(0, "", "group delete abroad --yes")
@@ -62,9 +77,14 @@ func TestSlowMirrorCommands(t *testing.T) {
 	run(0, "following", "mirror resume far")
 	sql("SELECT to_regclass('abroad.accounts')", "NULL")
 
-	run(0, "Its schema bank stays in warehouse", "mirror delete reports")
+	run(0, "", `tx bank open id=eve owner:="\u0000" balance:=0`)
+	wait.Until(t, "the list has the row", func() (string, bool) {
+		list := must(t, "mirror", "list", "--server", addresses(info))
+		return list, strings.Contains(list, `(the row is ["eve"])`)
+	})
+	run(0, "| lockstep task apply reports - The mirror reports is deleted. Its schema bank stays in warehouse", "mirror delete reports")
 	run(0, "nothing to do", "mirror delete reports")
-	sql("SELECT balance FROM bank.accounts", "100")
+	sql("SELECT sum(balance) FROM bank.accounts", "100")
 }
 
 func TestSlowTheConsoleShowsMirrors(t *testing.T) {
@@ -81,5 +101,6 @@ func TestSlowTheConsoleShowsMirrors(t *testing.T) {
 	must(t, "tx", "bank", `{"procedure": "open", "params": {"id": "a", "owner": "\u0000", "balance": 1}}`, "--server", addresses(info))
 	v.sees(".troubles", "the mirror reports of bank fails")
 	v.sees("main", "stopped")
+	v.waits("the error with its time", `[...document.querySelectorAll("td")].some(e => /^\d.* table accounts/.test(e.innerText))`)
 	v.audit("mirrors")
 }

@@ -166,7 +166,7 @@ func (s *session) run(ctx context.Context) (err error) {
 	at := s.target.state
 	s.reached(at, false)
 	if at.history != "" && at.group != s.cfg.Group {
-		return stopf("the schema %s mirrors the group %s: choose another with --schema, or drop that one in PostgreSQL", s.cfg.Schema, at.group)
+		return stopf("the schema %s mirrors the group %s: choose another schema with --schema", s.cfg.Schema, at.group)
 	}
 	if s.cfg.Reload == PresentHistory {
 		s.cfg.Reload = present.Layout.History // a later restore needs a new decision

@@ -49,6 +49,9 @@ A definition with a program begins a rollout, and --wait then waits for its end.
 		} else if described {
 			doc, _ = json.Marshal(d) // it was decoded from JSON
 		}
+		if wait && d["mirror"] != nil {
+			return cli.Usagef("--wait can't wait for a mirror: leave it out and see lockstep mirror list, or use lockstep mirror create, which waits for the load")
+		}
 		if d["program"] != nil {
 			return f.runs(a, func(ctx context.Context, cl *client.Client, _ []string) error {
 				return applyDeployed(ctx, a, cl, &f, args[0], d, ifMatch, wait)
