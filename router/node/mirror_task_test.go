@@ -41,7 +41,7 @@ func TestSlowAMirrorIsATask(t *testing.T) {
 	const ids = "SELECT string_agg(id, '' ORDER BY id) FROM bank.accounts"
 	m.openAccount("a")
 	m.denies("PUT", "/v1/tasks/reports", `{"group": "bank", "role": "reader", "mirror": {"target": "postgres://u:p@db/x"}}`, "not an address")
-	m.must("PUT", "/v1/tasks/reports", fmt.Sprintf(reportsTask, ""))
+	nodes[0].must("PUT", "/v1/tasks/reports", fmt.Sprintf(reportsTask, "")) // it must ask others for the target
 	m.denies("PUT", "/v1/tasks/second", fmt.Sprintf(reportsTask, ""), "the mirror reports writes to the schema bank")
 	first := m.awaitMirror("follows", inPhase(mirror.Following))
 	m.gets(ids, "a")
@@ -127,19 +127,31 @@ func TestSlowAMirrorNeedsItsRights(t *testing.T) {
 	awaits(t, "authentication is on", func() bool { status, _ := m.as(admin, "PUT", "/v1/auth", `{"enabled": true}`); return status == 200 })
 
 	m.useToken(narrow)
-	only := func(name string) func(*mirror.Config) {
-		return func(cfg *mirror.Config) { cfg.Tables = []string{name} }
-	}
 	m.stops(m.mirror(), "name its tables with --tables", "row conditions")
-	m.stops(m.mirror(only("savings")), "row conditions")
-	it, _ := m.follow(only("accounts"))
+	m.stops(m.mirror(onlyTable("savings")), "row conditions")
+	role(admin, `{table: accounts}, {table: savings}`)
+	awaits(t, "the role has both tables", func() bool {
+		status, _ := m.as(narrow, "GET", "/v1/groups/bank/changes?follow=false&tables=savings", "")
+		return status == 200
+	})
+	counted, loads := countLoads()
+	it, _ := m.follow(onlyTable("accounts"), counted)
 	m.has("SELECT string_agg(tablename, ' ' ORDER BY tablename) FROM pg_tables WHERE schemaname = 'm'", "_lockstep_mirror _lockstep_tables accounts")
+
+	// The feed ends when the role loses any table. If that isn't mirrored, the mirror only connects again.
+	role(admin, `{table: accounts}`)
+	wait.Until(t, "the feed ends", func() (mirror.Status, bool) { return it.Status(), it.Status().Error != "" || loads() > 1 })
+	m.answers(admin, "POST", "/v1/groups/bank/transactions", `{"steps": [{"update": {"table": "accounts", "key": ["'a'"], "set": {"balance": "7"}}}]}`, 200, "")
+	if m.gets("SELECT balance FROM m.accounts", "7"); loads() != 1 {
+		t.Errorf("the tables were loaded %d times", loads())
+	}
+
 	role(admin, `{table: accounts, when: "row.owner == 'x'"}, {table: savings}`)
 	wait.Until(t, "the mirror stops", func() (mirror.Status, bool) {
 		return it.Status(), it.Status().Phase == mirror.Stopped && strings.Contains(it.Status().Error, "row conditions")
 	})
 	m.sql("UPDATE m._lockstep_mirror SET history = 'former'") // a reload must not take the table for dropped either
-	m.stops(m.mirror(only("accounts"), func(cfg *mirror.Config) { cfg.Reload = mirror.PresentHistory }), "may no longer read all rows of accounts")
+	m.stops(m.mirror(onlyTable("accounts"), func(cfg *mirror.Config) { cfg.Reload = mirror.PresentHistory }), "may no longer read all rows of accounts")
 	m.has("SELECT id FROM m.accounts", "a")
 
 	if status, text := m.as(operator, "PUT", "/v1/tasks/reports", fmt.Sprintf(reportsTask, "")); status != 403 {

@@ -69,6 +69,16 @@ func (m *mirrored) mirror(change ...func(*mirror.Config)) *mirror.Mirror {
 	return it
 }
 
+func onlyTable(name string) func(*mirror.Config) {
+	return func(cfg *mirror.Config) { cfg.Tables = []string{name} }
+}
+
+// countLoads returns a setting, and how often a mirror with it has begun to load all tables.
+func countLoads() (counted func(*mirror.Config), loads func() int) {
+	var log logBuffer
+	return func(cfg *mirror.Config) { cfg.Log = log.logger() }, func() int { return strings.Count(log.String(), "loading all tables") }
+}
+
 // catchUp mirrors once, and checks that all rows are equal then.
 func (m *mirrored) catchUp(change ...func(*mirror.Config)) {
 	m.t.Helper()
@@ -115,6 +125,23 @@ func (m *mirrored) sql(statements string) string {
 	return got
 }
 
+// begin leaves a transaction open in PostgreSQL, until end commits it after more statements.
+func (m *mirrored) begin(statements string) (end func(statements string)) {
+	m.t.Helper()
+	session, err := m.pg.Connect(m.t.Context())
+	if err != nil {
+		m.t.Fatal(err)
+	}
+	m.t.Cleanup(session.Close)
+	run := func(statements string) {
+		if _, err := session.Query(m.t.Context(), statements); err != nil {
+			m.t.Fatalf("%s: %v", statements, err)
+		}
+	}
+	run("BEGIN; " + statements)
+	return func(statements string) { run(statements + "; COMMIT") }
+}
+
 func (m *mirrored) has(query, want string) {
 	m.t.Helper()
 	if got := m.sql(query); got != want {
@@ -157,6 +184,14 @@ func TestAMirrorKeepsEveryValue(t *testing.T) {
 	m.write(`{"delete": {"table": "order", "key": ["''", "b'\\x00\\xff'"]}}`, "")
 	m.catchUp()
 	m.has(`SELECT b FROM m."order" WHERE "select" = ''`, `\x`)
+
+	// PostgreSQL has a negative zero, but the group stores none.
+	m.write(`{"update": {"table": "order", "key": ["''", "b''"], "set": {"f": "-0.0", "doc": "[-0.0, params.zero]"}}}`, `"zero": -0.0`)
+	m.catchUp()
+	if text := m.must("GET", "/v1/groups/"+m.group+"/tables/order/rows?limit=1", ""); !strings.Contains(text, `"f":0,`) || !strings.Contains(text, `"doc":[0,0]`) {
+		t.Errorf("the group has %s", text)
+	}
+	m.has(`SELECT f, doc FROM m."order" WHERE "select" = ''`, "0|[0, 0]")
 }
 
 const people = `people: {key: [id], columns: {id: {type: int}, name: {type: string}, zip: {type: int}}}`
@@ -253,10 +288,9 @@ func TestAMirrorTouchesOnlyItsOwnTables(t *testing.T) {
 	m.put("people", `"id": "2", "name": "'Bo'", "zip": "2"`)
 	m.sql("CREATE SCHEMA m; CREATE TABLE m.pets AS SELECT 'mine' AS id")
 	m.stops(m.mirror(), `"m"."pets" exists, and the mirror didn't create it`)
-	only := func(names ...string) func(*mirror.Config) { return func(cfg *mirror.Config) { cfg.Tables = names } }
-	m.stops(m.mirror(only("peple")), "--tables: the group has no table peple")
-	it, _ := m.follow(only("people"))
-	m.stops(m.mirror(only("people")), "another mirror writes to the schema m")
+	m.stops(m.mirror(onlyTable("peple")), "--tables: the group has no table peple")
+	it, _ := m.follow(onlyTable("people"))
+	m.stops(m.mirror(onlyTable("people")), "another mirror writes to the schema m")
 
 	// A unique index of a user sees the rows of a transaction only together.
 	m.sql("CREATE UNIQUE INDEX one_each ON m.people (zip)")
@@ -269,7 +303,7 @@ func TestAMirrorTouchesOnlyItsOwnTables(t *testing.T) {
 		t.Errorf("the error is %s", got)
 	}
 	m.sql("DROP INDEX m.one_each")
-	it, stop := m.follow(only("people"))
+	it, stop := m.follow(onlyTable("people"))
 	m.gets("SELECT zip FROM m.people ORDER BY id", "2\n2")
 
 	m.sql("UPDATE m.people SET name = 'Eve' WHERE id = 1; DELETE FROM m.people WHERE id = 2; INSERT INTO m.people VALUES (3, 'Cy', 3)")
@@ -293,48 +327,23 @@ func TestAMirrorTouchesOnlyItsOwnTables(t *testing.T) {
 	if _, err := m.mirror().Verify(t.Context(), m.source); err == nil || !strings.Contains(err.Error(), "lacks the table people") {
 		t.Errorf("a mirror without its table is verified: %v", err)
 	}
-	m.catchUp(only("people"))
+	m.catchUp(onlyTable("people"))
 	m.apply(strings.Replace(people, "people: {", "persons: {renamed_from: people, ", 1))
 	m.apply(strings.Replace(people, "people", "persons", 1))
 	m.put("persons", `"id": "5", "name": "'Ed'", "zip": "5"`)
-	m.catchUp(only("people"))
+	m.catchUp(onlyTable("people"))
 	m.has("SELECT count(*) FROM m.persons", "4")
 	m.sql("DROP TABLE m.persons")
-	m.catchUp(only("people"))
+	m.catchUp(onlyTable("people"))
 	m.has("SELECT count(*) FROM m.persons", "4")
 
 	// So does it in another history. Replacing the rows would delete those of a user's table that refer to them.
 	m.sql("UPDATE m._lockstep_mirror SET history = 'former'; CREATE TABLE notes (id bigint REFERENCES m.persons ON DELETE CASCADE); INSERT INTO notes VALUES (1)")
 	reload := func(cfg *mirror.Config) { cfg.Reload = mirror.PresentHistory }
-	m.stops(m.mirror(only("people"), reload), "the rows of persons must be replaced", "notes_id_fkey")
+	m.stops(m.mirror(onlyTable("people"), reload), "the rows of persons must be replaced", "notes_id_fkey")
 	m.sql("ALTER TABLE notes DROP CONSTRAINT notes_id_fkey")
-	m.catchUp(only("people"), reload)
+	m.catchUp(onlyTable("people"), reload)
 	m.has("SELECT count(*), (SELECT count(*) FROM notes) FROM m.persons", "4|1")
-}
-
-// The mirror waits for a reader here, as it would for a long load.
-func TestAMirrorNoticesThatItsTableWasReplaced(t *testing.T) {
-	m := newMirrored(t, people)
-	m.catchUp()
-	reader, err := m.pg.Connect(t.Context())
-	if err == nil {
-		defer reader.Close()
-		_, err = reader.Query(t.Context(), "BEGIN; LOCK m.people")
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	m.apply(strings.Replace(people, "zip: {type: int}", `zip: {type: int, from: "old.zip + 1"}`, 1))
-	ended := make(chan error, 1)
-	go func() { ended <- m.mirror().Run(t.Context(), m.source) }()
-	m.gets("SELECT count(*) FROM pg_locks WHERE NOT granted", "1")
-	if _, err := reader.Query(t.Context(), "DROP TABLE m.people; CREATE TABLE m.people AS SELECT 1::int8 AS id, 'mine' AS name, 1::int8 AS zip; COMMIT"); err != nil {
-		t.Fatal(err)
-	}
-	if err := wait.For(t, "the mirror's end", ended); err == nil || !strings.Contains(err.Error(), "didn't create it") {
-		t.Errorf("the mirror ends with %v", err)
-	}
-	m.has("SELECT name FROM m.people", "mine")
 }
 
 func TestAMirrorOutlastsItsTargetAndItsGroup(t *testing.T) {

@@ -59,6 +59,7 @@ func (r *Runner) startMirror(s *Start, p *process, out *stream, ended func(how s
 	r.mu.Lock()
 	r.runs[s.Run] = p
 	r.mu.Unlock()
+	r.cfg.Log.Info("a task's command was started", "group", s.Held.Group, "task", s.Held.Task, "epoch", s.Held.Epoch, "reason", s.Held.Reason)
 	go func() {
 		r.send(func(now time.Time) { r.machine.Started(now, s.Run, 0) })
 		err := errors.New("this node can't run mirrors")
