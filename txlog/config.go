@@ -84,7 +84,7 @@ type Config struct {
 	// log grows larger only for a replica that is being sent the state. 0 means 256 MiB.
 	LogBytes uint64
 
-	// fs is where the library keeps its files. Tests cut it off. // file system of the library; tests replace it to inject faults
+	// fs is where the library keeps its files. Tests replace it to inject faults.
 	fs config.IFS
 	// workers is the number of workers that write the log. Tests set it to the number that earlier
 	// versions had.

@@ -197,7 +197,8 @@ func (h *Host) NodeID() NodeID { return h.cfg.NodeID }
 // HasData reports whether the replica was started on this host before.
 func (h *Host) HasData(shard, replica uint64) bool { return h.nh.HasNodeInfo(shard, replica) }
 
-// StartGroup starts a replica and returns when its state machine is open.
+// StartGroup starts a replica and returns when its state machine is open. After an error, the state
+// machine gets no more calls.
 func (h *Host) StartGroup(cfg GroupConfig) (*Group, error) {
 	if err := h.checkGroup(cfg); err != nil {
 		return nil, fmt.Errorf("txlog: starting group %d: %w", cfg.Shard, err)
@@ -234,8 +235,9 @@ func (h *Host) StartGroup(cfg GroupConfig) (*Group, error) {
 		return nil, fmt.Errorf("txlog: starting group %d: %w", cfg.Shard, libraryError(err))
 	}
 	user, err := h.nh.GetNodeUser(cfg.Shard)
-	if err != nil {
+	if err != nil { // it was stopped while it opened, and the library may still be at that
 		h.leave(g)
+		g.wait(context.Background())
 		return nil, fmt.Errorf("txlog: starting group %d: %w", cfg.Shard, libraryError(err))
 	}
 	g.user.Store(&user)

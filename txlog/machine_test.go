@@ -1,0 +1,49 @@
+package txlog
+
+import (
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"lockstep/txlog/peer"
+	"lockstep/txlog/testkit/wait"
+)
+
+// openingMachine is still opening for a moment after its replica was stopped.
+type openingMachine struct {
+	witnessMachine
+	entered chan struct{}
+	closed  *atomic.Bool
+}
+
+func (o openingMachine) Open(stop <-chan struct{}) (uint64, error) {
+	close(o.entered)
+	<-stop
+	<-time.After(100 * time.Millisecond)
+	return 0, nil
+}
+
+func (o openingMachine) Close() error {
+	o.closed.Store(true)
+	return nil
+}
+
+// The caller closes the state machine after an error, and the library would stop the process at its next call.
+func TestAFailedStartIsDoneWithItsStateMachine(t *testing.T) {
+	t.Parallel()
+	peers, err := peer.Open(peer.Config{Listen: "127.0.0.1:0", Self: 1, Cluster: peer.ClusterID{1}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer peers.Close()
+	h, err := Open(Config{Dir: t.TempDir(), NodeID: 1, Peers: peers})
+	if err != nil {
+		t.Fatal(err)
+	}
+	sm, ended := openingMachine{entered: make(chan struct{}), closed: new(atomic.Bool)}, make(chan struct{})
+	go func() { <-sm.entered; h.Close(); close(ended) }()
+	if _, err := h.StartGroup(GroupConfig{Shard: 1, Replica: 1, Members: map[uint64]NodeID{1: 1}, StateMachine: sm}); err == nil || !sm.closed.Load() {
+		t.Errorf("the start ends with %v, and the state machine is closed: %v", err, sm.closed.Load())
+	}
+	wait.For(t, "the host to close", ended)
+}
