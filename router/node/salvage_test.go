@@ -65,6 +65,7 @@ func TestSlowLostTransactionsAreSalvaged(t *testing.T) {
 	last := n1.openAccount("b")
 	n1.must("POST", "/v1/groups", `{"name": "empty", "nodes": ["n1"]}`)
 	n1.failTimers()
+	n1.denies("POST", timedGroup+"/transactions", `{"steps": [{"require": {"expr": "false", "code": "no"}}]}`, "no")
 	each(east, (*member).crash)
 	each(west, (*member).start)
 	n3.failover("west")
@@ -102,7 +103,7 @@ func TestSlowLostTransactionsAreSalvaged(t *testing.T) {
 	n3.must("DELETE", fmt.Sprint("/v1/salvage/bank?through=", last), "")
 
 	n3.salvage("POST", "empty?as=empty")
-	if page := n3.salvage("POST", "timed?as=timed"); !page.From.Unknown || len(page.Transactions) == 0 {
+	if page := n3.salvage("POST", "timed?as=timed"); !page.From.Unknown || len(page.Transactions) == 0 || !strings.Contains(strings.Join(page.Notes, "\n"), "have no entry in the change feed") {
 		t.Errorf("the group that only the old site knew has %+v", page)
 	}
 	if text := n3.must("GET", timedGroup+"/timers", ""); !strings.Contains(text, `"paused":true`) {
@@ -202,6 +203,7 @@ func failsOverWithAnUncommittedTail(t *testing.T) (staged bool) {
 	}
 	primary.start()
 	west[0].setAside(other.cfg.Name)
+	west[0].untilStatus("the data stays", advisesSalvage)
 	if page := west[0].salvage("GET", "bank"); page.From.Kept != kept || !page.From.AtLeast || lostIDs(page) != "open-b " {
 		t.Errorf("the plan had revision %d, and the answer is %+v", kept, page)
 	}

@@ -3,6 +3,7 @@ package node_test
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -209,6 +210,7 @@ func TestSlowASiteStartsWithoutItsStandby(t *testing.T) {
 	n1.openAccount("a")
 	awaits(t, "the status says that the standby is away", func() bool { return strings.Contains(n1.sites().Groups[0].Reason, "are away") })
 	n1.denies("PUT", "/v1/sites/west/standby", "", "no answer from n2")
+	n1.denies("PUT", "/v1/sites/west/standby?wait=false", "", "no answer from n2")
 	n1.crash()
 	n2.start()
 	wait.Until(t, "the standby can't be overridden", func() (string, bool) {
@@ -295,4 +297,28 @@ func TestSlowSingleNodesRestartWithoutTheStandby(t *testing.T) {
 		text := east[0].must("GET", "/v1/status", "")
 		return text, strings.Contains(text, "fenced since their start: n2") && !strings.Contains(text, "elect one") && !strings.Contains(text, "group recover")
 	})
+}
+
+// The old site may go on from a group's mark, and from what a deleted group of a name has reached.
+func TestSlowAFailoverSkipsWhatTheOldSiteMayUse(t *testing.T) {
+	t.Parallel()
+	const mark, reached = 3 * catalog.EraGap, catalog.EraGap - 1
+	east, west := sites(t, 1)
+	n1, n2 := east[0], west[0]
+	n1.openAccount("a")
+	n2.hasAccount("a")
+	wait.Works(t, func() error { return n1.RaiseCounter(t.Context(), catalog.RevisionCounter+"deleted", reached) })
+	wait.Works(t, func() error { return n1.RaiseCounter(t.Context(), catalog.MarkCounter+"bank", mark) })
+	awaits(t, "the standby has the mark", func() bool { return n2.StandbyMark("bank") == mark })
+	n1.crash()
+	n2.failover("west")
+	if first := n2.openAccount("b"); first <= mark+catalog.EraGap {
+		t.Errorf("the bank goes on at revision %d", first)
+	}
+	if until := slices.Collect(maps.Values(n2.Catalog().LongGaps("bank"))); !slices.Equal(until, []uint64{mark + catalog.EraGap}) {
+		t.Errorf("the search for lost parts ends at %v", until)
+	}
+	if after := n2.Catalog().BeginsAfter("deleted").Revision; after < reached+catalog.EraGap {
+		t.Errorf("a group with a deleted one's name would begin after revision %d", after)
+	}
 }

@@ -9,6 +9,7 @@ import (
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/config"
 	"lockstep/router/node/datadir"
+	"lockstep/router/node/monitor"
 	"lockstep/router/node/nodetest"
 	"lockstep/txlog"
 	"lockstep/txlog/peer"
@@ -87,3 +88,26 @@ type onlyN2Answers struct{ Monitor }
 
 func (onlyN2Answers) AskStatus(id txlog.NodeID) bool { return id == 2 }
 func (onlyN2Answers) Reachable(id txlog.NodeID) bool { return id == 2 }
+
+// removing says that the asking node was removed.
+type removing struct{ onePeer }
+
+func (removing) CallAddr(context.Context, string, byte, []byte) ([]byte, uint64, error) {
+	raw, err := json.Marshal(monitor.NodeReport{You: monitor.Entitlement{Removed: true}})
+	return raw, 2, err
+}
+
+// newEra finds each report to be from before a failover.
+type newEra struct{ Monitor }
+
+func (newEra) Outdated(txlog.NodeID, *monitor.NodeReport) bool { return true }
+func (newEra) NoteEntitlement(monitor.Entitlement)             {}
+func (newEra) RemovedError() error                             { return monitor.ErrRemoved }
+func (newEra) SuggestAddresses(map[string]string)              {}
+
+func TestTheOldSiteCannotKeepANodeFromStarting(t *testing.T) {
+	self := nodetest.Process(t, func(cfg *config.Config) { cfg.Join = []string{"n2"} })
+	if err := New(Deps{Self: self, Peers: removing{}, Monitor: newEra{}}).greet(t.Context()); err != nil {
+		t.Error(err)
+	}
+}

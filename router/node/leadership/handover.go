@@ -237,11 +237,7 @@ func (s *handoverSlot) channel() chan struct{} {
 
 // transfer makes one attempt. Its timeout limits how long transactions wait.
 func (ld *Leadership) transfer(ctx context.Context, c *replica.Replica, to txlog.NodeID) (time.Duration, error) {
-	limit, cat := attemptTimeout(ld.Self.Config.Profile), ld.Catalog.Current()
-	if self, _ := cat.Node(ld.Self.ID); cat.Passive(self) {
-		limit = max(limit, handOverFar)
-	}
-	ctx, cancel := context.WithTimeout(ctx, limit)
+	ctx, cancel := context.WithTimeout(ctx, ld.transferTimeout(ld.Catalog.Current()))
 	defer cancel()
 	began := time.Now()
 	resume, err := c.Orderer().Pause(ctx)
@@ -251,6 +247,15 @@ func (ld *Leadership) transfer(ctx context.Context, c *replica.Replica, to txlog
 	defer resume()
 	err = c.Log.Transfer(ctx, to)
 	return time.Since(began), err
+}
+
+// transferTimeout is attemptTimeout, or more if the primary must leave its site.
+func (ld *Leadership) transferTimeout(cat *catalog.Catalog) time.Duration {
+	limit := attemptTimeout(ld.Self.Config.Profile)
+	if self, _ := cat.Node(ld.Self.ID); cat.Passive(self) {
+		return max(limit, handOverFar)
+	}
+	return limit
 }
 
 // attemptTimeout returns the time for one attempt, which needs several round trips and log ticks.

@@ -33,19 +33,23 @@ func (mon *Monitor) Status() api.ClusterStatus {
 	explainDoubts(s.Groups, mon.Self.Clock.Now())
 	s.Mirrors = mon.mirrors(cat)
 	ofSites, stopped := mon.Hooks.SiteTroubles(&s)
-	rest := s
-	// For these, the advice to wait for elections or to recover groups would be wrong.
-	if rest.Groups = slices.Clone(s.Groups); slices.Contains(stopped, catalog.SystemGroup) {
-		rest.Catalog.Status = ""
-	}
-	for i, g := range rest.Groups {
-		if slices.Contains(stopped, g.Name) {
-			rest.Groups[i].GroupHealth.Status = ""
-		}
-	}
-	s.Troubles = slices.Concat(ofSites, withoutEchoes(diagnose(&rest), cat), rolloutTroubles(cat, mon.Self.Clock.Now()), mirrorTroubles(s.Mirrors), mon.unguardedDeploys(cat))
+	s.Troubles = slices.Concat(ofSites, withoutEchoes(diagnose(withoutHealth(s, stopped)), cat), rolloutTroubles(cat, mon.Self.Clock.Now()), mirrorTroubles(s.Mirrors), mon.unguardedDeploys(cat))
 	api.SortTroubles(s.Troubles)
 	return s
+}
+
+// withoutHealth hides the health of stopped groups. The advice to wait for elections or to recover them
+// would be wrong.
+func withoutHealth(s api.ClusterStatus, stopped []string) *api.ClusterStatus {
+	if s.Groups = slices.Clone(s.Groups); slices.Contains(stopped, catalog.SystemGroup) {
+		s.Catalog.Status = ""
+	}
+	for i, g := range s.Groups {
+		if slices.Contains(stopped, g.Name) {
+			s.Groups[i].GroupHealth.Status = ""
+		}
+	}
+	return &s
 }
 
 // failedRuns returns a group's last backup and last verification, if they failed.

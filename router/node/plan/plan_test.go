@@ -96,6 +96,10 @@ func TestRefusals(t *testing.T) {
 			c.Groups[0].Replicas = c.Groups[0].Replicas[:2]
 			c.Groups[0].Replicas[1].Standby, c.Groups[0].Replicas[1].Votes = true, false
 		}, remove("n1"), plan.LastCopy, "lockstep partition promote bank n2"},
+		{"remove the last beside a standby that can't vote", func(c *plan.Cluster) {
+			c.Groups[0].Replicas, c.Nodes[1].Passive = c.Groups[0].Replicas[:2], true
+			c.Groups[0].Replicas[1].Standby, c.Groups[0].Replicas[1].Votes = true, false
+		}, remove("n1"), plan.LastCopy, "add another first"},
 		{"remove the last", func(c *plan.Cluster) { c.Groups[0].Replicas = c.Groups[0].Replicas[:1] }, remove("n1"), plan.LastCopy, "lockstep group delete bank"},
 		{"remove one beside a witness", func(c *plan.Cluster) {
 			c.Groups[0].Replicas[1].Witness, c.Groups[0].Replicas[2].Witness = true, true

@@ -7,11 +7,13 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/datadir"
 	"lockstep/router/node/nodetest"
 	"lockstep/router/node/replica"
+	"lockstep/router/node/timing"
 	"lockstep/txlog"
 )
 
@@ -117,3 +119,20 @@ func openDir(t *testing.T) *datadir.Dir {
 type noSites struct{ Hooks }
 
 func (noSites) Fenced() string { return "" }
+
+type onlyCatalog struct {
+	Replicas
+	sys *replica.Replica
+}
+
+func (r onlyCatalog) System() *replica.Replica { return r.sys }
+
+func TestAClosedCatalogDoesNotMakeTheLoopSpin(t *testing.T) {
+	rc := newReconciler(t, openDir(t), &staleCatalog{local: &catalog.Catalog{}})
+	sys := &replica.Replica{State: nodetest.ClosedState(t, rc.Self)}
+	rc.Replicas = onlyCatalog{sys: sys}
+	began := time.Now()
+	if rc.awaitChange(sys, 0, time.Minute); time.Since(began) < timing.Poll {
+		t.Errorf("the next round begins after %v", time.Since(began))
+	}
+}

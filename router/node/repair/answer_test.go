@@ -44,3 +44,13 @@ func TestPagesHaveEachLostPartOnce(t *testing.T) {
 		t.Error("a page after an expired receipt passes for the last one")
 	}
 }
+
+func TestAFailoverMayLosePartsFarBeyondWhatItKept(t *testing.T) {
+	us := coordinator.Group{Name: "us", Shard: 3}
+	in := inquiry{Group: us, Kept: []uint64{10}, Until: map[uint64]uint64{10: 5 * skipped}}
+	for at, want := range map[uint64]bool{10: false, 5 * skipped: true, 5*skipped + 1: false} {
+		if got := in.mayLackPart(coordinator.Part{Group: us, PreparedAt: at}); got != want {
+			t.Errorf("a part at revision %d may be lost: %t", at, got)
+		}
+	}
+}

@@ -12,6 +12,7 @@ import (
 	"lockstep/engine/access"
 	"lockstep/engine/file"
 	"lockstep/engine/lang"
+	"lockstep/engine/partition"
 	"lockstep/engine/program"
 	"lockstep/router"
 	"lockstep/router/api"
@@ -77,6 +78,17 @@ func TestAClosedReplicaSendsItsReadersElsewhere(t *testing.T) {
 	must(t, rs.Logs().StopGroup(ctx, catalog.SystemShard))
 	if err := c.CatchUp(ctx); !router.ReplicaClosed(err) || router.ProblemOf(err).Status() != 503 {
 		t.Errorf("got %v", err)
+	}
+}
+
+func TestARetiringReplicaGetsNoRequests(t *testing.T) {
+	c := &Replica{State: partition.New(partition.Config{})}
+	c.caughtUp.Store(true)
+	rs := &Set{replicas: map[string]*Replica{"bank": c}}
+	for _, retiring := range []bool{true, false} {
+		if c.SetRetiring(retiring); (rs.Serving("bank") == nil) != retiring {
+			t.Errorf("retiring: %t, serving: %t", retiring, rs.Serving("bank") != nil)
+		}
 	}
 }
 

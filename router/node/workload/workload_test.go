@@ -25,6 +25,7 @@ func TestARunTriesTheHolderFirstAndThePrimaryLast(t *testing.T) {
 	for _, n := range cat.Nodes {
 		cat.AllReplicas = append(cat.AllReplicas, catalog.Replica{Group: "bank", Node: n.ID, Kind: catalog.KindData})
 	}
+	cat.AllReplicas = append(cat.AllReplicas, catalog.Replica{Group: "bank", Node: 5, Kind: catalog.KindStandby}) // it is never asked
 	peers := &cluster{holder: "n4", primary: "n2"}
 	wl := New(Deps{Self: nodetest.Process(t), Catalog: fixedCatalog{current: cat}, Replicas: peers, Monitor: peers, Placer: peers, Remote: peers})
 	defer wl.Close()
@@ -80,6 +81,24 @@ func TestAReleaseIsRepeatableAndFenced(t *testing.T) {
 	var p *api.Problem
 	if _, _, err := heldUnder(now, "bank", "sweep", 3); !errors.As(err, &p) || p.Code != "fenced" {
 		t.Errorf("superseded epoch: got %v, want fenced", err)
+	}
+}
+
+// replaying has one replica that has not caught up.
+type replaying struct {
+	Replicas
+	bank *replica.Replica
+}
+
+func (r replaying) All() []*replica.Replica     { return []*replica.Replica{r.bank} }
+func (r replaying) Get(string) *replica.Replica { return r.bank }
+
+// Its assignments are those of the past. It has no state here, so they must not even be read.
+func TestAReplicaThatCatchesUpHoldsNothing(t *testing.T) {
+	cat := &catalog.Catalog{Groups: []catalog.Group{{Name: "bank"}}}
+	wl := &Runner{Deps: Deps{Catalog: fixedCatalog{current: cat}, Replicas: replaying{bank: &replica.Replica{Group: "bank"}}}}
+	if jobs, pushes := wl.heldJobs(), wl.heldPushes(); jobs != nil || pushes != nil {
+		t.Errorf("it holds %v and %v", jobs, pushes)
 	}
 }
 

@@ -1,0 +1,96 @@
+package membership
+
+import (
+	"runtime"
+	"testing"
+	"time"
+
+	"lockstep/engine/partition"
+	"lockstep/router/node/catalog"
+	"lockstep/router/node/monitor"
+	"lockstep/router/node/replica"
+	"lockstep/txlog"
+)
+
+// bankReports has the same report of the bank from each node.
+type bankReports struct {
+	Monitor
+	bank monitor.ReplicaReport
+}
+
+func (m bankReports) PeerReport(txlog.NodeID) (monitor.NodeReport, bool) {
+	return monitor.NodeReport{Groups: map[string]monitor.ReplicaReport{"bank": m.bank}}, true
+}
+
+// A replica that is leaving would keep the group from getting a witness.
+func TestADemotedVoterLeavesOnlyWhenItsHeirVotes(t *testing.T) {
+	mem, cat, members := threeVoters(t)
+	cat.AllReplicas[0].Kind = catalog.KindStandby
+	for _, heirVotes := range []bool{false, true} {
+		g := &ledGroup{roster: roster{members: *members, voters: []uint64{1, 3}}}
+		if members.Members[1].Voting = heirVotes; heirVotes {
+			g.voters = []uint64{1, 2, 3}
+		}
+		if got := mem.lastCopyInput(cat, catalog.Group{Name: "bank"}, g).Replicas[0]; got.Leaving != heirVotes {
+			t.Errorf("the heir votes: %t, and the demoted voter is %+v", heirVotes, got)
+		}
+	}
+}
+
+// Without it, its witness would seem to stand in for nobody.
+func TestADemotedVoterThatAWitnessReplacedIsStillAway(t *testing.T) {
+	mem, cat, members := threeVoters(t)
+	cat.AllReplicas[2].Kind, cat.AllReplicas[2].Away, members.Members = catalog.KindStandby, true, members.Members[:2]
+	got := mem.lastCopyInput(cat, catalog.Group{Name: "bank"}, &ledGroup{roster: roster{members: *members}}).Replicas
+	if len(got) != 3 || !got[2].Away || got[2].Leaving {
+		t.Errorf("the replicas are %+v", got)
+	}
+}
+
+func TestADemotedVoterStaysUntilItHasAnsweredItsRequests(t *testing.T) {
+	for _, retired := range []bool{false, true} {
+		mem, _, members := threeVoters(t)
+		mem.Monitor = bankReports{bank: monitor.ReplicaReport{Retiring: true, Retired: retired}}
+		removed := false
+		mem.Self.Config.Overrides.Halt = func(string) bool { removed = true; return true }
+		c := &replica.Replica{Group: "bank", State: partition.New(partition.Config{})}
+		g := &ledGroup{demoting: time.Now().Add(time.Hour)} // the wait doesn't end on a slow machine
+		if err := mem.demote(t.Context(), c, g, members, members.Members[1:2]); err != nil || removed != retired {
+			t.Errorf("retired: %t, removed: %t, error: %v", retired, removed, err)
+		}
+	}
+}
+
+// reopening counts how often a replica is closed. It ends the caller, because there is no log to stop.
+type reopening struct {
+	Replicas
+	Catalog
+	cat   *catalog.Catalog
+	count int
+}
+
+func (r *reopening) Current() *catalog.Catalog { return r.cat }
+
+func (r *reopening) Remove(*replica.Replica) {
+	r.count++
+	runtime.Goexit()
+}
+
+func TestAnOnlyVoterIsReopenedOnceForAStandbyThatKnowsNoPrimary(t *testing.T) {
+	for leader, want := range map[string]int{"": 1, txlog.NodeID(1).String(): 0} {
+		mem, cat, _ := threeVoters(t)
+		cat.AllReplicas[1].Kind = catalog.KindStandby
+		parts := &reopening{cat: cat}
+		mem.Catalog, mem.Replicas, mem.Monitor = parts, parts, bankReports{bank: monitor.ReplicaReport{Replica: 2, Leader: leader}}
+		mem.Self.Config.Overrides.AloneWait = -1
+		c, g := &replica.Replica{Group: "bank"}, &ledGroup{roster: roster{members: txlog.Membership{Version: 1}, voters: []uint64{1, 3}}}
+		for range 5 {
+			mem.reachStandbys(c, g)
+			g.voters = []uint64{1}
+		}
+		mem.Self.Cancel()
+		if mem.Self.Wait(); parts.count != want {
+			t.Errorf("the standby's primary is %q, and the voter was reopened %d times", leader, parts.count)
+		}
+	}
+}

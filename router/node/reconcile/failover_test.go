@@ -1,0 +1,76 @@
+package reconcile
+
+import (
+	"testing"
+
+	"lockstep/router/node/catalog"
+	"lockstep/router/node/datadir"
+	"lockstep/txlog"
+)
+
+// failedOver knows of a failover to the west, in which this node took part.
+type failedOver struct{ Hooks }
+
+func (failedOver) LastFailover() datadir.Failover {
+	return datadir.Failover{Era: 1, Site: "west", Catalog: 1, Shard: catalog.RenewedShard, Nodes: []txlog.NodeID{1}}
+}
+
+// westCatalog has this node in the west, with a replica of each group.
+func westCatalog(sites catalog.Sites, groups ...catalog.Group) *catalog.Catalog {
+	cat := &catalog.Catalog{Sites: sites, Groups: groups, Nodes: []catalog.Node{{ID: 1, Labels: map[string]string{catalog.SiteLabel: "west"}}}}
+	for _, g := range groups {
+		cat.AllReplicas = append(cat.AllReplicas, catalog.Replica{Group: g.Name, Node: 1, ID: 1, Kind: catalog.KindData})
+	}
+	return cat
+}
+
+func shardsAfter(t *testing.T, catalogs ...*catalog.Catalog) shardList {
+	t.Helper()
+	rc := newReconciler(t, openDir(t), nil)
+	rc.Hooks = failedOver{}
+	for _, cat := range catalogs {
+		if err := rc.saveShards(cat); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return rc.shardList()
+}
+
+// A site that is cut off ends its standby, and doesn't know that the standby has taken over.
+func TestGroupsAreRecordedAfterTheStandbyHasEnded(t *testing.T) {
+	list := shardsAfter(t,
+		westCatalog(catalog.Sites{Active: "west", Standby: "east"}),
+		westCatalog(catalog.Sites{}, catalog.Group{Name: "later", Shard: 7}),
+		westCatalog(catalog.Sites{Active: "east", Standby: "west", Era: 1}))
+	if len(list.Lost) != 1 || list.Lost[0].Group != "later" {
+		t.Errorf("the list is %+v, want the later group as lost", list)
+	}
+}
+
+// A spare is deleted without asking, so it must be of the shard that the group was rebuilt from.
+func TestOnlyTheShardThatAFailoverKeptIsASpare(t *testing.T) {
+	list := shardsAfter(t,
+		westCatalog(catalog.Sites{Active: "east", Standby: "west"}, catalog.Group{Name: "bank", Shard: 7}, catalog.Group{Name: "shop", Shard: 8}),
+		westCatalog(catalog.Sites{Active: "west", Standby: "east", Era: 1},
+			catalog.Group{Name: "bank", Shard: 20, Origin: &catalog.Origin{Shard: 7}}, catalog.Group{Name: "shop", Shard: 21, Origin: &catalog.Origin{Shard: 9}}))
+	if len(list.Spare) != 1 || list.Spare[0].Shard != 7 || len(list.Lost) != 1 || list.Lost[0].Shard != 8 {
+		t.Errorf("the list is %+v", list)
+	}
+}
+
+type renewing struct {
+	Catalog
+	pending *datadir.Renewal
+}
+
+func (c *renewing) PendingRenewal() *datadir.Renewal { return c.pending }
+func (c *renewing) EndRenewal()                      { c.pending = nil }
+
+func TestAFailoverEndsAnEarlierRebuildOfTheCatalog(t *testing.T) {
+	cat := &renewing{pending: &datadir.Renewal{Catalog: 1, Shard: catalog.RenewedShard + 1}}
+	rc := newReconciler(t, openDir(t), cat)
+	rc.Hooks, rc.Dir.Identity.Renewal = failedOver{}, cat.pending
+	if err := rc.renewCatalog(t.Context()); err != nil || cat.pending != nil || rc.Dir.Identity.Renewal != nil {
+		t.Errorf("got %v, and the order is still %+v", err, cat.pending)
+	}
+}

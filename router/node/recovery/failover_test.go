@@ -1,0 +1,50 @@
+package recovery
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+
+	"lockstep/router/node/catalog"
+	"lockstep/router/node/reconcile"
+)
+
+type fenced string
+
+func (f fenced) Fenced() string { return string(f) }
+
+func TestAFencedCatalogIsNotRecovered(t *testing.T) {
+	if _, err := New(Deps{Hooks: fenced("start the standby")}).planCatalog(t.Context()); err == nil || !strings.Contains(err.Error(), "start the standby") {
+		t.Errorf("got %v, want the reason of the fence", err)
+	}
+}
+
+// The indexes of two shards can't be compared.
+func TestAMemberIsPreferredToASpare(t *testing.T) {
+	spare := &reconcile.ReplacedReplica{Shard: 7, Applied: 100}
+	if isAhead(spare, &recoverAnswer{LastIndex: 5}) || !isAhead(spare, nil) {
+		t.Error("a spare must be chosen if there is no member, and only then")
+	}
+}
+
+func TestARebuildFromASpareContinuesItsFailover(t *testing.T) {
+	g := catalog.Group{Name: "bank", Shard: 8, Origin: &catalog.Origin{Shard: 7, Pause: true}}
+	raw, err := Rebuild(&catalog.Catalog{Sites: catalog.Sites{Era: 1}}, g, Source{Shard: 7, Spare: true}, Decision{})
+	var doc struct {
+		Params struct {
+			Origin catalog.Origin
+			Plan   struct {
+				LostUntil uint64 `json:"lost_until"`
+			}
+		}
+	}
+	if err != nil || json.Unmarshal(raw, &doc) != nil {
+		t.Fatalf("got %s, %v", raw, err)
+	}
+	if !doc.Params.Origin.Pause {
+		t.Error("the timers that the failover paused run again")
+	}
+	if got := doc.Params.Plan.LostUntil; got != catalog.EraGap+spareGap {
+		t.Errorf("revisions up to %d count as lost, want all that the lost source may have used", got)
+	}
+}
