@@ -230,3 +230,16 @@ func TestAnExpiredReadIsNoFailureOfANearbyServer(t *testing.T) {
 		}
 	})
 }
+
+// A server sends the headers of a feed only when its search has found something.
+func TestAFeedWaitsForALongSearch(t *testing.T) {
+	inFakeTime(t, func(t *testing.T) {
+		var s script
+		c := nearbyClient(t, &s, 2)
+		s.load(scriptedResponse{Fault: "hang"}, oneLine)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+		defer cancel()
+		_ = nearbyStep{Call: "history"}.call(ctx, c)
+		wantAsked(t, &s, 0)
+	})
+}

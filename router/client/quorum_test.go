@@ -14,6 +14,7 @@ import (
 func TestQuorumPatienceEndsOnlyCallsWithoutEffect(t *testing.T) {
 	const (
 		refused = `{"status": 503, "code": "no_quorum", "retryable": true, "outcome": "not_applied"}`
+		away    = `{"status": 503, "code": "node_unavailable", "retryable": true, "outcome": "not_applied"}`
 		unknown = `{"status": 503, "code": "outcome_unknown", "retryable": true, "outcome": "unknown"}`
 	)
 	for _, tt := range []struct {
@@ -23,6 +24,7 @@ func TestQuorumPatienceEndsOnlyCallsWithoutEffect(t *testing.T) {
 		fails    bool
 	}{
 		{"refused", time.Nanosecond, []string{refused}, true},
+		{"a node may be starting", time.Nanosecond, []string{away}, false},
 		{"not set", 0, []string{refused}, false},
 		{"perhaps accepted", time.Nanosecond, []string{unknown, refused}, false},
 	} {
