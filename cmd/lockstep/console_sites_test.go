@@ -19,6 +19,10 @@ func TestSlowTheConsoleShowsSitesAndStandbys(t *testing.T) {
 	v.sees(".copies", "standby")
 	v.equals(`String(document.querySelector("[data-do=handover][data-node=n3]"))`, "null")
 	v.audit("standby")
+	const away = `return (await import("/console/overview.js")).behind({ status: "unavailable", revision: 7, lag: 2, lag_ms: 5000 })`
+	if got := v.evaluate("a standby that is away", away); got != "had revision 7, 5 s behind" {
+		t.Errorf("a standby that is away is shown as %q", got)
+	}
 
 	// A standby that moves is complete without a vote.
 	v.press("[data-do=move][data-node=n3]")

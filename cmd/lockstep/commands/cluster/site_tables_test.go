@@ -1,0 +1,25 @@
+package cluster
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+
+	"lockstep/router/api"
+)
+
+func TestAPlanSaysThatItKeepsUnappliedEntries(t *testing.T) {
+	var out strings.Builder
+	err := failoverTable(&out, &api.FailoverPlan{Groups: []api.KeptGroup{{Group: "bank", Revision: 7, Unapplied: 2}}})
+	if err != nil || !strings.Contains(out.String(), "7 or later") {
+		t.Errorf("%v:\n%s", err, &out)
+	}
+}
+
+func TestSiteStatusSaysWhyItsFiguresAreOld(t *testing.T) {
+	var out strings.Builder
+	err := siteTable(&out, json.RawMessage(`{"active": "east", "standby": "west", "groups": [{"group": "bank", "node": "n4", "lag": 2, "reason": "its copies are away"}]}`))
+	if err != nil || !strings.Contains(out.String(), "its copies are away") {
+		t.Errorf("%v:\n%s", err, &out)
+	}
+}
