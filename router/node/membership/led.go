@@ -56,14 +56,19 @@ func (mem *Membership) Reconcile(c *replica.Replica) {
 		mem.Self.Go(func() {
 			revision, err := mem.reconcileMembers(c, g)
 			mem.mu.Lock()
-			if g.reconciling, g.settled = false, revision; revision != 0 {
-				g.demoting, g.marked = time.Time{}, time.Time{}
-			}
+			g.endRound(revision)
 			mem.mu.Unlock()
 			if err != nil && mem.Self.Ctx.Err() == nil {
 				mem.Self.Log.Info("the members of a group do not match the catalog yet", "group", c.Group, "reason", err)
 			}
 		})
+	}
+}
+
+// endRound takes the result of reconcileMembers. Once the members match, the next change starts afresh.
+func (g *ledGroup) endRound(settled uint64) {
+	if g.reconciling, g.settled = false, settled; settled != 0 {
+		g.demoting, g.marked = time.Time{}, time.Time{}
 	}
 }
 

@@ -22,6 +22,23 @@ func (m bankReports) PeerReport(txlog.NodeID) (monitor.NodeReport, bool) {
 	return monitor.NodeReport{Groups: map[string]monitor.ReplicaReport{"bank": m.bank}}, true
 }
 
+func (m bankReports) ReportOf(id txlog.NodeID) (monitor.NodeReport, bool) { return m.PeerReport(id) }
+
+// An earlier joiner may have left without a vote. Its target is long out of date.
+func TestAJoinerGetsATargetOfItsOwn(t *testing.T) {
+	mem, cat, members := threeVoters(t)
+	members.Members[1].Voting, mem.Monitor = false, bankReports{bank: monitor.ReplicaReport{Replica: 2}}
+	promoted := false
+	mem.Self.Config.Overrides.Halt = func(string) bool { promoted = true; return true }
+	c, g := &replica.Replica{Group: "bank", State: partition.New(partition.Config{})}, &ledGroup{marked: time.Now().Add(-time.Hour)}
+	g.endRound(7)
+	for _, hasTarget := range []bool{false, true} {
+		if err := mem.promote(t.Context(), c, g, cat, members); err != nil || promoted != hasTarget {
+			t.Errorf("it has a target: %t, promoted: %t, error: %v", hasTarget, promoted, err)
+		}
+	}
+}
+
 // A replica that is leaving would keep the group from getting a witness.
 func TestADemotedVoterLeavesOnlyWhenItsHeirVotes(t *testing.T) {
 	mem, cat, members := threeVoters(t)

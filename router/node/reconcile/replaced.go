@@ -115,11 +115,15 @@ func (rc *Reconciler) applyTailInPlace(ctx context.Context, r datadir.ReplicaID)
 
 // applyTail returns nil only if the state in dir has durably executed all of its log. After a crash
 // the state can be far behind.
-func (rc *Reconciler) applyTail(ctx context.Context, r datadir.ReplicaID, dir string) (err error) {
+func (rc *Reconciler) applyTail(ctx context.Context, r datadir.ReplicaID, dir string) error {
 	last, _, err := rc.Replicas.Logs().LogEnd(r.Shard, r.Replica)
 	if err != nil {
 		return err
 	}
+	return rc.applyUpTo(ctx, r, dir, last)
+}
+
+func (rc *Reconciler) applyUpTo(ctx context.Context, r datadir.ReplicaID, dir string, last uint64) (err error) {
 	part := rc.Replicas.OfflineState(datadir.ReplicaName(r.Shard, r.Replica), dir, nil)
 	if _, err := part.Open(ctx.Done()); err != nil {
 		return err
