@@ -69,6 +69,11 @@ func TestSlowMirrorCommands(t *testing.T) {
 	run(0, "following", "mirror resume reports")
 	run(0, "accounts 2 0", "mirror verify reports")
 	run(0, "mirrors its group", "task get reports")
+	run(1, "lockstep mirror list shows", "mirror resume reprots")
+	run(2, "--target: give the name", "mirror create bank more --schema more")
+	run(1, "the group has no table acounts; it has accounts", "mirror create bank reports --tables acounts")
+	run(0, "The schema bank stays in warehouse, and is no longer updated.", "mirror create bank reports --tables= --schema other")
+	run(0, "following", "mirror create bank reports --schema=")
 
 	run(0, "", "group delete abroad --yes")
 	run(0, "", "group create abroad --copies 3")
@@ -82,6 +87,17 @@ func TestSlowMirrorCommands(t *testing.T) {
 		list := must(t, "mirror", "list", "--server", addresses(info))
 		return list, strings.Contains(list, `(the row is ["eve"])`)
 	})
+	run(0, "", `tx bank close id=eve`)
+	wait.Until(t, "the error has passed", func() (string, bool) {
+		list := must(t, "mirror", "list", "--server", addresses(info))
+		return list, strings.Contains(list, "(resolved)")
+	})
+	pg.Kill()
+	run(3, "connecting to PostgreSQL", "mirror verify reports")
+	run(3, "connecting to PostgreSQL", "mirror verify bank --to URL")
+	if err := pg.Start(t.Context()); err != nil {
+		t.Fatal(err)
+	}
 	run(0, "| lockstep task apply reports - The mirror reports is deleted. Its schema bank stays in warehouse", "mirror delete reports")
 	run(0, "nothing to do", "mirror delete reports")
 	sql("SELECT sum(balance) FROM bank.accounts", "100")

@@ -51,7 +51,7 @@ func (s *session) queueRows(statements *pgx.Batch, t *table, rows map[string]jso
 	if len(rows) == 0 {
 		return nil
 	}
-	e := s.encoder(t)
+	e := t.encoder()
 	gone, kept := make(columns, len(t.Key)), make(columns, len(t.Columns))
 	for key, row := range rows {
 		if row == nil || deletes {

@@ -30,7 +30,7 @@ func (s *session) stage(ctx context.Context, into *target, t *table, revision ui
 		return "", fmt.Errorf("reading the table %s: %w", t.Name, err)
 	}
 	defer rows.Close()
-	text := &copyText{rows: rows, encoder: s.encoder(t), counted: func(rows int) { s.counted(t.Name, rows) }}
+	text := &copyText{rows: rows, encoder: t.encoder(), counted: func(rows int) { s.counted(t.Name, rows) }}
 	_, err = into.PgConn().CopyFrom(ctx, text, fmt.Sprintf("COPY %s (%s) FROM STDIN", name, strings.Join(t.names(t.all()), ", ")))
 	if text.err != nil && text.err != io.EOF { // the server only repeats its text
 		return "", text.err

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -211,10 +212,16 @@ func cure(err error) (why string) {
 type HistoryError struct {
 	Group, History string
 	Revision       uint64
+	// Drops names the tables that the group no longer has.
+	Drops []string
 }
 
 func (e *HistoryError) Error() string {
-	return fmt.Sprintf("the group %s was restored, recovered or created again, and the mirror (at revision %d) may have rows that it has lost", e.Group, e.Revision)
+	text := fmt.Sprintf("the group %s was restored, recovered or created again, and the mirror (at revision %d) may have rows that it has lost", e.Group, e.Revision)
+	if len(e.Drops) > 0 {
+		text += ". A reload drops " + strings.Join(e.Drops, ", ")
+	}
+	return text
 }
 
 // present returns the first event of a feed, which has the group's present revision and layout.
@@ -248,7 +255,11 @@ func (s *session) reload(ctx context.Context, why string) error {
 		return err
 	}
 	if at, history := s.target.state, present.Layout.History; at.history != "" && at.history != history && s.cfg.Reload != history {
-		return stopError{&HistoryError{Group: s.cfg.Group, History: history, Revision: at.revision}}
+		tables, err := s.cfg.choose(present.Layout, slices.Concat(at.tables, at.dropped), false)
+		if err != nil {
+			return err
+		}
+		return stopError{&HistoryError{Group: s.cfg.Group, History: history, Revision: at.revision, Drops: droppedBy(plan(at.tables, tables, present, false))}}
 	}
 	s.cfg.Log.Info("loading all tables", "reason", why, "revision", present.Revision)
 	err = s.reshape(ctx, present, true)
@@ -266,7 +277,7 @@ func (s *session) stillUnfit(ctx context.Context) error {
 	if err != nil {
 		return nil // it is gone or renamed, or the load will say what is wrong
 	}
-	if _, err := s.encoder(u.table).row(row); err != nil && err.Error() == u.Error() {
+	if _, err := u.table.encoder().row(row); err != nil && err.Error() == u.Error() {
 		s.unfit = u
 		return u
 	}

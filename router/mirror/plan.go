@@ -1,8 +1,10 @@
 package mirror
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"lockstep/router/client"
 )
@@ -19,6 +21,9 @@ type table struct {
 	client.TableLayout
 	// ChosenAs is the name by which Config.Tables chose it.
 	ChosenAs string `json:"chosen_as,omitempty"`
+	// RoundTimes and ReplaceNUL are the options with which its rows are written.
+	RoundTimes bool `json:"round_times,omitempty"`
+	ReplaceNUL bool `json:"replace_nul,omitempty"`
 }
 
 func (t *table) column(id uint32) *client.ColumnLayout {
@@ -68,19 +73,24 @@ func (t *table) check() error {
 
 // choose returns the tables of a layout that the mirror shall have. had are the present ones, whose ids
 // mean something only in the same history.
-func choose(wanted []string, l *client.Layout, had []*table, sameHistory bool) (chosen []*table, err error) {
+func (cfg *Config) choose(l *client.Layout, had []*table, sameHistory bool) (chosen []*table, err error) {
+	wanted := cfg.Tables
 	for _, t := range had {
-		gone := !slices.ContainsFunc(l.Tables, func(d client.TableLayout) bool { return formerOf(&d, had, sameHistory) == t })
-		withheld := sameHistory && slices.Contains(l.Withheld, t.ID) || !sameHistory && len(l.Withheld) > 0 && gone
-		if withheld && slices.Contains(wanted, t.ChosenAs) {
+		// Another history doesn't say whether a table was dropped, renamed or withheld.
+		gone := !sameHistory && !slices.ContainsFunc(l.Tables, func(d client.TableLayout) bool { return formerOf(&d, had, sameHistory) == t })
+		switch {
+		case !slices.Contains(wanted, t.ChosenAs):
+		case sameHistory && slices.Contains(l.Withheld, t.ID), gone && len(l.Withheld) > 0:
 			return nil, stopf("the caller may no longer read all rows of %s: give it that right again, or leave the table out (%s)", t.Name, noConditions)
+		case gone:
+			return nil, noSuchTable(t.ChosenAs, l)
 		}
 	}
 	if len(wanted) == 0 && len(l.Withheld) > 0 {
 		return nil, stopf("the caller may not read all rows of all tables: use the role reader, or name its tables with --tables (%s)", noConditions)
 	}
 	for _, d := range l.Tables {
-		t := &table{TableLayout: d}
+		t := &table{TableLayout: d, RoundTimes: cfg.RoundTimes, ReplaceNUL: cfg.ReplaceNUL}
 		names := []string{d.Name, d.RenamedFrom}
 		if was := formerOf(&d, had, sameHistory); was != nil {
 			names = append(names, was.ChosenAs)
@@ -122,10 +132,22 @@ func formerOf(d *client.TableLayout, had []*table, sameHistory bool) *table {
 func checkChoice(wanted []string, present *client.Layout, validOnce []string) error {
 	for _, name := range wanted {
 		if !slices.Contains(validOnce, name) && !slices.ContainsFunc(present.Tables, func(t client.TableLayout) bool { return t.Name == name || t.RenamedFrom == name }) {
-			return stopf("--tables: the group has no table %s, or the caller may not read all its rows (%s)", name, noConditions)
+			return noSuchTable(name, present)
 		}
 	}
 	return nil
+}
+
+func noSuchTable(name string, l *client.Layout) error {
+	if len(l.Withheld) > 0 {
+		return stopf("--tables: the group has no table %s, or the caller may not read all its rows (%s)", name, noConditions)
+	}
+	var names []string
+	for _, t := range l.Tables {
+		names = append(names, t.Name)
+	}
+	slices.Sort(names)
+	return stopf("--tables: the group has no table %s; it has %s: give --tables again", name, cmp.Or(strings.Join(names, ", "), "none"))
 }
 
 // change is what happens to one table. from is nil for a new one, and to for one that goes.
@@ -152,11 +174,18 @@ func (c *change) rekeys() bool {
 // name stays the same object in PostgreSQL, with all that users have built on it. In another history,
 // names come first. e is the event with the layout.
 func plan(from, to []*table, e *client.Event, sameHistory bool) (changes []change) {
-	for _, p := range pair(from, to, sameHistory, func(t *table) (uint32, string, string) { return t.ID, t.Name, t.RenamedFrom }) {
+	identify := func(t *table) (id uint32, name, oldName string) {
+		if was := formerOf(&t.TableLayout, from, sameHistory); was != nil && !sameHistory {
+			return t.ID, t.Name, was.Name
+		}
+		return t.ID, t.Name, t.RenamedFrom
+	}
+	for _, p := range pair(from, to, sameHistory, identify) {
 		c := change{from: p[0], to: p[1], load: p[1] != nil}
 		if c.from != nil && c.to != nil {
 			same := sameHistory && c.from.ID == c.to.ID
-			c.load = !same || c.from.Expires != c.to.Expires || slices.ContainsFunc(e.Schema, func(n client.SchemaNotice) bool {
+			stricter := c.from.RoundTimes && !c.to.RoundTimes || c.from.ReplaceNUL && !c.to.ReplaceNUL
+			c.load = !same || stricter || c.from.Expires != c.to.Expires || slices.ContainsFunc(e.Schema, func(n client.SchemaNotice) bool {
 				return n.Table == c.to.Name && n.Op != "dropped"
 			})
 			for _, p := range pair(pointers(c.from.Columns), pointers(c.to.Columns), same, func(c *client.ColumnLayout) (uint32, string, string) { return c.ID, c.Name, c.RenamedFrom }) {
@@ -170,6 +199,16 @@ func plan(from, to []*table, e *client.Event, sameHistory bool) (changes []chang
 		changes = append(changes, c)
 	}
 	return changes
+}
+
+// droppedBy names the tables that go.
+func droppedBy(changes []change) (names []string) {
+	for _, c := range changes {
+		if c.to == nil {
+			names = append(names, c.from.Name)
+		}
+	}
+	return names
 }
 
 func pointers[T any](list []T) (out []*T) {

@@ -21,7 +21,7 @@ func TestAChosenTableIsFoundInAnotherHistory(t *testing.T) {
 	} {
 		had := []*table{{TableLayout: client.TableLayout{ID: 1, Name: c.had}, ChosenAs: "accounts"}}
 		l := &client.Layout{Tables: []client.TableLayout{{ID: 2, Name: c.name, RenamedFrom: c.renamedFrom}}, Withheld: []uint32{3}}
-		if chosen, err := choose([]string{"accounts"}, l, had, false); (err != nil) != c.stops || !c.stops && len(chosen) != 1 {
+		if chosen, err := (&Config{Tables: []string{"accounts"}}).choose(l, had, false); (err != nil) != c.stops || !c.stops && len(chosen) != 1 {
 			t.Errorf("%+v: %d tables, %v", c, len(chosen), err)
 		}
 	}
@@ -34,7 +34,7 @@ func TestANamesakeIsNotTakenForAWithheldTable(t *testing.T) {
 		{TableLayout: client.TableLayout{ID: 2, Name: "accounts"}, ChosenAs: "accounts"},
 	}
 	l := &client.Layout{Tables: []client.TableLayout{{ID: 2, Name: "accounts"}}, Withheld: []uint32{1}}
-	if _, err := choose([]string{"accounts"}, l, had, false); err == nil || !strings.Contains(err.Error(), "all rows of ledger") {
+	if _, err := (&Config{Tables: []string{"accounts"}}).choose(l, had, false); err == nil || !strings.Contains(err.Error(), "all rows of ledger") {
 		t.Errorf("the error is %v", err)
 	}
 }

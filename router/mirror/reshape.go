@@ -20,7 +20,7 @@ const lockTime = 2 * time.Second
 func (s *session) reshape(ctx context.Context, e *client.Event, all bool) error {
 	t, was := s.target, s.target.state
 	sameHistory := was.history == e.Layout.History
-	tables, err := choose(s.cfg.Tables, e.Layout, slices.Concat(was.tables, was.dropped), sameHistory)
+	tables, err := s.cfg.choose(e.Layout, slices.Concat(was.tables, was.dropped), sameHistory)
 	if err != nil {
 		return err
 	}
@@ -64,6 +64,9 @@ func (s *session) reshape(ctx context.Context, e *client.Event, all bool) error 
 	if err := t.commit(ctx, next); err != nil {
 		return err
 	}
+	for _, name := range droppedBy(changes) {
+		s.cfg.Log.Info("dropped a table that the group or --tables no longer has", "table", name)
+	}
 	s.committed = true
 	s.reached(next, false)
 	return nil
@@ -91,7 +94,7 @@ func (s *session) canFill(c *change) bool {
 		if p.from != nil || p.to.Fill == nil {
 			return false
 		}
-		_, why, _ := s.encoder(c.to).cell(p.to, []byte(p.to.Fill), false)
+		_, why, _ := c.to.encoder().cell(p.to, []byte(p.to.Fill), false)
 		return why != ""
 	})
 }
@@ -192,7 +195,7 @@ func (s *session) alterTable(ctx context.Context, c *change, staged string) erro
 			alter(&first, "DROP COLUMN %s", quote(p.from.Name))
 			continue
 		case p.from == nil && p.to.Fill != nil && staged == "":
-			fill, _, _ := s.encoder(c.to).cell(p.to, []byte(p.to.Fill), false)
+			fill, _, _ := c.to.encoder().cell(p.to, []byte(p.to.Fill), false)
 			alter(&later, "ADD COLUMN %s DEFAULT %s", columnDefinition(p.to), literal(string(fill)))
 			alter(&later, "ALTER COLUMN %s DROP DEFAULT", quote(p.to.Name))
 			continue

@@ -74,13 +74,16 @@ type state struct {
 	dropped        []*table // by a user
 }
 
+// ErrUnreachable means that PostgreSQL doesn't answer.
+var ErrUnreachable = errors.New("connecting to PostgreSQL")
+
 func (m *Mirror) open(ctx context.Context) (*target, error) {
 	conn, err := pgx.ConnectConfig(ctx, m.connect)
 	if refused, ok := errors.AsType[*pgconn.PgError](err); ok { // the library lists every attempt, with and without TLS
 		return nil, fmt.Errorf("connecting to PostgreSQL: %w", refused)
 	} else if err != nil {
 		attempts := strings.Split(err.Error(), "\n\t")
-		return nil, errors.New("connecting to PostgreSQL: " + attempts[len(attempts)-1])
+		return nil, fmt.Errorf("%w: %s", ErrUnreachable, attempts[len(attempts)-1])
 	}
 	t := &target{Conn: conn, schema: m.cfg.Schema}
 	if encoding := conn.PgConn().ParameterStatus("server_encoding"); encoding != "UTF8" {

@@ -84,8 +84,7 @@ var errShape = errors.New("a row lacks a column")
 
 // encoder turns the rows of a table into the text that PostgreSQL reads.
 type encoder struct {
-	table                  *table
-	roundTimes, replaceNUL bool
+	table *table
 
 	at      map[string]int // positions of the columns by name
 	key     []int
@@ -96,9 +95,9 @@ type encoder struct {
 	text    []byte // behind cells
 }
 
-func (m *Mirror) encoder(t *table) *encoder {
+func (t *table) encoder() *encoder {
 	e := &encoder{
-		table: t, roundTimes: m.cfg.RoundTimes, replaceNUL: m.cfg.ReplaceNUL, at: map[string]int{},
+		table: t, at: map[string]int{},
 		raw: make([]jsontext.Value, len(t.Columns)), cells: make([][]byte, len(t.Columns)), text: []byte{},
 	}
 	for i, c := range t.Columns {
@@ -208,9 +207,12 @@ func (e *encoder) cell(c *client.ColumnLayout, v jsontext.Value, isKey bool) (ce
 	case v.Kind() == 'n' && (c.Optional || c.Type != "json"):
 		return nil, "", ""
 	case c.Type == "json":
-		if clean := withoutNUL(v); clean == nil {
+		switch clean := withoutNUL(v); {
+		case clean == nil:
 			return v, "", ""
-		} else if e.replaceNUL {
+		case !jsontext.Value(clean).IsValid():
+			return nil, hasNUL + ", and without it two members would get the same name", ""
+		case e.table.ReplaceNUL:
 			return clean, "", ""
 		}
 		return nil, hasNUL, nulFlag
@@ -222,9 +224,9 @@ func (e *encoder) cell(c *client.ColumnLayout, v jsontext.Value, isKey bool) (ce
 	cell = e.text[start:len(e.text):len(e.text)]
 	switch c.Type {
 	case "string":
-		if bytes.IndexByte(cell, 0) >= 0 && (isKey || !e.replaceNUL) {
+		if bytes.IndexByte(cell, 0) >= 0 && (isKey || !e.table.ReplaceNUL) {
 			return nil, hasNUL, nulFlag
-		} else if e.replaceNUL {
+		} else if e.table.ReplaceNUL {
 			return append(cell[:0:0], bytes.ReplaceAll(cell, []byte{0}, []byte("\uFFFD"))...), "", ""
 		}
 	case "bytes":
@@ -234,7 +236,7 @@ func (e *encoder) cell(c *client.ColumnLayout, v jsontext.Value, isKey bool) (ce
 		}
 		return hex.AppendEncode([]byte(`\x`), raw), "", ""
 	case "timestamp":
-		if _, fraction, _ := bytes.Cut(cell, []byte(".")); len(bytes.TrimRight(fraction, "0Z")) > 6 && (isKey || !e.roundTimes) {
+		if _, fraction, _ := bytes.Cut(cell, []byte(".")); len(bytes.TrimRight(fraction, "0Z")) > 6 && (isKey || !e.table.RoundTimes) {
 			return nil, tooFine, timeFlag
 		}
 	case "duration":
@@ -242,7 +244,7 @@ func (e *encoder) cell(c *client.ColumnLayout, v jsontext.Value, isKey bool) (ce
 		if err != nil {
 			return nil, "this version can't read the value as a duration", ""
 		}
-		if d%time.Microsecond != 0 && (isKey || !e.roundTimes) {
+		if d%time.Microsecond != 0 && (isKey || !e.table.RoundTimes) {
 			return nil, tooFine, timeFlag
 		}
 		return interval(d), "", ""

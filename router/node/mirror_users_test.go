@@ -109,3 +109,51 @@ func TestAMirrorSparesPostgreSQL(t *testing.T) {
 		t.Errorf("%d commits, want at most %d: %v", moves, most, err)
 	}
 }
+
+// Ids mean nothing in another history, so only names tell what became of a table.
+func TestAReloadLosesNoTableSilently(t *testing.T) {
+	const pets = `, pets: {key: [id], columns: {id: {type: int}}}`
+	named := func(name, more string) string { return strings.Replace(people, "people: {", name+": {"+more, 1) }
+	m := newMirrored(t, people+pets)
+	restore := func(tables string) {
+		m.must("DELETE", "/v1/groups/"+m.group, "")
+		m.createOwn(m.group, "n1")
+		m.apply(tables)
+	}
+	var log logBuffer
+	chosen := func(cfg *mirror.Config) { cfg.Tables = []string{"people", "pets"} }
+	reload := func(cfg *mirror.Config) { cfg.Reload, cfg.Log = mirror.PresentHistory, log.logger() }
+	m.catchUp(chosen)
+	m.apply(named("folks", "renamed_from: people, ") + pets)
+	m.catchUp(chosen)
+	m.sql("COMMENT ON TABLE m.folks IS 'mine'")
+
+	restore(named("persons", "") + pets)
+	m.stops(m.mirror(chosen, reload), "--tables: the group has no table people", "persons, pets")
+
+	restore(people + pets)
+	m.catchUp(chosen, reload)
+	m.has("SELECT obj_description('m.people'::regclass)", "mine")
+
+	restore(people)
+	m.stops(m.mirror(), "A reload drops pets")
+	if m.catchUp(reload); !strings.Contains(log.String(), "dropped a table") {
+		t.Errorf("the log is %s", log.String())
+	}
+}
+
+func TestAMirrorChangesValuesOnlyWhileItMay(t *testing.T) {
+	m := newMirrored(t, `notes: {key: [id], columns: {id: {type: int}, doc: {type: json}}}`)
+	note := func(doc string) {
+		m.write(`{"upsert": {"table": "notes", "row": {"id": "1", "doc": "params.doc"}}}`, `"doc": `+doc)
+	}
+	replace := func(cfg *mirror.Config) { cfg.ReplaceNUL = true }
+	note(`{"a\u0000": 1}`)
+	m.catchUp(replace)
+	if r, err := m.mirror().Verify(t.Context(), m.source); err != nil || !r.Equal {
+		t.Errorf("a verification without the option gives %+v, %v", r, err)
+	}
+	m.stops(m.mirror(), "NUL character")
+	note(`{"a\u0000": 1, "a\ufffd": 2}`)
+	m.stops(m.mirror(replace), "two members would get the same name")
+}

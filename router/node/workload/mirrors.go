@@ -162,6 +162,9 @@ func (wl *Runner) VerifyMirror(ctx context.Context, group, name string) (report 
 		return wl.verifyHere(ctx, name)
 	}
 	err = wl.Remote.AskNode(ctx, holder.ID, remote.Question{Op: "compare_mirror", Group: group, Task: name}, &report)
+	if err != nil && ctx.Err() == nil && !errors.As(err, new(*api.Problem)) {
+		err = &api.Problem{Code: "unavailable", Group: group, Detail: fmt.Sprintf("node %s has the mirror %s, and doesn't answer: try again when the mirror has moved", s.Holder, name)}
+	}
 	return report, err
 }
 
@@ -185,7 +188,9 @@ func (wl *Runner) verifyHere(ctx context.Context, name string) (client.MirrorRep
 	if wl.mirrors.verifying[name] == v {
 		delete(wl.mirrors.verifying, name)
 	}
-	if v.err != nil {
+	if errors.Is(v.err, mirror.ErrUnreachable) {
+		return client.MirrorReport{}, &api.Problem{Code: "unavailable", Detail: v.err.Error() + ": try again when it runs"}
+	} else if v.err != nil {
 		return client.MirrorReport{}, &api.Problem{Code: "invalid", Detail: "the mirror can't be compared: " + v.err.Error()}
 	}
 	return *v.report, nil

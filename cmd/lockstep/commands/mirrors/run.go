@@ -30,14 +30,10 @@ func addSchemaFlag(c *cobra.Command, m *tasks.Mirror) {
 	c.Flags().StringVar(&m.Schema, "schema", "", "the `NAME` of the schema in PostgreSQL (default: that of the group)")
 }
 
-func addValueFlags(c *cobra.Command, m *tasks.Mirror) {
-	c.Flags().BoolVar(&m.RoundTimes, "round-times", false, "round nanoseconds to microseconds, except in keys")
-	c.Flags().BoolVar(&m.ReplaceNUL, "replace-nul", false, "replace NUL characters with U+FFFD, except in keys")
-}
-
 func addMirrorFlags(c *cobra.Command, m *tasks.Mirror) {
 	addSchemaFlag(c, m)
-	addValueFlags(c, m)
+	c.Flags().BoolVar(&m.RoundTimes, "round-times", false, "round nanoseconds to microseconds, except in keys")
+	c.Flags().BoolVar(&m.ReplaceNUL, "replace-nul", false, "replace NUL characters with U+FFFD, except in keys")
 	c.Flags().StringSliceVar(&m.Tables, "tables", nil, "mirror only these `TABLES`, and drop the mirror's others (default: all, also future ones)")
 }
 

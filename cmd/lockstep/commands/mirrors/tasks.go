@@ -43,21 +43,28 @@ keeps what you leave out: --tables "" chooses all tables again.`,
 	}, cli.Operation{
 		Request: cli.Request{What: func(args []string) string { return "starting the mirror " + args[1] }, Table: mirrorTable},
 		Before: func(args []string) error {
-			if !tasks.TargetName.MatchString(d.Mirror.Target) {
-				return cli.Usagef("--target: give the name of a target in the nodes' setting tasks.mirror_targets; only mirror run takes an address")
+			if d.Group = args[0]; c.Flags().Changed("target") {
+				return checkTarget(d.Mirror.Target)
 			}
-			d.Group = args[0]
 			return nil
 		},
 		Work: func(ctx context.Context, cl *client.Client, args []string, wait bool) (json.RawMessage, error) {
 			only := client.TaskOptions{IfAbsent: true}
-			if former, etag, err := definitionOf(ctx, cl, args[1]); err == nil {
+			former, etag, err := definitionOf(ctx, cl, args[1])
+			if err == nil {
 				only = client.TaskOptions{IfMatch: etag}
 				keepOmitted(c, &d, former)
 			} else if !client.HasCode(err, "not_found") {
 				return nil, err
 			}
-			return store(ctx, cl, args[1], &d, only, wait)
+			if err := checkTarget(d.Mirror.Target); err != nil {
+				return nil, err
+			}
+			doc, err := store(ctx, cl, args[1], &d, only, wait)
+			if err == nil && former != nil && (schemaOf(former) != schemaOf(&d) || former.Mirror.Target != d.Mirror.Target) {
+				fmt.Fprintln(a.Err, cli.Plain(fmt.Sprintf("The schema %s stays in %s, and is no longer updated.", schemaOf(former), former.Mirror.Target)))
+			}
+			return doc, err
 		},
 		Progress: func(ctx context.Context, cl *client.Client, args []string) string {
 			return progressOf(ctx, cl, args[1:])
@@ -69,6 +76,15 @@ keeps what you leave out: --tables "" chooses all tables again.`,
 	return c
 }
 
+func checkTarget(name string) error {
+	if !tasks.TargetName.MatchString(name) {
+		return cli.Usagef("--target: give the name of a target in the nodes' setting tasks.mirror_targets; only mirror run takes an address")
+	}
+	return nil
+}
+
+func schemaOf(d *tasks.Definition) string { return cmp.Or(d.Mirror.Schema, d.Group) }
+
 // keepOmitted takes the settings whose flags aren't given from the former definition. Otherwise adding
 // one flag could mirror tables that were left out on purpose.
 func keepOmitted(c *cobra.Command, d, former *tasks.Definition) {
@@ -76,6 +92,7 @@ func keepOmitted(c *cobra.Command, d, former *tasks.Definition) {
 	d.Labels, d.Payload, m.Paused, m.Reload = former.Labels, former.Payload, was.Paused, was.Reload
 	for flag, keep := range map[string]func(){
 		"role":        func() { d.Role = former.Role },
+		"target":      func() { m.Target = was.Target },
 		"schema":      func() { m.Schema = was.Schema },
 		"tables":      func() { m.Tables = was.Tables },
 		"round-times": func() { m.RoundTimes = was.RoundTimes },
@@ -110,7 +127,9 @@ func changeCommand(a *cli.App, c *cobra.Command, change func(*tasks.Mirror, api.
 		Request: cli.Request{What: func(args []string) string { return "changing the mirror " + args[0] }, Table: mirrorTable},
 		Work: func(ctx context.Context, cl *client.Client, args []string, wait bool) (json.RawMessage, error) {
 			d, etag, err := definitionOf(ctx, cl, args[0])
-			if err != nil {
+			if client.HasCode(err, "not_found") {
+				return nil, fmt.Errorf("%w: lockstep mirror list shows the cluster's mirrors", err)
+			} else if err != nil {
 				return nil, err
 			}
 			s, err := statusOf(ctx, cl, args[0])
@@ -141,7 +160,7 @@ func deleteCommand(a *cli.App) *cobra.Command {
 			if err := cl.DeleteTask(ctx, args[0], client.TaskOptions{IfMatch: etag}); err != nil {
 				return err
 			}
-			_, err = fmt.Fprintln(a.Out, cli.Plain(fmt.Sprintf("The mirror %s is deleted. Its schema %s stays in %s.", args[0], cmp.Or(d.Mirror.Schema, d.Group), d.Mirror.Target)))
+			_, err = fmt.Fprintln(a.Out, cli.Plain(fmt.Sprintf("The mirror %s is deleted. Its schema %s stays in %s.", args[0], schemaOf(d), d.Mirror.Target)))
 			return err
 		}),
 	}
@@ -271,6 +290,9 @@ func mirrorTable(w io.Writer, doc json.RawMessage) error {
 		revision, delay, last := "", "", lastError(s)
 		if s.Revision > 0 {
 			revision, delay = fmt.Sprint(s.Revision), fmt.Sprintf("%.1f", float64(s.DelayMillis)/1000)
+		}
+		if last != "" && s.Phase == mirror.Following {
+			last = "(resolved) " + last
 		}
 		if last != "" {
 			last = s.LastErrorTime.Format(time.RFC3339) + " " + last

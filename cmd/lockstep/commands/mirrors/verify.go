@@ -30,7 +30,7 @@ func verifyCommand(a *cli.App) *cobra.Command {
 working meanwhile. It exits with 1 if rows differ. To repair a table, drop it in
 PostgreSQL: the mirror loads it again.
 
-For a mirror of "mirror run", give its group, --to and the flags that it runs with.`,
+For a mirror of "mirror run", give its group, --to, and its --schema if it has one.`,
 		Example: `  lockstep mirror verify reports
   lockstep mirror verify bank --to postgres://reports@db/warehouse`,
 		Args: cobra.ExactArgs(1),
@@ -53,8 +53,8 @@ For a mirror of "mirror run", give its group, --to and the flags that it runs wi
 		}
 		if cfg.Target != "" {
 			report, err = verifyHere(ctx, a, cl, cfg)
-		} else if options.Schema != "" || options.RoundTimes || options.ReplaceNUL {
-			return cli.Usagef("--schema, --round-times and --replace-nul need --to: a mirror of the cluster has its own settings")
+		} else if options.Schema != "" {
+			return cli.Usagef("--schema needs --to: a mirror of the cluster has its own settings")
 		} else {
 			report, err = verifyTask(ctx, a, cl, args[0])
 		}
@@ -75,7 +75,6 @@ For a mirror of "mirror run", give its group, --to and the flags that it runs wi
 	form.AddFlag(c)
 	addAddressFlag(c, &to)
 	addSchemaFlag(c, &options)
-	addValueFlags(c, &options)
 	return c
 }
 
@@ -85,7 +84,11 @@ func verifyHere(ctx context.Context, a *cli.App, cl *client.Client, cfg mirror.C
 		return nil, cli.Usagef("%w", err)
 	}
 	defer a.Progress(func() string { return describe(m.Status()) })()
-	return m.Verify(ctx, cl)
+	report, err := m.Verify(ctx, cl)
+	if errors.Is(err, mirror.ErrUnreachable) {
+		err = cli.Exit(cli.ExitUnavailable, err)
+	}
+	return report, err
 }
 
 func verifyTask(ctx context.Context, a *cli.App, cl *client.Client, name string) (*client.MirrorReport, error) {
