@@ -1,6 +1,7 @@
 package txlog
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -38,6 +39,8 @@ type Host struct {
 	mu     sync.RWMutex
 	groups map[uint64]*Group
 	closed bool
+
+	closing sync.Map // by shard, the stopped groups whose state machines may still be open
 
 	reading sync.RWMutex // held shared while the log store is read outside the library
 	unread  bool         // the log store is closed
@@ -222,8 +225,11 @@ func (h *Host) StartGroup(cfg GroupConfig) (*Group, error) {
 	// otherwise. A replica that was added without a vote and then promoted has no vote until its
 	// next snapshot.
 	if cfg.NonVoting {
-		votes, err := h.store.votes(cfg.Shard, cfg.Replica)
-		if err != nil {
+		var votes bool
+		if err := h.withLog(func(s *logStore) (err error) {
+			votes, err = s.votes(cfg.Shard, cfg.Replica)
+			return err
+		}); err != nil {
 			h.leave(g)
 			return nil, fmt.Errorf("txlog: starting group %d: %w", cfg.Shard, err)
 		}
@@ -324,15 +330,23 @@ func (h *Host) applied(key replicaKey) uint64 {
 func (h *Host) StopGroup(ctx context.Context, shard uint64) error {
 	g, ok := h.Group(shard)
 	if !ok {
-		return fmt.Errorf("txlog: stopping group %d: %w", shard, ErrNoGroup)
+		return cmp.Or(h.AwaitStopped(ctx, shard), fmt.Errorf("txlog: stopping group %d: %w", shard, ErrNoGroup))
 	}
+	h.closing.Store(shard, g)
 	h.leave(g)
 	if err := h.nh.StopShard(shard); err != nil && !errors.Is(err, dragonboat.ErrShardNotFound) {
 		return fmt.Errorf("txlog: stopping group %d: %w", shard, libraryError(err))
 	}
-	if !g.wait(ctx) {
-		return fmt.Errorf("txlog: stopping group %d: %w", shard, context.Cause(ctx))
+	return h.AwaitStopped(ctx, shard)
+}
+
+// AwaitStopped waits for the state machine of a replica whose StopGroup has run out of time, if there is one.
+func (h *Host) AwaitStopped(ctx context.Context, shard uint64) error {
+	g, ok := h.closing.Load(shard)
+	if ok && !g.(*Group).wait(ctx) {
+		return fmt.Errorf("txlog: stopping group %d: %w", shard, cmp.Or(context.Cause(ctx), context.DeadlineExceeded))
 	}
+	h.closing.CompareAndDelete(shard, g)
 	return nil
 }
 

@@ -1,6 +1,8 @@
 package txlog
 
 import (
+	"context"
+	"errors"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -30,20 +32,64 @@ func (o openingMachine) Close() error {
 
 // The caller closes the state machine after an error, and the library would stop the process at its next call.
 func TestAFailedStartIsDoneWithItsStateMachine(t *testing.T) {
-	t.Parallel()
-	peers, err := peer.Open(peer.Config{Listen: "127.0.0.1:0", Self: 1, Cluster: peer.ClusterID{1}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer peers.Close()
-	h, err := Open(Config{Dir: t.TempDir(), NodeID: 1, Peers: peers})
-	if err != nil {
-		t.Fatal(err)
-	}
+	h := loneHost(t)
 	sm, ended := openingMachine{entered: make(chan struct{}), closed: new(atomic.Bool)}, make(chan struct{})
 	go func() { <-sm.entered; h.Close(); close(ended) }()
 	if _, err := h.StartGroup(GroupConfig{Shard: 1, Replica: 1, Members: map[uint64]NodeID{1: 1}, StateMachine: sm}); err == nil || !sm.closed.Load() {
 		t.Errorf("the start ends with %v, and the state machine is closed: %v", err, sm.closed.Load())
 	}
 	wait.For(t, "the host to close", ended)
+}
+
+func loneHost(t *testing.T) *Host {
+	t.Parallel()
+	peers, err := peer.Open(peer.Config{Listen: "127.0.0.1:0", Self: 1, Cluster: peer.ClusterID{1}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { peers.Close() })
+	h, err := Open(Config{Dir: t.TempDir(), NodeID: 1, Peers: peers})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(h.Close)
+	return h
+}
+
+// closingMachine stays in Close until it is released.
+type closingMachine struct {
+	witnessMachine
+	released chan struct{}
+}
+
+func (c closingMachine) Close() error {
+	<-c.released
+	return nil
+}
+
+// The caller moves or deletes the state as soon as the group is gone.
+func TestARepeatedStopWaitsForTheStateMachine(t *testing.T) {
+	h, sm := loneHost(t), closingMachine{released: make(chan struct{})}
+	if _, err := h.StartGroup(GroupConfig{Shard: 1, Replica: 1, Members: map[uint64]NodeID{1: 1}, StateMachine: sm}); err != nil {
+		t.Fatal(err)
+	}
+	over, cancel := context.WithCancel(t.Context())
+	cancel()
+	for range 2 {
+		if err := h.StopGroup(over, 1); !errors.Is(err, context.Canceled) {
+			t.Errorf("while the state machine closes: %v", err)
+		}
+	}
+	close(sm.released)
+	if err := h.StopGroup(t.Context(), 1); !errors.Is(err, ErrNoGroup) {
+		t.Errorf("after it has closed: %v", err)
+	}
+}
+
+func TestAStartDoesNotReadAClosedLog(t *testing.T) {
+	h := loneHost(t)
+	h.closeReading() // as Close does, after the start has begun
+	if _, err := h.StartGroup(GroupConfig{Shard: 1, Replica: 2, Join: true, NonVoting: true, StateMachine: witnessMachine{}}); !errors.Is(err, ErrClosed) {
+		t.Errorf("the start ends with %v", err)
+	}
 }
