@@ -285,13 +285,13 @@ func (mem *Membership) promote(ctx context.Context, c *replica.Replica, g *ledGr
 		if m.Voting || !marked || !ok || reported.Replica != m.Replica || reported.Diverged != nil {
 			continue
 		}
-		if reported.Revision < mark {
+		if reported.Revision < mark || reported.CatchingUp {
 			if alone && reported.Revision == 0 {
 				return mem.reopen(ctx, c)
 			}
 			continue
 		}
-		if reported.CatchingUp || mem.Self.Halted("promote in "+c.Group) {
+		if mem.Self.Halted("promote in " + c.Group) {
 			continue
 		}
 		if err := mem.alter(ctx, c, func() error { return c.Log.Promote(ctx, m.Replica, m.Node) }); err != nil {

@@ -111,3 +111,17 @@ func TestAnOnlyVoterIsReopenedOnceForAStandbyThatKnowsNoPrimary(t *testing.T) {
 		}
 	}
 }
+
+// The joiner has reached revision 0 without hearing from the primary.
+func TestAnOnlyVoterOfAnEmptyGroupIsReopenedForAJoiner(t *testing.T) {
+	mem, cat, members := threeVoters(t)
+	parts := &reopening{cat: cat}
+	members.Members[1].Voting = false
+	mem.Replicas, mem.Monitor = parts, bankReports{bank: monitor.ReplicaReport{Replica: 2, CatchingUp: true}}
+	c := &replica.Replica{Group: "bank", State: partition.New(partition.Config{})}
+	g := &ledGroup{marked: time.Now(), roster: roster{voters: []uint64{1}}}
+	mem.Self.Go(func() { _ = mem.promote(t.Context(), c, g, cat, members) })
+	if mem.Self.Wait(); parts.count != 1 {
+		t.Errorf("the voter was reopened %d times", parts.count)
+	}
+}
