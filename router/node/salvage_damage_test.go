@@ -3,6 +3,7 @@ package node_test
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -67,6 +68,22 @@ func (o *oldSite) returnsWith(fault func()) {
 		}
 		return false
 	})
+	o.start()
+}
+
+// learnsWithoutState stops the node when it knows of the failover, and starts it without its old bank's files.
+func (o *oldSite) learnsWithoutState() {
+	var h halting
+	h.at("set aside " + filepath.Base(o.state))
+	node.Halt(&o.cfg, h.of("n1"))
+	o.start()
+	awaits(o.t, "the node turns to its old bank", func() bool { return h.first.Load() != nil })
+	o.stop()
+	h.at("")
+	checks, _ := filepath.Glob(filepath.Join(o.cfg.Data, "checks", filepath.Base(o.state)+".*"))
+	for _, path := range append(checks, o.state) {
+		o.check(os.RemoveAll(path))
+	}
 	o.start()
 }
 
@@ -225,12 +242,18 @@ func TestSlowAnOldLogWithAGapIsNotDeleted(t *testing.T) {
 // A witness has an empty folder too, but nothing in its log.
 func TestSlowAnOldLogWithoutAStateIsApplied(t *testing.T) {
 	t.Parallel()
-	o := loseSite(t, []string{"flushed"}, func(*member) {})
-	o.returnsWith(func() {
-		o.check(os.RemoveAll(o.state))
-		o.check(os.Mkdir(o.state, 0o700))
-	})
-	o.offers("open-flushed open-logged ")
+	for _, folder := range []string{"empty", "missing"} {
+		t.Run(folder, func(t *testing.T) {
+			t.Parallel()
+			o := loseSite(t, []string{"flushed"}, func(*member) {})
+			if folder == "empty" {
+				o.returnsWith(func() { o.check(errors.Join(os.RemoveAll(o.state), os.Mkdir(o.state, 0o700))) })
+			} else {
+				o.learnsWithoutState()
+			}
+			o.offers("open-flushed open-logged ")
+		})
+	}
 }
 
 func TestSlowAnOldStateThatHaltsIsNotComplete(t *testing.T) {

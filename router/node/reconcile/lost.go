@@ -103,6 +103,21 @@ func (rc *Reconciler) writeShards(list shardList) error {
 	return nil
 }
 
+// inPlace returns the replicas that are neither wiped nor set aside. A lost one may have only its log left.
+func (rc *Reconciler) inPlace() ([]datadir.ReplicaID, error) {
+	found, err := rc.Dir.Replicas()
+	for _, l := range rc.shardList().Lost {
+		r := datadir.ReplicaID{Shard: l.Shard, Replica: l.Data}
+		if l.Data == 0 || l.Dropped || slices.Contains(found, r) {
+			continue
+		}
+		if _, missing := os.Stat(rc.asideDir(r)); missing != nil && rc.Replicas.Logs().HasData(r.Shard, r.Replica) {
+			found = append(found, r)
+		}
+	}
+	return found, cmp.Or(err, rc.Self.Ctx.Err()) // a stopping node finds no logs
+}
+
 // isLostFolder reports whether the named replica belongs to a lost shard.
 func (rc *Reconciler) isLostFolder(name string) bool {
 	return slices.ContainsFunc(rc.shardList().Lost, func(l LostCopy) bool { return strings.HasPrefix(name, strconv.FormatUint(l.Shard, 10)+"-") })
@@ -113,6 +128,9 @@ func (rc *Reconciler) isLostFolder(name string) bool {
 func (rc *Reconciler) setLostAside(r datadir.ReplicaID) (isAside bool, err error) {
 	if !rc.isLostFolder(datadir.ReplicaName(r.Shard, r.Replica)) {
 		return false, nil
+	}
+	if rc.Self.Halted("set aside " + datadir.ReplicaName(r.Shard, r.Replica)) {
+		return false, errors.New("halted")
 	}
 	if err := rc.Dir.SetAside(r); err != nil {
 		return false, err
@@ -156,7 +174,7 @@ func (rc *Reconciler) LostCopies(era uint64) (found []LostCopy, complete bool, e
 	if list.Era < era && len(list.Groups) > 0 {
 		return nil, false, nil
 	}
-	inPlace, err := rc.Dir.Replicas()
+	inPlace, err := rc.inPlace()
 	if err != nil {
 		return nil, false, err
 	}

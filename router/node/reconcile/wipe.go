@@ -23,7 +23,7 @@ func (rc *Reconciler) wipeRemoved(ctx context.Context) error {
 	if rc.swept.Load() == cat.Revision+1 {
 		return nil
 	}
-	found, err := rc.Dir.Replicas()
+	found, err := rc.inPlace()
 	if err != nil {
 		return err
 	}
@@ -149,6 +149,9 @@ func (rc *Reconciler) wipe(ctx context.Context, r datadir.ReplicaID) error {
 		if err := rc.Replicas.Logs().StopGroup(ctx, r.Shard); err != nil {
 			return fmt.Errorf("stop the copy %s before wiping it: %w", name, err)
 		}
+	}
+	if err := rc.Replicas.Logs().AwaitStopped(ctx, r.Shard); err != nil {
+		return err
 	}
 	rc.unopened.Lock()
 	defer rc.unopened.Unlock()
