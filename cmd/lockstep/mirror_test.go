@@ -61,6 +61,10 @@ func TestSlowMirrorCommands(t *testing.T) {
 	}
 	run(2, "lockstep mirror create, which waits", "task apply reports "+file+" --wait")
 	run(0, "reports bank warehouse bank paused", "mirror pause reports")
+	wait.Until(t, "the mirror has gone", func() (string, bool) {
+		locks, err := pg.Query(t.Context(), "SELECT count(*) FROM pg_locks WHERE locktype = 'advisory'")
+		return locks, err == nil && locks == "0"
+	})
 	run(0, "", "tx bank open id=bob owner=Bob balance:=0")
 	run(0, "The mirror is behind: the group was at revision 3. All rows are equal at revision 2.", "mirror verify reports")
 	sql("UPDATE bank.accounts SET balance = 1", "")

@@ -57,5 +57,5 @@ func TestACopyServesBeforeItVotes(t *testing.T) {
 	h.at("")
 	n1.must("POST", "/v1/groups/bank/partitions", `{"node": "n2"}`)
 	n1.crash()
-	n2.answered("GET", "/v1/groups/bank/tables/accounts/rows?consistency=local", 200, `"ada"`)
+	n2.answers("", "GET", "/v1/groups/bank/tables/accounts/rows?consistency=local", "", 200, `"ada"`)
 }

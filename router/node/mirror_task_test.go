@@ -41,7 +41,10 @@ func TestSlowAMirrorIsATask(t *testing.T) {
 	const ids = "SELECT string_agg(id, '' ORDER BY id) FROM bank.accounts"
 	m.openAccount("a")
 	m.denies("PUT", "/v1/tasks/reports", `{"group": "bank", "role": "reader", "mirror": {"target": "postgres://u:p@db/x"}}`, "not an address")
-	nodes[0].must("PUT", "/v1/tasks/reports", fmt.Sprintf(reportsTask, "")) // it must ask others for the target
+	wait.Until(t, "n1 learns of the target from the others", func() (string, bool) {
+		status, text := nodes[0].as("", "PUT", "/v1/tasks/reports", fmt.Sprintf(reportsTask, ""))
+		return text, status/100 == 2
+	})
 	m.denies("PUT", "/v1/tasks/second", fmt.Sprintf(reportsTask, ""), "the mirror reports writes to the schema bank")
 	first := m.awaitMirror("follows", inPhase(mirror.Following))
 	m.gets(ids, "a")
@@ -51,6 +54,9 @@ func TestSlowAMirrorIsATask(t *testing.T) {
 
 	holder := nodes[slices.IndexFunc(nodes, func(n *member) bool { return n.cfg.Name == first.Node })]
 	holder.crash()
+	if status, text := nodes[0].as("", "POST", "/v1/tasks/reports/verify", ""); status == 500 {
+		t.Errorf("without its holder, the mirror is verified as %s", text)
+	}
 	m.openAccount("b")
 	m.gets(ids, "ab")
 	holder.start()

@@ -61,11 +61,11 @@ func TestSlowLostTransactionsAreSalvaged(t *testing.T) {
 		m.stop() // after a crash, the plan might announce an earlier revision
 	})
 	n1.openAccount("a")
-	n1.denies("POST", "/v1/groups/bank/transactions", `{"steps": [{"require": {"expr": "false", "code": "no"}}]}`, "no")
+	n1.denies("POST", "/v1/groups/bank/transactions", `{"steps": [{"require": {"expr": "false", "code": "unwanted"}}]}`, "unwanted")
 	last := n1.openAccount("b")
 	n1.must("POST", "/v1/groups", `{"name": "empty", "nodes": ["n1"]}`)
 	n1.failTimers()
-	n1.denies("POST", timedGroup+"/transactions", `{"steps": [{"require": {"expr": "false", "code": "no"}}]}`, "no")
+	n1.denies("POST", timedGroup+"/transactions", `{"steps": [{"require": {"expr": "false", "code": "unwanted"}}]}`, "unwanted")
 	each(east, (*member).crash)
 	each(west, (*member).start)
 	n3.failover("west")
