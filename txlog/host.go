@@ -330,18 +330,29 @@ func (h *Host) applied(key replicaKey) uint64 {
 func (h *Host) StopGroup(ctx context.Context, shard uint64) error {
 	g, ok := h.Group(shard)
 	if !ok {
-		return cmp.Or(h.AwaitStopped(ctx, shard), fmt.Errorf("txlog: stopping group %d: %w", shard, ErrNoGroup))
+		return cmp.Or(h.awaitStopped(ctx, shard), fmt.Errorf("txlog: stopping group %d: %w", shard, ErrNoGroup))
 	}
 	h.closing.Store(shard, g)
 	h.leave(g)
 	if err := h.nh.StopShard(shard); err != nil && !errors.Is(err, dragonboat.ErrShardNotFound) {
 		return fmt.Errorf("txlog: stopping group %d: %w", shard, libraryError(err))
 	}
-	return h.AwaitStopped(ctx, shard)
+	return h.awaitStopped(ctx, shard)
 }
 
-// AwaitStopped waits for the state machine of a replica whose StopGroup has run out of time, if there is one.
-func (h *Host) AwaitStopped(ctx context.Context, shard uint64) error {
+// EnsureStopped returns when a replica neither runs nor closes, so that its state may be moved or opened.
+// Another replica of its group keeps running.
+func (h *Host) EnsureStopped(ctx context.Context, shard, replica uint64) error {
+	if g, ok := h.Group(shard); ok && g.replica == replica {
+		if err := h.StopGroup(ctx, shard); !errors.Is(err, ErrNoGroup) {
+			return err
+		}
+	}
+	return h.awaitStopped(ctx, shard)
+}
+
+// awaitStopped waits for the state machine of a replica whose StopGroup has run out of time, if there is one.
+func (h *Host) awaitStopped(ctx context.Context, shard uint64) error {
 	g, ok := h.closing.Load(shard)
 	if ok && !g.(*Group).wait(ctx) {
 		return fmt.Errorf("txlog: stopping group %d: %w", shard, cmp.Or(context.Cause(ctx), context.DeadlineExceeded))

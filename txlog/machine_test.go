@@ -75,8 +75,8 @@ func TestARepeatedStopWaitsForTheStateMachine(t *testing.T) {
 	}
 	over, cancel := context.WithCancel(t.Context())
 	cancel()
-	for range 2 {
-		if err := h.StopGroup(over, 1); !errors.Is(err, context.Canceled) {
+	for _, err := range []error{h.EnsureStopped(over, 1, 1), h.EnsureStopped(over, 1, 1), h.StopGroup(over, 1)} {
+		if !errors.Is(err, context.Canceled) {
 			t.Errorf("while the state machine closes: %v", err)
 		}
 	}

@@ -13,7 +13,6 @@ import (
 	"lockstep/engine/partition"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/datadir"
-	"lockstep/txlog"
 )
 
 // rebuildGroups prepares the groups that are rebuilt from a replica on this node:
@@ -57,10 +56,8 @@ func (rc *Reconciler) moveToShard(ctx context.Context, g catalog.Group, replica 
 	old := g.Origin
 	rc.unopened.Lock()
 	defer rc.unopened.Unlock()
-	if running, ok := rc.Replicas.Logs().Group(old.Shard); ok && running.Replica() == old.Replica {
-		if err := rc.Replicas.Logs().StopGroup(ctx, old.Shard); err != nil && !errors.Is(err, txlog.ErrNoGroup) {
-			return err
-		}
+	if err := rc.Replicas.Logs().EnsureStopped(ctx, old.Shard, old.Replica); err != nil {
+		return err
 	}
 	if rc.Self.Halted("tail of " + g.Name) {
 		return errors.New("halted")

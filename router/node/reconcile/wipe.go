@@ -145,13 +145,8 @@ func (rc *Reconciler) retire(ctx context.Context, c *replica.Replica) error {
 // keeps its log for CompleteLost.
 func (rc *Reconciler) wipe(ctx context.Context, r datadir.ReplicaID) error {
 	name := datadir.ReplicaName(r.Shard, r.Replica)
-	if g, ok := rc.Replicas.Logs().Group(r.Shard); ok && g.Replica() == r.Replica {
-		if err := rc.Replicas.Logs().StopGroup(ctx, r.Shard); err != nil {
-			return fmt.Errorf("stop the copy %s before wiping it: %w", name, err)
-		}
-	}
-	if err := rc.Replicas.Logs().AwaitStopped(ctx, r.Shard); err != nil {
-		return err
+	if err := rc.Replicas.Logs().EnsureStopped(ctx, r.Shard, r.Replica); err != nil {
+		return fmt.Errorf("stop the copy %s before wiping it: %w", name, err)
 	}
 	rc.unopened.Lock()
 	defer rc.unopened.Unlock()
