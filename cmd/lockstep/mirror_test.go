@@ -97,7 +97,10 @@ func TestSlowMirrorCommands(t *testing.T) {
 		return list, strings.Contains(list, "(resolved)")
 	})
 	pg.Kill()
-	run(3, "connecting to PostgreSQL", "mirror verify reports")
+	wait.Until(t, "verify names PostgreSQL", func() (string, bool) {
+		code, _, errs := outcome(t, "mirror", "verify", "reports", "--server", addresses(info))
+		return errs, code == 3 && strings.Contains(errs, "connecting to PostgreSQL")
+	})
 	run(3, "connecting to PostgreSQL", "mirror verify bank --to URL")
 	if err := pg.Start(t.Context()); err != nil {
 		t.Fatal(err)

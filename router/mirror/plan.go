@@ -82,7 +82,7 @@ func (cfg *Config) choose(l *client.Layout, had []*table, sameHistory bool) (cho
 		case !slices.Contains(wanted, t.ChosenAs):
 		case sameHistory && slices.Contains(l.Withheld, t.ID), gone && len(l.Withheld) > 0:
 			return nil, stopf("the caller may no longer read all rows of %s: give it that right again, or leave the table out (%s)", t.Name, noConditions)
-		case gone:
+		case gone && !hasTable(l, t.ChosenAs):
 			return nil, noSuchTable(t.ChosenAs, l)
 		}
 	}
@@ -131,11 +131,15 @@ func formerOf(d *client.TableLayout, had []*table, sameHistory bool) *table {
 // is renamed or dropped now.
 func checkChoice(wanted []string, present *client.Layout, validOnce []string) error {
 	for _, name := range wanted {
-		if !slices.Contains(validOnce, name) && !slices.ContainsFunc(present.Tables, func(t client.TableLayout) bool { return t.Name == name || t.RenamedFrom == name }) {
+		if !slices.Contains(validOnce, name) && !hasTable(present, name) {
 			return noSuchTable(name, present)
 		}
 	}
 	return nil
+}
+
+func hasTable(l *client.Layout, name string) bool {
+	return slices.ContainsFunc(l.Tables, func(t client.TableLayout) bool { return t.Name == name || t.RenamedFrom == name })
 }
 
 func noSuchTable(name string, l *client.Layout) error {

@@ -37,4 +37,9 @@ func TestANamesakeIsNotTakenForAWithheldTable(t *testing.T) {
 	if _, err := (&Config{Tables: []string{"accounts"}}).choose(l, had, false); err == nil || !strings.Contains(err.Error(), "all rows of ledger") {
 		t.Errorf("the error is %v", err)
 	}
+	// Without withheld tables, the restore is from before the rename. The chosen name is valid, and must not stop the mirror.
+	l.Withheld = nil
+	if chosen, err := (&Config{Tables: []string{"accounts"}}).choose(l, had, false); err != nil || len(chosen) != 1 {
+		t.Errorf("%d tables, %v", len(chosen), err)
+	}
 }

@@ -74,12 +74,14 @@ type state struct {
 	dropped        []*table // by a user
 }
 
-// ErrUnreachable means that PostgreSQL doesn't answer.
+// ErrUnreachable means that PostgreSQL doesn't answer, or takes no connection at the moment.
 var ErrUnreachable = errors.New("connecting to PostgreSQL")
 
 func (m *Mirror) open(ctx context.Context) (*target, error) {
 	conn, err := pgx.ConnectConfig(ctx, m.connect)
-	if refused, ok := errors.AsType[*pgconn.PgError](err); ok { // the library lists every attempt, with and without TLS
+	if refused, ok := errors.AsType[*pgconn.PgError](err); ok && passes(refused) {
+		return nil, fmt.Errorf("%w: %w", ErrUnreachable, refused)
+	} else if ok { // the library lists every attempt, with and without TLS
 		return nil, fmt.Errorf("connecting to PostgreSQL: %w", refused)
 	} else if err != nil {
 		attempts := strings.Split(err.Error(), "\n\t")

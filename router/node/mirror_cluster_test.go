@@ -220,4 +220,7 @@ func TestSlowAVerificationEndsWhenNobodyWantsIt(t *testing.T) {
 	m.start()
 	m.awaitReady()
 	m.define("bank", `, "paused": true`)
+	if text := wait.Until(t, "it has no holder", func() (string, bool) { text := verify(); return text, strings.Contains(text, "no node holds") }); !strings.Contains(text, `"status":503`) {
+		t.Errorf("a mirror may get a holder at any time, but the answer is %s", text)
+	}
 }

@@ -54,9 +54,13 @@ func TestSlowAMirrorIsATask(t *testing.T) {
 
 	holder := nodes[slices.IndexFunc(nodes, func(n *member) bool { return n.cfg.Name == first.Node })]
 	holder.crash()
-	if status, text := nodes[0].as("", "POST", "/v1/tasks/reports/verify", ""); status == 500 {
-		t.Errorf("without its holder, the mirror is verified as %s", text)
-	}
+	wait.Until(t, "another node verifies the mirror", func() (string, bool) {
+		status, text := nodes[0].as("", "POST", "/v1/tasks/reports/verify", "")
+		if status != 200 && status != 503 && status != 504 {
+			t.Fatalf("the mirror moves, and the answer doesn't say that this will pass: %s", text)
+		}
+		return text, status == 200
+	})
 	m.openAccount("b")
 	m.gets(ids, "ab")
 	holder.start()

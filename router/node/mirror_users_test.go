@@ -1,6 +1,7 @@
 package node_test
 
 import (
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -18,7 +19,11 @@ func TestAMirrorMeetsWhatUsersDoInPostgreSQL(t *testing.T) {
 	m := newMirrored(t, people+pets)
 	m.put("people", `"id": "1", "name": "'Ann'", "zip": "1"`)
 	m.put("people", `"id": "2", "name": "'Bo'", "zip": "2"`)
-	m.sql("CREATE ROLE guest LOGIN")
+	m.sql("CREATE ROLE guest LOGIN CONNECTION LIMIT 0")
+	if _, err := m.mirror(func(cfg *mirror.Config) { cfg.Target = m.pg.URL("guest", "postgres") }).Verify(t.Context(), m.source); !errors.Is(err, mirror.ErrUnreachable) {
+		t.Errorf("without a free connection, a verification ends with %v", err)
+	}
+	m.sql("ALTER ROLE guest CONNECTION LIMIT -1")
 	m.stops(m.mirror(func(cfg *mirror.Config) { cfg.Target = m.pg.URL("guest", "postgres") }), "the mirror's user needs CONNECT and TEMP")
 	m.catchUp()
 

@@ -157,7 +157,7 @@ func (wl *Runner) VerifyMirror(ctx context.Context, group, name string) (report 
 	case s.Definition == nil || s.Mirror == nil:
 		return report, &api.Problem{Code: "invalid", Group: group, Detail: fmt.Sprintf("the task %s is no mirror: lockstep mirror list shows those", name)}
 	case !held:
-		return report, &api.Problem{Code: "invalid", Group: group, Detail: fmt.Sprintf("no node holds the mirror %s: lockstep status says why", name)}
+		return report, &api.Problem{Code: "unavailable", Group: group, Detail: fmt.Sprintf("no node holds the mirror %s: lockstep status says why", name)}
 	case holder.ID == wl.Self.ID:
 		return wl.verifyHere(ctx, name)
 	}

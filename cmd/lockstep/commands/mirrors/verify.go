@@ -27,8 +27,8 @@ func verifyCommand(a *cli.App) *cobra.Command {
 		Use:   "verify MIRROR | verify GROUP --to URL",
 		Short: "Compare all rows of a mirror with its group",
 		Long: `Compare every row in PostgreSQL with the group's, at the mirror's revision. Both keep
-working meanwhile. It exits with 1 if rows differ. To repair a table, drop it in
-PostgreSQL: the mirror loads it again.
+working meanwhile. It exits with 1 if rows differ, and with 3 if a node or PostgreSQL is
+away. To repair a table, drop it in PostgreSQL: the mirror loads it again.
 
 For a mirror of "mirror run", give its group, --to, and its --schema if it has one.`,
 		Example: `  lockstep mirror verify reports
