@@ -11,7 +11,7 @@ EXAMPLES := $(sort $(dir $(wildcard ./testdata/*/*.go)))
 # Nothing needs C. With one setting, the programs, tests and linters share compiled packages.
 export CGO_ENABLED = 0
 
-.PHONY: build test test-slow clients client-packages race race-check golden golden-arm64 chaos storm-check rollout-kills planted network sites mirror crashes day upgrade releases upgrade-releases model numeric billing witnesses lint vulnerabilities sbom monitoring alerts dist platforms windows bench bench-workloads bench-ratios bench-clients bench-parts bench-diff bench-check dev fmt
+.PHONY: build test test-slow clients client-packages console-libraries race race-check golden golden-arm64 chaos storm-check rollout-kills planted network sites mirror crashes day upgrade releases upgrade-releases model numeric billing witnesses lint vulnerabilities sbom monitoring alerts dist platforms windows bench bench-workloads bench-ratios bench-clients bench-parts bench-diff bench-check dev fmt
 
 # Build without cgo, like the releases, so that the garbage collector limits all memory.
 build:
@@ -42,8 +42,12 @@ clients: build client-packages
 
 LOAD_CHECK := bin/bench throughput --no-yardstick --connections 8 --accounts 100 --warmup 500ms --duration 1s --program
 
-NODE_PROJECTS := typescript typescript/test/runtimes conformance/testdata/generators
-client-packages: $(NODE_PROJECTS:%=router/client/%/node_modules/.package-lock.json)
+NODE_PROJECTS := client/typescript client/typescript/test/runtimes client/conformance/testdata/generators console/libraries
+client-packages: $(NODE_PROJECTS:%=router/%/node_modules/.package-lock.json)
+
+# Bundle the console's libraries after a change of their versions, and commit the result. Needs Node 20.
+console-libraries: router/console/libraries/node_modules/.package-lock.json
+	cd router/console/libraries && node bundle.js
 
 %/node_modules/.package-lock.json: %/package-lock.json
 	cd $* && npm ci --no-audit --no-fund

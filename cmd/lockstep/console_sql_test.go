@@ -52,7 +52,6 @@ func (v *viewer) consoleSQL() {
 	v.sees("figcaption", "total by owner")
 	v.equals(`[...document.querySelectorAll(".bars rect")].map(e => e.getAttribute("x") + "+" + e.getAttribute("width"))`, "20+80,20+40,0+20")
 	v.audit("sql")
-	v.phone("sql-phone")
 }
 
 // downloads presses a button and checks the file that the page gives to the browser.

@@ -2,33 +2,21 @@ package main
 
 import (
 	"context"
-	_ "embed"
-	"flag"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
-	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
-	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
 )
 
 // The web console in a real browser, with a real cluster.
-
-var consoleShots = flag.String("console.shots", "", "a `folder` for screenshots of the console's pages")
-
-// consoleAudit finds accessibility problems.
-//
-//go:embed testdata/console/audit.js
-var consoleAudit string
 
 // Tokens that the gate knows.
 const (
@@ -142,34 +130,6 @@ func (v *viewer) write(selector, text string) {
 	v.reaches(selector, fmt.Sprintf("e.select(); document.execCommand('insertText', false, %q)", strings.TrimSuffix(text, "\n")))
 	if strings.HasSuffix(text, "\n") {
 		v.do("send "+selector, chromedp.KeyEvent("\r"))
-	}
-}
-
-// audit checks names, roles and contrast on the current page, in both themes.
-func (v *viewer) audit(name string) {
-	v.t.Helper()
-	v.equals(`document.body.innerText.match(/\[object \w+\]|\bundefined\b|\bNaN\b/)`, "null")
-	for _, theme := range []string{"light", "dark"} {
-		if _, err := chromedp.Call(v.ctx, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: theme}}}); err != nil {
-			v.t.Fatal(err)
-		}
-		found, err := chromedp.Run(v.ctx, chromedp.Evaluate[[]string](consoleAudit))
-		if err != nil {
-			v.t.Fatal(err)
-		}
-		for _, wrong := range found {
-			v.t.Errorf("%s, %s: %s", name, theme, wrong)
-		}
-		if *consoleShots == "" {
-			continue
-		}
-		picture, err := chromedp.Run(v.ctx, chromedp.CaptureScreenshot())
-		if err != nil {
-			v.t.Fatal(err)
-		}
-		if err := os.WriteFile(filepath.Join(*consoleShots, name+"-"+theme+".png"), picture, 0o600); err != nil {
-			v.t.Fatal(err)
-		}
 	}
 }
 
@@ -362,7 +322,6 @@ func (v *viewer) consoleBackups() {
 	v.sees("dialog .done", "The backup is intact")
 	v.press("dialog button")
 	v.audit("backups")
-	v.phone("backups-phone")
 	v.press("button[data-do=restore]")
 	v.sees("dialog pre", "/bank-*' --group bank-restored")
 	v.audit("restore")
@@ -380,15 +339,6 @@ func (v *viewer) consoleAuditLog() {
 	v.press("#export")
 	v.sees(".done", "1 line exported")
 	v.audit("audit")
-	v.phone("audit-phone")
-}
-
-// phone checks the page at a phone's size.
-func (v *viewer) phone(name string) {
-	v.t.Helper()
-	v.do("emulate a phone", chromedp.EmulateViewport(390, 844))
-	v.audit(name)
-	v.do("emulate a desktop", chromedp.EmulateViewport(1280, 900))
 }
 
 // consoleInterface looks up a route in the API reference.

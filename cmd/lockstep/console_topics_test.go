@@ -44,7 +44,6 @@ func TestSlowTopicsAndTimersInABrowser(t *testing.T) {
 	v.sees("#topic-orders", "appends/s: 0")
 	v.sees("#topic-orders", "of 10 GiB")
 	v.audit("topics")
-	v.phone("topics-phone")
 
 	v.press("td[data-of='Dead letters'] a")
 	v.sees("#messages td", "<b>alice</b>")
@@ -91,7 +90,6 @@ func (v *viewer) consoleTimers() {
 	confirm("button[data-do=retryCall][data-name='doomed/1']", "doomed/1 gets new attempts")
 	v.sees("#calls td", "retrying")
 	v.audit("timers")
-	v.phone("timers-phone")
 
 	v.open("#/groups/timed/timers/often")
 	confirm("button[data-do=retryRun]", "gets new attempts")

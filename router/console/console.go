@@ -32,7 +32,7 @@ type Console struct{ files map[string]File }
 
 // New reads the embedded files.
 func New() (*Console, error) {
-	types := map[string]string{".html": "text/html; charset=utf-8", ".css": "text/css; charset=utf-8", ".js": "text/javascript; charset=utf-8", ".svg": "image/svg+xml"}
+	types := map[string]string{".html": "text/html; charset=utf-8", ".css": "text/css; charset=utf-8", ".js": "text/javascript; charset=utf-8", ".svg": "image/svg+xml", ".txt": "text/plain; charset=utf-8"}
 	entries, err := fs.ReadDir(page, "page")
 	if err != nil {
 		return nil, fmt.Errorf("console: list the page's files: %w", err)

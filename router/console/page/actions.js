@@ -1,14 +1,10 @@
-// Actions that change the cluster. Each asks for confirmation and shows its progress.
-// A button names its action in data-do.
+// Actions that change the cluster.
 
 import { call, path, Refused } from "./api.js";
-import { h, fill, refusal, plural, number, clock } from "./dom.js";
+import { h, fill, plural, number, clock } from "./dom.js";
+import { ask, dialog, follow, offer, pause } from "./dialog.js";
 
-const dialog = document.getElementById("dialog");
-const pause = ms => new Promise(done => setTimeout(done, ms));
-let work = 0; // counts dialogs, so that polling ends when its dialog closes
-
-const actions = {
+offer({
   drain: ({ node }) => ask(`Drain ${node}?`, "Drain " + node, [
     h("p", null, "Its primaries and tasks move to other nodes, and no request is refused. You can then stop it. It gets no tasks until you undrain it."),
     h("label", { class: "check" }, h("input", { type: "checkbox", name: "partitions" }), "Move its copies to other nodes as well"),
@@ -138,7 +134,7 @@ const actions = {
       h("p", { class: "quiet" }, "Check the new group, then point your applications to it. Or delete the old group and restore under its name."),
     ]);
   },
-};
+});
 
 // reversal returns a warning if a policy would move the primary away from a node. It compares
 // scores, because the policy's choice is the current holder until the hold time has passed.
@@ -174,63 +170,5 @@ function place(group, free, title, go, words, replaces) {
       const p = copy?.progress;
       return { says: complete ? `${to} has all data; the copy on ${replaces} is being removed` : `${to} is receiving the data`, done: p && p.revision / Math.max(1, p.of) };
     });
-  });
-}
-
-// follow polls and shows progress until judge returns the final text or the dialog is closed.
-async function follow(tell, look, judge) {
-  for (;;) {
-    const found = judge(await look());
-    if (typeof found === "string") return found;
-    if (!tell(found.says, found.done)) return null;
-    await pause(400);
-  }
-}
-
-// ask opens a confirmation dialog, and calls run if the user confirms.
-function ask(title, go, words, run) {
-  const mine = ++work, state = h("div", { role: "status", class: "stack" });
-  const close = h("button", { type: "button", "data-do": "close" }, go ? "Cancel" : "Close"), start = go && h("button", { class: "main" }, go);
-  const form = h("form", { method: "dialog" }, h("h2", { id: "dialog-title" }, title), words, state, h("div", { class: "buttons" }, close, start));
-  form.addEventListener("submit", async e => {
-    e.preventDefault();
-    const given = new FormData(form), tell = (says, done) => {
-      if (mine !== work) return false;
-      fill(state, h("p", null, says + " …"), h("progress", { value: done, max: 1, "aria-label": "Progress" }));
-      return true;
-    };
-    start.disabled = true;
-    for (const input of form.querySelectorAll("input, select")) input.disabled = true;
-    tell("Working");
-    close.textContent = "Close";
-    close.title = "Closing doesn't cancel the action";
-    let end;
-    try {
-      end = h("p", { class: "done" }, await run(tell, given));
-      start.remove();
-    } catch (refused) {
-      if (!refused.problem) throw refused;
-      end = refusal(refused.problem);
-      start.disabled = false;
-      for (const input of form.querySelectorAll("input, select")) input.disabled = false;
-    }
-    if (mine !== work) return;
-    fill(state, end);
-    close.focus();
-  });
-  dialog.replaceChildren(form);
-  dialog.showModal();
-  (start || close).focus();
-}
-
-// start handles clicks on buttons with data-do. more has additional actions.
-export function start(more) {
-  Object.assign(actions, more, { close: () => dialog.close() });
-  dialog.addEventListener("close", () => { // this event is delayed, so another dialog may be open
-    if (!dialog.open) work++;
-  });
-  document.addEventListener("click", e => {
-    const button = e.target.closest("[data-do]");
-    if (button) actions[button.dataset.do]?.(button.dataset);
   });
 }

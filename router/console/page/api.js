@@ -97,3 +97,8 @@ export function signOut() {
 
 // schemaOf returns a group's schema in the order of its files.
 export const schemaOf = (group, accept) => call("GET", path("groups", group, "schema"), { accept, headers: { Prefer: "order=written" } });
+
+// newID avoids crypto.randomUUID, which needs a secure context.
+export function newID() {
+  return "console-" + [...crypto.getRandomValues(new Uint8Array(12))].map(b => b.toString(16).padStart(2, "0")).join("");
+}

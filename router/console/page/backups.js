@@ -46,11 +46,11 @@ function groupOf(group, list, task, there) {
   const encrypted = list.places.some(p => p.encrypts);
   return h("section", { id: "of-" + group, class: "stack" },
     h("div", { class: "head" }, h("h2", null, group), !there && h("span", { class: "tag" }, "deleted"),
-      there && list.places.length > 0 && h("button", { class: "small end", "data-do": "backup", "data-group": group, "aria-label": `Back up ${group} now …` }, "Back up now …")),
+      there && list.places.length > 0 && h("button", { class: "small end", "data-do": "backup", "data-group": group, "aria-label": `Back up now … (${group})` }, "Back up now …")),
     there && !task && h("p", { class: "warning" }, "The schedule and the last run could not be loaded."),
     task && h("p", { class: "quiet" }, task.schedule ? ["Schedule: ", h("code", null, task.schedule), " (UTC). "] : "No policy schedules backups of this group. ",
       run ? ["Last run: ", is(run.status === "done" ? "available" : run.status === "running" ? "joining" : "unavailable", run.status), " at ", clock(run.started), run.status !== "done" && run.detail && ": " + run.detail] : "No runs yet."),
-    !wholes.length ? h("p", { class: "card empty" }, "No backups found.") : h("div", { class: "scroll" }, h("table", { class: "list" },
+    !wholes.length ? h("p", { class: "card empty" }, "No backups found.") : h("div", { class: "scroll", tabindex: 0 }, h("table", { class: "list" },
       h("thead", null, h("tr", null, ["Created", "Size", "Saved log", "Location", "Actions"].map(t => h("th", { scope: "col" }, t)))),
       h("tbody", null, wholes.map((b, i) => rowOf(b, files.filter(f => f.log && f.time > b.time && (i === 0 || f.time <= wholes[i - 1].time)), encrypted))))));
 }

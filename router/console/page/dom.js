@@ -99,8 +99,26 @@ export function refusal(problem) {
 // grid is a table whose first column has the row headers.
 export function grid(heads, rows, empty) {
   if (!rows.length) return h("p", { class: "card empty" }, empty);
-  return h("div", { class: "scroll" }, h("table", null, h("thead", null, h("tr", null, heads.map(t => h("th", { scope: "col" }, t)))),
+  return h("div", { class: "scroll", tabindex: 0 }, h("table", null, h("thead", null, h("tr", null, heads.map(t => h("th", { scope: "col" }, t)))),
     h("tbody", null, rows.map(([first, ...others]) => h("tr", null, h("th", { scope: "row" }, first), others.map(o => h("td", null, o)))))));
+}
+
+// to is the address of a page.
+export const to = (...segments) => "#/" + segments.map(encodeURIComponent).join("/");
+
+// settings are those of the present page, which its address has after a question mark.
+export const settings = () => new URLSearchParams(location.hash.split("?").slice(1).join("?"));
+
+// field is an input with its name above it.
+export function field(id, label, hint, input) {
+  input.id = id;
+  return h("div", { class: "field" }, h("label", { for: id }, label, hint && h("small", null, hint)), input);
+}
+
+export function choice(id, label, names, chosen, go) {
+  const select = h("select", null, names.map(n => h("option", { selected: n === chosen }, n)));
+  select.addEventListener("change", () => go(select.value));
+  return field(id, label, "", select);
 }
 
 // download saves texts as one file.

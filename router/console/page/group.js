@@ -1,16 +1,23 @@
-// A group: its copies and tasks, its schema, and links to its data.
+// A group: its copies and tasks, and links to its other pages.
 
-import { call, path, schemaOf } from "./api.js";
-import { h, fill, is, number, clock, busy, grid } from "./dom.js";
+import { call, path } from "./api.js";
+import { h, fill, is, number, clock, busy } from "./dom.js";
 import { rates, lags, last } from "./recent.js";
 import { plot, lag, events } from "./charts.js";
 import { behind, role, spare, troubleList } from "./overview.js";
-import { tables, query, transact } from "./data.js";
+import { tables } from "./tables.js";
+import { query, transact } from "./transact.js";
+import { schema } from "./schema.js";
+import { files } from "./files.js";
+import { holds } from "./holds.js";
 import { topics } from "./topics.js";
 import { timers } from "./timers.js";
 import { sql } from "./sql.js";
 
-const parts = { "": ["Copies", copies], tables: ["Tables", tables], topics: ["Topics", topics], timers: ["Timers", timers], sql: ["SQL", sql], transact: ["Transaction", transact], query: ["Query", query], schema: ["Schema", schema] };
+const parts = {
+  "": ["Copies", copies], tables: ["Tables", tables], transact: ["Transaction", transact], query: ["Query", query], sql: ["SQL", sql], schema: ["Schema", schema],
+  topics: ["Topics", topics], timers: ["Timers", timers], files: ["Files", files], holds: ["Holds", holds],
+};
 
 export function group(page, [name, part = "", ...rest], state) {
   const at = "#/groups/" + encodeURIComponent(name ?? ""), head = h("div", { class: "head" }), body = h("div", { class: "stack" });
@@ -21,6 +28,7 @@ export function group(page, [name, part = "", ...rest], state) {
   const inner = open(body, name, rest, state);
   return {
     title: `${name}: ${title}`,
+    leave: () => inner?.leave?.(),
     draw(status) {
       const g = status.groups.find(g => g.name === name);
       fill(head, h("h1", { tabindex: -1 }, name), g ? [is(g.status ?? "available"), h("span", { class: "quiet" }, `revision ${number(g.revision)}, schema version ${g.schema_version}`, g.durability && ", " + g.durability, spare(g) && ", " + spare(g))]
@@ -47,7 +55,7 @@ function copies(body, name) {
       const free = status.nodes.filter(n => ["available", "suspect"].includes(n.status) && !g.partitions.some(p => p.node === n.name)).map(n => n.name).join(" ");
       fill(wrong, troubles.length > 0 && troubleList(troubles));
       fill(list, h("div", { class: "head" }, h("h2", null, "Copies"), !status.outdated && h("button", { class: "small end", "data-do": "add", "data-group": name, "data-free": free }, "Add a copy …")),
-        h("div", { class: "scroll" }, h("table", { class: "copies" },
+        h("div", { class: "scroll", tabindex: 0 }, h("table", { class: "copies" },
           h("thead", null, h("tr", null, ["Node", "Role", "Status", "Revision", "Lag", "Actions"].map((t, i) => h("th", { scope: "col", class: i === 3 && "number" }, t)))),
           h("tbody", null, g.partitions.map(p => copyRow(name, p, status.nodes.find(n => n.name === p.node)?.status === "available", free, last(now)))))));
       const behinds = g.partitions.filter(p => p.kind !== "witness").map(p => ({ name: p.node, values: lags(name, p.node), now: p.status === "available" ? p.lag : null }));
@@ -70,23 +78,6 @@ function copyRow(group, p, inService, free, rate) {
 
 function taskTable(tasks) {
   if (!tasks.length) return h("p", { class: "card empty" }, "The group has no tasks.");
-  return h("div", { class: "scroll" }, h("table", null, h("thead", null, h("tr", null, ["Task", "Holder", "Since", "Reason"].map(t => h("th", { scope: "col" }, t)))),
+  return h("div", { class: "scroll", tabindex: 0 }, h("table", null, h("thead", null, h("tr", null, ["Task", "Holder", "Since", "Reason"].map(t => h("th", { scope: "col" }, t)))),
     h("tbody", null, tasks.map(t => h("tr", null, h("th", { scope: "row" }, t.task), h("td", null, t.holder || is("unassigned", "nobody")), h("td", null, clock(t.since)), h("td", null, t.why ?? t.reason))))));
-}
-
-function schema(body, name) {
-  const text = h("div");
-  body.append(text);
-  busy(null, text, async () => {
-    const document = await schemaOf(name);
-    const { derived } = document, procedures = Object.entries(derived?.procedures ?? {});
-    const yaml = await schemaOf(name, "application/yaml");
-    return h("div", { class: "stack" },
-      h("section", null, h("h2", null, "Tables"), grid(["Table", "Columns", "Key", "Indexes"], Object.entries(document.tables ?? {}).map(([t, d]) =>
-        [h("a", { href: `#/groups/${encodeURIComponent(name)}/tables/${encodeURIComponent(t)}` }, t), Object.entries(d.columns).map(([c, k]) => `${c} ${k.type}${k.optional ? "?" : ""}`).join(", "), d.key.join(", "), Object.keys(d.indexes ?? {}).join(", ")]), "The schema has no tables.")),
-      h("section", null, h("h2", null, "Procedures"), grid(["Procedure", "Params", "Result", "Writes"], procedures.map(([p, d]) =>
-        [d.private ? `${p} (private)` : h("a", { href: `#/groups/${encodeURIComponent(name)}/transact/${encodeURIComponent(p)}` }, p), Object.entries(d.params ?? {}).map(([k, t]) => `${k} ${t}`).join(", "), d.result, d.reads_only ? "no" : "yes"]), "The schema has no procedures.")),
-      h("details", null, h("summary", null, "The whole document"), h("pre", { tabindex: 0, "aria-label": "The schema's document" }, yaml.replace(/^derived:\n(?: .*\n)*/m, ""))),
-      h("p", { class: "quiet" }, "To change it: ", h("code", null, `lockstep schema check ${name} schema.yaml`), " previews the change, and ", h("code", null, "lockstep schema apply"), " applies it."));
-  });
 }

@@ -35,7 +35,7 @@ const resolved = (description, it) => it.$ref ? it.$ref.replace("#/", "").split(
 function operation(description, o) {
   return h("details", { class: "card" }, h("summary", null, h("code", null, o.method, " ", o.path), " ", o.summary),
     h("div", { class: "stack" }, h("p", null, o.description ?? ""),
-      o.parameters.length > 0 && grid(["Parameter", "In", ""], o.parameters.map(p => [h("code", null, p.name), p.in, p.description ?? ""])),
+      o.parameters.length > 0 && grid(["Parameter", "In", "Meaning"], o.parameters.map(p => [h("code", null, p.name), p.in, p.description ?? ""])),
       o.requestBody && h("p", null, "Request body: ", kinds(resolved(description, o.requestBody)), "."),
       h("p", null, "Responses: ", Object.entries(o.responses).filter(([status]) => status !== "default").map(([status, r]) => [h("code", null, status), " ", answer(resolved(description, r)), ". "]))));
 }

@@ -2,10 +2,16 @@
 
 import { call, signOut, token, wantsToken } from "./api.js";
 import { h, fill, clock } from "./dom.js";
-import { start as startActions } from "./actions.js";
+import { offer } from "./dialog.js";
+import "./actions.js";
 import * as recent from "./recent.js";
 import { overview } from "./overview.js";
 import { group } from "./group.js";
+import { nodes } from "./nodes.js";
+import { sites } from "./sites.js";
+import { mirrors } from "./mirrors.js";
+import { tasks } from "./tasks.js";
+import { access } from "./access.js";
 import { policies } from "./policies.js";
 import { backups } from "./backups.js";
 import { audit } from "./audit.js";
@@ -14,14 +20,19 @@ import { http } from "./interface.js";
 const second = 1000;
 const main = document.getElementById("main");
 const state = { status: null, sites: null, heard: null, problem: null };
-let shown = null; // the page: {title, draw(status)}
+let shown = null; // the page: {title, draw(status), leave()}
 let pastAsked = false, pulses = 0;
 
-const places = { "": overview, groups: group, policies, backups, audit, http };
+const places = { "": overview, groups: group, nodes, tasks, policies, sites, mirrors, backups, access, audit, http };
+const listed = { "": "Overview", nodes: "Nodes", tasks: "Tasks", policies: "Policies", sites: "Sites", mirrors: "Mirrors", backups: "Backups", access: "Access", audit: "Audit", http: "HTTP" };
+
+// segments splits the address. A page keeps its settings after a question mark.
+const segments = () => location.hash.replace(/^#\/?/, "").split("?")[0].split("/").map(plain);
 
 // go shows the page that the address names.
 function go() {
-  const [place, ...rest] = location.hash.replace(/^#\/?/, "").split("/").map(plain);
+  const [place, ...rest] = segments();
+  shown?.leave?.();
   const page = h("div", { class: "stack" });
   const open = places[place];
   shown = open ? open(page, rest, state) : { title: "No such page" };
@@ -40,13 +51,13 @@ function plain(segment) {
 }
 
 function draw() {
-  const place = location.hash.replace(/^#\/?/, "").split("/")[0];
+  const [place] = segments();
   const link = (to, name) => h("a", { href: "#/" + to, "aria-current": place === to && "page" }, name);
-  fill(document.getElementById("nav"), link("", "Overview"), link("policies", "Policies"), link("backups", "Backups"), link("audit", "Audit"), link("http", "HTTP"));
+  fill(document.getElementById("nav"), Object.entries(listed).map(([to, name]) => link(to, name)));
   fill(document.getElementById("who"), state.status && !state.problem && h("span", { class: "node" }, "answered by ", state.status.node),
     (token() || wantsToken()) && h("button", { class: "small", "data-do": "sign" }, token() ? "Sign out" : "Sign in"));
   fill(document.getElementById("lost"), state.problem && lost());
-  main.hidden = !state.status && needsToken() && !["audit", "http", "groups"].includes(place); // these work without the status
+  main.hidden = !state.status && needsToken() && !["access", "audit", "http", "groups"].includes(place); // these work without the status
   if (state.status) shown.draw?.(state.problem ? outdated(state.status) : { ...state.status, sites: state.sites });
 }
 
@@ -109,7 +120,7 @@ async function pulse() {
   }
 }
 
-startActions({ sign: signOut });
+offer({ sign: signOut });
 document.querySelector(".skip").addEventListener("click", e => {
   e.preventDefault(); // the address names pages, not places in them
   main.focus();

@@ -30,7 +30,7 @@ function list(page, state) {
   busy(null, place, async () => {
     const { policies } = await call("GET", "/v1/policies");
     if (!policies.length) return h("p", { class: "card empty" }, "There are no policies yet. Tasks stay on their nodes as long as these are healthy.");
-    return h("div", { class: "scroll" }, h("table", null, h("thead", null, h("tr", null, ["Policy", "Task", "Groups", "Priority", "Notes"].map(t => h("th", { scope: "col" }, t)))),
+    return h("div", { class: "scroll", tabindex: 0 }, h("table", null, h("thead", null, h("tr", null, ["Policy", "Task", "Groups", "Priority", "Notes"].map(t => h("th", { scope: "col" }, t)))),
       h("tbody", null, policies.map(p => h("tr", null, h("th", { scope: "row" }, h("a", { href: "#/policies/" + encodeURIComponent(p.policy) }, p.policy)), h("td", null, p.task), h("td", null, p.groups ? h("code", null, p.groups) : "all"), h("td", null, String(p.priority ?? 0)),
         h("td", null, p.enabled === false && h("span", { class: "tag" }, "off"), p.problem && h("span", { class: "tag warn" }, p.problem), p.warnings?.join(" ")))))));
   });
@@ -135,7 +135,7 @@ function explanation(e) {
     h("p", null, e.choice ? ["Chosen: ", h("strong", null, e.choice), e.holder === e.choice ? ", which holds it now" : e.holder ? `, and ${e.holder} holds it now` : ""] : h("strong", null, "No node is eligible"),
       ". ", h("span", { class: "quiet" }, `${e.reason}. Policy: ${e.policy}.`)),
     e.note && h("p", { class: "quiet" }, e.note),
-    h("div", { class: "scroll" }, h("table", null, h("thead", null, h("tr", null, ["Node", "Eligible", "Score", "Expressions"].map((t, i) => h("th", { scope: "col", class: i === 2 && "number" }, t)))),
+    h("div", { class: "scroll", tabindex: 0 }, h("table", null, h("thead", null, h("tr", null, ["Node", "Eligible", "Score", "Expressions"].map((t, i) => h("th", { scope: "col", class: i === 2 && "number" }, t)))),
       h("tbody", null, (e.candidates ?? []).map(c => h("tr", null, h("th", { scope: "row" }, c.node, c.node === e.choice && [" ", h("span", { class: "tag main" }, "chosen")]),
         h("td", null, c.eligible ? is("available", "yes") : is("unavailable", "no"), c.reason && h("div", null, h("small", null, c.reason))), h("td", { class: "number" }, number(c.score)),
         h("td", null, [...(c.require ?? []), ...(c.prefer ?? [])].map(x => h("div", null, h("code", null, x.expr), " → ", value(x), x.weight !== undefined && h("small", null, ` ${number(x.points ?? 0)} of ${number(x.weight)}`))),

@@ -1,7 +1,7 @@
 // A chart of a result: a line over time or over many numbers, or bars for a few categories.
 
 import { h, fill, number } from "./dom.js";
-import { cell } from "./data.js";
+import { cell } from "./values.js";
 
 const maxBars = 30, maxPoints = 5000;
 const date = /^\d{4}-\d\d(-\d\d([T ]\d\d:\d\d(:[\d.]+)?Z?)?)?$/;

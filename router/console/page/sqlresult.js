@@ -2,7 +2,7 @@
 
 import { write } from "./exact.js";
 import { h, fill, number, plural, span, download } from "./dom.js";
-import { cell } from "./data.js";
+import { cell } from "./values.js";
 import { chart, numeric } from "./sqlchart.js";
 
 const pageRows = 100;

@@ -56,7 +56,7 @@ const progress = ({ rows, outcome }) => rows && h("small", null, [plural(rows.ca
 
 // table turns into a list on a phone. The first cell is the row's header, and the last has its buttons.
 function table(heads, rows) {
-  return h("div", { class: "scroll" }, h("table", { class: "list timers" },
+  return h("div", { class: "scroll", tabindex: 0 }, h("table", { class: "list timers" },
     h("thead", null, h("tr", null, [...heads, "Actions"].map(words => h("th", { scope: "col" }, words)))),
     h("tbody", null, rows.map(([first, ...cells]) => h("tr", null, h("th", { scope: "row" }, first),
       cells.slice(0, -1).map((cell, i) => h("td", { "data-of": heads[i + 1] }, cell)), h("td", null, h("div", { class: "buttons" }, cells.at(-1))))))));

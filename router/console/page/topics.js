@@ -49,7 +49,7 @@ function topicOf(group, t, samples) {
     h("div", { class: "head" }, h("h2", null, link(group, t.name)), full >= .8 && h("span", { class: "tag warn" }, Math.floor(full * 100) + "% full"),
       h("span", { class: "quiet" }, `${plural(t.messages, "message")}, ${binarySize(t.bytes)} of ${binarySize(Number(t.max_size))}`, t.oldest && `, oldest ${age(t.oldest)}`,
         `, appends/s: ${rate(samples, all => named(all, t.name)?.next_offset)}`)),
-    !t.consumers?.length ? h("p", { class: "card empty" }, "The topic has no consumers.") : h("div", { class: "scroll" }, h("table", { class: "list consumers" },
+    !t.consumers?.length ? h("p", { class: "card empty" }, "The topic has no consumers.") : h("div", { class: "scroll", tabindex: 0 }, h("table", { class: "list consumers" },
       h("thead", null, h("tr", null, ["Consumer", "Status", ...columns, "Actions"].map(words => h("th", { scope: "col" }, words)))),
       h("tbody", null, t.consumers.map(c => consumerOf(group, c, rate(samples, all => named(named(all, t.name)?.consumers, c.name)?.acknowledged)))))));
 }

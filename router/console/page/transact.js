@@ -1,74 +1,9 @@
-// A group's data: paged tables, queries, and transaction forms generated from the schema.
+// Queries, and transaction forms generated from the schema.
 
-import { call, path, schemaOf } from "./api.js";
-import { verbatim, write } from "./exact.js";
-import { h, fill, number, plural, refusal, busy, grid } from "./dom.js";
-
-const pageRows = 50;
-const to = (...segments) => "#/" + segments.map(encodeURIComponent).join("/");
-
-// field is an input with its name above it.
-function field(id, label, hint, input) {
-  input.id = id;
-  return h("div", { class: "field" }, h("label", { for: id }, label, hint && h("small", null, hint)), input);
-}
-
-function choice(id, label, names, chosen, go) {
-  const select = h("select", null, names.map(n => h("option", { selected: n === chosen }, n)));
-  select.addEventListener("change", () => go(select.value));
-  return field(id, label, "", select);
-}
-
-const invisible = /(?! )[\p{Cc}\p{Cf}\p{Z}]/gu;
-const ambiguous = /^$|^["[{ ]| $|^(null|true|false|-?\d+(\.\d+)?(e[-+]?\d+)?)$/i;
-const escaped = character => character.split("").map(c => "\\u" + c.charCodeAt(0).toString(16).padStart(4, "0")).join("");
-
-// cell shows a value. Text is quoted if it looks like another value or has invisible characters.
-export function cell(v, type) {
-  if (v === null) return h("span", { class: "null" }, "null");
-  if (v === undefined) return null;
-  const text = typeof v === "string" && (type === "decimal" || !ambiguous.test(v)) && !v.match(invisible) ? v : write(v).replace(invisible, escaped);
-  return h("span", { class: "value", title: text.length > 30 && text }, text);
-}
-
-export function tables(body, group, [wanted]) {
-  const top = h("div", { class: "row" }), place = h("div");
-  body.append(top, place);
-  busy(null, place, async () => {
-    const all = (await schemaOf(group)).tables ?? {}, names = Object.keys(all).sort();
-    const name = names.includes(wanted) ? wanted : names[0];
-    if (!name) return h("p", { class: "card empty" }, "The schema has no tables.");
-    const table = all[name], orders = ["key: " + table.key.join(", "), ...Object.keys(table.indexes ?? {})];
-    const order = h("select", null, orders.map(o => h("option", null, o))), prefix = h("input", { autocomplete: "off", spellcheck: "false" });
-    const rows = h("div", { class: "stack" }), show = h("button", { class: "main" }, "Show");
-    const form = h("form", { class: "row" }, choice("table", "Table", names, name, n => { location.hash = to("groups", group, "tables", n); }),
-      field("order", "Order by", "", order), field("prefix", "First column equals", "", prefix), show);
-    const page = after => busy(show, rows, async () => {
-      const ask = new URLSearchParams({ limit: pageRows });
-      if (order.selectedIndex > 0) ask.set("index", order.value);
-      if (prefix.value) ask.set("prefix", prefix.value);
-      if (after) ask.set("after", after);
-      return rowTable(table, await call("GET", path("groups", group, "tables", name, "rows") + "?" + ask), after, page);
-    });
-    form.addEventListener("submit", e => { e.preventDefault(); page(); });
-    fill(top); top.append(form);
-    page();
-    return rows;
-  });
-}
-
-function rowTable(table, { revision, rows, next }, after, page) {
-  const columns = [...table.key, ...Object.keys(table.columns).filter(c => !table.key.includes(c)), "_revision"];
-  const more = (words, from) => { const b = h("button", null, words); b.addEventListener("click", () => page(from)); return b; };
-  const numeric = c => c === "_revision" || /^u?int$|^double$|^decimal$/.test(table.columns[c].type);
-  return [
-    rows.length ? h("div", { class: "scroll", role: "region", tabindex: 0, "aria-label": "Rows" }, h("table", null,
-      h("thead", null, h("tr", null, columns.map(c => h("th", { scope: "col", class: numeric(c) && "number" }, c === "_revision" ? "written by revision" : c)))),
-      h("tbody", null, rows.map(r => h("tr", null, columns.map(c => h("td", { class: numeric(c) ? "cell number" : "cell" }, cell(r[c] ?? null, table.columns[c]?.type))))))))
-      : h("p", { class: "card empty" }, after ? "There are no more rows." : "No rows."),
-    h("div", { class: "buttons" }, after && more("First page"), next && more("Next page", next), h("span", { class: "quiet" }, `${plural(rows.length, "row")} at revision ${number(revision)}`)),
-  ];
-}
+import { call, path, newID } from "./api.js";
+import { write } from "./exact.js";
+import { h, fill, number, plural, refusal, busy, grid, to, field, choice } from "./dom.js";
+import { cell, param } from "./values.js";
 
 export function query(body, group) {
   const text = h("textarea", { rows: 12, spellcheck: "false" }), place = h("div", { class: "stack" }), run = h("button", { class: "main" }, "Run");
@@ -142,38 +77,6 @@ export function transact(body, group, [wanted]) {
 function committed(done) {
   return [h("p", { class: "done" }, h("strong", null, "Committed"), ` as revision ${number(done.revision)}.`),
     h("pre", { tabindex: 0, "aria-label": "Result" }, write(done.result, 2)), h("p", { class: "quiet" }, "Id ", h("code", null, done.id))];
-}
-
-// newID avoids crypto.randomUUID, which needs a secure context.
-function newID() {
-  return "console-" + [...crypto.getRandomValues(new Uint8Array(12))].map(b => b.toString(16).padStart(2, "0")).join("");
-}
-
-// param is the input of a procedure's parameter. Integers and decimals are sent as text to keep all their
-// digits. Lists and maps are entered as JSON.
-function param(name, type) {
-  const optional = type.endsWith("?"), plain = type.replace("?", "");
-  const made = {
-    bool: () => h("input", { type: "checkbox" }),
-    int: () => h("input", { inputmode: "numeric", placeholder: "0" }), uint: () => h("input", { inputmode: "numeric", placeholder: "0" }), double: () => h("input", { inputmode: "decimal", placeholder: "0.0" }),
-    decimal: () => h("input", { inputmode: "decimal", placeholder: "0.00" }), date: () => h("input", { placeholder: new Date().toISOString().slice(0, 10) }),
-    string: () => h("input"), bytes: () => h("input", { placeholder: "base64" }), timestamp: () => h("input", { placeholder: new Date().toISOString() }), duration: () => h("input", { placeholder: "1m30s" }),
-  }[plain];
-  const input = made ? made() : h("textarea", { rows: 4 });
-  input.autocomplete = "off";
-  input.spellcheck = false;
-  const value = () => {
-    if (plain === "bool") return input.checked;
-    if (input.value === "" && (optional || plain !== "string")) return undefined;
-    if (plain === "double" && Number.isFinite(Number(input.value))) return Number(input.value);
-    if (made) return input.value;
-    try {
-      return verbatim(input.value);
-    } catch {
-      return input.value; // the node says what is wrong with it
-    }
-  };
-  return { name, input, value, element: field("param-" + name, name, type, input) };
 }
 
 // stepLine shows a step and its result in one line.

@@ -1,0 +1,77 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"lockstep/cmd/lockstep/dev"
+)
+
+// securedConsole is a browser that is signed in as an admin at n1, in a cluster of three nodes with the bank.
+type securedConsole struct {
+	*viewer
+	info      dev.Info
+	tokenFile string
+}
+
+// openSecuredConsole returns nil if there is no browser. env and flags are those of lockstep dev.
+func openSecuredConsole(t *testing.T, env []string, flags ...string) *securedConsole {
+	t.Parallel()
+	v, there := openBrowser(t)
+	if !there {
+		t.Log("NOT TESTED: the web console needs a browser, and there is no Chromium on this machine (apt-get install chromium)")
+		return nil
+	}
+	c := &securedConsole{viewer: v, tokenFile: filepath.Join(t.TempDir(), "admin.token")}
+	_, c.info = startDevWith(t, env, append(flags, "--data", t.TempDir(), "--port", fmt.Sprint(freePort(t, 3)))...)
+	must(t, "token", "create", "admin", "--role", "admin", "--out", c.tokenFile, "--server", addresses(c.info))
+	c.run("auth", "enable")
+	token, err := os.ReadFile(c.tokenFile)
+	if err != nil {
+		t.Fatal(err)
+	}
+	complaints := v.complaints()
+	t.Cleanup(func() {
+		for _, message := range complaints() {
+			t.Errorf("the browser's console: %s", message)
+		}
+	})
+	v.load("http://" + c.info.Nodes[0].HTTP + "/console/")
+	v.write("#token", strings.TrimSpace(string(token))+"\n")
+	v.sees("#who button", "Sign out")
+	return c
+}
+
+// run runs a command as the admin.
+func (c *securedConsole) run(args ...string) string {
+	c.t.Helper()
+	return must(c.t, append(args, "--server", addresses(c.info), "--token-file", c.tokenFile)...)
+}
+
+// loseNode kills n3.
+func (c *securedConsole) loseNode() {
+	c.t.Helper()
+	if err := syscall.Kill(c.info.Nodes[2].PID, syscall.SIGKILL); err != nil {
+		c.t.Fatal(err)
+	}
+	gone(c.t, c.info.Nodes[2].PID)
+}
+
+func TestSlowTheConsoleWithAuthentication(t *testing.T) {
+	c := openSecuredConsole(t, nil)
+	if c == nil {
+		return
+	}
+	c.loseNode()
+	for page, text := range map[string]string{
+		"policies": "There are no policies yet", "backups": "bank", "audit": "post auth tokens", "http": "/v1/groups",
+		"groups/bank/topics": "topics", "groups/bank/timers": "schedules", "groups/bank/sql": "accounts",
+	} {
+		c.open("#/" + page)
+		c.sees("main", text)
+	}
+}
