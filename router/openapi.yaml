@@ -1536,6 +1536,19 @@ paths:
       responses:
         '200': {$ref: '#/components/responses/AccessChangeAnswer'}
         default: {$ref: '#/components/responses/ProblemAnswer'}
+  /v1/groups/{group}/rights:
+    parameters: [{$ref: '#/components/parameters/GroupParam'}]
+    get:
+      tags: [access]
+      operationId: getRights
+      summary: What a caller or a role may do while authentication is on
+      description: It needs an admin of the whole cluster, and either `caller` or `role`.
+      parameters:
+        - {name: caller, in: query, description: 'The id of a token, or a name for all its tokens that have not expired', schema: {type: string}}
+        - {name: role, in: query, description: ROLE or ROLE@GROUP, schema: {type: string}}
+      responses:
+        '200': {description: Its rights, content: {application/json: {schema: {$ref: '#/components/schemas/CallerRights'}}}}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/roles:
     get:
       tags: [access]
@@ -2337,6 +2350,26 @@ components:
         made: {type: string, format: date-time}
         expires: {type: string, format: date-time}
         expired: {type: boolean}
+    CallerRights:
+      type: object
+      required: [group, groups, roles, in_cluster, in_group, permits, files]
+      properties:
+        group: {type: string}
+        groups: {type: array, items: {type: string}, description: All groups in which it has a role}
+        roles: {type: array, items: {type: string}, description: Its roles in this group}
+        in_cluster: {type: array, items: {type: string}, description: 'Its rights that are not about data: view, work, operate, administer and measure'}
+        in_group: {type: array, items: {type: string}, description: The same in this group}
+        permits: {type: array, items: {$ref: '#/components/schemas/Permit'}, description: 'Each action on each table, public procedure and declared topic'}
+        files: {$ref: '#/components/schemas/FileRules'}
+        void: {type: array, items: {type: string}, description: Why rules of its roles permit nothing}
+    Permit:
+      type: object
+      required: [kind, name, action, extent]
+      properties:
+        kind: {type: string, description: 'table, procedure or topic'}
+        name: {type: string}
+        action: {type: string, description: 'read, write, call, append or consume'}
+        extent: {type: string, description: 'always, never, or sometimes if conditions apply or it covers only some consumers'}
     CallerSpec:
       type: object
       required: [name, roles]

@@ -136,7 +136,7 @@ func TestEveryMemberIsDescribed(t *testing.T) {
 		"Caller": api.CallerStatus{}, "CallerSpec": api.CallerSpec{}, "NewCaller": api.NewCaller{}, "CallersResult": api.CallersResult{}, "RoleResult": api.RoleResult{}, "Action": api.Action{},
 		"FileInfo": api.FileInfo{}, "FilePage": api.FileList{}, "FileUsage": api.FileUsage{}, "FileProgress": FileProgress{}, "FileRules": access.FileRules{},
 		"Upload": api.UploadInfo{}, "UploadPage": api.UploadList{}, "UploadCancellation": api.UploadCancellation{},
-		"Session": api.Session{}, "SessionSpec": api.SessionSpec{},
+		"Session": api.Session{}, "SessionSpec": api.SessionSpec{}, "CallerRights": api.CallerRights{}, "Permit": access.Permit{},
 		"SetAsideList": api.SetAsideList{}, "SetAside": api.SetAside{}, "Salvage": api.Salvage{}, "LostTransaction": api.LostTransaction{},
 		"BackupList": api.BackupList{}, "Backup": api.BackupStatus{}, "BackupPlace": api.BackupPlace{}, "BackupCheck": api.BackupCheck{},
 		"PolicyResult": api.PolicyResult{}, "Unready": api.Unready{}, "Explanation": policy.Explanation{}, "CandidateExplanation": policy.CandidateExplanation{},

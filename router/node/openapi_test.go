@@ -111,6 +111,7 @@ PUT /v1/roles/teller  {"role": "teller", "group": "bank", "call": [{"procedure":
 GET /v1/roles/teller
 GET /v1/roles/teller Accept: application/yaml
 GET /v1/roles
+GET /v1/groups/bank/rights?role=teller
 POST /v1/auth/tokens  {"name": "Alice", "roles": ["reader"]}
 POST /v1/auth/session Authorization: Bearer SECRET  {"role": "reader"}
 GET /v1/auth/tokens

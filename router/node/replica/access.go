@@ -34,6 +34,11 @@ func (c *Replica) rulesFor(compiled *program.Compiled) *Rules {
 	return next
 }
 
+// Survey lists what roles of an access table permit with the present schema.
+func (c *Replica) Survey(table *access.Table, roles []string) access.Survey {
+	return access.NewJudge(table, c.State.Compiled(), c.language(), c.State.Position().Format >= engine.FormatGuards).Survey(roles)
+}
+
 // language returns the group's version of the language.
 func (c *Replica) language() *lang.Env {
 	if env, err := c.Env.At(c.State.Position().Language); err == nil {

@@ -31,6 +31,8 @@ type Rights interface {
 	LimitCaller(ctx context.Context, name string, change api.LimitsChange) (api.CallersResult, error)
 	// RevokeCaller revokes the tokens with this name or id.
 	RevokeCaller(ctx context.Context, name string) (api.CallersResult, error)
+	// RightsOf says what a token with these grants may do. The group needs a local replica.
+	RightsOf(grants []callers.Grant, group string) (api.CallerRights, error)
 	// PutRole stores a user-defined role, or only checks it.
 	PutRole(ctx context.Context, put api.RolePut) (api.RoleResult, error)
 	DeleteRole(ctx context.Context, name string, only api.Precondition) (api.CallersResult, error)
@@ -55,6 +57,9 @@ func callerRoutes(rights Rights, now func() time.Time) []router.Route {
 		{Name: "auth_token", Path: "/v1/auth/tokens/{name}", Valid: access.IsName, Methods: []router.Method{
 			{Verb: router.PUT, Needs: router.MayAdminister, Body: router.MaxAdminBytes, Traits: router.ChangesRights, Serve: early(h.limit)},
 			{Verb: router.DELETE, Needs: router.MayAdminister, Traits: router.ChangesRights, Serve: early(h.revoke)},
+		}},
+		{Name: "rights", Path: "/v1/groups/{group}/rights", Where: router.Replica, Methods: []router.Method{
+			{Verb: router.GET, Needs: router.MayAdminister, Params: []router.Param{router.Text("caller"), router.Text("role")}, Body: router.MaxAdminBytes, Serve: h.survey},
 		}},
 	}
 }
