@@ -78,7 +78,7 @@ function editor(page, name, state) {
 }
 
 // mark flags an invalid document and selects the first line with an error.
-function mark(text, place) {
+export function mark(text, place) {
   const wrong = place.querySelector(".problem[role=alert]"), line = Number(/line (\d+)/.exec(wrong?.textContent)?.[1]);
   text.toggleAttribute("aria-invalid", false);
   if (!wrong) return;
@@ -129,7 +129,7 @@ function explainer(state, tried) {
   return { element: h("section", null, h("h2", null, "Placement preview"), h("div", { class: "card stack" }, form, nodes, place)), draw, ask, clear };
 }
 
-function explanation(e) {
+export function explanation(e) {
   const value = x => x.error ? h("span", { class: "bad" }, x.error) : h("b", { class: x.value === false && x.weight === undefined && "bad" }, typeof x.value === "object" ? write(x.value) : String(x.value));
   return [
     h("p", null, e.choice ? ["Chosen: ", h("strong", null, e.choice), e.holder === e.choice ? ", which holds it now" : e.holder ? `, and ${e.holder} holds it now` : ""] : h("strong", null, "No node is eligible"),
