@@ -111,7 +111,6 @@ PUT /v1/roles/teller  {"role": "teller", "group": "bank", "call": [{"procedure":
 GET /v1/roles/teller
 GET /v1/roles/teller Accept: application/yaml
 GET /v1/roles
-GET /v1/groups/bank/rights?role=teller
 POST /v1/auth/tokens  {"name": "Alice", "roles": ["reader"]}
 POST /v1/auth/session Authorization: Bearer SECRET  {"role": "reader"}
 GET /v1/auth/tokens
@@ -137,6 +136,7 @@ POST /v1/groups/bank/transactions  {"id": "yes", "hold": "1m", "parts": [{"group
 POST /v1/groups/bank/transactions/yes/commit
 POST /v1/groups/bank/transactions  {"id": "no", "hold": "1m", "parts": [{"group": "bank", "steps": []}]}
 GET /v1/groups/bank/holds
+GET /v1/groups/bank/rights?role=reader
 POST /v1/groups/bank/holds/no/abort
 POST /v1/groups/bank/transactions/no/abort
 GET /v1/groups/bank/tables?name=accounts
