@@ -25,7 +25,8 @@ export function access(page, [part, name], state) {
     known = { roles: [...list.builtin, ...list.roles.map(r => r.role)], groups: state.status?.groups.map(g => g.name) ?? [] };
     roles.show(list, tokens);
     return [mode(auth), titled("Tokens", act("createToken", "Create a token …", "", {}, "main"),
-      listing(["Name", "Roles", "Created", "Expires", "Actions"], tokens.map(t => row(t, auth.caller)), "There are no tokens yet. Create one for each colleague and application."))];
+      listing(["Name", "Roles", "Created", "Expires", "Actions"], tokens.map(t => row(t, auth.caller)),
+        "There are no tokens yet. Create one for each colleague and application."))];
   }, problem => {
     roles.element.hidden = true;
     return needs("Only admins of the whole cluster see tokens and roles.")(problem);
@@ -38,12 +39,14 @@ const tags = roles => roles.map(r => [h("span", { class: "tag" }, r), " "]);
 
 function mode({ enabled, caller, admins }) {
   if (!enabled) {
-    return h("p", { class: "warning" }, h("strong", null, "Authentication is off."), " Anyone who reaches the cluster may do everything, with any token or none. Turn it on with ",
+    return h("p", { class: "warning" }, h("strong", null, "Authentication is off."),
+      " Anyone who reaches the cluster may do everything, with any token or none. Turn it on with ",
       h("code", null, "lockstep auth enable --out admin.token"), ".");
   }
   const meanings = admins ? [] : caller?.roles.filter(r => builtIn(r.split("@")[0])) ?? [];
   return h("div", { class: "card" }, h("p", null, is("available", "Authentication is on."), " ",
-    caller ? ["You are ", h("strong", null, caller.name), ", with ", tags(caller.roles), admins && link(["access", "rights"], { caller: caller.id }, "What may I do?")] : "You are not signed in."),
+    caller ? ["You are ", h("strong", null, caller.name), ", with ", tags(caller.roles),
+      admins && link(["access", "rights"], { caller: caller.id }, "What may I do?")] : "You are not signed in."),
   meanings.map(r => h("p", { class: "quiet" }, `${r} ${builtIn(r.split("@")[0])}.`)));
 }
 

@@ -130,7 +130,8 @@ function deleteFile({ group, name, size, hash }) {
     name.startsWith("$tasks/") && h("p", { class: "warning" }, "It belongs to a version of a deployed task. Without it, no node can start that version."),
   ], async () => {
     await call("DELETE", fileAddress(group, "files", name), { headers }).catch(refused => {
-      throw refused.problem?.code === "changed" ? failure("Nothing was deleted", "changed", "The file was replaced or removed meanwhile. Close this and look again.") : refused;
+      throw refused.problem?.code === "changed" ? failure("Nothing was deleted", "changed",
+        "The file was replaced or removed meanwhile. Close this and look again.") : refused;
     });
     return `${name} is deleted.`;
   });

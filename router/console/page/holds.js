@@ -13,10 +13,12 @@ export function holds(body, group) {
   let doubts = [];
   const list = refreshing(every, async () => {
     const page = await get(path("groups", group, "holds"), { after, limit: listed });
-    return [listing(["Transaction", "Owner", "Holds", "Since", "Expires", "Actions"], page.holds.map(hold => row(group, hold, doubts)), "No transaction waits for a decision."),
+    return [listing(["Transaction", "Owner", "Holds", "Since", "Expires", "Actions"], page.holds.map(hold => row(group, hold, doubts)),
+      "No transaction waits for a decision."),
       pager(["groups", group, "holds"], { after }, page.next)];
   }, needs("Operators and admins of this group may list and abort its holds."));
-  body.append(titled("Holds", null, h("p", { class: "quiet" }, "A hold is a prepared transaction that waits for its owner to commit or abort it. Until then, others can't change its rows."), list), others);
+  body.append(titled("Holds", null, h("p", { class: "quiet" },
+    "A hold is a prepared transaction that waits for its owner to commit or abort it. Until then, others can't change its rows."), list), others);
   return {
     draw(_, status) {
       doubts = status.in_doubt ?? [];

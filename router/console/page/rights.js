@@ -6,12 +6,14 @@ import { factList, get, link, needs, query, refreshing, titled } from "./refresh
 
 const every = 3000; // milliseconds between refreshes
 const powers = { view: "see the status", work: "give back tasks", operate: "keep it running", administer: "administer it", measure: "read /metrics" };
-const kinds = { table: ["Tables", "some rows", "read", "write"], procedure: ["Procedures", "under conditions", "call"], topic: ["Topics", "some consumers", "read", "append", "consume"] };
+const kinds = { table: ["Tables", "some rows", "read", "write"], procedure: ["Procedures", "under conditions", "call"],
+  topic: ["Topics", "some consumers", "read", "append", "consume"] };
 const capital = word => word[0].toUpperCase() + word.slice(1);
 
 /** rights answers for the settings caller or role, and group. By default it asks about the present caller. @param {URLSearchParams} given */
 export function rights(page, given, state) {
-  const who = h("select"), where = h("select"), form = h("div", { class: "row", hidden: true }, field("rights-of", "Caller or role", "", who), field("rights-in", "Group", "", where));
+  const who = h("select"), where = h("select"),
+    form = h("div", { class: "row", hidden: true }, field("rights-of", "Caller or role", "", who), field("rights-in", "Group", "", where));
   let subject = given.get("role") ? "role=" + given.get("role") : given.get("caller") && "caller=" + given.get("caller"), group = given.get("group");
   const asked = () => Object.fromEntries([subject.split("=")]);
   const answer = refreshing(every, async () => {

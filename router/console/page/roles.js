@@ -37,7 +37,8 @@ export function roleList() {
   const show = (list, tokens) => {
     const count = role => String(holders(tokens, role).length), may = role => link(["access", "rights"], { role }, "What may it do?");
     fill(place, list.troubles?.map(t => h("p", { class: "warning" }, t.what, t.do && [". To fix it: ", t.do])), listing(["Role", "Groups", "Permits", "Tokens", "Actions"], [
-      ...list.roles.map(r => [r.role, !r.group || r.group === "*" ? "all" : r.group, [rules(r), Object.hasOwn(list.broken ?? {}, r.role) && h("span", { class: "tag warn" }, "has broken rules")],
+      ...list.roles.map(r => [r.role, !r.group || r.group === "*" ? "all" : r.group,
+        [rules(r), Object.hasOwn(list.broken ?? {}, r.role) && h("span", { class: "tag warn" }, "has broken rules")],
         count(r.role), [may(r.role), link(["access", "roles", r.role], {}, "Edit")]]),
       ...list.builtin.map(role => [[role, " ", h("span", { class: "tag" }, "built in")], "all, or as in the token", builtIn(role), count(role), may(role)]),
     ]));
@@ -67,18 +68,22 @@ function rules(r) {
 export function roleEditor(page, name, state) {
   const text = h("textarea", { rows: 14, spellcheck: "false" }), place = h("div", { class: "stack", role: "status" }), rebind = h("input", { type: "checkbox" });
   const check = h("button", { type: "button" }, "Check"), apply = h("button", { class: "main" }, "Apply");
-  const stored = h("span", { class: "buttons", hidden: true }, act("deleteRole", "Delete …", "", { name }, null), link(["access", "rights"], { role: name }, "What may it do?"));
+  const stored = h("span", { class: "buttons", hidden: true }, act("deleteRole", "Delete …", "", { name }, null),
+    link(["access", "rights"], { role: name }, "What may it do?"));
   const renamed = h("label", { class: "check", hidden: true }, rebind, "Let its names cover what has taken the name of something renamed");
   const form = h("form", { class: "stack", hidden: true }, field("role", "Document", "YAML", text), renamed, h("div", { class: "buttons" }, apply, check, stored));
   let tag;
   const put = (button, dry) => busy(button, place, async () => {
     const headers = tag ? { "If-Match": tag } : { "If-None-Match": "*" };
-    const r = await call("PUT", path("roles", name) + query({ dry_run: dry, rebind: rebind.checked }), { body: text.value, type: "application/yaml", headers }).catch(refused => {
+    const r = await call("PUT", path("roles", name) + query({ dry_run: dry, rebind: rebind.checked }),
+      { body: text.value, type: "application/yaml", headers }).catch(refused => {
       throw refused.problem?.code === "changed" ? failure("The role has changed", "changed", "Somebody changed it meanwhile. Copy your text, and reload the page.") : refused;
     });
     if (!dry) [tag, stored.hidden] = [`"${r.version}"`, false];
-    return [h("p", { class: "done" }, !r.changed ? "The role is valid and already applied." : dry ? "The role is valid, but not applied yet." : "The role is applied." + pending(r)),
-      r.unchecked && h("p", { class: "warning" }, `This node could not check it against the schema of ${r.unchecked.join(", ")}.`), h("div", { class: "card" }, rules(r.document))];
+    return [h("p", { class: "done" },
+      !r.changed ? "The role is valid and already applied." : dry ? "The role is valid, but not applied yet." : "The role is applied." + pending(r)),
+      r.unchecked && h("p", { class: "warning" }, `This node could not check it against the schema of ${r.unchecked.join(", ")}.`),
+        h("div", { class: "card" }, rules(r.document))];
   }).then(() => mark(text, place));
   check.addEventListener("click", () => put(check, true));
   form.addEventListener("submit", e => {
@@ -101,7 +106,8 @@ async function deleteRole({ name }) {
   const users = await get("/v1/auth/tokens").then(({ tokens }) => [...new Set(holders(tokens, name).map(t => t.name))], () => null);
   ask(`Delete the role ${name}?`, "Delete", [
     h("p", null, "Tokens and tasks that have it lose its rights at once. They get those of a new role with this name."),
-    users?.length > 0 && h("p", { class: "warning" }, `It is the role of ${plural(users.length, "caller")}: ${users.slice(0, 10).join(", ")}${users.length > 10 ? " …" : "."}`),
+    users?.length > 0 && h("p", { class: "warning" },
+      `It is the role of ${plural(users.length, "caller")}: ${users.slice(0, 10).join(", ")}${users.length > 10 ? " …" : "."}`),
   ], async () => {
     const result = await call("DELETE", path("roles", name));
     location.hash = to("access");

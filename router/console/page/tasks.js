@@ -45,7 +45,8 @@ function all(page, state) {
     const { tasks } = await get("/v1/tasks"), word = filter.value.trim().toLowerCase();
     const found = tasks.filter(t => [t.task, t.group, ...slots(t).map(s => s.holder)].join(" ").toLowerCase().includes(word)), none = word && "No task matches the filter.";
     return [
-      table("Applications", found.filter(t => t.kind === "application"), state, none || "There are no applications yet. Start one with lockstep task deploy or lockstep task apply."),
+      table("Applications", found.filter(t => t.kind === "application"), state,
+        none || "There are no applications yet. Start one with lockstep task deploy or lockstep task apply."),
       table("Built in", found.filter(t => t.kind !== "application"), state, none || "There are no groups yet."),
     ];
   }, forbidden);
@@ -55,7 +56,8 @@ function all(page, state) {
     clearTimeout(typing);
     typing = setTimeout(list.again, 200);
   });
-  page.append(h("h1", { tabindex: -1 }, "Tasks"), h("p", { class: "quiet" }, "A task runs on one node, and moves if that node fails. Open an application to see its output or to roll it back."),
+  page.append(h("h1", { tabindex: -1 }, "Tasks"),
+    h("p", { class: "quiet" }, "A task runs on one node, and moves if that node fails. Open an application to see its output or to roll it back."),
     h("div", { class: "row" }, field("task-filter", "Filter", "", filter)), list);
   return { title: "Tasks" };
 }
@@ -93,7 +95,8 @@ function summary(t, state) {
   const report = e => e && [e.detail && h("div", null, e.detail),
     h("small", null, [e.health, e.restarts && plural(e.restarts, "restart"), e.exit && "last ended: " + e.exit].filter(Boolean).join(", "))];
   return [
-    h("div", { class: "head" }, h("span", null, "In the group ", link(["groups", t.group], {}, t.group), t.deployed && [", version ", h("code", null, short(t.deployed))]), rollbackButton(t)),
+    h("div", { class: "head" }, h("span", null, "In the group ", link(["groups", t.group], {}, t.group),
+      t.deployed && [", version ", h("code", null, short(t.deployed))]), rollbackButton(t)),
     t.stale && h("p", { class: "warning" }, "No majority of the group could confirm this. It may be out of date."),
     t.rollout && rollout(t),
     listing(["Holder", "State", "Since", "Why here"], slots(t).map(s => [s.holder || "nobody", [condition(t, s, state), " ", report(s.execution)],
@@ -117,13 +120,15 @@ const definition = t => h("div", { class: "card" }, factList(Object.entries(t).f
   .map(([key, value]) => [key, h("code", { class: "value" }, typeof value === "string" ? value : write(value))])));
 
 const assignments = t => listing(["Assignment", "Holder", "Since", "Reason", "Why"],
-  t.history.toReversed().map(a => ["epoch " + a.epoch, [a.holder || "nobody", a.slot && h("small", null, " as " + a.slot)], clock(a.since), a.reason, a.why]), "No node has held it yet.");
+  t.history.toReversed().map(a => ["epoch " + a.epoch, [a.holder || "nobody", a.slot && h("small", null, " as " + a.slot)], clock(a.since), a.reason, a.why]),
+    "No node has held it yet.");
 
 function output(t, slot) {
   const place = refreshing(every, async () => {
     const { node, lines } = await get(path("tasks", slot, "logs"), { group: t.group });
     if (!lines.length) return h("p", { class: "card empty" }, `There is no output on ${node} yet.`);
-    return [h("pre", { class: "output", tabindex: 0, role: "group", "aria-label": "Output of " + slot }, h("div", null, lines.map(l => h("div", null, clock(l.time), " ", l.text)))),
+    return [h("pre", { class: "output", tabindex: 0, role: "group", "aria-label": "Output of " + slot },
+      h("div", null, lines.map(l => h("div", null, clock(l.time), " ", l.text)))),
       h("p", { class: "quiet" }, `The latest lines on ${node}. New ones appear by themselves.`)];
   }, problem => problem.code === "forbidden" ? h("p", { class: "card empty" }, "Only operators and admins see the output, because it may contain secrets.")
     : problem.code === "not_found" ? h("p", { class: "card empty" }, "No node has run it yet.") : refusal(problem));

@@ -26,13 +26,15 @@ export function rollout(t) {
   const r = t.rollout;
   if (r.status === "done") return null;
   if (r.status === "running") {
-    return h("div", { class: "card stack" }, h("p", null, h("strong", null, "Rolling out "), version(r.to), r.from && [" in place of ", version(r.from)], ", since ", clock(r.started), ". ",
+    return h("div", { class: "card stack" },
+      h("p", null, h("strong", null, "Rolling out "), version(r.to), r.from && [" in place of ", version(r.from)], ", since ", clock(r.started), ". ",
       `${r.passed?.length ?? 0} of ${t.holders?.length || 1} passed.`), h("progress", { value: share(t), max: 1, "aria-label": "Rollout" }),
       r.why && h("p", { class: "quiet" }, r.node && r.node + ": ", r.why));
   }
   return h("div", { class: "problem" }, h("p", null, h("strong", null, "Version ", version(r.to), " has failed"), r.node && " on " + r.node, ": ", r.why),
     r.output?.length > 0 && h("pre", { tabindex: 0 }, r.output.join("\n")),
-    h("p", null, !r.from ? "There is no version before it." : r.status === "failed" ? ["The task has ", version(r.from), " again."] : ["The task is returning to ", version(r.from), "."]));
+    h("p", null, !r.from ? "There is no version before it." : r.status === "failed" ? ["The task has ", version(r.from), " again."] : ["The task is returning to ",
+      version(r.from), "."]));
 }
 
 // flat names each setting, and each member of one, such as env.DEBUG.
@@ -55,7 +57,8 @@ function changes(before, after) {
 export const versionList = ({ task, group, versions }) => listing(["Version", "Status", "Deployed", "Size", "Compared with the one below", "Actions"], versions.map((v, i) => [
   version(v.id), h("span", { class: "tag" + ({ current: " main", failed: " warn", rolling_out: " warn" }[v.status] ?? "") }, statuses[v.status] ?? v.status),
   clock(v.stored), binarySize(v.bytes), versions[i + 1] && changes(versions[i + 1].definition, v.definition),
-  !["current", "rolling_out"].includes(v.status) && act("rollBack", v.status === "failed" ? "Try again …" : "Roll back to this …", short(v.id), { group, name: task, topic: v.id }),
+  !["current", "rolling_out"].includes(v.status) && act("rollBack", v.status === "failed" ? "Try again …" : "Roll back to this …", short(v.id),
+    { group, name: task, topic: v.id }),
 ]), "The group has no versions of this task.");
 
 async function rollBack({ group, name, topic: id }) {

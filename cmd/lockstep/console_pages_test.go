@@ -1,0 +1,160 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+func TestSlowTheConsolesTasksAccessFilesAndHolds(t *testing.T) {
+	c := openSecuredConsole(t, []string{"LOCKSTEP_TASKS_DEPLOYED=true"})
+	if c == nil {
+		return
+	}
+	c.rollsBack()
+	c.keepsFiles()
+	c.abortsAHold()
+	c.editsARole()
+	reader := c.givesReadAccess()
+	c.guardsRights()
+
+	c.loseNode()
+	for page, text := range map[string]string{
+		"tasks": "mailer", "tasks/mailer": "the one before", "access": "carol", "access/rights?role=reader": "accounts",
+		"groups/bank/files": "reports/", "groups/bank/holds": "No transaction waits",
+	} {
+		c.open("#/" + page)
+		c.sees("main", text)
+	}
+
+	c.open("#/access")
+	c.press(`[data-do=revokeToken][data-own]`)
+	c.sees("dialog", "This is your own token")
+	c.confirms("this is the last admin's token")
+	c.evaluate("become the reader", fmt.Sprintf(`sessionStorage.setItem("lockstep-token", %q); return "done"`, reader))
+	for page, text := range map[string]string{
+		"access": "Only admins of the whole cluster see tokens", "access/rights": "Only admins of the whole cluster may ask",
+		"tasks/mailer": "Only operators and admins see the output", "groups/bank/holds": "Operators and admins of this group",
+	} {
+		c.open("#/" + page)
+		c.sees("main", text)
+	}
+}
+
+// confirms presses a dialog's main button, waits for the result, and closes it.
+func (c *securedConsole) confirms(result string) {
+	c.t.Helper()
+	c.press("dialog[open] button.main")
+	c.sees("dialog[open]", result)
+	c.press("dialog[open] [data-do=close]")
+}
+
+func (c *securedConsole) tempFile(name, content string) string {
+	c.t.Helper()
+	path := filepath.Join(c.t.TempDir(), name)
+	if err := os.WriteFile(path, []byte(content), 0o700); err != nil {
+		c.t.Fatal(err)
+	}
+	return path
+}
+
+func (c *securedConsole) rollsBack() {
+	for _, word := range []string{"first", "second"} {
+		c.run("task", "deploy", "mailer", c.tempFile("mailer", "#!/bin/sh\necho '<b>"+word+"</b>'\nexec sleep 1000\n"), "--group", "bank", "--healthy-for", "0s")
+	}
+	c.open("#/tasks")
+	c.press(`main a[href^="#/tasks/mailer"]`)
+	c.sees("pre.output", "<b>second</b>")
+	c.sees("main", "the one before")
+	c.audit("task")
+	c.press("[data-do=rollBack]")
+	c.sees("dialog", "changes program")
+	c.confirms("mailer runs version")
+	c.waits("the output of the first version again", `/second[^]*<b>first/.test(document.querySelector("pre.output")?.innerText)`)
+}
+
+func (c *securedConsole) keepsFiles() {
+	c.open("#/groups/bank/files")
+	c.sees("main", "All files")
+	upload := func(content string) {
+		c.press("[data-do=uploadFiles]")
+		c.reaches("#upload-files", `const d = new DataTransfer(); d.items.add(new File([`+content+`], "a #1.html", {type: "text/html"})); e.files = d.files`)
+		c.write("#upload-folder", "reports")
+	}
+	upload(`"<p>".repeat(500000), "the end"`) // two parts
+	c.confirms("reports/a #1.html is stored")
+	upload(`"other"`)
+	c.confirms("exists, and was left as it is")
+	c.press(`main a[href$="prefix=reports%2F"]`)
+	c.sees("main", "The folder reports has 1 file")
+	c.audit("files")
+	c.reaches("[data-do=saveFile]", `URL.createObjectURL = blob => { blob.text().then(t => { window.saved = [blob.type, t.length, t.slice(-7)].join() }); return "" };
+		HTMLAnchorElement.prototype.click = function () { this.download || HTMLElement.prototype.click.call(this) }; e.click()`)
+	c.waits("the download", `window.saved === "application/octet-stream,1500007,the end"`)
+
+	c.run("file", "put", "bank", "old", c.tempFile("old", "x"))
+	c.open("#/groups/bank/files")
+	c.press(`[data-do=deleteFile][data-name=old]`)
+	c.confirms("old is deleted")
+	c.evaluate("leave an upload unfinished", `const {call} = await import("./api.js");
+		return (await call("PUT", "/v1/groups/bank/files/draft", {body: "ab", headers: {"Idempotency-Key": "up", "Content-Range": "bytes 0-1/9"}})).status`)
+	c.open("#/groups/bank/files?prefix=dr")
+	c.press("[data-do=cancelUpload]")
+	c.confirms("The upload is cancelled")
+}
+
+func (c *securedConsole) abortsAHold() {
+	pay := `{"parts": [{"group": "bank", "procedure": "open", "params": {"id": "held", "owner": "Held", "balance": 1}}]}`
+	c.run("tx", "--across", c.tempFile("pay.json", pay), "--id", "order-8", "--hold", "5m")
+	c.open("#/groups/bank/holds")
+	c.sees("main", "order-8")
+	c.audit("holds")
+	c.press("[data-do=abortHold]")
+	c.sees("dialog", "If admin commits it later")
+	c.confirms("order-8 is aborted")
+	c.sees("main", "No transaction waits")
+}
+
+func (c *securedConsole) editsARole() {
+	c.open("#/access")
+	c.write("#new-role", "teller\n")
+	c.write("#role", `{role: teller, group: bank, call: [{procedure: transfer, when: "params.amount <= 50"}]}`)
+	c.press("main button.main")
+	c.sees("main", "call transfer if params.amount <= 50")
+	c.press(`main a[href*="role=teller"]`)
+	c.waits("the rights of teller", `/transfer\s+under conditions/.test(document.body.innerText) && /accounts\s+no\s+no/.test(document.body.innerText)`)
+	c.audit("rights")
+	c.open("#/access/roles/teller")
+	c.press("[data-do=deleteRole]")
+	c.confirms("The role teller is deleted")
+}
+
+// givesReadAccess returns the new token.
+func (c *securedConsole) givesReadAccess() string {
+	c.press("[data-do=createToken]")
+	c.write("#token-name", "carol")
+	c.reaches("#token-group", `e.value = "bank"`)
+	c.press("dialog button.main")
+	c.sees("dialog", "with reader@bank")
+	token := c.evaluate("read the token", `return document.getElementById("new-token").textContent`)
+	c.press("dialog [data-do=close]")
+	c.waits("the token leaves the page", `!document.getElementById("new-token")`)
+	c.sees("main", "reader@bank")
+	c.audit("access")
+	c.open("#/access/rights?caller=carol")
+	c.waits("the rights of carol", `/accounts\s+yes\s+no/.test(document.body.innerText) && /transfer\s+no/.test(document.body.innerText)`)
+	return strings.TrimSpace(token)
+}
+
+// guardsRights checks the refusals of the route behind "What may this caller do?".
+func (c *securedConsole) guardsRights() {
+	got := c.evaluate("ask for rights", `const {call, token} = await import("./api.js");
+		const local = await call("POST", "/v1/auth/tokens", {body: {name: "local", roles: ["admin@bank"]}});
+		const ask = async (query, as = token()) => (await fetch("/v1/groups/bank/rights?" + query, {headers: {Authorization: "Bearer " + as}})).status;
+		return Promise.all([ask("caller=local"), ask("caller=local", local.token), ask("caller=nobody"), ask("role=none"), ask(""), ask("role=reader&caller=local")])`)
+	if want := "200,403,404,404,400,400"; got != want {
+		c.t.Errorf("the answers are %s, want %s", got, want)
+	}
+}
