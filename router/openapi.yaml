@@ -2361,6 +2361,8 @@ components:
         in_group: {type: array, items: {type: string}, description: The same in this group}
         permits: {type: array, items: {$ref: '#/components/schemas/Permit'}, description: 'Each action on each table, public procedure and declared topic'}
         files: {$ref: '#/components/schemas/FileRules'}
+        reserved: {type: string, description: The beginning of the paths that are refused whatever `files` says}
+        emits: {type: array, items: {type: string}, description: 'The topics to which its own steps may emit, declared or not; `*` is all'}
         void: {type: array, items: {type: string}, description: Why rules of its roles permit nothing}
     Permit:
       type: object
@@ -2368,7 +2370,7 @@ components:
       properties:
         kind: {type: string, description: 'table, procedure or topic'}
         name: {type: string}
-        action: {type: string, description: 'read, write, call, append or consume'}
+        action: {type: string, description: 'read, write, delete, call, append or consume'}
         extent: {type: string, description: 'always, never, or sometimes if conditions apply or it covers only some consumers'}
     CallerSpec:
       type: object

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"lockstep/engine/program"
+	"lockstep/engine/schema"
 )
 
 // Extent says how far a right goes.
@@ -38,6 +39,10 @@ type Permit struct {
 type Survey struct {
 	Permits []Permit  `json:"permits"`
 	Files   FileRules `json:"files"`
+	// Reserved begins the paths that are refused whatever Files says.
+	Reserved string `json:"reserved,omitempty"`
+	// Emits lists the topics to which its own steps may emit. They need not be declared.
+	Emits []string `json:"emits,omitempty"`
 	// Void says why rules permit nothing.
 	Void []string `json:"void,omitempty"`
 }
@@ -45,12 +50,16 @@ type Survey struct {
 // Survey lists what a caller with these roles may do with each part of the schema.
 func (j *Judge) Survey(roles []string) Survey {
 	s, list := Survey{Permits: []Permit{}}, j.rightsOf(roles)
+	if j.guards && !slices.Contains(roles, Admin) {
+		s.Reserved = Versions
+	}
 	for _, name := range roles {
 		if problems := j.unread[name]; problems != nil {
 			s.Void = append(s.Void, name+": "+problems[0].Detail)
 		}
 		for _, r := range j.rightsOf([]string{name}) {
 			s.Files.Read, s.Files.Write = append(s.Files.Read, r.files.Read...), append(s.Files.Write, r.files.Write...)
+			s.Emits = append(s.Emits, r.emit...)
 			for _, why := range r.void {
 				s.Void = append(s.Void, name+": "+why)
 			}
@@ -62,7 +71,7 @@ func (j *Judge) Survey(roles []string) Survey {
 	for _, t := range j.schema.Tables {
 		g := gateOf(list, t.Name)
 		s.Permits = append(s.Permits, Permit{"table", t.Name, "read", extentOf(g.readAll || g.writeAll, g.reads())},
-			Permit{"table", t.Name, "write", extentOf(g.writeAll, g.writes())})
+			Permit{"table", t.Name, "write", extentOf(g.writeAll, g.writes())}, Permit{"table", t.Name, "delete", deleteExtent(list, t)})
 	}
 	for _, p := range j.schema.Procs {
 		if !p.Private {
@@ -73,6 +82,16 @@ func (j *Judge) Survey(roles []string) Survey {
 		s.Permits = append(s.Permits, topicPermits(list, t.Name)...)
 	}
 	return s
+}
+
+// deleteExtent follows Pass.cascades.
+func deleteExtent(list []*rights, t *schema.Table) Extent {
+	always, sometimes := true, true
+	for _, reached := range append([]*schema.Table{t}, t.Cascades()...) {
+		g := gateOf(list, reached.Name)
+		always, sometimes = always && g.writeAll, sometimes && g.writes()
+	}
+	return extentOf(always, sometimes)
 }
 
 // callExtent follows Pass.call, without params.

@@ -6,7 +6,7 @@ import { factList, get, link, needs, query, refreshing, titled } from "./refresh
 
 const every = 3000; // milliseconds between refreshes
 const powers = { view: "see the status", work: "give back tasks", operate: "keep it running", administer: "administer it", measure: "read /metrics" };
-const kinds = { table: ["Tables", "some rows", "read", "write"], procedure: ["Procedures", "under conditions", "call"],
+const kinds = { table: ["Tables", "some rows", "read", "write", "delete"], procedure: ["Procedures", "under conditions", "call"],
   topic: ["Topics", "some consumers", "read", "append", "consume"] };
 const capital = word => word[0].toUpperCase() + word.slice(1);
 
@@ -53,12 +53,15 @@ function offerChoices(select, choices, chosen) {
 
 function shown(r) {
   const may = list => list.map(p => powers[p] ?? p).join(", ") || "nothing";
-  const paths = list => list?.length && (list.includes("*") ? "all" : [...new Set(list)].map((p, i) => [i > 0 && ", ", h("code", null, p + "…")]));
+  const names = (list, end = "") => list?.length && (list.includes("*") ? "all" : [...new Set(list)].map((p, i) => [i > 0 && ", ", h("code", null, p + end)]));
+  const paths = list => list?.length && [names(list, "…"), r.reserved && list.some(p => p === "*" || r.reserved.startsWith(p) || p.startsWith(r.reserved))
+    && [", but none below ", h("code", null, r.reserved)]];
   return [
     h("div", { class: "card" }, factList([
       ["Has a role in", r.groups.join(", ") || "no group"], ["The cluster", may(r.in_cluster)], ["Roles in " + r.group, r.roles.join(", ") || "none"],
       ["The group", r.in_group.length ? may(r.in_group) : r.roles.length ? "only what is listed below" : "nothing"],
       ["Reads files", paths([...r.files.read ?? [], ...r.files.write ?? []]) || "none"], ["Writes files", paths(r.files.write) || "none"],
+      ["Emits to topics", names(r.emits) || "none"],
     ])),
     r.void?.map(why => h("p", { class: "warning" }, "A rule permits nothing here. ", why)),
     h("div", { class: "columns" }, Object.keys(kinds).map(kind => permits(kind, r.permits.filter(p => p.kind === kind)))),
