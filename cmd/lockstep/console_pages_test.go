@@ -18,6 +18,7 @@ func TestSlowTheConsolesTasksAccessFilesAndHolds(t *testing.T) {
 	c.abortsAHold()
 	c.editsARole()
 	reader := c.givesReadAccess()
+	c.revokesAToken(reader)
 	c.guardsRights()
 
 	c.loseNode()
@@ -72,7 +73,8 @@ func (c *securedConsole) rollsBack() {
 	c.press("[data-do=rollBack]")
 	c.sees("dialog", "changes program")
 	c.confirms("mailer runs version")
-	c.waits("the output of the first version again", `/second[^]*<b>first/.test(document.querySelector("pre.output")?.innerText)`)
+	c.waits("the output of the first version again", // a new holder has no earlier lines
+		`(text => text.lastIndexOf("<b>first") > text.lastIndexOf("<b>second"))(document.querySelector("pre.output")?.innerText ?? "")`)
 }
 
 func (c *securedConsole) keepsFiles() {
@@ -145,7 +147,35 @@ func (c *securedConsole) givesReadAccess() string {
 	c.audit("access")
 	c.open("#/access/rights?caller=carol")
 	c.waits("the rights of carol", `/accounts\s+yes\s+no/.test(document.body.innerText) && /transfer\s+no/.test(document.body.innerText)`)
+	c.sees("main", "all, but none below $tasks/")
 	return strings.TrimSpace(token)
+}
+
+// revokesAToken gives carol a second token, and revokes only that one.
+func (c *securedConsole) revokesAToken(first string) {
+	c.open("#/access")
+	c.press("[data-do=createToken]")
+	c.write("#token-name", "carol")
+	c.reaches("#token-expires", `e.value = ""`) // never
+	c.press("dialog button.main")
+	c.sees("dialog", "The token of carol is created")
+	second := c.evaluate("read the token", `return document.getElementById("new-token").textContent`)
+	c.press("dialog [data-do=close]")
+	ask := fmt.Sprintf(`const ask = (path, token) => fetch(path, {headers: {Authorization: "Bearer " + token}}), tokens = [%q, %q];`, first, second)
+	answers := func(want string) {
+		c.t.Helper()
+		if got := c.evaluate("use both tokens", ask+`return Promise.all(tokens.map(async t => (await ask("/v1/auth/tokens", t)).status))`); got != want {
+			c.t.Errorf("carol's tokens get %s, want %s", got, want)
+		}
+	}
+	answers("403,403") // known, but no admin
+	id := c.evaluate("ask for its id", ask+`return (await (await ask("/v1/auth", tokens[1])).json()).caller.id`)
+	c.press(fmt.Sprintf("[data-do=revokeToken][data-name=%q]", id))
+	c.sees("dialog[open]", id)
+	c.confirms("The token is revoked")
+	answers("403,401")
+	c.waits("only the other token is listed", fmt.Sprintf(
+		`(list => list.length === 1 && list[0].dataset.name !== %q)(document.querySelectorAll("[data-do=revokeToken][data-caller=carol]"))`, id))
 }
 
 // guardsRights checks the refusals of the route behind "What may this caller do?".
