@@ -29,7 +29,7 @@ procedures:
 	v.write("#param-day", "2026-03-01")
 	v.write("#param-amount", amount)
 	v.write("#param-more", "["+amount+"]")
-	v.press("form button")
+	v.press("#run")
 	v.sees(".done", "Committed")
 	v.audit("decimals")
 	v.open("#/groups/bills/tables/bills")

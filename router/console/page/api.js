@@ -22,7 +22,7 @@ export class Refused extends Error {
 }
 
 // call sends a request and returns the body of the answer, parsed if it is JSON.
-export async function call(method, path, { body, type, accept, headers, signal, patience = 35000 } = {}) {
+export async function call(method, path, { body, type, accept, headers, signal, heard, patience = 35000 } = {}) {
   const send = { method, headers: { Accept: accept ?? "application/json", ...headers }, signal: AbortSignal.timeout(patience), cache: "no-store" };
   if (signal) send.signal = AbortSignal.any([send.signal, signal]);
   const sent = token();
@@ -44,8 +44,9 @@ export async function call(method, path, { body, type, accept, headers, signal, 
     if (token() === sent) sessionStorage.removeItem(kept); // otherwise the user has entered another one
     if (declined) throw signedOut();
     if (!token()) await ask(sent !== null);
-    return call(method, path, { body, type, accept, headers, signal, patience });
+    return call(method, path, { body, type, accept, headers, signal, heard, patience });
   }
+  heard?.(answer.headers);
   const document = /json/.test(answer.headers.get("Content-Type")) && !/ndjson/.test(answer.headers.get("Content-Type")) ? read(text) : text;
   if (!answer.ok) throw new Refused(document?.code ? document : { title: "The request failed", code: String(answer.status), detail: `HTTP status ${answer.status}. ` + (/html/.test(answer.headers.get("Content-Type")) ? "" : text.slice(0, 300)) }, answer.status);
   return document;

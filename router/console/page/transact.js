@@ -1,87 +1,161 @@
 // Queries, and transaction forms generated from the schema.
 
-import { call, path, newID } from "./api.js";
-import { write } from "./exact.js";
-import { h, fill, number, plural, refusal, busy, grid, to, field, choice } from "./dom.js";
-import { cell, param } from "./values.js";
+import { call, path, newID, schemaOf } from "./api.js";
+import { read, write } from "./exact.js";
+import { h, number, plural, refusal, busy, to, field, choice, settings } from "./dom.js";
+import { param } from "./values.js";
+import { answer, effects, result } from "./results.js";
+import { stepList } from "./steps.js";
+import { abort, lookUp } from "./outcome.js";
 
+// readable returns a group's schema, or an empty one with the reason. Many callers may run things but not read it.
+const readable = group => schemaOf(group).catch(refused => {
+  if (!refused.problem) throw refused;
+  return { problem: refused.problem };
+});
+
+/** query is the page that runs read-only steps. @param {Element} body @param {string} group */
 export function query(body, group) {
   const text = h("textarea", { rows: 12, spellcheck: "false" }), place = h("div", { class: "stack" }), run = h("button", { class: "main" }, "Run");
   const form = h("form", { class: "stack" }, field("document", "Query", "a read-only transaction; Ctrl+Enter runs it", text), h("div", { class: "buttons" }, run));
   body.append(form, place);
-  call("GET", path("groups", group, "schema")).then(({ tables }) => {
-    const name = Object.keys(tables ?? {}).sort()[0] ?? "table";
-    text.value ||= write({ steps: [{ scan: { table: name, limit: 20, as: "rows" } }], return: "rows" }, 2);
-  }, refused => fill(place, refusal(refused.problem)));
+  readable(group).then(({ tables }) => {
+    text.value ||= write({ steps: [{ scan: { table: Object.keys(tables ?? {})[0] ?? "table", limit: 20, as: "rows" } }], return: "rows" }, 2);
+  });
   text.addEventListener("keydown", e => { if (e.key === "Enter" && (e.ctrlKey || e.metaKey)) form.requestSubmit(); });
   form.addEventListener("submit", e => {
     e.preventDefault();
-    busy(run, place, async () => answer(await call("POST", path("groups", group, "query") + "?explain=true", { body: text.value })));
+    busy(run, place, async () => answer(...await Promise.all([readable(group), call("POST", path("groups", group, "query") + "?explain=true", { body: text.value })])));
   });
 }
 
-// answer shows a query's result and its steps.
-function answer({ revision, result, truncated, explain }) {
-  const rows = Array.isArray(result) && result.length > 0 && result.every(r => r && typeof r === "object" && !Array.isArray(r));
-  const columns = rows && [...new Set([...result.flatMap(Object.keys).filter(c => c !== "_revision"), "_revision"])].filter(c => result.some(r => c in r));
+/** transact is the page that tries and runs a procedure, and finds earlier outcomes. @param {Element} body @param {string} group @param {string[]} rest */
+export function transact(body, group, [wanted]) {
+  busy(null, body, async () => {
+    const schema = await readable(group), all = schema.derived?.procedures ?? {}, place = h("div", { class: "stack", "aria-live": "polite" });
+    const names = Object.keys(schema.procedures ?? {}).filter(n => !schema.procedures[n].private);
+    const name = names.includes(wanted) ? wanted : wanted ? undefined : names.find(n => !all[n].reads_only) ?? names[0];
+    place.append(name ? stepsCard(stepList(schema, name)) : nothingToRun(group, schema.problem, names, wanted));
+    return h("div", { class: "transact" }, h("div", { class: "stack" }, name && procedureForm({ group, name, schema }, names, place), finder(group, place)), place);
+  });
+}
+
+function nothingToRun(group, problem, names, wanted) {
+  const command = h("code", null, `lockstep tx ${group} PROCEDURE NAME=VALUE`);
+  if (problem?.code === "forbidden") return h("div", { class: "stack" }, refusal(problem),
+    h("p", null, "The forms are made from the schema. Without the right to read it, use ", command, "."));
+  if (problem && problem.code !== "not_found") return refusal(problem);
+  if (names.length) return h("p", { class: "card empty" }, `There is no procedure ${wanted} that can be called. `,
+    h("a", { href: to("groups", group, "transact") }, "Choose another one"));
+  return h("p", { class: "card empty" }, "The schema has no procedures. A transaction can contain its own steps; see ", h("code", null, "lockstep tx --help"), ".");
+}
+
+const stepsCard = ({ list }, ...notes) => h("section", { class: "card stack" }, h("h2", null, "Steps"), list, notes);
+
+// finder looks up a transaction. Its id is kept in the address, so that it can be passed on.
+function finder(group, place) {
+  const input = h("input", { required: true, autocomplete: "off", spellcheck: "false", value: settings().get("id") }), find = h("button", { id: "find" }, "Look up");
+  const form = h("form", { class: "stack card" }, field("transaction", "An earlier transaction", "its id", input), h("div", { class: "buttons" }, find));
+  const show = () => busy(null, place, async () => lookUp(await readable(group), group, input.value.trim()));
+  form.addEventListener("submit", e => {
+    e.preventDefault();
+    history.replaceState(null, "", location.hash.split("?")[0] + "?" + new URLSearchParams({ id: input.value.trim() }));
+    show().then(() => reveal(place));
+  });
+  if (input.value) show();
+  return form;
+}
+
+// On a phone, the answer is below the forms.
+const reveal = place => place.firstElementChild?.scrollIntoView({ block: "nearest" });
+
+function procedureForm({ group, name, schema }, names, place) {
+  const { params: types = {}, reads_only: reads } = schema.derived.procedures[name];
+  const order = new Set([...Object.keys(schema.procedures[name].params ?? {}).map(p => p.replace(/\?$/, "")), ...Object.keys(types)]);
+  const inputs = [...order].filter(p => Object.hasOwn(types, p)).map(p => param(p, types[p]));
+  const dry = h("button", { id: "try" }, "Dry run"), run = h("button", { id: "run", class: "main" }, reads ? "Query" : "Run");
+  const form = h("form", { class: "stack card" }, choice("procedure", "Procedure", names, name, n => { location.hash = to("groups", group, "transact", n); }),
+    inputs.map(i => i.element), h("div", { class: "buttons" }, reads ? [run, dry] : [dry, run]), // Enter presses the first, which never writes
+    !reads && h("small", null, "Enter starts a dry run."));
+  const attempt = { id: "", document: "" };
+  form.addEventListener("submit", async e => {
+    e.preventDefault();
+    const pressed = e.submitter ?? dry, given = inputs.map(i => [i.name, i.value()]).filter(([, v]) => v !== undefined), focused = document.activeElement;
+    await busy(pressed, place, async () => {
+      for (const i of inputs) i.input.removeAttribute("aria-invalid");
+      const now = await readable(group); // the steps must be those that run
+      const job = { group, name, schema: now.problem ? schema : now, document: write({ procedure: name, params: Object.fromEntries(given) }), params: typed(given, types) };
+      try {
+        return pressed === dry ? report(job, await rehearse(job)) : reads ? await ask(job) : await commit(job, attempt);
+      } catch (refused) {
+        if (refused.problem?.step) return explain(job, refused.problem);
+        for (const i of inputs) if (refused.problem?.errors?.some(one => (one.pointer + "/").startsWith(`/params/${i.name}/`))) i.input.setAttribute("aria-invalid", "true");
+        throw refused;
+      }
+    });
+    if (document.activeElement === document.body) focused.focus(); // a disabled button loses the focus
+    reveal(place);
+  });
+  return form;
+}
+
+// typed returns the params as the steps see them. Integers are sent as text.
+const typed = (given, types) => Object.fromEntries(given.map(([p, v]) => [p, /^u?int\??$/.test(types[p]) && /^-?\d+$/.test(v) ? BigInt(v) : read(write(v))]));
+
+// Older nodes ignore the parameter dry_run and commit, but they refuse this path.
+const rehearse = ({ group, document }) => call("POST", path("groups", group, "dry-run") + "?trace=true", { body: document });
+
+const ask = async ({ group, schema, document }) => answer(schema, await call("POST", path("groups", group, "query") + "?explain=true", { body: document }));
+
+// commit runs a transaction. After an unknown outcome, the same document keeps its id, so it is executed once.
+async function commit({ group, name, schema, document }, attempt) {
+  if (attempt.document !== document) Object.assign(attempt, { id: newID(), document });
+  try {
+    const done = await call("POST", path("groups", group, "transactions"), { body: document, headers: { "Idempotency-Key": attempt.id } });
+    attempt.document = "";
+    return [h("p", { class: "done" }, h("strong", null, "Committed"), ` as revision ${number(done.revision)}. `, h("small", null, "Id ", h("code", null, done.id))),
+      result(schema, done.result), stepsCard(stepList(schema, name, {}))];
+  } catch (refused) {
+    const p = refused.problem;
+    if (p && (p.outcome === "unknown" || p.code === "unreachable" || !p.outcome && refused.status >= 500)) { // a proxy's 502 is an unknown outcome too
+      return [refusal(p), h("p", null, "Run it again with the same params: it keeps the id ", h("code", null, attempt.id), " and is executed only once.")];
+    }
+    if (refused.status < 500) attempt.document = "";
+    throw refused;
+  }
+}
+
+const traced = ({ name, schema, params }, { step, trace, omitted }) => stepList(schema, name, { params, failed: step, trace, cut: omitted?.trace > 0 });
+
+function gaps({ omitted, withheld }) {
+  const lists = Object.entries(omitted ?? {}).map(([list, n]) => `${number(n)} of ${list.replace("_", " ")}`);
+  return lists.length > 0 && h("p", { class: "warning" }, `Entries that are left out: ${lists.join(", ")}. `,
+    withheld?.length ? `You lack these rights: ${withheld.join("; ")}.` : "A dry run reports only the first ones.");
+}
+
+// report shows a dry run.
+function report(job, tried) {
+  const steps = traced(job, tried), fails = tried.status === "would_abort";
   return [
-    h("section", null, h("h2", null, "Result"), rows ? grid(columns, result.map(r => columns.map(c => cell(r[c])))) : h("pre", { tabindex: 0, "aria-label": "Result" }, write(result, 2)),
-      truncated && h("p", null, "There are more rows. The limit was reached in ", h("code", null, truncated.join(", ")), ".")),
-    explain && h("section", null, h("h2", null, "Steps"),
-      grid(["Step", "Operation", "Access", "Runs", "Rows read", "Rows returned"], explain.steps.map(s =>
-        [h("code", null, s.step), `${s.kind} ${s.table ?? ""}`, (s.access ?? "") + (s.index ? " " + s.index : ""), number(s.runs), number(s.rows_read ?? 0), number(s.rows_returned ?? 0)]), "No steps."),
-      h("p", { class: "quiet" }, `At revision ${number(revision)}, in ${explain.time_ms} ms; ${plural(explain.rows_read, "row")} read.`)),
+    fails ? abort(job.schema, "Would abort", tried, steps.used, h("p", { class: "quiet" }, "This was a dry run. Nothing was written."))
+      : [h("p", { class: "done" }, h("strong", null, "Would commit."), " This was a dry run. Nothing was written."),
+        tried.result !== null && result(job.schema, tried.result ?? null)],
+    tried.held && h("p", { class: "warning" }, "It would have to wait: ", tried.held), gaps(tried),
+    stepsCard(steps, h("p", { class: "quiet" }, `At revision ${number(tried.revision)}: ${plural(tried.steps_executed, "step")}, ${plural(tried.rows_read, "row")} read, `,
+      `${plural(tried.bytes_written, "byte")} written. It costs ${number(tried.cost)} of ${number(tried.cost_limit)}.`)),
+    effects(job.schema, tried),
   ];
 }
 
-export function transact(body, group, [wanted]) {
-  busy(null, body, async () => {
-    const { derived, procedures } = await call("GET", path("groups", group, "schema")), all = derived?.procedures ?? {}, names = Object.keys(all).filter(n => !procedures[n].private).sort();
-    const name = names.includes(wanted) ? wanted : names.find(n => !all[n].reads_only) ?? names[0];
-    if (!name) return h("p", { class: "card empty" }, "The schema has no procedures. A transaction can contain its own steps; see ", h("code", null, "lockstep tx --help"), ".");
-    const place = h("div", { class: "stack", role: "status" }), steps = procedures[name].steps ?? [], run = h("button", { class: "main" }, all[name].reads_only ? "Query" : "Run");
-    const inputs = Object.entries(all[name].params ?? {}).sort(([a], [b]) => a < b ? -1 : 1).map(([p, type]) => param(p, type));
-    const form = h("form", { class: "stack card" }, choice("procedure", "Procedure", names, name, n => { location.hash = to("groups", group, "transact", n); }), inputs.map(i => i.element), h("div", { class: "buttons" }, run));
-    const list = h("section", { class: "card" });
-    const told = mark => fill(list, h("h2", null, "Steps"), h("ol", { class: "steps" }, steps.map((s, i) => stepLine(s, mark(i)))), !steps.length && h("p", { class: "quiet" }, "No steps."));
-    told(() => "");
-    let id = newID(), sent = "";
-    form.addEventListener("submit", e => {
-      e.preventDefault();
-      busy(run, place, async () => {
-        for (const i of inputs) i.input.removeAttribute("aria-invalid");
-        const document = write({ procedure: name, params: Object.fromEntries(inputs.map(i => [i.name, i.value()]).filter(([, v]) => v !== undefined)) });
-        if (all[name].reads_only) {
-          return answer(await call("POST", path("groups", group, "query") + "?explain=true", { body: document }));
-        }
-        if (sent !== document) id = newID(); // a retry after an unknown outcome keeps its id, so it is executed once
-        sent = document;
-        try {
-          const done = await call("POST", path("groups", group, "transactions"), { body: document, headers: { "Idempotency-Key": id } });
-          sent = "";
-          told(() => "good");
-          return committed(done);
-        } catch (refused) {
-          const p = refused.problem, failed = Number(/^steps\[(\d+)\]/.exec(p?.step)?.[1] ?? NaN);
-          if (p?.outcome !== "unknown" && p?.code !== "unreachable" && refused.status < 500) sent = ""; // a proxy's 502 is an unknown outcome too
-          told(i => i < failed ? "good" : i === failed ? "bad" : "");
-          for (const e of p?.errors ?? []) inputs.find(i => e.pointer === "/params/" + i.name)?.input.setAttribute("aria-invalid", "true");
-          throw refused;
-        }
-      });
-    });
-    return h("div", { class: "columns" }, form, h("div", { class: "stack" }, place, list));
+// explain shows a real abort. It has no values, so they come from a dry run, if that ends in the same way.
+async function explain(job, problem) {
+  const tried = await rehearse(job).catch(refused => {
+    if (!refused.problem) throw refused;
+    return { refused: refused.problem.detail };
   });
-}
-
-function committed(done) {
-  return [h("p", { class: "done" }, h("strong", null, "Committed"), ` as revision ${number(done.revision)}.`),
-    h("pre", { tabindex: 0, "aria-label": "Result" }, write(done.result, 2)), h("p", { class: "quiet" }, "Id ", h("code", null, done.id))];
-}
-
-// stepLine shows a step and its result in one line.
-function stepLine(step, went) {
-  const [kind, what] = Object.entries(step)[0], inner = typeof what === "object" && what ? what : { expr: what };
-  const words = inner.expr ?? inner.if ?? inner.procedure ?? [inner.table, inner.key && `[${inner.key.join(", ")}]`, inner.where, inner.set && Object.entries(inner.set).map(([c, v]) => `${c} = ${v}`).join(", ")].filter(Boolean).join(" ");
-  return h("li", { class: went || "idle" }, h("span", { "aria-label": { good: "done", bad: "failed" }[went] ?? "not reached" }, { good: "✓", bad: "✗" }[went] ?? "·"), h("code", null, h("b", null, kind), " ", words || write(what)));
+  const same = tried.step === problem.step && tried.code === problem.code && tried.message === problem.detail, steps = traced(job, same ? tried : problem);
+  const origin = same ? `The values come from a dry run just afterwards, at revision ${number(tried.revision)}.`
+    : tried.refused ? `The other values need a dry run, which was refused: ${tried.refused}` : "A dry run just afterwards ended differently, so the other values are unknown.";
+  return [abort(job.schema, "Aborted", problem, steps.used, h("p", { class: "quiet" }, "Nothing was written. ", problem.id && ["Id ", h("code", null, problem.id), ". "], origin)),
+    same && gaps(tried), stepsCard(steps)];
 }
