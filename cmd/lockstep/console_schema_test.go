@@ -133,7 +133,7 @@ func (c *securedConsole) editsSchema(save func(text string) (file string)) {
 	c.open("#/groups/shop/schema")
 	c.sees(".schema .card td", "→ people")
 	c.sees("summary", "join(name: string, id: int, credit: int)")
-	c.equals(texts(`[aria-label="Columns of people"] th`), "id key|name |credit ")
+	c.equals(texts(`[aria-label="Columns of people"] th`), "id key|name|credit")
 	c.press("#edit")
 	c.waits("the editor", editorContent)
 	c.press("#review")
