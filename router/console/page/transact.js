@@ -77,22 +77,25 @@ function procedureForm({ group, name, schema }, names, place) {
   const form = h("form", { class: "stack card" }, choice("procedure", "Procedure", names, name, n => { location.hash = to("groups", group, "transact", n); }),
     inputs.map(i => i.element), h("div", { class: "buttons" }, reads ? [run, dry] : [dry, run]), // Enter presses the first, which never writes
     !reads && h("small", null, "Enter starts a dry run."));
-  const attempt = { id: "", document: "" };
+  // An answer can come between the clicks of a double click, or while a key is held.
+  run.addEventListener("click", e => { if (e.detail > 1) e.preventDefault(); });
+  run.addEventListener("keydown", e => { if (e.repeat && e.key === "Enter") e.preventDefault(); });
   form.addEventListener("submit", async e => {
     e.preventDefault();
     const pressed = e.submitter ?? dry, given = inputs.map(i => [i.name, i.value()]).filter(([, v]) => v !== undefined), focused = document.activeElement;
-    await busy(pressed, place, async () => {
+    dry.disabled = run.disabled = true; // a dry run's "Nothing was written" must not hide a commit
+    await busy(null, place, async () => {
       for (const i of inputs) i.input.removeAttribute("aria-invalid");
       const now = await readable(group); // the steps must be those that run
       const job = { group, name, schema: now.problem ? schema : now, document: write({ procedure: name, params: Object.fromEntries(given) }), params: typed(given, types) };
       try {
-        return pressed === dry ? report(job, await rehearse(job)) : reads ? await ask(job) : await commit(job, attempt);
+        return pressed === dry ? report(job, await rehearse(job)) : reads ? await ask(job) : await commit(job);
       } catch (refused) {
         if (refused.problem?.step) return explain(job, refused.problem);
         for (const i of inputs) if (refused.problem?.errors?.some(one => (one.pointer + "/").startsWith(`/params/${i.name}/`))) i.input.setAttribute("aria-invalid", "true");
         throw refused;
       }
-    });
+    }).finally(() => { dry.disabled = run.disabled = false; });
     if (document.activeElement === document.body) focused.focus(); // a disabled button loses the focus
     reveal(place);
   });
@@ -107,20 +110,25 @@ const rehearse = ({ group, document }) => call("POST", path("groups", group, "dr
 
 const ask = async ({ group, schema, document }) => answer(schema, await call("POST", path("groups", group, "query") + "?explain=true", { body: document }));
 
+// The ids of transactions without a known outcome. They outlive the form, because people look at a table before they try again.
+const undecided = new Map();
+
 // commit runs a transaction. After an unknown outcome, the same document keeps its id, so it is executed once.
-async function commit({ group, name, schema, document }, attempt) {
-  if (attempt.document !== document) Object.assign(attempt, { id: newID(), document });
+async function commit({ group, name, schema, document }) {
+  const key = `${group} ${document}`, repeated = undecided.has(key), id = undecided.get(key) ?? newID();
+  undecided.set(key, id);
   try {
-    const done = await call("POST", path("groups", group, "transactions"), { body: document, headers: { "Idempotency-Key": attempt.id } });
-    attempt.document = "";
+    const done = await call("POST", path("groups", group, "transactions"), { body: document, headers: { "Idempotency-Key": id } });
+    undecided.delete(key);
     return [h("p", { class: "done" }, h("strong", null, "Committed"), ` as revision ${number(done.revision)}. `, h("small", null, "Id ", h("code", null, done.id))),
       result(schema, done.result), stepsCard(stepList(schema, name, {}))];
   } catch (refused) {
     const p = refused.problem;
     if (p && (p.outcome === "unknown" || p.code === "unreachable" || !p.outcome && refused.status >= 500)) { // a proxy's 502 is an unknown outcome too
-      return [refusal(p), h("p", null, "Run it again with the same params: it keeps the id ", h("code", null, attempt.id), " and is executed only once.")];
+      return [refusal(p), h("p", null, "Run it again with the same params: it keeps the id ", h("code", null, id), " and is executed only once. ",
+        "A reload forgets the id; after one, look it up first.")];
     }
-    if (refused.status < 500) attempt.document = "";
+    if (!repeated || p?.type?.endsWith("/aborted")) undecided.delete(key); // other refusals say nothing about an earlier attempt
     throw refused;
   }
 }
