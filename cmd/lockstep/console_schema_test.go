@@ -58,6 +58,7 @@ func TestSlowTheConsoleExplainsTransactionsAndEditsSchemas(t *testing.T) {
 	buyerFile := filepath.Join(t.TempDir(), "buyer.token")
 	c.run("token", "create", "buyer", "--role", "buyer", "--out", buyerFile)
 	c.explainsTransactions()
+	c.runsOnce()
 	c.editsSchema(save)
 
 	c.loseNode()
@@ -115,6 +116,34 @@ func (c *securedConsole) explainsTransactions() {
 	c.equals(texts("main section:first-child thead th"), "id|name|credit|_revision")
 }
 
+func (c *securedConsole) runsOnce() {
+	// The first answer is lost, and the second request is refused before it arrives.
+	c.evaluate("disturb transactions", `const real = fetch;
+		window.sentIDs = [];
+		window.fetch = async (path, options) => {
+			if (!path.endsWith("/transactions")) return real(path, options);
+			const n = sentIDs.push(options.headers["Idempotency-Key"]);
+			window.couldTry ||= !document.querySelector("#try").disabled;
+			if (n === 2) return new Response("slow down", {status: 429});
+			const answer = await real(path, options);
+			if (n === 1) throw new TypeError("lost");
+			return answer;
+		};
+		return true`)
+	for _, answer := range []string{"executed only once", "slow down", "Committed"} {
+		c.open("#/groups/shop/transact/join")
+		c.write("#param-id", "2")
+		c.write("#param-credit", "0")
+		c.press("#run")
+		c.sees(".problem, .problem + p, .done", answer)
+		c.reaches("#run", `e.dispatchEvent(new MouseEvent("click", {detail: 2, cancelable: true}))`) // the rest of a double click
+		c.equals(`document.querySelector("#run").disabled`, "false")
+		c.open("#/groups/shop/schema")
+		c.sees("#edit", "Edit")
+	}
+	c.equals(`[sentIDs.length, new Set(sentIDs).size, couldTry]`, "3,1,false")
+}
+
 const editorContent = `document.querySelector("#editor")?.shadowRoot.querySelector(".cm-content")`
 
 // review replaces the editor's text, and asks for the plan.
@@ -143,11 +172,21 @@ func (c *securedConsole) editsSchema(save func(text string) (file string)) {
 	c.do("press Tab", chromedp.KeyEvent("\t"))
 	c.waits("Tab leaves the editor", `document.activeElement.id !== "editor"`)
 
+	c.review(strings.Replace(consoleShop, "{name: string, id: int,", "{id: int, name: string,", 1))
+	c.sees(".plan .warning", "Only the order")
+	c.press("#apply")
+	c.sees(".done", "Applied")
+
 	c.review(strings.Replace(consoleShop, "person.credit", "nobody.credit", 1))
 	c.sees(".problem button", "Line 23")
 	c.waits("a mark at the error", editorContent+`.querySelector(".cm-lintRange-error")`)
 	c.review(strings.Replace(consoleShop, "row.credit >= 0", "row.credit >= 9", 1))
 	c.sees(".problem button", "Line 5") // the node names no line for a row that breaks a check
+
+	c.review(strings.Replace(consoleShop, "name: {type: string}", `name: {type: string, from: "old.name + '!'"}`, 1))
+	c.sees(".plan .problem", "can't be restored")
+	c.press("#breaks")
+	c.equals(`document.querySelector(".plan form").checkValidity()`, "false")
 
 	dropped := strings.Replace(consoleShop, "note: {type: string, optional: true}, ", "", 1)
 	c.review(dropped)

@@ -167,8 +167,9 @@ async function review(session) {
   const text = session.code.text();
   session.code.mark([]);
   await attempt(session, text, async () => {
-    const { changed, plan = {} } = await put(session, text, { dry_run: true });
+    const { changed, moved, plan = {} } = await put(session, text, { dry_run: true });
     if (text !== session.code.text()) return null;
+    if (moved && text !== session.original) return planForm(session, text, plan, "Only the order or the lines change. The schema keeps its version.");
     return changed ? planForm(session, text, plan) : h("p", { class: "done" }, "This is the schema that the group has. There is nothing to apply.");
   });
   session.place.firstElementChild?.scrollIntoView({ block: "nearest" });
@@ -204,9 +205,11 @@ async function apply(session, text, plan) {
       return applied(session, text, await put(session, text, refusals));
     } catch (refused) {
       const p = refused.problem;
-      if (["drops_data", "breaks_dependants"].includes(p?.code)) return again(p.plan);
-      if (p?.outcome !== "unknown" && p?.code !== "unreachable") throw refused;
-      if (!p.schema_change || waits === mostWaits) return [refusal(p), h("p", null, "The change may have been applied, or still be running. Review it again to find out.")];
+      if (!waits && ["drops_data", "breaks_dependants"].includes(p?.code)) return again(p.plan);
+      // Once the change runs, only rows that break it show that it has failed. A proxy's 502 has no outcome.
+      const unknown = p && (waits ? !p.rows_broken : p.outcome === "unknown" || p.code === "unreachable" || !p.outcome && refused.status >= 500);
+      if (!unknown) throw refused;
+      if (p.outcome !== "unknown" || !p.schema_change || waits === mostWaits) return [refusal(p), h("p", null, "The change may have been applied, or still be running. Review it again to find out.")];
       await pause(1000); // the same text waits for the change that is running
     }
   }

@@ -16,13 +16,14 @@ const code = words => h("code", null, words);
 const list = lines => h("ul", null, lines.map(line => h("li", null, line)));
 const consent = (id, words) => h("label", { class: "check" }, h("input", { type: "checkbox", id, required: true }), words);
 
-/** planView shows a plan, with a required checkbox for what it destroys and one for what it breaks. @param {object} plan @returns {any[]} */
+/** planView shows a plan, with a required checkbox each for what it drops, overwrites and breaks. @param {object} plan @returns {any[]} */
 export function planView({ adds = [], changes = [], drops = [], renames = [], retires = [], passes = [], warnings = [], lost = [], dependants = [], more_dependants: more }) {
+  const converted = changes.filter(place => /^tables\.[^.]+\.columns\.[^.]+$/.test(place));
   const facts = [
     ["Removes", drops.filter(place => !lost.some(l => l.place === place)).map(code)],
     ["Renames", renames.map(r => [code(r.from), " to ", code(r.place), "; both names work"])],
     ["Retires", retires.map(r => [code(r.from), ", the old name of ", code(r.place)])],
-    ["Changes", changes.map(place => [code(place), /^tables\.[^.]+\.columns\.[^.]+$/.test(place) && ": its value is replaced in every row"])],
+    ["Changes", changes.filter(place => !converted.includes(place)).map(code)],
     ["Adds", adds.map(code)],
     ["Reads", passes.map(p => [`${p.all ? "" : "more than "}${plural(p.rows, "row")} of ${p.table}, for `, code(p.for.join(", "))])],
   ].filter(([, lines]) => lines.length);
@@ -32,11 +33,13 @@ export function planView({ adds = [], changes = [], drops = [], renames = [], re
       restorable && h("p", { class: "quiet" }, "From cluster format 3 on, ", code("lockstep schema restore"), " brings a table or column back for a day. ",
         adds.length > 0 && ["To rename instead, add ", code("renamed_from: OLD_NAME"), " under the new name."]),
       consent("drops", "Drop this data")),
+    converted.length > 0 && h("div", { class: "problem" }, h("h3", null, "It replaces values in every row"), list(converted.map(code)),
+      h("p", { class: "quiet" }, "The old values can't be restored. To keep them, compute a new column instead."), consent("converts", "Replace these values")),
     dependants.length > 0 && h("div", { class: "warning stack" }, h("h3", null, "It breaks what depends on the schema"),
       list([...dependants.map(d => d.detail), ...more ? [`${number(more)} more`] : []]), consent("breaks", "Break these")),
     warnings.length > 0 && h("div", { class: "warning" }, list(warnings)),
     facts.length > 0 && h("dl", { class: "facts" }, facts.map(([title, lines]) => [h("dt", null, title), h("dd", null, lines.map(line => h("div", null, line)))])),
-    !lost.length && !dependants.length && h("p", { class: "quiet" }, "It drops no data and breaks nothing."),
+    !lost.length && !converted.length && !dependants.length && h("p", { class: "quiet" }, "It drops no data and breaks nothing."),
   ];
 }
 
