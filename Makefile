@@ -10,6 +10,8 @@ EXAMPLES := $(sort $(dir $(wildcard ./testdata/*/*.go)))
 
 # Nothing needs C. With one setting, the programs, tests and linters share compiled packages.
 export CGO_ENABLED = 0
+# Your own context must not send a test's commands to a real cluster.
+export LOCKSTEP_CONTEXT = none
 
 .PHONY: build test test-slow clients client-packages console-libraries race race-check golden golden-arm64 chaos storm-check rollout-kills planted network sites mirror crashes day upgrade releases upgrade-releases model numeric billing witnesses lint vulnerabilities sbom monitoring alerts dist platforms windows bench bench-workloads bench-ratios bench-clients bench-parts bench-diff bench-check dev fmt
 

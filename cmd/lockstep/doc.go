@@ -19,6 +19,7 @@
 //	commands/placement  policy, task
 //	commands/access     auth, token, role, audit
 //	commands/cluster    group, node, partition, cluster, status, top, hold
+//	commands/setup      context, version
 //
 // These packages don't import each other. Package cli has what all of them use. The other folders
 // have the work of single commands, or what two subjects share.

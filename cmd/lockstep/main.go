@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/cobra/doc"
 	"github.com/spf13/pflag"
 
 	"lockstep/cmd/lockstep/cli"
@@ -22,7 +21,9 @@ import (
 	"lockstep/cmd/lockstep/commands/run"
 	"lockstep/cmd/lockstep/commands/schema"
 	"lockstep/cmd/lockstep/commands/services"
+	"lockstep/cmd/lockstep/commands/setup"
 	"lockstep/cmd/lockstep/commands/transfer"
+	"lockstep/cmd/lockstep/complete"
 	"lockstep/router/units"
 )
 
@@ -64,7 +65,7 @@ Exit codes: 0 done, 1 refused or aborted, 2 wrong usage, 3 unavailable (try agai
 	)
 	root.AddCommand(slices.Concat(
 		run.Commands(a), data.Commands(a), schema.Commands(a), transfer.Commands(a), mirrors.Commands(a), services.Commands(a),
-		backup.Commands(a), placement.Commands(a), access.Commands(a), cluster.Commands(a),
+		backup.Commands(a), placement.Commands(a), access.Commands(a), cluster.Commands(a), setup.Commands(a),
 	)...)
 	root.AddCommand(manCommand(a))
 	for _, c := range root.Commands() {
@@ -73,28 +74,9 @@ Exit codes: 0 done, 1 refused or aborted, 2 wrong usage, 3 unavailable (try agai
 		}
 	}
 	acceptUnits(root)
+	complete.Install(root)
+	cli.ListConnectionFlagsLast(root)
 	return root
-}
-
-// manCommand writes the manual pages of all commands, for packages.
-func manCommand(a *cli.App) *cobra.Command {
-	return &cobra.Command{
-		Use:    "man DIR",
-		Short:  "Write manual pages of all commands into a folder",
-		Hidden: true,
-		Args:   cobra.ExactArgs(1),
-		RunE: a.Runs(func(cmd *cobra.Command, args []string) error {
-			if err := os.MkdirAll(args[0], 0o755); err != nil {
-				return cli.Usagef("%w", err)
-			}
-			root := cmd.Root()
-			root.DisableAutoGenTag = true // keeps the pages reproducible
-			if err := doc.GenManTree(root, &doc.GenManHeader{Title: "LOCKSTEP", Section: "1", Source: "Lockstep", Manual: "Lockstep"}, args[0]); err != nil {
-				return fmt.Errorf("writing manual pages: %w", err)
-			}
-			return nil
-		}),
-	}
 }
 
 // crashByAbort makes panics in any goroutine, and runtime errors, end the process with SIGABRT.

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"testing"
@@ -21,7 +22,8 @@ type leakCheck struct{ *testing.M }
 
 func (m leakCheck) Run() int {
 	// Otherwise the status of all nodes would have a warning on a machine with a rather full disk.
-	if err := os.Setenv("LOCKSTEP_DISK_WARNING", "0"); err != nil {
+	// The developer's own context could send a test's commands to a real cluster.
+	if err := errors.Join(os.Setenv("LOCKSTEP_DISK_WARNING", "0"), os.Setenv("LOCKSTEP_CONTEXT", "none")); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		return 1
 	}

@@ -59,6 +59,10 @@ type Config struct {
 	// because anyone who can read it can use it.
 	Token string
 
+	// MayFetch, if set, is asked before Fetch sends anything to a base URL. Fetch is the only call
+	// that can bring the token and the certificate to others than Servers.
+	MayFetch func(server string) error
+
 	// UserAgent is the name of the program; empty means "lockstep-client".
 	UserAgent string
 

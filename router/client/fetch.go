@@ -10,6 +10,9 @@ import (
 // Fetch reads a path such as /metrics from one server, once. No other server can answer it.
 func (c *Client) Fetch(ctx context.Context, server, path string) ([]byte, error) {
 	base, err := c.base(server)
+	if err == nil && c.cfg.MayFetch != nil {
+		err = c.cfg.MayFetch(base)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -17,7 +17,8 @@ type App struct {
 	In      io.Reader
 	Out     io.Writer
 	Err     io.Writer
-	started bool // the command line was parsed, so errors are no longer usage errors
+	running *cobra.Command // its connection names the context in questions
+	started bool           // the command line was parsed, so errors are no longer usage errors
 }
 
 // New returns an app that protects terminals from the control characters in its output.
@@ -53,7 +54,7 @@ func (a *App) Execute(root *cobra.Command, args []string) int {
 // usage errors.
 func (a *App) Runs(f func(cmd *cobra.Command, args []string) error) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
-		a.started = true
+		a.started, a.running = true, cmd
 		return f(cmd, args)
 	}
 }

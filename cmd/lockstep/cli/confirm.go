@@ -30,10 +30,15 @@ func (a *App) Confirm(d *Destruction) error {
 	if d.Passing {
 		forGood = ""
 	}
-	if !person && d.NeedsYes {
-		return Usagef("this %s%s: give --yes to confirm", d.Does, forGood)
+	lower, upper, ask := "this ", "This ", "Type"
+	if name := ConnectionOf(a.running).ContextName(); name != "" {
+		lower, upper = "in the context "+name+", this ", "In the context "+name+", this "
+		ask = "The context is " + name + ". Type" // again, because a long list may come between
 	}
-	text := "This " + d.Does
+	if !person && d.NeedsYes {
+		return Usagef("%s%s: give --yes to confirm", lower+d.Does, forGood)
+	}
+	text := upper + d.Does
 	if d.Back == "" {
 		text += forGood
 	}
@@ -46,7 +51,7 @@ func (a *App) Confirm(d *Destruction) error {
 	if !person {
 		return nil
 	}
-	fmt.Fprintf(a.Err, "Type %s to continue: ", Plain(d.Name))
+	fmt.Fprintf(a.Err, "%s %s to continue: ", ask, Plain(d.Name))
 	var typed string
 	if _, err := fmt.Fscanln(a.In, &typed); err != nil || typed != d.Name {
 		return Usagef("nothing was done: %s was not typed", Plain(d.Name))

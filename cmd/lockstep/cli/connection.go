@@ -1,9 +1,11 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"os"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -23,10 +25,19 @@ type Connection struct {
 	quorumPatience   time.Duration
 	Files            cert.Files
 	Token, tokenFile string
+	hurried          bool
+
+	command     *cobra.Command // gets the warnings
+	contextName string         // in --context
+	choosing    sync.Once
+	used        usedContext
+	unusable    error
 }
 
-// AddFlags adds --server, --nearby, --timeout and the flags for certificates and tokens to a command.
+// AddFlags adds --context, --server, --nearby, --timeout and the flags for certificates and tokens to a command.
 func (c *Connection) AddFlags(cmd *cobra.Command) {
+	c.command = cmd
+	cmd.Flags().Var(contextFlag{c}, "context", "take what the other flags leave out from this `CONTEXT`, or none (LOCKSTEP_CONTEXT; default: the current one)")
 	cmd.Flags().StringVar(&c.servers, "server", "", "nodes to ask, `ADDR[,ADDR...]`, tried in turn (LOCKSTEP_SERVER; default "+defaultServer+")")
 	cmd.Flags().StringVar(&c.nearby, "nearby", "", "those of the servers that reads ask first, `ADDR[,ADDR...]`")
 	cmd.Flags().StringVar(&c.Files.CA, "cacert", "", "use HTTPS and trust the authority in `FILE` (LOCKSTEP_CACERT)")
@@ -37,66 +48,107 @@ func (c *Connection) AddFlags(cmd *cobra.Command) {
 	cmd.Flags().DurationVar(&c.Timeout, "timeout", client.DefaultTimeout, "how long to wait for an answer")
 }
 
-// Client creates a client from the flags and the environment.
+// givenServers returns the addresses in the flag or the variable, and which of them it was.
+func (c *Connection) givenServers() (source string, servers []string) {
+	if c.servers != "" {
+		return "--server", SplitList(c.servers)
+	}
+	return "LOCKSTEP_SERVER", SplitList(os.Getenv("LOCKSTEP_SERVER"))
+}
+
+// Client creates a client from the flags, the environment and the context.
 func (c *Connection) Client() (*client.Client, error) {
 	if c.Timeout <= 0 {
 		return nil, Usagef("--timeout: must be positive, for example 30s")
 	}
-	source, servers := "--server", c.servers
-	if servers == "" {
-		source, servers = "LOCKSTEP_SERVER", os.Getenv("LOCKSTEP_SERVER")
+	used, err := c.usedContext()
+	if err != nil {
+		return nil, err
 	}
-	if servers == "" {
-		servers = defaultServer
+	cfg := client.Config{Nearby: SplitList(c.nearby), Timeout: c.Timeout, UserAgent: "lockstep", QuorumPatience: c.quorumPatience}
+	source, servers := c.givenServers()
+	switch {
+	case c.servers != "" || os.Getenv("LOCKSTEP_SERVER") != "":
+		cfg.Servers = servers
+	case used.name != "":
+		source, cfg.Servers = "the context "+used.name, used.Servers
+		if c.nearby == "" {
+			cfg.Nearby = used.Nearby
+		}
+	default:
+		cfg.Servers = []string{defaultServer}
 	}
 	if c.nearby != "" {
 		source += ", --nearby"
 	}
-	settings, err := c.secure()
-	if err != nil {
+	if c.hurried {
+		cfg.AttemptTimeout, cfg.DialPatience = c.Timeout/3, c.Timeout/10
+	}
+	var lendsCert, lendsToken bool
+	if cfg.TLS, lendsCert, err = c.secure(used); err != nil {
 		return nil, err
 	}
-	token, err := c.FindToken()
-	if err != nil {
+	if cfg.Token, lendsToken, err = c.token(used); err != nil {
 		return nil, err
 	}
-	cl, err := client.New(client.Config{
-		TLS:       settings,
-		Token:     token,
-		Servers:   SplitList(servers),
-		Nearby:    SplitList(c.nearby),
-		Timeout:   c.Timeout,
-		UserAgent: "lockstep",
-
-		QuorumPatience: c.quorumPatience,
-	})
+	if lendsCert || lendsToken {
+		cfg.MayFetch = used.mayFetch(cfg.TLS != nil)
+	}
+	cl, err := client.New(cfg)
 	if err != nil {
 		return nil, Usagef("%s: %w", source, err)
 	}
 	return cl, nil
 }
 
-// secure returns the TLS configuration, or nil if no flag or variable names a file.
-func (c *Connection) secure() (*tls.Config, error) {
-	files := c.Files.OrNamed(os.Getenv)
+// secure returns the TLS configuration, or nil if nothing names a file. lent is true if the client
+// certificate is the context's.
+func (c *Connection) secure(used usedContext) (settings *tls.Config, lent bool, err error) {
+	given := c.Files.OrNamed(os.Getenv)
+	files, source := given, "--cacert, --cert, --key"
+	files.CA = cmp.Or(files.CA, used.CACert)
+	if lent = files.Cert == "" && files.Key == "" && used.Cert != ""; lent {
+		files.Cert, files.Key = used.Cert, used.Key
+	}
 	if files == (cert.Files{}) {
-		return nil, nil
+		return nil, false, nil
 	}
-	settings, err := cert.ForClient(files)
-	if err != nil {
-		return nil, Usagef("--cacert, --cert, --key: %w", err)
+	if files != given {
+		source += " of the context " + used.name
 	}
-	return settings, nil
+	if settings, err = cert.ForClient(files); err != nil {
+		return nil, false, Usagef("%s: %w", source, err)
+	}
+	return settings, lent, nil
 }
 
-// FindToken returns the token to send. Flags override the environment.
+// FindToken returns the token to send. Flags override the environment, which overrides the context.
 func (c *Connection) FindToken() (string, error) {
-	token, err := client.TokenOf(c.Token, c.tokenFile, os.Getenv)
+	used, err := c.usedContext()
 	if err != nil {
-		return "", Usagef("%w", err)
+		return "", err
 	}
-	return token, nil
+	token, _, err := c.token(used)
+	return token, err
 }
+
+// token is like FindToken. lent is true if the token is the context's.
+func (c *Connection) token(used usedContext) (token string, lent bool, err error) {
+	if used.TokenFile != "" && cmp.Or(c.Token, c.tokenFile, os.Getenv("LOCKSTEP_TOKEN"), os.Getenv("LOCKSTEP_TOKEN_FILE")) == "" {
+		if token, err = client.TokenOf("", used.TokenFile, os.Getenv); err != nil {
+			return "", false, Usagef("the context %s: %w: name another file with lockstep context set %[1]s --token-file FILE", used.name, err)
+		}
+		return token, true, nil
+	}
+	if token, err = client.TokenOf(c.Token, c.tokenFile, os.Getenv); err != nil {
+		return "", false, Usagef("%w", err)
+	}
+	return token, false, nil
+}
+
+// Hurry makes a command give up after limit. It moves on from a silent node in time, and doesn't wait
+// for nodes to start.
+func (c *Connection) Hurry(limit time.Duration) { c.Timeout, c.hurried = limit, true }
 
 // Context bounds a command by its --timeout.
 func (c *Connection) Context(cmd *cobra.Command) (context.Context, context.CancelFunc) {

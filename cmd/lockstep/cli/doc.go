@@ -10,6 +10,9 @@
 // slow, and get the common flags, a timeout and a progress line. Other commands use a [Connection]
 // and a [Format] directly. [App.Destroys] asks before something is lost.
 //
+// A [Connection] takes each setting from its flag, or else its variable, or else the context. The
+// context applies only if all addresses are its own.
+//
 // [App.Show] prints an answer as a [Table], or as the server's own document in JSON or YAML.
 // Terminals and tables get control characters only in escaped form, because data may contain them.
 //

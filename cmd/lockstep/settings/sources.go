@@ -135,7 +135,7 @@ func fromEnvironment(lookup func(string) (string, bool)) source {
 // UnknownVariables returns the LOCKSTEP_… variables that nothing reads. They are probably
 // misspelt.
 func UnknownVariables(environment []string) []string {
-	known := map[string]bool{"LOCKSTEP_CONFIG": true, "LOCKSTEP_SERVER": true, "LOCKSTEP_TOKEN": true, "LOCKSTEP_TOKEN_FILE": true, "LOCKSTEP_MIRROR_TO": true}
+	known := map[string]bool{"LOCKSTEP_CONFIG": true, "LOCKSTEP_CONTEXT": true, "LOCKSTEP_SERVER": true, "LOCKSTEP_TOKEN": true, "LOCKSTEP_TOKEN_FILE": true, "LOCKSTEP_MIRROR_TO": true}
 	for _, s := range definitions() {
 		known[s.variable()] = true
 	}

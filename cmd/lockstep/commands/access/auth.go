@@ -175,11 +175,11 @@ func authTable(a *cli.App, cmd *cobra.Command, w io.Writer, doc json.RawMessage)
 		text = "Authentication is on."
 	}
 	fmt.Fprintln(w, text)
+	token, _ := cli.ConnectionOf(cmd).FindToken() // the request would have failed
 	switch {
 	case e.Caller != nil:
 		fmt.Fprintf(w, "You are %s (%s).\n", e.Caller.Name, strings.Join(e.Caller.Roles, ", "))
-	case cmd.Flag("token").Value.String() != "", cmd.Flag("token-file").Value.String() != "",
-		os.Getenv("LOCKSTEP_TOKEN") != "", os.Getenv("LOCKSTEP_TOKEN_FILE") != "":
+	case token != "", cmd.Flag("token-file").Value.String() != "", os.Getenv("LOCKSTEP_TOKEN_FILE") != "": // a pipe is empty by now
 		fmt.Fprintln(w, "Your token is not known.")
 	default:
 		fmt.Fprintln(w, "You sent no token.")

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"os/exec"
 	"slices"
 	"strings"
@@ -128,7 +127,7 @@ func (f *restartFlags) restart(ctx context.Context, a *cli.App, run *rolling.Run
 	run.Exec = func(ctx context.Context, call rolling.Call) error {
 		cmd := exec.CommandContext(ctx, call.Words[0], call.Words[1:]...)
 		// The command gets the terminal itself, so that ssh and sudo can ask for a password.
-		cmd.Stdout, cmd.Stderr, cmd.Env = cli.Unescaped(a.Err), cli.Unescaped(a.Err), append(os.Environ(), call.Env...)
+		cmd.Stdout, cmd.Stderr, cmd.Env = cli.Unescaped(a.Err), cli.Unescaped(a.Err), append(f.conn.Environment(), call.Env...)
 		if cli.IsInteractive(a.In) {
 			cmd.Stdin = a.In
 		}

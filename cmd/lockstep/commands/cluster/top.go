@@ -3,9 +3,11 @@ package cluster
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"sync"
 	"time"
 
@@ -69,10 +71,11 @@ type top struct {
 
 // sample is the state of a cluster at one moment.
 type sample struct {
-	at     time.Time
-	status *client.Status
-	err    error                  // why there is no status
-	counts map[string]groupCounts // by node and group, as node/group
+	at      time.Time
+	status  *client.Status
+	err     error                  // why there is no status
+	counts  map[string]groupCounts // by node and group, as node/group
+	outside []string               // nodes that were not asked, because the context lacks their addresses
 }
 
 // groupCounts are a node's counters of a group.
@@ -101,15 +104,19 @@ func (t *top) poll(ctx context.Context) sample {
 			ctx, cancel := context.WithTimeout(ctx, min(t.timeout, 2*time.Second))
 			defer cancel()
 			text, err := t.client.Fetch(ctx, n.HTTP, "/metrics")
+			mu.Lock()
+			defer mu.Unlock()
+			if errors.Is(err, cli.ErrOutsideContext) {
+				g.outside = append(g.outside, n.HTTP)
+			}
 			if err != nil {
 				return // its part is missing, and its status says why
 			}
-			mu.Lock()
-			defer mu.Unlock()
 			readCounts(g.counts, n.Name, text)
 		})
 	}
 	asked.Wait()
+	slices.Sort(g.outside)
 	return g
 }
 

@@ -46,6 +46,10 @@ func frameOf(last, now *sample, width, height int) string {
 		r := ratesOf(g.Name, last, now)
 		add("%-14s %-10s %7s %6s %6s %10d  %s", cut(g.Name, 14), cut(g.Status, 10), r.perSecond, r.p50, r.most, g.Revision, replicasText(g))
 	}
+	if len(now.outside) > 0 {
+		add("")
+		lines = append(lines, wrap("The rates leave out "+cli.Plain(strings.Join(now.outside, ", "))+". Add them to the context's --server with lockstep context set.", width)...)
+	}
 	for _, t := range s.Troubles {
 		add("")
 		lines = append(lines, wrap(strings.ToUpper(t.Severity)+": "+t.What, width)...)

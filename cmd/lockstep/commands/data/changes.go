@@ -73,8 +73,8 @@ ends with an error. To continue, pass the last revision shown to --from.`,
 	form.AddFlag(c)
 	c.Flags().Int64Var(&from, "from", -1, "start after this `REVISION` (default: now)")
 	c.Flags().BoolVar(&o.Once, "once", false, "exit after the existing events")
-	c.Flags().StringSliceVar(&o.Tables, "tables", nil, "only changes of these tables")
-	c.Flags().StringSliceVar(&o.Topics, "topics", nil, "only messages on these topics")
+	c.Flags().StringSliceVar(&o.Tables, "tables", nil, "only changes of these `TABLES`")
+	c.Flags().StringSliceVar(&o.Topics, "topics", nil, "only messages on these `TOPICS`")
 	c.Flags().StringVar(&o.Where, "where", "", "only changes for which this `EXPRESSION` over table, op, key, old and new is true")
 	return c
 }

@@ -212,7 +212,7 @@ func writeTypes(name string, code []byte) error {
 // typesCommandLine returns the command that writes the file. It has no token, because CI logs it.
 func typesCommandLine(cmd *cobra.Command, args []string) string {
 	words := append(strings.Fields(cmd.CommandPath()), args...)
-	for _, name := range []string{"file", "lang", "package", "out", "server", "cacert", "cert", "key", "token-file"} {
+	for _, name := range []string{"file", "lang", "package", "out", "context", "server", "cacert", "cert", "key", "token-file"} {
 		if flag := cmd.Flag(name); flag.Changed {
 			words = append(words, "--"+name, flag.Value.String())
 		}

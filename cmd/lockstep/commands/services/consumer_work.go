@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -65,7 +66,7 @@ SIGTERM, and SIGKILL two seconds later. If a command succeeds, they keep running
 			defer stop()
 			context.AfterFunc(ctx, stop) // a second signal ends the program at once
 			o.OnError = func(err error) { fmt.Fprintln(a.Err, "lockstep:", cli.Plain(err.Error())) }
-			return consumerOf(cl, args).Work(ctx, o, commandHandler(a, guard, args[3:]))
+			return consumerOf(cl, args).Work(ctx, o, commandHandler(a, guard, args[3:], conn.Environment()))
 		}),
 	}
 	conn.AddFlags(c)
@@ -75,11 +76,11 @@ SIGTERM, and SIGKILL two seconds later. If a command succeeds, they keep running
 	return c
 }
 
-func commandHandler(a *cli.App, guard *tasks.Guard, argv []string) client.Handler {
+func commandHandler(a *cli.App, guard *tasks.Guard, argv, env []string) client.Handler {
 	return func(ctx context.Context, d *client.Delivery) error {
 		cmd := exec.CommandContext(ctx, argv[0], argv[1:]...)
 		cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(string(d.Value)+"\n"), a.Out, a.Err
-		cmd.Env = append(os.Environ(), "MESSAGE_ID="+d.ID, "MESSAGE_KEY="+d.Key, "MESSAGE_ATTEMPT="+strconv.Itoa(d.Attempt))
+		cmd.Env = append(slices.Clip(env), "MESSAGE_ID="+d.ID, "MESSAGE_KEY="+d.Key, "MESSAGE_ATTEMPT="+strconv.Itoa(d.Attempt))
 		return guard.Run(cmd)
 	}
 }

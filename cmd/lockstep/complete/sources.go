@@ -1,0 +1,240 @@
+package complete
+
+import (
+	"context"
+	"encoding/json"
+	"regexp"
+	"slices"
+	"strings"
+
+	"lockstep/cmd/lockstep/cli"
+	"lockstep/cmd/lockstep/contexts"
+	"lockstep/router/client"
+)
+
+// source lists the names for a placeholder. It has no error: a shell could not show it.
+type source struct {
+	names func(context.Context, request) []string
+	list  bool // the value is several names with commas
+	local bool // it needs no cluster
+}
+
+func sourceOf(placeholder string) (source, bool) {
+	switch placeholder {
+	case "GROUP", "GROUP[@REVISION]", "TO_GROUP", "SOURCE":
+		return source{names: groups}, true
+	case "GROUP@REVISION":
+		return source{names: followedBy("@", groups)}, true
+	case "PROCEDURE":
+		return source{names: procedures}, true
+	case "NAME=TEXT": // it also offers NAME:=JSON
+		return source{names: params}, true
+	case "TABLE", "TABLES":
+		return source{names: tables, list: placeholder == "TABLES"}, true
+	case "TABLE[.COLUMN]":
+		return source{names: drops}, true
+	case "TOPIC", "TOPICS":
+		return source{names: topics, list: placeholder == "TOPICS"}, true
+	case "CONSUMER":
+		return source{names: consumers}, true
+	case "NODE", "NODES":
+		return source{names: nodes, list: placeholder == "NODES"}, true
+	case "NODE=STATUS":
+		return source{names: followedBy("=", nodes)}, true
+	case "TASK":
+		return source{names: tasks}, true
+	case "MIRROR":
+		return source{names: mirrors}, true
+	case "POLICY":
+		return source{names: policies}, true
+	case "ROLE":
+		return source{names: roles}, true
+	case "CONTEXT":
+		return source{names: contextNames, local: true}, true
+	}
+	return source{}, false
+}
+
+// given returns the argument for one of these placeholders, or "".
+func (r request) given(placeholders ...string) string {
+	return argument(formsOf(r.cmd), r.args, placeholders...)
+}
+
+// group returns the group that the command line names, or "".
+func (r request) group() string {
+	name := r.given("GROUP", "SOURCE")
+	if f := r.cmd.Flag("group"); name == "" && f != nil {
+		return f.Value.String()
+	}
+	return name
+}
+
+func each[T any](items []T, name func(T) string) (names []string) {
+	for _, item := range items {
+		names = append(names, name(item))
+	}
+	return names
+}
+
+// named returns the names in a list of an answer. Its items are names, or objects with a name.
+func named(doc json.RawMessage, list, field string) (names []string) {
+	var answer map[string]json.RawMessage
+	var items []any
+	if json.Unmarshal(doc, &answer) != nil || json.Unmarshal(answer[list], &items) != nil {
+		return nil
+	}
+	for _, item := range items {
+		if object, ok := item.(map[string]any); ok {
+			item = object[field]
+		}
+		if name, ok := item.(string); ok {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+func groups(ctx context.Context, r request) []string {
+	doc, _ := r.client.Groups(ctx)
+	return named(doc, "groups", "name")
+}
+
+func nodes(ctx context.Context, r request) []string {
+	status, err := r.client.Status(ctx) // it needs no majority, and nodes matter most without one
+	if err != nil {
+		return nil
+	}
+	return each(status.Nodes, func(n client.NodeStatus) string { return n.Name })
+}
+
+// followedBy adds a sign to each name, after which the user goes on typing.
+func followedBy(sign string, names func(context.Context, request) []string) func(context.Context, request) []string {
+	return func(ctx context.Context, r request) []string {
+		return each(names(ctx, r), func(name string) string { return name + sign })
+	}
+}
+
+func tasks(ctx context.Context, r request) []string {
+	list, _, _ := r.client.Tasks(ctx, r.group())
+	return each(list, func(t client.Task) string { return t.Task })
+}
+
+func mirrors(ctx context.Context, r request) []string {
+	list, _, _ := r.client.Tasks(ctx, "")
+	list = slices.DeleteFunc(list, func(t client.Task) bool { return len(t.Mirror) == 0 })
+	return each(list, func(t client.Task) string { return t.Task })
+}
+
+func policies(ctx context.Context, r request) []string {
+	list, _, _ := r.client.Policies(ctx)
+	return each(list, func(p client.Policy) string { return p.Policy })
+}
+
+func roles(ctx context.Context, r request) []string {
+	doc, _ := r.client.Roles(ctx)
+	if r.cmd.Parent().Name() == "role" { // its commands handle only defined roles
+		return named(doc, "roles", "role")
+	}
+	return append(named(doc, "builtin", ""), named(doc, "roles", "role")...)
+}
+
+func contextNames(context.Context, request) []string {
+	f, err := contexts.Load()
+	if err != nil {
+		return nil
+	}
+	return f.Names()
+}
+
+// tables doesn't use the schema, which a caller with a narrow role may not read.
+func tables(ctx context.Context, r request) []string {
+	if r.group() == "" {
+		return nil
+	}
+	doc, _ := r.client.TablesAsWritten(ctx, r.group(), client.ReadOptions{})
+	return cli.Keys(doc, "tables")
+}
+
+func drops(ctx context.Context, r request) []string {
+	list, _ := r.client.Drops(ctx, r.group())
+	return each(list, func(d client.Drop) string { return d.Name })
+}
+
+func (r request) topics(ctx context.Context) []client.TopicInfo {
+	if r.group() == "" {
+		return nil
+	}
+	list, _ := r.client.Topics(ctx, r.group())
+	return list.Topics
+}
+
+func topics(ctx context.Context, r request) []string {
+	return each(r.topics(ctx), func(t client.TopicInfo) string { return t.Name })
+}
+
+func consumers(ctx context.Context, r request) []string {
+	for _, t := range r.topics(ctx) {
+		if t.Name == r.given("TOPIC") {
+			return each(t.Consumers, func(c client.ConsumerInfo) string { return c.Name })
+		}
+	}
+	return nil
+}
+
+// signature is what the server derives from a procedure.
+type signature struct {
+	Params    map[string]string `json:"params"`
+	ReadsOnly bool              `json:"reads_only"`
+	Private   bool              `json:"private"`
+}
+
+// schema returns the group's schema in its written order, and its procedures.
+func (r request) schema(ctx context.Context) (json.RawMessage, map[string]signature) {
+	var typed struct {
+		Derived struct {
+			Procedures map[string]signature `json:"procedures"`
+		} `json:"derived"`
+	}
+	s, err := r.client.SchemaAsWritten(ctx, r.group(), true)
+	if err != nil || json.Unmarshal(s.Document, &typed) != nil {
+		return nil, nil
+	}
+	return s.Document, typed.Derived.Procedures
+}
+
+func procedures(ctx context.Context, r request) []string {
+	doc, all := r.schema(ctx)
+	return slices.DeleteFunc(cli.Keys(doc, "procedures"), func(name string) bool {
+		return all[name].Private || r.cmd.Name() == "query" && !all[name].ReadsOnly
+	})
+}
+
+var (
+	// typeName matches the start of a type. An object has none.
+	typeName = regexp.MustCompile(`^[a-z]+`)
+	// textTypes are written as strings in JSON.
+	textTypes = []string{"string", "bytes", "timestamp", "duration", "date", "decimal"}
+)
+
+// params offers the params that are still missing, each with = or := as its type needs.
+func params(ctx context.Context, r request) (offers []string) {
+	procedure := r.given("PROCEDURE")
+	if procedure == "" {
+		return nil
+	}
+	doc, all := r.schema(ctx)
+	for _, name := range cli.Keys(doc, "procedures", procedure, "params") {
+		if slices.ContainsFunc(r.args, func(arg string) bool { return strings.HasPrefix(arg, name+"=") || strings.HasPrefix(arg, name+":=") }) {
+			continue
+		}
+		switch kind := typeName.FindString(all[procedure].Params[name]); {
+		case slices.Contains(textTypes, kind):
+			offers = append(offers, name+"=\t"+kind)
+		case kind == "":
+			offers = append(offers, name+":=\tobject")
+		default:
+			offers = append(offers, name+":=\t"+kind)
+		}
+	}
+	return offers
+}

@@ -1,0 +1,134 @@
+package main
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"lockstep/cmd/lockstep/cli"
+	"lockstep/cmd/lockstep/complete"
+	"lockstep/txlog/testkit/wait"
+)
+
+// commandsBelow returns a command and all visible ones below it.
+func commandsBelow(c *cobra.Command) []*cobra.Command {
+	all := []*cobra.Command{c}
+	for _, sub := range c.Commands() {
+		if sub.IsAvailableCommand() {
+			all = append(all, commandsBelow(sub)...)
+		}
+	}
+	return all
+}
+
+func TestEveryNameInACommandIsCompleted(t *testing.T) {
+	// These are free text, new names, files, or things that can't be listed cheaply.
+	free := strings.Fields(`ARGUMENT COMMAND DOCUMENT FILE FOLDER ID KEY=VALUE NAME NAME:=JSON NEW OLD PATH PREFIX SITE STATEMENT VALUE VERSION`)
+	// These name something new.
+	exceptions := []string{"lockstep restore --group"}
+	subject := regexp.MustCompile(`(?i)^(group|procedure|table|topic|node|task|polic(y|ie))s?\b`)
+	for _, c := range commandsBelow(newRoot(&cli.App{})) {
+		if cli.ConnectionOf(c) == nil {
+			continue
+		}
+		for _, word := range complete.Placeholders(c) {
+			if c.ValidArgsFunction == nil || !complete.Knows(c, word) && !slices.Contains(free, word) {
+				t.Errorf("%s: %s is not completed: use a placeholder of complete.sourceOf, or add one", c.CommandPath(), word)
+			}
+		}
+		c.Flags().VisitAll(func(f *pflag.Flag) {
+			placeholder, _ := pflag.UnquoteUsage(f)
+			names := subject.MatchString(placeholder) || subject.MatchString(f.Name) && strings.HasPrefix(f.Value.Type(), "string") && placeholder != "FILE"
+			if _, has := c.GetFlagCompletionFunc(f.Name); names && !has && !slices.Contains(exceptions, c.CommandPath()+" --"+f.Name) {
+				t.Errorf("%s --%s is not completed: put a placeholder such as `GROUP` into its text", c.CommandPath(), f.Name)
+			}
+		})
+	}
+}
+
+// offered returns the offers for a line without their descriptions, and the directive for the shell.
+func offered(t *testing.T, line string) string {
+	out, _ := inProcess(t, 0, append([]string{cobra.ShellCompNoDescRequestCmd}, strings.Split(line, " ")...)...)
+	return strings.Join(strings.Fields(out), " ")
+}
+
+// awaitOffers asks repeatedly, because a busy machine may miss the limit of two seconds.
+func awaitOffers(t *testing.T, line, want string) {
+	t.Helper()
+	wait.Until(t, fmt.Sprintf("%q offers %q", line, want), func() (string, bool) {
+		got := offered(t, line)
+		return got, got == want
+	})
+}
+
+func TestCompletionOffersTheNamesOfACluster(t *testing.T) {
+	dir := withOwnContexts(t)
+	_, info := startDev(t, "--nodes", "1", "--copies", "1", "--port", fmt.Sprint(freePort(t, 1)), "--data", t.TempDir(), "--group", "shop", "--schema", writeFileIn(t, dir, "schema.yaml", `
+tables:
+  orders: {key: [id], columns: {id: {type: string}}}
+  items: {key: [id], columns: {id: {type: string}}}
+topics:
+  mail: {value: string}
+procedures:
+  pay:
+    params: {to: string, amount: int, at: timestamp, from: string}
+    steps: [{insert: {table: orders, row: {id: params.to}}}]
+  look: {return: "1"}
+  hidden: {private: true, return: "1"}
+`))
+	inProcess(t, 0, "context", "set", "local", "--server", addresses(info))
+	inProcess(t, 0, "context", "use", "local")
+	inProcess(t, 0, "policy", "apply", writeFileIn(t, dir, "policy.yaml", "policy: anywhere\ntask: primary\n"))
+	inProcess(t, 0, "consumer", "create", "shop", "mail", "senders")
+	for _, c := range [][2]string{
+		{"tx ", "shop :4"},
+		{"tx shop ", "pay look :4"},
+		{"query shop ", "look :4"},
+		{"tx shop pay ", "to= amount:= at= from= :38"},
+		{"tx shop pay amount:=3 to=a ", "at= from= :38"},
+		{"tx shop pay am", "amount:= :38"},
+		{"tx shop pay to=", ":4"},
+		{"schema run shop pay --over o", "orders :4"},
+		{"changes shop --tables orders,", "orders,items :4"},
+		{"changes shop --topics=", "mail :4"},
+		{"import shop i", "items :4"},
+		{"import shop items ", ":0"},
+		{"schema check ", "shop :0"},
+		{"schema types ", "shop :4"},
+		{"consumer work shop mail ", "senders :4"},
+		{"group handover shop --to ", "n1 :4"},
+		{"cluster restart ", "n1 :4"},
+		{"cluster restart n1 ", ":4"},
+		{"task get --group shop pr", "primary :4"},
+		{"task run ", "verify backup :4"},
+		{"policy delete ", "anywhere :4"},
+		{"group create ", ":4"},
+		{"context use ", "local none :4"},
+		{"status --context ", "local :4"},
+		{"status -o j", "json :4"},
+	} {
+		awaitOffers(t, c[0], c[1])
+	}
+}
+
+func TestCompletionTrustsNoServer(t *testing.T) {
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != "/v1/groups" {
+			<-r.Context().Done()
+			return
+		}
+		fmt.Fprint(w, `{"groups": ["$(id)", "a;b", "a b", "a\nb", "a\n", "a\u001b[2J", "a\t$(id)", "--yes", ":0", "*", "a'", "a\u202e", "good"]}`)
+	}))
+	defer s.Close()
+	awaitOffers(t, "tx --server "+s.URL+" ", "good :4")
+	if got := offered(t, "node get --timeout 1h --server "+s.URL+" "); got != ":4" {
+		t.Errorf("a silent server: %q", got)
+	}
+}
