@@ -30,7 +30,7 @@ func commandsBelow(c *cobra.Command) []*cobra.Command {
 
 func TestEveryNameInACommandIsCompleted(t *testing.T) {
 	// These are free text, new names, files, or things that can't be listed cheaply.
-	free := strings.Fields(`ARGUMENT COMMAND DOCUMENT FILE FOLDER ID KEY=VALUE NAME NAME:=JSON NEW OLD PATH PREFIX SITE STATEMENT VALUE VERSION`)
+	free := strings.Fields(`ARGUMENT COMMAND DOCUMENT FILE FOLDER ID KEY=VALUE NAME NAME:=JSON NEW OFFSET OLD PATH PREFIX RECEIPT SITE STATEMENT VALUE VERSION`)
 	// These name something new.
 	exceptions := []string{"lockstep restore --group"}
 	subject := regexp.MustCompile(`(?i)^(group|procedure|table|topic|node|task|polic(y|ie))s?\b`)
@@ -78,7 +78,7 @@ topics:
   mail: {value: string}
 procedures:
   pay:
-    params: {to: string, amount: int, at: timestamp, from: string}
+    params: {to: string, amount: int, "at?": timestamp, from: string, tags: [string]}
     steps: [{insert: {table: orders, row: {id: params.to}}}]
   look: {return: "1"}
   hidden: {private: true, return: "1"}
@@ -86,13 +86,16 @@ procedures:
 	inProcess(t, 0, "context", "set", "local", "--server", addresses(info))
 	inProcess(t, 0, "context", "use", "local")
 	inProcess(t, 0, "policy", "apply", writeFileIn(t, dir, "policy.yaml", "policy: anywhere\ntask: primary\n"))
-	inProcess(t, 0, "consumer", "create", "shop", "mail", "senders")
+	inProcess(t, 0, "consumer", "put", "shop", "mail", "senders")
+	if t.Failed() {
+		return
+	}
 	for _, c := range [][2]string{
 		{"tx ", "shop :4"},
 		{"tx shop ", "pay look :4"},
 		{"query shop ", "look :4"},
-		{"tx shop pay ", "to= amount:= at= from= :38"},
-		{"tx shop pay amount:=3 to=a ", "at= from= :38"},
+		{"tx shop pay ", "to= amount:= at= from= tags:= :38"},
+		{"tx shop pay amount:=3 to=a ", "at= from= tags:= :38"},
 		{"tx shop pay am", "amount:= :38"},
 		{"tx shop pay to=", ":4"},
 		{"schema run shop pay --over o", "orders :4"},

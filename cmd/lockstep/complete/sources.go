@@ -1,6 +1,7 @@
 package complete
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"regexp"
@@ -120,9 +121,11 @@ func tasks(ctx context.Context, r request) []string {
 }
 
 func mirrors(ctx context.Context, r request) []string {
-	list, _, _ := r.client.Tasks(ctx, "")
-	list = slices.DeleteFunc(list, func(t client.Task) bool { return len(t.Mirror) == 0 })
-	return each(list, func(t client.Task) string { return t.Task })
+	status, err := r.client.Status(ctx)
+	if err != nil {
+		return nil
+	}
+	return named(status.Raw, "mirrors", "mirror")
 }
 
 func policies(ctx context.Context, r request) []string {
@@ -210,7 +213,7 @@ func procedures(ctx context.Context, r request) []string {
 }
 
 var (
-	// typeName matches the start of a type. An object has none.
+	// typeName matches the start of a type. An object or a list has none.
 	typeName = regexp.MustCompile(`^[a-z]+`)
 	// textTypes are written as strings in JSON.
 	textTypes = []string{"string", "bytes", "timestamp", "duration", "date", "decimal"}
@@ -223,15 +226,17 @@ func params(ctx context.Context, r request) (offers []string) {
 		return nil
 	}
 	doc, all := r.schema(ctx)
-	for _, name := range cli.Keys(doc, "procedures", procedure, "params") {
+	types := all[procedure].Params
+	for _, written := range cli.Keys(doc, "procedures", procedure, "params") {
+		name := strings.TrimSuffix(written, "?") // it is optional
 		if slices.ContainsFunc(r.args, func(arg string) bool { return strings.HasPrefix(arg, name+"=") || strings.HasPrefix(arg, name+":=") }) {
 			continue
 		}
-		switch kind := typeName.FindString(all[procedure].Params[name]); {
+		switch kind := typeName.FindString(cmp.Or(types[written], types[name])); {
 		case slices.Contains(textTypes, kind):
 			offers = append(offers, name+"=\t"+kind)
 		case kind == "":
-			offers = append(offers, name+":=\tobject")
+			offers = append(offers, name+":=\tJSON")
 		default:
 			offers = append(offers, name+":=\t"+kind)
 		}
