@@ -232,6 +232,8 @@ bench-parts:
 bench-diff:
 	@BASE="$(BASE)" .ci/bench-diff
 
+# It warns if the current context leads elsewhere.
+dev: LOCKSTEP_CONTEXT =
 dev: build
 	bin/lockstep dev
 

@@ -1,12 +1,14 @@
 package main
 
 import (
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"regexp"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/spf13/cobra"
@@ -14,6 +16,7 @@ import (
 
 	"lockstep/cmd/lockstep/cli"
 	"lockstep/cmd/lockstep/complete"
+	"lockstep/router/api"
 	"lockstep/txlog/testkit/wait"
 )
 
@@ -70,7 +73,9 @@ func awaitOffers(t *testing.T, line, want string) {
 
 func TestCompletionOffersTheNamesOfACluster(t *testing.T) {
 	dir := withOwnContexts(t)
-	_, info := startDev(t, "--nodes", "1", "--copies", "1", "--port", fmt.Sprint(freePort(t, 1)), "--data", t.TempDir(), "--group", "shop", "--schema", writeFileIn(t, dir, "schema.yaml", `
+	inProcess(t, 0, "context", "set", "prod", "--server", newDoorman(t, false).URL)
+	inProcess(t, 0, "context", "use", "prod")
+	p, info := startDev(t, "--nodes", "1", "--copies", "1", "--port", fmt.Sprint(freePort(t, 1)), "--data", t.TempDir(), "--group", "shop", "--schema", writeFileIn(t, dir, "schema.yaml", `
 tables:
   orders: {key: [id], columns: {id: {type: string}}}
   items: {key: [id], columns: {id: {type: string}}}
@@ -87,6 +92,7 @@ procedures:
 	inProcess(t, 0, "context", "use", "local")
 	inProcess(t, 0, "policy", "apply", writeFileIn(t, dir, "policy.yaml", "policy: anywhere\ntask: primary\n"))
 	inProcess(t, 0, "consumer", "put", "shop", "mail", "senders")
+	inProcess(t, 0, "role", "apply", writeFileIn(t, dir, "role.yaml", "role: teller\ngroup: shop\ncall: [{procedure: pay}]\n"))
 	if t.Failed() {
 		return
 	}
@@ -112,13 +118,34 @@ procedures:
 		{"task get --group shop pr", "primary :4"},
 		{"task run ", "verify backup :4"},
 		{"policy delete ", "anywhere :4"},
+		{"role get ", "teller :4"},
+		{"token create me --role t", "teller :4"},
+		{"token create me --role ad", "admin :4"},
 		{"group create ", ":4"},
-		{"context use ", "local none :4"},
-		{"status --context ", "local :4"},
+		{"context use ", "local prod none :4"},
+		{"status --context l", "local :4"},
 		{"status -o j", "json :4"},
 	} {
 		awaitOffers(t, c[0], c[1])
 	}
+	inProcess(t, 0, "schema", "apply", "shop", "--yes", writeFileIn(t, dir, "less.yaml", `
+tables: {orders: {key: [id], columns: {id: {type: string}}}}
+topics: {mail: {value: string}}
+procedures: {pay: {return: "1"}}
+`))
+	awaitOffers(t, "schema restore shop ", "items :4")
+	if code := p.end(syscall.SIGTERM); code != 0 {
+		t.Errorf("dev: exit code %d", code)
+	}
+	wantParts(t, p.errs.String(), "your commands go to the context prod", "export LOCKSTEP_SERVER="+addresses(info))
+}
+
+func TestCompletionOffersMirrors(t *testing.T) {
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		_ = json.NewEncoder(w).Encode(api.ClusterStatus{Mirrors: []api.MirrorStatus{{Mirror: "reports"}}})
+	}))
+	defer s.Close()
+	awaitOffers(t, "mirror pause --server "+s.URL+" ", "reports :4")
 }
 
 func TestCompletionTrustsNoServer(t *testing.T) {

@@ -94,6 +94,10 @@ func TestAContextsCredentialsGoOnlyToItsOwnAddresses(t *testing.T) {
 	inProcess(t, 0, "context", "set", "prod", "--server", address, "--cacert", ca, "--cert", "certs/me.crt", "--key", "certs/me.key", "--token-file", "token")
 	inProcess(t, 0, "context", "use", "prod")
 	t.Chdir(t.TempDir())
+	nobody, err := ports.TakeAddress()
+	if err != nil {
+		t.Fatal(err)
+	}
 	for _, c := range []struct {
 		name, variable, line string
 		code                 int
@@ -113,6 +117,9 @@ func TestAContextsCredentialsGoOnlyToItsOwnAddresses(t *testing.T) {
 		{name: "contradiction", variable: "LOCKSTEP_SERVER=" + other.URL, line: "version --context prod", code: 2, says: "unset the variable"},
 		{name: "misspelt", variable: "LOCKSTEP_CONTEXT=prd", line: "version", code: 2, says: `LOCKSTEP_CONTEXT: there is no context "prd": choose one of prod`},
 		{name: "empty", line: "version --context=", code: 2, says: "give the name of a context"},
+		{name: "empty server", line: "version --server=", code: 2, says: "--server is empty"},
+		{name: "bundle", line: "debug bundle --debug " + nobody, own: "token=secret+cert", says: other.URL + " was not asked"},
+		{name: "way back", line: "policy delete p --cacert CA --server " + other.URL, other: "token=", says: "the same --context or --server"},
 		{name: "discovered", line: "top --once --every 100ms", own: "token=secret+cert", says: "The rates leave out " + other.URL},
 		{name: "question", line: "policy delete p", own: "token=secret+cert", says: "In the context prod, this deletes the policy p"},
 	} {
@@ -120,7 +127,7 @@ func TestAContextsCredentialsGoOnlyToItsOwnAddresses(t *testing.T) {
 			if name, value, ok := strings.Cut(c.variable, "="); ok {
 				t.Setenv(name, value)
 			}
-			args := strings.Fields(c.line)
+			args := append(strings.Fields(c.line), "--timeout", "1m") // version's own is too short for a busy machine
 			if i := slices.Index(args, "CA"); i >= 0 {
 				args[i] = ca
 			}
@@ -140,6 +147,9 @@ func TestACommandKeepsItsContext(t *testing.T) {
 	dir := withOwnContexts(t)
 	inProcess(t, 0, "context", "set", "a", "--server", "127.0.0.1:1", "--token-file", writeFileIn(t, dir, "token", "secret of a"))
 	inProcess(t, 0, "context", "set", "b", "--server", "127.0.0.1:2")
+	if env := new(cli.Connection).Environment(); env[len(env)-1] != "LOCKSTEP_CONTEXT=none" {
+		t.Error("the programs of a command without a context would follow the current one")
+	}
 	inProcess(t, 0, "context", "use", "a")
 	var conn cli.Connection
 	conn.AddFlags(&cobra.Command{})

@@ -31,7 +31,8 @@ func (a *App) Confirm(d *Destruction) error {
 		forGood = ""
 	}
 	lower, upper, ask := "this ", "This ", "Type"
-	if name := ConnectionOf(a.running).ContextName(); name != "" {
+	conn := ConnectionOf(a.running)
+	if name := conn.ContextName(); name != "" {
 		lower, upper = "in the context "+name+", this ", "In the context "+name+", this "
 		ask = "The context is " + name + ". Type" // again, because a long list may come between
 	}
@@ -48,6 +49,9 @@ func (a *App) Confirm(d *Destruction) error {
 		text += "."
 	}
 	fmt.Fprintln(a.Err, strings.TrimSuffix(text+"\n"+d.Back, "\n"))
+	if conn != nil && strings.Contains(d.Back, "lockstep ") && conn.ContextName() != ContextApartFrom() {
+		fmt.Fprintln(a.Err, "Give that command the same --context or --server, or it may reach another cluster.")
+	}
 	if !person {
 		return nil
 	}

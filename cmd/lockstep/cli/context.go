@@ -41,8 +41,7 @@ func ConnectionOf(cmd *cobra.Command) *Connection {
 // usedContext is the context of a command. It is empty if none applies.
 type usedContext struct {
 	contexts.Context
-	name       string
-	overridden bool // one was chosen, but the command goes elsewhere
+	name string
 }
 
 // usedContext chooses the context once. Otherwise a change of the current one, while a question
@@ -60,7 +59,7 @@ func (c *Connection) chooseContext() (usedContext, error) {
 	named := name != ""
 	// A task has the rights of its role, not those of the user who runs its node.
 	if name == contexts.None || !named && os.Getenv("LOCKSTEP_TASK") != "" {
-		return usedContext{overridden: true}, nil
+		return usedContext{}, nil
 	}
 	source, servers := c.givenServers()
 	file, err := contexts.Load()
@@ -82,6 +81,8 @@ func (c *Connection) chooseContext() (usedContext, error) {
 	owns := func(server string) bool { return found.Owns(server, secure) }
 	i := slices.IndexFunc(servers, func(server string) bool { return !owns(server) })
 	switch {
+	case i < 0 && !named && len(servers) == 0 && c.command != nil && c.command.Flags().Changed("server"): // an unset variable in a script
+		return usedContext{}, Usagef("--server is empty: give an address, or leave it out to use the current context %s", name)
 	case i < 0:
 		return usedContext{Context: found, name: name}, nil
 	case c.contextName != "" && c.servers == "": // a forgotten variable must not redirect a command that names its cluster
@@ -89,7 +90,7 @@ func (c *Connection) chooseContext() (usedContext, error) {
 	case named || slices.ContainsFunc(servers, owns):
 		c.warnf("the context %s is not used, because %s has %s, which is not one of its addresses", name, source, servers[i])
 	}
-	return usedContext{overridden: true}, nil
+	return usedContext{}, nil
 }
 
 func (c *Connection) warnf(format string, args ...any) {
@@ -104,6 +105,16 @@ func (c *Connection) ContextName() string {
 		return ""
 	}
 	used, _ := c.usedContext() // Client reports the error
+	return used.name
+}
+
+// ContextApartFrom returns the context that a command without flags would use, unless it has one of
+// these addresses. Otherwise it returns "".
+func ContextApartFrom(servers ...string) string {
+	used, _ := new(Connection).usedContext()
+	if slices.ContainsFunc(servers, func(server string) bool { return used.Owns(server, used.Secure()) }) {
+		return ""
+	}
 	return used.name
 }
 
@@ -124,9 +135,5 @@ func (u usedContext) mayFetch(secure bool) func(server string) error {
 // Environment returns the variables for a program that the command starts. If that runs lockstep, it
 // gets the same context, or none, instead of the current one. It never gets the token itself.
 func (c *Connection) Environment() []string {
-	used, _ := c.usedContext()
-	if used.name == "" && !used.overridden {
-		return os.Environ()
-	}
-	return append(os.Environ(), contexts.Variable+"="+cmp.Or(used.name, contexts.None))
+	return append(os.Environ(), contexts.Variable+"="+cmp.Or(c.ContextName(), contexts.None))
 }

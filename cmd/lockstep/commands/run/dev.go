@@ -136,6 +136,10 @@ func runDev(ctx context.Context, a *cli.App, o dev.Options, schemaFile string, a
 	if err := announce(a, c, asJSON, o, took); err != nil {
 		return errors.Join(err, c.Stop())
 	}
+	servers := addressesOf(c.Info())
+	if name := cli.ContextApartFrom(servers...); name != "" {
+		o.Notice("your commands go to the context " + name + ". To reach this cluster: export LOCKSTEP_SERVER=" + strings.Join(servers, ","))
+	}
 	<-ctx.Done()
 	if !asJSON {
 		o.Notice("stopping the nodes; a second Ctrl-C kills them")
@@ -232,6 +236,13 @@ func printCluster(w io.Writer, c *dev.Cluster, withBank bool, took time.Duration
 	return err
 }
 
+func addressesOf(info dev.Info) (servers []string) {
+	for _, n := range info.Nodes {
+		servers = append(servers, n.HTTP)
+	}
+	return servers
+}
+
 // bankRequests returns sample requests for the bank example. They use different nodes, to show
 // that any node accepts any request.
 func bankRequests(info dev.Info) string {
@@ -248,11 +259,7 @@ func bankRequests(info dev.Info) string {
 	fmt.Fprintf(&b, "  curl -X POST %s/query -H 'Content-Type: application/json' -d '%s'\n", node(1),
 		`{"procedure": "balance", "params": {"id": "bob"}}`)
 	b.WriteString("\nKill the primary, keep writing, restart it, and compare the copies:\n\n")
-	servers := make([]string, len(info.Nodes))
-	for i, n := range info.Nodes {
-		servers[i] = n.HTTP
-	}
-	fmt.Fprintf(&b, "  export LOCKSTEP_SERVER=%s\n", strings.Join(servers, ","))
+	fmt.Fprintf(&b, "  export LOCKSTEP_SERVER=%s\n", strings.Join(addressesOf(info), ","))
 	b.WriteString("  lockstep status\n")
 	victim := dev.PrimaryOf(info)
 	fmt.Fprintf(&b, "  kill -9 %d\n", victim.PID)
