@@ -30,10 +30,16 @@ func (a *App) Confirm(d *Destruction) error {
 	if d.Passing {
 		forGood = ""
 	}
-	if !person && d.NeedsYes {
-		return Usagef("this %s%s: give --yes to confirm", d.Does, forGood)
+	lower, upper, ask := "this ", "This ", "Type"
+	conn := ConnectionOf(a.running)
+	if name := conn.ContextName(); name != "" {
+		lower, upper = "in the context "+name+", this ", "In the context "+name+", this "
+		ask = "The context is " + name + ". Type" // again, because a long list may come between
 	}
-	text := "This " + d.Does
+	if !person && d.NeedsYes {
+		return Usagef("%s%s: give --yes to confirm", lower+d.Does, forGood)
+	}
+	text := upper + d.Does
 	if d.Back == "" {
 		text += forGood
 	}
@@ -43,10 +49,13 @@ func (a *App) Confirm(d *Destruction) error {
 		text += "."
 	}
 	fmt.Fprintln(a.Err, strings.TrimSuffix(text+"\n"+d.Back, "\n"))
+	if conn != nil && strings.Contains(d.Back, "lockstep ") && conn.ContextName() != ContextApartFrom() {
+		fmt.Fprintln(a.Err, "Give that command the same --context or --server, or it may reach another cluster.")
+	}
 	if !person {
 		return nil
 	}
-	fmt.Fprintf(a.Err, "Type %s to continue: ", Plain(d.Name))
+	fmt.Fprintf(a.Err, "%s %s to continue: ", ask, Plain(d.Name))
 	var typed string
 	if _, err := fmt.Fscanln(a.In, &typed); err != nil || typed != d.Name {
 		return Usagef("nothing was done: %s was not typed", Plain(d.Name))
