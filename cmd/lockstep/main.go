@@ -63,7 +63,7 @@ Exit codes: 0 done, 1 refused or aborted, 2 wrong usage, 3 unavailable (try agai
 		&cobra.Group{ID: cli.SectionOperate, Title: "Operating a cluster:"},
 	)
 	root.AddCommand(slices.Concat(
-		run.Commands(a), data.Commands(a), schema.Commands(a), transfer.Commands(a), mirrors.Commands(a), services.Commands(a),
+		run.Commands(a, schema.Watch), data.Commands(a), schema.Commands(a), transfer.Commands(a), mirrors.Commands(a), services.Commands(a),
 		backup.Commands(a), placement.Commands(a), access.Commands(a), cluster.Commands(a),
 	)...)
 	root.AddCommand(manCommand(a))

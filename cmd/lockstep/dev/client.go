@@ -2,20 +2,45 @@ package dev
 
 import (
 	"context"
+	"errors"
 	"os"
 	"time"
 
 	"lockstep/router/client"
 )
 
-// NewClient returns a client for a node of dev, with the token that the environment names. The other
+// NewClient returns a client for nodes of dev, with the token that the environment names. The other
 // variables of a connection don't apply, because dev chooses the address and serves no TLS.
-func NewClient(server string) (*client.Client, error) {
+func NewClient(servers ...string) (*client.Client, error) {
 	token, err := client.TokenOf("", "", os.Getenv)
 	if err != nil {
 		return nil, err
 	}
-	return client.New(client.Config{Servers: []string{server}, Token: token, UserAgent: "lockstep-dev"})
+	return client.New(client.Config{Servers: servers, Token: token, UserAgent: "lockstep-dev"})
+}
+
+// ErrAllDown means that no node of the cluster runs.
+var ErrAllDown = errors.New("no node is running; start them with lockstep dev restart NODE")
+
+// Client returns a client for the nodes that run now. The port of another one may belong to anybody.
+func (c *Cluster) Client() (*client.Client, error) {
+	servers := c.running()
+	if len(servers) == 0 {
+		return nil, ErrAllDown
+	}
+	return NewClient(servers...)
+}
+
+// Address returns the address of a node, if possible of one that runs.
+func (c *Cluster) Address() string { return append(c.running(), c.members[0].http)[0] }
+
+func (c *Cluster) running() (addresses []string) {
+	for _, m := range c.members {
+		if p := c.current(m); p != nil && !p.ended() {
+			addresses = append(addresses, m.http)
+		}
+	}
+	return addresses
 }
 
 // primaryLookupTimeout limits the lookup of the primary. Without an answer, the first node is used.

@@ -18,6 +18,9 @@
 // HTTP uses port, port+1, …, and traffic between nodes uses port+100, port+101, …. The control
 // listener takes the next free port. Each node logs to a file next to its data folder.
 //
+// For dev --watch it finds saved files (saves.go) and reads answers (keyboard.go). A Follower from
+// the command schema acts on them.
+//
 // # Children
 //
 // On Linux the kernel kills the children when dev dies. They have their own process groups, so

@@ -21,11 +21,14 @@ import (
 	"lockstep/testdata/bank"
 )
 
-func devCommand(a *cli.App) *cobra.Command {
+// Watch prepares dev --watch. The command schema has it, because it repeats that command's steps.
+type Watch func(*cli.App, dev.Project) (dev.Follower, error)
+
+func devCommand(a *cli.App, watch Watch) *cobra.Command {
 	var (
-		o      dev.Options
-		schema string
-		asJSON bool
+		o        dev.Options
+		project  dev.Project
+		watching bool
 	)
 	c := &cobra.Command{
 		Use:   "dev",
@@ -35,6 +38,10 @@ func devCommand(a *cli.App) *cobra.Command {
 data is kept for the next run with the same folder. If --schema then differs from the
 group's schema, the command shows the difference and offers to apply it.
 
+With --watch, each save of the schema applies it, runs its tests and writes the files of
+--types. A change that drops data needs your consent on a terminal; without one it is not
+applied.
+
 Nodes serve HTTP on consecutive ports from --port, and talk to each other on ports from
 --port + 100. A node that exits stays down, so you can try failures. To start it again:
 lockstep dev restart NODE.
@@ -43,15 +50,20 @@ With --sites, n1 to n3 are in the first site, and n4 to n6 are its standby. Use 
 rehearse lockstep site switch and lockstep site failover.`,
 		Example: `  lockstep dev
   lockstep dev --nodes 5 --copies 3 --port 8400 --data /tmp/cluster --schema schema.yaml
+  lockstep dev --watch --schema app/schema.yaml --types src/bank.ts
   lockstep dev --sites east,west
   lockstep dev restart n2 --data /tmp/cluster`,
 		Args: cobra.NoArgs,
 		RunE: a.Runs(func(cmd *cobra.Command, _ []string) error {
-			if err := devOptions(&o, cmd, schema); err != nil {
+			follower, err := devFollower(a, watch, project, watching)
+			if err != nil {
+				return err
+			}
+			if err := devOptions(&o, cmd, project.Schema, follower); err != nil {
 				return err
 			}
 			o.Notice = notices(a)
-			return runDev(cmd.Context(), a, o, schema, asJSON)
+			return runDev(cmd.Context(), a, o, project, follower)
 		}),
 	}
 	f := c.Flags()
@@ -61,17 +73,33 @@ rehearse lockstep site switch and lockstep site failover.`,
 	f.IntVar(&o.Port, "port", dev.DefaultPort, "HTTP port of the first node")
 	f.StringVar(&o.Data, "data", "", "the cluster's `DIR` (default: one per port in your cache folder)")
 	f.StringVar(&o.Group, "group", dev.DefaultGroup, "name of the group to create")
-	f.StringVar(&schema, "schema", "", "schema `FILE` or folder of the group (default: the bank example)")
-	f.BoolVar(&asJSON, "json", false, "print only one line of JSON, when the cluster is ready")
+	f.StringVar(&project.Schema, "schema", "", "schema `FILE` or folder of the group (default: the bank example)")
+	f.BoolVar(&watching, "watch", false, "apply the schema, test it and generate types whenever it is saved")
+	f.StringArrayVar(&project.Tests, "tests", nil, "with --watch: a test `FILE` or a folder of them; may be repeated (default: those beside the schema)")
+	f.StringArrayVar(&project.Types, "types", nil, "with --watch: generate typed code in this .ts, .py or .go `FILE`; may be repeated")
+	f.BoolVar(&project.JSON, "json", false, "print only one line of JSON, when the cluster is ready, and one for each step of --watch")
 	f.BoolVar(&o.Restart, "restart", false, "restart nodes that exit")
 	f.BoolVar(&o.AllowDeploy, "allow-deploy", false, "run deployed programs, even without authentication; every user of this machine can then run code as you")
 	c.AddCommand(devRestart(a))
 	return c
 }
 
+// devFollower returns nil without --watch.
+func devFollower(a *cli.App, watch Watch, p dev.Project, watching bool) (dev.Follower, error) {
+	switch {
+	case !watching && len(p.Tests)+len(p.Types) > 0:
+		return nil, cli.Usagef("--tests and --types need --watch")
+	case !watching:
+		return nil, nil
+	case p.Schema == "":
+		return nil, cli.Usagef("--watch needs the schema to watch: add --schema FILE; lockstep init writes a first one")
+	}
+	return watch(a, p)
+}
+
 // devOptions reads the schema and clears unset options, so that an existing cluster keeps its own
 // values.
-func devOptions(o *dev.Options, cmd *cobra.Command, schema string) (err error) {
+func devOptions(o *dev.Options, cmd *cobra.Command, schema string, follower dev.Follower) (err error) {
 	for name, field := range map[string]*int{"nodes": &o.Nodes, "copies": &o.Copies, "port": &o.Port} {
 		if !cmd.Flags().Changed(name) {
 			*field = 0
@@ -85,7 +113,9 @@ func devOptions(o *dev.Options, cmd *cobra.Command, schema string) (err error) {
 	o.Schema = []byte(bank.Schema)
 	if schema != "" {
 		o.SchemaFile = schemafile.Name(schema)
-		if o.Schema, err = schemafile.Read(schema); err != nil {
+		if follower != nil {
+			o.Schema = follower.FirstSchema()
+		} else if o.Schema, err = schemafile.Read(schema); err != nil {
 			return cli.Usagef("--schema: %w", err)
 		}
 	}
@@ -106,7 +136,8 @@ func notices(a *cli.App) func(string) {
 	}
 }
 
-func runDev(ctx context.Context, a *cli.App, o dev.Options, schemaFile string, asJSON bool) error {
+func runDev(ctx context.Context, a *cli.App, o dev.Options, project dev.Project, follower dev.Follower) error {
+	schemaFile, asJSON := project.Schema, project.JSON
 	ctx, cancel := cli.UntilSignal(ctx, syscall.SIGHUP) // otherwise the nodes would outlive a closed terminal
 	defer cancel()
 	began := time.Now()
@@ -127,7 +158,7 @@ func runDev(ctx context.Context, a *cli.App, o dev.Options, schemaFile string, a
 		return err
 	}
 	took := time.Since(began)
-	if info := c.Info(); schemaFile != "" && !c.Fresh() {
+	if info := c.Info(); schemaFile != "" && !c.Fresh() && follower == nil {
 		schemachange.MakeOffer(ctx, a, schemachange.Offer{Server: info.Nodes[0].HTTP, Group: info.Group, File: schemaFile, Document: o.Schema}, !asJSON && a.CanAsk())
 		if ctx.Err() != nil {
 			return c.Stop()
@@ -135,6 +166,11 @@ func runDev(ctx context.Context, a *cli.App, o dev.Options, schemaFile string, a
 	}
 	if err := announce(a, c, asJSON, o, took); err != nil {
 		return errors.Join(err, c.Stop())
+	}
+	if follower != nil {
+		if err := follower.Follow(ctx, c); err != nil {
+			return errors.Join(err, c.Stop())
+		}
 	}
 	<-ctx.Done()
 	if !asJSON {
