@@ -75,7 +75,9 @@ func (rq *Request) sizeLimit(limit int) int {
 // tooLarge returns the problem for input that exceeds rq.sizeLimit(limit).
 func (s *Server) tooLarge(rq *Request, what string, limit int) *api.Problem {
 	if most := rq.sizeLimit(limit); most < limit {
-		return s.limitReached(rq.Caller, callers.LimitBytes, "too_large", fmt.Sprintf("%s is over the %d bytes that %s may send at once: send less with each request", what, most, rq.Caller.Name))
+		p := s.limitReached(rq.Caller, callers.LimitBytes, "too_large", fmt.Sprintf("%s is over the %d bytes that %s may send at once: send less with each request", what, most, rq.Caller.Name))
+		p.MaxBytes = most
+		return p
 	}
 	return overNodeLimit(what, limit)
 }

@@ -1974,6 +1974,7 @@ components:
         retry_after_ms: {type: integer, format: int64}
         limit: {type: string, enum: [rate, concurrency, max_bytes, cost], description: 'The limit that the caller has reached'}
         caller: {type: string, description: The caller that the limit belongs to}
+        max_bytes: {type: integer, format: int64, description: 'The most bytes that the caller may send at once, if that is the limit'}
         opens_at: {type: string, format: date-time, description: When the group accepts such requests again}
         window: {type: string}
         id: {type: string, description: The transaction id}
@@ -2633,6 +2634,7 @@ components:
         status: {type: string, description: Always `incomplete`}
         path: {type: string}
         received: {type: integer, format: int64, description: 'The bytes that the upload has, which is the offset to continue at'}
+        max_bytes: {type: integer, format: int64, description: 'The most bytes that the caller may send in a request, if it has a limit'}
     Upload:
       type: object
       required: [path, id, owner, received, expires]

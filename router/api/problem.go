@@ -35,6 +35,7 @@ type Problem struct {
 
 	// The limit that was reached, and the caller that it belongs to.
 	Limit, Caller string `json:"-"`
+	MaxBytes      int    `json:"-"` // the value of the limit max_bytes
 
 	RetryAfter time.Duration `json:"-"` // 0 if not set yet
 	Heavy      bool          `json:"-"` // the queue of heavy queries was full
@@ -212,6 +213,9 @@ func (p *Problem) AppendJSON(dst []byte) []byte {
 	if p.Limit != "" {
 		dst = value.AppendJSONString(append(dst, `,"limit":`...), p.Limit)
 		dst = value.AppendJSONString(append(dst, `,"caller":`...), p.Caller)
+	}
+	if p.MaxBytes > 0 {
+		dst = strconv.AppendInt(append(dst, `,"max_bytes":`...), int64(p.MaxBytes), 10)
 	}
 	if p.OpensAt != "" {
 		dst = value.AppendJSONString(append(dst, `,"opens_at":`...), p.OpensAt)

@@ -47,7 +47,7 @@ type FileProgress struct {
 
 // Put stores content as a file. The file appears or changes only when all of the content has
 // arrived and its SHA-256 is verified. If a node fails, Put continues at the next one. It keeps at
-// most 8 MiB of the content in memory.
+// most 8 MiB of the content in memory, and makes its requests fit the caller's max_bytes.
 //
 // Config.Timeout limits the time without progress, and only ctx limits the whole call. If ctx ends
 // during a Read of the content, Put doesn't wait for that Read. An error of the content is returned
@@ -61,7 +61,7 @@ func (f *Files) Put(ctx context.Context, path string, content io.Reader, o PutFi
 	if o.Size < 0 || o.Retain < 0 || strings.ContainsAny(o.Type+o.Key, "\r\n\x00") {
 		return nil, fileProblem(http.StatusBadRequest, "malformed", "the size and the retention can't be negative, and the type and the key are one line each")
 	}
-	u := &upload{transfer: f.client.newTransfer(cmp.Or(o.Key, NewID())), target: target, o: o, in: newFileInput(content), unsure: o.Key != ""}
+	u := &upload{transfer: f.client.newTransfer(cmp.Or(o.Key, NewID())), target: target, o: o, in: newFileInput(content), unsure: o.Key != "", most: filePartBytes}
 	for u.stored == nil || !u.in.last {
 		if err := u.step(ctx); err != nil {
 			if u.isDeadEnd(err) {
@@ -90,6 +90,7 @@ type upload struct {
 	began    bool      // this call has sent data
 	skipped  int64
 	probing  bool
+	most     int // bytes in a request
 	// strays counts the failed requests. A slow node may still run one, and disturb a later one.
 	strays int
 }
@@ -156,7 +157,8 @@ func (u *upload) nextPart() *call {
 		u.began, u.skipped = true, u.received
 	}
 	r.query, r.contentType = url.Values{}, cmp.Or(u.o.Type, "application/octet-stream")
-	if r.body = in.data[u.received-in.offset:]; u.probing {
+	r.body = in.data[u.received-in.offset:]
+	if r.body = r.body[:min(len(r.body), u.most)]; u.probing {
 		r.body = r.body[:min(len(r.body), probeBytes)]
 	}
 	end, size := u.received+int64(len(r.body)), "*"
@@ -196,7 +198,9 @@ func (u *upload) send(ctx context.Context, r *call) error {
 		u.reached = true
 		return nil
 	}
-	u.unsure = true
+	if u.unsure = true; u.shrinks(err, len(r.body)) {
+		return nil
+	}
 	var p *Problem
 	if errors.As(err, &p) && !asks && p.Revision == 0 && u.strays > 0 && (p.Code == "upload_conflict" || p.Code == "range_not_satisfiable") {
 		u.strays--
@@ -213,12 +217,14 @@ func (u *upload) learn(a *answer, asked bool) error {
 	var said struct {
 		FileInfo
 		Received *int64
+		MaxBytes int `json:"max_bytes"`
 	}
 	switch err := json.Unmarshal(a.body, &said); {
 	case err == nil && a.status != http.StatusAccepted && isSHA256(said.SHA256):
 		u.stored = &said.FileInfo
 	case err == nil && a.status == http.StatusAccepted && said.Received != nil && (*said.Received > u.received || asked && *said.Received >= 0):
 		u.received = *said.Received
+		u.fit(said.MaxBytes)
 	default:
 		return errors.New("the answer is neither a file nor the progress of an upload: " + excerpt(a.body))
 	}

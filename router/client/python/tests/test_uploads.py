@@ -75,6 +75,35 @@ class Scripted(Blocking, unittest.TestCase):
             self.refuses(CONTENT, size=size)
         self.assertEqual(self.files().put("a", [CONTENT], size=len(CONTENT)).sha256, SUM)
 
+    def limited(self, most, refusal, progress):
+        self.taken, self.refused = [], 0
+
+        def node(exchange):
+            if len(exchange.body) > most:
+                self.refused += 1
+                more = {"retryable": False, "limit": "max_bytes", **refusal}
+                exchange.answer(problem("too_large", 413, **more), 413)
+                return
+            self.taken.append(exchange.body)
+            if is_last(exchange):
+                accept(exchange)
+            else:
+                exchange.answer({"path": "a", **progress}, 202)
+
+        return self.files(node)
+
+    def test_parts_fit_the_limit_of_the_caller(self):
+        for most, refusal, progress, refusals in (
+            (50_000, {"max_bytes": 50_000}, {}, 1),
+            (50_000, {}, {}, 3),  # an older node doesn't name the limit
+            (300_000, {}, {"max_bytes": 300_000}, 0),
+        ):
+            self.limited(most, refusal, progress).put("a", [CONTENT])
+            self.assertEqual((b"".join(self.taken), self.refused), (CONTENT, refusals))
+            self.assertIn(SUM, self.finished[-1])
+        error = self.failure(LockstepError, self.limited(0, {}, {}).put, "a", "text")
+        self.assertEqual((error.code, error.outcome), ("too_large", "not_applied"))
+
     def test_put_cancels_what_nobody_will_continue(self):
         self.failure(OSError, self.files().put, "a", failing())
         self.assertEqual(self.cancelled, [f"/v1/groups/g/uploads/a?id={self.id}"])

@@ -7,7 +7,7 @@ import { Sha256 } from "./sha256.js";
 import { duration, now, until } from "./time.js";
 import { chunks } from "./transport-fetch.js";
 
-/** Nodes store pieces of this size, so every part but the last is a multiple of it. */
+/** Nodes store pieces of this size, so every part but the last is a multiple of it, if the caller's limit allows. */
 const leastPart = 256 << 10;
 const mostPart = 4 << 20;
 /** A failed upload delays its error by at most this time, to free its room. */
@@ -58,24 +58,30 @@ export async function upload(
   };
   const query = { retain: duration(options.retain) };
   const parts = new Parts(content, options.size, options.signal);
-  const hash = new Sha256();
+  let { sha256 } = options;
   const attemptTime = Math.min(cluster.patience.attemptTimeout, options.timeout ?? cluster.patience.timeout);
+  const limit = new Limit();
   let parted = false;
   try {
     for (let first = 0, size = leastPart; ; ) {
-      const { body, last } = await parts.next(size);
-      hash.update(body);
+      const { body, last } = await parts.next(Math.min(size, limit.most));
       const end = first + body.length;
       const range = { "content-range": `bytes ${first}-${end - 1}/${last ? end : (parts.total ?? "*")}` };
       const call = { method: "PUT", path, id, body, query, headers: { ...headers, ...range } };
-      if (last) {
-        const sha256 = options.sha256 ?? (await hash.hex());
-        const final = { ...call, query: { ...query, sha256 }, write: true, valid: isStored };
-        return await cluster.json<FileInfo>(first === 0 ? { ...final, headers } : final, options);
-      }
       const began = now();
-      parted = true;
-      await sendPart(cluster, call, options);
+      try {
+        if (last) {
+          sha256 ??= await parts.hash.hex();
+          const final = { ...call, query: { ...query, sha256 }, write: true, valid: isStored };
+          return await cluster.json<FileInfo>(first === 0 ? { ...final, headers } : final, options);
+        }
+        parted = true;
+        limit.fit((await sendPart(cluster, call, options)).max_bytes);
+      } catch (error) {
+        if (!limit.shrinks(error, body.length)) throw limit.doubted(error);
+        parts.putBack(body);
+        continue;
+      }
       size = nextSize(size, now() - began, attemptTime);
       first = end;
     }
@@ -94,13 +100,42 @@ export async function upload(
 const isStored = (body: Record<string, unknown>): boolean => typeof body.sha256 === "string";
 
 /** Only the last part changes the file, so the failure of another one leaves no doubt. */
-async function sendPart(cluster: Cluster, call: Call, options: WriteOptions): Promise<void> {
+async function sendPart(cluster: Cluster, call: Call, options: WriteOptions): Promise<{ max_bytes?: unknown }> {
   try {
     // If the id has stored a file already, the last part finds out whether that has this content.
-    await cluster.json({ ...call, valid: (body) => body.status === "incomplete" || isStored(body) }, options);
+    return await cluster.json({ ...call, valid: (body) => body.status === "incomplete" || isStored(body) }, options);
   } catch (error) {
     if (!(error instanceof LockstepError) || error.outcome === "not_applied") throw error;
     throw new LockstepError({ ...error.problem, outcome: "not_applied" }, error);
+  }
+}
+
+/** Learns how many bytes the caller may send in one request. */
+class Limit {
+  most = mostPart;
+  #doubt = false;
+
+  fit(limit: unknown): void {
+    if (typeof limit !== "number" || limit < 1) return;
+    this.most = Math.floor(limit / leastPart) * leastPart || Math.floor(limit);
+  }
+
+  /** Reports whether the limit has refused a body, and a shorter one may pass. */
+  shrinks(error: unknown, sent: number): boolean {
+    if (!(error instanceof LockstepError) || error.code !== "too_large" || error.problem.limit !== "max_bytes") {
+      return false;
+    }
+    const limit = Number(error.problem.max_bytes ?? sent / 2); // older nodes don't name it
+    if (!(limit >= 1 && limit < sent)) return false;
+    this.#doubt ||= error.outcome === "unknown";
+    this.fit(limit);
+    return true;
+  }
+
+  /** An attempt before a refusal may have stored the file, if the limit was lowered in between. */
+  doubted(error: unknown): unknown {
+    if (!this.#doubt || !(error instanceof LockstepError) || error.problem.revision) return error;
+    return new LockstepError({ ...error.problem, outcome: "unknown" }, error);
   }
 }
 
@@ -119,9 +154,14 @@ function typeOf(content: FileContent): string {
 class Parts {
   /** The size of the content, if that is known in advance. */
   readonly total: number | undefined;
+  /** Covers all that was read, so it is complete once the last part was returned. */
+  readonly hash = new Sha256();
   readonly #source: AsyncIterator<unknown> | Iterator<unknown>;
   #rest: Uint8Array = new Uint8Array();
+  /** What follows the rest, before the source's next chunk. */
+  readonly #again: Uint8Array[] = [];
   #count = 0;
+  #hashed = 0;
 
   constructor(
     content: FileContent,
@@ -146,7 +186,17 @@ class Parts {
     return this.#counted(body.subarray(0, filled), true);
   }
 
+  /** Makes the part that was returned last the beginning of the rest. */
+  putBack(body: Uint8Array): void {
+    this.#again.unshift(this.#rest);
+    this.#rest = body;
+    this.#count -= body.length;
+  }
+
   #counted(body: Uint8Array<ArrayBuffer>, last: boolean): { body: Uint8Array<ArrayBuffer>; last: boolean } {
+    const fresh = body.subarray(this.#hashed - this.#count);
+    if (fresh.length > 0) this.hash.update(fresh);
+    this.#hashed += fresh.length;
     this.#count += body.length;
     if (this.total === undefined || (last ? this.#count === this.total : this.#count < this.total))
       return { body, last };
@@ -162,6 +212,11 @@ class Parts {
   async #hasMore(): Promise<boolean> {
     const { signal } = this;
     while (this.#rest.length === 0) {
+      const again = this.#again.shift();
+      if (again) {
+        this.#rest = again;
+        continue;
+      }
       const reading = Promise.resolve(this.#source.next());
       const next = await (signal ? until(reading, signal) : reading).catch((error) => {
         throw signal?.aborted ? cancelled(signal) : error;

@@ -195,3 +195,29 @@ test("put cancels an upload unless its caller needs the id", async (t) => {
   );
   assert.deepEqual(cancelled, [id]);
 });
+
+test("put makes its parts fit the caller's limit", async (t) => {
+  for (const [most, refusal, progress, refusals] of [
+    [50_000, { max_bytes: 50_000 }, {}, 1],
+    [50_000, {}, {}, 3], // an older node doesn't name the limit
+    [300_000, {}, { max_bytes: 300_000 }, 0],
+  ]) {
+    const seen = [];
+    const files = await filesOf(t, [
+      (request, response) => {
+        seen.push(request);
+        if (request.bytes.length > most) {
+          sendJson(response, problem("too_large", { limit: "max_bytes", retryable: false, ...refusal }), 413);
+        } else if (isLast(request)) accept(request, response);
+        else sendJson(response, { status: "incomplete", ...progress }, 202);
+      },
+    ]);
+    assert.deepEqual(await files.put("a", [content]), stored);
+    const taken = seen.filter((request) => request.bytes.length <= most);
+    assert.ok(content.equals(Buffer.concat(taken.map((request) => request.bytes))));
+    assert.deepEqual([seen.length - taken.length, seen.at(-1).query.get("sha256")], [refusals, stored.sha256]);
+  }
+  const tooLarge = problem("too_large", { limit: "max_bytes", retryable: false });
+  const hopeless = await filesOf(t, [(_, response) => sendJson(response, tooLarge, 413)]);
+  await assert.rejects(hopeless.put("a", "text"), failed("too_large"));
+});

@@ -12,13 +12,13 @@ from typing import Any, Protocol
 
 from ._answers import FileInfo, file_info
 from ._core import Core
-from ._errors import LockstepError
+from ._errors import LockstepError, Problem
 from ._retry import Request
 from ._runtime import Runtime
 from ._source import watch
 from ._values import Duration
 
-# Nodes store pieces of this size, so every part but the last is a multiple of it.
+# Nodes store pieces of this size, so parts are multiples of it if the caller's limit allows.
 _LEAST_PART = 256 << 10
 _MOST_PART = 4 << 20
 _END = object()
@@ -71,7 +71,9 @@ class _Parts:
     def __init__(self, runtime: Runtime, content: FileContent, total: int | None) -> None:
         self.total = total  # the size, if it is known in advance
         self.began = False  # a part was returned that is not the last
-        self._count = 0
+        self.digest = hashlib.sha256()  # of all that was read
+        self._count = self._hashed = 0
+        self._again: list[memoryview] = []  # what follows the rest, in reverse order
         self._missing = watch(content)
         self._rest = memoryview(b"")
         self._more = None
@@ -90,10 +92,18 @@ class _Parts:
             room = size - len(part)
             part += self._rest[:room]
             self._rest = self._rest[room:]
+        self.digest.update(memoryview(part)[self._hashed - self._count :])
         self._count += len(part)
+        self._hashed = max(self._hashed, self._count)
         self._check_size(more)
         self.began |= more
         return bytes(part), not more
+
+    def put_back(self, part: bytes) -> None:
+        """Make the part that was returned last the beginning of the rest."""
+        self._again.append(self._rest)
+        self._rest = memoryview(part)
+        self._count -= len(part)
 
     def _check_size(self, more: bool) -> None:
         if self.total is not None and (
@@ -106,8 +116,12 @@ class _Parts:
 
     async def _has_more(self) -> bool:
         while not self._rest:
+            if self._again:
+                self._rest = self._again.pop()
+                continue
             chunk = await self._more() if self._more else _END
             if chunk is _END:
+                self._more = None
                 return False
             if not isinstance(chunk, bytes | bytearray | memoryview):
                 raise TypeError(
@@ -122,6 +136,22 @@ def _next_size(size: int, took: float, attempt: float) -> int:
     """Aim at a fifth of an attempt's time, so that a slow connection doesn't look dead."""
     fitting = min(size * attempt / 5 / max(took, 0.001), 4 * size, _MOST_PART)
     return max(int(fitting) // _LEAST_PART, 1) * _LEAST_PART
+
+
+def _fitting(limit: object, otherwise: int) -> int:
+    """Return the size of the parts under a caller's limit, in whole pieces if possible."""
+    if not isinstance(limit, int) or limit < 1:
+        return otherwise
+    return limit // _LEAST_PART * _LEAST_PART or limit
+
+
+def _shorter(error: LockstepError, sent: int) -> int:
+    """Return a size that may pass if the caller's limit has refused a body, or else 0."""
+    raw = error.raw if isinstance(error, Problem) else {}
+    if error.code != "too_large" or raw.get("limit") != "max_bytes":
+        return 0
+    size = _fitting(raw.get("max_bytes", sent // 2), 0)  # older nodes don't name the limit
+    return size if size < sent else 0
 
 
 async def upload(
@@ -156,25 +186,32 @@ async def _send(
     core: Core, common: Request, parts: _Parts, sha256: str | None, timeout: Duration | None
 ) -> FileInfo:
     attempt = min(core.patience.attempt, core.deadline(timeout) - time.monotonic())
-    digest = hashlib.sha256()
-    first, size = 0, _LEAST_PART
+    first, size, most = 0, _LEAST_PART, _MOST_PART
+    doubt = False  # an attempt before a refusal may have passed, if the limit was lowered meanwhile
     while True:
-        body, last = await parts.next(size)
-        digest.update(body)
+        body, last = await parts.next(min(size, most))
         end = first + len(body)
         request = replace(common, body=body, write=last)
         if first or not last:
             span = f"bytes {first}-{end - 1}/{end if last else parts.total or '*'}"
             request.headers = {**common.headers, "Content-Range": span}
         if last:
-            expected = digest.hexdigest() if sha256 is None else sha256
+            expected = parts.digest.hexdigest() if sha256 is None else sha256
             request.query = {**common.query, "sha256": expected}
-            return file_info(await core.json(request, "sha256", timeout))
         began = time.monotonic()
         try:
+            if last:
+                return file_info(await core.json(request, "sha256", timeout))
             # If the id has stored a file already, the last part finds out whether it is this one.
-            await core.json(request, "path", timeout)
+            most = _fitting((await core.json(request, "path", timeout)).get("max_bytes"), most)
         except LockstepError as error:
-            error.outcome = "not_applied"  # only the last part changes the file
-            raise
+            if not last:
+                error.outcome = "not_applied"  # only the last part changes the file
+            if doubt and not (isinstance(error, Problem) and error.revision):
+                error.outcome, error.id = "unknown", common.id
+            if not (most := _shorter(error, len(body))):
+                raise
+            doubt = error.outcome == "unknown"
+            parts.put_back(body)
+            continue
         first, size = end, _next_size(size, time.monotonic() - began, attempt)
