@@ -82,10 +82,14 @@ func (d *downloader) begin() *api.Problem {
 		d.HTTP.SetStatusCode(fasthttp.StatusPartialContent)
 		h.Set(fasthttp.HeaderContentRange, fmt.Sprintf("bytes %d-%d/%d", first, end-1, d.file.Size))
 	}
+	if !d.HTTP.IsHead() {
+		d.traffic().down.transfers.Add(1)
+	}
 	if d.stream = streams; streams {
 		d.HTTP.SetBodyStream(d, int(end-first))
 		return nil
 	}
+	d.traffic().down.bytes.Add(int64(len(d.data)))
 	d.HTTP.Response.SetBodyRaw(d.data)
 	h.SetContentLength(int(end - first))
 	return nil
@@ -144,7 +148,8 @@ func (d *downloader) WriteTo(w io.Writer) (n int64, err error) {
 	defer d.srv.recoverPanic("sending a file")
 	out := &pacedWriter{w: w, conn: d.HTTP.Conn(), patience: d.srv.cfg.StreamIdle}
 	for {
-		if _, err := out.Write(d.data); err != nil || d.at == d.end {
+		sent, err := out.Write(d.data)
+		if d.traffic().down.bytes.Add(int64(sent)); err != nil || d.at == d.end {
 			d.completed = true // a client may disconnect at any time
 			return out.n, err
 		}

@@ -36,6 +36,7 @@ type FileProgress struct {
 	Status   string `json:"status"` // incomplete
 	Path     string `json:"path"`
 	Received int64  `json:"received"`
+	MaxBytes int    `json:"max_bytes,omitempty"` // of the caller's next request, if it has a limit
 }
 
 // uploader stores the body of one PUT.
@@ -187,7 +188,11 @@ func (u *uploader) store() *api.Problem {
 			return u.finishPieces()
 		case u.ended:
 			u.showProgress()
-			return u.Answer(fasthttp.StatusAccepted, FileProgress{Status: "incomplete", Path: u.Arg, Received: u.state.Received})
+			progress := FileProgress{Status: "incomplete", Path: u.Arg, Received: u.state.Received}
+			if u.Caller != nil {
+				progress.MaxBytes = u.Caller.MaxBytes
+			}
+			return u.Answer(fasthttp.StatusAccepted, progress)
 		}
 	}
 }
@@ -323,6 +328,9 @@ func (u *uploader) write(step file.Step, data []byte) (stepResult, *api.Problem)
 	step.Content, step.Terms = u.state.Content, w.Step.Terms
 	w.Step, w.Data = step, data
 	r, p := u.take(&fileStep{Kind: stepWrite, Write: w})
+	if p == nil {
+		u.traffic().up.bytes.Add(int64(len(data)))
+	}
 	if p != nil && !step.Finish {
 		u.aborted = p.Revision
 		if p.ID, p.Revision, p.Unknown = "", 0, false; p.Code == "outcome_unknown" {
@@ -338,7 +346,10 @@ func (u *uploader) finish(step file.Step, data []byte) *api.Problem {
 	if p != nil {
 		return p
 	}
-	return u.answer(r)
+	if p = u.answer(r); p == nil {
+		u.traffic().up.transfers.Add(1)
+	}
+	return p
 }
 
 // hopeless reports whether a problem leaves an upload that nobody can finish: its key has an outcome,

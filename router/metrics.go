@@ -25,6 +25,7 @@ type metrics struct {
 	forwarded prometheus.Counter
 	hedged    prometheus.Counter
 	limited   *limitMetrics
+	files     *fileMetrics
 
 	outcomes  *prometheus.CounterVec   // by group and outcome
 	durations *prometheus.HistogramVec // by group
@@ -68,7 +69,7 @@ func newMetrics(registry *prometheus.Registry, cluster Cluster, routes *routeTab
 	m.hedged = prometheus.NewCounter(prometheus.CounterOpts{
 		Name: "lockstep_reads_hedged_total", Help: "Reads that were sent to a second copy because the first was slow.",
 	})
-	m.limited = newLimitMetrics()
+	m.limited, m.files = newLimitMetrics(), newFileMetrics(cluster)
 	m.outcomes = prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "lockstep_transactions_total", Help: "Transactions of this node's clients that have an outcome: committed or aborted.",
 	}, []string{"group", "outcome"})
@@ -79,7 +80,7 @@ func newMetrics(registry *prometheus.Registry, cluster Cluster, routes *routeTab
 		Name: "lockstep_across_seconds", Help: "Time to answer a transaction across groups, or its commit or abort, by the resulting status.", Buckets: latencyBuckets(),
 	}, []string{"status"})
 	for _, c := range []prometheus.Collector{
-		answers, seconds, m.refusals, inFlight, m.lines, m.rounds, m.forwarded, m.hedged, m.limited.counts, m.outcomes, m.durations, m.across, newClusterMetrics(cluster),
+		answers, seconds, m.refusals, inFlight, m.lines, m.rounds, m.forwarded, m.hedged, m.limited.counts, m.outcomes, m.durations, m.across, m.files, newClusterMetrics(cluster),
 		// The standard process_* and go_* metrics.
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), collectors.NewGoCollector(),
 	} {
@@ -97,6 +98,7 @@ type tally struct {
 }
 
 func (m *metrics) tallyOf(group string) tally {
+	m.files.of(group) // a counter that first appears at 1 shows no increase
 	return tally{m.outcomes.WithLabelValues(group, "committed"), m.outcomes.WithLabelValues(group, "aborted"), m.durations.WithLabelValues(group)}
 }
 

@@ -70,6 +70,11 @@ var alertCases = []alertCase{{
 	lowered: [][2]string{{"oldest_seconds) > 900", "oldest_seconds) > 3"}},
 	once:    func(c *faultyCluster) { c.n1.neglectTopic() },
 }, {
+	name:    "files fill their quota",
+	fires:   []string{"LockstepFilesNearlyFull"},
+	lowered: [][2]string{{"quota_bytes > 0)) > 0.8", "quota_bytes > 0)) > 0"}},
+	once:    func(c *faultyCluster) { c.n1.must("PUT", "/v1/groups/bank/files/a", "{}") },
+}, {
 	name:    "timers fail, fall behind and stay paused",
 	fires:   []string{"LockstepScheduleFailing", "LockstepDelayedCallsFailed", "LockstepTimersBehind", "LockstepTimersPaused"},
 	lowered: [][2]string{{"timers_behind_seconds) > 300", "timers_behind_seconds) > 3"}},

@@ -289,6 +289,18 @@ groups:
           summary: 'The {{ $labels.task }} of {{ $labels.group }} should have begun {{ $value | humanizeDuration }} ago.'
           runbook: 'lockstep policy explain {{ $labels.task }} --group {{ $labels.group }} shows why each node is excluded.'
           runbook_url: '{{ with query "lockstep_node_info" }}{{ . | first | label "url" }}{{ end }}/alerts/LockstepJobOverdue'
+  - name: lockstep-files
+    rules:
+      - alert: LockstepFilesNearlyFull
+        expr: >-
+          max by (group) ((lockstep_files_stored_bytes + lockstep_files_unfinished_bytes) / (lockstep_files_quota_bytes > 0)) > 0.8
+          or max by (group) (lockstep_files_fullest_folder_ratio) > 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The files of {{ $labels.group }} use {{ $value | humanizePercentage }} of the quota of the group or of a folder.'
+          runbook: 'Remove files, cancel unfinished uploads, or raise the quota. lockstep group settings {{ $labels.group }} shows the quotas.'
+          runbook_url: '{{ with query "lockstep_node_info" }}{{ . | first | label "url" }}{{ end }}/alerts/LockstepFilesNearlyFull'
   - name: lockstep-topics
     rules:
       - alert: LockstepTopicNearlyFull

@@ -165,6 +165,7 @@ func (t *timings) begin(group string) {
 func (rs *Set) Collectors(exists func(name string) bool) []prometheus.Collector {
 	return []prometheus.Collector{
 		newReplicaMetrics(rs),
+		newFileMetrics(rs),
 		rs.timings.write,
 		series.Pruned(rs.timings.commit.MetricVec, "group", exists),
 		series.Pruned(rs.timings.apply.MetricVec, "group", exists),
