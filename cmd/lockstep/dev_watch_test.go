@@ -19,6 +19,7 @@ import (
 const (
 	watchedNotes = "tables:\n  notes:\n    key: [id]\n    columns: {id: {type: string}, text: {type: string}}\n"
 	watchedTags  = "  tags:\n    key: [id]\n    columns: {id: {type: string}}\n"
+	watchedTopic = "topics:\n  news: {retain: {age: 10h}}\n"
 	watchedAdd   = "procedures:\n  add:\n    params: {n: int}\n    steps: []\n    return: params.n + 1\n"
 	watchedTests = "schema: .\ntests:\n  - name: adds\n    transactions:\n      - {procedure: add, params: {n: 1}, expect: {result: 2}}\n"
 )
@@ -47,7 +48,7 @@ func TestDevWatchReportsEachStep(t *testing.T) {
 	t.Parallel()
 	app, data, types := t.TempDir(), t.TempDir(), filepath.Join(t.TempDir(), "src", "bank.ts")
 	tables, procedures, tests := filepath.Join(app, "tables.yaml"), filepath.Join(app, "procedures.yaml"), filepath.Join(app, "tests.yaml")
-	saveFile(t, tables, watchedNotes+watchedTags)
+	saveFile(t, tables, watchedNotes+watchedTags+watchedTopic)
 	saveFile(t, procedures, strings.Replace(watchedAdd, "params.n", "params.m", 1))
 	saveFile(t, tests, watchedTests)
 	// It must not use the server that other commands would.
@@ -88,19 +89,36 @@ func TestDevWatchReportsEachStep(t *testing.T) {
 		t.Error("equal types were written again")
 	}
 
-	saveFile(t, tables, watchedNotes)
+	saveFile(t, tables, watchedNotes+watchedTopic)
 	expect("schema drops_data", "tables.tags", "lockstep schema apply bank "+app+" --server "+server)
 	expect("tests passed")
 	must(t, "sql", "bank", "select * from tags", "--server", server)
+
+	// A conversion and a shorter retention lose data too, although they drop nothing.
+	saveFile(t, tables, strings.Replace(watchedNotes, "text: {type: string", `text: {type: string, from: "''"`, 1)+watchedTags+watchedTopic)
+	expect("schema drops_data", "tables.notes.columns.text, whose values are replaced")
+	expect("tests passed")
+	saveFile(t, tables, watchedNotes+watchedTags+strings.Replace(watchedTopic, "10h", "1h", 1))
+	expect("schema drops_data", "topics.news.retain")
+	expect("tests passed")
+
+	// What only breaks callers needs no consent.
+	saveFile(t, procedures, strings.Replace(watchedAdd, "params.n + 1", "string(params.n)", 1))
+	expect("schema drops_data")
+	expect("tests failed")
+	saveFile(t, tables, watchedNotes+watchedTags+watchedTopic)
+	expect("schema applied", "breaks   procedures.add")
+	expect("tests failed")
+	expect("types written")
 
 	if err := syscall.Kill(info.Nodes[0].PID, syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
 	p.errs.await(t, "n1")
 	saveFile(t, types, "// mine\n")
-	saveFile(t, tables, watchedNotes+watchedTags+strings.Replace(watchedTags, "tags", "more", 1))
+	saveFile(t, tables, watchedNotes+watchedTags+strings.Replace(watchedTags, "tags", "more", 1)+watchedTopic)
 	expect("schema unavailable")
-	expect("tests passed")
+	expect("tests failed")
 	must(t, "dev", "restart", "n1", "--data", data)
 	expect("schema applied", "tables.more")
 	expect("types failed", "--types: "+types+" was not generated")

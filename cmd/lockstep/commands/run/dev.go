@@ -39,8 +39,8 @@ data is kept for the next run with the same folder. If --schema then differs fro
 group's schema, the command shows the difference and offers to apply it.
 
 With --watch, each save of the schema applies it, runs its tests and writes the files of
---types. A change that drops data needs your consent on a terminal; without one it is not
-applied.
+--types. A change that drops or converts data needs your consent on a terminal; without one
+it is not applied.
 
 Nodes serve HTTP on consecutive ports from --port, and talk to each other on ports from
 --port + 100. A node that exits stays down, so you can try failures. To start it again:

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -12,6 +13,8 @@ import (
 	"lockstep/cmd/lockstep/dev"
 	"lockstep/cmd/lockstep/schemachange"
 	"lockstep/cmd/lockstep/schemafile"
+	"lockstep/engine/schema"
+	"lockstep/router/api"
 	"lockstep/router/client"
 )
 
@@ -54,9 +57,10 @@ func (w *watcher) apply(ctx context.Context, files dev.Files, doc []byte, unread
 // the version of the schema that it was compared with. If the version has changed, it asks again.
 func (w *watcher) putAsking(ctx context.Context, files dev.Files, doc []byte) watchStep {
 	for {
-		answer, err := w.put(ctx, doc, client.SchemaOptions{RefuseDrops: true})
+		// Conversions and shorter retentions count only as breaks.
+		answer, err := w.put(ctx, doc, client.SchemaOptions{RefuseDrops: true, RefuseBreaks: true})
 		p, ok := errors.AsType[*client.Problem](err)
-		if !ok || p.Code != codeDrops {
+		if !ok || p.Code != codeDrops && p.Code != codeBreaks {
 			return w.stepOf(answer, err)
 		}
 		var r dropsRefused
@@ -89,16 +93,39 @@ func (w *watcher) put(ctx context.Context, doc []byte, o client.SchemaOptions) (
 	return cl.PutSchema(ctx, group, doc, o)
 }
 
-// consent returns nil if the user agrees to a plan, and otherwise the step to report.
+// otherLosses describes the data that a plan loses without a drop. No restore brings it back.
+func otherLosses(p *api.SchemaPlan) (parts []string) {
+	for _, d := range p.Dependants {
+		dropped := slices.ContainsFunc(p.Lost, func(l api.SchemaLoss) bool { return l.Place == d.Name })
+		if d.Kind == schema.OnFeed && !dropped {
+			parts = append(parts, d.Name+", whose values are replaced by a conversion")
+		} else if d.Kind == schema.OnMessages {
+			parts = append(parts, d.Name+", the messages beyond the new limit")
+		}
+	}
+	if p.MoreDependants > 0 {
+		parts = append(parts, "perhaps more, because the plan is too long to be listed")
+	}
+	return parts
+}
+
+// consent returns nil if a plan loses no data or the user agrees to it, and otherwise the step to report.
 func (w *watcher) consent(ctx context.Context, files dev.Files, r *dropsRefused) *watchStep {
+	others := otherLosses(&r.Plan)
+	if len(r.Plan.Lost)+len(others) == 0 {
+		return nil
+	}
 	cl, err := w.cluster.Client()
 	if err != nil {
 		return new(w.stepOf(nil, err))
 	}
 	group, server := w.cluster.Info().Group, w.cluster.Address()
 	d := r.destruction(ctx, cl, group)
+	if len(others) > 0 {
+		d.Back = historyHint(ctx, cl, group, r)
+	}
 	cl.Close()
-	loss := d.Does + ":\n  " + strings.Join(d.Parts, "\n  ")
+	loss := "drops data of " + group + ":\n  " + strings.Join(append(others, d.Parts...), "\n  ")
 	if w.project.JSON || !w.a.CanAsk() {
 		command := cli.CommandLine("lockstep", "schema", "apply", group, w.project.Schema, "--server", server)
 		return &watchStep{Step: "schema", Status: codeDrops, Detail: "not applied, because it " + loss + "\nTo apply it: " + command}
