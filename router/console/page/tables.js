@@ -1,46 +1,220 @@
-// A group's tables, page by page.
+// A group's tables: one view of one table, and the panel of a row. The address has all of their state.
 
-import { call, path, schemaOf } from "./api.js";
-import { h, fill, number, plural, busy, to, field, choice } from "./dom.js";
-import { cell } from "./values.js";
+import { addRows } from "./csvadd.js";
+import { h, fill, is, number, plural, refusal, settings, to, choice } from "./dom.js";
+import { write } from "./exact.js";
+import { keepCurrent } from "./feed.js";
+import { exportView } from "./rowexport.js";
+import { rowGrid } from "./rowgrid.js";
+import { rowPanel } from "./rowpanel.js";
+import { tablesOf } from "./tableschema.js";
+import { addressOf, filterPrefix, search, viewOf } from "./tableview.js";
 
-const pageRows = 50;
+const retryMs = 2000;
 
-export function tables(body, group, [wanted]) {
-  const top = h("div", { class: "row" }), place = h("div");
-  body.append(top, place);
-  busy(null, place, async () => {
-    const all = (await schemaOf(group)).tables ?? {}, names = Object.keys(all).sort();
-    const name = names.includes(wanted) ? wanted : names[0];
-    if (!name) return h("p", { class: "card empty" }, "The schema has no tables.");
-    const table = all[name], orders = ["key: " + table.key.join(", "), ...Object.keys(table.indexes ?? {})];
-    const order = h("select", null, orders.map(o => h("option", null, o))), prefix = h("input", { autocomplete: "off", spellcheck: "false" });
-    const rows = h("div", { class: "stack" }), show = h("button", { class: "main" }, "Show");
-    const form = h("form", { class: "row" }, choice("table", "Table", names, name, n => { location.hash = to("groups", group, "tables", n); }),
-      field("order", "Order by", "", order), field("prefix", "First column equals", "", prefix), show);
-    const page = after => busy(show, rows, async () => {
-      const ask = new URLSearchParams({ limit: pageRows });
-      if (order.selectedIndex > 0) ask.set("index", order.value);
-      if (prefix.value) ask.set("prefix", prefix.value);
-      if (after) ask.set("after", after);
-      return rowTable(table, await call("GET", path("groups", group, "tables", name, "rows") + "?" + ask), after, page);
-    });
-    form.addEventListener("submit", e => { e.preventDefault(); page(); });
-    fill(top); top.append(form);
-    page();
-    return rows;
-  });
+/** tables is the page. It starts again if the definitions of the tables change. */
+export function tables(body, group, [wanted, part]) {
+  let shown, known, version, timer, left = false;
+  async function load() {
+    clearTimeout(timer);
+    try {
+      const all = await tablesOf(group);
+      if (left || write(all) === known) return;
+      if (shown?.editing()) return later();
+      shown?.leave();
+      known = write(all);
+      shown = open(body, all, wanted, part, load);
+    } catch (refused) {
+      if (!refused.problem) throw refused;
+      if (!known) fill(body, refusal(refused.problem));
+      if (refused.problem.retryable && !left) later();
+    }
+  }
+  const later = () => { timer = setTimeout(load, retryMs); };
+  load();
+  return {
+    draw(g, status) {
+      if (version !== undefined && version !== g.schema_version) load();
+      version = g.schema_version;
+      shown?.doubt(status.outdated || g.status === "unavailable");
+    },
+    leave() {
+      left = true;
+      clearTimeout(timer);
+      shown?.leave();
+    },
+  };
 }
 
-function rowTable(table, { revision, rows, next }, after, page) {
-  const columns = [...table.key, ...Object.keys(table.columns).filter(c => !table.key.includes(c)), "_revision"];
-  const more = (words, from) => { const b = h("button", null, words); b.addEventListener("click", () => page(from)); return b; };
-  const numeric = c => c === "_revision" || /^u?int$|^double$|^decimal$/.test(table.columns[c].type);
+function open(body, all, wanted, part, reload) {
+  const table = wanted ? all.find(t => t.name === wanted) : all[0];
+  if (table && part !== "add") return browse(body, all, table, reload);
+  body.replaceChildren(table ? addRows(table) : h("p", { class: "card empty" },
+    all.length ? [`There is no table ${wanted} that you may read. `, all.map(t => [h("a", { href: addressOf(t, {}) }, t.name), " "])]
+      : ["The schema has no tables that you may read. ", h("code", null, "lockstep schema apply"), " adds tables."]));
+  return null;
+}
+
+const syntax = [
+  ["ann", "text that contains it, in upper or lower case (A to Z); other types equal it"], ["=Ann", "exactly this value; an index makes it fast"],
+  ["!=0  >5  >=5  <5  <=5", "comparisons"], ["10..20", "both ends and all between; not for text"], ["2026-03-01", "for a timestamp, that whole day in UTC"],
+  ["null  !=null", "no value, any value"], ['""  "null"', "exactly the text in the quotes"],
+];
+
+function toolbar(all, table, exported) {
+  const save = h("button", { id: "export" }, "Export …");
+  save.addEventListener("click", exported);
+  return h("div", { class: "row" }, choice("table", "Table", all.map(t => t.name), table.name, name => { location.hash = to("groups", table.group, "tables", name); }),
+    h("div", { class: "buttons tools" }, h("a", { class: "button", id: "add", href: addressOf(table, {}) + "/add" }, "Add rows from CSV"), save));
+}
+
+// browse shows a table. Changes of its settings keep the page, and with it the focus and an edit in progress.
+function browse(body, all, table, reload) {
+  const link = changes => addressOf(table, { ...Object.fromEntries(settings()), ...changes }), go = changes => visit(link(changes));
+  const grid = rowGrid(table, link, go), state = h("div", { class: "line" }), notes = h("div", { class: "stack" }), pages = h("div", { class: "buttons" }), side = h("div");
+  const help = h("details", { class: "syntax" }, h("summary", null, "How to filter"),
+    h("dl", { class: "facts" }, syntax.map(([text, means]) => [h("dt", null, h("code", null, text)), h("dd", null, means)])));
+  const page = h("div", { class: "browser" }, h("div", { class: "stack" }, state, grid.element, notes, pages, help), side);
+  const now = { view: null, result: null, problem: null, feed: "live", doubted: false, pinned: false, behind: false, searching: false };
+  let viewed, panel, work = new AbortController(), left = false;
+  const resume = () => watch();
+
+  function draw(flash) {
+    grid.head(settings(), now.view, now.problem?.column);
+    grid.rows(now.result?.rows ?? [], settings().get("row"), flash);
+    fill(state, summary(now, table, settings().get("row")));
+    fill(notes, remarks(now));
+    const focused = pages.contains(document.activeElement);
+    fill(pages, pager(now, link));
+    if (focused && !pages.contains(document.activeElement)) (pages.querySelector("a") ?? grid.element).focus();
+  }
+
+  // read returns the revision from which changes matter. It doesn't repeat a search that needed the user to go on.
+  async function read(signal, event, earlier) {
+    if (event?.schema) reload();
+    if (event) now.behind = now.pinned;
+    const again = Boolean(now.result);
+    try {
+      const [result, revision] = await Promise.all([now.view && (!now.pinned || earlier) ? search(now.view, signal, earlier) : null, panel?.refresh(signal)]);
+      if (signal.aborted) return null;
+      if (result) Object.assign(now, { result, pinned: Boolean(earlier || result.next), searching: false });
+      if (now.view) now.problem = null;
+      draw(again && !earlier);
+      const oldest = Math.min(now.behind ? Infinity : now.result?.revision ?? Infinity, revision ?? Infinity);
+      return oldest === Infinity ? null : oldest;
+    } catch (refused) {
+      if (!refused.problem) throw refused;
+      if (signal.aborted) return null;
+      Object.assign(now, { problem: refused.problem, searching: false });
+      if (!refused.problem.retryable) reload(); // the schema may have changed
+      draw();
+      return null;
+    }
+  }
+
+  // watch pauses in a hidden tab, because a browser has only six connections to a node for all its tabs.
+  function watch(earlier) {
+    work.abort();
+    if (left || document.hidden && now.result) return;
+    const { signal } = work = new AbortController();
+    const refresh = event => read(signal, event, earlier).finally(() => { earlier = null; });
+    now.searching = Boolean(earlier);
+    keepCurrent(table, refresh, feed => { now.feed = feed; draw(); }, signal);
+  }
+
+  function show() {
+    const given = settings(), row = given.get("row"), closed = panel?.key;
+    given.delete("row");
+    if (String(given) !== viewed) {
+      viewed = String(given);
+      Object.assign(now, { view: null, result: null, problem: null, pinned: false, behind: false });
+      try {
+        now.view = viewOf(table, given);
+      } catch (refused) {
+        if (!refused.problem) throw refused;
+        now.problem = refused.problem;
+      }
+    }
+    if (row !== (closed ?? null)) {
+      panel?.leave();
+      panel = row === null ? null : rowPanel(all, table, row, { close: () => go({ row: null }), changed: resume });
+      side.replaceChildren(...panel ? [panel.element] : []);
+      if (panel) panel.focus();
+      else grid.focus(closed);
+    }
+    draw();
+    watch();
+  }
+
+  function visit(address) {
+    if (new URLSearchParams(address.split("?")[1]).get("row") !== settings().get("row") && panel?.objects()) return;
+    if (address !== location.hash) history.pushState(null, "", address);
+    show();
+  }
+
+  page.addEventListener("click", e => {
+    const here = e.target.closest("a[data-here]"), action = e.target.closest("button")?.id;
+    if (here && !(e.ctrlKey || e.metaKey || e.shiftKey)) {
+      e.preventDefault();
+      visit(here.getAttribute("href"));
+    } else if (action === "search-on" && !now.searching || action === "search-again") {
+      if (action === "search-again") now.pinned = now.behind = false;
+      watch(now.pinned && now.result);
+      draw();
+    }
+  });
+  document.addEventListener("visibilitychange", resume);
+  body.replaceChildren(toolbar(all, table, () => exportView(table, settings())), page);
+  show();
+  return {
+    editing: () => panel?.editing(),
+    doubt(doubted) {
+      if (doubted === now.doubted) return;
+      now.doubted = doubted;
+      draw();
+      watch();
+    },
+    leave() {
+      left = true;
+      document.removeEventListener("visibilitychange", resume);
+      work.abort();
+      panel?.leave();
+    },
+  };
+}
+
+// summary says how many rows there are, and whether they are current.
+function summary({ view, result, problem, feed, doubted, pinned, behind }, table, row) {
+  const narrowed = problem && !view || [...settings().keys()].some(name => name.startsWith(filterPrefix));
+  const state = problem || doubted ? is("warning", "Not current") : pinned ? is("notice", behind ? "The table has changed since" : "Not live")
+    : feed === "live" ? is("available", "Live") : is("notice", "Read every few seconds");
   return [
-    rows.length ? h("div", { class: "scroll", role: "region", tabindex: 0, "aria-label": "Rows" }, h("table", null,
-      h("thead", null, h("tr", null, columns.map(c => h("th", { scope: "col", class: numeric(c) && "number" }, c === "_revision" ? "written by revision" : c)))),
-      h("tbody", null, rows.map(r => h("tr", null, columns.map(c => h("td", { class: numeric(c) ? "cell number" : "cell" }, cell(r[c] ?? null, table.columns[c]?.type))))))))
-      : h("p", { class: "card empty" }, after ? "There are no more rows." : "No rows."),
-    h("div", { class: "buttons" }, after && more("First page"), next && more("Next page", next), h("span", { class: "quiet" }, `${plural(rows.length, "row")} at revision ${number(revision)}`)),
+    h("span", { class: "quiet", id: "count" }, result ? `${plural(result.rows.length, "row")}${result.next ? " so far," : ""} at revision ${number(result.revision)}` : !problem && "Reading …"),
+    h("span", { class: "buttons" }, narrowed && h("a", { href: addressOf(table, { row }), "data-here": true, id: "clear" }, "Clear the filters"),
+      behind && h("button", { class: "small", id: "search-again" }, "Search again"), h("span", { id: "live", role: "status" }, result && state)),
+  ];
+}
+
+function remarks({ view, result, problem, searching }) {
+  const empty = () => view.after || view.before ? "There are no more rows." : view.conditions.length ? "No row matches the filters." : "The table has no rows yet.";
+  return [
+    problem && refusal(problem),
+    result?.next && h("p", { class: "warning", role: "status" }, `The search is not finished: it has read ${plural(result.read, "row")}, and more may match. `,
+      h("button", { class: "small", id: "search-on" }, searching ? "Searching …" : "Search on")),
+    result && !result.next && !result.rows.length && !problem && h("p", { class: "card empty" }, empty()),
+  ];
+}
+
+// pager links to pages by the position of a row, so a link stays right when rows come and go.
+function pager({ view, result }, link) {
+  if (!view) return null;
+  const rows = result?.rows ?? [], paged = Boolean(view.after || view.before);
+  const step = (id, words, changes) => h("a", { id, class: "button", "data-here": true, "aria-disabled": !changes && "true",
+    href: changes ? link({ after: null, before: null, ...changes }) : location.hash }, words);
+  if (result && !paged && !result.more) return null;
+  return [
+    step("first", "First", paged && {}),
+    step("previous", "Previous", rows.length && (view.before ? result.more : paged) && { before: view.position(rows[0]) }),
+    step("next", "Next", rows.length && (view.before || result.more) && { after: view.position(rows.at(-1)) }),
   ];
 }

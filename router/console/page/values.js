@@ -11,7 +11,7 @@ const escaped = character => character.split("").map(c => "\\u" + c.charCodeAt(0
 export function cell(v, type) {
   if (v === null) return h("span", { class: "null" }, "null");
   if (v === undefined) return null;
-  const text = typeof v === "string" && (type === "decimal" || !ambiguous.test(v)) && !v.match(invisible) ? v : write(v).replace(invisible, escaped);
+  const text = typeof v === "string" && (["decimal", "int", "uint"].includes(type) || !ambiguous.test(v)) && !v.match(invisible) ? v : write(v).replace(invisible, escaped);
   return h("span", { class: "value", title: text.length > 30 && text }, text);
 }
 
