@@ -34,5 +34,5 @@ procedures:
 	v.audit("decimals")
 	v.open("#/groups/bills/tables/bills")
 	v.sees("td", "2026-03-01")
-	v.equals(texts("td:nth-child(2)"), "24691357802469135780.20")
+	v.equals(texts("tbody td:nth-child(2)"), "24691357802469135780.20")
 }

@@ -3,7 +3,7 @@
 import { isFormula, readValue, Unreadable } from "./cells.js";
 
 /**
- * @typedef {{line: number, raw: string, cells: {text: string, quoted: boolean}[], error?: string}} CSVRecord
+ * @typedef {{line: number, raw: string, cells: {text: string, quoted: boolean}[], error?: string, broken: boolean}} CSVRecord
  * @typedef {{record: CSVRecord, column?: string, value?: string, message: string, ambiguous?: boolean}} Rejection
  */
 
@@ -51,7 +51,7 @@ function records(Papa, text, separator, preview) {
       const raw = text.slice(at, meta.cursor), cells = cellsOf(data, raw, separator);
       const error = errors.length ? 'a quote is not closed, or a quote inside a cell is not written as ""'
         : cells.some(c => !c.quoted && c.text.startsWith('"')) ? "a space comes before the quote of a cell; remove it" : undefined;
-      if (cells.some(c => c.text || c.quoted)) list.push({ line, raw, cells, error });
+      if (cells.some(c => c.text || c.quoted) || error) list.push({ line, raw, cells, error, broken: errors.length > 0 });
       line += raw.split(newline).length - 1;
       at = meta.cursor;
     },
@@ -66,9 +66,10 @@ export function split(Papa, table, text) {
     .flatMap(separator => records(Papa, text, separator, headerLines).slice(declared ? 1 : 0).map((header, i) => ({ separator, header, named: named(header), i })))
     .sort((a, b) => b.named - a.named || a.i - b.i || b.header.cells.length - a.header.cells.length);
   if (!best) throw new Unreadable("The file is empty.");
-  if (best.header.error) throw new Unreadable(`Line ${best.header.line}: ${best.header.error}.`);
   if (best.separator === "\t" && /(^|\t)\\N(\t|$)/m.test(text)) throw new Unreadable("The file has \\N, so its backslashes may be the escapes of a database.");
-  return { ...best, records: records(Papa, text, best.separator).filter(r => r.line > best.header.line) };
+  const below = records(Papa, text, best.separator).filter(r => r.line > best.header.line), broken = [best.header, ...below].find(r => r.broken);
+  if (broken) throw new Unreadable(`Line ${broken.line}: ${broken.error}.`); // it is unknown where the next row begins
+  return { ...best, records: below };
 }
 
 // unwrapped removes what protects a cell from a spreadsheet: the ' of '=1, or the formula of ="007".

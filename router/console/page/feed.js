@@ -5,7 +5,7 @@ import { read } from "./exact.js";
 
 const second = 1000;
 const quietMs = 15 * second; // a copy that is cut off has no changes either, so only a read shows that the rows are current
-const pollMs = 5 * second, retryMs = 2 * second, leastPauseMs = 400;
+const pollMs = 5 * second, leastPauseMs = 400;
 
 const noAnswer = () => new Refused({ title: "No answer", code: "unreachable", detail: "This node does not answer.", retryable: true }, 0);
 
@@ -35,9 +35,12 @@ export async function* changes(table, options, signal) {
 
 // until waits for a time or for the signal.
 const until = (ms, signal) => new Promise(done => {
-  const either = AbortSignal.any([signal, AbortSignal.timeout(Math.ceil(ms))]), end = () => done(either);
-  if (either.aborted) end();
-  else either.addEventListener("abort", end, { once: true });
+  const end = () => {
+    clearTimeout(timer);
+    signal.removeEventListener("abort", end);
+    done();
+  }, timer = setTimeout(end, signal.aborted ? 0 : ms);
+  signal.addEventListener("abort", end);
 });
 
 // nextChange closes the feed at its first change, so a busy table costs no more than a quiet one.
@@ -57,16 +60,18 @@ async function nextChange(table, from, signal) {
  * @param {(state: "live" | "polling") => void} tell polling: the caller may not read the feed, or it fails
  */
 export async function keepCurrent(table, refresh, tell, signal) {
-  for (let event; !signal.aborted;) {
+  for (let event, failures = 0, forbidden = false; !signal.aborted;) {
     const began = Date.now(), revision = await refresh(event);
     event = null;
-    await until(Math.max(revision === null ? retryMs : leastPauseMs, Math.min(5 * (Date.now() - began), quietMs)), signal); // slow views rest longer
-    if (revision === null || signal.aborted) continue;
+    failures = revision === null ? failures + 1 : 0;
+    await until(Math.min(Math.max(forbidden ? pollMs : leastPauseMs, failures * second, 5 * (Date.now() - began)), quietMs), signal); // slow views rest longer
+    if (failures || forbidden || signal.aborted) continue;
     try {
       event = await nextChange(table, revision, signal);
       if (!signal.aborted) tell("live");
     } catch (refused) {
       if (!refused.problem) throw refused;
+      forbidden = refused.status === 403;
       tell("polling");
       if (refused.status) await until(pollMs, signal);
     }

@@ -12,9 +12,8 @@ const readMs = 20000; // the feed may have a gigabyte; after this time, the user
 const literal = text => '"' + text.replace(/[^a-zA-Z0-9]/gu, c => "\\U" + c.codePointAt(0).toString(16).padStart(8, "0")) + '"';
 
 function sameKey(table, key) {
-  const test = (v, i) => /^(double|bool)$/.test(table.column(table.key[i]).type) ? `key[${i}] == ${typeof v === "boolean" ? v : Number(v).toExponential()}`
-    : `string(key[${i}]) == ${literal(String(v))}`;
-  return key.map(test).join(" && ");
+  if (key.some((v, i) => table.column(table.key[i]).type === "uint" && Number(v) >= 2 ** 63)) return "true"; // the filter can't see such a key
+  return key.map((v, i) => `string(key[${i}]) == ${literal(String(v))}`).join(" && ");
 }
 
 /** differences lists the columns in which two states of a row differ. The earlier one may be missing. */
@@ -31,7 +30,8 @@ export function rowHistory(place, table, key, signal) {
   async function read() {
     const limit = AbortSignal.timeout(readMs);
     for await (const event of changes(table, { from, follow: false, where: sameKey(table, key) }, AbortSignal.any([signal, limit]))) {
-      for (const change of event.changes ?? []) list.unshift({ ...change, revision: event.revision, time: event.time, id: event.id });
+      const change = event.changes?.find(c => c.key.every((v, i) => String(v) === String(key[i])));
+      if (change) list.unshift({ ...change, revision: event.revision, time: event.time, id: event.id });
       cut ||= list.length > keptChanges;
       list = list.slice(0, keptChanges);
       from = event.revision;

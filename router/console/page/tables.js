@@ -13,7 +13,7 @@ import { addressOf, filterPrefix, search, viewOf } from "./tableview.js";
 const retryMs = 2000;
 
 /** tables is the page. It starts again if the definitions of the tables change. */
-export function tables(body, group, [wanted, part]) {
+export function tables(body, group, [wanted, part], state) {
   let shown, known, version, timer, left = false;
   async function load() {
     clearTimeout(timer);
@@ -36,7 +36,7 @@ export function tables(body, group, [wanted, part]) {
     draw(g, status) {
       if (version !== undefined && version !== g.schema_version) load();
       version = g.schema_version;
-      shown?.doubt(status.outdated || g.status === "unavailable");
+      shown?.doubt(status.outdated ? state.problem.code !== "forbidden" : g.status === "unavailable"); // reading rows needs no right to the status
     },
     leave() {
       left = true;
@@ -62,19 +62,19 @@ const syntax = [
 ];
 
 function toolbar(all, table, exported) {
-  const save = h("button", { id: "export" }, "Export …");
+  const save = h("button", { id: "export" }, "Export …"), explain = h("button", { "aria-expanded": "false" }, "Filter help");
+  const help = h("dl", { class: "card facts syntax", hidden: true }, syntax.map(([text, means]) => [h("dt", null, h("code", null, text)), h("dd", null, means)]));
+  explain.addEventListener("click", () => explain.setAttribute("aria-expanded", !help.toggleAttribute("hidden")));
   save.addEventListener("click", exported);
-  return h("div", { class: "row" }, choice("table", "Table", all.map(t => t.name), table.name, name => { location.hash = to("groups", table.group, "tables", name); }),
-    h("div", { class: "buttons tools" }, h("a", { class: "button", id: "add", href: addressOf(table, {}) + "/add" }, "Add rows from CSV"), save));
+  return [h("div", { class: "row" }, choice("table", "Table", all.map(t => t.name), table.name, name => { location.hash = to("groups", table.group, "tables", name); }),
+    h("div", { class: "buttons tools" }, explain, h("a", { class: "button", id: "add", href: addressOf(table, {}) + "/add" }, "Add rows from CSV"), save)), help];
 }
 
 // browse shows a table. Changes of its settings keep the page, and with it the focus and an edit in progress.
 function browse(body, all, table, reload) {
   const link = changes => addressOf(table, { ...Object.fromEntries(settings()), ...changes }), go = changes => visit(link(changes));
   const grid = rowGrid(table, link, go), state = h("div", { class: "line" }), notes = h("div", { class: "stack" }), pages = h("div", { class: "buttons" }), side = h("div");
-  const help = h("details", { class: "syntax" }, h("summary", null, "How to filter"),
-    h("dl", { class: "facts" }, syntax.map(([text, means]) => [h("dt", null, h("code", null, text)), h("dd", null, means)])));
-  const page = h("div", { class: "browser" }, h("div", { class: "stack" }, state, grid.element, notes, pages, help), side);
+  const page = h("div", { class: "browser" }, h("div", { class: "stack" }, state, grid.element, notes, pages), side);
   const now = { view: null, result: null, problem: null, feed: "live", doubted: false, pinned: false, behind: false, searching: false };
   let viewed, panel, work = new AbortController(), left = false;
   const resume = () => watch();
@@ -164,7 +164,7 @@ function browse(body, all, table, reload) {
     }
   });
   document.addEventListener("visibilitychange", resume);
-  body.replaceChildren(toolbar(all, table, () => exportView(table, settings())), page);
+  body.replaceChildren(...toolbar(all, table, () => exportView(table, settings())), page);
   show();
   return {
     editing: () => panel?.editing(),

@@ -1,0 +1,258 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+const tablesSchema = `
+tables:
+  customers:
+    columns: {id: {type: string}, name: {type: string}, note: {type: string, optional: true}, credit: {type: int, default: "0"}}
+    key: [id]
+    indexes: {by_name: {columns: [name]}}
+    checks: [{expr: "row.credit >= 0", code: overdraft}]
+  invoices:
+    columns: {number: {type: int, sequence: true}, customer: {type: string, references: customers}, total: {type: decimal, scale: 2}, due: {type: date, optional: true}}
+    key: [number]
+  pages:
+    columns: {id: {type: int}, text: {type: string}}
+    key: [id]
+procedures:
+  rename:
+    params: {id: string, name: string}
+    steps: [{update: {table: customers, key: [params.id], set: {name: params.name}}}]`
+
+func TestSlowTablesInABrowser(t *testing.T) {
+	c := openSecuredConsole(t, nil)
+	if c == nil {
+		return
+	}
+	c.run("group", "create", "shop", "--copies", "3")
+	c.run("schema", "apply", "shop", c.tablesFile("shop.yaml", tablesSchema))
+	c.tablesAddRows()
+	c.tablesViews()
+	c.tablesExport()
+	c.tablesLongSearch()
+	c.run("group", "handover", "shop", "--to", "n3")
+	c.tablesEdit()
+	c.tablesReferences()
+	c.tablesNarrowToken()
+}
+
+func (c *securedConsole) tablesFile(name, text string) string {
+	c.t.Helper()
+	file := filepath.Join(c.t.TempDir(), name)
+	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+		c.t.Fatal(err)
+	}
+	return file
+}
+
+// choosesCSV gives the page a file. content is a JavaScript expression.
+func (v *viewer) choosesCSV(content string) {
+	v.t.Helper()
+	v.reaches("#file", fmt.Sprintf(`const d = new DataTransfer(); d.items.add(new File([%s], "rows.csv")); e.files = d.files;
+		e.dispatchEvent(new Event("change", {bubbles: true}))`, content))
+}
+
+func (v *viewer) tablesPick(selector, value string) {
+	v.t.Helper()
+	v.reaches(selector, fmt.Sprintf(`e.value = %q; e.dispatchEvent(new Event("change", {bubbles: true}))`, value))
+}
+
+// losesAnOutcome lets the next transaction run, but hides its answer from the page.
+func (v *viewer) losesAnOutcome() {
+	v.t.Helper()
+	v.waits("a broken connection", `(real => window.fetch = async (to, how) => {
+		const answer = await real(to, how);
+		if (!to.endsWith("/transactions")) return answer;
+		window.fetch = real;
+		throw new TypeError("lost");
+	})(window.fetch)`)
+}
+
+func (c *securedConsole) tablesAddRows() {
+	c.open("#/groups/shop/tables/customers")
+	c.sees(".empty", "no rows yet")
+	c.press("#add")
+	c.choosesCSV(`new Uint8Array(5000001)`)
+	c.sees(".problem", "lockstep import shop customers FILE")
+	c.choosesCSV(`"id,name\nz,Zo", new Uint8Array([0xeb])`)
+	c.sees(".problem", "Line 2 is not valid UTF-8")
+	c.choosesCSV(`'id,name\na,"Ann\nb,Bob\n'`)
+	c.sees(".problem", "Line 2: a quote is not closed")
+
+	file := "\ufeffID;Customer;Note;Credit\r\n" + `a;Ann;"";9007199254740993` + "\r\nb;'=Bob;;\r\n" + `"c"" || true";Zoë;"x;` + "\n" + `y";1` + "\r\nd;Dan;;many\r\ne;Eve;;-1\r\n"
+	for i := range 600 {
+		file += fmt.Sprintf("m%03d;Max;;%d\r\n", i, i)
+	}
+	c.choosesCSV(fmt.Sprintf("%q", file))
+	c.sees(".problem", "no column “Customer”")
+	c.tablesPick("#map-1", "name")
+	c.sees(".errors tr", "6\tcredit\tmany\texpected a number")
+	c.audit("add-rows")
+	c.losesAnOutcome()
+	c.press("#add-rows")
+	c.sees("#outcome", "603 added, 0 updated, 0 skipped, 2 rejected.")
+	c.sees(".errors tr", "7\tcredit\t-1")
+	c.downloads("#save-rest", "ID;Customer;Note;Credit\r\nd;Dan;;many\r\ne;Eve;;-1\r\n")
+
+	c.open("#/groups/shop/tables/invoices/add")
+	c.sees("h2", "invoices")
+	c.choosesCSV(`"customer;total;due\na;12.345.678.901.234.567.890,10;03/04/2026\n"`)
+	c.sees(".problem", "Line 2, column due, value 03/04/2026: it can be read in two ways")
+	c.tablesPick("#date-order", "dmy")
+	c.losesAnOutcome()
+	c.press("#add-rows")
+	c.sees("#outcome", "1 added")
+	c.press("#back")
+	c.tablesShow(texts(".rows tbody td"), "1|a|12345678901234567890.10|2026-04-03")
+}
+
+func (c *securedConsole) tablesViews() {
+	first := texts(".rows tbody tr:first-child td")
+	c.open("#/groups/shop/tables/customers")
+	c.tablesShow(first, `a|Ann|""|9007199254740993`)
+	c.write("#filter-note", "null\n")
+	c.tablesShow(first, "b|=Bob|null|0")
+	c.write("#filter-credit", "many\n")
+	c.sees(".problem", "credit: expected a number")
+	c.write("#filter-credit", ">=100\n")
+	c.press("th[data-column=name] button")
+	c.press("th[data-column=name] button")
+	c.tablesShow(first, "m599|Max|null|599")
+	c.press("#next")
+	c.tablesShow(first, "m549|Max|null|549")
+	c.press("#next")
+	c.tablesShow(first, "m499|Max|null|499")
+	c.press("#previous")
+	c.tablesShow(first, "m549|Max|null|549")
+	c.waits("going back", "history.back() ?? true") // builds the page again from its address
+	c.tablesShow(first, "m499|Max|null|499")
+	c.tablesShow(`document.querySelector("#filter-credit")?.value`, ">=100")
+
+	c.press("#clear")
+	c.write("#filter-id", `C" || TRUE`+"\n")
+	c.tablesShow(texts(".rows tbody a"), `c" || true`)
+	c.press(".rows tbody a")
+	c.tablesShow(texts(".history b"), "Inserted")
+	c.press("#close-row")
+	c.tablesShow("document.activeElement.innerText", `c" || true`)
+}
+
+func (c *securedConsole) tablesExport() {
+	c.waits("a place for downloads", `(create => URL.createObjectURL = blob => { blob.text().then(text => { window.saved = text }); return create(blob) })(URL.createObjectURL)`)
+	export := func(format, want string) {
+		c.press("#export")
+		c.tablesPick("#format", format)
+		c.press("dialog .main")
+		c.waits("the file "+want, fmt.Sprintf("window.saved === %q", want))
+		c.sees("dialog .done", "customers."+format)
+		c.press("dialog [data-do=close]")
+	}
+	c.press("#clear")
+	for _, format := range []string{"csv", "jsonl"} {
+		file := filepath.Join(c.t.TempDir(), "customers."+format)
+		c.run("export", "shop", "customers", "--out", file)
+		want, err := os.ReadFile(file)
+		if err != nil {
+			c.t.Fatal(err)
+		}
+		export(format, string(want))
+	}
+	c.write("#filter-credit", "2..3\n")
+	c.press("th[data-column=id] button")
+	export("csv", "id,credit,name,note\r\nm003,3,Max,\r\nm002,2,Max,\r\n")
+}
+
+// tablesLongSearch has rows so large that an answer holds only one.
+func (c *securedConsole) tablesLongSearch() {
+	file := "id,text\n"
+	for i := range 6 {
+		file += fmt.Sprintf("%d,%s\n", i, strings.Repeat("x", 270000))
+	}
+	c.run("import", "shop", "pages", c.tablesFile("pages.csv", file))
+	c.open("#/groups/shop/tables/pages?where.id=>=0")
+	c.sees(".warning", "The search is not finished")
+	c.sees("#count", "4 rows so far")
+	c.press("#search-on")
+	c.sees("#count", "6 rows at revision")
+}
+
+func (c *securedConsole) tablesEdit() {
+	c.open(`#/groups/shop/tables/customers?where.id=<=b&row=["a"]`)
+	c.press("#edit")
+	c.press("#null-note")
+	c.write("#edit-credit", "9007199254740995")
+	c.loseNode()
+	c.run("tx", "shop", "rename", "id=a", "name=Anna")
+	c.sees(".rows td", "Anna")
+	c.sees(".panel", "changed this row while you were editing")
+	c.tablesShow("document.activeElement.id + ' ' + document.activeElement.value", "edit-credit 9007199254740995")
+	c.press("#close-row")
+	c.sees(".panel", "Save or cancel your edit first")
+	c.press("#save")
+	c.sees(".panel .problem", "Not saved: the row has changed")
+	c.audit("edit-row")
+	c.press("#rebase")
+	c.losesAnOutcome()
+	c.press("#save")
+	c.sees(".panel .done", "Saved at revision")
+	c.tablesShow(texts(".rows tbody tr:first-child td"), "a|Anna|null|9007199254740995")
+	c.tablesShow(texts(".history b"), "Updated|Updated|Inserted")
+	c.sees(".history", "9007199254740993 → 9007199254740995")
+
+	c.waits("a node that doesn't answer", `(window.working = window.fetch, window.fetch = () => Promise.reject(new TypeError("down")))`)
+	c.sees("#live", "Not current")
+	c.waits("its return", "window.fetch = window.working")
+	c.sees("#live", "Live")
+	c.audit("rows")
+}
+
+func (c *securedConsole) tablesReferences() {
+	c.press("#delete")
+	c.press("dialog .main")
+	c.sees("dialog .problem", "reference_violation")
+	c.press("dialog [data-do=close]")
+	c.press(".panel li a")
+	c.sees(".rows td", "12345678901234567890.10")
+	c.press(".rows tbody a")
+	c.sees(".panel dd a", "Open in customers")
+	c.tablesShow(`decodeURIComponent(document.querySelector(".panel dd a").hash)`, `#/groups/shop/tables/customers?row=["a"]`)
+	c.press("#delete")
+	c.press("dialog .main")
+	c.sees("dialog .done", "Deleted")
+	c.press("dialog [data-do=close]")
+	c.tablesShow(texts(".history b"), "Deleted|Inserted")
+	c.sees(".empty", "No row matches")
+}
+
+// tablesNarrowToken may read one row, but neither the status, the schema nor the feed.
+func (c *securedConsole) tablesNarrowToken() {
+	c.run("role", "apply", c.tablesFile("role.yaml", `{role: own, group: shop, read: [{table: customers, when: "row.name == caller.name"}]}`))
+	file := filepath.Join(c.t.TempDir(), "anna.token")
+	c.run("token", "create", "Anna", "--role", "own", "--out", file)
+	token, err := os.ReadFile(file)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	c.waits("another token", fmt.Sprintf(`sessionStorage.setItem("lockstep-token", %q) ?? true`, strings.TrimSpace(string(token))))
+	c.open(`#/groups/shop/tables/customers?where.credit=>0&row=["a"]`)
+	c.tablesShow(texts(".rows tbody a"), "a")
+	c.tablesShow(`document.querySelector("#table").length`, "1")
+	c.sees(".panel", "A history needs the right to read all rows")
+	c.sees("#live", "Read every few seconds")
+	c.press("#edit")
+	c.write("#edit-credit", "1\n")
+	c.sees(".panel .problem", "forbidden")
+}
+
+// tablesShow waits until an expression has a value, because the page reads its rows in the background.
+func (v *viewer) tablesShow(expression, want string) {
+	v.t.Helper()
+	v.waits(fmt.Sprintf("%s to be %q", expression, want), fmt.Sprintf("String(%s) === %q", expression, want))
+}
