@@ -36,7 +36,8 @@ export function tables(body, group, [wanted, part], state) {
     draw(g, status) {
       if (version !== undefined && version !== g.schema_version) load();
       version = g.schema_version;
-      shown?.doubt(status.outdated ? state.problem.code !== "forbidden" : g.status === "unavailable"); // reading rows needs no right to the status
+      // Reading rows needs no right to the status.
+      shown?.doubt(status.outdated ? state.problem.code !== "forbidden" : ["no_primary", "no_quorum", "held"].includes(g.status));
     },
     leave() {
       left = true;
