@@ -27,7 +27,7 @@ export function addRows(table) {
   }
   const file = h("input", { type: "file", accept: ".csv,.tsv,.txt,text/csv" }), encoding = select(encodings.map(e => [e, e]));
   const mark = select([["", "Detect"], [".", "Point: 1,234.5"], [",", "Comma: 1.234,5"]]), order = select([["", "Detect"], ["dmy", "Day first"], ["mdy", "Month first"]]);
-  const existing = select([["reject", "Reject the new row"], ["skip", "Skip the new row"], ["update", "Update the row"]]);
+  const existing = select([["reject", "Reject row"], ["skip", "Skip row"], ["update", "Update row"]]);
   const mapper = h("div", { class: "stack" }), preview = h("div", { class: "stack" }), outcome = h("div", { class: "stack", id: "outcome" });
   const form = h("fieldset", { class: "stack", "aria-label": "File and columns" },
     h("div", { class: "row" }, field("file", "CSV file", `up to ${size(mostBytes)}`, file), field("encoding", "Encoding", "", encoding), field("mark", "Decimal mark", "", mark),
