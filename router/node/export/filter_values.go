@@ -10,27 +10,33 @@ import (
 
 // forFilter returns a row or a key as JSON, except that decimals and dates keep their types. As
 // text, new.total > 100 would never match, and new.total > old.total would compare characters.
+// Each column is converted alone, because a row with the deepest json value is too deep as a whole.
 func forFilter(v value.Value) value.Value {
-	typed := func(v value.Value) bool { return v.Kind() == value.Decimal || v.Kind() == value.Date }
-	json, _ := value.AsJSON(v)
-	if json.IsNull() || !slices.ContainsFunc(v.Elems(), typed) {
-		return json
+	if v.IsNull() {
+		return v
 	}
-	elems := slices.Clone(json.Elems())
-	for i := range elems {
-		at := i
-		if v.Kind() == value.Object {
-			at, _ = v.Shape().Index(json.Keys()[i].Str())
+	elems := slices.Clone(v.Elems())
+	for i, e := range elems {
+		if e.Kind() == value.Decimal || e.Kind() == value.Date {
+			continue
 		}
-		if typed(v.Elems()[at]) {
-			elems[i] = v.Elems()[at]
+		if json, ok := value.AsJSON(e); ok { // a uint above every int stays a uint
+			elems[i] = json
 		}
 	}
 	if v.Kind() == value.List {
 		return value.OfList(elems)
 	}
-	json, _ = value.OfMap(slices.Clone(json.Keys()), elems)
-	return json
+	shape := v.Shape()
+	names := make([]value.Value, 0, len(shape.Fields)+len(shape.Aliases))
+	for _, name := range shape.Fields {
+		names = append(names, value.OfString(name))
+	}
+	for _, a := range shape.Aliases {
+		names, elems = append(names, value.OfString(a.Name)), append(elems, elems[a.Field])
+	}
+	row, _ := value.OfMap(names, elems) // the names of a shape differ
+	return row
 }
 
 // remedy returns the advice for a fault of where that ends the feed, or "". Most faults, such as a column

@@ -60,3 +60,37 @@ func TestFiltersTakeDatesAndDecimalsAsText(t *testing.T) {
 		}
 	}
 }
+
+// One value that has no JSON form must not hide the key or the row that holds it.
+func TestFiltersSeeRowsWithLargeUintsAndDeepJSON(t *testing.T) {
+	env, most := nodetest.Process(t).Env, value.OfUint(1<<64-1)
+	deep, err := value.FromJSON([]byte(strings.Repeat("[", value.MaxJSONDepth) + strings.Repeat("]", value.MaxJSONDepth)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	shape := value.NewShape("t", []string{"x", "n", "total"})
+	for name, x := range map[string]value.Value{"uint": most, "deep": deep} {
+		row := value.OfObject(shape, []value.Value{x, value.OfUint(2), value.OfDecimal(9950, 2)})
+		change := feed.RowChange{Table: "t", Key: []value.Value{most, value.OfString("a")}, Old: row, New: row}
+		for where, want := range map[string]bool{
+			"key[0] == 18446744073709551615u":          true,
+			"key[0] == 18446744073709551614u":          false,
+			"string(key[0]) == '18446744073709551615'": true,
+			"key[0] > 5 && key[1] == 'a'":              true,
+			"key[0] == -1":                             false,
+			"old == null || new == null":               false,
+			"new.n + 1 == 3 && old.total > 99":         true,
+			"new.x == old.x":                           true,
+			"new.x == key[0]":                          name == "uint",
+		} {
+			f, err := newFeedFilter(env, &api.ChangesOptions{Where: where})
+			if err != nil {
+				t.Fatalf("%s: %v", where, err)
+			}
+			f.sees, f.everything = func(string) bool { return true }, true
+			if got, fault := f.wants(&change); got != want {
+				t.Errorf("%s: %s: got %t (%v)", name, where, got, fault)
+			}
+		}
+	}
+}
