@@ -11,10 +11,7 @@ const readMs = 20000; // the feed may have a gigabyte; after this time, the user
 // The feed's filter has no params. So a literal has only letters, digits and escapes, whatever the key contains.
 const literal = text => '"' + text.replace(/[^a-zA-Z0-9]/gu, c => "\\U" + c.codePointAt(0).toString(16).padStart(8, "0")) + '"';
 
-function sameKey(table, key) {
-  if (key.some((v, i) => table.column(table.key[i]).type === "uint" && Number(v) >= 2 ** 63)) return "true"; // the filter can't see such a key
-  return key.map((v, i) => `string(key[${i}]) == ${literal(String(v))}`).join(" && ");
-}
+const sameKey = key => key.map((v, i) => `string(key[${i}]) == ${literal(String(v))}`).join(" && ");
 
 /** differences lists the columns in which two states of a row differ. The earlier one may be missing. */
 export function differences(table, before, after) {
@@ -29,7 +26,7 @@ export function rowHistory(place, table, key, signal) {
 
   async function read() {
     const limit = AbortSignal.timeout(readMs);
-    for await (const event of changes(table, { from, follow: false, where: sameKey(table, key) }, AbortSignal.any([signal, limit]))) {
+    for await (const event of changes(table, { from, follow: false, where: sameKey(key) }, AbortSignal.any([signal, limit]))) {
       const change = event.changes?.find(c => c.key.every((v, i) => String(v) === String(key[i])));
       if (change) list.unshift({ ...change, revision: event.revision, time: event.time, id: event.id });
       cut ||= list.length > keptChanges;
