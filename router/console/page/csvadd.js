@@ -105,7 +105,8 @@ function mapping(parsed, choices) {
   const { header, records, separator } = parsed, between = { ",": "commas", ";": "semicolons", "\t": "tabs" }[separator] ?? separator;
   choices.forEach((choice, i) => { if (!header.cells[i].text && !records.some(r => r.cells[i]?.text)) choice.value = ""; });
   return [
-    h("h3", null, "Columns"), h("p", { class: "quiet" }, `The header is in line ${header.line}. ${plural(records.length, "row")} below it, separated by ${between}.`),
+    h("h3", null, "Columns"), h("p", { class: "quiet" }, `The header is in line ${header.line}${parsed.i ? ", and the lines above it are left out" : ""}. `,
+      `${plural(records.length, "row")} below it, separated by ${between}.`),
     h("div", { class: "mapping" }, choices.map((choice, i) => field("map-" + i, headerOf(parsed, i), "", choice))),
   ];
 }

@@ -59,11 +59,18 @@ function records(Papa, text, separator, preview) {
   return list;
 }
 
+// mayBeHeader is false if the records above one may be rows. They would be left out because a value looks like a column's name.
+function mayBeHeader(record, above) {
+  const filled = r => r.cells.filter(c => c.text).length, titles = above.filter(r => !r.raw.startsWith("# "));
+  return titles.length <= 2 && titles.every(r => filled(r) < filled(record));
+}
+
 /** split finds the separator and the header: those that name most columns. @returns {{separator: string, header: CSVRecord, records: CSVRecord[]}} */
 export function split(Papa, table, text) {
   const named = r => new Set(r.cells.map(c => columnFor(table, c.text)).filter(Boolean)).size, declared = /^sep=([^"\r\n])\r?\n/.exec(text)?.[1];
   const [best] = (declared ? [declared] : [",", ";", "\t", "|"])
-    .flatMap(separator => records(Papa, text, separator, headerLines).slice(declared ? 1 : 0).map((header, i) => ({ separator, header, named: named(header), i })))
+    .flatMap(separator => records(Papa, text, separator, headerLines).slice(declared ? 1 : 0)
+      .flatMap((header, i, all) => mayBeHeader(header, all.slice(0, i)) ? { separator, header, named: named(header), i } : []))
     .sort((a, b) => b.named - a.named || a.i - b.i || b.header.cells.length - a.header.cells.length);
   if (!best) throw new Unreadable("The file is empty.");
   if (best.separator === "\t" && /(^|\t)\\N(\t|$)/m.test(text)) throw new Unreadable("The file has \\N, so its backslashes may be the escapes of a database.");
