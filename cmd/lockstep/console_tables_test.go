@@ -21,6 +21,9 @@ tables:
   pages:
     columns: {id: {type: int}, text: {type: string}}
     key: [id]
+  serials:
+    columns: {id: {type: uint}, text: {type: string}, price: {type: decimal, scale: 3}}
+    key: [id]
 procedures:
   rename:
     params: {id: string, name: string}
@@ -37,6 +40,7 @@ func TestSlowTablesInABrowser(t *testing.T) {
 	c.tablesViews()
 	c.tablesExport()
 	c.tablesLongSearch()
+	c.tablesExactEdit()
 	c.run("group", "handover", "shop", "--to", "n3")
 	c.tablesEdit()
 	c.tablesReferences()
@@ -85,6 +89,8 @@ func (c *securedConsole) tablesAddRows() {
 	c.sees(".problem", "Line 2 is not valid UTF-8")
 	c.choosesCSV(`'id,name\na,"Ann\nb,Bob\n'`)
 	c.sees(".problem", "Line 2: a quote is not closed")
+	c.choosesCSV(`"Kunde,Art\na,x\nb,note\nc,y\n"`) // a value is the name of a column
+	c.sees(".adding", "The header is in line 1. 3 rows")
 
 	file := "\ufeffID;Customer;Note;Credit\r\n" + `a;Ann;"";9007199254740993` + "\r\nb;'=Bob;;\r\n" + `"c"" || true";Zoë;"x;` + "\n" + `y";1` + "\r\nd;Dan;;many\r\ne;Eve;;-1\r\n"
 	for i := range 600 {
@@ -181,6 +187,21 @@ func (c *securedConsole) tablesLongSearch() {
 	c.sees("#count", "4 rows so far")
 	c.press("#search-on")
 	c.sees("#count", "6 rows at revision")
+}
+
+// tablesExactEdit edits a row that has the largest key and a text with Windows line ends.
+func (c *securedConsole) tablesExactEdit() {
+	c.run("import", "shop", "serials", c.tablesFile("serials.jsonl", `{"id": "18446744073709551615", "text": "a\r\nb", "price": "1"}`+"\n"))
+	c.open(`#/groups/shop/tables/serials?row=["18446744073709551615"]`)
+	c.tablesShow(texts(".history b"), "Inserted")
+	c.press("#edit")
+	c.tablesPick("#edit-text", "a\nc")
+	c.tablesPick("#edit-price", "12,500")
+	c.press("#save")
+	c.sees(".panel .problem", "a comma can be read in two ways")
+	c.tablesPick("#edit-price", "12.5")
+	c.press("#save")
+	c.tablesShow(texts(".rows tbody td"), `18446744073709551615|"a\r\nc"|12.500`)
 }
 
 func (c *securedConsole) tablesEdit() {

@@ -17,6 +17,15 @@ function guarded(table, row, step, result) {
 
 const conflicts = problem => problem.code === "conflict" && problem.step === "steps[0]";
 
+// edited reads what the user has typed over a value.
+function edited(type, text, old) {
+  if (/int$|double|decimal/.test(type) && text.includes(",")) throw new Unreadable("a comma can be read in two ways; write 1234.5");
+  if (type !== "string" || !old?.includes("\r")) return readValue(type, text);
+  // A textarea turns every line end into \n.
+  if (/[\r\n]/.test(old.replaceAll("\r\n", ""))) throw new Unreadable("this form would change the text's line ends; use a transaction");
+  return text.replaceAll("\n", "\r\n");
+}
+
 // entry is the input of a column. An optional one has a box for null, which differs from the empty text.
 function entry(column, value, draft) {
   const { name, type } = column, text = type === "json" ? write(value, 2) : value === null ? "" : String(value);
@@ -31,7 +40,7 @@ function entry(column, value, draft) {
   input.addEventListener("input", () => { none.checked = false; });
   none.addEventListener("change", () => { if (none.checked) input.value = ""; });
   return {
-    column, input, state, changed: () => write(state()) !== first, value: () => none.checked ? null : readValue(type, input.value),
+    column, input, state, changed: () => write(state()) !== first, value: () => none.checked ? null : edited(type, input.value, value),
     element: h("div", { class: "entry" }, field("edit-" + name, name, type, input), column.optional && type !== "json" && h("label", { class: "check" }, none, "null")),
   };
 }
