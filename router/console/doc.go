@@ -1,4 +1,4 @@
-// Package console is the web console of a node: a page, a stylesheet and a few
+// Package console is the web console of a node: a page, stylesheets and
 // scripts, embedded in the program, which the router serves below /console/.
 //
 // # How it works
@@ -7,28 +7,29 @@
 // code that could know or allow more. The files are the same for everybody and contain no data.
 //
 //	main.js       selects the page; polls the status every second and redraws
-//	api.js        requests, problem documents, signing in
-//	dom.js        creates elements and updates them in place
-//	exact.js      JSON with 64-bit integers
-//	recent.js     throughput, latency, lag and events of the last minutes
-//	charts.js     SVG charts
-//	overview.js   groups, nodes, partitions and tasks (the patent's FIG. 3)
-//	group.js      a group's copies and schema
-//	data.js       tables, queries, transactions
-//	topics.js     topics, consumers and the newest messages
-//	timers.js     schedules, delayed calls and expiring rows
-//	sql.js        the SQL editor; sqlresult.js and sqlchart.js show its results
-//	policies.js   policies and the nodes that they choose
-//	backups.js    each group's backups
-//	audit.js      the audit log
+//	api.js        requests, problem documents, signing in; submit.js sends until the outcome is known
+//	dom.js        creates elements and updates them in place; refresh.js has parts that poll
+//	dialog.js     confirmation and progress; actions.js has the changes to the cluster
+//	exact.js      JSON with 64-bit integers; values.js shows values, and cells.js reads them
+//	recent.js     throughput, latency and lag; happenings.js has the events, and charts.js draws
+//	overview.js   the headline, the traffic and the problems; map.js is the patent's FIG. 3
+//	group.js      a group's copies, and links to its other pages
+//	tables.js     a table, with table*.js, row*.js, csv*.js, filters.js and feed.js
+//	transact.js   queries and transactions, with steps.js, results.js and outcome.js
+//	schema.js     the schema, with schemaedit.js, schemaplan.js and editor.js
+//	sql.js        the SQL editor, with sqlresult.js and sqlchart.js
+//	tasks.js      tasks; versions.js has rollouts
+//	access.js     tokens, with roles.js and rights.js
+//	files.js      a group's files; transfer.js uploads and downloads them
 //	interface.js  the reference of the HTTP API
-//	actions.js    changes to the cluster, with confirmation and progress
+//	lib-*         libraries, which make console-libraries bundles from the folder libraries
+//
+// Each other page has a script of its name. roster.js has what nodes, sites and mirrors share.
 //
 // A redraw changes only what differs, so it keeps the focus, a selection and an open menu.
 //
 // Past throughput and lag come from a group's recorded history (GET …/history), so they are
-// available after an incident. Latency comes from the metrics of the node that serves the page,
-// and only while the page is open.
+// available after an incident. Latency comes from the status, and only while the page is open.
 //
 // # What it never does
 //
