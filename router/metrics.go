@@ -25,6 +25,7 @@ type metrics struct {
 	forwarded prometheus.Counter
 	hedged    prometheus.Counter
 	limited   *limitMetrics
+	recent    latencyWindow
 
 	outcomes  *prometheus.CounterVec   // by group and outcome
 	durations *prometheus.HistogramVec // by group

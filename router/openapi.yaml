@@ -2710,6 +2710,14 @@ components:
         troubles: {type: array, items: {$ref: '#/components/schemas/Trouble'}, description: 'Sorted by severity, worst first'}
         in_doubt: {type: array, items: {$ref: '#/components/schemas/InDoubt'}, description: 'The oldest of each group; a trouble says if there are more'}
         mirrors: {type: array, items: {$ref: '#/components/schemas/MirrorStatus'}}
+        latency: {$ref: '#/components/schemas/Latency'}
+    Latency:
+      type: object
+      description: 'How long all nodes took to answer single transactions in about the last five seconds. A forwarded request counts on both nodes.'
+      properties:
+        p50_ms: {type: number, format: double, description: 'Estimated from buckets; absent without transactions'}
+        p99_ms: {type: number, format: double}
+        unmeasured: {type: array, items: {type: string}, description: 'Nodes whose version does not report latency'}
     MirrorStatus:
       type: object
       required: [mirror, group, target, schema, phase, revision, delay_ms]

@@ -127,7 +127,7 @@ func TestEveryMemberIsDescribed(t *testing.T) {
 		"RecoveryPlan": api.RecoveryPlan{}, "SurvivingCopy": api.SurvivingCopy{}, "RecoveryOrder": api.RecoveryOrder{}, "RecoveryResult": api.RecoveryResult{},
 		"PartitionChange": api.PartitionChange{}, "SiteStatus": api.SiteStatus{}, "Site": api.Site{}, "StandbyGroup": api.StandbyGroup{},
 		"FailoverPlan": api.FailoverPlan{}, "KeptGroup": api.KeptGroup{}, "FailoverOrder": api.FailoverOrder{}, "Overridden": api.Overridden{},
-		"Format": api.FormatStatus{}, "TokenList": api.TokenList{}, "TokenStatus": api.TokenStatus{}, "Token": api.Token{},
+		"Latency": api.Latency{}, "Format": api.FormatStatus{}, "TokenList": api.TokenList{}, "TokenStatus": api.TokenStatus{}, "Token": api.Token{},
 		"Task": api.TaskStatus{}, "TaskHolder": api.TaskHolder{}, "TaskAssignment": api.TaskAssignment{}, "TaskLogs": api.TaskLogs{}, "TaskLine": tasks.Line{},
 		"TaskMirror": tasks.Mirror{}, "MirrorStatus": api.MirrorStatus{}, "MirrorReport": client.MirrorReport{}, "MirroredTable": client.MirroredTable{}, "DifferingRow": client.DifferingRow{},
 		"Layout": client.Layout{}, "TableLayout": client.TableLayout{}, "ColumnLayout": client.ColumnLayout{},

@@ -22,6 +22,8 @@ type ClusterStatus struct {
 	Open bool `json:"open,omitempty"`
 	// Format is the cluster's storage format.
 	Format FormatStatus `json:"format,omitzero"`
+	// Latency is that of all nodes and groups together.
+	Latency Latency `json:"latency,omitzero"`
 	// Mirrors are the tasks that keep copies of groups in PostgreSQL.
 	Mirrors []MirrorStatus `json:"mirrors,omitempty"`
 	// Troubles are sorted by severity, worst first.

@@ -64,6 +64,10 @@ func (n hooks) CompleteReport(r *monitor.NodeReport) {
 	r.Blocked = n.admin.BlockedDrains()
 	r.Failing, r.Failures = n.workload.FailingTasks(), n.workload.RecentFailures()
 	r.Programs, r.Mirrors = n.workload.Programs(), n.workload.Mirrors()
+	r.Latency = []api.LatencyBucket{}
+	if front := n.front.Load(); front != nil {
+		r.Latency = front.RecentLatency()
+	}
 }
 
 // CompletePrimaryReport adds what only a group's primary knows.

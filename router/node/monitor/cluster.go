@@ -31,7 +31,7 @@ func (mon *Monitor) Status() api.ClusterStatus {
 		s.Groups[i].FailedRuns = mon.failedRuns(s.Groups[i].Name)
 	}
 	explainDoubts(s.Groups, mon.Self.Clock.Now())
-	s.Mirrors = mon.mirrors(cat)
+	s.Mirrors, s.Latency = mon.mirrors(cat), mon.latency(cat)
 	ofSites, stopped := mon.Hooks.SiteTroubles(&s)
 	s.Troubles = slices.Concat(ofSites, withoutEchoes(diagnose(withoutHealth(s, stopped)), cat), rolloutTroubles(cat, mon.Self.Clock.Now()), mirrorTroubles(s.Mirrors), mon.unguardedDeploys(cat))
 	api.SortTroubles(s.Troubles)

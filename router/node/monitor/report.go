@@ -62,6 +62,8 @@ type NodeReport struct {
 	Holds []string `json:"holds,omitempty"`
 	// Failures are the tasks that have recently failed on it, including those that have moved away.
 	Failures []tasks.Failure `json:"failures,omitempty"`
+	// Latency is that of its recent transactions. It is empty if it had none, and nil from older versions.
+	Latency []api.LatencyBucket `json:"latency,omitzero"`
 	// Mirrors are those that it runs.
 	Mirrors []api.MirrorStatus `json:"mirrors,omitempty"`
 	// Programs says which versions of tasks it can run.
