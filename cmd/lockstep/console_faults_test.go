@@ -115,7 +115,6 @@ func (v *viewer) consoleKill(info dev.Info) {
 	kill(info.Nodes[3])
 	v.sees(".map th:last-child", "unavailable")
 	v.sees(".events li", "its process has ended")
-	v.equals(texts("button[data-node=n4]"), "")
 	v.audit("other-node-killed")
 	v.open("#/groups/bank")
 	v.sees(".copies", "unavailable")
@@ -127,11 +126,11 @@ func (v *viewer) consoleKill(info dev.Info) {
 	v.sees("#lost a", "n")
 	v.sees("h1", "unknown")
 	v.equals(texts(".map thead .is"), "unreachable|unknown|unknown|unknown")
-	v.equals(texts(".map .is.good, .map .tag.main, .map button"), "")
+	v.equals(texts(".map .dot, .traffic"), "")
 	v.audit("own-node-killed")
 
 	must(v.t, "dev", "restart", "n1", "--data", info.Data)
-	v.sees(".map th", "serves this page")
+	v.sees("#who", "answered by n1")
 	v.audit("own-node-restarted")
 
 	// A starting node may know no nodes yet.
@@ -139,20 +138,20 @@ func (v *viewer) consoleKill(info dev.Info) {
 		Promise.resolve(Response.json({node: "n1", nodes: [], groups: []})))`)
 	v.sees("#lost", "has not heard from the other nodes")
 	v.waits("the real status", "window.fetch = realFetch")
-	v.sees(".map th", "serves this page")
+	v.sees("#who", "answered by n1")
 }
 
 // consoleRestart replays the answers of a node that is away for 40 s, while its group executes 100
 // transactions per second. It uses a second instance of the page's module and a simulated clock.
 func (v *viewer) consoleRestart() {
-	v.waits("the module", `(import("/console/recent.js?replay").then(m => { window.recent = m }), window.recent)`)
+	v.waits("the module", `(Promise.all([import("/console/recent.js?replay"), import("/console/happenings.js")]).then(m => { window.recent = {...m[0], ...m[1]} }), window.recent)`)
 	v.equals(`(() => {
 		const realNow = Date.now, start = Date.now();
 		const poll = (second, since, status, code, revision) => {
 			Date.now = () => start + second * 1000;
 			recent.note({
-				nodes: [{name: "n2", status, code, since: new Date(start + since * 1000).toISOString()}],
-				groups: [{name: "g", revision, schema_version: code === "watching" ? 0 : 1, partitions: [{node: "n2", role: "primary", status, revision}]}],
+				nodes: [{name: "replayed", status, code, since: new Date(start + since * 1000).toISOString()}],
+				groups: [{name: "g", revision, schema_version: code === "watching" ? 0 : 1, partitions: [{node: "replayed", role: "primary", status, revision}]}],
 			});
 		};
 		poll(0, -60, "available", "heard", 0);
@@ -160,6 +159,6 @@ func (v *viewer) consoleRestart() {
 		poll(41, 41, "available", "heard", 4100);
 		const rates = new Set(recent.rates(["g"]).filter(r => r !== null).map(Math.round));
 		Date.now = realNow;
-		return JSON.stringify({rates: [...rates], events: recent.happened()});
+		return JSON.stringify({rates: [...rates], events: recent.happened("g", ["replayed"])});
 	})()`, `{"rates":[100],"events":[]}`)
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"syscall"
 	"testing"
 )
 
@@ -19,7 +20,7 @@ func TestSlowTheConsoleShowsSitesAndStandbys(t *testing.T) {
 	v.sees(".copies", "standby")
 	v.equals(`String(document.querySelector("[data-do=handover][data-node=n3]"))`, "null")
 	v.audit("standby")
-	const away = `return (await import("/console/overview.js")).behind({ status: "unavailable", revision: 7, lag: 2, lag_ms: 5000 })`
+	const away = `return (await import("/console/map.js")).behind({ status: "unavailable", revision: 7, lag: 2, lag_ms: 5000 })`
 	if got := v.evaluate("a standby that is away", away); got != "had revision 7, 5 s behind" {
 		t.Errorf("a standby that is away is shown as %q", got)
 	}
@@ -35,7 +36,16 @@ func TestSlowTheConsoleShowsSitesAndStandbys(t *testing.T) {
 	}
 	must(t, "site", "standby", "west", "--server", servers)
 	v.open("#/")
-	v.sees(".map", "site east, active")
-	v.sees(".map", "site west, standby")
+	v.sees(".map", "east, active")
+	v.sees(".map", "west, standby")
+	v.open("#/sites")
+	v.sees(".roster tbody", "n4")
+	v.sees("pre", "lockstep site switch west")
+	v.sees("pre", "lockstep site failover west --server "+info.Nodes[3].HTTP+" --plan")
 	v.audit("sites")
+	if err := syscall.Kill(info.Nodes[3].PID, syscall.SIGKILL); err != nil {
+		t.Fatal(err)
+	}
+	v.sees(".site-cards", "1 of 1 away")
+	v.sees(".warning", "A switch can't begin without n4")
 }

@@ -1,10 +1,11 @@
 // A group: its copies and tasks, and links to its other pages.
 
 import { call, path } from "./api.js";
-import { h, fill, is, number, clock, busy } from "./dom.js";
-import { rates, lags, last } from "./recent.js";
-import { plot, lag, events } from "./charts.js";
-import { behind, role, spare, troubleList } from "./overview.js";
+import { h, fill, is, number, clock, busy, to } from "./dom.js";
+import { rate, rates, lags, past } from "./recent.js";
+import { charts, lag, events } from "./charts.js";
+import { behind, calm, role, spare } from "./map.js";
+import { troubleList } from "./overview.js";
 import { tables } from "./tables.js";
 import { query, transact } from "./transact.js";
 import { schema } from "./schema.js";
@@ -22,8 +23,8 @@ const parts = {
 export function group(page, [name, part = "", ...rest], state) {
   const at = "#/groups/" + encodeURIComponent(name ?? ""), head = h("div", { class: "head" }), body = h("div", { class: "stack" });
   const [title, open] = parts[part] ?? parts[""];
-  page.append(head, h("nav", { "aria-label": "Pages of this group" }, Object.entries(parts).map(([to, [words]]) =>
-    h("a", { href: to ? `${at}/${to}` : at, "aria-current": to === part && "page" }, words))), body);
+  page.append(head, h("nav", { "aria-label": "Pages of this group" }, Object.entries(parts).map(([place, [words]]) =>
+    h("a", { href: place ? `${at}/${place}` : at, "aria-current": place === part && "page" }, words))), body);
   fill(head, h("h1", { tabindex: -1 }, name));
   const inner = open(body, name, rest, state);
   return {
@@ -31,7 +32,7 @@ export function group(page, [name, part = "", ...rest], state) {
     leave: () => inner?.leave?.(),
     draw(status) {
       const g = status.groups.find(g => g.name === name);
-      fill(head, h("h1", { tabindex: -1 }, name), g ? [is(g.status ?? "available"), h("span", { class: "quiet" }, `revision ${number(g.revision)}, schema version ${g.schema_version}`, g.durability && ", " + g.durability, spare(g) && ", " + spare(g))]
+      fill(head, h("h1", { tabindex: -1 }, name), g ? [calm(g.status ?? "available"), h("span", { class: "quiet" }, `revision ${number(g.revision)}, schema version ${g.schema_version}`, g.durability && ", " + g.durability, spare(g) && ", " + spare(g))]
         : h("span", null, "There is no such group. ", h("a", { href: "#/" }, "To the overview")));
       if (g) inner?.draw?.(g, status);
     },
@@ -39,7 +40,8 @@ export function group(page, [name, part = "", ...rest], state) {
 }
 
 function copies(body, name) {
-  const wrong = h("div"), list = h("section"), plots = h("div", { class: "columns" }), tasks = h("section"), log = h("section"), check = h("div", { role: "status" });
+  const wrong = h("div"), list = h("section"), tasks = h("section"), log = h("section"), check = h("div", { role: "status" });
+  const plots = charts([{ title: "Transactions per second", least: 10 }, { title: "Revisions behind", least: 100 }]);
   const verify = h("button", null, "Compare the copies");
   verify.addEventListener("click", () => busy(verify, check, async () => {
     const r = await call("POST", path("groups", name, "verify"), { body: {} });
@@ -47,20 +49,23 @@ function copies(body, name) {
     return h("p", { class: r.equal ? "done" : "problem" }, r.equal ? `All ${r.partitions.length} copies are equal at revision ${number(r.revision)}: ` : failed.length ? failed.map(p => `${p.node}: ${p.error}. `) : "The copies differ. ",
       r.equal && h("code", null, r.partitions[0].digest.slice(0, 16) + "…"));
   }));
-  body.append(wrong, list, h("div", { class: "row" }, verify, check), plots, tasks, log);
+  body.append(wrong, list, h("div", { class: "row" }, verify, check), plots.element, tasks, log);
   return {
+    leave: plots.leave,
     draw(g, status) {
-      const now = rates([name]), troubles = (status.troubles ?? []).filter(t => t.group === name || g.partitions.some(p => p.node === t.node));
+      const now = rate(name), troubles = (status.troubles ?? []).filter(t => t.group === name || g.partitions.some(p => p.node === t.node));
       // A suspect node may only have been slow. The cluster decides whether it can take a copy.
       const free = status.nodes.filter(n => ["available", "suspect"].includes(n.status) && !g.partitions.some(p => p.node === n.name)).map(n => n.name).join(" ");
       fill(wrong, troubles.length > 0 && troubleList(troubles));
       fill(list, h("div", { class: "head" }, h("h2", null, "Copies"), !status.outdated && h("button", { class: "small end", "data-do": "add", "data-group": name, "data-free": free }, "Add a copy …")),
         h("div", { class: "scroll", tabindex: 0 }, h("table", { class: "copies" },
           h("thead", null, h("tr", null, ["Node", "Role", "Status", "Revision", "Lag", "Actions"].map((t, i) => h("th", { scope: "col", class: i === 3 && "number" }, t)))),
-          h("tbody", null, g.partitions.map(p => copyRow(name, p, status.nodes.find(n => n.name === p.node)?.status === "available", free, last(now)))))));
-      const behinds = g.partitions.filter(p => p.kind !== "witness").map(p => ({ name: p.node, values: lags(name, p.node), now: p.status === "available" ? p.lag : null }));
-      fill(plots, h("div", { class: "card" }, plot("Transactions per second", [{ name: "now", values: now, now: last(now) }], { least: 10 })),
-        h("div", { class: "card" }, plot("Revisions behind", behinds, { least: 1000 })));
+          h("tbody", null, g.partitions.map(p => copyRow(name, p, status.nodes.find(n => n.name === p.node)?.status === "available", free, now))))));
+      plots.draw((minutes, times) => {
+        past([name], minutes);
+        return [[{ name: "", values: rates([name], times), now }],
+          g.partitions.filter(p => p.kind !== "witness").map(p => ({ name: p.node, values: lags(name, p.node, times), now: p.status === "available" ? p.lag : null }))];
+      });
       fill(tasks, h("h2", null, "Tasks"), taskTable(g.tasks ?? []));
       fill(log, h("h2", null, "Events"), h("div", { class: "card" }, events(name, g.partitions.map(p => p.node))));
     },
@@ -69,7 +74,7 @@ function copies(body, name) {
 
 function copyRow(group, p, inService, free, rate) {
   const data = { "data-group": group, "data-node": p.node }, joins = p.role === "joining";
-  return h("tr", null, h("th", { scope: "row" }, p.node), h("td", null, role(p)), h("td", null, is(joins && inService ? "joining" : p.status)),
+  return h("tr", null, h("th", { scope: "row" }, h("a", { href: to("nodes", p.node) }, p.node)), h("td", null, role(p)), h("td", null, calm(joins && inService ? "joining" : p.status)),
     h("td", { class: "number" }, number(p.revision)), h("td", null, p.kind !== "witness" && lag(p), h("small", null, behind(p, rate))),
     h("td", null, h("div", { class: "buttons" },
       inService && p.status === "available" && p.role !== "primary" && p.votes && !["witness", "standby"].includes(p.kind) && h("button", { class: "small", "data-do": "handover", ...data, "aria-label": `Make primary … (${p.node})` }, "Make primary …"),

@@ -21,7 +21,7 @@ const second = 1000;
 const main = document.getElementById("main");
 const state = { status: null, sites: null, heard: null, problem: null };
 let shown = null; // the page: {title, draw(status), leave()}
-let pastAsked = false, pulses = 0;
+let pulses = 0;
 
 const places = { "": overview, groups: group, nodes, tasks, policies, sites, mirrors, backups, access, audit, http };
 const listed = { "": "Overview", nodes: "Nodes", tasks: "Tasks", policies: "Policies", sites: "Sites", mirrors: "Mirrors", backups: "Backups", access: "Access", audit: "Audit", http: "HTTP" };
@@ -69,7 +69,7 @@ const needsToken = () => ["unauthenticated", "forbidden"].includes(state.problem
 function outdated(status) {
   const unknown = it => ({ ...it, status: "unknown" });
   return {
-    ...status, outdated: true, troubles: [], in_doubt: [], mirrors: [],
+    ...status, outdated: true, troubles: [], in_doubt: [], mirrors: [], latency: undefined,
     nodes: status.nodes.map(({ name }) => ({ name, status: name === status.node && state.problem.code === "unreachable" ? "unreachable" : "unknown" })),
     groups: status.groups.map(g => ({ ...unknown(g), tolerates: undefined, partitions: g.partitions.map(unknown) })),
     catalog: status.catalog && unknown(status.catalog),
@@ -98,18 +98,10 @@ async function askSites() {
 async function pulse() {
   try {
     state.status = await call("GET", "/v1/status", { patience: 5 * second });
-    if (Date.now() - state.heard > 15 * second || state.problem) pastAsked = false; // the history fills the gap
     state.heard = Date.now();
     state.problem = starting(state.status) ? { code: "starting", detail: "This node has not heard from the other nodes yet." } : null;
     recent.note(state.status);
-    if (!pastAsked) {
-      pastAsked = true;
-      recent.past(state.status).then(draw, refused => { pastAsked = !refused.problem?.retryable; });
-    }
-    if (!document.hidden && pulses % 2 === 0) askSites();
-    if (!document.hidden && pulses++ % 2 === 0) recent.measure().catch(refused => {
-      if (!refused.problem) throw refused; // without metrics, only the latency chart is empty
-    });
+    if (!document.hidden && pulses++ % 2 === 0) askSites();
   } catch (refused) {
     if (!refused.problem) throw refused;
     state.problem = refused.problem;
