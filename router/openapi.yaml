@@ -2713,7 +2713,7 @@ components:
         latency: {$ref: '#/components/schemas/Latency'}
     Latency:
       type: object
-      description: 'How long all nodes took to answer single transactions in about the last five seconds. A forwarded request counts on both nodes.'
+      description: 'How long the available nodes took to answer single transactions in about the last five seconds. A forwarded request counts on both nodes. Only callers who may read /metrics get it.'
       properties:
         p50_ms: {type: number, format: double, description: 'Estimated from buckets; absent without transactions'}
         p99_ms: {type: number, format: double}

@@ -27,6 +27,9 @@ func visibleStatus(rq *router.Request, status api.ClusterStatus) api.ClusterStat
 	for i := range status.Nodes {
 		hideTasks(rq, &status.Nodes[i].NodeFacts)
 	}
+	if rq.Require(callers.Measure, "") != nil { // it comes from the metrics, and covers hidden groups too
+		status.Latency = api.Latency{}
+	}
 	status.Mirrors = slices.DeleteFunc(status.Mirrors, func(m api.MirrorStatus) bool { return hidden(rq, m.Group) })
 	for i, m := range status.Mirrors {
 		if rq.Require(callers.Administer, m.Group) != nil {

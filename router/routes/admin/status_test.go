@@ -25,6 +25,19 @@ func TestOnlyOperatorsSeeTheOutputOfFailedTasks(t *testing.T) {
 	}
 }
 
+func TestLatencyNeedsTheRightToReadMetrics(t *testing.T) {
+	for role, want := range map[string]float64{"operator": 7, "admin@bank": 0, "reader": 0} {
+		grant, err := callers.ParseGrant(role)
+		if err != nil {
+			t.Fatal(err)
+		}
+		rq := &router.Request{Directory: callers.NewDirectory(true, nil, nil), Caller: &callers.Token{Grants: []callers.Grant{grant}}}
+		if got := visibleStatus(rq, api.ClusterStatus{Latency: api.Latency{P99Millis: 7}}).Latency; got.P99Millis != want {
+			t.Errorf("%s sees %+v", role, got)
+		}
+	}
+}
+
 // A node that has just started may not have read its catalog yet.
 func TestEmptyListsAreNotNull(t *testing.T) {
 	rq := &router.Request{HTTP: &fasthttp.RequestCtx{}}
