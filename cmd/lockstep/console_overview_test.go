@@ -77,6 +77,28 @@ func (c *securedConsole) consoleMirrors() {
 		c.sees("td[data-of=Phase]", step[1])
 	}
 	c.sees("td", "schema kept")
+
+	// Consent to a reload holds only for the definition that the page showed.
+	c.evaluate("let the mirror wait", `const real = fetch;
+		window.shownMirror = {waits_for: "restored", last_error: "a reload drops the table old", version: 1};
+		window.fetch = async (url, ...rest) => {
+			const answer = await real(url, ...rest);
+			if (url !== "/v1/status" || !answer.ok) return answer;
+			const status = await answer.json();
+			return Response.json({...status, mirrors: status.mirrors.map(m => ({...m, ...shownMirror}))});
+		};
+		return "replaced"`)
+	c.press("[data-reload]")
+	c.equals(`/replaces all rows[^]*drops the table old/.test(document.querySelector("dialog").innerText)`, "true")
+	c.press("dialog button.main")
+	c.sees("dialog .done, dialog .problem", "reports")
+	c.equals(texts("dialog .problem strong"), "The mirror has changed")
+	c.press("dialog button")
+	c.waits("the real version", `(delete shownMirror.version, document.querySelector("[data-reload]")?.dataset.version !== "1" && document.querySelector("[data-reload]"))`)
+	c.press("[data-reload]")
+	c.press("dialog button.main")
+	c.sees("dialog .done", "reports is resumed")
+	c.press("dialog button")
 }
 
 // consoleLargeCluster shows a status with 10 nodes and 200 groups, of which the last two have problems.

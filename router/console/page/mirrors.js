@@ -39,7 +39,7 @@ function row(m) {
     m.node ? h("a", { href: to("nodes", m.node) }, m.node) : "–", phase(m),
     m.revision ? [m.delay_ms >= late ? is("warning", span(m.delay_ms)) : span(m.delay_ms), h("small", null, "revision " + number(m.revision))] : "–",
     m.last_error ? [m.last_error_time && clock(m.last_error_time), h("small", null, m.last_error), m.row && h("small", null, "row ", h("code", null, m.row))] : "–",
-    h("div", { class: "buttons" }, (m.phase === "paused" || m.waits_for) && button("Resume", { "data-reload": m.waits_for }),
+    h("div", { class: "buttons" }, (m.phase === "paused" || m.waits_for) && button("Resume", m.waits_for && { "data-reload": m.waits_for, "data-version": m.version, "data-why": m.last_error }),
       m.phase !== "paused" && button("Pause"), button("Verify"))];
 }
 
@@ -50,9 +50,13 @@ function phase(m) {
 }
 
 // change sets fields of a mirror's definition, unless somebody else changes it meanwhile.
-async function change(name, fields) {
+// shown is the version that the user has agreed to. Another one may have another target.
+async function change(name, fields, shown) {
   const task = await call("GET", path("tasks", name)), body = Object.fromEntries(Object.entries(task).filter(([key]) => defined.includes(key)));
   if (!task.mirror) throw new Refused({ title: "It is no mirror", code: "not_found", detail: `The task ${name} has been replaced. Close this dialog to see the mirrors.` }, 0);
+  if (shown && shown !== String(task.version)) {
+    throw new Refused({ title: "The mirror has changed", code: "changed", detail: `Somebody has changed ${name}. Close this dialog, and check the mirror again.` }, 0);
+  }
   await call("PUT", path("tasks", name), { body: { ...body, mirror: { ...task.mirror, ...fields } }, headers: { "If-Match": `"${task.version}"` } });
 }
 
@@ -86,12 +90,13 @@ offer({
     return `${name} stops in a moment.`;
   }),
 
-  resumeMirror: ({ name, reload }) => ask(`Resume ${name}?`, reload ? "Replace all rows" : "Resume", [
+  resumeMirror: ({ name, reload, version, why }) => ask(`Resume ${name}?`, reload ? "Replace all rows" : "Resume", [
     reload ? h("p", { class: "warning" },
       "Its group was restored or recovered. This replaces all rows in PostgreSQL, also those of transactions that the group has lost. Save what you need first.")
-      : h("p", null, "It continues where it stopped."),
+      : h("p", null, "It continues where it stopped. If the pause has outlasted the change feed, it loads all rows again."),
+    why && h("p", null, why), // it names the tables that a reload drops
   ], async () => {
-    await change(name, { paused: false, ...reload && { reload } });
+    await change(name, { paused: false, ...reload && { reload } }, version);
     return `${name} is resumed. The list shows its progress.`;
   }),
 
