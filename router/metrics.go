@@ -26,6 +26,7 @@ type metrics struct {
 	hedged    prometheus.Counter
 	limited   *limitMetrics
 	files     *fileMetrics
+	recent    latencyWindow
 
 	outcomes  *prometheus.CounterVec   // by group and outcome
 	durations *prometheus.HistogramVec // by group
