@@ -394,6 +394,7 @@ paths:
         - {$ref: '#/components/parameters/AtRevisionParam'}
         - {$ref: '#/components/parameters/MaxLagMsParam'}
         - {name: explain, in: query, schema: {type: boolean}, description: Return the plan instead of the rows}
+        - {name: Prefer, in: header, schema: {type: string}, description: 'With `order=written`, `*` has the key and then the other columns in the order of the schema''s files. Otherwise those are sorted by name'}
         - {name: raw, in: query, schema: {type: boolean}, description: 'In CSV, put no apostrophe before text that a spreadsheet would run as a formula'}
       requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/Statement'}}}}
       responses:

@@ -76,7 +76,7 @@ func (st *statement) openQuery() (resultRows, error) {
 	if err != nil {
 		return nil, err
 	}
-	request.Explain = st.rq.Flag("explain", false)
+	request.Explain, request.SchemaOrder = st.rq.Flag("explain", false), prefersWrittenOrder(st.rq)
 	o := sql.Options{Group: st.group.name, Poll: st.poll, Access: st.access}
 	if st.format == sqlJSON {
 		o.MaxRows = uint64(st.srv.cfg.SQLMaxRows)

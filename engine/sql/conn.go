@@ -19,6 +19,7 @@ import (
 	"lockstep/engine/lang"
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
+	"lockstep/engine/schema/tree"
 	"lockstep/engine/value"
 )
 
@@ -38,6 +39,7 @@ type conn struct {
 	db         *sqlite3.Conn
 	fs         string            // the name of its file system
 	schema     *program.Compiled // nil if the group has none
+	outline    *tree.Outline     // orders the columns; nil: by name
 	opened     time.Time
 	declared   map[string]bool // tables
 	statements map[statementKey]*statement

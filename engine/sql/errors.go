@@ -9,6 +9,7 @@ import (
 	"github.com/ncruces/go-sqlite3"
 
 	"lockstep/engine/program"
+	"lockstep/engine/schema"
 )
 
 func refusal(status int, code, format string, args ...any) *program.Refusal {
@@ -97,7 +98,7 @@ func (c *conn) rejected(s *statement, err error) error {
 			hint = fmt.Sprintf("; for %q, SQLite has %s", word, dialect[word])
 		} else if t != nil && strings.HasPrefix(detail, "no such column") {
 			if _, err := c.run.filter(t); err == nil {
-				hint = "; " + t.Name + " has " + strings.Join(t.RowType.Shape.Fields, ", ")
+				hint = "; " + t.Name + " has " + c.columnNames(t)
 			}
 		}
 		if !strings.Contains(detail, hint) {
@@ -124,13 +125,34 @@ func (c *conn) unknownTable(name string) error {
 	return refusal(404, program.CodeUnknownTable, "the schema has no table %.100q: %s", name, c.tableNames())
 }
 
+func (c *conn) columnNames(t *schema.Table) string {
+	if c.outline == nil {
+		return strings.Join(t.RowType.Shape.Fields, ", ")
+	}
+	var names []string
+	for _, column := range c.columnsOf(t) {
+		names = append(names, t.Columns[column].Name)
+	}
+	return strings.Join(append(names, schema.RevisionField), ", ")
+}
+
+// tableNames lists only the tables that the caller may read.
 func (c *conn) tableNames() string {
 	if c.schema == nil || len(c.schema.Tables) == 0 {
 		return "apply a schema with tables first"
 	}
 	var names []string
 	for _, t := range c.schema.Tables {
-		names = append(names, t.Name)
+		if _, err := c.run.filter(t); err == nil {
+			names = append(names, t.Name)
+		}
+	}
+	switch len(names) {
+	case 0:
+		return "the caller may read none of its tables"
+	case len(c.schema.Tables):
+	default:
+		return "the caller may read " + strings.Join(names, ", ")
 	}
 	return "it has " + strings.Join(names, ", ")
 }

@@ -24,13 +24,27 @@ type table struct {
 	counted *statistics // for callers who see only some rows; nil until it is needed
 }
 
-func newTable(c *conn, t *schema.Table) *table {
+// columnsOf returns a table's key, and then its other columns in the order of the outline or by name.
+func (c *conn) columnsOf(t *schema.Table) []int {
 	order := slices.Clone(t.Key)
+	if written := c.outline.Find("tables", t.Name, "columns"); written != nil {
+		for _, part := range written.Parts {
+			if column, ok := t.Column(part.Key); ok && column < len(t.Columns) && !slices.Contains(order, column) {
+				order = append(order, column)
+			}
+		}
+	}
+	placed := len(order)
 	for column := range t.Columns {
-		if !t.IsKey(column) {
+		if !slices.Contains(order[:placed], column) {
 			order = append(order, column)
 		}
 	}
+	return order
+}
+
+func newTable(c *conn, t *schema.Table) *table {
+	order := c.columnsOf(t)
 	for _, a := range t.RowType.Shape.Aliases {
 		order = append(order, a.Field)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"lockstep/engine"
 	"lockstep/engine/program"
+	"lockstep/engine/schema/tree"
 )
 
 // Limits of a Pool.
@@ -35,7 +36,7 @@ type Pool struct {
 // Query starts a statement. The view must stay open until the Rows are closed. If the statement
 // is wrong or exceeds a limit, the error of Query or Rows.Err is a *program.Refusal.
 func (p *Pool) Query(view *engine.View, request *Request, o Options) (*Rows, error) {
-	r := &Rows{pool: p, conn: p.take(view.Compiled()), run: run{Options: o, view: view}}
+	r := &Rows{pool: p, conn: p.take(view.Compiled(), request.SchemaOrder), run: run{Options: o, view: view}}
 	r.conn.run, r.run.samples = &r.run, &p.samples
 	r.fail(guard(func() error {
 		if err := r.start(request); err != nil || !r.conn.forgetForeignPlan() {
@@ -50,16 +51,22 @@ func (p *Pool) Query(view *engine.View, request *Request, o Options) (*Rows, err
 	return r, nil
 }
 
-func (p *Pool) take(s *program.Compiled) *conn {
+// take finds a connection whose tables have the wanted order. A schema's outline can change while
+// its version stays.
+func (p *Pool) take(s *program.Compiled, schemaOrder bool) *conn {
+	var outline *tree.Outline
+	if schemaOrder && s != nil {
+		outline = s.Doc.Outline()
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for i, c := range slices.Backward(p.idle) {
-		if c.schema == s {
+		if c.schema == s && c.outline == outline {
 			p.idle = slices.Delete(p.idle, i, i+1)
 			return c
 		}
 	}
-	return &conn{schema: s}
+	return &conn{schema: s, outline: outline}
 }
 
 func (p *Pool) put(c *conn) {

@@ -23,6 +23,8 @@ type Request struct {
 	Named      map[string]value.Value
 	// Explain returns the statement's plan instead of its rows.
 	Explain bool
+	// SchemaOrder makes * list the columns after the key as the schema's files do, not by name.
+	SchemaOrder bool
 
 	written *Request // has the text of each parameter that is a double; may be nil
 }

@@ -24,6 +24,9 @@ type Statement struct {
 type SQLOptions struct {
 	ReadOptions
 	Explain bool // return the plan instead of the rows, in the columns step, parent and plan
+	// SchemaOrder makes * list the columns after the key as the schema's files do, not by name.
+	// Older servers ignore it.
+	SchemaOrder bool
 }
 
 // Column describes a column of a statement's result.
@@ -119,7 +122,11 @@ func (s Statement) call(group string, o SQLOptions) (*call, error) {
 	if o.Explain {
 		q.Set("explain", "true")
 	}
-	return &call{method: http.MethodPost, path: groupPath(group, "sql"), query: q, body: body, contentType: typeJSON, long: true}, nil
+	request := &call{method: http.MethodPost, path: groupPath(group, "sql"), query: q, header: http.Header{}, body: body, contentType: typeJSON, long: true}
+	if o.SchemaOrder {
+		request.header.Set("Prefer", "order=written")
+	}
+	return request, nil
 }
 
 // sqlParam writes every float with a fraction, because 7 / 2 and 7 / 2.0 differ in SQL.

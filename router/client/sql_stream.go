@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"reflect"
 	"time"
 )
@@ -42,7 +41,7 @@ func (c *Client) StreamSQL(ctx context.Context, group string, s Statement, o SQL
 	if err != nil {
 		return nil, err
 	}
-	request.header = http.Header{"Accept": {typeNDJSON}}
+	request.header.Set("Accept", typeNDJSON)
 	if deadline, ok := ctx.Deadline(); ok {
 		request.header.Set("Request-Timeout", seconds(askedTime(time.Until(deadline), 0)))
 	}

@@ -45,7 +45,7 @@ export function sql(body, group) {
     cancel.hidden = false;
     busy(null, place, async () => {
       try {
-        const answer = await call("POST", path("groups", group, "sql") + (plan ? "?explain=true" : ""), { body: { sql: text.value }, signal });
+        const answer = await call("POST", path("groups", group, "sql") + (plan ? "?explain=true" : ""), { body: { sql: text.value }, headers: { Prefer: "order=written" }, signal });
         return result(group, answer, performance.now() - began, plan);
       } catch (refused) {
         if (!signal.aborted) throw refused;
