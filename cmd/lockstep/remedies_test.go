@@ -95,7 +95,7 @@ func TestRemediesNameFlagsInsteadOfParameters(t *testing.T) {
 		cmd.Args = nil
 		cmd.RunE = a.Runs(func(*cobra.Command, []string) error { return &client.Problem{Code: c[1], Detail: c[2]} })
 		a.Execute(root, strings.Fields(c[0]))
-		if got := errs.String(); got != "lockstep: "+c[1]+": "+c[3]+"\n" {
+		if got, _, _ := strings.Cut(errs.String(), "\n"); got != "lockstep: "+c[1]+": "+c[3] {
 			t.Errorf("%s: %q; want %q", c[0], got, c[3])
 		}
 	}

@@ -18,6 +18,7 @@ type App struct {
 	Out     io.Writer
 	Err     io.Writer
 	started bool // the command line was parsed, so errors are no longer usage errors
+	fitting fitting
 }
 
 // New returns an app that protects terminals from the control characters in its output.
@@ -40,12 +41,7 @@ func (a *App) Execute(root *cobra.Command, args []string) int {
 	if !a.started {
 		code = ExitUsage
 	}
-	if text := errorText(cmd, err); text != "" {
-		fmt.Fprintln(escaper{Unescaped(a.Err)}, "lockstep:", text)
-	}
-	if code == ExitUsage {
-		fmt.Fprintf(a.Err, "Run '%s --help' for usage.\n", cmd.CommandPath())
-	}
+	a.report(cmd, err, code)
 	return code
 }
 
@@ -53,7 +49,7 @@ func (a *App) Execute(root *cobra.Command, args []string) int {
 // usage errors.
 func (a *App) Runs(f func(cmd *cobra.Command, args []string) error) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
-		a.started = true
+		a.started, a.fitting.wanted = true, wantsFit(cmd)
 		return f(cmd, args)
 	}
 }

@@ -35,6 +35,7 @@ func (c *Connection) AddFlags(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&c.Token, "token", "", "authentication token; other users can see command lines, so prefer LOCKSTEP_TOKEN")
 	cmd.Flags().StringVar(&c.tokenFile, "token-file", "", "the `FILE` that holds the token (LOCKSTEP_TOKEN_FILE)")
 	cmd.Flags().DurationVar(&c.Timeout, "timeout", client.DefaultTimeout, "how long to wait for an answer")
+	c.attachTo(cmd)
 }
 
 // Client creates a client from the flags and the environment.

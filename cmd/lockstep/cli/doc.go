@@ -12,6 +12,11 @@
 //
 // [App.Show] prints an answer as a [Table], or as the server's own document in JSON or YAML.
 // Terminals and tables get control characters only in escaped form, because data may contain them.
+// Tables are cut to the terminal's width (fit.go), and an [Order] arranges columns and params as the
+// schema does.
+//
+// An error is followed by one line that says what to type next (next_step.go). The name that it
+// suggests for a misspelt one comes from lists that the server gives this caller (closest.go).
 //
 // # What it never does
 //

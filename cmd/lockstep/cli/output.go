@@ -36,10 +36,11 @@ func (f *Format) Set(text string) error {
 	return nil
 }
 
-// AddFlag adds -o to a command.
+// AddFlag adds -o and --wide to a command.
 func (f *Format) AddFlag(cmd *cobra.Command) {
 	*f = FormatTable
 	cmd.Flags().VarP(f, "output", "o", "output format")
+	AddWideFlag(cmd)
 }
 
 // Show prints a document in format f. It calls table for FormatTable.
@@ -56,7 +57,7 @@ func (a *App) Show(f Format, doc json.RawMessage, table func(w io.Writer) error)
 	case FormatYAML:
 		return WriteYAML(a.Out, doc)
 	}
-	return table(escaper{a.Out}) // also in a pipe, which often ends at a terminal
+	return a.fitted(func(w io.Writer) error { return table(escaper{w}) }) // also in a pipe, which often ends at a terminal
 }
 
 // WriteYAML converts JSON to YAML, keeping order and numbers exact.

@@ -25,14 +25,20 @@ const (
 type Table struct {
 	rows   [][]string
 	colour map[string]string // by exact cell text; nil: no colours
+	fits   bool              // it may be cut. A list of names and values isn't: its values wrap without harm
+}
+
+// NewDataTable returns a table without colours, for values that are not statuses.
+func NewDataTable(head ...string) *Table {
+	if len(head) == 0 {
+		return &Table{}
+	}
+	return &Table{rows: [][]string{head}, fits: true}
 }
 
 // NewTable returns a table with optional headings. It uses colour if w is a terminal.
 func NewTable(w io.Writer, head ...string) *Table {
-	t := &Table{}
-	if len(head) > 0 {
-		t.rows = [][]string{head}
-	}
+	t := NewDataTable(head...)
 	if IsTerminal(w) && os.Getenv("NO_COLOR") == "" {
 		t.colour = map[string]string{
 			"available": colourGood, "ready": colourGood, "primary": colourGood, "committed": colourGood, "yes": colourGood,
@@ -55,19 +61,25 @@ func (t *Table) Add(cells ...any) {
 // Len returns the number of rows, including the headings.
 func (t *Table) Len() int { return len(t.rows) }
 
-// Write prints the table; the last column is not padded.
+// Uncut keeps the table whole on a narrow terminal, for what a second run would not show again.
+func (t *Table) Uncut() *Table {
+	t.fits = false
+	return t
+}
+
+// Write prints the table; the last column is not padded. Within App.Show, a table with headings is
+// cut to the terminal's width.
 func (t *Table) Write(w io.Writer) error {
-	var widths []int
-	for _, row := range t.rows {
-		for i, cell := range row {
-			if i == len(widths) {
-				widths = append(widths, 0)
-			}
-			widths[i] = max(widths[i], utf8.RuneCountInString(cell))
-		}
+	rows, widthOf := t.rows, utf8.RuneCountInString
+	if IsInteractive(w) {
+		widthOf = displayWidth
 	}
+	if s := screenOf(w); s != nil && t.fits {
+		rows = s.fit(rows)
+	}
+	widths := columnWidths(rows, widthOf)
 	var b strings.Builder
-	for _, row := range t.rows {
+	for _, row := range rows {
 		for i, cell := range row {
 			text := Plain(cell)
 			if c := t.colour[cell]; c != "" {
@@ -75,7 +87,7 @@ func (t *Table) Write(w io.Writer) error {
 			}
 			b.WriteString(text)
 			if i < len(row)-1 {
-				b.WriteString(strings.Repeat(" ", widths[i]-utf8.RuneCountInString(cell)+2))
+				b.WriteString(strings.Repeat(" ", widths[i]-widthOf(cell)+columnGap))
 			}
 		}
 		b.WriteByte('\n')
@@ -84,12 +96,22 @@ func (t *Table) Write(w io.Writer) error {
 	return err
 }
 
+func columnWidths(rows [][]string, widthOf func(string) int) (widths []int) {
+	for _, row := range rows {
+		for i, cell := range row {
+			if i == len(widths) {
+				widths = append(widths, 0)
+			}
+			widths[i] = max(widths[i], widthOf(cell))
+		}
+	}
+	return widths
+}
+
 // JSONTable shows any JSON value for people: a list of objects as a table, an
-// object as names and values, anything else as itself. The fields in order come last, in that order.
-func JSONTable(w io.Writer, doc json.RawMessage, order ...string) error {
-	byOrder := func(a, b string) int { return slices.Index(order, a) - slices.Index(order, b) }
+// object as names and values, anything else as itself.
+func JSONTable(w io.Writer, doc json.RawMessage) error {
 	if rows, names := listOfObjects(doc); len(rows) > 0 && len(names) > 0 {
-		slices.SortStableFunc(names, byOrder)
 		t := NewTable(w, upper(names)...)
 		for _, row := range rows {
 			cells := make([]any, len(names))
@@ -105,7 +127,6 @@ func JSONTable(w io.Writer, doc json.RawMessage, order ...string) error {
 		for i, name := range names {
 			t.Add(name, Cell(values[i]))
 		}
-		slices.SortStableFunc(t.rows, func(a, b []string) int { return byOrder(a[0], b[0]) })
 		return t.Write(w)
 	}
 	_, err := fmt.Fprintln(w, Cell(doc))

@@ -53,8 +53,11 @@ func escapedIfTerminal(w io.Writer) io.Writer {
 
 // Unescaped returns the writer for our own colours and cursor movements.
 func Unescaped(w io.Writer) io.Writer {
-	if e, ok := w.(escaper); ok {
-		return Unescaped(e.to)
+	switch w := w.(type) {
+	case escaper:
+		return Unescaped(w.to)
+	case *screen:
+		return Unescaped(w.Writer)
 	}
 	return w
 }

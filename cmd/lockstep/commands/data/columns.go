@@ -1,34 +1,69 @@
 package data
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"slices"
 
 	"lockstep/cmd/lockstep/cli"
-	"lockstep/engine/schema"
 	"lockstep/router/client"
 )
 
-// columnOrder returns the columns as the schema lists them, if a result is a row or a list of rows.
-// It returns nil if the tables can't be read, because the result matters more than its order.
-func columnOrder(ctx context.Context, cl *client.Client, group string, o client.ReadOptions, result json.RawMessage) []string {
-	fields, _ := cli.Members(bytes.TrimPrefix(result, []byte("[")))
-	if !slices.Contains(fields, schema.RevisionField) {
-		return nil
+// orderRows gives the rows in a result the schema's order. It asks for that only if there are any.
+func orderRows(ctx context.Context, cl *client.Client, group string, o client.ReadOptions, result json.RawMessage) json.RawMessage {
+	if !cli.HasRows(result) {
+		return result
 	}
-	var doc struct{ Tables json.RawMessage }
-	if raw, err := cl.TablesAsWritten(ctx, group, o); err != nil || json.Unmarshal(raw, &doc) != nil {
-		return nil
+	return cli.ColumnOrder(ctx, cl, group, o).Rows(result)
+}
+
+func orderOutcome(ctx context.Context, cl *client.Client, group string, o *client.Outcome) {
+	o.Result = orderRows(ctx, cl, group, client.ReadOptions{}, o.Result)
+	for i, p := range o.Parts {
+		o.Parts[i].Result = orderRows(ctx, cl, p.Group, client.ReadOptions{}, p.Result)
 	}
-	slices.Sort(fields)
-	_, tables := cli.Members(doc.Tables)
-	for _, raw := range tables {
-		columns := append(cli.Keys(raw, "columns"), schema.RevisionField)
-		if slices.Equal(slices.Sorted(slices.Values(columns)), fields) {
-			return columns
+}
+
+// orderDryRun gives all rows and params of a dry run the schema's order, and returns it.
+func orderDryRun(ctx context.Context, cl *client.Client, group string, d *client.DryRun) *client.DryRun {
+	columns := cli.ColumnOrder(ctx, cl, group, client.ReadOptions{})
+	d.Result = columns.Rows(d.Result)
+	for i, r := range d.Rows {
+		d.Rows[i].Old, d.Rows[i].New = columns.Object(r.Table, r.Old), columns.Object(r.Table, r.New)
+	}
+	for _, s := range d.Trace {
+		for name, v := range s.Values {
+			s.Values[name] = columns.Rows(v)
 		}
 	}
-	return nil
+	if len(d.Calls) > 0 {
+		params := cli.ParamOrder(ctx, cl, group)
+		for i, c := range d.Calls {
+			d.Calls[i].Params = params.Object(c.Procedure, c.Params)
+		}
+	}
+	return d
+}
+
+// feedOrder keeps the order of columns while a feed is followed.
+type feedOrder struct {
+	client  *client.Client
+	group   string
+	columns cli.Order
+	asked   map[string]bool // the tables that columns was read for; a dropped one is never in it
+}
+
+// arrange gives an event's rows the schema's order, and returns it.
+func (f *feedOrder) arrange(ctx context.Context, e *client.Event) *client.Event {
+	if len(e.Schema) > 0 || f.asked == nil {
+		f.columns, f.asked = nil, map[string]bool{}
+	}
+	if slices.ContainsFunc(e.Changes, func(c client.RowChange) bool { return f.columns[c.Table] == nil && !f.asked[c.Table] }) {
+		f.columns = cli.ColumnOrder(ctx, f.client, f.group, client.ReadOptions{Consistency: "local"})
+	}
+	for i, c := range e.Changes {
+		f.asked[c.Table] = true
+		e.Changes[i].Old, e.Changes[i].New = f.columns.Object(c.Table, c.Old), f.columns.Object(c.Table, c.New)
+	}
+	return e
 }

@@ -81,13 +81,14 @@ func runQuery(a *cli.App, cmd *cobra.Command, conn *cli.Connection, form cli.For
 		return showAbort(a, form, err)
 	}
 	return a.Show(form, r.Raw, func(w io.Writer) error {
-		return queryTable(w, r, columnOrder(ctx, cl, group, o.ReadOptions, r.Result)...)
+		r.Result = orderRows(ctx, cl, group, o.ReadOptions, r.Result)
+		return queryTable(w, r)
 	})
 }
 
 // queryTable prints a query's result, the cursor of the next page, and the explanation.
-func queryTable(w io.Writer, r *client.Result, columns ...string) error {
-	if err := cli.JSONTable(w, r.Result, columns...); err != nil {
+func queryTable(w io.Writer, r *client.Result) error {
+	if err := cli.JSONTable(w, r.Result); err != nil {
 		return err
 	}
 	if len(r.Truncated) > 0 {

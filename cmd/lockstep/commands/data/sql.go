@@ -50,6 +50,9 @@ Without a statement, start a shell with history and completion; .help lists its
 commands. With --file or piped input, run the statements, which are separated by
 semicolons, until one fails. Each statement reads its own revision.
 
+In a table, * has the key and then the other columns in the schema's order. In JSON
+and CSV those are sorted by name.
+
 -o csv streams a result of any length, and has no deadline unless you give --timeout.
 If the stream fails, the exit code is not 0 and the last line is not valid CSV.
 --consistency works as for lockstep query.`,
@@ -78,7 +81,7 @@ If the stream fails, the exit code is not 0 and the last line is not valid CSV.
 				return err
 			}
 			defer s.client.Close()
-			s.group = args[0]
+			s.group, s.options.SchemaOrder = args[0], s.form == "table"
 			if len(args) == 1 && file == "" && cli.IsInteractive(a.In) {
 				return s.shell(cmd.Context(), history)
 			}
@@ -87,6 +90,7 @@ If the stream fails, the exit code is not 0 and the last line is not valid CSV.
 	}
 	conn.AddFlags(c)
 	c.Flags().StringVarP(&s.form, "output", "o", "table", "output format: `table|json|csv`")
+	cli.AddWideFlag(c)
 	c.Flags().BoolVar(&s.raw, "raw", false, "with -o csv: don't put ' before text that a spreadsheet would run as a formula")
 	c.Flags().StringVarP(&file, "file", "f", "", "read statements from `FILE`; - is standard input")
 	c.Flags().StringVar(&history, "history", "~/.lockstep_sql_history", "the shell's history `FILE`; empty saves none")
@@ -173,12 +177,11 @@ func (s *sqlRunner) run(ctx context.Context, text string) error {
 }
 
 func sqlResultTable(w io.Writer, r *client.SQLResult) error {
-	var names []any
+	var names []string
 	for _, c := range r.Columns {
 		names = append(names, strings.ToUpper(cli.Plain(strings.Join(strings.Fields(c.Name), " "))))
 	}
-	t := &cli.Table{} // without colours: the values are not statuses
-	t.Add(names...)
+	t := cli.NewDataTable(names...)
 	for _, row := range r.Rows {
 		cells := make([]any, len(row))
 		for i, v := range row {

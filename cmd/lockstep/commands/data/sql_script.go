@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"lockstep/cmd/lockstep/cli"
+	"lockstep/router/client"
 )
 
 // maxStatementBytes limits unfinished input. It is above the server's limit for a statement.
@@ -147,13 +148,20 @@ func (s *sqlRunner) dotCommand(ctx context.Context, text string) error {
 	if len(names) == 0 {
 		names = slices.Sorted(maps.Keys(s.tables))
 	}
+	var order cli.Order
+	if command != ".tables" {
+		order = cli.ColumnOrder(ctx, s.client, s.group, client.ReadOptions{})
+	}
 	for _, name := range names {
 		t, ok := s.tables[name]
 		if !ok {
+			if near := cli.Closest(name, slices.Sorted(maps.Keys(s.tables))); near != "" {
+				return fmt.Errorf("the schema has no table %q: did you mean %s?", name, near)
+			}
 			return fmt.Errorf("the schema has no table %q: .tables lists the tables", name)
 		}
 		if command != ".tables" {
-			name += t.definition()
+			name += t.definition(order.Names(name, slices.Sorted(maps.Keys(t.Columns))))
 		}
 		if _, err := fmt.Fprintln(s.Out, name); err != nil {
 			return err
@@ -173,9 +181,9 @@ func (s *sqlRunner) loadTables(ctx context.Context) error {
 	return err
 }
 
-func (t sqlTable) definition() string {
+func (t sqlTable) definition(columns []string) string {
 	var lines []string
-	for _, name := range slices.Sorted(maps.Keys(t.Columns)) {
+	for _, name := range columns {
 		line := name + " " + t.Columns[name].Type
 		if !t.Columns[name].Optional {
 			line += " not null"

@@ -141,13 +141,13 @@ func runTx(a *cli.App, cmd *cobra.Command, f *txFlags, group string, args []stri
 		if err != nil {
 			return err
 		}
-		return showOutcome(a, f.format, o)
+		return showOutcome(ctx, a, cl, f.format, group, o)
 	}
 	o, err := sendTx(ctx, a, cl, f, group, args)
 	if err != nil {
 		return showAbort(a, f.format, err)
 	}
-	return showOutcome(a, f.format, o)
+	return showOutcome(ctx, a, cl, f.format, group, o)
 }
 
 // sendTx sends a transaction, or the decision about one.
@@ -208,8 +208,9 @@ func txDocument(a *cli.App, given, file string) ([]byte, error) {
 	return doc, err
 }
 
-func showOutcome(a *cli.App, f cli.Format, o *client.Outcome) error {
+func showOutcome(ctx context.Context, a *cli.App, cl *client.Client, f cli.Format, group string, o *client.Outcome) error {
 	return a.Show(f, o.Raw, func(w io.Writer) error {
+		orderOutcome(ctx, cl, cmp.Or(o.Group, group), o)
 		t := cli.NewTable(w)
 		t.Add("status", o.Status)
 		t.Add("id", o.ID)

@@ -20,6 +20,8 @@ const shownValues = 8
 
 // overview has the parts of a schema that schema get shows as tables.
 type overview struct {
+	columns, params cli.Order
+
 	Tables map[string]struct {
 		Columns    map[string]shownColumn `json:"columns"`
 		Key        []string               `json:"key"`
@@ -70,16 +72,15 @@ type shownColumn struct {
 // schemaTable prints an overview. The document must include derived types.
 func schemaTable(w io.Writer, s *client.Schema) error {
 	var doc overview
-	var written struct{ Tables map[string]json.RawMessage }
-	if err := cmp.Or(cli.DecodeAnswer(s.Document, &doc), cli.DecodeAnswer(s.Document, &written)); err != nil {
+	if err := cli.DecodeAnswer(s.Document, &doc); err != nil {
 		return err
 	}
+	doc.columns, doc.params = cli.ColumnsIn(s.Document), cli.ParamsIn(s.Document)
 	if s.ETag != "" {
 		fmt.Fprintf(w, "version %s, language %d\n\n", strings.Trim(s.ETag, `"`), doc.Derived.Language)
 	}
 	for i, list := range []func(io.Writer) *cli.Table{
-		func(w io.Writer) *cli.Table { return doc.tables(w, written.Tables) },
-		doc.references, doc.topics, doc.schedules, doc.zones, doc.functions,
+		doc.tables, doc.references, doc.topics, doc.schedules, doc.zones, doc.functions,
 	} {
 		if t := list(w); i == 0 || t.Len() > 1 {
 			if err := t.Write(w); err != nil {
@@ -96,13 +97,12 @@ func schemaTable(w io.Writer, s *client.Schema) error {
 
 func sortedNames[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }
 
-// tables takes the order of columns from the written definitions.
-func (o *overview) tables(w io.Writer, written map[string]json.RawMessage) *cli.Table {
+func (o *overview) tables(w io.Writer) *cli.Table {
 	list := cli.NewTable(w, "TABLE", "KEY", "COLUMNS")
 	for _, name := range sortedNames(o.Tables) {
 		t := o.Tables[name]
 		var columns []string
-		for _, c := range cli.Keys(written[name], "columns") {
+		for _, c := range o.columns[name] {
 			columns = append(columns, c+" "+t.Columns[c].text(c == t.Expires))
 		}
 		list.Add(name, strings.Join(t.Key, ", "), strings.Join(columns, ", "))
@@ -143,7 +143,7 @@ func (o *overview) references(w io.Writer) *cli.Table {
 	list := cli.NewTable(w, "REFERENCE", "COLUMNS", "TARGET", "ON DELETE")
 	for _, table := range sortedNames(o.Tables) {
 		t := o.Tables[table]
-		for _, name := range sortedNames(t.Columns) {
+		for _, name := range o.columns[table] {
 			if c := t.Columns[name]; c.References != "" {
 				list.Add(table+"."+name, name, c.References, cmp.Or(c.OnDelete, "restrict"))
 			}
@@ -212,7 +212,7 @@ func (o *overview) procedures(w io.Writer) *cli.Table {
 	for _, name := range sortedNames(o.Derived.Procedures) {
 		p := o.Derived.Procedures[name]
 		var params []string
-		for _, param := range sortedNames(p.Params) {
+		for _, param := range o.params.Names(name, sortedNames(p.Params)) {
 			params = append(params, param+" "+p.Params[param])
 		}
 		writes := "yes"

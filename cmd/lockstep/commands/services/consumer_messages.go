@@ -28,7 +28,7 @@ func consumerReceive(a *cli.App) *cobra.Command {
 			return got.Raw, err
 		},
 		Table: func(w io.Writer, _ json.RawMessage) error {
-			t := cli.NewTable(w, "ID", "ATTEMPT", "RECEIPT", "KEY", "VALUE")
+			t := cli.NewTable(w, "ID", "ATTEMPT", "RECEIPT", "KEY", "VALUE").Uncut()
 			for _, m := range got.Messages {
 				t.Add(m.ID, m.Attempt, m.Receipt, cmp.Or(m.Key, "-"), string(m.Value))
 			}

@@ -79,7 +79,9 @@ func laterGet(a *cli.App) *cobra.Command {
 	}, cli.Request{
 		What: cli.FixedText("reading the delayed call"),
 		Do: func(ctx context.Context, cl *client.Client, args []string) (_ json.RawMessage, err error) {
-			d, err = cl.Timers(args[0]).Call(ctx, args[1])
+			if d, err = cl.Timers(args[0]).Call(ctx, args[1]); err == nil {
+				d.Params = cli.ParamOrder(ctx, cl, args[0]).Object(d.Procedure, d.Params)
+			}
 			return d.Raw, err
 		},
 		Table: func(w io.Writer, _ json.RawMessage) error {
@@ -122,6 +124,7 @@ func laterForget(a *cli.App) *cobra.Command {
 			lost := &cli.Destruction{Does: "deletes the delayed call " + cli.Plain(args[1]), Name: args[0]}
 			switch d, err := cl.Timers(args[0]).Call(ctx, args[1]); {
 			case err == nil:
+				d.Params = cli.ParamOrder(ctx, cl, args[0]).Object(d.Procedure, d.Params)
 				lost.Parts = []string{cli.Plain(fmt.Sprintf("%s %s, due at %s", d.Procedure, d.Params, dueText(d.Due)))}
 			case cli.ExitCode(err) == cli.ExitRefused:
 				return nil
