@@ -158,6 +158,7 @@ func (s *Server) noteRefusal(group string, p *api.Problem) {
 func (s *Server) refuse(rq *Request, p *api.Problem) {
 	s.noteRefusal(rq.Group, p)
 	s.explainFence(p)
+	rq.hideNames(p)
 	setProblemHeaders(&rq.HTTP.Response.Header, p)
 	if p.Revision != 0 && (p.Part == nil || p.Group == rq.Group) { // the header is about the group in the path
 		rq.Stamp(p.Revision)

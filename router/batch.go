@@ -290,6 +290,7 @@ func (b *batch) answer(l *batchLine) {
 
 func (b *batch) appendProblem(l *batchLine, p *api.Problem) {
 	b.srv.noteRefusal(b.rq.Group, p)
+	b.rq.hideNames(p)
 	b.srv.transactions.series.observe(p.Status(), time.Since(b.rq.Start))
 	b.appendHead(l, p.Status(), retrySeconds(p))
 	b.out.b = p.AppendJSON(b.out.b)

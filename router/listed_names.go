@@ -1,0 +1,69 @@
+package router
+
+import (
+	"cmp"
+	"regexp"
+	"slices"
+	"strings"
+
+	"lockstep/engine/access"
+	"lockstep/router/api"
+	"lockstep/router/callers"
+)
+
+// listedNames matches the lists with which a refusal answers a wrong guess: those of the engine,
+// and the tables and columns of a change feed.
+var listedNames = regexp.MustCompile(`(; (?:tables|procedures|topics) are |"; it has |"; there are )([\w.-]+(?:, [\w.-]+)*)( and others)?`)
+
+// hideNames reduces the lists in a refusal to the names in the caller's roles, unless the caller may
+// see the schema. The engine doesn't know who asks. An abort is a recorded result, and stays as it is.
+func (rq *Request) hideNames(p *api.Problem) {
+	v, group := rq.viewer(), cmp.Or(p.Group, rq.Group)
+	if p.Aborted || group == "" || !v.restricted() || v.token.May(callers.View, group) {
+		return
+	}
+	var roles []*access.Role
+	hide := func(list string) string {
+		if roles == nil {
+			roles = v.customRoles(group)
+		}
+		match := listedNames.FindStringSubmatch(list)
+		start, names, more := match[1], strings.Split(match[2], ", "), match[3]
+		if names = slices.DeleteFunc(names, func(name string) bool { return !hasRuleFor(roles, start, name) }); len(names) == 0 {
+			return start[:strings.Index(start, ";")]
+		}
+		return start + strings.Join(names, ", ") + more
+	}
+	p.Detail, p.Errors = listedNames.ReplaceAllStringFunc(p.Detail, hide), slices.Clone(p.Errors) // others may share them
+	for i, e := range p.Errors {
+		p.Errors[i].Detail = listedNames.ReplaceAllStringFunc(e.Detail, hide)
+	}
+}
+
+// customRoles returns the documents of the viewer's roles in a group.
+func (v viewer) customRoles(group string) (roles []*access.Role) {
+	if v.token == nil {
+		return nil
+	}
+	for _, g := range v.token.Grants {
+		if custom, ok := v.directory.Role(g.Role); ok && access.Covers(g.Group, group) {
+			if r, _ := access.Parse([]byte(custom.Document)); r != nil && access.Covers(r.Group, group) {
+				roles = append(roles, r)
+			}
+		}
+	}
+	return roles
+}
+
+// hasRuleFor reports whether a role covers a name. The start of its list says what it names.
+func hasRuleFor(roles []*access.Role, start, name string) bool {
+	return slices.ContainsFunc(roles, func(r *access.Role) bool {
+		rules, topic := slices.Concat(r.Read, r.Write), strings.Contains(start, "topics")
+		if strings.Contains(start, "procedures") {
+			rules = r.Call
+		}
+		return slices.ContainsFunc(rules, func(rule access.Rule) bool {
+			return rule.Name == access.All && (topic || !rule.Topic) || rule.Name == name && rule.Topic == topic
+		})
+	})
+}
