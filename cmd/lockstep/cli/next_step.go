@@ -92,7 +92,7 @@ var nextSteps = map[string][]string{
 	"diverged":               {"To compare the copies: lockstep verify GROUP"},
 	"held":                   {"To see what holds the group: lockstep status"},
 	"behind":                 {"To accept an older answer, add --consistency local", seeCopies},
-	"outcome_unknown":        {"To get the outcome, send the same transaction again and add --id ID", "To see whether it took effect: lockstep status"},
+	"outcome_unknown":        {"To get the outcome, send the same transaction again and add --id ID", "It may have taken effect: check that before you run the command again. " + seeStatus},
 	"deadline_exceeded":      {allowTime, sendAgain},
 	"disk_full":              {"To see which disk is full: lockstep status"},
 }
@@ -177,6 +177,10 @@ func problemStep(cmd *cobra.Command, p *client.Problem) string {
 	steps, known := nextSteps[p.Code]
 	if p.Step != "" || strings.HasSuffix(p.Type, "/aborted") { // a step can abort with any code
 		steps = nextSteps["aborted"]
+	} else if p.Outcome == client.Unknown && p.Code != "unknown_transaction" && p.Code != "internal" { // a second run would get a new id
+		steps = nextSteps["outcome_unknown"]
+	} else if cmd.Flags().Changed("stream") && p.Retryable { // a second run would repeat the lines that have committed
+		steps = nextSteps["outcome_unknown"]
 	} else if !known { // from a newer node, or a proxy
 		steps = []string{seeStatus}
 	}
@@ -225,6 +229,9 @@ func canAdd(cmd *cobra.Command, flag string) bool {
 	if flag == "dry-run" { // other commands have that flag, but no trace
 		return cmd.Flag("trace") != nil && !slices.ContainsFunc([]string{"across", "stream", "commit", "abort", "outcome"}, cmd.Flags().Changed)
 	}
+	if flag == "id" && (cmd.Name() == "cancel" || slices.ContainsFunc([]string{"stream", "commit", "abort", "outcome"}, cmd.Flags().Changed)) {
+		return false // it names an upload, or the command sends no single transaction
+	}
 	return cmd.Flag(flag) != nil
 }
 
@@ -237,6 +244,8 @@ func connectionStep(cmd *cobra.Command, err error) string {
 	_, plain := errors.AsType[tls.RecordHeaderError](err)
 	silent, unavailable := errors.AsType[*client.Unavailable](err)
 	switch {
+	case unavailable && silent.Outcome == client.Unknown && silent.ID != "":
+		return problemStep(cmd, &client.Problem{Code: "outcome_unknown", ID: silent.ID})
 	case otherHost:
 		return "Give --server a host that the node's certificate names. To see them: lockstep cert show FILE"
 	case stranger:
@@ -247,8 +256,6 @@ func connectionStep(cmd *cobra.Command, err error) string {
 		return "The node doesn't use TLS: leave out --cacert, --cert and https://, and unset LOCKSTEP_CACERT"
 	case strings.Contains(err.Error(), "remote error: tls:"):
 		return "To show a certificate of the cluster's authority, add --cert FILE --key FILE"
-	case unavailable && silent.Outcome == client.Unknown && silent.ID != "" && canAdd(cmd, "id"):
-		return problemStep(cmd, &client.Problem{Code: "outcome_unknown", ID: silent.ID})
 	case unavailable && slices.Equal(silent.Servers, []string{"http://" + defaultServer}):
 		return "To start a cluster on this machine: lockstep dev"
 	case unavailable:

@@ -43,6 +43,8 @@ func TestTheNextStepFitsTheError(t *testing.T) {
 		{"get g", &client.Problem{Code: "unknown_topic", Group: "shop"}, "To list the topics: lockstep topic list shop"},
 		{"get g", &client.Problem{Code: "not_found", Group: "shop"}, "To see what there is: lockstep list shop"},
 		{"get g", &client.Problem{Code: "outcome_unknown", ID: "a7"}, "again and add --id a7"},
+		{"get g", &client.Problem{Code: "no_primary", Outcome: client.Unknown, ID: "a7"}, "again and add --id a7"},
+		{"get g", &client.Problem{Code: "overloaded", Outcome: client.Unknown}, "It may have taken effect"},
 		{"get g", &client.Problem{Code: "forbidden", Step: "call", Group: "shop"}, "lockstep schema show shop"},
 		{"get g", &client.Problem{Code: "from_a_newer_node"}, seeStatus},
 		{"get g", &client.Problem{Code: "node_in_use", Detail: "run lockstep node drain n1"}, ""},
