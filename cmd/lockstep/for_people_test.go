@@ -25,6 +25,7 @@ procedures:
       - insert: {table: visits, row: {who: params.who, id: params.id, note: params.note, fee: 1234567}}
       - get: {table: visits, key: [params.id], as: v}
     return: v
+  dismiss: {steps: [{let: {a: 1}}]}
 `
 
 const nurseRole = `
@@ -67,7 +68,6 @@ func checkSchemaOrder(t *testing.T) {
 	says(t, "changes|clinic|--from=0|--once", row)
 	says(t, "tx|clinic|admit|who=Bo|id:=2|note=x|--dry-run|--trace", `id: 2, who: "Bo", note: "x", fee: 1234567`, `v = {"id":2,"who":"Bo"`)
 	says(t, `query|clinic|{"steps": [{"scan": {"table": "visits", "as": "all"}}], "return": "all"}`, "ID  WHO  NOTE")
-	says(t, "sql|clinic|select * from visits", "ID  WHO  NOTE")
 	says(t, "sql|clinic|.schema visits", "id int not null,\n  who string")
 	says(t, "schema|get|clinic", "id int, who string, note string, fee int", "who string, id int, note string")
 	says(t, "tx|clinic|admit|who=Bo|id:=2|note=x|age:=3", "params are who, id, note")
@@ -76,6 +76,7 @@ func checkSchemaOrder(t *testing.T) {
 	}
 	says(t, `tx|clinic|{"steps": [{"insert": {"table": "visits", "row": {"age": 3}}}]}`, "columns are id, who, note, fee")
 
+	says(t, "sql|clinic|select * from visits", "ID  FEE      NOTE")
 	says(t, "sql|clinic|select * from visits|-ocsv", "id,fee,note,who")
 	says(t, "sql|clinic|select * from visits|-ojson", `[1,1234567,"a cough`)
 	says(t, "tx|clinic|admit|who=Bo|id:=2|note=x|age:=3|-ojson", "params are id, note, who")
@@ -128,6 +129,7 @@ func checkClosestNames(t *testing.T, dir string) {
 	says(t, "tx|clinic|admti"+nurse, "Did you mean admit?")
 	for line, hidden := range map[string]string{
 		"sql|payrol|select 1" + reader:             "payroll",
+		"tx|clinic|dismis" + nurse:                 "dismiss",
 		"sql|payrol|select 1" + nurse:              "payroll",
 		"sql|clinic|select * from salarie" + nurse: "salaries",
 	} {

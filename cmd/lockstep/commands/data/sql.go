@@ -50,8 +50,8 @@ Without a statement, start a shell with history and completion; .help lists its
 commands. With --file or piped input, run the statements, which are separated by
 semicolons, until one fails. Each statement reads its own revision.
 
-In a table, * has the key and then the other columns in the schema's order. In JSON
-and CSV those are sorted by name.
+On a terminal, * has the key and then the other columns in the schema's order. In
+pipes, JSON and CSV those are sorted by name.
 
 -o csv streams a result of any length, and has no deadline unless you give --timeout.
 If the stream fails, the exit code is not 0 and the last line is not valid CSV.
@@ -81,7 +81,7 @@ If the stream fails, the exit code is not 0 and the last line is not valid CSV.
 				return err
 			}
 			defer s.client.Close()
-			s.group, s.options.SchemaOrder = args[0], s.form == "table"
+			s.group, s.options.SchemaOrder = args[0], s.form == "table" && cli.IsInteractive(a.Out) // scripts count columns
 			if len(args) == 1 && file == "" && cli.IsInteractive(a.In) {
 				return s.shell(cmd.Context(), history)
 			}
