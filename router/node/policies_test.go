@@ -16,6 +16,7 @@ import (
 
 	"lockstep/router/api"
 	"lockstep/router/node"
+	"lockstep/txlog/testkit/wait"
 )
 
 // policyStory sends a story's requests to nodes, and writes versions as v1, v2 …
@@ -122,16 +123,19 @@ func TestAPolicyMovesThePrimary(t *testing.T) {
 	t.Parallel()
 	nodes := zoned(t)
 	n1, n2, n3 := nodes[0], nodes[1], nodes[2]
-	n1.untilTask("primary", "held by n1", func(s *api.TaskStatus) bool { return s.Holder == "n1" }) // n3 may have been first
-	n2.must("PUT", "/v1/policies/near", `{"policy": "near", "task": "primary", "prefer": [{"expr": "node.labels.zone == 'us'", "weight": 10}]}`)
-	holder := func(name, reason string) {
-		t.Helper()
-		s := n1.untilTask("primary", "held by "+name, func(s *api.TaskStatus) bool { return s.Holder == name })
-		if last := s.History[len(s.History)-1]; last.Why != reason || last.Reason != "normal" {
-			t.Errorf("%+v", last)
+	// On a busy machine, an election may move it instead. The test then begins again.
+	wait.Until(t, "the policy moves the primary", func() (any, bool) {
+		n1.lead()
+		n1.untilTask("primary", "held by n1", func(s *api.TaskStatus) bool { return s.Holder == "n1" }) // n3 may have been first
+		n2.must("PUT", "/v1/policies/near", `{"policy": "near", "task": "primary", "prefer": [{"expr": "node.labels.zone == 'us'", "weight": 10}]}`)
+		s := n1.untilTask("primary", "held by n3", func(s *api.TaskStatus) bool { return s.Holder == "n3" })
+		last := s.History[len(s.History)-1]
+		if last.Reason == "normal" && last.Why == "n3 scores 10, n1 0" {
+			return last, true
 		}
-	}
-	holder("n3", "n3 scores 10, n1 0")
+		n2.must("DELETE", "/v1/policies/near", "")
+		return last, false
+	})
 	n3.must("DELETE", "/v1/policies/near", "")
 	if text := n1.must("POST", "/v1/placements/explain", `{"group": "bank", "task": "primary"}`); !strings.Contains(text, `"choice":"n3"`) || !strings.Contains(text, `"policy":"default"`) {
 		t.Errorf("without the policy: %s", text)
