@@ -126,7 +126,7 @@ func (a *Allow) Refuse(d *Definition) error {
 		if d.Program == nil {
 			what = "set a task's variables, because they can run any code"
 		}
-		return fmt.Errorf("this node's configuration does not let it %s: set tasks.deployed to true and restart the node", what)
+		return fmt.Errorf("this node's configuration does not let it %s: set tasks.deployed to true and restart the node, or start lockstep dev with --allow-deploy", what)
 	}
 	if len(d.Run) > 0 && d.Program == nil {
 		if _, err := a.Program(d.Run[0]); err != nil {

@@ -65,7 +65,7 @@ function createToken() {
   role.addEventListener("change", explain);
   role.setAttribute("aria-describedby", meaning.id);
   explain();
-  const fields = h("div", { class: "stack" }, field("token-name", "Name", "of the person or application", name), field("token-role", "Role", "", role), meaning,
+  const fields = h("div", { class: "stack" }, field("token-name", "Name", "of the person or application; letters, digits, - _ and .", name), field("token-role", "Role", "", role), meaning,
     field("token-group", "In", "", select("group", [["all groups", ""], ...known.groups.map(g => ["only " + g, g])])),
     field("token-more", "More roles", "optional, such as writer@shop", h("input", { name: "more", autocomplete: "off", spellcheck: "false" })),
     field("token-expires", "Expires after", "", select("expires", Object.entries(lifetimes))));

@@ -176,7 +176,7 @@ function statement(job, { read, dry }) {
   const rejected = read.rejected.length + job.rejected.length, unsent = job.unsent(), doubtful = job.batch?.sent ?? [], line = r => r.record.line;
   const counts = `${number(job.inserted)} added, ${number(job.updated)} updated, ${number(job.skipped)} skipped, ${number(rejected)} rejected.`;
   return h("p", { class: rejected || unsent.length || doubtful.length ? "warning" : "done", role: "status", tabindex: -1 },
-    dry ? `Nothing was written. The result would be: ${counts} Each batch is checked alone, so a key that the file repeats may be missed.` : counts,
+    dry ? `No row was written. The result would be: ${counts} Each batch is checked alone, so a key that the file repeats may be missed.` : counts,
     doubtful.length > 0 && (dry ? ` ${plural(doubtful.length, "row")} got no answer.`
       : ` It is not known whether ${plural(doubtful.length, "row")} in lines ${line(doubtful[0])} to ${line(doubtful.at(-1))} arrived. Continue finds out, and adds nothing twice.`),
     unsent.length > 0 && ` Not ${dry ? "checked" : "added"}: ${plural(unsent.length, "row")} from line ${line(unsent[0])} on.`);

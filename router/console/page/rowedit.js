@@ -19,7 +19,7 @@ const conflicts = problem => problem.code === "conflict" && problem.step === "st
 
 // edited reads what the user has typed over a value.
 function edited(type, text, old) {
-  if (/int$|double|decimal/.test(type) && text.includes(",")) throw new Unreadable("a comma can be read in two ways; write 1234.5");
+  if (/int$|double|decimal/.test(type) && text.includes(",")) throw new Unreadable("a comma can be read in two ways; write " + (type.endsWith("int") ? "only digits" : "1234.5"));
   if (type !== "string" || !old?.includes("\r")) return readValue(type, text);
   // A textarea turns every line end into \n.
   if (/[\r\n]/.test(old.replaceAll("\r\n", ""))) throw new Unreadable("this form would change the text's line ends; use a transaction");

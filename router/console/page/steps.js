@@ -90,7 +90,7 @@ function progress({ run, trace, exact, last }, at, entry) {
   if (exact) return !entry ? "idle" : leadsThere && last.get(at) === entry ? "bad" : "good";
   if (leadsThere) return trace.length && at.includes(".do[") ? undefined : "bad"; // a round of a cut trace may be an earlier one
   const place = /^steps\[(\d+)\]$/.exec(at), end = /^steps\[(\d+)\]/.exec(failed);
-  if (!place) return entry ? "good" : undefined;
+  if (!place || failed && !end && failed !== "return") return entry ? "good" : undefined; // it may have failed before its first step
   return end && Number(place[1]) > Number(end[1]) ? "idle" : "good";
 }
 

@@ -91,7 +91,7 @@ function procedureForm({ group, name, schema }, names, place) {
       try {
         return pressed === dry ? report(job, await rehearse(job)) : reads ? await ask(job) : await commit(job);
       } catch (refused) {
-        if (refused.problem?.step) return explain(job, refused.problem);
+        if (refused.problem?.step && refused.problem.step !== "caller") return explain(job, refused.problem);
         for (const i of inputs) if (refused.problem?.errors?.some(one => (one.pointer + "/").startsWith(`/params/${i.name}/`))) i.input.setAttribute("aria-invalid", "true");
         throw refused;
       }
