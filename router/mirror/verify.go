@@ -13,7 +13,7 @@ const shownRows = 10
 
 // Verify compares all rows of the target with those of the group, at the target's revision. The mirror may
 // run meanwhile, but not in this Mirror, whose Status shows the progress.
-func (m *Mirror) Verify(ctx context.Context, source *client.Client) (*client.MirrorReport, error) {
+func (m *Mirror) Verify(ctx context.Context, source *client.Client) (_ *client.MirrorReport, err error) {
 	s := &session{Mirror: m, source: source}
 	present, err := s.present(ctx)
 	if err != nil {
@@ -23,7 +23,12 @@ func (m *Mirror) Verify(ctx context.Context, source *client.Client) (*client.Mir
 	if err != nil {
 		return nil, err
 	}
-	defer t.close()
+	defer func() {
+		if err != nil && ctx.Err() == nil && t.IsClosed() {
+			err = fmt.Errorf("%w: the connection has ended: %w", ErrUnreachable, err)
+		}
+		t.close()
+	}()
 	if err := t.snapshot(ctx); err != nil {
 		return nil, err
 	}

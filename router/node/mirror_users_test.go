@@ -38,6 +38,16 @@ func TestAMirrorMeetsWhatUsersDoInPostgreSQL(t *testing.T) {
 	m.stops(m.mirror(), "if somebody has changed a mirrored table, drop it")
 	m.sql("ALTER TABLE m.people RENAME code TO zip")
 
+	// A verification that loses its connection has found no difference.
+	unlock, verified := m.begin("LOCK m.people"), make(chan error, 1)
+	go func() { _, err := m.mirror().Verify(t.Context(), m.source); verified <- err }()
+	m.gets(waitingLocks, "1")
+	m.sql("SELECT pg_terminate_backend(pid) FROM pg_locks WHERE NOT granted")
+	if err := wait.For(t, "the verification's end", verified); !errors.Is(err, mirror.ErrUnreachable) {
+		t.Errorf("the verification ends with %v", err)
+	}
+	unlock("")
+
 	// A VACUUM of one table doesn't delay the change of another.
 	end := m.begin("LOCK m.pets IN SHARE UPDATE EXCLUSIVE MODE")
 	m.apply(strings.Replace(people, "zip:", "age: {type: int, optional: true}, zip:", 1) + pets)
