@@ -175,7 +175,7 @@ func advise(cmd *cobra.Command, err error, text string) (_, next string) {
 // problemStep returns the first step of a problem that fits the command.
 func problemStep(cmd *cobra.Command, p *client.Problem) string {
 	steps, known := nextSteps[p.Code]
-	if p.Step != "" || strings.HasSuffix(p.Type, "/aborted") { // a step can abort with any code
+	if p.Step != "" && p.Step != "caller" || strings.HasSuffix(p.Type, "/aborted") { // a step can abort with any code
 		steps = nextSteps["aborted"]
 	} else if p.Outcome == client.Unknown && p.Code != "unknown_transaction" && p.Code != "internal" { // a second run would get a new id
 		steps = nextSteps["outcome_unknown"]
@@ -253,7 +253,7 @@ func connectionStep(cmd *cobra.Command, err error) string {
 	case refused:
 		return "To see when the node's certificate ends, and who signed it: lockstep cert show FILE"
 	case plain || errors.Is(err, http.ErrSchemeMismatch):
-		return "The node doesn't use TLS: leave out --cacert, --cert and https://, and unset LOCKSTEP_CACERT"
+		return "The node doesn't use TLS: leave out --cacert, --cert and https://, and unset LOCKSTEP_CACERT, or correct the context"
 	case strings.Contains(err.Error(), "remote error: tls:"):
 		return "To show a certificate of the cluster's authority, add --cert FILE --key FILE"
 	case unavailable && slices.Equal(silent.Servers, []string{"http://" + defaultServer}):

@@ -46,6 +46,7 @@ func TestTheNextStepFitsTheError(t *testing.T) {
 		{"get g", &client.Problem{Code: "no_primary", Outcome: client.Unknown, ID: "a7"}, "again and add --id a7"},
 		{"get g", &client.Problem{Code: "overloaded", Outcome: client.Unknown}, "It may have taken effect"},
 		{"get g", &client.Problem{Code: "forbidden", Step: "call", Group: "shop"}, "lockstep schema show shop"},
+		{"get g", &client.Problem{Code: "forbidden", Step: "caller", Group: "shop"}, "Use another token"},
 		{"get g", &client.Problem{Code: "from_a_newer_node"}, seeStatus},
 		{"get g", &client.Problem{Code: "node_in_use", Detail: "run lockstep node drain n1"}, ""},
 		{"get g -o json", &client.Problem{Code: "no_quorum"}, ""},

@@ -13,7 +13,7 @@ const witnesses = 2; // groups whose history gives a large cluster the past even
 /** @param {Element} page */
 export function overview(page) {
   const head = h("div", { class: "head" }, h("h1", { tabindex: -1 }, "Loading …")), live = h("div"), wrong = h("div"), doubts = h("div"), log = h("div"), map = clusterMap();
-  const plots = charts([{ title: "Transactions per second", least: 10 }, { title: "Latency", unit: " ms", least: 5, empty: "no transactions yet; only operators and admins see this" }]);
+  const plots = charts([{ title: "Transactions per second", least: 10 }, { title: "Latency", unit: " ms", least: 5, empty: "nothing measured yet; only the cluster's operators see this" }]);
   page.append(h("div", { class: "summary" }, head, live), wrong, map.element, plots.element, doubts, log);
   return {
     title: "Overview",

@@ -7,7 +7,7 @@ import { read, write } from "./exact.js";
 import { conditionsOf, expression } from "./filters.js";
 import { typedParams } from "./tableschema.js";
 
-export const pageRows = 50;
+const pageRows = 50;
 const searchRequests = 4; // each reads up to half of a query's budget; after them, the user decides whether to go on
 export const filterPrefix = "where.";
 

@@ -1,4 +1,4 @@
-// Requests whose bodies or headers call() doesn't handle: uploads, downloads, and documents with their versions.
+// Uploads, downloads, and documents with their versions.
 
 import { call, newID, path, Refused, token } from "./api.js";
 import { download } from "./dom.js";
