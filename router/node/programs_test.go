@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -44,18 +45,19 @@ func TestSlowAProgramIsReadyWhereItCanRun(t *testing.T) {
 		}
 	})
 	n1, n2, n3 := nodes[0], nodes[1], nodes[2]
-	runsOn := func(holder, rollout string) api.TaskStatus {
+	runsOn := func(holders, rollout string) api.TaskStatus {
 		t.Helper()
-		return wait.Until(t, "web runs on "+holder, func() (api.TaskStatus, bool) {
+		return wait.Until(t, "web runs on "+holders, func() (api.TaskStatus, bool) {
 			s := n1.task("/v1/tasks/web")
-			return s, s.Holder == holder && s.Execution != nil && s.Execution.PID != 0 && s.Rollout.Status == rollout
+			return s, slices.Contains(strings.Split(holders, " or "), s.Holder) && s.Execution != nil && s.Execution.PID != 0 && s.Rollout.Status == rollout
 		})
 	}
 	script := "#!/bin/sh\n#" + strings.Repeat("x", 3*filePiece)
 	n1.must("PUT", "/v1/tasks/web", n1.storeProgram("web", script, ""))
-	first := runsOn("n2", api.RolloutDone)
-	wait.Until(t, "n3 has the program in advance", func() (int, bool) {
-		got, _ := os.ReadFile(n3.awaitPrograms(1)[0])
+	first := runsOn("n2 or n3", api.RolloutDone) // n2, unless its heartbeat is late
+	other := map[string]*member{"n2": n3, "n3": n2}[first.Holder]
+	wait.Until(t, "the other node has the program in advance", func() (int, bool) {
+		got, _ := os.ReadFile(other.awaitPrograms(1)[0])
 		return len(got), string(got) == script
 	})
 	n1.awaitPrograms(0)
@@ -64,8 +66,8 @@ func TestSlowAProgramIsReadyWhereItCanRun(t *testing.T) {
 	}
 
 	n1.must("PUT", "/v1/tasks/web", n1.storeProgram("web", "#!/no/python\n", ""))
-	s := runsOn("n2", api.RolloutFailed)
-	if s.Execution.PID != first.Execution.PID || !strings.Contains(s.Rollout.Why, `needs "/no/python"`) {
+	s := runsOn("n2 or n3", api.RolloutFailed)
+	if s.Epoch == first.Epoch && s.Execution.PID != first.Execution.PID || s.Deployed != first.Deployed || !strings.Contains(s.Rollout.Why, `needs "/no/python"`) {
 		t.Errorf("a version that nobody can run leaves %+v after %+v: %s", s.Execution, first.Execution, s.Rollout.Why)
 	}
 
