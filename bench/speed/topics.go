@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"lockstep/bench/await"
 	"lockstep/bench/check"
 	"lockstep/bench/cluster"
 	"lockstep/bench/load"
@@ -187,6 +188,18 @@ func (cfg *TopicsConfig) backlog(ctx context.Context, c *cluster.Cluster, b *mes
 	ready, cancel := context.WithTimeout(ctx, cluster.StartTime)
 	defer cancel()
 	if err := c.WaitReady(ready); err != nil {
+		return nil, err
+	}
+	// Other nodes answer the queries of one whose copy isn't open yet.
+	if err := await.Until(ready, "all copies are open", func(ctx context.Context) error {
+		v, err := c.Client().Verify(ctx, c.Group, cluster.StartTime)
+		for i := 0; err == nil && i < len(v.Partitions); i++ {
+			if p := v.Partitions[i]; p.Error != "" {
+				err = errors.New(p.Error)
+			}
+		}
+		return err
+	}); err != nil {
 		return nil, err
 	}
 	waiting, err := b.CheckWaiting(ctx, flow.Appended)
