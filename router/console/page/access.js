@@ -2,10 +2,11 @@
 
 import { call, path } from "./api.js";
 import { h, clock, field, is, number, settings } from "./dom.js";
-import { ask, dialog, offer } from "./dialog.js";
-import { act, get, link, listing, moment, needs, refreshing, titled } from "./refresh.js";
+import { act, ask, dialog, offer } from "./dialog.js";
+import { get, needs, refreshing } from "./refresh.js";
 import { builtIn, pending, roleEditor, roleList } from "./roles.js";
 import { rights } from "./rights.js";
+import { link, listing, moment, titled } from "./parts.js";
 
 const every = 2000; // milliseconds between refreshes
 const lifetimes = { "30 days": "30d", "1 day": "1d", "7 days": "7d", "90 days": "90d", "1 year": "365d", never: "" };

@@ -1,6 +1,6 @@
 // Actions that change the cluster.
 
-import { call, path, Refused } from "./api.js";
+import { call, failure, path } from "./api.js";
 import { h, fill, plural, number, clock } from "./dom.js";
 import { ask, dialog, follow, offer, pause } from "./dialog.js";
 
@@ -107,7 +107,7 @@ offer({
     return follow(tell, () => call("GET", task + of), ({ runs }) => {
       const now = runs?.find(r => r.id === run.id) ?? run;
       if (now.status === "running") return { says: `${now.node} ` + (now.detail ? `is working: ${now.detail}` : "has started") };
-      if (now.status !== "done") throw new Refused({ title: "The backup failed", code: now.status, detail: now.detail }, 0);
+      if (now.status !== "done") throw failure("The backup failed", now.status, now.detail);
       return `${group} is backed up at revision ${number(now.result.revision)}.`;
     });
   }),

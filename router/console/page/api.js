@@ -19,10 +19,20 @@ export class Refused extends Error {
     this.problem = problem;
     this.status = status;
   }
+
+  /** mayHaveRun is false only if the request is known to have changed nothing. A proxy's 502 doesn't say. */
+  get mayHaveRun() {
+    return this.problem.outcome ? this.problem.outcome !== "not_applied" : this.problem.code === "unreachable" || this.status >= 500;
+  }
 }
 
-// call sends a request and returns the body of the answer, parsed if it is JSON.
-export async function call(method, path, { body, type, accept, headers, signal, heard, patience = 35000 } = {}) {
+/** failure is a refusal that the console makes itself. @param {string} title @param {string} code @param {string} detail */
+export const failure = (title, code, detail) => new Refused({ title, code, detail }, 0);
+
+// call sends a request and returns the body of the answer, parsed if it is JSON. With raw, it returns
+// the text as the node wrote it, and its version: {text, tag}.
+export async function call(method, path, options = {}) {
+  const { body, type, accept, headers, signal, raw, patience = 35000 } = options;
   const send = { method, headers: { Accept: accept ?? "application/json", ...headers }, signal: AbortSignal.timeout(patience), cache: "no-store" };
   if (signal) send.signal = AbortSignal.any([send.signal, signal]);
   const sent = token();
@@ -44,9 +54,9 @@ export async function call(method, path, { body, type, accept, headers, signal, 
     if (token() === sent) sessionStorage.removeItem(kept); // otherwise the user has entered another one
     if (declined) throw signedOut();
     if (!token()) await ask(sent !== null);
-    return call(method, path, { body, type, accept, headers, signal, heard, patience });
+    return call(method, path, options);
   }
-  heard?.(answer.headers);
+  if (raw && answer.ok) return { text, tag: answer.headers.get("ETag")?.replace(/^W\//, "") };
   const document = /json/.test(answer.headers.get("Content-Type")) && !/ndjson/.test(answer.headers.get("Content-Type")) ? read(text) : text;
   if (!answer.ok) throw new Refused(document?.code ? document : { title: "The request failed", code: String(answer.status), detail: `HTTP status ${answer.status}. ` + (/html/.test(answer.headers.get("Content-Type")) ? "" : text.slice(0, 300)) }, answer.status);
   return document;

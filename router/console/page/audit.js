@@ -3,6 +3,7 @@
 import { call } from "./api.js";
 import { write } from "./exact.js";
 import { h, busy, clock, download, is, number, plural } from "./dom.js";
+import { listing } from "./parts.js";
 
 const most = 10000; // the cluster keeps this many
 const shown = 200; // rows at a time; a filter finds the others
@@ -45,10 +46,8 @@ function table(list, all, on) {
   const off = !on && h("p", { class: "card" }, "Authentication is off: everybody may do everything, and only changes of tokens and roles are recorded. ", h("code", null, "lockstep auth enable"), " turns it on.");
   if (!list.length) return [off, h("p", { class: "card empty" }, all ? "Nothing was found." : "Nothing is recorded yet.")].filter(Boolean);
   return [off,
-    h("div", { class: "scroll", tabindex: 0 }, h("table", { class: "list" }, h("thead", null, h("tr", null, ["Time", "Caller", "Action", "Target", "Result", "Node"].map(t => h("th", { scope: "col" }, t)))),
-      h("tbody", null, list.slice(0, shown).map(a => h("tr", null, h("th", { scope: "row" }, clock(a.time)), h("td", { "data-of": "Caller" }, a.caller || "(unknown)", h("small", null, " " + a.from)),
-        h("td", { "data-of": "Action" }, a.action.replaceAll("_", " ")), h("td", { "data-of": "Target" }, [a.group, a.target].filter(Boolean).join(": ")),
-        h("td", { "data-of": "Result" }, a.status ? is(a.status < 400 ? "available" : "unavailable", String(a.status)) : "unknown", a.detail && h("small", null, " " + a.detail)),
-        h("td", { "data-of": "Node" }, a.node)))))),
+    listing(["Time", "Caller", "Action", "Target", "Result", "Node"], list.slice(0, shown).map(a => [
+      clock(a.time), [a.caller || "(unknown)", h("small", null, " " + a.from)], a.action.replaceAll("_", " "), [a.group, a.target].filter(Boolean).join(": "),
+      [a.status ? is(a.status < 400 ? "available" : "unavailable", String(a.status)) : "unknown", a.detail && h("small", null, " " + a.detail)], a.node])),
     h("p", { class: "quiet" }, `${plural(list.length, "action")} of ${number(all)}` + (list.length > shown ? `; the last ${shown} are shown.` : "."))].filter(Boolean);
 }

@@ -3,7 +3,7 @@
 import { Unreadable } from "./cells.js";
 import { columnFor, convert, decode, split } from "./csvread.js";
 import { importOf } from "./csvsend.js";
-import { h, fill, download, field, grid, number, plural, refusal, size } from "./dom.js";
+import { h, fill, button, download, field, grid, number, plural, refusal, size } from "./dom.js";
 import { write } from "./exact.js";
 import { addressOf } from "./tableview.js";
 import { cell } from "./values.js";
@@ -69,17 +69,11 @@ export function addRows(table) {
     outcome.replaceChildren();
     preview.replaceChildren(h("div", { class: "stack" }, sample(read), errors(read.rejected, "can't be read and will be left out"),
       obstacle ? h("p", { class: "problem", role: "alert" }, obstacle)
-        : h("div", { class: "buttons" }, button("add-rows", `Add ${plural(read.rows.length, "row")}`, () => start(false), "main"), button("check", "Check only", () => start(true)))));
+        : h("div", { class: "buttons" }, button({ id: "add-rows", class: "main" }, `Add ${plural(read.rows.length, "row")}`, () => start(false)), button({ id: "check" }, "Check only", () => start(true)))));
   }
 
   form.addEventListener("change", e => e.target === file || e.target === encoding ? load() : parsed && review());
   return page;
-}
-
-function button(id, words, run, kind) {
-  const b = h("button", { id, class: kind }, words);
-  b.addEventListener("click", run);
-  return b;
 }
 
 async function parse(table, file, encoding) {
@@ -143,7 +137,7 @@ function errors(rejected, fate) {
 
 // follow runs a job and shows its progress. The form stays locked until the fate of every row is known.
 async function follow(job, context) {
-  const { read, form, outcome, end } = context, state = h("div", { class: "stack" }), stop = button("stop", "Stop", () => { job.stopping = true; });
+  const { read, form, outcome, end } = context, state = h("div", { class: "stack" }), stop = button({ id: "stop" }, "Stop", () => { job.stopping = true; });
   const tell = () => fill(state, h("p", null, `${number(job.at)} of ${plural(read.rows.length, "row")} …`), h("progress", { value: job.at, max: read.rows.length, "aria-label": "Progress" }));
   let problem;
   form.disabled = true;
@@ -165,8 +159,8 @@ async function follow(job, context) {
   const rejected = [...read.rejected, ...job.rejected], rest = byLine([...rejected, ...job.unsent()]), { header, name } = context.parsed;
   const save = () => download(name.replace(/\.\w+$/, "") + "-not-added.csv", "text/csv", [header, ...rest.map(r => r.record)].map(r => r.raw.replace(/[^\r\n]$/, "$&\n")));
   outcome.replaceChildren(h("div", { class: "stack" }, said, problem && refusal(problem), errors(rejected, context.dry ? "would be rejected" : "rejected"), h("div", { class: "buttons" },
-    open && [button("continue", "Continue", () => follow(job, context), "main"), button("give-up", "Leave it at that", finish)],
-    !context.dry && rest.length > 0 && button("save-rest", `Download ${plural(rest.length, "row")} not added`, save))));
+    open && [button({ id: "continue", class: "main" }, "Continue", () => follow(job, context)), button({ id: "give-up" }, "Leave it at that", finish)],
+    !context.dry && rest.length > 0 && button({ id: "save-rest" }, `Download ${plural(rest.length, "row")} not added`, save))));
   if (open) said.focus();
   else finish();
 }

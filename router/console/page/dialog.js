@@ -7,9 +7,22 @@ export const dialog = document.getElementById("dialog");
 export const pause = ms => new Promise(done => setTimeout(done, ms));
 let work = 0; // counts dialogs, so that polling ends when its dialog closes
 const actions = { close: () => dialog.close() };
+const needs = new Map(); // action → what caller.js hides its buttons without
 
-// offer adds actions. Each gets the data attributes of its button.
-export const offer = more => Object.assign(actions, more);
+/**
+ * offer adds actions. Each gets the data attributes of its button.
+ * @param {Record<string, (data: DOMStringMap) => void>} more @param {import("./caller.js").Need} [need]
+ */
+export function offer(more, need) {
+  Object.assign(actions, more);
+  for (const name of Object.keys(more)) needs.set(name, need);
+}
+
+/** act is the button of an action. data.name must tell it from its neighbours. @param {string} about for screen readers */
+export const act = (action, words, about, data = {}, look = "small") => h("button", {
+  type: "button", class: look, "data-do": action, "data-needs": needs.get(action), "aria-label": about && `${words} (${about})`,
+  ...Object.fromEntries(Object.entries(data).map(([key, value]) => ["data-" + key, value])),
+}, words);
 
 // follow polls and shows progress until judge returns the final text or the dialog is closed.
 export async function follow(tell, look, judge) {

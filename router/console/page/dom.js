@@ -106,6 +106,9 @@ export function grid(heads, rows, empty) {
 // to is the address of a page.
 export const to = (...segments) => "#/" + segments.map(encodeURIComponent).join("/");
 
+/** query returns the settings that have a value, with their question mark. @param {Record<string, any>} given */
+export const query = given => ("?" + new URLSearchParams(Object.entries(given).filter(([, value]) => value))).replace(/\?$/, "");
+
 // settings are those of the present page, which its address has after a question mark.
 export const settings = () => new URLSearchParams(location.hash.split("?").slice(1).join("?"));
 
@@ -113,6 +116,13 @@ export const settings = () => new URLSearchParams(location.hash.split("?").slice
 export function field(id, label, hint, input) {
   input.id = id;
   return h("div", { class: "field" }, h("label", { for: id }, label, hint && h("small", null, hint)), input);
+}
+
+/** button calls pressed, and submits no form. @param {object|null} attributes @param {string} words @param {(e: Event) => void} pressed */
+export function button(attributes, words, pressed) {
+  const made = h("button", { type: "button", ...attributes }, words);
+  made.addEventListener("click", pressed);
+  return made;
 }
 
 export function choice(id, label, names, chosen, go) {

@@ -1,10 +1,11 @@
 // A group's folders, files and unfinished uploads.
 
-import { call, newID, path, Refused } from "./api.js";
-import { h, binarySize, clock, field, plural, settings, to } from "./dom.js";
-import { ask, dialog, offer } from "./dialog.js";
-import { act, get, link, listing, moment, needs, pager, query, refreshing, titled } from "./refresh.js";
-import { failure, fileAddress, save, upload } from "./transfer.js";
+import { call, failure, newID, path, Refused } from "./api.js";
+import { h, binarySize, clock, field, plural, query, settings, to } from "./dom.js";
+import { act, ask, dialog, offer } from "./dialog.js";
+import { get, needs, refreshing } from "./refresh.js";
+import { fileAddress, save, upload } from "./transfer.js";
+import { link, listing, moment, pager, titled } from "./parts.js";
 
 const every = 4000; // milliseconds between refreshes
 const listed = 100, mostRequests = 20; // for one page

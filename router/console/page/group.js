@@ -14,6 +14,8 @@ import { holds } from "./holds.js";
 import { topics } from "./topics.js";
 import { timers } from "./timers.js";
 import { sql } from "./sql.js";
+import { act } from "./dialog.js";
+import { link, listing } from "./parts.js";
 
 const parts = {
   "": ["Copies", copies], tables: ["Tables", tables], transact: ["Transaction", transact], query: ["Query", query], sql: ["SQL", sql], schema: ["Schema", schema],
@@ -57,7 +59,7 @@ function copies(body, name) {
       // A suspect node may only have been slow. The cluster decides whether it can take a copy.
       const free = status.nodes.filter(n => ["available", "suspect"].includes(n.status) && !g.partitions.some(p => p.node === n.name)).map(n => n.name).join(" ");
       fill(wrong, troubles.length > 0 && troubleList(troubles));
-      fill(list, h("div", { class: "head" }, h("h2", null, "Copies"), !status.outdated && h("button", { class: "small end", "data-do": "add", "data-group": name, "data-free": free }, "Add a copy …")),
+      fill(list, h("div", { class: "head" }, h("h2", null, "Copies"), !status.outdated && act("add", "Add a copy …", "", { group: name, free }, "small end")),
         h("div", { class: "scroll", tabindex: 0 }, h("table", { class: "copies" },
           h("thead", null, h("tr", null, ["Node", "Role", "Status", "Revision", "Lag", "Actions"].map((t, i) => h("th", { scope: "col", class: i === 3 && "number" }, t)))),
           h("tbody", null, g.partitions.map(p => copyRow(name, p, status.nodes.find(n => n.name === p.node)?.status === "available", free, now))))));
@@ -66,23 +68,20 @@ function copies(body, name) {
         return [[{ name: "", values: rates([name], times), now }],
           g.partitions.filter(p => p.kind !== "witness").map(p => ({ name: p.node, values: lags(name, p.node, times), now: p.status === "available" ? p.lag : null }))];
       });
-      fill(tasks, h("h2", null, "Tasks"), taskTable(g.tasks ?? []));
+      fill(tasks, h("h2", null, "Tasks"), taskTable(name, g.tasks ?? []));
       fill(log, h("h2", null, "Events"), h("div", { class: "card" }, events(name, g.partitions.map(p => p.node))));
     },
   };
 }
 
 function copyRow(group, p, inService, free, rate) {
-  const data = { "data-group": group, "data-node": p.node }, joins = p.role === "joining";
+  const data = { group, node: p.node }, joins = p.role === "joining";
   return h("tr", null, h("th", { scope: "row" }, h("a", { href: to("nodes", p.node) }, p.node)), h("td", null, role(p)), h("td", null, calm(joins && inService ? "joining" : p.status)),
     h("td", { class: "number" }, number(p.revision)), h("td", null, p.kind !== "witness" && lag(p), h("small", null, behind(p, rate))),
     h("td", null, h("div", { class: "buttons" },
-      inService && p.status === "available" && p.role !== "primary" && p.votes && !["witness", "standby"].includes(p.kind) && h("button", { class: "small", "data-do": "handover", ...data, "aria-label": `Make primary … (${p.node})` }, "Make primary …"),
-      p.kind !== "witness" && !joins && p.status !== "unknown" && h("button", { class: "small", "data-do": "move", ...data, "data-free": free, "aria-label": `Move … (${p.node})` }, "Move …"))));
+      inService && p.status === "available" && p.role !== "primary" && p.votes && !["witness", "standby"].includes(p.kind) && act("handover", "Make primary …", p.node, data),
+      p.kind !== "witness" && !joins && p.status !== "unknown" && act("move", "Move …", p.node, { ...data, free }))));
 }
 
-function taskTable(tasks) {
-  if (!tasks.length) return h("p", { class: "card empty" }, "The group has no tasks.");
-  return h("div", { class: "scroll", tabindex: 0 }, h("table", null, h("thead", null, h("tr", null, ["Task", "Holder", "Since", "Reason"].map(t => h("th", { scope: "col" }, t)))),
-    h("tbody", null, tasks.map(t => h("tr", null, h("th", { scope: "row" }, t.task), h("td", null, t.holder || is("unassigned", "nobody")), h("td", null, clock(t.since)), h("td", null, t.why ?? t.reason))))));
-}
+const taskTable = (group, tasks) => listing(["Task", "Holder", "Since", "Reason"],
+  tasks.map(t => [link(["tasks", t.task.split("#")[0]], { group }, t.task), t.holder || is("unassigned", "nobody"), clock(t.since), t.why ?? t.reason]), "The group has no tasks.");

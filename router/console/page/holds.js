@@ -1,9 +1,10 @@
 // The holds that a group coordinates, and those of other groups that hold its rows.
 
 import { call, path } from "./api.js";
-import { h, fill, settings } from "./dom.js";
-import { ask, offer } from "./dialog.js";
-import { act, get, link, listing, moment, needs, pager, query, refreshing, titled } from "./refresh.js";
+import { h, fill, query, settings } from "./dom.js";
+import { act, ask, offer } from "./dialog.js";
+import { get, needs, refreshing } from "./refresh.js";
+import { link, listing, moment, pager, titled } from "./parts.js";
 
 const every = 1000, listed = 100; // milliseconds between refreshes, and holds of a page
 

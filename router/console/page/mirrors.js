@@ -1,9 +1,9 @@
 // The mirrors of groups in PostgreSQL, with actions to pause, resume and verify them.
 
-import { call, path, Refused } from "./api.js";
+import { call, failure, path, Refused } from "./api.js";
 import { h, fill, is, clock, number, plural, span, to } from "./dom.js";
-import { ask, offer, pause } from "./dialog.js";
-import { recipe, roster, unknown } from "./roster.js";
+import { act, ask, offer, pause } from "./dialog.js";
+import { recipe, roster, unknown } from "./parts.js";
 
 const late = 60000; // milliseconds of delay from which the status warns too
 const mostWaits = 20; // for a comparison, of 30 s each
@@ -20,7 +20,7 @@ export function mirrors(page) {
     draw(status) {
       const all = status.mirrors ?? [];
       fill(body, status.outdated ? unknown("the mirrors") : !all.length ? setUp(status.groups[0]?.name ?? "GROUP")
-        : roster("Mirrors", ["Mirror", "Group", "Target", "Node", "Phase", "Delay", "Last error", "Actions"], all.map(row)));
+        : roster(["Mirror", "Group", "Target", "Node", "Phase", "Delay", "Last error", "Actions"], all.map(row)));
     },
   };
 }
@@ -33,14 +33,13 @@ function setUp(group) {
 }
 
 function row(m) {
-  const button = (verb, more) => h("button", { class: "small", "data-do": verb.toLowerCase() + "Mirror", "data-name": m.mirror,
-    "aria-label": `${verb} … (${m.mirror})`, ...more }, verb + " …");
+  const button = (verb, more) => act(verb.toLowerCase() + "Mirror", verb + " …", m.mirror, { name: m.mirror, ...more });
   return [m.mirror, h("a", { href: to("groups", m.group) }, m.group), [m.target, h("small", null, "schema " + m.schema)],
     m.node ? h("a", { href: to("nodes", m.node) }, m.node) : "–", phase(m),
     m.revision ? [m.delay_ms >= late ? is("warning", span(m.delay_ms)) : span(m.delay_ms), h("small", null, "revision " + number(m.revision))] : "–",
     m.last_error ? [m.last_error_time && clock(m.last_error_time), h("small", null, m.last_error), m.row && h("small", null, "row ", h("code", null, m.row))] : "–",
-    h("div", { class: "buttons" }, (m.phase === "paused" || m.waits_for) && button("Resume", m.waits_for && { "data-reload": m.waits_for, "data-version": m.version, "data-why": m.last_error }),
-      m.phase !== "paused" && button("Pause"), button("Verify"))];
+    [(m.phase === "paused" || m.waits_for) && button("Resume", m.waits_for && { reload: m.waits_for, version: m.version, why: m.last_error }),
+      m.phase !== "paused" && button("Pause"), button("Verify")]];
 }
 
 function phase(m) {
@@ -53,9 +52,9 @@ function phase(m) {
 // shown is the version that the user has agreed to. Another one may have another target.
 async function change(name, fields, shown) {
   const task = await call("GET", path("tasks", name)), body = Object.fromEntries(Object.entries(task).filter(([key]) => defined.includes(key)));
-  if (!task.mirror) throw new Refused({ title: "It is no mirror", code: "not_found", detail: `The task ${name} has been replaced. Close this dialog to see the mirrors.` }, 0);
+  if (!task.mirror) throw failure("It is no mirror", "not_found", `The task ${name} has been replaced. Close this dialog to see the mirrors.`);
   if (shown && shown !== String(task.version)) {
-    throw new Refused({ title: "The mirror has changed", code: "changed", detail: `Somebody has changed ${name}. Close this dialog, and check the mirror again.` }, 0);
+    throw failure("The mirror has changed", "changed", `Somebody has changed ${name}. Close this dialog, and check the mirror again.`);
   }
   await call("PUT", path("tasks", name), { body: { ...body, mirror: { ...task.mirror, ...fields } }, headers: { "If-Match": `"${task.version}"` } });
 }

@@ -6,7 +6,9 @@ import { beats, past, rate } from "./recent.js";
 import { beat, events } from "./charts.js";
 import { behind, calm, role } from "./map.js";
 import { troubleList } from "./overview.js";
-import { renewed, roster } from "./roster.js";
+import { act } from "./dialog.js";
+import { factList, roster } from "./parts.js";
+import { renewed } from "./refresh.js";
 
 /** @param {Element} page @param {string[]} place a node's name, or nothing for the list */
 export const nodes = (page, [name]) => name ? detail(page, name) : list(page);
@@ -19,7 +21,7 @@ function list(page) {
     draw(status) {
       const there = status.nodes.filter(n => n.status === "available").length;
       fill(head, h("h1", { tabindex: -1 }, "Nodes"), !status.outdated && h("span", { class: "quiet" }, `${there} of ${status.nodes.length} available`));
-      fill(table, roster("Nodes", ["Node", "Status", "Copies", "CPU", "Free memory", "Free disk", "Version", "Labels", "Actions"], status.nodes.map(n => row(n, status))),
+      fill(table, roster(["Node", "Status", "Copies", "CPU", "Free memory", "Free disk", "Version", "Labels", "Actions"], status.nodes.map(n => row(n, status))),
         h("p", { class: "quiet" }, status.nodes.length === 1 && "A single node tolerates no failure. ", "To add a node, start it with ",
           h("code", null, "lockstep serve --join ADDRESS"), ". Drain a node before you stop it."));
     },
@@ -47,8 +49,7 @@ function heard(n, status) {
 
 function drain(n) {
   const drained = n.status === "draining" || n.status === "drained", verb = drained ? "Undrain" : "Drain";
-  return (drained || n.status === "available") && h("button", { class: "small end", "data-do": verb.toLowerCase(), "data-node": n.name,
-    "aria-label": `${verb} … (${n.name})` }, verb + " …");
+  return (drained || n.status === "available") && act(verb.toLowerCase(), verb + " …", n.name, { node: n.name }, "small end");
 }
 
 function detail(page, name) {
@@ -73,8 +74,7 @@ function detail(page, name) {
   return { title: name, draw };
 }
 
-const facts = pairs => h("div", { class: "card" }, h("dl", { class: "facts" },
-  pairs.filter(([, value]) => value).map(([name, value]) => [h("dt", null, name), h("dd", null, value)])));
+const facts = pairs => h("div", { class: "card" }, factList(pairs));
 
 function health(n, status) {
   const off = Math.abs(n.clock_ahead_ms), cert = n.certificate;
@@ -92,7 +92,7 @@ function identity(n, more) {
 
 function copyTable(copies) {
   if (!copies.length) return h("p", { class: "card empty" }, "It has no copy of a group that you can see. A group's page can add one.");
-  return roster("Copies on this node", ["Group", "Role", "Status", "Lag"], copies.map(({ g, p }) =>
+  return roster(["Group", "Role", "Status", "Lag"], copies.map(({ g, p }) =>
     [h("a", { href: to("groups", g.name) }, g.name), role(p), calm(p.status), p.kind === "witness" ? "has no data" : behind(p, rate(g.name))]));
 }
 
@@ -101,7 +101,7 @@ function taskTable(n) {
   const failing = new Map((n.failing ?? []).map(f => [`${f.group}/${f.task}`, f]));
   const held = [...new Set([...failing.keys(), ...n.holds ?? []])].filter(slot => !slot.endsWith("/primary"));
   if (!held.length) return h("p", { class: "card empty" }, n.status === "unavailable" ? "It doesn't answer, so its tasks move to other nodes." : "It holds no tasks.");
-  return roster("Tasks on this node", ["Task", "Group", "Status"], held.map(slot => {
+  return roster(["Task", "Group", "Status"], held.map(slot => {
     const [group, task] = slot.split("/"), f = failing.get(slot), own = group !== "system"; // a second holder has the slot task#2
     return [own ? h("a", { href: to("tasks", task.split("#")[0]) + "?group=" + encodeURIComponent(group) }, task) : task,
       own ? h("a", { href: to("groups", group) }, group) : "the catalog",

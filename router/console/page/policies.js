@@ -3,6 +3,7 @@
 import { call, path } from "./api.js";
 import { write } from "./exact.js";
 import { h, fill, number, is, busy } from "./dom.js";
+import { act } from "./dialog.js";
 
 const example = name => `policy: ${name}
 task: primary                     # or reader, backup, verify, copy, a task's name
@@ -39,7 +40,7 @@ function list(page, state) {
 
 function editor(page, name, state) {
   const text = h("textarea", { id: "policy", rows: 16, spellcheck: "false" }), place = h("div", { class: "stack", role: "status" });
-  const check = h("button", { type: "button" }, "Check"), apply = h("button", { class: "main" }, "Apply"), remove = h("button", { type: "button", "data-do": "delete", "data-policy": name }, "Delete …");
+  const check = h("button", { type: "button" }, "Check"), apply = h("button", { class: "main" }, "Apply"), remove = act("delete", "Delete …", "", { policy: name }, null);
   const form = h("form", { class: "stack" }, h("div", { class: "field" }, h("label", { for: "policy" }, "Document", h("small", null, "YAML")), text), h("div", { class: "buttons" }, apply, check, remove), place);
   let version = null, loaded;
   const put = dry => call("PUT", path("policies", name) + (dry ? "?dry_run=true" : ""), { body: text.value, type: "application/yaml", headers: !dry && version ? { "If-Match": `"${version}"` } : {} });

@@ -1,8 +1,9 @@
 // What a caller or a role may do. The node decides that; this only shows its answer.
 
 import { path } from "./api.js";
-import { h, field, fill, grid, is, to } from "./dom.js";
-import { factList, get, link, needs, query, refreshing, titled } from "./refresh.js";
+import { h, fill, field, grid, is, query, to } from "./dom.js";
+import { get, needs, refreshing } from "./refresh.js";
+import { factList, link, titled } from "./parts.js";
 
 const every = 3000; // milliseconds between refreshes
 const powers = { view: "see the status", work: "give back tasks", operate: "keep it running", administer: "administer it", measure: "read /metrics" };

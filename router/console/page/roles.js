@@ -1,11 +1,11 @@
 // Roles in plain words, and their editor.
 
-import { call, path } from "./api.js";
-import { h, fill, busy, field, plural, to } from "./dom.js";
-import { ask, offer } from "./dialog.js";
+import { call, failure, path } from "./api.js";
+import { h, fill, busy, field, plural, query, to } from "./dom.js";
+import { act, ask, offer } from "./dialog.js";
 import { mark } from "./policies.js";
-import { act, get, link, listing, query, titled } from "./refresh.js";
-import { failure, readText } from "./transfer.js";
+import { get } from "./refresh.js";
+import { link, listing, titled } from "./parts.js";
 
 const meanings = new Map([
   ["reader", "may read all rows, topics and files, and change nothing"], ["writer", "may read and change all rows, topics and files, and call all procedures"],
@@ -95,7 +95,7 @@ export function roleEditor(page, name, state) {
   busy(null, place, async () => {
     const list = await get("/v1/roles"), there = list.roles.some(r => r.role === name);
     if (list.builtin.includes(name)) return h("p", null, `${name} is built in, and can't be changed. It ${builtIn(name)}.`);
-    ({ tag, text: text.value } = there ? await readText(path("roles", name), "application/yaml") : { text: example(name, state.status?.groups[0]?.name ?? "*") });
+    ({ tag, text: text.value } = there ? await call("GET", path("roles", name), { accept: "application/yaml", raw: true }) : { text: example(name, state.status?.groups[0]?.name ?? "*") });
     [form.hidden, stored.hidden, renamed.hidden] = [false, !there, !Object.hasOwn(list.broken ?? {}, name)];
     return h("p", { class: "quiet" }, there ? "A change applies at once to all who have the role." : "This role doesn't exist yet. Here is an example to begin with.");
   });

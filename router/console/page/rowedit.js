@@ -1,6 +1,6 @@
 // Changes and deletes a row, but only if it is still as the user has seen it.
 
-import { Refused } from "./api.js";
+import { failure, Refused } from "./api.js";
 import { readValue, Unreadable } from "./cells.js";
 import { ask } from "./dialog.js";
 import { h, fill, field, number, refusal } from "./dom.js";
@@ -79,7 +79,7 @@ export function rowEditor(table, row, changed, end) {
         if (!(wrong instanceof Unreadable)) throw wrong;
         e.input.setAttribute("aria-invalid", true);
         e.input.focus();
-        throw new Refused({ title: "Not saved", code: "invalid", detail: `${e.column.name}: ${wrong.message}.` }, 0);
+        throw failure("Not saved", "invalid", `${e.column.name}: ${wrong.message}.`);
       }
     }
     return guarded(table, row, (at, put) => ({ update: { ...at, set: Object.fromEntries(values.map(([c, v]) => [c.name, put(v, c.type)])), as: "saved" } }), "saved");

@@ -1,6 +1,6 @@
 // Saves the rows of a view as CSV or JSON Lines, in the bytes that lockstep export writes.
 
-import { Refused } from "./api.js";
+import { failure } from "./api.js";
 import { isFormula } from "./cells.js";
 import { ask } from "./dialog.js";
 import { h, download, field, number, plural, size } from "./dom.js";
@@ -63,7 +63,7 @@ export function exportView(table, settings) {
     if (!file) return null;
     const name = `${table.name}${file.next ? "-incomplete" : ""}.${ending}`, said = `${name} has ${plural(file.rows, "row")} of revision ${number(file.revision)}.`;
     download(name, formats[ending].type, file.parts);
-    if (file.next) throw new Refused({ title: "The export stopped at its limit", code: "too_large", detail: `${said} Narrow the filters, or use ${command}.` }, 0);
+    if (file.next) throw failure("The export stopped at its limit", "too_large", `${said} Narrow the filters, or use ${command}.`);
     return said;
   });
 }

@@ -1,6 +1,6 @@
 // The panel of a row: its values, its links along references, and its history.
 
-import { h, fill, number, refusal } from "./dom.js";
+import { h, fill, button, number, refusal } from "./dom.js";
 import { write } from "./exact.js";
 import { exactly } from "./filters.js";
 import { deleteRow, rowEditor } from "./rowedit.js";
@@ -15,18 +15,13 @@ import { cell } from "./values.js";
  * @param {{close: () => void, changed: () => void}} owner
  */
 export function rowPanel(all, table, text, { close, changed }) {
-  const button = (id, words, run) => {
-    const b = h("button", { id, class: "small" }, words);
-    b.addEventListener("click", run);
-    return b;
-  };
   const title = h("h2", { id: "row-title", tabindex: -1 }), notice = h("div", { role: "status" }), values = h("div", { class: "stack" }), form = h("div");
   const links = h("div", { class: "stack" }), past = h("div", { class: "stack" }), left = new AbortController();
   const referrers = all.flatMap(from => from.references.filter(r => r.table === table.name).map(reference => ({ from, reference })));
-  const edit = button("edit", "Edit", begin), actions = h("div", { class: "buttons", hidden: true }, edit,
-    button("delete", "Delete …", () => deleteRow(table, row, referrers, changed)));
+  const edit = button({ id: "edit", class: "small" }, "Edit", begin), actions = h("div", { class: "buttons", hidden: true }, edit,
+    button({ id: "delete", class: "small" }, "Delete …", () => deleteRow(table, row, referrers, changed)));
   const element = h("section", { class: "card stack panel", "aria-labelledby": "row-title" },
-    h("div", { class: "line" }, title, button("close-row", "Close", close)), notice, values, form, actions, links, past);
+    h("div", { class: "line" }, title, button({ id: "close-row", class: "small" }, "Close", close)), notice, values, form, actions, links, past);
   let key, row, editor, history;
   try {
     key = tupleOf(text, table.key);

@@ -1,7 +1,7 @@
 // Edits a group's schema: check, consent to the plan, apply.
 
-import { call, path, Refused } from "./api.js";
-import { h, fill, busy, refusal, download, number, settings, to } from "./dom.js";
+import { call, failure, path } from "./api.js";
+import { h, fill, busy, button, refusal, download, number, settings, to } from "./dom.js";
 import { ask, dialog, pause } from "./dialog.js";
 import { changeProgress, planView, risks } from "./schemaplan.js";
 
@@ -19,11 +19,9 @@ export const hasDraft = group => drafts.has(group);
 
 // current returns the schema's text, and the version that this text has. Without a schema, that is 0.
 async function current(group) {
-  let version;
   try {
-    const text = await call("GET", path("groups", group, "schema") + "?types=false",
-      { accept: "application/yaml", headers: { Prefer: "order=written" }, heard: headers => { version = Number(/\d+/.exec(headers.get("ETag"))); } });
-    return { original: text, text, version };
+    const { text, tag } = await call("GET", path("groups", group, "schema") + "?types=false", { accept: "application/yaml", headers: { Prefer: "order=written" }, raw: true });
+    return { original: text, text, version: Number(/\d+/.exec(tag)) };
   } catch (refused) {
     if (refused.problem?.code !== "not_found") throw refused;
     return { original: example, text: example, version: 0 };
@@ -83,18 +81,12 @@ export function edit(body, group) {
 const outdatedEdit = "The schema has changed since you began, so this text can't be applied. Download it if you need it, then start again from the present schema.";
 
 const library = () => import("./editor.js").catch(() => {
-  throw new Refused({ title: "The editor could not be loaded", code: "unreachable", detail: "Reload the page when this node answers again." }, 0);
+  throw failure("The editor could not be loaded", "unreachable", "Reload the page when this node answers again.");
 });
 
 function jump({ code }, line) {
   code.show(line);
   code.focus();
-}
-
-function button(id, words, press, kind) {
-  const made = h("button", { id, type: "button", class: kind }, words);
-  made.addEventListener("click", press);
-  return made;
 }
 
 function workplace(session, editor) {
@@ -111,8 +103,8 @@ function workplace(session, editor) {
   const places = h("select", { "aria-label": "Go to a definition" }, h("option", { value: "" }, "Go to …"), names.map(name => h("option", null, name)));
   places.addEventListener("change", () => session.code.show(lineOf(session.code.text(), "/" + places.value)));
   return [
-    h("div", { class: "buttons tools" }, button("review", "Review the change", () => review(session), "main"),
-      button("save", "Download", () => download(file, "application/yaml", [session.code.text()])), button("discard", "Start again", () => discard(session)),
+    h("div", { class: "buttons tools" }, button({ id: "review", class: "main" }, "Review the change", () => review(session)),
+      button({ id: "save" }, "Download", () => download(file, "application/yaml", [session.code.text()])), button({ id: "discard" }, "Start again", () => discard(session)),
       h("a", { href: to("groups", group, "schema") }, "Back to the schema"), places),
     h("div", { class: "editing" }, h("div", { class: "stack" }, host, h("small", null, "Ctrl+Enter reviews the change. Tab leaves the editor.")),
       h("div", { class: "stack" }, place, advice(group))),
@@ -158,7 +150,7 @@ function explain(session, text, problem) {
   if (placed.length) session.code.show(placed[0].line);
   return h("div", { class: "problem", role: "alert" }, h("p", null, h("strong", null, "This schema can't be applied"), " ", h("code", null, problem.code)),
     problem.rows_broken > 0 && h("p", null, `Stored rows that break it: ${number(problem.rows_broken)}.`),
-    errors.map(e => [h("p", null, e.line > 0 && [button(null, `Line ${e.line}`, () => jump(session, e.line), "small"), " "], e.detail),
+    errors.map(e => [h("p", null, e.line > 0 && [button({ class: "small" }, `Line ${e.line}`, () => jump(session, e.line)), " "], e.detail),
       e.snippet && h("pre", { class: "caret", tabindex: 0 }, e.snippet)]));
 }
 
@@ -206,8 +198,8 @@ async function apply(session, text, plan) {
     } catch (refused) {
       const p = refused.problem;
       if (!waits && ["drops_data", "breaks_dependants"].includes(p?.code)) return again(p.plan);
-      // Once the change runs, only rows that break it show that it has failed. A proxy's 502 has no outcome.
-      const unknown = p && (waits ? !p.rows_broken : p.outcome === "unknown" || p.code === "unreachable" || !p.outcome && refused.status >= 500);
+      // Once the change runs, only rows that break it show that it has failed.
+      const unknown = p && (waits ? !p.rows_broken : refused.mayHaveRun);
       if (!unknown) throw refused;
       if (p.outcome !== "unknown" || !p.schema_change || waits === mostWaits) return [refusal(p), h("p", null, "The change may have been applied, or still be running. Review it again to find out.")];
       await pause(1000); // the same text waits for the change that is running

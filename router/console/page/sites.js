@@ -2,7 +2,8 @@
 
 import { h, fill, is, number, refusal, span, to } from "./dom.js";
 import { commands } from "./overview.js";
-import { recipe, renewed, roster, unknown } from "./roster.js";
+import { recipe, roster, unknown } from "./parts.js";
+import { renewed } from "./refresh.js";
 
 const late = 5000; // milliseconds of lag that get a colour
 
@@ -44,7 +45,7 @@ function lagTable(groups) {
   if (!groups.length) return h("p", { class: "card empty" }, "You can see no groups.");
   const troubled = g => Number(!g.node || Boolean(g.reason)),
     worstFirst = groups.toSorted((a, b) => troubled(b) - troubled(a) || (b.lag_ms >= late) - (a.lag_ms >= late));
-  return [roster("Lag of each group", ["Group", "Behind", "Revision", "Standby copies", "Best copy"], worstFirst.map(g =>
+  return [roster(["Group", "Behind", "Revision", "Standby copies", "Best copy"], worstFirst.map(g =>
     [h("a", { href: to("groups", g.group) }, g.group), [lagOf(g), g.reason && h("small", null, g.reason)], number(g.revision), number(g.copies), g.node ?? "–"])),
   h("p", { class: "quiet" }, "The figures describe the best copy, which a failover would use.")];
 }

@@ -1,7 +1,7 @@
 // The result of a statement: a sortable table with pages, and downloads.
 
 import { write } from "./exact.js";
-import { h, fill, number, plural, span, download } from "./dom.js";
+import { h, fill, button, number, plural, span, download } from "./dom.js";
 import { cell } from "./values.js";
 import { chart, numeric } from "./sqlchart.js";
 
@@ -35,12 +35,6 @@ function csv(columns, rows) {
   const plain = (v, type) => typeof v !== "string" || type === "json" ? write(v) : isText(v, type) ? escape(v) : v;
   const field = (v, i) => v === null ? "" : quote(plain(v, columns[i].type));
   return [columns.map(c => quote(escape(c.name))), ...rows.map(row => row.map(field))].map(fields => fields.join(",") + "\r\n").join("");
-}
-
-function button(attributes, words, pressed) {
-  const b = h("button", attributes, words);
-  b.addEventListener("click", pressed);
-  return b;
 }
 
 export function result(group, { revision, columns, rows }, ms, plan) {

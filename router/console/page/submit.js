@@ -19,10 +19,10 @@ export function submission(group, body) {
         it.unknown = false;
         return outcome;
       } catch (refused) {
-        const { problem, status } = refused;
+        const { problem, mayHaveRun: open } = refused;
         if (!problem) throw refused;
         // Only an abort is an outcome. Any other refusal says nothing about an earlier attempt.
-        const aborted = problem.type === "/problems/aborted", open = problem.outcome ? problem.outcome !== "not_applied" : status === 0 || status >= 500;
+        const aborted = problem.type === "/problems/aborted";
         it.unknown = !aborted && (it.unknown || open);
         if (aborted || !(open || problem.retryable) || attempt === pausesMs.length) throw refused;
         await pause(pausesMs[attempt]);

@@ -2,10 +2,11 @@
 
 import { call, path } from "./api.js";
 import { write } from "./exact.js";
-import { h, clock, field, is, plural, refusal, settings } from "./dom.js";
+import { h, clock, field, is, plural, query, refusal, settings } from "./dom.js";
 import { explanation } from "./policies.js";
-import { factList, get, link, listing, moment, needs, query, refreshing, titled } from "./refresh.js";
+import { get, needs, refreshing } from "./refresh.js";
 import { rollbackButton, rollout, short, versionList } from "./versions.js";
+import { factList, link, listing, moment, titled } from "./parts.js";
 
 const every = 1000; // milliseconds between refreshes of one task
 const listed = 100; // tasks of each kind; the filter finds the others

@@ -1,50 +1,36 @@
 // A group's schedules, delayed calls and expiring rows, and the runs of one schedule.
 
-import { ahead, call, path } from "./api.js";
-import { h, fill, clock, grid, is, number, plural, refusal, span } from "./dom.js";
+import { path } from "./api.js";
+import { h, clock, grid, is, number, plural } from "./dom.js";
 import { write } from "./exact.js";
+import { act } from "./dialog.js";
+import { link, listing, moment } from "./parts.js";
+import { get, refreshing } from "./refresh.js";
 
 const every = 1000; // milliseconds between refreshes
 const listed = 20, longest = 200; // calls shown in each list, and characters of their params
 
 // timers polls by itself, because a caller that may read all tables may have no right to the status.
 export function timers(body, group, [only]) {
-  const place = h("div", { class: "stack" }, h("p", { class: "quiet" }, "Loading …"));
-  const get = (query, ...segments) => call("GET", path("groups", group, ...segments) + query, { patience: 10000 });
-  const calls = (count, query) => count > 0 ? get(`?limit=${listed}${query}`, "later") : { calls: [] };
-  body.append(place);
-  const look = async () => {
-    try {
-      if (only) {
-        const s = await get("", "schedules", only);
-        fill(place, s.all_paused && paused(group), scheduleList(group, [s]), runList(s));
-      } else {
-        const t = await get("", "timers"), [failed, all] = await Promise.all([calls(t.calls.failed, "&failed=true"), calls(t.calls.pending, "")]);
-        fill(place, t.paused && paused(group), scheduleList(group, t.schedules, !t.paused && button("pauseTimers", "Pause all timers", group)),
-          delayed(group, t.calls, failed.calls, all.calls.filter(c => c.status !== "failed")), expiring(t.expiry));
-      }
-    } catch (refused) {
-      if (!refused.problem) throw refused;
-      fill(place, refusal(refused.problem));
+  const read = (given, ...segments) => get(path("groups", group, ...segments), given);
+  const calls = (count, failed) => count > 0 ? read({ limit: listed, failed }, "later") : { calls: [] };
+  body.append(refreshing(every, async () => {
+    if (only) {
+      const s = await read({}, "schedules", only);
+      return [s.all_paused && paused(group), scheduleList(group, [s]), runList(s)];
     }
-    setTimeout(() => place.isConnected && look(), document.hidden ? 10 * every : every);
-  };
-  look();
+    const t = await read({}, "timers"), [failed, all] = await Promise.all([calls(t.calls.failed, true), calls(t.calls.pending)]);
+    return [t.paused && paused(group), scheduleList(group, t.schedules, !t.paused && button("pauseTimers", "Pause all timers", group)),
+      delayed(group, t.calls, failed.calls, all.calls.filter(c => c.status !== "failed")), expiring(t.expiry)];
+  }));
 }
 
-const button = (action, words, group, name) => h("button", {
-  class: name ? "small" : "small end", "data-do": action, "data-group": group, "data-name": name, "aria-label": name && `${words} … (${name})`,
-}, words + " …");
+const button = (action, words, group, name) => act(action, words + " …", name, { group, name }, name ? "small" : "small end");
 
 const paused = group => h("div", { id: "paused", class: "warning head" },
   h("span", null, h("strong", null, "Timers are paused."), " No schedule or delayed call runs, and expired files and messages stay. Rows still expire."), button("resumeTimers", "Resume", group));
 
-// when shows a time, and how far away it is.
-function when(time) {
-  const left = Date.parse(time) - Date.now() - ahead();
-  return time ? [clock(time), h("small", null, Math.abs(left) < 1000 ? "now" : left > 0 ? "in " + span(left) : span(-left) + " ago")] : "–";
-}
-
+const when = time => time ? moment(time) : "–";
 const marks = { committed: "committed", pending: "notice", running: "notice", retrying: "warning", missed: "warning" };
 const outcome = (state, error) => [is(marks[state] ?? state, state), error && h("small", null, h("code", null, error.code), error.message && " " + error.message),
   error?.source?.map(s => h("small", null, h("code", null, s.file ? `${s.file}:${s.line}` : `line ${s.line}`), " ", s.place))];
@@ -54,24 +40,16 @@ const progress = ({ rows, outcome }) => rows && h("small", null, [plural(rows.ca
   ...["waiting", "failed", "skipped"].filter(state => rows[state] > 0).map(state => `${number(rows[state])} ${state}`),
   ...outcome === "running" && rows.last_key ? ["up to " + rows.last_key] : []].join(", "));
 
-// table turns into a list on a phone. The first cell is the row's header, and the last has its buttons.
-function table(heads, rows) {
-  return h("div", { class: "scroll", tabindex: 0 }, h("table", { class: "list timers" },
-    h("thead", null, h("tr", null, [...heads, "Actions"].map(words => h("th", { scope: "col" }, words)))),
-    h("tbody", null, rows.map(([first, ...cells]) => h("tr", null, h("th", { scope: "row" }, first),
-      cells.slice(0, -1).map((cell, i) => h("td", { "data-of": heads[i + 1] }, cell)), h("td", null, h("div", { class: "buttons" }, cells.at(-1))))))));
-}
-
 function scheduleList(group, schedules, action) {
   return h("section", { id: "schedules" }, h("div", { class: "head" }, h("h2", null, "Schedules"), action),
-    schedules.length ? table(["Schedule", "When", "Last run", "Outcome", "Next run", "Committed", "Failed", "Missed"], schedules.map(s => scheduleRow(group, s)))
-      : h("p", { class: "card empty" }, "There are no schedules. Declare them in the schema: ", h("code", null, 'schedules: {interest: {cron: "0 3 * * *", call: accrue}}')));
+    listing(["Schedule", "When", "Last run", "Outcome", "Next run", "Committed", "Failed", "Missed", "Actions"], schedules.map(s => scheduleRow(group, s)),
+      ["There are no schedules. Declare them in the schema: ", h("code", null, 'schedules: {interest: {cron: "0 3 * * *", call: accrue}}')], "timers"));
 }
 
 function scheduleRow(group, s) {
   const last = s.runs.find(r => r.outcome !== "missed"); // missed runs must not hide a failure
   return [
-    [h("a", { href: `#/groups/${encodeURIComponent(group)}/timers/${encodeURIComponent(s.name)}` }, s.name), h("small", null, "calls " + s.procedure + (s.over ? " over " + s.over : ""))],
+    [link(["groups", group, "timers", s.name], {}, s.name), h("small", null, "calls " + s.procedure + (s.over ? " over " + s.over : ""))],
     [s.cron ? [h("code", null, s.cron), h("small", null, s.time_zone)] : "every " + s.every, h("small", null, "if missed: " + s.missed_policy)],
     when(last?.due), last ? [outcome(last.outcome, last.error), progress(last)] : "–",
     s.paused || s.all_paused ? is("warning", "paused") : s.unreadable ? [is("unknown"), h("small", null, s.unreadable)] : when(s.next),
@@ -98,7 +76,7 @@ function delayed(group, counts, failed, pending) {
   return h("section", { id: "calls" },
     h("div", { class: "head" }, h("h2", null, "Delayed calls"), counts.failed > 0 && h("span", { class: "tag warn" }, number(counts.failed) + " failed"),
       h("span", { class: "quiet" }, `${number(counts.pending)} pending, ${number(counts.made)} made`, counts.next && [", the next is due at ", clock(counts.next)])),
-    rows.length ? table(["Id", "Calls", "Status", "Next attempt", "Attempts used"], rows) : h("p", { class: "card empty" }, "No call is waiting."),
+    listing(["Id", "Calls", "Status", "Next attempt", "Attempts used", "Actions"], rows, "No call is waiting.", "timers"),
     left > 0 && h("p", { class: "quiet" }, `… and ${plural(left, "more call")}: `, h("code", null, "lockstep later list " + group)));
 }
 

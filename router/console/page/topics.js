@@ -1,8 +1,11 @@
 // A group's topics with their consumers, and the newest messages of one topic.
 
 import { ahead, call, path } from "./api.js";
-import { h, fill, binarySize, busy, clock, grid, is, number, plural, refusal, span } from "./dom.js";
+import { h, binarySize, busy, clock, grid, is, number, plural, refusal, span } from "./dom.js";
 import { read, write } from "./exact.js";
+import { act } from "./dialog.js";
+import { link, listing } from "./parts.js";
+import { get, refreshing } from "./refresh.js";
 
 const every = 1000; // milliseconds between refreshes
 const rateOver = 5000; // rates are averages over this time
@@ -10,30 +13,20 @@ const newest = 20, longest = 2000; // messages shown, and characters of each
 
 // topics polls by itself, because a caller with rights to a topic may have none to the status.
 export function topics(body, group, [only]) {
-  const place = h("div", { class: "stack" }, h("p", { class: "quiet" }, "Loading …"));
   let samples = [];
-  body.append(place);
+  body.append(refreshing(every, async () => {
+    const now = { topics: await list(group), at: performance.now() }, shown = now.topics.filter(t => !only || t.name === only);
+    samples = [...samples.filter(s => now.at - s.at <= rateOver), now];
+    return shown.length ? shown.map(t => topicOf(group, t, samples)) : h("p", { class: "card empty" },
+      only ? "There is no such topic." : ["There are no topics. Declare them in the schema: ", h("code", null, "topics: {orders: {value: {id: string}}}")]);
+  }));
   if (only) body.append(messages(group, only));
-  const look = async () => {
-    try {
-      const now = { topics: await list(group), at: performance.now() };
-      samples = [...samples.filter(s => now.at - s.at <= rateOver), now];
-      const shown = now.topics.filter(t => !only || t.name === only);
-      fill(place, shown.length ? shown.map(t => topicOf(group, t, samples)) : h("p", { class: "card empty" },
-        only ? "There is no such topic." : ["There are no topics. Declare them in the schema: ", h("code", null, "topics: {orders: {value: {id: string}}}")]));
-    } catch (refused) {
-      if (!refused.problem) throw refused;
-      fill(place, refusal(refused.problem));
-    }
-    setTimeout(() => place.isConnected && look(), document.hidden ? 10 * every : every);
-  };
-  look();
 }
 
-const list = async group => (await call("GET", path("groups", group, "topics"), { patience: 10000 })).topics;
+const list = async group => (await get(path("groups", group, "topics"))).topics;
 const named = (items, name) => items?.find(item => item.name === name);
 const age = time => time ? span(Math.max(0, Date.now() + ahead() - Date.parse(time))) : "–";
-const link = (group, topic) => h("a", { href: `#/groups/${encodeURIComponent(group)}/topics/${encodeURIComponent(topic)}` }, topic);
+const topicLink = (group, topic) => link(["groups", group, "topics", topic], {}, topic);
 
 // rate returns the growth of a counter per second. It is unknown for a counter that is new, was reset or has jumped.
 function rate(samples, counter) {
@@ -41,33 +34,29 @@ function rate(samples, counter) {
   return perSecond >= 0 && perSecond < 1e8 ? number(perSecond) : "–";
 }
 
-const columns = ["Waiting", "Leased", "Oldest", "Acks/s", "Redelivered", "Dead letters"];
+const columns = ["Consumer", "Status", "Waiting", "Leased", "Oldest", "Acks/s", "Redelivered", "Dead letters", "Actions"];
 
 function topicOf(group, t, samples) {
   const full = t.bytes / Number(t.max_size);
   return h("section", { id: "topic-" + t.name },
-    h("div", { class: "head" }, h("h2", null, link(group, t.name)), full >= .8 && h("span", { class: "tag warn" }, Math.floor(full * 100) + "% full"),
+    h("div", { class: "head" }, h("h2", null, topicLink(group, t.name)), full >= .8 && h("span", { class: "tag warn" }, Math.floor(full * 100) + "% full"),
       h("span", { class: "quiet" }, `${plural(t.messages, "message")}, ${binarySize(t.bytes)} of ${binarySize(Number(t.max_size))}`, t.oldest && `, oldest ${age(t.oldest)}`,
         `, appends/s: ${rate(samples, all => named(all, t.name)?.next_offset)}`)),
-    !t.consumers?.length ? h("p", { class: "card empty" }, "The topic has no consumers.") : h("div", { class: "scroll", tabindex: 0 }, h("table", { class: "list consumers" },
-      h("thead", null, h("tr", null, ["Consumer", "Status", ...columns, "Actions"].map(words => h("th", { scope: "col" }, words)))),
-      h("tbody", null, t.consumers.map(c => consumerOf(group, c, rate(samples, all => named(named(all, t.name)?.consumers, c.name)?.acknowledged)))))));
+    listing(columns, (t.consumers ?? []).map(c => consumerOf(group, c, rate(samples, all => named(named(all, t.name)?.consumers, c.name)?.acknowledged))),
+      "The topic has no consumers.", "consumers"));
 }
 
 function consumerOf(group, c, acks) {
-  const button = (action, words, more) => h("button", {
-    class: "small", "data-do": action, "data-group": group, "data-topic": c.topic, "data-name": c.name, "aria-label": `${words} … (${c.name} of ${c.topic})`, ...more,
-  }, words + " …");
+  const button = (action, words, more) => act(action, words + " …", `${c.name} of ${c.topic}`, { group, topic: c.topic, name: c.name, ...more });
   const open = c.waiting + c.leased > 0;
-  const cells = [number(c.waiting), number(c.leased), age(c.oldest), acks, number(c.redelivered),
-    [c.dead > 0 ? is("warning", number(c.dead)) : "0", c.dead_letters && h("small", null, "in ", link(group, c.dead_letters))]];
-  return h("tr", null,
-    h("th", { scope: "row" }, c.name, h("small", null, c.mode, c.push && ", pushes to " + c.push.url), c.filter && h("small", null, h("code", null, c.filter))),
-    h("td", null, c.paused ? is("warning", "paused") : c.dead > 0 ? is("warning", "has dead letters") : open ? is("notice", "has messages") : is("available", "up to date"),
-      c.last_error && (open || c.dead > 0) && h("small", null, "Last error: ", c.last_error)),
-    cells.map((cell, i) => h("td", { "data-of": columns[i] }, cell)),
-    h("td", null, h("div", { class: "buttons" }, c.paused ? button("resume", "Resume", { "data-url": c.push?.url }) : button("pause", "Pause"),
-      c.dead > 0 && button("redrive", "Redrive", { "data-dead": c.dead }))));
+  return [
+    [c.name, h("small", null, c.mode, c.push && ", pushes to " + c.push.url), c.filter && h("small", null, h("code", null, c.filter))],
+    [c.paused ? is("warning", "paused") : c.dead > 0 ? is("warning", "has dead letters") : open ? is("notice", "has messages") : is("available", "up to date"),
+      c.last_error && (open || c.dead > 0) && h("small", null, "Last error: ", c.last_error)],
+    number(c.waiting), number(c.leased), age(c.oldest), acks, number(c.redelivered),
+    [c.dead > 0 ? is("warning", number(c.dead)) : "0", c.dead_letters && h("small", null, "in ", topicLink(group, c.dead_letters))],
+    [c.paused ? button("resume", "Resume", { url: c.push?.url }) : button("pause", "Pause"), c.dead > 0 && button("redrive", "Redrive", { dead: c.dead })],
+  ];
 }
 
 // messages shows the end of a topic. Reading it changes no consumer.

@@ -124,7 +124,7 @@ async function commit({ group, name, schema, document }) {
       result(schema, done.result), stepsCard(stepList(schema, name, {}))];
   } catch (refused) {
     const p = refused.problem;
-    if (p && (p.outcome === "unknown" || p.code === "unreachable" || !p.outcome && refused.status >= 500)) { // a proxy's 502 is an unknown outcome too
+    if (refused.mayHaveRun) {
       return [refusal(p), h("p", null, "Run it again with the same params: it keeps the id ", h("code", null, id), " and is executed only once. ",
         "A reload forgets the id; after one, look it up first.")];
     }

@@ -1,31 +1,23 @@
-// Uploads, downloads, and documents with their versions.
+// Uploads and downloads.
 
-import { call, newID, path, Refused, token } from "./api.js";
-import { download } from "./dom.js";
+import { call, failure, newID, path, Refused, token } from "./api.js";
+import { download, query } from "./dom.js";
 import { pause } from "./dialog.js";
-import { get, query } from "./refresh.js";
+import { get } from "./refresh.js";
 
 const partBytes = 1 << 20; // small enough for smooth progress on a slow line
 const silence = 60000; // milliseconds without progress, as at the node
 const attempts = 8; // for one part, a second apart, which outlasts a failover
 
-/** failure is a refusal that the console makes itself. @param {string} title @param {string} code @param {string} detail */
-export const failure = (title, code, detail) => new Refused({ title, code, detail }, 0);
 const broken = () => new Refused({ title: "No answer", code: "unreachable", detail: "The connection to this node broke.", retryable: true }, 0);
 
-/** send returns a successful Response, or throws Refused. The token travels only in a header. @param {string} method @param {string} address */
-export async function send(method, address, { headers, body, signal = AbortSignal.timeout(silence) } = {}) {
+// send returns a successful Response, or throws Refused. The token travels only in a header.
+async function send(method, address, { headers, body, signal = AbortSignal.timeout(silence) } = {}) {
   if (token()) headers = { ...headers, Authorization: "Bearer " + token() };
   const answer = await fetch(address, { method, headers, body, signal, cache: "no-store" }).catch(() => { throw broken(); });
   if (answer.ok) return answer;
   const problem = await answer.json().catch(() => null);
   throw new Refused(problem?.code ? problem : { title: "The request failed", code: String(answer.status), detail: `HTTP status ${answer.status}.` }, answer.status);
-}
-
-/** readText returns a document as the node wrote it, and its version. @param {string} address @param {string} accept */
-export async function readText(address, accept) {
-  const answer = await send("GET", address, { headers: { Accept: accept } });
-  return { text: await answer.text().catch(() => { throw broken(); }), tag: answer.headers.get("ETag")?.replace(/^W\//, "") };
 }
 
 /** fileAddress refuses . and .., because the browser would resolve them to another route. @param {"files"|"uploads"} kind */

@@ -1,11 +1,11 @@
 // The versions of a deployed task, the progress of a rollout, and rolling back.
 
-import { call, path } from "./api.js";
+import { call, failure, path } from "./api.js";
 import { verbatim, write } from "./exact.js";
-import { h, binarySize, clock, refusal } from "./dom.js";
-import { ask, follow, offer } from "./dialog.js";
-import { act, get, listing, query } from "./refresh.js";
-import { failure, readText } from "./transfer.js";
+import { h, binarySize, clock, query, refusal } from "./dom.js";
+import { act, ask, follow, offer } from "./dialog.js";
+import { get } from "./refresh.js";
+import { listing } from "./parts.js";
 
 const outage = 30000; // milliseconds without an answer, after which the dialog stops following
 const statuses = { current: "current", former: "the one before", rolling_out: "rolling out", failed: "failed", earlier: "earlier", stored: "stored, never run here" };
@@ -63,7 +63,7 @@ export const versionList = ({ task, group, versions }) => listing(["Version", "S
 
 async function rollBack({ group, name, topic: id }) {
   try {
-    const task = await get(path("tasks", name), { group }), { text } = await readText(path("tasks", name, "versions") + query({ group }), "application/json");
+    const task = await get(path("tasks", name), { group }), { text } = await call("GET", path("tasks", name, "versions") + query({ group }), { raw: true });
     const { versions } = JSON.parse(text), i = versions.findIndex(v => id ? v.id === id : v.status === (underway(task) ? "current" : "former"));
     if (i < 0) return ask(`${name} can't be rolled back`, null, h("p", null, id ? "The group no longer has that version." : "It has no earlier version that has worked."));
     confirm(task, versions[i], versions.find(v => v.id === task.deployed), verbatim(text).versions[i].definition); // a rounded number would make another version
