@@ -40,6 +40,9 @@ func (rc *Reconciler) Unready() []api.Unready {
 			out = append(out, api.Unready{Code: "starting", Group: p.Group, Detail: "the copy is not open yet"})
 		}
 	}
+	if len(out) == 0 && !isClosed(rc.opened) { // the catalog on disk may lack the newest copies
+		out = append(out, api.Unready{Code: "starting", Detail: "the node is catching up with the catalog"})
+	}
 	for _, c := range rc.Replicas.All() {
 		leader, _, ok := c.Log.Leader()
 		switch {
@@ -58,9 +61,11 @@ func (rc *Reconciler) Unready() []api.Unready {
 // Ready is closed when the node is first ready for traffic.
 func (rc *Reconciler) Ready() <-chan struct{} { return rc.ready }
 
-func (rc *Reconciler) isReady() bool {
+func (rc *Reconciler) isReady() bool { return isClosed(rc.ready) }
+
+func isClosed(c <-chan struct{}) bool {
 	select {
-	case <-rc.ready:
+	case <-c:
 		return true
 	default:
 		return false

@@ -136,3 +136,15 @@ func TestAClosedCatalogDoesNotMakeTheLoopSpin(t *testing.T) {
 		t.Errorf("the next round begins after %v", time.Since(began))
 	}
 }
+
+// The catalog on disk may lack a group that was created just before the node was killed.
+func TestANodeIsNotReadyWithTheCatalogThatItFoundOnDisk(t *testing.T) {
+	rc := newReconciler(t, openDir(t), &staleCatalog{local: &catalog.Catalog{Version: 1, Nodes: []catalog.Node{{ID: 1}}}})
+	if got := rc.Unready(); len(got) != 1 || got[0].Code != "starting" {
+		t.Errorf("got %+v, want a node that is starting", got)
+	}
+	close(rc.opened)
+	if got := rc.Unready(); len(got) != 0 {
+		t.Errorf("got %+v after it has opened its copies", got)
+	}
+}
