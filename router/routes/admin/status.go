@@ -46,11 +46,14 @@ func visibleStatus(rq *router.Request, status api.ClusterStatus) api.ClusterStat
 // hidden reports whether the caller must not see what belongs to a group.
 func hidden(rq *router.Request, group string) bool { return rq.Require(callers.View, group) != nil }
 
+// catalogPrimary is a slot that belongs to the cluster, like the catalog's voters.
+const catalogPrimary = "system/primary"
+
 // hideTasks removes the tasks of hidden groups. It copies the lists, which are those of the node's report.
 func hideTasks(rq *router.Request, n *api.NodeFacts) {
 	n.Holds = slices.DeleteFunc(slices.Clone(n.Holds), func(slot string) bool {
 		group, _, _ := strings.Cut(slot, "/")
-		return hidden(rq, group)
+		return slot != catalogPrimary && hidden(rq, group)
 	})
 	n.Failing = slices.DeleteFunc(slices.Clone(n.Failing), func(f api.TaskFailure) bool { return hidden(rq, f.Group) })
 }

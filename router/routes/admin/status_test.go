@@ -38,6 +38,14 @@ func TestLatencyNeedsTheRightToReadMetrics(t *testing.T) {
 	}
 }
 
+func TestEverybodySeesThePrimaryOfTheCatalog(t *testing.T) {
+	rq := &router.Request{Directory: callers.NewDirectory(true, nil, nil), Caller: &callers.Token{Grants: []callers.Grant{{Role: "reader", Group: "bank"}}}}
+	n := api.NodeFacts{Holds: []string{"bank/primary", "shop/primary", "system/primary"}}
+	if hideTasks(rq, &n); strings.Join(n.Holds, " ") != "bank/primary system/primary" {
+		t.Errorf("a reader of bank sees %v", n.Holds)
+	}
+}
+
 // A node that has just started may not have read its catalog yet.
 func TestEmptyListsAreNotNull(t *testing.T) {
 	rq := &router.Request{HTTP: &fasthttp.RequestCtx{}}
