@@ -282,6 +282,8 @@ paths:
       operationId: getOutcome
       summary: Get a transaction's outcome
       description: 'Returns 404 with `outcome` unknown if nothing is recorded. A proposal may still be in flight.'
+      parameters:
+        - {name: owner, in: query, schema: {type: string}, description: 'The caller that sent it; by default the caller of this request. Another one needs an admin of all its groups'}
       responses:
         '200': {description: 'Committed, aborted or pending; across groups also preparing or prepared', content: {application/json: {schema: {$ref: '#/components/schemas/Outcome'}}}}
         default: {$ref: '#/components/responses/ProblemAnswer'}

@@ -54,7 +54,7 @@ func (s *Server) transactionRoutes() []Route {
 			{Verb: POST, Needs: AnyCaller, Lacks: map[string]string{paramDryRun: dryRunsAlone}, Body: MaxDocumentBytes, Traits: Compress | recalls | perLine, Serve: s.postBatch},
 		}},
 		{Name: "transaction", Path: "/v1/groups/{group}/transactions/{id}", Where: Replica, Methods: []Method{
-			{Verb: GET, Needs: AnyCaller, Body: MaxDocumentBytes, Traits: Compress | recalls, Serve: s.getOutcome},
+			{Verb: GET, Needs: AnyCaller, Params: []Param{Text("owner")}, Body: MaxDocumentBytes, Traits: Compress | recalls, Serve: s.getOutcome},
 		}},
 		{Name: "procedure", Path: "/v1/groups/{group}/procedures/{procedure}", Where: HandlerDecides, Methods: []Method{
 			{Verb: POST, Needs: AnyCaller, Params: withDryRun(), Body: MaxDocumentBytes, Traits: Keyed | idInBody | recalls, Serve: s.callProcedure},

@@ -18,12 +18,13 @@ import (
 // sent describes who has sent a recorded transaction, and where.
 type sent struct {
 	outcome.Sender
-	named  bool // its id belongs to the viewer's caller; otherwise it predates authentication
+	named  bool   // its id belongs to a caller; otherwise it predates authentication
+	owner  string // that caller; empty means the viewer's own
 	groups []string
 }
 
 func sentAcross(r *coordinator.Record) sent {
-	s := sent{Sender: r.Sender(), named: r.ID.Caller != "", groups: []string{r.Coordinator.Name}}
+	s := sent{Sender: r.Sender(), named: r.ID.Caller != "", owner: r.ID.Caller, groups: []string{r.Coordinator.Name}}
 	for i := range r.Parts {
 		s.groups = append(s.groups, r.Parts[i].Group.Name)
 	}
@@ -64,6 +65,8 @@ func (v viewer) sees(s sent, cover api.Cover) bool {
 		return true
 	case !s.named:
 		return every(s.groups, v.writes)
+	case s.owner != "" && s.owner != v.token.Who().Name:
+		return every(s.groups, func(group string) bool { return v.token.May(callers.Administer, group) })
 	case v.role == "", s.Role != "" && access.Includes(v.role, s.Role):
 		return true
 	}

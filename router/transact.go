@@ -13,6 +13,7 @@ import (
 	"lockstep/engine/value"
 	"lockstep/router/across/document"
 	"lockstep/router/api"
+	"lockstep/router/callers"
 	"lockstep/router/order"
 )
 
@@ -164,6 +165,12 @@ func (s *Server) getOutcome(rq *Request) *api.Problem {
 	}
 	id := entry.ParseID(rq.Arg)
 	id.Caller = rq.Caller.Who().Name
+	if owner := rq.Text("owner"); owner != "" && owner != id.Caller {
+		if p := rq.Require(callers.Administer, rq.Group); p != nil {
+			return p
+		}
+		id.Caller = owner
+	}
 	if id.Key != "" {
 		stampKeyWindow(rq, f)
 	}
@@ -214,7 +221,7 @@ func (s *Server) recordedOutcome(rq *Request, f *localGroup, id entry.ID) (bool,
 	if err := errors.Join(err, acrossErr); err != nil {
 		return false, ReadFailed(err)
 	}
-	by := sent{Sender: o.Sender, named: id.Caller != "", groups: []string{f.name}}
+	by := sent{Sender: o.Sender, named: id.Caller != "", owner: id.Caller, groups: []string{f.name}}
 	if record != nil {
 		by = sentAcross(record)
 	}

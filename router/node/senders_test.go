@@ -68,6 +68,31 @@ func (m *member) createCards() {
 	m.must("PUT", "/v1/roles/pictures", `{"role": "pictures", "group": "cards", "files": {"read": ["pictures/"]}}`)
 }
 
+func TestAnAdminLooksUpTheOutcomesOfOthers(t *testing.T) {
+	inBothFormats(t, 1, func(t *testing.T, all []*member, _ bool) {
+		m := all[0]
+		m.createCards()
+		m.must("POST", "/v1/groups", `{"name": "other", "nodes": ["n1"]}`)
+		m.must("PUT", "/v1/groups/other/schema", cardSchema)
+		token, shop := m.grant("", "root", "admin"), m.expecter(m.grant("", "shop", "writer"))
+		root, local, writer := m.expecter(token), m.expecter(m.grant("", "local", "admin@cards")), m.expecter(m.grant("", "eve", "writer"))
+		root("PUT", "/v1/auth", `{"enabled": true}`, 200)
+		shop("POST", cardTransactions, addCard(1, "bob"), 200)
+		const card = cardTransactions + "/card-1"
+		local("GET", card, "", 404)
+		local("GET", card+"?owner=shop", "", 200, "secret")
+		shop("GET", card+"?owner=shop", "", 200, "secret")
+		writer("GET", card+"?owner=shop", "", 403)
+		writer("GET", card+"?owner=nobody", "", 403)
+		m.expecter(m.session(token, `{"role": "writer"}`))("GET", card+"?owner=shop", "", 403)
+
+		part := `{"group": %q, "procedure": "add", "params": {"id": 2, "owner": "bob"}}`
+		shop("POST", cardTransactions, `{"id": "both", "parts": [`+fmt.Sprintf(part, "cards")+", "+fmt.Sprintf(part, "other")+"]}", 200)
+		root("GET", cardTransactions+"/both?owner=shop", "", 200, "secret")
+		local("GET", cardTransactions+"/both?owner=shop", "", 404, "no outcome is recorded")
+	})
+}
+
 func TestASessionSeesOnlyWhatItsRoleCouldHaveSent(t *testing.T) {
 	inBothFormats(t, 1, func(t *testing.T, all []*member, guarded bool) {
 		m := all[0]
