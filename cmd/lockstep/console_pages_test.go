@@ -42,6 +42,29 @@ func TestSlowTheConsolesTasksAccessFilesAndHolds(t *testing.T) {
 		c.open("#/" + page)
 		c.sees("main", text)
 	}
+	c.offersNoChanges()
+}
+
+// offersNoChanges looks at pages as carol, who may read the bank.
+func (c *securedConsole) offersNoChanges() {
+	c.sees("#who", "read only")
+	c.equals(texts("#caller"), "carol")
+	c.run("tx", "bank", "open", "id=a", "owner=A", "balance:=1")
+	for page, hidden := range map[string]string{
+		"tasks/mailer": "[data-do=rollBack]", "nodes": "[data-do=drain]", "groups/bank": "[data-do=add]", "groups/bank/files": "[data-do=uploadFiles]",
+		"groups/bank/schema": "#edit", "groups/bank/transact/transfer": "#run", "groups/bank/tables/accounts": "#add",
+	} {
+		c.open("#/" + page)
+		c.waits(page+" hides "+hidden, fmt.Sprintf("document.querySelector(%q)?.checkVisibility() === false", hidden))
+	}
+	c.open(`#/groups/bank/tables/accounts?row=["a"]`)
+	c.sees(".panel", "Written by revision")
+	c.equals(`document.querySelector("#edit").checkVisibility()`, "false")
+	c.audit("reader")
+	for page, text := range map[string]string{"access": "In bank, reader may read", "sites": "forbidden", "backups": "Operators and admins see backups"} {
+		c.open("#/" + page)
+		c.sees("main", text)
+	}
 }
 
 // confirms presses a dialog's main button, waits for the result, and closes it.
@@ -73,6 +96,7 @@ func (c *securedConsole) rollsBack() {
 	c.press("[data-do=rollBack]")
 	c.sees("dialog", "changes program")
 	c.confirms("mailer runs version")
+	c.sees("#rollout", "It replaced version")
 	c.waits("the output of the first version again", // a new holder has no earlier lines
 		`(text => text.lastIndexOf("<b>first") > text.lastIndexOf("<b>second"))(document.querySelector("pre.output")?.innerText ?? "")`)
 }
@@ -157,8 +181,8 @@ func (c *securedConsole) revokesAToken(first string) {
 	c.press("[data-do=createToken]")
 	c.write("#token-name", "carol")
 	c.reaches("#token-expires", `e.value = ""`) // never
-	c.press("dialog button.main")
-	c.sees("dialog", "The token of carol is created")
+	c.reaches("dialog button.main", `e.click(); e.closest("dialog").close()`) // before the answer
+	c.sees("dialog[open]", "The token of carol is created")
 	second := c.evaluate("read the token", `return document.getElementById("new-token").textContent`)
 	c.press("dialog [data-do=close]")
 	ask := fmt.Sprintf(`const ask = (path, token) => fetch(path, {headers: {Authorization: "Bearer " + token}}), tokens = [%q, %q];`, first, second)

@@ -21,7 +21,7 @@ const consoleShop = `tables:
     key: [id]
 procedures:
   join:
-    params: {name: string, id: int, credit: int}
+    params: {name: string, id: int, credit: int, "quiet?": bool}
     steps:
       - insert: {table: people, row: {id: params.id, name: params.name, credit: params.credit}}
   charge:
@@ -60,6 +60,13 @@ func TestSlowTheConsoleExplainsTransactionsAndEditsSchemas(t *testing.T) {
 	readerFile := filepath.Join(t.TempDir(), "reader.token")
 	c.run("token", "create", "reader", "--role", "reader", "--out", readerFile)
 	c.explainsTransactions()
+	if code, out, errs := outcome(t, "tx", "shop", "buy", "who:=1", "totals:=[9]", "--id", "order-7", "--server", addresses(c.info), "--token-file", buyerFile); code != 1 {
+		t.Fatal(code, out, errs)
+	}
+	c.open("#/groups/shop/transact")
+	c.write("#owner", "buyer")
+	c.write("#transaction", "order-7\n")
+	c.sees(".problem", "no_credit")
 	c.runsOnce()
 	c.editsSchema(save)
 
@@ -129,6 +136,7 @@ func (c *securedConsole) runsOnce() {
 		window.fetch = async (path, options) => {
 			if (!path.endsWith("/transactions")) return real(path, options);
 			const n = sentIDs.push(options.headers["Idempotency-Key"]);
+			window.sentParams = Object.keys(JSON.parse(options.body).params);
 			window.couldTry ||= !document.querySelector("#try").disabled;
 			if (n === 2) return new Response("slow down", {status: 429});
 			const answer = await real(path, options);
@@ -148,6 +156,7 @@ func (c *securedConsole) runsOnce() {
 		c.sees("#edit", "Edit")
 	}
 	c.equals(`[sentIDs.length, new Set(sentIDs).size, couldTry]`, "3,1,false")
+	c.equals("sentParams", "name,id,credit")
 }
 
 const editorContent = `document.querySelector("#editor")?.shadowRoot.querySelector(".cm-content")`
@@ -167,7 +176,7 @@ func (c *securedConsole) review(text string) {
 func (c *securedConsole) editsSchema(save func(text string) (file string)) {
 	c.open("#/groups/shop/schema")
 	c.sees(".schema .card td", "→ people")
-	c.sees("summary", "join(name: string, id: int, credit: int)")
+	c.sees("summary", "join(name: string, id: int, credit: int, quiet")
 	c.equals(texts(`[aria-label="Columns of people"] th`), "id key|name|credit")
 	c.press("#edit")
 	c.waits("the editor", editorContent)
@@ -180,6 +189,12 @@ func (c *securedConsole) editsSchema(save func(text string) (file string)) {
 
 	c.review(strings.Replace(consoleShop, "{name: string, id: int,", "{id: int, name: string,", 1))
 	c.sees(".plan .warning", "Only the order")
+	c.evaluate("let a proxy fail", `const real = fetch;
+		window.fetch = async (to, how) => how.method === "PUT" ? (window.fetch = real, new Response("", {status: 502})) : real(to, how);
+		return true`)
+	c.press("#apply")
+	c.sees(".plan", "The change may have been applied")
+	c.press("#review")
 	c.press("#apply")
 	c.sees(".done", "Applied")
 

@@ -37,6 +37,7 @@ func TestSlowTablesInABrowser(t *testing.T) {
 	c.run("group", "create", "shop", "--copies", "3")
 	c.run("schema", "apply", "shop", c.tablesFile("shop.yaml", tablesSchema))
 	c.tablesAddRows()
+	c.tablesInterruptedImport()
 	c.tablesViews()
 	c.tablesExport()
 	c.tablesLongSearch()
@@ -119,6 +120,31 @@ func (c *securedConsole) tablesAddRows() {
 	c.tablesShow(texts(".rows tbody td"), "1|a|12345678901234567890.10|2026-04-03")
 }
 
+// tablesInterruptedImport stops after the first batch, continues, and gets no outcome of the second.
+func (c *securedConsole) tablesInterruptedImport() {
+	c.open("#/groups/shop/tables/pages/add")
+	c.sees("h2", "pages")
+	c.choosesCSV(`"id,text\n", ...Array.from({length: 1002}, (_, i) => (-1 - i) + ",x\n")`)
+	c.evaluate("disturb the import", `const real = fetch;
+		window.mend = () => window.fetch = real;
+		window.fetch = async (to, how) => {
+			if (!to.endsWith("/transactions")) return real(to, how);
+			if (JSON.parse(how.body).import.from > 0) throw new TypeError("lost");
+			document.querySelector("#stop").click();
+			return real(to, how);
+		};
+		return true`)
+	c.press("#add-rows")
+	c.sees("#outcome", "500 added, 0 updated, 0 skipped, 0 rejected. Not added: 502 rows from line 502 on.")
+	c.press("#continue")
+	c.sees("#outcome", "It is not known whether 500 rows in lines 502 to 1001 arrived. Continue finds out")
+	c.press("#give-up")
+	c.sees("#outcome", "arrived. Look for them in the table")
+	c.sees("#save-doubtful", "500 rows in doubt")
+	c.downloads("#save-rest", "id,text\n-1001,x\n-1002,x\n")
+	c.waits("the real connection", "mend()")
+}
+
 func (c *securedConsole) tablesViews() {
 	first := texts(".rows tbody tr:first-child td")
 	c.open("#/groups/shop/tables/customers")
@@ -127,6 +153,8 @@ func (c *securedConsole) tablesViews() {
 	c.tablesShow(first, "b|=Bob|null|0")
 	c.write("#filter-credit", "many\n")
 	c.sees(".problem", "credit: expected a number")
+	c.write("#filter-credit", "12,500\n")
+	c.sees(".problem", "credit: a comma can be read in two ways")
 	c.write("#filter-credit", ">=100\n")
 	c.press("th[data-column=name] button")
 	c.press("th[data-column=name] button")
@@ -173,6 +201,17 @@ func (c *securedConsole) tablesExport() {
 	c.write("#filter-credit", "2..3\n")
 	c.press("th[data-column=id] button")
 	export("csv", "id,credit,name,note\r\nm003,3,Max,\r\nm002,2,Max,\r\n")
+
+	c.evaluate("make the table endless", `const real = fetch;
+		window.mend = () => window.fetch = real;
+		window.fetch = async (to, how) => /query\?limit=2000/.test(to)
+			? Response.json({result: [{id: "a", credit: 0, name: "A", note: null}], next: "more", revision: 1}) : real(to, how);
+		return true`)
+	c.press("#export")
+	c.press("dialog .main")
+	c.sees("dialog .problem", "customers-incomplete.csv has 500 rows")
+	c.press("dialog [data-do=close]")
+	c.waits("the real table", "mend()")
 }
 
 // tablesLongSearch has rows so large that an answer holds only one.
@@ -192,8 +231,13 @@ func (c *securedConsole) tablesLongSearch() {
 // tablesExactEdit edits a row that has the largest key and a text with Windows line ends.
 func (c *securedConsole) tablesExactEdit() {
 	c.run("import", "shop", "serials", c.tablesFile("serials.jsonl", `{"id": "18446744073709551615", "text": "a\r\nb", "price": "1"}`+"\n"))
+	c.evaluate("shorten the feed", `const real = fetch;
+		window.fetch = async (to, how) => /changes.*from=0.*where=/.test(to)
+			? (window.fetch = real, Response.json({code: "compacted", revision: 5}, {status: 410})) : real(to, how);
+		return true`)
 	c.open(`#/groups/shop/tables/serials?row=["18446744073709551615"]`)
 	c.tablesShow(texts(".history b"), "Inserted")
+	c.sees(".panel", "reaches back only to revision 5")
 	c.press("#edit")
 	c.tablesPick("#edit-text", "a\nc")
 	c.tablesPick("#edit-price", "12,500")
@@ -216,6 +260,9 @@ func (c *securedConsole) tablesEdit() {
 	c.tablesShow("document.activeElement.id + ' ' + document.activeElement.value", "edit-credit 9007199254740995")
 	c.press("#close-row")
 	c.sees(".panel", "Save or cancel your edit first")
+	c.tablesPick("#table", "invoices")
+	c.tablesShow(`[location.hash.split("?")[0], document.querySelector("#table")?.value, document.querySelector("#edit-credit")?.value]`,
+		"#/groups/shop/tables/customers,customers,9007199254740995")
 	c.press("#save")
 	c.sees(".panel .problem", "Not saved: the row has changed")
 	c.audit("edit-row")
@@ -238,6 +285,7 @@ func (c *securedConsole) tablesReferences() {
 	c.press("#delete")
 	c.press("dialog .main")
 	c.sees("dialog .problem", "reference_violation")
+	c.equals(`document.querySelector("dialog").innerText.includes("steps[")`, "false")
 	c.press("dialog [data-do=close]")
 	c.press(".panel li a")
 	c.sees(".rows td", "12345678901234567890.10")

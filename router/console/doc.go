@@ -8,7 +8,8 @@
 //
 //	main.js       selects the page; polls the status every second and redraws
 //	api.js        requests, problem documents, signing in; submit.js sends until the outcome is known
-//	dom.js        creates elements and updates them in place; refresh.js has parts that poll
+//	caller.js     who is signed in; hides the actions that the caller's roles can't take
+//	dom.js        creates elements and updates them in place; parts.js has lists, and refresh.js polls
 //	dialog.js     confirmation and progress; actions.js has the changes to the cluster
 //	exact.js      JSON with 64-bit integers; values.js shows values, and cells.js reads them
 //	recent.js     throughput, latency and lag; happenings.js has the events, and charts.js draws
@@ -24,7 +25,7 @@
 //	interface.js  the reference of the HTTP API
 //	lib-*         libraries, which make console-libraries bundles from the folder libraries
 //
-// Each other page has a script of its name. roster.js has what nodes, sites and mirrors share.
+// Each other page has a script of its name.
 //
 // A redraw changes only what differs, so it keeps the focus, a selection and an open menu.
 //

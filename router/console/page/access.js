@@ -44,11 +44,11 @@ function mode({ enabled, caller, admins }) {
       " Anyone who reaches the cluster may do everything, with any token or none. Turn it on with ",
       h("code", null, "lockstep auth enable --out admin.token"), ".");
   }
-  const meanings = admins ? [] : caller?.roles.filter(r => builtIn(r.split("@")[0])) ?? [];
+  const meanings = admins ? [] : caller?.roles.map(r => r.split("@")).filter(([role]) => builtIn(role)) ?? [];
   return h("div", { class: "card" }, h("p", null, is("available", "Authentication is on."), " ",
     caller ? ["You are ", h("strong", null, caller.name), ", with ", tags(caller.roles),
       admins && link(["access", "rights"], { caller: caller.id }, "What may I do?")] : "You are not signed in."),
-  meanings.map(r => h("p", { class: "quiet" }, `${r} ${builtIn(r.split("@")[0])}.`)));
+  meanings.map(([role, group]) => h("p", { class: "quiet" }, `In ${group ?? "all groups"}, ${role} ${builtIn(role)}.`)));
 }
 
 function row(t, me) {
@@ -73,10 +73,17 @@ function createToken() {
   ask("Create a token", "Create", fields, async (_, form) => {
     const roles = [[form.get("role"), form.get("group")].filter(Boolean).join("@"), ...form.get("more").split(/[\s,]+/).filter(Boolean)];
     const made = await call("POST", "/v1/auth/tokens", { body: { name: form.get("name"), roles, expires: form.get("expires") } });
-    fields.replaceWith(secret(made));
+    if (dialog.open && fields.isConnected) fields.replaceWith(secret(made));
+    else reveal(made);
     return `The token of ${made.name} is created, with ${made.roles.join(", ")}.` + pending(made);
   });
   name.focus();
+}
+
+// reveal shows a token whose dialog was closed before the answer came. There is no second chance to see it.
+function reveal(made) {
+  if (dialog.open) dialog.addEventListener("close", () => reveal(made), { once: true });
+  else ask(`The token of ${made.name} is created`, null, secret(made));
 }
 
 // secret shows a new token, and takes it out of the page when the dialog closes.
@@ -88,7 +95,11 @@ function secret(made) {
     const copied = await navigator.clipboard?.writeText(made.token).then(() => true, () => false) || document.execCommand("copy");
     said.textContent = copied ? "Copied." : "The browser refused. The token is selected, so copy it with the keyboard.";
   });
-  dialog.addEventListener("close", () => text.remove(), { once: true });
+  dialog.addEventListener("close", function forget() {
+    if (dialog.open) return; // the event is that of an earlier dialog
+    text.remove();
+    dialog.removeEventListener("close", forget);
+  });
   return h("div", { class: "stack" }, h("p", null, h("strong", null, "Copy the token now."), " It is not shown again."), h("div", { class: "secret" }, text, copy), said,
     h("p", { class: "quiet" }, `${made.name} enters it to sign in to this console, or sets `, h("code", null, "LOCKSTEP_TOKEN"), " for the command line."));
 }

@@ -50,17 +50,6 @@ offer({
     return `The policy ${policy} is deleted.`;
   }),
 
-  pause: ({ group, topic, name }) => ask(`Pause ${name}?`, "Pause", [h("p", null, `It gets no messages of ${topic} until you resume it. They wait in the topic.`)], async () => {
-    await call("POST", path("groups", group, "topics", topic, "consumers", name, "pause"), { body: {} });
-    return `${name} is paused.`;
-  }),
-
-  resume: ({ group, topic, name, url }) => ask(`Resume ${name}?`, "Resume", [h("p", null, `It gets the waiting messages of ${topic}.`),
-    url && h("p", { class: "warning" }, "They are posted to ", h("code", null, url), ". In a forked or restored group, the receiver may have got them before.")], async () => {
-    await call("POST", path("groups", group, "topics", topic, "consumers", name, "resume"), { body: {} });
-    return `${name} is resumed.`;
-  }),
-
   pauseTimers: ({ group, name }) => ask(`Pause ${name ?? "all timers of " + group}?`, "Pause", [
     h("p", null, name ? "It doesn't run until you resume it." : "No schedule or delayed call runs until you resume them. Rows still expire."),
   ], async () => {
@@ -89,17 +78,6 @@ offer({
   retryCall: ({ group, name }) => ask(`Retry ${name}?`, "Retry", [h("p", null, "Its attempts have changed nothing. It keeps its params.")], async () => {
     await call("POST", path("groups", group, "later", name, "retry"), { body: {} });
     return `${name} gets new attempts.`;
-  }),
-
-  redrive: ({ group, topic, name, dead }) => ask(`Redrive the dead letters of ${name}?`, "Redrive", [h("p", null, "This consumer gets them again, with the same ids. Other consumers don't.")], async tell => {
-    let sent = 0;
-    for (let more = true; more && sent < Number(dead);) { // messages that die again must not keep this going
-      const done = await call("POST", path("groups", group, "topics", topic, "consumers", name, "redrive"), { body: {} });
-      sent += done.count;
-      more = done.more;
-      tell(`Redriving: ${number(sent)} so far`, sent / dead);
-    }
-    return `${name} gets ${plural(sent, "message")} again.`;
   }),
 
   backup: ({ group }) => ask(`Back up ${group} now?`, "Back up", [h("p", null, "The node with the backup task creates it. Transactions continue.")], async tell => {
@@ -134,7 +112,7 @@ offer({
       h("p", { class: "quiet" }, "Check the new group, then point your applications to it. Or delete the old group and restore under its name."),
     ]);
   },
-});
+}, "operate");
 
 // reversal returns a warning if a policy would move the primary away from a node. It compares
 // scores, because the policy's choice is the current holder until the hold time has passed.

@@ -105,5 +105,11 @@ const readers = {
  */
 export const readValue = (type, text, reading) => readers[type](type === "string" ? text : text.trim(), reading);
 
+/** readTyped is readValue for what a person has typed. Unlike a file, that has no other cells which show what a comma means. @param {string} type @param {string} text */
+export function readTyped(type, text) {
+  if (/int$|double|decimal/.test(type) && text.includes(",")) fail("a comma can be read in two ways; write " + (type.endsWith("int") ? "only digits" : "1234.5"));
+  return readValue(type, text);
+}
+
 /** isFormula reports whether an export protects the text from spreadsheets with a '. @type {(text: string) => boolean} */
 export const isFormula = text => /^'*([\t\r]|[ \t\r\n\f]*[-=+@])/.test(text);

@@ -69,7 +69,8 @@ export function addRows(table) {
     outcome.replaceChildren();
     preview.replaceChildren(h("div", { class: "stack" }, sample(read), errors(read.rejected, "can't be read and will be left out"),
       obstacle ? h("p", { class: "problem", role: "alert" }, obstacle)
-        : h("div", { class: "buttons" }, button({ id: "add-rows", class: "main" }, `Add ${plural(read.rows.length, "row")}`, () => start(false)), button({ id: "check" }, "Check only", () => start(true)))));
+        : h("div", { class: "buttons start" }, button({ id: "add-rows", class: "main" }, "Add the rows", () => start(false)), button({ id: "check" }, "Check only", () => start(true)),
+          h("small", null, `${plural(read.rows.length, "row")} can be read. The group rejects those that break its rules.`))));
   }
 
   form.addEventListener("change", e => e.target === file || e.target === encoding ? load() : parsed && review());
@@ -153,14 +154,16 @@ async function follow(job, context) {
   const open = job.at < read.rows.length, said = statement(job, context), finish = () => {
     form.disabled = false;
     for (const b of outcome.querySelectorAll("#continue, #give-up")) b.remove();
+    said.querySelector("#advice")?.replaceChildren("Look for them in the table before you add them again.");
     end();
     said.focus();
   };
-  const rejected = [...read.rejected, ...job.rejected], rest = byLine([...rejected, ...job.unsent()]), { header, name } = context.parsed;
-  const save = () => download(name.replace(/\.\w+$/, "") + "-not-added.csv", "text/csv", [header, ...rest.map(r => r.record)].map(r => r.raw.replace(/[^\r\n]$/, "$&\n")));
+  const rejected = [...read.rejected, ...job.rejected], { header, name } = context.parsed;
+  const saving = (id, rows, fate) => rows.length > 0 && button({ id }, `Download ${plural(rows.length, "row")} ${fate}`, () =>
+    download(`${name.replace(/\.\w+$/, "")}-${fate.replace(" ", "-")}.csv`, "text/csv", [header, ...byLine(rows).map(r => r.record)].map(r => r.raw.replace(/[^\r\n]$/, "$&\n"))));
   outcome.replaceChildren(h("div", { class: "stack" }, said, problem && refusal(problem), errors(rejected, context.dry ? "would be rejected" : "rejected"), h("div", { class: "buttons" },
     open && [button({ id: "continue", class: "main" }, "Continue", () => follow(job, context)), button({ id: "give-up" }, "Leave it at that", finish)],
-    !context.dry && rest.length > 0 && button({ id: "save-rest" }, `Download ${plural(rest.length, "row")} not added`, save))));
+    !context.dry && [saving("save-rest", [...rejected, ...job.unsent()], "not added"), saving("save-doubtful", job.batch?.sent ?? [], "in doubt")])));
   if (open) said.focus();
   else finish();
 }
@@ -172,6 +175,7 @@ function statement(job, { read, dry }) {
   return h("p", { class: rejected || unsent.length || doubtful.length ? "warning" : "done", role: "status", tabindex: -1 },
     dry ? `No row was written. The result would be: ${counts} Each batch is checked alone, so a key that the file repeats may be missed.` : counts,
     doubtful.length > 0 && (dry ? ` ${plural(doubtful.length, "row")} got no answer.`
-      : ` It is not known whether ${plural(doubtful.length, "row")} in lines ${line(doubtful[0])} to ${line(doubtful.at(-1))} arrived. Continue finds out, and adds nothing twice.`),
+      : [` It is not known whether ${plural(doubtful.length, "row")} in lines ${line(doubtful[0])} to ${line(doubtful.at(-1))} arrived. `,
+        h("span", { id: "advice" }, "Continue finds out, and adds nothing twice.")]),
     unsent.length > 0 && ` Not ${dry ? "checked" : "added"}: ${plural(unsent.length, "row")} from line ${line(unsent[0])} on.`);
 }

@@ -127,7 +127,7 @@ export function button(attributes, words, pressed) {
 
 export function choice(id, label, names, chosen, go) {
   const select = h("select", null, names.map(n => h("option", { selected: n === chosen }, n)));
-  select.addEventListener("change", () => go(select.value));
+  select.addEventListener("change", () => go(select.value, select));
   return field(id, label, "", select);
 }
 

@@ -145,4 +145,6 @@ const cancelUpload = ({ group, name, topic: id, owner }) => ask(`Cancel the uplo
     return status === "absent" ? "The upload had already ended." : "The upload is cancelled.";
   });
 
-offer({ uploadFiles, saveFile, deleteFile, cancelUpload });
+offer({ saveFile });
+offer({ uploadFiles, deleteFile }, "write");
+offer({ cancelUpload }, "change");

@@ -1,6 +1,6 @@
 // Reads the filter of a column, such as ">= 100", into conditions.
 
-import { readValue, Unreadable } from "./cells.js";
+import { readTyped, Unreadable } from "./cells.js";
 import { write } from "./exact.js";
 
 /** @typedef {{column: string, op: string, value: unknown}} Condition op is a comparison of the language, or "contains" */
@@ -28,7 +28,7 @@ function unquoted(text) {
 }
 
 function compare({ name, type }, op, text) {
-  const value = readValue(type, text), is = (op, value) => ({ column: name, op, value });
+  const value = readTyped(type, text), is = (op, value) => ({ column: name, op, value });
   if (type !== "timestamp" || text.includes(":")) return [is(op, value)];
   if (op === "!=") throw new Unreadable("!= needs a time as well as a day");
   const next = new Date(Date.parse(value) + dayMs).toISOString(); // a day stands for all of its times

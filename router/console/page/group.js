@@ -31,6 +31,7 @@ export function group(page, [name, part = "", ...rest], state) {
   const inner = open(body, name, rest, state);
   return {
     title: `${name}: ${title}`,
+    objects: () => inner?.objects?.(),
     leave: () => inner?.leave?.(),
     draw(status) {
       const g = status.groups.find(g => g.name === name);
@@ -44,7 +45,7 @@ export function group(page, [name, part = "", ...rest], state) {
 function copies(body, name) {
   const wrong = h("div"), list = h("section"), tasks = h("section"), log = h("section"), check = h("div", { role: "status" });
   const plots = charts([{ title: "Transactions per second", least: 10 }, { title: "Revisions behind", least: 100 }]);
-  const verify = h("button", null, "Compare the copies");
+  const verify = h("button", { "data-needs": "operate" }, "Compare the copies");
   verify.addEventListener("click", () => busy(verify, check, async () => {
     const r = await call("POST", path("groups", name, "verify"), { body: {} });
     const failed = r.partitions.filter(p => p.error);

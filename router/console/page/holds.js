@@ -52,4 +52,4 @@ offer({
     await call("POST", path("groups", group, "holds", id, "abort") + query({ owner }), { body: {} });
     return `${id} is aborted.`;
   }),
-});
+}, "operate");

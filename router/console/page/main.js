@@ -1,7 +1,8 @@
 // Selects the page, polls the status every second, and redraws the page with it.
 
 import { call, signOut, token, wantsToken } from "./api.js";
-import { h, fill, clock } from "./dom.js";
+import { askCaller, lacks, signedIn } from "./caller.js";
+import { h, fill, clock, settings } from "./dom.js";
 import { offer } from "./dialog.js";
 import "./actions.js";
 import * as recent from "./recent.js";
@@ -20,7 +21,7 @@ import { http } from "./interface.js";
 const second = 1000;
 const main = document.getElementById("main");
 const state = { status: null, sites: null, heard: null, problem: null };
-let shown = null; // the page: {title, draw(status), leave()}
+let shown = null; // the page: {title, draw(status), objects(), leave()}; objects is true if leaving would lose an edit
 let pulses = 0;
 
 const places = { "": overview, groups: group, nodes, tasks, policies, sites, mirrors, backups, access, audit, http };
@@ -51,12 +52,13 @@ function plain(segment) {
 }
 
 function draw() {
-  const [place] = segments();
+  const [place, name] = segments(), about = place === "groups" ? name : place === "tasks" && settings().get("group");
   const link = (to, name) => h("a", { href: "#/" + to, "aria-current": place === to && "page" }, name);
   fill(document.getElementById("nav"), Object.entries(listed).map(([to, name]) => link(to, name)));
-  fill(document.getElementById("who"), state.status && !state.problem && h("span", { class: "node" }, "answered by ", state.status.node),
+  fill(document.getElementById("who"), state.status && !state.problem && h("span", { class: "node" }, "answered by ", state.status.node), signedIn(about),
     (token() || wantsToken()) && h("button", { class: "small", "data-do": "sign" }, token() ? "Sign out" : "Sign in"));
   fill(document.getElementById("lost"), state.problem && lost());
+  main.dataset.lacks = lacks(about).join(" ");
   main.hidden = !state.status && needsToken() && !["access", "audit", "http", "groups"].includes(place); // these work without the status
   if (state.status) shown.draw?.(state.problem ? outdated(state.status) : { ...state.status, sites: state.sites });
 }
@@ -101,13 +103,14 @@ async function pulse() {
     state.heard = Date.now();
     state.problem = starting(state.status) ? { code: "starting", detail: "This node has not heard from the other nodes yet." } : null;
     recent.note(state.status);
-    if (!document.hidden && pulses++ % 2 === 0) askSites();
+    if (!document.hidden && pulses % 2 === 0) askSites();
   } catch (refused) {
     if (!refused.problem) throw refused;
     state.problem = refused.problem;
     recent.missed();
   } finally {
     setTimeout(pulse, document.hidden ? 10 * second : second); // first, so that a fault in drawing can't end the polling
+    if (pulses++ % 5 === 0 && !wantsToken()) askCaller().then(draw);
     draw();
   }
 }
@@ -117,7 +120,9 @@ document.querySelector(".skip").addEventListener("click", e => {
   e.preventDefault(); // the address names pages, not places in them
   main.focus();
 });
-addEventListener("hashchange", () => {
+addEventListener("beforeunload", e => shown.objects?.() && e.preventDefault());
+addEventListener("hashchange", e => {
+  if (shown.objects?.()) return history.pushState(null, "", e.oldURL);
   go();
   scrollTo(0, 0);
   main.querySelector("h1")?.focus(); // screen readers announce the new page

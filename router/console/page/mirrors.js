@@ -106,4 +106,4 @@ offer({
     const rows = report?.tables.reduce((sum, t) => sum + t.rows, 0);
     return report && `All rows are equal at revision ${number(report.revision)}: ${plural(rows, "row")} in ${plural(report.tables.length, "table")}.`;
   }),
-});
+}, "operate");

@@ -1,7 +1,7 @@
 // Why a transaction aborted, and the outcome of an earlier one by its id.
 
 import { call, path } from "./api.js";
-import { h, number, clock, to } from "./dom.js";
+import { h, clock, number, query, to } from "./dom.js";
 import { named, result } from "./results.js";
 import { inWords, parts, stepAt } from "./steps.js";
 
@@ -54,16 +54,16 @@ function aborted(schema, group, found, when) {
     h("p", { class: "quiet" }, "An outcome doesn't record the procedure or its params. A dry run with the same params shows the values as they are now."));
 }
 
-/** lookUp shows the recorded outcome of a transaction. @param {object} schema @param {string} group @param {string} id @returns {Promise<any>} */
-export async function lookUp(schema, group, id) {
+/** lookUp shows the recorded outcome of a transaction. @param {object} schema @param {string} group @param {{id: string, owner: string}} wanted @returns {Promise<any>} */
+export async function lookUp(schema, group, { id, owner }) {
   let found;
   try {
-    found = await call("GET", path("groups", group, "transactions", id));
+    found = await call("GET", path("groups", group, "transactions", id) + query({ owner }));
   } catch (refused) {
     if (refused.problem?.code !== "unknown_transaction") throw refused;
     return h("div", { class: "warning stack" }, h("p", null, h("strong", null, "No outcome is recorded for "), h("code", null, id), "."),
       h("p", null, "It may still be on its way, or be too old, or belong to another group. ",
-        "An id belongs to the caller that sent it, so sign in with that caller's token."));
+        "An id belongs to the caller that sent it. An admin of the group can enter that caller's name."));
   }
   const when = h("p", { class: "quiet" }, "Id ", h("code", null, found.id), found.revision > 0 && `, revision ${number(found.revision)}`, found.time && [", at ", clock(found.time)],
     found.part !== undefined && `, in part ${found.part}`);

@@ -2,7 +2,7 @@
 
 import { call, path } from "./api.js";
 import { write } from "./exact.js";
-import { h, fill, number, is, busy } from "./dom.js";
+import { h, fill, busy, field, is, number } from "./dom.js";
 import { act } from "./dialog.js";
 
 const example = name => `policy: ${name}
@@ -20,7 +20,8 @@ export function policies(page, [name], state) {
 }
 
 function list(page, state) {
-  const place = h("div"), create = h("form", { class: "row" }, h("div", { class: "field" }, h("label", { for: "new" }, "New policy"), h("input", { id: "new", required: true, autocomplete: "off", placeholder: "name" })), h("button", null, "Create"));
+  const place = h("div"), create = h("form", { class: "row", "data-needs": "operate" },
+    field("new", "New policy", "", h("input", { required: true, autocomplete: "off", placeholder: "name" })), h("button", null, "Create"));
   create.addEventListener("submit", e => {
     e.preventDefault();
     location.hash = "#/policies/" + encodeURIComponent(create.querySelector("input").value.trim());
@@ -40,7 +41,8 @@ function list(page, state) {
 
 function editor(page, name, state) {
   const text = h("textarea", { id: "policy", rows: 16, spellcheck: "false" }), place = h("div", { class: "stack", role: "status" });
-  const check = h("button", { type: "button" }, "Check"), apply = h("button", { class: "main" }, "Apply"), remove = act("delete", "Delete …", "", { policy: name }, null);
+  const check = h("button", { type: "button" }, "Check"), apply = h("button", { class: "main", "data-needs": "operate" }, "Apply");
+  const remove = act("delete", "Delete …", "", { policy: name }, null);
   const form = h("form", { class: "stack" }, h("div", { class: "field" }, h("label", { for: "policy" }, "Document", h("small", null, "YAML")), text), h("div", { class: "buttons" }, apply, check, remove), place);
   let version = null, loaded;
   const put = dry => call("PUT", path("policies", name) + (dry ? "?dry_run=true" : ""), { body: text.value, type: "application/yaml", headers: !dry && version ? { "If-Match": `"${version}"` } : {} });

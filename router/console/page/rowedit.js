@@ -1,7 +1,7 @@
 // Changes and deletes a row, but only if it is still as the user has seen it.
 
 import { failure, Refused } from "./api.js";
-import { readValue, Unreadable } from "./cells.js";
+import { readTyped, Unreadable } from "./cells.js";
 import { ask } from "./dialog.js";
 import { h, fill, field, number, refusal } from "./dom.js";
 import { write } from "./exact.js";
@@ -17,10 +17,12 @@ function guarded(table, row, step, result) {
 
 const conflicts = problem => problem.code === "conflict" && problem.step === "steps[0]";
 
+// The user has never seen the steps of that transaction.
+const withoutStep = problem => ({ ...problem, step: undefined });
+
 // edited reads what the user has typed over a value.
 function edited(type, text, old) {
-  if (/int$|double|decimal/.test(type) && text.includes(",")) throw new Unreadable("a comma can be read in two ways; write " + (type.endsWith("int") ? "only digits" : "1234.5"));
-  if (type !== "string" || !old?.includes("\r")) return readValue(type, text);
+  if (type !== "string" || !old?.includes("\r")) return readTyped(type, text);
   // A textarea turns every line end into \n.
   if (/[\r\n]/.test(old.replaceAll("\r\n", ""))) throw new Unreadable("this form would change the text's line ends; use a transaction");
   return text.replaceAll("\n", "\r\n");
@@ -88,7 +90,7 @@ export function rowEditor(table, row, changed, end) {
   function failed(problem) {
     if (!pending?.unknown) pending = null;
     fill(result, pending ? h("p", { class: "warning", role: "alert" }, `It is not known whether the edit was saved. Send it again: with its id ${pending.id}, it runs only once.`)
-      : conflicts(problem) ? h("p", { class: "problem", role: "alert" }, "Not saved: the row has changed since you began to edit it.") : refusal(problem));
+      : conflicts(problem) ? h("p", { class: "problem", role: "alert" }, "Not saved: the row has changed since you began to edit it.") : refusal(withoutStep(problem)));
     inputs.disabled = Boolean(pending);
     save.textContent = pending ? "Send again" : "Save";
     warn();
@@ -135,9 +137,10 @@ export function deleteRow(table, row, referrers, changed) {
     try {
       return `Deleted at revision ${number((await pending.send()).revision)}.`;
     } catch (refused) {
+      if (!refused.problem) throw refused;
       const say = (title, detail) => new Refused({ title, code: refused.problem.code, detail }, refused.status);
       if (pending.unknown) throw say("It is not known whether the row was deleted", `Press Delete again: with its id ${pending.id}, it runs only once.`);
-      throw refused.problem && conflicts(refused.problem) ? say("Not deleted", "The row has changed meanwhile. Close this and look at it again.") : refused;
+      throw conflicts(refused.problem) ? say("Not deleted", "The row has changed meanwhile. Close this and look at it again.") : new Refused(withoutStep(refused.problem), refused.status);
     } finally {
       changed();
     }

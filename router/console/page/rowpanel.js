@@ -18,7 +18,7 @@ export function rowPanel(all, table, text, { close, changed }) {
   const title = h("h2", { id: "row-title", tabindex: -1 }), notice = h("div", { role: "status" }), values = h("div", { class: "stack" }), form = h("div");
   const links = h("div", { class: "stack" }), past = h("div", { class: "stack" }), left = new AbortController();
   const referrers = all.flatMap(from => from.references.filter(r => r.table === table.name).map(reference => ({ from, reference })));
-  const edit = button({ id: "edit", class: "small" }, "Edit", begin), actions = h("div", { class: "buttons", hidden: true }, edit,
+  const edit = button({ id: "edit", class: "small" }, "Edit", begin), actions = h("div", { class: "buttons", hidden: true, "data-needs": "write" }, edit,
     button({ id: "delete", class: "small" }, "Delete …", () => deleteRow(table, row, referrers, changed)));
   const element = h("section", { class: "card stack panel", "aria-labelledby": "row-title" },
     h("div", { class: "line" }, title, button({ id: "close-row", class: "small" }, "Close", close)), notice, values, form, actions, links, past);

@@ -22,7 +22,7 @@ export function schema(body, group, [part]) {
     }, refused => {
       failed = refused.problem?.retryable;
       if (refused.problem?.code !== "not_found") throw refused;
-      return h("p", { class: "card empty" }, "The group has no schema yet. ", h("a", { href: to("groups", group, "schema", "edit") }, "Write one"));
+      return h("p", { class: "card empty" }, "The group has no schema yet. ", h("a", { "data-needs": "administer", href: to("groups", group, "schema", "edit") }, "Write one"));
     }));
     loading = false;
   };
@@ -44,7 +44,7 @@ function whole(group, document) {
   const section = (title, ...content) => h("section", null, h("h2", null, title), content);
   return [
     h("div", { class: "head" }, h("span", { class: "quiet" }, `Language ${derived.language}`), hasDraft(group) && tag("You have an edit that is not applied", "warn"),
-      h("a", { class: "button end", id: "edit", href: editor }, hasDraft(group) ? "Continue editing" : "Edit")),
+      h("a", { class: "button end", id: "edit", "data-needs": "administer", href: editor }, hasDraft(group) ? "Continue editing" : "Edit")),
     section("Tables", Object.keys(tables).length ? h("div", { class: "cards" }, Object.entries(tables).map(([name, t]) => table(group, name, t, links)))
       : h("p", { class: "card empty" }, "The schema has no tables.")),
     links.length > 0 && section("References", grid(["From", "To", "When the target is deleted"], links.map(r => [
@@ -87,7 +87,7 @@ function table(group, name, t, links) {
 }
 
 const editLink = (group, section, name) => h("a", {
-  class: "quiet", href: to("groups", group, "schema", "edit") + "?" + new URLSearchParams({ at: `/${section}/${name}` }), "aria-label": "Edit " + name,
+  class: "quiet", "data-needs": "administer", href: to("groups", group, "schema", "edit") + "?" + new URLSearchParams({ at: `/${section}/${name}` }), "aria-label": "Edit " + name,
 }, "Edit");
 
 function procedure(group, name, document) {

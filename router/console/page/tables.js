@@ -39,6 +39,7 @@ export function tables(body, group, [wanted, part], state) {
       // Reading rows needs no right to the status.
       shown?.doubt(status.outdated ? state.problem.code !== "forbidden" : ["no_primary", "no_quorum", "held"].includes(g.status));
     },
+    objects: () => shown?.objects(),
     leave() {
       left = true;
       clearTimeout(timer);
@@ -67,8 +68,11 @@ function toolbar(all, table, exported) {
   const help = h("dl", { class: "card facts syntax", hidden: true }, syntax.map(([text, means]) => [h("dt", null, h("code", null, text)), h("dd", null, means)]));
   explain.addEventListener("click", () => explain.setAttribute("aria-expanded", !help.toggleAttribute("hidden")));
   save.addEventListener("click", exported);
-  return [h("div", { class: "row" }, choice("table", "Table", all.map(t => t.name), table.name, name => { location.hash = to("groups", table.group, "tables", name); }),
-    h("div", { class: "buttons tools" }, explain, h("a", { class: "button", id: "add", href: addressOf(table, {}) + "/add" }, "Add rows from CSV"), save)), help];
+  return [h("div", { class: "row" }, choice("table", "Table", all.map(t => t.name), table.name, (name, select) => {
+    select.value = table.name; // an unsaved edit may keep this page open
+    location.hash = to("groups", table.group, "tables", name);
+  }),
+    h("div", { class: "buttons tools" }, explain, h("a", { class: "button", id: "add", "data-needs": "write", href: addressOf(table, {}) + "/add" }, "Add rows from CSV"), save)), help];
 }
 
 // browse shows a table. Changes of its settings keep the page, and with it the focus and an edit in progress.
@@ -169,6 +173,7 @@ function browse(body, all, table, reload) {
   show();
   return {
     editing: () => panel?.editing(),
+    objects: () => panel?.objects(),
     doubt(doubted) {
       if (doubted === now.doubted) return;
       now.doubted = doubted;

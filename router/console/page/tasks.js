@@ -70,7 +70,7 @@ function table(title, tasks, state, empty) {
   const distinct = marks => [...new Map(marks.map(m => [m.textContent, [m, " "]])).values()];
   const row = t => [link(["tasks", t.task], { group: t.group }, t.task), link(["groups", t.group], {}, t.group), slots(t).map(s => s.holder || "nobody").join(", "),
     distinct(slots(t).map(s => condition(t, s, state))), t.holder && t.since && moment(t.since), ...versioned ? [version(t)] : []];
-  return titled(title, null, listing(["Task", "Group", "Holder", "State", "Since", ...versioned ? ["Version"] : []], tasks.slice(0, listed).map(row), empty),
+  return titled(title, null, listing(["Task", "Group", "Holder", "State", "Held since", ...versioned ? ["Version"] : []], tasks.slice(0, listed).map(row), empty),
     tasks.length > listed && h("p", { class: "quiet" }, `These are ${listed} of ${plural(tasks.length, "task")}. The filter finds the others.`));
 }
 
@@ -94,13 +94,13 @@ function one(page, name, group, state) {
 
 function summary(t, state) {
   const report = e => e && [e.detail && h("div", null, e.detail),
-    h("small", null, [e.health, e.restarts && plural(e.restarts, "restart"), e.exit && "last ended: " + e.exit].filter(Boolean).join(", "))];
+    h("small", null, [e.health, e.restarts && plural(e.restarts, "restart"), e.exit && `its previous process ended with “${e.exit}”`].filter(Boolean).join(", "))];
   return [
     h("div", { class: "head" }, h("span", null, "In the group ", link(["groups", t.group], {}, t.group),
-      t.deployed && [", version ", h("code", null, short(t.deployed))]), rollbackButton(t)),
+      t.deployed && [", with version ", h("code", null, short(t.deployed))]), rollbackButton(t)),
     t.stale && h("p", { class: "warning" }, "No majority of the group could confirm this. It may be out of date."),
     t.rollout && rollout(t),
-    listing(["Holder", "State", "Since", "Why here"], slots(t).map(s => [s.holder || "nobody", [condition(t, s, state), " ", report(s.execution)],
+    listing(["Holder", "State", "Held since", "Why here"], slots(t).map(s => [s.holder || "nobody", [condition(t, s, state), " ", report(s.execution)],
       s.since && moment(s.since), s.why ?? s.reason])),
   ];
 }

@@ -3,7 +3,7 @@
 import { ahead, call, path } from "./api.js";
 import { h, binarySize, busy, clock, grid, is, number, plural, refusal, span } from "./dom.js";
 import { read, write } from "./exact.js";
-import { act } from "./dialog.js";
+import { act, ask, offer } from "./dialog.js";
 import { link, listing } from "./parts.js";
 import { get, refreshing } from "./refresh.js";
 
@@ -83,3 +83,27 @@ function valueOf(message) {
   const text = write(message.value);
   return [h("code", { class: "value" }, text.slice(0, longest)), text.length > longest && h("small", null, ` … and ${plural(text.length - longest, "more character")}`)];
 }
+
+offer({
+  pause: ({ group, topic, name }) => ask(`Pause ${name}?`, "Pause", [h("p", null, `It gets no messages of ${topic} until you resume it. They wait in the topic.`)], async () => {
+    await call("POST", path("groups", group, "topics", topic, "consumers", name, "pause"), { body: {} });
+    return `${name} is paused.`;
+  }),
+
+  resume: ({ group, topic, name, url }) => ask(`Resume ${name}?`, "Resume", [h("p", null, `It gets the waiting messages of ${topic}.`),
+    url && h("p", { class: "warning" }, "They are posted to ", h("code", null, url), ". In a forked or restored group, the receiver may have got them before.")], async () => {
+    await call("POST", path("groups", group, "topics", topic, "consumers", name, "resume"), { body: {} });
+    return `${name} is resumed.`;
+  }),
+
+  redrive: ({ group, topic, name, dead }) => ask(`Redrive the dead letters of ${name}?`, "Redrive", [h("p", null, "This consumer gets them again, with the same ids. Other consumers don't.")], async tell => {
+    let sent = 0;
+    for (let more = true; more && sent < Number(dead);) { // messages that die again must not keep this going
+      const done = await call("POST", path("groups", group, "topics", topic, "consumers", name, "redrive"), { body: {} });
+      sent += done.count;
+      more = done.more;
+      tell(`Redriving: ${number(sent)} so far`, sent / dead);
+    }
+    return `${name} gets ${plural(sent, "message")} again.`;
+  }),
+}, "change");

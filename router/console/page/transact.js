@@ -55,11 +55,13 @@ const stepsCard = ({ list }, ...notes) => h("section", { class: "card stack" }, 
 // finder looks up a transaction. Its id is kept in the address, so that it can be passed on.
 function finder(group, place) {
   const input = h("input", { required: true, autocomplete: "off", spellcheck: "false", value: settings().get("id") }), find = h("button", { id: "find" }, "Look up");
-  const form = h("form", { class: "stack card" }, field("transaction", "An earlier transaction", "its id", input), h("div", { class: "buttons" }, find));
-  const show = () => busy(null, place, async () => lookUp(await readable(group), group, input.value.trim()));
+  const owner = h("input", { autocomplete: "off", spellcheck: "false", value: settings().get("owner") }), wanted = () => ({ id: input.value.trim(), owner: owner.value.trim() });
+  const form = h("form", { class: "stack card" }, field("transaction", "An earlier transaction", "its id", input),
+    h("div", { "data-needs": "administer" }, field("owner", "Sent by", "a token's name, unless you sent it", owner)), h("div", { class: "buttons" }, find));
+  const show = () => busy(null, place, async () => lookUp(await readable(group), group, wanted()));
   form.addEventListener("submit", e => {
     e.preventDefault();
-    history.replaceState(null, "", location.hash.split("?")[0] + "?" + new URLSearchParams({ id: input.value.trim() }));
+    history.replaceState(null, "", location.hash.split("?")[0] + "?" + new URLSearchParams(Object.entries(wanted()).filter(([, value]) => value)));
     show().then(() => reveal(place));
   });
   if (input.value) show();
@@ -73,7 +75,7 @@ function procedureForm({ group, name, schema }, names, place) {
   const { params: types = {}, reads_only: reads } = schema.derived.procedures[name];
   const order = new Set([...Object.keys(schema.procedures[name].params ?? {}).map(p => p.replace(/\?$/, "")), ...Object.keys(types)]);
   const inputs = [...order].filter(p => Object.hasOwn(types, p)).map(p => param(p, types[p]));
-  const dry = h("button", { id: "try" }, "Dry run"), run = h("button", { id: "run", class: "main" }, reads ? "Query" : "Run");
+  const dry = h("button", { id: "try" }, "Dry run"), run = h("button", { id: "run", class: "main", "data-needs": !reads && "write" }, reads ? "Query" : "Run");
   const form = h("form", { class: "stack card" }, choice("procedure", "Procedure", names, name, n => { location.hash = to("groups", group, "transact", n); }),
     inputs.map(i => i.element), h("div", { class: "buttons" }, reads ? [run, dry] : [dry, run]), // Enter presses the first, which never writes
     !reads && h("small", null, "Enter starts a dry run."));

@@ -20,7 +20,7 @@ export function cell(v, type) {
 export function param(name, type) {
   const optional = type.endsWith("?"), plain = type.replace("?", "");
   const made = {
-    bool: () => h("input", { type: "checkbox" }),
+    bool: () => optional ? h("select", null, h("option", { value: "" }, "left out"), h("option", null, "true"), h("option", null, "false")) : h("input", { type: "checkbox" }),
     int: () => h("input", { inputmode: "numeric", placeholder: "0" }), uint: () => h("input", { inputmode: "numeric", placeholder: "0" }), double: () => h("input", { inputmode: "decimal", placeholder: "0.0" }),
     decimal: () => h("input", { inputmode: "decimal", placeholder: "0.00" }), date: () => h("input", { placeholder: new Date().toISOString().slice(0, 10) }),
     string: () => h("input"), bytes: () => h("input", { placeholder: "base64" }), timestamp: () => h("input", { placeholder: new Date().toISOString() }), duration: () => h("input", { placeholder: "1m30s" }),
@@ -29,8 +29,9 @@ export function param(name, type) {
   input.autocomplete = "off";
   input.spellcheck = false;
   const value = () => {
-    if (plain === "bool") return input.checked;
+    if (type === "bool") return input.checked;
     if (input.value === "" && (optional || plain !== "string")) return undefined;
+    if (plain === "bool") return input.value === "true";
     if (plain === "double" && Number.isFinite(Number(input.value))) return Number(input.value);
     if (made) return input.value;
     try {

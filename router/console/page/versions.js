@@ -21,10 +21,10 @@ const share = t => (t.rollout.passed?.length ?? 0) / (t.holders?.length || 1) ||
 export const rollbackButton = t => t.deployed && (t.rollout?.status !== "running" || t.rollout.from) && t.rollout?.status !== "returning"
   && act("rollBack", "Roll back …", "", { group: t.group, name: t.task }, "end");
 
-/** rollout shows the last rollout, unless that went well. @param {object} t a task */
+/** rollout shows the last rollout. @param {object} t a task */
 export function rollout(t) {
   const r = t.rollout;
-  if (r.status === "done") return null;
+  if (r.status === "done") return r.from && h("p", { id: "rollout", class: "quiet" }, "It replaced version ", version(r.from), " at ", clock(r.ended), ".");
   if (r.status === "running") {
     return h("div", { class: "card stack" },
       h("p", null, h("strong", null, "Rolling out "), version(r.to), r.from && [" in place of ", version(r.from)], ", since ", clock(r.started), ". ",
@@ -76,7 +76,7 @@ async function rollBack({ group, name, topic: id }) {
 function confirm(task, target, present, definition) {
   const name = task.task, stops = target.status === "current";
   ask(`Roll ${name} back to ${short(target.id)}?`, "Roll back", [
-    h("p", null, "That version was last deployed at ", clock(target.stored), ". It comes back with its program and all its settings."),
+    h("p", null, "That version is the one that was deployed at ", clock(target.stored), ". It comes back with its program and all its settings."),
     present && present !== target && h("div", { class: "card" }, changes(present.definition, target.definition)),
     target.status === "failed" && h("p", { class: "warning" }, "This version has failed before."),
     h("p", null, stops ? "This stops the rollout. Holders that still run this version don't restart."
@@ -115,4 +115,4 @@ function verdict(t, id, replaces) {
   throw failure("The task has changed", "changed", "Somebody deployed another version before this one had passed.");
 }
 
-offer({ rollBack });
+offer({ rollBack }, "administer");
