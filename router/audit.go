@@ -59,6 +59,8 @@ func (s *Server) record(rq *Request, do func(*Request) *api.Problem) *api.Proble
 	p := do(rq)
 	if a.Status = rq.HTTP.Response.StatusCode(); p != nil {
 		a.Status, a.Detail = p.Status(), truncateDetail(p.Detail)
+	} else if a.Status/100 == 2 && rq.Flag(paramDryRun, false) {
+		a.Detail = "dry run"
 	}
 	if rq.About != "" {
 		a.Target = rq.About

@@ -40,13 +40,31 @@ func TestTheLogHasEachRequestThatIsNotAuditedYet(t *testing.T) {
 }
 
 // countingAudit counts the actions that are recorded before they run, and all that are recorded.
-type countingAudit struct{ begun, ended int }
+type countingAudit struct {
+	begun, ended int
+	last         api.Action
+}
 
 func (c *countingAudit) Begin(context.Context, *api.Action) (int64, error) {
 	c.begun++
 	return int64(c.begun), nil
 }
-func (c *countingAudit) End(api.Action) { c.ended++ }
+func (c *countingAudit) End(a api.Action) { c.ended, c.last = c.ended+1, a }
+
+func TestTheAuditLogTellsADryRunFromAChange(t *testing.T) {
+	audit := &countingAudit{}
+	s := &Server{ctx: t.Context()}
+	s.cfg.Audit, s.cfg.Callers = audit, struct{ Callers }{}
+	role := allRoutes(t).named("role")
+	for query, want := range map[string]string{"dry_run=true": "dry run", "dry_run=false": "", "": ""} {
+		rq := &Request{HTTP: &fasthttp.RequestCtx{}, route: role, method: role.method(PUT)}
+		rq.HTTP.Request.Header.SetMethod(fasthttp.MethodPut)
+		rq.HTTP.Request.SetRequestURI("/v1/roles/a?" + query)
+		if s.record(rq, func(*Request) *api.Problem { return nil }); audit.last.Detail != want {
+			t.Errorf("%q is recorded with the detail %q, want %q", query, audit.last.Detail, want)
+		}
+	}
+}
 
 func TestOnlyRefusalsAreLeftOutOfTheAuditLog(t *testing.T) {
 	var out strings.Builder
