@@ -31,7 +31,7 @@ function places({ places, missing }) {
 function groupOf(group, list, task, there) {
   const files = list.backups.filter(b => b.group === group), wholes = files.filter(b => !b.log), run = task?.runs?.[0];
   const encrypted = list.places.some(p => p.encrypts);
-  return h("section", { id: "of-" + group, class: "stack" },
+  return h("section", { id: "of-" + group, class: "stack backups" },
     h("div", { class: "head" }, h("h2", null, group), !there && h("span", { class: "tag" }, "deleted"),
       there && list.places.length > 0 && act("backup", "Back up now …", group, { group }, "small end")),
     there && !task && h("p", { class: "warning" }, "The schedule and the last run could not be loaded."),

@@ -79,7 +79,7 @@ function chart({ title, unit = "", least, empty = "nothing yet" }) {
         plot = new uPlot(options(area.clientWidth, lines.length, least, u => { picked = u.cursor.idx ?? null; tell(); }), [], area);
       }
       plot.setData([times, ...lines.map(l => l.values)]);
-      fill(note, lines.every(l => l.values.every(v => v === null)) && empty);
+      fill(note, lines.every(l => !l.now && l.values.every(v => v === null)) && empty);
       tell();
     },
     leave() {

@@ -52,7 +52,7 @@ function copies(body, name) {
     return h("p", { class: r.equal ? "done" : "problem" }, r.equal ? `All ${r.partitions.length} copies are equal at revision ${number(r.revision)}: ` : failed.length ? failed.map(p => `${p.node}: ${p.error}. `) : "The copies differ. ",
       r.equal && h("code", null, r.partitions[0].digest.slice(0, 16) + "…"));
   }));
-  body.append(wrong, list, h("div", { class: "row" }, verify, check), plots.element, tasks, log);
+  body.append(h("div", { class: "stack airy" }, wrong, h("div", { class: "stack" }, list, h("div", { class: "row" }, verify, check)), plots.element, tasks, log));
   return {
     leave: plots.leave,
     draw(g, status) {

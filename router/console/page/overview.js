@@ -85,7 +85,8 @@ export function troubleList(troubles) {
 }
 
 function trouble(t) {
-  return h("li", { class: severities[t.severity] }, h("span", { class: "is " + severities[t.severity] }, t.severity), " ", h("strong", null, t.what),
+  const [, what, why] = /^(.*?)(: .*|)$/s.exec(t.what);
+  return h("li", { class: severities[t.severity] }, h("span", { class: "is " + severities[t.severity] }, t.severity), " ", h("strong", null, what), h("span", { class: "why" }, why),
     (t.affects || t.do) && h("dl", null, t.affects && [h("dt", null, "Affects"), h("dd", null, t.affects)], t.do && [h("dt", null, "Fix"), h("dd", null, commands(t.do))]));
 }
 

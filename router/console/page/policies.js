@@ -4,6 +4,7 @@ import { call, path } from "./api.js";
 import { write } from "./exact.js";
 import { h, fill, busy, field, is, number } from "./dom.js";
 import { act } from "./dialog.js";
+import { link, listing } from "./parts.js";
 
 const example = name => `policy: ${name}
 task: primary                     # or reader, backup, verify, copy, a task's name
@@ -31,25 +32,26 @@ function list(page, state) {
   page.append(why.element);
   busy(null, place, async () => {
     const { policies } = await call("GET", "/v1/policies");
-    if (!policies.length) return h("p", { class: "card empty" }, "There are no policies yet. Tasks stay on their nodes as long as these are healthy.");
-    return h("div", { class: "scroll", tabindex: 0 }, h("table", null, h("thead", null, h("tr", null, ["Policy", "Task", "Groups", "Priority", "Notes"].map(t => h("th", { scope: "col" }, t)))),
-      h("tbody", null, policies.map(p => h("tr", null, h("th", { scope: "row" }, h("a", { href: "#/policies/" + encodeURIComponent(p.policy) }, p.policy)), h("td", null, p.task), h("td", null, p.groups ? h("code", null, p.groups) : "all"), h("td", null, String(p.priority ?? 0)),
-        h("td", null, p.enabled === false && h("span", { class: "tag" }, "off"), p.problem && h("span", { class: "tag warn" }, p.problem), p.warnings?.join(" ")))))));
+    return listing(["Policy", "Task", "Groups", "Priority", "Notes"], policies.map(p => [
+      link(["policies", p.policy], {}, p.policy), p.task, p.groups ? h("code", null, p.groups) : "all", String(p.priority ?? 0),
+      [p.enabled === false && h("span", { class: "tag" }, "off"), p.problem && h("span", { class: "tag warn" }, p.problem), p.warnings?.join(" ")],
+    ]), "There are no policies yet. Tasks stay on their nodes as long as these are healthy.");
   });
   return { title: "Policies", draw: why.draw };
 }
 
 function editor(page, name, state) {
   const text = h("textarea", { id: "policy", rows: 16, spellcheck: "false" }), place = h("div", { class: "stack", role: "status" });
-  const check = h("button", { type: "button" }, "Check"), apply = h("button", { class: "main", "data-needs": "operate" }, "Apply");
+  const check = h("button", { type: "button", "data-needs": "operate" }, "Check"), apply = h("button", { class: "main", "data-needs": "operate" }, "Apply");
   const remove = act("delete", "Delete …", "", { policy: name }, null);
   const form = h("form", { class: "stack" }, h("div", { class: "field" }, h("label", { for: "policy" }, "Document", h("small", null, "YAML")), text), h("div", { class: "buttons" }, apply, check, remove), place);
-  let version = null, loaded;
+  let version = null, stored, loaded; // stored has the text and the task that the page found
   const put = dry => call("PUT", path("policies", name) + (dry ? "?dry_run=true" : ""), { body: text.value, type: "application/yaml", headers: !dry && version ? { "If-Match": `"${version}"` } : {} });
   const said = (words, warnings) => [h("p", { class: "done" }, words), (warnings ?? []).map(w => h("p", { class: "warning" }, w))].flat();
   const why = explainer(state, async () => {
     await loaded;
-    return (await put(true)).document;
+    // A check needs an operator, and goes into the audit log. Looking at a policy should do neither.
+    return text.value === stored?.text ? { policy: name, task: stored.task, applied: true } : (await put(true)).document;
   });
   check.addEventListener("click", () => busy(check, place, async () => {
     const r = await put(true);
@@ -64,7 +66,7 @@ function editor(page, name, state) {
     e.preventDefault();
     busy(apply, place, async () => {
       const r = await put(false);
-      version = r.version;
+      [version, stored] = [r.version, null];
       remove.hidden = false;
       return said(r.changed ? "The policy is applied." : "The policy was already applied.", r.warnings);
     }).then(() => { mark(text, place); why.ask(); });
@@ -72,9 +74,11 @@ function editor(page, name, state) {
   page.append(h("p", null, h("a", { href: "#/policies" }, "All policies")), h("h1", { tabindex: -1 }, name), form, why.element);
   remove.hidden = true;
   loaded = busy(null, place, async () => {
-    version = (await call("GET", "/v1/policies")).policies.find(p => p.policy === name)?.version ?? null;
+    const found = (await call("GET", "/v1/policies")).policies.find(p => p.policy === name);
+    version = found?.version ?? null;
     remove.hidden = version === null;
     text.value = version === null ? example(name) : await call("GET", path("policies", name), { accept: "application/yaml" });
+    stored = found && { text: text.value, task: found.task };
     return version === null && h("p", { class: "quiet" }, "This policy doesn't exist yet. Here is an example to begin with.");
   });
   return { title: "Policy " + name, draw: why.draw };
@@ -108,7 +112,7 @@ function explainer(state, tried) {
       if (!/[*?[]/.test(draftTask)) task.value = draftTask;
     }
     const body = { group: group.value, task: task.value, nodes: Object.fromEntries([...down].map(n => [n, { status: "unavailable" }])) };
-    if (policy) body.policy = policy;
+    if (policy && !policy.applied) body.policy = policy;
     const e = await call("POST", "/v1/placements/explain", { body });
     return [policy && e.policy !== policy.policy && h("p", { class: "warning" }, `This policy doesn't decide the task ${body.task} of ${body.group}; ${e.policy} does.`), explanation(e)];
   });
@@ -132,16 +136,24 @@ function explainer(state, tried) {
   return { element: h("section", null, h("h2", null, "Placement preview"), h("div", { class: "card stack" }, form, nodes, place)), draw, ask, clear };
 }
 
+// The node writes scores and times with all their digits.
+const rounded = text => text.replace(/\d+\.\d{4,}/g, digits => number(Number(digits)));
+
+function evaluated({ expr, value, error, weight, points = 0 }) {
+  const words = typeof value === "number" ? rounded(String(value)) : typeof value === "object" ? write(value) : String(value);
+  return h("div", null, h("code", null, expr), " → ", error ? h("span", { class: "bad" }, error) : h("b", { class: value === false && weight === undefined && "bad" }, words),
+    weight !== undefined && h("small", null, ` (${number(points)} of ${number(weight)})`));
+}
+
 export function explanation(e) {
-  const value = x => x.error ? h("span", { class: "bad" }, x.error) : h("b", { class: x.value === false && x.weight === undefined && "bad" }, typeof x.value === "object" ? write(x.value) : String(x.value));
+  const row = (c, rules = [...c.require ?? [], ...c.prefer ?? []]) => [
+    [c.node, c.node === e.choice && [" ", h("span", { class: "tag main" }, "chosen")]],
+    [c.eligible ? is("available", "yes") : is("unavailable", "no"), c.reason && h("div", null, h("small", null, c.reason))],
+    number(c.score), rules.length ? rules.map(evaluated) : h("small", null, "none")];
   return [
     h("p", null, e.choice ? ["Chosen: ", h("strong", null, e.choice), e.holder === e.choice ? ", which holds it now" : e.holder ? `, and ${e.holder} holds it now` : ""] : h("strong", null, "No node is eligible"),
-      ". ", h("span", { class: "quiet" }, `${e.reason}. Policy: ${e.policy}.`)),
+      ". ", h("span", { class: "quiet" }, `${rounded(e.reason)}. Policy: ${e.policy}.`)),
     e.note && h("p", { class: "quiet" }, e.note),
-    h("div", { class: "scroll", tabindex: 0 }, h("table", null, h("thead", null, h("tr", null, ["Node", "Eligible", "Score", "Expressions"].map((t, i) => h("th", { scope: "col", class: i === 2 && "number" }, t)))),
-      h("tbody", null, (e.candidates ?? []).map(c => h("tr", null, h("th", { scope: "row" }, c.node, c.node === e.choice && [" ", h("span", { class: "tag main" }, "chosen")]),
-        h("td", null, c.eligible ? is("available", "yes") : is("unavailable", "no"), c.reason && h("div", null, h("small", null, c.reason))), h("td", { class: "number" }, number(c.score)),
-        h("td", null, [...(c.require ?? []), ...(c.prefer ?? [])].map(x => h("div", null, h("code", null, x.expr), " → ", value(x), x.weight !== undefined && h("small", null, ` ${number(x.points ?? 0)} of ${number(x.weight)}`))),
-          !(c.require?.length || c.prefer?.length) && h("small", null, "none")))))))
+    listing(["Node", "Eligible", "Score", "Expressions"], (e.candidates ?? []).map(c => row(c)), "No node is a candidate."),
   ];
 }

@@ -93,8 +93,9 @@ function one(page, name, group, state) {
 }
 
 function summary(t, state) {
+  // A rollout ends the former process too, which is no news.
   const report = e => e && [e.detail && h("div", null, e.detail),
-    h("small", null, [e.health, e.restarts && plural(e.restarts, "restart"), e.exit && `its previous process ended with “${e.exit}”`].filter(Boolean).join(", "))];
+    h("small", null, [e.health, e.restarts && plural(e.restarts, "restart"), (e.restarts || e.phase !== "running") && e.exit && "last ended: " + e.exit].filter(Boolean).join(", "))];
   return [
     h("div", { class: "head" }, h("span", null, "In the group ", link(["groups", t.group], {}, t.group),
       t.deployed && [", with version ", h("code", null, short(t.deployed))]), rollbackButton(t)),

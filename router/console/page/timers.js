@@ -60,10 +60,10 @@ function scheduleRow(group, s) {
 }
 
 function runList(s) {
-  return h("section", { id: "runs", class: "timers" }, h("h2", null, "Last runs"), grid(["Due", "Outcome", "Last attempt", "Aborted attempts", "Revision"], s.runs.map(r => [
+  return h("section", { id: "runs" }, h("h2", null, "Last runs"), listing(["Due", "Outcome", "Last attempt", "Aborted attempts", "Revision"], s.runs.map(r => [
     [clock(r.due), r.manual && h("small", null, "extra run")], [outcome(r.outcome, r.error), progress(r), r.missed > 1 && h("small", null, `${number(r.missed)} runs up to this one`)],
     r.time && !r.missed ? clock(r.time) : "–", number(r.aborted), r.revision ? number(r.revision) : "–",
-  ]), "The schedule has not run yet."));
+  ]), "The schedule has not run yet.", "timers"));
 }
 
 function delayed(group, counts, failed, pending) {

@@ -1,7 +1,7 @@
 // A group's topics with their consumers, and the newest messages of one topic.
 
 import { ahead, call, path } from "./api.js";
-import { h, binarySize, busy, clock, grid, is, number, plural, refusal, span } from "./dom.js";
+import { h, binarySize, busy, clock, is, number, plural, refusal, span } from "./dom.js";
 import { read, write } from "./exact.js";
 import { act, ask, offer } from "./dialog.js";
 import { link, listing } from "./parts.js";
@@ -71,7 +71,7 @@ function messages(group, name) {
     });
     const lines = text.split("\n").filter(Boolean).map(read), failed = lines.find(line => line.offset === undefined);
     if (failed) return refusal(failed.error ?? failed);
-    return grid(["Offset", "Time", "Id", "Key", "Value"], lines.reverse().map(m => [number(m.offset), clock(m.time), m.id, m.key, [valueOf(m),
+    return listing(["Offset", "Time", "Id", "Key", "Value"], lines.reverse().map(m => [number(m.offset), clock(m.time), m.id, m.key, [valueOf(m),
       m.dead && h("p", { class: "quiet" }, `${m.dead.consumer} of ${m.dead.topic} gave up after ${plural(m.dead.attempts, "attempt")}: ${m.dead.reason}`)]]), "The topic is empty.");
   });
   again.addEventListener("click", look);
