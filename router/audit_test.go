@@ -40,19 +40,24 @@ func TestTheLogHasEachRequestThatIsNotAuditedYet(t *testing.T) {
 }
 
 // countingAudit counts the actions that are recorded before they run, and all that are recorded.
-type countingAudit struct {
-	begun, ended int
-	last         api.Action
-}
+type countingAudit struct{ begun, ended int }
 
 func (c *countingAudit) Begin(context.Context, *api.Action) (int64, error) {
 	c.begun++
 	return int64(c.begun), nil
 }
-func (c *countingAudit) End(a api.Action) { c.ended, c.last = c.ended+1, a }
+func (c *countingAudit) End(api.Action) { c.ended++ }
+
+// lastAudit keeps the last result.
+type lastAudit struct {
+	countingAudit
+	last api.Action
+}
+
+func (l *lastAudit) End(a api.Action) { l.last = a }
 
 func TestTheAuditLogTellsADryRunFromAChange(t *testing.T) {
-	audit := &countingAudit{}
+	audit := &lastAudit{}
 	s := &Server{ctx: t.Context()}
 	s.cfg.Audit, s.cfg.Callers = audit, struct{ Callers }{}
 	role := allRoutes(t).named("role")

@@ -61,7 +61,7 @@ func (c *securedConsole) offersNoChanges() {
 	c.sees(".panel", "Written by revision")
 	c.equals(`document.querySelector("#edit").checkVisibility()`, "false")
 	c.audit("reader")
-	c.run("policy", "apply", c.tempFile("thirds.yaml", `{policy: thirds, task: backup, prefer: [{expr: "1.0 / 3.0", weight: 1}]}`))
+	c.run("policy", "apply", c.tempFile("thirds.yaml", `{policy: thirds, task: backup, prefer: [{expr: "node.name == '' ? 0.0 : 1.0 / 3.0", weight: 1}]}`))
 	c.open("#/policies/thirds")
 	c.sees("section td", "1.0 / 3.0 → 0.333 (0.333 of 1)")
 	for page, text := range map[string]string{"access": "In bank, reader may read", "sites": "forbidden", "backups": "Operators and admins see backups"} {
@@ -100,7 +100,7 @@ func (c *securedConsole) rollsBack() {
 	c.sees("dialog", "changes program")
 	c.confirms("mailer runs version")
 	c.sees("#rollout", "It replaced version")
-	c.waits("no word of the former process", `/^running\s*$|restart/.test(document.querySelector("[data-of=State]").innerText)`)
+	c.waits("no word of the former process", `/^running\s*$|restart/.test(document.querySelector("[data-of=State]")?.innerText)`)
 	c.waits("the output of the first version again", // a new holder has no earlier lines
 		`(text => text.lastIndexOf("<b>first") > text.lastIndexOf("<b>second"))(document.querySelector("pre.output")?.innerText ?? "")`)
 }
