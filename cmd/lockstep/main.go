@@ -30,7 +30,7 @@ import (
 func main() {
 	crashByAbort()
 	cli.PrepareConsole()
-	os.Exit(execute(os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
+	cli.End(execute(os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
 }
 
 // execute runs a command line and returns its exit code.

@@ -22,6 +22,9 @@ const (
 	ExitUsage       = 2 // the command line or the configuration is wrong
 	ExitUnavailable = 3 // no answer or a temporary failure; retrying may help
 	ExitFinal       = 4 // the node can't run until its data folder or its version changes
+
+	// ExitInterrupted is what shells report for a program that Ctrl-C has ended. See End.
+	ExitInterrupted = 130
 )
 
 // Exit attaches an exit code to an error. If err is nil, nothing is printed, because the

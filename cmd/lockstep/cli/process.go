@@ -32,6 +32,29 @@ func UntilSignal(ctx context.Context, more ...os.Signal) (context.Context, conte
 	return ctx, cancel
 }
 
+// untilInterrupt returns a context that ends at Ctrl-C. A script's background job goes on ignoring that.
+func untilInterrupt() (context.Context, context.CancelFunc) {
+	if signal.Ignored(os.Interrupt) {
+		return context.WithCancel(context.Background())
+	}
+	return signal.NotifyContext(context.Background(), os.Interrupt)
+}
+
+// signalWait is how long End waits for its own signal.
+const signalWait = 5 * time.Second
+
+// End exits with a code. For ExitInterrupted it ends by the signal itself, where the system can do
+// that. Otherwise a shell would go on with the next command of its script.
+func End(code int) {
+	if code == ExitInterrupted {
+		signal.Reset(os.Interrupt)
+		if self, err := os.FindProcess(os.Getpid()); err == nil && self.Signal(os.Interrupt) == nil {
+			time.Sleep(signalWait)
+		}
+	}
+	os.Exit(code)
+}
+
 // Pause waits for d. It returns false if ctx ends first.
 func Pause(ctx context.Context, d time.Duration) bool {
 	timer := time.NewTimer(d)

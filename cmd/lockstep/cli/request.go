@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"time"
 
@@ -73,6 +74,8 @@ type Operation struct {
 	Work func(ctx context.Context, cl *client.Client, args []string, wait bool) (json.RawMessage, error)
 	// Progress is polled for the progress line. It may be nil.
 	Progress func(ctx context.Context, cl *client.Client, args []string) string
+	// Reached says after Ctrl-C how far the cluster is, and what shows that. It may be nil.
+	Reached func(ctx context.Context, cl *client.Client) string
 	// Before validates the command line. It may be nil.
 	Before func(args []string) error
 	// Gone lists the error codes that mean there is nothing left to do.
@@ -133,9 +136,29 @@ func (a *App) NothingToDo(why error) error {
 	return err
 }
 
-// Follow runs the operation and shows progress. It repeats the request if the operation outlasts
-// it.
+// Follow runs the operation and shows progress. After Ctrl-C, its error says how far the cluster is.
 func (a *App) Follow(ctx context.Context, cl *client.Client, args []string, w Operation, wait bool) (json.RawMessage, error) {
+	interrupted, stop := untilInterrupt()
+	defer stop()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(interrupted, cancel)()
+	doc, err := a.work(ctx, cl, args, w, wait)
+	if interrupted.Err() == nil {
+		return doc, err
+	}
+	stop() // a second Ctrl-C ends the program at once
+	ctx, cancel = context.WithTimeout(context.Background(), lookupTimeout)
+	defer cancel()
+	reached := "To see how far it is: lockstep status"
+	if w.Reached != nil {
+		reached = w.Reached(ctx, cl)
+	}
+	return nil, Exit(ExitInterrupted, fmt.Errorf("interrupted while %s. The cluster may go on with it: to wait for its end, run the command again.\n%s", w.What(args), reached))
+}
+
+// work repeats the request if the operation outlasts it.
+func (a *App) work(ctx context.Context, cl *client.Client, args []string, w Operation, wait bool) (json.RawMessage, error) {
 	stop := a.PolledProgress(ctx, w.What(args), func(ctx context.Context) string {
 		if w.Progress == nil || !wait {
 			return ""

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -89,14 +90,33 @@ func siteTable(w io.Writer, doc json.RawMessage) error {
 
 // siteProgress names the next step of a change of sites.
 func siteProgress(ctx context.Context, cl *client.Client, _ []string) string {
-	var s api.SiteStatus
-	if doc, err := cl.Sites(ctx); err != nil || cli.DecodeAnswer(doc, &s) != nil || len(s.Pending) == 0 {
-		return ""
+	s, _ := askSites(ctx, cl) // the work itself reports errors
+	return nextPending(&s)
+}
+
+func askSites(ctx context.Context, cl *client.Client) (s api.SiteStatus, err error) {
+	doc, err := cl.Sites(ctx)
+	if err == nil {
+		err = cli.DecodeAnswer(doc, &s)
 	}
-	if len(s.Pending) == 1 {
-		return s.Pending[0]
+	return s, err
+}
+
+func nextPending(s *api.SiteStatus) string {
+	if len(s.Pending) > 1 {
+		return fmt.Sprintf("%s, and %d more", s.Pending[0], len(s.Pending)-1)
 	}
-	return fmt.Sprintf("%s, and %d more", s.Pending[0], len(s.Pending)-1)
+	return strings.Join(s.Pending, "")
+}
+
+// sitesReached says how far an interrupted change of sites is.
+func sitesReached(ctx context.Context, cl *client.Client) string {
+	const step = "To see how far it is: lockstep site status"
+	s, err := askSites(ctx, cl)
+	if err != nil || s.Standby == "" {
+		return step
+	}
+	return cli.Plain(fmt.Sprintf("The active site is %s, and the standby is %s. Pending: %s.", s.Active, s.Standby, cmp.Or(nextPending(&s), "nothing"))) + "\n" + step
 }
 
 // nodePatience is how long a change of sites may take to begin. It allows for nodes that are starting, and elections.
@@ -135,7 +155,7 @@ may have taken over. See "lockstep site override --help".
 			}
 			return changeSites(ctx, cl.SetStandby, args[0], wait)
 		},
-		Progress: siteProgress,
+		Progress: siteProgress, Reached: sitesReached,
 	})
 	c.Flags().BoolVar(&off, "off", false, "stop treating the site as the standby")
 	return c
@@ -162,7 +182,7 @@ On a terminal it asks for the site's name; in a script give --yes.`,
 		Work: func(ctx context.Context, cl *client.Client, args []string, wait bool) (json.RawMessage, error) {
 			return changeSites(ctx, cl.SwitchSite, args[0], wait)
 		},
-		Progress: siteProgress,
+		Progress: siteProgress, Reached: sitesReached,
 	})
 }
 
@@ -241,7 +261,7 @@ On a terminal it asks for the site's name; in a script give --yes.`,
 		ctx, cancel := conn.Context(cmd) // the time at the prompt doesn't count against --timeout
 		defer cancel()
 		doc, err = a.Follow(ctx, cl, args, cli.Operation{
-			Request: cli.Request{What: cli.FixedText("failing over to site " + args[0])}, Progress: siteProgress,
+			Request: cli.Request{What: cli.FixedText("failing over to site " + args[0])}, Progress: siteProgress, Reached: sitesReached,
 			Work: func(ctx context.Context, cl *client.Client, _ []string, _ bool) (json.RawMessage, error) {
 				return cl.Failover(ctx, args[0], p.Token, cli.WhoAmI(), resume)
 			},
