@@ -55,14 +55,20 @@ func (a *App) Runs(f func(cmd *cobra.Command, args []string) error) func(*cobra.
 	}
 }
 
-// ParentCommand returns a command that only has subcommands.
+// ParentCommand returns a command that only has subcommands. Without one it lists them, and fails.
 func (a *App) ParentCommand(use, short string, members ...*cobra.Command) *cobra.Command {
 	c := &cobra.Command{
 		Use:   use,
 		Short: short,
 		Args:  OnlySubcommands,
 		RunE: a.Runs(func(cmd *cobra.Command, _ []string) error {
-			return Usagef("%s needs a subcommand", cmd.CommandPath())
+			var list strings.Builder
+			for _, sub := range cmd.Commands() {
+				if sub.IsAvailableCommand() {
+					fmt.Fprintf(&list, "\n  %-*s %s", sub.NamePadding(), sub.Name(), sub.Short)
+				}
+			}
+			return Usagef("%s needs a subcommand:%s", cmd.CommandPath(), &list)
 		}),
 	}
 	c.AddCommand(members...)
