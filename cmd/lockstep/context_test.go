@@ -241,3 +241,12 @@ func TestConnectionFlagsComeLast(t *testing.T) {
 		}
 	}
 }
+
+// A question, or the search for a close name, needs a second client.
+func TestCertificatesAreReadOnce(t *testing.T) {
+	d := newDoorman(t, true)
+	authority := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: d.Certificate().Raw})
+	if got := says(t, "task|delete|a|--server="+d.URL+"|--cacert="+pipeWith(t, string(authority))); strings.Contains(got, "--cacert") {
+		t.Error(got)
+	}
+}

@@ -32,6 +32,30 @@ type Connection struct {
 	choosing    sync.Once
 	used        usedContext
 	unusable    error
+
+	// Files are read only once, because they may be pipes.
+	tokenRead readOnce[[2]string, string]
+	tlsRead   readOnce[cert.Files, *tls.Config]
+}
+
+// readOnce keeps what was last read, for as long as its source is the same.
+type readOnce[S comparable, V any] struct {
+	mu     sync.Mutex
+	source *S
+	value  V
+}
+
+func (r *readOnce[S, V]) get(source S, read func() (V, error)) (V, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.source == nil || *r.source != source {
+		value, err := read()
+		if err != nil {
+			return value, err
+		}
+		r.source, r.value = &source, value
+	}
+	return r.value, nil
 }
 
 // AddFlags adds --context, --server, --nearby, --timeout and the flags for certificates and tokens to a command.
@@ -117,10 +141,10 @@ func (c *Connection) secure(used usedContext) (settings *tls.Config, lent bool, 
 	if files != given {
 		source += " of the context " + used.name
 	}
-	if settings, err = cert.ForClient(files); err != nil {
+	if settings, err = c.tlsRead.get(files, func() (*tls.Config, error) { return cert.ForClient(files) }); err != nil {
 		return nil, false, Usagef("%s: %w", source, err)
 	}
-	return settings, lent, nil
+	return settings.Clone(), lent, nil
 }
 
 // FindToken returns the token to send. Flags override the environment, which overrides the context.
@@ -136,15 +160,19 @@ func (c *Connection) FindToken() (string, error) {
 // token is like FindToken. lent is true if the token is the context's.
 func (c *Connection) token(used usedContext) (token string, lent bool, err error) {
 	if used.TokenFile != "" && cmp.Or(c.Token, c.tokenFile, os.Getenv("LOCKSTEP_TOKEN"), os.Getenv("LOCKSTEP_TOKEN_FILE")) == "" {
-		if token, err = client.TokenOf("", used.TokenFile, os.Getenv); err != nil {
+		if token, err = c.readToken("", used.TokenFile); err != nil {
 			return "", false, Usagef("the context %s: %w: name another file with lockstep context set %[1]s --token-file FILE", used.name, err)
 		}
 		return token, true, nil
 	}
-	if token, err = client.TokenOf(c.Token, c.tokenFile, os.Getenv); err != nil {
+	if token, err = c.readToken(c.Token, c.tokenFile); err != nil {
 		return "", false, Usagef("%w", err)
 	}
 	return token, false, nil
+}
+
+func (c *Connection) readToken(token, file string) (string, error) {
+	return c.tokenRead.get([2]string{token, file}, func() (string, error) { return client.TokenOf(token, file, os.Getenv) })
 }
 
 // Hurry makes a command give up after limit. It moves on from a silent node in time, and doesn't wait

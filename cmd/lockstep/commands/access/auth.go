@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -179,7 +178,7 @@ func authTable(a *cli.App, cmd *cobra.Command, w io.Writer, doc json.RawMessage)
 	switch {
 	case e.Caller != nil:
 		fmt.Fprintf(w, "You are %s (%s).\n", e.Caller.Name, strings.Join(e.Caller.Roles, ", "))
-	case token != "", cmd.Flag("token-file").Value.String() != "", os.Getenv("LOCKSTEP_TOKEN_FILE") != "": // a pipe is empty by now
+	case token != "":
 		fmt.Fprintln(w, "Your token is not known.")
 	default:
 		fmt.Fprintln(w, "You sent no token.")
