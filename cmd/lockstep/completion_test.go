@@ -33,7 +33,7 @@ func commandsBelow(c *cobra.Command) []*cobra.Command {
 
 func TestEveryNameInACommandIsCompleted(t *testing.T) {
 	// These are free text, new names, files, or things that can't be listed cheaply.
-	free := strings.Fields(`ARGUMENT COMMAND DOCUMENT FILE FOLDER ID KEY=VALUE NAME NAME:=JSON NEW OFFSET OLD PATH PREFIX RECEIPT SITE STATEMENT VALUE VERSION`)
+	free := strings.Fields(`ARGUMENT COMMAND DOCUMENT FILE FOLDER ID KEY=VALUE NAME NAME:=JSON NEW OFFSET OLD PATH PREFIX RECEIPT STATEMENT VALUE VERSION`)
 	// These name something new.
 	exceptions := []string{"lockstep restore --group"}
 	subject := regexp.MustCompile(`(?i)^(group|procedure|table|topic|node|task|polic(y|ie))s?\b`)
@@ -75,7 +75,8 @@ func TestCompletionOffersTheNamesOfACluster(t *testing.T) {
 	dir := withOwnContexts(t)
 	inProcess(t, 0, "context", "set", "prod", "--server", newDoorman(t, false).URL)
 	inProcess(t, 0, "context", "use", "prod")
-	p, info := startDev(t, "--nodes", "1", "--copies", "1", "--port", fmt.Sprint(freePort(t, 1)), "--data", t.TempDir(), "--group", "shop", "--schema", writeFileIn(t, dir, "schema.yaml", `
+	data := t.TempDir()
+	p, info := startDev(t, "--nodes", "1", "--copies", "1", "--port", fmt.Sprint(freePort(t, 1)), "--data", data, "--group", "shop", "--schema", writeFileIn(t, dir, "schema.yaml", `
 tables:
   orders: {key: [id], columns: {id: {type: string}}}
   items: {key: [id], columns: {id: {type: string}}}
@@ -87,12 +88,15 @@ procedures:
     steps: [{insert: {table: orders, row: {id: params.to}}}]
   look: {return: "1"}
   hidden: {private: true, return: "1"}
+schedules:
+  yearly: {cron: "0 0 1 1 *", call: look}
 `))
 	inProcess(t, 0, "context", "set", "local", "--server", addresses(info))
 	inProcess(t, 0, "context", "use", "local")
 	inProcess(t, 0, "policy", "apply", writeFileIn(t, dir, "policy.yaml", "policy: anywhere\ntask: primary\n"))
 	inProcess(t, 0, "consumer", "put", "shop", "mail", "senders")
 	inProcess(t, 0, "role", "apply", writeFileIn(t, dir, "role.yaml", "role: teller\ngroup: shop\ncall: [{procedure: pay}]\n"))
+	inProcess(t, 0, "node", "set", "n1", "--label", "site=east")
 	if t.Failed() {
 		return
 	}
@@ -121,12 +125,18 @@ procedures:
 		{"role get ", "teller :4"},
 		{"token create me --role t", "teller :4"},
 		{"token create me --role ad", "admin :4"},
+		{"token create me --role reader@", "reader@shop :4"},
+		{"token create me --role teller,writer@s", "teller,writer@shop :4"},
+		{"schedule pause shop ", "yearly :4"},
+		{"site switch ", "east :4"},
+		{"dev restart --data " + data + " ", "n1 :4"},
+		{"dev restart --data " + dir + " ", ":4"},
 		{"group create ", ":4"},
 		{"context use ", "local prod none :4"},
 		{"status --context l", "local :4"},
 		{"status -o j", "json :4"},
 	} {
-		awaitOffers(t, c[0], c[1])
+		t.Run(c[0], func(t *testing.T) { awaitOffers(t, c[0], c[1]) })
 	}
 	inProcess(t, 0, "schema", "apply", "shop", "--yes", writeFileIn(t, dir, "less.yaml", `
 tables: {orders: {key: [id], columns: {id: {type: string}}}}

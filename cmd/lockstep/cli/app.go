@@ -17,6 +17,7 @@ type App struct {
 	In      io.Reader
 	Out     io.Writer
 	Err     io.Writer
+	Names   Names          // without it, errors suggest only names that they list themselves
 	running *cobra.Command // its connection names the context in questions
 	started bool           // the command line was parsed, so errors are no longer usage errors
 	fitting fitting

@@ -2,9 +2,7 @@ package cli
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
-	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -19,7 +17,8 @@ import (
 const maxComparedBytes = 256
 
 var (
-	missingName = regexp.MustCompile(`\bno (?:table|procedure) "([^"]+)"`)
+	missingName = regexp.MustCompile(`\bno (table|procedure|topic|consumer|schedule|task|policy|role|node) (?:"([^"]+)"|([\w.-]+))`)
+	word        = regexp.MustCompile(`[\w.-]+`)
 	// listedNames matches the names with which the server ends a refusal.
 	listedNames = regexp.MustCompile(`; (procedures|params|columns) are (\w+(?:, \w+)*)`)
 	// missingHere matches the errors of commands that look for a table themselves.
@@ -27,60 +26,54 @@ var (
 	missingParam = regexp.MustCompile(`the param "(\w+)" \(.*?\) is missing`)
 )
 
-// ClosestName returns the group, procedure or table that an error's unknown one may have meant, or
-// "". It asks with the caller's own rights, so it finds no name that the caller may not see. Only
-// a *client.Problem needs cl.
-func ClosestName(ctx context.Context, cl *client.Client, err error) string {
+// Names lists what the caller may see for a placeholder such as TASK. group may be empty.
+type Names func(ctx context.Context, cmd *cobra.Command, cl *client.Client, placeholder, group string) []string
+
+// ClosestName returns the name that an error's unknown one may have meant, or "". It asks with the
+// caller's own rights, so it finds no name that the caller may not see. Only a *client.Problem needs cl.
+func (a *App) ClosestName(ctx context.Context, cl *client.Client, err error) string {
 	p, ok := errors.AsType[*client.Problem](err)
-	if here := missingHere.FindStringSubmatch(err.Error()); !ok && here != nil {
-		return Closest(here[1], strings.Split(here[2], ", "))
-	}
-	if !ok || p.Step != "" || p.Group == "" {
+	if !ok {
+		if here := missingHere.FindStringSubmatch(err.Error()); here != nil {
+			return Closest(here[1], strings.Split(here[2], ", "))
+		}
 		return ""
 	}
-	missing := missingName.FindStringSubmatch(p.Error())
+	kind, name := unknownName(a.running, p)
+	var names []string
+	complete := false
+	if listed := listedNames.FindStringSubmatch(p.Error()); kind == "procedure" && listed != nil { // this needs no right to the schema
+		names, complete = strings.Split(listed[2], ", "), !strings.Contains(p.Error(), listed[0]+" and others")
+	}
+	if kind != "" && !complete && a.Names != nil {
+		ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+		defer cancel()
+		names = append(names, a.Names(ctx, a.running, cl, strings.ToUpper(kind), p.Group)...)
+	}
+	return Closest(name, names)
+}
+
+// unknownName returns the name that a problem misses, and its kind, such as "task". Both may be empty.
+func unknownName(cmd *cobra.Command, p *client.Problem) (kind, name string) {
 	switch {
-	case p.Code == "unknown_group", p.Code == "forbidden" && strings.Contains(p.Detail, p.Group): // strangers don't learn which groups exist
-		return Closest(p.Group, groupNames(ctx, cl))
-	case missing == nil:
-	case p.Code == "unknown_table":
-		return Closest(missing[1], slices.Sorted(maps.Keys(ColumnOrder(ctx, cl, p.Group, client.ReadOptions{}))))
-	case p.Code == "unknown_procedure":
-		return Closest(missing[1], procedureNames(ctx, cl, p))
+	case p.Step != "": // an abort's message is the user's own
+		return "", ""
+	case p.Group != "" && (p.Code == "unknown_group" || p.Code == "forbidden" && strings.Contains(p.Detail, p.Group)): // strangers don't learn which groups exist
+		return "group", p.Group
 	}
-	return ""
+	match := missingName.FindStringSubmatch(p.Error())
+	// With another code, it may be about a file that declares its own names, as a schema does.
+	if match == nil || !strings.HasPrefix(p.Code, "unknown_") && !wasTyped(cmd, match[2]+match[3]) {
+		return "", ""
+	}
+	return match[1], match[2] + match[3]
 }
 
-func groupNames(ctx context.Context, cl *client.Client) (names []string) {
-	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
-	defer cancel()
-	var doc struct{ Groups []struct{ Name string } }
-	if raw, err := cl.Groups(ctx); err != nil || json.Unmarshal(raw, &doc) != nil {
-		return nil
-	}
-	for _, g := range doc.Groups {
-		names = append(names, g.Name)
-	}
-	return names
-}
-
-// procedureNames prefers the list in the refusal, which needs no right to the schema. A long one is incomplete.
-func procedureNames(ctx context.Context, cl *client.Client, p *client.Problem) (names []string) {
-	if listed := listedNames.FindStringSubmatch(p.Error()); listed != nil {
-		if names = strings.Split(listed[2], ", "); !strings.Contains(p.Error(), listed[0]+" and others") {
-			return names
-		}
-	}
-	var doc struct {
-		Procedures map[string]struct{ Private bool }
-	}
-	_ = json.Unmarshal(schemaAsWritten(ctx, cl, p.Group), &doc) // without it, the list must do
-	for _, name := range slices.Sorted(maps.Keys(doc.Procedures)) {
-		if !doc.Procedures[name].Private {
-			names = append(names, name)
-		}
-	}
-	return names
+// wasTyped reports whether a name is a word in a command's arguments or flags.
+func wasTyped(cmd *cobra.Command, name string) bool {
+	line := strings.Join(cmd.Flags().Args(), " ")
+	cmd.Flags().Visit(func(f *pflag.Flag) { line += " " + f.Value.String() })
+	return slices.Contains(word.FindAllString(line, -1), name)
 }
 
 // orderLists gives the params or columns that a refusal lists the schema's order. The server sorts
@@ -122,17 +115,22 @@ func orderMissing(ctx context.Context, cl *client.Client, group, procedure, text
 }
 
 // Closest returns the name that differs least from a misspelt one. It returns "" if none is close,
-// or if the name is right.
+// if two are equally close, as n1 and n2 are to n3, or if the name is right.
 func Closest(misspelt string, names []string) (best string) {
 	if len(misspelt) > maxComparedBytes || slices.Contains(names, misspelt) {
 		return ""
 	}
 	misspelt = strings.ToLower(misspelt)
-	least := max(1, (len(misspelt)+1)/3) + 1
+	least, tied := max(1, (len(misspelt)+1)/3)+1, false
 	for _, name := range names {
 		if d := editDistance(misspelt, strings.ToLower(name)); d < least && d < len(misspelt) {
-			best, least = name, d
+			best, least, tied = name, d, false
+		} else if d == least && name != best {
+			tied = true
 		}
+	}
+	if tied {
+		return ""
 	}
 	return Plain(best)
 }
@@ -155,27 +153,4 @@ func editDistance(a, b string) int {
 		before, last, row = last, row, before
 	}
 	return last[len(b)]
-}
-
-// connectionFlag is the value of --server. It leads from a command to its connection.
-type connectionFlag struct {
-	pflag.Value
-	conn *Connection
-}
-
-// attachTo lets the report of a command's error ask the same cluster as the same caller.
-func (c *Connection) attachTo(cmd *cobra.Command) {
-	f := cmd.Flags().Lookup("server")
-	f.Value = connectionFlag{f.Value, c}
-}
-
-// clientOf returns a new client for a command's connection, or nil.
-func clientOf(cmd *cobra.Command) *client.Client {
-	if f := cmd.Flag("server"); f != nil {
-		if attached, ok := f.Value.(connectionFlag); ok {
-			cl, _ := attached.conn.Client() // the command has reported a wrong flag
-			return cl
-		}
-	}
-	return nil
 }

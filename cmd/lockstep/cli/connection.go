@@ -70,7 +70,6 @@ func (c *Connection) AddFlags(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&c.Token, "token", "", "authentication token; other users can see command lines, so prefer LOCKSTEP_TOKEN")
 	cmd.Flags().StringVar(&c.tokenFile, "token-file", "", "the `FILE` that holds the token (LOCKSTEP_TOKEN_FILE)")
 	cmd.Flags().DurationVar(&c.Timeout, "timeout", client.DefaultTimeout, "how long to wait for an answer")
-	c.attachTo(cmd)
 }
 
 // givenServers returns the addresses in the flag or the variable, and which of them it was.

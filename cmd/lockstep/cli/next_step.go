@@ -114,7 +114,7 @@ func (a *App) report(cmd *cobra.Command, err error, code int) {
 	case code == ExitUsage:
 		next = usageStep(cmd, text)
 	case text != "" && (output == nil || output.Value.String() != string(FormatJSON)):
-		text, next = advise(cmd, err, text)
+		text, next = a.advise(cmd, err, text)
 	}
 	out := escaper{Unescaped(a.Err)}
 	if text != "" {
@@ -145,31 +145,41 @@ func usageStep(cmd *cobra.Command, text string) string {
 }
 
 // advise returns an error's text for people, and the next step.
-func advise(cmd *cobra.Command, err error, text string) (_, next string) {
+func (a *App) advise(cmd *cobra.Command, err error, text string) (_, next string) {
 	p, ok := errors.AsType[*client.Problem](err)
 	if !ok {
-		if name := ClosestName(cmd.Context(), nil, err); name != "" {
-			return text, "Did you mean " + name + "?"
+		if name := a.ClosestName(cmd.Context(), nil, err); name != "" {
+			text, next, _ = strings.Cut(text, "\n") // its own advice is for the case that the name is right
+			return text, didYouMean(name, next)
 		}
 		return text, connectionStep(cmd, err)
 	}
+	text = strings.Replace(text, p.Error(), firstCauses(p).Error(), 1)
 	if !namesStep.MatchString(text) {
 		next = problemStep(cmd, p)
 	}
-	cl := clientOf(cmd)
-	if cl == nil {
+	conn := ConnectionOf(cmd)
+	if conn == nil {
+		return text, next
+	}
+	cl, unusable := conn.Client()
+	if unusable != nil {
 		return text, next
 	}
 	defer cl.Close()
 	ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
 	defer cancel()
-	if name := ClosestName(ctx, cl, err); name != "" {
-		return text, strings.TrimSpace("Did you mean " + name + "? " + next)
+	if name := a.ClosestName(ctx, cl, err); name != "" {
+		return text, didYouMean(name, next)
 	}
 	if p.Step == "" && p.Group != "" { // an abort's message is the user's own
 		text = orderMissing(ctx, cl, p.Group, cmd.Flags().Arg(1), orderLists(ctx, cl, p.Group, text))
 	}
 	return text, next
+}
+
+func didYouMean(name, step string) string {
+	return strings.TrimSpace("Did you mean " + name + "? " + step)
 }
 
 // problemStep returns the first step of a problem that fits the command.
@@ -213,7 +223,9 @@ func placeholders(cmd *cobra.Command, p *client.Problem) map[string]string {
 	if p.Group != "" && slices.Contains([]string{"tx", "query", "sql", "changes", "import", "export"}, cmd.Name()) {
 		values["SCHEMA"] = "lockstep schema show " + values["GROUP"]
 	}
-	if cmd.HasParent() {
+	if kind, _ := unknownName(cmd, p); slices.Contains([]string{"node", "task", "policy", "role"}, kind) {
+		values["LIST"] = "lockstep " + kind + " list"
+	} else if cmd.HasParent() {
 		for _, sibling := range cmd.Parent().Commands() {
 			if sibling.Name() == "list" && sibling != cmd {
 				required, _, _ := strings.Cut(sibling.Use, " [")

@@ -45,6 +45,8 @@ func TestTheNextStepFitsTheError(t *testing.T) {
 		{"get g", &client.Problem{Code: "outcome_unknown", ID: "a7"}, "again and add --id a7"},
 		{"get g", &client.Problem{Code: "no_primary", Outcome: client.Unknown, ID: "a7"}, "again and add --id a7"},
 		{"get g", &client.Problem{Code: "overloaded", Outcome: client.Unknown}, "It may have taken effect"},
+		{"get g --stream", &client.Problem{Code: "no_primary", Retryable: true, ID: "a7"}, "It may have taken effect"},
+		{"get g --stream", &client.Problem{Code: "outcome_unknown", ID: "a7"}, "It may have taken effect"},
 		{"get g", &client.Problem{Code: "forbidden", Step: "call", Group: "shop"}, "lockstep schema show shop"},
 		{"get g", &client.Problem{Code: "forbidden", Step: "caller", Group: "shop"}, "Use another token"},
 		{"get g", &client.Problem{Code: "from_a_newer_node"}, seeStatus},
@@ -63,6 +65,7 @@ func TestTheNextStepFitsTheError(t *testing.T) {
 		a, root := New(nil, nil, &errs), &cobra.Command{Use: "lockstep"}
 		get := &cobra.Command{Use: "get GROUP", Args: cobra.ExactArgs(1), RunE: a.Runs(func(*cobra.Command, []string) error { return c.err })}
 		get.Flags().String("id", "", "")
+		get.Flags().Bool("stream", false, "")
 		new(Format).AddFlag(get)
 		root.AddCommand(get, &cobra.Command{Use: "list GROUP [PREFIX]"})
 		a.Execute(root, strings.Fields(c.args))
@@ -74,8 +77,8 @@ func TestTheNextStepFitsTheError(t *testing.T) {
 }
 
 func TestOnlyACloseNameIsSuggested(t *testing.T) {
-	for misspelt, want := range map[string]string{"bnak": "bank", "BANK": "bank", "acount": "accounts", "bank": "", "shop": "", "x": "", "": ""} {
-		if got := Closest(misspelt, []string{"accounts", "bank", "g"}); got != want {
+	for misspelt, want := range map[string]string{"bnak": "bank", "BANK": "bank", "acount": "accounts", "bank": "", "shop": "", "x": "", "": "", "n3": "", "n11": "n1"} {
+		if got := Closest(misspelt, []string{"accounts", "bank", "bank", "g", "n1", "n2"}); got != want {
 			t.Errorf("%q: got %q, want %q", misspelt, got, want)
 		}
 	}

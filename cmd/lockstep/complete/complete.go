@@ -66,11 +66,25 @@ func Knows(cmd *cobra.Command, placeholder string) bool {
 	return ok && (s.local || cli.ConnectionOf(cmd) != nil)
 }
 
-// request is one press of the tab key.
+// request is one press of the tab key, or one misspelt name.
 type request struct {
 	cmd    *cobra.Command
 	args   []string
 	client *client.Client // nil for local sources
+	typed  string         // of the name that is completed
+	in     string         // the group, if the command line doesn't tell it
+}
+
+// Names is the cli.Names of all commands, so a misspelt name is compared with what the tab key offers.
+func Names(ctx context.Context, cmd *cobra.Command, cl *client.Client, placeholder, group string) []string {
+	if placeholder == "TASK" && slices.Contains(Placeholders(cmd), "MIRROR") { // nodes call a mirror a task
+		placeholder = "MIRROR"
+	}
+	s, ok := sourceOf(placeholder)
+	if !ok {
+		return nil
+	}
+	return s.names(ctx, request{cmd: cmd, args: cmd.Flags().Args(), client: cl, in: group})
 }
 
 // offer returns the names that begin with typed, for all of the words.
@@ -88,17 +102,17 @@ func offer(cmd *cobra.Command, args []string, typed string, words []string, posi
 		s, _ := sourceOf(word)
 		var names, given []string
 		before := ""
-		switch {
-		case isFixed(word):
-			names = []string{word}
-		case Knows(cmd, word):
-			names = s.within(ctx, request{cmd: cmd, args: args})
-		}
 		if s.list {
 			before = typed[:strings.LastIndex(typed, ",")+1]
 			given = cli.SplitList(before)
 		} else if positional && repeated(cmd, word) {
 			given = args
+		}
+		switch {
+		case isFixed(word):
+			names = []string{word}
+		case Knows(cmd, word):
+			names = s.within(ctx, request{cmd: cmd, args: args, typed: typed[len(before):]})
 		}
 		for _, name := range names {
 			text := before + name

@@ -6,7 +6,7 @@
 // [Install] adds the same two functions to all commands and flags. usage.go finds the placeholders
 // that can come next, and what the arguments so far stand for. sources.go lists the names for a
 // placeholder. It asks the cluster through the command's own connection, so the server decides
-// which names the caller sees.
+// which names the caller sees. Errors get the same lists through [Names], to suggest the closest one.
 //
 // # What it never does
 //

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -50,6 +51,12 @@ func sourceOf(placeholder string) (source, bool) {
 		return source{names: policies}, true
 	case "ROLE":
 		return source{names: roles}, true
+	case "ROLE[@GROUP]":
+		return source{names: grants, list: true}, true
+	case "SCHEDULE":
+		return source{names: schedules}, true
+	case "SITE":
+		return source{names: sites}, true
 	case "CONTEXT":
 		return source{names: contextNames, local: true}, true
 	}
@@ -63,7 +70,7 @@ func (r request) given(placeholders ...string) string {
 
 // group returns the group that the command line names, or "".
 func (r request) group() string {
-	name := r.given("GROUP", "SOURCE")
+	name := cmp.Or(r.in, r.given("GROUP", "SOURCE"))
 	if f := r.cmd.Flag("group"); name == "" && f != nil {
 		return f.Value.String()
 	}
@@ -141,6 +148,25 @@ func roles(ctx context.Context, r request) []string {
 	return append(named(doc, "builtin", ""), named(doc, "roles", "role")...)
 }
 
+// grants offers roles, and groups after the @.
+func grants(ctx context.Context, r request) []string {
+	role, _, narrowed := strings.Cut(r.typed, "@")
+	if !narrowed {
+		return roles(ctx, r)
+	}
+	return each(groups(ctx, r), func(group string) string { return role + "@" + group })
+}
+
+func sites(ctx context.Context, r request) []string {
+	doc, _ := r.client.Sites(ctx)
+	return named(doc, "sites", "name")
+}
+
+func schedules(ctx context.Context, r request) []string {
+	info, _ := r.client.Timers(r.group()).Info(ctx)
+	return each(info.Schedules, func(s client.ScheduleInfo) string { return s.Name })
+}
+
 func contextNames(context.Context, request) []string {
 	f, err := contexts.Load()
 	if err != nil {
@@ -154,8 +180,7 @@ func tables(ctx context.Context, r request) []string {
 	if r.group() == "" {
 		return nil
 	}
-	doc, _ := r.client.TablesAsWritten(ctx, r.group(), client.ReadOptions{})
-	return cli.Keys(doc, "tables")
+	return slices.Sorted(maps.Keys(cli.ColumnOrder(ctx, r.client, r.group(), client.ReadOptions{})))
 }
 
 func drops(ctx context.Context, r request) []string {

@@ -116,10 +116,12 @@ func open(o Options) (c *Cluster, err error) {
 	return c, nil
 }
 
+func nodeName(i int) string { return fmt.Sprintf("n%d", i+1) }
+
 // member describes the i-th node, from 0.
 func (o *Options) member(i int) *member {
 	m := &member{
-		name: fmt.Sprintf("n%d", i+1),
+		name: nodeName(i),
 		http: address(o.Port + i),
 		raft: address(o.Port + raftOffset + i),
 

@@ -47,6 +47,16 @@ func readRecord(dir string) (*record, error) {
 	return r, nil
 }
 
+// NodeNames returns the nodes of the cluster in a folder, or none if that can't be read.
+func NodeNames(dir string) (names []string) {
+	if r, err := readRecord(dir); err == nil {
+		for i := range min(r.Nodes, maxNodes) {
+			names = append(names, nodeName(i))
+		}
+	}
+	return names
+}
+
 // write replaces the record atomically. Only its owner may read it, because it contains the token.
 func (r *record) write(dir string) error {
 	text, err := json.MarshalIndent(r, "", "  ")

@@ -95,7 +95,7 @@ A name may have several tokens, so you can replace one without downtime.`,
 			return notePending(a, s.Pending)
 		},
 	})
-	c.Flags().StringSliceVar(&spec.Roles, "role", nil, "grant `ROLE`, or ROLE@GROUP for one group; repeat for more")
+	c.Flags().StringSliceVar(&spec.Roles, "role", nil, "grant `ROLE[@GROUP]`, for all groups or for one; repeat for more")
 	c.Flags().StringVar(&spec.Expires, "expires", "", "how long it is valid, such as `90d` or 12h (default: forever)")
 	c.Flags().BoolVar(&spec.Certificate, "certificate", false, "accept client certificates with this name instead of creating a token")
 	limitFlags(c, &spec.Limits)

@@ -91,7 +91,7 @@ func (s *sqlRunner) shell(ctx context.Context, historyFile string) error {
 			return nil
 		} else if err != nil && err.Error() != "" {
 			fmt.Fprintln(s.Err, err)
-			if name := cli.ClosestName(ctx, s.client, err); name != "" {
+			if name := s.ClosestName(ctx, s.client, err); name != "" {
 				fmt.Fprintf(s.Err, "Did you mean %s?\n", name)
 			}
 		}

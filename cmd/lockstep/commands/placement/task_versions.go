@@ -22,7 +22,7 @@ const versionsGroupUsage = "the `GROUP` that has the versions, if the task isn't
 func readVersions(ctx context.Context, cl *client.Client, group, name string) (*client.TaskVersions, error) {
 	list, err := cl.TaskVersions(ctx, group, name)
 	if group == "" && client.HasCode(err, "not_found") {
-		return nil, fmt.Errorf("there is no task %q: if a group still has its versions, name that with --group", name)
+		return nil, &client.Problem{Code: "not_found", Detail: fmt.Sprintf("there is no task %q: if a group still has its versions, name that with --group", name)}
 	}
 	return list, err
 }

@@ -203,6 +203,13 @@ func devRestart(a *cli.App) *cobra.Command {
 		Use:   "restart NODE",
 		Short: "Restart a node of the running dev cluster and wait until it is ready",
 		Args:  cobra.ExactArgs(1),
+		// The folder tells the nodes: they may all be down, and --server may mean another cluster.
+		ValidArgsFunction: func(_ *cobra.Command, args []string, _ string) (names []string, _ cobra.ShellCompDirective) {
+			if dir, err := devFolder(data); err == nil && len(args) == 0 {
+				names = dev.NodeNames(dir)
+			}
+			return names, cobra.ShellCompDirectiveNoFileComp
+		},
 		RunE: a.Runs(func(cmd *cobra.Command, args []string) error {
 			dir, err := devFolder(data)
 			if err != nil {

@@ -22,7 +22,7 @@ func scheduleCommand(a *cli.App) *cobra.Command {
 	return c
 }
 
-// timersCommand returns a command with the arguments GROUP [NAME]. It calls one if there is a name,
+// timersCommand returns a command with the arguments GROUP [SCHEDULE]. It calls one if there is a name,
 // and otherwise all. Then it shows their answer.
 func timersCommand(a *cli.App, c *cobra.Command,
 	all func(*client.Timers, context.Context) (client.TimersInfo, error),
@@ -59,7 +59,7 @@ func scheduleList(a *cli.App) *cobra.Command {
 
 func scheduleGet(a *cli.App) *cobra.Command {
 	return timersCommand(a, &cobra.Command{
-		Use:     "get GROUP NAME",
+		Use:     "get GROUP SCHEDULE",
 		Short:   "Show a schedule and its last runs",
 		Example: `  lockstep schedule get bank interest`,
 		Args:    cobra.ExactArgs(2),
@@ -68,7 +68,7 @@ func scheduleGet(a *cli.App) *cobra.Command {
 
 func scheduleRun(a *cli.App) *cobra.Command {
 	return timersCommand(a, &cobra.Command{
-		Use:   "run GROUP NAME",
+		Use:   "run GROUP SCHEDULE",
 		Short: "Start an extra run of a schedule now",
 		Long: `Start an extra run of a schedule, with the present time as tx.due. Its regular runs
 still happen. The command doesn't wait: lockstep schedule get shows the progress.
@@ -81,7 +81,7 @@ It is refused while the schedule is paused, or has a run that has not ended.`,
 
 func schedulePause(a *cli.App) *cobra.Command {
 	return timersCommand(a, &cobra.Command{
-		Use:   "pause GROUP [NAME]",
+		Use:   "pause GROUP [SCHEDULE]",
 		Short: "Stop a schedule, or all schedules and delayed calls",
 		Long: `Stop a schedule. Without a name, stop all schedules and delayed calls of the group,
 and the removal of its expired files and messages. Rows still expire.`,
@@ -94,7 +94,7 @@ and the removal of its expired files and messages. Rows still expire.`,
 func scheduleResume(a *cli.App) *cobra.Command {
 	var skip bool
 	c := timersCommand(a, &cobra.Command{
-		Use:   "resume GROUP [NAME]",
+		Use:   "resume GROUP [SCHEDULE]",
 		Short: "Continue a schedule, or all schedules and delayed calls",
 		Long: `End the pause of a schedule. Without a name, end the pause of all schedules and delayed
 calls, with which a forked or restored group begins. A schedule that was paused by its
@@ -116,7 +116,7 @@ Delayed calls that are overdue always run at once, and expired files and message
 
 func scheduleRetry(a *cli.App) *cobra.Command {
 	return timersCommand(a, &cobra.Command{
-		Use:     "retry GROUP NAME",
+		Use:     "retry GROUP SCHEDULE",
 		Short:   "Try a schedule's failed last run, or its failed rows, again",
 		Example: `  lockstep schedule retry bank interest`,
 		Args:    cobra.ExactArgs(2),

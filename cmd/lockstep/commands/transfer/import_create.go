@@ -132,6 +132,9 @@ func (r *importRun) offerTable(ctx context.Context, missing error, table string,
 		return fmt.Errorf("%w\nAdd --create to derive the table from the input, or --print-schema to see it first", missing)
 	}
 	r.say(missing.Error())
+	if name := r.ClosestName(ctx, nil, missing); name != "" {
+		r.say("Did you mean " + name + "? If so, answer no below.")
+	}
 	return r.createAndRead(ctx, table, in, size, true)
 }
 
