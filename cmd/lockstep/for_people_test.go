@@ -6,10 +6,13 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/creack/pty"
+
+	"lockstep/txlog/testkit/wait"
 )
 
 const clinicSchema = `
@@ -17,7 +20,11 @@ tables:
   visits:
     key: [id]
     columns: {who: {type: string}, id: {type: int}, note: {type: string}, fee: {type: int}}
-  salaries: {key: [id], columns: {id: {type: int}}}
+  salaries: {key: [id], columns: {id: {type: int}, bonus: {type: int}}}
+  beds: {key: [ward, bed], columns: {ward: {type: string}, bed: {type: int}}}
+topics: {arrivals: {value: string}, layoffs: {value: string}}
+schedules:
+  rounds: {cron: "0 0 1 1 *", call: check, over: beds}
 procedures:
   admit:
     params: {who: string, id: int, note: string}
@@ -26,13 +33,14 @@ procedures:
       - get: {table: visits, key: [params.id], as: v}
     return: v
   dismiss: {steps: [{let: {a: 1}}]}
+  check: {params: {bed: int, ward: string}, steps: [{require: {expr: "params.bed < 0", code: empty}}]}
 `
 
 const nurseRole = `
 role: nurse
 group: clinic
 call: [{procedure: admit}]
-read: [{table: visits}]
+read: [{table: visits}, {topic: arrivals}]
 `
 
 // says runs a command line whose words are separated by |, and checks that its output has the texts.
@@ -48,6 +56,13 @@ func says(t *testing.T, line string, want ...string) string {
 	return out.String()
 }
 
+// shows is like says, on a terminal.
+func shows(t *testing.T, line string, want ...string) {
+	t.Helper()
+	_, shown := typed(t, "", strings.Split(line, "|")...)
+	wantParts(t, shown, want...)
+}
+
 func TestOutputForPeople(t *testing.T) {
 	dir := t.TempDir()
 	for name, text := range map[string]string{"schema.yaml": clinicSchema, "nurse.yaml": nurseRole, "visits.csv": "id\n7\n"} {
@@ -59,15 +74,22 @@ func TestOutputForPeople(t *testing.T) {
 	t.Setenv("LOCKSTEP_SERVER", addresses(info))
 	t.Run("order", checkSchemaOrder)
 	t.Run("terminal", checkNarrowTerminal)
+	t.Run("pipes", checkPipes)
+	t.Run("calls", checkOrderOfCalls)
+	t.Run("replay", func(t *testing.T) { checkOrderOfRehearsal(t, dir) })
 	t.Run("names", func(t *testing.T) { checkClosestNames(t, dir) })
+	t.Run("follow-ups", func(t *testing.T) { checkFollowUps(t, dir) })
+	t.Run("rights", checkHiddenNames) // it turns authentication on
 }
+
+const allVisits = `query|clinic|{"steps": [{"scan": {"table": "visits", "as": "all"}}], "return": "all"}`
 
 func checkSchemaOrder(t *testing.T) {
 	const row = `{"id":1,"who":"Ann","note":"a cough that has lasted for three weeks","fee":1234567`
-	says(t, "tx|clinic|admit|who=Ann|id:=1|note=a cough that has lasted for three weeks", row)
-	says(t, "changes|clinic|--from=0|--once", row)
-	says(t, "tx|clinic|admit|who=Bo|id:=2|note=x|--dry-run|--trace", `id: 2, who: "Bo", note: "x", fee: 1234567`, `v = {"id":2,"who":"Bo"`)
-	says(t, `query|clinic|{"steps": [{"scan": {"table": "visits", "as": "all"}}], "return": "all"}`, "ID  WHO  NOTE")
+	shows(t, "tx|clinic|admit|who=Ann|id:=1|note=a cough that has lasted for three weeks", row)
+	shows(t, "changes|clinic|--from=0|--once", row)
+	shows(t, "tx|clinic|admit|who=Bo|id:=2|note=x|--dry-run|--trace", `id: 2, who: "Bo", note: "x", fee: 1234567`, `v = {"id":2,"who":"Bo"`)
+	shows(t, allVisits, "ID  WHO  NOTE")
 	says(t, "sql|clinic|.schema visits", "id int not null,\n  who string")
 	says(t, "schema|get|clinic", "id int, who string, note string, fee int", "who string, id int, note string")
 	says(t, "tx|clinic|admit|who=Bo|id:=2|note=x|age:=3", "params are who, id, note")
@@ -75,11 +97,47 @@ func checkSchemaOrder(t *testing.T) {
 		t.Errorf("missing params are not in the schema's order: %s", got)
 	}
 	says(t, `tx|clinic|{"steps": [{"insert": {"table": "visits", "row": {"age": 3}}}]}`, "columns are id, who, note, fee")
+}
 
+// checkPipes has the texts of the releases, which scripts may compare or cut into columns.
+func checkPipes(t *testing.T) {
+	const row = `"fee":1234567,"id":2,"note":"x","who":"Bo"}`
+	says(t, "tx|clinic|admit|who=Bo|id:=2|note=x|--id=bo", row)
+	says(t, "tx|clinic|--outcome=bo", row)
+	says(t, "changes|clinic|--from=0|--once", row)
+	says(t, allVisits, "_REVISION  FEE      ID  NOTE")
+	says(t, allVisits+"|-ojson", row)
 	says(t, "sql|clinic|select * from visits", "ID  FEE      NOTE")
 	says(t, "sql|clinic|select * from visits|-ocsv", "id,fee,note,who")
 	says(t, "sql|clinic|select * from visits|-ojson", `[1,1234567,"a cough`)
 	says(t, "tx|clinic|admit|who=Bo|id:=2|note=x|age:=3|-ojson", "params are id, note, who")
+	must(t, "tx", "clinic", `{"steps": [{"later": {"call": "admit", "id": "'cy'", "in": "100h", "params": {"who": "'Cy'", "id": 3, "note": "'x'"}}}]}`)
+	says(t, "later|get|clinic|cy", `{"id":3,"note":"x","who":"Cy"}`)
+	shows(t, "later|get|clinic|cy", `{"who":"Cy","id":3,"note":"x"}`)
+}
+
+// A row that a schedule has set aside is shown by its key, whatever the order of the procedure's params.
+func checkOrderOfCalls(t *testing.T) {
+	must(t, "tx", "clinic", `{"steps": [{"insert": {"table": "beds", "row": {"ward": "'a'", "bed": 4}}}]}`)
+	must(t, "schedule", "run", "clinic", "rounds")
+	var id string
+	wait.Until(t, "the row is set aside", func() (string, bool) {
+		list := says(t, "later|list|clinic")
+		id = regexp.MustCompile(`rounds:\S+`).FindString(list)
+		return list, id != ""
+	})
+	says(t, "later|list|clinic", `check for {"bed":4,"ward":"a"}`)
+	shows(t, "later|list|clinic", `check for {"ward":"a","bed":4}`)
+	shows(t, "later|get|clinic|"+id, `{"ward":"a","bed":4}`)
+}
+
+func checkOrderOfRehearsal(t *testing.T, dir string) {
+	file := filepath.Join(dir, "clinic.lockstep")
+	must(t, "replay", "export", "clinic", "--out", file)
+	other := writeFileIn(t, dir, "other.yaml", strings.Replace(clinicSchema, "note: params.note, fee: 1234567", `note: "'y'", fee: 5`, 1))
+	_, piped, _ := outcome(t, "replay", file, "--schema", other)
+	wantParts(t, piped, `params  {"id":2,"note":"x","who":"Bo"}`, `"fee":5,"id":2,"note":"y","who":"Bo"}`)
+	shows(t, "replay|"+file+"|--schema|"+other, `params  {"who":"Bo","id":2,"note":"x"}`, `committed {"id":2,"who":"Bo"`, `~ visits [2] note "x" → "y", fee 1234567 → 5`)
 }
 
 func checkNarrowTerminal(t *testing.T) {
@@ -102,39 +160,5 @@ func checkNarrowTerminal(t *testing.T) {
 	}
 	if got := shown("--wide"); !strings.Contains(got, "for three weeks  1234567") || strings.Contains(got, "--wide") {
 		t.Errorf("with --wide:\n%s", got)
-	}
-}
-
-func checkClosestNames(t *testing.T, dir string) {
-	says(t, "sql|clinci|select 1", "\nDid you mean clinic? To list the groups: lockstep group list\n")
-	says(t, "tx|clinic|admti", "\nDid you mean admit? To see the schema: lockstep schema show clinic\n")
-	says(t, "sql|clinic|select * from salarie", "Did you mean salaries?")
-	says(t, `query|clinic|{"steps": [{"scan": {"table": "visit", "as": "all"}}]}`, "Did you mean visits?")
-	says(t, "changes|clinic|--tables=vists|--once", "Did you mean visits?")
-	for _, args := range [][]string{{"export", "clinic", "vists"}, {"import", "clinic", "vists", filepath.Join(dir, "visits.csv")}} {
-		if _, _, errs := outcome(t, args...); !strings.Contains(errs, "Did you mean visits?") { // these watch signals, so they need a process
-			t.Errorf("%s: %s", args[0], errs)
-		}
-	}
-
-	must(t, "group", "create", "payroll", "--copies", "1")
-	admin := strings.TrimSpace(must(t, "auth", "enable"))
-	says(t, "sql|clinic|select 1", "unauthenticated", "lockstep token create")
-	t.Setenv("LOCKSTEP_TOKEN", admin)
-	must(t, "role", "apply", filepath.Join(dir, "nurse.yaml"))
-	reader := "|--token=" + strings.TrimSpace(must(t, "token", "create", "rita", "--role", "reader@clinic"))
-	nurse := "|--token=" + strings.TrimSpace(must(t, "token", "create", "nina", "--role", "nurse"))
-	says(t, "sql|clinci|select 1"+reader, "Did you mean clinic?")
-	says(t, "sql|clinic|select * from visit"+nurse, "Did you mean visits?")
-	says(t, "tx|clinic|admti"+nurse, "Did you mean admit?")
-	for line, hidden := range map[string]string{
-		"sql|payrol|select 1" + reader:             "payroll",
-		"tx|clinic|dismis" + nurse:                 "dismiss",
-		"sql|payrol|select 1" + nurse:              "payroll",
-		"sql|clinic|select * from salarie" + nurse: "salaries",
-	} {
-		if got := says(t, line, "lockstep: "); strings.Contains(got, hidden) {
-			t.Errorf("the caller may not see %s: %s", hidden, got)
-		}
 	}
 }

@@ -16,10 +16,11 @@
 // [App.Show] prints an answer as a [Table], or as the server's own document in JSON or YAML.
 // Terminals and tables get control characters only in escaped form, because data may contain them.
 // Tables are cut to the terminal's width (fit.go), and an [Order] arranges columns and params as the
-// schema does.
+// schema does. Data gets that order only on a terminal ([App.ArrangesData]).
 //
 // An error is followed by one line that says what to type next (next_step.go). The name that it
 // suggests for a misspelt one comes from lists that the server gives this caller (closest.go).
+// Mistakes that only follow from another are left out (follow_ups.go).
 //
 // # What it never does
 //

@@ -22,6 +22,10 @@ const lookupTimeout = 3 * time.Second
 // the order of the schema's files, and the key first. The nil Order changes nothing.
 type Order map[string][]string
 
+// ArrangesData reports whether rows and params on standard output get the schema's order. In a pipe
+// they keep the server's, because scripts compare their JSON and count columns.
+func (a *App) ArrangesData() bool { return IsInteractive(a.Out) }
+
 // ColumnOrder asks for the tables that the caller may read. It returns nil after an error, because
 // a result matters more than its order.
 func ColumnOrder(ctx context.Context, cl *client.Client, group string, o client.ReadOptions) Order {
@@ -37,6 +41,24 @@ func ColumnOrder(ctx context.Context, cl *client.Client, group string, o client.
 // ParamOrder is like ColumnOrder for procedures. The caller needs the right to see the schema.
 func ParamOrder(ctx context.Context, cl *client.Client, group string) Order {
 	return ParamsIn(schemaAsWritten(ctx, cl, group))
+}
+
+// CallOrder returns a function that arranges a delayed call's params. A call that a schedule has set
+// aside has its row's key instead.
+func CallOrder(ctx context.Context, cl *client.Client, group string) func(*client.DelayedCall) {
+	document := schemaAsWritten(ctx, cl, group)
+	var doc struct {
+		Schedules map[string]struct{ Over string }
+	}
+	_ = json.Unmarshal(document, &doc) // without it, the order stays
+	columns, params := ColumnsIn(document), ParamsIn(document)
+	return func(d *client.DelayedCall) {
+		if d.Schedule != "" {
+			d.Params = columns.Object(doc.Schedules[d.Schedule].Over, d.Params)
+		} else {
+			d.Params = params.Object(d.Procedure, d.Params)
+		}
+	}
 }
 
 func schemaAsWritten(ctx context.Context, cl *client.Client, group string) json.RawMessage {

@@ -144,6 +144,9 @@ func replayFile(a *cli.App, cmd *cobra.Command, name string, f *replayFlags) err
 	if err != nil {
 		return err
 	}
+	if r.Rehearsal != nil && a.ArrangesData() {
+		orderRehearsal(r.Rehearsal, opt)
+	}
 	if err := a.Show(f.form, doc, func(w io.Writer) error { return replayText(w, r) }); err != nil {
 		return err
 	}

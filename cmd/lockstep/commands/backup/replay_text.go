@@ -5,13 +5,12 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"maps"
-	"slices"
 	"strings"
 	"time"
 
 	"lockstep/cmd/lockstep/cli"
 	"lockstep/engine/replay"
+	"lockstep/engine/schema"
 )
 
 func replayText(w io.Writer, r *replayed) error {
@@ -75,6 +74,26 @@ func comparedText(c *replay.Compared) string {
 		text += "; the copies had no majority in " + cli.Counted(c.Undecided, "comparison")
 	}
 	return text
+}
+
+// orderRehearsal gives the examples the order of the rehearsed schema.
+func orderRehearsal(r *replay.Rehearsal, opt replay.Options) {
+	doc, problems := schema.ParseFile(opt.SchemaFile, opt.Schema)
+	if len(problems) > 0 { // the rehearsal would have failed
+		return
+	}
+	columns, params := cli.ColumnsIn(doc.AsWritten()), cli.ParamsIn(doc.AsWritten())
+	for _, d := range r.Outcomes {
+		for i := range d.Examples {
+			e := &d.Examples[i]
+			e.Params, e.Before.Result, e.After.Result = params.Object(d.Procedure, e.Params), columns.Rows(e.Before.Result), columns.Rows(e.After.Result)
+		}
+	}
+	for _, d := range r.Tables {
+		for i, row := range d.Examples {
+			d.Examples[i].Before, d.Examples[i].After = columns.Object(d.Table, row.Before), columns.Object(d.Table, row.After)
+		}
+	}
 }
 
 // rehearsalText prints the differences under the new schema.
@@ -216,7 +235,7 @@ func changedText(d *replay.RowDiff) string {
 		return cli.Plain(string(d.Before) + " → " + string(d.After)) // the row was truncated
 	}
 	var parts []string
-	for _, name := range slices.Sorted(maps.Keys(before)) {
+	for _, name := range cli.Keys(d.Before) {
 		parts = append(parts, fmt.Sprintf("%s %s → %s", name, before[name], after[name]))
 	}
 	return cli.Plain(strings.Join(parts, ", "))

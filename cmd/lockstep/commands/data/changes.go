@@ -52,7 +52,7 @@ ends with an error. To continue, pass the last revision shown to --from.`,
 			}
 			ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt)
 			defer stop()
-			order := feedOrder{client: cl, group: args[0]}
+			order, arranges := feedOrder{client: cl, group: args[0]}, form == cli.FormatTable && a.ArrangesData()
 			for e, err := range cl.Changes(ctx, args[0], o) {
 				if ctx.Err() != nil {
 					return nil // Ctrl-C is the normal way to stop
@@ -63,7 +63,10 @@ ends with an error. To continue, pass the last revision shown to --from.`,
 				if form == cli.FormatYAML {
 					fmt.Fprintln(a.Out, "---") // each event is a document
 				}
-				if err := a.Show(form, e.Raw(), func(w io.Writer) error { return writeEvent(w, order.arrange(ctx, e)) }); err != nil {
+				if arranges {
+					order.arrange(ctx, e)
+				}
+				if err := a.Show(form, e.Raw(), func(w io.Writer) error { return writeEvent(w, e) }); err != nil {
 					return err
 				}
 			}

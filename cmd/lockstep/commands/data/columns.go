@@ -24,8 +24,8 @@ func orderOutcome(ctx context.Context, cl *client.Client, group string, o *clien
 	}
 }
 
-// orderDryRun gives all rows and params of a dry run the schema's order, and returns it.
-func orderDryRun(ctx context.Context, cl *client.Client, group string, d *client.DryRun) *client.DryRun {
+// orderDryRun gives all rows and params of a dry run the schema's order.
+func orderDryRun(ctx context.Context, cl *client.Client, group string, d *client.DryRun) {
 	columns := cli.ColumnOrder(ctx, cl, group, client.ReadOptions{})
 	d.Result = columns.Rows(d.Result)
 	for i, r := range d.Rows {
@@ -42,7 +42,6 @@ func orderDryRun(ctx context.Context, cl *client.Client, group string, d *client
 			d.Calls[i].Params = params.Object(c.Procedure, c.Params)
 		}
 	}
-	return d
 }
 
 // feedOrder keeps the order of columns while a feed is followed.
@@ -53,8 +52,8 @@ type feedOrder struct {
 	asked   map[string]bool // the tables that columns was read for; a dropped one is never in it
 }
 
-// arrange gives an event's rows the schema's order, and returns it.
-func (f *feedOrder) arrange(ctx context.Context, e *client.Event) *client.Event {
+// arrange gives an event's rows the schema's order.
+func (f *feedOrder) arrange(ctx context.Context, e *client.Event) {
 	if len(e.Schema) > 0 || f.asked == nil {
 		f.columns, f.asked = nil, map[string]bool{}
 	}
@@ -65,5 +64,4 @@ func (f *feedOrder) arrange(ctx context.Context, e *client.Event) *client.Event 
 		f.asked[c.Table] = true
 		e.Changes[i].Old, e.Changes[i].New = f.columns.Object(c.Table, c.Old), f.columns.Object(c.Table, c.New)
 	}
-	return e
 }

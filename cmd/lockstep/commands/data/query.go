@@ -81,7 +81,9 @@ func runQuery(a *cli.App, cmd *cobra.Command, conn *cli.Connection, form cli.For
 		return showAbort(a, form, err)
 	}
 	return a.Show(form, r.Raw, func(w io.Writer) error {
-		r.Result = orderRows(ctx, cl, group, o.ReadOptions, r.Result)
+		if a.ArrangesData() {
+			r.Result = orderRows(ctx, cl, group, o.ReadOptions, r.Result)
+		}
 		return queryTable(w, r)
 	})
 }

@@ -81,7 +81,7 @@ If the stream fails, the exit code is not 0 and the last line is not valid CSV.
 				return err
 			}
 			defer s.client.Close()
-			s.group, s.options.SchemaOrder = args[0], s.form == "table" && cli.IsInteractive(a.Out) // scripts count columns
+			s.group, s.options.SchemaOrder = args[0], s.form == "table" && a.ArrangesData()
 			if len(args) == 1 && file == "" && cli.IsInteractive(a.In) {
 				return s.shell(cmd.Context(), history)
 			}

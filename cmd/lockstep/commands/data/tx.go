@@ -210,7 +210,9 @@ func txDocument(a *cli.App, given, file string) ([]byte, error) {
 
 func showOutcome(ctx context.Context, a *cli.App, cl *client.Client, f cli.Format, group string, o *client.Outcome) error {
 	return a.Show(f, o.Raw, func(w io.Writer) error {
-		orderOutcome(ctx, cl, cmp.Or(o.Group, group), o)
+		if a.ArrangesData() {
+			orderOutcome(ctx, cl, cmp.Or(o.Group, group), o)
+		}
 		t := cli.NewTable(w)
 		t.Add("status", o.Status)
 		t.Add("id", o.ID)

@@ -26,7 +26,10 @@ func dryRunTx(ctx context.Context, a *cli.App, cl *client.Client, f *txFlags, gr
 	if err != nil {
 		return showAbort(a, f.format, err)
 	}
-	if err := a.Show(f.format, d.Raw, func(w io.Writer) error { return writeDryRun(w, orderDryRun(ctx, cl, group, d)) }); err != nil || d.Code == "" {
+	if f.format == cli.FormatTable && a.ArrangesData() {
+		orderDryRun(ctx, cl, group, d)
+	}
+	if err := a.Show(f.format, d.Raw, func(w io.Writer) error { return writeDryRun(w, d) }); err != nil || d.Code == "" {
 		return err
 	}
 	return cli.Exit(cli.ExitRefused, nil)

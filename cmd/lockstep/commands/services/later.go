@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -46,6 +47,12 @@ func laterList(a *cli.App) *cobra.Command {
 		What: cli.FixedText("reading the delayed calls"),
 		Do: func(ctx context.Context, cl *client.Client, args []string) (_ json.RawMessage, err error) {
 			page, err = cl.Timers(args[0]).Calls(ctx, o)
+			if a.ArrangesData() && slices.ContainsFunc(page.Calls, func(d client.DelayedCall) bool { return d.Schedule != "" }) { // only those show params
+				arrange := cli.CallOrder(ctx, cl, args[0])
+				for i := range page.Calls {
+					arrange(&page.Calls[i])
+				}
+			}
 			return page.Raw, err
 		},
 		Table: func(w io.Writer, _ json.RawMessage) error {
@@ -79,8 +86,8 @@ func laterGet(a *cli.App) *cobra.Command {
 	}, cli.Request{
 		What: cli.FixedText("reading the delayed call"),
 		Do: func(ctx context.Context, cl *client.Client, args []string) (_ json.RawMessage, err error) {
-			if d, err = cl.Timers(args[0]).Call(ctx, args[1]); err == nil {
-				d.Params = cli.ParamOrder(ctx, cl, args[0]).Object(d.Procedure, d.Params)
+			if d, err = cl.Timers(args[0]).Call(ctx, args[1]); err == nil && a.ArrangesData() {
+				cli.CallOrder(ctx, cl, args[0])(&d)
 			}
 			return d.Raw, err
 		},
@@ -124,7 +131,7 @@ func laterForget(a *cli.App) *cobra.Command {
 			lost := &cli.Destruction{Does: "deletes the delayed call " + cli.Plain(args[1]), Name: args[0]}
 			switch d, err := cl.Timers(args[0]).Call(ctx, args[1]); {
 			case err == nil:
-				d.Params = cli.ParamOrder(ctx, cl, args[0]).Object(d.Procedure, d.Params)
+				cli.CallOrder(ctx, cl, args[0])(&d)
 				lost.Parts = []string{cli.Plain(fmt.Sprintf("%s %s, due at %s", d.Procedure, d.Params, dueText(d.Due)))}
 			case cli.ExitCode(err) == cli.ExitRefused:
 				return nil
