@@ -195,7 +195,6 @@ func lastEpoch(now partition.Tasks, name string) (last uint64) {
 // taskStatus combines a task's assignments with its definition.
 func taskStatus(cat *catalog.Catalog, group, name string, now partition.Tasks) api.TaskStatus {
 	s := api.TaskStatus{Task: name, Group: group, Kind: policy.KindOf(name), Status: "unassigned", History: []api.TaskAssignment{}}
-	addDefinition(cat, &s)
 	at := slotsOf(now, name)
 	for i, t := range at {
 		slot := ""
@@ -220,6 +219,7 @@ func taskStatus(cat *catalog.Catalog, group, name string, now partition.Tasks) a
 		}
 	}
 	slices.SortStableFunc(s.History, func(a, b api.TaskAssignment) int { return cmp.Compare(a.Epoch, b.Epoch) })
+	addDefinition(cat, &s)
 	return s
 }
 
@@ -229,6 +229,9 @@ func addDefinition(cat *catalog.Catalog, s *api.TaskStatus) {
 	row, ok := cat.TaskOf(s.Group, s.Task)
 	if !ok {
 		return
+	}
+	if s.Why == catalog.TaskDeleted { // that was an earlier task of this name
+		s.Why = ""
 	}
 	s.Version, s.Definition, s.Deployed, s.Rollout = row.Version, row.Definition, "", nil
 	if r := row.Rollout; r != nil {

@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"testing"
 
+	"lockstep/engine"
+	"lockstep/engine/partition"
 	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/nodetest"
@@ -38,5 +40,16 @@ func TestANodeWithoutACopyShowsTheDeploymentThatItHasAccepted(t *testing.T) {
 	}
 	if all, _ := wl.TaskVersions(t.Context(), "bank", "app"); all.Versions[0].Status != api.VersionRollingOut {
 		t.Errorf("the versions are %+v", all)
+	}
+}
+
+func TestATaskThatIsDefinedAgainIsNotDeleted(t *testing.T) {
+	released := partition.Tasks{List: []engine.Task{{Name: "app", Assignment: engine.Assignment{Epoch: 4, Text: catalog.TaskDeleted}}}}
+	cat := &catalog.Catalog{Tasks: []catalog.Task{{Name: "app", Group: "bank", Version: 1, Definition: &tasks.Definition{Group: "bank"}}}}
+	if s := taskStatus(cat, "bank", "app", released); s.Why != "" || s.Epoch != 4 || s.History[0].Why != catalog.TaskDeleted {
+		t.Errorf("the new task is %+v", s)
+	}
+	if s := taskStatus(&catalog.Catalog{}, "bank", "app", released); s.Why != catalog.TaskDeleted {
+		t.Errorf("the deleted task is %+v", s)
 	}
 }

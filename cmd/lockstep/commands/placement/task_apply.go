@@ -196,7 +196,11 @@ func awaitHolder(ctx context.Context, cl *client.Client, t *client.Task, done st
 			t = next
 		}
 		if t.Status != "assigned" && (err != nil || ctx.Err() != nil) {
-			return nil, cli.Exit(cli.ExitUnavailable, fmt.Errorf("%s, and nobody holds it yet%s (lockstep policy explain %s --group %s shows the reason for each node)", done, whyUnassigned(t), t.Task, t.Group))
+			why := ""
+			if t.Why != "" {
+				why = ": " + t.Why
+			}
+			return nil, cli.Exit(cli.ExitUnavailable, fmt.Errorf("%s, and nobody holds it yet%s (lockstep policy explain %s --group %s shows the reason for each node)", done, why, t.Task, t.Group))
 		}
 	}
 	return t, nil

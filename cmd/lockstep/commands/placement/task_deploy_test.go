@@ -296,10 +296,3 @@ func TestATaskWithoutAWorkingVersionSaysSo(t *testing.T) {
 		}
 	}
 }
-
-func TestATaskThatIsDefinedAgainIsNotShownAsDeleted(t *testing.T) {
-	const again = `{"task":"mailer","kind":"application","status":"unassigned","version":5,"why":"the task was deleted"}`
-	if _, output, _ := deployTo(t, again, "", "get", "mailer"); !strings.Contains(output, "state  unassigned\n") {
-		t.Error(output)
-	}
-}

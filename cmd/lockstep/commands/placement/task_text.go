@@ -11,7 +11,6 @@ import (
 
 	"lockstep/cmd/lockstep/cli"
 	"lockstep/router/client"
-	"lockstep/router/node/catalog"
 )
 
 func taskTable(w io.Writer, list []client.Task, now time.Time) error {
@@ -71,22 +70,13 @@ func taskState(t *client.Task) string {
 	if r := t.Rollout; r != nil && r.Status == client.RolloutFailed && r.To == t.Deployed && r.From == "" {
 		state += ", runs nothing" // its first version has failed
 	}
-	if t.Status == "unassigned" {
-		state += whyUnassigned(t)
+	if t.Status == "unassigned" && t.Why != "" {
+		state += ": " + t.Why
 	}
 	if t.Stale {
 		state += " (as last known: no majority answers)"
 	}
 	return state
-}
-
-// whyUnassigned returns the reason after a colon, or "". Until a task has a holder, nodes give the
-// reason of its last release, which may be the deletion of an earlier task of that name.
-func whyUnassigned(t *client.Task) string {
-	if t.Why == "" || t.Why == catalog.TaskDeleted {
-		return ""
-	}
-	return ": " + t.Why
 }
 
 // ago formats a duration in its largest unit.
