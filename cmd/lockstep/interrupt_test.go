@@ -5,12 +5,18 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"os/signal"
 	"strings"
 	"syscall"
 	"testing"
 )
 
 func TestCtrlCSaysHowFarAnOperationIs(t *testing.T) {
+	// A script's background job ignores Ctrl-C. The command inherits that, unless this process catches it.
+	caught := make(chan os.Signal, 1)
+	signal.Notify(caught, os.Interrupt)
+	defer signal.Stop(caught)
 	for line, want := range map[string][]string{
 		"site switch west --yes": {"interrupted while switching to site west", "The active site is west, and the standby is east. Pending: move the votes of bank.", "run the command again", "lockstep site status"},
 		"node drain n1":          {"interrupted while", "run the command again", "lockstep status"},
