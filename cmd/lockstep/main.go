@@ -30,7 +30,7 @@ import (
 func main() {
 	crashByAbort()
 	cli.PrepareConsole()
-	os.Exit(execute(os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
+	cli.End(execute(os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
 }
 
 // execute runs a command line and returns its exit code.
@@ -75,6 +75,7 @@ Exit codes: 0 done, 1 refused or aborted, 2 wrong usage, 3 unavailable (try agai
 	}
 	acceptUnits(root)
 	complete.Install(root)
+	a.Names = complete.Names
 	cli.ListConnectionFlagsLast(root)
 	return root
 }
