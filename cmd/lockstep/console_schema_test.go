@@ -59,7 +59,6 @@ func TestSlowTheConsoleExplainsTransactionsAndEditsSchemas(t *testing.T) {
 	c.run("token", "create", "buyer", "--role", "buyer", "--out", buyerFile)
 	readerFile := filepath.Join(t.TempDir(), "reader.token")
 	c.run("token", "create", "reader", "--role", "reader", "--out", readerFile)
-	c.explainsTransactions()
 	if code, out, errs := outcome(t, "tx", "shop", "buy", "who:=1", "totals:=[9]", "--id", "order-7", "--server", addresses(c.info), "--token-file", buyerFile); code != 1 {
 		t.Fatal(code, out, errs)
 	}
@@ -67,6 +66,7 @@ func TestSlowTheConsoleExplainsTransactionsAndEditsSchemas(t *testing.T) {
 	c.write("#owner", "buyer")
 	c.write("#transaction", "order-7\n")
 	c.sees(".problem", "no_credit")
+	c.explainsTransactions()
 	c.runsOnce()
 	c.editsSchema(save)
 
