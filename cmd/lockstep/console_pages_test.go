@@ -68,6 +68,13 @@ func (c *securedConsole) offersNoChanges() {
 		c.open("#/" + page)
 		c.sees("main", text)
 	}
+	got := c.evaluate("become the admin of the bank", `const {askCaller, lacks} = await import("./caller.js");
+		sessionStorage.setItem("lockstep-token", localAdmin);
+		await askCaller();
+		return [lacks("bank"), lacks()].join("|")`)
+	if want := "|operate,administer"; got != want {
+		c.t.Errorf("in the bank and in the cluster, its admin lacks %q, want %q", got, want)
+	}
 }
 
 // confirms presses a dialog's main button, waits for the result, and closes it.
@@ -184,7 +191,7 @@ func (c *securedConsole) revokesAToken(first string) {
 	c.open("#/access")
 	c.press("[data-do=createToken]")
 	c.write("#token-name", "carol")
-	c.reaches("#token-expires", `e.value = ""`) // never
+	c.reaches("#token-expires", `e.value = ""`)                               // never
 	c.reaches("dialog button.main", `e.click(); e.closest("dialog").close()`) // before the answer
 	c.sees("dialog[open]", "The token of carol is created")
 	second := c.evaluate("read the token", `return document.getElementById("new-token").textContent`)
@@ -210,6 +217,7 @@ func (c *securedConsole) revokesAToken(first string) {
 func (c *securedConsole) guardsRights() {
 	got := c.evaluate("ask for rights", `const {call, token} = await import("./api.js");
 		const local = await call("POST", "/v1/auth/tokens", {body: {name: "local", roles: ["admin@bank"]}});
+		window.localAdmin = local.token;
 		const ask = async (query, as = token()) => (await fetch("/v1/groups/bank/rights?" + query, {headers: {Authorization: "Bearer " + as}})).status;
 		return Promise.all([ask("caller=local"), ask("caller=local", local.token), ask("caller=nobody"), ask("role=none"), ask(""), ask("role=reader&caller=local")])`)
 	if want := "200,403,404,404,400,400"; got != want {

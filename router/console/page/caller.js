@@ -1,14 +1,15 @@
 // Who is signed in, and which actions are of no use to them. Hiding those is a courtesy: the node decides.
 
+import { wantsToken } from "./api.js";
 import { h } from "./dom.js";
 import { get } from "./refresh.js";
 
 /** @typedef {"change" | "write" | "operate" | "administer"} Need */
 
-// A role of the user's own may permit changes of data, but never those of the cluster.
+// A role of the user's own may permit changes of data, but never those of the cluster. It may be named metrics.
 const helps = {
-  change: role => !["reader", "metrics"].includes(role),
-  write: role => !["reader", "metrics", "operator"].includes(role),
+  change: role => role !== "reader",
+  write: role => role !== "reader" && role !== "operator",
   operate: role => role === "operator" || role === "admin",
   administer: role => role === "admin",
 };
@@ -26,14 +27,16 @@ export async function askCaller() {
 
 const covers = (pattern, group) => new RegExp(`^${pattern.split("*").map(part => part.replace(/\W/g, "\\$&")).join(".*")}$`).test(group);
 
-/** lacks lists the needs that no role of the caller meets in a group, or without one, anywhere. @param {string} [group] @returns {Need[]} */
+/** lacks lists the needs that no role of the caller meets in a group, or without one, in the cluster. @param {string} [group] @returns {Need[]} */
 export function lacks(group) {
   if (!caller) return [];
-  const roles = caller.roles.map(grant => grant.split("@")).filter(([, pattern = "*"]) => !group || covers(pattern, group)).map(([role]) => role);
-  return Object.keys(helps).filter(need => !roles.some(helps[need]));
+  // Only a role in all groups operates or administers the cluster.
+  const applies = (pattern, need) => group ? covers(pattern, group) : pattern === "*" || need === "change" || need === "write";
+  const grants = caller.roles.map(grant => grant.split("@"));
+  return Object.keys(helps).filter(need => !grants.some(([role, pattern = "*"]) => helps[need](role) && applies(pattern, need)));
 }
 
 /** signedIn names the caller, and says why a page has no actions. @param {string} [group] */
-export const signedIn = group => caller && [
+export const signedIn = group => caller && !wantsToken() && [
   h("a", { id: "caller", href: "#/access", title: caller.roles.join(", ") }, caller.name), lacks(group).includes("change") && h("span", { class: "tag" }, "read only"),
 ];

@@ -2,7 +2,7 @@
 
 import { call, signOut, token, wantsToken } from "./api.js";
 import { askCaller, lacks, signedIn } from "./caller.js";
-import { h, fill, clock, settings } from "./dom.js";
+import { h, fill, clock } from "./dom.js";
 import { offer } from "./dialog.js";
 import "./actions.js";
 import * as recent from "./recent.js";
@@ -52,7 +52,7 @@ function plain(segment) {
 }
 
 function draw() {
-  const [place, name] = segments(), about = place === "groups" ? name : place === "tasks" && settings().get("group");
+  const [place, name] = segments(), about = place === "groups" && name;
   const link = (to, name) => h("a", { href: "#/" + to, "aria-current": place === to && "page" }, name);
   fill(document.getElementById("nav"), Object.entries(listed).map(([to, name]) => link(to, name)));
   fill(document.getElementById("who"), state.status && !state.problem && h("span", { class: "node" }, "answered by ", state.status.node), signedIn(about),

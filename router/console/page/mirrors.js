@@ -98,7 +98,9 @@ offer({
     await change(name, { paused: false, ...reload && { reload } }, version);
     return `${name} is resumed. The list shows its progress.`;
   }),
+}, "operate");
 
+offer({
   verifyMirror: ({ name }) => ask(`Verify ${name}?`, "Verify", [h("p", null,
     "A node compares all rows of the group with those in PostgreSQL. It changes nothing.")], async tell => {
     const report = await compared(name, tell);
@@ -106,4 +108,4 @@ offer({
     const rows = report?.tables.reduce((sum, t) => sum + t.rows, 0);
     return report && `All rows are equal at revision ${number(report.revision)}: ${plural(rows, "row")} in ${plural(report.tables.length, "table")}.`;
   }),
-}, "operate");
+}, "administer");
