@@ -282,10 +282,21 @@ paths:
       operationId: getOutcome
       summary: Get a transaction's outcome
       description: 'Returns 404 with `outcome` unknown if nothing is recorded. A proposal may still be in flight.'
-      parameters:
-        - {name: owner, in: query, schema: {type: string}, description: 'The caller that sent it; by default the caller of this request. Another one needs an admin of all its groups'}
       responses:
         '200': {description: 'Committed, aborted or pending; across groups also preparing or prepared', content: {application/json: {schema: {$ref: '#/components/schemas/Outcome'}}}}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
+  /v1/groups/{group}/transactions/{id}/owners/{owner}:
+    parameters:
+      - {$ref: '#/components/parameters/GroupParam'}
+      - {name: id, in: path, required: true, schema: {type: string}}
+      - {name: owner, in: path, required: true, schema: {type: string}, description: The name of the caller that sent it}
+    get:
+      tags: [data]
+      operationId: getOutcomeOfOwner
+      summary: Get the outcome of another caller's transaction
+      description: 'It needs an admin of all groups of the transaction. Returns 404 with `outcome` unknown if nothing is recorded.'
+      responses:
+        '200': {description: The outcome as its owner would get it, content: {application/json: {schema: {$ref: '#/components/schemas/Outcome'}}}}
         default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/groups/{group}/transactions/{id}/commit:
     parameters: [{$ref: '#/components/parameters/GroupParam'}, {name: id, in: path, required: true, schema: {type: string}}]

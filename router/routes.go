@@ -54,7 +54,11 @@ func (s *Server) transactionRoutes() []Route {
 			{Verb: POST, Needs: AnyCaller, Lacks: map[string]string{paramDryRun: dryRunsAlone}, Body: MaxDocumentBytes, Traits: Compress | recalls | perLine, Serve: s.postBatch},
 		}},
 		{Name: "transaction", Path: "/v1/groups/{group}/transactions/{id}", Where: Replica, Methods: []Method{
-			{Verb: GET, Needs: AnyCaller, Params: []Param{Text("owner")}, Body: MaxDocumentBytes, Traits: Compress | recalls, Serve: s.getOutcome},
+			{Verb: GET, Needs: AnyCaller, Body: MaxDocumentBytes, Traits: Compress | recalls, Serve: s.getOutcome},
+		}},
+		// A query parameter would change the signatures of generated clients, and the oldest nodes would ignore it.
+		{Name: "transaction_of", Path: "/v1/groups/{group}/transactions/{id}/owners/{owner}", Where: Replica, Methods: []Method{
+			{Verb: GET, Needs: MayAdminister, Body: MaxDocumentBytes, Traits: Compress, Serve: s.getOutcome},
 		}},
 		{Name: "procedure", Path: "/v1/groups/{group}/procedures/{procedure}", Where: HandlerDecides, Methods: []Method{
 			{Verb: POST, Needs: AnyCaller, Params: withDryRun(), Body: MaxDocumentBytes, Traits: Keyed | idInBody | recalls, Serve: s.callProcedure},

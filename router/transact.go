@@ -1,6 +1,7 @@
 package router
 
 import (
+	"cmp"
 	"errors"
 	"strconv"
 	"time"
@@ -13,7 +14,6 @@ import (
 	"lockstep/engine/value"
 	"lockstep/router/across/document"
 	"lockstep/router/api"
-	"lockstep/router/callers"
 	"lockstep/router/order"
 )
 
@@ -157,20 +157,14 @@ func stampKeyWindow(rq *Request, f *localGroup) {
 	rq.HTTP.Response.Header.SetCanonical(headerKeyWindow, strconv.AppendInt(b[:0], f.KeyWindowSeconds(), 10))
 }
 
-// getOutcome looks up a transaction's outcome with a linearizable read.
+// getOutcome looks up a transaction's outcome with a linearizable read. The path may name its owner.
 func (s *Server) getOutcome(rq *Request) *api.Problem {
 	f := rq.local
 	if wrong := entry.CheckKey(rq.Arg); wrong != "" {
 		return &api.Problem{Code: "malformed", Detail: wrong, ID: rq.Arg}
 	}
 	id := entry.ParseID(rq.Arg)
-	id.Caller = rq.Caller.Who().Name
-	if owner := rq.Text("owner"); owner != "" && owner != id.Caller {
-		if p := rq.Require(callers.Administer, rq.Group); p != nil {
-			return p
-		}
-		id.Caller = owner
-	}
+	id.Caller = cmp.Or(rq.SubArg, rq.Caller.Who().Name)
 	if id.Key != "" {
 		stampKeyWindow(rq, f)
 	}

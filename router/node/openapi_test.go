@@ -129,6 +129,7 @@ PUT /v1/groups/bank/schema  BANK
 POST /v1/groups/bank/schema/purge?name=old
 POST /v1/groups/bank/transactions  {"id": "first", "procedure": "open", "params": {"id": "a", "owner": "A", "balance": 100}}
 GET /v1/groups/bank/transactions/first
+GET /v1/groups/bank/transactions/first/owners/shop
 POST /v1/groups/bank/transactions Content-Type: application/x-ndjson  {"steps": []}
 POST /v1/groups/bank/batch Content-Type: application/x-ndjson  {"transaction": {"steps": []}}
 POST /v1/groups/bank/procedures/deposit  {"id": "a", "amount": 1}

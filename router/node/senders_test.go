@@ -80,16 +80,15 @@ func TestAnAdminLooksUpTheOutcomesOfOthers(t *testing.T) {
 		shop("POST", cardTransactions, addCard(1, "bob"), 200)
 		const card = cardTransactions + "/card-1"
 		local("GET", card, "", 404)
-		local("GET", card+"?owner=shop", "", 200, "secret")
-		shop("GET", card+"?owner=shop", "", 200, "secret")
-		writer("GET", card+"?owner=shop", "", 403)
-		writer("GET", card+"?owner=nobody", "", 403)
-		m.expecter(m.session(token, `{"role": "writer"}`))("GET", card+"?owner=shop", "", 403)
+		local("GET", card+"/owners/shop", "", 200, "secret")
+		writer("GET", card+"/owners/shop", "", 403)
+		writer("GET", card+"/owners/nobody", "", 403)
+		m.expecter(m.session(token, `{"role": "writer"}`))("GET", card+"/owners/shop", "", 403)
 
 		part := `{"group": %q, "procedure": "add", "params": {"id": 2, "owner": "bob"}}`
 		shop("POST", cardTransactions, `{"id": "both", "parts": [`+fmt.Sprintf(part, "cards")+", "+fmt.Sprintf(part, "other")+"]}", 200)
-		root("GET", cardTransactions+"/both?owner=shop", "", 200, "secret")
-		local("GET", cardTransactions+"/both?owner=shop", "", 404, "no outcome is recorded")
+		root("GET", cardTransactions+"/both/owners/shop", "", 200, "secret")
+		local("GET", cardTransactions+"/both/owners/shop", "", 404, "no outcome is recorded")
 	})
 }
 
@@ -221,14 +220,14 @@ func TestHoldsEndWithTheirCallerOrByAnOperator(t *testing.T) {
 		bob("POST", cardTransactions, holdCard(4, "bob"), 202)
 
 		ann("GET", holds, "", 403, "operator")
-		bob("POST", holds+"/hold-2/abort?owner=ann", "", 403, "operator")
+		bob("POST", holds+"/hold-2/abort/owners/ann", "", 403, "operator")
 		if _, list := m.as(operatorToken, "GET", holds, ""); strings.Count(list, `"prepared"`) != 4 || strings.Contains(list, "secret") {
 			t.Errorf("the operator sees %s", list)
 		}
 		operator("GET", holds+"?limit=1&after=/hold-1", "", 200, `"id":"hold-2","owner":"ann"`, `"next":"ann/hold-2"`)
-		operator("POST", holds+"/hold-2/abort?owner=bob", "", 404, "hold list")
+		operator("POST", holds+"/hold-2/abort/owners/bob", "", 404, "hold list")
 		for range 2 {
-			operator("POST", holds+"/hold-2/abort?owner=ann", "", 200, `"status":"aborted"`)
+			operator("POST", holds+"/hold-2/abort/owners/ann", "", 200, `"status":"aborted"`)
 			operator("POST", holds+"/hold-1/abort", "", 200, `"status":"aborted"`)
 		}
 		ann("POST", cardTransactions+"/hold-2/commit", "", 409, "aborted_by_operator")
@@ -245,7 +244,7 @@ func TestHoldsEndWithTheirCallerOrByAnOperator(t *testing.T) {
 		})
 		admin("POST", cardTransactions, addCard(3, "root"), 200)
 		bobAgain("POST", cardTransactions+"/hold-4/commit", "", 200, "committed")
-		operator("POST", holds+"/hold-4/abort?owner=bob", "", 409, "already_committed")
+		operator("POST", holds+"/hold-4/abort/owners/bob", "", 409, "already_committed")
 		m.expecter(m.grant(m.recoveryToken(), "ann", "own"))("POST", cardTransactions+"/hold-3/commit", "", 409, "caller_revoked")
 	})
 }

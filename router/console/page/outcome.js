@@ -1,7 +1,7 @@
 // Why a transaction aborted, and the outcome of an earlier one by its id.
 
 import { call, path } from "./api.js";
-import { h, clock, number, query, to } from "./dom.js";
+import { h, clock, number, to } from "./dom.js";
 import { named, result } from "./results.js";
 import { inWords, parts, stepAt } from "./steps.js";
 
@@ -58,7 +58,7 @@ function aborted(schema, group, found, when) {
 export async function lookUp(schema, group, { id, owner }) {
   let found;
   try {
-    found = await call("GET", path("groups", group, "transactions", id) + query({ owner }));
+    found = await call("GET", path("groups", group, "transactions", id, ...owner ? ["owners", owner] : []));
   } catch (refused) {
     if (refused.problem?.code !== "unknown_transaction") throw refused;
     return h("div", { class: "warning stack" }, h("p", null, h("strong", null, "No outcome is recorded for "), h("code", null, id), "."),
