@@ -52,7 +52,7 @@ func (c *securedConsole) offersNoChanges() {
 	c.run("tx", "bank", "open", "id=a", "owner=A", "balance:=1")
 	for page, hidden := range map[string]string{
 		"tasks/mailer": "[data-do=rollBack]", "nodes": "[data-do=drain]", "groups/bank": "[data-do=add]", "groups/bank/files": "[data-do=uploadFiles]",
-		"groups/bank/schema": "#edit", "groups/bank/transact/transfer": "#run", "groups/bank/tables/accounts": "#add",
+		"groups/bank/schema": "#edit", "groups/bank/transact/transfer": "#try", "groups/bank/tables/accounts": "#add",
 	} {
 		c.open("#/" + page)
 		c.waits(page+" hides "+hidden, fmt.Sprintf("document.querySelector(%q)?.checkVisibility() === false", hidden))
@@ -61,10 +61,16 @@ func (c *securedConsole) offersNoChanges() {
 	c.sees(".panel", "Written by revision")
 	c.equals(`document.querySelector("#edit").checkVisibility()`, "false")
 	c.audit("reader")
+	c.run("file", "remove", "bank", "reports/a #1.html") // only the programs of tasks remain
+	c.open("#/groups/bank/files")
+	c.sees(".empty", "no files here that you may see")
 	c.run("policy", "apply", c.tempFile("thirds.yaml", `{policy: thirds, task: backup, prefer: [{expr: "node.name == '' ? 0.0 : 1.0 / 3.0", weight: 1}]}`))
 	c.open("#/policies/thirds")
 	c.sees("section td", "1.0 / 3.0 → 0.333 (0.333 of 1)")
-	for page, text := range map[string]string{"access": "In bank, reader may read", "sites": "forbidden", "backups": "Operators and admins see backups"} {
+	for page, text := range map[string]string{
+		"access": "In bank, reader may read", "sites": "forbidden", "groups/bank/transact/open": "Your roles don't let you call it",
+		"backups": "Operators and admins see backups",
+	} {
 		c.open("#/" + page)
 		c.sees("main", text)
 	}
@@ -174,7 +180,7 @@ func (c *securedConsole) givesReadAccess() string {
 	c.write("#token-name", "carol")
 	c.reaches("#token-group", `e.value = "bank"`)
 	c.press("dialog button.main")
-	c.sees("dialog", "with reader@bank")
+	c.sees("dialog", "with reader in bank")
 	token := c.evaluate("read the token", `return document.getElementById("new-token").textContent`)
 	c.press("dialog [data-do=close]")
 	c.waits("the token leaves the page", `!document.getElementById("new-token")`)
@@ -193,7 +199,7 @@ func (c *securedConsole) revokesAToken(first string) {
 	c.write("#token-name", "carol")
 	c.reaches("#token-expires", `e.value = ""`)                               // never
 	c.reaches("dialog button.main", `e.click(); e.closest("dialog").close()`) // before the answer
-	c.sees("dialog[open]", "The token of carol is created")
+	c.sees("dialog[open]", "The token of carol is created, with reader in all groups")
 	second := c.evaluate("read the token", `return document.getElementById("new-token").textContent`)
 	c.press("dialog [data-do=close]")
 	ask := fmt.Sprintf(`const ask = (path, token) => fetch(path, {headers: {Authorization: "Bearer " + token}}), tokens = [%q, %q];`, first, second)

@@ -57,8 +57,6 @@ func TestSlowTheConsoleExplainsTransactionsAndEditsSchemas(t *testing.T) {
 	c.run("role", "apply", save("role: buyer\ngroup: shop\ncall: [buy]\n"))
 	buyerFile := filepath.Join(t.TempDir(), "buyer.token")
 	c.run("token", "create", "buyer", "--role", "buyer", "--out", buyerFile)
-	readerFile := filepath.Join(t.TempDir(), "reader.token")
-	c.run("token", "create", "reader", "--role", "reader", "--out", readerFile)
 	if code, out, errs := outcome(t, "tx", "shop", "buy", "who:=1", "totals:=[9]", "--id", "order-7", "--server", addresses(c.info), "--token-file", buyerFile); code != 1 {
 		t.Fatal(code, out, errs)
 	}
@@ -77,17 +75,15 @@ func TestSlowTheConsoleExplainsTransactionsAndEditsSchemas(t *testing.T) {
 	c.buy("[1]", "#try")
 	c.sees(".done", "Would commit")
 
-	// A reader sees the steps, but none of them has run.
-	for _, file := range []string{readerFile, buyerFile} {
-		token, err := os.ReadFile(file)
-		if err != nil {
-			t.Fatal(err)
-		}
-		c.evaluate("use a narrow token", fmt.Sprintf("document.querySelector('.problem')?.remove(); sessionStorage.setItem('lockstep-token', %q); return true", strings.TrimSpace(string(token))))
-		c.buy("[1]", "#try")
-		c.sees(".problem", "forbidden")
-		c.equals(`document.querySelectorAll(".steps .good").length`, "0")
+	// A narrow role is refused, so none of the steps has run.
+	token, err := os.ReadFile(buyerFile)
+	if err != nil {
+		t.Fatal(err)
 	}
+	c.evaluate("use a narrow token", fmt.Sprintf("sessionStorage.setItem('lockstep-token', %q); return true", strings.TrimSpace(string(token))))
+	c.buy("[1]", "#try")
+	c.sees(".problem", "forbidden")
+	c.equals(`document.querySelectorAll(".steps .good").length`, "0")
 }
 
 func (c *securedConsole) buy(totals, button string) {

@@ -260,6 +260,8 @@ func (c *securedConsole) tablesEdit() {
 	c.tablesShow("document.activeElement.id + ' ' + document.activeElement.value", "edit-credit 9007199254740995")
 	c.press("#close-row")
 	c.sees(".panel", "Save or cancel your edit first")
+	c.press("#who button") // sign out
+	c.equals(`sessionStorage.length`, "1")
 	c.tablesPick("#table", "invoices")
 	c.tablesShow(`[location.hash.split("?")[0], document.querySelector("#table")?.value, document.querySelector("#edit-credit")?.value]`,
 		"#/groups/shop/tables/customers,customers,9007199254740995")

@@ -75,15 +75,18 @@ function createToken() {
     const made = await call("POST", "/v1/auth/tokens", { body: { name: form.get("name"), roles, expires: form.get("expires") } });
     if (dialog.open && fields.isConnected) fields.replaceWith(secret(made));
     else reveal(made);
-    return `The token of ${made.name} is created, with ${made.roles.join(", ")}.` + pending(made);
+    return created(made);
   });
   name.focus();
 }
 
+const scoped = grant => grant.includes("@") || !builtIn(grant) ? grant.replace("@", " in ") : grant + " in all groups";
+const created = made => `The token of ${made.name} is created, with ${made.roles.map(scoped).join(", ")}.` + pending(made);
+
 // reveal shows a token whose dialog was closed before the answer came. There is no second chance to see it.
 function reveal(made) {
   if (dialog.open) dialog.addEventListener("close", () => reveal(made), { once: true });
-  else ask(`The token of ${made.name} is created`, null, secret(made));
+  else ask("Create a token", null, [secret(made), h("p", { class: "done" }, created(made))]);
 }
 
 // secret shows a new token, and takes it out of the page when the dialog closes.

@@ -7,6 +7,7 @@ import { h, fill, button, download, field, grid, number, plural, refusal, size }
 import { write } from "./exact.js";
 import { addressOf } from "./tableview.js";
 import { cell } from "./values.js";
+import { listing } from "./parts.js";
 
 const mostBytes = 5e6, mostRows = 50000; // the tab reads the whole file at once
 const previewRows = 5, listedErrors = 20;
@@ -132,7 +133,7 @@ const byLine = list => list.toSorted((a, b) => a.record.line - b.record.line);
 function errors(rejected, fate) {
   return rejected.length > 0 && [
     h("h3", null, `${plural(rejected.length, "row")} ${fate}`, rejected.length > listedErrors && `; these are the first ${listedErrors}`),
-    h("div", { class: "errors" }, grid(["Line", "Column", "Value", "Reason"], byLine(rejected).slice(0, listedErrors).map(r => [r.record.line, r.column, cell(r.value?.slice(0, 80), "decimal"), r.message]))),
+    h("div", { class: "errors" }, listing(["Line", "Column", "Value", "Reason"], byLine(rejected).slice(0, listedErrors).map(r => [r.record.line, r.column, cell(r.value?.slice(0, 80), "decimal"), r.message]))),
   ];
 }
 

@@ -23,7 +23,7 @@ export function files(body, group) {
   });
   const list = refreshing(every, async () => {
     const page = await entries(group, prefix, after);
-    const empty = prefix || after ? "There are no files here." : "The group has no files yet. Upload one, or use lockstep file put.";
+    const empty = prefix || after || page.usage?.files ? "There are no files here that you may see." : "The group has no files yet.";
     return [page.usage && usage(page.usage), listing(["Name", "Size", "Type", "Modified", "Expires", "Actions"], page.found.map(f => row(here, folder, f)), empty),
       pager(here, { prefix, after }, page.next)];
   }, needs("If your role covers only some paths, enter their beginning above, such as invoices/."));

@@ -115,7 +115,7 @@ async function pulse() {
   }
 }
 
-offer({ sign: signOut });
+offer({ sign: () => shown.objects?.() || signOut() });
 document.querySelector(".skip").addEventListener("click", e => {
   e.preventDefault(); // the address names pages, not places in them
   main.focus();

@@ -57,7 +57,7 @@ function finder(group, place) {
   const input = h("input", { required: true, autocomplete: "off", spellcheck: "false", value: settings().get("id") }), find = h("button", { id: "find" }, "Look up");
   const owner = h("input", { autocomplete: "off", spellcheck: "false", value: settings().get("owner") }), wanted = () => ({ id: input.value.trim(), owner: owner.value.trim() });
   const form = h("form", { class: "stack card" }, field("transaction", "An earlier transaction", "its id", input),
-    h("div", { "data-needs": "administer" }, field("owner", "Sent by", "optional: a token's name", owner)), h("div", { class: "buttons" }, find));
+    h("div", { "data-needs": "administer" }, field("owner", "Sent by", "its token's name, if not you", owner)), h("div", { class: "buttons" }, find));
   const show = () => busy(null, place, async () => lookUp(await readable(group), group, wanted()));
   form.addEventListener("submit", e => {
     e.preventDefault();
@@ -75,10 +75,10 @@ function procedureForm({ group, name, schema }, names, place) {
   const { params: types = {}, reads_only: reads } = schema.derived.procedures[name];
   const order = new Set([...Object.keys(schema.procedures[name].params ?? {}).map(p => p.replace(/\?$/, "")), ...Object.keys(types)]);
   const inputs = [...order].filter(p => Object.hasOwn(types, p)).map(p => param(p, types[p]));
-  const dry = h("button", { id: "try" }, "Dry run"), run = h("button", { id: "run", class: "main", "data-needs": !reads && "write" }, reads ? "Query" : "Run");
+  const dry = h("button", { id: "try" }, "Dry run"), run = h("button", { id: "run", class: "main" }, reads ? "Query" : "Run");
   const form = h("form", { class: "stack card" }, choice("procedure", "Procedure", names, name, n => { location.hash = to("groups", group, "transact", n); }),
-    inputs.map(i => i.element), h("div", { class: "buttons" }, reads ? [run, dry] : [dry, run]), // Enter presses the first, which never writes
-    !reads && h("small", null, "Enter starts a dry run."));
+    inputs.map(i => i.element), h("div", { class: "buttons", "data-needs": !reads && "write" }, reads ? [run, dry] : [dry, run]), // Enter presses the first, which never writes
+    !reads && [h("small", { "data-needs": "write" }, "Enter starts a dry run."), h("small", { class: "read-only" }, "Your roles don't let you call it, even in a dry run.")]);
   // An answer can come between the clicks of a double click, or while a key is held.
   run.addEventListener("click", e => { if (e.detail > 1) e.preventDefault(); });
   run.addEventListener("keydown", e => { if (e.repeat && e.key === "Enter") e.preventDefault(); });
