@@ -230,7 +230,7 @@ func (a *acrossRequest) decide(ctx context.Context, commit bool) *api.Problem {
 		r, err = a.srv.cfg.Across.Decide(ctx, a.Group, entry.ID{Key: a.id.Key}, decision)
 	}
 	if err != nil {
-		p := acrossProblem(err)
+		p := a.lookupProblem(err)
 		if errors.Is(err, driver.ErrUnknown) && !commit && a.Require(callers.Operate, a.Group) == nil {
 			p.Detail += "; to end another caller's hold, run lockstep hold abort " + a.Group + " ID --owner NAME"
 		}
@@ -257,9 +257,23 @@ func (a *acrossRequest) status(ctx context.Context) *api.Problem {
 		err = driver.ErrUnknown
 	}
 	if err != nil {
-		return acrossProblem(err)
+		return a.lookupProblem(err)
 	}
 	return a.answer(r)
+}
+
+// lookupProblem is like acrossProblem, and says whose id is unknown.
+func (a *acrossRequest) lookupProblem(err error) *api.Problem {
+	p := acrossProblem(err)
+	switch caller := a.Caller.Who().Name; {
+	case !errors.Is(err, driver.ErrUnknown):
+	case a.SubArg != "":
+		return noOutcome(a.Request)
+	case caller != "":
+		p.Detail = "this group coordinates no transaction with this id of the caller " + caller + "; " + onlyIfSentBy(caller) +
+			"ask the group that it was sent to, or send the same document there again"
+	}
+	return p
 }
 
 func (a *acrossRequest) observe(r *coordinator.Record) {

@@ -189,7 +189,7 @@ func (s *Server) getOutcome(rq *Request) *api.Problem {
 		pending = false // it finished meanwhile, so look again
 	}
 	if !pending {
-		return &api.Problem{Code: "unknown_transaction", ID: rq.Arg, Detail: "no outcome is recorded for this id, but a proposal may be in flight; to be sure, send the same document under the same id again"}
+		return noOutcome(rq)
 	}
 	out := s.getBuffer()
 	out.b = value.AppendJSONString(append(out.b, `{"id":`...), rq.Arg)
@@ -197,6 +197,27 @@ func (s *Server) getOutcome(rq *Request) *api.Problem {
 	out.b = append(out.b, `,"status":"pending"}`...)
 	s.answerJSON(rq, out)
 	return nil
+}
+
+// noOutcome refuses a lookup. It advises only an id's sender to send it again: for anybody else, that
+// would be a second transaction.
+func noOutcome(rq *Request) *api.Problem {
+	p := &api.Problem{Code: "unknown_transaction", ID: rq.Arg, Detail: "no outcome is recorded for this id"}
+	const again = "send the same document under the same id again"
+	switch caller := rq.Caller.Who().Name; {
+	case rq.SubArg != "":
+		p.Detail += " of the caller " + rq.SubArg + ", or none that you may see; a proposal may be in flight, and only that caller can settle it"
+	case caller != "":
+		p.Detail += " of the caller " + caller + ", but a proposal may be in flight; " + onlyIfSentBy(caller) + again
+	default:
+		p.Detail += ", but a proposal may be in flight; to be sure, " + again
+	}
+	return p
+}
+
+// onlyIfSentBy begins the advice to send a transaction again.
+func onlyIfSentBy(caller string) string {
+	return "another caller's id is another transaction, so only if " + caller + " sent it, "
 }
 
 // recordedOutcome answers with the outcome, if there is one that the caller may see.

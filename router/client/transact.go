@@ -51,9 +51,16 @@ func (c *Client) Transact(ctx context.Context, group string, doc []byte, id stri
 
 // Outcome returns a transaction's outcome by its id. While it is being ordered, the status is
 // "pending". An unknown id is a *Problem with the code unknown_transaction and an unknown outcome.
-// Only sending the document again under the same id settles it.
+// Only sending the document again under the same id settles it. An id belongs to its caller: from
+// any other, that would be a second transaction.
 func (c *Client) Outcome(ctx context.Context, group, id string) (*Outcome, error) {
 	o, _, err := c.doOutcome(ctx, &call{method: http.MethodGet, path: groupPath(group, "transactions", id), id: id})
+	return o, err
+}
+
+// OutcomeOf is like Outcome for an id of the caller owner. It needs an admin.
+func (c *Client) OutcomeOf(ctx context.Context, group, owner, id string) (*Outcome, error) {
+	o, _, err := c.doOutcome(ctx, &call{method: http.MethodGet, path: groupPath(group, "transactions", id, "owners", owner), id: id})
 	return o, err
 }
 

@@ -26,6 +26,7 @@ const (
 	seeVersions = "To compare the versions of the nodes: lockstep node list"
 	seeHelp     = "To see what the command takes: COMMAND --help"
 	sendAgain   = "Run the command again. If that fails too: lockstep status"
+	onlySender  = "Only its sender may send it again with the same id"
 	allowTime   = "To wait longer, add --timeout with more time"
 )
 
@@ -45,7 +46,7 @@ var nextSteps = map[string][]string{
 	"unknown_schedule":       {"To list the schedules: lockstep schedule list GROUP"},
 	"unknown_call":           {"To list the delayed calls: lockstep later list GROUP"},
 	"unknown_file":           {"To list the files: lockstep file list GROUP"},
-	"unknown_transaction":    {"To get an outcome, send the same transaction again and add --id ID", "Send the same transaction again with its id: lockstep tx --help"},
+	"unknown_transaction":    {"To get an outcome, send the same transaction again and add --id ID", onlySender + ". For another caller's id, an admin can add --owner NAME", onlySender + ": lockstep tx --help"},
 	"unknown_revision":       {"To see the group's revision: lockstep group get GROUP"},
 	"not_found":              {"To see what there is: LIST", seeHelp},
 	"method_not_allowed":     {seeVersions},
@@ -187,6 +188,8 @@ func problemStep(cmd *cobra.Command, p *client.Problem) string {
 	steps, known := nextSteps[p.Code]
 	if p.Step != "" && p.Step != "caller" || strings.HasSuffix(p.Type, "/aborted") { // a step can abort with any code
 		steps = nextSteps["aborted"]
+	} else if p.Code == "unknown_transaction" && cmd.Flags().Changed("owner") {
+		steps = []string{"To check the owner's name: lockstep token list"}
 	} else if p.Outcome == client.Unknown && p.Code != "unknown_transaction" && p.Code != "internal" { // a second run would get a new id
 		steps = nextSteps["outcome_unknown"]
 	} else if cmd.Flags().Changed("stream") && p.Retryable { // a second run would repeat the lines that have committed
@@ -219,6 +222,9 @@ func placeholders(cmd *cobra.Command, p *client.Problem) map[string]string {
 	}
 	if p.ID != "" {
 		values["ID"] = CommandLine(Plain(p.ID))
+		if owner := cmd.Flag("owner"); owner != nil && owner.Value.String() != "" { // the id alone would name the user's own
+			values["ID"] += " --owner " + CommandLine(Plain(owner.Value.String()))
+		}
 	}
 	if p.Group != "" && slices.Contains([]string{"tx", "query", "sql", "changes", "import", "export"}, cmd.Name()) {
 		values["SCHEMA"] = "lockstep schema show " + values["GROUP"]
@@ -243,6 +249,9 @@ func canAdd(cmd *cobra.Command, flag string) bool {
 	}
 	if flag == "id" && (cmd.Name() == "cancel" || slices.ContainsFunc([]string{"stream", "commit", "abort", "outcome"}, cmd.Flags().Changed)) {
 		return false // it names an upload, or the command sends no single transaction
+	}
+	if flag == "owner" {
+		return cmd.Flags().Changed("outcome")
 	}
 	return cmd.Flag(flag) != nil
 }

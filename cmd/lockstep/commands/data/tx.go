@@ -27,6 +27,7 @@ type txFlags struct {
 	file    string
 	id      string
 	outcome string
+	owner   string
 	across  string
 	hold    string
 	commit  string
@@ -46,7 +47,9 @@ func txCommand(a *cli.App) *cobra.Command {
 		Long: `Send a transaction to a group and wait for its outcome. Give a procedure with its
 params, a JSON document, or a file. The command generates an id unless --id or the
 document has one, so the transaction runs once even if it is retried. Resending the same
-document with the same id is safe and returns the recorded outcome.
+document with the same id is safe and returns the recorded outcome, but only for its
+sender: another caller's id is another transaction. --outcome looks among your own ids.
+With --owner, an admin looks among those of another caller.
 
 With --stream each input line is a transaction. The answers are printed in the same
 order, one per line.
@@ -66,6 +69,7 @@ Exit codes: 0 done as asked, 1 aborted or refused, 3 unavailable or unknown.`,
   lockstep tx bank --stream --file transfers.ndjson > answers.ndjson
   lockstep tx bank transfer from=alice to=bob amount:=30 --dry-run --trace
   lockstep tx bank --outcome order-1042
+  lockstep tx bank --outcome order-1042 --owner shop
   lockstep tx --across payment.json --id order-7 --hold 30s
   lockstep tx eu --commit order-7`,
 		Args: func(cmd *cobra.Command, args []string) error {
@@ -89,6 +93,7 @@ Exit codes: 0 done as asked, 1 aborted or refused, 3 unavailable or unknown.`,
 	c.Flags().StringVarP(&f.file, "file", "f", "", "read the document or the lines from `FILE`; - is standard input")
 	c.Flags().StringVar(&f.id, "id", "", "the transaction's id, 1 to 255 printable characters (default: a new one)")
 	c.Flags().StringVar(&f.outcome, "outcome", "", "send nothing, ask for the outcome of the transaction `ID`")
+	c.Flags().StringVar(&f.owner, "owner", "", "with --outcome, for admins: the `NAME` of the caller that sent it (default: you)")
 	c.Flags().StringVar(&f.across, "across", "", "send the transaction across groups in `FILE`; - is standard input")
 	c.Flags().StringVar(&f.hold, "hold", "", "with --across: only prepare it, and abort it after `DURATION`")
 	c.Flags().StringVar(&f.commit, "commit", "", "commit the prepared transaction `ID`")
@@ -106,6 +111,8 @@ func runTx(a *cli.App, cmd *cobra.Command, f *txFlags, group string, args []stri
 	switch {
 	case len(slices.DeleteFunc([]string{f.across, f.commit, f.abort, f.outcome}, func(s string) bool { return s == "" })) > 1:
 		return cli.Usagef("give only one of --across, --commit, --abort and --outcome")
+	case cmd.Flags().Changed("owner") && (f.outcome == "" || f.owner == ""):
+		return cli.Usagef("--owner needs --outcome and a name: lockstep tx GROUP --outcome ID --owner NAME")
 	case f.trace && !f.dryRun:
 		return cli.Usagef("--trace needs --dry-run")
 	case f.dryRun && (f.stream || f.across+f.commit+f.abort+f.outcome != ""):
@@ -137,7 +144,7 @@ func runTx(a *cli.App, cmd *cobra.Command, f *txFlags, group string, args []stri
 		return dryRunTx(ctx, a, cl, f, group, args)
 	}
 	if f.outcome != "" {
-		o, err := cl.Outcome(ctx, group, f.outcome)
+		o, err := lookUpTx(ctx, cl, f, group)
 		if err != nil {
 			return err
 		}
@@ -148,6 +155,13 @@ func runTx(a *cli.App, cmd *cobra.Command, f *txFlags, group string, args []stri
 		return showAbort(a, f.format, err)
 	}
 	return showOutcome(ctx, a, cl, f.format, group, o)
+}
+
+func lookUpTx(ctx context.Context, cl *client.Client, f *txFlags, group string) (*client.Outcome, error) {
+	if f.owner != "" {
+		return cl.OutcomeOf(ctx, group, f.owner, f.outcome)
+	}
+	return cl.Outcome(ctx, group, f.outcome)
 }
 
 // sendTx sends a transaction, or the decision about one.
