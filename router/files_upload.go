@@ -20,6 +20,7 @@ import (
 	"lockstep/engine/file"
 	"lockstep/engine/program"
 	"lockstep/router/api"
+	"lockstep/router/callers"
 	"lockstep/router/compress"
 	"lockstep/router/settings"
 )
@@ -132,10 +133,21 @@ func (u *uploader) check() *api.Problem {
 		return api.Malformed(fasthttp.HeaderContentType, "the body is the file itself, not a form: use curl --upload-file")
 	case u.part.total > file.MaxBytes:
 		return &api.Problem{Code: file.CodeTooLarge, Detail: fmt.Sprintf("the file has %d bytes, and the limit is 4 GiB", u.part.total)}
+	case u.part.length != 0 && u.part.total-u.part.first > int64(u.sizeLimit(file.MaxBytes))*file.MaxPieces:
+		return u.neverFits()
 	case u.part.length > int64(u.sizeLimit(file.MaxBytes)):
 		return u.srv.tooLarge(u.Request, "the body", file.MaxBytes)
 	}
 	return nil
+}
+
+// neverFits refuses a file that needs too many requests under its caller's limit.
+func (u *uploader) neverFits() *api.Problem {
+	p := u.srv.limitReached(u.Caller, callers.LimitBytes, file.CodeTooLarge, fmt.Sprintf(
+		"the file has %d bytes, but %s may send only %d bytes at once, and a file takes at most %d requests", u.part.total, u.Caller.Name, u.Caller.MaxBytes, file.MaxPieces))
+	p.Detail += " --max-bytes 64KiB" // enough for the largest file
+	p.MaxBytes = u.Caller.MaxBytes
+	return p
 }
 
 func (u *uploader) run() (p *api.Problem) {

@@ -9,9 +9,9 @@ const (
 	MaxTypeBytes = 255
 	// MaxPieceBytes limits the data of one operation.
 	MaxPieceBytes = 1 << 20
-	// maxPieces limits the pieces of a file, because quotas don't count their overhead. It allows
+	// MaxPieces limits the pieces of a file, because quotas don't count their overhead. It allows
 	// the largest file in requests of 64 KiB.
-	maxPieces = 1 << 16
+	MaxPieces = 1 << 16
 	// maxFiles limits the files of a group, because quotas don't count empty ones.
 	maxFiles = 100_000_000
 	// maxUploads limits the unfinished uploads of a group.

@@ -119,8 +119,8 @@ func (u *pending) accept(rq *Write) ([]byte, error) {
 		return nil, abort(CodeTooLarge, "a file has at most %d bytes", int64(MaxBytes))
 	case u.Sized && end > u.Total:
 		return nil, abort(CodeUpload, "the upload has more than the %d bytes that it announced", u.Total)
-	case end > u.Size && u.Pieces >= maxPieces:
-		return nil, abort(CodeTooLarge, "the upload has %d pieces already; send more with each request", maxPieces)
+	case end > u.Size && u.Pieces >= MaxPieces:
+		return nil, abort(CodeTooLarge, "the upload has %d pieces already; send more with each request", MaxPieces)
 	}
 	return rq.Data[int64(len(rq.Data))-(end-u.Size):], nil
 }
