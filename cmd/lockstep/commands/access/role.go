@@ -77,6 +77,7 @@ func roleDelete(a *cli.App) *cobra.Command {
 
 func roleApply(a *cli.App) *cobra.Command {
 	var dryRun, rebind bool
+	var unmatched unmatchedGroups
 	c := a.RequestCommand(&cobra.Command{
 		Use:   "apply FILE",
 		Short: "Store a role, or check it",
@@ -108,10 +109,15 @@ A request is refused unless one of the caller's roles allows it.`,
 			if problems != nil {
 				return nil, cli.Exit(cli.ExitRefused, cli.ProblemsOf(args[0], problems))
 			}
+			put := cl.PutRole
 			if rebind {
-				return cl.RebindRole(ctx, r.Name, src, dryRun)
+				put = cl.RebindRole
 			}
-			return cl.PutRole(ctx, r.Name, src, dryRun)
+			doc, err := put(ctx, r.Name, src, dryRun)
+			if err == nil {
+				unmatched.find(ctx, cl, r.Group)
+			}
+			return doc, err
 		},
 		Table: func(w io.Writer, doc json.RawMessage) error {
 			var r api.RoleResult
@@ -133,5 +139,6 @@ A request is refused unless one of the caller's roles allows it.`,
 	})
 	c.Flags().BoolVar(&dryRun, "dry-run", false, "check it, and change nothing")
 	c.Flags().BoolVar(&rebind, "rebind", false, "let the role cover what has taken the name of something renamed")
+	unmatched.warnAfter(a, c)
 	return c
 }

@@ -66,6 +66,7 @@ For the tokens that nodes join with, see lockstep node token.`
 
 func tokenCreate(a *cli.App) *cobra.Command {
 	var spec client.NewCaller
+	var unmatched unmatchedGroups
 	c := a.RequestCommand(&cobra.Command{
 		Use:   "create NAME --role ROLE[@GROUP]...",
 		Short: "Create a token and print it",
@@ -78,7 +79,16 @@ A name may have several tokens, so you can replace one without downtime.`,
 		What: func(args []string) string { return "creating a token for " + args[0] },
 		Do: func(ctx context.Context, cl *client.Client, args []string) (json.RawMessage, error) {
 			spec.Name = args[0]
-			return cl.AddCaller(ctx, spec)
+			doc, err := cl.AddCaller(ctx, spec)
+			if err != nil {
+				return nil, err
+			}
+			groups := make([]string, len(spec.Roles))
+			for i, grant := range spec.Roles {
+				_, groups[i], _ = strings.Cut(grant, "@")
+			}
+			unmatched.find(ctx, cl, groups...)
+			return doc, nil
 		},
 		Table: func(w io.Writer, doc json.RawMessage) error {
 			var s callerStatus
@@ -99,6 +109,7 @@ A name may have several tokens, so you can replace one without downtime.`,
 	c.Flags().StringVar(&spec.Expires, "expires", "", "how long it is valid, such as `90d` or 12h (default: forever)")
 	c.Flags().BoolVar(&spec.Certificate, "certificate", false, "accept client certificates with this name instead of creating a token")
 	limitFlags(c, &spec.Limits)
+	unmatched.warnAfter(a, c)
 	return a.Secret(c, outfile.Create)
 }
 

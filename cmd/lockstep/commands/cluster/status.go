@@ -2,6 +2,8 @@ package cluster
 
 import (
 	"cmp"
+	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -40,7 +42,8 @@ warning, and 3 if a group or the cluster's catalog can't accept writes.`,
 			if err != nil {
 				return err
 			}
-			if err := a.Show(form, s.Raw, func(w io.Writer) error { return statusTable(w, s) }); err != nil || !check {
+			table := func(w io.Writer) error { return statusTable(w, s, len(s.Groups) == 0 && mayHideGroups(ctx, cl)) }
+			if err := a.Show(form, s.Raw, table); err != nil || !check {
 				return err
 			}
 			return healthError(s)
@@ -52,7 +55,14 @@ warning, and 3 if a group or the cluster's catalog can't accept writes.`,
 	return c
 }
 
-func statusTable(w io.Writer, s *client.Status) error {
+// mayHideGroups is false only if authentication is known to be off.
+func mayHideGroups(ctx context.Context, cl *client.Client) bool {
+	var auth struct{ Enabled bool }
+	doc, err := cl.Authentication(ctx)
+	return err != nil || json.Unmarshal(doc, &auth) != nil || auth.Enabled
+}
+
+func statusTable(w io.Writer, s *client.Status, hidden bool) error {
 	nodes := cli.NewTable(w, "NODE", "STATUS", "CPU", "MEMORY FREE", "DISK FREE", "HTTP", "VERSION", "TZDATA", "HOLDS")
 	for _, n := range s.Nodes {
 		nodes.Add(n.Name, n.Status, percent(n.CPU), percent(n.MemoryFree), percent(n.DiskFree), n.HTTP, n.Version, n.TimeZones, heldTasks(n))
@@ -61,7 +71,11 @@ func statusTable(w io.Writer, s *client.Status) error {
 		return err
 	}
 	if len(s.Groups) == 0 {
-		_, err := fmt.Fprintln(w, "\nNo groups yet: make one with lockstep group create.")
+		text := "No groups yet: make one with lockstep group create."
+		if hidden {
+			text = "No groups that you may see: check your roles with lockstep auth status, or make one with lockstep group create."
+		}
+		_, err := fmt.Fprintln(w, "\n"+text)
 		return errors.Join(err, cli.WriteTroubles(w, s.Troubles))
 	}
 	fmt.Fprintln(w)
