@@ -2,6 +2,7 @@ package callers
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -159,6 +160,21 @@ func (d *Directory) Builtins() []string {
 		return access.Builtins()
 	}
 	return append(access.Builtins(), Metrics)
+}
+
+// NoDocument says why a name has no user-defined role.
+func NoDocument(role string) string {
+	may, builtin := map[string]string{
+		access.Reader:   "read all rows, messages and files of its groups, and see their status",
+		access.Writer:   "do what a reader may, send any transaction, and write messages and files",
+		access.Operator: "manage nodes and groups, but sees no rows or files",
+		access.Admin:    "do everything",
+		Metrics:         "only read /metrics",
+	}[role]
+	if !builtin {
+		return "there is no role " + strconv.Quote(role)
+	}
+	return "the role " + role + " is built in, so it has no document to show, change or delete; it may " + may
 }
 
 // String returns the name of the role that grants the right.

@@ -81,7 +81,7 @@ func (au *Authority) PutRole(ctx context.Context, put api.RolePut) (api.RoleResu
 func (au *Authority) DeleteRole(ctx context.Context, name string, only api.Precondition) (api.CallersResult, error) {
 	done, err := au.changeCallers(ctx, func(cat *catalog.Catalog) (map[string]any, error) {
 		if _, ok := cat.Directory().Role(name); !ok {
-			return nil, &api.Problem{Code: "not_found", Detail: fmt.Sprintf("there is no role %q", name)}
+			return nil, &api.Problem{Code: "not_found", Detail: callers.NoDocument(name)}
 		}
 		if err := checkRoleDeletion(cat.Directory(), name); err != nil {
 			return nil, err

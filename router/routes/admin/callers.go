@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"net/url"
-	"strconv"
 	"strings"
 	"time"
 
@@ -177,7 +176,7 @@ func (h roleHandlers) list(rq *router.Request) *api.Problem {
 func (h roleHandlers) get(rq *router.Request) *api.Problem {
 	r, ok := h.rights.Directory().Role(rq.Arg)
 	if !ok {
-		return &api.Problem{Code: "not_found", Detail: "there is no role " + strconv.Quote(rq.Arg)}
+		return &api.Problem{Code: "not_found", Detail: callers.NoDocument(rq.Arg)}
 	}
 	rq.SetVersion(r.Version)
 	if rq.WantsYAML() {
