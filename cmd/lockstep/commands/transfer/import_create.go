@@ -133,7 +133,7 @@ func (r *importRun) offerTable(ctx context.Context, missing error, table string,
 	}
 	r.say(missing.Error())
 	if name := r.ClosestName(ctx, nil, missing); name != "" {
-		r.say("Did you mean " + name + "? If so, answer no below.")
+		r.say("Did you mean " + name + "? Otherwise " + table + " would be a new table.")
 	}
 	return r.createAndRead(ctx, table, in, size, true)
 }
