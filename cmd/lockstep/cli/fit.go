@@ -28,7 +28,7 @@ const (
 const ellipsis = "…"
 
 // keyHeadings mark the columns that people copy into their next command. They are never cut.
-var keyHeadings = []string{"ID", "KEY", "RECEIPT", "TOKEN", "DIGEST", "FILE"}
+var keyHeadings = []string{"ID", "KEY", "RECEIPT", "TOKEN", "DIGEST", "FILE", "PATH"}
 
 var number = regexp.MustCompile(`^"?-?[0-9][0-9.]*([eE][-+]?[0-9]+)?"?$`)
 
@@ -63,12 +63,19 @@ func screenOf(w io.Writer) *screen {
 	return s
 }
 
+func (a *App) screenWidth() (width int) {
+	if f, ok := Unescaped(a.Out).(*os.File); ok && a.fitting.wanted {
+		width, _, _ = term.GetSize(int(f.Fd())) // it fails for files and pipes
+	}
+	return width
+}
+
+// CutsTables reports whether Show fits tables to a terminal.
+func (a *App) CutsTables() bool { return a.screenWidth() > 0 }
+
 // fitted calls show with the standard output. If that cuts a table, it says once how to see everything.
 func (a *App) fitted(show func(io.Writer) error) error {
-	s := &screen{Writer: a.Out}
-	if f, ok := Unescaped(a.Out).(*os.File); ok && a.fitting.wanted {
-		s.width, _, _ = term.GetSize(int(f.Fd())) // it fails for files and pipes
-	}
+	s := &screen{Writer: a.Out, width: a.screenWidth()}
 	if s.width <= 0 {
 		return show(a.Out)
 	}
@@ -81,21 +88,22 @@ func (a *App) fitted(show func(io.Writer) error) error {
 }
 
 // fit returns the rows with the widest columns cut. If that isn't enough, a column of ellipses
-// replaces the last ones. The first row has the headings.
-func (s *screen) fit(rows [][]string) [][]string {
+// replaces the last ones that aren't preferred. The first row has the headings.
+func (s *screen) fit(rows [][]string, preferred ...string) [][]string {
 	widths := columnWidths(rows, displayWidth)
 	if lineWidth(widths) <= s.width {
 		return rows
 	}
 	least := s.leastWidths(rows, widths)
-	kept, room := len(widths), s.width
-	for kept > 0 && lineWidth(least[:kept]) > room {
-		kept, room = kept-1, s.width-columnGap-displayWidth(ellipsis)
+	kept, room := byImportance(rows[0], len(widths), preferred), s.width
+	for len(kept) > 0 && lineWidth(pick(least, kept)) > room {
+		kept, room = kept[:len(kept)-1], s.width-columnGap-displayWidth(ellipsis)
 	}
-	if kept == 0 { // not even the key fits, so the lines must wrap
+	if len(kept) == 0 { // not even the key fits, so the lines must wrap
 		return rows
 	}
-	limits := slices.Clone(least[:kept])
+	slices.Sort(kept)
+	limits, widths := pick(least, kept), pick(widths, kept)
 	for spare := room - lineWidth(limits); spare > 0; spare-- {
 		narrowest := -1
 		for i := range limits {
@@ -110,14 +118,39 @@ func (s *screen) fit(rows [][]string) [][]string {
 	s.cut = true
 	fitted := make([][]string, len(rows))
 	for r, row := range rows {
-		for i, cell := range row[:min(kept, len(row))] {
+		for i, cell := range pick(row, kept) {
 			fitted[r] = append(fitted[r], cutCell(cell, limits[i]))
 		}
-		if len(row) > kept {
+		if len(row) > len(fitted[r]) {
 			fitted[r] = append(fitted[r], ellipsis)
 		}
 	}
 	return fitted
+}
+
+// byImportance returns the positions of all columns, the preferred ones first.
+func byImportance(headings []string, columns int, preferred []string) (order []int) {
+	for _, heading := range preferred {
+		if i := slices.Index(headings, heading); i >= 0 {
+			order = append(order, i)
+		}
+	}
+	for i := range columns {
+		if !slices.Contains(order, i) {
+			order = append(order, i)
+		}
+	}
+	return order
+}
+
+// pick returns the items at some positions. A row may be too short for the last ones.
+func pick[T any](items []T, positions []int) (picked []T) {
+	for _, i := range positions {
+		if i < len(items) {
+			picked = append(picked, items[i])
+		}
+	}
+	return picked
 }
 
 func lineWidth(widths []int) int {

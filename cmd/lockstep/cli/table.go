@@ -23,9 +23,10 @@ const (
 
 // Table aligns columns of text. The zero value has no headings and no colours.
 type Table struct {
-	rows   [][]string
-	colour map[string]string // by exact cell text; nil: no colours
-	fits   bool              // it may be cut. A list of names and values isn't: its values wrap without harm
+	rows      [][]string
+	colour    map[string]string // by exact cell text; nil: no colours
+	preferred []string          // the headings that are left out last, the most important first
+	fits      bool              // it may be cut. A list of names and values isn't: its values wrap without harm
 }
 
 // NewDataTable returns a table without colours, for values that are not statuses.
@@ -67,6 +68,12 @@ func (t *Table) Uncut() *Table {
 	return t
 }
 
+// Prefer names the columns that a narrow terminal loses last, the most important first.
+func (t *Table) Prefer(headings ...string) *Table {
+	t.preferred = headings
+	return t
+}
+
 // Write prints the table; the last column is not padded. Within App.Show, a table with headings is
 // cut to the terminal's width.
 func (t *Table) Write(w io.Writer) error {
@@ -75,7 +82,7 @@ func (t *Table) Write(w io.Writer) error {
 		widthOf = displayWidth
 	}
 	if s := screenOf(w); s != nil && t.fits {
-		rows = s.fit(rows)
+		rows = s.fit(rows, t.preferred...)
 	}
 	widths := columnWidths(rows, widthOf)
 	var b strings.Builder

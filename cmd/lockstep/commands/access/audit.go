@@ -64,7 +64,8 @@ func auditTable(w io.Writer, doc json.RawMessage) error {
 	if err := cli.DecodeAnswer(doc, &list); err != nil {
 		return err
 	}
-	t := cli.NewTable(w, "TIME", "CALLER", "FROM", "AT", "ACTION", "GROUP", "TARGET", "STATUS")
+	t := cli.NewTable(w, "TIME", "CALLER", "FROM", "AT", "ACTION", "GROUP", "TARGET", "STATUS").
+		Prefer("ACTION", "CALLER", "STATUS", "TIME", "TARGET")
 	for i := range list.Actions {
 		a := &list.Actions[i]
 		status := fmt.Sprint(a.Status)

@@ -44,7 +44,8 @@ func backupTable(w io.Writer, doc json.RawMessage) error {
 		return err
 	}
 	unknown, others := 0, 0
-	t := cli.NewTable(w, "GROUP", "TIME", "SIZE", "IS", "NODE", "FILE")
+	t := cli.NewTable(w, "GROUP", "TIME", "SIZE", "IS", "NODE", "FILE").
+		Prefer("GROUP", "TIME", "IS")
 	for _, b := range list.Backups {
 		is := "whole"
 		if b.Log {

@@ -79,7 +79,8 @@ func statusTable(w io.Writer, s *client.Status, hidden bool) error {
 		return errors.Join(err, cli.WriteTroubles(w, s.Troubles))
 	}
 	fmt.Fprintln(w)
-	groups := cli.NewTable(w, "GROUP", "IS", "TOLERATES", "REVISION", "NODE", "ROLE", "STATUS", "AT", "LAG")
+	groups := cli.NewTable(w, "GROUP", "IS", "TOLERATES", "REVISION", "NODE", "ROLE", "STATUS", "AT", "LAG").
+		Prefer("GROUP", "NODE", "ROLE", "STATUS", "IS", "LAG")
 	for _, g := range s.Groups {
 		name, is, spare, revision := g.Name, g.Status, tolerates(g.Tolerates), fmt.Sprint(g.Revision)
 		if len(g.Partitions) == 0 {
@@ -191,7 +192,8 @@ func writeInDoubt(w io.Writer, s *client.Status) error {
 		return nil
 	}
 	fmt.Fprintln(w)
-	t := cli.NewTable(w, "IN DOUBT", "OWNER", "COORDINATOR", "GROUP", "STATUS", "SINCE", "EXPIRES", "HOLDS")
+	t := cli.NewTable(w, "IN DOUBT", "OWNER", "COORDINATOR", "GROUP", "STATUS", "SINCE", "EXPIRES", "HOLDS").
+		Prefer("IN DOUBT", "OWNER", "STATUS")
 	for _, d := range s.InDoubt {
 		expires, holds := "", d.Rows
 		if !d.Expires.IsZero() {

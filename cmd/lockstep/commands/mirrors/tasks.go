@@ -285,7 +285,8 @@ func mirrorTable(w io.Writer, doc json.RawMessage) error {
 	if err := cli.DecodeAnswer(doc, &l); err != nil {
 		return err
 	}
-	t := cli.NewTable(w, "MIRROR", "GROUP", "TARGET", "SCHEMA", "NODE", "PHASE", "REVISION", "SECONDS BEHIND", "LAST ERROR")
+	t := cli.NewTable(w, "MIRROR", "GROUP", "TARGET", "SCHEMA", "NODE", "PHASE", "REVISION", "SECONDS BEHIND", "LAST ERROR").
+		Prefer("MIRROR", "PHASE", "SECONDS BEHIND", "LAST ERROR")
 	for _, s := range l.Mirrors {
 		revision, delay, last := "", "", lastError(s)
 		if s.Revision > 0 {

@@ -47,7 +47,8 @@ func policyTable(w io.Writer, list []client.Policy) error {
 		_, err := fmt.Fprintln(w, "no policies: a task stays where it is until its node fails or is drained")
 		return err
 	}
-	t := cli.NewTable(w, "POLICY", "TASK", "GROUPS", "PRIORITY", "REQUIRES", "PREFERS", "HOLD", "MARGIN", "COUNT", "VERSION", "STATE")
+	t := cli.NewTable(w, "POLICY", "TASK", "GROUPS", "PRIORITY", "REQUIRES", "PREFERS", "HOLD", "MARGIN", "COUNT", "VERSION", "STATE").
+		Prefer("POLICY", "STATE")
 	for i := range list {
 		p := &list[i]
 		groups, state := p.Groups, "enabled"

@@ -18,7 +18,7 @@ func taskTable(w io.Writer, list []client.Task, now time.Time) error {
 	if slices.ContainsFunc(list, func(t client.Task) bool { return t.Program != nil }) {
 		columns = append(columns, "VERSION")
 	}
-	t := cli.NewTable(w, columns...)
+	t := cli.NewTable(w, columns...).Prefer("TASK", "STATE", "GROUP", "HOLDER")
 	for i := range list {
 		task := &list[i]
 		holders := []string{task.Holder}
@@ -260,7 +260,8 @@ func runTable(w io.Writer, runs []client.TaskRun) error {
 		return nil
 	}
 	fmt.Fprintln(w)
-	t := cli.NewTable(w, "RUN", "NODE", "BY", "STARTED", "TOOK", "STATUS", "DETAIL")
+	t := cli.NewTable(w, "RUN", "NODE", "BY", "STARTED", "TOOK", "STATUS", "DETAIL").
+		Prefer("RUN", "STATUS")
 	for _, r := range runs {
 		took := ""
 		if !r.Ended.IsZero() {

@@ -96,6 +96,7 @@ func showFilePage(a *cli.App, form cli.Format, page *client.FilePage, first bool
 	}
 	const row = "%9s  %-20s  %-20s  %s\n"
 	var text []byte
+	fitted := cli.NewDataTable("SIZE", "MODIFIED", "EXPIRES", "PATH").Prefer("PATH")
 	if first {
 		text = fmt.Appendf(text, row, "SIZE", "MODIFIED", "EXPIRES", "PATH")
 	}
@@ -105,6 +106,13 @@ func showFilePage(a *cli.App, form cli.Format, page *client.FilePage, first bool
 			expires = f.Expires.Format(time.RFC3339)
 		}
 		text = fmt.Appendf(text, row, fileSize(f.Size), f.Modified.Format(time.RFC3339), expires, cli.Plain(f.Path))
+		fitted.Add(fileSize(f.Size), f.Modified.Format(time.RFC3339), expires, f.Path)
+	}
+	if a.CutsTables() { // each page has its own widths, and so its own headings
+		if err := a.Show(form, nil, fitted.Write); err != nil {
+			return err
+		}
+		text = nil
 	}
 	if page.Next == "" && page.Usage != nil {
 		text = fmt.Appendf(text, "\n%s\n", cli.Plain(fileUsageText(page.Usage)))

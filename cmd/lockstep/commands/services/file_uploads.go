@@ -24,6 +24,8 @@ They count against the quotas until they finish, expire or are cancelled.`,
 	}, func(cmd *cobra.Command, files *client.Files, args []string) error {
 		const row = "%9s  %-20s  %-12s  %-24s  %s"
 		var count, bytes int64
+		fits := form == cli.FormatTable && a.CutsTables()
+		table := cli.NewDataTable("RECEIVED", "EXPIRES", "OWNER", "ID", "PATH").Prefer("PATH", "RECEIVED", "ID")
 		o := client.ListUploadsOptions{PageSize: filePageSize}
 		if len(args) == 2 {
 			o.Prefix = args[1]
@@ -32,12 +34,21 @@ They count against the quotas until they finish, expire or are cancelled.`,
 			if err != nil {
 				return err
 			}
-			if count == 0 && form == cli.FormatTable {
+			if count == 0 && form == cli.FormatTable && !fits {
 				fmt.Fprintf(a.Out, row+"\n", "RECEIVED", "EXPIRES", "OWNER", "ID", "PATH")
 			}
 			count, bytes = count+1, bytes+u.Received
+			if fits {
+				table.Add(fileSize(u.Received), u.Expires.Format(time.RFC3339), cmp.Or(u.Owner, "-"), u.ID, u.Path)
+				continue
+			}
 			line := fmt.Sprintf(row, fileSize(u.Received), u.Expires.Format(time.RFC3339), cmp.Or(u.Owner, "-"), u.ID, u.Path)
 			if err := showFileRecord(a, form, u, line); err != nil {
+				return err
+			}
+		}
+		if fits && count > 0 {
+			if err := a.Show(form, nil, table.Write); err != nil {
 				return err
 			}
 		}

@@ -156,7 +156,8 @@ func schedulesTable(w io.Writer, schedules []client.ScheduleInfo) error {
 		_, err := fmt.Fprintln(w, "The schema has no schedules.")
 		return err
 	}
-	t := cli.NewTable(w, "SCHEDULE", "WHEN", "CALLS", "NEXT", "COMMITTED", "FAILED", "MISSED", "LAST", "OUTCOME")
+	t := cli.NewTable(w, "SCHEDULE", "WHEN", "CALLS", "NEXT", "COMMITTED", "FAILED", "MISSED", "LAST", "OUTCOME").
+		Prefer("SCHEDULE", "OUTCOME", "NEXT")
 	for _, s := range schedules {
 		last, outcome := "-", "-"
 		// Missed runs have their own column, and must not hide a failure.
