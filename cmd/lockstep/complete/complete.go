@@ -37,6 +37,9 @@ func Install(c *cobra.Command) {
 	}
 	c.Flags().VisitAll(func(f *pflag.Flag) {
 		placeholder, _ := pflag.UnquoteUsage(f)
+		if f.Name == "owner" { // its help says NAME
+			placeholder = "CALLER"
+		}
 		words := strings.Split(placeholder, "|")
 		if !Knows(c, placeholder) && (len(words) == 1 || !isFixed(placeholder)) {
 			return

@@ -53,6 +53,8 @@ func sourceOf(placeholder string) (source, bool) {
 		return source{names: roles}, true
 	case "ROLE[@GROUP]":
 		return source{names: grants, list: true}, true
+	case "CALLER":
+		return source{names: callers}, true
 	case "SCHEDULE":
 		return source{names: schedules}, true
 	case "SITE":
@@ -155,6 +157,11 @@ func grants(ctx context.Context, r request) []string {
 		return roles(ctx, r)
 	}
 	return each(groups(ctx, r), func(group string) string { return role + "@" + group })
+}
+
+func callers(ctx context.Context, r request) []string {
+	doc, _ := r.client.CallerTokens(ctx)
+	return named(doc, "tokens", "name")
 }
 
 func sites(ctx context.Context, r request) []string {

@@ -116,7 +116,7 @@ A name may have several tokens, so you can replace one without downtime.`,
 func limitFlags(c *cobra.Command, l *client.Limits) {
 	c.Flags().IntVar(&l.Rate, "rate", 0, "maximum requests and stream lines per second and node; 0: unlimited")
 	c.Flags().IntVar(&l.Concurrency, "concurrency", 0, "maximum concurrent requests per node, and pending lines per stream; 0: unlimited")
-	c.Flags().IntVar(&l.MaxBytes, "max-bytes", 0, "maximum size of a request or stream line; 0: the general limit")
+	c.Flags().Var(cli.Size(&l.MaxBytes), "max-bytes", "maximum size of a request or stream line, such as 64KiB; 0: the general limit")
 	c.Flags().IntVar(&l.Cost, "cost", 0, "maximum cost of transactions and queries per second and node (one transaction may cost 1,000,000); 0: unlimited")
 }
 
@@ -124,7 +124,7 @@ func tokenLimit(a *cli.App) *cobra.Command {
 	var l client.Limits
 	var cmd *cobra.Command
 	cmd = a.RequestCommand(&cobra.Command{
-		Use:   "limit NAME|ID",
+		Use:   "limit CALLER|ID",
 		Short: "Change a caller's limits",
 		Long: `Change the limits of all tokens with a name, or of one token by its id. Limits apply per
 node. Only the given limits change, and 0 removes a limit.`,
@@ -202,7 +202,7 @@ func tokenList(a *cli.App) *cobra.Command {
 
 func tokenRevoke(a *cli.App) *cobra.Command {
 	return a.RequestCommand(&cobra.Command{
-		Use:   "revoke NAME|ID",
+		Use:   "revoke CALLER|ID",
 		Short: "Revoke all tokens with a name, or one by its id",
 		Long: `Revoke all tokens with a name, or one by its id. After the command returns, no copy
 executes their requests.`,

@@ -97,7 +97,7 @@ content is not stored.`,
 	f.StringVar(&o.Type, "type", "", "the media `TYPE` (default: guessed from the names)")
 	f.DurationVar(&o.Retain, "retain", 0, "remove the file after this time, such as 30d (default: the folder's setting)")
 	f.StringVar(&o.IfMatch, "if-match", "", "only replace a file with this `SHA256`")
-	f.Int64Var(&o.Size, "size", 0, "only store content of this many `BYTES`")
+	f.Var(cli.Size(&o.Size), "size", "only store content of this many `BYTES`")
 	f.StringVar(&o.SHA256, "sha256", "", "only store content with this `SHA256`")
 	f.BoolVar(&o.IfAbsent, "if-absent", false, "only create a file")
 	f.StringVar(&o.Key, "id", "", "continue the upload with this `ID`, or begin it")
