@@ -220,14 +220,14 @@ func TestHoldsEndWithTheirCallerOrByAnOperator(t *testing.T) {
 		bob("POST", cardTransactions, holdCard(4, "bob"), 202)
 
 		ann("GET", holds, "", 403, "operator")
-		bob("POST", holds+"/hold-2/abort/owners/ann", "", 403, "operator")
+		bob("POST", holds+"/hold-2/abort?owner=ann", "", 403, "operator")
 		if _, list := m.as(operatorToken, "GET", holds, ""); strings.Count(list, `"prepared"`) != 4 || strings.Contains(list, "secret") {
 			t.Errorf("the operator sees %s", list)
 		}
 		operator("GET", holds+"?limit=1&after=/hold-1", "", 200, `"id":"hold-2","owner":"ann"`, `"next":"ann/hold-2"`)
-		operator("POST", holds+"/hold-2/abort/owners/bob", "", 404, "hold list")
+		operator("POST", holds+"/hold-2/abort?owner=bob", "", 404, "hold list")
 		for range 2 {
-			operator("POST", holds+"/hold-2/abort/owners/ann", "", 200, `"status":"aborted"`)
+			operator("POST", holds+"/hold-2/abort?owner=ann", "", 200, `"status":"aborted"`)
 			operator("POST", holds+"/hold-1/abort", "", 200, `"status":"aborted"`)
 		}
 		ann("POST", cardTransactions+"/hold-2/commit", "", 409, "aborted_by_operator")
@@ -244,7 +244,7 @@ func TestHoldsEndWithTheirCallerOrByAnOperator(t *testing.T) {
 		})
 		admin("POST", cardTransactions, addCard(3, "root"), 200)
 		bobAgain("POST", cardTransactions+"/hold-4/commit", "", 200, "committed")
-		operator("POST", holds+"/hold-4/abort/owners/bob", "", 409, "already_committed")
+		operator("POST", holds+"/hold-4/abort?owner=bob", "", 409, "already_committed")
 		m.expecter(m.grant(m.recoveryToken(), "ann", "own"))("POST", cardTransactions+"/hold-3/commit", "", 409, "caller_revoked")
 	})
 }
