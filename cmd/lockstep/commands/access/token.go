@@ -66,6 +66,7 @@ For the tokens that nodes join with, see lockstep node token.`
 
 func tokenCreate(a *cli.App) *cobra.Command {
 	var spec client.NewCaller
+	var unmatched unmatchedGroups
 	c := a.RequestCommand(&cobra.Command{
 		Use:   "create NAME --role ROLE[@GROUP]...",
 		Short: "Create a token and print it",
@@ -78,7 +79,16 @@ A name may have several tokens, so you can replace one without downtime.`,
 		What: func(args []string) string { return "creating a token for " + args[0] },
 		Do: func(ctx context.Context, cl *client.Client, args []string) (json.RawMessage, error) {
 			spec.Name = args[0]
-			return cl.AddCaller(ctx, spec)
+			doc, err := cl.AddCaller(ctx, spec)
+			if err != nil {
+				return nil, err
+			}
+			groups := make([]string, len(spec.Roles))
+			for i, grant := range spec.Roles {
+				_, groups[i], _ = strings.Cut(grant, "@")
+			}
+			unmatched.find(ctx, cl, groups...)
+			return doc, nil
 		},
 		Table: func(w io.Writer, doc json.RawMessage) error {
 			var s callerStatus
@@ -99,13 +109,14 @@ A name may have several tokens, so you can replace one without downtime.`,
 	c.Flags().StringVar(&spec.Expires, "expires", "", "how long it is valid, such as `90d` or 12h (default: forever)")
 	c.Flags().BoolVar(&spec.Certificate, "certificate", false, "accept client certificates with this name instead of creating a token")
 	limitFlags(c, &spec.Limits)
+	unmatched.warnAfter(a, c)
 	return a.Secret(c, outfile.Create)
 }
 
 func limitFlags(c *cobra.Command, l *client.Limits) {
 	c.Flags().IntVar(&l.Rate, "rate", 0, "maximum requests and stream lines per second and node; 0: unlimited")
 	c.Flags().IntVar(&l.Concurrency, "concurrency", 0, "maximum concurrent requests per node, and pending lines per stream; 0: unlimited")
-	c.Flags().IntVar(&l.MaxBytes, "max-bytes", 0, "maximum size of a request or stream line; 0: the general limit")
+	c.Flags().Var(cli.Size(&l.MaxBytes), "max-bytes", "maximum size of a request or stream line, such as 64KiB; 0: the general limit")
 	c.Flags().IntVar(&l.Cost, "cost", 0, "maximum cost of transactions and queries per second and node (one transaction may cost 1,000,000); 0: unlimited")
 }
 
@@ -113,7 +124,7 @@ func tokenLimit(a *cli.App) *cobra.Command {
 	var l client.Limits
 	var cmd *cobra.Command
 	cmd = a.RequestCommand(&cobra.Command{
-		Use:   "limit NAME|ID",
+		Use:   "limit CALLER|ID",
 		Short: "Change a caller's limits",
 		Long: `Change the limits of all tokens with a name, or of one token by its id. Limits apply per
 node. Only the given limits change, and 0 removes a limit.`,
@@ -191,7 +202,7 @@ func tokenList(a *cli.App) *cobra.Command {
 
 func tokenRevoke(a *cli.App) *cobra.Command {
 	return a.RequestCommand(&cobra.Command{
-		Use:   "revoke NAME|ID",
+		Use:   "revoke CALLER|ID",
 		Short: "Revoke all tokens with a name, or one by its id",
 		Long: `Revoke all tokens with a name, or one by its id. After the command returns, no copy
 executes their requests.`,
