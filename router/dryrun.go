@@ -1,12 +1,9 @@
 package router
 
 import (
-	"bytes"
 	"cmp"
 	"crypto/rand"
 	"encoding/json"
-
-	"github.com/valyala/fasthttp"
 
 	"lockstep/engine"
 	"lockstep/engine/access"
@@ -108,12 +105,4 @@ func (s *Server) dryRun(rq *Request, f *localGroup, v View) (*api.Problem, bool)
 		return ProblemOf(err), false
 	}
 	return nil, false
-}
-
-// lacksDryRun explains the answer of a node that doesn't know the path.
-func (rq *Request) lacksDryRun(answer *fasthttp.Response) *api.Problem {
-	if rq.route.Name != routeDryRun || !bytes.HasPrefix(answer.Body(), []byte(`{"type":"/problems/not_found"`)) {
-		return nil
-	}
-	return &api.Problem{Code: "not_implemented", Detail: "the nodes with the group's copies run an earlier version without dry runs: upgrade them first"}
 }

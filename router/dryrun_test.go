@@ -15,7 +15,7 @@ func (n firstRelease) Forward(_ context.Context, _ string, request func() ([]byt
 	if !strings.HasPrefix(string(raw), "POST /v1/groups/bank/dry-run?trace=true ") {
 		n.t.Errorf("this may commit:\n%s", raw)
 	}
-	const body = `{"type":"/problems/not_found","status":404,"code":"not_found"}`
+	const body = `{"type":"/problems/not_found","status":404,"detail":"there is nothing at this path","code":"not_found"}`
 	return fmt.Appendf(nil, "HTTP/1.1 404 Not Found\r\nContent-Length: %d\r\n\r\n%s", len(body), body), false, err
 }
 

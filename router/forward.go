@@ -228,7 +228,7 @@ func relayAnswer(rq *Request, raw []byte, again bool) error {
 	if rq.ignoredAtRevision(answer) {
 		return pastUnsupported()
 	}
-	if p := rq.lacksDryRun(answer); p != nil {
+	if p := rq.lacksRoute(answer); p != nil {
 		return p
 	}
 	if p := rq.unguarded(answer); p != nil {
@@ -236,6 +236,18 @@ func relayAnswer(rq *Request, raw []byte, again bool) error {
 	}
 	relayResponse(rq, answer)
 	return nil
+}
+
+// newRoutes names what an earlier version lacks if it doesn't know a route.
+var newRoutes = map[string]string{routeDryRun: "dry runs", "transaction_of": "lookups of other callers' ids", "rights": "lists of rights"}
+
+// lacksRoute explains the answer of a node that doesn't know the path.
+func (rq *Request) lacksRoute(answer *fasthttp.Response) *api.Problem {
+	lacks, isNew := newRoutes[rq.route.Name]
+	if !isNew || answer.StatusCode() != fasthttp.StatusNotFound || !bytes.Contains(answer.Body(), []byte(`"detail":"there is nothing at this path"`)) {
+		return nil
+	}
+	return &api.Problem{Code: "not_implemented", Detail: "the nodes with the group's copies run an earlier version without " + lacks + ": upgrade them first"}
 }
 
 func relayResponse(rq *Request, answer *fasthttp.Response) {

@@ -232,3 +232,11 @@ func TestLostAnswerToAPurge(t *testing.T) {
 		t.Error(text)
 	}
 }
+
+func TestANewRouteOnAnEarlierVersion(t *testing.T) {
+	_, ln := startServer(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": nil}}, sqlPeer{}.configure)
+	status, _, body := send(t, clientOf(t, ln), "GET", "/v1/groups/bank/transactions/a/owners/shop", "")
+	if status != 501 || !strings.Contains(body, "upgrade them") {
+		t.Errorf("%d %s", status, body)
+	}
+}

@@ -61,6 +61,8 @@ func (c *securedConsole) offersNoChanges() {
 	c.sees(".panel", "Written by revision")
 	c.equals(`document.querySelector("#edit").checkVisibility()`, "false")
 	c.audit("reader")
+	c.open("#/groups/bank/transact?id=a&owner=carol") // an admin's link
+	c.reaches("#owner", "")
 	c.run("file", "remove", "bank", "reports/a #1.html") // only the programs of tasks remain
 	c.open("#/groups/bank/files")
 	c.sees(".empty", "no files here that you may see")

@@ -100,7 +100,7 @@ func (c *securedConsole) tablesAddRows() {
 	c.choosesCSV(fmt.Sprintf("%q", file))
 	c.sees(".problem", "no column “Customer”")
 	c.tablesPick("#map-1", "name")
-	c.sees(".errors tr", "6\tcredit\tmany\texpected a number")
+	c.sees(".errors tr", "Line 6\tcredit\tmany\texpected a number")
 	c.audit("add-rows")
 	c.losesAnOutcome()
 	c.press("#add-rows")
@@ -260,7 +260,7 @@ func (c *securedConsole) tablesEdit() {
 	c.tablesShow("document.activeElement.id + ' ' + document.activeElement.value", "edit-credit 9007199254740995")
 	c.press("#close-row")
 	c.sees(".panel", "Save or cancel your edit first")
-	c.press("#who button") // sign out
+	c.reaches("#who button", `navigation.addEventListener("navigate", n => n.preventDefault(), {once: true}); e.click()`) // sign out, but stay
 	c.equals(`sessionStorage.length`, "1")
 	c.tablesPick("#table", "invoices")
 	c.tablesShow(`[location.hash.split("?")[0], document.querySelector("#table")?.value, document.querySelector("#edit-credit")?.value]`,
