@@ -102,7 +102,7 @@ function ask(refused) {
 
 // signOut forgets the token. The reload removes all data that was read with it, and asks for a new one.
 export function signOut() {
-  sessionStorage.removeItem(kept);
+  addEventListener("pagehide", () => sessionStorage.removeItem(kept)); // the user may stay for the sake of unsaved work
   location.reload();
 }
 

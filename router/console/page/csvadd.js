@@ -133,7 +133,7 @@ const byLine = list => list.toSorted((a, b) => a.record.line - b.record.line);
 function errors(rejected, fate) {
   return rejected.length > 0 && [
     h("h3", null, `${plural(rejected.length, "row")} ${fate}`, rejected.length > listedErrors && `; these are the first ${listedErrors}`),
-    h("div", { class: "errors" }, listing(["Line", "Column", "Value", "Reason"], byLine(rejected).slice(0, listedErrors).map(r => [r.record.line, r.column, cell(r.value?.slice(0, 80), "decimal"), r.message]))),
+    h("div", { class: "errors" }, listing(["Row", "Column", "Value", "Reason"], byLine(rejected).slice(0, listedErrors).map(r => ["Line " + r.record.line, r.column, cell(r.value?.slice(0, 80), "decimal"), r.message]))),
   ];
 }
 

@@ -115,7 +115,7 @@ async function pulse() {
   }
 }
 
-offer({ sign: () => shown.objects?.() || signOut() });
+offer({ sign: signOut });
 document.querySelector(".skip").addEventListener("click", e => {
   e.preventDefault(); // the address names pages, not places in them
   main.focus();

@@ -57,7 +57,7 @@ function finder(group, place) {
   const input = h("input", { required: true, autocomplete: "off", spellcheck: "false", value: settings().get("id") }), find = h("button", { id: "find" }, "Look up");
   const owner = h("input", { autocomplete: "off", spellcheck: "false", value: settings().get("owner") }), wanted = () => ({ id: input.value.trim(), owner: owner.value.trim() });
   const form = h("form", { class: "stack card" }, field("transaction", "An earlier transaction", "its id", input),
-    h("div", { "data-needs": "administer" }, field("owner", "Sent by", "its token's name, if not you", owner)), h("div", { class: "buttons" }, find));
+    h("div", { "data-needs": !owner.value && "administer" }, field("owner", "Sent by", "its token's name, if not you", owner)), h("div", { class: "buttons" }, find));
   const show = () => busy(null, place, async () => lookUp(await readable(group), group, wanted()));
   form.addEventListener("submit", e => {
     e.preventDefault();
