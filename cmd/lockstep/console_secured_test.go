@@ -74,4 +74,6 @@ func TestSlowTheConsoleWithAuthentication(t *testing.T) {
 		c.open("#/" + page)
 		c.sees("main", text)
 	}
+	c.reaches("#who button", `navigation.addEventListener("navigate", n => n.preventDefault(), {once: true}); e.click()`) // the reload hangs
+	c.equals("sessionStorage.length", "0")
 }

@@ -102,7 +102,9 @@ function ask(refused) {
 
 // signOut forgets the token. The reload removes all data that was read with it, and asks for a new one.
 export function signOut() {
-  addEventListener("pagehide", () => sessionStorage.removeItem(kept)); // the user may stay for the sake of unsaved work
+  const forget = () => sessionStorage.removeItem(kept), unsaved = !dispatchEvent(new Event("beforeunload", { cancelable: true }));
+  if (unsaved) addEventListener("pagehide", forget); // the user may choose to stay, and then keeps the token until leaving
+  else forget();
   location.reload();
 }
 
