@@ -264,18 +264,19 @@ func TestClientThatDoesNotRead(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = conn.Close() }()
-	_ = conn.(*net.TCPConn).SetReadBuffer(4096)
 	fmt.Fprintf(conn, "POST %s HTTP/1.1\r\nHost: x\r\nContent-Type: application/x-ndjson\r\nContent-Length: 1000000000\r\n\r\n", transactionsPath)
 	block := []byte(strings.Repeat(transferOfOne+"\n", 1000))
-	_ = conn.SetWriteDeadline(time.Now().Add(wait.Patience))
-	for err == nil {
-		_, err = conn.Write(block)
-	}
-	// Check on the server's side. With a closed TCP window, the client may only notice seconds
-	// later.
+	go func() {
+		for {
+			if _, err := conn.Write(block); err != nil {
+				return
+			}
+		}
+	}()
+	// Check on the server's side. With a closed TCP window, the client may not notice for minutes.
 	wait.Until(t, "the connection has ended", func() (string, bool) {
-		n := s.http.GetOpenConnectionsCount()
-		return fmt.Sprint(n, " connections"), n == 0
+		begun, n := late.most.Load() > 0, s.http.GetOpenConnectionsCount()
+		return fmt.Sprint(n, " connections"), begun && n == 0
 	})
 	if most := late.most.Load(); most > maxStreamLines {
 		t.Errorf("%d lines in flight", most)
