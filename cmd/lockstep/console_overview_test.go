@@ -42,7 +42,23 @@ func TestSlowTheConsoleShowsTheCluster(t *testing.T) {
 	c.sees(".troubles dd", "lockstep node replace n3")
 	c.sees(".map tbody tr:first-child td:last-child", "unavailable")
 	c.consoleMirrors()
+	c.consoleManyTroubles()
 	c.consoleLargeCluster()
+}
+
+// consoleManyTroubles puts three other warnings before that about the lost node.
+func (c *securedConsole) consoleManyTroubles() {
+	c.evaluate("add warnings", `const real = fetch, disk = {severity: "warning", node: "n1", what: "a disk fills up"};
+		window.fetch = async (url, ...rest) => {
+			const answer = await real(url, ...rest);
+			if (url !== "/v1/status" || !answer.ok) return answer;
+			const status = await answer.json();
+			return Response.json({...status, troubles: [disk, disk, disk, ...status.troubles.filter(t => t.node === "n3")]});
+		};
+		return "replaced"`)
+	c.open("#/")
+	c.sees(".troubles", "a disk fills up")
+	c.equals(`document.querySelector(".troubles strong").innerText`, "n3 is unavailable")
 }
 
 // consoleTraffic sends transactions to another node than the page's, and reads a chart by keyboard.

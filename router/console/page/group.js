@@ -59,7 +59,7 @@ function copies(body, name) {
       const now = rate(name), troubles = (status.troubles ?? []).filter(t => t.group === name || g.partitions.some(p => p.node === t.node));
       // A suspect node may only have been slow. The cluster decides whether it can take a copy.
       const free = status.nodes.filter(n => ["available", "suspect"].includes(n.status) && !g.partitions.some(p => p.node === n.name)).map(n => n.name).join(" ");
-      fill(wrong, troubles.length > 0 && troubleList(troubles));
+      fill(wrong, troubles.length > 0 && troubleList(troubles, status));
       fill(list, h("div", { class: "head" }, h("h2", null, "Copies"), !status.outdated && act("add", "Add a copy …", "", { group: name, free }, "small end")),
         h("div", { class: "scroll", tabindex: 0 }, h("table", { class: "copies" },
           h("thead", null, h("tr", null, ["Node", "Role", "Status", "Revision", "Lag", "Actions"].map((t, i) => h("th", { scope: "col", class: i === 3 && "number" }, t)))),

@@ -63,7 +63,7 @@ function detail(page, name) {
     if (!n) return fill(body, h("p", { class: "card empty" }, "There is no such node. ", h("a", { href: "#/nodes" }, "To all nodes")));
     past(copiesOn(name, status).slice(0, 1).map(({ g }) => g.name), 5); // for the events
     const { answer: more = {}, problem } = status.outdated ? {} : details();
-    fill(body, h("div", null, troubles.length > 0 && troubleList(troubles)),
+    fill(body, h("div", null, troubles.length > 0 && troubleList(troubles, status)),
       h("div", null, problem && refusal(problem), more.blocked?.map(why => h("p", { class: "warning" }, "Draining waits: ", why))),
       h("div", { class: "columns charts node-facts" }, facts(health(n, status)), !status.outdated && facts(identity(n, more))),
       h("section", null, h("h2", null, "Copies"), copyTable(copiesOn(name, status))),

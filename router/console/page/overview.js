@@ -23,7 +23,7 @@ export function overview(page) {
       fill(head, h("h1", { tabindex: -1 }, status.outdated ? "The cluster's state is unknown" : headline(troubles)),
         !status.outdated && h("span", { class: "quiet" }, counted(status)));
       fill(live, !status.outdated && traffic(status, now));
-      fill(wrong, troubles.length > 0 && troubleList(troubles));
+      fill(wrong, troubles.length > 0 && troubleList(troubles, status));
       map.draw(status);
       plots.draw((minutes, times) => lines(status, now, minutes, times));
       fill(doubts, inDoubt(status.in_doubt ?? []));
@@ -76,8 +76,11 @@ function furthest(groups) {
   return worst ? [h("a", { href: to("groups", worst.g.name) }, worst.g.name), ` on ${worst.p.node}: ${behind(worst.p, rate(worst.g.name))}`] : "none";
 }
 
-/** troubleList says what is wrong, what it affects and what to do. @param {object[]} troubles the worst first */
-export function troubleList(troubles) {
+/** troubleList says what is wrong, what it affects and what to do. @param {object[]} all @param {object} status */
+export function troubleList(all, { nodes }) {
+  // A lost node is news, so it must not be folded away behind warnings that have stood for days.
+  const lost = t => Number(nodes.some(n => n.name === t.node && ["suspect", "unavailable"].includes(n.status))), rank = t => Object.keys(severities).indexOf(t.severity);
+  const troubles = all.toSorted((a, b) => rank(a) - rank(b) || lost(b) - lost(a));
   const list = (some, label) => h("ul", { class: "troubles", "aria-label": label }, some.map(trouble)), others = troubles.slice(openTroubles, mostTroubles);
   return [list(troubles.slice(0, openTroubles), "Problems"), others.length > 0 && h("details", { class: "more-troubles" },
     h("summary", null, plural(troubles.length - openTroubles, "more problem")), list(others, "More problems"),
