@@ -205,15 +205,18 @@ func (s *logStore) writeHeld(key replicaKey) error {
 	return s.ILogDB.SaveRaftState([]raftpb.Update{{ShardID: key.shard, ReplicaID: key.replica, State: state}}, s.own)
 }
 
-// committed returns the replica's known commit index; 0 if none is known.
-func (s *logStore) committed(shard, replica uint64) uint64 {
+// state returns the replica's latest term and commit index, written or not; zeros if none are known.
+func (s *logStore) state(shard, replica uint64) raftpb.State {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	h := s.replicas[replicaKey{shard, replica}]
-	if h == nil {
-		return 0
+	switch h := s.replicas[replicaKey{shard, replica}]; {
+	case h == nil:
+		return raftpb.State{}
+	case raftpb.IsEmptyState(h.held):
+		return h.written
+	default:
+		return h.held
 	}
-	return max(h.written.Commit, h.held.Commit)
 }
 
 // RemoveNodeData deletes a replica's log.

@@ -104,7 +104,7 @@ func (h *Host) refuses(key replicaKey) (nonVoting, refusing bool) {
 	if g == nil {
 		return false, false
 	}
-	return true, g.intake.refuses(g.machine.applied.Load(), h.store.committed(key.shard, key.replica))
+	return true, g.intake.refuses(g.machine.applied.Load(), h.store.state(key.shard, key.replica).Commit)
 }
 
 // answerWithoutVote changes an answer or a RateLimit of a replica without a vote. The RateLimit

@@ -176,6 +176,23 @@ func TestANonVoterIsRefusedTheLeadership(t *testing.T) {
 	}
 }
 
+// readAllTheTime keeps reads pending on a leader whose other voter is far away, until stop is called.
+func readAllTheTime(t *testing.T, c *txlogtest.Cluster, leader int) (stop func()) {
+	t.Helper()
+	ctx, cancel := context.WithCancel(t.Context())
+	var readers sync.WaitGroup
+	g := c.Group(leader)
+	readers.Go(func() {
+		for tick := time.Tick(farAway / 20); ctx.Err() == nil; <-tick {
+			readers.Go(func() { _, _ = g.ReadIndex(ctx) })
+		}
+	})
+	if _, err := g.ReadIndex(c.Context()); err != nil {
+		t.Error(err)
+	}
+	return func() { cancel(); readers.Wait() }
+}
+
 // The library sends no heartbeats to a replica without a vote while a read is pending. After a
 // restart in a group without writes, nothing else would tell that replica of its leader.
 func TestARestartedNonVoterCatchesUpDuringReads(t *testing.T) {
@@ -197,22 +214,42 @@ func TestARestartedNonVoterCatchesUpDuringReads(t *testing.T) {
 			for range missed {
 				c.Propose("missed")
 			}
-			ctx, stop := context.WithCancel(t.Context())
-			var readers sync.WaitGroup
-			defer readers.Wait()
-			defer stop()
-			g := c.Group(leader)
-			readers.Go(func() {
-				for tick := time.Tick(farAway / 20); ctx.Err() == nil; <-tick {
-					readers.Go(func() { _, _ = g.ReadIndex(ctx) })
-				}
-			})
-			if _, err := g.ReadIndex(c.Context()); err != nil {
-				t.Fatal(err)
-			}
+			defer readAllTheTime(t, c, leader)()
 			c.Restart(standby)
 			c.Eventually("the replica to find its leader", func() bool { _, _, ok := c.Group(standby).Leader(); return ok })
 			c.Same(1 + missed)
 		})
 	}
+}
+
+// A read that is pending when the last other voter is removed stays pending for the whole term.
+func TestNonVotersFollowAGroupThatShrankToOneVoter(t *testing.T) {
+	t.Parallel()
+	c := txlogtest.Start(t, 2, txlogtest.Options{})
+	c.Propose("first")
+	leader := c.Leader()
+	delayTo(t, c, leader, 1-leader)
+	stop := readAllTheTime(t, c, leader)
+	err := c.Group(leader).Remove(c.Context(), c.Group(1-leader).Replica())
+	stop()
+	if err != nil {
+		t.Fatal(err)
+	}
+	c.Stop(1 - leader)
+
+	replica, node := c.Next()
+	if err := c.Group(leader).AddNonVoting(c.Context(), replica, node); err != nil {
+		t.Fatal(err)
+	}
+	c.Propose("sent before the replica runs")
+	standby := c.Join()
+	c.Same(2)
+
+	// Only a heartbeat can tell it of its leader now.
+	c.Stop(standby)
+	c.Restart(standby)
+	if _, err := c.Group(standby).ReadIndex(c.Context()); err != nil {
+		t.Fatal(err)
+	}
+	c.Same(2)
 }

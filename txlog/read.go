@@ -149,7 +149,7 @@ func (g *Group) Progress() (applied, waiting uint64) {
 	applied = g.machine.applied.Load()
 	committed := uint64(0)
 	_ = g.host.withLog(func(s *logStore) error { // if the host is closed, nothing waits
-		committed = s.committed(g.id, g.replica)
+		committed = s.state(g.id, g.replica).Commit
 		return nil
 	})
 	return applied, max(committed, applied) - applied

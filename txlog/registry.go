@@ -149,6 +149,18 @@ func (r *registry) others(shard uint64) map[uint64]NodeID {
 	return r.rest[shard]
 }
 
+// withOneVoter returns the groups that have one voter with data, and other replicas.
+func (r *registry) withOneVoter() (shards []uint64) {
+	r.mu.RLock()
+	defer r.mu.RUnlock()
+	for shard := range r.rest {
+		if len(r.voters[shard]) == 1 {
+			shards = append(shards, shard)
+		}
+	}
+	return shards
+}
+
 // voter reports whether a replica is a voter with data, and whether its group's voters are known.
 func (r *registry) voter(key replicaKey) (voter, known bool) {
 	r.mu.RLock()

@@ -26,7 +26,8 @@ type transportFactory struct {
 	witness    func(shard, replica uint64) bool // reports whether a replica on this host is a witness
 	dropFenced func([]raftpb.Message) []raftpb.Message
 	others     func(shard uint64) map[uint64]NodeID // see registry.others
-	retain     func(shard, from uint64)             // keeps the log from an entry on for a follower
+	loneBeats  func() []raftpb.Message
+	retain     func(shard, from uint64) // keeps the log from an entry on for a follower
 	hasVote    func(NodeID) bool
 	yields     func(shard, from, to uint64) bool
 	withheld   *withholding
