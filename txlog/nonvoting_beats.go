@@ -1,6 +1,7 @@
 package txlog
 
 import (
+	"slices"
 	"time"
 
 	"github.com/lni/dragonboat/v4/raftio"
@@ -11,11 +12,14 @@ import (
 // one may then never hear of its leader. So the transport sends them instead, as often as to an idle group:
 //
 //   - If reads overlap, it repeats the heartbeats that confirm them.
-//   - A group with one voter has none of those. A read that was pending when the group shrank stays
-//     so for the whole term, and nothing shows that. So such a group gets heartbeats by the clock.
+//   - A read that is pending when the last other voter is removed stays pending for the whole term.
+//     The library doesn't report that, so a group with one voter with data gets heartbeats by the clock.
 //
-// The clock isn't used for other groups. A leader with a stuck disk must fall silent, or its witness
-// would refuse to elect another.
+// The clock also runs while the leader's disk is stuck. A witness, or a replica that was just promoted,
+// must then be able to elect another leader. So these heartbeats are marked, and voters drop them.
+
+// forNonVoters marks a heartbeat, in LogTerm, which the library doesn't use there.
+const forNonVoters = 1
 
 // readingQueue limits the heartbeats of reads that wait for sendBeats. Further ones follow soon.
 const readingQueue = 1024
@@ -51,14 +55,15 @@ func (t *transport) sendBeats() {
 	}
 }
 
-// toOthers copies the heartbeats of leaders for their replicas without a vote, by node.
+// toOthers copies the heartbeats of leaders for all replicas that may have no vote, by node.
 func (t *transport) toOthers(beats []raftpb.Message) map[NodeID][]raftpb.Message {
 	copies := map[NodeID][]raftpb.Message{}
 	for _, m := range beats {
 		for replica, node := range t.others(m.ShardID) {
 			// As in the library: a replica may commit only what it has confirmed to this leader.
 			commit := min(m.Commit, t.withheld.confirmed(replicaKey{m.ShardID, replica}, m.Term))
-			copies[node] = append(copies[node], raftpb.Message{Type: raftpb.Heartbeat, ShardID: m.ShardID, From: m.From, To: replica, Term: m.Term, Commit: commit})
+			beat := raftpb.Message{Type: raftpb.Heartbeat, ShardID: m.ShardID, From: m.From, To: replica, Term: m.Term, Commit: commit, LogTerm: forNonVoters}
+			copies[node] = append(copies[node], beat)
 		}
 	}
 	return copies
@@ -78,4 +83,11 @@ func (h *Host) loneBeats() (beats []raftpb.Message) {
 		}
 	}
 	return beats
+}
+
+// dropBeatsForVoters removes the marked heartbeats whose receiver has a vote.
+func (t *transport) dropBeatsForVoters(messages []raftpb.Message) []raftpb.Message {
+	return slices.DeleteFunc(messages, func(m raftpb.Message) bool {
+		return m.Type == raftpb.Heartbeat && m.LogTerm == forNonVoters && t.nonVoter(replicaKey{m.ShardID, m.To}) == nil
+	})
 }

@@ -4,6 +4,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/lni/dragonboat/v4/raftpb"
 )
 
 func TestARemovedReplicaGetsNoHeartbeats(t *testing.T) {
@@ -24,4 +26,41 @@ func TestAHeartbeatDoesNotWaitForADial(t *testing.T) {
 			t.Errorf("it waits %v", time.Since(began))
 		}
 	})
+}
+
+func TestWhichGroupsGetHeartbeatsByTheClock(t *testing.T) {
+	for name, c := range map[string]struct {
+		voters []uint64
+		leader LeaderEvent
+		sent   bool
+	}{
+		"the only voter":        {[]uint64{1}, LeaderEvent{Term: 4, Self: true}, true},
+		"one of two voters":     {[]uint64{1, 2}, LeaderEvent{Term: 4, Self: true}, false},
+		"a follower":            {[]uint64{2}, LeaderEvent{Term: 4}, false},
+		"a leader of last term": {[]uint64{1}, LeaderEvent{Term: 3, Self: true}, false},
+	} {
+		g := &Group{id: 1, replica: 1, leaders: &leaderFeed{now: c.leader}}
+		h := &Host{registry: withVoters(c.voters...), store: wrap(nil), groups: map[uint64]*Group{1: g}}
+		h.store.prepareUpdate(&update(raftpb.State{Term: 4, Commit: 8})[0])
+		h.store.prepareUpdate(&update(raftpb.State{Term: 4, Commit: 9})[0]) // held back
+		beats := h.loneBeats()
+		if (len(beats) > 0) != c.sent || c.sent && (beats[0].Term != 4 || beats[0].Commit != 9) {
+			t.Errorf("%s sends %v", name, beats)
+		}
+	}
+}
+
+// The leader doesn't know yet that replica 2 was promoted. Replica 4 is a witness.
+func TestVotersDropTheTransportsHeartbeats(t *testing.T) {
+	leader := &transport{transportFactory: transportFactory{others: withVoters(1).others, withheld: newWithholding(time.Second)}}
+	beats := leader.toOthers([]raftpb.Message{{ShardID: 1, From: 1, Term: 4}})
+	for replica, want := range map[uint64]int{2: 1, 3: 2, 4: 1} {
+		h := &Host{registry: withVoters(1, 2)}
+		h.groups = map[uint64]*Group{1: {host: h, id: 1, replica: replica, joinedNonVoting: replica != 4}}
+		receiver := &transport{transportFactory: transportFactory{nonVoter: h.nonVoter}}
+		library := raftpb.Message{Type: raftpb.Heartbeat, ShardID: 1, From: 1, To: replica, Term: 4}
+		if got := receiver.dropBeatsForVoters(append(beats[NodeID(replica)], library)); len(got) != want {
+			t.Errorf("replica %d takes %d heartbeats, want %d", replica, len(got), want)
+		}
+	}
 }

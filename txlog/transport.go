@@ -26,6 +26,7 @@ type transportFactory struct {
 	witness    func(shard, replica uint64) bool // reports whether a replica on this host is a witness
 	dropFenced func([]raftpb.Message) []raftpb.Message
 	others     func(shard uint64) map[uint64]NodeID // see registry.others
+	nonVoter   func(replicaKey) *Group
 	loneBeats  func() []raftpb.Message
 	retain     func(shard, from uint64) // keeps the log from an entry on for a follower
 	hasVote    func(NodeID) bool
@@ -149,7 +150,7 @@ func (t *transport) receiveMessages(from uint64, c *peer.Conn) {
 		}
 		batch, dropped, err := decodeBatch(frame, room)
 		dropped += t.dropWitnessEntries(&batch)
-		batch.Requests = t.dropFenced(batch.Requests)
+		batch.Requests = t.dropBeatsForVoters(t.dropFenced(batch.Requests))
 		t.catchUp.received(batch.Requests)
 		t.withheld.heard(batch.Requests)
 		if err != nil || dropped > 0 {
