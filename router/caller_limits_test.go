@@ -16,10 +16,15 @@ import (
 // requests as till.
 func limitedCaller(t *testing.T, bank *fakeGroup, l callers.Limits) func(method, path, kind string, body io.Reader) (*http.Response, string) {
 	t.Helper()
-	secret, id, hash := callers.NewSecret()
-	directory := callers.NewDirectory(true, []callers.Token{{ID: id, Name: "till", Hash: hash, Limits: l, Grants: []callers.Grant{{Role: "operator", Group: "*"}, {Role: "writer", Group: "*"}}}}, nil)
+	secret, directory := tillWith(l)
 	_, address := startLoopback(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": bank}}, func(c *Config) { c.Callers = fakeCallers{directory: directory} })
 	return askAs(t, address, secret)
+}
+
+// tillWith returns a directory with one caller, and its secret.
+func tillWith(l callers.Limits) (string, *callers.Directory) {
+	secret, id, hash := callers.NewSecret()
+	return secret, callers.NewDirectory(true, []callers.Token{{ID: id, Name: "till", Hash: hash, Limits: l, Grants: []callers.Grant{{Role: "operator", Group: "*"}, {Role: "writer", Group: "*"}}}}, nil)
 }
 
 // askAs returns a function that sends requests with a token.

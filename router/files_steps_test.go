@@ -10,6 +10,7 @@ import (
 	"lockstep/engine/entry"
 	"lockstep/engine/file"
 	"lockstep/engine/outcome"
+	"lockstep/router/callers"
 	"lockstep/router/order"
 	"lockstep/router/settings"
 )
@@ -67,5 +68,26 @@ func TestAHoldThatUsesUpTheTimeOfAnUpload(t *testing.T) {
 				t.Errorf("%d bytes, stored: %t, after %v: got %s, want %s", c.size, c.stored, c.last, got, c.want)
 			}
 		})
+	}
+}
+
+// A file of unknown size runs out of pieces, which takes a real group 65,536 requests. The engine advises
+// larger ones.
+func TestAnUploadThatRunsOutOfPiecesNamesTheCallersLimit(t *testing.T) {
+	for limit, want := range map[int]string{40: "lockstep token limit till --max-bytes 64KiB", 64 << 10: "send more"} {
+		bank, cluster := newBank(t), &fakeCluster{}
+		bank.submit = func(r *order.Request) bool {
+			r.Done(order.Answer{Reply: outcome.Reply{Kind: outcome.Executed, Outcome: outcome.Outcome{Revision: 2, Code: file.CodeTooLarge, Message: "send more"}}})
+			return true
+		}
+		secret, directory := tillWith(callers.Limits{MaxBytes: limit})
+		_, ln := startServer(t, cluster, func(c *Config) {
+			c.Cluster, c.Callers = filingCluster{cluster, filingBank{bank}}, fakeCallers{directory: directory}
+		})
+		status, _, got := send(t, clientOf(t, ln), "PUT", "/v1/groups/bank/files/a", "more",
+			"Authorization", "Bearer "+secret, "Idempotency-Key", "k", "Content-Range", "bytes 0-3/*")
+		if status != 413 || !strings.Contains(got, want) {
+			t.Errorf("with a limit of %d: %d %s", limit, status, got)
+		}
 	}
 }

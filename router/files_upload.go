@@ -134,7 +134,7 @@ func (u *uploader) check() *api.Problem {
 	case u.part.total > file.MaxBytes:
 		return &api.Problem{Code: file.CodeTooLarge, Detail: fmt.Sprintf("the file has %d bytes, and the limit is 4 GiB", u.part.total)}
 	case u.part.length != 0 && u.part.total-u.part.first > int64(u.sizeLimit(file.MaxBytes))*file.MaxPieces:
-		return u.neverFits()
+		return u.neverFits(fmt.Sprintf("the file has %d bytes", u.part.total))
 	case u.part.length > int64(u.sizeLimit(file.MaxBytes)):
 		return u.srv.tooLarge(u.Request, "the body", file.MaxBytes)
 	}
@@ -142,9 +142,9 @@ func (u *uploader) check() *api.Problem {
 }
 
 // neverFits refuses a file that needs too many requests under its caller's limit.
-func (u *uploader) neverFits() *api.Problem {
+func (u *uploader) neverFits(size string) *api.Problem {
 	p := u.srv.limitReached(u.Caller, callers.LimitBytes, file.CodeTooLarge, fmt.Sprintf(
-		"the file has %d bytes, but %s may send only %d bytes at once, and a file takes at most %d requests", u.part.total, u.Caller.Name, u.Caller.MaxBytes, file.MaxPieces))
+		"%s, but %s may send only %d bytes at once, and a file takes at most %d requests", size, u.Caller.Name, u.Caller.MaxBytes, file.MaxPieces))
 	p.Detail += " --max-bytes 64KiB" // enough for the largest file
 	p.MaxBytes = u.Caller.MaxBytes
 	return p
@@ -345,6 +345,10 @@ func (u *uploader) write(step file.Step, data []byte) (stepResult, *api.Problem)
 	}
 	if p != nil && !step.Finish {
 		u.aborted = p.Revision
+		// The engine advises larger requests if the pieces run out. It doesn't know the caller's limit.
+		if p.Code == file.CodeTooLarge && u.sizeLimit(file.MaxBytes) < file.MaxBytes/file.MaxPieces {
+			p = u.neverFits(fmt.Sprintf("the file has more than %d bytes", step.Offset))
+		}
 		if p.ID, p.Revision, p.Unknown = "", 0, false; p.Code == "outcome_unknown" {
 			p.Code, p.Detail = "deadline_exceeded", "a piece was not stored in time, and the file is unchanged: continue the upload"
 		}

@@ -3,8 +3,6 @@ package main
 import (
 	"fmt"
 	"io"
-	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
 
@@ -87,7 +85,7 @@ func TestAdviceForANewUser(t *testing.T) {
 			"status": {"ROLE", "primary"}, "task list": {"STATE"}, "audit": {"ACTION", "CALLER"}, "file list clinic": {"letters/2031/to-bob.txt", "SIZE", "--wide"},
 			"file uploads clinic": {"letters/half.txt", "--wide"},
 		} {
-			wantParts(t, onFiftyColumns(t, strings.Fields(line)...), want...)
+			wantParts(t, onTerminal(t, 50, "", strings.Fields(line)...), want...)
 		}
 	})
 	t.Run("sizes and names", func(t *testing.T) {
@@ -103,39 +101,20 @@ func TestAdviceForANewUser(t *testing.T) {
 	})
 }
 
-func onFiftyColumns(t *testing.T, args ...string) string {
+// onTerminal returns what a command shows on a terminal of a width.
+func onTerminal(t *testing.T, columns uint16, input string, args ...string) string {
 	screen, terminal, err := pty.Open()
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer screen.Close()
-	if err := pty.Setsize(screen, &pty.Winsize{Rows: 24, Cols: 50}); err != nil {
+	if err := pty.Setsize(screen, &pty.Winsize{Rows: 24, Cols: columns}); err != nil {
 		t.Fatal(err)
 	}
 	go func() {
 		defer terminal.Close()
-		execute(args, strings.NewReader(""), terminal, terminal)
+		execute(args, strings.NewReader(input), terminal, terminal)
 	}()
 	text, _ := io.ReadAll(screen) // it ends with an error when the other side is closed
 	return string(text)
-}
-
-// A real node takes 65,536 requests to get there.
-func TestAPipeThatRunsOutOfPiecesNamesTheLimit(t *testing.T) {
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set("Content-Type", "application/problem+json")
-		w.WriteHeader(http.StatusRequestEntityTooLarge)
-		rest := `"detail": "the upload has 65536 pieces already; send more with each request"`
-		if r.ContentLength > 40 {
-			rest = `"limit": "max_bytes", "max_bytes": 40`
-		}
-		fmt.Fprintf(w, `{"status": 413, "code": "too_large", "outcome": "not_applied", %s}`, rest)
-	}))
-	defer server.Close()
-	var out strings.Builder
-	code := execute([]string{"file", "put", "bank", "a", "-", "--server", server.URL}, strings.NewReader(strings.Repeat("x", 100)), &out, &out)
-	wantParts(t, out.String(), "40 bytes", "lockstep token limit NAME --max-bytes 64KiB")
-	if got := out.String(); code != 1 || strings.Contains(got, "smaller parts") || strings.Contains(got, "send more") {
-		t.Errorf("exit code %d: %s", code, got)
-	}
 }

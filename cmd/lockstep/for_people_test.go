@@ -3,14 +3,11 @@ package main
 import (
 	"bytes"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
-
-	"github.com/creack/pty"
 
 	"lockstep/txlog/testkit/wait"
 )
@@ -142,18 +139,7 @@ func checkOrderOfRehearsal(t *testing.T, dir string) {
 
 func checkNarrowTerminal(t *testing.T) {
 	shown := func(args ...string) string {
-		screen, terminal, err := pty.Open()
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer screen.Close()
-		if err := pty.Setsize(screen, &pty.Winsize{Rows: 24, Cols: 40}); err != nil {
-			t.Fatal(err)
-		}
-		execute(append([]string{"sql", "clinic"}, args...), strings.NewReader("select * from visits; select * from visits;"), terminal, terminal)
-		terminal.Close()
-		text, _ := io.ReadAll(screen) // it ends with an error when the other side is closed
-		return string(text)
+		return onTerminal(t, 40, "select * from visits; select * from visits;", append([]string{"sql", "clinic"}, args...)...)
 	}
 	if got := shown(); strings.Count(got, "1   Ann  a cough that has …  1234567") != 2 || strings.Count(got, "--wide shows everything") != 1 {
 		t.Errorf("on 40 columns:\n%s", got)

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"encoding/json"
 	"errors"
-	"fmt"
-	"strings"
 )
 
 // filePieceBytes is the size of the pieces that nodes store.
@@ -37,14 +35,4 @@ func (u *upload) shrinks(err error, sent int) bool {
 	}
 	u.fit(limit)
 	return true
-}
-
-// blameLimit corrects a node's advice to send more with each request, if the caller's limit forbids that.
-func (u *upload) blameLimit(err error) {
-	if p, ok := errors.AsType[*Problem](err); ok && p.Code == "too_large" && u.most < filePieceBytes {
-		if fact, found := strings.CutSuffix(p.Detail, "; send more with each request"); found {
-			p.Detail = fmt.Sprintf("%s, which is the limit, and the caller may send only %d bytes at once; "+
-				"an administrator can allow more: lockstep token limit NAME --max-bytes 64KiB", fact, u.most)
-		}
-	}
 }

@@ -201,7 +201,6 @@ func (u *upload) send(ctx context.Context, r *call) error {
 	if u.unsure = true; u.shrinks(err, len(r.body)) {
 		return nil
 	}
-	u.blameLimit(err)
 	var p *Problem
 	if errors.As(err, &p) && !asks && p.Revision == 0 && u.strays > 0 && (p.Code == "upload_conflict" || p.Code == "range_not_satisfiable") {
 		u.strays--
