@@ -258,7 +258,7 @@ func TestClientVanishesDuringStream(t *testing.T) {
 func TestClientThatDoesNotRead(t *testing.T) {
 	bank := newBank(t)
 	late := newLateOrder(t, bank)
-	s, addr := startLoopback(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": bank}}, func(c *Config) { c.WriteTimeout = 200 * time.Millisecond })
+	s, addr := startLoopback(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": bank}}, func(c *Config) { c.WriteTimeout = time.Second })
 	conn, err := net.Dial("tcp", addr)
 	if err != nil {
 		t.Fatal(err)

@@ -69,8 +69,8 @@ func (m *member) createCards() {
 }
 
 func TestAnAdminLooksUpTheOutcomesOfOthers(t *testing.T) {
-	inBothFormats(t, 1, func(t *testing.T, all []*member, _ bool) {
-		m := all[0]
+	inBothFormats(t, 2, func(t *testing.T, all []*member, _ bool) {
+		m := all[1] // it has no copies, so it forwards
 		m.createCards()
 		m.must("POST", "/v1/groups", `{"name": "other", "nodes": ["n1"]}`)
 		m.must("PUT", "/v1/groups/other/schema", cardSchema)
@@ -81,6 +81,7 @@ func TestAnAdminLooksUpTheOutcomesOfOthers(t *testing.T) {
 		const card = cardTransactions + "/card-1"
 		local("GET", card, "", 404)
 		local("GET", card+"/owners/shop", "", 200, "secret")
+		all[0].expecter(token)("GET", card+"/owners/shop", "", 200, "secret")
 		writer("GET", card+"/owners/shop", "", 403)
 		writer("GET", card+"/owners/nobody", "", 403)
 		m.expecter(m.session(token, `{"role": "writer"}`))("GET", card+"/owners/shop", "", 403)
