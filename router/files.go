@@ -74,10 +74,10 @@ func fileRoutes() []Route {
 			{Verb: PUT, Needs: AnyCaller, Params: []Param{Text("sha256"), Text("retain")}, Lacks: lacks, Traits: Keyed | ownConditions, Precheck: h.checkUpload, Serve: h.put},
 			{Verb: DELETE, Needs: AnyCaller, Lacks: lacks, Traits: Keyed | ownConditions, Serve: removeFile},
 		}},
-		{Name: "uploads", Path: uploads, Also: []string{uploads + "/"}, Where: Replica, Methods: []Method{
+		{Name: "uploads", Path: uploads, Also: []string{uploads + "/"}, Feature: "lists of uploads", Where: Replica, Methods: []Method{
 			{Verb: GET, Needs: AnyCaller, Params: page, Body: MaxDocumentBytes, Serve: reading(listUploads)},
 		}},
-		{Name: "upload", Path: uploads + "/{path...}", Where: Replica, Methods: []Method{
+		{Name: "upload", Path: uploads + "/{path...}", Feature: "cancelling of uploads", Where: Replica, Methods: []Method{
 			{Verb: DELETE, Needs: AnyCaller, Params: []Param{Text("id"), Text("owner")}, Body: MaxDocumentBytes, Serve: cancelUpload},
 		}},
 	}

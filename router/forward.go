@@ -222,14 +222,11 @@ func relayAnswer(rq *Request, raw []byte, again bool) error {
 	if again && isRefusal(answer.Body()) {
 		return errEarlierAttempt
 	}
-	if rq.lacksSQL(answer) {
-		return sqlUnsupported()
+	if rq.lacksRoute(answer) {
+		return lacking(rq.route.Feature)
 	}
 	if rq.ignoredAtRevision(answer) {
 		return pastUnsupported()
-	}
-	if p := rq.lacksRoute(answer); p != nil {
-		return p
 	}
 	if p := rq.unguarded(answer); p != nil {
 		return p
@@ -238,16 +235,15 @@ func relayAnswer(rq *Request, raw []byte, again bool) error {
 	return nil
 }
 
-// newRoutes names what an earlier version lacks if it doesn't know a route.
-var newRoutes = map[string]string{routeDryRun: "dry runs", "transaction_of": "lookups of other callers' ids", "rights": "lists of rights"}
+// lacksRoute reports whether an answer is from a node that lacks the route's feature.
+func (rq *Request) lacksRoute(answer *fasthttp.Response) bool {
+	return rq.route.Feature != "" && answer.StatusCode() == fasthttp.StatusNotFound &&
+		bytes.Contains(answer.Body(), []byte(`"detail":"`+unknownPath+`"`))
+}
 
-// lacksRoute explains the answer of a node that doesn't know the path.
-func (rq *Request) lacksRoute(answer *fasthttp.Response) *api.Problem {
-	lacks, isNew := newRoutes[rq.route.Name]
-	if !isNew || answer.StatusCode() != fasthttp.StatusNotFound || !bytes.Contains(answer.Body(), []byte(`"detail":"there is nothing at this path"`)) {
-		return nil
-	}
-	return &api.Problem{Code: "not_implemented", Detail: "the nodes with the group's copies run an earlier version without " + lacks + ": upgrade them first"}
+// lacking refuses a request that the nodes with a replica are too old for.
+func lacking(feature string) *api.Problem {
+	return &api.Problem{Code: "not_implemented", Detail: "the nodes with the group's copies run an earlier version without " + feature + ": upgrade them first"}
 }
 
 func relayResponse(rq *Request, answer *fasthttp.Response) {

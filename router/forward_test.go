@@ -233,10 +233,17 @@ func TestLostAnswerToAPurge(t *testing.T) {
 	}
 }
 
-func TestANewRouteOnAnEarlierVersion(t *testing.T) {
+// A 404 would say that the hold or the upload is gone. Clients have a fallback for tables.
+func TestNewRoutesOnAnEarlierVersion(t *testing.T) {
 	_, ln := startServer(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": nil}}, sqlPeer{}.configure)
-	status, _, body := send(t, clientOf(t, ln), "GET", "/v1/groups/bank/transactions/a/owners/shop", "")
-	if status != 501 || !strings.Contains(body, "upgrade them") {
-		t.Errorf("%d %s", status, body)
+	for request, want := range map[string]int{
+		"GET holds": 501, "GET uploads": 501, "DELETE uploads/a": 501, "GET transactions/a/owners/b": 501, "GET tables/accounts/sequences": 501,
+		"POST schema/purge?name=a": 501, "POST schedules/a/run": 501, "GET topics/a/consumers/b/dead": 501, "POST topics/a/consumers/b/discard": 501,
+		"POST holds/a/abort": 501, "GET tables": 404,
+	} {
+		verb, path, _ := strings.Cut(request, " ")
+		if status, _, body := send(t, clientOf(t, ln), verb, "/v1/groups/bank/"+path, ""); status != want {
+			t.Errorf("%s: %d %s", request, status, body)
+		}
 	}
 }

@@ -254,7 +254,7 @@ func takeAnswer(rq *Request, a *attempt) bool {
 	case fasthttp.StatusServiceUnavailable, fasthttp.StatusGatewayTimeout, fasthttp.StatusTooManyRequests:
 		return false
 	}
-	if rq.lacksSQL(answer) {
+	if rq.lacksRoute(answer) {
 		return false
 	}
 	if rq.ignoredAtRevision(answer) {

@@ -23,7 +23,10 @@ type Route struct {
 	// Valid restricts Arg, if it is set. A path with another value leads nowhere.
 	Valid func(arg string) bool
 	// Target is the target in the audit log if the path has no Arg.
-	Target  string
+	Target string
+	// Feature names what a node of an earlier version lacks if a forwarded request finds no such path
+	// there. Without it, that node's not_found is relayed, so that clients can fall back on it.
+	Feature string
 	Where   Where
 	Methods []Method
 }

@@ -57,13 +57,13 @@ func (s *Server) transactionRoutes() []Route {
 			{Verb: GET, Needs: AnyCaller, Body: MaxDocumentBytes, Traits: Compress | recalls, Serve: s.getOutcome},
 		}},
 		// A query parameter would change the signatures of generated clients, and the oldest nodes would ignore it.
-		{Name: "transaction_of", Path: "/v1/groups/{group}/transactions/{id}/owners/{owner}", Where: Replica, Methods: []Method{
+		{Name: "transaction_of", Path: "/v1/groups/{group}/transactions/{id}/owners/{owner}", Feature: "lookups of other callers' ids", Where: Replica, Methods: []Method{
 			{Verb: GET, Needs: MayAdminister, Body: MaxDocumentBytes, Traits: Compress, Serve: s.getOutcome},
 		}},
 		{Name: "procedure", Path: "/v1/groups/{group}/procedures/{procedure}", Where: HandlerDecides, Methods: []Method{
 			{Verb: POST, Needs: AnyCaller, Params: withDryRun(), Body: MaxDocumentBytes, Traits: Keyed | idInBody | recalls, Serve: s.callProcedure},
 		}},
-		{Name: routeDryRun, Path: "/v1/groups/{group}/dry-run", Where: Replica, Methods: []Method{
+		{Name: routeDryRun, Path: "/v1/groups/{group}/dry-run", Feature: "dry runs", Where: Replica, Methods: []Method{
 			{Verb: POST, Needs: AnyCaller, Params: []Param{Flag(paramTrace)}, Body: MaxDocumentBytes, Traits: Compress | OnlyReads | IgnoresKey, Serve: reading(s.dryRun)},
 		}},
 		{Name: "transaction_commit", Path: "/v1/groups/{group}/transactions/{id}/commit", Where: Replica, Methods: []Method{
@@ -72,10 +72,10 @@ func (s *Server) transactionRoutes() []Route {
 		{Name: "transaction_abort", Path: "/v1/groups/{group}/transactions/{id}/abort", Where: Replica, Methods: []Method{
 			{Verb: POST, Needs: AnyCaller, Body: MaxDocumentBytes, Traits: recalls, Serve: s.decider(false)},
 		}},
-		{Name: "holds", Path: "/v1/groups/{group}/holds", Where: Replica, Methods: []Method{
+		{Name: "holds", Path: "/v1/groups/{group}/holds", Feature: "lists of holds", Where: Replica, Methods: []Method{
 			{Verb: GET, Needs: MayOperate, Params: []Param{Text("after"), Number("limit", 1, MaxPageRows)}, Body: MaxDocumentBytes, Serve: reading(listHolds)},
 		}},
-		{Name: "hold_abort", Path: "/v1/groups/{group}/holds/{id}/abort", Where: HandlerDecides, Methods: []Method{
+		{Name: "hold_abort", Path: "/v1/groups/{group}/holds/{id}/abort", Feature: "aborts of holds", Where: HandlerDecides, Methods: []Method{
 			{Verb: POST, Needs: MayOperate, Params: []Param{Text("owner")}, Body: MaxDocumentBytes, Serve: s.abortHold},
 		}},
 	}
@@ -91,7 +91,7 @@ func (s *Server) readRoutes() []Route {
 			Verb: POST, Needs: AnyCaller, Body: MaxDocumentBytes, Traits: query, Serve: reading(s.query),
 			Params: withConsistency(Flag("explain"), Number("limit", 1, program.MaxScanLimit), Text("after"), Flag("commit_revisions")),
 		}}},
-		{Name: "sql", Path: "/v1/groups/{group}/sql", Where: HandlerDecides, Methods: []Method{
+		{Name: "sql", Path: "/v1/groups/{group}/sql", Feature: featureSQL, Where: HandlerDecides, Methods: []Method{
 			{Verb: POST, Needs: AnyCaller, Params: withConsistency(Flag("raw"), Flag("explain")), Body: MaxDocumentBytes, Traits: query, Serve: s.postSQL},
 		}},
 		{Name: "rows", Path: "/v1/groups/{group}/tables/{table}/rows", Where: HandlerDecides, Methods: []Method{{
@@ -101,7 +101,7 @@ func (s *Server) readRoutes() []Route {
 		{Name: "imports", Path: "/v1/groups/{group}/tables/{table}/imports", Where: Replica, Methods: []Method{
 			{Verb: GET, Needs: AnyCaller, Body: MaxDocumentBytes, Traits: Compress, Serve: reading(listImports)},
 		}},
-		{Name: "sequences", Path: "/v1/groups/{group}/tables/{table}/sequences", Where: Replica, Methods: []Method{
+		{Name: "sequences", Path: "/v1/groups/{group}/tables/{table}/sequences", Feature: "counters of sequences", Where: Replica, Methods: []Method{
 			{Verb: GET, Needs: AnyCaller, Body: MaxDocumentBytes, Serve: reading(listSequences)},
 		}},
 	}
@@ -123,7 +123,7 @@ func (s *Server) schemaRoutes() []Route {
 		{Name: "schema_restore", Path: "/v1/groups/{group}/schema/restore", Target: "restore", Where: Replica, Methods: []Method{
 			{Verb: POST, Needs: MayAdminister, Params: []Param{Text("name"), Text("as"), revision, breaks}, Body: MaxDocumentBytes, Traits: Conditional, Serve: s.restoreDrop},
 		}},
-		{Name: "schema_purge", Path: "/v1/groups/{group}/schema/purge", Target: "purge", Where: Replica, Methods: []Method{
+		{Name: "schema_purge", Path: "/v1/groups/{group}/schema/purge", Target: "purge", Feature: "purges of the trash", Where: Replica, Methods: []Method{
 			{Verb: POST, Needs: MayAdminister, Params: []Param{Text("name"), revision}, Body: MaxDocumentBytes, Traits: Conditional, Serve: s.purgeDrop},
 		}},
 	}

@@ -103,10 +103,13 @@ func (s *Server) checkRequest(rq *Request) *api.Problem {
 	return rq.conditions()
 }
 
+// unknownPath is how every version refuses a path. Nodes recognize it in each other's answers.
+const unknownPath = "there is nothing at this path"
+
 // checkVerb refuses an unknown path, or a verb that its route lacks.
 func (rq *Request) checkVerb() *api.Problem {
 	if rq.route.verbs == 0 {
-		return &api.Problem{Code: "not_found", Detail: "there is nothing at this path"}
+		return &api.Problem{Code: "not_found", Detail: unknownPath}
 	}
 	if rq.method.Serve == nil || rq.method.Verb == OPTIONS {
 		rq.HTTP.Response.Header.Set(fasthttp.HeaderAllow, rq.route.verbs.allow())

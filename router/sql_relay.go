@@ -64,14 +64,8 @@ type relayedProblem struct {
 // relayKey holds the context of a relayed request's connection.
 type relayKey struct{}
 
-// lacksSQL reports whether an answer comes from a version that doesn't know the route.
-func (rq *Request) lacksSQL(answer *fasthttp.Response) bool {
-	return rq.sql != nil && !rq.sql.table && bytes.HasPrefix(answer.Body(), []byte(`{"type":"/problems/not_found"`))
-}
-
-func sqlUnsupported() *api.Problem {
-	return &api.Problem{Code: "not_implemented", Detail: "the nodes with the group's copies run an earlier version without SQL and table streams: upgrade them first"}
-}
+// featureSQL came with the connections that relay streams.
+const featureSQL = "SQL and table streams"
 
 // relayToReader relays the result from one of the group's readers. Streams are not hedged.
 func (q *sqlRequest) relayToReader(set *spread.Set, level consistency) (done bool) {
@@ -103,7 +97,7 @@ func (q *sqlRequest) relayToAny(otherwise *api.Problem) *api.Problem {
 			return ProblemOf(context.Cause(q.ctx))
 		case errors.As(err, &unpinned):
 		case !errors.As(err, &busy) && errors.Is(err, errors.ErrUnsupported):
-			otherwise = sqlUnsupported()
+			otherwise = lacking(featureSQL)
 		}
 	}
 	if busy != nil && relayAnswer(q.rq, busy.answer, false) == nil {

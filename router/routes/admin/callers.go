@@ -57,7 +57,7 @@ func callerRoutes(rights Rights, now func() time.Time) []router.Route {
 			{Verb: router.PUT, Needs: router.MayAdminister, Body: router.MaxAdminBytes, Traits: router.ChangesRights, Serve: early(h.limit)},
 			{Verb: router.DELETE, Needs: router.MayAdminister, Traits: router.ChangesRights, Serve: early(h.revoke)},
 		}},
-		{Name: "rights", Path: "/v1/groups/{group}/rights", Where: router.Replica, Methods: []router.Method{
+		{Name: "rights", Path: "/v1/groups/{group}/rights", Feature: "lists of rights", Where: router.Replica, Methods: []router.Method{
 			{Verb: router.GET, Needs: router.MayAdminister, Params: []router.Param{router.Text("caller"), router.Text("role")}, Body: router.MaxAdminBytes, Serve: h.survey},
 		}},
 	}

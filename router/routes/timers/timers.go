@@ -44,7 +44,7 @@ func Routes() []router.Route {
 		{Name: "schedule_pause", Path: schedule + "/pause", Where: router.Replica, Methods: []router.Method{change(router.POST, pauser(findSchedule))}},
 		{Name: "schedule_resume", Path: schedule + "/resume", Where: router.Replica, Methods: []router.Method{change(router.POST, resumer(findSchedule))}},
 		{Name: "schedule_retry", Path: schedule + "/retry", Where: router.Replica, Methods: []router.Method{change(router.POST, scheduleChanger(timer.Rerun))}},
-		{Name: "schedule_run", Path: schedule + "/run", Where: router.Replica, Methods: []router.Method{change(router.POST, scheduleChanger(timer.Start))}},
+		{Name: "schedule_run", Path: schedule + "/run", Feature: "runs of schedules on demand", Where: router.Replica, Methods: []router.Method{change(router.POST, scheduleChanger(timer.Start))}},
 
 		{Name: "later", Path: later, Where: router.Replica, Methods: []router.Method{show(listCalls, router.Compress, page...)}},
 		{Name: "later_call", Path: later + "/{call}", Where: router.Replica, Methods: []router.Method{show(findCall, 0), change(router.DELETE, callChanger(timer.Forget, "forgotten"))}},

@@ -44,6 +44,10 @@ func Routes() []router.Route {
 	action := func(name string, where router.Where, m router.Method) router.Route {
 		return router.Route{Name: "consumer_" + name, Path: consumer + "/" + name, Where: where, Methods: []router.Method{m}}
 	}
+	forDead := func(r router.Route) router.Route {
+		r.Feature = "listing and discarding of dead messages"
+		return r
+	}
 	offset, waiting := router.Number("offset", 0, math.MaxInt64), &pollers{queues: map[pollKey]*pollQueue{}}
 	return []router.Route{
 		{Name: "topics", Path: all, Where: router.HandlerDecides, Methods: []router.Method{describing(request.describeTopics)}},
@@ -68,10 +72,10 @@ func Routes() []router.Route {
 		action("pause", router.HandlerDecides, managing(router.POST, request.pause)),
 		action("resume", router.HandlerDecides, managing(router.POST, request.resume)),
 		action("seek", router.HandlerDecides, managing(router.POST, request.seek)),
-		action("dead", router.Replica, router.Method{
+		forDead(action("dead", router.Replica, router.Method{
 			Verb: router.GET, Needs: router.AnyCaller, Params: []router.Param{offset, router.Number("limit", 1, router.MaxPageRows)}, Body: router.MaxDocumentBytes, Serve: handle(request.listDead),
-		}),
-		action("discard", router.HandlerDecides, managing(router.POST, request.discardDead)),
+		})),
+		forDead(action("discard", router.HandlerDecides, managing(router.POST, request.discardDead))),
 		action("redrive", router.HandlerDecides, managing(router.POST, request.redrive)),
 	}
 }
