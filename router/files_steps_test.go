@@ -74,7 +74,7 @@ func TestAHoldThatUsesUpTheTimeOfAnUpload(t *testing.T) {
 // A file of unknown size runs out of pieces, which takes a real group 65,536 requests. The engine advises
 // larger ones.
 func TestAnUploadThatRunsOutOfPiecesNamesTheCallersLimit(t *testing.T) {
-	for limit, want := range map[int]string{40: "lockstep token limit till --max-bytes 64KiB", 64 << 10: "send more"} {
+	for limit, want := range map[int]string{4: "lockstep token limit till --max-bytes 64KiB", 40: "send more", 0: "send more"} {
 		bank, cluster := newBank(t), &fakeCluster{}
 		bank.submit = func(r *order.Request) bool {
 			r.Done(order.Answer{Reply: outcome.Reply{Kind: outcome.Executed, Outcome: outcome.Outcome{Revision: 2, Code: file.CodeTooLarge, Message: "send more"}}})

@@ -75,7 +75,7 @@ func (s *Server) transactionRoutes() []Route {
 		{Name: "holds", Path: "/v1/groups/{group}/holds", Feature: "lists of holds", Where: Replica, Methods: []Method{
 			{Verb: GET, Needs: MayOperate, Params: []Param{Text("after"), Number("limit", 1, MaxPageRows)}, Body: MaxDocumentBytes, Serve: reading(listHolds)},
 		}},
-		{Name: "hold_abort", Path: "/v1/groups/{group}/holds/{id}/abort", Feature: "aborts of holds", Where: HandlerDecides, Methods: []Method{
+		{Name: "hold_abort", Path: "/v1/groups/{group}/holds/{id}/abort", Feature: "aborts of holds by operators", Where: HandlerDecides, Methods: []Method{
 			{Verb: POST, Needs: MayOperate, Params: []Param{Text("owner")}, Body: MaxDocumentBytes, Serve: s.abortHold},
 		}},
 	}

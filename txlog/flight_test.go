@@ -88,18 +88,23 @@ func TestLostEntriesAreSentAgainAtOnce(t *testing.T) {
 	}
 }
 
-func TestEntriesAreNotOnTheirWayAfterTheConnectionHasEnded(t *testing.T) {
-	const service = 9
-	var networks [2]*peer.Network
+// twoNetworks opens the networks of nodes 1 and 2. The first can dial the second.
+func twoNetworks(t *testing.T) (networks [2]*peer.Network) {
 	for i := range networks {
 		n, err := peer.Open(peer.Config{Listen: "127.0.0.1:0", Self: uint64(i + 1), Cluster: peer.ClusterID{1}})
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer n.Close()
+		t.Cleanup(n.Close)
 		networks[i] = n
 	}
 	networks[0].Learn(2, networks[1].Addr())
+	return networks
+}
+
+func TestEntriesAreNotOnTheirWayAfterTheConnectionHasEnded(t *testing.T) {
+	const service = 9
+	networks := twoNetworks(t)
 	w := newWithholding(time.Second)
 	w.sent(behindMessage(2, 5))
 	tr := &transport{transportFactory: transportFactory{peers: networks[0], service: service, withheld: w, log: slog.New(slog.DiscardHandler), lost: func(NodeID) {}}, ctx: t.Context()}

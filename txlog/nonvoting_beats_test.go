@@ -57,10 +57,26 @@ func TestVotersDropTheTransportsHeartbeats(t *testing.T) {
 	for replica, want := range map[uint64]int{2: 1, 3: 2, 4: 1} {
 		h := &Host{registry: withVoters(1, 2)}
 		h.groups = map[uint64]*Group{1: {host: h, id: 1, replica: replica, joinedNonVoting: replica != 4}}
-		receiver := &transport{transportFactory: transportFactory{nonVoter: h.nonVoter}}
 		library := raftpb.Message{Type: raftpb.Heartbeat, ShardID: 1, From: 1, To: replica, Term: 4}
-		if got := receiver.dropBeatsForVoters(append(beats[NodeID(replica)], library)); len(got) != want {
-			t.Errorf("replica %d takes %d heartbeats, want %d", replica, len(got), want)
+		if got := delivered(t, h, append(beats[NodeID(replica)], library)); got != want {
+			t.Errorf("replica %d takes %d heartbeats, want %d", replica, got, want)
 		}
 	}
+}
+
+// delivered sends messages to a host's transport, and returns how many the library gets.
+func delivered(t *testing.T, h *Host, messages []raftpb.Message) int {
+	const service = 9
+	networks, count := twoNetworks(t), make(chan int, 1)
+	receiver := &transport{messages: func(batch raftpb.MessageBatch) { count <- len(batch.Requests) }, transportFactory: transportFactory{
+		nonVoter: h.nonVoter, dropFenced: h.dropFenced, catchUp: newCatchUp(h.applied), withheld: newWithholding(time.Second), grace: newElectionGrace(time.Second),
+	}}
+	networks[1].Handle(service, receiver.receiveMessages)
+	conn, err := networks[0].Dial(t.Context(), 2, service)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	new(link).write(conn, receiver.own(messages...))
+	return <-count
 }
