@@ -3,6 +3,7 @@ package router
 import (
 	"crypto/sha256"
 	"encoding/json"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -74,20 +75,32 @@ func TestAHoldThatUsesUpTheTimeOfAnUpload(t *testing.T) {
 // A file of unknown size runs out of pieces, which takes a real group 65,536 requests. The engine advises
 // larger ones.
 func TestAnUploadThatRunsOutOfPiecesNamesTheCallersLimit(t *testing.T) {
-	for limit, want := range map[int]string{4: "lockstep token limit till --max-bytes 64KiB", 40: "send more", 0: "send more"} {
+	for _, c := range []struct {
+		limit    int
+		received int64
+		want     string
+	}{
+		{1024, 1024 * file.MaxPieces, "lockstep token limit till --max-bytes 64KiB"},
+		{1024, 100 * file.MaxPieces, "send more"},
+		{64 << 10, 3 << 30, "send more"},
+		{0, 3 << 30, "send more"},
+	} {
 		bank, cluster := newBank(t), &fakeCluster{}
+		next := outcome.Outcome{Committed: true, Result: fmt.Appendf(nil, `{"content": 1, "received": %d}`, c.received)}
 		bank.submit = func(r *order.Request) bool {
-			r.Done(order.Answer{Reply: outcome.Reply{Kind: outcome.Executed, Outcome: outcome.Outcome{Revision: 2, Code: file.CodeTooLarge, Message: "send more"}}})
+			answer := next
+			next = outcome.Outcome{Code: file.CodeTooLarge, Message: "send more"}
+			r.Done(order.Answer{Reply: outcome.Reply{Kind: outcome.Executed, Outcome: answer}})
 			return true
 		}
-		secret, directory := tillWith(callers.Limits{MaxBytes: limit})
+		secret, directory := tillWith(callers.Limits{MaxBytes: c.limit})
 		_, ln := startServer(t, cluster, func(c *Config) {
 			c.Cluster, c.Callers = filingCluster{cluster, filingBank{bank}}, fakeCallers{directory: directory}
 		})
-		status, _, got := send(t, clientOf(t, ln), "PUT", "/v1/groups/bank/files/a", "more",
-			"Authorization", "Bearer "+secret, "Idempotency-Key", "k", "Content-Range", "bytes 0-3/*")
-		if status != 413 || !strings.Contains(got, want) {
-			t.Errorf("with a limit of %d: %d %s", limit, status, got)
+		status, _, got := send(t, clientOf(t, ln), "PUT", "/v1/groups/bank/files/a", "more", "Authorization", "Bearer "+secret,
+			"Idempotency-Key", "k", "Content-Range", fmt.Sprintf("bytes %d-%d/*", c.received, c.received+3))
+		if status != 413 || !strings.Contains(got, c.want) {
+			t.Errorf("after %d bytes with a limit of %d: %d %s", c.received, c.limit, status, got)
 		}
 	}
 }

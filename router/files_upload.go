@@ -346,7 +346,7 @@ func (u *uploader) write(step file.Step, data []byte) (stepResult, *api.Problem)
 	if p != nil && !step.Finish {
 		u.aborted = p.Revision
 		// The engine advises larger requests if the pieces run out. It doesn't know whether they may be.
-		if limit := int64(u.sizeLimit(file.MaxBytes)); p.Code == file.CodeTooLarge && limit < min(2*u.part.length, file.MaxBytes/file.MaxPieces) {
+		if most := int64(u.sizeLimit(file.MaxBytes)) * file.MaxPieces; p.Code == file.CodeTooLarge && most < min(2*step.Offset, file.MaxBytes) {
 			p = u.neverFits(fmt.Sprintf("the file has more than %d bytes", step.Offset))
 		}
 		if p.ID, p.Revision, p.Unknown = "", 0, false; p.Code == "outcome_unknown" {

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/lni/dragonboat/v4/raftpb"
+
+	"lockstep/txlog/testkit/wait"
 )
 
 func TestARemovedReplicaGetsNoHeartbeats(t *testing.T) {
@@ -78,5 +80,10 @@ func delivered(t *testing.T, h *Host, messages []raftpb.Message) int {
 	}
 	defer conn.Close()
 	new(link).write(conn, receiver.own(messages...))
-	return <-count
+	select {
+	case n := <-count:
+		return n
+	case <-time.After(wait.Patience):
+		return 0
+	}
 }

@@ -71,9 +71,9 @@ func Plant(cfg *config.Config, group string, change func(cmd []byte) []byte) {
 }
 
 // Slow delays the first byte of each snapshot of a group that a node writes or receives. It also
-// sets the timeout for a newcomer (alone), and compacts the log early.
-func Slow(cfg *config.Config, group string, wait, alone time.Duration) {
-	cfg.Overrides.AloneWait, cfg.Overrides.SnapshotEntries = alone, 10
+// compacts the log early.
+func Slow(cfg *config.Config, group string, wait time.Duration) {
+	cfg.Overrides.SnapshotEntries = 10
 	cfg.Overrides.Plant = func(name string, sm txlog.StateMachine) txlog.StateMachine {
 		if name != group {
 			return sm

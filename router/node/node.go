@@ -27,9 +27,6 @@ const (
 	// voterPatience is how long a voter of the system group may be silent before it is replaced. It
 	// should outlast a restart, but end before the next failure.
 	voterPatience = time.Minute
-	// aloneWait is how long a newcomer may receive nothing from a group's only voter before that voter
-	// is reopened.
-	aloneWait = 5 * time.Second
 )
 
 // Config is a node's configuration.
@@ -59,7 +56,7 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 		return nil, err
 	}
 	o := &cfg.Overrides
-	o.VoterPatience, o.AloneWait = cmp.Or(o.VoterPatience, voterPatience), cmp.Or(o.AloneWait, aloneWait)
+	o.VoterPatience = cmp.Or(o.VoterPatience, voterPatience)
 	o.NewestFormat = cmp.Or(o.NewestFormat, engine.NewestFormat)
 	if o.CatalogSchema == nil {
 		o.CatalogSchema, o.CatalogVersion = catalog.Schema, catalog.SchemaVersion

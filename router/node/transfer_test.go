@@ -9,14 +9,14 @@ import (
 	"lockstep/router/node"
 )
 
-// A group with one voter can add a replica even if the snapshot takes longer than the timeout for
-// an idle newcomer. The group keeps working meanwhile.
+// A group with one voter can add a replica even if the snapshot takes many election timeouts. The
+// group keeps working meanwhile.
 func TestSlowALargeSnapshotFromTheOnlyVoter(t *testing.T) {
 	t.Parallel()
-	const alone = time.Second
+	const delay = 2 * time.Second
 	var opened atomic.Int32
 	nodes := cluster(t, 2, 1, func(cfg *node.Config) {
-		node.Slow(cfg, "bank", 5*alone/2, alone)
+		node.Slow(cfg, "bank", delay)
 		name := cfg.Name
 		node.Halt(cfg, func(step string) bool {
 			if name == "n1" && step == "opened bank" {
@@ -35,7 +35,7 @@ func TestSlowALargeSnapshotFromTheOnlyVoter(t *testing.T) {
 	if !strings.Contains(text, `"role":"subscriber"`) {
 		t.Errorf("the replica that was added is %s", text)
 	}
-	if took := time.Since(began); took < 5*alone {
+	if took := time.Since(began); took < 2*delay {
 		t.Errorf("it took only %v, so no snapshot was sent", took)
 	}
 	if n := opened.Load(); n != 1 {

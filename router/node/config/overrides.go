@@ -33,9 +33,6 @@ type Overrides struct {
 	// VoterPatience is how long a voter of the system group may be silent before another node gets
 	// its vote.
 	VoterPatience time.Duration
-	// AloneWait is how long a joining replica may get nothing from a primary that is the only voter,
-	// before that primary is reopened.
-	AloneWait time.Duration
 	// MajorityWait replaces timing.MajorityWait unless it is 0, where a recovery checks that the majority is gone.
 	MajorityWait time.Duration
 	// Headroom replaces the number of revisions that a group may make without its standby, unless it is 0.

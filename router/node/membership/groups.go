@@ -265,16 +265,11 @@ func (mem *Membership) addMember(ctx context.Context, c *replica.Replica, p cata
 // promote gives a vote to members that have reached a recent revision of the primary, and serve. A
 // replica needs a majority to begin serving, and as a voter it may be all that is left.
 func (mem *Membership) promote(ctx context.Context, c *replica.Replica, g *ledGroup, cat *catalog.Catalog, members *txlog.Membership) error {
-	sent := mem.snapshotInProgress(c, members)
 	mem.mu.Lock()
 	mark, marked := g.mark, !g.marked.IsZero()
 	if time.Since(g.marked) > markLife {
 		g.mark, g.marked = c.State.Position().Revision, time.Now()
 	}
-	if !marked || sent {
-		g.waiting = time.Now()
-	}
-	alone := len(g.voters) == 1 && time.Since(g.waiting) > mem.Self.Config.Overrides.AloneWait
 	mem.mu.Unlock()
 	for _, m := range members.Members {
 		report, ok := mem.Monitor.ReportOf(m.Node)
@@ -285,13 +280,7 @@ func (mem *Membership) promote(ctx context.Context, c *replica.Replica, g *ledGr
 		if m.Voting || !marked || !ok || reported.Replica != m.Replica || reported.Diverged != nil {
 			continue
 		}
-		if reported.Revision < mark || reported.CatchingUp {
-			if alone && reported.Revision == 0 {
-				return mem.reopen(ctx, c)
-			}
-			continue
-		}
-		if mem.Self.Halted("promote in " + c.Group) {
+		if reported.Revision < mark || reported.CatchingUp || mem.Self.Halted("promote in "+c.Group) {
 			continue
 		}
 		if err := mem.alter(ctx, c, func() error { return c.Log.Promote(ctx, m.Replica, m.Node) }); err != nil {
@@ -303,34 +292,4 @@ func (mem *Membership) promote(ctx context.Context, c *replica.Replica, g *ledGr
 		mem.mu.Unlock()
 	}
 	return nil
-}
-
-// reopen stops the local replica; package reconcile then opens it again. A primary needs this when
-// it has become the only voter. Reads that waited for the other voters are never confirmed, and
-// while they are pending the Raft library sends no heartbeats to non-voting members. A new member
-// could then wait forever.
-func (mem *Membership) reopen(ctx context.Context, c *replica.Replica) error {
-	mem.Replicas.Remove(c)
-	if err := c.Orderer().Close(ctx); err != nil {
-		mem.Self.Log.Info("some requests were not answered before the copy was reopened", "group", c.Group, "reason", err)
-	}
-	if err := mem.Replicas.Logs().StopGroup(ctx, c.Shard); err != nil {
-		return fmt.Errorf("reopen the copy: %w", err)
-	}
-	mem.Self.Log.Info("reopening the only remaining voting copy", "group", c.Group)
-	return nil
-}
-
-// snapshotInProgress reports whether a snapshot is being sent to a non-voting member or loaded
-// there. That can take hours, and the member reports revision 0 until it ends.
-func (mem *Membership) snapshotInProgress(c *replica.Replica, members *txlog.Membership) bool {
-	if c.SendingSnapshot() {
-		return true
-	}
-	for _, m := range members.Members {
-		if report, ok := mem.Monitor.ReportOf(m.Node); ok && !m.Voting && report.Groups[c.Group].Receiving {
-			return true
-		}
-	}
-	return false
 }

@@ -1,13 +1,11 @@
 package membership
 
 import (
-	"context"
 	"slices"
 	"time"
 
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/replica"
-	"lockstep/router/node/timing"
 	"lockstep/txlog"
 )
 
@@ -19,13 +17,8 @@ type ledGroup struct {
 	// settled is the catalog revision that the members last matched.
 	settled uint64
 	roster
-	mark    uint64
-	marked  time.Time // when mark, the revision that a new member must reach, was set
-	waiting time.Time // when a member started to wait for its vote
-	// hadOthers is set if the group had several voters in this term. cutOff is since when a standby
-	// has known no primary.
-	hadOthers bool
-	cutOff    time.Time
+	mark   uint64
+	marked time.Time // when mark, the revision that a new member must reach, was set
 	// demoting is when this primary first waited for tasks to leave a demoted replica.
 	demoting time.Time
 
@@ -50,7 +43,6 @@ func (mem *Membership) Reconcile(c *replica.Replica) {
 		mem.led[c.Group] = g
 	}
 	mem.reconcileWitnesses(c, g)
-	mem.reachStandbys(c, g)
 	if g.settled != mem.Catalog.Current().Revision && !g.reconciling {
 		g.reconciling = true
 		mem.Self.Go(func() {
@@ -69,35 +61,6 @@ func (mem *Membership) Reconcile(c *replica.Replica) {
 func (g *ledGroup) endRound(settled uint64) {
 	if g.reconciling, g.settled = false, settled; settled != 0 {
 		g.demoting, g.marked = time.Time{}, time.Time{}
-	}
-}
-
-// reachStandbys reopens an only voter that can't reach its standbys, as described at reopen. That starts
-// a new term, so a standby with other problems causes it only once. The caller holds mem.mu.
-func (mem *Membership) reachStandbys(c *replica.Replica, g *ledGroup) {
-	if len(g.voters) != 1 {
-		g.hadOthers = g.hadOthers || g.members.Version != 0
-		return
-	}
-	cutOff := g.hadOthers && !c.SendingSnapshot() && slices.ContainsFunc(mem.Catalog.Current().DataReplicas(c.Group), func(p catalog.Replica) bool {
-		r, ok := mem.Monitor.PeerReport(p.Node)
-		own := r.Groups[c.Group]
-		return ok && p.Kind == catalog.KindStandby && own.Replica == p.ID && own.Leader == "" && !own.Receiving
-	})
-	switch {
-	case !cutOff:
-		g.cutOff = time.Time{}
-	case g.cutOff.IsZero():
-		g.cutOff = time.Now()
-	case time.Since(g.cutOff) > mem.Self.Config.Overrides.AloneWait:
-		g.hadOthers = false
-		mem.Self.Go(func() {
-			ctx, cancel := context.WithTimeout(mem.Self.Ctx, timing.MembersWait)
-			defer cancel()
-			if err := mem.reopen(ctx, c); err != nil {
-				mem.Self.Log.Warn("a standby may not reach its group", "group", c.Group, "error", err)
-			}
-		})
 	}
 }
 

@@ -49,8 +49,6 @@ type Catalog interface {
 
 // Replicas is implemented by replica.Set.
 type Replicas interface {
-	Logs() *txlog.Host
-	Remove(c *replica.Replica)
 	System() *replica.Replica
 }
 

@@ -1,7 +1,6 @@
 package membership
 
 import (
-	"runtime"
 	"testing"
 	"time"
 
@@ -75,53 +74,5 @@ func TestADemotedVoterStaysUntilItHasAnsweredItsRequests(t *testing.T) {
 		if err := mem.demote(t.Context(), c, g, members, members.Members[1:2]); err != nil || removed != retired {
 			t.Errorf("retired: %t, removed: %t, error: %v", retired, removed, err)
 		}
-	}
-}
-
-// reopening counts how often a replica is closed. It ends the caller, because there is no log to stop.
-type reopening struct {
-	Replicas
-	Catalog
-	cat   *catalog.Catalog
-	count int
-}
-
-func (r *reopening) Current() *catalog.Catalog { return r.cat }
-
-func (r *reopening) Remove(*replica.Replica) {
-	r.count++
-	runtime.Goexit()
-}
-
-func TestAnOnlyVoterIsReopenedOnceForAStandbyThatKnowsNoPrimary(t *testing.T) {
-	for leader, want := range map[string]int{"": 1, txlog.NodeID(1).String(): 0} {
-		mem, cat, _ := threeVoters(t)
-		cat.AllReplicas[1].Kind = catalog.KindStandby
-		parts := &reopening{cat: cat}
-		mem.Catalog, mem.Replicas, mem.Monitor = parts, parts, bankReports{bank: monitor.ReplicaReport{Replica: 2, Leader: leader}}
-		mem.Self.Config.Overrides.AloneWait = -1
-		c, g := &replica.Replica{Group: "bank"}, &ledGroup{roster: roster{members: txlog.Membership{Version: 1}, voters: []uint64{1, 3}}}
-		for range 5 {
-			mem.reachStandbys(c, g)
-			g.voters = []uint64{1}
-		}
-		mem.Self.Cancel()
-		if mem.Self.Wait(); parts.count != want {
-			t.Errorf("the standby's primary is %q, and the voter was reopened %d times", leader, parts.count)
-		}
-	}
-}
-
-// The joiner has reached revision 0 without hearing from the primary.
-func TestAnOnlyVoterOfAnEmptyGroupIsReopenedForAJoiner(t *testing.T) {
-	mem, cat, members := threeVoters(t)
-	parts := &reopening{cat: cat}
-	members.Members[1].Voting = false
-	mem.Replicas, mem.Monitor = parts, bankReports{bank: monitor.ReplicaReport{Replica: 2, CatchingUp: true}}
-	c := &replica.Replica{Group: "bank", State: partition.New(partition.Config{})}
-	g := &ledGroup{marked: time.Now(), roster: roster{voters: []uint64{1}}}
-	mem.Self.Go(func() { _ = mem.promote(t.Context(), c, g, cat, members) })
-	if mem.Self.Wait(); parts.count != 1 {
-		t.Errorf("the voter was reopened %d times", parts.count)
 	}
 }

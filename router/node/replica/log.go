@@ -61,9 +61,6 @@ func snapshotError(err error) error {
 	return err
 }
 
-// SendingSnapshot reports whether the replica is sending its state to another one.
-func (c *Replica) SendingSnapshot() bool { return c.transfer.sending.Load() > 0 }
-
 // ReceivingSnapshot reports whether the replica is receiving the state of another one.
 func (c *Replica) ReceivingSnapshot() bool { return c.transfer.receiving.Load() > 0 }
 
