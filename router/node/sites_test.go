@@ -201,6 +201,45 @@ func TestSlowAStandbySiteTakesOver(t *testing.T) {
 	n1.openAccount("back")
 }
 
+// Otherwise each group that clients write to would add seconds to a failover.
+func TestSlowAFailoverDoesNotWaitForWritesToTheLostSite(t *testing.T) {
+	t.Parallel()
+	reached, resume := make(chan struct{}), make(chan struct{})
+	hold, release := sync.OnceFunc(func() { close(reached); <-resume }), sync.OnceFunc(func() { close(resume) })
+	defer release()
+	east, west := sites(t, 1, func(cfg *node.Config) {
+		node.Halt(cfg, func(step string) bool {
+			if step == "tail of bank" { // the groups are rebuilt in turn
+				hold()
+			}
+			return false
+		})
+	})
+	n1, n2 := east[0], west[0]
+	n1.must("POST", "/v1/groups", `{"name": "cards", "nodes": ["n1"]}`)
+	n1.must("PUT", "/v1/groups/cards/schema", cardSchema)
+	n2.untilKinds("cards", "n1 (n2)")
+	n2.must("GET", "/v1/groups/cards/tables/cards/rows", "")
+	n1.crash()
+
+	var running sync.WaitGroup
+	order := fmt.Sprintf(`{"token": %q, "by": "ann"}`, n2.failoverPlan("west").Token)
+	running.Go(func() { n2.ask("POST", "/v1/sites/west/failover", "application/json", []byte(order)) })
+	<-reached
+	var answer string
+	running.Go(func() {
+		_, _, answer = n2.ask("POST", cardTransactions+"?timeout=60", "application/json", []byte(addCard(1, "bob")))
+	})
+	awaits(t, "the write waits", func() bool {
+		return strings.Contains(n2.must("GET", "/metrics", ""), `order_waiting{group="cards"} 1`)
+	})
+	release()
+	running.Wait()
+	if strings.Contains(answer, "no_quorum") || !strings.Contains(answer, "not_applied") && !strings.Contains(answer, "committed") {
+		t.Errorf("the write ended with %s", answer)
+	}
+}
+
 // With one node in each site, no election and no message stands between a start and a write.
 func TestSlowASiteStartsWithoutItsStandby(t *testing.T) {
 	t.Parallel()

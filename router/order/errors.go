@@ -13,8 +13,8 @@ var (
 	ErrNoQuorum = errors.New("no majority of the group's copies answers; the group's status says which are missing")
 	// ErrDeadline: the deadline passed before the request was proposed (504 deadline_exceeded).
 	ErrDeadline = errors.New("the deadline came before the request was proposed")
-	// ErrDraining: this node is stopping (503 draining).
-	ErrDraining = errors.New("this node is stopping and takes no new requests")
+	// ErrDraining: this node or its replica is stopping (503 draining).
+	ErrDraining = errors.New("this node or its copy of the group is stopping, and takes no new requests: send the request again")
 	// ErrTooLarge: the request doesn't fit into an entry (413 too_large).
 	ErrTooLarge = errors.New("the request is larger than an entry may be")
 	// ErrUnknownID: the id looks like one that this router makes, but the router never made it

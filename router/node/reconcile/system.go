@@ -69,7 +69,7 @@ func (rc *Reconciler) renewCatalog(ctx context.Context) error {
 		}
 	}
 	if id.Catalog < r.Catalog {
-		if err := rc.stopSystem(ctx); err != nil {
+		if err := rc.stopSystem(ctx, true); err != nil {
 			return err
 		}
 		if err := rc.moveCatalog(ctx); err != nil {
@@ -182,13 +182,9 @@ func (rc *Reconciler) recordRenewal(ctx context.Context, r *datadir.Renewal) err
 }
 
 // stopSystem stops this node's replica of the catalog, so that another can start.
-func (rc *Reconciler) stopSystem(ctx context.Context) error {
+func (rc *Reconciler) stopSystem(ctx context.Context, rebuilt bool) error {
 	sys := rc.Replicas.System()
-	closing, cancel := context.WithTimeout(ctx, timing.StopWait/2)
-	defer cancel()
-	if err := sys.Orderer().Close(closing); err != nil {
-		rc.Self.Log.Info("some requests were not answered before the catalog's copy was replaced", "reason", err)
-	}
+	rc.endRequests(ctx, sys, timing.StopWait/2, rebuilt)
 	ctx, stop := context.WithTimeout(ctx, timing.StopWait)
 	defer stop()
 	if err := rc.Replicas.Logs().StopGroup(ctx, sys.Shard); err != nil && !errors.Is(err, txlog.ErrNoGroup) {
@@ -222,7 +218,7 @@ func (rc *Reconciler) rejoinSystem(ctx context.Context) error {
 	if !returns && !rc.Monitor.Entitlement().After(monitor.EntitlementIn(&rc.Dir.Identity)) || rc.Self.Halted("rejoin") {
 		return nil
 	}
-	err := rc.stopSystem(ctx)
+	err := rc.stopSystem(ctx, returns || rc.Monitor.Entitlement().Catalog > rc.Dir.Identity.Catalog)
 	if err != nil {
 		return err
 	}
