@@ -209,7 +209,7 @@ func TestSlowAFailoverDoesNotWaitForWritesToTheLostSite(t *testing.T) {
 	defer release()
 	east, west := sites(t, 1, func(cfg *node.Config) {
 		node.Halt(cfg, func(step string) bool {
-			if step == "tail of bank" { // the groups are rebuilt in turn
+			if step == "move bank" { // the groups are rebuilt in turn
 				hold()
 			}
 			return false
@@ -218,17 +218,20 @@ func TestSlowAFailoverDoesNotWaitForWritesToTheLostSite(t *testing.T) {
 	n1, n2 := east[0], west[0]
 	n1.must("POST", "/v1/groups", `{"name": "cards", "nodes": ["n1"]}`)
 	n1.must("PUT", "/v1/groups/cards/schema", cardSchema)
-	n2.untilKinds("cards", "n1 (n2)")
+	n1.settle("PUT", "/v1/sites/west/standby", "") // it waits for the new copy
 	n2.must("GET", "/v1/groups/cards/tables/cards/rows", "")
 	n1.crash()
 
 	var running sync.WaitGroup
 	order := fmt.Sprintf(`{"token": %q, "by": "ann"}`, n2.failoverPlan("west").Token)
-	running.Go(func() { n2.ask("POST", "/v1/sites/west/failover", "application/json", []byte(order)) })
-	<-reached
+	running.Go(func() {
+		status, _, text := n2.ask("POST", "/v1/sites/west/failover", "application/json", []byte(order))
+		t.Logf("failover: %d %s", status, text) // on a slow machine it may continue after the answer
+	})
+	wait.For(t, "the bank is being rebuilt", reached)
 	var answer string
 	running.Go(func() {
-		_, _, answer = n2.ask("POST", cardTransactions+"?timeout=60", "application/json", []byte(addCard(1, "bob")))
+		_, _, answer = n2.ask("POST", cardTransactions, "application/json", []byte(addCard(1, "bob")))
 	})
 	awaits(t, "the write waits", func() bool {
 		return strings.Contains(n2.must("GET", "/metrics", ""), `order_waiting{group="cards"} 1`)
