@@ -345,7 +345,7 @@ func (u *uploader) write(step file.Step, data []byte) (stepResult, *api.Problem)
 	}
 	if p != nil && !step.Finish {
 		u.aborted = p.Revision
-		// The engine advises larger requests if the pieces run out. It doesn't know whether they may be.
+		// The engine advises larger requests if the pieces run out. The caller's limit may forbid those.
 		if most := int64(u.sizeLimit(file.MaxBytes)) * file.MaxPieces; p.Code == file.CodeTooLarge && most < min(2*step.Offset, file.MaxBytes) {
 			p = u.neverFits(fmt.Sprintf("the file has more than %d bytes", step.Offset))
 		}

@@ -242,7 +242,7 @@ func TestNewRoutesOnAnEarlierVersion(t *testing.T) {
 		"POST holds/a/abort": 501, "GET tables": 404,
 	} {
 		verb, path, _ := strings.Cut(request, " ")
-		if status, _, body := send(t, clientOf(t, ln), verb, "/v1/groups/bank/"+path, ""); status != want {
+		if status, _, body := send(t, clientOf(t, ln), verb, "/v1/groups/bank/"+path, ""); status != want || want == 501 && !strings.Contains(body, "upgrade them") {
 			t.Errorf("%s: %d %s", request, status, body)
 		}
 	}

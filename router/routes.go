@@ -123,7 +123,7 @@ func (s *Server) schemaRoutes() []Route {
 		{Name: "schema_restore", Path: "/v1/groups/{group}/schema/restore", Target: "restore", Where: Replica, Methods: []Method{
 			{Verb: POST, Needs: MayAdminister, Params: []Param{Text("name"), Text("as"), revision, breaks}, Body: MaxDocumentBytes, Traits: Conditional, Serve: s.restoreDrop},
 		}},
-		{Name: "schema_purge", Path: "/v1/groups/{group}/schema/purge", Target: "purge", Feature: "purges of the trash", Where: Replica, Methods: []Method{
+		{Name: "schema_purge", Path: "/v1/groups/{group}/schema/purge", Target: "purge", Feature: "purges of dropped data", Where: Replica, Methods: []Method{
 			{Verb: POST, Needs: MayAdminister, Params: []Param{Text("name"), revision}, Body: MaxDocumentBytes, Traits: Conditional, Serve: s.purgeDrop},
 		}},
 	}

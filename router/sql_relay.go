@@ -64,7 +64,7 @@ type relayedProblem struct {
 // relayKey holds the context of a relayed request's connection.
 type relayKey struct{}
 
-// featureSQL came with the connections that relay streams.
+// featureSQL is what a node lacks if it has no route for SQL, or relays no streams.
 const featureSQL = "SQL and table streams"
 
 // relayToReader relays the result from one of the group's readers. Streams are not hedged.
