@@ -176,6 +176,8 @@ func TestClusterGrowsAndRestarts(t *testing.T) {
 func TestSlowManyLargeResults(t *testing.T) {
 	t.Parallel()
 	nodes := three(t)
+	// A line that comes before the schema waits for a majority, which the other lines keep busy.
+	nodes[1].must("GET", "/v1/groups/bank/tables/accounts/rows", "")
 	const lines = 150
 	doubling := `{"let": {"s0": "params.p + params.p"}}`
 	for i := 1; i <= 9; i++ {
@@ -183,8 +185,13 @@ func TestSlowManyLargeResults(t *testing.T) {
 	}
 	line := fmt.Sprintf(`{"steps": [%s], "params": {"p": %q}, "return": "s9"}`, doubling, strings.Repeat("x", 1000))
 	status, _, text := nodes[1].ask("POST", "/v1/groups/bank/transactions?timeout=300", "application/x-ndjson", []byte(strings.Repeat(line+"\n", lines)))
-	if status != 200 || strings.Count(text, `"status":"committed"`) != lines {
-		t.Fatalf("%d: %d of %d lines are committed", status, strings.Count(text, `"status":"committed"`), lines)
+	for answer := range strings.Lines(text) {
+		if !strings.Contains(answer, `"status":"committed"`) {
+			t.Fatalf("%d: %.500s", status, answer)
+		}
+	}
+	if got := strings.Count(text, "\n"); status != 200 || got != lines {
+		t.Fatalf("%d: %d of %d lines are answered", status, got, lines)
 	}
 	if r := nodes[0].verify(); !r.Equal {
 		t.Errorf("the replicas differ: %+v", r)
