@@ -122,6 +122,15 @@ func (g *eventGroup) ask(token, method, path, body string) (int, string) {
 	return g.m.as(token, method, path, body)
 }
 
+// timeout returns the parameter of a request that may meet a hold. Only a group with such a hold gets
+// a short one: a busy machine may need longer for a request that succeeds.
+func (g *eventGroup) timeout() string {
+	if g.name == "hold" || g.name == "barrier" {
+		return "timeout=3s"
+	}
+	return "timeout=1m"
+}
+
 // must sends a request that has to succeed, and returns the JSON of a field of the answer.
 func (g *eventGroup) must(token, method, path, body, field string) string {
 	g.m.t.Helper()
@@ -162,12 +171,12 @@ func eventCell(status int, text string, fields ...string) string {
 }
 
 func (g *eventGroup) steps(steps string, fields ...string) string {
-	return g.try("POST", "/transactions?timeout=3s", `{"steps": [`+steps+`]}`, fields...)
+	return g.try("POST", "/transactions?"+g.timeout(), `{"steps": [`+steps+`]}`, fields...)
 }
 
 // upload sends a part of the upload that has its path as its key.
 func (g *eventGroup) upload(path, part, body string) fileAnswer {
-	return g.m.files(g.t).put("/v1/groups/"+g.name+"/files/"+path+"?timeout=3s", body, "Authorization: Bearer "+g.app, "Idempotency-Key: "+path, "Content-Range: "+part)
+	return g.m.files(g.t).put("/v1/groups/"+g.name+"/files/"+path+"?"+g.timeout(), body, "Authorization: Bearer "+g.app, "Idempotency-Key: "+path, "Content-Range: "+part)
 }
 
 func (g *eventGroup) change(things, act, rest string) {
@@ -321,25 +330,28 @@ var stateKinds = []stateKind{
 	}},
 	{"sequences", "", func(g *eventGroup) string {
 		const bill = `{"steps": [{"insert": {"table": "bills", "row": {"first": 1}, "as": "b"}}], "return": "b.nr"}`
-		return g.try("POST", "/transactions?timeout=3s", bill, "result")
+		return g.try("POST", "/transactions?"+g.timeout(), bill, "result")
 	}},
 	{"imports", "", func(g *eventGroup) string {
-		return g.try("POST", "/transactions?timeout=3s", `{"import": {"table": "things", "id": "x", "from": 1, "to": 2, "rows": [{"id": 4, "n": 4}]}}`)
+		return g.try("POST", "/transactions?"+g.timeout(), `{"import": {"table": "things", "id": "x", "from": 1, "to": 2, "rows": [{"id": 4, "n": 4}]}}`)
 	}},
 	{"expiries", "", func(g *eventGroup) string {
 		return g.steps(`{"update": {"table": "seats", "key": [1], "set": {"until": "tx.now"}}}`) + "; " + g.try("GET", "/tables/seats/rows?key=1", "")
 	}},
 	{"tasks", "Tasks", func(g *eventGroup) string { return g.steps(`{"expect_task": ` + g.epoch + `}`) }},
 	{"holders", "", func(g *eventGroup) string {
-		return g.tryAs(g.holder, "POST", "/transactions?timeout=3s", `{"steps": [{"delete": {"table": "seats", "key": [0], "optional": true}}]}`)
+		return g.tryAs(g.holder, "POST", "/transactions?"+g.timeout(), `{"steps": [{"delete": {"table": "seats", "key": [0], "optional": true}}]}`)
 	}},
 	{"versions", "", func(g *eventGroup) string {
 		path := "/v1/tasks/" + g.task
-		return g.tryAs(g.admin, "GET", path+"/versions?group="+g.name, "", "status") + "; " +
-			g.tryAs(g.admin, "PUT", path+"?timeout=3s", deployment(g.name, g.program, `"role": "reader"`))
+		listed := g.tryAs(g.admin, "GET", path+"/versions?group="+g.name, "", "status")
+		if g.name == "barrier" { // no other hold stops a deployment, whose commits take long on a busy machine
+			path += "?" + g.timeout()
+		}
+		return listed + "; " + g.tryAs(g.admin, "PUT", path, deployment(g.name, g.program, `"role": "reader"`))
 	}},
 	{"messages", "Messages topic", func(g *eventGroup) string {
-		appended := g.try("POST", "/topics/news?timeout=3s", `{"value": {"at": "2026-06-02T00:00:00Z"}}`, "first_offset")
+		appended := g.try("POST", "/topics/news?"+g.timeout(), `{"value": {"at": "2026-06-02T00:00:00Z"}}`, "first_offset")
 		if _, offset, _ := strings.Cut(appended, "first_offset "); len(offset) > 1 {
 			appended = "ok, after a gap"
 		}
@@ -347,33 +359,33 @@ var stateKinds = []stateKind{
 	}},
 	{"consumers", "Topics", func(g *eventGroup) string {
 		const work = "/topics/news/consumers/work"
-		return g.try("POST", work+"/ack?timeout=3s", `{"receipts": [`+g.receipt+`]}`, "count") + "; " + g.try("POST", work+"/receive?timeout=3s", "{}", "attempt")
+		return g.try("POST", work+"/ack?"+g.timeout(), `{"receipts": [`+g.receipt+`]}`, "count") + "; " + g.try("POST", work+"/receive?"+g.timeout(), "{}", "attempt")
 	}},
 	{"dead", "", func(g *eventGroup) string {
-		return g.try("GET", eventDoomed+"/dead", "", "offset") + "; " + g.try("POST", eventDoomed+"/discard?timeout=3s", `{"offsets": [0]}`, "count") +
+		return g.try("GET", eventDoomed+"/dead", "", "offset") + "; " + g.try("POST", eventDoomed+"/discard?"+g.timeout(), `{"offsets": [0]}`, "count") +
 			"; " + g.tryAs(g.admin, "GET", eventDoomed, "", "dead")
 	}},
 	{"calls", "timer.Space timer", func(g *eventGroup) string {
-		return g.try("POST", "/transactions?timeout=3s", `{"steps": [{"forget": {"id": "'call'", "as": "found"}}], "return": "found"}`, "result")
+		return g.try("POST", "/transactions?"+g.timeout(), `{"steps": [{"forget": {"id": "'call'", "as": "found"}}], "return": "found"}`, "result")
 	}},
 	{"schedules", "", func(g *eventGroup) string {
-		cell := g.tryAs(g.admin, "GET", "/timers", "", "paused") + "; " + g.tryAs(g.admin, "POST", "/schedules/daily/pause?timeout=3s", "")
+		cell := g.tryAs(g.admin, "GET", "/timers", "", "paused") + "; " + g.tryAs(g.admin, "POST", "/schedules/daily/pause?"+g.timeout(), "")
 		if strings.HasSuffix(cell, "row_held") {
 			return cell // the run would only wait for its timeout too
 		}
-		return cell + "; " + g.tryAs(g.admin, "POST", "/schedules/rows/run?timeout=3s", "")
+		return cell + "; " + g.tryAs(g.admin, "POST", "/schedules/rows/run?"+g.timeout(), "")
 	}},
 	{"files", "file.Space file.PieceSpace file", func(g *eventGroup) string {
-		return g.try("GET", "/files/a", "") + "; " + g.try("DELETE", "/files/a?timeout=3s", "")
+		return g.try("GET", "/files/a", "") + "; " + g.try("DELETE", "/files/a?"+g.timeout(), "")
 	}},
 	{"uploads", "", func(g *eventGroup) string {
 		stored, open := g.upload("stored", "bytes */*", ""), g.upload("open", "bytes 2-2/4", "c")
 		return eventCell(stored.status, stored.body, "size") + "; " + eventCell(open.status, open.body) + "; " +
-			g.try("GET", "/uploads", "", "received") + "; " + g.try("DELETE", "/uploads/open?id=open&timeout=3s", "", "status")
+			g.try("GET", "/uploads", "", "received") + "; " + g.try("DELETE", "/uploads/open?id=open&"+g.timeout(), "", "status")
 	}},
 	{"holds", "Parts Across part coordinator loss", func(g *eventGroup) string {
 		if !g.held { // it would have kept the event waiting
-			return g.try("POST", "/transactions?timeout=3s", fmt.Sprintf(`{"id": "later", "hold": "5m", "parts": [{"group": %q, %s}]}`, g.name, eventHeld), "status") +
+			return g.try("POST", "/transactions?"+g.timeout(), fmt.Sprintf(`{"id": "later", "hold": "5m", "parts": [{"group": %q, %s}]}`, g.name, eventHeld), "status") +
 				"; " + g.try("POST", "/transactions/later/abort", "")
 		}
 		return g.try("POST", "/transactions/earlier/commit", "") + "; " + g.tryAs(g.admin, "GET", "/tables/things/rows?key=9", "")
@@ -381,9 +393,6 @@ var stateKinds = []stateKind{
 	{"schema", "Change", func(g *eventGroup) string {
 		_, present := g.ask(g.admin, "GET", "/schema?types=false", "")
 		indexed := strings.Replace(present, `"expires":"until"`, `"expires":"until","indexes":{"by_id":{"columns":["id"]}}`, 1)
-		if g.name == "hold" || g.name == "barrier" {
-			return g.tryAs(g.admin, "PUT", "/schema?timeout=1s", indexed)
-		}
-		return g.tryAs(g.admin, "PUT", "/schema", indexed)
+		return g.tryAs(g.admin, "PUT", "/schema?"+g.timeout(), indexed)
 	}},
 }

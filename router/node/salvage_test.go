@@ -157,7 +157,7 @@ func TestSlowOldDataOutlivesTheSourceOfAFailover(t *testing.T) {
 	each(east, (*member).crash)
 	halting.Store(true)
 	each(west[1:], (*member).start)
-	n5.ask("POST", "/v1/sites/west/failover?timeout=1", "application/json", fmt.Appendf(nil, `{"token": %q}`, n5.failoverPlan("west").Token))
+	n5.beginFailover("west", n5.failoverPlan("west").Token)
 	n5.untilStatus("the catalog has its votes", func(s *api.ClusterStatus) bool { return len(s.Catalog.Voters) == 3 && s.Catalog.Incarnation == 1 })
 	awaits(t, "the old copy is aside", func() bool { return n5.aside() != nil })
 	n1.start()

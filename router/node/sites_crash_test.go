@@ -35,8 +35,10 @@ func TestSlowAFailoverSurvivesCrashes(t *testing.T) {
 			each(east, (*member).crash)
 			halting.Store(true)
 			order := fmt.Sprintf(`{"token": %q}`, n3.failoverPlan("west").Token)
-			n3.ask("POST", "/v1/sites/west/failover?timeout=1", "application/json", []byte(order))
-			awaits(t, "the step", reached.Load)
+			awaits(t, "the step", func() bool {
+				n3.ask("POST", "/v1/sites/west/failover?timeout=1", "application/json", []byte(order))
+				return reached.Load()
+			})
 			each(west, (*member).crash)
 			halting.Store(false)
 			each(west, (*member).start)
@@ -115,7 +117,7 @@ func TestSlowTheSourceOfAFailoverIsLost(t *testing.T) {
 	p := n5.failoverPlan("west")
 	n5.denies("POST", "/v1/sites/west/failover", fmt.Sprintf(`{"token": %q}`, p.Token), "nothing has changed") // the next try skips an era
 	halting.Store(true)
-	n5.ask("POST", "/v1/sites/west/failover?timeout=1", "application/json", fmt.Appendf(nil, `{"token": %q}`, p.Token))
+	n5.beginFailover("west", p.Token)
 	source := west[slices.IndexFunc(west, func(m *member) bool { return m.cfg.Name == p.Groups[1].Node })]
 	lost := source.openAccount("lost")
 	if source != n4 {

@@ -62,6 +62,16 @@ func (m *member) failover(site string) api.FailoverPlan {
 	return p
 }
 
+// beginFailover orders a failover that the test keeps from ending. A busy machine may need several
+// tries to store the order within the short timeout.
+func (m *member) beginFailover(site, token string) {
+	m.t.Helper()
+	wait.Until(m.t, "the failover is ordered", func() (string, bool) {
+		_, _, text := m.ask("POST", "/v1/sites/"+site+"/failover?timeout=1", "application/json", fmt.Appendf(nil, `{"token": %q}`, token))
+		return text, !strings.Contains(text, "nothing has changed")
+	})
+}
+
 func (m *member) sites() (s api.SiteStatus) {
 	m.t.Helper()
 	return m.settle("GET", "/v1/sites", "")
