@@ -239,7 +239,7 @@ func TestNewRoutesOnAnEarlierVersion(t *testing.T) {
 	for request, want := range map[string]int{
 		"GET holds": 501, "GET uploads": 501, "DELETE uploads/a": 501, "GET transactions/a/owners/b": 501, "GET tables/accounts/sequences": 501,
 		"POST schema/purge?name=a": 501, "POST schedules/a/run": 501, "GET topics/a/consumers/b/dead": 501, "POST topics/a/consumers/b/discard": 501,
-		"POST holds/a/abort": 501, "GET tables": 404,
+		"POST holds/a/abort": 501, "GET rights": 501, "GET tables": 404,
 	} {
 		verb, path, _ := strings.Cut(request, " ")
 		if status, _, body := send(t, clientOf(t, ln), verb, "/v1/groups/bank/"+path, ""); status != want || want == 501 && !strings.Contains(body, "upgrade them") {
