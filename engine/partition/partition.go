@@ -214,9 +214,13 @@ func (p *Partition) apply(e entry.Raw, last bool) ([]engine.Applied, error) {
 		}
 	}
 	p.uncommitted.Store(true)
+	held := p.machine.Judged().Held != nil
 	if err := p.machine.Apply(e); err != nil {
 		done, err := p.haltAt(e, err)
 		return append(before, done...), err
+	}
+	if j := p.machine.Judged(); held && j.Held == nil {
+		p.checkpoints.outdateOthers(j.Last.Checkpoint) // before anyone can see that the hold has ended
 	}
 	if alone || last && p.readRecently() {
 		done, err := p.commit()

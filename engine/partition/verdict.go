@@ -52,9 +52,9 @@ func (c *checkpoints) judge(cmd []byte) {
 	}
 	c.mu.Lock()
 	k := c.lookup(v.Checkpoint)
-	if k == nil || c.closed {
+	if k == nil || k.outdated || c.closed {
 		c.mu.Unlock()
-		return // reached before this replica was opened: the next verdict will do
+		return // a later checkpoint's verdict will do
 	}
 	if k.digests.Revision != v.Revision || k.digests.Running != v.Running {
 		f := Finding{Kind: ByRunning, Own: k.digests, Verdict: &v, Equal: c.equal.Running}
@@ -82,6 +82,25 @@ func (c *checkpoints) judge(cmd []byte) {
 	if compare {
 		c.compareContent(k, &v)
 	}
+}
+
+// outdateOthers is called when the verdict on a checkpoint ends a hold. Verdicts on the other checkpoints
+// so far count replicas that were just found wrong. A contrary one would leave the group without any.
+func (c *checkpoints) outdateOthers(decided uint64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, k := range c.recent {
+		k.outdated = k.outdated || k.id != decided
+	}
+}
+
+// Outdated reports whether a hold has ended since a checkpoint, so that no verdict on it counts.
+func (p *Partition) Outdated(checkpoint uint64) bool {
+	c := &p.checkpoints
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	k := c.lookup(checkpoint)
+	return k != nil && k.outdated
 }
 
 // IsDamage reports whether a content digest has failed because the replica's data is wrong.

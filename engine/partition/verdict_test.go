@@ -146,6 +146,26 @@ func TestHeldUntilAMajorityAgrees(t *testing.T) {
 	}
 }
 
+// Two decisions about one difference may overlap, such as an operator's choice and a majority that
+// returns. If the second counted too, no replica would be left.
+func TestTheFirstVerdictThatEndsAHoldStands(t *testing.T) {
+	j := newJudged(t, entry.ContentsNone)
+	defer j.close()
+	j.verdict(func(v *entry.Verdict) { v.Agreed, v.Differed = nil, []uint64{1, 2, 3} })
+	j.log(entry.Encode(&entry.Checkpoint{ID: 1}))
+	j.log(entry.Encode(&entry.Checkpoint{ID: 2}))
+	j.verdict(func(v *entry.Verdict) { v.Checkpoint = 1 })
+	j.verdict(func(v *entry.Verdict) { v.Checkpoint, v.Chosen = 2, true; v.Running[0]++ })
+	if len(j.findings) != 0 {
+		t.Fatalf("the replica that was found right reports %v", <-j.findings)
+	}
+	j.log(entry.Encode(&entry.Checkpoint{ID: 3}))
+	j.verdict(func(v *entry.Verdict) { v.Checkpoint = 3; v.Running[0]++ })
+	if len(j.findings) != 1 {
+		t.Error("a verdict on a later checkpoint is ignored")
+	}
+}
+
 // A verdict that arrives during a scrub is compared when the scrub ends.
 func TestScrubIsComparedWhenItEnds(t *testing.T) {
 	h := newHistory(t, 12)

@@ -7,7 +7,9 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -69,17 +71,20 @@ func partitionOf(g api.GroupStatus, name string) api.PartitionStatus {
 	return api.PartitionStatus{}
 }
 
-// rebuilt waits until a diverged replica is an equal, full member with a new replica id.
-func (m *member) rebuilt(name string) *api.Divergence {
+// rebuilt waits until diverged replicas are equal, full members with new replica ids. It returns
+// what was found about the first.
+func (m *member) rebuilt(names ...string) *api.Divergence {
 	m.t.Helper()
-	g := m.until(name+" was rebuilt", func(g api.GroupStatus) bool {
-		p := partitionOf(g, name)
-		return p.Divergence != nil && p.Status == "available" && p.Role != "joining" && g.Primary != "" && g.Held == ""
+	g := m.until(fmt.Sprint("the rebuild of ", names), func(g api.GroupStatus) bool {
+		return g.Primary != "" && g.Held == "" && !slices.ContainsFunc(names, func(name string) bool {
+			p := partitionOf(g, name)
+			return p.Divergence == nil || p.Status != "available" || p.Role == "joining"
+		})
 	})
 	if r := m.verify(); !r.Equal || len(r.Partitions) != 3 {
-		m.t.Errorf("after %s was rebuilt the replicas are %+v", name, r)
+		m.t.Errorf("after the rebuild of %s the replicas are %+v", names, r)
 	}
-	return partitionOf(g, name).Divergence
+	return partitionOf(g, names[0]).Divergence
 }
 
 // lead makes a node the bank's primary.
@@ -283,16 +288,55 @@ func TestSlowNoMajorityRefusesWrites(t *testing.T) {
 	}
 	d.on.Store(false)
 	nodes[1].must("POST", "/v1/groups/bank/trust", `{"node": "n1"}`)
-	both := func(g api.GroupStatus) bool {
-		return partitionOf(g, "n2").Status == "available" && partitionOf(g, "n3").Divergence != nil && partitionOf(g, "n3").Status == "available"
-	}
-	nodes[0].until("both were found", both)
-	nodes[0].until("both vote again", func(g api.GroupStatus) bool {
-		return both(g) && partitionOf(g, "n2").Role != "joining" && partitionOf(g, "n3").Role != "joining"
-	})
-	nodes[0].rebuilt("n2")
-	nodes[0].rebuilt("n3")
+	nodes[0].rebuilt("n2", "n3")
 	nodes[2].must("POST", "/v1/groups/bank/transactions", drawing)
+}
+
+// A check and a second operator have asked for digests before a choice. Neither may undo it.
+func TestSlowLateVerdictsKeepTheChoice(t *testing.T) {
+	t.Parallel()
+	var d divider
+	var delays, checking, choosing atomic.Bool
+	resume := make(chan struct{})
+	release := sync.OnceFunc(func() { close(resume) })
+	defer release()
+	nodes := checked(t, func(name string, cfg *node.Config) {
+		cfg.ScrubEvery = 0
+		if name != "n1" {
+			node.Plant(cfg, "bank", d.change(name[1]))
+		}
+		node.Halt(cfg, func(step string) bool {
+			switch {
+			case step == "verdict" && delays.Load():
+				checking.Store(true)
+				<-resume
+			case step == "choice" && name == "n1":
+				choosing.Store(true)
+				<-resume
+			}
+			return false
+		})
+	})
+	n1 := nodes[0]
+	n1.lead()
+	d.on.Store(true)
+	n1.must("POST", "/v1/groups/bank/transactions", drawing)
+	for _, n := range nodes {
+		n.until("the group is held", func(g api.GroupStatus) bool { return g.Held != "" })
+		n.must("GET", "/v1/groups/bank/tables/accounts/rows", "") // its own replica knows that too
+	}
+	d.on.Store(false)
+	delays.Store(true)
+	var late sync.WaitGroup
+	late.Go(func() { n1.answers("", "POST", "/v1/groups/bank/trust", `{"node": "n2"}`, 412, "decided meanwhile") })
+	awaits(t, "both have their digests", func() bool { return checking.Load() && choosing.Load() })
+
+	nodes[1].must("POST", "/v1/groups/bank/trust", `{"node": "n1"}`)
+	n1.until("the hold has ended", func(g api.GroupStatus) bool { return g.Held == "" })
+	release()
+	late.Wait()
+	n1.rebuilt("n2", "n3")
+	n1.must("POST", "/v1/groups/bank/transactions", drawing)
 }
 
 // A node killed after detecting its divergence must never serve the bad data again, whether or not

@@ -33,6 +33,8 @@ const (
 	stragglerWait = time.Second
 )
 
+var errHalted = errors.New("halted")
+
 // schedule tracks the checks of a group that this node leads.
 type schedule struct {
 	term uint64
@@ -137,9 +139,15 @@ func (ver *Verifier) check(c *replica.Replica, g *schedule, contents entry.Conte
 	if !ok {
 		return fmt.Errorf("%d of %d copies answered: %w", len(p.answers), len(p.voters), errors.Join(p.silent...))
 	}
+	if ver.Self.Halted("verdict") {
+		return errHalted
+	}
 	g.ordering.Lock()
 	defer g.ordering.Unlock()
 	switch held := c.State.Judged().Held; {
+	case c.State.Outdated(p.checkpoint):
+		// Some answers are from replicas that are being replaced, and a held group can't replace them.
+		return errors.New("the difference between the copies was settled meanwhile")
 	case held == nil:
 	case v.Held() && slices.Equal(held.Differed, v.Differed):
 		return nil // unchanged
@@ -328,16 +336,24 @@ func (ver *Verifier) Trust(ctx context.Context, group, node string) (api.GroupSt
 		return api.GroupStatus{}, &api.Problem{Code: "not_found", Group: group, Detail: fmt.Sprintf("the cluster has no node %q", node)}
 	case c == nil:
 		return api.GroupStatus{}, &api.Problem{Code: "starting", Group: group, Detail: "this node has no copy of the group: ask a node that has one"}
-	case c.State.Judged().Held == nil:
+	}
+	held := c.State.Judged().Held
+	if held == nil {
 		return api.GroupStatus{}, &api.Problem{Code: "invalid", Group: group, Detail: "a majority of the group's copies agrees: there is nothing to choose"}
 	}
 	contents := entry.ContentsNone
-	if c.State.Judged().Held.HasContent {
+	if held.HasContent {
 		contents = entry.ContentsScrubbed
 	}
 	p, err := ver.poll(ctx, c, contents)
 	if err != nil {
 		return api.GroupStatus{}, err
+	}
+	if ver.Self.Halted("choice") {
+		return api.GroupStatus{}, errHalted
+	}
+	if c.State.Outdated(p.checkpoint) {
+		return api.GroupStatus{}, &api.Problem{Code: "changed", Group: group, Detail: "a majority or another operator has decided meanwhile: lockstep status shows which copies are rebuilt"}
 	}
 	i := slices.IndexFunc(p.answers, func(a vote) bool { return a.node == row.ID && a.digests.unreadable == "" })
 	if i < 0 {
