@@ -292,7 +292,8 @@ func TestSlowNoMajorityRefusesWrites(t *testing.T) {
 	nodes[2].must("POST", "/v1/groups/bank/transactions", drawing)
 }
 
-// A check and a second operator have asked for digests before a choice. Neither may undo it.
+// A check and a second operator have asked for digests before a choice. Neither may undo it,
+// and the other replicas are rebuilt even if only the primary knows of their removal.
 func TestSlowLateVerdictsKeepTheChoice(t *testing.T) {
 	t.Parallel()
 	var d divider
@@ -314,7 +315,7 @@ func TestSlowLateVerdictsKeepTheChoice(t *testing.T) {
 				choosing.Store(true)
 				<-resume
 			}
-			return false
+			return step == "learn of removal" // the primary's last message to a removed replica may be lost
 		})
 	})
 	n1 := nodes[0]

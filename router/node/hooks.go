@@ -132,6 +132,8 @@ func (n hooks) ReportedRevision(id txlog.NodeID, group string) uint64 {
 	return n.monitor.ReportedRevision(id, group)
 }
 
+func (n hooks) ReportedWithoutVote(c *replica.Replica) bool { return n.monitor.ReportedWithoutVote(c) }
+
 func (n hooks) Reassess() { n.supervisor.Reassess() }
 
 func (n hooks) FirstEntry(c *replica.Replica, term uint64) *order.Request {

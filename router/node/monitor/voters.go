@@ -5,6 +5,7 @@ import (
 
 	"lockstep/router/api"
 	"lockstep/router/node/catalog"
+	"lockstep/router/node/replica"
 	"lockstep/router/node/timing"
 	"lockstep/txlog"
 )
@@ -131,6 +132,16 @@ func (mon *Monitor) ReportedVoters(cat *catalog.Catalog, g catalog.Group) []uint
 		}
 	}
 	return voters
+}
+
+// ReportedWithoutVote reports whether a primary's voters lack a local replica. Voters that are older
+// than the replica's own don't count.
+func (mon *Monitor) ReportedWithoutVote(c *replica.Replica) bool {
+	_, knownAt := c.Log.KnownVoters()
+	return slices.ContainsFunc(mon.Catalog.Current().Replicas(c.Group), func(p catalog.Replica) bool {
+		r, ok := mon.groupReport(p.Node, c.Group)
+		return ok && r.Voters != nil && r.Incarnation == c.State.Position().Incarnation && r.VotersAt >= knownAt && !slices.Contains(r.Voters, c.Log.Replica())
+	})
 }
 
 // StandsBy reports whether a replica is a member without a vote, and has caught up. Only the primary

@@ -124,5 +124,6 @@ type Hooks interface {
 	Reachable(id txlog.NodeID) bool
 	ReplicaOpened(c *Replica)
 	ReportedRevision(id txlog.NodeID, group string) uint64
+	ReportedWithoutVote(c *Replica) bool
 	Spent(token string, cost uint64, atMillis int64)
 }
