@@ -145,23 +145,29 @@ func (mem *Membership) Retire(c *replica.Replica) {
 	c.SetRetiring(slices.Contains(voters, c.Log.Replica()) && !slices.ContainsFunc(cat.VotingReplicas(c.Group), joins))
 }
 
-// removeOneVoter removes one leaving voter. Unreachable ones go first, so that the others can still
-// vote on the change. Nodes may have failed since the removal was approved, so the voter stays
-// until a majority of the rest is reachable.
+// removeOneVoter removes one leaving voter. Nodes may have failed since the removal was approved, so
+// the voter stays until a majority of the rest is reachable.
 func (mem *Membership) removeOneVoter(ctx context.Context, c *replica.Replica, members *txlog.Membership, leaving []txlog.Member) error {
 	if len(leaving) == 0 || mem.Self.Halted("take out of "+c.Group) {
 		return nil
 	}
-	slices.SortStableFunc(leaving, func(a, b txlog.Member) int {
-		return boolToInt(mem.Monitor.Reachable(a.Node) || a.Node == mem.Self.ID) - boolToInt(mem.Monitor.Reachable(b.Node) || b.Node == mem.Self.ID)
-	})
-	if !mem.majorityWithout(members, leaving[0].Replica) {
+	m := mem.firstToLeave(c.Group, leaving)
+	if !mem.majorityWithout(members, m.Replica) {
 		return nil
 	}
-	if leaving[0].Node == mem.Self.ID {
+	if m.Node == mem.Self.ID {
 		return mem.Leadership.HandOverGroup(ctx, c) // the next primary removes this replica
 	}
-	return mem.removeMember(ctx, c, leaving[0])
+	return mem.removeMember(ctx, c, m)
+}
+
+// firstToLeave prefers a replica that doesn't run, so that the others can still vote on the change.
+// Its node may be reachable: a diverged replica is not opened after a restart.
+func (mem *Membership) firstToLeave(group string, leaving []txlog.Member) txlog.Member {
+	stopped := slices.IndexFunc(leaving, func(m txlog.Member) bool {
+		return m.Node != mem.Self.ID && (!mem.Monitor.Reachable(m.Node) || mem.Monitor.ReportedReplica(m.Node, group) != m.Replica)
+	})
+	return leaving[max(stopped, 0)]
 }
 
 // majorityWithout reports whether a majority of the other voters is reachable.
@@ -210,13 +216,6 @@ func (mem *Membership) follows(p catalog.Replica) bool {
 	r, ok := mem.Monitor.ReportOf(p.Node)
 	report := r.Groups[p.Group]
 	return ok && report.Follows(p)
-}
-
-func boolToInt(b bool) int {
-	if b {
-		return 1
-	}
-	return 0
 }
 
 func (mem *Membership) removeMember(ctx context.Context, c *replica.Replica, m txlog.Member) error {

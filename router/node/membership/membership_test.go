@@ -49,6 +49,16 @@ func TestRemovalKeepsAReachableMajority(t *testing.T) {
 	}
 }
 
+func TestAVoterThatDoesNotRunLeavesFirst(t *testing.T) {
+	mem, _, members := threeVoters(t)
+	for monitor, want := range map[oneDown]uint64{{}: 2, {down: 3}: 3, {restarted: 3}: 3, {restarted: 2}: 2} {
+		mem.Monitor = monitor
+		if got := mem.firstToLeave("bank", members.Members[1:]); got.Replica != want {
+			t.Errorf("%+v: replica %d leaves first, want %d", monitor, got.Replica, want)
+		}
+	}
+}
+
 func TestAWitnessGoesToAFreeNodeAfterTheDelay(t *testing.T) {
 	mem, cat, members := threeVoters(t)
 	cat.Nodes = append(cat.Nodes, catalog.Node{ID: 4, State: catalog.StateDraining}, catalog.Node{ID: 5, Dedicated: "shop"}, catalog.Node{ID: 6})
@@ -65,7 +75,14 @@ func TestAWitnessGoesToAFreeNodeAfterTheDelay(t *testing.T) {
 
 type oneDown struct {
 	Monitor
-	down txlog.NodeID
+	down, restarted txlog.NodeID
+}
+
+func (m oneDown) ReportedReplica(id txlog.NodeID, _ string) uint64 {
+	if id == m.restarted {
+		return 0
+	}
+	return uint64(id)
 }
 
 func (m oneDown) Reachable(id txlog.NodeID) bool { return id != m.down }
