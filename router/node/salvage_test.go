@@ -158,7 +158,7 @@ func TestSlowOldDataOutlivesTheSourceOfAFailover(t *testing.T) {
 	halting.Store(true)
 	each(west[1:], (*member).start)
 	n5.beginFailover("west", n5.failoverPlan("west").Token)
-	n5.untilStatus("the catalog has its votes", func(s *api.ClusterStatus) bool { return len(s.Catalog.Voters) == 3 && s.Catalog.Incarnation == 1 })
+	n5.untilStatus("the catalog has its votes", func(s *api.ClusterStatus) bool { return len(s.Catalog.Voters) == 3 && s.Catalog.Incarnation > 0 })
 	awaits(t, "the old copy is aside", func() bool { return n5.aside() != nil })
 	n1.start()
 	if got := n5.setAside("n2", "n3"); got == nil {

@@ -67,8 +67,8 @@ func (m *member) failover(site string) api.FailoverPlan {
 func (m *member) beginFailover(site, token string) {
 	m.t.Helper()
 	wait.Until(m.t, "the failover is ordered", func() (string, bool) {
-		_, _, text := m.ask("POST", "/v1/sites/"+site+"/failover?timeout=1", "application/json", fmt.Appendf(nil, `{"token": %q}`, token))
-		return text, !strings.Contains(text, "nothing has changed")
+		status, _, text := m.ask("POST", "/v1/sites/"+site+"/failover?timeout=1", "application/json", fmt.Appendf(nil, `{"token": %q}`, token))
+		return text, status == 200 || strings.Contains(text, "outcome_unknown")
 	})
 }
 
