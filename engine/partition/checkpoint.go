@@ -66,7 +66,7 @@ type checkpoint struct {
 	err      error
 	done     chan struct{}  // closed when digests and err are complete
 	awaiting *entry.Verdict // a verdict that arrived before the content digest was ready
-	outdated bool           // verdicts on it are ignored
+	outdated bool           // further verdicts on it are ignored
 }
 
 func (c *checkpoints) init(p *Partition) {

@@ -292,12 +292,12 @@ func TestSlowNoMajorityRefusesWrites(t *testing.T) {
 	nodes[2].must("POST", "/v1/groups/bank/transactions", drawing)
 }
 
-// A check and a second operator have asked for digests before a choice. Neither may undo it,
-// and the other replicas are rebuilt even if only the primary knows of their removal.
+// A check and two other operators are under way when an operator chooses. None may undo the choice, and
+// the other replicas are rebuilt even if only the primary knows of their removal.
 func TestSlowLateVerdictsKeepTheChoice(t *testing.T) {
 	t.Parallel()
 	var d divider
-	var delays, checking, choosing atomic.Bool
+	var delayed atomic.Pointer[string] // the step at which the next arrival waits
 	resume := make(chan struct{})
 	release := sync.OnceFunc(func() { close(resume) })
 	defer release()
@@ -307,12 +307,7 @@ func TestSlowLateVerdictsKeepTheChoice(t *testing.T) {
 			node.Plant(cfg, "bank", d.change(name[1]))
 		}
 		node.Halt(cfg, func(step string) bool {
-			switch {
-			case step == "verdict" && delays.Load():
-				checking.Store(true)
-				<-resume
-			case step == "choice" && name == "n1":
-				choosing.Store(true)
+			if at := delayed.Load(); at != nil && *at == step && delayed.CompareAndSwap(at, nil) {
 				<-resume
 			}
 			return step == "learn of removal" // the primary's last message to a removed replica may be lost
@@ -322,15 +317,17 @@ func TestSlowLateVerdictsKeepTheChoice(t *testing.T) {
 	n1.lead()
 	d.on.Store(true)
 	n1.must("POST", "/v1/groups/bank/transactions", drawing)
-	for _, n := range nodes {
-		n.until("the group is held", func(g api.GroupStatus) bool { return g.Held != "" })
-		n.must("GET", "/v1/groups/bank/tables/accounts/rows", "") // its own replica knows that too
-	}
+	each(nodes, (*member).knowsOfHold)
 	d.on.Store(false)
-	delays.Store(true)
 	var late sync.WaitGroup
-	late.Go(func() { n1.answers("", "POST", "/v1/groups/bank/trust", `{"node": "n2"}`, 412, "decided meanwhile") })
-	awaits(t, "both have their digests", func() bool { return checking.Load() && choosing.Load() })
+	for _, step := range []string{"verdict on running", "ask for a choice", "order the choice"} {
+		if delayed.Store(&step); strings.HasSuffix(step, "choice") {
+			late.Go(func() {
+				n1.answers("", "POST", "/v1/groups/bank/trust?timeout=2m", `{"node": "n2"}`, 412, "decided meanwhile")
+			})
+		}
+		awaits(t, "a wait at "+step, func() bool { return delayed.Load() == nil })
+	}
 
 	nodes[1].must("POST", "/v1/groups/bank/trust", `{"node": "n1"}`)
 	n1.until("the hold has ended", func(g api.GroupStatus) bool { return g.Held == "" })
@@ -338,6 +335,12 @@ func TestSlowLateVerdictsKeepTheChoice(t *testing.T) {
 	late.Wait()
 	n1.rebuilt("n2", "n3")
 	n1.must("POST", "/v1/groups/bank/transactions", drawing)
+}
+
+// knowsOfHold waits until the node's own replica has the verdict that no majority agrees.
+func (m *member) knowsOfHold() {
+	m.until("the group is held", func(g api.GroupStatus) bool { return g.Held != "" })
+	m.must("GET", "/v1/groups/bank/tables/accounts/rows?limit=1", "")
 }
 
 // A node killed after detecting its divergence must never serve the bad data again, whether or not
@@ -476,13 +479,7 @@ func TestSlowRunningDigestsAreComparedDuringAScrub(t *testing.T) {
 			node.Plant(cfg, "bank", d.change(1))
 		}
 	})
-	var lines bytes.Buffer // 30 seconds of work at that rate
-	for i := range 500 {
-		fmt.Fprintf(&lines, "{\"procedure\": \"open\", \"params\": {\"id\": \"a%d\", \"owner\": %q, \"balance\": 1}}\n", i, strings.Repeat("x", 3000))
-	}
-	if status, _, text := nodes[0].ask("POST", "/v1/groups/bank/transactions", "application/x-ndjson", lines.Bytes()); status != 200 || strings.Count(text, `"committed"`) != 500 {
-		t.Fatalf("answered %d %.300s", status, text)
-	}
+	nodes[0].fillForScrub(30)
 	reads := func() bool {
 		return strings.Contains(nodes[0].must("GET", "/metrics", ""), `lockstep_scrub_read_bytes{group="bank"}`)
 	}
@@ -494,4 +491,39 @@ func TestSlowRunningDigestsAreComparedDuringAScrub(t *testing.T) {
 	if kind := partitionOf(g, "n2").Divergence.Kind; kind != "running" || !reads() {
 		t.Errorf("found by the %s digest; scrub still running: %t", kind, reads())
 	}
+}
+
+// fillForScrub adds rows that keep a scrub at the lowest rate busy for about some seconds.
+func (m *member) fillForScrub(seconds int) {
+	m.t.Helper()
+	var lines bytes.Buffer
+	rows := 17 * seconds
+	for i := range rows {
+		fmt.Fprintf(&lines, "{\"procedure\": \"open\", \"params\": {\"id\": \"a%d\", \"owner\": %q, \"balance\": 1}}\n", i, strings.Repeat("x", 3000))
+	}
+	if status, _, text := m.ask("POST", transactions, "application/x-ndjson", lines.Bytes()); status != 200 || strings.Count(text, `"committed"`) != rows {
+		m.t.Fatalf("answered %d %.300s", status, text)
+	}
+}
+
+// The primary of a held group scrubs again and again, and each scrub cancels the one before.
+func TestSlowTrustOutlastsThePrimarysScrubs(t *testing.T) {
+	t.Parallel()
+	var d divider
+	nodes := checked(t, func(name string, cfg *node.Config) {
+		cfg.ScrubBytes = 100 << 10
+		if name != "n1" {
+			node.Plant(cfg, "bank", d.change(name[1]))
+		}
+		node.Halt(cfg, func(step string) bool { return step == "verdict on running" })
+	})
+	n1 := nodes[0]
+	n1.lead()
+	d.on.Store(true)
+	n1.fillForScrub(15) // longer than the primary waits for a cancelled one
+	n1.must("POST", transactions, drawing)
+	n1.knowsOfHold()
+	d.on.Store(false)
+	n1.must("POST", "/v1/groups/bank/trust?timeout=2m", `{"node": "n1"}`)
+	n1.must("POST", transactions, drawing)
 }

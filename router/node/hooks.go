@@ -132,7 +132,7 @@ func (n hooks) ReportedRevision(id txlog.NodeID, group string) uint64 {
 	return n.monitor.ReportedRevision(id, group)
 }
 
-func (n hooks) ReportedWithoutVote(c *replica.Replica) bool { return n.monitor.ReportedWithoutVote(c) }
+func (n hooks) ReportedRemoved(c *replica.Replica) bool { return n.monitor.ReportedRemoved(c) }
 
 func (n hooks) Reassess() { n.supervisor.Reassess() }
 

@@ -134,13 +134,14 @@ func (mon *Monitor) ReportedVoters(cat *catalog.Catalog, g catalog.Group) []uint
 	return voters
 }
 
-// ReportedWithoutVote reports whether a primary's voters lack a local replica. Voters that are older
+// ReportedRemoved reports whether a primary's members lack a local replica. Members that are older
 // than the replica's own don't count.
-func (mon *Monitor) ReportedWithoutVote(c *replica.Replica) bool {
+func (mon *Monitor) ReportedRemoved(c *replica.Replica) bool {
 	_, knownAt := c.Log.KnownVoters()
 	return slices.ContainsFunc(mon.Catalog.Current().Replicas(c.Group), func(p catalog.Replica) bool {
 		r, ok := mon.groupReport(p.Node, c.Group)
-		return ok && r.Voters != nil && r.Incarnation == c.State.Position().Incarnation && r.VotersAt >= knownAt && !slices.Contains(r.Voters, c.Log.Replica())
+		return ok && r.Voters != nil && r.Incarnation == c.State.Position().Incarnation && r.VotersAt >= knownAt &&
+			!slices.Contains(slices.Concat(r.Voters, r.NonVoters), c.Log.Replica())
 	})
 }
 

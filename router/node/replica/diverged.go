@@ -130,13 +130,13 @@ func (rs *Set) handOverTo(ctx context.Context, c *Replica, replicas []uint64) er
 	return last
 }
 
-// awaitRemoval waits until this replica has lost its vote. It has no timeout, because the group may
-// have no majority without it. A removed replica gets no more messages, so its own log may never tell.
+// awaitRemoval waits until this replica is removed. It has no timeout, because the group may have no
+// majority without it. A removed replica gets no more messages, so its own log may never tell.
 func (rs *Set) awaitRemoval(c *Replica, e *datadir.Evidence) {
 	ctx := rs.Self.Ctx
 	tick := time.NewTicker(timing.Poll)
 	defer tick.Stop()
-	for ctx.Err() == nil && !rs.Hooks.ReportedWithoutVote(c) {
+	for ctx.Err() == nil && !rs.Hooks.ReportedRemoved(c) {
 		asking, cancel := context.WithTimeout(ctx, timing.AskWait)
 		members, err := c.Log.Members(asking)
 		cancel()

@@ -123,7 +123,7 @@ type Hooks interface {
 	FirstEntry(c *Replica, term uint64) *order.Request
 	Reachable(id txlog.NodeID) bool
 	ReplicaOpened(c *Replica)
+	ReportedRemoved(c *Replica) bool
 	ReportedRevision(id txlog.NodeID, group string) uint64
-	ReportedWithoutVote(c *Replica) bool
 	Spent(token string, cost uint64, atMillis int64)
 }

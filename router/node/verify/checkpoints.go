@@ -10,6 +10,7 @@ import (
 
 	"lockstep/engine/entry"
 	"lockstep/router/api"
+	"lockstep/router/node/catalog"
 	"lockstep/router/node/replica"
 	"lockstep/router/node/timing"
 	"lockstep/router/order"
@@ -103,6 +104,9 @@ func (ver *Verifier) checkDue(c *replica.Replica, g *schedule) (entry.Contents, 
 			if every := ver.Self.Config.ScrubEvery; every > 0 {
 				pause = min(every, pause)
 			}
+			if _, scrubbing := c.State.Scrubbing(); scrubbing {
+				g.at = now // a new scrub would cancel that of Trust
+			}
 		}
 		return contents, now.Sub(g.at) >= pause && !*g.runningFlag(contents)
 	}
@@ -139,7 +143,7 @@ func (ver *Verifier) check(c *replica.Replica, g *schedule, contents entry.Conte
 	if !ok {
 		return fmt.Errorf("%d of %d copies answered: %w", len(p.answers), len(p.voters), errors.Join(p.silent...))
 	}
-	if ver.Self.Halted("verdict") {
+	if ver.Self.Halted("verdict on " + contentsName(contents)) {
 		return errHalted
 	}
 	g.ordering.Lock()
@@ -149,9 +153,9 @@ func (ver *Verifier) check(c *replica.Replica, g *schedule, contents entry.Conte
 		// Some answers are from replicas that are being replaced, and a held group can't replace them.
 		return errors.New("the difference between the copies was settled meanwhile")
 	case held == nil:
-	case v.Held() && slices.Equal(held.Differed, v.Differed):
-		return nil // unchanged
-	case !v.Held() && v.Revision < held.Revision:
+	case v.Held():
+		return nil // a second such verdict could be ordered just after an operator's choice
+	case v.Revision < held.Revision:
 		return nil // a scrub that started before the divergence doesn't prove agreement
 	}
 	v.Checkpoint = p.checkpoint
@@ -345,27 +349,46 @@ func (ver *Verifier) Trust(ctx context.Context, group, node string) (api.GroupSt
 	if held.HasContent {
 		contents = entry.ContentsScrubbed
 	}
+	if ver.Self.Halted("ask for a choice") {
+		return api.GroupStatus{}, errHalted
+	}
 	p, err := ver.poll(ctx, c, contents)
 	if err != nil {
 		return api.GroupStatus{}, err
 	}
-	if ver.Self.Halted("choice") {
-		return api.GroupStatus{}, errHalted
-	}
-	if c.State.Outdated(p.checkpoint) {
-		return api.GroupStatus{}, &api.Problem{Code: "changed", Group: group, Detail: "a majority or another operator has decided meanwhile: lockstep status shows which copies are rebuilt"}
-	}
-	i := slices.IndexFunc(p.answers, func(a vote) bool { return a.node == row.ID && a.digests.unreadable == "" })
-	if i < 0 {
-		return api.GroupStatus{}, &api.Problem{Code: "behind", Group: group, Detail: fmt.Sprintf("the copy on node %s did not answer with its digests: %v", node, errors.Join(p.silent...))}
-	}
-	v := verdictFor(&p.answers[i], p.answers)
-	v.Checkpoint, v.Chosen = p.checkpoint, true
-	if err := ver.orderVerdict(ver.Self.Ctx, c, &v); err != nil {
+	if err := ver.choose(c, p, row); err != nil {
 		return api.GroupStatus{}, err
 	}
 	loglimit.Exempt(ver.Self.Log).Warn("an operator chose the copy to trust", "group", group, "source", node)
 	return ver.Monitor.GroupStatus(ver.Catalog.Current(), g), nil
+}
+
+// choose orders the verdict that a node's answer is right, unless another decision comes first.
+func (ver *Verifier) choose(c *replica.Replica, p *poll, node catalog.Node) error {
+	late := &api.Problem{Code: "changed", Group: c.Group, Detail: "a majority or another operator has decided meanwhile: lockstep status shows which copies are rebuilt"}
+	// The hold may have ended before the checkpoint, which is then not outdated.
+	if c.State.Judged().Held == nil || c.State.Outdated(p.checkpoint) {
+		return late
+	}
+	i := slices.IndexFunc(p.answers, func(a vote) bool { return a.node == node.ID && a.digests.unreadable == "" })
+	if i < 0 {
+		return &api.Problem{Code: "behind", Group: c.Group, Detail: fmt.Sprintf("the copy on node %s did not answer with its digests: %v", node.Name, errors.Join(p.silent...))}
+	}
+	v := verdictFor(&p.answers[i], p.answers)
+	v.Checkpoint, v.Chosen = p.checkpoint, true
+	if ver.Self.Halted("order the choice") {
+		return errHalted
+	}
+	if err := ver.orderVerdict(ver.Self.Ctx, c, &v); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ver.Self.Ctx, timing.CatchUpWait)
+	defer cancel()
+	_ = c.CatchUp(ctx) // it fails if a verdict has stopped this replica
+	if c.State.Outdated(p.checkpoint) {
+		return late
+	}
+	return nil
 }
 
 // Forget ends the checks of a group whose replica has left this node.
