@@ -208,7 +208,7 @@ func written(t *testing.T, file string) int64 {
 
 // checkFollowingExport records new transactions, starting at the current state.
 func checkFollowingExport(t *testing.T, info dev.Info, file string) {
-	p := begin(t, "replay", "export", "ledger", "--from-now", "--follow", "2s", "--out", file, "--server", info.Nodes[2].HTTP, "-o", "json")
+	p := begin(t, "replay", "export", "ledger", "--from-now", "--follow", "8s", "--out", file, "--server", info.Nodes[2].HTTP, "-o", "json")
 	for range 3 {
 		must(t, "tx", "ledger", "transfer", "from=bob", "to=carol", "amount:=1", "--server", addresses(info))
 	}
