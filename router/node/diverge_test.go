@@ -524,6 +524,7 @@ func TestSlowTrustOutlastsThePrimarysScrubs(t *testing.T) {
 	n1.must("POST", transactions, drawing)
 	n1.knowsOfHold()
 	d.on.Store(false)
+	n1.awaitMetric(`lockstep_scrub_read_bytes{group="bank"}`)
 	n1.must("POST", "/v1/groups/bank/trust?timeout=2m", `{"node": "n1"}`)
 	n1.must("POST", transactions, drawing)
 }

@@ -8,9 +8,11 @@ import (
 	"sync"
 	"time"
 
+	"lockstep/engine"
 	"lockstep/engine/entry"
 	"lockstep/router/api"
 	"lockstep/router/node/catalog"
+	"lockstep/router/node/process"
 	"lockstep/router/node/replica"
 	"lockstep/router/node/timing"
 	"lockstep/router/order"
@@ -110,11 +112,7 @@ func (ver *Verifier) checkDue(c *replica.Replica, g *schedule) (entry.Contents, 
 		}
 		return contents, now.Sub(g.at) >= pause && !*g.runningFlag(contents)
 	}
-	var scrubbed time.Time
-	if j.Content != nil {
-		scrubbed = time.UnixMilli(j.Content.TimeMillis)
-	}
-	if ver.Self.Config.ScrubEvery > 0 && !g.scrubbing && now.Sub(scrubbed) >= ver.Self.Config.ScrubEvery && !now.Before(g.scrubAt) && now.Sub(g.at) >= min(ver.Self.Config.CheckEvery, ver.Self.Config.ScrubEvery) {
+	if ver.Self.Config.ScrubEvery > 0 && !g.scrubbing && now.Sub(lastScrub(j)) >= ver.Self.Config.ScrubEvery && !now.Before(g.scrubAt) && now.Sub(g.at) >= min(ver.Self.Config.CheckEvery, ver.Self.Config.ScrubEvery) {
 		return entry.ContentsScrubbed, true
 	}
 	// Every revision after the last verdict needs a check, even if another primary wrote it.
@@ -124,6 +122,15 @@ func (ver *Verifier) checkDue(c *replica.Replica, g *schedule) (entry.Contents, 
 	}
 	due, since := c.State.Position().Revision-judged, now.Sub(g.at)
 	return entry.ContentsNone, !g.comparing && (due > 0 && since >= ver.Self.Config.CheckEvery || due >= ver.Self.Config.CheckRevisions && since >= timing.MinCheckEvery)
+}
+
+// lastScrub returns when a majority last agreed on the contents. An operator's choice doesn't count: a
+// slow replica may have missed that comparison, and must not serve wrong data for a whole interval.
+func lastScrub(j engine.Judged) time.Time {
+	if j.Content == nil || j.Content.Chosen {
+		return time.Time{}
+	}
+	return time.UnixMilli(j.Content.TimeMillis)
 }
 
 // check orders a checkpoint, collects the digests and orders the verdict.
@@ -382,9 +389,11 @@ func (ver *Verifier) choose(c *replica.Replica, p *poll, node catalog.Node) erro
 	if err := ver.orderVerdict(ver.Self.Ctx, c, &v); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ver.Self.Ctx, timing.CatchUpWait)
+	ctx, cancel := context.WithTimeout(ver.Self.Ctx, timing.CatalogWait)
 	defer cancel()
-	_ = c.CatchUp(ctx) // it fails if a verdict has stopped this replica
+	if _, err := process.Await(ctx, ver.Self, func() (any, bool) { return nil, c.State.Judged().Held == nil }); err != nil {
+		return order.ErrOutcomeUnknown
+	}
 	if c.State.Outdated(p.checkpoint) {
 		return late
 	}

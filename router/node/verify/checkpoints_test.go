@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"testing"
 
+	"lockstep/engine"
+	"lockstep/engine/entry"
 	"lockstep/router/node/nodetest"
 )
 
@@ -35,6 +37,14 @@ func TestTally(t *testing.T) {
 		}
 		if got != want {
 			t.Errorf("%q: %s, want %s", digests, got, want)
+		}
+	}
+}
+
+func TestAScrubIsDueAfterAChoice(t *testing.T) {
+	for _, chosen := range []bool{false, true} {
+		if at := lastScrub(engine.Judged{Content: &entry.Verdict{TimeMillis: 1, Chosen: chosen}}); at.IsZero() != chosen {
+			t.Errorf("chosen: %t, and the last scrub was at %v", chosen, at)
 		}
 	}
 }
