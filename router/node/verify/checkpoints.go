@@ -8,7 +8,6 @@ import (
 	"sync"
 	"time"
 
-	"lockstep/engine"
 	"lockstep/engine/entry"
 	"lockstep/router/api"
 	"lockstep/router/node/catalog"
@@ -112,7 +111,12 @@ func (ver *Verifier) checkDue(c *replica.Replica, g *schedule) (entry.Contents, 
 		}
 		return contents, now.Sub(g.at) >= pause && !*g.runningFlag(contents)
 	}
-	if ver.Self.Config.ScrubEvery > 0 && !g.scrubbing && now.Sub(lastScrub(j)) >= ver.Self.Config.ScrubEvery && !now.Before(g.scrubAt) && now.Sub(g.at) >= min(ver.Self.Config.CheckEvery, ver.Self.Config.ScrubEvery) {
+	var scrubbed time.Time
+	if j.Content != nil {
+		voters, _ := c.Log.KnownVoters()
+		scrubbed = lastScrub(j.Content, voters, ver.Catalog.Current().VotingReplicas(c.Group))
+	}
+	if ver.Self.Config.ScrubEvery > 0 && !g.scrubbing && now.Sub(scrubbed) >= ver.Self.Config.ScrubEvery && !now.Before(g.scrubAt) && now.Sub(g.at) >= min(ver.Self.Config.CheckEvery, ver.Self.Config.ScrubEvery) {
 		return entry.ContentsScrubbed, true
 	}
 	// Every revision after the last verdict needs a check, even if another primary wrote it.
@@ -124,13 +128,15 @@ func (ver *Verifier) checkDue(c *replica.Replica, g *schedule) (entry.Contents, 
 	return entry.ContentsNone, !g.comparing && (due > 0 && since >= ver.Self.Config.CheckEvery || due >= ver.Self.Config.CheckRevisions && since >= timing.MinCheckEvery)
 }
 
-// lastScrub returns when a majority last agreed on the contents. An operator's choice doesn't count: a
-// slow replica may have missed that comparison, and must not serve wrong data for a whole interval.
-func lastScrub(j engine.Judged) time.Time {
-	if j.Content == nil || j.Content.Chosen {
+// lastScrub returns when the contents were last compared. A slow replica may have missed the comparison
+// for an operator's choice, so that counts only until the losers are rebuilt and can vote on another.
+func lastScrub(v *entry.Verdict, voters []uint64, wanted []catalog.Replica) time.Time {
+	loser := func(id uint64) bool { return slices.Contains(v.Differed, id) }
+	joining := func(p catalog.Replica) bool { return !slices.Contains(voters, p.ID) }
+	if v.Chosen && !slices.ContainsFunc(voters, loser) && !slices.ContainsFunc(wanted, joining) {
 		return time.Time{}
 	}
-	return time.UnixMilli(j.Content.TimeMillis)
+	return time.UnixMilli(v.TimeMillis)
 }
 
 // check orders a checkpoint, collects the digests and orders the verdict.

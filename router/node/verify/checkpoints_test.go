@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"testing"
 
-	"lockstep/engine"
 	"lockstep/engine/entry"
+	"lockstep/router/node/catalog"
 	"lockstep/router/node/nodetest"
 )
 
@@ -41,10 +41,15 @@ func TestTally(t *testing.T) {
 	}
 }
 
-func TestAScrubIsDueAfterAChoice(t *testing.T) {
-	for _, chosen := range []bool{false, true} {
-		if at := lastScrub(engine.Judged{Content: &entry.Verdict{TimeMillis: 1, Chosen: chosen}}); at.IsZero() != chosen {
-			t.Errorf("chosen: %t, and the last scrub was at %v", chosen, at)
+// Replica 2 has lost, and replica 4 replaces it.
+func TestAScrubIsDueAfterAChoiceAndItsRebuilds(t *testing.T) {
+	wanted := []catalog.Replica{{ID: 1}, {ID: 4}}
+	for _, c := range []struct {
+		chosen, due bool
+		voters      []uint64
+	}{{true, true, []uint64{1, 4}}, {true, false, []uint64{1, 2, 4}}, {true, false, []uint64{1}}, {false, false, []uint64{1, 4}}} {
+		if at := lastScrub(&entry.Verdict{TimeMillis: 1, Chosen: c.chosen, Differed: []uint64{2}}, c.voters, wanted); at.IsZero() != c.due {
+			t.Errorf("%+v: the last scrub was at %v", c, at)
 		}
 	}
 }
