@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"testing"
+	"time"
 
 	"lockstep/engine/entry"
 	"lockstep/router/node/catalog"
@@ -46,9 +47,13 @@ func TestAScrubIsDueAfterAChoiceAndItsRebuilds(t *testing.T) {
 	wanted := []catalog.Replica{{ID: 1}, {ID: 4}}
 	for _, c := range []struct {
 		chosen, due bool
+		age         time.Duration
 		voters      []uint64
-	}{{true, true, []uint64{1, 4}}, {true, false, []uint64{1, 2, 4}}, {true, false, []uint64{1}}, {false, false, []uint64{1, 4}}} {
-		if at := lastScrub(&entry.Verdict{TimeMillis: 1, Chosen: c.chosen, Differed: []uint64{2}}, c.voters, wanted); at.IsZero() != c.due {
+	}{
+		{true, true, 0, []uint64{1, 4}}, {true, false, 0, []uint64{1, 2, 4}}, {true, true, time.Hour, []uint64{1, 2, 4}},
+		{true, false, time.Hour, []uint64{1}}, {false, false, 0, []uint64{1, 4}},
+	} {
+		if at := lastScrub(&entry.Verdict{TimeMillis: time.Now().Add(-c.age).UnixMilli(), Chosen: c.chosen, Differed: []uint64{2}}, c.voters, wanted); at.IsZero() != c.due {
 			t.Errorf("%+v: the last scrub was at %v", c, at)
 		}
 	}
