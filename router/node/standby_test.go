@@ -109,6 +109,27 @@ func TestSlowCopiesArePromotedAndDemotedUnderLoad(t *testing.T) {
 	awaits(t, "the demoted copy's old data is deleted", func() bool { return nodes[0].aside() == nil })
 }
 
+// A node whose heartbeats are often late stays suspect for long, although its copy works.
+func TestSlowChangesOfCopiesEndOnASuspectNode(t *testing.T) {
+	t.Parallel()
+	nodes := cluster(t, 3, 1)
+	n1, n2 := nodes[0], nodes[1]
+	n1.must("POST", bankCopies, `{"node": "n2", "kind": "standby"}`)
+	n1.untilStatus("all vote on the catalog", func(s *api.ClusterStatus) bool { return len(s.Catalog.Voters) == 3 })
+	n1.until("n2 is available", func(g api.GroupStatus) bool { return partitionOf(g, "n2").Status == "available" })
+	n2.crash()
+	n1.until("n2's heartbeats are missed", func(g api.GroupStatus) bool {
+		reason := partitionOf(g, "n2").Reason
+		return reason != "" && reason != "the copy is not open"
+	})
+	n1.must("PUT", "/v1/groups/bank/settings", `{"heartbeat": "1m", "heartbeat_timeout": "2m"}`) // it now takes minutes to be available again
+	n2.start()
+	n1.until("n2 is suspect", func(g api.GroupStatus) bool { return partitionOf(g, "n2").Status == "suspect" })
+	if text := n1.must("PATCH", bankCopies+"/n2", `{"kind": "data"}`); !strings.Contains(text, `"status":"suspect"`) || !strings.Contains(text, `"votes":true`) {
+		t.Errorf("the promoted copy is %s", text)
+	}
+}
+
 // A group that has lost all voters continues from its standby.
 func TestSlowAGroupIsRecoveredFromItsStandby(t *testing.T) {
 	t.Parallel()

@@ -12,6 +12,7 @@ import (
 	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/config"
+	"lockstep/router/node/monitor"
 	"lockstep/router/node/plan"
 	"lockstep/router/node/timing"
 	"lockstep/router/settings"
@@ -148,7 +149,7 @@ func (adm *Admin) waitForGroup(ctx context.Context, name string) (api.GroupStatu
 				}
 			}
 			s := adm.Monitor.GroupStatus(cat, g)
-			if s.Primary != "" && !slices.ContainsFunc(s.Partitions, func(p api.PartitionStatus) bool { return p.Status != "available" && p.Kind != api.KindStandby }) {
+			if s.Primary != "" && !slices.ContainsFunc(s.Partitions, func(p api.PartitionStatus) bool { return !monitor.Works(p) && p.Kind != api.KindStandby }) {
 				return s, nil
 			}
 		}

@@ -126,6 +126,9 @@ func (adm *Admin) awaitPartition(ctx context.Context, group string, spec api.Par
 		if p := s.Progress; p != nil {
 			detail = fmt.Sprintf("the copy has revision %d of %d", p.Revision, p.Of)
 		}
+		if s.Reason != "" {
+			detail += fmt.Sprintf(" (%s: %s)", s.Status, s.Reason)
+		}
 		cat := adm.Catalog.Current()
 		if g, ok := cat.Group(group); ok && adm.Monitor.ReportedVoters(cat, g) == nil {
 			detail += ", and group " + group + " has no primary that could add it: bring back nodes that are away (lockstep status says how)"
@@ -172,7 +175,7 @@ func (adm *Admin) addedStatus(group string, spec api.PartitionSpec) (s api.Parti
 	if p.Kind == catalog.KindStandby {
 		placed = adm.Monitor.StandsBy(cat, p)
 	}
-	return s, s.Status == "available" && placed && !source && !replaced
+	return s, monitor.Works(s) && placed && !source && !replaced
 }
 
 // RemovePartition removes a node's replica from its group.

@@ -185,6 +185,10 @@ func heldText(cat *catalog.Catalog, replicas []catalog.Replica, differ []uint64)
 		"or compare the data, and say which copy is right with lockstep group trust %s NODE: the others are then rebuilt from it", strings.Join(names, ", "), replicas[0].Group)
 }
 
+// Works reports whether a replica is open and reports. Its node may be suspect, which lasts as long as
+// its heartbeats are often late.
+func Works(p api.PartitionStatus) bool { return p.Status == "available" || p.Status == "suspect" }
+
 // RoleJoining is the role of a replica that has no vote yet, or of a standby that hasn't caught up.
 const RoleJoining = "joining"
 
@@ -255,8 +259,8 @@ func (mon *Monitor) addHealth(cat *catalog.Catalog, s *api.GroupStatus, at Repli
 	for _, p := range s.Partitions {
 		if p.Votes { // joining and replaced replicas don't count
 			voters++
-			if p.Status == "available" || p.Status == "suspect" {
-				present++ // a suspect one may still vote
+			if Works(p) {
+				present++
 			}
 		}
 		if p.Status != "available" && (p.Votes || p.Kind != api.KindStandby) {
@@ -307,7 +311,7 @@ func durability(replicas []api.PartitionStatus, made int) string {
 		switch {
 		case p.Kind == catalog.KindWitness || p.Role == RoleJoining || p.Role == api.KindStandby:
 			continue
-		case p.Votes && (p.Status == "available" || p.Status == "suspect"):
+		case p.Votes && Works(p):
 			have++
 		}
 		data++

@@ -9,6 +9,7 @@ import (
 
 	"lockstep/router/api"
 	"lockstep/router/node/catalog"
+	"lockstep/router/node/monitor"
 	"lockstep/router/node/plan"
 	"lockstep/router/node/timing"
 )
@@ -62,7 +63,7 @@ func (k *Keeper) SiteStatus() api.SiteStatus {
 func standbyOf(cat *catalog.Catalog, g *api.GroupStatus) api.StandbyGroup {
 	s := api.StandbyGroup{Group: g.Name, Revision: g.Revision}
 	var copies []api.PartitionStatus
-	follows := func(p api.PartitionStatus) bool { return p.Status == "available" && p.Role != "joining" }
+	follows := func(p api.PartitionStatus) bool { return monitor.Works(p) && p.Role != monitor.RoleJoining }
 	for _, p := range g.Partitions {
 		if row, _ := cat.NodeNamed(p.Node); row.Site() == cat.Sites.Standby && p.Kind != api.KindWitness {
 			if copies = append(copies, p); follows(p) {
@@ -125,7 +126,7 @@ func (k *Keeper) pendingIn(cat *catalog.Catalog, g *api.GroupStatus, a plan.Arra
 		return "its copies are being placed"
 	}
 	if row, _ := cat.Group(g.Name); g.Primary == "" || g.Incarnation < row.Incarnation {
-		if !slices.ContainsFunc(g.Partitions, func(p api.PartitionStatus) bool { return p.Status == "available" && p.Revision > 0 }) && row.Origin == nil && cat.Sites.Era > 0 {
+		if !slices.ContainsFunc(g.Partitions, func(p api.PartitionStatus) bool { return monitor.Works(p) && p.Revision > 0 }) && row.Origin == nil && cat.Sites.Era > 0 {
 			return "" // likewise, before its copies here got any data
 		}
 		return "it has no primary"
