@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"lockstep/router/api"
@@ -251,6 +252,30 @@ func TestSlowAFailoverDoesNotWaitForWritesToTheLostSite(t *testing.T) {
 	if strings.Contains(answer, "no_quorum") || !strings.Contains(answer, "not_applied") && !strings.Contains(answer, "committed") {
 		t.Errorf("the write ended with %s", answer)
 	}
+}
+
+// A node that loses its vote gets a new replica of the catalog. A majority answers all the while.
+func TestSlowANodeSaysThatItsCatalogIsReplaced(t *testing.T) {
+	t.Parallel()
+	var switching atomic.Bool
+	reached, resume := make(chan struct{}), make(chan struct{})
+	release := sync.OnceFunc(func() { close(resume) })
+	defer release()
+	east, west := sites(t, 1, func(cfg *node.Config) {
+		node.Halt(cfg, func(step string) bool {
+			if step == "opened "+catalog.SystemGroup && switching.CompareAndSwap(true, false) {
+				close(reached)
+				<-resume
+			}
+			return false
+		})
+	})
+	switching.Store(true)
+	west[0].must("POST", "/v1/sites/west/switch?wait=false", "")
+	wait.For(t, "n1 opens its new replica", reached)
+	east[0].answers("", "POST", "/v1/sites/west/switch", "", 503, "this node's copy of the catalog is closed")
+	release()
+	east[0].settle("POST", "/v1/sites/west/switch", "")
 }
 
 // With one node in each site, no election and no message stands between a start and a write.

@@ -10,6 +10,7 @@ import (
 	"lockstep/engine/partition"
 	"lockstep/router/api"
 	"lockstep/router/node/datadir"
+	"lockstep/router/node/process"
 	"lockstep/router/node/timing"
 	"lockstep/txlog"
 )
@@ -138,12 +139,14 @@ func (cs *Store) Unavailable() *api.Problem {
 	if cs.PendingRenewal() != nil {
 		return &api.Problem{Code: "starting", Detail: "the catalog is being rebuilt from the copy of one node"}
 	}
-	s := cs.Hooks.CatalogHealth(cs.Current())
-	if s.Status != api.HealthNoQuorum {
-		return &api.Problem{Code: "starting", Detail: "this node doesn't know yet which groups exist: no majority of the cluster's catalog answers"}
+	switch s := cs.Hooks.CatalogHealth(cs.Current()); {
+	case s.Status == api.HealthNoQuorum:
+		return &api.Problem{Code: "no_quorum", Detail: fmt.Sprintf("the cluster's catalog has no majority: %s; %s", s.Reason,
+			Silence(s.Away, "lockstep group recover system --plan shows what else would be lost"))}
+	case process.Closed(cs.source.Load().State.Closed()):
+		return &api.Problem{Code: "starting", Detail: "this node's copy of the catalog is closed, because it is being replaced or the node stops: try again, or ask another node"}
 	}
-	return &api.Problem{Code: "no_quorum", Detail: fmt.Sprintf("the cluster's catalog has no majority: %s; %s", s.Reason,
-		Silence(s.Away, "lockstep group recover system --plan shows what else would be lost"))}
+	return &api.Problem{Code: "starting", Detail: "this node doesn't know yet which groups exist: no majority of the cluster's catalog answers"}
 }
 
 // ClusterFormat returns the format that the cluster writes, which all groups follow. It is the
