@@ -1,13 +1,18 @@
 package node_test
 
 import (
+	"encoding/json"
+	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"lockstep/router/api"
 	"lockstep/router/node"
+	"lockstep/txlog/testkit/wait"
 )
 
 // If no majority agrees, the group refuses writes (503 diverged) until an operator chooses a
@@ -34,9 +39,27 @@ func TestSlowNoMajorityRefusesWrites(t *testing.T) {
 		}
 	}
 	d.on.Store(false)
+	checks := total(nodes, "lockstep_checkpoints_total")
+	awaits(t, "more checks", func() bool { return total(nodes, "lockstep_checkpoints_total") > checks+2 })
+	if n := total(nodes, `lockstep_verdicts_total{group="bank",result="none"}`); n > 1 {
+		t.Errorf("%d verdicts say that no majority agrees; a later one could undo the choice", n)
+	}
 	nodes[1].must("POST", "/v1/groups/bank/trust", `{"node": "n1"}`)
 	nodes[0].rebuilt("n2", "n3")
 	nodes[2].must("POST", "/v1/groups/bank/transactions", drawing)
+}
+
+// total adds up the counters of all nodes whose lines start with prefix.
+func total(nodes []*member, prefix string) (sum int) {
+	for _, m := range nodes {
+		for line := range strings.Lines(m.must("GET", "/metrics", "")) {
+			if fields := strings.Fields(line); strings.HasPrefix(line, prefix) {
+				n, _ := strconv.Atoi(fields[len(fields)-1])
+				sum += n
+			}
+		}
+	}
+	return sum
 }
 
 // A check and two other operators are under way when an operator chooses. None may undo the choice, and
@@ -111,4 +134,97 @@ func TestSlowTrustOutlastsThePrimarysScrubs(t *testing.T) {
 	n1.awaitMetric(`lockstep_scrub_read_bytes{group="bank"}`)
 	n1.must("POST", "/v1/groups/bank/trust?timeout=2m", `{"node": "n1"}`)
 	n1.must("POST", transactions, drawing)
+}
+
+// A loser that restarts doesn't open its replica again. The other loser's vote is needed to remove it.
+func TestSlowALoserStaysWhileAnotherIsStopped(t *testing.T) {
+	t.Parallel()
+	var d divider
+	var restarted, replaced atomic.Bool
+	var rounds atomic.Int64 // in which the primary may remove a voter
+	nodes := checked(t, func(name string, cfg *node.Config) {
+		cfg.ScrubEvery = 0
+		if name != "n1" {
+			node.Plant(cfg, "bank", d.change(name[1]))
+		}
+		node.Halt(cfg, func(step string) bool {
+			if step == "take out of bank" {
+				if restarted.Load() {
+					rounds.Add(1)
+				}
+				return !restarted.Load()
+			}
+			return step == "replace" && name == "n2" && !replaced.Load()
+		})
+	})
+	n1, n2 := nodes[0], nodes[1]
+	n1.lead()
+	d.on.Store(true)
+	n1.must("POST", transactions, drawing)
+	each(nodes, (*member).knowsOfHold)
+	d.on.Store(false)
+	n1.must("POST", "/v1/groups/bank/trust", `{"node": "n1"}`)
+	diverged := func(g api.GroupStatus) bool { return partitionOf(g, "n2").Status == "diverged" }
+	n1.until("n2 has lost", diverged)
+	n2.crash()
+	n1.until("n2 is away", func(g api.GroupStatus) bool { return !diverged(g) })
+	n2.start()
+	n1.until("n2 is back", diverged)
+	restarted.Store(true)
+	awaits(t, "the primary keeps n3", func() bool { return rounds.Load() > 2 })
+	replaced.Store(true)
+	n1.rebuilt("n2", "n3")
+}
+
+// heldSites starts two sites whose bank is held. Only n4 has the same data as n1.
+func heldSites(t *testing.T) (east, west []*member) {
+	var d divider
+	east, west = sites(t, 3, func(cfg *node.Config) {
+		cfg.CheckEvery, cfg.ScrubEvery = 200*time.Millisecond, 0
+		if cfg.Name != "n1" && cfg.Name != "n4" {
+			node.Plant(cfg, "bank", d.change(cfg.Name[1]))
+		}
+	})
+	d.on.Store(true)
+	east[0].must("POST", transactions, drawing)
+	each(slices.Concat(east, west), (*member).knowsOfHold)
+	d.on.Store(false)
+	return east, west
+}
+
+// equalCopies waits until the bank has this many copies, all with the same data. A copy that joins may get
+// a checkpoint in a snapshot and never answer, so each try is short.
+func (m *member) equalCopies(count int) {
+	m.t.Helper()
+	wait.Until(m.t, "equal copies", func() (string, bool) {
+		var r api.VerifyReport
+		status, _, text := m.ask("POST", "/v1/groups/bank/verify?timeout=5", "application/json", nil)
+		return text, status == 200 && json.Unmarshal([]byte(text), &r) == nil && r.Equal && len(r.Partitions) == count
+	})
+}
+
+func TestSlowTrustRebuildsTheStandbysThatDiffer(t *testing.T) {
+	t.Parallel()
+	east, west := heldSites(t)
+	n1 := east[0]
+	n1.denies("POST", "/v1/groups/bank/trust", `{"node": "n4"}`, "node n4 has no copy with a vote: choose n1, n2 or n3")
+	west[1].must("POST", "/v1/groups/bank/trust", `{"node": "n1"}`)
+	n1.equalCopies(6)
+	n1.untilKinds("bank", "n1 n2 n3 (n4) (n5) (n6)")
+	if g := n1.group(); partitionOf(g, "n4").Divergence != nil || partitionOf(g, "n5").Divergence == nil {
+		t.Errorf("the copies are %+v, want n5 rebuilt and n4 kept", g.Partitions)
+	}
+	n1.settle("POST", "/v1/sites/west/switch", "")
+	n1.openAccount("a")
+}
+
+// A failover continues from one copy, so nothing differs afterwards.
+func TestSlowAHeldGroupFailsOver(t *testing.T) {
+	t.Parallel()
+	east, west := heldSites(t)
+	each(east, (*member).crash)
+	west[0].failover("west")
+	west[0].openAccount("a")
+	each(east, (*member).start)
+	west[0].equalCopies(6)
 }

@@ -146,13 +146,13 @@ func (mem *Membership) Retire(c *replica.Replica) {
 }
 
 // removeOneVoter removes one leaving voter. Nodes may have failed since the removal was approved, so
-// the voter stays until a majority of the rest is reachable.
+// the voter stays until a majority of the rest runs.
 func (mem *Membership) removeOneVoter(ctx context.Context, c *replica.Replica, members *txlog.Membership, leaving []txlog.Member) error {
 	if len(leaving) == 0 || mem.Self.Halted("take out of "+c.Group) {
 		return nil
 	}
 	m := mem.firstToLeave(c.Group, leaving)
-	if !mem.majorityWithout(members, m.Replica) {
+	if !mem.majorityWithout(c.Group, members, m.Replica) {
 		return nil
 	}
 	if m.Node == mem.Self.ID {
@@ -162,23 +162,27 @@ func (mem *Membership) removeOneVoter(ctx context.Context, c *replica.Replica, m
 }
 
 // firstToLeave prefers a replica that doesn't run, so that the others can still vote on the change.
-// Its node may be reachable: a diverged replica is not opened after a restart.
 func (mem *Membership) firstToLeave(group string, leaving []txlog.Member) txlog.Member {
-	stopped := slices.IndexFunc(leaving, func(m txlog.Member) bool {
-		return m.Node != mem.Self.ID && (!mem.Monitor.Reachable(m.Node) || mem.Monitor.ReportedReplica(m.Node, group) != m.Replica)
-	})
+	stopped := slices.IndexFunc(leaving, func(m txlog.Member) bool { return !mem.runs(group, m) })
 	return leaving[max(stopped, 0)]
 }
 
-// majorityWithout reports whether a majority of the other voters is reachable.
-func (mem *Membership) majorityWithout(members *txlog.Membership, replica uint64) bool {
+// runs reports whether a member takes part in the log. A reachable node is not enough: it doesn't open
+// a diverged replica after a restart.
+func (mem *Membership) runs(group string, m txlog.Member) bool {
+	r, answers := mem.Monitor.PeerReport(m.Node)
+	return m.Node == mem.Self.ID || answers && r.Groups[group].Replica == m.Replica && !r.Groups[group].Stopped
+}
+
+// majorityWithout reports whether a majority of the other voters runs.
+func (mem *Membership) majorityWithout(group string, members *txlog.Membership, replica uint64) bool {
 	voters, live := 0, 0
 	for _, m := range members.Members {
 		if !m.Voting || m.Replica == replica {
 			continue
 		}
 		voters++
-		if m.Node == mem.Self.ID || mem.Monitor.Reachable(m.Node) {
+		if mem.runs(group, m) {
 			live++
 		}
 	}

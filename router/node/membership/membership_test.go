@@ -6,6 +6,7 @@ import (
 
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/lastcopy"
+	"lockstep/router/node/monitor"
 	"lockstep/router/node/nodetest"
 	"lockstep/txlog"
 )
@@ -40,18 +41,20 @@ func TestDifferencesFromTheCatalogAreFound(t *testing.T) {
 	}
 }
 
-func TestRemovalKeepsAReachableMajority(t *testing.T) {
+func TestRemovalKeepsARunningMajority(t *testing.T) {
 	mem, _, members := threeVoters(t)
-	for id, want := range map[uint64]bool{1: false, 2: false, 3: true} {
-		if got := mem.majorityWithout(members, id); got != want {
-			t.Errorf("majority without replica %d: %v, want %v", id, got, want)
+	for _, mem.Monitor = range []Monitor{oneDown{down: 3}, oneDown{restarted: 3}, oneDown{stopped: 3}} {
+		for id, want := range map[uint64]bool{1: false, 2: false, 3: true} {
+			if got := mem.majorityWithout("bank", members, id); got != want {
+				t.Errorf("%+v: majority without replica %d: %v, want %v", mem.Monitor, id, got, want)
+			}
 		}
 	}
 }
 
 func TestAVoterThatDoesNotRunLeavesFirst(t *testing.T) {
 	mem, _, members := threeVoters(t)
-	for monitor, want := range map[oneDown]uint64{{}: 2, {down: 3}: 3, {restarted: 3}: 3, {restarted: 2}: 2} {
+	for monitor, want := range map[oneDown]uint64{{}: 2, {down: 3}: 3, {restarted: 3}: 3, {stopped: 3}: 3, {restarted: 2}: 2} {
 		mem.Monitor = monitor
 		if got := mem.firstToLeave("bank", members.Members[1:]); got.Replica != want {
 			t.Errorf("%+v: replica %d leaves first, want %d", monitor, got.Replica, want)
@@ -75,14 +78,14 @@ func TestAWitnessGoesToAFreeNodeAfterTheDelay(t *testing.T) {
 
 type oneDown struct {
 	Monitor
-	down, restarted txlog.NodeID
+	down, restarted, stopped txlog.NodeID
 }
 
-func (m oneDown) ReportedReplica(id txlog.NodeID, _ string) uint64 {
-	if id == m.restarted {
-		return 0
+func (m oneDown) PeerReport(id txlog.NodeID) (r monitor.NodeReport, answers bool) {
+	if id != m.restarted {
+		r.Groups = map[string]monitor.ReplicaReport{"bank": {Replica: uint64(id), Stopped: id == m.stopped}}
 	}
-	return uint64(id)
+	return r, id != m.down
 }
 
 func (m oneDown) Reachable(id txlog.NodeID) bool { return id != m.down }

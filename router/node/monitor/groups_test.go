@@ -48,3 +48,16 @@ func TestWhatAGroupTolerates(t *testing.T) {
 		}
 	}
 }
+
+// A replica without a vote may be promoted at any moment, so it must run until it is removed.
+func TestOnlyAPrimarysNewerMembersProveARemoval(t *testing.T) {
+	primary := ReplicaReport{Voters: []uint64{1}, NonVoters: []uint64{2}, VotersAt: 7}
+	for replica, want := range map[uint64]bool{1: false, 2: false, 3: true} {
+		if got := primary.lacks(replica, 7); got != want {
+			t.Errorf("replica %d is removed: %v, want %v", replica, got, want)
+		}
+	}
+	if follower := (ReplicaReport{}); primary.lacks(3, 8) || follower.lacks(3, 0) {
+		t.Error("older members, or none, prove a removal")
+	}
+}

@@ -92,6 +92,7 @@ type Replicas interface {
 	Get(name string) *replica.Replica
 	LastEvidence(group string) *datadir.Evidence
 	Serving(name string) *replica.Replica
+	Stopped(e *datadir.Evidence) bool
 	System() *replica.Replica
 	Witnesses() map[string]uint64
 }

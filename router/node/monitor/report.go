@@ -140,6 +140,8 @@ type ReplicaReport struct {
 	// a predecessor did.
 	Diverged *api.Divergence `json:"diverged,omitempty"`
 	Former   *api.Divergence `json:"former,omitempty"`
+	// Stopped is set once a diverged replica no longer takes part in the log.
+	Stopped bool `json:"stopped,omitempty"`
 	// Held lists the replicas that differ while no majority agrees and the group accepts no updates.
 	Held []uint64 `json:"held,omitempty"`
 	// Fault is the transaction at which the replica is stalled.
@@ -209,7 +211,7 @@ func (mon *Monitor) OwnReport() NodeReport {
 	}
 	slices.Sort(r.Holds) // replicas come in random order
 	for group, e := range mon.Replicas.AllRebuilding() {
-		r.Groups[group] = ReplicaReport{Replica: e.Replica, Diverged: mon.Replicas.Divergence(e)}
+		r.Groups[group] = mon.divergedReport(e)
 	}
 	r.count(mon.Self.ID)
 	return r
@@ -239,6 +241,11 @@ func (mon *Monitor) replicaReport(c *replica.Replica) ReplicaReport {
 	return report
 }
 
+// divergedReport builds the report of a replica that is being replaced.
+func (mon *Monitor) divergedReport(e *datadir.Evidence) ReplicaReport {
+	return ReplicaReport{Replica: e.Replica, Diverged: mon.Replicas.Divergence(e), Stopped: mon.Replicas.Stopped(e)}
+}
+
 // groupReport returns one group's part of ReportOf, without building the parts of all others. ok is
 // false if the node is silent or reports no such replica.
 func (mon *Monitor) groupReport(id txlog.NodeID, group string) (report ReplicaReport, ok bool) {
@@ -248,7 +255,7 @@ func (mon *Monitor) groupReport(id txlog.NodeID, group string) (report ReplicaRe
 		return report, heard && ok
 	}
 	if e := mon.Replicas.AllRebuilding()[group]; e != nil {
-		return ReplicaReport{Replica: e.Replica, Diverged: mon.Replicas.Divergence(e)}, true
+		return mon.divergedReport(e), true
 	}
 	if replicaID, ok := mon.Replicas.Witnesses()[group]; ok {
 		return ReplicaReport{Replica: replicaID, Witness: true}, true

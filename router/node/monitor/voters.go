@@ -140,9 +140,13 @@ func (mon *Monitor) ReportedRemoved(c *replica.Replica) bool {
 	_, knownAt := c.Log.KnownVoters()
 	return slices.ContainsFunc(mon.Catalog.Current().Replicas(c.Group), func(p catalog.Replica) bool {
 		r, ok := mon.groupReport(p.Node, c.Group)
-		return ok && r.Voters != nil && r.Incarnation == c.State.Position().Incarnation && r.VotersAt >= knownAt &&
-			!slices.Contains(slices.Concat(r.Voters, r.NonVoters), c.Log.Replica())
+		return ok && r.Incarnation == c.State.Position().Incarnation && r.lacks(c.Log.Replica(), knownAt)
 	})
+}
+
+// lacks reports whether this is a primary's report whose members, of at least this version, omit a replica.
+func (r *ReplicaReport) lacks(replica, version uint64) bool {
+	return r.Voters != nil && r.VotersAt >= version && !slices.Contains(r.Voters, replica) && !slices.Contains(r.NonVoters, replica)
 }
 
 // StandsBy reports whether a replica is a member without a vote, and has caught up. Only the primary

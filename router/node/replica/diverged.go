@@ -301,6 +301,14 @@ func (rs *Set) AllRebuilding() map[string]*datadir.Evidence {
 	return all
 }
 
+// Stopped reports whether a diverged replica no longer takes part in the log.
+func (rs *Set) Stopped(e *datadir.Evidence) bool {
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	r := rs.rebuilds[e.Group]
+	return r == nil || process.Closed(r.stopped)
+}
+
 // Diverged reports whether a replica on disk was found to differ from the majority.
 func (rs *Set) Diverged(r datadir.ReplicaID) bool {
 	rs.mu.Lock()

@@ -359,6 +359,9 @@ func (ver *Verifier) Trust(ctx context.Context, group, node string) (api.GroupSt
 	if held == nil {
 		return api.GroupStatus{}, &api.Problem{Code: "invalid", Group: group, Detail: "a majority of the group's copies agrees: there is nothing to choose"}
 	}
+	if p := checkVotes(cat, c, row); p != nil {
+		return api.GroupStatus{}, p
+	}
 	contents := entry.ContentsNone
 	if held.HasContent {
 		contents = entry.ContentsScrubbed
@@ -375,6 +378,21 @@ func (ver *Verifier) Trust(ctx context.Context, group, node string) (api.GroupSt
 	}
 	loglimit.Exempt(ver.Self.Log).Warn("an operator chose the copy to trust", "group", group, "source", node)
 	return ver.Monitor.GroupStatus(ver.Catalog.Current(), g), nil
+}
+
+// checkVotes refuses a node whose replica is not asked for its digests.
+func checkVotes(cat *catalog.Catalog, c *replica.Replica, node catalog.Node) *api.Problem {
+	voters, _ := c.Log.KnownVoters()
+	var names []string
+	for _, p := range cat.Replicas(c.Group) {
+		if slices.Contains(voters, p.ID) {
+			names = append(names, cat.NodeName(p.Node))
+		}
+	}
+	if slices.Contains(names, node.Name) {
+		return nil
+	}
+	return &api.Problem{Code: "invalid", Group: c.Group, Detail: fmt.Sprintf("node %s has no copy with a vote: choose %s", node.Name, api.JoinNames(names, "or"))}
 }
 
 // choose orders the verdict that a node's answer is right, unless another decision comes first.
