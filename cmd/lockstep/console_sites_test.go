@@ -25,7 +25,12 @@ func TestSlowTheConsoleShowsSitesAndStandbys(t *testing.T) {
 		t.Errorf("a standby that is away is shown as %q", got)
 	}
 
-	// A standby that moves is complete without a vote.
+	// A standby that moves is complete without a vote, also on a node that stays suspect.
+	v.evaluate("make the copies suspect", `const real = fetch;
+		window.fetch = async (url, ...rest) => {
+			const r = await real(url, ...rest);
+			return url.endsWith("/partitions") ? new Response((await r.text()).replaceAll('"available"', '"suspect"'), r) : r;
+		}`)
 	v.press("[data-do=move][data-node=n3]")
 	v.press("dialog button.main")
 	v.sees("dialog", "n4 has the copy, and n3 has none any more.")

@@ -54,7 +54,7 @@ func (c *checkpoints) judge(cmd []byte) {
 	k := c.lookup(v.Checkpoint)
 	if k == nil || k.outdated || c.closed {
 		c.mu.Unlock()
-		return // it came before this replica was opened, or before a hold ended: a later verdict will do
+		return // the checkpoint is too old, or from before this replica was opened or a hold ended: a later verdict will do
 	}
 	if k.digests.Revision != v.Revision || k.digests.Running != v.Running {
 		f := Finding{Kind: ByRunning, Own: k.digests, Verdict: &v, Equal: c.equal.Running}

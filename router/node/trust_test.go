@@ -41,8 +41,8 @@ func TestSlowNoMajorityRefusesWrites(t *testing.T) {
 	d.on.Store(false)
 	checks := total(nodes, "lockstep_checkpoints_total")
 	awaits(t, "more checks", func() bool { return total(nodes, "lockstep_checkpoints_total") > checks+2 })
-	if n := total(nodes, `lockstep_verdicts_total{group="bank",result="none"}`); n > 1 {
-		t.Errorf("%d verdicts say that no majority agrees; a later one could undo the choice", n)
+	if n := total(nodes, `lockstep_verdicts_total{group="bank",result="none"}`); n != 1 {
+		t.Errorf("%d verdicts say that no majority agrees, want one: a later one could undo the choice", n)
 	}
 	nodes[1].must("POST", "/v1/groups/bank/trust", `{"node": "n1"}`)
 	nodes[0].rebuilt("n2", "n3")

@@ -143,7 +143,7 @@ function place(group, free, title, go, words, replaces) {
     await call("POST", path("groups", group, "partitions") + "?wait=false", { body: { node: to, replaces } });
     return follow(tell, () => call("GET", path("groups", group, "partitions")), ({ partitions }) => {
       const copy = partitions.find(p => p.node === to), old = replaces && partitions.find(p => p.node === replaces);
-      const complete = copy?.votes || (copy?.role === "standby" && copy.status === "available");
+      const complete = copy?.votes || (copy?.role === "standby" && ["available", "suspect"].includes(copy.status));
       if (complete && !old) return `${to} has the copy` + (replaces ? `, and ${replaces} has none any more.` : copy.votes ? ", and votes." : ", as a standby.");
       const p = copy?.progress;
       return { says: complete ? `${to} has all data; the copy on ${replaces} is being removed` : `${to} is receiving the data`, done: p && p.revision / Math.max(1, p.of) };

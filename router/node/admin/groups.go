@@ -24,7 +24,7 @@ import (
 // majority must write it to disk.
 const maxReplicas = 16
 
-// CreateGroup creates a group and waits until it is available. It reports whether the group is new.
+// CreateGroup creates a group and waits until it takes updates. It reports whether the group is new.
 func (adm *Admin) CreateGroup(ctx context.Context, spec api.GroupSpec) (api.GroupStatus, bool, error) {
 
 	// Another node may have just created the group.

@@ -140,7 +140,7 @@ type ReplicaReport struct {
 	// a predecessor did.
 	Diverged *api.Divergence `json:"diverged,omitempty"`
 	Former   *api.Divergence `json:"former,omitempty"`
-	// Stopped is set once a diverged replica no longer takes part in the log.
+	// Stopped is set if a diverged replica no longer votes. Older versions don't report it.
 	Stopped bool `json:"stopped,omitempty"`
 	// Held lists the replicas that differ while no majority agrees and the group accepts no updates.
 	Held []uint64 `json:"held,omitempty"`

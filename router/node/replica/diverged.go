@@ -301,12 +301,13 @@ func (rs *Set) AllRebuilding() map[string]*datadir.Evidence {
 	return all
 }
 
-// Stopped reports whether a diverged replica no longer takes part in the log.
+// Stopped reports whether a diverged replica has left the log or is about to. Only the loser of an
+// operator's choice stays until it is removed.
 func (rs *Set) Stopped(e *datadir.Evidence) bool {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
 	r := rs.rebuilds[e.Group]
-	return r == nil || process.Closed(r.stopped)
+	return !e.Chosen || r == nil || process.Closed(r.stopped)
 }
 
 // Diverged reports whether a replica on disk was found to differ from the majority.

@@ -282,3 +282,17 @@ func TestRebuildResumesAfterARestart(t *testing.T) {
 		t.Error("its successor was rejected")
 	}
 }
+
+// Only the loser of an operator's choice keeps voting, so no change of members may count on another.
+func TestADivergedReplicaVotesOnlyAfterAChoice(t *testing.T) {
+	for _, chosen := range []bool{false, true} {
+		e := &datadir.Evidence{Group: "bank"}
+		e.Chosen = chosen
+		r := &rebuild{evidence: e, stopped: make(chan struct{})}
+		rs := &Set{rebuilds: map[string]*rebuild{"bank": r}}
+		before := rs.Stopped(e)
+		if close(r.stopped); before == chosen || !rs.Stopped(e) {
+			t.Errorf("chosen %v: it counts as stopped while it runs: %v, and afterwards: %v", chosen, before, rs.Stopped(e))
+		}
+	}
+}

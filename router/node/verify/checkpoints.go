@@ -129,7 +129,8 @@ func (ver *Verifier) checkDue(c *replica.Replica, g *schedule) (entry.Contents, 
 }
 
 // lastScrub returns when the contents were last compared. A slow replica may have missed the comparison
-// for an operator's choice, so that counts only until the losers are rebuilt and can vote on another.
+// for an operator's choice, so that counts only until the losers are rebuilt and can vote on another,
+// or until scrubRetry has passed.
 func lastScrub(v *entry.Verdict, voters []uint64, wanted []catalog.Replica) time.Time {
 	recent := time.Since(time.UnixMilli(v.TimeMillis)) < scrubRetry // a loser that restarted may never learn that it lost
 	loser := func(id uint64) bool { return recent && slices.Contains(v.Differed, id) }
