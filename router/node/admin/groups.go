@@ -150,7 +150,10 @@ func (adm *Admin) waitForGroup(ctx context.Context, name string) (api.GroupStatu
 			}
 			s := adm.Monitor.GroupStatus(cat, g)
 			if s.Primary != "" && !slices.ContainsFunc(s.Partitions, func(p api.PartitionStatus) bool { return !monitor.Works(p) && p.Kind != api.KindStandby }) {
-				return s, nil
+				return confirmed(ctx, adm.Self, func() (api.GroupStatus, bool) {
+					s := adm.Monitor.GroupStatus(cat, g)
+					return s, !slices.ContainsFunc(s.Partitions, func(p api.PartitionStatus) bool { return p.Status == "suspect" && p.Kind != api.KindStandby })
+				}), nil
 			}
 		}
 		select {

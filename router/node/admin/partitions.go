@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"lockstep/engine"
 	"lockstep/router/api"
@@ -14,6 +15,9 @@ import (
 	"lockstep/router/node/process"
 	"lockstep/txlog"
 )
+
+// confirmWait limits the wait for a suspect node after a change is complete.
+const confirmWait = 2 * time.Second
 
 // AddPartition adds a replica of a group to a node. It reports whether the replica is new.
 func (adm *Admin) AddPartition(ctx context.Context, group string, spec api.PartitionSpec, wait bool) (api.PartitionStatus, bool, error) {
@@ -135,7 +139,16 @@ func (adm *Admin) awaitPartition(ctx context.Context, group string, spec api.Par
 		}
 		return s, &api.Problem{Code: "outcome_unknown", Group: group, Detail: detail + "; the change continues: repeat the request to wait for it"}
 	}
-	return s, nil
+	return confirmed(ctx, adm.Self, func() (api.PartitionStatus, bool) { s, _ := status(); return s, s.Status != "suspect" }), nil
+}
+
+// confirmed returns the status after a complete change. A node that is new to a group is suspect for a
+// few heartbeats, which is worth waiting for. One whose heartbeats are often late may stay so.
+func confirmed[T any](ctx context.Context, self *process.Process, status func() (s T, noSuspect bool)) T {
+	ctx, cancel := context.WithTimeout(ctx, confirmWait)
+	defer cancel()
+	s, _ := process.Await(ctx, self, status)
+	return s
 }
 
 func checkAdd(c *plan.Cluster, group string, spec api.PartitionSpec) (r *plan.Refusal) {
