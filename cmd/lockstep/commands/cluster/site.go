@@ -312,7 +312,9 @@ func failoverTable(w io.Writer, p *api.FailoverPlan) error {
 		}
 		kept := fmt.Sprint(g.Revision)
 		if g.Unapplied > 0 {
-			kept += " or later"
+			if kept += " or later"; lost != "" {
+				lost = "perhaps " + lost // the unapplied entries may have these revisions
+			}
 		}
 		t.Add(g.Group, g.Node, kept, at, lost)
 	}

@@ -10,8 +10,8 @@ import (
 
 func TestAPlanSaysThatItKeepsUnappliedEntries(t *testing.T) {
 	var out strings.Builder
-	err := failoverTable(&out, &api.FailoverPlan{Groups: []api.KeptGroup{{Group: "bank", Revision: 7, Unapplied: 2}}})
-	if err != nil || !strings.Contains(out.String(), "7 or later") {
+	err := failoverTable(&out, &api.FailoverPlan{Groups: []api.KeptGroup{{Group: "bank", Revision: 7, Unapplied: 2, Heard: 8}}})
+	if err != nil || !strings.Contains(out.String(), "7 or later") || !strings.Contains(out.String(), "perhaps up to 8") {
 		t.Errorf("%v:\n%s", err, &out)
 	}
 }
