@@ -17,6 +17,8 @@ type Judged struct {
 	// only a digest of the whole contents showed the difference, only such a digest can
 	// resolve it.
 	Held *entry.Verdict
+	// Chosen is set by an operator's verdict. Opening forgets it once later verdicts have replaced that.
+	Chosen bool
 }
 
 // The keys of the stored verdicts. They are part of the format on disk.
@@ -35,7 +37,7 @@ func (m *Machine) applyVerdict(cmd []byte) error {
 		return err
 	}
 	m.acknowledge(v.Origin)
-	m.judged.Last = &v
+	m.judged.Last, m.judged.Chosen = &v, m.judged.Chosen || v.Chosen
 	m.batch.Set(verdictKey(asLast), cmd)
 	switch held := m.judged.Held; {
 	case v.Held():
@@ -72,7 +74,7 @@ func (j *Judged) load(from keyspace.Reader) error {
 		if err != nil {
 			return fmt.Errorf("%w: a verdict: %w", keyspace.ErrCorrupt, err)
 		}
-		*k.to = &v
+		*k.to, j.Chosen = &v, j.Chosen || v.Chosen
 	}
 	return nil
 }

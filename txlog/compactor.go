@@ -1,6 +1,8 @@
 package txlog
 
 import (
+	"context"
+	"fmt"
 	"io"
 	"slices"
 	"sync"
@@ -169,6 +171,28 @@ func (k *compactor) compact(index uint64) bool {
 	case <-k.done:
 		return true
 	}
+}
+
+// DropStart drops the log's first entry. As a leader, this replica then sends its state to every new
+// one, which would otherwise build its own from the entries.
+func (g *Group) DropStart(ctx context.Context) error {
+	for !g.StartDropped() {
+		g.compactor.compact(1) // the entry goes a moment after the snapshot is recorded
+		if !g.pause(ctx, nil, g.host.election()) {
+			return fmt.Errorf("shorten the log of group %d: %w", g.id, ended(ctx))
+		}
+	}
+	return nil
+}
+
+// StartDropped reports whether Raft no longer sends the first entry. ReadLog may still find it on disk.
+func (g *Group) StartDropped() bool {
+	log, err := g.host.nh.GetLogReader(g.id)
+	if err != nil {
+		return false // the group has stopped
+	}
+	first, _ := log.GetRange()
+	return first > 1
 }
 
 func (k *compactor) close() { k.once.Do(func() { close(k.done) }) }

@@ -158,13 +158,17 @@ func (f *Finding) String() string {
 	if f.Equal > 0 {
 		since = fmt.Sprintf("at revision %d they were equal", f.Equal)
 	}
+	right := fmt.Sprintf("%d others agree on", len(f.Verdict.Agreed))
+	if f.Verdict.Chosen {
+		right = "the chosen copy has"
+	}
 	switch {
 	case f.Kind == ByFault:
 		return fmt.Sprintf("it can't execute the transaction of revision %d, which %d others have executed; %s", f.Verdict.Revision, len(f.Verdict.Agreed), since)
 	case f.Unreadable != nil:
-		return fmt.Sprintf("its content can't be read (%v), which %d others agree on at revision %d; %s", f.Unreadable, len(f.Verdict.Agreed), f.Verdict.Revision, since)
+		return fmt.Sprintf("its content can't be read (%v), which %s at revision %d; %s", f.Unreadable, right, f.Verdict.Revision, since)
 	case f.Kind == ByContent:
-		return fmt.Sprintf("its content at revision %d is not what %d others agree on; %s", f.Verdict.Revision, len(f.Verdict.Agreed), since)
+		return fmt.Sprintf("its content at revision %d is not what %s; %s", f.Verdict.Revision, right, since)
 	}
-	return fmt.Sprintf("what it wrote up to revision %d is not what %d others agree on; %s", f.Verdict.Revision, len(f.Verdict.Agreed), since)
+	return fmt.Sprintf("what it wrote up to revision %d is not what %s; %s", f.Verdict.Revision, right, since)
 }

@@ -300,3 +300,6 @@ func SetClock(c *config.Config, wall func() time.Time) { c.Overrides.Wall = wall
 func (n *Node) AnswerAboutTasks(ctx context.Context, q remote.Question) (any, error) {
 	return n.workload.Answer(ctx, q)
 }
+
+// SendsState reports whether the node's replica, as a primary, would send a new one its state.
+func (n *Node) SendsState(group string) bool { return n.replicas.Get(group).Log.StartDropped() }

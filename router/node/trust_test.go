@@ -22,9 +22,7 @@ func TestSlowNoMajorityRefusesWrites(t *testing.T) {
 	var d divider
 	nodes := checked(t, func(name string, cfg *node.Config) {
 		cfg.ScrubEvery = 0
-		if name != "n1" {
-			node.Plant(cfg, "bank", d.change(name[1]))
-		}
+		node.Plant(cfg, "bank", d.change(name[1])) // so the log leads to none of the replicas
 	})
 	d.on.Store(true)
 	nodes[0].must("POST", "/v1/groups/bank/transactions", drawing)
@@ -44,9 +42,50 @@ func TestSlowNoMajorityRefusesWrites(t *testing.T) {
 	if n := total(nodes, `lockstep_verdicts_total{group="bank",result="none"}`); n != 1 {
 		t.Errorf("%d verdicts say that no majority agrees, want one: a later one could undo the choice", n)
 	}
-	nodes[1].must("POST", "/v1/groups/bank/trust", `{"node": "n1"}`)
+	if text := nodes[1].must("POST", "/v1/groups/bank/trust", `{"node": "n1"}`); strings.Contains(text, `"held"`) {
+		t.Errorf("the choice is answered with %s", text)
+	}
 	nodes[0].rebuilt("n2", "n3")
 	nodes[2].must("POST", "/v1/groups/bank/transactions", drawing)
+}
+
+// The log and the last backup lead to the rows from before the change, which the operator has rejected.
+func TestSlowTrustSpreadsDataThatTheLogLacks(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	nodes := checked(t, func(_ string, cfg *node.Config) { cfg.BackupDir, cfg.BackupWhole = dir, time.Hour })
+	n1 := nodes[0]
+	fullBackup := func() bool {
+		return strings.Contains(string(n1.run("/v1/tasks/backup/run?group=bank", 200).Result), `"file"`)
+	}
+	n1.must("POST", transactions, `{"procedure": "open", "params": {"id": "a", "owner": "Alice", "balance": 1}}`)
+	if !fullBackup() {
+		t.Fatal("the first backup has only the log")
+	}
+	folders := map[*member]string{}
+	for _, m := range nodes {
+		m.hasAccount("a")
+		folders[m] = m.CopyFolder("bank")
+	}
+	each(nodes, (*member).stop)
+	for m, folder := range folders {
+		alter(t, folder, "Alice", "Ann"+m.cfg.Name)
+	}
+	each(nodes, (*member).start)
+	each(nodes, (*member).knowsOfHold)
+
+	n1.must("POST", "/v1/groups/bank/trust?timeout=2m", `{"node": "n2"}`)
+	if d := n1.rebuilt("n1", "n3"); !strings.Contains(d.Reason, "not what the chosen copy has") {
+		t.Errorf("n1 was rebuilt because %s", d.Reason)
+	}
+	for _, m := range nodes {
+		if row := m.must("GET", "/v1/groups/bank/tables/accounts/rows?key=a", ""); !strings.Contains(row, "Annn2") {
+			t.Errorf("at %s the row is %s", m.cfg.Name, row)
+		}
+	}
+	if !fullBackup() {
+		t.Error("the next backup builds on rejected data")
+	}
 }
 
 // total adds up the counters of all nodes whose lines start with prefix.
@@ -214,6 +253,7 @@ func TestSlowTrustRebuildsTheStandbysThatDiffer(t *testing.T) {
 	if g := n1.group(); partitionOf(g, "n4").Divergence != nil || partitionOf(g, "n5").Divergence == nil {
 		t.Errorf("the copies are %+v, want n5 rebuilt and n4 kept", g.Partitions)
 	}
+	awaits(t, "n4 would send new copies its state too", func() bool { return west[0].SendsState("bank") })
 	n1.settle("POST", "/v1/sites/west/switch", "")
 	n1.openAccount("a")
 }

@@ -42,7 +42,7 @@ type backupResult struct {
 }
 
 // Run backs up this node's replica. It finishes any interrupted upload and writes the log since
-// the last run. It adds a full backup if that log is missing or the last full backup is too old.
+// the last run. It adds a full backup if that log is missing, or the last full backup is too old or in doubt.
 func (bk *Manager) Run(ctx context.Context, run jobs.Run, progress func(string)) (any, error) {
 	if bk.backups == nil {
 		return nil, bk.NotConfiguredError()
@@ -85,7 +85,7 @@ func (bk *Manager) Run(ctx context.Context, run jobs.Run, progress func(string))
 	}
 	whole := slices.IndexFunc(list, func(b backups.Backup) bool { return !b.Log })
 	fresh := whole >= 0 && (time.Since(list[whole].Time) < bk.Self.Config.BackupWhole || sent && last.File == list[whole].Name)
-	if out.Log == "" || !fresh {
+	if out.Log == "" || !fresh || bk.divergedSince(g, list[whole].Time) {
 		if err := bk.backupFull(ctx, c, run, &out, progress); err != nil {
 			return nil, err
 		}
@@ -93,6 +93,14 @@ func (bk *Manager) Run(ctx context.Context, run jobs.Run, progress func(string))
 	own.add(&out)
 	err = bk.pruneBackups(ctx, g, own, &out)
 	return out, err
+}
+
+// divergedSince reports whether a replica was found to differ after a full backup began. That backup may
+// have its data, or lack what an operator has chosen.
+func (bk *Manager) divergedSince(g catalog.Group, began time.Time) bool {
+	return slices.ContainsFunc(bk.Monitor.GroupStatus(bk.Catalog.Current(), g).Partitions, func(p api.PartitionStatus) bool {
+		return p.Divergence != nil && p.Divergence.Found.After(began)
+	})
 }
 
 // pruneBackups removes the group's expired backups.

@@ -257,6 +257,9 @@ func (mem *Membership) addMissing(ctx context.Context, c *replica.Replica, repli
 
 // addMember adds a replica as a witness or a non-voting member.
 func (mem *Membership) addMember(ctx context.Context, c *replica.Replica, p catalog.Replica) error {
+	if err := c.PreventReplay(ctx); err != nil {
+		return err
+	}
 	return mem.alter(ctx, c, func() error {
 		if p.Kind == catalog.KindWitness {
 			return c.Log.AddWitness(ctx, p.ID, p.Node)

@@ -150,6 +150,29 @@ func (rs *Set) awaitRemoval(c *Replica, e *datadir.Evidence) {
 	}
 }
 
+// PreventReplay makes new replicas get this one's state if an operator has chosen that. Replaying the log
+// may lead to other data, and they would then be rebuilt for ever, or outvote the chosen replica.
+func (c *Replica) PreventReplay(ctx context.Context) error {
+	if !c.State.Judged().Chosen {
+		return nil
+	}
+	return c.Log.DropStart(ctx)
+}
+
+// FollowChoice runs PreventReplay once, in the background. Any replica may become the primary later, when
+// it has forgotten the choice.
+func (c *Replica) FollowChoice() {
+	if !c.State.Judged().Chosen || c.followsChoice.Swap(true) {
+		return
+	}
+	self := c.set.Self
+	self.Go(func() {
+		if err := c.PreventReplay(self.Ctx); err != nil && self.Ctx.Err() == nil && !errors.Is(err, txlog.ErrClosed) {
+			self.Log.Warn("the log can't be shortened after an operator's choice, so a new copy may differ again", "group", c.Group, "error", err)
+		}
+	})
+}
+
 // loadEvidence finds the replicas that must not be opened after a restart.
 func (rs *Set) loadEvidence() error {
 	all, err := rs.Dir.Evidence()

@@ -37,6 +37,8 @@ type Replica struct {
 	disksFull atomic.Bool
 	locals    sync.Map // see Local
 
+	followsChoice atomic.Bool // see FollowChoice
+
 	// Caches.
 	schema  atomic.Pointer[schemaCatalog]
 	rules   atomic.Pointer[Rules]

@@ -358,7 +358,7 @@ func (ver *Verifier) Trust(ctx context.Context, group, node string) (api.GroupSt
 	}
 	held := c.State.Judged().Held
 	if held == nil {
-		return api.GroupStatus{}, &api.Problem{Code: "invalid", Group: group, Detail: "a majority of the group's copies agrees: there is nothing to choose"}
+		return api.GroupStatus{}, &api.Problem{Code: "invalid", Group: group, Detail: "a majority of the group's copies agrees, or an operator has chosen already: there is nothing to choose"}
 	}
 	if p := checkVotes(cat, c, row); p != nil {
 		return api.GroupStatus{}, p
@@ -378,7 +378,13 @@ func (ver *Verifier) Trust(ctx context.Context, group, node string) (api.GroupSt
 		return api.GroupStatus{}, err
 	}
 	loglimit.Exempt(ver.Self.Log).Warn("an operator chose the copy to trust", "group", group, "source", node)
-	return ver.Monitor.GroupStatus(ver.Catalog.Current(), g), nil
+	ctx, cancel := context.WithTimeout(ctx, timing.StaleAfter)
+	defer cancel()
+	s, _ := process.Await(ctx, ver.Self, func() (api.GroupStatus, bool) { // only the others' reports are outdated
+		s := ver.Monitor.GroupStatus(ver.Catalog.Current(), g)
+		return s, s.Held == ""
+	})
+	return s, nil
 }
 
 // checkVotes refuses a node whose replica is not asked for its digests.

@@ -227,6 +227,7 @@ NODE. Their old data is kept in the folder "checks" in each node's data folder.`
 		Do: func(ctx context.Context, cl *client.Client, args []string) (json.RawMessage, error) {
 			return cl.Trust(ctx, args[0], args[1])
 		},
+		Table: oneGroup,
 	})
 }
 
