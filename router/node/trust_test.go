@@ -55,7 +55,9 @@ func TestSlowTrustSpreadsDataThatTheLogLacks(t *testing.T) {
 	dir := t.TempDir()
 	nodes := checked(t, func(_ string, cfg *node.Config) { cfg.BackupDir, cfg.BackupWhole = dir, time.Hour })
 	n1 := nodes[0]
+	n1.must("PUT", "/v1/policies/second", `{"policy": "second", "task": "backup", "require": ["node.name == 'n2'"]}`) // its log stays
 	fullBackup := func() bool {
+		awaits(t, "n2 makes the backups", func() bool { return n1.task("/v1/tasks/backup?group=bank").Holder == "n2" })
 		return strings.Contains(string(n1.run("/v1/tasks/backup/run?group=bank", 200).Result), `"file"`)
 	}
 	n1.must("POST", transactions, `{"procedure": "open", "params": {"id": "a", "owner": "Alice", "balance": 1}}`)
