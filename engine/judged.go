@@ -17,8 +17,13 @@ type Judged struct {
 	// only a digest of the whole contents showed the difference, only such a digest can
 	// resolve it.
 	Held *entry.Verdict
-	// Chosen is set by an operator's verdict. Opening forgets it once later verdicts have replaced that.
-	Chosen bool
+	// Decided is set by a verdict that decides between replicas. Opening forgets it once later
+	// verdicts have replaced that.
+	Decided bool
+}
+
+func (j *Judged) note(v *entry.Verdict) {
+	j.Decided = j.Decided || v.Chosen || !v.Held() && len(v.Differed) > 0
 }
 
 // The keys of the stored verdicts. They are part of the format on disk.
@@ -37,7 +42,8 @@ func (m *Machine) applyVerdict(cmd []byte) error {
 		return err
 	}
 	m.acknowledge(v.Origin)
-	m.judged.Last, m.judged.Chosen = &v, m.judged.Chosen || v.Chosen
+	m.judged.Last = &v
+	m.judged.note(&v)
 	m.batch.Set(verdictKey(asLast), cmd)
 	switch held := m.judged.Held; {
 	case v.Held():
@@ -74,7 +80,8 @@ func (j *Judged) load(from keyspace.Reader) error {
 		if err != nil {
 			return fmt.Errorf("%w: a verdict: %w", keyspace.ErrCorrupt, err)
 		}
-		*k.to, j.Chosen = &v, j.Chosen || v.Chosen
+		*k.to = &v
+		j.note(&v)
 	}
 	return nil
 }

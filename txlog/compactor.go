@@ -142,7 +142,7 @@ func (k *compactor) run() {
 		case <-k.want:
 		}
 		for range compactionTries {
-			if k.compact(k.cut(time.Now())) {
+			if k.compact(context.Background(), k.cut(time.Now())) {
 				break
 			}
 			select {
@@ -156,7 +156,7 @@ func (k *compactor) run() {
 
 // compact syncs the state machine and drops the log up to an index. It returns false if the library
 // can't do it now, for example while it sends the state.
-func (k *compactor) compact(index uint64) bool {
+func (k *compactor) compact(ctx context.Context, index uint64) bool {
 	g := k.group
 	request, err := g.host.nh.RequestSnapshot(g.id,
 		dragonboat.SnapshotOption{OverrideCompactionOverhead: true, CompactionIndex: index}, compactionWait)
@@ -168,6 +168,8 @@ func (k *compactor) compact(index uint64) bool {
 	case result := <-request.ResultC():
 		request.Release()
 		return result.Completed()
+	case <-ctx.Done():
+		return false
 	case <-k.done:
 		return true
 	}
@@ -177,7 +179,7 @@ func (k *compactor) compact(index uint64) bool {
 // one, which would otherwise build its own from the entries.
 func (g *Group) DropStart(ctx context.Context) error {
 	for !g.StartDropped() {
-		g.compactor.compact(1) // the entry goes a moment after the snapshot is recorded
+		g.compactor.compact(ctx, 1) // the entry goes a moment after the snapshot is recorded
 		if !g.pause(ctx, nil, g.host.election()) {
 			return fmt.Errorf("shorten the log of group %d: %w", g.id, ended(ctx))
 		}

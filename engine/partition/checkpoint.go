@@ -47,6 +47,7 @@ type checkpoints struct {
 	mu       sync.Mutex
 	met      *sync.Cond    // a checkpoint was reached, or the replica closed
 	recent   []*checkpoint // all, oldest first
+	decided  uint64        // the one whose verdict last ended a hold
 	contents []*checkpoint // those with content digests, oldest first
 	equal    Compared
 	closed   bool

@@ -62,6 +62,9 @@ type Config struct {
 	// entries that a restarted replica would have to apply.
 	Compared func(Compared)
 	Diverged func(Finding)
+	// Voter returns the id that verdicts have for this replica, and whether it may become the
+	// primary; nil: it may not. It must not wait for the log.
+	Voter func() (id uint64, votes bool)
 	// Fatal is called once, with the reason why the replica can't continue.
 	Fatal func(error)
 	Log   *slog.Logger

@@ -3,6 +3,7 @@ package partition
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"lockstep/engine"
 	"lockstep/engine/entry"
@@ -33,6 +34,8 @@ type Finding struct {
 	Equal uint64
 	// Unreadable is the error of reading the contents, if any.
 	Unreadable error
+	// Missed means that the replica couldn't be compared with an operator's choice. Own is then unknown.
+	Missed bool
 }
 
 // Compared has the last revisions at which the replica's running digest and content
@@ -54,6 +57,7 @@ func (c *checkpoints) judge(cmd []byte) {
 	k := c.lookup(v.Checkpoint)
 	if k == nil || k.outdated || c.closed {
 		c.mu.Unlock()
+		c.missed(&v)
 		return // the checkpoint is too old, or from before this replica was opened or a hold ended: a later verdict will do
 	}
 	if k.digests.Revision != v.Revision || k.digests.Running != v.Running {
@@ -82,6 +86,27 @@ func (c *checkpoints) judge(cmd []byte) {
 	if compare {
 		c.compareContent(k, &v)
 	}
+	if v.HasContent && (!compare || k.err != nil) {
+		c.missed(&v)
+	}
+}
+
+// missed handles a verdict that this replica can't compare itself with now. After an operator's choice, a voter
+// can't wait for another: as the primary it would spread its data, and those replicas would outvote the chosen one.
+func (c *checkpoints) missed(v *entry.Verdict) {
+	c.mu.Lock()
+	choice := v.Chosen && c.decided == v.Checkpoint && !c.closed
+	c.mu.Unlock()
+	if !choice || c.p.cfg.Voter == nil {
+		return
+	}
+	if id, votes := c.p.cfg.Voter(); votes && !slices.Contains(v.Agreed, id) {
+		f := Finding{Kind: ByRunning, Verdict: v, Missed: true}
+		if v.HasContent {
+			f.Kind = ByContent
+		}
+		c.p.diverge(f)
+	}
 }
 
 // outdateOthers is called when the verdict on a checkpoint ends a hold. Verdicts on the other checkpoints
@@ -89,6 +114,7 @@ func (c *checkpoints) judge(cmd []byte) {
 func (c *checkpoints) outdateOthers(decided uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.decided = decided
 	for _, k := range c.recent {
 		k.outdated = k.outdated || k.id != decided
 	}
@@ -163,6 +189,8 @@ func (f *Finding) String() string {
 		right = "the chosen copy has"
 	}
 	switch {
+	case f.Missed:
+		return fmt.Sprintf("it was not compared with the copy that an operator chose at revision %d", f.Verdict.Revision)
 	case f.Kind == ByFault:
 		return fmt.Sprintf("it can't execute the transaction of revision %d, which %d others have executed; %s", f.Verdict.Revision, len(f.Verdict.Agreed), since)
 	case f.Unreadable != nil:

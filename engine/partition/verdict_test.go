@@ -275,3 +275,22 @@ func TestScrubIsNotForgotten(t *testing.T) {
 		t.Errorf("%d checkpoints are remembered: %v", len(j.checkpoints.recent), err)
 	}
 }
+
+func TestOnlyAVoterThatMissesAChoiceLoses(t *testing.T) {
+	for _, c := range []struct {
+		id                  uint64
+		votes, chosen, lost bool
+	}{{3, true, true, true}, {1, true, true, false}, {3, false, true, false}, {3, true, false, false}} {
+		for _, checkpoint := range []uint64{1, 2} { // unknown, and known without the content
+			j := newJudged(t, entry.ContentsScrubbed)
+			j.cfg.Voter = func() (uint64, bool) { return c.id, c.votes }
+			j.verdict(func(v *entry.Verdict) { v.Agreed, v.Differed = nil, []uint64{1, 2} })
+			j.log(entry.Encode(&entry.Checkpoint{ID: 2}))
+			j.verdict(func(v *entry.Verdict) { v.Checkpoint, v.Chosen = checkpoint, c.chosen })
+			if lost := len(j.findings) > 0 && (<-j.findings).Missed; lost != c.lost {
+				t.Errorf("%+v, checkpoint %d: it has lost: %v", c, checkpoint, lost)
+			}
+			j.close()
+		}
+	}
+}

@@ -303,3 +303,10 @@ func (n *Node) AnswerAboutTasks(ctx context.Context, q remote.Question) (any, er
 
 // SendsState reports whether the node's replica, as a primary, would send a new one its state.
 func (n *Node) SendsState(group string) bool { return n.replicas.Get(group).Log.StartDropped() }
+
+// LeadsLog reports whether the node leads a group's log, even with a replica that has diverged.
+func (n *Node) LeadsLog(group string) bool {
+	g, _ := n.catalog.Current().Group(group)
+	log, ok := n.replicas.Logs().Group(g.Shard)
+	return ok && log.IsLeader()
+}

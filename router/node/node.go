@@ -149,7 +149,7 @@ func (n *Node) leadGroups() {
 		}
 		for _, r := range n.replicas.All() {
 			n.membership.Retire(r)
-			r.FollowChoice()
+			r.PreventReplay()
 			if r.Group != catalog.SystemGroup && r.Log.IsLeader() {
 				n.verifier.CheckIfDue(r)
 				n.membership.Reconcile(r)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"time"
 
 	"lockstep/engine/recording"
 	"lockstep/router/api"
@@ -12,7 +13,7 @@ import (
 )
 
 // Fork creates a group from another group's current or past state. A past state comes from the log
-// if that is complete, and otherwise from this node's backups.
+// if that is complete and leads to it, and otherwise from this node's backups.
 func (bk *Manager) Fork(ctx context.Context, spec api.RestoreSpec, group string) (api.Restored, error) {
 	if _, err := bk.mayRestore(ctx, &spec); err != nil {
 		return api.Restored{}, err
@@ -32,7 +33,16 @@ func (bk *Manager) Fork(ctx context.Context, spec api.RestoreSpec, group string)
 		return api.Restored{}, err
 	}
 	defer rec.Close()
-	return bk.restoreFrom(ctx, spec, func(w io.Writer) error { return rec.Write(ctx, w) })
+	done, err := bk.restoreFrom(ctx, spec, func(w io.Writer) error { return rec.Write(ctx, w) })
+	g, _ := bk.Catalog.Current().Group(group)
+	if from == "now" || !errors.As(err, &p) || p.Code != "invalid" || !bk.divergedSince(g, time.Time{}) {
+		return done, err
+	}
+	if done, err = bk.forkBackup(ctx, spec, group); err == nil {
+		return done, nil
+	}
+	p.Detail += "; the group's copies have differed, so its log may not lead to its data: make a backup, and fork that point or a later one"
+	return done, p
 }
 
 // restoreFrom restores the recording that write produces.

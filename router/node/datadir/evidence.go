@@ -72,7 +72,7 @@ func NewEvidence(group, node string, shard, replica uint64, f *partition.Finding
 		Group: group, Node: node, Shard: shard, Replica: replica, Found: time.Now().UTC(),
 		Kind: f.Kind, Reason: f.String(), EqualRevision: f.Equal, Revision: v.Revision,
 		Checkpoint: fmt.Sprintf("%016x", v.Checkpoint),
-		Own:        pair(f.Own.Running, f.Own.Content, f.Kind == partition.ByContent && f.Unreadable == nil),
+		Own:        pair(f.Own.Running, f.Own.Content, f.Kind == partition.ByContent && f.Unreadable == nil && !f.Missed),
 		Majority:   pair(v.Running, v.Content, v.HasContent),
 		Agreed:     v.Agreed, Chosen: v.Chosen,
 	}

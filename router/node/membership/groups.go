@@ -257,8 +257,10 @@ func (mem *Membership) addMissing(ctx context.Context, c *replica.Replica, repli
 
 // addMember adds a replica as a witness or a non-voting member.
 func (mem *Membership) addMember(ctx context.Context, c *replica.Replica, p catalog.Replica) error {
-	if err := c.PreventReplay(ctx); err != nil {
-		return err
+	if c.State.Judged().Decided || mem.hasDiverged(p) { // see Replica.PreventReplay
+		if err := c.Log.DropStart(ctx); err != nil {
+			return err
+		}
 	}
 	return mem.alter(ctx, c, func() error {
 		if p.Kind == catalog.KindWitness {
@@ -266,6 +268,15 @@ func (mem *Membership) addMember(ctx context.Context, c *replica.Replica, p cata
 		}
 		return c.Log.AddNonVoting(ctx, p.ID, p.Node)
 	})
+}
+
+// hasDiverged reports whether a replica replaces one that differed. A verdict names only voters that answered.
+func (mem *Membership) hasDiverged(p catalog.Replica) bool {
+	if mem.Monitor.Reachable(p.Node) {
+		mem.Monitor.AskStatus(p.Node) // its last heartbeat may be older than the finding
+	}
+	r, _ := mem.Monitor.PeerReport(p.Node)
+	return r.Groups[p.Group].Diverged != nil || r.Groups[p.Group].Former != nil
 }
 
 // promote gives a vote to members that have reached a recent revision of the primary, and serve. A

@@ -138,6 +138,9 @@ func (rs *Set) awaitRemoval(c *Replica, e *datadir.Evidence) {
 	defer tick.Stop()
 	for ctx.Err() == nil && !rs.Hooks.ReportedRemoved(c) {
 		asking, cancel := context.WithTimeout(ctx, timing.AskWait)
+		if c.Log.IsLeader() { // the losers may elect one of themselves, and it would change no members
+			_ = rs.handOverTo(asking, c, e.Agreed) // the next round tries again
+		}
 		members, err := c.Log.Members(asking)
 		cancel()
 		if _, in := members.Find(e.Replica); (err == nil && !in || errors.Is(err, txlog.ErrClosed)) && !rs.Self.Halted("learn of removal") {
@@ -150,25 +153,19 @@ func (rs *Set) awaitRemoval(c *Replica, e *datadir.Evidence) {
 	}
 }
 
-// PreventReplay makes new replicas get this one's state if an operator has chosen that. Replaying the log
-// may lead to other data, and they would then be rebuilt for ever, or outvote the chosen replica.
-func (c *Replica) PreventReplay(ctx context.Context) error {
-	if !c.State.Judged().Chosen {
-		return nil
-	}
-	return c.Log.DropStart(ctx)
-}
-
-// FollowChoice runs PreventReplay once, in the background. Any replica may become the primary later, when
-// it has forgotten the choice.
-func (c *Replica) FollowChoice() {
-	if !c.State.Judged().Chosen || c.followsChoice.Swap(true) {
+// PreventReplay makes new replicas get this one's state, once replicas have differed. The log may lead to
+// other data than that of the winners. New replicas would then be rebuilt for ever, or outvote them.
+//
+// It works in the background and on all replicas, because any may be the primary when it has forgotten
+// the verdict. A primary that adds a member doesn't rely on it.
+func (c *Replica) PreventReplay() {
+	self := c.set.Self
+	if !c.State.Judged().Decided || self.Halted("prevent replay") || c.preventsReplay.Swap(true) {
 		return
 	}
-	self := c.set.Self
 	self.Go(func() {
-		if err := c.PreventReplay(self.Ctx); err != nil && self.Ctx.Err() == nil && !errors.Is(err, txlog.ErrClosed) {
-			self.Log.Warn("the log can't be shortened after an operator's choice, so a new copy may differ again", "group", c.Group, "error", err)
+		if err := c.Log.DropStart(self.Ctx); err != nil && self.Ctx.Err() == nil && !errors.Is(err, txlog.ErrClosed) {
+			self.Log.Warn("the log can't be shortened after copies have differed, so a new copy may differ again", "group", c.Group, "error", err)
 		}
 	})
 }

@@ -81,6 +81,10 @@ func (rs *Set) Start(name string, cfg txlog.GroupConfig) (*Replica, error) {
 			}
 		},
 		Diverged: func(f partition.Finding) { rs.quarantine(c, cfg.Replica, &f) },
+		Voter: func() (uint64, bool) {
+			p, _ := rs.Catalog.Current().Replica(name, rs.Self.ID)
+			return cfg.Replica, p.Kind != catalog.KindStandby && (!empty || c.CaughtUp())
+		},
 	})
 	if _, err := c.State.Open(nil); err != nil {
 		if errors.Is(err, store.ErrLocked) { // the replica before this one may still be closing

@@ -37,7 +37,7 @@ type Replica struct {
 	disksFull atomic.Bool
 	locals    sync.Map // see Local
 
-	followsChoice atomic.Bool // see FollowChoice
+	preventsReplay atomic.Bool // see PreventReplay
 
 	// Caches.
 	schema  atomic.Pointer[schemaCatalog]

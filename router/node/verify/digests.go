@@ -139,7 +139,10 @@ func (ver *Verifier) ownDigest(ctx context.Context, q digestQuestion) (digestAns
 		if !done || err != nil {
 			return digestAnswer{Pending: err == nil}, err
 		}
-		return answerOf(d, nil)
+		if c.State.Judged().Held != nil { // an operator may choose this state, and the log may not lead to it after a crash
+			err = c.State.Flush()
+		}
+		return answerOf(d, err)
 	}
 	return answerOf(c.State.Digests(ctx, q.Checkpoint))
 }

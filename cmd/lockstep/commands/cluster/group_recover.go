@@ -227,7 +227,10 @@ NODE. Their old data is kept in the folder "checks" in each node's data folder.`
 		Do: func(ctx context.Context, cl *client.Client, args []string) (json.RawMessage, error) {
 			return cl.Trust(ctx, args[0], args[1])
 		},
-		Table: oneGroup,
+		Table: func(w io.Writer, doc json.RawMessage) error {
+			fmt.Fprint(w, "The copies that differ are now rebuilt. Keep their nodes running until lockstep status shows that, and then make a backup.\n\n")
+			return oneGroup(w, doc)
+		},
 	})
 }
 
