@@ -126,6 +126,9 @@ func TestSlowAVoterThatMissesTheChoiceIsRebuilt(t *testing.T) {
 			}
 			release()
 			if trusting.Wait(); !restarts {
+				n2.until("n1 still votes", func(g api.GroupStatus) bool {
+					return partitionOf(g, "n1").Status == "diverged" && !partitionOf(g, "n1").Votes && g.Status == api.HealthDegraded
+				})
 				n3.start()
 			}
 			n2.until("n3 is found", func(g api.GroupStatus) bool { return partitionOf(g, "n3").Divergence != nil })
@@ -133,4 +136,38 @@ func TestSlowAVoterThatMissesTheChoiceIsRebuilt(t *testing.T) {
 			each(nodes, func(m *member) { m.hasOwner("bank", "Anne2") })
 		})
 	}
+}
+
+// Losers that restart don't vote, so only a recovery can go on. The choice may still have been wrong.
+func TestSlowARecoveryKeepsRejectedData(t *testing.T) {
+	t.Parallel()
+	var recovered atomic.Bool
+	nodes := checked(t, func(_ string, cfg *node.Config) {
+		node.QuickRecovery(cfg)
+		node.Halt(cfg, func(step string) bool { return step == "take out of bank" && !recovered.Load() })
+	})
+	n2, losers := nodes[1], []*member{nodes[0], nodes[2]}
+	alterOwners(nodes, func() {}, "Anne1", "Anne2", "Anne3")
+	each(nodes, (*member).knowsOfHold)
+	n2.must("POST", "/v1/groups/bank/trust?timeout=2m", `{"node": "n2"}`)
+	n2.until("both have lost", func(g api.GroupStatus) bool {
+		return partitionOf(g, "n1").Status == "diverged" && partitionOf(g, "n3").Status == "diverged"
+	})
+	kept := func(m *member) bool {
+		found, _ := filepath.Glob(filepath.Join(m.cfg.Data, "checks", "*.data"))
+		return len(found) == 1
+	}
+	each(nodes, (*member).stop)
+	each(nodes, (*member).start)
+	each(losers, func(m *member) { awaits(t, "the old data is moved", func() bool { return kept(m) }) })
+	n2.rebuild("bank")
+	recovered.Store(true)
+	n2.equalCopies(3)
+	each(losers, func(m *member) {
+		if m.hasOwner("bank", "Anne2"); !kept(m) {
+			t.Errorf("%s has deleted its old data", m.cfg.Name)
+		}
+	})
+	n2.must("DELETE", "/v1/groups/bank", "")
+	each(losers, func(m *member) { awaits(t, "it goes with the group", func() bool { return m.onDisk() == nil }) })
 }

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"time"
+	"strings"
 
 	"lockstep/engine/recording"
 	"lockstep/router/api"
@@ -34,14 +34,15 @@ func (bk *Manager) Fork(ctx context.Context, spec api.RestoreSpec, group string)
 	}
 	defer rec.Close()
 	done, err := bk.restoreFrom(ctx, spec, func(w io.Writer) error { return rec.Write(ctx, w) })
-	g, _ := bk.Catalog.Current().Group(group)
-	if from == "now" || !errors.As(err, &p) || p.Code != "invalid" || !bk.divergedSince(g, time.Time{}) {
+	if from == "now" || !errors.As(err, &p) || !strings.Contains(p.Detail, recording.ErrDamaged.Error()) {
 		return done, err
 	}
-	if done, err = bk.forkBackup(ctx, spec, group); err == nil {
-		return done, nil
+	// The recording was just made, so the log doesn't lead to the replica's data.
+	var uncovered *api.Problem
+	if done, err = bk.forkBackup(ctx, spec, group); !errors.As(err, &uncovered) || uncovered.Code != "compacted" && uncovered.Code != "invalid" {
+		return done, err
 	}
-	p.Detail += "; the group's copies have differed, so its log may not lead to its data: make a backup, and fork that point or a later one"
+	p.Detail += "; the log doesn't lead to the group's data, as after copies have differed: fork the present state, or make a backup and fork a point that backups from then on cover"
 	return done, p
 }
 

@@ -68,14 +68,18 @@ func NewEvidence(group, node string, shard, replica uint64, f *partition.Finding
 	v := *f.Verdict
 	v.Agreed = slices.DeleteFunc(slices.Clone(v.Agreed), func(other uint64) bool { return other == replica })
 	f.Verdict = &v
-	return &Evidence{
+	e := &Evidence{
 		Group: group, Node: node, Shard: shard, Replica: replica, Found: time.Now().UTC(),
 		Kind: f.Kind, Reason: f.String(), EqualRevision: f.Equal, Revision: v.Revision,
 		Checkpoint: fmt.Sprintf("%016x", v.Checkpoint),
-		Own:        pair(f.Own.Running, f.Own.Content, f.Kind == partition.ByContent && f.Unreadable == nil && !f.Missed),
+		Own:        pair(f.Own.Running, f.Own.Content, f.Kind == partition.ByContent && f.Unreadable == nil),
 		Majority:   pair(v.Running, v.Content, v.HasContent),
 		Agreed:     v.Agreed, Chosen: v.Chosen,
 	}
+	if f.Missed {
+		e.Own = digestPair{}
+	}
+	return e
 }
 
 // CheckFile returns the path of one of a replica's files in the checks folder.

@@ -223,6 +223,12 @@ func (mem *Membership) follows(p catalog.Replica) bool {
 }
 
 func (mem *Membership) removeMember(ctx context.Context, c *replica.Replica, m txlog.Member) error {
+	// A replica that has a successor on its node may have diverged without a verdict that names it.
+	if p, ok := mem.Catalog.Current().Replica(c.Group, m.Node); ok && p.ID != m.Replica {
+		if err := c.Log.DropStart(ctx); err != nil {
+			return err
+		}
+	}
 	if err := mem.alter(ctx, c, func() error { return c.Log.Remove(ctx, m.Replica) }); err != nil {
 		return err
 	}
@@ -257,7 +263,7 @@ func (mem *Membership) addMissing(ctx context.Context, c *replica.Replica, repli
 
 // addMember adds a replica as a witness or a non-voting member.
 func (mem *Membership) addMember(ctx context.Context, c *replica.Replica, p catalog.Replica) error {
-	if c.State.Judged().Decided || mem.hasDiverged(p) { // see Replica.PreventReplay
+	if c.State.Judged().Decided { // see Replica.PreventReplay
 		if err := c.Log.DropStart(ctx); err != nil {
 			return err
 		}
@@ -268,15 +274,6 @@ func (mem *Membership) addMember(ctx context.Context, c *replica.Replica, p cata
 		}
 		return c.Log.AddNonVoting(ctx, p.ID, p.Node)
 	})
-}
-
-// hasDiverged reports whether a replica replaces one that differed. A verdict names only voters that answered.
-func (mem *Membership) hasDiverged(p catalog.Replica) bool {
-	if mem.Monitor.Reachable(p.Node) {
-		mem.Monitor.AskStatus(p.Node) // its last heartbeat may be older than the finding
-	}
-	r, _ := mem.Monitor.PeerReport(p.Node)
-	return r.Groups[p.Group].Diverged != nil || r.Groups[p.Group].Former != nil
 }
 
 // promote gives a vote to members that have reached a recent revision of the primary, and serve. A

@@ -156,7 +156,7 @@ func (mon *Monitor) GroupStatus(cat *catalog.Catalog, g catalog.Group) api.Group
 	if s.Held == "" {
 		mon.addFault(cat, &s, slices.Collect(maps.Values(reports)))
 	}
-	mon.addHealth(cat, &s, at)
+	mon.addHealth(cat, &s, at, losersAmong(replicas, reports, voters))
 	low, few := mon.LowDisks(cat, g.Name)
 	if few {
 		s.Full = low
@@ -252,10 +252,10 @@ func (mon *Monitor) addState(s *api.PartitionStatus, group string, answers bool)
 	}
 }
 
-// addHealth adds the group's health. at is the primary's report.
-func (mon *Monitor) addHealth(cat *catalog.Catalog, s *api.GroupStatus, at ReplicaReport) {
+// addHealth adds the group's health. at is the primary's report, and losers is from losersAmong.
+func (mon *Monitor) addHealth(cat *catalog.Catalog, s *api.GroupStatus, at ReplicaReport, losers int) {
 	var away []string
-	present, voters := 0, 0
+	present, voters := losers, losers
 	for _, p := range s.Partitions {
 		if p.Votes { // joining and replaced replicas don't count
 			voters++
@@ -291,6 +291,17 @@ func (mon *Monitor) addHealth(cat *catalog.Catalog, s *api.GroupStatus, at Repli
 	default:
 		s.GroupHealth.Status = api.HealthAvailable
 	}
+}
+
+// losersAmong counts the replicas that have lost in an operator's choice and still vote, although the catalog
+// has their successors.
+func losersAmong(replicas []catalog.Replica, reports map[txlog.NodeID]ReplicaReport, voters []uint64) (count int) {
+	for _, p := range replicas {
+		if r := reports[p.Node]; r.Diverged != nil && !r.Stopped && r.Replica != p.ID && slices.Contains(voters, r.Replica) {
+			count++
+		}
+	}
+	return count
 }
 
 // primaryAway reports whether the last known primary is unavailable.

@@ -25,7 +25,7 @@ func TestHealthCountsOnlyVoters(t *testing.T) {
 			replicaOn("n1", "unavailable", true), replicaOn("n2", "available", true), replicaOn("n3", "available", false), replicaOn("n4", "available", false)}},
 	} {
 		s := api.GroupStatus{Primary: "n2", Partitions: k.replicas}
-		if (&Monitor{}).addHealth(&catalog.Catalog{}, &s, ReplicaReport{}); s.GroupHealth.Status != k.want {
+		if (&Monitor{}).addHealth(&catalog.Catalog{}, &s, ReplicaReport{}, 0); s.GroupHealth.Status != k.want {
 			t.Errorf("%s: it is %s: %s", k.name, s.GroupHealth.Status, s.Reason)
 		}
 	}

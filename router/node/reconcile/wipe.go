@@ -112,8 +112,8 @@ func (rc *Reconciler) keeps(cat *catalog.Catalog, r datadir.ReplicaID) bool {
 		return r.Shard == catalog.SystemShardOf(id) && r.Replica == id.System
 	}
 	i := slices.IndexFunc(cat.Groups, func(g catalog.Group) bool { return g.Shard == r.Shard })
-	if i < 0 {
-		return false
+	if i < 0 { // evidence outlives a recovery, but its log doesn't
+		return rc.Replicas.Diverged(r) && rc.keepsAside(r) && !rc.Replicas.Logs().HasData(r.Shard, r.Replica) && !rc.Dir.Has(r.Shard, r.Replica)
 	}
 	p, mine := cat.Replica(cat.Groups[i].Name, rc.Self.ID)
 	// A replica that is away may still vote. It gets a new id only after its removal (package
@@ -187,6 +187,9 @@ func (rc *Reconciler) wipe(ctx context.Context, r datadir.ReplicaID) error {
 		if err := rc.Dir.SetAside(r); err != nil {
 			return fmt.Errorf("keep the data of the copy %s aside: %w", name, err)
 		}
+	}
+	if rc.keeps(rc.Catalog.Current(), r) {
+		return nil // only evidence is left
 	}
 	if err := rc.Dir.Wipe(r); err != nil {
 		return fmt.Errorf("wipe the copy %s: %w", name, err)

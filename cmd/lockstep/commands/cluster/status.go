@@ -144,7 +144,7 @@ func writeDivergences(w io.Writer, s *client.Status) error {
 				continue
 			}
 			what := "It is out of service and is being rebuilt from a good copy; no action is needed."
-			if p.Status != "diverged" {
+			if p.Status != "diverged" && p.Role != "joining" {
 				what = "It was rebuilt from a good copy; look for the cause: a failing disk or memory, changed files, another build of the program."
 			}
 			if _, err := fmt.Fprintf(w, "\nThe copy of %s on %s was found to differ at %s: %s. %s\nEvidence on %s: %s\n",

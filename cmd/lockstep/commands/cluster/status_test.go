@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"encoding/json"
+	"strings"
 	"testing"
 
 	"lockstep/cmd/lockstep/cli"
@@ -31,6 +32,18 @@ func TestStatusIsAnExitCode(t *testing.T) {
 		}
 		if got := cli.ExitCode(healthError(&s)); got != c.code {
 			t.Errorf("%s: exit code %d, want %d", c.name, got, c.code)
+		}
+	}
+}
+
+// An operator waits for these words before stopping a node.
+func TestACopyIsRebuiltOnlyOnceItHasJoined(t *testing.T) {
+	for role, want := range map[string]string{"joining": "is being rebuilt", "subscriber": "was rebuilt"} {
+		var s client.Status
+		var out strings.Builder
+		err := json.Unmarshal([]byte(`{"groups": [{"partitions": [{"role": "`+role+`", "status": "available", "divergence": {}}]}]}`), &s)
+		if err != nil || writeDivergences(&out, &s) != nil || !strings.Contains(out.String(), want) {
+			t.Errorf("%s: %v %s", role, err, &out)
 		}
 	}
 }
