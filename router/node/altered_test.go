@@ -70,6 +70,7 @@ func TestSlowTrustSpreadsDataThatTheLogLacks(t *testing.T) {
 	if !fullBackup() {
 		t.Error("the next backup builds on rejected data")
 	}
+	n2.denies("POST", fork+"000", "", "from the backups: the recording does not reach there")
 	n2.must("POST", fork, "")
 	n2.hasOwner("fork", "Anne2")
 }

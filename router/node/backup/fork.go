@@ -43,6 +43,9 @@ func (bk *Manager) Fork(ctx context.Context, spec api.RestoreSpec, group string)
 		return done, err
 	}
 	p.Detail += "; the log doesn't lead to the group's data, as after copies have differed: fork the present state, or make a backup and fork a point that backups from then on cover"
+	if uncovered.Code == "invalid" {
+		p.Detail += "; from the backups: " + uncovered.Detail
+	}
 	return done, p
 }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"sync"
 
 	"lockstep/txlog/system"
 )
@@ -33,6 +34,8 @@ type Dir struct {
 	Path     string
 	lock     *os.File
 	Identity Identity
+
+	comparing sync.Mutex // the writers of one file share its temporary name
 }
 
 // Open locks the folder and checks that it belongs to the named node. It claims a new folder.

@@ -151,6 +151,8 @@ func (f *Dir) Quarantine(e *Evidence) error {
 // SaveCompared records the revisions at which a replica's digests matched. They only narrow down
 // when it diverged, so the file is not synced.
 func (f *Dir) SaveCompared(shard, replica uint64, k partition.Compared) error {
+	f.comparing.Lock()
+	defer f.comparing.Unlock()
 	return f.WriteJSON(f.CheckFile(shard, replica, comparedSuffix), k, false)
 }
 

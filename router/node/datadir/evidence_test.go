@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"lockstep/engine/entry"
@@ -42,4 +43,28 @@ func TestEvidenceIsFoundInAnyFolder(t *testing.T) {
 	if _, err := dir.Evidence(); err == nil || !strings.Contains(err.Error(), "doesn't match its name") {
 		t.Errorf("a renamed file: %v", err)
 	}
+}
+
+func TestAReplicaThatMissedAChoiceHasNoDigests(t *testing.T) {
+	e := NewEvidence("bank", "n2", 2, 2, &partition.Finding{Kind: partition.ByContent, Verdict: &entry.Verdict{Chosen: true}, Missed: true})
+	if e.Own != (digestPair{}) {
+		t.Errorf("its own are %+v", e.Own)
+	}
+}
+
+// A scrub may end while a verdict is applied.
+func TestComparisonsAreSavedConcurrently(t *testing.T) {
+	dir := &Dir{Path: t.TempDir()}
+	var saving sync.WaitGroup
+	for range 8 {
+		saving.Go(func() {
+			for range 50 {
+				if err := dir.SaveCompared(2, 1, partition.Compared{Running: 7}); err != nil {
+					t.Error(err)
+					return
+				}
+			}
+		})
+	}
+	saving.Wait()
 }

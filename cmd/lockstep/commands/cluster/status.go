@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockstep/cmd/lockstep/cli"
+	"lockstep/router/api"
 	"lockstep/router/client"
 )
 
@@ -143,9 +144,12 @@ func writeDivergences(w io.Writer, s *client.Status) error {
 			if d == nil {
 				continue
 			}
-			what := "It is out of service and is being rebuilt from a good copy; no action is needed."
-			if p.Status != "diverged" && p.Role != "joining" {
+			what := "It is out of service and is being rebuilt from a good copy; keep its node running."
+			switch {
+			case p.Status != "diverged" && p.Role != "joining":
 				what = "It was rebuilt from a good copy; look for the cause: a failing disk or memory, changed files, another build of the program."
+			case g.Status == api.HealthNoPrimary || g.Status == api.HealthNoQuorum:
+				what = "It can't be rebuilt without a primary; if that lasts although all nodes run, see lockstep group recover " + g.Name + " --plan."
 			}
 			if _, err := fmt.Fprintf(w, "\nThe copy of %s on %s was found to differ at %s: %s. %s\nEvidence on %s: %s\n",
 				g.Name, p.Node, d.Found.Format(time.RFC3339), d.Reason, what, p.Node, d.Evidence); err != nil {

@@ -38,12 +38,14 @@ func TestStatusIsAnExitCode(t *testing.T) {
 
 // An operator waits for these words before stopping a node.
 func TestACopyIsRebuiltOnlyOnceItHasJoined(t *testing.T) {
-	for role, want := range map[string]string{"joining": "is being rebuilt", "subscriber": "was rebuilt"} {
+	for _, c := range []struct{ group, role, want string }{
+		{"available", "joining", "is being rebuilt"}, {"available", "subscriber", "was rebuilt"}, {"no_primary", "joining", "group recover"},
+	} {
 		var s client.Status
 		var out strings.Builder
-		err := json.Unmarshal([]byte(`{"groups": [{"partitions": [{"role": "`+role+`", "status": "available", "divergence": {}}]}]}`), &s)
-		if err != nil || writeDivergences(&out, &s) != nil || !strings.Contains(out.String(), want) {
-			t.Errorf("%s: %v %s", role, err, &out)
+		err := json.Unmarshal([]byte(`{"groups": [{"status": "`+c.group+`", "partitions": [{"role": "`+c.role+`", "status": "available", "divergence": {}}]}]}`), &s)
+		if err != nil || writeDivergences(&out, &s) != nil || !strings.Contains(out.String(), c.want) {
+			t.Errorf("%+v: %v %s", c, err, &out)
 		}
 	}
 }
