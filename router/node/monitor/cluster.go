@@ -143,19 +143,23 @@ func (mon *Monitor) nodeDetail(cat *catalog.Catalog, row catalog.Node) api.NodeD
 			d.Primaries = append(d.Primaries, g.Name)
 		}
 	}
+	var latest ReplicaReport // a former leader's last report may still name itself
 	for _, other := range cat.Nodes {
 		r, ok := mon.ReportOf(other.ID)
 		sys := r.Groups[catalog.SystemGroup]
+		if ok && sys.Leader != "" && sys.Term >= latest.Term {
+			latest = sys
+		}
 		if !ok || sys.Leader != other.ID.String() {
 			continue
 		}
-		switch {
-		case other.ID == row.ID:
-			d.Catalog = "leader"
-		case slices.Contains(sys.Voters, row.Replica):
+		if slices.Contains(sys.Voters, row.Replica) {
 			d.Catalog = "voter"
 		}
 		d.Blocked = append(d.Blocked, r.Blocked[row.ID.String()]...)
+	}
+	if ok && latest.Leader == d.ID {
+		d.Catalog = "leader"
 	}
 	return d
 }

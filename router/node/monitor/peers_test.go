@@ -62,3 +62,19 @@ func TestEntitlementNeverGoesBack(t *testing.T) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 }
+
+func TestAFormerLeadersReportDoesNotMakeItTheLeader(t *testing.T) {
+	mon, a := newAfterFailover(t)
+	a.cat.Nodes = []catalog.Node{{ID: 2, Replica: 2}, {ID: 3, Replica: 3}}
+	for _, terms := range [][2]uint64{{1, 2}, {4, 3}} {
+		for i, row := range a.cat.Nodes {
+			sys := ReplicaReport{Leader: row.ID.String(), Term: terms[i], Voters: []uint64{2, 3}}
+			mon.noteReport(row.ID, NodeReport{Era: 1, Groups: map[string]ReplicaReport{catalog.SystemGroup: sys}})
+		}
+		for i, row := range a.cat.Nodes {
+			if got, leads := mon.nodeDetail(a.cat, row).Catalog, terms[i] > terms[1-i]; leads && got != "leader" || !leads && got != "voter" {
+				t.Errorf("terms %v: node %d is a %s", terms, row.ID, got)
+			}
+		}
+	}
+}
