@@ -158,7 +158,7 @@ func (mon *Monitor) nodeDetail(cat *catalog.Catalog, row catalog.Node) api.NodeD
 		}
 		d.Blocked = append(d.Blocked, r.Blocked[row.ID.String()]...)
 	}
-	if ok && latest.Leader == d.ID {
+	if ok && latest.Leader == d.ID && r.Groups[catalog.SystemGroup].Leader == d.ID {
 		d.Catalog = "leader"
 	}
 	return d

@@ -63,18 +63,31 @@ func TestEntitlementNeverGoesBack(t *testing.T) {
 	}
 }
 
-func TestAFormerLeadersReportDoesNotMakeItTheLeader(t *testing.T) {
-	mon, a := newAfterFailover(t)
-	a.cat.Nodes = []catalog.Node{{ID: 2, Replica: 2}, {ID: 3, Replica: 3}}
-	for _, terms := range [][2]uint64{{1, 2}, {4, 3}} {
-		for i, row := range a.cat.Nodes {
-			sys := ReplicaReport{Leader: row.ID.String(), Term: terms[i], Voters: []uint64{2, 3}}
-			mon.noteReport(row.ID, NodeReport{Era: 1, Groups: map[string]ReplicaReport{catalog.SystemGroup: sys}})
-		}
-		for i, row := range a.cat.Nodes {
-			if got, leads := mon.nodeDetail(a.cat, row).Catalog, terms[i] > terms[1-i]; leads && got != "leader" || !leads && got != "voter" {
-				t.Errorf("terms %v: node %d is a %s", terms, row.ID, got)
+func TestTheCatalogsLeaderSaysSoInTheNewestTerm(t *testing.T) {
+	type says struct {
+		leader txlog.NodeID
+		term   uint64
+	}
+	for _, c := range []struct {
+		own, other says // of the nodes 2 and 3
+		leads      bool // node 2
+	}{
+		{says{2, 4}, says{3, 3}, true},
+		{says{2, 1}, says{3, 2}, false},
+		{says{2, 1}, says{4, 2}, false}, // only a follower knows of its successor
+		{says{0, 1}, says{2, 1}, false}, // it has stepped down, and a follower without a vote never notices
+	} {
+		mon, a := newAfterFailover(t)
+		a.cat.Nodes = []catalog.Node{{ID: 2, Replica: 2}, {ID: 3, Replica: 3}}
+		for id, s := range map[txlog.NodeID]says{2: c.own, 3: c.other} {
+			sys := ReplicaReport{Term: s.term, Voters: []uint64{2, 3}}
+			if s.leader != 0 {
+				sys.Leader = s.leader.String()
 			}
+			mon.noteReport(id, NodeReport{Era: 1, Groups: map[string]ReplicaReport{catalog.SystemGroup: sys}})
+		}
+		if got := mon.nodeDetail(a.cat, a.cat.Nodes[0]).Catalog; (got == "leader") != c.leads {
+			t.Errorf("%+v: node 2 is a %s", c, got)
 		}
 	}
 }
