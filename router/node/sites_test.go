@@ -10,8 +10,10 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"lockstep/router"
 	"lockstep/router/api"
 	"lockstep/router/node"
+	"lockstep/router/node/across"
 	"lockstep/router/node/catalog"
 	"lockstep/txlog/testkit/wait"
 )
@@ -252,6 +254,30 @@ func TestSlowAFailoverDoesNotWaitForWritesToTheLostSite(t *testing.T) {
 	if strings.Contains(answer, "no_quorum") || !strings.Contains(answer, "not_applied") && !strings.Contains(answer, "committed") {
 		t.Errorf("the write ended with %s", answer)
 	}
+}
+
+// A site that was cut off may be delivering a commit when it hears of the failover. The new site may lack
+// that decision, so its groups must not get it, at this node or at one that has heard earlier.
+func TestSlowTransactionsAcrossGroupsDoNotCrossAFailover(t *testing.T) {
+	t.Parallel()
+	east, west := sites(t, 1)
+	groups := west[0].Groups().(*across.Groups)
+	before := groups.Pin(t.Context())
+	bank, err := groups.Find(before, "bank")
+	if err != nil {
+		t.Fatal(err)
+	}
+	east[0].crash()
+	west[0].failover("west")
+	west[0].openAccount("a")
+	if _, err := groups.Position(groups.Pin(before), bank); err == nil || router.ProblemOf(err).Code != "outcome_unknown" {
+		t.Errorf("a call from before the failover ends with %v", err)
+	}
+	question, _ := json.Marshal(map[string]any{"Group": bank})
+	if reply, err := groups.Answer(t.Context(), 0, question); !strings.Contains(string(reply), "failed over") {
+		t.Errorf("a node of the old site gets %s, %v", reply, err)
+	}
+	wait.Works(t, func() error { _, err := groups.Position(groups.Pin(t.Context()), bank); return err })
 }
 
 // A node that loses its vote gets a new replica of the catalog. A majority answers all the while.

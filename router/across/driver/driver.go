@@ -72,6 +72,7 @@ var (
 
 // Run executes a transaction once per id. The record is committed, prepared or aborted.
 func (d *Driver) Run(ctx context.Context, tx *Transaction) (*coordinator.Record, error) {
+	ctx = d.groups.Pin(ctx)
 	home, err := d.groups.Find(ctx, tx.Coordinator)
 	if err != nil {
 		return nil, err

@@ -16,6 +16,9 @@ import (
 // Groups reaches the groups of a cluster. Each call takes effect at most once. It had no effect if
 // it fails, unless the error is order.ErrOutcomeUnknown. Reads are linearizable.
 type Groups interface {
+	// Pin returns a context whose calls fail once the cluster has failed over to another site. What was
+	// decided before may be lost, and must be neither delivered nor reported.
+	Pin(ctx context.Context) context.Context
 	// Find returns the present group of a name.
 	Find(ctx context.Context, name string) (coordinator.Group, error)
 	// Position returns a position that the group has reached. It may be out of date.

@@ -147,6 +147,18 @@ func (x *execution) order(group string, t program.Typed, id string) *answer {
 	return x.ask(group, message{name: name, key: string(t.Params), item: itemOf(t, id)})
 }
 
+type pinned struct{}
+
+func (x *execution) Pin(ctx context.Context) context.Context {
+	return context.WithValue(ctx, pinned{}, true)
+}
+
+func mustBePinned(ctx context.Context) {
+	if ctx.Value(pinned{}) == nil {
+		panic("this call could cross a failover")
+	}
+}
+
 func (x *execution) Find(_ context.Context, name string) (coordinator.Group, error) {
 	return coordinator.Group{Name: name, Shard: 1 + uint64(groupIndex(name))}, nil
 }
@@ -160,7 +172,8 @@ func (g *groupState) position(period int) driver.Position {
 	return driver.Position{Revision: g.view.Position().Revision, Format: g.view.Position().Format, NowMillis: millisAt(period)}
 }
 
-func (x *execution) Prepare(_ context.Context, g coordinator.Group, p *driver.Prepare) (outcome.Reply, error) {
+func (x *execution) Prepare(ctx context.Context, g coordinator.Group, p *driver.Prepare) (outcome.Reply, error) {
+	mustBePinned(ctx)
 	a := x.order(g.Name, p.Operation(x.model.typed(p.Document)), "")
 	if x.model.slow {
 		select {
@@ -180,7 +193,8 @@ func (x *execution) OperateAs(ctx context.Context, g coordinator.Group, _ access
 	return x.Operate(ctx, g, op)
 }
 
-func (x *execution) Lookup(_ context.Context, g coordinator.Group, id entry.ID) (*coordinator.Record, driver.Position, error) {
+func (x *execution) Lookup(ctx context.Context, g coordinator.Group, id entry.ID) (*coordinator.Record, driver.Position, error) {
+	mustBePinned(ctx)
 	a := x.ask(g.Name, message{name: "lookup " + id.Key, read: func(g *groupState, period int) answer {
 		return answer{Record: must(g.view.Across(id)), Position: g.position(period)}
 	}})

@@ -16,6 +16,7 @@ import (
 
 // Status returns the record of an id, or nil if no transaction across groups has it.
 func (d *Driver) Status(ctx context.Context, group string, id entry.ID) (*coordinator.Record, error) {
+	ctx = d.groups.Pin(ctx)
 	home, err := d.groups.Find(ctx, group)
 	if err != nil {
 		return nil, err
@@ -45,6 +46,7 @@ func ByCaller(commit bool) Decision {
 // Decide commits or aborts a held transaction. It returns the final record, which has the other
 // decision if that came first.
 func (d *Driver) Decide(ctx context.Context, group string, id entry.ID, decision Decision) (*coordinator.Record, error) {
+	ctx = d.groups.Pin(ctx)
 	home, err := d.groups.Find(ctx, group)
 	if err != nil {
 		return nil, err
@@ -78,6 +80,7 @@ func (d *Driver) Decide(ctx context.Context, group string, id entry.ID, decision
 
 // Push continues an open record: it delivers the decision, or aborts after the deadline.
 func (d *Driver) Push(ctx context.Context, r *coordinator.Record) error {
+	ctx = d.groups.Pin(ctx)
 	_, _, err := d.settle(ctx, r.Coordinator, r.ID)
 	return err
 }
@@ -85,6 +88,7 @@ func (d *Driver) Push(ctx context.Context, r *coordinator.Record) error {
 // Resolve asks the coordinating group about parts that group g has prepared with a note, and
 // decides them if their attempt has ended.
 func (d *Driver) Resolve(ctx context.Context, g coordinator.Group, note []byte) error {
+	ctx = d.groups.Pin(ctx)
 	asked, err := coordinator.Decode(note)
 	if err != nil {
 		return err
@@ -210,6 +214,7 @@ func (d *Driver) recall(ctx context.Context, r *coordinator.Record, pos Position
 
 // Adopt records a commit again in a later incarnation of its coordinating group, and delivers it.
 func (d *Driver) Adopt(ctx context.Context, manifest *coordinator.Record, incarnation uint64) error {
+	ctx = d.groups.Pin(ctx)
 	r := manifest.Clone()
 	// One group has committed, so all must, even if the id has been taken meanwhile.
 	o, err := d.groups.Operate(ctx, r.Coordinator, coordinator.Adopt(r, incarnation))

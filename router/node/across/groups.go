@@ -37,6 +37,21 @@ func Identity(g catalog.Group) coordinator.Group {
 	return coordinator.Group{Name: g.Name, Shard: g.Shard}
 }
 
+// pinnedEra is the context key of Pin.
+type pinnedEra struct{}
+
+// Pin binds the calls with a context to the present era.
+func (gs *Groups) Pin(ctx context.Context) context.Context {
+	return context.WithValue(ctx, pinnedEra{}, gs.eraOf(ctx))
+}
+
+func (gs *Groups) eraOf(ctx context.Context) uint64 {
+	if era, ok := ctx.Value(pinnedEra{}).(uint64); ok {
+		return era
+	}
+	return gs.Catalog.Current().Sites.Era
+}
+
 // Find returns the present group of a name.
 func (gs *Groups) Find(ctx context.Context, name string) (coordinator.Group, error) {
 	row, ok := gs.Catalog.Current().Group(name)
@@ -106,10 +121,22 @@ func (gs *Groups) locate(g coordinator.Group) (c *replica.Replica, known bool) {
 	return c, true
 }
 
+// checkEra refuses a question from before a failover. Call it after locate, which may find a newer replica.
+func (gs *Groups) checkEra(q *question) error {
+	if q.Era < gs.Catalog.Current().Sites.Era {
+		return &api.Problem{Code: "outcome_unknown", Detail: "the cluster has failed over to another site meanwhile: send the same document again under its id"}
+	}
+	return nil
+}
+
 // call passes a question to a replica of its group.
 func (gs *Groups) call(ctx context.Context, q *question) (answer, error) {
+	q.Era = gs.eraOf(ctx)
 	for began, confirmed := time.Now(), false; ; {
 		c, known := gs.locate(q.Group)
+		if err := gs.checkEra(q); err != nil {
+			return answer{}, err
+		}
 		switch {
 		case c != nil:
 			if a, err := gs.serve(ctx, c, q); !errors.Is(err, order.ErrDraining) {

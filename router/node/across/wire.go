@@ -23,6 +23,7 @@ import (
 // exchange questions and answers as JSON, so the names of all their fields must stay.
 type question struct {
 	Group   coordinator.Group
+	Era     uint64          `json:",omitzero"` // in which the sender's work began
 	Prepare *driver.Prepare `json:",omitzero"`
 	Operate *program.Typed  `json:",omitzero"`
 	Holder  access.Who      `json:",omitzero"` // of a task, if the operation is its decision
@@ -105,8 +106,11 @@ func (gs *Groups) Answer(ctx context.Context, _ uint64, raw []byte) ([]byte, err
 	if c == nil {
 		return nil, api.ErrNoCopy
 	}
-	a, err := gs.serve(ctx, c, &q)
-	r := reply{Answer: a}
+	var r reply
+	err := gs.checkEra(&q)
+	if err == nil {
+		r.Answer, err = gs.serve(ctx, c, &q)
+	}
 	if err == nil || errors.As(err, &r.Refusal) || errors.As(err, &r.Problem) {
 		if r.Problem != nil {
 			r.Window = r.Problem.Window()
