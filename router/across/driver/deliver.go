@@ -30,8 +30,8 @@ func (d *Driver) complete(ctx context.Context, r *coordinator.Record) (*coordina
 	}
 	r = r.Clone()
 	if err := d.deliver(ctx, r); err == nil {
-		d.finishLater(r)
-	} else if r.Status == coordinator.Committed {
+		d.finishLater(r, d.groups.Era(ctx))
+	} else if r.Status == coordinator.Committed || d.groups.Era(ctx) < d.groups.Era(context.Background()) {
 		return nil, unknown(err)
 	}
 	return r, nil
@@ -87,11 +87,17 @@ func unknown(cause error) error {
 	return fmt.Errorf("%w: %v", order.ErrOutcomeUnknown, cause)
 }
 
-func (d *Driver) finishLater(r *coordinator.Record) {
+// finishQueue names the records that one operation finishes.
+type finishQueue struct {
+	coordinator coordinator.Group
+	era         uint64 // of their delivery
+}
+
+func (d *Driver) finishLater(r *coordinator.Record, era uint64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if waiting := d.delivered[r.Coordinator]; len(waiting) < maxFinishes {
-		d.delivered[r.Coordinator] = append(waiting, r)
+	if q := (finishQueue{r.Coordinator, era}); len(d.delivered[q]) < maxFinishes {
+		d.delivered[q] = append(d.delivered[q], r)
 	}
 	select {
 	case d.due <- struct{}{}:
@@ -105,7 +111,11 @@ func (d *Driver) FlushDue() <-chan struct{} { return d.due }
 // Flush finishes the delivered decisions, with one operation per coordinating group. If it fails,
 // the records stay open until the next Push.
 func (d *Driver) Flush(ctx context.Context) error {
+	ctx = d.groups.Pin(ctx)
+	era := d.groups.Era(ctx)
 	d.mu.Lock()
+	// The groups of a new site may lack what was delivered before the failover.
+	maps.DeleteFunc(d.delivered, func(q finishQueue, _ []*coordinator.Record) bool { return q.era != era })
 	lists := slices.Collect(maps.Values(d.delivered))
 	clear(d.delivered)
 	d.mu.Unlock()

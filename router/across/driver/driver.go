@@ -55,12 +55,12 @@ type Driver struct {
 	due    chan struct{}
 
 	mu        sync.Mutex
-	delivered map[coordinator.Group][]*coordinator.Record // by coordinating group, until Flush
+	delivered map[finishQueue][]*coordinator.Record // until Flush
 }
 
 // New returns a Driver. Its owner calls Flush, Push and Resolve.
 func New(groups Groups) *Driver {
-	return &Driver{groups: groups, due: make(chan struct{}, 1), delivered: map[coordinator.Group][]*coordinator.Record{}}
+	return &Driver{groups: groups, due: make(chan struct{}, 1), delivered: map[finishQueue][]*coordinator.Record{}}
 }
 
 var (

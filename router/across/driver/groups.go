@@ -19,6 +19,8 @@ type Groups interface {
 	// Pin returns a context whose calls fail once the cluster has failed over to another site. What was
 	// decided before may be lost, and must be neither delivered nor reported.
 	Pin(ctx context.Context) context.Context
+	// Era returns the number of failovers before a context was pinned, or else so far.
+	Era(ctx context.Context) uint64
 	// Find returns the present group of a name.
 	Find(ctx context.Context, name string) (coordinator.Group, error)
 	// Position returns a position that the group has reached. It may be out of date.

@@ -153,6 +153,8 @@ func (x *execution) Pin(ctx context.Context) context.Context {
 	return context.WithValue(ctx, pinned{}, true)
 }
 
+func (x *execution) Era(context.Context) uint64 { return 0 }
+
 func mustBePinned(ctx context.Context) {
 	if ctx.Value(pinned{}) == nil {
 		panic("this call could cross a failover")
@@ -184,7 +186,8 @@ func (x *execution) Prepare(ctx context.Context, g coordinator.Group, p *driver.
 	return a.Reply, a.err
 }
 
-func (x *execution) Operate(_ context.Context, g coordinator.Group, op program.Typed) (outcome.Outcome, error) {
+func (x *execution) Operate(ctx context.Context, g coordinator.Group, op program.Typed) (outcome.Outcome, error) {
+	mustBePinned(ctx)
 	a := x.order(g.Name, op, "")
 	return a.Reply.Outcome, a.err
 }

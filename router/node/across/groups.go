@@ -42,10 +42,11 @@ type pinnedEra struct{}
 
 // Pin binds the calls with a context to the present era.
 func (gs *Groups) Pin(ctx context.Context) context.Context {
-	return context.WithValue(ctx, pinnedEra{}, gs.eraOf(ctx))
+	return context.WithValue(ctx, pinnedEra{}, gs.Era(ctx))
 }
 
-func (gs *Groups) eraOf(ctx context.Context) uint64 {
+// Era returns the pinned era, or the present one.
+func (gs *Groups) Era(ctx context.Context) uint64 {
 	if era, ok := ctx.Value(pinnedEra{}).(uint64); ok {
 		return era
 	}
@@ -131,7 +132,7 @@ func (gs *Groups) checkEra(q *question) error {
 
 // call passes a question to a replica of its group.
 func (gs *Groups) call(ctx context.Context, q *question) (answer, error) {
-	q.Era = gs.eraOf(ctx)
+	q.Era = gs.Era(ctx)
 	for began, confirmed := time.Now(), false; ; {
 		c, known := gs.locate(q.Group)
 		if err := gs.checkEra(q); err != nil {

@@ -149,6 +149,7 @@ func (rp *Repairer) searchDecided(c *replica.Replica, group string, in inquiry) 
 
 // search takes in what one group knows. It may be repeated, also by several nodes at once.
 func (rp *Repairer) search(ctx context.Context, c *replica.Replica, group string, in inquiry) (undecided []string, err error) {
+	ctx = rp.Groups.Pin(ctx)
 	var unfenced error
 	for {
 		p, err := rp.askManifests(ctx, group, in)
