@@ -48,7 +48,7 @@ func plants() []plant {
 	const lost = "\tif planted == \"decision\" && r.Attempt < \"C\" {\n\t\top = participant.Decide{Attempt: r.Attempt}.Operation()\n\t}\n"
 	// The answer doesn't wait until the other groups have applied the decision.
 	const early = "\tif planted == \"early\" {\n\t\tgo func(ctx context.Context, r *coordinator.Record) {\n" +
-		"\t\t\tif pause(ctx, 10) && d.deliver(ctx, r) == nil {\n\t\t\t\td.finishLater(r)\n\t\t\t}\n\t\t}(context.Background(), r.Clone())\n\t\treturn r, nil\n\t}\n"
+		"\t\t\tif pause(ctx, 10) && d.deliver(ctx, r) == nil {\n\t\t\t\td.finishLater(r, d.groups.Era(ctx))\n\t\t\t}\n\t\t}(context.Background(), r.Clone())\n\t\treturn r, nil\n\t}\n"
 	const unmarked = "\t\tif planted == \"mark\" && (mark.Kind == OnTable || mark.Kind == OnRow) {\n\t\t\tcontinue\n\t\t}\n"
 	return []plant{
 		{"decision", deliver, decide, decide + lost, oneKill, []string{"across_atomic", "across_total"}},

@@ -43,9 +43,11 @@ func TestADecisionFromBeforeAFailoverIsNeitherReportedNorFinished(t *testing.T) 
 	if _, err := d.complete(context.WithValue(t.Context(), oldEra{}, true), r); !errors.Is(err, order.ErrOutcomeUnknown) {
 		t.Errorf("an abort of the old era ends with %v", err)
 	}
-	for era := range 2 {
+	for era, ctx := range []context.Context{context.WithValue(t.Context(), oldEra{}, true), t.Context()} {
 		groups.operations = 0
-		d.finishLater(r, uint64(era))
+		if _, err := d.complete(ctx, &coordinator.Record{Status: coordinator.Aborted}); err != nil { // it has no parts to tell
+			t.Fatal(err)
+		}
 		if _ = d.Flush(t.Context()); groups.operations != era {
 			t.Errorf("a delivery of era %d is finished %d times", era, groups.operations)
 		}
