@@ -1,11 +1,15 @@
 package repair
 
 import (
+	"context"
 	"slices"
 	"testing"
 
 	"lockstep/engine/across/coordinator"
 	"lockstep/engine/across/participant"
+	"lockstep/router/across/driver"
+	"lockstep/router/node/remote"
+	"lockstep/router/node/replica"
 )
 
 func TestAnAppliedPartIsNotLost(t *testing.T) {
@@ -25,5 +29,33 @@ func TestAnAppliedPartIsNotLost(t *testing.T) {
 		if !slices.Equal(lost, want) {
 			t.Errorf("after %+v, lost are %v, want %v", decided, lost, want)
 		}
+	}
+}
+
+// elsewhere is a cluster whose groups are on other nodes. It notes whether it was asked with a pinned context.
+type elsewhere struct {
+	driver.Groups
+	askedPinned bool
+}
+
+type pinned struct{}
+
+func (*elsewhere) Pin(ctx context.Context) context.Context {
+	return context.WithValue(ctx, pinned{}, true)
+}
+
+func (*elsewhere) Serving(string) *replica.Replica { return nil }
+
+func (e *elsewhere) AskGroup(ctx context.Context, _ string, _ remote.Question, _ any) error {
+	e.askedPinned = ctx.Value(pinned{}) != nil
+	return context.Canceled
+}
+
+// A manifest from before a site failover must not be adopted after it.
+func TestASearchIsPinnedBeforeItAsks(t *testing.T) {
+	e := &elsewhere{}
+	rp := &Repairer{Groups: e, Replicas: e, Remote: e}
+	if _, err := rp.search(t.Context(), nil, "us", inquiry{}); err == nil || !e.askedPinned {
+		t.Errorf("it asked with a pinned context: %v, and ended with %v", e.askedPinned, err)
 	}
 }
