@@ -56,6 +56,8 @@ type Config struct {
 	ExactNumbers func() bool
 	// Fenced says why the node takes no part in a group, or returns "". It is optional.
 	Fenced func(group string) string
+	// Era returns how many failovers between sites the node has heard of. It is optional.
+	Era func() uint64
 
 	// Applied returns a number that grows by one with each transaction that the node applies. Heavy
 	// SQL statements pause while it grows. It is optional.

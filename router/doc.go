@@ -14,7 +14,7 @@
 //   - [Request.Decode] reads the body, and [Request.Answer] responds.
 //   - [Request.Read] gives it a snapshot that is fresh enough.
 //   - [Request.Operate] runs a transaction that it has built, once for each key.
-//   - [Request.Forward] asks a node with a replica. A request is forwarded at most once.
+//   - [Request.Forward] asks a node with a replica. A request is forwarded at most once, and never across a failover (era.go).
 //
 // # Data flow
 //

@@ -223,6 +223,7 @@ func (t *transfer) encodeStep(step *fileStep) ([]byte, error) {
 		h.SetBytesV("Idempotency-Key", key) // see mayBeRetry
 	}
 	t.nameCaller(h)
+	t.passEra(h)
 	req.SetBodyRaw(append(append(head, '\n'), step.Write.Data...))
 	return encoded(&req)
 }

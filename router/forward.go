@@ -134,6 +134,7 @@ func encodeRequest(rq *Request, body []byte, deadline time.Time, name, text stri
 	h.Del(fasthttp.HeaderAuthorization) // the caller is authenticated; don't spread the secret
 	h.Del(fasthttp.HeaderCookie)
 	rq.nameCaller(h)
+	rq.passEra(h)
 	rq.guard(h)
 	for _, hop := range [...]string{"Connection", "Expect", "Transfer-Encoding", "Keep-Alive", "Te", "Trailer", "Upgrade", headerSpareIDs} {
 		h.Del(hop)

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"strings"
 	"sync/atomic"
@@ -245,5 +246,52 @@ func TestNewRoutesOnAnEarlierVersion(t *testing.T) {
 		if status, _, body := send(t, clientOf(t, ln), verb, "/v1/groups/bank/"+path, ""); status != want || want == 501 && !strings.Contains(body, "upgrade them") {
 			t.Errorf("%s: %d %s", request, status, body)
 		}
+	}
+}
+
+// A request stays in the era in which it began, whichever of the two nodes hears of a failover first.
+func TestForwardedRequestsDoNotCrossAFailover(t *testing.T) {
+	var here, there atomic.Uint64
+	bank := newBank(t)
+	other, _ := startServer(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": bank}}, func(c *Config) { c.Era = there.Load })
+	_, ln := startServer(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": nil}}, func(c *Config) { c.Forwarder, c.Era = &wire{to: other}, here.Load })
+	c := clientOf(t, ln)
+	for _, tc := range []struct {
+		here, there uint64
+		want        string
+	}{{0, 1, "has failed over"}, {1, 0, `"code":"no_primary"`}, {1, 2, "has failed over"}} {
+		here.Store(tc.here)
+		there.Store(tc.there)
+		_, before := bank.Applied()
+		for _, rq := range [][3]string{
+			{"POST", transactionsPath, "application/json"}, {"POST", transactionsPath, "application/x-ndjson"},
+			{"PUT", "/v1/groups/bank/files/a/b?timeout=0.2", "text/plain"},
+		} {
+			_, _, body := send(t, c, rq[0], rq[1], transferOfOne, "Content-Type", rq[2], headerEra, fmt.Sprint(tc.there))
+			if _, after := bank.Applied(); after != before || !strings.Contains(body, tc.want) || !strings.Contains(body, "not_applied") {
+				t.Errorf("%+v, %s: %s", tc, rq, body)
+			}
+		}
+	}
+
+	// A stream ends at the failover, although both nodes know of it by the next line.
+	here.Store(2)
+	lines, feed := io.Pipe()
+	defer feed.Close()
+	go fmt.Fprintln(feed, transferOfOne)
+	rs, err := c.Post("http://lockstep"+transactionsPath+"?ordered=true", "application/x-ndjson", lines)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer rs.Body.Close()
+	answers := bufio.NewReader(rs.Body)
+	if first, err := answers.ReadString('\n'); !strings.Contains(first, `"committed"`) {
+		t.Fatalf("in the same era: %s, %v", first, err)
+	}
+	here.Store(3)
+	there.Store(3)
+	fmt.Fprintln(feed, transferOfOne)
+	if last, err := answers.ReadString('\n'); !strings.Contains(last, "has failed over") || !strings.Contains(last, "line 2 and all later lines were not executed") {
+		t.Errorf("after the failover: %s, %v", last, err)
 	}
 }

@@ -51,6 +51,7 @@ type Request struct {
 	Precondition api.Precondition   // of a Conditional method
 	Forwarded    bool               // sent by another node, so it isn't forwarded again
 
+	era      uint64            // in which it began, perhaps at another node
 	entered  bool              // it counts towards its caller's limits until leave
 	stream   bool              // the answer is still being written when the handler returns
 	encoding compress.Encoding // of the body
@@ -67,7 +68,7 @@ type Request struct {
 
 // newRequest returns a request whose route is still unknown.
 func (s *Server) newRequest(ctx *fasthttp.RequestCtx, start time.Time) *Request {
-	return &Request{HTTP: ctx, Start: start, srv: s, route: s.routes.unknown, method: &s.routes.unknown.refusal}
+	return &Request{HTTP: ctx, Start: start, era: s.era(), srv: s, route: s.routes.unknown, method: &s.routes.unknown.refusal}
 }
 
 // locate finds the request's route and method.

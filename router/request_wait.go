@@ -1,6 +1,7 @@
 package router
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -71,8 +72,10 @@ func (rq *Request) Replica() Group {
 
 // FindReplica looks for the local replica again. Replicas come and go while a request waits.
 func (rq *Request) FindReplica() (p *api.Problem) {
-	rq.local, p = rq.srv.find(rq.Group)
-	return p
+	if rq.local, p = rq.srv.find(rq.Group); rq.era > rq.srv.era() {
+		rq.local, p = nil, nil // the sender knows of a failover, so this replica is outdated
+	}
+	return cmp.Or(rq.checkEra(), p) // only now, because the replica may be of a new era
 }
 
 // CatchUp waits until the local replica has everything that was acknowledged before the call.

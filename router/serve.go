@@ -18,7 +18,9 @@ import (
 // handle serves one request and always responds.
 func (s *Server) handle(ctx *fasthttp.RequestCtx, forwarded bool) {
 	rq := s.newRequest(ctx, ctx.Time())
-	rq.Forwarded = forwarded
+	if rq.Forwarded = forwarded; forwarded {
+		rq.era = passedEra(&ctx.Request.Header)
+	}
 	s.metrics.inFlight.Add(1)
 	defer s.finish(rq)
 	if p := s.serve(rq); p != nil {

@@ -3,6 +3,7 @@ package router
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -293,9 +294,9 @@ func (st *stream) broken(err error, number int) *api.Problem {
 	return &api.Problem{Code: "malformed", Detail: "the stream broke off" + at}
 }
 
-// checkGrant returns the stream's last line if the caller has lost its rights, or nil.
+// checkGrant returns the stream's last line if the caller has lost its rights or the era has ended, or nil.
 func (st *stream) checkGrant(number int) *api.Problem {
-	p := st.grant.check()
+	p := cmp.Or(st.grant.check(), st.rq.checkEra())
 	if p == nil {
 		if p = RevocationCause(st.while); p == nil {
 			return nil

@@ -151,7 +151,7 @@ func (n *Node) newRouter() error {
 	cfg.Callers, cfg.Audit, cfg.EpochEnded = n.authority, n.authority, n.replicas.EpochEnded
 	cfg.Relays, cfg.Applied, cfg.SQLMaxRows = n.remote, n.replicas.Revisions, own.SQLMaxRows
 	cfg.ExactNumbers = func() bool { return n.catalog.ClusterFormat() >= engine.FormatGuards }
-	cfg.Fenced = n.sites.GroupFenced
+	cfg.Fenced, cfg.Era = n.sites.GroupFenced, n.sites.Era
 	cfg.Log, cfg.Now = n.self.Log, n.self.Clock.Now
 	cfg.Tick, cfg.Election = profile.Tick, time.Duration(2*profile.ElectionTicks)*profile.Tick
 	host, _, _ := net.SplitHostPort(own.HTTP) // Validate has checked it

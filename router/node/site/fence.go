@@ -121,7 +121,7 @@ func (k *Keeper) HeardFailover(f datadir.Failover) (era uint64) {
 	k.mu.Lock()
 	news := f.Era > k.fence.heard.Era
 	if news {
-		k.fence.heard = f
+		k.hear(f)
 	}
 	era = k.fence.heard.Era
 	k.mu.Unlock()
@@ -130,6 +130,15 @@ func (k *Keeper) HeardFailover(f datadir.Failover) (era uint64) {
 	}
 	return era
 }
+
+// hear notes the latest failover. The caller holds mu.
+func (k *Keeper) hear(f datadir.Failover) {
+	k.fence.heard = f
+	k.era.Store(f.Era)
+}
+
+// Era returns the era of LastFailover.
+func (k *Keeper) Era() uint64 { return k.era.Load() }
 
 // LastFailover returns the latest failover that this node has heard of.
 func (k *Keeper) LastFailover() datadir.Failover {

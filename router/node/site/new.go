@@ -3,6 +3,7 @@ package site
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"lockstep/router/api"
@@ -24,6 +25,8 @@ type Keeper struct {
 	storing sync.Mutex // held while failoverFile is written
 	flushed uint64     // the catalog's revision that is on disk; only Run uses it
 
+	era atomic.Uint64 // of fence.heard, because every request asks for it
+
 	mu       sync.Mutex
 	logs     *txlog.Host // nil before Start
 	fence    fence
@@ -36,7 +39,7 @@ type Keeper struct {
 func New(d Deps) (*Keeper, error) {
 	k := &Keeper{Deps: d, wake: make(chan struct{}, 1), promised: time.Now()}
 	err := d.Dir.ReadJSON(failoverFile, &k.file)
-	k.fence.heard = k.file.Failover
+	k.hear(k.file.Failover)
 	return k, err
 }
 

@@ -72,7 +72,7 @@ func (k *Keeper) write(s stored) error {
 	k.mu.Lock()
 	k.file = s
 	if s.Failover.Era >= k.fence.heard.Era {
-		k.fence.heard = s.Failover
+		k.hear(s.Failover)
 	}
 	k.mu.Unlock()
 	k.update()
