@@ -23,7 +23,7 @@ type Judged struct {
 }
 
 func (j *Judged) note(v *entry.Verdict) {
-	j.Decided = j.Decided || v.Chosen || !v.Held() && len(v.Differed) > 0
+	j.Decided = j.Decided || v.Decides()
 }
 
 // The keys of the stored verdicts. They are part of the format on disk.

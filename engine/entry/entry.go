@@ -290,6 +290,9 @@ type Verdict struct {
 // Held reports that no majority of the replicas agrees. The group then accepts no writes.
 func (v *Verdict) Held() bool { return len(v.Agreed) == 0 }
 
+// Decides reports that the verdict rejects the data of some replicas.
+func (v *Verdict) Decides() bool { return v.Chosen || !v.Held() && len(v.Differed) > 0 }
+
 // Backfill makes the schema change in progress check more of the existing rows. It has no
 // effect if it names another change or step, so that it can safely be proposed again.
 type Backfill struct {

@@ -25,6 +25,10 @@ var ErrOutOfReach = errors.New("the recording does not reach there")
 // ErrLaterFormat reports that the cluster does not use the recording's format yet.
 var ErrLaterFormat = errors.New("the recording has a later format than this cluster")
 
+// ErrDiffers is the recording.ErrDamaged of a file that is well formed, but leads to other
+// data than its digests or verdicts have.
+var ErrDiffers = fmt.Errorf("%w", recording.ErrDamaged)
+
 // Restoration says which state of a recording becomes that of a new group.
 type Restoration struct {
 	// Store is where the state is created. The directory must be empty or missing.
@@ -66,7 +70,7 @@ type restoring struct {
 // Restore executes a recording up to a point, and starts a new incarnation with the
 // resulting state. Digests are compared as in Run, but a difference is an error, because
 // a group must not start with a state that no replica had. After an error the directory
-// is useless. Errors are those of Run, and ErrOutOfReach.
+// is useless. Errors are those of Run, ErrOutOfReach and ErrDiffers.
 func Restore(ctx context.Context, file io.Reader, o Restoration) (done *Restored, err error) {
 	// A state that was tampered with may cause a panic.
 	defer func() {
@@ -114,18 +118,42 @@ func instant(millis int64) string {
 }
 
 // restore executes a record unless it is after the requested point. Later records are
-// still read to the end, to check their form.
+// still read to the end, to check their form and to find decisions.
 func (r *run) restore(rec *recording.Record) error {
 	for _, rec := range r.into.until.next(rec) {
 		past, err := r.past(&rec)
-		if err == nil && !past {
+		switch {
+		case err != nil:
+		case past:
+			err = r.laterDecision(&rec)
+		default:
 			err = errors.Join(r.record(&rec), r.writable())
 		}
 		if err != nil {
 			return err
 		}
 	}
+	if r.into.until.reached() {
+		return r.laterDecision(rec)
+	}
 	return nil
+}
+
+// laterDecision compares a verdict after the requested point, if it decides between
+// replicas. A verdict follows the revision that it is about, so it may reject the data at
+// that point.
+func (r *run) laterDecision(rec *recording.Record) error {
+	if rec.Kind != recording.KindEntry || entry.KindOf(rec.Cmd) != entry.KindVerdict {
+		return nil
+	}
+	v, ok := r.readVerdict(rec.Cmd)
+	if !ok || !v.Decides() {
+		return nil
+	}
+	if err := r.flush(); err != nil {
+		return err
+	}
+	return r.verdict(rec.Cmd)
 }
 
 // writable rejects a state in a later format than the cluster uses. Nodes with an older
@@ -178,7 +206,7 @@ func (r *run) differs() error {
 	if d == nil {
 		return nil
 	}
-	return fmt.Errorf("%w: executing it gives another %s than its copy had, from between revisions %d and %d on", recording.ErrDamaged, d.What, d.After, d.By)
+	return fmt.Errorf("%w: executing it gives another %s than its copy had, from between revisions %d and %d on", ErrDiffers, d.What, d.After, d.By)
 }
 
 // ends returns an error if the recording ends before the requested point.

@@ -3,6 +3,7 @@ package replay
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"lockstep/engine/entry"
@@ -65,13 +66,19 @@ func (r *run) contentAt(checkpoint uint64) (*[32]byte, error) {
 	return &d.Content, nil
 }
 
-// verdict compares the replica with the digests on which a majority agreed.
-func (r *run) verdict(cmd []byte) error {
+// readVerdict decodes a verdict. Replicas ignore one that is corrupt.
+func (r *run) readVerdict(cmd []byte) (entry.Verdict, bool) {
 	if _, err := r.reader.Reset(cmd); err != nil {
-		return nil
+		return entry.Verdict{}, false
 	}
 	v, err := r.reader.Verdict()
-	if err != nil {
+	return v, err == nil
+}
+
+// verdict compares the replica with the digests on which a majority agreed.
+func (r *run) verdict(cmd []byte) (err error) {
+	v, ok := r.readVerdict(cmd)
+	if !ok {
 		return nil
 	}
 	if v.Held() {
@@ -80,7 +87,19 @@ func (r *run) verdict(cmd []byte) error {
 	}
 	mine, ok := r.points.byID[v.Checkpoint]
 	if !ok {
-		return nil // its checkpoint is before the start of the recording
+		// Its checkpoint is before the start of the recording, or after the point to restore.
+		pos := r.recorded.Position()
+		if r.into == nil || !v.Decides() || v.Revision != pos.Revision {
+			return nil
+		}
+		mine = digests{revision: pos.Revision, running: pos.Digest}
+		if v.HasContent {
+			content, err := r.recorded.content()
+			if err != nil {
+				return fmt.Errorf("digest the content at revision %d: %w", pos.Revision, err)
+			}
+			mine.content = &content
+		}
 	}
 	agreed := digests{revision: v.Revision, running: v.Running}
 	if v.HasContent {

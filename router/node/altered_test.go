@@ -65,12 +65,18 @@ func TestSlowTrustSpreadsDataThatTheLogLacks(t *testing.T) {
 		t.Errorf("n1 was rebuilt because %s", d.Reason)
 	}
 	each(nodes, func(m *member) { m.hasOwner("bank", "Anne2") })
-	fork := fmt.Sprint("/v1/groups/fork/restore?from=bank&at=", n2.openAccount("b"))
+	const forkAt = "/v1/groups/fork/restore?from=bank&at="
+	// The log and the backup both have the revision of the choice, with Alice.
+	choice := fmt.Sprint(forkAt, n2.group().Revision)
+	n2.denies("POST", choice, "", "may have data that was rejected")
+	n2.denies("POST", forkAt+time.Now().UTC().Format(time.RFC3339Nano), "", "make a backup")
+	fork := fmt.Sprint(forkAt, n2.openAccount("b"))
 	n2.denies("POST", fork, "", "make a backup")
 	if !fullBackup() {
 		t.Error("the next backup builds on rejected data")
 	}
-	n2.denies("POST", fork+"000", "", "from the backups: the recording does not reach there")
+	n2.denies("POST", choice, "", "The backups don't lead to the group's data") // now they have the verdict
+	n2.denies("POST", fork+"000", "", "From the backups: the recording does not reach there")
 	n2.must("POST", fork, "")
 	n2.hasOwner("fork", "Anne2")
 }

@@ -5,12 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strings"
 
+	"lockstep/engine/partition"
 	"lockstep/engine/recording"
 	"lockstep/router/api"
 	"lockstep/router/node/timing"
 )
+
+// forkAdvice ends the refusal of a point whose data was rejected, or may have been.
+const forkAdvice = "This happens after copies have differed. Fork the present state, or make a backup and fork a point from then on."
 
 // Fork creates a group from another group's current or past state. A past state comes from the log
 // if that is complete and leads to it, and otherwise from this node's backups.
@@ -34,19 +37,22 @@ func (bk *Manager) Fork(ctx context.Context, spec api.RestoreSpec, group string)
 	}
 	defer rec.Close()
 	done, err := bk.restoreFrom(ctx, spec, func(w io.Writer) error { return rec.Write(ctx, w) })
-	if from == "now" || !errors.As(err, &p) || !strings.Contains(p.Detail, recording.ErrDamaged.Error()) {
+	var differs mismatch
+	if from == "now" || !errors.As(err, &differs) {
 		return done, err
 	}
 	// The recording was just made, so the log doesn't lead to the replica's data.
-	var uncovered *api.Problem
-	if done, err = bk.forkBackup(ctx, spec, group); !errors.As(err, &uncovered) || uncovered.Code != "compacted" && uncovered.Code != "invalid" {
+	if done, err = bk.forkBackup(ctx, spec, group); !errors.As(err, &p) || p.Code != "compacted" && p.Code != "invalid" {
 		return done, err
 	}
-	p.Detail += "; the log doesn't lead to the group's data, as after copies have differed: fork the present state, or make a backup and fork a point that backups from then on cover"
-	if uncovered.Code == "invalid" {
-		p.Detail += "; from the backups: " + uncovered.Detail
+	if errors.As(err, new(mismatch)) {
+		return done, err // it has the advice
 	}
-	return done, p
+	differs.Detail += ". The log doesn't lead to the group's data. " + forkAdvice
+	if p.Code == "invalid" {
+		differs.Detail += " From the backups: " + p.Detail
+	}
+	return done, differs
 }
 
 // restoreFrom restores the recording that write produces.
@@ -87,7 +93,37 @@ func (bk *Manager) forkBackup(ctx context.Context, spec api.RestoreSpec, group s
 		}
 		return api.Restored{}, &api.Problem{Code: "compacted", Group: group, Detail: detail}
 	}
-	return bk.restoreFrom(ctx, spec, func(w io.Writer) error { return recording.Join(w, lead...) })
+	if d := bk.unchecked(group, spec.AtRevision, sources[chosen[0]].Begin, sources[chosen[len(chosen)-1]].Begin); d != nil {
+		return api.Restored{}, mismatch{&api.Problem{Code: "invalid", Group: group, Detail: fmt.Sprintf(
+			"the backup %s may have data that was rejected at revision %d. Nothing was made. %s To get the backup's data anyway, use lockstep restore.",
+			names[chosen[0]], d.Revision, forkAdvice)}}
+	}
+	done, err := bk.restoreFrom(ctx, spec, func(w io.Writer) error { return recording.Join(w, lead...) })
+	if differs := (mismatch{}); errors.As(err, &differs) {
+		differs.Detail += ". The backups don't lead to the group's data. " + forkAdvice
+	}
+	return done, err
+}
+
+// unchecked returns a divergence that may reject the data of the backups from first to last at a
+// revision (0 for a time). A restore can't tell if they end before the verdict, or if a replica that
+// already differed wrote the first one.
+func (bk *Manager) unchecked(group string, revision uint64, first, last recording.Begin) *api.Divergence {
+	cat := bk.Catalog.Current()
+	g, ok := cat.Group(group)
+	if !ok {
+		return nil
+	}
+	for _, p := range bk.Monitor.GroupStatus(cat, g).Partitions {
+		d := p.Divergence
+		if d == nil || d.Kind == partition.ByFault || first.TakenMillis > d.Found.UnixMilli() {
+			continue
+		}
+		if revision >= d.Revision && last.TakenMillis <= d.Found.UnixMilli() || first.Node == p.Node && first.From.Revision >= d.Revision {
+			return d
+		}
+	}
+	return nil
 }
 
 // sourcesOf returns the names and headers of a group's backups on this node. unknown counts backups

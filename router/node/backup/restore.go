@@ -121,6 +121,11 @@ func (bk *Manager) mayRestore(ctx context.Context, spec *api.RestoreSpec) ([]cat
 	return bk.Admin.ChooseNodes(cat, spec.GroupSpec)
 }
 
+// mismatch is the problem of a recording that leads to other data than the group had.
+type mismatch struct{ *api.Problem }
+
+func (m mismatch) Unwrap() error { return m.Problem }
+
 // restoreProblem translates a failed restore into an API error.
 func (bk *Manager) restoreProblem(ctx context.Context, group string, err error) error {
 	var p *api.Problem
@@ -128,7 +133,11 @@ func (bk *Manager) restoreProblem(ctx context.Context, group string, err error) 
 	case errors.As(err, &p):
 		return p
 	case errors.Is(err, replay.ErrOutOfReach), errors.Is(err, replay.ErrLaterFormat), errors.Is(err, recording.ErrDamaged), errors.Is(err, recording.ErrGivenUp), errors.Is(err, store.ErrBadStream):
-		return &api.Problem{Code: "invalid", Group: group, Detail: err.Error() + "; nothing was made"}
+		p = &api.Problem{Code: "invalid", Group: group, Detail: err.Error() + "; nothing was made"}
+		if errors.Is(err, replay.ErrDiffers) {
+			return mismatch{p}
+		}
+		return p
 	case ctx.Err() != nil || bk.Self.Ctx.Err() != nil:
 		return &api.Problem{Code: "unavailable", Group: group, Detail: "the restore was interrupted, and nothing was made: try again"}
 	}
