@@ -227,11 +227,33 @@ NODE. Their old data is kept in the folder "checks" in each node's data folder.`
 		Do: func(ctx context.Context, cl *client.Client, args []string) (json.RawMessage, error) {
 			return cl.Trust(ctx, args[0], args[1])
 		},
-		Table: func(w io.Writer, doc json.RawMessage) error {
-			fmt.Fprint(w, "The copies that differ are now rebuilt. Keep their nodes running until lockstep status shows that, and then make a backup.\n\n")
-			return oneGroup(w, doc)
-		},
+		Table: trustTable,
 	})
+}
+
+func trustTable(w io.Writer, doc json.RawMessage) error {
+	var g client.GroupStatus
+	if err := cli.DecodeAnswer(doc, &g); err != nil {
+		return err
+	}
+	t, copies := cli.NewTable(w, "NODE", "ROLE", "STATUS", "REVISION", "NOTE"), 0
+	for _, p := range g.Partitions {
+		revision := "" // the node has not reported one
+		if p.Revision > 0 {
+			revision = strconv.FormatUint(p.Revision, 10)
+		}
+		if p.Kind != api.KindWitness {
+			copies++
+		}
+		t.Add(p.Node, p.Role, p.Status, revision, partitionNote(&p))
+	}
+	// Some losers may not have reported yet, so their number is known only if there is one other copy.
+	what := "The copies that differ are being rebuilt. Keep their nodes running until lockstep status shows them rebuilt."
+	if copies == 2 {
+		what = "The copy that differs is being rebuilt. Keep its node running until lockstep status shows it rebuilt."
+	}
+	fmt.Fprintf(w, "%s Then make a backup.\n\n", what)
+	return t.Write(w)
 }
 
 func groupSkip(a *cli.App) *cobra.Command {

@@ -29,6 +29,18 @@ func TestWitnessesAreMarked(t *testing.T) {
 	}
 }
 
+// The rebuild has only begun, and a node that is away has no known revision.
+func TestTrustSaysWhatIsUnderWay(t *testing.T) {
+	for third, want := range map[string]string{"data": "copies that differ are being rebuilt", "witness": "copy that differs is being rebuilt"} {
+		var out bytes.Buffer
+		err := trustTable(&out, json.RawMessage(`{"name": "bank", "partitions": [{"node": "n1", "kind": "data", "revision": 7},
+			{"node": "n2", "kind": "data", "status": "diverged", "revision": 7}, {"node": "n3", "kind": "`+third+`"}]}`))
+		if text := out.String(); err != nil || !strings.Contains(text, want) || strings.Contains(text, "0") {
+			t.Errorf("%v, want %q and no revision 0:\n%s", err, want, text)
+		}
+	}
+}
+
 // JSON values are kept, and other values become text. An empty value resets a setting.
 func TestSettingsFromArguments(t *testing.T) {
 	got, err := settingsOf([]string{"heartbeat=50ms", "heartbeat_retries=5", "key_retention=", `update_windows=[{"deny": "updates"}]`})
