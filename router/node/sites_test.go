@@ -3,7 +3,9 @@ package node_test
 import (
 	"encoding/json"
 	"fmt"
+	"io"
 	"maps"
+	"net/http"
 	"slices"
 	"strings"
 	"sync"
@@ -257,10 +259,34 @@ func TestSlowAFailoverDoesNotWaitForWritesToTheLostSite(t *testing.T) {
 }
 
 // A site that was cut off may be delivering a commit when it hears of the failover. The new site may lack
-// that decision, so its groups must not get it, at this node or at one that has heard earlier.
-func TestSlowTransactionsAcrossGroupsDoNotCrossAFailover(t *testing.T) {
+// that decision, so its groups must not get it, at this node or at one that has heard earlier. Likewise,
+// a restored group would have the revisions of the old era, and a stream might lack its first lines.
+func TestSlowWorkUnderWayDoesNotCrossAFailover(t *testing.T) {
 	t.Parallel()
-	east, west := sites(t, 1)
+	reached, resume := make(chan struct{}), make(chan struct{})
+	hold, release := sync.OnceFunc(func() { close(reached); <-resume }), sync.OnceFunc(func() { close(resume) })
+	defer release()
+	east, west := sites(t, 1, func(cfg *node.Config) {
+		node.Halt(cfg, func(step string) bool {
+			if step == "restore late" {
+				hold()
+			}
+			return false
+		})
+	})
+	restored := make(chan string, 1)
+	go func() {
+		_, _, text := west[0].ask("POST", "/v1/groups/late/restore?from=bank&timeout=120", "", nil)
+		restored <- text
+	}()
+	wait.For(t, "the restored state is ready", reached)
+	lines, feed := io.Pipe()
+	defer feed.Close()
+	stream, err := http.Post("http://"+west[0].cfg.HTTP+"/v1/groups/bank/transactions", "application/x-ndjson", io.MultiReader(strings.NewReader(`{"steps": []}`+"\n"), lines))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer stream.Body.Close()
 	groups := west[0].Groups().(*across.Groups)
 	before := groups.Pin(t.Context())
 	bank, err := groups.Find(before, "bank")
@@ -278,6 +304,17 @@ func TestSlowTransactionsAcrossGroupsDoNotCrossAFailover(t *testing.T) {
 		t.Errorf("a node of the old site gets %s, %v", reply, err)
 	}
 	wait.Works(t, func() error { _, err := groups.Position(groups.Pin(t.Context()), bank); return err })
+
+	fmt.Fprintln(feed, `{"steps": []}`)
+	feed.Close()
+	if answers, err := io.ReadAll(stream.Body); !strings.Contains(string(answers), "has failed over") {
+		t.Errorf("a stream from before the failover ends with %s, %v", answers, err)
+	}
+	release()
+	if text := <-restored; !strings.Contains(text, "has failed over") || !strings.Contains(text, "not_applied") {
+		t.Errorf("a restore from before the failover ends with %s", text)
+	}
+	west[0].restore("/v1/groups/late/restore?from=bank", nil)
 }
 
 // A node that loses its vote gets a new replica of the catalog. A majority answers all the while.

@@ -39,6 +39,7 @@ func (bk *Manager) Restore(ctx context.Context, spec api.RestoreSpec, file io.Re
 	if err != nil {
 		return api.Restored{}, err
 	}
+	basis := bk.Catalog.Current() // the nodes and the first revision fit only its era
 	if file, err = checkMagic(file); err != nil {
 		return api.Restored{}, bk.restoreProblem(ctx, spec.Name, err)
 	}
@@ -65,7 +66,7 @@ func (bk *Manager) Restore(ctx context.Context, spec api.RestoreSpec, file io.Re
 	if err != nil {
 		return api.Restored{}, err
 	}
-	if _, err := bk.Catalog.Execute(ctx, doc); err != nil {
+	if _, err := bk.Catalog.ExecutePlanned(ctx, basis, doc); err != nil {
 		return api.Restored{}, err
 	}
 	bk.Catalog.Refresh()

@@ -36,12 +36,22 @@ func Call(procedure string, params map[string]any) map[string]any {
 // Execute runs a transaction on the catalog and waits until this node has applied it. It fails
 // early if the catalog is known to have no majority.
 func (cs *Store) Execute(ctx context.Context, doc []byte) (outcome.Outcome, error) {
+	return cs.ExecutePlanned(ctx, cs.Current(), doc)
+}
+
+// ExecutePlanned is Execute for a transaction that was planned with an earlier catalog. It refuses if a
+// failover has replaced that catalog since, because the plan may rest on something that is lost.
+func (cs *Store) ExecutePlanned(ctx context.Context, basis *Catalog, doc []byte) (outcome.Outcome, error) {
 	if cs.lacksMajority() {
 		if err := cs.awaitMajority(ctx); err != nil {
 			return outcome.Outcome{}, cs.Unavailable()
 		}
 	}
-	o, err := cs.source.Load().Execute(ctx, doc)
+	sys := cs.source.Load()
+	if basis.Sites.On() && basis.Shard != sys.Shard {
+		return outcome.Outcome{}, &api.Problem{Code: "unavailable", Detail: "the cluster has failed over or recovered its catalog meanwhile, and nothing was changed: try again"}
+	}
+	o, err := sys.Execute(ctx, doc)
 	if errors.Is(err, order.ErrNoPrimary) && cs.lacksMajority() {
 		return o, cs.Unavailable()
 	}
