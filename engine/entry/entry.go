@@ -183,6 +183,10 @@ type Incarnation struct {
 	Number     uint64 // must be higher than the group's last one, or the entry has no effect
 }
 
+// EraGap is how many revisions and epochs a failover between sites skips, because the old site may keep
+// running. A larger gap would soon make the offsets of topics too large for JavaScript.
+const EraGap = 200_000_000_000
+
 // KindFeed adds row changes to the change feed.
 const KindFeed Kind = 21
 

@@ -7,6 +7,8 @@ import (
 	"io"
 	"slices"
 	"strings"
+
+	"lockstep/engine/entry"
 )
 
 // ErrGap reports that recordings are not consecutive.
@@ -58,7 +60,8 @@ func Lead(all []Source, revision uint64, millis int64) (chosen []int, err error)
 			first, second := min(a.Cluster, b.Cluster), max(a.Cluster, b.Cluster)
 			return nil, fmt.Errorf("%w: %s of the clusters %s and %s; name those of one, which have -c and its number in their names (lockstep backup list tells which cluster is which)", ErrMixed, a.Group, first, second)
 		}
-		if cmp.Or(strings.Compare(b.Cluster, a.Cluster), cmp.Compare(b.From.TimeMillis, a.From.TimeMillis), cmp.Compare(b.Shard, a.Shard)) > 0 {
+		era := cmp.Compare(b.From.Revision/entry.EraGap, a.From.Revision/entry.EraGap) // a site that is cut off may go on recording
+		if cmp.Or(strings.Compare(b.Cluster, a.Cluster), era, cmp.Compare(b.From.TimeMillis, a.From.TimeMillis), cmp.Compare(b.Shard, a.Shard)) > 0 {
 			chosen = next
 		}
 	}

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"lockstep/engine/entry"
 )
 
 // goingOn returns a recording of the entries after from up to to, which continues another
@@ -58,6 +60,9 @@ func TestWhatLeadsToAPoint(t *testing.T) {
 		of("a", 2, begin(10, false)), of("a", 2, begin(20, true)), of("a", 4, begin(19, false)), of("a", 4, begin(21, true)),
 		begin(5, false), begin(30, false), begin(31, true),
 	}
+	// A site that was cut off has made a backup after the one that took over.
+	sites := []Source{of("a", 2, begin(10, false)), of("a", 4, begin(20, false)), of("a", 2, begin(30, false))}
+	sites[1].From.Revision += entry.EraGap
 	for _, k := range []struct {
 		all      []Source
 		revision uint64
@@ -66,6 +71,7 @@ func TestWhatLeadsToAPoint(t *testing.T) {
 	}{
 		{one, 0, 0, "[3 2 4]"}, {one, 24, 0, "[0 5 1 2]"}, {one, 0, 12, "[0 5 1]"}, {one, 28, 0, "[3 2]"}, {one, 7, 0, "[]"},
 		{several, 0, 0, "[2 3]"}, {several, 18, 0, "[0]"}, {several, 0, 20, "[2]"}, {several, 0, 9, "[4]"},
+		{sites, 0, 0, "[1]"}, {sites, 0, 40, "[1]"}, {sites, entry.EraGap + 25, 0, "[1]"}, {sites, 35, 0, "[2]"},
 	} {
 		if got, err := Lead(k.all, k.revision, k.millis); err != nil || fmt.Sprint(got) != k.want {
 			t.Errorf("to revision %d, time %d: %v %v, not %s", k.revision, k.millis, got, err, k.want)

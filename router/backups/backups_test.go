@@ -241,3 +241,22 @@ func TestKeysThatCannotBeCombined(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+// A site that is cut off goes on making backups. They must not displace those of the site that took over.
+func TestBackupsOfALostSiteExpireFirst(t *testing.T) {
+	at := time.Date(2026, 1, 2, 3, 0, 0, 0, time.UTC)
+	hour := func(n int) time.Time { return at.Add(time.Duration(n) * time.Hour) }
+	names := []string{
+		FileName(Owner{}, "bank", hour(1), 1007, 1), LogName(Owner{}, "bank", hour(2), 1007, 2),
+		FileName(Owner{}, "bank", hour(3), 7, 1), FileName(Owner{}, "bank", hour(4), 7, 2),
+	}
+	s := store(t, Config{Place: t.TempDir(), Keep: 2, EraGap: 1000})
+	for _, name := range names {
+		if err := os.WriteFile(filepath.Join(s.cfg.Place, name), nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if removed, err := s.Prune(t.Context(), "bank", mine(Owner{}), hour(5)); err != nil || len(removed) != 1 || removed[0] != names[2] {
+		t.Errorf("removed %v, %v", removed, err)
+	}
+}

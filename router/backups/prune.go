@@ -44,7 +44,7 @@ func (s *Store) expired(list []Backup, now time.Time) (drop []Backup) {
 		}
 		if whole > 0 && (s.cfg.Keep > 0 && whole >= s.cfg.Keep || s.cfg.MaxAge > 0 && now.Sub(b.Time) > s.cfg.MaxAge) {
 			drop = append(drop, b)
-		} else {
+		} else if whole == 0 || b.Time.Before(oldest) {
 			oldest = b.Time
 		}
 		whole++

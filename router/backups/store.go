@@ -2,6 +2,7 @@ package backups
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
@@ -9,6 +10,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -31,6 +33,9 @@ type Config struct {
 	// The newest one always stays.
 	Keep   int
 	MaxAge time.Duration
+	// EraGap is how many epochs a failover between sites skips. A site that is cut off may go on making
+	// backups. They count as older than any of the new site, and so displace none. It is optional.
+	EraGap uint64
 	// Recipients are the public keys to encrypt to. Identity is the secret key file for reading on
 	// this node. Both are optional.
 	Recipients []string
@@ -99,7 +104,11 @@ func (s *Store) List(ctx context.Context, group string) ([]Backup, error) {
 		prefix = group + "-"
 	}
 	files, err := s.place.list(ctx, prefix)
-	return named(group, files), err
+	list := named(group, files)
+	if gap := s.cfg.EraGap; gap > 0 {
+		slices.SortStableFunc(list, func(a, b Backup) int { return cmp.Compare(b.epoch/gap, a.epoch/gap) })
+	}
+	return list, err
 }
 
 // File returns a backup for reading.

@@ -3,6 +3,7 @@ package catalog
 import (
 	"strings"
 
+	"lockstep/engine/entry"
 	"lockstep/engine/value"
 )
 
@@ -13,9 +14,8 @@ const (
 	EraCounter = "era"
 	// MarkCounter and a group's name are the name of its StandbyMark.
 	MarkCounter = "standby_mark/"
-	// EraGap is how many revisions and epochs a failover skips, because the old site may keep running.
-	// A larger gap would soon make the offsets of topics too large for JavaScript.
-	EraGap = 200_000_000_000
+	// EraGap is how many revisions and epochs a failover skips.
+	EraGap = entry.EraGap
 )
 
 // Sites names the site that votes and its standby. Both are empty if the cluster has no standby.

@@ -3,6 +3,7 @@ package config
 import (
 	"path/filepath"
 
+	"lockstep/engine/entry"
 	"lockstep/router/backups"
 	"lockstep/router/tasks"
 	"lockstep/txlog"
@@ -29,7 +30,7 @@ func (c *Config) RaftProfile() (txlog.Profile, error) {
 func (c *Config) Backups(id string) backups.Config {
 	return backups.Config{
 		Place: c.BackupDir, Spool: filepath.Join(c.Data, sendingDir), Node: id, Keep: c.BackupKeep, MaxAge: c.BackupMaxAge,
-		Server: c.BackupServer, Recipients: c.BackupRecipients, Identity: c.BackupIdentity,
+		Server: c.BackupServer, Recipients: c.BackupRecipients, Identity: c.BackupIdentity, EraGap: entry.EraGap,
 	}
 }
 
