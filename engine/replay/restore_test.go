@@ -108,10 +108,11 @@ func TestRejectedDataIsNotRestored(t *testing.T) {
 		verdict           entry.Verdict
 		otherData, refuse bool
 	}{
-		"a choice":            {entry.Verdict{Chosen: true}, true, true},
-		"a majority":          {entry.Verdict{Differed: []uint64{3}}, true, true},
-		"the log's data wins": {entry.Verdict{Chosen: true}, false, false},
-		"nothing was decided": {entry.Verdict{}, true, false},
+		"a choice":               {entry.Verdict{Chosen: true}, true, true},
+		"a majority":             {entry.Verdict{Differed: []uint64{3}}, true, true},
+		"the log's data wins":    {entry.Verdict{Chosen: true}, false, false},
+		"the log has a majority": {entry.Verdict{Differed: []uint64{3}}, false, false},
+		"nothing was decided":    {entry.Verdict{}, true, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := newNode(t)
@@ -120,12 +121,18 @@ func TestRejectedDataIsNotRestored(t *testing.T) {
 			n.batch(n.open("alice", 100))
 			n.batch(n.open("bob", 100))
 			n.now += 1000
+			if !c.verdict.Chosen { // this changes the content, but not the revision
+				n.apply(entry.Encode(&entry.Settings{Version: 7, KeyRetentionMillis: 3_600_000, TimeMillis: n.now}))
+			}
 			n.apply(entry.Encode(&entry.Checkpoint{ID: 1, TimeMillis: n.now, Contents: entry.ContentsScrubbed}))
 			d, err := n.part.Digests(t.Context(), 1)
 			must(t, err)
 			checked := n.now
 			n.now += 1000
 			n.batch(n.open("carol", 100)) // while the scrub runs
+			for id := range uint64(checkpointsKept) {
+				n.apply(entry.Encode(&entry.Checkpoint{ID: 2 + id, TimeMillis: n.now}))
+			}
 			v := c.verdict
 			v.TimeMillis, v.Checkpoint, v.Agreed = n.now, 1, []uint64{1, 2}
 			v.Revision, v.Running, v.HasContent, v.Content = d.Revision, d.Running, true, d.Content
@@ -136,10 +143,12 @@ func TestRejectedDataIsNotRestored(t *testing.T) {
 			must(t, n.recorder.Entry(n.index, entry.Encode(&v))) // the replica would stop at it
 			n.batch(n.open("dave", 100))
 			raw := n.done()
-			for _, at := range []Restoration{{Revision: d.Revision - 1}, {Revision: d.Revision}, {Revision: d.Revision + 1}, {TimeMillis: checked}} {
+			for _, at := range []Restoration{{Revision: d.Revision - 1}, {Revision: d.Revision}, {Revision: d.Revision + 1}, {Revision: d.Revision + 2}, {TimeMillis: checked}} {
 				at.Store, at.Env = store.Options{Dir: t.TempDir(), MemTableBytes: store.MinMemTableBytes}, n.env
 				_, err := Restore(t.Context(), bytes.NewReader(raw), at)
-				if refuse := c.refuse && at.Revision != d.Revision-1; errors.Is(err, ErrDiffers) != refuse || !refuse && err != nil {
+				before := at.Revision == d.Revision-1 || at.Revision == d.Revision && !v.Chosen // the checkpoint
+				executed := at.Revision == d.Revision+2 // any verdict up to the point counts
+				if refuse := c.refuse && !before || c.otherData && executed; errors.Is(err, ErrDiffers) != refuse || !refuse && err != nil {
 					t.Errorf("at revision %d or time %d, after a verdict on revision %d: %v", at.Revision, at.TimeMillis, d.Revision, err)
 				}
 			}

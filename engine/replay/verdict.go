@@ -3,7 +3,6 @@ package replay
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 
 	"lockstep/engine/entry"
@@ -19,6 +18,7 @@ const checkpointsKept = 64
 type checkpoints struct {
 	byID  map[uint64]digests
 	order []uint64 // oldest first
+	scrub uint64   // the last one stays, because its verdict may take hours
 }
 
 func (c *checkpoints) add(id uint64, d digests) {
@@ -28,10 +28,16 @@ func (c *checkpoints) add(id uint64, d digests) {
 	if _, again := c.byID[id]; !again {
 		c.order = append(c.order, id)
 	}
-	c.byID[id] = d
+	if c.byID[id] = d; d.content != nil {
+		c.scrub = id
+	}
 	if len(c.order) > checkpointsKept {
-		delete(c.byID, c.order[0])
-		c.order = slices.Delete(c.order, 0, 1)
+		oldest := 0
+		if c.order[0] == c.scrub {
+			oldest = 1
+		}
+		delete(c.byID, c.order[oldest])
+		c.order = slices.Delete(c.order, oldest, oldest+1)
 	}
 }
 
@@ -87,19 +93,7 @@ func (r *run) verdict(cmd []byte) (err error) {
 	}
 	mine, ok := r.points.byID[v.Checkpoint]
 	if !ok {
-		// Its checkpoint is before the start of the recording, or after the point to restore.
-		pos := r.recorded.Position()
-		if r.into == nil || !v.Decides() || v.Revision != pos.Revision {
-			return nil
-		}
-		mine = digests{revision: pos.Revision, running: pos.Digest}
-		if v.HasContent {
-			content, err := r.recorded.content()
-			if err != nil {
-				return fmt.Errorf("digest the content at revision %d: %w", pos.Revision, err)
-			}
-			mine.content = &content
-		}
+		return nil // its checkpoint is before the start of the recording, or after the point to restore
 	}
 	agreed := digests{revision: v.Revision, running: v.Running}
 	if v.HasContent {

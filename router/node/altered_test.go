@@ -69,9 +69,9 @@ func TestSlowTrustSpreadsDataThatTheLogLacks(t *testing.T) {
 	// The log and the backup both have the revision of the choice, with Alice.
 	choice := fmt.Sprint(forkAt, n2.group().Revision)
 	n2.denies("POST", choice, "", "may have data that was rejected")
-	n2.denies("POST", forkAt+time.Now().UTC().Format(time.RFC3339Nano), "", "make a backup")
+	n2.denies("POST", forkAt+time.Now().UTC().Format(time.RFC3339Nano), "", "may have data that was rejected")
 	fork := fmt.Sprint(forkAt, n2.openAccount("b"))
-	n2.denies("POST", fork, "", "make a backup")
+	n2.denies("POST", fork, "", "after the next backup")
 	if !fullBackup() {
 		t.Error("the next backup builds on rejected data")
 	}

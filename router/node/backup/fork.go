@@ -1,10 +1,12 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 
 	"lockstep/engine/partition"
 	"lockstep/engine/recording"
@@ -79,13 +81,7 @@ func (bk *Manager) forkBackup(ctx context.Context, spec api.RestoreSpec, group s
 	if err != nil {
 		return api.Restored{}, err
 	}
-	var lead []io.Reader
-	for _, i := range chosen {
-		f := bk.backups.File(ctx, names[i])
-		defer f.Close()
-		lead = append(lead, f)
-	}
-	if len(lead) == 0 {
+	if len(chosen) == 0 {
 		detail := fmt.Sprintf("the log no longer reaches back to the beginning of group %s, and this node has no backup from before that point: "+
 			"restore a recording that has it (lockstep restore FILE --at), ask the node that makes the backups, or fork the present state", group)
 		if unknown > 0 {
@@ -93,10 +89,19 @@ func (bk *Manager) forkBackup(ctx context.Context, spec api.RestoreSpec, group s
 		}
 		return api.Restored{}, &api.Problem{Code: "compacted", Group: group, Detail: detail}
 	}
-	if d := bk.unchecked(group, spec.AtRevision, sources[chosen[0]].Begin, sources[chosen[len(chosen)-1]].Begin); d != nil {
-		return api.Restored{}, mismatch{&api.Problem{Code: "invalid", Group: group, Detail: fmt.Sprintf(
-			"the backup %s may have data that was rejected at revision %d. Nothing was made. %s To get the backup's data anyway, use lockstep restore.",
-			names[chosen[0]], d.Revision, forkAdvice)}}
+	for _, loser := range bk.losers(group) {
+		var advice string
+		if chosen, advice = throughVerdict(sources, chosen, &spec, &loser); advice != "" {
+			return api.Restored{}, mismatch{&api.Problem{Code: "invalid", Group: group, Detail: fmt.Sprintf(
+				"the backup %s may have data that was rejected at revision %d. Nothing was made. %s To get the backup's data anyway, use lockstep restore.",
+				names[chosen[0]], loser.Divergence.Revision, advice)}}
+		}
+	}
+	var lead []io.Reader
+	for _, i := range chosen {
+		f := bk.backups.File(ctx, names[i])
+		defer f.Close()
+		lead = append(lead, f)
 	}
 	done, err := bk.restoreFrom(ctx, spec, func(w io.Writer) error { return recording.Join(w, lead...) })
 	if differs := (mismatch{}); errors.As(err, &differs) {
@@ -105,25 +110,48 @@ func (bk *Manager) forkBackup(ctx context.Context, spec api.RestoreSpec, group s
 	return done, err
 }
 
-// unchecked returns a divergence that may reject the data of the backups from first to last at a
-// revision (0 for a time). A restore can't tell if they end before the verdict, or if a replica that
-// already differed wrote the first one.
-func (bk *Manager) unchecked(group string, revision uint64, first, last recording.Begin) *api.Divergence {
+// losers returns the replicas of a group whose data a verdict has rejected.
+func (bk *Manager) losers(group string) (losers []api.PartitionStatus) {
 	cat := bk.Catalog.Current()
 	g, ok := cat.Group(group)
 	if !ok {
 		return nil
 	}
 	for _, p := range bk.Monitor.GroupStatus(cat, g).Partitions {
-		d := p.Divergence
-		if d == nil || d.Kind == partition.ByFault || first.TakenMillis > d.Found.UnixMilli() {
-			continue
-		}
-		if revision >= d.Revision && last.TakenMillis <= d.Found.UnixMilli() || first.Node == p.Node && first.From.Revision >= d.Revision {
-			return d
+		if p.Divergence != nil && p.Divergence.Kind != partition.ByFault {
+			losers = append(losers, p)
 		}
 	}
-	return nil
+	return losers
+}
+
+// throughVerdict extends the backups that lead to a point, so that a restore meets the verdict against
+// a loser if that may reject the point. It returns advice if no backups can show that.
+func throughVerdict(all []recording.Source, lead []int, spec *api.RestoreSpec, loser *api.PartitionStatus) (_ []int, advice string) {
+	base, differed, found := &all[lead[0]], loser.Divergence.Revision, loser.Divergence.Found.UnixMilli()
+	before := spec.AtRevision != 0 && spec.AtRevision < differed || spec.AtMillis != 0 && slices.ContainsFunc(all, func(s recording.Source) bool {
+		return s.From.TimeMillis > spec.AtMillis && s.From.Revision < differed
+	})
+	if before || base.TakenMillis > found {
+		return lead, ""
+	}
+	if base.Node == loser.Node && base.From.Revision >= differed { // the verdict's checkpoint is before the backup
+		return lead, forkAdvice
+	}
+	var later []int
+	for i := range all {
+		if s := &all[i]; s.GoesOn && s.Cluster == base.Cluster && s.Shard == base.Shard && s.From.Index >= base.From.Index && !slices.Contains(lead, i) {
+			later = append(later, i)
+		}
+	}
+	slices.SortFunc(later, func(a, b int) int { return cmp.Compare(all[a].From.Index, all[b].From.Index) })
+	for ; all[lead[len(lead)-1]].TakenMillis <= found; later = later[1:] {
+		if len(later) == 0 {
+			return lead, "Try again after the next backup, which shows whether it has."
+		}
+		lead = append(lead, later[0])
+	}
+	return lead, ""
 }
 
 // sourcesOf returns the names and headers of a group's backups on this node. unknown counts backups
