@@ -145,12 +145,28 @@ func (j *job) send(ctx context.Context, b *batch, n note, dry bool) (*client.Imp
 			j.size.took(len(b.sent), time.Since(began))
 			j.keys.answered, j.keys.ownDefaults = true, result.OwnDefaults
 		case client.HasCode(err, "conflict"):
-			err = fmt.Errorf("another process has continued import %s; no row was imported twice: %w", j.ID, err)
+			err = j.explainConflict(ctx, request.From, err)
 		case down != nil && down.Outcome == client.NotApplied && time.Since(began) < j.Patience && pause(ctx):
 			continue
 		}
 		return result, err
 	}
+}
+
+// explainConflict says why the import is not at the position where a batch begins.
+func (j *job) explainConflict(ctx context.Context, from int64, conflict error) error {
+	list, err := j.client.Imports(ctx, j.Group, j.Table)
+	var at int64
+	if i := slices.IndexFunc(list, func(p client.ImportProgress) bool { return p.ID == j.ID }); i >= 0 {
+		at = list[i].Position
+	}
+	switch {
+	case err != nil:
+		return fmt.Errorf("another process has continued import %s, or the group has lost its last rows; no row was imported twice: %w", j.ID, conflict)
+	case at < from:
+		return fmt.Errorf("the group has lost the rows of import %s after record %d, as in a failover between sites or a recovery: %w", j.ID, at, conflict)
+	}
+	return fmt.Errorf("another process has continued import %s; no row was imported twice: %w", j.ID, conflict)
 }
 
 // shrink halves a batch that failed as a whole, down to the row that causes it. It returns the error

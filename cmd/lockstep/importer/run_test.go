@@ -166,3 +166,17 @@ func TestBatchSizeFollowsExecutionTimeNotDistance(t *testing.T) {
 		}
 	}
 }
+
+// A failover between sites, or a recovery, may take back batches that were acknowledged.
+func TestAnImportSaysThatTheGroupHasLostRows(t *testing.T) {
+	g, lost := &group{}, false
+	g.event = func() error {
+		if !lost && len(g.rows) > 0 {
+			g.rows, g.progress[0].Position, lost = nil, 0, true
+		}
+		return nil
+	}
+	if err := g.run(t, 45, filepath.Join(t.TempDir(), "rejects")); !strings.Contains(fmt.Sprint(err), "the group has lost the rows of import i after record 0") {
+		t.Error(err)
+	}
+}
