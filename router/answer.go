@@ -156,6 +156,9 @@ func (s *Server) noteRefusal(group string, p *api.Problem) {
 
 // refuse answers with a problem document.
 func (s *Server) refuse(rq *Request, p *api.Problem) {
+	if late := rq.checkEra(); late != nil && p.Code == "draining" { // the failover has closed the replica
+		p.Code, p.Detail = late.Code, late.Detail
+	}
 	s.noteRefusal(rq.Group, p)
 	s.explainFence(p)
 	rq.hideNames(p)

@@ -23,11 +23,15 @@ func (s *Server) era() uint64 {
 	return s.cfg.Era()
 }
 
-// passEra tells another node the request's era.
-func (rq *Request) passEra(h *fasthttp.RequestHeader) {
+// passEra tells another node the request's era. It fails if that has ended, which the other node may not know yet.
+func (rq *Request) passEra(h *fasthttp.RequestHeader) error {
+	if p := rq.checkEra(); p != nil {
+		return p
+	}
 	if h.Del(headerEra); rq.era > 0 {
 		h.Set(headerEra, strconv.FormatUint(rq.era, 10))
 	}
+	return nil
 }
 
 // passedEra returns the era of a forwarded request.

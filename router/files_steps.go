@@ -223,7 +223,9 @@ func (t *transfer) encodeStep(step *fileStep) ([]byte, error) {
 		h.SetBytesV("Idempotency-Key", key) // see mayBeRetry
 	}
 	t.nameCaller(h)
-	t.passEra(h)
+	if err := t.passEra(h); err != nil {
+		return nil, err
+	}
 	req.SetBodyRaw(append(append(head, '\n'), step.Write.Data...))
 	return encoded(&req)
 }

@@ -134,7 +134,9 @@ func encodeRequest(rq *Request, body []byte, deadline time.Time, name, text stri
 	h.Del(fasthttp.HeaderAuthorization) // the caller is authenticated; don't spread the secret
 	h.Del(fasthttp.HeaderCookie)
 	rq.nameCaller(h)
-	rq.passEra(h)
+	if err := rq.passEra(h); err != nil {
+		return nil, err
+	}
 	rq.guard(h)
 	for _, hop := range [...]string{"Connection", "Expect", "Transfer-Encoding", "Keep-Alive", "Te", "Trailer", "Upgrade", headerSpareIDs} {
 		h.Del(hop)

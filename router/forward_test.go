@@ -25,13 +25,18 @@ type wire struct {
 	after bool // the error comes after the other node has done its work
 	again bool // an earlier node got the request and didn't answer
 	seen  []byte
+
+	meanwhile func() // called before the request is encoded
 }
 
 func (w *wire) Forward(_ context.Context, _ string, encode func() ([]byte, error)) ([]byte, bool, error) {
 	w.calls.Add(1)
+	if w.meanwhile != nil {
+		w.meanwhile()
+	}
 	request, err := encode()
 	if err != nil {
-		return nil, false, err
+		return nil, false, fmt.Errorf("%w: %w", api.ErrNotForwarded, err)
 	}
 	w.seen = bytes.Clone(request)
 	if w.err != nil && !w.after {
@@ -254,19 +259,22 @@ func TestForwardedRequestsDoNotCrossAFailover(t *testing.T) {
 	var here, there atomic.Uint64
 	bank := newBank(t)
 	other, _ := startServer(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": bank}}, func(c *Config) { c.Era = there.Load })
-	_, ln := startServer(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": nil}}, func(c *Config) { c.Forwarder, c.Era = &wire{to: other}, here.Load })
+	var forwarding atomic.Uint64 // the era that this node hears of while it forwards
+	w := &wire{to: other, meanwhile: func() { here.Store(max(here.Load(), forwarding.Load())) }}
+	_, ln := startServer(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": nil}}, func(c *Config) { c.Forwarder, c.Era = w, here.Load })
 	c := clientOf(t, ln)
 	for _, tc := range []struct {
-		here, there uint64
-		want        string
-	}{{0, 1, "has failed over"}, {1, 0, `"code":"no_primary"`}, {1, 2, "has failed over"}} {
-		here.Store(tc.here)
+		here, forwarding, there uint64
+		want                    string
+	}{{0, 0, 1, "has failed over"}, {1, 0, 0, `"code":"no_primary"`}, {1, 0, 2, "has failed over"}, {0, 1, 0, `"status":503`}} {
+		forwarding.Store(tc.forwarding)
 		there.Store(tc.there)
 		_, before := bank.Applied()
 		for _, rq := range [][3]string{
 			{"POST", transactionsPath, "application/json"}, {"POST", transactionsPath, "application/x-ndjson"},
 			{"PUT", "/v1/groups/bank/files/a/b?timeout=0.2", "text/plain"},
 		} {
+			here.Store(tc.here)
 			_, _, body := send(t, c, rq[0], rq[1], transferOfOne, "Content-Type", rq[2], headerEra, fmt.Sprint(tc.there))
 			if _, after := bank.Applied(); after != before || !strings.Contains(body, tc.want) || !strings.Contains(body, "not_applied") {
 				t.Errorf("%+v, %s: %s", tc, rq, body)
@@ -276,6 +284,7 @@ func TestForwardedRequestsDoNotCrossAFailover(t *testing.T) {
 
 	// A stream ends at the failover, although both nodes know of it by the next line.
 	here.Store(2)
+	there.Store(2)
 	lines, feed := io.Pipe()
 	defer feed.Close()
 	go fmt.Fprintln(feed, transferOfOne)
@@ -293,5 +302,18 @@ func TestForwardedRequestsDoNotCrossAFailover(t *testing.T) {
 	fmt.Fprintln(feed, transferOfOne)
 	if last, err := answers.ReadString('\n'); !strings.Contains(last, "has failed over") || !strings.Contains(last, "line 2 and all later lines were not executed") {
 		t.Errorf("after the failover: %s, %v", last, err)
+	}
+}
+
+func TestAReplicaThatAFailoverClosesIsNotSaidToStop(t *testing.T) {
+	var era atomic.Uint64
+	bank := newBank(t)
+	bank.submit = func(r *order.Request) bool {
+		era.Store(1)
+		return scriptedOrder("draining")(r)
+	}
+	_, ln := startServer(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": bank}}, func(c *Config) { c.Era = era.Load })
+	if _, _, body := send(t, clientOf(t, ln), "POST", transactionsPath, transferOfOne); !strings.Contains(body, "has failed over") || strings.Contains(body, "stopping") {
+		t.Error(body)
 	}
 }

@@ -57,7 +57,7 @@ func Unauthenticated(why string) *Problem {
 // UnknownRevision returns the problem for a revision beyond the group's current one, at.
 func UnknownRevision(field string, revision, at uint64) *Problem {
 	return &Problem{Code: "unknown_revision", Revision: at,
-		Detail: fmt.Sprintf("%s: the group has no revision %d, it is at %d: it was probably recreated or restored. Discard your cached data, read the rows again, and continue from their revision", field, revision, at)}
+		Detail: fmt.Sprintf("%s: the group has no revision %d, it is at %d: it was probably recreated, restored or failed over to another site. Discard your cached data, read the rows again, and continue from their revision", field, revision, at)}
 }
 
 // UnknownPastRevision returns the problem for an at_revision that the group never had.

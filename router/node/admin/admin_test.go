@@ -73,7 +73,7 @@ func (*fakeCatalog) Current() *catalog.Catalog {
 	return &catalog.Catalog{Nodes: []catalog.Node{{ID: 1, Name: "n1"}, {ID: 2, Name: "n2"}, {ID: 3, Name: "n3"}}}
 }
 
-func (c *fakeCatalog) Execute(context.Context, []byte) (o outcome.Outcome, err error) {
+func (c *fakeCatalog) ExecutePlanned(context.Context, *catalog.Catalog, []byte) (o outcome.Outcome, err error) {
 	if len(c.failures) > 0 {
 		err, c.failures = &api.Problem{Code: c.failures[0]}, c.failures[1:]
 	}

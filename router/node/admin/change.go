@@ -22,7 +22,8 @@ func (adm *Admin) Change(ctx context.Context, decide func(cat *catalog.Catalog) 
 	}
 	adm.Monitor.AskSilent(adm.Catalog.Current())
 	for range changeAttempts {
-		doc, err := decide(adm.Catalog.Current())
+		cat := adm.Catalog.Current()
+		doc, err := decide(cat)
 		if err != nil || doc == nil {
 			return false, problemOf(err)
 		}
@@ -30,7 +31,7 @@ func (adm *Admin) Change(ctx context.Context, decide func(cat *catalog.Catalog) 
 		if err != nil {
 			return false, err
 		}
-		_, err = adm.Catalog.Execute(ctx, raw)
+		_, err = adm.Catalog.ExecutePlanned(ctx, cat, raw)
 		adm.Catalog.Refresh()
 		var p *api.Problem
 		switch {

@@ -42,6 +42,7 @@ type Catalog interface {
 	ClusterFormat() uint32
 	Current() *catalog.Catalog
 	Execute(ctx context.Context, doc []byte) (outcome.Outcome, error)
+	ExecutePlanned(ctx context.Context, basis *catalog.Catalog, doc []byte) (outcome.Outcome, error)
 	Refresh()
 }
 

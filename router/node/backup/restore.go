@@ -35,11 +35,11 @@ const restoredCopies = 3
 // group in one catalog transaction. A failure before that transaction leaves only a folder, which
 // is removed. After it, package reconcile finishes the work.
 func (bk *Manager) Restore(ctx context.Context, spec api.RestoreSpec, file io.Reader) (api.Restored, error) {
+	basis := bk.Catalog.Current() // the nodes and the first revision fit only its era
 	nodes, err := bk.mayRestore(ctx, &spec)
 	if err != nil {
 		return api.Restored{}, err
 	}
-	basis := bk.Catalog.Current() // the nodes and the first revision fit only its era
 	if file, err = checkMagic(file); err != nil {
 		return api.Restored{}, bk.restoreProblem(ctx, spec.Name, err)
 	}

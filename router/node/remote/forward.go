@@ -32,7 +32,7 @@ func (rm *Caller) Forward(ctx context.Context, group string, request func() ([]b
 		for _, id := range rm.Servers(rm.Catalog.Current(), group) {
 			raw, err := request()
 			if err != nil {
-				return nil, sent, err
+				return nil, sent, notForwarded(err, sent)
 			}
 			if raw, err = rm.Peers.Call(ctx, uint64(id), service.Forward, raw); err == nil {
 				return raw, sent, nil
@@ -41,13 +41,17 @@ func (rm *Caller) Forward(ctx context.Context, group string, request func() ([]b
 		}
 		process.Sleep(ctx, forwardPause)
 		if ctx.Err() != nil || time.Now().After(giveUp) {
-			break
+			return nil, sent, notForwarded(last, sent)
 		}
 	}
+}
+
+// notForwarded marks an error as certain, unless an attempt may have arrived.
+func notForwarded(err error, sent bool) error {
 	if sent {
-		return nil, sent, last
+		return err
 	}
-	return nil, sent, fmt.Errorf("%w: %w", api.ErrNotForwarded, last)
+	return fmt.Errorf("%w: %w", api.ErrNotForwarded, err)
 }
 
 // Servers returns the other nodes with a group's data: the primary, then available nodes, then the

@@ -78,3 +78,21 @@ func TestAskGroupSkipsOnlyStartingNodes(t *testing.T) {
 func (cluster) Dial(context.Context, uint64, byte) (*peer.Conn, error) {
 	return nil, peer.ErrUnknownService
 }
+
+// A request may be refused between two attempts, as after a failover between sites.
+func TestForwardEndsWhenTheRequestIsWithdrawn(t *testing.T) {
+	for fromPrimary, want := range map[error]bool{peer.ErrBusy: false, io.EOF: true} {
+		var withdrawn error
+		rm := newCaller(t, func(uint64, []byte) ([]byte, error) {
+			if withdrawn != nil {
+				t.Error("a second node got the request")
+			}
+			withdrawn = errors.New("failed over")
+			return nil, fromPrimary
+		})
+		_, sent, err := rm.Forward(t.Context(), "bank", func() ([]byte, error) { return nil, withdrawn })
+		if sent != want || !errors.Is(err, withdrawn) || errors.Is(err, api.ErrNotForwarded) == want {
+			t.Errorf("after %v: sent is %v with error %v", fromPrimary, sent, err)
+		}
+	}
+}
