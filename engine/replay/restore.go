@@ -153,17 +153,6 @@ func (r *run) laterDecision(rec *recording.Record) error {
 	if err := r.flush(); err != nil {
 		return err
 	}
-	// A held group stays at one revision, so the point to restore comes before the checkpoint of a choice.
-	// Entries in between may have changed the content, and then good data is refused. That is too
-	// frequent for a majority's verdict, which hardly ever rejects what the log leads to.
-	pos := r.recorded.Position()
-	if _, reached := r.points.byID[v.Checkpoint]; !reached && v.Chosen && v.Revision == pos.Revision {
-		content, err := r.recorded.content()
-		if err != nil {
-			return fmt.Errorf("digest the content at revision %d: %w", pos.Revision, err)
-		}
-		r.points.add(v.Checkpoint, digests{revision: pos.Revision, running: pos.Digest, content: &content})
-	}
 	return r.verdict(rec.Cmd)
 }
 

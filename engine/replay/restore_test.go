@@ -147,11 +147,28 @@ func TestRejectedDataIsNotRestored(t *testing.T) {
 				at.Store, at.Env = store.Options{Dir: t.TempDir(), MemTableBytes: store.MinMemTableBytes}, n.env
 				_, err := Restore(t.Context(), bytes.NewReader(raw), at)
 				before := at.Revision == d.Revision-1 || at.Revision == d.Revision && !v.Chosen // the checkpoint
-				executed := at.Revision == d.Revision+2 // any verdict up to the point counts
+				executed := at.Revision == d.Revision+2                                         // any verdict up to the point counts
 				if refuse := c.refuse && !before || c.otherData && executed; errors.Is(err, ErrDiffers) != refuse || !refuse && err != nil {
 					t.Errorf("at revision %d or time %d, after a verdict on revision %d: %v", at.Revision, at.TimeMillis, d.Revision, err)
 				}
 			}
 		})
+	}
+}
+
+// The losing replica may have made a backup between the checkpoint of a choice and its verdict.
+func TestAChoiceRejectsARecordingThatBeginsAfterItsCheckpoint(t *testing.T) {
+	n := newNode(t)
+	n.schema(bank)
+	n.batch(n.open("alice", 100))
+	n.record(true)
+	at := n.part.Position()
+	v := entry.Verdict{TimeMillis: n.now, Checkpoint: 1, Agreed: []uint64{2}, Chosen: true, Revision: at.Revision, Running: at.Digest, HasContent: true}
+	n.index++
+	must(t, n.recorder.Entry(n.index, entry.Encode(&v)))
+	n.batch(n.open("bob", 100))
+	_, err := Restore(t.Context(), bytes.NewReader(n.done()), Restoration{Store: store.Options{Dir: t.TempDir(), MemTableBytes: store.MinMemTableBytes}, Env: n.env})
+	if !errors.Is(err, ErrDiffers) {
+		t.Error(err)
 	}
 }

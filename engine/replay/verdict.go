@@ -3,6 +3,7 @@ package replay
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"lockstep/engine/entry"
@@ -93,7 +94,18 @@ func (r *run) verdict(cmd []byte) (err error) {
 	}
 	mine, ok := r.points.byID[v.Checkpoint]
 	if !ok {
-		return nil // its checkpoint is before the start of the recording, or after the point to restore
+		// Its checkpoint is before the start of the recording, or after the point to restore. A held group stays
+		// at one revision, so a choice may still be about this state. Entries in between may have changed
+		// the content, and then good data is refused. That would be too frequent for a majority's verdict.
+		pos := r.recorded.Position()
+		if r.into == nil || !v.Chosen || v.Revision != pos.Revision {
+			return nil
+		}
+		content, err := r.recorded.content()
+		if err != nil {
+			return fmt.Errorf("digest the content at revision %d: %w", pos.Revision, err)
+		}
+		mine = digests{revision: pos.Revision, running: pos.Digest, content: &content}
 	}
 	agreed := digests{revision: v.Revision, running: v.Running}
 	if v.HasContent {

@@ -247,7 +247,7 @@ func TestBackupsOfALostSiteExpireFirst(t *testing.T) {
 	at := time.Date(2026, 1, 2, 3, 0, 0, 0, time.UTC)
 	hour := func(n int) time.Time { return at.Add(time.Duration(n) * time.Hour) }
 	names := []string{
-		FileName(Owner{}, "bank", hour(1), 1007, 1), LogName(Owner{}, "bank", hour(2), 1007, 2),
+		FileName(Owner{}, "bank", hour(1), 0, 1001), LogName(Owner{}, "bank", hour(2), 1007, 1002), // a requested run may have no epoch
 		FileName(Owner{}, "bank", hour(3), 7, 1), FileName(Owner{}, "bank", hour(4), 7, 2),
 	}
 	s := store(t, Config{Place: t.TempDir(), Keep: 2, EraGap: 1000})

@@ -33,7 +33,7 @@ type Config struct {
 	// The newest one always stays.
 	Keep   int
 	MaxAge time.Duration
-	// EraGap is how many epochs a failover between sites skips. A site that is cut off may go on making
+	// EraGap is how many revisions a failover between sites skips. A site that is cut off may go on making
 	// backups. They count as older than any of the new site, and so displace none. It is optional.
 	EraGap uint64
 	// Recipients are the public keys to encrypt to. Identity is the secret key file for reading on
@@ -106,7 +106,7 @@ func (s *Store) List(ctx context.Context, group string) ([]Backup, error) {
 	files, err := s.place.list(ctx, prefix)
 	list := named(group, files)
 	if gap := s.cfg.EraGap; gap > 0 {
-		slices.SortStableFunc(list, func(a, b Backup) int { return cmp.Compare(b.epoch/gap, a.epoch/gap) })
+		slices.SortStableFunc(list, func(a, b Backup) int { return cmp.Compare(b.run/gap, a.run/gap) })
 	}
 	return list, err
 }

@@ -6,14 +6,18 @@ import (
 	"io"
 	"maps"
 	"net/http"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"lockstep/router"
 	"lockstep/router/api"
+	"lockstep/router/backups"
 	"lockstep/router/node"
 	"lockstep/router/node/across"
 	"lockstep/router/node/catalog"
@@ -266,7 +270,9 @@ func TestSlowWorkUnderWayDoesNotCrossAFailover(t *testing.T) {
 	reached, resume := make(chan struct{}), make(chan struct{})
 	hold, release := sync.OnceFunc(func() { close(reached); <-resume }), sync.OnceFunc(func() { close(resume) })
 	defer release()
+	place := t.TempDir()
 	east, west := sites(t, 1, func(cfg *node.Config) {
+		cfg.BackupDir = place
 		node.Halt(cfg, func(step string) bool {
 			if step == "restore late" {
 				hold()
@@ -274,6 +280,7 @@ func TestSlowWorkUnderWayDoesNotCrossAFailover(t *testing.T) {
 			return false
 		})
 	})
+	east[0].run("/v1/tasks/backup/run?group=bank", 200)
 	restored := make(chan string, 1)
 	go func() {
 		_, _, text := west[0].ask("POST", "/v1/groups/late/restore?from=bank&timeout=120", "", nil)
@@ -295,6 +302,7 @@ func TestSlowWorkUnderWayDoesNotCrossAFailover(t *testing.T) {
 	}
 	east[0].crash()
 	west[0].failover("west")
+	failedOver := time.Now()
 	west[0].openAccount("a")
 	if _, err := groups.Position(groups.Pin(before), bank); err == nil || router.ProblemOf(err).Code != "outcome_unknown" {
 		t.Errorf("a call from before the failover ends with %v", err)
@@ -315,6 +323,18 @@ func TestSlowWorkUnderWayDoesNotCrossAFailover(t *testing.T) {
 		t.Errorf("a restore from before the failover ends with %s", text)
 	}
 	west[0].restore("/v1/groups/late/restore?from=bank", nil)
+
+	// Had the old site only been cut off, it would have gone on with its backups.
+	west[0].denies("POST", "/v1/groups/then/restore?from=bank&at="+failedOver.UTC().Format(time.RFC3339Nano), "", "the site that the cluster left")
+	later := filepath.Join(place, backups.FileName(backups.Owner{}, "bank", time.Now().Add(time.Hour), 1, 1))
+	west[0].run("/v1/tasks/backup/run?group=bank", 200)
+	if err := os.WriteFile(later, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	var list api.BackupList
+	if err := json.Unmarshal([]byte(west[0].must("GET", "/v1/backups?group=bank", "")), &list); err != nil || backups.RunOf(list.Backups[0].Name) < catalog.EraGap {
+		t.Errorf("the new site's backup is not the first of %+v: %v", list.Backups, err)
+	}
 }
 
 // A node that loses its vote gets a new replica of the catalog. A majority answers all the while.

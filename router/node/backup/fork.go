@@ -1,14 +1,11 @@
 package backup
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 
-	"lockstep/engine/partition"
 	"lockstep/engine/recording"
 	"lockstep/router/api"
 	"lockstep/router/node/timing"
@@ -89,13 +86,8 @@ func (bk *Manager) forkBackup(ctx context.Context, spec api.RestoreSpec, group s
 		}
 		return api.Restored{}, &api.Problem{Code: "compacted", Group: group, Detail: detail}
 	}
-	for _, loser := range bk.losers(group) {
-		var advice string
-		if chosen, advice = throughVerdict(sources, chosen, &spec, &loser); advice != "" {
-			return api.Restored{}, mismatch{&api.Problem{Code: "invalid", Group: group, Detail: fmt.Sprintf(
-				"the backup %s may have data that was rejected at revision %d. Nothing was made. %s To get the backup's data anyway, use lockstep restore.",
-				names[chosen[0]], loser.Divergence.Revision, advice)}}
-		}
+	if chosen, err = bk.checkLead(ctx, &spec, group, names, sources, chosen); err != nil {
+		return api.Restored{}, err
 	}
 	var lead []io.Reader
 	for _, i := range chosen {
@@ -108,50 +100,6 @@ func (bk *Manager) forkBackup(ctx context.Context, spec api.RestoreSpec, group s
 		differs.Detail += ". The backups don't lead to the group's data. " + forkAdvice
 	}
 	return done, err
-}
-
-// losers returns the replicas of a group whose data a verdict has rejected.
-func (bk *Manager) losers(group string) (losers []api.PartitionStatus) {
-	cat := bk.Catalog.Current()
-	g, ok := cat.Group(group)
-	if !ok {
-		return nil
-	}
-	for _, p := range bk.Monitor.GroupStatus(cat, g).Partitions {
-		if p.Divergence != nil && p.Divergence.Kind != partition.ByFault {
-			losers = append(losers, p)
-		}
-	}
-	return losers
-}
-
-// throughVerdict extends the backups that lead to a point, so that a restore meets the verdict against
-// a loser if that may reject the point. It returns advice if no backups can show that.
-func throughVerdict(all []recording.Source, lead []int, spec *api.RestoreSpec, loser *api.PartitionStatus) (_ []int, advice string) {
-	base, differed, found := &all[lead[0]], loser.Divergence.Revision, loser.Divergence.Found.UnixMilli()
-	before := spec.AtRevision != 0 && spec.AtRevision < differed || spec.AtMillis != 0 && slices.ContainsFunc(all, func(s recording.Source) bool {
-		return s.From.TimeMillis > spec.AtMillis && s.From.Revision < differed
-	})
-	if before || base.TakenMillis > found {
-		return lead, ""
-	}
-	if base.Node == loser.Node && base.From.Revision >= differed { // the verdict's checkpoint is before the backup
-		return lead, forkAdvice
-	}
-	var later []int
-	for i := range all {
-		if s := &all[i]; s.GoesOn && s.Cluster == base.Cluster && s.Shard == base.Shard && s.From.Index >= base.From.Index && !slices.Contains(lead, i) {
-			later = append(later, i)
-		}
-	}
-	slices.SortFunc(later, func(a, b int) int { return cmp.Compare(all[a].From.Index, all[b].From.Index) })
-	for ; all[lead[len(lead)-1]].TakenMillis <= found; later = later[1:] {
-		if len(later) == 0 {
-			return lead, "Try again after the next backup, which shows whether it has."
-		}
-		lead = append(lead, later[0])
-	}
-	return lead, ""
 }
 
 // sourcesOf returns the names and headers of a group's backups on this node. unknown counts backups

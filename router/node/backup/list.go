@@ -77,8 +77,9 @@ func (bk *Manager) Backups(ctx context.Context, group string) (api.BackupList, e
 			}
 		}
 	}
+	era := func(b api.BackupStatus) uint64 { return backups.RunOf(b.Name) / catalog.EraGap } // as in each node's list
 	slices.SortStableFunc(all.Backups, func(a, b api.BackupStatus) int {
-		return cmp.Or(b.Time.Compare(a.Time), strings.Compare(a.Name, b.Name))
+		return cmp.Or(cmp.Compare(era(b), era(a)), b.Time.Compare(a.Time), strings.Compare(a.Name, b.Name))
 	})
 	return all, nil
 }

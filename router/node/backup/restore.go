@@ -133,7 +133,8 @@ func (bk *Manager) restoreProblem(ctx context.Context, group string, err error) 
 	switch {
 	case errors.As(err, &p):
 		return p
-	case errors.Is(err, replay.ErrOutOfReach), errors.Is(err, replay.ErrLaterFormat), errors.Is(err, recording.ErrDamaged), errors.Is(err, recording.ErrGivenUp), errors.Is(err, store.ErrBadStream):
+	case errors.Is(err, replay.ErrOutOfReach), errors.Is(err, replay.ErrLaterFormat), errors.Is(err, recording.ErrDamaged), errors.Is(err, recording.ErrGivenUp),
+		errors.Is(err, recording.ErrGap), errors.Is(err, store.ErrBadStream):
 		p = &api.Problem{Code: "invalid", Group: group, Detail: err.Error() + "; nothing was made"}
 		if errors.Is(err, replay.ErrDiffers) {
 			return mismatch{p}

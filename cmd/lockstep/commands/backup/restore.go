@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -17,6 +18,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockstep/cmd/lockstep/cli"
+	"lockstep/engine/entry"
 	"lockstep/engine/recording"
 	"lockstep/router/api"
 	"lockstep/router/backups"
@@ -117,11 +119,18 @@ func restoreGroup(a *cli.App, cmd *cobra.Command, f *restoreFlags, names []strin
 	if len(skipped) > 0 {
 		fmt.Fprintf(cmd.ErrOrStderr(), "Skipping the backups of other groups: %s.\n", cli.Plain(strings.Join(skipped, ", ")))
 	}
-	if files, err = filesToRestore(files, f.At); err != nil {
+	lead, err := filesToRestore(files, f.At)
+	if err != nil {
 		return err
 	}
-	return restoreFiles(a, cmd, f, files, group)
+	if slices.ContainsFunc(files, func(other *backups.File) bool { return eraOf(other) > eraOf(lead[0]) }) {
+		fmt.Fprintln(cmd.ErrOrStderr(), "That point is in backups from before a failover between sites. Their last transactions may be ones that the cluster has lost.")
+	}
+	return restoreFiles(a, cmd, f, lead, group)
 }
+
+// eraOf returns how many failovers between sites came before a backup.
+func eraOf(f *backups.File) uint64 { return backups.RunOf(filepath.Base(f.Name())) / entry.EraGap }
 
 // restoreFiles checks the files and sends them as one recording.
 func restoreFiles(a *cli.App, cmd *cobra.Command, f *restoreFlags, files []*backups.File, group string) error {
