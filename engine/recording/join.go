@@ -70,7 +70,9 @@ func Lead(all []Source, revision uint64, millis int64) (chosen []int, err error)
 
 // leadIn selects recordings of one log, all of which begin before the point.
 func leadIn(all []Source, order []int) (chosen []int) {
-	slices.SortStableFunc(order, func(a, b int) int { return cmp.Compare(all[a].From.Index, all[b].From.Index) })
+	slices.SortStableFunc(order, func(a, b int) int { // several begin at one entry if the group was idle
+		return cmp.Or(cmp.Compare(all[a].From.Index, all[b].From.Index), cmp.Compare(all[a].TakenMillis, all[b].TakenMillis))
+	})
 	base := -1
 	for at, i := range order {
 		if !all[i].GoesOn {

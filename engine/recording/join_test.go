@@ -63,6 +63,9 @@ func TestWhatLeadsToAPoint(t *testing.T) {
 	// A site that was cut off has made a backup after the one that took over.
 	sites := []Source{of("a", 2, begin(10, false)), of("a", 4, begin(20, false)), of("a", 2, begin(30, false))}
 	sites[1].From.Revision += entry.EraGap
+	// The group was idle at first, so three files begin at one entry. They are listed newest first.
+	idle := []Source{begin(10, true), begin(10, true), begin(10, false)}
+	idle[0].TakenMillis, idle[1].TakenMillis = 2, 1
 	for _, k := range []struct {
 		all      []Source
 		revision uint64
@@ -72,6 +75,7 @@ func TestWhatLeadsToAPoint(t *testing.T) {
 		{one, 0, 0, "[3 2 4]"}, {one, 24, 0, "[0 5 1 2]"}, {one, 0, 12, "[0 5 1]"}, {one, 28, 0, "[3 2]"}, {one, 7, 0, "[]"},
 		{several, 0, 0, "[2 3]"}, {several, 18, 0, "[0]"}, {several, 0, 20, "[2]"}, {several, 0, 9, "[4]"},
 		{sites, 0, 0, "[1]"}, {sites, 0, 40, "[1]"}, {sites, entry.EraGap + 25, 0, "[1]"}, {sites, 35, 0, "[2]"},
+		{idle, 30, 0, "[2 1 0]"},
 	} {
 		if got, err := Lead(k.all, k.revision, k.millis); err != nil || fmt.Sprint(got) != k.want {
 			t.Errorf("to revision %d, time %d: %v %v, not %s", k.revision, k.millis, got, err, k.want)

@@ -326,13 +326,14 @@ func TestSlowWorkUnderWayDoesNotCrossAFailover(t *testing.T) {
 
 	// Had the old site only been cut off, it would have gone on with its backups.
 	west[0].denies("POST", "/v1/groups/then/restore?from=bank&at="+failedOver.UTC().Format(time.RFC3339Nano), "", "the site that the cluster left")
-	later := filepath.Join(place, backups.FileName(backups.Owner{}, "bank", time.Now().Add(time.Hour), 1, 1))
 	west[0].run("/v1/tasks/backup/run?group=bank", 200)
-	if err := os.WriteFile(later, nil, 0o600); err != nil {
-		t.Fatal(err)
+	for owner, run := range map[backups.Owner]uint64{{}: 1, {Cluster: "0123456789abcdef", Shard: 2}: 2 * catalog.EraGap} { // and another cluster's
+		if err := os.WriteFile(filepath.Join(place, backups.FileName(owner, "bank", time.Now().Add(time.Hour), 1, run)), nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
 	}
 	var list api.BackupList
-	if err := json.Unmarshal([]byte(west[0].must("GET", "/v1/backups?group=bank", "")), &list); err != nil || backups.RunOf(list.Backups[0].Name) < catalog.EraGap {
+	if err := json.Unmarshal([]byte(west[0].must("GET", "/v1/backups?group=bank", "")), &list); err != nil || backups.RunOf(list.Backups[0].Name)/catalog.EraGap != 1 {
 		t.Errorf("the new site's backup is not the first of %+v: %v", list.Backups, err)
 	}
 }

@@ -82,7 +82,9 @@ func throughVerdict(all []recording.Source, lead []int, loser *api.PartitionStat
 			later = append(later, i)
 		}
 	}
-	slices.SortFunc(later, func(a, b int) int { return cmp.Compare(all[a].From.Index, all[b].From.Index) })
+	slices.SortFunc(later, func(a, b int) int {
+		return cmp.Or(cmp.Compare(all[a].From.Index, all[b].From.Index), cmp.Compare(all[a].TakenMillis, all[b].TakenMillis))
+	})
 	for ; all[lead[len(lead)-1]].TakenMillis <= found; later = later[1:] {
 		if len(later) == 0 {
 			return lead, "Try again after the next backup, which usually shows whether it has."

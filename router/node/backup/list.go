@@ -77,7 +77,12 @@ func (bk *Manager) Backups(ctx context.Context, group string) (api.BackupList, e
 			}
 		}
 	}
-	era := func(b api.BackupStatus) uint64 { return backups.RunOf(b.Name) / catalog.EraGap } // as in each node's list
+	era := func(b api.BackupStatus) uint64 { // the lost site's backups come after the new site's
+		if b.Cluster != all.Cluster {
+			return 0
+		}
+		return backups.RunOf(b.Name) / catalog.EraGap
+	}
 	slices.SortStableFunc(all.Backups, func(a, b api.BackupStatus) int {
 		return cmp.Or(cmp.Compare(era(b), era(a)), b.Time.Compare(a.Time), strings.Compare(a.Name, b.Name))
 	})
