@@ -153,18 +153,21 @@ func (j *job) send(ctx context.Context, b *batch, n note, dry bool) (*client.Imp
 	}
 }
 
+// ErrLost says that nothing of an import is left, so it can't be resumed.
+var ErrLost = errors.New("the group has lost all rows of the import")
+
 // explainConflict says why the import is not at the position where a batch begins.
 func (j *job) explainConflict(ctx context.Context, from int64, conflict error) error {
 	list, err := j.client.Imports(ctx, j.Group, j.Table)
-	var at int64
-	if i := slices.IndexFunc(list, func(p client.ImportProgress) bool { return p.ID == j.ID }); i >= 0 {
-		at = list[i].Position
-	}
+	i := slices.IndexFunc(list, func(p client.ImportProgress) bool { return p.ID == j.ID })
+	const cause = "as in a failover between sites or a recovery"
 	switch {
 	case err != nil:
 		return fmt.Errorf("another process has continued import %s, or the group has lost its last rows; no row was imported twice: %w", j.ID, conflict)
-	case at < from:
-		return fmt.Errorf("the group has lost the rows of import %s after record %d, as in a failover between sites or a recovery: %w", j.ID, at, conflict)
+	case i < 0 && !j.MayStart:
+		return fmt.Errorf("%w, %s: %w", ErrLost, cause, conflict)
+	case i < 0 || list[i].Position < from:
+		return fmt.Errorf("the group has lost the last rows of import %s, %s: %w", j.ID, cause, conflict)
 	}
 	return fmt.Errorf("another process has continued import %s; no row was imported twice: %w", j.ID, conflict)
 }

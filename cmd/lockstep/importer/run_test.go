@@ -169,14 +169,22 @@ func TestBatchSizeFollowsExecutionTimeNotDistance(t *testing.T) {
 
 // A failover between sites, or a recovery, may take back batches that were acknowledged.
 func TestAnImportSaysThatTheGroupHasLostRows(t *testing.T) {
-	g, lost := &group{}, false
-	g.event = func() error {
-		if !lost && len(g.rows) > 0 {
-			g.rows, g.progress[0].Position, lost = nil, 0, true
+	for whole, want := range map[bool]string{false: "has lost the last rows of import i", true: ErrLost.Error()} {
+		g, lost := &group{}, false
+		g.event = func() error {
+			if lost || len(g.rows) == 0 {
+				return nil
+			}
+			if g.rows, g.progress[0].Position, lost = nil, 0, true; whole {
+				g.progress[0].ID = "another"
+			}
+			return nil
 		}
-		return nil
-	}
-	if err := g.run(t, 45, filepath.Join(t.TempDir(), "rejects")); !strings.Contains(fmt.Sprint(err), "the group has lost the rows of import i after record 0") {
-		t.Error(err)
+		_, err := Run(t.Context(), g, &numbers{last: 45}, Options{
+			ID: "i", Rejects: filepath.Join(t.TempDir(), "rejects"), Notify: func(string) {}, Progress: func(Progress) {},
+		})
+		if !strings.Contains(fmt.Sprint(err), want) {
+			t.Error(err)
+		}
 	}
 }

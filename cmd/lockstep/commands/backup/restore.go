@@ -25,6 +25,8 @@ import (
 	"lockstep/router/client"
 )
 
+const oldSiteWarning = "This uses the backups of the site that was active before a failover. Their last transactions may be ones that the cluster has lost."
+
 // restoreFlags are shared by restore and fork.
 type restoreFlags struct {
 	conn cli.Connection
@@ -124,7 +126,7 @@ func restoreGroup(a *cli.App, cmd *cobra.Command, f *restoreFlags, names []strin
 		return err
 	}
 	if slices.ContainsFunc(files, func(other *backups.File) bool { return eraOf(other) > eraOf(lead[0]) }) {
-		fmt.Fprintln(cmd.ErrOrStderr(), "That point is in backups from before a failover between sites. Their last transactions may be ones that the cluster has lost.")
+		fmt.Fprintln(cmd.ErrOrStderr(), oldSiteWarning)
 	}
 	return restoreFiles(a, cmd, f, lead, group)
 }
@@ -242,6 +244,10 @@ func makeGroup(a *cli.App, cmd *cobra.Command, f *restoreFlags, group string, bo
 	}
 	if err := a.Show(f.form, doc, func(w io.Writer) error { return restoredTable(w, doc) }); err != nil {
 		return err
+	}
+	// A new group begins in the present era.
+	if r := (api.Restored{}); body == nil && json.Unmarshal(doc, &r) == nil && r.Restored/entry.EraGap < r.Revision/entry.EraGap {
+		fmt.Fprintln(a.Err, oldSiteWarning)
 	}
 	listPauses(ctx, a.Err, cl, group)
 	return nil

@@ -2,6 +2,10 @@ package backup
 
 import (
 	"bytes"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -40,6 +44,22 @@ func TestRestoreSaysThatItUsesTheOldSitesBackups(t *testing.T) {
 		err := restoreGroup(&cli.App{Err: &said}, cmd, f, names, "bank")
 		if err == nil || strings.Contains(said.String(), "before a failover") != want {
 			t.Errorf("at %q: %s%v", at, &said, err)
+		}
+	}
+}
+
+func TestAForkSaysThatItUsesTheOldSitesBackups(t *testing.T) {
+	for restored, want := range map[uint64]bool{7: true, entry.EraGap + 7: false} {
+		node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("Content-Type", "application/json")
+			fmt.Fprintf(w, `{"restored_revision": %d, "revision": %d}`, restored, entry.EraGap+1_000_000)
+		}))
+		defer node.Close()
+		var said strings.Builder
+		cmd := GroupFork(&cli.App{Out: io.Discard, Err: &said})
+		cmd.SetArgs([]string{"bank@7", "then", "--server", node.URL})
+		if err := cmd.ExecuteContext(t.Context()); err != nil || strings.Contains(said.String(), oldSiteWarning) != want {
+			t.Errorf("of revision %d: %s%v", restored, &said, err)
 		}
 	}
 }

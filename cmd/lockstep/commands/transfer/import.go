@@ -135,7 +135,11 @@ func (r *importRun) session(cmd *cobra.Command, group string, work func(ctx cont
 		if r.create { // a person may have chosen it
 			_ = cmd.Flags().Set("create", "true")
 		}
-		err = fmt.Errorf("%w\n%s\n  %s", err, resumeAdvice(err), resumeCommand(cmd, r.id))
+		next := commandWords(cmd)
+		if !errors.Is(err, importer.ErrLost) {
+			next = append(next, "--resume", r.id)
+		}
+		err = fmt.Errorf("%w\n%s\n  %s", err, resumeAdvice(err), cli.CommandLine(next...))
 	}
 	r.warnOfPostponed()
 	return errors.Join(err, r.showReports())

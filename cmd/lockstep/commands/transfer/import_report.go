@@ -114,8 +114,8 @@ func resumeAdvice(err error) string {
 	return "Continue with:"
 }
 
-// resumeCommand returns the command line with --resume. It hides the token.
-func resumeCommand(cmd *cobra.Command, id string) string {
+// commandWords returns the command line without --resume. It hides the token.
+func commandWords(cmd *cobra.Command) []string {
 	words := append(strings.Fields(cmd.CommandPath()), cmd.Flags().Args()...)
 	cmd.Flags().Visit(func(f *pflag.Flag) {
 		switch list, repeated := f.Value.(pflag.SliceValue); {
@@ -132,7 +132,7 @@ func resumeCommand(cmd *cobra.Command, id string) string {
 			words = append(words, "--"+f.Name, f.Value.String())
 		}
 	})
-	return cli.CommandLine(append(words, "--resume", id)...)
+	return words
 }
 
 func (r *importRun) showImports(cmd *cobra.Command, args []string) error {
