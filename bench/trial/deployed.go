@@ -142,7 +142,7 @@ func (a *deployedApp) deploy(ctx context.Context, version, flaw string) (*client
 		"group": a.group, "role": "writer", "healthy_for": "500ms", "healthy_within": a.healthyWithin.String(),
 		"run":    []string{"app", "run", a.folder, a.lockstep, a.program, speed.ApplicationCommand},
 		"verify": []string{"app", "verify", a.folder},
-		"health": map[string]any{"run": []string{"app", "health", a.folder}, "interval": "1s", "failures": 30},
+		"health": map[string]any{"run": []string{"app", "health", a.folder}, "interval": "1s", "timeout": "30s", "failures": 30},
 	}, strings.NewReader(script), client.DeployOptions{})
 }
 
