@@ -91,3 +91,36 @@ func (m fixedReports) ReportOf(id txlog.NodeID) (monitor.NodeReport, bool) {
 	r, ok := m.reports[id]
 	return r, ok
 }
+
+// plannedOnce reports the basis of a transaction. Each call of Current gives another catalog.
+type plannedOnce struct {
+	fakeCatalog
+	Placer
+	planned, basis *catalog.Catalog
+}
+
+func (p *plannedOnce) RankedCluster(cat *catalog.Catalog, _ map[string]string) *plan.Cluster {
+	p.planned = cat
+	return &plan.Cluster{Nodes: []plan.Node{{ID: 1, Name: "n1", Available: true}}}
+}
+
+func (p *plannedOnce) ExecutePlanned(_ context.Context, basis *catalog.Catalog, _ []byte) (outcome.Outcome, error) {
+	p.basis = basis
+	return outcome.Outcome{}, errors.New("failed over")
+}
+
+// The catalog can refuse a change from before a failover only if it knows what that was planned with.
+func TestAChangeNamesTheCatalogOfItsPlan(t *testing.T) {
+	p := &plannedOnce{}
+	adm := New(Deps{Catalog: p, Placer: p, Monitor: fixedReports{}})
+	if _, _, err := adm.CreateGroup(t.Context(), api.GroupSpec{Name: "bank", Nodes: []string{"n1"}}); p.basis == nil || p.basis != p.planned {
+		t.Errorf("a new group has another basis than its plan: %v", err)
+	}
+	_, err := adm.Change(t.Context(), func(cat *catalog.Catalog) (map[string]any, error) {
+		p.planned = cat
+		return catalog.Call("drain_node", nil), nil
+	})
+	if p.basis != p.planned {
+		t.Errorf("a change has another basis than its plan: %v", err)
+	}
+}
