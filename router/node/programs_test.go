@@ -37,7 +37,8 @@ func (m *member) awaitPrograms(count int) (found []string) {
 func TestSlowAProgramIsReadyWhereItCanRun(t *testing.T) {
 	t.Parallel()
 	nodes := three(t, func(cfg *node.Config) {
-		cfg.Deployed, cfg.OpenDeploy = cfg.Name != "n1", true
+		runsPrograms(cfg)
+		cfg.Deployed = cfg.Name != "n1"
 		// This keeper only claims that its command runs.
 		cfg.Keeper = []string{"/bin/sh", "-c", `test -x "$1" && echo "pid $$" && while read order && [ "$order" = hold ]; do :; done`}
 		if cfg.Name == "n3" {
