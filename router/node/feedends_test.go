@@ -261,7 +261,8 @@ func TestAPositionThatIsNotThere(t *testing.T) {
 		for _, path := range []string{"changes?from=5000", "changes?from=5000&follow=false", "tables/accounts/rows?consistency=session&min_revision=5000"} {
 			begun := time.Now()
 			status, text := m.as("", "GET", group+"/"+path, "")
-			if status != 404 || !strings.Contains(text, `"code":"unknown_revision"`) || !strings.Contains(text, "no revision 5000, it is at 1:") || time.Since(begun) > patience/2 {
+			if status != 404 || !strings.Contains(text, `"code":"unknown_revision"`) || !strings.Contains(text, "no revision 5000, it is at 1: it was probably recreated, restored or failed over to another site") ||
+				time.Since(begun) > patience/2 {
 				t.Errorf("%s at %s: %d %s", path, m.cfg.Name, status, text)
 			}
 		}

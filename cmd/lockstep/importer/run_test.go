@@ -123,6 +123,13 @@ func TestEveryRecordEndsUpInOnePlace(t *testing.T) {
 	}
 }
 
+func TestResumingALostImportNamesTheWayOut(t *testing.T) {
+	_, err := Run(t.Context(), &group{}, &numbers{last: 1}, Options{ID: "i", Resume: true, Notify: func(string) {}, Progress: func(Progress) {}})
+	if !strings.Contains(fmt.Sprint(err), "leave out --resume") {
+		t.Error(err)
+	}
+}
+
 func TestResumingAnEarlierReleaseNamesItsReading(t *testing.T) {
 	const flags = "--escapes none --null '' --header yes"
 	g := &group{event: func() error { return nil }}

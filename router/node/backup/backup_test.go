@@ -3,11 +3,13 @@ package backup
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
 	"testing"
 
+	"lockstep/engine/recording"
 	"lockstep/router/api"
 	"lockstep/router/backups"
 	"lockstep/router/node/catalog"
@@ -16,6 +18,17 @@ import (
 	"lockstep/router/node/remote"
 	"lockstep/txlog"
 )
+
+// Trying again can't help with these, so they must not look like a failure of the node.
+func TestBackupsThatLeadNowhereAreInvalid(t *testing.T) {
+	bk := &Manager{Deps: Deps{Self: nodetest.Process(t)}}
+	for _, cause := range []error{recording.ErrGap, recording.ErrDamaged, recording.ErrGivenUp} {
+		err := bk.restoreProblem(t.Context(), "copy", fmt.Errorf("recording 2: %w", cause))
+		if p, ok := errors.AsType[*api.Problem](err); !ok || p.Code != "invalid" || p.Detail != "recording 2: "+cause.Error()+"; nothing was made" {
+			t.Errorf("%v: %#v", cause, err)
+		}
+	}
+}
 
 func TestSweepRemovesOnlyAbandonedRestores(t *testing.T) {
 	cat := &staleCatalog{local: &catalog.Catalog{}}
