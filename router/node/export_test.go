@@ -15,6 +15,7 @@ import (
 	"lockstep/engine/partition"
 	"lockstep/engine/program"
 	"lockstep/engine/value"
+	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/config"
 	"lockstep/router/node/datadir"
@@ -232,7 +233,7 @@ func PutPolicy(ctx context.Context, n *Node, name, document string) error {
 	if err != nil {
 		return err
 	}
-	_, err = n.catalog.Execute(ctx, doc)
+	_, err = n.catalog.Execute(ctx, n.catalog.Current(), doc)
 	return err
 }
 
@@ -242,9 +243,12 @@ func EditCatalog(ctx context.Context, n *Node, row any, steps ...any) error {
 	if err != nil {
 		return err
 	}
-	_, err = n.catalog.Execute(ctx, doc)
+	_, err = n.catalog.Execute(ctx, n.catalog.Current(), doc)
 	return err
 }
+
+// EndAction records the result of an action in the audit log.
+func (n *Node) EndAction(a api.Action) { n.authority.End(a) }
 
 // VoterPatience shortens the wait before an absent voter of the system group is replaced.
 func VoterPatience(c *config.Config, d time.Duration) { c.Overrides.VoterPatience = d }

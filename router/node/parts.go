@@ -76,7 +76,7 @@ func (n *Node) wire() (err error) {
 		Self: n.self, Peers: n.peers, Catalog: n.catalog, Replicas: n.replicas, Monitor: n.monitor,
 	})
 	n.membership = membership.New(membership.Deps{
-		Self: n.self, Catalog: n.catalog, Replicas: n.replicas, Monitor: n.monitor, Leadership: n.leadership,
+		Self: n.self, Catalog: n.catalog, Monitor: n.monitor, Leadership: n.leadership,
 	})
 	n.verifier = verify.New(verify.Deps{
 		Self: n.self, Peers: n.peers, Catalog: n.catalog, Replicas: n.replicas, Monitor: n.monitor,

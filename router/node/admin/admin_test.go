@@ -73,7 +73,7 @@ func (*fakeCatalog) Current() *catalog.Catalog {
 	return &catalog.Catalog{Nodes: []catalog.Node{{ID: 1, Name: "n1"}, {ID: 2, Name: "n2"}, {ID: 3, Name: "n3"}}}
 }
 
-func (c *fakeCatalog) ExecutePlanned(context.Context, *catalog.Catalog, []byte) (o outcome.Outcome, err error) {
+func (c *fakeCatalog) Execute(context.Context, *catalog.Catalog, []byte) (o outcome.Outcome, err error) {
 	if len(c.failures) > 0 {
 		err, c.failures = &api.Problem{Code: c.failures[0]}, c.failures[1:]
 	}
@@ -104,7 +104,7 @@ func (p *plannedOnce) RankedCluster(cat *catalog.Catalog, _ map[string]string) *
 	return &plan.Cluster{Nodes: []plan.Node{{ID: 1, Name: "n1", Available: true}}}
 }
 
-func (p *plannedOnce) ExecutePlanned(_ context.Context, basis *catalog.Catalog, _ []byte) (outcome.Outcome, error) {
+func (p *plannedOnce) Execute(_ context.Context, basis *catalog.Catalog, _ []byte) (outcome.Outcome, error) {
 	p.basis = basis
 	return outcome.Outcome{}, errors.New("failed over")
 }

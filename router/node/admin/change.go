@@ -31,7 +31,7 @@ func (adm *Admin) Change(ctx context.Context, decide func(cat *catalog.Catalog) 
 		if err != nil {
 			return false, err
 		}
-		_, err = adm.Catalog.ExecutePlanned(ctx, cat, raw)
+		_, err = adm.Catalog.Execute(ctx, cat, raw)
 		adm.Catalog.Refresh()
 		var p *api.Problem
 		switch {

@@ -47,7 +47,7 @@ func (adm *Admin) CreateGroup(ctx context.Context, spec api.GroupSpec) (api.Grou
 	if err != nil {
 		return api.GroupStatus{}, false, err
 	}
-	if _, err := adm.Catalog.ExecutePlanned(ctx, cat, doc); err != nil {
+	if _, err := adm.Catalog.Execute(ctx, cat, doc); err != nil {
 		var p *api.Problem
 		if errors.As(err, &p) && p.Code == "already_exists" {
 			adm.Catalog.Refresh()
@@ -279,7 +279,7 @@ func (adm *Admin) saveProgress(ctx context.Context, group string) error {
 	if err != nil {
 		return err
 	}
-	if _, err := adm.Catalog.Execute(ctx, doc); err != nil {
+	if _, err := adm.Catalog.Execute(ctx, cat, doc); err != nil {
 		return fmt.Errorf("save the last revision of group %s: %w", group, err)
 	}
 	return nil

@@ -121,7 +121,7 @@ func (adm *Admin) writeSettings(ctx context.Context, g catalog.Group, next []byt
 	if err != nil {
 		return err
 	}
-	_, err = adm.Catalog.Execute(ctx, doc)
+	_, err = adm.Catalog.Execute(ctx, adm.Catalog.Current(), doc)
 	return err
 }
 

@@ -3,6 +3,7 @@ package auth
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"slices"
 	"time"
 
@@ -16,7 +17,8 @@ import (
 
 // Begin records an action in the catalog before it runs.
 func (au *Authority) Begin(ctx context.Context, a *api.Action) (number int64, err error) {
-	if au.Catalog.Current().Version < catalog.AuditVersion {
+	cat := au.Catalog.Current()
+	if cat.Version < catalog.AuditVersion {
 		return 0, &api.Problem{Code: "unavailable", Detail: "the catalog still has the schema of an older version"}
 	}
 	doc, err := json.Marshal(catalog.Call("record_action", map[string]any{
@@ -26,7 +28,7 @@ func (au *Authority) Begin(ctx context.Context, a *api.Action) (number int64, er
 	if err != nil {
 		return 0, err
 	}
-	o, err := au.Catalog.Execute(ctx, doc)
+	o, err := au.Catalog.Execute(ctx, cat, doc)
 	if err != nil {
 		return 0, err
 	}
@@ -65,15 +67,31 @@ func (au *Authority) logAction(a *api.Action, why string) {
 		"caller", a.Caller, "from", a.From, "began", a.Time, "status", a.Status, "detail", a.Detail, "request", a.Request)
 }
 
+// recordEnd adds the result to an action's record. A failover or a recovery of the catalog may have lost
+// that record, and given its number to another action. The next call then records the action again.
 func (au *Authority) recordEnd(ctx context.Context, a *api.Action) (err error) {
 	if a.Number == 0 {
 		if a.Number, err = au.Begin(ctx, a); err != nil {
 			return err
 		}
 	}
-	doc, err := json.Marshal(catalog.Call("record_end", map[string]any{"number": a.Number, "status": a.Status, "detail": a.Detail, "target": a.Target}))
-	if err == nil {
-		_, err = au.Catalog.Execute(ctx, doc)
+	type step map[string]any
+	doc, err := json.Marshal(map[string]any{
+		"steps": []step{
+			{"get": step{"table": "audit", "key": []string{"params.number"}, "as": "known", "optional": true}},
+			{"require": step{"expr": "known != null && known.time == timestamp(params.time) && known.node == params.node", "code": catalog.CodeStale}},
+			{"update": step{"table": "audit", "key": []string{"params.number"}, "set": step{"status": "params.status", "detail": "params.detail", "target": "params.target"}}},
+		},
+		"params": map[string]any{
+			"number": a.Number, "time": a.Time.Format(time.RFC3339Nano), "node": au.Self.Config.Name, "status": a.Status, "detail": a.Detail, "target": a.Target,
+		},
+	})
+	if err != nil {
+		return err
+	}
+	_, err = au.Catalog.Execute(ctx, au.Catalog.Current(), doc)
+	if p, ok := errors.AsType[*api.Problem](err); ok && p.Code == catalog.CodeStale {
+		a.Number = 0
 	}
 	return err
 }

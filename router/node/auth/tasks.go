@@ -38,9 +38,10 @@ func (au *Authority) PublishTaskKey(ctx context.Context) error {
 		}
 		au.taskKey.Store(callers.SignerOf(catalog.TaskKeyID(au.Self.ID), seed))
 	}
-	doc, err := au.Catalog.Current().PutTaskKey(au.taskKey.Load())
+	cat := au.Catalog.Current()
+	doc, err := cat.PutTaskKey(au.taskKey.Load())
 	if err == nil {
-		_, err = au.Catalog.Execute(ctx, doc)
+		_, err = au.Catalog.Execute(ctx, cat, doc)
 	}
 	return err
 }

@@ -13,7 +13,7 @@ import (
 // acceptingCatalog commits every transaction, and changes nothing.
 type acceptingCatalog struct{ fixedCatalog }
 
-func (acceptingCatalog) Execute(context.Context, []byte) (outcome.Outcome, error) {
+func (acceptingCatalog) Execute(context.Context, *catalog.Catalog, []byte) (outcome.Outcome, error) {
 	return outcome.Outcome{Committed: true}, nil
 }
 

@@ -169,7 +169,7 @@ func (bk *Manager) recordFiles(ctx context.Context, g catalog.Group, mine []back
 	if err != nil {
 		return err
 	}
-	if _, err := bk.Catalog.Execute(ctx, doc); err != nil {
+	if _, err := bk.Catalog.Execute(ctx, bk.Catalog.Current(), doc); err != nil {
 		return fmt.Errorf("record the list of the group's backups: %w", err)
 	}
 	return nil

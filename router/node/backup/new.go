@@ -63,8 +63,7 @@ type Catalog interface {
 	CatchUp(ctx context.Context) error
 	ClusterFormat() uint32
 	Current() *catalog.Catalog
-	Execute(ctx context.Context, doc []byte) (outcome.Outcome, error)
-	ExecutePlanned(ctx context.Context, basis *catalog.Catalog, doc []byte) (outcome.Outcome, error)
+	Execute(ctx context.Context, basis *catalog.Catalog, doc []byte) (outcome.Outcome, error)
 	Refresh()
 	Runs(group, task string) ([]jobs.Run, error)
 	View() (*partition.View, error)

@@ -49,7 +49,7 @@ func (bk *Manager) Restore(ctx context.Context, spec api.RestoreSpec, file io.Re
 	default:
 		return api.Restored{}, &api.Problem{Code: "overloaded", Group: spec.Name, Detail: fmt.Sprintf("this node is already restoring %d groups: wait for one to finish, or ask another node", cap(bk.restores))}
 	}
-	shard, err := bk.reserveShard(ctx)
+	shard, err := bk.reserveShard(ctx, basis)
 	if err != nil {
 		return api.Restored{}, err
 	}
@@ -66,7 +66,7 @@ func (bk *Manager) Restore(ctx context.Context, spec api.RestoreSpec, file io.Re
 	if err != nil {
 		return api.Restored{}, err
 	}
-	if _, err := bk.Catalog.ExecutePlanned(ctx, basis, doc); err != nil {
+	if _, err := bk.Catalog.Execute(ctx, basis, doc); err != nil {
 		return api.Restored{}, err
 	}
 	bk.Catalog.Refresh()
@@ -147,7 +147,7 @@ func (bk *Manager) restoreProblem(ctx context.Context, group string, err error) 
 }
 
 // reserveShard reserves a shard number that no group will ever have.
-func (bk *Manager) reserveShard(ctx context.Context) (shard uint64, err error) {
+func (bk *Manager) reserveShard(ctx context.Context, basis *catalog.Catalog) (shard uint64, err error) {
 	type step map[string]any
 	doc, err := json.Marshal(map[string]any{
 		"steps": []step{
@@ -160,7 +160,7 @@ func (bk *Manager) reserveShard(ctx context.Context) (shard uint64, err error) {
 	if err != nil {
 		return 0, err
 	}
-	o, err := bk.Catalog.Execute(ctx, doc)
+	o, err := bk.Catalog.Execute(ctx, basis, doc)
 	if err != nil {
 		return 0, err
 	}

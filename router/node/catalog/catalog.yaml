@@ -623,7 +623,7 @@ procedures:
             detail: "''"
             request: "params.request"
     return: "number"
-  # Records the request's result.
+  # Records the request's result. Only earlier versions call it.
   record_end:
     params: {number: int, status: int, detail: string, target: string}
     steps:

@@ -84,7 +84,7 @@ func (cs *Store) RecordRun(ctx context.Context, r *jobs.Run) error {
 	if err != nil {
 		return err
 	}
-	o, err := cs.Execute(ctx, doc)
+	o, err := cs.Execute(ctx, cs.Current(), doc) // a run's id is a revision, which no later era uses again
 	if err != nil {
 		return fmt.Errorf("record the run of a job: %w", err)
 	}

@@ -35,20 +35,17 @@ func Call(procedure string, params map[string]any) map[string]any {
 
 // Execute runs a transaction on the catalog and waits until this node has applied it. It fails
 // early if the catalog is known to have no majority.
-func (cs *Store) Execute(ctx context.Context, doc []byte) (outcome.Outcome, error) {
-	return cs.ExecutePlanned(ctx, cs.Current(), doc)
-}
-
-// ExecutePlanned is Execute for a transaction that was planned with an earlier catalog. It refuses if a
-// failover has replaced that catalog since, because the plan may rest on something that is lost.
-func (cs *Store) ExecutePlanned(ctx context.Context, basis *Catalog, doc []byte) (outcome.Outcome, error) {
+//
+// basis is the catalog that the transaction was planned with. Execute refuses if a failover has replaced
+// it since: the plan may rest on something that is lost, and the new era uses the same replica ids again.
+func (cs *Store) Execute(ctx context.Context, basis *Catalog, doc []byte) (outcome.Outcome, error) {
 	if cs.lacksMajority() {
 		if err := cs.awaitMajority(ctx); err != nil {
 			return outcome.Outcome{}, cs.Unavailable()
 		}
 	}
 	sys := cs.source.Load()
-	if basis.Sites.On() && basis.Shard != sys.Shard {
+	if basis.Sites.On() && basis.Shard != sys.Shard || basis.Sites.Era != cs.Current().Sites.Era {
 		return outcome.Outcome{}, &api.Problem{Code: "unavailable", Detail: "the cluster has failed over or recovered its catalog meanwhile, and nothing was changed: try again"}
 	}
 	o, err := sys.Execute(ctx, doc)
@@ -58,7 +55,8 @@ func (cs *Store) ExecutePlanned(ctx context.Context, basis *Catalog, doc []byte)
 	return o, err
 }
 
-// Apply runs a transaction on the catalog and refreshes Current.
+// Apply runs a transaction on one replica of the catalog and refreshes Current. A failover closes that
+// replica, so work that keeps it stays in its era.
 func (cs *Store) Apply(ctx context.Context, sys Executor, doc map[string]any) error {
 	raw, err := json.Marshal(doc)
 	if err != nil {
@@ -74,14 +72,14 @@ func (cs *Store) Apply(ctx context.Context, sys Executor, doc map[string]any) er
 
 // ReplaceReplica replaces an old replica id in the catalog and returns the new one. If it was
 // replaced already, it returns the current one.
-func (cs *Store) ReplaceReplica(ctx context.Context, sys Executor, group string, at txlog.NodeID, old uint64) (uint64, error) {
+func (cs *Store) ReplaceReplica(ctx context.Context, basis *Catalog, group string, at txlog.NodeID, old uint64) (uint64, error) {
 	doc, err := json.Marshal(map[string]any{"procedure": "replace_partition", "params": map[string]any{
 		"group": group, "node": at.String(), "replica": old,
 	}})
 	if err != nil {
 		return 0, err
 	}
-	o, err := sys.Execute(ctx, doc)
+	o, err := cs.Execute(ctx, basis, doc)
 	if err != nil {
 		return 0, fmt.Errorf("name a new replica in the catalog: %w", err)
 	}

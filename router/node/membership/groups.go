@@ -94,7 +94,7 @@ func (mem *Membership) changeMembers(ctx context.Context, c *replica.Replica, g 
 	if err := mem.recordProgress(ctx, c, cat, members); err != nil {
 		return err
 	}
-	added, err := mem.addMissing(ctx, c, replicas, members)
+	added, err := mem.addMissing(ctx, c, cat, members)
 	if err != nil || added {
 		return err
 	}
@@ -208,7 +208,7 @@ func (mem *Membership) recordProgress(ctx context.Context, c *replica.Replica, c
 		if err != nil {
 			return err
 		}
-		if _, err := mem.Catalog.Execute(ctx, doc); err != nil {
+		if _, err := mem.Catalog.Execute(ctx, cat, doc); err != nil {
 			return fmt.Errorf("record an added or removed copy in the catalog: %w", err)
 		}
 		mem.Catalog.Refresh()
@@ -237,14 +237,14 @@ func (mem *Membership) removeMember(ctx context.Context, c *replica.Replica, m t
 }
 
 // addMissing adds the catalog's replicas whose nodes have no member in the group.
-func (mem *Membership) addMissing(ctx context.Context, c *replica.Replica, replicas []catalog.Replica, members *txlog.Membership) (added bool, err error) {
-	for _, p := range replicas {
+func (mem *Membership) addMissing(ctx context.Context, c *replica.Replica, cat *catalog.Catalog, members *txlog.Membership) (added bool, err error) {
+	for _, p := range cat.Members(c.Group) {
 		if slices.ContainsFunc(members.Members, func(m txlog.Member) bool { return m.Replica == p.ID || m.Node == p.Node }) {
 			continue
 		}
 		if slices.Contains(members.Removed, p.ID) {
 			// A removed replica id can't be reused.
-			if _, err := mem.Catalog.ReplaceReplica(ctx, mem.Replicas.System(), c.Group, p.Node, p.ID); err != nil {
+			if _, err := mem.Catalog.ReplaceReplica(ctx, cat, c.Group, p.Node, p.ID); err != nil {
 				return added, err
 			}
 			continue

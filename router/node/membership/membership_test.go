@@ -1,14 +1,18 @@
 package membership
 
 import (
+	"context"
 	"testing"
 	"time"
 
+	"lockstep/engine/outcome"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/lastcopy"
 	"lockstep/router/node/monitor"
 	"lockstep/router/node/nodetest"
+	"lockstep/router/node/replica"
 	"lockstep/txlog"
+	"lockstep/txlog/txlogtest"
 )
 
 // threeVoters returns a group on the nodes 1 to 3. Node 3 is unreachable.
@@ -74,6 +78,45 @@ func TestAWitnessGoesToAFreeNodeAfterTheDelay(t *testing.T) {
 	if s := lastcopy.Next(mem.lastCopyInput(cat, row, g)); s.Do != lastcopy.Replace || s.Node != 3 || s.On != 6 {
 		t.Errorf("got %+v, want node 3 replaced by a witness on node 6", s)
 	}
+}
+
+// A new era uses the same replica ids again, so the catalog must be able to refuse a step of the old one.
+func TestEachStepNamesTheCatalogOfItsPlan(t *testing.T) {
+	mem, cat, members := threeVoters(t)
+	later, logs := &laterCatalog{}, txlogtest.Start(t, 1, txlogtest.Options{})
+	mem.Catalog = later
+	c := &replica.Replica{Group: "bank", Log: logs.Group(logs.Leader())}
+	cat.AllReplicas[1].Leaving = true
+	members.Members, members.Removed = members.Members[:1], []uint64{3}
+	for name, step := range map[string]func() error{
+		"a replica has left":       func() error { return mem.recordProgress(t.Context(), c, cat, members) },
+		"a removed id is replaced": func() error { _, err := mem.addMissing(t.Context(), c, cat, members); return err },
+		"a witness is added":       func() error { return mem.applyStep(c, cat, lastcopy.Step{Do: lastcopy.Add, On: 4}) },
+	} {
+		later.basis = nil
+		if err := step(); err != nil || later.basis != cat {
+			t.Errorf("%s with the basis %+v: %v", name, later.basis, err)
+		}
+	}
+}
+
+// laterCatalog has changed since any plan. It notes the basis of the last transaction.
+type laterCatalog struct {
+	Catalog
+	basis *catalog.Catalog
+}
+
+func (*laterCatalog) Current() *catalog.Catalog { return &catalog.Catalog{} }
+func (*laterCatalog) Refresh()                  {}
+
+func (c *laterCatalog) Execute(_ context.Context, basis *catalog.Catalog, _ []byte) (outcome.Outcome, error) {
+	c.basis = basis
+	return outcome.Outcome{}, nil
+}
+
+func (c *laterCatalog) ReplaceReplica(_ context.Context, basis *catalog.Catalog, _ string, _ txlog.NodeID, _ uint64) (uint64, error) {
+	c.basis = basis
+	return 4, nil
 }
 
 type oneDown struct {

@@ -32,7 +32,6 @@ func New(d Deps) *Membership { return &Membership{Deps: d, led: map[string]*ledG
 type Deps struct {
 	Self       *process.Process
 	Catalog    Catalog
-	Replicas   Replicas
 	Monitor    Monitor
 	Leadership Leadership
 }
@@ -42,14 +41,9 @@ type Catalog interface {
 	Apply(ctx context.Context, sys catalog.Executor, doc map[string]any) error
 	CatchUp(ctx context.Context) error
 	Current() *catalog.Catalog
-	Execute(ctx context.Context, doc []byte) (outcome.Outcome, error)
+	Execute(ctx context.Context, basis *catalog.Catalog, doc []byte) (outcome.Outcome, error)
 	Refresh()
-	ReplaceReplica(ctx context.Context, sys catalog.Executor, group string, at txlog.NodeID, old uint64) (uint64, error)
-}
-
-// Replicas is implemented by replica.Set.
-type Replicas interface {
-	System() *replica.Replica
+	ReplaceReplica(ctx context.Context, basis *catalog.Catalog, group string, at txlog.NodeID, old uint64) (uint64, error)
 }
 
 // Monitor is implemented by monitor.Monitor.

@@ -102,7 +102,7 @@ func (mem *Membership) applyStep(c *replica.Replica, cat *catalog.Catalog, s las
 	if err != nil {
 		return err
 	}
-	if _, err := mem.Catalog.Execute(ctx, raw); err != nil {
+	if _, err := mem.Catalog.Execute(ctx, cat, raw); err != nil {
 		return fmt.Errorf("%s: %w", s.Why, err)
 	}
 	mem.Catalog.Refresh()

@@ -122,7 +122,7 @@ func (pl *Placer) PutPolicy(ctx context.Context, put api.PolicyPut) (api.PolicyR
 	if err != nil {
 		return result, err
 	}
-	o, err := pl.Catalog.Execute(ctx, tx)
+	o, err := pl.Catalog.Execute(ctx, cat, tx)
 	if err != nil {
 		return result, policyRefusal(err, put.Name)
 	}
@@ -143,14 +143,15 @@ func (pl *Placer) DeletePolicy(ctx context.Context, name string, only api.Precon
 	if err := pl.Catalog.CatchUp(ctx); err != nil {
 		return err
 	}
-	if pl.Catalog.Current().Version < policyCatalog {
+	cat := pl.Catalog.Current()
+	if cat.Version < policyCatalog {
 		return noPolicy(name)
 	}
 	tx, err := deletePolicy(name, only)
 	if err != nil {
 		return err
 	}
-	if _, err := pl.Catalog.Execute(ctx, tx); err != nil {
+	if _, err := pl.Catalog.Execute(ctx, cat, tx); err != nil {
 		return policyRefusal(err, name)
 	}
 	pl.Catalog.Refresh()

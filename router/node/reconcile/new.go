@@ -95,7 +95,7 @@ type Replicas interface {
 	OfflineState(group, dir string, diverged func(partition.Finding)) *partition.Partition
 	Rebuilding(group string) *datadir.Evidence
 	Remove(c *replica.Replica)
-	ReplaceDiverged(ctx context.Context, sys *replica.Replica) error
+	ReplaceDiverged(ctx context.Context) error
 	SetSystem(c *replica.Replica)
 	SetWitnesses(running map[string]*txlog.Group)
 	Start(name string, cfg txlog.GroupConfig) (*replica.Replica, error)

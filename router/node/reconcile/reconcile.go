@@ -90,7 +90,7 @@ func (rc *Reconciler) reconcile(ctx context.Context, sys *replica.Replica) error
 	}
 	sys = rc.Replicas.System()
 	rc.Leadership.HandOverIfDraining(ctx)
-	if err := rc.Replicas.ReplaceDiverged(ctx, sys); err != nil && ctx.Err() == nil {
+	if err := rc.Replicas.ReplaceDiverged(ctx); err != nil && ctx.Err() == nil {
 		rc.Self.Log.Info("a diverged copy is not replaced yet; retrying", "reason", err)
 	}
 	if err := rc.moveSeeds(); err != nil {

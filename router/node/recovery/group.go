@@ -32,13 +32,12 @@ func (rp *Planner) Recover(ctx context.Context, group string, order api.Recovery
 	if p.Token != order.Token {
 		return api.RecoveryResult{}, changedPlan(group)
 	}
-	cat := rp.Catalog.Current()
-	g, _ := cat.Group(group)
-	doc, err := Rebuild(cat, g, p.source(g), Decision{By: order.By, Time: time.Now()})
+	g, _ := p.basis.Group(group) // the plan's replica is one of this shard
+	doc, err := Rebuild(p.basis, g, p.source(g), Decision{By: order.By, Time: time.Now()})
 	if err != nil {
 		return api.RecoveryResult{}, err
 	}
-	if _, err := rp.Catalog.Execute(ctx, doc); err != nil {
+	if _, err := rp.Catalog.Execute(ctx, p.basis, doc); err != nil {
 		var refused *api.Problem
 		if errors.As(err, &refused) && refused.Code == catalog.CodeStale {
 			return api.RecoveryResult{}, &api.Problem{Code: "changed", Group: group, Detail: "the group's copies have changed: look at the plan again (GET) and confirm the new one"}

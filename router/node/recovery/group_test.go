@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"sync/atomic"
 	"testing"
 
 	"lockstep/engine/outcome"
@@ -34,6 +35,48 @@ func TestRecoverNeedsTheTokenOfTheCurrentPlan(t *testing.T) {
 	}
 }
 
+// The plan's replica id means another replica once a failover or another recovery has rebuilt the group.
+func TestARecoveryKeepsToTheCatalogOfItsPlan(t *testing.T) {
+	race := &rebuiltMeanwhile{survivor: survivor{Open: true, Shard: 7, Replica: 2, Applied: 5, LastIndex: 5}}
+	rp := New(Deps{Self: nodetest.Process(t), Peers: race, Catalog: race})
+	plan, err := rp.RecoveryPlan(t.Context(), "bank")
+	if err != nil {
+		t.Fatal(err)
+	}
+	race.asked.Store(false)
+	_, err = rp.Recover(t.Context(), "bank", api.RecoveryOrder{Token: plan.Token})
+	if !errors.Is(err, errReadOnly) || race.basis.Groups[0].Shard != 7 || race.doc.Params.Shard != 7 {
+		t.Errorf("the order is for shard %d, with the basis %+v: %v", race.doc.Params.Shard, race.basis, err)
+	}
+}
+
+// rebuiltMeanwhile moves the group to another shard while its nodes are asked.
+type rebuiltMeanwhile struct {
+	readOnlyCatalog
+	survivor
+	asked atomic.Bool
+	basis *catalog.Catalog
+	doc   struct{ Params struct{ Shard uint64 } }
+}
+
+func (r *rebuiltMeanwhile) Call(context.Context, uint64, byte, []byte) ([]byte, error) {
+	r.asked.Store(true)
+	return json.Marshal(r.survivor)
+}
+
+func (r *rebuiltMeanwhile) Current() *catalog.Catalog {
+	cat := r.readOnlyCatalog.Current()
+	if r.asked.Load() {
+		cat.Groups[0].Shard++
+	}
+	return cat
+}
+
+func (r *rebuiltMeanwhile) Execute(_ context.Context, basis *catalog.Catalog, doc []byte) (outcome.Outcome, error) {
+	r.basis = basis
+	return outcome.Outcome{}, errors.Join(errReadOnly, json.Unmarshal(doc, &r.doc))
+}
+
 // survivor is the only node that answers.
 type survivor recoverAnswer
 
@@ -55,6 +98,6 @@ func (readOnlyCatalog) Current() *catalog.Catalog {
 	}
 }
 
-func (readOnlyCatalog) Execute(context.Context, []byte) (outcome.Outcome, error) {
+func (readOnlyCatalog) Execute(context.Context, *catalog.Catalog, []byte) (outcome.Outcome, error) {
 	return outcome.Outcome{}, errReadOnly
 }

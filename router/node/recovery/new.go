@@ -48,7 +48,7 @@ type Catalog interface {
 	BeginRenewal(r *datadir.Renewal)
 	CatchUp(ctx context.Context) error
 	Current() *catalog.Catalog
-	Execute(ctx context.Context, doc []byte) (outcome.Outcome, error)
+	Execute(ctx context.Context, basis *catalog.Catalog, doc []byte) (outcome.Outcome, error)
 	PendingRenewal() *datadir.Renewal
 	Refresh()
 }

@@ -24,6 +24,7 @@ import (
 // planned is a plan with the fields that clients don't see.
 type planned struct {
 	api.RecoveryPlan
+	basis   *catalog.Catalog // that the plan was made with
 	at      txlog.NodeID
 	replica uint64
 	shard   uint64 // set if the replica belongs to a former shard
@@ -233,7 +234,7 @@ func (rp *Planner) askNodes(ctx context.Context, nodes []catalog.Node, q recover
 
 // recoveryOf computes the plan from the nodes' answers. It is a pure function.
 func recoveryOf(cat *catalog.Catalog, g catalog.Group, answers map[txlog.NodeID]recoverAnswer) (*planned, error) {
-	p := &planned{RecoveryPlan: api.RecoveryPlan{Group: g.Name, Copies: []api.SurvivingCopy{}, MayBeLost: []api.LostRevisions{}, Warnings: []string{}}}
+	p := &planned{basis: cat, RecoveryPlan: api.RecoveryPlan{Group: g.Name, Copies: []api.SurvivingCopy{}, MayBeLost: []api.LostRevisions{}, Warnings: []string{}}}
 	var best *recoverAnswer
 	var spare *reconcile.ReplacedReplica // the replica that was replaced last
 	var spareAt txlog.NodeID

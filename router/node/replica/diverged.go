@@ -187,11 +187,11 @@ func (rs *Set) loadEvidence() error {
 
 // ReplaceDiverged takes the next steps to replace diverged replicas. Each step can be repeated
 // after a crash.
-func (rs *Set) ReplaceDiverged(ctx context.Context, sys *Replica) error {
+func (rs *Set) ReplaceDiverged(ctx context.Context) error {
 	rs.resume()
 	var errs []error
 	for group, r := range rs.allRebuilds() {
-		done, err := rs.replaceOne(ctx, sys, r)
+		done, err := rs.replaceOne(ctx, r)
 		if err != nil {
 			errs = append(errs, fmt.Errorf("rebuild the copy of group %s: %w", group, err))
 		}
@@ -237,7 +237,7 @@ func (rs *Set) allRebuilds() map[string]*rebuild {
 
 // replaceOne is done when the catalog has a new replica id and the old data is moved aside. The new
 // replica then starts like any missing one.
-func (rs *Set) replaceOne(ctx context.Context, sys *Replica, r *rebuild) (done bool, err error) {
+func (rs *Set) replaceOne(ctx context.Context, r *rebuild) (done bool, err error) {
 	e := r.evidence
 	if !process.Closed(r.saved) {
 		return false, nil
@@ -245,9 +245,13 @@ func (rs *Set) replaceOne(ctx context.Context, sys *Replica, r *rebuild) (done b
 	if !e.Chosen && !process.Closed(r.stopped) || rs.Self.Halted("replace") {
 		return false, nil
 	}
-	replica, err := rs.Catalog.ReplaceReplica(ctx, sys, e.Group, rs.Self.ID, e.Replica)
-	if err != nil {
-		return false, err
+	// A failover or a recovery numbers the group's replicas anew, so the old id may name a sound one.
+	var replica uint64
+	cat := rs.Catalog.Current()
+	if g, ok := cat.Group(e.Group); ok && g.Shard == e.Shard {
+		if replica, err = rs.Catalog.ReplaceReplica(ctx, cat, e.Group, rs.Self.ID, e.Replica); err != nil {
+			return false, err
+		}
 	}
 	if !process.Closed(r.stopped) || rs.Self.Halted("aside") {
 		return false, nil

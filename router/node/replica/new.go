@@ -110,7 +110,7 @@ type Catalog interface {
 	Attach(s *catalog.Source)
 	ClusterFormat() uint32
 	Current() *catalog.Catalog
-	ReplaceReplica(ctx context.Context, sys catalog.Executor, group string, at txlog.NodeID, old uint64) (uint64, error)
+	ReplaceReplica(ctx context.Context, basis *catalog.Catalog, group string, at txlog.NodeID, old uint64) (uint64, error)
 	Windows(group string) (*windows.Windows, error)
 }
 

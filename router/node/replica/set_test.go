@@ -253,7 +253,7 @@ func (c *oneReplica) Current() *catalog.Catalog {
 	}
 }
 
-func (c *oneReplica) ReplaceReplica(context.Context, catalog.Executor, string, txlog.NodeID, uint64) (uint64, error) {
+func (c *oneReplica) ReplaceReplica(context.Context, *catalog.Catalog, string, txlog.NodeID, uint64) (uint64, error) {
 	c.id++
 	return c.id, nil
 }
@@ -267,7 +267,7 @@ func TestRebuildResumesAfterARestart(t *testing.T) {
 	must(t, err)
 	defer rs.Close()
 	for range 2 {
-		must(t, rs.ReplaceDiverged(t.Context(), nil))
+		must(t, rs.ReplaceDiverged(t.Context()))
 	}
 	if cat.id != 2 {
 		t.Errorf("the replica id is %d, want 2", cat.id)
@@ -280,6 +280,28 @@ func TestRebuildResumesAfterARestart(t *testing.T) {
 	}
 	if !rs.Add(&Replica{Group: "bank", Shard: 2}, 2) {
 		t.Error("its successor was rejected")
+	}
+}
+
+// A failover or a recovery gives the group another shard, on which the same id names a sound replica.
+func TestARebuildLeavesALaterShardAlone(t *testing.T) {
+	dir, cat := &datadir.Dir{Path: t.TempDir()}, &oneReplica{id: 1}
+	_, err := dir.OpenReplica("7-1", false)
+	must(t, err)
+	rs, err := NewSet(Deps{Self: nodetest.Process(t), Dir: dir, Catalog: cat})
+	must(t, err)
+	defer rs.Close()
+	done := make(chan struct{})
+	close(done)
+	e := &datadir.Evidence{Group: "bank", Shard: 7, Replica: 1}
+	must(t, dir.SaveEvidence(e))
+	rs.rebuilds["bank"] = &rebuild{evidence: e, saved: done, stopped: done}
+	must(t, rs.ReplaceDiverged(t.Context()))
+	if cat.id != 1 || rs.MustNotOpen("bank", 2, 1) {
+		t.Errorf("the later shard's replica has the id %d, or can't be opened", cat.id)
+	}
+	if _, err := os.Stat(e.Data); err != nil || dir.Has(7, 1) {
+		t.Errorf("the data was not moved aside: %v", err)
 	}
 }
 

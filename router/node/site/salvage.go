@@ -30,7 +30,7 @@ const OpSalvage = "salvage"
 type salvageCatalog interface {
 	CatchUp(ctx context.Context) error
 	Current() *catalog.Catalog
-	Execute(ctx context.Context, doc []byte) (outcome.Outcome, error)
+	Execute(ctx context.Context, basis *catalog.Catalog, doc []byte) (outcome.Outcome, error)
 	View() (*partition.View, error)
 	WaitRevision(ctx context.Context, revision uint64)
 }

@@ -30,7 +30,7 @@ func (s *Salvager) recordKept(ctx context.Context, cat *catalog.Catalog, done ma
 			continue
 		}
 		least, rebuilt := keptAtLeast(cat, g, g.Origin.Shard)
-		if rebuilt && slices.Contains(cat.KeptInFailovers(g), least) && s.recordKeptOf(ctx, g, least) != nil {
+		if rebuilt && slices.Contains(cat.KeptInFailovers(g), least) && s.recordKeptOf(ctx, cat, g, least) != nil {
 			complete = false
 			continue
 		}
@@ -39,7 +39,7 @@ func (s *Salvager) recordKept(ctx context.Context, cat *catalog.Catalog, done ma
 	return complete
 }
 
-func (s *Salvager) recordKeptOf(ctx context.Context, g catalog.Group, least uint64) error {
+func (s *Salvager) recordKeptOf(ctx context.Context, cat *catalog.Catalog, g catalog.Group, least uint64) error {
 	if _, known, err := s.recordedKept(g.Origin.Shard); known || err != nil {
 		return err
 	}
@@ -60,7 +60,7 @@ func (s *Salvager) recordKeptOf(ctx context.Context, g catalog.Group, least uint
 	}
 	doc, err := json.Marshal(raise(keptCounter(g.Origin.Shard), least+1+uint64(n)))
 	if err == nil {
-		_, err = s.Catalog.Execute(ctx, doc)
+		_, err = s.Catalog.Execute(ctx, cat, doc)
 	}
 	return err
 }

@@ -139,7 +139,7 @@ func (wl *Runner) executeUnchanged(ctx context.Context, cat *catalog.Catalog, na
 	if err != nil {
 		return outcome.Outcome{}, err
 	}
-	return wl.Catalog.ExecutePlanned(ctx, cat, doc)
+	return wl.Catalog.Execute(ctx, cat, doc)
 }
 
 // taskRefusal translates an aborted task transaction into an API error.

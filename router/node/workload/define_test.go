@@ -17,7 +17,7 @@ type changingCatalog struct {
 func (*changingCatalog) CatchUp(context.Context) error { return nil }
 func (*changingCatalog) Current() *catalog.Catalog     { return &catalog.Catalog{} }
 
-func (c *changingCatalog) ExecutePlanned(_ context.Context, basis *catalog.Catalog, _ []byte) (outcome.Outcome, error) {
+func (c *changingCatalog) Execute(_ context.Context, basis *catalog.Catalog, _ []byte) (outcome.Outcome, error) {
 	c.basis = basis
 	return outcome.Outcome{}, nil
 }
@@ -30,7 +30,7 @@ func TestAChangeOfATaskNamesTheCatalogOfItsPlan(t *testing.T) {
 		planned = cat
 		return transaction{Params: map[string]any{}}, nil
 	})
-	if err != nil || c.basis != planned {
+	if err != nil || c.basis == nil || c.basis != planned {
 		t.Errorf("it has another basis than its plan: %v", err)
 	}
 }

@@ -81,7 +81,7 @@ type Deps struct {
 type Catalog interface {
 	CatchUp(ctx context.Context) error
 	Current() *catalog.Catalog
-	ExecutePlanned(ctx context.Context, basis *catalog.Catalog, doc []byte) (outcome.Outcome, error)
+	Execute(ctx context.Context, basis *catalog.Catalog, doc []byte) (outcome.Outcome, error)
 	RecordRun(ctx context.Context, r *jobs.Run) error
 	Refresh()
 	Runs(group, task string) ([]jobs.Run, error)
