@@ -44,8 +44,8 @@ func (cs *Store) Execute(ctx context.Context, basis *Catalog, doc []byte) (outco
 			return outcome.Outcome{}, cs.Unavailable()
 		}
 	}
-	sys := cs.source.Load()
-	if basis.Sites.On() && basis.Shard != sys.Shard || basis.Sites.Era != cs.Current().Sites.Era {
+	sys, sites := cs.source.Load(), cs.Current().Sites // the shard changes first, and the era last
+	if (basis.Sites.On() || sites.On()) && basis.Shard != sys.Shard || basis.Sites.Era != sites.Era {
 		return outcome.Outcome{}, &api.Problem{Code: "unavailable", Detail: "the cluster has failed over or recovered its catalog meanwhile, and nothing was changed: try again"}
 	}
 	o, err := sys.Execute(ctx, doc)

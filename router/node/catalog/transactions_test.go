@@ -31,6 +31,8 @@ func TestAPlanFromBeforeAFailoverIsRefused(t *testing.T) {
 		{"a failover", east, west, true},
 		{"a failover whose catalog is not read yet", east, east, true},
 		{"a standby and a failover", plain, west, true},
+		{"a standby, and a failover whose catalog is not read yet", plain, east, true},
+		{"a failover and the end of the standby", plain, &Catalog{Shard: 9, Sites: Sites{Era: 1}}, true},
 	} {
 		cs := NewStore(Deps{Hooks: committing{}})
 		cs.Attach(&Source{Executor: committing{}, Shard: 9})
