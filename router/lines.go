@@ -62,8 +62,9 @@ func (r *idleTimeoutReader) Read(p []byte) (int, error) {
 
 // lineReader splits a stream into lines. It skips lines over the limit without buffering them.
 type lineReader struct {
-	from *bufio.Reader
-	held []byte // of a line longer than the buffer
+	from   *bufio.Reader
+	held   []byte // of a line longer than the buffer
+	unread []byte // the last line, if next is to return it again
 }
 
 var errLongLine = errors.New("line over the limit")
@@ -71,6 +72,10 @@ var errLongLine = errors.New("line over the limit")
 // next returns the next non-blank line without its terminator. The line is valid until the next
 // call. The last line needs no terminator, but a line cut off by an error is dropped.
 func (l *lineReader) next(limit int) ([]byte, error) {
+	if line := l.unread; line != nil {
+		l.unread = nil
+		return line, nil
+	}
 	for {
 		line, err := l.whole(limit)
 		if line = bytes.TrimSpace(line); len(line) > 0 || err != nil {

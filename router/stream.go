@@ -24,7 +24,7 @@ import (
 // calls and bytes. If the client stops reading, the pump stops too, and TCP applies backpressure.
 type stream struct {
 	srv     *Server
-	group   *localGroup // nil if lines are forwarded
+	group   *localGroup // nil while lines are forwarded; see nextLine
 	rq      *Request
 	ordered bool
 	conn    net.Conn // nil for a forwarded request, whose body is in memory
@@ -32,11 +32,13 @@ type stream struct {
 
 	decoder *compress.Reader // nil if the lines are plain
 	lines   lineReader
+	number  int        // of the next line
+	moved   bool       // group has changed, and the lines must take its way
 	arrived submission // lines that the pump has read since it last waited
 	queue   chan *call
 	window  window
 	stop    chan struct{} // closed when answers can't be written any more
-	pumped  chan struct{} // closed when the pump has ended
+	pumped  chan struct{} // closed when the pump has ended; nil if it never ran
 
 	grant *grant
 	while context.Context // ends when the caller loses its rights
@@ -64,8 +66,7 @@ func (s *Server) serveStream(rq *Request) *api.Problem {
 	st := &stream{
 		srv: s, group: f, rq: rq,
 		ordered: rq.Flag("ordered", false),
-		queue:   make(chan *call, depth(rq)),
-		stop:    make(chan struct{}), pumped: make(chan struct{}),
+		number:  1, stop: make(chan struct{}),
 		timer: time.NewTimer(time.Hour), grant: s.grantOf(rq),
 	}
 	st.timer.Stop()
@@ -151,25 +152,54 @@ func (st *stream) WriteTo(w io.Writer) (int64, error) {
 	defer st.srv.streams.Delete(st)
 	defer context.AfterFunc(st.while, st.cut)()
 	count := &counter{w: w}
-	var err error
-	if st.group == nil {
-		close(st.pumped)
-		err = st.relay(count)
-	} else {
-		go st.pump()
-		err = st.answers(count)
+	err := st.serve(count)
+	for err == nil && st.moved {
+		st.moved = false
+		err = st.serve(count)
 	}
 	st.end()
 	setLinger(st.conn, err == nil && st.rq.longBody())
 	return count.n, err
 }
 
+// serve answers lines until the stream ends or its group moves.
+func (st *stream) serve(w io.Writer) error {
+	if st.group == nil {
+		return st.relay(w)
+	}
+	st.queue, st.pumped = make(chan *call, depth(st.rq)), make(chan struct{})
+	st.window.sent = int(st.window.answered.Load()) // which counts relayed lines too
+	go st.pump()
+	return st.answers(w)
+}
+
+// errMoved says that the local replica has come, gone or been replaced.
+var errMoved = errors.New("the group has moved")
+
+// nextLine reads a line. A stream may outlast its replica, which then refuses every line, so this looks
+// the group up again. After errMoved, the line comes once more, when the earlier ones are answered.
+// An *api.Problem says that the group is gone.
+func (st *stream) nextLine() ([]byte, error) {
+	line, err := st.lines.next(st.rq.sizeLimit(MaxDocumentBytes))
+	if err != nil || st.rq.Forwarded { // the forwarding node chooses again for each batch
+		return line, err
+	}
+	switch f, p := st.srv.find(st.rq.Group); {
+	case p != nil:
+		return nil, p
+	case f != st.group:
+		st.submit()
+		st.group, st.moved, st.lines.unread = f, true, line
+		return nil, errMoved
+	}
+	return line, nil
+}
+
 // collect serves a forwarded stream into the response's body.
 func (st *stream) collect() {
 	defer st.leave()
 	body := &bodyWriter{ctx: st.rq.HTTP}
-	go st.pump()
-	_ = st.answers(body)
+	_ = st.serve(body)
 	st.end()
 }
 
@@ -177,7 +207,9 @@ func (st *stream) collect() {
 func (st *stream) end() {
 	close(st.stop)
 	st.cut()
-	<-st.pumped
+	if st.pumped != nil {
+		<-st.pumped
+	}
 	if st.conn != nil {
 		// The server discards the rest of the body.
 		_ = st.conn.SetReadDeadline(time.Now().Add(drainTime))
@@ -193,32 +225,32 @@ func (st *stream) end() {
 	}
 }
 
-// pump reads and submits lines until the body ends.
+// pump reads and submits lines until the body ends or the group moves.
 func (st *stream) pump() {
 	defer close(st.pumped)
 	defer close(st.queue)
 	defer st.srv.recoverPanic("reading a stream of transactions")
 	defer st.submit()
-	for number := 1; ; number++ {
-		line, err := st.lines.next(st.rq.sizeLimit(MaxDocumentBytes))
+	for ; ; st.number++ {
+		line, err := st.nextLine()
 		var c *call
 		switch {
-		case err == io.EOF:
+		case err == io.EOF, err == errMoved:
 			return
 		case errors.Is(err, errLongLine):
 			c = st.refusedLine(st.srv.tooLarge(st.rq, "a line", MaxDocumentBytes))
 		case err != nil:
-			st.push(st.refusedLine(st.broken(err, number)))
+			st.push(st.refusedLine(st.broken(err)))
 			return
 		default:
 			if !st.window.wait(len(line), st.submit, st.stop) {
 				return
 			}
-			if p := st.checkGrant(number); p != nil { // faster than the periodic check
+			if p := st.checkGrant(); p != nil { // faster than the periodic check
 				st.push(st.refusedLine(p))
 				return
 			}
-			c = st.begin(line, number)
+			c = st.begin(line)
 			st.pace(1)
 		}
 		last := st.ordered && c.end() != nil // the writer may reuse c once it has it
@@ -235,13 +267,13 @@ func (st *stream) pump() {
 func (st *stream) submit() { st.arrived.send(st.group) }
 
 // begin starts a line. In an ordered stream it waits for the result.
-func (st *stream) begin(line []byte, number int) *call {
+func (st *stream) begin(line []byte) *call {
 	c := st.srv.getCall(st.group, nil, time.Now().Add(st.rq.Timeout))
 	c.who = st.rq.Caller.Who()
 	c.own = append(c.own[:0], line...)
 	c.raw, c.retryIfFull, c.cost = c.own, true, len(line)
 	if st.spare != "" {
-		c.spare = st.spare + "-" + strconv.Itoa(number)
+		c.spare = st.spare + "-" + strconv.Itoa(st.number)
 	}
 	if !st.ordered {
 		c.start(&st.arrived)
@@ -275,15 +307,18 @@ func (st *stream) push(c *call) bool {
 }
 
 // broken returns the last line of an interrupted stream.
-func (st *stream) broken(err error, number int) *api.Problem {
-	at := " at line " + strconv.Itoa(number)
+func (st *stream) broken(err error) *api.Problem {
+	at := " at line " + strconv.Itoa(st.number)
 	select {
 	case <-st.srv.stopping:
-		return &api.Problem{Code: "draining", Detail: "the node is stopping; send the rest, from line " + strconv.Itoa(number) + " on, to another"}
+		return &api.Problem{Code: "draining", Detail: "the node is stopping; send the rest, from line " + strconv.Itoa(st.number) + " on, to another"}
 	default:
 	}
-	if p := st.checkGrant(number); p != nil {
+	if p := st.checkGrant(); p != nil {
 		return p
+	}
+	if p, ok := errors.AsType[*api.Problem](err); ok {
+		return st.lastLine(p)
 	}
 	if isTimeout(err) {
 		return &api.Problem{Code: "deadline_exceeded", Detail: "the next line did not arrive in time," + at}
@@ -295,15 +330,20 @@ func (st *stream) broken(err error, number int) *api.Problem {
 }
 
 // checkGrant returns the stream's last line if the caller has lost its rights or the era has ended, or nil.
-func (st *stream) checkGrant(number int) *api.Problem {
+func (st *stream) checkGrant() *api.Problem {
 	p := cmp.Or(st.grant.check(), st.rq.checkEra())
 	if p == nil {
 		if p = RevocationCause(st.while); p == nil {
 			return nil
 		}
 	}
+	return st.lastLine(p)
+}
+
+// lastLine says where a problem has ended the stream.
+func (st *stream) lastLine(p *api.Problem) *api.Problem {
 	last := *p
-	last.Detail += "; line " + strconv.Itoa(number) + " and all later lines were not executed"
+	last.Detail += "; line " + strconv.Itoa(st.number) + " and all later lines were not executed"
 	return &last
 }
 

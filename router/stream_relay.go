@@ -23,18 +23,19 @@ const (
 // node can then report the ids if the response is lost.
 const headerSpareIDs = "Lockstep-Spare-Ids"
 
-// relay forwards a stream's lines in batches and writes the responses.
-func (st *stream) relay(w *counter) error {
-	for number := 1; ; {
+// relay forwards a stream's lines in batches and writes the responses, until the body ends or the group moves.
+func (st *stream) relay(w io.Writer) error {
+	for {
 		lines, err := st.gather()
-		if p := st.checkGrant(number); p != nil {
-			p.Group = st.rq.Group
+		if p := st.checkGrant(); p != nil {
+			p.Group, st.moved = st.rq.Group, false
 			st.out = append(p.AppendJSON(st.out), '\n')
 			return st.flush(w)
 		}
-		number += len(lines)
+		st.number += len(lines)
 		if len(lines) > 0 {
 			if !st.relayLines(lines) {
+				st.moved = false
 				return st.flush(w)
 			}
 			st.pace(len(lines))
@@ -48,11 +49,11 @@ func (st *stream) relay(w *counter) error {
 			if st.ordered {
 				return st.flush(w)
 			}
-			number++
-		case err == io.EOF:
+			st.number++
+		case err == io.EOF, err == errMoved:
 			return st.flush(w)
 		default:
-			p := st.broken(err, number)
+			p := st.broken(err)
 			p.Group = st.rq.Group
 			st.out = append(p.AppendJSON(st.out), '\n')
 			return st.flush(w)
@@ -75,7 +76,7 @@ func (st *stream) gather() (lines [][]byte, err error) {
 		if len(lines) > 0 && !st.lines.more() {
 			return lines, nil
 		}
-		line, err := st.lines.next(st.rq.sizeLimit(MaxDocumentBytes))
+		line, err := st.nextLine()
 		if err != nil {
 			return lines, err
 		}
