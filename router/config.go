@@ -58,6 +58,9 @@ type Config struct {
 	Fenced func(group string) string
 	// Era returns how many failovers between sites the node has heard of. It is optional.
 	Era func() uint64
+	// Shard returns a number that changes when a group is recovered, restored or recreated, or 0 if there
+	// is no such group. It is optional.
+	Shard func(group string) uint64
 
 	// Applied returns a number that grows by one with each transaction that the node applies. Heavy
 	// SQL statements pause while it grows. It is optional.

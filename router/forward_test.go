@@ -3,7 +3,6 @@ package router
 import (
 	"bufio"
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -303,61 +302,6 @@ func TestForwardedRequestsDoNotCrossAFailover(t *testing.T) {
 	fmt.Fprintln(feed, transferOfOne)
 	if last, err := answers.ReadString('\n'); !strings.Contains(last, "has failed over") || !strings.Contains(last, "line 2 and all later lines were not executed") {
 		t.Errorf("after the failover: %s, %v", last, err)
-	}
-}
-
-// movingCluster has a bank whose local replica comes and goes.
-type movingCluster struct {
-	*fakeCluster
-	now atomic.Pointer[fakeCluster]
-}
-
-func (c *movingCluster) Lookup(name string) (Group, bool) { return c.now.Load().Lookup(name) }
-
-// A switch, a failover or a move replaces the local replica. The old one refuses every line, and clients
-// repeat refused lines on the same connection. A node doesn't forward to itself either.
-func TestAStreamFollowsItsGroup(t *testing.T) {
-	for _, query := range []string{"", "?ordered=true"} {
-		first, remote, second, third := newBank(t), newBank(t), newBank(t), newBank(t)
-		has := func(g *fakeGroup) *fakeCluster { return &fakeCluster{groups: map[string]*fakeGroup{"bank": g}} }
-		there, _ := startServer(t, has(remote))
-		here := &movingCluster{fakeCluster: has(first)}
-		here.now.Store(has(first))
-		_, ln := startServer(t, here.fakeCluster, func(c *Config) { c.Cluster, c.Forwarder = here, &wire{to: there} })
-		lines, feed := io.Pipe()
-		defer feed.Close()
-		rs, err := clientOf(t, ln).Post("http://lockstep"+transactionsPath+query, "application/x-ndjson", lines)
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer rs.Body.Close()
-		answers := bufio.NewReader(rs.Body)
-		for i, local := range []*fakeGroup{first, nil, second, third, nil} {
-			here.now.Store(has(local))
-			serving := cmp.Or(local, remote)
-			_, before := serving.Applied()
-			fmt.Fprintf(feed, `{"id": "a%d", "steps": []}`+"\n"+`{"id": "b%[1]d", "steps": []}`+"\n", i)
-			for _, id := range []string{"a", "b"} {
-				if answer, err := answers.ReadString('\n'); !strings.HasPrefix(answer, fmt.Sprintf(`{"id":"%s%d"`, id, i)) || !strings.Contains(answer, `"committed"`) {
-					t.Fatalf("%s, move %d: %s, %v", query, i, answer, err)
-				}
-			}
-			if _, after := serving.Applied(); after != before+2 {
-				t.Fatalf("%s, move %d: the group went from revision %d to %d", query, i, before, after)
-			}
-		}
-		if query == "" { // the other stream ends while it forwards
-			here.now.Store(has(first))
-		}
-		fmt.Fprintln(feed, transferOfOne)
-		if answer, err := answers.ReadString('\n'); !strings.Contains(answer, `"committed"`) {
-			t.Fatalf("%s: %s, %v", query, answer, err)
-		}
-		here.now.Store(&fakeCluster{})
-		fmt.Fprintln(feed, transferOfOne)
-		if rest, err := io.ReadAll(answers); !strings.Contains(string(rest), `"code":"unknown_group"`) || !strings.Contains(string(rest), "line 12 and all later lines were not executed") {
-			t.Errorf("%s, after the group's deletion: %s, %v", query, rest, err)
-		}
 	}
 }
 

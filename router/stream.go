@@ -25,6 +25,7 @@ import (
 type stream struct {
 	srv     *Server
 	group   *localGroup // nil while lines are forwarded; see nextLine
+	shard   uint64      // of the group when the stream began
 	rq      *Request
 	ordered bool
 	conn    net.Conn // nil for a forwarded request, whose body is in memory
@@ -64,7 +65,7 @@ func (s *Server) serveStream(rq *Request) *api.Problem {
 		return badKey("Idempotency-Key: it names one transaction; give each line of a stream its own \"id\"")
 	}
 	st := &stream{
-		srv: s, group: f, rq: rq,
+		srv: s, group: f, shard: s.shard(rq.Group), rq: rq,
 		ordered: rq.Flag("ordered", false),
 		number:  1, stop: make(chan struct{}),
 		timer: time.NewTimer(time.Hour), grant: s.grantOf(rq),
@@ -171,28 +172,6 @@ func (st *stream) serve(w io.Writer) error {
 	st.window.sent = int(st.window.answered.Load()) // which counts relayed lines too
 	go st.pump()
 	return st.answers(w)
-}
-
-// errMoved says that the local replica has come, gone or been replaced.
-var errMoved = errors.New("the group has moved")
-
-// nextLine reads a line. A stream may outlast its replica, which then refuses every line, so this looks
-// the group up again. After errMoved, the line comes once more, when the earlier ones are answered.
-// An *api.Problem says that the group is gone.
-func (st *stream) nextLine() ([]byte, error) {
-	line, err := st.lines.next(st.rq.sizeLimit(MaxDocumentBytes))
-	if err != nil || st.rq.Forwarded { // the forwarding node chooses again for each batch
-		return line, err
-	}
-	switch f, p := st.srv.find(st.rq.Group); {
-	case p != nil:
-		return nil, p
-	case f != st.group:
-		st.submit()
-		st.group, st.moved, st.lines.unread = f, true, line
-		return nil, errMoved
-	}
-	return line, nil
 }
 
 // collect serves a forwarded stream into the response's body.
@@ -329,9 +308,10 @@ func (st *stream) broken(err error) *api.Problem {
 	return &api.Problem{Code: "malformed", Detail: "the stream broke off" + at}
 }
 
-// checkGrant returns the stream's last line if the caller has lost its rights or the era has ended, or nil.
+// checkGrant returns the stream's last line if the caller has lost its rights, or the era or the group has
+// ended. Otherwise it returns nil.
 func (st *stream) checkGrant() *api.Problem {
-	p := cmp.Or(st.grant.check(), st.rq.checkEra())
+	p := cmp.Or(st.grant.check(), st.rq.checkEra(), st.checkShard())
 	if p == nil {
 		if p = RevocationCause(st.while); p == nil {
 			return nil

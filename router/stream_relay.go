@@ -93,7 +93,8 @@ func endsRefused(answer []byte) bool {
 	return bytes.HasPrefix(last, []byte(`{"type":`))
 }
 
-// relayLines forwards one batch. It returns false if a refusal ends an ordered stream.
+// relayLines forwards one batch. It returns false if a problem ends an ordered stream. Lines that may
+// have been executed get an answer even after that problem.
 func (st *stream) relayLines(lines [][]byte) bool {
 	s := st.srv
 	stem := s.idPrefix + "-" + randomHex(8)
@@ -109,7 +110,7 @@ func (st *stream) relayLines(lines [][]byte) bool {
 	if err == nil {
 		err = decodeAnswer(answer, &got)
 	}
-	answered := 0
+	answered, refused := 0, false
 	if err == nil && got.StatusCode() == fasthttp.StatusOK {
 		for line := range bytes.Lines(got.Body()) {
 			if again && answered < len(lines) && isRefusal(line) {
@@ -120,11 +121,12 @@ func (st *stream) relayLines(lines [][]byte) bool {
 			st.window.done(0, len(line))
 			answered++
 		}
-		if st.ordered && (answered < len(lines) || endsRefused(got.Body())) {
+		if refused = answered < len(lines) || endsRefused(got.Body()); refused && st.ordered && !again {
 			return false
 		}
 	}
 	for i := answered; i < len(lines); i++ {
+		certain := true
 		switch {
 		case err == nil && got.StatusCode() != fasthttp.StatusOK && !(again && isRefusal(got.Body())):
 			st.out = append(st.out, bytes.TrimSpace(got.Body())...)
@@ -132,14 +134,15 @@ func (st *stream) relayLines(lines [][]byte) bool {
 			p := &api.Problem{Code: "no_primary", Detail: "no node with a copy of the group could be reached", Group: st.rq.Group}
 			st.out = p.AppendJSON(st.out)
 		default:
+			certain = false
 			st.lost(lines[i], stem, i+1)
 		}
-		st.out = append(st.out, '\n')
-		if st.ordered {
-			return false
+		st.out, refused = append(st.out, '\n'), true
+		if st.ordered && certain {
+			break
 		}
 	}
-	return true
+	return !st.ordered || !refused
 }
 
 // lost reports an unknown outcome for a line, with the id to retry it under.

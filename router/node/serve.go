@@ -152,6 +152,10 @@ func (n *Node) newRouter() error {
 	cfg.Relays, cfg.Applied, cfg.SQLMaxRows = n.remote, n.replicas.Revisions, own.SQLMaxRows
 	cfg.ExactNumbers = func() bool { return n.catalog.ClusterFormat() >= engine.FormatGuards }
 	cfg.Fenced, cfg.Era = n.sites.GroupFenced, n.sites.Era
+	cfg.Shard = func(group string) uint64 {
+		g, _ := n.catalog.Current().Group(group)
+		return g.Shard
+	}
 	cfg.Log, cfg.Now = n.self.Log, n.self.Clock.Now
 	cfg.Tick, cfg.Election = profile.Tick, time.Duration(2*profile.ElectionTicks)*profile.Tick
 	host, _, _ := net.SplitHostPort(own.HTTP) // Validate has checked it
