@@ -288,10 +288,11 @@ func (st *stream) push(c *call) bool {
 // broken returns the last line of an interrupted stream.
 func (st *stream) broken(err error) *api.Problem {
 	at := " at line " + strconv.Itoa(st.number)
-	select {
-	case <-st.srv.stopping:
+	if st.srv.isStopping() {
+		if st.rq.Forwarded { // see lastLine
+			return &api.Problem{Code: "draining", Detail: "the node that this line was forwarded to is stopping; send it again"}
+		}
 		return &api.Problem{Code: "draining", Detail: "the node is stopping; send the rest, from line " + strconv.Itoa(st.number) + " on, to another"}
-	default:
 	}
 	if p := st.checkGrant(); p != nil {
 		return p
@@ -323,7 +324,11 @@ func (st *stream) checkGrant() *api.Problem {
 // lastLine says where a problem has ended the stream.
 func (st *stream) lastLine(p *api.Problem) *api.Problem {
 	last := *p
-	last.Detail += "; line " + strconv.Itoa(st.number) + " and all later lines were not executed"
+	if st.rq.Forwarded { // number counts only this batch, and the stream may go on
+		last.Detail += "; this line was not executed"
+	} else {
+		last.Detail += "; line " + strconv.Itoa(st.number) + " and all later lines were not executed"
+	}
 	return &last
 }
 

@@ -1,6 +1,7 @@
 package router
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -112,5 +113,54 @@ func TestEachLineOfALostBatchIsInDoubt(t *testing.T) {
 		if strings.Count(text, `"code":"outcome_unknown"`) != minStreamLines || strings.Count(text, "\n") != minStreamLines {
 			t.Errorf("after another node: %v: %s", again, text)
 		}
+	}
+}
+
+// forwarderFunc answers in the place of another node.
+type forwarderFunc func() []byte
+
+func (f forwarderFunc) Forward(context.Context, string, func() ([]byte, error)) ([]byte, bool, error) {
+	return f(), false, nil
+}
+
+func TestEachLineOfAFailedBatchIsInDoubt(t *testing.T) {
+	const failure = `{"type":"/problems/internal","code":"internal","outcome":"unknown"}`
+	_, ln := startServer(t, clusterWith(nil), func(c *Config) {
+		c.Forwarder = forwarderFunc(func() []byte {
+			return fmt.Appendf(nil, "HTTP/1.1 500 Internal Server Error\r\nContent-Length: %d\r\n\r\n%s", len(failure), failure)
+		})
+	})
+	if _, _, text := send(t, clientOf(t, ln), "POST", transactionsPath+"?ordered=true", strings.Join(emptyTransactions(3), "\n")+"\n", "Content-Type", "application/x-ndjson"); text != strings.Repeat(failure+"\n", 3) {
+		t.Error(text)
+	}
+}
+
+// A batch may wait seconds for a node, such as the one that recovers its group.
+func TestAWaitingBatchDoesNotEnterARecoveredGroup(t *testing.T) {
+	var shard atomic.Uint64
+	bank := newBank(t)
+	there, _ := startServer(t, clusterWith(bank))
+	_, ln := startServer(t, clusterWith(nil), func(c *Config) {
+		c.Forwarder, c.Shard = &wire{to: there, meanwhile: func() { shard.Add(1) }}, func(string) uint64 { return shard.Load() }
+	})
+	_, before := bank.Applied()
+	_, _, text := send(t, clientOf(t, ln), "POST", transactionsPath, transferOfOne+"\n", "Content-Type", "application/x-ndjson")
+	if _, after := bank.Applied(); after != before || !strings.Contains(text, "not_applied") {
+		t.Error(text)
+	}
+}
+
+// The other node counts the lines of its batch, and a client would take that for a line of its stream.
+func TestAForwardedBatchNamesNoLine(t *testing.T) {
+	var shard atomic.Uint64
+	recovered, _ := startServer(t, clusterWith(newBank(t)), func(c *Config) { c.Shard = func(string) uint64 { return shard.Add(1) } })
+	stopping := &Server{stopping: make(chan struct{})}
+	close(stopping.stopping)
+	_, ln := startServer(t, clusterWith(nil), func(c *Config) { c.Forwarder = &wire{to: recovered} })
+	if _, _, text := send(t, clientOf(t, ln), "POST", transactionsPath, transferOfOne+"\n", "Content-Type", "application/x-ndjson"); !strings.Contains(text, "this line was not executed") {
+		t.Error(text)
+	}
+	if p := (&stream{srv: stopping, rq: &Request{Forwarded: true}, number: 3}).broken(nil); p.Code != "draining" || strings.Contains(p.Detail, "line 3") {
+		t.Error(p)
 	}
 }

@@ -104,6 +104,9 @@ func (st *stream) relayLines(lines [][]byte) bool {
 	defer cancel()
 	s.metrics.forwarded.Inc()
 	answer, again, err := s.cfg.Forwarder.Forward(ctx, st.rq.Group, func() ([]byte, error) {
+		if p := st.checkShard(); p != nil { // the search for a node may outlast a recovery
+			return nil, p
+		}
 		return encodeRequest(st.rq, body, deadline, headerSpareIDs, stem)
 	})
 	var got fasthttp.Response
@@ -129,6 +132,7 @@ func (st *stream) relayLines(lines [][]byte) bool {
 		certain := true
 		switch {
 		case err == nil && got.StatusCode() != fasthttp.StatusOK && !(again && isRefusal(got.Body())):
+			certain = isRefusal(got.Body())
 			st.out = append(st.out, bytes.TrimSpace(got.Body())...)
 		case errors.Is(err, api.ErrNotForwarded):
 			p := &api.Problem{Code: "no_primary", Detail: "no node with a copy of the group could be reached", Group: st.rq.Group}

@@ -154,27 +154,11 @@ func TestSlowSitesAreSwitchedUnderLoad(t *testing.T) {
 	n4.denies("GET", "/v1/sites/west/failover", "", "site east still answers")
 	n1.denies("POST", "/v1/sites/north/switch", "", "are east and west")
 
-	lines, feed := io.Pipe()
-	defer feed.Close()
-	stream, err := http.Post("http://"+n1.cfg.HTTP+"/v1/groups/bank/transactions", "application/x-ndjson", lines)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer stream.Body.Close()
-	go func() { // a slow switch must not make the stream idle
-		for tick := time.Tick(time.Second); ; <-tick {
-			if _, err := fmt.Fprintln(feed); err != nil {
-				return
-			}
-		}
-	}()
-
+	finishStream := n1.openStream()
 	l := startLoad(t, slices.Concat(east, west))
 	l.through("there", func() { n1.settle("POST", "/v1/sites/west/switch", "") })
-	fmt.Fprintln(feed, `{"steps": []}`)
-	feed.Close()
-	if answer, err := io.ReadAll(stream.Body); !strings.Contains(string(answer), `"committed"`) {
-		t.Errorf("a stream that began at the replaced copy gets %s, %v", answer, err)
+	if answer := finishStream(); !strings.Contains(answer, `"committed"`) {
+		t.Errorf("a stream that began at the replaced copy gets %s", answer)
 	}
 	if got, s := n1.kinds("bank"), n1.status(); got != "(n1) (n2) (n3) n4 n5 n6" || !slices.Equal(s.Catalog.Voters, []string{"n4", "n5", "n6"}) {
 		t.Errorf("the copies are %s, and %v vote on the catalog", got, s.Catalog.Voters)
