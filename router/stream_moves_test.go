@@ -135,6 +135,23 @@ func TestEachLineOfAFailedBatchIsInDoubt(t *testing.T) {
 	}
 }
 
+// A node that stops after a batch's last line says so, but that answers no line.
+func TestASurplusAnswerIsNotRelayed(t *testing.T) {
+	const answer = `{"status":"committed"}` + "\n"
+	body := strings.Repeat(answer, minStreamLines) + `{"type":"/problems/draining","code":"draining"}` + "\n"
+	_, ln := startServer(t, clusterWith(nil), func(c *Config) {
+		c.Forwarder = forwarderFunc(func() []byte {
+			return fmt.Appendf(nil, "HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s", len(body), body)
+		})
+	})
+	for _, query := range []string{"", "?ordered=true"} {
+		lines := strings.Join(emptyTransactions(minStreamLines+1), "\n") + "\n"
+		if _, _, text := send(t, clientOf(t, ln), "POST", transactionsPath+query, lines, "Content-Type", "application/x-ndjson"); text != strings.Repeat(answer, minStreamLines+1) {
+			t.Errorf("%s: %s", query, text)
+		}
+	}
+}
+
 // A batch may wait seconds for a node, such as the one that recovers its group.
 func TestAWaitingBatchDoesNotEnterARecoveredGroup(t *testing.T) {
 	var shard atomic.Uint64
@@ -144,8 +161,8 @@ func TestAWaitingBatchDoesNotEnterARecoveredGroup(t *testing.T) {
 		c.Forwarder, c.Shard = &wire{to: there, meanwhile: func() { shard.Add(1) }}, func(string) uint64 { return shard.Load() }
 	})
 	_, before := bank.Applied()
-	_, _, text := send(t, clientOf(t, ln), "POST", transactionsPath, transferOfOne+"\n", "Content-Type", "application/x-ndjson")
-	if _, after := bank.Applied(); after != before || !strings.Contains(text, "not_applied") {
+	_, _, text := send(t, clientOf(t, ln), "POST", transactionsPath+"?ordered=true", transferOfOne+"\n", "Content-Type", "application/x-ndjson")
+	if _, after := bank.Applied(); after != before || !strings.Contains(text, "not_applied") || !strings.Contains(text, "was recovered") {
 		t.Error(text)
 	}
 }

@@ -2,6 +2,7 @@ package router
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -116,7 +117,10 @@ func (st *stream) relayLines(lines [][]byte) bool {
 	answered, refused := 0, false
 	if err == nil && got.StatusCode() == fasthttp.StatusOK {
 		for line := range bytes.Lines(got.Body()) {
-			if again && answered < len(lines) && isRefusal(line) {
+			if answered == len(lines) { // a node that stops adds a problem, which would shift all later answers
+				break
+			}
+			if again && isRefusal(line) {
 				st.lost(lines[answered], stem, answered+1)
 				line = []byte{'\n'}
 			}
@@ -124,7 +128,7 @@ func (st *stream) relayLines(lines [][]byte) bool {
 			st.window.done(0, len(line))
 			answered++
 		}
-		if refused = answered < len(lines) || endsRefused(got.Body()); refused && st.ordered && !again {
+		if refused = answered < len(lines) || endsRefused(st.out); refused && st.ordered && !again {
 			return false
 		}
 	}
@@ -136,7 +140,7 @@ func (st *stream) relayLines(lines [][]byte) bool {
 			st.out = append(st.out, bytes.TrimSpace(got.Body())...)
 		case errors.Is(err, api.ErrNotForwarded):
 			p := &api.Problem{Code: "no_primary", Detail: "no node with a copy of the group could be reached", Group: st.rq.Group}
-			st.out = p.AppendJSON(st.out)
+			st.out = cmp.Or(st.checkShard(), p).AppendJSON(st.out)
 		default:
 			certain = false
 			st.lost(lines[i], stem, i+1)
