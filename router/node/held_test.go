@@ -90,12 +90,14 @@ func TestSlowSkipATransactionThatTriggersABug(t *testing.T) {
 		t.Errorf("skipping another transaction: %d %s", status, text)
 	}
 	nodes[0].must("POST", "/v1/groups/bank/skip", fmt.Sprintf(`{"revision": %d, "reason": "known defect"}`, f.Revision))
-	eventually(t, func() error {
-		if status, _, text := nodes[1].ask("POST", transactions, "application/json", deposit); status != 200 {
-			return fmt.Errorf("afterwards a transaction got %d %s", status, text)
-		}
-		return nil
-	})
+	for _, n := range nodes { // each is held until its own replica has skipped
+		eventually(t, func() error {
+			if status, _, text := n.ask("POST", transactions, "application/json", deposit); status != 200 {
+				return fmt.Errorf("afterwards a transaction at %s got %d %s", n.cfg.Name, status, text)
+			}
+			return nil
+		})
+	}
 	if status, _, text := nodes[2].ask("POST", transactions, "application/json", closing); status != 409 || !strings.Contains(text, `"skipped"`) || !strings.Contains(text, "known defect") {
 		t.Errorf("a retry got %d %s", status, text)
 	}

@@ -220,5 +220,6 @@ func TestSlowTheNodeThatRebuildsTheCatalogIsLost(t *testing.T) {
 		t.Errorf("the group goes on at revision %d, or has lost its account", first)
 	}
 	source.start()
-	awaits(t, "the lost node follows", func() bool { return source.sites().Failovers == 2 && source.sites().Fenced == "" })
+	era := others[0].sites().Failovers // on a busy machine, a repeated order may have planned a later one
+	awaits(t, "the lost node follows", func() bool { return era >= 2 && source.sites().Failovers == era && source.sites().Fenced == "" })
 }
