@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"sync/atomic"
@@ -13,6 +14,7 @@ import (
 	"lockstep/engine/partition"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/datadir"
+	"lockstep/txlog/system"
 )
 
 // rebuildGroups prepares the groups that are rebuilt from a replica on this node:
@@ -59,6 +61,10 @@ func (rc *Reconciler) moveToShard(ctx context.Context, g catalog.Group, replica 
 	if err := rc.Replicas.Logs().EnsureStopped(ctx, old.Shard, old.Replica); err != nil {
 		return err
 	}
+	// Opening a missing state would create it, and the group would continue empty.
+	if err := rc.placeSeed(old); err != nil {
+		return err
+	}
 	if rc.Self.Halted("tail of " + g.Name) {
 		return errors.New("halted")
 	}
@@ -80,6 +86,42 @@ func (rc *Reconciler) moveToShard(ctx context.Context, g catalog.Group, replica 
 		return errors.New("halted")
 	}
 	return rc.Dir.Rename(datadir.ReplicaID{Shard: old.Shard, Replica: old.Replica}, datadir.ReplicaID{Shard: g.Shard, Replica: replica})
+}
+
+// placeSeed moves the data that a group is rebuilt from into the groups folder, if it comes from a restore
+// or was set aside. The error is os.ErrNotExist if this node lacks it. rc.unopened is held.
+func (rc *Reconciler) placeSeed(o *catalog.Origin) error {
+	if rc.Dir.Has(o.Shard, o.Replica) {
+		return nil
+	}
+	name, from, to := datadir.ReplicaName(o.Shard, o.Replica), filepath.Join(rc.Dir.Path, datadir.AsideDir), filepath.Join(rc.Dir.Path, datadir.GroupsDir)
+	if _, err := os.Stat(filepath.Join(rc.Dir.Path, datadir.RestoresDir, name)); err == nil {
+		from = filepath.Join(rc.Dir.Path, datadir.RestoresDir)
+	}
+	err := system.Rename(filepath.Join(from, name), filepath.Join(to, name))
+	if errors.Is(err, os.ErrNotExist) {
+		return fmt.Errorf("its source %s is missing: put it back, or recover or restore the group again (%w)", filepath.Join(to, name), os.ErrNotExist)
+	}
+	if err != nil {
+		return fmt.Errorf("move its source into place: %w", err)
+	}
+	return errors.Join(system.SyncDir(to), system.SyncDir(from))
+}
+
+// protectSeeds places the seeds of a catalog. A replica that is set aside would replace one that is still there.
+func (rc *Reconciler) protectSeeds(cat *catalog.Catalog) error {
+	for _, g := range cat.Groups {
+		if o := g.Origin; o == nil || o.NodeID != rc.Self.ID || !rc.Replicas.IsSeed(cat, datadir.ReplicaID{Shard: o.Shard, Replica: o.Replica}) {
+			continue
+		}
+		rc.unopened.Lock()
+		err := rc.placeSeed(g.Origin)
+		rc.unopened.Unlock()
+		if err != nil && !errors.Is(err, os.ErrNotExist) { // rebuildGroups reports that
+			return fmt.Errorf("rebuild group %s: %w", g.Name, err)
+		}
+	}
+	return nil
 }
 
 // finishState applies the rest of the old log and the entry that starts the incarnation. It

@@ -93,9 +93,6 @@ func (rc *Reconciler) reconcile(ctx context.Context, sys *replica.Replica) error
 	if err := rc.Replicas.ReplaceDiverged(ctx); err != nil && ctx.Err() == nil {
 		rc.Self.Log.Info("a diverged copy is not replaced yet; retrying", "reason", err)
 	}
-	if err := rc.moveSeeds(); err != nil {
-		return err // before anything is wiped
-	}
 	if err := rc.rebuildGroups(ctx); err != nil && ctx.Err() == nil {
 		rc.Self.Log.Warn("a group is not rebuilt from this node's copy yet; retrying", "reason", err)
 	}

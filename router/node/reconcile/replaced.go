@@ -13,7 +13,6 @@ import (
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/datadir"
 	"lockstep/router/node/timing"
-	"lockstep/txlog/system"
 )
 
 // ReplacedReplica describes the data of a replica that was replaced while its node was away. Once
@@ -146,30 +145,4 @@ func (rc *Reconciler) applyUpTo(ctx context.Context, r datadir.ReplicaID, dir st
 		v.Close()
 	}
 	return err
-}
-
-// moveSeeds moves the data that a group is rebuilt from into the groups folder. It comes from
-// a restore, or from the aside folder, where a later replica would overwrite it.
-func (rc *Reconciler) moveSeeds() error {
-	cat := rc.Catalog.Current()
-	for _, g := range cat.Groups {
-		p, mine := cat.Replica(g.Name, rc.Self.ID)
-		if !mine || g.Origin == nil || g.Origin.NodeID != rc.Self.ID || p.ID != p.FirstID || rc.Dir.Has(g.Shard, p.ID) || rc.Dir.Has(g.Origin.Shard, g.Origin.Replica) {
-			continue
-		}
-		name, from := datadir.ReplicaName(g.Origin.Shard, g.Origin.Replica), filepath.Join(rc.Dir.Path, datadir.AsideDir)
-		if _, err := os.Stat(filepath.Join(rc.Dir.Path, datadir.RestoresDir, name)); err == nil {
-			from = filepath.Join(rc.Dir.Path, datadir.RestoresDir)
-		}
-		rc.unopened.Lock()
-		err := system.Rename(filepath.Join(from, name), filepath.Join(rc.Dir.Path, datadir.GroupsDir, name))
-		rc.unopened.Unlock()
-		if err == nil {
-			err = errors.Join(system.SyncDir(filepath.Join(rc.Dir.Path, datadir.GroupsDir)), system.SyncDir(from))
-		}
-		if err != nil && !errors.Is(err, os.ErrNotExist) {
-			return fmt.Errorf("move the source data of group %s into place: %w", g.Name, err)
-		}
-	}
-	return nil
 }
