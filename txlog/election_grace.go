@@ -28,9 +28,13 @@ const (
 // twice its last silence. For that time the library is given an empty heartbeat in its name. A
 // replica that was never late gets no extra time. Nor does one that stepped down or whose process
 // ended. Raft's guarantees don't depend on timing.
+//
+// No election depends on a replica without a vote, and its link is silent on purpose (gather.go).
+// Signs to or from it would only wake both nodes.
 type electionGrace struct {
 	election time.Duration
-	noted    chan struct{} // signals that a replica was late; capacity 1
+	exempt   func(*raftpb.Message) bool // reports whether it is to or from a replica without a vote
+	noted    chan struct{}              // signals that a replica was late; capacity 1
 
 	mu     sync.Mutex
 	groups map[uint64]*groupSigns
@@ -52,24 +56,22 @@ type sign struct {
 	begun         time.Time
 }
 
-func newElectionGrace(election time.Duration) *electionGrace {
-	return &electionGrace{election: election, noted: make(chan struct{}, 1), groups: map[uint64]*groupSigns{}}
+func newElectionGrace(election time.Duration, exempt func(*raftpb.Message) bool) *electionGrace {
+	return &electionGrace{election: election, exempt: exempt, noted: make(chan struct{}, 1), groups: map[uint64]*groupSigns{}}
 }
 
 // hear notes the signs of life in received messages.
 func (l *electionGrace) hear(messages []raftpb.Message, now time.Time) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
 	for i := range messages {
-		switch m := &messages[i]; m.Type {
+		m := &messages[i]
+		if l.exempt(m) { // without l.mu, because the host holds its own lock when it takes that
+			continue
+		}
+		switch m.Type {
 		case raftpb.Heartbeat, raftpb.Replicate:
 			l.note(m, true, now)
 		case raftpb.HeartbeatResp, raftpb.ReplicateResp:
-			if m.LogTerm == refusesEntries {
-				l.endGrace(m) // it has no vote, and after a sign the library would send it entries in vain
-			} else {
-				l.note(m, false, now)
-			}
+			l.note(m, false, now)
 		case raftpb.RequestPreVote, raftpb.RequestVote:
 			l.endGrace(m) // it no longer leads or follows
 		}
@@ -78,12 +80,16 @@ func (l *electionGrace) hear(messages []raftpb.Message, now time.Time) {
 
 // endGrace ends the signs in the name of a message's sender, until it is heard again.
 func (l *electionGrace) endGrace(m *raftpb.Message) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	if h := l.groups[m.ShardID]; h != nil && h.others[m.From] != nil {
 		h.others[m.From].at = time.Time{}
 	}
 }
 
 func (l *electionGrace) note(m *raftpb.Message, leads bool, now time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	h := l.groups[m.ShardID]
 	if h == nil {
 		h = &groupSigns{others: map[uint64]*sign{}}

@@ -7,12 +7,14 @@ import (
 	"github.com/lni/dragonboat/v4/raftpb"
 )
 
+func allVote(*raftpb.Message) (exempt bool) { return false }
+
 // A replica that was late and came back gets more time when it is silent again: twice its last
 // silence. A replica that was never late, was away, or whose process ended gets none.
 func TestLateReplicasGetMoreTime(t *testing.T) {
 	const election, group, leader, self, term = 100 * time.Millisecond, 7, 1, 2, 5
 	now := time.Unix(1000, 0)
-	l := newElectionGrace(election)
+	l := newElectionGrace(election, allVote)
 	hear := func(term uint64) {
 		l.hear([]raftpb.Message{{Type: raftpb.Heartbeat, ShardID: group, From: leader, To: self, Term: term}}, now)
 	}
@@ -72,16 +74,30 @@ func TestLateReplicasGetMoreTime(t *testing.T) {
 	}
 }
 
-// After a sign of life, the library would read and send entries that the replica discards.
-func TestARefusingNonVoterGetsNoSignsOfLife(t *testing.T) {
-	now, l := time.Unix(1000, 0), newElectionGrace(100*time.Millisecond)
-	for _, refusing := range []bool{false, false, true, true} {
-		now = now.Add(200 * time.Millisecond)
-		m := raftpb.Message{Type: raftpb.HeartbeatResp, ShardID: 1, From: 4, To: 1, Term: 2}
-		answerWithoutVote(&m, refusing)
-		l.hear([]raftpb.Message{m}, now)
-		if signs, _ := l.signs(now.Add(50 * time.Millisecond)); refusing && len(signs) > 0 {
-			t.Errorf("%d signs of life for a replica that refuses entries", len(signs))
+// hostOf returns the host of a replica in a group with the voters 1 and 2. Replica 3 has no vote, and 4 is a witness.
+func hostOf(self uint64) *Host {
+	h := &Host{registry: withVoters(1, 2), withheld: newWithholding(time.Second)}
+	h.withheld.votes = h.registry.votes
+	h.groups = map[uint64]*Group{1: {host: h, id: 1, replica: self, joinedNonVoting: self == 3}}
+	for _, to := range []uint64{2, 3} {
+		h.withheld.sent(&raftpb.Message{Type: raftpb.Replicate, ShardID: 1, From: 1, To: to, Entries: []raftpb.Entry{{Index: 1}}})
+	}
+	return h
+}
+
+// Signs would wake both nodes, and make the library read and send entries that the replica may refuse.
+func TestOnlyVotersAndWitnessesGetSignsOfLife(t *testing.T) {
+	for replica, want := range map[uint64]bool{2: true, 3: false, 4: true} {
+		for _, m := range []raftpb.Message{
+			{Type: raftpb.HeartbeatResp, ShardID: 1, From: replica, To: 1},
+			{Type: raftpb.Heartbeat, ShardID: 1, From: 1, To: replica},
+		} {
+			now, l := time.Unix(1000, 0), newElectionGrace(100*time.Millisecond, hostOf(m.To).withoutVote)
+			l.hear([]raftpb.Message{m}, now)
+			l.hear([]raftpb.Message{m}, now.Add(200*time.Millisecond))
+			if signs, patient := l.signs(now.Add(250 * time.Millisecond)); (len(signs) > 0) != want || patient != want {
+				t.Errorf("%v from %d to %d: %d signs, patient is %t, want %t", m.Type, m.From, m.To, len(signs), patient, want)
+			}
 		}
 	}
 }

@@ -67,7 +67,7 @@ func Open(cfg Config) (*Host, error) {
 	}
 	h := &Host{cfg: cfg, registry: newRegistry(), unlock: unlock, groups: map[uint64]*Group{}}
 	h.events = newEventQueue(cfg.OnEvent, cfg.Log)
-	h.withheld, h.catchUp, h.grace = newWithholding(h.copyPatience()), newCatchUp(h.applied), newElectionGrace(h.election())
+	h.withheld, h.catchUp, h.grace = newWithholding(h.copyPatience()), newCatchUp(h.applied), newElectionGrace(h.election(), h.withoutVote)
 	h.withheld.votes, h.catchUp.refuses = h.registry.votes, h.refuses
 	if h.nh, err = h.start(); err != nil {
 		h.events.close()

@@ -12,6 +12,9 @@ const (
 	idleAfter = time.Second
 	// idleBeats is the number of heartbeats that an idle group gets per election timeout.
 	idleBeats = 4
+	// nonVoterTurns is the number of those intervals between two heartbeats to a replica without a vote. It
+	// starts no election, and needs them only after a restart or a lost message.
+	nonVoterTurns = 10
 )
 
 // beat has the interval in which a replica was last sent a heartbeat, and the time of its last
@@ -46,7 +49,7 @@ func (l *link) dropIdleHeartbeats(messages []raftpb.Message) []raftpb.Message {
 			b.limited = m.Hint != 0
 			l.beats[key] = b
 		case m.Type == raftpb.Heartbeat:
-			if m.Hint == 0 && now.Sub(b.entries) > idleAfter && b.turn == turn {
+			if m.Hint == 0 && now.Sub(b.entries) > idleAfter && (b.turn == turn || l.skipsTurn(&m, b.turn, turn)) {
 				return true
 			}
 			if m.Hint != 0 && b.read != turn {
@@ -61,4 +64,10 @@ func (l *link) dropIdleHeartbeats(messages []raftpb.Message) []raftpb.Message {
 		}
 		return false
 	})
+}
+
+// skipsTurn reports whether the receiver of a heartbeat can do without it, because it has no vote and got one
+// recently. Those of sendBeats are never skipped: their link sees no entries, and a replica may be catching up.
+func (l *link) skipsTurn(m *raftpb.Message, last, turn time.Duration) bool {
+	return last != 0 && last/nonVoterTurns == turn/nonVoterTurns && m.LogTerm != forNonVoters && l.transport.withheld.lacksVote(replicaKey{m.ShardID, m.To})
 }

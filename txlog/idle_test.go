@@ -14,7 +14,7 @@ func TestAnIdleGroupHasFewHeartbeats(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := LAN()
 		wait := time.Duration(p.ElectionTicks) * p.Tick
-		l := &link{transport: &transport{began: time.Now(), transportFactory: transportFactory{idleBeat: wait / idleBeats}}, beats: map[replicaKey]beat{}}
+		l := &link{transport: &transport{began: time.Now(), transportFactory: transportFactory{idleBeat: wait / idleBeats, withheld: newWithholding(wait)}}, beats: map[replicaKey]beat{}}
 		sent := func(m raftpb.Message) int {
 			m.ShardID, m.To = 1, 2
 			return len(l.dropIdleHeartbeats([]raftpb.Message{m}))
@@ -41,6 +41,33 @@ func TestAnIdleGroupHasFewHeartbeats(t *testing.T) {
 			t.Errorf("a busy group has %d heartbeats of 100", n)
 		}
 	})
+}
+
+func TestAnIdleReplicaWithoutAVoteHasFewerHeartbeats(t *testing.T) {
+	for _, c := range []struct {
+		what string
+		beat raftpb.Message
+		want int
+	}{
+		{"a voter", raftpb.Message{To: 2}, 40},
+		{"a witness", raftpb.Message{To: 4}, 40},
+		{"a replica without a vote", raftpb.Message{To: 3}, 5},
+		{"one that may catch up during reads", raftpb.Message{To: 3, LogTerm: forNonVoters}, 40},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			const interval = 25 * time.Millisecond
+			l := &link{transport: &transport{began: time.Now(), transportFactory: transportFactory{idleBeat: interval, withheld: hostOf(1).withheld}}, beats: map[replicaKey]beat{}}
+			c.beat.Type, c.beat.ShardID = raftpb.Heartbeat, 1
+			sent := 0
+			for range 40 {
+				sent += len(l.dropIdleHeartbeats([]raftpb.Message{c.beat}))
+				<-time.After(interval)
+			}
+			if sent != c.want {
+				t.Errorf("%s gets %d heartbeats in a second, want %d", c.what, sent, c.want)
+			}
+		})
+	}
 }
 
 func TestAFollowerReportsRoomOnlyAfterItHadNone(t *testing.T) {

@@ -88,6 +88,22 @@ func (h *Host) nonVoter(key replicaKey) *Group {
 	return nil
 }
 
+// withoutVote reports whether a received message is to or from a replica without a vote.
+func (h *Host) withoutVote(m *raftpb.Message) bool {
+	return h.nonVoter(replicaKey{m.ShardID, m.To}) != nil || h.withheld.lacksVote(replicaKey{m.ShardID, m.From})
+}
+
+// lacksVote reports whether a replica on another host is known to have no vote. Only a leader that has sent
+// it entries can tell it from a witness.
+func (w *withholding) lacksVote(key replicaKey) bool {
+	if w.votes(key) {
+		return false
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.copies[key] != nil
+}
+
 // wrote is called after each write of the logs.
 func (h *Host) wrote(updates []raftpb.Update) {
 	h.withheld.wrote(updates)

@@ -71,7 +71,7 @@ func delivered(t *testing.T, h *Host, messages []raftpb.Message) int {
 	const service = 9
 	networks, count := twoNetworks(t), make(chan int, 1)
 	receiver := &transport{messages: func(batch raftpb.MessageBatch) { count <- len(batch.Requests) }, transportFactory: transportFactory{
-		nonVoter: h.nonVoter, dropFenced: h.dropFenced, catchUp: newCatchUp(h.applied), withheld: newWithholding(time.Second), grace: newElectionGrace(time.Second),
+		nonVoter: h.nonVoter, dropFenced: h.dropFenced, catchUp: newCatchUp(h.applied), withheld: newWithholding(time.Second), grace: newElectionGrace(time.Second, allVote),
 	}}
 	networks[1].Handle(service, receiver.receiveMessages)
 	conn, err := networks[0].Dial(t.Context(), 2, service)
