@@ -12,49 +12,81 @@ import (
 // the leader handles one answer instead of dozens. The first entry after a quiet time isn't delayed.
 
 const (
-	// gatherTime is the pause. The library queues 2,048 messages for a node.
-	gatherTime = 50 * time.Millisecond
-	// A batch with gatheredMessages or gatheredBytes is large enough, and the next may be overdue.
+	// gatherTime is the longest pause.
+	gatherTime = 200 * time.Millisecond
+	// gatheredMessages is what a pause should collect. The library queues 2,048 for a node, and drops the rest.
 	gatheredMessages = 512
-	gatheredBytes    = 512 << 10
+	// A batch with gatheredBytes is large enough, and the next may be overdue.
+	gatheredBytes = 512 << 10
 	// witnessMemory is how long a node counts as a witness after it was sent entries for one.
 	witnessMemory = time.Hour
 )
 
-// gathers reports whether the link should pause after a batch.
-func (l *link) gathers(messages []raftpb.Message, now time.Time) bool {
-	if l.transport.hasVote(l.node) {
-		return false
+// gathering is what a link knows to choose its pauses.
+type gathering struct {
+	last   time.Time     // when the library gave it the previous batch
+	urgent time.Time     // it gathers nothing until then
+	asked  chan struct{} // signals that a reader waits at the node; capacity 1
+}
+
+// pauseAfter returns how long the link should pause after a batch, as the library has queued it.
+func (l *link) pauseAfter(messages []raftpb.Message, now time.Time) time.Duration {
+	g := &l.gathering
+	took := min(now.Sub(g.last), gatherTime)
+	if g.last = now; l.transport.hasVote(l.node) {
+		return 0
 	}
 	bytes := 0
 	for i := range messages {
-		switch m := &messages[i]; {
-		case m.Type == raftpb.ReadIndexResp:
-			l.urgent = later(l.urgent, now.Add(promptTime)) // readers wait there
-		case slices.ContainsFunc(m.Entries, func(e raftpb.Entry) bool { return e.Type == raftpb.MetadataEntry }):
-			l.urgent = now.Add(witnessMemory)
+		m := &messages[i]
+		has := func(kind raftpb.EntryType) bool {
+			return slices.ContainsFunc(m.Entries, func(e raftpb.Entry) bool { return e.Type == kind })
+		}
+		switch {
+		case has(raftpb.MetadataEntry):
+			g.urgent = now.Add(witnessMemory)
+		// A change of members may give the node a vote, and a pause would then start an election.
+		case m.Type == raftpb.ReadIndexResp, has(raftpb.ConfigChangeEntry):
+			g.hurry(now)
 		default:
 			for j := range m.Entries {
 				bytes += m.Entries[j].SizeUpperLimit()
 			}
 		}
 	}
-	return bytes > 0 && bytes < gatheredBytes && len(messages) < gatheredMessages && now.After(l.urgent)
+	if bytes == 0 || bytes >= gatheredBytes || now.Before(g.urgent) {
+		return 0
+	}
+	return min(gatherTime, took*gatheredMessages/time.Duration(len(messages)))
 }
 
-func later(a, b time.Time) time.Time {
-	if a.After(b) {
-		return a
+func (g *gathering) hurry(now time.Time) {
+	if until := now.Add(promptTime); until.After(g.urgent) {
+		g.urgent = until
 	}
-	return b
 }
 
 // gather pauses the library's goroutine for this link.
-func (l *link) gather() {
-	timer := time.NewTimer(gatherTime)
+func (l *link) gather(pause time.Duration) {
+	timer := time.NewTimer(pause)
 	defer timer.Stop()
 	select {
 	case <-timer.C:
+	case <-l.gathering.asked:
+		l.gathering.hurry(time.Now()) // the answer isn't queued yet
 	case <-l.transport.ctx.Done():
+	}
+}
+
+// wakeForReads ends the pause of the links to a node that has asked for a read index.
+func (t *transport) wakeForReads(from NodeID, messages []raftpb.Message) {
+	if !slices.ContainsFunc(messages, func(m raftpb.Message) bool { return m.Type == raftpb.ReadIndex }) || t.hasVote(from) {
+		return
+	}
+	for _, l := range t.linksTo(from) {
+		select {
+		case l.gathering.asked <- struct{}{}:
+		default:
+		}
 	}
 }

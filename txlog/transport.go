@@ -161,6 +161,7 @@ func (t *transport) receiveMessages(from uint64, c *peer.Conn) {
 		}
 		batch.SourceAddress = source
 		t.grace.hear(batch.Requests, time.Now())
+		t.wakeForReads(NodeID(from), batch.Requests)
 		batch.Requests = t.withheld.dropRefusals(batch.Requests, t.retain)
 		if len(batch.Requests) > 0 && !t.deliver(batch) {
 			return
@@ -240,6 +241,7 @@ func (t *transport) GetConnection(_ context.Context, target string) (raftio.ICon
 		return nil, errUnknownReplica
 	}
 	l := &link{transport: t, node: node, more: make(chan struct{}, 1), behind: map[replicaKey]int{}, beats: map[replicaKey]beat{}, notices: map[replicaKey]*notices{}}
+	l.gathering.asked = make(chan struct{}, 1)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.closed {
@@ -249,17 +251,21 @@ func (t *transport) GetConnection(_ context.Context, target string) (raftio.ICon
 	return l, nil
 }
 
-// heard lets links to a node dial again at once. The node has just dialled us, so it is running.
-func (t *transport) heard(node NodeID) {
-	var links []*link
+// linksTo returns the links to a node. The caller may lock them, which it can't while it holds t.mu (link.dial).
+func (t *transport) linksTo(node NodeID) (links []*link) {
 	t.mu.Lock()
+	defer t.mu.Unlock()
 	for l := range t.links {
 		if l.node == node {
 			links = append(links, l)
 		}
 	}
-	t.mu.Unlock() // link.dial holds the link's lock when it takes this one
-	for _, l := range links {
+	return links
+}
+
+// heard lets links to a node dial again at once. The node has just dialled us, so it is running.
+func (t *transport) heard(node NodeID) {
+	for _, l := range t.linksTo(node) {
 		l.mu.Lock()
 		l.wait, l.next = 0, time.Time{}
 		l.mu.Unlock()
@@ -302,9 +308,9 @@ type link struct {
 	more      chan struct{}
 
 	// Only SendMessageBatch uses these.
-	beats   map[replicaKey]beat
-	notices map[replicaKey]*notices
-	urgent  time.Time // it gathers nothing until then
+	beats     map[replicaKey]beat
+	notices   map[replicaKey]*notices
+	gathering gathering
 }
 
 // SendMessageBatch is called by one goroutine of the library for each link. It writes and flushes
@@ -316,10 +322,10 @@ func (l *link) SendMessageBatch(batch raftpb.MessageBatch) error {
 	}
 	batch.Requests = l.transport.dropFenced(batch.Requests)
 	l.transport.catchUp.sent(batch.Requests)
-	batch.Requests = l.dropNotices(l.dropIdleHeartbeats(batch.Requests), time.Now())
-	if l.gathers(batch.Requests, time.Now()) {
-		defer l.gather()
+	if pause := l.pauseAfter(batch.Requests, time.Now()); pause > 0 {
+		defer l.gather(pause)
 	}
+	batch.Requests = l.dropNotices(l.dropIdleHeartbeats(batch.Requests), time.Now())
 	l.withhold(&batch)
 	if len(batch.Requests) == 0 {
 		return nil
