@@ -50,7 +50,7 @@ type LostCopy struct {
 	Replica uint64 `json:"-"`
 }
 
-// saveShards updates shardsFile. It must run before any replica is created or wiped.
+// saveShards updates shardsFile. It must run before any replica is created or wiped (basis).
 func (rc *Reconciler) saveShards(cat *catalog.Catalog) error {
 	rc.saving.Lock()
 	defer rc.saving.Unlock()

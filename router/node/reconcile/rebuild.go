@@ -27,12 +27,15 @@ import (
 // Each step can be repeated after a crash. Once the new folder exists, the replica starts like any
 // other. A group that fails doesn't stop the rest.
 func (rc *Reconciler) rebuildGroups(ctx context.Context) (failed error) {
-	cat := rc.Catalog.Current()
+	cat, err := rc.basis()
+	if err != nil {
+		return err
+	}
 	for _, g := range cat.Groups {
-		p, mine := cat.Replica(g.Name, rc.Self.ID)
-		if !mine || g.Origin == nil || g.Origin.NodeID != rc.Self.ID || p.ID != p.FirstID || rc.Dir.Has(g.Shard, p.ID) {
+		if !rc.awaitsRebuild(cat, g) {
 			continue
 		}
+		p, _ := cat.Replica(g.Name, rc.Self.ID)
 		if c := rc.Replicas.Get(g.Name); c != nil {
 			if c.Shard == g.Shard {
 				continue
@@ -49,6 +52,16 @@ func (rc *Reconciler) rebuildGroups(ctx context.Context) (failed error) {
 		rc.Self.Log.Info("rebuilt a group from this node's copy", "group", g.Name, "incarnation", g.Incarnation)
 	}
 	return failed
+}
+
+// awaitsRebuild reports whether a group's first replica must still be made from data on this node. The new log
+// begins only when the source is in place. If the log exists and neither folder does, the state was lost later.
+func (rc *Reconciler) awaitsRebuild(cat *catalog.Catalog, g catalog.Group) bool {
+	p, mine := cat.Replica(g.Name, rc.Self.ID)
+	if !mine || g.Origin == nil || g.Origin.NodeID != rc.Self.ID || p.ID != p.FirstID || rc.Dir.Has(g.Shard, p.ID) {
+		return false
+	}
+	return rc.Dir.Has(g.Origin.Shard, g.Origin.Replica) || !rc.Replicas.Logs().HasData(g.Shard, p.ID)
 }
 
 // homeFunc returns the values that a rebuilt state takes from the catalog, or nil if it needs none.
@@ -100,7 +113,7 @@ func (rc *Reconciler) placeSeed(o *catalog.Origin) error {
 	}
 	err := system.Rename(filepath.Join(from, name), filepath.Join(to, name))
 	if errors.Is(err, os.ErrNotExist) {
-		return fmt.Errorf("its source %s is missing: put it back, or recover or restore the group again (%w)", filepath.Join(to, name), os.ErrNotExist)
+		return missingSource(filepath.Join(to, name))
 	}
 	if err != nil {
 		return fmt.Errorf("move its source into place: %w", err)
@@ -108,10 +121,14 @@ func (rc *Reconciler) placeSeed(o *catalog.Origin) error {
 	return errors.Join(system.SyncDir(to), system.SyncDir(from))
 }
 
+func missingSource(dir string) error {
+	return fmt.Errorf("%s lacks its data (%w): stop the node and put that folder back, or delete the group and restore a backup", dir, os.ErrNotExist)
+}
+
 // protectSeeds places the seeds of a catalog. A replica that is set aside would replace one that is still there.
 func (rc *Reconciler) protectSeeds(cat *catalog.Catalog) error {
 	for _, g := range cat.Groups {
-		if o := g.Origin; o == nil || o.NodeID != rc.Self.ID || !rc.Replicas.IsSeed(cat, datadir.ReplicaID{Shard: o.Shard, Replica: o.Replica}) {
+		if !rc.awaitsRebuild(cat, g) {
 			continue
 		}
 		rc.unopened.Lock()
@@ -129,12 +146,16 @@ func (rc *Reconciler) protectSeeds(cat *catalog.Catalog) error {
 func (rc *Reconciler) finishState(ctx context.Context, g catalog.Group, home homeFunc) (index uint64, err error) {
 	old := g.Origin
 	var differs atomic.Bool
-	part := rc.Replicas.OfflineState(g.Name, filepath.Join(rc.Dir.Path, datadir.GroupsDir, datadir.ReplicaName(old.Shard, old.Replica)), func(partition.Finding) { differs.Store(true) })
+	dir := filepath.Join(rc.Dir.Path, datadir.GroupsDir, datadir.ReplicaName(old.Shard, old.Replica))
+	part := rc.Replicas.OfflineState(g.Name, dir, func(partition.Finding) { differs.Store(true) })
 	if _, err := part.Open(ctx.Done()); err != nil {
 		return 0, err
 	}
 	defer func() { err = errors.Join(err, part.Close()) }()
 	at := part.Position()
+	if at.Index == 0 && !rc.Replicas.Logs().HasData(old.Shard, old.Replica) {
+		return 0, missingSource(dir)
+	}
 	if at.Incarnation < g.Incarnation {
 		if err := rc.Replicas.ApplyTail(ctx, part, datadir.ReplicaID{Shard: old.Shard, Replica: old.Replica}); err != nil {
 			// Keep the progress: a long tail takes several rounds.

@@ -75,8 +75,8 @@ func (rc *Reconciler) reconcile(ctx context.Context, sys *replica.Replica) error
 	if err := rc.Catalog.Reload(); err != nil {
 		return err // don't act on a stale or empty catalog
 	}
-	cat := rc.Catalog.Current()
-	if err := errors.Join(rc.saveFormers(cat), rc.saveShards(cat)); err != nil {
+	cat, err := rc.basis()
+	if err != nil {
 		return err
 	}
 	if _, removed := cat.Removed[rc.Self.ID]; removed {
@@ -102,7 +102,7 @@ func (rc *Reconciler) reconcile(ctx context.Context, sys *replica.Replica) error
 	if err := rc.Backup.SweepRestores(ctx); err != nil && ctx.Err() == nil {
 		rc.Self.Log.Info("an interrupted restore is not cleaned up yet; retrying", "reason", err)
 	}
-	err := rc.startMissing(ctx)
+	err = rc.startMissing(ctx)
 	rc.opening.Do(func() { close(rc.opened) })
 	// Other groups need the next steps, so only a loss of data, which stops the node, skips them.
 	if errors.Is(err, datadir.ErrLost) {
@@ -121,6 +121,13 @@ func (rc *Reconciler) reconcile(ctx context.Context, sys *replica.Replica) error
 		close(rc.ready)
 	}
 	return nil
+}
+
+// basis returns the catalog for a step that creates, moves or deletes data. The catalog may change between any
+// two steps, so each of them first records what the node must not forget of it.
+func (rc *Reconciler) basis() (*catalog.Catalog, error) {
+	cat := rc.Catalog.Current()
+	return cat, errors.Join(rc.saveFormers(cat), rc.saveShards(cat))
 }
 
 // Opened is closed when the node has tried to open its replicas for the first time.
@@ -155,7 +162,10 @@ func (rc *Reconciler) knowsCatalog(ctx context.Context) (bool, error) {
 // startMissing starts the replicas that should run here. It catches up before it creates one,
 // because a stale catalog may list a replica that was wiped. One that fails doesn't keep the others closed.
 func (rc *Reconciler) startMissing(ctx context.Context) (failed error) {
-	cat := rc.Catalog.Current()
+	cat, err := rc.basis()
+	if err != nil {
+		return err
+	}
 	for _, g := range cat.Groups {
 		if rc.Replicas.Get(g.Name) != nil || rc.isFormer(g.Shard) {
 			continue
@@ -170,7 +180,7 @@ func (rc *Reconciler) startMissing(ctx context.Context) (failed error) {
 				return rc.startMissing(ctx)
 			}
 		}
-		if !mine || g.Origin != nil && g.Origin.NodeID == rc.Self.ID && !cfg.Join && !rc.Dir.Has(cfg.Shard, cfg.Replica) {
+		if !mine || rc.awaitsRebuild(cat, g) {
 			continue // rebuildGroups comes first
 		}
 		if rc.Replicas.MustNotOpen(g.Name, cfg.Shard, cfg.Replica) || rc.waitsForWipe(cfg.Shard) {
@@ -205,7 +215,10 @@ func (rc *Reconciler) groupConfig(cat *catalog.Catalog, g catalog.Group) (cfg tx
 
 // startWitnesses starts the witnesses that should be here and are not. One that fails doesn't stop the rest.
 func (rc *Reconciler) startWitnesses() (failed error) {
-	cat := rc.Catalog.Current()
+	cat, err := rc.basis()
+	if err != nil {
+		return err
+	}
 	running := map[string]*txlog.Group{}
 	for _, p := range cat.AllReplicas {
 		g, ok := cat.Group(p.Group)

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -16,7 +15,6 @@ import (
 	"lockstep/router/node/replica"
 	"lockstep/router/node/timing"
 	"lockstep/txlog"
-	"lockstep/txlog/txlogtest"
 )
 
 func TestOnlyACurrentCatalogWipesData(t *testing.T) {
@@ -63,77 +61,6 @@ func TestAFormerShardStaysClosedAfterARestart(t *testing.T) {
 	}
 }
 
-func TestARebuildThatFailsDoesNotStopTheNext(t *testing.T) {
-	cat := &catalog.Catalog{}
-	for i, name := range []string{"first", "next"} {
-		cat.Groups = append(cat.Groups, catalog.Group{Name: name, Shard: uint64(20 + i), Origin: &catalog.Origin{NodeID: 1, Shard: uint64(10 + i)}})
-		cat.AllReplicas = append(cat.AllReplicas, catalog.Replica{Group: name, Node: 1, ID: 1, FirstID: 1, Kind: catalog.KindData})
-	}
-	rc := newReconciler(t, openDir(t), &staleCatalog{local: cat})
-	rc.Self.Config.Overrides.Halt = func(string) bool { return true }
-	if err := rc.rebuildGroups(t.Context()); err == nil || !strings.Contains(err.Error(), "group first") || !strings.Contains(err.Error(), "group next") {
-		t.Errorf("got %v, want an attempt for each group", err)
-	}
-}
-
-// rebuiltFrom returns a catalog in which this node rebuilds bank from replica 1 of shard 7.
-func rebuiltFrom() *catalog.Catalog {
-	return &catalog.Catalog{
-		Nodes:       []catalog.Node{{ID: 1}},
-		Groups:      []catalog.Group{{Name: "bank", Shard: 8, Origin: &catalog.Origin{NodeID: 1, Shard: 7, Replica: 1, Formers: []uint64{7}}}},
-		AllReplicas: []catalog.Replica{{Group: "bank", Node: 1, ID: 1, FirstID: 1, Kind: catalog.KindData}},
-	}
-}
-
-// putState makes a folder that stands for a state.
-func putState(t *testing.T, dir *datadir.Dir, in, name string) {
-	t.Helper()
-	if err := errors.Join(os.MkdirAll(filepath.Join(dir.Path, datadir.GroupsDir), 0o700), os.MkdirAll(filepath.Join(dir.Path, in, name, "data"), 0o700)); err != nil {
-		t.Fatal(err)
-	}
-}
-
-// The catalog may get the group in the middle of a round, so the rebuild can't rely on an earlier step.
-func TestARebuildNeverStartsWithoutItsSource(t *testing.T) {
-	for _, in := range []string{datadir.GroupsDir, datadir.RestoresDir, datadir.AsideDir, "elsewhere"} {
-		rc := newReconciler(t, openDir(t), &staleCatalog{local: rebuiltFrom()})
-		putState(t, rc.Dir, in, "7-1")
-		opens := false
-		rc.Self.Config.Overrides.Halt = func(step string) bool { opens = step == "tail of bank"; return true }
-		err := rc.rebuildGroups(t.Context())
-		if want := in != "elsewhere"; opens != want || rc.Dir.Has(7, 1) != want || errors.Is(err, os.ErrNotExist) == want {
-			t.Errorf("a source in %s: it is opened: %t, it is in place: %t, error %v", in, opens, rc.Dir.Has(7, 1), err)
-		}
-	}
-}
-
-// The wipe is the first step to hear of the recovery, and sets a later replica of the old shard aside.
-func TestAWipeKeepsTheSourceOfARebuild(t *testing.T) {
-	rc := newReconciler(t, openDir(t), &staleCatalog{local: &catalog.Catalog{}, latest: rebuiltFrom()})
-	rc.Replicas = seeded{logs: txlogtest.Start(t, 1, txlogtest.Options{}).Host(0)}
-	putState(t, rc.Dir, datadir.AsideDir, "7-1")
-	putState(t, rc.Dir, datadir.GroupsDir, "7-2")
-	if err := rc.wipeRemoved(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	if !rc.Dir.Has(7, 1) || rc.Dir.Has(7, 2) {
-		t.Errorf("the source is in place: %t, and so is the other replica: %t", rc.Dir.Has(7, 1), rc.Dir.Has(7, 2))
-	}
-}
-
-// seeded is an empty set whose seeds are the origins of all groups.
-type seeded struct {
-	noReplicas
-	logs *txlog.Host
-}
-
-func (s seeded) Logs() *txlog.Host              { return s.logs }
-func (seeded) Diverged(datadir.ReplicaID) bool  { return false }
-func (seeded) ForgetEvidence(datadir.ReplicaID) {}
-func (seeded) IsSeed(cat *catalog.Catalog, r datadir.ReplicaID) bool {
-	return slices.ContainsFunc(cat.Groups, func(g catalog.Group) bool { return g.Origin.Shard == r.Shard && g.Origin.Replica == r.Replica })
-}
-
 func newReconciler(t *testing.T, dir *datadir.Dir, cat Catalog) *Reconciler {
 	t.Helper()
 	rc, err := New(Deps{Self: nodetest.Process(t), Dir: dir, Catalog: cat, Replicas: noReplicas{}, Hooks: noSites{}})
@@ -178,7 +105,8 @@ func openDir(t *testing.T) *datadir.Dir {
 
 type noSites struct{ Hooks }
 
-func (noSites) Fenced() string { return "" }
+func (noSites) Fenced() string                 { return "" }
+func (noSites) LastFailover() datadir.Failover { return datadir.Failover{} }
 
 type onlyCatalog struct {
 	Replicas

@@ -214,6 +214,9 @@ func (rc *Reconciler) leave(ctx context.Context, sys *replica.Replica) (leaving 
 // rejoinSystem restarts the system group if this node was given a new replica id. The old replica's
 // data is wiped after the node has caught up.
 func (rc *Reconciler) rejoinSystem(ctx context.Context) error {
+	if rc.Catalog.PendingRenewal() != nil {
+		return nil // its source is the present replica, and the next round begins with it
+	}
 	returns := rc.waitsInVain()
 	if !returns && !rc.Monitor.Entitlement().After(monitor.EntitlementIn(&rc.Dir.Identity)) || rc.Self.Halted("rejoin") {
 		return nil

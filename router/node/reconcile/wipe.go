@@ -20,9 +20,9 @@ import (
 // wipeRemoved stops and wipes the replicas that no longer belong here. A replica's folder is removed
 // last, so it marks unfinished work after a crash.
 func (rc *Reconciler) wipeRemoved(ctx context.Context) error {
-	cat := rc.Catalog.Current()
-	if rc.swept.Load() == cat.Revision+1 {
-		return nil
+	cat, err := rc.basis()
+	if err != nil || rc.swept.Load() == cat.Revision+1 {
+		return err
 	}
 	found, err := rc.inPlace()
 	if err != nil {
@@ -33,7 +33,9 @@ func (rc *Reconciler) wipeRemoved(ctx context.Context) error {
 		if err := rc.Catalog.CatchUp(ctx); err != nil {
 			return err
 		}
-		cat = rc.Catalog.Current()
+		if cat, err = rc.basis(); err != nil {
+			return err
+		}
 	}
 	if _, known := cat.Node(rc.Self.ID); !known {
 		return nil // a catalog that does not list this node is no reason to wipe
@@ -80,21 +82,23 @@ func (rc *Reconciler) sweepAside(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("look for data that was put aside: %w", err)
 	}
-	over := slices.DeleteFunc(entries, func(e os.DirEntry) bool {
-		return rc.Catalog.Current().KnowsShardOf(e.Name()) || rc.isLostFolder(e.Name())
-	})
+	cat := rc.Catalog.Current()
+	needed := func(e os.DirEntry) bool { return cat.KnowsShardOf(e.Name()) || rc.isLostFolder(e.Name()) }
+	over := slices.DeleteFunc(entries, needed)
 	if len(over) == 0 {
 		return nil
 	}
 	if err := rc.Catalog.CatchUp(ctx); err != nil {
 		return err
 	}
-	cat := rc.Catalog.Current()
+	if cat, err = rc.basis(); err != nil {
+		return err
+	}
 	if _, known := cat.Node(rc.Self.ID); !known {
 		return nil
 	}
 	for _, e := range over {
-		if cat.KnowsShardOf(e.Name()) {
+		if needed(e) {
 			continue
 		}
 		if err := system.RemoveAll(filepath.Join(dir, e.Name())); err != nil {
