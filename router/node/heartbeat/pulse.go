@@ -90,6 +90,7 @@ func (c *Config) Validate() error {
 // Pulse sends and receives heartbeats.
 type Pulse struct {
 	cfg      Config
+	began    time.Time
 	sequence atomic.Uint64
 
 	mu    sync.Mutex
@@ -109,7 +110,7 @@ func New(cfg Config) (*Pulse, error) {
 	if cfg.Log == nil {
 		cfg.Log = slog.New(slog.DiscardHandler)
 	}
-	p := &Pulse{cfg: cfg, peers: map[uint64]*sender{}}
+	p := &Pulse{cfg: cfg, began: time.Now(), peers: map[uint64]*sender{}}
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	p.work.Go(p.judge)
 	return p, nil
@@ -194,13 +195,15 @@ func (p *Pulse) send(ctx context.Context, s *sender) {
 		case <-tick.C:
 		}
 		peer := *s.peer.Load()
-		pause := peer.Every
+		var pause time.Duration
 		// A connection that breaks is dialed again at once. If the peer's process has ended, the refusal
 		// lets its tasks move without waiting for their lease.
 		if connected := to.conn != nil; !p.beat(ctx, &peer, &to) && !(connected && p.beat(ctx, &peer, &to)) {
-			pause = max(pause, dialPause)
+			pause = dialPause
 		}
-		tick.Reset(pause)
+		// Intervals begin at the same time for all peers, so that the process wakes and builds its report once.
+		every := max(peer.Every, supervision.MinInterval)
+		tick.Reset(max(pause, every-time.Since(p.began)%every))
 	}
 }
 

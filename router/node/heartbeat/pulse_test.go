@@ -33,6 +33,7 @@ type nodeOf struct {
 	reports map[uint64]string // last report of each node
 	told    int               // number of reports
 	gone    map[uint64]bool
+	at      [4]time.Time // the last heartbeat of each node
 }
 
 var errRefused = errors.New("nobody listens")
@@ -142,11 +143,11 @@ func newWire(t *testing.T, n int) *wire {
 }
 
 func (n *nodeOf) heard(from uint64, report []byte) {
-	if report == nil {
-		return
-	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	if n.at[from] = time.Now(); report == nil {
+		return
+	}
 	n.reports[from], n.told = string(report), n.told+1
 }
 
@@ -251,6 +252,21 @@ func TestABrokenConnectionIsDialedAgainAtOnce(t *testing.T) {
 		defer n1.mu.Unlock()
 		if !n1.gone[2] {
 			t.Error("n1 has not found out with its next heartbeat that n2 is gone")
+		}
+	})
+}
+
+func TestHeartbeatsToAllPeersLeaveTogether(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, peers := newWire(t, 3), []Peer{{ID: 2, Name: "n2", Every: interval}, {ID: 3, Name: "n3", Every: interval}}
+		w.nodes[1].pulse.SetPeers(peers[:1])
+		<-time.After(interval / 3)
+		w.nodes[1].pulse.SetPeers(peers)
+		<-time.After(3*interval + interval/2)
+		w.nodes[1].pulse.Close()
+		synctest.Wait()
+		if two, three := w.nodes[2].at[1], w.nodes[3].at[1]; !two.Equal(three) || time.Since(two) > interval {
+			t.Errorf("n2 has heard n1 at %v, and n3 at %v; it is %v", two, three, time.Now())
 		}
 	})
 }
