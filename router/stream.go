@@ -225,7 +225,7 @@ func (st *stream) pump() {
 			if !st.window.wait(len(line), st.submit, st.stop) {
 				return
 			}
-			if p := st.checkGrant(); p != nil { // faster than the periodic check
+			if p := st.checkEnd(); p != nil { // faster than the periodic check
 				st.push(st.refusedLine(p))
 				return
 			}
@@ -294,7 +294,7 @@ func (st *stream) broken(err error) *api.Problem {
 		}
 		return &api.Problem{Code: "draining", Detail: "the node is stopping; send the rest, from line " + strconv.Itoa(st.number) + " on, to another"}
 	}
-	if p := st.checkGrant(); p != nil {
+	if p := st.checkEnd(); p != nil {
 		return p
 	}
 	if p, ok := errors.AsType[*api.Problem](err); ok {
@@ -309,9 +309,9 @@ func (st *stream) broken(err error) *api.Problem {
 	return &api.Problem{Code: "malformed", Detail: "the stream broke off" + at}
 }
 
-// checkGrant returns the stream's last line if the caller has lost its rights, or the era or the group has
+// checkEnd returns the stream's last line if the caller has lost its rights, or the era or the group has
 // ended. Otherwise it returns nil.
-func (st *stream) checkGrant() *api.Problem {
+func (st *stream) checkEnd() *api.Problem {
 	p := cmp.Or(st.grant.check(), st.rq.checkEra(), st.checkShard())
 	if p == nil {
 		if p = RevocationCause(st.while); p == nil {

@@ -28,7 +28,7 @@ const headerSpareIDs = "Lockstep-Spare-Ids"
 func (st *stream) relay(w io.Writer) error {
 	for {
 		lines, err := st.gather()
-		if p := st.checkGrant(); p != nil {
+		if p := st.checkEnd(); p != nil {
 			p.Group, st.moved = st.rq.Group, false
 			st.out = append(p.AppendJSON(st.out), '\n')
 			return st.flush(w)

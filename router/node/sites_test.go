@@ -154,10 +154,10 @@ func TestSlowSitesAreSwitchedUnderLoad(t *testing.T) {
 	n4.denies("GET", "/v1/sites/west/failover", "", "site east still answers")
 	n1.denies("POST", "/v1/sites/north/switch", "", "are east and west")
 
-	finishStream := n1.openStream()
+	send := n1.openStream("")
 	l := startLoad(t, slices.Concat(east, west))
 	l.through("there", func() { n1.settle("POST", "/v1/sites/west/switch", "") })
-	if answer := finishStream(); !strings.Contains(answer, `"committed"`) {
+	if answer := send(`{"steps": []}`); !strings.Contains(answer, `"committed"`) {
 		t.Errorf("a stream that began at the replaced copy gets %s", answer)
 	}
 	if got, s := n1.kinds("bank"), n1.status(); got != "(n1) (n2) (n3) n4 n5 n6" || !slices.Equal(s.Catalog.Voters, []string{"n4", "n5", "n6"}) {
