@@ -55,7 +55,7 @@ This needs Linux, /dev/net/tun, and root or a user namespace.`,
 	f.StringSliceVar(&cfg.Only, "only", nil, "`NAMES` of the scenarios (default: all)")
 	f.DurationVar(&cfg.RoundTrip, "round-trip", 40*time.Millisecond, "round trip between the sites")
 	f.DurationVar(&cfg.Time, "time", 10*time.Second, "duration of each measurement, and of the load before each change")
-	f.IntVar(&cfg.Turns, "turns", 5, "pairs of measurements in latency")
+	f.IntVar(&cfg.Turns, "turns", 15, "pairs of measurements in latency")
 	f.IntVar(&cfg.Connections, "connections", 64, "connections in lag and switch, one request at a time on each")
 	f.IntVar(&cfg.Batch, "batch", 1, "transfers per request in lag")
 	f.IntVar(&cfg.Accounts, "accounts", 10_000, "number of accounts in latency, lag and switch")
