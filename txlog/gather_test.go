@@ -6,17 +6,23 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/lni/dragonboat/v4/raftio"
 	"github.com/lni/dragonboat/v4/raftpb"
 )
 
-func replicating(kind raftpb.EntryType, bytes int) []raftpb.Message {
-	return []raftpb.Message{{Type: raftpb.Replicate, Entries: []raftpb.Entry{{Type: kind, Cmd: make([]byte, bytes)}}}}
+// toReplica returns a message to a replica of hostOf. It has an entry unless bytes is 0.
+func toReplica(replica uint64, kind raftpb.MessageType, bytes int) []raftpb.Message {
+	m := raftpb.Message{Type: kind, ShardID: 1, To: replica}
+	if bytes > 0 {
+		m.Entries = []raftpb.Entry{{Cmd: make([]byte, bytes)}}
+	}
+	return []raftpb.Message{m}
 }
 
-// linkTo returns a link to node 2, which has a vote or not.
+// linkTo returns a link to node 2, which has a voter with data or not.
 func linkTo(t *testing.T, votes bool) *link {
-	l, err := (&transport{ctx: t.Context(), links: map[*link]struct{}{}, transportFactory: transportFactory{hasVote: func(NodeID) bool { return votes }}}).
-		GetConnection(t.Context(), NodeID(2).target())
+	factory := transportFactory{hasVote: func(NodeID) bool { return votes }, withheld: hostOf(1).withheld}
+	l, err := (&transport{ctx: t.Context(), links: map[*link]struct{}{}, transportFactory: factory}).GetConnection(t.Context(), NodeID(2).target())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -24,7 +30,7 @@ func linkTo(t *testing.T, votes bool) *link {
 }
 
 func TestOnlyLinksThatNobodyWaitsForGather(t *testing.T) {
-	small, began := replicating(raftpb.EncodedEntry, 100), time.Now()
+	small, began := toReplica(3, raftpb.Replicate, 100), time.Now()
 	for _, test := range []struct {
 		what   string
 		votes  bool
@@ -33,15 +39,15 @@ func TestOnlyLinksThatNobodyWaitsForGather(t *testing.T) {
 		batch  []raftpb.Message
 		want   time.Duration
 	}{
-		{what: "a standby", after: time.Hour, batch: small, want: gatherTime},
+		{what: "a standby", after: time.Hour, batch: small, want: firstGather},
 		{what: "a node that votes in any group", votes: true, after: time.Second, batch: small},
-		{what: "heartbeats", after: time.Second, batch: []raftpb.Message{{Type: raftpb.Heartbeat}}},
-		{what: "a replica that catches up", after: time.Second, batch: replicating(raftpb.EncodedEntry, gatheredBytes)},
-		{what: "a witness", before: replicating(raftpb.MetadataEntry, 0), after: time.Minute, batch: small},
-		{what: "a node that may get a vote", before: replicating(raftpb.ConfigChangeEntry, 10), after: gatherTime, batch: small},
-		{what: "readers", before: []raftpb.Message{{Type: raftpb.ReadIndexResp}}, after: gatherTime, batch: small},
-		{what: "readers that have left", before: []raftpb.Message{{Type: raftpb.ReadIndexResp}}, after: 2 * promptTime, batch: small, want: gatherTime},
-		{what: "a rate that would fill the queue", after: 40 * time.Millisecond, batch: slices.Repeat(small, 2*gatheredMessages), want: 20 * time.Millisecond},
+		{what: "heartbeats", after: time.Second, batch: toReplica(3, raftpb.Heartbeat, 0)},
+		{what: "a replica that catches up", after: time.Second, batch: toReplica(3, raftpb.Replicate, gatheredBytes)},
+		{what: "an idle witness", before: toReplica(4, raftpb.Heartbeat, 0), after: gatherTime, batch: small},
+		{what: "a witness in an election", before: toReplica(4, raftpb.RequestPreVote, 0), after: gatherTime, batch: small},
+		{what: "readers", before: toReplica(3, raftpb.ReadIndexResp, 0), after: gatherTime, batch: small},
+		{what: "readers that have left", before: toReplica(3, raftpb.ReadIndexResp, 0), after: 2 * promptTime, batch: small, want: firstGather},
+		{what: "a rate that would fill the queue", after: 4 * time.Millisecond, batch: slices.Repeat(small, 2*gatheredMessages), want: 2 * time.Millisecond},
 	} {
 		l := linkTo(t, test.votes)
 		l.pauseAfter(test.before, began)
@@ -51,17 +57,39 @@ func TestOnlyLinksThatNobodyWaitsForGather(t *testing.T) {
 	}
 }
 
-func TestAReadEndsThePause(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		l, began := linkTo(t, false), time.Now()
-		time.AfterFunc(time.Millisecond, func() { l.transport.wakeForReads(2, []raftpb.Message{{Type: raftpb.HeartbeatResp}}) })
-		time.AfterFunc(2*time.Millisecond, func() { l.transport.wakeForReads(3, []raftpb.Message{{Type: raftpb.ReadIndex}}) })
-		time.AfterFunc(3*time.Millisecond, func() { l.transport.wakeForReads(2, []raftpb.Message{{Type: raftpb.ReadIndex}}) })
-		if l.gather(gatherTime); time.Since(began) != 3*time.Millisecond {
-			t.Errorf("the pause took %v", time.Since(began))
-		}
-		if pause := l.pauseAfter(replicating(raftpb.EncodedEntry, 100), time.Now()); pause != 0 {
-			t.Errorf("the answer waits for another %v", pause)
-		}
-	})
+func TestThePauseGrowsOnlyWhileEntriesKeepComing(t *testing.T) {
+	l, now := linkTo(t, false), time.Now()
+	var got []int64
+	for _, bytes := range []int{1, 1, 1, 1, 1, 1, 1, 0, 1} {
+		pause := l.pauseAfter(toReplica(3, raftpb.Replicate, bytes), now)
+		got, now = append(got, pause.Milliseconds()), now.Add(pause+time.Millisecond)
+	}
+	if want := []int64{10, 20, 40, 80, 160, 200, 200, 0, 10}; !slices.Equal(got, want) {
+		t.Errorf("the pauses are %v ms, want %v", got, want)
+	}
+}
+
+func TestAReadOrAnElectionEndsThePause(t *testing.T) {
+	for what, happen := range map[string]func(*transport){
+		"a read": func(to *transport) { to.wakeForReads(2, []raftpb.Message{{Type: raftpb.ReadIndex}}) },
+		"an election": func(to *transport) {
+			h := hostOf(1)
+			h.transport, h.groups[1].leaders = to, newLeaderFeed()
+			defer h.groups[1].leaders.close()
+			(*leaderListener)(h).LeaderUpdated(raftio.LeaderInfo{ShardID: 1, ReplicaID: 1, Term: 2})
+		},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			l, began := linkTo(t, false), time.Now()
+			time.AfterFunc(time.Millisecond, func() { l.transport.wakeForReads(2, []raftpb.Message{{Type: raftpb.HeartbeatResp}}) })
+			time.AfterFunc(2*time.Millisecond, func() { l.transport.wakeForReads(3, []raftpb.Message{{Type: raftpb.ReadIndex}}) })
+			time.AfterFunc(3*time.Millisecond, func() { happen(l.transport) })
+			if l.gather(gatherTime); time.Since(began) != 3*time.Millisecond {
+				t.Errorf("with %s, the pause takes %v", what, time.Since(began))
+			}
+			if pause := l.pauseAfter(toReplica(3, raftpb.Replicate, 100), time.Now()); pause != 0 {
+				t.Errorf("after %s, the next pause is %v", what, pause)
+			}
+		})
+	}
 }

@@ -12,9 +12,9 @@ const (
 	idleAfter = time.Second
 	// idleBeats is the number of heartbeats that an idle group gets per election timeout.
 	idleBeats = 4
-	// nonVoterTurns is the number of those intervals between two heartbeats to a replica without a vote. It
-	// starts no election, and needs them only after a restart or a lost message.
-	nonVoterTurns = 10
+	// nonVoterBeat is about the time between two of them to a replica without a vote. It starts no
+	// election, and needs them only after a restart or a lost message.
+	nonVoterBeat = 250 * time.Millisecond
 )
 
 // beat has the interval in which a replica was last sent a heartbeat, and the time of its last
@@ -69,5 +69,6 @@ func (l *link) dropIdleHeartbeats(messages []raftpb.Message) []raftpb.Message {
 // skipsTurn reports whether the receiver of a heartbeat can do without it, because it has no vote and got one
 // recently. Those of sendBeats are never skipped: their link sees no entries, and a replica may be catching up.
 func (l *link) skipsTurn(m *raftpb.Message, last, turn time.Duration) bool {
-	return last != 0 && last/nonVoterTurns == turn/nonVoterTurns && m.LogTerm != forNonVoters && l.transport.withheld.lacksVote(replicaKey{m.ShardID, m.To})
+	turns := max(1, nonVoterBeat/l.transport.idleBeat)
+	return last != 0 && last/turns == turn/turns && m.LogTerm != forNonVoters && l.transport.withheld.lacksVote(replicaKey{m.ShardID, m.To})
 }

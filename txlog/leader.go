@@ -113,6 +113,8 @@ func (l *leaderListener) LeaderUpdated(info raftio.LeaderInfo) {
 	e := LeaderEvent{Term: info.Term, Replica: info.LeaderID, Self: info.LeaderID == g.replica}
 	if e.Replica != 0 {
 		e.Leader, _ = g.nodeOf(e.Replica)
+	} else {
+		h.transport.wakeAll()
 	}
 	g.leaders.post(e)
 }

@@ -186,6 +186,7 @@ func (h *Host) watchVoters() {
 				voters[s.ShardID] = s.Replicas
 			}
 			h.registry.setVoters(voters)
+			h.transport.wakeAll()
 			return nil
 		})
 	}

@@ -19,7 +19,7 @@ import (
 const (
 	// busyGap is the longest time between two entries of a busy group. Notices are never dropped if
 	// heartbeats are further apart, so it also limits how much later a follower learns of a commit. Only a
-	// replica without a vote may wait longer: it gets fewer heartbeats while reads are pending.
+	// replica without a vote may wait longer: its link pauses (gather.go), and it gets fewer heartbeats.
 	busyGap = 10 * time.Millisecond
 	// A follower gets all notices for promptTime after it has asked for a read index. While readers wait
 	// there, it asks every hurryEvery.

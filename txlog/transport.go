@@ -251,21 +251,17 @@ func (t *transport) GetConnection(_ context.Context, target string) (raftio.ICon
 	return l, nil
 }
 
-// linksTo returns the links to a node. The caller may lock them, which it can't while it holds t.mu (link.dial).
-func (t *transport) linksTo(node NodeID) (links []*link) {
+// heard lets links to a node dial again at once. The node has just dialled us, so it is running.
+func (t *transport) heard(node NodeID) {
+	var links []*link
 	t.mu.Lock()
-	defer t.mu.Unlock()
 	for l := range t.links {
 		if l.node == node {
 			links = append(links, l)
 		}
 	}
-	return links
-}
-
-// heard lets links to a node dial again at once. The node has just dialled us, so it is running.
-func (t *transport) heard(node NodeID) {
-	for _, l := range t.linksTo(node) {
+	t.mu.Unlock() // link.dial holds the link's lock when it takes this one
+	for _, l := range links {
 		l.mu.Lock()
 		l.wait, l.next = 0, time.Time{}
 		l.mu.Unlock()

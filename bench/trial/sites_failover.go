@@ -27,7 +27,7 @@ const (
 )
 
 // tearTime is long enough for the standby to learn that an entry is committed.
-const tearTime = 200 * time.Millisecond
+const tearTime = 600 * time.Millisecond
 
 // takeover is the state of a scenario in which west takes over from east.
 type takeover struct {

@@ -11,6 +11,7 @@ import (
 
 	"lockstep/router/client"
 	"lockstep/testdata/bank"
+	"lockstep/txlog/testkit/wait"
 )
 
 // openStream begins a stream to the bank. send adds a transaction, and returns its answer.
@@ -78,20 +79,22 @@ func TestSlowAStreamAndAFeedGoThroughSwitches(t *testing.T) {
 	defer c.Close()
 
 	send := n1.openStream(clerk)
+	expect := func(line, want string) {
+		t.Helper()
+		// A busy machine may cause an election, and clients then repeat the line.
+		answer := wait.Until(t, "a final answer", func() (string, bool) {
+			answer := send(line)
+			return answer, !strings.Contains(answer, `"retryable":true`)
+		})
+		if !strings.Contains(answer, want) {
+			t.Fatalf("%s gets %s, want %s", line, answer, want)
+		}
+	}
 	open := func(id int) {
 		t.Helper()
 		line := fmt.Sprintf(`{"id": "open-%d", "procedure": "open", "params": {"id": "a%[1]d", "owner": "A", "balance": 5}}`, id)
-		// A busy machine may cause an election, and clients then repeat the line.
-		awaits(t, "the line commits", func() bool {
-			answer := send(line)
-			if !strings.Contains(answer, `"committed"`) && !strings.Contains(answer, `"retryable":true`) {
-				t.Fatalf("line %d: %s", id, answer)
-			}
-			return strings.Contains(answer, `"committed"`)
-		})
-		if answer := send(`{"steps": [{"delete": {"table": "accounts", "key": ["'a0'"]}}]}`); !strings.Contains(answer, "forbidden") {
-			t.Errorf("after line %d, the clerk's own steps get %s", id, answer)
-		}
+		expect(line, `"committed"`)
+		expect(`{"steps": [{"delete": {"table": "accounts", "key": ["'a0'"]}}]}`, "forbidden")
 	}
 	changes := []func(){
 		func() { must("POST", "/v1/sites/west/switch", "") },
