@@ -155,3 +155,14 @@ func TestStandbysNeedTheNewestFormat(t *testing.T) {
 	n1 := cluster(t, 2, 1, func(cfg *node.Config) { node.KnowFormat(cfg, 6) })[0]
 	n1.denies("POST", bankCopies, `{"node": "n2", "kind": "standby"}`, "lockstep cluster format 7")
 }
+
+func TestAVoterKeepsOnlyItsLastPredecessor(t *testing.T) {
+	t.Parallel()
+	m := cluster(t, 1, 1)[0]
+	for _, name := range []string{"2-10", "2-9"} { // the first group has shard 2
+		if err := os.MkdirAll(filepath.Join(m.cfg.Data, "aside", name), 0o700); err != nil {
+			t.Fatal(err)
+		}
+	}
+	awaits(t, "the earlier one is deleted", func() bool { return strings.Join(m.aside(), " ") == "2-10" })
+}

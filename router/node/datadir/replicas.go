@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -25,6 +26,13 @@ type ReplicaID struct{ Shard, Replica uint64 }
 // ReplicaName names a replica in the data folder.
 func ReplicaName(shard, replica uint64) string { return fmt.Sprintf("%d-%d", shard, replica) }
 
+func parseReplicaName(name string) (ReplicaID, bool) {
+	shard, replica, _ := strings.Cut(name, "-")
+	s, err1 := strconv.ParseUint(shard, 10, 64)
+	r, err2 := strconv.ParseUint(replica, 10, 64)
+	return ReplicaID{Shard: s, Replica: r}, err1 == nil && err2 == nil
+}
+
 // Replicas returns the replicas that have state or check files in the folder.
 func (f *Dir) Replicas() ([]ReplicaID, error) {
 	var found []ReplicaID
@@ -35,10 +43,7 @@ func (f *Dir) Replicas() ([]ReplicaID, error) {
 		}
 		for _, e := range entries {
 			name, _, _ := strings.Cut(e.Name(), ".")
-			shard, replica, ok := strings.Cut(name, "-")
-			s, err1 := strconv.ParseUint(shard, 10, 64)
-			r, err2 := strconv.ParseUint(replica, 10, 64)
-			if one := (ReplicaID{Shard: s, Replica: r}); ok && err1 == nil && err2 == nil && !slices.Contains(found, one) {
+			if one, ok := parseReplicaName(name); ok && !slices.Contains(found, one) {
 				found = append(found, one)
 			}
 		}
@@ -113,7 +118,8 @@ func (f *Dir) Rename(from, to ReplicaID) error {
 	return system.SyncDir(dir)
 }
 
-// SetAside moves a replica's data to AsideDir, and removes the shard's older data there.
+// SetAside moves a replica's data to AsideDir. The shard's older data stays there: it may have more, and a
+// recovery may have chosen it.
 func (f *Dir) SetAside(r ReplicaID) error {
 	dir, name := filepath.Join(f.Path, AsideDir), ReplicaName(r.Shard, r.Replica)
 	from := filepath.Join(f.Path, GroupsDir, name)
@@ -130,34 +136,31 @@ func (f *Dir) SetAside(r ReplicaID) error {
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(system.SyncDir(dir), system.SyncDir(f.Path), system.SyncDir(filepath.Dir(from))); err != nil {
-		return err
-	}
-	old, err := f.matching(AsideDir, strconv.FormatUint(r.Shard, 10)+"-*")
-	if err != nil {
-		return err
-	}
-	for _, path := range old {
-		if !strings.HasSuffix(path, string(filepath.Separator)+name) {
-			err = errors.Join(err, system.RemoveAll(path))
-		}
-	}
-	return err
+	return errors.Join(system.SyncDir(dir), system.SyncDir(f.Path), system.SyncDir(filepath.Dir(from)))
 }
 
-// Aside returns the replicas of a shard whose data was set aside.
-func (f *Dir) Aside(shard uint64) (found []ReplicaID, err error) {
-	paths, err := f.matching(AsideDir, strconv.FormatUint(shard, 10)+"-*")
+// Aside returns the replicas of a shard whose data was set aside, oldest first.
+func (f *Dir) Aside(shard uint64) ([]ReplicaID, error) {
+	all, err := f.AllAside()
+	return all[shard], err
+}
+
+// AllAside is Aside for all shards.
+func (f *Dir) AllAside() (map[uint64][]ReplicaID, error) {
+	paths, err := f.matching(AsideDir, "*")
 	if err != nil {
 		return nil, fmt.Errorf("look for set-aside data: %w", err)
 	}
+	all := map[uint64][]ReplicaID{}
 	for _, path := range paths {
-		_, replica, _ := strings.Cut(filepath.Base(path), "-")
-		if r, err := strconv.ParseUint(replica, 10, 64); err == nil {
-			found = append(found, ReplicaID{Shard: shard, Replica: r})
+		if r, ok := parseReplicaName(filepath.Base(path)); ok {
+			all[r.Shard] = append(all[r.Shard], r)
 		}
 	}
-	return found, nil
+	for _, list := range all {
+		slices.SortFunc(list, func(a, b ReplicaID) int { return cmp.Compare(a.Replica, b.Replica) })
+	}
+	return all, nil
 }
 
 // Wipe removes a replica's files, its state last.

@@ -47,6 +47,19 @@ func TestGroupsAreRecordedAfterTheStandbyHasEnded(t *testing.T) {
 	}
 }
 
+// A node that restarts may work with the catalog that it has on disk, or with a new one that is still empty.
+func TestAnOlderCatalogMakesTheListForgetNothing(t *testing.T) {
+	sites := catalog.Sites{Active: "west", Standby: "east"}
+	latest, older := westCatalog(sites, catalog.Group{Name: "later", Shard: 7}), westCatalog(sites)
+	latest.Revision, older.Revision = 9, 8
+	unnumbered := westCatalog(sites, latest.Groups...) // as in a list that has no revision
+	for _, c := range [][2]*catalog.Catalog{{latest, older}, {unnumbered, {}}} {
+		if list := shardsAfter(t, c[0], c[1], westCatalog(catalog.Sites{Active: "east", Standby: "west", Era: 1})); len(list.Lost) != 1 {
+			t.Errorf("after revision %d, the list is %+v, want the later group as lost", c[1].Revision, list)
+		}
+	}
+}
+
 // A spare is deleted without asking, so it must be of the shard that the group was rebuilt from.
 func TestOnlyTheShardThatAFailoverKeptIsASpare(t *testing.T) {
 	list := shardsAfter(t,
@@ -72,5 +85,14 @@ func TestAFailoverEndsAnEarlierRebuildOfTheCatalog(t *testing.T) {
 	rc.Hooks, rc.Dir.Identity.Renewal = failedOver{}, cat.pending
 	if err := rc.renewCatalog(t.Context()); err != nil || cat.pending != nil || rc.Dir.Identity.Renewal != nil {
 		t.Errorf("got %v, and the order is still %+v", err, cat.pending)
+	}
+}
+
+// The rebuild looks for its source under the node's present identity.
+func TestANodeKeepsItsCatalogWhileItRebuildsIt(t *testing.T) {
+	rc := newReconciler(t, openDir(t), &renewing{pending: &datadir.Renewal{Catalog: 2}})
+	rc.Replicas = nil // nothing may be stopped or started
+	if err := rc.rejoinSystem(t.Context()); err != nil {
+		t.Error(err)
 	}
 }

@@ -24,8 +24,10 @@ const shardsFile = "shards.json"
 
 // shardList names the groups of this node's replicas in a cluster with sites.
 type shardList struct {
-	Era    uint64            `json:"era"`
-	Groups map[uint64]string `json:"groups"`
+	// Era and Revision are those of the catalog that the list was made from.
+	Era      uint64            `json:"era"`
+	Revision uint64            `json:"revision,omitempty"`
+	Groups   map[uint64]string `json:"groups"`
 	// Data has the ids of the replicas that are not witnesses.
 	Data map[uint64]uint64 `json:"data,omitempty"`
 	// Lost has the shards that failovers left in the old site. Spare has those that they left in the new
@@ -55,10 +57,15 @@ func (rc *Reconciler) saveShards(cat *catalog.Catalog) error {
 	rc.saving.Lock()
 	defer rc.saving.Unlock()
 	old := rc.shardList()
-	if !cat.Sites.On() && old.Groups == nil || cat.Sites.Era < old.Era {
+	if !cat.Sites.On() && old.Groups == nil {
 		return nil
 	}
-	next := shardList{Era: cat.Sites.Era, Groups: map[uint64]string{}, Data: map[uint64]uint64{}, Lost: old.Lost, Spare: old.Spare}
+	// After a restart the catalog may be older than the list, or still empty. A shard that the list forgets is wiped.
+	self, known := cat.Node(rc.Self.ID)
+	if !known || cat.Sites.Era < old.Era || cat.Sites.Era == old.Era && cat.Revision < old.Revision {
+		return nil
+	}
+	next := shardList{Era: cat.Sites.Era, Revision: cat.Revision, Groups: map[uint64]string{}, Data: map[uint64]uint64{}, Lost: old.Lost, Spare: old.Spare}
 	for _, g := range cat.Groups {
 		if p, mine := cat.Replica(g.Name, rc.Self.ID); mine {
 			if next.Groups[g.Shard] = g.Name; p.Kind != catalog.KindWitness {
@@ -67,7 +74,6 @@ func (rc *Reconciler) saveShards(cat *catalog.Catalog) error {
 		}
 	}
 	if next.Era > old.Era {
-		self, _ := cat.Node(rc.Self.ID)
 		f := rc.Hooks.LastFailover()
 		tookOver := f.Era == next.Era && f.Site == self.Site() && slices.Contains(f.Nodes, self.ID)
 		for _, shard := range slices.Sorted(maps.Keys(old.Groups)) {
@@ -187,7 +193,7 @@ func (rc *Reconciler) LostCopies(era uint64) (found []LostCopy, complete bool, e
 			return nil, false, err
 		}
 		for _, r := range aside {
-			if !l.Dropped && r.Replica > l.Replica { // a crash may have left an earlier one too
+			if !l.Dropped && r.Replica > l.Replica { // earlier ones may be there too
 				l.Dir, l.Replica = rc.asideDir(r), r.Replica
 			}
 		}
@@ -225,7 +231,7 @@ func (rc *Reconciler) DropLost(ctx context.Context, shard uint64) error {
 	if rc.Self.Halted("discard " + strconv.FormatUint(shard, 10)) {
 		return errors.New("halted")
 	}
-	if err := rc.wipeAside(shard); err != nil {
+	if err := rc.wipeAside(aside); err != nil {
 		return fmt.Errorf("delete set-aside data: %w", err)
 	}
 	rc.saving.Lock()
@@ -239,31 +245,32 @@ func (rc *Reconciler) asideDir(r datadir.ReplicaID) string {
 	return filepath.Join(rc.Dir.Path, datadir.AsideDir, datadir.ReplicaName(r.Shard, r.Replica))
 }
 
-// wipeAside deletes what is set aside of a shard.
-func (rc *Reconciler) wipeAside(shard uint64) error {
+// wipeAside deletes replicas that are set aside.
+func (rc *Reconciler) wipeAside(replicas []datadir.ReplicaID) (err error) {
 	rc.unopened.Lock()
 	defer rc.unopened.Unlock()
-	aside, err := rc.Dir.Aside(shard)
-	for _, r := range aside {
+	for _, r := range replicas {
 		err = errors.Join(err, system.RemoveAll(rc.asideDir(r)))
 	}
 	return err
 }
 
-// dropSpares deletes set-aside data that a new replica has caught up with: that of a demoted voter,
-// and what the new site had before a failover. Otherwise each change would double the size on disk.
+// dropSpares deletes set-aside data that a new replica has caught up with: that of a demoted voter, what the
+// new site had before a failover, and all but the last of a voter's predecessors. Otherwise each change would
+// add a copy on disk.
 func (rc *Reconciler) dropSpares(ctx context.Context) error {
 	cat := rc.Catalog.Current()
+	aside, err := rc.Dir.AllAside()
+	if err != nil {
+		return err
+	}
 	for _, g := range cat.Groups {
-		if p, _ := cat.Replica(g.Name, rc.Self.ID); p.Kind != catalog.KindStandby {
-			continue
+		spares := aside[g.Shard]
+		if p, _ := cat.Replica(g.Name, rc.Self.ID); p.Kind != catalog.KindStandby && len(spares) > 0 {
+			spares = spares[:len(spares)-1]
 		}
-		aside, err := rc.Dir.Aside(g.Shard)
-		if err != nil {
-			return err
-		}
-		if aside != nil && rc.IsCurrent(ctx, cat, g.Name) {
-			if err := rc.wipeAside(g.Shard); err != nil {
+		if len(spares) > 0 && rc.IsCurrent(ctx, cat, g.Name) {
+			if err := rc.wipeAside(spares); err != nil {
 				return err
 			}
 		}
@@ -278,7 +285,7 @@ func (rc *Reconciler) dropSpares(ctx context.Context) error {
 	for _, l := range list.Spare {
 		if _, mine := cat.Replica(l.Group, rc.Self.ID); mine && !rc.IsCurrent(ctx, cat, l.Group) {
 			left = append(left, l)
-		} else if err := rc.wipeAside(l.Shard); err != nil {
+		} else if err := rc.wipeAside(aside[l.Shard]); err != nil {
 			return err
 		}
 	}

@@ -33,10 +33,11 @@ type Reconciler struct {
 	shards  shardList
 
 	// Only Run uses these, and StartSystem before it.
-	opening        sync.Once // closes opened
-	begun          time.Time // when it began to wait for the catalog
-	caughtUp       bool      // it has caught up, or given up waiting
-	catalogRebuilt bool      // the catalog was rebuilt without this node, so its old one must not be used
+	opening        sync.Once        // closes opened
+	begun          time.Time        // when it began to wait for the catalog
+	recorded       *catalog.Catalog // see basis
+	caughtUp       bool             // it has caught up, or given up waiting
+	catalogRebuilt bool             // the catalog was rebuilt without this node, so its old one must not be used
 }
 
 // New returns the node's Reconciler.

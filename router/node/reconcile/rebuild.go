@@ -102,13 +102,13 @@ func (rc *Reconciler) moveToShard(ctx context.Context, g catalog.Group, replica 
 }
 
 // placeSeed moves the data that a group is rebuilt from into the groups folder, if it comes from a restore
-// or was set aside. The error is os.ErrNotExist if this node lacks it. rc.unopened is held.
+// or was set aside. rc.unopened is held.
 func (rc *Reconciler) placeSeed(o *catalog.Origin) error {
 	if rc.Dir.Has(o.Shard, o.Replica) {
 		return nil
 	}
 	name, from, to := datadir.ReplicaName(o.Shard, o.Replica), filepath.Join(rc.Dir.Path, datadir.AsideDir), filepath.Join(rc.Dir.Path, datadir.GroupsDir)
-	if _, err := os.Stat(filepath.Join(rc.Dir.Path, datadir.RestoresDir, name)); err == nil {
+	if _, err := os.Stat(filepath.Join(rc.Dir.Path, datadir.RestoresDir, name)); !errors.Is(err, os.ErrNotExist) {
 		from = filepath.Join(rc.Dir.Path, datadir.RestoresDir)
 	}
 	err := system.Rename(filepath.Join(from, name), filepath.Join(to, name))
@@ -122,23 +122,8 @@ func (rc *Reconciler) placeSeed(o *catalog.Origin) error {
 }
 
 func missingSource(dir string) error {
-	return fmt.Errorf("%s lacks its data (%w): stop the node and put that folder back, or delete the group and restore a backup", dir, os.ErrNotExist)
-}
-
-// protectSeeds places the seeds of a catalog. A replica that is set aside would replace one that is still there.
-func (rc *Reconciler) protectSeeds(cat *catalog.Catalog) error {
-	for _, g := range cat.Groups {
-		if !rc.awaitsRebuild(cat, g) {
-			continue
-		}
-		rc.unopened.Lock()
-		err := rc.placeSeed(g.Origin)
-		rc.unopened.Unlock()
-		if err != nil && !errors.Is(err, os.ErrNotExist) { // rebuildGroups reports that
-			return fmt.Errorf("rebuild group %s: %w", g.Name, err)
-		}
-	}
-	return nil
+	return fmt.Errorf("%s lacks its data (%w): stop the node and put that folder back; "+
+		"or save the folder aside/ of each node, and then delete the group and restore a backup", dir, os.ErrNotExist)
 }
 
 // finishState applies the rest of the old log and the entry that starts the incarnation. It

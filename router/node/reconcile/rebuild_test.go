@@ -60,7 +60,7 @@ func TestARebuildNeverStartsWithoutItsSource(t *testing.T) {
 	}
 }
 
-// The wipe is the first step to hear of the recovery, and sets a later replica of the old shard aside.
+// A later replica of the old shard is set aside before the rebuild has taken its source.
 func TestAWipeKeepsTheSourceOfARebuild(t *testing.T) {
 	rc := withLogs(t, newReconciler(t, openDir(t), &staleCatalog{local: &catalog.Catalog{}, latest: rebuiltFrom()}))
 	putState(t, rc.Dir, datadir.AsideDir, "7-1")
@@ -68,8 +68,8 @@ func TestAWipeKeepsTheSourceOfARebuild(t *testing.T) {
 	if err := rc.wipeRemoved(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if !rc.Dir.Has(7, 1) || rc.Dir.Has(7, 2) {
-		t.Errorf("the source is in place: %t, and so is the other replica: %t", rc.Dir.Has(7, 1), rc.Dir.Has(7, 2))
+	if aside, err := rc.Dir.Aside(7); !slices.Equal(aside, []datadir.ReplicaID{{Shard: 7, Replica: 1}, {Shard: 7, Replica: 2}}) {
+		t.Errorf("%v are set aside, want both: %v", aside, err)
 	}
 }
 

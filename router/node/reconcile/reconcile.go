@@ -123,11 +123,17 @@ func (rc *Reconciler) reconcile(ctx context.Context, sys *replica.Replica) error
 	return nil
 }
 
-// basis returns the catalog for a step that creates, moves or deletes data. The catalog may change between any
-// two steps, so each of them first records what the node must not forget of it.
+// basis returns the catalog by which a step creates, rebuilds or wipes replicas. The catalog may change between
+// any two steps, so each of them first records what the node must not forget of it.
 func (rc *Reconciler) basis() (*catalog.Catalog, error) {
 	cat := rc.Catalog.Current()
-	return cat, errors.Join(rc.saveFormers(cat), rc.saveShards(cat))
+	if cat != rc.recorded {
+		if err := errors.Join(rc.saveFormers(cat), rc.saveShards(cat)); err != nil {
+			return nil, err
+		}
+		rc.recorded = cat
+	}
+	return cat, nil
 }
 
 // Opened is closed when the node has tried to open its replicas for the first time.

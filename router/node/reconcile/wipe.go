@@ -40,9 +40,6 @@ func (rc *Reconciler) wipeRemoved(ctx context.Context) error {
 	if _, known := cat.Node(rc.Self.ID); !known {
 		return nil // a catalog that does not list this node is no reason to wipe
 	}
-	if err := rc.protectSeeds(cat); err != nil {
-		return err
-	}
 	for _, c := range rc.Replicas.All() {
 		if c.Group != catalog.SystemGroup && !rc.keeps(cat, datadir.ReplicaID{Shard: c.Shard, Replica: c.Log.Replica()}) {
 			if err := rc.retire(ctx, c); err != nil {
