@@ -44,12 +44,15 @@ func TestOnlyLinksThatNobodyWaitsForGather(t *testing.T) {
 		{what: "heartbeats", after: time.Second, batch: toReplica(3, raftpb.Heartbeat, 0)},
 		{what: "a replica that catches up", after: time.Second, batch: toReplica(3, raftpb.Replicate, gatheredBytes)},
 		{what: "an idle witness", before: toReplica(4, raftpb.Heartbeat, 0), after: gatherTime, batch: small},
+		{what: "an idle replica that has got only a state", before: toReplica(5, raftpb.Heartbeat, 0), after: gatherTime, batch: small, want: firstGather},
 		{what: "a witness in an election", before: toReplica(4, raftpb.RequestPreVote, 0), after: gatherTime, batch: small},
 		{what: "readers", before: toReplica(3, raftpb.ReadIndexResp, 0), after: gatherTime, batch: small},
 		{what: "readers that have left", before: toReplica(3, raftpb.ReadIndexResp, 0), after: 2 * promptTime, batch: small, want: firstGather},
 		{what: "a rate that would fill the queue", after: 4 * time.Millisecond, batch: slices.Repeat(small, 2*gatheredMessages), want: 2 * time.Millisecond},
 	} {
 		l := linkTo(t, test.votes)
+		l.transport.withheld.sentChunk(&raftpb.Chunk{ShardID: 1, ReplicaID: 4, Witness: true})
+		l.transport.withheld.sentChunk(&raftpb.Chunk{ShardID: 1, ReplicaID: 5})
 		l.pauseAfter(test.before, began)
 		if got := l.pauseAfter(test.batch, began.Add(test.after)); got != test.want {
 			t.Errorf("%s: the pause is %v, want %v", test.what, got, test.want)

@@ -94,14 +94,21 @@ func (h *Host) withoutVote(m *raftpb.Message) bool {
 }
 
 // lacksVote reports whether a replica on another host is known to have no vote. Only a leader that has sent
-// it entries can tell it from a witness.
+// it entries or a state can tell it from a witness.
 func (w *withholding) lacksVote(key replicaKey) bool {
 	if w.votes(key) {
 		return false
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.copies[key] != nil
+	return w.copies[key] != nil || w.gotState[key]
+}
+
+// sentChunk notes the receiver of a state. In an idle group, it may get no entries for a long time.
+func (w *withholding) sentChunk(c *raftpb.Chunk) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.gotState[replicaKey{c.ShardID, c.ReplicaID}] = !c.Witness
 }
 
 // wrote is called after each write of the logs.

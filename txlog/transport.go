@@ -279,7 +279,7 @@ func (t *transport) GetSnapshotConnection(ctx context.Context, target string) (r
 		return nil, err
 	}
 	stop := context.AfterFunc(t.ctx, func() { _ = c.Close() })
-	return &stream{yield: t.yield, conn: c, stop: stop}, nil
+	return &stream{transport: t, conn: c, stop: stop}, nil
 }
 
 // link sends messages to one peer. Without a connection it drops them, which Raft allows, and dials
@@ -435,11 +435,11 @@ func (l *link) Close() {
 
 // stream sends one snapshot. The receiver answers each chunk. A few chunks may be unanswered.
 type stream struct {
-	yield func(*raftpb.Chunk)
-	conn  *peer.Conn
-	stop  func() bool
-	open  int // unanswered chunks
-	buf   []byte
+	transport *transport
+	conn      *peer.Conn
+	stop      func() bool
+	open      int // unanswered chunks
+	buf       []byte
 }
 
 // streamWindow is how many chunks of 2 MiB may be unanswered.
@@ -448,7 +448,8 @@ const streamWindow = 8
 var errChunkRefused = errors.New("the receiver refused a piece of the snapshot")
 
 func (s *stream) SendChunk(chunk raftpb.Chunk) error {
-	s.yield(&chunk)
+	s.transport.withheld.sentChunk(&chunk)
+	s.transport.yield(&chunk)
 	s.buf = slices.Grow(s.buf[:0], chunk.Size())[:chunk.Size()]
 	n, err := chunk.MarshalTo(s.buf)
 	if err != nil {

@@ -29,9 +29,10 @@ type withholding struct {
 	limit time.Duration         // how long a message may wait
 	votes func(replicaKey) bool // reports whether a replica with data votes
 
-	mu     sync.Mutex
-	saved  map[replicaKey]uint64    // replicas on this host: last entry on disk
-	copies map[replicaKey]*follower // replicas with data on other hosts
+	mu       sync.Mutex
+	saved    map[replicaKey]uint64    // replicas on this host: last entry on disk
+	copies   map[replicaKey]*follower // replicas with data on other hosts
+	gotState map[replicaKey]bool      // those of them that were sent a state
 	following
 	waiting bool // someone waits for changed
 	changed chan struct{}
@@ -55,7 +56,7 @@ type heldBack struct {
 func newWithholding(grace time.Duration) *withholding {
 	return &withholding{
 		grace: grace, limit: max(leastHold, holdGraces*grace), saved: map[replicaKey]uint64{}, copies: map[replicaKey]*follower{}, changed: make(chan struct{}),
-		following: newFollowing(), votes: func(replicaKey) bool { return true },
+		following: newFollowing(), gotState: map[replicaKey]bool{}, votes: func(replicaKey) bool { return true },
 	}
 }
 
