@@ -14,7 +14,7 @@
 //	checks/S-R.equal.json     the revisions at which its digests matched
 //	checks/S-R.diverged.json  the Evidence against a diverged replica
 //	checks/S-R.data/          its data; only a group's latest is kept
-//	aside/S-R/                a replica that was replaced while away; only the latest; after a failover, raft/ may still have its log
+//	aside/S-R/                a replica that was replaced or rebuilt; after a failover, raft/ may still have its log
 //	restores/S-1/             a state that is being restored from a backup
 //	sending/                  backups that wait for their upload
 //	deployed/                 the unpacked programs of tasks; each start makes them anew

@@ -19,7 +19,7 @@
 // and joins like any new replica. The witness leaves when that replica votes. For replica id R of
 // shard S, the data directory has:
 //
-//	aside/S-R    the data of a replaced replica; one per group, wiped with the group
+//	aside/S-R    the data of a replaced replica; package reconcile says how long it stays
 //	groups/S-R   empty for a witness, because a missing directory would mean lost data
 //
 // Every step is a catalog transaction or a Raft membership change, so the next primary continues

@@ -14,7 +14,6 @@ import (
 
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/datadir"
-	"lockstep/router/node/timing"
 	"lockstep/txlog/system"
 )
 
@@ -192,10 +191,9 @@ func (rc *Reconciler) LostCopies(era uint64) (found []LostCopy, complete bool, e
 		if err != nil {
 			return nil, false, err
 		}
-		for _, r := range aside {
-			if !l.Dropped && r.Replica > l.Replica { // earlier ones may be there too
-				l.Dir, l.Replica = rc.asideDir(r), r.Replica
-			}
+		if !l.Dropped && len(aside) > 0 {
+			r, _ := rc.bestAside(l.Group, aside) // the caller finds the fault, and reports it
+			l.Dir, l.Replica = rc.asideDir(r), r.Replica
 		}
 		found = append(found, l)
 	}
@@ -243,67 +241,4 @@ func (rc *Reconciler) DropLost(ctx context.Context, shard uint64) error {
 
 func (rc *Reconciler) asideDir(r datadir.ReplicaID) string {
 	return filepath.Join(rc.Dir.Path, datadir.AsideDir, datadir.ReplicaName(r.Shard, r.Replica))
-}
-
-// wipeAside deletes replicas that are set aside.
-func (rc *Reconciler) wipeAside(replicas []datadir.ReplicaID) (err error) {
-	rc.unopened.Lock()
-	defer rc.unopened.Unlock()
-	for _, r := range replicas {
-		err = errors.Join(err, system.RemoveAll(rc.asideDir(r)))
-	}
-	return err
-}
-
-// dropSpares deletes set-aside data that a new replica has caught up with: that of a demoted voter, what the
-// new site had before a failover, and all but the last of a voter's predecessors. Otherwise each change would
-// add a copy on disk.
-func (rc *Reconciler) dropSpares(ctx context.Context) error {
-	cat := rc.Catalog.Current()
-	aside, err := rc.Dir.AllAside()
-	if err != nil {
-		return err
-	}
-	for _, g := range cat.Groups {
-		spares := aside[g.Shard]
-		if p, _ := cat.Replica(g.Name, rc.Self.ID); p.Kind != catalog.KindStandby && len(spares) > 0 {
-			spares = spares[:len(spares)-1]
-		}
-		if len(spares) > 0 && rc.IsCurrent(ctx, cat, g.Name) {
-			if err := rc.wipeAside(spares); err != nil {
-				return err
-			}
-		}
-	}
-	if swept := rc.swept.Load(); swept != cat.Revision+1 {
-		return nil // a spare may not be aside yet
-	}
-	rc.saving.Lock()
-	defer rc.saving.Unlock()
-	list := rc.shardList()
-	var left []LostCopy
-	for _, l := range list.Spare {
-		if _, mine := cat.Replica(l.Group, rc.Self.ID); mine && !rc.IsCurrent(ctx, cat, l.Group) {
-			left = append(left, l)
-		} else if err := rc.wipeAside(aside[l.Shard]); err != nil {
-			return err
-		}
-	}
-	if len(left) == len(list.Spare) {
-		return nil
-	}
-	list.Spare = left
-	return rc.writeShards(list)
-}
-
-// IsCurrent reports whether this node's replica has all that its group has committed.
-func (rc *Reconciler) IsCurrent(ctx context.Context, cat *catalog.Catalog, group string) bool {
-	c := rc.Replicas.Get(group)
-	if c == nil || !c.IsIn(cat) || !c.CaughtUp() || !c.HasPrimary() || c.Lag() > timing.ReadyLag {
-		return false
-	}
-	ctx, cancel := context.WithTimeout(ctx, timing.CatchUpWait)
-	defer cancel()
-	_, err := c.Log.ReadIndex(ctx)
-	return err == nil
 }

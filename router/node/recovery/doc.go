@@ -4,8 +4,8 @@
 // # How data flows
 //
 // Every node reports what it has of the group. The plan names the replica that an election would
-// choose, and the revisions that may be lost. There is no plan until that replica is open. If the
-// replica that was replaced last is ahead of all members that are left, the plan offers its data.
+// choose, and the revisions that may be lost. There is no plan until that replica is open. If a
+// replica that was replaced is ahead of all members that are left, the plan offers its data.
 // The operator confirms with the plan's token. One catalog transaction records the decision in the
 // table recoveries, and package reconcile carries it out.
 //

@@ -236,7 +236,7 @@ func (rp *Planner) askNodes(ctx context.Context, nodes []catalog.Node, q recover
 func recoveryOf(cat *catalog.Catalog, g catalog.Group, answers map[txlog.NodeID]recoverAnswer) (*planned, error) {
 	p := &planned{basis: cat, RecoveryPlan: api.RecoveryPlan{Group: g.Name, Copies: []api.SurvivingCopy{}, MayBeLost: []api.LostRevisions{}, Warnings: []string{}}}
 	var best *recoverAnswer
-	var spare *reconcile.ReplacedReplica // the replica that was replaced last
+	var spare *reconcile.ReplacedReplica // the most advanced replica that was replaced
 	var spareAt txlog.NodeID
 	var away, unsure []string
 	for _, row := range cat.Replicas(g.Name) {
