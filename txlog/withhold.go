@@ -32,7 +32,7 @@ type withholding struct {
 	mu       sync.Mutex
 	saved    map[replicaKey]uint64    // replicas on this host: last entry on disk
 	copies   map[replicaKey]*follower // replicas with data on other hosts
-	gotState map[replicaKey]bool      // those of them that were sent a state
+	gotState map[replicaKey]bool      // replicas that were sent a state; false for a witness
 	following
 	waiting bool // someone waits for changed
 	changed chan struct{}

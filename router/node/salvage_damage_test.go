@@ -287,3 +287,13 @@ func TestSlowAnOldLogOutlivesADivergence(t *testing.T) {
 	o.returnsWith(func() {})
 	o.offers("open-logged open-last ")
 }
+
+// A replaced copy's successor had received nothing when the site was lost.
+func TestSlowAnEmptySuccessorHidesNoOldData(t *testing.T) {
+	t.Parallel()
+	o := loseSite(t, nil, func(*member) {})
+	shard, _, _ := strings.Cut(filepath.Base(o.state), "-")
+	o.check(os.MkdirAll(filepath.Join(o.cfg.Data, "aside", shard+"-99"), 0o700))
+	o.start()
+	o.offers("open-logged ")
+}

@@ -156,7 +156,7 @@ func TestStandbysNeedTheNewestFormat(t *testing.T) {
 	n1.denies("POST", bankCopies, `{"node": "n2", "kind": "standby"}`, "lockstep cluster format 7")
 }
 
-func TestAVoterKeepsOnlyOnePredecessor(t *testing.T) {
+func TestAVoterKeepsOnlyItsLastPredecessor(t *testing.T) {
 	t.Parallel()
 	m := cluster(t, 1, 1)[0]
 	for _, name := range []string{"2-10", "2-9"} { // the first group has shard 2

@@ -17,7 +17,7 @@
 // # Files
 //
 //	groups/S-R     replica R of shard S; empty for a witness, because no folder means data loss
-//	aside/S-R      a replaced replica; when a successor has caught up, at most the shard's best stays, until the group is deleted
+//	aside/S-R      a replaced replica; earlier ones of the shard are wiped when a successor has caught up, and all with the group
 //	shards.json    the shards that failovers left here, and the names of their groups
 //	formers.json   a JSON array of the shards that rebuilt groups had before
 //

@@ -49,6 +49,8 @@ type LostCopy struct {
 	// witness or a dropped copy.
 	Dir     string `json:"-"`
 	Replica uint64 `json:"-"`
+	// Earlier is the shard's previous replica, if that is set aside too. It has more if this one never caught up.
+	Earlier *LostCopy `json:"-"`
 }
 
 // saveShards updates shardsFile. It must run before any replica is created or wiped (basis).
@@ -191,9 +193,11 @@ func (rc *Reconciler) LostCopies(era uint64) (found []LostCopy, complete bool, e
 		if err != nil {
 			return nil, false, err
 		}
-		if !l.Dropped && len(aside) > 0 {
-			r, _ := rc.bestAside(l.Group, aside) // the caller finds the fault, and reports it
-			l.Dir, l.Replica = rc.asideDir(r), r.Replica
+		for i := 0; i < len(aside) && !l.Dropped; i++ {
+			if l.Dir != "" {
+				l.Earlier = new(l)
+			}
+			l.Dir, l.Replica = rc.asideDir(aside[i]), aside[i].Replica
 		}
 		found = append(found, l)
 	}

@@ -36,7 +36,6 @@ type Reconciler struct {
 	opening        sync.Once        // closes opened
 	begun          time.Time        // when it began to wait for the catalog
 	recorded       *catalog.Catalog // see basis
-	unreadable     []uint64         // shards whose set-aside data is not pruned until a restart
 	caughtUp       bool             // it has caught up, or given up waiting
 	catalogRebuilt bool             // the catalog was rebuilt without this node, so its old one must not be used
 }

@@ -90,14 +90,35 @@ func (s *Salvager) findFresh(cat *catalog.Catalog) (fresh []*heldCopy, complete 
 	}
 	for _, l := range lost {
 		if !slices.ContainsFunc(held, func(h *heldCopy) bool { return h.Shard == l.Shard }) {
-			h := &heldCopy{LostCopy: l, turn: make(chan struct{}, 1)}
-			if h.found.Store(&condition{}); l.Dir != "" {
-				s.inspect(h)
-			}
-			fresh = append(fresh, h)
+			fresh = append(fresh, s.hold(l))
 		}
 	}
 	return fresh, complete
+}
+
+func (s *Salvager) hold(l reconcile.LostCopy) *heldCopy {
+	h := &heldCopy{LostCopy: l, turn: make(chan struct{}, 1)}
+	if h.found.Store(&condition{}); l.Dir != "" {
+		s.inspect(h)
+	}
+	return h
+}
+
+// isSpare reports whether the cluster has all that a copy has.
+func (h *heldCopy) isSpare(cat *catalog.Catalog) bool {
+	g, _ := cat.Group(h.Group)
+	kept, known := keptAtLeast(cat, g, h.Shard)
+	found := h.found.Load()
+	return known && found.last <= kept && found.isWhole()
+}
+
+// skipSpares returns the copy that stands for h's shard: the latest that isn't a spare, or else the earliest.
+// So a shard is deleted without asking only if all its copies are spares.
+func (s *Salvager) skipSpares(cat *catalog.Catalog, h *heldCopy) *heldCopy {
+	for h.Earlier != nil && h.isSpare(cat) {
+		h = s.hold(*h.Earlier)
+	}
+	return h
 }
 
 // retry inspects the copies with a fault whose pause is over. It reports whether one is whole now.
@@ -129,16 +150,24 @@ func (s *Salvager) holds() (held []*heldCopy, era uint64) {
 // examine adds fresh to the set-aside data, and deletes what has nothing that the cluster lacks.
 func (s *Salvager) examine(ctx context.Context, cat *catalog.Catalog, fresh []*heldCopy) (complete bool) {
 	held, _ := s.holds()
+	for i, h := range fresh {
+		fresh[i] = s.skipSpares(cat, h)
+	}
+	for i, h := range held {
+		held[i] = s.skipSpares(cat, h)
+		s.mu.Lock()
+		if at := slices.Index(s.held, h); at >= 0 { // it may have been discarded
+			s.held[at] = held[i]
+		}
+		s.mu.Unlock()
+	}
 	complete = true
 	dropped := func(h *heldCopy) bool {
 		if h.Dir != "" {
-			g, _ := cat.Group(h.Group)
-			kept, known := keptAtLeast(cat, g, h.Shard)
-			found := h.found.Load()
-			if h.spare.Store(known && found.last <= kept && found.isWhole()); !h.spare.Load() {
+			if h.spare.Store(h.isSpare(cat)); !h.spare.Load() {
 				return false
 			}
-			if !s.isCopied(ctx, cat, g) {
+			if g, _ := cat.Group(h.Group); !s.isCopied(ctx, cat, g) {
 				complete = false
 				return false
 			}
@@ -260,7 +289,7 @@ func (s *Salvager) drop(ctx context.Context, h *heldCopy, through *uint64) error
 		s.Self.Log.Info("deleted set-aside data", "group", h.Group, "failover", h.Era, "revision", last)
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		s.held = slices.DeleteFunc(s.held, func(other *heldCopy) bool { return other == h })
+		s.held = slices.DeleteFunc(s.held, func(other *heldCopy) bool { return other.Shard == h.Shard })
 		return nil
 	})
 }
