@@ -33,7 +33,7 @@
 // If the majority is lost at once, updates stop until enough voters return or an operator runs
 // lockstep group recover, which may lose updates that only the lost replicas had. The same applies
 // if the last replica is lost, because witnesses have no data. Recovery then offers the replica
-// that was replaced last.
+// that has the most, of those that were replaced.
 //
 // With last_copy=stop, updates need a majority of the data replicas. A group can't return to that
 // setting while a replica is replaced, and keeps no witnesses afterwards.

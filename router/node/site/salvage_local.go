@@ -38,7 +38,8 @@ type heldCopy struct {
 	reconcile.LostCopy
 	found atomic.Pointer[condition]
 	spare atomic.Bool   // the cluster has all of it, but perhaps only once
-	turn  chan struct{} // has an element while the folder is in use
+	turn  chan struct{} // has an element while a folder of the shard is in use
+	all   []*heldCopy   // the shard's copies, latest first
 
 	// Only Run uses these.
 	pause time.Duration
@@ -96,12 +97,21 @@ func (s *Salvager) findFresh(cat *catalog.Catalog) (fresh []*heldCopy, complete 
 	return fresh, complete
 }
 
-func (s *Salvager) hold(l reconcile.LostCopy) *heldCopy {
-	h := &heldCopy{LostCopy: l, turn: make(chan struct{}, 1)}
-	if h.found.Store(&condition{}); l.Dir != "" {
-		s.inspect(h)
+// hold inspects all copies of a shard, and returns the latest.
+func (s *Salvager) hold(latest reconcile.LostCopy) *heldCopy {
+	var all []*heldCopy
+	turn := make(chan struct{}, 1)
+	for l := &latest; l != nil; l = l.Earlier {
+		h := &heldCopy{LostCopy: *l, turn: turn}
+		if h.found.Store(&condition{}); l.Dir != "" {
+			s.inspect(h)
+		}
+		all = append(all, h)
 	}
-	return h
+	for _, h := range all {
+		h.all = all
+	}
+	return all[0]
 }
 
 // isSpare reports whether the cluster has all that a copy has.
@@ -112,13 +122,10 @@ func (h *heldCopy) isSpare(cat *catalog.Catalog) bool {
 	return known && found.last <= kept && found.isWhole()
 }
 
-// skipSpares returns the copy that stands for h's shard: the latest that isn't a spare, or else the earliest.
+// forShard returns the copy that stands for h's shard: the latest that isn't a spare, or else the latest.
 // So a shard is deleted without asking only if all its copies are spares.
-func (s *Salvager) skipSpares(cat *catalog.Catalog, h *heldCopy) *heldCopy {
-	for h.Earlier != nil && h.isSpare(cat) {
-		h = s.hold(*h.Earlier)
-	}
-	return h
+func (h *heldCopy) forShard(cat *catalog.Catalog) *heldCopy {
+	return h.all[max(0, slices.IndexFunc(h.all, func(c *heldCopy) bool { return !c.isSpare(cat) }))]
 }
 
 // retry inspects the copies with a fault whose pause is over. It reports whether one is whole now.
@@ -149,18 +156,15 @@ func (s *Salvager) holds() (held []*heldCopy, era uint64) {
 
 // examine adds fresh to the set-aside data, and deletes what has nothing that the cluster lacks.
 func (s *Salvager) examine(ctx context.Context, cat *catalog.Catalog, fresh []*heldCopy) (complete bool) {
-	held, _ := s.holds()
 	for i, h := range fresh {
-		fresh[i] = s.skipSpares(cat, h)
+		fresh[i] = h.forShard(cat)
 	}
-	for i, h := range held {
-		held[i] = s.skipSpares(cat, h)
-		s.mu.Lock()
-		if at := slices.Index(s.held, h); at >= 0 { // it may have been discarded
-			s.held[at] = held[i]
-		}
-		s.mu.Unlock()
+	s.mu.Lock()
+	for i, h := range s.held { // a later recovery may keep less
+		s.held[i] = h.forShard(cat)
 	}
+	s.mu.Unlock()
+	held, _ := s.holds()
 	complete = true
 	dropped := func(h *heldCopy) bool {
 		if h.Dir != "" {

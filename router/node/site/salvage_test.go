@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"lockstep/router/api"
+	"lockstep/router/node/catalog"
 	"lockstep/router/node/process"
 	"lockstep/router/node/reconcile"
 )
@@ -31,5 +32,28 @@ func TestACopyThatHasGrownIsNotDiscarded(t *testing.T) {
 	_, err := s.answer(t.Context(), salvageQuestion{Shard: 7, SalvageSpec: api.SalvageSpec{Through: &confirmed}, Discard: true})
 	if p := (*api.Problem)(nil); !errors.As(err, &p) || p.Code != "changed" {
 		t.Errorf("got %v", err)
+	}
+}
+
+// A later recovery may keep less than the failover did, so the choice is made again each time.
+func TestTheLatestCopyThatIsNoSpareStandsForItsShard(t *testing.T) {
+	var all []*heldCopy
+	for _, last := range []uint64{90, 100, 50} {
+		h := &heldCopy{LostCopy: reconcile.LostCopy{Group: "bank", Shard: 7}}
+		h.found.Store(&condition{last: last})
+		all = append(all, h)
+	}
+	for _, h := range all {
+		h.all = all
+	}
+	h := all[0]
+	for _, c := range []struct{ kept, want uint64 }{{100, 90}, {95, 100}, {80, 90}} {
+		h = h.forShard(&catalog.Catalog{
+			Groups:     []catalog.Group{{Name: "bank", Incarnation: 1, Origin: &catalog.Origin{Formers: []uint64{7}}}},
+			Recoveries: []catalog.Recovery{{Group: "bank", Recovered: api.Recovered{Revision: c.kept}}},
+		})
+		if got := h.found.Load().last; got != c.want {
+			t.Errorf("the cluster keeps %d, and the copy with %d is offered, want %d", c.kept, got, c.want)
+		}
 	}
 }
