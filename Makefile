@@ -30,7 +30,7 @@ test:
 
 SLOW = $(sort $(dir $(shell grep -rl --include='*_test.go' '^func TestSlow' ./bench ./cmd ./engine ./policy ./router ./testdata ./txlog)))
 # Only two packages run at once. With more, the nodes of router/node, which share one process, get so little
-# time that they keep electing leaders, and the whole takes longer.
+# time that they keep electing leaders, and the whole takes longer. That leaves room for more tests of each.
 test-slow:
 	go test -p 2 -parallel 5 -timeout 45m -run '^TestSlow' $(LONGEST) ./bench/trial ./bench/speed $(SLOW)
 

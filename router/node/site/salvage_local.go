@@ -123,8 +123,13 @@ func (h *heldCopy) isSpare(cat *catalog.Catalog) bool {
 }
 
 // forShard returns the copy that stands for h's shard: the latest that isn't a spare, or else the latest.
-// So a shard is deleted without asking only if all its copies are spares.
+// So a shard is deleted without asking only if all its copies are spares. If the cluster has nothing of
+// the shard, the highest revision decides.
 func (h *heldCopy) forShard(cat *catalog.Catalog) *heldCopy {
+	g, _ := cat.Group(h.Group)
+	if _, known := keptAtLeast(cat, g, h.Shard); !known && h.all[0].found.Load().isWhole() {
+		return slices.MaxFunc(h.all, func(a, b *heldCopy) int { return cmp.Compare(a.found.Load().last, b.found.Load().last) })
+	}
 	return h.all[max(0, slices.IndexFunc(h.all, func(c *heldCopy) bool { return !c.isSpare(cat) }))]
 }
 
@@ -280,7 +285,7 @@ func (s *Salvager) open(ctx context.Context, h *heldCopy, work func(*partition.P
 	return errors.Join(work(part), part.Close())
 }
 
-// drop deletes a copy, unless through is set and it has a later revision.
+// drop deletes all copies of h's shard, unless through is set and h has a later revision.
 func (s *Salvager) drop(ctx context.Context, h *heldCopy, through *uint64) error {
 	return s.use(ctx, h, func() error {
 		last := h.found.Load().last

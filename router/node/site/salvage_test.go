@@ -56,4 +56,7 @@ func TestTheLatestCopyThatIsNoSpareStandsForItsShard(t *testing.T) {
 			t.Errorf("the cluster keeps %d, and the copy with %d is offered, want %d", c.kept, got, c.want)
 		}
 	}
+	if got := h.forShard(&catalog.Catalog{}).found.Load().last; got != 100 {
+		t.Errorf("the group is deleted, and the copy with %d is offered, want 100", got)
+	}
 }
