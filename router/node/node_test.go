@@ -136,6 +136,10 @@ func three(t *testing.T, change ...func(cfg *node.Config)) []*member {
 	nodes := cluster(t, 3, 0, change...)
 	nodes[1].must("POST", "/v1/groups", `{"name": "bank", "nodes": ["n1", "n2", "n3"]}`)
 	nodes[2].must("PUT", "/v1/groups/bank/schema", bank.Schema)
+	// A node is ready before it has its vote, and many tests stop one next.
+	for _, m := range nodes {
+		m.untilStatus("all vote on the catalog", func(s *api.ClusterStatus) bool { return len(s.Catalog.Voters) == len(nodes) })
+	}
 	return nodes
 }
 
