@@ -29,10 +29,11 @@ test:
 	go test -p 4 -parallel 4 -timeout 30m -skip '^TestSlow' $(LONGEST) ./... $(EXAMPLES)
 
 SLOW = $(sort $(dir $(shell grep -rl --include='*_test.go' '^func TestSlow' ./bench ./cmd ./engine ./policy ./router ./testdata ./txlog)))
-# Only two packages run at once. With more, the nodes of router/node, which share one process, get so little
-# time that they keep electing leaders, and the whole takes longer. That leaves room for more tests of each.
+# router/node runs alone. Its nodes share one process, which gets so little time beside the many processes of
+# other tests that they keep electing leaders. Of the rest, the longest start first.
 test-slow:
-	go test -p 2 -parallel 5 -timeout 45m -run '^TestSlow' $(LONGEST) ./bench/trial ./bench/speed $(SLOW)
+	go test -parallel 5 -timeout 45m -run '^TestSlow' ./router/node
+	go test -p 2 -parallel 4 -timeout 45m -run '^TestSlow' ./cmd/lockstep ./bench/trial ./bench/speed $(filter-out ./router/node/,$(SLOW))
 
 # Lint and test the TypeScript and Python clients, generated code, and all clients against killed
 # nodes. Needs Node 20, Chromium, and Python 3.10 with the tools in python/pyproject.toml.

@@ -118,9 +118,10 @@ func (m *member) must(method, path, body string) string {
 	var status int
 	// A busy machine may cause an election at any time. A read that meets one is repeated, as clients do.
 	// So is a change that asks for it: a connection may outlive a simulated crash, and get that answer at once.
+	// And so is a handover that was too slow.
 	text := wait.Until(m.t, "a majority answers "+path, func() (text string, answered bool) {
 		status, _, text = m.ask(method, path, kind, []byte(body))
-		if status == http.StatusGatewayTimeout && strings.Contains(text, "repeat the request to wait for it") {
+		if status == http.StatusGatewayTimeout && strings.Contains(text, "repeat the request to wait for it") || strings.Contains(text, "did not take over in time") {
 			return text, false
 		}
 		return text, method != "GET" || status != http.StatusServiceUnavailable || !strings.Contains(text, `"code":"no_quorum"`)
