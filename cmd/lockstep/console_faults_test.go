@@ -32,7 +32,7 @@ func texts(selector string) string {
 // signInAgain presses the banner's button, which reloads the page.
 func (v *viewer) signInAgain() {
 	v.t.Helper()
-	v.reaches("#lost button", "setTimeout(() => e.click(), 100)")
+	v.reaches("#lost button", `setTimeout(() => document.querySelector("#lost button").click(), 100)`) // the banner may be drawn again meanwhile
 	wait.Until(v.t, "the sign-in dialog opens", func() (string, bool) {
 		open, err := chromedp.Run(v.ctx, chromedp.Evaluate[bool](`document.querySelector("#token") !== null`))
 		return fmt.Sprint(err), open
