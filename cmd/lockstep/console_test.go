@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/chromedp/chromedp"
+
+	"lockstep/txlog/testkit/wait"
 )
 
 // The web console in a real browser, with a real cluster.
@@ -212,6 +214,10 @@ func TestSlowTheConsoleInABrowser(t *testing.T) {
 	v.consoleActions()
 	v.consoleBackups()
 	must(t, "token", "create", "Alice", "--role", "reader", "--server", addresses(info))
+	wait.Until(t, "the action's end is recorded", func() (string, bool) { // after its answer, and the page loads only once
+		log := must(t, "audit", "--server", info.Nodes[0].HTTP)
+		return log, strings.Contains(log, "Alice")
+	})
 	v.consoleAuditLog()
 	v.consoleInterface()
 	v.consoleRestart()
