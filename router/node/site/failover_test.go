@@ -89,12 +89,3 @@ func TestAStandbyThatWasNeverHeardHasNoLag(t *testing.T) {
 		t.Errorf("got %+v, want only a reason", got)
 	}
 }
-
-func TestStatusIgnoresSetAsideDataThatIsDeletedByItself(t *testing.T) {
-	s := &Salvager{held: []*heldCopy{{}, {}}}
-	s.held[0].spare.Store(true)
-	var r monitor.NodeReport
-	if s.AddToReport(&r); r.SetAside != 1 {
-		t.Errorf("%d copies are reported", r.SetAside)
-	}
-}

@@ -59,7 +59,7 @@ type Salvager struct {
 	}
 
 	mu      sync.Mutex
-	held    []*heldCopy // what this node has set aside
+	held    []*heldCopy // the latest copy of each shard that this node has set aside
 	era     uint64      // held is complete up to this failover
 	forking *forkJob    // the latest fork
 }
@@ -69,6 +69,7 @@ type salvageQuestion struct {
 	api.SalvageSpec
 	Era     uint64 `json:"era"`
 	Shard   uint64 `json:"shard,omitempty"`
+	Replica uint64 `json:"replica,omitempty"`
 	Discard bool   `json:"discard,omitempty"`
 }
 
@@ -79,8 +80,9 @@ type salvageAnswer struct {
 
 type foundCopy struct {
 	api.SetAside
-	At    txlog.NodeID `json:"at"`
-	Shard uint64       `json:"shard"`
+	At      txlog.NodeID `json:"at"`
+	Shard   uint64       `json:"shard"`
+	Replica uint64       `json:"replica"`
 }
 
 func (s *Salvager) ask(ctx context.Context, at txlog.NodeID, q salvageQuestion) (a salvageAnswer, err error) {
@@ -173,7 +175,7 @@ func (s *Salvager) Salvage(ctx context.Context, spec api.SalvageSpec) (api.Salva
 		return api.Salvage{}, &api.Problem{Code: "not_found", Group: spec.Group, Detail: detail + ": lockstep site salvage lists what there is"}
 	}
 	best := found[0]
-	a, err := s.ask(ctx, best.At, salvageQuestion{SalvageSpec: spec, Era: best.Failover, Shard: best.Shard})
+	a, err := s.ask(ctx, best.At, salvageQuestion{SalvageSpec: spec, Era: best.Failover, Shard: best.Shard, Replica: best.Replica})
 	if err != nil {
 		return api.Salvage{}, salvageProblem(best, err)
 	}
@@ -201,7 +203,7 @@ func (s *Salvager) Discard(ctx context.Context, spec api.SalvageSpec) (api.SetAs
 		}
 	}
 	for _, c := range found { // the best comes first, and a fork of it stops the whole request
-		if _, err := s.ask(ctx, c.At, salvageQuestion{SalvageSpec: spec, Era: c.Failover, Shard: c.Shard, Discard: true}); err != nil {
+		if _, err := s.ask(ctx, c.At, salvageQuestion{SalvageSpec: spec, Era: c.Failover, Shard: c.Shard, Replica: c.Replica, Discard: true}); err != nil {
 			return list, salvageProblem(c, err)
 		}
 		list.Copies = append(list.Copies, c.SetAside)
@@ -222,9 +224,7 @@ func (s *Salvager) AddToReport(r *monitor.NodeReport) {
 	defer s.mu.Unlock()
 	r.SetAside = 0
 	for _, h := range s.held {
-		if !h.spare.Load() {
-			r.SetAside++
-		}
+		r.SetAside += len(h.needed())
 	}
 }
 

@@ -122,32 +122,28 @@ func (h *heldCopy) isSpare(cat *catalog.Catalog) bool {
 	return known && found.last <= kept && found.isWhole()
 }
 
-// forShard returns the copy that stands for h's shard: the latest that isn't a spare, or else the latest.
-// So a shard is deleted without asking only if all its copies are spares. If the cluster has nothing of
-// the shard, the highest revision decides.
-func (h *heldCopy) forShard(cat *catalog.Catalog) *heldCopy {
-	g, _ := cat.Group(h.Group)
-	if _, known := keptAtLeast(cat, g, h.Shard); !known && h.all[0].found.Load().isWhole() {
-		return slices.MaxFunc(h.all, func(a, b *heldCopy) int { return cmp.Compare(a.found.Load().last, b.found.Load().last) })
-	}
-	return h.all[max(0, slices.IndexFunc(h.all, func(c *heldCopy) bool { return !c.isSpare(cat) }))]
+// needed returns the copies of h's shard that aren't spares. A shard without any is deleted without asking.
+func (h *heldCopy) needed() []*heldCopy {
+	return slices.DeleteFunc(slices.Clone(h.all), func(c *heldCopy) bool { return c.spare.Load() })
 }
 
 // retry inspects the copies with a fault whose pause is over. It reports whether one is whole now.
 func (s *Salvager) retry() (mended bool) {
 	held, _ := s.holds()
-	for _, h := range held {
-		if h.found.Load().isWhole() || time.Since(h.tried) < h.pause {
-			continue
-		}
-		select {
-		case h.turn <- struct{}{}:
-			if now, _ := s.holds(); slices.Contains(now, h) {
-				s.inspect(h)
+	for _, latest := range held {
+		for _, h := range latest.all {
+			if h.found.Load().isWhole() || time.Since(h.tried) < h.pause {
+				continue
 			}
-			<-h.turn
-			mended = mended || h.found.Load().isWhole()
-		default: // it is being read
+			select {
+			case h.turn <- struct{}{}:
+				if now, _ := s.holds(); slices.Contains(now, latest) {
+					s.inspect(h)
+				}
+				<-h.turn
+				mended = mended || h.found.Load().isWhole()
+			default: // it is being read
+			}
 		}
 	}
 	return mended
@@ -161,19 +157,14 @@ func (s *Salvager) holds() (held []*heldCopy, era uint64) {
 
 // examine adds fresh to the set-aside data, and deletes what has nothing that the cluster lacks.
 func (s *Salvager) examine(ctx context.Context, cat *catalog.Catalog, fresh []*heldCopy) (complete bool) {
-	for i, h := range fresh {
-		fresh[i] = h.forShard(cat)
-	}
-	s.mu.Lock()
-	for i, h := range s.held { // a later recovery may keep less
-		s.held[i] = h.forShard(cat)
-	}
-	s.mu.Unlock()
 	held, _ := s.holds()
 	complete = true
 	dropped := func(h *heldCopy) bool {
 		if h.Dir != "" {
-			if h.spare.Store(h.isSpare(cat)); !h.spare.Load() {
+			for _, c := range h.all { // each time, because a later recovery may keep less
+				c.spare.Store(c.isSpare(cat))
+			}
+			if len(h.needed()) > 0 {
 				return false
 			}
 			if g, _ := cat.Group(h.Group); !s.isCopied(ctx, cat, g) {
@@ -285,10 +276,13 @@ func (s *Salvager) open(ctx context.Context, h *heldCopy, work func(*partition.P
 	return errors.Join(work(part), part.Close())
 }
 
-// drop deletes all copies of h's shard, unless through is set and h has a later revision.
+// drop deletes all copies of h's shard, unless through is set and one has a later revision.
 func (s *Salvager) drop(ctx context.Context, h *heldCopy, through *uint64) error {
 	return s.use(ctx, h, func() error {
-		last := h.found.Load().last
+		var last uint64
+		for _, c := range h.all {
+			last = max(last, c.found.Load().last)
+		}
 		if through != nil && last > *through {
 			return &api.Problem{Code: "changed", Group: h.Group, Detail: fmt.Sprintf("%s has just read group %s up to revision %d, and only %d was confirmed: look at it with lockstep site salvage %[2]s, and repeat the command", s.Self.Config.Name, h.Group, last, *through)}
 		}
@@ -318,21 +312,38 @@ func (s *Salvager) answer(ctx context.Context, q salvageQuestion) (a salvageAnsw
 	if era < q.Era {
 		return a, &api.Problem{Code: "starting", Detail: fmt.Sprintf("node %s is still looking at its data from before the failover: try again", s.Self.Config.Name)}
 	}
-	i := slices.IndexFunc(held, func(h *heldCopy) bool { return h.Shard == q.Shard })
+	if q.Shard == 0 {
+		return salvageAnswer{Copies: s.list(held)}, nil
+	}
+	var copies []*heldCopy
+	for _, h := range held {
+		copies = append(copies, h.all...)
+	}
+	i := slices.IndexFunc(copies, func(h *heldCopy) bool { return h.Shard == q.Shard && h.Replica == q.Replica })
 	switch {
-	case q.Shard == 0:
-		for _, h := range held {
-			a.Copies = append(a.Copies, foundCopy{SetAside: s.describe(h), At: s.Self.ID, Shard: h.Shard})
-		}
 	case i < 0 && q.Discard:
 	case i < 0:
 		err = &api.Problem{Code: "not_found", Detail: fmt.Sprintf("the set-aside data of group %s was just deleted", q.Group)}
 	case q.Discard:
-		err = s.drop(ctx, held[i], q.Through)
-	case held[i].found.Load().broken != "":
-		err = &api.Problem{Code: "invalid", Detail: fmt.Sprintf("node %s can't read its set-aside data of group %s in %s, and keeps trying: %s", s.Self.Config.Name, q.Group, held[i].Dir, held[i].found.Load().broken)}
+		err = s.drop(ctx, copies[i], q.Through)
+	case copies[i].found.Load().broken != "":
+		err = &api.Problem{Code: "invalid", Detail: fmt.Sprintf("node %s can't read its set-aside data of group %s in %s, and keeps trying: %s", s.Self.Config.Name, q.Group, copies[i].Dir, copies[i].found.Load().broken)}
 	default:
-		a.Page, err = s.salvage(ctx, held[i], q.SalvageSpec)
+		a.Page, err = s.salvage(ctx, copies[i], q.SalvageSpec)
 	}
 	return a, err
+}
+
+// list describes each copy that may have more than the cluster, or the latest of a shard that has none.
+func (s *Salvager) list(held []*heldCopy) (found []foundCopy) {
+	for _, latest := range held {
+		copies := latest.needed()
+		if len(copies) == 0 {
+			copies = []*heldCopy{latest}
+		}
+		for _, h := range copies {
+			found = append(found, foundCopy{SetAside: s.describe(h), At: s.Self.ID, Shard: h.Shard, Replica: h.Replica})
+		}
+	}
+	return found
 }

@@ -5,9 +5,11 @@ import (
 	"slices"
 	"testing"
 
+	"lockstep/engine/partition"
 	"lockstep/router/api"
 	"lockstep/router/node/catalog"
-	"lockstep/router/node/process"
+	"lockstep/router/node/monitor"
+	"lockstep/router/node/nodetest"
 	"lockstep/router/node/reconcile"
 )
 
@@ -24,39 +26,78 @@ func TestACompleteCopyIsPreferredUnlessItHasLess(t *testing.T) {
 	}
 }
 
-// A fault may pass between the listing and the discard. The copy then has more than the operator saw.
-func TestACopyThatHasGrownIsNotDiscarded(t *testing.T) {
-	h := &heldCopy{LostCopy: reconcile.LostCopy{Shard: 7}, turn: make(chan struct{}, 1)}
-	h.found.Store(&condition{last: 6})
-	s, confirmed := &Salvager{Self: &process.Process{}, held: []*heldCopy{h}}, uint64(5)
-	_, err := s.answer(t.Context(), salvageQuestion{Shard: 7, SalvageSpec: api.SalvageSpec{Through: &confirmed}, Discard: true})
-	if p := (*api.Problem)(nil); !errors.As(err, &p) || p.Code != "changed" {
-		t.Errorf("got %v", err)
-	}
-}
-
-// A later recovery may keep less than the failover did, so the choice is made again each time.
-func TestTheLatestCopyThatIsNoSpareStandsForItsShard(t *testing.T) {
+// holding returns a salvager with copies of one shard of the group bank, latest first.
+func holding(t *testing.T, found ...condition) *Salvager {
 	var all []*heldCopy
-	for _, last := range []uint64{90, 100, 50} {
-		h := &heldCopy{LostCopy: reconcile.LostCopy{Group: "bank", Shard: 7}}
-		h.found.Store(&condition{last: last})
+	turn := make(chan struct{}, 1)
+	for i := range found {
+		h := &heldCopy{LostCopy: reconcile.LostCopy{Group: "bank", Shard: 7, Replica: uint64(len(found) - i), Dir: "aside"}, turn: turn}
+		h.found.Store(&found[i])
 		all = append(all, h)
 	}
 	for _, h := range all {
 		h.all = all
 	}
-	h := all[0]
-	for _, c := range []struct{ kept, want uint64 }{{100, 90}, {95, 100}, {80, 90}} {
-		h = h.forShard(&catalog.Catalog{
-			Groups:     []catalog.Group{{Name: "bank", Incarnation: 1, Origin: &catalog.Origin{Formers: []uint64{7}}}},
-			Recoveries: []catalog.Recovery{{Group: "bank", Recovered: api.Recovered{Revision: c.kept}}},
-		})
-		if got := h.found.Load().last; got != c.want {
-			t.Errorf("the cluster keeps %d, and the copy with %d is offered, want %d", c.kept, got, c.want)
+	return &Salvager{Self: nodetest.Process(t), held: all[:1]}
+}
+
+// A fault may pass between the listing and the discard. A copy then has more than the operator saw.
+func TestACopyThatHasGrownIsNotDiscarded(t *testing.T) {
+	s, confirmed := holding(t, condition{last: 5}, condition{last: 6}), uint64(5)
+	_, err := s.answer(t.Context(), salvageQuestion{Shard: 7, Replica: 2, SalvageSpec: api.SalvageSpec{Through: &confirmed}, Discard: true})
+	if p := (*api.Problem)(nil); !errors.As(err, &p) || p.Code != "changed" {
+		t.Errorf("got %v", err)
+	}
+}
+
+// keeping is a catalog whose bank was rebuilt from a revision of shard 7. With 0, it lacks the group.
+type keeping struct {
+	salvageCatalog
+	revision uint64
+}
+
+func (keeping) View() (*partition.View, error) { return nil, errNoMajority }
+
+func (k keeping) Current() *catalog.Catalog {
+	if k.revision == 0 {
+		return &catalog.Catalog{}
+	}
+	return &catalog.Catalog{
+		Groups:     []catalog.Group{{Name: "bank", Incarnation: 1, Origin: &catalog.Origin{Formers: []uint64{7}}}},
+		Recoveries: []catalog.Recovery{{Group: "bank", Recovered: api.Recovered{Revision: k.revision}}},
+	}
+}
+
+// A later recovery may keep less than the failover did, so the spares are found again each time.
+func TestEachCopyThatMayHaveMoreThanTheClusterIsListed(t *testing.T) {
+	const damaged = 0
+	for _, test := range []struct {
+		s    *Salvager
+		want [][]uint64 // if the cluster keeps 100, then 95, then 80, and then nothing
+	}{
+		{holding(t, condition{last: 90}, condition{last: 100}, condition{last: 50}), [][]uint64{{90}, {100}, {90, 100}, {90, 100, 50}}},
+		{holding(t, condition{broken: "damaged"}, condition{last: 100}), [][]uint64{{damaged}, {damaged, 100}, {damaged, 100}, {damaged, 100}}},
+	} {
+		for i, kept := range []uint64{100, 95, 80, 0} {
+			test.s.Catalog = keeping{revision: kept}
+			test.s.examine(t.Context(), test.s.Catalog.Current(), nil)
+			a, err := test.s.answer(t.Context(), salvageQuestion{})
+			var got []uint64
+			for _, c := range a.Copies {
+				got = append(got, c.Last)
+			}
+			if err != nil || !slices.Equal(got, test.want[i]) {
+				t.Errorf("the cluster keeps %d, and the list has %v (%v), want %v", kept, got, err, test.want[i])
+			}
 		}
 	}
-	if got := h.forShard(&catalog.Catalog{}).found.Load().last; got != 100 {
-		t.Errorf("the group is deleted, and the copy with %d is offered, want 100", got)
+}
+
+func TestStatusIgnoresSetAsideDataThatIsDeletedByItself(t *testing.T) {
+	s := holding(t, condition{last: 5}, condition{last: 6})
+	s.held[0].spare.Store(true)
+	var r monitor.NodeReport
+	if s.AddToReport(&r); r.SetAside != 1 {
+		t.Errorf("%d copies are reported", r.SetAside)
 	}
 }
