@@ -165,9 +165,6 @@ func (rc *Reconciler) CompleteLost(ctx context.Context, l LostCopy) error {
 	if !rc.Replicas.Logs().HasData(r.Shard, r.Replica) {
 		return rc.Self.Ctx.Err() // a stopping node finds no logs
 	}
-	if _, err := os.Stat(l.Dir); err != nil { // opening it would create it
-		return err
-	}
 	if err := rc.applyTail(ctx, r, l.Dir); err != nil {
 		return err
 	}

@@ -93,7 +93,7 @@ type Replicas interface {
 	IsSeed(cat *catalog.Catalog, r datadir.ReplicaID) bool
 	Logs() *txlog.Host
 	MustNotOpen(group string, shard, replica uint64) bool
-	OfflineState(group, dir string, diverged func(partition.Finding)) *partition.Partition
+	OpenOffline(ctx context.Context, group, dir string, diverged func(partition.Finding)) (*partition.Partition, error)
 	Rebuilding(group string) *datadir.Evidence
 	Remove(c *replica.Replica)
 	ReplaceDiverged(ctx context.Context) error

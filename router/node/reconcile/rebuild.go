@@ -74,7 +74,6 @@ func (rc *Reconciler) moveToShard(ctx context.Context, g catalog.Group, replica 
 	if err := rc.Replicas.Logs().EnsureStopped(ctx, old.Shard, old.Replica); err != nil {
 		return err
 	}
-	// Opening a missing state would create it, and the group would continue empty.
 	if err := rc.placeSeed(old); err != nil {
 		return err
 	}
@@ -132,8 +131,8 @@ func (rc *Reconciler) finishState(ctx context.Context, g catalog.Group, home hom
 	old := g.Origin
 	var differs atomic.Bool
 	dir := filepath.Join(rc.Dir.Path, datadir.GroupsDir, datadir.ReplicaName(old.Shard, old.Replica))
-	part := rc.Replicas.OfflineState(g.Name, dir, func(partition.Finding) { differs.Store(true) })
-	if _, err := part.Open(ctx.Done()); err != nil {
+	part, err := rc.Replicas.OpenOffline(ctx, g.Name, dir, func(partition.Finding) { differs.Store(true) })
+	if err != nil {
 		return 0, err
 	}
 	defer func() { err = errors.Join(err, part.Close()) }()

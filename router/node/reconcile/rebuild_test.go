@@ -1,6 +1,7 @@
 package reconcile
 
 import (
+	"context"
 	"errors"
 	"os"
 	"path/filepath"
@@ -9,9 +10,9 @@ import (
 	"testing"
 
 	"lockstep/engine/partition"
-	"lockstep/engine/store"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/datadir"
+	"lockstep/router/node/replica"
 	"lockstep/txlog"
 	"lockstep/txlog/txlogtest"
 )
@@ -96,8 +97,8 @@ func withLogs(t *testing.T, rc *Reconciler) *Reconciler {
 	return rc
 }
 
-func (s seeded) OfflineState(_, dir string, _ func(partition.Finding)) *partition.Partition {
-	return partition.New(partition.Config{Store: store.Options{Dir: dir, Log: s.rc.Self.Log}, Env: s.rc.Self.Env, Log: s.rc.Self.Log})
+func (s seeded) OpenOffline(ctx context.Context, group, dir string, diverged func(partition.Finding)) (*partition.Partition, error) {
+	return (&replica.Set{Deps: replica.Deps{Self: s.rc.Self}}).OpenOffline(ctx, group, dir, diverged)
 }
 
 func TestAnEmptyFolderIsNoSource(t *testing.T) {

@@ -93,8 +93,8 @@ func (rc *Reconciler) inspect(group, dir string, r datadir.ReplicaID) (*Replaced
 			return nil, err
 		}
 	}
-	part := rc.Replicas.OfflineState(group, dir, nil)
-	if _, err := part.Open(rc.Self.Ctx.Done()); err != nil {
+	part, err := rc.Replicas.OpenOffline(rc.Self.Ctx, group, dir, nil)
+	if err != nil {
 		return nil, err
 	}
 	at := part.Position()
@@ -123,8 +123,8 @@ func (rc *Reconciler) applyTail(ctx context.Context, r datadir.ReplicaID, dir st
 }
 
 func (rc *Reconciler) applyUpTo(ctx context.Context, r datadir.ReplicaID, dir string, last uint64) (err error) {
-	part := rc.Replicas.OfflineState(datadir.ReplicaName(r.Shard, r.Replica), dir, nil)
-	if _, err := part.Open(ctx.Done()); err != nil {
+	part, err := rc.Replicas.OpenOffline(ctx, datadir.ReplicaName(r.Shard, r.Replica), dir, nil)
+	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, part.Close()) }()

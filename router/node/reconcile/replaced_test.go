@@ -20,8 +20,9 @@ type failedState struct {
 	part *partition.Partition
 }
 
-func (f failedState) OfflineState(string, string, func(partition.Finding)) *partition.Partition {
-	return f.part
+func (f failedState) OpenOffline(context.Context, string, string, func(partition.Finding)) (*partition.Partition, error) {
+	_, err := f.part.Open(nil)
+	return f.part, err
 }
 
 func (f failedState) ApplyTail(context.Context, *partition.Partition, datadir.ReplicaID) error {

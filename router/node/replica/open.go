@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"time"
@@ -167,9 +168,13 @@ func pipelineOf(profile string) int {
 	return 0
 }
 
-// OfflineState returns a stored state that can be opened without its log. diverged is nil for data
-// that no replica will run on. If that is damaged, its calls fail and the node continues.
-func (rs *Set) OfflineState(group, dir string, diverged func(partition.Finding)) (part *partition.Partition) {
+// OpenOffline opens a stored state without its log. diverged is nil for data that no replica will
+// run on. If that is damaged, its calls fail and the node continues.
+func (rs *Set) OpenOffline(ctx context.Context, group, dir string, diverged func(partition.Finding)) (*partition.Partition, error) {
+	if _, err := os.Stat(dir); err != nil { // the store would create an empty state
+		return nil, err
+	}
+	var part *partition.Partition
 	fatal := rs.Self.Fatal
 	if diverged == nil {
 		diverged = func(partition.Finding) {}
@@ -178,7 +183,7 @@ func (rs *Set) OfflineState(group, dir string, diverged func(partition.Finding))
 			go func() { _ = part.Close() }() // a failed Apply returns its error only after this
 		}
 	}
-	return partition.New(partition.Config{
+	part = partition.New(partition.Config{
 		Group: group,
 		Store: store.Options{
 			Dir: dir, Cache: rs.cache, Log: rs.Self.Log.With("group", group),
@@ -187,6 +192,10 @@ func (rs *Set) OfflineState(group, dir string, diverged func(partition.Finding))
 		Env: rs.Self.Env, Log: rs.Self.Log, Fatal: fatal, Applied: func([]engine.Applied) {}, Pacer: rs.pacer, Diverged: diverged,
 		Trace: rs.traceOf(group),
 	})
+	if _, err := part.Open(ctx.Done()); err != nil {
+		return nil, err
+	}
+	return part, nil
 }
 
 // traceOf returns nil, unless a test injects a defect.

@@ -1,6 +1,9 @@
 package replica
 
 import (
+	"errors"
+	"os"
+	"path/filepath"
 	"testing"
 
 	"lockstep/engine/entry"
@@ -9,8 +12,8 @@ import (
 
 func TestSetAsideDataThatFailsYieldsAnError(t *testing.T) {
 	rs := &Set{Deps: Deps{Self: nodetest.Process(t)}}
-	part := rs.OfflineState("bank", t.TempDir(), nil)
-	if _, err := part.Open(nil); err != nil {
+	part, err := rs.OpenOffline(t.Context(), "bank", t.TempDir(), nil)
+	if err != nil {
 		t.Fatal(err)
 	}
 	defer part.Close()
@@ -23,5 +26,12 @@ func TestSetAsideDataThatFailsYieldsAnError(t *testing.T) {
 		}
 	case <-rs.Self.Failed():
 		t.Error("the node stops")
+	}
+}
+
+func TestAMissingStateIsNotCreatedOffline(t *testing.T) {
+	rs, dir := &Set{Deps: Deps{Self: nodetest.Process(t)}}, filepath.Join(t.TempDir(), "7-1")
+	if _, err := rs.OpenOffline(t.Context(), "bank", dir, nil); !errors.Is(err, os.ErrNotExist) {
+		t.Errorf("got %v, want that the folder is missing", err)
 	}
 }

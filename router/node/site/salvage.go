@@ -42,7 +42,7 @@ type Salvager struct {
 	Catalog  salvageCatalog
 	Replicas interface {
 		Get(name string) *replica.Replica
-		OfflineState(group, dir string, diverged func(partition.Finding)) *partition.Partition
+		OpenOffline(ctx context.Context, group, dir string, diverged func(partition.Finding)) (*partition.Partition, error)
 	}
 	Monitor Monitor
 	Remote  interface {

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -260,14 +259,11 @@ func (s *Salvager) read(ctx context.Context, h *heldCopy, work func(*partition.P
 
 // open is read for a caller that has the only access to the folder.
 func (s *Salvager) open(ctx context.Context, h *heldCopy, work func(*partition.Partition) error) error {
-	if _, err := os.Stat(h.Dir); err != nil { // it was discarded meanwhile, and Open would create it
-		return err
-	}
-	part := s.Replicas.OfflineState(h.Group, h.Dir, nil)
+	var part *partition.Partition
 	soon, cancel := context.WithTimeout(ctx, closeWait)
 	defer cancel()
-	failed, _ := process.Await(soon, s.Self, func() (error, bool) {
-		_, err := part.Open(ctx.Done())
+	failed, _ := process.Await(soon, s.Self, func() (err error, done bool) {
+		part, err = s.Replicas.OpenOffline(ctx, h.Group, h.Dir, nil)
 		return err, !errors.Is(err, store.ErrLocked)
 	})
 	if failed != nil {
