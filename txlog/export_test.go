@@ -28,3 +28,19 @@ func Retains(g *Group, from uint64) bool {
 	defer g.compactor.mu.Unlock()
 	return slices.ContainsFunc(g.compactor.retained, func(r retention) bool { return r.from <= from })
 }
+
+// PauseEnds returns the channel that ends the pause of a new link of a host. The link sends nothing.
+func PauseEnds(h *Host) (<-chan struct{}, error) {
+	l, err := h.transport.GetConnection(h.transport.ctx, NodeID(0xbad).target())
+	if err != nil {
+		return nil, err
+	}
+	return l.(*link).gathering.asked, nil
+}
+
+// KnownFollowers counts a host's notes about replicas on other hosts.
+func KnownFollowers(h *Host) int {
+	h.withheld.mu.Lock()
+	defer h.withheld.mu.Unlock()
+	return len(h.withheld.copies) + len(h.withheld.gotState)
+}

@@ -378,6 +378,7 @@ func (h *Host) RemoveData(ctx context.Context, shard, replica uint64) error {
 	h.withheld.forget(replicaKey{shard, replica})
 	if _, runs := h.Group(shard); !runs {
 		h.grace.forget(shard)
+		h.withheld.forgetShard(shard)
 	}
 	return nil
 }

@@ -176,6 +176,38 @@ func TestANonVoterIsRefusedTheLeadership(t *testing.T) {
 	}
 }
 
+// Commits wait for a new voter, so its link must not finish a pause first.
+func TestAPromotionEndsThePauses(t *testing.T) {
+	t.Parallel()
+	c := txlogtest.Start(t, 1, txlogtest.Options{})
+	replica, node := c.Next()
+	addFar(t, c)
+	ends, err := txlog.PauseEnds(c.Host(0))
+	if err == nil {
+		err = c.Group(0).Promote(c.Context(), replica, node)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	c.Eventually("the pause to end", func() bool { return len(ends) > 0 })
+}
+
+func TestAHostForgetsTheFollowersOfARemovedGroup(t *testing.T) {
+	t.Parallel()
+	c := txlogtest.Start(t, 1, txlogtest.Options{})
+	addFar(t, c)
+	leader := c.Host(0)
+	if txlog.KnownFollowers(leader) == 0 {
+		t.Fatal("the leader knows no follower")
+	}
+	if err := errors.Join(leader.StopGroup(c.Context(), txlogtest.Shard), leader.RemoveData(c.Context(), txlogtest.Shard, 1)); err != nil {
+		t.Fatal(err)
+	}
+	if n := txlog.KnownFollowers(leader); n > 0 {
+		t.Errorf("%d notes are left", n)
+	}
+}
+
 // readAllTheTime keeps reads pending on a leader whose other voter is far away, until stop is called.
 func readAllTheTime(t *testing.T, c *txlogtest.Cluster, leader int) (stop func()) {
 	t.Helper()

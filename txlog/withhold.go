@@ -1,6 +1,7 @@
 package txlog
 
 import (
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -178,6 +179,14 @@ func (w *withholding) forget(key replicaKey) {
 	defer w.mu.Unlock()
 	delete(w.saved, key)
 	w.following.forget(key.shard)
+}
+
+// forgetShard removes what is known of the other replicas of a group that no longer runs on this host.
+func (w *withholding) forgetShard(shard uint64) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	maps.DeleteFunc(w.copies, func(key replicaKey, _ *follower) bool { return key.shard == shard })
+	maps.DeleteFunc(w.gotState, func(key replicaKey, _ bool) bool { return key.shard == shard })
 }
 
 // take separates the messages that may be sent now from the rest. next is when to check again at
