@@ -24,6 +24,9 @@ func TestSlowDevRestartsAFencedNode(t *testing.T) {
 	if out := must(t, "site", "status", "--server", info.Nodes[0].HTTP); !strings.Contains(out, "lockstep site override east") {
 		t.Errorf("the status is:\n%s", out)
 	}
+	if out := must(t, "site", "override", "east", "--yes", "--server", info.Nodes[0].HTTP); out != "Site east is no longer fenced on n1.\n" {
+		t.Errorf("the override says:\n%s", out)
+	}
 }
 
 // The last request runs out of time, so its error says nothing about the fork.

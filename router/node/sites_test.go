@@ -385,7 +385,7 @@ func TestSlowASiteStartsWithoutItsStandby(t *testing.T) {
 	n2.crash()
 	n1.start()
 	n1.servesNothing("lockstep site override east")
-	n1.denies("POST", "/v1/sites/west/override", "", "not in site west")
+	n1.denies("POST", "/v1/sites/west/override", "", "not in site west, but in east")
 	n1.must("POST", "/v1/sites/east/override", "")
 	n1.openAccount("b")
 	n1.crash()

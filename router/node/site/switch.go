@@ -1,6 +1,7 @@
 package site
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -133,7 +134,8 @@ func (k *Keeper) checkOwnSite(cat *catalog.Catalog, site string) error {
 		return err
 	}
 	if self, _ := cat.Node(k.Self.ID); self.Site() != site {
-		return invalid("node %s is not in site %s: give this command to %s with --server", self.Name, site, api.JoinNames(names(cat.NodesIn(site)), "or"))
+		return invalid("node %s is not in site %s, but in %s: correct the name, or give this command to %s with --server",
+			self.Name, site, cmp.Or(self.Site(), "none"), api.JoinNames(names(cat.NodesIn(site)), "or"))
 	}
 	return nil
 }

@@ -148,13 +148,21 @@ would lose its reachable majority or its last copy.`,
 		Request: cli.Request{
 			What: func(args []string) string { return "removing the copy of " + args[0] + " on " + args[1] },
 			Destroys: func(ctx context.Context, cl *client.Client, args []string) *cli.Destruction {
-				if _, err := cl.Partition(ctx, args[0], args[1]); err != nil {
+				p, err := cl.Partition(ctx, args[0], args[1])
+				if err != nil {
 					return nil
 				}
-				return &cli.Destruction{
+				d := &cli.Destruction{
 					Does: fmt.Sprintf("wipes the copy of %s on %s", args[0], args[1]), Name: args[0],
 					Back: fmt.Sprintf("To get it back: lockstep partition add %s %s", args[0], args[1]),
 				}
+				switch p.Kind {
+				case api.KindStandby:
+					d.Back += " --no-vote"
+				case api.KindWitness:
+					d.Does, d.Back = fmt.Sprintf("removes the witness of %s on %s", args[0], args[1]), "The group gets another witness by itself if it still needs one."
+				}
+				return d
 			},
 		},
 		Work: func(ctx context.Context, cl *client.Client, args []string, wait bool) (json.RawMessage, error) {

@@ -207,6 +207,14 @@ On a terminal it asks for the site's name; in a script give --yes.`,
 		Do: func(ctx context.Context, cl *client.Client, args []string) (json.RawMessage, error) {
 			return cl.OverrideFence(ctx, args[0])
 		},
+		Table: func(w io.Writer, doc json.RawMessage) error {
+			var done api.Overridden
+			if err := cli.DecodeAnswer(doc, &done); err != nil {
+				return err
+			}
+			_, err := fmt.Fprintln(w, cli.Plain(fmt.Sprintf("Site %s is no longer fenced on %s.", done.Site, api.JoinNames(done.Nodes, "and"))))
+			return err
+		},
 	})
 }
 
