@@ -194,8 +194,6 @@ func TestDestructiveCommandsAskFirst(t *testing.T) {
 			fmt.Fprint(w, `{"name": "n2", "status": "unavailable", "partitions": ["g"]}`)
 		case strings.HasSuffix(r.URL.Path, "/partitions/n4"):
 			fmt.Fprint(w, `{"node": "n4", "kind": "standby"}`)
-		case strings.HasSuffix(r.URL.Path, "/partitions/n5"):
-			fmt.Fprint(w, `{"node": "n5", "kind": "witness"}`)
 		default:
 			fmt.Fprint(w, `{"policy": "it's"}`)
 		}
@@ -205,7 +203,6 @@ func TestDestructiveCommandsAskFirst(t *testing.T) {
 		"group delete g":          "This deletes all data of g for good.\n",
 		"partition remove g n2":   "This wipes the copy of g on n2.\nTo get it back: lockstep partition add g n2\n",
 		"partition remove g n4":   "To get it back: lockstep partition add g n4 --no-vote\n",
-		"partition remove g n5":   "This removes the witness of g on n5.\nThe group gets another witness by itself if it still needs one.\n",
 		"node remove n2":          "This takes node n2 out of the cluster:\n  its copy of g\nTo get it back, start it",
 		"policy delete near":      "This deletes the policy near.\nTo get it back: printf %s '{\"policy\":\"it'\\''s\"}' | lockstep policy apply -\n",
 		"role delete teller":      "| lockstep role apply -\n",

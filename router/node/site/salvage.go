@@ -182,9 +182,9 @@ func (s *Salvager) Salvage(ctx context.Context, spec api.SalvageSpec) (api.Salva
 	a.Page.Missing = missing
 	for _, c := range found {
 		if c.Error != "" {
-			a.Page.Notes = append(a.Page.Notes, fmt.Sprintf("the data on %s can't be read, and may have more: %s", c.Node, c.Error))
+			a.Page.Notes = append(a.Page.Notes, fmt.Sprintf("a copy on %s can't be read, and may have more: %s", c.Node, c.Error))
 		} else if c.Incomplete != "" {
-			a.Page.Notes = append(a.Page.Notes, fmt.Sprintf("the data on %s lacks the end of its log, so later transactions may be missing; the node keeps the log and tries again: %s", c.Node, c.Incomplete))
+			a.Page.Notes = append(a.Page.Notes, fmt.Sprintf("a copy on %s lacks the end of its log, so later transactions may be missing; the node keeps the log and tries again: %s", c.Node, c.Incomplete))
 		}
 	}
 	return a.Page, nil

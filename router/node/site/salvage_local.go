@@ -272,11 +272,11 @@ func (s *Salvager) open(ctx context.Context, h *heldCopy, work func(*partition.P
 	return errors.Join(work(part), part.Close())
 }
 
-// drop deletes all copies of h's shard, unless through is set and one has a later revision.
+// drop deletes all copies of h's shard, unless through is set and one that isn't a spare has a later revision.
 func (s *Salvager) drop(ctx context.Context, h *heldCopy, through *uint64) error {
 	return s.use(ctx, h, func() error {
 		var last uint64
-		for _, c := range h.all {
+		for _, c := range h.needed() {
 			last = max(last, c.found.Load().last)
 		}
 		if through != nil && last > *through {
@@ -285,7 +285,7 @@ func (s *Salvager) drop(ctx context.Context, h *heldCopy, through *uint64) error
 		if err := s.Reconciler.DropLost(ctx, h.Shard); err != nil {
 			return err
 		}
-		s.Self.Log.Info("deleted set-aside data", "group", h.Group, "failover", h.Era, "revision", last)
+		s.Self.Log.Info("deleted set-aside data", "group", h.Group, "failover", h.Era, "revision", max(last, h.found.Load().last))
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.held = slices.DeleteFunc(s.held, func(other *heldCopy) bool { return other.Shard == h.Shard })

@@ -1,6 +1,7 @@
 package site
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"testing"
@@ -47,6 +48,28 @@ func TestACopyThatHasGrownIsNotDiscarded(t *testing.T) {
 	_, err := s.answer(t.Context(), salvageQuestion{Shard: 7, Replica: 2, SalvageSpec: api.SalvageSpec{Through: &confirmed}, Discard: true})
 	if p := (*api.Problem)(nil); !errors.As(err, &p) || p.Code != "changed" {
 		t.Errorf("got %v", err)
+	}
+}
+
+// dropping records the shard that is deleted.
+type dropping struct {
+	*reconcile.Reconciler
+	shard uint64
+}
+
+func (d *dropping) DropLost(_ context.Context, shard uint64) error {
+	d.shard = shard
+	return nil
+}
+
+// The list hides a spare, so nobody can confirm its revision.
+func TestASpareDoesNotStopADiscard(t *testing.T) {
+	s, dropped := holding(t, condition{broken: "damaged"}, condition{last: 100}), &dropping{}
+	s.Reconciler = dropped
+	s.examine(t.Context(), keeping{revision: 100}.Current(), nil)
+	_, err := s.answer(t.Context(), salvageQuestion{Shard: 7, Replica: 2, SalvageSpec: api.SalvageSpec{Through: new(uint64)}, Discard: true})
+	if err != nil || dropped.shard != 7 {
+		t.Errorf("got %v, and shard %d is deleted", err, dropped.shard)
 	}
 }
 

@@ -156,11 +156,8 @@ would lose its reachable majority or its last copy.`,
 					Does: fmt.Sprintf("wipes the copy of %s on %s", args[0], args[1]), Name: args[0],
 					Back: fmt.Sprintf("To get it back: lockstep partition add %s %s", args[0], args[1]),
 				}
-				switch p.Kind {
-				case api.KindStandby:
+				if p.Kind == api.KindStandby {
 					d.Back += " --no-vote"
-				case api.KindWitness:
-					d.Does, d.Back = fmt.Sprintf("removes the witness of %s on %s", args[0], args[1]), "The group gets another witness by itself if it still needs one."
 				}
 				return d
 			},

@@ -153,7 +153,7 @@ func (s *salvage) discardGroup(ctx context.Context, cmd *cobra.Command, cl *clie
 	}
 	err = s.Show(s.form, doc, func(w io.Writer) error {
 		for _, c := range done.Copies {
-			fmt.Fprintln(w, cli.Plain(fmt.Sprintf("Deleted the set-aside data of %s on %s.", c.Group, c.Node)))
+			fmt.Fprintln(w, cli.Plain(fmt.Sprintf("Deleted a set-aside copy of %s on %s.", c.Group, c.Node)))
 		}
 		return nil
 	})
