@@ -294,7 +294,9 @@ func (*fakeView) Coordinated() ([]*coordinator.Record, error)  { return nil, nil
 func (*fakeView) Drops() ([]engine.Drop, error) { return nil, nil }
 
 func (v *fakeView) Revision() uint64 { return v.revision }
-func (v *fakeView) Close()           {}
+
+func (v *fakeView) Skipped(uint64) bool { return false }
+func (v *fakeView) Close()              {}
 
 func (v *fakeView) table(name string) *program.Refusal {
 	if name != "accounts" || v.compiled == nil {

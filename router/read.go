@@ -98,6 +98,15 @@ type consistency struct {
 	lag      time.Duration // bounded
 }
 
+// checkKept refuses a session whose revision was lost. The snapshot is later, but lacks what the
+// caller has seen.
+func (c consistency) checkKept(v View) *api.Problem {
+	if c.revision > 0 && v.Skipped(c.revision) {
+		return api.UnknownRevision("min_revision", c.revision, v.Revision())
+	}
+	return nil
+}
+
 // readConsistency takes the level from the query parameters.
 func readConsistency(rq *Request) (consistency, *api.Problem) {
 	c := consistency{level: "linearizable"}
@@ -191,7 +200,7 @@ func (s *Server) read(rq *Request, f *localGroup, answer readFunc) *api.Problem 
 		if !time.Now().Before(rq.Deadline) {
 			return &api.Problem{Code: "deadline_exceeded", Detail: "the deadline passed before the read"}
 		}
-		p, schemaBound := s.answerFrom(rq, f, answer)
+		p, schemaBound := s.answerFrom(rq, f, level, answer)
 		if p == nil || !schemaBound || caught {
 			return p
 		}
@@ -237,7 +246,7 @@ func (s *Server) prepareRead(rq *Request, f *localGroup, set *spread.Set, level 
 }
 
 // answerFrom takes a snapshot for one answer.
-func (s *Server) answerFrom(rq *Request, f *localGroup, answer readFunc) (*api.Problem, bool) {
+func (s *Server) answerFrom(rq *Request, f *localGroup, level consistency, answer readFunc) (*api.Problem, bool) {
 	v, err := s.openView(rq, f)
 	if err != nil {
 		return ReadFailed(err), false
@@ -247,6 +256,9 @@ func (s *Server) answerFrom(rq *Request, f *localGroup, answer readFunc) (*api.P
 			v.Close()
 		}
 	}()
+	if p := level.checkKept(v); p != nil {
+		return p, false
+	}
 	rq.Stamp(v.Revision())
 	return answer(rq, f, v)
 }

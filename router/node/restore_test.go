@@ -218,3 +218,30 @@ func TestLogsLeadFromOneBackupToTheNext(t *testing.T) {
 		t.Errorf("restored %s, and %s in between", all, then)
 	}
 }
+
+// The group is past such a revision, so nothing waits for it.
+func TestEachReadRefusesARevisionThatARestoreHasLost(t *testing.T) {
+	t.Parallel()
+	m := cluster(t, 1, 1)[0]
+	m.createQueue(`"n1"`)
+	m.appendJobs(`{"value": {"n": 1}}`)
+	m.must("PUT", "/v1/groups/queue/files/a", "content")
+	backup := m.must("GET", "/v1/groups/queue/export?from=now", "")
+	m.must("DELETE", "/v1/groups/queue", "")
+	resumed := m.restore("/v1/groups/queue/restore", []byte(backup)).Revision
+	kept := resumed % 1_000_000
+	for _, read := range []struct{ method, path, body string }{
+		{"GET", "changes?follow=false&from=", ""},
+		{"GET", "topics/jobs?follow=false&from=", ""},
+		{"GET", "files/a?consistency=session&min_revision=", ""},
+		{"POST", "query?consistency=session&min_revision=", `{"steps": [], "return": "1"}`},
+		{"POST", "sql?consistency=session&min_revision=", `{"sql": "select 1"}`},
+	} {
+		for revision, want := range map[uint64]int{kept: 200, kept + 1: 404, resumed - 1: 404, resumed: 200} {
+			got, text := m.as("", read.method, fmt.Sprint("/v1/groups/queue/", read.path, revision), read.body)
+			if got != want || want == 404 && !strings.Contains(text, `"code":"unknown_revision"`) {
+				t.Errorf("%s%d: %d %s, want %d", read.path, revision, got, text, want)
+			}
+		}
+	}
+}

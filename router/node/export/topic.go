@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 
+	"lockstep/engine"
 	"lockstep/engine/program"
 	"lockstep/engine/topic"
 	"lockstep/router/api"
@@ -52,6 +53,9 @@ func (f *changeFeed) collectMessages(v *replica.View) error {
 		return err
 	}
 	if f.cursor == nil {
+		if f.o.From > 0 && v.Skipped(f.o.From) {
+			return engine.ErrNeverHad
+		}
 		if f.cursor, err = newTopicCursor(r, declared.ID, &f.o); err != nil {
 			return err
 		}
