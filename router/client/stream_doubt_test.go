@@ -79,3 +79,33 @@ func TestARejectedLineIsUnknownIfAnEarlierAttemptMayHaveBeenApplied(t *testing.T
 		})
 	}
 }
+
+// Such a server answers in time, so the stream never stalls.
+func TestAStreamLeavesAServerThatIsCutOff(t *testing.T) {
+	answering := func(answer string) string {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			rc := http.NewResponseController(w)
+			if err := rc.EnableFullDuplex(); err != nil {
+				t.Error(err)
+			}
+			w.Header().Set("Connection", "close")
+			for in := bufio.NewScanner(r.Body); in.Scan(); rc.Flush() {
+				fmt.Fprintln(w, answer)
+			}
+		}))
+		t.Cleanup(server.Close)
+		return server.URL
+	}
+	s := newClient(t, client.Config{},
+		answering(`{"status":503,"code":"no_quorum","outcome":"not_applied","retryable":true}`),
+		answering(`{"status":503,"code":"no_primary","outcome":"not_applied","retryable":true}`),
+		answering(`{"id":"a","status":"committed","revision":7}`),
+	).Stream(t.Context(), "bank", client.StreamOptions{})
+	defer s.Close()
+	if err := s.Send([]byte(`{"id":"a","procedure":"p"}`)); err != nil {
+		t.Fatal(err)
+	}
+	if l, err := s.Recv(); err != nil || l.Outcome == nil {
+		t.Errorf("got %+v and %v, want the last server's commit", l, err)
+	}
+}

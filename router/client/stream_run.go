@@ -320,7 +320,7 @@ func (s *Stream) accept(server string, raw []byte) (final bool, err error) {
 	if p.Retryable && !s.closedBeyond(p) {
 		it.doubt = it.doubt || p.Outcome != NotApplied
 		s.refusal = p
-		if s.o.Ordered {
+		if s.o.Ordered || cutOff(p) {
 			return false, p // this connection ends; the next one begins with this line
 		}
 		s.hold(it, p.RetryAfter)
@@ -333,6 +333,9 @@ func (s *Stream) accept(server string, raw []byte) (final bool, err error) {
 	s.finish(it, l)
 	return true, nil
 }
+
+// cutOff reports whether a refusal may be true only of its server, which is isolated or fenced.
+func cutOff(p *Problem) bool { return p.Code == "no_quorum" || p.Code == "no_primary" }
 
 // closedBeyond reports whether the group accepts no updates for longer than the stream waits for an
 // answer.

@@ -107,6 +107,19 @@ class Failures(Blocking, unittest.TestCase):
         group = self.group(lambda exchange: exchange.hang(), answering(None, None, None))
         self.assertEqual(self.outcomes(group, stall=0.2), ["a", "b", "c"])
 
+    def test_a_stream_leaves_a_server_that_is_cut_off(self):
+        def always(answer):
+            def script(exchange):
+                exchange.begin()
+                for document in exchange.lines():
+                    exchange.line({**answer, **document})
+
+            return script
+
+        with self.group(always(problem("no_quorum", 503)), always(COMMITTED)).stream() as stream:
+            stream.send({})
+            self.assertTrue(stream.receive().outcome.committed)
+
     def test_a_refused_line_is_sent_again_and_keeps_its_place(self):
         seen = []
         busy = answering(None, problem("overloaded", 429), None, seen=seen)

@@ -16,6 +16,8 @@ from ._values import parse_timestamp
 from ._wire import CHUNK
 
 _HELD_PAUSE = 0.05
+# These refusals may be true only of their server, which is isolated or fenced.
+_CUT_OFF = ("no_quorum", "no_primary")
 
 
 @dataclass(frozen=True)
@@ -119,7 +121,7 @@ class Ledger:
         if problem.retryable and not isinstance(problem, Aborted) and not self._closed(problem):
             item.doubt |= problem.outcome != "not_applied"
             self.refusal = problem
-            if self._ordered or expired:
+            if self._ordered or expired or problem.code in _CUT_OFF:
                 raise problem  # the next connection begins with this line
             if not self.held:
                 self.held_until = time.monotonic() + max(problem.retry_after, jitter(_HELD_PAUSE))
