@@ -85,7 +85,7 @@ func TestASwitchNamesTheNodeThatItWaitsFor(t *testing.T) {
 func TestAStandbyThatWasNeverHeardHasNoLag(t *testing.T) {
 	_, s := newKeeper(t)
 	g := api.GroupStatus{Name: "bank", Revision: 9, Partitions: []api.PartitionStatus{{Node: "n2", Kind: api.KindStandby, Status: "unavailable", Lag: 9}}}
-	if got := standbyOf(s.cat, &g); got.Node != "" || got.Lag != 0 || got.Reason == "" {
+	if got := standbyOf(s.cat, &g, nil); got.Node != "" || got.Lag != 0 || got.Reason == "" {
 		t.Errorf("got %+v, want only a reason", got)
 	}
 }

@@ -232,7 +232,7 @@ func (k *Keeper) update() {
 		why = fmt.Sprintf("this node has started, and can't know whether site %s has taken over meanwhile: it serves again when most nodes of that site deny it; if they are down and did not take over: lockstep site override %s",
 			cat.Sites.Other(self.Site()), self.Site())
 		if self.Site() == cat.Sites.Standby {
-			why = fmt.Sprintf("this node has started, and most nodes of the active site %s don't answer: start them; only if that site is lost: lockstep site failover %s", cat.Sites.Active, self.Site())
+			why = fmt.Sprintf("this node has started, and most nodes of the active site %s don't answer: start them; if the rest of that site serves: lockstep site override %s; only if it is lost: lockstep site failover %[2]s", cat.Sites.Active, self.Site())
 		}
 	case len(f.old) > 0:
 		old := f.old

@@ -43,10 +43,10 @@ func (k *Keeper) SiteStatus() api.SiteStatus {
 		return s
 	}
 	s.Pending = append(s.Pending, k.pendingInCatalog(cat)...)
-	c := k.Placer.RankedCluster(cat, nil)
+	c, fenced := k.Placer.RankedCluster(cat, nil), k.fencedStandby(cat)
 	for _, g := range cat.Groups {
 		status, a := k.Monitor.GroupStatus(cat, g), c.Arrange(g.Name, 0)
-		standby := standbyOf(cat, &status)
+		standby := standbyOf(cat, &status, fenced)
 		if standby.Node == "" && standby.Reason == "" && a.Changes == nil {
 			standby.Reason = "no node of the site can take it: they are away, drained or dedicated" + a.Refused
 		}
@@ -59,11 +59,13 @@ func (k *Keeper) SiteStatus() api.SiteStatus {
 }
 
 // standbyOf finds the standby site's best replica of a group. One that is away counts with its last
-// known revision if there is no other.
-func standbyOf(cat *catalog.Catalog, g *api.GroupStatus) api.StandbyGroup {
+// known revision if there is no other. So does one on a fenced node.
+func standbyOf(cat *catalog.Catalog, g *api.GroupStatus, fenced []string) api.StandbyGroup {
 	s := api.StandbyGroup{Group: g.Name, Revision: g.Revision}
 	var copies []api.PartitionStatus
-	follows := func(p api.PartitionStatus) bool { return monitor.Works(p) && p.Role != monitor.RoleJoining }
+	follows := func(p api.PartitionStatus) bool {
+		return monitor.Works(p) && p.Role != monitor.RoleJoining && !slices.Contains(fenced, p.Node)
+	}
 	for _, p := range g.Partitions {
 		if row, _ := cat.NodeNamed(p.Node); row.Site() == cat.Sites.Standby && p.Kind != api.KindWitness {
 			if copies = append(copies, p); follows(p) {
@@ -86,6 +88,8 @@ func standbyOf(cat *catalog.Catalog, g *api.GroupStatus) api.StandbyGroup {
 		}
 		if s.Node, s.Lag, s.LagMillis = best.Node, best.Lag, best.LagMillis; best.Status == "unavailable" {
 			s.Reason = "its copies are away, and this is how far they were"
+		} else if slices.Contains(fenced, best.Node) {
+			s.Reason = "its best copy is on a fenced node: see lockstep status"
 		}
 	}
 	return s
@@ -213,9 +217,14 @@ func (k *Keeper) SiteTroubles(s *api.ClusterStatus) (out []api.Trouble, stopped 
 		add(api.Critical, what, "these groups serve only reads with consistency=local", do)
 		stopped = append(stopped, groups...)
 	}
+	fenced := k.fencedStandby(cat)
+	if fenced != nil {
+		add(api.Warning, "these nodes of the standby are fenced since their start: "+some(fenced), "their copies receive nothing",
+			fmt.Sprintf("start most nodes of site %s; or at one of the fenced nodes: lockstep site override %s", sites.Active, sites.Standby))
+	}
 	var unprotected, lagging []string
 	for i := range s.Groups {
-		switch g := standbyOf(cat, &s.Groups[i]); {
+		switch g := standbyOf(cat, &s.Groups[i], fenced); {
 		case g.Copies == 0:
 			unprotected = append(unprotected, g.Group)
 		case g.LagMillis > laggingMillis:
@@ -243,6 +252,11 @@ func (k *Keeper) unconfirmed(nodes []catalog.Node) []catalog.Node {
 		r, ok := k.Monitor.PeerReport(row.ID)
 		return !ok || !r.Unconfirmed || time.Duration(r.UptimeSeconds)*time.Second < timing.StaleAfter
 	})
+}
+
+// fencedStandby names the standby's unconfirmed nodes.
+func (k *Keeper) fencedStandby(cat *catalog.Catalog) []string {
+	return names(k.unconfirmed(cat.NodesIn(cat.Sites.Standby)))
 }
 
 // some joins the first few names.

@@ -1,10 +1,12 @@
 package site
 
 import (
+	"strings"
 	"testing"
 
 	"lockstep/router/api"
 	"lockstep/router/node/catalog"
+	"lockstep/router/node/monitor"
 )
 
 func TestAStandbyThatIsAwayShowsOnlyALagThatMeansSomething(t *testing.T) {
@@ -19,8 +21,22 @@ func TestAStandbyThatIsAwayShowsOnlyALagThatMeansSomething(t *testing.T) {
 		{4, catalog.EraGap + 5, 0, "its copies have been away since the failover"},
 	} {
 		away := api.PartitionStatus{Node: "n1", Status: "unavailable", Revision: c.revision, Lag: c.lag}
-		if got := standbyOf(cat, &api.GroupStatus{Partitions: []api.PartitionStatus{away}}); got.Lag != c.shown || got.Reason != c.reason {
+		if got := standbyOf(cat, &api.GroupStatus{Partitions: []api.PartitionStatus{away}}, nil); got.Lag != c.shown || got.Reason != c.reason {
 			t.Errorf("at revision %d with a lag of %d: %+v", c.revision, c.lag, got)
 		}
+	}
+}
+
+// Such a node answers, so its copies look available.
+func TestAFencedNodeOfTheStandbyIsNamedAndNotCounted(t *testing.T) {
+	k, s := newKeeper(t, 3, 4)
+	s.reports[2] = monitor.NodeReport{Unconfirmed: true, UptimeSeconds: 100}
+	g := api.GroupStatus{Name: "bank", Partitions: []api.PartitionStatus{{Node: "n2", Status: "available"}, {Node: "n3", Status: "available", Lag: 5}}}
+	if got := standbyOf(s.cat, &g, k.fencedStandby(s.cat)); got.Copies != 1 || got.Node != "n3" {
+		t.Errorf("got %+v, want only the copy on n3", got)
+	}
+	troubles, _ := k.SiteTroubles(&api.ClusterStatus{Groups: []api.GroupStatus{g}})
+	if len(troubles) != 1 || !strings.HasSuffix(troubles[0].What, "fenced since their start: n2") {
+		t.Errorf("the troubles are %+v", troubles)
 	}
 }
