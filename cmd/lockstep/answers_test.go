@@ -162,3 +162,18 @@ func lines(text string) string {
 	}
 	return strings.Join(out, "\n")
 }
+
+func TestAStreamThatFailsCountsItsUnansweredLines(t *testing.T) {
+	t.Parallel()
+	lines := filepath.Join(t.TempDir(), "lines")
+	if err := os.WriteFile(lines, []byte("{}\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	_, errs := answers(t, func(w http.ResponseWriter, r *http.Request) {
+		_, _ = io.Copy(io.Discard, r.Body) // so the line is counted as sent
+		refusal(w, 403, "forbidden", "no")
+	}, "tx", "g", "--stream", "--file", lines)
+	if !strings.Contains(errs, "1 sent, 0 committed, 0 aborted, 0 refused, 1 without an answer") {
+		t.Errorf("it says:\n%s", errs)
+	}
+}

@@ -142,7 +142,11 @@ func streamTx(ctx context.Context, a *cli.App, cl *client.Client, f *txFlags, gr
 	if err == nil && totals.committed == totals.sent {
 		return nil
 	}
-	fmt.Fprintln(a.Err, "lockstep:", totals.String())
+	text := totals.String()
+	if left := totals.sent - totals.committed - totals.aborted - totals.refused; left > 0 {
+		text += fmt.Sprintf(", %d without an answer", left)
+	}
+	fmt.Fprintln(a.Err, "lockstep:", text)
 	if err != nil {
 		return err
 	}
