@@ -2,7 +2,9 @@ package client_test
 
 import (
 	"bufio"
+	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -107,5 +109,30 @@ func TestAStreamLeavesAServerThatIsCutOff(t *testing.T) {
 	}
 	if l, err := s.Recv(); err != nil || l.Outcome == nil {
 		t.Errorf("got %+v and %v, want the last server's commit", l, err)
+	}
+}
+
+// The stream leaves the server at the first refusal, and never learns what became of the second line.
+func TestAStreamThatFailsAfterItLeftAServerIsUnknown(t *testing.T) {
+	var asked atomic.Bool
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		_, _ = io.Copy(io.Discard, r.Body)
+		if !asked.Swap(true) {
+			fmt.Fprintln(w, `{"status":503,"code":"no_quorum","outcome":"not_applied","retryable":true}`)
+			return
+		}
+		w.WriteHeader(http.StatusForbidden)
+		fmt.Fprintln(w, `{"status":403,"code":"forbidden","outcome":"not_applied","retryable":false}`)
+	}))
+	defer server.Close()
+	s := newClient(t, client.Config{}, server.URL).Stream(t.Context(), "bank", client.StreamOptions{})
+	defer s.Close()
+	if err := errors.Join(s.Send([]byte(`{"id":"a"}`)), s.Send([]byte(`{"id":"b"}`))); err != nil {
+		t.Fatal(err)
+	}
+	s.CloseSend()
+	_, err := s.Recv()
+	if p, ok := errors.AsType[*client.Problem](err); !ok || p.Outcome != client.Unknown {
+		t.Errorf("got %#v, want an unknown outcome", err)
 	}
 }

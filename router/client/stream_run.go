@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"time"
 )
 
@@ -30,6 +31,7 @@ func (s *Stream) run() {
 			continue
 		}
 		t.attempts++
+		t.ambiguous = t.ambiguous || s.inDoubt()
 		again := t.note(&call{write: true}, err)
 		if !again || s.overdue() || s.c.hopeless(&t, time.Since(began)) {
 			s.abandon(t.failure(s.c, &call{write: true}))
@@ -43,6 +45,14 @@ func (s *Stream) run() {
 			pause, t.wait = min(2*pause, longestPause), 0
 		}
 	}
+}
+
+// inDoubt reports whether an unanswered line may have been applied, whatever another line's refusal says.
+// An ordered stream proposes nothing after a refusal.
+func (s *Stream) inDoubt() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return !s.o.Ordered && (len(s.flight) > 0 || slices.ContainsFunc(s.unanswered(), func(it *item) bool { return it.doubt }))
 }
 
 // overdue reports whether lines have waited for Config.Timeout and none got a final answer.

@@ -120,6 +120,11 @@ class Failures(Blocking, unittest.TestCase):
             stream.send({})
             self.assertTrue(stream.receive().outcome.committed)
 
+    def test_a_stream_with_lines_in_doubt_outlasts_the_quorum_patience(self):
+        scripts = [answering(problem("no_quorum", 503)), answering(None, None, None)]
+        group = self.group(lambda exchange: scripts.pop(0)(exchange), quorum_patience=1e-6)
+        self.assertEqual(self.outcomes(group), ["a", "b", "c"])
+
     def test_a_refused_line_is_sent_again_and_keeps_its_place(self):
         seen = []
         busy = answering(None, problem("overloaded", 429), None, seen=seen)

@@ -69,6 +69,10 @@ class Ledger:
     def has_answer(self) -> bool:
         return bool(self.order and self.order[0].answer)
 
+    def has_doubt(self) -> bool:
+        """Report whether a line to send may have been applied beside another line's refusal."""
+        return not self._ordered and any(item.doubt for item in self.todo)
+
     def is_over(self) -> bool:
         return self.failure is not None or (self.closing and not self.open)
 

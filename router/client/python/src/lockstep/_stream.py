@@ -200,6 +200,8 @@ class _Link:
                 continue
             failure = failure or ledger.refusal or Broken(f"{route}: the server ended the stream")
             tries.attempts += 1
+            with self._monitor:
+                tries.ambiguous |= ledger.has_doubt()
             pause = tries.pause(ledger.time_left()) if tries.note(failure) else None
             if pause is None or tries.is_hopeless(time.monotonic() - began):
                 raise tries.error()
