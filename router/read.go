@@ -101,7 +101,7 @@ type consistency struct {
 // checkKept refuses a session whose revision was lost. The snapshot is later, but lacks what the
 // caller has seen.
 func (c consistency) checkKept(v View) *api.Problem {
-	if c.revision > 0 && v.Skipped(c.revision) {
+	if c.revision > 0 && v.SkippedTo(c.revision) != 0 {
 		return api.UnknownRevision("min_revision", c.revision, v.Revision())
 	}
 	return nil
@@ -130,7 +130,7 @@ func readConsistency(rq *Request) (consistency, *api.Problem) {
 		}
 		c.lag = time.Duration(min(millis, uint64(maxConsistencyLag.Milliseconds()))) * time.Millisecond
 	}
-	// A linearizable read satisfies any min_revision and max_lag_ms.
+	// A linearizable read is at least as recent as any min_revision and max_lag_ms.
 	if c.level != "linearizable" && (c.level != "session" && args.Has("min_revision") || c.level != "bounded" && args.Has("max_lag_ms")) {
 		return c, &api.Problem{Code: "malformed", Detail: "consistency=" + c.level + ": min_revision is for session, and max_lag_ms for bounded; leave out what has no effect"}
 	}

@@ -136,18 +136,18 @@ func (r *Retention) Leap(from, to uint64) {
 	r.buckets = append(r.buckets, bucket{id: id + 1, start: r.clock, first: from}, bucket{id: id + 2, start: r.clock, first: to})
 }
 
-// Leapt reports whether the group skipped a revision, as far as that is still known. A
-// Leap leaves an empty bucket that covers no time.
-func (r *Retention) Leapt(revision uint64) bool {
+// LeaptTo returns the revision at which the group went on after it skipped one, or 0 if it didn't,
+// as far as that is still known. A Leap leaves an empty bucket that covers no time.
+func (r *Retention) LeaptTo(revision uint64) uint64 {
 	for i, b := range r.buckets {
 		if i+1 == len(r.buckets) || b.bytes > 0 || b.start != r.buckets[i+1].start {
 			continue
 		}
 		if b.first <= revision && revision+1 < r.buckets[i+1].first {
-			return true
+			return r.buckets[i+1].first - 1
 		}
 	}
-	return false
+	return 0
 }
 
 // WindowMillis returns how far back outcomes are guaranteed to be retained.

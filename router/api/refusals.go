@@ -54,7 +54,7 @@ func Unauthenticated(why string) *Problem {
 	return &Problem{Code: "unauthenticated", Detail: why + advice}
 }
 
-// UnknownRevision returns the problem for a revision beyond the group's current one, at.
+// UnknownRevision returns the problem for a revision that the group has lost or not reached. at is its current one.
 func UnknownRevision(field string, revision, at uint64) *Problem {
 	return &Problem{Code: "unknown_revision", Revision: at,
 		Detail: fmt.Sprintf("%s: the group has no revision %d, it is at %d: it was probably recreated, restored or failed over to another site. Discard your cached data, read the rows again, and continue from their revision", field, revision, at)}

@@ -244,4 +244,8 @@ func TestEachReadRefusesARevisionThatARestoreHasLost(t *testing.T) {
 			}
 		}
 	}
+	// A reader of a topic continues at the break, so that it misses no later message.
+	m.appendJobs(`{"value": {"n": 2}}`)
+	_, text := m.as("", "GET", fmt.Sprint(queueJobs, "?follow=false&from=", kept+1), "")
+	wantParts(t, text, fmt.Sprintf(`"revision":%d`, resumed))
 }

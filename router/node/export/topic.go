@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math"
 
-	"lockstep/engine"
 	"lockstep/engine/program"
 	"lockstep/engine/topic"
 	"lockstep/router/api"
@@ -53,8 +52,9 @@ func (f *changeFeed) collectMessages(v *replica.View) error {
 		return err
 	}
 	if f.cursor == nil {
-		if f.o.From > 0 && v.Skipped(f.o.From) {
-			return engine.ErrNeverHad
+		if resumed := v.SkippedTo(f.o.From); f.o.From > 0 && resumed != 0 {
+			return &api.Problem{Code: "unknown_revision", Revision: resumed, Detail: fmt.Sprintf(
+				"from: the group has lost revision %d in a restore, recovery or failover. Check what you made of its last messages, then read those since that break with from=%d", f.o.From, resumed)}
 		}
 		if f.cursor, err = newTopicCursor(r, declared.ID, &f.o); err != nil {
 			return err
