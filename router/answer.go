@@ -144,6 +144,7 @@ func (s *Server) noteRefusal(group string, p *api.Problem) {
 	if p.Group == "" {
 		p.Group = group
 	}
+	s.explainFence(p)
 	if p.Passing() && p.RetryAfter == 0 {
 		var f *localGroup
 		if held, ok := s.localGroups.Load(group); ok {
@@ -160,7 +161,6 @@ func (s *Server) refuse(rq *Request, p *api.Problem) {
 		p.Code, p.Detail = late.Code, late.Detail
 	}
 	s.noteRefusal(rq.Group, p)
-	s.explainFence(p)
 	rq.hideNames(p)
 	setProblemHeaders(&rq.HTTP.Response.Header, p)
 	if p.Revision != 0 && (p.Part == nil || p.Group == rq.Group) { // the header is about the group in the path

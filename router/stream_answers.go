@@ -174,6 +174,7 @@ func (st *stream) flush(w io.Writer) (err error) {
 // appendLine appends the answer: an outcome, or a problem.
 func (c *call) appendLine(dst []byte, rq *Request) []byte {
 	if p := c.end(); p != nil {
+		c.srv.explainFence(p)
 		rq.hideNames(p)
 		return p.AppendJSON(dst)
 	}

@@ -126,6 +126,10 @@ func (m *member) servesNothing(why string) {
 			return text, strings.Contains(text, why)
 		})
 	}
+	wait.Until(m.t, m.cfg.Name+" refuses a line of a stream", func() (string, bool) {
+		_, _, text := m.ask("POST", "/v1/groups/bank/transactions?timeout=1", "application/x-ndjson", []byte(`{"procedure": "open", "params": {"id": "x", "owner": "X", "balance": 1}}`+"\n"))
+		return text, strings.Contains(text, why)
+	})
 	if text := m.must("GET", "/v1/status", ""); strings.Contains(text, "group recover") || strings.Contains(text, "elect one") {
 		m.t.Errorf("the status gives wrong advice: %s", text)
 	}
@@ -150,7 +154,7 @@ func TestSlowSitesAreSwitchedUnderLoad(t *testing.T) {
 	n1.untilKinds("later", "n1 (n4)")
 	n1.denies("POST", "/v1/groups", `{"name": "far", "nodes": ["n5"]}`, "outside the active site")
 	n1.denies("PATCH", bankCopies+"/n4", `{"kind": "data"}`, "outside the active site")
-	n1.denies("DELETE", bankCopies+"/n4", "", "would get this copy")
+	n1.denies("DELETE", bankCopies+"/n4", "", "lockstep site standby west --off")
 	n4.denies("GET", "/v1/sites/west/failover", "", "site east still answers")
 	n1.denies("POST", "/v1/sites/north/switch", "", "are east and west")
 

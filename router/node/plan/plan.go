@@ -187,7 +187,7 @@ func (c *Cluster) TakeOut(group, node string) *Refusal {
 				return refuse(InUse, "node %s has a witness of group %s, not a copy, and it would only go to another node: %s", node, group, witnessHint(group))
 			}
 			if c.returns(g, n) {
-				return refuse(InUse, "node %s is in the standby site %s, which would get this copy of group %s again: move it (lockstep partition move %s --from %s --to NODE), drain the node first, or end the standby (lockstep site standby --off)", node, c.Standby, group, group, node)
+				return refuse(InUse, "node %s is in the standby site %s, which would get this copy of group %s again: move it (lockstep partition move %s --from %s --to NODE), drain the node first, or end the standby (lockstep site standby %[2]s --off)", node, c.Standby, group, group, node)
 			}
 		}
 	}
