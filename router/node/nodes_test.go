@@ -312,7 +312,14 @@ func TestSlowCatalogVotersAreReplaced(t *testing.T) {
 		v := voters()
 		return len(v) == 5 && !slices.Contains(v, "n2")
 	})
-	nodes[1].must("POST", "/v1/nodes/n2/undrain", "")
+	// n2 refuses changes while it replaces its copy of the catalog by one without a vote.
+	status := wait.Until(t, "n2 has a copy of the catalog", func() (int, bool) {
+		status, _, text := nodes[1].ask("POST", "/v1/nodes/n2/undrain", "", nil)
+		return status, !strings.Contains(text, `"code":"starting"`)
+	})
+	if status != 200 {
+		t.Errorf("undraining n2 gives %d", status)
+	}
 }
 
 // A joining node takes a dead voter's vote instead of adding a fourth, so it may fail too.
