@@ -131,7 +131,11 @@ func (m *Machine) MoveTo(h Home) error {
 	}
 	m.epoch = max(m.epoch, h.Epoch)
 	if h.Revision > m.revision {
-		m.retention.Leap(m.revision+1, h.Revision+1)
+		if m.retention.LeaptTo(m.revision-1) == m.revision { // the new incarnation's revision is left out too
+			m.retention.BeginAt(h.Revision + 1)
+		} else {
+			m.retention.Leap(m.revision+1, h.Revision+1)
+		}
 		from := m.revision
 		m.revision = h.Revision
 		m.recordSkip(from)

@@ -474,15 +474,23 @@ func TestSlowAFailoverSkipsWhatTheOldSiteMayUse(t *testing.T) {
 	const mark, reached = 3 * catalog.EraGap, catalog.EraGap - 1
 	east, west := sites(t, 1)
 	n1, n2 := east[0], west[0]
-	n1.openAccount("a")
+	kept := n1.openAccount("a")
 	n2.hasAccount("a")
 	wait.Works(t, func() error { return n1.RaiseCounter(t.Context(), catalog.RevisionCounter+"deleted", reached) })
 	wait.Works(t, func() error { return n1.RaiseCounter(t.Context(), catalog.MarkCounter+"bank", mark) })
 	awaits(t, "the standby has the mark", func() bool { return n2.StandbyMark("bank") == mark })
 	n1.crash()
 	n2.failover("west")
-	if first := n2.openAccount("b"); first <= mark+catalog.EraGap {
+	first := n2.openAccount("b")
+	if first <= mark+catalog.EraGap {
 		t.Errorf("the bank goes on at revision %d", first)
+	}
+	const changes = "/v1/groups/bank/changes?follow=false&from="
+	n2.must("GET", fmt.Sprint(changes, kept), "")
+	n2.must("GET", fmt.Sprint(changes, first-1), "")
+	// The group jumps twice, and the old site may have had the revision in between too.
+	for _, lost := range []uint64{kept + 1, kept + 1_000_000, mark} {
+		n2.denies("GET", fmt.Sprint(changes, lost), "", "unknown_revision")
 	}
 	if until := slices.Collect(maps.Values(n2.Catalog().LongGaps("bank"))); !slices.Equal(until, []uint64{mark + catalog.EraGap}) {
 		t.Errorf("the search for lost parts ends at %v", until)
