@@ -135,8 +135,6 @@ type View interface {
 	SQLView
 	FileView
 	Revision() uint64
-	// SkippedTo is 0 unless a restore or a recovery has left a revision out.
-	SkippedTo(revision uint64) uint64
 	// Row returns the row with a key given as text, or null.
 	Row(table string, key []string) (value.Value, *program.Refusal, error)
 	// Page lists rows in order. next is the cursor for the next page, or empty at the end.

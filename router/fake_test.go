@@ -294,9 +294,7 @@ func (*fakeView) Coordinated() ([]*coordinator.Record, error)  { return nil, nil
 func (*fakeView) Drops() ([]engine.Drop, error) { return nil, nil }
 
 func (v *fakeView) Revision() uint64 { return v.revision }
-
-func (v *fakeView) SkippedTo(uint64) uint64 { return 0 }
-func (v *fakeView) Close()                  {}
+func (v *fakeView) Close()           {}
 
 func (v *fakeView) table(name string) *program.Refusal {
 	if name != "accounts" || v.compiled == nil {

@@ -137,9 +137,6 @@ func (t *transfer) takeHere(step *fileStep) (r stepResult, p *api.Problem) {
 		return r, p
 	}
 	if r.Revision = v.Revision(); step.Kind == stepStat {
-		if p := level.checkKept(v); p != nil {
-			return r, p
-		}
 		r.File = files.File(t.Arg)
 	} else {
 		r.piece = files.Piece(step.Content, step.Offset)

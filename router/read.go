@@ -98,15 +98,6 @@ type consistency struct {
 	lag      time.Duration // bounded
 }
 
-// checkKept refuses a session whose revision was lost. The snapshot is later, but lacks what the
-// caller has seen.
-func (c consistency) checkKept(v View) *api.Problem {
-	if c.revision > 0 && v.SkippedTo(c.revision) != 0 {
-		return api.UnknownRevision("min_revision", c.revision, v.Revision())
-	}
-	return nil
-}
-
 // readConsistency takes the level from the query parameters.
 func readConsistency(rq *Request) (consistency, *api.Problem) {
 	c := consistency{level: "linearizable"}
@@ -200,7 +191,7 @@ func (s *Server) read(rq *Request, f *localGroup, answer readFunc) *api.Problem 
 		if !time.Now().Before(rq.Deadline) {
 			return &api.Problem{Code: "deadline_exceeded", Detail: "the deadline passed before the read"}
 		}
-		p, schemaBound := s.answerFrom(rq, f, level, answer)
+		p, schemaBound := s.answerFrom(rq, f, answer)
 		if p == nil || !schemaBound || caught {
 			return p
 		}
@@ -246,7 +237,7 @@ func (s *Server) prepareRead(rq *Request, f *localGroup, set *spread.Set, level 
 }
 
 // answerFrom takes a snapshot for one answer.
-func (s *Server) answerFrom(rq *Request, f *localGroup, level consistency, answer readFunc) (*api.Problem, bool) {
+func (s *Server) answerFrom(rq *Request, f *localGroup, answer readFunc) (*api.Problem, bool) {
 	v, err := s.openView(rq, f)
 	if err != nil {
 		return ReadFailed(err), false
@@ -256,9 +247,6 @@ func (s *Server) answerFrom(rq *Request, f *localGroup, level consistency, answe
 			v.Close()
 		}
 	}()
-	if p := level.checkKept(v); p != nil {
-		return p, false
-	}
 	rq.Stamp(v.Revision())
 	return answer(rq, f, v)
 }

@@ -219,8 +219,9 @@ func TestLogsLeadFromOneBackupToTheNext(t *testing.T) {
 	}
 }
 
-// The group is past such a revision, so nothing waits for it.
-func TestEachReadRefusesARevisionThatARestoreHasLost(t *testing.T) {
+// Positions report a break. A session's revision is only a lower limit: programs keep it across a
+// recovery, and so does each client's certify.
+func TestReadsAfterARevisionThatARestoreHasLost(t *testing.T) {
 	t.Parallel()
 	m := cluster(t, 1, 1)[0]
 	m.createQueue(`"n1"`)
@@ -230,14 +231,17 @@ func TestEachReadRefusesARevisionThatARestoreHasLost(t *testing.T) {
 	m.must("DELETE", "/v1/groups/queue", "")
 	resumed := m.restore("/v1/groups/queue/restore", []byte(backup)).Revision
 	kept := resumed % 1_000_000
-	for _, read := range []struct{ method, path, body string }{
-		{"GET", "changes?follow=false&from=", ""},
-		{"GET", "topics/jobs?follow=false&from=", ""},
-		{"GET", "files/a?consistency=session&min_revision=", ""},
-		{"POST", "query?consistency=session&min_revision=", `{"steps": [], "return": "1"}`},
-		{"POST", "sql?consistency=session&min_revision=", `{"sql": "select 1"}`},
+	for _, read := range []struct {
+		method, path, body string
+		lost               int
+	}{
+		{"GET", "changes?follow=false&from=", "", 404},
+		{"GET", "topics/jobs?follow=false&from=", "", 404},
+		{"GET", "files/a?consistency=session&min_revision=", "", 200},
+		{"POST", "query?consistency=session&min_revision=", `{"steps": [], "return": "1"}`, 200},
+		{"POST", "sql?consistency=session&min_revision=", `{"sql": "select 1"}`, 200},
 	} {
-		for revision, want := range map[uint64]int{kept: 200, kept + 1: 404, resumed - 1: 404, resumed: 200} {
+		for revision, want := range map[uint64]int{kept: 200, kept + 1: read.lost, resumed - 1: read.lost, resumed: 200} {
 			got, text := m.as("", read.method, fmt.Sprint("/v1/groups/queue/", read.path, revision), read.body)
 			if got != want || want == 404 && !strings.Contains(text, `"code":"unknown_revision"`) {
 				t.Errorf("%s%d: %d %s, want %d", read.path, revision, got, text, want)
