@@ -141,10 +141,6 @@ func (s *Server) answerJSON(rq *Request, out *buffer) {
 
 // noteRefusal completes a problem that is about to be sent, and counts it.
 func (s *Server) noteRefusal(group string, p *api.Problem) {
-	if p.Group == "" {
-		p.Group = group
-	}
-	s.explainFence(p)
 	if p.Passing() && p.RetryAfter == 0 {
 		var f *localGroup
 		if held, ok := s.localGroups.Load(group); ok {
@@ -161,18 +157,27 @@ func (s *Server) refuse(rq *Request, p *api.Problem) {
 		p.Code, p.Detail = late.Code, late.Detail
 	}
 	s.noteRefusal(rq.Group, p)
-	rq.hideNames(p)
+	out := s.getBuffer()
+	out.b = rq.appendProblem(out.b, p)
 	setProblemHeaders(&rq.HTTP.Response.Header, p)
 	if p.Revision != 0 && (p.Part == nil || p.Group == rq.Group) { // the header is about the group in the path
 		rq.Stamp(p.Revision)
 	}
 	rq.traced.refused(p)
-	out := s.getBuffer()
-	out.b = p.AppendJSON(out.b)
 	rq.HTTP.SetStatusCode(p.Status())
 	rq.HTTP.SetContentTypeBytes(typeProblem)
 	rq.HTTP.SetBody(out.b)
 	s.putBuffer(out)
+}
+
+// appendProblem appends a problem as the caller is to see it: as a body, or as a line of a stream or a batch.
+func (rq *Request) appendProblem(dst []byte, p *api.Problem) []byte {
+	if p.Group == "" {
+		p.Group = rq.Group
+	}
+	rq.srv.explainFence(p)
+	rq.hideNames(p)
+	return p.AppendJSON(dst)
 }
 
 // explainFence gives the real reason why a fenced node finds no primary or majority. The usual advice

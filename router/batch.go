@@ -290,10 +290,9 @@ func (b *batch) answer(l *batchLine) {
 
 func (b *batch) appendProblem(l *batchLine, p *api.Problem) {
 	b.srv.noteRefusal(b.rq.Group, p)
-	b.rq.hideNames(p)
 	b.srv.transactions.series.observe(p.Status(), time.Since(b.rq.Start))
 	b.appendHead(l, p.Status(), retrySeconds(p))
-	b.out.b = p.AppendJSON(b.out.b)
+	b.out.b = b.rq.appendProblem(b.out.b, p)
 }
 
 // appendHead appends an answer up to its body. Clients rely on the order of the members.

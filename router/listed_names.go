@@ -1,7 +1,6 @@
 package router
 
 import (
-	"cmp"
 	"regexp"
 	"slices"
 	"strings"
@@ -18,7 +17,7 @@ var listedNames = regexp.MustCompile(`(; (?:tables|procedures|topics) are |"; it
 // hideNames reduces the lists in a refusal to the names in the caller's roles, unless the caller may
 // see the schema. The engine doesn't know who asks. An abort is a recorded result, and stays as it is.
 func (rq *Request) hideNames(p *api.Problem) {
-	v, group := rq.viewer(), cmp.Or(p.Group, rq.Group)
+	v, group := rq.viewer(), p.Group
 	if p.Aborted || group == "" || !v.restricted() || v.token.May(callers.View, group) {
 		return
 	}

@@ -99,7 +99,7 @@ func (st *stream) answers(w io.Writer) error {
 			st.window.done(c.cost, len(st.out)-before)
 			st.srv.putCall(c)
 		} else { // the orderer keeps the call
-			st.out = append(c.unanswered().AppendJSON(st.out), '\n')
+			st.out = append(st.rq.appendProblem(st.out, c.unanswered()), '\n')
 			st.window.done(c.cost, len(st.out)-before)
 		}
 		st.srv.metrics.lines.Inc()
@@ -174,9 +174,7 @@ func (st *stream) flush(w io.Writer) (err error) {
 // appendLine appends the answer: an outcome, or a problem.
 func (c *call) appendLine(dst []byte, rq *Request) []byte {
 	if p := c.end(); p != nil {
-		c.srv.explainFence(p)
-		rq.hideNames(p)
-		return p.AppendJSON(dst)
+		return rq.appendProblem(dst, p)
 	}
 	c.group.tally.add(c.outcome())
 	if c.answer.Reply.Kind == outcome.Executed {

@@ -29,8 +29,8 @@ func (st *stream) relay(w io.Writer) error {
 	for {
 		lines, err := st.gather()
 		if p := st.checkEnd(); p != nil {
-			p.Group, st.moved = st.rq.Group, false
-			st.out = append(p.AppendJSON(st.out), '\n')
+			st.moved = false
+			st.out = append(st.rq.appendProblem(st.out, p), '\n')
 			return st.flush(w)
 		}
 		st.number += len(lines)
@@ -45,8 +45,7 @@ func (st *stream) relay(w io.Writer) error {
 		case err == nil:
 		case errors.Is(err, errLongLine):
 			p := st.srv.tooLarge(st.rq, "a line", MaxDocumentBytes)
-			p.Group = st.rq.Group
-			st.out = append(p.AppendJSON(st.out), '\n')
+			st.out = append(st.rq.appendProblem(st.out, p), '\n')
 			if st.ordered {
 				return st.flush(w)
 			}
@@ -55,8 +54,7 @@ func (st *stream) relay(w io.Writer) error {
 			return st.flush(w)
 		default:
 			p := st.broken(err)
-			p.Group = st.rq.Group
-			st.out = append(p.AppendJSON(st.out), '\n')
+			st.out = append(st.rq.appendProblem(st.out, p), '\n')
 			return st.flush(w)
 		}
 		if err := st.flush(w); err != nil {
@@ -139,8 +137,8 @@ func (st *stream) relayLines(lines [][]byte) bool {
 			certain = isRefusal(got.Body())
 			st.out = append(st.out, bytes.TrimSpace(got.Body())...)
 		case errors.Is(err, api.ErrNotForwarded):
-			p := &api.Problem{Code: "no_primary", Detail: "no node with a copy of the group could be reached", Group: st.rq.Group}
-			st.out = cmp.Or(st.checkShard(), p).AppendJSON(st.out)
+			p := &api.Problem{Code: "no_primary", Detail: "no node with a copy of the group could be reached"}
+			st.out = st.rq.appendProblem(st.out, cmp.Or(st.checkShard(), p))
 		default:
 			certain = false
 			st.lost(lines[i], stem, i+1)
@@ -155,9 +153,9 @@ func (st *stream) relayLines(lines [][]byte) bool {
 
 // lost reports an unknown outcome for a line, with the id to retry it under.
 func (st *stream) lost(line []byte, stem string, number int) {
-	p := &api.Problem{Code: "outcome_unknown", Detail: "the request was forwarded to a node that did not answer", Group: st.rq.Group, ID: documentID(line)}
+	p := &api.Problem{Code: "outcome_unknown", Detail: "the request was forwarded to a node that did not answer", ID: documentID(line)}
 	if p.ID == "" {
 		p.ID = stem + "-" + strconv.Itoa(number)
 	}
-	st.out = p.AppendJSON(st.out)
+	st.out = st.rq.appendProblem(st.out, p)
 }

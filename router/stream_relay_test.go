@@ -7,6 +7,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+
+	"lockstep/router/api"
 )
 
 // An ordered stream ends at a problem, but the other node may have executed the whole batch.
@@ -88,5 +90,21 @@ func TestAForwardedBatchNamesNoLine(t *testing.T) {
 	}
 	if p := (&stream{srv: stopping, rq: &Request{Forwarded: true}, number: 3}).broken(nil); p.Code != "draining" || strings.Contains(p.Detail, "line 3") {
 		t.Error(p)
+	}
+}
+
+func TestEachKindOfAnswerNamesTheFence(t *testing.T) {
+	const why = "site west has taken over"
+	_, ln := startServer(t, clusterWith(nil), func(c *Config) {
+		c.Forwarder, c.Fenced = &wire{err: api.ErrNotForwarded}, func(string) string { return why }
+	})
+	for _, rq := range []struct{ path, kind, body string }{
+		{transactionsPath, "application/json", transferOfOne},
+		{transactionsPath, "application/x-ndjson", transferOfOne + "\n"},
+		{"/v1/groups/bank/batch", "application/x-ndjson", `{"transaction": ` + transferOfOne + "}\n"},
+	} {
+		if _, _, text := send(t, clientOf(t, ln), "POST", rq.path+"?timeout=0.2", rq.body, "Content-Type", rq.kind); !strings.Contains(text, why) {
+			t.Errorf("%s as %s: %s", rq.path, rq.kind, text)
+		}
 	}
 }
