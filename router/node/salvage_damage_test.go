@@ -297,3 +297,22 @@ func TestSlowAnEmptySuccessorHidesNoOldData(t *testing.T) {
 	o.start()
 	o.offers("open-logged ")
 }
+
+// A replaced copy's successor had not caught up when the site was lost.
+func TestSlowTheFullestCopyOfANodeIsForked(t *testing.T) {
+	t.Parallel()
+	o := loseSite(t, []string{"flushed"}, func(*member) {})
+	shard, _, _ := strings.Cut(filepath.Base(o.state), "-")
+	o.check(os.CopyFS(filepath.Join(o.cfg.Data, "aside", shard+"-99"), os.DirFS(o.flushed)))
+	o.start()
+	o.offers("open-flushed open-logged ")
+	if got := o.successor.setAside(); len(got) != 2 {
+		t.Errorf("the list has %v", got)
+	}
+	o.successor.salvage("POST", "bank?as=found")
+	o.successor.must("GET", "/v1/groups/found/tables/accounts/rows?key=logged", "")
+	o.successor.must("DELETE", "/v1/salvage/bank", "")
+	if got := o.successor.setAside(); got != nil {
+		t.Errorf("%v is left", got)
+	}
+}
