@@ -54,10 +54,10 @@ func Unauthenticated(why string) *Problem {
 	return &Problem{Code: "unauthenticated", Detail: why + advice}
 }
 
-// UnknownRevision returns the problem for a revision that the group has lost or not reached. at is its current one.
-func UnknownRevision(field string, revision, at uint64) *Problem {
-	return &Problem{Code: "unknown_revision", Revision: at,
-		Detail: fmt.Sprintf("%s: the group has no revision %d, it is at %d: it was probably recreated, restored or failed over to another site. Discard your cached data, read the rows again, and continue from their revision", field, revision, at)}
+// UnknownRevision returns the problem for a revision that the group has lost or not reached.
+func UnknownRevision(field string, revision, current uint64) *Problem {
+	return &Problem{Code: "unknown_revision", Revision: current,
+		Detail: fmt.Sprintf("%s: the group has no revision %d, it is at %d: it was probably recreated, restored or failed over to another site. Discard your cached data, read the rows again, and continue from their revision", field, revision, current)}
 }
 
 // UnknownPastRevision returns the problem for an at_revision that the group never had.

@@ -107,7 +107,7 @@ func (u *upload) step(ctx context.Context) error {
 	case u.received < in.offset:
 		if u.ambiguous || !in.rewind() {
 			return u.stop(http.StatusRequestedRangeNotSatisfiable, "range_not_satisfiable",
-				"the group has only %d of the %d bytes that were sent, and they can't be sent again: a recovery or failover has lost them, or the upload had no data for an hour; start anew", u.received, in.offset)
+				"the group has only %d of the %d bytes sent, after a recovery, a failover or an hour's pause: upload the file again", u.received, in.offset)
 		}
 		return nil
 	}

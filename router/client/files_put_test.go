@@ -181,6 +181,9 @@ func TestPutFileBeginsALostUploadAgainIfItCanSeek(t *testing.T) {
 	g, err = put(unseekable(content))
 	g.want(t, nil)
 	wantFileError(t, err, "range_not_satisfiable", client.NotApplied)
+	if !strings.Contains(err.Error(), "upload the file again") {
+		t.Errorf("the error names no fix: %v", err)
+	}
 }
 
 func TestPutFileSendsNothingOfWrongContent(t *testing.T) {

@@ -65,7 +65,7 @@ func groupTroubles(g *api.GroupStatus) (out []api.Trouble) {
 			if p.Kind != api.KindStandby {
 				affects += ", and it can't become primary"
 			}
-			add(api.Warning, fmt.Sprintf("the copy of %s on %s is %d revisions behind", g.Name, p.Node, p.Lag), affects, "look at that node's load and disk; it catches up by itself")
+			add(api.Warning, fmt.Sprintf("the copy of %s on %s is %d revisions behind", g.Name, p.Node, p.Lag), affects, "look at that node's load and disk; it catches up by itself, unless the node is fenced")
 		}
 	}
 	switch g.Status {

@@ -39,10 +39,10 @@ func (c *collector) Collect(out chan<- prometheus.Metric) {
 	if !cat.Sites.On() {
 		return
 	}
-	idle := c.keeper.fencedStandby(cat)
+	fencedNodes := c.keeper.fencedStandby(cat)
 	for _, g := range cat.Groups {
 		status := c.keeper.Monitor.GroupStatus(cat, g)
-		s := standbyOf(cat, &status, idle)
+		s := standbyOf(cat, &status, fencedNodes)
 		if gauge(c.copies, float64(s.Copies), g.Name); s.Node != "" {
 			gauge(c.revisions, float64(s.Lag), g.Name)
 			gauge(c.seconds, float64(s.LagMillis)/1000, g.Name)

@@ -36,7 +36,8 @@ nothing is lost.
 The group continues as a new incarnation. Its revisions jump by a million and its tasks
 are reassigned. Returning copies join as new ones, and their old data is set aside. Data
 that only the lost copies had is gone. If you can bring one of them back, do that
-instead. Schedules and push consumers go on at once, and repeat what the lost part did.
+instead. Schedules and push consumers are not paused: a run or a delivery whose record
+was lost happens again.
 
 The group "system" is the cluster's catalog of nodes, groups, settings and policies. If
 it has lost its majority too, recover it first: lockstep group recover system.
