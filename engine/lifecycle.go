@@ -131,7 +131,7 @@ func (m *Machine) MoveTo(h Home) error {
 	}
 	m.epoch = max(m.epoch, h.Epoch)
 	if h.Revision > m.revision {
-		if m.retention.LeaptTo(m.revision-1) == m.revision { // the new incarnation's revision is left out too
+		if m.revision > 0 && m.retention.LeaptTo(m.revision-1) == m.revision { // the new incarnation's revision is left out too
 			m.retention.BeginAt(h.Revision + 1)
 		} else {
 			m.retention.Leap(m.revision+1, h.Revision+1)

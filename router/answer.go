@@ -170,7 +170,7 @@ func (s *Server) refuse(rq *Request, p *api.Problem) {
 	s.putBuffer(out)
 }
 
-// appendProblem appends a problem as the caller is to see it: as a body, or as a line of a stream or a batch.
+// appendProblem appends a problem as the caller is to see it: as a body, or as a line among transactions' answers.
 func (rq *Request) appendProblem(dst []byte, p *api.Problem) []byte {
 	if p.Group == "" {
 		p.Group = rq.Group

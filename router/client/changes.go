@@ -95,7 +95,8 @@ var errEnded = errors.New("the feed ended before it was complete")
 //	compacted                   the feed begins later; Revision is its first one
 //	unauthenticated, forbidden  the caller may not read the feed, or no longer; another caller can
 //	                            continue after the last event
-//	unknown_revision            the group has never reached From; it was probably created again
+//	unknown_revision            the group has not reached From, or has lost it in a restore, recovery
+//	                            or failover
 func (c *Client) Changes(ctx context.Context, group string, o ChangesOptions) iter.Seq2[*Event, error] {
 	return func(yield func(*Event, error) bool) {
 		o := o
