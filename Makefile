@@ -38,12 +38,18 @@ test-slow:
 # Lint and test the TypeScript and Python clients, generated code, and all clients against killed
 # nodes. Needs Node 20, Chromium, and Python 3.10 with the tools in python/pyproject.toml.
 clients: build client-packages
-	npm --prefix router/client/typescript run lint
-	npm --prefix router/client/typescript test
-	router/client/python/check lint test
-	go test -count=1 -tags clients -timeout 15m ./router/client/conformance
+	$(MAKE) --no-print-directory --jobs 2 check-python check-other-clients
 	$(LOAD_CHECK) 'node router/client/typescript/bench/load.mjs'
 	PYTHONPATH=router/client/python/src $(LOAD_CHECK) 'python3 router/client/python/bench/load.py'
+
+# These two mostly wait, so they run at once. The shared tests need the compiled TypeScript client.
+.PHONY: check-python check-other-clients
+check-python:
+	router/client/python/check lint test
+check-other-clients:
+	npm --prefix router/client/typescript run lint
+	npm --prefix router/client/typescript test
+	go test -count=1 -tags clients -timeout 15m ./router/client/conformance
 
 LOAD_CHECK := bin/bench throughput --no-yardstick --connections 8 --accounts 100 --warmup 500ms --duration 1s --program
 
