@@ -52,7 +52,8 @@ def _is_free(port):
 
 def _free_port():
     """Return a port for three nodes, below those that the system gives to connections."""
-    ports = (random.randrange(10000, 20000) for _ in range(100))
+    # The Go tests and the TypeScript tests may run at the same time, and use lower ports.
+    ports = (random.randrange(22000, 30000) for _ in range(100))
     return next(p for p in ports if all(_is_free(p + n) for n in (0, 1, 2, 100, 101, 102)))
 
 
