@@ -64,7 +64,7 @@ func UnknownRevision(field string, revision, current uint64) *Problem {
 func UnknownPastRevision(revision, present uint64) *Problem {
 	why := "has not reached"
 	if revision < present {
-		why = "was recovered or restored without"
+		why = "was recovered, restored or failed over without"
 	}
 	return &Problem{Code: "unknown_revision", Revision: present,
 		Detail: fmt.Sprintf("at_revision: the group %s revision %d; it is at %d. Use the revision of a recent answer", why, revision, present)}
