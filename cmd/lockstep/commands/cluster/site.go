@@ -196,13 +196,16 @@ that they have not taken over. If they are down, this command says so in their p
 Be sure that nobody has run "lockstep site failover" there. Otherwise both sites take
 writes, and those of this one are set aside when the two meet.
 
+A standby that starts waits for the active site in the same way. If the rest of that
+site still serves, override the standby, and its copies catch up.
+
 On a terminal it asks for the site's name; in a script give --yes.`,
 		Example: "  lockstep site override east --server n1:7400",
 		Args:    cobra.ExactArgs(1),
 	}, cli.Request{
 		What: func(args []string) string { return "opening site " + args[0] },
 		Destroys: func(_ context.Context, _ *client.Client, args []string) *cli.Destruction {
-			return &cli.Destruction{Does: "lets site " + args[0] + " take writes without knowing whether the other site has taken over", Name: args[0], NeedsYes: true, Passing: true}
+			return &cli.Destruction{Does: "lets site " + args[0] + " serve without knowing whether the other site has taken over", Name: args[0], NeedsYes: true, Passing: true}
 		},
 		Do: func(ctx context.Context, cl *client.Client, args []string) (json.RawMessage, error) {
 			return cl.OverrideFence(ctx, args[0])
