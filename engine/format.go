@@ -31,6 +31,8 @@ import (
 //	   references never pass to a namesake, a position means one state, and holds and
 //	   pauses cover every subject. Tasks can be callers, whose former holders are fenced.
 //	   New groups start with version 7 of the language
+//	8  a group keeps the history of its migrations, and values carry their types. New
+//	   groups start with version 8 of the language
 const (
 	FirstFormat      = 1
 	formatAgreedTime = 2
@@ -56,8 +58,10 @@ const (
 	FormatFiles = 6
 	// FormatGuards is the first format with the guards that all features share.
 	FormatGuards = 7
+	// FormatUpkeep is the first format with what long-lived groups need, such as a history of migrations.
+	FormatUpkeep = 8
 	// NewestFormat is the newest format that this program supports.
-	NewestFormat = 7
+	NewestFormat = 8
 )
 
 // firstLanguage is the language version of new groups in the first format.
@@ -65,7 +69,7 @@ const firstLanguage = 1
 
 // formatLanguage is the language version of a new group, by the format that it has before
 // its first schema.
-var formatLanguage = [NewestFormat + 1]uint32{FirstFormat: firstLanguage, 2: lang.TypedVersion, 3: lang.EvolutionVersion, 4: lang.ServicesVersion, 5: lang.TimersVersion, 6: lang.TimersVersion, 7: lang.ApplicationsVersion}
+var formatLanguage = [NewestFormat + 1]uint32{FirstFormat: firstLanguage, 2: lang.TypedVersion, 3: lang.EvolutionVersion, 4: lang.ServicesVersion, 5: lang.TimersVersion, 6: lang.TimersVersion, 7: lang.ApplicationsVersion, 8: lang.UpkeepVersion}
 
 func knownFormat(f uint32) error {
 	if f > NewestFormat {

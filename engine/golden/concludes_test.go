@@ -94,7 +94,7 @@ func makeConcludes(t testing.TB) *primary {
 
 func newestPartGroup(t *testing.T) *partGroup {
 	p := stillPartGroup(t)
-	p.raise(engine.NewestFormat)
+	p.raise(engine.FormatGuards)
 	return p
 }
 

@@ -55,6 +55,9 @@ func NewEnv() (*Env, error) {
 	if e.versions[ApplicationsVersion], err = e.extend(ApplicationsVersion, functions()); err != nil {
 		return nil, err
 	}
+	upkeep := *e.versions[ApplicationsVersion]
+	upkeep.version = UpkeepVersion
+	e.versions[UpkeepVersion] = &upkeep
 	return e, nil
 }
 

@@ -35,8 +35,12 @@ const TimersVersion uint32 = 6
 // references and sequences (packages schema and program).
 const ApplicationsVersion uint32 = 7
 
+// UpkeepVersion keeps the types of values between the parts of a transaction. It also lets steps
+// say what they intend where earlier versions had to guess (packages schema and program).
+const UpkeepVersion uint32 = 8
+
 // NewestVersion is the version of new groups.
-const NewestVersion = ApplicationsVersion
+const NewestVersion = UpkeepVersion
 
 // Kind is the outermost part of a static type.
 type Kind uint8
