@@ -71,7 +71,8 @@ type Config struct {
 	Compression string
 
 	// AddHeaders, if set, is called for each attempt with a context derived from the call's. It
-	// adds headers such as traceparent. The client's own headers take precedence.
+	// adds headers such as traceparent. An Authorization header wins over Token and the certificate.
+	// The client's other headers take precedence.
 	AddHeaders func(ctx context.Context, h http.Header)
 
 	// OnRetry, if set, is called for each failed attempt that will be repeated, for logs and

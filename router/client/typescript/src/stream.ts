@@ -5,7 +5,7 @@ import { isObject, parse, stringify } from "./json.js";
 import { type CallOptions, callNames, check, newId, pathOf } from "./options.js";
 import { jitter, now, onAbort, Scope, sleep } from "./time.js";
 import { mayHaveApplied, Tries } from "./tries.js";
-import { ndjson } from "./wire.js";
+import { ndjson, type Prepared } from "./wire.js";
 
 export interface StreamOptions extends CallOptions, Shaped {
   /** The stream fails if lines wait this long and none is answered. */
@@ -187,7 +187,7 @@ class Stream<T> {
       try {
         const reply = await cluster.wire.send(server, request, stall, Infinity, signal);
         begun = tries.reached = this.#reached = true;
-        await this.#read(reply.lines(stall), server, unanswered);
+        await this.#read(reply.lines(stall), server, request, unanswered);
       } catch (error) {
         for (const item of unanswered) item.doubt ||= mayHaveApplied(error);
         if (signal.aborted) throw cancelled(signal);
@@ -203,7 +203,7 @@ class Stream<T> {
   }
 
   /** Gives each answer to the oldest unanswered line. It throws a LockstepError only for a refusal. */
-  async #read(lines: AsyncIterable<string>, server: string, unanswered: Item<T>[]): Promise<void> {
+  async #read(lines: AsyncIterable<string>, server: string, request: Prepared, unanswered: Item<T>[]): Promise<void> {
     let refusal: LockstepError | undefined;
     for await (const text of lines) {
       const answer = parseObject(text);
@@ -216,7 +216,7 @@ class Stream<T> {
         this.#record(item, answer as unknown as Outcome, server);
         continue;
       }
-      const error = this.#renewing(problemOf(text, server));
+      const error = this.#renewing(problemOf(text, server), request);
       const temporary = error.retryable && !error.recorded && !this.#closedTooLong(error);
       if (temporary) {
         item.doubt ||= mayHaveApplied(this.cluster.wire.doubted(error));
@@ -233,8 +233,8 @@ class Stream<T> {
   }
 
   /** A session may expire within a request. With a token function that is temporary, because the next one has a new token. */
-  #renewing(error: LockstepError): LockstepError {
-    if (error.code !== "unauthenticated" || !this.cluster.wire.renewToken()) return error;
+  #renewing(error: LockstepError, request: Prepared): LockstepError {
+    if (error.code !== "unauthenticated" || !this.cluster.wire.renewToken(request)) return error;
     return new LockstepError({ ...error.problem, retryable: true }, { server: error.server });
   }
 

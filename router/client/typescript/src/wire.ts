@@ -29,6 +29,8 @@ export interface Prepared {
   target: string;
   write: boolean;
   headers: Readonly<Record<string, string>>;
+  /** The headers have the call's own credentials, so the client's token must stay out. */
+  ownCredentials?: boolean;
   body: Request["body"];
   /** The compressed body, once it was needed. */
   packed?: Uint8Array<ArrayBuffer>;
@@ -68,6 +70,11 @@ export class Wire {
     let headers = body === undefined ? {} : plainHeaders;
     if (common || extra || request.headers) headers = merged(headers, common, extra, request.headers);
     const prepared: Prepared = { method, target: query ? targetOf(path, query) : path, write, headers, body };
+    if ("authorization" in headers) {
+      prepared.ownCredentials = typeof this.headers === "function" || "authorization" in merged(extra);
+      // With an empty header, the client's certificate would count.
+      if (prepared.ownCredentials && !headers.authorization) prepared.headers = { ...headers, authorization: "Bearer" };
+    }
     // A line is compressed with its batch.
     if (this.compression && !request.batchPath) prepared.packed = await packed(body);
     return prepared;
@@ -118,7 +125,7 @@ export class Wire {
     for (let renewed = false; ; renewed = true) {
       const scope = new Scope(signal).limit(limit);
       try {
-        let token = this.tokens.get(scope);
+        let token = request.ownCredentials ? undefined : this.tokens.get(scope);
         if (typeof token === "object") token = await token;
         if (scope.aborted) throw new Unreachable(scope.signal.reason, true);
         const answer: T = await (renewed ? again : first)({ server, request, token, due: now() + asked, scope });
@@ -126,7 +133,7 @@ export class Wire {
         if (answer.status >= 200 && answer.status < 300) return answer;
         const { text, status, header, body } = answer instanceof Reply ? await answer.whole() : (answer as Whole);
         const problem = problemOf(text, server, status, header("retry-after"), body);
-        const renewable = status === 401 && this.tokens.refused(token);
+        const renewable = status === 401 && !request.ownCredentials && this.tokens.refused(token);
         if (renewed || !renewable || problem.outcome !== "not_applied")
           throw request.write ? this.doubted(problem) : problem;
       } catch (error) {
@@ -146,8 +153,8 @@ export class Wire {
   }
 
   /** Makes the next request ask for a new token, and reports whether there is a function to ask. */
-  renewToken(): boolean {
-    return this.tokens.expired();
+  renewToken(request: Prepared): boolean {
+    return !request.ownCredentials && this.tokens.expired();
   }
 
   afterTurn(callback: () => void): void {

@@ -82,6 +82,25 @@ test("a refused token is renewed once for all requests, and not for ever", async
   assert.equal(made, 3);
 });
 
+test("a call's own credentials win over the client's token, and are never renewed", async (t) => {
+  let made = 0;
+  let common = {};
+  const refuse = (r) => sendJson(r, problem("unauthenticated"), 401);
+  const steps = [refuse, refuse, (r) => sendLines(r, [problem("unauthenticated")]), refuse, refuse];
+  const { group, requests } = await scripted(t, steps, { token: () => `t${++made}`, headers: () => common });
+  const headers = { Authorization: "Bearer ann" };
+  const refused = { code: "unauthenticated" };
+  await assert.rejects(group.call("p", {}, { headers }), refused);
+  await assert.rejects(collect(group.changes({ headers })), refused);
+  const lines = await collect(group.stream(documents("a"), { headers }));
+  assert.deepEqual(lines.map(summary), ["a unauthenticated not_applied"]);
+  common = { authorization: "Bearer bob" };
+  await assert.rejects(group.call("p"), refused);
+  await assert.rejects(group.call("p", {}, { headers: { authorization: "" } }), refused);
+  const sent = requests.map((r) => r.headers.authorization);
+  assert.deepEqual([made, ...sent], [0, "Bearer ann", "Bearer ann", "Bearer ann", "Bearer bob", "Bearer"]);
+});
+
 test("a stream resends unanswered and temporarily refused lines under their ids", async (t) => {
   const { group, requests } = await scripted(t, [
     (r) => sendLines(r, [committed("a"), problem("overloaded", { retryable: true }), '{"id":"c","sta'], "break"),

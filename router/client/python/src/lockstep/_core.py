@@ -480,6 +480,8 @@ class Core:
             framing |= present({"Proxy-Authorization": route.proxy.credentials})
         layers = own, given, request.headers, extra, framing
         headers = {name.title(): value for layer in layers for name, value in layer.items()}
+        if not headers.get("Authorization", "none").strip():
+            headers["Authorization"] = "Bearer"  # or the client's certificate would count
         return head(request.method, target, headers)
 
 
