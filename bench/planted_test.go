@@ -141,7 +141,7 @@ func TestSlowTheBugsCompile(t *testing.T) {
 // runs them all.
 func TestEachCheckFindsItsBug(t *testing.T) {
 	if !*plantedRuns {
-		return
+		t.Skip("it builds a program for each bug; make planted runs it")
 	}
 	binary := filepath.Join(t.TempDir(), "lockstep")
 	buildPlanted(t, "-o", binary, "lockstep/cmd/lockstep")

@@ -26,8 +26,7 @@ func TestProxiesOfTheHandbook(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			program, _, old := strings.Cut(name, " ")
 			if _, err := exec.LookPath(program); err != nil {
-				t.Logf("NOT TESTED: this machine has no %s (apt-get install %[1]s)", program)
-				return
+				t.Skipf("this machine has no %s (apt-get install %[1]s)", program)
 			}
 			port, err := ports.Take(0, 1, 2)
 			if err != nil {

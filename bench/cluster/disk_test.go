@@ -55,8 +55,7 @@ func TestASmallDisk(t *testing.T) {
 		if !strings.Contains(err.Error(), "run ") {
 			t.Errorf("the error contains no remedy: %v", err)
 		}
-		t.Logf("small disks aren't supported here, so only the error was tested: %v", err)
-		return
+		t.Skipf("small disks aren't supported here, so only the error was tested: %v", err)
 	}
 	for _, step := range []struct {
 		what string

@@ -96,8 +96,7 @@ func TestSettingsKeepWhatWasAcknowledged(t *testing.T) {
 	}
 }
 
-// Each installed peer does transfers correctly and leaves no files. If a peer isn't installed, the
-// test says that it proves nothing.
+// Each installed peer does transfers correctly and leaves no files.
 func TestSlowPeersMoveMoney(t *testing.T) {
 	for _, name := range Names() {
 		dir, err := os.MkdirTemp("", "lockstep-peers-")
@@ -110,7 +109,7 @@ func TestSlowPeersMoveMoney(t *testing.T) {
 		}
 		found, _, _, err := Find([]string{name}, dir)
 		if err != nil {
-			t.Logf("NOT TESTED: %v", err)
+			t.Run(name, func(t *testing.T) { t.Skip(err) })
 			continue
 		}
 		if len(found) == 0 {

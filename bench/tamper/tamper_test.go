@@ -77,25 +77,22 @@ func start(t *testing.T, attributes *syscall.SysProcAttr) *victim {
 	return &victim{t, cmd, in, bufio.NewReader(out)}
 }
 
-// refused reports whether this system doesn't support the fault. Then only the error can be tested.
-func refused(t *testing.T, err error) bool {
+// skipIfRefused skips the test if this system doesn't support the fault.
+func skipIfRefused(t *testing.T, err error) {
 	t.Helper()
 	if err != nil && !errors.Is(err, ErrSyncs) && !errors.Is(err, ErrClock) {
 		t.Fatal(err)
 	}
 	if err != nil {
-		t.Logf("not supported here, so only the error was tested: %v", err)
+		t.Skipf("not supported here, so only the error was tested: %v", err)
 	}
-	return err != nil
 }
 
 // The syncs of one process are delayed or fail, those of another one aren't.
 func TestSyncsOfOneProcessAreLateOrFail(t *testing.T) {
 	runtime.LockOSThread() // never unlocked, so the thread ends with the test
 	syncs, err := Watch()
-	if refused(t, err) {
-		return
-	}
+	skipIfRefused(t, err)
 	t.Cleanup(func() {
 		if err := syncs.Close(); err != nil {
 			t.Error(err)
@@ -130,9 +127,7 @@ func TestAClockJumps(t *testing.T) {
 	Traced(attributes)
 	v := start(t, attributes)
 	clock, err := OwnClock(v.cmd.Process.Pid)
-	if refused(t, err) {
-		return
-	}
+	skipIfRefused(t, err)
 	for _, ahead := range []time.Duration{0, time.Hour, -48 * time.Hour, 0} {
 		if err := clock.Set(ahead); err != nil {
 			t.Fatal(err)

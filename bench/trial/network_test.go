@@ -27,8 +27,7 @@ func TestSlowNetworkFaultsLoseNothing(t *testing.T) {
 		if !strings.Contains(err.Error(), "run it as root") && !strings.Contains(err.Error(), "/dev/net/tun") {
 			t.Errorf("the error contains no remedy: %v", err)
 		}
-		t.Logf("network namespaces aren't supported here, so only the error was tested: %v", err)
-		return
+		t.Skipf("network namespaces aren't supported here, so only the error was tested: %v", err)
 	}
 	if err != nil {
 		t.Fatal(err)

@@ -21,8 +21,7 @@ func TestSlowALostSiteReturnsAsTheStandby(t *testing.T) {
 		Turns: 1, Connections: 1, Batch: 1, Accounts: 2, Groups: 2, Seed: 1,
 	})
 	if errors.Is(err, wire.ErrUnavailable) {
-		t.Logf("network namespaces aren't supported here, so only the error was tested: %v", err)
-		return
+		t.Skipf("network namespaces aren't supported here, so only the error was tested: %v", err)
 	}
 	if err != nil {
 		t.Fatal(err)

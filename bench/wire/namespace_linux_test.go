@@ -19,16 +19,15 @@ import (
 const testTime = 20 * time.Second
 
 // open creates a network. If this system doesn't support it, open checks that the error has a
-// reason and a remedy, and ok is false.
-func open(t *testing.T, hosts int) (n *Net, ok bool) {
+// reason and a remedy, and skips the test.
+func open(t *testing.T, hosts int) *Net {
 	t.Helper()
 	n, err := Open(hosts, 1)
 	if errors.Is(err, ErrUnavailable) {
 		if !strings.Contains(err.Error(), "run it") && !strings.Contains(err.Error(), "/dev/net/tun") {
 			t.Errorf("the error contains no remedy: %v", err)
 		}
-		t.Logf("not supported here, so only the error was tested: %v", err)
-		return nil, false
+		t.Skipf("not supported here, so only the error was tested: %v", err)
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -38,7 +37,7 @@ func open(t *testing.T, hosts int) (n *Net, ok bool) {
 			t.Error(err)
 		}
 	})
-	return n, true
+	return n
 }
 
 // echo starts a server on a host that returns what it receives.
@@ -110,10 +109,7 @@ func ask(c net.Conn, limit time.Duration) (time.Duration, error) {
 // Hosts reach each other and the outside with real connections. A cut between two of them doesn't
 // affect the outside. After the cut, the data sent meanwhile arrives.
 func TestHostsAreJoinedAndCutOff(t *testing.T) {
-	n, ok := open(t, 2)
-	if !ok {
-		return
-	}
+	n := open(t, 2)
 	address := echo(t, n, 1)
 	inside, outside := dial(t, n, 2, address), dial(t, n, Outside, address)
 	for _, c := range []net.Conn{inside, outside} {
@@ -151,9 +147,7 @@ func TestNothingIsLeftOfAKilledProcess(t *testing.T) {
 		fmt.Printf("address %s\n", n.Address(Outside))
 		select {}
 	}
-	if _, ok := open(t, 1); !ok {
-		return
-	}
+	open(t, 1)
 	child := exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$")
 	child.Env = append(os.Environ(), "LOCKSTEP_WIRE_CHILD=1")
 	out, err := child.StdoutPipe()

@@ -215,7 +215,7 @@ func TestTooManyHostsAreRefused(t *testing.T) {
 		if n, err := Open(hosts, 1); err == nil {
 			t.Errorf("%d hosts: %v", hosts, n.Close())
 		} else if errors.Is(err, ErrUnavailable) {
-			t.Logf("not supported here: %v", err)
+			t.Skipf("not supported here: %v", err)
 		}
 	}
 }

@@ -19,8 +19,7 @@ const monitoring = "../../testdata/monitoring/"
 // The test of the same name in router/node triggers the alerts that need injected faults.
 func TestSlowAlertsFire(t *testing.T) {
 	if _, err := exec.LookPath("prometheus"); err != nil {
-		t.Log("NOT TESTED: alerts need Prometheus, and there is none on this machine (apt-get install prometheus)")
-		return
+		t.Skip("alerts need Prometheus, and there is none on this machine (apt-get install prometheus)")
 	}
 	c := &secureCluster{t: t, dir: t.TempDir(), nodes: map[string]*process{}, http: map[string]string{}, raft: map[string]string{}}
 	for name, text := range map[string]string{

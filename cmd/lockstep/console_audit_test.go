@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"testing"
 
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
@@ -51,7 +52,7 @@ func (v *viewer) axe(where, rules string) {
 	v.t.Helper()
 	source, err := os.ReadFile(axeCore)
 	if err != nil {
-		v.t.Logf("NOT TESTED: the accessibility of %s, because axe-core isn't installed (make client-packages)", where)
+		v.t.Run("accessibility of "+where, func(t *testing.T) { t.Skip("axe-core isn't installed (make client-packages)") })
 		return
 	}
 	if v.evaluate("look for axe-core", "return typeof axe") == "undefined" {

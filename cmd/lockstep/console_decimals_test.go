@@ -8,11 +8,7 @@ import (
 )
 
 func TestSlowTheConsoleKeepsAllDigitsOfDecimals(t *testing.T) {
-	v, there := openBrowser(t)
-	if !there {
-		t.Log("NOT TESTED: the web console needs a browser (apt-get install chromium)")
-		return
-	}
+	v := openBrowser(t)
 	const amount, schema = "12345678901234567890.10", `
 tables: {bills: {key: [day], columns: {day: {type: date}, amount: {type: decimal, scale: 2}}}}
 procedures:

@@ -28,11 +28,7 @@ func (v *viewer) evaluate(what, script string) (result string) {
 // A page of a listed origin can use the whole API. A page of another origin can change nothing.
 func TestSlowPagesOfOtherOriginsInABrowser(t *testing.T) {
 	t.Parallel()
-	v, there := openBrowser(t)
-	if !there {
-		t.Log("NOT TESTED: this needs a browser, and there is no Chromium on this machine (apt-get install chromium)")
-		return
-	}
+	v := openBrowser(t)
 	page := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "text/html")
 		_, _ = w.Write([]byte("<title>an application</title>")) // a failure shows in the browser

@@ -19,9 +19,6 @@ func TestSlowTheConsoleShowsTheCluster(t *testing.T) {
 	noDatabase.Start()
 	t.Cleanup(noDatabase.Close)
 	c := openSecuredConsole(t, []string{"LOCKSTEP_TASKS_MIRROR_TARGETS=warehouse=postgres://reports@" + noDatabase.Listener.Addr().String() + "/warehouse"})
-	if c == nil {
-		return
-	}
 	c.sees("h1", "All is well")
 	c.consoleTraffic()
 	c.open("#/sites")

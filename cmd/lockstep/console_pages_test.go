@@ -10,9 +10,6 @@ import (
 
 func TestSlowTheConsolesTasksAccessFilesAndHolds(t *testing.T) {
 	c := openSecuredConsole(t, []string{"LOCKSTEP_TASKS_DEPLOYED=true"})
-	if c == nil {
-		return
-	}
 	c.rollsBack()
 	c.keepsFiles()
 	c.abortsAHold()

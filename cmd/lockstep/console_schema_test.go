@@ -50,9 +50,6 @@ func TestSlowTheConsoleExplainsTransactionsAndEditsSchemas(t *testing.T) {
 		return file
 	}
 	c := openSecuredConsole(t, nil, "--group", "shop", "--schema", save(consoleShop))
-	if c == nil {
-		return
-	}
 	c.run("tx", "shop", "join", "name=<b>Ann</b>", "id:=1", "credit:=3")
 	c.run("role", "apply", save("role: buyer\ngroup: shop\ncall: [buy]\n"))
 	buyerFile := filepath.Join(t.TempDir(), "buyer.token")

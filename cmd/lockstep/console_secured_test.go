@@ -18,14 +18,10 @@ type securedConsole struct {
 	tokenFile string
 }
 
-// openSecuredConsole returns nil if there is no browser. env and flags are those of lockstep dev.
+// openSecuredConsole starts a browser and a cluster with authentication. env and flags are those of lockstep dev.
 func openSecuredConsole(t *testing.T, env []string, flags ...string) *securedConsole {
 	t.Parallel()
-	v, there := openBrowser(t)
-	if !there {
-		t.Log("NOT TESTED: the web console needs a browser, and there is no Chromium on this machine (apt-get install chromium)")
-		return nil
-	}
+	v := openBrowser(t)
 	c := &securedConsole{viewer: v, tokenFile: filepath.Join(t.TempDir(), "admin.token")}
 	_, c.info = startDevWith(t, env, append(flags, "--data", t.TempDir(), "--port", fmt.Sprint(freePort(t, 3)))...)
 	must(t, "token", "create", "admin", "--role", "admin", "--out", c.tokenFile, "--server", addresses(c.info))
@@ -63,9 +59,6 @@ func (c *securedConsole) loseNode() {
 
 func TestSlowTheConsoleWithAuthentication(t *testing.T) {
 	c := openSecuredConsole(t, nil)
-	if c == nil {
-		return
-	}
 	c.loseNode()
 	for page, text := range map[string]string{
 		"policies": "There are no policies yet", "backups": "bank", "audit": "post auth tokens", "http": "/v1/groups",

@@ -7,11 +7,7 @@ import (
 )
 
 func TestSlowTheConsoleShowsSitesAndStandbys(t *testing.T) {
-	v, there := openBrowser(t)
-	if !there {
-		t.Log("NOT TESTED: the web console needs a browser (apt-get install chromium)")
-		return
-	}
+	v := openBrowser(t)
 	_, info := startDev(t, "--data", t.TempDir(), "--port", fmt.Sprint(freePort(t, 4)), "--nodes", "4", "--copies", "2")
 	servers := addresses(info)
 	must(t, "partition", "add", "bank", "n3", "--no-vote", "--server", servers)

@@ -31,9 +31,6 @@ procedures:
 
 func TestSlowTablesInABrowser(t *testing.T) {
 	c := openSecuredConsole(t, nil)
-	if c == nil {
-		return
-	}
 	c.run("group", "create", "shop", "--copies", "3")
 	c.run("schema", "apply", "shop", c.tablesFile("shop.yaml", tablesSchema))
 	c.tablesAddRows()

@@ -34,8 +34,8 @@ type viewer struct {
 	messages []string // all messages of the browser's console
 }
 
-// openBrowser starts a browser for the test. It returns false if none is installed.
-func openBrowser(t *testing.T) (*viewer, bool) {
+// openBrowser starts a browser for the test. It skips the test if none is installed.
+func openBrowser(t *testing.T) *viewer {
 	t.Helper()
 	for _, name := range []string{"chromium", "chromium-browser", "google-chrome", "chrome"} {
 		path, err := exec.LookPath(name)
@@ -54,9 +54,10 @@ func openBrowser(t *testing.T) (*viewer, bool) {
 		if err := chromedp.Do(ctx); err != nil { // the browser ends with the context that starts it
 			t.Fatalf("start %s: %v", path, err)
 		}
-		return &viewer{t: t, ctx: ctx}, true
+		return &viewer{t: t, ctx: ctx}
 	}
-	return nil, false
+	t.Skip("this needs a browser (apt-get install chromium)")
+	return nil
 }
 
 func (v *viewer) do(what string, steps ...chromedp.Action[chromedp.Void]) {
@@ -184,11 +185,7 @@ func gate(t *testing.T, node string) (address string) {
 }
 
 func TestSlowTheConsoleInABrowser(t *testing.T) {
-	v, there := openBrowser(t)
-	if !there {
-		t.Log("NOT TESTED: the web console needs a browser, and there is no Chromium on this machine (apt-get install chromium)")
-		return
-	}
+	v := openBrowser(t)
 	t.Setenv("LOCKSTEP_BACKUP_DIR", t.TempDir())
 	_, info := startDev(t, "--data", t.TempDir(), "--port", fmt.Sprint(freePort(t, 4)), "--nodes", "4", "--copies", "3")
 	must(t, "tx", "bank", "open", "id=alice", "owner=<img src=x onerror=alert(1)>", "balance:=9007199254740993", "--server", addresses(info))

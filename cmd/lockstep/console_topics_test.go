@@ -10,11 +10,7 @@ import (
 
 func TestSlowTopicsAndTimersInABrowser(t *testing.T) {
 	t.Parallel()
-	v, there := openBrowser(t)
-	if !there {
-		t.Log("NOT TESTED: the web console needs a browser, and there is no Chromium on this machine (apt-get install chromium)")
-		return
-	}
+	v := openBrowser(t)
 	var repaired atomic.Bool
 	receiver := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		if !repaired.Load() {

@@ -112,11 +112,7 @@ func TestSlowMirrorCommands(t *testing.T) {
 
 func TestSlowTheConsoleShowsMirrors(t *testing.T) {
 	pg := postgres.ForTest(t)
-	v, there := openBrowser(t)
-	if !there {
-		t.Log("NOT TESTED: the web console needs a browser (apt-get install chromium)")
-		return
-	}
+	v := openBrowser(t)
 	_, info := startDevWith(t, []string{"LOCKSTEP_TASKS_MIRROR_TARGETS=warehouse=" + pg.URL("postgres", "postgres")}, "--data", t.TempDir(), "--port", fmt.Sprint(freePort(t, 1)), "--nodes", "1", "--copies", "1")
 	must(t, "mirror", "create", "bank", "reports", "--target", "warehouse", "--server", addresses(info))
 	v.load("http://" + info.Nodes[0].HTTP + "/console/#/mirrors")

@@ -26,9 +26,7 @@ import (
 // The application's port answers on every node, so only the health route can tell them apart.
 func TestSlowHAProxyFollowsATask(t *testing.T) {
 	t.Parallel()
-	if !hasHAProxy(t) {
-		return
-	}
+	needHAProxy(t)
 	var listens atomic.Bool
 	check := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		if !listens.Load() {
@@ -119,9 +117,7 @@ func TestSlowATaskWorksWhereClientsNeedCertificates(t *testing.T) {
 	if shown := logs + until("", "task", "get", "web", "-o", "json", admin) + n1.errs.String(); strings.Contains(shown, "hunter2") {
 		t.Errorf("the secret is shown:\n%s", shown)
 	}
-	if !hasHAProxy(t) {
-		return
-	}
+	needHAProxy(t)
 	c.put("proxy.pem", "alice.crt", "alice.key")
 	// HAProxy begins with all servers up, and checks them in order. So n1 has had its check when the
 	// others are down.
@@ -131,12 +127,10 @@ func TestSlowATaskWorksWhereClientsNeedCertificates(t *testing.T) {
 	awaitProxy(t, proxy, "only n1 serves", func(node string) bool { return node == "n1" })
 }
 
-func hasHAProxy(t *testing.T) bool {
-	_, err := exec.LookPath("haproxy")
-	if err != nil {
-		t.Log("NOT TESTED: this machine has no haproxy (apt-get install haproxy)")
+func needHAProxy(t *testing.T) {
+	if _, err := exec.LookPath("haproxy"); err != nil {
+		t.Skip("this machine has no haproxy (apt-get install haproxy)")
 	}
-	return err == nil
 }
 
 // awaitProxy waits until two rounds of requests all reach the same good node, or "nobody".

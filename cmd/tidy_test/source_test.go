@@ -105,7 +105,7 @@ func textual(name string) bool {
 	return slices.Contains(clientSources, path.Ext(name))
 }
 
-// There are no init functions, and tests neither sleep nor skip.
+// There are no init functions, tests don't sleep, and a skipped test says why.
 func TestForbiddenFunctions(t *testing.T) {
 	for _, s := range sources(t) {
 		ast.Inspect(s.file, func(n ast.Node) bool {
@@ -132,8 +132,8 @@ func forbiddenCall(s *source, call *ast.CallExpr) string {
 		return ""
 	case x == "time" && f.Sel.Name == "Sleep":
 		return "a test that sleeps is slow or unreliable: wait for the expected event"
-	case (x == "t" || x == "b") && strings.HasPrefix(f.Sel.Name, "Skip"):
-		return "a skipped test proves nothing: make it run or remove it"
+	case (x == "t" || x == "b") && strings.HasPrefix(f.Sel.Name, "Skip") && len(call.Args) == 0:
+		return "a skipped test proves nothing: say what it lacks, and how to get that"
 	}
 	return ""
 }

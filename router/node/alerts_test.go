@@ -287,6 +287,9 @@ func TestSlowAlertsFire(t *testing.T) {
 			t.Run(a.name, func(t *testing.T) { a.run(t, rules) })
 		}
 	}
+	if !*fireAlerts {
+		t.Run("faults", func(t *testing.T) { t.Skip("only the rules were checked; make alerts injects the faults") })
+	}
 	for _, m := range regexp.MustCompile(`alert: (\w+)`).FindAllStringSubmatch(alerts.Rules(t, monitoring+"alerts.yaml", alertDelay), -1) {
 		if !slices.Contains(covered, m[1]) {
 			t.Errorf("no test triggers %s: add a case to alertCases and run make alerts", m[1])
