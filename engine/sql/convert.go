@@ -27,6 +27,7 @@ type adaptation struct {
 	conversions []conversion
 	checks      []paramCheck
 	lists       []int // the numbers of the parameters that json_each reads
+	modifiers   []int // and of those that are modifiers of date functions
 
 	uses, decimalUses map[int]int // of each parameter
 	// detours means that a parameter may become a decimal after SQLite has read it as a number.

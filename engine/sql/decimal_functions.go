@@ -147,6 +147,13 @@ var exactFunctions = map[string]decimalFunction{
 		}
 		return x[0], nil
 	},
+	"cast to": func(x []value.Value) (value.Value, error) {
+		v, err := divide(x[0], value.OfInt(1), x[2], value.HalfUp.String())
+		if digits, _ := value.DecimalToInt(x[1]); err == nil && int64(len(value.AppendCoefficient(nil, v))) > digits {
+			err = failed("%s has more than the %d digits of its cast: allow more, as in decimal(%d, %s)", decimalText(v), digits, value.MaxDigits, decimalText(x[2]))
+		}
+		return v, err
+	},
 	"integer": func(x []value.Value) (value.Value, error) {
 		if i, ok := value.DecimalToInt(x[0]); ok {
 			return value.OfInt(i), nil
@@ -224,7 +231,7 @@ func (c *conn) addDecimals() error {
 }
 
 func isInternal(function string) bool {
-	return function == convertFunction || function == unpackFunction || strings.HasPrefix(function, exactPrefix)
+	return function == convertFunction || function == unpackFunction || function == zonedFunction || strings.HasPrefix(function, exactPrefix)
 }
 
 func (r *run) decimalArgument(arg sqlite3.Value) (value.Value, error) {

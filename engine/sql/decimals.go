@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/ncruces/go-sqlite3"
@@ -285,6 +286,23 @@ func (a *analysis) decimalOf(o operand) {
 		a.detours = a.detours || param
 		return !a.detours
 	})
+}
+
+// castToDecimal turns a cast into decimal(). A precision and a scale apply as in standard SQL.
+func (a *analysis) castToDecimal(e *ast.CastExpr, o operand) form {
+	function, end := " decimal", ") "
+	if args := e.Type.Args; len(args) > 0 {
+		digits, _ := strconv.Atoi(args[0])
+		scale, err := strconv.Atoi(cmp.Or(strings.Join(args[1:], ""), "0"))
+		if err != nil || scale < 0 || digits < max(1, scale) {
+			a.fail(invalid("%s needs the number of all digits, and then of those after the point: write it like decimal(12, 2)", a.quote(e.Type)))
+		}
+		function, end = exactName("cast to"), fmt.Sprintf(", %d, %d) ", digits, scale)
+	}
+	a.decimalOf(o)
+	a.edits.replace(part{ast.Span{Start: e.Pos(), Stop: e.X.Pos()}}, function+"(")
+	a.edits.replace(part{ast.Span{Start: e.X.End(), Stop: e.End()}}, end)
+	return formOf(fromDecimal)
 }
 
 var doubleType = regexp.MustCompile(`real|floa|doub`)

@@ -79,6 +79,7 @@ var dialect = map[string]string{
 	":": "cast(x as real)", "top": "limit", "fetch": "limit", "regexp": "like or glob", "~": "like or glob",
 	"age": "timediff(b, a)", "stddev": "stddev_samp(x)", "variance": "var_samp(x)", "within": "percentile_cont(x, 0.9)",
 	"bool_and": "min(x)", "bool_or": "max(x)", "rollup": "union all", "lateral": "correlated subqueries",
+	"zone": "datetime(t, 'Europe/Berlin')", "timezone": "datetime(t, 'Europe/Berlin')", "convert_tz": "datetime(t, 'Europe/Berlin')",
 }
 
 // rejected explains why SQLite could not prepare a statement.

@@ -166,6 +166,9 @@ func (a *analysis) expr(e ast.Expr, in *scope) form {
 			if a.decimalOperator(e, e.Op, o) {
 				return formOf(fromDecimal)
 			}
+			if o.only(fromNumberLiteral) {
+				return o.form
+			}
 			a.asNumber(o, false)
 			return o.asSum()
 		}
@@ -181,6 +184,8 @@ func (a *analysis) expr(e ast.Expr, in *scope) form {
 		a.member(e, in)
 	case *ast.ExistsExpr:
 		a.query(e.Select, in)
+	case *ast.LikeExpr: // its children include the operator, which looks like a column
+		a.rows(in, e.X, e.Y, e.Escape)
 	default:
 		for _, child := range e.Children() {
 			if x, ok := child.(ast.Expr); ok {
@@ -271,8 +276,14 @@ func (a *analysis) cast(e *ast.CastExpr, o operand) form {
 	if e.Type != nil {
 		typ = unquoted(e.Type.Name)
 	}
+	// Plain numeric is one of SQLite's own types, whose users go on to divide.
+	if typ == "decimal" || typ == "dec" || typ == "numeric" && (len(e.Type.Args) > 0 || f.has(fromDecimal)) {
+		return a.castToDecimal(e, o)
+	}
 	if f.has(fromDecimal) {
 		a.castDecimal(o, typ)
+	} else if f.has(fromUint) && textType.MatchString(typ) { // a cast keeps the collation
+		a.wrap(o, " (", ") || '' ", true)
 	}
 	name, _, _ := strings.Cut(typ, " ")
 	switch {
@@ -345,6 +356,7 @@ func (a *analysis) call(e *ast.FuncCall, in *scope) form {
 	if a.decimalCall(e, name, args) {
 		return formOf(fromDecimal)
 	}
+	a.dateCall(e, name)
 	extreme := name == "min" || name == "max"
 	switch {
 	case extreme && len(args) == 1:

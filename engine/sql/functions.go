@@ -40,6 +40,7 @@ func (c *conn) addFunctions() error {
 		db.CreateCollation(uintCollation, compareUints),
 		db.CreateFunction(convertFunction, 2, sqlite3.DETERMINISTIC|sqlite3.INNOCUOUS, c.converted),
 		db.CreateFunction(unpackFunction, -1, sqlite3.DETERMINISTIC|sqlite3.INNOCUOUS, unpack),
+		db.CreateFunction(zonedFunction, -1, sqlite3.DETERMINISTIC|sqlite3.INNOCUOUS, c.zonedCall),
 		add("timestamp", 1, converter(lang.KTimestamp, "2026-03-01T12:00:00Z", parseTimestamp)),
 		add("duration", 1, converter(lang.KDuration, "90s", parseDuration)),
 		add("bytes", 1, converter(lang.KBytes, "aGk=", parseBytes)),

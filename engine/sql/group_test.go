@@ -14,9 +14,9 @@ import (
 	"lockstep/engine/keyspace"
 	"lockstep/engine/lang"
 	"lockstep/engine/program"
-	"lockstep/engine/schema"
 	"lockstep/engine/store"
 	"lockstep/engine/value"
+	"lockstep/router/zones"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -56,7 +56,7 @@ func newGroup(t testing.TB, document string) *group {
 		cache.Close()
 	})
 	g.machine = must(engine.Open(g.store, engine.Options{Local: 1, Env: g.env}))
-	if strings.Contains(document, "decimal") { // the other tests also cover what early languages could store
+	if strings.Contains(document, "decimal") || strings.Contains(document, "time_zones") { // the other tests also cover what early languages could store
 		g.apply(entry.Encode(&entry.Format{TimeMillis: 1, Version: engine.NewestFormat}))
 	}
 	g.setSchema(document)
@@ -64,11 +64,15 @@ func newGroup(t testing.TB, document string) *group {
 }
 
 func (g *group) setSchema(document string) {
-	doc, problems := schema.Parse([]byte(document))
+	doc, problems := zones.ParseSchema([]byte(document))
 	if problems != nil {
 		g.Fatal(problems)
 	}
-	g.apply(entry.Encode(&entry.Schema{Origin: entry.Origin{Proposer: 1, Sequence: g.index + 1}, Document: doc.Canonical(), TimeMillis: 1}))
+	stored := doc.Canonical()
+	if len(doc.Zones()) > 0 {
+		stored = doc.Stored()
+	}
+	g.apply(entry.Encode(&entry.Schema{Origin: entry.Origin{Proposer: 1, Sequence: g.index + 1}, Document: stored, TimeMillis: 1}))
 }
 
 func (g *group) apply(cmd []byte) {

@@ -2,6 +2,7 @@ package sql
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/sqlc-dev/meyer/ast"
 
@@ -111,4 +112,24 @@ func (a *analysis) window(w *ast.WindowDef, in *scope) {
 	if w.Name != nil && in != nil && in.windows != nil && order.node != nil {
 		in.windows[lower(w.Name)] = order
 	}
+}
+
+// windowsOfColumns returns the names of the windows that the columns of a SELECT need.
+func windowsOfColumns(q *ast.SelectQuery) map[string]bool {
+	if len(q.Windows) == 0 {
+		return nil
+	}
+	names := map[string]bool{}
+	for _, c := range q.Columns {
+		ast.Walk(c, func(n ast.Node) bool {
+			if w, ok := n.(*ast.WindowDef); ok {
+				names[lower(w.Name)], names[lower(w.Base)] = true, true
+			}
+			return true
+		})
+	}
+	for _, w := range slices.Backward(q.Windows) {
+		names[lower(w.Base)] = names[lower(w.Base)] || names[lower(w.Name)]
+	}
+	return names
 }

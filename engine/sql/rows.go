@@ -1,6 +1,7 @@
 package sql
 
 import (
+	"cmp"
 	"errors"
 	"math/bits"
 	"regexp"
@@ -56,7 +57,7 @@ func (r *Rows) start(request *Request) error {
 			return err
 		}
 	}
-	if err := s.adaptArguments(args); err != nil {
+	if err := cmp.Or(s.adaptArguments(args), c.checkModifiers(s, args)); err != nil {
 		return err
 	}
 	if r.names = s.columns; r.run.explain {

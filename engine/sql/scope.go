@@ -34,6 +34,7 @@ type output struct {
 
 	// These describe a column of a FROM clause.
 	from     *ast.TableRef
+	hidden   bool   // * leaves it out
 	repeated bool   // an earlier column of its table has the same name
 	merged   string // the expression for a column of a USING that we replaced
 }
@@ -79,14 +80,14 @@ func (a *analysis) query(s *ast.SelectStmt, in *scope) []output {
 		}
 	}
 	var columns []output
-	var scopes []*scope
+	var scopes, selects []*scope  // scopes also has those of VALUES
 	var branches, rows [][]output // rows also has those of VALUES
 	for _, core := range s.Cores {
 		inner := &scope{outer: in, columns: map[columnName]output{}, stars: map[string][]output{}, windows: map[string]operand{}}
 		switch scopes = append(scopes, inner); core := core.(type) {
 		case *ast.SelectQuery:
 			list := a.branch(core, inner)
-			branches = append(branches, slices.Clone(list))
+			branches, selects = append(branches, slices.Clone(list)), append(selects, inner)
 			rows = append(rows, list)
 		case *ast.ValuesClause:
 			for _, row := range core.Rows {
@@ -122,7 +123,10 @@ func (a *analysis) query(s *ast.SelectStmt, in *scope) []output {
 					sorted = columns[at : at+1]
 				}
 			}
-			a.orderBy(term.Expr, columns, sorted, scopes)
+			named := slices.IndexFunc(branches, func(b []output) bool {
+				return len(branches) == 1 || a.position(uncollated(term.Expr), [][]output{b}, true) >= 0
+			})
+			a.orderBy(term.Expr, columns, sorted, selects[max(0, named)], len(scopes) > 1)
 		}
 	}
 	return columns
@@ -148,10 +152,10 @@ func unite(columns, branch []output) []output {
 	return columns
 }
 
-// orderBy adapts a term. In a union, it stands for one of the sorted columns.
-func (a *analysis) orderBy(e ast.Expr, columns, sorted []output, branches []*scope) {
-	if c, ok := byPosition(e, columns); ok && len(branches) == 1 {
-		a.sortByCopy(e, c, branches[0])
+// orderBy adapts a term. In a union, it stands for one of the sorted columns, with the names of one branch.
+func (a *analysis) orderBy(e ast.Expr, columns, sorted []output, in *scope, union bool) {
+	if c, ok := byPosition(e, columns); ok && !union {
+		a.sortByCopy(e, c, in)
 		return
 	} else if ok {
 		a.sortBy(e, c)
@@ -159,17 +163,17 @@ func (a *analysis) orderBy(e ast.Expr, columns, sorted []output, branches []*sco
 	}
 	name, named := bare(e).(*ast.Ident)
 	switch {
-	case len(branches) > 1:
+	case union:
 		if i := slices.IndexFunc(columns, func(c output) bool { return named && c.name == lower(name) }); i >= 0 {
 			a.sortBy(e, columns[i])
 		} else {
-			a.expr(e, branches[0]) // the term repeats a column of some branch, so it needs the same edits
+			a.expr(e, in) // the term repeats a column of some branch, so it needs the same edits
 			a.sortAll(sorted)
 		}
-	case named && branches[0].aliases[lower(name)].defined != nil:
-		a.sortByCopy(e, branches[0].aliases[lower(name)], branches[0])
+	case named && in.aliases[lower(name)].defined != nil:
+		a.sortByCopy(e, in.aliases[lower(name)], in)
 	default:
-		a.sortTerm(a.operand(e, branches[0]))
+		a.sortTerm(a.operand(e, in))
 	}
 }
 
@@ -186,8 +190,12 @@ func byPosition(e ast.Expr, columns []output) (output, bool) {
 // branch returns the columns of one SELECT, and fills its scope.
 func (a *analysis) branch(q *ast.SelectQuery, in *scope) (columns []output) {
 	conditions := a.from(q.From, in)
+	// A window that only ORDER BY uses may name the aliases of the columns.
+	early := windowsOfColumns(q)
 	for _, w := range q.Windows {
-		a.window(w, in)
+		if early[lower(w.Name)] {
+			a.window(w, in)
+		}
 	}
 	aliases := map[string]output{}
 	for _, c := range q.Columns {
@@ -215,6 +223,11 @@ func (a *analysis) branch(q *ast.SelectQuery, in *scope) (columns []output) {
 		columns = append(columns, o)
 	}
 	in.aliases = aliases
+	for _, w := range q.Windows {
+		if !early[lower(w.Name)] {
+			a.window(w, in)
+		}
+	}
 	for _, e := range append(conditions, q.Where, q.Having) {
 		a.expr(e, in)
 	}
@@ -338,7 +351,7 @@ func (a *analysis) placeIn(ref *ast.TableRef, columns []output) {
 			name = repeatNumber.ReplaceAllString(name, "") + ":" + strconv.Itoa(n)
 		}
 		if ref.List == nil || c.merged == "" { // the alias of a join would find both sides of a merged column
-			columns[i] = output{name: name, operand: c.operand, from: ref, repeated: seen[name]}
+			columns[i] = output{name: name, operand: c.operand, from: ref, hidden: c.hidden, repeated: seen[name]}
 		}
 		seen[name] = true
 	}
@@ -351,7 +364,7 @@ func (s *scope) add(table string, columns []output) {
 		if _, taken := s.columns[columnName{table, c.name}]; !taken {
 			s.columns[columnName{table, c.name}] = c
 		}
-		if c.name != schema.RevisionField || c.defined != nil { // a table hides it
+		if !c.hidden {
 			s.stars[table] = append(s.stars[table], c)
 		}
 	}
@@ -369,7 +382,10 @@ func (a *analysis) table(name *ast.QualifiedName, args []ast.Expr, in *scope) (c
 	}
 	var first form
 	for _, e := range slices.Backward(args) {
-		first = a.expr(e, in)
+		before := a.err
+		if first = a.expr(e, in); columnIn(e) != "" { // it may be of a later table, and any type will do
+			a.err = before
+		}
 	}
 	if t := a.conn.table(word); t != nil {
 		// SQLite doesn't report a table in a part that it drops, but our errors tell its types.
@@ -385,20 +401,23 @@ func (a *analysis) table(name *ast.QualifiedName, args []ast.Expr, in *scope) (c
 			if i >= len(t.Columns) && column != t.RevisionIndex() {
 				name = t.Columns[column].RenamedFrom
 			}
-			columns = append(columns, output{name: name, operand: operand{form: formOfKind(kindOf(t, column), name)}})
+			columns = append(columns, output{name: name, hidden: name == schema.RevisionField, operand: operand{form: formOfKind(kindOf(t, column), name)}})
 		}
 		return columns
 	}
 	if word == "generate_series" {
-		return []output{{name: "value", operand: operand{form: formOfKind(lang.KInt, "value")}}}
+		for i, name := range []string{"value", "start", "stop", "step", "rowid"} {
+			columns = append(columns, output{name: name, hidden: i > 0, operand: operand{form: formOfKind(lang.KInt, name)}})
+		}
+		return columns
 	}
 	if len(args) > 0 {
 		if p, ok := bare(args[0]).(*ast.BindParam); ok {
 			a.lists = append(a.lists, p.Number)
 		}
 	}
-	for _, name := range jsonColumns {
-		columns = append(columns, output{name: name, operand: operand{form: first.asItem()}})
+	for i, name := range slices.Concat(jsonColumns, []string{"json", "root", "rowid"}) {
+		columns = append(columns, output{name: name, hidden: i >= len(jsonColumns), operand: operand{form: first.asItem()}})
 	}
 	return columns
 }

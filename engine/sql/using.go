@@ -26,7 +26,7 @@ func (a *analysis) join(ref *ast.TableRef, columns []output, in *scope) (rest []
 	needsOn := false
 	for _, right := range columns {
 		at := -1
-		if natural || slices.ContainsFunc(ref.Using, func(name *ast.Ident) bool { return lower(name) == right.name }) {
+		if natural && !right.hidden || slices.ContainsFunc(ref.Using, func(name *ast.Ident) bool { return lower(name) == right.name }) {
 			at = slices.IndexFunc(in.stars[""], func(c output) bool { return c.name == right.name })
 		}
 		if at < 0 {
