@@ -51,8 +51,8 @@ func ProfileByName(name string) (Profile, error) {
 
 // Config configures a Host.
 type Config struct {
-	// Dir is the directory of the logs. It is created if missing, and bound to the node, cluster
-	// and host name when first used.
+	// Dir is the directory of the logs. It is created if missing, and bound to the node and the
+	// cluster when first used.
 	Dir string
 	// NodeID is this node's permanent id. It must be the Self of Peers.
 	NodeID NodeID

@@ -1,9 +1,14 @@
 package txlog
 
 import (
+	"errors"
+	"os"
+	"path/filepath"
 	"slices"
+	"time"
 
 	"github.com/lni/dragonboat/v4/config"
+	"github.com/lni/dragonboat/v4/raftpb"
 )
 
 // KeepOn replaces the file system of a host.
@@ -44,3 +49,14 @@ func KnownFollowers(h *Host) int {
 	defer h.withheld.mu.Unlock()
 	return len(h.withheld.copies) + len(h.withheld.gotState)
 }
+
+// AsIfMadeOn changes a directory as if it had been made under another host name.
+func AsIfMadeOn(dir, name string) error {
+	status, _ := readStatus(diskFS(), dir)
+	err := os.Rename(filepath.Join(dir, status.Hostname), filepath.Join(dir, name))
+	status.Hostname = name
+	return errors.Join(err, os.WriteFile(filepath.Join(dir, statusFile), withStatusSum(raftpb.MustMarshal(&status)), 0o600))
+}
+
+// ReadRound returns after how long a read is first repeated.
+func ReadRound(g *Group) time.Duration { return g.host.readRound() }

@@ -1,6 +1,7 @@
 package txlog
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -26,6 +27,7 @@ type Group struct {
 
 	joinedNonVoting bool // it may have been promoted since: see votes
 	intake          intake
+	stateBytes      atomic.Int64 // see StateReceived
 
 	known    knownVoters
 	inFlight atomic.Int64
@@ -233,6 +235,8 @@ func (g *Group) ReadIndex(ctx context.Context) (uint64, error) {
 		return 0, fmt.Errorf("read index of group %d: %w", g.id, ErrWitness)
 	}
 	wait := g.host.readRound()
+	// The oldest round may only be waiting for this replica to catch up. Later ones ask for more.
+	var oldest chan dragonboat.RequestResult
 	for {
 		at, changed := g.leaders.wait()
 		if g.host.fenced(g.id) { // the library would confirm the reads of an only voter
@@ -263,7 +267,12 @@ func (g *Group) ReadIndex(ctx context.Context) (uint64, error) {
 			if !g.pause(ctx, changed, g.host.ticks(1)) { // dropped: there is no leader, or it isn't ready
 				return 0, g.readError(ctx, at)
 			}
+		case r := <-oldest:
+			if oldest = answered; r.Completed() {
+				return g.machine.applied.Load(), nil
+			}
 		case <-round.C:
+			oldest = cmp.Or(oldest, answered)
 			wait = min(2*wait, 100*g.host.readRound()) // lost or slow: send it again and wait longer
 		case <-changed:
 			round.Stop()

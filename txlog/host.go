@@ -117,9 +117,9 @@ func (h *Host) library(workers uint64) config.NodeHostConfig {
 				heartbeat: h.ticks(h.cfg.Profile.HeartbeatTicks), idleBeat: h.election() / idleBeats, others: h.registry.others, loneBeats: h.loneBeats, nonVoter: h.nonVoter, retain: h.retain,
 			},
 			NodeRegistryFactory: h.registry,
-			LogDBFactory:        logStoreFactory{wrote: h.wrote, timed: h.cfg.Wrote, stalled: h.stalled, opened: func(s *logStore) { h.store = s }, forFollower: h.readsForFollower, hasRoom: h.withheld.hasRoom, voterLacks: h.withheld.voterLacks},
+			LogDBFactory:        logStoreFactory{fs: h.cfg.fs, wrote: h.wrote, timed: h.cfg.Wrote, stalled: h.stalled, opened: func(s *logStore) { h.store = s }, forFollower: h.readsForFollower, hasRoom: h.withheld.hasRoom, voterLacks: h.withheld.voterLacks},
 			LogDB:               logStoreConfig(),
-			FS:                  snapshotFS{h.cfg.fs, h.cfg.Dir},
+			FS:                  snapshotFS{underAnyHostName(h.cfg.fs, h.cfg.Dir), h.cfg.Dir},
 			Engine: config.EngineConfig{
 				ExecShards: workers, CommitShards: 1, ApplyShards: MaxReplicaGroups,
 				SnapshotShards: snapshotWorkers, CloseShards: closeWorkers,
@@ -156,7 +156,7 @@ func openError(err error) error {
 	switch {
 	case is("failed to lock data directory"):
 		return fmt.Errorf("%w: %w", ErrInUse, err)
-	case is("NodeHostID changed", "hostname changed", "deployment ID changed", "not the owner", "setting changed",
+	case is("NodeHostID changed", "deployment ID changed", "not the owner", "setting changed",
 		"settings changed", "logdb type changed", "Enabled changed", "new LogDB on existing", "incompatible LogDB"):
 		return fmt.Errorf("%w: %w", ErrForeignData, err)
 	case is("size mismatch", "corrupt", "checksum", syscall.ENOENT.Error(), "invalid chunk", "zeroed chunk"):
@@ -290,11 +290,13 @@ func (h *Host) replica(cfg GroupConfig) config.Config {
 func (h *Host) enter(g *Group) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	switch {
+	switch old, stopped := h.closing.Load(g.id); {
 	case h.closed:
 		return ErrClosed
 	case h.groups[g.id] != nil:
 		return ErrGroupExists
+	case stopped && !closed(old.(*Group).machine.done): // the library panics if it finds both
+		return fmt.Errorf("%w: replica %d is still closing", ErrGroupExists, old.(*Group).replica)
 	}
 	h.groups[g.id] = g
 	g.leaders.hide(h.fenced(g.id))

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"os"
 	"testing"
 
 	"lockstep/txlog"
@@ -60,6 +61,32 @@ func TestDirectoriesOfEarlierVersions(t *testing.T) {
 		c.Stop(0)
 		c.Restart(0)
 		c.Same(c.Propose("written by " + version))
+	}
+}
+
+// A recreated container has another host name. An earlier version that was refused for that has left a
+// folder with the new name.
+func TestADirectoryOpensUnderAnotherHostName(t *testing.T) {
+	t.Parallel()
+	c := txlogtest.Start(t, 1, txlogtest.Options{})
+	c.Propose("written on the first host")
+	if err := c.Group(0).DropStart(c.Context()); err != nil { // makes a snapshot
+		t.Fatal(err)
+	}
+	c.Stop(0)
+	dir := c.Dir(0) + "/log"
+	now, err := os.Hostname()
+	if err := errors.Join(err, txlog.AsIfMadeOn(dir, "the-first-host"), os.Mkdir(dir+"/"+now, 0o700)); err != nil {
+		t.Fatal(err)
+	}
+	for want := 2; want <= 3; want++ {
+		c.Restart(0)
+		c.Propose(fmt.Sprint("entry ", want))
+		c.Same(want)
+		c.Stop(0)
+	}
+	if made, err := os.ReadDir(dir + "/" + now); err != nil || len(made) > 0 {
+		t.Errorf("a second log was begun: %v, %v", made, err)
 	}
 }
 

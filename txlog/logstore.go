@@ -30,6 +30,8 @@ func logStoreConfig() config.LogDBConfig {
 
 // logStoreFactory makes the library's log store, wrapped in a logStore.
 type logStoreFactory struct {
+	// fs, if not nil, is the file system without our wrappers.
+	fs config.IFS
 	// opened, if not nil, receives the store.
 	opened func(*logStore)
 	// wrote, if not nil, receives what was written to disk.
@@ -53,8 +55,8 @@ func (logStoreFactory) Name() string { return "sharded-pebble" }
 
 func (f logStoreFactory) Create(cfg config.NodeHostConfig, busy config.LogDBCallback, dirs, walDirs []string) (raftio.ILogDB, error) {
 	cfg.Expert.Engine.ExecShards++ // one more worker that may write: this wrapper
-	if fs, ok := cfg.Expert.FS.(snapshotFS); ok {
-		cfg.Expert.FS = fs.IFS // the library recognizes the system's file system by identity, and syncs it faster
+	if f.fs != nil {
+		cfg.Expert.FS = f.fs // the library recognizes the system's file system by identity, and syncs it faster
 	}
 	store, err := openLibraryStore(cfg, busy, dirs, walDirs)
 	if err != nil {

@@ -93,3 +93,25 @@ func TestAStartDoesNotReadAClosedLog(t *testing.T) {
 		t.Errorf("the start ends with %v", err)
 	}
 }
+
+// The library stops the process if it finds two replicas of a group.
+func TestASuccessorWaitsForTheStateMachine(t *testing.T) {
+	h, sm := loneHost(t), closingMachine{released: make(chan struct{})}
+	if _, err := h.StartGroup(GroupConfig{Shard: 1, Replica: 1, Members: map[uint64]NodeID{1: 1}, StateMachine: sm}); err != nil {
+		t.Fatal(err)
+	}
+	over, cancel := context.WithCancel(t.Context())
+	cancel()
+	_ = h.StopGroup(over, 1) // it runs out of time
+	successor := GroupConfig{Shard: 1, Replica: 2, Join: true, NonVoting: true, StateMachine: witnessMachine{}}
+	if _, err := h.StartGroup(successor); !errors.Is(err, ErrGroupExists) {
+		t.Errorf("while the state machine closes: %v", err)
+	}
+	close(sm.released)
+	if err := h.EnsureStopped(t.Context(), 1, 1); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := h.StartGroup(successor); err != nil {
+		t.Errorf("after it has closed: %v", err)
+	}
+}

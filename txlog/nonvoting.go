@@ -111,6 +111,17 @@ func (w *withholding) sentChunk(c *raftpb.Chunk) {
 	w.gotState[replicaKey{c.ShardID, c.ReplicaID}] = !c.Witness
 }
 
+// StateReceived returns how many bytes have arrived of the last state that this replica was sent while
+// it had no vote. Its state machine sees none of them before the last.
+func (g *Group) StateReceived() int64 { return g.stateBytes.Load() }
+
+func (g *Group) countChunk(c *raftpb.Chunk) {
+	if c.ChunkId == 0 {
+		g.stateBytes.Store(0)
+	}
+	g.stateBytes.Add(int64(len(c.Data)))
+}
+
 // wrote is called after each write of the logs.
 func (h *Host) wrote(updates []raftpb.Update) {
 	h.withheld.wrote(updates)

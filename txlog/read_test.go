@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"lockstep/engine/entry"
 	"lockstep/txlog"
@@ -200,5 +202,49 @@ func TestTheLogIsReadWhileTheHostCloses(t *testing.T) {
 	}
 	if _, err := g.FirstEntry(); !errors.Is(err, txlog.ErrClosed) {
 		t.Errorf("%v", err)
+	}
+}
+
+// A read needs only what was committed before it. Its repeats ask for more, and a replica that stays
+// behind would answer each of them too late.
+func TestAReplicaThatStaysBehindAnswersReads(t *testing.T) {
+	t.Parallel()
+	var slow atomic.Bool
+	turns := make(chan struct{})
+	c := txlogtest.Start(t, 1, txlogtest.Options{Machine: func(node int, m *txlogtest.Machine) {
+		m.OnApply = func([]entry.Raw) error {
+			if node == 1 && slow.Load() {
+				<-turns
+			}
+			return nil
+		}
+	}})
+	defer close(turns)
+	replica, node := c.Next()
+	if err := c.Group(c.Leader()).AddNonVoting(c.Context(), replica, node); err != nil {
+		t.Fatal(err)
+	}
+	g := c.Group(c.Join())
+	c.Same(c.Propose("first"))
+	slow.Store(true)
+	c.Propose("before the read")
+	ctx, read := c.Context(), make(chan error, 1)
+	go func() {
+		_, err := g.ReadIndex(ctx)
+		read <- err
+	}()
+	waits := func(rounds time.Duration) {
+		select {
+		case err := <-read:
+			t.Fatalf("the read has ended too early: %v", err)
+		case <-time.After(rounds * txlog.ReadRound(g)):
+		}
+	}
+	waits(2)
+	c.Propose("after the read")
+	waits(2)
+	turns <- struct{}{}
+	if err := <-read; err != nil {
+		t.Error(err)
 	}
 }

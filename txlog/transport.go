@@ -226,6 +226,9 @@ func (t *transport) receiveChunks(from uint64, c *peer.Conn) {
 			_ = c.Send([]byte{chunkRefused})
 			return
 		}
+		if g := t.nonVoter(replicaKey{chunk.ShardID, chunk.ReplicaID}); g != nil {
+			g.countChunk(&chunk)
+		}
 		if err := c.Send([]byte{chunkTaken}); err != nil {
 			return
 		}
