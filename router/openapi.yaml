@@ -2919,6 +2919,7 @@ components:
       properties:
         revision: {type: integer, format: int64, description: 'The revision of the copy; `of` is that of the primary'}
         of: {type: integer, format: int64}
+        received_bytes: {type: integer, format: int64, description: 'How much of the state has arrived; `revision` moves once all has'}
     Divergence:
       type: object
       description: 'How a copy was found to differ from the majority.'

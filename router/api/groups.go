@@ -122,6 +122,8 @@ type Progress struct {
 	// Revision is the replica's revision, and Of the primary's.
 	Revision uint64 `json:"revision"`
 	Of       uint64 `json:"of"`
+	// ReceivedBytes is how much of the group's state has arrived. Revision moves once all has.
+	ReceivedBytes int64 `json:"received_bytes,omitempty"`
 }
 
 // Divergence describes how a replica differed from the majority.

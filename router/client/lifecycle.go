@@ -163,4 +163,6 @@ type NodeDetail struct {
 type Progress struct {
 	Revision uint64 `json:"revision"` // the copy's revision
 	Of       uint64 `json:"of"`       // the primary's revision
+	// ReceivedBytes is how much of the group's state has arrived. Revision moves once all has.
+	ReceivedBytes int64 `json:"received_bytes,omitempty"`
 }

@@ -150,6 +150,7 @@ func (n *Node) leadGroups() {
 		for _, r := range n.replicas.All() {
 			n.membership.Retire(r)
 			r.PreventReplay()
+			r.LogProgress(time.Now())
 			if r.Group != catalog.SystemGroup && r.Log.IsLeader() {
 				n.verifier.CheckIfDue(r)
 				n.membership.Reconcile(r)

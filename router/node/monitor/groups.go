@@ -229,7 +229,7 @@ func (mon *Monitor) partitionStatus(cat *catalog.Catalog, p catalog.Replica, rep
 		s.Lag, s.LagMillis = revision-s.Revision, reports[primary].BehindMillis[p.ID]
 	}
 	if s.Role == RoleJoining && p.Kind != catalog.KindWitness {
-		s.Progress = &api.Progress{Revision: s.Revision, Of: max(revision, s.Revision)}
+		s.Progress = &api.Progress{Revision: s.Revision, Of: max(revision, s.Revision), ReceivedBytes: r.ReceivedBytes}
 	}
 	mon.addState(&s, p.Group, ok)
 	return s

@@ -130,6 +130,8 @@ type ReplicaReport struct {
 	Receiving bool `json:"receiving,omitempty"`
 	// CatchingUp is set from when it joins without data until it has been up to date once.
 	CatchingUp bool `json:"catching_up,omitempty"`
+	// ReceivedBytes is how much of a snapshot has arrived during that time.
+	ReceivedBytes int64 `json:"received_bytes,omitempty"`
 	// Retiring is set while it gets no requests, because it is demoted. Retired means that it has none left.
 	Retiring bool `json:"retiring,omitempty"`
 	Retired  bool `json:"retired,omitempty"`
@@ -236,6 +238,9 @@ func (mon *Monitor) replicaReport(c *replica.Replica) ReplicaReport {
 	}
 	report.Retiring, report.Retired = c.Retiring()
 	report.Fault, report.CatchingUp = c.State.Fault(), !c.CaughtUp()
+	if report.CatchingUp {
+		report.ReceivedBytes = c.Log.StateReceived()
+	}
 	mon.reportChecks(c, &report)
 	report.SizeBytes, report.ApplyRate = replica.Local[pace](c).measure(c, pos.Revision)
 	return report

@@ -43,6 +43,9 @@ func (rc *Reconciler) wipeRemoved(ctx context.Context) error {
 	for _, c := range rc.Replicas.All() {
 		if c.Group != catalog.SystemGroup && !rc.keeps(cat, datadir.ReplicaID{Shard: c.Shard, Replica: c.Log.Replica()}) {
 			if err := rc.retire(ctx, c); err != nil {
+				rc.mu.Lock()
+				rc.kept = append(rc.kept, c.Shard) // so that its successor waits
+				rc.mu.Unlock()
 				return err
 			}
 		}

@@ -153,23 +153,6 @@ func (rs *Set) awaitRemoval(c *Replica, e *datadir.Evidence) {
 	}
 }
 
-// PreventReplay makes new replicas get this one's state, once replicas have differed. The log may lead to
-// other data than that of the winners. New replicas would then be rebuilt for ever, or outvote them.
-//
-// It works in the background and on all replicas, because any may be the primary when it has forgotten
-// the verdict. A primary that adds a member doesn't rely on it.
-func (c *Replica) PreventReplay() {
-	self := c.set.Self
-	if !c.State.Judged().Decided || self.Halted("prevent replay") || c.preventsReplay.Swap(true) {
-		return
-	}
-	self.Go(func() {
-		if err := c.Log.DropStart(self.Ctx); err != nil && self.Ctx.Err() == nil && !errors.Is(err, txlog.ErrClosed) {
-			self.Log.Warn("the log can't be shortened after copies have differed, so a new copy may differ again", "group", c.Group, "error", err)
-		}
-	})
-}
-
 // loadEvidence finds the replicas that must not be opened after a restart.
 func (rs *Set) loadEvidence() error {
 	all, err := rs.Dir.Evidence()

@@ -18,7 +18,6 @@ import (
 	"lockstep/router/node/config"
 	"lockstep/router/node/datadir"
 	"lockstep/router/node/process"
-	"lockstep/router/node/timing"
 	"lockstep/router/order"
 	"lockstep/txlog"
 )
@@ -141,23 +140,6 @@ func (rs *Set) closeOrderer(c *Replica) {
 	cancel()
 	_ = o.Close(over) // there is nothing left to wait for
 	rs.orders.Remove(o)
-}
-
-// awaitCaughtUp marks a replica that joined empty once it is up to date. Until then, requests go to
-// other nodes, because joining and catching up may take long.
-func (rs *Set) awaitCaughtUp(c *Replica) {
-	for rs.Self.Ctx.Err() == nil && !process.Closed(c.State.Closed()) {
-		ctx, cancel := context.WithTimeout(rs.Self.Ctx, timing.MembersWait)
-		_, err := c.Log.ReadIndex(ctx)
-		cancel()
-		if err == nil && !rs.Self.Halted("serve "+c.Group) {
-			c.caughtUp.Store(true)
-			return
-		}
-		if errors.Is(err, txlog.ErrClosed) {
-			return
-		}
-	}
 }
 
 // pipelineOf returns how many entries of a group may be in flight, or 0 for the default.

@@ -38,6 +38,7 @@ type Replica struct {
 	locals    sync.Map // see Local
 
 	preventsReplay atomic.Bool // see PreventReplay
+	progress       progress
 
 	// Caches.
 	schema  atomic.Pointer[schemaCatalog]

@@ -65,6 +65,8 @@ func replicaProgress(ctx context.Context, cl *client.Client, group, node string)
 		return ""
 	case p.Status == "unavailable":
 		return "waiting for " + node + ", which is away or has not opened the copy"
+	case p.Progress != nil && p.Progress.Revision == 0 && p.Progress.ReceivedBytes > 0:
+		return fmt.Sprintf("received %d MiB of the group's state", p.Progress.ReceivedBytes>>20)
 	case p.Progress != nil && p.Progress.Of > 0:
 		return fmt.Sprintf("revision %d of %d (%d%%)", p.Progress.Revision, p.Progress.Of, 100*p.Progress.Revision/p.Progress.Of)
 	case p.Leaving:
