@@ -3,6 +3,7 @@
 # These tools are pinned, run from their modules, and installed only in bin/.
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 GOVULNCHECK := golang.org/x/vuln/cmd/govulncheck@v1.11.0
+GOTESTSUM := gotest.tools/gotestsum@v1.13.0
 CYCLONEDX := github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod@v1.10.0
 
 # The examples stay next to their data, and ./... skips testdata.
@@ -13,11 +14,14 @@ export CGO_ENABLED = 0
 # Your own context must not send a test's commands to a real cluster.
 export LOCKSTEP_CONTEXT = none
 
-.PHONY: build test test-slow clients client-packages console-libraries race race-check golden golden-arm64 chaos storm-check rollout-kills planted network sites mirror crashes day upgrade releases upgrade-releases model numeric billing witnesses lint vulnerabilities sbom monitoring alerts dist platforms windows bench bench-workloads bench-ratios bench-clients bench-parts bench-diff bench-check dev fmt
+.PHONY: build test test-slow clients client-packages console-libraries fuzz api race race-check golden golden-arm64 chaos storm-check rollout-kills planted network sites mirror crashes day upgrade releases upgrade-releases model numeric billing witnesses lint vulnerabilities sbom monitoring alerts dist platforms windows bench bench-workloads bench-ratios bench-clients bench-parts bench-diff bench-check dev fmt
 
 # Build without cgo, like the releases, so that the garbage collector limits all memory.
 build:
 	version="$$(cmd/packaging/version)" && go build -ldflags "-X lockstep/router/version.linked=$$version" -o bin/ ./cmd/...
+
+# go test hides skipped tests. This lists them at the end, with their reasons.
+GO_TEST := go run $(GOTESTSUM) --format pkgname --format-icons text --format-hide-empty-pkg --
 
 # make test takes under five minutes on two cores, once the code is compiled. It leaves the tests whose
 # names start with TestSlow to make test-slow. The timeouts are per package and only catch hangs.
@@ -25,15 +29,14 @@ build:
 # first, or they would run alone at the end.
 LONGEST := ./router/node ./cmd/lockstep
 test:
-	@command -v initdb >/dev/null || ls /usr/lib/postgresql/*/bin/initdb >/dev/null 2>&1 || echo "SKIPPED: the tests of mirrors, because PostgreSQL is not installed"
-	go test -p 4 -parallel 4 -timeout 30m -skip '^TestSlow' $(LONGEST) ./... $(EXAMPLES)
+	$(GO_TEST) -p 4 -parallel 4 -timeout 30m -skip '^TestSlow' $(LONGEST) ./... $(EXAMPLES)
 
 SLOW = $(sort $(dir $(shell grep -rl --include='*_test.go' '^func TestSlow' ./bench ./cmd ./engine ./policy ./router ./testdata ./txlog)))
 # router/node runs alone. Its nodes share one process, which gets so little time beside the many processes of
 # other tests that they keep electing leaders. Of the rest, the longest start first.
 test-slow:
-	go test -parallel 5 -timeout 45m -run '^TestSlow' ./router/node
-	go test -p 2 -parallel 4 -timeout 45m -run '^TestSlow' ./cmd/lockstep ./bench/trial ./bench/speed $(filter-out ./router/node/,$(SLOW))
+	$(GO_TEST) -parallel 5 -timeout 45m -run '^TestSlow' ./router/node
+	$(GO_TEST) -p 2 -parallel 4 -timeout 45m -run '^TestSlow' ./cmd/lockstep ./bench/trial ./bench/speed $(filter-out ./router/node/,$(SLOW))
 
 # Lint and test the TypeScript and Python clients, generated code, and all clients against killed
 # nodes. Needs Node 20, Chromium, and Python 3.10 with the tools in python/pyproject.toml.
@@ -49,7 +52,7 @@ check-python:
 check-other-clients:
 	npm --prefix router/client/typescript run lint
 	npm --prefix router/client/typescript test
-	go test -count=1 -tags clients -timeout 15m ./router/client/conformance
+	$(GO_TEST) -count=1 -tags clients -timeout 15m ./router/client/conformance
 
 LOAD_CHECK := bin/bench throughput --no-yardstick --connections 8 --accounts 100 --warmup 500ms --duration 1s --program
 
@@ -72,6 +75,14 @@ race:
 BULK_TESTS := TestSlowPackedOutcomesAgreeWithAMap|TestPackedFilterAfterARestart|TestRepeatsAreFoundInLittleMemory|TestScansOfMuchThatIsNotWanted|TestCompleteImportsAreForgottenFirst
 race-check:
 	CGO_ENABLED=1 go test -race -short -vet=off -timeout 15m -run '$(RUN)' -skip '^($(BULK_TESTS))$$' ./txlog ./engine ./engine/dedup ./engine/feed ./engine/overlay ./router ./router/order ./router/routes/...
+	CGO_ENABLED=1 go test -race -short -vet=off -timeout 15m -run '$(RUN)' -skip '^TestSlow' ./router/client ./router/tasks/... ./router/mirror
+	CGO_ENABLED=1 go test -race -short -vet=off -timeout 30m -run '$(RUN)' -skip '^TestSlow' ./router/node/...
+
+# Run each fuzz function for FUZZTIME. FUZZ=engine/sql chooses folders.
+FUZZTIME ?= 5s
+FUZZ ?= bench cmd engine policy router txlog
+fuzz:
+	.ci/fuzz $(FUZZTIME) $(FUZZ)
 
 # Regenerate the golden logs after an intended change of format or outcome. Review the diff of
 # testdata/golden/*.txt.
@@ -92,9 +103,10 @@ chaos: build
 	bin/bench storm --time $(TIME) --seed $(SEED)
 	bin/bench chaos --transfers 1000000
 
-# A short storm for .ci/run. On one machine its waves are always the same; a slow run makes fewer of them.
+# A short storm for .ci/run. Each version of the source has its own seed, so a failure can be repeated.
+storm-check: SEED = $$((0x$$(git rev-parse 'HEAD^{tree}' | cut -c1-6)))
 storm-check: build
-	bin/bench storm --time 40s --longest 4s --connections 4 --least 1 --seed 1
+	bin/bench storm --time 40s --longest 4s --connections 4 --least 1 --auth --tls --seed $(SEED)
 
 # Kill the primary and each holder at every step of a rollout. Takes minutes.
 rollout-kills:
@@ -135,9 +147,16 @@ releases: $(RELEASES:%=bin/earlier/%)
 upgrade-releases: releases
 	for base in $(RELEASES); do $(MAKE) --no-print-directory upgrade BASE=$$base || exit 1; done
 
+# $(call checkout,COMMIT) puts a commit's source into the temporary folder $old.
+checkout = git cat-file -e '$(1)^{commit}' 2>/dev/null || { echo "this clone lacks the commit $(1): fetch the whole history (git fetch --unshallow)"; exit 1; }; \
+	old="$$(mktemp -d)" && trap 'rm -rf "$$old"' EXIT && git archive $(1) | tar -x -C "$$old"
+
 bin/earlier/%:
-	@git cat-file -e '$*^{commit}' 2>/dev/null || { echo "this clone lacks the commit $*: fetch the whole history (git fetch --unshallow)"; exit 1; }
-	@old="$$(mktemp -d)" && trap 'rm -rf "$$old"' EXIT && git archive $* | tar -x -C "$$old" && go -C "$$old" build -o "$(CURDIR)/$@" ./cmd/lockstep
+	@$(call checkout,$*) && go -C "$$old" build -o "$(CURDIR)/$@" ./cmd/lockstep
+
+# Check that all exported Go names of the last release still work.
+api:
+	@$(call checkout,$(lastword $(RELEASES))) && go test -count=1 -tags api -timeout 1h -run ReleasedGoNames ./cmd/packaging -released "$$old"
 
 # Compare the engine with an independent model on a million random transactions. Takes minutes.
 model:
@@ -158,8 +177,8 @@ crashes:
 
 lint:
 	@unformatted="$$(gofmt -l . | grep -v node_modules/)"; if [ -n "$$unformatted" ]; then echo "run make fmt, for these are not formatted:"; echo "$$unformatted"; exit 1; fi
-	go vet -tags clients,numeric ./... $(EXAMPLES)
-	go run $(STATICCHECK) -tags clients,numeric ./... $(EXAMPLES)
+	go vet -tags api,clients,numeric,platforms ./... $(EXAMPLES)
+	go run $(STATICCHECK) -tags api,clients,numeric,platforms ./... $(EXAMPLES)
 	@$(MAKE) --no-print-directory vulnerabilities
 
 # Check called code for known vulnerabilities. Exit code 3 means that some were found.

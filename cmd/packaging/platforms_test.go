@@ -11,8 +11,5 @@ func TestTheProgramCompilesForEveryPlatform(t *testing.T) {
 		for _, err := range c.check("../lockstep", platform) {
 			t.Errorf("%s: %v", platform, err)
 		}
-		if t.Failed() {
-			return // report it now, because .ci/run may give up before the last platform
-		}
 	}
 }
