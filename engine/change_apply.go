@@ -125,6 +125,7 @@ func (m *Machine) activate(next *program.Compiled, what schema.Change) {
 	if old != nil && m.format >= FormatDrops {
 		m.keepDrops(old.Schema)
 	}
+	m.rememberConversions(old)
 	m.retireSchema(old, &what)
 	deleteTopics(m.batch, what.DroppedTopics)
 	m.expireDrops()

@@ -107,3 +107,14 @@ func (m *Machine) reviseRows(old *schema.Schema) {
 		return slices.ContainsFunc(m.drops.list, func(d *drop) bool { return d.Column == "" && d.Table.Name == table })
 	})
 }
+
+// rememberConversions continues the history when the present schema has replaced old, which is nil at first.
+func (m *Machine) rememberConversions(old *program.Compiled) {
+	var before *schema.Schema
+	if old != nil {
+		before = old.Schema
+	}
+	if m.format >= FormatUpkeep || m.compiled.Language >= lang.UpkeepVersion {
+		m.compiled.Remember(before, m.revision, m.nowMillis, m.drops.keeps)
+	}
+}

@@ -65,6 +65,11 @@ func newDrops(list []*drop) drops {
 	return ds
 }
 
+// keeps reports whether a column can be restored, alone or with its table.
+func (ds *drops) keeps(table, column uint32) bool {
+	return slices.ContainsFunc(ds.list, func(d *drop) bool { return d.Table.ID == table && (d.Column == "" || d.Table.Columns[0].ID == column) })
+}
+
 // keepDrops records what the present schema dropped from its predecessor.
 func (m *Machine) keepDrops(old *schema.Schema) {
 	list := m.drops.list

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"errors"
 	"fmt"
 	"math"
 
@@ -126,6 +127,9 @@ func (v *View) plan(r *Rehearsal, next *program.Compiled, stop <-chan struct{}) 
 		next.Retire(v.compiled.Schema, v.pos.Revision+1, math.MaxInt64) // after every role
 	}
 	if r.Dependants, err = v.dependants(next, stop); err != nil {
+		return err
+	}
+	if err := errors.Join(v.planRuns(r), v.planOldMessages(r)); err != nil {
 		return err
 	}
 	for _, b := range program.Breaks(v.compiled, next, &r.Plan) {

@@ -3,6 +3,7 @@ package engine
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"lockstep/engine/across/participant"
 	"lockstep/engine/entry"
@@ -137,6 +138,9 @@ func (v *View) RehearseRestore(request entry.Restore, env *lang.Env, stop <-chan
 	r.Err = v.plan(&r, next, stop)
 	if found.LosesChecks(next.Schema) {
 		r.Plan.Warnings = append(r.Plan.Warnings, request.Name+": it comes back without the checks whose functions or time zones have changed since the drop; apply your schema file to verify and add them")
+	}
+	if missed := found.missedConversions(v.compiled.Schema); missed != nil {
+		r.Plan.Warn(request.Name, "it comes back with its values from before the conversion of %.300s; check that they still fit", strings.Join(missed, ", "))
 	}
 	if found.HasReferences() {
 		r.Plan.Warnings = append(r.Plan.Warnings, request.Name+": it comes back without its references, because their targets may be gone; apply your schema file to check and add them")

@@ -29,6 +29,7 @@ type overBatch struct {
 	program.OverBatch
 	judgedAt int64
 	failed   []value.Value
+	doubt    string // why the progress may be that of another procedure
 }
 
 func (e *executor) runOver(in *entry.Batch, it *entry.Item, o *program.Over, nowMillis, judgedAt int64) (value.Value, *program.Abort, error) {
@@ -39,25 +40,46 @@ func (e *executor) runOver(in *entry.Batch, it *entry.Item, o *program.Over, now
 	b := overBatch{rowWalk: rowWalk{Over: o, e: e, entry: in, item: it, nowMillis: nowMillis}, OverBatch: o.Batch(e.frame.Slots[0]), judgedAt: judgedAt}
 	var abort *program.Abort
 	var err error
-	if b.progress, err = loadRun(&e.rows, o); err == nil && b.Rows > 0 {
-		abort, err = b.run()
+	if b.progress, err = loadRun(&e.rows, o); err == nil && b.progress.number == 0 && e.callers.format >= FormatUpkeep {
+		err = b.recall()
+	}
+	if err == nil && b.Rows > 0 {
+		abort, err = b.run(who)
 	}
 	e.meter.Used = b.cost
-	return b.progress.result(b.failed), abort, err
+	warning := b.doubt
+	if p := &b.progress; p.done && p.digest != "" && p.digest != o.Digest {
+		warning = "the procedure has changed since this run, and its present text has not run"
+	}
+	return b.progress.result(b.failed, warning), abort, err
+}
+
+// save records the progress after some work.
+func (b *overBatch) save() {
+	if b.progress.time = b.e.tx.Now; b.e.callers.format >= FormatUpkeep {
+		b.progress.digest = b.Digest
+	}
+	b.progress.save(&b.e.rows, b.Over)
 }
 
 // run starts or continues the run that the batch names.
-func (b *overBatch) run() (*program.Abort, error) {
+func (b *overBatch) run(who access.Who) (*program.Abort, error) {
 	p, constants := &b.progress, string(value.AppendJSON(nil, b.Constants))
 	switch {
 	case b.Run == p.number+1:
-		*p = runProgress{number: b.Run, marks: cmp.Or(p.marks, b.e.Revision()), constants: constants, time: b.e.tx.Now}
+		*p = runProgress{number: b.Run, marks: cmp.Or(p.marks, b.e.Revision()), constants: constants, time: b.e.tx.Now, versions: p.versions}
+		b.doubt = ""
 		b.e.parts.scan(b.Table)
-		// An empty table leaves no record, because only a call proves the right to start a run.
 		if err := b.findEnd(); err != nil || p.end == "" {
 			p.done = true
+			// Only a call proves that a caller with limited rights may start a run.
+			if c := b.e.callers; c.format >= FormatUpkeep && (c.judge == nil || c.judge.Free(who, b.judgedAt)) {
+				b.save()
+			}
 			return nil, err
 		}
+	case b.doubt != "":
+		return runConflict("%s", b.doubt), nil
 	case b.Run != p.number:
 		return runConflict("the latest run is number %d, not %d", p.number, b.Run), nil
 	case constants != p.constants:
@@ -67,8 +89,7 @@ func (b *overBatch) run() (*program.Abort, error) {
 		return nil, nil
 	}
 	abort, err := b.visit()
-	p.time = b.e.tx.Now
-	p.save(&b.e.rows, b.Over)
+	b.save()
 	return abort, err
 }
 

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"slices"
+	"strings"
 
 	"lockstep/engine/keyspace"
 	"lockstep/engine/overlay"
@@ -25,6 +26,10 @@ type runProgress struct {
 	called, skipped int64
 	done            bool
 	time            value.Value // of the last batch
+
+	// These are empty before FormatUpkeep.
+	digest   string   // of the procedure's text at the last batch
+	versions []string // of the procedure, since its first run: see versionOf
 }
 
 func runKey(table uint32, procedure string) []byte {
@@ -46,27 +51,42 @@ func loadRun(rows *overlay.Overlay, o *program.Over) (runProgress, error) {
 		if err != nil {
 			return runProgress{}, err
 		}
-		if raw == nil {
-			continue
+		if raw != nil {
+			return decodeRun(raw)
 		}
-		v, _, err := value.DecodeBinary(raw)
-		f := v.Elems()
-		if err != nil || len(f) != 9 {
-			return runProgress{}, fmt.Errorf("%w: progress of a run over %s", keyspace.ErrCorrupt, o.Table.Name)
-		}
-		return runProgress{f[0].Int(), f[1].Int(), f[2].Str(), f[3].Str(), f[4].Str(), f[5].Int(), f[6].Int(), f[7].Bool(), f[8]}, nil
 	}
 	return runProgress{}, nil
+}
+
+func decodeRun(raw []byte) (runProgress, error) {
+	v, _, err := value.DecodeBinary(raw)
+	f := v.Elems()
+	if err != nil || len(f) != 9 && len(f) != 11 {
+		return runProgress{}, fmt.Errorf("%w: progress of a run over a table", keyspace.ErrCorrupt)
+	}
+	p := runProgress{f[0].Int(), f[1].Int(), f[2].Str(), f[3].Str(), f[4].Str(), f[5].Int(), f[6].Int(), f[7].Bool(), f[8], "", nil}
+	if len(f) > 9 {
+		p.digest, p.versions = f[9].Str(), strings.Fields(f[10].Str())
+	}
+	return p, nil
 }
 
 func (p *runProgress) save(rows *overlay.Overlay, o *program.Over) {
 	for _, name := range o.Names {
 		rows.SetEntry(runKey(o.Table.ID, name), nil)
 	}
-	rows.SetEntry(runKey(o.Table.ID, o.Procedure.Name), value.AppendBinary(nil, value.OfList([]value.Value{
+	rows.SetEntry(runKey(o.Table.ID, o.Procedure.Name), p.appendBinary(nil))
+}
+
+func (p *runProgress) appendBinary(dst []byte) []byte {
+	fields := []value.Value{
 		value.OfInt(p.number), value.OfInt(p.marks), value.OfBytes(p.next), value.OfBytes(p.end), value.OfString(p.constants),
 		value.OfInt(p.called), value.OfInt(p.skipped), value.OfBool(p.done), p.time,
-	})))
+	}
+	if p.digest != "" || len(p.versions) > 0 {
+		fields = append(fields, value.OfString(p.digest), value.OfString(strings.Join(p.versions, " ")))
+	}
+	return value.AppendBinary(dst, value.OfList(fields))
 }
 
 // finish deletes some of the marks. The run is done when none is left.
@@ -86,13 +106,16 @@ func (p *runProgress) finish(rows *overlay.Overlay) error {
 // The shapes of a batch's result. They are read-only.
 var (
 	runResultShape = value.NewShape("run", []string{"called", "done", "failed", "run", "skipped", "time"})
+	warnedRunShape = value.NewShape("run", append(slices.Clone(runResultShape.Fields), "warning"))
 	failedRowShape = value.NewShape("failed", []string{"code", "key", "message", "step"})
 )
 
-func (p *runProgress) result(failed []value.Value) value.Value {
-	return value.OfObject(runResultShape, []value.Value{
-		value.OfInt(p.called), value.OfBool(p.done), value.OfList(failed), value.OfInt(p.number), value.OfInt(p.skipped), p.time,
-	})
+func (p *runProgress) result(failed []value.Value, warning string) value.Value {
+	fields := []value.Value{value.OfInt(p.called), value.OfBool(p.done), value.OfList(failed), value.OfInt(p.number), value.OfInt(p.skipped), p.time}
+	if warning != "" {
+		return value.OfObject(warnedRunShape, append(fields, value.OfString(warning)))
+	}
+	return value.OfObject(runResultShape, fields)
 }
 
 func failedRow(key []value.Value, a *program.Abort) value.Value {
@@ -100,7 +123,11 @@ func failedRow(key []value.Value, a *program.Abort) value.Value {
 }
 
 // moveRuns lets the records of runs follow their renamed procedures, so that no namesake inherits one.
-func moveRuns(rows *overlay.Overlay, old, next *program.Compiled) error {
+func (m *Machine) moveRuns(old *program.Compiled) error {
+	if m.format >= FormatUpkeep {
+		return m.followRuns(old)
+	}
+	rows, next := &m.rows, m.compiled
 	renamed := schema.PlanOf(old.Schema, next.Schema)
 	if len(renamed.Renames)+len(renamed.Retires) == 0 {
 		return nil

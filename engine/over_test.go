@@ -116,6 +116,7 @@ func TestARunExplainsMismatches(t *testing.T) {
 	s.over("add", ``, `"rows": 0`, `t has no column "by"`)
 	s.over("add", `"bye": 1`, `"rows": 0`, `unknown param "bye"`)
 	s.over("add", `"by": "x"`, `"rows": 0`, `/params/by: is no int`)
+	s.over("move", `"id": 10`, `"rows": 0`, `id is part of the key of t`)
 	s.over("move", ``, `"rows": 1`, `give both rows and run`)
 }
 

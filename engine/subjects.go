@@ -178,7 +178,7 @@ func (m *Machine) eachSubject(hook func(*subject) func(*Machine) error) error {
 func (m *Machine) adaptSubjects(old *program.Compiled) {
 	m.rows.Begin()
 	if old != nil && m.format >= FormatGuards && m.err == nil {
-		if m.err = moveRuns(&m.rows, old, m.compiled); m.err == nil {
+		if m.err = m.moveRuns(old); m.err == nil {
 			m.err = moveCounters(&m.rows, old.Schema, m.compiled.Schema)
 		}
 	}

@@ -18,18 +18,21 @@ import (
 
 // callFate is what becomes of some delayed calls under a new schema.
 type callFate struct {
-	first string // id
-	what  string
-	count uint64
+	procedure string
+	state     string // pending or failed
+	first     string // id
+	what      string
+	count     uint64
 }
 
 // callDependants finds the delayed calls that a schema breaks. Schedules are left to the node,
 // because the engine can't read their timings.
 func callDependants(v *View, next *program.Compiled, stop <-chan struct{}) ([]schema.Dependant, error) {
-	if !mayBreakCalls(v.compiled, next) {
+	plan := schema.PlanOf(v.compiled.Schema, next.Schema)
+	if !mayBreakCalls(v.compiled, next, &plan) {
 		return nil, nil // there can be millions
 	}
-	fates := map[string]*callFate{} // by procedure
+	fates := map[string]*callFate{} // by procedure, state, and whether they can begin
 	var before, after access.Senders
 	var failed error
 	calls := v.Timers()
@@ -38,40 +41,44 @@ func callDependants(v *View, next *program.Compiled, stop <-chan struct{}) ([]sc
 			failed = ErrStopped
 			return false
 		}
-		if d.Failed() {
-			return true // it runs only if someone retries it
-		}
 		was, err := callRefusal(&before, v.compiled, d)
 		if failed = err; err != nil {
 			return false
 		}
 		will, err := callRefusal(&after, next, d)
-		what := ""
+		what, state := "", "pending"
 		switch failed = err; {
+		case d.Failed(): // it runs only if someone retries it, who then sees a refusal
+			state = "failed"
 		case was == nil && will != nil && d.Row != nil:
 			what = "will fail: " + will.Message + "; keep the schedule until they have run, or forget them"
 		case was == nil && will != nil:
 			what = "will fail: " + will.Message + "; keep the procedure as they need it until they have run, or forget them"
 		case was != nil && was.Code == program.CodeUnknownProcedure && will == nil:
 			what = "will run the new procedure of that name; forget them if they meant another one"
-		default:
+		}
+		if what == "" && will == nil {
+			what = oldParams(d, v.compiled, next, plan.Revalued)
+		}
+		if what == "" || err != nil {
 			return err == nil
 		}
-		if fates[d.Procedure] == nil {
-			fates[d.Procedure] = &callFate{first: d.ID, what: what}
+		key := fmt.Sprintln(d.Procedure, state, will == nil)
+		if fates[key] == nil {
+			fates[key] = &callFate{procedure: d.Procedure, state: state, first: d.ID, what: what}
 		}
-		fates[d.Procedure].count++
+		fates[key].count++
 		return true
 	})
 	if failed != nil {
 		return nil, failed
 	}
 	var all []schema.Dependant
-	for _, name := range slices.Sorted(maps.Keys(fates)) {
-		f := fates[name]
-		subject := fmt.Sprintf("%d pending delayed calls of %s, such as %q,", f.count, name, f.first)
+	for _, key := range slices.Sorted(maps.Keys(fates)) {
+		f, name := fates[key], fates[key].procedure
+		subject := fmt.Sprintf("%d %s delayed calls of %s, such as %q,", f.count, f.state, name, f.first)
 		if f.count == 1 {
-			subject = fmt.Sprintf("the pending delayed call %q of %s", f.first, name)
+			subject = fmt.Sprintf("the %s delayed call %q of %s", f.state, f.first, name)
 		}
 		all = append(all, schema.Dependant{Kind: schema.OnCalls, Name: name, Count: f.count, Detail: subject + " " + f.what})
 	}
@@ -80,13 +87,12 @@ func callDependants(v *View, next *program.Compiled, stop <-chan struct{}) ([]sc
 
 // mayBreakCalls reports whether a change concerns the names or params of procedures, the table of a
 // schedule, or what the conditions of senders refer to.
-func mayBreakCalls(old, next *program.Compiled) bool {
+func mayBreakCalls(old, next *program.Compiled, plan *schema.Plan) bool {
 	for _, s := range old.Schedules {
 		if s.Over != nil && !next.Schedule(s.Name).RunsOver(s.Over.Table.ID) {
 			return true
 		}
 	}
-	plan := schema.PlanOf(old.Schema, next.Schema)
 	within := func(section string, places ...[]string) bool {
 		return slices.ContainsFunc(slices.Concat(places...), func(place string) bool { return strings.HasPrefix(place, section) })
 	}

@@ -127,7 +127,29 @@ func (r *Role) Broken(old, next *program.Compiled) (sentences []string) {
 			}
 		}
 	}
+	for _, rule := range r.Call {
+		for _, name := range rule.retypedParams(old, next) {
+			sentences = append(sentences, fmt.Sprintf("a condition of the role %s will see the param %s of %s with another type; check that it still fits", r.Name, name, rule.Name))
+		}
+	}
 	return append(sentences, r.lostDeletes(old, next)...)
+}
+
+// retypedParams returns the params in a rule's conditions that get another type. A limit in cents
+// still compiles for a decimal.
+func (r *Rule) retypedParams(old, next *program.Compiled) (names []string) {
+	i, existed := old.Procedure(r.Name)
+	j, exists := next.Procedure(r.Name)
+	if !existed || !exists {
+		return nil
+	}
+	words := wordWithOwner.FindAllString(fmt.Sprintln(r.When, r.Rows), -1)
+	for _, p := range old.Procs[i].Params {
+		if _, is, kept := next.Procs[j].ParamsType.Field(p.Name); kept && !is.Accepts(p.Type) && slices.Contains(words, "params."+p.Name) {
+			names = append(names, p.Name)
+		}
+	}
+	return names
 }
 
 // Revived returns the places of the role's rules that permit nothing under a schema, but will under

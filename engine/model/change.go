@@ -3,6 +3,7 @@ package model
 import (
 	"cmp"
 	"fmt"
+	"slices"
 )
 
 // Apply replaces the schema in one step, at a time in Unix milliseconds. It returns
@@ -109,8 +110,11 @@ func (x *run) carryOver(old, t *Table) {
 	sources, revised := map[string]func(*Object) any{}, false
 	for name, c := range t.columns {
 		was := cmp.Or(old.columns[name], old.columns[c.oldName])
+		if was != nil {
+			c.history = append(slices.Clip(was.history), was.from+was.again)
+		}
 		switch {
-		case c.from != "" && (was == nil || was.from != c.from):
+		case c.from != "" && !slices.Contains(c.history, c.from+c.again):
 			sources[name], revised = func(row *Object) any { return x.convert(c, was, old, row) }, true
 		case was != nil:
 			sources[name], revised = func(row *Object) any { return row.Fields[was.name] }, revised || was.scale != c.scale

@@ -78,6 +78,11 @@ func (g *gen) mutate(old *schemaDoc) *change {
 		c.t = other
 		c.rename()
 	}
+	for _, t := range c.tables { // a from that has run goes and returns, as in rollbacks
+		for i := 0; t != c.t && c.name == "add a column" && i < len(t.columns); i++ {
+			t.columns[i].hidesFrom = !t.columns[i].hidesFrom
+		}
+	}
 	g.addProcedures(c.schemaDoc)
 	return c
 }
@@ -106,9 +111,7 @@ func (c *change) convert() bool {
 			next.name, next.oldName = col.name, col.oldName
 			c.t.indexes, c.t.checks = nil, nil
 		}
-		if next.from = c.from(next.kind); next.from == col.from {
-			next.from = "(" + next.from + ")"
-		}
+		next.from, next.again, next.hidesFrom = c.from(next.kind), col.again+1, false
 		next.sequence = false
 		*col = next
 	})

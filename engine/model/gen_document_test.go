@@ -30,6 +30,8 @@ func given(d doc) doc {
 
 type column struct {
 	name, oldName, kind, from string
+	hidesFrom                 bool
+	again                     int
 	optional, sequence        bool
 	byDefault, oneOf          any
 	scale                     int
@@ -137,6 +139,11 @@ func (s *schemaDoc) tableDoc(t *table) doc {
 	for _, c := range t.columns {
 		columns[c.name] = given(doc{"type": c.kind, "optional": c.optional, "default": c.byDefault, "renamed_from": c.oldName,
 			"from": c.from, "sequence": c.sequence, "one_of": c.oneOf})
+		if written := columns[c.name]; c.hidesFrom {
+			delete(written, "from")
+		} else if c.again > 0 {
+			written["again"] = c.again
+		}
 		if c.kind == "decimal" {
 			columns[c.name]["scale"] = c.scale
 		}

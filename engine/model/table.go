@@ -2,6 +2,7 @@ package model
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -29,6 +30,8 @@ type column struct {
 	name, oldName string
 	byDefault     any // an expression as in the document
 	from          string
+	again         string
+	history       []string // each from, with its again, that the values have been through
 	scale         int
 	oneOf         List
 	sequence      bool
@@ -47,7 +50,7 @@ type check struct {
 
 func readColumn(name string, doc map[string]any) *column {
 	c := &column{Type: &Type{Kind: str(doc["type"]), Optional: truth(doc["optional"])}, name: name, oldName: str(doc["renamed_from"]),
-		byDefault: doc["default"], from: str(doc["from"]), sequence: truth(doc["sequence"])}
+		byDefault: doc["default"], from: str(doc["from"]), again: fmt.Sprint(doc["again"]), sequence: truth(doc["sequence"])}
 	if c.Kind == "decimal" {
 		c.scale = int(decode(doc["scale"], typeInt).(int64))
 	}

@@ -59,6 +59,10 @@ func (l *breakList) table(was, is *schema.Table) {
 		switch at, ok := was.Predecessor(col); {
 		case ok && !col.Type.Equal(was.Columns[at].Type):
 			l.add(place, "the type changes from %s to %s", was.Columns[at].Type, col.Type)
+		case ok && col.Narrows(&was.Columns[at]):
+			l.add(place, "one_of allows fewer values, so writes of the others abort")
+		case ok && col.Scale < was.Columns[at].Scale:
+			l.add(place, "the scale falls from %d to %d, so writes with more digits abort", was.Columns[at].Scale, col.Scale)
 		case col.MustBeGiven() && (!ok || !was.Columns[at].MustBeGiven()):
 			l.add(place, "inserts must now set it")
 		}

@@ -46,6 +46,7 @@ type Over struct {
 	Table     *schema.Table
 	Procedure *Program
 	Names     []string // of the procedure; two during a rename
+	Digest    string   // of its text
 
 	columns   []int    // for each param its column, or -1 for a constant
 	constants *Program // has only the constant params
@@ -112,7 +113,7 @@ func (c *Compiled) over(table, procedure string, constants []string) (*Over, *Re
 		return nil, c.unknownProcedure(procedure)
 	}
 	o, r := &Over{Table: t, Procedure: c.Procs[at]}, &Refusal{Code: CodeInvalid, Status: statusOf(CodeInvalid)}
-	o.Names = c.NamesOf(at)
+	o.Names, o.Digest = c.NamesOf(at), c.ProcedureDigest(o.Procedure.Name)
 	known := o.Procedure.ParamsType.Shape.Fields
 	for _, name := range constants {
 		if !slices.Contains(known, name) {
@@ -148,6 +149,15 @@ func (o *Over) match(constants []string, fail func(param, problem string)) {
 	o.constants = withParams(given)
 }
 
+// hidesKey explains why a param must not be the same for all rows, or returns "".
+func (o *Over) hidesKey(param string) string {
+	if column, ok := o.Table.Column(param); !ok || !o.Table.IsKey(column) {
+		return ""
+	}
+	return param + " is part of the key of " + o.Table.Name + ", and a value for it selects no rows: the call of every row would get it; " +
+		"leave it out; to choose rows, compare it with another param in an if step"
+}
+
 // overBatch types a procedure call that has the field over.
 func (p *parser) overBatch(doc document, c *Compiled) (Typed, *Refusal) {
 	table, options, refused := p.overFields(doc)
@@ -164,6 +174,11 @@ func (p *parser) overBatch(doc document, c *Compiled) (Typed, *Refusal) {
 	o, refused := c.over(table, doc.procedure, names)
 	if refused != nil {
 		return Typed{}, refused
+	}
+	for _, name := range names { // not in over, because logs have such batches
+		if problem := o.hidesKey(name); problem != "" {
+			return Typed{}, refusal(CodeInvalid, "/params/"+name, problem)
+		}
 	}
 	fields, refused := p.params(doc, o.constants, false)
 	if refused != nil {

@@ -40,6 +40,11 @@ func Warnings(c *Compiled) []schema.Problem {
 	}
 	for _, s := range c.Schedules {
 		addAll(&ps, s.warnings)
+		for _, param := range top.Field("schedules").Field(s.Name).Field("params").Entries() {
+			if uses, _ := c.env.Outline(written(param.Value)); s.Over != nil && !uses.Names("row") && s.Over.hidesKey(param.Key) != "" {
+				param.Value.Fail(tree.Invalid, "%s", s.Over.hidesKey(param.Key))
+			}
+		}
 	}
 	scans := scanReview{schema: c, procedures: top.Field("procedures"), flows: map[*Program]*flow{}, reported: map[*tree.Node]bool{}}
 	calledFirst := func(a, b *Program) int { return a.depth - b.depth }

@@ -135,7 +135,7 @@ func compileColumn(name string, c tree.Cursor, env *lang.Env, scope *lang.Scope)
 		return col
 	}
 	col.Type.Nullable = col.Optional
-	col.from = sourceOf(c.Field("from"), env)
+	col.from = sourceOf(c, env)
 	if def := c.Field("default"); def.Here() {
 		col.Default = Expression(def, env, scope, &col.Type)
 		col.defaultText = string(def.Node.AppendCanonical(nil))

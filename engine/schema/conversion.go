@@ -2,6 +2,7 @@ package schema
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 
 	"lockstep/engine/lang"
@@ -15,6 +16,8 @@ type source struct {
 	text string // canonical; empty: the column has no such field
 	node *tree.Node
 	env  *lang.Env
+
+	again uint32 // a higher number asks to repeat the conversion; it is part of text
 }
 
 // columnFields returns the optional fields of a column.
@@ -26,11 +29,19 @@ func columnFields(env *lang.Env) []string {
 	if env.Version() >= lang.ApplicationsVersion {
 		fields = append(fields, "references", "on_delete", "one_of", "sequence", "scale")
 	}
+	if env.Version() >= lang.UpkeepVersion {
+		fields = append(fields, "again")
+	}
 	return fields
 }
 
-func sourceOf(c tree.Cursor, env *lang.Env) source {
+func sourceOf(column tree.Cursor, env *lang.Env) source {
+	c, again := column.Field("from"), column.Field("again")
+	repeats := again.Here() && env.Version() >= lang.UpkeepVersion
 	if !c.Here() {
+		if repeats {
+			again.Fail(tree.Invalid, "again repeats the column's from, but there is none; remove it")
+		}
 		return source{}
 	}
 	if c.Node.Kind == tree.List || c.Node.Kind == tree.Map {
@@ -38,7 +49,15 @@ func sourceOf(c tree.Cursor, env *lang.Env) source {
 	}
 	bare := *c.Node
 	bare.Text = withoutSpaces(bare.Text)
-	return source{text: string(bare.AppendCanonical(nil)), node: c.Node, env: env}
+	s := source{text: string(bare.AppendCanonical(nil)), node: c.Node, env: env}
+	if repeats {
+		n, err := strconv.ParseUint(again.Node.Text, 10, 31)
+		if err != nil || n == 0 || again.Node.Kind != tree.Int {
+			again.Fail(tree.Invalid, "again counts the repeats of a conversion; write 1 for the first")
+		}
+		s.again, s.text = uint32(n), s.text+" "+strconv.FormatUint(n, 10)
+	}
+	return s
 }
 
 // withoutSpaces removes white space outside of quotes, so that formatting an expression does
@@ -73,19 +92,20 @@ func compileFrom(c tree.Cursor, col *Column, before *Table) *lang.Expr {
 
 const keyRemedy = `; add another table and copy the rows with "lockstep schema run"`
 
-// converts reports whether a column must be computed, because its source is new or
-// changed. It then needs a new number.
+// converts reports whether a column must be computed, because its source has not run yet.
+// It then needs a new number.
 func (e *evolution) converts(t *Table, column int, before *Table) bool {
 	col := &t.Columns[column]
-	if col.from.text == "" {
-		return false
-	}
-	if at, ok := before.Predecessor(col); ok && before.Columns[at].from.text == col.from.text {
+	v := e.old.judge(t, col, before)
+	if !v.runs && v.doubt == "" {
 		return false
 	}
 	c := e.place(t, "columns", col.Name, "from")
 	if t.IsKey(column) {
 		c.Fail(tree.Invalid, "the column %s.%s is part of the key and can't be converted"+keyRemedy, t.Name, col.Name)
+	} else if v.doubt != "" {
+		c.Fail(tree.Invalid, "%s, but %s; to keep the present values, keep the present type and leave out from; to convert them once more, add again: %d",
+			v.earlier.happened(), v.doubt, v.earlier.Again+1)
 	} else {
 		compileFrom(c, col, before)
 	}
@@ -128,7 +148,7 @@ func conversions(old *Schema, t *Table) (list []Conversion) {
 			continue
 		case !ok:
 			at = -1
-		case col.from.text == "" || col.from.text == before.Columns[at].from.text:
+		case !old.judge(t, col, before).runs:
 			list = append(list, Conversion{Column: col, replaces: at})
 			continue
 		}

@@ -20,6 +20,8 @@ const (
 	OnFeed     DependantKind = "feed"
 	OnMessages DependantKind = "messages"
 	OnCallers  DependantKind = "callers"
+	OnRun      DependantKind = "run"
+	OnTopic    DependantKind = "topic"
 )
 
 // ReaderDependants lists what concerns the readers of the feed and of topics. They may be away and

@@ -30,7 +30,7 @@ func Evolve(old *Schema, doc *Document, env *lang.Env, tx *lang.Tx) (*Schema, Ch
 	if !ps.None() {
 		return nil, Change{}, ps.List()
 	}
-	e := evolution{doc: doc, ps: &ps, tx: tx, layout: Layout{Language: env.Version(), NextTable: 1, NextIndex: 1}}
+	e := evolution{old: old, doc: doc, ps: &ps, tx: tx, layout: Layout{Language: env.Version(), NextTable: 1, NextIndex: 1}}
 	if old != nil {
 		e.layout.NextTable, e.layout.NextIndex = old.Layout.NextTable, old.Layout.NextIndex
 	}
@@ -87,6 +87,7 @@ func Load(canonical, layout []byte, env *lang.Env) (*Schema, error) {
 }
 
 type evolution struct {
+	old    *Schema
 	doc    *Document
 	ps     *tree.Problems
 	tx     *lang.Tx

@@ -19,6 +19,9 @@ func HintLanguage(problems []Problem, version uint32) {
 		if evolves && version < lang.EvolutionVersion {
 			p.Detail += "; " + languageAdvice("this field", lang.EvolutionVersion, version)
 		}
+		if version < lang.UpkeepVersion && strings.HasPrefix(p.Detail, `unknown field "again"`) && strings.HasPrefix(p.Pointer, "tables.") {
+			p.Detail += "; " + languageAdvice("this field", lang.UpkeepVersion, version)
+		}
 		p.Detail += UpgradeHint(p.JSONPointer, p.Detail, version)
 	}
 }

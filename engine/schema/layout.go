@@ -21,6 +21,7 @@ type Layout struct {
 	LastTopic uint32 // number of the newest topic; 0 if there never was one
 	Topics    []TopicLayout
 	Retired   []Retired // from format 7 on
+	History   History   // from format 8 or language 8 on
 }
 
 // TopicLayout has the number of a topic.
@@ -82,6 +83,7 @@ var errLayout = errors.New("schema: the stored layout is damaged")
 //	only if there ever was a topic: last topic, topics (name, id)
 //	only if there are any, after the topics: retired names (kind, table, name, now, revision, time),
 //	and Revised of each table
+//	only if there is one, after all these: the history
 //
 // Numbers are unsigned varints. Lists and names are preceded by their length. Fills are
 // in the binary form of package value.
@@ -117,12 +119,15 @@ func (l *Layout) AppendBinary(dst []byte) []byte {
 			dst = record.AppendNumbers(dst, t.Revised)
 		}
 	}
+	if !l.History.empty() {
+		dst = l.History.appendBinary(dst)
+	}
 	return dst
 }
 
-// hasGuards reports whether the layout has fields of format 7.
+// hasGuards reports whether the layout has fields of format 7 or later.
 func (l *Layout) hasGuards() bool {
-	return len(l.Retired) > 0 || slices.ContainsFunc(l.Tables, func(t TableLayout) bool { return t.Revised != 0 })
+	return !l.History.empty() || len(l.Retired) > 0 || slices.ContainsFunc(l.Tables, func(t TableLayout) bool { return t.Revised != 0 })
 }
 
 // DecodeLayout decodes a layout, which must use all of src.
@@ -158,6 +163,9 @@ func DecodeLayout(src []byte) (Layout, error) {
 		}
 		for i := range l.Tables {
 			l.Tables[i].Revised = d.Number()
+		}
+		if len(d.Rest()) > 0 {
+			l.History = d.history()
 		}
 		if !l.hasGuards() {
 			d.Fail()

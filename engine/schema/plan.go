@@ -20,6 +20,7 @@ type Plan struct {
 	Retires []Rename // old names that stop working
 	// Warnings say what may be unexpected. Each starts with its place.
 	Warnings []string
+	Revalued []Revalued
 
 	trimmed   []Dependant // shorter retentions
 	converted []string    // the columns among the changes
@@ -49,7 +50,7 @@ func PlanOf(old, next *Schema) Plan {
 			p.Adds = append(p.Adds, "tables."+t.Name)
 			continue
 		}
-		p.table(before, t)
+		p.table(old, before, t)
 	}
 	if old != nil {
 		was = old.Doc.Cursor(&ps)
@@ -61,6 +62,7 @@ func PlanOf(old, next *Schema) Plan {
 	}
 	p.procedures(section(was, "procedures"), section(is, "procedures"))
 	p.schedules(section(was, "schedules"), section(is, "schedules"))
+	p.scheduleParams(was, is)
 	p.topics(old, next)
 	p.zones(old, next)
 	p.functions(old, next)
@@ -71,6 +73,11 @@ func PlanOf(old, next *Schema) Plan {
 	}
 	slices.Sort(p.Adds)
 	slices.Sort(p.Drops)
+	for _, place := range p.Drops {
+		if strings.HasPrefix(place, "functions.") || strings.HasPrefix(place, TimeZones+".") {
+			p.Warn(place, "transactions and queries that use it outside of procedures will fail")
+		}
+	}
 	slices.Sort(p.Changes)
 	slices.SortFunc(p.Lost, func(a, b Lost) int { return strings.Compare(a.Place, b.Place) })
 	return p
@@ -82,13 +89,14 @@ func (p *Plan) lose(place string, t *Table) {
 }
 
 // table compares two versions of a table.
-func (p *Plan) table(before, t *Table) {
+func (p *Plan) table(old *Schema, before, t *Table) {
 	at := "tables." + t.Name
 	p.names("tables.", before.Name, before.RenamedFrom, t.Name, t.RenamedFrom)
 	for i := range t.Columns {
 		col := &t.Columns[i]
 		if was, ok := before.Predecessor(col); ok {
 			p.names(at+".columns.", before.Columns[was].Name, before.Columns[was].RenamedFrom, col.Name, col.RenamedFrom)
+			p.conversion(old, before, t, &before.Columns[was], col)
 			if before.Columns[was].ID != col.ID {
 				p.Changes = append(p.Changes, at+".columns."+col.Name)
 				p.converted = append(p.converted, at+".columns."+col.Name)

@@ -1,6 +1,8 @@
 package schema
 
 import (
+	"crypto/sha256"
+	"encoding/hex"
 	"slices"
 	"strings"
 
@@ -187,14 +189,24 @@ func (p *Plan) names(section, was, wasFrom, is, isFrom string) {
 }
 
 // sameProcedure compares two definitions, except for their old names.
-func sameProcedure(a, b *tree.Node) bool {
-	text := func(n *tree.Node) (text []byte) {
-		for _, key := range slices.Sorted(slices.Values(n.Keys)) {
-			if key != RenamedFrom {
-				text = n.Get(key).AppendCanonical(append(text, key...))
-			}
+func sameProcedure(a, b *tree.Node) bool { return slices.Equal(procedureText(a), procedureText(b)) }
+
+func procedureText(n *tree.Node) (text []byte) {
+	for _, key := range slices.Sorted(slices.Values(n.Keys)) {
+		if key != RenamedFrom {
+			text = n.Get(key).AppendCanonical(append(text, key...))
 		}
-		return text
 	}
-	return slices.Equal(text(a), text(b))
+	return text
+}
+
+// ProcedureDigest identifies the definition of a procedure, except for its names. It is empty if no
+// procedure has this as its present name.
+func (s *Schema) ProcedureDigest(name string) string {
+	definition := member(s.Doc.root.Get("procedures"), name)
+	if definition == nil {
+		return ""
+	}
+	sum := sha256.Sum256(procedureText(definition))
+	return hex.EncodeToString(sum[:8])
 }

@@ -20,7 +20,7 @@ func (l *Look) addRules(before *Table) {
 	for i := range t.Columns {
 		col := &t.Columns[i]
 		at, kept := before.ColumnByID(col.ID)
-		if kept && col.narrows(&before.Columns[at]) { // fills and conversions pass Fit anyway
+		if kept && col.Narrows(&before.Columns[at]) { // fills and conversions pass Fit anyway
 			l.Narrowed = append(l.Narrowed, i)
 		}
 		if col.Sequence && (kept && !before.Columns[at].Sequence || !kept && col.from.text != "") {
@@ -36,8 +36,8 @@ func (f *ForeignKey) same(other *ForeignKey) bool {
 	})
 }
 
-// narrows reports whether one_of forbids a value that was allowed.
-func (c *Column) narrows(was *Column) bool {
+// Narrows reports whether one_of forbids a value that was allowed.
+func (c *Column) Narrows(was *Column) bool {
 	return c.OneOf != nil && (was.OneOf == nil || slices.ContainsFunc(was.OneOf, func(v value.Value) bool { return !c.allows(v) }))
 }
 
@@ -70,11 +70,17 @@ func (p *Plan) rules(before, t *Table) {
 		}
 		p.field(place+".one_of", was.OneOf != nil, col.OneOf != nil, !slices.EqualFunc(was.sorted, col.sorted, value.Equal))
 		p.field(place+".sequence", was.Sequence, col.Sequence, false)
+		if was.Sequence && !col.Sequence {
+			p.Warn(place+".sequence", "the column forgets its counter; if it gets a sequence again, the numbers of deleted rows may be reused")
+		}
 	}
 	gone := slices.Clone(before.References)
 	for _, f := range t.References {
 		at := slices.IndexFunc(gone, func(was *ForeignKey) bool { return was.Name == f.Name || was.same(f) })
 		p.field(table+f.Place(), at >= 0, true, at >= 0 && (!gone[at].same(f) || gone[at].OnDelete != f.OnDelete))
+		if f.OnDelete != Restrict && (at < 0 || gone[at].OnDelete != f.OnDelete) {
+			p.Warn(table+f.Place(), "deleting a row of %s will also affect rows of %s, by on_delete: %s", f.Target.Name, t.Name, f.OnDelete)
+		}
 		if at >= 0 {
 			gone = slices.Delete(gone, at, at+1)
 		}

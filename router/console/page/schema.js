@@ -53,6 +53,10 @@ function whole(group, document) {
     section("Procedures", Object.keys(procedures).length ? h("div", { class: "card procedures" }, Object.keys(procedures).map(name => procedure(group, name, document)))
       : h("p", { class: "card empty" }, "The schema has no procedures.")),
     Object.entries(others).map(([name, all]) => section(name[0].toUpperCase() + name.slice(1).replaceAll("_", " "), definitions(all))),
+    derived.conversions && section("Conversions", grid(["Column", "Converted", "Type", "From"], derived.conversions.map(c =>
+      [`${c.table}.${c.column}`, c.time ? clock(c.time) : "", c.was ? `${c.was} to ${c.type}` : c.type, h("code", null, c.from ?? "")]))),
+    derived.runs && section("Runs over tables", grid(["Procedure", "Table", "Run", "Last batch"], derived.runs.map(r =>
+      [r.procedure + (r.dropped ? " (dropped)" : ""), r.table, `${r.run}, ${r.done ? "finished" : "unfinished"}`, clock(r.time)]))),
     derived.dropped && section("Dropped, and still kept", grid(["Name", "Dropped", "Kept until", "To bring it back"], derived.dropped.map(d =>
       [d.name, clock(d.time), clock(d.kept_until), h("code", null, `lockstep schema restore ${group} ${d.name} --revision ${d.revision}`)]))),
     asText(group),

@@ -37,6 +37,7 @@ column:
     references: {type: string, doc: "A table that must have a row with this key, unless the value is null. Language 7."}
     on_delete: &on_delete {is: on_delete, doc: "What deleting the referenced row does: abort (restrict, the default), delete this row (cascade), or clear the reference (set_null)."}
     from: {is: expr, doc: "An expression that converts or computes the column in existing rows. It sees the row as old."}
+    again: {type: integer, minimum: 1, doc: "Repeats a from that has already run: 1 for the first repeat, 2 for the next. Language 8."}
     renamed_from: *renamed
 
 index:

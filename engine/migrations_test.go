@@ -1,0 +1,227 @@
+package engine_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"lockstep/engine"
+	"lockstep/engine/entry"
+	"lockstep/engine/lang"
+)
+
+func orders(columns string) string {
+	return "tables: {t: {key: [id], columns: {id: {type: int}, " + columns + "}}}\n"
+}
+
+const (
+	netPlain = "net: {type: int}"
+	netCents = "net: {type: int, from: old.net * 100}"
+	twoRows  = `{"import": {"table": "t", "rows": [{"id": 1, "net": 10}, {"id": 2, "net": 10}]}}`
+)
+
+// planned returns all that a plan warns of, or why the document is refused.
+func (l *lab) planned(document string) string {
+	r := l.view().Rehearse([]byte(document), l.machine.Compiled().Env().Plain(), 0, nil)
+	return fmt.Sprint(r.Err, r.Problems, r.Plan.Warnings, r.Dependants)
+}
+
+func (l *lab) upgrade() {
+	l.log(entry.Encode(&entry.Format{Origin: l.origin(), TimeMillis: l.millis, Version: engine.FormatUpkeep}))
+	l.must(l.log(entry.Encode(&entry.Language{Origin: l.origin(), TimeMillis: l.millis, Version: lang.UpkeepVersion})))
+}
+
+func TestAConversionHappensOnce(t *testing.T) {
+	const (
+		units   = `net: {type: decimal, scale: 2, from: "div(old.net, 100, 2, 'down')"}`
+		text    = "net: {type: string, from: string(old.net)}"
+		number  = "net: {type: int, from: int(old.net)}"
+		again   = "net: {type: int, from: old.net * 100, again: 1}"
+		refused = "! "
+	)
+	for name, c := range map[string]struct {
+		steps []string
+		want  string
+	}{
+		"rollback":        {[]string{netPlain, netCents, netPlain, netCents}, "net:1000]"},
+		"with its table":  {[]string{netCents, netPlain, netCents}, "net:10]"},
+		"written anew":    {[]string{netPlain, netCents, `net: {type: int, from: "(old.net * 100) // cents"}`}, "net:1000]"},
+		"rename":          {[]string{netPlain, netCents, "sum: {type: int, renamed_from: net}", "sum: {type: int, from: old.sum * 100}"}, "sum:1000]"},
+		"rename and edit": {[]string{netPlain, netCents, "sum: {type: int, renamed_from: net, from: old.sum * 100}"}, "sum:1000]"},
+		"asked for":       {[]string{netPlain, netCents, again, netCents, again}, "net:100000]"},
+		"undone":          {[]string{netPlain, netCents, "net: {type: int, from: old.net / 100}", refused + netCents, again}, "net:1000]"},
+		"overtaken":       {[]string{netPlain, netCents, "net: {type: int, from: old.net + 5}", refused + netCents, netPlain}, "net:1005]"},
+		"type and back":   {[]string{netPlain, units, "net: {type: int, from: int(old.net * 100)}", units}, "net:0.10]"},
+		"scale and back":  {[]string{netPlain, units, "net: {type: decimal, scale: 4}", units}, "net:0.10]"},
+		"casts":           {[]string{netPlain, netCents, text, number, text, number, netCents}, "net:1000]"},
+		"namesake":        {[]string{netPlain, netCents, "", "net: {type: int, default: 7}", netCents}, "net:700]"},
+		"restored":        {[]string{netPlain, netCents, netPlain, "", "restore", netCents}, "net:1000]"},
+		"other source":    {[]string{netPlain + ", a: {type: int, default: 3}", netCents + ", a: {type: int, default: 3}", "net: {type: int, from: old.a * 100}"}, "net:300]"},
+		"source is gone":  {[]string{netPlain, "sum: {type: int, from: old.net}", "sum: {type: int}", "sum: {type: int, from: old.net}"}, "sum:10]"},
+		"source is new": {[]string{netPlain, "sum: {type: int, from: old.net}", "sum: {type: int}, net: {type: int, default: 7}",
+			refused + "sum: {type: int, from: old.net}", "sum: {type: int, from: old.net, again: 1}"}, "sum:7]"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := newLab(t, engine.FormatUpkeep, orders(c.steps[0]))
+			l.must(l.send("root", twoRows))
+			for _, step := range c.steps[1:] {
+				if columns, bad := strings.CutPrefix(step, refused); bad {
+					l.wantIn(l.propose(orders(columns)).Outcome.Message, "again: 1")
+				} else if step == "restore" {
+					l.must(l.log(entry.Encode(&entry.Schema{Origin: l.origin(), TimeMillis: l.millis, Restore: entry.Restore{Name: "t.net"}})))
+				} else {
+					l.mustChange(orders(step))
+				}
+				l.restore(l.backup(), false) // a fork reads the history from its disk
+				l.publish()
+			}
+			l.wantIn(fmt.Sprint(l.scan("t")[0]), c.want)
+		})
+	}
+}
+
+func TestAConversionWithAnotherFunctionIsNotLeftOut(t *testing.T) {
+	fixed := func(expr string) string {
+		return orders("net: {type: int, from: fix(old.net)}") + "functions: {fix: {params: {n: int}, expr: " + expr + "}}"
+	}
+	l := newLab(t, engine.FormatUpkeep, fixed("n * 100"))
+	l.mustChange(orders(netPlain))
+	l.wantIn(l.planned(fixed("n * 100")), "doesn't run again")
+	l.wantIn(l.propose(fixed("n + 1")).Outcome.Message, "other columns or functions")
+}
+
+func TestARestoreNamesTheConversionsThatItMissed(t *testing.T) {
+	l := newLab(t, engine.FormatUpkeep, orders(netPlain+", tax: {type: int}"))
+	l.mustChange(orders(netCents))
+	r := l.view().RehearseRestore(entry.Restore{Name: "t.tax"}, l.machine.Compiled().Env().Plain(), nil)
+	l.wantIn(fmt.Sprint(r.Plan.Warnings), "before the conversion of t.net")
+}
+
+func TestAnOlderGroupWarnsOfRepeatedMigrations(t *testing.T) {
+	l := newLab(t, engine.FormatGuards, orders(netPlain)+fee("fee", 1))
+	l.must(l.send("root", twoRows))
+	l.must(l.send("root", batchOf("fee", 1, 9)))
+	l.wantIn(l.planned(orders(netPlain)+fee("charge", 1)), "starts at the first row")
+	l.mustChange(orders(netCents))
+	l.wantIn(l.planned(orders(netCents)+fee("fee", 2)), "inherits the run")
+	l.wantIn(l.planned(orders(netPlain)), "converts the rows again")
+	l.mustChange(orders(netPlain))
+	l.wantIn(l.planned(orders(netCents)), "may have run before")
+	l.mustChange(orders(netCents))
+
+	l.upgrade()
+	l.mustChange(orders(netPlain))
+	l.wantIn(l.planned(orders("net: {type: int, from: old.net * 2}")), "may have run before")
+	l.wantIn(l.planned(orders(netCents)), "doesn't run again")
+	l.mustChange(orders(netCents) + fee("fee", 2))
+	l.wantIn(fmt.Sprint(l.scan("t")), "net:110000]")
+	l.wantIn(l.send("root", batchOf("fee", 1, 9)).Outcome.Message, "dropped procedure fee")
+}
+
+func fee(name string, amount int) string {
+	name, from, renamed := strings.Cut(name, "<")
+	if renamed {
+		from = "renamed_from: " + from + ", "
+	}
+	return fmt.Sprintf("procedures: {%s: {%sparams: {id: int}, steps: [{update: {table: t, key: [params.id], set: {net: row.net + %d}}}]}}", name, from, amount)
+}
+
+func batchOf(procedure string, run, rows int) string {
+	return fmt.Sprintf(`{"procedure": %q, "over": {"table": "t", "run": %d, "rows": %d}}`, procedure, run, rows)
+}
+
+// In each case, fee has run for the first of two rows.
+func TestARunBelongsToItsProcedure(t *testing.T) {
+	for name, c := range map[string]struct {
+		steps                 []string
+		procedure, says, nets string
+	}{
+		"rollback":           {[]string{"", fee("fee", 1)}, "fee", `"called":2`, "11 11"},
+		"rename, rollback":   {[]string{fee("charge<fee", 1), fee("charge", 1), fee("fee", 1)}, "fee", `"called":2`, "11 11"},
+		"back and corrected": {[]string{"", fee("fee", 1), fee("fee", 2)}, "fee", `"called":2`, "11 12"},
+		"reused name":        {[]string{"", fee("fee", 2)}, "fee", "dropped procedure fee", "11 10"},
+		"unmarked rename":    {[]string{fee("charge", 1)}, "charge", "dropped procedure fee", "11 10"},
+		"unrelated":          {[]string{fee("charge", 2)}, "charge", `"called":2`, "13 12"},
+		"namesake, rollback": {[]string{"", fee("fee", 5), batchOf("fee", 2, 9), fee("fee", 1)}, "fee", `"called":2`, "16 16"},
+		"edited afterwards":  {[]string{batchOf("fee", 1, 9), fee("fee", 2)}, "fee", "has changed since", "11 11"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := newLab(t, engine.FormatUpkeep, orders(netPlain)+fee("fee", 1))
+			l.must(l.send("root", twoRows))
+			l.must(l.send("root", batchOf("fee", 1, 1)))
+			for _, step := range c.steps {
+				if strings.HasPrefix(step, "{") {
+					l.must(l.send("root", step))
+				} else {
+					l.mustChange(orders(netPlain) + step)
+				}
+			}
+			o := l.send("root", batchOf(c.procedure, 1, 9)).Outcome
+			l.wantIn(o.Message+string(o.Result), c.says)
+			rows := l.scan("t")
+			l.wantIn(fmt.Sprintf("%v %v", rows[0]["net"], rows[1]["net"]), c.nets)
+		})
+	}
+}
+
+func TestARunOverAnEmptyTableHasHappened(t *testing.T) {
+	for by, want := range map[string]string{"root": "net:10]", "ann": "net:11]"} {
+		l := newLab(t, engine.FormatUpkeep, orders(netPlain)+fee("fee", 1))
+		l.grant("ann", "read: [t]") // she must not keep others from a run
+		l.must(l.send(by, batchOf("fee", 1, 9)))
+		l.must(l.send("root", twoRows))
+		l.must(l.send("root", batchOf("fee", 1, 9)))
+		l.wantIn(fmt.Sprint(l.scan("t")), want)
+	}
+}
+
+func TestThePlanNamesWhatHasOldValues(t *testing.T) {
+	const before = `
+tables:
+  t: {key: [id], columns: {id: {type: int, sequence: true}, net: {type: int, default: 500}}, checks: [{expr: row.net < 9000, code: much}]}
+  u: {key: [id], columns: {id: {type: int, references: t}, state: {type: string, one_of: [a, b]}, rate: {type: decimal, scale: 4}}}
+topics: {paid: {}}
+functions: {twice: {params: {n: int}, expr: n * 2}}
+schedules: {rent: {every: 24h, call: note, params: {sum: 900, lines: "[]"}}}
+procedures:
+  note: {private: true, params: {sum: int, lines: [{price: int}], "tip?": int}, steps: []}
+  fail: {private: true, params: {debt: int}, steps: [{require: {expr: "false", code: never}}]}
+  pay: {params: {id: int}, steps: [{update: {table: t, key: [params.id], set: {net: row.net + 1}}}, {emit: {topic: paid, value: 1}}]}
+  start:
+    steps:
+      - later: {id: "'a'", in: 1h, call: note, params: {sum: 1999, lines: "[{'price': 5}]"}}
+      - later: {id: "'b'", in: 0s, call: fail, params: {debt: 1}}
+      - later: {id: "'c'", in: 1h, call: pay, params: {id: 1}}`
+	l := newLab(t, engine.FormatGuards, before)
+	for _, document := range []string{twoRows, `{"procedure": "start"}`, batchOf("pay", 1, 1)} {
+		l.must(l.send("root", document))
+	}
+	l.wait(1000)
+	for _, c := range [][]string{
+		{"sum: int", "sum: decimal", `"a" of note will pass sum as decimal`, "schedules.rent.params.sum"},
+		{"price: int", "price: decimal", "will pass lines.price as decimal"},
+		{"debt: int", "debt: decimal", `failed delayed call "b" of fail will pass debt as decimal`},
+		{`"tip?": int`, `"tip?": decimal`, "[] [] []"},
+		{"default: 500", "default: 500, from: old.net * 100", `"c" of pay`, "messages of the topic paid", "run of pay over t is unfinished", "net.default", "checks[0]"},
+		{"[a, b]", "[a]", "callers tables.u.columns.state"},
+		{"[a, b]", "[a, b, c]", "[] [] []"},
+		{"scale: 4", "scale: 2", "callers tables.u.columns.rate"},
+		{"sequence: true", "default: 0", "forgets its counter"},
+		{"references: t", "references: t, on_delete: cascade", "deleting a row of t"},
+		{"twice:", "doubled:", "functions.twice: transactions"},
+	} {
+		got := l.planned(strings.Replace(before, c[0], c[1], 1))
+		for _, want := range c[2:] {
+			if !strings.Contains(got, want) {
+				t.Errorf("%s: want %q in %s", c[1], want, got)
+			}
+		}
+	}
+}
+
+func (l *lab) wantIn(got, want string) {
+	l.t.Helper()
+	if !strings.Contains(got, want) {
+		l.t.Errorf("want %q in %s", want, got)
+	}
+}

@@ -1,0 +1,80 @@
+package schema
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+
+	"lockstep/engine/lang"
+	"lockstep/engine/schema/tree"
+)
+
+// Revalued is a column of the old schema whose values may mean something else after a change.
+type Revalued struct {
+	Table  *Table
+	Column *Column
+}
+
+// String returns TABLE.COLUMN.
+func (r Revalued) String() string { return r.Table.Name + "." + r.Column.Name }
+
+// Warn adds a warning about a place.
+func (p *Plan) Warn(place, format string, args ...any) {
+	p.Warnings = append(p.Warnings, place+": "+fmt.Sprintf(format, args...))
+}
+
+// conversion warns if the from of an existing column is left out or may be repeated.
+func (p *Plan) conversion(old *Schema, before, t *Table, was, col *Column) {
+	place, v := "tables."+t.Name+".columns."+col.Name, old.judge(t, col, before)
+	if t.language < lang.UpkeepVersion && was.from.text != "" && was.from.text != col.from.text && !describeFrom(before, was, before).Cast {
+		p.Warn(place, "applying a schema with its former from converts the rows again; language 8 prevents that")
+	}
+	if !v.runs && v.earlier != nil {
+		p.Warn(place, "%s, so it doesn't run again, not even for rows written since; to repeat it for all rows, add again: %d", v.earlier.happened(), v.earlier.Again+1)
+	}
+	if !v.runs || describeFrom(t, col, before).Cast {
+		return
+	}
+	if v.earlier != nil {
+		p.Warn(place, "%s, and runs again; to keep the values, leave out from; language 8 prevents such repeats", v.earlier.happened())
+	} else if was.Type.Kind == col.Type.Kind && col.from.again == 0 && old.mayLackHistory(before) {
+		p.Warn(place, "this conversion may have run before, and would then run again: the group doesn't know all earlier ones of the table")
+	}
+	p.Revalued = append(p.Revalued, Revalued{before, was})
+	if col.Default != nil && col.defaultText == was.defaultText {
+		p.Warn(place+".default", "it stays the same although the column is converted; check that it fits the new values")
+	}
+	for i, k := range t.Checks {
+		if before.hasCheck(k) && slices.Contains(t.Names(k.Columns), col.Name) {
+			p.Warn(fmt.Sprintf("tables.%s.checks[%d]", t.Name, i), "it stays the same although %s is converted; check that it fits the new values", col.Name)
+		}
+	}
+}
+
+// scheduleParams warns of the values that schedules still give to params whose types change.
+func (p *Plan) scheduleParams(was, is tree.Cursor) {
+	given := func(doc tree.Cursor, schedule, param string) (written, declared []byte) {
+		s := section(doc, "schedules").Get(schedule)
+		v := member(member(s, "params"), param)
+		if v == nil {
+			return nil, nil
+		}
+		procedures, called := section(doc, "procedures"), s.Get("call").Text
+		for _, name := range []string{called, newNames(procedures)[called]} {
+			for _, key := range []string{param, param + "?"} {
+				if t := member(member(procedures.Get(name), "params"), key); t != nil {
+					declared = t.AppendCanonical(nil)
+				}
+			}
+		}
+		return v.AppendCanonical(nil), declared
+	}
+	for _, s := range is.Field("schedules").Entries() {
+		for _, param := range s.Value.Field("params").Entries() {
+			before, from := given(was, s.Key, param.Key)
+			if after, to := given(is, s.Key, param.Key); bytes.Equal(before, after) && !bytes.Equal(from, to) {
+				p.Warn(param.Value.Path.String(), "it stays the same although the param gets another type; check that it still means the same")
+			}
+		}
+	}
+}
