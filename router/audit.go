@@ -33,7 +33,7 @@ type AuditLog interface {
 // other administrative changes do if the caller is known.
 func (s *Server) audited(rq *Request) bool {
 	exempt := rq.reads() || rq.method.Needs == AnyCaller
-	if rq.Forwarded || exempt && !rq.has(Audit) {
+	if rq.Forwarded || rq.isMiddlePart() || exempt && !rq.has(Audit) {
 		return false
 	}
 	return rq.has(ChangesRights) || s.cfg.Callers.Directory().On

@@ -65,6 +65,11 @@ type streamedBody interface {
 // streamAnswer makes body the answer. follows means that it may be idle for long.
 func (s *Server) streamAnswer(rq *Request, body streamedBody, follows bool) {
 	rq.stream = true
+	if !follows {
+		if end := rq.promiseEnd(); end != "" {
+			body = &endedBody{body, rq, end}
+		}
+	}
 	if !rq.Forwarded && rq.has(Compress) {
 		slots := s.compressedStreams
 		if follows {

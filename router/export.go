@@ -44,6 +44,9 @@ func (s *Server) export(rq *Request) *api.Problem {
 	}
 	h := &rq.HTTP.Response.Header
 	h.Set(fasthttp.HeaderContentDisposition, "attachment; filename="+strconv.Quote(rq.Group+".lockstep"))
+	if o.Follow > 0 {
+		h.Set("X-Accel-Buffering", "no") // a proxy would keep even the head until the end
+	}
 	rq.HTTP.SetContentTypeBytes(typeRecording)
 	s.write(rq, rec, o.Follow > 0, &pacedWriter{conn: rq.HTTP.Conn(), rate: exportRate, patience: exportPatience})
 	return nil
@@ -102,7 +105,8 @@ func (e *exportStream) Close() error {
 }
 
 // WriteTo writes the recording. Each write to w is sent at once.
-func (e *exportStream) WriteTo(w io.Writer) (int64, error) {
+func (e *exportStream) WriteTo(w io.Writer) (_ int64, err error) {
+	err = errPanicked
 	defer e.rec.Close()
 	defer e.srv.recoverPanic("writing a recording")
 	ctx, cancel := e.standing.while(e.srv.ctx)
@@ -111,7 +115,7 @@ func (e *exportStream) WriteTo(w io.Writer) (int64, error) {
 		defer onHangUp(e.out.conn, cancel)()
 	}
 	e.out.w = w
-	err := e.rec.Write(ctx, e.out)
+	err = e.rec.Write(ctx, e.out)
 	status := fasthttp.StatusOK
 	if err != nil && !errors.Is(context.Cause(ctx), context.Canceled) { // a client may disconnect at any time
 		status = fasthttp.StatusInternalServerError

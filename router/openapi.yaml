@@ -26,6 +26,10 @@ info:
     `retryable`, never `detail`. `outcome` says whether a transaction was applied, was not, or may
     have been.
 
+    A proxy may hide that a stream broke off. Send `Lockstep-End: true` with a request for a finite
+    stream. If the response has that header too, it is complete only with the last line
+    `{"complete":true}`. In Server-Sent Events, that is the data of an event named `end`.
+
     A request body may be compressed, with `Content-Encoding` gzip or zstd. Any other encoding is
     refused with 415 `unsupported_encoding`. Large responses and streams are compressed if
     `Accept-Encoding` asks for it.
@@ -1087,13 +1091,18 @@ paths:
       tags: [recovery]
       operationId: restoreGroup
       summary: Create a group from a recording or from another group's history
-      description: 'With the header Expect: 100-continue, the request is checked before the recording is sent.'
+      description: >-
+        With the header Expect: 100-continue, the request is checked before the recording is sent. With `upload` and
+        `offset`, the body is a part of at most 4 MiB. The answer 202 asks for the next one within a minute, and an empty part is the last.
+        All parts must reach one node. Repeat a part after a retryable problem.
       parameters:
         - {name: from, in: query, schema: {type: string}, description: 'A group to fork, instead of a recording in the body'}
         - {name: at, in: query, schema: {type: string}, description: 'The last revision or time to restore; everything by default'}
         - {name: nodes, in: query, schema: {type: string}, description: 'Comma-separated names'}
         - {name: copies, in: query, schema: {type: integer, format: int64, minimum: 1}}
         - {name: by, in: query, schema: {type: string}, description: 'The requester, for the record'}
+        - {name: upload, in: query, schema: {type: string}, description: 'A random id that the parts of a recording share'}
+        - {name: offset, in: query, schema: {type: integer, format: int64, minimum: 0}, description: 'Where this part begins'}
       requestBody: {content: {application/octet-stream: {schema: {type: string, format: binary}}}}
       responses:
         '201':
@@ -1111,6 +1120,7 @@ paths:
                       restored_time: {type: string, format: date-time}
                       transactions: {type: integer, format: int64, description: 'Executed again'}
                       digests: {type: integer, format: int64, description: 'Number of verified digests'}
+        '202': {description: The node has taken the part}
         default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/groups/{group}/settings:
     parameters: [{$ref: '#/components/parameters/GroupParam'}]

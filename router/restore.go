@@ -34,6 +34,9 @@ type Restores interface {
 // restore creates a group from the recording in the body, or from another group's history.
 func (s *Server) restore(rq *Request) *api.Problem {
 	spec, from, p := s.restoreSpec(rq)
+	if p == nil && rq.Text("upload") != "" {
+		return s.restorePart(rq, spec)
+	}
 	body := rq.bodyStream()
 	if p == nil && from == "" && body == nil {
 		p = &api.Problem{Code: "malformed", Detail: "send a recording as the body, or name a group to fork with ?from="}
@@ -53,6 +56,12 @@ func (s *Server) restore(rq *Request) *api.Problem {
 	}
 	if err != nil {
 		drainAll(rq, body)
+	}
+	return answerRestore(rq, done, err)
+}
+
+func answerRestore(rq *Request, done api.Restored, err error) *api.Problem {
+	if err != nil {
 		if isTimeout(err) && !errors.Is(err, context.DeadlineExceeded) {
 			return &api.Problem{Code: "deadline_exceeded", Detail: "the rest of the recording did not arrive in time; nothing was created"}
 		}
@@ -94,6 +103,9 @@ func (s *Server) restoreSpec(rq *Request) (spec api.RestoreSpec, from string, p 
 	spec.Name, spec.Wait, spec.By, from = rq.Group, rq.Timeout, string(args.Peek("by")), string(args.Peek("from"))
 	wrong := func(detail string) (api.RestoreSpec, string, *api.Problem) {
 		return spec, from, &api.Problem{Code: "malformed", Detail: detail}
+	}
+	if parts := rq.Text("upload") != ""; parts != args.Has("offset") || parts && from != "" {
+		return wrong("upload and offset: give both to send a recording in parts, and leave out from")
 	}
 	if nodes := string(args.Peek("nodes")); nodes != "" {
 		spec.Nodes = strings.Split(nodes, ",")

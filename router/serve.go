@@ -42,6 +42,11 @@ func (s *Server) finish(rq *Request) {
 		s.refuse(rq, &api.Problem{Code: "internal", Detail: "an internal error occurred; see the node's log"})
 	}
 	s.complete(rq)
+	if !rq.stream {
+		if end := rq.promiseEnd(); end != "" {
+			rq.HTTP.Response.AppendBodyString(end)
+		}
+	}
 	s.compressAnswer(rq)
 	if rq.body != nil {
 		s.putBuffer(rq.body)

@@ -3,6 +3,7 @@ package router
 import (
 	"bufio"
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"math"
@@ -50,6 +51,7 @@ type Server struct {
 	idPrefix string
 	requests atomic.Uint64
 	refusals refusalBudget
+	parted   partedRestores
 
 	calls   sync.Pool // *call
 	buffers sync.Pool // *buffer
@@ -177,12 +179,16 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	})
 	err := s.http.ShutdownWithContext(ctx)
 	s.cancel()
+	s.parted.wait()
 	s.sqlPool.Close()
 	if err != nil {
 		return fmt.Errorf("wait for HTTP requests under way: %w", err)
 	}
 	return nil
 }
+
+// errPanicked is the result of work that recoverPanic has ended.
+var errPanicked = errors.New("an internal error occurred; see the node's log")
 
 // recoverPanic keeps a panic in a background goroutine from ending the process.
 func (s *Server) recoverPanic(doing string) {

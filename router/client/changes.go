@@ -89,8 +89,9 @@ type Message struct {
 var errEnded = errors.New("the feed ended before it was complete")
 
 // Changes follows a group's change feed. If a server fails, it continues on another one after the
-// last event, so no event is missed or repeated. It ends with the context, if no server has
-// answered for several rounds, or with a *Problem that repeating doesn't solve:
+// last event, so no event is missed or repeated. Once it has begun, it waits through any outage;
+// with Once only for Config.Timeout, and with Layout not at all. It ends with the context, or
+// with a *Problem that repeating doesn't solve:
 //
 //	compacted                   the feed begins later; Revision is its first one
 //	unauthenticated, forbidden  the caller may not read the feed, or no longer; another caller can
@@ -101,34 +102,20 @@ func (c *Client) Changes(ctx context.Context, group string, o ChangesOptions) it
 	return func(yield func(*Event, error) bool) {
 		o := o
 		o.OnShown = whenNew(o.OnShown)
-		for ctx.Err() == nil {
-			r := changesCall(group, &o)
-			body, err := c.begin(ctx, r)
-			if err != nil {
-				yield(nil, err)
-				return
-			}
-			if o.Layout {
-				body = watchSilence(body, layoutSilence)
-			}
-			more, err := readChanges(body, &o, yield)
-			_ = body.Close()
-			var refused *Problem
-			switch {
-			case !more:
-				return
-			case err == nil && o.Once:
-				return
-			case errors.As(err, &refused) && !refused.Retryable: // otherwise another node may have a copy
-				yield(nil, err)
-				return
-			case c.cfg.OnRetry != nil && ctx.Err() == nil:
-				c.cfg.OnRetry(c.servers[r.server], errors.Join(err, errEnded))
-			}
-			c.passOver(ctx, r, err)
-			sleep(ctx, jitter(firstPause))
+		err := c.follow(ctx, feedSource{
+			endless:   !o.Once,
+			impatient: o.Layout, // the keeper of a copy must learn that it is out of date
+			call:      func() *call { return changesCall(group, &o) },
+			read: func(body io.ReadCloser) error {
+				if o.Layout {
+					body = watchSilence(body, layoutSilence)
+				}
+				return readChanges(body, &o, yield)
+			},
+		})
+		if err != nil {
+			yield(nil, err)
 		}
-		yield(nil, ctx.Err())
 	}
 }
 
@@ -163,14 +150,18 @@ func changesCall(group string, o *ChangesOptions) *call {
 	return r
 }
 
-// readChanges passes a server's events on, and stores in o where to continue. more is false if the
-// caller wants no more events. err is nil if the feed ended after the existing events.
-func readChanges(body io.Reader, o *ChangesOptions, yield func(*Event, error) bool) (more bool, err error) {
+// readChanges passes a server's events on, and stores in o where to continue. It returns nil if
+// the iteration is over.
+func readChanges(body io.Reader, o *ChangesOptions, yield func(*Event, error) bool) error {
 	lines := bufio.NewReaderSize(body, 64<<10)
-	for {
+	for searched := false; ; {
 		line, err := readLine(lines)
+		// A position alone is not the end, because a long search sends it as a heartbeat.
+		if err == io.EOF && len(line) == 0 && o.Once && searched {
+			return nil
+		}
 		if err != nil {
-			return true, errors.Join(errEnded, err)
+			return errors.Join(errEnded, err)
 		}
 		var e struct {
 			Event
@@ -179,10 +170,10 @@ func readChanges(body io.Reader, o *ChangesOptions, yield func(*Event, error) bo
 			Messages bool     `json:"messages"`
 		}
 		if err := json.Unmarshal(line, &e); err != nil {
-			return true, fmt.Errorf("%w: a line is no JSON: %w", errEnded, err)
+			return fmt.Errorf("%w: a line is no JSON: %w", errEnded, err)
 		}
 		if e.Code != "" {
-			return true, problemOf("", 0, http.Header{}, line)
+			return problemOf("", 0, http.Header{}, line)
 		}
 		if e.Tables != nil {
 			o.OnShown(e.Tables, e.Messages)
@@ -191,18 +182,15 @@ func readChanges(body io.Reader, o *ChangesOptions, yield func(*Event, error) bo
 		o.From, o.Now = e.Revision, false
 		if e.ID == "" && o.Layout {
 			if more := yield(&e.Event, nil); !more || o.Once && e.Current {
-				return more, nil
+				return nil
 			}
 			continue
 		}
-		if e.ID == "" { // the feed was searched up to here
-			if o.Once {
-				return true, nil
-			}
+		if searched = e.ID == ""; searched { // up to here
 			continue
 		}
 		if !yield(&e.Event, nil) {
-			return false, nil
+			return nil
 		}
 	}
 }

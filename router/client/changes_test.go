@@ -8,9 +8,40 @@ import (
 	"net/http/httptest"
 	"slices"
 	"testing"
+	"time"
 
 	"lockstep/router/client"
 )
+
+// A long search sends its position as a heartbeat. Neither that nor a closed connection is the end.
+func TestAFiniteFeedEndsOnlyWhenItIsComplete(t *testing.T) {
+	for _, promised := range []bool{false, true} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if promised {
+				w.Header().Set("Lockstep-End", r.Header.Get("Lockstep-End"))
+			}
+			if r.URL.Query().Get("from") == "0" {
+				fmt.Fprintln(w, `{"revision":7}`+"\n"+`{"revision":8,"id":"a"}`)
+			}
+			fmt.Fprintln(w, `{"revision":9}`)
+		}))
+		defer server.Close()
+		c, err := client.New(client.Config{Servers: []string{server.URL}, Timeout: 50 * time.Millisecond})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer c.Close()
+		events := 0
+		for _, err = range c.Changes(t.Context(), "bank", client.ChangesOptions{Once: true}) {
+			if err == nil {
+				events++
+			}
+		}
+		if events != 1 || (err != nil) != promised {
+			t.Errorf("promised=%v: %d events, %v", promised, events, err)
+		}
+	}
+}
 
 // If the caller loses the right to read a feed, it ends with the server's error after the last
 // event. What the feed shows is reported once, although every server repeats it.

@@ -78,7 +78,7 @@ func (c *Client) headerPatience(ctx context.Context, r *call, way *itinerary, at
 	case !r.feed:
 		return way.patience(r, attempt, time.Until(c.newTries(ctx).deadline))
 	case !way.prefers(way.at(attempt)) || attempt+1 >= len(way.order):
-		return 0 // its headers may wait for a long search
+		return r.patience // its headers may wait for a long search
 	}
 	return c.cfg.AttemptTimeout + feedHeartbeat
 }

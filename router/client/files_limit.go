@@ -15,12 +15,16 @@ func (u *upload) fit(limit int) {
 		limit -= limit % filePieceBytes
 	}
 	if limit > 0 {
-		u.most = limit
+		u.most = min(u.most, limit)
 	}
 }
 
-// shrinks reports whether the caller's limit has refused a body, and a shorter one may pass.
+// shrinks reports whether the caller's or a proxy's limit has refused a body, and a shorter one may pass.
 func (u *upload) shrinks(err error, sent int) bool {
+	if OverProxyLimit(err) && sent > leastProxyBytes {
+		u.fit(sent / 2)
+		return true
+	}
 	var said struct {
 		Limit    string `json:"limit"`
 		MaxBytes int    `json:"max_bytes"`

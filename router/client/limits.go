@@ -66,6 +66,19 @@ const (
 
 	// feedHeartbeat is the interval of a feed's heartbeats. Its headers may come only with the first.
 	feedHeartbeat = 10 * time.Second
+	// feedSilence is how long a feed's server may send nothing. It doubles while the feed doesn't move.
+	feedSilence        = 3 * feedHeartbeat
+	longestFeedSilence = 4 * time.Minute
+
+	// leastProxyBytes is the size below which a proxy's refusal doesn't lead to smaller requests.
+	leastProxyBytes = 1 << 10
+
+	// headPatience is how long a stream waits for the head of its answer, which nodes send at once.
+	// Then it assumes for bufferedTime that a proxy waits for the end of each request.
+	headPatience = 250 * time.Millisecond
+	bufferedTime = 10 * time.Second
+	// bufferedBytes limits such a request, until the proxy refuses one.
+	bufferedBytes = 256 << 10
 
 	// exportRounds is how often all servers are asked to begin a recording.
 	exportRounds = 3

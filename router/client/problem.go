@@ -2,6 +2,7 @@ package client
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"strconv"
@@ -138,6 +139,9 @@ func problemOf(server string, status int, header http.Header, body []byte) *Prob
 			Outcome:   Unknown,
 			Retryable: status == http.StatusTooManyRequests || status == http.StatusBadGateway || status == http.StatusServiceUnavailable || status == http.StatusGatewayTimeout,
 		}
+		if status == http.StatusRequestEntityTooLarge {
+			p.Detail += "; the request is over a proxy's size limit: raise that (client_max_body_size in nginx), or ask a node directly"
+		}
 	} else {
 		p.Raw = append(json.RawMessage(nil), body...)
 	}
@@ -149,6 +153,12 @@ func problemOf(server string, status int, header http.Header, body []byte) *Prob
 		p.RetryAfter = retryAfter(header)
 	}
 	return p
+}
+
+// OverProxyLimit reports whether a proxy has refused a request for its size, so that a smaller one may pass.
+func OverProxyLimit(err error) bool {
+	p, ok := errors.AsType[*Problem](err)
+	return ok && p.Status == http.StatusRequestEntityTooLarge && p.Code != "too_large"
 }
 
 // millis reads a problem's retry_after_ms, which is more precise than the header.

@@ -12,6 +12,8 @@ import (
 	"time"
 )
 
+const typeRecording = "application/vnd.lockstep.recording"
+
 // RestoreOptions select the state and the place of a restored group.
 type RestoreOptions struct {
 	// At is the last revision to restore, or a time (RFC 3339); empty: everything.
@@ -31,7 +33,8 @@ type RestoreOptions struct {
 // Restore creates a new group from a recording, or from another group's history if body is nil. It
 // returns the server's document. It tries the next server only if one can't be reached. If a
 // restore fails after it began, nothing is left of it. The context limits the whole restore and
-// needs no deadline.
+// needs no deadline. If a proxy refuses the recording's size, it is sent in parts. For that, its
+// first 128 MiB stay in memory.
 func (c *Client) Restore(ctx context.Context, group string, o RestoreOptions, body io.Reader) (json.RawMessage, error) {
 	if o.Wait == 0 {
 		o.Wait = c.cfg.Timeout
@@ -52,7 +55,7 @@ func (c *Client) Restore(ctx context.Context, group string, o RestoreOptions, bo
 	for t.attempts < len(c.servers) {
 		server := c.servers[(first+t.attempts)%len(c.servers)]
 		t.attempts++
-		doc, err := c.upload(ctx, server, r, body)
+		doc, err := c.sendRecording(ctx, server, r, body)
 		if err == nil {
 			return doc, nil
 		}
@@ -72,7 +75,7 @@ func (c *Client) upload(ctx context.Context, server string, r *call, body io.Rea
 	if body != nil {
 		req.Body = io.NopCloser(soundReader{body})
 		req.ContentLength = -1
-		req.Header.Set("Content-Type", "application/vnd.lockstep.recording")
+		req.Header.Set("Content-Type", typeRecording)
 		req.Header.Set("Expect", "100-continue") // a refusal comes before all is sent
 	}
 	resp, err := c.send(req)

@@ -43,8 +43,9 @@ type call struct {
 
 	wait time.Duration // how long the server may hold the request on purpose
 
-	feed   bool // beginResponse waits only so long for its headers
-	server int  // the index of the server that beginResponse has asked last
+	feed     bool          // beginResponse waits only so long for its headers
+	patience time.Duration // the same for every server; 0: no limit
+	server   int           // the index of the server that beginResponse has asked last
 
 	// read, if set, decodes a 2xx answer. If it fails, the attempt counts as unanswered.
 	read func(*answer) error

@@ -30,6 +30,9 @@ func (c *Client) newRequestWith(ctx context.Context, method, target string, body
 	if c.cfg.Compression != "" {
 		req.Header.Set("Accept-Encoding", c.cfg.Compression)
 	}
+	if method == http.MethodGet {
+		req.Header.Set(headerEnd, "true")
+	}
 	c.authorize(req)
 	return req, nil
 }
@@ -41,7 +44,11 @@ func (c *Client) send(req *http.Request) (*http.Response, error) {
 	if err != nil {
 		return nil, c.withProxy(req, explained(ownError(req.Context(), unwrapURL(err))))
 	}
-	resp.Body = &namedBody{c.compressor.decompress(resp), c, req}
+	body := c.compressor.decompress(resp)
+	if resp.Header.Get(headerEnd) != "" {
+		body = demandEnd(body)
+	}
+	resp.Body = &namedBody{body, c, req}
 	return resp, nil
 }
 

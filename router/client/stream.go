@@ -69,6 +69,12 @@ type Stream struct {
 	moved   time.Time  // time of the last answer, or of the first line in flight since
 	final   time.Time  // time of the last final answer, or of the first waiting line since
 	refusal *Problem   // the last refusal that was not final
+
+	// A proxy may pass a request on only when it is complete, and limit its size.
+	duplex      bool      // the current connection's answer has begun, so its request needs no end
+	buffered    time.Time // until then, a request ends as soon as no line waits
+	sent, lines int       // bytes and lines of the current request
+	most        int       // limits sent, unless duplex is set
 }
 
 // Stream opens a stream of transactions to a group. It connects with the first line. The stream
@@ -80,7 +86,7 @@ func (c *Client) Stream(ctx context.Context, group string, o StreamOptions) *Str
 		o.Window = DefaultWindow
 	}
 	ctx, cancel := context.WithCancel(ctx)
-	s := &Stream{c: c, group: group, o: o, ctx: ctx, cancel: cancel, prefix: NewID(), stopped: make(chan struct{})}
+	s := &Stream{c: c, group: group, o: o, ctx: ctx, cancel: cancel, prefix: NewID(), most: bufferedBytes, stopped: make(chan struct{})}
 	s.changed = sync.NewCond(&s.mu)
 	context.AfterFunc(ctx, func() {
 		s.mu.Lock()

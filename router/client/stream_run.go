@@ -26,7 +26,7 @@ func (s *Stream) run() {
 			s.c.current.Store(int64(n))
 			pause, t = firstPause, tries{reached: true, ambiguous: true}
 		}
-		if err == nil {
+		if err == nil || s.shrinks(err) {
 			sleep(s.ctx, s.pauseHeld())
 			continue
 		}
@@ -45,6 +45,27 @@ func (s *Stream) run() {
 			pause, t.wait = min(2*pause, longestPause), 0
 		}
 	}
+}
+
+// shrinks reports whether a proxy has refused a request, and one with fewer lines may pass.
+func (s *Stream) shrinks(err error) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !OverProxyLimit(err) || s.lines < 2 {
+		return false
+	}
+	s.most = s.sent / 2
+	return true
+}
+
+// noteHead records that the head of the answer has arrived, or is late.
+func (s *Stream) noteHead(arrived bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.duplex = s.duplex || arrived; !s.duplex {
+		s.buffered = time.Now().Add(bufferedTime)
+	}
+	s.changed.Broadcast()
 }
 
 // inDoubt reports whether an unanswered line may have been applied, whatever another line's refusal says.
@@ -93,6 +114,7 @@ func (s *Stream) next() bool {
 			it.doubt = true
 		}
 		s.flight, s.held = nil, nil
+		s.duplex, s.sent, s.lines = false, 0, 0
 		if s.ctx.Err() != nil || s.ended || s.err != nil || s.closing && len(s.todo) == 0 {
 			return false
 		}
@@ -137,7 +159,9 @@ func (s *Stream) attempt(server string) (answered int, err error) {
 		}
 	}()
 
+	late := time.AfterFunc(min(headPatience, s.o.Stall/4, s.c.cfg.Timeout/4), func() { s.noteHead(false) })
 	resp, err := s.c.send(req)
+	late.Stop()
 	if err != nil {
 		unread = neverSent(err)
 		return 0, fmt.Errorf("stream to %s: %w", server, s.causeOr(ctx, req, err))
@@ -149,9 +173,13 @@ func (s *Stream) attempt(server string) (answered int, err error) {
 		unread = errors.As(err, &p) && p.Outcome == NotApplied
 		return 0, err
 	}
+	s.noteHead(true)
 	answered, err = s.read(server, resp.Body)
 	if err != nil {
 		return answered, fmt.Errorf("stream to %s: %w", server, s.causeOr(ctx, req, err))
+	}
+	if s.overdue() { // watch doesn't look at a short connection
+		s.abandon(s.lateness(req))
 	}
 	return answered, nil
 }
@@ -214,8 +242,11 @@ func (s *Stream) write(ctx context.Context, w io.Writer) error {
 func (s *Stream) take(ctx context.Context, chunk []byte) []byte {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for len(s.todo) == 0 {
-		over := s.closing && len(s.held) == 0
+	fits := func() bool {
+		return len(s.todo) > 0 && (s.duplex || s.sent == 0 || s.sent+len(s.todo[0].line) <= s.most)
+	}
+	for !fits() {
+		over := s.closing && len(s.todo)+len(s.held) == 0 || !s.duplex && time.Now().Before(s.buffered)
 		if over || ctx.Err() != nil || s.ended || s.err != nil {
 			return nil
 		}
@@ -224,11 +255,12 @@ func (s *Stream) take(ctx context.Context, chunk []byte) []byte {
 	if len(s.flight) == 0 {
 		s.moved = time.Now()
 	}
-	for len(s.todo) > 0 && len(chunk) < chunkBytes {
+	for fits() && len(chunk) < chunkBytes {
 		it := s.todo[0]
 		s.todo = s.todo[1:]
 		s.flight = append(s.flight, it)
 		chunk = append(chunk, it.line...)
+		s.sent, s.lines = s.sent+len(it.line), s.lines+1
 	}
 	return chunk
 }

@@ -154,7 +154,11 @@ func (r *TableRows) resume(cause error) {
 		r.fail(&Unavailable{Servers: r.client.Servers(), Attempts: r.failures, Outcome: NotApplied, Last: cause})
 	default:
 		r.client.passOver(r.ctx, r.request, cause)
-		if err := r.open(); err != nil {
+		began, err := time.Now(), r.open()
+		for isOutage(err) && time.Since(began) < r.client.cfg.Timeout && sleep(r.ctx, firstPause) {
+			err = r.open()
+		}
+		if err != nil {
 			r.fail(fmt.Errorf("%v; continuing at revision %d: %w", cause, r.Revision, err))
 		}
 	}

@@ -48,7 +48,7 @@ type TopicReadOptions struct {
 }
 
 // Read iterates over a topic's messages without consuming them. If a server fails, it continues on
-// another one, so no message is missed or repeated. It ends with the same errors as Client.Changes.
+// another one, so no message is missed or repeated. It waits through outages and ends like Client.Changes.
 func (t *Topic) Read(ctx context.Context, o TopicReadOptions) iter.Seq2[*TopicMessage, error] {
 	return func(yield func(*TopicMessage, error) bool) {
 		c, o := t.client, o
@@ -56,29 +56,16 @@ func (t *Topic) Read(ctx context.Context, o TopicReadOptions) iter.Seq2[*TopicMe
 			yield(nil, err)
 			return
 		}
-		for pause := firstPause; ctx.Err() == nil; pause = min(2*pause, longestPause) {
-			r := &call{method: http.MethodGet, path: t.path(), query: o.query(), header: http.Header{"Accept": {typeNDJSON}}, feed: true}
-			body, err := c.begin(ctx, r)
-			if err != nil {
-				yield(nil, err)
-				return
-			}
-			err = o.read(body, yield)
-			_ = body.Close() // it was only read
-			var refused *Problem
-			switch {
-			case err == nil:
-				return
-			case errors.As(err, &refused) && !refused.Retryable:
-				yield(nil, err)
-				return
-			case c.cfg.OnRetry != nil && ctx.Err() == nil:
-				c.cfg.OnRetry(c.servers[r.server], err)
-			}
-			c.passOver(ctx, r, err)
-			sleep(ctx, jitter(pause))
+		err := c.follow(ctx, feedSource{
+			endless: o.Follow,
+			call: func() *call {
+				return &call{method: http.MethodGet, path: t.path(), query: o.query(), header: http.Header{"Accept": {typeNDJSON}}, feed: true}
+			},
+			read: func(body io.ReadCloser) error { return o.read(body, yield) },
+		})
+		if err != nil {
+			yield(nil, err)
 		}
-		yield(nil, ctx.Err())
 	}
 }
 

@@ -26,6 +26,8 @@ type Connection struct {
 	Files            cert.Files
 	Token, tokenFile string
 	hurried          bool
+	// Follows makes the client say on standard error that it waits through an outage.
+	Follows bool
 
 	command     *cobra.Command // gets the warnings
 	contextName string         // in --context
@@ -105,6 +107,9 @@ func (c *Connection) Client() (*client.Client, error) {
 	if c.nearby != "" {
 		source += ", --nearby"
 	}
+	if c.Follows {
+		cfg.OnRetry = c.outageNotice()
+	}
 	if c.hurried {
 		cfg.AttemptTimeout, cfg.DialPatience = c.Timeout/3, c.Timeout/10
 	}
@@ -123,6 +128,22 @@ func (c *Connection) Client() (*client.Client, error) {
 		return nil, Usagef("%s: %w", source, err)
 	}
 	return cl, nil
+}
+
+// outageNotice reports failures that last longer than a failover, once for each outage.
+func (c *Connection) outageNotice() func(server string, err error) {
+	const lasting, over = 3 * time.Second, 10 * time.Second
+	var first, last time.Time
+	return func(_ string, err error) {
+		now := time.Now()
+		if now.Sub(last) > over {
+			first = now
+		}
+		if last.Sub(first) < lasting && now.Sub(first) >= lasting {
+			c.command.PrintErrln("lockstep: waiting for a node, to continue without a gap:", Plain(err.Error()))
+		}
+		last = now
+	}
 }
 
 // secure returns the TLS configuration, or nil if nothing names a file. lent is true if the client

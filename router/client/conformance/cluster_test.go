@@ -34,6 +34,8 @@ type cluster struct {
 	Data  string
 	Nodes []clusterNode
 	Token string // an admin's, after requireTokens
+
+	proxies []string // base URLs that clients use instead of the nodes'
 }
 
 type clusterNode struct {
@@ -125,6 +127,9 @@ func schemaFile(t testing.TB, schema string) string {
 
 // urls returns the nodes' base URLs.
 func (c *cluster) urls() []string {
+	if c.proxies != nil {
+		return c.proxies
+	}
 	var urls []string
 	for _, n := range c.Nodes {
 		urls = append(urls, "http://"+n.HTTP)

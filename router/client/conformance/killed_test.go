@@ -74,9 +74,18 @@ func (l *ledger) progress() (committed int, ended bool) {
 
 // All three clients write while nodes are killed. Every acknowledged transaction is applied exactly
 // once, and no refused one is applied.
-func TestKilledNodes(t *testing.T) {
+func TestKilledNodes(t *testing.T) { killNodes(t, false) }
+
+func TestKilledNodesBehindNginx(t *testing.T) { killNodes(t, true) }
+
+func killNodes(t *testing.T, proxied bool) {
 	c := startCluster(t, clusterOptions{Nodes: 3, Group: "killed", Schema: countingSchema})
 	cl := c.client(t)
+	if proxied {
+		for _, n := range c.Nodes {
+			c.proxies = append(c.proxies, "http://"+startNginx(t, "", n.HTTP))
+		}
+	}
 	ledgers := []*ledger{{name: "go"}, {name: "typescript"}, {name: "python"}}
 	for _, l := range ledgers {
 		l.outcomes = map[string]string{}

@@ -8,6 +8,9 @@ let asking = null; // the promise of the open sign-in dialog
 let skew = 0; // how far the node's clock is ahead of this one, in milliseconds
 let declined = false; // the user closed the dialog; only "Sign in" opens it again
 
+// A proxy may make the death of a node look like a regular end. So finite streams get a last line.
+export const askForEnd = { "Lockstep-End": "true" }, endLine = '{"complete":true}';
+
 export const ahead = () => skew;
 export const token = () => sessionStorage.getItem(kept);
 export const wantsToken = () => declined;
@@ -33,7 +36,7 @@ export const failure = (title, code, detail) => new Refused({ title, code, detai
 // the text as the node wrote it, and its version: {text, tag}.
 export async function call(method, path, options = {}) {
   const { body, type, accept, headers, signal, raw, patience = 35000 } = options;
-  const send = { method, headers: { Accept: accept ?? "application/json", ...headers }, signal: AbortSignal.timeout(patience), cache: "no-store" };
+  const send = { method, headers: { Accept: accept ?? "application/json", ...askForEnd, ...headers }, signal: AbortSignal.timeout(patience), cache: "no-store" };
   if (signal) send.signal = AbortSignal.any([send.signal, signal]);
   const sent = token();
   if (sent) send.headers.Authorization = "Bearer " + sent;
@@ -45,6 +48,10 @@ export async function call(method, path, options = {}) {
   try {
     answer = await fetch(path, send);
     text = await answer.text();
+    if (answer.headers.has("Lockstep-End")) {
+      if (!text.endsWith(endLine + "\n")) throw new Error("the answer broke off");
+      text = text.slice(0, -endLine.length - 1);
+    }
     const off = Date.parse(answer.headers.get("Date")) - Date.now();
     skew = Math.abs(off) > 3000 ? off : 0; // the header has whole seconds
   } catch {
@@ -58,7 +65,7 @@ export async function call(method, path, options = {}) {
   }
   if (raw && answer.ok) return { text, tag: answer.headers.get("ETag")?.replace(/^W\//, "") };
   const document = /json/.test(answer.headers.get("Content-Type")) && !/ndjson/.test(answer.headers.get("Content-Type")) ? read(text) : text;
-  if (!answer.ok) throw new Refused(document?.code ? document : { title: "The request failed", code: String(answer.status), detail: `HTTP status ${answer.status}. ` + (/html/.test(answer.headers.get("Content-Type")) ? "" : text.slice(0, 300)) }, answer.status);
+  if (!answer.ok) throw new Refused(document?.code ? document : { title: "The request failed", code: String(answer.status), detail: `HTTP status ${answer.status}. ` + (answer.status === 413 ? "The request is over a proxy's size limit, such as client_max_body_size in nginx." : /html/.test(answer.headers.get("Content-Type")) ? "" : text.slice(0, 300)) }, answer.status);
   return document;
 }
 

@@ -1,6 +1,6 @@
 // Reads a table's change feed, and keeps a page current with it.
 
-import { path, token, Refused } from "./api.js";
+import { askForEnd, endLine, path, token, Refused } from "./api.js";
 import { read } from "./exact.js";
 
 const second = 1000;
@@ -11,7 +11,7 @@ const noAnswer = () => new Refused({ title: "No answer", code: "unreachable", de
 
 /** changes yields the documents of a table's feed until it ends or the signal fires. It throws Refused. */
 export async function* changes(table, options, signal) {
-  const stop = new AbortController(), headers = { Accept: "application/x-ndjson", ...token() && { Authorization: "Bearer " + token() } };
+  const stop = new AbortController(), headers = { Accept: "application/x-ndjson", ...askForEnd, ...token() && { Authorization: "Bearer " + token() } };
   try {
     const address = path("groups", table.group, "changes") + "?" + new URLSearchParams({ tables: table.name, ...options });
     const answer = await fetch(address, { headers, cache: "no-store", signal: AbortSignal.any([signal, stop.signal]) });
@@ -21,11 +21,13 @@ export async function* changes(table, options, signal) {
       const lines = (rest + part.value).split("\n");
       rest = lines.pop();
       for (const line of lines.filter(Boolean)) {
+        if (line === endLine) return;
         const event = read(line);
         if (event.code) throw new Refused(event, event.status);
         yield event;
       }
     }
+    if (answer.headers.has("Lockstep-End")) throw noAnswer();
   } catch (e) {
     if (!signal.aborted) throw e.problem ? e : noAnswer();
   } finally {

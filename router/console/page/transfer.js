@@ -6,6 +6,7 @@ import { pause } from "./dialog.js";
 import { get } from "./refresh.js";
 
 const partBytes = 1 << 20; // small enough for smooth progress on a slow line
+const leastPartBytes = 1 << 10; // below it, a proxy's refusal doesn't lead to smaller parts
 const silence = 60000; // milliseconds without progress, as at the node
 const attempts = 8; // for one part, a second apart, which outlasts a failover
 
@@ -35,7 +36,7 @@ export function fileAddress(group, kind, name) {
  */
 export async function upload(group, name, file, replace, progress) {
   const address = fileAddress(group, "files", name), id = newID();
-  const part = Math.min(partBytes, (await get("/v1/auth")).caller?.max_bytes || partBytes);
+  let part = Math.min(partBytes, (await get("/v1/auth")).caller?.max_bytes || partBytes);
   const headers = { "Idempotency-Key": id, "Content-Type": file.type || "application/octet-stream", ...!replace && { "If-None-Match": "*" } };
   const cancel = () => call("DELETE", fileAddress(group, "uploads", name) + query({ id })).catch(() => {}); // otherwise it is listed as unfinished
   for (let sent = 0, failed = 0; progress(sent);) {
@@ -47,7 +48,8 @@ export async function upload(group, name, file, replace, progress) {
       if (received <= sent) throw broken();
       [sent, failed] = [received, 0];
     } catch (refused) {
-      if (refused.problem?.retryable && ++failed < attempts) await pause(1000); // the node skips the bytes that it has
+      if (refused.problem?.code === "413" && end - sent > leastPartBytes) part = (end - sent) >> 1; // a proxy's limit
+      else if (refused.problem?.retryable && ++failed < attempts) await pause(1000); // the node skips the bytes that it has
       else throw (cancel(), refused);
     }
   }

@@ -27,8 +27,8 @@ func changesCommand(a *cli.App) *cobra.Command {
 		Short: "Follow a group's row changes and messages",
 		Long: `Follow a group's change feed: the row changes and messages of each committed
 transaction, in revision order. With -o json each event is one line. If a node fails,
-the command continues on another without missing or repeating an event. The feed keeps
-one hour or 1 GiB.
+the command continues on another without missing or repeating an event. If all fail, it
+waits for them. The feed keeps one hour or 1 GiB.
 
 It shows only tables in which you may read every row. If you lose that permission, it
 ends with an error. To continue, pass the last revision shown to --from.`,
@@ -37,6 +37,7 @@ ends with an error. To continue, pass the last revision shown to --from.`,
   lockstep changes bank --tables accounts --where 'op == "update" && new.balance < 10'`,
 		Args: cobra.ExactArgs(1),
 		RunE: a.Runs(func(cmd *cobra.Command, args []string) error {
+			conn.Follows = !o.Once
 			cl, err := conn.Client()
 			if err != nil {
 				return err
@@ -54,7 +55,7 @@ ends with an error. To continue, pass the last revision shown to --from.`,
 			defer stop()
 			order, arranges := feedOrder{client: cl, group: args[0]}, form == cli.FormatTable && a.ArrangesData()
 			for e, err := range cl.Changes(ctx, args[0], o) {
-				if ctx.Err() != nil {
+				if ctx.Err() != nil && !o.Once {
 					return nil // Ctrl-C is the normal way to stop
 				}
 				if err != nil {

@@ -66,11 +66,12 @@ func topicRead(a *cli.App) *cobra.Command {
 		Short: "Print a topic's messages without consuming them",
 		Long: `Print the offset, time, key and value of each message. With -o json each message is
 one line. If a node fails, the command continues on another without missing or repeating
-a message.`,
+a message. With --follow it waits through any outage.`,
 		Example: `  lockstep topic read shop orders --limit 10
   lockstep topic read shop orders --from end --follow -o json`,
 		Args: cobra.ExactArgs(2),
 		RunE: a.Runs(func(cmd *cobra.Command, args []string) error {
+			conn.Follows = follow
 			cl, err := conn.Client()
 			if err != nil {
 				return err

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"sync/atomic"
 
 	"github.com/spf13/cobra"
@@ -113,25 +114,46 @@ func appendFile(ctx context.Context, a *cli.App, topic *client.Topic, file strin
 		return err
 	}
 	var appended, duplicates int
+	var send func(lines []byte, id string) error
+	send = func(lines []byte, id string) error {
+		if len(bytes.TrimSpace(lines)) > 0 {
+			result, err := topic.AppendLines(ctx, lines, id)
+			if first, rest := halves(lines); client.OverProxyLimit(err) && len(first) > 0 {
+				// The id stays, so that the group refuses this half if an earlier attempt has appended all.
+				if err := send(first, id); err != nil {
+					return err
+				}
+				return send(rest, client.NewID())
+			}
+			if err != nil {
+				return err
+			}
+			appended, duplicates = appended+result.Appended, duplicates+result.Duplicates
+		}
+		done.Add(int64(bytes.Count(lines, []byte("\n"))))
+		return nil
+	}
 	batches := bufio.NewScanner(in)
 	batches.Buffer(make([]byte, appendBytes), cli.MaxDocumentBytes)
 	batches.Split(splitBatches)
 	for batches.Scan() {
 		lines := bytes.TrimPrefix(batches.Bytes(), []byte("\ufeff"))
-		if len(bytes.TrimSpace(lines)) > 0 {
-			// net/http may still read the body of a failed attempt when the scanner reuses its buffer.
-			result, err := topic.AppendLines(ctx, bytes.Clone(lines), "")
-			if err != nil {
-				return nil, failed(err)
-			}
-			appended, duplicates = appended+result.Appended, duplicates+result.Duplicates
+		// net/http may still read the body of a failed attempt when the scanner reuses its buffer.
+		if err := send(bytes.Clone(lines), client.NewID()); err != nil {
+			return nil, failed(err)
 		}
-		done.Add(int64(bytes.Count(lines, []byte("\n"))))
 	}
 	if err := batches.Err(); err != nil {
 		return nil, failed(fmt.Errorf("reading %s: %w", file, err))
 	}
 	return json.Marshal(map[string]int{"appended": appended, "duplicates": duplicates})
+}
+
+// halves divides lines by their number. first is empty if there is only one.
+func halves(lines []byte) (first, rest []byte) {
+	all := slices.Collect(bytes.Lines(lines))
+	first = slices.Concat(all[:len(all)/2]...)
+	return first, lines[len(first):]
 }
 
 // splitBatches returns the whole lines that have arrived, so a slow pipe's messages don't wait for

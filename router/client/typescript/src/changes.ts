@@ -74,6 +74,7 @@ export async function* changes(cluster: Cluster, path: string, options: ChangesO
     follow<ChangeEvent>(
       cluster,
       {
+        endless,
         call: () => ({
           method: "GET",
           path,
@@ -81,16 +82,17 @@ export async function* changes(cluster: Cluster, path: string, options: ChangesO
           wait: endless ? heartbeat : 0,
         }),
         async *read(lines, reply, moved) {
+          let searched = false;
           for await (const line of lines) {
             const document = documentOf(line, reply.server);
             if (typeof document.revision !== "number") throw new Error("a line of the feed has no revision");
             if (Array.isArray(document.tables)) await show(document.tables, document.messages === true);
+            if (endless || from !== document.revision) moved();
             from = document.revision;
-            moved();
             if (document.id) yield eventOf(document as unknown as ChangeEvent, options.shapes ?? {});
-            else if (!endless) return; // the feed was searched up to here
+            searched = !document.id; // this alone is not the end, because a long search sends heartbeats
           }
-          throw new Error("the server ended the feed");
+          if (endless || !searched) throw new Error("the server ended the feed");
         },
       },
       options,

@@ -108,7 +108,7 @@ export class Cluster {
 
   /** Returns an answer of lines or content as soon as it begins. The server gets a deadline only if the call is long. */
   async open(call: Call, options: CallOptions): Promise<Reply> {
-    const headers = call.content ? call.headers : { accept: ndjson };
+    const headers = call.content ? call.headers : { accept: ndjson, "lockstep-end": "true" };
     const request = await this.wire.prepare({ ...call, headers }, options.headers);
     return this.#repeat(call, options, async (server, remaining, most) => {
       const left = call.unlimited ? Infinity : remaining;

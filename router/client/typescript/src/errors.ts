@@ -126,13 +126,22 @@ export function problemOf(
   const advice = Number(doc.retry_after_ms) > 0 ? Number(doc.retry_after_ms) : headerAdvice(retryAfterHeader ?? "");
   const origin = { server, retryAfter: Math.min(advice, longestAdvice) };
   if (typeof doc.code !== "string" || !doc.code || (status === 429 && !doc.outcome && !doc.retryable)) {
-    const detail = `${server} answered ${status ?? "a line"} without a problem document: ${excerpt(text)}`;
+    const hint = status === 413 ? proxyLimit : "";
+    const detail = `${server} answered ${status ?? "a line"} without a problem document: ${excerpt(text)}${hint}`;
     const retryable = [429, 502, 503, 504].includes(status ?? 0);
     return new LockstepError({ code: "unexpected_answer", outcome: "unknown", retryable, status, detail }, origin);
   }
   const outcome = doc.outcome === "not_applied" || doc.outcome === "applied" ? doc.outcome : "unknown";
   const problem: Problem = { ...doc, code: doc.code, outcome, retryable: doc.retryable === true };
   return new LockstepError(status ? { ...problem, status } : problem, origin);
+}
+
+const proxyLimit =
+  "; the request is over a proxy's size limit: raise that (client_max_body_size in nginx), or ask a node directly";
+
+/** Reports whether a proxy has refused a request for its size, so that a smaller one may pass. */
+export function overProxyLimit(error: unknown): boolean {
+  return error instanceof LockstepError && error.problem.status === 413 && error.code !== "too_large";
 }
 
 /** Reads Retry-After: seconds, or a date from a proxy. */

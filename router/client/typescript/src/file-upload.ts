@@ -1,5 +1,5 @@
 import type { Call, Cluster } from "./cluster.js";
-import { cancelled, LockstepError } from "./errors.js";
+import { cancelled, LockstepError, overProxyLimit } from "./errors.js";
 import { type FileInfo, matching } from "./file-info.js";
 import { kindOf } from "./json.js";
 import { type CallOptions, check, newId, type WriteOptions, writeNames } from "./options.js";
@@ -10,6 +10,8 @@ import { chunks } from "./transport-fetch.js";
 /** Nodes store pieces of this size, so every part but the last is a multiple of it, if the caller's limit allows. */
 const leastPart = 256 << 10;
 const mostPart = 4 << 20;
+/** Below this size, a proxy's refusal doesn't lead to smaller parts. */
+const leastProxyPart = 1 << 10;
 /** A failed upload delays its error by at most this time, to free its room. */
 const cancelTime = 2000;
 
@@ -117,15 +119,15 @@ class Limit {
 
   fit(limit: unknown): void {
     if (typeof limit !== "number" || limit < 1) return;
-    this.most = Math.floor(limit / leastPart) * leastPart || Math.floor(limit);
+    this.most = Math.min(this.most, Math.floor(limit / leastPart) * leastPart || Math.floor(limit));
   }
 
   /** Reports whether the limit has refused a body, and a shorter one may pass. */
   shrinks(error: unknown, sent: number): boolean {
-    if (!(error instanceof LockstepError) || error.code !== "too_large" || error.problem.limit !== "max_bytes") {
-      return false;
-    }
-    const limit = Number(error.problem.max_bytes ?? sent / 2); // older nodes don't name it
+    if (!(error instanceof LockstepError)) return false;
+    const byNode = error.code === "too_large" && error.problem.limit === "max_bytes";
+    if (!byNode && !(overProxyLimit(error) && sent > leastProxyPart)) return false;
+    const limit = Number(error.problem.max_bytes ?? sent / 2); // proxies and older nodes don't name it
     if (!(limit >= 1 && limit < sent)) return false;
     this.#doubt ||= error.outcome === "unknown";
     this.fit(limit);

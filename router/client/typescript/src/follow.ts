@@ -5,7 +5,7 @@ import type { Reply } from "./reply.js";
 import { firstPause, jitter, longestPause, now, sleep } from "./time.js";
 
 export interface FollowOptions extends CallOptions {
-  /** How long to look for a server, at the beginning and after each failure. */
+  /** How long to look for a server. Without it, a stream that follows waits through any outage once it has begun. */
   timeout?: number;
   /** How long a server may be silent before another one continues; 25 s by default. Heartbeats come every 10 s. */
   stall?: number;
@@ -13,6 +13,8 @@ export interface FollowOptions extends CallOptions {
 
 /** A stream that can continue on another server. */
 export interface Resumable<T> {
+  /** It waits for new items. */
+  endless?: boolean;
   /** Returns the request for the rest. */
   call(): Call;
   /** Returns after the last item, and throws if the answer ends earlier. It calls moved when it makes progress. */
@@ -30,7 +32,15 @@ export async function* follow<T>(cluster: Cluster, source: Resumable<T>, options
   };
   for (let resumed = false; ; resumed = true) {
     const call = { ...source.call(), resumed };
-    const reply = await cluster.open(call, options);
+    const reply = await cluster.open(call, options).catch((error) => {
+      const waits = resumed && source.endless && options.timeout === undefined;
+      if (!waits || !(error instanceof LockstepError) || !error.retryable || error.code === "cancelled") throw error;
+    });
+    if (!reply) {
+      failingSince = undefined;
+      await sleep(jitter(longestPause), signal);
+      continue;
+    }
     try {
       return yield* source.read(reply.lines(stall), reply, moved);
     } catch (error) {

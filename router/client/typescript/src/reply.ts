@@ -7,6 +7,8 @@ const maxLength = 64 << 20;
 
 const utf8 = new TextDecoder();
 const lineBreak = 10;
+/** A proxy may make the death of a node look like a regular end. So nodes promise this last line in a header. */
+const endLine = '{"complete":true}';
 
 /** A complete answer: that of a request, or a line of a batch. */
 export interface Whole {
@@ -80,6 +82,7 @@ export class Reply {
   /** Returns whole lines that aren't empty. It fails if the server is silent for stall while a line is awaited. */
   async *lines(stall: number): AsyncGenerator<string> {
     let rest = "";
+    let endDue = Boolean(this.header("lockstep-end"));
     this.#scope.limit(stall);
     for await (const piece of this.#pieces()) {
       const lines = piece.split("\n");
@@ -90,11 +93,13 @@ export class Reply {
       this.#scope.limit(Infinity); // a slow reader is not the server's fault
       for (const line of lines) {
         this.#scope.signal.throwIfAborted();
-        if (line) yield line;
+        if (endDue && line === endLine) endDue = false;
+        else if (line) yield line;
       }
       this.#scope.limit(stall);
     }
     if (rest) throw new Error("the answer ended within a line");
+    if (endDue) throw new Error("the answer broke off before its last line");
   }
 
   /** Returns the body's bytes. It fails if the server is silent for stall while they are awaited. */

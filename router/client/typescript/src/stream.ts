@@ -1,6 +1,15 @@
 import type { Cluster } from "./cluster.js";
 import { type Outcome, type Shaped, shaped, type Transaction } from "./documents.js";
-import { cancelled, excerpt, LockstepError, messageOf, parseObject, problemOf, settled } from "./errors.js";
+import {
+  cancelled,
+  excerpt,
+  LockstepError,
+  messageOf,
+  overProxyLimit,
+  parseObject,
+  problemOf,
+  settled,
+} from "./errors.js";
 import { isObject, parse, stringify } from "./json.js";
 import { type CallOptions, callNames, check, newId, pathOf } from "./options.js";
 import { jitter, now, onAbort, Scope, sleep } from "./time.js";
@@ -73,6 +82,7 @@ class Stream<T> {
   readonly #timeout: number;
   #waiters: (() => void)[] = [];
   #reached = false;
+  #requestLength = requestLength;
   #inputEnded = false;
   #sendingEnded = false;
   #failure: { error: unknown } | undefined;
@@ -161,13 +171,13 @@ class Stream<T> {
     for (const item of this.#items) {
       if (item.line) continue;
       length += item.body.length + 1;
-      if (length > requestLength && batch.length > 0) break;
+      if (length > this.#requestLength && batch.length > 0) break;
       batch.push(item);
     }
     return batch;
   }
 
-  /** Makes attempts until every line of the batch has its final answer. */
+  /** Makes attempts until every line of the batch has its final answer, or a proxy wants a smaller batch. */
   async #deliver(batch: Item<T>[]): Promise<void> {
     const { cluster } = this;
     const { signal } = this.#scope;
@@ -191,6 +201,10 @@ class Stream<T> {
       } catch (error) {
         for (const item of unanswered) item.doubt ||= mayHaveApplied(error);
         if (signal.aborted) throw cancelled(signal);
+        if (overProxyLimit(error) && open.length > 1) {
+          this.#requestLength = body.length / 2;
+          return;
+        }
         tries.attempts++;
         const since = now() - this.#moved;
         if (!tries.note(error) || cluster.hopeless(tries, since)) throw tries.failure();

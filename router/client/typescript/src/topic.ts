@@ -94,6 +94,7 @@ export class Topic<T = unknown, In = T> {
     yield* follow<Message<T>>(
       this.cluster,
       {
+        endless,
         call: () => ({
           method: "GET",
           path: this.#path(),

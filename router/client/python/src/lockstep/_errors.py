@@ -170,9 +170,19 @@ def refusal(server: str, route: str, status: int, retry_after: str, body: bytes)
             "detail": f"{route} answered {status} without a problem document: {excerpt(body)}",
             "retryable": status in (429, 502, 503, 504),
         }
+        if status == 413:
+            document["detail"] += (
+                "; the request is over a proxy's size limit: "
+                "raise that (client_max_body_size in nginx), or ask a node directly"
+            )
     problem = problem_from(document, server, status)
     problem.retry_after = problem.retry_after or _advice(retry_after)
     return problem
+
+
+def over_proxy_limit(error: Exception | None) -> bool:
+    """Report whether a proxy has refused a request for its size, so that a smaller one may pass."""
+    return isinstance(error, Problem) and error.status == 413 and error.code != "too_large"
 
 
 def _is_problem(document: Any, status: int) -> bool:

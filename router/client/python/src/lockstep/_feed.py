@@ -10,7 +10,7 @@ from typing import Any, Literal, Protocol
 
 from ._answers import Document, shaped
 from ._core import Core, parse_object
-from ._errors import Broken, Problem, problem_from
+from ._errors import Broken, Problem, Unavailable, problem_from
 from ._handlers import finish_callback, refuse_unrunnable
 from ._retry import FIRST_PAUSE, LONGEST_PAUSE, NDJSON, Request, jitter
 from ._runtime import Runtime
@@ -18,6 +18,8 @@ from ._values import Shape, parse_timestamp
 
 _HEARTBEAT = 10.0  # a quiet feed may send nothing for this long, not even the head of its answer
 _SILENCE = 3 * _HEARTBEAT
+# A proxy may make the death of a node look like a regular end. So we ask for a last line.
+_HEADERS = {"Accept": NDJSON, "Lockstep-End": "true"}
 
 
 @dataclass(frozen=True)
@@ -111,6 +113,7 @@ class ChangesPosition:
         self.query = query
         self._on_shown = on_shown
         self._shown: tuple[list[str], bool] | None = None
+        self._searched = False
 
     async def advance(self, line: Document) -> bool:
         if self._on_shown and "tables" in line:
@@ -118,11 +121,13 @@ class ChangesPosition:
             if shown != self._shown:  # every server reports it again
                 self._shown = shown
                 await finish_callback(self._runtime, self._on_shown(*shown))
+        from_now = self.query["from"] is None  # then there is nothing to search
         self.query["from"] = line.get("revision", 0)
-        return bool(line.get("id") or self.query["follow"])
+        self._searched = not line.get("id")  # also true for the heartbeat of a long search
+        return not (from_now and self.may_end())
 
     def may_end(self) -> bool:
-        return False
+        return self._searched and not self.query["follow"]
 
 
 class TopicPosition:
@@ -140,22 +145,36 @@ class TopicPosition:
 
 async def follow_feed(core: Core, path: str, position: Position) -> AsyncGenerator[Document, None]:
     """Yield each line that has an id, once. The others are heartbeats."""
-    pause, progress = FIRST_PAUSE, time.monotonic()
+    pause, progress, begun = FIRST_PAUSE, time.monotonic(), False
     while True:
-        request = Request("GET", path, position.query, headers={"Accept": NDJSON}, wait=_HEARTBEAT)
-        connection = await core.open(request, None)
-        route = connection.route
+        request = Request("GET", path, position.query, headers=_HEADERS, wait=_HEARTBEAT)
+        try:
+            connection = await core.open(request, None)
+        except (Unavailable, Problem) as outage:
+            if position.query["follow"]:
+                progress = time.monotonic()
+            # If the feed has never begun, the addresses may be wrong.
+            if not (begun and outage.retryable) or time.monotonic() - progress > core.patience.call:
+                raise
+            await core.runtime.sleep(jitter(LONGEST_PAUSE))
+            continue
+        route, begun = connection.route, True
+        promised = "lockstep-end" in connection.headers
         try:
             while data := await connection.read_line(time.monotonic() + _SILENCE):
                 line = parse_object(route, data)
                 if line.get("code"):
                     raise problem_from(line, route.server.url)
+                if promised and line == {"complete": True}:
+                    return
+                before = dict(position.query)
                 if not await position.advance(line):
                     return
                 if line.get("id"):
                     yield line
-                pause, progress = FIRST_PAUSE, time.monotonic()
-            if position.may_end():
+                if position.query["follow"] or position.query != before:
+                    pause, progress = FIRST_PAUSE, time.monotonic()
+            if position.may_end() and not promised:
                 return
             raise Broken(f"{route}: the server ended the feed")
         except (Broken, Problem) as failure:

@@ -50,6 +50,7 @@ class Ledger:
         self.flight: deque[_Item] = deque()  # unanswered on this connection
         self.held: list[_Item] = []  # refused for now, to send again at held_until
         self.held_until = 0.0
+        self.sent = 0  # bytes of the last request
         self.open = 0  # lines without a final answer
         self.answered = 0
         self.closing = False
@@ -80,7 +81,11 @@ class Ledger:
         """Return how much longer the open lines may wait for any final answer."""
         return self._patience - (time.monotonic() - self._settled if self.open else 0)
 
-    def take(self) -> bytes:
+    def fits(self, most: float) -> bool:
+        """Report whether the next line keeps the request within `most` bytes, or is its first."""
+        return bool(self.todo) and (not self.sent or self.sent + len(self.todo[0].data) <= most)
+
+    def take(self, most: float) -> bytes:
         """Return the next lines to write."""
         if self.held and time.monotonic() >= self.held_until:
             self.todo.extend(self.held)
@@ -88,9 +93,10 @@ class Ledger:
         if not self.flight:
             self.moved = time.monotonic()
         data = bytearray()
-        while self.todo and len(data) < CHUNK:
+        while self.fits(most) and len(data) < CHUNK:
             self.flight.append(self.todo.popleft())
             data += self.flight[-1].data
+            self.sent += len(self.flight[-1].data)
         return bytes(data)
 
     def disconnected(self, *, maybe_applied: bool) -> None:

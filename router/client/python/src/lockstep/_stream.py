@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import itertools
+import math
 import time
 import zlib
 from asyncio import CancelledError
@@ -13,12 +14,18 @@ from typing import Any
 from ._address import Route
 from ._answers import Document
 from ._core import Core, parse_object
-from ._errors import Broken, LockstepError, Problem, Unavailable
+from ._errors import Broken, LockstepError, Problem, Unavailable, over_proxy_limit
 from ._http import GZIP, Connection, chunk
 from ._ledger import Ledger, Line
 from ._retry import NDJSON, Failure, Request, path
 from ._runtime import Job, Monitor
 from ._values import Duration, encode, new_id, positive
+
+# Nodes send the head of their answer at once. If it is late, we assume for a while that a proxy
+# waits for the end of each request.
+_HEAD_PATIENCE = 0.25
+_BUFFERED_TIME = 10.0
+_BUFFERED_BYTES = 256 << 10
 
 
 def identified(document: Document, id: str) -> dict[str, Any]:
@@ -170,6 +177,10 @@ class _Link:
         self._ledger = ledger
         self._monitor = monitor
         self._stall = stall
+        self._duplex = False  # the answer has begun, so the request needs no end
+        self._cut = False  # the request was ended for a proxy
+        self._buffered = 0.0  # until then, a request ends as soon as no line waits
+        self._most = _BUFFERED_BYTES  # of a request whose answer hasn't begun
 
     async def run(self) -> None:
         failure = LockstepError("the stream was interrupted", code="stream_ended")
@@ -196,7 +207,12 @@ class _Link:
             if ledger.answered > answered:
                 core.current, tries, began = n, core.tries(self._request), time.monotonic()
                 tries.reached = True
+                if self._cut and not (failure or ledger.refusal):
+                    continue
             if not ledger.open:
+                continue
+            if over_proxy_limit(failure) and ledger.sent > len(ledger.todo[0].data):
+                self._most = ledger.sent // 2
                 continue
             failure = failure or ledger.refusal or Broken(f"{route}: the server ended the stream")
             tries.attempts += 1
@@ -211,6 +227,7 @@ class _Link:
 
     async def _attempt(self, route: Route) -> Failure | None:
         core, maybe_applied = self._core, True
+        self._duplex, self._cut, self._ledger.sent = False, False, 0
         headers = {"Content-Type": NDJSON, "Transfer-Encoding": "chunked"}
         if core.compression:
             headers["Content-Encoding"] = "gzip"
@@ -264,6 +281,8 @@ class _Link:
     async def _read(self, connection: Connection) -> None:
         await connection.read_head(None)
         await self._core.check(connection, None)
+        with self._monitor:
+            self._duplex = True
         while data := await connection.read_line(None):
             answer = parse_object(connection.route, data)
             with self._monitor:
@@ -273,23 +292,31 @@ class _Link:
         ledger = self._ledger
         packer = zlib.compressobj(1, wbits=GZIP) if self._core.compression else None
         await connection.write(head, None)
+        late = time.monotonic() + min(_HEAD_PATIENCE, self._stall / 4, self._core.patience.call / 4)
         while not reader.done and not ledger.is_over():
             with self._monitor:
-                data = ledger.take()
+                duplex, now = self._duplex, time.monotonic()
+                data = ledger.take(math.inf if duplex else self._most)
                 due = ledger.held_until if ledger.held else None
                 last = ledger.closing and not ledger.todo and not ledger.held
+                if not duplex:
+                    if now >= late:
+                        self._buffered = now + _BUFFERED_TIME
+                    due, self._cut = late, now < self._buffered and not ledger.fits(self._most)
             if data:
                 if packer:
                     data = packer.compress(data) + packer.flush(zlib.Z_SYNC_FLUSH)
                 await connection.write(chunk(data), None)
-            if last:  # a proxy may pass the request on only when it is complete
+            if last or self._cut:  # a proxy may pass the request on only when it is complete
                 await connection.write(
                     (chunk(packer.flush()) if packer else b"") + chunk(b""), None
                 )
                 return
-            await self._monitor.until(partial(self._has_news, reader, due), due)
+            await self._monitor.until(partial(self._has_news, reader, due, duplex), due)
 
-    def _has_news(self, reader: Job[None], due: float | None) -> bool:
+    def _has_news(self, reader: Job[None], due: float | None, duplex: bool) -> bool:
         ledger = self._ledger
         news = ledger.todo or (due is None and (ledger.held or ledger.closing))
+        if not duplex:
+            news = self._duplex or ledger.fits(self._most) or (ledger.closing and not ledger.todo)
         return bool(news) or reader.done or ledger.is_over()

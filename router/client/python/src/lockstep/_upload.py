@@ -12,7 +12,7 @@ from typing import Any, Protocol
 
 from ._answers import FileInfo, file_info
 from ._core import Core
-from ._errors import LockstepError, Problem
+from ._errors import LockstepError, Problem, over_proxy_limit
 from ._retry import Request
 from ._runtime import Runtime
 from ._source import watch
@@ -21,6 +21,7 @@ from ._values import Duration
 # Nodes store pieces of this size, so parts are multiples of it if the caller's limit allows.
 _LEAST_PART = 256 << 10
 _MOST_PART = 4 << 20
+_LEAST_PROXY_PART = 1 << 10  # below it, a proxy's refusal doesn't lead to smaller parts
 _END = object()
 # A failed upload delays its error by at most this many seconds, to free its room.
 _CANCEL_TIME = 2.0
@@ -146,7 +147,9 @@ def _fitting(limit: object, otherwise: int) -> int:
 
 
 def _shorter(error: LockstepError, sent: int) -> int:
-    """Return a size that may pass if the caller's limit has refused a body, or else 0."""
+    """Return a size that may pass if a limit has refused a body, or else 0."""
+    if over_proxy_limit(error) and sent > _LEAST_PROXY_PART:
+        return _fitting(sent // 2, 0)
     raw = error.raw if isinstance(error, Problem) else {}
     if error.code != "too_large" or raw.get("limit") != "max_bytes":
         return 0
@@ -203,7 +206,8 @@ async def _send(
             if last:
                 return file_info(await core.json(request, "sha256", timeout))
             # If the id has stored a file already, the last part finds out whether it is this one.
-            most = _fitting((await core.json(request, "path", timeout)).get("max_bytes"), most)
+            answer = await core.json(request, "path", timeout)
+            most = min(most, _fitting(answer.get("max_bytes"), most))
         except LockstepError as error:
             if not last:
                 error.outcome = "not_applied"  # only the last part changes the file

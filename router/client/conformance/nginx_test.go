@@ -1,0 +1,236 @@
+//go:build clients
+
+package conformance
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"crypto/rand"
+	"fmt"
+	"io"
+	"iter"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"lockstep/router/client"
+	"lockstep/txlog/testkit/ports"
+	"lockstep/txlog/testkit/wait"
+)
+
+const notesSchema = `
+tables:
+  notes:
+    columns: {id: {type: int}, text: {type: string}}
+    key: [id]
+topics: {said: {}}
+procedures:
+  note:
+    params: {id: int, text: string}
+    steps:
+      - insert: {table: notes, row: {id: params.id, text: params.text}}
+      - emit: {topic: said, value: params.id}
+`
+
+// The notes are more than a stream's window, and more than nginx takes in a request.
+const (
+	notes      = 4200
+	smallLimit = "client_max_body_size 100k;"
+)
+
+// startNginx returns the address of an nginx that has its default settings, except for more.
+func startNginx(t *testing.T, more string, upstreams ...string) string {
+	if _, err := exec.LookPath("nginx"); err != nil {
+		t.Skip("this machine has no nginx (apt-get install nginx)")
+	}
+	port, err := ports.Take(0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir, addr := t.TempDir(), ports.Address(port)
+	for _, kind := range []string{"client_body", "proxy", "fastcgi", "uwsgi", "scgi"} {
+		more += fmt.Sprintf("%s_temp_path %[1]s;", kind)
+	}
+	config := fmt.Sprintf(`daemon off; master_process off; pid pid; error_log errors; events {}
+		http { access_log off; %s upstream nodes { server %s; } server { listen %s; location / { proxy_pass http://nodes; } } }`,
+		more, strings.Join(upstreams, "; server "), addr)
+	cmd := exec.CommandContext(t.Context(), "nginx", "-p", dir, "-e", "stderr", "-c", tempFile(t, "nginx.conf", config))
+	cmd.Stderr = t.Output()
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = cmd.Wait() })
+	wait.Works(t, func() error {
+		conn, err := net.Dial("tcp", addr)
+		if err != nil {
+			return err
+		}
+		return conn.Close()
+	})
+	return addr
+}
+
+func tempFile(t *testing.T, name, content string) string {
+	path := filepath.Join(t.TempDir(), name)
+	if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+// dyingNode stands for a node that dies between two lines, during the first long answer of each kind.
+// After a follower's, it stays away for longer than that client's timeout.
+func dyingNode(t *testing.T, node string) string {
+	const lines, outage = 100, 4 * time.Second
+	ln, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var deaths sync.Map
+	var all sync.WaitGroup
+	pass := func(front net.Conn) {
+		defer front.Close()
+		in := bufio.NewReader(front)
+		request, _ := in.ReadString('\n')
+		path, query, _ := strings.Cut(request, "?")
+		follows := strings.Contains(query, "follow=true") || strings.HasSuffix(path, "/changes") && !strings.Contains(query, "follow=false")
+		kind := fmt.Sprint(strings.TrimSuffix(path, " HTTP/1.0\r\n"), follows)
+		died, dead := deaths.Load(kind)
+		if dead && follows && time.Since(died.(time.Time)) < outage {
+			return
+		}
+		back, err := net.Dial("tcp", node)
+		if err != nil {
+			return
+		}
+		all.Go(func() {
+			defer back.Close()
+			_, _ = io.Copy(back, io.MultiReader(strings.NewReader(request), in))
+		})
+		for out, n := bufio.NewReader(back), 0; dead || n < lines; n++ {
+			line, err := out.ReadBytes('\n')
+			if _, _ = front.Write(line); err != nil {
+				return
+			}
+		}
+		deaths.Store(kind, time.Now())
+	}
+	all.Go(func() {
+		for conn, err := ln.Accept(); err == nil; conn, err = ln.Accept() {
+			all.Go(func() { pass(conn) })
+		}
+	})
+	t.Cleanup(func() { ln.Close(); all.Wait() })
+	return ln.Addr().String()
+}
+
+// Each client writes notes in a stream, uploads a file, and reads each note once from
+// every kind of stream.
+func TestStreamsBehindNginx(t *testing.T) {
+	c := startCluster(t, clusterOptions{})
+	var all sync.WaitGroup // they mostly wait, so more run at once than t.Parallel allows
+	for limit, more := range map[string]string{"default": "", "small": smallLimit} {
+		for name, script := range map[string]string{"go": "", "node": "../typescript/test/proxied.mjs", "python3": "../python/tests/proxied.py"} {
+			group := name + "-" + limit
+			all.Go(func() {
+				t.Run(group, func(t *testing.T) {
+					c.createGroup(t, group, notesSchema)
+					proxy := startNginx(t, more, dyingNode(t, c.Nodes[0].HTTP))
+					ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
+					defer cancel()
+					if script == "" {
+						streamInGo(ctx, t, proxy, group)
+					} else if out, err := exec.CommandContext(ctx, name, script, proxy, group, fmt.Sprint(notes)).CombinedOutput(); err != nil {
+						t.Errorf("%v\n%.3000s", err, out)
+					}
+				})
+			})
+		}
+	}
+	all.Wait()
+}
+
+func streamInGo(ctx context.Context, t *testing.T, proxy, group string) {
+	connect := func(timeout time.Duration) *client.Client {
+		cl, err := client.New(client.Config{Servers: []string{proxy}, Timeout: timeout})
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(cl.Close)
+		return cl
+	}
+	cl := connect(0)
+	s := cl.Stream(ctx, group, client.StreamOptions{})
+	defer s.Close()
+	go func() {
+		for n := range notes {
+			_ = s.Send(fmt.Appendf(nil, `{"procedure":"note","params":{"id":%d,"text":"%0300d"}}`, n, n)) // Recv has the error
+		}
+	}()
+	for n := range notes {
+		if line, err := s.Recv(); err != nil || line.Outcome == nil || line.Outcome.Status != "committed" {
+			t.Fatalf("line %d: %+v, %v", n, line, err)
+		}
+	}
+	if _, err := cl.Files(group).Put(ctx, "zeros", bytes.NewReader(make([]byte, 3<<20)), client.PutFileOptions{}); err != nil {
+		t.Error(err)
+	}
+	for follow, cl := range map[bool]*client.Client{false: cl, true: connect(2 * time.Second)} {
+		wantNotes(t, follow, cl.Topic(group, "said").Read(ctx, client.TopicReadOptions{Follow: follow}), func(m *client.TopicMessage) []byte { return m.Value })
+		wantNotes(t, follow, cl.Changes(ctx, group, client.ChangesOptions{Once: !follow, Topics: []string{"said"}}), func(e *client.Event) []byte { return e.Emitted[0].Value })
+	}
+}
+
+func wantNotes[T any](t *testing.T, follow bool, items iter.Seq2[T, error], id func(T) []byte) {
+	t.Helper()
+	seen := map[string]bool{}
+	for item, err := range items {
+		if err != nil || seen[string(id(item))] {
+			t.Fatalf("follow=%v: after %d notes: %v, %v", follow, len(seen), item, err)
+		}
+		if seen[string(id(item))] = true; follow && len(seen) == notes {
+			break
+		}
+	}
+	if len(seen) != notes {
+		t.Errorf("follow=%v: %d of %d notes", follow, len(seen), notes)
+	}
+}
+
+// The proxy takes turns among two nodes, of which one has no copy and relays.
+func TestCommandsBehindNginx(t *testing.T) {
+	c := startCluster(t, clusterOptions{Nodes: 2})
+	c.lockstep(t, "group", "create", "g", "--nodes", "n1")
+	c.lockstep(t, "schema", "apply", "g", schemaFile(t, notesSchema))
+	c.requireTokens(t)
+	proxy := "--server=" + startNginx(t, smallLimit, c.Nodes[0].HTTP, c.Nodes[1].HTTP)
+	var rows, messages strings.Builder
+	for n := range notes {
+		text := rand.Text() + rand.Text() + rand.Text() + rand.Text() // a recording is compressed
+		fmt.Fprintf(&rows, `{"id":%d,"text":%q}`+"\n", n, text)
+		fmt.Fprintf(&messages, `{"value":%q}`+"\n", text)
+	}
+	c.lockstep(t, "import", "g", "notes", tempFile(t, "notes.jsonl", rows.String()), proxy)
+	c.lockstep(t, "topic", "append", "g", "said", "--file", tempFile(t, "said", messages.String()), proxy)
+	recording := filepath.Join(t.TempDir(), "g.lockstep")
+	c.lockstep(t, "replay", "export", "g", "--out", recording, proxy)
+	c.lockstep(t, "restore", recording, "--group", "again", "--nodes", "n1", proxy)
+	if n := strings.Count(c.lockstep(t, "audit", "--export", proxy), "post restore"); n < 2 || n > 3 {
+		t.Errorf("the audit log has %d parts, want the first and the last, which may have met both nodes", n)
+	}
+	for _, node := range c.Nodes {
+		dying := "--server=" + startNginx(t, "", dyingNode(t, node.HTTP))
+		if got := c.lockstep(t, "export", "again", "notes", "--format", "jsonl", dying) + "\n"; got != rows.String() {
+			t.Errorf("%s exports %d of %d bytes", node.Name, len(got), rows.Len())
+		}
+		if n := strings.Count(c.lockstep(t, "topic", "read", "again", "said", dying), "\n") + 1; n != notes {
+			t.Errorf("%s reads %d of %d messages", node.Name, n, notes)
+		}
+	}
+}
