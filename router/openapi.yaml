@@ -2797,6 +2797,7 @@ components:
         rows: {type: integer, format: int64, description: 'The rows of that load so far'}
         last_error: {type: string, description: 'Without values of rows'}
         row: {type: string, description: 'The key of the row that it is about. Only admins get it'}
+        cause: {type: string, description: 'A message of PostgreSQL that may have values of rows. Only admins get it'}
         last_error_time: {type: string, format: date-time}
         waits_for: {type: string, description: 'After a restore or recovery: the value of `reload` that lets it go on'}
     MirrorReport:

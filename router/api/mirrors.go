@@ -29,6 +29,8 @@ type MirrorStatus struct {
 	Row           string    `json:"row,omitempty"`
 	LastError     string    `json:"last_error,omitempty"`
 	LastErrorTime time.Time `json:"last_error_time,omitzero"`
+	// Cause is a message of PostgreSQL that may have values of rows. It is only for admins.
+	Cause string `json:"cause,omitempty"`
 	// WaitsFor is the value of the definition's reload that lets it go on after a restore or recovery.
 	WaitsFor string `json:"waits_for,omitempty"`
 }

@@ -2,10 +2,9 @@ package mirror
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strings"
-
-	"github.com/jackc/pgx/v5"
 )
 
 // checkRoom refuses changes that need a name which is taken, or would destroy something of the users.
@@ -21,7 +20,10 @@ func (t *target) checkRoom(ctx context.Context, changes []change) error {
 			}
 		}
 		if c.from != nil && c.load {
-			if err := t.checkReferrers(ctx, c.from); err != nil {
+			if err := t.checkPolicies(ctx, c.from.Name); err != nil {
+				return err
+			}
+			if err := t.checkReferrers(ctx, c.from, false); err != nil {
 				return err
 			}
 		}
@@ -41,28 +43,31 @@ func (t *target) checkRoom(ctx context.Context, changes []change) error {
 	return nil
 }
 
-// checkReferrers refuses to delete rows that come back at once, if a foreign key could pass that on.
-func (t *target) checkReferrers(ctx context.Context, to *table) error {
-	rows, _ := t.Query(ctx, "SELECT pg_describe_object(tableoid, oid, 0) FROM pg_constraint WHERE contype = 'f' AND confrelid = to_regclass($1) ORDER BY 1", t.name(to.Name))
-	names, err := pgx.CollectRows(rows, pgx.RowTo[string])
+var errReferred = errors.New("must be replaced, and these refer to them")
+
+// checkReferrers refuses to delete rows that come back at once, if a foreign key could pass that on or forbid it.
+// One without an action doesn't notice what happens within a statement.
+func (t *target) checkReferrers(ctx context.Context, to *table, oneStatement bool) error {
+	names, err := t.texts(ctx, `SELECT pg_describe_object(tableoid, oid, 0) FROM pg_constraint
+		WHERE contype = 'f' AND confrelid = to_regclass($1) AND NOT ($2 AND confdeltype = 'a') ORDER BY 1`, t.name(to.Name), oneStatement)
 	if err != nil || len(names) == 0 {
 		return err
 	}
-	return stopf("the rows of %s must be replaced, and these refer to them: %s: drop these constraints in PostgreSQL", to.Name, strings.Join(names, ", "))
+	return stopf("the rows of %s %w: %s: drop these constraints in PostgreSQL", to.Name, errReferred, strings.Join(names, ", "))
 }
 
 // checkDependants names what keeps a table or a column from being dropped, or else from getting another type.
 func (t *target) checkDependants(ctx context.Context, of *table, column string, drops bool) error {
-	rows, _ := t.Query(ctx, `SELECT DISTINCT CASE WHEN r.oid IS NULL THEN pg_describe_object(d.classid, d.objid, 0) ELSE pg_describe_object('pg_class'::regclass, r.ev_class, 0) END
+	names, err := t.texts(ctx, `SELECT DISTINCT CASE WHEN r.oid IS NULL THEN pg_describe_object(d.classid, d.objid, 0) ELSE pg_describe_object('pg_class'::regclass, r.ev_class, 0) END
 		FROM pg_depend d
 		LEFT JOIN pg_rewrite r ON d.classid = 'pg_rewrite'::regclass AND r.oid = d.objid
 		LEFT JOIN pg_constraint k ON d.classid = 'pg_constraint'::regclass AND k.oid = d.objid
 		WHERE d.refclassid = 'pg_class'::regclass AND d.refobjid = to_regclass($1) AND d.deptype IN ('n', 'a')
 		AND ($2::text = '' OR d.refobjsubid = (SELECT attnum FROM pg_attribute WHERE attrelid = d.refobjid AND attname = $2::text))
+		AND ($2::text <> '' OR d.classid <> 'pg_publication_rel'::regclass)
 		AND (k.oid IS NULL OR k.contype NOT IN ('p', 'n'))
 		AND ($3 OR d.classid NOT IN ('pg_class'::regclass, 'pg_constraint'::regclass, 'pg_statistic_ext'::regclass))
 		ORDER BY 1`, t.name(of.Name), column, drops)
-	names, err := pgx.CollectRows(rows, pgx.RowTo[string])
 	if err != nil || len(names) == 0 {
 		return err
 	}

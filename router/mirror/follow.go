@@ -2,7 +2,6 @@ package mirror
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"sync"
@@ -25,14 +24,15 @@ const (
 
 // batch is the net effect of consecutive events.
 type batch struct {
-	// rows has the last state of each row by table and key; nil for a deleted one.
-	rows  map[string]map[string]json.RawMessage
+	// rows has the last state of each row by table and key.
+	rows  map[string]map[string]write
 	bytes int
 	// revision and time are the position after the rows. next is an event with a layout that follows them.
 	revision uint64
 	time     time.Time
 	current  bool
 	next     *client.Event
+	last     *client.Event // with rows
 }
 
 func (b *batch) add(e *client.Event) {
@@ -42,12 +42,16 @@ func (b *batch) add(e *client.Event) {
 	}
 	for _, c := range e.Changes {
 		if b.rows[c.Table] == nil {
-			b.rows[c.Table] = map[string]json.RawMessage{}
+			b.rows[c.Table] = map[string]write{}
 		}
-		if before, ok := b.rows[c.Table][string(c.Key)]; ok {
-			b.bytes -= len(before) + len(c.Key) + rowOverhead
+		w, ok := b.rows[c.Table][string(c.Key)]
+		if ok {
+			b.bytes -= len(w.row) + len(c.Key) + rowOverhead
+		} else {
+			w = write{key: c.Key, isNew: c.Op == "insert"}
 		}
-		b.rows[c.Table][string(c.Key)] = c.New
+		w.row, b.last = c.New, e
+		b.rows[c.Table][string(c.Key)] = w
 		b.bytes += len(c.New) + len(c.Key) + rowOverhead
 	}
 	if b.revision, b.current = e.Revision, e.Current; e.Time.After(b.time) {
@@ -78,7 +82,7 @@ func (c *collector) read(ctx context.Context, s *session, from uint64) {
 			c.changed.Wait()
 		}
 		if c.open == nil {
-			c.open = &batch{rows: map[string]map[string]json.RawMessage{}, revision: last}
+			c.open = &batch{rows: map[string]map[string]write{}, revision: last}
 		}
 		c.open.add(e)
 		last = e.Revision
@@ -153,6 +157,10 @@ func (s *session) write(ctx context.Context, b *batch) error {
 	}
 	if b.revision > next.revision || touch {
 		next.revision = max(next.revision, b.revision)
+		if next.evidence.Witness.To = next.revision; b.last != nil {
+			next.evidence.Witness.add(b.last)
+		}
+		s.attempted = next.revision
 		if err := s.apply(ctx, b, next); err != nil {
 			return err
 		}
@@ -160,7 +168,7 @@ func (s *session) write(ctx context.Context, b *batch) error {
 	if e := b.next; e != nil && e.Layout.History != next.history {
 		return errors.New("the group was restored or recovered") // the next session decides what follows
 	} else if e != nil {
-		if err := s.reshape(ctx, e, false); err != nil {
+		if err := s.meet(ctx, e); err != nil {
 			return fmt.Errorf("at revision %d: %w", e.Revision, err)
 		}
 		return nil
@@ -169,4 +177,16 @@ func (s *session) write(ctx context.Context, b *batch) error {
 	s.enter(Following)
 	s.reached(next, b.current && b.bytes == 0)
 	return nil
+}
+
+// meet takes an event with a layout. Each connection to a node begins with one that has no id.
+func (s *session) meet(ctx context.Context, e *client.Event) error {
+	if s.attempted = e.Revision; e.ID == "" {
+		if err := s.checkHistory(ctx, e.Revision); err != nil {
+			return err
+		} else if s.target.state.evidence.Lost {
+			return errLost
+		}
+	}
+	return s.reshape(ctx, e, false)
 }

@@ -8,12 +8,10 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 
 	"lockstep/router/client"
 )
@@ -40,7 +38,7 @@ type Config struct {
 	Reload string
 	// Once ends Run when the target has everything that was committed before.
 	Once bool
-	// Patience is how long Run continues while it only fails; 0 means for ever.
+	// Patience is how long Run continues while it only fails; 0 means for ever. It is also the deadline of a statement.
 	Patience time.Duration
 	// Owner and Epoch identify a task. A mirror ends the sessions that its owner left in earlier epochs.
 	Owner string
@@ -76,20 +74,22 @@ func (m *Mirror) Run(ctx context.Context, source *client.Client) error {
 	pause, failingSince := firstPause, time.Now()
 	for reached := false; ; pause = min(2*pause, longestPause) {
 		s := &session{Mirror: m, source: source}
-		err := withRemedy(s.run(ctx))
+		err := s.run(ctx)
 		if err == nil || ctx.Err() != nil {
 			return cmp.Or(ctx.Err(), err)
 		}
-		if reached = reached || s.target != nil; s.committed {
+		if reached = reached || s.target != nil || errors.Is(err, errSetup); s.committed {
 			pause, failingSince = firstPause, time.Now()
 		}
 		// A first attempt that fails is probably a mistake in the address.
-		final := !passes(err) || !reached || m.cfg.Patience > 0 && time.Since(failingSince) > m.cfg.Patience
+		final := !passes(err) || !reached || m.cfg.Once && errors.Is(err, errStalled) || m.cfg.Patience > 0 && time.Since(failingSince) > m.cfg.Patience
 		m.failed(err, !passes(err))
-		if final {
+		if r, ok := errors.AsType[*rowError](err); ok && final {
+			return fmt.Errorf("%w (the row is %s)", err, r.row())
+		} else if final {
 			return err
 		}
-		m.cfg.Log.Warn("the mirror was interrupted; retrying", "reason", err)
+		m.cfg.Log.Warn("the mirror was interrupted; retrying", "reason", m.Status().Error)
 		select {
 		case <-time.After(pause):
 		case <-ctx.Done():
@@ -98,55 +98,13 @@ func (m *Mirror) Run(ctx context.Context, source *client.Client) error {
 	}
 }
 
-// stopError is a reason to stop that only a person can remove.
-type stopError struct{ error }
-
-func (e stopError) Unwrap() error { return e.error }
-
-func stopf(format string, args ...any) error { return stopError{fmt.Errorf(format, args...)} }
-
-// passingStates are the beginnings of PostgreSQL's codes for lost connections, deadlocks, a lack of
-// resources, restarts, failed disks, locks, and a server that has become a standby.
-var passingStates = []string{"08", "40", "53", "57", "58", lockNotAvailable, "25006", "25P03"}
-
-// passes reports whether an error may go away by itself.
-func passes(err error) bool {
-	if refused, ok := errors.AsType[*pgconn.PgError](err); ok {
-		return slices.Contains(passingStates, refused.Code[:2]) || slices.Contains(passingStates, refused.Code)
-	}
-	if p, ok := errors.AsType[*client.Problem](err); ok {
-		return p.Retryable || isGap(err)
-	}
-	return !errors.As(err, new(stopError)) && !errors.As(err, new(*unfitError))
-}
-
-// withRemedy adds what to do to an error of PostgreSQL that needs a person.
-func withRemedy(err error) error {
-	refused, ok := errors.AsType[*pgconn.PgError](err)
-	switch {
-	case !ok || errors.As(err, new(stopError)):
-		return err
-	case refused.Code == "42501":
-		return fmt.Errorf("%w: the mirror's user needs CONNECT and TEMP on the database, and CREATE there or in the schema; it must own the mirror's tables", err)
-	case refused.Code[:2] == "23":
-		return fmt.Errorf("%w: drop that constraint or index in PostgreSQL, because the group doesn't have it", err)
-	case refused.Code[:2] == "42":
-		return fmt.Errorf("%w: if somebody has changed a mirrored table, drop it in PostgreSQL; if one that begins with %s, choose another --schema", err, ownPrefix)
-	}
-	return err
-}
-
-// isGap reports whether the group no longer has, or never had, a revision that the mirror needs.
-func isGap(err error) bool {
-	return client.HasCode(err, "compacted") || client.HasCode(err, "unknown_revision")
-}
-
 // session is one connection to the target.
 type session struct {
 	*Mirror
 	source    *client.Client
 	target    *target
-	committed bool // it has worked at least once
+	committed bool   // it has worked at least once
+	attempted uint64 // the revision that it last tried to reach
 }
 
 func (s *session) run(ctx context.Context) (err error) {
@@ -154,14 +112,24 @@ func (s *session) run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	if s.target, err = s.open(ctx); err != nil {
-		return err
+	ctx, abort := context.WithCancelCause(ctx)
+	defer abort(nil)
+	if s.target, err = s.open(ctx, abort); err != nil {
+		return orStalled(ctx, err)
 	}
 	defer s.target.close()
+	err = s.work(ctx, present)
+	if lacksIdentity(err) && s.target.identifyRows(ctx, err) {
+		return errors.New("a publication needs all columns as the identity of a table's rows")
+	}
+	return orStalled(ctx, s.withRemedy(ctx, err))
+}
+
+func (s *session) work(ctx context.Context, present *client.Event) (err error) {
 	if err := s.target.lock(ctx, s.cfg.Owner, s.cfg.Epoch); err != nil {
 		return err
 	}
-	if err := s.target.read(ctx); err != nil {
+	if err := s.target.resume(ctx); err != nil {
 		return err
 	}
 	at := s.target.state
@@ -170,7 +138,7 @@ func (s *session) run(ctx context.Context) (err error) {
 		return stopf("the schema %s mirrors the group %s: choose another schema with --schema", s.cfg.Schema, at.group)
 	}
 	if s.cfg.Reload == PresentHistory {
-		s.cfg.Reload = present.Layout.History // a later restore needs a new decision
+		s.cfg.Reload = at.consent(present.Layout.History) // a later restore needs a new decision
 	}
 	if err := checkChoice(s.cfg.Tables, present.Layout, at.choice); err != nil {
 		return err
@@ -184,11 +152,18 @@ func (s *session) run(ctx context.Context) (err error) {
 		if err = s.follow(ctx); err == nil {
 			return nil
 		}
+		if client.HasCode(err, "unknown_revision") {
+			if err := s.checkHistory(ctx, 0); err != nil { // the group may pass the mirror's revision at any moment
+				return err
+			}
+		}
 		if why := cure(err); why != "" {
 			if s.unfit == nil { // otherwise a load has found one, which the feed may not reach
 				s.unfit, _ = errors.AsType[*unfitError](err)
 			}
 			err = s.reload(ctx, why)
+		} else if isAboutRows(err) {
+			err = s.getPast(ctx, err)
 		}
 	}
 	return err
@@ -198,6 +173,10 @@ func (s *session) run(ctx context.Context) (err error) {
 // or a name that has been corrected since.
 func cure(err error) (why string) {
 	switch {
+	case errors.Is(err, errLost), client.HasCode(err, "unknown_revision"):
+		return errLost.Error()
+	case errors.Is(err, errWide):
+		return errWide.Error()
 	case isGap(err):
 		return "the feed no longer has the mirror's position"
 	case errors.As(err, new(*unfitError)):
@@ -206,22 +185,6 @@ func cure(err error) (why string) {
 		return "the caller may not read a table as it was"
 	}
 	return ""
-}
-
-// HistoryError says that the target has the rows of an earlier history of the group.
-type HistoryError struct {
-	Group, History string
-	Revision       uint64
-	// Drops names the tables that the group no longer has.
-	Drops []string
-}
-
-func (e *HistoryError) Error() string {
-	text := fmt.Sprintf("the group %s was restored, recovered or created again, and the mirror (at revision %d) may have rows that it has lost", e.Group, e.Revision)
-	if len(e.Drops) > 0 {
-		text += ". A reload drops " + strings.Join(e.Drops, ", ")
-	}
-	return text
 }
 
 // present returns the first event of a feed, which has the group's present revision and layout.
@@ -254,12 +217,18 @@ func (s *session) reload(ctx context.Context, why string) error {
 	if err != nil {
 		return err
 	}
-	if at, history := s.target.state, present.Layout.History; at.history != "" && at.history != history && s.cfg.Reload != history {
+	history := present.Layout.History
+	if s.target.state.history == history {
+		if err := s.checkHistory(ctx, present.Revision); err != nil {
+			return err
+		}
+	}
+	if at := s.target.state; at.history != "" && !at.continues(history) && s.cfg.Reload != at.consent(history) {
 		tables, err := s.cfg.choose(present.Layout, slices.Concat(at.tables, at.dropped), false)
 		if err != nil {
 			return err
 		}
-		return stopError{&HistoryError{Group: s.cfg.Group, History: history, Revision: at.revision, Drops: droppedBy(plan(at.tables, tables, present, false))}}
+		return stopError{&HistoryError{Group: s.cfg.Group, History: at.consent(history), Revision: at.revision, Drops: droppedBy(plan(at.tables, tables, present, false))}}
 	}
 	s.cfg.Log.Info("loading all tables", "reason", why, "revision", present.Revision)
 	err = s.reshape(ctx, present, true)

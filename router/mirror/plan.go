@@ -32,12 +32,13 @@ func (t *table) column(id uint32) *client.ColumnLayout {
 
 func (t *table) isKey(id uint32) bool { return slices.Contains(t.Key, id) }
 
-// names returns the quoted names of columns.
-func (t *table) names(ids []uint32) (names []string) {
+// list returns the quoted names of columns, each after a prefix.
+func (t *table) list(prefix string, ids []uint32) string {
+	var names []string
 	for _, id := range ids {
-		names = append(names, quote(t.column(id).Name))
+		names = append(names, prefix+quote(t.column(id).Name))
 	}
-	return names
+	return strings.Join(names, ", ")
 }
 
 // all returns the ids of all columns.
@@ -54,16 +55,16 @@ func (t *table) check() error {
 	tooLong := fmt.Sprintf("PostgreSQL's names have at most %d characters", maxName)
 	switch {
 	case len(t.Name) > maxName:
-		return &unfitError{table: t, why: tooLong, remedy: rename}
+		return &unfitError{rowKey: rowKey{table: t}, why: tooLong, remedy: rename}
 	case len(t.Key) > maxKeyColumns:
-		return &unfitError{table: t, why: fmt.Sprintf("PostgreSQL's keys have at most %d columns", maxKeyColumns), remedy: "leave the table out with --tables"}
+		return &unfitError{rowKey: rowKey{table: t}, why: fmt.Sprintf("PostgreSQL's keys have at most %d columns", maxKeyColumns), remedy: "leave the table out with --tables"}
 	}
 	for _, c := range t.Columns {
 		switch {
 		case len(c.Name) > maxName:
-			return &unfitError{table: t, column: c.Name, why: tooLong, remedy: rename}
+			return &unfitError{rowKey: rowKey{table: t}, column: c.Name, why: tooLong, remedy: rename}
 		case slices.Contains(systemColumns, c.Name):
-			return &unfitError{table: t, column: c.Name, why: "PostgreSQL has a system column of this name", remedy: rename}
+			return &unfitError{rowKey: rowKey{table: t}, column: c.Name, why: "PostgreSQL has a system column of this name", remedy: rename}
 		case sqlType(&c) == "":
 			return stopf("table %s, column %s: this version doesn't know the type %s: upgrade it", t.Name, c.Name, c.Type)
 		}

@@ -19,12 +19,17 @@ const lockTime = 2 * time.Second
 // every table. Otherwise the target must have all changes before that revision.
 func (s *session) reshape(ctx context.Context, e *client.Event, all bool) error {
 	t, was := s.target, s.target.state
-	sameHistory := was.history == e.Layout.History
+	sameHistory := was.continues(e.Layout.History)
 	tables, err := s.cfg.choose(e.Layout, slices.Concat(was.tables, was.dropped), sameHistory)
 	if err != nil {
 		return err
 	}
+	seen, err := s.findWitness(ctx, e)
+	if err != nil {
+		return err
+	}
 	if !all && e.Revision == was.revision && was.dropped == nil && slices.Equal(was.choice, s.cfg.Tables) && sameTables(tables, was.tables) {
+		t.state.evidence.Witness = seen // the next commit stores it
 		return nil
 	}
 	changes := plan(was.tables, tables, e, sameHistory)
@@ -33,7 +38,7 @@ func (s *session) reshape(ctx context.Context, e *client.Event, all bool) error 
 		c.load = c.to != nil && (c.load || all || !s.canFill(c))
 	}
 	defer t.rollback(ctx)
-	if _, err := t.Exec(ctx, "BEGIN"); err != nil {
+	if err := t.begin(ctx, readCommitted); err != nil {
 		return err
 	}
 	if was.history == "" {
@@ -45,23 +50,30 @@ func (s *session) reshape(ctx context.Context, e *client.Event, all bool) error 
 		return err
 	}
 	// Rows are staged first, so that readers wait as briefly as possible.
+	var loaded []string
 	staged := make([]string, len(changes))
 	for i, c := range changes {
 		if c.load {
 			s.enter(Loading)
-			if staged[i], err = s.stage(ctx, t, c.to, e.Revision, c.from == nil); err != nil {
+			if staged[i], err = s.stageChange(ctx, c, e.Revision); err != nil {
 				return err
 			}
+			loaded = append(loaded, c.to.Name)
 		}
 	}
+	before, err := t.tallies(ctx)
+	if err != nil {
+		return err
+	}
+	t.watch.whole.Store(true)
 	if err := s.whenUnlocked(ctx, func() error { return s.alter(ctx, changes, staged) }); err != nil {
 		return err
 	}
-	next := state{group: s.cfg.Group, history: e.Layout.History, revision: e.Revision, time: was.time, choice: s.cfg.Tables, tables: tables}
+	next := state{group: s.cfg.Group, history: e.Layout.History, revision: e.Revision, time: was.time, choice: s.cfg.Tables, tables: tables, evidence: evidence{Witness: seen}}
 	if all {
 		next.time = e.Time
 	}
-	if err := t.commit(ctx, next); err != nil {
+	if err := s.commitChecked(ctx, next, before, nil, loaded); err != nil {
 		return err
 	}
 	for _, name := range droppedBy(changes) {
@@ -70,6 +82,22 @@ func (s *session) reshape(ctx context.Context, e *client.Event, all bool) error 
 	s.committed = true
 	s.reached(next, false)
 	return nil
+}
+
+// stageChange stages the rows of a change. A new table has its final name meanwhile if that is free, because
+// a publication sends the rows to its subscribers under that name.
+func (s *session) stageChange(ctx context.Context, c change, revision uint64) (string, error) {
+	t, interim := s.target, ownName("rows")
+	if c.from != nil {
+		return s.stage(ctx, t, c.to, revision, "")
+	} else if slices.ContainsFunc(t.state.tables, func(had *table) bool { return had.Name == c.to.Name }) {
+		return s.stage(ctx, t, c.to, revision, interim)
+	}
+	name, err := s.stage(ctx, t, c.to, revision, c.to.Name)
+	if err != nil {
+		return "", err
+	}
+	return t.name(interim), t.execAll(ctx, "ALTER TABLE "+name+" RENAME TO "+interim)
 }
 
 func sameTables(a, b []*table) bool {
@@ -104,12 +132,16 @@ func (s *session) whenUnlocked(ctx context.Context, work func() error) error {
 	if _, err := s.target.Exec(ctx, "SAVEPOINT staged"); err != nil {
 		return err
 	}
-	for {
+	for began := time.Now(); ; {
 		err := work()
 		if !hasState(err, lockNotAvailable, deadlock) {
 			return err
 		}
-		s.failed(fmt.Errorf("a long transaction in PostgreSQL uses a table that must change: %w", err), false)
+		err = fmt.Errorf("a long transaction in PostgreSQL uses a table that must change: %w", err)
+		if s.cfg.Once && s.cfg.Patience > 0 && time.Since(began) > s.cfg.Patience {
+			return fmt.Errorf("%w for %s: %w", errStalled, s.cfg.Patience, err)
+		}
+		s.failed(err, false)
 		if _, err := s.target.Exec(ctx, "ROLLBACK TO staged"); err != nil {
 			return err
 		}
@@ -168,7 +200,13 @@ func (s *session) alter(ctx context.Context, changes []change, staged []string) 
 			return fmt.Errorf("table %s: %w", c.to.Name, err)
 		}
 	}
-	return nil
+	err := t.execAll(ctx, runDeferred)
+	for i, c := range changes {
+		if err == nil && c.from != nil && c.load {
+			err = t.checkEqual(ctx, c.to, staged[i])
+		}
+	}
+	return err
 }
 
 // alterTable changes the columns of a table, and replaces its rows if some are staged. TRUNCATE would
@@ -220,8 +258,8 @@ func (s *session) alterTable(ctx context.Context, c *change, staged string) erro
 		}
 	}
 	if staged != "" {
-		columns := strings.Join(c.to.names(c.to.all()), ", ")
-		later = append(later, fmt.Sprintf("INSERT INTO %s (%s) SELECT %[2]s FROM %s", name, columns, staged), "DROP TABLE "+staged)
+		columns := c.to.list("", c.to.all())
+		later = append(later, fmt.Sprintf("INSERT INTO %s (%s) SELECT %[2]s FROM %s", name, columns, staged))
 	}
 	if c.rekeys() {
 		later = append(later, addKey(name, c.to))
@@ -238,7 +276,7 @@ func columnDefinition(c *client.ColumnLayout) string {
 
 // addKey names the key itself, because the usual name, such as orders_pkey, may be that of a table.
 func addKey(name string, t *table) string {
-	return fmt.Sprintf("ALTER TABLE %s ADD CONSTRAINT %s PRIMARY KEY (%s)", name, ownName("key"), strings.Join(t.names(t.Key), ", "))
+	return fmt.Sprintf("ALTER TABLE %s ADD CONSTRAINT %s PRIMARY KEY (%s)", name, ownName("key"), t.list("", t.Key))
 }
 
 // ownName returns a new name that needs no quotes.

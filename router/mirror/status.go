@@ -31,7 +31,9 @@ type Status struct {
 	// key of the row that it is about, if any.
 	Error, Row string
 	ErrorTime  time.Time
-	// WaitsFor is the group's history, if the mirror needs that as Config.Reload.
+	// Cause is a message of PostgreSQL that Error leaves out, because it may have values.
+	Cause string
+	// WaitsFor is the Config.Reload that the mirror needs, if the group may have lost some of its rows.
 	WaitsFor string
 }
 
@@ -71,13 +73,17 @@ func (m *Mirror) failed(err error, stops bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	s := &m.status
-	s.Phase, s.Error, s.ErrorTime, s.WaitsFor, m.idle = Retrying, err.Error(), time.Now().UTC(), "", false
+	s.Error, s.Cause = withoutValues(err)
+	s.Phase, s.ErrorTime, s.WaitsFor, m.idle = Retrying, time.Now().UTC(), "", false
 	if stops {
 		s.Phase = Stopped
 	}
 	s.Row = ""
 	if u, ok := errors.AsType[*unfitError](err); ok && u.key != nil {
 		s.Error, s.Row = u.describe("a row"), u.row()
+	}
+	if r, ok := errors.AsType[*rowError](err); ok {
+		s.Row = r.row()
 	}
 	if h, ok := errors.AsType[*HistoryError](err); ok {
 		s.WaitsFor = h.History

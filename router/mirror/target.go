@@ -2,18 +2,13 @@ package mirror
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/binary"
 	"errors"
 	"fmt"
-	"net"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 )
 
 const (
@@ -21,48 +16,7 @@ const (
 	ownPrefix     = "_lockstep"
 	positionTable = ownPrefix + "_mirror"
 	tablesTable   = ownPrefix + "_tables"
-
-	connectTime = 10 * time.Second
-	// lockPatience is how long the server may need to notice that a killed mirror has gone.
-	lockPatience = 5 * time.Second
-	lockEvery    = 50 * time.Millisecond
-	// keepAlive makes both sides notice a lost host after about four times as long.
-	keepAlive = 5 * time.Second
 )
-
-// CheckTarget returns an error if a target's address is invalid. The error has no password.
-func CheckTarget(address string) error {
-	_, err := parseTarget(address)
-	return err
-}
-
-func parseTarget(address string) (*pgx.ConnConfig, error) {
-	c, err := pgx.ParseConfig(address)
-	if err != nil || strings.TrimSpace(address) == "" { // the library's message may quote a password
-		return nil, errors.New("the target is no address of PostgreSQL, or names a file that can't be read: write postgres://USER:PASSWORD@HOST:PORT/DATABASE, with %XX for special characters")
-	}
-	if c.ConnectTimeout == 0 {
-		c.ConnectTimeout = connectTime
-	}
-	dialer := net.Dialer{KeepAliveConfig: net.KeepAliveConfig{Enable: true, Idle: keepAlive, Interval: keepAlive, Count: 3}}
-	c.DialFunc, c.RuntimeParams["client_encoding"] = dialer.DialContext, "UTF8"
-	return c, nil
-}
-
-// CheckSchema returns an error if PostgreSQL can't have a schema of that name.
-func CheckSchema(name string) error {
-	if len(name) > maxName || strings.HasPrefix(name, "pg_") || name == "information_schema" || strings.ContainsRune(name, 0) {
-		return fmt.Errorf("PostgreSQL can't have a schema %q: choose a name of up to %d bytes that doesn't begin with pg_, with --schema", name, maxName)
-	}
-	return nil
-}
-
-// target is a connection to the mirror's schema.
-type target struct {
-	*pgx.Conn
-	schema string
-	state  state // as last read or committed
-}
 
 // state is what the target says about itself.
 type state struct {
@@ -72,40 +26,15 @@ type state struct {
 	choice         []string // Config.Tables
 	tables         []*table
 	dropped        []*table // by a user
+	evidence       evidence
+	outdated       bool // an earlier version has created the mirror's own tables
 }
 
-// ErrUnreachable means that PostgreSQL doesn't answer, or takes no connection at the moment.
-var ErrUnreachable = errors.New("connecting to PostgreSQL")
-
-func (m *Mirror) open(ctx context.Context) (*target, error) {
-	conn, err := pgx.ConnectConfig(ctx, m.connect)
-	if refused, ok := errors.AsType[*pgconn.PgError](err); ok && passes(refused) {
-		return nil, fmt.Errorf("%w: %w", ErrUnreachable, refused)
-	} else if ok { // the library lists every attempt, with and without TLS
-		return nil, fmt.Errorf("connecting to PostgreSQL: %w", refused)
-	} else if err != nil {
-		attempts := strings.Split(err.Error(), "\n\t")
-		return nil, fmt.Errorf("%w: %s", ErrUnreachable, attempts[len(attempts)-1])
-	}
-	t := &target{Conn: conn, schema: m.cfg.Schema}
-	if encoding := conn.PgConn().ParameterStatus("server_encoding"); encoding != "UTF8" {
-		t.close()
-		return nil, stopf("the database has the encoding %s, which can't hold all text: create one with ENCODING 'UTF8'", encoding)
-	}
-	// Limits for people's queries would end every long load.
-	if _, err := conn.Exec(ctx, fmt.Sprintf(`SET statement_timeout = 0; SET idle_in_transaction_session_timeout = 0; SET lock_timeout = %d;
-		SET default_transaction_isolation = 'read committed'; SET jit = off; SET tcp_keepalives_idle = %d; SET tcp_keepalives_interval = %[2]d; SET tcp_keepalives_count = 3`,
-		lockTime.Milliseconds(), keepAlive/time.Second)); err != nil {
-		t.close()
-		return nil, fmt.Errorf("setting up the session in PostgreSQL: %w", err)
-	}
-	return t, nil
-}
-
-func (t *target) close() {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
-	defer cancel()
-	_ = t.Close(ctx) // the server undoes what isn't committed
+// evidence lets the mirror notice what has happened behind its back.
+type evidence struct {
+	Witness witness  `json:"witness"`
+	Lost    bool     `json:"lost,omitempty"`  // see errLost
+	Files   []uint32 `json:"files,omitempty"` // of the tables: see tally
 }
 
 // name quotes the name of a table in the mirror's schema.
@@ -118,52 +47,23 @@ func literal(text string) string {
 	return "E'" + strings.NewReplacer(`\`, `\\`, `'`, `''`).Replace(text) + "'"
 }
 
-// lock makes this the only mirror of the schema, until the connection ends. The session of an earlier
-// holder may outlive it, if its host was lost or paused.
-func (t *target) lock(ctx context.Context, owner string, epoch uint64) error {
-	sum, who := sha256.Sum256([]byte("lockstep mirror "+t.schema)), sha256.Sum256([]byte(owner))
-	high, low := int32(binary.BigEndian.Uint32(sum[:])>>1), int32(binary.BigEndian.Uint32(sum[4:])>>1)
-	own := fmt.Sprintf("lockstep-mirror %x ", who[:8])
-	if _, err := t.Exec(ctx, "SELECT set_config('application_name', $1, false)", fmt.Sprint(own, epoch)); err != nil {
-		return err
-	}
-	for giveUp := time.Now().Add(lockPatience); ; {
-		var locked bool
-		if err := t.QueryRow(ctx, "SELECT pg_try_advisory_lock($1, $2)", high, low).Scan(&locked); err != nil || locked {
-			return err
-		}
-		var pid int32
-		var application, from string
-		err := t.QueryRow(ctx, `SELECT pid, coalesce(application_name, ''), coalesce(host(client_addr), 'an unknown host') FROM pg_locks JOIN pg_stat_activity USING (pid)
-			WHERE locktype = 'advisory' AND granted AND classid::int8 = $1 AND objid::int8 = $2 AND objsubid = 2 AND datname = current_database()`, high, low).Scan(&pid, &application, &from)
-		rest, ours := strings.CutPrefix(application, own)
-		if held, bad := strconv.ParseUint(rest, 10, 64); err == nil && ours && bad == nil && held <= epoch {
-			_, err = t.Exec(ctx, "SELECT pg_terminate_backend($1)", pid)
-		} else if err == nil && time.Now().After(giveUp) {
-			return stopf("another mirror writes to the schema %s (session %d, from %s): stop that one, or choose another schema with --schema", t.schema, pid, from)
-		}
-		if err != nil && !errors.Is(err, pgx.ErrNoRows) {
-			return err
-		}
-		select {
-		case <-time.After(lockEvery):
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
-}
-
 // read reads the state.
 func (t *target) read(ctx context.Context) error {
 	var exists bool
 	if err := t.QueryRow(ctx, "SELECT to_regclass($1) IS NOT NULL", t.name(positionTable)).Scan(&exists); err != nil || !exists {
+		t.state = state{}
+		return err
+	}
+	if err := t.checkPolicies(ctx, positionTable, tablesTable); err != nil {
 		return err
 	}
 	var s state
 	var at *time.Time
-	err := t.QueryRow(ctx, `SELECT "group", history, revision, time, choice FROM `+t.name(positionTable)).Scan(&s.group, &s.history, &s.revision, &at, &s.choice)
-	if errors.Is(err, pgx.ErrNoRows) {
-		return stopf("%s has lost its row, so the mirror's position is unknown: choose another schema with --schema", t.name(positionTable))
+	var positions int
+	err := t.QueryRow(ctx, `SELECT "group", history, revision, time, choice, coalesce(to_jsonb(p)->'evidence', '{}'), NOT to_jsonb(p) ? 'evidence', count(*) OVER () FROM `+t.name(positionTable)+" p").
+		Scan(&s.group, &s.history, &s.revision, &at, &s.choice, &s.evidence, &s.outdated, &positions)
+	if errors.Is(err, pgx.ErrNoRows) || positions > 1 {
+		return stopf("%s has %d rows, so the mirror's position is unknown: let a running restore end, or choose another schema with --schema", t.name(positionTable), positions)
 	} else if err != nil {
 		return fmt.Errorf("reading the mirror's position: %w", err)
 	}
@@ -190,6 +90,21 @@ func (t *target) read(ctx context.Context) error {
 	return rows.Err()
 }
 
+// resume reads the state in order to write.
+func (t *target) resume(ctx context.Context) error {
+	err := t.begin(ctx, readCommitted)
+	if err == nil {
+		err = t.read(ctx)
+	}
+	if err == nil && t.state.outdated {
+		err = t.upgrade(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	return t.end(ctx, "COMMIT")
+}
+
 // create makes the schema and the mirror's own tables. The column of type regclass identifies a table
 // even after pg_dump and pg_upgrade.
 func (t *target) create(ctx context.Context) error {
@@ -201,19 +116,21 @@ func (t *target) create(ctx context.Context) error {
 	if !exists { // IF NOT EXISTS would need the right to create one
 		statements = append(statements, "CREATE SCHEMA "+quote(t.schema))
 	}
-	return t.execAll(ctx, append(statements,
+	err := t.execAll(ctx, append(statements,
 		"CREATE TABLE "+t.name(positionTable)+` ("group" text NOT NULL, history text NOT NULL, revision bigint NOT NULL, time timestamptz, choice text[])`,
 		"INSERT INTO "+t.name(positionTable)+" VALUES ('', '', 0)",
 		"CREATE TABLE "+t.name(tablesTable)+" (relation regclass NOT NULL, definition jsonb NOT NULL)")...)
+	if err != nil {
+		return err
+	}
+	return t.upgrade(ctx)
 }
 
-func (t *target) execAll(ctx context.Context, statements ...string) error {
-	for _, s := range statements {
-		if _, err := t.Exec(ctx, s); err != nil {
-			return err
-		}
-	}
-	return nil
+// upgrade completes the mirror's own tables. They have no key, and a publication needs an identity of their rows.
+func (t *target) upgrade(ctx context.Context) error {
+	return t.execAll(ctx,
+		"ALTER TABLE "+t.name(positionTable)+" ADD COLUMN evidence jsonb NOT NULL DEFAULT '{}', REPLICA IDENTITY FULL",
+		"ALTER TABLE "+t.name(tablesTable)+" REPLICA IDENTITY FULL")
 }
 
 // errMoved means that the target isn't as this session left it.
@@ -226,14 +143,15 @@ func (t *target) commit(ctx context.Context, next state) error {
 	if !next.time.IsZero() {
 		at = &next.time
 	}
-	moved, err := t.Exec(ctx, "UPDATE "+t.name(positionTable)+` SET "group" = $1, history = $2, revision = $3, time = $4, choice = $9 WHERE history = $5 AND revision = $6
+	moved, err := t.Exec(ctx, "UPDATE "+t.name(positionTable)+` SET "group" = $1, history = $2, revision = $3, time = $4, choice = $9, evidence = $10 WHERE history = $5 AND revision = $6
 		AND $7 = `+t.countOwn("$8"),
-		next.group, next.history, next.revision, at, t.state.history, t.state.revision, len(next.tables), t.schema, next.choice)
+		next.group, next.history, next.revision, at, t.state.history, t.state.revision, len(next.tables), t.schema, next.choice, next.evidence)
 	if err == nil && moved.RowsAffected() != 1 {
 		err = errMoved
 	}
 	if err == nil {
-		_, err = t.Exec(ctx, "COMMIT")
+		t.watch.whole.Store(false)
+		err = t.end(ctx, "COMMIT")
 	}
 	if err == nil {
 		t.state = next
@@ -269,24 +187,4 @@ func (t *target) claim(ctx context.Context, changes []change) error {
 		return err
 	}
 	return errMoved
-}
-
-// These are codes of PostgreSQL's errors.
-const (
-	uniqueViolation  = "23505"
-	deadlock         = "40P01"
-	undefinedTable   = "42P01"
-	lockNotAvailable = "55P03"
-)
-
-func hasState(err error, codes ...string) bool {
-	refused, ok := errors.AsType[*pgconn.PgError](err)
-	return ok && slices.Contains(codes, refused.Code)
-}
-
-// rollback ends a transaction that has failed. If that fails too, so does the session's next statement.
-func (t *target) rollback(ctx context.Context) {
-	if t.PgConn().TxStatus() != 'I' {
-		_, _ = t.Exec(ctx, "ROLLBACK")
-	}
 }

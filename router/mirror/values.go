@@ -33,15 +33,20 @@ func sqlType(c *client.ColumnLayout) string {
 
 // unfitError is a name or a value that PostgreSQL can't hold.
 type unfitError struct {
-	table       *table
-	key         []jsontext.Value // nil for a name
+	rowKey      // without a key for a name
 	column      string
 	why, remedy string
 }
 
 func (e *unfitError) Error() string { return e.describe("the row " + e.row()) }
 
-func (e *unfitError) row() string {
+// rowKey identifies a row.
+type rowKey struct {
+	table *table
+	key   []jsontext.Value
+}
+
+func (e *rowKey) row() string {
 	const longest = 200
 	var key []string
 	for _, v := range e.key {
@@ -65,7 +70,7 @@ func (e *unfitError) describe(row string) string {
 }
 
 // keyTexts returns the key as client.Row takes it.
-func (e *unfitError) keyTexts() (texts []string) {
+func (e *rowKey) keyTexts() (texts []string) {
 	for i, v := range e.key {
 		text := string(v)
 		if plain, err := jsontext.AppendUnquote(nil, v); err == nil {
@@ -189,14 +194,20 @@ func (e *encoder) convert() error {
 }
 
 func (e *encoder) unfit(c *client.ColumnLayout, why, flag string, isKey bool) error {
-	u := &unfitError{table: e.table, column: c.Name, why: why, remedy: "change or delete the row, or leave the table out with --tables"}
+	u := &unfitError{rowKey: e.rowKey(), column: c.Name, why: why, remedy: "change or delete the row, or leave the table out with --tables"}
 	if flag != "" && !isKey {
 		u.remedy = "change the value, or give the mirror " + flag
 	}
-	for _, at := range e.key {
-		u.key = append(u.key, e.raw[at].Clone())
-	}
 	return u
+}
+
+// rowKey returns the key of the last row.
+func (e *encoder) rowKey() rowKey {
+	k := rowKey{table: e.table}
+	for _, at := range e.key {
+		k.key = append(k.key, e.raw[at].Clone())
+	}
+	return k
 }
 
 // cell converts one value. If PostgreSQL can't hold it, it returns why, and the flag that would change it.

@@ -2,8 +2,9 @@ package mirror
 
 import (
 	"context"
+	"errors"
 	"fmt"
-	"strings"
+	"time"
 
 	"lockstep/router/client"
 )
@@ -19,7 +20,14 @@ func (m *Mirror) Verify(ctx context.Context, source *client.Client) (_ *client.M
 	if err != nil {
 		return nil, err
 	}
-	t, err := m.open(ctx)
+	ctx, abort := context.WithCancelCause(ctx)
+	defer func() {
+		if err = orStalled(ctx, err); errors.Is(err, errStalled) {
+			err = fmt.Errorf("%w: %w", ErrUnreachable, err)
+		}
+		abort(nil)
+	}()
+	t, err := m.open(ctx, abort)
 	if err != nil {
 		return nil, err
 	}
@@ -42,9 +50,17 @@ func (m *Mirror) Verify(ctx context.Context, source *client.Client) (_ *client.M
 	case at.history != present.Layout.History:
 		return nil, &HistoryError{Group: at.group, History: present.Layout.History, Revision: at.revision}
 	}
+	// The mirror may have passed the revision from before the snapshot.
+	if now, err := s.present(ctx); err != nil {
+		return nil, err
+	} else if lost, err := s.hasLost(ctx, t.state, now.Revision); err != nil {
+		return nil, err
+	} else if lost {
+		return nil, &HistoryError{Group: m.cfg.Group, History: t.state.consent(now.Layout.History), Revision: t.state.revision}
+	}
 	report := &client.MirrorReport{Revision: t.state.revision, Present: present.Revision, Equal: true, Tables: []client.MirroredTable{}}
 	for _, table := range t.state.tables {
-		found, err := s.compare(ctx, t, table)
+		found, err := s.verifyTable(ctx, t, table)
 		if isGap(err) {
 			return nil, fmt.Errorf("the group no longer has the mirror's revision %d: let the mirror catch up first", t.state.revision)
 		} else if err != nil {
@@ -63,7 +79,10 @@ func (t *target) snapshot(ctx context.Context) error {
 			return err
 		}
 		before := t.state.tables
-		statements := []string{"BEGIN ISOLATION LEVEL REPEATABLE READ", "SET LOCAL lock_timeout = 0"}
+		if err := t.begin(ctx, repeatableRead); err != nil {
+			return err
+		}
+		statements := []string{"SET LOCAL lock_timeout = 0"}
 		for _, table := range before {
 			statements = append(statements, "LOCK "+t.name(table.Name)+" IN ACCESS SHARE MODE")
 		}
@@ -77,23 +96,30 @@ func (t *target) snapshot(ctx context.Context) error {
 	}
 }
 
-func (s *session) compare(ctx context.Context, in *target, t *table) (found client.MirroredTable, err error) {
-	found.Table = t.Name
+func (s *session) verifyTable(ctx context.Context, in *target, t *table) (found client.MirroredTable, err error) {
 	before := s.Status().Rows
-	staged, err := s.stage(ctx, in, t, in.state.revision, false)
+	staged, err := s.stage(ctx, in, t, in.state.revision, "")
 	if err != nil {
 		return found, err
 	}
-	found.Rows = s.Status().Rows - before
-	of := func(alias string, ids []uint32) string { return alias + strings.Join(t.names(ids), ", "+alias) }
-	first, expired := t.names(t.Key)[0], "false"
+	found, err = compare(ctx, in, t, staged, in.state.time)
+	found.Table, found.Rows = t.Name, s.Status().Rows-before
+	return found, err
+}
+
+// compare finds the rows of a table that differ from the staged ones, and drops those.
+func compare(ctx context.Context, in *target, t *table, staged string, now time.Time) (found client.MirroredTable, err error) {
+	if err := in.checkPolicies(ctx, t.Name); err != nil {
+		return found, err
+	}
+	first, expired := t.list("", t.Key[:1]), "false"
 	if t.Expires != 0 { // the group hides such a row before it deletes it
-		expired = fmt.Sprintf("g.%s IS NULL AND coalesce(m.%s <= (SELECT time FROM %s), false)", first, quote(t.column(t.Expires).Name), in.name(positionTable))
+		expired = fmt.Sprintf("g.%s IS NULL AND coalesce(m.%s <= %s, false)", first, quote(t.column(t.Expires).Name), literal(now.UTC().Format(time.RFC3339Nano)))
 	}
 	rows, _ := in.Query(ctx, fmt.Sprintf(`SELECT count(*) OVER (), json_build_array(%[1]s)::text,
 		CASE WHEN m.%[2]s IS NULL THEN 'missing' WHEN g.%[2]s IS NULL THEN 'extra' ELSE 'changed' END
 		FROM %[3]s g FULL JOIN %[4]s m USING (%[1]s) WHERE ROW(%[5]s) IS DISTINCT FROM ROW(%[6]s) AND NOT (%[7]s) ORDER BY %[1]s LIMIT %[8]d`,
-		of("", t.Key), first, staged, in.name(t.Name), of("g.", t.all()), of("m.", t.all()), expired, shownRows))
+		t.list("", t.Key), first, staged, in.name(t.Name), t.list("g.", t.all()), t.list("m.", t.all()), expired, shownRows))
 	defer rows.Close()
 	for rows.Next() {
 		var d client.DifferingRow

@@ -181,4 +181,20 @@ func TestSlowAMirrorNeedsItsRights(t *testing.T) {
 	if _, text := m.as(operator, "GET", "/v1/status", ""); strings.Contains(text, "secret") || !strings.Contains(text, "NUL") {
 		t.Errorf("an operator sees %s", text)
 	}
+
+	// PostgreSQL quotes a value.
+	m.sql("CREATE INDEX ON bank.accounts ((owner::int)) WHERE id <> 'a'")
+	m.answers(admin, "POST", "/v1/groups/bank/transactions", `{"steps": [{"update": {"table": "accounts", "key": ["'secret'"], "set": {"owner": "'secret name'"}}}]}`, 200, "")
+	awaits(t, "an admin sees the value", func() bool {
+		_, text := m.as(admin, "GET", "/v1/status", "")
+		return strings.Contains(text, "secret name")
+	})
+	for _, path := range []string{"/v1/status", "/v1/tasks/reports/logs"} {
+		if text := wait.Until(t, path+" has the error", func() (string, bool) {
+			_, text := m.as(operator, "GET", path, "")
+			return text, strings.Contains(text, "22P02")
+		}); strings.Contains(text, "secret") {
+			t.Errorf("an operator sees %s", text)
+		}
+	}
 }

@@ -368,9 +368,10 @@ func TestAMirrorOutlastsItsTargetAndItsGroup(t *testing.T) {
 	m.gets("SELECT id FROM m.visits ORDER BY 1", "1\n3")
 	stop()
 
-	// A position that the feed doesn't have leads to a reload.
+	// A position that the group hasn't reached needs consent to a reload.
 	m.sql("CREATE VIEW public.ids AS SELECT id FROM m.visits; DELETE FROM m.visits; UPDATE m._lockstep_mirror SET revision = revision + 1000")
-	m.catchUp()
+	m.stops(m.mirror(), "may have rows that it has lost")
+	m.catchUp(func(cfg *mirror.Config) { cfg.Reload = mirror.PresentHistory })
 	m.has("SELECT count(*) FROM ids", "2")
 
 	m.must("DELETE", "/v1/groups/"+m.group, "")

@@ -37,7 +37,8 @@ function row(m) {
   return [m.mirror, h("a", { href: to("groups", m.group) }, m.group), [m.target, h("small", null, "schema " + m.schema)],
     m.node ? h("a", { href: to("nodes", m.node) }, m.node) : "–", phase(m),
     m.revision ? [m.delay_ms >= late ? is("warning", span(m.delay_ms)) : span(m.delay_ms), h("small", null, "revision " + number(m.revision))] : "–",
-    m.last_error ? [m.last_error_time && clock(m.last_error_time), h("small", null, m.last_error), m.row && h("small", null, "row ", h("code", null, m.row))] : "–",
+    m.last_error ? [m.last_error_time && clock(m.last_error_time), h("small", null, m.last_error), m.cause && h("small", null, m.cause),
+      m.row && h("small", null, "row ", h("code", null, m.row))] : "–",
     [(m.phase === "paused" || m.waits_for) && button("Resume", m.waits_for && { reload: m.waits_for, version: m.version, why: m.last_error }),
       m.phase !== "paused" && button("Pause"), button("Verify")]];
 }

@@ -31,6 +31,9 @@ const (
 	// A mirror that needs a person looks again after a pause that doubles from firstRetry to lastRetry.
 	firstRetry = time.Second
 	lastRetry  = 15 * time.Second
+	// After a load in vain, the pause is restAfterLoad times as long as that, up to longestRest.
+	restAfterLoad = 5
+	longestRest   = 10 * time.Minute
 	// maxMirrorError limits the text in a node's report.
 	maxMirrorError = 1000
 	// reportKept is how long a verification, or its result, waits for the request to be repeated.
@@ -99,6 +102,7 @@ func (wl *Runner) runMirror(ctx context.Context, h *tasks.Held, setup tasks.Setu
 	wl.mirrors.mu.Unlock()
 	last := ""
 	for pause := firstRetry; ; pause = min(2*pause, lastRetry) {
+		began, from := time.Now(), m.Status().Time
 		err := m.Run(ctx, source)
 		if ctx.Err() != nil {
 			return nil
@@ -110,6 +114,9 @@ func (wl *Runner) runMirror(ctx context.Context, h *tasks.Held, setup tasks.Setu
 		}
 		if s.Phase != mirror.Stopped || client.IsFenced(err) || client.HasCode(err, "unauthenticated") {
 			return errors.New(s.Error)
+		}
+		if s.Rows > 0 && s.Time.Equal(from) {
+			pause = max(pause, min(restAfterLoad*time.Since(began), longestRest))
 		}
 		process.Sleep(ctx, pause)
 	}
@@ -138,7 +145,8 @@ func (wl *Runner) Mirrors() (all []api.MirrorStatus) {
 		all = append(all, api.MirrorStatus{
 			Mirror: name, Group: m.held.Group, Node: wl.Self.Config.Name, Epoch: m.held.Epoch, Version: m.held.Version,
 			Phase: s.Phase, Revision: s.Revision, DelayMillis: s.Delay.Milliseconds(),
-			Table: s.Table, Rows: s.Rows, LastError: catalog.Truncate(s.Error, maxMirrorError), Row: catalog.Truncate(s.Row, maxMirrorError), LastErrorTime: s.ErrorTime, WaitsFor: s.WaitsFor,
+			Table: s.Table, Rows: s.Rows, LastError: catalog.Truncate(s.Error, maxMirrorError), LastErrorTime: s.ErrorTime, WaitsFor: s.WaitsFor,
+			Row: catalog.Truncate(s.Row, maxMirrorError), Cause: catalog.Truncate(s.Cause, maxMirrorError),
 		})
 	}
 	slices.SortFunc(all, func(a, b api.MirrorStatus) int { return cmp.Compare(a.Mirror, b.Mirror) })

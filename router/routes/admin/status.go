@@ -33,7 +33,7 @@ func visibleStatus(rq *router.Request, status api.ClusterStatus) api.ClusterStat
 	status.Mirrors = slices.DeleteFunc(status.Mirrors, func(m api.MirrorStatus) bool { return hidden(rq, m.Group) })
 	for i, m := range status.Mirrors {
 		if rq.Require(callers.Administer, m.Group) != nil {
-			status.Mirrors[i].Row = ""
+			status.Mirrors[i].Row, status.Mirrors[i].Cause = "", ""
 		}
 	}
 	status.Troubles = slices.DeleteFunc(status.Troubles, func(t api.Trouble) bool { return hidden(rq, t.Group) })

@@ -105,7 +105,7 @@ It exits with 1 if it meets something that you must change.`,
 	addAddressFlag(c, &to)
 	addMirrorFlags(c, &options)
 	c.Flags().BoolVar(&once, "once", false, "stop when the mirror has caught up")
-	c.Flags().BoolVar(&reload, "reload", false, "replace the mirror's rows if the group was restored or recovered since")
+	c.Flags().BoolVar(&reload, "reload", false, "replace the mirror's rows if the group was restored, recovered or set back since")
 	return c
 }
 

@@ -274,6 +274,9 @@ func whyNot(ctx context.Context, cl *client.Client, s api.MirrorStatus) error {
 }
 
 func lastError(s api.MirrorStatus) string {
+	if s.Cause != "" {
+		s.LastError += " (PostgreSQL says: " + s.Cause + ")"
+	}
 	if s.Row != "" {
 		return s.LastError + " (the row is " + s.Row + ")"
 	}
