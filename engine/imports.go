@@ -27,7 +27,11 @@ func (e *executor) runImport(prog *program.Program, rows program.State, caller s
 	t := prog.ImportsInto()
 	e.rows.ReadAhead(keyspace.Prefix(keyspace.Rows, t.ID))
 	defer e.rows.EndReadAhead()
-	return prog.RunImport(&e.frame, rows, &e.limits, &ledger{exec: e, table: t, rows: &e.rows, prefix: importsOf(t, caller)}, e.callers.guards())
+	l := &ledger{exec: e, table: t, rows: &e.rows, prefix: importsOf(t, caller)}
+	if e.callers.format >= FormatUpkeep {
+		return prog.RunImportWithCycles(&e.frame, rows, &e.limits, l)
+	}
+	return prog.RunImport(&e.frame, rows, &e.limits, l, e.callers.guards())
 }
 
 // ledger implements program.Ledger. The overlay treats its records like index entries, so

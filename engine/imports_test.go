@@ -64,3 +64,21 @@ func TestCompleteImportsAreForgottenFirst(t *testing.T) {
 		t.Errorf("another caller sees %d imports", len(others))
 	}
 }
+
+func TestRowsOfABatchMayReferToEachOther(t *testing.T) {
+	for _, c := range []struct {
+		format     uint32
+		rows, want string
+	}{
+		{engine.FormatGuards, "[1, 2], [2, 1]", `{"inserted":0,`},
+		{engine.FormatUpkeep, "[1, 2], [2, 1]", `{"inserted":2,"more":false,"rejected":[]`},
+		{engine.FormatUpkeep, "[1, 2], [2, 3]", `{"inserted":0,`},
+		{engine.FormatUpkeep, `[1, 2], [2, "x"], [3, 3]`, `{"inserted":1,`},
+	} {
+		l := newLab(t, c.format, "tables:"+linkedTables)
+		got := string(l.must(l.send("root", `{"import": {"table": "folders", "columns": ["id", "parent"], "rows": [`+c.rows+`]}}`)))
+		if broken := l.brokenRow(); !strings.HasPrefix(got, c.want) || broken != "" {
+			t.Errorf("format %d, %s: %s %s", c.format, c.rows, got, broken)
+		}
+	}
+}

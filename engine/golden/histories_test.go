@@ -21,6 +21,7 @@ var histories = []history{
 	{"jobs", makeJobs}, {"ratelimit", makeRateLimit}, {"kitchen", makeKitchen},
 	{"typed", makeTyped},
 	{"imports", makeImports},
+	{"import-cycles", makeImportCycles},
 	{"evolution", makeEvolution},
 	{"topics", makeTopics},
 	{"parts", makeParts},

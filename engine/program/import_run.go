@@ -53,14 +53,16 @@ var (
 //
 // With ownDefaults, the defaults of each row see their own tx.id, tx.uuid and tx.random.
 func (p *Program) RunImport(f *lang.Frame, st State, lim *Limits, ledger Ledger, ownDefaults bool) (value.Value, *Abort, error) {
+	b := importRun{run: run{f: f, st: st, lim: lim}, importer: p.importer, ledger: ledger, ownDefaults: ownDefaults}
+	return b.batch()
+}
+
+func (b *importRun) batch() (value.Value, *Abort, error) {
+	f, ledger := b.f, b.ledger
 	params := f.Slots[schema.ParamsSlot].Elems()
 	id, from, to, dry := params[importID].Str(), params[importFrom].Int(), params[importTo].Int(), params[importDryRun].Bool()
 	recorded := id != "" && !dry
-	b := importRun{
-		run: run{f: f, st: st, lim: lim}, importer: p.importer, existing: params[importExisting].Str(),
-		rest: []byte(params[importRows].Str()), given: make([]bool, len(p.importer.table.Columns)), ownDefaults: ownDefaults,
-		ledger: ledger,
-	}
+	b.existing, b.rest, b.given = params[importExisting].Str(), []byte(params[importRows].Str()), make([]bool, len(b.table.Columns))
 	counters := b.takeCounters()
 	var before Progress
 	if recorded {
@@ -82,6 +84,9 @@ func (p *Program) RunImport(f *lang.Frame, st State, lim *Limits, ledger Ledger,
 		}
 	}
 	abort, err := b.rows()
+	if abort == nil && err == nil && len(b.rejected) == 0 {
+		abort, err = b.checkEarly()
+	}
 	switch {
 	case abort != nil || err != nil:
 		return value.Value{}, abort, err
@@ -96,8 +101,11 @@ func (p *Program) RunImport(f *lang.Frame, st State, lim *Limits, ledger Ledger,
 	shape, fields := importResultShape, []value.Value{
 		value.OfInt(b.inserted), value.OfBool(b.more), value.OfList(b.rejected), value.OfInt(b.skipped), value.OfInt(b.updated),
 	}
-	if ownDefaults && slices.ContainsFunc(b.table.Columns, draws) {
+	if b.ownDefaults && slices.ContainsFunc(b.table.Columns, draws) {
 		shape, fields = ownDefaultsShape, slices.Insert(fields, 2, value.OfBool(true))
+	}
+	if b.cycles && dry {
+		shape, fields = value.NewShape("import", append([]string{"cycles"}, shape.Fields...)), slices.Insert(fields, 0, value.OfBool(true))
 	}
 	return value.OfObject(shape, fields), nil, err
 }
@@ -127,6 +135,10 @@ type importRun struct {
 	ownDefaults bool
 	tried       int   // rows, with the present one
 	drawn       Drawn // also by earlier batches
+
+	cycles  bool          // a dry run says that the group accepts them
+	hopeful bool          // a row may come before its target in the same table
+	early   []value.Value // the rows that did
 
 	inserted, updated, skipped int64
 	missing                    []value.Value // names of the references that reject the present row

@@ -58,8 +58,11 @@ type ImportResult struct {
 	More     bool          `json:"more"`
 	// OwnDefaults is set if the table has defaults that use tx.id, tx.uuid or tx.random, and each row
 	// gets its own. Before cluster format 7, send one row at a time if it needs such a default.
-	OwnDefaults bool   `json:"own_defaults,omitempty"`
-	Revision    uint64 `json:"-"`
+	OwnDefaults bool `json:"own_defaults,omitempty"`
+	// Cycles is set in a dry run if the table refers to itself, and rows may refer to later ones of their batch. That
+	// needs cluster format 8, and a batch without a rejected row.
+	Cycles   bool   `json:"cycles,omitempty"`
+	Revision uint64 `json:"-"`
 }
 
 // RejectedRow is a row that the table doesn't accept.
