@@ -127,8 +127,48 @@ func (r *reader) column(t *schema.Table, key, val *yaml.Node, expected bool) (va
 	return v, true
 }
 
-// fill inserts the given rows.
+// fill inserts the given rows in the order of the file, and then checks their references. So they may form cycles.
 func (r *reader) fill(g *replica, given []tableRows) error {
+	// The compiled schema belongs to this replica alone. A change of the schema would shift the tests' revisions.
+	tables, references := g.machine.Compiled().Tables, map[*schema.Table][]*schema.ForeignKey{}
+	for _, t := range tables {
+		references[t], t.References = t.References, nil
+	}
+	places := map[int64]*yaml.Node{}
+	err := r.insertAll(g, given, places)
+	for _, t := range tables {
+		if t.References = references[t]; err == nil && len(t.References) > 0 {
+			err = r.checkReferences(g, t, places)
+		}
+	}
+	return err
+}
+
+func (r *reader) checkReferences(g *replica, t *schema.Table, places map[int64]*yaml.Node) error {
+	v, err := g.view()
+	if err != nil {
+		return err
+	}
+	rows, err := g.rows(t.Name)
+	for _, row := range rows {
+		for _, f := range t.References {
+			key := f.TargetKey(nil, row)
+			if key == nil {
+				continue
+			}
+			if target, err := v.Get(f.Target, key); err != nil {
+				return err
+			} else if target.IsNull() {
+				r.Fail(places[row.Field(t.RevisionIndex()).Int()], "this row of %s can't be inserted: %s: %[1]s.%[3]s refers to a row that is not in %s",
+					t.Name, program.CodeReferenceViolation, f.Name, f.Target.Name)
+			}
+		}
+	}
+	return err
+}
+
+// insertAll notes the place of each row under its revision.
+func (r *reader) insertAll(g *replica, given []tableRows, places map[int64]*yaml.Node) error {
 	for _, t := range given {
 		table := r.table(t.table, g.machine.Compiled())
 		if table == nil {
@@ -152,6 +192,8 @@ func (r *reader) fill(g *replica, given []tableRows) error {
 			}
 			if got.Status != committed {
 				r.Fail(n, "this row of %s can't be inserted: %s: %s", table.Name, got.Code, got.Message)
+			} else {
+				places[int64(g.machine.Position().Revision)] = n
 			}
 		}
 	}

@@ -168,10 +168,8 @@ func (r *testRun) all(env *lang.Env, given []tableRows) (err error) {
 			err = closed
 		}
 	}()
-	for _, rows := range [][]tableRows{given, r.test.given} {
-		if err := r.reader.fill(r.replica, rows); err != nil {
-			return err
-		}
+	if err := r.reader.fill(r.replica, slices.Concat(given, r.test.given)); err != nil {
+		return err
 	}
 	if err := r.reader.Err(); err != nil {
 		return err
