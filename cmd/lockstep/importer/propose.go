@@ -42,7 +42,8 @@ type proposed struct {
 	name   string // in the table; empty if it is left out
 	mapped bool   // by a flag
 	unique bool   // so far
-	scale  int    // the most digits after the point, if it is a double
+	scale  int    // the most digits after the point, if it is a double or a decimal
+	whole  int    // the most before it
 }
 
 // Propose reads the input, and names and types its columns. o.Table names the table. mapped and ignored
@@ -191,8 +192,8 @@ func (p *Proposal) convertAll(ctx context.Context) (again bool, err error) {
 			if err != nil && c.Type != "string" && rec.Cells[i].Kind != tabular.Broken {
 				c.Type, c.Remark, again = "string", whyText(err, rec.Line), true
 			}
-			if err == nil && c.Type == "double" {
-				c.scale = max(c.scale, scaleOf(text))
+			if err == nil && (c.Type == "double" || c.Type == "decimal") {
+				c.measure(bytes.Trim(text, `"-`))
 			}
 			if c.unique = c.unique && err == nil && canBeKey(text); c.unique {
 				seen.add(i, sameForm(text, c.Type), rec.Line)
@@ -213,6 +214,23 @@ func (p *Proposal) dropRepeated(ctx context.Context, seen *repeats) error {
 	return err
 }
 
+func (c *proposed) measure(number []byte) {
+	whole, _, _ := bytes.Cut(number, []byte("."))
+	c.whole, c.scale = max(c.whole, len(whole)), max(c.scale, scaleOf(number), minMoneyScale)
+	if c.Type == "decimal" && c.whole+c.scale > value.MaxScale {
+		c.Type, c.Remark = "string", "text, because no type of number keeps all digits"
+	}
+}
+
+// WithoutDecimals keeps amounts as text, for a group whose language lacks the type. Call it before Verify.
+func (p *Proposal) WithoutDecimals() {
+	for _, c := range p.columns {
+		if c.Type == "decimal" {
+			c.Type, c.Remark = "string", fmt.Sprintf("%s; text, because decimal needs language %d", c.Remark, lang.ApplicationsVersion)
+		}
+	}
+}
+
 // scaleOf counts the digits after the point. A number with an exponent is no amount.
 func scaleOf(number []byte) int {
 	if bytes.ContainsAny(number, "eE") {
@@ -222,7 +240,7 @@ func scaleOf(number []byte) int {
 	return len(fraction)
 }
 
-// remark explains the type. A file doesn't say what scale later rows have, so decimal is only a hint.
+// remark explains the type. Plain numbers may be measurements, so decimal is only a hint.
 func (c *proposed) remark() string {
 	if c.Type != "double" || c.scale > maxMoneyScale {
 		return c.Remark
@@ -299,8 +317,12 @@ func (p *Proposal) Schema() []byte {
 		if c == key {
 			optional = ""
 		}
+		kind := c.Type
+		if kind == "decimal" {
+			kind += fmt.Sprint(", scale: ", c.scale)
+		}
 		if c.name != "" {
-			fmt.Fprintf(&columns, "      %s: {type: %s%s}%s\n", c.name, c.Type, optional, Comment(c.Title, c.name, c.remark()))
+			fmt.Fprintf(&columns, "      %s: {type: %s%s}%s\n", c.name, kind, optional, Comment(c.Title, c.name, c.remark()))
 		}
 	}
 	var why string
@@ -341,7 +363,7 @@ func Extend(current, proposed []byte) ([]byte, error) {
 	return json.Marshal(doc)
 }
 
-// Preview is the dry run for a table that doesn't exist yet, so the group can't check its rows.
+// Preview counts the rows that can be read. It checks none of a table's rules; Run with an EmptyGroup does.
 func Preview(ctx context.Context, s Source, table string) (*Report, error) {
 	j := &job{Options: Options{DryRun: true}, columns: s.Columns(), report: Report{Table: table, DryRun: true}}
 	for ctx.Err() == nil {

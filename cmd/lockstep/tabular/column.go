@@ -39,6 +39,9 @@ type column struct {
 	rowNumbers bool // it has no name, and its numbers are left out
 	remarks    []string
 	digits     [2][]byte // the current number in each reading
+
+	currency     string // of the first amount that has one
+	currencyLine int64
 }
 
 // evidence is the first cell that supports a reading best.
@@ -83,6 +86,11 @@ func (r *Reader) observe(rec *Record) {
 	}
 	for i, c := range r.columns {
 		cell := rec.Cells[i]
+		if c.takesMoney() && c.currency == "" {
+			if number, currency := cutCurrency(r.scalarText(cell)); currency != "" && c.readNumber(number) != 0 {
+				c.currency, c.currencyLine = currency, rec.Line
+			}
+		}
 		if c.allowed&(c.allowed-1) == 0 || c.mixed || cell.Kind == Literal || allDigits(cell.Text) {
 			continue
 		}
@@ -104,6 +112,9 @@ func (r *Reader) observe(rec *Record) {
 
 // impliesPoint reports whether the format itself says that a point is the decimal mark.
 func (r *Reader) impliesPoint(c *column, cell Cell) bool {
+	if _, currency := cutCurrency(r.scalarText(cell)); currency != "" { // €1.234 was formatted for people
+		return false
+	}
 	if c.kind == "decimal" && cell.Kind == String { // the API's form
 		return bytes.IndexByte(cell.Text, ',') < 0
 	}

@@ -19,6 +19,7 @@ type guess struct {
 
 	marks      [2]numbers // for each of decimalMarks
 	spacing    spacing
+	money      money
 	rounded    bool // a double would change a number inside a JSON object or list
 	quoted     bool // a number has quotes that it doesn't need
 	zeros      bool // as in 007
@@ -99,6 +100,7 @@ func (g *guess) add(r *Reader, cell Cell, line int64) {
 	}
 	before := g.values
 	g.values++
+	g.money.add(r.scalarText(cell), line)
 	g.raw = g.raw || r.binary && r.encoding == "utf-8" && !utf8.Valid(cell.Text)
 	switch {
 	case len(text) == 0:
@@ -230,6 +232,9 @@ func (g *guess) choose(r *Reader, quotesMeanText bool) (kind, remark string) {
 			return "string", "text, because the years have two digits; --date-order reads dates"
 		}
 		return "timestamp", ""
+	}
+	if kind, remark := g.money.choose(g.values); kind == "decimal" || kind != "" && (r.format != "json" || g.literals == 0) {
+		return kind, remark
 	}
 	given := r.options.Decimal
 	for i, n := range g.marks {

@@ -13,7 +13,7 @@ import (
 )
 
 var (
-	errNumber     = errors.New("expected a number, without a unit, currency or percent sign")
+	errNumber     = errors.New("expected a number, without a unit or percent sign")
 	errLostDigits = errors.New("the number may have lost its last digits; write all of them, in a spreadsheet as text")
 )
 
@@ -30,6 +30,9 @@ func allDigits(b []byte) bool { return countDigits(b) == len(b) }
 
 // readNumber stores the text as a JSON number for each decimal mark that fits it.
 func (c *column) readNumber(text []byte) (possible readings) {
+	if c.takesMoney() {
+		text, _ = cutCurrency(text)
+	}
 	for i := range c.digits {
 		var ok bool
 		if c.digits[i], ok = normalize(c.digits[i][:0], text, ".,"[i]); ok {
@@ -162,7 +165,13 @@ func (r *Reader) chooseNumber(c *column, cell Cell, text []byte) ([]byte, error)
 	}
 	possible := c.readNumber(text)
 	if possible == 0 {
-		return nil, errNumber
+		return nil, c.whyNoNumber(text)
+	}
+	text, currency := cutCurrency(text)
+	if currency != "" && currency != c.currency {
+		return nil, fmt.Errorf("the amount is in %s, but line %d is in %s; move the currencies to a column of their own", currency, c.currencyLine, c.currency)
+	} else if currency != "" {
+		r.remark(c, "the amounts are in "+currency+", which is not stored")
 	}
 	same := possible == 0b11 && bytes.Equal(c.digits[0], c.digits[1])
 	i, j, err := c.choose(possible, func(_, _ int) bool { return same })

@@ -37,7 +37,7 @@ func (r *importRun) createAndRead(ctx context.Context, table string, in io.Reade
 		return err
 	}
 	defer release()
-	p, err := r.proposeTable(ctx, table, input, isNew)
+	p, err := r.proposeTable(ctx, s, table, input, isNew)
 	if err == nil && isNew {
 		if err = s.add(p.Schema()); err == nil {
 			err = r.checkRows(ctx, p, s.document)
@@ -77,12 +77,17 @@ func (r *importRun) createAndRead(ctx context.Context, table string, in io.Reade
 	return r.copyFile(ctx, importTable{name: table, matcher: matcher, rejects: r.rejects, isNew: isNew}, input, input.Size())
 }
 
-func (r *importRun) proposeTable(ctx context.Context, table string, input *io.SectionReader, isNew bool) (*importer.Proposal, error) {
+func (r *importRun) proposeTable(ctx context.Context, s *growingSchema, table string, input *io.SectionReader, isNew bool) (*importer.Proposal, error) {
 	defer r.Waiting("reading all rows to derive the table")()
 	r.reading.Table = table
 	p, err := importer.Propose(ctx, input, r.reading, r.mapped, r.ignored)
 	if err != nil || !isNew {
 		return p, err
+	}
+	if has, err := s.hasApplications(ctx); err != nil {
+		return nil, err
+	} else if !has {
+		p.WithoutDecimals()
 	}
 	if err = p.Verify(ctx); err == nil && p.Numbered() && (r.upsert || r.skip) {
 		err = importer.ErrNumbered
