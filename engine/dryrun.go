@@ -68,6 +68,15 @@ func (v *View) DryRun(t *program.Typed, o DryRunOptions) (*DryRun, error) {
 	return d, err
 }
 
+// SchemaHeld returns why any change of the schema would have to wait, or "".
+func (v *View) SchemaHeld() (string, error) {
+	var parts partState
+	if err := parts.load(v.reader); err != nil || !parts.holds(participant.OnSchema, "", v.pos.NowMillis) {
+		return "", err
+	}
+	return heldEntry("the schema").Message, nil
+}
+
 // withhold removes the messages and delayed calls that the caller couldn't read after a commit.
 // Whoever may read the schema is an operator or reads all tables, and so sees timers.
 func (d *DryRun) withhold(by asker, c *program.Compiled, readsSchema bool) {

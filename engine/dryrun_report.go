@@ -77,6 +77,7 @@ type DryRunCall struct {
 	Procedure string          `json:"procedure,omitempty"`
 	Params    json.RawMessage `json:"params,omitempty"`
 	Due       string          `json:"due,omitempty"`
+	Paused    bool            `json:"paused,omitempty"` // the call would wait until the timers are resumed
 }
 
 // DryRunOmitted counts the entries that each list lacks: they are beyond its end, or withheld.
@@ -98,12 +99,13 @@ func (d *DryRun) describe(e *executor, o *outcome.Outcome) (err error) {
 	d.Acks = len(listed.Acks)
 	d.describeRows(e)
 	d.describeMessages(e, listed.Messages)
+	paused, err := pausedIn(overlayRecords{e})()
 	d.Calls, d.Omitted.Calls = firstOf(listed.Timers, func(w participant.Write) (DryRunCall, int) {
 		shown := DryRunCall{ID: string(w.Key), Op: "forget"}
 		if c, failed := timer.DecodeCall(shown.ID, w.Value); failed != nil {
 			err = failed
 		} else if c != nil {
-			shown.Op, shown.Procedure = "later", c.Procedure
+			shown.Op, shown.Procedure, shown.Paused = "later", c.Procedure, paused
 			shown.Params, shown.Due = value.AppendJSON(nil, c.Params), string(outcome.AppendTime(nil, c.DueMillis))
 		}
 		return shown, len(shown.Params)

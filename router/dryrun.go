@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"crypto/rand"
 	"encoding/json"
+	"strings"
 
 	"lockstep/engine"
 	"lockstep/engine/access"
@@ -65,6 +66,14 @@ func (s *Server) transactOrTry(rq *Request) *api.Problem {
 	return rq.AtReplica(rq.method.Serve)
 }
 
+// withReason adds a temporary refusal, which may be nil, to the reasons for which a real run would wait.
+func withReason(p *api.Problem, held string) string {
+	if p == nil {
+		return held
+	}
+	return strings.TrimSuffix(p.Detail+"; "+held, "; ")
+}
+
 // dryRun executes a transaction on a snapshot.
 func (s *Server) dryRun(rq *Request, f *localGroup, v View) (*api.Problem, bool) {
 	if rq.HasLines() || document.Has(rq.body.b) {
@@ -92,6 +101,10 @@ func (s *Server) dryRun(rq *Request, f *localGroup, v View) (*api.Problem, bool)
 	if d.Code == access.Code {
 		return &api.Problem{Code: d.Code, Detail: d.Message, Step: d.Step, Group: f.name}, false
 	}
+	if w := f.Windows(); w != nil {
+		d.Held = withReason(api.CheckUpdates(w, s.cfg.Now()), d.Held)
+	}
+	d.Held = withReason(s.cfg.Cluster.Refuses(f.name), d.Held)
 	abort := api.Problem{Aborted: d.Status == engine.WouldAbort, Code: d.Code, Detail: d.Message, Step: d.Step, Revision: d.Revision}
 	placeAbort(rq, &abort, f, rq.body.b)
 	answer := struct {

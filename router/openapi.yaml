@@ -1994,7 +1994,7 @@ components:
           schema:
             type: object
             required: [group, version, created, changed, dry_run]
-            properties: {group: {type: string}, version: {type: integer, format: int64}, created: {type: boolean}, changed: {type: boolean}, dry_run: {type: boolean}, moved: {type: boolean, description: Only files or lines differ}, plan: {$ref: '#/components/schemas/SchemaPlan'}}
+            properties: {group: {type: string}, version: {type: integer, format: int64}, created: {type: boolean}, changed: {type: boolean}, dry_run: {type: boolean}, moved: {type: boolean, description: Only files or lines differ}, held: {type: string, description: 'In a dry run, why the change would have to wait'}, plan: {$ref: '#/components/schemas/SchemaPlan'}}
   schemas:
     Problem:
       type: object
@@ -2250,7 +2250,7 @@ components:
         step: {type: string}
         message: {type: string}
         source: {type: array, items: {$ref: '#/components/schemas/SourcePlace'}}
-        held: {type: string, description: Why it would have to wait for a transaction across groups}
+        held: {type: string, description: 'Why it would have to wait, such as for a transaction across groups or a closed window'}
         rows: {type: array, items: {$ref: '#/components/schemas/DryRunRow'}}
         messages: {type: array, items: {$ref: '#/components/schemas/DryRunMessage'}}
         delayed_calls: {type: array, items: {$ref: '#/components/schemas/DryRunCall'}}
@@ -2290,6 +2290,7 @@ components:
         procedure: {type: string}
         params: {type: object, additionalProperties: true}
         due: {type: string, format: date-time}
+        paused: {type: boolean, description: The call would wait until the group's timers are resumed}
     DryRunStep:
       type: object
       required: [step, kind, cost]

@@ -12,6 +12,7 @@ import (
 	"lockstep/engine/entry"
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
+	"lockstep/engine/value"
 	"lockstep/router/api"
 	"lockstep/router/callers"
 )
@@ -110,6 +111,12 @@ func (s *Server) changeSchema(rq *Request, change api.SchemaPut) *api.Problem {
 		f.name, result.Version, result.Created, result.Changed, change.DryRun)
 	if result.Moved {
 		out.b = append(out.b, `,"moved":true`...)
+	}
+	if change.DryRun && (result.Changed || result.Moved) {
+		result.Held = withReason(s.cfg.Cluster.Refuses(f.name), result.Held)
+	}
+	if result.Held != "" {
+		out.b = value.AppendJSONString(append(out.b, `,"held":`...), result.Held)
 	}
 	if !result.Plan.Empty() {
 		plan, _ := api.Marshal(result.Plan) // it has only strings and numbers

@@ -28,6 +28,7 @@ type SchemaResult struct {
 	Changed bool   // false if the group already had this schema
 	Moved   bool   // it had this schema, but in other files or lines
 	Plan    SchemaPlan
+	Held    string // in a dry run: why the change would have to wait
 }
 
 // SchemaPlan lists the effects of a schema document by path, such as tables.accounts.columns.limit

@@ -67,6 +67,7 @@ type DryRunCall struct {
 	Procedure string          `json:"procedure"`
 	Params    json.RawMessage `json:"params"`
 	Due       time.Time       `json:"due"`
+	Paused    bool            `json:"paused,omitempty"` // the call would wait until the timers are resumed
 }
 
 // DryRunStep is one execution of a step.

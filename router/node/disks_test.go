@@ -49,6 +49,10 @@ func TestSlowWritesStopBeforeADiskIsFull(t *testing.T) {
 	}
 	answers(n1, 507)
 	answers(n2, 507)
+	for _, n := range []*member{n1, n2} {
+		wantParts(t, n.must("POST", path+"?dry_run=true", string(deposit)), `"held":"the disks`)
+		wantParts(t, n.must("PUT", "/v1/groups/bank/schema?dry_run=true", "{}"), `"held":"the disks`)
+	}
 	if text := n2.must("GET", "/v1/groups/bank/tables/accounts/rows?key=a", ""); !strings.Contains(text, `"balance":`) {
 		t.Errorf("a read finds %s", text)
 	}

@@ -1,8 +1,11 @@
 package node_test
 
 import (
+	"errors"
+	"fmt"
 	"strings"
 	"testing"
+	"time"
 )
 
 func TestDryRunsWriteNothingThroughAnyNode(t *testing.T) {
@@ -81,4 +84,51 @@ func TestNoLineReachesAPrivateProcedure(t *testing.T) {
 			t.Errorf("%s: %s", path, text)
 		}
 	}
+}
+
+func TestADryRunSaysWhyTheRealRunWouldWait(t *testing.T) {
+	t.Parallel()
+	m := cluster(t, 1, 1)[0]
+	const group = "/v1/groups/tried"
+	const present = `{tables: {t: {columns: {id: {type: int}, n: {type: int, default: 0}}, key: [id]}}, procedures: {nothing: {}}}`
+	const insert = `{"steps": [{"insert": {"table": "t", "row": {"id": 2}}}]}`
+	indexed, extended := strings.Replace(present, "[id]", "[id], indexes: {by_n: {columns: [n]}}", 1), strings.Replace(present, "nothing", "other: {}, nothing", 1)
+	m.must("POST", "/v1/groups", `{"name": "tried", "nodes": ["n1"]}`)
+	m.must("PUT", group+"/schema", present)
+	m.must("POST", group+"/transactions", strings.Replace(insert, "2", "1", 1))
+	wantHeld := func(doc string, reasons ...string) {
+		t.Helper()
+		method, path := "PUT", "/schema"
+		if doc == insert {
+			method, path = "POST", "/transactions"
+		}
+		_, held, is := strings.Cut(m.must(method, group+path+"?dry_run=true", doc), `"held":`)
+		if wantParts(t, held, reasons...); is != (len(reasons) > 0) {
+			t.Errorf("%s: held is %q", doc, held)
+		}
+	}
+	wantHeld(insert)
+	wantHeld(extended)
+
+	m.must("POST", group+"/timers/pause", "")
+	wantParts(t, m.must("POST", group+"/dry-run", `{"steps": [{"later": {"call": "nothing", "id": "tx.id", "at": "tx.now"}}]}`), `"paused":true`)
+
+	m.must("POST", group+"/transactions", `{"id": "h", "hold": "5m", "parts": [{"group": "tried", "steps": [{"scan": {"table": "t", "count": true, "as": "n"}}]}]}`)
+	wantHeld(present)
+	wantHeld(extended, "across groups")
+
+	now := time.Now().UTC()
+	m.must("PUT", group+"/settings", fmt.Sprintf(`{"update_windows": [{"deny": "updates", "from": %q, "to": %q}]}`,
+		now.Add(-time.Hour).Format("15:04"), now.Add(time.Hour).Format("15:04")))
+	wantHeld(insert, "accepted again at", "holds rows of t")
+
+	eventually(t, func() error { // the hold keeps this change from ending
+		if _, text := m.as("", "PUT", group+"/schema?timeout=0.3", indexed); !strings.Contains(text, "still running") {
+			return errors.New(text)
+		}
+		return nil
+	})
+	wantHeld(present, "another change")
+	wantHeld(extended, "another change", "across groups")
+	wantHeld(indexed, "this change is under way", "across groups")
 }

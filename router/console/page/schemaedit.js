@@ -159,8 +159,9 @@ async function review(session) {
   const text = session.code.text();
   session.code.mark([]);
   await attempt(session, text, async () => {
-    const { changed, moved, plan = {} } = await put(session, text, { dry_run: true });
+    const { changed, moved, held, plan = {} } = await put(session, text, { dry_run: true });
     if (text !== session.code.text()) return null;
+    if (held) return planForm(session, text, plan, "It would have to wait: " + held);
     if (moved && text !== session.original) return planForm(session, text, plan, "Only the order or the lines change. The schema keeps its version.");
     return changed ? planForm(session, text, plan) : h("p", { class: "done" }, "This is the schema that the group has. There is nothing to apply.");
   });

@@ -1,8 +1,12 @@
 package replica
 
 import (
+	"strings"
+
 	"lockstep/engine"
+	"lockstep/engine/partition"
 	"lockstep/engine/program"
+	"lockstep/router/api"
 )
 
 // DryRun executes a transaction on the snapshot, now and with the caller's present rights.
@@ -14,4 +18,20 @@ func (v *View) DryRun(t *program.Typed, o engine.DryRunOptions) (*engine.DryRun,
 	d, err := v.View.DryRun(t, o)
 	refusal, err := readRefusal("", err)
 	return d, refusal, err
+}
+
+// schemaHeld returns what in the group's state would make a schema document wait, or "".
+func (c *Replica) schemaHeld(view *partition.View, put api.SchemaPut, changed bool) (held string, err error) {
+	status, coming, err := view.Change()
+	if err == nil && changed {
+		held, err = view.SchemaHeld()
+	}
+	if err != nil || status == nil {
+		return held, err
+	}
+	first := status.Sentence()
+	if c.join(new(rehearsal), put, status, coming) == nil {
+		first = "this change is under way already"
+	}
+	return strings.TrimSuffix(first+"; "+held, "; "), nil
 }

@@ -141,10 +141,11 @@ type rehearsal struct {
 	underWay uint64 // the change in progress, if it has the same document
 	ends     []engine.ChangeEnd
 	plan     api.SchemaPlan
+	held     string // only in a dry run
 }
 
 func (r *rehearsal) result(version uint64) api.SchemaResult {
-	return api.SchemaResult{Version: version, Created: r.base == 0, Changed: r.changed, Moved: r.moved, Plan: r.plan}
+	return api.SchemaResult{Version: version, Created: r.base == 0, Changed: r.changed, Moved: r.moved, Plan: r.plan, Held: r.held}
 }
 
 // ended returns the end of the change that an attempt with an unknown outcome started, or nil.
@@ -211,6 +212,11 @@ func (c *Replica) rehearse(ctx context.Context, put api.SchemaPut) (rehearsal, e
 	doc.changed, doc.moved = r.Changed, !r.Changed && doc.annexed && current != nil && current.Moved(doc.parsed)
 	if doc.plan, err = c.planOf(view, &r, &put); err != nil {
 		return doc, err
+	}
+	if put.DryRun {
+		if doc.held, err = c.schemaHeld(view, put, r.Changed); err != nil {
+			return doc, err
+		}
 	}
 	r.Problems = append(r.Problems, timetable.Check(r.Schedules)...) // the engine can't read cron
 	switch {

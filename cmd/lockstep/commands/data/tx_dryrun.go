@@ -83,6 +83,9 @@ func dryRunSummary(w io.Writer, d *client.DryRun) *cli.Table {
 	if d.Held != "" {
 		t.Add("held", d.Held)
 	}
+	if slices.ContainsFunc(d.Calls, func(c client.DryRunCall) bool { return c.Paused }) {
+		t.Add("paused", "its delayed calls would wait until the group's timers are resumed")
+	}
 	if d.Acks > 0 {
 		t.Add("acks", d.Acks)
 	}

@@ -108,6 +108,7 @@ type schemaAnswer struct {
 	Code    string         `json:"code"` // of a refusal
 	Changed bool           `json:"changed"`
 	Moved   bool           `json:"moved"`
+	Held    string         `json:"held"`
 	Plan    api.SchemaPlan `json:"plan"`
 }
 
@@ -131,6 +132,9 @@ func schemaText(w io.Writer, group string, answer json.RawMessage, dry bool) err
 		done = "this is the schema that the group has"
 	}
 	lines := []string{group + ": " + done}
+	if result.Held != "" {
+		lines = append(lines, "  waits    "+result.Held)
+	}
 	for _, l := range result.Plan.Lost {
 		if l.Deletes != "" {
 			lines = append(lines, fmt.Sprintf("  deletes  %s, %s", l.Place, extent(l)))
