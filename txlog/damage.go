@@ -11,6 +11,9 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	_ "unsafe" // for go:linkname
+
+	"github.com/lni/dragonboat/v4/config"
 )
 
 // When the library's store opens its log, it takes the first record that it can't read for the end
@@ -111,4 +114,31 @@ func chunkAt(b []byte, number uint32) int {
 		return 0
 	}
 	return size
+}
+
+// readSnapshotStart is how the library reads the file of a received state at each start of its replica.
+//
+//go:linkname readSnapshotStart github.com/lni/dragonboat/v4/internal/rsm.IsShrunkSnapshotFile
+func readSnapshotStart(path string, fs config.IFS) (shrunk bool, err error)
+
+// checkSnapshot reads that file before the library does, which would panic without naming it.
+func (h *Host) checkSnapshot(shard, replica uint64) (err error) {
+	snapshot, err := h.lastSnapshot(shard, replica)
+	if err != nil || snapshot.Dummy || snapshot.Witness || snapshot.Filepath == "" {
+		return err
+	}
+	damaged := func(why any) {
+		err = fmt.Errorf("%w: %s can't be read: %v. %s", ErrDamaged, snapshot.Filepath, why, ReplaceNode)
+		h.fatal(shard, "starting", err)
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			damaged(r)
+		}
+	}()
+	// Other errors are no damage. For example, the recorded path is wrong if the directory has moved.
+	if _, why := readSnapshotStart(snapshot.Filepath, h.cfg.fs); errors.Is(why, io.EOF) || errors.Is(why, io.ErrUnexpectedEOF) {
+		damaged(why)
+	}
+	return err
 }

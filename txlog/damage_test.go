@@ -58,3 +58,32 @@ func TestADamagedLogIsRefusedAndATornOneIsNot(t *testing.T) {
 		t.Errorf("cut off in its last record: %v", err)
 	}
 }
+
+func TestADamagedSnapshotIsNamed(t *testing.T) {
+	t.Parallel()
+	c := txlogtest.Start(t, 1, txlogtest.Options{Host: func(_ int, cfg *txlog.Config) { cfg.OnFatal = nil }})
+	c.Propose("in the state")
+	replica, node := c.Next()
+	if err := errors.Join(c.Group(0).DropStart(c.Context()), c.Group(0).AddNonVoting(c.Context(), replica, node)); err != nil {
+		t.Fatal(err)
+	}
+	i := c.Join()
+	c.Same(1)
+	c.Same(c.Propose("after the state"))
+	shard := c.Group(i).Shard()
+	if err := c.Host(i).StopGroup(c.Context(), shard); err != nil {
+		t.Fatal(err)
+	}
+	files, _ := filepath.Glob(c.Dir(i) + "/log/*/*/snapshot-part-*/*/*/*.gbsnap")
+	for _, content := range []string{"", "cut", "a header that is too long"} {
+		for _, file := range files {
+			if err := os.WriteFile(file, []byte(content), 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+		_, err := c.Host(i).StartGroup(txlog.GroupConfig{Shard: shard, Replica: replica, NonVoting: true, StateMachine: txlogtest.NewMachine(c.Dir(i))})
+		if !errors.Is(err, txlog.ErrDamaged) || !strings.Contains(err.Error(), ".gbsnap") {
+			t.Errorf("a file with %q: %v", content, err)
+		}
+	}
+}

@@ -206,6 +206,9 @@ func (h *Host) StartGroup(cfg GroupConfig) (*Group, error) {
 	if err := h.checkGroup(cfg); err != nil {
 		return nil, fmt.Errorf("txlog: starting group %d: %w", cfg.Shard, err)
 	}
+	if err := h.checkSnapshot(cfg.Shard, cfg.Replica); err != nil {
+		return nil, fmt.Errorf("txlog: starting group %d: %w", cfg.Shard, err)
+	}
 	if cfg.Witness {
 		cfg.StateMachine = witnessMachine{}
 	}
