@@ -101,6 +101,17 @@ class Handlers(Blocking, unittest.TestCase):
                 reason = self.retried(lambda delivery, lazy=lazy: lazy(delivery))["reason"]
                 self.assertIn("TypeError", reason)
 
+    def test_a_plain_function_is_done_when_it_returns(self):
+        def used_up(delivery):
+            list(rows := generator(delivery))
+            return rows
+
+        for handle in lambda _: None, lambda _: [1], used_up, lambda _: lockstep.ACKNOWLEDGED:
+            self.stop.clear()
+            self.consumer.work(handle, stop=self.stop, on_error=self.errors.append)
+        self.assertEqual(([action for action, _ in self.settled], self.errors), (["ack"] * 3, []))
+        self.assertEqual(self.group.certify(lambda _: 5).value, 5)
+
     def test_an_iterator_that_may_hide_work_is_logged(self):
         for check, handle in [
             (self.assertLogs, lambda x: filter(print, [x.value])),
@@ -197,7 +208,9 @@ class Handlers(Blocking, unittest.TestCase):
     def test_a_returned_future_is_part_of_the_work(self):
         with ThreadPoolExecutor() as pool:
             retry = self.retried(lambda delivery: pool.submit(raising(KeyError()), delivery))
+            unrun = self.retried(lambda delivery: pool.submit(coroutine, delivery))
         self.assertIn("KeyError", retry["reason"])
+        self.assertIn("never ran", unrun["reason"])
 
     def test_a_generator_function_is_refused_at_once(self):
         self.stop.set()
@@ -269,6 +282,14 @@ class AsyncHandlers(Async, Handlers):
         self.assertEqual([action for action, _ in self.settled], ["retry"])
         self.failure(OSError, self.shown, failing)
         self.failure(OSError, self.task.hold, "n1", coroutine, on_error=failing)
+
+    def test_a_returned_coroutine_may_have_run(self):
+        async def handle(delivery):
+            await asyncio.gather(*(calls := [coroutine(delivery)]))
+            return calls
+
+        self.consumer.work(handle, stop=self.stop)
+        self.assertEqual([action for action, _ in self.settled], ["ack"])
 
     def test_a_slow_on_error_delays_nothing(self):
         async def on_error(error):

@@ -18,7 +18,7 @@ from ._answers import Outcome, Read, shaped
 from ._columns import Columns, Place
 from ._core import Core, log
 from ._errors import Aborted, Contended, Problem
-from ._handlers import finish, refuse_unrunnable
+from ._handlers import call, finish, refuse_unrunnable
 from ._retry import LONGEST_PAUSE, jitter
 from ._values import Key, Shape, key_parts, present
 
@@ -268,7 +268,7 @@ async def certify(
     made = 0
     while True:
         attempt = AsyncAttempt(group, read, deadline)
-        value = await compute(attempt)
+        value: T = await call(compute, attempt)
         await finish(core.runtime, value, attempt._draft.is_data)
         attempt._draft.seal()
         attempt._draft.warn_of_iterators(value)

@@ -8,7 +8,7 @@ import time
 from collections.abc import Awaitable, Callable
 from concurrent.futures import Future
 from types import AsyncGeneratorType, GeneratorType
-from typing import Any, TypeVar
+from typing import Any, TypeVar, cast
 
 from ._runtime import Job, Runtime
 
@@ -27,6 +27,20 @@ def refuse_unrunnable(function: object, blocking: bool) -> None:
         raise TypeError(f"{function!r} is async: {_USE_ASYNC_CLIENT}")
 
 
+async def call(function: Callable[[T], Awaitable[R] | R], argument: T) -> R:
+    """Call a function that may be plain or async."""
+    result = function(argument)
+    return cast("R", await result if inspect.isawaitable(result) else result)
+
+
+def _has_ended(work: object) -> bool:
+    if isinstance(work, GeneratorType):
+        return work.gi_frame is None
+    if isinstance(work, AsyncGeneratorType):
+        return work.ag_frame is None
+    return inspect.iscoroutine(work) and work.cr_frame is None
+
+
 async def finish(
     runtime: Runtime, result: object, is_data: Callable[[object], bool] = lambda _: False
 ) -> None:
@@ -36,8 +50,12 @@ async def finish(
     """
     mistake: tuple[object, str] | None = None
     for part in result if isinstance(result, list | tuple) else [result]:
+        if _has_ended(part):
+            continue
         if isinstance(part, Future):
-            await runtime.offload(part.result, None)
+            # A thread only calls an async function, and doesn't run it.
+            if inspect.iscoroutine(value := await runtime.offload(part.result, None)):
+                await finish(runtime, value)
         elif inspect.iscoroutine(part):
             part.close()
             mistake = part, _USE_ASYNC_CLIENT if runtime.blocking else "await it"
@@ -54,7 +72,7 @@ async def finish(
 
 async def complete(runtime: Runtime, function: Callable[[T], Awaitable[R]], argument: T) -> R:
     """Call a handler, and return only when all of its work is done."""
-    result = await function(argument)
+    result: R = await call(function, argument)
     await finish(runtime, result)
     for part in result if isinstance(result, list | tuple) else [result]:
         # Other iterators, such as a database's cursor, are usually the result of finished work.
