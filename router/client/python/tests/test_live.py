@@ -6,7 +6,8 @@ import subprocess
 import sys
 import unittest
 from concurrent.futures import ThreadPoolExecutor
-from datetime import datetime, timedelta, timezone
+from datetime import date, datetime, timedelta, timezone
+from decimal import Decimal
 
 import cluster
 from support import PATIENCE, Async, Blocking, eventually, on_loop
@@ -45,6 +46,15 @@ class Live(Blocking, unittest.TestCase):
         self.assertEqual(self.balance(read=Read(at_revision=self.opened.revision)), 100)
         session = Read(consistency="session", min_revision=first.revision)
         self.assertEqual(self.balance(read=session), 2**60 + 100)
+
+    def test_params_of_steps_keep_their_types(self):
+        params = {"a": Decimal(100), "lines": [{"b": Decimal("9.50")}], "day": date(2026, 3, 1)}
+        result = "[params.a + params.lines[0].b, 'due ' + params.day, params.day.month()]"
+        document = {"steps": [], "params": params, "return": result}
+        (line,) = self.main.transact_many([document])
+        (part,) = self.main.across([{"group": "main", **document}]).parts
+        for got in self.main.transact(document), self.main.query(document), line.outcome, part:
+            self.assertEqual(got.result, ["109.50", "due 2026-03-01", 3])
 
     def test_certify_writes_back_what_it_has_read(self):
         key = self.key, 2**60, b"\xff", datetime(2026, 1, 1, tzinfo=timezone.utc)

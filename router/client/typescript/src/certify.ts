@@ -6,6 +6,7 @@ import type { Group } from "./group.js";
 import { complete, refuseGenerator, warnOfLazyValue } from "./handlers.js";
 import { type CallOptions, check, type Key, keyValues, type ReadOptions, readNames } from "./options.js";
 import { encode, isRounded, type Scalar } from "./shape.js";
+import { Typed } from "./text-types.js";
 import { jitter, longestPause, now, sleep } from "./time.js";
 
 /** Every consistency is safe, because stale rows are detected when the writes are certified. */
@@ -156,6 +157,7 @@ export class Attempt {
 
 function typeOf(value: unknown): Scalar | undefined {
   if (value instanceof Uint8Array) return "bytes";
+  if (value instanceof Typed) return value.type;
   if (value instanceof Date) return "timestamp";
   if (isRounded(value)) return "double";
   if (typeof value === "bigint") return value < 2n ** 63n ? "int" : "uint";

@@ -1,4 +1,5 @@
 import type { Cluster } from "./cluster.js";
+import { hasCode } from "./errors.js";
 import { type CallOptions, pathOf } from "./options.js";
 import type { Scalar } from "./shape.js";
 
@@ -37,7 +38,13 @@ export class Columns {
   }
 
   async load(options: CallOptions): Promise<void> {
-    const call = { method: "GET", path: pathOf("groups", this.group, "schema") };
-    this.#tables = (await this.cluster.json<{ tables?: Tables }>(call, options)).tables ?? {};
+    const get = (route: string) =>
+      this.cluster.json<{ tables?: Tables }>({ method: "GET", path: pathOf("groups", this.group, route) }, options);
+    // The list needs no right to other tables. Earlier nodes have only the schema.
+    const { tables } = await get("tables").catch((error) => {
+      if (hasCode(error, "not_found") || hasCode(error, "not_implemented")) return get("schema");
+      throw error;
+    });
+    this.#tables = tables ?? {};
   }
 }

@@ -15,6 +15,8 @@ export interface QueryDocument {
 }
 
 export interface Transaction extends QueryDocument {
+  /** The client fills it in. */
+  text_types?: unknown;
   id?: string;
   parts?: readonly Part[];
   hold?: string;
@@ -47,6 +49,8 @@ export interface Outcome<T = unknown> {
   parts?: { group: string; as?: string; revision?: number; result?: unknown }[];
   part?: number;
   expires?: string;
+  /** Where `with` has computed with text, in a group of an earlier language. */
+  warnings?: string[];
 }
 
 export interface QueryResult<T = unknown> {

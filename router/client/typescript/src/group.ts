@@ -35,6 +35,7 @@ import { type PageOptions, pages, streamRows, type TableOptions } from "./rows.j
 import { encode, type Shape } from "./shape.js";
 import { type SqlOptions, type SqlParams, type SqlResult, type SqlStream, sql, streamSql } from "./sql.js";
 import { identified, type Line, type StreamOptions, stream } from "./stream.js";
+import { described, sendDescribed } from "./text-types.js";
 import { duration } from "./time.js";
 import { Topic, type TopicInfo } from "./topic.js";
 
@@ -86,7 +87,13 @@ export class Group {
    */
   async transact<T = unknown>(document: Transaction, options: TransactOptions = {}): Promise<Outcome<T>> {
     check(options, writeNames, "shape", "paramShape");
-    const { id, body } = identified(encoded(document, options), options.id);
+    const forms = described(encoded(document, options));
+    if (!forms.older) return await this.#transact(forms.document, options);
+    return sendDescribed(forms, (form, id = options.id) => this.#transact<T>(form, { ...options, id }));
+  }
+
+  async #transact<T>(document: Transaction, options: TransactOptions): Promise<Outcome<T>> {
+    const { id, body } = identified(document, options.id);
     this.#routes ??= { single: this.#path("transactions"), batch: this.#path("batch") };
     const call = {
       method: "POST",
@@ -150,14 +157,10 @@ export class Group {
     check(options, readNames, "shape", "paramShape", "limit", "after", "explain");
     const { limit, after, explain } = options;
     const query = { ...readQuery(options), limit, after, explain };
-    const call = {
-      method: "POST",
-      path: this.#path("query"),
-      query,
-      body: stringify(encoded(document, options)),
-      valid: hasRevision,
-    };
-    const answer = await this.#cluster.json<QueryResult>(call, options);
+    const call = { method: "POST", path: this.#path("query"), query, valid: hasRevision };
+    const answer = await sendDescribed(described(encoded(document, options)), (form) =>
+      this.#cluster.json<QueryResult>({ ...call, body: stringify(form) }, options),
+    );
     return { ...answer, result: shaped<T>(options.shape, answer.result) };
   }
 

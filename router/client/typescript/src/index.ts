@@ -34,6 +34,7 @@ export { decode, type Scalar, type Shape } from "./shape.js";
 export type { Column, SqlOptions, SqlParams, SqlResult, SqlStream } from "./sql.js";
 export type { Line, StreamOptions } from "./stream.js";
 export type { Task, TaskHolder, TaskInfo } from "./task.js";
+export { date, decimal, duration, type Typed, timestamp } from "./text-types.js";
 export type { Token } from "./tokens.js";
 export type { Appended, Message, NewMessage, Topic, TopicInfo, TopicReadOptions } from "./topic.js";
 export type { TlsOptions } from "./transport.js";

@@ -1,4 +1,5 @@
 import { isObject, kindOf, toBase64Url } from "./json.js";
+import { Typed } from "./text-types.js";
 
 /** The options of every request. All times in this package are milliseconds. */
 export interface CallOptions {
@@ -74,7 +75,7 @@ export function readQuery(options: ReadOptions): Query {
   };
 }
 
-export type KeyValue = string | number | bigint | boolean | Uint8Array | Date;
+export type KeyValue = string | number | bigint | boolean | Uint8Array | Date | Typed;
 
 /** The values of a key's columns, or the value of its only column. */
 export type Key = KeyValue | readonly KeyValue[];
@@ -85,6 +86,7 @@ export const keyValues = (key: Key): readonly KeyValue[] => (Array.isArray(key) 
 export function keyTexts(key: Key): string[] {
   return keyValues(key).map((value) => {
     if (value instanceof Uint8Array) return toBase64Url(value);
+    if (value instanceof Typed) return value.text;
     if (value instanceof Date) return value.toISOString();
     if (typeof value === "number" && !(Math.abs(value) <= Number.MAX_SAFE_INTEGER)) {
       throw new TypeError(`the key ${value} is not exact: use a bigint`);

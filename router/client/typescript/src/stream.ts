@@ -12,6 +12,7 @@ import {
 } from "./errors.js";
 import { isObject, parse, stringify } from "./json.js";
 import { type CallOptions, callNames, check, newId, pathOf } from "./options.js";
+import { described } from "./text-types.js";
 import { jitter, now, onAbort, Scope, sleep } from "./time.js";
 import { mayHaveApplied, Tries } from "./tries.js";
 import { ndjson, type Prepared } from "./wire.js";
@@ -82,6 +83,7 @@ class Stream<T> {
   readonly #timeout: number;
   #waiters: (() => void)[] = [];
   #reached = false;
+  #sendsTypes: boolean | undefined;
   #requestLength = requestLength;
   #inputEnded = false;
   #sendingEnded = false;
@@ -125,8 +127,11 @@ class Stream<T> {
     const makeId = () => `${prefix}-${++count}`;
     try {
       for await (const document of documents) {
+        const { document: typed, older } = described(document);
+        if (older) this.#sendsTypes ??= await this.#allNodesAcceptTypes();
         if (signal.aborted) return;
-        this.#items.push({ ...identified(document, undefined, makeId), document, doubt: false });
+        const form = older && !this.#sendsTypes ? older : typed;
+        this.#items.push({ ...identified(form, undefined, makeId), document, doubt: false });
         this.#wake();
         await this.#until(() => this.#items.length < (this.options.window ?? 4096) || signal.aborted);
         if (signal.aborted) return;
@@ -137,6 +142,14 @@ class Stream<T> {
       this.#inputEnded = true;
       this.#wake();
     }
+  }
+
+  /** A stream asks first, because later lines would overtake one that is sent again. */
+  async #allNodesAcceptTypes(): Promise<boolean> {
+    const call = { method: "GET", path: this.path.replace(/transactions$/, "health") };
+    const options = { signal: this.#scope.signal, headers: this.options.headers, timeout: this.#timeout };
+    const health = await this.cluster.json<{ text_types?: boolean }>(call, options).catch(() => undefined);
+    return !health || health.text_types === true; // a refused line is better than a wrong value
   }
 
   /** Ends when every document has its line, also after a failure. */

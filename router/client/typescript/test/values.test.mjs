@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { Client, decode, newId, parse, stringify } from "lockstep-client";
-import { collect, mock, sendJson, sendLines } from "./support.mjs";
+import { Client, decimal, decode, newId, parse, stringify } from "lockstep-client";
+import { collect, mock, problem, sendJson, sendLines } from "./support.mjs";
 
 test("parse keeps every digit of an integer, and reads the rest like JSON.parse", () => {
   const text = String.raw`{"a": [9007199254740991, 9007199254740992, -9007199254740993, 1.2345678901234567890e3, {}, []],
@@ -117,4 +117,38 @@ test("the entry point for browsers imports only its own files", () => {
     }
   }
   assert.ok(files.size > 10);
+});
+
+test("params of steps carry their types, and only a Date does without at an earlier node", async (t) => {
+  const sent = [];
+  const servers = await mock(t, ({ url, body }, response) => {
+    if (url.endsWith("/health")) return sendJson(response, { status: "ready" });
+    const document = JSON.parse(body);
+    sent.push(document);
+    if (!document.text_types) return sendLines(response, [{ id: document.id, status: "committed", revision: 1 }]);
+    sendJson(response, problem("malformed", { status: 400, detail: 'unknown field "text_types"' }), 400);
+  });
+  const client = new Client({ servers });
+  t.after(() => client.close());
+  const group = client.group("g");
+  const document = { steps: [], params: { a: decimal("9.50"), at: [new Date(0), new Date(0)] } };
+  await group.transact(document);
+  assert.deepEqual(sent[1].types, { a: "decimal" });
+  assert.deepEqual(sent[0], { ...sent[1], text_types: { at: ["timestamp"] } });
+  assert.equal((await collect(group.stream([document])))[0].outcome.status, "committed");
+  const parts = [{ group: "g", steps: [], params: { line: { price: decimal("1") } } }];
+  await assert.rejects(group.across(parts), { code: "malformed" });
+  assert.deepEqual(sent.at(-1).text_types, [{ line: { price: "decimal" } }]);
+});
+
+test("certify needs no right to the schema to write a decimal", async (t) => {
+  const servers = await mock(t, ({ url, body }, response) => {
+    const items = { columns: { price: { type: "decimal" } } };
+    if (url.endsWith("/tables")) return sendJson(response, { tables: { items } });
+    if (body.includes("decimal")) return sendJson(response, { status: "committed" });
+    sendJson(response, problem(body ? "invalid" : "forbidden", { status: 403 }), 403);
+  });
+  const client = new Client({ servers });
+  t.after(() => client.close());
+  assert.equal((await client.group("g").certify((tx) => tx.insert("items", { price: "1.50" }))).status, "committed");
 });

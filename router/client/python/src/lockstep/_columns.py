@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from ._core import Core
+from ._errors import Problem
 from ._retry import Request, path
 
 Place = tuple[str, str | int]
@@ -35,5 +36,13 @@ class Columns:
         return declared if declared in _MEANINGS.get(type(value), ()) else None
 
     async def load(self, deadline: float) -> None:
-        request = Request("GET", path("groups", self._group, "schema"))
+        try:
+            await self._load("tables", deadline)  # it needs no right to other tables
+        except Problem as problem:
+            if problem.code not in ("not_found", "not_implemented"):
+                raise
+            await self._load("schema", deadline)  # earlier nodes have only this
+
+    async def _load(self, route: str, deadline: float) -> None:
+        request = Request("GET", path("groups", self._group, route))
         self._tables = (await self._core.send(request, deadline)).json.get("tables") or {}

@@ -26,6 +26,7 @@ from ._ledger import Line
 from ._retry import Request, path
 from ._sql import AsyncSQLRows, Params, SQLResult, result_of, statement
 from ._stream import AsyncStream, identified, transact_many
+from ._text_types import FIELD, send_typed, with_types
 from ._topic import AsyncTopic
 from ._values import (
     Duration,
@@ -89,6 +90,13 @@ class AsyncGroup:
         document = identified(document, new_id() if id is None else id)
         if id is not None and id != document["id"]:
             raise ValueError(f"the document has the id {document['id']!r}: leave out id={id!r}")
+        if FIELD in (document := with_types(document)):
+            return await send_typed(document, lambda d: self._transact(d, shape, timeout))
+        return await self._transact(document, shape, timeout)
+
+    async def _transact(
+        self, document: Document, shape: Shape | None, timeout: Duration | None
+    ) -> Outcome[Any]:
         body, id = encode(document), document["id"]
         self._transactions = self._transactions or self._path("transactions")
         request = Request("POST", self._transactions, {}, body, {}, self.name, id, write=True)
@@ -186,8 +194,12 @@ class AsyncGroup:
     ) -> Result[Any]:
         """Execute read-only steps, or a procedure that has only those, at one revision."""
         query = {**read_query(read), "limit": limit, "after": after, "explain": explain or None}
-        request = Request("POST", self._path("query"), query, encode(document))
-        raw = await self._core.json(request, "revision", timeout)
+
+        async def send(typed: Document) -> dict[str, Any]:
+            request = Request("POST", self._path("query"), query, encode(typed))
+            return await self._core.json(request, "revision", timeout)
+
+        raw = await send_typed(with_types(document), send)
         result, truncated = shaped(shape, raw.get("result")), raw.get("truncated", [])
         return Result(raw["revision"], result, raw.get("next"), truncated, raw.get("explain"))
 

@@ -19,6 +19,7 @@ from ._http import GZIP, Connection, chunk
 from ._ledger import Ledger, Line
 from ._retry import NDJSON, Failure, Request, path
 from ._runtime import Job, Monitor
+from ._text_types import all_nodes_accept, with_types
 from ._values import Duration, encode, new_id, positive
 
 # Nodes send the head of their answer at once. If it is late, we assume for a while that a proxy
@@ -54,6 +55,8 @@ class AsyncStream:
         request = Request("POST", route, {"ordered": ordered or None}, write=True)
         self._link = _Link(core, request, self._ledger, self._monitor, positive("stall", stall))
         self._job: Job[None] | None = None
+        self._ask_nodes = partial(all_nodes_accept, core, group, stall)
+        self._sends_types: bool | None = None
         self._reported = False  # whether receive has raised the failure
         self._prefix, self._numbers = new_id(), itertools.count(1)
 
@@ -76,6 +79,10 @@ class AsyncStream:
         """Send a transaction and return its id. Wait while `window` answers are not received."""
         document = identified(document, f"{self._prefix}-{next(self._numbers)}")
         id: str = document["id"]
+        if (typed := with_types(document)) is not document:
+            if self._sends_types is None:
+                self._sends_types = await self._ask_nodes()
+            document = typed if self._sends_types else document
         data, ledger = encode(document) + b"\n", self._ledger
         while True:
             with self._monitor:

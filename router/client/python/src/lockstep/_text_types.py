@@ -1,0 +1,86 @@
+"""Tells steps which strings of their params are decimals, dates and times."""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable, Mapping, Sequence
+from datetime import date, datetime, timedelta
+from decimal import Decimal
+from typing import Any, TypeVar
+
+from ._answers import Document
+from ._core import Core, log
+from ._errors import Aborted, LockstepError, Problem
+from ._retry import Request, path
+from ._values import Duration, present
+
+T = TypeVar("T")
+
+FIELD = "text_types"
+# A datetime is a date too, so it comes first.
+_NAMES = (Decimal, "decimal"), (datetime, "timestamp"), (date, "date"), (timedelta, "duration")
+
+
+def _of(value: object) -> Any:
+    if isinstance(value, str | int | float | bytes | bytearray | memoryview):
+        return None
+    if isinstance(value, Mapping):
+        return present({name: _of(member) for name, member in value.items()}) or None
+    if isinstance(value, Sequence):
+        items = [_of(item) for item in value]
+        if not any(items):
+            return None
+        return items[:1] if items.count(items[0]) == len(items) else items
+    return next((name for kind, name in _NAMES if isinstance(value, kind)), None)
+
+
+def _of_steps(document: object) -> Any:
+    if not isinstance(document, Mapping) or "steps" not in document:
+        return None
+    params, declared = document.get("params"), document.get("types") or ()
+    if not isinstance(params, Mapping):
+        return None
+    return _of({k: v for k, v in params.items() if k not in declared and f"{k}?" not in declared})
+
+
+def with_types(document: Document) -> Document:
+    """Add the field if the document needs it. Procedures declare their types themselves."""
+    if "procedure" in document:
+        return document
+    parts = [_of_steps(part) for part in document["parts"]] if "parts" in document else []
+    types = parts if any(parts) else _of_steps(document)
+    return {**document, FIELD: document.get(FIELD, types)} if types else document
+
+
+def warn() -> None:
+    log.warning(
+        "the cluster lacks format 8, so steps get decimals, dates and times as strings, "
+        'which + joins: declare them in "types"'
+    )
+
+
+async def send_typed(document: Document, send: Callable[[Document], Awaitable[T]]) -> T:
+    """Send a document again without the field if a node is too old. Its id stays valid."""
+    try:
+        return await send(document)
+    except Problem as refusal:
+        if refusal.code != "malformed" or f'unknown field "{FIELD}"' not in refusal.detail:
+            raise
+        doubt = refusal.outcome == "unknown"
+    warn()
+    try:
+        return await send({k: v for k, v in document.items() if k != FIELD})
+    except LockstepError as error:
+        if doubt and error.outcome == "not_applied" and not isinstance(error, Aborted):
+            error.outcome = "unknown"
+        raise
+
+
+async def all_nodes_accept(core: Core, group: str, timeout: Duration) -> bool:
+    """A stream asks first, because later lines would overtake one that is sent again."""
+    try:
+        health = await core.json(Request("GET", path("groups", group, "health")), "status", timeout)
+    except LockstepError:
+        return True  # a refused line is better than a wrong sum
+    if not health.get(FIELD):
+        warn()
+    return bool(health.get(FIELD))
