@@ -5,6 +5,7 @@ import (
 
 	"lockstep/engine/access"
 	"lockstep/engine/across/coordinator"
+	"lockstep/engine/across/participant"
 	"lockstep/engine/entry"
 	"lockstep/engine/feed"
 	"lockstep/engine/keyspace"
@@ -157,9 +158,14 @@ func (e *executor) rollbackTo(p savepoint) {
 }
 
 // appendResult appends the result of the present item. That of a prepare keeps its doubles apart from
-// its ints, because later parts compute with it.
+// its ints, and its decimals from its strings, because later parts compute with it.
 func (e *executor) appendResult(dst []byte, result value.Value) []byte {
 	if e.parts.prepared != nil && e.parts.request != nil && e.machine.format >= FormatGuards {
+		if e.machine.compiled.Language >= lang.UpkeepVersion {
+			if texts := lang.TextTypesOf(result); texts.Any() {
+				return participant.Result{JSON: value.AppendPointedJSON(nil, result), TextTypes: texts.JSON()}.Append(dst)
+			}
+		}
 		return value.AppendPointedJSON(dst, result)
 	}
 	return value.AppendJSON(dst, result)

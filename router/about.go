@@ -54,6 +54,9 @@ func (s *Server) groupHealth(rq *Request) *api.Problem {
 			return api.WindowClosed(&closure, windows.Updates, now)
 		}
 	}
+	if s.cfg.TextTypes != nil && s.cfg.TextTypes() {
+		return rq.Answer(fasthttp.StatusOK, map[string]any{"status": "ready", "text_types": true})
+	}
 	return rq.Answer(fasthttp.StatusOK, map[string]string{"status": "ready"})
 }
 

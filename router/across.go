@@ -37,7 +37,8 @@ type acrossRequest struct {
 	*Request
 	id entry.ID
 	// sent means that the request has the document, and not just the id.
-	sent bool
+	sent     bool
+	warnings []string
 }
 
 // callersID returns the id that a key has for the request's caller.
@@ -80,6 +81,7 @@ func (a *acrossRequest) run(ctx context.Context) *api.Problem {
 	if err != nil {
 		return locateInParts(acrossProblem(err), doc)
 	}
+	a.warnings = doc.Warnings()
 	return a.answerSent(ctx, doc, r)
 }
 
@@ -343,6 +345,8 @@ type acrossOutcome struct {
 	Part    *int          `json:"part,omitempty"`
 	Step    string        `json:"step,omitempty"`
 	Parts   []partOutcome `json:"parts,omitempty"`
+
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 type partOutcome struct {
@@ -354,7 +358,7 @@ type partOutcome struct {
 
 // answer responds with a record.
 func (a *acrossRequest) answer(r *coordinator.Record) *api.Problem {
-	o, status := acrossOutcome{ID: a.id.Key, Group: a.Group, Status: r.Status.String()}, fasthttp.StatusOK
+	o, status := acrossOutcome{ID: a.id.Key, Group: a.Group, Status: r.Status.String(), Warnings: a.warnings}, fasthttp.StatusOK
 	for _, part := range r.Parts {
 		shown := partOutcome{Group: part.Group.Name, As: part.As}
 		if r.Status != coordinator.Aborted {

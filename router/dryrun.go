@@ -109,8 +109,12 @@ func (s *Server) dryRun(rq *Request, f *localGroup, v View) (*api.Problem, bool)
 	placeAbort(rq, &abort, f, rq.body.b)
 	answer := struct {
 		*engine.DryRun
-		Source []api.SourcePlace `json:"source,omitempty"`
-	}{d, abort.Source}
+		Source   []api.SourcePlace `json:"source,omitempty"`
+		Warnings []string          `json:"warnings,omitempty"`
+	}{DryRun: d, Source: abort.Source}
+	for _, w := range program.CutTotalsOf(v.Unguarded().Compiled(), &typed) {
+		answer.Warnings = append(answer.Warnings, w.Pointer+": "+w.Detail)
+	}
 	rq.HTTP.SetContentTypeBytes(typeJSON)
 	enc := json.NewEncoder(rq.HTTP)
 	enc.SetEscapeHTML(false) // keep paths of steps readable

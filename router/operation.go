@@ -92,7 +92,7 @@ func (c *call) fingerprint() (entry.Fingerprint, error) {
 	if c.op != nil {
 		return c.op.Fingerprint, nil
 	}
-	rounded, exact, err := c.canonical.Fingerprints(c.raw, "id")
+	rounded, exact, err := c.canonical.Fingerprints(c.raw, "id", "text_types") // a retry at an earlier node has no text types
 	return c.srv.cfg.fingerprint(rounded, exact), err
 }
 

@@ -39,6 +39,7 @@ var histories = []history{
 	{"references", makeReferences},
 	{"holders", makeHolders},
 	{"versions", makeVersions},
+	{"text-types", makeTextTypes},
 }
 
 // checkpoints is the number of checkpoints in a history, in addition to the one at its

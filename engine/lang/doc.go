@@ -15,6 +15,7 @@
 //	                                     (complexity.go), type-check, compile (compile.go)
 //	                     or  Problem     with place and suggestion (explain.go)
 //	Expr, Frame --Eval--> value or Fault
+//	source, TextTypes --Converter--> source   with conversions for values that JSON made text
 //	source --Inspector--> warnings       on which no outcome depends
 //
 // Scalars are not allocated, and arithmetic on ints has a fast path (fast.go).

@@ -35,6 +35,7 @@ type compiler struct {
 	calls      []Called
 	mismatched map[string]bool // names that the branches of an if bound with different types
 	inlined    bool            // the steps are a caller's own
+	texts      *conversions    // nil unless it applies the text types of a request
 	warnings   []schema.Problem
 	// seesCaller is set if an expression may use the caller.
 	seesCaller bool
@@ -137,6 +138,7 @@ func (c *compiler) exprWith(at tree.Cursor, more *lang.Var, want *lang.Type) *la
 	if !c.budget.take(at) {
 		return nil
 	}
+	c.convertText(at, more, want)
 	text := at.Node.Text
 	c.seesCaller = c.seesCaller || c.knowsCaller() && strings.Contains(text, CallerName)
 	c.namesCaller = c.namesCaller || c.seesCaller && callerWord.MatchString(text)
@@ -377,6 +379,7 @@ func (c *compiler) bind(at tree.Cursor, name string, t lang.Type) int {
 		c.next++
 	}
 	delete(c.mismatched, name)
+	c.texts.bind(name, at)
 	c.bound = append(slices.Clip(c.bound), lang.Var{Name: name, Type: t, Slot: slot})
 	return slot
 }

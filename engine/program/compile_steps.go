@@ -160,6 +160,7 @@ func (c *compiler) ifStep(body tree.Cursor, name string, depth int) step {
 	before := c.bound
 	s.then = c.steps(body.Field("then"), name+".then", depth+1)
 	then := c.bound
+	defer c.texts.branch(then[len(before):])()
 	c.bound = before
 	s.otherwise = c.steps(body.Field("else"), name+".else", depth+1)
 	another := c.bound

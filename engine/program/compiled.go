@@ -24,6 +24,8 @@ type Compiled struct {
 	queries []func() queryForm // parallel to Procs; compiled on first use
 	scratch *scratch
 	inline  *inlineCache // compiled inline transactions and queries
+
+	conversions *inlineCache // by text types and source
 }
 
 // queryForm is a procedure compiled as a query, or the reason why that is impossible.
@@ -88,7 +90,7 @@ func Load(canonical, layout []byte, env *lang.Env) (*Compiled, error) {
 
 // compileAll compiles all procedures and schedules of a schema.
 func compileAll(s *schema.Schema, env *lang.Env, ps *tree.Problems) *Compiled {
-	c := &Compiled{Schema: s, env: env, byName: map[string]int{}, scratch: &scratch{}, inline: newInlineCache(MaxCachedInlines)}
+	c := &Compiled{Schema: s, env: env, byName: map[string]int{}, scratch: &scratch{}, inline: newInlineCache(MaxCachedInlines), conversions: newInlineCache(MaxCachedInlines)}
 	section := s.Doc.Cursor(ps).Field("procedures")
 	entries := section.Entries()
 	if len(entries) > MaxProcedures {

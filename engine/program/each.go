@@ -87,6 +87,7 @@ func (c *compiler) eachStep(body tree.Cursor, name string, depth int) step {
 	s := &eachStep{at: name, in: c.expr(body.Field("in"), nil), as: noSlot, index: noSlot, into: noSlot}
 	before := c.bound
 	s.as = c.bindText(body.Field("as"), c.elementType(body.Field("in"), s.in))
+	c.texts.bindElement(body)
 	s.index = c.bindText(body.Field("index"), lang.Type{Kind: lang.KInt})
 	s.do = c.steps(do, name+".do", depth+1)
 	s.collect = c.expr(collect, nil)
@@ -96,6 +97,7 @@ func (c *compiler) eachStep(body tree.Cursor, name string, depth int) step {
 		elem = s.collect.Type()
 	}
 	s.into = c.bindText(into, lang.Type{Kind: lang.KList, Elem: &elem})
+	c.texts.bindCollected(body)
 	if s.as < 0 {
 		return nil // already reported as an error
 	}

@@ -38,7 +38,7 @@ func (c *Compiled) inlineIn(tx lang.TxScope, source []byte) (*Program, *Refusal)
 		return nil, refusalOf(problems)
 	}
 	var ps tree.Problems
-	p := c.compileInline(tree.Root(root, &ps), tx)
+	p := c.compileInline(tree.Root(root, &ps), tx, nil)
 	if !ps.None() {
 		return nil, refusalOf(ps.Noted())
 	}
@@ -57,7 +57,7 @@ func (c *Compiled) parseInline(source []byte) (*tree.Node, []tree.Problem) {
 
 // compileInline compiles the steps, the return expression and the param types of an
 // inline program.
-func (c *Compiled) compileInline(at tree.Cursor, tx lang.TxScope) *Program {
+func (c *Compiled) compileInline(at tree.Cursor, tx lang.TxScope, texts *conversions) *Program {
 	if !at.Object([]string{"steps"}, "return", "types") {
 		return nil
 	}
@@ -66,7 +66,7 @@ func (c *Compiled) compileInline(at tree.Cursor, tx lang.TxScope) *Program {
 		return nil
 	}
 	comp := c.newCompiler(tx, params, inlineBudget())
-	comp.inlined = true
+	comp.inlined, comp.texts = true, texts
 	return comp.program("", params, at.Field("steps"), at.Field("return"))
 }
 

@@ -57,7 +57,7 @@ func ParseTransaction(raw []byte, c *Compiled) (Typed, *Refusal) {
 	if doc.batch != nil {
 		return p.importBatch(doc, c)
 	}
-	program, source, refusal := c.inlineDocument(doc, lang.TxFull)
+	program, done, refusal := c.inlineDocument(doc, lang.TxFull)
 	if refusal != nil {
 		return Typed{}, refusal
 	}
@@ -65,7 +65,7 @@ func ParseTransaction(raw []byte, c *Compiled) (Typed, *Refusal) {
 	if refusal != nil {
 		return Typed{}, refusal
 	}
-	return Typed{Keyed: doc.id, Proc: -1, Params: appendParams(nil, fields), Source: source}, nil
+	return Typed{Keyed: doc.id, Proc: -1, Params: appendParams(nil, fields), Source: done.source}, nil
 }
 
 // ParseQuery reads and checks a query. It is a transaction document without an id, and
@@ -308,7 +308,7 @@ type document struct {
 	id, procedure                string
 	params, steps, result, types jsontext.Value
 	batch                        jsontext.Value // of an import
-	over                         jsontext.Value
+	over, textTypes              jsontext.Value
 }
 
 // document splits a document into its fields and checks their types.
@@ -371,6 +371,8 @@ func (d *document) field(name string, v jsontext.Value, mayHaveID bool) *Refusal
 		d.params, wanted, what = v, '{', "an object"
 	case "types":
 		d.types, wanted, what = v, '{', "an object"
+	case "text_types":
+		d.textTypes, wanted, what = v, '{', "an object"
 	case "steps":
 		d.steps, wanted, what = v, '[', "a list of steps"
 	case "return":
@@ -417,6 +419,8 @@ func (d *document) shape() *Refusal {
 		return refusal(CodeMalformed, "/import", `only "id" may stand next to "import"`)
 	case d.procedure == "" && d.steps == nil && d.batch == nil:
 		return refusal(CodeMalformed, "", "the field \"procedure\" or \"steps\" is missing")
+	case d.textTypes != nil && d.steps == nil:
+		return refusal(CodeMalformed, "/text_types", `"text_types" belongs to "steps"; a procedure declares the types of its params itself`)
 	case d.procedure == "":
 		return nil
 	case d.steps != nil:

@@ -116,24 +116,25 @@ func members(object jsontext.Value) []member {
 }
 
 // inlineDocument compiles the steps of a document and returns their canonical text.
-func (c *Compiled) inlineDocument(doc document, tx lang.TxScope) (*Program, []byte, *Refusal) {
+func (c *Compiled) inlineDocument(doc document, tx lang.TxScope) (program *Program, done converted, refused *Refusal) {
 	if n := len(doc.steps) + len(doc.result) + len(doc.types); n > MaxInlineBytes {
-		return nil, nil, refusal(CodeInvalid, "/steps", "the steps take "+itoa(n)+" bytes, too long for an inline transaction, which has at most "+itoa(MaxInlineBytes)+"; values belong in params, and long transactions in procedures")
+		return nil, done, refusal(CodeInvalid, "/steps", "the steps take "+itoa(n)+" bytes, too long for an inline transaction, which has at most "+itoa(MaxInlineBytes)+"; values belong in params, and long transactions in procedures")
 	}
 	source, problems := c.canonicalSource(doc)
 	if problems != nil {
-		return nil, nil, refusalOf(problems)
+		return nil, done, refusalOf(problems)
 	}
-	program, refusal := c.inlineIn(tx, source)
-	if refusal != nil {
-		suggestTypes(refusal, doc)
-		for i, e := range refusal.Errors {
-			refusal.Errors[i].Detail += schema.UpgradeHint(e.Pointer, e.Detail, c.Language)
+	if done, refused = c.convert(doc, tx, source); refused == nil {
+		program, refused = c.inlineIn(tx, done.source)
+	}
+	if refused != nil {
+		suggestTypes(refused, doc)
+		for i, e := range refused.Errors {
+			refused.Errors[i].Detail += schema.UpgradeHint(e.Pointer, e.Detail, c.Language)
 		}
-		refusal.summarize()
-		return nil, nil, refusal
+		refused.summarize()
 	}
-	return program, source, nil
+	return program, done, refused
 }
 
 // canonicalSource returns the text for Inline: the steps, the return expression, and the
@@ -230,7 +231,7 @@ func suggestTypes(r *Refusal, doc document) {
 		}
 		text := expressionAt(doc, e.Pointer)
 		for _, m := range given {
-			if mentions(text, m.name) && !declaredIn(doc.types, m.name) {
+			if mentions(text, m.name) && !declaredIn(doc.types, m.name) && !declaredIn(doc.textTypes, m.name) {
 				e.Detail += "; params." + m.name + " was taken as " + inferredType(m.value) + suggestion(m.name)
 				break
 			}

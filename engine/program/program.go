@@ -45,7 +45,8 @@ type Program struct {
 
 	warnings []schema.Problem // those that need the types of expressions
 
-	importer *importer // nil unless it is a batch of an import
+	converted *converted // only in Compiled.conversions
+	importer  *importer  // nil unless it is a batch of an import
 
 	scratch *scratch
 }

@@ -186,8 +186,16 @@ func (g *collector) take(row value.Value) *Abort {
 
 // scanStep compiles a scan.
 func (c *compiler) scanStep(body tree.Cursor, name string) step {
-	if !body.Object([]string{"table"}, "index", "prefix", "from", "to", "where", "order", "limit", "as", "count") {
+	fields := []string{"index", "prefix", "from", "to", "where", "order", "limit", "as", "count"}
+	declares := c.env.Version() >= lang.UpkeepVersion
+	if declares {
+		fields = append(fields, "partial")
+	}
+	if !body.Object([]string{"table"}, fields...) {
 		return nil
+	}
+	if partial := body.Field("partial"); declares && partial.Flag() && !body.Field("limit").Here() {
+		partial.Fail(tree.Invalid, "partial says that the rows up to the limit are enough; add a limit")
 	}
 	c.scans = true
 	s := &scanStep{at: name, table: c.table(body), count: body.Field("count").Flag(), countAll: c.env.Version() >= lang.TypedVersion}

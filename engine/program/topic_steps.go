@@ -127,6 +127,7 @@ func (c *compiler) shaped(at tree.Cursor, want *lang.Type, convert reshaping, mi
 	if want.Kind != lang.KObject && want.Kind != lang.KList {
 		return c.expr(at, want)
 	}
+	c.convertText(at, nil, want)
 	x := c.expr(at, nil)
 	if x == nil {
 		return nil

@@ -24,6 +24,7 @@ import (
 //	query             answers each line as a query
 //	rows table=NAME   shows a table
 //	warnings          compiles a first schema and shows its warnings
+//	totals            is like warnings, for sums over scans with a limit
 //	types             shows the derived types of the schema's procedures
 func TestTranscripts(t *testing.T) {
 	datadriven.Walk(t, "testdata/transcripts", func(t *testing.T, path string) {
@@ -62,7 +63,9 @@ func (s *story) run(t *testing.T, d *datadriven.TestData) string {
 	case "query":
 		return lines(d.Input, s.query)
 	case "warnings":
-		return s.warnings(d.Input)
+		return s.warnings(d.Input, program.Warnings)
+	case "totals":
+		return s.warnings(d.Input, program.CutTotals)
 	case "types":
 		return s.types()
 	case "rows":

@@ -9,15 +9,17 @@ import (
 	"lockstep/engine/schema/tree"
 )
 
-// scanReview finds loops that write once for each row of a scan that grows with its table.
+// scanReview finds loops that write once for each row of a scan that grows with its table. With totals,
+// it finds the totals of scans with a limit instead.
 type scanReview struct {
+	totals     *lang.Totals
 	schema     *Compiled
 	procedures tree.Cursor
 	flows      map[*Program]*flow
 	reported   map[*tree.Node]bool
 }
 
-// origins are the unbounded scans and the params that a value is computed from. A scan has its
+// origins are the suspect scans and the params that a value is computed from. A scan has its
 // place as its key. A param has its name, and no place.
 type origins map[string]tree.Cursor
 
@@ -25,28 +27,38 @@ type origins map[string]tree.Cursor
 type flow struct {
 	*scanReview
 	names  map[string]origins // by variable, and by params.name
-	loops  map[string]string  // the place of a loop that writes, by the param that drives it
+	loops  map[string]string  // the place of a loop that writes or of a total, by the param that drives it
 	result origins
 }
 
 func (s *scanReview) of(p *Program) *flow {
 	if s.flows[p] == nil {
-		f, at := &flow{scanReview: s, names: map[string]origins{}, loops: map[string]string{}}, s.procedures.Field(p.Name)
-		for _, param := range p.Params {
-			if param.Type.Kind >= lang.KJSON { // a scalar can't hold rows
-				f.names["params."+param.Name] = origins{param.Name: {}}
-			}
-		}
-		f.steps(at.Field("steps"))
-		f.result, s.flows[p] = f.from(at.Field("return")), f
+		s.flows[p] = s.follow(s.procedures.Field(p.Name), p.Params)
 	}
 	return s.flows[p]
 }
 
+func (s *scanReview) follow(program tree.Cursor, params []Param) *flow {
+	f := &flow{scanReview: s, names: map[string]origins{}, loops: map[string]string{}}
+	for _, param := range params {
+		if param.Type.Kind >= lang.KJSON { // a scalar can't hold rows
+			f.names["params."+param.Name] = origins{param.Name: {}}
+		}
+	}
+	f.steps(program.Field("steps"))
+	f.totalsAt(program.Field("return"), false)
+	f.result = f.from(program.Field("return"))
+	return f
+}
+
 // from returns the origins of the elements of an expression.
 func (f *flow) from(expr tree.Cursor) origins {
+	return f.originsOf(f.schema.env.GrowsWith(written(expr)))
+}
+
+func (f *flow) originsOf(reads []string) origins {
 	all := origins{}
-	for _, read := range f.schema.env.GrowsWith(written(expr)) {
+	for _, read := range reads {
 		variable, _, _ := strings.Cut(read, ".")
 		maps.Copy(all, f.names[read])
 		maps.Copy(all, f.names[variable])
@@ -64,10 +76,13 @@ func (f *flow) steps(list tree.Cursor) (writes bool) {
 }
 
 func (f *flow) step(kind string, body tree.Cursor) (writes bool) {
+	if f.totals != nil {
+		f.stepTotals(kind, body)
+	}
 	switch kind {
 	case "scan":
 		as := written(body.Field("as"))
-		if delete(f.names, as); f.unbounded(body) {
+		if delete(f.names, as); f.suspect(body) {
 			f.names[as] = origins{body.Path.String(): body}
 		}
 	case "let":
@@ -76,12 +91,20 @@ func (f *flow) step(kind string, body tree.Cursor) (writes bool) {
 		}
 	case "if":
 		writes = f.steps(body.Field("then"))
-		return f.steps(body.Field("else")) || writes
+		then := maps.Clone(f.names)
+		writes = f.steps(body.Field("else")) || writes
+		for _, name := range sortedNames(then) {
+			if f.totals != nil { // more warnings of loops would fail --strict for released schemas
+				f.names[name] = f.originsOf([]string{name})
+				maps.Copy(f.names[name], then[name])
+			}
+		}
 	case "each":
 		over := f.from(body.Field("in"))
-		if writes = f.steps(body.Field("do")); writes {
+		if writes = f.steps(body.Field("do")); writes && f.totals == nil {
 			f.drives(over, body.Path.String())
 		}
+		f.totalsAt(body.Field("collect"), false)
 		f.names[written(body.Field("into"))] = over
 	case "call":
 		return f.call(body)
@@ -108,6 +131,13 @@ func (f *flow) call(body tree.Cursor) (writes bool) {
 	return !p.ReadOnly
 }
 
+func (f *flow) suspect(scan tree.Cursor) bool {
+	if f.totals != nil {
+		return mayBeCut(scan) && !scan.Field("count").Flag()
+	}
+	return f.unbounded(scan)
+}
+
 // unbounded reports whether a scan grows with its table. A computed prefix selects the rows of
 // one parent, such as the lines of an invoice, where a limit would be wrong.
 func (f *flow) unbounded(scan tree.Cursor) bool {
@@ -120,13 +150,17 @@ func (f *flow) unbounded(scan tree.Cursor) bool {
 	return !scan.Field("limit").Here() && !scan.Field("count").Flag() && !computed("prefix") && !(computed("from") && computed("to"))
 }
 
-// drives notes that a loop writes for each element of a value.
+// drives notes that a loop writes for each element of a value, or that a total needs each.
 func (f *flow) drives(over origins, loop string) {
 	for _, name := range sortedNames(over) {
 		switch scan := over[name]; {
 		case !scan.Here():
 			f.loops[name] = loop
-		case !f.reported[scan.Node]:
+		case f.reported[scan.Node]:
+		case f.totals != nil:
+			f.reported[scan.Node] = true
+			warnOfCut(scan, loop)
+		default:
 			f.reported[scan.Node] = true
 			scan.Fail(tree.Invalid, "this scan has no limit, and %s writes for each of its rows, so it will exceed the budget as %s grows; "+
 				`add a limit, or call a procedure once per row, by a schedule with over or by "lockstep schema run"`, loop, written(scan.Field("table")))

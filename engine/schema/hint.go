@@ -34,9 +34,12 @@ var (
 	unknownFunction = regexp.MustCompile(`of the expression: unknown function (\w+)`)
 )
 
-// UpgradeHint returns what to append to a problem that lang.ApplicationsVersion would not have,
+// UpgradeHint returns what to append to a problem that a later version would not have,
 // or "". Like HintLanguage, it is only for answers.
 func UpgradeHint(pointer, detail string, version uint32) string {
+	if strings.HasSuffix(pointer, "/scan/partial") && version < lang.UpkeepVersion {
+		return "; " + languageAdvice("this", lang.UpkeepVersion, version)
+	}
 	name := unknownFunction.FindStringSubmatch(detail)
 	if version < lang.ApplicationsVersion && (laterFeature.MatchString(pointer+" "+detail) || name != nil && lang.IsBuiltIn(name[1])) {
 		return "; " + languageAdvice("this", lang.ApplicationsVersion, version)

@@ -3,8 +3,10 @@ package client
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 	"time"
 )
 
@@ -62,7 +64,9 @@ func (c *Client) TransactAcross(ctx context.Context, coordinator string, t Acros
 		ID    string `json:"id"`
 		Parts []Part `json:"parts"`
 		Hold  string `json:"hold,omitempty"`
-	}{ID: t.ID, Parts: t.Parts}
+
+		TextTypes []map[string]any `json:"text_types,omitempty"`
+	}{ID: t.ID, Parts: t.Parts, TextTypes: partTextTypes(t.Parts)}
 	if doc.ID == "" {
 		doc.ID = NewID()
 	}
@@ -73,7 +77,19 @@ func (c *Client) TransactAcross(ctx context.Context, coordinator string, t Acros
 	if err != nil {
 		return nil, fmt.Errorf("client: writing the transaction: %w", err)
 	}
-	return c.Transact(ctx, coordinator, raw, "")
+	o, err := c.Transact(ctx, coordinator, raw, "")
+	refusal, ok := errors.AsType[*Problem](err)
+	if !ok || refusal.Code != "malformed" || !strings.Contains(refusal.Detail, `unknown field "text_types"`) {
+		return o, err
+	}
+	// An earlier node takes strings, as it always has. The id is valid for both documents.
+	doc.TextTypes = nil
+	raw, _ = json.Marshal(doc)
+	o, err = c.Transact(ctx, coordinator, raw, "")
+	if p, ok := errors.AsType[*Problem](err); err != nil && refusal.Outcome == Unknown && !(ok && p.Recorded()) {
+		return nil, errors.Join(refusal, err) // the first attempts may still take effect
+	}
+	return o, err
 }
 
 // Commit commits a transaction that was prepared with a hold. It may be repeated. If the

@@ -25,6 +25,8 @@ type Outcome struct {
 	Parts   []PartOutcome `json:"parts,omitempty"`
 	Part    *int          `json:"part,omitempty"`   // index of the part that aborted
 	Expires time.Time     `json:"expires,omitzero"` // end of the hold
+	// Warnings say where "with" has computed with text. The answer to a retry may lack them.
+	Warnings []string `json:"warnings,omitempty"`
 
 	// Raw is the document as it was received.
 	Raw json.RawMessage `json:"-"`

@@ -24,7 +24,8 @@ type DryRun struct {
 	Step     string          `json:"step"`
 	Message  string          `json:"message"`
 	Source   []SourcePlace   `json:"source"`
-	Held     string          `json:"held"` // why it would have to wait
+	Held     string          `json:"held"`     // why it would have to wait
+	Warnings []string        `json:"warnings"` // sums over scans that their limit may cut short
 
 	Rows     []DryRunRow     `json:"rows"`
 	Messages []DryRunMessage `json:"messages"`

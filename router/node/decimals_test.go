@@ -97,3 +97,37 @@ func TestANewTableWithOtherKeysLeavesAFeedAlone(t *testing.T) {
 		}
 	}
 }
+
+func TestAValueKeepsItsTypeBetweenParts(t *testing.T) {
+	t.Parallel()
+	m := cluster(t, 1, 1)[0]
+	for group, language := range map[string]string{"eu": "8", "us": "7"} {
+		m.must("POST", "/v1/groups", `{"name": "`+group+`", "nodes": ["n1"]}`)
+		m.must("PUT", "/v1/groups/"+group+"/schema?language="+language, `
+tables: {paid: {key: [n], columns: {n: {type: int}}}}
+procedures:
+  quote: {steps: [], return: "{'net': decimal('100'), 'fee': decimal('9.50'), 'day': date('2026-03-01'), 'hidden': dyn(decimal('1'))}"}
+  pay: {params: {amount: decimal}, steps: [], return: params.amount}`)
+	}
+	expect := m.expecter("")
+	after := func(group, part string) string {
+		return `{"parts": [{"group": "` + group + `", "procedure": "quote", "as": "q"}, {"group": "` + group + `", ` + part + `}]}`
+	}
+	const call = `"procedure": "pay", "with": {"amount": "q.net + q.fee"}`
+	const steps = `"steps": [], "with": {"a": "q.net", "q": "q"}, "return": "[params.a + params.q.hidden, 'due ' + params.q.day]"`
+	expect("POST", euTransactions, after("eu", call), 200, `"result":{"day":"2026-03-01","fee":"9.50","hidden":"1","net":"100"}`, `"109.50"}]}`)
+	expect("POST", euTransactions, after("eu", steps), 200, `["101","due 2026-03-01"]}]}`)
+	expect("POST", euTransactions, after("us", call), 200, `"1009.50"`, "/parts/1/with/amount", "write decimal(q.net) + decimal(q.fee)")
+	expect("POST", euTransactions, after("us", steps), 200, `"1001"`, "/parts/1/with/a: the steps get a decimal as text")
+
+	// A client's param keeps its type too, and a retry may lack the field.
+	const passed = `{"id": "passed", "parts": [{"group": "eu", "steps": [], "params": {"a": "100"}, "return": "{'net': params.a, 'fee': params.a}", "as": "q"},
+		{"group": "us", ` + call + `}]`
+	expect("POST", euTransactions, passed+`, "text_types": [{"a": "decimal"}, null]}`, 200, `"200"`)
+	expect("POST", euTransactions, passed+`}`, 200, `"200"`)
+
+	const count = `{"steps": [{"scan": {"table": "paid", "limit": 5, "count": true%s}}]}`
+	expect("POST", "/v1/groups/us/dry-run", fmt.Sprintf(count, ""), 200, `"warnings":["steps[0].scan: the limit may cut`)
+	expect("POST", "/v1/groups/us/dry-run", fmt.Sprintf(count, `, "partial": true`), 400, "--language 8")
+	expect("POST", "/v1/groups/eu/dry-run", fmt.Sprintf(count, `, "partial": true`), 200, `"bytes_written":0}`)
+}

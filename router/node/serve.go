@@ -150,6 +150,7 @@ func (n *Node) newRouter() error {
 	cfg.Across, cfg.Covers = n.repairer, n.across.Groups
 	cfg.Callers, cfg.Audit, cfg.EpochEnded = n.authority, n.authority, n.replicas.EpochEnded
 	cfg.Relays, cfg.Applied, cfg.SQLMaxRows = n.remote, n.replicas.Revisions, own.SQLMaxRows
+	cfg.TextTypes = func() bool { return n.catalog.ClusterFormat() >= engine.FormatUpkeep }
 	cfg.ExactNumbers = func() bool { return n.catalog.ClusterFormat() >= engine.FormatGuards }
 	cfg.Fenced, cfg.Era = n.sites.GroupFenced, n.sites.Era
 	cfg.Shard = func(group string) uint64 {

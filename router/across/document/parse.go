@@ -40,6 +40,11 @@ type Part struct {
 	fields object // of an ordinary transaction
 	params object
 	with   []computed
+
+	texts       object   // the text types of params
+	earlier     []string // "as" of the parts before it
+	expressions *cache
+	warnings    []string // of the last call of Document
 }
 
 // Parser reads documents. Its zero value is ready, and it is safe for concurrent use.
@@ -69,7 +74,7 @@ func Has(raw []byte) bool {
 // Parse reads a document. The result does not alias raw.
 func (p *Parser) Parse(raw []byte) (*Document, *program.Refusal) {
 	r := &reader{expressions: &p.expressions}
-	top := r.object("", raw, "id", "parts", "hold")
+	top := r.object("", raw, "id", "parts", "hold", "text_types")
 	d := &Document{ID: r.text("/id", top["id"]), Hold: r.hold(top["hold"])}
 	if wrong := entry.CheckKey(d.ID); top["id"] != nil && wrong != "" {
 		r.refuse(program.CodeMalformed, "/id", wrong)
@@ -82,16 +87,43 @@ func (p *Parser) Parse(raw []byte) (*Document, *program.Refusal) {
 	for i := 0; i < len(list) && r.refusal == nil; i++ {
 		d.Parts = append(d.Parts, r.part(pointerTo(i), list[i]))
 	}
+	r.textTypes(top["text_types"], d.Parts)
 	if r.refusal != nil {
 		return nil, r.refusal
 	}
 	return d, nil
 }
 
+// textTypes gives each part its entry. They stand beside the parts, where the fingerprint leaves them out.
+func (r *reader) textTypes(raw jsontext.Value, parts []*Part) {
+	var list []jsontext.Value
+	if r.decode("/text_types", raw, &list, "a list"); raw != nil && len(list) != len(parts) {
+		r.refuse(program.CodeMalformed, "/text_types", "give an object or null for each part")
+	}
+	for i := 0; i < len(list) && r.refusal == nil; i++ {
+		if list[i].Kind() != 'n' {
+			parts[i].fields["text_types"], parts[i].texts = list[i], r.object(jsontext.Pointer("/text_types/"+strconv.Itoa(i)), list[i])
+		}
+	}
+}
+
+// Warnings says where the parts have computed with text, although it stands for another type.
+func (d *Document) Warnings() (all []string) {
+	for i, p := range d.Parts {
+		for _, w := range p.warnings {
+			all = append(all, string(pointerTo(i))+w)
+		}
+	}
+	return all
+}
+
 func pointerTo(part int) jsontext.Pointer { return jsontext.Pointer("/parts/" + strconv.Itoa(part)) }
 
 // Locate turns a pointer into a part's own document into one into the whole document.
 func (d *Document) Locate(part int, pointer string) string {
+	if rest, ok := strings.CutPrefix(pointer, "/text_types"); ok {
+		return "/text_types/" + strconv.Itoa(part) + rest
+	}
 	for _, c := range d.Parts[part].with {
 		if strings.HasPrefix(pointer+"/", "/params/"+c.param+"/") {
 			pointer = "/with/" + c.param
@@ -181,7 +213,7 @@ func (r *reader) part(at jsontext.Pointer, raw jsontext.Value) *Part {
 		r.refuse(program.CodeInvalid, at+"/as", "an earlier part already has the name "+p.As)
 	}
 	if o["with"] != nil {
-		p.params = r.object(at+"/params", o["params"])
+		p.params, p.earlier, p.expressions = r.object(at+"/params", o["params"]), r.results, r.expressions
 		r.with(at+"/with", o["with"], p)
 	}
 	delete(o, "group")

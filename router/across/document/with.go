@@ -1,6 +1,9 @@
 package document
 
 import (
+	"bytes"
+	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -9,6 +12,7 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
+	"lockstep/engine/across/participant"
 	"lockstep/engine/lang"
 	"lockstep/engine/program"
 	"lockstep/engine/value"
@@ -34,6 +38,7 @@ type computed struct {
 type expression struct {
 	*lang.Expr
 	needs []int
+	texts *lang.TextTypes // of its value
 }
 
 func (r *reader) with(at jsontext.Pointer, raw jsontext.Value, p *Part) {
@@ -50,7 +55,7 @@ func (r *reader) with(at jsontext.Pointer, raw jsontext.Value, p *Part) {
 		if r.refusal != nil {
 			return
 		}
-		x, problem := r.expressions.get(source, r.results)
+		x, problem := r.expressions.get(source, r.results, nil)
 		if problem != nil {
 			r.refuse(program.CodeInvalid, at, problem.Error())
 			r.refusal.Errors[0].Snippet = problem.Snippet
@@ -63,17 +68,15 @@ func (r *reader) with(at jsontext.Pointer, raw jsontext.Value, p *Part) {
 	p.Needs = slices.Compact(p.Needs)
 }
 
-// Document returns the part as an ordinary transaction. results has the JSON of the parts in Needs
+// Document returns the part as an ordinary transaction. results has the participant.Result of the parts in Needs
 // at their index. If an expression fails, the error is a *program.Abort.
 func (p *Part) Document(results [][]byte) ([]byte, error) {
 	fields := p.fields
 	if len(p.with) > 0 {
-		params, err := p.compute(results)
-		if err != nil {
+		fields = maps.Clone(fields)
+		if err := p.compute(results, fields); err != nil {
 			return nil, err
 		}
-		fields = maps.Clone(fields)
-		fields["params"] = params
 	}
 	return json.Marshal(fields, json.Deterministic(true))
 }
@@ -84,28 +87,89 @@ func (p *Part) Written() []byte {
 	return text
 }
 
-// compute returns the given and the computed params.
-func (p *Part) compute(results [][]byte) ([]byte, error) {
-	frame := lang.Frame{Slots: make([]value.Value, len(results)), Meter: &lang.Meter{Limit: program.CostLimit}}
+// inputs are the results that a part uses.
+type inputs struct {
+	lang.Frame
+	lang.Converter
+	key   string // of the text types; empty if no string stands for another type
+	typed bool   // a result is from a language that keeps types
+}
+
+func (p *Part) read(results [][]byte) (*inputs, error) {
+	in := &inputs{Frame: lang.Frame{Slots: make([]value.Value, len(results)), Meter: &lang.Meter{Limit: program.CostLimit}}}
+	in.Env, in.Vars = p.expressions.env, map[string]*lang.TextTypes{}
 	for _, i := range p.Needs {
-		var err error
-		if frame.Slots[i], err = value.FromJSON(results[i]); err != nil {
+		r := participant.ParseResult(results[i])
+		v, err := value.FromJSON(r.JSON)
+		given, wrong := lang.ParseTextTypes(r.TextTypes)
+		if err = cmp.Or(err, wrong); err != nil {
 			return nil, &program.Abort{Code: program.CodeEvaluationError, Step: "with", Message: "an earlier result can't be used: " + err.Error()}
 		}
+		in.Slots[i], in.Vars[p.earlier[i]] = v, lang.TextTypesOf(v, given)
+		in.typed = in.typed || r.TextTypes != nil && !r.Advisory
 	}
-	params, size := object{}, 0
+	if all := lang.TextMap(in.Vars); all.Any() {
+		in.key = all.Key()
+	}
+	return in, nil
+}
+
+// compute adds the computed params to the fields of a transaction.
+func (p *Part) compute(results [][]byte, fields object) error {
+	in, err := p.read(results)
+	if err != nil {
+		return err
+	}
+	params, texts, size := object{}, object{}, 0
 	maps.Copy(params, p.params)
+	maps.Copy(texts, p.texts)
+	p.warnings = nil
 	for _, c := range p.with {
-		v, fault := c.Eval(&frame)
-		if fault != nil {
-			return nil, &program.Abort{Code: fault.Code(), Step: "with." + c.param, Message: fault.Message()}
+		v, described, err := p.evaluate(c, in)
+		if err != nil {
+			return err
 		}
 		params[c.param] = value.AppendRawJSON(nil, v) // steps take a whole number for an int
 		if size += len(params[c.param]); size > maxComputedBytes {
-			return nil, &program.Abort{Code: program.CodeLimitExceeded, Step: "with." + c.param, Message: "the computed params are larger than 1 MiB"}
+			return &program.Abort{Code: program.CodeLimitExceeded, Step: "with." + c.param, Message: "the computed params are larger than 1 MiB"}
+		}
+		switch described = lang.TextTypesOf(v, described); {
+		case fields["steps"] == nil || !described.Any() || v.IsNumber():
+		case in.typed:
+			texts[c.param] = described.JSON()
+		case bytes.Contains(described.JSON(), []byte(`"decimal"`)) && !bytes.Contains(fields["types"], []byte(`"`+c.param)) &&
+			!bytes.Contains(fields["steps"], []byte("decimal(params."+c.param)):
+			p.warn(c, "the steps get a decimal as text", `declare the param in "types"`)
 		}
 	}
-	return json.Marshal(params, json.Deterministic(true))
+	if len(texts) > 0 {
+		fields["text_types"], _ = json.Marshal(texts, json.Deterministic(true)) // they are valid
+	}
+	fields["params"], err = json.Marshal(params, json.Deterministic(true))
+	return err
+}
+
+// evaluate computes one param. Results of earlier languages stay text, and get a warning instead.
+func (p *Part) evaluate(c computed, in *inputs) (value.Value, *lang.TextTypes, error) {
+	x, problem := p.expressions.get(c.Source(), p.earlier, in)
+	switch {
+	case problem != nil && in.typed:
+		return value.Value{}, nil, &program.Abort{Code: program.CodeEvaluationError, Step: "with." + c.param, Message: strings.TrimSuffix(problem.Message+"; "+problem.Hint, "; ")}
+	case problem != nil:
+		x = c.expression
+	case !in.typed && x.Source() != c.Source():
+		p.warn(c, "it computes with the text of a number or a time, so its value may be wrong", "write "+x.Source())
+		x = c.expression
+	}
+	v, fault := x.Eval(&in.Frame)
+	if fault != nil {
+		return v, nil, &program.Abort{Code: fault.Code(), Step: "with." + c.param, Message: fault.Message()}
+	}
+	return v, x.texts, nil
+}
+
+func (p *Part) warn(c computed, danger, remedy string) {
+	p.warnings = append(p.warnings, fmt.Sprintf("/with/%s: %s; results keep their types from language version %d on, and until then, %s", c.param, danger, lang.UpkeepVersion, remedy))
 }
 
 // cache keeps compiled expressions, because compiling takes longer than a whole transaction.
@@ -120,15 +184,19 @@ type cache struct {
 	bytes int
 }
 
-func (c *cache) get(source string, results []string) (*expression, *lang.Problem) {
+// get compiles an expression, and converts it for its inputs unless they are nil.
+func (c *cache) get(source string, results []string, in *inputs) (*expression, *lang.Problem) {
 	key := strings.Join(results, ",") + " " + source
+	if in != nil && in.key != "" {
+		key = in.key + ":" + key
+	}
 	c.mu.Lock()
 	x := c.known[key]
 	c.mu.Unlock()
 	if x != nil {
 		return x, nil
 	}
-	x, problem := c.compile(source, results)
+	x, problem := c.compile(source, results, in)
 	if problem != nil {
 		return nil, problem
 	}
@@ -141,7 +209,7 @@ func (c *cache) get(source string, results []string) (*expression, *lang.Problem
 	return x, nil
 }
 
-func (c *cache) compile(source string, results []string) (*expression, *lang.Problem) {
+func (c *cache) compile(source string, results []string, in *inputs) (x *expression, problem *lang.Problem) {
 	c.once.Do(func() { c.env, c.err = lang.NewMixedEnv() })
 	if c.err != nil {
 		return nil, &lang.Problem{Line: 1, Column: 1, Message: c.err.Error()}
@@ -152,12 +220,16 @@ func (c *cache) compile(source string, results []string) (*expression, *lang.Pro
 			vars = append(vars, lang.Var{Name: name, Type: lang.Type{Kind: lang.KJSON}, Slot: i})
 		}
 	}
-	compiled, problem := c.env.Compile(source, lang.NewScope(lang.TxNone).With(vars...), nil)
-	if problem != nil {
+	x, scope := new(expression), lang.NewScope(lang.TxNone).With(vars...)
+	if in != nil && in.key != "" {
+		if source, x.texts, problem = in.Convert(source, scope, nil); problem != nil {
+			return nil, problem
+		}
+	}
+	if x.Expr, problem = c.env.Compile(source, scope, nil); problem != nil {
 		return nil, problem
 	}
 	outline, problem := c.env.Outline(source)
-	x := &expression{Expr: compiled}
 	for _, v := range vars {
 		if outline.Names(v.Name) {
 			x.needs = append(x.needs, v.Slot)

@@ -52,6 +52,8 @@ type Prepare struct {
 	Document []byte
 	Barrier  bool
 	Needed   bool // a later part computes with the result: see PointDoubles
+	// Typed asks for a participant.Result, which released nodes can't read.
+	Typed bool `json:",omitzero"`
 	// Concludes runs the part within the decision. Only a group with coordinator.ConcludeFormat can.
 	Concludes bool `json:",omitzero"`
 }

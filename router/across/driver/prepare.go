@@ -131,6 +131,7 @@ func (a *attempt) next(ordered bool) []call {
 		c := &calls[n]
 		c.Attempt, c.Index, c.ID, c.Note, c.Who = a.record.Attempt, i, a.tx.ID, a.note, a.tx.Who
 		c.Needed = a.tx.needs(i)
+		c.Typed = c.Needed
 		c.Waits = ordered && a.lastGroup() <= parts[i].Group
 		if c.Barrier = parts[i].Barrier; !c.Barrier {
 			c.Document, c.err = parts[i].Document(a.results)
@@ -177,7 +178,7 @@ func (a *attempt) collect(calls []call) (held bool, err error) {
 			}
 			held, a.held = true, &PartError{c.Index, p.Group.Name, fmt.Errorf("%w: %s", ErrRowHeld, o.Message)}
 		case o.Committed:
-			p.Document, p.Result, p.PreparedAt = c.Document, withoutPoints(o.Result), o.Revision
+			p.Document, p.Result, p.PreparedAt = c.Document, withoutPoints(participant.ParseResult(o.Result).JSON), o.Revision
 			a.results[c.Index] = o.Result
 		case o.Code == participant.CodeDecided && o.Step == program.OperationStep:
 			err = cmp.Or(err, errAgain)

@@ -151,6 +151,7 @@ function report(job, tried) {
       : [h("p", { class: "done" }, h("strong", null, "Would commit."), " This was a dry run. Nothing was written."),
         tried.result !== null && result(job.schema, tried.result ?? null)],
     tried.held && h("p", { class: "warning" }, "It would have to wait: ", tried.held), gaps(tried),
+    ...(tried.warnings ?? []).map(text => h("p", { class: "warning" }, text)),
     stepsCard(steps, h("p", { class: "quiet" }, `At revision ${number(tried.revision)}: ${plural(tried.steps_executed, "step")}, ${plural(tried.rows_read, "row")} read, `,
       `${plural(tried.bytes_written, "byte")} written. It costs ${number(tried.cost)} of ${number(tried.cost_limit)}.`)),
     effects(job.schema, tried),

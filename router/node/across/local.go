@@ -12,6 +12,7 @@ import (
 	"lockstep/engine/lang"
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
+	"lockstep/engine/value"
 	"lockstep/router"
 	"lockstep/router/across/driver"
 	"lockstep/router/api"
@@ -91,8 +92,8 @@ func (gs *Groups) order(ctx context.Context, c *replica.Replica, q *question, r 
 		err := gs.fill(r, c, compiled, q)
 		if err == nil {
 			v, err := c.Order(ctx, r)
-			if o := &v.Outcome; o.Committed && q.Prepare != nil && q.Prepare.Needed && format < engine.FormatGuards {
-				o.Result = driver.PointDoubles(o.Result, resultType(compiled, q.Prepare.Document))
+			if o := &v.Outcome; o.Committed && q.Prepare != nil {
+				o.Result = resultFor(q.Prepare, o.Result, compiled, format)
 			}
 			switch {
 			case err != nil, v.Kind == outcome.Executed, v.Kind == outcome.Duplicate, v.Kind == outcome.Held:
@@ -115,16 +116,23 @@ func (gs *Groups) order(ctx context.Context, c *replica.Replica, q *question, r 
 	}
 }
 
-// resultType returns the type of a document's result.
-func resultType(compiled *program.Compiled, document []byte) lang.Type {
-	typed, refusal := program.ParseTransaction(document, compiled)
-	if refusal == nil && typed.Proc >= 0 {
-		return compiled.Procs[typed.Proc].ResultType
+// resultFor returns the result of a prepare with as much of its types as the sender needs.
+func resultFor(p *driver.Prepare, logged []byte, compiled *program.Compiled, format uint32) []byte {
+	r := participant.ParseResult(logged)
+	if !p.Needed {
+		return r.JSON
 	}
-	if p, refusal := compiled.Inline(typed.Source); refusal == nil {
-		return p.ResultType
+	static, passed := compiled.ResultTexts(p.Document)
+	if format < engine.FormatGuards {
+		r.JSON = driver.PointDoubles(r.JSON, static)
 	}
-	return lang.Type{Kind: lang.KJSON}
+	v, err := value.FromJSON(r.JSON)
+	if err != nil || !p.Typed { // the part that needs it reports the error
+		return r.JSON
+	}
+	known, _ := lang.ParseTextTypes(r.TextTypes) // they are no deeper than the value
+	r.TextTypes, r.Advisory = lang.TextTypesOf(v, known, passed, static.TextTypes()).JSON(), compiled.Language < lang.UpkeepVersion
+	return r.Append(nil)
 }
 
 // fill sets the request's item for a schema.

@@ -252,6 +252,9 @@ func showOutcome(ctx context.Context, a *cli.App, cl *client.Client, f cli.Forma
 		if len(o.Result) > 0 {
 			t.Add("result", cli.Cell(o.Result))
 		}
+		for _, text := range o.Warnings {
+			t.Add("warning", text)
+		}
 		return errors.Join(t.Write(w), writeParts(w, o))
 	})
 }

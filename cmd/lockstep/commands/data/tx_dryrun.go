@@ -93,6 +93,9 @@ func dryRunSummary(w io.Writer, d *client.DryRun) *cli.Table {
 	for _, list := range slices.Sorted(maps.Keys(d.Omitted)) {
 		t.Add("not shown", fmt.Sprintf("%s: %d more", strings.ReplaceAll(list, "_", " "), d.Omitted[list]))
 	}
+	for _, text := range d.Warnings {
+		t.Add("warning", text)
+	}
 	for _, why := range d.Withheld {
 		t.Add("withheld", why)
 	}

@@ -13,6 +13,7 @@ import (
 	"lockstep/cmd/lockstep/schemafile"
 	"lockstep/cmd/lockstep/schematest"
 	"lockstep/engine/lang"
+	"lockstep/engine/program"
 	"lockstep/engine/schema"
 	"lockstep/engine/schema/tree"
 )
@@ -53,8 +54,9 @@ func findingsOf(file string, problems []schema.Problem) []finding {
 	return list
 }
 
-// examine compiles a document locally. Only a valid one has warnings.
-func examine(src []byte) (problems, warnings []schema.Problem, err error) {
+// examine compiles a document locally. Only a valid one has warnings. strict makes them problems, except
+// those of totals: a sum of the top ten rows is correct, and has always passed.
+func examine(src []byte, strict bool) (problems, warnings []schema.Problem, err error) {
 	env, err := lang.NewEnv()
 	if err != nil {
 		return nil, nil, fmt.Errorf("making the language's environment: %w", err)
@@ -63,7 +65,10 @@ func examine(src []byte) (problems, warnings []schema.Problem, err error) {
 	if len(problems) > 0 {
 		return problems, nil, nil
 	}
-	return nil, schematest.Warnings(compiled), nil
+	if strict {
+		return schematest.Warnings(compiled), program.CutTotals(compiled), nil
+	}
+	return nil, append(schematest.Warnings(compiled), program.CutTotals(compiled)...), nil
 }
 
 // read reads a schema. If that fails, programs get the reason like any other mistake.
@@ -87,7 +92,7 @@ func (r reporting) check(a *cli.App, file string) error {
 	if err != nil {
 		return err
 	}
-	problems, warnings, err := examine(src)
+	problems, warnings, err := examine(src, r.strict)
 	if err != nil {
 		return err
 	}
@@ -96,8 +101,8 @@ func (r reporting) check(a *cli.App, file string) error {
 
 // warn prints a schema's warnings, or fails because of them. Its errors are left to whoever knows the old schema.
 func (r reporting) warn(a *cli.App, file string, src []byte) error {
-	problems, warnings, err := examine(src)
-	if r.strict && len(problems)+len(warnings) > 0 { // problems may hide warnings
+	problems, warnings, err := examine(src, r.strict)
+	if r.strict && len(problems) > 0 { // problems may hide warnings
 		return r.show(a, file, problems, warnings)
 	}
 	printWarnings(a, file, warnings)
@@ -105,9 +110,6 @@ func (r reporting) warn(a *cli.App, file string, src []byte) error {
 }
 
 func (r reporting) show(a *cli.App, file string, problems, warnings []schema.Problem) error {
-	if r.strict {
-		problems, warnings = append(problems, warnings...), nil
-	}
 	var refusal error
 	if len(problems) > 0 {
 		refusal = cli.Exit(cli.ExitRefused, cli.ProblemsOf(file, problems))

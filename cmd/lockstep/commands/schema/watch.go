@@ -76,7 +76,7 @@ func Watch(a *cli.App, p dev.Project) (dev.Follower, error) {
 
 func (w *watcher) FirstSchema() []byte {
 	if doc, err := w.read(); err == nil {
-		if problems, _, err := examine(doc); err == nil && len(problems) == 0 {
+		if problems, _, err := examine(doc, false); err == nil && len(problems) == 0 {
 			return doc
 		}
 	}

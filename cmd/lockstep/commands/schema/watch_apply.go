@@ -34,7 +34,7 @@ func (w *watcher) apply(ctx context.Context, files dev.Files, doc []byte, unread
 		}
 		return step
 	}
-	problems, warnings, err := examine(doc)
+	problems, warnings, err := examine(doc, false)
 	if err != nil {
 		step.Status, step.Detail = "refused", err.Error()
 		return step

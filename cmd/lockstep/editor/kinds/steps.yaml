@@ -36,6 +36,7 @@ step:
         where: {is: expr, doc: "A condition on row. Rows that fail it are still read."}
         order: {enum: [asc, desc], doc: "The direction. The default is asc."}
         limit: {is: expr, doc: "The most rows, up to 10,000. Without it, more than 1,000 rows abort."}
+        partial: {type: boolean, doc: "Says that the rows up to the limit are enough, so their sum gets no warning. From language 8 on."}
         count: {type: boolean, doc: "Gives only the number of rows."}
         as: {type: string, doc: "The name under which later steps see the list or the count."}
     insert:

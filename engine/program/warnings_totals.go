@@ -1,0 +1,108 @@
+package program
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"lockstep/engine/lang"
+	"lockstep/engine/schema"
+	"lockstep/engine/schema/tree"
+)
+
+// CutTotals warns of sums over scans that their limit may cut short. Unlike with Warnings, that may be
+// intended, and a schema before lang.UpkeepVersion can't say so.
+func CutTotals(c *Compiled) []schema.Problem {
+	s := c.reviewTotals()
+	for _, p := range c.Procs {
+		s.of(p)
+	}
+	return s.procedures.Problems.List()
+}
+
+// CutTotalsOf is CutTotals for one transaction and the procedures that it calls.
+func CutTotalsOf(c *Compiled, t *Typed) []schema.Problem {
+	s := c.reviewTotals()
+	if t.Proc >= 0 {
+		s.of(c.Procs[t.Proc])
+	} else if root, problems := c.parseInline(t.Source); problems == nil {
+		s.follow(tree.Root(root, s.procedures.Problems), nil)
+	}
+	return s.procedures.Problems.List()
+}
+
+func (c *Compiled) reviewTotals() *scanReview {
+	return &scanReview{schema: c, procedures: c.Doc.Cursor(new(tree.Problems)).Field("procedures"),
+		flows: map[*Program]*flow{}, reported: map[*tree.Node]bool{}, totals: &lang.Totals{Env: c.env}}
+}
+
+func mayBeCut(scan tree.Cursor) bool {
+	return scan.Field("limit").Here() && !scan.Field("partial").Flag()
+}
+
+// stepTotals finds the totals of a step, without its nested steps.
+func (f *flow) stepTotals(kind string, body tree.Cursor) {
+	for _, e := range body.Entries() {
+		if kind == "let" || !slices.Contains([]string{"then", "else", "do", "collect"}, e.Key) {
+			f.totalsAt(e.Value, slices.Contains([]string{"insert", "update", "upsert", "emit"}, kind))
+		}
+	}
+	switch kind {
+	case "scan":
+		if mayBeCut(body) && body.Field("count").Flag() && written(body.Field("limit")) != "1" { // 1 asks whether a row exists
+			f.drives(origins{"": body}, "its count")
+		}
+	case "each":
+		if slices.ContainsFunc(body.Field("do").Elements(), f.accumulates) {
+			f.drives(f.from(body.Field("in")), "the total in "+body.Path.String())
+		}
+	case "require":
+		for _, name := range sortedNames(f.names) {
+			for _, scan := range slices.Collect(maps.Values(f.names[name])) {
+				if written(scan.Field("as")) == name && f.totals.Below(written(body.Field("expr")), name, written(scan.Field("limit"))) {
+					f.reported[scan.Node] = true // it is whole from here on
+				}
+			}
+		}
+	}
+}
+
+// accumulates reports whether a step of a loop changes the same row again and again, based on its old values.
+func (f *flow) accumulates(step tree.Cursor) bool {
+	reads := func(at tree.Cursor, wanted func(string) bool) bool {
+		outline, _ := f.schema.env.Outline(written(at))
+		return slices.ContainsFunc(outline.Reads, wanted)
+	}
+	body := step.Entries()[0].Value
+	return !slices.ContainsFunc(body.Field("key").Elements(), func(part tree.Cursor) bool {
+		return reads(part, func(name string) bool { return !strings.HasPrefix(name, "params.") })
+	}) && slices.ContainsFunc(body.Field("set").Entries(), func(e tree.Entry) bool {
+		return reads(e.Value, func(name string) bool { return name == "row."+e.Key })
+	})
+}
+
+// totalsAt finds the totals at and below a place. A size counts only if it is stored, because batches
+// and pages return theirs.
+func (f *flow) totalsAt(at tree.Cursor, stored bool) {
+	if f.totals == nil || len(f.names) == 0 || !at.Here() {
+		return
+	}
+	if at.Node.Kind == tree.String {
+		lists, counted := f.totals.Of(at.Node.Text)
+		if stored {
+			lists = append(lists, counted...)
+		}
+		f.drives(f.originsOf(lists), "the total in "+at.Path.String())
+	}
+	for _, e := range at.Elements() {
+		f.totalsAt(e, stored)
+	}
+	for _, e := range at.Entries() {
+		f.totalsAt(e.Value, stored)
+	}
+}
+
+func warnOfCut(scan tree.Cursor, total string) {
+	scan.Fail(tree.Invalid, "the limit may cut this scan short, and %s then misses rows of %s; remove the limit, so that too many rows abort, "+
+		"or add partial: true if you want only the first rows (from language version %d on)", total, written(scan.Field("table")), lang.UpkeepVersion)
+}

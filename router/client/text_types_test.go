@@ -1,0 +1,44 @@
+package client_test
+
+import (
+	"encoding/json"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"testing"
+	"time"
+
+	"lockstep/router/client"
+)
+
+func TestPartsSendTheirTextTypesUnlessTheNodeIsTooOld(t *testing.T) {
+	var sent []string
+	old := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		var doc map[string]json.RawMessage
+		_ = json.NewDecoder(r.Body).Decode(&doc)
+		if sent = append(sent, string(doc["text_types"])); doc["text_types"] != nil {
+			w.Header().Set("Content-Type", "application/problem+json")
+			w.WriteHeader(http.StatusBadRequest)
+			_, _ = io.WriteString(w, `{"status": 400, "code": "malformed", "outcome": "not_applied", "detail": "unknown field \"text_types\""}`)
+			return
+		}
+		_, _ = io.WriteString(w, `{"status": "committed"}`)
+	}))
+	defer old.Close()
+	c, err := client.New(client.Config{Servers: []string{old.URL}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	type line struct {
+		Price *client.Decimal `json:"price"`
+		Name  string
+	}
+	nail := line{new(client.Decimal("1.5")), "decimal"}
+	params := map[string]any{"lines": []line{nail, nail}, "pair": []any{1, time.Now()}, "moved": map[client.Date]client.Date{"2026-03-01": "2026-03-02"}}
+	_, err = c.TransactAcross(t.Context(), "eu", client.Across{Parts: []client.Part{{Procedure: "p", Params: params}, {Steps: []any{}, Params: params}}})
+	if want := []string{`[null,{"lines":[{"price":"decimal"}],"moved":{"2026-03-01":"date"},"pair":[null,"timestamp"]}]`, ""}; err != nil || !slices.Equal(sent, want) {
+		t.Errorf("sent %q: %v", sent, err)
+	}
+}
