@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"lockstep/engine"
+	"lockstep/engine/access"
 	"lockstep/engine/entry"
 	"lockstep/engine/lang"
 )
@@ -95,6 +96,14 @@ func TestARestoreNamesTheConversionsThatItMissed(t *testing.T) {
 	l.mustChange(orders(netCents))
 	r := l.view().RehearseRestore(entry.Restore{Name: "t.tax"}, l.machine.Compiled().Env().Plain(), nil)
 	l.wantIn(fmt.Sprint(r.Plan.Warnings), "before the conversion of t.net")
+}
+
+func TestARoleWithALimitInCentsIsNamed(t *testing.T) {
+	const document = "procedures: {pay: {params: {sum: int}, steps: []}}"
+	l := newLab(t, engine.FormatGuards, document)
+	r := l.view().Rehearse([]byte(strings.Replace(document, "int", "decimal", 1)), l.machine.Compiled().Env(), 0, nil)
+	role, _ := access.Parse([]byte("{role: till, call: [{procedure: pay, when: params.sum <= 5000}]}"))
+	l.wantIn(fmt.Sprint(role.Broken(l.machine.Compiled(), r.Next)), "the param sum of pay with another type")
 }
 
 func TestAnOlderGroupWarnsOfRepeatedMigrations(t *testing.T) {

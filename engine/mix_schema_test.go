@@ -31,10 +31,11 @@ const mixFunctions = `functions:
   day: {expr: "date('2026-01-31').addMonths(1).addDays(1)"}
 `
 
-// checkValues checks what mixFunctions have computed for a row.
+// checkValues checks what mixFunctions have computed for a row, and that a from which goes and
+// returns has not run.
 func (m *mix) checkValues(t mixObject, row map[string]any) {
 	price := fmt.Sprint(90071992547409+int64(t.identity), ".93", strings.Repeat("0", t.version%2))
-	if m.schema.linked && (row["price"] != price || row["day"] != "2026-03-01") {
+	if m.schema.linked && (row["price"] != price || row["day"] != "2026-03-01" || fmt.Sprint(row["once"]) != "1") {
 		m.fail(ruleValues, "%+v has the row %v", t, row)
 	}
 }
@@ -76,6 +77,7 @@ func (s mixSchema) String() string {
 		priced := ""
 		if s.linked { // each conversion also changes the scale
 			priced = fmt.Sprintf(`, price: {type: decimal, scale: %d, default: "price(%d)"}, day: {type: date, default: "day()"}`, 2+t.version%2, t.identity)
+			priced += ", once: {type: int, default: 1" + map[bool]string{false: ", from: old.once * 100}", true: "}"}[s.scheduled || t.identity > 1]
 		}
 		fmt.Fprintf(&b, "\n  %s: {key: [id], columns: {id: {type: int}, identity: {type: int, default: %d}, n: {type: int%s}%s}%s}", t.name, t.identity, from, priced, renamed(t))
 	}

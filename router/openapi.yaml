@@ -510,7 +510,7 @@ paths:
       operationId: getSchema
       summary: The schema, as JSON or YAML
       parameters:
-        - {name: types, in: query, schema: {type: boolean, default: true}, description: 'With the types of procedures and the kept drops, under `derived`'}
+        - {name: types, in: query, schema: {type: boolean, default: true}, description: 'With the types of procedures, the kept drops and the history of migrations, under `derived`. Its `conversions` have table, column, from, again, id, was, type, revision, time and keeps_meaning. Its `runs` have table, procedure, run, done, time and dropped'}
         - {name: Prefer, in: header, schema: {type: string}, description: 'With `order=written`, keys keep the order of the schema''s files. Otherwise they are sorted'}
         - {$ref: '#/components/parameters/ConsistencyParam'}
         - {$ref: '#/components/parameters/MinRevisionParam'}
@@ -2048,8 +2048,8 @@ components:
           type: object
           description: >-
             Calls `procedure` for the next rows of a table and moves a recorded cursor; needs format 3. Params that are not in `params` get
-            the column of the same name. Without `run` and `rows`, nothing is called. The result has `run`, `called`, `skipped`, `done`, `time`,
-            and this batch's `failed` rows with `key`, `code`, `step` and `message`.
+            the column of the same name, as key columns must. Without `run` and `rows`, nothing is called. The result has `run`, `called`, `skipped`, `done`, `time`,
+            and this batch's `failed` rows with `key`, `code`, `step` and `message`. It has a `warning` if another procedure or text made the run.
           required: [table]
           properties:
             table: {type: string}
@@ -3044,7 +3044,7 @@ components:
       description: 'Something outside of the schema that a change breaks.'
       required: [kind, detail]
       properties:
-        kind: {type: string, description: 'One of role, delayed_calls, schedule, consumer, messages, callers and feed'}
+        kind: {type: string, description: 'One of role, delayed_calls, schedule, consumer, messages, topic, run, callers and feed'}
         name: {type: string, description: 'Only admins of the whole cluster see the names of roles'}
         count: {type: integer, format: int64, description: 'Of the calls, runs or messages, or of the roles that are not named'}
         detail: {type: string}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"lockstep/engine"
 	"lockstep/engine/entry"
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
@@ -39,12 +40,14 @@ func getSchema(rq *Request, f *localGroup, v View) (*api.Problem, bool) {
 		doc = catalog.Compiled().Doc.AsWritten()
 	}
 	if rq.Flag("types", true) {
-		derived := catalog.AppendDerived(nil)
-		if rq.atRevision() == 0 {
-			var err error
-			if derived, err = withDrops(derived, v); err != nil {
-				return ProblemOf(err), false
+		derived, err := withConversions(catalog.AppendDerived(nil), catalog.Compiled())
+		if err == nil && rq.atRevision() == 0 {
+			if derived, err = withDrops(derived, v); err == nil {
+				derived, err = withRuns(derived, v)
 			}
+		}
+		if err != nil {
+			return ProblemOf(err), false
 		}
 		doc = withDerived(doc, derived)
 	}
@@ -230,8 +233,47 @@ func withDrops(derived []byte, v View) ([]byte, error) {
 		}
 		list[i] = keptDrop{d.Name, d.Revision, time.UnixMilli(d.TimeMillis).UTC(), until, d.Relaxed}
 	}
-	dropped, err := api.Marshal(list)
-	return fmt.Appendf(derived[:len(derived)-1], `,"dropped":%s}`, dropped), err
+	return withList(derived, "dropped", list)
+}
+
+// withConversions adds the history of the schema's columns. c may be nil.
+func withConversions(derived []byte, c *program.Compiled) ([]byte, error) {
+	if c == nil {
+		return derived, nil
+	}
+	var list []api.SchemaConversion
+	for _, h := range c.Layout.History.Conversions {
+		one := api.SchemaConversion{From: h.From, Again: h.Again, ID: fmt.Sprintf("%x", h.Form), Was: h.Was, Type: h.Type, Revision: h.Revision, KeepsMeaning: h.Cast}
+		if h.Revision != 0 {
+			one.Time = time.UnixMilli(h.AtMillis).UTC()
+		}
+		if one.Table, one.Column = h.ColumnIn(c.Schema); one.Table != "" {
+			list = append(list, one)
+		}
+	}
+	return withList(derived, "conversions", list)
+}
+
+// withRuns adds the runs over tables.
+func withRuns(derived []byte, v View) ([]byte, error) {
+	history, ok := v.(interface{ Runs() ([]engine.Run, error) })
+	if !ok {
+		return derived, nil
+	}
+	runs, err := history.Runs()
+	if err != nil {
+		return nil, err
+	}
+	return withList(derived, "runs", runs)
+}
+
+// withList adds a derived field, unless it is empty.
+func withList[T any](derived []byte, name string, list []T) ([]byte, error) {
+	if len(list) == 0 {
+		return derived, nil
+	}
+	text, err := api.Marshal(list)
+	return fmt.Appendf(derived[:len(derived)-1], `,%q:%s}`, name, text), err
 }
 
 func (s *Server) restoreDrop(rq *Request) *api.Problem { return s.changeDrop(rq, false) }

@@ -42,6 +42,8 @@ func featureSchema(conversions int) string {
 		zip = []string{"zip: {type: int, from: int(old.zip)", "zip: {type: string, from: string(old.zip)"}[conversions%2]
 	}
 	zip += []string{", default: tx.revision}", ", default: string(tx.revision)}"}[conversions%2]
+	// This from goes and returns, as in rollbacks. If it ever ran, the change would fail.
+	zip += ", once: {type: int, default: 1, one_of: [1]" + []string{", from: old.once * 100}", "}"}[conversions%2]
 	return strings.NewReplacer("AGE", age+"}", "ZIP", zip).Replace(messages.Schema + billsSchema.head + `
 tables:` + billsSchema.tables + `
   handled: {key: [n, revision], columns: {n: {type: int}, revision: {type: int}, AGE}}

@@ -59,6 +59,24 @@ func TestCommandsShowWhatAChangeBreaks(t *testing.T) {
 	script(cli.ExitRefused, "drops_data", "schema", "apply", "g", expiring, "--drops=refuse")
 	person("no", cli.ExitUsage, "has passed: 1 row at once, and 0 later", "schema", "apply", "g", expiring)
 
+	lines := func(from, more string) string {
+		return schemaFile(t, strings.TrimSuffix(plain, "}\n")+", lines: {key: [id], columns: {id: {type: int, references: t}, net: {type: int"+from+"}}}}\n"+more)
+	}
+	const cents = ", from: old.net * 100"
+	fix := func(n string) string { return "procedures: {fix: {params: {id: int}, return: '" + n + "'}}\n" }
+	script(cli.ExitDone, "applied", "schema", "apply", "g", lines("", fix("1")))
+	script(cli.ExitDone, "run 1 finished", "schema", "run", "g", "fix", "--over", "t")
+	script(cli.ExitDone, "applied", "schema", "apply", "g", lines(cents, ""))
+	script(cli.ExitDone, "applied", "schema", "apply", "g", lines("", fix("2")))
+	script(cli.ExitDone, "doesn't run again", "schema", "apply", "g", lines(cents, fix("2")))
+	script(cli.ExitDone, "old.net * 100", "schema", "show", "g")
+	script(cli.ExitDone, "fix (dropped)", "schema", "show", "g")
+	script(cli.ExitRefused, "Add --again", "schema", "run", "g", "fix", "--over", "t")
+	script(cli.ExitDone, "run 2 finished", "schema", "run", "g", "fix", "--over", "t", "--again")
+	script(cli.ExitDone, "id is part of the key", "schema", "check", lines("", fix("2")+"schedules: {s: {every: 1h, call: fix, over: t, params: {id: 1}}}"))
+	script(cli.ExitDone, "applied", "schema", "apply", "g", schemaFile(t, plain))
+	script(cli.ExitDone, "without its references", "schema", "restore", "g", "lines")
+
 	script(cli.ExitDone, "applied", "schema", "apply", "g", schemaFile(t, "tables: {}"))
 	script(cli.ExitUsage, "--yes", "schema", "purge", "g", "t")
 	script(cli.ExitDone, "g: purged t", "schema", "purge", "g", "t", "--yes")

@@ -1,6 +1,8 @@
 package api
 
 import (
+	"time"
+
 	"lockstep/engine/entry"
 	"lockstep/engine/schema"
 )
@@ -50,7 +52,7 @@ type SchemaPlan struct {
 }
 
 func (p *SchemaPlan) Empty() bool {
-	return len(p.Adds)+len(p.Changes)+len(p.Drops)+len(p.Passes)+len(p.Renames)+len(p.Retires)+len(p.Dependants) == 0
+	return len(p.Adds)+len(p.Changes)+len(p.Drops)+len(p.Passes)+len(p.Renames)+len(p.Retires)+len(p.Dependants)+len(p.Warnings) == 0
 }
 
 // SchemaDependant is something outside of the schema that a change breaks.
@@ -59,6 +61,21 @@ type SchemaDependant struct {
 	Name   string               `json:"name,omitempty"`
 	Count  uint64               `json:"count,omitempty"`
 	Detail string               `json:"detail"`
+}
+
+// SchemaConversion is an element of a schema's derived.conversions. It has the present names.
+type SchemaConversion struct {
+	Table  string `json:"table"`
+	Column string `json:"column"`
+	From   string `json:"from,omitempty"` // clipped; empty if only the scale changed
+	Again  uint32 `json:"again,omitempty"`
+	ID     string `json:"id,omitempty"` // of the expression, whatever its columns are called
+	Was    string `json:"was,omitempty"`
+	Type   string `json:"type"`
+	// Revision and Time are zero if from came with its table, or is older than the history.
+	Revision     uint64    `json:"revision,omitempty"`
+	Time         time.Time `json:"time,omitzero"`
+	KeepsMeaning bool      `json:"keeps_meaning,omitempty"` // it only casts, rounds or rescales
 }
 
 // SchemaRename is a path with a new name, and the old name.

@@ -34,6 +34,8 @@ type OverProgress struct {
 	Done    bool        `json:"done"`
 	Time    time.Time   `json:"time,omitzero"`    // of the last batch
 	Failed  []FailedRow `json:"failed,omitempty"` // in this batch
+	// Warning says that the run was made by another procedure, or by another text of this one.
+	Warning string `json:"warning,omitempty"`
 }
 
 // FailedRow is a row whose call aborted and had no effect.

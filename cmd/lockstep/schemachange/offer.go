@@ -48,7 +48,7 @@ func updateSchema(ctx context.Context, a *cli.App, s Offer, ask bool) error {
 		return err
 	}
 	fmt.Fprintf(a.Err, "%s differs from the schema of the group %s:\n%s", s.File, s.Group, r.Lines())
-	if err := listDependants(ctx, a, cl, s); err != nil {
+	if err := listDependants(ctx, a, cl, s, r.Lines()); err != nil {
 		return fmt.Errorf("the group %s keeps its schema: %w", s.Group, err)
 	}
 	if !ask || !agrees(ctx, a, s.Group, r.DropsData) {
@@ -66,7 +66,7 @@ func updateSchema(ctx context.Context, a *cli.App, s Offer, ask bool) error {
 }
 
 // listDependants adds what only the group knows to the comparison of the files.
-func listDependants(ctx context.Context, a *cli.App, cl *client.Client, s Offer) error {
+func listDependants(ctx context.Context, a *cli.App, cl *client.Client, s Offer, comparison string) error {
 	stop := ShowProgress(ctx, a, cl, s.Group, true)
 	answer, err := cl.PutSchema(ctx, s.Group, s.Document, client.SchemaOptions{File: schemafile.Name(s.File), DryRun: true})
 	if stop(); err != nil {
@@ -75,6 +75,11 @@ func listDependants(ctx context.Context, a *cli.App, cl *client.Client, s Offer)
 	var result struct{ Plan api.SchemaPlan }
 	if err := cli.DecodeAnswer(answer, &result); err != nil {
 		return err
+	}
+	for _, text := range result.Plan.Warnings {
+		if !strings.Contains(comparison, strings.Replace(text, ": ", ", ", 1)) {
+			fmt.Fprintf(a.Err, "  warns    %s\n", cli.Plain(text))
+		}
 	}
 	for _, d := range result.Plan.Dependants {
 		if d.Kind != schema.OnCallers && d.Kind != schema.OnFeed {

@@ -28,9 +28,10 @@ func schemaRestore(a *cli.App) *cobra.Command {
 		Long: `Bring back a dropped table or column with its data. Drops are kept for at least a day;
 "lockstep schema show" lists them.
 
-A table gets its indexes and checks back. Rows that were inserted after the drop of a
-column get its default, or null. If there are such rows, a required column without a
-default becomes optional.`,
+A table gets its indexes and checks back, but not its references: apply your file for those.
+
+Rows that were inserted after the drop of a column get its default, or null. If there are
+such rows, a required column without a default becomes optional.`,
 		Example: `  lockstep schema restore shop orders
   lockstep schema restore shop customers.city --as old_city`,
 		Args: cobra.ExactArgs(2),
@@ -55,6 +56,13 @@ default becomes optional.`,
 			answer, err := putConfirmed(cmd.Context(), a, cl, args[0], client.SchemaOptions{RefuseBreaks: option.RefuseBreaks}, yes, restore)
 			if err != nil {
 				return err
+			}
+			var result schemaAnswer
+			if err := cli.DecodeAnswer(answer, &result); err != nil {
+				return err
+			}
+			for _, text := range result.Plan.Warnings {
+				fmt.Fprintf(a.Err, "%s: warning: %s\n", args[0], cli.Plain(text))
 			}
 			return a.Show(form, answer, func(w io.Writer) error {
 				ctx, cancel := conn.Context(cmd)

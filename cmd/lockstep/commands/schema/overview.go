@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"lockstep/cmd/lockstep/cli"
+	"lockstep/engine"
+	"lockstep/router/api"
 	"lockstep/router/client"
 )
 
@@ -44,9 +46,11 @@ type overview struct {
 		Params []map[string]json.RawMessage `json:"params"` // each has one name with its type
 	} `json:"functions"`
 	Derived struct {
-		Language   int           `json:"language"`
-		Dropped    []client.Drop `json:"dropped"`
-		Procedures map[string]struct {
+		Language    int                    `json:"language"`
+		Dropped     []client.Drop          `json:"dropped"`
+		Conversions []api.SchemaConversion `json:"conversions"`
+		Runs        []engine.Run           `json:"runs"`
+		Procedures  map[string]struct {
 			Params    map[string]string `json:"params"`
 			Result    string            `json:"result"`
 			ReadsOnly bool              `json:"reads_only"`
@@ -80,7 +84,7 @@ func schemaTable(w io.Writer, s *client.Schema) error {
 		fmt.Fprintf(w, "version %s, language %d\n\n", strings.Trim(s.ETag, `"`), doc.Derived.Language)
 	}
 	for i, list := range []func(io.Writer) *cli.Table{
-		doc.tables, doc.references, doc.topics, doc.schedules, doc.zones, doc.functions,
+		doc.tables, doc.references, doc.topics, doc.schedules, doc.zones, doc.functions, doc.conversions, doc.runs,
 	} {
 		if t := list(w); i == 0 || t.Len() > 1 {
 			if err := t.Write(w); err != nil {
@@ -226,6 +230,36 @@ func (o *overview) procedures(w io.Writer) *cli.Table {
 			name += " (no parts)"
 		}
 		list.Add(name, strings.Join(params, ", "), p.Result, writes)
+	}
+	return list
+}
+
+func (o *overview) conversions(w io.Writer) *cli.Table {
+	list := cli.NewTable(w, "CONVERTED", "REVISION", "TIME", "WAS", "TYPE", "FROM")
+	for _, c := range o.Derived.Conversions {
+		revision, at := "-", "-"
+		if c.Revision != 0 {
+			revision, at = strconv.FormatUint(c.Revision, 10), c.Time.Format(time.RFC3339)
+		}
+		if c.Again > 0 {
+			c.From += fmt.Sprintf(" (again: %d)", c.Again)
+		}
+		list.Add(c.Table+"."+c.Column, revision, at, cmp.Or(c.Was, "-"), c.Type, cmp.Or(cli.Plain(c.From), "-"))
+	}
+	return list
+}
+
+func (o *overview) runs(w io.Writer) *cli.Table {
+	list := cli.NewTable(w, "RUN OF", "OVER", "NUMBER", "IS", "TIME")
+	for _, r := range o.Derived.Runs {
+		state := "unfinished"
+		if r.Done {
+			state = "finished"
+		}
+		if r.Dropped {
+			r.Procedure += " (dropped)"
+		}
+		list.Add(r.Procedure, r.Table, strconv.FormatInt(r.Run, 10), state, r.Time)
 	}
 	return list
 }

@@ -36,7 +36,8 @@ func schemaRun(a *cli.App) *cobra.Command {
 		Use:   "run GROUP PROCEDURE --over TABLE [NAME=TEXT | NAME:=JSON]…",
 		Short: "Call a procedure once for every row of a table",
 		Long: `Call a procedure exactly once for every row of a table, in small transactions. Each
-param gets the row's column of the same name, unless you give it a value.
+param gets the row's column of the same name, unless you give it a value. The params
+of the table's key can't be given.
 
 The group records the progress. Repeat the command to continue an interrupted run.
 After a finished run, the command changes nothing unless you add --again.
@@ -93,6 +94,8 @@ func (r *tableRun) command(cmd *cobra.Command, args []string) (err error) {
 	switch {
 	case client.HasCode(err, "conflict") && p.Done && !fresh:
 		fmt.Fprintln(r.Err, "The last run has finished. Add --again to start a new one.")
+	case client.HasCode(err, "conflict") && p.Warning != "" && !fresh:
+		fmt.Fprintln(r.Err, "The last run is unfinished. Add --restart to start a new one.")
 	case client.HasCode(err, "conflict"):
 		fmt.Fprintln(r.Err, "Continue the latest run with its params, or abandon it with --restart.")
 	case err != nil && r.restart:
@@ -105,6 +108,11 @@ func (r *tableRun) command(cmd *cobra.Command, args []string) (err error) {
 		fmt.Fprintln(r.Err, "Nothing was changed: the run had already finished. Add --again to start a new one.")
 	case !fresh:
 		fmt.Fprintf(r.Err, "Continued after %d rows.\n", p.Called+p.Skipped)
+	case last.Called+last.Skipped == 0:
+		r.batch.Run, r.batch.Rows = 0, 0
+		if now, err := r.send(cmd.Context()); err == nil && now.Run < last.Run {
+			fmt.Fprintln(r.Err, "warning: the table is empty, and this run is not recorded; that needs format 8 and the role writer or admin")
+		}
 	}
 	if last != nil {
 		if failed := r.report(last); err == nil {
@@ -160,6 +168,9 @@ func (r *tableRun) batches(ctx context.Context) (last *client.OverProgress, err 
 }
 
 func (r *tableRun) report(p *client.OverProgress) error {
+	if p.Warning != "" {
+		fmt.Fprintln(r.Err, "warning:", cli.Plain(p.Warning))
+	}
 	return r.ShowValue(r.form, p, func(w io.Writer) error {
 		state := "is unfinished"
 		if p.Done {
