@@ -39,6 +39,7 @@ var histories = []history{
 	{"references", makeReferences},
 	{"holders", makeHolders},
 	{"versions", makeVersions},
+	{"migrations", makeMigrations},
 	{"text-types", makeTextTypes},
 }
 
