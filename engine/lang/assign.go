@@ -77,6 +77,8 @@ func castHint(t, want Type) string {
 		return "only what is optional can be null"
 	case t.Kind == KDouble && want.Kind == KDecimal:
 		return hintNoDouble
+	case t.Kind == KDecimal && want.Kind == KUint:
+		return "write uint(int(...)) around it"
 	case t.Kind == KInt && want.Kind == KDate:
 		return hintBareDate
 	case t.Kind == KTimestamp && want.Kind == KDate, t.Kind == KDate && want.Kind == KTimestamp:

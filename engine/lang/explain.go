@@ -244,6 +244,11 @@ func (x *explainer) noOverload(call ast.CallExpr) (message, hint string) {
 	if d := x.env.resolved(name); d != nil {
 		return "wrong number of arguments for " + d.Name, d.usage()
 	}
+	if x.env.version >= UpkeepVersion && len(args) == 2 {
+		if hint := operatorHint(symbol, x.typeOf(args[0]).Kind, x.typeOf(args[1]).Kind); hint != "" {
+			return symbol + " is not defined for " + kinds[0] + " and " + kinds[1], hint
+		}
+	}
 	if better := x.env.extendedHint(name, kinds); better != "" {
 		return cmp.Or(symbol, name) + " can't take " + strings.Join(kinds, ", "), better
 	}
@@ -266,6 +271,20 @@ func (x *explainer) noOverload(call ast.CallExpr) (message, hint string) {
 		return "an object has no [...]", "a field is read as in a.b"
 	}
 	return symbol + " is not defined for " + kinds[0] + " and " + kinds[1], pairHint(symbol, x.typeOf(args[0]), x.typeOf(args[1]))
+}
+
+// operatorHint returns the remedy if the operator would also refuse operands of one type, or "".
+func operatorHint(symbol string, a, b Kind) string {
+	has := func(k Kind) bool { return a == k || b == k }
+	switch {
+	case symbol == "in" && b < KJSON, symbol == "[]" && a < KJSON:
+		return "it looks into a list or a map"
+	case symbol == "%" && has(KDouble) && (has(KInt) || has(KUint)):
+		return "write " + min(a, b).String() + "(...) around the double"
+	case has(KDate) && (symbol == "*" || symbol == "/" || symbol == "%" || symbol == "+" && has(KTimestamp)):
+		return "a date has addDays(n) and addMonths(n), and the difference of two dates counts days"
+	}
+	return ""
 }
 
 // pairHint suggests a conversion that makes two operands fit.

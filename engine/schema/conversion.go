@@ -120,13 +120,9 @@ func (e *evolution) remedy(t *Table, col, was *Column) string {
 	case slices.Contains(keyNames(t), col.Name):
 		return ", because it is part of the key" + keyRemedy
 	case col.from.text != "":
-		return ` with the same from, which has already run; write one that starts from the present values, such as "old.` + was.Name + `" to keep them`
+		return ` with the same from, which has already run; write one that starts from the present values, such as ` + proposedFrom(col, was)
 	}
-	example := "old." + was.Name
-	if col.Type.Kind != was.Type.Kind && col.Type.Kind != lang.KJSON {
-		example = col.Type.Kind.String() + "(" + example + ")"
-	}
-	return ` without converting its values; add a field such as from: "` + example + `"`
+	return " without converting its values; add a field such as from: " + proposedFrom(col, was)
 }
 
 // Conversion computes a column from a row of the previous schema.

@@ -95,5 +95,5 @@ func AsLogged(problems string) string {
 		problems = strings.ReplaceAll(problems, switchAdvice(language), fmt.Sprintf(
 			"After `lockstep cluster format %d`, switch with the current schema: lockstep schema apply GROUP FILE --language %d", language-1, language))
 	}
-	return problems
+	return loggedConversions(problems)
 }

@@ -1,0 +1,93 @@
+package schema
+
+import (
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"lockstep/engine/lang"
+	"lockstep/engine/value"
+)
+
+// proposedFrom returns a from for a changed column, in quotes, and what its user should know about it.
+func proposedFrom(col, was *Column) string {
+	old, note := "old."+was.Name, ""
+	from, to := was.Type.Kind, col.Type.Kind
+	text := converted(old, from, to)
+	if to == lang.KDecimal && (from == lang.KDouble || from == lang.KDuration) {
+		text = fmt.Sprintf("round(%s, %d, 'half_even')", text, col.Scale)
+	}
+	if isTime(from) && isNumber(to) || isNumber(from) && isTime(to) {
+		note = ", where the number counts seconds"
+	}
+	if was.Optional && !col.Optional {
+		filler := fillers[to]
+		if len(col.OneOf) > 0 {
+			first := strconv.Quote(string(value.AppendText(nil, col.OneOf[0])))
+			filler = converted("'"+strings.ReplaceAll(first[1:len(first)-1], "'", `\'`)+"'", lang.KString, to)
+		}
+		text, note = old+" == null ? "+filler+" : "+text, note+", with your own value for null"
+	}
+	if was.from.node != nil && withoutSpaces(was.from.node.Text) == withoutSpaces(text) { // the same from doesn't run again
+		text = "dyn(" + text + ")"
+	}
+	return strconv.Quote(text) + note
+}
+
+var fillers = map[lang.Kind]string{
+	lang.KBool: "false", lang.KInt: "0", lang.KUint: "0u", lang.KDouble: "0.0", lang.KDecimal: "decimal(0)", lang.KString: "''", lang.KBytes: "b''",
+	lang.KTimestamp: "timestamp(0)", lang.KDate: "date('1970-01-01')", lang.KDuration: "duration('0s')", lang.KJSON: "dyn({})",
+}
+
+func isNumber(k lang.Kind) bool {
+	return k == lang.KInt || k == lang.KUint || k == lang.KDouble || k == lang.KDecimal
+}
+
+func isTime(k lang.Kind) bool { return k == lang.KTimestamp || k == lang.KDate || k == lang.KDuration }
+
+// converted returns an expression that converts x. Types without a direct conversion pass through a third.
+func converted(x string, from, to lang.Kind) string {
+	through := func(k lang.Kind) string { return converted(converted(x, from, k), k, to) }
+	switch {
+	case from == to, to == lang.KJSON:
+		return x
+	case from == lang.KString, to == lang.KString, from == lang.KJSON && to != lang.KDecimal:
+	case from == lang.KBytes, to == lang.KBytes, to == lang.KDecimal && (from == lang.KDouble || from == lang.KJSON):
+		return through(lang.KString)
+	case from == lang.KBool:
+		return converted("("+x+" ? 1 : 0)", lang.KInt, to)
+	case to == lang.KBool: // != would turn null into true
+		return "math.abs(" + converted(x, from, lang.KDouble) + ") > 0.0"
+	case from == lang.KDate:
+		return converted(x+".startOfDay('UTC')", lang.KTimestamp, to)
+	case to == lang.KDate:
+		return "date(" + converted(x, from, lang.KTimestamp) + ", 'UTC')"
+	case from == lang.KDuration && (to == lang.KDouble || to == lang.KDecimal):
+		return converted("string("+x+").replace('s', '')", lang.KString, to)
+	case from == lang.KDuration:
+		return converted(x+".getSeconds()", lang.KInt, to)
+	case to == lang.KDuration && isNumber(from):
+		return "duration(string(" + x + ") + 's')"
+	case from != lang.KInt && to != lang.KInt && (isTime(from) || isTime(to) || from == lang.KDecimal && to == lang.KUint):
+		return through(lang.KInt)
+	}
+	return to.String() + "(" + x + ")"
+}
+
+var (
+	proposedCast  = regexp.MustCompile(`(?m)(?:(changed to )(\w+))?( without converting its values; add a field such as from: )".*?(old\.\w+).*$`)
+	proposedAgain = regexp.MustCompile(`(?m)(write one that starts from the present values, such as )".*?(old\.\w+).*$`)
+)
+
+// loggedConversions replaces each proposal with the plain cast that a log's reply has.
+func loggedConversions(problems string) string {
+	problems = strings.ReplaceAll(problems, "write uint(int(...)) around it", "write uint(...) around it")
+	problems = proposedAgain.ReplaceAllString(problems, `$1"$2" to keep them`)
+	return proposedCast.ReplaceAllStringFunc(problems, func(advice string) string {
+		if strings.HasPrefix(advice, "changed to ") && !strings.HasPrefix(advice, "changed to json") {
+			return proposedCast.ReplaceAllString(advice, `$1$2$3"$2($4)"`)
+		}
+		return proposedCast.ReplaceAllString(advice, `$1$2$3"$4"`)
+	})
+}
