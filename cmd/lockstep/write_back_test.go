@@ -130,7 +130,7 @@ func TestWriteBack(t *testing.T) {
 	r.want("live --to old", cli.ExitRefused, "no column age")
 	r.want("old --to live --where row.d>0.0", cli.ExitRefused, "table tags: --where")
 	r.want("old --to live --overwrite-until 99999", cli.ExitRefused, "future writes")
-	r.want("old --to live --dry-run", cli.ExitDone, "users 8 290 0 2 0", "and 280 more")
+	r.want("old --to live --dry-run", cli.ExitRefused, "users 8 289 0 2 1", "[7] refused: unique_violation", "and 279 more")
 
 	r.want("old --to live --tables users --where row.id==260", cli.ExitDone, "REFUSED users 0 1 0 0 0")
 	r.want("old --to live", cli.ExitRefused, "kinds 0 3 0 0 0 tags 0 1 0 0 0 users 9 288 0 2 1", "[7] refused: unique_violation", "[299] kept: differs in name")

@@ -32,6 +32,8 @@ var layers = []string{
 	"cmd/lockstep/testfile",
 	"cmd/lockstep/importer",
 	"cmd/lockstep/tabular",
+	"cmd/lockstep/internal/origin",
+	"cmd/lockstep/internal/parents",
 	"bench", // only tests
 	"bench/peers",
 	"bench/benchtest",

@@ -87,6 +87,23 @@ func (s *Schema) Name(table string) string {
 	return table
 }
 
+// IsTarget reports whether a reference leads to a table.
+func (s *Schema) IsTarget(table string) bool {
+	for _, t := range s.Tables {
+		for _, r := range t.References {
+			if r.Table == table {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// Numbered reports whether the key has a sequence.
+func (t Table) Numbered() bool {
+	return slices.ContainsFunc(t.Key, func(c string) bool { return t.Columns[c].Sequence })
+}
+
 // Optional returns the columns of a reference that may be null. A row with a null there needs no parent.
 func (t Table) Optional(r Reference) []string {
 	return slices.DeleteFunc(slices.Clone(r.Columns), func(c string) bool { return !t.Columns[c].Optional })

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 
+	"lockstep/cmd/lockstep/internal/parents"
 	"lockstep/engine/value"
 	"lockstep/router/client"
 	"lockstep/router/outline"
@@ -48,39 +49,23 @@ func missing(rows []orphan) map[string]int {
 	return at
 }
 
-// cycles groups the rows that need each other, and sorts the groups parents first. It is Tarjan's algorithm.
+// cycles groups the rows that need each other, and sorts the groups parents first.
 func (j *job) cycles(rows []orphan) (groups [][]orphan) {
 	at := missing(rows)
-	var stack []orphan
-	depth := make([]int, len(rows)) // in the stack, from 1; 0: not visited
-	grouped := len(rows) + 1
-	var positions []int // parallel to stack
-	var visit func(i int) int
-	visit = func(i int) (lowest int) {
-		if depth[i] > 0 {
-			return depth[i]
-		}
-		stack, positions = append(stack, rows[i]), append(positions, i)
-		depth[i], lowest = len(stack), len(stack)
+	for _, positions := range parents.First(len(rows), func(i int) (found []int) {
 		_, t := rows[i].rules()
 		for _, name := range slices.Sorted(maps.Keys(t.References)) {
 			if parent, ok := at[rows[i].identity(t.References[name].Table, t.References[name].Columns)]; ok {
-				lowest = min(lowest, visit(parent))
+				found = append(found, parent)
 			}
 		}
-		if lowest < depth[i] {
-			return lowest
+		return found
+	}) {
+		var group []orphan
+		for _, i := range positions {
+			group = append(group, rows[i])
 		}
-		start := lowest - 1
-		for _, member := range positions[start:] {
-			depth[member] = grouped
-		}
-		groups = append(groups, slices.Clone(stack[start:]))
-		stack, positions = stack[:start], positions[:start]
-		return grouped
-	}
-	for i := range rows {
-		visit(i)
+		groups = append(groups, group)
 	}
 	return groups
 }
@@ -88,6 +73,12 @@ func (j *job) cycles(rows []orphan) (groups [][]orphan) {
 // writeCycle writes rows that need each other. It is one transaction, so nobody sees a stand-in, and
 // an interrupted run leaves none behind.
 func (j *job) writeCycle(ctx context.Context, rows []orphan) error {
+	for i, o := range rows { // the target may have issued a parent's number meanwhile
+		if kept, err := o.of.withoutStrangers(ctx, []write{o.write}); len(kept) == 0 {
+			j.orphans = append(j.orphans, slices.Delete(rows, i, i+1)...)
+			return err
+		}
+	}
 	doc, err := j.cycleTransaction(rows)
 	if err == nil {
 		_, err = j.client.Transact(ctx, j.Target, doc, "")

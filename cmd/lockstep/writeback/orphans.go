@@ -38,7 +38,9 @@ func (j *job) retryOrphans(ctx context.Context) error {
 		before, j.orphans, j.orphanBytes = len(waiting), nil, 0
 		for _, group := range j.cycles(waiting) {
 			var err error
-			if len(group) == 1 {
+			if j.DryRun {
+				err = j.tryOrphans(ctx, group)
+			} else if len(group) == 1 {
 				err = group[0].of.write(ctx, []write{group[0].write})
 			} else {
 				err = j.writeCycle(ctx, group)

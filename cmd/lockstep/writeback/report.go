@@ -11,7 +11,7 @@ const (
 	Inserted    Result = "inserted"    // the target had no row with this key
 	Overwritten Result = "overwritten" // the target had other values
 	Kept        Result = "kept"        // the target has other values, and keeps them
-	Refused     Result = "refused"     // the row breaks a check, a unique index or a limit
+	Refused     Result = "refused"     // the row breaks a check, a unique index or a limit, or would get the wrong parent
 )
 
 // Report describes one table.

@@ -32,9 +32,11 @@ type Options struct {
 	Where          string   // an expression over row that selects rows of the source; empty: all
 	OverwriteUntil uint64   // rows that differ are overwritten if they were committed at this revision or before
 	DryRun         bool
+	SameValues     bool                         // the groups may have had different conversions
+	SameRows       bool                         // a number from a sequence means the same row in both groups
 	Show           int                          // see Report.Rows
 	Progress       func(table string, rows int) // if set, it is called after each page
-	Warn           func(text string)            // if set, it is told once that the nodes are too old for an exact OverwriteUntil
+	Warn           func(text string)            // if set, it is told what the run can't check or carry over
 }
 
 type job struct {
@@ -45,6 +47,13 @@ type job struct {
 	rules       *outline.Schema // of the target
 	orphans     []orphan
 	orphanBytes int
+
+	shared    uint64            // the revision up to which the groups had one history
+	strangers map[string]string // by the label of a row in both groups: the stranger that it is or descends from, or ""
+
+	targets      map[string]*table // the target's tables
+	unwritten    map[string]bool   // the keys that a dry run would have written
+	onlyCompares bool              // the target refuses dry runs
 }
 
 type tableJob struct {
@@ -55,7 +64,10 @@ type tableJob struct {
 
 // Run writes rows back. If it fails, the reports have what is known to be done.
 func Run(ctx context.Context, c Client, o Options) ([]*Report, error) {
-	j := &job{Options: o, client: c}
+	j := &job{Options: o, client: c, strangers: map[string]string{}, unwritten: map[string]bool{}}
+	if j.Warn == nil {
+		j.Warn = func(string) {}
+	}
 	tables, err := j.tables(ctx)
 	if err != nil {
 		return nil, err
@@ -227,7 +239,7 @@ func (j *tableJob) commits(ctx context.Context, rows []row) ([]uint64, error) {
 	}
 	found, err := j.find(ctx, j.Target, rows, "", client.QueryOptions{CommitRevisions: true})
 	if p, ok := errors.AsType[*client.Problem](err); ok && p.Code == "malformed" && strings.Contains(p.Detail, "commit_revisions") {
-		if j.old = true; j.Warn != nil && j.OverwriteUntil > 0 {
+		if j.old = true; j.OverwriteUntil > 0 {
 			j.Warn("a node runs an earlier version, so --overwrite-until counts a transaction across groups from its prepare, and may undo half of one; upgrade the nodes to prevent that")
 		}
 		return revisions, nil
@@ -241,6 +253,10 @@ func (j *tableJob) commits(ctx context.Context, rows []row) ([]uint64, error) {
 }
 
 func (j *tableJob) write(ctx context.Context, writes []write) error {
+	writes, err := j.withoutStrangers(ctx, writes)
+	if err != nil {
+		return err
+	}
 	switch err := j.send(ctx, writes); {
 	case err == nil:
 		for _, w := range writes {
@@ -264,6 +280,11 @@ func (j *tableJob) write(ctx context.Context, writes []write) error {
 }
 
 func (j *tableJob) recordWritten(w write) {
+	if j.table.isTarget && j.DryRun {
+		j.rememberUnwritten(w)
+	} else if j.table.isTarget && !j.SameRows {
+		j.strangers[j.table.label(w.Values)] = ""
+	}
 	result := Inserted
 	if w.Revision > 0 {
 		result = Overwritten
@@ -272,11 +293,13 @@ func (j *tableJob) recordWritten(w write) {
 }
 
 func (j *tableJob) send(ctx context.Context, writes []write) error {
-	if j.DryRun || len(writes) == 0 {
+	if len(writes) == 0 {
 		return nil
 	}
 	doc, err := j.table.transaction(writes)
-	if err == nil {
+	if err == nil && j.DryRun {
+		err = j.try(ctx, doc)
+	} else if err == nil {
 		_, err = j.client.Transact(ctx, j.Target, doc, "")
 	}
 	return err

@@ -2,6 +2,7 @@ package writeback
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -10,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"lockstep/cmd/lockstep/internal/origin"
 	"lockstep/engine/value"
 	"lockstep/router/outline"
 )
@@ -29,6 +31,9 @@ type table struct {
 	RenamedFrom string `json:"renamed_from"`
 
 	sourceNames map[string]string // of the target's columns
+	links       []link
+	numbered    bool // the key has a sequence in one of the groups
+	isTarget    bool // of a link
 }
 
 // row keeps values as JSON, so that they are written exactly as they were read.
@@ -38,19 +43,20 @@ type object = map[string]any
 
 // tables returns the chosen tables of the source, if the target can take their rows.
 func (j *job) tables(ctx context.Context) ([]*table, error) {
-	source, _, err := j.schema(ctx, j.Source)
+	ours, err := j.read(ctx, j.Source)
 	if err != nil {
 		return nil, err
 	}
-	target, references, err := j.schema(ctx, j.Target)
+	theirs, err := j.read(ctx, j.Target)
 	if err != nil {
 		return nil, err
 	}
-	j.rules = references
+	source, target := ours.Tables, theirs.Tables
+	j.rules, j.targets, j.shared = theirs.rules, target, origin.Shared(ours.side.Origin, theirs.side.Origin)
 	all := slices.Sorted(maps.Keys(source))
 	names := j.Tables
 	if len(names) == 0 {
-		names, _ = references.Order(all)
+		names, _ = j.rules.Order(all)
 	}
 	var chosen []*table
 	for _, name := range names {
@@ -61,32 +67,91 @@ func (j *job) tables(ctx context.Context) ([]*table, error) {
 		if err := t.fits(named(target, name).withNamesOf(t)); err != nil {
 			return nil, fmt.Errorf("table %s: %w in %s; change the schema of either group, or choose other --tables", name, err, j.Target)
 		}
-		t.sourceNames = map[string]string{}
-		for column, c := range named(target, name).Columns {
-			if t.sourceNames[column] = column; t.Columns[c.RenamedFrom].Type != "" {
-				t.sourceNames[column] = c.RenamedFrom
-			}
-		}
 		if t.name = name; !slices.Contains(chosen, t) {
 			chosen = append(chosen, t)
 		}
 	}
+	for name, t := range source {
+		t.connect(ours.rules.Tables[name], ours, theirs)
+	}
+	if j.SameValues {
+		return chosen, nil
+	}
+	d := origin.Compare(ours.side, theirs.side, names...)
+	if other := slices.Concat(d.Old, d.New); len(other) > 0 {
+		return nil, fmt.Errorf("%s; apply that conversion to the other group too, or add --same-values if the values are right as they are", strings.Join(other, "; "))
+	}
+	for _, text := range d.Lacking {
+		j.Warn(text)
+	}
 	return chosen, nil
 }
 
-func (j *job) schema(ctx context.Context, group string) (map[string]*table, *outline.Schema, error) {
-	var doc struct {
-		Tables map[string]*table `json:"tables"`
+// connect relates a table of the source to the target's, and to the parents that both groups have.
+func (t *table) connect(own outline.Table, source, target *group) {
+	other := named(target.Tables, t.name)
+	if other == nil {
+		return
 	}
-	s, err := j.client.Schema(ctx, group)
+	t.sourceNames = map[string]string{}
+	for column, c := range other.Columns {
+		if t.sourceNames[column] = column; t.Columns[c.RenamedFrom].Type != "" {
+			t.sourceNames[column] = c.RenamedFrom
+		}
+	}
+	add := func(parent *table, columns []string) {
+		if parent == nil || slices.ContainsFunc(t.links, func(l link) bool { return l.parent == parent && slices.Equal(l.columns, columns) }) {
+			return
+		}
+		if theirs := named(target.Tables, parent.name); theirs != nil && len(theirs.Key) == len(parent.Key) {
+			t.links, parent.isTarget = append(t.links, link{parent, columns}), true
+		}
+	}
+	rules := target.rules.Tables[other.name]
+	t.numbered = own.Numbered() || rules.Numbered()
+	for _, r := range own.References {
+		add(source.Tables[r.Table], r.Columns)
+	}
+	for _, r := range rules.References {
+		add(cmp.Or(named(source.Tables, r.Table), source.Tables[target.rules.Tables[r.Table].RenamedFrom]), t.inSource(r.Columns))
+	}
+}
+
+// inSource returns the source's names for columns of the target.
+func (t *table) inSource(columns []string) (names []string) {
+	for _, column := range columns {
+		names = append(names, t.sourceNames[column])
+	}
+	return names
+}
+
+// group is the schema and the history of the source or the target.
+type group struct {
+	Tables map[string]*table `json:"tables"`
+	rules  *outline.Schema
+	side   origin.Side
+}
+
+func (j *job) read(ctx context.Context, name string) (*group, error) {
+	g := &group{}
+	s, err := j.client.Schema(ctx, name)
 	if err == nil {
-		err = json.Unmarshal(s.Document, &doc)
+		err = json.Unmarshal(s.Document, g)
+	}
+	if err == nil {
+		g.rules, err = outline.Read(s.Document)
 	}
 	if err != nil {
-		return nil, nil, fmt.Errorf("reading the schema of %s: %w", group, err)
+		return nil, fmt.Errorf("reading the schema of %s: %w", name, err)
 	}
-	references, err := outline.Read(s.Document)
-	return doc.Tables, references, err
+	for name, t := range g.Tables {
+		t.name = name
+	}
+	g.side.Group, g.side.Schema = name, s.Document
+	if c, ok := j.client.(origin.Client); ok {
+		g.side.Origin, err = origin.Read(ctx, c, name)
+	}
+	return g, err
 }
 
 // named returns the table with a name or old name, or nil.

@@ -41,7 +41,8 @@ GROUP stays in use. Rows are written in many small transactions, so applications
 a part of them. If the command is interrupted, repeat it. --timeout applies to each request.
 
 If a row breaks a check, a reference or a unique index, the others are written and the
-exit code is 1. A dry run only compares rows, so it doesn't predict that.`,
+exit code is 1. So it is if both groups may have given the number of a row's parent to
+different rows. Nothing is written if only one of the groups has converted a column.`,
 		Example: `  lockstep group fork bank@1041 bank-before
   lockstep group write-back bank-before --to bank --dry-run
   lockstep group write-back bank-before --to bank --tables accounts --where 'row.balance > 0'
@@ -72,7 +73,9 @@ exit code is 1. A dry run only compares rows, so it doesn't predict that.`,
 	c.Flags().StringSliceVar(&o.Tables, "tables", nil, "only these `TABLES`, in this order (default: all, parents first)")
 	c.Flags().StringVar(&o.Where, "where", "", "only rows of SOURCE for which this `EXPRESSION` over row is true")
 	c.Flags().Uint64Var(&o.OverwriteUntil, "overwrite-until", 0, "overwrite rows that differ, unless they were written after this `REVISION` of GROUP")
-	c.Flags().BoolVar(&o.DryRun, "dry-run", false, "compare, and write nothing")
+	c.Flags().BoolVar(&o.DryRun, "dry-run", false, "compare and check the rows, and write nothing")
+	c.Flags().BoolVar(&o.SameValues, "same-values", false, "take the values as they are, although only one group has converted a column")
+	c.Flags().BoolVar(&o.SameRows, "same-rows", false, "a number from a sequence means the same row in both groups")
 	c.Flags().IntVar(&o.Show, "show", 10, "list this many `ROWS` for each table and result")
 	return c
 }
