@@ -32,10 +32,10 @@ type batch struct {
 
 func (b *batch) last() bool { return b.end == io.EOF } // a wrapped io.EOF is a damaged input
 
-// cut leaves the items from n on to the next batch.
+// cut leaves the items from n on to the next batch. It keeps cycles whole if it can.
 func (b *batch) cut(n int) {
 	if n < len(b.items) {
-		b.items, b.end = b.items[:n], nil
+		b.items, b.end = b.items[:b.boundary(n)], nil
 	}
 }
 
@@ -90,6 +90,11 @@ func (j *job) settle(ctx context.Context, b *batch) error {
 			}
 			continue
 		}
+		if again, err := j.untangle(b, result.Rejected); err != nil {
+			return err
+		} else if again {
+			continue
+		}
 		if err := b.reject(result, j.columns); err != nil {
 			return err
 		}
@@ -98,7 +103,7 @@ func (j *job) settle(ctx context.Context, b *batch) error {
 		}
 		if checked = true; j.DryRun || !dry && len(result.Rejected) == 0 {
 			j.note = next
-			if err := j.countExcused(ctx, b, result); err != nil {
+			if err := j.correct(ctx, b, result); err != nil {
 				return err
 			}
 			j.count(b, result)

@@ -37,6 +37,10 @@ type table struct {
 
 		RenamedFrom string `json:"renamed_from"`
 	} `json:"columns"`
+	Indexes map[string]struct {
+		Columns []string `json:"columns"`
+		Unique  bool     `json:"unique"`
+	} `json:"indexes"`
 	RenamedFrom string `json:"renamed_from"`
 }
 

@@ -8,6 +8,11 @@
 // The hash covers typed values, not text. So options may change between runs as long as the imported
 // records keep their meaning.
 //
+// If a row lacks its parent in its own table, Run sorts the rest of the source, parents first, and keeps
+// each cycle in one batch. The note says where that began.
+//
+// A dry run lets the group check each batch alone. [Unwritten] adds what earlier batches would have written.
+//
 // [Propose] derives a table from a file. It reads the file twice before the import: once to guess the
 // types, and once to convert every value as the import will.
 //

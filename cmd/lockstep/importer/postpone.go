@@ -40,10 +40,15 @@ func (p Parts) Postpone(table string, references []string) error {
 	err := p.edit(table, func(t object) error {
 		for i, name := range references {
 			var taken object
+			var columns any = []string{name}
 			if declared := member(t, "references"); declared[name] != nil {
+				columns = member(declared, name)["columns"]
 				taken = object{"references": take(declared, name)}
 			} else {
 				taken = object{"columns": object{name: take(member(member(t, "columns"), name), "references", "on_delete")}}
+			}
+			if p.redirectScans(table, "_by_"+name, standInIndex(name)) {
+				merge(t, object{"indexes": object{standInIndex(name): object{"columns": columns}}})
 			}
 			text, err := json.Marshal(taken)
 			if err != nil {
@@ -59,6 +64,34 @@ func (p Parts) Postpone(table string, references []string) error {
 	text, err := json.Marshal(m)
 	p.Set("procedures", MarkOf(table), text)
 	return err
+}
+
+// standInIndex names the index that procedures scan while a reference and its own index are gone.
+func standInIndex(reference string) string { return MarkOf(reference) }
+
+// redirectScans lets the procedures scan another index of a table, and reports whether any does.
+func (p Parts) redirectScans(table, from, to string) (found bool) {
+	var redirect func(v any) bool
+	redirect = func(v any) (changed bool) {
+		parts, _ := v.([]any)
+		if o, ok := v.(object); ok {
+			if scan := member(o, "scan"); scan["table"] == table && scan["index"] == from {
+				scan["index"], changed = to, true
+			}
+			parts = slices.Collect(maps.Values(o))
+		}
+		for _, part := range parts {
+			changed = redirect(part) || changed
+		}
+		return changed
+	}
+	for name, text := range p["procedures"] {
+		if procedure, err := decode(text); err == nil && redirect(procedure) {
+			p["procedures"][name], _ = json.Marshal(procedure) // it came from JSON
+			found = true
+		}
+	}
+	return found
 }
 
 // Postponed is a reference that a mark holds.
@@ -135,7 +168,7 @@ func (p Parts) Restore(references ...Postponed) error {
 		if r.Table == "" || json.Unmarshal(p["procedures"][r.mark], &m) != nil {
 			continue
 		}
-		if err := p.edit(r.Table, func(t object) error { return r.declare(t, doc) }); err != nil {
+		if err := p.edit(r.Table, func(t object) error { return r.declare(p, t, doc) }); err != nil {
 			return err
 		}
 		var rest []byte
@@ -153,7 +186,7 @@ func (p Parts) Restore(references ...Postponed) error {
 func (p Parts) RestoreAll() error { return p.Restore(p.Postponed()...) }
 
 // declare adds the reference to a table, with the present names of its columns and its target.
-func (r Postponed) declare(t object, doc *outline.Schema) error {
+func (r Postponed) declare(p Parts, t object, doc *outline.Schema) error {
 	present := func(column any) string {
 		for name := range member(t, "columns") {
 			if member(member(t, "columns"), name)["renamed_from"] == column {
@@ -161,6 +194,11 @@ func (r Postponed) declare(t object, doc *outline.Schema) error {
 			}
 		}
 		return fmt.Sprint(column)
+	}
+	if len(take(member(t, "indexes"), standInIndex(r.Name))) > 0 {
+		if p.redirectScans(r.Table, standInIndex(r.Name), "_by_"+present(r.Name)); len(member(t, "indexes")) == 0 {
+			delete(t, "indexes")
+		}
 	}
 	if declared := maps.Clone(member(member(r.taken, "references"), r.Name)); declared != nil {
 		was, _ := declared["columns"].([]any)
@@ -181,11 +219,16 @@ func (r Postponed) declare(t object, doc *outline.Schema) error {
 	return nil
 }
 
-func (p Parts) edit(table string, change func(object) error) (err error) {
-	var t object
-	d := json.NewDecoder(bytes.NewReader(p["tables"][table]))
+func decode(part []byte) (o object, err error) {
+	d := json.NewDecoder(bytes.NewReader(part))
 	d.UseNumber() // a default may be a decimal
-	if err := d.Decode(&t); err != nil {
+	err = d.Decode(&o)
+	return o, err
+}
+
+func (p Parts) edit(table string, change func(object) error) error {
+	t, err := decode(p["tables"][table])
+	if err != nil {
 		return err
 	}
 	if err := change(t); err != nil {

@@ -27,6 +27,8 @@ type item struct {
 // queue holds the records that were read but not committed. It has one producer and one consumer.
 type queue struct {
 	ready, room chan struct{}
+	seed        uint64 // the hash of the records before its source
+	patient     bool   // peek waits for a full batch
 
 	mu     sync.Mutex
 	items  []item
@@ -51,7 +53,7 @@ func (q *queue) full() bool { return len(q.items) >= queueRecords || q.bytes >= 
 // fill reads the source until it ends or ctx does.
 func (q *queue) fill(ctx context.Context, s Source) {
 	table := crc64.MakeTable(crc64.ECMA)
-	hash := crc64.Checksum([]byte(strings.Join(s.Columns(), ",")), table)
+	hash := crc64.Update(q.seed, table, []byte(strings.Join(s.Columns(), ",")))
 	for ctx.Err() == nil {
 		r, err := s.Next()
 		if err != nil {
@@ -96,6 +98,9 @@ func (q *queue) add(ctx context.Context, it item) {
 // end says why.
 func (q *queue) peek(ctx context.Context, dst []item, n int) (items []item, end error) {
 	flush := time.After(flushAfter)
+	if q.patient {
+		flush = nil
+	}
 	for wanted := n; ctx.Err() == nil; {
 		q.mu.Lock()
 		if q.wanted = wanted; len(q.items) >= wanted || q.full() || q.end != nil {

@@ -84,6 +84,8 @@ type note struct {
 	Rejects  rejects `json:"rejects,omitzero"`
 	// Dialects is missing in the notes of releases that detected no escapes, quotes or markers for null.
 	Dialects bool `json:"dialects,omitempty"`
+	// Sorted is the number of the record, from 1, at which sortRest began; 0: never.
+	Sorted int64 `json:"sorted,omitempty"`
 }
 
 const earlierReading = "An earlier release began it, and may have read the input differently. For CSV and TSV, " +
@@ -102,7 +104,10 @@ type job struct {
 	copies  copies
 	numbers numbering
 	keys    *keyWatch
-	dry     *dryReferences
+	links   *links // nil without a Matcher
+	dry     *dryRun
+	sorted  *sorted
+	reading sync.WaitGroup
 	rows    []byte // reused for each batch
 }
 
@@ -120,17 +125,22 @@ func Run(ctx context.Context, cl Client, s Source, o Options) (*Report, error) {
 		return nil, err
 	}
 	defer j.keys.seen.close()
-	if j.dry, err = newDryReferences(ctx, j); err != nil {
+	if j.links, err = newLinks(o.Matcher, j.columns); err != nil {
+		return nil, err
+	}
+	if j.dry, err = newDryRun(ctx, j); err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithCancel(ctx)
-	var reading sync.WaitGroup
-	reading.Go(func() { j.queue.fill(ctx, s) })
+	q := j.queue
+	j.reading.Go(func() { q.fill(ctx, s) })
 	defer func() {
 		if cancel(); o.Interrupt != nil {
 			o.Interrupt()
 		}
-		reading.Wait()
+		if j.reading.Wait(); j.sorted != nil {
+			j.sorted.file.Discard()
+		}
 	}()
 	if o.Resume {
 		if err := j.resume(ctx); err != nil {
@@ -168,8 +178,16 @@ func (j *job) begin(ctx context.Context) error {
 func (j *job) importRest(ctx context.Context) error {
 	var b batch
 	for !j.report.Done {
-		b.items, b.end = j.queue.peek(ctx, b.items[:0], j.size.rows)
-		if err := j.settle(ctx, &b); err != nil {
+		j.nextBatch(ctx, &b)
+		if err := j.settle(ctx, &b); err == errUnsorted {
+			if j.note.Sorted = j.report.Records + 1; !j.DryRun {
+				j.Notify("a row lacks its parent in " + j.Table + ", so the rest of the input is read to its end, and then imported parents first")
+			}
+			if err := j.sortRest(ctx, j.note.Hash); err != nil {
+				return err
+			}
+			continue
+		} else if err != nil {
 			return err
 		}
 		j.queue.drop(len(b.items))
@@ -225,15 +243,27 @@ func (j *job) resume(ctx context.Context) error {
 
 func (j *job) compare(ctx context.Context) error {
 	var items []item
-	for seen, position := int64(0), j.report.Records; seen < position; {
+	var last item
+	for seen, position := int64(0), j.report.Records; ; {
+		until := position
+		if before := j.note.Sorted - 1; seen < before {
+			until = before
+		} else if seen == before && j.links != nil {
+			if err := j.sortRest(ctx, last.hash); err != nil {
+				return err
+			}
+		}
+		if seen >= position {
+			return nil
+		}
 		var end error
-		items, end = j.queue.peek(ctx, items[:0], int(min(position-seen, client.MaxImportRows)))
+		items, end = j.queue.peek(ctx, items[:0], int(min(until-seen, client.MaxImportRows)))
 		if len(items) == 0 && errors.Is(end, io.EOF) {
 			return fmt.Errorf("the input ends after row %d, but import %s has reached row %d: resume with the whole input", seen, j.ID, position)
 		} else if len(items) == 0 {
 			return end
 		}
-		last := items[len(items)-1]
+		last = items[len(items)-1]
 		if seen += int64(len(items)); seen == position && last.hash != j.note.Hash {
 			advice := "use the same input and options, and change only later rows"
 			if !j.note.Dialects {
@@ -248,7 +278,6 @@ func (j *job) compare(ctx context.Context) error {
 		j.queue.drop(len(items))
 		j.Progress(Progress{Records: seen, Share: last.Share, Comparing: true})
 	}
-	return nil
 }
 
 // Rejected returns how many records an import has rejected.

@@ -24,6 +24,8 @@ type Record struct {
 	Original []byte     // of a rejected record, if Text may be rewritten; the hash for resuming covers it
 	Rejected *Rejection // if the source can't convert the record
 	Share    float64    // of the source that has been read, up to 1; 0: unknown
+
+	cycle int // how many of the next records must be in the same batch, because they refer to each other
 }
 
 // Rejection says why a record wasn't imported.

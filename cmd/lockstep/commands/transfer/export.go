@@ -21,7 +21,9 @@ import (
 
 	"lockstep/cmd/lockstep/cli"
 	"lockstep/cmd/lockstep/exporter"
+	"lockstep/cmd/lockstep/internal/origin"
 	"lockstep/engine/schema/tree"
+	"lockstep/router/outline"
 	"lockstep/txlog/outfile"
 )
 
@@ -37,6 +39,7 @@ type tableExport struct {
 	all, raw             bool
 	revision             uint64
 	warnings             []string
+	origin               origin.Origin // with --all
 }
 
 func exportCommand(a *cli.App) *cobra.Command {
@@ -158,6 +161,11 @@ func (e *tableExport) run(ctx context.Context) error {
 		return err
 	}
 	defer source.Close()
+	if e.all {
+		if err := e.readOrigin(ctx, cl, source.Revision); err != nil {
+			return err
+		}
+	}
 	if err := e.write(ctx, source); err != nil {
 		return err
 	}
@@ -245,7 +253,37 @@ func (e *tableExport) writeFolder(ctx context.Context, source *exporter.Export) 
 	if err := writeCounters(folder.Path(exportedCounters), source.Tables); err != nil {
 		return err
 	}
+	if err := e.writeOrigin(folder.Path(exportedOrigin), source.Schema); err != nil {
+		return err
+	}
 	return folder.Commit()
+}
+
+func (e *tableExport) readOrigin(ctx context.Context, cl origin.Client, revision uint64) (err error) {
+	e.origin, err = origin.Read(ctx, cl, e.group)
+	e.origin.Revision, e.origin.Recoveries = revision, nil
+	e.origin.Conversions = slices.DeleteFunc(e.origin.Conversions, func(c origin.Conversion) bool { return c.Revision > revision })
+	if e.origin.Runs > 0 || slices.ContainsFunc(e.origin.Conversions, func(c origin.Conversion) bool { return c.Revision > 0 && !c.KeepsMeaning }) {
+		e.warnings = append(e.warnings, "a group made from this export doesn't know which conversions and schema runs its rows have had, and would run them again; a backup keeps that history")
+	}
+	return err
+}
+
+// writeOrigin writes it only if an import needs it.
+func (e *tableExport) writeOrigin(name string, schema []byte) error {
+	doc, err := outline.Read(schema)
+	if err != nil {
+		return err
+	}
+	needed := len(e.origin.Conversions) > 0
+	for table, t := range doc.Tables {
+		needed = needed || t.Numbered() && doc.IsTarget(table)
+	}
+	text, err := json.MarshalIndent(e.origin, "", "  ")
+	if err != nil || !needed {
+		return err
+	}
+	return outfile.Write(name, append(text, '\n'), outfile.Private)
 }
 
 func writeCounters(name string, tables []*exporter.Table) error {

@@ -33,6 +33,7 @@ type importRun struct {
 	resume, rejects            string
 	upsert, skip, dryRun, list bool
 	create, printSchema, all   bool
+	sameValues, sameRows       bool
 
 	cl        *client.Client
 	group, id string
@@ -93,6 +94,8 @@ An import is a series of transactions. If it stops, the rows so far stay, and
 	f.StringArrayVar(&r.ignored, "ignore", nil, "leave out the input's column `NAME` (repeatable)")
 	f.BoolVar(&r.upsert, "upsert", false, "if a row exists, set the input's columns and keep the others")
 	f.BoolVar(&r.skip, "skip-existing", false, "if a row exists, keep it")
+	f.BoolVar(&r.sameValues, "same-values", false, "take an export's values as they are, although a column has another type or was converted")
+	f.BoolVar(&r.sameRows, "same-rows", false, "a number from a sequence means the same row in the input and in the group")
 	f.BoolVar(&r.dryRun, "dry-run", false, "check the whole input and show what would happen")
 	f.StringVar(&r.rejects, "rejects", "", "continue after rejected rows; write them to `FILE` and the reasons to FILE"+importer.ReasonsSuffix)
 	f.StringVar(&r.resume, "resume", "", "continue the import with this `ID`")
@@ -171,15 +174,30 @@ func (r *importRun) table(ctx context.Context, t importTable) error {
 	var report *importer.Report
 	var err error
 	if t.isNew && r.dryRun {
-		report, err = importer.Preview(ctx, t.source, t.name)
+		report, err = r.tryNewTable(ctx, t.source, o)
 	} else {
 		report, err = importer.Run(ctx, r.cl, t.source, o)
 	}
 	if report != nil {
+		if !t.isNew {
+			r.noteNumbers(report)
+		}
 		r.reports = append(r.reports, importReport{Report: report, Rejects: t.rejects, Notes: r.notes, Rate: meter.rate()})
 		r.notes = nil
 	}
 	return err
+}
+
+// tryNewTable is the dry run for a table that the group lacks.
+func (r *importRun) tryNewTable(ctx context.Context, s importer.Source, o importer.Options) (*importer.Report, error) {
+	g, err := importer.NewEmptyGroup(o.Matcher)
+	if err != nil { // the group may have another version of the language
+		r.note(fmt.Sprintf("the keys, checks and references of %s are not checked, because this program can't compile the schema: %v", o.Table, err))
+		return importer.Preview(ctx, s, o.Table)
+	}
+	defer g.Close()
+	o.Highest, o.Unwritten.Stored = func(context.Context, string) (int64, error) { return 0, nil }, r.storedRows(ctx)
+	return importer.Run(ctx, g, s, o)
 }
 
 // highest returns the highest value in a column of ints, or 0. Both names are valid in a schema.
@@ -271,6 +289,9 @@ func (r *importRun) readFile(ctx context.Context, table string, in io.Reader, si
 		if known, _ := tableNames(s.Document); !known[table] {
 			return r.offerTable(ctx, err, table, in, size)
 		}
+		return err
+	}
+	if err := r.noteOldValues(ctx, table); err != nil {
 		return err
 	}
 	return r.copyFile(ctx, importTable{name: table, matcher: matcher, rejects: r.rejects}, in, size)

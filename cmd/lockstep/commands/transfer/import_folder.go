@@ -25,6 +25,7 @@ import (
 const (
 	exportedSchema   = "schema.yaml"
 	exportedCounters = "sequences.json" // missing if the schema has no sequence
+	exportedOrigin   = "origin.json"    // missing if the group has no conversions, and no references to numbered rows
 )
 
 // The procedure unfinishedMark says that a group still waits for the rest of a folder's schema. It comes
@@ -92,7 +93,7 @@ func (f *folderImport) open() error {
 	for _, e := range entries {
 		table, _, _ := strings.Cut(e.Name(), ".")
 		switch format, compression := exportExtensions(e.Name()); {
-		case e.Name() == exportedSchema || e.Name() == exportedCounters || table == "":
+		case e.Name() == exportedSchema || e.Name() == exportedCounters || e.Name() == exportedOrigin || table == "":
 		case f.exported["tables"][table] == nil || e.Name() != table+"."+format+compression || format != "csv" && format != "jsonl":
 			f.note(e.Name() + " is skipped, because it isn't the file of a table in " + exportedSchema)
 		case f.files[table] != "":
@@ -149,6 +150,9 @@ func (f *folderImport) run(ctx context.Context) error {
 	// A group with a schema of its own gets only tables.
 	whole := !s.partial && (s.etag == "" || isUnfinished(current))
 	tables, err := f.addTables(s, current, s.etag == "" && len(f.rest(current)) > 0)
+	if err == nil {
+		err = f.checkOrigin(ctx, s, tables)
+	}
 	if err == nil && whole {
 		err = f.complete(ctx, s, true)
 	}
@@ -169,6 +173,7 @@ func (f *folderImport) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	f.noteLostRules(current)
 	return f.finish(ctx, current, whole)
 }
 

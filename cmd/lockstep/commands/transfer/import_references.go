@@ -26,7 +26,7 @@ func (s *growingSchema) fill(ctx context.Context, tables []string, copyTable fun
 	s.run.postponed = map[string][]string{}
 	for _, table := range order {
 		switch name := doc.Name(table); {
-		case s.run.dryRun && s.known[name] && len(cyclic[table]) > 0:
+		case s.run.dryRun && len(cyclic[table]) > 0:
 			// The schema stays as it is, so the run must pass over these rejections itself.
 			trial := *s
 			if postponed, err := trial.postpone(ctx, name, cyclic[table]); err != nil {
@@ -79,7 +79,7 @@ func (s *growingSchema) postpone(ctx context.Context, table string, references [
 		if may, err := s.mayLoosen(ctx, table, document); err != nil {
 			return false, err
 		} else if !may {
-			r.note(what + " stay in force, so a row that refers to a later one may be rejected")
+			r.note(what + " stay in force, so a row that refers to a new row of a later table may be rejected")
 			return false, nil
 		}
 	}
@@ -158,8 +158,6 @@ func (r *importRun) restore(ctx context.Context, references ...importer.Postpone
 func (r *importRun) warnOfPostponed() {
 	var parts importer.Parts
 	if json.Unmarshal(r.lastSchema, &parts) == nil {
-		for _, text := range parts.Warnings() {
-			r.say("lockstep: warning: " + text)
-		}
+		r.warn(parts.Warnings()...)
 	}
 }

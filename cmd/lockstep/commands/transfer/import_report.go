@@ -40,7 +40,7 @@ func (r *importRun) showReports() (failure error) {
 		}
 	}
 	if r.dryRun && len(r.reports) > 0 {
-		r.say("Nothing was written. A dry run checks each batch alone, so it can miss a key or unique value that the input repeats.")
+		r.say("Nothing was written.")
 	}
 	return failure
 }
@@ -101,7 +101,8 @@ func resumeAdvice(err error) string {
 			return "The rows before it are imported. The row has no key of its own, so --upsert and --skip-existing would lose rows. " +
 				"Give each row a key in the input, and continue with:"
 		} else if r.Code == "reference_violation" {
-			return "The rows before it are imported. If it refers to a later row, import the table with --upsert --ignore COLUMN, and again with only --upsert. " +
+			return "The rows before it are imported. Rows that refer to each other must be in one table and one batch, and need cluster format 8; " +
+				"for other cycles, import the table with --upsert --ignore COLUMN, and at the end again with only --upsert. " +
 				"Otherwise import the row that it refers to, or add " + flags + ", and continue with:"
 		} else if r.Code == "already_exists" {
 			flags = "--upsert (it replaces the other row), --skip-existing or " + flags

@@ -51,7 +51,7 @@ func (s *sqliteImport) checkUsage(cmd *cobra.Command, args []string) error {
 	if s.path == "" || s.path == "-" || len(args) < 1 || len(args) > 2 {
 		return cli.Usagef("write lockstep import GROUP [TABLE] --sqlite FILE")
 	}
-	mode, others := "sqlite", append([]string{"list", "all"}, readingFlagNames...)
+	mode, others := "sqlite", append([]string{"list", "all", "same-values"}, readingFlagNames...)
 	if s.printSchema {
 		mode, others = "print-schema", append(others, "map", "ignore", "upsert", "skip-existing", "rejects", "resume")
 	}
@@ -181,9 +181,7 @@ func (s *sqliteImport) copyRows(ctx context.Context, source *sqliteSource) (err 
 	if !s.oneTable {
 		t.rejects = rejectsFor(s.rejects, t.name)
 	}
-	if s.dryRun && slices.Contains(s.added, source.table) {
-		return s.preview(source)
-	}
+	t.isNew = slices.Contains(s.added, source.table)
 	return s.table(ctx, t)
 }
 
@@ -288,21 +286,4 @@ func (s *sqliteSource) object() []byte {
 		members = append(members, fmt.Sprintf("%q:%s", c.Column, s.value(c)))
 	}
 	return []byte("{" + strings.Join(members, ",") + "}")
-}
-
-// preview is the dry run for a proposed table. The server can't check its rows, because the table
-// doesn't exist yet, but the proposal was made to fit them.
-func (s *sqliteImport) preview(source *sqliteSource) error {
-	const shownRows = 3
-	t := source.table
-	report := &importer.Report{Table: t.Name, DryRun: true, Done: true, Records: t.Count}
-	report.Inserted = t.Count
-	for range min(t.Count, shownRows) {
-		if err := source.rows.Next(); err != nil {
-			return err
-		}
-		report.Rows = append(report.Rows, source.object())
-	}
-	s.reports = append(s.reports, importReport{Report: report})
-	return nil
 }

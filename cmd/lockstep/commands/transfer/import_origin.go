@@ -1,0 +1,183 @@
+package transfer
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"lockstep/cmd/lockstep/importer"
+	"lockstep/cmd/lockstep/internal/origin"
+	"lockstep/engine/schema"
+	"lockstep/router/client"
+	"lockstep/router/outline"
+)
+
+// sides returns a folder and the group as the two ends of an import. A folder of an earlier release has only its schema.
+func (r *importRun) sides(ctx context.Context, folder string, exported []byte) (source, target origin.Side, err error) {
+	source.Schema, target.Schema = exported, r.lastSchema
+	name := filepath.Join(folder, exportedOrigin)
+	text, err := os.ReadFile(name)
+	if err == nil {
+		err = json.Unmarshal(text, &source.Origin)
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return source, target, fmt.Errorf("%s: %w", name, err)
+	}
+	target.Origin, err = origin.Read(ctx, r.cl, r.group)
+	return source, target, err
+}
+
+// checkOrigin fails if the folder's values or numbers may mean something else in the group.
+func (f *folderImport) checkOrigin(ctx context.Context, s *growingSchema, tables []importTable) error {
+	exported, err := json.Marshal(f.exported)
+	if err != nil {
+		return err
+	}
+	source, target, err := f.sides(ctx, f.path, exported)
+	if err != nil {
+		return err
+	}
+	if d := origin.Compare(source, target, slices.Sorted(maps.Keys(f.files))...); !f.sameValues && len(d.Old) > 0 {
+		return fmt.Errorf("%s may have old values: %s\nNothing was imported. Import the folder into a new group, apply the conversions there, and export that. "+
+			"If the values are right as they are, add --same-values", f.path, strings.Join(d.Old, "; "))
+	} else if !f.sameValues {
+		f.warn(slices.Concat(d.New, d.Lacking)...)
+	}
+	doc, err := outline.Read(s.document)
+	if err != nil || source.Group == "" || f.sameRows {
+		return err
+	}
+	if f.sameRows = true; s.etag == "" || target.Continues(source.Origin) {
+		return nil
+	}
+	defer f.Waiting("comparing numbered rows")()
+	input := func(table string, visit func([]string, []byte) error) error {
+		if i := slices.IndexFunc(tables, func(t importTable) bool { return doc.Name(t.name) == table }); i >= 0 {
+			return f.readTable(ctx, tables[i], visit)
+		}
+		return nil
+	}
+	found, err := importer.FindStranger(s.document, input, f.storedRows(ctx), f.upsert)
+	switch {
+	case client.HasCode(err, "forbidden"):
+		f.sameRows = false // so noteNumbers warns
+	case err != nil:
+		return err
+	case found != "":
+		return fmt.Errorf("%s, which differs between %s and %s. Two sequences may have given one number to different parents\n"+
+			"Nothing was imported. Give the parent a free number in the folder's files. If equal numbers mean the same row, add --same-rows", found, f.path, f.group)
+	}
+	return nil
+}
+
+// readTable passes on the rows of a file that can be read.
+func (f *folderImport) readTable(ctx context.Context, t importTable, visit func([]string, []byte) error) error {
+	in, err := os.Open(f.files[t.name])
+	if err != nil {
+		return err
+	}
+	defer in.Close()
+	f.reading.Name = in.Name()
+	file, err := importer.OpenFile(in, importer.FileOptions{Options: f.reading, Matcher: t.matcher, Partial: true, Notify: func(string) {}})
+	if err == nil {
+		defer file.Close()
+	}
+	for err == nil {
+		var r importer.Record
+		if r, err = file.Next(); err == io.EOF {
+			return nil
+		} else if err == nil && r.Rejected == nil {
+			err = errors.Join(ctx.Err(), visit(file.Columns(), r.Row))
+		}
+	}
+	return fmt.Errorf("%s: %w", in.Name(), err)
+}
+
+// storedRows reads the tables that the group has.
+func (r *importRun) storedRows(ctx context.Context) importer.Rows {
+	return func(table string, visit func([]string, []byte) error) error {
+		if known, err := tableNames(r.lastSchema); !known[table] {
+			return err
+		}
+		rows, err := r.cl.StreamTable(ctx, r.group, table, client.TableOptions{})
+		if err != nil {
+			return err
+		}
+		defer rows.Close()
+		for err == nil && rows.Next() {
+			err = visit(nil, rows.Row())
+		}
+		return errors.Join(err, rows.Err())
+	}
+}
+
+// noteNumbers warns if an input of unknown origin has met numbered rows.
+func (r *importRun) noteNumbers(report *importer.Report) {
+	met := report.Updated+report.Skipped > 0 || slices.ContainsFunc(report.Rejections, func(r *importer.Rejection) bool { return r.Code == "already_exists" })
+	if doc, err := outline.Read(r.lastSchema); err == nil && met && !r.sameRows {
+		if table := doc.Name(report.Table); doc.IsTarget(table) && doc.Tables[table].Numbered() {
+			r.warn("the input has numbers that " + table + " has too. If another sequence issued them, a row that refers to one gets the wrong parent; --same-rows says that they mean the same rows")
+		}
+	}
+}
+
+// noteOldValues compares a single file of an exported folder. It only warns, because any file may lie beside a schema.
+func (r *importRun) noteOldValues(ctx context.Context, table string) error {
+	folder, name := filepath.Split(r.reading.Name)
+	if !strings.HasPrefix(name, table+".") || r.sameValues {
+		return nil
+	}
+	text, err := os.ReadFile(filepath.Join(folder, exportedSchema))
+	doc, problems := schema.Parse(text)
+	if err != nil || len(problems) > 0 {
+		return nil // it is no export
+	}
+	source, target, err := r.sides(ctx, folder, doc.Canonical())
+	for _, text := range origin.Compare(source, target, table).Old {
+		r.warn(fmt.Sprintf("%s may have old values, going by the %s beside it: %s", name, exportedSchema, text))
+	}
+	return err
+}
+
+// noteLostRules names the references and one_of of the folder that the group's own tables lack.
+func (f *folderImport) noteLostRules(current importer.Parts) {
+	read := func(p importer.Parts) *outline.Schema {
+		text, _ := json.Marshal(p) // both were read from JSON
+		if doc, err := outline.Read(text); err == nil {
+			return doc
+		}
+		return &outline.Schema{}
+	}
+	var lost []string
+	here := read(current)
+	for table, was := range read(f.exported).Tables {
+		now := here.Tables[here.Name(table)]
+		for name, r := range was.References {
+			if !current.IsPostponed(here.Name(table)) && !slices.ContainsFunc(slices.Collect(maps.Values(now.References)), func(o outline.Reference) bool { return o.Table == here.Name(r.Table) }) {
+				lost = append(lost, "the reference "+table+"."+name)
+			}
+		}
+		for name, c := range was.Columns {
+			if kept, ok := now.Columns[name]; ok && c.OneOf != nil && kept.OneOf == nil {
+				lost = append(lost, "one_of of "+table+"."+name)
+			}
+		}
+	}
+	if slices.Sort(lost); len(lost) > 0 {
+		f.say(fmt.Sprintf("Not carried over, because %s has its own tables: %s.", f.group, strings.Join(lost, ", ")))
+	}
+}
+
+func (r *importRun) warn(texts ...string) {
+	for _, text := range texts {
+		r.say("lockstep: warning: " + text)
+	}
+}
