@@ -1974,7 +1974,7 @@ components:
     ScheduleAnswer: {description: The schedule, content: {application/json: {schema: {$ref: '#/components/schemas/Schedule'}}}}
     CallChangeAnswer: {description: The result, content: {application/json: {schema: {type: object, required: [status, revision], properties: {status: {type: string, enum: [pending, forgotten]}, revision: {type: integer, format: int64}}}}}}
     SettledAnswer: {description: All receipts were valid, content: {application/json: {schema: {type: object, required: [revision, count], properties: {revision: {type: integer, format: int64}, count: {type: integer, format: int64}}}}}}
-    StateAnswer: {description: The check passed, content: {application/json: {schema: {type: object, required: [status], properties: {status: {type: string}}}}}}
+    StateAnswer: {description: The check passed, content: {application/json: {schema: {type: object, required: [status], properties: {status: {type: string}, text_types: {type: boolean, description: 'Of a group: all nodes accept this field of transactions'}}}}}}
     NotServingAnswer: {description: This node has no healthy command of the task, content: {application/json: {schema: {type: object, required: [status], properties: {status: {type: string}}}}}}
     GroupAnswer: {description: The group, content: {application/json: {schema: {$ref: '#/components/schemas/GroupStatus'}}}}
     PartitionAnswer: {description: The copy, content: {application/json: {schema: {$ref: '#/components/schemas/PartitionStatus'}}}}
@@ -2041,6 +2041,7 @@ components:
         steps: {type: array, items: {type: object, additionalProperties: true}}
         return: {}
         types: {$ref: '#/components/schemas/ParamTypes'}
+        text_types: {$ref: '#/components/schemas/TextTypes'}
         parts: {type: array, minItems: 1, maxItems: 32, items: {$ref: '#/components/schemas/Part'}, description: 'All of them happen or none; needs format 4; not for streams'}
         hold: {type: string, description: 'Only prepare the parts, and abort them after this time, such as 30s; at most 5m; needs a role that writes or calls procedures in the group of each part'}
         import: {$ref: '#/components/schemas/ImportBatch'}
@@ -2065,6 +2066,11 @@ components:
         steps: {type: array, items: {type: object, additionalProperties: true}}
         return: {}
         types: {$ref: '#/components/schemas/ParamTypes'}
+        text_types: {$ref: '#/components/schemas/TextTypes'}
+    TextTypes:
+      description: >-
+        Which strings in the params of ad hoc steps stand for another type, such as {"lines": [{"price": "decimal"}]}. Expressions convert them
+        where text would fail or mislead. Beside `parts`, it is a list with an object or null for each part. A retry may leave it out.
     ParamTypes:
       type: object
       additionalProperties: true
@@ -2257,6 +2263,7 @@ components:
         acks: {type: integer, format: int64}
         trace: {type: array, items: {$ref: '#/components/schemas/DryRunStep'}}
         omitted: {type: object, additionalProperties: {type: integer, format: int64}, description: 'For each list, how many entries were cut or withheld'}
+        warnings: {type: array, items: {type: string}, description: Sums over scans that their limit may cut short}
         withheld: {type: array, items: {type: string}, description: 'The rights that the caller lacks to see messages, delayed calls or steps'}
         cost: {type: integer, format: int64}
         cost_limit: {type: integer, format: int64}
@@ -2314,6 +2321,7 @@ components:
           type: array
           items: {type: object, required: [group], properties: {group: {type: string}, as: {type: string}, revision: {type: integer, format: int64}, result: {nullable: true}}}
         part: {type: integer, format: int64, description: The index of the part that aborted}
+        warnings: {type: array, items: {type: string}, description: 'Where `with` has computed with text, before language 8; the answer to a retry may lack them'}
         time: {type: string, format: date-time}
         result: {nullable: true, description: Set for a commit}
         code: {type: string, description: Set for an abort}

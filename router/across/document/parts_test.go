@@ -63,6 +63,7 @@ func TestWithComputesParams(t *testing.T) {
 
 func FuzzParse(f *testing.F) {
 	f.Add(second(`"with": {"n": "paid.map(x, x + 1)"}`), "[1]")
+	f.Add(second(`"with": {"n": "sum(paid.lines.map(l, l.price + paid.fee))"}`), string(quote.Append(nil)))
 	var p Parser
 	f.Fuzz(func(t *testing.T, doc, result string) {
 		d, r := p.Parse([]byte(doc))
