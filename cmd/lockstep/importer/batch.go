@@ -181,7 +181,8 @@ func (j *job) explainConflict(ctx context.Context, from int64, conflict error) e
 // if that can't help.
 func (j *job) shrink(b *batch, err error) error {
 	p, ok := errors.AsType[*client.Problem](err)
-	if !ok || p.Outcome == client.Unknown || len(b.sent) == 0 {
+	proxy := client.OverProxyLimit(err) // its outcome is unknown, but the position prevents a second execution
+	if !ok || p.Outcome == client.Unknown && !proxy || len(b.sent) == 0 {
 		return err
 	}
 	tooMuch := p.Code == "cost_exceeded" || p.Code == "limit_exceeded" || p.Status == http.StatusRequestEntityTooLarge
@@ -195,7 +196,7 @@ func (j *job) shrink(b *batch, err error) error {
 		if !hidden {
 			j.size.rows, j.size.ceiling = half, half
 		}
-	case tooMuch || hidden:
+	case tooMuch && !proxy || hidden:
 		first.Rejected = &Rejection{Line: first.Line, Code: p.Code, Reason: p.Detail}
 	default:
 		return fmt.Errorf("line %d: %w", first.Line, err)

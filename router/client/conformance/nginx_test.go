@@ -113,7 +113,7 @@ func dyingNode(t *testing.T, node string) string {
 			defer back.Close()
 			_, _ = io.Copy(back, io.MultiReader(strings.NewReader(request), in))
 		})
-		for out, n := bufio.NewReader(back), 0; dead || n < lines; n++ {
+		for out, n := bufio.NewReader(back), 0; dead || n < lines || !strings.Contains(path, "/v1/groups/"); n++ {
 			line, err := out.ReadBytes('\n')
 			if _, _ = front.Write(line); err != nil {
 				return
@@ -233,4 +233,26 @@ func TestCommandsBehindNginx(t *testing.T) {
 			t.Errorf("%s reads %d of %d messages", node.Name, n, notes)
 		}
 	}
+}
+
+// The console's first read of each stream breaks off, and must fail.
+func TestTheConsoleBehindNginx(t *testing.T) {
+	c := startCluster(t, clusterOptions{Group: "g", Schema: notesSchema})
+	proxy := startNginx(t, smallLimit+`proxy_set_header Host $http_host; proxy_set_header Accept-Encoding "";`, dyingNode(t, c.Nodes[0].HTTP)) // which must see lines
+	var calls strings.Builder
+	for n := range 200 {
+		fmt.Fprintf(&calls, `{"procedure":"note","params":{"id":%d,"text":""}}`+"\n", n)
+	}
+	c.lockstep(t, "tx", "g", "--stream", "--file", tempFile(t, "calls", calls.String()), "--server", proxy)
+	p := openPage(t, "http://"+proxy+"/console/")
+	p.evaluate(`(async () => {
+		const [{call}, {changes}, {upload}] = await Promise.all(["api", "feed", "transfer"].map(name => import("/console/" + name + ".js")));
+		const topic = async () => (await call("GET", "/v1/groups/g/topics/said?follow=false&from=0")).split("\n").length - 1;
+		const feed = async () => (await Array.fromAsync(changes({group: "g", name: "notes"}, {from: 0, follow: false}, new AbortController().signal))).filter(e => e.changes?.length).length;
+		const put = () => upload("g", "zeros", new File([new Uint8Array(300000)], "zeros"), true, () => true);
+		const results = [];
+		for (const step of [topic, topic, feed, feed, put]) results.push(await step().catch(e => e.problem?.code ?? e));
+		document.body.append(window.results = results.join());
+	})()`)
+	p.waits(`window.results === "unreachable,200,unreachable,200,true"`)
 }
