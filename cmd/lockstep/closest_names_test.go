@@ -99,6 +99,15 @@ func checkHiddenNames(t *testing.T) {
 	says(t, "sql|clinic|select * from visit"+nurse, "Did you mean visits?")
 	says(t, "tx|clinic|admti"+nurse, "Did you mean admit?")
 	says(t, emit+nurse, "topics are arrivals")
+	for _, caller := range []string{reader, nurse} { // the advised command must work for this caller
+		for _, line := range []string{"tx|clinic|admti", "tx|clinic|admit", "sql|clinic|select * from visit"} {
+			if _, advised, ok := strings.Cut(says(t, line+caller), ": lockstep "); ok {
+				must(t, append(strings.Fields(advised), caller[1:])...)
+			}
+		}
+	}
+	says(t, "tx|clinic|admti"+reader, "To see the schema: lockstep schema show clinic")
+	says(t, "tx|clinic|admti"+nurse, "To see the schema: ask somebody with the role reader")
 	for _, c := range []struct{ line, caller, hidden string }{
 		{"sql|payrol|select 1", reader, "payroll"},
 		{"task|get|paydy", reader, "payday"},

@@ -146,6 +146,14 @@ func (c *Connection) outageNotice() func(server string, err error) {
 	}
 }
 
+// identifies reports whether requests may name a caller. Client has reported the errors.
+func (c *Connection) identifies() bool {
+	used, _ := c.usedContext()
+	token, _, _ := c.token(used)
+	secured, _, _ := c.secure(used)
+	return token != "" || secured != nil
+}
+
 // secure returns the TLS configuration, or nil if nothing names a file. lent is true if the client
 // certificate is the context's.
 func (c *Connection) secure(used usedContext) (settings *tls.Config, lent bool, err error) {

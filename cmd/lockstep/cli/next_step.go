@@ -60,7 +60,7 @@ var nextSteps = map[string][]string{
 	"upload_conflict":        {"Run the command again. To see other uploads: lockstep file uploads GROUP"},
 	"not_failed":             {"To see its outcome: LIST", seeHelp},
 	"schedule_not_ready":     {"To see whether it is paused or running: lockstep schedule list GROUP"},
-	"change_in_progress":     {"Run the command again when this shows no change: lockstep status"},
+	"change_in_progress":     {"Run the command again when the change has ended. To see it: lockstep status"},
 	"drops_data":             {"To see what would be dropped: lockstep schema check GROUP FILE"},
 	"breaks_dependants":      {"To see what would break: lockstep schema check GROUP FILE"},
 	"node_unavailable":       {"Start the node, or choose another: lockstep node list"},
@@ -170,6 +170,9 @@ func (a *App) advise(cmd *cobra.Command, err error, text string) (_, next string
 	defer cl.Close()
 	ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
 	defer cancel()
+	if conn.identifies() && p.Code != "unauthenticated" {
+		next = fitToCaller(ctx, cl, p.Group, text, next)
+	}
 	if name := a.ClosestName(ctx, cl, err); name != "" {
 		return text, didYouMean(name, next)
 	}
