@@ -156,6 +156,9 @@ func reasonOf(err error) string {
 		err = u.Err
 	}
 	text := err.Error()
+	if strings.Contains(text, "malformed ") || strings.Contains(text, "transport connection broken") && strings.Contains(text, `"`) {
+		return "its answer is not valid HTTP" // the library quotes it, and it may echo the message
+	}
 	return strings.ToValidUTF8(text[:min(len(text), maxReasonBytes)], "")
 }
 

@@ -68,7 +68,10 @@ func (r *Runner) callWebhook(ctx context.Context, c *Call) string {
 	if len(r.cfg.Secret) > 0 {
 		req.Header.Set("X-Lockstep-Signature-256", Sign(r.cfg.Secret, body))
 	}
-	how, _ := ask(r.webhooks, req, 200, 299, nil)
+	how, unquoted := ask(r.webhooks, req, 200, 299, nil)
+	if how != unquoted {
+		return r.quoteCheck(&c.Held, unquoted, how)
+	}
 	return how
 }
 

@@ -45,12 +45,16 @@ func (r *Runner) probe(ctx context.Context, p *Probe) string {
 	return how
 }
 
-// quoteCheck puts what a failed health check has said into the output, and returns the failure with a hint.
+// quoteCheck puts what a failed health check or webhook has said into the output, and returns the failure with a hint.
 // Callers who may not read the output see the failure, and the text may have the task's variables.
 func (r *Runner) quoteCheck(h *Held, how, said string) string {
 	out := r.openOutput(h, nil) // said is masked already
 	defer out.close()
-	out.quoteCheck(said)
+	source := "health check: "
+	if h.Definition.Webhook != "" {
+		source = "webhook: "
+	}
+	out.quoteCheck(source + said)
 	return how + " (the task's output has more)"
 }
 

@@ -118,7 +118,7 @@ func (s *stream) quoteCheck(text string) {
 	if last := len(o.lines) - 1; last >= 0 && o.lines[last].check {
 		o.bytes, o.lines = o.bytes-len(o.lines[last].Text), o.lines[:last]
 	}
-	o.add(Line{Time: o.now(), Text: "lockstep: health check: " + text, Version: s.version, check: true})
+	o.add(Line{Time: o.now(), Text: "lockstep: " + text, Version: s.version, check: true})
 }
 
 func (o *output) add(l Line) {

@@ -285,6 +285,20 @@ func TestAWebhookIsSignedAndRepeated(t *testing.T) {
 }
 
 // A webhook can't lead the node to a host that its owner did not list.
+func TestOnlyTheOutputQuotesAWebhook(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { http.Error(w, "4111-secret", http.StatusConflict) }))
+	defer server.Close()
+	cfg := testConfig(Times{FirstPause: 10 * time.Millisecond, TellLoss: 50 * time.Millisecond})
+	cfg.Allow.Hosts = []string{"127.0.0.1"}
+	r, h := runnerOf(t, cfg), heldOf("sweep", 7)
+	h.Definition = &Definition{Group: "bank", Webhook: server.URL}
+	r.Hold([]Held{h}, nil)
+	r.until(t, "it failed", func() bool { return strings.Contains(r.only().Detail, "answered 409") })
+	if lines := r.Output(Key{Group: h.Group, Task: h.Task}); strings.Contains(r.only().Detail, "secret") || len(lines) != 1 || !strings.Contains(lines[0].Text, "secret") {
+		t.Errorf("the state is %q, and the output %v", r.only().Detail, lines)
+	}
+}
+
 func TestAWebhookIsNotRedirected(t *testing.T) {
 	var inner atomic.Int32
 	private := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { inner.Add(1) }))

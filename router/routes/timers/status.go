@@ -3,11 +3,14 @@ package timers
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/valyala/fasthttp"
 
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
+	"lockstep/engine/schema/tree"
 	"lockstep/engine/timer"
 	"lockstep/engine/value"
 	"lockstep/router"
@@ -112,18 +115,62 @@ type delayedPage struct {
 	Next  string          `json:"next,omitempty"`
 }
 
+// reader reads the timers for one caller.
+type reader struct {
+	*timer.Reader
+	readsAll bool // otherwise it is an operator, who sees no values of rows
+}
+
+// hiddenText replaces what the caller may not see.
+const hiddenText = "(hidden)"
+
+func (r reader) data(text string) string {
+	if r.readsAll || text == "" {
+		return text
+	}
+	return hiddenText
+}
+
+func (r reader) params(params value.Value) json.RawMessage {
+	if names := params.Keys(); !r.readsAll && len(names) > 0 {
+		params, _ = value.OfMap(slices.Clone(names), slices.Repeat([]value.Value{value.OfString(hiddenText)}, len(names)))
+	}
+	return value.AppendJSON(nil, params)
+}
+
+// message hides the message of a failure, unless it is a constant of the schema, which operators may read.
+func (r reader) message(procedure string, a *timer.Attempts) string {
+	if r.readsAll || a.Code == program.CodeUnknownProcedure && a.Step == "call" {
+		return a.Message
+	}
+	if places := program.SplitStep(a.Step); len(places) > 1 {
+		procedure = places[len(places)-1].Procedure
+	}
+	quoted := "'" + a.Message + "'"
+	condition, unmet := strings.CutPrefix(a.Message, "not true: ")
+	var has func(*tree.Node) bool
+	has = func(n *tree.Node) bool {
+		at := slices.Index(n.Keys, "message")
+		return at >= 0 && n.Items[at].Text == quoted || unmet && n.Text == condition || slices.ContainsFunc(n.Items, has)
+	}
+	if at := r.Schema.Doc.Cursor(new(tree.Problems)).Field("procedures").Field(procedure); at.Here() && has(at.Node) {
+		return a.Message
+	}
+	return r.data(a.Message)
+}
+
 // describer returns the document for what a request names.
-type describer func(rq *router.Request, v View, r *timer.Reader) (any, *api.Problem)
+type describer func(rq *router.Request, v View, r reader) (any, *api.Problem)
 
 // answer returns a function that answers from a snapshot, if the caller may see the timers.
 func (describe describer) answer(rq *router.Request) func(router.View) *api.Problem {
 	return func(view router.View) *api.Problem {
 		v := view.(View)
-		// Ids, params and the messages of failures may quote any row.
+		// Ids may quote any row. Operators need them to retry and forget calls.
 		if rq.Require(callers.Operate, rq.Group) != nil && !v.ReadsAll() {
 			return &api.Problem{Code: "forbidden", Detail: rq.Caller.Name + " may not see the timers: it needs a role that may read all tables, or the role operator"}
 		}
-		r := v.Timers()
+		r := reader{v.Timers(), v.ReadsAll()}
 		doc, p := describe(rq, v, r)
 		if err := r.Err(); err != nil {
 			return router.ReadFailed(err)
@@ -135,7 +182,7 @@ func (describe describer) answer(rq *router.Request) func(router.View) *api.Prob
 	}
 }
 
-func findSchedule(rq *router.Request, _ View, r *timer.Reader) (any, *api.Problem) {
+func findSchedule(rq *router.Request, _ View, r reader) (any, *api.Problem) {
 	if p := checkScheduleName(rq.Arg); p != nil {
 		return nil, p
 	}
@@ -145,7 +192,7 @@ func findSchedule(rq *router.Request, _ View, r *timer.Reader) (any, *api.Proble
 	return nil, &api.Problem{Code: timer.CodeUnknownSchedule, Detail: fmt.Sprintf("the schema has no schedule %q; lockstep schedule list shows those that it has", rq.Arg)}
 }
 
-func findCall(rq *router.Request, _ View, r *timer.Reader) (any, *api.Problem) {
+func findCall(rq *router.Request, _ View, r reader) (any, *api.Problem) {
 	if p := checkCallID(rq.Arg); p != nil {
 		return nil, p
 	}
@@ -155,7 +202,7 @@ func findCall(rq *router.Request, _ View, r *timer.Reader) (any, *api.Problem) {
 	return nil, &api.Problem{Code: timer.CodeUnknownCall, Detail: fmt.Sprintf("there is no delayed call %q; it may have run, or been forgotten", rq.Arg)}
 }
 
-func describeAll(rq *router.Request, v View, r *timer.Reader) (any, *api.Problem) {
+func describeAll(rq *router.Request, v View, r reader) (any, *api.Problem) {
 	var out timersStatus
 	sum := r.Summary()
 	out.Paused, out.Schedules = sum.Paused, []scheduleStatus{}
@@ -184,7 +231,7 @@ func describeAll(rq *router.Request, v View, r *timer.Reader) (any, *api.Problem
 	return out, nil
 }
 
-func describeSchedule(rq *router.Request, timers *timer.Reader, s *timer.Schedule, allPaused bool) scheduleStatus {
+func describeSchedule(rq *router.Request, timers reader, s *timer.Schedule, allPaused bool) scheduleStatus {
 	out := scheduleStatus{
 		Name: s.Name, Cron: s.Cron, TimeZone: s.TimeZone, Procedure: s.Procedure(), MissedPolicy: string(s.Schedule.Missed),
 		Paused: s.Paused, AllPaused: allPaused,
@@ -202,7 +249,7 @@ func describeSchedule(rq *router.Request, timers *timer.Reader, s *timer.Schedul
 		attempts := describeAttempts(rq, timers, s.Procedure(), r.Revision, &r.Attempts)
 		out.Runs[i] = runStatus{api.OptionalTime(r.DueMillis), outcomeOfRun(&r), r.Missed, api.OptionalTime(r.TimeMillis), r.Revision, attempts, r.Manual, nil}
 		if p := &r.Rows; r.OverTable() {
-			out.Runs[i].Rows = &rowsStatus{p.Called, p.Waiting, p.Failed, p.Skipped, p.LastKey}
+			out.Runs[i].Rows = &rowsStatus{p.Called, p.Waiting, p.Failed, p.Skipped, timers.data(p.LastKey)}
 		}
 	}
 	if s.Over != nil {
@@ -240,18 +287,18 @@ func stateOfAttempts(a *timer.Attempts) string {
 }
 
 // describeAttempts describes the attempts to call a procedure. The last one was at a revision, or later.
-func describeAttempts(rq *router.Request, r *timer.Reader, procedure string, revision uint64, a *timer.Attempts) attemptsStatus {
+func describeAttempts(rq *router.Request, r reader, procedure string, revision uint64, a *timer.Attempts) attemptsStatus {
 	out := attemptsStatus{Next: api.OptionalTime(a.AtMillis), Aborted: a.Aborted}
 	if a.Code != "" {
 		places := rq.PlacesOfCall(r.Schema, revision, procedure, &program.Abort{Code: a.Code, Step: a.Step, Message: a.Message})
-		out.Error = &failureStatus{a.Code, a.Step, a.Message, places}
+		out.Error = &failureStatus{a.Code, a.Step, r.message(procedure, a), places}
 	}
 	return out
 }
 
-func describeCall(rq *router.Request, r *timer.Reader, d *timer.Delayed) delayedStatus {
+func describeCall(rq *router.Request, r reader, d *timer.Delayed) delayedStatus {
 	out := delayedStatus{
-		ID: d.ID, Status: stateOfAttempts(&d.Attempts), Procedure: d.Procedure, Params: value.AppendJSON(nil, d.Params),
+		ID: d.ID, Status: stateOfAttempts(&d.Attempts), Procedure: d.Procedure, Params: r.params(d.Params),
 		Due: string(outcome.AppendTime(nil, d.DueMillis)), Attempts: d.Retry.Attempts, Revision: d.Revision,
 		attemptsStatus: describeAttempts(rq, r, d.Procedure, d.Revision, &d.Attempts),
 	}
@@ -261,7 +308,7 @@ func describeCall(rq *router.Request, r *timer.Reader, d *timer.Delayed) delayed
 	return out
 }
 
-func listCalls(rq *router.Request, _ View, r *timer.Reader) (any, *api.Problem) {
+func listCalls(rq *router.Request, _ View, r reader) (any, *api.Problem) {
 	page, size, limit := delayedPage{Calls: []delayedStatus{}}, 0, rq.PageLimit()
 	for i, d := range r.Calls(rq.Text("after"), limit+1, rq.Flag("failed", false)) {
 		if i == limit || size > maxCallPageBytes {

@@ -3,9 +3,11 @@ package topics
 import (
 	"fmt"
 	"net/url"
+	"strings"
 
 	"github.com/valyala/fasthttp"
 
+	"lockstep/engine/program"
 	"lockstep/engine/topic"
 	"lockstep/router"
 	"lockstep/router/api"
@@ -112,7 +114,7 @@ func (t request) consumerStatus(v View, c *topic.ConsumerStatus) consumerStatus 
 		Filter: c.Filter, Push: c.Push, Paused: c.Paused, Waiting: c.Waiting, Leased: c.Leased, Acknowledged: c.Acknowledged,
 		Redelivered: c.Redelivered, Dead: c.Dead, Oldest: api.OptionalTime(c.OldestMillis), LastError: c.LastError,
 	}
-	if c.LastError != "" && !t.seesErrors(v, topic.Ref{Topic: c.Topic, Consumer: c.Name}) {
+	if c.LastError != "" && !t.seesErrors(v, topic.Ref{Topic: c.Topic, Consumer: c.Name}) && (t.checkOperator() != nil || mayQuote(c)) {
 		out.LastError = hiddenText
 	}
 	if c.Push != nil && t.checkOperator() != nil { // a header or URL may hold a credential
@@ -127,7 +129,19 @@ func (t request) consumerStatus(v View, c *topic.ConsumerStatus) consumerStatus 
 // seesErrors reports whether the caller may see why a consumer's deliveries failed. An error may
 // quote a message.
 func (t request) seesErrors(v View, ref topic.Ref) bool {
-	return t.checkOperator() == nil || v.CheckTopic(consuming(ref.Topic, ref.Consumer)) == nil
+	return v.CheckTopic(consuming(ref.Topic, ref.Consumer)) == nil ||
+		t.checkOperator() == nil && v.CheckTopic(program.Use{Topic: ref.Topic, Right: program.TopicRead}) == nil
+}
+
+// mayQuote reports whether a consumer's last error may have a worker's words. What a node says about
+// a webhook begins with its host, and quotes nothing.
+func mayQuote(c *topic.ConsumerStatus) bool {
+	if c.Push != nil {
+		if u, err := url.Parse(c.Push.URL); err == nil && strings.HasPrefix(c.LastError, u.Host+" ") {
+			return false
+		}
+	}
+	return c.LastError != c.Broken
 }
 
 // hidePath keeps only the scheme and host of a webhook's URL.
