@@ -86,7 +86,7 @@ func (c *callers) load(r keyspace.Reader) error {
 // executors use it concurrently.
 func (c *callers) prepareJudge(s *program.Compiled, env *lang.Env) {
 	if c.table != nil && (c.judge == nil || !c.judge.For(s)) {
-		c.judge = access.NewJudge(c.table, s, env, c.guards())
+		c.judge = access.NewJudge(c.table, s, env, c.guards()).WithUpkeep(c.format >= FormatUpkeep)
 	}
 }
 
@@ -99,6 +99,10 @@ type asker struct {
 	judge     *access.Judge // nil: the log has had no access table
 	nowMillis int64         // by which tokens expire
 	inline    bool          // the program's steps are the caller's own
+
+	// within is judged instead of a delayed private call, under schema: see access.PrivateSender.
+	within *program.Call
+	schema *program.Compiled
 }
 
 // askerOf returns the caller of an item.
@@ -115,13 +119,30 @@ func (a asker) value() value.Value {
 }
 
 func (a *asker) admit(prog *program.Program, params value.Value, meter *lang.Meter) (*access.Pass, *program.Abort) {
+	if a.within != nil {
+		if a.within.Procedure == "" {
+			return &access.Pass{}, nil
+		}
+		var abort *program.Abort
+		if prog, params, abort = a.schema.Bind(a.within); abort != nil {
+			abort.Message = "the call has its caller's rights for " + a.within.Procedure + ", but " + abort.Message
+			return nil, abort
+		}
+	}
 	return a.judge.Admit(&access.Request{Who: a.Who, NowMillis: a.nowMillis, Program: prog, Inline: prog.Name == "", Params: params, Meter: meter})
 }
 
 // askerOfCall returns the sender of a delayed call. Its rights don't expire.
-func askerOfCall(s *access.Senders, stored string, c *program.Compiled) (asker, error) {
-	who, judge, err := s.Judge(stored, c)
-	return asker{Who: who, judge: judge}, err
+func askerOfCall(s *access.Senders, call *program.Call, c *program.Compiled) (asker, error) {
+	sender, within, err := access.SplitSender(call.Sender)
+	if err != nil {
+		return asker{}, err
+	}
+	if within != nil {
+		within.Revision = call.Revision
+	}
+	who, judge, err := s.Judge(sender, c)
+	return asker{Who: who, judge: judge, within: within, schema: c}, err
 }
 
 // runFor runs the program of the present item with its caller's rights.

@@ -61,7 +61,7 @@ func (v *View) DryRun(t *program.Typed, o DryRunOptions) (*DryRun, error) {
 	}
 	d.Held = m.meetsMark(m.nowMillis)
 	err = d.describe(&m.executor, &end)
-	d.withhold(by, m.compiled, o.ReadsSchema)
+	d.withhold(by, m.compiled)
 	if o.Trace && m.journal.Withheld {
 		d.Withheld = append(d.Withheld, "the steps of procedures need the right to read the schema, which the role reader has")
 	}
@@ -78,8 +78,7 @@ func (v *View) SchemaHeld() (string, error) {
 }
 
 // withhold removes the messages and delayed calls that the caller couldn't read after a commit.
-// Whoever may read the schema is an operator or reads all tables, and so sees timers.
-func (d *DryRun) withhold(by asker, c *program.Compiled, readsSchema bool) {
+func (d *DryRun) withhold(by asker, c *program.Compiled) {
 	if by.judge == nil || by.judge.SeesAll(by.Who, by.nowMillis, "") {
 		return
 	}
@@ -91,9 +90,9 @@ func (d *DryRun) withhold(by asker, c *program.Compiled, readsSchema bool) {
 		d.Omitted.Messages += hidden
 		d.Withheld = append(d.Withheld, `messages need a role with read: [{topic: NAME}], or read: ["*"] if their topic is not declared`)
 	}
-	if len(d.Calls) > 0 && !readsSchema {
+	if len(d.Calls) > 0 {
 		d.Calls, d.Omitted.Calls = []DryRunCall{}, d.Omitted.Calls+len(d.Calls)
-		d.Withheld = append(d.Withheld, `delayed calls need a role with read: ["*"], or the role operator`)
+		d.Withheld = append(d.Withheld, `delayed calls need a role with read: ["*"]`)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"lockstep/engine/access"
 	"lockstep/engine/keyspace"
 	"lockstep/engine/overlay"
 	"lockstep/engine/program"
@@ -27,7 +28,7 @@ func (e *executor) runImport(prog *program.Program, rows program.State, caller s
 	t := prog.ImportsInto()
 	e.rows.ReadAhead(keyspace.Prefix(keyspace.Rows, t.ID))
 	defer e.rows.EndReadAhead()
-	l := &ledger{exec: e, table: t, rows: &e.rows, prefix: importsOf(t, caller)}
+	l := &ledger{exec: e, caller: rows, table: t, rows: &e.rows, prefix: importsOf(t, caller)}
 	if e.callers.format >= FormatUpkeep {
 		return prog.RunImportWithCycles(&e.frame, rows, &e.limits, l)
 	}
@@ -38,6 +39,7 @@ func (e *executor) runImport(prog *program.Program, rows program.State, caller s
 // they are committed and undone together with the rows.
 type ledger struct {
 	exec   *executor
+	caller program.State // has the caller's rights
 	table  *schema.Table
 	rows   *overlay.Overlay
 	prefix []byte
@@ -49,6 +51,9 @@ func (l *ledger) key(id string) []byte { return append(slices.Clip(l.prefix), id
 func (l *ledger) Discard() { l.rows.Rollback() }
 
 func (l *ledger) Raise(column int, last value.Value) error {
+	if err := access.CheckCounter(l.caller, l.table, column, last.Int()); err != nil {
+		return err
+	}
 	return l.exec.raiseCounter(l.table, column, last)
 }
 

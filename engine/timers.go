@@ -86,7 +86,7 @@ func (h timerHost) Make(c *program.Call) (end timer.Attempt, err error) {
 	if end.Abort = abort; abort == nil {
 		e.prepare(h.entry, h.item, prog, params, h.NowMillis)
 		e.tx.Due, _ = value.TimestampOfMillis(c.DueMillis)
-		if end.Abort, err = h.runCall(c.Sender, prog); err != nil {
+		if end.Abort, err = h.runCall(c, prog); err != nil {
 			return end, err
 		}
 		e.meter.Used += spent
@@ -111,19 +111,20 @@ func (h timerHost) settle(end timer.Attempt, before savepoint) timer.Attempt {
 func (h timerHost) RemoveExpired(t *schema.Table, rows int) (int, error) { return h.sweep(t, rows) }
 
 // runCall runs the prepared program of a call as its sender, or as the group if it has none.
-func (h timerHost) runCall(sender string, prog *program.Program) (*program.Abort, error) {
-	if access.AsGroup(sender) {
+func (h timerHost) runCall(c *program.Call, prog *program.Program) (*program.Abort, error) {
+	if access.AsGroup(c.Sender) {
 		h.asker = asker{}
 		_, abort, err := h.executor.run(h.item, prog, h.executor)
 		return abort, err
 	}
-	by, err := askerOfCall(&h.senders, sender, h.machine.compiled)
+	by, err := askerOfCall(&h.senders, c, h.machine.compiled)
 	if err != nil {
 		return nil, err
 	}
+	by.judge.WithUpkeep(h.callers.format >= FormatUpkeep)
 	prog.SetCaller(&h.frame, by.value())
 	_, abort, err := h.runAs(by, h.item, prog)
-	h.meter.Used += senderCost(sender)
+	h.meter.Used += senderCost(c.Sender)
 	return abort, err
 }
 
@@ -132,6 +133,9 @@ func (h timerHost) runCall(sender string, prog *program.Program) (*program.Abort
 func (e *executor) mayDelay(c *program.Call) *program.Abort {
 	by := &e.asker
 	if by.judge == nil || by.judge.Free(by.Who, by.nowMillis) {
+		if by.judge != nil && by.inline {
+			return by.judge.AdmitDisplacing(by.Who, c)
+		}
 		return nil
 	}
 	prog, params, abort := e.machine.compiled.Bind(c)
@@ -144,17 +148,23 @@ func (e *executor) mayDelay(c *program.Call) *program.Abort {
 }
 
 // Later stores the call of a later step. A procedure's call is the decision of the schema's author,
-// and runs as the group. One in a caller's own steps runs as that caller.
+// and runs as the group unless it has run_as. One in a caller's own steps runs as that caller.
 func (e *executor) Later(c *program.Call) (*program.Abort, error) {
 	by, guards := &e.asker, e.callers.guards()
 	switch {
-	case !by.inline && (guards || e.machine.language >= lang.ApplicationsVersion): // that language has private procedures
-		c.Sender = program.BySchema
-	case by.inline && guards && by.Name != "" && by.judge != nil:
+	case (by.inline && guards || c.AsCaller) && by.Name != "" && by.judge != nil:
 		c.Sender = by.judge.Sender(by.Who)
+		if at, _ := e.machine.compiled.Procedure(c.Procedure); e.machine.compiled.Procs[at].Private {
+			var abort *program.Abort
+			if c.Sender, abort = access.PrivateSender(c.Sender, c.Within); abort != nil {
+				return abort, nil
+			}
+		}
 		if abort, _ := e.chargeStep(senderCost(c.Sender), nil); abort != nil {
 			return abort, nil
 		}
+	case !by.inline && (guards || e.machine.language >= lang.ApplicationsVersion): // that language has private procedures
+		c.Sender = program.BySchema
 	}
 	if abort := e.mayDelay(c); abort != nil {
 		return abort, nil

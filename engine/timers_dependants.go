@@ -124,7 +124,7 @@ func callRefusal(s *access.Senders, c *program.Compiled, call *timer.Delayed) (*
 	if abort != nil || access.AsGroup(call.Sender) {
 		return abort, nil
 	}
-	by, err := askerOfCall(s, call.Sender, c)
+	by, err := askerOfCall(s, &call.Call, c)
 	if err != nil {
 		return nil, err
 	}

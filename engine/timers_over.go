@@ -88,7 +88,7 @@ func (h timerHost) callFor(w *rowWalk, s *program.Schedule, row value.Value, due
 		w.prepare(value.Value{})
 		h.tx.Due, _ = value.TimestampOfMillis(dueMillis)
 		if h.frame.Slots[schema.ParamsSlot], end.Abort = s.ParamsFor(row, &h.tx, &h.meter); end.Abort == nil {
-			end.Abort, err = h.runCall("", w.Procedure)
+			end.Abort, err = h.runCall(&program.Call{}, w.Procedure)
 		}
 		w.cost += h.meter.Used
 	}

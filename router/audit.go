@@ -3,12 +3,15 @@ package router
 import (
 	"cmp"
 	"context"
+	"net"
 	"strings"
 	"sync"
 	"time"
 
+	"lockstep/engine/outcome"
 	"lockstep/router/api"
 	"lockstep/router/callers"
+	"lockstep/router/order"
 	"lockstep/txlog/loglimit"
 )
 
@@ -32,7 +35,7 @@ type AuditLog interface {
 // audited reports whether a request goes into the audit log. Changes to access rights always do;
 // other administrative changes do if the caller is known.
 func (s *Server) audited(rq *Request) bool {
-	exempt := rq.reads() || rq.method.Needs == AnyCaller
+	exempt := rq.reads() || rq.method.Needs == AnyCaller && !(rq.has(forOthers) && rq.HTTP.QueryArgs().Has("owner"))
 	if rq.Forwarded || rq.isMiddlePart() || exempt && !rq.has(Audit) {
 		return false
 	}
@@ -75,6 +78,50 @@ func (s *Server) record(rq *Request, do func(*Request) *api.Problem) *api.Proble
 	}
 	s.cfg.Audit.End(a)
 	return p
+}
+
+// recordBatch records a batch of a run or an import that may have changed rows. It doesn't block.
+func (c *call) recordBatch(answer *order.Answer) {
+	a := api.Action{Caller: c.who.Name, Token: c.who.Token, Action: c.action, Group: c.group.name, Target: c.target, Status: 200}
+	if answer.Err != nil {
+		p := ProblemOf(answer.Err)
+		if a.Status = p.Status(); p.NotApplied() {
+			return
+		}
+	} else if r := &answer.Reply; !r.Outcome.Committed || r.Kind != outcome.Executed && r.Kind != outcome.Duplicate {
+		return
+	}
+	if now := time.Now(); c.srv.recorded.first(recordedJob{a, c.req.SchemaVersion}, now) {
+		if from, ok := c.from.(*net.TCPAddr); ok && !from.IP.IsUnspecified() {
+			a.From = from.IP.String()
+		}
+		a.Time = now.UTC()
+		c.srv.cfg.Audit.End(a)
+	}
+}
+
+// recordedJobs gives all batches of a run or an import one record an hour. There can be more of them
+// than the audit log keeps.
+type recordedJobs struct {
+	mu    sync.Mutex
+	since time.Time
+	seen  map[recordedJob]bool
+}
+
+type recordedJob struct {
+	api.Action
+	schema uint64 // a new table of the same name counts its runs from 1 again
+}
+
+func (r *recordedJobs) first(job recordedJob, now time.Time) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.seen == nil || now.Sub(r.since) >= time.Hour || len(r.seen) >= api.MaxActions {
+		r.since, r.seen = now, map[recordedJob]bool{}
+	}
+	seen := r.seen[job]
+	r.seen[job] = true
+	return !seen
 }
 
 // refusalBudget limits the refusals in the audit log of each caller that isn't an operator. That log is

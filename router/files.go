@@ -78,7 +78,7 @@ func fileRoutes() []Route {
 			{Verb: GET, Needs: AnyCaller, Params: page, Body: MaxDocumentBytes, Serve: reading(listUploads)},
 		}},
 		{Name: "upload", Path: uploads + "/{path...}", Feature: "cancelling of uploads", Where: Replica, Methods: []Method{
-			{Verb: DELETE, Needs: AnyCaller, Params: []Param{Text("id"), Text("owner")}, Body: MaxDocumentBytes, Serve: cancelUpload},
+			{Verb: DELETE, Needs: AnyCaller, Params: []Param{Text("id"), Text("owner")}, Body: MaxDocumentBytes, Traits: forOthers, Serve: cancelUpload},
 		}},
 	}
 }

@@ -4,8 +4,10 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"lockstep/engine/access"
+	"lockstep/engine/lang"
 	"lockstep/router/api"
 	"lockstep/router/callers"
 )
@@ -13,6 +15,27 @@ import (
 // listedNames matches the lists with which a refusal answers a wrong guess: those of the engine,
 // and the tables and columns of a change feed.
 var listedNames = regexp.MustCompile(`(; (?:tables|procedures|topics) are |"; it has |"; there are )([\w.-]+(?:, [\w.-]+)*)( and others)?`)
+
+// nearFunction matches the suggestion for a misspelt function, which may be one of the schema.
+var nearFunction = regexp.MustCompile(`(unknown function \w+); did you mean (\w+)\?`)
+
+var builtInFunctions = sync.OnceValue(func() []string {
+	env, err := lang.NewEnv()
+	if err == nil {
+		env, err = env.At(lang.NewestVersion)
+	}
+	if err != nil {
+		return nil // then no function is suggested
+	}
+	return env.Functions()
+})
+
+func hideFunction(suggestion string) string {
+	if match := nearFunction.FindStringSubmatch(suggestion); !slices.Contains(builtInFunctions(), match[2]) {
+		return match[1]
+	}
+	return suggestion
+}
 
 // hideNames reduces the lists in a refusal to the names in the caller's roles, unless the caller may
 // see the schema. The engine doesn't know who asks. An abort is a recorded result, and stays as it is.
@@ -33,9 +56,12 @@ func (rq *Request) hideNames(p *api.Problem) {
 		}
 		return start + strings.Join(names, ", ") + more
 	}
-	p.Detail, p.Errors = listedNames.ReplaceAllStringFunc(p.Detail, hide), slices.Clone(p.Errors) // others may share them
+	reduce := func(detail string) string {
+		return nearFunction.ReplaceAllStringFunc(listedNames.ReplaceAllStringFunc(detail, hide), hideFunction)
+	}
+	p.Detail, p.Errors = reduce(p.Detail), slices.Clone(p.Errors) // others may share them
 	for i, e := range p.Errors {
-		p.Errors[i].Detail = listedNames.ReplaceAllStringFunc(e.Detail, hide)
+		p.Errors[i].Detail = reduce(e.Detail)
 	}
 }
 

@@ -131,6 +131,7 @@ const (
 	drains        // a refused body is read to its end
 	perLine       // each line has its own key and size limit, which the handler checks
 	guardsSchema  // see Request.guard
+	forOthers     // with the parameter owner, it acts for another caller, which is audited
 )
 
 // has reports whether the request's method has one of the traits.

@@ -51,6 +51,7 @@ type Server struct {
 	idPrefix string
 	requests atomic.Uint64
 	refusals refusalBudget
+	recorded recordedJobs
 	parted   partedRestores
 
 	calls   sync.Pool // *call

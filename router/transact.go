@@ -45,7 +45,7 @@ func (s *Server) transact(rq *Request) *api.Problem {
 		return s.serveAcross(rq, rq.callersID(key), (*acrossRequest).run)
 	}
 	c := s.getCall(f, rq.body.b, rq.Deadline)
-	c.key, c.who = key, rq.Caller.Who()
+	c.key, c.who, c.from = key, rq.Caller.Who(), rq.HTTP.RemoteAddr()
 	if rq.traced != nil {
 		c.req.Trace = &rq.traced.order
 	}

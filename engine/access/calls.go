@@ -58,7 +58,7 @@ func (g *guarded) Enter(p *program.Program, params value.Value) (program.State, 
 	if by.final[p] != "" && outer.Meter.Used > maxCostBeforeFinal {
 		return nil, by.refuseUndo(Step, p, "after steps that cost at most "+strconv.Itoa(maxCostBeforeFinal))
 	}
-	pass := &Pass{frame: lang.Frame{Meter: outer.Meter, Slots: []value.Value{outer.Slots[callerSlot], params, {}}}}
+	pass := &Pass{upkeep: g.pass.upkeep, frame: lang.Frame{Meter: outer.Meter, Slots: []value.Value{outer.Slots[callerSlot], params, {}}}}
 	if _, abort := pass.call(&Request{Who: by.who, Program: p}, by.rights); abort != nil {
 		return nil, abort
 	}

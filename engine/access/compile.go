@@ -15,6 +15,7 @@ type rights struct {
 	call        []callRule
 	read, write []tableRule
 	emit        []string
+	functions   []string
 	readsAll    bool // all rows of all tables, so that read-only procedures may run as queries
 
 	appends, readTopics []string
@@ -40,7 +41,7 @@ func builtin() map[string]*rights {
 	everything := &rights{call: []callRule{{name: All}}, read: all, write: all, emit: []string{All}, consume: []ConsumeRule{{Topic: All}}, readsAll: true}
 	everything.files.Write = []string{All}
 	return map[string]*rights{
-		Reader: {read: all, readsAll: true, files: FileRules{Read: []string{All}}}, Writer: everything, Admin: everything, Operator: {},
+		Reader: {read: all, readsAll: true, files: FileRules{Read: []string{All}}}, Writer: everything, Admin: everything, Operator: {functions: []string{All}},
 	}
 }
 
@@ -78,7 +79,7 @@ func compile(r *Role, s *program.Compiled, env *lang.Env, ps *tree.Problems) *ri
 	if ps == nil {
 		ps = new(tree.Problems)
 	}
-	out := &rights{emit: r.Emit, appends: r.Append, consume: r.Consume, files: r.Files}
+	out := &rights{emit: r.Emit, functions: r.Functions, appends: r.Append, consume: r.Consume, files: r.Files}
 	if s == nil {
 		return out
 	}
@@ -93,6 +94,11 @@ func compile(r *Role, s *program.Compiled, env *lang.Env, ps *tree.Problems) *ri
 	out.read = c.tables(top.Field("read"), r.Read)
 	out.write = c.tables(top.Field("write"), r.Write)
 	c.checkTopics(top)
+	for i, at := range top.Field("functions").Elements() {
+		if name := r.Functions[i]; name != All && s.Env().Meaning(name) == "" {
+			at.Fail(tree.Invalid, "the group's schema has no function %q", name)
+		}
+	}
 	for _, rule := range r.Read {
 		if rule.Topic {
 			out.readTopics = append(out.readTopics, rule.Name)

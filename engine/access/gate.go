@@ -160,6 +160,9 @@ func (g *guarded) Put(t *schema.Table, key []value.Value, row, old value.Value) 
 			return Denied(err), nil // the run adds the step
 		}
 	}
+	if abort, err := g.checkNumbers(t, row, old); abort != nil || err != nil {
+		return abort, err
+	}
 	return g.State.Put(t, key, row, old)
 }
 

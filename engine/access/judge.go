@@ -33,6 +33,7 @@ type Judge struct {
 	parsed map[string]*Role
 	unread map[string][]tree.Problem // the roles that need a later language
 	guards bool                      // the group has format 7
+	upkeep bool                      // and format 8
 }
 
 // NewJudge returns a judge. env must have the group's language version. Roles are
@@ -108,8 +109,10 @@ type Request struct {
 
 // Pass is the permission to run a program. The zero Pass has no restrictions.
 type Pass struct {
-	gates map[string]*gate // by table; tables without a gate are not restricted
-	frame lang.Frame
+	gates   map[string]*gate // by table; tables without a gate are not restricted
+	frame   lang.Frame
+	limited *program.Program // the procedure whose rule has the gates
+	upkeep  bool
 
 	calling *inlineCaller // nil unless inline steps call procedures
 }
@@ -136,11 +139,11 @@ func (j *Judge) Admit(rq *Request) (*Pass, *program.Abort) {
 		return &Pass{}, nil
 	}
 	list := j.rightsOf(c.Roles)
-	p := &Pass{frame: lang.Frame{Meter: rq.Meter, Slots: []value.Value{program.Caller(c.Name, c.Roles), rq.Params, {}}}}
+	p := &Pass{upkeep: j.upkeep, frame: lang.Frame{Meter: rq.Meter, Slots: []value.Value{program.Caller(c.Name, c.Roles), rq.Params, {}}}}
 	if !rq.Inline {
 		return p.call(rq, list)
 	}
-	if abort := cmp.Or(p.inline(rq, list), j.inlineCalls(p, rq, list)); abort != nil {
+	if abort := cmp.Or(p.inline(rq, list), j.inlineCalls(p, rq, list), j.inlineFunctions(rq, list)); abort != nil {
 		return nil, abort
 	}
 	return p, nil
@@ -221,7 +224,7 @@ func (p *Pass) call(rq *Request, list []*rights) (*Pass, *program.Abort) {
 	if limited == nil {
 		return nil, refuse(Step, rq.Name+" may not call "+name+", or not with these params")
 	}
-	p.gates = limited.rows
+	p.gates, p.limited = limited.rows, rq.Program
 	return p, nil
 }
 
@@ -231,7 +234,7 @@ func (p *Pass) call(rq *Request, list []*rights) (*Pass, *program.Abort) {
 func (j *Judge) AdmitDelayed(rq *Request) *program.Abort {
 	switch {
 	case rq.Program.Private && rq.Inline:
-		return refuse(Step, "the delayed call with this id is private; put the step into a procedure")
+		return refuse(Step, privateCall)
 	case rq.Program.Private:
 		return nil
 	}

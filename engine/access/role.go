@@ -40,6 +40,8 @@ type Role struct {
 	Consume []ConsumeRule
 	Files   FileRules
 
+	Functions []string // of the schema, for its own steps
+
 	root          *tree.Node // the parsed document, for the places of problems
 	appliedMillis int64      // see Stamp
 }
@@ -68,7 +70,8 @@ func Parse(src []byte) (*Role, []tree.Problem) { return ParseIn(lang.NewestVersi
 // replicas must interpret them in the same way, whichever program they run. New fields
 // and changed limits therefore need a new language version (fieldsOf), which a group only
 // uses when all its replicas support it. The field files is in every version instead: no role may
-// have it before the cluster has the format of files, and older programs can't run that.
+// have it before the cluster has the format of files, and older programs can't run that. The same
+// holds for functions and format 8.
 func ParseIn(language uint32, src []byte) (*Role, []tree.Problem) {
 	root, problems := tree.Parse(src, documentLimits())
 	if problems != nil {
@@ -89,7 +92,7 @@ func ParseIn(language uint32, src []byte) (*Role, []tree.Problem) {
 // fieldsOf returns the fields of a role in a version of the language, in addition to its
 // name.
 func fieldsOf(language uint32) []string {
-	fields := []string{"group", "call", "read", "write", "emit", "files"}
+	fields := []string{"group", "call", "read", "write", "emit", "files", "functions"}
 	if language >= lang.ServicesVersion {
 		fields = append(fields, "append", "consume")
 	}
@@ -141,12 +144,15 @@ func readRole(top tree.Cursor, fields []string) *Role {
 		}
 		r.Emit = append(r.Emit, topic)
 	}
+	for _, e := range few(top.Field("functions")) {
+		r.Functions = append(r.Functions, readTarget(e, "function"))
+	}
 	r.readTopicRules(top)
 	r.Files = readFileRules(top.Field("files"))
 	if conditions > MaxConditions {
 		top.Fail(tree.Invalid, "%d conditions; a role has at most %d", conditions, MaxConditions)
 	}
-	if top.Problems.None() && len(r.Call)+len(r.Read)+len(r.Write)+len(r.Emit)+len(r.Append)+len(r.Consume) == 0 && r.Files.Empty() {
+	if top.Problems.None() && len(r.Call)+len(r.Read)+len(r.Write)+len(r.Emit)+len(r.Append)+len(r.Consume)+len(r.Functions) == 0 && r.Files.Empty() {
 		top.Fail(tree.Invalid, "the role allows nothing: say what its holders may call, read, write, emit, append or consume, or which files they may use")
 	}
 	return r
@@ -279,6 +285,8 @@ type form struct {
 	Append  []string      `json:"append,omitempty"`
 	Consume []ConsumeRule `json:"consume,omitempty"`
 	Files   FileRules     `json:"files,omitzero"`
+
+	Functions []string `json:"functions,omitempty"`
 }
 
 type ruleForm struct {
@@ -318,7 +326,7 @@ func (r *Role) MarshalJSON() ([]byte, error) {
 		return out
 	}
 	return json.Marshal(form{
-		Role: r.Name, Group: r.Group, Emit: r.Emit, Append: r.Append, Consume: r.Consume, Files: r.Files,
+		Role: r.Name, Group: r.Group, Emit: r.Emit, Append: r.Append, Consume: r.Consume, Files: r.Files, Functions: r.Functions,
 		Call: forms(r.Call, "procedure"), Read: forms(r.Read, "table"), Write: forms(r.Write, "table"),
 	})
 }

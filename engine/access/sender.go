@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"lockstep/engine/program"
 	"lockstep/engine/record"
+	"lockstep/engine/value"
 )
 
 // Sender returns a caller with its present rights for procedures. A delayed call keeps that, and runs
@@ -26,6 +28,44 @@ func (j *Judge) Sender(who Who) string {
 		}
 	}
 	return string(own.Append(record.AppendTexts(nil, who.Name, who.Token)))
+}
+
+// Later tells a call that runs as its caller which conditions on rows apply now.
+func (g *guarded) Later(c *program.Call) (*program.Abort, error) {
+	if c.AsCaller && g.pass.limited != nil {
+		c.Within = g.pass.limited.CallWith(g.pass.frame.Slots[paramsSlot])
+	}
+	return g.State.Later(c)
+}
+
+// PrivateSender extends a sender for a private procedure. No rule can name that, so it keeps the
+// conditions on rows of the call within which it was delayed. within is nil if there were none.
+func PrivateSender(sender string, within *program.Call) (string, *program.Abort) {
+	if within == nil {
+		within = &program.Call{}
+	}
+	if !within.Params.TooLarge() {
+		if params := value.AppendBinary(nil, within.Params); len(params) <= program.MaxCallParamBytes {
+			return string(record.AppendTexts([]byte(program.BySchema), within.Procedure, string(params))) + sender, nil
+		}
+	}
+	return "", &program.Abort{Code: program.CodeLimitExceeded, Message: fmt.Sprintf(
+		"the delayed call keeps the params of %s for the caller's conditions, so they have at most %d bytes; send less at once", within.Procedure, program.MaxCallParamBytes)}
+}
+
+// SplitSender reverses PrivateSender. within is nil for any other sender, and has no procedure if there
+// were no conditions.
+func SplitSender(stored string) (sender string, within *program.Call, err error) {
+	rest, private := strings.CutPrefix(stored, program.BySchema)
+	if !private {
+		return stored, nil, nil
+	}
+	d := record.NewStrictDecoder([]byte(rest))
+	within = &program.Call{Procedure: d.Text()}
+	if within.Params, _, err = value.DecodeBinary([]byte(d.Text())); err != nil || d.Failed() {
+		return "", nil, fmt.Errorf("%w: the sender of a private call", ErrCorrupt)
+	}
+	return string(d.Rest()), within, nil
 }
 
 // AsGroup reports whether a delayed call with a stored sender runs as the group.
@@ -58,6 +98,7 @@ func (s *Senders) Judge(stored string, c *program.Compiled) (Who, *Judge, error)
 			s.roles[document] = NewJudge(&Table{Roles: []string{document}}, c, c.Env(), true)
 		}
 		maps.Copy(j.roles, s.roles[document].roles)
+		maps.Copy(j.parsed, s.roles[document].parsed)
 	}
 	return who, j, nil
 }

@@ -121,6 +121,14 @@ func (x *Expr) Functions() string {
 	return all.String()
 }
 
+// Called returns the names of the schema's functions that the expression itself calls.
+func (x *Expr) Called() (names []string) {
+	for i := 0; x != nil && i < len(x.calls); i++ {
+		names = append(names, x.calls[i].Name)
+	}
+	return names
+}
+
 // Calls reports whether a text is an expression that calls any of these functions.
 func (e *Env) Calls(src string, functions []string) (found bool) {
 	if !slices.ContainsFunc(functions, func(name string) bool { return strings.Contains(src, name) }) {

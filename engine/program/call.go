@@ -3,6 +3,7 @@ package program
 import (
 	"slices"
 	"strconv"
+	"strings"
 
 	"lockstep/engine/lang"
 	"lockstep/engine/schema"
@@ -23,10 +24,16 @@ type Call struct {
 	// Sender is the caller that it runs as, in the form of package access. With BySchema or
 	// none, it runs as the group.
 	Sender string
+
+	// AsCaller is set by run_as. Within is then the running call whose rule has conditions on rows, if
+	// there is one. They are stored only as a part of Sender.
+	AsCaller bool
+	Within   *Call
 }
 
 // BySchema is the Sender of a call that a procedure or a schedule makes. Only such a call reaches a
 // private procedure: one without a Sender may be a client's, because early formats record none.
+// If such a call keeps its caller's rights, they follow this prefix.
 const BySchema = "\x00"
 
 // Retry says how a call that aborts is tried again.
@@ -55,7 +62,7 @@ func (c *Compiled) Bind(call *Call) (*Program, value.Value, *Abort) {
 	if r := c.Namesake(schema.Reference{Kind: schema.OfProcedure, Name: call.Procedure}, p.Name); r != nil && call.Revision != 0 && call.Revision < r.Revision {
 		return nil, value.Value{}, &Abort{Code: CodeUnknownProcedure, Step: "call", Message: "the procedure " + call.Procedure + " was renamed after this call was stored, and another one has its name now"}
 	}
-	if p.Private && call.Sender != BySchema {
+	if p.Private && !strings.HasPrefix(call.Sender, BySchema) {
 		return nil, value.Value{}, &Abort{Code: CodeUnknownProcedure, Step: "call", Message: privateText(p.Name) + ", and this call is a client's or from before format 7"}
 	}
 	params, fault := lang.Conform(call.Params, lang.Type{Kind: lang.KObject, Object: p.ParamsType})
@@ -63,6 +70,18 @@ func (c *Compiled) Bind(call *Call) (*Program, value.Value, *Abort) {
 		return p, params, &Abort{Code: CodeInvalid, Step: "params", Message: clip("the params no longer fit " + p.Name + ": " + fault.Message())}
 	}
 	return p, params, nil
+}
+
+// CallWith reverses Bind.
+func (p *Program) CallWith(params value.Value) *Call {
+	var names, values []value.Value
+	for i, param := range p.Params {
+		if v := params.Field(i); !v.IsNull() {
+			names, values = append(names, value.OfString(param.Name)), append(values, lang.Portable(v, param.Type))
+		}
+	}
+	portable, _ := value.OfMap(names, values) // the names are distinct
+	return &Call{Procedure: p.Name, Params: portable}
 }
 
 // Env returns the language of the schema.

@@ -32,6 +32,7 @@ type compiler struct {
 	ownTimers  bool // not only through a call
 	seesTimers bool
 	delays     []Delay
+	functions  []string
 	calls      []Called
 	mismatched map[string]bool // names that the branches of an if bound with different types
 	inlined    bool            // the steps are a caller's own
@@ -111,7 +112,7 @@ func (c *compiler) program(name string, params *lang.ObjectType, steps, result t
 		p.ResultType = p.result.Type()
 	}
 	p.Slots, p.ReadOnly, p.Scans = c.next, !c.writes, c.scans
-	p.uses, p.delays = usesOf(p.steps, nil), c.delays
+	p.uses, p.delays, p.functions = usesOf(p.steps, nil), c.delays, c.functions
 	p.setCalls(c.calls)
 	p.warnings = c.warnings
 	p.names, p.SeesTimers = c.names, c.seesTimers || name == "" && c.ownTimers
@@ -144,10 +145,12 @@ func (c *compiler) exprWith(at tree.Cursor, more *lang.Var, want *lang.Type) *la
 	c.namesCaller = c.namesCaller || c.seesCaller && callerWord.MatchString(text)
 	if x, problem := c.env.Compile(text, c.scope(more, func(name string) bool { return strings.Contains(text, name) }), want); problem == nil {
 		c.budget.work -= x.Work()
+		c.functions = append(c.functions, x.Called()...)
 		return x
 	}
 	before := at.Problems.Len()
 	x := schema.Expression(at, c.env, c.scope(more, func(string) bool { return true }), want)
+	c.functions = append(c.functions, x.Called()...)
 	if at.Problems.Len() > before {
 		c.explainCaller(at)
 		c.explainMismatched(at)

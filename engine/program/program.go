@@ -37,6 +37,8 @@ type Program struct {
 	forms  []*value.Form // parallel to Params
 	result *lang.Expr    // nil: null
 
+	functions []string
+
 	calls   []Called
 	depth   int  // of the calls below it
 	returns bool // it is a procedure with a return, even a wrong one

@@ -13,6 +13,7 @@ import (
 type laterStep struct {
 	at       string
 	id, when *lang.Expr // when is a duration or a timestamp
+	runAs    string
 	invocation
 }
 
@@ -32,7 +33,7 @@ func (s *laterStep) run(r *run) (*Abort, error) {
 	if abort != nil {
 		return abort, nil
 	}
-	call.ID, call.DueMillis = id, due
+	call.ID, call.DueMillis, call.AsCaller = id, due, s.runAs == AsCaller
 	abort, err := r.st.Later(&call)
 	return placed(s.at, abort), err
 }
@@ -78,12 +79,21 @@ func (r *run) callID(at string, x *lang.Expr) (string, *Abort) {
 }
 
 func (c *compiler) laterStep(body tree.Cursor, name string) step {
-	if !schema.NeedTimers(body, c.env.Version(), "the step later") || !body.Object([]string{"id", "call"}, "in", "at", "params", "retry") {
+	optional := []string{"in", "at", "params", "retry"}
+	if c.env.Version() >= lang.UpkeepVersion {
+		optional = append(optional, "run_as")
+	}
+	if !schema.NeedTimers(body, c.env.Version(), "the step later") || !body.Object([]string{"id", "call"}, optional...) {
 		return nil
 	}
 	c.timers, c.ownTimers = true, true
 	s := &laterStep{at: name, id: c.expr(body.Field("id"), &lang.Type{Kind: lang.KString}), invocation: c.invocation(body)}
-	c.delays = append(c.delays, Delay{name, s.name})
+	if as := body.Field("run_as"); as.Here() && c.env.Version() >= lang.UpkeepVersion {
+		if s.runAs = as.Node.Text; s.runAs != AsCaller && (s.runAs != AsGroup || c.inlined) {
+			as.Fail(tree.Invalid, "write caller; a procedure can also choose group")
+		}
+	}
+	c.delays = append(c.delays, Delay{name, s.name, s.runAs})
 	switch in, at := body.Field("in"), body.Field("at"); {
 	case in.Here() == at.Here():
 		body.Fail(tree.Invalid, "later has either in, with a duration such as 30m, or at, with a timestamp")

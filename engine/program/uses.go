@@ -60,7 +60,19 @@ func (p *Program) Forges() *Abort {
 func (p *Program) Delays() []Delay { return p.delays }
 
 // Delay is a later step.
-type Delay struct{ Step, Procedure string }
+type Delay struct {
+	Step, Procedure string
+	RunAs           string // AsCaller, AsGroup, or empty if the step doesn't say
+}
+
+// The values of a later step's run_as.
+const (
+	AsCaller = "caller"
+	AsGroup  = "group"
+)
+
+// Functions returns the schema's functions that the program's own expressions call.
+func (p *Program) Functions() []string { return p.functions }
 
 // Uses returns the uses of all steps, including nested ones, in the order of the program.
 // The slice is immutable.

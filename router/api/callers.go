@@ -91,6 +91,8 @@ type RoleResult struct {
 	// compiled on first use.
 	Unchecked []string        `json:"unchecked,omitempty"`
 	Document  json.RawMessage `json:"document"`
+	// Warnings say where a schema lets the role's holders do more than its rules suggest.
+	Warnings []string `json:"warnings,omitempty"`
 	CallersResult
 }
 
@@ -160,6 +162,8 @@ type Judgement struct {
 	// Unfit refuses an allowed transaction that needs a later format, or would give a wrong result
 	// with the replica's rows.
 	Unfit *program.Refusal
+	// Action and Target describe a transaction that belongs into the audit log.
+	Action, Target string
 }
 
 // Fenced refuses a former holder of a task.

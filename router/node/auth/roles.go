@@ -18,6 +18,9 @@ import (
 // abortManyRoles is the abort code for exceeding access.MaxRoles.
 const abortManyRoles = "many_roles"
 
+// maxRoleWarnings limits an answer, because a role can cover thousands of groups.
+const maxRoleWarnings = 100
+
 // PutRole stores a role, unless it is invalid in a group that it covers.
 func (au *Authority) PutRole(ctx context.Context, put api.RolePut) (api.RoleResult, error) {
 	name, result := put.Name, api.RoleResult{Role: put.Name, DryRun: put.DryRun}
@@ -41,6 +44,10 @@ func (au *Authority) PutRole(ctx context.Context, put api.RolePut) (api.RoleResu
 	if err := replica.CheckFileFormat(au.Catalog.ClusterFormat()); err != nil && !r.Files.Empty() {
 		return result, err
 	}
+	upkeep := au.Catalog.ClusterFormat() >= engine.FormatUpkeep
+	if !upkeep && r.Functions != nil {
+		return result, invalidCaller("/functions", "this field needs format 8, before which every role may evaluate all functions: upgrade all nodes, then run: lockstep cluster format 8")
+	}
 	known, there := au.Catalog.Current().Directory().Role(name)
 	result.Document, result.Version = text, known.Version
 	result.Created, result.Changed = !there, known.Document != string(text)
@@ -60,6 +67,11 @@ func (au *Authority) PutRole(ctx context.Context, put api.RolePut) (api.RoleResu
 		}
 		if problems := c.CheckRole(put.Document, applied); problems != nil {
 			return result, catalog.InvalidDocument("in the group "+g.Name+" the role", problems)
+		}
+		for _, text := range r.Warnings(c.State.Compiled(), upkeep, "this role") {
+			if len(result.Warnings) < maxRoleWarnings {
+				result.Warnings = append(result.Warnings, "in the group "+g.Name+", "+text)
+			}
 		}
 	}
 	if put.DryRun || !result.Changed {

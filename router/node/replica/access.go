@@ -2,12 +2,14 @@ package replica
 
 import (
 	"cmp"
+	"fmt"
 
 	"lockstep/engine"
 	"lockstep/engine/access"
 	"lockstep/engine/lang"
 	"lockstep/engine/program"
 	"lockstep/engine/schema/tree"
+	"lockstep/engine/value"
 	"lockstep/router/api"
 	"lockstep/router/callers"
 )
@@ -28,7 +30,7 @@ func (c *Replica) rulesFor(compiled *program.Compiled) *Rules {
 		return last
 	}
 	table := d.Table(c.Group)
-	judge := access.NewJudge(&table, compiled, c.language(), format >= engine.FormatGuards)
+	judge := access.NewJudge(&table, compiled, c.language(), format >= engine.FormatGuards).WithUpkeep(format >= engine.FormatUpkeep)
 	next := &Rules{directory: d, format: format, fingerprint: engine.AccessPrint(table.Append(nil)), Judge: judge}
 	c.rules.Store(next)
 	return next
@@ -63,8 +65,35 @@ func (c *Replica) Judge(who access.Who, t *program.Typed) api.Judgement {
 	answer := c.judgeAccess(who, t)
 	if answer.Refusal == nil {
 		answer.Unfit = cmp.Or(c.checkFormat(t), c.checkDefaults(t))
+		answer.Action, answer.Target = c.audited(who, t)
 	}
 	return answer
+}
+
+// audited describes a batch of a run, or of an admin's import, for the audit log. The imports of
+// applications would push all else out of it.
+func (c *Replica) audited(who access.Who, t *program.Typed) (action, target string) {
+	d := c.set.Hooks.Directory()
+	if !d.On || !program.IsOver(t.Source) && !(program.IsImport(t.Source) && d.Find(who).May(callers.Administer, c.Group)) {
+		return "", ""
+	}
+	p := programOf(c.State.Compiled(), t)
+	if p == nil {
+		return "", ""
+	}
+	params, err := p.DecodeParams(t.Params)
+	param := func(name string) value.Value {
+		at, _ := p.ParamsType.Shape.Index(name)
+		return params.Field(at)
+	}
+	switch {
+	case err != nil:
+	case p.Over != nil && p.Over.Batch(params).Rows > 0:
+		return "post run", fmt.Sprintf("%s over %s, run %d", p.Over.Procedure.Name, p.Over.Table.Name, p.Over.Batch(params).Run)
+	case p.Over == nil && !param("dry_run").Bool():
+		return "post import", p.ImportsInto().Name + "/" + param("id").Str()
+	}
+	return "", ""
 }
 
 func (c *Replica) judgeAccess(who access.Who, t *program.Typed) api.Judgement {

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"lockstep/engine"
@@ -58,4 +59,22 @@ func (c *Replica) dependants(v *engine.View, next *program.Compiled, hideRoles b
 	now := c.set.Self.Clock.Now().UnixMilli()
 	all = append(all, timetable.Dependants(timers.Schedules(), timers.Summary().Paused, next, now, guarded)...)
 	return all, timers.Err()
+}
+
+// roleWarnings says where a schema permits more than the roles of the group suggest. s may be nil.
+func (c *Replica) roleWarnings(s *program.Compiled, hideRoles bool) (all []string) {
+	if s == nil || c.Group == catalog.SystemGroup {
+		return nil
+	}
+	for _, stored := range c.set.Hooks.Directory().Roles {
+		if r, _ := access.ParseStored(lang.NewestVersion, stored.Stored()); r != nil && access.Covers(r.Group, c.Group) && len(all) < shownDependants {
+			title := "the role " + r.Name
+			if hideRoles {
+				title = "a role"
+			}
+			all = append(all, r.Warnings(s, c.set.Catalog.ClusterFormat() >= engine.FormatUpkeep, title)...)
+		}
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
 }

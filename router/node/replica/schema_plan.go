@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -29,6 +30,7 @@ func (c *Replica) planOf(view *partition.View, r *engine.Rehearsal, put *api.Sch
 	for _, p := range r.Passes {
 		plan.Passes = append(plan.Passes, api.SchemaPass(p))
 	}
+	plan.Warnings = slices.Concat(plan.Warnings, c.roleWarnings(cmp.Or(r.Next, view.Compiled()), put.HideRoles))
 	known, err := c.dependants(view.View, r.Next, put.HideRoles)
 	all := slices.Concat(known, r.Dependants)
 	for _, d := range all[:min(len(all), shownDependants)] {

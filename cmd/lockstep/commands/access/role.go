@@ -95,6 +95,7 @@ func roleApply(a *cli.App) *cobra.Command {
   emit: []                         # topics, declared or not
   append: [payments]               # declared topics
   consume: [refunds, {topic: payments, consumer: billing}]
+  functions: [fee]                 # of the schema, in its own steps
 
 A request is refused unless one of the caller's roles allows it.`,
 		Args: cobra.ExactArgs(1),
@@ -133,6 +134,9 @@ A request is refused unless one of the caller's roles allows it.`,
 			fmt.Fprintf(w, "role %s %s\n", r.Role, done)
 			if r.Unchecked != nil {
 				fmt.Fprintf(w, "Not checked against these groups, because the answering node has no copy of them: %s\n", strings.Join(r.Unchecked, ", "))
+			}
+			for _, text := range r.Warnings {
+				fmt.Fprintln(a.Err, "warning:", text)
 			}
 			return notePending(a, r.Pending)
 		},

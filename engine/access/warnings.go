@@ -1,0 +1,112 @@
+package access
+
+import (
+	"fmt"
+	"slices"
+
+	"lockstep/engine/lang"
+	"lockstep/engine/program"
+	"lockstep/engine/schema"
+	"lockstep/engine/schema/tree"
+)
+
+// Warnings says where a schema lets the role's holders do more than its rules suggest. Each starts with
+// a place in the schema, and calls the role by a title. upkeep is that of Judge.WithUpkeep.
+func (r *Role) Warnings(s *program.Compiled, upkeep bool, title string) (all []string) {
+	for _, rule := range r.Call {
+		if at, ok := s.Procedure(rule.Name); ok {
+			all = append(all, r.escapes(s, s.Procs[at], rule.Rows, title)...)
+		}
+	}
+	if !upkeep {
+		all = append(all, r.uncovered(s, title)...)
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
+}
+
+// escapes finds the later steps with which a procedure leaves conditions on rows behind: its own, or
+// those that the role has for the delayed procedure.
+func (r *Role) escapes(s *program.Compiled, from *program.Program, rows []RowRule, title string) (all []string) {
+	remedy := "add run_as: caller to this step"
+	if s.Language < lang.UpkeepVersion {
+		remedy += ", which needs language 8"
+	}
+	inherits := func(d program.Delay) bool { return d.RunAs == program.AsCaller && delayedBy(s, d).Private }
+	for _, p := range caused(s, from, inherits) {
+		for _, d := range p.Delays() {
+			if d.RunAs != "" {
+				continue
+			}
+			target, conditions := delayedBy(s, d), slices.Clone(rows)
+			for _, rule := range r.Call {
+				if at, ok := s.Procedure(rule.Name); ok && s.Procs[at] == target {
+					conditions = append(conditions, rule.Rows...)
+				}
+			}
+			for _, c := range conditions {
+				if t := s.Table(c.Table); t != nil && reaches(s, target, t) {
+					all = append(all, fmt.Sprintf("procedures.%s.%s: %s will run as the group, without the condition that %s has on the rows of %s; %s, or run_as: group if that is intended",
+						p.Name, d.Step, target.Name, title, t.Name, remedy))
+				}
+			}
+		}
+	}
+	return all
+}
+
+func delayedBy(s *program.Compiled, d program.Delay) *program.Program {
+	at, _ := s.Procedure(d.Procedure)
+	return s.Procs[at]
+}
+
+// caused returns a procedure with all that it reaches through calls and through some later steps.
+func caused(s *program.Compiled, from *program.Program, follows func(program.Delay) bool) (all []*program.Program) {
+	seen := map[*program.Program]bool{}
+	add := func(p *program.Program) {
+		if !seen[p] {
+			seen[p], all = true, append(all, p)
+		}
+	}
+	add(from)
+	for i := 0; i < len(all); i++ {
+		for _, call := range all[i].Calls() {
+			add(call.Procedure)
+		}
+		for _, d := range all[i].Delays() {
+			if follows(d) {
+				add(delayedBy(s, d))
+			}
+		}
+	}
+	return all
+}
+
+// reaches reports whether a procedure can read or change a table, at once or later.
+func reaches(s *program.Compiled, from *program.Program, t *schema.Table) bool {
+	return slices.ContainsFunc(caused(s, from, func(program.Delay) bool { return true }), func(p *program.Program) bool {
+		return slices.ContainsFunc(p.Uses(), func(u program.Use) bool {
+			return u.Table == t.Name || u.Deletes != nil && slices.Contains(u.Deletes.Cascades(), t)
+		})
+	})
+}
+
+// uncovered lists what the role permits only because the group lacks format 8.
+func (r *Role) uncovered(s *program.Compiled, title string) (all []string) {
+	const remedy = "; an admin of the cluster ends that with lockstep cluster format 8"
+	has := compile(r, s, s.Env(), nil)
+	if !has.evaluates(All) && len(s.Doc.Cursor(new(tree.Problems)).Field("functions").Entries()) > 0 {
+		all = append(all, "functions: "+title+" can evaluate all functions, and so see their constants"+remedy+", after which a role lists those that its own steps need under functions")
+	}
+	for _, t := range s.Tables {
+		g := gateOf([]*rights{has}, t.Name)
+		writes := func(c callRule) bool {
+			at, _ := s.Procedure(c.name)
+			return c.rows[t.Name] != nil && slices.ContainsFunc(s.Procs[at].Uses(), func(u program.Use) bool { return u.Table == t.Name && u.Writes && u.Deletes == nil })
+		}
+		if len(t.Sequences) > 0 && !g.writeAll && (g.writes() || slices.ContainsFunc(has.call, writes)) {
+			all = append(all, "tables."+t.Name+": "+title+" can use up the sequence of "+t.Name+" wherever it chooses the number"+remedy)
+		}
+	}
+	return all
+}
