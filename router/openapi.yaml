@@ -47,7 +47,7 @@ security: [{bearer: []}, {}]
 tags:
   - {name: data, description: 'Transactions and reads'}
   - {name: topics, description: 'Topics and their consumers'}
-  - {name: timers, description: 'Schedules, delayed calls and expiring rows. Reading needs the right to read all tables, or the role operator. Changes need the role operator.'}
+  - {name: timers, description: 'Schedules, delayed calls and expiring rows. Reading needs the right to read all tables, or the role operator, which sees `(hidden)` instead of values. Changes need the role operator.'}
   - {name: files, description: 'Files that are replicated with a group. The group needs a schema and format 6.'}
   - {name: groups, description: 'Groups, their schemas, settings and copies'}
   - {name: recovery, description: 'Operator decisions: trust a copy, skip a transaction, recover a group'}
@@ -2476,6 +2476,7 @@ components:
         emit: {type: array, items: {type: string}}
         append: {type: array, items: {type: string}}
         consume: {type: array, items: {$ref: '#/components/schemas/Rule'}}
+        functions: {type: array, items: {type: string}, description: 'The functions of the schema that their own steps may evaluate. Format 8'}
         files: {$ref: '#/components/schemas/FileRules'}
     FileRules:
       type: object
@@ -2505,6 +2506,7 @@ components:
         changed: {type: boolean}
         dry_run: {type: boolean}
         unchecked: {type: array, items: {type: string}, description: 'Groups whose schema the responding node does not know'}
+        warnings: {type: array, items: {type: string}, description: 'Where a schema lets the holders do more than the rules suggest'}
         document: {$ref: '#/components/schemas/Role'}
         status: {type: string}
         pending: {type: array, items: {type: string}}
