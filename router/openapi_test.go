@@ -187,8 +187,8 @@ func TestObstaclesToGeneratorsAreFound(t *testing.T) {
 func TestFieldsOfDocumentsAreDescribed(t *testing.T) {
 	schemas := description(t).Doc().Components.Schemas
 	for name, want := range map[string]string{
-		"QueryDocument": "params procedure return steps types",
-		"Transaction":   "hold id import over params parts procedure return steps types",
+		"QueryDocument": "params procedure return steps text_types types",
+		"Transaction":   "hold id import over params parts procedure return steps text_types types",
 		"Part":          "as barrier group params procedure return steps types with",
 		"Role":          "append call consume emit files group read role write",
 	} {

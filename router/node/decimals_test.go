@@ -103,7 +103,9 @@ func TestAValueKeepsItsTypeBetweenParts(t *testing.T) {
 	m := cluster(t, 1, 1)[0]
 	for group, language := range map[string]string{"eu": "8", "us": "7"} {
 		m.must("POST", "/v1/groups", `{"name": "`+group+`", "nodes": ["n1"]}`)
-		m.must("PUT", "/v1/groups/"+group+"/schema?language="+language, `
+		m.must("PUT", "/v1/groups/"+group+"/schema", "{}")
+		m.must("PUT", "/v1/groups/"+group+"/schema?language="+language, "{}")
+		m.must("PUT", "/v1/groups/"+group+"/schema", `
 tables: {paid: {key: [n], columns: {n: {type: int}}}}
 procedures:
   quote: {steps: [], return: "{'net': decimal('100'), 'fee': decimal('9.50'), 'day': date('2026-03-01'), 'hidden': dyn(decimal('1'))}"}
