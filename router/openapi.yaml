@@ -2191,6 +2191,7 @@ components:
         and `message`, and with `references` if their targets are missing. If `rejected` is not empty, the transaction commits but writes nothing: send the batch again without these rows.
         `more` says that the list is full, and later rows weren't tried. From format 7 on, the defaults of each row see their own `tx.id`,
         `tx.uuid` and `tx.random`; if the table has such a default, the result has `own_defaults`. Before that, send such rows one at a time.
+        From format 8 on, rows may refer to later ones of a batch that has no rejected row; a dry run for a table that refers to itself then has `cycles`.
       required: [table]
       properties:
         table: {type: string}

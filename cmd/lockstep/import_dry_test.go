@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -25,7 +26,9 @@ func TestSlowADryRunCountsLikeTheImport(t *testing.T) {
 		rng, group, flawed := rand.New(rand.NewPCG(seed, 1)), fmt.Sprint("g", seed), seed > 0
 		run := func(input string, args ...string) (c counts) {
 			var out, said strings.Builder
-			if execute(append(args, "--server", addresses(info), "-o", "json"), strings.NewReader(input), &out, &said) != 0 || json.Unmarshal([]byte(out.String()), &c) != nil {
+			cmd := exec.CommandContext(t.Context(), "lockstep", append(args, "--server", addresses(info), "-o", "json")...)
+			cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(input), &out, &said
+			if cmd.Run() != nil || json.Unmarshal([]byte(out.String()), &c) != nil {
 				t.Fatalf("seed %d, %v: %s%s", seed, args, &out, &said)
 			}
 			return c

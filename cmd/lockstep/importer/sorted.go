@@ -55,6 +55,8 @@ func (j *job) sortRest(ctx context.Context, hash uint64) error {
 	own := slices.DeleteFunc(slices.Sorted(maps.Keys(j.links.references)), func(name string) bool { return !j.refersToItself(name) })
 	first, w := map[uint64]int{}, bufio.NewWriter(file)
 	var targets []uint64 // for each record, those of own
+	var keyless []int    // no row passes one of these, because that could change its number
+	numbered := slices.ContainsFunc(j.Matcher.table.Key, j.Matcher.IsSequence)
 	for end := error(nil); end == nil && len(s.offsets) <= maxSorted; {
 		var items []item
 		if items, end = unsorted.peek(ctx, nil, min(client.MaxImportRows, maxSorted+1-len(s.offsets))); end != nil && end != io.EOF {
@@ -65,6 +67,8 @@ func (j *job) sortRest(ctx context.Context, hash uint64) error {
 			key, known := j.links.own.hash(it.Row)
 			if _, repeated := first[key]; known && !repeated {
 				first[key] = at
+			} else if !known && numbered && it.Rejected == nil {
+				keyless = append(keyless, at)
 			}
 			for _, name := range own {
 				target, _ := j.links.targets[name].hash(it.Row)
@@ -82,8 +86,9 @@ func (j *job) sortRest(ctx context.Context, hash uint64) error {
 		j.Notify(fmt.Sprintf("only %d rows are sorted, so a reference to a row after them may be rejected", maxSorted))
 	}
 	s.groups = parents.First(len(s.offsets)-1, func(at int) (found []int) {
+		next, _ := slices.BinarySearch(keyless, at)
 		for _, target := range targets[at*len(own):][:len(own)] {
-			if parent, ok := first[target]; ok {
+			if parent, ok := first[target]; ok && (next == len(keyless) || parent < keyless[next]) {
 				found = append(found, parent)
 			}
 		}

@@ -79,7 +79,7 @@ func (j *job) tables(ctx context.Context) ([]*table, error) {
 	}
 	d := origin.Compare(ours.side, theirs.side, names...)
 	if other := slices.Concat(d.Old, d.New); len(other) > 0 {
-		return nil, fmt.Errorf("%s; apply that conversion to the other group too, or add --same-values if the values are right as they are", strings.Join(other, "; "))
+		return nil, fmt.Errorf("%s; if the other group has old values, apply that conversion to it too; add --same-values if the values are right as they are", strings.Join(other, "; "))
 	}
 	for _, text := range d.Lacking {
 		j.Warn(text)

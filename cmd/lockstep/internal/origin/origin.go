@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"lockstep/router/api"
 	"lockstep/router/client"
 )
 
@@ -37,15 +38,7 @@ type Recovery struct {
 }
 
 // Conversion is one that a column has had.
-type Conversion struct {
-	Table        string `json:"table"`
-	Column       string `json:"column"`
-	From         string `json:"from,omitempty"`
-	Again        int64  `json:"again,omitempty"`
-	ID           string `json:"id"`
-	Revision     uint64 `json:"revision,omitempty"`
-	KeepsMeaning bool   `json:"keeps_meaning,omitempty"`
-}
+type Conversion = api.SchemaConversion
 
 // Read returns a group's present origin.
 func Read(ctx context.Context, c Client, group string) (Origin, error) {
@@ -119,7 +112,7 @@ type Side struct {
 type column struct {
 	Type        string
 	From        any
-	Again       int64
+	Again       uint32
 	RenamedFrom string `json:"renamed_from"`
 
 	history []Conversion
@@ -192,7 +185,7 @@ func Compare(source, target Side, tables ...string) (d Differences) {
 				d.Lacking = append(d.Lacking, fmt.Sprintf("%s has computed %s, but the source lacks that column, so new rows get its default or null", target.Group, place))
 			case was.Type == "":
 			case from != "":
-				d.Old = append(d.Old, fmt.Sprintf("%s has converted %s with %q, and the source has not", target.Group, place, from))
+				d.Old = append(d.Old, fmt.Sprintf("%s has converted %s with %q, and the source doesn't show that conversion", target.Group, place, from))
 			case was.Type != now.Type && !cast:
 				d.Old = append(d.Old, fmt.Sprintf("%s has the type %s in %s, but %s in the source", place, now.Type, target.Group, was.Type))
 			case ahead != "":
