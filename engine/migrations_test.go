@@ -55,6 +55,7 @@ func TestAConversionHappensOnce(t *testing.T) {
 		"type and back":   {[]string{netPlain, units, "net: {type: int, from: int(old.net * 100)}", units}, "net:0.10]"},
 		"scale and back":  {[]string{netPlain, units, "net: {type: decimal, scale: 4}", units}, "net:0.10]"},
 		"casts":           {[]string{netPlain, netCents, text, number, text, number, netCents}, "net:1000]"},
+		"overtaken cast":  {[]string{netPlain, text, number, units, refused + number}, "net:0.10]"},
 		"namesake":        {[]string{netPlain, netCents, "", "net: {type: int, default: 7}", netCents}, "net:700]"},
 		"restored":        {[]string{netPlain, netCents, netPlain, "", "restore", netCents}, "net:1000]"},
 		"other source":    {[]string{netPlain + ", a: {type: int, default: 3}", netCents + ", a: {type: int, default: 3}", "net: {type: int, from: old.a * 100}"}, "net:300]"},

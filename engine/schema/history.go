@@ -126,19 +126,21 @@ func (s *Schema) judge(t *Table, col *Column, before *Table) (v verdict) {
 		return v
 	}
 	was, next := &before.Columns[at], describeFrom(t, col, before)
+	retypes := was.Type.Kind != col.Type.Kind
 	var sure, overtaken bool
 	for _, c := range slices.Concat(s.historyOf(before, was)) {
 		if may, is := c.resembles(&next); may && c.Again >= next.Again {
 			v.earlier, sure, overtaken = &c, is, false
-		} else if !c.Cast && !next.Cast {
+		} else if !c.Cast && (!next.Cast || retypes) { // a cast that was written for cents would cut off a decimal
 			overtaken = true
 		}
 	}
-	if v.earlier == nil || next.Cast && was.typeText() != next.Type {
+	if v.earlier == nil || next.Cast && !overtaken && was.typeText() != next.Type {
 		return verdict{runs: true}
 	}
-	switch undone := overtaken && was.Type.Kind != col.Type.Kind && cmp.Or(v.earlier.Was, was.typeText()) == was.typeText(); {
-	case undone: // a later conversion has taken the column back to the type that this one starts from
+	switch {
+	case overtaken && retypes && (v.earlier.Was == was.typeText() || v.earlier.Was == "" && !next.Cast):
+		// A later conversion has taken the column back to the type that this one starts from.
 		return verdict{runs: true}
 	case t.language < lang.UpkeepVersion:
 		return v
