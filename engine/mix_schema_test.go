@@ -85,6 +85,10 @@ func (s mixSchema) String() string {
 		b.WriteString(linkedTables)
 	}
 	b.WriteString(mixFixed)
+	if s.linked {
+		b.WriteString("  erase: {private: true, steps: [{call: {procedure: wipe}}]}\n")
+		b.WriteString("  soon: {steps: [{later: {id: \"'soon'\", in: 1s, call: erase, run_as: caller}}]}\n")
+	}
 	for _, p := range s.procedures {
 		fmt.Fprintf(&b, "  %s: {params: {id: int%s}, steps: [{upsert: {table: ran, row: {id: params.id, by: %d}}}]%s}\n",
 			p.name, strings.Repeat(", more: int", p.version%2), p.identity, renamed(p))

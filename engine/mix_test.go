@@ -151,7 +151,7 @@ func (m *mix) applyRole() {
 	m.grant("ann", `
 read: [a]
 write: [{table: own, when: "row.owner == caller.name"}]
-call: [sign, relay, {procedure: clear, rows: {own: "row.owner == caller.name"}}]
+call: [sign, relay, {procedure: soon, rows: {own: "row.owner == caller.name"}}, {procedure: clear, rows: {own: "row.owner == caller.name"}}]
 emit: ["*"]
 consume: [{topic: q, consumer: billing}]
 files: {write: [ann/]}`)
@@ -161,6 +161,9 @@ files: {write: [ann/]}`)
 // misuse lets a caller try what its role forbids, and what it permits.
 func (m *mix) misuse() {
 	call := oneOf(m.rng, `"wipe"`, `"relay"`, `"clear", "params": {"id": 0}`, fmt.Sprintf(`"sign", "params": {"id": %d, "who": "'ann'"}`, m.id()))
+	if m.step%3 == 0 && m.schema.linked {
+		call = `"soon"`
+	}
 	now := `{"procedure": ` + strings.ReplaceAll(call, "'", "") + `}`
 	if m.step%2 == 0 && m.machine.Position().Format >= engine.FormatGuards {
 		now = calling(call)

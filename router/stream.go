@@ -248,7 +248,9 @@ func (st *stream) submit() { st.arrived.send(st.group) }
 // begin starts a line. In an ordered stream it waits for the result.
 func (st *stream) begin(line []byte) *call {
 	c := st.srv.getCall(st.group, nil, time.Now().Add(st.rq.Timeout))
-	c.who = st.rq.Caller.Who()
+	if c.who = st.rq.Caller.Who(); st.conn != nil {
+		c.from = st.conn.RemoteAddr()
+	}
 	c.own = append(c.own[:0], line...)
 	c.raw, c.retryIfFull, c.cost = c.own, true, len(line)
 	if st.spare != "" {

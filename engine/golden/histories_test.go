@@ -38,6 +38,7 @@ var histories = []history{
 	{"concludes", makeConcludes},
 	{"references", makeReferences},
 	{"holders", makeHolders},
+	{"rights", makeRights},
 	{"versions", makeVersions},
 	{"migrations", makeMigrations},
 	{"text-types", makeTextTypes},

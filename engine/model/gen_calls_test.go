@@ -114,7 +114,7 @@ func (g *gen) withRetry(b doc) doc {
 func (p *writer) later(callee *procedure) doc {
 	b := p.withRetry(doc{"id": p.callID()})
 	if p.one(4) {
-		b["at"] = p.expr("timestamp", 1)
+		b["at"], b["run_as"] = p.expr("timestamp", 1), "caller" // without callers, it must change nothing
 	} else {
 		b["in"] = p.delay()
 	}

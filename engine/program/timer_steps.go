@@ -90,7 +90,7 @@ func (c *compiler) laterStep(body tree.Cursor, name string) step {
 	s := &laterStep{at: name, id: c.expr(body.Field("id"), &lang.Type{Kind: lang.KString}), invocation: c.invocation(body)}
 	if as := body.Field("run_as"); as.Here() && c.env.Version() >= lang.UpkeepVersion {
 		if s.runAs = as.Node.Text; s.runAs != AsCaller && (s.runAs != AsGroup || c.inlined) {
-			as.Fail(tree.Invalid, "write caller; a procedure can also choose group")
+			as.Fail(tree.Invalid, "write caller or group; only a procedure can choose group")
 		}
 	}
 	c.delays = append(c.delays, Delay{name, s.name, s.runAs})

@@ -59,6 +59,7 @@ function rules(r) {
     each(r.read, "table", x => ["read ", x.topic ? topic(x) : named(x.table, "all tables")]),
     each(r.write, "table", x => ["read and write ", named(x.table, "all tables")]),
     each(r.emit, "topic", x => ["emit to ", topic(x)]), each(r.append, "topic", x => ["append to ", topic(x)]),
+    each(r.functions, "name", x => ["evaluate ", named(x.name, "all functions")]),
     each(r.consume, "topic", x => ["consume ", topic(x), x.consumer && [" as ", code(x.consumer)]]),
     each(r.files?.read, "prefix", x => ["read ", files(x)]), each(r.files?.write, "prefix", x => ["read and write ", files(x)]),
   ];
@@ -82,6 +83,7 @@ export function roleEditor(page, name, state) {
     if (!dry) [tag, stored.hidden] = [`"${r.version}"`, false];
     return [h("p", { class: "done" },
       !r.changed ? "The role is valid and already applied." : dry ? "The role is valid, but not applied yet." : "The role is applied." + pending(r)),
+      ...(r.warnings ?? []).map(text => h("p", { class: "warning" }, text)),
       r.unchecked && h("p", { class: "warning" }, `This node could not check it against the schema of ${r.unchecked.join(", ")}.`),
         h("div", { class: "card" }, rules(r.document))];
   }).then(() => mark(text, place));

@@ -114,6 +114,7 @@ step:
         call: *procedure
         params: *params
         retry: {is: retry, doc: "How the call is tried again if it aborts. By default it has one attempt."}
+        run_as: {enum: [caller, group], doc: "Whose rights the call has. In a procedure, the default is group. Language 8."}
     forget:
       doc: "Deletes a delayed call, if there is one."
       required: [id]

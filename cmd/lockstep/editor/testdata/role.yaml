@@ -4,6 +4,7 @@ call: [open, {procedure: pay, when: "true", rows: {accounts: "true"}}]
 read: [rates, {table: accounts, when: "true"}, {topic: news}]
 write: [{table: notes}]
 emit: [log]
+functions: [fee]
 append: [news]
 consume: [mail, {topic: news, consumer: desk}]
 files: {read: [logs/], write: [notes/]}
