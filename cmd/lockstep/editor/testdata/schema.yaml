@@ -9,7 +9,7 @@ tables:
     columns:
       id: {type: int, references: a, on_delete: cascade}
       fee: {type: decimal, scale: 2, one_of: [1, 2], default: 1, renamed_from: price}
-      n: {type: int, from: "1"}
+      n: {type: int, from: "1", again: 1}
       until: {type: timestamp, optional: true}
     indexes: {by_n: {columns: [n], unique: true, renamed_from: by_m}}
     checks: [{expr: true, code: bad, message: "'bad'"}]
