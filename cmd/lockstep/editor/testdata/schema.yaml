@@ -23,7 +23,7 @@ procedures:
   steps:
     steps:
       - get: {table: t, key: [1], as: a, optional: true}
-      - scan: {table: t, index: by_n, prefix: [1], where: true, order: desc, limit: 5, as: b}
+      - scan: {table: t, index: by_n, prefix: [1], where: true, order: desc, limit: 5, partial: true, as: b}
       - scan: {table: t, from: [1], to: [2], count: true, as: c}
       - insert: {table: t, row: {id: 1}, as: d}
       - update: {table: t, key: [1], set: {n: 1}, as: e}
