@@ -190,7 +190,7 @@ func TestFieldsOfDocumentsAreDescribed(t *testing.T) {
 		"QueryDocument": "params procedure return steps text_types types",
 		"Transaction":   "hold id import over params parts procedure return steps text_types types",
 		"Part":          "as barrier group params procedure return steps types with",
-		"Role":          "append call consume emit files group read role write",
+		"Role":          "append call consume emit files functions group read role write",
 	} {
 		if got := strings.Join(slices.Sorted(maps.Keys(schemas[name].Value.Properties)), " "); got != want {
 			t.Errorf("%s has the fields %s, and openapi.yaml describes %s", name, want, got)
