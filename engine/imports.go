@@ -30,7 +30,13 @@ func (e *executor) runImport(prog *program.Program, rows program.State, caller s
 	defer e.rows.EndReadAhead()
 	l := &ledger{exec: e, caller: rows, table: t, rows: &e.rows, prefix: importsOf(t, caller)}
 	if e.callers.format >= FormatUpkeep {
-		return prog.RunImportWithCycles(&e.frame, rows, &e.limits, l)
+		result, abort, err := prog.RunImportWithCycles(&e.frame, rows, &e.limits, l)
+		if l.held != "" && abort == nil && err == nil {
+			names := slices.Clone(result.Shape().Fields)
+			at, _ := slices.BinarySearch(names, "held")
+			result = value.OfObject(value.NewShape("import", slices.Insert(names, at, "held")), slices.Insert(slices.Clone(result.Elems()), at, value.OfString(l.held)))
+		}
+		return result, abort, err
 	}
 	return prog.RunImport(&e.frame, rows, &e.limits, l, e.callers.guards())
 }
@@ -44,11 +50,15 @@ type ledger struct {
 	rows   *overlay.Overlay
 	prefix []byte
 	mark   overlay.Mark
+	held   string // why the discarded writes would have had to wait
 }
 
 func (l *ledger) key(id string) []byte { return append(slices.Clip(l.prefix), id...) }
 
-func (l *ledger) Discard() { l.rows.Rollback() }
+func (l *ledger) Discard() {
+	l.held = l.exec.wouldWait()
+	l.rows.Rollback()
+}
 
 func (l *ledger) Raise(column int, last value.Value) error {
 	if err := access.CheckCounter(l.caller, l.table, column, last.Int()); err != nil {

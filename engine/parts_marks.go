@@ -170,6 +170,21 @@ func (e *executor) meetsMark(nowMillis int64) string {
 	return ""
 }
 
+// wouldWait returns why an import would have to wait if it kept its writes and its progress, or "".
+func (e *executor) wouldWait() string {
+	p := &e.parts
+	if !p.tracked {
+		return ""
+	}
+	defer func(n int) { p.uses = p.uses[:n] }(len(p.uses))
+	e.useWrites(savepoint{})
+	p.use(participant.OnGroup, participant.WritesWithin, "")
+	if i := slices.IndexFunc(p.uses, p.Forbids); i >= 0 {
+		return heldMessage(e.machine.compiled, p.uses[i])
+	}
+	return ""
+}
+
 // holds reports whether prepared parts keep an entry from changing the schema or a task.
 func (p *partState) holds(kind participant.Kind, key string, nowMillis int64) bool {
 	_, ok := p.Admit([]participant.Mark{{Kind: kind, Mode: participant.Writes, Key: key}}, nil, nowMillis)

@@ -2189,7 +2189,7 @@ components:
       description: >-
         Rows for one table; needs format 3. The result has `inserted`, `updated`, `skipped`, and `rejected` with `row`, `columns`, `code`
         and `message`, and with `references` if their targets are missing. If `rejected` is not empty, the transaction commits but writes nothing: send the batch again without these rows.
-        `more` says that the list is full, and later rows weren't tried. From format 7 on, the defaults of each row see their own `tx.id`,
+        `more` says that the list is full, and later rows weren't tried. From format 8 on, `held` says why a batch that wrote nothing would have to wait if it did. From format 7 on, the defaults of each row see their own `tx.id`,
         `tx.uuid` and `tx.random`; if the table has such a default, the result has `own_defaults`. Before that, send such rows one at a time.
         From format 8 on, rows may refer to later ones of a batch that has no rejected row; a dry run for a table that refers to itself then has `cycles`.
       required: [table]

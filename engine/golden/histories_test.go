@@ -21,6 +21,7 @@ var histories = []history{
 	{"jobs", makeJobs}, {"ratelimit", makeRateLimit}, {"kitchen", makeKitchen},
 	{"typed", makeTyped},
 	{"imports", makeImports},
+	{"held-imports", makeHeldImports},
 	{"import-cycles", makeImportCycles},
 	{"evolution", makeEvolution},
 	{"topics", makeTopics},

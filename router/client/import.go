@@ -61,7 +61,9 @@ type ImportResult struct {
 	OwnDefaults bool `json:"own_defaults,omitempty"`
 	// Cycles is set in a dry run if the table refers to itself, and rows may refer to later ones of their batch. That
 	// needs cluster format 8, and a batch without a rejected row.
-	Cycles   bool   `json:"cycles,omitempty"`
+	Cycles bool `json:"cycles,omitempty"`
+	// Held says why a batch that wrote nothing would have to wait if it did. That needs cluster format 8.
+	Held     string `json:"held,omitempty"`
 	Revision uint64 `json:"-"`
 }
 

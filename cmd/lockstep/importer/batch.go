@@ -149,6 +149,10 @@ func (j *job) send(ctx context.Context, b *batch, n note, dry bool) (*client.Imp
 		case err == nil:
 			j.size.took(len(b.sent), time.Since(began))
 			j.keys.answered, j.keys.ownDefaults = true, result.OwnDefaults
+			if j.DryRun && j.report.Held == "" && result.Held != "" {
+				j.report.Held = result.Held
+				j.Notify("the import would have to wait: " + result.Held)
+			}
 		case client.HasCode(err, "conflict"):
 			err = j.explainConflict(ctx, request.From, err)
 		case down != nil && down.Outcome == client.NotApplied && time.Since(began) < j.Patience && pause(ctx):

@@ -66,6 +66,7 @@ type Report struct {
 	Table  string `json:"table"`
 	DryRun bool   `json:"dry_run,omitempty"`
 	Done   bool   `json:"done"`
+	Held   string `json:"held,omitempty"` // in a dry run: why the import would have to wait
 	// Records is the position: the sum of the counts.
 	Records int64 `json:"records"`
 	client.ImportCounts

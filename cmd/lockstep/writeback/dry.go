@@ -23,6 +23,10 @@ func (j *job) try(ctx context.Context, doc []byte) error {
 		j.Warn("this dry run only compares rows, and checks none: " + err.Error())
 		return nil
 	}
+	if err == nil && d.Held != "" && !j.held {
+		j.held = true
+		j.Warn("the real run would have to wait: " + d.Held)
+	}
 	if err != nil || d.Status != "would_abort" {
 		return err
 	}

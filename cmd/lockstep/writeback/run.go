@@ -54,6 +54,7 @@ type job struct {
 	targets      map[string]*table // the target's tables
 	unwritten    map[string]bool   // the keys that a dry run would have written
 	onlyCompares bool              // the target refuses dry runs
+	held         bool              // a dry run has said that the real one would wait
 }
 
 type tableJob struct {

@@ -155,6 +155,9 @@ func (s *Set) Admit(uses []Mark, by *Prepare, nowMillis int64) (held Mark, ok bo
 	return Mark{}, true
 }
 
+// Forbids reports whether a mark conflicts with a use. Unlike Admit, it claims nothing.
+func (s *Set) Forbids(use Mark) bool { return s.oldestAgainst(use, nil) != nil }
+
 // oldestAgainst returns the oldest other attempt whose marks forbid a use, or nil.
 func (s *Set) oldestAgainst(use Mark, own *Prepared) (oldest *Prepared) {
 	for mode := Reads; mode <= Writes; mode++ {

@@ -2,6 +2,7 @@ package transfer
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"net/http"
 
@@ -122,11 +123,17 @@ func (s *growingSchema) put(ctx context.Context, document []byte, dry bool) erro
 	r := s.run
 	ctx, cancel := context.WithTimeout(ctx, r.conn.Timeout)
 	defer cancel()
-	_, err := r.cl.PutSchema(ctx, r.group, document, client.SchemaOptions{DryRun: dry, IfMatch: s.etag, IfAbsent: s.etag == "", RefuseDrops: true})
+	answer, err := r.cl.PutSchema(ctx, r.group, document, client.SchemaOptions{DryRun: dry, IfMatch: s.etag, IfAbsent: s.etag == "", RefuseDrops: true})
 	if client.HasCode(err, "changed") {
 		return fmt.Errorf("%w\nThe schema was changed meanwhile: repeat the command", err)
 	} else if err != nil {
 		return fmt.Errorf("adding to the schema: %w", err)
+	}
+	var result struct {
+		Held string `json:"held"`
+	}
+	if json.Unmarshal(answer, &result) == nil && result.Held != "" {
+		r.note("adding to the schema would have to wait: " + result.Held)
 	}
 	if !dry {
 		r.lastSchema = document
