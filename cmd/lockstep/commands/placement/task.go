@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -17,6 +18,9 @@ import (
 
 // watchTime limits one long poll for the next assignment.
 const watchTime = 20 * time.Second
+
+// lookTime limits the look at earlier runs. A healthy cluster answers at once.
+const lookTime = 2 * time.Second
 
 func taskCommand(a *cli.App) *cobra.Command {
 	return a.ParentCommand("task", "Define and deploy tasks, and show their holders",
@@ -227,7 +231,8 @@ func taskRun(a *cli.App) *cobra.Command {
 		Use:   "run (verify|backup) --group GROUP",
 		Short: "Verify or back up a group now",
 		Long: `Make the task's holder compare the group's copies (verify) or write a backup (backup).
-If the task is already running, the command waits for that run.
+If a scheduled run is under way, another follows it, so that your last writes are covered.
+If a requested run is under way, the command waits for that one, and warns.
 
 Exit codes: 0 done, 1 failed or the copies differ, 3 not finished within --timeout. In
 that case the run continues, and its result appears in lockstep task get.`,
@@ -244,7 +249,7 @@ that case the run continues, and its result appears in lockstep task get.`,
 				return err
 			}
 			defer release()
-			run, err := taskrun.Run(ctx, a, cl, f.group, args[0], wait)
+			run, err := freshRun(ctx, a, cl, f.group, args[0], wait)
 			if err != nil {
 				return err
 			}
@@ -257,6 +262,30 @@ that case the run continues, and its result appears in lockstep task get.`,
 	f.add(c, "the `GROUP`")
 	c.Flags().BoolVar(&wait, "wait", true, "wait until it has ended")
 	return c
+}
+
+// freshRun makes a run that begins after this call, or warns. It accepts a run that somebody has
+// requested, because a script that repeats the command after each timeout would otherwise never end.
+func freshRun(ctx context.Context, a *cli.App, cl *client.Client, group, name string, wait bool) (*client.TaskRun, error) {
+	var earlier []client.TaskRun
+	// A failure here must not prevent a backup, which needs only one copy.
+	soon, cancel := context.WithTimeout(ctx, lookTime)
+	if t, err := cl.Task(soon, group, name); err == nil {
+		earlier = t.Runs
+	}
+	cancel()
+	run, err := taskrun.Run(ctx, a, cl, group, name, wait)
+	if err != nil {
+		return nil, err
+	}
+	switch i := slices.IndexFunc(earlier, func(r client.TaskRun) bool { return r.ID == run.ID }); {
+	case i < 0:
+	case wait && run.Status != "running" && earlier[i].By == "schedule":
+		return taskrun.Run(ctx, a, cl, group, name, wait)
+	default:
+		fmt.Fprintln(a.Err, "lockstep: warning: this run began before the command, so it may not cover your last writes; for those, repeat the command after the run has ended")
+	}
+	return run, nil
 }
 
 // explainUnknownFlag is for commands that take a program's arguments.

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"lockstep/cmd/lockstep/cli"
@@ -135,5 +136,35 @@ func TestApplyRemovesNothingSilently(t *testing.T) {
 	} {
 		_, output, _ := deployTo(t, former, "null", "apply", "mailer", "--group", "shop", "--", "mailer")
 		wantAll(t, output, want)
+	}
+}
+
+// A backup that began before the command lacks the writes since then.
+func TestRunDoesNotPassOffAnEarlierRun(t *testing.T) {
+	for _, c := range []struct {
+		earlier, wait string
+		first, want   int32
+		warns         bool
+	}{
+		{`"by":"schedule","status":"running"`, "true", 7, 8, false},
+		{`"by":"schedule","status":"running"`, "false", 7, 7, true},
+		{`"by":"request","status":"running"`, "true", 7, 7, true},
+		{`"by":"schedule","status":"done"`, "true", 8, 8, false},
+	} {
+		var asked atomic.Int32
+		node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.Method == http.MethodGet {
+				fmt.Fprintf(w, `{"task":"backup","runs":[{"id":7,%s}]}`, c.earlier)
+			} else {
+				fmt.Fprintf(w, `{"id":%d,"status":"done"}`, c.first+asked.Add(1)-1)
+			}
+		}))
+		var out, notes strings.Builder
+		a := cli.New(strings.NewReader(""), &out, &notes)
+		code := a.Execute(taskCommand(a), strings.Fields("run backup --group bank -o yaml --wait="+c.wait+" --server "+node.URL))
+		node.Close()
+		if code != 0 || !strings.Contains(out.String(), fmt.Sprint("id: ", c.want)) || strings.Contains(notes.String(), "began before") != c.warns {
+			t.Errorf("%+v: exit code %d\n%s%s", c, code, &out, &notes)
+		}
 	}
 }
