@@ -102,7 +102,15 @@ func consumerPut(a *cli.App) *cobra.Command {
 		headers []string
 	)
 	c := consumerInfoCommand(a, "put", "Create a consumer or replace its settings", func(c *client.Consumer, ctx context.Context) (client.ConsumerInfo, error) {
-		return c.Put(ctx, cfg)
+		before, err := c.Info(ctx)
+		if err != nil && cli.ExitCode(err) != cli.ExitRefused { // a refusal usually means that it is new
+			return before, err
+		}
+		after, err := c.Put(ctx, cfg)
+		if lost := resetFlags(before.ConsumerConfig, cfg, after.ConsumerConfig); err == nil && lost != nil {
+			fmt.Fprintln(a.Err, "lockstep: warning: put has reset the settings that you left out; to get them back, repeat it with", cli.Plain(strings.Join(lost, " ")))
+		}
+		return after, err
 	})
 	c.SuggestFor = []string{"create", "add", "apply", "update"}
 	c.Long = `Create a consumer or replace its settings. Settings that you leave out get their
@@ -136,6 +144,32 @@ defaults. An existing consumer keeps its position; seek moves it.`
 	f.StringArrayVar(&headers, "header", nil, "with --push: send the header `'NAME: VALUE'`; can be repeated")
 	f.StringVar(&push.Secret, "secret", "", "with --push: sign with the secret of this `NAME` in the nodes' configuration")
 	return c
+}
+
+// resetFlags returns the former settings that have changed only because a put didn't give them.
+func resetFlags(before, given, after client.ConsumerConfig) (flags []string) {
+	was, asked, is, unset := settingFlags(before), settingFlags(given), settingFlags(after), settingFlags(client.ConsumerConfig{})
+	for i, flag := range was {
+		if flag != unset[i] && flag != is[i] && asked[i] == unset[i] {
+			flags = append(flags, flag)
+		}
+	}
+	return flags
+}
+
+// settingFlags returns a flag for each setting. It hides URLs and headers, which may have credentials.
+func settingFlags(c client.ConsumerConfig) []string {
+	var push, secret, headers string
+	if p := c.Push; p != nil {
+		push, secret = "--push URL", p.Secret
+		if len(p.Headers) > 0 {
+			headers = "--header 'NAME: VALUE'"
+		}
+	}
+	return []string{
+		"--mode " + c.Mode, "--lease " + c.Lease.String(), fmt.Sprint("--attempts ", c.Attempts), "--dead-letters " + c.DeadLetters,
+		"--filter " + cli.CommandLine(c.Filter), push, "--secret " + secret, headers,
+	}
 }
 
 func consumerDelete(a *cli.App) *cobra.Command {
