@@ -84,7 +84,7 @@ func TestSlowAGroupIsRecoveredFromTheCopyThatIsLeft(t *testing.T) {
 		return nil
 	})
 	p := n1.plan("bank")
-	if p.Node != "n4" || len(p.Copies) != 3 || len(p.Warnings) != 4 || p.Copies[1].Status != "unavailable" || p.Copies[1].Revision == 0 {
+	if p.Node != "n4" || len(p.Copies) != 3 || len(p.Warnings) != 5 || p.Copies[1].Status != "unavailable" || p.Copies[1].Revision == 0 {
 		t.Fatalf("the plan is %+v", p)
 	}
 	if status, _, text := n1.ask("POST", "/v1/groups/bank/recover", "application/json", []byte(`{"token": "another"}`)); status != 412 {

@@ -307,6 +307,9 @@ func recoveryOf(cat *catalog.Catalog, g catalog.Group, answers map[txlog.NodeID]
 	if len(away) > 0 {
 		p.Warnings = append(p.Warnings, awayWarnings(g, p.Node, strings.Join(away, ", "))...)
 	}
+	if len(p.Warnings) > 0 && g.Name != catalog.SystemGroup {
+		p.Warnings = append(p.Warnings, "schedules and push consumers go on at once and repeat what lost updates did, and sequences issue those numbers again; stop the receivers and workers first if a repeat does harm")
+	}
 	p.Token = tokenOf(g, p)
 	return p, nil
 }
