@@ -45,3 +45,15 @@ func TestAnOlderLanguageSaysHowToUpgrade(t *testing.T) {
 		}
 	}
 }
+
+func TestRunAsNamesItsLanguage(t *testing.T) {
+	env, err := newEnv(t).At(lang.ApplicationsVersion)
+	doc, problems := schema.Parse([]byte("procedures: {p: {steps: [{later: {id: tx.id, in: 1s, call: p, run_as: caller}}]}}"))
+	if err != nil || problems != nil {
+		t.Fatal(err, problems)
+	}
+	_, _, problems = program.Build(nil, doc, env)
+	if schema.HintLanguage(problems, env.Version()); !strings.Contains(fmt.Sprint(problems), "--language 8") {
+		t.Errorf("got %v", problems)
+	}
+}
