@@ -153,7 +153,7 @@ func TestARunBelongsToItsProcedure(t *testing.T) {
 		"unmarked rename":    {[]string{fee("charge", 1)}, "charge", "dropped procedure fee", "11 10"},
 		"unrelated":          {[]string{fee("charge", 2)}, "charge", `"called":2`, "13 12"},
 		"namesake, rollback": {[]string{"", fee("fee", 5), batchOf("fee", 2, 9), fee("fee", 1)}, "fee", `"called":2`, "16 16"},
-		"edited afterwards":  {[]string{batchOf("fee", 1, 9), fee("fee", 2)}, "fee", "has changed since", "11 11"},
+		"edited afterwards":  {[]string{batchOf("fee", 1, 9), fee("fee", 2)}, "fee", "conflict the procedure has changed", "11 11"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := newLab(t, engine.FormatUpkeep, orders(netPlain)+fee("fee", 1))
@@ -167,10 +167,55 @@ func TestARunBelongsToItsProcedure(t *testing.T) {
 				}
 			}
 			o := l.send("root", batchOf(c.procedure, 1, 9)).Outcome
-			l.wantIn(o.Message+string(o.Result), c.says)
+			l.wantIn(o.Code+" "+o.Message+string(o.Result), c.says)
 			rows := l.scan("t")
 			l.wantIn(fmt.Sprintf("%v %v", rows[0]["net"], rows[1]["net"]), c.nets)
 		})
+	}
+}
+
+// Each release's script applies its schema and repeats its run. In each case, fee has finished its first.
+func TestAFinishedRunCountsOnlyForWhatItDid(t *testing.T) {
+	const net = "net: {type: int, default: 0}"
+	first, second := orders(net)+fee("fee", 1), orders(net)+fee("fee", 2)
+	renamed := orders("a: {type: int, default: 0, renamed_from: net}") + strings.ReplaceAll(fee("fee", 1), "net", "a")
+	for name, c := range map[string]struct {
+		steps   []string
+		run     int
+		refusal string
+	}{
+		"column is new":        {[]string{orders(""), first}, 1, "t.net is new"},
+		"column is new, again": {[]string{orders(""), first, batchOf("fee", 2, 9)}, 2, ""},
+		"column is restored":   {[]string{orders(""), "restore", first}, 1, ""},
+		"column is converted":  {[]string{orders(net), orders(netCents), orders(netCents) + fee("fee", 1)}, 1, ""},
+		"column is renamed":    {[]string{renamed}, 1, ""},
+		"other text":           {[]string{second}, 1, "has changed"},
+		"rollback":             {[]string{second, batchOf("fee", 2, 9), first}, 2, ""},
+		"rollback, midway":     {[]string{second, batchOf("fee", 2, 1), first}, 2, "made an earlier run"},
+	} {
+		for _, format := range []uint32{engine.FormatGuards, engine.FormatUpkeep} {
+			t.Run(fmt.Sprint(name, format), func(t *testing.T) {
+				l := newLab(t, format, first)
+				l.must(l.send("root", twoRows))
+				l.must(l.send("root", batchOf("fee", 1, 9)))
+				l.log(entry.Encode(&entry.Format{Origin: l.origin(), TimeMillis: l.millis, Version: engine.FormatUpkeep}))
+				for _, step := range c.steps {
+					if strings.HasPrefix(step, "{") {
+						l.must(l.send("root", step))
+					} else if step == "restore" {
+						l.must(l.log(entry.Encode(&entry.Schema{Origin: l.origin(), TimeMillis: l.millis, Restore: entry.Restore{Name: "t.net"}})))
+					} else {
+						l.mustChange(step)
+					}
+				}
+				before := fmt.Sprint(l.scan("t"))
+				o := l.send("root", batchOf("fee", c.run, 9)).Outcome
+				if o.Committed != (c.refusal == "") || !strings.Contains(o.Message, c.refusal) || strings.Contains(string(o.Result), "warning") {
+					t.Errorf("got %q and %s, want the refusal %q", o.Message, o.Result, c.refusal)
+				}
+				l.wantIn(fmt.Sprint(l.scan("t")), before)
+			})
+		}
 	}
 }
 

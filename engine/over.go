@@ -3,6 +3,7 @@ package engine
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"lockstep/engine/access"
 	"lockstep/engine/entry"
@@ -29,7 +30,7 @@ type overBatch struct {
 	program.OverBatch
 	judgedAt int64
 	failed   []value.Value
-	doubt    string // why the progress may be that of another procedure
+	doubt    string // why the progress may be that of another migration
 }
 
 func (e *executor) runOver(in *entry.Batch, it *entry.Item, o *program.Over, nowMillis, judgedAt int64) (value.Value, *program.Abort, error) {
@@ -42,22 +43,20 @@ func (e *executor) runOver(in *entry.Batch, it *entry.Item, o *program.Over, now
 	var err error
 	if b.progress, err = loadRun(&e.rows, o); err == nil && b.progress.number == 0 && e.callers.format >= FormatUpkeep {
 		err = b.recall()
+	} else {
+		b.doubt = b.progress.doubtAbout(e.machine.compiled, o.Procedure, o.Digest)
 	}
 	if err == nil && b.Rows > 0 {
 		abort, err = b.run(who)
 	}
 	e.meter.Used = b.cost
-	warning := b.doubt
-	if p := &b.progress; p.done && p.digest != "" && p.digest != o.Digest {
-		warning = "the procedure has changed since this run, and its present text has not run"
-	}
-	return b.progress.result(b.failed, warning), abort, err
+	return b.progress.result(b.failed, b.doubt), abort, err
 }
 
 // save records the progress after some work.
 func (b *overBatch) save() {
-	if b.progress.time = b.e.tx.Now; b.e.callers.format >= FormatUpkeep {
-		b.progress.digest = b.Digest
+	if b.progress.time = b.e.tx.Now; b.e.callers.format >= FormatUpkeep && !slices.Contains(b.progress.texts, b.Digest) {
+		b.progress.note(b.e.machine.compiled, b.Procedure)
 	}
 	b.progress.save(&b.e.rows, b.Over)
 }
@@ -67,7 +66,8 @@ func (b *overBatch) run(who access.Who) (*program.Abort, error) {
 	p, constants := &b.progress, string(value.AppendJSON(nil, b.Constants))
 	switch {
 	case b.Run == p.number+1:
-		*p = runProgress{number: b.Run, marks: cmp.Or(p.marks, b.e.Revision()), constants: constants, time: b.e.tx.Now, versions: p.versions}
+		*p = runProgress{number: b.Run, marks: cmp.Or(p.marks, b.e.Revision()), constants: constants, time: b.e.tx.Now, versions: p.versions,
+			runWork: runWork{earlier: withVersions(p.earlier, p.texts...), targets: p.targets}}
 		b.doubt = ""
 		b.e.parts.scan(b.Table)
 		if err := b.findEnd(); err != nil || p.end == "" {

@@ -72,10 +72,12 @@ func (r *runRecord) follow(old, next *program.Compiled) {
 	if !existed {
 		return // an earlier format has left it behind
 	}
-	if version := versionOf(old, at); !slices.Contains(r.versions, version) {
-		r.versions = append(r.versions[max(0, len(r.versions)+1-maxRunVersions):], version)
+	was := old.Procs[at]
+	if r.versions = withVersions(r.versions, versionOf(old, at)); len(r.texts) == 0 { // it ran in an earlier format
+		r.note(old, was)
 	}
-	if at, kept := next.Procedure(old.Procs[at].Name); kept {
+	if at, kept := next.Procedure(was.Name); kept {
+		r.followRenames(old, next, was, next.Procs[at])
 		r.procedure, r.dropped = next.Procs[at].Name, 0
 	}
 }
@@ -93,6 +95,7 @@ func (m *Machine) followRuns(old *program.Compiled) error {
 			r.follow(old, next)
 			owned[string(r.key())] = r
 		}
+		r.followConversions(old, next)
 	}
 	present := map[string]string{} // names by version
 	for at, p := range next.Procs {
@@ -181,7 +184,7 @@ func (v *View) planRuns(to *Rehearsal) error {
 				}
 			}
 		case !kept:
-		case r.Done && next.ProcedureDigest(next.Procs[at].Name) != old.ProcedureDigest(r.Procedure):
+		case r.Done && byName && next.ProcedureDigest(next.Procs[at].Name) != old.ProcedureDigest(r.Procedure):
 			to.Plan.Warn(place, "its run over %s stays finished although it changes; if it is another migration, run it with --again", r.Table)
 		}
 		i := slices.IndexFunc(to.Plan.Revalued, func(c schema.Revalued) bool { return c.Table.Name == r.Table })

@@ -28,7 +28,7 @@ type runProgress struct {
 	time            value.Value // of the last batch
 
 	// These are empty before FormatUpkeep.
-	digest   string   // of the procedure's text at the last batch
+	runWork
 	versions []string // of the procedure, since its first run: see versionOf
 }
 
@@ -61,12 +61,15 @@ func loadRun(rows *overlay.Overlay, o *program.Over) (runProgress, error) {
 func decodeRun(raw []byte) (runProgress, error) {
 	v, _, err := value.DecodeBinary(raw)
 	f := v.Elems()
-	if err != nil || len(f) != 9 && len(f) != 11 {
+	if err != nil || len(f) != 9 && len(f) != 13 {
 		return runProgress{}, fmt.Errorf("%w: progress of a run over a table", keyspace.ErrCorrupt)
 	}
-	p := runProgress{f[0].Int(), f[1].Int(), f[2].Str(), f[3].Str(), f[4].Str(), f[5].Int(), f[6].Int(), f[7].Bool(), f[8], "", nil}
+	p := runProgress{f[0].Int(), f[1].Int(), f[2].Str(), f[3].Str(), f[4].Str(), f[5].Int(), f[6].Int(), f[7].Bool(), f[8], runWork{}, nil}
 	if len(f) > 9 {
-		p.digest, p.versions = f[9].Str(), strings.Fields(f[10].Str())
+		p.texts, p.earlier, p.versions = strings.Fields(f[9].Str()), strings.Fields(f[10].Str()), strings.Fields(f[11].Str())
+		for _, n := range f[12].Elems() {
+			p.targets = append(p.targets, runTarget{uint32(n.Int() >> 32), uint32(n.Int())})
+		}
 	}
 	return p, nil
 }
@@ -83,8 +86,15 @@ func (p *runProgress) appendBinary(dst []byte) []byte {
 		value.OfInt(p.number), value.OfInt(p.marks), value.OfBytes(p.next), value.OfBytes(p.end), value.OfString(p.constants),
 		value.OfInt(p.called), value.OfInt(p.skipped), value.OfBool(p.done), p.time,
 	}
-	if p.digest != "" || len(p.versions) > 0 {
-		fields = append(fields, value.OfString(p.digest), value.OfString(strings.Join(p.versions, " ")))
+	if len(p.texts) > 0 {
+		for _, list := range [][]string{p.texts, p.earlier, p.versions} {
+			fields = append(fields, value.OfString(strings.Join(list, " ")))
+		}
+		var targets []value.Value
+		for _, g := range p.targets {
+			targets = append(targets, value.OfInt(int64(g.table)<<32|int64(g.column)))
+		}
+		fields = append(fields, value.OfList(targets))
 	}
 	return value.AppendBinary(dst, value.OfList(fields))
 }
