@@ -8,6 +8,7 @@ import (
 	"lockstep/engine/lang"
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
+	"lockstep/engine/schema/tree"
 	"lockstep/engine/timer"
 	"lockstep/engine/value"
 )
@@ -93,6 +94,24 @@ func (v *View) planOldMessages(to *Rehearsal) error {
 		}
 	}
 	return nil
+}
+
+// planOldSchedules warns of the values that schedules still give to the procedures of a converted table.
+func (v *View) planOldSchedules(to *Rehearsal) {
+	for _, s := range v.compiled.Schedules {
+		params := func(c *program.Compiled) tree.Cursor {
+			return c.Doc.Cursor(&tree.Problems{}).Field("schedules").Field(s.Name).Field("params")
+		}
+		at, _ := v.compiled.Procedure(s.Procedure())
+		called := v.compiled.Procs[at]
+		for _, param := range params(v.compiled).Entries() {
+			_, t, _ := called.ParamsType.Field(param.Key)
+			i := slices.IndexFunc(to.Plan.Revalued, func(c schema.Revalued) bool { return c.Column.Type.Kind == t.Kind && usesTable(called, c.Table) })
+			if next := params(to.Next).Field(param.Key); i >= 0 && next.Here() && slices.Equal(next.Node.AppendCanonical(nil), param.Value.Node.AppendCanonical(nil)) {
+				to.Plan.Warn(next.Path.String(), "it stays the same although %s is converted; check that it fits the new values", to.Plan.Revalued[i])
+			}
+		}
+	}
 }
 
 // missedConversions returns the columns that were converted since a drop: for a column, those of its table.

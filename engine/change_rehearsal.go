@@ -129,6 +129,9 @@ func (v *View) plan(r *Rehearsal, next *program.Compiled, stop <-chan struct{}) 
 	if r.Dependants, err = v.dependants(next, stop); err != nil {
 		return err
 	}
+	if len(r.Plan.Revalued) > 0 {
+		v.planOldSchedules(r)
+	}
 	if err := errors.Join(v.planRuns(r), v.planOldMessages(r)); err != nil {
 		return err
 	}

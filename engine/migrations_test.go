@@ -274,6 +274,21 @@ procedures:
 	}
 }
 
+func TestThePlanNamesOldValuesHoweverAColumnIsConverted(t *testing.T) {
+	const rest = `
+schedules: {reset: {every: 24h, call: put, params: {n: 900}}}
+procedures: {put: {params: {n: int}, steps: [{update: {table: t, key: [1], set: {net: params.n}}}]}}`
+	l := newLab(t, engine.FormatUpkeep, orders(netPlain)+rest)
+	l.must(l.send("root", `{"steps": [{"later": {"id": "'a'", "in": "1h", "call": "put", "params": {"n": 7}}}]}`))
+	l.wantIn(l.planned(orders(netCents)+rest), "schedules.reset.params.n: it stays the same")
+	l.wantIn(l.planned(orders("cents: {type: int, from: old.net * 100}")+strings.Replace(rest, "net", "cents", 1)), `"a" of put may have old values of t.net`)
+	if got := l.planned(orders(netCents) + strings.Replace(rest, "900", "90000", 1)); strings.Contains(got, "schedules.reset") {
+		t.Errorf("a corrected schedule is named: %s", got)
+	}
+	l.mustChange(orders(netCents))
+	l.wantIn(l.planned(orders("net: {type: int, from: 100 * old.net}")), "already been through old.net * 100")
+}
+
 func (l *lab) wantIn(got, want string) {
 	l.t.Helper()
 	if !strings.Contains(got, want) {

@@ -39,6 +39,13 @@ func (p *Plan) conversion(old *Schema, before, t *Table, was, col *Column) {
 		p.Warn(place, "%s, and runs again; to keep the values, leave out from; language 8 prevents such repeats", v.earlier.happened())
 	} else if was.Type.Kind == col.Type.Kind && col.from.again == 0 && old.mayLackHistory(before) {
 		p.Warn(place, "this conversion may have run before, and would then run again: the group doesn't know all earlier ones of the table")
+	} else if was.Type.Kind == col.Type.Kind && col.from.again == 0 { // it may be an earlier one in other words
+		for _, c := range slices.Backward(slices.Concat(old.historyOf(before, was))) {
+			if !c.Cast && c.Revision != 0 {
+				p.Warn(place, "its values have already been through %s, and this from runs on the result; to keep them, leave it out", c.From)
+				break
+			}
+		}
 	}
 	p.Revalued = append(p.Revalued, Revalued{before, was})
 	if col.Default != nil && col.defaultText == was.defaultText {
@@ -47,6 +54,20 @@ func (p *Plan) conversion(old *Schema, before, t *Table, was, col *Column) {
 	for i, k := range t.Checks {
 		if before.hasCheck(k) && slices.Contains(t.Names(k.Columns), col.Name) {
 			p.Warn(fmt.Sprintf("tables.%s.checks[%d]", t.Name, i), "it stays the same although %s is converted; check that it fits the new values", col.Name)
+		}
+	}
+}
+
+// replacement notes the dropped columns that a new one is computed from: that is a conversion too.
+func (p *Plan) replacement(before, t *Table, col *Column) {
+	if col.from.text == "" {
+		return
+	}
+	for _, read := range describeFrom(t, col, before).inputs {
+		if at, ok := before.ColumnByID(read.id); ok {
+			if _, kept := t.Column(before.Columns[at].Name); !kept {
+				p.Revalued = append(p.Revalued, Revalued{before, &before.Columns[at]})
+			}
 		}
 	}
 }
