@@ -36,7 +36,7 @@ type AuditLog interface {
 // other administrative changes do if the caller is known.
 func (s *Server) audited(rq *Request) bool {
 	exempt := rq.reads() || rq.method.Needs == AnyCaller && !(rq.has(forOthers) && rq.HTTP.QueryArgs().Has("owner"))
-	if rq.Forwarded || rq.isMiddlePart() || exempt && !rq.has(Audit) {
+	if rq.Forwarded || exempt && !rq.has(Audit) {
 		return false
 	}
 	return rq.has(ChangesRights) || s.cfg.Callers.Directory().On
@@ -56,10 +56,14 @@ func (s *Server) record(rq *Request, do func(*Request) *api.Problem) *api.Proble
 	}
 	limited := (rq.method.Needs == AnyCaller || rq.method.Needs == MayWork) && rq.Require(callers.Operate, rq.Group) != nil
 	begun := !limited || s.refusals.take(a.Caller, rq.Start)
-	if begun {
+	middle := rq.isMiddlePart()
+	if begun && !middle {
 		s.beginRecord(rq, &a)
 	}
 	p := do(rq)
+	if middle && (p == nil || repeatsPart(p)) {
+		return p
+	}
 	if a.Status = rq.HTTP.Response.StatusCode(); p != nil {
 		a.Status, a.Detail = p.Status(), truncateDetail(p.Detail)
 	} else if a.Status/100 == 2 && rq.Flag(paramDryRun, false) {

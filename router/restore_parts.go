@@ -67,10 +67,15 @@ func (r *partedRestore) Read(p []byte) (int, error) {
 
 func (rq *Request) partOffset() int { return rq.HTTP.QueryArgs().GetUintOrZero("offset") }
 
-// isMiddlePart reports whether a request neither begins nor ends a restore in parts. Those would
-// flood the audit log.
+// isMiddlePart reports whether a request is neither the first nor the last part of a restore. Those
+// would flood the audit log, so it has only those that are refused for good.
 func (rq *Request) isMiddlePart() bool {
 	return rq.route.Name == "restore" && rq.Text("upload") != "" && rq.partOffset() > 0 && rq.HTTP.Request.Header.ContentLength() > 0
+}
+
+// repeatsPart reports whether clients send a part again after this problem.
+func repeatsPart(p *api.Problem) bool {
+	return p.Passing() || p.Code == "node_unavailable" || p.Code == "change_in_progress" || p.Code == "deadline_exceeded"
 }
 
 // restorePart takes a part of a recording. It skips the bytes that it has, so a part can be repeated.

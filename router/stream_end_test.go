@@ -9,7 +9,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/valyala/fasthttp"
+
 	"lockstep/router/api"
+	"lockstep/router/callers"
 )
 
 // shortFeeds have one line. Their condition says how they end.
@@ -79,6 +82,22 @@ func TestThePartsOfARestoreCanBeRepeated(t *testing.T) {
 	} {
 		if status, _, text := send(t, c, "POST", "/v1/groups/again/restore?"+step.query, step.part); status != step.status || !strings.Contains(text, step.answer) {
 			t.Errorf("%+v: %d %s", step, status, text)
+		}
+	}
+}
+
+func TestTheAuditLogHasThePartAtWhichARestoreFails(t *testing.T) {
+	s, restore := &Server{ctx: t.Context()}, allRoutes(t).named("restore")
+	s.cfg.Callers = fakeCallers{directory: &callers.Directory{On: true}}
+	for answer, want := range map[*api.Problem]int{nil: 0, partsElsewhere(): 0, {Code: "invalid"}: 1} {
+		audit := &countingAudit{}
+		s.cfg.Audit = audit
+		rq := &Request{HTTP: &fasthttp.RequestCtx{}, route: restore, method: restore.method(POST)}
+		rq.HTTP.Request.SetRequestURI("/v1/groups/again/restore?upload=a&offset=3")
+		rq.HTTP.Request.Header.SetContentLength(3)
+		rq.HTTP.SetStatusCode(fasthttp.StatusAccepted)
+		if s.record(rq, func(*Request) *api.Problem { return answer }); *audit != (countingAudit{ended: want}) {
+			t.Errorf("%v: %+v", answer, *audit)
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"io"
 	"net"
 	"strconv"
+	"strings"
 	"time"
 )
 
@@ -52,8 +53,11 @@ func (c *Client) sendRecording(ctx context.Context, server string, r *call, reco
 		return nil, refusal
 	}
 	doc, err := c.sendParts(ctx, server, r, io.MultiReader(&kept.pieces, soundReader{recording}))
-	if HasCode(err, "malformed") {
-		return nil, fmt.Errorf("%w; a node of an earlier version takes no parts: %v", refusal, err)
+	// The first release takes the first part for the whole recording. Later ones refuse its parameters.
+	cut := HasCode(err, "invalid") && strings.Contains(err.Error(), "it was cut")
+	unknown := HasCode(err, "malformed") && strings.Contains(err.Error(), "is not a parameter")
+	if cut && r.query.Get("offset") == "0" || unknown {
+		return nil, fmt.Errorf("%w; a node of an earlier version takes no parts", refusal)
 	}
 	return doc, err
 }
@@ -71,7 +75,7 @@ func (c *Client) sendParts(ctx context.Context, server string, r *call, recordin
 		r.body = bytes.Clone(part) // net/http may still read it after a refusal
 		r.query.Set("offset", strconv.Itoa(offset))
 		switch doc, err := c.sendPart(ctx, server, r); {
-		case OverProxyLimit(err) && len(part) > leastProxyBytes:
+		case (OverProxyLimit(err) || HasCode(err, "too_large")) && len(part) > leastProxyBytes:
 			most = len(part) / 2
 		case err != nil || len(doc) > 0:
 			return doc, err

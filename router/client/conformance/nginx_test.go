@@ -11,6 +11,7 @@ import (
 	"io"
 	"iter"
 	"net"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -205,7 +206,7 @@ func wantNotes[T any](t *testing.T, follow bool, items iter.Seq2[T, error], id f
 
 // The proxy takes turns among two nodes, of which one has no copy and relays.
 func TestCommandsBehindNginx(t *testing.T) {
-	c := startCluster(t, clusterOptions{Nodes: 2})
+	c := startCluster(t, clusterOptions{Nodes: 2, Flags: []string{"--allow-deploy"}})
 	c.lockstep(t, "group", "create", "g", "--nodes", "n1")
 	c.lockstep(t, "schema", "apply", "g", schemaFile(t, notesSchema))
 	c.requireTokens(t)
@@ -224,6 +225,10 @@ func TestCommandsBehindNginx(t *testing.T) {
 	if n := strings.Count(c.lockstep(t, "audit", "--export", proxy), "post restore"); n < 2 || n > 3 {
 		t.Errorf("the audit log has %d parts, want the first and the last, which may have met both nodes", n)
 	}
+	limited := c.secret(t, "token", "create", "limited", "--role", "admin", "--max-bytes", "32KiB")
+	c.lockstep(t, "restore", recording, "--group", "limited", "--nodes", "n1", "--token-file", tempFile(t, "token", limited), proxy)
+	program := tempFile(t, "program", "#!/bin/sh\nexec sleep 600\n"+rows.String())
+	c.lockstep(t, "task", "deploy", "worker", program, "--group", "g", "--role", "reader", "--healthy-for", "0s", proxy)
 	for _, node := range c.Nodes {
 		dying := "--server=" + startNginx(t, "", dyingNode(t, node.HTTP))
 		if got := c.lockstep(t, "export", "again", "notes", "--format", "jsonl", dying) + "\n"; got != rows.String() {
@@ -255,4 +260,45 @@ func TestTheConsoleBehindNginx(t *testing.T) {
 		document.body.append(window.results = results.join());
 	})()`)
 	p.waits(`window.results === "unreachable,200,unreachable,200,true"`)
+}
+
+// Each row contains the text of the end, but in CSV its quotes are doubled.
+func TestTheEndOfCSVBehindNginx(t *testing.T) {
+	const end = `{"complete":true}` + "\n"
+	c := startCluster(t, clusterOptions{})
+	proxy := startNginx(t, "", dyingNode(t, c.Nodes[0].HTTP))
+	for _, step := range []struct {
+		rows  int
+		asked bool
+		ends  int
+	}{{1, false, 0}, {1, true, 1}, {20000, true, 0}, {20000, true, 1}} { // the first long answer breaks off
+		statement := fmt.Sprintf("with recursive n(i) as (select 1 union all select i+1 from n where i < %d) select '\n%s' from n", step.rows, end)
+		req, _ := http.NewRequest("POST", "http://"+proxy+"/v1/groups/bank/sql", strings.NewReader(fmt.Sprintf(`{"sql":%q}`, statement)))
+		req.Close, req.Header = true, http.Header{"Accept": {"text/csv"}, "Accept-Encoding": {"identity"}, "Lockstep-End": {fmt.Sprint(step.asked)}}
+		resp, err := http.DefaultClient.Do(req)
+		if err != nil {
+			t.Fatal(err)
+		}
+		body, err := io.ReadAll(resp.Body)
+		resp.Body.Close()
+		promised, text := resp.Header.Get("Lockstep-End") != "", string(body)
+		if err != nil || promised != step.asked || strings.Count(text, end) != step.ends || strings.HasSuffix(text, end) != (step.ends > 0) {
+			t.Errorf("%+v: promised=%v, %v, ends with %q", step, promised, err, text[max(len(text)-200, 0):])
+		}
+	}
+}
+
+func TestAFollowedRecordingBeginsAtOnceBehindNginx(t *testing.T) {
+	c := startCluster(t, clusterOptions{Schema: notesSchema}) // smaller than nginx's buffer
+	c.proxies = []string{startNginx(t, "", c.Nodes[0].HTTP)}
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Patience)
+	defer cancel()
+	recording, err := c.client(t).Export(ctx, c.Group, client.ExportOptions{Follow: "10m"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer recording.Close()
+	if _, err := io.ReadFull(recording, make([]byte, 1)); err != nil {
+		t.Error(err)
+	}
 }
