@@ -1,6 +1,7 @@
 package client_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -79,4 +80,28 @@ func TestChangesEndWithTheRightToThem(t *testing.T) {
 	if !slices.Equal(events, []string{"a", "b"}) || !slices.Equal(asked, []string{"", "8"}) || !slices.Equal(shown, []string{"[accounts] false"}) {
 		t.Errorf("events %v, asked from %q, shown %v", events, asked, shown)
 	}
+}
+
+// A server that hangs closes no connection. It first does so within an answer, and then before one.
+func TestAFeedLeavesASilentServer(t *testing.T) {
+	inFakeTime(t, func(t *testing.T) {
+		node := newNode(t, func(n int, w http.ResponseWriter, r *http.Request) {
+			if n != 1 {
+				fmt.Fprintf(w, `{"revision":%d,"id":"after %s"}`+"\n", n+1, r.URL.Query().Get("from"))
+				w.(http.Flusher).Flush()
+			}
+			<-r.Context().Done()
+		})
+		ctx, cancel := context.WithTimeout(t.Context(), 70*time.Second)
+		defer cancel()
+		var ids []string
+		for e, err := range newClient(t, client.Config{}, node.URL).Changes(ctx, "bank", client.ChangesOptions{}) {
+			if err == nil {
+				ids = append(ids, e.ID)
+			}
+		}
+		if !slices.Equal(ids, []string{"after 0", "after 1"}) {
+			t.Errorf("got %q", ids)
+		}
+	})
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"errors"
 	"os"
 	"sync"
 	"time"
@@ -130,7 +131,7 @@ func (c *Connection) Client() (*client.Client, error) {
 	return cl, nil
 }
 
-// outageNotice reports failures that last longer than a failover, once for each outage.
+// outageNotice reports failures that last longer than a failover, once for each series of them.
 func (c *Connection) outageNotice() func(server string, err error) {
 	const lasting, over = 3 * time.Second, 10 * time.Second
 	var first, last time.Time
@@ -139,7 +140,8 @@ func (c *Connection) outageNotice() func(server string, err error) {
 		if now.Sub(last) > over {
 			first = now
 		}
-		if last.Sub(first) < lasting && now.Sub(first) >= lasting {
+		hangs := first.Equal(now) && errors.Is(err, context.DeadlineExceeded) // such failures are far apart
+		if hangs || last.Sub(first) < lasting && now.Sub(first) >= lasting {
 			c.command.PrintErrln("lockstep: waiting for a node, to continue without a gap:", Plain(err.Error()))
 		}
 		last = now
