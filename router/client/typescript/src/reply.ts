@@ -93,7 +93,8 @@ export class Reply {
       this.#scope.limit(Infinity); // a slow reader is not the server's fault
       for (const line of lines) {
         this.#scope.signal.throwIfAborted();
-        if (endDue && line === endLine) endDue = false;
+        // A gateway may hide the header from a page. No row looks like this, because each has a _revision.
+        if (line === endLine) endDue = false;
         else if (line) yield line;
       }
       this.#scope.limit(stall);

@@ -203,6 +203,13 @@ test("a table continues at its revision, unless the rows differ", async (t) => {
   await assert.rejects(collect(group.streamRows("t")), { code: "incomplete", message: /other rows/ });
 });
 
+test("the last line is no row, even if a gateway hides its header from the page", async (t) => {
+  const row = { _revision: 1, complete: true };
+  const answer = (r) => sendLines(r, [row, { complete: true }], "end", { "lockstep-revision": 9 });
+  const { group } = await scripted(t, [answer]);
+  assert.deepEqual(await collect(group.streamRows("t")), [row]);
+});
+
 test("an SQL stream that lacks its end or rows is incomplete", async (t) => {
   const head = { revision: 1, columns: [{ name: "n", type: "int" }] };
   const ends = [[], [{ complete: true, rows: 2 }], [problem("timeout")]];
