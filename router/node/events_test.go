@@ -199,6 +199,7 @@ func (g *eventGroup) create(withHold bool) {
 		nodes = `["n1", "n4"]`
 	}
 	g.must(g.admin, "POST", "/v1/groups", fmt.Sprintf(`{"name": %q, "nodes": %s}`, g.name, nodes), "")
+	g.change("things: "+strings.Replace(eventThings, "n: {type: int}", "n: {type: int, from: old.n + 1}", 1), "", "")
 	g.change("things: {…}", "act: {…}", eventRest)
 	g.must(g.admin, "PUT", "/v1/roles/"+g.name, fmt.Sprintf(`{role: %s, group: "%[1]s*", write: [things, seats, bills], call: [act], append: [news], consume: [news], files: {write: ["*"]}}`, g.name), "")
 	g.app = g.m.grant(g.admin, g.name, g.name)
@@ -209,6 +210,7 @@ func (g *eventGroup) create(withHold bool) {
 		{"insert": {"table": "seats", "row": {"id": 1, "until": "tx.now + duration('1h')"}}},
 		{"later": {"id": "'call'", "in": "1h", "call": "act", "params": {"id": 1}}}]}`, "revision")
 	g.must(g.app, "POST", "/transactions", `{"import": {"table": "things", "id": "x", "to": 1, "rows": [{"id": 2, "n": 2}]}}`, "")
+	g.must(g.app, "POST", "/transactions", `{"procedure": "act", "over": {"table": "things", "run": 1, "rows": 1}}`, "")
 	g.must(g.app, "PUT", "/topics/news/consumers/work", `{"lease": "1h", "filter": "value.at > timestamp('2026-01-01T00:00:00Z')"}`, "")
 	g.must(g.app, "POST", "/topics/news", `{"value": {"at": "2026-06-01T00:00:00Z"}}`, "")
 	g.receipt = g.must(g.app, "POST", "/topics/news/consumers/work/receive", "{}", "receipt")
@@ -334,6 +336,11 @@ var stateKinds = []stateKind{
 	}},
 	{"imports", "", func(g *eventGroup) string {
 		return g.try("POST", "/transactions?"+g.timeout(), `{"import": {"table": "things", "id": "x", "from": 1, "to": 2, "rows": [{"id": 4, "n": 4}]}}`)
+	}},
+	{"migrations", "", func(g *eventGroup) string {
+		_, shown := g.ask(g.admin, "GET", "/schema", "")
+		_, history, _ := strings.Cut(shown, `"conversions":`)
+		return eventCell(200, history, "table", "from", "procedure", "done")
 	}},
 	{"expiries", "", func(g *eventGroup) string {
 		return g.steps(`{"update": {"table": "seats", "key": [1], "set": {"until": "tx.now"}}}`) + "; " + g.try("GET", "/tables/seats/rows?key=1", "")
