@@ -128,6 +128,16 @@ func TestAnOlderGroupWarnsOfRepeatedMigrations(t *testing.T) {
 	l.wantIn(l.send("root", batchOf("fee", 1, 9)).Outcome.Message, "dropped procedure fee")
 }
 
+func TestFormat8RemembersConversionsOfLanguage7(t *testing.T) {
+	l := newLab(t, engine.FormatGuards, orders(netPlain))
+	l.log(entry.Encode(&entry.Format{Origin: l.origin(), TimeMillis: l.millis, Version: engine.FormatUpkeep}))
+	l.mustChange(orders(netCents))
+	l.mustChange(orders(netPlain))
+	l.wantIn(l.planned(orders(netCents)), "and runs again")
+	l.upgrade()
+	l.wantIn(l.planned(orders(netCents)), "doesn't run again")
+}
+
 func fee(name string, amount int) string {
 	name, from, renamed := strings.Cut(name, "<")
 	if renamed {
