@@ -117,20 +117,28 @@ func split(writes []write) (parts []*part, err error) {
 
 var errWide = errors.New("the changes have too many columns for one statement")
 
-// send makes all writes with one statement. Foreign keys act at its end, so they see only states that the
-// group had, whatever the order of the tables.
+// asOne joins writes to one statement, which returns their numbers of rows. Foreign keys act at its end, so
+// they see only states that the group had, whatever the order of the tables.
+func asOne(writes []string) string {
+	var steps, counts []string
+	for i, w := range writes {
+		steps = append(steps, fmt.Sprintf("step%d AS (%s RETURNING 1)", i, w))
+		counts = append(counts, fmt.Sprintf("(SELECT count(*) FROM step%d)", i)) // the steps run as they are counted
+	}
+	return "WITH " + strings.Join(steps, ", ") + " SELECT ARRAY[" + strings.Join(counts, ", ") + "]"
+}
+
+// send makes all writes with one statement.
 func (t *target) send(ctx context.Context, writes []write, deletes bool) ([]*part, error) {
 	parts, err := split(writes)
 	if err != nil {
 		return nil, err
 	}
 	var args []any
-	var steps, counts []string
+	var steps []string
 	var into []*int64
 	step := func(count *int64, format string, a ...any) {
-		name := fmt.Sprint("step", len(steps))
-		steps = append(steps, name+" AS ("+fmt.Sprintf(format, a...)+" RETURNING 1)")
-		counts, into = append(counts, "(SELECT count(*) FROM "+name+")"), append(into, count) // the steps run as they are counted
+		steps, into = append(steps, fmt.Sprintf(format, a...)), append(into, count)
 	}
 	for _, p := range parts {
 		d := p.table
@@ -153,7 +161,7 @@ func (t *target) send(ctx context.Context, writes []write, deletes bool) ([]*par
 		return nil, errWide
 	}
 	var counted []int64
-	if err := t.QueryRow(ctx, "WITH "+strings.Join(steps, ", ")+" SELECT ARRAY["+strings.Join(counts, ", ")+"]", args...).Scan(&counted); err != nil {
+	if err := t.QueryRow(ctx, asOne(steps), args...).Scan(&counted); err != nil {
 		return nil, err
 	}
 	for i, n := range counted {
@@ -181,6 +189,11 @@ func onConflict(t *table) string {
 // readBack checks that each write took effect.
 func (t *target) readBack(ctx context.Context, p *part) error {
 	d := p.table
+	if p.deleted >= p.existed && p.upserted == int64(len(p.kept[0])) {
+		if plain, err := t.isPlain(ctx, d); plain || err != nil {
+			return err
+		}
+	}
 	if p.deleted < p.existed || p.deleted < int64(len(p.gone[0])) && d.Expires != 0 { // an insert may have replaced an expired row
 		if err := t.checkPolicies(ctx, d.Name); err != nil {
 			return err
@@ -195,6 +208,22 @@ func (t *target) readBack(ctx context.Context, p *part) error {
 		return err
 	}
 	return t.differs(ctx, d)
+}
+
+// catalogNames turns a result of sqlType into PostgreSQL's spelling.
+var catalogNames = strings.NewReplacer("timestamptz", "timestamp with time zone", "(20)", "(20,0)", ", ", ",")
+
+// isPlain reports whether a table has nothing that could change a write, so that counting the rows is proof
+// enough. The write has locked the table against such additions.
+func (t *target) isPlain(ctx context.Context, d *table) (plain bool, err error) {
+	var defined []string
+	for _, c := range d.Columns {
+		defined = append(defined, c.Name+" "+catalogNames.Replace(sqlType(&c)))
+	}
+	err = t.QueryRow(ctx, `SELECT NOT (relhastriggers OR relhasrules OR relrowsecurity OR relhassubclass) AND $2::text[] <@ ARRAY(
+		SELECT attname || ' ' || format_type(atttypid, atttypmod) FROM pg_attribute WHERE attrelid = c.oid)
+		FROM pg_class c WHERE oid = to_regclass($1)`, t.name(d.Name), defined).Scan(&plain)
+	return plain, err
 }
 
 // columns has the cells of rows as one array for each column, so that one statement takes any number of rows.

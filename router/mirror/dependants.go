@@ -23,6 +23,8 @@ func (t *target) checkRoom(ctx context.Context, changes []change) error {
 			if err := t.checkPolicies(ctx, c.from.Name); err != nil {
 				return err
 			}
+		}
+		if c.from != nil && c.load && !c.keepsKey() {
 			if err := t.checkReferrers(ctx, c.from, false); err != nil {
 				return err
 			}
@@ -65,9 +67,10 @@ func (t *target) checkDependants(ctx context.Context, of *table, column string, 
 		WHERE d.refclassid = 'pg_class'::regclass AND d.refobjid = to_regclass($1) AND d.deptype IN ('n', 'a')
 		AND ($2::text = '' OR d.refobjsubid = (SELECT attnum FROM pg_attribute WHERE attrelid = d.refobjid AND attname = $2::text))
 		AND ($2::text <> '' OR d.classid <> 'pg_publication_rel'::regclass)
+		AND NOT EXISTS (SELECT FROM pg_class c WHERE c.tableoid = d.classid AND c.oid = d.objid AND starts_with(relname, $4))
 		AND (k.oid IS NULL OR k.contype NOT IN ('p', 'n'))
 		AND ($3 OR d.classid NOT IN ('pg_class'::regclass, 'pg_constraint'::regclass, 'pg_statistic_ext'::regclass))
-		ORDER BY 1`, t.name(of.Name), column, drops)
+		ORDER BY 1`, t.name(of.Name), column, drops, identityPrefix)
 	if err != nil || len(names) == 0 {
 		return err
 	}

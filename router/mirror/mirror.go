@@ -119,8 +119,8 @@ func (s *session) run(ctx context.Context) (err error) {
 	}
 	defer s.target.close()
 	err = s.work(ctx, present)
-	if lacksIdentity(err) && s.target.identifyRows(ctx, err) {
-		return errors.New("a publication needs all columns as the identity of a table's rows")
+	if lacksIdentity(err) && s.target.identifyRows(ctx) {
+		return errors.New("a publication needs another identity of a table's rows")
 	}
 	return orStalled(ctx, s.withRemedy(ctx, err))
 }

@@ -175,6 +175,11 @@ func (c *change) rekeys() bool {
 	})
 }
 
+// keepsKey reports whether the present rows can be found by the keys of those that are loaded.
+func (c *change) keepsKey() bool {
+	return !c.rekeys() && !slices.ContainsFunc(c.columns, func(p columnChange) bool { return p.retypes() && c.to.isKey(p.to.ID) })
+}
+
 // plan compares the mirror's tables with those that it shall have. What has the same id or else the same
 // name stays the same object in PostgreSQL, with all that users have built on it. In another history,
 // names come first. e is the event with the layout.

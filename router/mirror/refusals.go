@@ -66,11 +66,7 @@ func (s *session) getPast(ctx context.Context, refused error) error {
 	if present, err := s.present(ctx); err != nil || present.Revision <= s.attempted {
 		return refused
 	}
-	err := s.reload(ctx, "PostgreSQL has refused a row of the feed")
-	if errors.Is(err, errReferred) {
-		return stopf("%w. If you have corrected the row instead, %v", s.withRemedy(ctx, refused), err)
-	}
-	return err
+	return s.reload(ctx, "PostgreSQL has refused a row of the feed")
 }
 
 // withRemedy adds what to do to an error of PostgreSQL that needs a person.
@@ -83,7 +79,7 @@ func (s *session) withRemedy(ctx context.Context, err error) error {
 	switch {
 	case inFunction:
 	case lacksIdentity(err):
-		return stopf("%w: %s Publish all columns of that table", err, refused.Detail)
+		return stopf("%w: %s Publish all columns of that table%s", err, refused.Detail, s.target.columnLists(ctx))
 	case refused.Routine == "ExecWithCheckOptions":
 		return stopf("%w: %s", err, exemptOwner)
 	case refused.Code == notPermitted:
@@ -121,25 +117,4 @@ func (t *target) suspectAdditions(ctx context.Context, table string, refusing bo
 		names = append(slices.Clip(names[:shownAdditions]), "…")
 	}
 	return "change or drop the cause in PostgreSQL, which is probably among these: " + strings.Join(names, ", ") + "; " + changed
-}
-
-// identifyRows lets a publication identify a table's rows by all columns, as its row filter needs. It reports
-// whether the refused statement is worth repeating.
-func (t *target) identifyRows(ctx context.Context, err error) bool {
-	refused, _ := errors.AsType[*pgconn.PgError](err)
-	if t.begin(ctx, readCommitted) != nil {
-		return false
-	}
-	defer t.rollback(ctx)
-	// A list of columns must cover the identity, so such a table is better off with its key.
-	statements, err := t.texts(ctx, `SELECT format('ALTER TABLE %s REPLICA IDENTITY FULL', relation) FROM `+t.name(tablesTable)+` JOIN pg_class c ON c.oid = relation
-		WHERE relreplident <> 'f' AND relname = ANY (regexp_split_to_array($1, '[^A-Za-z0-9_]+'))
-		AND NOT EXISTS (SELECT FROM pg_publication_rel p WHERE prrelid = c.oid AND to_jsonb(p)->>'prattrs' IS NOT NULL)`, refused.Message)
-	if err != nil || len(statements) == 0 {
-		return false
-	}
-	if err = t.execAll(ctx, statements...); err == nil {
-		err = t.end(ctx, "COMMIT")
-	}
-	return passes(err)
 }

@@ -3,6 +3,7 @@ package mirror
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"reflect"
 	"slices"
@@ -178,6 +179,7 @@ func (s *session) alter(ctx context.Context, changes []change, staged []string) 
 	if _, err := t.Exec(ctx, "DELETE FROM "+t.name(tablesTable)); err != nil {
 		return err
 	}
+	var rows refill
 	for i, c := range changes {
 		if c.to == nil {
 			continue
@@ -191,7 +193,7 @@ func (s *session) alter(ctx context.Context, changes []change, staged []string) 
 		}
 		err := t.execAll(ctx, statements...)
 		if err == nil && c.from != nil {
-			err = s.alterTable(ctx, &c, staged[i])
+			err = s.alterTable(ctx, &c, staged[i], &rows)
 		}
 		if err == nil {
 			_, err = t.Exec(ctx, "INSERT INTO "+t.name(tablesTable)+" VALUES ($1::text::regclass, $2)", t.name(c.to.Name), c.to.stored())
@@ -200,7 +202,7 @@ func (s *session) alter(ctx context.Context, changes []change, staged []string) 
 			return fmt.Errorf("table %s: %w", c.to.Name, err)
 		}
 	}
-	err := t.execAll(ctx, runDeferred)
+	err := rows.run(ctx, t)
 	for i, c := range changes {
 		if err == nil && c.from != nil && c.load {
 			err = t.checkEqual(ctx, c.to, staged[i])
@@ -209,16 +211,59 @@ func (s *session) alter(ctx context.Context, changes []change, staged []string) 
 	return err
 }
 
-// alterTable changes the columns of a table, and replaces its rows if some are staged. TRUNCATE would
+// refill has the statements that bring staged rows into their tables.
+type refill struct {
+	tables   []string
+	together []string // for tables that foreign keys refer to
+	inserts  []string // for the others, which are empty
+	last     []string // need the rows
+}
+
+// add plans for a table. It reports whether the table keeps its rows until then, for the sake of a foreign key.
+func (r *refill) add(ctx context.Context, t *target, d *table, staged string) (keeps bool, err error) {
+	name, key := t.name(d.Name), d.list("", d.Key)
+	insert := fmt.Sprintf("INSERT INTO %s AS mirrored (%s) SELECT %[2]s FROM %s", name, d.list("", d.all()), staged)
+	r.tables = append(r.tables, d.Name)
+	if err := t.checkReferrers(ctx, d, false); !errors.Is(err, errReferred) {
+		r.inserts = append(r.inserts, insert)
+		return false, err
+	}
+	remove := "DELETE FROM " + name // so rows may exchange unique values
+	if err := t.checkReferrers(ctx, d, true); errors.Is(err, errReferred) {
+		remove += fmt.Sprintf(" m WHERE NOT EXISTS (SELECT FROM %s g WHERE (%s) = (%s))", staged, d.list("g.", d.Key), d.list("m.", d.Key))
+	} else if err != nil {
+		return false, err
+	}
+	r.together = append(r.together, remove, fmt.Sprintf("%s ON CONFLICT (%s) DO %s", insert, key, onConflict(d)))
+	return true, nil
+}
+
+func (r *refill) run(ctx context.Context, t *target) error {
+	statements := slices.Concat(r.inserts, []string{runDeferred}, r.last)
+	if r.together != nil {
+		statements = slices.Insert(statements, 0, asOne(r.together))
+	}
+	err := t.execAll(ctx, statements...)
+	if err != nil && r.tables != nil {
+		return fmt.Errorf("replacing the rows of %s: %w", strings.Join(r.tables, ", "), err)
+	}
+	return err
+}
+
+// alterTable changes the columns of a table, and prepares it for its staged rows, if any. TRUNCATE would
 // show an empty table to queries that began before.
-func (s *session) alterTable(ctx context.Context, c *change, staged string) error {
+func (s *session) alterTable(ctx context.Context, c *change, staged string, rows *refill) error {
 	t, name := s.target, s.target.name(c.to.Name)
 	var first, later []string
 	alter := func(list *[]string, format string, args ...any) {
 		*list = append(*list, "ALTER TABLE "+name+" "+fmt.Sprintf(format, args...))
 	}
 	if staged != "" {
-		first = append(first, "DELETE FROM "+name)
+		if keeps, err := rows.add(ctx, t, c.to, staged); err != nil {
+			return err
+		} else if !keeps {
+			first = append(first, "DELETE FROM "+name)
+		}
 	}
 	if c.rekeys() {
 		var key string
@@ -228,6 +273,16 @@ func (s *session) alterTable(ctx context.Context, c *change, staged string) erro
 		alter(&first, "DROP CONSTRAINT %s", quote(key))
 	}
 	for i, p := range c.columns {
+		// A column of another type is null until the staged rows come.
+		loosens := p.from != nil && !p.from.Optional && (p.to == nil || p.to.Optional || p.retypes() && !c.to.isKey(p.to.ID))
+		if loosens {
+			if err := t.dropIdentity(ctx, c.to, p.from.Name); err != nil {
+				return err
+			}
+		}
+		if p.to != nil && !p.to.Optional && (p.from == nil || p.from.Optional || loosens) {
+			alter(&rows.last, "ALTER COLUMN %s SET NOT NULL", quote(p.to.Name))
+		}
 		switch {
 		case p.to == nil:
 			alter(&first, "DROP COLUMN %s", quote(p.from.Name))
@@ -242,27 +297,21 @@ func (s *session) alterTable(ctx context.Context, c *change, staged string) erro
 			alter(&later, "ALTER COLUMN %s DROP DEFAULT", quote(p.to.Name))
 			continue
 		case p.from == nil:
-			alter(&later, "ADD COLUMN %s", columnDefinition(p.to))
+			alter(&later, "ADD COLUMN %s %s", quote(p.to.Name), sqlType(p.to))
 			continue
 		case p.from.Name != p.to.Name:
 			alter(&first, "RENAME COLUMN %s TO %s_renamed_%d", quote(p.from.Name), ownPrefix, i)
 			alter(&later, "RENAME COLUMN %s_renamed_%d TO %s", ownPrefix, i, quote(p.to.Name))
 		}
+		if loosens {
+			alter(&later, "ALTER COLUMN %s DROP NOT NULL", quote(p.to.Name))
+		}
 		if p.retypes() {
 			alter(&later, "ALTER COLUMN %s TYPE %s USING NULL", quote(p.to.Name), sqlType(p.to))
 		}
-		if p.from.Optional && !p.to.Optional {
-			alter(&later, "ALTER COLUMN %s SET NOT NULL", quote(p.to.Name))
-		} else if p.to.Optional && !p.from.Optional {
-			alter(&later, "ALTER COLUMN %s DROP NOT NULL", quote(p.to.Name))
-		}
-	}
-	if staged != "" {
-		columns := c.to.list("", c.to.all())
-		later = append(later, fmt.Sprintf("INSERT INTO %s (%s) SELECT %[2]s FROM %s", name, columns, staged))
 	}
 	if c.rekeys() {
-		later = append(later, addKey(name, c.to))
+		rows.last = append(rows.last, addKey(name, c.to))
 	}
 	return t.execAll(ctx, slices.Concat(first, later)...)
 }

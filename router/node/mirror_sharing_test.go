@@ -60,6 +60,7 @@ func TestSlowAMirrorSharesItsTables(t *testing.T) {
 		{"skipped load", usersTrigger("TRIGGER", "BEFORE INSERT ON customers", "RETURN NULL"), reload, "trigger mine", dropTrigger},
 		{"deferred trigger", usersTrigger("CONSTRAINT TRIGGER", "AFTER UPDATE ON customers INITIALLY DEFERRED", "DELETE FROM m.lines; RETURN NULL"), rename, "rows of lines", dropTrigger},
 		{"raised value", usersTrigger("TRIGGER", "BEFORE UPDATE ON customers", "IF new.id = 1 THEN RAISE check_violation USING MESSAGE = new.name; END IF; RETURN new"), rename, "trigger mine", dropTrigger},
+		{"narrower type", "ALTER TABLE customers ALTER name TYPE varchar(3)", customerStep(1, "Ann "), "changed the columns", "DROP TABLE customers"},
 		{"rule", "CREATE RULE mine AS ON DELETE TO customers DO INSTEAD NOTHING", leave, "rule mine", "DROP RULE mine ON customers"},
 		{"index", "CREATE INDEX mine ON customers ((name::int)) WHERE name LIKE 's%'", rename, "(the row is [1])", "DROP INDEX mine"},
 		{"policy hides", policy + "(id > 1)", leave, "NO FORCE", exempt},
@@ -69,6 +70,9 @@ func TestSlowAMirrorSharesItsTables(t *testing.T) {
 		{"restored rows", "TRUNCATE lines; INSERT INTO lines VALUES (7, 7)", rename, "lines was emptied, restored", "DROP TABLE lines"},
 		{"rewritten table", "CREATE INDEX mine ON lines (invoice); CLUSTER lines USING mine", rename, "", ""},
 		{"row filter", "CREATE PUBLICATION p FOR TABLE customers WHERE (name <> '')", rename, "", ""},
+		{"row filter and column list", "CREATE PUBLICATION p FOR TABLE customers (id, name) WHERE (name <> '')", rename, "", ""},
+		{"column list after a row filter", "ALTER TABLE customers REPLICA IDENTITY FULL; CREATE PUBLICATION p FOR TABLE customers (id)", leave, "", ""},
+		{"column list without the key", "CREATE PUBLICATION p FOR TABLE customers (name)", rename, "in publication p", "ALTER PUBLICATION p SET TABLE customers"},
 		{"publication beside an earlier version's tables", `ALTER TABLE _lockstep_mirror DROP IF EXISTS evidence, REPLICA IDENTITY DEFAULT;
 			ALTER TABLE _lockstep_tables REPLICA IDENTITY DEFAULT; CREATE PUBLICATION p FOR ALL TABLES`, reload, "", ""},
 	} {
@@ -92,6 +96,47 @@ func TestSlowAMirrorSharesItsTables(t *testing.T) {
 			}
 			m.catchUp(owner)
 		})
+	}
+}
+
+func TestSlowAReloadKeepsForeignKeys(t *testing.T) {
+	for _, action := range []string{"CASCADE", "RESTRICT", "NO ACTION INITIALLY DEFERRED"} {
+		t.Run(action, func(t *testing.T) {
+			m := newMirrored(t, billed)
+			m.write(customerStep(1, "Ann")+","+customerStep(2, "Bo"), "")
+			m.put("invoices", `"id": "1", "customer": "1"`)
+			m.put("lines", `"id": "1", "invoice": "1"`)
+			m.catchUp()
+			m.sql(fmt.Sprintf(`SET search_path = m; CREATE UNIQUE INDEX ON customers (name); CREATE TABLE notes AS SELECT 2::int8 AS id;
+				ALTER TABLE lines ADD FOREIGN KEY (invoice) REFERENCES invoices ON DELETE %s; ALTER TABLE invoices ADD FOREIGN KEY (customer) REFERENCES customers ON DELETE %[1]s;
+				ALTER TABLE notes ADD FOREIGN KEY (id) REFERENCES customers ON DELETE %[1]s; UPDATE _lockstep_mirror SET history = 'former'`, action))
+			m.write(`{"delete": {"table": "customers", "key": ["1"]}},`+customerStep(2, "Bo B.")+","+customerStep(3, "Ann"), "")
+			m.put("invoices", `"id": "1", "customer": "3"`)
+			m.catchUp(func(cfg *mirror.Config) { cfg.Reload = mirror.PresentHistory })
+
+			m.apply(strings.Replace(billed, "name: {type: string}", `name: {type: int, from: "size(old.name)"}, rank: {type: int, default: '7'}`, 1))
+			m.catchUp()
+			m.has("SELECT * FROM m.notes JOIN m.customers USING (id)", "2|5|7")
+			m.has("SELECT bool_and(attnotnull) FROM pg_attribute WHERE attrelid = 'm.customers'::regclass", "t")
+		})
+	}
+}
+
+// The index by which a publication identifies rows is in no schema change's way.
+func TestSlowAPublishedTableChanges(t *testing.T) {
+	m := newMirrored(t, people)
+	for _, zip := range []string{"zip: {type: int, optional: true, from: old.zip}", "other: {type: int, optional: true}"} {
+		m.apply(billed)
+		m.apply(people)
+		m.catchUp()
+		m.sql("CREATE PUBLICATION p FOR TABLE m.people (id, zip) WHERE (zip > 0)")
+		m.put("people", `"id": "1", "name": "'Ann'", "zip": "1"`)
+		m.catchUp()
+		m.sql("ALTER PUBLICATION p SET TABLE m.people (id)")
+		m.apply(strings.Replace(people, "zip: {type: int}", zip, 1))
+		m.put("people", `"id": "1", "name": "'Bo'"`)
+		m.catchUp()
+		m.sql("DROP PUBLICATION p")
 	}
 }
 

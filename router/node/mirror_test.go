@@ -337,11 +337,9 @@ func TestAMirrorTouchesOnlyItsOwnTables(t *testing.T) {
 	m.catchUp(onlyTable("people"))
 	m.has("SELECT count(*) FROM m.persons", "4")
 
-	// So does it in another history. Replacing the rows would delete those of a user's table that refer to them.
+	// So does it in another history. The rows of a user's table that refer to it stay.
 	m.sql("UPDATE m._lockstep_mirror SET history = 'former'; CREATE TABLE notes (id bigint REFERENCES m.persons ON DELETE CASCADE); INSERT INTO notes VALUES (1)")
 	reload := func(cfg *mirror.Config) { cfg.Reload = mirror.PresentHistory }
-	m.stops(m.mirror(onlyTable("people"), reload), "the rows of persons must be replaced", "notes_id_fkey")
-	m.sql("ALTER TABLE notes DROP CONSTRAINT notes_id_fkey")
 	m.catchUp(onlyTable("people"), reload)
 	m.has("SELECT count(*), (SELECT count(*) FROM notes) FROM m.persons", "4|1")
 }
