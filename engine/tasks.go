@@ -25,6 +25,9 @@ const (
 	AssignmentsKept = 32
 )
 
+// primaryTask is assigned after each election, and so after each start of a group.
+const primaryTask = "primary"
+
 // Assignment is one assignment of a task in the group's log.
 type Assignment struct {
 	Holder      uint64 // the node; 0: nobody
@@ -32,6 +35,9 @@ type Assignment struct {
 	SinceMillis int64  // Unix milliseconds, by the log's time
 	Reason      entry.Reason
 	Text        string // the reason as a sentence
+	// NextRevision is the group's first revision under a primary, from FormatUpkeep on. Whoever saw that
+	// revision earlier has seen a transaction that the group's disks have lost.
+	NextRevision uint64
 }
 
 // Task is a task that was assigned at least once. It is remembered when nobody holds it
@@ -123,13 +129,17 @@ func (m *Machine) applyAssign() error {
 	}
 	m.advance(a.TimeMillis)
 	o := outcome.Outcome{Revision: a.Epoch, TimeMillis: m.nowMillis}
+	made := Assignment{Holder: a.Holder, Epoch: a.Epoch, SinceMillis: m.nowMillis, Reason: a.Reason, Text: a.Text}
+	if m.format >= FormatUpkeep && a.Task == primaryTask {
+		made.NextRevision = m.revision + 1
+	}
 	switch {
 	case a.Epoch != m.epoch+1:
 		o.Code = program.CodeFenced
 		o.Message = fmt.Sprintf("the group's last epoch is %d, so that the next one is %d", m.epoch, m.epoch+1)
 	case m.parts.holds(participant.OnTask, strings.Clone(a.Task), m.nowMillis):
 		o = heldEntry("the holder of task " + a.Task)
-	case !m.tasks.assign(a.Task, Assignment{Holder: a.Holder, Epoch: a.Epoch, SinceMillis: m.nowMillis, Reason: a.Reason, Text: a.Text}):
+	case !m.tasks.assign(a.Task, made):
 		o.Code = CodeTooMany
 		o.Message = fmt.Sprintf("the group has %d tasks that are held, and can have no more", maxTasks)
 	default:
@@ -194,12 +204,19 @@ func (ts *tasks) load(r keyspace.Reader) error {
 const tasksFormat = 1
 
 // append appends a task as it is stored: the format, the number of assignments, and the
-// assignments, newest first, so that the present one can be read without the others.
+// assignments, newest first, so that the present one can be read without the others. Their
+// NextRevision follows in the same order, if any has one.
 func (t *Task) append(dst []byte) []byte {
 	dst = binary.AppendUvarint(append(dst, tasksFormat), uint64(1+len(t.History)))
 	dst = t.Assignment.append(dst)
 	for _, a := range slices.Backward(t.History) {
 		dst = a.append(dst)
+	}
+	if t.NextRevision != 0 || slices.ContainsFunc(t.History, func(a Assignment) bool { return a.NextRevision != 0 }) {
+		dst = record.AppendNumbers(dst, t.NextRevision)
+		for _, a := range slices.Backward(t.History) {
+			dst = record.AppendNumbers(dst, a.NextRevision)
+		}
 	}
 	return dst
 }
@@ -216,6 +233,11 @@ func decodeTask(name string, raw []byte) (Task, error) {
 		t.History = append(t.History, Assignment{
 			Epoch: d.Number(), Holder: d.Number(), SinceMillis: int64(d.Number()), Reason: entry.Reason(d.Byte()), Text: d.Text(),
 		})
+	}
+	if !d.Done() {
+		for i := range t.History {
+			t.History[i].NextRevision = d.Number()
+		}
 	}
 	if err := endRecord(&d, "task "+name); err != nil || len(t.History) == 0 {
 		return Task{}, errors.Join(err, keyspace.Missing(len(t.History) > 0, "assignment of task "+name))

@@ -2153,6 +2153,14 @@ components:
         history: {type: string, description: 'Changes when the group is restored, recovered or created again'}
         tables: {type: array, items: {$ref: '#/components/schemas/TableLayout'}, description: 'Those of which the caller may read every row'}
         withheld: {type: array, items: {type: integer, format: int64}, description: 'The numbers of the others'}
+        primaries: {type: array, items: {$ref: '#/components/schemas/PrimaryStart'}, description: 'With `from=now` and format 8: the latest ones, oldest first'}
+    PrimaryStart:
+      type: object
+      description: The group has lost what a reader saw of this revision or a later one before that time
+      required: [since, revision]
+      properties:
+        since: {type: string, format: date-time}
+        revision: {type: integer, format: int64, description: 'Its first one; 0 if the group has forgotten the primaries before it'}
     TableLayout:
       type: object
       required: [id, name, columns, key]

@@ -130,7 +130,7 @@ func TestEveryMemberIsDescribed(t *testing.T) {
 		"Latency": api.Latency{}, "Format": api.FormatStatus{}, "TokenList": api.TokenList{}, "TokenStatus": api.TokenStatus{}, "Token": api.Token{},
 		"Task": api.TaskStatus{}, "TaskHolder": api.TaskHolder{}, "TaskAssignment": api.TaskAssignment{}, "TaskLogs": api.TaskLogs{}, "TaskLine": tasks.Line{},
 		"TaskMirror": tasks.Mirror{}, "MirrorStatus": api.MirrorStatus{}, "MirrorReport": client.MirrorReport{}, "MirroredTable": client.MirroredTable{}, "DifferingRow": client.DifferingRow{},
-		"Layout": client.Layout{}, "TableLayout": client.TableLayout{}, "ColumnLayout": client.ColumnLayout{},
+		"Layout": client.Layout{}, "TableLayout": client.TableLayout{}, "ColumnLayout": client.ColumnLayout{}, "PrimaryStart": client.PrimaryStart{},
 		"TaskVersions": api.TaskVersions{}, "TaskVersion": api.TaskVersion{},
 		"TaskDefinition": tasks.Definition{}, "TaskHealth": tasks.Health{}, "TaskExecution": tasks.State{}, "TaskRun": jobs.Run{},
 		"Caller": api.CallerStatus{}, "CallerSpec": api.CallerSpec{}, "NewCaller": api.NewCaller{}, "CallersResult": api.CallersResult{}, "RoleResult": api.RoleResult{}, "Action": api.Action{},

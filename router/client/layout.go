@@ -14,6 +14,15 @@ type Layout struct {
 	// Tables has those of which the caller may read every row. Withheld has the numbers of the others.
 	Tables   []TableLayout `json:"tables"`
 	Withheld []uint32      `json:"withheld,omitempty"`
+	// Primaries has the group's latest primaries, oldest first. It needs ChangesOptions.Now and format 8.
+	Primaries []PrimaryStart `json:"primaries,omitempty"`
+}
+
+// PrimaryStart says when a primary began. The group has lost what a reader saw of Revision or a later one
+// before that time. Revision is 0 if the group has forgotten the primaries before it.
+type PrimaryStart struct {
+	Since    time.Time `json:"since"`
+	Revision uint64    `json:"revision"`
 }
 
 // TableLayout describes a table. Its ID stays when it is renamed, and is never used for another.

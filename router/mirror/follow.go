@@ -182,7 +182,7 @@ func (s *session) write(ctx context.Context, b *batch) error {
 // meet takes an event with a layout. Each connection to a node begins with one that has no id.
 func (s *session) meet(ctx context.Context, e *client.Event) error {
 	if s.attempted = e.Revision; e.ID == "" {
-		if err := s.checkHistory(ctx, e.Revision); err != nil {
+		if err := s.checkHistory(ctx, e.Revision, nil); err != nil {
 			return err
 		} else if s.target.state.evidence.Lost {
 			return errLost

@@ -76,23 +76,27 @@ func (s *session) findWitness(ctx context.Context, at *client.Event) (witness, e
 // errLost means that the group has lost transactions of the mirror, although its history has the same name.
 var errLost = errors.New("the group went back to an earlier state")
 
-// hasLost reports that. If the feed can't tell, the earlier finding stands.
-func (s *session) hasLost(ctx context.Context, at state, present uint64) (bool, error) {
+// hasLost reports that. If the feed can't tell, the earlier finding stands, and the primaries may: after
+// the disks went back, one began with a revision that the mirror had already.
+func (s *session) hasLost(ctx context.Context, at state, present uint64, primaries []client.PrimaryStart) (bool, error) {
 	was := at.evidence.Witness
+	known := at.evidence.Lost || slices.ContainsFunc(primaries, func(p client.PrimaryStart) bool {
+		return p.Revision <= at.revision && p.Since.UnixMilli() > max(at.time.UnixMilli(), was.Millis)
+	})
 	if present < at.revision || was.To != at.revision || was.Shown == "" { // earlier versions keep no witness
-		return present < at.revision || at.evidence.Lost, nil
+		return present < at.revision || known, nil
 	}
 	is, err := s.readWitness(ctx, was.From, was.To)
 	if isGap(err) || err == nil && is.Shown != was.Shown && (is.Narrow || was.Narrow) {
-		return at.evidence.Lost, nil
+		return known, nil
 	}
 	return is.From != was.From || is.Millis != was.Millis || is.Schema != was.Schema || at.evidence.Lost && was.Millis == 0, err
 }
 
 // checkHistory stores whether the group has lost transactions, because the feed won't show that for ever.
-func (s *session) checkHistory(ctx context.Context, present uint64) (err error) {
+func (s *session) checkHistory(ctx context.Context, present uint64, primaries []client.PrimaryStart) (err error) {
 	t, next := s.target, s.target.state
-	if next.evidence.Lost, err = s.hasLost(ctx, next, present); err != nil || next.evidence.Lost == t.state.evidence.Lost {
+	if next.evidence.Lost, err = s.hasLost(ctx, next, present, primaries); err != nil || next.evidence.Lost == t.state.evidence.Lost {
 		return err
 	}
 	defer t.rollback(ctx)

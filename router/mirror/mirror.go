@@ -153,7 +153,7 @@ func (s *session) work(ctx context.Context, present *client.Event) (err error) {
 			return nil
 		}
 		if client.HasCode(err, "unknown_revision") {
-			if err := s.checkHistory(ctx, 0); err != nil { // the group may pass the mirror's revision at any moment
+			if err := s.checkHistory(ctx, 0, nil); err != nil { // the group may pass the mirror's revision at any moment
 				return err
 			}
 		}
@@ -169,6 +169,8 @@ func (s *session) work(ctx context.Context, present *client.Event) (err error) {
 	return err
 }
 
+const passedByFeed = "the feed no longer has the mirror's position"
+
 // cure says why a reload may get past an error of the feed, or returns "". The feed would repeat a value
 // or a name that has been corrected since.
 func cure(err error) (why string) {
@@ -178,7 +180,7 @@ func cure(err error) (why string) {
 	case errors.Is(err, errWide):
 		return errWide.Error()
 	case isGap(err):
-		return "the feed no longer has the mirror's position"
+		return passedByFeed
 	case errors.As(err, new(*unfitError)):
 		return "the feed has something that PostgreSQL can't hold"
 	case errors.Is(err, errShape), client.HasCode(err, "forbidden"):
@@ -219,7 +221,7 @@ func (s *session) reload(ctx context.Context, why string) error {
 	}
 	history := present.Layout.History
 	if s.target.state.history == history {
-		if err := s.checkHistory(ctx, present.Revision); err != nil {
+		if err := s.checkHistory(ctx, present.Revision, present.Layout.Primaries); err != nil {
 			return err
 		}
 	}
@@ -229,6 +231,9 @@ func (s *session) reload(ctx context.Context, why string) error {
 			return err
 		}
 		return stopError{&HistoryError{Group: s.cfg.Group, History: at.consent(history), Revision: at.revision, Drops: droppedBy(plan(at.tables, tables, present, false))}}
+	}
+	if why == passedByFeed && present.Layout.Primaries == nil {
+		s.cfg.Log.Warn("the mirror can't tell whether the group's disks went back meanwhile: a group knows that only of the time since it has format 8")
 	}
 	s.cfg.Log.Info("loading all tables", "reason", why, "revision", present.Revision)
 	err = s.reshape(ctx, present, true)

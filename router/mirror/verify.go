@@ -53,7 +53,7 @@ func (m *Mirror) Verify(ctx context.Context, source *client.Client) (_ *client.M
 	// The mirror may have passed the revision from before the snapshot.
 	if now, err := s.present(ctx); err != nil {
 		return nil, err
-	} else if lost, err := s.hasLost(ctx, t.state, now.Revision); err != nil {
+	} else if lost, err := s.hasLost(ctx, t.state, now.Revision, now.Layout.Primaries); err != nil {
 		return nil, err
 	} else if lost {
 		return nil, &HistoryError{Group: m.cfg.Group, History: t.state.consent(now.Layout.History), Revision: t.state.revision}

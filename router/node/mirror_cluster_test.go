@@ -105,7 +105,18 @@ func mirrorAfterCompaction(t *testing.T, pg *postgres.Server) {
 	m.define("late", `, "paused": true`)
 	m.awaitMirror("pauses", inPhase(api.MirrorPaused))
 	m.write(`{"delete": {"table": "people", "key": ["1"]}}`, "")
-	position := m.sql("SELECT revision FROM late._lockstep_mirror")
+	m.outrun("late")
+	m.define("late", "")
+	m.gets("SELECT name FROM late.names", "Bo")
+	if text := m.must("GET", "/v1/tasks/reports/logs", ""); !strings.Contains(text, "the feed no longer has the mirror's position") {
+		t.Errorf("the log is %s", text)
+	}
+}
+
+// outrun adds Bo until the feed has passed the mirror in a schema. It needs secondPerFeedEntry.
+func (m *mirrored) outrun(schema string) {
+	t := m.t
+	position := m.sql("SELECT revision FROM " + schema + "._lockstep_mirror")
 	awaits(t, "the feed has passed the mirror", func() bool {
 		var entries sync.WaitGroup
 		for range 250 {
@@ -118,11 +129,6 @@ func mirrorAfterCompaction(t *testing.T, pg *postgres.Server) {
 		status, _ := m.as("", "GET", "/v1/groups/g/changes?follow=false&from="+position, "")
 		return status == http.StatusGone
 	})
-	m.define("late", "")
-	m.gets("SELECT name FROM late.names", "Bo")
-	if text := m.must("GET", "/v1/tasks/reports/logs", ""); !strings.Contains(text, "the feed no longer has the mirror's position") {
-		t.Errorf("the log is %s", text)
-	}
 }
 
 // Clients need a certificate and a token. The node that is asked isn't the holder.

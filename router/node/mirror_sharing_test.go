@@ -264,23 +264,14 @@ func TestSlowAMirrorKeepsWhatADiskHasLost(t *testing.T) {
 	m := &mirrored{pg: postgres.ForTest(t), member: cluster(t, 1, 1)[0], group: "bank"}
 	m.useToken("")
 	snapshot := t.TempDir()
-	whileDown := func(from, to string) {
-		m.stop()
-		wait.Works(t, func() error { return os.RemoveAll(to) })
-		if err := os.CopyFS(to, os.DirFS(from)); err != nil {
-			t.Fatal(err)
-		}
-		m.start()
-		m.awaitReady()
-	}
 	consent := ""
 	agreed := func(cfg *mirror.Config) { cfg.Reload = consent }
-	whileDown(m.cfg.Data, snapshot)
+	m.copyWhileDown(m.cfg.Data, snapshot)
 	// The group has passed the mirror after a load and after the feed, or is still behind it.
 	for _, since := range []int{2, 4, 0} {
 		m.openAccount("lost")
 		m.catchUp()
-		whileDown(snapshot, m.cfg.Data)
+		m.copyWhileDown(snapshot, m.cfg.Data)
 		for i := range since {
 			m.openAccount(fmt.Sprint("new", i))
 		}
@@ -293,4 +284,36 @@ func TestSlowAMirrorKeepsWhatADiskHasLost(t *testing.T) {
 		consent = it.Status().WaitsFor
 		m.catchUp(agreed)
 	}
+}
+
+func TestSlowAMirrorKeepsLostRowsThatTheFeedHasPassed(t *testing.T) {
+	t.Parallel()
+	m := &mirrored{member: cluster(t, 1, 0, secondPerFeedEntry)[0], group: "g", pg: postgres.ForTest(t)}
+	m.must("POST", "/v1/groups", `{"name": "g", "nodes": ["n1"]}`)
+	m.useToken("")
+	m.apply(people)
+	earlier, snapshot := func(cfg *mirror.Config) { cfg.Schema = "earlier" }, t.TempDir()
+	m.put("people", `"id": "1", "name": "'Ann'", "zip": "0"`)
+	m.catchUp(earlier)
+	m.copyWhileDown(m.cfg.Data, snapshot)
+	m.put("people", `"id": "3", "name": "'lost'", "zip": "0"`)
+	m.catchUp()
+	m.copyWhileDown(snapshot, m.cfg.Data)
+	m.outrun("m")
+	m.copyWhileDown(m.cfg.Data, snapshot) // the evidence is stored
+	m.stops(m.mirror(), "may have rows that it has lost")
+	m.has("SELECT name FROM m.people WHERE id = 3", "lost")
+	m.catchUp(func(cfg *mirror.Config) { cfg.Reload = mirror.PresentHistory })
+	m.catchUp(earlier) // it has nothing that was lost
+}
+
+// copyWhileDown replaces a folder during a restart.
+func (m *mirrored) copyWhileDown(from, to string) {
+	m.stop()
+	wait.Works(m.t, func() error { return os.RemoveAll(to) })
+	if err := os.CopyFS(to, os.DirFS(from)); err != nil {
+		m.t.Fatal(err)
+	}
+	m.start()
+	m.awaitReady()
 }

@@ -152,8 +152,25 @@ func (f *changeFeed) appendLayout(line position, v *replica.View) {
 			}
 		}
 	}
+	if f.o.Now {
+		line.Layout.Primaries = primaryStarts(f.replica.State.Tasks().List)
+	}
 	f.layout.told, f.layout.rules = true, f.filter.rules
 	f.appendLine(line)
+}
+
+func primaryStarts(tasks []engine.Task) (starts []client.PrimaryStart) {
+	for _, t := range tasks {
+		for _, a := range append(slices.Clip(t.History), t.Assignment) {
+			if a.NextRevision != 0 {
+				starts = append(starts, client.PrimaryStart{Since: time.UnixMilli(a.SinceMillis).UTC(), Revision: a.NextRevision})
+			}
+		}
+	}
+	if len(starts) == engine.AssignmentsKept {
+		starts[0].Revision = 0
+	}
+	return starts
 }
 
 func (f *changeFeed) appendLine(line position) {
