@@ -133,3 +133,31 @@ procedures:
 	expect("POST", "/v1/groups/us/dry-run", fmt.Sprintf(count, `, "partial": true`), 400, "--language 8")
 	expect("POST", "/v1/groups/eu/dry-run", fmt.Sprintf(count, `, "partial": true`), 200, `"bytes_written":0}`)
 }
+
+// A finished record has no params, so the check of another role's rights computes them again.
+func TestARetryInAnotherRoleIsJudgedByTheParamsThatRan(t *testing.T) {
+	t.Parallel()
+	m := cluster(t, 1, 1)[0]
+	m.must("POST", "/v1/groups", `{"name": "eu", "nodes": ["n1"]}`)
+	m.must("PUT", "/v1/groups/eu/schema", "{}")
+	m.must("PUT", "/v1/groups/eu/schema?language=8", "{}")
+	m.must("PUT", "/v1/groups/eu/schema", `
+procedures:
+  quote: {steps: [], return: "{'net': decimal('100'), 'fee': decimal('9.50')}"}
+  pay: {params: {amount: decimal}, steps: [], return: "'secret'"}`)
+	m.must("PUT", "/v1/roles/small", `{"role": "small", "group": "eu", "call": ["quote", {"procedure": "pay", "when": "params.amount < 50"}]}`)
+	root, shop := m.grant("", "root", "admin"), m.grant("", "shop", "writer")
+	m.expecter(root)("PUT", "/v1/auth", `{"enabled": true}`, 200)
+	small := m.expecter(m.session(shop, `{"role": "small"}`))
+	for amount, status := range map[string]int{"q.fee * 2": 200, "q.net > q.fee ? q.net : q.fee": 403} {
+		doc := fmt.Sprintf(`{"id": "t%d", "parts": [{"group": "eu", "procedure": "quote", "as": "q"}, {"group": "eu", "procedure": "pay", "with": {"amount": %q}}]}`, status, amount)
+		m.expecter(shop)("POST", euTransactions, doc, 200, "secret")
+		eventually(t, func() error {
+			if n := m.Follows("eu").Coordinated; n > 0 {
+				return fmt.Errorf("%d records are unfinished", n)
+			}
+			return nil
+		})
+		small("POST", euTransactions, doc, status)
+	}
+}

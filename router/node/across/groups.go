@@ -110,6 +110,15 @@ func (gs *Groups) Cover(ctx context.Context, g coordinator.Group, who access.Who
 	return a.Cover, err
 }
 
+// TypedResult returns the recorded result of a document as later parts saw it, as far as the schema tells.
+func (gs *Groups) TypedResult(ctx context.Context, g coordinator.Group, document, result []byte) ([]byte, error) {
+	a, err := gs.call(ctx, &question{Group: g, Cover: &driver.Prepare{Document: document, Needed: true, Typed: true}, Result: result})
+	if a.Result == nil { // from an earlier node
+		return result, err
+	}
+	return a.Result, err
+}
+
 // locate returns whether this node knows a group, and its replica if it has one that serves.
 func (gs *Groups) locate(g coordinator.Group) (c *replica.Replica, known bool) {
 	row, ok := gs.Catalog.Current().Group(g.Name)

@@ -33,6 +33,8 @@ func (gs *Groups) serve(ctx context.Context, c *replica.Replica, q *question) (a
 	switch {
 	case q.writes():
 		a.Reply, err = gs.order(ctx, c, q, &order.Request{Patience: patience})
+	case q.Cover != nil && q.Result != nil:
+		a.Result = resultFor(q.Cover, q.Result, c.State.Compiled(), engine.FirstFormat) // a record's doubles have no points either
 	case q.Cover != nil:
 		if typed, refusal := program.ParseTransaction(q.Cover.Document, c.State.Compiled()); refusal == nil {
 			a.Cover = c.Judge(q.Cover.Who, &typed).Cover

@@ -30,6 +30,7 @@ type question struct {
 	Lookup  *entry.ID       `json:",omitzero"`
 	Inspect string          `json:",omitzero"`
 	Cover   *driver.Prepare `json:",omitzero"`
+	Result  []byte          `json:",omitzero"` // of the document in Cover, to get its types instead
 }
 
 func (q *question) writes() bool { return q.Prepare != nil || q.Operate != nil }
@@ -48,6 +49,7 @@ type answer struct {
 	Position   driver.Position     `json:",omitzero"`
 	Inspection driver.Inspection   `json:",omitzero"`
 	Cover      api.Cover           `json:",omitzero"`
+	Result     []byte              `json:",omitzero"`
 }
 
 // reply has an answer or one kind of error.
