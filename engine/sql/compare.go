@@ -242,6 +242,8 @@ func (o operand) mayDiffer(kind lang.Kind) bool {
 	return kind != lang.KNull && o.has(fromTextLiteral|fromParam|fromList|fromJSON)
 }
 
+const plainNumber = fromNumber | fromNumberLiteral | fromLongFraction
+
 // compare converts operands that are compared with each other. With keep, the operands are also
 // returned, or without an order the first one. Times are then only checked, and others may be packed.
 func (a *analysis) compare(ordered bool, list []operand, keep bool) (packed bool) {
@@ -251,6 +253,10 @@ func (a *analysis) compare(ordered bool, list []operand, keep bool) (packed bool
 		return false
 	}
 	c := conversion{kind: all.comparedKind(), keep: keep || all.layout != anyLayout, emptyFirst: all.has(fromDigits)}
+	mayBecomeExact := keep && all.only(anyGiven)
+	if all.has(fromParam|fromList) && all.has(plainNumber) && all.only(plainNumber|fromParam|fromList) && !mayBecomeExact {
+		c.kind, c.digits = lang.KInt, true
+	}
 	if c.kind == lang.KNull && all.has(fromString) {
 		chosen := binaryCollation
 		for _, o := range slices.Backward(list) {
@@ -283,7 +289,7 @@ func (a *analysis) compare(ordered bool, list []operand, keep bool) (packed bool
 	}
 	searched := !ordered && len(list) > 2 && !list[0].has(own) // as in "? in (id, name, since)"
 	switch {
-	case len(list) < 2, c.kind == lang.KInt && isColumn: // SQLite converts text next to a numeric column
+	case len(list) < 2, c.kind == lang.KInt && isColumn && !(c.digits && (keep || searched)): // SQLite converts text next to a numeric column
 		return false
 	case !ordered && all.layout == epochLayout: // a conversion would keep SQLite from building an index for a join
 		return false

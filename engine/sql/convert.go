@@ -54,6 +54,8 @@ type conversion struct {
 	epoch origin
 	// emptyFirst means that the numbers were text, so '' comes before them.
 	emptyFirst bool
+	// digits means that only numbers are compared, so text such as "9.50" is one. Clients send decimals like that.
+	digits bool
 	// noYear means that a number is no year, as in date('now') - 7.
 	noYear bool
 	// noTime means that the value is only checked, for a calculation.
@@ -140,8 +142,11 @@ func (c *conversion) apply(v value.Value) (value.Value, error) {
 		}
 		return c.amount(text)
 	case lang.KInt:
-		if isInteger && (integer > value.MaxSafeInt || integer < -value.MaxSafeInt) { // answers have these as text
+		if isInteger && (c.digits || integer > value.MaxSafeInt || integer < -value.MaxSafeInt) { // answers have large ones as text
 			return value.OfInt(integer), nil
+		}
+		if f, err := value.ParseDouble(text); c.digits && err == nil {
+			return f, nil
 		}
 		return value.Value{}, nil
 	case lang.KUint:
