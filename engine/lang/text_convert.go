@@ -215,6 +215,8 @@ func (c *Converter) visit(e ast.Expr, want *Type) operand {
 			o.text.name = "number"
 		} else if o.text.is("bytes") {
 			o.text = nil
+		} else if text, ok := literalOf[string](e); ok {
+			o.text = plainText(text)
 		}
 	case ast.IdentKind:
 		o.text = c.Vars[strings.TrimPrefix(e.AsIdent(), ".")]
@@ -381,6 +383,8 @@ func (c *Converter) peers(all []operand) (texts []*TextTypes) {
 	for _, o := range all {
 		if real[c.leaf(o.text)] {
 			c.convert(&o, nil)
+		} else if o.text == nil && real["int"] && c.typeOf(o.Expr).Kind == KInt {
+			o.text = named("number")
 		}
 		texts = append(texts, o.text)
 	}
@@ -397,8 +401,15 @@ func (c *Converter) alternatives(both []operand) *TextTypes {
 	return c.Either(c.peers(both)...)
 }
 
-// adopt lets a literal string stand for a type if it has that form. Too many words are base64.
+// adopt lets literal strings stand for a type if they have that form. Too many words are base64.
 func adopt(o *operand, name string) {
+	if o.Kind() == ast.ListKind && o.AsList().Size() > 0 && !slices.ContainsFunc(o.AsList().Elements(), func(e ast.Expr) bool {
+		item := operand{Expr: e}
+		adopt(&item, name)
+		return !item.text.is(name)
+	}) {
+		o.text = TextList(named(name))
+	}
 	text, literal := literalOf[string](o.Expr)
 	kind, _ := KindAt(name, NewestVersion)
 	if _, err := decodeText(text, kind); literal && err == nil && kind != KBytes {
@@ -431,9 +442,12 @@ func (c *Converter) compare(a, b *operand, ordered bool) {
 func (c *Converter) add(e ast.Expr, args []operand) *TextTypes {
 	a, b := &args[0], &args[1]
 	for i := range args {
-		if text, _ := literalOf[string](args[i].Expr); strings.Index(text, ".") > 0 && args[1-i].text.is("decimal") {
-			adopt(&args[i], "decimal") // unlike '00' or '.00', it can't be padding
+		if text := args[i].text; text.is("string") && text.amount && args[1-i].text.is("decimal") {
+			args[i].text = named("decimal")
 		}
+	}
+	if text, _ := literalOf[string](b.Expr); a.text.is("decimal") && onlyDigits(text) && text[0] != '0' { // '00' may be padding
+		adopt(b, "decimal")
 	}
 	switch {
 	case a.text.is("list") || b.text.is("list"):

@@ -17,6 +17,7 @@ import (
 type TextTypes struct {
 	name   string // one of textNames, or null, number, string, list or map
 	null   bool   // the value may also be null
+	amount bool   // a plain string that looks like 9.50, as a decimal in a json column does
 	fields map[string]*TextTypes
 	items  []*TextTypes
 	static *Type // instead of fields and items
@@ -32,6 +33,13 @@ var textNames = []string{"decimal", "date", "timestamp", "duration", "bytes", "i
 const maxPositions = 32
 
 func named(name string) *TextTypes { return &TextTypes{name: name} }
+
+func plainText(text string) *TextTypes {
+	whole, fraction, _ := strings.Cut(strings.TrimPrefix(text, "-"), ".")
+	return &TextTypes{name: "string", amount: onlyDigits(whole) && onlyDigits(fraction)}
+}
+
+func onlyDigits(text string) bool { return text != "" && strings.TrimLeft(text, "0123456789") == "" }
 
 func (t *TextTypes) is(names ...string) bool { return t != nil && slices.Contains(names, t.name) }
 
@@ -97,6 +105,7 @@ func TextTypesOf(v value.Value, given ...*TextTypes) *TextTypes {
 		if i := slices.IndexFunc(given, func(t *TextTypes) bool { return t.is(textNames...) }); i >= 0 {
 			return named(given[i].name)
 		}
+		return plainText(v.Str())
 	case value.Int, value.Uint, value.Double:
 		if value.AppendJSON(make([]byte, 0, 32), v)[0] != '"' {
 			return named("number")
@@ -153,6 +162,7 @@ func commonText(all []*TextTypes) *TextTypes {
 		default:
 			return nil
 		}
+		t.amount = t.amount || one.amount
 		null, items = null || one.null || one.is("null"), append(items, one.items...)
 		for _, name := range one.names() {
 			members[name] = append(members[name], one.fields[name])
@@ -203,6 +213,9 @@ func (t *TextTypes) append(dst []byte, all bool) []byte {
 	}
 	if all && t.null {
 		dst = append(dst, '?')
+	}
+	if all && t.amount {
+		dst = append(dst, '.')
 	}
 	var parts []string
 	for _, item := range t.items {

@@ -10,7 +10,7 @@ import (
 )
 
 var quote = participant.Result{
-	JSON: []byte(`{"net": "100", "fee": "9.50", "same": "100.00", "none": null, "n": 2, "zip": "10", "day": "2026-03-01", "due": "2026-03-31",
+	JSON: []byte(`{"net": "100", "fee": "9.50", "same": "100.00", "none": null, "n": 2, "zip": "10", "doc": {"tips": ["1", "0.25"]}, "day": "2026-03-01", "due": "2026-03-31",
 		"at": "2026-03-01T10:00:00Z", "soon": "2026-03-01T10:00:00.5Z", "short": "90s", "long": "100s", "big": "9007199254740993", "raw": "YQ==",
 		"pairs": [["a", "1.5"], ["b", "2"]], "lines": [{"price": "10", "off": null}, {"price": "9.5", "off": "1.0"}]}`),
 	TextTypes: []byte(`{"net": "decimal", "fee": "decimal", "same": "decimal", "day": "date", "due": "date", "at": "timestamp", "soon": "timestamp",
@@ -62,6 +62,11 @@ func TestResultsKeepTheirTypes(t *testing.T) {
 		"q.big + q.big + 1":                                                `18014398509481987`,
 		"q.net + coalesce(q.none, '0')":                                    `"100"`,
 		"q.net + '0.5'":                                                    `"100.5"`,
+		"q.doc.tips[1] + q.net":                                            `"100.25"`,
+		"q.doc.tips.map(tip, q.net + tip)":                                 `["101","100.25"]`,
+		"q.net + '5'":                                                      `"105"`,
+		"q.same in ['100', '200']":                                         `true`,
+		"coalesce(q.net, int(q.n)) < coalesce(q.fee, int(q.n))":            `false`,
 		"q.raw + q.raw":                                                    `"YWE="`,
 	} {
 		if got, warnings := compute(&p, source, quote); got != want || warnings != nil {
@@ -84,7 +89,7 @@ func TestResultsKeepTheirTypes(t *testing.T) {
 func TestWhatWasRightWithTextStaysRight(t *testing.T) {
 	var p Parser
 	for _, source := range []string{
-		"'due ' + q.day", "q.fee + ' EUR'", "q.zip + q.zip + q.fee", "q.day + '/' + q.net + q.fee", "q.day + q.due", "q.net + '.00'", "q",
+		"'due ' + q.day", "q.fee + ' EUR'", "q.zip + q.zip + q.fee", "q.day + '/' + q.net + q.fee", "q.day + q.due", "q.net + '.00'", "q.net + '00'", "'1' + q.net", "q.fee in ['9.50', 'free']", "q",
 		"q.day.substring(0, 7)", "q.at.startsWith(q.day)", "q.at > '2026-02'", "q.day < q.at", "q.day == '2026-03-01'", "q.fee == '9.50'",
 		"q.fee != ''", "q.fee != null", "q.fee in ['9.50']", "{q.day: q.fee}[q.day]", "q.day in {'2026-03-01': 1}", "size(q.fee)", "q.fee.split('.')",
 		"[q.day, q.fee].join(',')", "decimal(q.net) + decimal(q.fee)", "double(q.fee) / 2", "int(q.net)", "timestamp(q.at) + duration(q.short)",
