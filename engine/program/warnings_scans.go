@@ -90,8 +90,12 @@ func (f *flow) step(kind string, body tree.Cursor) (writes bool) {
 			f.names[e.Key] = f.from(e.Value)
 		}
 	case "if":
+		before := maps.Clone(f.names)
 		writes = f.steps(body.Field("then"))
 		then := maps.Clone(f.names)
+		if f.totals != nil {
+			f.names = before
+		}
 		writes = f.steps(body.Field("else")) || writes
 		for _, name := range sortedNames(then) {
 			if f.totals != nil { // more warnings of loops would fail --strict for released schemas
@@ -104,7 +108,9 @@ func (f *flow) step(kind string, body tree.Cursor) (writes bool) {
 		if writes = f.steps(body.Field("do")); writes && f.totals == nil {
 			f.drives(over, body.Path.String())
 		}
-		f.totalsAt(body.Field("collect"), false)
+		if f.totalsAt(body.Field("collect"), false); f.totals != nil {
+			maps.Copy(over, f.from(body.Field("collect")))
+		}
 		f.names[written(body.Field("into"))] = over
 	case "call":
 		return f.call(body)

@@ -60,10 +60,18 @@ func (f *flow) stepTotals(kind string, body tree.Cursor) {
 		for _, name := range sortedNames(f.names) {
 			for _, scan := range slices.Collect(maps.Values(f.names[name])) {
 				if written(scan.Field("as")) == name && f.totals.Below(written(body.Field("expr")), name, written(scan.Field("limit"))) {
-					f.reported[scan.Node] = true // it is whole from here on
+					f.trust(scan)
 				}
 			}
 		}
+	}
+}
+
+// trust notes that a scan is whole in the rest of this branch.
+func (f *flow) trust(scan tree.Cursor) {
+	for _, name := range sortedNames(f.names) {
+		f.names[name] = maps.Clone(f.names[name]) // the other branch shares them
+		delete(f.names[name], scan.Path.String())
 	}
 }
 
