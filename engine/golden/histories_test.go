@@ -3,6 +3,7 @@ package golden
 import (
 	"testing"
 
+	"lockstep/engine/entry"
 	"lockstep/testdata/bank"
 	"lockstep/testdata/priorities"
 	"lockstep/testdata/ratelimit"
@@ -82,6 +83,20 @@ func (p *primary) run(a application) *primary {
 	return p
 }
 
+// recordedSchema returns the first schema of a golden log. An example may change, but its log must not.
+func recordedSchema(t testing.TB, name string) string {
+	for _, e := range readLog(t, name) {
+		var r entry.Reader
+		if kind, _ := r.Reset(e.Cmd); kind == entry.KindSchema {
+			if s, err := r.Schema(); err == nil {
+				return string(s.Document)
+			}
+		}
+	}
+	t.Fatalf("%s has no schema", name)
+	return ""
+}
+
 func makeBank(t testing.TB) *primary {
 	const customers = 200
 	return newPrimary(t, 1, 20).run(application{bank.Schema, bank.Load(1, customers), bank.NewTraffic(2, customers).Next, nil, 4500})
@@ -89,7 +104,7 @@ func makeBank(t testing.TB) *primary {
 
 func makeShop(t testing.TB) *primary {
 	size := shop.Size{Warehouses: 2, Districts: 3, Customers: 15, Items: 60}
-	return newPrimary(t, 2, 20).run(application{shop.Schema, shop.Load(1, size), shop.NewTraffic(2, size).Next, nil, 3000})
+	return newPrimary(t, 2, 20).run(application{recordedSchema(t, "shop"), shop.Load(1, size), shop.NewTraffic(2, size).Next, nil, 3000})
 }
 
 func makeReservations(t testing.TB) *primary {
@@ -104,5 +119,5 @@ func makeJobs(t testing.TB) *primary {
 }
 
 func makeRateLimit(t testing.TB) *primary {
-	return newPrimary(t, 5, 200).run(application{ratelimit.Schema, ratelimit.Load(), ratelimit.NewTraffic(2, 60).Next, nil, 3500})
+	return newPrimary(t, 5, 200).run(application{recordedSchema(t, "ratelimit"), ratelimit.Load(), ratelimit.NewTraffic(2, 60).Next, nil, 3500})
 }

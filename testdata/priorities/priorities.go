@@ -7,14 +7,17 @@ import (
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
+	"strings"
 
 	"lockstep/testdata/call"
 )
 
-// Schema is the example's schema document, YAML.
-//
 //go:embed schema.yaml
-var Schema string
+var written string
+
+// Schema is the example's schema document, YAML, for every version of the language. So it lacks
+// partial, which changes no outcome.
+var Schema = strings.ReplaceAll(written, " partial: true,", "")
 
 const workers = 8
 

@@ -189,13 +189,13 @@ procedures:
     params: {queue: string}
     steps:
       - get:  {table: queues, key: ["params.queue"], as: queue}
-      - scan: {table: jobs, prefix: ["queue.name"], limit: 1000, count: true, as: all}
+      - scan: {table: jobs, prefix: ["queue.name"], limit: 1000, partial: true, count: true, as: all}
       - each:
           in: "[0, 1, 2]"
           as: class
           do:
-            - scan: {table: jobs, index: ready, prefix: ["queue.name", "class"], to: ["tx.now + duration('1ms')"], limit: 1000, count: true, as: ready}
+            - scan: {table: jobs, index: ready, prefix: ["queue.name", "class"], to: ["tx.now + duration('1ms')"], limit: 1000, partial: true, count: true, as: ready}
           collect: ready
           into: by_class
-      - scan: {table: dead, prefix: ["queue.name"], limit: 1000, count: true, as: buried}
+      - scan: {table: dead, prefix: ["queue.name"], limit: 1000, partial: true, count: true, as: buried}
     return: "{'jobs': all, 'ready': by_class, 'dead': buried, 'completed': queue.completed}"

@@ -87,7 +87,7 @@ procedures:
     steps:
       - get:  {table: limits, key: ["params.limit"], as: limit}
       - get:  {table: buckets, key: ["params.limit", "params.key"], as: bucket, optional: true}
-      - scan: {table: hits, prefix: ["params.limit", "params.key"], from: ["tx.now - limit.span + duration('1ms')"], limit: 1000, count: true, as: recent}
+      - scan: {table: hits, prefix: ["params.limit", "params.key"], from: ["tx.now - limit.span + duration('1ms')"], count: true, as: recent}
       - let:
           full: limit.burst * 1000
           passed: "bucket == null ? 0 : (tx.now - bucket.filled).getMilliseconds()"

@@ -313,6 +313,7 @@ procedures:
       - get:  {table: warehouse, key: ["params.w"], as: warehouse}
       - scan: {table: district, prefix: ["params.w"], as: districts}
       - scan: {table: history, index: by_district, prefix: ["params.w"], limit: 9000, as: paid}
+      - require: {expr: "size(paid) < 9000", code: too_much_to_check}
       - require: {expr: "warehouse.ytd == sum(districts.map(d, d.ytd))", code: inconsistent, message: "'condition 1'"}
       - require: {expr: "warehouse.ytd == sum(paid.map(h, h.amount))", code: inconsistent, message: "'condition 8'"}
 
@@ -322,11 +323,12 @@ procedures:
     params: {w: int, d: int, delivered: int}
     steps:
       - get:  {table: district, key: ["params.w", "params.d"], as: district}
-      - scan: {table: orders, prefix: ["params.w", "params.d"], limit: 1000, as: all}
-      - scan: {table: new_order, prefix: ["params.w", "params.d"], limit: 1000, as: due}
+      - scan: {table: orders, prefix: ["params.w", "params.d"], as: all}
+      - scan: {table: new_order, prefix: ["params.w", "params.d"], as: due}
       - scan: {table: order_line, prefix: ["params.w", "params.d"], limit: 7000, as: lines}
-      - scan: {table: history, index: by_district, prefix: ["params.w", "params.d"], limit: 1000, as: paid}
-      - scan: {table: customer, prefix: ["params.w", "params.d"], where: "row.delivery_cnt > 0", limit: 1000, as: served}
+      - require: {expr: "size(lines) < 7000", code: too_much_to_check}
+      - scan: {table: history, index: by_district, prefix: ["params.w", "params.d"], as: paid}
+      - scan: {table: customer, prefix: ["params.w", "params.d"], where: "row.delivery_cnt > 0", as: served}
       - require: {expr: "district.next_o - 1 == max(all.map(o, o.id)) && (size(due) == 0 || district.next_o - 1 == due[size(due) - 1].o)", code: inconsistent, message: "'condition 2'"}
       - require: {expr: "size(due) == 0 || due[size(due) - 1].o - due[0].o + 1 == size(due)", code: inconsistent, message: "'condition 3'"}
       - require: {expr: "sum(all.map(o, o.ol_cnt)) == size(lines)", code: inconsistent, message: "'condition 4'"}
