@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"strings"
 	"time"
@@ -83,11 +84,15 @@ func (c *Client) TransactAcross(ctx context.Context, coordinator string, t Acros
 		return o, err
 	}
 	// An earlier node takes strings, as it always has. The id is valid for both documents.
+	slog.WarnContext(ctx, lostTypes, "id", doc.ID)
 	doc.TextTypes = nil
 	raw, _ = json.Marshal(doc)
 	o, err = c.Transact(ctx, coordinator, raw, "")
 	if p, ok := errors.AsType[*Problem](err); err != nil && refusal.Outcome == Unknown && !(ok && p.Recorded()) {
 		return nil, errors.Join(refusal, err) // the first attempts may still take effect
+	}
+	if o != nil {
+		o.Warnings = append(o.Warnings, lostTypes)
 	}
 	return o, err
 }

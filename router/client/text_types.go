@@ -12,6 +12,8 @@ import (
 	jsonv1 "github.com/go-json-experiment/json/v1"
 )
 
+const lostTypes = `a node lacks format 8, so steps get decimals, dates and times as strings, which + joins: declare them in Part.Types`
+
 // TextTypes returns the member "text_types" for a document with steps and these params. It names each
 // Decimal, Date and time.Time in them, which the steps would otherwise take for strings. Nodes without
 // support for format 8 refuse it.
@@ -74,7 +76,14 @@ func partTextTypes(parts []Part) (all []map[string]any) {
 		if p.Steps == nil {
 			continue
 		}
-		if types := TextTypes(p.Params); len(types) > 0 {
+		types, declared := TextTypes(p.Params), map[string]any{}
+		if text, err := jsonv1.Marshal(p.Types); err == nil {
+			_ = json.Unmarshal(text, &declared) // the node reports mistakes
+		}
+		for name := range declared {
+			delete(types, strings.TrimSuffix(name, "?"))
+		}
+		if len(types) > 0 {
 			all = append(all, make([]map[string]any, len(parts)-len(all))...)
 			all[i] = types
 		}

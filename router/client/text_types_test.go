@@ -37,8 +37,15 @@ func TestPartsSendTheirTextTypesUnlessTheNodeIsTooOld(t *testing.T) {
 	}
 	nail := line{new(client.Decimal("1.5")), "decimal"}
 	params := map[string]any{"lines": []line{nail, nail}, "pair": []any{1, time.Now()}, "moved": map[client.Date]client.Date{"2026-03-01": "2026-03-02"}}
-	_, err = c.TransactAcross(t.Context(), "eu", client.Across{Parts: []client.Part{{Procedure: "p", Params: params}, {Steps: []any{}, Params: params}}})
+	o, err := c.TransactAcross(t.Context(), "eu", client.Across{Parts: []client.Part{{Procedure: "p", Params: params}, {Steps: []any{}, Params: params}}})
 	if want := []string{`[null,{"lines":[{"price":"decimal"}],"moved":{"2026-03-01":"date"},"pair":[null,"timestamp"]}]`, ""}; err != nil || !slices.Equal(sent, want) {
-		t.Errorf("sent %q: %v", sent, err)
+		t.Fatalf("sent %q: %v", sent, err)
+	}
+	if len(o.Warnings) != 1 {
+		t.Errorf("the types got lost with the warnings %q", o.Warnings)
+	}
+	declared := client.Part{Steps: []any{}, Params: nail, Types: map[string]string{"price?": "decimal"}}
+	if o, err = c.TransactAcross(t.Context(), "eu", client.Across{Parts: []client.Part{declared}}); err != nil || o.Warnings != nil {
+		t.Errorf("after following the warning: %+v, %v", o, err)
 	}
 }

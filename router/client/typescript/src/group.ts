@@ -88,7 +88,7 @@ export class Group {
   async transact<T = unknown>(document: Transaction, options: TransactOptions = {}): Promise<Outcome<T>> {
     check(options, writeNames, "shape", "paramShape");
     const forms = described(encoded(document, options));
-    if (!forms.older) return await this.#transact(forms.document, options);
+    if (!forms.document?.text_types) return await this.#transact(forms.document, options);
     return sendDescribed(forms, (form, id = options.id) => this.#transact<T>(form, { ...options, id }));
   }
 

@@ -91,8 +91,11 @@ export async function sendDescribed<T>(
   try {
     return await send(document);
   } catch (refusal) {
-    if (!older || !hasCode(refusal, "malformed") || !refusal.message.includes('unknown field "text_types"'))
-      throw refusal;
+    if (!hasCode(refusal, "malformed") || !refusal.message.includes('unknown field "text_types"')) throw refusal;
+    if (!older) {
+      const detail = 'a node is too old for marks inside a list or an object: declare that param in "types"';
+      throw new LockstepError({ ...refusal.problem, detail, errors: undefined }, refusal);
+    }
     return send(older, refusal.id).catch((error) => {
       throw error instanceof LockstepError ? settled(error, refusal.id, refusal.outcome === "unknown") : error;
     });

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { decimal } from "lockstep-client";
 import { collect } from "../support.mjs";
 import { relay } from "./cluster.mjs";
 
@@ -17,6 +18,16 @@ const value = {
 };
 
 export default {
+  async "params of steps keep their types"(_, { shop }) {
+    const params = { a: decimal("100"), lines: [{ b: decimal("9.50") }], at: new Date(0) };
+    const document = { steps: [], params, return: "[params.a + params.lines[0].b, params.at < tx.now]" };
+    const [line] = await collect(shop.stream([document]));
+    const { parts } = await shop.across([{ group: shop.name, ...document }]);
+    for (const { result } of [await shop.transact(document), await shop.query(document), line.outcome, parts[0]]) {
+      assert.deepEqual(result, ["109.50", true]);
+    }
+  },
+
   async "a transaction happens once, and aborts differ from rejections"(_, { shop }) {
     const first = await shop.call("record", { key: "once" }, { id: "a/b?" });
     assert.equal(first.result, "once");
