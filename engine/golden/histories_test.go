@@ -33,6 +33,7 @@ var histories = []history{
 	{"redrives", makeRedrives},
 	{"calls", makeCalls},
 	{"seals", makeSeals},
+	{"elections", makeElections},
 	{"money", makeMoney},
 	{"zones", makeZones},
 	{"scheduled-rows", makeScheduledRows},
