@@ -266,11 +266,14 @@ func (a *analysis) compare(ordered bool, list []operand, keep bool) (packed bool
 			a.restoreCollation(o, chosen)
 		}
 	}
+	if !keep && a.compareNumbers(ordered, list) {
+		return false
+	}
 	own := columnOrigins[c.kind]
 	if c.kind == lang.KTimestamp {
 		own = anyInstant
 	} else if c.kind == lang.KDouble {
-		own = fromNumber | fromAmount | fromYear | fromEpoch | fromDigits
+		own = fromNumber | fromAmount | fromEpoch | fromDigits
 	}
 	var typed, computed origin // of the operands with the type, and of all that aren't given
 	isColumn := false
@@ -316,7 +319,6 @@ func (a *analysis) compare(ordered bool, list []operand, keep bool) (packed bool
 		c.smallNumber = typed.has(anyGiven) && !o.has(fromEpoch)
 		c.rounded = o.has(fromJSON | fromList | fromLongLiteral)
 		c.anyText = !ordered && (c.kind == lang.KUint || o.has(fromString|fromJSON) && !o.has(fromEpoch))
-		c.noYear = o.has(fromYear)
 		switch {
 		case !o.only(anyGiven) || !computed.only(own|anyGiven):
 			c.refuses = refusesNothing

@@ -56,8 +56,8 @@ type conversion struct {
 	emptyFirst bool
 	// digits means that only numbers are compared, so text such as "9.50" is one. Clients send decimals like that.
 	digits bool
-	// noYear means that a number is no year, as in date('now') - 7.
-	noYear bool
+	// width means that a number becomes text with so many digits.
+	width int
 	// noTime means that the value is only checked, for a calculation.
 	noTime bool
 	// returned means that the result is used as a value, and not only compared.
@@ -261,12 +261,11 @@ func (c *conversion) number(v value.Value) (value.Value, error) {
 	switch {
 	case c.kind == lang.KUint && v.Kind() == value.Double && f >= 1<<63:
 		return c.largeDouble(f)
+	case c.width > 0:
+		return padded(f, c.width), nil
 	case c.epoch != 0:
 		return instant(c.epoch, f), nil
 	case c.kind != lang.KTimestamp || c.anyNumber:
-	case c.noYear:
-		return value.Value{}, invalid("%s is a timestamp, and arithmetic has left only the year %g of the other side: "+
-			"write date(t, '-7 days'), or compute with julianday(t)", c.name, f)
 	case firstYear <= f && f <= lastYear && f == math.Trunc(f):
 		return value.OfString(strconv.Itoa(int(f))), nil
 	case f >= firstYear || f != 0 && !c.smallNumber || c.refuses == refusesFragments:

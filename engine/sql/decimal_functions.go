@@ -237,6 +237,9 @@ func isInternal(function string) bool {
 func (r *run) decimalArgument(arg sqlite3.Value) (value.Value, error) {
 	v := valueOf(arg)
 	d, err := decimalOf(v)
+	if err != nil && v.Kind() == value.String { // a cast ignores spaces around a number
+		d, err = decimalOf(value.OfString(strings.TrimSpace(v.Str())))
+	}
 	return d, cmp.Or(err, r.charge(uint64(1+v.Size().Bytes/copiedPerCost)))
 }
 

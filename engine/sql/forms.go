@@ -22,7 +22,6 @@ const (
 	fromDays                         // the same from julianday()
 	fromDigits                       // with one of these two: strftime() returns the number as text
 	fromAmount                       // with fromNumber: it is computed from a duration, a uint or one of those numbers
-	fromYear                         // with fromNumber: it is computed from a date, of which SQLite reads the year
 	fromDay                          // a column of the type date
 	fromDecimal
 	fromUint
@@ -50,7 +49,7 @@ const (
 type form struct {
 	origin
 	// layout is the format of the times among the values. Texts of one layout sort like their
-	// instants. It is empty if no value looks like a time.
+	// instants. It is empty if no value looks like a time. It is zeros for a number from strftime(), such as 00 for %m.
 	layout string
 	column string // set if the expression is a table's column
 }
@@ -59,6 +58,7 @@ const (
 	storedLayout = "stored"
 	dayLayout    = "%Y-%m-%d"
 	secondLayout = "%Y-%m-%d %H:%M:%S"
+	clockLayout  = "%H:%M:%S"
 	epochLayout  = "%s" // its texts are only good for equality
 	anyLayout    = "any"
 )
@@ -419,8 +419,8 @@ func (a *analysis) call(e *ast.FuncCall, in *scope) form {
 	switch {
 	case slices.Contains(textFunctions, name):
 		return union(args).asText()
-	case name == "avg" && union(first).has(fromTimestamp): // SQLite's users expect the average year
-		return formOf(fromNumber | fromYear)
+	case name == "avg" && union(first).only(anyInstant):
+		a.fail(invalid("avg() would use only the year of %s: write datetime(avg(unixepoch(t)), 'unixepoch')", a.nameOf(args[0])))
 	case slices.Contains(sumFunctions, name) && len(args) > 0:
 		a.asNumber(args[0], false)
 		return args[0].asSum()
@@ -435,7 +435,7 @@ func (a *analysis) call(e *ast.FuncCall, in *scope) form {
 
 // timeForm returns the form of a function that formats a time.
 func timeForm(name string, args []operand) form {
-	format := map[string]string{"date": dayLayout, "datetime": secondLayout}[name]
+	format := map[string]string{"date": dayLayout, "datetime": secondLayout, "time": clockLayout}[name]
 	for i, o := range args {
 		switch l, ok := o.node.(*ast.Literal); {
 		case !ok:
@@ -445,15 +445,22 @@ func timeForm(name string, args []operand) form {
 			format = "%F %H:%M:%f"
 		}
 	}
-	switch all := union(args); {
+	switch all, digits := union(args), (form{origin: fromString, layout: digitsOfFields.Replace(format)}); {
 	case timeFormat.MatchString(format):
 		return form{origin: fromDate, layout: format}
 	case format == "%s":
 		return form{origin: fromSeconds | fromDigits, layout: epochLayout}
 	case format == "%J":
 		return formOf(fromDays | fromDigits)
+	case digits.width() > 0:
+		if all.only(anyGiven) {
+			digits.origin = all.asText().origin
+		}
+		return digits
 	case all.only(anyGiven):
 		return all.asText()
+	case format == clockLayout:
+		return form{origin: fromString, layout: format}
 	case name == "strftime" && (format == "" || strings.HasPrefix(format, dayLayout) || strings.HasPrefix(format, "%F")):
 		return formOf(fromTimeText)
 	}

@@ -2,11 +2,15 @@ package sql
 
 import (
 	"cmp"
+	"math"
 	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/sqlc-dev/meyer/ast"
 
 	"lockstep/engine/lang"
+	"lockstep/engine/value"
 )
 
 // Where SQLite needs a number, it reads the first digits of a text. So it would take a timestamp for
@@ -25,7 +29,7 @@ func (f form) asAmount() form {
 	if f.has(fromDuration | fromEpoch | fromUint | fromAmount) {
 		return formOf(fromNumber | fromAmount)
 	}
-	return formOf(fromNumber | f.origin&fromYear)
+	return formOf(fromNumber)
 }
 
 func (a *analysis) arithmetic(e *ast.BinaryExpr, x, y operand) form {
@@ -33,17 +37,11 @@ func (a *analysis) arithmetic(e *ast.BinaryExpr, x, y operand) form {
 		return formOf(fromDecimal)
 	}
 	both, adds := x.or(y.form), e.Op == ast.OpAdd || e.Op == ast.OpSub
-	for i, o := range []operand{x, y} {
-		_, literal := []ast.Expr{e.X, e.Y}[i].(*ast.Literal)
-		if adds && o.only(fromDate) && (literal || both.has(fromDuration)) {
-			a.fail(noNumber(a.quote(o.node)))
-		}
+	for _, o := range []operand{x, y} {
 		a.asNumber(o, adds && both.has(fromDuration))
 	}
 	switch {
 	case adds && x.has(fromEpoch) && y.has(fromEpoch):
-	case adds && both.has(fromDate) && !both.has(fromEpoch):
-		return formOf(fromNumber | fromYear)
 	case adds, e.Op == ast.OpMul && both.has(fromDuration):
 		return both.asSum()
 	}
@@ -52,16 +50,17 @@ func (a *analysis) arithmetic(e *ast.BinaryExpr, x, y operand) form {
 
 func noNumber(name string) error {
 	return invalid("%s is a timestamp, and arithmetic would use only its year: write datetime(t, '-30 days'), "+
-		"julianday(b) - julianday(a) for days, or unixepoch(t) for seconds", name)
+		"julianday(b) - julianday(a) for days, unixepoch(t) for seconds, or strftime('%%Y', t) for the year", name)
 }
 
-// asNumber adapts an operand of a calculation. The results of date() pass, because SQLite's users
-// subtract them to get years.
+// asNumber adapts an operand of a calculation.
 func (a *analysis) asNumber(o operand, isDuration bool) {
 	switch {
+	case o.layout == clockLayout:
+		a.fail(invalid("%s is a time of day, and arithmetic would use only its hour: write time(t, '+30 minutes'), or unixepoch(b) - unixepoch(a) for seconds", a.nameOf(o)))
 	case o.has(fromDay) && !o.has(fromTimeText):
 		a.fail(invalid("%s is a date, and arithmetic would use only its year: write date(d, '+30 days'), or julianday(b) - julianday(a) for days", a.nameOf(o)))
-	case !o.has(fromTimestamp) || o.has(fromTimeText):
+	case !o.has(fromTimestamp|fromDate) || o.has(fromTimeText):
 		a.asNanoseconds(o, isDuration)
 	case o.only(anyInstant | anyGiven):
 		a.fail(noNumber(cmp.Or(o.column, a.quote(o.node))))
@@ -79,6 +78,61 @@ func (a *analysis) asNanoseconds(o operand, isDuration bool) {
 // refuseTimes checks each value of an operand that may be a number or a timestamp.
 func (a *analysis) refuseTimes(o operand) {
 	a.convert(o, conversion{name: a.quote(o.node), noTime: true})
+}
+
+var digitsOfFields = strings.NewReplacer("%Y", "0000", "%G", "0000", "%j", "000", "%m", "00", "%d", "00", "%H", "00", "%I", "00",
+	"%M", "00", "%S", "00", "%U", "00", "%V", "00", "%W", "00", "%g", "00", "%u", "0", "%w", "0")
+
+// width returns the number of digits if the values are numbers from strftime(), or else 0.
+func (f form) width() int {
+	if strings.Trim(f.layout, "0") != "" {
+		return 0
+	}
+	return len(f.layout)
+}
+
+// compareNumbers adapts a comparison of numbers with given text or the digits of strftime(), if it is one.
+// Without a numeric column, SQLite would put every number before every text.
+func (a *analysis) compareNumbers(ordered bool, list []operand) bool {
+	var numbers origin
+	var texts []operand
+	width := 0
+	for i, o := range list {
+		switch {
+		case o.only(plainNumber):
+			if numbers |= o.origin; o.column != "" && (i == 0 || len(list) == 2) {
+				return false
+			}
+		case o.width() == 0 && !o.only(anyGiven):
+			return false
+		default:
+			texts, width = append(texts, o), max(width, o.width())
+		}
+	}
+	searched := !ordered && len(texts) > 1 && list[0].only(anyGiven) // as in "? in (n + 1, '01')"
+	if width == 0 && (searched || !numbers.has(fromNumber)) {
+		return false
+	}
+	for _, o := range texts {
+		if numbers != 0 {
+			a.convert(o, conversion{kind: lang.KInt, digits: true})
+		} else if o.has(fromParam | fromList) {
+			a.convert(o, conversion{width: width})
+		}
+	}
+	return true
+}
+
+// padded returns text that sorts like a number among those with so many digits. A negative number stays, before all text.
+func padded(f float64, width int) value.Value {
+	if f < 0 {
+		return value.Value{}
+	}
+	text := strconv.FormatFloat(math.Abs(f), 'f', -1, 64)
+	if whole, _, _ := strings.Cut(text, "."); len(whole) <= width {
+		return value.OfString(strings.Repeat("0", width-len(whole)) + text)
+	}
+	return value.OfString("~")
 }
 
 func isOffset(b *ast.FrameBound) bool { return b != nil && b.Expr != nil && !isLiteral(b.Expr, "0") }
