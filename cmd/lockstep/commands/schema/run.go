@@ -25,6 +25,7 @@ type tableRun struct {
 	batch                  client.OverBatch
 	rows                   int
 	again, restart, status bool
+	keepFinished           bool
 
 	cl    *client.Client
 	group string
@@ -56,6 +57,7 @@ If a call aborts, the run stops at that row and names it.`,
 	f.BoolVar(&r.batch.SkipFailed, "skip-failed", false, "skip rows whose call aborts, and list them on standard error")
 	f.BoolVar(&r.again, "again", false, "start a new run if the last one has finished")
 	f.BoolVar(&r.restart, "restart", false, "start at the first row even if the last run is unfinished")
+	f.BoolVar(&r.keepFinished, "keep-finished", false, "accept a finished run even if the procedure, its params or its tables have changed since")
 	f.BoolVar(&r.status, "status", false, "only check the params and show the progress")
 	return c
 }
@@ -68,6 +70,8 @@ func (r *tableRun) command(cmd *cobra.Command, args []string) (err error) {
 		return cli.Usagef("--batch is a number from 1 to %d", client.MaxOverRows)
 	case r.status && (r.again || r.restart || r.batch.SkipFailed):
 		return cli.Usagef("--status runs nothing: leave out --again, --restart and --skip-failed")
+	case r.keepFinished && (r.again || r.restart):
+		return cli.Usagef("--keep-finished repeats no run: leave out --again and --restart")
 	}
 	r.group, r.batch.Procedure = args[0], args[1]
 	if r.batch.Params, err = cli.ParseParams(args[2:]); err != nil {
@@ -81,7 +85,7 @@ func (r *tableRun) command(cmd *cobra.Command, args []string) (err error) {
 	if err != nil {
 		return err
 	}
-	if r.status {
+	if r.status || r.keepFinished && p.Done {
 		return r.report(p)
 	}
 	r.batch.Run, r.batch.Rows = p.Run, r.rows
@@ -93,7 +97,7 @@ func (r *tableRun) command(cmd *cobra.Command, args []string) (err error) {
 	last, err := r.batches(cmd.Context())
 	switch {
 	case client.HasCode(err, "conflict") && p.Done && !fresh:
-		fmt.Fprintln(r.Err, "The last run has finished. Add --again to start a new one.")
+		fmt.Fprintln(r.Err, "The last run has finished. Add --again to call the procedure for every row once more, or --keep-finished to change nothing.")
 	case client.HasCode(err, "conflict") && p.Warning != "" && !fresh:
 		fmt.Fprintln(r.Err, "The last run is unfinished. Add --restart to start a new one.")
 	case client.HasCode(err, "conflict"):
