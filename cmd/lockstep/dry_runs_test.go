@@ -18,6 +18,9 @@ func TestDryRunsOfCommandsSayThatTheyWouldWait(t *testing.T) {
 			t.Errorf("%s: want %q once, got %v:\n%s", args, want, err, out)
 		}
 	}
+	run("schema apply live -", fmt.Sprintf(writeBackSchema, "")+"procedures: {nothing: {}}", "live:")
+	run("schedule pause live", "", "paused")
+	run("tx live --dry-run --file -", `{"steps": [{"later": {"call": "nothing", "id": "tx.id", "at": "tx.now"}}]}`, "until the group's timers are resumed")
 	run("tx live --across - --id h", `{"hold": "5m", "parts": [{"group": "live", "steps": [{"scan": {"table": "tags", "count": true, "as": "n"}}]}]}`, "prepared")
 	const rows, schema = "a transaction across groups holds rows of tags", "the schema can't change while"
 	run("group write-back old --to live --tables tags --dry-run", "", rows)

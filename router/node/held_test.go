@@ -75,6 +75,8 @@ func TestSlowSkipATransactionThatTriggersABug(t *testing.T) {
 		if status, _, text := n.ask("POST", transactions, "application/json", deposit); status != 503 || !strings.Contains(text, `"held"`) {
 			t.Errorf("a transaction at %s got %d %s", n.cfg.Name, status, text)
 		}
+		n.untilHeld()
+		wantParts(t, n.must("POST", transactions+"?dry_run=true", string(deposit)), `"held":"`)
 		if text := n.must("GET", "/v1/groups/bank/tables/accounts/rows?key=b&consistency=local", ""); !strings.Contains(text, `"balance":7`) {
 			t.Errorf("a read at %s finds %s", n.cfg.Name, text)
 		}

@@ -36,6 +36,7 @@ func TestSlowNoMajorityRefusesWrites(t *testing.T) {
 		if status != 503 || !strings.Contains(text, `"code":"diverged"`) || !strings.Contains(text, `"outcome":"not_applied"`) {
 			t.Errorf("a write at %s got %d %s", n.cfg.Name, status, text)
 		}
+		wantParts(t, n.must("POST", transactions+"?dry_run=true", drawing), `"held":"its copies differ`)
 	}
 	d.on.Store(false)
 	checks := total(nodes, "lockstep_checkpoints_total")
