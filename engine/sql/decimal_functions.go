@@ -58,6 +58,8 @@ func decimalOf(v value.Value) (value.Value, error) {
 	switch {
 	case v.IsExact():
 		return value.AsDecimal(v), nil
+	case v.Kind() == value.Double && max(v.Double(), -v.Double()) >= 1e13: // 15 digits would lose its cents
+		text = strconv.FormatFloat(v.Double(), 'g', -1, 64)
 	case v.Kind() == value.Double:
 		text = strconv.FormatFloat(v.Double(), 'g', doubleDigits, 64) // as in PostgreSQL
 	}
