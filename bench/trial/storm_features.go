@@ -58,8 +58,9 @@ procedures:` + billsSchema.procedures + `
       - ack: {receipt: params.receipt}
       - insert: {table: handled, row: {n: params.n, revision: tx.revision}}
       - upsert: {table: sessions, row: {n: params.n, ends: "tx.now + duration('1s')"}}
-      - later: {id: tx.id, in: 1s, call: remind, params: {n: params.n}}
+      - later: {id: tx.id, in: 1s, call: remind, params: {n: params.n}, run_as: caller}
   remind:
+    private: true
     params: {n: int}
     steps:
       - insert: {table: made, row: {n: params.n, revision: tx.revision}}
