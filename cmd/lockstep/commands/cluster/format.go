@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockstep/cmd/lockstep/cli"
+	"lockstep/engine"
 	"lockstep/router/api"
 	"lockstep/router/client"
 )
@@ -63,6 +64,9 @@ Existing groups keep their language until "lockstep schema upgrade" switches the
 func formatNote(w io.Writer, version, newest uint32) error {
 	if newest <= version {
 		return nil
+	}
+	if version < engine.FormatUpkeep && newest >= engine.FormatUpkeep {
+		fmt.Fprintln(w, "From format 8 on, a custom role needs functions: [NAME] if its own steps call a schema's function. Add that right after the switch.")
 	}
 	_, err := fmt.Fprintf(w, "All nodes know format %d. Once you are sure that you stay with this version: lockstep cluster format %d\n", newest, newest)
 	return err
