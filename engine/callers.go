@@ -121,7 +121,7 @@ func (a asker) value() value.Value {
 func (a *asker) admit(prog *program.Program, params value.Value, meter *lang.Meter) (*access.Pass, *program.Abort) {
 	if a.within != nil {
 		if a.within.Procedure == "" {
-			return &access.Pass{}, nil
+			return a.judge.AdmitPrivate(a.Who), nil
 		}
 		var abort *program.Abort
 		if prog, params, abort = a.schema.Bind(a.within); abort != nil {

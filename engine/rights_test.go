@@ -14,8 +14,6 @@ tables: {notes: {key: [id], columns: {id: {type: int, sequence: true}, owner: {t
 procedures:
   redeem: {return: "valid('a')"}
   add: {params: {id: int}, steps: [{insert: {table: notes, row: {id: params.id}}}]}
-  expire: {private: true, steps: []}
-  plan: {steps: [{later: {id: "'own'", in: 1h, call: expire}}]}
 `
 
 // Format 7 permits all of these, and its logs must replay as they are.
@@ -23,7 +21,8 @@ func TestRightsCoverFunctionsAndCounters(t *testing.T) {
 	const (
 		own      = "write: [{table: notes, when: row.owner == caller.name}]"
 		insert   = `{"steps": [{"insert": {"table": "notes", "row": {"id": %d}}}]}`
-		counters = `{"import": {"table": "notes", "columns": ["id"], "rows": [], "sequences": {"id": 50}}}`
+		counters = `{"import": {"table": "notes", "columns": ["id"], "rows": [], "sequences": {"id": %d}}}`
+		last     = `{"procedure": "add", "params": {"id": 9223372036854775807}}`
 	)
 	for _, c := range []struct{ rules, document, want string }{
 		{own, `{"steps": [], "return": "voucher()"}`, "forbidden"},
@@ -31,12 +30,16 @@ func TestRightsCoverFunctionsAndCounters(t *testing.T) {
 		{"call: [add]", calling(`"add", "params": {"id": "int(voucher())"}`), "forbidden"},
 		{"call: [redeem]", calling(`"redeem"`), "ok"},
 		{"read: ['*']", `{"steps": [], "return": "voucher()"}`, "ok"},
-		{own, fmt.Sprintf(insert, 500), "ok"},
+		{own, fmt.Sprintf(insert, int64(1_800_000_000_000_000)), "ok"}, // a time in microseconds
 		{own, fmt.Sprintf(insert, int64(1<<62)), "forbidden"},
 		{"write: [notes]", fmt.Sprintf(insert, int64(1<<62)), "ok"},
-		{"call: [{procedure: add, rows: {notes: 'true'}}]", `{"procedure": "add", "params": {"id": 9223372036854775807}}`, "forbidden"},
-		{own, counters, "forbidden"},
-		{"write: [notes]", counters, "ok"},
+		{"call: [{procedure: add, rows: {notes: 'true'}}]", last, "forbidden"},
+		{"call: [add]", last, "forbidden"},
+		{"call: [add]", calling(`"add", "params": {"id": 9223372036854775807}`), "forbidden"},
+		{"call: [add]\nwrite: [notes]", last, "ok"},
+		{own, fmt.Sprintf(counters, 50), "ok"},
+		{own, fmt.Sprintf(counters, int64(1<<62)), "forbidden"},
+		{"write: [notes]", fmt.Sprintf(counters, int64(1<<62)), "ok"},
 		{"functions: [valid]", `{"steps": [], "return": "valid('a')"}`, "ok"},
 		{"functions: [valid]", `{"steps": [], "return": "valid(voucher())"}`, "forbidden"},
 	} {
@@ -51,12 +54,15 @@ func TestRightsCoverFunctionsAndCounters(t *testing.T) {
 }
 
 func TestATenantDrawsLargeNumbersButDoesNotSkipToThem(t *testing.T) {
-	l := newLab(t, engine.FormatUpkeep, tenantsSchema)
-	l.grant("ann", "write: [{table: notes, when: 'true'}]\ncall: [{procedure: add, rows: {notes: 'true'}}]")
-	l.must(l.send("root", `{"procedure": "add", "params": {"id": 5000000000}}`))
-	l.must(l.send("ann", delayed(`"add", "params": {"id": 6000000000}`)))
+	l := newLab(t, engine.FormatUpkeep, tenantsSchema+`
+  skip: {private: true, steps: [{insert: {table: notes, row: {id: 7000000000000000}}}]}
+  plan: {steps: [{later: {id: "'skip'", in: 1s, call: skip, run_as: caller}}]}`)
+	l.grant("ann", "write: [{table: notes, when: 'true'}]\ncall: [plan, {procedure: add, rows: {notes: 'true'}}]")
+	l.must(l.send("root", `{"procedure": "add", "params": {"id": 5000000000000000}}`))
+	l.must(l.send("ann", `{"procedure": "plan"}`))
+	l.must(l.send("ann", delayed(`"add", "params": {"id": 6000000000000000}`)))
 	l.wait(2000)
-	if got := l.must(l.send("ann", `{"steps": [{"insert": {"table": "notes", "row": {}, "as": "n"}}], "return": "n.id"}`)); string(got) != "5000000001" {
+	if got := l.must(l.send("ann", `{"steps": [{"insert": {"table": "notes", "row": {}, "as": "n"}}], "return": "n.id"}`)); string(got) != "5000000000000001" {
 		t.Errorf("the next number is %s", got)
 	}
 }

@@ -65,7 +65,7 @@ func (s *Server) serveAcross(rq *Request, id entry.ID, handle func(*acrossReques
 }
 
 // run executes the transaction in the body.
-func (a *acrossRequest) run(ctx context.Context) *api.Problem {
+func (a *acrossRequest) run(ctx context.Context) (p *api.Problem) {
 	a.sent = true
 	doc, refusal := a.srv.parts.Parse(a.body.b)
 	if refusal != nil {
@@ -78,6 +78,7 @@ func (a *acrossRequest) run(ctx context.Context) *api.Problem {
 	if p := a.missingRight(doc); p != nil {
 		return a.refuseUnlessRecorded(ctx, doc, fingerprint, p)
 	}
+	defer func() { a.recordBarriers(doc, p) }()
 	t := &driver.Transaction{Coordinator: a.Group, ID: a.id, Fingerprint: fingerprint, Who: a.Caller.Who(), Hold: doc.Hold}
 	for _, part := range doc.Parts {
 		t.Parts = append(t.Parts, driver.Part{Group: part.Group, As: part.As, Needs: part.Needs, Barrier: part.Barrier, Document: part.Document})

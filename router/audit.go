@@ -1,6 +1,7 @@
 package router
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"net"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"lockstep/engine/outcome"
+	"lockstep/router/across/document"
 	"lockstep/router/api"
 	"lockstep/router/callers"
 	"lockstep/router/order"
@@ -22,6 +24,9 @@ const (
 	auditDetailBytes = 400
 	// auditedRefusals is a caller's refusalBudget per hour at each node.
 	auditedRefusals = 20
+	// auditedRepeats limits the equal records of runs and imports per hour at each node. A program may
+	// send each of its batches as an import without an id.
+	auditedRepeats = 20
 )
 
 // AuditLog records administrative requests.
@@ -42,18 +47,21 @@ func (s *Server) audited(rq *Request) bool {
 	return rq.has(ChangesRights) || s.cfg.Callers.Directory().On
 }
 
+func (rq *Request) action(name, target string) api.Action {
+	who := rq.Caller.Who()
+	return api.Action{
+		Time: rq.Start.UTC(), Caller: who.Name, Token: who.Token, From: rq.HTTP.RemoteIP().String(),
+		Action: name, Group: rq.Group, Target: target, Request: string(rq.HTTP.Response.Header.Peek(headerRequestID)),
+	}
+}
+
 // record records a request, executes it, and records the result. If the catalog has no majority,
 // the request still runs and is recorded later.
 func (s *Server) record(rq *Request, do func(*Request) *api.Problem) *api.Problem {
 	if !s.audited(rq) {
 		return do(rq)
 	}
-	who := rq.Caller.Who()
-	a := api.Action{
-		Time: rq.Start.UTC(), Caller: who.Name, Token: who.Token, From: rq.HTTP.RemoteIP().String(),
-		Action: strings.ToLower(string(rq.HTTP.Method())) + " " + rq.route.Name, Group: rq.Group, Target: cmp.Or(rq.Arg, rq.route.Target),
-		Request: string(rq.HTTP.Response.Header.Peek(headerRequestID)),
-	}
+	a := rq.action(strings.ToLower(string(rq.HTTP.Method()))+" "+rq.route.Name, cmp.Or(rq.Arg, rq.route.Target))
 	limited := (rq.method.Needs == AnyCaller || rq.method.Needs == MayWork) && rq.Require(callers.Operate, rq.Group) != nil
 	begun := !limited || s.refusals.take(a.Caller, rq.Start)
 	middle := rq.isMiddlePart()
@@ -86,7 +94,7 @@ func (s *Server) record(rq *Request, do func(*Request) *api.Problem) *api.Proble
 
 // recordBatch records a batch of a run or an import that may have changed rows. It doesn't block.
 func (c *call) recordBatch(answer *order.Answer) {
-	a := api.Action{Caller: c.who.Name, Token: c.who.Token, Action: c.action, Group: c.group.name, Target: c.target, Status: 200}
+	a := api.Action{Caller: c.who.Name, Token: c.who.Token, Action: c.audited.Action, Group: c.group.name, Target: c.audited.Target, Status: 200}
 	if answer.Err != nil {
 		p := ProblemOf(answer.Err)
 		if a.Status = p.Status(); p.NotApplied() {
@@ -95,7 +103,9 @@ func (c *call) recordBatch(answer *order.Answer) {
 	} else if r := &answer.Reply; !r.Outcome.Committed || r.Kind != outcome.Executed && r.Kind != outcome.Duplicate {
 		return
 	}
-	if now := time.Now(); c.srv.recorded.first(recordedJob{a, c.req.SchemaVersion}, now) {
+	result := answer.Reply.Outcome.Result
+	ends := bytes.Contains(result, []byte(`"done":true`)) || c.audited.Last && bytes.Contains(result, []byte(`"rejected":[]`))
+	if now := time.Now(); c.srv.recorded.first(recordedJob{a, c.req.SchemaVersion}, now, answer.Reply.Kind == outcome.Executed, ends) {
 		if from, ok := c.from.(*net.TCPAddr); ok && !from.IP.IsUnspecified() {
 			a.From = from.IP.String()
 		}
@@ -109,7 +119,12 @@ func (c *call) recordBatch(answer *order.Answer) {
 type recordedJobs struct {
 	mu    sync.Mutex
 	since time.Time
-	seen  map[recordedJob]bool
+	seen  map[recordedJob]jobRecords
+}
+
+type jobRecords struct {
+	count int
+	ended bool // so a new batch begins another job of this name
 }
 
 type recordedJob struct {
@@ -117,15 +132,38 @@ type recordedJob struct {
 	schema uint64 // a new table of the same name counts its runs from 1 again
 }
 
-func (r *recordedJobs) first(job recordedJob, now time.Time) bool {
+// first reports whether a batch needs a record. fresh is false for a retry.
+func (r *recordedJobs) first(job recordedJob, now time.Time, fresh, ends bool) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.seen == nil || now.Sub(r.since) >= time.Hour || len(r.seen) >= api.MaxActions {
-		r.since, r.seen = now, map[recordedJob]bool{}
+		r.since, r.seen = now, map[recordedJob]jobRecords{}
 	}
 	seen := r.seen[job]
-	r.seen[job] = true
-	return !seen
+	first := seen.count == 0 || fresh && seen.ended && seen.count < auditedRepeats
+	if first {
+		seen.count++
+	}
+	r.seen[job] = jobRecords{seen.count, ends || seen.ended && !fresh}
+	return first
+}
+
+// recordBarriers records the groups whose writes an admin's transaction has tried to stop. p is its problem.
+func (a *acrossRequest) recordBarriers(doc *document.Document, p *api.Problem) {
+	var groups []string
+	for _, part := range doc.Parts {
+		if part.Barrier {
+			groups = append(groups, part.Group)
+		}
+	}
+	if groups == nil || !a.Directory.On {
+		return
+	}
+	record := a.action("post barrier", truncateDetail(strings.Join(groups, ", ")))
+	if record.Status = a.HTTP.Response.StatusCode(); p != nil {
+		record.Status, record.Detail = p.Status(), truncateDetail(p.Detail)
+	}
+	a.srv.cfg.Audit.End(record)
 }
 
 // refusalBudget limits the refusals in the audit log of each caller that isn't an operator. That log is

@@ -43,8 +43,8 @@ type call struct {
 	abandoned   bool      // never answered, so the orderer owns it forever
 	cleared     bool      // its caller was found to be allowed to see the outcome
 
-	action, target string // for the audit log; usually empty
-	from           net.Addr
+	audited *api.AuditedBatch // usually nil
+	from    net.Addr
 
 	canonical value.Canonicalizer // its buffers are reused
 
@@ -105,7 +105,7 @@ func (s *Server) putCall(c *call) {
 	c.keyed, c.caughtUp, c.begun, c.retryIfFull, c.waiting, c.cost = false, false, false, false, false, 0
 	c.op, c.answer, c.heldSince, c.since, c.cleared, c.line = nil, order.Answer{}, time.Time{}, 0, false, nil
 	c.req.Item, c.req.SchemaVersion, c.req.Attempted, c.req.Trace = entry.Item{}, 0, false, nil
-	c.name, c.action, c.from = entry.ID{}, "", nil
+	c.name, c.audited, c.from = entry.ID{}, nil, nil
 	s.calls.Put(c)
 }
 
@@ -215,7 +215,7 @@ func (c *call) refuse(p *api.Problem) step {
 
 // done receives the orderer's answer. It runs on the orderer's goroutine and must not block.
 func (c *call) done(a order.Answer) {
-	if c.answer = a; c.action != "" {
+	if c.answer = a; c.audited != nil {
 		c.recordBatch(&c.answer)
 	}
 	switch {

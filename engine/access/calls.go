@@ -16,8 +16,7 @@ const maxCostBeforeFinal = program.CostLimit / 50
 // inlineCaller is a caller whose own steps call procedures. Conditions need the params, so they are
 // checked when such a step runs.
 type inlineCaller struct {
-	who    Who
-	rights []*rights
+	who Who
 	// final has the procedures whose writes the steps must not undo, each with a table that the caller
 	// may not read: see Unread.
 	final map[*program.Program]string
@@ -28,7 +27,7 @@ func (j *Judge) inlineCalls(p *Pass, rq *Request, list []*rights) *program.Abort
 	if len(rq.Program.Calls()) == 0 {
 		return nil
 	}
-	p.calling = &inlineCaller{who: rq.Who, rights: list, final: map[*program.Program]string{}}
+	p.calling = &inlineCaller{who: rq.Who, final: map[*program.Program]string{}}
 	for _, call := range rq.Program.Calls() {
 		called := call.Procedure
 		named := func(c callRule) bool { return c.name == All || c.name == called.Name }
@@ -58,8 +57,8 @@ func (g *guarded) Enter(p *program.Program, params value.Value) (program.State, 
 	if by.final[p] != "" && outer.Meter.Used > maxCostBeforeFinal {
 		return nil, by.refuseUndo(Step, p, "after steps that cost at most "+strconv.Itoa(maxCostBeforeFinal))
 	}
-	pass := &Pass{upkeep: g.pass.upkeep, frame: lang.Frame{Meter: outer.Meter, Slots: []value.Value{outer.Slots[callerSlot], params, {}}}}
-	if _, abort := pass.call(&Request{Who: by.who, Program: p}, by.rights); abort != nil {
+	pass := &Pass{counters: g.pass.counters, rights: g.pass.rights, frame: lang.Frame{Meter: outer.Meter, Slots: []value.Value{outer.Slots[callerSlot], params, {}}}}
+	if _, abort := pass.call(&Request{Who: by.who, Program: p}, pass.rights); abort != nil {
 		return nil, abort
 	}
 	st, abort := program.Enter(g.State, p, params)

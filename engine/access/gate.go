@@ -62,11 +62,14 @@ func Denied(err error) *program.Abort {
 // Over returns the state with only the caller's permissions. Afterwards, the Pass can
 // only be used by one run at a time.
 func (p *Pass) Over(st program.State) program.State {
-	if len(p.gates) == 0 && p.calling == nil {
+	if !p.LimitsRows() && !p.counters {
 		return st
 	}
 	return &guarded{State: st, pass: p}
 }
+
+// LimitsRows reports whether conditions on rows may apply.
+func (p *Pass) LimitsRows() bool { return len(p.gates) > 0 || p.calling != nil }
 
 // guarded is a state that restricts access to rows.
 type guarded struct {
@@ -160,8 +163,11 @@ func (g *guarded) Put(t *schema.Table, key []value.Value, row, old value.Value) 
 			return Denied(err), nil // the run adds the step
 		}
 	}
-	if abort, err := g.checkNumbers(t, row, old); abort != nil || err != nil {
-		return abort, err
+	if err := g.checkNumbers(t, row, old); err != nil {
+		if abort := Denied(err); abort != nil {
+			return abort, nil
+		}
+		return nil, err
 	}
 	return g.State.Put(t, key, row, old)
 }

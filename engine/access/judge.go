@@ -34,6 +34,8 @@ type Judge struct {
 	unread map[string][]tree.Problem // the roles that need a later language
 	guards bool                      // the group has format 7
 	upkeep bool                      // and format 8
+
+	counters bool // and a sequence
 }
 
 // NewJudge returns a judge. env must have the group's language version. Roles are
@@ -112,7 +114,9 @@ type Pass struct {
 	gates   map[string]*gate // by table; tables without a gate are not restricted
 	frame   lang.Frame
 	limited *program.Program // the procedure whose rule has the gates
-	upkeep  bool
+
+	counters bool // checkSkip applies
+	rights   []*rights
 
 	calling *inlineCaller // nil unless inline steps call procedures
 }
@@ -139,7 +143,7 @@ func (j *Judge) Admit(rq *Request) (*Pass, *program.Abort) {
 		return &Pass{}, nil
 	}
 	list := j.rightsOf(c.Roles)
-	p := &Pass{upkeep: j.upkeep, frame: lang.Frame{Meter: rq.Meter, Slots: []value.Value{program.Caller(c.Name, c.Roles), rq.Params, {}}}}
+	p := &Pass{counters: j.counters && !rq.Program.ReadOnly, rights: list, frame: lang.Frame{Meter: rq.Meter, Slots: []value.Value{program.Caller(c.Name, c.Roles), rq.Params, {}}}}
 	if !rq.Inline {
 		return p.call(rq, list)
 	}

@@ -5,6 +5,7 @@ import (
 
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
+	"lockstep/engine/schema/tree"
 )
 
 // Extent says how far a right goes.
@@ -29,7 +30,7 @@ func extentOf(always, sometimes bool) Extent {
 
 // Permit is one right to one part of a schema.
 type Permit struct {
-	Kind   string `json:"kind"` // table, procedure or topic
+	Kind   string `json:"kind"` // table, procedure, topic or function
 	Name   string `json:"name"`
 	Action string `json:"action"`
 	Extent Extent `json:"extent"`
@@ -80,6 +81,11 @@ func (j *Judge) Survey(roles []string) Survey {
 	}
 	for _, t := range j.schema.Topics {
 		s.Permits = append(s.Permits, topicPermits(list, t.Name)...)
+	}
+	if functions := j.schema.Doc.Cursor(new(tree.Problems)).Field("functions"); functions.Here() {
+		for _, name := range functions.Node.Keys {
+			s.Permits = append(s.Permits, Permit{"function", name, "evaluate", extentOf(len(roles) > 0 && j.evaluates(list, name), false)})
+		}
 	}
 	return s
 }

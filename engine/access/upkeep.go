@@ -9,14 +9,15 @@ import (
 	"lockstep/engine/value"
 )
 
-// maxSkippedNumber is how far a caller with conditions on rows can make a sequence skip. It can bring
-// its own numbers, and the others' still fit into 32 bits. This is part of the meaning of the log.
-const maxSkippedNumber = 1_000_000_000
+// maxSkippedNumber is how far any caller can make a sequence skip. It can bring its own numbers, even
+// times in microseconds, and those of others stay exact in JSON. This is part of the meaning of the log.
+const maxSkippedNumber int64 = 1 << 52
 
 // WithUpkeep sets whether the rules of format 8 apply: rights then cover functions, the counters of
 // sequences and pending private calls. Call it before the judge is shared. It returns j.
 func (j *Judge) WithUpkeep(on bool) *Judge {
 	j.upkeep = on
+	j.counters = on && j.schema != nil && slices.ContainsFunc(j.schema.Tables, func(t *schema.Table) bool { return len(t.Sequences) > 0 })
 	return j
 }
 
@@ -24,52 +25,55 @@ func (j *Judge) WithUpkeep(on bool) *Judge {
 // a schema that the caller may not read.
 func (j *Judge) inlineFunctions(rq *Request, list []*rights) *program.Abort {
 	for _, name := range rq.Program.Functions() {
-		if j.upkeep && !slices.ContainsFunc(list, func(r *rights) bool { return r.evaluates(name) }) {
+		if !j.evaluates(list, name) {
 			return refuse(Step, rq.Name+" may not evaluate the schema's function "+name+"; it needs a role with functions: ["+name+"]")
 		}
 	}
 	return nil
 }
 
+func (j *Judge) evaluates(list []*rights, function string) bool {
+	return !j.upkeep || slices.ContainsFunc(list, func(r *rights) bool { return r.evaluates(function) })
+}
+
 func (r *rights) evaluates(function string) bool {
 	return r.readsAll || slices.Contains(r.functions, All) || slices.Contains(r.functions, function)
 }
 
-// sharesCounters reports whether the sequences of a table also number rows that the caller may not write.
-func (g *guarded) sharesCounters(t *schema.Table) bool {
-	may := g.pass.gates[t.Name]
-	return g.pass.upkeep && may != nil && !may.writeAll
+// AdmitPrivate returns the pass for a private call that a caller has delayed without conditions on rows.
+func (j *Judge) AdmitPrivate(who Who) *Pass {
+	return &Pass{counters: j.counters && !j.Free(who, 0)}
 }
 
 // checkNumbers refuses a row that would use up the numbers of others.
-func (g *guarded) checkNumbers(t *schema.Table, row, old value.Value) (*program.Abort, error) {
+func (g *guarded) checkNumbers(t *schema.Table, row, old value.Value) error {
 	for _, column := range t.Sequences {
-		n := row.Field(column)
-		if n.IsNull() || n.Int() <= maxSkippedNumber || !g.sharesCounters(t) || !old.IsNull() && value.Equal(n, old.Field(column)) {
-			continue
-		}
-		last, err := g.LastNumber(t, column)
-		if err != nil {
-			return nil, err
-		}
-		if n.Int()-1 > last {
-			return refuse(Step, fmt.Sprintf("only a caller that may write all rows of %s can make its sequence skip beyond %d; leave out %s to get the next number",
-				t.Name, maxSkippedNumber, t.Columns[column].Name)), nil
+		if n := row.Field(column); !n.IsNull() && (old.IsNull() || !value.Equal(n, old.Field(column))) {
+			if err := g.checkSkip(t, column, n.Int(), "leave out the column to get the next number"); err != nil {
+				return err
+			}
 		}
 	}
-	return nil, nil
+	return nil
 }
 
 // CheckCounter returns an error for Denied if the caller of a state may not raise a counter to a value.
 func CheckCounter(st program.State, t *schema.Table, column int, to int64) error {
-	g, ok := st.(*guarded)
-	if !ok || !g.sharesCounters(t) {
+	if g, ok := st.(*guarded); ok {
+		return g.checkSkip(t, column, to, "import the rows without sequences, which a folder has in sequences.json")
+	}
+	return nil
+}
+
+func (g *guarded) checkSkip(t *schema.Table, column int, to int64, remedy string) error {
+	if !g.pass.counters || to <= maxSkippedNumber || gateOf(g.pass.rights, t.Name).writeAll {
 		return nil
 	}
-	if last, err := g.LastNumber(t, column); err != nil || to <= last {
+	if last, err := g.LastNumber(t, column); err != nil || to-1 <= last {
 		return err
 	}
-	return &denied{refuse(Step, "only a caller that may write all rows of "+t.Name+" can set its counters; import the rows without sequences, which a folder has in sequences.json")}
+	return &denied{refuse(Step, fmt.Sprintf("only a caller that may write all rows of %s can make the sequence %s skip beyond %d; %s",
+		t.Name, t.Columns[column].Name, maxSkippedNumber, remedy))}
 }
 
 // AdmitDisplacing checks that a writer's own steps may forget or replace a pending call. Only those

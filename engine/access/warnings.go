@@ -91,21 +91,39 @@ func reaches(s *program.Compiled, from *program.Program, t *schema.Table) bool {
 	})
 }
 
+const raiseFormat = "; an admin of the cluster ends that with lockstep cluster format 8"
+
+// Displaceable warns of the private calls that AdmitDisplacing doesn't protect before format 8.
+func Displaceable(s *program.Compiled) (all []string) {
+	for _, p := range s.Procs {
+		for _, d := range p.Delays() {
+			if target := delayedBy(s, d); target.Private {
+				all = append(all, "procedures."+p.Name+"."+d.Step+": a writer can forget or replace this call, although "+target.Name+" is private"+raiseFormat)
+			}
+		}
+	}
+	return all
+}
+
 // uncovered lists what the role permits only because the group lacks format 8.
 func (r *Role) uncovered(s *program.Compiled, title string) (all []string) {
-	const remedy = "; an admin of the cluster ends that with lockstep cluster format 8"
 	has := compile(r, s, s.Env(), nil)
 	if !has.evaluates(All) && len(s.Doc.Cursor(new(tree.Problems)).Field("functions").Entries()) > 0 {
-		all = append(all, "functions: "+title+" can evaluate all functions, and so see their constants"+remedy+", after which a role lists those that its own steps need under functions")
+		all = append(all, "functions: "+title+" can evaluate all functions, and so see their constants"+raiseFormat+", after which a role lists those that its own steps need under functions")
+	}
+	var callable []*program.Program
+	for _, p := range s.Procs {
+		if !p.Private && callExtent([]*rights{has}, p) != Never {
+			callable = append(append(callable, p), p.Reached()...)
+		}
 	}
 	for _, t := range s.Tables {
 		g := gateOf([]*rights{has}, t.Name)
-		writes := func(c callRule) bool {
-			at, _ := s.Procedure(c.name)
-			return c.rows[t.Name] != nil && slices.ContainsFunc(s.Procs[at].Uses(), func(u program.Use) bool { return u.Table == t.Name && u.Writes && u.Deletes == nil })
+		numbers := func(p *program.Program) bool {
+			return slices.ContainsFunc(p.Uses(), func(u program.Use) bool { return u.Numbers && u.Table == t.Name })
 		}
-		if len(t.Sequences) > 0 && !g.writeAll && (g.writes() || slices.ContainsFunc(has.call, writes)) {
-			all = append(all, "tables."+t.Name+": "+title+" can use up the sequence of "+t.Name+" wherever it chooses the number"+remedy)
+		if len(t.Sequences) > 0 && !g.writeAll && (g.writes() || slices.ContainsFunc(callable, numbers)) {
+			all = append(all, "tables."+t.Name+": "+title+" can use up the sequence of "+t.Name+" wherever it chooses the number"+raiseFormat)
 		}
 	}
 	return all

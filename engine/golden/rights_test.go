@@ -37,9 +37,9 @@ func makeRights(t testing.TB) *primary {
 		`{"procedure": "soon", "params": {"id": %d}}`,
 		`{"steps": [{"forget": {"id": "'%d'"}}]}`,
 		`{"steps": [{"insert": {"table": "notes", "row": {"id": "%d * open()", "owner": "caller.name"}}}]}`,
-		`{"steps": [{"insert": {"table": "notes", "row": {"id": "%d * tx.revision * 10000000", "owner": "caller.name"}}}]}`,
+		`{"steps": [{"insert": {"table": "notes", "row": {"id": "%d * tx.revision * 10000000000000", "owner": "caller.name"}}}]}`,
 		`{"steps": [], "return": "%d * secret()"}`,
-		`{"import": {"table": "notes", "columns": ["id", "owner"], "rows": [], "sequences": {"id": %d00000000}}}`,
+		`{"import": {"table": "notes", "columns": ["id", "owner"], "rows": [], "sequences": {"id": %d000000000000000}}}`,
 	}
 	for i := range 50 * (checkpoints + 1) {
 		who := table.Callers[p.rng.IntN(len(table.Callers))]

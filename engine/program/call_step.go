@@ -199,7 +199,7 @@ func (p *Program) setCalls(calls []Called) {
 		p.depth = max(p.depth, call.Procedure.depth+1)
 		p.NoPart = cmp.Or(p.NoPart, call.Procedure.NoPart)
 		for _, use := range call.Procedure.uses {
-			if use.Step, use.Called = "", true; !seen[use] {
+			if use.Step, use.Called, use.Numbers = "", true, false; !seen[use] {
 				seen[use] = true
 				use.Step = call.Step
 				p.uses = append(p.uses, use)

@@ -16,6 +16,7 @@ type Use struct {
 	// Deletes is the table if the step deletes a row. That can also change its Cascades.
 	Deletes *schema.Table
 	Called  bool // by a procedure that the step calls
+	Numbers bool // the step itself gives a value to a sequence
 
 	Right    TopicRight
 	Consumer string // with TopicConsume; empty: any
@@ -85,6 +86,11 @@ func usesOf(list []step, into []Use) []Use {
 			into = append(into, Use{Step: at, Table: t.Name, Writes: writes})
 		}
 	}
+	write := func(at string, t *schema.Table, gives func(column int) bool) {
+		if add(at, t, true); t != nil {
+			into[len(into)-1].Numbers = slices.ContainsFunc(t.Sequences, gives)
+		}
+	}
 	for _, s := range list {
 		switch s := s.(type) {
 		case *getStep:
@@ -94,9 +100,11 @@ func usesOf(list []step, into []Use) []Use {
 		case *expectStep:
 			add(s.at, s.table, false)
 		case *rowStep:
-			add(s.at, s.table, true)
+			write(s.at, s.table, func(c int) bool { return c < len(s.columns) && s.columns[c] != nil })
 		case *setStep:
-			add(s.at, s.table, true)
+			write(s.at, s.table, func(c int) bool {
+				return s.upsert && s.table.IsKey(c) || slices.ContainsFunc(s.set, func(a assignment) bool { return a.column == c })
+			})
 		case *deleteStep:
 			if add(s.at, s.table, true); s.table != nil {
 				into[len(into)-1].Deletes = s.table

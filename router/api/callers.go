@@ -162,8 +162,14 @@ type Judgement struct {
 	// Unfit refuses an allowed transaction that needs a later format, or would give a wrong result
 	// with the replica's rows.
 	Unfit *program.Refusal
-	// Action and Target describe a transaction that belongs into the audit log.
+	// Audited is nil unless the transaction belongs in the audit log.
+	Audited *AuditedBatch
+}
+
+// AuditedBatch is a batch of a run or an import.
+type AuditedBatch struct {
 	Action, Target string
+	Last           bool // of an import; a run says so in its result
 }
 
 // Fenced refuses a former holder of a task.

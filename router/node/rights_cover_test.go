@@ -13,7 +13,9 @@ const (
 	tenants       = "/v1/groups/tenants"
 	tenantsSchema = `{"functions": {"voucher": {"expr": "'4711'"}}, "topics": {"news": {}},
 		"tables": {"notes": {"key": ["id"], "columns": {"id": {"type": "int", "sequence": true}}}},
-		"procedures": {"touch": {"params": {"id": "int"}, "steps": []},
+		"procedures": {"add": {"steps": [{"insert": {"table": "notes", "row": {}}}]},
+			"put": {"params": {"id": "int"}, "steps": [{"insert": {"table": "notes", "row": {"id": "params.id"}}}]},
+			"touch": {"params": {"id": "int"}, "steps": []},
 			"erase": {"private": true, "params": {"why": "string"}, "steps": [{"require": {"code": "no", "expr": "false", "message": "params.why"}}, {"delete": {"table": "notes", "key": [1]}}]},
 			"soon": {"params": {"why": "string"}, "steps": [{"later": {"id": "'e'", "in": "0s", "call": "erase", "params": {"why": "params.why"}}}]}}}`
 	tenantRole = `{"role": "tenant", "group": "tenants", "write": [{"table": "notes", "when": "row.id > 1"}], "call": [{"procedure": "soon", "rows": {"notes": "row.id > 1"}}]}`
@@ -25,7 +27,20 @@ func TestRolesAreWarnedOfWhatFormat7Permits(t *testing.T) {
 	m.must("POST", "/v1/groups", `{"name": "tenants", "nodes": ["n1"]}`)
 	m.must("PUT", tenants+"/schema", tenantsSchema)
 	wantParts(t, m.must("PUT", "/v1/roles/tenant", tenantRole), "can evaluate all functions", "can use up the sequence of notes", "needs language 8")
-	m.wantAnswers("", [][4]string{{"PUT", "/v1/roles/f", `{"role": "f", "functions": ["*"]}`, "lockstep cluster format 8"}})
+	m.wantAnswers("", [][4]string{
+		{"PUT", "/v1/roles/f", `{"role": "f", "functions": ["*"]}`, "lockstep cluster format 8"},
+		{"PUT", "/v1/roles/f", `{"role": "f", "call": ["put"]}`, "can use up the sequence of notes"},
+		{"PUT", tenants + "/schema", strings.Replace(tenantsSchema, `"in":`, `"run_as": "caller", "in":`, 1), "--language 8"},
+	})
+	if text := m.must("PUT", "/v1/roles/f", `{"role": "f", "call": [{"procedure": "add", "rows": {"notes": "true"}}]}`); strings.Contains(text, "sequence") {
+		t.Errorf("a procedure that only draws numbers: %s", text)
+	}
+	admin := m.grant("", "root", "admin")
+	m.as(admin, "PUT", "/v1/auth", `{"enabled": true}`)
+	m.wantAnswers(admin, [][4]string{
+		{"PUT", tenants + "/schema", strings.Replace(tenantsSchema, "0s", "1s", 1), "procedures.soon.steps[0]: a writer can forget or replace"},
+		{"GET", tenants + "/rights?role=tenant", "", `"name":"voucher","action":"evaluate","extent":"always"`},
+	})
 }
 
 func TestRightsCoverPrivateCallsErrorsAndTheAuditLog(t *testing.T) {
@@ -66,6 +81,11 @@ func TestRightsCoverPrivateCallsErrorsAndTheAuditLog(t *testing.T) {
 	m.wantAnswers(tokens["admin"], [][4]string{
 		{"POST", send, forget, "committed"},
 		{"POST", send, `{"import": {"table": "notes", "columns": ["id"], "rows": [[1], [2], [3]]}}`, `"inserted":3`},
+		{"POST", send, `{"import": {"table": "notes", "columns": ["id"], "rows": [[4]]}}`, `"inserted":1`},
+		{"POST", send, `{"import": {"table": "notes", "id": "f", "from": 0, "to": 1, "rows": [{}]}}`, `"inserted":1`},
+		{"POST", send, `{"import": {"table": "notes", "id": "f", "from": 1, "to": 2, "done": true, "rows": [{}]}}`, `"inserted":1`},
+		{"POST", send, `{"parts": [{"group": "tenants", "barrier": true}]}`, "committed"},
+		{"GET", tenants + "/rights?role=tenant", "", `"name":"voucher","action":"evaluate","extent":"never"`},
 		{"POST", send, fmt.Sprintf(run, 1), "committed"},
 		{"POST", send, fmt.Sprintf(run, 1), "committed"},
 		{"POST", send, fmt.Sprintf(run, 2), "committed"},
@@ -76,8 +96,8 @@ func TestRightsCoverPrivateCallsErrorsAndTheAuditLog(t *testing.T) {
 	if status, text := m.as(tokens["admin"], "PUT", tenants+"/schema", strings.Replace(tenantsSchema, `"in":`, `"run_as": "caller", "in":`, 1)); status != 200 || strings.Contains(text, "warnings") {
 		t.Errorf("after following the warning: %s", text)
 	}
-	awaitsAll(t, []*member{m}, "one record for each run, import and cancelled upload", func(m *member) bool {
+	awaitsAll(t, []*member{m}, "one record for each run, import, barrier and cancelled upload", func(m *member) bool {
 		_, text := m.as(tokens["admin"], "GET", "/v1/audit", "")
-		return strings.Count(text, "touch over notes") == 2 && strings.Count(text, "post import") == 1 && strings.Contains(text, "delete upload")
+		return strings.Count(text, "touch over notes") == 2 && strings.Count(text, "post import") == 3 && strings.Contains(text, "post barrier") && strings.Contains(text, "delete upload")
 	})
 }

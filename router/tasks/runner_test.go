@@ -284,7 +284,6 @@ func TestAWebhookIsSignedAndRepeated(t *testing.T) {
 	r.until(t, "nothing is left", func() bool { return len(r.States()) == 0 })
 }
 
-// A webhook can't lead the node to a host that its owner did not list.
 func TestOnlyTheOutputQuotesAWebhook(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { http.Error(w, "4111-secret", http.StatusConflict) }))
 	defer server.Close()
@@ -299,6 +298,7 @@ func TestOnlyTheOutputQuotesAWebhook(t *testing.T) {
 	}
 }
 
+// A webhook can't lead the node to a host that its owner did not list.
 func TestAWebhookIsNotRedirected(t *testing.T) {
 	var inner atomic.Int32
 	private := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { inner.Add(1) }))

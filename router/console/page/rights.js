@@ -8,7 +8,7 @@ import { factList, link, titled } from "./parts.js";
 const every = 3000; // milliseconds between refreshes
 const powers = { view: "see the status", work: "give back tasks", operate: "keep it running", administer: "administer it", measure: "read /metrics" };
 const kinds = { table: ["Tables", "some rows", "read", "write", "delete"], procedure: ["Procedures", "under conditions", "call"],
-  topic: ["Topics", "some consumers", "read", "append", "consume"] };
+  topic: ["Topics", "some consumers", "read", "append", "consume"], function: ["Functions", "", "evaluate"] };
 const capital = word => word[0].toUpperCase() + word.slice(1);
 
 /** rights answers for the settings caller or role, and group. By default it asks about the present caller. @param {URLSearchParams} given */

@@ -38,7 +38,8 @@ func (c *Replica) rulesFor(compiled *program.Compiled) *Rules {
 
 // Survey lists what roles of an access table permit with the present schema.
 func (c *Replica) Survey(table *access.Table, roles []string) access.Survey {
-	return access.NewJudge(table, c.State.Compiled(), c.language(), c.State.Position().Format >= engine.FormatGuards).Survey(roles)
+	format := c.State.Position().Format
+	return access.NewJudge(table, c.State.Compiled(), c.language(), format >= engine.FormatGuards).WithUpkeep(format >= engine.FormatUpkeep).Survey(roles)
 }
 
 // language returns the group's version of the language.
@@ -65,21 +66,21 @@ func (c *Replica) Judge(who access.Who, t *program.Typed) api.Judgement {
 	answer := c.judgeAccess(who, t)
 	if answer.Refusal == nil {
 		answer.Unfit = cmp.Or(c.checkFormat(t), c.checkDefaults(t))
-		answer.Action, answer.Target = c.audited(who, t)
+		answer.Audited = c.audited(who, t)
 	}
 	return answer
 }
 
 // audited describes a batch of a run, or of an admin's import, for the audit log. The imports of
 // applications would push all else out of it.
-func (c *Replica) audited(who access.Who, t *program.Typed) (action, target string) {
+func (c *Replica) audited(who access.Who, t *program.Typed) *api.AuditedBatch {
 	d := c.set.Hooks.Directory()
 	if !d.On || !program.IsOver(t.Source) && !(program.IsImport(t.Source) && d.Find(who).May(callers.Administer, c.Group)) {
-		return "", ""
+		return nil
 	}
 	p := programOf(c.State.Compiled(), t)
 	if p == nil {
-		return "", ""
+		return nil
 	}
 	params, err := p.DecodeParams(t.Params)
 	param := func(name string) value.Value {
@@ -89,11 +90,12 @@ func (c *Replica) audited(who access.Who, t *program.Typed) (action, target stri
 	switch {
 	case err != nil:
 	case p.Over != nil && p.Over.Batch(params).Rows > 0:
-		return "post run", fmt.Sprintf("%s over %s, run %d", p.Over.Procedure.Name, p.Over.Table.Name, p.Over.Batch(params).Run)
+		return &api.AuditedBatch{Action: "post run", Target: fmt.Sprintf("%s over %s, run %d", p.Over.Procedure.Name, p.Over.Table.Name, p.Over.Batch(params).Run)}
 	case p.Over == nil && !param("dry_run").Bool():
-		return "post import", p.ImportsInto().Name + "/" + param("id").Str()
+		id := param("id").Str()
+		return &api.AuditedBatch{Action: "post import", Target: p.ImportsInto().Name + "/" + id, Last: id == "" || param("done").Bool()}
 	}
-	return "", ""
+	return nil
 }
 
 func (c *Replica) judgeAccess(who access.Who, t *program.Typed) api.Judgement {
@@ -139,7 +141,7 @@ func (c *Replica) judgeAccess(who access.Who, t *program.Typed) api.Judgement {
 	pass, abort := j.Admit(&rq)
 	switch {
 	case abort != nil:
-	case pass.Over(nil) != nil: // it guards the state
+	case pass.LimitsRows():
 		answer.Cover = api.CoversSomeRows
 	case rq.Program.NamesCaller:
 		answer.Cover = api.CoversAsItself

@@ -66,13 +66,17 @@ func (c *Replica) roleWarnings(s *program.Compiled, hideRoles bool) (all []strin
 	if s == nil || c.Group == catalog.SystemGroup {
 		return nil
 	}
-	for _, stored := range c.set.Hooks.Directory().Roles {
+	d, upkeep := c.set.Hooks.Directory(), c.set.Catalog.ClusterFormat() >= engine.FormatUpkeep
+	if d.On && !upkeep {
+		all = access.Displaceable(s)
+	}
+	for _, stored := range d.Roles {
 		if r, _ := access.ParseStored(lang.NewestVersion, stored.Stored()); r != nil && access.Covers(r.Group, c.Group) && len(all) < shownDependants {
 			title := "the role " + r.Name
 			if hideRoles {
 				title = "a role"
 			}
-			all = append(all, r.Warnings(s, c.set.Catalog.ClusterFormat() >= engine.FormatUpkeep, title)...)
+			all = append(all, r.Warnings(s, upkeep, title)...)
 		}
 	}
 	slices.Sort(all)
