@@ -27,7 +27,11 @@ var (
 	// currencyWords are usual in place of a sign. Single letters are left out: R5 is more often a code.
 	currencyWords = strings.Fields("Fr SFr kr Kr zł Kč Ft lei лв руб грн TL Rs Rp RM 円 元 원")
 	debitOrCredit = regexp.MustCompile(`(?i)\d ?(CR|DR)$`)
-	cents         = regexp.MustCompile(`[.,]\d\d`)
+	// dashForZero is 50 centimes in Switzerland, and a debt elsewhere.
+	dashForZero = regexp.MustCompile(`^[^\d$£]*[-–][.,]\d[^$£]*$`)
+	// nearAmount is money for a person, so a proposal says why it isn't read.
+	nearAmount = regexp.MustCompile(`^\W*(\p{Sc} ?\d[\d.,]* ?\pL{1,3}|\pL{1,3}\.? [-–\d.,'’ ]+[.,]\d\d)$`)
+	cents      = regexp.MustCompile(`[.,]\d\d`)
 )
 
 func isCurrency(word string) bool {
@@ -39,17 +43,23 @@ func isCurrency(word string) bool {
 
 // cutCurrency returns an amount as a number for normalize. It leaves any other text as it is.
 func cutCurrency(text []byte) (number []byte, name string) {
-	if len(bytes.TrimLeft(text, "0123456789.,-+eE")) == 0 { // the common case
+	if len(bytes.TrimLeft(text, "0123456789.,-+eE")) == 0 && !bytes.HasSuffix(text, []byte("-")) { // the common case
 		return text, ""
 	}
 	m := amountForm.FindSubmatch(text)
-	if m == nil || len(m[2]) > 0 && len(m[7]) > 0 {
+	if m == nil || dashForZero.Match(text) {
 		return text, ""
 	}
-	if name = strings.TrimSuffix(string(m[2])+string(m[7]), "."); !isCurrency(name) {
+	if len(m[2]) > 0 && len(m[7]) > 0 {
+		if !currencySign.Match(m[2]) || currencySign.Match(m[7]) {
+			return text, ""
+		}
+		m[2] = nil // $5.00 USD
+	}
+	if name = strings.TrimSuffix(string(m[2])+string(m[7]), "."); !isCurrency(name) && (name != "" || len(m[5]) == 0) {
 		return text, ""
 	}
-	if number = m[4]; bytes.HasPrefix(number, []byte(".")) && bytes.Contains(text, []byte(name+".")) && !currencySign.MatchString(name) {
+	if number = m[4]; bytes.HasPrefix(number, []byte(".")) && name != "" && bytes.Contains(text, append([]byte(name), number...)) && !currencySign.MatchString(name) {
 		number = number[1:] // the point of Rs.50 belongs to the word
 	} else if string(number) == "-" {
 		number = []byte("0")
@@ -68,6 +78,8 @@ func (c *column) whyNoNumber(text []byte) error {
 		return fmt.Errorf("a column of type %s may count cents or whole units: write the number without %s, or give the column the type decimal", c.kind, name)
 	} else if debitOrCredit.Match(text) {
 		return errors.New("the sign of CR and DR depends on the kind of account: write a minus or nothing instead")
+	} else if dashForZero.Match(text) {
+		return errors.New("the dash may be a minus or a zero: write a 0 before the decimal mark")
 	}
 	return errNumber
 }
@@ -97,12 +109,15 @@ func (m *money) add(text []byte, line int64) {
 	place := func() string { return fmt.Sprintf("%.40q in line %d", text, line) }
 	bare, _ := cutSign(number)
 	if !ok || bytes.ContainsAny(bare, "eE") || bare[0] == '0' && countDigits(bare) > 1 {
+		if !ok && (nearAmount.Match(text) || debitOrCredit.Match(text) && cents.Match(text)) {
+			m.count, m.marked = m.count+1, true
+		}
 		if m.others++; m.stray == "" {
 			m.stray = place() + " is no amount"
 		}
 		return
 	}
-	if m.count++; name != "" || bytes.ContainsAny(number, "('’") || number[len(number)-1] == '-' {
+	if m.count++; !bytes.Equal(number, text) || bytes.ContainsAny(number, "('’") || number[len(number)-1] == '-' {
 		m.marked = true
 	}
 	m.certain = m.certain || cents.Match(number) || bytes.ContainsAny(number, "'’") || strings.ContainsFunc(name, func(r rune) bool { return r > unicode.MaxASCII || r == '$' })
