@@ -4,9 +4,13 @@ import (
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"lockstep/router/client"
@@ -55,6 +59,53 @@ func TestSlowADryRunCountsLikeTheImport(t *testing.T) {
 		args := append([]string{"import", group, "t", "-", "--rejects", filepath.Join(t.TempDir(), "bad.csv")}, [][]string{nil, {"--upsert"}, {"--skip-existing"}}[seed%3]...)
 		if dry, got := run(input, append(args, "--dry-run")...), run(input, args...); dry != got || flawed != (got.Inserted < rows) {
 			t.Errorf("seed %d: the dry run has %+v, and the import %+v", seed, dry, got)
+		}
+	}
+}
+
+// Each seat takes the number of the one before it, which another batch may have freed. Two are wrong.
+func TestSlowADryRunKnowsWhatEarlierBatchesChange(t *testing.T) {
+	t.Parallel()
+	const document = `tables: {rooms: {key: [id], columns: {id: {type: int}}}, seats: {key: [id], indexes: {by_n: {columns: [n], unique: %t}},
+  columns: {id: {type: int}, n: {type: int}, room: {type: int, references: rooms}}}}`
+	_, info := startDev(t, "--nodes", "1", "--copies", "1", "--data", t.TempDir(), "--port", fmt.Sprint(freePort(t, 1)))
+	var requests atomic.Int64
+	counter := httptest.NewServer(&httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
+		requests.Add(1)
+		r.SetURL(&url.URL{Scheme: "http", Host: addresses(info)})
+	}})
+	defer counter.Close()
+	run := func(input, args, want string) string {
+		cmd := exec.CommandContext(t.Context(), "lockstep", append(strings.Fields(args), "--server", counter.Listener.Addr().String())...)
+		cmd.Stdin, cmd.Dir = strings.NewReader(input), t.TempDir()
+		out, err := cmd.CombinedOutput()
+		if want == "" && err != nil || !strings.Contains(strings.Join(strings.Fields(string(out)), " "), want) {
+			t.Errorf("%s: want %q, got %s", args, want, out)
+		}
+		return string(out)
+	}
+	before, after := "id,n,room\n", "id,n,room\n"
+	for id := range 600 {
+		before, after = before+fmt.Sprintf("%d,%d,1\n", id, id), after+fmt.Sprintf("%d,%d,1\n", id, id-1)
+	}
+	after += "600,-1,1\n601,5,1\n"
+	for group, rows := range map[string]string{"source": after, "imported": before, "written": before, "empty": ""} {
+		run("", "group create --copies 1 "+group, "")
+		if run(fmt.Sprintf(document, group != "source"), "schema apply "+group+" -", ""); rows != "" {
+			run("id\n1\n", "import "+group+" rooms -", "")
+			run(rows, "import "+group+" seats -", "")
+		}
+	}
+	var written struct{ Revision uint64 }
+	if err := json.Unmarshal([]byte(run("", "group get written -o json", "")), &written); err != nil {
+		t.Fatal(err)
+	}
+	for _, dry := range []string{" --dry-run", ""} {
+		run(after+"602,599,9\n", "import imported seats - --upsert --rejects bad.csv"+dry, "0 inserted, 600 updated, 0 skipped, 3 rejected")
+		run("", fmt.Sprint("group write-back source --to written --overwrite-until ", written.Revision, dry), "seats 0 0 600 0 2")
+		requests.Store(0)
+		if run("", "group write-back source --to empty"+dry, "seats 0 600 0 0 2"); requests.Load() > 100 {
+			t.Errorf("write-back%s took %d requests", dry, requests.Load())
 		}
 	}
 }

@@ -19,7 +19,7 @@ const maxUnwritten = 10_000_000
 // Unwritten has the keys and unique values that a dry run would have written. The group checks each
 // batch alone, so it misses their repeats and rejects references to them. The zero value is empty.
 type Unwritten struct {
-	// Stored reads the tables that those of an EmptyGroup refer to.
+	// Stored reads the group's tables, for the rows that the group can't judge.
 	Stored Rows
 
 	keys map[uint64]bool // true: a sequence gave it
@@ -56,7 +56,9 @@ type dryRun struct {
 	columns   []string
 	notify    func(string)
 	warned    bool
-	lost      map[uint64]bool // the keys of the batch's rows that the group has accepted, and the import would reject
+	parents   map[uint64]bool   // see readParents
+	holders   map[uint64]uint64 // the key of the stored row that has each unique value; see isFreed
+	lost      map[uint64]bool   // the keys of the batch's rows that the group has accepted, and the import would reject
 }
 
 // newDryRun returns nil unless the job is a dry run that knows its table.
@@ -81,23 +83,67 @@ func newDryRun(ctx context.Context, j *job) (*dryRun, error) {
 		}
 	}
 	if _, isNew := j.client.(*EmptyGroup); isNew && d.Stored != nil {
-		for _, r := range d.references {
-			err := scan(j.Matcher.document, d.Stored, r.Table, func(_ *links, key uint64, _ []byte) error {
-				if d.hasRoom() {
-					d.keys[key] = false
-				}
-				return nil
-			})
-			if err != nil {
-				return nil, err
-			}
+		if err := d.readParents(); err != nil {
+			return nil, err
 		}
 	}
 	return d, d.readCounters(ctx, j)
 }
 
+// readParents keeps the keys of the stored rows that references may lead to.
+func (d *dryRun) readParents() (err error) {
+	d.parents = map[uint64]bool{}
+	for _, r := range d.references {
+		err = errors.Join(err, scan(d.own.columns.matcher.document, d.Stored, r.Table, func(_ *links, key uint64, _ []byte) error {
+			if d.hasRoom() {
+				d.parents[key] = true
+			}
+			return nil
+		}))
+	}
+	return err
+}
+
+// isFreed reports whether earlier rows of an upsert have freed the stored unique values that reject a row.
+// The group hasn't checked its references then, so they become those of the rejection.
+func (d *dryRun) isFreed(it *item, key uint64) (freed bool) {
+	if it.Rejected.Code != program.CodeUniqueViolation || d.existing != "update" || d.Stored == nil {
+		return false
+	}
+	if d.holders == nil {
+		d.holders = map[uint64]uint64{}
+		err := scan(d.own.columns.matcher.document, d.Stored, d.own.table, func(_ *links, holder uint64, row []byte) error {
+			for _, x := range d.indexes {
+				if hash, _ := x.hash(row); !slices.ContainsFunc(x.given(), value.Value.IsNull) && d.hasRoom() {
+					d.holders[hash] = holder
+				}
+			}
+			return nil
+		})
+		if err = errors.Join(err, d.readParents()); err != nil {
+			clear(d.holders)
+			d.notify("this dry run may reject a unique value that an earlier batch would have freed: " + err.Error())
+		}
+	}
+	for i, x := range d.indexes {
+		hash, _ := x.hash(it.Row)
+		if holder, stored := d.holders[hash]; stored && holder != key {
+			if now, changed := d.unique[holder+uint64(i)+1]; !changed || now == hash {
+				return false
+			}
+			freed = true
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(d.targets)) {
+		if _, known := d.targets[name].hash(it.Row); freed && known && !slices.ContainsFunc(d.targets[name].given(), value.Value.IsNull) {
+			it.Rejected.references = append(it.Rejected.references, name)
+		}
+	}
+	return freed
+}
+
 func (d *dryRun) hasRoom() bool {
-	full := len(d.keys)+len(d.unique) >= maxUnwritten
+	full := len(d.keys)+len(d.unique)+len(d.parents)+len(d.holders) >= maxUnwritten
 	if full && !d.warned {
 		d.warned = true
 		d.notify(fmt.Sprintf("a dry run remembers %d keys and unique values, so it may miss repeats of later rows, and wrongly reject references to them", maxUnwritten))
@@ -213,10 +259,7 @@ func (d *dryRun) accept(it *item, skipped bool) bool {
 		reject(program.CodeAlreadyExists, "%s already has a row with the key %s")
 	case repeated && d.existing == "skip":
 		it.Rejected = nil
-	case it.Rejected != nil && len(it.Rejected.references) == 0:
-		if it.Rejected.Code == program.CodeUniqueViolation && d.existing == "update" {
-			it.Rejected.Reason += ", unless an earlier batch changes that row"
-		}
+	case it.Rejected != nil && len(it.Rejected.references) == 0 && !d.isFreed(it, key):
 	case (skipped || d.isUnique(it, key)) && d.excuse(it):
 		if it.Rejected = nil; !skipped {
 			d.takeValues(key)
@@ -311,7 +354,7 @@ func (d *dryRun) excuse(it *item) bool {
 		}
 		target, known := d.targets[name].hash(it.Row)
 		switch _, exists := d.keys[target]; {
-		case known && exists:
+		case known && (exists || d.parents[target]):
 		case known && slices.Contains(d.postponed, name):
 			later[d.own.table+"."+name] = target
 		default:

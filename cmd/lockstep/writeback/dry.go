@@ -2,14 +2,19 @@ package writeback
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
+	"maps"
 	"net/http"
+	"slices"
 
+	"lockstep/engine/program"
 	"lockstep/router/client"
 )
 
 type dryRunner interface {
 	DryRun(ctx context.Context, group string, doc []byte, o client.DryRunOptions) (*client.DryRun, error)
+	Import(ctx context.Context, group string, b *client.ImportBatch) (*client.ImportResult, error)
 }
 
 // try returns the error that a transaction would get.
@@ -33,14 +38,74 @@ func (j *job) try(ctx context.Context, doc []byte) error {
 	return &client.Problem{Type: "/problems/aborted", Status: http.StatusConflict, Code: d.Code, Detail: d.Message, Revision: d.Revision}
 }
 
-// rememberUnwritten keeps the key of a row that a dry run would have written.
-func (j *tableJob) rememberUnwritten(w write) {
-	if len(j.unwritten) == maxRemembered {
-		return
+// tryEach decides writes whose refusal may come from what the dry run hasn't written, and reports whether
+// it could. The dry run of an import names all rejected rows at once; halving takes two requests for each.
+func (j *tableJob) tryEach(ctx context.Context, writes []write, refusal error) bool {
+	if !client.HasCode(refusal, program.CodeReferenceViolation) && !client.HasCode(refusal, program.CodeUniqueViolation) {
+		return false
 	}
-	if j.unwritten[orphan{of: j, write: w}.key()] = true; len(j.unwritten) == maxRemembered {
-		j.Warn(fmt.Sprintf("a dry run remembers %d keys, so it may wrongly refuse references to later rows", maxRemembered))
+	var rows []row
+	for _, w := range writes {
+		rows = append(rows, w.Values)
 	}
+	text, _ := json.Marshal(rows) // they came from JSON
+	result, err := j.client.(dryRunner).Import(ctx, j.Target, &client.ImportBatch{Table: j.table.name, Existing: "update", DryRun: true, Rows: text})
+	if err != nil || result.More {
+		return false
+	}
+	rejected := map[int]client.RejectedRow{}
+	for _, r := range result.Rejected {
+		rejected[r.Row] = r
+	}
+	for i, w := range writes {
+		r, o := rejected[i], orphan{of: j, write: w}
+		table, t := o.rules()
+		taken, known := j.unwritten[j.uniqueValue(r.Columns, w.Values)]
+		switch {
+		case r.Code == "", len(r.References) > 0 && !slices.ContainsFunc(r.References, func(name string) bool {
+			return !j.unwritten[o.identity(t.References[name].Table, t.References[name].Columns)]
+		}):
+			j.recordWritten(w)
+		case r.Code == program.CodeUniqueViolation && known && !taken: // only its references are unchecked
+			o.reason = program.CodeReferenceViolation + ": this row of " + table + " refers to a missing one"
+			_ = j.tryOrphans(ctx, []orphan{o}) // after an error it is an orphan, so retryOrphans asks again
+		default:
+			j.refuse(w, &client.Problem{Code: r.Code, Detail: r.Message})
+		}
+	}
+	return true
+}
+
+// uniqueValue identifies a row's values in the target's columns. It is empty if one is null or unknown.
+func (j *tableJob) uniqueValue(columns []string, r row) string {
+	if slices.ContainsFunc(j.table.inSource(columns), func(name string) bool { return r[name] == nil || string(r[name]) == "null" }) {
+		return ""
+	}
+	return orphan{of: j, write: write{Values: r}}.identity(fmt.Sprint(j.table.name, columns), columns)
+}
+
+// rememberUnwritten keeps the key and the unique values of a row that a dry run would have written, or says
+// why an earlier one refuses it.
+func (j *tableJob) rememberUnwritten(w write) (reason string) {
+	changes, indexes := map[string]bool{}, named(j.targets, j.table.name).Indexes
+	for _, name := range slices.Sorted(maps.Keys(indexes)) {
+		if x := indexes[name]; x.Unique {
+			now := j.uniqueValue(x.Columns, w.Values)
+			if j.unwritten[now] {
+				return program.CodeUniqueViolation + ": another row of " + j.table.name + " has the same values in the unique index " + name
+			}
+			changes[j.uniqueValue(x.Columns, w.old)], changes[now] = false, true
+		}
+	}
+	if delete(changes, ""); j.table.isTarget {
+		changes[orphan{of: j, write: w}.key()] = true
+	}
+	if len(j.unwritten) < maxRemembered {
+		if maps.Copy(j.unwritten, changes); len(j.unwritten) >= maxRemembered {
+			j.Warn(fmt.Sprintf("a dry run remembers %d keys and unique values, so it may misjudge later rows", maxRemembered))
+		}
+	}
+	return ""
 }
 
 // tryOrphans accepts rows that need each other if the real run would have written their other parents.

@@ -52,7 +52,7 @@ type job struct {
 	strangers map[string]string // by the label of a row in both groups: the stranger that it is or descends from, or ""
 
 	targets      map[string]*table // the target's tables
-	unwritten    map[string]bool   // the keys that a dry run would have written
+	unwritten    map[string]bool   // the keys and unique values that a dry run would have written; false: freed
 	onlyCompares bool              // the target refuses dry runs
 	held         bool              // a dry run has said that the real one would wait
 }
@@ -196,7 +196,7 @@ func (j *tableJob) compare(ctx context.Context, rows []row) ([]write, error) {
 			if err := json.Unmarshal(found[i][0][schema.RevisionField], &w.Revision); err != nil {
 				return nil, fmt.Errorf("reading a row's revision: %w", err)
 			}
-			w.detail = "differs in " + strings.Join(columns, ", ")
+			w.old, w.detail = found[i][0], "differs in "+strings.Join(columns, ", ")
 		}
 		writes = append(writes, w)
 	}
@@ -265,6 +265,7 @@ func (j *tableJob) write(ctx context.Context, writes []write) error {
 		}
 	case !causedByRows(err):
 		return err
+	case j.DryRun && j.tryEach(ctx, writes, err):
 	case len(writes) > 1:
 		if err := j.write(ctx, writes[:len(writes)/2]); err != nil {
 			return err
@@ -281,8 +282,11 @@ func (j *tableJob) write(ctx context.Context, writes []write) error {
 }
 
 func (j *tableJob) recordWritten(w write) {
-	if j.table.isTarget && j.DryRun {
-		j.rememberUnwritten(w)
+	if j.DryRun {
+		if reason := j.rememberUnwritten(w); reason != "" {
+			j.record(w.Values, Refused, reason)
+			return
+		}
 	} else if j.table.isTarget && !j.SameRows {
 		j.strangers[j.table.label(w.Values)] = ""
 	}

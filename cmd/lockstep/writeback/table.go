@@ -28,6 +28,10 @@ type table struct {
 
 		RenamedFrom string `json:"renamed_from"`
 	} `json:"columns"`
+	Indexes map[string]struct {
+		Columns []string `json:"columns"`
+		Unique  bool     `json:"unique"`
+	} `json:"indexes"`
 	RenamedFrom string `json:"renamed_from"`
 
 	sourceNames map[string]string // of the target's columns
@@ -257,6 +261,7 @@ type write struct {
 	Values   row    `json:"values"`
 	Revision uint64 `json:"revision"`
 	detail   string
+	old      row // the target's
 }
 
 // transaction returns the document for writes.

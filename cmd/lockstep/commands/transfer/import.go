@@ -158,6 +158,7 @@ func (r *importRun) table(ctx context.Context, t importTable) error {
 		Patience: r.conn.Timeout, Notify: r.note, Progress: meter.set,
 		Highest: func(ctx context.Context, column string) (int64, error) { return r.highest(ctx, t.name, column) },
 	}
+	r.unwritten.Stored = r.storedRows(ctx)
 	o.Counters = maps.Clone(t.counters)
 	for _, column := range slices.Sorted(maps.Keys(t.counters)) {
 		if !t.matcher.IsSequence(column) {
@@ -196,7 +197,7 @@ func (r *importRun) tryNewTable(ctx context.Context, s importer.Source, o import
 		return importer.Preview(ctx, s, o.Table)
 	}
 	defer g.Close()
-	o.Highest, o.Unwritten.Stored = func(context.Context, string) (int64, error) { return 0, nil }, r.storedRows(ctx)
+	o.Highest = func(context.Context, string) (int64, error) { return 0, nil }
 	return importer.Run(ctx, g, s, o)
 }
 

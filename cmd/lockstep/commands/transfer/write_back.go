@@ -42,7 +42,8 @@ a part of them. If the command is interrupted, repeat it. --timeout applies to e
 
 If a row breaks a check, a reference or a unique index, the others are written and the
 exit code is 1. So it is if both groups may have given the number of a row's parent to
-different rows. Nothing is written if only one of the groups has converted a column.`,
+different rows. Nothing is written if only one of the groups has converted a column.
+A dry run has the exit code that it predicts.`,
 		Example: `  lockstep group fork bank@1041 bank-before
   lockstep group write-back bank-before --to bank --dry-run
   lockstep group write-back bank-before --to bank --tables accounts --where 'row.balance > 0'
