@@ -2910,6 +2910,7 @@ components:
         labels: {type: object, additionalProperties: {type: string}}
         partitions: {type: array, items: {$ref: '#/components/schemas/PartitionStatus'}}
         schema_change: {$ref: '#/components/schemas/SchemaChange'}
+        begins_after: {type: integer, format: int64, description: 'Above the revisions of the deleted groups that had this name'}
         recoveries: {type: array, items: {$ref: '#/components/schemas/Recovered'}, description: 'All recoveries, newest first'}
         status: {type: string}
         reason: {type: string}
@@ -3177,6 +3178,7 @@ components:
         labels: {type: object, additionalProperties: {type: string}}
         partitions: {type: array, items: {$ref: '#/components/schemas/PartitionStatus'}}
         schema_change: {$ref: '#/components/schemas/SchemaChange'}
+        begins_after: {type: integer, format: int64, description: 'Above the revisions of the deleted groups that had this name'}
         recoveries: {type: array, items: {$ref: '#/components/schemas/Recovered'}, description: 'All recoveries, newest first'}
         status: {type: string}
         reason: {type: string}

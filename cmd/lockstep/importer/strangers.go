@@ -23,7 +23,29 @@ type strangers struct {
 
 // FindStranger describes a row that an import would attach to a stranger, or returns "". A stranger is
 // a row that got the number of another from a second sequence. replace says that the input's rows win.
-func FindStranger(document []byte, input, group Rows, replace bool) (string, error) {
+// If only is not empty, the input's other tables aren't imported.
+func FindStranger(document []byte, input, group Rows, replace bool, only string) (string, error) {
+	if only == "" || !replace {
+		return findStranger(document, input, group, replace, only)
+	}
+	// The table's rows win against their own strangers, but not against those of their parents.
+	if found, err := findStranger(document, input.of(func(t string) bool { return t == only }), group, true, ""); found != "" || err != nil {
+		return found, err
+	}
+	return findStranger(document, input, group.of(func(t string) bool { return t != only }), false, only)
+}
+
+// of leaves out the other tables.
+func (r Rows) of(chosen func(table string) bool) Rows {
+	return func(table string, visit func([]string, []byte) error) error {
+		if !chosen(table) {
+			return nil
+		}
+		return r(table, visit)
+	}
+}
+
+func findStranger(document []byte, input, group Rows, replace bool, only string) (string, error) {
 	doc, err := outline.Read(document)
 	if err != nil {
 		return "", err
@@ -43,7 +65,7 @@ func FindStranger(document []byte, input, group Rows, replace bool) (string, err
 	}
 	for _, table := range order {
 		if slices.ContainsFunc(slices.Collect(maps.Values(doc.Tables[table].References)), func(r outline.Reference) bool { return s.tables[r.Table] }) {
-			if found, err := s.child(table, losing, winning); found != "" || err != nil {
+			if found, err := s.child(table, losing, winning); found != "" && table == cmp.Or(only, table) || err != nil {
 				return whose + " " + found, err
 			}
 		}

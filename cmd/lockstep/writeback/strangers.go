@@ -59,7 +59,9 @@ func (j *tableJob) withoutStrangers(ctx context.Context, writes []write) (kept [
 		return nil, err
 	}
 	parents, err := j.strangeParents(ctx, j.table, rows)
-	if err != nil {
+	if client.HasCode(err, "forbidden") {
+		return nil, fmt.Errorf("comparing the rows' parents, which --same-rows leaves out: %w", err)
+	} else if err != nil {
 		return nil, err
 	}
 	const why = "%s %s, which may be another row in %s, because both groups may have issued its number; " +
@@ -114,12 +116,7 @@ func (j *job) judge(ctx context.Context, t *table, keys []row) error {
 	if err != nil {
 		return err
 	}
-	var before [][]row // stays nil if neither group can show that state any more
-	for _, group := range []string{j.Source, j.Target} {
-		if before == nil && j.shared > 0 {
-			before, _ = in.find(ctx, group, keys, "", client.QueryOptions{ReadOptions: client.ReadOptions{AtRevision: j.shared}})
-		}
-	}
+	oursThen, theirsThen := in.whenShared(ctx, j.Source, keys, ours), in.whenShared(ctx, j.Target, keys, theirs)
 	var open []row // their parents decide
 	var labels []string
 	for i, key := range keys {
@@ -128,7 +125,7 @@ func (j *job) judge(ctx context.Context, t *table, keys []row) error {
 		}
 		label := t.label(key)
 		switch j.strangers[label] = ""; {
-		case i < len(before) && len(before[i]) > 0, j.isShared(ours[i][0]), j.isShared(theirs[i][0]):
+		case t.wasOne(oursThen[i], theirsThen[i]):
 		case t.numbered && len(t.differences(ours[i][0], theirs[i][0])) > 0:
 			j.strangers[label] = label
 		default:
@@ -140,6 +137,33 @@ func (j *job) judge(ctx context.Context, t *table, keys []row) error {
 		j.strangers[labels[i]] = parent
 	}
 	return err
+}
+
+// whenShared returns a group's rows as they were when the groups parted: empty if there was none, and nil if that is unknown.
+func (j *tableJob) whenShared(ctx context.Context, group string, keys []row, now [][]row) (then [][]row) {
+	if j.shared > 0 {
+		then, _ = j.find(ctx, group, keys, "", client.QueryOptions{ReadOptions: client.ReadOptions{AtRevision: j.shared}})
+	}
+	if len(then) == len(keys) {
+		return then
+	}
+	then = make([][]row, len(keys)) // the group no longer has that state
+	for i, found := range now {
+		if len(found) > 0 && j.isShared(found[0]) {
+			then[i] = found
+		}
+	}
+	return then
+}
+
+// wasOne reports whether a group had the row when they parted, and the other doesn't contradict that.
+func (t *table) wasOne(a, b []row) bool {
+	if a == nil || b == nil {
+		return len(a)+len(b) > 0
+	}
+	return len(a) > 0 && len(b) > 0 && !slices.ContainsFunc(t.differences(a[0], b[0]), func(name string) bool {
+		return a[0][name] != nil && b[0][name] != nil // a column may have been added since
+	})
 }
 
 // isShared reports whether a row was written before the groups parted. A sequence never issues its number again.

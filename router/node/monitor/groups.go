@@ -19,7 +19,7 @@ func (mon *Monitor) Groups() []api.GroupStatus {
 	out := make([]api.GroupStatus, 0, len(cat.Groups))
 	for _, g := range cat.Groups {
 		s := mon.GroupStatus(cat, g)
-		s.Recoveries = cat.RecoveriesOf(g)
+		s.BeginsAfter, s.Recoveries = cat.BeginsAfter(g.Name).Revision, cat.RecoveriesOf(g)
 		out = append(out, s)
 	}
 	return out

@@ -292,7 +292,7 @@ func (r *importRun) readFile(ctx context.Context, table string, in io.Reader, si
 		}
 		return err
 	}
-	if err := r.noteOldValues(ctx, table); err != nil {
+	if err := r.checkFile(ctx, table); err != nil {
 		return err
 	}
 	return r.copyFile(ctx, importTable{name: table, matcher: matcher, rejects: r.rejects}, in, size)

@@ -31,6 +31,10 @@ func (r *importRun) createAndRead(ctx context.Context, table string, in io.Reade
 	case !isNew && r.printSchema:
 		r.say(fmt.Sprintf("%s has the table %s already; name another one to see a proposal", r.group, table))
 		return s.show()
+	case !isNew:
+		if err := r.checkFile(ctx, table); err != nil {
+			return err
+		}
 	}
 	input, release, err := r.rereadable(ctx, in, size)
 	if err != nil {

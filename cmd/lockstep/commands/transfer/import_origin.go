@@ -51,11 +51,16 @@ func (f *folderImport) checkOrigin(ctx context.Context, s *growingSchema, tables
 	} else if !f.sameValues {
 		f.warn(slices.Concat(d.New, d.Lacking)...)
 	}
-	doc, err := outline.Read(s.document)
+	return f.checkNumbers(ctx, s.document, source, target, tables, "")
+}
+
+// checkNumbers fails if a row would get a stranger as its parent. only names the one table that is imported, if any.
+func (f *folderImport) checkNumbers(ctx context.Context, document []byte, source, target origin.Side, tables []importTable, only string) error {
+	doc, err := outline.Read(document)
 	if err != nil || source.Group == "" || f.sameRows {
 		return err
 	}
-	if f.sameRows = true; s.etag == "" || target.Continues(source.Origin) {
+	if f.sameRows = true; !slices.ContainsFunc(tables, func(t importTable) bool { return !t.isNew }) || target.Continues(source.Origin) {
 		return nil
 	}
 	defer f.Waiting("comparing numbered rows")()
@@ -65,12 +70,12 @@ func (f *folderImport) checkOrigin(ctx context.Context, s *growingSchema, tables
 		}
 		return nil
 	}
-	found, err := importer.FindStranger(s.document, input, f.storedRows(ctx), f.upsert)
+	found, err := importer.FindStranger(document, input, f.storedRows(ctx), f.upsert, only)
 	switch {
 	case client.HasCode(err, "forbidden"):
-		f.sameRows = false // so noteNumbers warns
+		f.warn("rows may get the wrong parent, because the numbers of " + source.Group + " can't be compared with those here: " + err.Error())
 	case err != nil:
-		return err
+		return fmt.Errorf("comparing numbered rows, which --same-rows leaves out: %w", err)
 	case found != "":
 		return fmt.Errorf("%s, which differs between %s and %s. Two sequences may have given one number to different parents\n"+
 			"Nothing was imported. Give the parent a free number in the folder's files. If equal numbers mean the same row, add --same-rows", found, f.path, f.group)
@@ -85,8 +90,9 @@ func (f *folderImport) readTable(ctx context.Context, t importTable, visit func(
 		return err
 	}
 	defer in.Close()
-	f.reading.Name = in.Name()
-	file, err := importer.OpenFile(in, importer.FileOptions{Options: f.reading, Matcher: t.matcher, Partial: true, Notify: func(string) {}})
+	reading := f.reading
+	reading.Name = in.Name()
+	file, err := importer.OpenFile(in, importer.FileOptions{Options: reading, Matcher: t.matcher, Partial: true, Notify: func(string) {}})
 	if err == nil {
 		defer file.Close()
 	}
@@ -129,10 +135,10 @@ func (r *importRun) noteNumbers(report *importer.Report) {
 	}
 }
 
-// noteOldValues compares a single file of an exported folder. It only warns, because any file may lie beside a schema.
-func (r *importRun) noteOldValues(ctx context.Context, table string) error {
+// checkFile compares a single file of an exported folder. It only warns of old values, because any file may lie beside a schema.
+func (r *importRun) checkFile(ctx context.Context, table string) error {
 	folder, name := filepath.Split(r.reading.Name)
-	if !strings.HasPrefix(name, table+".") || r.sameValues {
+	if !strings.HasPrefix(name, table+".") {
 		return nil
 	}
 	text, err := os.ReadFile(filepath.Join(folder, exportedSchema))
@@ -142,9 +148,33 @@ func (r *importRun) noteOldValues(ctx context.Context, table string) error {
 	}
 	source, target, err := r.sides(ctx, folder, doc.Canonical())
 	for _, text := range origin.Compare(source, target, table).Old {
-		r.warn(fmt.Sprintf("%s may have old values, going by the %s beside it: %s", name, exportedSchema, text))
+		if !r.sameValues {
+			r.warn(fmt.Sprintf("%s may have old values, going by the %s beside it: %s", name, exportedSchema, text))
+		}
 	}
-	return err
+	if err != nil || source.Group == "" {
+		return err
+	}
+	f := &folderImport{importRun: r, path: filepath.Clean(folder), files: map[string]string{}}
+	entries, err := os.ReadDir(f.path)
+	here, unread := outline.Read(r.lastSchema)
+	if err != nil || unread != nil {
+		return errors.Join(err, unread)
+	}
+	var tables []importTable
+	for _, e := range entries {
+		var t importTable
+		t.name, _, _ = strings.Cut(e.Name(), ".")
+		if format, compression := exportExtensions(e.Name()); e.Name() == name {
+			t.matcher, err = importer.NewMatcher(r.lastSchema, table, r.mapped, r.ignored)
+		} else if t.name != table && e.Name() == t.name+"."+format+compression && (format == "csv" || format == "jsonl") {
+			t.matcher, err = importer.NewMatcher(r.lastSchema, t.name, nil, nil)
+		}
+		if err == nil && t.matcher != nil { // the group may lack a table
+			tables, f.files[t.name] = append(tables, t), filepath.Join(folder, e.Name())
+		}
+	}
+	return f.checkNumbers(ctx, r.lastSchema, source, target, tables, here.Name(table))
 }
 
 // noteLostRules names the references and one_of of the folder that the group's own tables lack.

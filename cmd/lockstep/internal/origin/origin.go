@@ -24,6 +24,7 @@ type Client interface {
 type Origin struct {
 	Cluster     string       `json:"cluster,omitempty"`
 	Group       string       `json:"group"`
+	BeginsAfter uint64       `json:"begins_after,omitempty"` // released nodes don't say it
 	Incarnation uint64       `json:"incarnation,omitempty"`
 	Revision    uint64       `json:"revision"`
 	Recoveries  []Recovery   `json:"recoveries,omitempty"`
@@ -78,10 +79,11 @@ const failoverJump = 100_000_000_000
 // Continues reports whether a group's sequences have issued all numbers of an earlier origin.
 func (o Origin) Continues(earlier Origin) bool {
 	return o.Group == earlier.Group && o.Incarnation == earlier.Incarnation && o.Revision < earlier.Revision+failoverJump &&
-		(o.Cluster == earlier.Cluster || o.Cluster == "" || earlier.Cluster == "")
+		o.BeginsAfter <= earlier.Revision && (o.Cluster == earlier.Cluster || o.Cluster == "" || earlier.Cluster == "")
 }
 
-// Shared returns a revision up to which two groups had one history, or 0. In doubt it is too low.
+// Shared returns a revision up to which two groups had one history, or 0. It goes by names, which
+// another cluster may use too, so the rows must not contradict it.
 func Shared(a, b Origin) uint64 {
 	lineage := func(o Origin) []string {
 		names := []string{o.Group}
@@ -92,12 +94,13 @@ func Shared(a, b Origin) uint64 {
 		}
 		return names
 	}
-	shared := min(a.Revision, b.Revision)
+	shared := max(a.Revision, b.Revision)
 	for _, r := range slices.Concat(a.Recoveries, b.Recoveries) {
 		shared = min(shared, r.Revision)
 	}
 	related := slices.ContainsFunc(lineage(a), func(name string) bool { return slices.Contains(lineage(b), name) })
-	if !related || max(a.Revision, b.Revision) > shared+failoverJump {
+	namesake := func(o Origin) bool { return len(lineage(o)) == 1 && o.BeginsAfter > shared }
+	if !related || namesake(a) || namesake(b) || min(a.Revision, b.Revision) < shared || max(a.Revision, b.Revision) > shared+failoverJump {
 		return 0
 	}
 	return shared
