@@ -2402,7 +2402,7 @@ components:
         roles: {type: array, items: {type: string}, description: Its roles in this group}
         in_cluster: {type: array, items: {type: string}, description: 'Its rights that are not about data: view, work, operate, administer and measure'}
         in_group: {type: array, items: {type: string}, description: The same in this group}
-        permits: {type: array, items: {$ref: '#/components/schemas/Permit'}, description: 'Each action on each table, public procedure and declared topic'}
+        permits: {type: array, items: {$ref: '#/components/schemas/Permit'}, description: 'Each action on each table, public procedure, declared topic and function'}
         files: {$ref: '#/components/schemas/FileRules'}
         reserved: {type: string, description: The beginning of the paths that are refused whatever `files` says}
         emits: {type: array, items: {type: string}, description: 'The topics to which its own steps may emit, declared or not; `*` is all'}
@@ -2411,9 +2411,9 @@ components:
       type: object
       required: [kind, name, action, extent]
       properties:
-        kind: {type: string, description: 'table, procedure or topic'}
+        kind: {type: string, description: 'table, procedure, topic or function'}
         name: {type: string}
-        action: {type: string, description: 'read, write, delete, call, append or consume'}
+        action: {type: string, description: 'read, write, delete, call, append, consume or evaluate'}
         extent: {type: string, description: 'always, never, or sometimes if conditions apply or it covers only some consumers'}
     CallerSpec:
       type: object
