@@ -199,12 +199,15 @@ func TestMetrics(t *testing.T) {
 	if !strings.HasPrefix(h.Get("Content-Type"), "text/plain") {
 		t.Errorf("content type %s", h.Get("Content-Type"))
 	}
+	// A round that is late gets a second one.
+	if _, count, _ := strings.Cut(text, "\nlockstep_read_index_rounds_total "); count == "" || count[0] == '0' {
+		t.Errorf("no read-index round was counted in\n%s", text)
+	}
 	for _, want := range []string{
 		`lockstep_http_requests_total{route="transactions",status="2xx"} 2`,
 		`lockstep_http_requests_total{route="transactions",status="4xx"} 1`,
 		`lockstep_http_problems_total{code="malformed"} 1`,
 		`lockstep_http_stream_lines_total 2`,
-		`lockstep_read_index_rounds_total 1`,
 		`lockstep_group_has_primary{group="bank"} 1`,
 		`lockstep_group_revision{group="bank",node="n1"} 6`,
 		fmt.Sprint("go_sched_gomaxprocs_threads ", runtime.GOMAXPROCS(0)),

@@ -33,7 +33,7 @@ procedures: {%c: {params: {id: int}, steps: [{update: {table: t, key: [params.id
 		}
 		p.run(fmt.Sprintf(`{"procedure": %q, "over": {"table": "t", "run": %d, "rows": 2}}`, p.Compiled().Procs[0].Name, 1+p.rng.IntN(1+i/20)))
 		p.run(fmt.Sprintf(`{"steps": [{"upsert": {"table": "t", "row": {"id": %d, "net": 1}}}]}`, i%5))
-		if i%20 == 19 {
+		if i%18 == 17 {
 			p.checkpoint()
 		}
 	}

@@ -37,7 +37,7 @@ var (
 // UpgradeHint returns what to append to a problem that a later version would not have,
 // or "". Like HintLanguage, it is only for answers.
 func UpgradeHint(pointer, detail string, version uint32) string {
-	if ((strings.HasSuffix(pointer, "/scan/partial") || strings.HasSuffix(pointer, "/later/run_as")) || strings.HasSuffix(pointer, "/later/run_as")) && version < lang.UpkeepVersion {
+	if (strings.HasSuffix(pointer, "/scan/partial") || strings.HasSuffix(pointer, "/later/run_as")) && version < lang.UpkeepVersion {
 		return "; " + languageAdvice("this", lang.UpkeepVersion, version)
 	}
 	name := unknownFunction.FindStringSubmatch(detail)

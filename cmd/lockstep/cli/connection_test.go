@@ -28,10 +28,10 @@ func TestAFollowerReportsOutagesButNoFailovers(t *testing.T) {
 			{"a node that hangs", context.DeadlineExceeded, 1, 1},
 		} {
 			said.Reset()
-			time.Sleep(time.Minute)
+			<-time.After(time.Minute)
 			for range step.failures {
 				failed("n1", step.err)
-				time.Sleep(time.Second)
+				<-time.After(time.Second)
 			}
 			if strings.Count(said.String(), "waiting for a node") != step.notices {
 				t.Errorf("%s: %q", step.name, said.String())
