@@ -2,6 +2,8 @@ package tasks
 
 import (
 	"errors"
+	"io"
+	"os"
 	"os/exec"
 	"sync"
 	"time"
@@ -26,6 +28,9 @@ func (g *Guard) Run(cmd *exec.Cmd) error {
 		<-known
 		endFamily(f)
 	})
+	if _, inherited := cmd.Stdin.(*os.File); cmd.Stdin != nil && !inherited {
+		cmd.Stdin = io.MultiReader(emptyAfter(known), cmd.Stdin) // so its work begins only when it is watched
+	}
 	cmd.WaitDelay = familyGrace
 	cmd.Cancel = func() error {
 		go end()
@@ -44,6 +49,14 @@ func (g *Guard) Run(cmd *exec.Cmd) error {
 	}
 	end()
 	return err
+}
+
+// emptyAfter is a reader that ends when the channel is closed.
+type emptyAfter <-chan struct{}
+
+func (e emptyAfter) Read([]byte) (int, error) {
+	<-e
+	return 0, io.EOF
 }
 
 func endFamily(f family) {
