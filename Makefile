@@ -73,10 +73,11 @@ race:
 # The race detector on the packages with most concurrency, for .ci/run. It leaves out tests that only
 # move much data, which would take three minutes. RUN=none only builds.
 BULK_TESTS := TestSlowPackedOutcomesAgreeWithAMap|TestPackedFilterAfterARestart|TestRepeatsAreFoundInLittleMemory|TestScansOfMuchThatIsNotWanted|TestCompleteImportsAreForgottenFirst
+RACE_TEST := CGO_ENABLED=1 go test -race -short -vet=off -timeout 30m
 race-check:
-	CGO_ENABLED=1 go test -race -short -vet=off -timeout 15m -run '$(RUN)' -skip '^($(BULK_TESTS))$$' ./txlog ./engine ./engine/dedup ./engine/feed ./engine/overlay ./router ./router/order ./router/routes/...
-	CGO_ENABLED=1 go test -race -short -vet=off -timeout 15m -run '$(RUN)' -skip '^TestSlow' ./router/client ./router/tasks/... ./router/mirror
-	CGO_ENABLED=1 go test -race -short -vet=off -timeout 30m -run '$(RUN)' -skip '^TestSlow' ./router/node/...
+	$(RACE_TEST) -run '$(RUN)' -skip '^($(BULK_TESTS))$$' ./txlog ./engine ./engine/dedup ./engine/feed ./engine/overlay ./router ./router/order ./router/routes/... ./router/client ./router/tasks/... ./router/mirror
+	$(RACE_TEST) -run '$(RUN)' -skip '^TestSlow' ./router/node/...
+	$(RACE_TEST) -run '$(or $(RUN),^TestSlowAMirrorIsATask$$)' ./router/node
 
 # Run each fuzz function for FUZZTIME. FUZZ=engine/sql chooses folders.
 FUZZTIME ?= 5s
