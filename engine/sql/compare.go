@@ -34,6 +34,10 @@ type analysis struct {
 	collations int                    // on the arguments of functions
 	named      map[*ast.TableRef]bool // subqueries that we gave an alias
 
+	operands traits // of the current expression, so far
+	// A union or a range has no room to loosen a decimal. Another pass then makes no loose decimals.
+	noRoom, noLoose bool
+
 	// These describe the queries in WITH.
 	defined   map[*ast.CTE][]output
 	open      map[*ast.CTE]bool // true once it has read itself
@@ -50,12 +54,15 @@ const maxColumns = 200_000
 
 // adapt returns the statement's text with comparisons that are correct for our types.
 func (c *conn) adapt(s *statement) (string, error) {
-	assumed := map[*ast.CTE][]output{}
+	assumed, noLoose := map[*ast.CTE][]output{}, false
 	for range maxPasses {
 		a := &analysis{conn: c, statement: s, numbers: map[conversion]int{}, terms: map[ast.Expr][]operand{}, named: map[*ast.TableRef]bool{},
-			defined: map[*ast.CTE][]output{}, open: map[*ast.CTE]bool{}, assumed: assumed}
+			defined: map[*ast.CTE][]output{}, open: map[*ast.CTE]bool{}, assumed: assumed, noLoose: noLoose}
 		a.uses, a.decimalUses = map[int]int{}, map[int]int{}
-		if columns := a.query(s.tree, nil); !a.unsettled || a.columns > maxColumns {
+		if columns := a.query(s.tree, nil); a.noRoom && !noLoose {
+			noLoose = true
+			clear(assumed)
+		} else if !a.unsettled || a.columns > maxColumns {
 			// In "?1 = 'all' or date(at) > ?1", the other use may keep a value from the comparison.
 			a.checks = slices.DeleteFunc(a.checks, func(c paramCheck) bool { return a.uses[c.param] > 1 })
 			if len(columns) == len(s.kinds) {
@@ -242,11 +249,15 @@ func (o operand) mayDiffer(kind lang.Kind) bool {
 	return kind != lang.KNull && o.has(fromTextLiteral|fromParam|fromList|fromJSON)
 }
 
-const plainNumber = fromNumber | fromNumberLiteral | fromLongFraction
+const plainNumber = fromNumber | fromYear | fromNumberLiteral | fromLongFraction
 
 // compare converts operands that are compared with each other. With keep, the operands are also
 // returned, or without an order the first one. Times are then only checked, and others may be packed.
 func (a *analysis) compare(ordered bool, list []operand, keep bool) (packed bool) {
+	if slices.ContainsFunc(list, func(o operand) bool { return o.origin == fromNumber && o.column != "" }) {
+		a.loosen(list, "numeric") // the column's index still serves
+	}
+	a.loosenBesideDoubles(list)
 	all := union(list)
 	if all.has(fromDecimal) {
 		a.compareDecimals(list)
@@ -273,7 +284,7 @@ func (a *analysis) compare(ordered bool, list []operand, keep bool) (packed bool
 	if c.kind == lang.KTimestamp {
 		own = anyInstant
 	} else if c.kind == lang.KDouble {
-		own = fromNumber | fromAmount | fromEpoch | fromDigits
+		own = fromNumber | fromAmount | fromYear | fromEpoch | fromDigits
 	}
 	var typed, computed origin // of the operands with the type, and of all that aren't given
 	isColumn := false
@@ -318,6 +329,7 @@ func (a *analysis) compare(ordered bool, list []operand, keep bool) (packed bool
 		}
 		c.smallNumber = typed.has(anyGiven) && !o.has(fromEpoch)
 		c.rounded = o.has(fromJSON | fromList | fromLongLiteral)
+		c.noYear = o.has(fromYear)
 		c.anyText = !ordered && (c.kind == lang.KUint || o.has(fromString|fromJSON) && !o.has(fromEpoch))
 		switch {
 		case !o.only(anyGiven) || !computed.only(own|anyGiven):

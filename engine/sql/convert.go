@@ -58,6 +58,8 @@ type conversion struct {
 	digits bool
 	// width means that a number becomes text with so many digits.
 	width int
+	// noYear means that a number is no year, as in date('now') - 7.
+	noYear bool
 	// noTime means that the value is only checked, for a calculation.
 	noTime bool
 	// returned means that the result is used as a value, and not only compared.
@@ -266,6 +268,9 @@ func (c *conversion) number(v value.Value) (value.Value, error) {
 	case c.epoch != 0:
 		return instant(c.epoch, f), nil
 	case c.kind != lang.KTimestamp || c.anyNumber:
+	case c.noYear:
+		return value.Value{}, invalid("%s is a timestamp, and arithmetic has left only the year %g of the other side: "+
+			"write date(t, '-7 days'), or compute with julianday(t)", c.name, f)
 	case firstYear <= f && f <= lastYear && f == math.Trunc(f):
 		return value.OfString(strconv.Itoa(int(f))), nil
 	case f >= firstYear || f != 0 && !c.smallNumber || c.refuses == refusesFragments:

@@ -27,6 +27,7 @@ const (
 )
 
 func (a *analysis) inexact(what string, o operand, remedy string) {
+	a.noRoom = a.noRoom || o.isLoose()
 	a.fail(invalid("%s is a decimal, and %s would not be exact: write %s", a.nameOf(o), what, remedy))
 }
 
@@ -97,24 +98,25 @@ func (a *analysis) isGiven(o operand) bool {
 // exactBranches applies exact to the given numbers in those columns of a union that have decimals.
 // It leaves a column alone that another place reads, because that expects SQLite's number.
 func (a *analysis) exactBranches(rows [][]output, own []*scope) {
-	decimals := map[int]bool{}
+	columns := map[int]form{}
 	for _, row := range rows {
 		for i, c := range row {
-			if c.has(fromDecimal) {
-				decimals[i] = true
-			}
+			columns[i] = columns[i].or(c.form)
 		}
 	}
 	for _, row := range rows {
 		for i, c := range row {
 			d := c.defined
-			if !decimals[i] || c.origin == 0 || c.has(fromDecimal|fromTextLiteral) || d == nil || d.reused || !slices.Contains(own, d.in) {
+			if !columns[i].has(fromDecimal) || c.origin == 0 || c.has(fromDecimal|fromTextLiteral) || d == nil || d.reused || !slices.Contains(own, d.in) {
 				continue
 			}
 			if o := (operand{form: c.form, node: bare(d.node)}); a.isGiven(o) {
 				row[i].form = a.exact(o).form
 				a.keepName(d)
 			}
+		}
+		for i, c := range row {
+			a.noRoom = a.noRoom || columns[i].isLoose() && a.mayBeDouble(operand{form: c.form})
 		}
 	}
 }
@@ -132,6 +134,14 @@ var exactOperators = map[ast.Operator]string{ast.OpAdd: "+", ast.OpSub: "-", ast
 
 // decimalOperator adapts or refuses an operator for numbers, if one of its terms is a decimal.
 func (a *analysis) decimalOperator(e ast.Expr, op ast.Operator, terms ...operand) bool {
+	switch {
+	case exactOperators[op] != "":
+		a.loosenBesideDoubles(terms)
+	case op == ast.OpDiv:
+		a.loosen(terms, "real")
+	default:
+		a.loosen(terms, "numeric")
+	}
 	switch o, found := firstDecimal(terms...); {
 	case !found:
 		if exactOperators[op] != "" {
@@ -226,6 +236,7 @@ func (a *analysis) collateDecimals(o operand) {
 func (a *analysis) needOnlyDecimals(columns ...output) {
 	for _, c := range columns {
 		if c.has(fromDecimal) && !c.only(fromDecimal|fromTextLiteral|fromString) {
+			a.noRoom = a.noRoom || c.isLoose()
 			a.fail(invalid("a sorted or distinct column has both decimals and other numbers: write decimal(x) for the others"))
 		}
 	}
@@ -243,11 +254,17 @@ var decimalRemedies = map[string]string{
 // decimalCall adapts a function that computes a decimal, and refuses one that would round it.
 func (a *analysis) decimalCall(e *ast.FuncCall, name string, args []operand) (computes bool) {
 	scalar := exactFunctions[name] != nil && (len(args) > 1 || name != "min" && name != "max")
+	lacking := decimalRemedies[name] != "" || !scalar && name != "sum" && !slices.Contains(keepingFunctions, name) && !slices.Contains(textFunctions, name)
 	switch o, found := firstDecimal(args...); {
 	case name == "decimal" && len(args) == 1:
 		a.decimalOf(args[0])
 	case name == "div" && len(args) == 4, name == "round" && len(args) == 3:
 		a.asDecimals(args[:len(args)-2]...)
+	case union(args).isLoose() && (lacking || scalar && slices.ContainsFunc(args, a.mayBeDouble)):
+		if !slices.Contains(textFunctions, name) { // printf reads the digits itself
+			a.loosen(args, "real")
+		}
+		return false
 	case !found:
 		if scalar && union(args).only(anyGiven&^fromTextLiteral) { // with others, it may compare text
 			a.mayBecomeExact(e, args)
@@ -259,7 +276,7 @@ func (a *analysis) decimalCall(e *ast.FuncCall, name string, args []operand) (co
 			a.collateDecimals(o)
 			a.collations++
 		}
-	case decimalRemedies[name] != "" || !slices.Contains(keepingFunctions, name) && !slices.Contains(textFunctions, name):
+	case lacking:
 		a.inexact(name+"()", o, cmp.Or(decimalRemedies[name], asDouble))
 	default:
 		return false
@@ -302,6 +319,10 @@ func (a *analysis) castToDecimal(e *ast.CastExpr, o operand) form {
 	a.decimalOf(o)
 	a.edits.replace(part{ast.Span{Start: e.Pos(), Stop: e.X.Pos()}}, function+"(")
 	a.edits.replace(part{ast.Span{Start: e.X.End(), Stop: e.End()}}, end)
+	if a.noLoose && !o.is(strict) {
+		a.edits.wrap(e, " cast(", " as real) ")
+		return formOf(fromNumber)
+	}
 	return formOf(fromDecimal)
 }
 

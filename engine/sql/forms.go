@@ -22,6 +22,7 @@ const (
 	fromDays                         // the same from julianday()
 	fromDigits                       // with one of these two: strftime() returns the number as text
 	fromAmount                       // with fromNumber: it is computed from a duration, a uint or one of those numbers
+	fromYear                         // with fromNumber: it is computed from a date, of which SQLite reads the year
 	fromDay                          // a column of the type date
 	fromDecimal
 	fromUint
@@ -48,6 +49,7 @@ const (
 // form is what we know about the values of an expression. The zero form is that of null.
 type form struct {
 	origin
+	traits
 	// layout is the format of the times among the values. Texts of one layout sort like their
 	// instants. It is empty if no value looks like a time. It is zeros for a number from strftime(), such as 00 for %m.
 	layout string
@@ -70,13 +72,11 @@ func formOf(o origin) form { return form{origin: o, layout: anyLayout} }
 
 // or returns the form of an expression that has the values of both.
 func (f form) or(g form) form {
-	if f.origin == 0 || g.origin == 0 {
-		return form{origin: f.origin | g.origin, layout: f.layout + g.layout}
-	}
+	both := form{origin: f.origin | g.origin, traits: f.traits | g.traits, layout: cmp.Or(f.layout, g.layout)}
 	if f.layout != g.layout && f.layout != "" && g.layout != "" {
-		return formOf(f.origin | g.origin)
+		both.layout = anyLayout
 	}
-	return form{origin: f.origin | g.origin, layout: cmp.Or(f.layout, g.layout)}
+	return both
 }
 
 var columnOrigins = [...]origin{
@@ -86,13 +86,18 @@ var columnOrigins = [...]origin{
 }
 
 func formOfKind(kind lang.Kind, column string) form {
-	if kind == lang.KTimestamp {
-		return form{fromTimestamp, storedLayout, column}
+	f := form{origin: columnOrigins[kind], layout: anyLayout, column: column}
+	switch kind {
+	case lang.KTimestamp:
+		f.layout = storedLayout
+	case lang.KDate:
+		f.layout = dayLayout
+	case lang.KDecimal:
+		f.traits = strict
+	case lang.KDouble:
+		f.traits = floating
 	}
-	if kind == lang.KDate {
-		return form{fromDay, dayLayout, column}
-	}
-	return form{columnOrigins[kind], anyLayout, column}
+	return f
 }
 
 // asText returns the form of text that is computed from these values.
@@ -117,8 +122,8 @@ func (f form) asItem() form {
 	return formOf(fromJSON)
 }
 
-// expr returns the form of an expression, and adapts the comparisons in it.
-func (a *analysis) expr(e ast.Expr, in *scope) form {
+// formOfExpr is expr without the traits.
+func (a *analysis) formOfExpr(e ast.Expr, in *scope) form {
 	switch e := e.(type) {
 	case nil:
 		return form{}
@@ -313,6 +318,7 @@ func (a *analysis) choice(e *ast.CaseExpr, in *scope) form {
 
 // choose is oneOf for an expression that doesn't compare the operands.
 func (a *analysis) choose(e ast.Expr, list []operand) form {
+	a.loosenBesideDoubles(list)
 	a.mayBecomeExact(e, list)
 	return a.oneOf(list)
 }
@@ -349,9 +355,11 @@ func (a *analysis) call(e *ast.FuncCall, in *scope) form {
 	for _, x := range e.Args {
 		args = append(args, a.operand(x, in))
 	}
+	ofArgs := a.operands
 	a.expr(e.Filter, in)
 	a.window(&ast.WindowDef{OrderBy: e.OrderBy}, in)
 	a.window(e.Over, in)
+	a.operands = ofArgs
 	name := strings.ToLower(e.Name.Name)
 	if a.decimalCall(e, name, args) {
 		return formOf(fromDecimal)
@@ -419,8 +427,8 @@ func (a *analysis) call(e *ast.FuncCall, in *scope) form {
 	switch {
 	case slices.Contains(textFunctions, name):
 		return union(args).asText()
-	case name == "avg" && union(first).only(anyInstant):
-		a.fail(invalid("avg() would use only the year of %s: write datetime(avg(unixepoch(t)), 'unixepoch')", a.nameOf(args[0])))
+	case name == "avg" && union(first).has(fromTimestamp): // SQLite's users expect the average year
+		return formOf(fromNumber | fromYear)
 	case slices.Contains(sumFunctions, name) && len(args) > 0:
 		a.asNumber(args[0], false)
 		return args[0].asSum()

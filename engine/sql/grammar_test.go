@@ -26,7 +26,7 @@ type plainType struct {
 	refuses  string // matches the operators that would not be exact
 }
 
-const calculations = `^(N [-+*/%] |- |sum|avg|total|abs|round)`
+const calculations = `^(N [-+*/%] |- |sum|total|abs|round)`
 
 var plainTypes = map[string]plainType{
 	"bool":      {"int", "%s == 1", "0 1", ""},
@@ -37,7 +37,7 @@ var plainTypes = map[string]plainType{
 	"string":    {"text", "%s", "'' '10' '9' 'nail' 'Nail'", ""},
 	"bytes":     {"blob", "%s", "x'31' x'3130' x'39'", ""},
 	"timestamp": {"text", "timestamp(%s)", "'1969-12-31T23:00:00.000000000Z' '2026-03-01T00:00:00.000000000Z' '2026-03-01T09:30:00.500000000Z'", calculations},
-	"date":      {"text", "date(%s)", "'1969-12-31' '2026-03-01' '2026-10-09'", calculations},
+	"date":      {"text", "date(%s)", "'1969-12-31' '2026-03-01' '2026-10-09'", calculations + "|^avg"},
 	"duration":  {"int", "duration('%sns')", "-10 0 9 10", ""},
 	"json":      {"text", "%s", "'[]' '[9]' '[10,2]'", ""},
 }
@@ -190,7 +190,7 @@ func TestEveryOperatorAndClauseOverEveryType(t *testing.T) {
 			text := g.expand(strings.ReplaceAll(clause, "E", "("+operator+")"), typ, 2)
 			got, err := ours.plainRows(text)
 			if refuses := plainTypes[typ].refuses; refuses != "" && regexp.MustCompile(refuses).MatchString(operator) {
-				if err == nil || !strings.Contains(err.Error(), " is a "+typ) && !strings.Contains(err.Error(), "only the year") {
+				if err == nil || !strings.Contains(err.Error(), " is a "+typ) {
 					t.Errorf("seed %d: %s: %v, want a refusal", seed, text, err)
 				}
 				return

@@ -29,7 +29,7 @@ func (f form) asAmount() form {
 	if f.has(fromDuration | fromEpoch | fromUint | fromAmount) {
 		return formOf(fromNumber | fromAmount)
 	}
-	return formOf(fromNumber)
+	return formOf(fromNumber | f.origin&fromYear)
 }
 
 func (a *analysis) arithmetic(e *ast.BinaryExpr, x, y operand) form {
@@ -37,11 +37,17 @@ func (a *analysis) arithmetic(e *ast.BinaryExpr, x, y operand) form {
 		return formOf(fromDecimal)
 	}
 	both, adds := x.or(y.form), e.Op == ast.OpAdd || e.Op == ast.OpSub
-	for _, o := range []operand{x, y} {
+	for i, o := range []operand{x, y} {
+		_, literal := []ast.Expr{e.X, e.Y}[i].(*ast.Literal)
+		if adds && o.only(fromDate) && (literal || both.has(fromDuration)) {
+			a.fail(noNumber(a.quote(o.node)))
+		}
 		a.asNumber(o, adds && both.has(fromDuration))
 	}
 	switch {
 	case adds && x.has(fromEpoch) && y.has(fromEpoch):
+	case adds && both.has(fromDate) && !both.has(fromEpoch):
+		return formOf(fromNumber | fromYear)
 	case adds, e.Op == ast.OpMul && both.has(fromDuration):
 		return both.asSum()
 	}
@@ -53,14 +59,15 @@ func noNumber(name string) error {
 		"julianday(b) - julianday(a) for days, unixepoch(t) for seconds, or strftime('%%Y', t) for the year", name)
 }
 
-// asNumber adapts an operand of a calculation.
+// asNumber adapts an operand of a calculation. The results of date() pass, because SQLite's users
+// subtract them to get years.
 func (a *analysis) asNumber(o operand, isDuration bool) {
 	switch {
 	case o.layout == clockLayout:
 		a.fail(invalid("%s is a time of day, and arithmetic would use only its hour: write time(t, '+30 minutes'), or unixepoch(b) - unixepoch(a) for seconds", a.nameOf(o)))
 	case o.has(fromDay) && !o.has(fromTimeText):
 		a.fail(invalid("%s is a date, and arithmetic would use only its year: write date(d, '+30 days'), or julianday(b) - julianday(a) for days", a.nameOf(o)))
-	case !o.has(fromTimestamp|fromDate) || o.has(fromTimeText):
+	case !o.has(fromTimestamp) || o.has(fromTimeText):
 		a.asNanoseconds(o, isDuration)
 	case o.only(anyInstant | anyGiven):
 		a.fail(noNumber(cmp.Or(o.column, a.quote(o.node))))

@@ -1,0 +1,106 @@
+package sql
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/sqlc-dev/meyer/ast"
+)
+
+// A decimal from a column or from decimal() is strict: what would round it is an error. One that a
+// cast has made of another type is loose, because people write such casts in order to divide. It is
+// exact where an exact form exists, and a double elsewhere.
+
+// traits pass from the operands of an expression to its result.
+type traits uint8
+
+const (
+	strict   traits = 1 << iota
+	floating        // SQLite may read a value as a double
+)
+
+func (t traits) is(some traits) bool { return t&some != 0 }
+
+func (f form) isLoose() bool { return f.has(fromDecimal) && !f.is(strict) }
+
+var wholeFunctions = strings.Fields("count sign length octet_length instr unicode row_number rank dense_rank ntile json_array_length")
+
+// expr returns the form of an expression, and adapts the comparisons in it.
+func (a *analysis) expr(e ast.Expr, in *scope) form {
+	siblings := a.operands
+	a.operands = 0
+	f := a.formOfExpr(e, in)
+	switch f.traits |= inherited(e, a.operands); {
+	case f.has(fromDecimal):
+		f.traits &= strict
+	case f.has(fromString | fromJSON | anyGiven&^fromNumberLiteral):
+		f.traits = floating
+	default:
+		f.traits &= floating
+	}
+	a.operands = siblings | f.traits
+	return f
+}
+
+// inherited returns the traits of an expression, given those of its operands.
+func inherited(e ast.Expr, operands traits) traits {
+	switch e := e.(type) {
+	case *ast.Literal:
+		if e.Kind == ast.LitFloat {
+			return floating
+		}
+	case *ast.UnaryExpr, *ast.CaseExpr:
+		return operands
+	case *ast.BinaryExpr:
+		if exactOperators[e.Op] != "" || e.Op == ast.OpDiv || e.Op == ast.OpMod {
+			return operands
+		}
+	case *ast.CastExpr:
+		if e.Type == nil || !strings.Contains(unquoted(e.Type.Name), "int") {
+			return operands | floating
+		}
+	case *ast.FuncCall:
+		switch name := lower(e.Name); {
+		case name == "decimal", name == "div", name == "round" && len(e.Args) == 3:
+			return strict
+		case slices.Contains(wholeFunctions, name):
+		case name == "sum", name != "round" && exactFunctions[name] != nil, slices.Contains(keepingFunctions, name):
+			return operands
+		default:
+			return operands | floating
+		}
+	}
+	return 0
+}
+
+// mayBeDouble reports whether an operand may have a double even after exact.
+func (a *analysis) mayBeDouble(o operand) bool {
+	switch o.node.(type) {
+	case *ast.Literal, *ast.BindParam:
+		return false
+	}
+	if terms := a.terms[o.node]; terms != nil {
+		return slices.ContainsFunc(terms, a.mayBeDouble)
+	}
+	return o.has(fromJSON|fromList) || o.is(floating) && !o.only(fromString|fromTextLiteral)
+}
+
+// loosen casts the decimals in a list to a type of SQLite, unless one is strict.
+func (a *analysis) loosen(list []operand, typ string) {
+	if union(list).is(strict) {
+		return
+	}
+	for i, o := range list {
+		if o.has(fromDecimal) {
+			a.wrap(o, " cast(", " as "+typ+") ", true)
+			list[i].form = form{origin: fromNumber, traits: floating, layout: anyLayout}
+			a.operands |= floating
+		}
+	}
+}
+
+func (a *analysis) loosenBesideDoubles(list []operand) {
+	if union(list).isLoose() && slices.ContainsFunc(list, a.mayBeDouble) {
+		a.loosen(list, "real")
+	}
+}
