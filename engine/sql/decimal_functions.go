@@ -233,7 +233,7 @@ func (c *conn) addDecimals() error {
 }
 
 func isInternal(function string) bool {
-	return function == convertFunction || function == unpackFunction || function == zonedFunction || strings.HasPrefix(function, exactPrefix)
+	return function == convertFunction || function == unpackFunction || function == zonedFunction || function == nowFunction || strings.HasPrefix(function, exactPrefix)
 }
 
 func (r *run) decimalArgument(arg sqlite3.Value) (value.Value, error) {

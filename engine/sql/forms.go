@@ -128,6 +128,9 @@ func (a *analysis) formOfExpr(e ast.Expr, in *scope) form {
 	case nil:
 		return form{}
 	case *ast.Literal:
+		if name := currentTimes[strings.ToLower(a.statement.text[e.Pos():e.End()])]; name != "" {
+			a.edits.replace(e, " "+name+"("+nowCall+") ")
+		}
 		return literalForm(e)
 	case *ast.BindParam:
 		a.uses[e.Number]++
@@ -364,6 +367,7 @@ func (a *analysis) call(e *ast.FuncCall, in *scope) form {
 	if a.decimalCall(e, name, args) {
 		return formOf(fromDecimal)
 	}
+	a.replaceNow(e, name, args)
 	a.dateCall(e, name)
 	extreme := name == "min" || name == "max"
 	switch {

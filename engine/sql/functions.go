@@ -39,6 +39,7 @@ func (c *conn) addFunctions() error {
 		db.CreateCollation(timestampCollation, order.compare),
 		db.CreateCollation(uintCollation, compareUints),
 		db.CreateFunction(convertFunction, 2, sqlite3.DETERMINISTIC|sqlite3.INNOCUOUS, c.converted),
+		db.CreateFunction(nowFunction, 1, sqlite3.DETERMINISTIC|sqlite3.INNOCUOUS, c.agreedTime),
 		db.CreateFunction(unpackFunction, -1, sqlite3.DETERMINISTIC|sqlite3.INNOCUOUS, unpack),
 		db.CreateFunction(zonedFunction, -1, sqlite3.DETERMINISTIC|sqlite3.INNOCUOUS, c.zonedCall),
 		add("timestamp", 1, converter(lang.KTimestamp, "2026-03-01T12:00:00Z", parseTimestamp)),

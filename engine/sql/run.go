@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"reflect"
+	"time"
 
 	"github.com/ncruces/go-sqlite3"
 
@@ -37,6 +38,8 @@ const (
 type Options struct {
 	// Group is the name that may stand before a table, as in bank.accounts.
 	Group string
+	// Now is the time of 'now'. If it is zero, the machine's clock tells the time.
+	Now time.Time
 	// MaxRows limits the rows that it reads. 0 means no limit.
 	MaxRows uint64
 	// Poll is called many times per millisecond with the cost so far. It may block. Its error

@@ -82,6 +82,18 @@ func TestKeysAndIndexesLimitTheRowsRead(t *testing.T) {
 	}
 }
 
+func TestNowIsTheGivenTime(t *testing.T) {
+	g := numbers(t, 0)
+	r := must(ParseRequest([]byte(`{"params": ["now"], "sql": "select current_timestamp, CURRENT_TIME, current_date < '2000-01-01', date(), ` +
+		`strftime('%S'), unixepoch('subsec'), unixepoch(?), date('NOW', 'UTC', '+1 day'), time(coalesce(null, 'now')), timediff('now', '1970-01-01'), 'now'"}`)))
+	for _, second := range []int64{1, 2} { // the second run finds the statement prepared
+		want := strings.ReplaceAll(`["1970-01-01 00:00:0N","00:00:0N",1,"1970-01-01","0N",N.5,N,"1970-01-02","00:00:0N","+0000-00-00 00:00:0N.500","now"]`, "N", fmt.Sprint(second))
+		if lines, _, err := g.query(r, Options{Now: time.Unix(second, 5e8)}); err != nil || lines[0] != want {
+			t.Errorf("got %s, %v; want %s", lines, err, want)
+		}
+	}
+}
+
 const endless = "with recursive c(i) as (select 1 union all select i + 1 from c) "
 
 func TestLimitsEndOnlyTheStatement(t *testing.T) {

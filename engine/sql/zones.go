@@ -46,7 +46,7 @@ func (a *analysis) dateCall(e *ast.FuncCall, name string) {
 		zoned = true
 	}
 	if zoned {
-		a.edits.replace(part{ast.Span{Start: e.Pos(), Stop: e.Args[0].Pos()}}, fmt.Sprintf(` %q('%s', datetime('now', 'subsec'), `, zonedFunction, name))
+		a.edits.replace(part{ast.Span{Start: e.Pos(), Stop: e.Args[0].Pos()}}, fmt.Sprintf(` %q('%s', datetime(%s, 'subsec'), `, zonedFunction, name, nowCall))
 	}
 }
 
