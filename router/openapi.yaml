@@ -2090,6 +2090,7 @@ components:
       properties:
         sql: {type: string}
         params: {description: 'A list for `?` and `$1`, or an object for `:name`'}
+        text_types: {description: 'Marks the params that are decimals, as in `["decimal", null]` or `{"price": "decimal"}`. Earlier nodes refuse it'}
     StatementResult:
       type: object
       required: [revision, columns, rows]

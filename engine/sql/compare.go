@@ -34,7 +34,8 @@ type analysis struct {
 	collations int                    // on the arguments of functions
 	named      map[*ast.TableRef]bool // subqueries that we gave an alias
 
-	operands traits // of the current expression, so far
+	plainCasts map[ast.Expr]int // the edit that begins each cast of a number to a decimal without a scale
+	operands   traits           // of the current expression, so far
 	// A union or a range has no room to loosen a decimal. Another pass then makes no loose decimals.
 	noRoom, noLoose bool
 
@@ -57,7 +58,7 @@ func (c *conn) adapt(s *statement) (string, error) {
 	assumed, noLoose := map[*ast.CTE][]output{}, false
 	for range maxPasses {
 		a := &analysis{conn: c, statement: s, numbers: map[conversion]int{}, terms: map[ast.Expr][]operand{}, named: map[*ast.TableRef]bool{},
-			defined: map[*ast.CTE][]output{}, open: map[*ast.CTE]bool{}, assumed: assumed, noLoose: noLoose}
+			defined: map[*ast.CTE][]output{}, open: map[*ast.CTE]bool{}, assumed: assumed, noLoose: noLoose, plainCasts: map[ast.Expr]int{}}
 		a.uses, a.decimalUses = map[int]int{}, map[int]int{}
 		if columns := a.query(s.tree, nil); a.noRoom && !noLoose {
 			noLoose = true
@@ -212,7 +213,7 @@ func (a *analysis) compareRows(ordered bool, r operandRows) {
 // comparedKind returns the type in which values are compared, or KNull if SQLite's rules are right.
 func (f form) comparedKind() lang.Kind {
 	switch {
-	case f.has(fromDecimal):
+	case f.has(fromDecimal), f.origin == fromParam && f.traits == marked:
 		return lang.KDecimal
 	case f.has(fromTimestamp), f.has(anyTime) && !f.has(fromString): // a string is only text to date()
 		return lang.KTimestamp
@@ -259,11 +260,12 @@ func (a *analysis) compare(ordered bool, list []operand, keep bool) (packed bool
 	}
 	a.loosenBesideDoubles(list)
 	all := union(list)
-	if all.has(fromDecimal) {
+	if all.has(fromDecimal) || !keep && all.is(marked) && all.only(anyGiven&^fromList) && !slices.ContainsFunc(list, a.mayBeDouble) {
 		a.compareDecimals(list)
 		return false
 	}
 	c := conversion{kind: all.comparedKind(), keep: keep || all.layout != anyLayout, emptyFirst: all.has(fromDigits)}
+	c.key = c.kind == lang.KDecimal // of marked parameters
 	mayBecomeExact := keep && all.only(anyGiven)
 	if all.has(fromParam|fromList) && all.has(plainNumber) && all.only(plainNumber|fromParam|fromList) && !mayBecomeExact {
 		c.kind, c.digits = lang.KInt, true

@@ -51,7 +51,7 @@ type conn struct {
 	declaring bool // SQLite runs statements of its own, which need no authorization
 }
 
-type statementKey struct{ prefix, text string }
+type statementKey struct{ prefix, text, types string }
 
 // statement is a prepared statement.
 type statement struct {
@@ -61,8 +61,9 @@ type statement struct {
 	text       string
 	tokens     []token
 	tree       *ast.SelectStmt
-	prefixes   []*ast.Ident // of its tables
-	params     []string     // their names
+	prefixes   []*ast.Ident  // of its tables
+	params     []string      // their names
+	marks      []value.Value // for each of them, as in Request.written
 	columns    []string
 	kinds      []lang.Kind // of the columns; KNull for an expression
 	tables     []*schema.Table
@@ -159,8 +160,8 @@ func (c *conn) table(name string) *schema.Table {
 }
 
 // prepare returns the statement for a text, or with a prefix the one that explains it.
-func (c *conn) prepare(prefix, text string) (*statement, error) {
-	key := statementKey{prefix, text}
+func (c *conn) prepare(prefix, text string, r *Request) (*statement, error) {
+	key := statementKey{prefix, text, r.types}
 	if s := c.statements[key]; s != nil {
 		c.run.statement = s
 		return s, cmp.Or(s.checkPrefixes(c.run.Group), c.run.checkAccess())
@@ -168,7 +169,7 @@ func (c *conn) prepare(prefix, text string) (*statement, error) {
 	if len(text) > maxTextBytes {
 		return nil, overLimit("the statement is longer than %d KiB: pass long lists as a parameter, with in (select value from json_each(?))", maxTextBytes>>10)
 	}
-	c.textBytes += len(text)
+	c.textBytes += len(text) + len(r.types)
 	s, unknownName, err := c.compile(key, nil)
 	switch {
 	case err == nil:
@@ -182,6 +183,11 @@ func (c *conn) prepare(prefix, text string) (*statement, error) {
 	// The rights come first, because later errors tell the types of columns.
 	if err := cmp.Or(s.checkPrefixes(c.run.Group), c.run.checkAccess()); err != nil {
 		return nil, err
+	}
+	if r.types != "" {
+		if s.marks, err = r.written.arguments(s.params); err != nil {
+			return nil, err
+		}
 	}
 	adapted, err := c.adapt(s)
 	if err != nil || prefix+adapted == s.text {

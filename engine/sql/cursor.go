@@ -220,7 +220,11 @@ func (t term) narrow(dst []engine.Range, r engine.Range, v value.Value) []engine
 // bound converts the other side of a comparison to a column's type, as SQLite does.
 func bound(kind lang.Kind, v sqlite3.Value) (value.Value, bool) {
 	if kind == lang.KInt && v.Type() == sqlite3.TEXT { // JSON has large ints as text
-		i, err := strconv.ParseInt(v.Text(), 10, 64)
+		text := v.Text()
+		if whole, fraction, _ := strings.Cut(text, "."); len(text) <= doubleDigits && strings.Trim(fraction, "0") == "" {
+			text = whole // a decimal such as 7.00
+		}
+		i, err := strconv.ParseInt(text, 10, 64)
 		return value.OfInt(i), err == nil
 	}
 	return exactly(kind, v)

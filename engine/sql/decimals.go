@@ -143,7 +143,7 @@ func (a *analysis) decimalOperator(e ast.Expr, op ast.Operator, terms ...operand
 		a.loosen(terms, "numeric")
 	}
 	switch o, found := firstDecimal(terms...); {
-	case !found:
+	case !found && (exactOperators[op] == "" || !a.exactForParam(terms)):
 		if exactOperators[op] != "" {
 			a.mayBecomeExact(e, terms)
 		}
@@ -194,7 +194,7 @@ func exactName(name string) string { return " " + sqlite3.QuoteIdentifier(exactP
 
 // compareDecimals converts operands of which the first is compared with the others.
 func (a *analysis) compareDecimals(list []operand) {
-	ordered, mixed := list[0].hasDecimalOrder(), false
+	ordered, mixed := list[0].hasDecimalOrder(), !union(list).has(fromDecimal) // a parameter may be a word
 	ordered = ordered || !slices.ContainsFunc(list[1:], func(o operand) bool { return !o.hasDecimalOrder() })
 	for _, o := range list {
 		ordered = ordered && !o.collated && !o.chosen
@@ -265,7 +265,7 @@ func (a *analysis) decimalCall(e *ast.FuncCall, name string, args []operand) (co
 			a.loosen(args, "real")
 		}
 		return false
-	case !found:
+	case !found && !((scalar || name == "sum") && a.exactForParam(args)):
 		if scalar && union(args).only(anyGiven&^fromTextLiteral) { // with others, it may compare text
 			a.mayBecomeExact(e, args)
 		}
@@ -273,7 +273,7 @@ func (a *analysis) decimalCall(e *ast.FuncCall, name string, args []operand) (co
 	case name == "sum", scalar:
 		a.edits.replace(e.Name, exactName(name))
 		if a.asDecimals(args...); e.Distinct {
-			a.collateDecimals(o)
+			a.collateDecimals(args[0])
 			a.collations++
 		}
 	case lacking:
@@ -316,11 +316,13 @@ func (a *analysis) castToDecimal(e *ast.CastExpr, o operand) form {
 		}
 		function, end = exactName("cast to"), fmt.Sprintf(", %d, %d) ", digits, scale)
 	}
-	a.decimalOf(o)
+	if a.decimalOf(o); len(e.Type.Args) == 0 && o.has(fromNumber|fromEpoch|fromJSON) {
+		a.plainCasts[e] = len(a.edits)
+	}
 	a.edits.replace(part{ast.Span{Start: e.Pos(), Stop: e.X.Pos()}}, function+"(")
 	a.edits.replace(part{ast.Span{Start: e.X.End(), Stop: e.End()}}, end)
 	if a.noLoose && !o.is(strict) {
-		a.edits.wrap(e, " cast(", " as real) ")
+		a.loosen([]operand{{form: formOf(fromDecimal), node: e}}, "real")
 		return formOf(fromNumber)
 	}
 	return formOf(fromDecimal)

@@ -9,6 +9,7 @@ import (
 	"github.com/sqlc-dev/meyer/ast"
 
 	"lockstep/engine/lang"
+	"lockstep/engine/value"
 )
 
 // origin is a set of the places that the values of an expression may come from.
@@ -134,7 +135,11 @@ func (a *analysis) formOfExpr(e ast.Expr, in *scope) form {
 		return literalForm(e)
 	case *ast.BindParam:
 		a.uses[e.Number]++
-		return formOf(fromParam)
+		f := formOf(fromParam)
+		if e.Number <= len(a.statement.marks) && a.statement.marks[e.Number-1].Kind() == value.Bool {
+			f.traits = marked
+		}
+		return f
 	case *ast.Ident:
 		c := a.lookUp(in, "", e.Name)
 		if c.merged != "" {

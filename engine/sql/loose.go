@@ -9,7 +9,8 @@ import (
 
 // A decimal from a column or from decimal() is strict: what would round it is an error. One that a
 // cast has made of another type is loose, because people write such casts in order to divide. It is
-// exact where an exact form exists, and a double elsewhere.
+// exact where an exact form exists, and a double elsewhere. So is a calculation with a parameter
+// that text_types marks as a decimal.
 
 // traits pass from the operands of an expression to its result.
 type traits uint8
@@ -17,6 +18,7 @@ type traits uint8
 const (
 	strict   traits = 1 << iota
 	floating        // SQLite may read a value as a double
+	marked          // a value may be the text of a marked parameter
 )
 
 func (t traits) is(some traits) bool { return t&some != 0 }
@@ -33,6 +35,8 @@ func (a *analysis) expr(e ast.Expr, in *scope) form {
 	switch f.traits |= inherited(e, a.operands); {
 	case f.has(fromDecimal):
 		f.traits &= strict
+	case f.is(marked) && f.has(fromParam) && f.only(fromParam|plainNumber):
+		f.traits &^= strict
 	case f.has(fromString | fromJSON | anyGiven&^fromNumberLiteral):
 		f.traits = floating
 	default:
@@ -85,13 +89,22 @@ func (a *analysis) mayBeDouble(o operand) bool {
 	return o.has(fromJSON|fromList) || o.is(floating) && !o.only(fromString|fromTextLiteral)
 }
 
+// exactForParam reports whether a marked parameter makes a calculation exact.
+func (a *analysis) exactForParam(list []operand) bool {
+	f := union(list)
+	return !a.noLoose && f.is(marked) && f.only(fromParam|plainNumber|fromUint|fromAmount) && !slices.ContainsFunc(list, a.mayBeDouble)
+}
+
 // loosen casts the decimals in a list to a type of SQLite, unless one is strict.
 func (a *analysis) loosen(list []operand, typ string) {
 	if union(list).is(strict) {
 		return
 	}
 	for i, o := range list {
-		if o.has(fromDecimal) {
+		if o.has(fromDecimal) || o.is(marked) && typ == "real" {
+			if at, plain := a.plainCasts[o.node]; plain { // a double keeps all its digits
+				a.edits[at].before = " ("
+			}
 			a.wrap(o, " cast(", " as "+typ+") ", true)
 			list[i].form = form{origin: fromNumber, traits: floating, layout: anyLayout}
 			a.operands |= floating

@@ -12,6 +12,7 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
+	"lockstep/engine/lang"
 	"lockstep/engine/value"
 )
 
@@ -26,15 +27,17 @@ type Request struct {
 	// SchemaOrder makes * list the columns after the key as the schema's files do, not by name.
 	SchemaOrder bool
 
-	written *Request // has the text of each parameter that is a double; may be nil
+	written *Request // has the text of each parameter that is a double, and true for a decimal; may be nil
+	types   string   // lists the decimals, because a statement is adapted to them
 }
 
-// ParseRequest reads {"sql": …, "params": …}. Its error is a *program.Refusal.
+// ParseRequest reads {"sql": …, "params": …, "text_types": …}. Its error is a *program.Refusal.
 func ParseRequest(raw []byte) (*Request, error) {
 	const form = `send {"sql": "select …", "params": […]}`
 	var doc struct {
 		SQL    string         `json:"sql"`
 		Params jsontext.Value `json:"params"`
+		Types  jsontext.Value `json:"text_types"`
 	}
 	err := json.Unmarshal(raw, &doc, json.RejectUnknownMembers(true))
 	if wrong, ok := errors.AsType[*json.SemanticError](err); ok {
@@ -66,7 +69,42 @@ func ParseRequest(raw []byte) (*Request, error) {
 	if wrong, ok := errors.AsType[*json.SemanticError](err); ok {
 		return nil, malformed("/params%s: %v", wrong.JSONPointer, wrong.Err)
 	}
-	return r, err
+	return r, cmp.Or(err, r.markDecimals(doc.Types))
+}
+
+// markDecimals reads text_types. SQL reads the other types from their text, and lists stay JSON.
+func (r *Request) markDecimals(raw jsontext.Value) error {
+	if raw == nil {
+		return nil
+	}
+	var types any
+	_, err := lang.ParseTextTypes(raw)
+	err = cmp.Or(err, json.Unmarshal(raw, &types))
+	list, _ := types.([]any)
+	named, _ := types.(map[string]any)
+	if len(list) == 1 && len(r.Positional) > 0 {
+		list = slices.Repeat(list, len(r.Positional))
+	}
+	fits := err == nil && raw.Kind() != '"' && (len(list) == 0 || len(list) == len(r.Positional))
+	var key []byte
+	mark := func(name string, typ any, v, written value.Value) value.Value {
+		if _, err := value.ParseDecimal(v.Str()); typ != "decimal" || v.Kind() != value.String || err != nil {
+			return written // such as Infinity, which has no exact form
+		}
+		key = strconv.AppendQuote(key, name)
+		return value.OfBool(true)
+	}
+	for i := 0; fits && i < len(list); i++ {
+		r.written.Positional[i] = mark("#"+strconv.Itoa(i), list[i], r.Positional[i], r.written.Positional[i])
+	}
+	for _, name := range slices.Sorted(maps.Keys(named)) {
+		v, given := r.Named[name]
+		fits, r.written.Named[name] = fits && given, mark(":"+name, named[name], v, r.written.Named[name])
+	}
+	if r.types = string(key); !fits {
+		return malformed(`/text_types doesn't match params: write it like ["decimal", null] for a list, or {"price": "decimal"} for an object`)
+	}
+	return nil
 }
 
 // parameter keeps numbers as they are written: 2.0 is not an integer to SQL. Lists and objects

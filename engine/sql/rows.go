@@ -43,7 +43,7 @@ func (r *Rows) start(request *Request) error {
 	if r.run.explain = request.Explain; r.run.explain {
 		prefix = "explain query plan "
 	}
-	s, err := c.prepare(prefix, strings.TrimPrefix(request.Text, "\ufeff"))
+	s, err := c.prepare(prefix, strings.TrimPrefix(request.Text, "\ufeff"), request)
 	if err != nil {
 		return err
 	}

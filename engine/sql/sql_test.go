@@ -94,6 +94,13 @@ func TestNowIsTheGivenTime(t *testing.T) {
 	}
 }
 
+func TestADecimalParamUsesTheKey(t *testing.T) {
+	r := must(ParseRequest([]byte(`{"sql": "select id from numbers where id = ?1 or id = ?1 + 1", "params": ["7.0"], "text_types": ["decimal"]}`)))
+	if lines, _, err := numbers(t, 200).query(r, Options{MaxRows: 2}); err != nil || len(lines) != 2 {
+		t.Errorf("got %s, %v", lines, err)
+	}
+}
+
 const endless = "with recursive c(i) as (select 1 union all select i + 1 from c) "
 
 func TestLimitsEndOnlyTheStatement(t *testing.T) {

@@ -89,7 +89,7 @@ func (c *conn) checkModifier(text string) error {
 
 // builtIn calls one of SQLite's functions, which only a statement can do.
 func (c *conn) builtIn(name string, args ...value.Value) (v value.Value, err error) {
-	key := statementKey{name, strings.Repeat(", ?", len(args)-1)}
+	key := statementKey{prefix: name, text: strings.Repeat(", ?", len(args)-1)}
 	s := c.statements[key]
 	if s == nil {
 		s = &statement{}

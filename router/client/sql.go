@@ -6,8 +6,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"reflect"
+	"strings"
 )
 
 // Statement is a SELECT statement with either positional or named parameters.
@@ -47,11 +49,7 @@ type SQLResult struct {
 // SQL runs a statement at one revision. The server refuses results over 16 MiB; StreamSQL has no
 // such limit. Config.AttemptTimeout doesn't apply, because a statement may need the whole deadline.
 func (c *Client) SQL(ctx context.Context, group string, s Statement, o SQLOptions) (*SQLResult, error) {
-	request, err := s.call(group, o)
-	if err != nil {
-		return nil, err
-	}
-	a, err := c.do(ctx, request)
+	a, err := sendStatement(ctx, group, s, o, c.do)
 	if err != nil {
 		return nil, err
 	}
@@ -96,21 +94,44 @@ func (c *Client) Select(ctx context.Context, group string, into any, s Statement
 	return r.Revision, nil
 }
 
-func (s Statement) call(group string, o SQLOptions) (*call, error) {
+// sendStatement marks the decimals among the params, unless the node is too old for that.
+func sendStatement[T any](ctx context.Context, group string, s Statement, o SQLOptions, send func(context.Context, *call) (T, error)) (result T, err error) {
+	for marks := true; ; marks = false {
+		request, err := s.call(group, o, marks)
+		if err == nil {
+			result, err = send(ctx, request)
+		}
+		if p, ok := errors.AsType[*Problem](err); !ok || !marks || p.Code != "malformed" || !strings.Contains(p.Detail, "/text_types is unknown") {
+			return result, err
+		}
+		slog.WarnContext(ctx, "an earlier node takes the decimal params of SQL as text: write decimal(?)")
+	}
+}
+
+func (s Statement) call(group string, o SQLOptions, marks bool) (*call, error) {
 	doc := map[string]any{"sql": s.SQL}
+	isMarked := func(v any) bool {
+		_, plain := v.(Decimal)
+		_, pointer := v.(*Decimal)
+		return marks && (plain || pointer)
+	}
 	switch {
 	case len(s.Params) > 0 && len(s.Named) > 0:
 		return nil, errors.New("client: a statement has Params or Named, not both")
 	case len(s.Params) > 0:
-		params := make([]sqlParam, len(s.Params))
+		params, types := make([]sqlParam, len(s.Params)), make([]any, len(s.Params))
 		for i, v := range s.Params {
-			params[i] = sqlParam{v}
+			if params[i] = (sqlParam{v}); isMarked(v) {
+				types[i], doc["text_types"] = "decimal", types
+			}
 		}
 		doc["params"] = params
 	case len(s.Named) > 0:
-		params := map[string]sqlParam{}
+		params, types := map[string]sqlParam{}, map[string]string{}
 		for name, v := range s.Named {
-			params[name] = sqlParam{v}
+			if params[name] = (sqlParam{v}); isMarked(v) {
+				types[name], doc["text_types"] = "decimal", types
+			}
 		}
 		doc["params"] = params
 	}

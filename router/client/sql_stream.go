@@ -37,15 +37,13 @@ type SQLRows struct {
 // half the time to begin. It doesn't repeat a stream that fails later, because the remaining rows
 // would come from another revision.
 func (c *Client) StreamSQL(ctx context.Context, group string, s Statement, o SQLOptions) (*SQLRows, error) {
-	request, err := s.call(group, o)
-	if err != nil {
-		return nil, err
-	}
-	request.header.Set("Accept", typeNDJSON)
-	if deadline, ok := ctx.Deadline(); ok {
-		request.header.Set("Request-Timeout", seconds(askedTime(time.Until(deadline), 0)))
-	}
-	body, err := c.begin(ctx, request)
+	body, err := sendStatement(ctx, group, s, o, func(ctx context.Context, request *call) (io.ReadCloser, error) {
+		request.header.Set("Accept", typeNDJSON)
+		if deadline, ok := ctx.Deadline(); ok {
+			request.header.Set("Request-Timeout", seconds(askedTime(time.Until(deadline), 0)))
+		}
+		return c.begin(ctx, request)
+	})
 	if err != nil {
 		return nil, err
 	}

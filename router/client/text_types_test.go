@@ -49,3 +49,33 @@ func TestPartsSendTheirTextTypesUnlessTheNodeIsTooOld(t *testing.T) {
 		t.Errorf("after following the warning: %+v, %v", o, err)
 	}
 }
+
+func TestAStatementMarksDecimalsUnlessTheNodeIsTooOld(t *testing.T) {
+	var sent []string
+	old := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		var doc map[string]json.RawMessage
+		_ = json.NewDecoder(r.Body).Decode(&doc)
+		if sent = append(sent, string(doc["text_types"])); doc["text_types"] != nil {
+			w.Header().Set("Content-Type", "application/problem+json")
+			w.WriteHeader(http.StatusBadRequest)
+			_, _ = io.WriteString(w, `{"status": 400, "code": "malformed", "detail": "/text_types is unknown or has the wrong type"}`)
+			return
+		}
+		_, _ = io.WriteString(w, `{"revision": 1, "columns": [{"name": "x", "type": "int"}], "rows": []}`+"\n")
+	}))
+	defer old.Close()
+	c, err := client.New(client.Config{Servers: []string{old.URL}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	rows, err := c.StreamSQL(t.Context(), "g", client.Statement{Named: map[string]any{"p": new(client.Decimal("1"))}}, client.SQLOptions{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer rows.Close()
+	_, err = c.SQL(t.Context(), "g", client.Statement{Params: []any{"1", client.Decimal("1")}}, client.SQLOptions{})
+	if want := []string{`{"p":"decimal"}`, "", `[null,"decimal"]`, ""}; err != nil || !slices.Equal(sent, want) {
+		t.Errorf("sent %q: %v", sent, err)
+	}
+}

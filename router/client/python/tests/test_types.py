@@ -23,6 +23,20 @@ class Types(Blocking, unittest.TestCase):
             group.transact({"steps": [], "params": {"a": Decimal(1)}})
         self.assertEqual(sent[0], {**sent[1], "text_types": {"a": "decimal"}})
 
+    def test_a_statement_marks_decimals_unless_the_node_is_too_old(self):
+        sent = []
+
+        def script(exchange):
+            sent.append(json.loads(exchange.body))
+            if "text_types" not in sent[-1]:
+                return exchange.answer({"revision": 1, "columns": [], "rows": []})
+            detail = "/text_types is unknown or has the wrong type"
+            return exchange.answer(problem("malformed", 400, retryable=False, detail=detail), 400)
+
+        with self.assertLogs("lockstep", "WARNING"):
+            self.client(Mock(self, script).address).group("g").sql("select ? * ?", [3, Decimal(1)])
+        self.assertEqual(sent[0], {**sent[1], "text_types": [None, "decimal"]})
+
     def test_certify_needs_no_right_to_the_schema_to_write_a_decimal(self):
         def script(exchange):
             if exchange.path.endswith("/tables"):

@@ -1,9 +1,10 @@
 import type { Call, Cluster } from "./cluster.js";
 import { hasRevision, shaped } from "./documents.js";
-import { cancelled, excerpt, incomplete, problemOf } from "./errors.js";
+import { cancelled, excerpt, hasCode, incomplete, problemOf } from "./errors.js";
 import { isObject, parse, stringify } from "./json.js";
 import { check, type ReadOptions, readNames, readQuery } from "./options.js";
 import type { Scalar } from "./shape.js";
+import { Typed } from "./text-types.js";
 
 /** A list for ? and $1, or an object for :name. A Uint8Array is sent as base64, so write bytes(?). */
 export type SqlParams = readonly unknown[] | Readonly<Record<string, unknown>>;
@@ -39,6 +40,27 @@ function callOf(path: string, statement: string, params: SqlParams | undefined, 
   return { method: "POST", path, query, body: stringify({ sql: statement, params }), long: true, valid: hasRevision };
 }
 
+/** Marks the decimals among the params, unless the node is too old for that. */
+async function sendMarked<T>(
+  call: Call,
+  statement: string,
+  params: SqlParams | undefined,
+  send: (call: Call) => Promise<T>,
+): Promise<T> {
+  const mark = (value: unknown) => (value instanceof Typed && value.type === "decimal" ? value.type : null);
+  const marked = Object.entries(params ?? {}).filter(([, value]) => mark(value));
+  if (marked.length === 0) return send(call);
+  const types = Array.isArray(params)
+    ? params.map(mark)
+    : Object.fromEntries(marked.map(([name]) => [name, "decimal"]));
+  try {
+    return await send({ ...call, body: stringify({ sql: statement, params, text_types: types }) });
+  } catch (refusal) {
+    if (!hasCode(refusal, "malformed") || !refusal.message.includes("/text_types is unknown")) throw refusal;
+    return send(call);
+  }
+}
+
 function rowReader<T>(columns: Column[]): (values: unknown[]) => T {
   const repeated = columns.find(({ name }, i) => columns.findIndex((other) => other.name === name) < i);
   if (repeated) throw new TypeError(`the result has two columns named ${repeated.name}: rename one with "as"`);
@@ -55,7 +77,8 @@ export async function sql<T>(
   params: SqlParams | undefined,
   options: SqlOptions,
 ): Promise<SqlResult<T>> {
-  const result = await cluster.json<SqlResult<unknown[]>>(callOf(path, statement, params, options), options);
+  const call = callOf(path, statement, params, options);
+  const result = await sendMarked(call, statement, params, (c) => cluster.json<SqlResult<unknown[]>>(c, options));
   return { ...result, rows: result.rows.map(rowReader<T>(result.columns)) };
 }
 
@@ -69,7 +92,9 @@ export async function streamSql<T>(
   const { signal, timeout = Infinity } = options;
   // The last server that refuses must end the call, even if the statement itself has no limit.
   const call = { ...callOf(path, statement, params, options), unlimited: timeout === Infinity };
-  const reply = await cluster.open(call, { ...options, timeout: call.unlimited ? undefined : timeout });
+  const reply = await sendMarked(call, statement, params, (c) =>
+    cluster.open(c, { ...options, timeout: call.unlimited ? undefined : timeout }),
+  );
   const lines = reply.lines(timeout);
   let count = 0;
   const failure = (error: unknown) => (signal?.aborted ? cancelled(signal) : incomplete(count, error));

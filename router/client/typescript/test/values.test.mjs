@@ -152,3 +152,16 @@ test("certify needs no right to the schema to write a decimal", async (t) => {
   t.after(() => client.close());
   assert.equal((await client.group("g").certify((tx) => tx.insert("items", { price: "1.50" }))).status, "committed");
 });
+
+test("a statement marks decimals unless the node is too old", async (t) => {
+  const sent = [];
+  const servers = await mock(t, ({ body }, response) => {
+    sent.push(JSON.parse(body));
+    if (!sent.at(-1).text_types) return sendJson(response, { revision: 1, columns: [], rows: [] });
+    sendJson(response, problem("malformed", { status: 400, detail: "/text_types is unknown" }), 400);
+  });
+  const client = new Client({ servers });
+  t.after(() => client.close());
+  await client.group("g").sql("select ? * ?", [3, decimal("1.1")]);
+  assert.deepEqual(sent[0], { ...sent[1], text_types: [null, "decimal"] });
+});

@@ -24,7 +24,7 @@ from ._feed import ChangesPosition, Event, event_of, follow_feed, names
 from ._files import AsyncFiles
 from ._ledger import Line
 from ._retry import Request, path
-from ._sql import AsyncSQLRows, Params, SQLResult, result_of, statement
+from ._sql import AsyncSQLRows, Params, SQLResult, result_of, send_statement, statement
 from ._stream import AsyncStream, identified, transact_many
 from ._text_types import FIELD, send_typed, with_types
 from ._topic import AsyncTopic
@@ -309,7 +309,9 @@ class AsyncGroup:
     ) -> SQLResult:
         """Run a SELECT statement at one revision. `params` is a list for ?, or a dict for :name."""
         request = statement(self.name, sql, params, read, explain)
-        return result_of(await self._core.json(request, "rows", timeout))
+        return result_of(
+            await send_statement(request, lambda r: self._core.json(r, "rows", timeout))
+        )
 
     def sql_stream(
         self,

@@ -3,16 +3,18 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from collections.abc import Awaitable, Callable, Mapping, Sequence
+from dataclasses import dataclass, replace
 from datetime import timedelta
+from decimal import Decimal
 from typing import Any
 
 from ._answers import Read, read_query, shaped
-from ._core import Core, parse_object
+from ._core import Core, log, parse_object
 from ._errors import Broken, Incomplete, Problem, excerpt, problem_from
 from ._http import Connection
 from ._retry import NDJSON, Request, path
+from ._text_types import FIELD, T
 from ._values import Duration, encode, present
 
 Params = Sequence[Any] | Mapping[str, Any]
@@ -47,13 +49,29 @@ def statement(
 ) -> Request:
     if isinstance(params, str | bytes):
         raise TypeError("params is a single value: put it in a list")
+    types: object = None
     if isinstance(params, Mapping):
         params = {name: _param(value) for name, value in params.items()}
+        types = {name: "decimal" for name, value in params.items() if isinstance(value, Decimal)}
     elif params is not None:
         params = [_param(value) for value in params]
+        if any(marks := ["decimal" if isinstance(value, Decimal) else None for value in params]):
+            types = marks
     query = {**read_query(read), "explain": explain or None}
-    body = encode(present({"sql": sql, "params": params}))
+    body = encode(present({"sql": sql, "params": params, FIELD: types or None}))
     return Request("POST", path("groups", group, "sql"), query, body, long=True)
+
+
+async def send_statement(request: Request, send: Callable[[Request], Awaitable[T]]) -> T:
+    """Send a statement again without its types if the node is too old."""
+    try:
+        return await send(request)
+    except Problem as refusal:
+        if refusal.code != "malformed" or f"/{FIELD} is unknown" not in refusal.detail:
+            raise
+    log.warning("an earlier node takes the decimal params of SQL as text: write decimal(?)")
+    document = json.loads(request.body or b"")
+    return await send(replace(request, body=encode(present({**document, FIELD: None}))))
 
 
 def _param(value: Any) -> Any:
@@ -97,7 +115,9 @@ class AsyncSQLRows:
     async def __aenter__(self) -> AsyncSQLRows:
         self._deadline = None if self._timeout is None else self._core.deadline(self._timeout)
         self._request.headers = {"Accept": NDJSON}
-        self._connection = connection = await self._core.open(self._request, self._deadline)
+        self._connection = connection = await send_statement(
+            self._request, lambda request: self._core.open(request, self._deadline)
+        )
         try:
             line = await connection.read_line(self._deadline)
             head = parse_object(connection.route, line or b"", "columns")
