@@ -149,6 +149,16 @@ var exactFunctions = map[string]decimalFunction{
 		}
 		return x[0], nil
 	},
+	"%": func(x []value.Value) (value.Value, error) {
+		v, err := divide(x[0], x[1], value.OfInt(0), value.Down.String())
+		if err != nil || v.IsNull() {
+			return v, err
+		}
+		if v, err = fitting(value.MulDecimal(v, x[1])); err != nil {
+			return v, err
+		}
+		return fitting(value.SubDecimal(x[0], v))
+	},
 	"cast to": func(x []value.Value) (value.Value, error) {
 		v, err := divide(x[0], value.OfInt(1), x[2], value.HalfUp.String())
 		if digits, _ := value.DecimalToInt(x[1]); err == nil && int64(len(value.AppendCoefficient(nil, v))) > digits {

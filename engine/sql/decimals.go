@@ -139,6 +139,8 @@ func (a *analysis) decimalOperator(e ast.Expr, op ast.Operator, terms ...operand
 		a.loosenBesideDoubles(terms)
 	case op == ast.OpDiv:
 		a.loosen(terms, "real")
+	case op == ast.OpMod && (union(terms).isLoose() || union(terms).traits&^floating == marked):
+		return a.remainder(e.(*ast.BinaryExpr), terms)
 	default:
 		a.loosen(terms, "numeric")
 	}
@@ -181,13 +183,18 @@ func (a *analysis) calculate(e ast.Expr, terms []operand) form {
 	a.asDecimals(terms...)
 	switch e := e.(type) {
 	case *ast.BinaryExpr:
-		a.edits.replace(part{ast.Span{Start: e.X.End(), Stop: e.Y.Pos()}}, ", ")
-		a.edits.wrap(e, exactName(exactOperators[e.Op])+"(", ") ")
+		a.asCall(e, exactName(exactOperators[e.Op]))
 	case *ast.UnaryExpr:
 		a.edits.replace(part{ast.Span{Start: e.Pos(), Stop: e.X.Pos()}}, " ")
 		a.edits.wrap(e, exactName(exactOperators[e.Op])+"(", ") ")
 	}
 	return formOf(fromDecimal)
+}
+
+// asCall replaces an operator with a function.
+func (a *analysis) asCall(e *ast.BinaryExpr, function string) {
+	a.edits.replace(part{ast.Span{Start: e.X.End(), Stop: e.Y.Pos()}}, ", ")
+	a.edits.wrap(e, function+"(", ") ")
 }
 
 func exactName(name string) string { return " " + sqlite3.QuoteIdentifier(exactPrefix+name) }

@@ -327,6 +327,13 @@ func (a *analysis) choice(e *ast.CaseExpr, in *scope) form {
 // choose is oneOf for an expression that doesn't compare the operands.
 func (a *analysis) choose(e ast.Expr, list []operand) form {
 	a.loosenBesideDoubles(list)
+	if f := union(list); f.is(marked) && f.has(plainNumber) && f.only(fromParam|plainNumber) { // text would sort after all numbers
+		if a.exactForParam(list) {
+			return a.oneOfDecimals(list)
+		} else if slices.ContainsFunc(list, a.mayBeDouble) {
+			a.loosen(list, "real")
+		}
+	}
 	a.mayBecomeExact(e, list)
 	return a.oneOf(list)
 }

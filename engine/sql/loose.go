@@ -95,6 +95,18 @@ func (a *analysis) exactForParam(list []operand) bool {
 	return !a.noLoose && f.is(marked) && f.only(fromParam|plainNumber|fromUint|fromAmount) && !slices.ContainsFunc(list, a.mayBeDouble)
 }
 
+// remainder replaces %, for which SQLite would drop the fractions of both terms.
+func (a *analysis) remainder(e *ast.BinaryExpr, terms []operand) (exact bool) {
+	if a.loosenBesideDoubles(terms); union(terms).isLoose() || a.exactForParam(terms) {
+		a.asDecimals(terms...)
+		a.asCall(e, exactName("%"))
+		return true
+	}
+	a.operands |= floating
+	a.asCall(e, " mod")
+	return false
+}
+
 // loosen casts the decimals in a list to a type of SQLite, unless one is strict.
 func (a *analysis) loosen(list []operand, typ string) {
 	if union(list).is(strict) {
