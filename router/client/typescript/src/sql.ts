@@ -57,6 +57,7 @@ async function sendMarked<T>(
     return await send({ ...call, body: stringify({ sql: statement, params, text_types: types }) });
   } catch (refusal) {
     if (!hasCode(refusal, "malformed") || !refusal.message.includes("/text_types is unknown")) throw refusal;
+    console.warn("lockstep: an earlier node takes the decimal params of SQL as text: write decimal(?)");
     return send(call);
   }
 }

@@ -162,6 +162,8 @@ test("a statement marks decimals unless the node is too old", async (t) => {
   });
   const client = new Client({ servers });
   t.after(() => client.close());
+  const warn = t.mock.method(console, "warn", () => {});
   await client.group("g").sql("select ? * ?", [3, decimal("1.1")]);
+  assert.equal(warn.mock.callCount(), 1);
   assert.deepEqual(sent[0], { ...sent[1], text_types: [null, "decimal"] });
 });
