@@ -169,6 +169,10 @@ func (d *decoder) table() *table {
 		ids[i] = uint32(d.number())
 		names = append(names, string(d.part()))
 	}
+	if len(slices.Compact(slices.Sorted(slices.Values(names)))) < len(names) {
+		d.fail(errors.New("a table's columns"))
+		return nil
+	}
 	t := table{name: name, shape: value.NewShape(name, names), at: make([]int, len(ids)), none: make([]value.Value, len(ids))}
 	for i := range t.at {
 		t.at[i] = i

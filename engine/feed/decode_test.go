@@ -11,6 +11,7 @@ func FuzzFeedRecord(f *testing.F) {
 	for _, seed := range []string{
 		"01010570726963650132", // one message
 		"02" + "80d095ffbc31" + "03" + "11" + "0100000000000a11ce0000000000000001" + "00" + "00",
+		"02310b11faffffffff0101000000000a11ce080001020000020100", // two columns with one name
 	} {
 		raw, err := hex.DecodeString(seed)
 		if err != nil {

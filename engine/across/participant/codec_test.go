@@ -16,6 +16,9 @@ func FuzzDecode(f *testing.F) {
 			if Decode(raw, r) != nil {
 				continue
 			}
+			if p, ok := r.(*Prepared); ok && len(p.Timers) == 0 {
+				p.Timers = nil // an empty list isn't stored
+			}
 			if err := Decode(Encode(r), again[i]); err != nil || !reflect.DeepEqual(r, again[i]) {
 				t.Errorf("%+v was stored and read as %+v, error %v", r, again[i], err)
 			}
