@@ -99,6 +99,30 @@ func TestExpectContinue(t *testing.T) {
 	}
 }
 
+// The deadline for writing one answer must not apply to the next.
+func TestAConnectionThatHasRestedGetsEarlyAnswers(t *testing.T) {
+	t.Parallel()
+	const timeout = 2 * time.Second
+	addr := bankServer(t, func(c *Config) { c.WriteTimeout = timeout })
+	requests := map[int]string{
+		100: "POST /v1/groups/new/restore HTTP/1.1\r\nHost: x\r\nExpect: 100-continue\r\nContent-Length: 4\r\n\r\n",
+		400: "no HTTP\r\n\r\n",
+	}
+	conns := map[int]net.Conn{}
+	for status := range requests {
+		conns[status] = connect(t, addr)
+		fmt.Fprint(conns[status], "GET /v1/nothing HTTP/1.1\r\nHost: x\r\n\r\n")
+		answerOn(t, conns[status])
+	}
+	<-time.After(timeout) // the deadline itself is the event
+	for status, conn := range conns {
+		fmt.Fprint(conn, requests[status])
+		if line, err := bufio.NewReader(conn).ReadString('\n'); !strings.HasPrefix(line, fmt.Sprint("HTTP/1.1 ", status)) {
+			t.Errorf("want %d, got %q, %v", status, line, err)
+		}
+	}
+}
+
 // A body within the limit is accepted with any framing.
 func TestBodiesInPieces(t *testing.T) {
 	addr := bankServer(t)

@@ -200,7 +200,14 @@ func (s *Server) handleExpect(ctx *fasthttp.RequestCtx) (status int) {
 		return ctx.Response.StatusCode()
 	}
 	ctx.Response.Reset()
+	s.renewWriteDeadline(ctx)
 	return fasthttp.StatusContinue
+}
+
+// renewWriteDeadline is for what fasthttp writes before a handler has run. It would use the deadline of
+// the connection's last answer.
+func (s *Server) renewWriteDeadline(ctx *fasthttp.RequestCtx) {
+	_ = ctx.Conn().SetWriteDeadline(time.Now().Add(s.cfg.WriteTimeout))
 }
 
 // brokenRequest responds to input that can't be read as HTTP.
@@ -220,6 +227,7 @@ func (s *Server) brokenRequest(ctx *fasthttp.RequestCtx, err error) {
 	case isTimeout(err):
 		p = &api.Problem{Code: "deadline_exceeded", Detail: "the request did not arrive in time"}
 	}
+	s.renewWriteDeadline(ctx)
 	setLinger(ctx.Conn(), !isTimeout(err)) // a slow client has had its time
 	rq := s.newRequest(ctx, ctx.Time())
 	s.refuse(rq, p)
