@@ -155,12 +155,12 @@ func (d *decoder) id() entry.ID {
 }
 
 func (d *decoder) table() *table {
-	number := d.count()
+	number := d.number()
 	switch {
-	case d.err != nil || number > len(d.tables):
+	case d.err != nil || number > uint64(len(d.tables)):
 		d.fail(errors.New("a table's number"))
 		return nil
-	case number < len(d.tables):
+	case number < uint64(len(d.tables)):
 		return &d.tables[number]
 	}
 	name := string(d.part())

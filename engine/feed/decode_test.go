@@ -31,3 +31,11 @@ func FuzzFeedRecord(f *testing.F) {
 		}
 	})
 }
+
+// A record of many tables may end with a change that has fewer bytes than its table's number.
+func TestATablesNumberIsNoCount(t *testing.T) {
+	d := decoder{src: []byte{29, 0}, tables: make([]table, 30)}
+	if d.table() != &d.tables[29] {
+		t.Error(d.err)
+	}
+}
