@@ -182,11 +182,11 @@ lint:
 	go run $(STATICCHECK) -tags api,clients,numeric,platforms ./... $(EXAMPLES)
 	@$(MAKE) --no-print-directory vulnerabilities
 
-# Check called code for known vulnerabilities. Exit code 3 means that some were found.
+# Check called code for known vulnerabilities.
 vulnerabilities:
 	@GOBIN="$(CURDIR)/bin" go install $(GOVULNCHECK)
-	@bin/govulncheck ./cmd/...; code=$$?; \
-	if [ $$code = 3 ]; then exit 1; elif [ $$code != 0 ]; then echo "SKIPPED: known vulnerabilities, for their database can't be reached"; fi
+	@said="$$(bin/govulncheck ./cmd/... 2>&1)"; code=$$?; echo "$$said"; \
+	case "$$said" in *"fetching vulnerabilities"*) echo "SKIPPED: known vulnerabilities, for their database can't be reached" ;; *) exit $$code ;; esac
 
 # Write a CycloneDX bill of materials, with each module's version, hash and licence.
 sbom:

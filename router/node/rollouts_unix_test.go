@@ -250,7 +250,8 @@ func TestOnlyOperatorsSeeVariablesAndTheOutputOfRollouts(t *testing.T) {
 	m.must("PUT", programURL("bank", "app", crasher), crasher)
 	admin := m.grant("", "ann", "admin")
 	m.answers(admin, "PUT", "/v1/auth", `{"enabled": true}`, 200, "")
-	m.answers(admin, "PUT", "/v1/tasks/app", deployment("bank", crasher, `"env": {"PLACE": "atlantis"}`), 201, "")
+	// With the race detector, a keeper needs a second to end.
+	m.answers(admin, "PUT", "/v1/tasks/app", strings.Replace(deployment("bank", crasher, `"env": {"PLACE": "atlantis"}`), "300ms", "30s", 1), 201, "")
 	awaits(t, "the rollout fails", func() bool {
 		return strings.Contains(m.answers(admin, "GET", "/v1/tasks/app", "", 200, ""), `"status":"failed"`)
 	})
