@@ -14,7 +14,7 @@ export CGO_ENABLED = 0
 # Your own context must not send a test's commands to a real cluster.
 export LOCKSTEP_CONTEXT = none
 
-.PHONY: build test test-slow clients client-packages console-libraries fuzz api race race-check golden golden-arm64 chaos storm-check rollout-kills planted network sites mirror crashes day upgrade releases upgrade-releases model numeric billing witnesses lint vulnerabilities sbom monitoring alerts dist platforms windows bench bench-workloads bench-ratios bench-clients bench-parts bench-diff bench-check dev fmt
+.PHONY: build test test-slow clients client-packages console-libraries fuzz api race race-check golden golden-arm64 chaos storm-check rollout-kills planted network sites mirror crashes day upgrade releases upgrade-releases model numeric billing witnesses lint vulnerabilities sbom monitoring alerts dist platforms windows bench bench-workloads bench-ratios bench-clients bench-reads bench-parts bench-diff bench-check dev fmt
 
 # Build without cgo, like the releases, so that the garbage collector limits all memory.
 build:
@@ -43,7 +43,9 @@ test-slow:
 clients: build client-packages
 	$(MAKE) --no-print-directory --jobs 2 check-python check-other-clients
 	$(LOAD_CHECK) 'node router/client/typescript/bench/load.mjs'
+	$(LOAD_CHECK) 'node router/client/typescript/bench/load.mjs' --workload read
 	PYTHONPATH=router/client/python/src $(LOAD_CHECK) 'python3 router/client/python/bench/load.py'
+	PYTHONPATH=router/client/python/src $(LOAD_CHECK) 'python3 router/client/python/bench/load.py' --workload read
 
 # These two mostly wait, so they run at once. The shared tests need the compiled TypeScript client.
 .PHONY: check-python check-other-clients
@@ -248,11 +250,16 @@ bench-ratios: build
 	@.ci/bench-ratios
 
 # Measure the Go, TypeScript and Python clients relative to bench's own connections on commit BASE
-# (default: the last release). COUNT turns of WARMUP and DURATION take about seven minutes.
+# (default: the last release), and then their reads. COUNT turns of WARMUP and DURATION take about ten minutes.
 bench-clients: build router/client/typescript/node_modules/.package-lock.json
 	npm --silent --prefix router/client/typescript run build
 	@base="$${BASE:-$(lastword $(RELEASES))}"; old=bin/earlier/$$(git rev-parse -q --verify "$$base^{commit}" || echo "$$base") && \
 	$(MAKE) -s "$$old" && .ci/bench-ratios clients "$$old"
+
+# Measure only the clients' reads, relative to pgbench. Takes about three minutes.
+bench-reads: build router/client/typescript/node_modules/.package-lock.json
+	npm --silent --prefix router/client/typescript run build
+	@.ci/bench-ratios reads
 
 bench-parts:
 	go test -run '^$$' -bench . -benchmem ./...

@@ -19,6 +19,8 @@
 //	messages   numbered messages for topics, and the checks of their deliveries
 //	record     a run's settings and its course over time, for the report
 //	report     saves results, compares them, and draws the HTML page
+//	fault      the faults of nodes and links that the runs choose from (internal)
+//	harness    choosing by name, running clients, waiting for the cluster (internal)
 //	cluster    starts, kills and damages nodes, or connects to a running cluster
 //	wire       cuts, delays and drops packets between nodes
 //	tamper     makes a process's disk syncs slow or fail, and its clock jump
@@ -27,8 +29,8 @@
 //	stats      rates, latencies and medians
 //	await      sleeping and polling that end with a context
 //
-// Package benchtest has what their tests share. The test in this folder plants bugs in lockstep,
-// which the checks of the trials must find (make planted).
+// Packages benchtest and runtest have what their tests share. The test in this folder plants bugs
+// in lockstep, which the checks of the trials must find (make planted).
 //
 // They never count a transaction that wasn't acknowledged, never send a transaction with two ids, and
 // end only processes that they started.

@@ -50,6 +50,9 @@ func plants() []plant {
 	const early = "\tif planted == \"early\" {\n\t\tgo func(ctx context.Context, r *coordinator.Record) {\n" +
 		"\t\t\tif pause(ctx, 10) && d.deliver(ctx, r) == nil {\n\t\t\t\td.finishLater(r, d.groups.Era(ctx))\n\t\t\t}\n\t\t}(context.Background(), r.Clone())\n\t\treturn r, nil\n\t}\n"
 	const unmarked = "\t\tif planted == \"mark\" && (mark.Kind == OnTable || mark.Kind == OnRow) {\n\t\t\tcontinue\n\t\t}\n"
+	// A batch of reads takes the last read index instead of asking for a new one.
+	const ask = "if q.indexed = s.linearize("
+	const reuse = "if old, ok := f.rounds.recent(time.Minute); ok && planted == \"reused\" {\n\t\t\tq.indexed = s.reach(f, old, late) == nil\n\t\t} else "
 	return []plant{
 		{"decision", deliver, decide, decide + lost, oneKill, []string{"across_atomic", "across_total"}},
 		{"early", deliver, clone, clone + early, oneKill, []string{"across_visible"}},
@@ -59,6 +62,7 @@ func plants() []plant {
 		{"copy", "engine/executor_rows.go", put, some("copy", `t.Name == "ledger" && slices.Contains(os.Args, "n2")`), "", []string{"digests_equal"}},
 		{"twice", "engine/apply.go", "\tcase ok:\n\t\treturn true, outcome.Reply{Kind: outcome.Duplicate", "\tcase ok && planted != \"twice\":\n\t\treturn true, outcome.Reply{Kind: outcome.Duplicate", "", []string{"committed_once"}},
 		{"stale", "router/read.go", "\treturn s.linearize(f, deadline, earlier(", "\tif planted == \"stale\" {\n\t\treturn nil\n\t}\n\treturn s.linearize(f, deadline, earlier(", "1 0s 5s deaf 2\n2 0s 5s deaf 3\n", []string{"linearizable", "serialisable"}},
+		{"reused", "router/batch_reads.go", ask, reuse + ask, "1 0s 5s deaf 2\n2 0s 5s deaf 3\n", []string{"linearizable", "reads_fresh"}},
 		{"session", "router/read.go", "\t\tp := s.reachRevision(f, c.revision, deadline)", "\t\tif planted == \"session\" {\n\t\t\treturn nil\n\t\t}\n\t\tp := s.reachRevision(f, c.revision, deadline)", "1 0s 2s deaf 2\n2 0s 2s deaf 3\n", []string{"sessions_monotonic"}},
 		{"fence", "engine/program/each.go", "\treturn &Abort{Code: CodeFenced, Step: s.at, Message: \"the task \"", "\tif planted == \"fence\" {\n\t\treturn nil, nil\n\t}\n\treturn &Abort{Code: CodeFenced, Step: s.at, Message: \"the task \"", "1 0s 5s kill 4\n", []string{"holders_apart"}},
 	}

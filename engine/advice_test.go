@@ -94,3 +94,21 @@ func TestALoggedRefusalKeepsItsProposal(t *testing.T) {
 		}
 	}
 }
+
+func TestALoggedRefusalKeepsTheUsersText(t *testing.T) {
+	l := newLab(t, engine.FormatGuards, tableWith("int", ""))
+	const field = "write uint(int(...)) around it"
+	l.wantIn(l.propose(tableWith("int", ", "+field+": 1")).Outcome.Message, field)
+}
+
+func TestOnlyAnswersHaveBetterAdviceThanAReleasedLanguage(t *testing.T) {
+	l := newLab(t, engine.FormatGuards, tableWith("decimal", ", from: old.v"))
+	l.wantIn(l.propose(tableWith("uint", ", from: old.v")).Outcome.Message, `present values, such as "old.v" to keep them`)
+	next := tableWith("uint", ", from: old.v * 2")
+	l.wantIn(l.propose(next).Outcome.Message, "write uint(...) around it")
+	env := l.machine.Compiled().Env().Plain()
+	problems := l.view().Rehearse([]byte(next), env, 0, nil).Problems
+	l.wantIn(fmt.Sprint(problems), "write uint(...) around it") // an abort quotes the compiler too
+	schema.HintLanguage(problems, env.Version())
+	l.wantIn(fmt.Sprint(problems), "write uint(int(...)) around it")
+}

@@ -121,6 +121,7 @@ func (m *Machine) applyBatch() error {
 		replies = make([]outcome.Reply, len(m.items))
 	}
 	m.access.prepareJudge(m.compiled, m.env)
+	m.observe(local)
 	if err := m.speculate(&b, local); err != nil {
 		return err
 	}
@@ -212,6 +213,7 @@ func (m *Machine) executeNew(b *entry.Batch, it *entry.Item, g *guess, wanted bo
 	}
 	o.Sender = m.access.senderOf(it)
 	m.record(&o)
+	m.report()
 	return outcome.Reply{Kind: outcome.Executed, Outcome: o}, nil
 }
 

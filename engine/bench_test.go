@@ -13,7 +13,6 @@ import (
 
 	"lockstep/engine/entry"
 	"lockstep/engine/keyspace"
-	"lockstep/engine/lang"
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
@@ -45,10 +44,7 @@ type benchBank struct {
 const benchSession = 0xbe7c4
 
 func newBenchBank(b *testing.B, accounts int) *benchBank {
-	env, err := lang.NewEnv()
-	if err != nil {
-		b.Fatal(err)
-	}
+	env := newEnv(b)
 	// As in a real node (package router/node/config). The cache includes the memtables.
 	const memTable = 32 << 20
 	cache := store.NewCache(64<<20 + 3*memTable)

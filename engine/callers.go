@@ -99,6 +99,7 @@ type asker struct {
 	judge     *access.Judge // nil: the log has had no access table
 	nowMillis int64         // by which tokens expire
 	inline    bool          // the program's steps are the caller's own
+	asGroup   string        // the sender of a delayed call that runs as the group; the calls that it delays inherit it
 
 	// within is judged instead of a delayed private call, under schema: see access.PrivateSender.
 	within *program.Call
@@ -147,7 +148,9 @@ func askerOfCall(s *access.Senders, call *program.Call, c *program.Compiled) (as
 
 // runFor runs the program of the present item with its caller's rights.
 func (e *executor) runFor(it *entry.Item, prog *program.Program, nowMillis int64) (value.Value, *program.Abort, error) {
-	return e.runAs(e.callers.askerOf(it, nowMillis), it, prog)
+	return e.observed(it.ID, prog, func() (value.Value, *program.Abort, error) {
+		return e.runAs(e.callers.askerOf(it, nowMillis), it, prog)
+	})
 }
 
 // runAs is the gate for every program that a caller causes: directly, as a part, in a run over a

@@ -57,14 +57,7 @@ func (s *scene) access(d *datadriven.TestData) string {
 	}
 	e := entry.Access{Origin: s.origin(), TimeMillis: s.millis, Table: table.Append(nil)}
 	d.ScanArgs(s.t, "version", &e.Version)
-	s.index++
-	if err := s.machine.Apply(entry.Raw{Index: s.index, Cmd: entry.Encode(&e)}); err != nil {
-		s.t.Fatal(err)
-	}
-	done, err := s.machine.Commit()
-	if err != nil {
-		s.t.Fatal(err)
-	}
+	done := s.commit(entry.Encode(&e))
 	return fmt.Sprintf("followed: %t, version %d", done[0].Replies[0].Outcome.Committed, s.machine.Position().Access)
 }
 

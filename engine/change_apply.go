@@ -141,7 +141,7 @@ func joinProblems(problems []schema.Problem) string {
 		if i > 0 {
 			b = append(b, '\n')
 		}
-		b = append(b, problems[i].String()...)
+		b = append(b, problems[i].Logged().String()...)
 	}
 	return schema.AsLogged(string(b))
 }

@@ -38,6 +38,14 @@ type convertedRow struct {
 	revision uint64
 }
 
+func newEnv(t fataler) *lang.Env {
+	env, err := lang.NewEnv()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return env
+}
+
 func memoryStore(t *rapid.T) *store.Store {
 	st, err := store.Open(store.Options{Dir: "copy", FS: vfs.NewMem()})
 	if err != nil {
@@ -231,10 +239,7 @@ func (c *converting) stored(st *store.Store, prefix []byte) map[string]string {
 
 // A conversion changes each row exactly once and all rows at one revision, or none.
 func TestSlowConversionsAreAtomic(t *testing.T) {
-	env, err := lang.NewEnv()
-	if err != nil {
-		t.Fatal(err)
-	}
+	env := newEnv(t)
 	results := map[bool]int{}
 	rapid.Check(t, func(t *rapid.T) {
 		c := &converting{

@@ -72,7 +72,7 @@ func findInParams(path string, v value.Value, was, is lang.Type, what func(path 
 }
 
 // planOldMessages names the topics that have a field with the name of a converted column, or share a
-// procedure with its table.
+// procedure with its table. It warns of the others that can hold its values, because clients append too.
 func (v *View) planOldMessages(to *Rehearsal) error {
 	for _, t := range v.compiled.Topics {
 		at := slices.IndexFunc(to.Plan.Revalued, func(c schema.Revalued) bool {
@@ -81,19 +81,27 @@ func (v *View) planOldMessages(to *Rehearsal) error {
 					return usesTable(p, c.Table) && slices.ContainsFunc(p.Uses(), func(u program.Use) bool { return u.Topic == t.Name })
 				})
 		})
-		if at < 0 || to.Next.TopicByID(t.ID) == nil {
+		possible := slices.IndexFunc(to.Plan.Revalued, func(c schema.Revalued) bool { return canHold(t.Value, c.Column.Type.Kind) })
+		if at < 0 && possible < 0 || to.Next.TopicByID(t.ID) == nil {
 			continue
 		}
 		status, err := v.Topics().Topic(t.Name)
 		if err != nil {
 			return err
 		}
-		if status.Messages > 0 {
+		if status.Messages > 0 && at < 0 {
+			to.Plan.Warn("topics."+t.Name, "its messages aren't converted; if they have values of %s, let its consumers finish first", to.Plan.Revalued[possible])
+		} else if status.Messages > 0 {
 			to.Dependants = append(to.Dependants, schema.Dependant{Kind: schema.OnTopic, Name: t.Name, Count: status.Messages, Detail: fmt.Sprintf(
 				"the messages of the topic %s may have old values of %s, because they aren't converted; let its consumers finish first, or emit new values to another topic", t.Name, to.Plan.Revalued[at])})
 		}
 	}
 	return nil
+}
+
+func canHold(t lang.Type, kind lang.Kind) bool {
+	return t.Kind == kind || t.Kind == lang.KJSON || kind == lang.KJSON || t.Elem != nil && canHold(*t.Elem, kind) ||
+		t.Object != nil && slices.ContainsFunc(t.Object.Fields, func(field lang.Type) bool { return canHold(field, kind) })
 }
 
 // planOldSchedules warns of the values that schedules still give to the procedures of a converted table.

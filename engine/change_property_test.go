@@ -6,7 +6,6 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
 	"pgregory.net/rapid"
 
 	"lockstep/engine/entry"
@@ -136,19 +135,12 @@ func (s *shelf) expected() map[string]string {
 // exactly the existing rows. A change may fail only because rows violate it, and must
 // then leave nothing behind. No write is aborted because of a change in progress.
 func TestChangesHoldWhollyOrNotAtAll(t *testing.T) {
-	env, err := lang.NewEnv()
-	if err != nil {
-		t.Fatal(err)
-	}
+	env := newEnv(t)
 	before, _ := schema.Parse([]byte(shelfBefore))
 	after, _ := schema.Parse([]byte(shelfAfter))
 	held, failed := 0, 0
 	rapid.Check(t, func(t *rapid.T) {
-		st, err := store.Open(store.Options{Dir: "copy", FS: vfs.NewMem()})
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer st.Close()
+		st := memoryStore(t)
 		s := &shelf{t: t, store: st, env: env, names: map[int]string{}}
 		s.open()
 		s.log(entry.Encode(&entry.Schema{Document: before.Canonical()}))

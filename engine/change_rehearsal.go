@@ -132,7 +132,7 @@ func (v *View) plan(r *Rehearsal, next *program.Compiled, stop <-chan struct{}) 
 	if len(r.Plan.Revalued) > 0 {
 		v.planOldSchedules(r)
 	}
-	if err := errors.Join(v.planRuns(r), v.planOldMessages(r)); err != nil {
+	if err := errors.Join(v.planRuns(r), v.planOldCopies(r, stop), v.planOldMessages(r)); err != nil {
 		return err
 	}
 	for _, b := range program.Breaks(v.compiled, next, &r.Plan) {

@@ -12,10 +12,7 @@ import (
 // Duplicates in a unique index are found however little memory there is for their hashes,
 // with hardly any false candidates.
 func TestRepeatsAreFoundInLittleMemory(t *testing.T) {
-	env, err := lang.NewEnv()
-	if err != nil {
-		t.Fatal(err)
-	}
+	env := newEnv(t)
 	doc, problems := schema.Parse([]byte(shelfAfter))
 	if problems != nil {
 		t.Fatal(problems)

@@ -83,6 +83,32 @@ func (m *Machine) Wait() error {
 	return nil
 }
 
+// TrimRows evicts rows as a commit would, if there is nothing to commit. So an idle replica follows a
+// falling Options.Memory too.
+func (m *Machine) TrimRows() {
+	if !m.dirty && m.store.done == nil {
+		m.rows.Evict()
+	}
+}
+
+// RowCache has stored rows in memory. See package overlay.
+type RowCache interface {
+	Peek(key []byte) (row []byte, cached bool)
+	Offer(key, row []byte)
+}
+
+// RowsAt returns the cached rows if they equal the store's at a revision, and otherwise nil. The result is
+// valid until the machine is used again.
+func (m *Machine) RowsAt(revision uint64) RowCache {
+	if m.dirty || m.store.done != nil || m.revision != revision || m.Fault() != nil {
+		return nil
+	}
+	return &m.rows
+}
+
+// CachedBytes returns the memory of the cached rows.
+func (m *Machine) CachedBytes() int { return m.rows.CachedBytes() }
+
 // settle resets the pending changes once all of them are in a batch.
 func (m *Machine) settle() {
 	m.rows.Settle()

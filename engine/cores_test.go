@@ -55,10 +55,7 @@ type coresCopy struct {
 }
 
 func openCores(t *testing.T, wrap func(testStore) keyspace.Store) *coresCopy {
-	env, err := lang.NewEnv()
-	if err != nil {
-		t.Fatal(err)
-	}
+	env := orFail(lang.NewEnv())
 	st, err := store.Open(store.Options{Dir: "copy", FS: vfs.NewMem()})
 	if err != nil {
 		t.Fatal(err)

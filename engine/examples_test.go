@@ -160,13 +160,6 @@ func (s *scene) send(doc string) outcome.Outcome {
 	b := entry.Batch{Origin: s.origin(), TimeMillis: s.millis, Seed: [16]byte{1, 2, 3}, SchemaVersion: s.machine.Compiled().Version, Items: []entry.Item{{
 		ID: entry.ID{Session: session, Counter: s.counter}, Fingerprint: fingerprint, Proc: int32(typed.Proc), Params: typed.Params, Source: typed.Source,
 	}}}
-	s.index++
-	if err := s.machine.Apply(entry.Raw{Index: s.index, Cmd: entry.AppendBatch(nil, &b)}); err != nil {
-		s.t.Fatal(err)
-	}
-	done, err := s.machine.Commit()
-	if err != nil {
-		s.t.Fatal(err)
-	}
+	done := s.commit(entry.AppendBatch(nil, &b))
 	return done[0].Replies[0].Outcome
 }

@@ -31,6 +31,9 @@ type executor struct {
 	senders  access.Senders
 	arrivals Arrivals
 
+	observer   Observer    // nil unless the present entry is observed
+	executions []Execution // of the present item
+
 	// These are empty in speculation, which runs no operations.
 	machine     *Machine
 	subjects    subjectTable // a copy, because the rows' functions can't refer to the variable that holds them
@@ -60,6 +63,7 @@ func (e *executor) init(held *tasks, who *callers, dropped *drops, trace func(*p
 // none. If wanted is false, the outcome's result is valid only until the next use of e.
 func (e *executor) attempt(b *entry.Batch, it *entry.Item, prog *program.Program, params value.Value, nowMillis int64, wanted bool) (outcome.Outcome, error) {
 	e.rows.Begin()
+	e.executions = e.executions[:0]
 	e.emitted.Reset()
 	e.prepare(b, it, prog, params, nowMillis)
 	judged := nowMillis
@@ -146,10 +150,12 @@ func (e *executor) run(it *entry.Item, prog *program.Program, rows program.State
 type savepoint struct {
 	rows    overlay.Mark
 	emitted feed.Buffer
+
+	executions int // see forgetSince
 }
 
 func (e *executor) savepoint() savepoint {
-	return savepoint{e.rows.Mark(), e.emitted}
+	return savepoint{e.rows.Mark(), e.emitted, len(e.executions)}
 }
 
 func (e *executor) rollbackTo(p savepoint) {

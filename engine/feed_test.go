@@ -11,14 +11,8 @@ import (
 
 // feed adds row changes to the feed from here on.
 func (s *scene) feed() string {
-	s.index++
 	f := entry.Feed{Origin: s.origin(), TimeMillis: s.millis}
-	if err := s.machine.Apply(entry.Raw{Index: s.index, Cmd: entry.Encode(&f)}); err != nil {
-		s.t.Fatal(err)
-	}
-	if _, err := s.machine.Commit(); err != nil {
-		s.t.Fatal(err)
-	}
+	s.commit(entry.Encode(&f))
 	return "the feed tells of rows"
 }
 

@@ -107,6 +107,18 @@ func TestARoleWithALimitInCentsIsNamed(t *testing.T) {
 	l.wantIn(fmt.Sprint(role.Broken(l.machine.Compiled(), r.Next)), "the param sum of pay with another type")
 }
 
+func TestAChangeIsNotBlamedForARuleThatWasBroken(t *testing.T) {
+	const document = "procedures: {pay: {params: {sum: int}, steps: []}}"
+	l := newLab(t, engine.FormatGuards, document)
+	r := l.view().Rehearse([]byte(strings.Replace(document, "sum", "amount", 1)), l.machine.Compiled().Env(), 0, nil)
+	for param, want := range map[string]int{"sum": 1, "receiver": 0} {
+		role, _ := access.Parse([]byte("{role: till, call: [{procedure: pay, when: params." + param + " == 1}]}"))
+		if got := role.Broken(l.machine.Compiled(), r.Next); len(got) != want {
+			t.Errorf("a rule on params.%s: %q", param, got)
+		}
+	}
+}
+
 func TestAnOlderGroupWarnsOfRepeatedMigrations(t *testing.T) {
 	l := newLab(t, engine.FormatGuards, orders(netPlain)+fee("fee", 1))
 	l.must(l.send("root", twoRows))
@@ -303,5 +315,82 @@ func (l *lab) wantIn(got, want string) {
 	l.t.Helper()
 	if !strings.Contains(got, want) {
 		l.t.Errorf("want %q in %s", want, got)
+	}
+}
+
+func TestOnlyNewNamesKeepAFinishedRun(t *testing.T) {
+	document := func(column, set string) string {
+		return "tables: {t: {key: [id], columns: {id: {type: int}, fee: {type: int, default: 1}, " + column + "}}, " +
+			"u: {key: [id], columns: {id: {type: int}, x: {type: int}, y: {type: int}}}, v: {key: [id], columns: {id: {type: int}, y: {type: int, renamed_from: x}}}}\n" +
+			"procedures: {fix: {params: {id: int}, steps: [{scan: {table: u, as: us}}, {update: {table: t, key: [params.id], set: {" + set + "}}}]}}"
+	}
+	for _, c := range []struct {
+		was, is string
+		same    bool
+	}{
+		{"net: row.net - row.fee, fee: 2", "a: row.a-row.fee, fee: 2", true},
+		{"net: row.net - row.fee", "a: row.fee - row.a", false},
+		{"net: 1, fee: 2", "a: 2, fee: 1", false},
+		{"net: size('net')", "a: size('a')", false},
+		{"net: size('net')", "a: size('net')", true},
+		{`net: "size(us.filter(r, r.x > 0))"`, `a: "size(us.filter(r, r.y > 0))"`, false},
+		{"net: 1", "net: 2", false},
+	} {
+		l := newLab(t, engine.FormatUpkeep, document(netPlain, c.was))
+		l.must(l.send("root", twoRows))
+		l.must(l.send("root", batchOf("fix", 1, 9)))
+		next := document("a: {type: int, renamed_from: net}", c.is)
+		if plan := l.planned(next); strings.Contains(plan, "procedures.fix: schema run over t will need --again") == c.same {
+			t.Errorf("%s: the plan is %s", c.is, plan)
+		}
+		l.mustChange(next)
+		if o := l.send("root", batchOf("fix", 1, 9)).Outcome; o.Committed != c.same {
+			t.Errorf("%s: committed: %t %s", c.is, o.Committed, o.Message)
+		}
+	}
+}
+
+func TestThePlanNamesCopiesOfOldValues(t *testing.T) {
+	const before = `
+tables:
+  t: {key: [id], columns: {id: {type: int}, net: {type: int, default: 0}}}
+  lines: {key: [id], columns: {id: {type: int}, total: {type: int}, qty: {type: int}, whole: {type: json}}}
+  ledger: {key: [id], columns: {id: {type: int}, paid: {type: int}}}
+  letters: {key: [id], columns: {id: {type: int}, text: {type: string}}}
+  archive: {key: [id], columns: {id: {type: int}, net: {type: int}}}
+  unused: {key: [id], columns: {id: {type: int}, net: {type: int}}}
+topics: {sums: {value: {all: [int]}}, names: {value: string}, idle: {}}
+procedures:
+  buy:
+    params: {qty: int}
+    steps:
+      - get: {table: t, key: [1], as: item}
+      - let: {due: item.net * params.qty}
+      - insert: {table: lines, row: {id: item.id, total: due, qty: params.qty, whole: item}}
+  pay:
+    params: {id: int, sum: int}
+    steps:
+      - update: {table: t, key: [params.id], set: {net: row.net - params.sum}}
+      - call: {procedure: book, params: {n: params.sum}}
+  book: {params: {n: int}, steps: [{insert: {table: ledger, row: {id: 1, paid: params.n}}}]}
+  write:
+    steps:
+      - scan: {table: lines, as: all}
+      - each: {in: "all.map(l, l.total)", as: x, do: [{insert: {table: letters, row: {id: 1, text: string(x)}}}]}`
+	l := newLab(t, engine.FormatGuards, before)
+	for _, document := range []string{twoRows, `{"procedure": "buy", "params": {"qty": 2}}`, `{"procedure": "pay", "params": {"id": 1, "sum": 2}}`, `{"procedure": "write"}`,
+		strings.Replace(twoRows, `"t"`, `"archive"`, 1), `{"steps": [{"emit": {"topic": "sums", "value": "{'all': [10]}"}}, {"emit": {"topic": "names", "value": "'a'"}}]}`} {
+		l.must(l.send("root", document))
+	}
+	next := strings.Replace(before, "default: 0", "from: old.net * 100", 1)
+	got := l.planned(next)
+	for _, want := range []string{"lines.total may have old values of t.net", "lines.whole may", "ledger.paid may", "letters.text may", "tables.archive.columns.net:", "topics.sums:"} {
+		l.wantIn(got, want)
+	}
+	got = l.planned(strings.Replace(next, "paid: {type: int", "paid: {type: int, from: old.paid * 100", 1))
+	for _, unwanted := range []string{"qty", ".id", "unused", "names", "idle", "ledger.paid may", "t.net may"} {
+		if strings.Contains(got, unwanted) {
+			t.Errorf("%s is named in %s", unwanted, got)
+		}
 	}
 }

@@ -134,6 +134,9 @@ func (b *overBatch) call(key []value.Value, tuple string) (*program.Abort, error
 	b.cost += b.e.meter.Used
 	if abort != nil || err != nil {
 		b.e.rollbackTo(before)
+		if b.crowded(abort) {
+			b.e.forgetSince(before)
+		}
 		return abort, err
 	}
 	b.called(before, tuple)

@@ -66,8 +66,8 @@ func versionOf(c *program.Compiled, at int) string {
 }
 
 // follow moves a record to its procedure in the next schema, or sets it aside.
-func (r *runRecord) follow(old, next *program.Compiled) {
-	r.dropped = next.Version
+func (r *runRecord) follow(old, next *program.Compiled, revision uint64) {
+	r.dropped = revision
 	at, existed := old.Procedure(r.procedure)
 	if !existed {
 		return // an earlier format has left it behind
@@ -77,22 +77,18 @@ func (r *runRecord) follow(old, next *program.Compiled) {
 		r.note(old, was)
 	}
 	if at, kept := next.Procedure(was.Name); kept {
-		r.followRenames(old, next, was, next.Procs[at])
+		r.followRenames(old, next, was, next.Procs[at], r.table)
 		r.procedure, r.dropped = next.Procs[at].Name, 0
 	}
 }
 
-// followRuns adapts the records of runs to the schema that has replaced old.
-func (m *Machine) followRuns(old *program.Compiled) error {
-	all, err := scanRuns(overlayRecords{&m.executor}, keyspace.RunsPrefix())
-	if err != nil || all == nil {
-		return err
-	}
-	next, owned := m.compiled, map[string]*runRecord{} // by key
+// followAll gives each record to its procedure in the schema that replaces old at a revision.
+func followAll(all []runRecord, old, next *program.Compiled, revision uint64) {
+	owned := map[string]*runRecord{} // by key
 	for i := range all {
 		r := &all[i]
-		if m.rows.SetEntry(r.key(), nil); r.dropped == 0 {
-			r.follow(old, next)
+		if r.dropped == 0 {
+			r.follow(old, next, revision)
 			owned[string(r.key())] = r
 		}
 		r.followConversions(old, next)
@@ -110,11 +106,24 @@ func (m *Machine) followRuns(old *program.Compiled) error {
 				continue
 			}
 			if namesake != nil {
-				namesake.dropped = next.Version
+				namesake.dropped = revision
 			}
 			r.procedure, r.dropped, owned[key] = present[version], 0, r
 		}
 	}
+}
+
+// followRuns adapts the records of runs to the schema that has replaced old.
+func (m *Machine) followRuns(old *program.Compiled) error {
+	all, err := scanRuns(overlayRecords{&m.executor}, keyspace.RunsPrefix())
+	if err != nil || all == nil {
+		return err
+	}
+	for i := range all {
+		m.rows.SetEntry(all[i].key(), nil)
+	}
+	next := m.compiled
+	followAll(all, old, next, next.Version)
 	all = slices.DeleteFunc(all, func(r runRecord) bool { return next.TableByID(r.table) == nil && !m.drops.keeps(r.table, 0) })
 	slices.SortStableFunc(all, func(a, b runRecord) int { return cmp.Compare(b.dropped, a.dropped) })
 	for i, r := range all {
@@ -191,6 +200,26 @@ func (v *View) planRuns(to *Rehearsal) error {
 		if i >= 0 && !r.Done && !r.Dropped {
 			to.Dependants = append(to.Dependants, schema.Dependant{Kind: schema.OnRun, Name: r.Procedure, Detail: fmt.Sprintf(
 				"the run of %s over %s is unfinished, and its remaining rows will have the converted values of %s; finish it first", r.Procedure, r.Table, to.Plan.Revalued[i])})
+		}
+	}
+	if err != nil || byName || runs == nil {
+		return err
+	}
+	return v.planDoubts(to)
+}
+
+// planDoubts warns of the changed procedures for which their finished run won't count.
+func (v *View) planDoubts(to *Rehearsal) error {
+	all, err := scanRuns(v.Records(), keyspace.RunsPrefix())
+	followAll(all, v.compiled, to.Next, v.pos.Revision+1)
+	for _, r := range all {
+		t, digest := to.Next.TableByID(r.table), to.Next.ProcedureDigest(r.procedure)
+		if t == nil || !r.done || r.dropped != 0 || digest == v.compiled.ProcedureDigest(r.procedure) {
+			continue
+		}
+		at, _ := to.Next.Procedure(r.procedure)
+		if doubt := r.doubtAbout(to.Next, to.Next.Procs[at], digest); doubt != "" {
+			to.Plan.Warn("procedures."+r.procedure, "schema run over %s will need --again or --keep-finished: %s", t.Name, doubt)
 		}
 	}
 	return err

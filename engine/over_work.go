@@ -1,11 +1,11 @@
 package engine
 
 import (
-	"cmp"
 	"regexp"
 	"slices"
 
 	"lockstep/engine/program"
+	"lockstep/engine/schema"
 	"lockstep/engine/schema/tree"
 )
 
@@ -35,30 +35,51 @@ func (g runTarget) nameIn(c *program.Compiled) string {
 	return ""
 }
 
-var wordOrSign = regexp.MustCompile(`\\.|\w+|\S`)
+// quoted matches a string in an expression.
+const quoted = `(?s:'{3}.*?'{3}|"{3}.*?"{3}|'(?:\\.|[^'\\])*'|"(?:\\.|[^"\\])*")`
 
-// wordsOf returns the words and signs of a procedure's params and steps, sorted.
-func wordsOf(c *program.Compiled, p *program.Program) []string {
-	var text []byte
+var (
+	wordInJSON        = regexp.MustCompile(`\\.|\w+`)
+	tokenInExpression = regexp.MustCompile(quoted + `|//.*|\w+|\S`)
+)
+
+func definitionOf(c *program.Compiled, p *program.Program) tree.Cursor {
+	return c.Doc.Cursor(&tree.Problems{}).Field("procedures").Field(p.Name)
+}
+
+// workOf returns the params and steps of a procedure.
+func workOf(c *program.Compiled, p *program.Program) *tree.Node {
+	work := &tree.Node{Kind: tree.List}
 	for _, field := range []string{"params", "steps"} {
-		if at := c.Doc.Cursor(&tree.Problems{}).Field("procedures").Field(p.Name).Field(field); at.Here() {
-			text = at.Node.AppendCanonical(text)
+		if at := definitionOf(c, p).Field(field); at.Here() {
+			work.Items = append(work.Items, at.Node)
 		}
 	}
-	return slices.Sorted(slices.Values(wordOrSign.FindAllString(string(text), -1)))
+	return work
+}
+
+// reachedFrom returns a procedure and all that it calls, optionally also in later steps.
+func reachedFrom(c *program.Compiled, p *program.Program, later bool) []*program.Program {
+	reached := []*program.Program{p}
+	for i := 0; i < len(reached); i++ {
+		for _, call := range reached[i].Calls() {
+			reached = withNew(reached, call.Procedure)
+		}
+		for _, d := range reached[i].Delays() {
+			if at, ok := c.Procedure(d.Procedure); ok && later {
+				reached = withNew(reached, c.Procs[at])
+			}
+		}
+	}
+	return reached
 }
 
 // targetsOf returns the tables that a procedure writes, and their columns that it or a called one names.
 func targetsOf(c *program.Compiled, p *program.Program) (targets []runTarget) {
-	named, reached := map[string]bool{}, []*program.Program{p}
-	for i := 0; i < len(reached); i++ {
-		for _, word := range wordsOf(c, reached[i]) {
+	named := map[string]bool{}
+	for _, reached := range reachedFrom(c, p, false) {
+		for _, word := range wordInJSON.FindAllString(string(workOf(c, reached).AppendCanonical(nil)), -1) {
 			named[word] = true
-		}
-		for _, call := range reached[i].Calls() {
-			if !slices.Contains(reached, call.Procedure) {
-				reached = append(reached, call.Procedure)
-			}
 		}
 	}
 	for _, use := range p.Uses() {
@@ -91,41 +112,87 @@ func (w *runWork) note(c *program.Compiled, p *program.Program) {
 	w.targets = append(slices.DeleteFunc(w.targets, func(g runTarget) bool { return g.nameIn(c) == "" || slices.Contains(present, g) }), present...)
 }
 
-// followRenames lets an edited procedure count as the one that has run, if it only uses new names.
-func (w *runWork) followRenames(old, next *program.Compiled, was, is *program.Program) {
+// followRenames lets an edited procedure count as the one that has run over a table, if it only uses new names.
+func (w *runWork) followRenames(old, next *program.Compiled, was, is *program.Program, over uint32) {
 	from, to := old.ProcedureDigest(was.Name), next.ProcedureDigest(is.Name)
 	if from == to || !slices.Contains(w.texts, from) {
 		return
 	}
-	present := map[string]string{} // by old name
-	for _, c := range []*program.Compiled{old, next} {
-		rename := func(from, to string) {
-			if from != "" && from != to {
-				present[from], present[to] = to, to
-			}
-		}
-		for _, t := range c.Tables {
-			rename(t.RenamedFrom, t.Name)
-			for i := range t.Columns {
-				rename(t.Columns[i].RenamedFrom, t.Columns[i].Name)
-			}
-		}
-		for at, p := range c.Procs {
-			for _, name := range c.NamesOf(at) {
-				rename(name, p.Name)
-			}
-		}
-	}
-	renamed := func(words []string) []string {
-		for i, word := range words {
-			words[i] = cmp.Or(present[word], word)
-		}
-		slices.Sort(words) // a new name also changes the order of fields
-		return words
-	}
-	if a, b := wordsOf(old, was), wordsOf(next, is); !slices.Equal(a, b) && slices.Equal(renamed(a), renamed(b)) {
+	r := renames{names: map[string][]string{}}
+	r.add(old, was, over)
+	r.add(next, is, over)
+	if r.same(workOf(old, was), workOf(next, is)) && r.used {
 		w.texts = withVersions(w.texts, to)
 	}
+}
+
+// renames compares two texts of a procedure, place by place.
+type renames struct {
+	names  map[string][]string // the new ones, by old name
+	tables []*schema.Table     // whose rows the procedure sees
+	used   bool                // the texts differ in a name
+}
+
+func (r *renames) add(c *program.Compiled, p *program.Program, over uint32) {
+	rename := func(from, to string) {
+		if from != "" {
+			r.names[from] = withNew(r.names[from], to)
+		}
+	}
+	for _, t := range c.Tables {
+		rename(t.RenamedFrom, t.Name)
+		if t.ID != over && !usesTable(p, t) {
+			continue
+		}
+		r.tables = append(r.tables, t)
+		for i := range t.Columns {
+			rename(t.Columns[i].RenamedFrom, t.Columns[i].Name)
+		}
+		for _, x := range t.Indexes {
+			rename(x.RenamedFrom, x.Name)
+		}
+	}
+	for at, other := range c.Procs {
+		for _, name := range c.NamesOf(at) {
+			rename(name, other.Name)
+		}
+	}
+}
+
+// sameToken takes no new name for the old one if they may also mean two columns.
+func (r *renames) sameToken(was, is string) bool {
+	renamed := was != is && slices.Contains(r.names[was], is) && !slices.ContainsFunc(r.tables, func(t *schema.Table) bool {
+		i, hasOld := t.Column(was)
+		j, hasNew := t.Column(is)
+		return hasOld && hasNew && i != j
+	})
+	r.used = r.used || renamed
+	return was == is || renamed
+}
+
+func (r *renames) sameText(was, is string) bool {
+	return was == is || slices.EqualFunc(tokenInExpression.FindAllString(was, -1), tokenInExpression.FindAllString(is, -1), r.sameToken)
+}
+
+func (r *renames) same(was, is *tree.Node) bool {
+	if was.Kind != is.Kind || was.Bool != is.Bool || len(was.Items) != len(is.Items) {
+		return false
+	}
+	if was.Kind != tree.Map {
+		return r.sameText(was.Text, is.Text) && slices.EqualFunc(was.Items, is.Items, r.same)
+	}
+	left := tree.Root(is, nil).Entries() // sorted, because a replica that has restarted has lost the written order
+	for _, field := range tree.Root(was, nil).Entries() {
+		at := slices.IndexFunc(left, func(e tree.Entry) bool { return e.Key == field.Key })
+		if at < 0 {
+			at = slices.IndexFunc(left, func(e tree.Entry) bool { return r.sameText(field.Key, e.Key) })
+		}
+		if at < 0 || !r.same(field.Value.Node, left[at].Value.Node) {
+			return false
+		}
+		left = slices.Delete(left, at, at+1)
+	}
+	return true
 }
 
 // followConversions gives converted targets their new numbers.

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"lockstep/engine/keys"
-	"lockstep/engine/lang"
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
 	"lockstep/engine/value"
@@ -15,10 +14,7 @@ import (
 // Tokens come from clients. No input may cause a panic, even with a valid checksum, and
 // decoding must be the inverse of encoding.
 func FuzzPageToken(f *testing.F) {
-	env, err := lang.NewEnv()
-	if err != nil {
-		f.Fatal(err)
-	}
+	env := newEnv(f)
 	doc, problems := schema.Parse([]byte(`
 tables:
   items:

@@ -21,14 +21,24 @@ const (
 	prefetchReaders = 2       // goroutines
 	prefetchRows    = 4096    // because items may be deferred or abort early
 	prefetchBytes   = 1 << 20 // of all keys, and of the rows of each goroutine
+	touchItems      = 4       // fewer have too few rows to wait for at once
+	touchFrom       = 8 << 20 // bytes of cached rows; with less, finding the keys costs what it saves
 )
 
 // prefetch caches the rows that the entry's procedures name in their params, if the
 // previous entry missed the cache often. It reads them in key order, which is faster. A
-// commit in the background doesn't matter, because all of its rows are cached.
+// commit in the background doesn't matter, because all of its rows are cached. If the rows are
+// in a large cache already, it loads them into that of the processor.
 func (m *Machine) prefetch(b *entry.Batch) {
 	missed := m.rows.TakeMisses()
-	if missed < max(prefetchFrom, len(m.items)/8) || b.SchemaVersion != m.schema || m.compiled == nil {
+	if b.SchemaVersion != m.schema || m.compiled == nil {
+		return
+	}
+	if missed < max(prefetchFrom, len(m.items)/8) {
+		if len(m.items) >= touchItems && m.rows.CachedBytes() >= touchFrom {
+			m.knownKeys(func(key []byte) bool { m.rows.Expect(key); return true })
+			m.rows.Touch()
+		}
 		return
 	}
 	store, ok := m.store.Store.(sortedReader)
@@ -47,19 +57,37 @@ func (m *Machine) prefetch(b *entry.Batch) {
 	}
 	found[0] = readSorted(store, parts[0])
 	others.Wait()
+	stored := wanted[:0] // the keys of new rows are no reason to read others
 	for i, rows := range found {
 		for j, row := range rows {
-			m.rows.Preload(parts[i][j], row)
+			if m.rows.Preload(parts[i][j], row); len(row) > 0 {
+				stored = append(stored, parts[i][j])
+			}
 		}
+	}
+	if len(stored) > 0 {
+		m.rows.Fill(stored[m.index%uint64(len(stored))], len(stored)) // tables take turns by their misses
 	}
 }
 
 // uncachedKeys returns the keys of the entry's known reads that are not cached, ascending.
-func (m *Machine) uncachedKeys() [][]byte {
+func (m *Machine) uncachedKeys() (wanted [][]byte) {
+	m.knownKeys(func(key []byte) bool {
+		if m.rows.Cached(key) {
+			return false
+		}
+		wanted = append(wanted, bytes.Clone(key))
+		return true
+	})
+	slices.SortFunc(wanted, bytes.Compare)
+	return slices.CompactFunc(wanted, bytes.Equal)
+}
+
+// knownKeys offers the keys of the entry's known reads, until those that were taken reach a limit.
+func (m *Machine) knownKeys(take func(key []byte) bool) {
 	defer func() { _ = recover() }() // an item panics again in its turn, where Apply can name it
-	var wanted [][]byte
-	size := 0
-	for i := 0; i < len(m.items) && len(wanted) < prefetchRows && size < prefetchBytes; i++ {
+	taken, size := 0, 0
+	for i := 0; i < len(m.items) && taken < prefetchRows && size < prefetchBytes; i++ {
 		it := &m.items[i]
 		if it.Proc < 0 || len(it.Params) > keys.MaxKey {
 			continue // binding it twice would cost more than a read
@@ -73,14 +101,12 @@ func (m *Machine) uncachedKeys() [][]byte {
 			for _, param := range read.Params {
 				m.probe = keys.Append(m.probe, params.Field(param))
 			}
-			if len(m.probe) <= keyspace.MaxRowKey && !m.rows.Cached(m.probe) {
-				wanted = append(wanted, bytes.Clone(m.probe))
+			if len(m.probe) <= keyspace.MaxRowKey && take(m.probe) {
+				taken++
 				size += len(m.probe)
 			}
 		}
 	}
-	slices.SortFunc(wanted, bytes.Compare)
-	return slices.CompactFunc(wanted, bytes.Equal)
 }
 
 // readSorted returns the rows of the first keys, with empty ones for keys that have none.

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"lockstep/engine/entry"
+	"lockstep/engine/keyspace"
 	"lockstep/engine/program"
 )
 
@@ -92,6 +93,39 @@ func (s *scanned) useNotes(rng *rand.Rand, notes map[int]string) {
 	for i, v := range s.Answers()[0].Replies {
 		if string(v.Outcome.Result) != want[i] {
 			s.t.Fatal("revision", v.Outcome.Revision, "returned", string(v.Outcome.Result), "instead of", want[i])
+		}
+	}
+}
+
+func TestTouchedRowsAreCurrent(t *testing.T) {
+	s, closeStore := newWithSchema(t, notesSchema)
+	t.Cleanup(closeStore)
+	s.rows.Preload([]byte("large"), make([]byte, touchFrom))
+	rng, notes := rand.New(rand.NewPCG(1, 2)), map[int]string{}
+	for range 20 {
+		s.rows.TakeMisses() // as if all rows had been cached
+		s.useNotes(rng, notes)
+	}
+}
+
+func TestAnEmptyCacheFillsAfterFewMisses(t *testing.T) {
+	s, closeStore := newWithSchema(t, notesSchema)
+	t.Cleanup(closeStore)
+	rng, notes := rand.New(rand.NewPCG(1, 2)), map[int]string{}
+	for range 20 {
+		s.useNotes(rng, notes)
+	}
+	s.commit()
+	s.rows.Drop()
+	for range 3 { // these change rows that the store still has
+		s.useNotes(rng, notes)
+	}
+	s.rows.Release()
+	it := s.store.NewIter([]byte{keyspace.Rows}, []byte{keyspace.Indexes})
+	defer it.Close()
+	for more := it.First(); more; more = it.Next() {
+		if !s.rows.Cached(it.Key()) {
+			t.Fatalf("the row %x is not cached", it.Key())
 		}
 	}
 }

@@ -41,6 +41,7 @@ type QueryAnswer struct {
 
 	Trace *program.Trace // set if Explain was requested
 	Cost  uint64         // cost so far, as passed to Poll
+	Used  program.Usage  // also set after an error
 }
 
 // pollEvery is a few milliseconds of work, so that calls of Poll cost little and a query
@@ -86,6 +87,7 @@ func (v *View) Run(p *program.Program, params value.Value, o QueryOptions) (Quer
 	a := QueryAnswer{Trace: x.Trace}
 	x.Truncated = &a.Truncated
 	a.Result, a.Abort, err = p.RunWith(&f, v.guarded(), &lim, x)
+	a.Used = lim.Since(all, meter.Used)
 	if o.Poll != nil && stopped == nil && err == nil && a.Abort == nil && reported <= program.CostLimit && all.Rows-lim.Rows > program.MaxRowsRead {
 		stopped = poll(meter.Used) // the last rows exceeded the limit of a transaction
 	}
@@ -93,7 +95,7 @@ func (v *View) Run(p *program.Program, params value.Value, o QueryOptions) (Quer
 		err = stopped
 	}
 	if err != nil {
-		return QueryAnswer{}, err
+		return QueryAnswer{Used: a.Used}, err
 	}
 	a.Cost = max(reported, meter.Used)
 	if x.Page != nil && x.Page.Next != nil && a.Abort == nil {

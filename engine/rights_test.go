@@ -67,6 +67,38 @@ func TestATenantDrawsLargeNumbersButDoesNotSkipToThem(t *testing.T) {
 	}
 }
 
+func TestADelayedCallSkipsNoFurtherThanItsCallerCould(t *testing.T) {
+	const schema = tenantsSchema + `
+  hidden: {private: true, params: {id: int}, steps: [{insert: {table: notes, row: {id: params.id, owner: caller.name}}}]}
+  relay: {private: true, params: {id: int}, steps: [{later: {id: "'b'", in: 1s, call: hidden, params: {id: params.id}}}]}
+  soon: {params: {id: int}, steps: [{later: {id: "'a'", in: 1s, params: {id: params.id}, call: %s}}]}`
+	const narrow, wide, far = "call: [soon, add]", "call: [soon, add]\nwrite: [notes]", 1<<52 + 1
+	check := func(format uint32, target, who, rules string, id, want int64) {
+		call := fmt.Sprintf(`"soon", "params": {"id": %d}`, id)
+		for _, document := range []string{`{"procedure": ` + call + `}`, calling(call), delayed(call)} {
+			l := newLab(t, format, fmt.Sprintf(schema, target))
+			l.grant("ann", rules)
+			attempt, _ := l.hold(who, document)
+			l.reopen(l.backup())
+			l.decide(attempt, true)
+			l.revoke("ann")
+			for range 3 {
+				l.wait(2000)
+			}
+			if got := l.must(l.send("root", `{"steps": [{"insert": {"table": "notes", "row": {}, "as": "n"}}], "return": "n.id"}`)); string(got) != fmt.Sprint(want) {
+				t.Errorf("format %d, %s, %s, %q, %s: the next number is %s, want %d", format, target, who, rules, document, got, want)
+			}
+		}
+	}
+	for _, target := range []string{"add", "relay", "hidden, run_as: group", "hidden, run_as: caller", "relay, run_as: caller"} {
+		check(engine.FormatUpkeep, target, "ann", narrow, far, 1)
+		check(engine.FormatUpkeep, target, "ann", wide, far, far+1)
+	}
+	check(engine.FormatUpkeep, "relay", "root", narrow, far, far+1)
+	check(engine.FormatUpkeep, "relay", "ann", "call: [{procedure: soon, rows: {notes: 'false'}}]", 50, 51)
+	check(engine.FormatGuards, "relay", "ann", narrow, far, far+1)
+}
+
 func TestAProcedureDelaysACallWithItsCallersRights(t *testing.T) {
 	const schema = claimsSchema + `
   seal: {private: true, params: {id: int}, steps: [{call: {procedure: sign, params: {id: params.id}}}]}

@@ -10,7 +10,6 @@ import (
 	"pgregory.net/rapid"
 
 	"lockstep/engine/entry"
-	"lockstep/engine/lang"
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
 	"lockstep/engine/store"
@@ -37,10 +36,7 @@ const scannedSchema = `{"tables": {"items": {
 func newScanned(t fataler) (*scanned, func()) { return newWithSchema(t, scannedSchema) }
 
 func newWithSchema(t fataler, document string) (*scanned, func()) {
-	env, err := lang.NewEnv()
-	if err != nil {
-		t.Fatal(err)
-	}
+	env := newEnv(t)
 	st, err := store.Open(store.Options{Dir: "copy", FS: vfs.NewMem()})
 	if err != nil {
 		t.Fatal(err)

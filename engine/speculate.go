@@ -62,6 +62,7 @@ type guess struct {
 	messages  int
 	emitted   []byte
 	footprint overlay.Footprint
+	execution Execution // if the entry is observed
 }
 
 // init creates an executor for each core.
@@ -168,6 +169,9 @@ func (e *executor) guess(g *guess, c *program.Compiled, b *entry.Batch, it *entr
 		o.Result = e.arena.Keep(o.Result)
 	}
 	g.outcome, g.messages, g.emitted = o, e.emitted.Len(), e.arena.Keep(e.emitted.Encoded())
+	if len(e.executions) > 0 {
+		g.execution = e.executions[0]
+	}
 	g.done = true
 }
 
@@ -188,6 +192,9 @@ func (a *speculation) adopt(e *executor, g *guess) (o outcome.Outcome, done bool
 	e.emitted.AddEncoded(g.messages, g.emitted)
 	e.meter.Used = g.cost
 	e.written += g.written
+	if e.executions = e.executions[:0]; g.execution.Program != nil {
+		e.executions = append(e.executions, g.execution)
+	}
 	return g.outcome, true
 }
 

@@ -20,6 +20,8 @@ func TableEnd(first []byte) []byte {
 		return keyspace.PrefixEnd(first[:keyspace.PrefixBytes+1])
 	case space == keyspace.Outcomes: // outcomes of clients, or a bucket that is being dropped
 		return keyspace.PrefixEnd(first[:min(len(first), keyspace.PrefixBytes)])
+	case space == keyspace.Rows: // most updates change no index
+		return []byte{keyspace.Indexes}
 	case space < keyspace.Feed:
 		return []byte{keyspace.Feed}
 	case space == keyspace.Feed:

@@ -20,7 +20,8 @@ func TestTablesHoldWhatGrowsOrWhatChanges(t *testing.T) {
 		{keyspace.AppendOutcomeKey(nil, 1, 0, router), keyspace.AppendOutcomeKey(nil, 1, 5, router)},
 		{keyspace.AppendOutcomeKey(nil, 1, 0, client), keyspace.AppendOutcomeKey(nil, 1, 5, client)},
 		{keyspace.AppendOutcomeKey(nil, 2, 5, router)},
-		{keyspace.Prefix(keyspace.Rows, 1), keyspace.Prefix(keyspace.Rows, 2), keyspace.Prefix(keyspace.Indexes, 1)},
+		{keyspace.Prefix(keyspace.Rows, 1), keyspace.Prefix(keyspace.Rows, 2)},
+		{keyspace.Prefix(keyspace.Indexes, 1), keyspace.Prefix(keyspace.Indexes, 2)},
 		{{keyspace.Feed, 0, 0, 0, 0, 0, 0, 0, 1}, {keyspace.Feed, 0xff}},
 		{{keyspace.Tasks, 'a'}, changeKey()},
 		{append(keyspace.Prefix(keyspace.Packed, 1), 0, 0, 0, 0, 0), append(keyspace.Prefix(keyspace.Packed, 1), 1, 0, 0, 0, 0), append(keyspace.Prefix(keyspace.Packed, 2), 0, 0, 0, 0, 0)},
@@ -51,7 +52,7 @@ func TestTablesHoldWhatGrowsOrWhatChanges(t *testing.T) {
 func TestExpiringTablesHaveTheirOwnSSTables(t *testing.T) {
 	c := &program.Compiled{Schema: &schema.Schema{Tables: []*schema.Table{{ID: 1}, {ID: 2, Expiry: &schema.Index{ID: 7}}, {ID: 3}}}}
 	first := append(keyspace.Prefix(keyspace.Rows, 1), 'k')
-	for _, want := range [][]byte{keyspace.Prefix(keyspace.Rows, 2), keyspace.Prefix(keyspace.Rows, 3), keyspace.Prefix(keyspace.Indexes, 7), keyspace.Prefix(keyspace.Indexes, 8), {keyspace.Feed}} {
+	for _, want := range [][]byte{keyspace.Prefix(keyspace.Rows, 2), keyspace.Prefix(keyspace.Rows, 3), {keyspace.Indexes}, keyspace.Prefix(keyspace.Indexes, 7), keyspace.Prefix(keyspace.Indexes, 8), {keyspace.Feed}} {
 		if first = TableEndIn(c, first); !bytes.Equal(first, want) {
 			t.Fatalf("an SSTable ends at %x, want %x", first, want)
 		}

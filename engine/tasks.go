@@ -58,6 +58,16 @@ func (t *Task) Held() int64 {
 	return int64(t.Epoch)
 }
 
+// Tenure returns the assignment since which the holder has had the task without a break, as far as
+// History goes. A holder takes a new epoch for each version of a program.
+func (t *Task) Tenure() Assignment {
+	first := t.Assignment
+	for i := len(t.History) - 1; i >= 0 && t.History[i].Holder == t.Holder; i-- {
+		first = t.History[i]
+	}
+	return first
+}
+
 // tasks are a group's tasks, sorted by name. Slices that were returned are never changed:
 // an assignment makes a new one.
 type tasks struct {

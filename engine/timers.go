@@ -1,10 +1,12 @@
 package engine
 
 import (
+	"cmp"
 	"errors"
 
 	"lockstep/engine/access"
 	"lockstep/engine/across/participant"
+	"lockstep/engine/entry"
 	"lockstep/engine/lang"
 	"lockstep/engine/program"
 	"lockstep/engine/record"
@@ -103,6 +105,7 @@ func (h timerHost) settle(end timer.Attempt, before savepoint) timer.Attempt {
 		h.rollbackTo(before)
 	}
 	if end.Held = h.heldSince(before); end.Held {
+		h.forgetSince(before)
 		h.rollbackTo(before)
 	}
 	return end
@@ -110,11 +113,20 @@ func (h timerHost) settle(end timer.Attempt, before savepoint) timer.Attempt {
 
 func (h timerHost) RemoveExpired(t *schema.Table, rows int) (int, error) { return h.sweep(t, rows) }
 
-// runCall runs the prepared program of a call as its sender, or as the group if it has none.
+// runCall runs the prepared program of a call.
 func (h timerHost) runCall(c *program.Call, prog *program.Program) (*program.Abort, error) {
+	_, abort, err := h.observed(cmp.Or(entry.ID{Key: c.ID}, h.item.ID), prog, func() (value.Value, *program.Abort, error) {
+		abort, err := h.runAsSender(c, prog)
+		return value.Value{}, abort, err
+	})
+	return abort, err
+}
+
+// runAsSender runs a call as its sender, or as the group if it has none.
+func (h timerHost) runAsSender(c *program.Call, prog *program.Program) (*program.Abort, error) {
 	if access.AsGroup(c.Sender) {
-		h.asker = asker{}
-		_, abort, err := h.executor.run(h.item, prog, h.executor)
+		h.asker = asker{asGroup: c.Sender}
+		_, abort, err := h.executor.run(h.item, prog, access.GroupPass(c.Sender, h.machine.compiled).Over(h.executor))
 		return abort, err
 	}
 	by, err := askerOfCall(&h.senders, c, h.machine.compiled)
@@ -164,7 +176,9 @@ func (e *executor) Later(c *program.Call) (*program.Abort, error) {
 			return abort, nil
 		}
 	case !by.inline && (guards || e.machine.language >= lang.ApplicationsVersion): // that language has private procedures
-		c.Sender = program.BySchema
+		if c.Sender = cmp.Or(by.asGroup, program.BySchema); by.judge != nil {
+			c.Sender = by.judge.GroupSender(by.Who, by.nowMillis)
+		}
 	}
 	if abort := e.mayDelay(c); abort != nil {
 		return abort, nil

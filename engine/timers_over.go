@@ -53,6 +53,7 @@ func (h timerHost) Walk(b *timer.Batch) error {
 		end, err := h.callFor(w, b.Schedule, row, b.DueMillis)
 		switch {
 		case err != nil, b.Exactly == 0 && w.crowded(end.Abort):
+			h.forgetSince(before)
 			return false, err
 		case end != timer.Attempt{}:
 			w.cost += 2 * timerCost

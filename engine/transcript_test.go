@@ -45,10 +45,7 @@ type scene struct {
 const session = 0xa11ce
 
 func newScene(t *testing.T) *scene {
-	env, err := lang.NewEnv()
-	if err != nil {
-		t.Fatal(err)
-	}
+	env := orFail(lang.NewEnv())
 	s := &scene{t: t, env: env, disk: vfs.NewCrashableMem(), millis: 1_700_000_000_000}
 	s.open()
 	t.Cleanup(func() { _ = s.store.Close() })
@@ -146,6 +143,20 @@ func (s *scene) command(t *testing.T, d *datadriven.TestData) string {
 	}
 	t.Fatalf("unknown command %s", d.Cmd)
 	return ""
+}
+
+// commit applies and commits an entry that must not stop the replica.
+func (s *scene) commit(cmd []byte) []engine.Applied {
+	s.t.Helper()
+	s.index++
+	if err := s.machine.Apply(entry.Raw{Index: s.index, Cmd: cmd}); err != nil {
+		s.t.Fatal(err)
+	}
+	done, err := s.machine.Commit()
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	return done
 }
 
 func (s *scene) apply(cmd []byte) string {
@@ -395,14 +406,7 @@ func (s *scene) assign(d *datadriven.TestData) string {
 	d.MaybeScanArgs(s.t, "reason", &reasonOf)
 	d.MaybeScanArgs(s.t, "why", &a.Text)
 	a.Reason = entry.Reason(reasonOf)
-	s.index++
-	if err := s.machine.Apply(entry.Raw{Index: s.index, Cmd: entry.Encode(&a)}); err != nil {
-		s.t.Fatal(err)
-	}
-	done, err := s.machine.Commit()
-	if err != nil {
-		s.t.Fatal(err)
-	}
+	done := s.commit(entry.Encode(&a))
 	o := done[0].Replies[0].Outcome
 	return fmt.Sprintf("assigned: %t%s", o.Committed, reason(&o))
 }
@@ -424,14 +428,7 @@ func (s *scene) settings(d *datadriven.TestData) string {
 	d.ScanArgs(s.t, "version", &e.Version)
 	d.ScanArgs(s.t, "minutes", &minutes)
 	e.KeyRetentionMillis = minutes * 60_000
-	s.index++
-	if err := s.machine.Apply(entry.Raw{Index: s.index, Cmd: entry.Encode(&e)}); err != nil {
-		s.t.Fatal(err)
-	}
-	done, err := s.machine.Commit()
-	if err != nil {
-		s.t.Fatal(err)
-	}
+	done := s.commit(entry.Encode(&e))
 	p := s.machine.Position()
 	return fmt.Sprintf("followed: %t, version %d, keys kept %ds", done[0].Replies[0].Outcome.Committed, p.Settings, p.KeyWindowMillis/1000)
 }

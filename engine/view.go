@@ -137,7 +137,11 @@ func (v *View) Get(t *schema.Table, key []value.Value) (value.Value, error) {
 	if len(v.key) > keyspace.MaxRowKey {
 		return value.Value{}, nil
 	}
-	row, _, err := keyspace.ReadRow(v.reader, t, v.key, &v.buf)
+	from := v.reader
+	if r, ok := from.(interface{ ForRows() keyspace.Reader }); ok { // a faster way to single rows
+		from = r.ForRows()
+	}
+	row, _, err := keyspace.ReadRow(from, t, v.key, &v.buf)
 	if expired, err := v.expired(t, row); expired {
 		return value.Value{}, err
 	}

@@ -2,7 +2,6 @@ package policy
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -165,16 +164,13 @@ func (p *Policy) compares(variable, text string) bool {
 // can't compile those.
 func (p *Policy) NamesStandbys() bool { return p.seesKind || p.compares("partition.role", RoleStandby) }
 
-// noField matches the language's error about an unknown field.
-var noField = regexp.MustCompile(`^no field (\w+) in (node|group|task)$`)
-
 // expression compiles an expression. number allows a number as its value.
 func (c *Compiler) expression(at tree.Cursor, src string, scope *lang.Scope, number bool) *expression {
 	x, problem := c.env.Compile(src, scope, nil)
 	if problem != nil {
 		hint := ""
-		if m := noField.FindStringSubmatch(problem.Message); m != nil && problem.Hint == "" {
-			hint = fmt.Sprintf(": a label is read as %s.labels.%s", m[2], m[1])
+		if of := problem.Object; (of == "node" || of == "group" || of == "task") && problem.Hint == "" {
+			hint = fmt.Sprintf(": a label is read as %s.labels.%s", of, problem.Field)
 		}
 		at.FailAt(tree.Invalid, problem.Error()+hint, problem.Snippet)
 		return nil

@@ -45,16 +45,22 @@ var optionalFields = []string{"groups", "require", "prefer", "hold", "margin", "
 func Parse(src []byte) (*Document, []Problem) { return parse(src, readPossibleTask) }
 
 func parse(src []byte, task func(tree.Cursor) string) (*Document, []Problem) {
-	root, problems := tree.Parse(src, documentLimits())
+	return parseWith(src, documentLimits(), func(top tree.Cursor) *Document { return readDocument(top, task) })
+}
+
+// parseWith parses src and returns what read makes of it, or the problems that either has found.
+func parseWith[T any](src []byte, limits tree.Limits, read func(tree.Cursor) T) (T, []Problem) {
+	var none T
+	root, problems := tree.Parse(src, limits)
 	if problems != nil {
-		return nil, problems
+		return none, problems
 	}
 	var ps tree.Problems
-	d := readDocument(tree.Root(root, &ps), task)
+	result := read(tree.Root(root, &ps))
 	if !ps.None() {
-		return nil, ps.List()
+		return none, ps.List()
 	}
-	return d, nil
+	return result, nil
 }
 
 func readDocument(top tree.Cursor, task func(tree.Cursor) string) *Document {

@@ -58,16 +58,7 @@ func ReadInput(at tree.Cursor) *Input {
 
 // ParseInput reads an Input from a document.
 func ParseInput(src []byte) (*Input, []Problem) {
-	root, problems := tree.Parse(src, inputLimits())
-	if problems != nil {
-		return nil, problems
-	}
-	var ps tree.Problems
-	in := ReadInput(tree.Root(root, &ps))
-	if !ps.None() {
-		return nil, ps.List()
-	}
-	return in, nil
+	return parseWith(src, inputLimits(), ReadInput)
 }
 
 // Recount computes size, available and zones of the group from its candidates.

@@ -151,11 +151,7 @@ func (s *scopes) partition(p *Partition) value.Value {
 }
 
 func (s *scopes) group(g *Group) value.Value {
-	keys, vals := make([]value.Value, 0, len(g.Zones)), make([]value.Value, 0, len(g.Zones))
-	for _, zone := range slices.Sorted(maps.Keys(g.Zones)) {
-		keys, vals = append(keys, value.OfString(zone)), append(vals, value.OfInt(g.Zones[zone]))
-	}
-	zones, _ := value.OfMap(keys, vals) // can't fail: all keys are strings and differ
+	zones := mapOf(g.Zones, value.OfInt)
 	return s.object(slotGroup, value.OfString(g.Name), textMap(g.Labels), value.OfInt(g.Size), value.OfInt(g.Available), zones)
 }
 
@@ -177,10 +173,12 @@ func number(f float64) value.Value {
 	return value.OfDouble(f)
 }
 
-func textMap(m map[string]string) value.Value {
+func textMap(m map[string]string) value.Value { return mapOf(m, value.OfString) }
+
+func mapOf[T any](m map[string]T, valueOf func(T) value.Value) value.Value {
 	keys, vals := make([]value.Value, 0, len(m)), make([]value.Value, 0, len(m))
 	for _, k := range slices.Sorted(maps.Keys(m)) {
-		keys, vals = append(keys, value.OfString(k)), append(vals, value.OfString(m[k]))
+		keys, vals = append(keys, value.OfString(k)), append(vals, valueOf(m[k]))
 	}
 	v, _ := value.OfMap(keys, vals) // can't fail: all keys are strings and differ
 	return v

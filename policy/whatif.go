@@ -15,16 +15,7 @@ type Overrides struct {
 // those in expressions. Fields of the copy are under partition, and "partition": null removes the
 // copy.
 func ParseOverrides(src []byte) (Overrides, []Problem) {
-	root, problems := tree.Parse(src, documentLimits())
-	if problems != nil {
-		return Overrides{}, problems
-	}
-	var ps tree.Problems
-	o := readOverrides(tree.Root(root, &ps))
-	if !ps.None() {
-		return Overrides{}, ps.List()
-	}
-	return o, nil
+	return parseWith(src, documentLimits(), readOverrides)
 }
 
 // readOverrides checks the names of the fields; Apply reads their values.

@@ -312,8 +312,9 @@ func acrossProblem(err error) (p *api.Problem) {
 		return refused(refusal)
 	case errors.Is(err, driver.ErrRowHeld):
 		p = rowHeld()
-		if why, ok := strings.CutPrefix(err.Error(), driver.ErrRowHeld.Error()+": "); ok {
-			p.Detail = why
+		var held interface{ WhatHolds() string }
+		if errors.As(err, &held) {
+			p.Detail = held.WhatHolds()
 		}
 		return p
 	case errors.Is(err, driver.ErrGone):

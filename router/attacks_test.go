@@ -138,21 +138,8 @@ func TestSecretsAreNotRepeated(t *testing.T) {
 		{"POST", "/v1/auth/tokens", "Authorization", "Bearer " + secret, `{"name": 5, "token": "` + secret + `"}`},
 		{"GET", "/metrics", "Authorization", "Bearer " + secret, ""},
 	} {
-		rq, err := http.NewRequest(one.method, "http://"+addr+one.path, strings.NewReader(one.body))
-		if err != nil {
-			t.Fatal(err)
-		}
-		rq.Header.Set(one.header, one.value)
-		rs, err := http.DefaultClient.Do(rq)
-		if err != nil {
-			t.Fatal(err)
-		}
-		text, err := io.ReadAll(rs.Body)
-		_ = rs.Body.Close()
-		if err != nil {
-			t.Fatal(err)
-		}
-		told = fmt.Sprint(rs.StatusCode, rs.Header, string(text))
+		rs, text := sendTo(t, http.DefaultClient, one.method, "http://"+addr+one.path, strings.NewReader(one.body), one.header, one.value)
+		told = fmt.Sprint(rs.StatusCode, rs.Header, text)
 		for _, part := range []string{secret[len(secret)-40 : len(secret)-4], hash} {
 			if strings.Contains(told, part) {
 				t.Errorf("%s %s with %s: the answer has the secret: %s", one.method, one.path, one.header, told)

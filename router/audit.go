@@ -1,9 +1,9 @@
 package router
 
 import (
-	"bytes"
 	"cmp"
 	"context"
+	"encoding/json"
 	"net"
 	"strings"
 	"sync"
@@ -103,8 +103,7 @@ func (c *call) recordBatch(answer *order.Answer) {
 	} else if r := &answer.Reply; !r.Outcome.Committed || r.Kind != outcome.Executed && r.Kind != outcome.Duplicate {
 		return
 	}
-	result := answer.Reply.Outcome.Result
-	ends := bytes.Contains(result, []byte(`"done":true`)) || c.audited.Last && bytes.Contains(result, []byte(`"rejected":[]`))
+	ends := endsJob(answer.Reply.Outcome.Result, c.audited.Last)
 	if now := time.Now(); c.srv.recorded.first(recordedJob{a, c.req.SchemaVersion}, now, answer.Reply.Kind == outcome.Executed, ends) {
 		if from, ok := c.from.(*net.TCPAddr); ok && !from.IP.IsUnspecified() {
 			a.From = from.IP.String()
@@ -112,6 +111,16 @@ func (c *call) recordBatch(answer *order.Answer) {
 		a.Time = now.UTC()
 		c.srv.cfg.Audit.End(a)
 	}
+}
+
+// endsJob reports whether a batch with this result has ended its run or import. last marks the last
+// batch of an import, which is sent again if it has rejected rows.
+func endsJob(result []byte, last bool) bool {
+	var r struct {
+		Done     bool
+		Rejected []struct{}
+	}
+	return json.Unmarshal(result, &r) == nil && (r.Done || last && len(r.Rejected) == 0)
 }
 
 // recordedJobs gives all batches of a run or an import one record an hour. There can be more of them

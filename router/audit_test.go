@@ -120,3 +120,21 @@ func TestOnlyRefusalsAreLeftOutOfTheAuditLog(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyTheResultsOwnFieldsEndAJob(t *testing.T) {
+	for _, c := range []struct {
+		result     string
+		last, want bool
+	}{
+		{`{"done":true,"failed":[{"message":"\"done\":false"}]}`, false, true},
+		{`{"done":false,"failed":[{"key":[{"done":true}]}]}`, false, false},
+		{`{"rejected":[]}`, true, true},
+		{`{"rejected":[]}`, false, false},
+		{`{"rejected":[{"references":{"done":true,"rejected":[]}}]}`, true, false},
+		{"", true, false}, // the outcome is unknown
+	} {
+		if got := endsJob([]byte(c.result), c.last); got != c.want {
+			t.Errorf("%+v: got %t", c, got)
+		}
+	}
+}

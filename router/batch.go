@@ -18,10 +18,10 @@ import (
 // connection can make the node hold.
 const maxBatchLines = 128
 
-// batch is a request whose lines stand for single requests with a transaction each. Clients use it for
+// batch is a request whose lines stand for single requests with a transaction or a read each. Clients use it for
 // concurrent calls. Unlike a stream, it has all its lines at the start, and answers each when it is done.
 //
-// The usual line is a call without a goroutine. All others are served as requests of their own.
+// The usual transaction is a call without a goroutine. The others are served as requests of their own.
 type batch struct {
 	srv   *Server
 	rq    *Request
@@ -30,6 +30,7 @@ type batch struct {
 	open  int             // lines without an answer
 	last  time.Time       // the latest deadline
 	out   *buffer
+	reads *batchReads // nil without any
 }
 
 // batchLine is a line with its state. When it is done, one of call, problem and served is set.
@@ -42,7 +43,8 @@ type batchLine struct {
 
 	call    *call
 	problem *api.Problem
-	served  *fasthttp.Response
+	served  []byte // from encodeAnswer
+	unsent  int    // its share of batchReads.unsent
 }
 
 // postBatch starts all lines. The server calls WriteTo for their answers.
@@ -71,6 +73,10 @@ func (s *Server) postBatch(rq *Request) *api.Problem {
 		}
 	}
 	together.send(rq.local)
+	if b.reads != nil {
+		b.reads.start()
+		s.stampReaders(rq)
+	}
 	s.lineParsers.Put(parser)
 	if f := rq.local; f != nil {
 		stampLag(rq, f)
@@ -109,7 +115,9 @@ func splitBatch(rq *Request) ([][]byte, *api.Problem) {
 // admit reads a line, and makes the checks that a single request passes before its handler.
 func (b *batch) admit(l *batchLine, parser *lineParser, text []byte) *api.Problem {
 	rq := b.rq
-	if l.index == 0 { // the batch was admitted in its place
+	l.timeout = rq.Timeout
+	malformed := parser.parse(text, &l.lineOptions) // first, because a refusal counts for the line's route
+	if l.index == 0 {                               // the batch was admitted in its place
 		l.entered, rq.entered = rq.entered, false
 	} else if over := b.srv.usage.Enter(rq.Caller, rq.Start); over.Limit != "" {
 		return b.srv.overLimit(rq.Caller, over)
@@ -119,22 +127,21 @@ func (b *batch) admit(l *batchLine, parser *lineParser, text []byte) *api.Proble
 	if len(text) > rq.sizeLimit(MaxDocumentBytes)+b.srv.cfg.HeaderBytes {
 		return b.srv.tooLarge(rq, "the line", MaxDocumentBytes)
 	}
-	l.timeout = rq.Timeout
-	if p := parser.parse(text, &l.lineOptions); p != nil {
-		return p
+	if malformed != nil {
+		return malformed
 	}
 	if l.keyed {
 		if wrong := entry.CheckKey(l.key); wrong != "" {
 			return badKey("/key: " + wrong)
 		}
 	}
-	if len(l.transaction) > rq.sizeLimit(MaxDocumentBytes) {
-		return b.srv.tooLarge(rq, "the transaction", MaxDocumentBytes)
+	if len(l.document) > rq.sizeLimit(MaxDocumentBytes) {
+		return b.srv.tooLarge(rq, "the "+l.kind, MaxDocumentBytes)
 	}
-	if len(text)-len(l.transaction) > b.srv.cfg.HeaderBytes {
-		return &api.Problem{Code: "header_too_large", Detail: "the line has over " + strconv.Itoa(b.srv.cfg.HeaderBytes) + " bytes beside its transaction"}
+	if len(text)-len(l.document) > b.srv.cfg.HeaderBytes {
+		return &api.Problem{Code: "header_too_large", Detail: "the line has over " + strconv.Itoa(b.srv.cfg.HeaderBytes) + " bytes beside its transaction or query"}
 	}
-	if rq.local != nil {
+	if rq.local != nil && !l.reads() {
 		return b.srv.checkCrowd(rq)
 	}
 	return nil
@@ -147,19 +154,37 @@ func (b *batch) start(l *batchLine, together *submission) {
 	if deadline.After(b.last) {
 		b.last = deadline
 	}
-	if rq.local == nil || rq.traced != nil || document.Has(l.transaction) {
+	if l.reads() {
+		if b.reads == nil {
+			b.reads = newBatchReads(rq)
+		}
+		b.reads.add(l)
+		return
+	}
+	if rq.local == nil || rq.traced != nil || document.Has(l.document) {
 		go s.serveLine(b.requestOf(l), l)
 		return
 	}
 	c := s.getCall(rq.local, nil, deadline)
-	c.own = append(c.own[:0], l.transaction...)
+	c.own = append(c.own[:0], l.document...)
 	c.raw, c.key, c.who, c.line = c.own, l.key, rq.Caller.Who(), l
 	l.call, c.from = c, rq.HTTP.RemoteAddr()
 	s.metrics.inFlight.Add(1)
 	c.start(together)
 }
 
-// requestOf returns the single request that a line stands for. It shares no memory with the batch.
+// routeOf returns the route of a line's single request.
+func (s *Server) routeOf(l *batchLine) *servedRoute {
+	switch l.kind {
+	case "row":
+		return s.tableRows
+	case "query":
+		return s.queries
+	}
+	return s.transactions
+}
+
+// requestOf returns the single request that a transaction stands for. It shares no memory with the batch.
 func (b *batch) requestOf(l *batchLine) *Request {
 	s, ctx := b.srv, &fasthttp.RequestCtx{}
 	ctx.Init(&fasthttp.Request{}, b.rq.HTTP.RemoteAddr(), redactingLogger{s.log})
@@ -174,14 +199,14 @@ func (b *batch) requestOf(l *batchLine) *Request {
 	rq.route, rq.method = s.transactions, s.transactions.method(POST)
 	rq.Group, rq.Directory, rq.Caller, rq.local = b.rq.Group, b.rq.Directory, b.rq.Caller, b.rq.local
 	rq.body = s.getBuffer()
-	rq.body.b = append(rq.body.b, l.transaction...)
+	rq.body.b = append(rq.body.b, l.document...)
 	return rq
 }
 
 // serveLine serves a line that is forwarded, traced, or a transaction across groups.
 func (s *Server) serveLine(rq *Request, l *batchLine) {
 	defer func() {
-		l.served = &rq.HTTP.Response
+		l.served = l.encodeAnswer(&rq.HTTP.Response)
 		l.done <- l
 	}()
 	s.metrics.inFlight.Add(1)
@@ -209,7 +234,8 @@ func (b *batch) WriteTo(w io.Writer) (int64, error) {
 	count := &counter{w: w}
 	for b.open > 0 {
 		b.collect()
-		if err := b.srv.writeChunk(b.rq.HTTP.Conn(), count, b.out.b); err != nil {
+		last := b.open == 0 && b.rq.HTTP.Request.Header.IsHTTP11() // HTTP/1.0 has no chunks
+		if err := b.srv.writeJoined(b.rq.HTTP.Conn(), count, b.out.b, last); err != nil {
 			return count.n, err
 		}
 	}
@@ -221,6 +247,9 @@ func (b *batch) WriteTo(w io.Writer) (int64, error) {
 func (b *batch) Close() error {
 	for b.open > 0 {
 		b.collect()
+	}
+	if b.reads != nil {
+		b.reads.close()
 	}
 	b.srv.putBuffer(b.out)
 	b.rq.route.series.observe(fasthttp.StatusOK, time.Since(b.rq.Start))
@@ -253,7 +282,9 @@ func (b *batch) abandon() {
 	for i := range b.lines {
 		if l := &b.lines[i]; !l.answered {
 			p := &api.Problem{Code: "outcome_unknown", Detail: "no answer came", ID: l.key}
-			if l.call != nil && !l.keyed {
+			if l.reads() {
+				p = tooLate("the deadline passed before the read ended")
+			} else if l.call != nil && !l.keyed {
 				p = l.call.unanswered()
 			}
 			b.appendProblem(l, p)
@@ -265,10 +296,11 @@ func (b *batch) abandon() {
 // answer appends the answer of a line that is done.
 func (b *batch) answer(l *batchLine) {
 	defer b.end(l)
-	if r := l.served; r != nil {
-		wait, _ := strconv.Atoi(string(r.Header.Peek(fasthttp.HeaderRetryAfter))) // 0 if there is none
-		b.appendHead(l, r.StatusCode(), int64(wait))
-		b.out.b = append(b.out.b, bytes.TrimSpace(r.Body())...)
+	if l.served != nil {
+		b.out.b, l.served = append(b.out.b, l.served...), nil
+		if l.reads() {
+			b.reads.sent(l.unsent)
+		}
 		return
 	}
 	p, c := l.problem, l.call
@@ -284,25 +316,40 @@ func (b *batch) answer(l *batchLine) {
 		return
 	}
 	b.srv.transactions.series.observe(fasthttp.StatusOK, time.Since(b.rq.Start))
-	b.appendHead(l, fasthttp.StatusOK, 0)
+	b.out.b = l.appendHead(b.out.b, fasthttp.StatusOK, 0, nil)
 	b.out.b = appendOutcome(b.out.b, b.rq, c.group, c.outcome(), c.raw)
 }
 
 func (b *batch) appendProblem(l *batchLine, p *api.Problem) {
 	b.srv.noteRefusal(b.rq.Group, p)
-	b.srv.transactions.series.observe(p.Status(), time.Since(b.rq.Start))
-	b.appendHead(l, p.Status(), retrySeconds(p))
+	b.srv.routeOf(l).series.observe(p.Status(), time.Since(b.rq.Start))
+	b.out.b = l.appendHead(b.out.b, p.Status(), retrySeconds(p), nil)
 	b.out.b = b.rq.appendProblem(b.out.b, p)
 }
 
+// encodeAnswer returns the answer of a line's single request, without the line's end.
+func (l *batchLine) encodeAnswer(r *fasthttp.Response) []byte {
+	const usualHeadBytes = 64
+	var revision []byte
+	if l.reads() {
+		revision = r.Header.PeekCanonical(headerRevision)
+	}
+	wait, _ := fasthttp.ParseUint(r.Header.Peek(fasthttp.HeaderRetryAfter)) // not positive if there is none
+	body := bytes.TrimSpace(r.Body())
+	return append(l.appendHead(make([]byte, 0, usualHeadBytes+len(body)), r.StatusCode(), int64(wait), revision), body...)
+}
+
 // appendHead appends an answer up to its body. Clients rely on the order of the members.
-func (b *batch) appendHead(l *batchLine, status int, retryAfter int64) {
-	out := strconv.AppendInt(append(b.out.b, `{"index":`...), int64(l.index), 10)
+func (l *batchLine) appendHead(out []byte, status int, retryAfter int64, revision []byte) []byte {
+	out = strconv.AppendInt(append(out, `{"index":`...), int64(l.index), 10)
 	out = strconv.AppendInt(append(out, `,"status":`...), int64(status), 10)
 	if retryAfter > 0 {
 		out = strconv.AppendInt(append(out, `,"retry_after":`...), retryAfter, 10)
 	}
-	b.out.b = append(out, `,"body":`...)
+	if len(revision) > 0 {
+		out = append(append(out, `,"revision":`...), revision...)
+	}
+	return append(out, `,"body":`...)
 }
 
 // end completes a line's answer.

@@ -3,12 +3,15 @@ package router
 import (
 	"bytes"
 	"io"
+	"net/url"
 	"reflect"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+	"unicode/utf8"
 
+	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 	"github.com/valyala/fasthttp"
 
@@ -18,15 +21,24 @@ import (
 // lineOptions is a line of a batch: the body of a single request, and those of its headers that
 // differ from call to call.
 type lineOptions struct {
-	transaction []byte // part of the batch's body
-	key         string
-	keyed       bool
-	timeout     time.Duration
+	kind     string // the member that says what to do: transaction, query or row
+	document []byte // of a transaction or query; part of the batch's body
+	table    string // of a row
+	rowKey   []string
+	params   []byte // the options of a read, as in its URL, each followed by &
+	relaxed  bool   // the read needs no read index of its own
+	key      string
+	keyed    bool
+	timeout  time.Duration
 
 	requestID, traceparent, tracestate string
 }
 
-var lineMembers = []string{"transaction", "key", "timeout", "request_id", "traceparent", "tracestate"}
+var lineMembers = []string{
+	"transaction", "row", "query", "key", "timeout", "consistency", "min_revision", "max_lag_ms", paramAtRevision, "request_id", "traceparent", "tracestate",
+}
+
+func (l *lineOptions) reads() bool { return l.kind == "row" || l.kind == "query" }
 
 // lineParser reads the lines of batches. It is reused, because a decoder has large buffers.
 type lineParser struct {
@@ -75,17 +87,87 @@ func (lp *lineParser) parse(line []byte, l *lineOptions) *api.Problem {
 	if _, err := d.ReadToken(); err != io.EOF {
 		return &api.Problem{Code: "malformed", Detail: "something follows the object: put each on a line of its own (curl -d joins the lines of a file; use --data-binary)"}
 	}
-	if l.transaction == nil {
-		return badMember("transaction", "it is missing; "+form)
+	switch {
+	case l.kind == "":
+		return badMember("transaction", "it is missing, and there is no row or query; "+form)
+	case l.reads() && l.keyed:
+		return badMember("key", "it is the id of a transaction, and a read has none; the key of a row belongs inside row")
+	case !l.reads() && l.params != nil:
+		name, _, _ := bytes.Cut(l.params, []byte("="))
+		return badMember(string(name), "it is only for reads: leave it out")
+	case l.kind == "row":
+		return l.parseRow()
 	}
 	return nil
+}
+
+// parseRow replaces the document with the table and key in it.
+func (l *lineOptions) parseRow() *api.Problem {
+	if l.parsePlainRow() {
+		return nil
+	}
+	var row struct {
+		Table string    `json:"table"`
+		Key   []*string `json:"key"`
+	}
+	err := json.Unmarshal(l.document, &row, json.RejectUnknownMembers(true))
+	if err != nil || row.Table == "" || len(row.Key) == 0 || slices.Contains(row.Key, nil) {
+		// Clients take the pointer /row for the refusal of a node that knows no reads in batches.
+		return &api.Problem{Code: "malformed", Detail: `row: write only the table and a string for each column of its key, such as {"table": "accounts", "key": ["7"]}`}
+	}
+	l.table, l.document = row.Table, nil
+	for _, part := range row.Key {
+		l.rowKey = append(l.rowKey, *part)
+	}
+	return nil
+}
+
+// parsePlainRow is a faster parseRow for what clients write: no spaces and no escapes.
+func (l *lineOptions) parsePlainRow() bool {
+	text, begins := strings.CutPrefix(string(l.document), `{"table":"`)
+	table, rest, _ := strings.Cut(text, `","key":["`)
+	rest, ends := strings.CutSuffix(rest, `"]}`)
+	key := strings.Split(rest, `","`)
+	special := func(s string) bool { return strings.ContainsAny(s, `"\`) }
+	if !begins || !ends || table == "" || special(table) || slices.ContainsFunc(key, special) || !utf8.ValidString(text) {
+		return false
+	}
+	l.table, l.rowKey, l.document = table, key, nil
+	return true
+}
+
+func (l *lineOptions) addParam(name string, value []byte) {
+	l.params = append(append(slices.Grow(l.params, len(name)+len(value)+2), name...), '=')
+	l.params = append(fasthttp.AppendQuotedArg(l.params, value), '&')
+}
+
+// appendTarget appends the path and parameters of a read's single request.
+func (l *lineOptions) appendTarget(dst []byte, group string) (verb string, target []byte) {
+	dst = append(append(dst, "/v1/groups/"...), group...)
+	if l.kind == "row" {
+		verb, dst = fasthttp.MethodGet, append(append(append(dst, "/tables/"...), url.PathEscape(l.table)...), "/rows?"...)
+	} else {
+		verb, dst = fasthttp.MethodPost, append(dst, "/query?"...)
+	}
+	for _, part := range l.rowKey {
+		dst = append(fasthttp.AppendQuotedArg(append(dst, "key="...), []byte(part)), '&')
+	}
+	dst = append(dst, l.params...)
+	return verb, dst[:len(dst)-1]
 }
 
 // set stores the value of a member, or returns what is wrong with it.
 func (lp *lineParser) set(l *lineOptions, name string, value jsontext.Value) (wrong string) {
 	switch name {
-	case "transaction":
-		l.transaction = value
+	case "transaction", "row", "query":
+		if l.kind != "" {
+			return "the line has a " + l.kind + " already: put each on a line of its own"
+		}
+		l.kind, l.document = name, value
+		return ""
+	case "min_revision", "max_lag_ms", paramAtRevision: // they are checked as parameters
+		l.addParam(name, value)
+		l.relaxed = l.relaxed || name == paramAtRevision
 		return ""
 	case "timeout":
 		var ok bool
@@ -104,6 +186,9 @@ func (lp *lineParser) set(l *lineOptions, name string, value jsontext.Value) (wr
 	switch text := string(lp.text); name {
 	case "key":
 		l.key, l.keyed = text, true
+	case "consistency":
+		l.addParam(name, lp.text)
+		l.relaxed = l.relaxed || text != "linearizable"
 	case "request_id":
 		l.requestID = text
 	case "traceparent":

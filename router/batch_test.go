@@ -102,6 +102,7 @@ func TestTheLimitsOfACallerApplyToEachLine(t *testing.T) {
 		{callers.Limits{MaxBytes: 100}, lineOf("") + long + lineOf(""), [][]int{{200, 413, 200}}},
 		{callers.Limits{}, lineOf(`"tracestate":"`+strings.Repeat("x", 16<<10)+`",`) + lineOf(""), [][]int{{431, 200}}},
 		{callers.Limits{Concurrency: 2}, strings.Repeat(lineOf(""), 3), [][]int{{200, 200, 429}, {200, 200, 429}}},
+		{callers.Limits{Concurrency: 2}, strings.Repeat(aliceLine, 3), [][]int{{200, 200, 429}, {200, 200, 429}}},
 		{callers.Limits{Rate: 2}, strings.Repeat(lineOf(""), 3), [][]int{{200, 200, 429}}},
 	} {
 		ask := limitedCaller(t, newBank(t), c.limits)
@@ -173,19 +174,19 @@ func TestEachLineContinuesItsOwnTrace(t *testing.T) {
 	provider := sdk.NewTracerProvider(sdk.WithSyncer(spans))
 	defer func() { _ = provider.Shutdown(t.Context()) }()
 	_, ln := startServer(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": newBank(t)}}, func(c *Config) { c.Tracer = provider.Tracer("test") })
-	traces, body := []string{strings.Repeat("1", 32), strings.Repeat("2", 32)}, ""
-	for _, id := range traces {
-		body += lineOf(`"traceparent":"00-` + id + `-b7ad6b7169203331-01",`)
+	traces, body := []string{strings.Repeat("1", 32), strings.Repeat("2", 32), strings.Repeat("3", 32), strings.Repeat("4", 32)}, ""
+	for i, line := range []string{lineOf(""), lineOf(""), aliceLine, aliceLine} {
+		body += lineWith(line, `,"traceparent":"00-`+traces[i]+`-b7ad6b7169203331-01"`)
 	}
 	send(t, clientOf(t, ln), "POST", batchPath, body, "Content-Type", ndjson)
 	var got []string
 	for _, s := range spans.GetSpans() {
-		if s.Name == "POST transactions" {
+		if s.Name == "POST transactions" || s.Name == "GET rows" {
 			got = append(got, s.SpanContext.TraceID().String())
 		}
 	}
 	if slices.Sort(got); !slices.Equal(got, traces) {
-		t.Errorf("the transactions are in the traces %v", got)
+		t.Errorf("the lines are in the traces %v", got)
 	}
 }
 
@@ -193,6 +194,7 @@ func TestEachLineContinuesItsOwnTrace(t *testing.T) {
 func FuzzBatchLine(f *testing.F) {
 	f.Add(lineOf(`"key":"a","timeout":1e1,"traceparent":"",`))
 	f.Add(`{"transactio\u006e" : [ 1 ] }`)
+	f.Add(`{"row":{"table":"a","key":["b"]},"consistency":"session","min_revision":1}`)
 	var parser lineParser
 	f.Fuzz(func(t *testing.T, line string) {
 		var got lineOptions
@@ -206,7 +208,7 @@ func FuzzBatchLine(f *testing.F) {
 			Key         string
 			Transaction json.RawMessage
 		}
-		if err := json.Unmarshal([]byte(line), &want); err != nil || string(want.Transaction) != string(got.transaction) || want.Key != got.key {
+		if err := json.Unmarshal([]byte(line), &want); err != nil || !got.reads() && string(want.Transaction) != string(got.document) || want.Key != got.key {
 			t.Fatalf("got %+v, want %+v (%v)", got, want, err)
 		}
 	})
@@ -238,8 +240,8 @@ func TestAnswersThatAreReadyTogetherTakeOneWrite(t *testing.T) {
 	ln := &countingListener{Listener: inner}
 	serveOn(t, ln, &fakeCluster{groups: map[string]*fakeGroup{"bank": newBank(t)}})
 	_, _, text := send(t, clientOf(t, inner), "POST", batchPath, strings.Repeat(lineOf(""), 100), "Content-Type", ndjson, "Accept-Encoding", "identity")
-	if n := ln.writes.Load(); len(statusesOf(t, text)) != 100 || n != 2 {
-		t.Errorf("%d writes, want one for the answers and one for their end: %.200s", n, text)
+	if n := ln.writes.Load(); len(statusesOf(t, text)) != 100 || n != 1 {
+		t.Errorf("%d writes, want one for the answers and their end: %.200s", n, text)
 	}
 }
 

@@ -24,10 +24,7 @@ func TestABodyThatBreaksOffIsRefused(t *testing.T) {
 		"within a chunk":  {chunk + "5\r\n  ", true},
 		"within its size": {chunk + "5", true},
 	} {
-		conn, err := net.Dial("tcp", address)
-		if err != nil {
-			t.Fatal(err)
-		}
+		conn := connect(t, address)
 		_, _ = io.WriteString(conn, "POST /v1/groups/bank/transactions HTTP/1.1\r\nHost: a\r\n"+c.rest)
 		_ = conn.(*net.TCPConn).CloseWrite()
 		answer, _ := io.ReadAll(conn)

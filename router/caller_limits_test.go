@@ -30,22 +30,7 @@ func tillWith(l callers.Limits) (string, *callers.Directory) {
 // askAs returns a function that sends requests with a token.
 func askAs(t *testing.T, address, secret string) func(method, path, kind string, body io.Reader) (*http.Response, string) {
 	return func(method, path, kind string, body io.Reader) (*http.Response, string) {
-		rq, err := http.NewRequest(method, "http://"+address+path, body)
-		if err != nil {
-			t.Fatal(err)
-		}
-		rq.Header.Set("Authorization", "Bearer "+secret)
-		rq.Header.Set("Content-Type", kind)
-		rs, err := http.DefaultClient.Do(rq)
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer rs.Body.Close()
-		text, err := io.ReadAll(rs.Body)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return rs, string(text)
+		return sendTo(t, http.DefaultClient, method, "http://"+address+path, body, "Authorization", "Bearer "+secret, "Content-Type", kind)
 	}
 }
 

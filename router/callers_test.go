@@ -105,16 +105,7 @@ func TestAuthentication(t *testing.T) {
 			client.Certificates = []tls.Certificate{*one.shows}
 		}
 		transport := &http.Transport{TLSClientConfig: client}
-		rq, err := http.NewRequest("GET", "https://"+ln.Addr().String()+"/v1/status", nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		rq.Header.Set(one.name, one.value)
-		rs, err := (&http.Client{Transport: transport}).Do(rq)
-		if err != nil {
-			t.Fatal(err)
-		}
-		_ = rs.Body.Close()
+		rs, _ := sendTo(t, &http.Client{Transport: transport}, "GET", "https://"+ln.Addr().String()+"/v1/status", nil, one.name, one.value)
 		transport.CloseIdleConnections()
 		if rs.StatusCode != one.want {
 			t.Errorf("%s: %d, want %d", one.who, rs.StatusCode, one.want)

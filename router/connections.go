@@ -123,8 +123,9 @@ type lingeringConn struct {
 	net.Conn
 	linger atomic.Bool
 
-	mu     sync.Mutex // TLS may write on other goroutines
-	joined *buffer    // if set, it gets the writes
+	mu      sync.Mutex // TLS may write on other goroutines
+	joined  *buffer    // if set, it gets the writes
+	delayed []byte     // it leaves with the next write
 }
 
 // clientConn returns the connection below TLS.
@@ -139,16 +140,26 @@ func clientConn(conn net.Conn) (*lingeringConn, bool) {
 func (c *lingeringConn) Write(p []byte) (int, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.joined == nil {
-		return c.Conn.Write(p)
+	delayed := c.delayed
+	switch c.delayed = nil; {
+	case c.joined != nil:
+		c.joined.b = append(append(c.joined.b, delayed...), p...)
+		return len(p), nil
+	case len(delayed) > 0:
+		n, err := c.Conn.Write(append(delayed, p...))
+		return max(n-len(delayed), 0), err
 	}
-	c.joined.b = append(c.joined.b, p...)
-	return len(p), nil
+	return c.Conn.Write(p)
 }
 
 // writeChunk writes a part of a streamed answer to w, which leads to conn. fasthttp would make three
 // system calls of it, and each wakes the client.
 func (s *Server) writeChunk(conn net.Conn, w io.Writer, chunk []byte) error {
+	return s.writeJoined(conn, w, chunk, false)
+}
+
+// writeJoined is writeChunk. last promises that the end of the chunks follows at once, so both share a write.
+func (s *Server) writeJoined(conn net.Conn, w io.Writer, chunk []byte, last bool) error {
 	if err := conn.SetWriteDeadline(time.Now().Add(s.cfg.WriteTimeout)); err != nil {
 		return err
 	}
@@ -164,7 +175,10 @@ func (s *Server) writeChunk(conn net.Conn, w io.Writer, chunk []byte) error {
 	_, err := w.Write(chunk)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.joined = nil; err == nil && len(all.b) > 0 {
+	if c.joined = nil; err == nil && last {
+		const endBytes = 64
+		c.delayed = append(make([]byte, 0, len(all.b)+endBytes), all.b...)
+	} else if err == nil && len(all.b) > 0 {
 		_, err = c.Conn.Write(all.b)
 	}
 	s.putBuffer(all) // not after a panic: the connection would still write to it

@@ -5,6 +5,29 @@
 // request had no effect, or that the outcome is unknown and which id to retry with. A refusal is an
 // api.Problem.
 //
+// # What else is in this folder
+//
+// The folders below have the rest of a node, and what its users need:
+//
+//	node                  starts a node and connects its parts; it has its own map
+//	api, openapi.yaml     the documents of the HTTP interface, and their description
+//	routes                the routes for operators, topics and timers
+//	client                the clients for Go, TypeScript and Python
+//	console, docs         the web console; the manual
+//	order, across         run a transaction exactly once, in one group or in several
+//	callers               identifies callers, and checks their rights and limits
+//	spread                chooses the replica for a read
+//	tasks, jobs           run commands and webhooks; run backups and verifications
+//	push, mirror          send messages to webhooks; copy tables to PostgreSQL
+//	backups               stores backups in a folder or a bucket
+//	settings, windows     a group's settings; its update windows (not the operating system)
+//	timetable, zones      when timers are due; the rules of time zones
+//	describe, outline     a group's schema as OpenAPI; its structure for tools
+//	columntype            what those tools know about each type of column
+//
+// compress, csvfield, units and version are small libraries, and testkit helps tests. internal has the
+// packages that other modules can't import, such as the statistics of calls.
+//
 // # A route is one value
 //
 // A [Route] has a path, and for each method its right, parameters, body limit, traits and handler.

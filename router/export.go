@@ -52,6 +52,12 @@ func (s *Server) export(rq *Request) *api.Problem {
 	return nil
 }
 
+// ServeRecording streams a recording that has an end, and closes it.
+func (rq *Request) ServeRecording(rec api.Recording) {
+	rq.HTTP.SetContentTypeBytes(typeRecording)
+	rq.srv.write(rq, rec, false, &pacedWriter{conn: rq.HTTP.Conn(), rate: exportRate, patience: exportPatience})
+}
+
 // write streams rec until the connection closes or the caller loses its rights. A response that
 // follows the group may be idle for long, so its connection is watched.
 func (s *Server) write(rq *Request, rec api.Recording, follows bool, out *pacedWriter) {

@@ -115,7 +115,10 @@ func (t *transfer) attempt(step *fileStep) (stepResult, *api.Problem) {
 
 func (t *transfer) takeHere(step *fileStep) (r stepResult, p *api.Problem) {
 	if step.Kind == stepWrite {
-		return t.write(&step.Write)
+		if r, p = t.write(&step.Write); p != nil && p.Code == file.CodeQuota {
+			nameRemedy(t.Request, p, &step.Write)
+		}
+		return r, p
 	}
 	level := consistency{level: cmp.Or(step.Level, "session"), revision: step.Revision, lag: step.Lag}
 	t.Start = time.Now()

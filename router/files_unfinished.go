@@ -2,6 +2,7 @@ package router
 
 import (
 	"encoding/base64"
+	"slices"
 	"strings"
 	"time"
 	"unicode"
@@ -134,10 +135,18 @@ func findUpload(rq *Request, revision uint64, key string, found *file.Cancelled)
 	})
 }
 
-// nameRemedy completes a refusal by a quota that uploads take a part of. The log has the first half,
-// which must stay the same.
-func nameRemedy(p *api.Problem, group string) {
-	if p.Code == file.CodeQuota && strings.Contains(p.Detail, "unfinished uploads") && !strings.Contains(p.Detail, " 0 in unfinished uploads") {
-		p.Detail += "; lockstep file uploads " + group + " lists the unfinished uploads, and lockstep file cancel frees their room"
-	}
+// nameRemedy completes a refusal by a quota if the caller could cancel other uploads than the refused
+// one. It needs a local replica. The log has the first half, which must stay the same.
+func nameRemedy(rq *Request, p *api.Problem, w *file.Write) {
+	sharesQuota := func(path string) bool { return w.Step.Quotas.Folder == 0 || file.Folder(path) == file.Folder(w.Path) }
+	_ = rq.Inspect(func(v View) *api.Problem { // the refusal matters more than its remedy
+		var uploads []file.Upload
+		if writable, err := v.WritableFiles(""); err == nil {
+			uploads, _ = v.Files().Uploads("", 2, func(path string) bool { return sharesQuota(path) && writable(path) })
+		}
+		if slices.ContainsFunc(uploads, func(u file.Upload) bool { return u.Key != w.Key || u.Path != w.Path }) {
+			p.Detail += "; lockstep file uploads " + rq.Group + " lists the unfinished uploads, and lockstep file cancel frees their room"
+		}
+		return nil
+	})
 }

@@ -79,10 +79,8 @@ func (h fileHandlers) upload(rq *Request) *api.Problem {
 		defer plain.Release()
 		u.body = plain
 	}
-	if p = u.run(); p != nil {
-		if nameRemedy(p, rq.Group); u.hopeless(p) {
-			u.cancel()
-		}
+	if p = u.run(); p != nil && u.hopeless(p) {
+		u.cancel()
 	}
 	if !u.ended && rq.longBody() {
 		rq.HTTP.SetConnectionClose()

@@ -9,6 +9,7 @@ import (
 	"io"
 	"net/http"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -25,6 +26,7 @@ type wire struct {
 	after bool // the error comes after the other node has done its work
 	again bool // an earlier node got the request and didn't answer
 	seen  []byte
+	mu    sync.Mutex // for seen, while a batch forwards its lines
 
 	meanwhile func() // called before the request is encoded
 }
@@ -38,7 +40,9 @@ func (w *wire) Forward(_ context.Context, _ string, encode func() ([]byte, error
 	if err != nil {
 		return nil, false, fmt.Errorf("%w: %w", api.ErrNotForwarded, err)
 	}
+	w.mu.Lock()
 	w.seen = bytes.Clone(request)
+	w.mu.Unlock()
 	if w.err != nil && !w.after {
 		return nil, w.again, w.err
 	}

@@ -103,6 +103,11 @@ func (s *Server) answer(rq *Request) *api.Problem {
 	if p != nil || rq.stream || !rq.reads() {
 		return p
 	}
+	return s.stillAllowed(rq)
+}
+
+// stillAllowed checks the caller's rights after a read.
+func (s *Server) stillAllowed(rq *Request) *api.Problem {
 	if time.Since(rq.Start) < grantCheckInterval {
 		return rq.confineTask() // the replica may have learned of a failover as it caught up for the read
 	}

@@ -1,23 +1,16 @@
 package router
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
 
 	"lockstep/engine/access"
 	"lockstep/engine/lang"
+	"lockstep/engine/prose"
 	"lockstep/router/api"
 	"lockstep/router/callers"
 )
-
-// listedNames matches the lists with which a refusal answers a wrong guess: those of the engine,
-// and the tables and columns of a change feed.
-var listedNames = regexp.MustCompile(`(; (?:tables|procedures|topics) are |"; it has |"; there are )([\w.-]+(?:, [\w.-]+)*)( and others)?`)
-
-// nearFunction matches the suggestion for a misspelt function, which may be one of the schema.
-var nearFunction = regexp.MustCompile(`(unknown function \w+); did you mean (\w+)\?`)
 
 var builtInFunctions = sync.OnceValue(func() []string {
 	env, err := lang.NewEnv()
@@ -30,8 +23,9 @@ var builtInFunctions = sync.OnceValue(func() []string {
 	return env.Functions()
 })
 
+// hideFunction removes the suggestion of a function that is one of the schema.
 func hideFunction(suggestion string) string {
-	if match := nearFunction.FindStringSubmatch(suggestion); !slices.Contains(builtInFunctions(), match[2]) {
+	if match := prose.NearFunction.FindStringSubmatch(suggestion); !slices.Contains(builtInFunctions(), match[2]) {
 		return match[1]
 	}
 	return suggestion
@@ -49,7 +43,7 @@ func (rq *Request) hideNames(p *api.Problem) {
 		if roles == nil {
 			roles = v.customRoles(group)
 		}
-		match := listedNames.FindStringSubmatch(list)
+		match := prose.SchemaList.FindStringSubmatch(list)
 		start, names, more := match[1], strings.Split(match[2], ", "), match[3]
 		if names = slices.DeleteFunc(names, func(name string) bool { return !hasRuleFor(roles, start, name) }); len(names) == 0 {
 			return start[:strings.Index(start, ";")]
@@ -57,7 +51,7 @@ func (rq *Request) hideNames(p *api.Problem) {
 		return start + strings.Join(names, ", ") + more
 	}
 	reduce := func(detail string) string {
-		return nearFunction.ReplaceAllStringFunc(listedNames.ReplaceAllStringFunc(detail, hide), hideFunction)
+		return prose.NearFunction.ReplaceAllStringFunc(prose.SchemaList.ReplaceAllStringFunc(detail, hide), hideFunction)
 	}
 	p.Detail, p.Errors = reduce(p.Detail), slices.Clone(p.Errors) // others may share them
 	for i, e := range p.Errors {

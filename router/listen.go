@@ -11,6 +11,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/valyala/fasthttp/fasthttputil"
+
 	"lockstep/router/api"
 )
 
@@ -35,7 +37,7 @@ type retryListener struct {
 func (l *retryListener) Accept() (net.Conn, error) {
 	for wait := acceptPauseMin; ; wait = min(2*wait, acceptPauseMax) {
 		conn, err := l.Listener.Accept()
-		if err == nil || strings.Contains(err.Error(), net.ErrClosed.Error()) { // in-memory listeners don't return net.ErrClosed
+		if err == nil || errors.Is(err, net.ErrClosed) || errors.Is(err, fasthttputil.ErrInmemoryListenerClosed) {
 			return conn, err
 		}
 		l.log.Warn("accepting a client's connection failed", "error", err, "wait", wait)
@@ -172,7 +174,11 @@ func (g *tlsListener) handshake(raw net.Conn) {
 	err := conn.HandshakeContext(ctx)
 	g.end(raw)
 	if err != nil {
-		g.log.Debug("TLS handshake with a client failed", "remote", raw.RemoteAddr().String(), "error", err)
+		level := slog.LevelDebug
+		if _, refused := errors.AsType[*tls.CertificateVerificationError](err); refused {
+			level = slog.LevelWarn // TLS tells the client only a single word; loglimit holds back the repeats of each host
+		}
+		g.log.Log(g.ctx, level, "TLS handshake with a client failed", "remote", raw.RemoteAddr().String(), "error", err)
 		answerPlain(raw, err)
 		_ = raw.Close()
 		return

@@ -28,6 +28,8 @@ type metrics struct {
 	files     *fileMetrics
 	recent    latencyWindow
 
+	batchedReads map[string]prometheus.Counter // by the line's kind
+
 	outcomes  *prometheus.CounterVec   // by group and outcome
 	durations *prometheus.HistogramVec // by group
 	across    *prometheus.HistogramVec // by status
@@ -70,6 +72,10 @@ func newMetrics(registry *prometheus.Registry, cluster Cluster, routes *routeTab
 	m.hedged = prometheus.NewCounter(prometheus.CounterOpts{
 		Name: "lockstep_reads_hedged_total", Help: "Reads that were sent to a second copy because the first was slow.",
 	})
+	batched := prometheus.NewCounterVec(prometheus.CounterOpts{
+		Name: "lockstep_batched_reads_total", Help: "Reads that were served as lines of batches, by kind: row or query.",
+	}, []string{"kind"})
+	m.batchedReads = map[string]prometheus.Counter{"row": batched.WithLabelValues("row"), "query": batched.WithLabelValues("query")}
 	m.limited, m.files = newLimitMetrics(), newFileMetrics(cluster)
 	m.outcomes = prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "lockstep_transactions_total", Help: "Transactions of this node's clients that have an outcome: committed or aborted.",
@@ -81,7 +87,7 @@ func newMetrics(registry *prometheus.Registry, cluster Cluster, routes *routeTab
 		Name: "lockstep_across_seconds", Help: "Time to answer a transaction across groups, or its commit or abort, by the resulting status.", Buckets: latencyBuckets(),
 	}, []string{"status"})
 	for _, c := range []prometheus.Collector{
-		answers, seconds, m.refusals, inFlight, m.lines, m.rounds, m.forwarded, m.hedged, m.limited.counts, m.outcomes, m.durations, m.across, m.files, newClusterMetrics(cluster),
+		answers, seconds, m.refusals, inFlight, m.lines, m.rounds, m.forwarded, m.hedged, batched, m.limited.counts, m.outcomes, m.durations, m.across, m.files, newClusterMetrics(cluster),
 		// The standard process_* and go_* metrics.
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), collectors.NewGoCollector(),
 	} {

@@ -32,7 +32,8 @@ info:
 
     A request body may be compressed, with `Content-Encoding` gzip or zstd. Any other encoding is
     refused with 415 `unsupported_encoding`. Large responses and streams are compressed if
-    `Accept-Encoding` asks for it.
+    `Accept-Encoding` asks for it. Responses that may contain secrets never are. A body's checksum comes
+    last, so the lines of a stream that is chunked or over 1 MiB may run before it is checked.
 
     In params, results, rows and messages, an int beyond ±(2^53-1) is a string of digits. Requests
     may use that form for any int.
@@ -224,16 +225,23 @@ paths:
     post:
       tags: [data]
       operationId: batch
-      summary: Execute up to 128 independent transactions, and get each answer when it is ready
+      summary: Execute up to 128 independent transactions or reads, and get each answer when it is ready
       description: |
         Each line stands for one request to `/v1/groups/{group}/transactions`, and is an object with these members:
         `transaction` (required), `key` (its `Idempotency-Key`, without quoting), `timeout` (seconds; the default is that
         of the batch), `request_id`, `traceparent` and `tracestate`. The lines run in any order, and not as one transaction.
 
+        A read has `query` (the body of a request to `/v1/groups/{group}/query`) or `row` in place of `transaction` and `key`.
+        `row` has a `table`, and a `key` with a string for each column. A read may have `consistency`, `min_revision`,
+        `max_lag_ms` and `at_revision`. The reads of a batch may see different revisions. While 16 MiB of answers wait
+        for the client, further large ones are refused as `overloaded`. A node that forwards all reads names the possible
+        copies in `Lockstep-Served-By`.
+
         The response has one line for each, in any order, with these members in this order: `index` (the line's number,
-        from 0, without blank lines), `status`, `retry_after` (seconds, if there is advice) and `body` (an outcome or a problem).
+        from 0, without blank lines), `status`, `retry_after` (seconds, if there is advice), `revision` (a read's
+        `Lockstep-Revision`) and `body` (that of the single request).
         A line that the response lacks has an unknown outcome. If the batch is refused as a whole, no line was executed.
-        The header `Lockstep-Revision` is from before the lines: for `min_revision`, use the `revision` of an outcome.
+        The header `Lockstep-Revision` is from before the lines: for `min_revision`, use the `revision` of an outcome or a read.
         Only a node with a copy of the group sends it, `Lockstep-Lag` and `Lockstep-Key-Window`. A follower adds
         `Lockstep-Primary` if the caller has a role in the group.
       requestBody:
@@ -421,7 +429,7 @@ paths:
           content: {application/json: {schema: {$ref: '#/components/schemas/StatementResult'}}}
           x-other-content:
             application/x-ndjson:
-              schema: {type: string, description: 'A line with `revision` and `columns`, an array for each row, then `{"complete":true,"rows":N}` or a problem'}
+              schema: {type: string, description: 'A line with `revision`, `columns` and any `warnings`, an array for each row, then `{"complete":true,"rows":N}` or a problem'}
             text/csv:
               schema: {type: string, description: 'RFC 4180 with a header line. Null is an empty field. After a failure, the last line is an unclosed quote with the error'}
         default: {$ref: '#/components/responses/ProblemAnswer'}
@@ -643,7 +651,12 @@ paths:
       tags: [topics]
       operationId: readMessages
       summary: Stream a topic's messages
-      description: 'A stream that follows also has heartbeats with only a `revision`. A stream that fails ends with a problem document. To continue one, ask for the offset after the last message. If retention has deleted requested messages, the answer is 410 `compacted`. Offsets jump after a restore, a recovery or a re-creation. One that follows a lost message gets 404 `unknown_revision`, whose `revision` is the `from` for the messages since then.'
+      description: >-
+        A stream that follows also has heartbeats with only a `revision`. A stream that fails ends with a problem document. To continue
+        one, ask for the offset after the last message. If retention has deleted requested messages, the answer is 410 `compacted`.
+        Offsets jump after a restore, a recovery or a re-creation. One that follows a lost message gets 404 `unknown_revision`, whose
+        `revision` is the `from` for the messages since then. A lost `from` gets that error only for the group's `key_retention`.
+        Offsets also begin high in a new topic if the group has dropped one. `offset=0` stays valid.
       parameters:
         - {name: from, in: query, schema: {type: string}, description: 'Start after this revision. 0 and start mean the oldest stored message. The default is end, or start with follow=false'}
         - {name: offset, in: query, schema: {type: integer, format: int64, minimum: 0}, description: Start at this message instead}
@@ -695,7 +708,14 @@ paths:
       tags: [topics]
       operationId: receiveMessages
       summary: Lease messages to a worker
-      description: 'Waits until there is a message, for at most `wait` (0s by default, up to 5m). That time doesn''t count towards the request''s timeout. A node that stops answers early. A retry with the same Idempotency-Key returns the same deliveries. With receipts in `ack`, it first acknowledges these and doesn''t wait. The status 200 then means that all but the `lost` ones took effect.'
+      description: >-
+        Waits until there is a message, for at most `wait` (0s by default, up to 5m). That time doesn't count towards the request's
+        timeout. A node that stops answers early. A retry with the same Idempotency-Key returns the same deliveries. With receipts in
+        `ack`, it first acknowledges these and doesn't wait. The status 200 then means that all but the `lost` ones took effect. They
+        also do if the consumer is paused, its filter is broken or the update window is closed; the answer then has no messages. After
+        409 `row_held`, nothing was acknowledged. After the outcome `unknown`, retry with the same key. A 403 to a request with a key
+        has that outcome, because an earlier attempt may have had the right. A retry after the consumer's deletion gets the first
+        `acknowledged` and `lost`, without messages.
       parameters: [{$ref: '#/components/parameters/IdempotencyKeyParam'}]
       requestBody: {content: {application/json: {schema: {type: object, properties: {max: {type: integer, format: int64, minimum: 1, maximum: 1000, description: 1 by default}, wait: {$ref: '#/components/schemas/Duration'}, lease: {$ref: '#/components/schemas/Duration'}, ack: {$ref: '#/components/schemas/Receipts'}}}}}}
       responses:
@@ -763,7 +783,9 @@ paths:
       tags: [topics]
       operationId: seekConsumer
       summary: Move a consumer to another position
-      description: 'Earlier receipts become invalid.'
+      description: >-
+        Earlier receipts become invalid. Redriven messages that the topic no longer has become dead again. If they are too many for one
+        transaction, the seek is refused until workers have finished them.
       parameters: [{$ref: '#/components/parameters/IdempotencyKeyParam'}]
       requestBody: {required: true, content: {application/json: {schema: {type: object, required: [from], properties: {from: {$ref: '#/components/schemas/TopicPosition'}}}}}}
       responses:
@@ -804,6 +826,24 @@ paths:
       requestBody: {content: {application/json: {schema: {type: object, properties: {max: {type: integer, format: int64, minimum: 1}}}}}}
       responses:
         '200': {description: 'The result; repeat the request while `more` is true', content: {application/json: {schema: {type: object, required: [revision, count, more], properties: {revision: {type: integer, format: int64}, count: {type: integer, format: int64}, more: {type: boolean}}}}}}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
+  /v1/groups/{group}/calls:
+    parameters: [{$ref: '#/components/parameters/GroupParam'}]
+    get:
+      tags: [groups]
+      operationId: getCallStatistics
+      summary: What each procedure and SQL statement has used, and recent aborts and slow calls
+      description: 'The sum over all nodes with a copy. It needs the role reader, writer, operator or admin.'
+      responses:
+        '200': {description: 'The statistics', content: {application/json: {schema: {$ref: '#/components/schemas/CallStatistics'}}}}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
+    delete:
+      tags: [groups]
+      operationId: resetCallStatistics
+      summary: Count calls from zero
+      description: 'It needs the role operator. A node with an `error` may have kept its figures.'
+      responses:
+        '200': {description: 'The statistics before the reset', content: {application/json: {schema: {$ref: '#/components/schemas/CallStatistics'}}}}
         default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/groups/{group}/timers:
     parameters: [{$ref: '#/components/parameters/GroupParam'}]
@@ -962,7 +1002,17 @@ paths:
         An upload with an `Idempotency-Key` finishes at most once. Any node continues it for an hour
         after its last data, if the request has the same key and a `Content-Range`. Bytes that the
         upload has already are skipped, and a gap is refused with 416. A request that starts at byte
-        0 begins the upload again.
+        0 begins the upload again. Other content under a finished key gets 422 `idempotency_key_reused`;
+        if it comes in parts, only its size and a given hash are compared.
+
+        Conditions are checked with each piece, and at the end. Unlike in RFC 9110, PUT and DELETE answer
+        400 to `If-Modified-Since` and to an invalid `If-Unmodified-Since`, so that a typo can't make a
+        change unconditional. Only SHA-256 is checked: a digest header without it is refused, as are
+        `Content-MD5` and `Digest`. `Content-Digest` covers one body as it is sent, and a part may have it
+        only in its trailer. An upload with the hash of its compressed bytes can't be continued.
+
+        Below `$tasks/`, a path must end with the content's SHA-256 and have no retention, so that a version
+        never changes. A program that no version names stays for at least an hour.
       parameters:
         - {name: sha256, in: query, schema: {type: string}, description: 'The SHA-256 of the whole file, in hex. Other content is refused with 422 `checksum_mismatch`'}
         - {name: Repr-Digest, in: header, schema: {type: string}, description: 'The same as `sha256`, in the form `sha-256=:BASE64:` (RFC 9530). It may be in the trailer. For a whole file in a compressed body, it may be the hash of the compressed bytes'}
@@ -987,7 +1037,8 @@ paths:
       summary: A file's content, or a range of it
       description: >-
         The deadline applies to each piece, not to the whole transfer. A download that fails closes the connection before
-        `Content-Length` is reached. Continue it at any node with `Range` and `If-Match`.
+        `Content-Length` is reached. Continue it at any node with `Range` and `If-Match`. That may have a weak tag, because
+        proxies weaken tags when they compress. `If-Modified-Since` is ignored, because a date misses a change within the second.
       parameters:
         - {$ref: '#/components/parameters/UnmodifiedSinceParam'}
         - {$ref: '#/components/parameters/RangeParam'}
@@ -1103,6 +1154,8 @@ paths:
         - {name: by, in: query, schema: {type: string}, description: 'The requester, for the record'}
         - {name: upload, in: query, schema: {type: string}, description: 'A random id that the parts of a recording share'}
         - {name: offset, in: query, schema: {type: integer, format: int64, minimum: 0}, description: 'Where this part begins'}
+        - {name: settings, in: query, schema: {type: boolean}, description: 'Take the settings and labels of the recorded group'}
+        - {name: cluster, in: query, schema: {type: boolean}, description: 'The group is part of the restore that /v1/cluster/restore has begun'}
       requestBody: {content: {application/octet-stream: {schema: {type: string, format: binary}}}}
       responses:
         '201':
@@ -1120,6 +1173,8 @@ paths:
                       restored_time: {type: string, format: date-time}
                       transactions: {type: integer, format: int64, description: 'Executed again'}
                       digests: {type: integer, format: int64, description: 'Number of verified digests'}
+                      settings_left_out: {type: array, items: {type: string}, description: 'Those of the recorded group that the new one lacks, and labels if it had any'}
+                      settings_unknown: {type: boolean, description: 'The recording does not have them'}
         '202': {description: The node has taken the part}
         default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/groups/{group}/settings:
@@ -1514,6 +1569,8 @@ paths:
       description: >-
         The session token is used as a bearer token. It never has more rights than the caller, ends with the caller's token, and
         can't issue sessions. The request is safe to repeat. It needs a caller, even while authentication is off.
+        The node signs it with a key that it keeps only in memory. The catalog has the public key, so only a node's first
+        session of a day writes anything.
       requestBody: {content: {application/json: {schema: {$ref: '#/components/schemas/SessionSpec'}}}}
       responses:
         '200': {description: The session, content: {application/json: {schema: {$ref: '#/components/schemas/Session'}}}}
@@ -1647,18 +1704,19 @@ paths:
     get:
       tags: [groups]
       operationId: listSetAside
-      summary: The data that nodes have set aside after a failover
+      summary: The data that nodes have set aside after a failover, a recovery or a divergence
       responses:
         '200': {description: By group, content: {application/json: {schema: {$ref: '#/components/schemas/SetAsideList'}}}}
         default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/salvage/{name}:
-    parameters: [{name: name, in: path, required: true, schema: {type: string}, description: 'A group, which only the old site may have had'}]
+    parameters: [{name: name, in: path, required: true, schema: {type: string}, description: 'A group, which the cluster may no longer have'}]
     get:
       tags: [groups]
       operationId: listLostTransactions
       summary: The transactions that only the most advanced set-aside copy has
       parameters:
-        - {name: failover, in: query, schema: {type: integer, format: int64, minimum: 1}, description: 'Needed if several failovers have set data of the group aside'}
+        - {name: id, in: query, schema: {type: string}, description: 'Needed if the group has set-aside data with several ids'}
+        - {name: failover, in: query, schema: {type: integer, format: int64, minimum: 1}, description: 'Chooses the data by its failover instead'}
         - {name: after, in: query, schema: {type: integer, format: int64, minimum: 0}, description: 'The `next` of the previous page'}
         - {name: limit, in: query, schema: {type: integer, format: int64, minimum: 1, maximum: 1000}}
       responses:
@@ -1672,7 +1730,8 @@ paths:
       parameters:
         - {name: as, in: query, required: true, schema: {type: string}, description: 'The new group'}
         - {name: by, in: query, schema: {type: string}, description: 'Who asks, for the record'}
-        - {name: failover, in: query, schema: {type: integer, format: int64, minimum: 1}, description: 'Needed if several failovers have set data of the group aside'}
+        - {name: id, in: query, schema: {type: string}, description: 'Needed if the group has set-aside data with several ids'}
+        - {name: failover, in: query, schema: {type: integer, format: int64, minimum: 1}, description: 'Chooses the data by its failover instead'}
         - {name: after, in: query, schema: {type: integer, format: int64, minimum: 0}, description: 'The `next` of the previous page'}
         - {name: limit, in: query, schema: {type: integer, format: int64, minimum: 1, maximum: 1000}}
       responses:
@@ -1683,7 +1742,8 @@ paths:
       operationId: discardSetAside
       summary: Delete the set-aside data of a group on all nodes that answer
       parameters:
-        - {name: failover, in: query, schema: {type: integer, format: int64, minimum: 1}, description: 'Needed if several failovers have set data of the group aside'}
+        - {name: id, in: query, schema: {type: string}, description: 'Needed if the group has set-aside data with several ids'}
+        - {name: failover, in: query, schema: {type: integer, format: int64, minimum: 1}, description: 'Chooses the data by its failover instead'}
         - {name: through, in: query, schema: {type: integer, format: int64, minimum: 0}, description: 'Delete nothing if a copy has a later revision'}
       responses:
         '200': {description: What was deleted, content: {application/json: {schema: {$ref: '#/components/schemas/SetAsideList'}}}}
@@ -1706,6 +1766,54 @@ paths:
       description: 'Returns 422 if the backup is damaged, or is encrypted and no node has its key. `lockstep backup verify` also replays it, on any machine.'
       responses:
         '200': {description: The backup is intact, content: {application/json: {schema: {$ref: '#/components/schemas/BackupCheck'}}}}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
+  /v1/cluster/logs:
+    get:
+      tags: [recovery]
+      operationId: getLogEnds
+      summary: How far the logs of the catalog and all groups reach, for `lockstep cluster backup`
+      responses:
+        '200': {description: The catalog comes first, content: {application/json: {schema: {$ref: '#/components/schemas/LogEnds'}}}}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
+  /v1/cluster/logs/{name}:
+    parameters: [{name: name, in: path, required: true, schema: {type: string}, description: 'A group, or system for the catalog'}]
+    get:
+      tags: [recovery]
+      operationId: readLog
+      summary: Export a range of a log, or the present state
+      description: Returns 410 if the log no longer has the range.
+      parameters:
+        - {name: shard, in: query, schema: {type: integer, format: int64, minimum: 0}, description: 'Required; from /v1/cluster/logs'}
+        - {name: after, in: query, schema: {type: integer, format: int64, minimum: 0}, description: 'The index before the first entry'}
+        - {name: to, in: query, schema: {type: integer, format: int64, minimum: 0}, description: 'The last index; without it, the answer has the state'}
+      responses:
+        '200': {description: A recording, content: {application/vnd.lockstep.recording: {schema: {type: string, format: binary}}}}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
+  /v1/cluster/restore:
+    get:
+      tags: [recovery]
+      operationId: getClusterRestore
+      summary: Whether the cluster is being restored from a backup, or is paused after that
+      responses:
+        '200': {description: The restore, content: {application/json: {schema: {$ref: '#/components/schemas/ClusterRestore'}}}}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
+    post:
+      tags: [recovery]
+      operationId: continueClusterRestore
+      summary: Take a step of `lockstep cluster restore`
+      description: The first step needs a cluster without groups. Each step can be repeated.
+      requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/RestoreStep'}}}}
+      responses:
+        '200': {description: The restore after the step, content: {application/json: {schema: {$ref: '#/components/schemas/ClusterRestore'}}}}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
+  /v1/cluster/resume:
+    post:
+      tags: [recovery]
+      operationId: resumeCluster
+      summary: Let a restored cluster run its tasks, push, timers, mirrors and backups
+      description: The original cluster must be gone.
+      responses:
+        '200': {description: The cluster is not paused, content: {application/json: {schema: {$ref: '#/components/schemas/ClusterRestore'}}}}
         default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/tasks:
     get:
@@ -1736,6 +1844,10 @@ paths:
       tags: [tasks]
       operationId: putTask
       summary: Define a task
+      description: >-
+        A definition with a `program` begins a rollout, in which holders keep their epochs. Repeating it changes nothing,
+        unless that version has failed: then it is tried again. The current version's definition stops a rollout.
+        The audit log has each rollout's beginning and end.
       parameters: [{$ref: '#/components/parameters/IfMatchParam'}, {$ref: '#/components/parameters/IfNoneMatchParam'}]
       requestBody:
         required: true
@@ -2105,6 +2217,7 @@ components:
               name: {type: string}
               type: {type: string, enum: [bool, int, uint, double, decimal, string, bytes, date, timestamp, duration, json, any]}
         rows: {type: array, items: {type: array, items: {nullable: true}}}
+        warnings: {type: array, items: {type: string}, description: Arithmetic that uses only the year of a date}
     RowOrPage:
       description: 'A row if the request has `key`, and otherwise a page. Only a row has `_revision`.'
       anyOf: [{$ref: '#/components/schemas/Row'}, {$ref: '#/components/schemas/Page'}]
@@ -2486,7 +2599,7 @@ components:
         emit: {type: array, items: {type: string}}
         append: {type: array, items: {type: string}}
         consume: {type: array, items: {$ref: '#/components/schemas/Rule'}}
-        functions: {type: array, items: {type: string}, description: 'The functions of the schema that their own steps may evaluate. Format 8'}
+        functions: {type: array, items: {type: string}, description: 'The functions of the schema that their own steps may evaluate. Before format 8, they may evaluate all'}
         files: {$ref: '#/components/schemas/FileRules'}
     FileRules:
       type: object
@@ -2590,6 +2703,58 @@ components:
         url: {type: string}
         headers: {type: object, additionalProperties: {type: string}, description: 'Only operators see the values'}
         secret: {type: string, description: 'The name of a secret in the nodes'' configuration'}
+    CallStatistics:
+      type: object
+      required: [group, nodes, calls, aborts, slow, evicted]
+      properties:
+        group: {type: string}
+        nodes: {type: array, items: {$ref: '#/components/schemas/CallsNode'}}
+        calls: {type: array, items: {$ref: '#/components/schemas/CallTotals'}, description: 'The highest total time first'}
+        aborts: {type: array, items: {$ref: '#/components/schemas/RecentCall'}, description: 'Newest first: at most 50, and 5 with the same name and code'}
+        slow: {type: array, items: {$ref: '#/components/schemas/RecentCall'}, description: 'The same for transactions from 10 ms and reads from 100 ms'}
+        evicted: {type: integer, format: int64, description: 'How many names were merged into `(other)`'}
+    CallsNode:
+      type: object
+      required: [node]
+      properties:
+        node: {type: string}
+        since: {type: string, format: date-time, description: 'When its copy was opened, or the statistics were reset'}
+        error: {type: string, description: 'Why its calls are missing'}
+    CallTotals:
+      type: object
+      required: [kind, name, calls, aborts, total_ms, mean_ms, p99_ms, max_ms, rows_read, budget]
+      properties:
+        kind: {type: string, description: '`transaction`, `query` or `sql`'}
+        name: {type: string, description: 'A procedure, the hash of a statement, `(steps)`, `(import)` or `(other)`'}
+        statement: {type: string, description: 'Without its values'}
+        calls: {type: integer, format: int64}
+        aborts: {type: object, additionalProperties: {type: integer, format: int64}, description: 'By code'}
+        total_ms: {type: number, format: double, description: 'Of the execution, without the waits for the log and the network'}
+        mean_ms: {type: number, format: double}
+        p99_ms: {type: number, format: double, description: 'An estimate'}
+        max_ms: {type: number, format: double}
+        rows_read: {type: integer, format: int64}
+        budget: {type: number, format: double, description: 'The highest share of a limit that one call has used, from 0 to 1'}
+    RecentCall:
+      type: object
+      description: 'What the caller may not see is `(hidden)`.'
+      required: [time, node, kind, name, revision, schema_version, time_ms, rows_read, budget]
+      properties:
+        time: {type: string, format: date-time}
+        node: {type: string}
+        kind: {type: string}
+        name: {type: string}
+        id: {type: string, description: 'Of the transaction, the delayed call, or the request of a read'}
+        caller: {type: string}
+        revision: {type: integer, format: int64}
+        schema_version: {type: integer, format: int64}
+        time_ms: {type: number, format: double}
+        rows_read: {type: integer, format: int64}
+        budget: {type: number, format: double}
+        code: {type: string}
+        step: {type: string}
+        message: {type: string}
+        source: {type: array, items: {$ref: '#/components/schemas/SourcePlace'}, description: 'As in a problem, or the procedure itself. Only calls under the present schema have it.'}
     Timers:
       type: object
       required: [paused, schedules, calls, expiry]
@@ -2777,6 +2942,7 @@ components:
         dead: {type: integer, format: int64}
         oldest: {type: string, format: date-time, description: 'When the first unacknowledged message became due'}
         last_error: {type: string}
+        warnings: {type: array, items: {type: string}, description: 'Likely mistakes in the filter. Only the answer to a PUT has them'}
     ClusterStatus:
       type: object
       description: 'The cluster, as the node that answers sees it.'
@@ -2793,6 +2959,50 @@ components:
         in_doubt: {type: array, items: {$ref: '#/components/schemas/InDoubt'}, description: 'The oldest of each group; a trouble says if there are more'}
         mirrors: {type: array, items: {$ref: '#/components/schemas/MirrorStatus'}}
         latency: {$ref: '#/components/schemas/Latency'}
+        backup: {$ref: '#/components/schemas/ClusterBackup'}
+    ClusterBackup:
+      type: object
+      description: 'The backup that nodes with backup.cluster make of the whole cluster.'
+      required: [node, when]
+      properties:
+        node: {type: string, description: 'The one that writes it now'}
+        when: {type: string, description: 'continuous, or a schedule'}
+        point: {type: string, format: date-time, description: 'All groups can be restored up to this time; absent before the first backup'}
+        age_seconds: {type: integer, format: int64}
+    LogEnds:
+      type: object
+      required: [backup, time, groups]
+      properties:
+        backup: {type: string, description: 'The name of the folder for the backup'}
+        time: {type: string, format: date-time, description: 'The groups have all that was acknowledged before it'}
+        groups: {type: array, items: {$ref: '#/components/schemas/LogEnd'}}
+    LogEnd:
+      type: object
+      required: [group, shard, first_shard]
+      properties:
+        group: {type: string}
+        shard: {type: integer, format: int64, description: 'The number of the log'}
+        first_shard: {type: integer, format: int64, description: 'Identifies the group throughout its recoveries'}
+        index: {type: integer, format: int64}
+        revision: {type: integer, format: int64}
+        time_ms: {type: integer, format: int64}
+        digest: {type: string, description: 'The running digest in Base64'}
+        error: {type: string, description: 'Why the end is unknown'}
+        diverged: {type: string, format: date-time, description: 'When a copy was last found to differ'}
+    ClusterRestore:
+      type: object
+      required: [status]
+      properties:
+        status: {type: string, description: 'none, restoring or paused'}
+        point: {type: string, description: 'The text of the point that it is restored to'}
+        restored: {type: array, items: {type: string}, description: 'The groups of that point that exist'}
+    RestoreStep:
+      type: object
+      properties:
+        point: {type: string, description: 'The text of a point of the backup; the first step needs it'}
+        table: {type: string, description: 'The table of the catalog that gets the rows'}
+        rows: {type: array, items: {type: object, additionalProperties: true}}
+        finish: {type: boolean, description: 'End the restore, once all groups exist'}
     Latency:
       type: object
       description: 'How long the available nodes took to answer single transactions in about the last five seconds. A forwarded request counts on both nodes. Only callers who may read /metrics get it.'
@@ -3065,7 +3275,7 @@ components:
       description: 'Something outside of the schema that a change breaks.'
       required: [kind, detail]
       properties:
-        kind: {type: string, description: 'One of role, delayed_calls, schedule, consumer, messages, topic, run, callers and feed'}
+        kind: {type: string, description: 'One of role, delayed_calls, schedule, consumer, messages, topic, column, run, callers and feed'}
         name: {type: string, description: 'Only admins of the whole cluster see the names of roles'}
         count: {type: integer, format: int64, description: 'Of the calls, runs or messages, or of the roles that are not named'}
         detail: {type: string}
@@ -3396,7 +3606,9 @@ components:
       properties:
         group: {type: string}
         node: {type: string}
-        failover: {type: integer, format: int64, description: 'The number of the failover that gave it up'}
+        id: {type: string, description: 'The same for the copies that were given up together'}
+        cause: {type: string, enum: [failover, recovery, divergence]}
+        failover: {type: integer, format: int64, description: 'The number of the failover that gave it up, or 0'}
         kept_revision: {type: integer, format: int64, description: 'The last revision that the cluster has too'}
         kept_at_least: {type: boolean, description: 'The cluster may have a few more, or other transactions under the next revisions'}
         unknown_group: {type: boolean, description: 'The cluster has kept nothing of the group'}
@@ -3582,6 +3794,7 @@ components:
         why: {type: string, description: 'What it waits for, or why it has failed'}
         node: {type: string}
         output: {type: array, items: {type: string}, description: 'The last lines of the failed version. Only operators see them'}
+        down: {type: string, description: 'The slots where the former version has returned and does not stay up, with the reasons. It is absent again once they do'}
     TaskHealth:
       type: object
       description: 'A health check for a running command.'
@@ -3609,6 +3822,7 @@ components:
         exit: {type: string, description: 'How the command ended last'}
         next: {type: string, format: date-time, description: 'When it is started or called again'}
         health: {type: string, description: 'Healthy or unhealthy, as last checked'}
+        unproven: {type: boolean, description: 'The command has yet to stay healthy for `healthy_for`, or has failed for good before that'}
         version: {type: integer, format: int64, description: 'Of the definition that runs, or is to run next'}
         trial: {type: string, description: 'The verdict on a new version: running, passed or failed'}
         trial_detail: {type: string, description: 'Why it has failed, or what it waits for'}

@@ -1,7 +1,6 @@
 package router
 
 import (
-	"io"
 	"net/http"
 	"strings"
 	"testing"
@@ -13,23 +12,8 @@ import (
 // browse sends a request to host as a browser would.
 func browse(t *testing.T, c *http.Client, method, path, host string, header ...string) (int, http.Header, string) {
 	t.Helper()
-	rq, err := http.NewRequest(method, "http://"+host+path, strings.NewReader(transferOfOne))
-	if err != nil {
-		t.Fatal(err)
-	}
-	for i := 0; i < len(header); i += 2 {
-		rq.Header.Set(header[i], header[i+1])
-	}
-	rs, err := c.Do(rq)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer rs.Body.Close()
-	text, err := io.ReadAll(rs.Body)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return rs.StatusCode, rs.Header, string(text)
+	rs, text := sendTo(t, c, method, "http://"+host+path, strings.NewReader(transferOfOne), header...)
+	return rs.StatusCode, rs.Header, text
 }
 
 // Cross-origin transactions are refused. The node's own pages are allowed at every address that

@@ -2,6 +2,7 @@ package router
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -11,6 +12,7 @@ import (
 
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
+	"lockstep/engine/prose"
 	"lockstep/engine/schema"
 	"lockstep/engine/schema/tree"
 	"lockstep/router/across/document"
@@ -119,9 +121,7 @@ func addPlaces(p *api.Problem, c *program.Compiled, procedure string, request []
 	}
 	innermost := ""
 	for _, step := range program.SplitStep(p.Step) {
-		if step.Procedure == "" {
-			step.Procedure = procedure
-		}
+		step.Procedure = cmp.Or(step.Procedure, procedure)
 		if at, ok := c.Procedure(step.Procedure); ok {
 			innermost = "procedures." + c.Procs[at].Name + "." + step.Step
 			add(innermost)
@@ -138,7 +138,7 @@ func addPlaces(p *api.Problem, c *program.Compiled, procedure string, request []
 	}
 	for _, step := range follow(root, keysOf(innermost)).Entries() {
 		if name, _ := step.Value.Field("table").Text(); c.Table(name) != nil {
-			add(failedCheck(c.Doc, c.Table(name), p))
+			add(failedCheck(c.Table(name), p))
 		}
 	}
 }
@@ -163,16 +163,15 @@ func follow(at tree.Cursor, keys []string) tree.Cursor {
 
 // failedCheck returns the place of a table's check that gives an abort, or that of all checks if
 // several could. It is empty if none does.
-func failedCheck(doc *schema.Document, t *schema.Table, p *api.Problem) string {
+func failedCheck(t *schema.Table, p *api.Problem) string {
 	all := "tables." + t.Name + ".checks"
 	var found []string
-	for i, at := range follow(doc.Cursor(nil), keysOf(all)).Elements() {
-		if t.Checks[i].Code != p.Code {
+	for i, check := range t.Checks {
+		if check.Code != p.Code {
 			continue
 		}
 		place := all + "[" + strconv.Itoa(i) + "]"
-		expr, _ := at.Field("expr").Text()
-		if _, failed, _ := strings.Cut(p.Detail, " does not satisfy "); expr != "" && (failed == expr || program.Extends(failed, expr)) {
+		if text := prose.FailedCheck(t.Name, check.Expr.Source()); p.Detail == text || program.Extends(p.Detail, text) {
 			return place // the default message
 		}
 		found = append(found, place)

@@ -81,6 +81,7 @@ func (s *Server) query(rq *Request, f *localGroup, v View) (*api.Problem, bool) 
 
 // queryOptions parses the parameters other than consistency.
 func queryOptions(rq *Request) (o api.QueryOptions) {
+	o.Request = rq.HTTP.Response.Header.Peek(headerRequestID)
 	args := rq.HTTP.QueryArgs()
 	o.Explain, o.After = rq.Flag("explain", false), string(args.Peek("after"))
 	if args.Has("limit") || o.After != "" {

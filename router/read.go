@@ -181,10 +181,8 @@ func (s *Server) read(rq *Request, f *localGroup, answer readFunc) *api.Problem 
 	if answered, p := s.prepareRead(rq, f, set, level); answered || p != nil {
 		return p
 	}
-	if set != nil && rq.has(longRead) {
-		own, began := s.spread.Node(set.Own.Node), time.Now()
-		own.Begin()
-		defer func() { own.End(time.Since(began)) }()
+	if rq.has(longRead) {
+		defer s.beginLongRead(set)()
 	}
 	caught := level.level == "linearizable" || rq.atRevision() > 0
 	for {
@@ -200,6 +198,16 @@ func (s *Server) read(rq *Request, f *localGroup, answer readFunc) *api.Problem 
 			return p
 		}
 	}
+}
+
+// beginLongRead counts a query as open at the local replica, so that later ones may prefer another.
+func (s *Server) beginLongRead(set *spread.Set) (end func()) {
+	if set == nil {
+		return func() {}
+	}
+	own, began := s.spread.Node(set.Own.Node), time.Now()
+	own.Begin()
+	return func() { own.End(time.Since(began)) }
 }
 
 // prepareRead waits until the local replica is fresh enough. answered reports that another replica served

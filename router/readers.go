@@ -1,6 +1,7 @@
 package router
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -210,12 +211,13 @@ func (s *Server) sessionOf(rq *Request) string {
 	if session := rq.HTTP.Request.Header.Peek(headerSession); len(session) > 0 {
 		return string(session)
 	}
-	if rq.HTTP.ConnID() == 0 {
+	conn := cmp.Or(rq.batchConn, rq.HTTP.ConnID())
+	if conn == 0 {
 		return ""
 	}
 	var id [8]byte
 	for i := range id {
-		id[i] = byte(rq.HTTP.ConnID() >> (8 * i))
+		id[i] = byte(conn >> (8 * i))
 	}
 	return s.idPrefix + string(id[:])
 }

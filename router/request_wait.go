@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"lockstep/router/api"
+	"lockstep/txlog/sleep"
 )
 
 // stopGrace is how long a stopping server waits for a change, such as that of a schema. Small changes
@@ -34,12 +35,8 @@ func (rq *Request) CancelOnStop(ctx context.Context, cancel context.CancelFunc) 
 	case <-ctx.Done():
 		return
 	}
-	grace := time.NewTimer(stopGrace)
-	defer grace.Stop()
-	select {
-	case <-grace.C:
+	if sleep.For(ctx, stopGrace) {
 		cancel()
-	case <-ctx.Done():
 	}
 }
 

@@ -101,6 +101,7 @@ func (s *Server) restoreSpec(rq *Request) (spec api.RestoreSpec, from string, p 
 	args := rq.HTTP.QueryArgs()
 	spec.Bytes = int64(rq.HTTP.Request.Header.ContentLength())
 	spec.Name, spec.Wait, spec.By, from = rq.Group, rq.Timeout, string(args.Peek("by")), string(args.Peek("from"))
+	spec.WithSettings, spec.OfCluster = rq.Flag("settings", false), rq.Flag("cluster", false)
 	wrong := func(detail string) (api.RestoreSpec, string, *api.Problem) {
 		return spec, from, &api.Problem{Code: "malformed", Detail: detail}
 	}
@@ -129,6 +130,12 @@ func (s *Server) restoreSpec(rq *Request) (spec api.RestoreSpec, from string, p 
 	}
 	if p := api.CheckGroupName(rq.Group); p != nil {
 		return spec, from, p
+	}
+	if spec.OfCluster && (from != "" || args.Has("at")) {
+		return wrong("cluster: send the group's recording up to the point, and leave out from and at")
+	}
+	if spec.OfCluster {
+		return spec, from, rq.Require(callers.Administer, "")
 	}
 	// A fork reads the whole group, like an export.
 	if from != "" && s.cfg.Callers.Directory().On {

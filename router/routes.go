@@ -142,7 +142,8 @@ func (s *Server) recordingRoutes() []Route {
 		// The group doesn't exist yet.
 		{Name: "restore", Path: "/v1/groups/{group}/restore", Where: AnyNode, Methods: []Method{{
 			Verb: POST, Needs: MayAdminister, Traits: drains, Precheck: s.checkRestore, Serve: s.restore,
-			Params: []Param{Text("from"), Text("at"), Text("nodes"), Number("copies", 1, math.MaxInt32), Text("by"), Text("upload"), Number("offset", 0, math.MaxInt64)},
+			Params: []Param{Text("from"), Text("at"), Text("nodes"), Number("copies", 1, math.MaxInt32), Text("by"), Text("upload"), Number("offset", 0, math.MaxInt64),
+				Flag("settings"), Flag("cluster")},
 		}}},
 	}
 }

@@ -109,7 +109,15 @@ func clientOf(t testing.TB, ln *fasthttputil.InmemoryListener) *http.Client {
 // send sends a request and returns the response.
 func send(t testing.TB, c *http.Client, method, path, body string, header ...string) (int, http.Header, string) {
 	t.Helper()
-	req, err := http.NewRequest(method, "http://lockstep"+path, strings.NewReader(body))
+	resp, text := sendTo(t, c, method, "http://lockstep"+path, strings.NewReader(body), header...)
+	checkExposed(t, resp.Header)
+	return resp.StatusCode, resp.Header, text
+}
+
+// sendTo sends a request to a URL, and returns the response and its whole body.
+func sendTo(t testing.TB, c *http.Client, method, url string, body io.Reader, header ...string) (*http.Response, string) {
+	t.Helper()
+	req, err := http.NewRequest(method, url, body)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -125,8 +133,7 @@ func send(t testing.TB, c *http.Client, method, path, body string, header ...str
 	if err != nil {
 		t.Fatal(err)
 	}
-	checkExposed(t, resp.Header)
-	return resp.StatusCode, resp.Header, string(text)
+	return resp, string(text)
 }
 
 // TestTranscripts compares raw requests and responses. The line "order ERROR" makes the orderer
@@ -271,16 +278,7 @@ func TestTheConsoleIsServed(t *testing.T) {
 	c := clientOf(t, ln)
 	get := func(path, etag string) *http.Response {
 		t.Helper()
-		rq, err := http.NewRequest(http.MethodGet, "http://node"+path, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		rq.Header.Set("If-None-Match", etag)
-		answer, err := c.Do(rq)
-		if err != nil {
-			t.Fatal(err)
-		}
-		_ = answer.Body.Close() // only the headers matter
+		answer, _ := sendTo(t, c, http.MethodGet, "http://node"+path, nil, "If-None-Match", etag)
 		return answer
 	}
 	page := get("/", "") // the client follows the redirect

@@ -39,8 +39,8 @@ type Server struct {
 	origins origins
 
 	routes *routeTable
-	// transactions is the route that the call of a procedure and the line of a batch turn into.
-	transactions *servedRoute
+	// The call of a procedure and the lines of a batch turn into requests of these routes.
+	transactions, queries, tableRows *servedRoute
 
 	ctx         context.Context // ends when the server closes
 	cancel      context.CancelFunc
@@ -117,7 +117,7 @@ func New(cfg Config) (*Server, error) {
 	if err != nil {
 		return nil, fmt.Errorf("router: %w", err)
 	}
-	s.transactions = s.routes.named("transactions")
+	s.transactions, s.queries, s.tableRows = s.routes.named("transactions"), s.routes.named("query"), s.routes.named("rows")
 	m, err := newMetrics(cfg.Registry, cfg.Cluster, s.routes)
 	if err != nil {
 		return nil, fmt.Errorf("router: registering metrics: %w", err)

@@ -109,7 +109,7 @@ func (q *sqlRequest) answer(rq *Request, f *localGroup, v View) (*api.Problem, b
 	// The head is made last, because the types of expressions depend on the rows.
 	head := s.getBuffer()
 	defer s.putBuffer(head)
-	head.b = q.format.appendHead(head.b, v.Revision(), st.rows.Columns(), q.escape)
+	head.b = q.format.appendHead(head.b, v.Revision(), st.rows, q.escape)
 	rq.HTTP.SetContentType(sqlContentTypes[q.format])
 	if done {
 		rq.HTTP.SetBody(head.b)

@@ -45,10 +45,11 @@ func acceptedFormat(accept []byte) (format sqlFormat) {
 	return format
 }
 
-func (f sqlFormat) appendHead(dst []byte, revision uint64, columns []sql.Column, escape bool) []byte {
+func (f sqlFormat) appendHead(dst []byte, revision uint64, rows resultRows, escape bool) []byte {
 	if f == tableLines {
 		return dst
 	}
+	columns := rows.Columns()
 	if f == sqlCSV {
 		for i, c := range columns {
 			dst = comma(dst, i)
@@ -61,6 +62,12 @@ func (f sqlFormat) appendHead(dst []byte, revision uint64, columns []sql.Column,
 	for i, c := range columns {
 		dst = value.AppendJSONString(append(comma(dst, i), `{"name":`...), c.Name)
 		dst = append(value.AppendJSONString(append(dst, `,"type":`...), c.Type), '}')
+	}
+	if r, ok := rows.(*sql.Rows); ok && len(r.Warnings()) > 0 {
+		dst = append(dst, `],"warnings":[`...)
+		for i, text := range r.Warnings() {
+			dst = value.AppendJSONString(comma(dst, i), text)
+		}
 	}
 	if f == sqlLines {
 		return append(dst, "]}\n"...)

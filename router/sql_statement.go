@@ -5,17 +5,20 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/valyala/fasthttp"
 
 	"lockstep/engine"
 	"lockstep/engine/access"
+	"lockstep/engine/entry"
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
 	"lockstep/engine/sql"
 	"lockstep/engine/value"
 	"lockstep/router/api"
+	"lockstep/router/internal/calls"
 )
 
 const (
@@ -49,6 +52,10 @@ type statement struct {
 	tables  []string  // those that it reads
 	checked time.Time // last check of the rights to them
 
+	began   time.Time    // moved on by the waits for a stream's reader
+	failure *api.Problem // nil unless it has ended early
+	request []byte       // its id, because a stream outlasts the headers
+
 	statementUsage
 }
 
@@ -57,6 +64,7 @@ func (st *statement) start() error {
 		return err
 	}
 	st.out, st.checked = st.srv.getBuffer(), st.rq.Start
+	st.began, st.request = time.Now(), slices.Clone(st.rq.HTTP.Response.Header.Peek(headerRequestID))
 	open := st.openQuery
 	if st.table {
 		open = st.openTable
@@ -138,6 +146,7 @@ func (st *statement) tooLarge() error {
 
 // problem converts the statement's error, as a readFunc returns it.
 func (st *statement) problem(err error) (p *api.Problem, schemaBound bool) {
+	defer func() { st.failure = p }()
 	if abort := access.Denied(err); abort != nil {
 		return &api.Problem{Code: "forbidden", Detail: abort.Message}, false
 	}
@@ -173,10 +182,28 @@ func (st *statement) copyTo(send func([]byte) error) *api.Problem {
 	return nil
 }
 
+// countCall adds a SQL statement that has run to the statistics of its group.
+func (st *statement) countCall() {
+	rows, isSQL := st.rows.(*sql.Rows)
+	group, counts := st.group.Group.(interface{ Calls() *calls.Table })
+	if !isSQL || !counts || rows.Shape() == "" {
+		return
+	}
+	at := st.view.Unguarded().Position()
+	x := engine.Execution{
+		ID: entry.ID{Caller: st.rq.Caller.Who().Name}, Used: rows.Used(), Nanos: int64(time.Since(st.began)), Revision: at.Revision, Schema: at.Schema,
+	}
+	if p := st.failure; p != nil {
+		x.Abort = &program.Abort{Code: p.Code, Message: p.Detail}
+	}
+	group.Calls().Add(calls.SQL, rows.Shape(), &x, st.request)
+}
+
 // release frees everything but the snapshot.
 func (st *statement) release() {
 	if st.rows != nil {
 		st.spend(st.rows.Cost() + rowCost)
+		st.countCall()
 		st.rows.Close()
 	}
 	st.srv.putBuffer(st.out)

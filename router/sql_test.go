@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"strings"
 	"testing"
 	"time"
@@ -74,10 +73,7 @@ func TestSQLStreamEndsIfItsReaderStalls(t *testing.T) {
 		relay := &endlessRelay{closed: make(chan struct{})}
 		_, address := startLoopback(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": nil}},
 			sqlPeer{relay}.configure, func(c *Config) { c.StreamIdle = idle })
-		conn, err := net.Dial("tcp", address)
-		if err != nil {
-			t.Fatal(err)
-		}
+		conn := connect(t, address)
 		fmt.Fprintf(conn, "POST /v1/groups/bank/sql%s HTTP/1.1\r\nHost: localhost\r\nAccept: text/csv\r\nContent-Length: 2\r\n\r\n{}", query)
 		wait.For(t, "the end of the statement", relay.closed)
 		conn.Close()

@@ -7,6 +7,7 @@ import (
 
 	"lockstep/engine/program"
 	"lockstep/router/api"
+	"lockstep/txlog/sleep"
 )
 
 const (
@@ -168,7 +169,7 @@ func (st *statement) enterHeavy() error {
 		case st.ctx.Err() != nil || !st.heavy && !st.rq.stream:
 			return p
 		}
-		st.pause(retryPauseMax)
+		sleep.For(st.ctx, retryPauseMax)
 	}
 }
 
@@ -183,7 +184,7 @@ func (st *statement) leaveHeavy() {
 func (st *statement) yieldToTransactions(worked time.Duration) {
 	before := st.applied
 	if st.applied = st.srv.cfg.Applied(); st.applied > before {
-		st.pause(min(st.rq.longestPause(worked), time.Duration(st.applied-before)*sqlPausePerTransaction, sqlTurn))
+		sleep.For(st.ctx, min(st.rq.longestPause(worked), time.Duration(st.applied-before)*sqlPausePerTransaction, sqlTurn))
 	}
 	st.slice = time.Now()
 }
@@ -195,13 +196,6 @@ func (rq *Request) longestPause(worked time.Duration) time.Duration {
 		share = tableDutyCycle
 	}
 	return time.Duration(float64(worked) * (1 - share) / share)
-}
-
-func (st *statement) pause(d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-st.ctx.Done():
-	}
 }
 
 // whileIdle calls wait, whose time doesn't count as work. If the statement's turn ends meanwhile,
@@ -218,6 +212,7 @@ func (st *statement) whileIdle(wait func() error) error {
 	}
 	err := wait()
 	idle := time.Since(began)
+	st.began = st.began.Add(idle)
 	if st.slice = st.slice.Add(idle); !st.firstPoll.IsZero() {
 		st.firstPoll = st.firstPoll.Add(idle)
 	}

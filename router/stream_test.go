@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"runtime"
 	"strings"
@@ -240,10 +239,7 @@ func TestClientVanishesDuringStream(t *testing.T) {
 	newLateOrder(t, bank)
 	s, addr := startLoopback(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": bank}})
 	for _, lines := range []int{0, 3, 5000} {
-		conn, err := net.Dial("tcp", addr)
-		if err != nil {
-			t.Fatal(err)
-		}
+		conn := connect(t, addr)
 		fmt.Fprintf(conn, "POST %s HTTP/1.1\r\nHost: x\r\nContent-Type: application/x-ndjson\r\nTransfer-Encoding: chunked\r\n\r\n", transactionsPath)
 		for range lines {
 			fmt.Fprintf(conn, "%x\r\n%s\n\r\n", len(transferOfOne)+1, transferOfOne)
@@ -259,11 +255,7 @@ func TestClientThatDoesNotRead(t *testing.T) {
 	bank := newBank(t)
 	late := newLateOrder(t, bank)
 	s, addr := startLoopback(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": bank}}, func(c *Config) { c.WriteTimeout = time.Second })
-	conn, err := net.Dial("tcp", addr)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = conn.Close() }()
+	conn := connect(t, addr)
 	fmt.Fprintf(conn, "POST %s HTTP/1.1\r\nHost: x\r\nContent-Type: application/x-ndjson\r\nContent-Length: 1000000000\r\n\r\n", transactionsPath)
 	block := []byte(strings.Repeat(transferOfOne+"\n", 1000))
 	go func() {
@@ -287,11 +279,7 @@ func TestClientThatDoesNotRead(t *testing.T) {
 func TestStalledStream(t *testing.T) {
 	bank := newBank(t)
 	_, addr := startLoopback(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": bank}}, func(c *Config) { c.StreamIdle = 50 * time.Millisecond })
-	conn, err := net.Dial("tcp", addr)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = conn.Close() }()
+	conn := connect(t, addr)
 	fmt.Fprintf(conn, "POST %s HTTP/1.1\r\nHost: x\r\nContent-Type: application/x-ndjson\r\nTransfer-Encoding: chunked\r\n\r\n%x\r\n%s\n\r\n", transactionsPath, len(transferOfOne)+1, transferOfOne)
 	resp, err := http.ReadResponse(bufio.NewReader(conn), nil)
 	if err != nil {

@@ -1,12 +1,16 @@
 package router_test
 
 import (
+	"context"
 	"slices"
 	"testing"
 
 	"go.uber.org/goleak"
 
 	"lockstep/router"
+	"lockstep/router/internal/callroutes"
+	"lockstep/router/internal/calls"
+	"lockstep/router/internal/clusterroutes"
 	"lockstep/router/routes/admin"
 	"lockstep/router/routes/timers"
 	"lockstep/router/routes/topics"
@@ -16,6 +20,7 @@ import (
 type unfaked struct {
 	admin.Tasks
 	admin.Policies
+	clusterroutes.Restorer
 }
 
 func (unfaked) ServesTask(string) bool { return false }
@@ -27,7 +32,8 @@ func subjectRoutes(cluster *router.FakeCluster) []router.Route {
 		unfaked
 	}{FakeCluster: cluster}
 	services := admin.Services{Groups: cluster, Settings: cluster, Copies: cluster, Tasks: partly, Policies: partly}
-	return slices.Concat(admin.Routes(services), topics.Routes(), timers.Routes())
+	noCalls := func(context.Context, string, bool) []calls.Report { return nil }
+	return slices.Concat(admin.Routes(services), topics.Routes(), timers.Routes(), callroutes.Routes(noCalls), clusterroutes.Routes(struct{ clusterroutes.Logs }{}, partly))
 }
 
 func TestMain(m *testing.M) {

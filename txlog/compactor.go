@@ -141,6 +141,7 @@ func (k *compactor) run() {
 			return
 		case <-k.want:
 		}
+		k.flushAhead()
 		for range compactionTries {
 			if k.compact(context.Background(), k.cut(time.Now())) {
 				break
@@ -151,6 +152,17 @@ func (k *compactor) run() {
 			case <-time.After(compactionRetry):
 			}
 		}
+	}
+}
+
+// flushAhead leaves little to do for Sync, during which no entry is applied.
+func (k *compactor) flushAhead() {
+	if sm, ok := k.group.machine.sm.(interface{ Flush() error }); ok {
+		_ = sm.Flush() // Sync reports a failure
+	}
+	select {
+	case <-k.want: // entries that were applied meanwhile have asked again
+	default:
 	}
 }
 

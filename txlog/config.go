@@ -83,12 +83,18 @@ type Config struct {
 	// LogBytes is the approximate size limit of a group's log, whatever the number of entries. The
 	// log grows larger only for a replica that is being sent the state. 0 means 256 MiB.
 	LogBytes uint64
+	// Sealed is the number of the last Host.Seal that has ended. A log that lacks it is damaged.
+	Sealed uint64
+	// Salvage opens a damaged log as far as it can be read. That deletes the rest, and no replica may be started.
+	Salvage bool
 
 	// fs is where the library keeps its files. Tests replace it to inject faults.
 	fs config.IFS
 	// workers is the number of workers that write the log. Tests set it to the number that earlier
 	// versions had.
 	workers uint64
+	// largeBytes is largeEntryBytes, except in tests.
+	largeBytes int
 }
 
 // DefaultService and the byte after it identify Raft messages and snapshot streams on the peer
@@ -146,6 +152,9 @@ func (c *Config) defaults() {
 	if c.fs == nil {
 		c.fs = diskFS()
 	}
+	if c.largeBytes == 0 {
+		c.largeBytes = largeEntryBytes
+	}
 	if c.workers == 0 {
 		c.workers = stepWorkers
 	}
@@ -169,4 +178,11 @@ type GroupConfig struct {
 	Witness bool
 	// StateMachine applies the entries. The group closes it.
 	StateMachine StateMachine
+	// Applied returns the index of the last entry in a state machine that is open already. With it, a state
+	// that is behind the start of the log gives ErrDamaged. It may be nil.
+	Applied func() uint64
+	// LargeApart reports whether large entries may be kept in files of their own, where they are
+	// written only once. Earlier versions can't read them there, so the state machine must have
+	// applied an entry at which those stop. It must not block. Nil: never.
+	LargeApart func() bool
 }

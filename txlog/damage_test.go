@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"lockstep/engine/entry"
 	"lockstep/txlog"
 	"lockstep/txlog/peer"
 	"lockstep/txlog/txlogtest"
@@ -50,13 +51,42 @@ func TestADamagedLogIsRefusedAndATornOneIsNot(t *testing.T) {
 	for _, at := range []int{20, len(whole) / 3} {
 		damaged := append([]byte(nil), whole...)
 		damaged[at] ^= 4
-		if err := open(damaged); !errors.Is(err, txlog.ErrDamaged) || !strings.Contains(err.Error(), filepath.Base(path)) || !strings.Contains(err.Error(), "--replace") {
+		if err := open(damaged); !errors.Is(err, txlog.ErrDamaged) || !strings.Contains(err.Error(), filepath.Base(path)) {
 			t.Errorf("a bit flipped at %d of %d: %v", at, len(whole), err)
 		}
 	}
 	if err := open(whole[:len(whole)-50]); err != nil {
 		t.Errorf("cut off in its last record: %v", err)
 	}
+}
+
+// A mere error would look like a compaction to a leader.
+func TestADamagedLargeEntryStopsItsReplica(t *testing.T) {
+	t.Parallel()
+	var fatal error
+	c := txlogtest.Start(t, 1, txlogtest.Options{Host: func(_ int, cfg *txlog.Config) { cfg.OnFatal = func(err error) { fatal = err } }})
+	g, err := c.Host(0).StartGroup(txlog.GroupConfig{
+		Shard: txlogtest.Shard + 1, Replica: 1, Members: map[uint64]txlog.NodeID{1: c.ID(0)},
+		StateMachine: txlogtest.NewMachine(filepath.Join(c.Dir(0), "large")), LargeApart: func() bool { return true },
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	c.Eventually("a large entry", func() bool {
+		result := make(chan txlog.Result, 1)
+		return g.Propose([]byte("id|"+strings.Repeat("x", 1<<18)), func(r txlog.Result) { result <- r }) == nil && <-result == txlog.Committed
+	})
+	files, _ := filepath.Glob(c.Dir(0) + "/log/*/*/*.large")
+	if len(files) != 1 || os.Truncate(files[0], 100) != nil {
+		t.Fatalf("the files are %v", files)
+	}
+	defer func() {
+		if recover() == nil || !errors.Is(fatal, txlog.ErrDamaged) || !strings.Contains(fatal.Error(), filepath.Base(files[0])) {
+			t.Errorf("the read returned %v, and the host reported %v", err, fatal)
+		}
+	}()
+	last, _ := g.Progress()
+	err = g.ReadLog(c.Context(), 1, last, func(entry.Raw) error { return nil })
 }
 
 func TestADamagedSnapshotIsNamed(t *testing.T) {

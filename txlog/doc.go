@@ -36,13 +36,14 @@
 //
 //	group.go, read.go                      proposals, reads, reading the log
 //	leader.go                              who leads, transfer of leadership
-//	notices.go, idle.go                    messages that are left out
-//	fast_election.go, election_grace.go    elections that begin early or late
-//	members.go, witness.go, withhold.go    changes of members, witnesses
-//	compactor.go, catchup.go, pacing.go    compaction, replicas that are behind
-//	nonvoting.go, nonvoting_beats.go       replicas without a vote
+//	members.go, witness.go                 changes of members, witnesses
+//	compactor.go                           compaction
 //	recover.go                             rebuilding a group from one replica
+//	inherit.go                             continuing a log under a new replica id
 //	host.go, logstore.go, transport.go     configuration, log store and network of the library
+//
+// Most other files change the library's messages, ticks or storage. txlog/RAFT.md lists each change,
+// why it is safe, and the library's pitfalls. Read it before you edit them.
 //
 // Everything of a Host is in Config.Dir. The directory must not be copied, restored or deleted in
 // parts. A node that lost it needs new replica ids.

@@ -19,15 +19,10 @@ const (
 	graceChecks = 4
 )
 
-// electionGrace prevents elections while a leader is only late. If processors are scarce (an
-// overloaded node, a container at its limit, a busy host), replicas are sometimes silent for longer
-// than the library's timeout. Followers then start elections, leaders step down for lack of a
-// majority, nothing is executed meanwhile, and the next leader is just as late.
-//
-// So a replica that was silent for a while and came back gets more time when it is silent again:
-// twice its last silence. For that time the library is given an empty heartbeat in its name. A
-// replica that was never late gets no extra time. Nor does one that stepped down or whose process
-// ended. Raft's guarantees don't depend on timing.
+// electionGrace prevents elections while a leader is only late (txlog/RAFT.md). A replica that was
+// silent for a while and came back gets more time when it is silent again. For that time the library
+// is given an empty heartbeat in its name. A replica that was never late gets no extra time. Nor does
+// one that stepped down or whose process ended.
 //
 // No election depends on a replica without a vote, and its link is silent on purpose (gather.go).
 // Signs to or from it would only wake both nodes.

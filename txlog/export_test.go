@@ -17,6 +17,9 @@ func KeepOn(c *Config, fs config.IFS) { c.fs = fs }
 // AsBefore makes a host create its files as earlier versions did.
 func AsBefore(c *Config) { c.workers = formerStepWorkers }
 
+// LargeFrom sets the size from which on an entry is large.
+func LargeFrom(c *Config, size int) { c.largeBytes = size }
+
 // Votes reports whether a replica takes itself for a voter.
 func Votes(g *Group) bool { return g.votes() }
 
@@ -60,3 +63,16 @@ func AsIfMadeOn(dir, name string) error {
 
 // ReadRound returns after how long a read is first repeated.
 func ReadRound(g *Group) time.Duration { return g.host.readRound() }
+
+// LoseHeldCommit makes a replica forget the commit index that is not on disk, as a kill would.
+func LoseHeldCommit(g *Group) {
+	s := g.host.store
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.of(replicaKey{g.id, g.replica}).held = raftpb.State{}
+}
+
+// LoseEntries removes all of a replica's entries behind the library's back.
+func LoseEntries(h *Host, shard, replica uint64) error {
+	return h.store.RemoveEntriesTo(shard, replica, 1<<40)
+}

@@ -11,13 +11,8 @@ import (
 	"lockstep/txlog/system"
 )
 
-// A follower notices a lost leader by its silence, which takes an election timeout. A killed
-// process can be noticed sooner: its connections end, and nobody listens at its address any more.
-// In that case one follower of each group that it led starts an election at once, as if the leader
-// had asked it to (Raft's TimeoutNow, which Transfer uses too). The others follow one after the
-// other in case it can't win. If nobody has won, the next election comes in half the usual time. A
-// leader that is only slow, paused or cut off isn't treated this way. Raft's rules decide every
-// election, so a mistake here costs an election, but never an entry.
+// If a leader's process is gone, its followers start elections at once, one after the other. A leader
+// that is only slow, paused or cut off isn't treated this way. See txlog/RAFT.md.
 
 // processGone reports whether an error of dialling means that the peer's process doesn't run.
 func processGone(err error) bool {

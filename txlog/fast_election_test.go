@@ -2,8 +2,10 @@ package txlog
 
 import (
 	"context"
+	"fmt"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/lni/dragonboat/v4/raftpb"
 )
@@ -34,6 +36,29 @@ func TestTheClockRunsFasterUntilThereIsALeader(t *testing.T) {
 		g.tickFaster(lost)
 		if most := int(2*LAN().ElectionTicks) + 5; ticks != most {
 			t.Errorf("%d ticks without a leader, want %d at most", ticks, most)
+		}
+	})
+}
+
+// The invented TimeoutNow and its repeats keep their term, so they can't depose the leader of a later one.
+func TestFollowersOfAKilledLeaderCampaignInTurn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h, began := hostOf(2), time.Now()
+		h.registry = withVoters(1, 2, 3)
+		h.cfg.defaults()
+		var asked []time.Duration
+		h.transport = &transport{ctx: t.Context(), messages: func(b raftpb.MessageBatch) {
+			if m := b.Requests[0]; m.Type == raftpb.TimeoutNow && m.Term == 4 && m.From == 3 && m.To == 2 {
+				asked = append(asked, time.Since(began))
+			}
+		}}
+		g, lost := h.groups[1], LeaderEvent{Replica: 3, Term: 4}
+		g.leaders = &leaderFeed{now: lost}
+		g.waiters.Add(1)
+		g.campaignEarly(lost)
+		h.transport.serving.Wait()
+		if got, want := fmt.Sprint(asked), "[25ms 26ms 28ms 32ms 40ms 56ms]"; got != want {
+			t.Errorf("the second follower is asked after %s, want %s", got, want)
 		}
 	})
 }

@@ -25,7 +25,8 @@ type Group struct {
 	leaders   *leaderFeed
 	compactor *compactor
 
-	joinedNonVoting bool // it may have been promoted since: see votes
+	joinedNonVoting bool        // it may have been promoted since: see votes
+	largeApart      func() bool // of GroupConfig
 	intake          intake
 	stateBytes      atomic.Int64 // see StateReceived
 
@@ -41,7 +42,7 @@ type Group struct {
 
 func newGroup(h *Host, cfg GroupConfig) *Group {
 	g := &Group{
-		host: h, id: cfg.Shard, replica: cfg.Replica, witness: cfg.Witness, joinedNonVoting: cfg.NonVoting,
+		host: h, id: cfg.Shard, replica: cfg.Replica, witness: cfg.Witness, joinedNonVoting: cfg.NonVoting, largeApart: cfg.LargeApart,
 		session: h.nh.GetNoOPSession(cfg.Shard), stopping: make(chan struct{}),
 	}
 	g.machine = &machine{sm: cfg.StateMachine, group: g, done: make(chan struct{})}

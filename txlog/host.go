@@ -9,7 +9,7 @@ import (
 	"log/slog"
 	"math"
 	"os"
-	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -53,15 +53,15 @@ func Open(cfg Config) (*Host, error) {
 		return nil, err
 	}
 	cfg.defaults()
-	if err := refuseStraySettings(); err != nil {
-		return nil, err
+	if errStraySettings != nil {
+		return nil, errStraySettings
 	}
 	routeLibraryLog(cfg.Log, cfg.OnFatal)
 	unlock, err := lockDir(cfg.Dir)
 	if err != nil {
 		return nil, fmt.Errorf("txlog: opening %s: %w", cfg.Dir, err)
 	}
-	if err := checkLogFiles(cfg.Dir); err != nil {
+	if err := prepareStores(cfg); err != nil {
 		unlock()
 		return nil, fmt.Errorf("txlog: opening %s: %w", cfg.Dir, err)
 	}
@@ -75,6 +75,10 @@ func Open(cfg Config) (*Host, error) {
 		return nil, fmt.Errorf("txlog: opening %s: %w", cfg.Dir, openError(err))
 	}
 	go h.watchVoters()
+	if err := h.checkSeal(); err != nil && !cfg.Salvage {
+		h.Close()
+		return nil, fmt.Errorf("txlog: opening %s: %w", cfg.Dir, err)
+	}
 	return h, nil
 }
 
@@ -117,7 +121,7 @@ func (h *Host) library(workers uint64) config.NodeHostConfig {
 				heartbeat: h.ticks(h.cfg.Profile.HeartbeatTicks), idleBeat: h.election() / idleBeats, others: h.registry.others, loneBeats: h.loneBeats, nonVoter: h.nonVoter, retain: h.retain,
 			},
 			NodeRegistryFactory: h.registry,
-			LogDBFactory:        logStoreFactory{fs: h.cfg.fs, wrote: h.wrote, timed: h.cfg.Wrote, stalled: h.stalled, opened: func(s *logStore) { h.store = s }, forFollower: h.readsForFollower, hasRoom: h.withheld.hasRoom, voterLacks: h.withheld.voterLacks},
+			LogDBFactory:        logStoreFactory{fs: h.cfg.fs, large: h, wrote: h.wrote, timed: h.cfg.Wrote, stalled: h.stalled, opened: func(s *logStore) { h.store = s }, forFollower: h.readsForFollower, hasRoom: h.withheld.hasRoom, voterLacks: h.withheld.voterLacks},
 			LogDB:               logStoreConfig(),
 			FS:                  snapshotFS{underAnyHostName(h.cfg.fs, h.cfg.Dir), h.cfg.Dir},
 			Engine: config.EngineConfig{
@@ -131,12 +135,15 @@ func (h *Host) library(workers uint64) config.NodeHostConfig {
 // deployment converts a cluster's id for the library, which reserves 0 and 1.
 func deployment(cluster [16]byte) uint64 { return binary.BigEndian.Uint64(cluster[:]) | 2 }
 
-// refuseStraySettings refuses files in the working directory that would change the library's
-// settings.
+// errStraySettings is set if the library has read a settings file from the working directory. It
+// does that before main begins, so a later check could miss the file.
+var errStraySettings = refuseStraySettings()
+
 func refuseStraySettings() error {
-	stray, err := filepath.Glob("dragonboat-*-settings.json")
-	if err == nil && len(stray) > 0 {
-		return fmt.Errorf("txlog: %s in the working directory would change the raft library's settings: remove it", stray[0])
+	for _, name := range []string{"dragonboat-hard-settings.json", "dragonboat-soft-settings.json"} {
+		if _, err := os.Stat(name); err == nil {
+			return fmt.Errorf("txlog: %s in the working directory would change the raft library's settings: remove it", name)
+		}
 	}
 	return nil
 }
@@ -159,12 +166,19 @@ func openError(err error) error {
 	case is("NodeHostID changed", "deployment ID changed", "not the owner", "setting changed",
 		"settings changed", "logdb type changed", "Enabled changed", "new LogDB on existing", "incompatible LogDB"):
 		return fmt.Errorf("%w: %w", ErrForeignData, err)
-	case is("size mismatch", "corrupt", "checksum", syscall.ENOENT.Error(), "invalid chunk", "zeroed chunk"):
-		return fmt.Errorf("%w: %w. %s", ErrDamaged, err, ReplaceNode)
+	case showsDamage(err):
+		return fmt.Errorf("%w: %w", ErrDamaged, err)
 	case os.IsPermission(err):
 		return fmt.Errorf("no permission: %w", err)
 	}
 	return err
+}
+
+// showsDamage reports whether an error of the library's store is about the contents of its files.
+func showsDamage(err error) bool {
+	text := err.Error()
+	return slices.ContainsFunc([]string{"size mismatch", "corrupt", "checksum", syscall.ENOENT.Error(), "invalid chunk", "zeroed chunk", "invalid table", "malformed", "unexpected EOF", "invalid key=value", "first index 0, max index"},
+		func(part string) bool { return strings.Contains(text, part) })
 }
 
 // Close stops all replicas, closes their state machines and then the log. It may be called more
@@ -206,7 +220,10 @@ func (h *Host) StartGroup(cfg GroupConfig) (*Group, error) {
 	if err := h.checkGroup(cfg); err != nil {
 		return nil, fmt.Errorf("txlog: starting group %d: %w", cfg.Shard, err)
 	}
-	if err := h.checkSnapshot(cfg.Shard, cfg.Replica); err != nil {
+	if err := h.checkSnapshot(cfg); err != nil {
+		if errors.Is(err, ErrDamaged) {
+			h.fatal(cfg.Shard, "starting", err)
+		}
 		return nil, fmt.Errorf("txlog: starting group %d: %w", cfg.Shard, err)
 	}
 	if cfg.Witness {

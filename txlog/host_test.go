@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"os/exec"
+	"strings"
 	"testing"
 
 	"lockstep/txlog"
@@ -42,6 +44,24 @@ func TestForeignDirectoriesAreRefused(t *testing.T) {
 	}
 	if err := open(c.ID(0), txlogtest.ClusterID()); err != nil {
 		t.Errorf("its own: %v", err)
+	}
+}
+
+// The library reads the file when the process starts, so the test runs again in a new one.
+func TestASettingsFileIsRefusedEvenIfItIsGone(t *testing.T) {
+	const file = "dragonboat-soft-settings.json"
+	if os.Remove(file) == nil {
+		txlogtest.Start(t, 1, txlogtest.Options{})
+		return
+	}
+	self, err := os.Executable()
+	again := exec.CommandContext(t.Context(), self, "-test.run=^"+t.Name()+"$")
+	again.Dir = t.TempDir()
+	if err := errors.Join(err, os.WriteFile(again.Dir+"/"+file, []byte("{}"), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	if out, err := again.CombinedOutput(); !strings.Contains(string(out), file+" in the working directory") {
+		t.Errorf("the host was not refused: %v\n%s", err, out)
 	}
 }
 

@@ -57,11 +57,15 @@ func readStatus(fs config.IFS, dir string) (status raftpb.RaftDataStatus, ok boo
 	}
 	defer f.Close()
 	b, err := io.ReadAll(f)
-	if err != nil || len(b) < statusSumBytes || !bytes.Equal(b, withStatusSum(b[statusSumBytes:])) {
+	if err != nil || !hasStatusSum(b) {
 		return status, false
 	}
 	err = status.Unmarshal(b[statusSumBytes:])
 	return status, err == nil
+}
+
+func hasStatusSum(b []byte) bool {
+	return len(b) >= statusSumBytes && bytes.Equal(b, withStatusSum(b[statusSumBytes:]))
 }
 
 func withStatusSum(status []byte) []byte {

@@ -28,7 +28,7 @@ func routeLibraryLog(log *slog.Logger, fatal func(error)) {
 	})
 }
 
-// ReplaceNode is the fix for data that can't be trusted. The old folder may have what no other node has.
+// ReplaceNode is the fix for data that can't be trusted, if there are other nodes. The old folder may have what no other node has.
 const ReplaceNode = "Move its data folder aside, and keep it; start the node with an empty one and --replace: it gets everything that other nodes have copies of"
 
 // libraryLogger is the library's logger for one of its packages. It logs one level lower than the
@@ -50,7 +50,7 @@ func (l libraryLogger) Errorf(format string, args ...any) { l.log(slog.LevelInfo
 func (l libraryLogger) Panicf(format string, args ...any) {
 	l.log(slog.LevelError, format, args)
 	if strings.HasPrefix(format, "invalid commitTo index") {
-		lacking := fmt.Errorf("%w, or of an earlier day: it lacks entries that this node has acknowledged. %s", ErrDamaged, ReplaceNode)
+		lacking := fmt.Errorf("%w, or of an earlier day: it lacks entries that this node has acknowledged", ErrDamaged)
 		if fatal := libraryLog.fatal.Load(); fatal != nil && *fatal != nil {
 			(*fatal)(lacking)
 		}

@@ -2,7 +2,9 @@ package txlog
 
 import (
 	"fmt"
+	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 	_ "unsafe" // for go:linkname
 
@@ -32,6 +34,8 @@ func logStoreConfig() config.LogDBConfig {
 type logStoreFactory struct {
 	// fs, if not nil, is the file system without our wrappers.
 	fs config.IFS
+	// large, if not nil, is the host of a largeStore between the two.
+	large largeHost
 	// opened, if not nil, receives the store.
 	opened func(*logStore)
 	// wrote, if not nil, receives what was written to disk.
@@ -58,12 +62,16 @@ func (f logStoreFactory) Create(cfg config.NodeHostConfig, busy config.LogDBCall
 	if f.fs != nil {
 		cfg.Expert.FS = f.fs // the library recognizes the system's file system by identity, and syncs it faster
 	}
+	workers := cfg.Expert.Engine.ExecShards
+	s := &logStore{own: workers, wrote: f.wrote, timed: f.timed, forFollower: f.forFollower, hasRoom: f.hasRoom, voterLacks: f.voterLacks, replicas: map[replicaKey]*hardState{}, scratch: make([][]raftpb.Update, workers)}
 	store, err := openLibraryStore(cfg, busy, dirs, walDirs)
+	if err == nil && f.large != nil {
+		store, err = openLargeStore(checkedStore{store, f.large, &s.writing}, cfg.Expert.FS, dirs[0], f.large)
+	}
 	if err != nil {
 		return nil, err
 	}
-	workers := cfg.Expert.Engine.ExecShards
-	s := &logStore{ILogDB: store, own: workers, wrote: f.wrote, timed: f.timed, forFollower: f.forFollower, hasRoom: f.hasRoom, voterLacks: f.voterLacks, replicas: map[replicaKey]*hardState{}, scratch: make([][]raftpb.Update, workers)}
+	s.ILogDB = store
 	if f.stalled != nil {
 		s.stalls = newStallWatch(workers)
 		go s.stalls.run(stallInterval, f.stalled)
@@ -74,17 +82,11 @@ func (f logStoreFactory) Create(cfg config.NodeHostConfig, busy config.LogDBCall
 	return s, nil
 }
 
-// logStore avoids syncing the disk only to record the commit index.
+// logStore avoids syncing the disk only to record the commit index. If nothing else has changed, it
+// holds the new state back and adds it to the next necessary write.
 //
-// Raft needs three things on disk before it continues: its term, its vote and its entries. The
-// commit index isn't necessary, because a replica that restarts with an old one learns the current
-// one from the next leader. But the library writes and syncs it like the others, so that every
-// entry costs two syncs on every replica, one after the other. If only the commit index has
-// changed, this wrapper holds the new state back and adds it to the next necessary write. That
-// halves the syncs and lets the next entry begin sooner.
-//
-// The library relies on the commit index in one place: a snapshot's index must not be above it. So
-// the index is written before a snapshot is recorded.
+// A restart needs the index in two cases, so it is written then. A snapshot's index must not be above
+// it. And a replica that forgot a change of members could wait forever for the vote of a removed one.
 type logStore struct {
 	raftio.ILogDB
 	own         uint64 // this wrapper's worker number
@@ -95,8 +97,10 @@ type logStore struct {
 	hasRoom     func(shard, from uint64) bool
 	voterLacks  func(shard, from uint64) bool
 	stalls      *stallWatch // nil: stuck writes are not reported
+	unsealed    atomic.Bool // see Host.Unsealed
+	sealing     sync.Mutex
 
-	// The library's workers hold writing shared, this wrapper's own writes hold it alone. Otherwise
+	// The library's workers hold writing shared, this wrapper's writes for groups hold it alone. Otherwise
 	// an old vote could overwrite a newer one.
 	writing sync.RWMutex
 
@@ -106,9 +110,10 @@ type logStore struct {
 
 // hardState is a replica's state on disk.
 type hardState struct {
-	written raftpb.State
-	held    raftpb.State // differs from written only in a newer commit index; empty if nothing is held back
-	paced   pace         // limits reads for followers
+	written  raftpb.State
+	held     raftpb.State // differs from written only in a newer commit index; empty if nothing is held back
+	paced    pace         // limits reads for followers
+	removals removals
 }
 
 // votes reports whether the replica is a voter in its last snapshot.
@@ -144,6 +149,7 @@ func (s *logStore) SaveRaftState(updates []raftpb.Update, worker uint64) error {
 	ended := s.stalls.write(worker)
 	err := s.ILogDB.SaveRaftState(kept, worker)
 	ended()
+	s.unsealed.Store(true)
 	if s.timed != nil {
 		s.timed(time.Since(begun))
 	}
@@ -170,6 +176,9 @@ func (s *logStore) prepareUpdate(u *raftpb.Update) (raftpb.Update, bool) {
 		h.held = u.State
 		needed = needed || u.State.Term != h.written.Term || u.State.Vote != h.written.Vote
 	}
+	needed = needed || !raftpb.IsEmptyState(h.held) && changesMembers(u.CommittedEntries)
+	// The library passes no committed entries while the state is busy, but its heartbeats have the index.
+	needed = needed || h.removals.removes(h.held.Commit, anyReplica)
 	if !needed {
 		return raftpb.Update{}, false
 	}
@@ -177,7 +186,12 @@ func (s *logStore) prepareUpdate(u *raftpb.Update) (raftpb.Update, bool) {
 	if !raftpb.IsEmptyState(h.held) {
 		full.State, h.written, h.held = h.held, h.held, raftpb.State{}
 	}
+	h.removals.wrote(&full)
 	return full, true
+}
+
+func changesMembers(entries []raftpb.Entry) bool {
+	return slices.ContainsFunc(entries, func(e raftpb.Entry) bool { return e.Type == raftpb.ConfigChangeEntry })
 }
 
 // SaveSnapshots records snapshots. Before that it writes the commit indexes that they rely on.
@@ -224,10 +238,10 @@ func (s *logStore) state(shard, replica uint64) raftpb.State {
 // RemoveNodeData deletes a replica's log.
 func (s *logStore) RemoveNodeData(shard, replica uint64) error {
 	s.writing.Lock()
-	defer s.writing.Unlock()
 	s.mu.Lock()
 	delete(s.replicas, replicaKey{shard, replica})
 	s.mu.Unlock()
+	s.writing.Unlock() // nothing of it is written any more, and other groups must not wait for its files
 	return s.ILogDB.RemoveNodeData(shard, replica)
 }
 

@@ -47,15 +47,15 @@ func (c *counted) GetSnapshot(uint64, uint64) (raftpb.Snapshot, error) { return 
 
 func (c *counted) Close() error { return nil }
 
-// Errors about damaged files of the log name the fix. The texts are the library's. They are given
+// Errors about damaged files of the log are ErrDamaged. The texts are the library's. They are given
 // here directly, because the library leaks a goroutine when it fails this way.
-func TestADamagedFileNamesTheRemedy(t *testing.T) {
+func TestADamagedFileIsRecognized(t *testing.T) {
 	for _, text := range []string{
 		"L6: 000049: file size mismatch (logdb-0/000049.sst): 733236 (disk) != 2776555 (MANIFEST)",
 		"pebble: error when replaying WAL: pebble/record: invalid chunk", // in a log that is not the last one
 	} {
 		err := openError(errors.New(text))
-		if !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), text) || !strings.Contains(err.Error(), "--replace") {
+		if !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), text) {
 			t.Errorf("the error is %v", err)
 		}
 	}

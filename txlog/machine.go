@@ -16,7 +16,9 @@ import (
 var ErrStopped = errors.New("stopped because the replica is being closed")
 
 // StateMachine applies a group's entries. Open, Apply, Sync, PrepareSnapshot, RecoverFromSnapshot
-// and Close are never called at the same time. SaveSnapshot may run while Apply does.
+// and Close are never called at the same time. SaveSnapshot may run while Apply does. A method
+// Flush() error is optional. It does the work of Sync in advance, and may be called at any time, also
+// after Close.
 //
 // Any error other than the documented ones stops the process. A state machine that can't continue
 // must not pretend that it did.

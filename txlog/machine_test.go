@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"lockstep/engine/entry"
 	"lockstep/txlog/peer"
 	"lockstep/txlog/testkit/wait"
 )
@@ -114,4 +115,35 @@ func TestASuccessorWaitsForTheStateMachine(t *testing.T) {
 	if _, err := h.StartGroup(successor); err != nil {
 		t.Errorf("after it has closed: %v", err)
 	}
+}
+
+// flushingMachine stays in Flush until it is released.
+type flushingMachine struct {
+	witnessMachine
+	entered, released chan struct{}
+}
+
+func (flushingMachine) Apply([]entry.Raw) error { return nil }
+
+func (f flushingMachine) Flush() error {
+	close(f.entered)
+	<-f.released
+	return nil
+}
+
+func TestEntriesAreAppliedDuringTheFlushForACompaction(t *testing.T) {
+	h, sm := loneHost(t), flushingMachine{entered: make(chan struct{}), released: make(chan struct{})}
+	defer close(sm.released)
+	g, err := h.StartGroup(GroupConfig{Shard: 1, Replica: 1, Members: map[uint64]NodeID{1: 1}, StateMachine: sm})
+	if err != nil {
+		t.Fatal(err)
+	}
+	apply := func() {
+		before := g.machine.bytes.Load()
+		wait.Until(t, "an applied entry", func() (any, bool) { return g.Propose([]byte("x"), nil), g.machine.bytes.Load() > before })
+	}
+	apply()
+	g.compactor.want <- struct{}{}
+	wait.For(t, "the flush", sm.entered)
+	apply()
 }

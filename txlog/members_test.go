@@ -168,3 +168,20 @@ func TestRequestsAboutMembersEndWithTheirDeadline(t *testing.T) {
 		}
 	}
 }
+
+// A replica that forgot the removal would wait forever for the other's vote.
+func TestTheLastVoterLeadsAfterAKill(t *testing.T) {
+	t.Parallel()
+	c := txlogtest.Start(t, 1, txlogtest.Options{})
+	g := c.Group(c.Leader())
+	replica, node := c.Next()
+	other := c.JoinWitness() // it can't become the leader and remove itself
+	if err := errors.Join(g.AddWitness(c.Context(), replica, node), g.Remove(c.Context(), replica)); err != nil {
+		t.Fatal(err)
+	}
+	c.Stop(other)
+	txlog.LoseHeldCommit(g)
+	c.Crash(0)
+	c.Restart(0)
+	c.Propose("alone")
+}

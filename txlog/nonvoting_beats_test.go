@@ -66,6 +66,23 @@ func TestVotersDropTheTransportsHeartbeats(t *testing.T) {
 	}
 }
 
+// Replica 2 is behind, 3 is ahead of the commit index, and 4 has confirmed entries of an earlier leader.
+func TestInventedHeartbeatsCommitOnlyWhatWasConfirmed(t *testing.T) {
+	leader := &transport{transportFactory: transportFactory{others: withVoters(1).others, withheld: newWithholding(time.Second)}}
+	leader.withheld.heard([]raftpb.Message{
+		{Type: raftpb.ReplicateResp, ShardID: 1, From: 2, Term: 4, LogIndex: 5},
+		{Type: raftpb.ReplicateResp, ShardID: 1, From: 2, Term: 4, LogIndex: 7, Reject: true},
+		{Type: raftpb.ReplicateResp, ShardID: 1, From: 3, Term: 4, LogIndex: 9},
+		{Type: raftpb.ReplicateResp, ShardID: 1, From: 4, Term: 3, LogIndex: 9},
+	})
+	beats := leader.toOthers([]raftpb.Message{{ShardID: 1, From: 1, Term: 4, Commit: 8, Hint: 77}})
+	for node, want := range map[NodeID]uint64{2: 5, 3: 8, 4: 0} {
+		if m := beats[node][0]; m.Commit != want || m.Hint != 0 {
+			t.Errorf("replica %d gets commit %d and read %d, want commit %d and no read", m.To, m.Commit, m.Hint, want)
+		}
+	}
+}
+
 // delivered sends messages to a host's transport, and returns how many the library gets.
 func delivered(t *testing.T, h *Host, messages []raftpb.Message) int {
 	const service = 9

@@ -7,14 +7,9 @@ import (
 	"github.com/lni/dragonboat/v4/raftpb"
 )
 
-// A notice is a message that only tells a follower the new commit index. The library sends one to each
-// follower after each entry, and the follower answers it. That is half of all messages. So the link drops
-// the notices of a busy group, and takes the commit index out of its entries too. Heartbeats still have it.
-// A follower then executes the entries of a whole interval at once, with fewer wake-ups and warmer caches.
-// If a reader waits there, it hears of each commit as before.
-//
-// Apart from changes of members, Raft is safe however late a follower learns of a commit.
-// A follower that hasn't heard of one can stand for election at once, and executes the entry afterwards.
+// A notice is a message that only tells a follower the new commit index. The link drops the notices of a
+// busy group, and takes the commit index out of its entries too, unless a reader waits at the follower.
+// Heartbeats still have it. See txlog/RAFT.md.
 
 const (
 	// busyGap is the longest time between two entries of a busy group. Notices are never dropped if
@@ -80,7 +75,7 @@ func (n *notices) drops(m *raftpb.Message, now time.Time) bool {
 		n.entries, n.busy = now, now.Sub(n.entries) < busyGap
 		// Safety depends on this: a follower must know that one change of members is committed before it gets the
 		// next, or it could stand for election among members that are two changes old.
-		if slices.ContainsFunc(m.Entries, func(e raftpb.Entry) bool { return e.Type == raftpb.ConfigChangeEntry }) {
+		if changesMembers(m.Entries) {
 			n.prompt = now.Add(promptTime)
 		}
 		// A follower that is behind needs the index to see that (catchup.go), and one without heartbeats to get on.

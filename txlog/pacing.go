@@ -50,6 +50,11 @@ func (h *Host) readsForFollower(shard, replica, from uint64) bool {
 	if !ok || g.replica != replica || !g.IsLeader() || from > g.machine.applied.Load() {
 		return false
 	}
+	// After a crash, the state may be ahead of the commit index. A new leader searches the entries
+	// after that index for a change of members, and would take an empty result for their end.
+	if from > h.store.state(shard, replica).Commit {
+		return false
+	}
 	g.compactor.retain(from, retainTime)
 	return true
 }

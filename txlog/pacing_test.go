@@ -163,3 +163,16 @@ func TestTheLogIsKeptForACopyThatIsSentTheState(t *testing.T) {
 		}
 	})
 }
+
+// The state has entry 9, but a crash has set the commit index back to 5.
+func TestUncommittedEntriesAreReadWithoutALimit(t *testing.T) {
+	g := &Group{replica: 1, leaders: &leaderFeed{now: LeaderEvent{Self: true}}, machine: &machine{}, compactor: &compactor{}}
+	h := &Host{store: wrap(nil), groups: map[uint64]*Group{1: g}}
+	g.machine.applied.Store(9)
+	h.store.prepareUpdate(&update(raftpb.State{Term: 4, Commit: 5})[0])
+	for from, want := range map[uint64]bool{5: true, 6: false} {
+		if limited := h.readsForFollower(1, 1, from); limited != want {
+			t.Errorf("from entry %d: limited is %t", from, limited)
+		}
+	}
+}

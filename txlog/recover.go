@@ -62,7 +62,7 @@ func (h *Host) StateNeeded(shard, replica uint64) (uint64, error) {
 }
 
 func (h *Host) lastSnapshot(shard, replica uint64) (snapshot raftpb.Snapshot, err error) {
-	err = h.withLog(func(s *logStore) (err error) {
+	err = h.withOldLog(func(s *logStore) (err error) {
 		snapshot, err = s.GetSnapshot(shard, replica)
 		return err
 	})

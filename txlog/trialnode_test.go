@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -21,6 +22,9 @@ import (
 
 // trialNode makes this test binary run as a node of the trial.
 const trialNode = "LOCKSTEP_TXLOG_TRIAL_NODE"
+
+// trialLargeBytes is the size of the trial's large entries.
+const trialLargeBytes = 100
 
 // trialConfig configures such a process.
 type trialConfig struct {
@@ -72,7 +76,7 @@ func TestNodeOfTheTrial(t *testing.T) {
 	machine := txlogtest.NewMachine(filepath.Join(cfg.Dir, fmt.Sprint("state", cfg.Replica)))
 	var group *txlog.Group
 	if cfg.Replica != 0 {
-		replica := txlog.GroupConfig{Shard: txlogtest.Shard, Replica: cfg.Replica, Join: cfg.Join}
+		replica := txlog.GroupConfig{Shard: txlogtest.Shard, Replica: cfg.Replica, Join: cfg.Join, LargeApart: func() bool { return true }}
 		switch {
 		case cfg.Witness:
 			replica.Witness = true
@@ -133,6 +137,7 @@ func openTrialHost(t *testing.T, cfg *trialConfig, disk *mortalDisk) *txlog.Host
 		Dir: filepath.Join(cfg.Dir, "log"), NodeID: trialID(cfg.Node), Peers: peers, Log: log,
 		Profile: trialProfile(), SnapshotEntries: 50, KeepEntries: 10,
 	}
+	txlog.LargeFrom(&c, trialLargeBytes)
 	if cfg.Alone || cfg.Steps > 0 {
 		txlog.KeepOn(&c, vfs.Wrap(disk, vfs.WithProbability(vfs.OpWrite, 0))) // the library accepts only this type
 	}
@@ -162,6 +167,9 @@ func load(group *txlog.Group, cfg *trialConfig, say func(string, ...any)) {
 	for i := 0; ; i++ {
 		slots <- struct{}{}
 		text := fmt.Sprintf("%d.%d.%d.%d", cfg.Node, cfg.Replica, cfg.Life, i)
+		if i%16 == 0 {
+			text += strings.Repeat("x", trialLargeBytes)
+		}
 		err := group.Propose([]byte(text), func(r txlog.Result) {
 			if r == txlog.Committed {
 				say("committed %s", text)

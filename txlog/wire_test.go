@@ -1,6 +1,7 @@
 package txlog
 
 import (
+	"log/slog"
 	"slices"
 	"testing"
 
@@ -145,5 +146,25 @@ func TestOnlyWitnessesGetBareEntries(t *testing.T) {
 	trace.Type, trace.Entries[0].Cmd = raftpb.Replicate, []byte("x")
 	if valid(&trace) {
 		t.Error("an entry with only index and term had a payload")
+	}
+}
+
+func TestOnlyWitnessesGetEmptySnapshots(t *testing.T) {
+	const service, witness = 9, 4
+	networks := twoNetworks(t)
+	receiver := &transport{chunks: func(raftpb.Chunk) bool { return true }, transportFactory: transportFactory{
+		witness: func(_, replica uint64) bool { return replica == witness }, nonVoter: new(Host).nonVoter, log: slog.New(slog.DiscardHandler),
+	}}
+	networks[1].Handle(service, receiver.receiveChunks)
+	conn, err := networks[0].Dial(t.Context(), 2, service)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	for _, to := range []uint64{witness, 2} {
+		_ = conn.Send(raftpb.MustMarshal(&raftpb.Chunk{ShardID: 1, ReplicaID: to, From: 1, Index: 7, Term: 4, Filepath: "state", Witness: true}))
+		if answer, err := conn.ReadFrame(); err != nil || (answer[0] == chunkTaken) != (to == witness) {
+			t.Errorf("replica %d answers %v, %v", to, answer, err)
+		}
 	}
 }

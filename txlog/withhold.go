@@ -9,22 +9,12 @@ import (
 	"github.com/lni/dragonboat/v4/raftpb"
 )
 
-// withholding delays messages to witnesses, and messages with a commit index that isn't safe yet
-// (unsaved).
+// withholding delays messages with a commit index that isn't safe yet (unsaved), and messages to
+// witnesses. txlog/RAFT.md has the reasons.
 //
-// A leader sends entries while it is still writing them to its own disk (Raft thesis, 10.2.1). For
-// a replica with data that is safe, because it receives the whole entry. A witness receives only
-// index and term. If the leader were killed before its write ended, two witnesses could know of an
-// entry that exists nowhere. As the majority, they would refuse their votes to every replica with
-// data, forever. So a witness is sent nothing that isn't on this host's disk. This happened in
-// tests with kill -9.
-//
-// A witness also confirms entries faster than a replica with data, because it writes so little. A
-// group of two copies and a witness would acknowledge most transactions with one copy only, and
-// stand still if that copy is lost. So a witness is sent an entry only after the copies that keep
-// up have it. Copies whose process is gone aren't waited for. A copy that takes longer than
-// copyPatience or an election timeout isn't waited for until it has caught up. This makes the
-// situation rare, but doesn't exclude it. Copies without a vote are never waited for.
+// A witness is sent an entry only after it is on this host's disk, and the voting copies that keep up
+// have it. Copies whose process is gone aren't waited for. A copy that takes longer than copyPatience
+// or an election timeout isn't waited for until it has caught up.
 type withholding struct {
 	grace time.Duration         // how long to wait for a copy
 	limit time.Duration         // how long a message may wait
@@ -32,6 +22,7 @@ type withholding struct {
 
 	mu       sync.Mutex
 	saved    map[replicaKey]uint64    // replicas on this host: last entry on disk
+	removals map[replicaKey]removals  // replicas on this host
 	copies   map[replicaKey]*follower // replicas with data on other hosts
 	gotState map[replicaKey]bool      // replicas that were sent a state; false for a witness
 	following
@@ -57,7 +48,7 @@ type heldBack struct {
 func newWithholding(grace time.Duration) *withholding {
 	return &withholding{
 		grace: grace, limit: max(leastHold, holdGraces*grace), saved: map[replicaKey]uint64{}, copies: map[replicaKey]*follower{}, changed: make(chan struct{}),
-		following: newFollowing(), gotState: map[replicaKey]bool{}, votes: func(replicaKey) bool { return true },
+		following: newFollowing(), removals: map[replicaKey]removals{}, gotState: map[replicaKey]bool{}, votes: func(replicaKey) bool { return true },
 	}
 }
 
@@ -90,8 +81,14 @@ func (w *withholding) wrote(updates []raftpb.Update) {
 	defer w.mu.Unlock()
 	for i := range updates {
 		u := &updates[i]
+		key := replicaKey{u.ShardID, u.ReplicaID}
+		r := w.removals[key]
+		r.wrote(u)
+		w.removals[key] = r
 		if n := len(u.EntriesToSave); n > 0 {
-			w.saved[replicaKey{u.ShardID, u.ReplicaID}] = u.EntriesToSave[n-1].Index
+			w.saved[key] = u.EntriesToSave[n-1].Index
+		} else if !raftpb.IsEmptySnapshot(u.Snapshot) { // it replaces the log, which may have been longer
+			w.saved[key] = u.Snapshot.Index
 		}
 	}
 	w.wakeWaiters()
@@ -100,9 +97,14 @@ func (w *withholding) wrote(updates []raftpb.Update) {
 // unsaved reports whether a message commits an entry that isn't on this host's disk. A group with
 // one voter commits its entries at once, and tells its non-voting replicas so in the same message
 // that carries the entry. If power is lost then, such a replica would have applied an entry that
-// the group never had. The caller holds w.mu.
+// the group never had.
+//
+// It also reports a message that tells a replica of its removal, while that commit index isn't on
+// disk. The caller holds w.mu.
 func (w *withholding) unsaved(m *raftpb.Message) bool {
-	return m.Type == raftpb.Replicate && m.Commit > w.saved[replicaKey{m.ShardID, m.From}]
+	leader := replicaKey{m.ShardID, m.From}
+	r := w.removals[leader]
+	return m.Type == raftpb.Replicate && (m.Commit > w.saved[leader] || r.removes(m.Commit, m.To))
 }
 
 // early is unsaved for callers that don't hold w.mu.
@@ -178,6 +180,7 @@ func (w *withholding) forget(key replicaKey) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	delete(w.saved, key)
+	delete(w.removals, key)
 	w.following.forget(key.shard)
 }
 

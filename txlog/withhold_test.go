@@ -73,6 +73,9 @@ func TestMessagesToWitnessesWaitForDiskAndCopies(t *testing.T) {
 	replicate(0, 13)
 	hear(13)
 	expect(0, "what was on disk is not any more", 0)
+	write(20)
+	w.wrote([]raftpb.Update{{ShardID: 1, ReplicaID: 1, Snapshot: raftpb.Snapshot{Index: 12}}})
+	expect(0, "a snapshot has replaced a longer log", 0)
 	expect(2*w.limit, "what waits too long is Raft's to send again", 0)
 	if len(queue) != 0 {
 		t.Fatal("it still waits")
@@ -114,9 +117,23 @@ func TestCommitsAreReportedOnlyWhenOnDisk(t *testing.T) {
 	}
 	queue := []heldBack{{message: message, since: start, copy: true}}
 	for saved, want := range map[uint64]int{7: 0, 8: 1, 9: 1} {
-		w.wrote([]raftpb.Update{{ShardID: 1, ReplicaID: 1, EntriesToSave: []raftpb.Entry{{Index: saved, Term: 4}}}})
+		w.wrote([]raftpb.Update{{ShardID: 1, ReplicaID: 1, State: raftpb.State{Term: 4, Commit: saved}, EntriesToSave: []raftpb.Entry{{Index: saved, Term: 4}}}})
 		if ready, _, _, _ := w.take(queue, start); len(ready) != want || w.early(&message) != (want == 0) {
 			t.Errorf("the last entry on disk is %d, but %d messages report entry 8 as committed", saved, len(ready))
 		}
+	}
+}
+
+// withhold recognizes an only voter's entries by their commit index, so dropNotices must leave it in.
+func TestABusyOnlyVoterSendsNothingUnsaved(t *testing.T) {
+	l, now := linkTo(t, false), time.Now()
+	l.closed = true // nothing is released
+	for index := range uint64(3) {
+		m := raftpb.Message{Type: raftpb.Replicate, ShardID: 1, From: 1, To: 3, LogIndex: index, Commit: index + 1, Entries: []raftpb.Entry{{Index: index + 1}}}
+		batch := raftpb.MessageBatch{Requests: l.dropNotices([]raftpb.Message{m}, now)}
+		if l.withhold(&batch); len(batch.Requests) > 0 {
+			t.Errorf("entry %d leaves before it is on disk", index+1)
+		}
+		clear(l.behind)
 	}
 }

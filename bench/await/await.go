@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+
+	"lockstep/txlog/sleep"
 )
 
 const (
@@ -17,16 +19,7 @@ const (
 )
 
 // Sleep waits; it returns false if ctx has ended.
-func Sleep(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return ctx.Err() == nil
-	case <-ctx.Done():
-		return false
-	}
-}
+func Sleep(ctx context.Context, d time.Duration) bool { return sleep.For(ctx, d) }
 
 // ErrFinal matches errors that more waiting can't cure.
 var ErrFinal = errors.New("waiting won't help")

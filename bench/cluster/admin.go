@@ -47,6 +47,7 @@ func (e *RefusedError) Error() string {
 
 // Request sends an administrative request to one node after another until one carries it out or
 // refuses it. The requests are idempotent, so it is safe to send them again if no node answered.
+// Unlike Client, it leaves a silent node after AdminTime, and a DELETE whose answer was lost succeeds.
 func (c *Cluster) Request(ctx context.Context, method, path string, body any) (json.RawMessage, error) {
 	doc, err := json.Marshal(body)
 	if err != nil {
@@ -154,8 +155,7 @@ func (c *Cluster) MakePrimary(ctx context.Context, node string) error {
 	ctx, cancel := context.WithTimeout(ctx, HandoverTime)
 	defer cancel()
 	_, err := c.client.HandOver(ctx, c.Group, node)
-	var p *client.Problem
-	if errors.As(err, &p) && (p.Code == "not_found" || p.Code == "method_not_allowed" || p.Code == "not_implemented") {
+	if unsupported(err) {
 		return fmt.Errorf("fault handover: %w: the cluster does not support it: %w", ErrFault, err)
 	}
 	if err != nil {
@@ -165,33 +165,29 @@ func (c *Cluster) MakePrimary(ctx context.Context, node string) error {
 }
 
 // Drain drains or undrains a node, and waits until that is done.
-func (c *Cluster) Drain(ctx context.Context, node, verb string) error {
+func (c *Cluster) Drain(ctx context.Context, node, verb string) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, drainTime)
 	defer cancel()
-	base, err := client.BaseURL(c.servers[0])
-	if err != nil {
-		return err
+	switch verb {
+	case "drain":
+		_, err = c.client.DrainNode(ctx, node, false, true)
+	case "undrain":
+		_, err = c.client.UndrainNode(ctx, node)
+	default:
+		return fmt.Errorf("verb %q: %w: there are drain and undrain", verb, ErrFault)
 	}
-	path := "/v1/nodes/" + url.PathEscape(node) + "/" + verb
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, base+path, nil)
-	if err != nil {
-		return fmt.Errorf("making the request: %w", err)
+	if unsupported(err) {
+		return fmt.Errorf("fault drain: %w: the cluster does not support POST %s: %w", ErrFault, NodePath(node, verb), err)
 	}
-	resp, err := c.Do(req)
 	if err != nil {
 		return fmt.Errorf("requesting that %s is %sed: %w", node, verb, err)
-	}
-	defer resp.Body.Close()
-	text, err := io.ReadAll(io.LimitReader(resp.Body, maxAdminBytes))
-	switch {
-	case err != nil:
-		return fmt.Errorf("requesting that %s is %sed: %w", node, verb, err)
-	case resp.StatusCode == http.StatusNotFound || resp.StatusCode == http.StatusMethodNotAllowed:
-		return fmt.Errorf("fault drain: %w: the cluster does not support POST %s: %s", ErrFault, path, bytes.TrimSpace(text))
-	case resp.StatusCode/100 != 2:
-		return fmt.Errorf("requesting that %s is %sed: %s: %s", node, verb, resp.Status, bytes.TrimSpace(text))
 	}
 	return nil
+}
+
+// unsupported reports whether a node has refused a request that it doesn't know.
+func unsupported(err error) bool {
+	return client.HasCode(err, "not_found") || client.HasCode(err, "method_not_allowed") || client.HasCode(err, "not_implemented")
 }
 
 // Served returns how many requests of a route these nodes have answered with success since they started.

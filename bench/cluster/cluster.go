@@ -16,6 +16,7 @@ import (
 	"lockstep/bench/wire"
 	"lockstep/router/client"
 	"lockstep/txlog/cert"
+	"lockstep/txlog/child"
 )
 
 const (
@@ -60,6 +61,11 @@ type Config struct {
 
 	// Deployed lets the nodes run deployed programs.
 	Deployed bool
+
+	// Ships makes the nodes back up the whole cluster continuously, to Cluster.Backups. Releases without
+	// such backups ignore it. BackupSettings are variables with BackupPrefix, for a bucket or encryption.
+	Ships          bool
+	BackupSettings []string
 
 	// SmallDisks gives each node a small disk of its own, which can be filled.
 	SmallDisks bool
@@ -107,13 +113,18 @@ type Cluster struct {
 	dir      string
 	binary   string
 	profile  string
+	memory   int64 // of each node
 	exact    bool
 	deployed bool
 	small    bool
 	clocks   bool
 	syncs    *tamper.Syncs // nil: syncs work normally
-	launcher launcher
+	launcher child.Launcher
 	wire     *wire.Net // nil: the nodes use the loopback interface
+
+	backups        string
+	backupSettings []string // variables for commands
+	shipping       []string // and for nodes
 
 	http      http.Client
 	tls       *tls.Config // nil: no encryption
@@ -151,23 +162,23 @@ func (c *Cluster) launch(cfg Config) (err error) {
 	if c.dir, err = os.MkdirTemp(cfg.Dir, "lockstep-bench-"); err != nil {
 		return fmt.Errorf("creating the cluster's folder: %w", err)
 	}
-	if err := c.secure(&cfg); err != nil {
+	if err := errors.Join(c.secure(&cfg), c.placeBackups(&cfg)); err != nil {
 		return err
 	}
 	places, err := c.places(cfg)
 	if err != nil {
 		return err
 	}
-	c.launcher = newLauncher()
+	c.launcher = child.NewLauncher()
 	c.profile, c.exact, c.small, c.clocks = cfg.Profile, cfg.ExactLogs, cfg.SmallDisks, cfg.OwnClocks
-	c.deployed = cfg.Deployed
+	c.deployed, c.memory = cfg.Deployed, NodeMemory(len(places))
 	if cfg.FaultySyncs {
-		if err := c.launcher.start(func() (err error) { c.syncs, err = tamper.Watch(); return err }); err != nil {
+		if err := c.launcher.Do(func() (err error) { c.syncs, err = tamper.Watch(); return err }); err != nil {
 			return err
 		}
 	}
 	if c.small {
-		if err := c.launcher.start(ownMounts); err != nil {
+		if err := c.launcher.Do(ownMounts); err != nil {
 			return err
 		}
 	}
@@ -260,18 +271,13 @@ func (c *Cluster) Close(keep bool) error {
 		c.client.Close()
 		c.http.CloseIdleConnections()
 	}
-	stopped := make(chan struct{}, len(c.nodes))
+	var stops sync.WaitGroup
 	for _, n := range c.nodes {
-		go func() {
-			n.Stop()
-			stopped <- struct{}{}
-		}()
+		stops.Go(n.Stop)
 	}
-	for range c.nodes {
-		<-stopped
-	}
+	stops.Wait()
 	if c.launcher != nil {
-		close(c.launcher)
+		c.launcher.Close()
 		c.launcher = nil
 	}
 	var err error

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"lockstep/router/client"
+	"lockstep/txlog/child"
 )
 
 // If a node ends by itself, the error contains the end of its log, and the cluster is stopped
@@ -61,15 +62,18 @@ func TestAProgramIsFoundByARelativePath(t *testing.T) {
 	if err := os.Symlink("/bin/sh", "lockstep-0.1.0"); err != nil {
 		t.Fatal(err)
 	}
-	l, dir := newLauncher(), t.TempDir()
-	defer close(l)
+	l, dir := child.NewLauncher(), t.TempDir()
+	defer l.Close()
 	n := &Node{Name: "n1", args: []string{"-c", "echo started"}, dir: dir, log: filepath.Join(dir, "log")}
 	if err := n.start(l, "./lockstep-0.1.0"); err != nil {
 		t.Fatal(err)
 	}
-	<-n.done
-	if log := logTail(n.log); !strings.Contains(log, "started") {
+	<-n.run.Done
+	if log := n.logTail(); !strings.Contains(log, "started") {
 		t.Errorf("the log has %q", log)
+	}
+	if n.MayEnd(true); n.fault() == nil {
+		t.Error("MayEnd excused an earlier end")
 	}
 }
 

@@ -20,23 +20,23 @@ var ErrFault = errors.New("this fault isn't possible")
 
 // FillDisk fills a node's small disk.
 func (c *Cluster) FillDisk(n *Node) error {
-	return c.launcher.start(func() error { return fillDisk(n.dir) })
+	return c.launcher.Do(func() error { return fillDisk(n.dir) })
 }
 
 // FreeDisk undoes FillDisk.
 func (c *Cluster) FreeDisk(n *Node) error {
-	return c.launcher.start(func() error { return resizeDisk(n.dir, diskBytes) })
+	return c.launcher.Do(func() error { return resizeDisk(n.dir, diskBytes) })
 }
 
 // DamageFile flips a bit in one of a stopped node's files that match, or truncates it. what describes
-// the damage, and is empty if there is no such file. repair restores a damaged table.
+// the damage, and is empty if there is no such file. repair is that of alter.
 func (c *Cluster) DamageFile(n *Node, patterns []string, random *rand.Rand) (what string, repair func() error, err error) {
 	var undo func() error
-	err = c.launcher.start(func() (err error) { // only its thread sees a small disk
+	err = c.launcher.Do(func() (err error) { // only its thread sees a small disk
 		what, undo, err = alter(n.dir, patterns, random)
 		return err
 	})
-	return what, func() error { return c.launcher.start(undo) }, err
+	return what, func() error { return c.launcher.Do(undo) }, err
 }
 
 // dataFile is a file that may be damaged.
@@ -47,8 +47,8 @@ type dataFile struct {
 }
 
 // alter flips a bit of a file or truncates it. Half of the time it takes the file written last,
-// because the next start reads that one. repair restores a damaged table. It does nothing for other
-// files: a start reads them completely, and the node then continues to write them.
+// because the next start reads that one. repair restores a table or a file of large entries. It does
+// nothing for other files: a start reads them completely, and the node then continues to write them.
 func alter(dir string, patterns []string, random *rand.Rand) (what string, repair func() error, err error) {
 	repair = func() error { return nil }
 	all, err := dataFiles(dir, patterns)
@@ -65,10 +65,15 @@ func alter(dir string, patterns []string, random *rand.Rand) (what string, repai
 	if err != nil {
 		return "", repair, fmt.Errorf("reading a file to damage: %w", err)
 	}
-	if filepath.Ext(f.path) == ".sst" {
+	truncate := random.IntN(3) == 0
+	switch filepath.Ext(f.path) {
+	case ".large": // the node would append where the repair of a truncation writes
+		truncate = false
+		fallthrough
+	case ".sst":
 		repair = func() error { return putBack(f.path, before[at:], at) }
 	}
-	if random.IntN(3) == 0 {
+	if truncate {
 		return fmt.Sprintf("%s truncated at %d of %d bytes", name, at, f.size), repair, os.Truncate(f.path, at)
 	}
 	return fmt.Sprintf("a bit flipped in %s at %d of %d bytes", name, at, f.size), repair,

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"lockstep/txlog/child"
 )
 
 // Repairing a damaged table restores its contents. It doesn't create a table that the node has
@@ -43,15 +45,29 @@ func TestADamagedTableIsRepaired(t *testing.T) {
 	}
 }
 
+func TestARepairKeepsLargeEntriesThatCameLater(t *testing.T) {
+	dir := t.TempDir()
+	path := filepath.Join(dir, "1-1-0.large")
+	for seed := range uint64(20) {
+		written := os.WriteFile(path, []byte("earlier"), 0o600)
+		what, repair, err := alter(dir, []string{"*.large"}, rand.New(rand.NewPCG(seed, 0)))
+		damaged, _ := os.ReadFile(path)
+		err = errors.Join(written, err, putBack(path, []byte(" later"), int64(len(damaged))), repair())
+		if now, _ := os.ReadFile(path); err != nil || string(damaged) == "earlier" || string(now) != "earlier later" {
+			t.Errorf("%s: %q is repaired to %q, %v", what, damaged, now, err)
+		}
+	}
+}
+
 // A small disk can be filled and emptied again. Only the processes that use it can see it, and it
 // is removed with them.
 func TestASmallDisk(t *testing.T) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "file")
-	l := newLauncher()
-	defer close(l)
+	l := child.NewLauncher()
+	defer l.Close()
 	write := func() error { return os.WriteFile(file, make([]byte, 100_000), 0o600) }
-	if err := l.start(ownMounts); errors.Is(err, ErrFault) {
+	if err := l.Do(ownMounts); errors.Is(err, ErrFault) {
 		if !strings.Contains(err.Error(), "run ") {
 			t.Errorf("the error contains no remedy: %v", err)
 		}
@@ -69,7 +85,7 @@ func TestASmallDisk(t *testing.T) {
 		{"making room", func() error { return resizeDisk(dir, 1<<20) }, nil},
 		{"writing again", write, nil},
 	} {
-		if err := l.start(step.do); !errors.Is(err, step.want) {
+		if err := l.Do(step.do); !errors.Is(err, step.want) {
 			t.Fatalf("%s: %v", step.what, err)
 		}
 	}

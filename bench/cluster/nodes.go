@@ -39,9 +39,9 @@ func (c *Cluster) Nodes() []*Node {
 func (c *Cluster) Kill(nodes ...*Node) (killed int) {
 	var gone []<-chan struct{}
 	for _, n := range nodes {
-		done, sent := n.signal(syscall.SIGKILL, true)
-		if done != nil {
-			gone = append(gone, done)
+		run, sent := n.signal(syscall.SIGKILL, true)
+		if run != nil {
+			gone = append(gone, run.Done)
 		}
 		if sent {
 			killed++
@@ -82,8 +82,10 @@ func (c *Cluster) Revive(ctx context.Context, n *Node) error {
 }
 
 // Fault returns an error for the first node that ended by itself, with the end of its log.
-func (c *Cluster) Fault() error {
-	for _, n := range c.Nodes() {
+func (c *Cluster) Fault() error { return firstFault(c.Nodes()) }
+
+func firstFault(nodes []*Node) error {
+	for _, n := range nodes {
 		if err := n.fault(); err != nil {
 			return err
 		}
@@ -107,7 +109,7 @@ func (c *Cluster) Watch(ctx context.Context) error {
 // add starts a new node.
 func (c *Cluster) add(p place, binary string, join ...string) (*Node, error) {
 	c.made++
-	n := &Node{Name: "n" + strconv.Itoa(c.made), HTTP: c.scheme(p.http), raft: p.raft, binary: binary, within: p.within, clocked: c.clocks}
+	n := &Node{Name: "n" + strconv.Itoa(c.made), HTTP: c.scheme(p.http), raft: p.raft, binary: binary, within: p.within, clocked: c.clocks, memory: c.memory, shipping: c.shipping}
 	n.dir, n.log = filepath.Join(c.dir, n.Name), filepath.Join(c.dir, n.Name+".log")
 	n.args = append([]string{"serve", "--name", n.Name, "--data", n.dir, "--http", p.http, "--raft", p.raft}, join...)
 	shown, err := c.certify(n.Name, p.http)
@@ -131,7 +133,7 @@ func (c *Cluster) add(p place, binary string, join ...string) (*Node, error) {
 		return nil, fmt.Errorf("creating the folder of %s: %w", n.Name, err)
 	}
 	if c.small {
-		if err := c.launcher.start(func() error { return mountDisk(n.dir, diskBytes) }); err != nil {
+		if err := c.launcher.Do(func() error { return mountDisk(n.dir, diskBytes) }); err != nil {
 			return nil, err
 		}
 	}
@@ -163,7 +165,7 @@ func (c *Cluster) Grow(ctx context.Context, binary string) (*Node, error) {
 
 // Rejoin starts a node with an empty folder. how are additional flags.
 func (c *Cluster) Rejoin(n *Node, how ...string) error {
-	err := c.launcher.start(func() error {
+	err := c.launcher.Do(func() error {
 		all, err := os.ReadDir(n.dir)
 		for _, one := range all {
 			err = errors.Join(err, os.RemoveAll(filepath.Join(n.dir, one.Name())))
@@ -198,7 +200,7 @@ func (c *Cluster) Withdraw(n *Node) {
 	c.mu.Unlock()
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.wanted = false
+	n.want(false)
 }
 
 // Retire stops a withdrawn node after the cluster has removed it, and forgets it.

@@ -1,13 +1,11 @@
 package cluster
 
 import (
-	"errors"
 	"fmt"
-	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -15,6 +13,7 @@ import (
 
 	"lockstep/bench/await"
 	"lockstep/bench/tamper"
+	"lockstep/txlog/child"
 )
 
 const (
@@ -58,20 +57,22 @@ type Node struct {
 	as     *syscall.Credential // the user it runs as; nil: the one that runs bench
 	// clocked gives each run a clock of its own.
 	clocked bool
+	// shipping has the variables for continuous backups.
+	shipping []string
 
 	mu     sync.Mutex
-	run    *exec.Cmd
-	clock  *tamper.Clock // of the current run
-	more   []string      // additional environment for the next start
-	done   chan struct{} // closed when the current run has ended
-	wanted bool          // true: it should be running, so an end is the node's fault
-	ended  error         // how it ended by itself
+	run    *child.Process // the last one; nil: it was never started
+	clock  *tamper.Clock  // of the current run
+	memory int64          // its setting, in bytes
+	more   []string       // additional environment for the next start
+	wanted bool           // true: it should be running, so an end is the node's fault
+	ended  error          // how it ended by itself
 }
 
 // endedError reports that a node ended by itself, which is always a failure.
 type endedError struct {
 	node string
-	how  error
+	how  string
 	tail string // of its log
 }
 
@@ -82,65 +83,38 @@ func (e *endedError) Error() string {
 // Is makes polling give up.
 func (e *endedError) Is(target error) bool { return target == await.ErrFinal }
 
-// launcher starts all nodes from one thread that lives as long as the cluster. The kernel kills a
-// child when its parent dies (PDEATHSIG), and "parent" means the thread that started it.
-type launcher chan func()
-
-func newLauncher() launcher {
-	l := make(launcher)
-	go func() {
-		runtime.LockOSThread() // never unlocked, so the thread ends with the loop
-		for job := range l {
-			job()
-		}
-	}()
-	return l
-}
-
-func (l launcher) start(start func() error) error {
-	result := make(chan error)
-	l <- func() { result <- start() }
-	return <-result
-}
-
 // start starts the node's process, which must not be running.
-func (n *Node) start(l launcher, binary string) error {
+func (n *Node) start(l child.Launcher, binary string) (err error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	log, err := os.OpenFile(n.log, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
-	if err != nil {
-		return fmt.Errorf("opening the log of %s: %w", n.Name, err)
-	}
-	defer log.Close()
 	cmd := exec.Command(binary, n.args...)
 	if cmd.Path, err = filepath.Abs(cmd.Path); err != nil { // it is relative to our folder, not the node's
 		return fmt.Errorf("finding %s: %w", binary, err)
 	}
-	cmd.Dir, cmd.Stdout, cmd.Stderr = n.dir, log, log
-	cmd.Env = append(nodeEnvironment(os.Environ()), n.more...)
-	cmd.SysProcAttr = nodeAttributes()
-	cmd.SysProcAttr.Credential = n.as
-	start := cmd.Start
+	cmd.Dir, cmd.SysProcAttr = n.dir, &syscall.SysProcAttr{Credential: n.as}
+	cmd.Env = append(nodeEnvironment(os.Environ()), fmt.Sprint("LOCKSTEP_MEMORY=", n.memory)) // releases would refuse a flag
+	cmd.Env = slices.Concat(cmd.Env, n.shipping, n.more)
+	start := child.Start
 	if n.clocked {
-		start = func() error { return n.startClocked(cmd) }
+		start = n.startClocked
 	}
 	if n.within != nil {
 		plain := start
-		start = func() error { return n.within(plain) }
+		start = func(cmd *exec.Cmd) error { return n.within(func() error { return plain(cmd) }) }
 	}
-	if err := l.start(start); err != nil {
+	run, err := l.Launch(cmd, n.log, start)
+	if err != nil {
 		return fmt.Errorf("starting %s: %w", n.Name, err)
 	}
-	done := make(chan struct{})
-	n.run, n.done, n.wanted = cmd, done, true
-	go n.await(cmd, done)
+	n.want(true)
+	n.run = run
 	return nil
 }
 
 // startClocked starts the process with a clock of its own.
 func (n *Node) startClocked(cmd *exec.Cmd) (err error) {
 	tamper.Traced(cmd.SysProcAttr)
-	if err := cmd.Start(); err != nil {
+	if err := child.Start(cmd); err != nil {
 		return err
 	}
 	if n.clock, err = tamper.OwnClock(cmd.Process.Pid); err != nil {
@@ -150,19 +124,17 @@ func (n *Node) startClocked(cmd *exec.Cmd) (err error) {
 	return err
 }
 
-// await waits for the end of a run and records it.
-func (n *Node) await(cmd *exec.Cmd, done chan struct{}) {
-	err := cmd.Wait()
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if n.wanted && n.ended == nil {
-		if err == nil {
-			err = errors.New("exit status 0")
-		}
-		n.ended = &endedError{n.Name, err, logTail(n.log)}
+// noteEnd records it if the process has ended although it was wanted. The caller holds the lock.
+func (n *Node) noteEnd() {
+	if n.wanted && n.ended == nil && n.run.Ended() {
+		n.ended = &endedError{n.Name, n.run.State, n.logTail()}
 	}
-	n.wanted = false
-	close(done)
+}
+
+// want sets whether the process should run from now on. It excuses no earlier end. The caller holds the lock.
+func (n *Node) want(running bool) {
+	n.noteEnd()
+	n.wanted = running
 }
 
 // nodeEnvironment removes the variables that would configure a node from the environment.
@@ -180,34 +152,27 @@ func nodeEnvironment(environment []string) []string {
 func (n *Node) PID() int {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.run == nil || !n.running() {
+	if !n.running() {
 		return 0
 	}
-	return n.run.Process.Pid
+	return n.run.Pid
 }
 
 // running reports whether the process runs. The caller holds the lock.
-func (n *Node) running() bool {
-	select {
-	case <-n.done:
-		return false
-	default:
-		return true
-	}
-}
+func (n *Node) running() bool { return n.run != nil && !n.run.Ended() }
 
 // signal sends a signal to the process if it runs. final: the process is expected to end.
-func (n *Node) signal(s syscall.Signal, final bool) (done <-chan struct{}, sent bool) {
+func (n *Node) signal(s syscall.Signal, final bool) (run *child.Process, sent bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.run == nil || !n.running() {
+	if !n.running() {
 		return nil, false
 	}
 	if final {
-		n.wanted = false
+		n.want(false)
 	}
-	// An error means that the process has just ended by itself. await records that.
-	return n.done, n.run.Process.Signal(s) == nil
+	// An error means that the process has just ended by itself. noteEnd records that.
+	return n.run, n.run.Signal(s) == nil
 }
 
 // Stop asks the process to end, and kills it if it takes too long.
@@ -215,26 +180,16 @@ func (n *Node) Stop() { n.end(syscall.SIGTERM) }
 
 // end is like Stop, with a given signal.
 func (n *Node) end(ask syscall.Signal) {
-	done, _ := n.signal(ask, true)
-	if done == nil {
+	run, _ := n.signal(ask, true)
+	n.Resume()
+	if run == nil || run.EndsWithin(stopTime) {
 		return
-	}
-	n.signal(syscall.SIGCONT, true)
-	timer := time.NewTimer(stopTime)
-	defer timer.Stop()
-	select {
-	case <-done:
-		return
-	case <-timer.C:
 	}
 	// A process that doesn't stop writes the stacks of all goroutines to its log, to show why.
 	n.signal(syscall.SIGQUIT, true)
-	timer.Reset(quitTime)
-	select {
-	case <-done:
-	case <-timer.C:
+	if !run.EndsWithin(quitTime) {
 		n.signal(syscall.SIGKILL, true)
-		<-done
+		<-run.Done
 	}
 }
 
@@ -242,28 +197,11 @@ func (n *Node) end(ask syscall.Signal) {
 func (n *Node) fault() error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	n.noteEnd()
 	return n.ended
 }
 
-// logTail returns the end of a log. It ignores errors, because the result only supplements another
-// error.
-func logTail(path string) string {
-	f, err := os.Open(path)
-	if err != nil {
-		return ""
-	}
-	defer f.Close()
-	if info, err := f.Stat(); err == nil && info.Size() > tailBytes {
-		if _, err := f.Seek(-tailBytes, io.SeekEnd); err != nil {
-			return ""
-		}
-	}
-	text, err := io.ReadAll(io.LimitReader(f, tailBytes))
-	if err != nil {
-		return ""
-	}
-	return strings.TrimSpace(string(text))
-}
+func (n *Node) logTail() string { return strings.TrimSpace(n.run.LogTail(tailBytes)) }
 
 // Pause stops the process until Resume is called. It reports whether the process runs.
 func (n *Node) Pause() bool {
@@ -280,8 +218,8 @@ func (n *Node) Resume() bool {
 // Interrupt stops the node with SIGINT, which Wine passes on as Ctrl-C. The node must exit with 0.
 func (n *Node) Interrupt() error {
 	n.end(syscall.SIGINT)
-	if !n.run.ProcessState.Success() {
-		return fmt.Errorf("%s was asked to stop, and ended with %v; the end of its log:\n%s", n.Name, n.run.ProcessState, logTail(n.log))
+	if !n.run.Success {
+		return fmt.Errorf("%s was asked to stop, and ended with %v; the end of its log:\n%s", n.Name, n.run.State, n.logTail())
 	}
 	return nil
 }
@@ -311,14 +249,14 @@ func (n *Node) LogSince(size int64) (string, error) {
 func (n *Node) MayEnd(may bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.wanted = !may && n.run != nil && n.running()
+	n.want(!may && n.running())
 }
 
 // SetClock sets the difference between a node's clock and the machine's, if the node runs.
 func (n *Node) SetClock(ahead time.Duration) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.run == nil || !n.running() {
+	if !n.running() {
 		return nil
 	}
 	return n.clock.Set(ahead)

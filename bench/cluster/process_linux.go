@@ -6,7 +6,6 @@ import (
 	"os"
 	"regexp"
 	"strconv"
-	"syscall"
 
 	"golang.org/x/sys/unix"
 )
@@ -39,10 +38,4 @@ func LimitMemory(pid int) (free func() error, err error) {
 		}
 		return nil
 	}, nil
-}
-
-// nodeAttributes puts a node into a process group of its own, so that Ctrl-C reaches only bench,
-// and makes the kernel kill the node when bench dies.
-func nodeAttributes() *syscall.SysProcAttr {
-	return &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 }

@@ -2,14 +2,7 @@
 
 package cluster
 
-import (
-	"errors"
-	"syscall"
-)
-
-// nodeAttributes leaves nodes in bench's process group, so that Ctrl-C reaches them even if bench
-// is killed before it can stop them.
-func nodeAttributes() *syscall.SysProcAttr { return &syscall.SysProcAttr{} }
+import "errors"
 
 // LimitMemory needs Linux.
 func LimitMemory(int) (func() error, error) {

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"slices"
 	"syscall"
+
+	"lockstep/txlog/child"
 )
 
 // Programs are processes of other programs than Lockstep, run in the same way as nodes: they end
@@ -13,9 +15,8 @@ import (
 type Programs struct {
 	Dir string // their folder; Close removes it
 
-	launcher launcher
+	launcher child.Launcher
 	all      []*Node
-	files    map[*Node]string    // the programs' files
 	as       *syscall.Credential // the user they run as; nil: the one that runs bench
 	ends     syscall.Signal      // the signal that asks a program to end
 }
@@ -32,16 +33,16 @@ func NewPrograms(within, name string, as *syscall.Credential, ends syscall.Signa
 			return nil, fmt.Errorf("changing the owner of the folder of %s: %w", name, err)
 		}
 	}
-	return &Programs{Dir: dir, launcher: newLauncher(), files: map[*Node]string{}, as: as, ends: ends}, nil
+	return &Programs{Dir: dir, launcher: child.NewLauncher(), as: as, ends: ends}, nil
 }
 
 // Start starts a program. Its log is in the folder, beside its data.
 func (p *Programs) Start(name, binary string, args ...string) error {
-	n := &Node{Name: name, dir: p.Dir, log: filepath.Join(p.Dir, name+".log"), args: args, as: p.as}
+	n := &Node{Name: name, dir: p.Dir, log: filepath.Join(p.Dir, name+".log"), binary: binary, args: args, as: p.as}
 	if err := n.start(p.launcher, binary); err != nil {
 		return err
 	}
-	p.all, p.files[n] = append(p.all, n), binary
+	p.all = append(p.all, n)
 	return nil
 }
 
@@ -52,30 +53,23 @@ func (p *Programs) Kill(name string) (again func() error, err error) {
 		return nil, fmt.Errorf("there is no program %s", name)
 	}
 	n := p.all[i]
-	done, sent := n.signal(syscall.SIGKILL, true)
+	run, sent := n.signal(syscall.SIGKILL, true)
 	if !sent {
 		return nil, fmt.Errorf("killing %s: it does not run", name)
 	}
-	<-done
-	return func() error { return n.start(p.launcher, p.files[n]) }, nil
+	<-run.Done
+	return func() error { return n.start(p.launcher, n.binary) }, nil
 }
 
 // Fault returns an error for the first program that ended by itself, with the end of its log.
-func (p *Programs) Fault() error {
-	for _, n := range p.all {
-		if err := n.fault(); err != nil {
-			return err
-		}
-	}
-	return nil
-}
+func (p *Programs) Fault() error { return firstFault(p.all) }
 
 // Close stops the programs, the last first, and removes their folder.
 func (p *Programs) Close() error {
 	for i := len(p.all) - 1; i >= 0; i-- {
 		p.all[i].end(p.ends)
 	}
-	close(p.launcher)
+	p.launcher.Close()
 	if err := os.RemoveAll(p.Dir); err != nil {
 		return fmt.Errorf("removing the programs' folder: %w", err)
 	}

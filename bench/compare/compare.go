@@ -35,6 +35,14 @@ type Config struct {
 	Pipelined bool
 	// Contended is the number of accounts in a row with contention; 0: none.
 	Contended int
+	// Reads adds a row in which the callers read accounts by their keys.
+	Reads bool
+	// Large is the number of accounts in a row with much data; 0: none. Its turns last LargeDuration,
+	// so that compactions count.
+	Large         int
+	LargeDuration time.Duration
+	// NoSingle leaves out the transfers of the first row. Kills and Messages still apply.
+	NoSingle bool
 
 	// Peers start the databases in the order of the table. They run beside Lockstep.
 	Peers []func(context.Context) (Peer, error)
@@ -53,6 +61,9 @@ type Config struct {
 
 	row        string // name of the row that is measured; empty: the first
 	pipelining bool   // in this row
+	reading    bool
+	// extend may add variants to Lockstep, once its accounts exist; nil: none.
+	extend func(*competitor)
 }
 
 // Validate returns an error that names the first invalid field and the valid values.
@@ -69,24 +80,34 @@ func (c *Config) Validate() error {
 	if c.Contended != 0 && (c.Contended < 2 || c.Contended > 1<<30) {
 		return fmt.Errorf("contended %d: must be 2 to %d accounts, or 0 to leave the row out", c.Contended, 1<<30)
 	}
+	if c.Large != 0 {
+		if err := errors.Join(load.ValidTime(0, c.LargeDuration), load.ValidWork(1, c.Large)); err != nil {
+			return fmt.Errorf("the large row: %w", err)
+		}
+	}
 	return errors.Join(load.ValidTime(c.Warmup, c.Duration), load.ValidWork(c.Connections, c.Accounts))
 }
 
 // Result is the result of Run. It has no figures if a check failed.
 type Result struct {
-	Connections int            `json:"connections"`
-	Accounts    int            `json:"accounts"`
-	Repeat      int            `json:"repeat"`
-	Seconds     float64        `json:"seconds"` // duration of each measurement
-	Yardstick   *float64       `json:"yardstick_per_second,omitempty"`
-	Sync        *stats.Latency `json:"disk_sync_ms,omitempty"`
-	Machine     string         `json:"machine,omitempty"`
-	Notes       []string       `json:"notes,omitempty"`
-	Peers       []Line         `json:"peers,omitempty"` // with one request at a time on each connection
-	Pipelined   []Line         `json:"pipelined,omitempty"`
-	Contended   []Line         `json:"contended,omitempty"`
-	Brokers     []BrokerLine   `json:"brokers,omitempty"`
-	Checks      check.Results  `json:"checks"`
+	Connections  int            `json:"connections"`
+	Accounts     int            `json:"accounts"`
+	Repeat       int            `json:"repeat"`
+	Seconds      float64        `json:"seconds"` // duration of each measurement
+	Yardstick    *float64       `json:"yardstick_per_second,omitempty"`
+	Sync         *stats.Latency `json:"disk_sync_ms,omitempty"`
+	Machine      string         `json:"machine,omitempty"`
+	Disturbed    int            `json:"turns_begun_on_a_busy_machine,omitempty"`
+	Notes        []string       `json:"notes,omitempty"`
+	Peers        []Line         `json:"peers,omitempty"` // with one request at a time on each connection
+	Pipelined    []Line         `json:"pipelined,omitempty"`
+	Contended    []Line         `json:"contended,omitempty"`
+	Reads        []Line         `json:"reads,omitempty"`
+	Large        []Line         `json:"large,omitempty"`
+	LargeSeconds float64        `json:"large_seconds,omitempty"`            // duration of each measurement in Large
+	LargeToSmall float64        `json:"go_client_large_to_small,omitempty"` // its rate in Large, relative to that on Accounts
+	Brokers      []BrokerLine   `json:"brokers,omitempty"`
+	Checks       check.Results  `json:"checks"`
 
 	record record.Run
 }
@@ -116,16 +137,27 @@ func Run(ctx context.Context, cfg Config) (*Result, error) {
 		return nil, err
 	}
 	cfg.Progress = load.OrDiscard(cfg.Progress)
-	r, err := runRow(ctx, cfg)
-	if err != nil {
-		return r, err
+	r := cfg.newResult()
+	var err error
+	if !cfg.NoSingle || cfg.Kills > 0 || cfg.Messages > 0 {
+		if r, err = runRow(ctx, cfg); err != nil {
+			return r, err
+		}
 	}
 	if err = r.addRows(ctx, cfg); !r.Checks.OK() {
-		r.Yardstick, r.Peers, r.Pipelined, r.Brokers = nil, nil, nil, nil
+		r.Yardstick, r.Peers, r.Pipelined, r.Contended, r.Reads, r.Brokers = nil, nil, nil, nil, nil, nil
 	} else if err != nil {
 		r.Notes = append(r.Notes, "an error ended the run before its last row")
 	}
 	return r, err
+}
+
+func (c *Config) newResult() *Result {
+	return &Result{
+		Connections: c.Connections, Accounts: c.Accounts, Repeat: c.Repeat, Seconds: c.Duration.Seconds(),
+		Machine: fmt.Sprintf("%d processors, %s/%s", runtime.NumCPU(), runtime.GOOS, runtime.GOARCH),
+		record:  c.record(record.NewCourse()),
+	}
 }
 
 // runRow starts all systems, measures and checks them, and stops them.
@@ -158,11 +190,10 @@ func runRow(ctx context.Context, cfg Config) (result *Result, err error) {
 			return nil, fmt.Errorf("%s: %w", s.peer.About().Name, err)
 		}
 	}
-	result = &Result{
-		Connections: cfg.Connections, Accounts: cfg.Accounts, Repeat: cfg.Repeat, Seconds: cfg.Duration.Seconds(),
-		Machine: fmt.Sprintf("%d processors, %s/%s", runtime.NumCPU(), runtime.GOOS, runtime.GOARCH),
-		record:  cfg.record(record.NewCourse()),
+	if cfg.extend != nil {
+		cfg.extend(all[0])
 	}
+	result = cfg.newResult()
 	if err := result.measure(ctx, &cfg, own, all); err != nil {
 		return nil, err
 	}
@@ -171,7 +202,7 @@ func runRow(ctx context.Context, cfg Config) (result *Result, err error) {
 
 // measure measures all databases in turn, and checks them.
 func (r *Result) measure(ctx context.Context, cfg *Config, own *ownPeer, all []*competitor) error {
-	if cfg.row == "" {
+	if cfg.row == "" && !cfg.NoSingle {
 		disk, err := load.SyncLatency(own.cluster.Dir())
 		if err != nil {
 			return err
@@ -182,7 +213,7 @@ func (r *Result) measure(ctx context.Context, cfg *Config, own *ownPeer, all []*
 		}
 		r.Yardstick, r.Sync = &empty, stats.LatencyOf(disk)
 	}
-	for turn := range cfg.Repeat {
+	for turn := 0; turn < cfg.Repeat && !cfg.NoSingle; turn++ {
 		for _, s := range all {
 			cfg.Progress(fmt.Sprintf("turn %d of %d: %s", turn+1, cfg.Repeat, s.peer.About().Name))
 			if err := s.turn(ctx, cfg); err != nil {
@@ -197,6 +228,7 @@ func (r *Result) measure(ctx context.Context, cfg *Config, own *ownPeer, all []*
 			return fmt.Errorf("%s: reading the balances: %w", s.peer.About().Name, err)
 		}
 		r.Checks = append(r.Checks, checks...)
+		r.Disturbed += s.disturbed
 	}
 	if r.Checks.OK() && cfg.Kills > 0 {
 		var err error
@@ -225,21 +257,21 @@ func (c *Config) record(of *record.Course) record.Run {
 		"turns", fmt.Sprintf("%d of each, one after the other; medians are given", c.Repeat), "seed", strconv.FormatUint(c.Seed, 10))}
 }
 
-// Reports returns a result for each database, Lockstep's first. If a check failed, it returns one
-// result without figures.
+// Reports returns a result for each database, Lockstep's first. Without the first row, it returns one
+// result with tables. If a check failed, that has no figures.
 func (r *Result) Reports(ctx context.Context) []report.Result {
 	common := r.record.Report(ctx, "the same transfers", r.Checks)
 	common.Notes = r.Notes
 	common.Machine = append(common.Machine, record.YardstickFacts(r.Yardstick, r.Sync)...)
 	if len(r.Peers) == 0 {
-		common.System = "Lockstep and its peers"
+		common.System, common.Tables = "Lockstep and its peers", r.rowTables()
 		return []report.Result{common}
 	}
 	var all []report.Result
 	for i, p := range r.Peers {
 		one := common
 		if one.System = p.Name + " " + p.Version; i == 0 {
-			one.System, one.Tables = "Lockstep "+p.Version, append(r.pipelineTables(), r.brokerTables()...)
+			one.System, one.Tables = "Lockstep "+p.Version, append(r.rowTables(), r.brokerTables()...)
 		} else {
 			one.Notes = nil // the notes are about the whole run
 		}

@@ -3,6 +3,7 @@ package compare
 import (
 	"context"
 	"errors"
+	"math/rand/v2"
 	"os"
 	"strings"
 	"sync"
@@ -26,6 +27,7 @@ type till struct {
 	mu       sync.Mutex
 	balances []int64
 	loses    int64 // in each transfer
+	slips    int   // reads get the account that is so much further
 	kills    int
 	closed   bool
 }
@@ -67,6 +69,13 @@ func (t tillTeller) Transfer(_ context.Context, x load.Transfer) (bool, error) {
 	t.balances[x.From] -= x.Amount
 	t.balances[x.To] += x.Amount - t.loses
 	return true, nil
+}
+
+func (t tillTeller) Read(_ context.Context, accounts []int, balances []int64) error {
+	for i, account := range accounts {
+		balances[i] = t.balances[(account+t.slips)%len(t.balances)]
+	}
+	return nil
 }
 
 func (t tillTeller) Put(context.Context, int) error { return nil }
@@ -271,5 +280,58 @@ func TestAComparisonHasAPage(t *testing.T) {
 	peers := []Line{peer("lockstep", "by hand"), peer("till", "by hand"), peer("till", "no transfer: a put")}
 	benchtest.CheckPage(t, "till 1, a put", func(checks check.Results, run record.Run) []report.Result {
 		return (&Result{Peers: peers, Checks: checks, record: run}).Reports(t.Context())
+	})
+}
+
+func TestSlowReadsAndManyAccountsCanBeComparedAlone(t *testing.T) {
+	var tills []*slowTill
+	start := func(context.Context) (Peer, error) {
+		tills = append(tills, &slowTill{})
+		return tills[len(tills)-1], nil
+	}
+	const many = 100_001 // loaded in bulk, with a short last set
+	result, err := Run(benchtest.Context(t), Config{
+		Cluster:     cluster.Config{Binary: benchtest.Program(t), Dir: benchtest.Folder(t), Group: "bench"},
+		Connections: 3, Accounts: 100, Duration: 200 * time.Millisecond, Repeat: 1, Peers: []func(context.Context) (Peer, error){start},
+		NoSingle: true, Reads: true, Large: many, LargeDuration: 300 * time.Millisecond,
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(result.Peers) != 0 || len(result.Reads) != 3 || len(result.Large) != 4 || len(result.Checks) != 10 || len(tills[1].balances) != many {
+		t.Fatalf("got %+v", result)
+	}
+	// On a busy machine, so short a turn may have no commit.
+	if want := result.Large[1].PerSecond / max(1, result.Large[2].PerSecond); result.LargeToSmall != want {
+		t.Errorf("the ratio of large to small is %v, want %v", result.LargeToSmall, want)
+	}
+	page, err := report.Page(result.Reports(t.Context())...)
+	for _, want := range []string{"with 3 reads in flight", "the same in pipelines", "the same on 100 accounts"} {
+		if err != nil || !strings.Contains(string(page), want) {
+			t.Errorf("the page lacks %q: %v", want, err)
+		}
+	}
+}
+
+func TestAReadOfTheWrongAccountIsFound(t *testing.T) {
+	for slips := range 2 {
+		p := &till{balances: []int64{5, 7}, slips: slips}
+		s := &competitor{tellers: []Teller{tillTeller{p}}, balances: p.balances, draws: []*rand.Rand{rand.New(rand.NewPCG(1, 1))}}
+		if _, err := s.read(t.Context(), 0); (err != nil) != (slips > 0) {
+			t.Errorf("off by %d: got %v", slips, err)
+		}
+	}
+}
+
+func TestATurnWaitsForBackgroundWork(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const limit = 5 * time.Second
+		for _, work := range []time.Duration{0, 3 * time.Second, time.Hour} {
+			began := time.Now()
+			quiet, err := awaitQuiet(t.Context(), limit, func(context.Context) (float64, error) { return min(time.Since(began), work).Seconds(), nil })
+			if late := time.Since(began) - min(work, limit); err != nil || quiet != (work < limit) || late < 0 || late > quietSample {
+				t.Errorf("work of %v: quiet %v, %v late: %v", work, quiet, late, err)
+			}
+		}
 	})
 }

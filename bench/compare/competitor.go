@@ -4,13 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
+	"math/rand/v2"
 	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"lockstep/bench/check"
+	"lockstep/bench/internal/harness"
 	"lockstep/bench/load"
 	"lockstep/bench/stats"
 )
@@ -19,13 +20,27 @@ import (
 type competitor struct {
 	peer      Peer
 	tellers   []Teller
-	how       string          // it makes transfers in this row
-	depth     int             // transfers in a pipeline; 0: no pipelines
-	journal   *load.Journal   // has the same transfers for all
-	transfers []stats.Figures // by turn
-	puts      []stats.Figures
+	how       string        // it does the work of this row
+	depth     int           // operations in a pipeline; 0: no pipelines
+	journal   *load.Journal // has the same transfers for all
+	turns     []stats.Figures
+	variants  []*variant
+	balances  []int64      // that reads must find; nil: the turns make transfers
+	draws     []*rand.Rand // of reads, by connection
+	disturbed int          // turns that began on a busy machine
 	gaps      []float64    // by kill, in milliseconds
 	doubts    atomic.Int64 // transfers whose outcome is unknown
+}
+
+// variant is other work of a competitor in the same row. It has its own turns and its own line.
+type variant struct {
+	work  string
+	run   func(context.Context) (stats.Figures, error)
+	turns []stats.Figures
+}
+
+func (s *competitor) addVariant(work string, run func(context.Context) (stats.Figures, error)) {
+	s.variants = append(s.variants, &variant{work: work, run: run})
 }
 
 func (s *competitor) prepare(ctx context.Context, cfg *Config) error {
@@ -39,6 +54,12 @@ func (s *competitor) prepare(ctx context.Context, cfg *Config) error {
 			return fmt.Errorf("connecting: %w", err)
 		}
 		s.tellers = append(s.tellers, t)
+	}
+	if cfg.reading {
+		return s.prepareReads(ctx, cfg)
+	}
+	if _, ok := s.tellers[0].(Putter); ok && cfg.row == "" {
+		s.addVariant("no transfer: a put of one key", func(ctx context.Context) (stats.Figures, error) { return s.putTurn(ctx, cfg) })
 	}
 	if s.how = s.peer.About().Transfer; !cfg.pipelining {
 		return nil
@@ -69,25 +90,40 @@ func (s *competitor) close() error {
 
 // turn does one turn of each kind of work.
 func (s *competitor) turn(ctx context.Context, cfg *Config) error {
-	f, err := s.transferTurn(ctx, cfg)
-	if err != nil {
+	measure := func(turns *[]stats.Figures, run func(context.Context) (stats.Figures, error)) error {
+		quiet, err := awaitQuiet(ctx, cfg.Duration/2, busySeconds)
+		if err != nil {
+			return err
+		}
+		if !quiet {
+			s.disturbed++
+		}
+		f, err := run(ctx)
+		*turns = append(*turns, f)
 		return err
 	}
-	s.transfers = append(s.transfers, f)
-	if _, ok := s.tellers[0].(Putter); !ok || cfg.row != "" {
-		return nil
+	err := measure(&s.turns, func(ctx context.Context) (stats.Figures, error) { return s.turnOfRow(ctx, cfg) })
+	for _, v := range s.variants {
+		if err == nil {
+			err = measure(&v.turns, v.run)
+		}
 	}
-	var puts atomic.Int64
-	f, err = s.work(ctx, cfg, func(ctx context.Context, i int) (int64, error) {
-		d := s.journal.Draw(i, int(puts.Add(1)))
-		return 1, s.tellers[i].(Putter).Put(ctx, d.From)
-	})
-	s.puts = append(s.puts, f)
 	return err
 }
 
-// transferTurn makes transfers for the measured time.
-func (s *competitor) transferTurn(ctx context.Context, cfg *Config) (stats.Figures, error) {
+func (s *competitor) putTurn(ctx context.Context, cfg *Config) (stats.Figures, error) {
+	var puts atomic.Int64
+	return s.work(ctx, cfg, func(ctx context.Context, i int) (int64, error) {
+		d := s.journal.Draw(i, int(puts.Add(1)))
+		return 1, s.tellers[i].(Putter).Put(ctx, d.From)
+	})
+}
+
+// turnOfRow makes the row's reads or transfers for the measured time.
+func (s *competitor) turnOfRow(ctx context.Context, cfg *Config) (stats.Figures, error) {
+	if s.balances != nil {
+		return s.work(ctx, cfg, s.read)
+	}
 	if s.depth > 0 {
 		return s.work(ctx, cfg, s.pipeline)
 	}
@@ -154,40 +190,44 @@ func (s *competitor) check(ctx context.Context) (check.Results, error) {
 		return nil, err
 	}
 	checks := s.journal.Check(balances, s.doubts.Load() == 0)
-	for i := range checks {
-		checks[i].Name = s.peer.About().Name + "_" + checks[i].Name
-	}
-	return checks, nil
+	return harness.OfPart(s.peer.About().Name, checks), nil
 }
 
 // compared returns the competitor's lines of the table, with the ratio to Lockstep.
 func (s *competitor) compared(own *competitor) []Line {
-	if len(s.transfers) == 0 {
+	if len(s.turns) == 0 {
 		about := s.peer.About()
 		return []Line{{Name: about.Name, Work: about.Transfer, Failovers: s.failovers(own), Version: about.Version, Settings: about.Settings}}
 	}
-	lines := []Line{s.line(s.how, s.transfers, own)}
+	lines := []Line{s.line(s.how, s.turns, own)}
 	lines[0].Failovers = s.failovers(own)
-	if len(s.puts) > 0 {
-		lines = append(lines, s.line("no transfer: a put of one key", s.puts, own))
+	if s == own {
+		lines[0].Ratio = 1 // even if a turn was too short for a commit
+	}
+	for _, v := range s.variants {
+		lines = append(lines, s.line(v.work, v.turns, own))
 	}
 	return lines
 }
 
-func (s *competitor) line(work string, turns []stats.Figures, own *competitor) Line {
-	var ratios []float64 // of Lockstep's turn and this one's next to it
+// ratio returns the median of the ratios of two rates within each turn.
+func ratio(turns, base []stats.Figures) float64 {
+	var ratios []float64
 	for i, f := range turns {
-		ratios = append(ratios, *f.PerSecond/max(1, *own.transfers[i].PerSecond))
+		ratios = append(ratios, *f.PerSecond/max(1, *base[i].PerSecond))
 	}
+	return stats.Median(ratios)
+}
+
+func (s *competitor) line(work string, turns []stats.Figures, own *competitor) Line {
 	m, about := stats.Medians(turns), s.peer.About()
 	line := Line{
 		Name: about.Name, Work: work, Version: about.Version, Settings: about.Settings,
-		PerSecond: *m.PerSecond, P50: *m.P50, P99: *m.P99, Ratio: stats.Median(slices.Clone(ratios)),
+		PerSecond: *m.PerSecond, P50: *m.P50, P99: *m.P99, Ratio: ratio(turns, own.turns),
 		turns: turns,
 	}
 	switch {
 	case s == own:
-		line.Ratio = 1 // even if a turn was too short for a commit
 	case line.Ratio > 1:
 		line.Faster = about.Name
 	default:

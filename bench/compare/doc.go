@@ -4,8 +4,8 @@
 // load on the machine affects all alike. Then Run kills the primary of each Survivor under load, and
 // measures the gap. Last, each Broker appends and consumes messages.
 //
-// In that first row of the comparison, each connection has one request at a time. Two more rows repeat
-// the transfers on new systems: one in which each may pipeline, and one with few accounts (rows.go).
+// In that first row of the comparison, each connection has one request at a time. The other rows start
+// new systems: for pipelines, few accounts, reads, and many accounts (rows.go).
 //
 // The balances of every system are checked. If a check fails, there are no figures for any of them.
 package compare

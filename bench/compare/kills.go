@@ -75,10 +75,7 @@ func (r *Result) killPrimary(ctx context.Context, cfg *Config, s *competitor) er
 	if err != nil {
 		return fmt.Errorf("%s: reading the balances: %w", name, err)
 	}
-	for _, c := range checks {
-		c.Name += "_after_kills"
-		r.Checks = append(r.Checks, c)
-	}
+	r.addChecks(checks, "_after_kills")
 	return nil
 }
 

@@ -2,8 +2,11 @@ package compare
 
 import (
 	"context"
+	"encoding/json"
+	"fmt"
 
 	"lockstep/bench/cluster"
+	"lockstep/bench/internal/fault"
 	"lockstep/bench/load"
 	"lockstep/bench/messages"
 	"lockstep/router/client"
@@ -28,7 +31,7 @@ func openOwn(ctx context.Context, cfg *Config) (*ownPeer, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &ownPeer{cluster: c, combines: cfg.pipelining, config: load.BankConfig{Accounts: cfg.Accounts, Connections: cfg.Connections, Seed: cfg.Seed}}
+	p := &ownPeer{cluster: c, combines: cfg.pipelining || cfg.reading, config: load.BankConfig{Bulk: c.Own(), Accounts: cfg.Accounts, Connections: cfg.Connections, Seed: cfg.Seed}}
 	if p.version, err = c.Version(ctx); err != nil {
 		return nil, c.Finish(err)
 	}
@@ -40,7 +43,8 @@ func (p *ownPeer) About() About {
 		Name: "lockstep", Version: p.version,
 		Transfer: "a procedure, by HTTP",
 		Pipeline: "a procedure; all callers share one Go client, which combines their calls",
-		Settings: "defaults: on disk at 2 of 3 nodes; failover built in",
+		Read:     "a row, linearizably; all callers share one Go client, which combines their reads",
+		Settings: fmt.Sprintf("defaults: on disk at 2 of 3 nodes; failover built in; --memory %dMiB", cluster.NodeMemory(cluster.DefaultNodes)>>20),
 	}
 }
 
@@ -49,17 +53,22 @@ func (p *ownPeer) Open(ctx context.Context, _ int, _ int64) (err error) {
 	if p.pool, err = load.OpenBank(ctx, p.cluster, p.config); err != nil {
 		return err
 	}
-	if p.pool.FollowPrimary(true); p.combines {
-		p.shared, err = p.pool.NewSharedClient(p.cluster)
-		p.pool.Share(0, p.shared)
-		p.pool.UseRandomIDs()
+	p.pool.FollowPrimary(true)
+	if p.shared, err = p.pool.NewSharedClient(p.cluster); err == nil && p.combines {
+		p.share()
 	}
 	return err
 }
 
+// share makes the workers send their transfers like the callers of an application.
+func (p *ownPeer) share() {
+	p.pool.Share(0, p.shared)
+	p.pool.UseRandomIDs()
+}
+
 func (p *ownPeer) Connect(context.Context) (Teller, error) {
 	p.next++
-	return ownTeller{p.pool, p.next - 1}, nil
+	return ownTeller{p, p.next - 1}, nil
 }
 
 func (p *ownPeer) Balances(ctx context.Context) ([]int64, error) {
@@ -68,17 +77,8 @@ func (p *ownPeer) Balances(ctx context.Context) ([]int64, error) {
 
 // KillPrimary does the same as the fault "kill" of speed.RunFailover.
 func (p *ownPeer) KillPrimary(ctx context.Context) (revive func(context.Context) error, err error) {
-	n, err := p.cluster.PrimaryNode(ctx)
-	if err != nil {
-		return nil, err
-	}
-	p.cluster.Kill(n)
-	return func(ctx context.Context) error {
-		if err := p.cluster.Start(n); err != nil {
-			return err
-		}
-		return p.cluster.WaitReady(ctx)
-	}, nil
+	_, err = fault.KillPrimary(ctx, p.cluster)
+	return func(ctx context.Context) error { return fault.Recover(ctx, p.cluster) }, err
 }
 
 // Close leaves the cluster running: the caller closes it, and decides whether to keep its folder.
@@ -95,12 +95,21 @@ func (p *ownPeer) Close() error {
 // ownTeller makes a worker do one transfer at a time. The worker draws the transfer itself, from
 // the same seed as the peers' clients.
 type ownTeller struct {
-	pool   *load.Bank
+	peer   *ownPeer
 	worker int
 }
 
 func (t ownTeller) Transfer(ctx context.Context, _ load.Transfer) (bool, error) {
-	return t.pool.SendOne(ctx, t.worker)
+	return t.peer.pool.SendOne(ctx, t.worker)
+}
+
+func (t ownTeller) Read(ctx context.Context, accounts []int, balances []int64) error {
+	p := t.peer
+	row, _, err := p.shared.Row(ctx, p.cluster.Group, "accounts", []string{p.pool.Account(accounts[0])}, client.ReadOptions{})
+	if err != nil {
+		return err
+	}
+	return json.Unmarshal(row, &struct{ Balance *int64 }{&balances[0]})
 }
 
 func (t ownTeller) Close() error { return nil }

@@ -26,6 +26,7 @@ type About struct {
 	Version  string
 	Transfer string // how it does a transfer
 	Pipeline string // how it does transfers if it may pipeline them, or why it can't
+	Read     string // how it reads the newest balance of an account
 	Settings string // settings that make a committed transfer durable
 }
 
@@ -41,6 +42,12 @@ type Teller interface {
 type Pipeliner interface {
 	// Pipeline is Transfer for each of them. Each is a transaction of its own, and as durable.
 	Pipeline(ctx context.Context, all []load.Transfer) (done []bool, err error)
+}
+
+// Reader is a Teller that can read accounts.
+type Reader interface {
+	// Read fills in the newest balances. Only a Pipeliner gets several accounts, each a read of its own.
+	Read(ctx context.Context, accounts []int, balances []int64) error
 }
 
 // Putter is a Teller that can also write a single key. That does less than a transfer, but some

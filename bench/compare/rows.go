@@ -1,24 +1,27 @@
 package compare
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
 
+	"lockstep/bench/check"
 	"lockstep/bench/load"
 	"lockstep/bench/record"
 	"lockstep/bench/report"
 	"lockstep/bench/stats"
 )
 
-// depthTrial is how long each length of a pipeline is tried, in two halves.
+// depthTrial is how long each length of a pipeline is tried at most, in two halves.
 const depthTrial = time.Second
 
-// addRows repeats the transfers in the other rows of the comparison. Each row starts all systems anew,
+// addRows measures the other rows of the comparison. Each row starts all systems anew,
 // so that none is slowed down by the data of the row before.
 func (r *Result) addRows(ctx context.Context, cfg Config) (err error) {
-	cfg.Kills, cfg.Messages = 0, 0
+	cfg.Kills, cfg.Messages, cfg.NoSingle = 0, 0, false
 	if cfg.Pipelined {
 		row := cfg
 		row.row, row.pipelining = "pipelined", true
@@ -29,9 +32,65 @@ func (r *Result) addRows(ctx context.Context, cfg Config) (err error) {
 	if cfg.Contended > 0 {
 		row := cfg
 		row.row, row.Accounts = record.Accounts(cfg.Contended), cfg.Contended
-		r.Contended, err = r.addRow(ctx, row, "_contended")
+		if r.Contended, err = r.addRow(ctx, row, "_contended"); err != nil {
+			return err
+		}
 	}
-	return err
+	if cfg.Reads {
+		row := cfg
+		row.row, row.reading = "reads", true
+		if r.Reads, err = r.addRow(ctx, row, "_reads"); err != nil {
+			return err
+		}
+	}
+	if cfg.Large > 0 {
+		return r.addLarge(ctx, cfg)
+	}
+	return nil
+}
+
+// addLarge measures the row with much data. Two more lines show how much of its rate Lockstep keeps as
+// data grows: the Go client on the same accounts, and on a second cluster with the usual number.
+func (r *Result) addLarge(ctx context.Context, cfg Config) (err error) {
+	row := cfg
+	row.row, row.Accounts, row.Duration = record.Accounts(cfg.Large), cfg.Large, cfg.LargeDuration
+	cfg.pipelining = true
+	second, err := openOwn(ctx, &cfg)
+	if err != nil {
+		return err
+	}
+	small := &competitor{peer: second}
+	defer func() { err = second.cluster.Finish(errors.Join(err, small.close())) }()
+	if err := small.prepare(ctx, &cfg); err != nil {
+		return err
+	}
+	row.extend = func(s *competitor) {
+		own := s.peer.(*ownPeer)
+		s.addVariant(small.how, func(ctx context.Context) (stats.Figures, error) {
+			own.share()
+			defer own.pool.Unshare()
+			return s.turnOfRow(ctx, &row)
+		})
+		s.addVariant(fmt.Sprintf("the same on %s, for %v", record.Accounts(cfg.Accounts), cfg.Duration),
+			func(ctx context.Context) (stats.Figures, error) { return small.turnOfRow(ctx, &cfg) })
+	}
+	lines, err := r.addRow(ctx, row, "_large")
+	if err != nil {
+		return err
+	}
+	checks, err := small.check(ctx)
+	if r.addChecks(checks, "_small"); err != nil || !checks.OK() {
+		return cmp.Or(err, checks.Failure())
+	}
+	r.Large, r.LargeSeconds, r.LargeToSmall = lines, row.Duration.Seconds(), ratio(lines[1].turns, lines[2].turns)
+	return nil
+}
+
+func (r *Result) addChecks(checks check.Results, suffix string) {
+	for _, c := range checks {
+		c.Name += suffix
+		r.Checks = append(r.Checks, c)
+	}
 }
 
 // addRow measures a row, and adds its checks with a suffix.
@@ -42,10 +101,8 @@ func (r *Result) addRow(ctx context.Context, cfg Config, suffix string) ([]Line,
 	if row == nil {
 		return nil, fmt.Errorf("%s: %w", cfg.row, err)
 	}
-	for _, c := range row.Checks {
-		c.Name += suffix
-		r.Checks = append(r.Checks, c)
-	}
+	r.addChecks(row.Checks, suffix)
+	r.Disturbed += row.Disturbed
 	for i := range row.Peers {
 		row.Peers[i].Row = cfg.row
 	}
@@ -68,19 +125,26 @@ func (r *Result) reportRows(one *report.Result, name string) {
 	}
 }
 
-// pipelineTables returns how each system pipelined.
-func (r *Result) pipelineTables() []report.Table {
-	if len(r.Pipelined) == 0 {
-		return nil
+// rowTables returns a table for each of the other rows.
+func (r *Result) rowTables() (all []report.Table) {
+	add := func(lines []Line, unit string) {
+		if len(lines) == 0 {
+			return
+		}
+		t := report.Table{Title: fmt.Sprintf("Row “%s”, with %d %s in flight", lines[0].Row, r.Connections, unit), Columns: []string{"system", unit + " per second", "how"}}
+		for _, l := range lines {
+			t.Rows = append(t.Rows, []any{l.Name + " " + l.Version, l.PerSecond, l.Work})
+		}
+		all = append(all, t)
 	}
-	t := report.Table{Title: fmt.Sprintf("Pipelined, with %d transfers in flight", r.Connections), Columns: []string{"system", "transfers per second", "how"}}
-	for _, l := range r.Pipelined {
-		t.Rows = append(t.Rows, []any{l.Name + " " + l.Version, l.PerSecond, l.Work})
-	}
-	return []report.Table{t}
+	add(r.Pipelined, "transfers")
+	add(r.Contended, "transfers")
+	add(r.Reads, "reads")
+	add(r.Large, "transfers")
+	return all
 }
 
-// chooseDepth tries pipelines of 1, 2, 4, … transfers up to all that are in flight, and keeps the fastest.
+// chooseDepth tries pipelines of 1, 2, 4, … operations up to all that are in flight, and keeps the fastest.
 // Long pipelines save round trips, but some systems execute a connection's commits one after another.
 func (s *competitor) chooseDepth(ctx context.Context, cfg *Config) error {
 	if _, ok := s.tellers[0].(Pipeliner); !ok {
@@ -95,12 +159,12 @@ func (s *competitor) chooseDepth(ctx context.Context, cfg *Config) error {
 	down := slices.Clone(depths)
 	slices.Reverse(down)
 	trial := *cfg
-	trial.Duration = min(cfg.Duration, depthTrial) / 2
+	trial.Duration = min(cfg.Duration/2, depthTrial) / 2
 	trial.Warmup = max(cfg.Warmup, trial.Duration)
 	best, highest := 1, 0.0
 	for _, s.depth = range append(depths, down...) {
 		cfg.Progress(fmt.Sprintf("trying pipelines of %d: %s", s.depth, s.peer.About().Name))
-		f, err := s.transferTurn(ctx, &trial)
+		f, err := s.turnOfRow(ctx, &trial)
 		if err != nil {
 			return err
 		}

@@ -24,7 +24,8 @@ type Bank struct {
 type BankConfig struct {
 	Group       string // must have the procedures open and transfer; empty: the cluster's
 	Accounts    int
-	Connections int // number of workers
+	Bulk        bool // the group has bank.Schema, so many accounts can be inserted without the procedure
+	Connections int  // number of workers
 	Seed        uint64
 	Progress    func(string) // nil: none
 }
@@ -36,7 +37,7 @@ func OpenBank(ctx context.Context, c *cluster.Cluster, cfg BankConfig) (*Bank, e
 	if err != nil {
 		return nil, err
 	}
-	if err := openAccounts(ctx, b.transfers, s, b.progress); err != nil {
+	if err := openAccounts(ctx, b.transfers, s, cfg.Bulk, b.progress); err != nil {
 		s.close()
 		return nil, err
 	}
@@ -136,6 +137,16 @@ func (b *Bank) AuditLedger(ctx context.Context, most int) (check.Results, error)
 	return append(checks,
 		f.Result("quiet_at_the_end", "no transaction is executed after the last answer"),
 		checkLedger(b.transfers, answers, rows), checkReplay(b.transfers, rows, balances)), nil
+}
+
+// CheckLedgerIn checks the ledger and the balances in a cluster that was restored from the bank's.
+func (b *Bank) CheckLedgerIn(ctx context.Context, c *cluster.Cluster) (check.Results, error) {
+	balances, err := readBalances(ctx, c, b.group, b.transfers)
+	if err != nil {
+		return nil, err
+	}
+	rows, _, err := readLedger(ctx, c, b.group, b.transfers)
+	return check.Results{checkLedger(b.transfers, b.book(), rows), checkReplay(b.transfers, rows, balances)}, err
 }
 
 // Journal draws the transfers of a Bank with the same seed for clients that send them in their own

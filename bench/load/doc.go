@@ -18,8 +18,8 @@
 //	Bank     transfers between accounts, as the load while something else happens (bank.go)
 //	Groups   any of the Workloads on one or more groups, in a closed or an open loop (groups.go)
 //
-// A History runs a few more clients beside them, whose operations must be linearizable. Yardstick and
-// SyncLatency measure the machine without Lockstep.
+// A History runs a few more clients beside them, whose operations must be linearizable. A Crowd adds
+// combined reads to it. Yardstick and SyncLatency measure the machine without Lockstep.
 //
 // The package never counts a transaction that wasn't acknowledged, and never lets fasthttp retry a
 // worker's request.

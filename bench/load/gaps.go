@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"lockstep/bench/await"
+	"lockstep/bench/internal/harness"
 	"lockstep/bench/stats"
 )
 
@@ -89,9 +89,7 @@ func (g *GapMeter) LastCommit() int64 { return g.last.Load() }
 // AwaitCommit waits for a commit that is later than the given time from now.
 func (g *GapMeter) AwaitCommit(ctx context.Context, after time.Duration) error {
 	at := g.Now() + int64(after)
-	ctx, cancel := context.WithTimeout(ctx, RecoveryTime)
-	defer cancel()
-	return await.Until(ctx, "transactions commit", func(context.Context) error {
+	return harness.Await(ctx, RecoveryTime, "transactions commit", func(context.Context) error {
 		if g.LastCommit() <= at {
 			return errors.New("nothing has committed")
 		}

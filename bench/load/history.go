@@ -11,11 +11,11 @@ import (
 	"time"
 
 	"github.com/anishathalye/porcupine"
-	"golang.org/x/sync/errgroup"
 
 	"lockstep/bench/await"
 	"lockstep/bench/check"
 	"lockstep/bench/cluster"
+	"lockstep/bench/internal/harness"
 	"lockstep/router/client"
 )
 
@@ -140,16 +140,7 @@ func (h *History) cell(i int) string { return h.run + "-c" + strconv.Itoa(i) }
 
 // Work runs all clients until stop closes or the history is long enough.
 func (h *History) Work(ctx context.Context, stop <-chan struct{}) error {
-	g, ctx := errgroup.WithContext(ctx)
-	for i := range historyClients {
-		g.Go(func() error {
-			if err := h.client(ctx, i, stop); err != nil {
-				return fmt.Errorf("client %d of the history: %w", i, err)
-			}
-			return nil
-		})
-	}
-	return g.Wait()
+	return harness.RunClients(ctx, stop, historyClients, "client %d of the history", h.client)
 }
 
 // registerClient is one client of the history.
@@ -183,10 +174,8 @@ func (h *History) client(ctx context.Context, number int, stop <-chan struct{}) 
 		if err := c.operate(ctx); err != nil {
 			return err
 		}
-		select {
-		case <-stop:
+		if harness.Stopped(stop) {
 			return nil
-		default:
 		}
 		if !await.Sleep(ctx, h.pause/2+time.Duration(c.random.Int64N(int64(h.pause)))) {
 			return context.Cause(ctx)
@@ -206,7 +195,7 @@ func (c *registerClient) operate(ctx context.Context) (err error) {
 		op.kind, op.old, op.new = "swap", c.seen[cell], c.random.Int64N(1<<40)
 	}
 	var out observed
-	call := time.Since(c.origin).Nanoseconds()
+	began := time.Now()
 	if op.kind == "read" {
 		out, err = c.read(ctx, cell)
 	} else {
@@ -215,12 +204,17 @@ func (c *registerClient) operate(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.history = append(c.history, porcupine.Operation{
-		ClientId: c.number, Input: op, Call: call, Output: out, Return: time.Since(c.origin).Nanoseconds(),
-	})
+	c.add(c.number, op, began, out)
 	return nil
+}
+
+// add records an operation that has just ended.
+func (h *History) add(client int, op operation, began time.Time, out observed) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.history = append(h.history, porcupine.Operation{
+		ClientId: client, Input: op, Call: began.Sub(h.origin).Nanoseconds(), Output: out, Return: time.Since(h.origin).Nanoseconds(),
+	})
 }
 
 // read does a linearizable read of a register, through this client's node while that runs.

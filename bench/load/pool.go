@@ -12,6 +12,7 @@ import (
 
 	"lockstep/bench/await"
 	"lockstep/bench/cluster"
+	"lockstep/bench/internal/harness"
 )
 
 // Pool contains the workers of a run.
@@ -71,12 +72,10 @@ func (p *Pool) SendOne(ctx context.Context, worker int) (bool, error) {
 // runUntil runs the workers until stop closes, with one transaction in each request.
 func (p *Pool) runUntil(ctx context.Context, stop <-chan struct{}) error {
 	return p.Run(ctx, 1, func(most int) int {
-		select {
-		case <-stop:
+		if harness.Stopped(stop) {
 			return 0
-		default:
-			return most
 		}
+		return most
 	})
 }
 

@@ -62,6 +62,13 @@ func (w *worker) saw(revision uint64) {
 	w.fresh.saw(revision)
 }
 
+// found records a read that was too old.
+func (f *freshness) found(format string, args ...any) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.stale.Add(format, args...)
+}
+
 // check returns the result of the check.
 func (f *freshness) check(level string) check.Result {
 	f.mu.Lock()
@@ -79,13 +86,11 @@ func (w *worker) read(ctx context.Context, began time.Time) error {
 		least = w.fresh.newest.Load()
 	}
 	for {
-		revision, err := w.readOnce(level)
+		revision, err := w.readOnce(ctx, level)
 		if err == nil {
 			w.fresh.reads.Add(1)
 			if revision < least && (level == "linearizable" || level == "session") {
-				w.fresh.mu.Lock()
-				w.fresh.stale.Add("request %d of connection %d reflects revision %d, and %d was known before it began", w.op, w.number, revision, least)
-				w.fresh.mu.Unlock()
+				w.fresh.found("request %d of connection %d reflects revision %d, and %d was known before it began", w.op, w.number, revision, least)
 			}
 			w.saw(revision)
 			w.meter.Read(began, time.Now())
@@ -105,7 +110,10 @@ func (w *worker) read(ctx context.Context, began time.Time) error {
 }
 
 // readOnce makes one attempt and returns the revision that the answer reflects.
-func (w *worker) readOnce(level string) (uint64, error) {
+func (w *worker) readOnce(ctx context.Context, level string) (uint64, error) {
+	if r, ok := w.reads.(rowReads); ok && w.shared != nil {
+		return w.readShared(ctx, r)
+	}
 	x, host := &w.x, w.servers.hosts[w.node]
 	x.prepare(w.servers, "application/json")
 	x.path, w.body = w.reads.appendRead(append(x.path[:0], w.servers.group...), w.body[:0], w.number, w.op)

@@ -12,6 +12,9 @@ const (
 	// loadBatch accounts are created in one request, and loadConnections are used for that.
 	loadBatch       = 500
 	loadConnections = 4
+	// From bulkAccounts on, a transaction may create bulkRows accounts. That is well within its budget.
+	bulkAccounts = 100_000
+	bulkRows     = 250
 )
 
 // sequence is documents that are sent once each before the work, to load the data. They are divided
@@ -78,8 +81,14 @@ func (q sequence) send(ctx context.Context, s *servers, progress func(string)) e
 	return nil
 }
 
-// openAccounts creates all accounts.
-func openAccounts(ctx context.Context, t *transfers, s *servers, progress func(string)) error {
+// openAccounts creates all accounts. bulk is as in BankConfig.
+func openAccounts(ctx context.Context, t *transfers, s *servers, bulk bool, progress func(string)) error {
+	if bulk && t.accounts >= bulkAccounts {
+		return sequence{
+			what: fmt.Sprintf("sets of %d accounts", bulkRows), run: t.run, count: (t.accounts + bulkRows - 1) / bulkRows,
+			workers: loadConnections, batch: loadBatch / bulkRows, document: t.appendOpenings,
+		}.send(ctx, s, progress)
+	}
 	return sequence{
 		what: "accounts", run: t.run, count: t.accounts, workers: loadConnections, batch: loadBatch, document: t.appendOpening,
 	}.send(ctx, s, progress)

@@ -43,9 +43,9 @@ func (p *Pool) NewNodeClients(c *cluster.Cluster) (all []*client.Client, err err
 	return all, nil
 }
 
-// Share makes the workers from `first` on send their single transactions through Go clients, like the
-// goroutines of an application. There is one client for all, or one for each node. The workers must not
-// be running.
+// Share makes the workers from `first` on send their single transactions and their reads of accounts
+// through Go clients, like the goroutines of an application. There is one client for all, or one for each
+// node. The workers must not be running.
 func (p *Pool) Share(first int, shared ...*client.Client) {
 	for _, w := range p.workers[first:] {
 		w.shared = shared
@@ -58,6 +58,13 @@ func (p *Pool) UseRandomIDs() {
 	if t, ok := p.load.(*transfers); ok {
 		t.idSeed = rand.Uint64() | 1
 	}
+}
+
+// Unshare undoes Share and UseRandomIDs. The transfers so far can't be sent again after it, so Audit
+// doesn't work. The workers must not be running.
+func (b *Bank) Unshare() {
+	b.Share(0)
+	b.transfers.idSeed = 0
 }
 
 // SharedCommits returns how many transactions committed through a shared client. The workers must have
@@ -99,4 +106,28 @@ func (w *worker) attemptShared(ctx context.Context, p *waiting) error {
 		return &fatalError{fmt.Sprintf("through the shared client: %v", err)}
 	}
 	return w.take(p, r, answer)
+}
+
+// readShared is readOnce through the shared client.
+func (w *worker) readShared(ctx context.Context, r rowReads) (uint64, error) {
+	o := client.ReadOptions{}
+	switch r.level {
+	case "session":
+		o.Consistency, o.MinRevision = r.level, w.seen
+	case "bounded":
+		o.Consistency, o.MaxLag = r.level, BoundedLag
+	case "local":
+		o.Consistency = r.level
+	}
+	w.body = r.appendAccount(w.body[:0], r.account(w.number, w.op))
+	row, revision, err := w.shared[w.node%len(w.shared)].Row(ctx, w.servers.name, "accounts", []string{string(w.body)}, o)
+	if err == nil {
+		err = r.checkRead(row, w.number, w.op)
+	} else if problem, _ := err.(*client.Problem); problem == nil || problem.Retryable {
+		return 0, err
+	}
+	if err != nil {
+		return 0, &fatalError{fmt.Sprintf("the read of %s through the shared client: %v", w.body, err)}
+	}
+	return revision, nil
 }

@@ -3,6 +3,7 @@ package load
 import (
 	"encoding/base64"
 	"encoding/binary"
+	"fmt"
 	"strconv"
 	"strings"
 )
@@ -117,4 +118,15 @@ func (t *transfers) appendOpening(dst, id []byte, i int) []byte {
 	dst = append(dst, `","owner":"bench","balance":`...)
 	dst = strconv.AppendInt(dst, FirstBalance, 10)
 	return append(dst, `}}`...)
+}
+
+// appendOpenings appends the document that creates the i-th set of accounts, with the same rows as the
+// bank's procedure open.
+func (t *transfers) appendOpenings(dst, id []byte, i int) []byte {
+	dst = fmt.Appendf(dst, `{"id":"%s","steps":[{"each":{"in":"params.ids","as":"id","do":[{"insert":{"table":"accounts",`+
+		`"row":{"id":"id","owner":"'bench'","balance":%d,"opened":"tx.now"}}}]}}],"params":{"ids":[`, id, FirstBalance)
+	for account := i * bulkRows; account < min(t.accounts, (i+1)*bulkRows); account++ {
+		dst = append(t.appendAccount(append(dst, '"'), account), `",`...)
+	}
+	return append(dst[:len(dst)-1], `]}}`...)
 }

@@ -1,8 +1,10 @@
 package load
 
 import (
+	"bytes"
 	"context"
 	"fmt"
+	"strconv"
 	"strings"
 
 	"lockstep/bench/check"
@@ -98,7 +100,7 @@ func makeTransfers(cfg *Options) workload {
 func (t *transfers) schema() string { return bank.Schema }
 
 func (t *transfers) fill(ctx context.Context, g *Group) error {
-	return openAccounts(ctx, t, g.servers, g.progress)
+	return openAccounts(ctx, t, g.servers, g.cluster.Own() && g.load.schema() == bank.Schema, g.progress)
 }
 
 func (t *transfers) check(ctx context.Context, g *Group, b book) (check.Results, error) {
@@ -133,9 +135,12 @@ func (r rowReads) appendRead(path, body []byte, worker, op int) ([]byte, []byte)
 }
 
 func (r rowReads) checkRead(answer []byte, worker, op int) error {
-	for _, part := range []string{fmt.Sprintf(`"balance":%d,`, FirstBalance), `"id":"` + string(r.appendAccount(nil, r.account(worker, op))) + `"`} {
-		if !strings.Contains(string(answer), part) {
-			return fmt.Errorf("%s is not in the answer %.200q", part, answer)
+	var room [2][64]byte // the check is part of the measured time
+	balance := append(strconv.AppendInt(append(room[0][:0], `"balance":`...), FirstBalance, 10), ',')
+	id := append(r.appendAccount(append(room[1][:0], `"id":"`...), r.account(worker, op)), '"')
+	for _, part := range [][]byte{balance, id} {
+		if !bytes.Contains(answer, part) {
+			return fmt.Errorf("%s is not in the answer %.200q", string(part), answer)
 		}
 	}
 	return nil

@@ -18,7 +18,7 @@ type startBroker func(ctx context.Context, program, dir string) (compare.Broker,
 
 // FindBrokers is like Find for the peers that have topics. Find reports those that are missing.
 func FindBrokers(names []string, dir string) (found []func(context.Context) (compare.Broker, error)) {
-	for _, k := range kinds() {
+	for _, k := range kinds(0) {
 		program, err := find(k.program)
 		if err != nil || len(names) > 0 && !slices.Contains(names, k.name) {
 			continue

@@ -11,7 +11,8 @@
 //	rqlite      two UPDATEs in one request; a CHECK of the table rejects an overdraft
 //	postgresql  two UPDATEs in one transaction and one round trip, in key order
 //
-// All but etcd can also pipeline (compare.Pipeliner), with a transaction for each transfer.
+// All but etcd can also pipeline (compare.Pipeliner), with a transaction for each transfer. All can
+// read balances (compare.Reader).
 //
 // FindBrokers returns the peers that have topics:
 //

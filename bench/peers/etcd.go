@@ -11,6 +11,7 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	etcd "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
+	"golang.org/x/sync/errgroup"
 
 	"lockstep/bench/cluster"
 	"lockstep/bench/compare"
@@ -19,6 +20,9 @@ import (
 
 // etcdOperations is the number of keys written in one request; etcd allows 128.
 const etcdOperations = 100
+
+// etcdLoaders such requests are in flight, so that they share syncs.
+const etcdLoaders = 8
 
 // etcdPeer is an etcd cluster with default settings, which sync each commit to disk.
 type etcdPeer struct {
@@ -108,6 +112,7 @@ func (p *etcdPeer) About() compare.About {
 		Name: "etcd", Version: p.version,
 		Transfer: "both read, then put if unchanged, again if not",
 		Pipeline: "no pipelines, as a transfer reads first; concurrent calls share one client",
+		Read:     "a linearizable get; concurrent calls share one client",
 		Settings: "defaults: on disk at 2 of 3 members; failover built in",
 	}
 	if p.tuned {
@@ -151,16 +156,19 @@ const etcdAccounts = "account/"
 func etcdKey(account int) string { return etcdAccounts + strconv.Itoa(account) }
 
 func (p *etcdPeer) Open(ctx context.Context, accounts int, balance int64) error {
+	g, ctx := errgroup.WithContext(ctx)
+	g.SetLimit(etcdLoaders)
 	for i := 0; i < accounts; i += etcdOperations {
 		var puts []etcd.Op
 		for account := i; account < min(accounts, i+etcdOperations); account++ {
 			puts = append(puts, etcd.OpPut(etcdKey(account), strconv.FormatInt(balance, 10)))
 		}
-		if _, err := p.client.Txn(ctx).Then(puts...).Commit(); err != nil {
+		g.Go(func() error {
+			_, err := p.client.Txn(ctx).Then(puts...).Commit()
 			return err
-		}
+		})
 	}
-	return nil
+	return g.Wait()
 }
 
 // Connect returns a client that all share, as etcd recommends. With a connection each, they are
@@ -240,6 +248,16 @@ func (t *etcdTeller) Transfer(ctx context.Context, x load.Transfer) (bool, error
 			return true, nil
 		}
 	}
+}
+
+func (t *etcdTeller) Read(ctx context.Context, accounts []int, balances []int64) error {
+	ctx, cancel := context.WithTimeout(ctx, answerTime)
+	defer cancel()
+	r, err := t.client.Get(ctx, etcdKey(accounts[0]))
+	if err == nil {
+		balances[0], _, err = etcdBalance(r.Kvs)
+	}
+	return err
 }
 
 // Put writes a key that isn't an account, so that the balances don't change.

@@ -39,19 +39,23 @@ type kind struct {
 
 type start func(ctx context.Context, program, dir string) (compare.Peer, error)
 
-func kinds() []kind {
+// kinds returns all peers. Only PostgreSQL has a setting for its memory: the others take what they need.
+func kinds(memory int64) []kind {
+	postgres := func(ctx context.Context, program, dir string) (compare.Peer, error) {
+		return startPostgres(ctx, program, dir, memory)
+	}
 	return []kind{
 		{"etcd", "etcd", "Debian's package etcd-server", startEtcd, startTunedEtcd, nil},
 		{"rqlite", "rqlited", "a release of rqlite, 8 or later, on PATH", startRqlite, startTunedRqlite, nil},
 		{"redis", "redis-server", "Debian's package redis-server", startRedis, nil, []startBroker{startRedisStreams}},
-		{"postgresql", "postgres", "Debian's package postgresql", startPostgres, nil, nil},
+		{"postgresql", "postgres", "Debian's package postgresql", postgres, nil, nil},
 		{"nats", "nats-server", "a release of nats-server, 2.10 or later, on PATH", nil, nil, []startBroker{startDefaultNATS, startSyncedNATS}},
 	}
 }
 
 // Names returns the names of all peers.
 func Names() (names []string) {
-	for _, k := range kinds() {
+	for _, k := range kinds(0) {
 		names = append(names, k.name)
 	}
 	return names
@@ -65,12 +69,17 @@ type Start func(context.Context) (compare.Peer, error)
 // be in a folder inside dir. tuned starts the peers that have settings for a faster failover with
 // these.
 func Find(names []string, dir string) (found, tuned []Start, missing []string, err error) {
+	return FindWithMemory(names, dir, 0)
+}
+
+// FindWithMemory is Find for peers of which each process may use at least so many bytes.
+func FindWithMemory(names []string, dir string, memory int64) (found, tuned []Start, missing []string, err error) {
 	for _, name := range names {
 		if !slices.Contains(Names(), name) {
 			return nil, nil, nil, fmt.Errorf("peer %q: there are %s", name, strings.Join(Names(), ", "))
 		}
 	}
-	for _, k := range kinds() {
+	for _, k := range kinds(memory) {
 		if len(names) > 0 && !slices.Contains(names, k.name) {
 			continue
 		}

@@ -162,10 +162,18 @@ func moveMoney(ctx context.Context, t *testing.T, p compare.Peer) {
 	if balances, err := p.Balances(ctx); err != nil || !slices.Equal(balances, []int64{140, 160, 0}) {
 		t.Errorf("%s: got the balances %v: %v", name, balances, err)
 	}
+	read := func(accounts []int, want ...int64) {
+		got := make([]int64, len(accounts))
+		if err := teller.(compare.Reader).Read(ctx, accounts, got); err != nil || !slices.Equal(got, want) {
+			t.Errorf("%s: reading %v: got %v, %v", name, accounts, got, err)
+		}
+	}
+	read([]int{1}, 160)
 	pipeliner, ok := teller.(compare.Pipeliner)
 	if !ok {
 		return
 	}
+	read([]int{1, 2, 0}, 160, 0, 140)
 	// An overdraft, in the first or the second row of a transfer, undoes only that transfer.
 	done, err := pipeliner.Pipeline(ctx, []load.Transfer{
 		{From: 0, To: 2, Amount: 40}, {From: 2, To: 0, Amount: 41}, {From: 0, To: 1, Amount: 101}, {From: 1, To: 2, Amount: 10},

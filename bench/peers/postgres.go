@@ -24,6 +24,11 @@ import (
 const (
 	// postgresConnections is more than bench needs.
 	postgresConnections = 1000
+	// A table of postgresVacuumed rows is vacuumed after loading, so that this doesn't happen during a
+	// turn. Statistics of a smaller one could make the planner ignore its index.
+	postgresVacuumed = 10_000
+	// postgresBuffers is PostgreSQL's default, in bytes.
+	postgresBuffers = 128 << 20
 	// brokenCheck is the error code of a row that violates a CHECK.
 	brokenCheck = "23514"
 )
@@ -35,17 +40,18 @@ type postgresPeer struct {
 	bin      string              // folder of the programs
 	as       *syscall.Credential // the user that it runs as: it refuses to run as root
 	url      string
+	buffers  string // the setting of its memory
 	client   *pgx.Conn
 	version  string
 }
 
-func startPostgres(ctx context.Context, program, dir string) (_ compare.Peer, err error) {
+func startPostgres(ctx context.Context, program, dir string, memory int64) (_ compare.Peer, err error) {
 	// The other programs are in the folder of the one that was found, but PATH may contain a link
 	// to it.
 	if program, err = filepath.EvalSymlinks(program); err != nil {
 		return nil, fmt.Errorf("finding PostgreSQL's programs: %w", err)
 	}
-	p := &postgresPeer{bin: filepath.Dir(program)}
+	p := &postgresPeer{bin: filepath.Dir(program), buffers: fmt.Sprintf("shared_buffers=%dMB", max(memory, postgresBuffers)>>20)}
 	if p.version, err = version(ctx, program); err != nil {
 		return nil, err
 	}
@@ -76,7 +82,7 @@ func startPostgres(ctx context.Context, program, dir string) (_ compare.Peer, er
 				return nil, err
 			}
 		}
-		if err := p.programs.Start(name, program, postgresArguments(name, p.programs.Dir, port)...); err != nil {
+		if err := p.programs.Start(name, program, append(postgresArguments(name, p.programs.Dir, port), "-c", p.buffers)...); err != nil {
 			return nil, err
 		}
 		if i == 0 {
@@ -139,7 +145,8 @@ func (p *postgresPeer) About() compare.About {
 		Name: "postgresql", Version: p.version,
 		Transfer: "2 prepared UPDATEs in one round trip",
 		Pipeline: "pipeline mode, with a commit for each transfer",
-		Settings: "synchronous_commit on, ANY 1 of 2 standbys; no failover built in",
+		Read:     "a prepared SELECT at the primary, with a connection for each caller",
+		Settings: "synchronous_commit on, ANY 1 of 2 standbys; no failover built in; " + p.buffers,
 	}
 }
 
@@ -149,6 +156,9 @@ func (p *postgresPeer) Open(ctx context.Context, accounts int, balance int64) er
 		return err
 	}
 	_, err := p.client.Exec(ctx, "INSERT INTO accounts SELECT id, $2 FROM generate_series(0, $1::int - 1) AS id", accounts, balance)
+	if err == nil && accounts >= postgresVacuumed {
+		_, err = p.client.Exec(ctx, "VACUUM ANALYZE accounts")
+	}
 	return err
 }
 
@@ -252,6 +262,21 @@ func (t *postgresTeller) Pipeline(ctx context.Context, all []load.Transfer) (don
 		}
 	}
 	return done, nil
+}
+
+// Read sends a statement for each account, all at once.
+func (t *postgresTeller) Read(ctx context.Context, accounts []int, balances []int64) error {
+	const query = "SELECT balance FROM accounts WHERE id = $1"
+	ctx, cancel := context.WithTimeout(ctx, answerTime)
+	defer cancel()
+	if len(accounts) == 1 {
+		return t.conn.QueryRow(ctx, query, accounts[0]).Scan(&balances[0])
+	}
+	var all pgx.Batch
+	for i, account := range accounts {
+		all.Queue(query, account).QueryRow(func(row pgx.Row) error { return row.Scan(&balances[i]) })
+	}
+	return t.conn.SendBatch(ctx, &all).Close()
 }
 
 func (t *postgresTeller) Close() error { return t.conn.Close(context.Background()) }

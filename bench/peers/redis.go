@@ -83,6 +83,7 @@ func redisArguments(name string, port, primary int) []string {
 	args := []string{
 		"--port", strconv.Itoa(port), "--bind", "127.0.0.1", "--dir", name,
 		"--appendonly", "yes", "--appendfsync", "always", "--save", "",
+		"--repl-diskless-sync-delay", "0", // or the start takes five seconds
 	}
 	if port != primary {
 		args = append(args, "--replicaof", "127.0.0.1", strconv.Itoa(primary))
@@ -103,6 +104,7 @@ func (p *redisPeer) About() compare.About {
 		Name: "redis", Version: p.version,
 		Transfer: "a Lua script and WAIT 1",
 		Pipeline: "pipelines of Lua scripts, with one WAIT 1 at the end",
+		Read:     "GET at the primary, with a connection for each caller",
 		Settings: "appendfsync always, WAIT 1 of 2 replicas; no consensus: a failover can lose it",
 	}
 }
@@ -200,6 +202,22 @@ func (t *redisTeller) Pipeline(ctx context.Context, all []load.Transfer) ([]bool
 		done[i] = n == 1
 	}
 	return done, nil
+}
+
+func (t *redisTeller) Read(ctx context.Context, accounts []int, balances []int64) (err error) {
+	if len(accounts) == 1 {
+		balances[0], err = t.client.Get(ctx, redisKey(accounts[0])).Int64()
+		return err
+	}
+	pipe := t.client.Pipeline()
+	for _, account := range accounts {
+		pipe.Get(ctx, redisKey(account))
+	}
+	answers, err := pipe.Exec(ctx)
+	for i := 0; err == nil && i < len(answers); i++ {
+		balances[i], err = answers[i].(*redis.StringCmd).Int64()
+	}
+	return err
 }
 
 // execReplicated sends a pipeline, and waits until a majority has its writes.

@@ -111,6 +111,7 @@ func (p *rqlitePeer) About() compare.About {
 		Name: "rqlite", Version: p.version,
 		Transfer: "2 UPDATEs in one request, a transaction",
 		Pipeline: "several transfers in a request, each one UPDATE of both rows",
+		Read:     "a SELECT at the leader, at the default level weak",
 		Settings: "defaults: log on disk at 2 of 3 nodes; failover built in",
 	}
 	if p.tuned != nil {
@@ -297,6 +298,24 @@ func (t *rqliteTeller) Pipeline(ctx context.Context, all []load.Transfer) ([]boo
 		}
 	}
 	return done, nil
+}
+
+func (t *rqliteTeller) Read(ctx context.Context, accounts []int, balances []int64) error {
+	var statements [][]any
+	for _, account := range accounts {
+		statements = append(statements, []any{"SELECT balance FROM accounts WHERE id = ?", account})
+	}
+	results, err := t.peer.statements(ctx, t.peer.nodes[t.node], "/db/query?level=weak", statements)
+	if err != nil {
+		return err
+	}
+	for i, account := range accounts {
+		if i >= len(results) || len(results[i].Values) != 1 {
+			return fmt.Errorf("the balance of account %d is not in the results %+v", account, results)
+		}
+		balances[i] = results[i].Values[0][0]
+	}
+	return nil
 }
 
 func (t *rqliteTeller) Close() error { return nil }

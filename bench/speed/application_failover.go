@@ -14,6 +14,7 @@ import (
 	"lockstep/bench/await"
 	"lockstep/bench/check"
 	"lockstep/bench/cluster"
+	"lockstep/bench/internal/fault"
 	"lockstep/bench/load"
 	"lockstep/bench/record"
 	"lockstep/bench/report"
@@ -198,10 +199,7 @@ func (r *applicationRun) killHolder(ctx context.Context, number int) (err error)
 	if err := r.noteEpochs(ctx); err != nil {
 		return err
 	}
-	if err := r.cluster.Start(victim); err != nil {
-		return err
-	}
-	return r.cluster.WaitReady(ctx)
+	return fault.Recover(ctx, r.cluster)
 }
 
 // prepare waits until all nodes could take over, moves the primary to the holder or away from it, and

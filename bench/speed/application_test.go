@@ -1,7 +1,6 @@
 package speed
 
 import (
-	"encoding/json"
 	"math"
 	"os"
 	"strings"
@@ -10,6 +9,7 @@ import (
 
 	"lockstep/bench/benchtest"
 	"lockstep/bench/cluster"
+	"lockstep/bench/internal/runtest"
 )
 
 // The application is this test's own program. Its node is killed once as the primary, and once not.
@@ -22,14 +22,7 @@ func TestSlowAnApplicationFailsOver(t *testing.T) {
 	result, err := RunApplicationFailover(ctx, ApplicationConfig{
 		Cluster: cluster.Config{Binary: benchtest.Program(t), Dir: benchtest.Folder(t), Group: "bench"}, Program: self, Repeat: 2,
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	doc, err := json.Marshal(result)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Logf("%s", doc)
+	runtest.Passed(t, result, err)
 	for i, k := range result.Kills {
 		if sum := k.Detection + k.Assignment + k.Start + k.Commit; k.Next == k.Holder || k.WasPrimary != (i == 0) || k.Detection <= 0 || math.Abs(sum-k.Gap) > 0.01 {
 			t.Errorf("kill %d: %+v", i, result.Kills[i].TakeoverParts)

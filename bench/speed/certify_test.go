@@ -1,12 +1,12 @@
 package speed
 
 import (
-	"encoding/json"
 	"testing"
 	"time"
 
 	"lockstep/bench/benchtest"
 	"lockstep/bench/cluster"
+	"lockstep/bench/internal/runtest"
 	"lockstep/bench/load"
 )
 
@@ -22,14 +22,7 @@ func contentionOnHotRowsMakesProgress(t *testing.T, c *cluster.Cluster) {
 		t.Fatal(err)
 	}
 	result, err := cfg.measure(ctx, c)
-	if err != nil {
-		t.Fatal(err)
-	}
-	doc, err := json.Marshal(result)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Logf("%s", doc)
+	runtest.Passed(t, result, err)
 	if result.Conflicts == 0 || result.GaveUp != 0 || result.Fewest != 10 || result.Most != 10 {
 		t.Errorf("%d conflicts, %d increments given up, %d to %d of 10 increments committed per client", result.Conflicts, result.GaveUp, result.Fewest, result.Most)
 	}

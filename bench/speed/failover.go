@@ -10,6 +10,7 @@ import (
 
 	"lockstep/bench/check"
 	"lockstep/bench/cluster"
+	"lockstep/bench/internal/harness"
 	"lockstep/bench/load"
 	"lockstep/bench/record"
 	"lockstep/bench/report"
@@ -32,7 +33,7 @@ type FailoverConfig struct {
 
 // Validate returns an error that names the first invalid field and the valid values.
 func (c *FailoverConfig) Validate() error {
-	f, err := findFault(c.Fault)
+	f, err := harness.Find("fault", c.Fault, failoverFaults)
 	if err != nil {
 		return err
 	}
@@ -70,7 +71,7 @@ func RunFailover(ctx context.Context, cfg FailoverConfig) (*Failover, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	f, err := findFault(cfg.Fault)
+	f, err := harness.Find("fault", cfg.Fault, failoverFaults)
 	if err != nil {
 		return nil, err
 	}
@@ -89,7 +90,7 @@ func RunFailover(ctx context.Context, cfg FailoverConfig) (*Failover, error) {
 	return result, c.Finish(err)
 }
 
-func (cfg *FailoverConfig) measure(ctx context.Context, c *cluster.Cluster, f fault) (*Failover, error) {
+func (cfg *FailoverConfig) measure(ctx context.Context, c *cluster.Cluster, f failoverFault) (*Failover, error) {
 	pool, err := load.OpenBank(ctx, c, load.BankConfig{Accounts: cfg.Accounts, Connections: cfg.Connections, Seed: cfg.Seed, Progress: cfg.Progress})
 	if err != nil {
 		return nil, err
@@ -144,8 +145,7 @@ func (r *Failover) sum(c *cluster.Cluster, m *load.GapMeter, all []measuredFault
 		}
 		r.Gaps, r.Faults = append(r.Gaps, s.Gap), append(r.Faults, s)
 	}
-	middle, most, longest := stats.Median(r.Gaps), stats.Percentile(r.Gaps, 0.9), slices.Max(r.Gaps)
-	r.Median, r.P90, r.Max = &middle, &most, &longest
+	r.Median, r.P90, r.Max = new(stats.Median(r.Gaps)), new(stats.Percentile(r.Gaps, 0.9)), new(slices.Max(r.Gaps))
 	if c.Own() {
 		r.Parts = medianParts(r.Faults)
 	}
@@ -160,7 +160,7 @@ type measuredFault struct {
 
 // measureFault injects a fault, measures the gap, heals the cluster and waits until it has
 // recovered. It records the time of the fault in the course.
-func measureFault(ctx context.Context, c *cluster.Cluster, gaps *load.GapMeter, f fault, course *record.Course) (s measuredFault, err error) {
+func measureFault(ctx context.Context, c *cluster.Cluster, gaps *load.GapMeter, f failoverFault, course *record.Course) (s measuredFault, err error) {
 	if err := gaps.AwaitCommit(ctx, load.SettleTime); err != nil {
 		return s, fmt.Errorf("before the fault: %w", err)
 	}
@@ -182,9 +182,7 @@ func measureFault(ctx context.Context, c *cluster.Cluster, gaps *load.GapMeter, 
 			return s, fmt.Errorf("healing: %w", err)
 		}
 	}
-	ready, cancel := context.WithTimeout(ctx, cluster.StartTime)
-	defer cancel()
-	if err := c.WaitReady(ready); err != nil {
+	if err := harness.AwaitReady(ctx, c); err != nil {
 		return s, err
 	}
 	course.Note(report.Event{What: f.name, Fault: true}, s.fault.at, time.Now())

@@ -3,13 +3,13 @@ package speed
 import (
 	"context"
 	"fmt"
-	"strings"
 	"time"
 
 	"lockstep/bench/await"
 	"lockstep/bench/cluster"
+	"lockstep/bench/internal/fault"
+	"lockstep/bench/internal/harness"
 	"lockstep/bench/load"
-	"lockstep/bench/wire"
 )
 
 const (
@@ -20,17 +20,21 @@ const (
 	fullTime = 2 * time.Minute
 )
 
-// fault is a kind of fault.
-type fault struct {
+// failoverFault is a fault that RunFailover can measure.
+type failoverFault struct {
 	name   string
 	own    bool // needs processes that bench started
 	apart  bool // needs a network namespace for each node
 	small  bool // needs a small disk for each node
 	probe  func(context.Context, *cluster.Cluster) error
-	inject func(context.Context, *cluster.Cluster) (injectedFault, error)
+	inject injector
 	// awaitEffect waits until the fault has an effect; nil: it has one immediately.
 	awaitEffect func(context.Context, *cluster.Cluster, injectedFault, *load.GapMeter) error
 }
+
+func (f failoverFault) String() string { return f.name }
+
+type injector func(context.Context, *cluster.Cluster) (injectedFault, error)
 
 // injectedFault is a fault that was injected.
 type injectedFault struct {
@@ -40,31 +44,34 @@ type injectedFault struct {
 }
 
 // Faults returns the names of the faults that RunFailover supports.
-func Faults() []string {
-	return []string{"kill", "pause", "handover", "drain", "partition", "disk-full", "restart-all", "none"}
+func Faults() []string { return harness.Names(failoverFaults) }
+
+var failoverFaults = []failoverFault{
+	{name: "kill", own: true, inject: atPrimary(fault.Kill, 0)},
+	{name: "pause", own: true, inject: atPrimary(fault.Pause, pauseTime-load.GapTime)},
+	{name: "handover", probe: probeHandover, inject: handOver},
+	{name: "drain", inject: drainPrimary},
+	{name: "partition", own: true, apart: true, inject: atPrimary(cutOff, 0)},
+	{name: "disk-full", own: true, small: true, inject: fillPrimary, awaitEffect: awaitFullDisk},
+	{name: "restart-all", own: true, inject: restartAll},
+	{name: "none", inject: nothing},
 }
 
-// findFault returns the fault of a name.
-func findFault(name string) (fault, error) {
-	switch name {
-	case "kill":
-		return fault{name: name, own: true, inject: killPrimary}, nil
-	case "pause":
-		return fault{name: name, own: true, inject: pausePrimary}, nil
-	case "restart-all":
-		return fault{name: name, own: true, inject: restartAll}, nil
-	case "handover":
-		return fault{name: name, probe: probeHandover, inject: handOver}, nil
-	case "drain":
-		return fault{name: name, inject: drainPrimary}, nil
-	case "partition":
-		return fault{name: name, own: true, apart: true, inject: cutOffPrimary}, nil
-	case "disk-full":
-		return fault{name: name, own: true, small: true, inject: fillPrimary, awaitEffect: awaitFullDisk}, nil
-	case "none":
-		return fault{name: name, inject: nothing}, nil
+// atPrimary aims a fault at the primary's node. It lingers for a time after its gap was measured.
+func atPrimary(begin fault.OfNodes, linger time.Duration) injector {
+	return func(ctx context.Context, c *cluster.Cluster) (b injectedFault, err error) {
+		n, err := c.PrimaryNode(ctx)
+		if err != nil {
+			return b, err
+		}
+		b.at, b.victim = time.Now(), n.Name
+		heal, err := begin(c, n)
+		b.heal = func(ctx context.Context) error {
+			await.Sleep(ctx, linger)
+			return heal()
+		}
+		return b, err
 	}
-	return fault{}, fmt.Errorf("fault %q: there are %s", name, strings.Join(Faults(), ", "))
 }
 
 // nothing injects no fault. It measures the longest gap without one, on this machine and at this
@@ -82,61 +89,19 @@ func drainPrimary(ctx context.Context, c *cluster.Cluster) (b injectedFault, err
 	return b, c.Drain(ctx, b.victim, "drain")
 }
 
-// cutOffPrimary cuts the links between the primary's node and the others, but not to clients.
-func cutOffPrimary(ctx context.Context, c *cluster.Cluster) (b injectedFault, err error) {
-	if b.victim, err = c.Primary(ctx); err != nil {
-		return b, err
-	}
-	node, err := c.Host(b.victim)
+// cutOff cuts the links between one node and the others, but not to clients.
+func cutOff(c *cluster.Cluster, nodes ...*cluster.Node) (heal func() error, err error) {
+	host, err := c.Host(nodes[0].Name)
 	if err != nil {
-		return b, err
+		return nil, err
 	}
-	b.at = time.Now()
-	wire.SetAround(c.Wire(), node, wire.Condition{Cut: true}, true, true)
-	b.heal = func(context.Context) error {
-		wire.SetAround(c.Wire(), node, wire.Condition{}, true, true)
-		return nil
-	}
-	return b, nil
-}
-
-func killPrimary(ctx context.Context, c *cluster.Cluster) (b injectedFault, err error) {
-	n, err := c.PrimaryNode(ctx)
-	if err != nil {
-		return b, err
-	}
-	b = injectedFault{at: time.Now(), victim: n.Name, heal: func(context.Context) error { return c.Start(n) }}
-	c.Kill(n)
-	return b, nil
-}
-
-func pausePrimary(ctx context.Context, c *cluster.Cluster) (b injectedFault, err error) {
-	n, err := c.PrimaryNode(ctx)
-	if err != nil {
-		return b, err
-	}
-	b = injectedFault{at: time.Now(), victim: n.Name, heal: func(ctx context.Context) error {
-		await.Sleep(ctx, pauseTime-load.GapTime)
-		if !n.Resume() {
-			return fmt.Errorf("resuming %s: it does not run", n.Name)
-		}
-		return nil
-	}}
-	if !n.Pause() {
-		return b, fmt.Errorf("pausing %s: it does not run", n.Name)
-	}
-	return b, nil
+	fault.Cut(c.Wire(), host)
+	return func() error { c.Wire().Heal(); return nil }, nil
 }
 
 func restartAll(_ context.Context, c *cluster.Cluster) (b injectedFault, err error) {
 	b.at = time.Now()
-	c.Kill(c.Nodes()...)
-	for _, n := range c.Nodes() {
-		if err := c.Start(n); err != nil {
-			return b, err
-		}
-	}
-	return b, nil
+	return b, fault.Crash(c, c.Nodes()...)
 }
 
 // probeHandover asks the current primary to be the primary. If the cluster supports planned
@@ -150,11 +115,7 @@ func probeHandover(ctx context.Context, c *cluster.Cluster) error {
 }
 
 func handOver(ctx context.Context, c *cluster.Cluster) (b injectedFault, err error) {
-	s, err := c.Client().Status(ctx)
-	if err != nil {
-		return b, fmt.Errorf("reading the cluster's status: %w", err)
-	}
-	next, err := cluster.Successor(s, c.Group)
+	_, next, err := harness.Succession(ctx, c)
 	if err != nil {
 		return b, err
 	}
@@ -169,9 +130,15 @@ func fillPrimary(ctx context.Context, c *cluster.Cluster) (b injectedFault, err 
 	if err != nil {
 		return b, err
 	}
-	n.MayEnd(true)
-	b = injectedFault{at: time.Now(), victim: n.Name, heal: func(ctx context.Context) error { return makeRoom(ctx, c, n) }}
-	return b, c.FillDisk(n)
+	b.at, b.victim = time.Now(), n.Name
+	free, err := fault.FillDisk(c, n)
+	b.heal = func(ctx context.Context) error {
+		if err := free(); err != nil {
+			return err
+		}
+		return c.Revive(ctx, n)
+	}
+	return b, err
 }
 
 // awaitFullDisk waits until a node stops because its disk is full, or until nothing commits any
@@ -184,7 +151,7 @@ func awaitFullDisk(ctx context.Context, c *cluster.Cluster, b injectedFault, m *
 	}
 	for until := time.Now().Add(fullTime); n.PID() != 0; {
 		if m.Now()-m.LastCommit() > int64(load.GapTime) {
-			return makeRoom(ctx, c, n) // this ends the wait in any case
+			return b.heal(ctx) // this ends the wait in any case
 		}
 		if m.Now()-m.LongestGap().Until > int64(load.GapTime) {
 			m.Reset()
@@ -197,12 +164,4 @@ func awaitFullDisk(ctx context.Context, c *cluster.Cluster, b injectedFault, m *
 		}
 	}
 	return nil
-}
-
-// makeRoom frees the space on a node's disk, and makes sure that the node runs.
-func makeRoom(ctx context.Context, c *cluster.Cluster, n *cluster.Node) error {
-	if err := c.FreeDisk(n); err != nil {
-		return err
-	}
-	return c.Revive(ctx, n)
 }

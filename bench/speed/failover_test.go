@@ -1,13 +1,13 @@
 package speed
 
 import (
-	"encoding/json"
 	"math"
 	"testing"
 	"time"
 
 	"lockstep/bench/benchtest"
 	"lockstep/bench/cluster"
+	"lockstep/bench/internal/runtest"
 	"lockstep/bench/load"
 )
 
@@ -18,14 +18,7 @@ func TestSlowAFailoverIsMeasured(t *testing.T) {
 		Cluster: cluster.Config{Binary: benchtest.Program(t), Dir: benchtest.Folder(t), Group: "bench"},
 		Fault:   "kill", Repeat: 1, Connections: 4, Accounts: 100, Seed: 1,
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	doc, err := json.Marshal(result)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Logf("%s", doc)
+	runtest.Passed(t, result, err)
 	one := result.Faults[0]
 	if one.Primary == "" || one.Next == "" {
 		t.Errorf("wrong primaries from the nodes' logs: %q before, %q after", one.Primary, one.Next)

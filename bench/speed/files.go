@@ -10,6 +10,7 @@ import (
 	"lockstep/bench/await"
 	"lockstep/bench/check"
 	"lockstep/bench/cluster"
+	"lockstep/bench/internal/harness"
 	"lockstep/bench/load"
 	"lockstep/engine/file"
 	"lockstep/router/client"
@@ -100,10 +101,7 @@ func RunFiles(ctx context.Context, cfg FilesConfig) (*Files, error) {
 			if err != nil {
 				return nil, err
 			}
-			for _, one := range append(checks, copies...) {
-				one.Name = part.name + "_" + one.Name
-				result.Checks = append(result.Checks, one)
-			}
+			result.Checks = append(result.Checks, harness.OfPart(part.name, append(checks, copies...))...)
 			return &Files{Checks: result.Checks}, result.Checks.Failure()
 		})
 		if err != nil {

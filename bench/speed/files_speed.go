@@ -27,7 +27,7 @@ const (
 
 	// The goals of the design that sends files through the log.
 	leastPercentOfDisk = 2.5
-	mostWrittenPerByte = 15
+	mostWrittenPerByte = 7
 	leastTransfersKept = 0.7
 )
 

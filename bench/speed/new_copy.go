@@ -96,13 +96,9 @@ func (cfg *NewCopyConfig) measure(ctx context.Context, c *cluster.Cluster, usual
 	if err := usual.fill(ctx, f); err != nil {
 		return nil, err
 	}
-	f.course = record.NewCourse()
-	stop := f.course.Follow(ctx, f.Done)
-	defer stop()
 	g := f.All[0]
-	result := &NewCopy{Records: cfg.Records, Connections: cfg.Connections, record: usual.record(f.course)}
 	var before, during window
-	err := await.Beside(ctx, f.Observe, func(ctx context.Context) error {
+	err := f.observed(ctx, func(ctx context.Context) error {
 		return g.Pool.During(ctx, c, func(ctx context.Context) error {
 			if err := g.Pool.Gaps.AwaitCommit(ctx, load.SettleTime); err != nil {
 				return err
@@ -120,7 +116,7 @@ func (cfg *NewCopyConfig) measure(ctx context.Context, c *cluster.Cluster, usual
 	if err != nil {
 		return nil, err
 	}
-	stop()
+	result := &NewCopy{Records: cfg.Records, Connections: cfg.Connections, record: usual.record(f.course)}
 	if result.record.Version, err = c.Version(ctx); err != nil {
 		return nil, err
 	}

@@ -1,7 +1,6 @@
 package speed
 
 import (
-	"encoding/json"
 	"slices"
 	"strings"
 	"testing"
@@ -9,6 +8,7 @@ import (
 	"lockstep/bench/benchtest"
 	"lockstep/bench/check"
 	"lockstep/bench/cluster"
+	"lockstep/bench/internal/runtest"
 	"lockstep/bench/load"
 )
 
@@ -20,14 +20,7 @@ func TestSlowANewCopyBesideWork(t *testing.T) {
 		Cluster: cluster.Config{Binary: benchtest.Program(t), Dir: benchtest.Folder(t), Group: "bench"},
 		Records: 3000, Connections: 8, Before: load.SettleTime, Seed: 1,
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	doc, err := json.Marshal(result)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Logf("%s", doc)
+	runtest.Passed(t, result, err)
 	if *result.PerSecond == 0 || *result.Before == 0 {
 		t.Error("nothing committed while the copy was built, or before")
 	}

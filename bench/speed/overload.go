@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"lockstep/bench/await"
 	"lockstep/bench/check"
 	"lockstep/bench/cluster"
 	"lockstep/bench/load"
@@ -108,19 +107,15 @@ func (cfg *OverloadConfig) measure(ctx context.Context, c *cluster.Cluster) (*Ov
 	if err := usual.fill(ctx, f); err != nil {
 		return nil, err
 	}
-	f.course = record.NewCourse()
-	stop := f.course.Follow(ctx, f.Done)
-	defer stop()
 	var peak, over *measurement
 	var answers *load.Refusals
-	err = await.Beside(ctx, f.Observe, func(ctx context.Context) (err error) {
+	err = f.observed(ctx, func(ctx context.Context) (err error) {
 		peak, over, answers, err = cfg.both(ctx, f)
 		return err
 	})
 	if err != nil {
 		return nil, err
 	}
-	stop()
 	r := &Overload{Workload: cfg.Workload, Connections: cfg.Connections, Factor: cfg.Factor, Errors: f.All[0].Pool.Counts().Errors, record: usual.record(f.course)}
 	r.record.Settings = append(r.record.Settings, record.Facts("overload", fmt.Sprintf("%v times what %d connections can do", cfg.Factor, cfg.Peak))...)
 	if r.Checks, err = f.Audit(ctx); err != nil {

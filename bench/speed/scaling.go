@@ -15,6 +15,9 @@ import (
 	"lockstep/bench/stats"
 )
 
+// mostScaledGroups is the largest number of groups in the series.
+const mostScaledGroups = 10
+
 // ScalingConfig configures a series of runs that each vary one parameter, to measure its effect on
 // throughput.
 type ScalingConfig struct {
@@ -56,6 +59,9 @@ func (c *ScalingConfig) Validate() error {
 	if len(c.Cluster.Servers) > 0 {
 		return errors.New("scaling starts clusters of several sizes: leave the servers out")
 	}
+	if c.Connections < mostScaledGroups {
+		return fmt.Errorf("connections %d: must be at least %d, one for each group of the largest run", c.Connections, mostScaledGroups)
+	}
 	usual := c.run()
 	return usual.Validate()
 }
@@ -81,7 +87,7 @@ func variations() []struct {
 	}{
 		{"usual", []int{1}, func(*ThroughputConfig, int) {}},
 		{"copies", []int{1, 5}, func(c *ThroughputConfig, n int) { c.Cluster.Nodes = n }},
-		{"groups", []int{3, 10}, func(c *ThroughputConfig, n int) { c.Groups = n }},
+		{"groups", []int{3, mostScaledGroups}, func(c *ThroughputConfig, n int) { c.Groups = n }},
 		{"accounts", []int{1_000, 100_000, 1_000_000}, func(c *ThroughputConfig, n int) { c.Size = n }},
 		{"transactions a request", []int{10, 100}, func(c *ThroughputConfig, n int) { c.Batch = n }},
 		{"connections", []int{1, 16, 256}, func(c *ThroughputConfig, n int) { c.Connections = n }},

@@ -8,7 +8,7 @@ import (
 
 // Each run varies one parameter. The runs need clusters that bench starts.
 func TestScalingChangesOneThingAtATime(t *testing.T) {
-	cfg := ScalingConfig{Connections: 8, Duration: 1}
+	cfg := ScalingConfig{Connections: 10, Duration: 1}
 	usual := cfg.run()
 	for _, v := range variations() {
 		for _, n := range v.values {
@@ -23,7 +23,7 @@ func TestScalingChangesOneThingAtATime(t *testing.T) {
 					changed++
 				}
 			}
-			if err := run.Validate(); changed > 1 || changed == 0 && v.name != "usual" || v.name != "groups" && err != nil {
+			if err := run.Validate(); changed > 1 || changed == 0 && v.name != "usual" || err != nil {
 				t.Errorf("%s %d changes %d parameters: %v", v.name, n, changed, err)
 			}
 		}
@@ -32,6 +32,9 @@ func TestScalingChangesOneThingAtATime(t *testing.T) {
 	points := []ScalingPoint{{PerSecond: 100}}
 	if p := scalingPoint("copies", 1, &stats.Figures{PerSecond: &rate}, &handler, points); p.ToUsual != 2 || p.ToHandler != 0.2 {
 		t.Errorf("twice the usual rate, a fifth of the handler's: got %+v", p)
+	}
+	if few := (ScalingConfig{Connections: 9, Duration: 1}); few.Validate() == nil || cfg.Validate() != nil {
+		t.Errorf("10 groups need 10 connections: got %v for 9, and %v for 10", few.Validate(), cfg.Validate())
 	}
 	cfg.Cluster.Servers = []string{"127.0.0.1:7400"}
 	if cfg.Validate() == nil {

@@ -3,7 +3,6 @@ package speed
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,6 +11,8 @@ import (
 	"lockstep/bench/await"
 	"lockstep/bench/check"
 	"lockstep/bench/cluster"
+	"lockstep/bench/internal/fault"
+	"lockstep/bench/internal/harness"
 	"lockstep/bench/load"
 	"lockstep/bench/record"
 	"lockstep/bench/report"
@@ -127,7 +128,7 @@ func (cfg *SchemaChangeConfig) measure(ctx context.Context, c *cluster.Cluster) 
 		if err != nil || !cfg.Kill {
 			return err
 		}
-		return cfg.heal(ctx, c)
+		return fault.Recover(ctx, c)
 	})
 	if err != nil {
 		return nil, err
@@ -204,8 +205,10 @@ func (cfg *SchemaChangeConfig) follow(ctx context.Context, c *cluster.Cluster, r
 			return err
 		case <-time.After(await.PollEvery):
 		}
-		g, err := groupStatus(ctx, c)
-		if err != nil || g.SchemaChange == nil {
+		probe, cancel := context.WithTimeout(ctx, await.ProbeTime)
+		g, err := harness.Group(probe, c, c.Group)
+		cancel()
+		if err != nil || g.Primary == "" || g.SchemaChange == nil {
 			continue // the change hasn't begun or has ended, or a node is down
 		}
 		cfg.Progress("changing the schema: " + g.SchemaChange.String())
@@ -218,34 +221,6 @@ func (cfg *SchemaChangeConfig) follow(ctx context.Context, c *cluster.Cluster, r
 		}
 		result.Killed = c.Kill(n)
 	}
-}
-
-// groupStatus returns the group's status from a node that names its primary.
-func groupStatus(ctx context.Context, c *cluster.Cluster) (client.GroupStatus, error) {
-	ctx, cancel := context.WithTimeout(ctx, await.ProbeTime)
-	defer cancel()
-	s, err := c.Client().Status(ctx)
-	if err != nil {
-		return client.GroupStatus{}, err
-	}
-	for _, g := range s.Groups {
-		if g.Name == c.Group && g.Primary != "" {
-			return g, nil
-		}
-	}
-	return client.GroupStatus{}, errors.New("no node knows a primary")
-}
-
-// heal restarts killed nodes and waits until the cluster has recovered.
-func (cfg *SchemaChangeConfig) heal(ctx context.Context, c *cluster.Cluster) error {
-	for _, n := range c.Nodes() {
-		if err := c.Start(n); err != nil {
-			return err
-		}
-	}
-	ready, cancel := context.WithTimeout(ctx, cluster.StartTime)
-	defer cancel()
-	return c.WaitReady(ready)
 }
 
 // checkIndex checks that the new index finds accounts by their current values, each exactly once.

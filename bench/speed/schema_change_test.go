@@ -1,11 +1,11 @@
 package speed
 
 import (
-	"encoding/json"
 	"testing"
 
 	"lockstep/bench/benchtest"
 	"lockstep/bench/cluster"
+	"lockstep/bench/internal/runtest"
 )
 
 // The primary is killed when a schema change has read some of the rows, but not all. The next
@@ -19,14 +19,7 @@ func TestSlowAChangeOutlivesItsPrimary(t *testing.T) {
 		Check:   all + "a, " + all + "b, " + all + "c, a + b + c > 0))) && row.balance >= 0",
 		Rows:    6000, Connections: 8, Kill: true, Seed: 1,
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	doc, err := json.Marshal(result)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Logf("%s", doc)
+	runtest.Passed(t, result, err)
 	if result.Killed != 1 {
 		t.Errorf("the change ended before the primary was killed")
 	}

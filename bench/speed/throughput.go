@@ -36,7 +36,7 @@ type ThroughputConfig struct {
 	Spread      bool           // single transactions stay on their connection's node instead of following the primary
 	AtPrimary   bool           // all connections go to the node that is the primary at first, also with batches and reads
 	Client      string         // ClientGo: instead of connections, callers share one Go client; empty or ClientBench: bench's own HTTP code
-	Program     []string       // a load program and its first arguments, which makes the transfers instead of bench; nil: none
+	Program     []string       // a load program and its first arguments, which makes the transfers or reads instead of bench; nil: none
 	NoYardstick bool           // saves the seconds that measuring the machine takes
 	Batch       int            // transactions in a request; above 1 it is sent as NDJSON
 	Size        int            // in the workload's unit; 0: the workload's default
@@ -142,14 +142,16 @@ func (cfg *ThroughputConfig) validateClient() error {
 		return fmt.Errorf("batch %d: the client %q combines calls by itself: leave --batch out, and raise --connections", cfg.Batch, name)
 	case cfg.Spread || cfg.AtPrimary:
 		return fmt.Errorf("the client %q chooses the node by itself: leave --spread and --at-primary out", name)
-	case cfg.kind.Reads || cfg.kind.Across:
-		return fmt.Errorf("workload %s: with the client %q, bench sends only transactions of one group: choose another workload, or leave the client out", cfg.Workload, name)
+	case cfg.kind.Reads && cfg.Workload != "read" || cfg.kind.Across:
+		return fmt.Errorf("workload %s: with the client %q, bench runs only read and the workloads with transactions of one group: choose another workload, or leave the client out", cfg.Workload, name)
 	case len(cfg.Program) == 0:
 		return nil
 	case cfg.Client == ClientGo:
 		return errors.New("a program brings its own client: leave --client out")
-	case cfg.Workload != "transfer" || cfg.Groups > 1 || *cfg.Skew > 0 || cfg.Rate > 0 || cfg.Repeat > 1:
-		return errors.New("a program makes one run of uniform transfers: leave --workload, --groups, --skew, --rate and --repeat out")
+	case cfg.Workload != "transfer" && cfg.Workload != "read" || cfg.Consistency != "linearizable" && cfg.kind.Reads:
+		return errors.New("a program makes transfers or linearizable reads: choose the workload transfer or read, and leave --consistency out")
+	case cfg.Groups > 1 || *cfg.Skew > 0 || cfg.Rate > 0 || cfg.Repeat > 1:
+		return errors.New("a program makes one run on uniform keys: leave --groups, --skew, --rate and --repeat out")
 	case len(cfg.Cluster.Servers) > 0 || cfg.Cluster.TLS || cfg.Cluster.Auth:
 		return errors.New("a program needs a new cluster without certificates and tokens: leave --server, --tls and --auth out")
 	}
@@ -195,6 +197,9 @@ func (cfg *ThroughputConfig) measure(ctx context.Context, c *cluster.Cluster) (*
 	if err == nil {
 		result.Yardstick, result.Sync = empty, stats.LatencyOf(disk)
 		result.Machine = fmt.Sprintf("%d processors, %s/%s", runtime.NumCPU(), runtime.GOOS, runtime.GOARCH)
+		if c.Own() {
+			result.NodeMemory = cluster.NodeMemory(len(c.Nodes())) >> 20
+		}
 		result.Version, err = c.Version(ctx)
 		result.record.Version = result.Version
 	}
@@ -248,18 +253,14 @@ func (cfg *ThroughputConfig) run(ctx context.Context, f *workloadRun) (*Throughp
 	if err := cfg.direct(ctx, f); err != nil {
 		return nil, err
 	}
-	f.course = record.NewCourse()
-	stop := f.course.Follow(ctx, f.Done)
-	defer stop()
 	var windows []*measurement
-	err := await.Beside(ctx, f.Observe, func(ctx context.Context) (err error) {
+	err := f.observed(ctx, func(ctx context.Context) (err error) {
 		windows, err = cfg.windows(ctx, f)
 		return err
 	})
 	if err != nil {
 		return nil, err
 	}
-	stop()
 	result := cfg.result(f)
 	if result.Checks, err = f.Audit(ctx); err != nil {
 		return nil, err
@@ -299,6 +300,14 @@ type workloadRun struct {
 	cluster *cluster.Cluster
 	course  *record.Course // nil until the measurements begin
 	shared  *client.Client // nil: each worker has a connection
+}
+
+// observed runs the measurements, and meanwhile records their course and the histories for the checks.
+func (f *workloadRun) observed(ctx context.Context, measure func(context.Context) error) error {
+	f.course = record.NewCourse()
+	stop := f.course.Follow(ctx, f.Done)
+	defer stop()
+	return await.Beside(ctx, f.Observe, measure)
 }
 
 // Close closes the connections.

@@ -54,6 +54,24 @@ func TestSlowCallersShareTheGoClient(t *testing.T) {
 	}
 }
 
+func TestSlowReadersShareTheGoClient(t *testing.T) {
+	cfg := briefly(t)
+	cfg.Client, cfg.Workload = ClientGo, "read"
+	ctx, c := opened(t, &cfg)
+	result, err := cfg.measure(ctx, c)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if batches, err := c.Served(ctx, "batch", c.Servers()...); err != nil || batches == 0 || *result.Reads <= 0 {
+		t.Errorf("the nodes served %d batches, at %v reads per second: %v", batches, *result.Reads, err)
+	}
+	// A program that ignores --read has no figures.
+	cfg.Client, cfg.Program = "", []string{"sh", "-c", `echo '{"committed":5,"seconds":0.5}'`}
+	if _, err := cfg.measure(ctx, c); err == nil || !strings.Contains(err.Error(), "counts no reads") {
+		t.Errorf("got %v", err)
+	}
+}
+
 func TestSlowBatchesGoToThePrimary(t *testing.T) {
 	cfg := briefly(t)
 	cfg.AtPrimary, cfg.Batch = true, 16

@@ -30,6 +30,7 @@ const programSlack = 500 * time.Millisecond
 // programFigures is the line that a load program prints.
 type programFigures struct {
 	Committed int64   `json:"committed"`
+	Reads     int64   `json:"reads"`
 	Aborted   int64   `json:"aborted"`
 	Seconds   float64 `json:"seconds"`
 	P50       float64 `json:"p50_ms"`
@@ -39,14 +40,14 @@ type programFigures struct {
 	totalCPU time.Duration // with its start and warm-up
 }
 
-// runProgram creates accounts, lets a load program make the transfers, and checks the data. Only the
+// runProgram creates accounts, lets a load program make transfers or reads, and checks the data. Only the
 // program sees the outcomes, so there are fewer checks than in other runs.
 func (cfg *ThroughputConfig) runProgram(ctx context.Context, c *cluster.Cluster) (*Throughput, error) {
 	group := cfg.Cluster.Group
 	if _, err := c.EnsureGroup(ctx, group, bank.Schema); err != nil {
 		return nil, err
 	}
-	accounts, err := load.OpenBank(ctx, c, load.BankConfig{Group: group, Accounts: cfg.Size, Progress: cfg.Progress})
+	accounts, err := load.OpenBank(ctx, c, load.BankConfig{Group: group, Accounts: cfg.Size, Bulk: true, Progress: cfg.Progress})
 	if err != nil {
 		return nil, err
 	}
@@ -76,20 +77,27 @@ func (cfg *ThroughputConfig) runProgram(ctx context.Context, c *cluster.Cluster)
 	if result.Checks, err = accounts.AuditUnseen(ctx); err != nil {
 		return nil, err
 	}
-	result.Checks = append(result.Checks, told.check(last-first))
+	done, all, counted := told.Committed, last-first, told.check(last-first)
+	if cfg.kind.Reads {
+		done, all, counted = told.Reads, 0, told.checkReads() // the reads of the warm-up are unknown
+	}
+	result.Checks = append(result.Checks, counted)
 	if err := result.Checks.Failure(); err != nil {
 		return result, err
 	}
-	rate := float64(told.Committed) / told.Seconds
+	rate := float64(done) / told.Seconds
 	result.Figures = stats.Figures{PerSecond: &rate, P50: &told.P50, P99: &told.P99}
-	result.ClientCPU = told.CPU * 1e6 / float64(told.Committed)
+	result.ClientCPU = told.CPU * 1e6 / float64(done)
+	if cfg.kind.Reads {
+		result.Reads = &rate
+	}
 	if told.Aborted > 0 {
 		result.Aborted["any"] = told.Aborted
 	}
 	after.processes[len(after.processes)-1].seconds += told.totalCPU.Seconds() // it generates the load for bench
 	result.Processes, result.Notes = after.since(before)
 	result.Notes = append(result.Notes, "bench can't see a program's retries and errors")
-	result.Cost = after.costSince(before, float64(last-first))
+	result.Cost = after.costSince(before, float64(all))
 	return result, nil
 }
 
@@ -102,6 +110,9 @@ func (cfg *ThroughputConfig) callProgram(ctx context.Context, servers []string, 
 		"--servers", strings.Join(servers, ","), "--group", cfg.Cluster.Group, "--accounts", strconv.Itoa(cfg.Size), "--prefix", prefix,
 		"--callers", strconv.Itoa(cfg.Connections), "--warmup", fmt.Sprint(cfg.Warmup.Seconds()), "--duration", fmt.Sprint(cfg.Duration.Seconds()),
 	})...)
+	if cfg.kind.Reads {
+		cmd.Args = append(cmd.Args, "--read", strconv.Itoa(load.FirstBalance))
+	}
 	var complaints bytes.Buffer
 	cmd.Stderr, cmd.WaitDelay = &complaints, time.Second
 	out, err := cmd.Output()
@@ -112,7 +123,7 @@ func (cfg *ThroughputConfig) callProgram(ctx context.Context, servers []string, 
 	case err != nil:
 		return told, fmt.Errorf("%w: %.2000s", err, bytes.TrimSpace(complaints.Bytes()))
 	case json.Unmarshal(out, &told) != nil || told.Seconds <= 0:
-		return told, fmt.Errorf("it printed %.200q: it must print one JSON object with committed, aborted, seconds, p50_ms, p99_ms and cpu_seconds", out)
+		return told, fmt.Errorf("it printed %.200q: it must print one JSON object with committed and aborted (or reads), seconds, p50_ms, p99_ms and cpu_seconds", out)
 	case math.Abs(told.Seconds-cfg.Duration.Seconds()) > slack.Seconds():
 		return told, fmt.Errorf("it measured %.3g seconds: that must be within %v of --duration %v", told.Seconds, slack, cfg.Duration)
 	}
@@ -131,4 +142,13 @@ func (p programFigures) check(executed uint64) check.Result {
 		f.Add("the program counts %d transfers, but the group has executed %d", told, executed)
 	}
 	return f.Result("transfers_executed", "%d measured, %d with the warm-up", told, executed)
+}
+
+// checkReads checks that the program has read. It checks each row itself, and fails if one is wrong.
+func (p programFigures) checkReads() check.Result {
+	var f check.Finding
+	if p.Reads <= 0 {
+		f.Add("the program counts no reads: with --read it must read accounts, and print their number as reads")
+	}
+	return f.Result("reads_answered", "%d measured; the program checks each row", p.Reads)
 }

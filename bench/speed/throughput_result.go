@@ -26,19 +26,20 @@ type Throughput struct {
 	Skew        float64 `json:"skew,omitempty"`
 	Consistency string  `json:"consistency,omitempty"`
 	stats.Figures
-	Cost                       // of the last run
-	ClientCPU float64          `json:"client_cpu_us_per_tx,omitempty"` // of the load generator, in the last run
-	Spread    *float64         `json:"spread_percent,omitempty"`       // difference between the slowest and the fastest run, in percent of the median
-	Errors    int64            `json:"errors"`                         // answers that were no outcome
-	Aborted   map[string]int64 `json:"aborted,omitempty"`              // aborted transactions, by code
-	Checks    check.Results    `json:"checks"`
-	Yardstick *float64         `json:"yardstick_per_second,omitempty"`
-	Sync      *stats.Latency   `json:"disk_sync_ms,omitempty"` // of a small write to the disk with the nodes' data
-	Machine   string           `json:"machine,omitempty"`
-	Version   string           `json:"version,omitempty"`   // of the nodes
-	Notes     []string         `json:"notes,omitempty"`     // remarks on the figures
-	Runs      []stats.Figures  `json:"runs,omitempty"`      // if there are several
-	Processes []Usage          `json:"processes,omitempty"` // of the last run
+	Cost                        // of the last run
+	ClientCPU  float64          `json:"client_cpu_us_per_tx,omitempty"` // of the load generator, in the last run
+	Spread     *float64         `json:"spread_percent,omitempty"`       // difference between the slowest and the fastest run, in percent of the median
+	Errors     int64            `json:"errors"`                         // answers that were no outcome
+	Aborted    map[string]int64 `json:"aborted,omitempty"`              // aborted transactions, by code
+	Checks     check.Results    `json:"checks"`
+	Yardstick  *float64         `json:"yardstick_per_second,omitempty"`
+	Sync       *stats.Latency   `json:"disk_sync_ms,omitempty"` // of a small write to the disk with the nodes' data
+	Machine    string           `json:"machine,omitempty"`
+	NodeMemory int64            `json:"node_memory_setting_mb,omitempty"` // if bench started the nodes
+	Version    string           `json:"version,omitempty"`                // of the nodes
+	Notes      []string         `json:"notes,omitempty"`                  // remarks on the figures
+	Runs       []stats.Figures  `json:"runs,omitempty"`                   // if there are several
+	Processes  []Usage          `json:"processes,omitempty"`              // of the last run
 
 	record record.Run
 }

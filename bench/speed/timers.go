@@ -9,6 +9,7 @@ import (
 
 	"lockstep/bench/check"
 	"lockstep/bench/cluster"
+	"lockstep/bench/internal/harness"
 	"lockstep/bench/load"
 	"lockstep/engine/timer"
 	"lockstep/router/client"
@@ -93,10 +94,7 @@ func RunTimers(ctx context.Context, cfg TimersConfig) (*Timers, error) {
 			if err := errors.Join(err, c.Fault()); err != nil {
 				return nil, err
 			}
-			for _, one := range checks {
-				one.Name = part.name + "_" + one.Name
-				result.Checks = append(result.Checks, one)
-			}
+			result.Checks = append(result.Checks, harness.OfPart(part.name, checks)...)
 			return &Timers{Checks: result.Checks}, result.Checks.Failure()
 		})
 		if err != nil {

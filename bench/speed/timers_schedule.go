@@ -9,6 +9,8 @@ import (
 	"lockstep/bench/await"
 	"lockstep/bench/check"
 	"lockstep/bench/cluster"
+	"lockstep/bench/internal/fault"
+	"lockstep/bench/internal/harness"
 	"lockstep/router/client"
 )
 
@@ -88,19 +90,11 @@ func (cfg *TimersConfig) schedule(ctx context.Context, c *cluster.Cluster, resul
 func replacePrimary(ctx context.Context, c *cluster.Cluster, ahead time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, cluster.StartTime)
 	defer cancel()
-	old, err := c.PrimaryNode(ctx)
+	old, err := fault.KillPrimary(ctx, c)
 	if err != nil {
 		return err
 	}
-	c.Kill(old)
-	err = await.Until(ctx, "another node is primary", func(ctx context.Context) error {
-		name, err := c.Primary(ctx)
-		if err == nil && name == old.Name {
-			err = fmt.Errorf("it is still %s", name)
-		}
-		return err
-	})
-	if err != nil {
+	if _, err := harness.AwaitFailover(ctx, c, cluster.StartTime, old.Name); err != nil {
 		return err
 	}
 	if err := c.Start(old); err != nil {

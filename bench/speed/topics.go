@@ -11,6 +11,8 @@ import (
 	"lockstep/bench/await"
 	"lockstep/bench/check"
 	"lockstep/bench/cluster"
+	"lockstep/bench/internal/fault"
+	"lockstep/bench/internal/harness"
 	"lockstep/bench/load"
 	"lockstep/bench/messages"
 	"lockstep/bench/stats"
@@ -107,10 +109,7 @@ func RunTopics(ctx context.Context, cfg TopicsConfig) (*Topics, error) {
 			if err != nil {
 				return nil, err
 			}
-			for _, one := range append(checks, copies...) {
-				one.Name = part.name + "_" + one.Name
-				result.Checks = append(result.Checks, one)
-			}
+			result.Checks = append(result.Checks, harness.OfPart(part.name, append(checks, copies...))...)
 			return &Topics{Checks: result.Checks}, result.Checks.Failure()
 		})
 		if err != nil {
@@ -182,7 +181,7 @@ func (cfg *TopicsConfig) backlog(ctx context.Context, c *cluster.Cluster, b *mes
 		}
 	}
 	cfg.Progress("killing and restarting all nodes")
-	if _, err := restartAll(ctx, c); err != nil {
+	if err := fault.Crash(c, c.Nodes()...); err != nil {
 		return nil, err
 	}
 	ready, cancel := context.WithTimeout(ctx, cluster.StartTime)
@@ -190,20 +189,25 @@ func (cfg *TopicsConfig) backlog(ctx context.Context, c *cluster.Cluster, b *mes
 	if err := c.WaitReady(ready); err != nil {
 		return nil, err
 	}
-	// Other nodes answer the queries of one whose copy isn't open yet.
-	if err := await.Until(ready, "all copies are open", func(ctx context.Context) error {
-		v, err := c.Client().Verify(ctx, c.Group, cluster.StartTime)
+	if err := awaitOpenCopies(ready, c.Client().Verify, c.Group); err != nil {
+		return nil, err
+	}
+	waiting, err := b.CheckWaiting(ctx, flow.Appended)
+	return check.Results{waiting}, errors.Join(err, measure("after a restart"))
+}
+
+// awaitOpenCopies verifies a group, because other nodes answer the queries of one whose copy isn't open yet.
+// With much data, that takes longer than the limit of one poll.
+func awaitOpenCopies(ctx context.Context, verify func(context.Context, string, time.Duration) (*client.Verification, error), group string) error {
+	return await.Until(ctx, "all copies are open", func(context.Context) error {
+		v, err := verify(ctx, group, cluster.StartTime)
 		for i := 0; err == nil && i < len(v.Partitions); i++ {
 			if p := v.Partitions[i]; p.Error != "" {
 				err = errors.New(p.Error)
 			}
 		}
 		return err
-	}); err != nil {
-		return nil, err
-	}
-	waiting, err := b.CheckWaiting(ctx, flow.Appended)
-	return check.Results{waiting}, errors.Join(err, measure("after a restart"))
+	})
 }
 
 func backlogCost(ctx context.Context, c *cluster.Cluster) (cost BacklogCost, err error) {

@@ -1,11 +1,15 @@
 package speed
 
 import (
+	"context"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"lockstep/bench/await"
 	"lockstep/bench/benchtest"
 	"lockstep/bench/cluster"
+	"lockstep/router/client"
 )
 
 func TestSlowMessagesSurviveKills(t *testing.T) {
@@ -20,4 +24,18 @@ func TestSlowMessagesSurviveKills(t *testing.T) {
 	if r.Abandoned == 0 || int64(r.Repeated) < r.Abandoned || r.Appends <= 0 || last.Waiting != 1050 || min(last.Topic, last.Memory, last.Disk) <= 0 {
 		t.Errorf("got %+v, %+v, %+v", r.Deliveries, r.AppendRate, r.Backlog)
 	}
+}
+
+func TestALargeBacklogHasTimeToBeVerified(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), cluster.StartTime)
+		defer cancel()
+		slow := func(ctx context.Context, _ string, _ time.Duration) (*client.Verification, error) {
+			await.Sleep(ctx, 2*await.ProbeTime)
+			return &client.Verification{}, ctx.Err()
+		}
+		if err := awaitOpenCopies(ctx, slow, "bench"); err != nil {
+			t.Error(err)
+		}
+	})
 }

@@ -13,6 +13,8 @@ import (
 	"lockstep/bench/await"
 	"lockstep/bench/check"
 	"lockstep/bench/cluster"
+	"lockstep/bench/internal/fault"
+	"lockstep/bench/internal/harness"
 	"lockstep/bench/messages"
 	"lockstep/router/client"
 )
@@ -119,32 +121,21 @@ func (r *sharedRun) kill(ctx context.Context, round int) error {
 	case 2:
 		victims = []*cluster.Node{victims[round/3%len(victims)]}
 	}
-	c.Kill(victims...)
-	for _, n := range victims {
-		if err := c.Start(n); err != nil {
-			return err
-		}
+	if err := fault.Crash(c, victims...); err != nil {
+		return err
 	}
 	return c.WaitReady(ctx)
 }
 
 func (r *sharedRun) workers(ctx context.Context, stop <-chan struct{}) error {
-	all, ctx := errgroup.WithContext(ctx)
-	for i := range r.Connections {
-		all.Go(func() error {
-			for {
-				select {
-				case <-stop:
-					return nil
-				default:
-				}
-				if err := r.handleBatch(ctx, r.broker.Queue(i).Consumer); err != nil {
-					return fmt.Errorf("worker %d: %w", i, err)
-				}
-			}
-		})
+	return harness.RunClients(ctx, stop, r.Connections, "worker %d", r.worker)
+}
+
+func (r *sharedRun) worker(ctx context.Context, number int, stop <-chan struct{}) (err error) {
+	for err == nil && !harness.Stopped(stop) {
+		err = r.handleBatch(ctx, r.broker.Queue(number).Consumer)
 	}
-	return all.Wait()
+	return err
 }
 
 func (r *sharedRun) handleBatch(ctx context.Context, c *client.Consumer) error {

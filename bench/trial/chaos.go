@@ -15,6 +15,7 @@ import (
 
 	"lockstep/bench/check"
 	"lockstep/bench/cluster"
+	"lockstep/bench/internal/harness"
 	"lockstep/bench/load"
 	"lockstep/bench/record"
 	"lockstep/bench/report"
@@ -118,9 +119,7 @@ func (cfg *ChaosConfig) run(ctx context.Context, c *cluster.Cluster) (*Chaos, er
 		return nil, err
 	}
 	stop()
-	ready, cancel := context.WithTimeout(ctx, cluster.StartTime)
-	defer cancel()
-	if err := c.WaitReady(ready); err != nil {
+	if err := harness.AwaitReady(ctx, c); err != nil {
 		return nil, fmt.Errorf("after the last strike: %w", err)
 	}
 	result := r.sum()
@@ -138,7 +137,7 @@ func (cfg *ChaosConfig) run(ctx context.Context, c *cluster.Cluster) (*Chaos, er
 func (r *chaosRun) work(ctx context.Context) error {
 	var scripted atomic.Bool
 	b := load.NewBudget(r.Transfers, func() bool { return !scripted.Load() })
-	began := time.Now()
+	crowd, began := r.addCrowd(), time.Now()
 	g, ctx := errgroup.WithContext(ctx)
 	striking, enough := context.WithCancel(ctx)
 	defer enough()
@@ -162,6 +161,7 @@ func (r *chaosRun) work(ctx context.Context) error {
 	})
 	g.Go(func() error { return r.cluster.Watch(striking) })
 	g.Go(func() error { return r.observe(ctx, over) })
+	g.Go(func() error { return crowd.Work(ctx, over) })
 	return g.Wait()
 }
 

@@ -1,6 +1,7 @@
 package trial
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math/rand/v2"
@@ -9,6 +10,7 @@ import (
 
 	"lockstep/bench/await"
 	"lockstep/bench/cluster"
+	"lockstep/bench/internal/harness"
 	"lockstep/bench/load"
 	"lockstep/bench/record"
 	"lockstep/bench/report"
@@ -136,15 +138,14 @@ func (s *striker) victims(ctx context.Context, kind Strike) ([]*cluster.Node, er
 	s.random.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
 	switch kind {
 	case StrikePrimary:
-		name, err := s.cluster.Primary(ctx)
+		n, err := s.cluster.PrimaryNode(ctx)
 		if ctx.Err() != nil {
 			return nil, nil
 		}
 		if err != nil {
 			return nil, fmt.Errorf("looking for the primary to kill: %w", err)
 		}
-		n, err := s.cluster.Node(name)
-		return []*cluster.Node{n}, err
+		return []*cluster.Node{n}, nil
 	case StrikeOne:
 		return nodes[:1], nil
 	case StrikeTwo:
@@ -157,16 +158,8 @@ func (s *striker) victims(ctx context.Context, kind Strike) ([]*cluster.Node, er
 
 // awaitRecovery waits until every node is ready again and transactions commit.
 func (s *striker) awaitRecovery(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, cluster.StartTime)
-	defer cancel()
-	if err := s.cluster.WaitReady(ctx); err != nil {
+	if err := harness.AwaitReady(ctx, s.cluster); err != nil {
 		return err
 	}
-	at := s.gaps.Now()
-	return await.Until(ctx, "transactions commit", func(context.Context) error {
-		if s.gaps.LastCommit() <= at {
-			return fmt.Errorf("nothing has committed since all nodes became ready")
-		}
-		return s.cluster.Fault()
-	})
+	return cmp.Or(s.gaps.AwaitCommit(ctx, 0), s.cluster.Fault())
 }

@@ -1,7 +1,6 @@
 package trial
 
 import (
-	"encoding/json"
 	"os"
 	"strings"
 	"testing"
@@ -9,6 +8,7 @@ import (
 
 	"lockstep/bench/benchtest"
 	"lockstep/bench/cluster"
+	"lockstep/bench/internal/runtest"
 	"lockstep/bench/load"
 )
 
@@ -22,14 +22,7 @@ func TestChaosLosesNothingAndDoesNothingTwice(t *testing.T) {
 		Transfers: 5000, Connections: 6, Batch: 50, Accounts: 100,
 		KillEvery: time.Hour, Seed: 1, Script: []Strike{StrikePrimary, StrikeAll},
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	doc, err := json.Marshal(result)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Logf("%s", doc)
+	runtest.Passed(t, result, err)
 	if result.Transfers < 5000 || result.Transfers != result.Committed+result.Aborted {
 		t.Errorf("transfers: %d committed, %d aborted of %d", result.Committed, result.Aborted, result.Transfers)
 	}

@@ -10,6 +10,7 @@ import (
 	"lockstep/bench/await"
 	"lockstep/bench/check"
 	"lockstep/bench/cluster"
+	"lockstep/bench/internal/harness"
 	"lockstep/bench/load"
 	"lockstep/bench/record"
 	"lockstep/bench/report"
@@ -180,9 +181,7 @@ func (d *day) happen(ctx context.Context, e dayEvent) error {
 // awaitHealthy waits until all nodes that should run are ready and transactions commit.
 func (d *day) awaitHealthy(ctx context.Context) error {
 	if len(d.away) == 0 {
-		ready, cancel := context.WithTimeout(ctx, cluster.StartTime)
-		defer cancel()
-		if err := d.cluster.WaitReady(ready); err != nil {
+		if err := harness.AwaitReady(ctx, d.cluster); err != nil {
 			return err
 		}
 	}
@@ -210,31 +209,14 @@ func (d *day) compare(ctx context.Context, event string) error {
 	return nil
 }
 
-// primary waits until the group has a primary other than the given node.
-func (d *day) primary(ctx context.Context, not string) (name string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, load.RecoveryTime)
-	defer cancel()
-	err = await.Until(ctx, "the group has another primary", func(ctx context.Context) error {
-		s, err := d.cluster.Client().Status(ctx)
-		if err != nil {
-			return err
-		}
-		if name = primaryOf(s, d.cluster.Group); name == "" || name == not {
-			return fmt.Errorf("its primary is %q", name)
+// awaitPrimary waits until a node is the group's primary.
+func (d *day) awaitPrimary(ctx context.Context, limit time.Duration, node string) error {
+	return harness.AwaitGroup(ctx, d.cluster, limit, node+" is the primary", func(g client.GroupStatus) error {
+		if g.Primary != node {
+			return fmt.Errorf("the primary is %q", g.Primary)
 		}
 		return nil
 	})
-	return name, err
-}
-
-// primaryOf returns a group's primary according to a status; empty if it names none.
-func primaryOf(s *client.Status, group string) string {
-	for _, g := range s.Groups {
-		if g.Name == group {
-			return g.Primary
-		}
-	}
-	return ""
 }
 
 func (c *DayConfig) record(of *record.Course) record.Run {

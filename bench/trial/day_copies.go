@@ -6,27 +6,23 @@ import (
 	"slices"
 	"strings"
 
-	"lockstep/bench/await"
 	"lockstep/bench/cluster"
+	"lockstep/bench/internal/harness"
 	"lockstep/bench/load"
 	"lockstep/router/api"
+	"lockstep/router/client"
 )
 
 // copies returns the nodes that have a voting copy of a group or are building one, in the order
 // of the status.
 func (d *day) copies(ctx context.Context, group string) (nodes []string, err error) {
-	s, err := d.cluster.Client().Status(ctx)
+	g, err := harness.Group(ctx, d.cluster, group)
 	if err != nil {
-		return nil, fmt.Errorf("reading the cluster's status: %w", err)
+		return nil, err
 	}
-	for _, g := range s.Groups {
-		if g.Name != group {
-			continue
-		}
-		for _, p := range g.Partitions {
-			if !p.Leaving && p.Kind != api.KindWitness && p.Kind != api.KindStandby {
-				nodes = append(nodes, p.Node)
-			}
+	for _, p := range g.Partitions {
+		if !p.Leaving && p.Kind != api.KindWitness && p.Kind != api.KindStandby {
+			nodes = append(nodes, p.Node)
 		}
 	}
 	if len(nodes) == 0 {
@@ -39,13 +35,8 @@ func (d *day) copies(ctx context.Context, group string) (nodes []string, err err
 // from the given nodes, or from all. The cluster adds and removes witnesses by itself when nodes
 // fail and return, so it waits until they are gone.
 func (d *day) nodeWithoutCopy(ctx context.Context, some ...string) (name string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, load.RecoveryTime)
-	defer cancel()
-	err = await.Until(ctx, "a node has no copy of group "+d.cluster.Group, func(ctx context.Context) error {
-		s, err := d.cluster.Client().Status(ctx)
-		if err != nil {
-			return err
-		}
+	goal := "a node has no copy of group " + d.cluster.Group
+	err = harness.AwaitGroup(ctx, d.cluster, load.RecoveryTime, goal, func(g client.GroupStatus) error {
 		nodes := some
 		if len(nodes) == 0 {
 			for _, n := range d.cluster.Nodes() {
@@ -53,12 +44,8 @@ func (d *day) nodeWithoutCopy(ctx context.Context, some ...string) (name string,
 			}
 		}
 		var have []string
-		for _, g := range s.Groups {
-			for _, p := range g.Partitions {
-				if g.Name == d.cluster.Group {
-					have = append(have, p.Node)
-				}
-			}
+		for _, p := range g.Partitions {
+			have = append(have, p.Node)
 		}
 		at := slices.IndexFunc(nodes, func(n string) bool { return !slices.Contains(have, n) })
 		if at < 0 {

@@ -7,8 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"lockstep/bench/await"
 	"lockstep/bench/cluster"
+	"lockstep/bench/internal/fault"
+	"lockstep/bench/internal/harness"
 	"lockstep/bench/load"
 	"lockstep/router/client"
 )
@@ -19,17 +20,13 @@ type dayEvent struct {
 	do   func(context.Context, *day) (string, error)
 }
 
+func (e dayEvent) String() string { return e.name }
+
 // isFault reports whether the event is a failure and not an operator's action.
 func (e dayEvent) isFault() bool { return e.name == "kill" || e.name == "night" }
 
 // DayEvents returns the names of the events, in their order.
-func DayEvents() []string {
-	var names []string
-	for _, e := range dayEvents() {
-		names = append(names, e.name)
-	}
-	return names
-}
+func DayEvents() []string { return harness.Names(dayEvents()) }
 
 func dayEvents() []dayEvent {
 	return []dayEvent{
@@ -86,11 +83,7 @@ func loadSecond(ctx context.Context, d *day) (string, error) {
 }
 
 func handOverPrimary(ctx context.Context, d *day) (string, error) {
-	s, err := d.cluster.Client().Status(ctx)
-	if err != nil {
-		return "", fmt.Errorf("reading the cluster's status: %w", err)
-	}
-	next, err := cluster.Successor(s, d.cluster.Group)
+	_, next, err := harness.Succession(ctx, d.cluster)
 	if err != nil {
 		return "", err
 	}
@@ -98,10 +91,7 @@ func handOverPrimary(ctx context.Context, d *day) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	var h struct {
-		From  string  `json:"from"`
-		Pause float64 `json:"pause_ms"`
-	}
+	var h client.Handover
 	if err := json.Unmarshal(answer, &h); err != nil {
 		return "", fmt.Errorf("reading the answer to a handover: %w: %.300s", err, answer)
 	}
@@ -109,13 +99,12 @@ func handOverPrimary(ctx context.Context, d *day) (string, error) {
 }
 
 func killThePrimary(ctx context.Context, d *day) (string, error) {
-	n, err := d.cluster.PrimaryNode(ctx)
+	n, err := fault.KillPrimary(ctx, d.cluster)
 	if err != nil {
 		return "", err
 	}
 	d.away = append(d.away, n)
-	d.cluster.Kill(n)
-	next, err := d.primary(ctx, n.Name)
+	next, err := harness.AwaitFailover(ctx, d.cluster, load.RecoveryTime, n.Name)
 	if err != nil {
 		return "", err
 	}
@@ -152,8 +141,7 @@ func upgradeAll(ctx context.Context, d *day) (string, error) {
 	}
 	for _, n := range d.cluster.Nodes() {
 		d.Progress("upgrade: " + n.Name)
-		n.Stop()
-		if err := d.cluster.Start(n); err != nil {
+		if err := fault.Restart(d.cluster, n); err != nil {
 			return "", err
 		}
 		if err := d.awaitHealthy(ctx); err != nil {
@@ -169,22 +157,17 @@ type roles struct {
 	unsettled       []string // copies that are neither, with the reason
 }
 
-func rolesOf(s *client.Status, group string) (r roles) {
-	for _, g := range s.Groups {
-		if g.Name != group {
-			continue
-		}
-		for _, p := range g.Partitions {
-			switch {
-			case p.Status != "available":
-				r.unsettled = append(r.unsettled, p.Node+" "+p.Role+" "+p.Status)
-			case p.Role == "witness":
-				r.witnesses++
-			case p.Role == "joining":
-				r.unsettled = append(r.unsettled, p.Node+" joining")
-			default:
-				r.data++
-			}
+func rolesOf(g client.GroupStatus) (r roles) {
+	for _, p := range g.Partitions {
+		switch {
+		case p.Status != "available":
+			r.unsettled = append(r.unsettled, p.Node+" "+p.Role+" "+p.Status)
+		case p.Role == "witness":
+			r.witnesses++
+		case p.Role == "joining":
+			r.unsettled = append(r.unsettled, p.Node+" joining")
+		default:
+			r.data++
 		}
 	}
 	return r
@@ -193,15 +176,9 @@ func rolesOf(s *client.Status, group string) (r roles) {
 // settle waits until the given numbers of complete copies and of witnesses are available. If whole
 // is set, there may be no other copies.
 func (d *day) settle(ctx context.Context, data, witnesses int, whole bool) error {
-	ctx, cancel := context.WithTimeout(ctx, cluster.StartTime)
-	defer cancel()
 	goal := fmt.Sprintf("there are %d copies and %d witnesses", data, witnesses)
-	return await.Until(ctx, goal, func(ctx context.Context) error {
-		s, err := d.cluster.Client().Status(ctx)
-		if err != nil {
-			return err
-		}
-		r := rolesOf(s, d.cluster.Group)
+	return harness.AwaitGroup(ctx, d.cluster, cluster.StartTime, goal, func(g client.GroupStatus) error {
+		r := rolesOf(g)
 		if r.data != data || r.witnesses != witnesses || whole && len(r.unsettled) > 0 {
 			return fmt.Errorf("there are %d copies and %d witnesses; others: %s", r.data, r.witnesses, strings.Join(r.unsettled, ", "))
 		}
@@ -212,17 +189,9 @@ func (d *day) settle(ctx context.Context, data, witnesses int, whole bool) error
 // awaitTolerance waits until the status reports that the group survives the failure of any one member. The
 // state of the members isn't enough: a witness that is present may be about to be removed.
 func (d *day) awaitTolerance(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, cluster.StartTime)
-	defer cancel()
-	return await.Until(ctx, "the group tolerates a failure", func(ctx context.Context) error {
-		s, err := d.cluster.Client().Status(ctx)
-		if err != nil {
-			return err
-		}
-		for _, g := range s.Groups {
-			if g.Name == d.cluster.Group && g.Tolerates != nil && *g.Tolerates < 1 {
-				return fmt.Errorf("it tolerates %d failures, with the copies %+v", *g.Tolerates, g.Partitions)
-			}
+	return harness.AwaitGroup(ctx, d.cluster, cluster.StartTime, "the group tolerates a failure", func(g client.GroupStatus) error {
+		if g.Tolerates != nil && *g.Tolerates < 1 {
+			return fmt.Errorf("it tolerates %d failures, with the copies %+v", *g.Tolerates, g.Partitions)
 		}
 		return nil
 	})
@@ -236,12 +205,11 @@ func killAllButOne(ctx context.Context, d *day) (string, error) {
 		if err := d.awaitTolerance(ctx); err != nil {
 			return "", err
 		}
-		n, err := d.cluster.PrimaryNode(ctx)
+		n, err := fault.KillPrimary(ctx, d.cluster)
 		if err != nil {
 			return "", err
 		}
 		d.Progress("night: killing " + n.Name)
-		d.cluster.Kill(n)
 		d.away, names = append(d.away, n), append(names, n.Name)
 		if err := d.settle(ctx, cluster.DefaultNodes-killed, killed, false); err != nil {
 			return "", fmt.Errorf("after %s was killed: %w", n.Name, err)

@@ -2,15 +2,13 @@ package trial
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
-	"net/url"
 	"strings"
 	"time"
 
-	"lockstep/bench/await"
-	"lockstep/bench/cluster"
+	"lockstep/bench/internal/harness"
 	"lockstep/bench/load"
+	"lockstep/router/client"
 )
 
 // dayTask is an application's task. One node of the group holds it at a time.
@@ -35,12 +33,7 @@ func (d *day) deletePolicy(ctx context.Context, policy string) error {
 // changePolicy writes a policy that prefers another primary, and deletes it when the primary has
 // moved.
 func changePolicy(ctx context.Context, d *day) (string, error) {
-	s, err := d.cluster.Client().Status(ctx)
-	if err != nil {
-		return "", fmt.Errorf("reading the cluster's status: %w", err)
-	}
-	before := primaryOf(s, d.cluster.Group)
-	wanted, err := cluster.Successor(s, d.cluster.Group)
+	before, wanted, err := harness.Succession(ctx, d.cluster)
 	if err != nil {
 		return "", err
 	}
@@ -49,43 +42,18 @@ func changePolicy(ctx context.Context, d *day) (string, error) {
 		return "", err
 	}
 	began := time.Now()
-	within, cancel := context.WithTimeout(ctx, load.RecoveryTime)
-	defer cancel()
-	err = await.Until(within, "the policy has moved the primary", func(ctx context.Context) error {
-		s, err := d.cluster.Client().Status(ctx)
-		if err != nil {
-			return err
-		}
-		if now := primaryOf(s, d.cluster.Group); now != wanted {
-			return fmt.Errorf("the primary is %q, want %s", now, wanted)
-		}
-		return nil
-	})
-	if err != nil {
+	if err := d.awaitPrimary(ctx, load.RecoveryTime, wanted); err != nil {
 		return "", err
 	}
 	took := time.Since(began)
 	return fmt.Sprintf("a policy prefers %s as the primary; it took over from %s after %.1f s", wanted, before, took.Seconds()), d.deletePolicy(ctx, policy)
 }
 
-// heldTask is the state of a task.
-type heldTask struct {
-	Holder string `json:"holder"`
-	Epoch  uint64 `json:"epoch"`
-	Reason string `json:"reason"`
-}
-
 // taskAt waits until a task has a holder; the given one unless it is empty.
-func (d *day) taskAt(ctx context.Context, task, holder string) (h heldTask, err error) {
-	ctx, cancel := context.WithTimeout(ctx, load.RecoveryTime)
-	defer cancel()
-	err = await.Until(ctx, "task "+task+" has its holder", func(ctx context.Context) error {
-		answer, err := d.cluster.Request(ctx, "GET", "/v1/tasks/"+url.PathEscape(task), nil)
-		if err != nil {
+func (d *day) taskAt(ctx context.Context, task, holder string) (h *client.Task, err error) {
+	err = harness.Await(ctx, load.RecoveryTime, "task "+task+" has its holder", func(ctx context.Context) (err error) {
+		if h, err = d.cluster.Client().Task(ctx, "", task); err != nil {
 			return err
-		}
-		if err := json.Unmarshal(answer, &h); err != nil {
-			return fmt.Errorf("reading the task %s: %w: %.300s", task, err, answer)
 		}
 		if h.Holder == "" || holder != "" && h.Holder != holder {
 			return fmt.Errorf("its holder is %q", h.Holder)

@@ -285,12 +285,16 @@ func checkDeployedOnce(rows map[string][]deployedRow) check.Result {
 	return f.Result("deployed_once", "%d writes; %d starts sent %d migrations", len(rows["writes"]), len(rows["starts"]), len(migrated))
 }
 
-// checkDeployedFenced checks that no write follows the start of a later holder of its slot.
+// checkDeployedFenced checks that no write follows the start of a later holder of its slot, and that no
+// two versions have had the same token.
 func checkDeployedFenced(rows map[string][]deployedRow, fenced int) check.Result {
 	var f check.Finding
 	ended := map[uint64]uint64{}
 	for _, s := range rows["starts"] {
 		for _, later := range rows["starts"] {
+			if later.Epoch == s.Epoch && later.Version > s.Version {
+				f.Add("%s and %s have both run under epoch %d", s.Version, later.Version, s.Epoch)
+			}
 			if later.Slot == s.Slot && later.Epoch > s.Epoch {
 				ended[s.Epoch] = min(later.Revision, cmp.Or(ended[s.Epoch], later.Revision))
 			}

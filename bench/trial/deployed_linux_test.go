@@ -16,6 +16,7 @@ import (
 	"lockstep/bench/await"
 	"lockstep/bench/benchtest"
 	"lockstep/bench/cluster"
+	"lockstep/bench/internal/harness"
 	"lockstep/router/client"
 )
 
@@ -177,9 +178,7 @@ func (r *killedRollouts) reach(ctx context.Context, t *testing.T, version, flaw,
 }
 
 func (r *killedRollouts) awaitOnly(ctx context.Context, holders []client.TaskHolder) error {
-	ctx, cancel := context.WithTimeout(ctx, cluster.StartTime)
-	defer cancel()
-	return await.Until(ctx, "no process is left behind", func(context.Context) error { return r.only(holders) })
+	return harness.Await(ctx, cluster.StartTime, "no process is left behind", func(context.Context) error { return r.only(holders) })
 }
 
 // only returns an error unless the holders are the only processes with the folder among their arguments.

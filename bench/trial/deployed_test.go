@@ -24,6 +24,10 @@ func TestEachCheckOfTheDeployedApplicationFindsItsFault(t *testing.T) {
 		{"deployed_once", func() { rows["writes"] = nil }},
 		{"deployed_fenced", add("writes", deployedRow{Revision: 9, Epoch: 1, Writer: "a", Number: 1})},
 		{"deployed_fenced", add("starts", deployedRow{Revision: 9, Epoch: 1, Slot: deployedTask, Version: "v1"})},
+		{"deployed_fenced", func() {
+			add("migrations", deployedRow{Revision: 8, Version: "v2"})()
+			add("starts", deployedRow{Revision: 9, Epoch: 3, Slot: deployedTask, Version: "v2"})()
+		}},
 	} {
 		rows = map[string][]deployedRow{
 			"migrations": {{Revision: 1, Version: "v1"}},

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"lockstep/bench/await"
 	"lockstep/bench/benchtest"
 	"lockstep/bench/cluster"
+	"lockstep/bench/internal/harness"
 	"lockstep/bench/load"
 	"lockstep/router/client"
 )
@@ -124,29 +124,21 @@ func fig7(ctx context.Context, t *testing.T, trial *trial) error {
 // follow waits until a node is the primary and all other copies, except for one on a failed node,
 // are available and up to date.
 func follow(ctx context.Context, c *cluster.Cluster, primary, away string) error {
-	ctx, cancel := context.WithTimeout(ctx, load.RecoveryTime)
-	defer cancel()
-	return await.Until(ctx, "the others follow "+primary, func(ctx context.Context) error {
-		s, err := c.Client().Status(ctx)
-		if err != nil {
-			return err
-		}
+	return harness.AwaitGroup(ctx, c, load.RecoveryTime, "the others follow "+primary, func(g client.GroupStatus) error {
 		var amiss []string
-		for _, g := range s.Groups {
-			for _, p := range g.Partitions {
-				role := "subscriber"
-				if p.Node == primary {
-					role = "primary"
-				}
-				if g.Name == c.Group && p.Node != away && (p.Role != role || p.Status != "available") {
-					amiss = append(amiss, fmt.Sprintf("%s is %s, %s", p.Node, p.Role, p.Status))
-				}
+		for _, p := range g.Partitions {
+			role := "subscriber"
+			if p.Node == primary {
+				role = "primary"
 			}
-			if away != "" && g.Name == c.Group && !slices.ContainsFunc(g.Partitions, func(p client.PartitionStatus) bool {
-				return p.Node == away && p.Status == "unavailable"
-			}) {
-				amiss = append(amiss, away+" is not reported as unavailable")
+			if p.Node != away && (p.Role != role || p.Status != "available") {
+				amiss = append(amiss, fmt.Sprintf("%s is %s, %s", p.Node, p.Role, p.Status))
 			}
+		}
+		if away != "" && !slices.ContainsFunc(g.Partitions, func(p client.PartitionStatus) bool {
+			return p.Node == away && p.Status == "unavailable"
+		}) {
+			amiss = append(amiss, away+" is not reported as unavailable")
 		}
 		if len(amiss) > 0 {
 			return fmt.Errorf("the status says that %s", strings.Join(amiss, "; "))

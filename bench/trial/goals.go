@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"lockstep/bench/check"
+	"lockstep/bench/internal/harness"
 	"lockstep/bench/report"
 )
 
@@ -54,9 +55,7 @@ func (all *figures) note(name string, value float64, unit string) *Figure {
 
 // hand adds a scenario's checks to a result, and its figures if they have passed.
 func (all figures) hand(scenario string, checks check.Results, allChecks *check.Results, allFigures *[]Figure, onGoal func(string)) error {
-	for i := range checks {
-		checks[i].Name = scenario + "_" + checks[i].Name
-	}
+	checks = harness.OfPart(scenario, checks)
 	*allChecks = append(*allChecks, checks...)
 	if err := checks.Failure(); err != nil {
 		return err

@@ -12,11 +12,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"lockstep/bench/await"
 	"lockstep/bench/check"
 	"lockstep/bench/cluster"
+	"lockstep/bench/internal/harness"
 	"lockstep/bench/serial"
 	"lockstep/router/client"
 )
@@ -52,16 +51,7 @@ type lister struct {
 
 // work runs all clients until stop closes or the history is long enough.
 func (l *lister) work(ctx context.Context, stop <-chan struct{}) error {
-	g, ctx := errgroup.WithContext(ctx)
-	for number := range listClients {
-		g.Go(func() error {
-			if err := l.client(ctx, number, stop); err != nil {
-				return fmt.Errorf("client %d of the lists: %w", number, err)
-			}
-			return nil
-		})
-	}
-	return g.Wait()
+	return harness.RunClients(ctx, stop, listClients, "client %d of the lists", l.client)
 }
 
 func (l *lister) client(ctx context.Context, number int, stop <-chan struct{}) error {
@@ -95,10 +85,8 @@ func (l *lister) client(ctx context.Context, number int, stop <-chan struct{}) e
 			l.history = append(l.history, t)
 			l.mu.Unlock()
 		}
-		select {
-		case <-stop:
+		if harness.Stopped(stop) {
 			return nil
-		default:
 		}
 		if !await.Sleep(ctx, listPause/2+time.Duration(random.Int64N(int64(listPause)))) {
 			return context.Cause(ctx)

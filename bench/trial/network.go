@@ -10,6 +10,7 @@ import (
 	"lockstep/bench/await"
 	"lockstep/bench/check"
 	"lockstep/bench/cluster"
+	"lockstep/bench/internal/harness"
 	"lockstep/bench/load"
 	"lockstep/bench/record"
 	"lockstep/bench/report"
@@ -44,7 +45,7 @@ type NetworkConfig struct {
 // Validate returns an error that names the first invalid field and the valid values.
 func (c *NetworkConfig) Validate() error {
 	for _, name := range c.Faults {
-		if _, err := findNetworkFault(name); err != nil {
+		if _, err := harness.Find("fault", name, c.faults()); err != nil {
 			return err
 		}
 	}
@@ -138,13 +139,13 @@ func (cfg *NetworkConfig) run(ctx context.Context, c *cluster.Cluster) (*Network
 	result.record = cfg.record(record.NewCourse())
 	stop := result.record.Course.Follow(ctx, t.pool.Commits)
 	defer stop()
-	err = t.during(ctx, func(ctx context.Context) error {
+	inject := func(ctx context.Context) error {
 		before, err := t.quiet(ctx)
 		if err != nil {
 			return fmt.Errorf("before any fault: %w", err)
 		}
 		for _, name := range cfg.Faults {
-			f, err := findNetworkFault(name)
+			f, err := harness.Find("fault", name, cfg.faults())
 			if err != nil {
 				return err
 			}
@@ -156,8 +157,9 @@ func (cfg *NetworkConfig) run(ctx context.Context, c *cluster.Cluster) (*Network
 			result.Faults = append(result.Faults, *e)
 		}
 		return nil
-	})
-	if err != nil {
+	}
+	crowd := t.addCrowd()
+	if err := t.during(ctx, func(ctx context.Context) error { return await.Beside(ctx, crowd.Work, inject) }); err != nil {
 		return nil, err
 	}
 	stop()
@@ -170,7 +172,7 @@ func (cfg *NetworkConfig) run(ctx context.Context, c *cluster.Cluster) (*Network
 	if result.Checks, err = t.check(ctx, load.MaxResend); err != nil {
 		return nil, err
 	}
-	result.Checks = append(result.Checks, checkFaults(result.Faults))
+	result.Checks = append(result.Checks, cfg.checkFaults(result.Faults))
 	err = result.Checks.Failure()
 	if err != nil {
 		result.Faults = nil
@@ -179,10 +181,10 @@ func (cfg *NetworkConfig) run(ctx context.Context, c *cluster.Cluster) (*Network
 }
 
 // checkFaults checks that the faults that lose packets did so.
-func checkFaults(all []NetworkEffect) check.Result {
+func (cfg *NetworkConfig) checkFaults(all []NetworkEffect) check.Result {
 	var f check.Finding
 	for _, e := range all {
-		if known, err := findNetworkFault(e.Fault); err != nil || known.loses && e.Missing == 0 {
+		if known, err := harness.Find("fault", e.Fault, cfg.faults()); err != nil || known.loses && e.Missing == 0 {
 			f.Add("fault %s lost no packet", e.Fault)
 		}
 	}
@@ -203,14 +205,12 @@ func (cfg *NetworkConfig) injectFault(ctx context.Context, t *trial, f networkFa
 	e := &NetworkEffect{Fault: f.name, Primary: name, Missing: -wire.Missing(w)}
 	cfg.Progress(fmt.Sprintf("%s: %s is the primary", f.name, name))
 	m := t.pool.Span()
-	stop := f.impose(w, primary, cfg)
+	stop := f.impose(w, primary)
 	if await.Sleep(ctx, time.Duration(float64(cfg.Time)*sightAfter)) {
 		result.Sightings = append(result.Sightings, askAll(ctx, c, f.name, name)...)
 		await.Sleep(ctx, time.Until(m.Began.Add(cfg.Time)))
 	}
-	if stop != nil {
-		stop()
-	}
+	stop()
 	e.Span, e.Missing = *m.End(), e.Missing+wire.Missing(w)
 	err = cfg.heal(ctx, t, e)
 	whole := m.Began.Add(time.Duration(e.Seconds*1e9 + e.Ready*1e6))
@@ -224,9 +224,7 @@ func (cfg *NetworkConfig) heal(ctx context.Context, t *trial, e *NetworkEffect) 
 	t.cluster.Wire().Heal()
 	m := t.pool.Span()
 	t.pool.Gaps.Restart()
-	ready, cancel := context.WithTimeout(ctx, cluster.StartTime)
-	defer cancel()
-	if err := t.cluster.WaitReady(ready); err != nil {
+	if err := harness.AwaitReady(ctx, t.cluster); err != nil {
 		return fmt.Errorf("healing: %w", err)
 	}
 	e.Ready = stats.Millis(time.Since(m.Began))

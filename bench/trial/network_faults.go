@@ -1,11 +1,10 @@
 package trial
 
 import (
-	"fmt"
-	"slices"
-	"strings"
 	"time"
 
+	"lockstep/bench/internal/fault"
+	"lockstep/bench/internal/harness"
 	"lockstep/bench/wire"
 )
 
@@ -14,77 +13,42 @@ type networkFault struct {
 	name string
 	// loses reports whether packets must be lost.
 	loses bool
-	// impose begins the fault. stop ends the fault's own activity, but doesn't heal the links.
-	impose func(net wire.Links, primary int, cfg *NetworkConfig) (stop func())
+	set   fault.OfLinks
+	// flap is the time for which the links are broken and whole in turn; 0: they stay broken.
+	flap time.Duration
 }
+
+func (f networkFault) String() string { return f.name }
 
 // NetworkFaults returns the names of the faults that RunNetwork supports, in the default order.
-func NetworkFaults() []string {
-	var names []string
-	for _, f := range networkFaults() {
-		names = append(names, f.name)
-	}
-	return names
-}
+func NetworkFaults() []string { return harness.Names(new(NetworkConfig).faults()) }
 
-func networkFaults() []networkFault {
+func (c *NetworkConfig) faults() []networkFault {
 	return []networkFault{
-		{"partition", true, func(net wire.Links, primary int, _ *NetworkConfig) func() {
-			wire.SetAround(net, primary, wire.Condition{Cut: true}, true, true)
-			return nil
-		}},
-		{"one-way-in", true, func(net wire.Links, primary int, _ *NetworkConfig) func() {
-			wire.SetAround(net, primary, wire.Condition{Cut: true}, true, false)
-			return nil
-		}},
-		{"one-way-out", true, func(net wire.Links, primary int, _ *NetworkConfig) func() {
-			wire.SetAround(net, primary, wire.Condition{Cut: true}, false, true)
-			return nil
-		}},
-		{"partial", true, func(net wire.Links, primary int, _ *NetworkConfig) func() {
-			other := primary%net.Hosts() + 1
-			net.Set(primary, other, wire.Condition{Cut: true})
-			net.Set(other, primary, wire.Condition{Cut: true})
-			return nil
-		}},
-		{"flap", true, flap},
-		{"loss", true, func(net wire.Links, _ int, cfg *NetworkConfig) func() {
-			wire.SetAll(net, wire.Condition{Loss: cfg.Loss})
-			return nil
-		}},
-		{"delay", false, func(net wire.Links, _ int, cfg *NetworkConfig) func() {
-			wire.SetAll(net, wire.Condition{Delay: cfg.Delay})
-			return nil
-		}},
-		{"slow-primary", false, func(net wire.Links, primary int, cfg *NetworkConfig) func() {
-			wire.SetAround(net, primary, wire.Condition{Delay: cfg.Delay}, true, true)
-			return nil
-		}},
+		{name: "partition", loses: true, set: fault.Cut},
+		{name: "one-way-in", loses: true, set: fault.Deaf},
+		{name: "one-way-out", loses: true, set: fault.Mute},
+		{name: "partial", loses: true, set: fault.Partial},
+		{name: "flap", loses: true, set: fault.Cut, flap: c.Flap},
+		{name: "loss", loses: true, set: fault.Everywhere(wire.Condition{Loss: c.Loss})},
+		{name: "delay", set: fault.Everywhere(wire.Condition{Delay: c.Delay})},
+		{name: "slow-primary", set: fault.Around(wire.Condition{Delay: c.Delay})},
 	}
 }
 
-// findNetworkFault returns the fault of a name.
-func findNetworkFault(name string) (networkFault, error) {
-	all := networkFaults()
-	if i := slices.IndexFunc(all, func(f networkFault) bool { return f.name == name }); i >= 0 {
-		return all[i], nil
-	}
-	return networkFault{}, fmt.Errorf("fault %q: there are %s", name, strings.Join(NetworkFaults(), ", "))
-}
-
-// flap repeatedly cuts a node off and reconnects it.
-func flap(net wire.Links, primary int, cfg *NetworkConfig) (stop func()) {
+// impose begins the fault. stop ends its flapping, but doesn't heal the links.
+func (f networkFault) impose(net wire.Links, primary int) (stop func()) {
+	f.set(net, primary)
 	over, ended := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(ended)
-		tick := time.NewTicker(cfg.Flap)
-		defer tick.Stop()
-		for cut := true; ; cut = !cut {
-			wire.SetAround(net, primary, wire.Condition{Cut: cut}, true, true)
+		tick, phases := time.Tick(f.flap), []fault.OfLinks{fault.Everywhere(wire.Condition{}), f.set}
+		for i := 0; ; i++ {
 			select {
 			case <-over:
 				return
-			case <-tick.C:
+			case <-tick: // never, if flap is 0
+				phases[i%2](net, primary)
 			}
 		}
 	}()

@@ -1,7 +1,6 @@
 package trial
 
 import (
-	"encoding/json"
 	"errors"
 	"slices"
 	"strings"
@@ -10,6 +9,8 @@ import (
 
 	"lockstep/bench/benchtest"
 	"lockstep/bench/cluster"
+	"lockstep/bench/internal/harness"
+	"lockstep/bench/internal/runtest"
 	"lockstep/bench/wire"
 )
 
@@ -29,14 +30,7 @@ func TestSlowNetworkFaultsLoseNothing(t *testing.T) {
 		}
 		t.Skipf("network namespaces aren't supported here, so only the error was tested: %v", err)
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	doc, err := json.Marshal(result)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Logf("%s", doc)
+	runtest.Passed(t, result, err)
 	if len(result.Faults) != 2 || len(result.Sightings) != 6 || result.Operations == 0 || result.Unknown != result.Resolved {
 		t.Fatalf("%d faults, %d sightings, %d operations in the history, %d of %d unknown outcomes resolved",
 			len(result.Faults), len(result.Sightings), result.Operations, result.Resolved, result.Unknown)
@@ -91,14 +85,14 @@ func TestNetworkRefusals(t *testing.T) {
 // linksOf returns the conditions that a fault sets on the links between three hosts.
 func linksOf(t *testing.T, name string) (pairs []string) {
 	t.Helper()
-	f, err := findNetworkFault(name)
+	cfg := NetworkConfig{Delay: time.Second, Loss: 0.5, Flap: time.Hour}
+	f, err := harness.Find("fault", name, cfg.faults())
 	if err != nil {
 		t.Fatal(err)
 	}
 	net := &recordedNet{hosts: 3, now: map[[2]int]wire.Condition{}}
-	if stop := f.impose(net, 2, &NetworkConfig{Delay: time.Second, Loss: 0.5, Flap: time.Hour}); stop != nil {
-		stop()
-	}
+	stop := f.impose(net, 2)
+	stop()
 	for pair, c := range net.now {
 		if c != (wire.Condition{}) {
 			pairs = append(pairs, string(rune('0'+pair[0]))+string(rune('0'+pair[1])))

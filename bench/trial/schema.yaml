@@ -80,6 +80,13 @@ procedures:
             source_balance: "source.balance"
             target_balance: "target.balance"
 
+  # Returns a register's value.
+  peek:
+    params: {id: string}
+    steps:
+      - get: {table: cells, key: ["params.id"], as: cell}
+    return: "cell.value"
+
   # Sets a register.
   write:
     params: {id: string, value: int}

@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"lockstep/bench/check"
 	"lockstep/bench/cluster"
+	"lockstep/bench/internal/harness"
 	"lockstep/bench/load"
 	"lockstep/bench/record"
 	"lockstep/bench/report"
@@ -49,6 +49,8 @@ type siteScenario struct {
 	run  func(*twoSites, context.Context) (check.Results, error)
 }
 
+func (s siteScenario) String() string { return s.name }
+
 func siteScenarios() []siteScenario {
 	return []siteScenario{
 		{"latency", (*twoSites).latency},
@@ -61,18 +63,13 @@ func siteScenarios() []siteScenario {
 }
 
 // SiteScenarios returns the names of the scenarios.
-func SiteScenarios() (names []string) {
-	for _, s := range siteScenarios() {
-		names = append(names, s.name)
-	}
-	return names
-}
+func SiteScenarios() []string { return harness.Names(siteScenarios()) }
 
 // Validate returns an error that names the first invalid field and the valid values.
 func (c *SitesConfig) Validate() error {
 	for _, name := range c.Only {
-		if !slices.Contains(SiteScenarios(), name) {
-			return fmt.Errorf("scenario %q: there are %s", name, strings.Join(SiteScenarios(), ", "))
+		if _, err := harness.Find("scenario", name, siteScenarios()); err != nil {
+			return err
 		}
 	}
 	switch {

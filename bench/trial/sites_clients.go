@@ -12,6 +12,7 @@ import (
 
 	"lockstep/bench/await"
 	"lockstep/bench/cluster"
+	"lockstep/bench/internal/harness"
 	"lockstep/bench/load"
 	"lockstep/router/client"
 )
@@ -140,10 +141,8 @@ func (call *siteCall) send(ctx context.Context, cl *client.Client, wallet int) (
 
 // await waits until a node has acknowledged a call that is wanted.
 func (c *siteClients) await(ctx context.Context, goal string, wanted func(*siteCall) bool) error {
-	ctx, cancel := context.WithTimeout(ctx, siteChangeTime)
-	defer cancel()
 	seen := 0
-	return await.Until(ctx, goal, func(context.Context) error {
+	return harness.Await(ctx, siteChangeTime, goal, func(context.Context) error {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		for ; seen < len(c.calls); seen++ {

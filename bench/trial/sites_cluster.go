@@ -11,6 +11,7 @@ import (
 	"lockstep/bench/await"
 	"lockstep/bench/check"
 	"lockstep/bench/cluster"
+	"lockstep/bench/internal/harness"
 	"lockstep/bench/wire"
 	"lockstep/router/api"
 	"lockstep/router/client"
@@ -101,15 +102,6 @@ func (s *twoSites) moveClients(to site) {
 	}
 }
 
-func (s *twoSites) start(at site) error {
-	for _, n := range at.nodes {
-		if err := s.cluster.Start(n); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // pass lets the time of a measurement pass.
 func (s *twoSites) pass(ctx context.Context, what string) error {
 	s.Progress(what)
@@ -172,9 +164,7 @@ func (s *twoSites) awaitStandby(ctx context.Context) error {
 
 // awaitHolder waits until a node of the site holds the task.
 func (s *twoSites) awaitHolder(ctx context.Context, at site) (task *client.Task, err error) {
-	ctx, cancel := context.WithTimeout(ctx, cluster.Patience)
-	defer cancel()
-	err = await.Until(ctx, "site "+at.name+" holds the task", func(ctx context.Context) (err error) {
+	err = harness.Await(ctx, cluster.Patience, "site "+at.name+" holds the task", func(ctx context.Context) (err error) {
 		if task, err = s.cluster.Client().Task(ctx, s.cluster.Group, siteTask); err == nil && !at.has(task.Holder) {
 			err = fmt.Errorf("its holder is %q: %s", task.Holder, task.Why)
 		}

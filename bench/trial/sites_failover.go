@@ -13,6 +13,7 @@ import (
 	"lockstep/bench/await"
 	"lockstep/bench/check"
 	"lockstep/bench/cluster"
+	"lockstep/bench/internal/fault"
 	"lockstep/bench/stats"
 	"lockstep/bench/wire"
 	"lockstep/router/api"
@@ -188,7 +189,7 @@ func (s *twoSites) oldSiteReturns(ctx context.Context) (check.Results, error) {
 		return nil, err
 	}
 	started := time.Now()
-	if err := s.start(s.east); err != nil {
+	if err := fault.Start(s.cluster, s.east.nodes...); err != nil {
 		return nil, err
 	}
 	var connected time.Time

@@ -12,6 +12,7 @@ import (
 	"lockstep/bench/await"
 	"lockstep/bench/check"
 	"lockstep/bench/cluster"
+	"lockstep/bench/internal/fault"
 	"lockstep/bench/load"
 	"lockstep/bench/stats"
 	"lockstep/router/client"
@@ -91,7 +92,7 @@ func (s *twoSites) latency(ctx context.Context) (check.Results, error) {
 			return nil, err
 		}
 		running, stopped, ratios = append(running, *with.P50), append(stopped, *without.P50), append(ratios, *with.P50 / *without.P50)
-		if err := s.start(s.west); err != nil {
+		if err := fault.Start(s.cluster, s.west.nodes...); err != nil {
 			return nil, err
 		}
 		// A comparison ends only when all copies have caught up.

@@ -19,6 +19,8 @@ import (
 const (
 	// gapGoalMillis is the goal for the longest time without a commit during a switch.
 	gapGoalMillis = 2000
+	// currentGoalSeconds is the goal for the time from ordering a switch until all copies of the old site are current.
+	currentGoalSeconds = 15
 	// ballastBytes is the size of a row of further data, and ballastBatch the rows in a request.
 	ballastBytes = 4096
 	ballastBatch = 32
@@ -152,7 +154,7 @@ func (w *siteSwitch) change(ctx context.Context, from, to site) error {
 	during := m.End()
 	w.note(name+": rate before", before.PerSecond, perSecond)
 	w.note(name+": rate meanwhile", during.PerSecond, perSecond)
-	w.note(name+": until the standby has caught up", during.Seconds, "s")
+	w.note(name+": until the standby has caught up", during.Seconds, "s").atMost(currentGoalSeconds)
 	w.note(name+": slowest request", during.Slowest, "ms")
 	w.note(name+": longest gap", during.Gap, "ms").below(gapGoalMillis)
 	return nil

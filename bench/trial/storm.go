@@ -14,6 +14,7 @@ import (
 	"lockstep/bench/await"
 	"lockstep/bench/check"
 	"lockstep/bench/cluster"
+	"lockstep/bench/internal/harness"
 	"lockstep/bench/load"
 	"lockstep/bench/record"
 	"lockstep/bench/report"
@@ -60,7 +61,7 @@ type StormConfig struct {
 // Validate returns an error that names the first invalid field and the valid values.
 func (c *StormConfig) Validate() error {
 	for _, name := range c.Faults {
-		if _, err := findStormFault(name); err != nil {
+		if _, err := harness.Find("fault", name, stormFaults()); err != nil {
 			return err
 		}
 	}
@@ -133,6 +134,8 @@ type storm struct {
 func RunStorm(ctx context.Context, cfg StormConfig) (*Storm, error) {
 	cfg.Cluster.Schema, cfg.Cluster.Nodes, cfg.Cluster.Copies = trialSchema, stormNodes, cluster.DefaultNodes
 	cfg.Cluster.WireSeed, cfg.Cluster.Deployed = cfg.Seed, cfg.Cluster.Auth && cfg.Program != ""
+	cfg.Cluster.Ships = true
+	cfg.Cluster.BackupSettings = append(slices.Clip(cfg.Cluster.BackupSettings), cluster.BackupPrefix+"KEEP=0") // or the middle point may expire
 	cfg.Progress = load.OrDiscard(cfg.Progress)
 	cfg.OnStroke = load.OrDiscard(cfg.OnStroke)
 	if err := cfg.Validate(); err != nil {
@@ -229,7 +232,7 @@ func (cfg *StormConfig) run(ctx context.Context, c *cluster.Cluster, result *Sto
 	if err := errors.Join(s.counters.prepare(ctx), s.holders.prepare(ctx), reader.prepare(ctx)); err != nil {
 		return err
 	}
-	clients := []func(context.Context, <-chan struct{}) error{s.counters.work, s.holders.work, reader.work, across.work, features.work, uploads.work}
+	clients := []func(context.Context, <-chan struct{}) error{s.counters.work, s.holders.work, reader.work, across.work, features.work, uploads.work, t.addCrowd().Work}
 	if cfg.Cluster.Deployed {
 		if s.deployed, err = newDeployTrial(ctx, c, cfg.Program); err != nil {
 			return err
@@ -299,6 +302,11 @@ func (cfg *StormConfig) run(ctx context.Context, c *cluster.Cluster, result *Sto
 		}
 		result.Checks = append(result.Checks, deployed...)
 	}
+	restored, err := s.checkBackup(ctx)
+	if err != nil {
+		return err
+	}
+	result.Checks = append(result.Checks, restored...)
 	return result.Checks.Failure()
 }
 
@@ -327,10 +335,8 @@ func (s *storm) injectAndRecover(ctx context.Context) error {
 // checkBatches checks that the shared clients combine their calls. The other clients must have
 // stopped, because they send batches too. The transfers must still run.
 func (s *storm) checkBatches(ctx context.Context) check.Result {
-	ctx, cancel := context.WithTimeout(ctx, cluster.Patience)
-	defer cancel()
 	first := int64(-1)
-	err := await.Until(ctx, "the shared clients send batches", func(ctx context.Context) (err error) {
+	err := harness.Await(ctx, cluster.Patience, "the shared clients send batches", func(ctx context.Context) (err error) {
 		if s.result.Batches, err = s.cluster.Served(ctx, "batch", s.cluster.Servers()...); err != nil {
 			return err
 		}

@@ -10,11 +10,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"lockstep/bench/await"
 	"lockstep/bench/check"
 	"lockstep/bench/cluster"
+	"lockstep/bench/internal/harness"
 	"lockstep/bench/load"
 	"lockstep/router/client"
 )
@@ -57,16 +56,7 @@ func (c *contenders) prepare(ctx context.Context) error {
 
 // work runs all clients until stop closes.
 func (c *contenders) work(ctx context.Context, stop <-chan struct{}) error {
-	g, ctx := errgroup.WithContext(ctx)
-	for i := range contendingClients {
-		g.Go(func() error {
-			if err := c.client(ctx, i, stop); err != nil {
-				return fmt.Errorf("contending client %d: %w", i, err)
-			}
-			return nil
-		})
-	}
-	return g.Wait()
+	return harness.RunClients(ctx, stop, contendingClients, "contending client %d", c.client)
 }
 
 func (c *contenders) client(ctx context.Context, number int, stop <-chan struct{}) error {
@@ -84,10 +74,8 @@ func (c *contenders) client(ctx context.Context, number int, stop <-chan struct{
 		if err := session.increment(ctx, nodes[random.IntN(len(nodes))], random); err != nil {
 			return err
 		}
-		select {
-		case <-stop:
+		if harness.Stopped(stop) {
 			return nil
-		default:
 		}
 		if !await.Sleep(ctx, time.Duration(random.Int64N(int64(contendedPause)))) {
 			return context.Cause(ctx)

@@ -165,11 +165,14 @@ func (t *deployTrial) check(ctx context.Context) (check.Results, error) {
 	return append(checks, t.wrong.Result("rollouts_end", "%d are done, and %d have failed", t.ended[client.RolloutDone], t.ended[client.RolloutFailed]), idle, copies[0]), nil
 }
 
+// restoredClone ends the name of the restored group.
+const restoredClone = "-restored"
+
 // clone makes a fork and a restored group, and returns how many starts each has inherited.
 func (t *deployTrial) clone(ctx context.Context) (map[string]int, error) {
 	ctx, cancel := context.WithTimeout(ctx, cluster.StartTime)
 	defer cancel()
-	cl, fork, restored := t.cluster.Client(), t.group+"-fork", t.group+"-restored"
+	cl, fork, restored := t.cluster.Client(), t.group+"-fork", t.group+restoredClone
 	if _, err := cl.Restore(ctx, fork, client.RestoreOptions{From: t.group}, nil); err != nil {
 		return nil, err
 	}

@@ -5,12 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"slices"
 	"strings"
 	"time"
 
-	"lockstep/bench/await"
 	"lockstep/bench/cluster"
+	"lockstep/bench/internal/fault"
+	"lockstep/bench/internal/harness"
 	"lockstep/bench/wire"
 	"lockstep/router/client"
 )
@@ -38,17 +38,22 @@ const (
 	operators // not a fault, but an operator's action
 )
 
-// stormFault is a kind of stroke. do returns a function that ends the stroke, nil if it has ended.
+// strokeFunc begins a stroke. It returns a function that ends the stroke, nil if it has ended.
+type strokeFunc func(context.Context, *storm, Stroke) (end func() error, what string, err error)
+
+// stormFault is a kind of stroke.
 type stormFault struct {
 	name  string
 	realm realm
 	most  int  // the most nodes that it affects
 	lasts bool // for a random time
-	do    func(context.Context, *storm, Stroke) (end func() error, what string, err error)
+	do    strokeFunc
 }
 
+func (f stormFault) String() string { return f.name }
+
 // atMost returns the longest duration of the fault, which must be below a client's patience.
-func (f *stormFault) atMost() time.Duration {
+func (f stormFault) atMost() time.Duration {
 	if f.name == "pause" {
 		return longestPauseOfStorm
 	}
@@ -56,7 +61,7 @@ func (f *stormFault) atMost() time.Duration {
 }
 
 // victims draws the number of affected nodes, usually one.
-func (f *stormFault) victims(random *rand.Rand) int {
+func (f stormFault) victims(random *rand.Rand) int {
 	if f.most <= 1 || random.IntN(2) == 0 {
 		return min(f.most, 1)
 	}
@@ -64,21 +69,16 @@ func (f *stormFault) victims(random *rand.Rand) int {
 }
 
 // StormFaults returns the names of the kinds of strokes.
-func StormFaults() []string {
-	var names []string
-	for _, f := range stormFaults() {
-		names = append(names, f.name)
-	}
-	return names
-}
+func StormFaults() []string { return harness.Names(stormFaults()) }
 
+// stormFaults returns the kinds of strokes. The plan of a seed depends on their order.
 func stormFaults() []stormFault {
 	onAllLinks := func(name string, c wire.Condition) stormFault {
-		return stormFault{name, network, 0, true, linkFault(func(net wire.Links, _ []int) { wire.SetAll(net, c) })}
+		return stormFault{name, network, 0, true, linkFault(fault.Everywhere(c))}
 	}
 	return []stormFault{
-		{"kill", processes, stormNodes, true, killSome},
-		{"pause", processes, 2, true, pauseSome},
+		{"kill", processes, stormNodes, true, nodeFault(fault.Kill)},
+		{"pause", processes, 2, true, nodeFault(fault.Pause)},
 		{"restart", processes, 1, false, restartOne},
 		{"disk-full", disks, 1, true, fillOne},
 		{"sync-slow", syncs, 2, true, slowSyncs},
@@ -87,13 +87,13 @@ func stormFaults() []stormFault {
 		{"memory-low", memory, 1, true, leaveLittleMemory},
 		{"memory-none", memory, 1, true, leaveNoMemory},
 		{"damage-state", files, 1, false, damage("groups/*/v*/*.sst")},
-		{"damage-log", files, 1, false, damage("raft/*/*/logdb-*/*.log", "raft/*/*/logdb-*/*.sst")},
+		{"damage-log", files, 1, false, damage("raft/*/*/logdb-*/*.log", "raft/*/*/logdb-*/*.sst", "raft/*/*/*.large")},
 		{"damage-snapshot", files, 1, false, damage("raft/*/*/snapshot*/*/*/*", "raft/*/*/snapshot*/*/*")},
-		{"cut", network, 1, true, linkFault(func(net wire.Links, n []int) { wire.SetAround(net, n[0], wire.Condition{Cut: true}, true, true) })},
-		{"deaf", network, 1, true, linkFault(func(net wire.Links, n []int) { wire.SetAround(net, n[0], wire.Condition{Cut: true}, true, false) })},
-		{"mute", network, 1, true, linkFault(func(net wire.Links, n []int) { wire.SetAround(net, n[0], wire.Condition{Cut: true}, false, true) })},
-		{"halves", network, 2, true, linkFault(halve)},
-		{"bridge", network, 1, true, linkFault(bridge)},
+		{"cut", network, 1, true, linkFault(fault.Cut)},
+		{"deaf", network, 1, true, linkFault(fault.Deaf)},
+		{"mute", network, 1, true, linkFault(fault.Mute)},
+		{"halves", network, 2, true, linkFault(fault.Cut)},
+		{"bridge", network, 1, true, linkFault(fault.Bridge)},
 		onAllLinks("loss", wire.Condition{Loss: 0.1}),
 		onAllLinks("delay", wire.Condition{Delay: 100 * time.Millisecond}),
 		onAllLinks("twice", wire.Condition{Twice: 0.3}),
@@ -110,40 +110,17 @@ func stormFaults() []stormFault {
 	}
 }
 
-// findStormFault returns the fault of a name.
-func findStormFault(name string) (stormFault, error) {
-	all := stormFaults()
-	if i := slices.IndexFunc(all, func(f stormFault) bool { return f.name == name }); i >= 0 {
-		return all[i], nil
+// nodeFault aims a fault at the nodes of a stroke.
+func nodeFault(begin fault.OfNodes) strokeFunc {
+	return func(_ context.Context, s *storm, k Stroke) (func() error, string, error) {
+		heal, err := begin(s.cluster, s.nodes(k)...)
+		return heal, "", err
 	}
-	return stormFault{}, fmt.Errorf("fault %q: there are %s", name, strings.Join(StormFaults(), ", "))
-}
-
-func killSome(_ context.Context, s *storm, k Stroke) (func() error, string, error) {
-	nodes := s.nodes(k)
-	s.cluster.Kill(nodes...)
-	return func() error { return s.startAll(nodes) }, "", nil
-}
-
-func pauseSome(_ context.Context, s *storm, k Stroke) (func() error, string, error) {
-	for _, n := range s.nodes(k) {
-		n.Pause()
-	}
-	return func() error {
-		for _, n := range s.nodes(k) {
-			n.Resume()
-		}
-		return nil
-	}, "", nil
 }
 
 // restartOne stops a node regularly and restarts it, like an upgrade.
 func restartOne(_ context.Context, s *storm, k Stroke) (func() error, string, error) {
-	nodes := s.nodes(k)
-	for _, n := range nodes {
-		n.Stop()
-	}
-	return nil, "", s.startAll(nodes)
+	return nil, "", fault.Restart(s.cluster, s.nodes(k)[0])
 }
 
 // fillOne fills a node's disk. The node may stop because of that, and is then restarted.
@@ -152,28 +129,25 @@ func fillOne(_ context.Context, s *storm, k Stroke) (func() error, string, error
 		return nil, leftOut + "disks can't be filled", nil
 	}
 	n := s.nodes(k)[0]
-	n.MayEnd(true)
 	s.suspect(n)
-	if err := s.cluster.FillDisk(n); err != nil {
-		return nil, "", err
-	}
+	free, err := fault.FillDisk(s.cluster, n)
 	return func() error {
-		if err := s.cluster.FreeDisk(n); err != nil {
+		if err := free(); err != nil {
 			return err
 		}
 		return s.restart(n)
-	}, "", nil
+	}, "", err
 }
 
 // linkFault returns a fault that sets the links between nodes, and heals them at the end.
-func linkFault(set func(net wire.Links, nodes []int)) func(context.Context, *storm, Stroke) (func() error, string, error) {
+func linkFault(set fault.OfLinks) strokeFunc {
 	return func(_ context.Context, s *storm, k Stroke) (func() error, string, error) {
 		net := s.cluster.Wire()
 		if net == nil {
 			return nil, leftOut + "there are no network namespaces", nil
 		}
 		before := wire.Missing(net)
-		set(net, k.Nodes)
+		set(net, k.Nodes...)
 		return func() error {
 			s.missing.Add(wire.Missing(net) - before)
 			net.Heal()
@@ -182,19 +156,8 @@ func linkFault(set func(net wire.Links, nodes []int)) func(context.Context, *sto
 	}
 }
 
-// halve cuts the links between the given nodes and all others.
-func halve(net wire.Links, some []int) {
-	wire.CutWhere(net, func(a, b int) bool { return slices.Contains(some, a) != slices.Contains(some, b) })
-}
-
-// bridge divides the nodes into two halves that are connected only through one node.
-func bridge(net wire.Links, some []int) {
-	side := func(n int) int { return (n - some[0] + net.Hosts()) % net.Hosts() % 2 }
-	wire.CutWhere(net, func(a, b int) bool { return a != some[0] && b != some[0] && side(a) != side(b) })
-}
-
 // operate makes an event of RunDay happen. During a storm it may fail.
-func operate(event func(context.Context, *day) (string, error)) func(context.Context, *storm, Stroke) (func() error, string, error) {
+func operate(event func(context.Context, *day) (string, error)) strokeFunc {
 	return func(ctx context.Context, s *storm, k Stroke) (func() error, string, error) {
 		limit := operationTime
 		if k.Wave <= s.CalmWaves {
@@ -248,9 +211,7 @@ func renewOne(ctx context.Context, s *storm, k Stroke) (func() error, string, er
 		return nil, "", err
 	}
 	defer one.Close()
-	ctx, cancel := context.WithTimeout(ctx, cluster.StartTime)
-	defer cancel()
-	err = await.Until(ctx, "the new "+n.Name+" is ready", func(ctx context.Context) error { return one.Ready(ctx, n.HTTP) })
+	err = harness.Await(ctx, cluster.StartTime, "the new "+n.Name+" is ready", func(ctx context.Context) error { return one.Ready(ctx, n.HTTP) })
 	return nil, fmt.Sprintf("%s removed, and a new %s joined", n.Name, n.Name), err
 }
 

@@ -9,9 +9,9 @@ import (
 	"strconv"
 	"time"
 
-	"lockstep/bench/await"
 	"lockstep/bench/check"
 	"lockstep/bench/cluster"
+	"lockstep/bench/internal/harness"
 	"lockstep/bench/messages"
 	"lockstep/router/client"
 )
@@ -60,9 +60,7 @@ func (t *featureTrial) read(ctx context.Context) (*featureState, error) {
 	if err != nil {
 		return nil, err
 	}
-	waiting, cancel := context.WithTimeout(ctx, doubtTime)
-	defer cancel()
-	s.unsettled = await.Until(waiting, "the timers have done their work", func(ctx context.Context) error {
+	s.unsettled = harness.Await(ctx, doubtTime, "the timers have done their work", func(ctx context.Context) error {
 		now, err := cl.Timers(t.group).Info(ctx)
 		if err != nil {
 			return err
@@ -100,10 +98,7 @@ func (t *featureTrial) read(ctx context.Context) (*featureState, error) {
 
 // check compares the acknowledged work with the group's state.
 func (w *featureWork) check(s *featureState) check.Results {
-	checks := w.log.Check()
-	for i := range checks {
-		checks[i].Name = "topic_" + checks[i].Name
-	}
+	checks := harness.OfPart("topic", w.log.Check())
 	sent := w.log.Messages
 	handled, made, items := eachOnce(s.rows["handled"], sent), eachOnce(s.rows["made"], sent), eachOnce(s.rows["items"], w.imported)
 	if c := s.timers.Calls; int(c.Made) != sent || c.Failed > 0 {

@@ -143,7 +143,7 @@ func (t *featureTrial) work(ctx context.Context, stop <-chan struct{}) error {
 	return await.Beside(ctx, workers, func(ctx context.Context) error {
 		err := each(ctx, stop, map[string]step{
 			"appending": t.append, "importing": t.load, "converting": t.convert, "uploading": t.files.put, "downloading": t.files.get,
-			"discarding": t.discard, "billing": t.bill,
+			"discarding": t.discard, "billing": t.bill, "counting calls": t.countCalls,
 		}, 2)
 		if err == nil {
 			t.awaitWorkers(ctx)
@@ -217,6 +217,29 @@ func (t *featureTrial) handle(ctx context.Context, cl *client.Client) error {
 		})
 	}
 	return g.Wait()
+}
+
+// countCalls checks that no retry, failover or replay counts a call again. A kill loses counts, so
+// there is no lower bound.
+func (t *featureTrial) countCalls(ctx context.Context, cl *client.Client) error {
+	await.Sleep(ctx, time.Second)
+	s, err := cl.CallStatistics(ctx, t.group)
+	if err != nil {
+		return unlessTemporary(err)
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	// An append may be under way, and each node may have counted a call but not yet its abort.
+	most := uint64(t.sent.log.Messages + featureBatch + len(s.Nodes))
+	for _, c := range s.Calls {
+		for _, aborts := range c.Aborts {
+			c.Calls -= aborts
+		}
+		if (c.Name == "handle" || c.Name == "remind") && c.Calls > most {
+			return fmt.Errorf("%d commits of %s were counted for %d messages", c.Calls, c.Name, t.sent.log.Messages)
+		}
+	}
+	return nil
 }
 
 func itemText(n int) string { return strconv.FormatUint(load.Mix(uint64(n)), 36) }

@@ -10,11 +10,10 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"lockstep/bench/await"
 	"lockstep/bench/check"
 	"lockstep/bench/cluster"
+	"lockstep/bench/internal/harness"
 	"lockstep/router/client"
 )
 
@@ -55,16 +54,7 @@ func (k *taskHolders) prepare(ctx context.Context) error {
 
 // work runs all holders until stop closes.
 func (k *taskHolders) work(ctx context.Context, stop <-chan struct{}) error {
-	g, ctx := errgroup.WithContext(ctx)
-	for i := range holderClients {
-		g.Go(func() error {
-			if err := k.holder(ctx, i, stop); err != nil {
-				return fmt.Errorf("holder %d: %w", i, err)
-			}
-			return nil
-		})
-	}
-	return g.Wait()
+	return harness.RunClients(ctx, stop, holderClients, "holder %d", k.holder)
 }
 
 func (k *taskHolders) holder(ctx context.Context, number int, stop <-chan struct{}) error {
@@ -90,10 +80,8 @@ func (k *taskHolders) holder(ctx context.Context, number int, stop <-chan struct
 				_, _ = node.ReleaseTask(ctx, k.cluster.Group, k.task, t.Epoch)
 			}
 		}
-		select {
-		case <-stop:
+		if harness.Stopped(stop) {
 			return nil
-		default:
 		}
 		if !await.Sleep(ctx, time.Duration(random.Int64N(int64(holderPause)))) {
 			return context.Cause(ctx)

@@ -11,6 +11,7 @@ import (
 
 	"lockstep/bench/await"
 	"lockstep/bench/cluster"
+	"lockstep/bench/internal/fault"
 	"lockstep/bench/tamper"
 )
 
@@ -113,11 +114,10 @@ func jumpClocks(_ context.Context, s *storm, k Stroke) (func() error, string, er
 
 // leaveLittleMemory runs a node with so little memory that it collects garbage all the time.
 func leaveLittleMemory(_ context.Context, s *storm, k Stroke) (func() error, string, error) {
-	nodes := s.nodes(k)
+	n := s.nodes(k)[0]
 	again := func(more ...string) error {
-		nodes[0].Stop()
-		nodes[0].SetEnvironment(more...)
-		return s.startAll(nodes)
+		n.SetEnvironment(more...)
+		return fault.Restart(s.cluster, n)
 	}
 	return func() error { return again() }, littleMemory, again("GOMEMLIMIT=" + littleMemory)
 }
@@ -144,9 +144,9 @@ func leaveNoMemory(_ context.Context, s *storm, k Stroke) (func() error, string,
 // damage returns a fault that kills a node, changes one of its files that match, and restarts it.
 // There are three valid outcomes. The node detects the damage and ends with a message; it then gets
 // an empty folder, as an operator would do it. Or the node builds its copy again. Or the damage
-// doesn't affect anything it serves. In the last case a damaged table is repaired: the node would
+// doesn't affect anything it serves. In the last case the damage is repaired: the node would
 // notice it only when it reads that part, maybe hours later and during another fault.
-func damage(patterns ...string) func(context.Context, *storm, Stroke) (func() error, string, error) {
+func damage(patterns ...string) strokeFunc {
 	return func(ctx context.Context, s *storm, k Stroke) (func() error, string, error) {
 		if err := s.awaitEqualCopies(ctx); err != nil { // a node that loses its data needs all others
 			return nil, "", err

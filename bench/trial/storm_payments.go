@@ -14,6 +14,7 @@ import (
 	"lockstep/bench/await"
 	"lockstep/bench/check"
 	"lockstep/bench/cluster"
+	"lockstep/bench/internal/harness"
 	"lockstep/bench/load"
 	"lockstep/router/client"
 )
@@ -103,10 +104,8 @@ func (p *payments) work(ctx context.Context, stop <-chan struct{}) error {
 				if err := step(ctx, cl, id, random); err != nil {
 					return fmt.Errorf("the transaction %s across groups: %w", id, err)
 				}
-				select {
-				case <-stop:
+				if harness.Stopped(stop) {
 					return nil
-				default:
 				}
 			}
 			return context.Cause(ctx)
@@ -257,7 +256,7 @@ func (p *payments) check(ctx context.Context) (check.Results, error) {
 	resolved := p.checkNoDoubt(ctx)
 	var f check.Finding
 	for _, group := range p.groups {
-		if err := p.compare(ctx, group, &f); err != nil {
+		if err := p.compare(ctx, p.cluster, group, &f); err != nil {
 			return nil, err
 		}
 	}
@@ -285,11 +284,9 @@ func (p *payments) check(ctx context.Context) (check.Results, error) {
 
 // checkNoDoubt waits until the cluster's status lists no transaction in doubt.
 func (p *payments) checkNoDoubt(ctx context.Context) check.Result {
-	ctx, cancel := context.WithTimeout(ctx, doubtTime)
-	defer cancel()
 	began := time.Now()
 	var f check.Finding
-	err := await.Until(ctx, "nothing is in doubt", func(ctx context.Context) error {
+	err := harness.Await(ctx, doubtTime, "nothing is in doubt", func(ctx context.Context) error {
 		s, err := p.cluster.Client().Status(ctx)
 		if err == nil && len(s.InDoubt) > 0 {
 			d := s.InDoubt[0]
@@ -305,13 +302,13 @@ func (p *payments) checkNoDoubt(ctx context.Context) check.Result {
 
 // compare checks that a group has each leg of the committed payments once, no other legs, and the
 // balances that follow from them.
-func (p *payments) compare(ctx context.Context, group string, f *check.Finding) error {
+func (p *payments) compare(ctx context.Context, c *cluster.Cluster, group string, f *check.Finding) error {
 	type legRow struct {
 		Payment        string
 		Wallet, Amount int64
 	}
 	stored := map[string][]leg{}
-	err := cluster.EachRow(ctx, p.cluster, group, "legs", func(r legRow) { stored[r.Payment] = append(stored[r.Payment], leg{group, r.Wallet, r.Amount}) })
+	err := cluster.EachRow(ctx, c, group, "legs", func(r legRow) { stored[r.Payment] = append(stored[r.Payment], leg{group, r.Wallet, r.Amount}) })
 	if err != nil {
 		return err
 	}
@@ -328,7 +325,7 @@ func (p *payments) compare(ctx context.Context, group string, f *check.Finding) 
 			f.Add("%s ended as %s, but %s has the legs %v instead of %v", pay.id, pay.outcome, group, stored[pay.id], want)
 		}
 	}
-	return cluster.EachRow(ctx, p.cluster, group, "wallets", func(w struct{ ID, Balance int64 }) {
+	return cluster.EachRow(ctx, c, group, "wallets", func(w struct{ ID, Balance int64 }) {
 		if want := load.FirstBalance + change[w.ID]; w.Balance != want {
 			f.Add("wallet %d of %s has %d, but the acknowledged payments give %d", w.ID, group, w.Balance, want)
 		}

@@ -11,6 +11,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"lockstep/bench/internal/harness"
 )
 
 // Stroke is a fault or an operator's action in a storm. The strokes of a wave overlap.
@@ -72,7 +74,7 @@ func parseStroke(fields []string) (s Stroke, err error) {
 		return s, fmt.Errorf("after %v for %v: must be 0 to %v", s.After, s.For, longestFault)
 	}
 	s.Fault = fields[3]
-	f, err := findStormFault(s.Fault)
+	f, err := harness.Find("fault", s.Fault, stormFaults())
 	if err != nil {
 		return s, err
 	}

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"lockstep/bench/await"
 	"lockstep/bench/check"
+	"lockstep/bench/internal/harness"
 	"lockstep/bench/messages"
 	"lockstep/router/client"
 )
@@ -53,11 +53,9 @@ func (t *featureTrial) pass(ctx context.Context, cl *client.Client) error {
 
 // checkRelay lets the relay finish, and checks its deliveries. If it can't, the checks say what is missing.
 func (t *featureTrial) checkRelay(ctx context.Context) check.Results {
-	ctx, cancel := context.WithTimeout(ctx, doubtTime)
-	defer cancel()
 	cl, log := t.cluster.Client(), t.sent.log
 	var counted check.Finding
-	err := await.Until(ctx, "the relay has acknowledged all messages", func(ctx context.Context) error {
+	err := harness.Await(ctx, doubtTime, "the relay has acknowledged all messages", func(ctx context.Context) error {
 		if err := t.pass(ctx, cl); err != nil {
 			return err
 		}
@@ -72,8 +70,5 @@ func (t *featureTrial) checkRelay(ctx context.Context) check.Results {
 	}
 	log.All = t.relay.all
 	checks := append(log.Check(), counted.Result("counted", "%d messages, each acknowledged with a receive", log.Messages))
-	for i := range checks {
-		checks[i].Name = "relay_" + checks[i].Name
-	}
-	return checks
+	return harness.OfPart("relay", checks)
 }

@@ -9,6 +9,7 @@ import (
 	"lockstep/bench/await"
 	"lockstep/bench/check"
 	"lockstep/bench/cluster"
+	"lockstep/bench/internal/harness"
 	"lockstep/router/api"
 	"lockstep/router/client"
 )
@@ -24,16 +25,12 @@ type layout struct {
 }
 
 func (d *day) layout(ctx context.Context) (l layout, err error) {
-	s, err := d.cluster.Client().Status(ctx)
+	g, err := harness.Group(ctx, d.cluster, d.cluster.Group)
 	if err != nil {
-		return l, fmt.Errorf("reading the cluster's status: %w", err)
+		return l, err
 	}
-	i := slices.IndexFunc(s.Groups, func(g client.GroupStatus) bool { return g.Name == d.cluster.Group })
-	if i < 0 {
-		return l, fmt.Errorf("the status contains no group %s", d.cluster.Group)
-	}
-	l.primary = s.Groups[i].Primary
-	for _, p := range s.Groups[i].Partitions {
+	l.primary = g.Primary
+	for _, p := range g.Partitions {
 		switch {
 		case p.Leaving || p.Replaces != "" || p.Kind == api.KindWitness:
 			l.changing = true
@@ -145,7 +142,7 @@ func (d *day) describeLayout(ctx context.Context) (string, error) {
 }
 
 // withRoom removes the fourth copy for a stroke that needs a node without one, and adds a standby afterwards.
-func withRoom(do func(context.Context, *storm, Stroke) (func() error, string, error)) func(context.Context, *storm, Stroke) (func() error, string, error) {
+func withRoom(do strokeFunc) strokeFunc {
 	return func(ctx context.Context, s *storm, k Stroke) (func() error, string, error) {
 		try := func(change func(context.Context) error) error {
 			ctx, cancel := context.WithTimeout(ctx, operationTime)

@@ -2,7 +2,6 @@ package trial
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"os"
 	"reflect"
@@ -12,6 +11,7 @@ import (
 
 	"lockstep/bench/benchtest"
 	"lockstep/bench/cluster"
+	"lockstep/bench/internal/runtest"
 )
 
 // shortStorm has faults of each realm, alone and together. Faults that this system doesn't support
@@ -64,14 +64,7 @@ func TestSlowAStormLosesNothing(t *testing.T) {
 		OnStroke: func(line string) { told = append(told, line) },
 	})
 	t.Log(strings.Join(told, "\n"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	doc, err := json.Marshal(result)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Logf("%s", doc)
+	runtest.Passed(t, result, err)
 	again, err := ParseStorm(strings.NewReader(strings.Join(told, "\n")))
 	if err != nil || len(again) != len(script) {
 		t.Errorf("the logged list has %d strokes, want %d: %v", len(again), len(script), err)
@@ -86,6 +79,9 @@ func TestSlowAStormLosesNothing(t *testing.T) {
 	}
 	if result.Shared == 0 || result.Shared >= result.Transfers || result.Batches == 0 {
 		t.Errorf("%d of %d transfers went through the shared clients, in %d batches", result.Shared, result.Transfers, result.Batches)
+	}
+	if last := result.Checks[len(result.Checks)-1]; last.Name != "backup_restored" {
+		t.Errorf("the backup wasn't restored: %q", result.LeftOut)
 	}
 	left, err := os.ReadDir(dir)
 	if err != nil || len(left) != 0 {

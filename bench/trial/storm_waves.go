@@ -10,6 +10,7 @@ import (
 
 	"lockstep/bench/await"
 	"lockstep/bench/cluster"
+	"lockstep/bench/internal/harness"
 	"lockstep/bench/report"
 )
 
@@ -83,7 +84,7 @@ const leftOut = "left out: "
 
 // stroke makes one stroke, and logs it before and after.
 func (s *storm) stroke(ctx context.Context, k Stroke) error {
-	f, err := findStormFault(k.Fault)
+	f, err := harness.Find("fault", k.Fault, stormFaults())
 	if err != nil {
 		return err
 	}
@@ -112,15 +113,6 @@ func (s *storm) nodes(k Stroke) (all []*cluster.Node) {
 		all = append(all, s.cluster.Nodes()[number-1])
 	}
 	return all
-}
-
-func (s *storm) startAll(nodes []*cluster.Node) error {
-	for _, n := range nodes {
-		if err := s.cluster.Start(n); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 func (s *storm) damaged(what, how string) {

@@ -38,6 +38,7 @@ type trial struct {
 	pool     *load.Bank
 	recorder *load.History
 	lister   *lister
+	crowd    *load.Crowd // nil: no combined reads
 	progress func(string)
 }
 
@@ -56,6 +57,12 @@ func newTrial(ctx context.Context, c *cluster.Cluster, connections, accounts int
 }
 
 func (t *trial) close() { t.pool.Close() }
+
+// addCrowd adds combined reads to the checks. The caller runs them. The transfers must not be running yet.
+func (t *trial) addCrowd() *load.Crowd {
+	t.crowd = t.pool.NewCrowd(t.recorder, "peek")
+	return t.crowd
+}
 
 // during runs the transfers and the history clients as long as f runs. The first error ends all.
 func (t *trial) during(ctx context.Context, f func(context.Context) error) error {
@@ -83,6 +90,9 @@ func (t *trial) check(ctx context.Context, most int) (check.Results, error) {
 		return nil, err
 	}
 	t.progress("checking the histories")
+	if t.crowd != nil {
+		checks = append(checks, t.crowd.Check(ctx)...)
+	}
 	return append(checks, t.recorder.Check(), checkLists(t.lister.history)), nil
 }
 

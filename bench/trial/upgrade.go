@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 
-	"lockstep/bench/await"
 	"lockstep/bench/cluster"
 	"lockstep/engine"
 )
@@ -108,15 +107,7 @@ func (g *guest) lead(ctx context.Context, d *day) (string, error) {
 	if _, err := d.cluster.Request(ctx, "POST", "/v1/groups/"+d.cluster.Group+"/primary", map[string]string{"node": g.Name}); err != nil {
 		return "", err
 	}
-	ctx, cancel := context.WithTimeout(ctx, cluster.HandoverTime)
-	defer cancel()
-	return g.Name + " is the primary", await.Until(ctx, g.Name+" is the primary", func(ctx context.Context) error {
-		name, err := d.cluster.Primary(ctx)
-		if err == nil && name != g.Name {
-			err = fmt.Errorf("the primary is %s", name)
-		}
-		return err
-	})
+	return g.Name + " is the primary", d.awaitPrimary(ctx, cluster.HandoverTime, g.Name)
 }
 
 // send makes the first node lose its copy and get a new one.

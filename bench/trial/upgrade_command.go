@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"lockstep/bench/cluster"
+	"lockstep/bench/internal/fault"
 )
 
 // restartRequest begins the line with which the command of lockstep cluster restart asks bench for a
@@ -21,8 +22,7 @@ func upgradeByCommand(ctx context.Context, d *day) (string, error) {
 	restarts := 0
 	_, err := d.clusterRestart(ctx, func(n *cluster.Node) error {
 		restarts++
-		n.Stop()
-		return d.cluster.Start(n)
+		return fault.Restart(d.cluster, n)
 	})
 	if nodes := len(d.cluster.Nodes()); err == nil && restarts != nodes {
 		err = fmt.Errorf("lockstep cluster restart made %d restarts for %d nodes", restarts, nodes)

@@ -10,6 +10,7 @@ import (
 
 	"lockstep/bench/benchtest"
 	"lockstep/bench/cluster"
+	"lockstep/bench/internal/fault"
 	"lockstep/router/client"
 )
 
@@ -28,8 +29,7 @@ func TestSlowARestartOfTheClusterContinuesAfterAKill(t *testing.T) {
 			if restarted = append(restarted, n.Name); n.Name == "n2" {
 				kill()
 			}
-			n.Stop()
-			return d.cluster.Start(n)
+			return fault.Restart(d.cluster, n)
 		}
 		steps, err := d.clusterRestart(first, restart)
 		if first.Err() == nil {

@@ -31,11 +31,7 @@ is unknown. Then check that:
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			cfg.Cluster, cfg.Seed = c.cluster, c.seed
-			return a.execute(&c, cfg.Validate, func(progress func(string)) error {
-				cfg.Progress = progress
-				result, err := trial.RunChaos(cmd.Context(), cfg)
-				return finish(cmd.Context(), a, &c, result, err)
-			})
+			return perform(cmd.Context(), a, &c, &cfg, &cfg.Progress, trial.RunChaos)
 		},
 	}
 	c.flags(cmd, false)
@@ -83,11 +79,7 @@ when bench ends, even if it is killed.`,
 			profile := cfg.Cluster.Profile
 			cfg.Cluster, cfg.Seed = c.cluster, c.seed
 			cfg.Cluster.Profile = profile
-			return a.execute(&c, cfg.Validate, func(progress func(string)) error {
-				cfg.Progress = progress
-				result, err := trial.RunNetwork(cmd.Context(), cfg)
-				return finish(cmd.Context(), a, &c, result, err)
-			})
+			return perform(cmd.Context(), a, &c, &cfg, &cfg.Progress, trial.RunNetwork)
 		},
 	}
 	c.flags(cmd, false)

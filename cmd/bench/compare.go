@@ -1,24 +1,27 @@
 package main
 
 import (
+	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"lockstep/bench/cluster"
 	"lockstep/bench/compare"
 	"lockstep/bench/peers"
 )
 
 func (a *app) compareCommand() *cobra.Command {
 	var (
-		c     common
-		cfg   compare.Config
-		names []string
+		c           common
+		cfg         compare.Config
+		names, only []string
 	)
 	cmd := &cobra.Command{
 		Use:   "compare",
-		Short: "Run the same transfers and messages on Lockstep and on other systems",
+		Short: "Run the same transfers, reads and messages on Lockstep and on other systems",
 		Long: `Move money between accounts with Lockstep and with each installed peer. The systems
 take turns and get the same number of connections. The results are printed side by
 side, with versions and settings. Rates are medians. A ratio is the median of the ratios
@@ -41,15 +44,27 @@ In the first row, each connection has one request at a time. Two more rows repea
 transfers on newly started systems. In "pipelined", each system uses its best client, with
 as many transfers in flight as --connections. Lockstep's callers share one Go client. For
 a peer, short trials find the fastest length of a pipeline. rqlite's pipelines go to its
-leader. The last row has only --contended accounts, and again one request at a time.`,
+leader. The next row has only --contended accounts, and again one request at a time.
+
+In "reads", callers read accounts by key. Lockstep's share one Go client. Peers appear
+without and with pipelines. The row "large" takes minutes, so it runs only if you name it
+in --only or give --large. It repeats the first row with many accounts and long turns. It
+also measures Lockstep's Go client there, relative to --accounts.
+
+Each turn waits until the machine is idle. Each process of a peer may use at least as much
+memory as a node of Lockstep.`,
 		Example: `  bench compare
-  bench compare --connections 64 --duration 10s --peers etcd -o json`,
+  bench compare --connections 64 --duration 10s --peers etcd -o json
+  bench compare --only reads,large --peers postgresql`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			cfg.Cluster, cfg.Seed = c.cluster, c.seed
 			var missing []string
 			validate := func() error {
-				found, tuned, not, err := peers.Find(names, c.cluster.Dir)
+				if err := selectRows(&cfg, only, cmd.Flags().Changed); err != nil {
+					return err
+				}
+				found, tuned, not, err := peers.FindWithMemory(names, c.cluster.Dir, cluster.NodeMemory(cluster.DefaultNodes))
 				if err != nil {
 					return err
 				}
@@ -81,10 +96,48 @@ leader. The last row has only --contended accounts, and again one request at a t
 	f.IntVar(&cfg.Accounts, "accounts", 10_000, "number of accounts")
 	f.BoolVar(&cfg.Pipelined, "pipelined", true, "add the row in which each system may pipeline; --pipelined=false leaves it out")
 	f.IntVar(&cfg.Contended, "contended", 10, "number of accounts in the row with contention; 0 leaves it out")
+	f.StringSliceVar(&only, "only", nil, "`ROWS` to measure: "+strings.Join(compareRows, ", ")+" (default: all but large)")
+	f.IntVar(&cfg.Large, "large", 1_000_000, "number of accounts in the row large")
+	f.DurationVar(&cfg.LargeDuration, "large-duration", 40*time.Second, "measured time per turn in the row large")
 	f.DurationVar(&cfg.Warmup, "warmup", time.Second, "warm-up time before each measurement")
 	f.DurationVar(&cfg.Duration, "duration", 10*time.Second, "measured time per turn")
 	f.IntVar(&cfg.Repeat, "repeat", 3, "turns per system; the result shows medians")
 	f.IntVar(&cfg.Kills, "kills", 5, "how often to kill each system's primary; 0 means never")
 	f.IntVar(&cfg.Messages, "messages", 200_000, "messages per turn; 0 compares only transfers")
 	return cmd
+}
+
+var compareRows = []string{"single", "failover", "messages", "pipelined", "contended", "reads", "large"}
+
+// selectRows turns off the rows that --only doesn't name. A row's own flags must not contradict that.
+func selectRows(cfg *compare.Config, only []string, given func(flag string) bool) (err error) {
+	if len(only) == 0 {
+		if cfg.Reads = true; !given("large") && !given("large-duration") {
+			cfg.Large = 0
+		}
+		return nil
+	}
+	for _, row := range only {
+		if !slices.Contains(compareRows, row) {
+			return fmt.Errorf("--only %q: there are %s", row, strings.Join(compareRows, ", "))
+		}
+	}
+	keep := func(row string, on bool, flags ...string) bool {
+		named := slices.Contains(only, row)
+		if i := slices.IndexFunc(flags, given); i >= 0 && named != on {
+			err = fmt.Errorf("--%s and --only disagree about the row %s: leave one out", flags[i], row)
+		}
+		return named
+	}
+	cfg.NoSingle, cfg.Reads, cfg.Pipelined = !keep("single", true), keep("reads", true), keep("pipelined", cfg.Pipelined, "pipelined")
+	count := func(row string, n *int, flags ...string) {
+		if !keep(row, *n != 0, flags...) {
+			*n = 0
+		}
+	}
+	count("failover", &cfg.Kills, "kills")
+	count("messages", &cfg.Messages, "messages")
+	count("contended", &cfg.Contended, "contended")
+	count("large", &cfg.Large, "large", "large-duration")
+	return err
 }

@@ -46,11 +46,7 @@ holder's token, and checks that the log has no such write after the next epoch b
 				return a.applicationFailover(cmd, &c, cfg.Repeat)
 			}
 			cfg.Cluster, cfg.Seed = c.cluster, c.seed
-			return a.execute(&c, cfg.Validate, func(progress func(string)) error {
-				cfg.Progress = progress
-				result, err := speed.RunFailover(cmd.Context(), cfg)
-				return finish(cmd.Context(), a, &c, result, err)
-			})
+			return perform(cmd.Context(), a, &c, &cfg, &cfg.Progress, speed.RunFailover)
 		},
 	}
 	c.flags(cmd, true)
@@ -107,11 +103,7 @@ seen by any client.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			cfg.Cluster, cfg.Seed = c.cluster, c.seed
-			return a.execute(&c, cfg.Validate, func(progress func(string)) error {
-				cfg.Progress = progress
-				result, err := speed.RunSchemaChange(cmd.Context(), cfg)
-				return finish(cmd.Context(), a, &c, result, err)
-			})
+			return perform(cmd.Context(), a, &c, &cfg, &cfg.Progress, speed.RunSchemaChange)
 		},
 	}
 	c.flags(cmd, true)
@@ -140,11 +132,7 @@ copy has caught up and votes, and the throughput during that time.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			cfg.Cluster, cfg.Seed = c.cluster, c.seed
-			return a.execute(&c, cfg.Validate, func(progress func(string)) error {
-				cfg.Progress = progress
-				result, err := speed.RunNewCopy(cmd.Context(), cfg)
-				return finish(cmd.Context(), a, &c, result, err)
-			})
+			return perform(cmd.Context(), a, &c, &cfg, &cfg.Progress, speed.RunNewCopy)
 		},
 	}
 	c.flags(cmd, false)

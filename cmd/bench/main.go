@@ -72,7 +72,7 @@ Exit codes: 0 all checks pass, 1 a check or the run failed, 2 wrong usage.`,
 	}
 	root.SetOut(a.out)
 	root.SetErr(a.err)
-	root.AddCommand(a.throughputCommand(), a.failoverCommand(), a.applicationCommand(), a.schemaCommand(), a.chaosCommand(), a.stormCommand(), a.networkCommand(), a.sitesCommand(), a.mirrorCommand(), a.dayCommand(), a.upgradeCommand(), a.mixedCommand(), a.scalingCommand(), a.idleCommand(), a.topicsCommand(), a.timersCommand(), a.filesCommand(), a.copyCommand(), a.overloadCommand(), a.compareCommand(), a.reportCommand())
+	root.AddCommand(a.throughputCommand(), a.failoverCommand(), a.applicationCommand(), a.schemaCommand(), a.chaosCommand(), a.stormCommand(), a.networkCommand(), a.sitesCommand(), a.backupCommand(), a.mirrorCommand(), a.dayCommand(), a.upgradeCommand(), a.mixedCommand(), a.scalingCommand(), a.idleCommand(), a.topicsCommand(), a.timersCommand(), a.filesCommand(), a.copyCommand(), a.overloadCommand(), a.compareCommand(), a.reportCommand())
 	return root
 }
 
@@ -128,6 +128,23 @@ func (c *common) flags(cmd *cobra.Command, servers bool) {
 // outFlag adds --out to a command that has a report.
 func (c *common) outFlag(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&c.out, "out", "", "`FOLDER` for result.json (all measurements) and report.html (a page to share)")
+}
+
+// config is a pointer to a run's configuration.
+type config[C any] interface {
+	*C
+	Validate() error
+}
+
+// perform validates cfg, makes a run with it and prints the result. progress points to cfg's field.
+func perform[C, R any, P config[C]](ctx context.Context, a *app, c *common, cfg P, progress *func(string),
+	run func(context.Context, C) (*R, error),
+) error {
+	return a.execute(c, cfg.Validate, func(show func(string)) error {
+		*progress = show
+		result, err := run(ctx, *cfg)
+		return finish(ctx, a, c, result, err)
+	})
 }
 
 // execute validates the flags and runs f with a progress line.

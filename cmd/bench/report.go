@@ -12,14 +12,20 @@ import (
 
 // finish prints a run's result and saves its report if requested. Without a result it only returns
 // the error.
-func finish[R any, P interface {
-	*R
-	Report(context.Context) report.Result
-}](ctx context.Context, a *app, c *common, result P, err error) error {
+func finish[R any](ctx context.Context, a *app, c *common, result *R, err error) error {
 	if result == nil {
 		return err
 	}
-	return a.saveAll(c.out, []report.Result{result.Report(ctx)}, a.show(c.format, result, err))
+	err = a.show(c.format, result, err)
+	if r, ok := any(result).(reporter); ok {
+		return a.saveAll(c.out, []report.Result{r.Report(ctx)}, err)
+	}
+	return err
+}
+
+// reporter is the result of a command that has --out.
+type reporter interface {
+	Report(context.Context) report.Result
 }
 
 // saveAll writes the results and their pages if a folder is given, and passes on the run's error.

@@ -34,14 +34,7 @@ A message's value has about 50 bytes.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			cfg.Cluster, cfg.Seed = c.cluster, c.seed
-			return a.execute(&c, cfg.Validate, func(progress func(string)) error {
-				cfg.Progress = progress
-				result, err := speed.RunTopics(cmd.Context(), cfg)
-				if result == nil {
-					return err
-				}
-				return a.show(c.format, result, err)
-			})
+			return perform(cmd.Context(), a, &c, &cfg, &cfg.Progress, speed.RunTopics)
 		},
 	}
 	c.flags(cmd, false)
@@ -81,14 +74,7 @@ All parts change the time of day of the nodes' processes, which needs Linux.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			cfg.Cluster, cfg.Seed = c.cluster, c.seed
-			return a.execute(&c, cfg.Validate, func(progress func(string)) error {
-				cfg.Progress = progress
-				result, err := speed.RunTimers(cmd.Context(), cfg)
-				if result == nil {
-					return err
-				}
-				return a.show(c.format, result, err)
-			})
+			return perform(cmd.Context(), a, &c, &cfg, &cfg.Progress, speed.RunTimers)
 		},
 	}
 	c.flags(cmd, false)
@@ -116,7 +102,7 @@ func (a *app) filesCommand() *cobra.Command {
 
 --size       A file is uploaded and downloaded. Then transfers run with and without an
              upload beside them. The goals: 2.5% of the disk's sequential write rate, at
-             most 15 bytes written per byte of the file, and 70% of the transfer rate.
+             most 7 bytes written per byte of the file, and 70% of the transfer rate.
              Missing a goal is no error.
 --kill-size  A file replaces another. The receiving node is killed (kill -9) after a third,
              and the primary after two thirds. Until the end the path must show the whole
@@ -131,14 +117,7 @@ for about ten times the size. Only Linux reports the bytes written, and not for 
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			cfg.Cluster, cfg.Seed, cfg.Size, cfg.KillSize = c.cluster, c.seed, size.bytes, killSize.bytes
-			return a.execute(&c, cfg.Validate, func(progress func(string)) error {
-				cfg.Progress = progress
-				result, err := speed.RunFiles(cmd.Context(), cfg)
-				if result == nil {
-					return err
-				}
-				return a.show(c.format, result, err)
-			})
+			return perform(cmd.Context(), a, &c, &cfg, &cfg.Progress, speed.RunFiles)
 		},
 	}
 	c.flags(cmd, false)

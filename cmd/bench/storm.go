@@ -28,6 +28,7 @@ which must be atomic and serialisable, and must not stay in doubt. In a fourth g
 clients use topics, timers, files and imports while schema changes convert its rows.
 With --auth, a deployed application commits in a fifth group, while good and broken
 versions of it roll out. With --mirror, a mirror follows the fourth group.
+The nodes ship their logs throughout. At the end, the backup is restored into a new node.
 
 The transfers come from --connections, and from 38 callers that share Go clients, which
 combine their calls into batches. One client follows the primary, and each node has another.

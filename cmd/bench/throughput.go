@@ -34,6 +34,7 @@ client with default settings, as in an application. With --program, a load progr
 another client makes the transfers. It gets the flags --servers, --group, --accounts,
 --prefix, --callers, --warmup and --duration, and prints its figures as JSON. Only it sees
 the outcomes, so bench checks just the total, the number of transfers and the copies.
+With --workload read it also gets --read, with the balance that it must find in each row.
 
 With --rate, requests start on a schedule and latency counts from the scheduled time.
 So it includes stalls and the wait for a free connection.
@@ -68,11 +69,7 @@ and their distribution, and checks that no update is lost.`,
 				c.cluster.Group = "" // use the workload's default
 			}
 			cfg.Cluster, cfg.Seed, cfg.Program = c.cluster, c.seed, strings.Fields(program)
-			return a.execute(&c, cfg.Validate, func(progress func(string)) error {
-				cfg.Progress = progress
-				result, err := speed.RunThroughput(cmd.Context(), cfg)
-				return finish(cmd.Context(), a, &c, result, err)
-			})
+			return perform(cmd.Context(), a, &c, &cfg, &cfg.Progress, speed.RunThroughput)
 		},
 	}
 	c.flags(cmd, true)
@@ -83,7 +80,7 @@ and their distribution, and checks that no update is lost.`,
 	f.BoolVar(&cfg.Spread, "spread", false, "send single transactions to all nodes (default: to the primary, like the Go client)")
 	f.BoolVar(&cfg.AtPrimary, "at-primary", false, "send batches and reads to the primary too (default: to all nodes)")
 	f.StringVar(&cfg.Client, "client", speed.ClientBench, "bench: its own HTTP code; go: callers that share one Go client")
-	f.StringVar(&program, "program", "", "`COMMAND` of a load program that makes the transfers; it is split at spaces")
+	f.StringVar(&program, "program", "", "`COMMAND` of a load program that makes the transfers or reads; it is split at spaces")
 	f.BoolVar(&cfg.NoYardstick, "no-yardstick", false, "don't measure the empty handler and the disk first")
 	f.IntVar(&cfg.Batch, "batch", 1, "transactions per request; more than 1 are sent as NDJSON")
 	f.IntVar(&cfg.Size, "size", 0, "accounts, records, warehouses …: how much data each group has (default: see above)")
@@ -161,11 +158,7 @@ they cause part of the drop.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			cfg.Cluster, cfg.Seed = c.cluster, c.seed
-			return a.execute(&c, cfg.Validate, func(progress func(string)) error {
-				cfg.Progress = progress
-				result, err := speed.RunOverload(cmd.Context(), cfg)
-				return finish(cmd.Context(), a, &c, result, err)
-			})
+			return perform(cmd.Context(), a, &c, &cfg, &cfg.Progress, speed.RunOverload)
 		},
 	}
 	c.flags(cmd, true)
@@ -197,11 +190,7 @@ with the checks of bench throughput. The first failure stops the series.`,
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			cfg.Cluster, cfg.Seed = c.cluster, c.seed
-			return a.execute(&c, cfg.Validate, func(progress func(string)) error {
-				cfg.Progress = progress
-				result, err := speed.RunScaling(cmd.Context(), cfg)
-				return finish(cmd.Context(), a, &c, result, err)
-			})
+			return perform(cmd.Context(), a, &c, &cfg, &cfg.Progress, speed.RunScaling)
 		},
 	}
 	c.flags(cmd, false)
@@ -228,14 +217,7 @@ its nodes. Every group has three copies and a schema, but no rows.`,
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			cfg.Cluster = c.cluster
-			return a.execute(&c, cfg.Validate, func(progress func(string)) error {
-				cfg.Progress = progress
-				result, err := speed.RunIdle(cmd.Context(), cfg)
-				if result == nil {
-					return err
-				}
-				return a.show(c.format, result, err)
-			})
+			return perform(cmd.Context(), a, &c, &cfg, &cfg.Progress, speed.RunIdle)
 		},
 	}
 	c.flags(cmd, false)

@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"os"
 	"os/exec"
 	"strings"
 	"syscall"
@@ -21,16 +20,14 @@ func TestSlowAlertsFire(t *testing.T) {
 	if _, err := exec.LookPath("prometheus"); err != nil {
 		t.Skip("alerts need Prometheus, and there is none on this machine (apt-get install prometheus)")
 	}
-	c := &secureCluster{t: t, dir: t.TempDir(), nodes: map[string]*process{}, http: map[string]string{}, raft: map[string]string{}}
+	c := newSecureCluster(t)
 	for name, text := range map[string]string{
 		"schema.yaml": bank.Schema,
 		"fails.yaml":  `{policy: fails, task: broken, prefer: [{expr: "int(node.name) > 0", weight: 1}]}`,
 		"task.yaml":   `{"group": "bank", "run": ["/bin/false"]}`,
 		"vacant.yaml": `{policy: vacant, task: unwanted, require: ["node.name == 'n9'"]}`,
 	} {
-		if err := os.WriteFile(c.file(name), []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		writeFile(t, c.file(name), text)
 	}
 	must(t, "cert", "ca", "--dir", c.dir)
 	must(t, "cert", "client", "admin", "--dir", c.dir)

@@ -6,8 +6,6 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
-	"os"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"testing"
@@ -82,8 +80,7 @@ func TestATaskHasItsWholeHistory(t *testing.T) {
 		}
 		fmt.Fprint(w, `{"task": "sweep", "group": "bank", "status": "assigned", "holder": "n3", "epoch": 9, "history": [{"holder": "n3", "epoch": 9, "since": "2026-01-01T08:00:00Z", "reason": "normal"}]}`)
 	}
-	s := httptest.NewServer(http.HandlerFunc(f))
-	defer s.Close()
+	s := startServer(t, f)
 	var out, errs bytes.Buffer
 	code := execute(strings.Fields("task get sweep --history --server "+s.URL), strings.NewReader(""), &out, &errs)
 	_, got, _ := strings.Cut(lines(out.String()), "\n\n")
@@ -127,9 +124,7 @@ func TestErrorsHaveNoControlCharacters(t *testing.T) {
 func TestEarlierNodesGetAFolderAsOneDocument(t *testing.T) {
 	dir := t.TempDir()
 	for _, name := range []string{"a", "b"} {
-		if err := os.WriteFile(filepath.Join(dir, name+".yaml"), []byte("topics: {"+name+": {}}"), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		writeFileIn(t, dir, name+".yaml", "topics: {"+name+": {}}")
 	}
 	code, errs := answers(t, func(w http.ResponseWriter, r *http.Request) {
 		if body, _ := io.ReadAll(r.Body); string(body) != `{"topics":{"a":{},"b":{}}}` || !r.URL.Query().Has("drops") {
@@ -144,10 +139,9 @@ func TestEarlierNodesGetAFolderAsOneDocument(t *testing.T) {
 }
 
 func TestSchemaGetNamesTheTableOfASchedule(t *testing.T) {
-	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	s := startServer(t, func(w http.ResponseWriter, _ *http.Request) {
 		fmt.Fprint(w, `{"schedules": {"daily": {"every": "1d", "call": "bill", "over": "customers"}}}`)
-	}))
-	defer s.Close()
+	})
 	var out bytes.Buffer
 	execute(strings.Fields("schema get g --server "+s.URL), strings.NewReader(""), &out, io.Discard)
 	if !strings.Contains(out.String(), "bill over customers") {
@@ -165,10 +159,7 @@ func lines(text string) string {
 
 func TestAStreamThatFailsCountsItsUnansweredLines(t *testing.T) {
 	t.Parallel()
-	lines := filepath.Join(t.TempDir(), "lines")
-	if err := os.WriteFile(lines, []byte("{}\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	lines := tempFile(t, "lines", "{}\n")
 	_, errs := answers(t, func(w http.ResponseWriter, r *http.Request) {
 		_, _ = io.Copy(io.Discard, r.Body) // so the line is counted as sent
 		refusal(w, 403, "forbidden", "no")

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
 
@@ -13,10 +12,9 @@ import (
 
 // The members of caller differ from the server's, but scripts were written against them.
 func TestAuthEnablePrintsTheCallerAsTheReleasesDo(t *testing.T) {
-	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	s := startServer(t, func(w http.ResponseWriter, _ *http.Request) {
 		fmt.Fprint(w, `{"enabled": true, "caller": {"id": "27a2", "name": "admin", "roles": ["admin"], "made": "2026-12-26T15:49:38Z"}, "admins": ["admin"]}`)
-	}))
-	defer s.Close()
+	})
 	const want = `{"enabled":true,"caller":{"Token":"","ID":"27a2","Name":"admin","Roles":["admin"],"Certificate":false,"Rate":0,"Concurrency":0,` +
 		`"max_bytes":0,"Cost":0,"Made":"2026-12-26T15:49:38Z","Expires":null,"Expired":false,"Pending":null},"admins":["admin"]}` + "\n"
 	var out, errs bytes.Buffer

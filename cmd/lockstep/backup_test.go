@@ -7,14 +7,12 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"testing"
 
 	"lockstep/cmd/lockstep/cli"
@@ -26,7 +24,7 @@ import (
 // s3 serves a store. Each upload of a part waits for the channel from held. Each download is cut
 // after a kilobyte.
 func s3(t *testing.T, inner http.Handler, held func() (wait <-chan struct{})) (address string) {
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	server := startServer(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Query().Has("partNumber") {
 			<-held()
 		}
@@ -34,8 +32,7 @@ func s3(t *testing.T, inner http.Handler, held func() (wait <-chan struct{})) (a
 			w = s3store.Cut(w, 1000)
 		}
 		inner.ServeHTTP(w, r)
-	}))
-	t.Cleanup(server.Close)
+	})
 	return server.URL
 }
 
@@ -49,10 +46,7 @@ func TestSlowEncryptedBackupsInABucket(t *testing.T) {
 	})
 	t.Run("SeaweedFS", func(t *testing.T) {
 		inner := s3store.SeaweedFS(t, "vault")
-		keys := filepath.Join(t.TempDir(), "keys")
-		if err := os.WriteFile(keys, []byte("[default]\naws_access_key_id = "+s3store.KeyID+"\naws_secret_access_key = "+s3store.Secret+"\n"), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		keys := tempFile(t, "keys", "[default]\naws_access_key_id = "+s3store.KeyID+"\naws_secret_access_key = "+s3store.Secret+"\n")
 		behind := http.StripPrefix("/store", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			r.Header.Set("X-Forwarded-Prefix", "/store")
 			inner.ServeHTTP(w, r)
@@ -67,9 +61,7 @@ func encryptedBackupsIn(t *testing.T, store http.Handler, settings func(address 
 	dir := t.TempDir()
 	data, key := filepath.Join(dir, "cluster"), filepath.Join(dir, "backup.key")
 	secret := must(t, "backup", "key")
-	if err := os.WriteFile(key, []byte(secret), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	writeFile(t, key, secret)
 	open, sending, hold := make(chan struct{}), make(chan struct{}), make(chan struct{})
 	close(open)
 	var first atomic.Bool
@@ -91,9 +83,7 @@ func encryptedBackupsIn(t *testing.T, store http.Handler, settings func(address 
 	made := func() (r struct {
 		Result struct{ File, Log string }
 	}) {
-		if err := json.Unmarshal([]byte(run("task", "run", "backup", "--group", "bank", "-o", "json")), &r); err != nil {
-			t.Fatal(err)
-		}
+		decode(t, run("task", "run", "backup", "--group", "bank", "-o", "json"), &r)
 		return r
 	}
 	for _, owner := range []string{"alice", "bob"} {
@@ -107,9 +97,7 @@ func encryptedBackupsIn(t *testing.T, store http.Handler, settings func(address 
 		ended <- code
 	}()
 	<-sending
-	if err := syscall.Kill(info.Nodes[0].PID, syscall.SIGKILL); err != nil {
-		t.Fatal(err)
-	}
+	kill(t, info.Nodes[0].PID)
 	close(hold)
 	if code := <-ended; code == 0 {
 		t.Error("the backup succeeded although its node was killed")
@@ -161,11 +149,7 @@ func TestSlowACutKeepsTheTotal(t *testing.T) {
 	const each = 1_000_000
 	must(t, "tx", "bank", "open", "id=a", "owner=A", fmt.Sprint("balance:=", each), server)
 	must(t, "group", "fork", "bank", "us", server)
-	cl, err := client.New(client.Config{Servers: []string{info.Nodes[0].HTTP}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer cl.Close()
+	cl := connect(t, info.Nodes[0].HTTP)
 	add := func(group string, amount int) client.Part {
 		return client.Part{Group: group, Steps: json.RawMessage(fmt.Sprintf(`[{"update": {"table": "accounts", "key": ["'a'"], "set": {"balance": "row.balance + %d"}}}]`, amount))}
 	}
@@ -238,10 +222,7 @@ func TestBackupCommands(t *testing.T) {
 	if out := must(t, "backup", "verify", backup); !strings.Contains(out, "equal") {
 		t.Errorf("verified:\n%s", out)
 	}
-	raw, err := os.ReadFile(backup)
-	if err != nil {
-		t.Fatal(err)
-	}
+	raw := readFile(t, backup)
 	damaged := filepath.Join(dir, "damaged.lockstep")
 	if err := os.WriteFile(damaged, append(bytes.Clone(raw[:len(raw)/2]), raw[len(raw)/2+1:]...), 0o600); err != nil {
 		t.Fatal(err)
@@ -269,9 +250,7 @@ func TestBackupCommands(t *testing.T) {
 		return found
 	}
 	wait.Until(t, "a restore is under way", func() ([]string, bool) { now := left(); return now, len(now) == 1 })
-	if err := syscall.Kill(info.Nodes[0].PID, syscall.SIGKILL); err != nil {
-		t.Fatal(err)
-	}
+	kill(t, info.Nodes[0].PID)
 	rest.Close()
 	<-ended
 	must(t, "dev", "restart", "n1", "--data", data)

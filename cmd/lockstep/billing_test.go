@@ -1,7 +1,6 @@
 package main
 
 import (
-	"encoding/json"
 	"flag"
 	"fmt"
 	"os"
@@ -67,11 +66,7 @@ type billing struct {
 func billWithKills(t *testing.T, customers int) (kills int) {
 	p, info := startDev(t, "--data", t.TempDir(), "--port", strconv.Itoa(freePort(t, 3)), "--group", "billing", "--schema", billingSchema(t))
 	defer p.end(syscall.SIGTERM)
-	cl, err := client.New(client.Config{Servers: strings.Split(addresses(info), ",")})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer cl.Close()
+	cl := connect(t, addresses(info))
 	b := &billing{T: t, info: info, client: cl, customers: customers}
 	b.load()
 
@@ -106,18 +101,13 @@ func billingSchema(t *testing.T) string {
 	if err := os.CopyFS(dir, os.DirFS(billingExample+"/schema")); err != nil {
 		t.Fatal(err)
 	}
-	original, err := os.ReadFile(filepath.Join(dir, "invoices.yaml"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	original := readFile(t, filepath.Join(dir, "invoices.yaml"))
 	invoices := strings.NewReplacer(
 		"call: bill", "call: record_and_bill",
 		"0 0 1 * *", fmt.Sprintf("0 0 1 %d *", time.Now().AddDate(0, 6, 0).Month()),
 	).Replace(string(original))
 	for name, text := range map[string]string{"invoices.yaml": invoices, "recorder.yaml": billingRecorder} {
-		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		writeFileIn(t, dir, name, text)
 	}
 	return dir
 }
@@ -146,10 +136,7 @@ func (b *billing) load() {
 		b.net += prices[plan]
 		b.vat += (prices[plan]*rates[country] + 5000) / 10000
 	}
-	file := filepath.Join(b.TempDir(), "customers.csv")
-	if err := os.WriteFile(file, rows, 0o600); err != nil {
-		b.Fatal(err)
-	}
+	file := tempFile(b, "customers.csv", string(rows))
 	b.lockstep("import", "billing", "customers", file)
 }
 
@@ -184,9 +171,7 @@ func (b *billing) awaitCalls(n int) {
 // interrupt kills the primary and restarts it. It reports whether the next primary had rows left.
 func (b *billing) interrupt() bool {
 	node := &b.info.Nodes[wait.Until(b, "there is a primary", b.primary)]
-	if err := syscall.Kill(node.PID, syscall.SIGKILL); err != nil {
-		b.Fatal(err)
-	}
+	kill(b, node.PID)
 	gone(b.T, node.PID)
 	b.awaitCalls(b.calls() + 1) // the run must continue by itself
 
@@ -198,9 +183,7 @@ func (b *billing) interrupt() bool {
 	}
 	calls := b.calls()
 	b.Logf("killed %s; its successor was paused after %d calls", node.Name, calls)
-	if err := json.Unmarshal([]byte(must(b, "dev", "restart", node.Name, "--data", b.info.Data, "--json")), node); err != nil {
-		b.Fatal(err)
-	}
+	decode(b, must(b, "dev", "restart", node.Name, "--data", b.info.Data, "--json"), node)
 	if _, err := timers.ResumeSchedule(b.Context(), "monthly", false); err != nil {
 		b.Fatal(err)
 	}

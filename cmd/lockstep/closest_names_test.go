@@ -53,9 +53,7 @@ func checkClosestNames(t *testing.T, dir string) {
 	}
 	// A task is no mirror, and a command that is repeated must not be led to delete something else.
 	for _, line := range []string{"mirror|pause|luandry", "task|delete|luandry|--yes"} {
-		if got := says(t, line, "luandry"); strings.Contains(got, "Did you mean") {
-			t.Errorf("%s: %s", line, got)
-		}
+		saysNot(t, line, "Did you mean", "luandry")
 	}
 
 	p := &process{t: t, cmd: command(t, "import", "clinic", "vists", rows)}

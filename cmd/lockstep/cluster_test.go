@@ -39,19 +39,14 @@ type process struct {
 
 // outputBuffer collects a process's output.
 type outputBuffer struct {
-	mu      sync.Mutex
-	text    []byte
-	changed chan struct{} // closed at each write
+	mu   sync.Mutex
+	text []byte
 }
 
 func (s *outputBuffer) Write(b []byte) (int, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.text = append(s.text, b...)
-	if s.changed != nil {
-		close(s.changed)
-		s.changed = nil
-	}
 	return len(b), nil
 }
 
@@ -64,24 +59,10 @@ func (s *outputBuffer) String() string {
 // await waits until the output contains text.
 func (s *outputBuffer) await(t *testing.T, text string) {
 	t.Helper()
-	limit := time.After(patience)
-	for {
-		s.mu.Lock()
-		found := bytes.Contains(s.text, []byte(text))
-		if s.changed == nil {
-			s.changed = make(chan struct{})
-		}
-		changed := s.changed
-		s.mu.Unlock()
-		if found {
-			return
-		}
-		select {
-		case <-changed:
-		case <-limit:
-			t.Fatalf("want %q in the output:\n%s", text, s)
-		}
-	}
+	wait.Until(t, fmt.Sprintf("the output has %q", text), func() (string, bool) {
+		output := s.String()
+		return output, strings.Contains(output, text)
+	})
 }
 
 func command(t testing.TB, args ...string) *exec.Cmd {
@@ -158,7 +139,7 @@ func freePort(t testing.TB, n int) int {
 	for i := range n {
 		offsets = append(offsets, i, 100+i)
 	}
-	port, err := ports.Take(offsets...)
+	port, err := ports.Hold(t, offsets...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -169,6 +150,13 @@ func freePort(t testing.TB, n int) int {
 func startDev(t testing.TB, args ...string) (*process, dev.Info) {
 	t.Helper()
 	return startDevWith(t, nil, args...)
+}
+
+// startOneNode starts a cluster of one node in a new folder.
+func startOneNode(t testing.TB, args ...string) dev.Info {
+	t.Helper()
+	_, info := startDev(t, append(args, "--nodes", "1", "--data", t.TempDir(), "--port", fmt.Sprint(freePort(t, 1)))...)
+	return info
 }
 
 // startDevWith gives the nodes more variables. With t.Setenv, no other test could run meanwhile.
@@ -182,9 +170,7 @@ func startDevWith(t testing.TB, env []string, args ...string) (*process, dev.Inf
 		t.Fatalf("no line from dev: %v\n%s", p.end(syscall.SIGTERM), p.errs.String())
 	}
 	var info dev.Info
-	if err := json.Unmarshal([]byte(line), &info); err != nil {
-		t.Fatalf("%v: %s", err, line)
-	}
+	decode(t, line, &info)
 	return p, info
 }
 
@@ -231,41 +217,29 @@ func TestDevLifecycle(t *testing.T) {
 	if out := must(t, "schema", "show", "bank", "--server", all); !strings.Contains(out, "{from: int, to: int}") {
 		t.Errorf("the schema is shown without the type of a result:\n%s", out)
 	}
-	typed := filepath.Join(t.TempDir(), "typed.yaml")
-	if err := os.WriteFile(typed, []byte(must(t, "schema", "get", "bank", "--types", "-o", "yaml", "--server", all)), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	typed := tempFile(t, "typed.yaml", must(t, "schema", "get", "bank", "--types", "-o", "yaml", "--server", all))
 	if out := must(t, "schema", "apply", "bank", typed, "--server", all); !strings.Contains(out, "this is the schema that the group has") {
 		t.Errorf("applying the schema with its types changed it:\n%s", out)
 	}
 
-	if err := syscall.Kill(info.Nodes[0].PID, syscall.SIGKILL); err != nil {
-		t.Fatal(err)
-	}
+	kill(t, info.Nodes[0].PID)
 	must(t, "tx", "bank", "transfer", "from=alice", "to=bob", "amount:=30", "--id", "t1", "--server", all)
 	if code, out, _ := outcome(t, "verify", "bank", "--server", all, "--timeout", "1s", "-o", "json"); code != cli.ExitUnavailable || !strings.Contains(out, `"error"`) {
 		t.Errorf("with a node down verify ends with %d: %s", code, out)
 	}
 	var again dev.Node
-	if err := json.Unmarshal([]byte(must(t, "dev", "restart", "n1", "--data", dir, "--json")), &again); err != nil {
-		t.Fatal(err)
-	}
+	decode(t, must(t, "dev", "restart", "n1", "--data", dir, "--json"), &again)
 	if again.Name != "n1" || again.HTTP != info.Nodes[0].HTTP || again.PID == info.Nodes[0].PID {
 		t.Errorf("after the restart: %+v", again)
 	}
 	var verified client.Verification
-	if err := json.Unmarshal([]byte(must(t, "verify", "bank", "--server", all, "-o", "json")), &verified); err != nil {
-		t.Fatal(err)
-	}
+	decode(t, must(t, "verify", "bank", "--server", all, "-o", "json"), &verified)
 	if !verified.Equal || len(verified.Partitions) != 3 {
 		t.Errorf("verified %+v", verified)
 	}
 
 	// A handover against a policy prints a warning.
-	wish := filepath.Join(t.TempDir(), "wish.yaml")
-	if err := os.WriteFile(wish, []byte(`{policy: to-first, task: primary, prefer: [{expr: "node.name == 'n1'", weight: 10}]}`), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	wish := tempFile(t, "wish.yaml", `{policy: to-first, task: primary, prefer: [{expr: "node.name == 'n1'", weight: 10}]}`)
 	must(t, "policy", "apply", wish, "--server", all)
 	for limit, warned := time.Now().Add(patience), false; !warned; { // not every node may have the policy yet
 		code, _, errs := outcome(t, "group", "handover", "bank", "--to", "n2", "--server", all)
@@ -300,25 +274,18 @@ func TestDevLifecycle(t *testing.T) {
 // --restart restarts killed nodes. The group's replicas are on the first --copies nodes.
 func TestDevRestartFlag(t *testing.T) {
 	t.Parallel()
-	schema := filepath.Join(t.TempDir(), "schema.yaml")
-	if err := os.WriteFile(schema, []byte("tables: {notes: {columns: {id: {type: int}}, key: [id]}}\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	schema := tempFile(t, "schema.yaml", "tables: {notes: {columns: {id: {type: int}}, key: [id]}}\n")
 	port := freePort(t, 2)
 	p, info := startDev(t, "--data", t.TempDir(), "--port", fmt.Sprint(port), "--nodes", "2", "--copies", "1", "--group", "notes", "--schema", schema, "--restart")
 	if info.Group != "notes" || len(info.Nodes) != 2 {
 		t.Fatalf("told %+v", info)
 	}
 	var s client.Status
-	if err := json.Unmarshal([]byte(must(t, "status", "--server", info.Nodes[1].HTTP, "-o", "json")), &s); err != nil {
-		t.Fatal(err)
-	}
+	decode(t, must(t, "status", "--server", info.Nodes[1].HTTP, "-o", "json"), &s)
 	if len(s.Groups) != 1 || len(s.Groups[0].Partitions) != 1 || s.Groups[0].Partitions[0].Node != "n1" {
 		t.Errorf("the replicas are %+v", s.Groups)
 	}
-	if err := syscall.Kill(info.Nodes[0].PID, syscall.SIGKILL); err != nil {
-		t.Fatal(err)
-	}
+	kill(t, info.Nodes[0].PID)
 	// The other node keeps the request until the first is back.
 	must(t, "tx", "notes", `{"steps": [{"insert": {"table": "notes", "row": {"id": 1}}}]}`, "--server", info.Nodes[1].HTTP)
 	if code := p.end(syscall.SIGTERM); code != 0 {
@@ -358,11 +325,7 @@ func TestDevRefusesUsedFoldersAndPorts(t *testing.T) {
 // ready waits until a node reports that it is ready.
 func ready(t *testing.T, address string) {
 	t.Helper()
-	cl, err := client.New(client.Config{Servers: []string{address}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer cl.Close()
+	cl := connect(t, address)
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
 	wait.Works(t, func() error { return cl.Ready(ctx, address) })
@@ -374,10 +337,7 @@ func TestServeStopsGracefully(t *testing.T) {
 	dir := t.TempDir()
 	port := freePort(t, 1)
 	http, raft := fmt.Sprintf("127.0.0.1:%d", port), fmt.Sprintf("127.0.0.1:%d", port+100)
-	file := filepath.Join(dir, "node.yaml")
-	if err := os.WriteFile(file, []byte("http: "+http+"\nraft: "+raft+"\nbootstrap: true\nlabels: {zone: eu-1}\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	file := writeFileIn(t, dir, "node.yaml", "http: "+http+"\nraft: "+raft+"\nbootstrap: true\nlabels: {zone: eu-1}\n")
 	p := begin(t, "serve", "--config", file, "--name", "n1", "--data", filepath.Join(dir, "data"), "--log-format", "json")
 	ready(t, http)
 	must(t, "group", "create", "g", "--nodes", "n1", "--server", http)

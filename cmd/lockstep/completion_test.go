@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"regexp"
 	"slices"
 	"strings"
@@ -17,7 +16,6 @@ import (
 	"lockstep/cmd/lockstep/cli"
 	"lockstep/cmd/lockstep/complete"
 	"lockstep/router/api"
-	"lockstep/txlog/testkit/wait"
 )
 
 // commandsBelow returns a command and all visible ones below it.
@@ -65,10 +63,7 @@ func offered(t *testing.T, line string) string {
 // awaitOffers asks repeatedly, because a busy machine may miss the limit of two seconds.
 func awaitOffers(t *testing.T, line, want string) {
 	t.Helper()
-	wait.Until(t, fmt.Sprintf("%q offers %q", line, want), func() (string, bool) {
-		got := offered(t, line)
-		return got, got == want
-	})
+	awaitExactly(t, fmt.Sprintf("%q offers %q", line, want), want, func() string { return offered(t, line) })
 }
 
 func TestCompletionOffersTheNamesOfACluster(t *testing.T) {
@@ -151,22 +146,20 @@ procedures: {pay: {return: "1"}}
 }
 
 func TestCompletionOffersMirrors(t *testing.T) {
-	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	s := startServer(t, func(w http.ResponseWriter, _ *http.Request) {
 		_ = json.NewEncoder(w).Encode(api.ClusterStatus{Mirrors: []api.MirrorStatus{{Mirror: "reports"}}})
-	}))
-	defer s.Close()
+	})
 	awaitOffers(t, "mirror pause --server "+s.URL+" ", "reports :4")
 }
 
 func TestCompletionTrustsNoServer(t *testing.T) {
-	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	s := startServer(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != "/v1/groups" {
 			<-r.Context().Done()
 			return
 		}
 		fmt.Fprint(w, `{"groups": ["$(id)", "a;b", "a b", "a\nb", "a\n", "a\u001b[2J", "a\t$(id)", "--yes", ":0", "*", "a'", "a\u202e", "good"]}`)
-	}))
-	defer s.Close()
+	})
 	awaitOffers(t, "tx --server "+s.URL+" ", "good :4")
 	if got := offered(t, "node get --timeout 1h --server "+s.URL+" "); got != ":4" {
 		t.Errorf("a silent server: %q", got)

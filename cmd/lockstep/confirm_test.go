@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -95,10 +94,7 @@ func (c *droppingCluster) answer(w http.ResponseWriter, r *http.Request) {
 }
 
 func TestDroppingDataIsConfirmed(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "schema.yaml")
-	if err := os.WriteFile(file, []byte("tables: {}\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	file := tempFile(t, "schema.yaml", "tables: {}\n")
 	const listed = `This drops data of g:
   tables.a.columns.b, in 7 rows
   tables.c, more than 1000000 rows
@@ -187,7 +183,7 @@ func TestDestructiveCommandsAskFirst(t *testing.T) {
 	}
 
 	gone := false
-	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	s := startServer(t, func(w http.ResponseWriter, r *http.Request) {
 		gone = gone || r.Method == http.MethodDelete
 		switch {
 		case strings.HasSuffix(r.URL.Path, "/nodes/n2"):
@@ -197,8 +193,7 @@ func TestDestructiveCommandsAskFirst(t *testing.T) {
 		default:
 			fmt.Fprint(w, `{"policy": "it's"}`)
 		}
-	}))
-	defer s.Close()
+	})
 	for line, want := range map[string]string{
 		"group delete g":          "This deletes all data of g for good.\n",
 		"partition remove g n2":   "This wipes the copy of g on n2.\nTo get it back: lockstep partition add g n2\n",

@@ -1,9 +1,6 @@
 package main
 
 import (
-	"os"
-	"path/filepath"
-	"strconv"
 	"testing"
 )
 
@@ -15,11 +12,8 @@ procedures:
   bill:
     params: {day: date, amount: decimal, more: [decimal]}
     steps: [{insert: {table: bills, row: {day: params.day, amount: "params.amount + params.more[0]"}}}]`
-	file := filepath.Join(t.TempDir(), "bills.yaml")
-	if err := os.WriteFile(file, []byte(schema), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	_, info := startDev(t, "--data", t.TempDir(), "--port", strconv.Itoa(freePort(t, 1)), "--nodes", "1", "--copies", "1", "--group", "bills", "--schema", file)
+	file := tempFile(t, "bills.yaml", schema)
+	info := startOneNode(t, "--group", "bills", "--schema", file)
 	v.load("http://" + info.Nodes[0].HTTP + "/console/")
 	v.open("#/groups/bills/transact/bill")
 	v.write("#param-day", "2026-03-01")

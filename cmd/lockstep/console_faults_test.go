@@ -2,10 +2,8 @@ package main
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 
 	"github.com/chromedp/chromedp"
 
@@ -32,11 +30,11 @@ func texts(selector string) string {
 // signInAgain presses the banner's button, which reloads the page.
 func (v *viewer) signInAgain() {
 	v.t.Helper()
-	v.reaches("#lost button", `setTimeout(() => document.querySelector("#lost button").click(), 100)`) // the banner may be drawn again meanwhile
-	wait.Until(v.t, "the sign-in dialog opens", func() (string, bool) {
-		open, err := chromedp.Run(v.ctx, chromedp.Evaluate[bool](`document.querySelector("#token") !== null`))
-		return fmt.Sprint(err), open
-	})
+	v.waits("the old page", "window.leaving = true")
+	v.across("the banner's button is pressed", `!window.leaving || window.pressed ||
+		(button => button && (button.click(), window.pressed = true))(document.querySelector("#lost button"))`)
+	v.loaded()
+	v.sees("dialog", "A token is needed")
 }
 
 // consoleSignIn gets from every kind of wrong token to the right one.
@@ -82,9 +80,7 @@ func (v *viewer) consolePreview() {
 // consoleReversal hands the primary to a node that a policy doesn't prefer.
 func (v *viewer) consoleReversal(info dev.Info) {
 	file, server := filepath.Join(v.t.TempDir(), "home.yaml"), "--server="+addresses(info)
-	if err := os.WriteFile(file, []byte(`{policy: home, task: primary, hold: 1h, prefer: [{expr: "node.name == 'n2'", weight: 9}]}`), 0o600); err != nil {
-		v.t.Fatal(err)
-	}
+	writeFile(v.t, file, `{policy: home, task: primary, hold: 1h, prefer: [{expr: "node.name == 'n2'", weight: 9}]}`)
 	must(v.t, "policy", "apply", file, server)
 	const warning = "policy home will move the primary to n2 after its hold time of 1h"
 	wait.Until(v.t, "the command warns", func() (string, bool) { // a busy node may be suspect for a moment
@@ -105,14 +101,9 @@ func (v *viewer) consoleReversal(info dev.Info) {
 
 // consoleKill watches a node die, first from another node's page and then from its own.
 func (v *viewer) consoleKill(info dev.Info) {
-	kill := func(n dev.Node) {
-		if err := syscall.Kill(n.PID, syscall.SIGKILL); err != nil {
-			v.t.Fatal(err)
-		}
-		gone(v.t, n.PID)
-	}
 	v.open("#/")
-	kill(info.Nodes[3])
+	kill(v.t, info.Nodes[3].PID)
+	gone(v.t, info.Nodes[3].PID)
 	v.sees(".map th:last-child", "unavailable")
 	v.sees(".events li", "its process has ended")
 	v.audit("other-node-killed")
@@ -121,7 +112,8 @@ func (v *viewer) consoleKill(info dev.Info) {
 	v.equals(texts("button[data-node=n4]"), "Move …")
 
 	v.open("#/")
-	kill(info.Nodes[0])
+	kill(v.t, info.Nodes[0].PID)
+	gone(v.t, info.Nodes[0].PID)
 	v.sees("#lost", "This node does not answer")
 	v.sees("#lost a", "n")
 	v.sees("h1", "unknown")

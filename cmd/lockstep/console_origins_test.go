@@ -62,13 +62,8 @@ func TestSlowPagesOfOtherOriginsInABrowser(t *testing.T) {
 		t.Errorf("the other page has read: %q", got)
 	}
 	for id, want := range map[string]int{"listed": http.StatusOK, "other": http.StatusNotFound} {
-		rs, err := http.Get("http://" + info.Nodes[0].HTTP + "/v1/groups/bank/tables/accounts/rows?key=" + id)
-		if err != nil {
-			t.Fatal(err)
-		}
-		_ = rs.Body.Close()
-		if rs.StatusCode != want {
-			t.Errorf("the account of the page %s: %s", id, rs.Status)
+		if status, text := request(t, "GET", info.Nodes[0].HTTP+"/v1/groups/bank/tables/accounts/rows?key="+id, ""); status != want {
+			t.Errorf("the account of the page %s: %d %s", id, status, text)
 		}
 	}
 }

@@ -83,10 +83,7 @@ func (c *securedConsole) consoleMirrors() {
 	c.sees("main", "lockstep mirror create bank")
 	c.run("mirror", "create", "bank", "reports", "--target", "warehouse", "--schema", "kept", "--wait=false")
 	for _, step := range [][2]string{{"pauseMirror", "paused"}, {"resumeMirror", "retrying"}} {
-		c.press("[data-do=" + step[0] + "]")
-		c.press("dialog button.main")
-		c.sees("dialog .done", "reports")
-		c.press("dialog button")
+		c.completes("[data-do="+step[0]+"]", "reports")
 		c.sees("td[data-of=Phase]", step[1])
 	}
 	c.sees("td", "schema kept")
@@ -108,10 +105,7 @@ func (c *securedConsole) consoleMirrors() {
 	c.equals(texts("dialog .problem strong"), "The mirror has changed")
 	c.press("dialog button")
 	c.waits("the real version", `(delete shownMirror.version, document.querySelector("[data-reload]")?.dataset.version !== "1" && document.querySelector("[data-reload]"))`)
-	c.press("[data-reload]")
-	c.press("dialog button.main")
-	c.sees("dialog .done", "reports is resumed")
-	c.press("dialog button")
+	c.completes("[data-reload]", "reports is resumed")
 }
 
 // consoleLargeCluster shows a status with 10 nodes and 200 groups, of which the last two have problems.

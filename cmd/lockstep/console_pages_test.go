@@ -2,8 +2,6 @@ package main
 
 import (
 	"fmt"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -63,7 +61,7 @@ func (c *securedConsole) offersNoChanges() {
 	c.run("file", "remove", "bank", "reports/a #1.html") // only the programs of tasks remain
 	c.open("#/groups/bank/files")
 	c.sees(".empty", "no files here that you may see")
-	c.run("policy", "apply", c.tempFile("thirds.yaml", `{policy: thirds, task: backup, prefer: [{expr: "node.name == '' ? 0.0 : 1.0 / 3.0", weight: 1}]}`))
+	c.run("policy", "apply", tempFile(c.t, "thirds.yaml", `{policy: thirds, task: backup, prefer: [{expr: "node.name == '' ? 0.0 : 1.0 / 3.0", weight: 1}]}`))
 	c.open("#/policies/thirds")
 	c.sees("section td", "1.0 / 3.0 → 0.333 (0.333 of 1)")
 	for page, text := range map[string]string{
@@ -90,18 +88,9 @@ func (c *securedConsole) confirms(result string) {
 	c.press("dialog[open] [data-do=close]")
 }
 
-func (c *securedConsole) tempFile(name, content string) string {
-	c.t.Helper()
-	path := filepath.Join(c.t.TempDir(), name)
-	if err := os.WriteFile(path, []byte(content), 0o700); err != nil {
-		c.t.Fatal(err)
-	}
-	return path
-}
-
 func (c *securedConsole) rollsBack() {
 	for _, word := range []string{"first", "second"} {
-		c.run("task", "deploy", "mailer", c.tempFile("mailer", "#!/bin/sh\necho '<b>"+word+"</b>'\nexec sleep 1000\n"), "--group", "bank", "--healthy-for", "0s")
+		c.run("task", "deploy", "mailer", tempFile(c.t, "mailer", "#!/bin/sh\necho '<b>"+word+"</b>'\nexec sleep 1000\n"), "--group", "bank", "--healthy-for", "0s")
 	}
 	c.open("#/tasks")
 	c.press(`main a[href^="#/tasks/mailer"]`)
@@ -115,6 +104,11 @@ func (c *securedConsole) rollsBack() {
 	c.waits("no word of the former process", `/^running\s*$|restart/.test(document.querySelector("[data-of=State]")?.innerText)`)
 	c.waits("the output of the first version again", // a new holder has no earlier lines
 		`(text => text.lastIndexOf("<b>first") > text.lastIndexOf("<b>second"))(document.querySelector("pre.output")?.innerText ?? "")`)
+	got := c.evaluate("show a return that doesn't stay up", `const {rollout} = await import("./versions.js");
+		return rollout({rollout: {status: "failed", from: "aa", to: "bb", why: "exit code 1", down: "mailer is down on n1: exit code 9"}}).lastChild.textContent`)
+	if want := "doesn't stay up: mailer is down on n1: exit code 9"; !strings.HasSuffix(got, want) {
+		c.t.Errorf("the page says %q, want %q", got, want)
+	}
 }
 
 func (c *securedConsole) keepsFiles() {
@@ -136,7 +130,7 @@ func (c *securedConsole) keepsFiles() {
 		HTMLAnchorElement.prototype.click = function () { this.download || HTMLElement.prototype.click.call(this) }; e.click()`)
 	c.waits("the download", `window.saved === "application/octet-stream,1500007,the end"`)
 
-	c.run("file", "put", "bank", "old", c.tempFile("old", "x"))
+	c.run("file", "put", "bank", "old", tempFile(c.t, "old", "x"))
 	c.open("#/groups/bank/files")
 	c.press(`[data-do=deleteFile][data-name=old]`)
 	c.confirms("old is deleted")
@@ -149,7 +143,7 @@ func (c *securedConsole) keepsFiles() {
 
 func (c *securedConsole) abortsAHold() {
 	pay := `{"parts": [{"group": "bank", "procedure": "open", "params": {"id": "held", "owner": "Held", "balance": 1}}]}`
-	c.run("tx", "--across", c.tempFile("pay.json", pay), "--id", "order-8", "--hold", "5m")
+	c.run("tx", "--across", tempFile(c.t, "pay.json", pay), "--id", "order-8", "--hold", "5m")
 	c.open("#/groups/bank/holds")
 	c.sees("main", "order-8")
 	c.audit("holds")
@@ -160,14 +154,20 @@ func (c *securedConsole) abortsAHold() {
 }
 
 func (c *securedConsole) editsARole() {
+	bank := readFile(c.t, "../../testdata/bank/schema.yaml")
+	c.run("schema", "apply", "bank", tempFile(c.t, "bank.yaml", string(bank)+"functions: {fee: {expr: '2'}, discount_for_regular_customers: {expr: '1'}}\n"))
 	c.open("#/access")
 	c.write("#new-role", "teller\n")
-	c.write("#role", `{role: teller, group: bank, call: [{procedure: transfer, when: "params.amount <= 50"}]}`)
+	c.write("#role", `{role: teller, group: bank, functions: [fee], call: [{procedure: transfer, when: "params.amount <= 50"}]}`)
 	c.press("main button.main")
 	c.sees("main", "call transfer if params.amount <= 50")
+	c.sees("main", "evaluate fee")
 	c.press(`main a[href*="role=teller"]`)
 	c.waits("the rights of teller", `/transfer\s+under conditions/.test(document.body.innerText) && /accounts\s+no\s+no/.test(document.body.innerText)`)
+	c.waits("its functions", `/fee\s+yes/.test(document.body.innerText) && /regular_customers\s+no/.test(document.body.innerText)`)
+	c.reaches("main .columns > :last-child", "e.scrollIntoView()")
 	c.audit("rights")
+	c.waits("a long name leaves room for its answer", `[...document.querySelectorAll("main table")].every(t => t.offsetWidth <= t.parentElement.clientWidth)`)
 	c.open("#/access/roles/teller")
 	c.press("[data-do=deleteRole]")
 	c.confirms("The role teller is deleted")

@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -44,9 +43,7 @@ procedures:
 func TestSlowTheConsoleExplainsTransactionsAndEditsSchemas(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "shop.yaml")
 	save := func(text string) string {
-		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		writeFile(t, file, text)
 		return file
 	}
 	c := openSecuredConsole(t, nil, "--group", "shop", "--schema", save(consoleShop))
@@ -73,10 +70,7 @@ func TestSlowTheConsoleExplainsTransactionsAndEditsSchemas(t *testing.T) {
 	c.sees(".done", "Would commit")
 
 	// A narrow role is refused, so none of the steps has run.
-	token, err := os.ReadFile(buyerFile)
-	if err != nil {
-		t.Fatal(err)
-	}
+	token := readFile(t, buyerFile)
 	c.evaluate("use a narrow token", fmt.Sprintf("sessionStorage.setItem('lockstep-token', %q); return true", strings.TrimSpace(string(token))))
 	c.buy("[1]", "#try")
 	c.sees(".problem", "forbidden")

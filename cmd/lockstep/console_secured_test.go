@@ -2,10 +2,8 @@ package main
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 
 	"lockstep/cmd/lockstep/dev"
@@ -26,10 +24,7 @@ func openSecuredConsole(t *testing.T, env []string, flags ...string) *securedCon
 	_, c.info = startDevWith(t, env, append(flags, "--data", t.TempDir(), "--port", fmt.Sprint(freePort(t, 3)))...)
 	must(t, "token", "create", "admin", "--role", "admin", "--out", c.tokenFile, "--server", addresses(c.info))
 	c.run("auth", "enable")
-	token, err := os.ReadFile(c.tokenFile)
-	if err != nil {
-		t.Fatal(err)
-	}
+	token := readFile(t, c.tokenFile)
 	complaints := v.complaints()
 	t.Cleanup(func() {
 		for _, message := range complaints() {
@@ -51,9 +46,7 @@ func (c *securedConsole) run(args ...string) string {
 // loseNode kills n3.
 func (c *securedConsole) loseNode() {
 	c.t.Helper()
-	if err := syscall.Kill(c.info.Nodes[2].PID, syscall.SIGKILL); err != nil {
-		c.t.Fatal(err)
-	}
+	kill(c.t, c.info.Nodes[2].PID)
 	gone(c.t, c.info.Nodes[2].PID)
 }
 

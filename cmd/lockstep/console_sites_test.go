@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"syscall"
 	"testing"
 )
 
@@ -44,9 +43,7 @@ func TestSlowTheConsoleShowsSitesAndStandbys(t *testing.T) {
 	v.sees("pre", "lockstep site switch west")
 	v.sees("pre", "lockstep site failover west --server "+info.Nodes[3].HTTP+" --plan")
 	v.audit("sites")
-	if err := syscall.Kill(info.Nodes[3].PID, syscall.SIGKILL); err != nil {
-		t.Fatal(err)
-	}
+	kill(t, info.Nodes[3].PID)
 	v.sees(".site-cards", "1 of 1 away")
 	v.sees(".warning", "A switch can't begin without n4")
 }

@@ -17,6 +17,8 @@ func (v *viewer) consoleSQL() {
 	run("select id,\n  ownr from accounts")
 	v.sees(".caret", "  ownr from accounts\n  ^")
 	v.audit("sql-error")
+	run("select date('now') - 7")
+	v.sees(".warning", "only the year of date('now')")
 	run("select owner from accounts where owner like '<%'")
 	v.sees("td", "<img src=x onerror=alert(1)>")
 	v.equals(`document.querySelector("figure")`, "null")

@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -32,7 +31,8 @@ procedures:
 func TestSlowTablesInABrowser(t *testing.T) {
 	c := openSecuredConsole(t, nil)
 	c.run("group", "create", "shop", "--copies", "3")
-	c.run("schema", "apply", "shop", c.tablesFile("shop.yaml", tablesSchema))
+	c.run("schema", "apply", "shop", tempFile(c.t, "shop.yaml", tablesSchema))
+	c.tablesMoney()
 	c.tablesAddRows()
 	c.tablesInterruptedImport()
 	c.tablesViews()
@@ -43,15 +43,6 @@ func TestSlowTablesInABrowser(t *testing.T) {
 	c.tablesEdit()
 	c.tablesReferences()
 	c.tablesNarrowToken()
-}
-
-func (c *securedConsole) tablesFile(name, text string) string {
-	c.t.Helper()
-	file := filepath.Join(c.t.TempDir(), name)
-	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-		c.t.Fatal(err)
-	}
-	return file
 }
 
 // choosesCSV gives the page a file. content is a JavaScript expression.
@@ -115,6 +106,24 @@ func (c *securedConsole) tablesAddRows() {
 	c.sees("#outcome", "1 added")
 	c.press("#back")
 	c.tablesShow(texts(".rows tbody td"), "1|a|12345678901234567890.10|2026-04-03")
+}
+
+// tablesMoney reads columns of amounts. Those without a value must be rejected.
+func (c *securedConsole) tablesMoney() {
+	c.open("#/groups/shop/tables/serials/add")
+	c.sees("h2", "serials")
+	for _, column := range [][2]string{
+		{"$1,020.00|-$6.48|$ (3.50)|$ -|7|€3.00|$5M|-$-5|50¢|3.50 DR", "1020.00|-6.48|-3.50|0|7"},
+		{"-4,20\u00a0€|1.200,- €|1.000 €|-,50 €", "-4.20|1200.00|1000"},
+		{"CHF 12'500.25|1'200.–|5.10- CHF|ABC 5", "12500.25|1200.00|-5.10"},
+		{"Rs.50|Rs 12,34,567.50", "50|1234567.50"},
+		{"€1.234|€5", "5"},
+		{"-$5.00 USD|$5 €", "-5.00"},
+	} {
+		c.choosesCSV(fmt.Sprintf("%q", "price;text\n"+strings.ReplaceAll(column[0], "|", ";x\n")+";x\n"))
+		c.tablesShow(texts("#sample tbody td:nth-child(2)"), column[1])
+		c.tablesShow(`document.querySelectorAll(".errors tbody tr").length`, fmt.Sprint(strings.Count(column[0], "|")-strings.Count(column[1], "|")))
+	}
 }
 
 // tablesInterruptedImport stops after the first batch, continues, and gets no outcome of the second.
@@ -189,10 +198,7 @@ func (c *securedConsole) tablesExport() {
 	for _, format := range []string{"csv", "jsonl"} {
 		file := filepath.Join(c.t.TempDir(), "customers."+format)
 		c.run("export", "shop", "customers", "--out", file)
-		want, err := os.ReadFile(file)
-		if err != nil {
-			c.t.Fatal(err)
-		}
+		want := readFile(c.t, file)
 		export(format, string(want))
 	}
 	c.write("#filter-credit", "2..3\n")
@@ -217,7 +223,7 @@ func (c *securedConsole) tablesLongSearch() {
 	for i := range 6 {
 		file += fmt.Sprintf("%d,%s\n", i, strings.Repeat("x", 270000))
 	}
-	c.run("import", "shop", "pages", c.tablesFile("pages.csv", file))
+	c.run("import", "shop", "pages", tempFile(c.t, "pages.csv", file))
 	c.open("#/groups/shop/tables/pages?where.id=>=0")
 	c.sees(".warning", "The search is not finished")
 	c.sees("#count", "4 rows so far")
@@ -227,7 +233,7 @@ func (c *securedConsole) tablesLongSearch() {
 
 // tablesExactEdit edits a row that has the largest key and a text with Windows line ends.
 func (c *securedConsole) tablesExactEdit() {
-	c.run("import", "shop", "serials", c.tablesFile("serials.jsonl", `{"id": "18446744073709551615", "text": "a\r\nb", "price": "1"}`+"\n"))
+	c.run("import", "shop", "serials", tempFile(c.t, "serials.jsonl", `{"id": "18446744073709551615", "text": "a\r\nb", "price": "1"}`+"\n"))
 	c.evaluate("shorten the feed", `const real = fetch;
 		window.fetch = async (to, how) => /changes.*from=0.*where=/.test(to)
 			? (window.fetch = real, Response.json({code: "compacted", revision: 5}, {status: 410})) : real(to, how);
@@ -301,13 +307,10 @@ func (c *securedConsole) tablesReferences() {
 
 // tablesNarrowToken may read one row, but neither the status, the schema nor the feed.
 func (c *securedConsole) tablesNarrowToken() {
-	c.run("role", "apply", c.tablesFile("role.yaml", `{role: own, group: shop, read: [{table: customers, when: "row.name == caller.name"}]}`))
+	c.run("role", "apply", tempFile(c.t, "role.yaml", `{role: own, group: shop, read: [{table: customers, when: "row.name == caller.name"}]}`))
 	file := filepath.Join(c.t.TempDir(), "anna.token")
 	c.run("token", "create", "Anna", "--role", "own", "--out", file)
-	token, err := os.ReadFile(file)
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	token := readFile(c.t, file)
 	c.waits("another token", fmt.Sprintf(`sessionStorage.setItem("lockstep-token", %q) ?? true`, strings.TrimSpace(string(token))))
 	c.open(`#/groups/shop/tables/customers?where.credit=>0&row=["a"]`)
 	c.tablesShow(texts(".rows tbody a"), "a")

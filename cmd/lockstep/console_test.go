@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
 	"os/exec"
@@ -72,22 +71,30 @@ func (v *viewer) do(what string, steps ...chromedp.Action[chromedp.Void]) {
 	}
 }
 
-// load opens the console. It retries, because a browser on a busy machine may abort loading.
+// load opens the console.
 func (v *viewer) load(address string) {
 	v.t.Helper()
-	for range 5 {
-		v.do("open the console", chromedp.EmulateViewport(1280, 900), chromedp.Navigate(address))
-		ctx, cancel := context.WithTimeout(v.ctx, patience/5)
-		_, err := chromedp.Run(ctx, chromedp.Poll[bool](`document.querySelector("#nav a") !== null`))
-		cancel()
-		if err == nil {
-			return
-		}
+	v.do("open the console", chromedp.EmulateViewport(1280, 900), chromedp.Navigate(address))
+	v.loaded()
+}
+
+// loaded waits until a new page of the console runs. A browser may abort the request for a script, and
+// the page then asks its user to reload it. That is certain once the document is complete.
+func (v *viewer) loaded() {
+	v.t.Helper()
+	v.across("the console runs", `!window.leaving && document.readyState === "complete" &&
+		(document.querySelector("#nav a") !== null || (window.leaving = true, location.reload(), false))`)
+}
+
+// across is like waits, but the page may be replaced meanwhile.
+func (v *viewer) across(what, condition string) {
+	v.t.Helper()
+	wait.Until(v.t, what, func() (string, bool) {
+		holds, err := chromedp.Run(v.ctx, chromedp.Evaluate[bool]("Boolean("+condition+")"))
 		v.mu.Lock()
-		v.t.Logf("loading failed; the browser says\n%s", strings.Join(v.messages, "\n"))
-		v.mu.Unlock()
-	}
-	v.t.Fatal("the console did not load")
+		defer v.mu.Unlock()
+		return fmt.Sprintf("%v; the browser says\n%s", err, strings.Join(v.messages, "\n")), holds
+	})
 }
 
 // open goes to a page of the console.
@@ -125,6 +132,15 @@ func (v *viewer) reaches(selector, more string) {
 func (v *viewer) press(selector string) {
 	v.t.Helper()
 	v.reaches(selector, "e.click()")
+}
+
+// completes presses a button, confirms its dialog, waits for the result, and closes the dialog.
+func (v *viewer) completes(button, result string) {
+	v.t.Helper()
+	v.press(button)
+	v.press("dialog button.main")
+	v.sees("dialog .done", result)
+	v.press("dialog button")
 }
 
 // write replaces the text of a field. A final newline presses Enter.
@@ -166,7 +182,7 @@ func (v *viewer) complaints() (end func() []string) {
 func gate(t *testing.T, node string) (address string) {
 	forward := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: node})
 	forward.ErrorHandler = func(http.ResponseWriter, *http.Request, error) { panic(http.ErrAbortHandler) }
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	server := startServer(t, func(w http.ResponseWriter, r *http.Request) {
 		switch {
 		case r.Header.Get("Authorization") == "Bearer "+tokenWithoutRights:
 			w.Header().Set("Content-Type", "application/problem+json")
@@ -179,8 +195,7 @@ func gate(t *testing.T, node string) (address string) {
 		default:
 			forward.ServeHTTP(w, r)
 		}
-	}))
-	t.Cleanup(server.Close)
+	})
 	return server.URL
 }
 
@@ -293,37 +308,23 @@ func (v *viewer) consolePolicies() {
 // consoleActions moves a replica and drains a node.
 func (v *viewer) consoleActions() {
 	v.open("#/groups/bank")
-	v.press("button[data-do=move][data-node=n1][data-free=n4]")
-	v.press("dialog button.main")
-	v.sees("dialog .done", "n4 has the copy, and n1 has none any more")
-	v.press("dialog button")
+	v.completes("button[data-do=move][data-node=n1][data-free=n4]", "n4 has the copy, and n1 has none any more")
 	v.audit("group")
 
 	v.open("#/nodes")
-	v.press("button[data-do=drain][data-node=n3]")
-	v.press("dialog button.main")
-	v.sees("dialog .done", "n3 is drained")
-	v.press("dialog button")
+	v.completes("button[data-do=drain][data-node=n3]", "n3 is drained")
 	v.sees(".roster", "drained")
-	v.press("button[data-do=undrain][data-node=n3]")
-	v.press("dialog button.main")
-	v.sees("dialog .done", "n3 is in service")
-	v.press("dialog button")
+	v.completes("button[data-do=undrain][data-node=n3]", "n3 is in service")
 }
 
 // consoleBackups makes a backup, checks it, and asks how to restore it.
 func (v *viewer) consoleBackups() {
 	v.open("#/backups")
+	v.sees("#whole-cluster pre", "cluster: continuous")
 	v.sees(".card", "written by")
 	v.equals(texts("#of-bank .empty"), "No backups found.")
-	v.press("button[data-do=backup][data-group=bank]")
-	v.press("dialog button.main")
-	v.sees("dialog .done", "bank is backed up")
-	v.press("dialog button")
-	v.press("button[data-do=check]")
-	v.press("dialog button.main")
-	v.sees("dialog .done", "The backup is intact")
-	v.press("dialog button")
+	v.completes("button[data-do=backup][data-group=bank]", "bank is backed up")
+	v.completes("button[data-do=check]", "The backup is intact")
 	v.audit("backups")
 	v.press("button[data-do=restore]")
 	v.sees("dialog pre", "/bank-*' --group bank-restored")

@@ -3,7 +3,6 @@ package main
 import (
 	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"sync/atomic"
 	"testing"
 )
@@ -12,12 +11,11 @@ func TestSlowTopicsAndTimersInABrowser(t *testing.T) {
 	t.Parallel()
 	v := openBrowser(t)
 	var repaired atomic.Bool
-	receiver := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	receiver := startServer(t, func(w http.ResponseWriter, _ *http.Request) {
 		if !repaired.Load() {
 			w.WriteHeader(http.StatusInternalServerError)
 		}
-	}))
-	t.Cleanup(receiver.Close)
+	})
 	env := []string{"LOCKSTEP_TASKS_WEBHOOK_HOSTS=" + receiver.Listener.Addr().String()}
 	_, info := startDevWith(t, env, "--data", t.TempDir(), "--port", fmt.Sprint(freePort(t, 1)), "--nodes", "1")
 	shop := shopAt(t, info)
@@ -27,10 +25,7 @@ func TestSlowTopicsAndTimersInABrowser(t *testing.T) {
 	complaints := v.complaints()
 	confirm := func(action, result string) {
 		t.Helper()
-		v.press("button[data-name=billing][data-do=" + action + "]")
-		v.press("dialog button.main")
-		v.sees("dialog .done", result)
-		v.press("dialog button")
+		v.completes("button[data-name=billing][data-do="+action+"]", result)
 	}
 
 	v.load("http://" + info.Nodes[0].HTTP + "/console/#/groups/shop/topics")
@@ -70,27 +65,20 @@ func TestSlowTopicsAndTimersInABrowser(t *testing.T) {
 
 // consoleTimers uses the group of failTimers.
 func (v *viewer) consoleTimers() {
-	confirm := func(button, result string) {
-		v.t.Helper()
-		v.press(button)
-		v.press("dialog button.main")
-		v.sees("dialog .done", result)
-		v.press("dialog button")
-	}
 	v.open("#/groups/timed/timers")
 	v.sees("#schedules td", "it is <b>broken</b>")
 	v.sees("#calls", "2 failed")
 	v.sees("#expiry td", "in 24 h")
-	confirm("button[data-do=pauseTimers]:not([data-name])", "paused")
+	v.completes("button[data-do=pauseTimers]:not([data-name])", "paused")
 	v.sees("#paused", "Timers are paused")
-	confirm("button[data-do=retryCall][data-name='doomed/1']", "doomed/1 gets new attempts")
+	v.completes("button[data-do=retryCall][data-name='doomed/1']", "doomed/1 gets new attempts")
 	v.sees("#calls td", "retrying")
 	v.audit("timers")
 
 	v.open("#/groups/timed/timers/often")
-	confirm("button[data-do=retryRun]", "gets new attempts")
+	v.completes("button[data-do=retryRun]", "gets new attempts")
 	v.sees("#runs td", "retrying")
 	v.audit("schedule")
-	confirm("#paused button", "resumed")
+	v.completes("#paused button", "resumed")
 	v.waits("no pause", `!document.querySelector("#paused")`)
 }

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -18,7 +17,6 @@ import (
 
 	"lockstep/cmd/lockstep/cli"
 	"lockstep/cmd/lockstep/contexts"
-	"lockstep/txlog/testkit/ports"
 )
 
 // withOwnContexts gives the test an empty configuration folder, and returns a folder for its files.
@@ -94,10 +92,7 @@ func TestAContextsCredentialsGoOnlyToItsOwnAddresses(t *testing.T) {
 	inProcess(t, 0, "context", "set", "prod", "--server", address, "--cacert", ca, "--cert", "certs/me.crt", "--key", "certs/me.key", "--token-file", "token")
 	inProcess(t, 0, "context", "use", "prod")
 	t.Chdir(t.TempDir())
-	nobody, err := ports.TakeAddress()
-	if err != nil {
-		t.Fatal(err)
-	}
+	nobody := freeAddress(t)
 	for _, c := range []struct {
 		name, variable, line string
 		code                 int
@@ -216,10 +211,7 @@ func TestVersionCommand(t *testing.T) {
 	own, _ := inProcess(t, 0, "--version")
 	out, _ := inProcess(t, 0, "version", "--timeout", "1m", "--server", newDoorman(t, false).URL)
 	wantParts(t, out, own, "n2    9.8.7")
-	nobody, err := ports.TakeAddress()
-	if err != nil {
-		t.Fatal(err)
-	}
+	nobody := freeAddress(t)
 	if out, errs := inProcess(t, 0, "version", "--server", nobody); out != own || !strings.Contains(errs, nobody) {
 		t.Errorf("without a node: %s%s", out, errs)
 	}
@@ -229,10 +221,7 @@ func TestConnectionFlagsComeLast(t *testing.T) {
 	pages := t.TempDir()
 	inProcess(t, 0, "man", pages)
 	for _, c := range commandsBelow(newRoot(&cli.App{})) {
-		page, err := os.ReadFile(filepath.Join(pages, strings.ReplaceAll(c.CommandPath(), " ", "-")+".1"))
-		if err != nil {
-			t.Fatal(err)
-		}
+		page := readFile(t, filepath.Join(pages, strings.ReplaceAll(c.CommandPath(), " ", "-")+".1"))
 		for heading, text := range map[string]string{"\nConnection flags:\n": c.UsageString(), "\n.SH CONNECTION OPTIONS\n": string(page)} {
 			before, after, found := strings.Cut(text, heading)
 			if found != (cli.ConnectionOf(c) != nil) || found && (strings.Contains(before, "LOCKSTEP_CACERT") || !strings.Contains(after, "--server") || strings.Contains(after, "--help")) {

@@ -1,11 +1,9 @@
 package main
 
 import (
-	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"slices"
@@ -28,15 +26,6 @@ crash) printf 'no \033[31mdatabase\n'; exit 7 ;;
 esac
 `
 
-func writeFileIn(t *testing.T, dir, name, text string) string {
-	t.Helper()
-	path := filepath.Join(dir, name)
-	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	return path
-}
-
 // ends waits until a command has ended by itself, and checks its exit code and its output.
 func (p *process) ends(code int, want string) {
 	p.t.Helper()
@@ -55,9 +44,7 @@ func TestSlowDeployFollowsItsRolloutToAnyEnd(t *testing.T) {
 		return append([]string{"task", verb, "app", "--server", addresses(info)}, more...)
 	}
 	state := func() (s client.Task) {
-		if err := json.Unmarshal([]byte(must(t, task("get", "-o", "json")...)), &s); err != nil {
-			t.Fatal(err)
-		}
+		decode(t, must(t, task("get", "-o", "json")...), &s)
 		return s
 	}
 	// deploy returns while the version waits for its gate.
@@ -93,9 +80,7 @@ func TestSlowDeployFollowsItsRolloutToAnyEnd(t *testing.T) {
 	says("app runs version "+first, task("rollback")...)
 
 	surviving := deploy("open")
-	if err := syscall.Kill(info.Nodes[0].PID, syscall.SIGKILL); err != nil {
-		t.Fatal(err)
-	}
+	kill(t, info.Nodes[0].PID)
 	writeFileIn(t, dir, "open", "")
 	out, _ := io.ReadAll(surviving.out)
 	if surviving.ends(cli.ExitDone, "~ env.GATE"); !strings.Contains(string(out), client.ShortVersion(state().Deployed)) {
@@ -109,8 +94,7 @@ func TestSlowDeployFollowsItsRolloutToAnyEnd(t *testing.T) {
 
 func TestASignalEndsADeployThatWaitsForItsInput(t *testing.T) {
 	t.Parallel()
-	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "{}") }))
-	defer node.Close()
+	node := startServer(t, func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "{}") })
 	input := filepath.Join(t.TempDir(), "input")
 	if err := syscall.Mkfifo(input, 0o600); err != nil {
 		t.Fatal(err)
@@ -141,7 +125,7 @@ exec sleep 1000
 
 func TestSlowATasksCommandLineNeedsOnlyItsEnvironment(t *testing.T) {
 	t.Parallel()
-	c := &secureCluster{t: t, dir: t.TempDir(), nodes: map[string]*process{}, http: map[string]string{}, raft: map[string]string{}}
+	c := newSecureCluster(t)
 	for _, args := range [][]string{{"ca"}, {"node", "n1"}, {"client", "alice"}} {
 		must(t, append([]string{"cert"}, append(args, "--dir", c.dir)...)...)
 	}

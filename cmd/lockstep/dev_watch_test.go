@@ -28,9 +28,7 @@ const (
 func saveFile(t *testing.T, path, text string) {
 	t.Helper()
 	draft := filepath.Join(filepath.Dir(path), ".draft.yaml")
-	if err := os.WriteFile(draft, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	writeFile(t, draft, text)
 	if err := os.Rename(draft, path); err != nil {
 		t.Fatal(err)
 	}
@@ -111,9 +109,7 @@ func TestDevWatchReportsEachStep(t *testing.T) {
 	expect("tests failed")
 	expect("types written")
 
-	if err := syscall.Kill(info.Nodes[0].PID, syscall.SIGKILL); err != nil {
-		t.Fatal(err)
-	}
+	kill(t, info.Nodes[0].PID)
 	p.errs.await(t, "n1")
 	saveFile(t, types, "// mine\n")
 	saveFile(t, tables, watchedNotes+watchedTags+strings.Replace(watchedTags, "tags", "more", 1)+watchedTopic)

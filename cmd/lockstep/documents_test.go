@@ -2,6 +2,7 @@ package main
 
 import (
 	"flag"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -13,6 +14,7 @@ import (
 
 	"lockstep/cmd/lockstep/cli"
 	"lockstep/cmd/lockstep/documents"
+	"lockstep/txlog/testkit/ports"
 )
 
 var rewriteDocuments = flag.Bool("rewrite.documents", false, "update the documents with the actual output")
@@ -27,10 +29,7 @@ const project = "../.."
 func TestSlowDocumentsTellTheTruth(t *testing.T) {
 	var choosing sync.Mutex // guards the choice of ports
 	for _, name := range documentNames(t) {
-		text, err := os.ReadFile(filepath.Join(project, name))
-		if err != nil {
-			t.Fatal(err)
-		}
+		text := readFile(t, filepath.Join(project, name))
 		blocks, err := documents.Blocks(string(text))
 		if err != nil {
 			t.Errorf("%s: %v", name, err)
@@ -225,5 +224,11 @@ func startSession(t *testing.T, port int) *documents.Session {
 // documentPort returns the first of enough ports for seven nodes.
 func documentPort(t *testing.T) int {
 	t.Helper()
-	return freePort(t, 7)
+	port := freePort(t, 7)
+	// Ports are reused in a cycle, and the last of these look free while a slow document builds its
+	// web server. A listener right after them leaves too little room for another document.
+	if guard, err := net.Listen("tcp", ports.Address(port+7)); err == nil {
+		t.Cleanup(func() { guard.Close() })
+	}
+	return port
 }

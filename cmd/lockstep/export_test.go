@@ -6,7 +6,6 @@ import (
 	"io"
 	"math"
 	"math/rand/v2"
-	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -81,9 +80,7 @@ func TestSlowExportThenImport(t *testing.T) {
 	}
 	check(os.WriteFile(filepath.Join(dir, "rows"), lines, 0o600))
 	run("tx", "g", "--stream", "--quiet", "--file", filepath.Join(dir, "rows"))
-	cl, err := client.New(client.Config{Servers: []string{server}})
-	check(err)
-	defer cl.Close()
+	cl := connect(t, server)
 	revisionField := regexp.MustCompile(`"_revision":\d+`)
 	read := func(table string) (rows []string) { // a page shares no code with the export
 		page, err := cl.Rows(t.Context(), "g", table, client.PageOptions{Limit: rowCount + 1})
@@ -108,16 +105,10 @@ func TestSlowExportThenImport(t *testing.T) {
 		}
 	}
 
-	request, _ := http.NewRequest(http.MethodGet, "http://"+server+"/v1/groups/g/tables/source/rows", nil)
-	request.Header, request.Close = http.Header{"Accept": {"text/csv"}}, true
-	response, err := http.DefaultClient.Do(request)
-	check(err)
-	defer response.Body.Close()
-	served, err := io.ReadAll(response.Body)
-	check(err)
+	_, served := request(t, "GET", server+"/v1/groups/g/tables/source/rows", "", "Accept", "text/csv")
 	folder := filepath.Join(dir, "all")
 	run("export", "g", "--all", "--at-revision", fmt.Sprint(1+rowCount), "--out", folder)
-	for name, want := range map[string]string{"source.csv": string(served), "d.csv": "id,b,d,f,i,j,s,t,u,y\r\n"} {
+	for name, want := range map[string]string{"source.csv": served, "d.csv": "id,b,d,f,i,j,s,t,u,y\r\n"} {
 		if got, err := os.ReadFile(filepath.Join(folder, name)); string(got) != want {
 			t.Errorf("%s of --all: %.200q, %v", name, got, err)
 		}

@@ -1,11 +1,7 @@
 package main
 
 import (
-	"bytes"
-	"io"
 	"math/rand/v2"
-	"net/http"
-	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -13,24 +9,9 @@ import (
 )
 
 // requestWithToken sends a request with a token, and returns the status and the body.
-func requestWithToken(t *testing.T, token, method, url string, body []byte, headers ...string) (int, string) {
+func requestWithToken(t *testing.T, token, method, address string, body []byte, headers ...string) (int, string) {
 	t.Helper()
-	rq, err := http.NewRequest(method, url, bytes.NewReader(body))
-	if err != nil {
-		t.Fatal(err)
-	}
-	rq.Close = true
-	rq.Header.Set("Authorization", "Bearer "+token)
-	for i := 0; i < len(headers); i += 2 {
-		rq.Header.Set(headers[i], headers[i+1])
-	}
-	rs, err := http.DefaultClient.Do(rq)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer rs.Body.Close()
-	answer, _ := io.ReadAll(rs.Body)
-	return rs.StatusCode, string(answer)
+	return request(t, method, address, string(body), append(headers, "Authorization", "Bearer "+token)...)
 }
 
 func TestFilesUnderALimitAndTheirMetrics(t *testing.T) {
@@ -41,10 +22,7 @@ func TestFilesUnderALimitAndTheirMetrics(t *testing.T) {
 	tokenOf := func(args ...string) string {
 		file := filepath.Join(t.TempDir(), "token")
 		must(t, append(args, "--server", server, "--out", file)...)
-		text, err := os.ReadFile(file)
-		if err != nil {
-			t.Fatal(err)
-		}
+		text := readFile(t, file)
 		return strings.Fields(string(text))[0]
 	}
 	admin := tokenOf("auth", "enable")
@@ -68,7 +46,7 @@ func TestFilesUnderALimitAndTheirMetrics(t *testing.T) {
 	}
 
 	// The limit still holds for each request, and both answers name it.
-	files := "http://" + server + "/v1/groups/bank/files/"
+	files := server + "/v1/groups/bank/files/"
 	if status, text := requestWithToken(t, small, "PUT", files+"c", content[:1001]); status != 413 || !strings.Contains(text, `"max_bytes":1000`) {
 		t.Errorf("a body over the limit: %d %s", status, text)
 	}
@@ -77,7 +55,7 @@ func TestFilesUnderALimitAndTheirMetrics(t *testing.T) {
 		t.Errorf("a part: %d %s", status, text)
 	}
 	requestWithToken(t, small, "HEAD", files+"b", nil)
-	requestWithToken(t, small, "GET", "http://"+server+"/v1/groups/none/files/b", nil)
+	requestWithToken(t, small, "GET", server+"/v1/groups/none/files/b", nil)
 
 	want := `lockstep_files_fullest_folder_ratio{group="bank"} 0.00390625
 lockstep_files_quota_bytes{group="bank"} 1.048576e+07
@@ -91,7 +69,7 @@ lockstep_files_unfinished_bytes{group="bank"} 1000
 lockstep_files_unfinished_uploads{group="bank"} 1
 `
 	fileMetrics := func() (lines string) {
-		_, all := requestWithToken(t, admin, "GET", "http://"+server+"/metrics", nil)
+		_, all := requestWithToken(t, admin, "GET", server+"/metrics", nil)
 		for line := range strings.Lines(all) {
 			if strings.HasPrefix(line, "lockstep_files_") {
 				lines += line

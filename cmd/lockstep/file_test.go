@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"net/http"
-	"net/http/httptest"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -14,7 +12,7 @@ import (
 
 func TestFileCommands(t *testing.T) {
 	t.Parallel()
-	_, info := startDev(t, "--port", strconv.Itoa(freePort(t, 1)), "--nodes", "1", "--data", t.TempDir())
+	info := startOneNode(t)
 	server := addresses(info)
 	// begin PATH ID leaves an unfinished upload with three bytes.
 	begin := func(ts *testscript.TestScript, _ bool, args []string) {
@@ -29,17 +27,14 @@ func TestFileCommands(t *testing.T) {
 	}
 	testscript.Run(t, testscript.Params{
 		Files: []string{"testdata/files.txtar"}, RequireExplicitExec: true,
-		Cmds: map[string]func(*testscript.TestScript, bool, []string){"exits": exits, "begin": begin},
-		Setup: func(e *testscript.Env) error {
-			e.Setenv("LOCKSTEP_SERVER", server)
-			return nil
-		},
+		Cmds:  map[string]func(*testscript.TestScript, bool, []string){"exits": exits, "begin": begin},
+		Setup: useServers(server),
 	})
 }
 
 // Format 6 refuses to cancel the uploads of other callers. An upload may also end after it was listed.
 func TestFileCancelReportsEachUpload(t *testing.T) {
-	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	s := startServer(t, func(w http.ResponseWriter, r *http.Request) {
 		switch query := r.URL.Query(); {
 		case r.Method == http.MethodGet:
 			fmt.Fprint(w, `{"uploads": [{"path": "a", "id": "one", "owner": "bob"}, {"path": "a", "id": "two", "owner": "eve"},
@@ -51,16 +46,11 @@ func TestFileCancelReportsEachUpload(t *testing.T) {
 		default:
 			fmt.Fprint(w, `{"status": "cancelled"}`)
 		}
-	}))
-	defer s.Close()
+	})
 	var out, errs bytes.Buffer
 	code := execute([]string{"file", "cancel", "bank", "a", "--server", s.URL}, strings.NewReader(""), &out, &errs)
 	if code != 1 || out.String() != "ended has ended already\ncancelled open: 3 B of a\n" {
 		t.Errorf("exit code %d, and the output:\n%s", code, &out)
 	}
-	for _, want := range []string{"one", "two", "format 7"} {
-		if !strings.Contains(errs.String(), want) {
-			t.Errorf("the error lacks %q: %s", want, &errs)
-		}
-	}
+	wantParts(t, errs.String(), "one", "two", "format 7")
 }

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"fmt"
 	"io"
 	"strings"
 	"testing"
@@ -19,8 +18,7 @@ func saysNot(t *testing.T, line, unwanted string, want ...string) {
 
 func TestAdviceForANewUser(t *testing.T) {
 	dir := t.TempDir()
-	_, info := startDev(t, "--data", t.TempDir(), "--port", fmt.Sprint(freePort(t, 1)), "--nodes", "1", "--group", "clinic",
-		"--schema", writeFileIn(t, dir, "schema.yaml", clinicSchema))
+	info := startOneNode(t, "--group", "clinic", "--schema", writeFileIn(t, dir, "schema.yaml", clinicSchema))
 	t.Setenv("LOCKSTEP_SERVER", addresses(info))
 	t.Setenv("LOCKSTEP_TOKEN", strings.TrimSpace(must(t, "auth", "enable")))
 	as := func(args ...string) string {
@@ -79,7 +77,7 @@ func TestAdviceForANewUser(t *testing.T) {
 	t.Run("fifty columns", func(t *testing.T) {
 		must(t, "task", "apply", "the-nightly-laundry", "--group", "clinic")
 		must(t, "file", "put", "clinic", "letters/2031/to-bob.txt", writeFileIn(t, dir, "letter", "x"))
-		requestWithToken(t, strings.TrimPrefix(shop, "|--token="), "PUT", "http://"+info.Nodes[0].HTTP+"/v1/groups/clinic/files/letters/half.txt", []byte("x"),
+		requestWithToken(t, strings.TrimPrefix(shop, "|--token="), "PUT", info.Nodes[0].HTTP+"/v1/groups/clinic/files/letters/half.txt", []byte("x"),
 			"Idempotency-Key", "open", "Content-Range", "bytes 0-0/*")
 		for line, want := range map[string][]string{
 			"status": {"ROLE", "primary"}, "task list": {"STATE"}, "audit": {"ACTION", "CALLER"}, "file list clinic": {"letters/2031/to-bob.txt", "SIZE", "--wide"},

@@ -2,8 +2,6 @@ package main
 
 import (
 	"bytes"
-	"fmt"
-	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -63,11 +61,9 @@ func shows(t *testing.T, line string, want ...string) {
 func TestOutputForPeople(t *testing.T) {
 	dir := t.TempDir()
 	for name, text := range map[string]string{"schema.yaml": clinicSchema, "nurse.yaml": nurseRole, "visits.csv": "id\n7\n"} {
-		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		writeFileIn(t, dir, name, text)
 	}
-	_, info := startDev(t, "--data", t.TempDir(), "--port", fmt.Sprint(freePort(t, 1)), "--nodes", "1", "--group", "clinic", "--schema", filepath.Join(dir, "schema.yaml"))
+	info := startOneNode(t, "--group", "clinic", "--schema", filepath.Join(dir, "schema.yaml"))
 	t.Setenv("LOCKSTEP_SERVER", addresses(info))
 	t.Run("order", checkSchemaOrder)
 	t.Run("terminal", checkNarrowTerminal)

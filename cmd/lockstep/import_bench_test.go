@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"flag"
 	"fmt"
-	"os"
 	"path/filepath"
 	"sync"
 	"testing"
@@ -24,9 +23,7 @@ func BenchmarkImport(b *testing.B) {
 	info, cl := startImportCluster(b)
 	servers, file := addresses(info), filepath.Join(b.TempDir(), "accounts.csv")
 	csv, documents := accountsToImport(*importRows)
-	if err := os.WriteFile(file, csv, 0o600); err != nil {
-		b.Fatal(err)
-	}
+	writeFile(b, file, string(csv))
 	measure := func(group string, load func()) (rate float64) {
 		must(b, "group", "create", group, "--copies", "3", "--server", servers)
 		must(b, "schema", "apply", group, project+"/testdata/bank/schema.yaml", "--server", servers)

@@ -21,7 +21,7 @@ func TestSlowADryRunCountsLikeTheImport(t *testing.T) {
 	t.Parallel()
 	const rows, document = 1000, `tables: {t: {key: [id], indexes: {by_mail: {columns: [mail], unique: true}},
   columns: {id: {type: int}, up: {type: int, optional: true, references: t}, mail: {type: int, optional: true}}}}`
-	_, info := startDev(t, "--nodes", "1", "--copies", "1", "--data", t.TempDir(), "--port", fmt.Sprint(freePort(t, 1)))
+	info := startOneNode(t)
 	type counts struct {
 		client.ImportCounts
 		Rejected int
@@ -68,7 +68,7 @@ func TestSlowADryRunKnowsWhatEarlierBatchesChange(t *testing.T) {
 	t.Parallel()
 	const document = `tables: {rooms: {key: [id], columns: {id: {type: int}}}, seats: {key: [id], indexes: {by_n: {columns: [n], unique: %t}},
   columns: {id: {type: int}, n: {type: int}, room: {type: int, references: rooms}}}}`
-	_, info := startDev(t, "--nodes", "1", "--copies", "1", "--data", t.TempDir(), "--port", fmt.Sprint(freePort(t, 1)))
+	info := startOneNode(t)
 	var requests atomic.Int64
 	counter := httptest.NewServer(&httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
 		requests.Add(1)
@@ -97,9 +97,7 @@ func TestSlowADryRunKnowsWhatEarlierBatchesChange(t *testing.T) {
 		}
 	}
 	var written struct{ Revision uint64 }
-	if err := json.Unmarshal([]byte(run("", "group get written -o json", "")), &written); err != nil {
-		t.Fatal(err)
-	}
+	decode(t, run("", "group get written -o json", ""), &written)
 	for _, dry := range []string{" --dry-run", ""} {
 		run(after+"602,599,9\n", "import imported seats - --upsert --rejects bad.csv"+dry, "0 inserted, 600 updated, 0 skipped, 3 rejected")
 		run("", fmt.Sprint("group write-back source --to written --overwrite-until ", written.Revision, dry), "seats 0 0 600 0 2")

@@ -2,7 +2,6 @@ package main
 
 import (
 	"errors"
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -16,7 +15,7 @@ import (
 
 func TestImportSQLite(t *testing.T) {
 	t.Parallel()
-	_, info := startDev(t, "--data", t.TempDir(), "--port", fmt.Sprint(freePort(t, 1)), "--nodes", "1")
+	info := startOneNode(t)
 	dir, server := t.TempDir(), "--server="+addresses(info)
 	source := filepath.Join(dir, "app.db")
 	change := func(sql string) {
@@ -67,10 +66,7 @@ func TestImportSQLite(t *testing.T) {
 	must(t, "group", "create", "shop", "--copies", "1", server)
 	expect("shop items", 0, "items: 2 inserted")
 	edited := strings.Replace(must(t, "import", "shop", "--sqlite", source, "--print-schema", server), "type: json", "type: int", 1)
-	schema := filepath.Join(dir, "schema.yaml")
-	if err := os.WriteFile(schema, []byte(edited), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	schema := writeFileIn(t, dir, "schema.yaml", edited)
 	must(t, "schema", "apply", "shop", schema, server)
 	id := strings.Fields(expect("shop --skip-existing", cli.ExitRefused, `table log: line 2, column n, value "two"`))[1]
 	resume := "shop --skip-existing --rejects bad.jsonl --resume " + id

@@ -23,11 +23,7 @@ import (
 // startImportCluster starts three nodes with the bank.
 func startImportCluster(t testing.TB) (dev.Info, *client.Client) {
 	_, info := startDev(t, "--port", strconv.Itoa(freePort(t, 3)), "--data", t.TempDir())
-	cl, err := client.New(client.Config{Servers: cli.SplitList(addresses(info))})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(cl.Close)
+	cl := connect(t, addresses(info))
 	return info, cl
 }
 
@@ -48,10 +44,7 @@ func TestSlowImportCommand(t *testing.T) {
 					ts.Setenv("ID", strings.Fields(ts.ReadFile("stderr"))[1])
 				},
 			},
-			Setup: func(e *testscript.Env) error {
-				e.Setenv("LOCKSTEP_SERVER", addresses(info))
-				return nil
-			},
+			Setup: useServers(addresses(info)),
 		})
 	})
 	t.Run("schema run", func(t *testing.T) { killAndContinueRun(t, info, cl) })
@@ -101,9 +94,7 @@ func killAndResumeImport(t *testing.T, info dev.Info, cl *client.Client) {
 	}
 
 	p, in := start(25000, 20002)
-	if err := syscall.Kill(dev.PrimaryOf(info).PID, syscall.SIGKILL); err != nil {
-		t.Fatal(err)
-	}
+	kill(t, dev.PrimaryOf(info).PID)
 	io.WriteString(in, strings.Join(lines[25001:], ""))
 	in.Close()
 	if code := p.end(0); code != cli.ExitDone || !strings.Contains(p.errs.String(), "29940 inserted, 0 updated, 0 skipped, 60 rejected") {

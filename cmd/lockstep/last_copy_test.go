@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"flag"
@@ -139,12 +140,7 @@ func witnesses(g client.GroupStatus) (n int) {
 // With three data nodes and two control nodes, the group keeps serving under load while its
 // replicas are killed down to the last one.
 func TestSlowKilledDownToTheLastCopyUnderLoad(t *testing.T) {
-	seed := *lastCopySeed
-	if seed == 0 {
-		seed = rand.Uint64()
-	}
-	t.Logf("-lastcopy.seed %d", seed)
-	k := newKillCluster(t, seed)
+	k := newKillCluster(t)
 	k.make()
 	ctx, end := context.WithCancel(context.Background())
 	var work sync.WaitGroup
@@ -160,8 +156,10 @@ func TestSlowKilledDownToTheLastCopyUnderLoad(t *testing.T) {
 }
 
 // newKillCluster starts the processes.
-func newKillCluster(t *testing.T, seed uint64) *killCluster {
+func newKillCluster(t *testing.T) *killCluster {
 	t.Helper()
+	seed := cmp.Or(*lastCopySeed, rand.Uint64())
+	t.Logf("-lastcopy.seed %d", seed)
 	k := &killCluster{t: t, dir: t.TempDir(), rng: rand.New(rand.NewPCG(seed, 0)), nodes: map[string]*process{}, http: map[string]string{}, raft: map[string]string{}}
 	var servers []string
 	for i := range 5 {
@@ -176,11 +174,7 @@ func newKillCluster(t *testing.T, seed uint64) *killCluster {
 }
 
 func (k *killCluster) make() {
-	c, err := client.New(client.Config{Servers: strings.Split(k.all, ",")})
-	if err != nil {
-		k.t.Fatal(err)
-	}
-	defer c.Close()
+	c := connect(k.t, k.all)
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
 	g := client.Group{Name: "orders", Nodes: []string{"n1", "n2", "n3"}, Settings: map[string]any{"last_copy": "serve", "replace_after": "1s"}}
@@ -226,29 +220,10 @@ func (k *killCluster) round() {
 // check verifies that all acknowledged accounts exist.
 func (k *killCluster) check() {
 	k.t.Helper()
-	c, err := client.New(client.Config{Servers: strings.Split(k.all, ",")})
-	if err != nil {
-		k.t.Fatal(err)
-	}
-	defer c.Close()
+	c := connect(k.t, k.all)
 	found := map[string]bool{}
-	for after := ""; ; {
-		ctx, cancel := context.WithTimeout(context.Background(), patience)
-		page, err := c.Rows(ctx, "orders", "accounts", client.PageOptions{Limit: 1000, After: after})
-		cancel()
-		if err != nil {
-			k.t.Fatal(err)
-		}
-		for _, raw := range page.Rows {
-			var row struct{ ID string }
-			if err := json.Unmarshal(raw, &row); err != nil {
-				k.t.Fatal(err)
-			}
-			found[row.ID] = true
-		}
-		if after = page.Next; after == "" {
-			break
-		}
+	for _, row := range allRows[struct{ ID string }](k.t, c, "orders", "accounts") {
+		found[row.ID] = true
 	}
 	for _, id := range k.ids {
 		if !found[id] {

@@ -72,6 +72,9 @@ Exit codes: 0 done, 1 refused or aborted, 2 wrong usage, 3 unavailable (try agai
 		if c.Name() == "group" { // the code of these two belongs to other subjects
 			c.AddCommand(backup.GroupFork(a), transfer.GroupWriteBack(a))
 		}
+		if c.Name() == "cluster" {
+			c.AddCommand(backup.ClusterCommands(a)...)
+		}
 	}
 	acceptUnits(root)
 	complete.Install(root)

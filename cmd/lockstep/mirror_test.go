@@ -4,8 +4,6 @@ package main
 
 import (
 	"fmt"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -55,10 +53,7 @@ func TestSlowMirrorCommands(t *testing.T) {
 	if out, err := verify.CombinedOutput(); err != nil {
 		t.Fatalf("the variable hides the mirror of the cluster: %s", out)
 	}
-	file := filepath.Join(t.TempDir(), "reports.yaml")
-	if err := os.WriteFile(file, []byte("group: bank\nrole: reader\nmirror: {target: warehouse}\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	file := tempFile(t, "reports.yaml", "group: bank\nrole: reader\nmirror: {target: warehouse}\n")
 	run(2, "lockstep mirror create, which waits", "task apply reports "+file+" --wait")
 	run(0, "reports bank warehouse bank paused", "mirror pause reports")
 	wait.Until(t, "the mirror has gone", func() (string, bool) {
@@ -117,10 +112,7 @@ func TestSlowTheConsoleShowsMirrors(t *testing.T) {
 	must(t, "mirror", "create", "bank", "reports", "--target", "warehouse", "--server", addresses(info))
 	v.load("http://" + info.Nodes[0].HTTP + "/console/#/mirrors")
 	v.sees("main", "following")
-	v.press("[data-do=verifyMirror]")
-	v.press("dialog button.main")
-	v.sees("dialog .done", "All rows are equal")
-	v.press("dialog button")
+	v.completes("[data-do=verifyMirror]", "All rows are equal")
 	v.open("#/")
 	must(t, "tx", "bank", `{"procedure": "open", "params": {"id": "a", "owner": "\u0000", "balance": 1}}`, "--server", addresses(info))
 	v.sees(".troubles", "the mirror reports of bank fails")

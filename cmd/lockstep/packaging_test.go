@@ -22,10 +22,7 @@ import (
 
 // The program accepts the configuration and command lines in its packages.
 func TestPackagesStartNodes(t *testing.T) {
-	unit, err := os.ReadFile("../packaging/lockstep.service")
-	if err != nil {
-		t.Fatal(err)
-	}
+	unit := readFile(t, "../packaging/lockstep.service")
 	cfg, err := settings.Load("../packaging/lockstep.yaml", nil, func(name string) (string, bool) {
 		_, rest, ok := strings.Cut(string(unit), "\nEnvironment="+name+"=")
 		value, _, _ := strings.Cut(rest, "\n")
@@ -34,23 +31,23 @@ func TestPackagesStartNodes(t *testing.T) {
 	if err != nil || cfg.Node.ShutdownDelay != 5*time.Second {
 		t.Errorf("the example for systemd has a shutdown delay of %v: %v", cfg.Node.ShutdownDelay, err)
 	}
+	if !bytes.Contains(unit, []byte("\nOOMPolicy=continue\n")) {
+		t.Error("systemd stops the node if a task's program runs out of memory")
+	}
 	started := regexp.MustCompile(`(?m)^ExecStart=/usr/bin/lockstep (.*)$`).FindSubmatch(unit)
 	if started == nil {
 		t.Fatal("the service starts no lockstep")
 	}
 	parsedServe(t, strings.Fields(string(started[1])))
-	raw, err := os.ReadFile("../packaging/compose.yaml")
-	if err != nil {
-		t.Fatal(err)
-	}
 	var compose struct {
 		Services map[string]struct{ Command []string }
 	}
-	if err := yaml.Unmarshal(raw, &compose); err != nil || len(compose.Services) != 3 {
-		t.Fatalf("%d services: %v", len(compose.Services), err)
+	withDefaults := regexp.MustCompile(`\$\{\w+:-(\w*)\}`).ReplaceAll(readFile(t, "../packaging/compose.yaml"), []byte("$1"))
+	if err := yaml.Unmarshal(withDefaults, &compose); err != nil {
+		t.Fatal(err)
 	}
-	for name, s := range compose.Services {
-		if got := parsedServe(t, s.Command).Flag("name").Value.String(); got != name {
+	for _, name := range []string{"n1", "n2", "n3"} {
+		if got := parsedServe(t, compose.Services[name].Command).Flag("name").Value.String(); got != name {
 			t.Errorf("%s is named %s", name, got)
 		}
 	}
@@ -78,16 +75,16 @@ func TestPodsConfigureThemselves(t *testing.T) {
 	}
 	for name, begins := range map[string]bool{"lockstep-2": true, "lockstep-3": false} { // lockstep-3 was added by scaling up
 		file := filepath.Join(t.TempDir(), "lockstep.yaml")
-		lost := filepath.Join(t.TempDir(), "replace")
-		if err := os.WriteFile(lost, []byte("lockstep-20 lockstep-3"), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		sh := exec.Command("sh", "-c", strings.NewReplacer("/start/lockstep.yaml", file, "/scripts/replace", lost).Replace(script))
+		lost := tempFile(t, "replace", "lockstep-20 lockstep-3")
+		sh := exec.Command("sh", "-c", strings.NewReplacer("/start/lockstep.yaml", file, "/scripts/replace", lost, "/scripts/backup", os.DevNull).Replace(script))
 		sh.Env = []string{"POD_NAME=" + name, "NAMESPACE=shop"}
 		if out, err := sh.CombinedOutput(); err != nil {
 			t.Fatalf("%v: %s", err, out)
 		}
-		cfg, err := settings.Load(file, nil, func(name string) (string, bool) { return "/data", name == "LOCKSTEP_DATA" })
+		cfg, err := settings.Load(file, nil, func(name string) (string, bool) {
+			value, ok := map[string]string{"LOCKSTEP_DATA": "/data", "LOCKSTEP_CACERT": "/certs/ca.crt"}[name]
+			return value, ok
+		})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -109,10 +106,7 @@ type podSpec struct {
 // manifests returns the script and the pod from the Kubernetes manifests.
 func manifests(t *testing.T) (script string, pod podSpec) {
 	t.Helper()
-	raw, err := os.ReadFile("../packaging/kubernetes/lockstep.yaml")
-	if err != nil {
-		t.Fatal(err)
-	}
+	raw := readFile(t, "../packaging/kubernetes/lockstep.yaml")
 	for dec := yaml.NewDecoder(bytes.NewReader(raw)); ; {
 		var one struct {
 			Kind string

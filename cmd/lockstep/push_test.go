@@ -5,11 +5,8 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"slices"
-	"strings"
 	"sync"
-	"syscall"
 	"testing"
 
 	"lockstep/cmd/lockstep/dev"
@@ -20,22 +17,11 @@ import (
 func shopAt(t *testing.T, info dev.Info) func(method, path, body string) string {
 	send := func(method, path, body string) string {
 		t.Helper()
-		rq, err := http.NewRequestWithContext(t.Context(), method, "http://"+info.Nodes[0].HTTP+"/v1/groups"+path, strings.NewReader(body))
-		if err != nil {
-			t.Fatal(err)
+		status, text := request(t, method, info.Nodes[0].HTTP+"/v1/groups"+path, body, "Content-Type", "application/json")
+		if status/100 != 2 {
+			t.Fatalf("%s %s: %d %s", method, path, status, text)
 		}
-		rq.Close = true
-		rq.Header.Set("Content-Type", "application/json")
-		rs, err := http.DefaultClient.Do(rq)
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer rs.Body.Close()
-		text, err := io.ReadAll(rs.Body)
-		if err != nil || rs.StatusCode/100 != 2 {
-			t.Fatalf("%s %s: %v %s", method, path, err, text)
-		}
-		return string(text)
+		return text
 	}
 	send("POST", "", fmt.Sprintf(`{"name": "shop", "copies": %d}`, len(info.Nodes)))
 	send("PUT", "/shop/schema", `{"topics": {"orders": {}, "orders_dead": {}}}`)
@@ -51,7 +37,7 @@ func TestSlowPushSurvivesAKilledHolder(t *testing.T) {
 	var mu sync.Mutex
 	var got, want []int
 	arrived := make(chan struct{})
-	receiver := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, rq *http.Request) {
+	receiver := startServer(t, func(_ http.ResponseWriter, rq *http.Request) {
 		var m struct{ Value, Attempt int }
 		body, _ := io.ReadAll(rq.Body)
 		if err := json.Unmarshal(body, &m); err != nil || rq.Header.Get("Webhook-Signature") == "" {
@@ -64,8 +50,7 @@ func TestSlowPushSurvivesAKilledHolder(t *testing.T) {
 			close(arrived)
 			<-rq.Context().Done()
 		}
-	}))
-	t.Cleanup(receiver.Close)
+	})
 	t.Setenv("LOCKSTEP_TASKS_WEBHOOK_HOSTS", receiver.Listener.Addr().String())
 	t.Setenv("LOCKSTEP_TASKS_SECRETS", "key=whsec_dGVzdA==")
 	_, info := startDev(t, "--data", t.TempDir(), "--port", fmt.Sprint(freePort(t, 3)))
@@ -79,17 +64,13 @@ func TestSlowPushSurvivesAKilledHolder(t *testing.T) {
 
 	holder := func() string {
 		var task struct{ Holder string }
-		if err := json.Unmarshal([]byte(must(t, "task", "get", "push:orders:billing", "--group", "shop", "-o", "json", "--server", addresses(info))), &task); err != nil {
-			t.Fatal(err)
-		}
+		decode(t, must(t, "task", "get", "push:orders:billing", "--group", "shop", "-o", "json", "--server", addresses(info)), &task)
 		return task.Holder
 	}
 	killed := holder()
 	for _, n := range info.Nodes {
 		if n.Name == killed {
-			if err := syscall.Kill(n.PID, syscall.SIGKILL); err != nil {
-				t.Fatal(err)
-			}
+			kill(t, n.PID)
 		}
 	}
 	want = slices.Insert(want, interrupted, interrupted)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"flag"
 	"fmt"
-	"math/rand/v2"
 	"strings"
 	"sync"
 	"syscall"
@@ -20,17 +19,8 @@ import (
 // replica's node is killed repeatedly during the recovery.
 func TestSlowAGroupIsRecoveredWhileItsLastCopyIsKilled(t *testing.T) {
 	t.Parallel()
-	seed := *lastCopySeed
-	if seed == 0 {
-		seed = rand.Uint64()
-	}
-	t.Logf("-lastcopy.seed %d", seed)
-	k := newKillCluster(t, seed)
-	c, err := client.New(client.Config{Servers: strings.Split(k.all, ",")})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer c.Close()
+	k := newKillCluster(t)
+	c := connect(t, k.all)
 	ctx, cancel := context.WithTimeout(context.Background(), 3*patience)
 	defer cancel()
 	if _, err := c.CreateGroup(ctx, client.Group{Name: "orders", Nodes: []string{"n1", "n2", "n3"}}); err != nil {
@@ -102,12 +92,7 @@ var toleratesRounds = flag.Int("tolerates.rounds", 2, "how often a replica is ki
 // safe. Any earlier, the group could stall: the last replica might not know the witness yet, or
 // lack entries that it confirmed.
 func TestSlowToleratedFailureIsSafeAtOnce(t *testing.T) {
-	seed := *lastCopySeed
-	if seed == 0 {
-		seed = rand.Uint64()
-	}
-	t.Logf("-lastcopy.seed %d", seed)
-	k := newKillCluster(t, seed)
+	k := newKillCluster(t)
 	k.make()
 	ctx, end := context.WithCancel(context.Background())
 	var work sync.WaitGroup

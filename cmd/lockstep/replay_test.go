@@ -74,9 +74,7 @@ func replayedJSON(t *testing.T, wantCode int, args ...string) (r replayOutcome) 
 	if code != wantCode {
 		t.Fatalf("replay %s: exit code %d, want %d\n%s%s", strings.Join(args, " "), code, wantCode, out, errs)
 	}
-	if err := json.Unmarshal([]byte(out), &r); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
+	decode(t, out, &r)
 	return r
 }
 
@@ -87,9 +85,7 @@ func TestSlowALogIsRecordedReplayedAndRehearsed(t *testing.T) {
 	dir := t.TempDir()
 	path := func(name string) string { return filepath.Join(dir, name) }
 	for name, text := range map[string]string{"ledger.yaml": ledgerSchema, "guarded.yaml": guarded} {
-		if err := os.WriteFile(path(name), []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		writeFile(t, path(name), text)
 	}
 	port := freePort(t, 3)
 	_, info := startDev(t, "--data", path("cluster"), "--port", fmt.Sprint(port), "--copies", "2", "--group", "ledger", "--schema", path("ledger.yaml"))
@@ -137,10 +133,7 @@ func TestSlowALogIsRecordedReplayedAndRehearsed(t *testing.T) {
 	if r := replayedJSON(t, cli.ExitRefused, path("tampered.lockstep")); r.Equal || r.Compared.First == nil {
 		t.Errorf("a tampered file: %+v", r)
 	}
-	whole, err := os.ReadFile(recorded)
-	if err != nil {
-		t.Fatal(err)
-	}
+	whole := readFile(t, recorded)
 	if err := os.WriteFile(path("cut.lockstep"), whole[:len(whole)-7], 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -178,9 +171,7 @@ func summarized(file string) (recording.Summary, error) {
 func checkInterruptedExport(t *testing.T, n dev.Node, file string) {
 	p := begin(t, "replay", "export", "ledger", "--follow", "1h", "--out", file, "--server", n.HTTP)
 	wait.Until(t, "something is recorded", func() (string, bool) { return p.errs.String(), written(t, file) > 0 })
-	if err := syscall.Kill(n.PID, syscall.SIGKILL); err != nil {
-		t.Fatal(err)
-	}
+	kill(t, n.PID)
 	if _, err := io.ReadAll(p.out); err != nil {
 		t.Fatal(err)
 	}

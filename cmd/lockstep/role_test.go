@@ -4,9 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"regexp"
-	"strconv"
 	"testing"
 	"time"
 
@@ -16,14 +14,11 @@ import (
 
 func TestCommandsWithNarrowRoles(t *testing.T) {
 	t.Parallel()
-	_, info := startDev(t, "--port", strconv.Itoa(freePort(t, 1)), "--nodes", "1", "--data", t.TempDir())
+	info := startOneNode(t)
 	testscript.Run(t, testscript.Params{
 		Dir: "testdata/rights", RequireExplicitExec: true,
-		Cmds: map[string]func(*testscript.TestScript, bool, []string){"exits": exits, "shows": showsSoon, "sqlite": changeSQLite},
-		Setup: func(e *testscript.Env) error {
-			e.Setenv("LOCKSTEP_SERVER", addresses(info))
-			return nil
-		},
+		Cmds:  map[string]func(*testscript.TestScript, bool, []string){"exits": exits, "shows": showsSoon, "sqlite": changeSQLite},
+		Setup: useServers(addresses(info)),
 	})
 }
 
@@ -47,13 +42,12 @@ func changeSQLite(ts *testscript.TestScript, _ bool, args []string) {
 
 func TestARoleIsReboundOnlyOnRequest(t *testing.T) {
 	asked := make(chan string, 1)
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	server := startServer(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodPut {
 			asked <- r.URL.Query().Get("rebind")
 		}
 		fmt.Fprint(w, "{}")
-	}))
-	defer server.Close()
+	})
 	role := schemaFile(t, "{role: reading, read: [accounts]}")
 	for flag, want := range map[string]string{"--rebind=false": "", "--rebind": "true"} {
 		must(t, "role", "apply", role, flag, "--server", server.URL)

@@ -1,12 +1,10 @@
 package main
 
 import (
-	"strconv"
 	"testing"
 
 	"github.com/rogpeppe/go-internal/testscript"
 
-	"lockstep/router/client"
 	"lockstep/txlog/testkit/wait"
 )
 
@@ -15,11 +13,7 @@ func failTimers(t *testing.T, server string) {
 	must(t, "group", "create", "timed", "--copies", "1", "--server", server)
 	must(t, "schema", "apply", "timed", project+"/cmd/lockstep/testdata/timers/schema.yaml", "--server", server)
 	must(t, "tx", "timed", "begin", "--server", server)
-	cl, err := client.New(client.Config{Servers: []string{server}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer cl.Close()
+	cl := connect(t, server)
 	wait.Until(t, "three failures", func() (string, bool) {
 		info, err := cl.Timers("timed").Info(t.Context())
 		if err != nil {
@@ -31,14 +25,11 @@ func failTimers(t *testing.T, server string) {
 
 func TestTimerCommands(t *testing.T) {
 	t.Parallel()
-	_, info := startDev(t, "--nodes", "1", "--data", t.TempDir(), "--port", strconv.Itoa(freePort(t, 1)))
+	info := startOneNode(t)
 	failTimers(t, addresses(info))
 	testscript.Run(t, testscript.Params{
 		Dir: "testdata/timers", RequireExplicitExec: true,
-		Cmds: map[string]func(*testscript.TestScript, bool, []string){"exits": exits},
-		Setup: func(e *testscript.Env) error {
-			e.Setenv("LOCKSTEP_SERVER", addresses(info))
-			return nil
-		},
+		Cmds:  map[string]func(*testscript.TestScript, bool, []string){"exits": exits},
+		Setup: useServers(addresses(info)),
 	})
 }

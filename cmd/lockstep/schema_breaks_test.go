@@ -3,8 +3,6 @@ package main
 import (
 	"fmt"
 	"net/http"
-	"net/http/httptest"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -14,17 +12,9 @@ import (
 	"lockstep/engine/lang"
 )
 
-func schemaFile(t *testing.T, text string) string {
-	path := filepath.Join(t.TempDir(), "schema.yaml")
-	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	return path
-}
-
 func TestCommandsShowWhatAChangeBreaks(t *testing.T) {
 	t.Parallel()
-	_, info := startDev(t, "--nodes", "1", "--copies", "1", "--data", filepath.Join(t.TempDir(), "cluster"), "--port", fmt.Sprint(freePort(t, 1)))
+	info := startOneNode(t)
 	server := []string{"--server", info.Nodes[0].HTTP}
 	script := func(code int, text string, args ...string) {
 		t.Helper()
@@ -118,16 +108,13 @@ func TestFilesRevealDeletionsAndBreaksOfTheFeed(t *testing.T) {
 }
 
 func TestAPersonCanApplyASchemaAtAnEarlierVersion(t *testing.T) {
-	earlier := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	earlier := startServer(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Query().Has("breaks") {
-			w.Header().Set("Content-Type", "application/problem+json")
-			w.WriteHeader(400)
-			fmt.Fprint(w, `{"status": 400, "code": "malformed", "outcome": "not_applied", "detail": "\"breaks\" is not a parameter of this request"}`)
+			refusal(w, 400, "malformed", "\"breaks\" is not a parameter of this request")
 			return
 		}
 		fmt.Fprint(w, `{"group": "g", "version": 2, "changed": true}`)
-	}))
-	defer earlier.Close()
+	})
 	if code, shown := typed(t, "", "schema", "apply", "g", schemaFile(t, "tables: {}"), "--server", earlier.URL); code != cli.ExitDone {
 		t.Errorf("exit code %d\n%s", code, shown)
 	}
@@ -153,7 +140,7 @@ func wantParts(t *testing.T, text string, parts ...string) {
 }
 
 func TestARefusedSchemaChangeShowsItsPlanAndTheWayOn(t *testing.T) {
-	_, info := startDev(t, "--nodes", "1", "--copies", "1", "--data", filepath.Join(t.TempDir(), "cluster"), "--port", fmt.Sprint(freePort(t, 1)))
+	info := startOneNode(t)
 	t.Setenv("LOCKSTEP_SERVER", info.Nodes[0].HTTP)
 	const (
 		table = "tables: {t: {key: [id], columns: {id: {type: int}, at: {type: timestamp, default: tx.now}%s}%s}}\n"

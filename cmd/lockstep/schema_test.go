@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -28,13 +27,7 @@ func TestSchemaRestore(t *testing.T) {
 		}
 		return out
 	}
-	file := func(name, text string) string {
-		path := filepath.Join(dir, name)
-		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		return path
-	}
+	file := func(name, text string) string { return writeFileIn(t, dir, name, text) }
 	const doc = "tables: {t: {key: [id], columns: {id: {type: int}%s}}}"
 	want("", "group", "create", "g", "--copies", "1")
 	want("applied", "schema", "apply", "g", file("wide", fmt.Sprintf(doc, ", city: {type: string}")))
@@ -70,16 +63,11 @@ procedures:
 // The run is killed, continued by two processes at once, and stopped by a failing row.
 func killAndContinueRun(t *testing.T, info dev.Info, cl *client.Client) {
 	server := "--server=" + addresses(info)
-	schema, rows := filepath.Join(t.TempDir(), "schema.yaml"), filepath.Join(t.TempDir(), "rows.csv")
 	csv := []byte("id\n")
 	for i := range 3000 {
 		csv = fmt.Appendln(csv, i)
 	}
-	for name, content := range map[string][]byte{schema: []byte(runSchema), rows: csv} {
-		if err := os.WriteFile(name, content, 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
+	schema, rows := schemaFile(t, runSchema), tempFile(t, "rows.csv", string(csv))
 	must(t, "group", "create", "runs", "--copies=3", server)
 	must(t, "schema", "apply", "runs", schema, server)
 	must(t, "import", "runs", "t", rows, server)
@@ -126,9 +114,6 @@ func TestTopicsInSchemasAndRoles(t *testing.T) {
 	info, _ := startImportCluster(t)
 	testscript.Run(t, testscript.Params{
 		Files: []string{"testdata/schematopics.txtar"}, RequireExplicitExec: true,
-		Setup: func(e *testscript.Env) error {
-			e.Setenv("LOCKSTEP_SERVER", cli.SplitList(addresses(info))[0])
-			return nil
-		},
+		Setup: useServers(cli.SplitList(addresses(info))[0]),
 	})
 }

@@ -6,7 +6,6 @@ import (
 	"io"
 	"io/fs"
 	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -33,8 +32,7 @@ func tokenHandler(w http.ResponseWriter, r *http.Request) {
 
 // Standard output has only the token, so it can be redirected. A file from --out is private.
 func TestOnlyTheSecretIsPrinted(t *testing.T) {
-	s := httptest.NewServer(http.HandlerFunc(tokenHandler))
-	defer s.Close()
+	s := startServer(t, tokenHandler)
 	for line, want := range map[string]string{
 		"token create till --role writer":               "lockstep_secret\n",
 		"token create till --role writer --certificate": "", // the confirmation goes to standard error

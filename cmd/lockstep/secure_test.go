@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -14,7 +13,6 @@ import (
 	"lockstep/router/client"
 	"lockstep/testdata/bank"
 	"lockstep/txlog/cert"
-	"lockstep/txlog/testkit/ports"
 	"lockstep/txlog/testkit/wait"
 )
 
@@ -25,6 +23,10 @@ type secureCluster struct {
 	nodes      map[string]*process
 	http, raft map[string]string
 	flags      []string // for every node that has its own certificate
+}
+
+func newSecureCluster(t *testing.T) *secureCluster {
+	return &secureCluster{t: t, dir: t.TempDir(), nodes: map[string]*process{}, http: map[string]string{}, raft: map[string]string{}}
 }
 
 func (c *secureCluster) file(name string) string { return filepath.Join(c.dir, name) }
@@ -38,13 +40,7 @@ func (c *secureCluster) trust(name string) []string {
 func (c *secureCluster) start(name string, with ...string) *process {
 	c.t.Helper()
 	if c.http[name] == "" {
-		var err error
-		if c.http[name], err = ports.TakeAddress(); err == nil {
-			c.raft[name], err = ports.TakeAddress()
-		}
-		if err != nil {
-			c.t.Fatal(err)
-		}
+		c.http[name], c.raft[name] = freeAddress(c.t), freeAddress(c.t)
 	}
 	if with == nil {
 		with = append(c.trust(name), c.flags...)
@@ -115,15 +111,10 @@ func (c *secureCluster) put(to string, from ...string) {
 	c.t.Helper()
 	var all []byte
 	for _, name := range from {
-		text, err := os.ReadFile(c.file(name))
-		if err != nil {
-			c.t.Fatal(err)
-		}
+		text := readFile(c.t, c.file(name))
 		all = append(all, text...)
 	}
-	if err := os.WriteFile(c.file(to), all, 0o600); err != nil {
-		c.t.Fatal(err)
-	}
+	writeFile(c.t, c.file(to), string(all))
 }
 
 // issue signs a certificate and installs it for its owner.
@@ -137,7 +128,7 @@ func (c *secureCluster) issue(authority, kind, name string) {
 // A cluster keeps accepting transactions while its authority and all certificates are replaced.
 // Joining needs a node certificate, and reading needs a certificate from the cluster's authority.
 func TestSlowASecureClusterReplacesItsCertificatesAndRefusesStrangers(t *testing.T) {
-	c := &secureCluster{t: t, dir: t.TempDir(), nodes: map[string]*process{}, http: map[string]string{}, raft: map[string]string{}}
+	c := newSecureCluster(t)
 	nodes := []string{"n1", "n2", "n3"}
 	must(t, "cert", "ca", "--dir", c.file("one"))
 	must(t, "cert", "ca", "--dir", c.file("two"))
@@ -152,9 +143,7 @@ func TestSlowASecureClusterReplacesItsCertificatesAndRefusesStrangers(t *testing
 	c.put("both.crt", "one/ca.crt", "two/ca.crt")
 	patient := c.client("both.crt")
 	c.ready(patient, nodes...)
-	if err := os.WriteFile(c.file("schema.yaml"), []byte(bank.Schema), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	writeFile(t, c.file("schema.yaml"), bank.Schema)
 	for _, args := range [][]string{{"group", "create", "bank", "--nodes", "n1,n2,n3"}, {"schema", "apply", "bank", c.file("schema.yaml")}} {
 		if code, _, errs := c.as("alice", args...); code != 0 {
 			t.Fatalf("%v: %d %s", args, code, errs)

@@ -14,7 +14,6 @@ import (
 	"testing"
 
 	"lockstep/cmd/lockstep/cli"
-	"lockstep/txlog/testkit/ports"
 	"lockstep/txlog/testkit/wait"
 )
 
@@ -23,11 +22,7 @@ func serveNode(t *testing.T, name, data string, more ...string) []string {
 	t.Helper()
 	line := []string{"serve", "--name", name, "--data", data, "--bootstrap"}
 	for _, flag := range []string{"--http", "--raft"} {
-		address, err := ports.TakeAddress()
-		if err != nil {
-			t.Fatal(err)
-		}
-		line = append(line, flag, address)
+		line = append(line, flag, freeAddress(t))
 	}
 	return append(line, more...)
 }
@@ -35,10 +30,7 @@ func serveNode(t *testing.T, name, data string, more ...string) []string {
 // The exit code decides whether systemd restarts a node. A crash must lead to a restart.
 func TestServeExitCodes(t *testing.T) {
 	t.Parallel()
-	unit, err := os.ReadFile("../packaging/lockstep.service")
-	if err != nil {
-		t.Fatal(err)
-	}
+	unit := readFile(t, "../packaging/lockstep.service")
 	stays := regexp.MustCompile(`(?m)^RestartPreventExitStatus=(.*)$`).FindSubmatch(unit)
 	if stays == nil || string(stays[1]) != fmt.Sprintf("%d %d", cli.ExitUsage, cli.ExitFinal) {
 		t.Errorf("the service is not started again after %s", stays)
@@ -66,20 +58,13 @@ func TestServeExitCodes(t *testing.T) {
 	}
 	identity := filepath.Join(data, "node.json")
 	var known map[string]any
-	raw, err := os.ReadFile(identity)
-	if err == nil {
-		err = json.Unmarshal(raw, &known)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	decode(t, string(readFile(t, identity)), &known)
 	known["format"] = 99
-	if raw, err = json.Marshal(known); err == nil {
-		err = os.WriteFile(identity, raw, 0o600)
-	}
+	raw, err := json.Marshal(known)
 	if err != nil {
 		t.Fatal(err)
 	}
+	writeFile(t, identity, string(raw))
 	if code, _, errs := outcome(t, serveNode(t, "n1", data)...); code != cli.ExitFinal || !strings.Contains(errs, "version that wrote it") {
 		t.Errorf("the folder of a newer version: exit code %d\n%s", code, errs)
 	}
@@ -130,13 +115,7 @@ func TestCheckConfigAcceptsAnAddressWithoutHost(t *testing.T) {
 // A node listens at other addresses than it advertises, and keeps serving during its shutdown delay.
 func TestANodeServesAfterItBecameUnready(t *testing.T) {
 	t.Parallel()
-	var listen [2]string
-	for i := range listen {
-		var err error
-		if listen[i], err = ports.TakeAddress(); err != nil {
-			t.Fatal(err)
-		}
-	}
+	listen := [2]string{freeAddress(t), freeAddress(t)}
 	node := begin(t, serveNode(t, "n1", t.TempDir(), "--http-listen", listen[0], "--raft-listen", listen[1], "--shutdown-delay", "10m")...)
 	probe := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: patience}
 	readiness := func(status int) {
@@ -163,11 +142,7 @@ func TestANodeServesAfterItBecameUnready(t *testing.T) {
 	if out := ask("status", "-o", "json", "--timeout", "1 min"); strings.Contains(out, listen[0]) || strings.Contains(out, listen[1]) {
 		t.Errorf("the node advertises its listen address: %s", out)
 	}
-	resp, err := probe.Post("http://"+listen[0]+"/v1/groups", "application/json", strings.NewReader(`{"name": "bank", "copies": 1, "settings": {"key_retention": "7d"}}`))
-	if err != nil {
-		t.Fatal(err)
-	}
-	resp.Body.Close()
+	request(t, "POST", listen[0]+"/v1/groups", `{"name": "bank", "copies": 1, "settings": {"key_retention": "7d"}}`, "Content-Type", "application/json")
 	ask("schema", "apply", "bank", "../../testdata/bank/schema.yaml")
 
 	if err := node.cmd.Process.Signal(syscall.SIGTERM); err != nil {
@@ -188,16 +163,10 @@ func TestSighupReloads(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	file := func(name string) string { return filepath.Join(dir, name) }
-	write := func(name, text string) {
-		t.Helper()
-		if err := os.WriteFile(file(name), []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
 	must(t, "cert", "ca", "--dir", dir)
 	must(t, "cert", "node", "n1", "--dir", dir)
 	config := fmt.Sprintf("cacert: %s\ncert: %s\nkey: %s\n", file("ca.crt"), file("n1.crt"), file("n1.key"))
-	write("node.yaml", config)
+	writeFileIn(t, dir, "node.yaml", config)
 	node := begin(t, serveNode(t, "n1", file("data"), "--config", file("node.yaml"))...)
 	node.errs.await(t, "serving")
 	reload := func(lines ...string) {
@@ -210,13 +179,13 @@ func TestSighupReloads(t *testing.T) {
 		}
 	}
 
-	write("node.yaml", config+"log_level: debug\ncheck_every: 5s\n")
+	writeFileIn(t, dir, "node.yaml", config+"log_level: debug\ncheck_every: 5s\n")
 	reload("the certificates are the same", "the log level changes", "from=info to=debug", "settings have changed that need a restart", "check_every")
-	write("node.yaml", config+"log_level: loud\n")
-	write("n1.crt", "nothing")
+	writeFileIn(t, dir, "node.yaml", config+"log_level: loud\n")
+	writeFileIn(t, dir, "n1.crt", "nothing")
 	reload("the certificates can't be used", "must be debug, info, warn or error")
 	for i := range 4 { // more than the log would repeat
-		write("node.yaml", fmt.Sprintf("%swrong_%d: 1\n", config, i))
+		writeFileIn(t, dir, "node.yaml", fmt.Sprintf("%swrong_%d: 1\n", config, i))
 		reload(fmt.Sprint("wrong_", i))
 	}
 	if strings.Contains(node.errs.String(), " repeated=") {

@@ -5,7 +5,6 @@ import (
 	"encoding/csv"
 	"fmt"
 	"io"
-	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -23,7 +22,7 @@ import (
 const endlessSQL = "with recursive n(i) as (select 1 union all select i + 1 from n) "
 
 func TestSQLWithANode(t *testing.T) {
-	_, info := startDev(t, "--data", t.TempDir(), "--port", fmt.Sprint(freePort(t, 1)), "--nodes", "1")
+	info := startOneNode(t)
 	t.Setenv("LOCKSTEP_SERVER", addresses(info))
 	must(t, "tx", "bank", "open", "id=ann", `owner=Ann "A", Jr.`, "balance:=9007199254740993")
 	t.Run("command", checkSQLCommand)
@@ -45,6 +44,8 @@ func checkSQLCommand(t *testing.T) {
 		{"", "select 1\nas a; select 2 as b", 0, "A\n1\nB\n2\n"},
 		{"", "select 1;\nselect nothing_;\nselect 3;", cli.ExitRefused, "1\nlockstep: the statement that ends in line 2"},
 		{"|-f-|a=x", "select :a;\n.quit\nwrong;", 0, "x\n"},
+		{"|select date('2026-03-09') - 7 as y", "", 0, "for the year\nY\n2019\n"},
+		{"|select date('now') - 7|-ocsv", "", 0, "warning: arithmetic uses only the year of date('now')"},
 		{"|select 1|-oyaml", "", cli.ExitUsage, "table, json or csv"},
 		{"|" + endlessSQL + "select count(*) from n|-ocsv|--timeout=200ms", "", cli.ExitUnavailable, "lockstep:"},
 	} {
@@ -57,16 +58,9 @@ func checkSQLCommand(t *testing.T) {
 
 func checkSQLCSV(t *testing.T, server string) {
 	const statement = "select *, null, '', char(10), x'00ff', 1.5 from accounts"
-	request, _ := http.NewRequest(http.MethodPost, "http://"+server+"/v1/groups/bank/sql", strings.NewReader(`{"sql": "`+statement+`"}`))
-	request.Header, request.Close = http.Header{"Accept": {"text/csv"}, "Content-Type": {"application/json"}}, true
-	response, err := http.DefaultClient.Do(request)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer response.Body.Close()
-	want, err := io.ReadAll(response.Body)
-	if got := must(t, "sql", "bank", statement, "-ocsv"); err != nil || got != string(want) {
-		t.Errorf("got %q, but the server writes %q (%v)", got, want, err)
+	_, want := request(t, "POST", server+"/v1/groups/bank/sql", `{"sql": "`+statement+`"}`, "Accept", "text/csv", "Content-Type", "application/json")
+	if got := must(t, "sql", "bank", statement, "-ocsv"); got != want {
+		t.Errorf("got %q, but the server writes %q", got, want)
 	}
 	code, out, errs := outcome(t, "sql", "bank", endlessSQL+"select iif(i > 20000, 1e999, i) from n", "-ocsv")
 	if _, err := csv.NewReader(strings.NewReader(out)).ReadAll(); err == nil || code != cli.ExitRefused || !strings.Contains(errs, " rows: evaluation_error") {
@@ -75,18 +69,14 @@ func checkSQLCSV(t *testing.T, server string) {
 }
 
 func checkSQLStructs(t *testing.T, server string) {
-	cl, err := client.New(client.Config{Servers: []string{server}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer cl.Close()
+	cl := connect(t, server)
 	var rows []struct {
 		Balance int64
 		Opened  time.Time
 		Raw     []byte
 		Equal   bool
 	}
-	_, err = cl.Select(t.Context(), "bank", &rows, client.Statement{
+	_, err := cl.Select(t.Context(), "bank", &rows, client.Statement{
 		SQL:   "select balance, opened, bytes(:raw) as raw, duration('1m') = :d as equal from accounts where opened < :t",
 		Named: map[string]any{"raw": []byte("hi"), "d": time.Minute, "t": time.Now().Add(time.Hour)},
 	}, client.SQLOptions{})

@@ -13,7 +13,6 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
-	"syscall"
 	"testing"
 	"time"
 
@@ -28,26 +27,25 @@ func TestSlowHAProxyFollowsATask(t *testing.T) {
 	t.Parallel()
 	needHAProxy(t)
 	var listens atomic.Bool
-	check := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	check := startServer(t, func(w http.ResponseWriter, _ *http.Request) {
 		if !listens.Load() {
 			w.WriteHeader(http.StatusServiceUnavailable)
 		}
-	}))
-	defer check.Close()
+	})
 	dir := t.TempDir()
 	_, info := startDevWith(t, []string{"LOCKSTEP_TASKS_COMMANDS=/bin/sleep", "LOCKSTEP_TASKS_WEBHOOK_HOSTS=127.0.0.1"},
 		"--port", fmt.Sprint(freePort(t, 3)), "--data", filepath.Join(dir, "data"), "--schema", project+"/testdata/bank/schema.yaml")
 	proxy := startTaskProxy(t, info.Nodes, "")
 	// The first check that counts is an hour away, so early probes must find the application.
 	definition := `{"group": "bank", "run": ["sleep", "1000"], "health": {"http": "` + check.URL + `", "interval": "1h"}}`
-	if code, text := plainRequest(t, "PUT", info.Nodes[0].HTTP+"/v1/tasks/web", definition); code != http.StatusCreated {
+	if code, text := request(t, "PUT", info.Nodes[0].HTTP+"/v1/tasks/web", definition); code != http.StatusCreated {
 		t.Fatal(code, text)
 	}
 	awaitProxy(t, proxy, "nobody serves before the application listens", func(node string) bool { return node == "nobody" })
 	listens.Store(true)
 	holder := awaitProxy(t, proxy, "one node serves", func(node string) bool { return node != "nobody" })
 
-	if code, text := plainRequest(t, "POST", proxy+"/fenced-once", "an order"); code != http.StatusOK {
+	if code, text := request(t, "POST", proxy+"/fenced-once", "an order"); code != http.StatusOK {
 		t.Errorf("a request that a holder has refused is not sent again: %d %s", code, text)
 	}
 
@@ -58,18 +56,16 @@ func TestSlowHAProxyFollowsATask(t *testing.T) {
 			want, pid = http.StatusOK, n.PID
 		}
 		for _, method := range []string{"GET", "HEAD", "OPTIONS"} {
-			if code, text := plainRequest(t, method, n.HTTP+"/v1/tasks/web/health", ""); code != want {
+			if code, text := request(t, method, n.HTTP+"/v1/tasks/web/health", ""); code != want {
 				t.Errorf("%s at %s, while %s serves: %d %s", method, n.Name, holder, code, text)
 			}
 		}
-		_, known := plainRequest(t, "GET", n.HTTP+"/v1/tasks/web/health", "")
-		if _, unknown := plainRequest(t, "GET", n.HTTP+"/v1/tasks/none/health", ""); n.Name != holder && known != unknown {
+		_, known := request(t, "GET", n.HTTP+"/v1/tasks/web/health", "")
+		if _, unknown := request(t, "GET", n.HTTP+"/v1/tasks/none/health", ""); n.Name != holder && known != unknown {
 			t.Errorf("the answer shows whether a task exists: %s, %s", known, unknown)
 		}
 	}
-	if err := syscall.Kill(pid, syscall.SIGKILL); err != nil {
-		t.Fatal(err)
-	}
+	kill(t, pid)
 	killed := time.Now()
 	next := awaitProxy(t, proxy, "another node serves", func(node string) bool { return node != "nobody" && node != holder })
 	t.Logf("%s serves %v after %s was killed", next, time.Since(killed), holder)
@@ -85,7 +81,7 @@ exec sleep 1000
 // the task.
 func TestSlowATaskWorksWhereClientsNeedCertificates(t *testing.T) {
 	t.Parallel()
-	c := &secureCluster{t: t, dir: t.TempDir(), nodes: map[string]*process{}, http: map[string]string{}, raft: map[string]string{}}
+	c := newSecureCluster(t)
 	must(t, "cert", "ca", "--dir", c.file("ca"))
 	c.put("ca.crt", "ca/ca.crt")
 	c.issue("ca", "node", "n1")
@@ -139,7 +135,7 @@ func awaitProxy(t *testing.T, proxy, what string, good func(node string) bool) s
 	return wait.Until(t, what, func() ([]string, bool) {
 		var from []string
 		for range 6 {
-			code, text := plainRequest(t, "GET", proxy, "")
+			code, text := request(t, "GET", proxy, "")
 			if code != http.StatusOK {
 				text = "nobody"
 			}
@@ -152,14 +148,8 @@ func awaitProxy(t *testing.T, proxy, what string, good func(node string) bool) s
 // startTaskProxy runs the manual's configuration until the test ends, and returns its address. Each
 // node gets an application that answers with the node's name. options are for default-server.
 func startTaskProxy(t *testing.T, nodes []dev.Node, options string) string {
-	page, err := os.ReadFile(project + "/router/docs/tasks.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	proxy, err := ports.TakeAddress()
-	if err != nil {
-		t.Fatal(err)
-	}
+	page := readFile(t, project+"/router/docs/tasks.md")
+	proxy := freeAddress(t)
 	config := string(regexp.MustCompile("(?s)```haproxy\n(.*?)```").FindSubmatch(page)[1])
 	replace := func(shown, real string) {
 		if !strings.Contains(config, shown) {
@@ -181,10 +171,7 @@ func startTaskProxy(t *testing.T, nodes []dev.Node, options string) string {
 		_, port, _ := net.SplitHostPort(n.HTTP)
 		replace(fmt.Sprintf("10.0.0.%d:8080 port 7400", i+1), app.Listener.Addr().String()+" port "+port)
 	}
-	file := filepath.Join(t.TempDir(), "haproxy.cfg")
-	if err := os.WriteFile(file, []byte(config), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	file := tempFile(t, "haproxy.cfg", config)
 	cmd := exec.CommandContext(t.Context(), "haproxy", "-db", "-f", file)
 	cmd.Stderr = t.Output()
 	if err := cmd.Start(); err != nil {
@@ -199,23 +186,4 @@ func startTaskProxy(t *testing.T, nodes []dev.Node, options string) string {
 		return conn.Close()
 	})
 	return proxy
-}
-
-// plainRequest sends a request on a new connection, and returns the status and the body.
-func plainRequest(t *testing.T, method, address, body string) (int, string) {
-	t.Helper()
-	rq, err := http.NewRequestWithContext(t.Context(), method, "http://"+address, strings.NewReader(body))
-	if err != nil {
-		t.Fatal(err)
-	}
-	rs, err := (&http.Client{Timeout: patience, Transport: &http.Transport{DisableKeepAlives: true}}).Do(rq)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer rs.Body.Close()
-	text, err := io.ReadAll(rs.Body)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return rs.StatusCode, string(text)
 }

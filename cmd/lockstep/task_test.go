@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -37,33 +36,10 @@ do :; done
 exit 1
 `
 
-// write is a row of the table.
+// write is a row of the table. Its key puts the rows in the order of the log.
 type write struct {
 	ID, Epoch int64
 	Reason    string
-}
-
-// writes are all rows, in the order of the log.
-func writes(t *testing.T, cl *client.Client) (out []write) {
-	t.Helper()
-	for after := ""; ; {
-		ctx, cancel := context.WithTimeout(context.Background(), patience)
-		page, err := cl.Rows(ctx, "bank", "writes", client.PageOptions{Limit: 1000, After: after})
-		cancel()
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, raw := range page.Rows {
-			var w write
-			if err := json.Unmarshal(raw, &w); err != nil {
-				t.Fatal(err)
-			}
-			out = append(out, w)
-		}
-		if after = page.Next; after == "" {
-			return out
-		}
-	}
 }
 
 // awaitWrite waits for a write with a higher epoch and returns it.
@@ -75,7 +51,7 @@ func awaitWrite(t *testing.T, cl *client.Client, above int64) write {
 		Err  error
 	}
 	return wait.Until(t, fmt.Sprintf("somebody writes under an epoch above %d", above), func() (saw seen, is bool) {
-		if all := writes(t, cl); len(all) > 0 {
+		if all := allRows[write](t, cl, "bank", "writes"); len(all) > 0 {
 			saw.Last = all[len(all)-1]
 		}
 		if saw.Last.Epoch > above {
@@ -96,19 +72,13 @@ func TestSlowATaskMovesAndItsWritesAreInOrder(t *testing.T) {
 	if err := os.WriteFile(script, []byte(worker), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.WriteFile(schema, []byte(writesSchema), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	writeFile(t, schema, writesSchema)
 	t.Setenv("LOCKSTEP_TASKS_COMMANDS", script)
 	data := filepath.Join(dir, "data")
 	_, info := startDev(t, "--port", fmt.Sprint(freePort(t, 3)), "--data", data, "--schema", schema)
 	t.Setenv("LOCKSTEP_TASKS_COMMANDS", "")
 	t.Setenv("LOCKSTEP_SERVER", addresses(info))
-	cl, err := client.New(client.Config{Servers: strings.Split(addresses(info), ",")})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer cl.Close()
+	cl := connect(t, addresses(info))
 	pids := map[string]int{}
 	for _, n := range info.Nodes {
 		pids[n.Name] = n.PID
@@ -122,9 +92,7 @@ func TestSlowATaskMovesAndItsWritesAreInOrder(t *testing.T) {
 	}
 	restart := func(name string) {
 		var again struct{ PID int }
-		if err := json.Unmarshal([]byte(must(t, "dev", "restart", name, "--data", data, "--json")), &again); err != nil {
-			t.Fatal(err)
-		}
+		decode(t, must(t, "dev", "restart", name, "--data", data, "--json"), &again)
 		pids[name] = again.PID
 	}
 	moved := func(above int64, reason string) write {
@@ -164,7 +132,7 @@ func TestSlowATaskMovesAndItsWritesAreInOrder(t *testing.T) {
 	_ = syscall.Kill(pids[still], syscall.SIGCONT)
 
 	last := int64(0)
-	for _, w := range writes(t, cl) {
+	for _, w := range allRows[write](t, cl, "bank", "writes") {
 		if w.Epoch < last {
 			t.Errorf("revision %d is of epoch %d, after one of epoch %d", w.ID, w.Epoch, last)
 		}

@@ -9,7 +9,6 @@ import (
 	"net/http/httputil"
 	"net/url"
 	"regexp"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -21,21 +20,17 @@ import (
 
 func TestTopicCommands(t *testing.T) {
 	t.Parallel()
-	_, info := startDev(t, "--nodes", "1", "--data", t.TempDir(), "--port", strconv.Itoa(freePort(t, 1)),
-		"--group", "jobs", "--schema", project+"/testdata/jobs/schema.yaml")
+	info := startOneNode(t, "--group", "jobs", "--schema", project+"/testdata/jobs/schema.yaml")
 	testscript.Run(t, testscript.Params{
 		Dir: "testdata/topics", RequireExplicitExec: true,
-		Cmds: map[string]func(*testscript.TestScript, bool, []string){"exits": exits},
-		Setup: func(e *testscript.Env) error {
-			e.Setenv("LOCKSTEP_SERVER", addresses(info))
-			return nil
-		},
+		Cmds:  map[string]func(*testscript.TestScript, bool, []string){"exits": exits},
+		Setup: useServers(addresses(info)),
 	})
 }
 
 func TestCommandsForDeadMessages(t *testing.T) {
 	var posted string
-	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	s := startServer(t, func(w http.ResponseWriter, r *http.Request) {
 		switch body, _ := io.ReadAll(r.Body); {
 		case strings.Contains(r.URL.Path, "/none"):
 			w.Header().Set("Content-Type", "application/problem+json")
@@ -48,8 +43,7 @@ func TestCommandsForDeadMessages(t *testing.T) {
 			fmt.Fprintf(w, `{"total": 2, "more": %t, "messages": [{"offset": 4, "id": "old", "value": 1, "dead": {"reason": ""}},
 				{"offset": 7, "id": "new", "key": "k", "value": 2, "dead": {"attempts": 3, "reason": %q}}]}`, r.FormValue("limit") == "2", r.URL.RawQuery)
 		}
-	}))
-	defer s.Close()
+	})
 	for _, c := range []struct {
 		line, answer  string
 		code          int
@@ -78,7 +72,7 @@ func TestDiscardingAllSparesMessagesThatDieMeanwhile(t *testing.T) {
 	t.Parallel()
 	const discardStep = 1000 // as in commands/services, so that the discard needs two pages
 	const counted = discardStep + 2
-	_, info := startDev(t, "--nodes", "1", "--data", t.TempDir(), "--port", fmt.Sprint(freePort(t, 1)))
+	info := startOneNode(t)
 	shop := shopAt(t, info)
 	lines := strings.NewReader(strings.Repeat(`{"value": 1}`+"\n", counted+2))
 	var said bytes.Buffer
@@ -126,17 +120,14 @@ func TestDiscardingAllSparesMessagesThatDieMeanwhile(t *testing.T) {
 }
 
 func TestReadingAcrossABreakOfOffsetsNamesTheFlag(t *testing.T) {
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	server := startServer(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Query().Get("offset") == "4" {
 			w.Header().Set("Content-Type", "application/x-ndjson")
 			fmt.Fprintln(w, `{"id": "m", "offset": 4, "revision": 9, "value": 1}`)
 			return
 		}
-		w.Header().Set("Content-Type", "application/problem+json")
-		w.WriteHeader(http.StatusConflict)
-		fmt.Fprint(w, `{"status": 409, "code": "unknown_revision", "outcome": "not_applied", "detail": "read the messages since that break with from=7"}`)
-	}))
-	defer server.Close()
+		refusal(w, http.StatusConflict, "unknown_revision", "read the messages since that break with from=7")
+	})
 	var shown strings.Builder
 	code := execute([]string{"topic", "read", "g", "q", "--offset", "4", "--follow", "--server", server.URL}, nil, &shown, &shown)
 	if text := shown.String(); code != cli.ExitRefused || !strings.HasPrefix(text, "4  ") || !strings.HasSuffix(text, "with --from=7\n") {

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"fmt"
 	"os/exec"
 	"strings"
 	"testing"
@@ -21,7 +20,7 @@ func TestSlowWriteBackFromAnotherCluster(t *testing.T) {
 		return string(out)
 	}
 	for _, name := range []string{"carol", "dave"} {
-		_, info := startDev(t, "--nodes", "1", "--copies", "1", "--data", t.TempDir(), "--port", fmt.Sprint(freePort(t, 1)))
+		info := startOneNode(t)
 		server = addresses(info)
 		run("", "group create g --copies 1", 0)
 		run(`tables: {customers: {key: [id], columns: {id: {type: int, sequence: true}, name: {type: string}}},

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -32,13 +31,8 @@ type writeBackRig struct {
 }
 
 func newWriteBackRig(t *testing.T) *writeBackRig {
-	_, info := startDev(t, "--nodes", "1", "--copies", "1", "--data", filepath.Join(t.TempDir(), "cluster"), "--port", fmt.Sprint(freePort(t, 1)))
-	r := &writeBackRig{T: t, server: info.Nodes[0].HTTP}
-	var err error
-	if r.cl, err = client.New(client.Config{Servers: []string{r.server}}); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(r.cl.Close)
+	info := startOneNode(t)
+	r := &writeBackRig{T: t, cl: connect(t, addresses(info)), server: addresses(info)}
 	must(t, "group", "create", "live", "--copies", "1", "--server", r.server)
 	r.schema("")
 	r.tx(`{"each": {"in": "[` + strings.Repeat("0,", 299) + `0]", "as": "x", "index": "i", "do": [

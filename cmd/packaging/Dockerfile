@@ -9,9 +9,9 @@ ARG VERSION
 RUN version="$(cmd/packaging/version)" \
 	&& CGO_ENABLED=0 GOOS=$TARGETOS GOARCH=$TARGETARCH go build -trimpath -ldflags "-s -w -X lockstep/router/version.linked=$version" -o /image/usr/bin/lockstep ./cmd/lockstep \
 	&& install -D /etc/ssl/certs/ca-certificates.crt /image/etc/ssl/certs/ca-certificates.crt \
-	&& install -d -m 1777 /image/tmp && install -d -m 700 -o 65532 -g 65532 /image/data
+	&& install -d -m 1777 /image/tmp && install -d -m 700 -o 65532 -g 65532 /image/data /image/authority /image/certs /image/backups
 
-# The program, the certificates for webhooks, and nothing else.
+# The program, the certificates for webhooks, and empty folders, from which new volumes take their owner.
 FROM scratch
 COPY --from=build /image /
 USER 65532:65532

@@ -15,5 +15,7 @@ bootstrap: true
 # The service can only write below /var/lib/lockstep; for another folder, give it
 # ReadWritePaths= with: systemctl edit lockstep.
 backup: {dir: /var/lib/lockstep/backups}
+# A node takes up to a quarter of the memory. Give it half if the machine is its own.
+# memory: 8GiB
 # For lockstep debug, from this machine only.
 debug: 127.0.0.1:7600

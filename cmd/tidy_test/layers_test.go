@@ -13,11 +13,14 @@ var layers = []string{
 	"cmd/...",
 	"cmd/lockstep/commands/...",
 	"cmd/lockstep/rolling",
+	"cmd/lockstep/internal/configuration",
+	"cmd/lockstep/internal/schemaplan",
 	"cmd/lockstep/schemachange",
 	"cmd/lockstep/settings",
 	"cmd/lockstep/taskrun",
 	"cmd/lockstep/testrun",
 	"cmd/lockstep/complete",
+	"cmd/lockstep/internal/command",
 	"cmd/lockstep/cli",
 	"cmd/lockstep/contexts",
 	"cmd/lockstep/dev",
@@ -34,7 +37,7 @@ var layers = []string{
 	"cmd/lockstep/tabular",
 	"cmd/lockstep/internal/origin",
 	"cmd/lockstep/internal/parents",
-	"bench", // only tests
+	"bench", // only tests and deprecated aliases
 	"bench/peers",
 	"bench/benchtest",
 	"bench/trial",
@@ -43,6 +46,9 @@ var layers = []string{
 	"bench/load",
 	"bench/messages",
 	"bench/record",
+	"bench/internal/runtest",
+	"bench/internal/fault",
+	"bench/internal/harness",
 	"bench/cluster",
 	"bench/report",
 	"bench/serial",
@@ -51,14 +57,19 @@ var layers = []string{
 	"bench/check",
 	"bench/stats",
 	"bench/await",
+	"txlog/child",
 	"router/node", // the composition root
+	"router/node/internal/shipping",
 	"router/node/nodetest",
+	"router/node/internal/selfcheck",
 	"router/node/repair",
 	"router/node/site",
+	"router/node/internal/outvote",
 	"router/node/recovery",
 	"router/node/reconcile",
 	"router/node/workload",
 	"router/node/backup",
+	"router/node/clusterbackup",
 	"router/node/join",
 	"router/node/certs",
 	"router/node/auth",
@@ -73,6 +84,7 @@ var layers = []string{
 	"router/node/due",
 	"router/node/export",
 	"router/node/across",
+	"router/node/internal/subject",
 	"router/node/remote",
 	"router/node/monitor",
 	"router/node/replica",
@@ -81,14 +93,19 @@ var layers = []string{
 	"router/node/datadir",
 	"router/node/process",
 	"router/node/config",
+	"router/node/internal/upgrade",
 	"router/node/service",
-	"router/node/series",
 	"router/node/timing",
 	"router/node/chronicle",
 	"router/node/lastcopy",
 	"router/node/plan",
 	"router/routes/...",
+	"router/internal/callroutes",
+	"router/internal/clusterroutes",
 	"router",
+	"router/internal/calls",
+	"router/internal/advice",
+	"router/node/series",
 	"router/describe",
 	"router/outline",
 	"router/across/driver",
@@ -106,7 +123,6 @@ var layers = []string{
 	"router/console",
 	"router/docs",
 	"router/client/conformance", // only tests
-	"testdata/boxoffice",        // an application
 	"router/mirror",
 	"router/client",
 	"router/compress",
@@ -119,6 +135,7 @@ var layers = []string{
 	"router/zones",
 	"router/settings",
 	"router/windows",
+	"router/columntype",
 	"router/csvfield",
 	"router/units",
 	"router/version",
@@ -158,6 +175,8 @@ var layers = []string{
 	"engine/store",
 	"txlog/outfile",
 	"txlog/system",
+	"engine/prose",
+	"txlog/sleep",
 	"router/testkit/...",
 	"testdata/...",
 	"cmd/lockstep/documents",
@@ -187,13 +206,13 @@ var forbidden = map[string][]string{
 const exempt = "router/node/..."
 
 // shared lists small utility packages that every package may import.
-var shared = []string{"txlog/loglimit", "txlog/outfile", "txlog/system", "txlog/testkit/..."}
+var shared = []string{"txlog/loglimit", "txlog/outfile", "txlog/sleep", "txlog/system", "txlog/testkit/..."}
 
 // importers lists the packages that may import a library, so that it can be replaced or upgraded in
 // one place.
 var importers = map[string][]string{
 	"github.com/lni/dragonboat/v4":      {"txlog/..."},
-	"github.com/cockroachdb/pebble/v2":  {"engine/store"},
+	"github.com/cockroachdb/pebble/v2":  {"engine/store", "txlog"},
 	"github.com/google/cel-go":          {"engine/lang", "engine/model"},
 	"github.com/valyala/fasthttp":       {"router", "router/routes/...", "bench/..."},
 	"github.com/hashicorp/cronexpr":     {"policy/cron"},
@@ -207,6 +226,7 @@ var importers = map[string][]string{
 	"github.com/chromedp":               {"cmd/lockstep"}, // its tests
 	"github.com/prometheus":             {"router/...", "bench/...", "cmd/lockstep/commands/cluster"},
 	"github.com/shirou/gopsutil":        {"router/node/measure", "bench/..."},
+	"github.com/KimMachineGun":          {"router/node/measure"},
 	"github.com/HdrHistogram":           {"bench/..."},
 	"github.com/anishathalye/porcupine": {"bench/..."},
 	"gonum.org/v1/plot":                 {"bench/report"},
@@ -330,6 +350,19 @@ func TestTheEngineIsPure(t *testing.T) {
 			if matchesAny(impure, path) {
 				t.Errorf("%s imports %s: the engine must not use a clock, random numbers, the network or the operating system", s.name, path)
 			}
+		}
+	}
+}
+
+func TestTheTopLevelIsFixed(t *testing.T) {
+	allowed := strings.Fields("bench cmd engine policy router testdata txlog LICENSE Makefile README.md go.mod go.sum staticcheck.conf")
+	tracked, err := exec.Command("git", "-C", root, "ls-files").Output()
+	if err != nil {
+		t.Skipf("Git can't list the files: %v", err)
+	}
+	for line := range strings.Lines(string(tracked)) {
+		if top, _, _ := strings.Cut(strings.Trim(line, "\"\n"), "/"); !strings.HasPrefix(top, ".") && !slices.Contains(allowed, top) {
+			t.Fatalf("%s is new at the top level: move it into one of the folders", top)
 		}
 	}
 }

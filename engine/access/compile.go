@@ -6,6 +6,7 @@ import (
 
 	"lockstep/engine/lang"
 	"lockstep/engine/program"
+	"lockstep/engine/prose"
 	"lockstep/engine/schema"
 	"lockstep/engine/schema/tree"
 )
@@ -23,6 +24,8 @@ type rights struct {
 	files               FileRules
 
 	void []string // why the first rules with errors permit nothing
+	// faults has the kinds of errors at each place. Unlike their texts, they list nothing of the schema.
+	faults map[string][]string
 }
 
 type callRule struct {
@@ -69,6 +72,7 @@ type compiler struct {
 	schema *program.Compiled
 	caller lang.Var
 	ps     *tree.Problems
+	faults map[string][]string // of the rights
 
 	appliedMillis int64 // of the role
 }
@@ -83,7 +87,8 @@ func compile(r *Role, s *program.Compiled, env *lang.Env, ps *tree.Problems) *ri
 	if s == nil {
 		return out
 	}
-	c := &compiler{env: env, schema: s, ps: ps, appliedMillis: r.appliedMillis,
+	out.faults = map[string][]string{}
+	c := &compiler{env: env, schema: s, ps: ps, faults: out.faults, appliedMillis: r.appliedMillis,
 		caller: lang.Var{Name: program.CallerName, Type: lang.Type{Kind: lang.KObject, Object: program.CallerType()}, Slot: callerSlot}}
 	top := tree.Root(r.root, ps)
 	for i, e := range top.Field("call").Elements() {
@@ -96,7 +101,7 @@ func compile(r *Role, s *program.Compiled, env *lang.Env, ps *tree.Problems) *ri
 	c.checkTopics(top)
 	for i, at := range top.Field("functions").Elements() {
 		if name := r.Functions[i]; name != All && s.Env().Meaning(name) == "" {
-			at.Fail(tree.Invalid, "the group's schema has no function %q", name)
+			c.fail(at, "the group's schema has no function %q", name)
 		}
 	}
 	for _, rule := range r.Read {
@@ -111,6 +116,17 @@ func compile(r *Role, s *program.Compiled, env *lang.Env, ps *tree.Problems) *ri
 	return out
 }
 
+// fail adds an error. Its format serves as its kind.
+func (c *compiler) fail(at tree.Cursor, format string, args ...any) {
+	c.noteFault(at, format)
+	at.Fail(tree.Invalid, format, args...)
+}
+
+func (c *compiler) noteFault(at tree.Cursor, kind string) {
+	place := at.Path.String()
+	c.faults[place] = append(c.faults[place], kind)
+}
+
 func (c *compiler) call(at tree.Cursor, r *Rule) (rule callRule, ok bool) {
 	rule.name = r.Name
 	if r.Name == All {
@@ -118,11 +134,11 @@ func (c *compiler) call(at tree.Cursor, r *Rule) (rule callRule, ok bool) {
 	}
 	i, there := c.schema.Procedure(r.Name)
 	if !there {
-		at.Fail(tree.Invalid, "the group's schema has no procedure %q", r.Name)
+		c.fail(at, "the group's schema has no procedure %q", r.Name)
 		return rule, false
 	}
 	if c.schema.Procs[i].Private {
-		at.Fail(tree.Invalid, "the procedure %q is private, so no rule applies to it; permit the procedures that call it", r.Name)
+		c.fail(at, "the procedure %q is private, so no rule applies to it; permit the procedures that call it", r.Name)
 		return rule, false
 	}
 	rule.name = c.schema.Procs[i].Name // the role may use an old name
@@ -144,7 +160,7 @@ func (c *compiler) call(at tree.Cursor, r *Rule) (rule callRule, ok bool) {
 			rule.rows = map[string]*gate{}
 		}
 		if rule.rows[t.Name] != nil {
-			place.Fail(tree.Invalid, "%s and %s are the same table; keep one condition", t.RenamedFrom, t.Name)
+			c.fail(place, "%s and %s are the same table; keep one condition", t.RenamedFrom, t.Name)
 		}
 		rule.rows[t.Name] = &gate{read: x, write: x}
 	}
@@ -186,7 +202,7 @@ func (c *compiler) table(at tree.Cursor, name string) *schema.Table {
 		for _, known := range c.schema.Tables {
 			names = append(names, known.Name)
 		}
-		at.Fail(tree.Invalid, "the group's schema has no table %q; it has %s", name, strings.Join(names, ", "))
+		c.fail(at, "the group's schema has no table %q"+prose.ItHas+"%s", name, strings.Join(names, ", "))
 	} else if !c.current(at, "table", schema.Reference{Kind: schema.OfTable, Name: name}, t.Name) {
 		return nil
 	}
@@ -197,6 +213,7 @@ func (c *compiler) expr(at tree.Cursor, src string, scope *lang.Scope) *lang.Exp
 	// Without the schema's functions, so that a schema change can't redefine a right.
 	x, problem := c.env.Plain().Compile(src, scope, &lang.Type{Kind: lang.KBool})
 	if problem != nil {
+		c.noteFault(at, problem.Message)
 		at.FailAt(tree.Invalid, problem.Error(), problem.Snippet)
 	}
 	return x

@@ -64,7 +64,7 @@ func (c *compiler) current(at tree.Cursor, what string, ref schema.Reference, pr
 	if r.Now != "" {
 		remedy = "write " + r.Now + " for the former one"
 	}
-	at.Fail(tree.Invalid, "%q meant another %s when the role was created; %s, or run lockstep role apply --rebind for the present one", ref.Name, what, remedy)
+	c.fail(at, "%q meant another %s when the role was created; %s, or run lockstep role apply --rebind for the present one", ref.Name, what, remedy)
 	return false
 }
 
@@ -105,13 +105,12 @@ func (r *Role) rowRules() (all []RowRule) {
 
 // Broken describes what a schema change does to the role, one sentence each.
 func (r *Role) Broken(old, next *program.Compiled) (sentences []string) {
-	cause := func(p tree.Problem) string {
-		what, _, _ := strings.Cut(p.Detail, ";") // the rest lists what the schema has
-		return p.Pointer + what
-	}
-	before := r.Check(old, old.Env())
-	for _, p := range r.Check(next, next.Env()) {
-		if !slices.ContainsFunc(before, func(q tree.Problem) bool { return cause(p) == cause(q) }) {
+	var problems tree.Problems
+	before, after := compile(r, old, old.Env(), nil), compile(r, next, next.Env(), &problems)
+	for _, p := range problems.List() {
+		had := before.faults[p.Pointer]
+		isNew := func(kind string) bool { return !slices.Contains(had, kind) }
+		if had == nil || slices.ContainsFunc(after.faults[p.Pointer], isNew) {
 			sentences = append(sentences, fmt.Sprintf("the rule %s of the role %s will permit nothing until the role is corrected: %s", p.Pointer, r.Name, p.Detail))
 		}
 	}

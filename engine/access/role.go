@@ -71,7 +71,7 @@ func Parse(src []byte) (*Role, []tree.Problem) { return ParseIn(lang.NewestVersi
 // and changed limits therefore need a new language version (fieldsOf), which a group only
 // uses when all its replicas support it. The field files is in every version instead: no role may
 // have it before the cluster has the format of files, and older programs can't run that. The same
-// holds for functions and format 8.
+// holds for functions, which reach a group's log only with format 8.
 func ParseIn(language uint32, src []byte) (*Role, []tree.Problem) {
 	root, problems := tree.Parse(src, documentLimits())
 	if problems != nil {

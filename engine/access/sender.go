@@ -22,9 +22,17 @@ func (j *Judge) Sender(who Who) string {
 		own.Callers = []Caller{c}
 	}
 	for _, name := range slices.Sorted(slices.Values(j.table.RolesOf(who))) {
-		if r := j.parsed[name]; own.On && r != nil && len(r.Call) > 0 {
-			calls, _ := json.Marshal(&Role{Name: r.Name, Group: r.Group, Call: r.Call}) // it has only texts
-			own.Roles = append(own.Roles, Stamp(string(calls), r.appliedMillis))
+		r := j.parsed[name]
+		if !own.On || r == nil {
+			continue
+		}
+		kept := Role{Name: r.Name, Group: r.Group, Call: r.Call}
+		if j.counters { // checkSkip asks for the right to write all rows
+			kept.Write = slices.DeleteFunc(slices.Clone(r.Write), func(w Rule) bool { return w.When != "" })
+		}
+		if len(kept.Call)+len(kept.Write) > 0 {
+			text, _ := json.Marshal(&kept) // it has only texts
+			own.Roles = append(own.Roles, Stamp(string(text), r.appliedMillis))
 		}
 	}
 	return string(own.Append(record.AppendTexts(nil, who.Name, who.Token)))
@@ -69,7 +77,9 @@ func SplitSender(stored string) (sender string, within *program.Call, err error)
 }
 
 // AsGroup reports whether a delayed call with a stored sender runs as the group.
-func AsGroup(stored string) bool { return stored == "" || stored == program.BySchema }
+func AsGroup(stored string) bool {
+	return stored == "" || stored == program.BySchema || strings.HasPrefix(stored, boundedGroup)
+}
 
 // Senders judges the senders of delayed calls. Many share a role, so it keeps the compiled ones, which
 // affects no result. It is not safe for concurrent use.

@@ -70,7 +70,7 @@ func readTopic(at tree.Cursor) string {
 func (c *compiler) checkTopics(top tree.Cursor) {
 	for _, at := range topicPlaces(top) {
 		if name := at.Node.Text; name != All && c.schema.Topic(name) == nil {
-			at.Fail(tree.Invalid, "the group's schema has no topic %q; declare it under topics", name)
+			c.fail(at, "the group's schema has no topic %q; declare it under topics", name)
 		}
 	}
 }

@@ -1,8 +1,10 @@
 package access
 
 import (
+	"encoding/binary"
 	"fmt"
 	"slices"
+	"strings"
 
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
@@ -42,7 +44,41 @@ func (r *rights) evaluates(function string) bool {
 
 // AdmitPrivate returns the pass for a private call that a caller has delayed without conditions on rows.
 func (j *Judge) AdmitPrivate(who Who) *Pass {
-	return &Pass{counters: j.counters && !j.Free(who, 0)}
+	return &Pass{counters: j.counters && !j.Free(who, 0), rights: j.rightsAt(who, 0)}
+}
+
+// boundedGroup begins the sender of a call that runs as the group, but skips no further in sequences
+// than the caller that caused it. The ids of the exempt tables follow. No PrivateSender begins like
+// this, because its encoded params are never empty.
+const boundedGroup = program.BySchema + "\x00\x00"
+
+// GroupSender returns the sender of a call that a procedure delays as the group for a caller.
+func (j *Judge) GroupSender(who Who, nowMillis int64) string {
+	if !j.upkeep || j.Free(who, nowMillis) {
+		return program.BySchema
+	}
+	stored, list := []byte(boundedGroup), j.rightsAt(who, nowMillis)
+	for _, t := range j.schema.Tables {
+		if len(t.Sequences) > 0 && gateOf(list, t.Name).writeAll {
+			stored = binary.BigEndian.AppendUint32(stored, t.ID)
+		}
+	}
+	return string(stored)
+}
+
+// GroupPass returns the pass for a stored sender that runs as the group.
+func GroupPass(stored string, s *program.Compiled) *Pass {
+	ids, bounded := strings.CutPrefix(stored, boundedGroup)
+	if !bounded {
+		return &Pass{}
+	}
+	exempt := &rights{}
+	for ; len(ids) >= 4; ids = ids[4:] {
+		if t := s.TableByID(binary.BigEndian.Uint32([]byte(ids[:4]))); t != nil {
+			exempt.write = append(exempt.write, tableRule{name: t.Name})
+		}
+	}
+	return &Pass{counters: true, rights: []*rights{exempt}}
 }
 
 // checkNumbers refuses a row that would use up the numbers of others.

@@ -109,12 +109,12 @@ func Displaceable(s *program.Compiled) (all []string) {
 func (r *Role) uncovered(s *program.Compiled, title string) (all []string) {
 	has := compile(r, s, s.Env(), nil)
 	if !has.evaluates(All) && len(s.Doc.Cursor(new(tree.Problems)).Field("functions").Entries()) > 0 {
-		all = append(all, "functions: "+title+" can evaluate all functions, and so see their constants"+raiseFormat+", after which a role lists those that its own steps need under functions")
+		all = append(all, "functions: "+title+" can evaluate all functions, and so see their constants"+raiseFormat+", after which it evaluates only those that it lists under functions, so list them first")
 	}
 	var callable []*program.Program
 	for _, p := range s.Procs {
 		if !p.Private && callExtent([]*rights{has}, p) != Never {
-			callable = append(append(callable, p), p.Reached()...)
+			callable = append(callable, caused(s, p, func(program.Delay) bool { return true })...)
 		}
 	}
 	for _, t := range s.Tables {

@@ -255,6 +255,11 @@ func (p *packer) find(id []byte) (found []byte, err error) {
 	if len(p.buckets) == 0 {
 		return nil, nil
 	}
+	if p.filter.coldReads >= warmReads {
+		if err := p.filter.warm(p.store, p.oldest()); err != nil {
+			return nil, err
+		}
+	}
 	h, get := p.hash(id), packedGetter(p.get)
 	p.candidates = p.filter.appendCandidates(p.candidates[:0], h, p.oldest(), p.open)
 	for _, slice := range p.candidates {

@@ -17,6 +17,9 @@ const (
 	maxLayerKeys = 1 << 21
 	// warmBlocks is the number of blocks that one call of warm reads: about 2 ms of work.
 	warmBlocks = 64
+	// warmReads reads without the filter cause a call of warm, and cost about half as much. A replica that
+	// catches up would otherwise make thousands of look-ups between two calls, each in every slice.
+	warmReads = 128
 )
 
 // sliceFilter tells which slices of packed outcomes may have a client's key. Like
@@ -27,6 +30,7 @@ type sliceFilter struct {
 
 	warmFrom  uint32 // the layers have all keys of this slice and later ones
 	nextBlock uint32 // of the slice before warmFrom
+	coldReads int    // candidates before warmFrom since the last call of warm
 }
 
 type sliceLayers []sliceLayer
@@ -89,6 +93,7 @@ func (f *sliceFilter) appendCandidates(dst []uint32, h idHash, oldest, open uint
 			}
 		}
 	}
+	f.coldReads += int(max(f.warmFrom, oldest) - oldest)
 	return appendDescending(dst, oldest, f.warmFrom)
 }
 
@@ -107,7 +112,7 @@ func (f *sliceFilter) dropBefore(slice uint32) {
 
 // warm reads more of the indexes that were sealed before the start.
 func (f *sliceFilter) warm(r keyspace.Reader, oldest uint32) error {
-	if f.warmFrom <= oldest {
+	if f.coldReads = 0; f.warmFrom <= oldest {
 		return nil
 	}
 	slice := f.warmFrom - 1

@@ -50,10 +50,12 @@ func TestPackedFilterAfterARestart(t *testing.T) {
 	must(batch.Commit())
 	restart()
 	for i := 0; p.filter.warmFrom > 1; i++ {
-		check(i, 100)
+		check(i, 400)
 		must(x.Warm())
 	}
 	check(0, 1)
+	restart()
+	check(0, 1) // without Warm, as between two commits of a replica that catches up
 	var reads []uint32
 	for i := range keys {
 		reads = p.filter.appendCandidates(reads, hashID(id(keys+i)), 1, p.open)

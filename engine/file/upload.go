@@ -156,7 +156,8 @@ func (w *writer) checkRoom(u *pending, old *File, q Quotas, more, superseded int
 		fits := u.Size+more <= replaced && used.UploadBytes+more <= used.Bytes
 		return quota > 0 && more > 0 && !fits && used.Bytes+used.UploadBytes+more-replaced > quota
 	}
-	const text = "%s has %d bytes in files and %d in unfinished uploads, and %d more would exceed its quota of %d; remove files, or raise %s in the group's settings"
+	const text = "%s has %d bytes in files and %d in unfinished uploads" +
+		", and %d more would exceed its quota of %d; remove files, or raise %s in the group's settings"
 	if used := w.summary.Usage; exceeds(used, q.Group) {
 		return abort(CodeQuota, text, "the group", used.Bytes, used.UploadBytes, more, q.Group, "file_quota")
 	}

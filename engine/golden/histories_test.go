@@ -42,6 +42,7 @@ var histories = []history{
 	{"references", makeReferences},
 	{"holders", makeHolders},
 	{"rights", makeRights},
+	{"delayed_numbers", makeDelayedNumbers},
 	{"versions", makeVersions},
 	{"migrations", makeMigrations},
 	{"text-types", makeTextTypes},

@@ -21,9 +21,31 @@ procedures:
 
 // makeRights returns a group in which tenants and a writer use functions, counters and private calls.
 func makeRights(t testing.TB) *primary {
+	return tenantsSend(t, rightsSchema,
+		`{"procedure": "soon", "params": {"id": %d}}`,
+		`{"steps": [{"forget": {"id": "'%d'"}}]}`,
+		`{"steps": [{"insert": {"table": "notes", "row": {"id": "%d * open()", "owner": "caller.name"}}}]}`,
+		`{"steps": [{"insert": {"table": "notes", "row": {"id": "%d * tx.revision * 10000000000000", "owner": "caller.name"}}}]}`,
+		`{"steps": [], "return": "%d * secret()"}`,
+		`{"import": {"table": "notes", "columns": ["id", "owner"], "rows": [], "sequences": {"id": %d000000000000000}}}`,
+	)
+}
+
+// makeDelayedNumbers returns a group in which their numbers reach a sequence through calls that run as the group.
+func makeDelayedNumbers(t testing.TB) *primary {
+	return tenantsSend(t, `
+tables: {notes: {key: [id], columns: {id: {type: int, sequence: true}, owner: {type: string}}}}
+procedures:
+  add: {private: true, params: {id: int}, steps: [{upsert: {table: notes, row: {id: params.id * tx.revision * 20000000000000, owner: caller.name}}}]}
+  soon: {params: {id: int}, steps: [{later: {id: "string(params.id)", in: 0s, call: add, params: {id: params.id}}}]}
+`, `{"procedure": "soon", "params": {"id": %d}}`)
+}
+
+// tenantsSend lets two tenants and a writer send documents, each with a small number.
+func tenantsSend(t testing.TB, schema string, documents ...string) *primary {
 	p := &courier{primary: newPrimary(t, 81, 10_000)}
 	p.order(entry.Encode(&entry.Format{Origin: p.origin(), TimeMillis: p.now, Version: engine.FormatUpkeep}))
-	p.schema(rightsSchema, nil)
+	p.schema(schema, nil)
 	table := access.Table{
 		On: true,
 		Callers: []access.Caller{
@@ -33,14 +55,6 @@ func makeRights(t testing.TB) *primary {
 			`"call":[{"procedure":"soon","rows":{"notes":"row.owner == caller.name"}}]}`},
 	}
 	p.order(entry.Encode(&entry.Access{Origin: p.origin(), TimeMillis: p.now, Version: 1, Table: table.Append(nil)}))
-	documents := []string{
-		`{"procedure": "soon", "params": {"id": %d}}`,
-		`{"steps": [{"forget": {"id": "'%d'"}}]}`,
-		`{"steps": [{"insert": {"table": "notes", "row": {"id": "%d * open()", "owner": "caller.name"}}}]}`,
-		`{"steps": [{"insert": {"table": "notes", "row": {"id": "%d * tx.revision * 10000000000000", "owner": "caller.name"}}}]}`,
-		`{"steps": [], "return": "%d * secret()"}`,
-		`{"import": {"table": "notes", "columns": ["id", "owner"], "rows": [], "sequences": {"id": %d000000000000000}}}`,
-	}
 	for i := range 50 * (checkpoints + 1) {
 		who := table.Callers[p.rng.IntN(len(table.Callers))]
 		op, refusal := program.ParseTransaction(fmt.Appendf(nil, documents[p.rng.IntN(len(documents))], 1+p.rng.IntN(5)), p.Compiled())

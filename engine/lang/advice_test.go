@@ -30,7 +30,7 @@ func TestEveryProposedConversionCompiles(t *testing.T) {
 				if p == nil {
 					return
 				}
-				for _, conversion := range conversionsIn(p.Hint) {
+				for _, conversion := range conversionsIn(strings.TrimPrefix(CorrectAdvice(p.Error()), p.Message)) {
 					compiles := func(name string) bool {
 						return slices.ContainsFunc(strings.Split(conversion, "|"), func(c string) bool {
 							_, p := env.Compile(strings.Replace(src, name, strings.Replace(c, "...", name, 1), 1), scope, want)

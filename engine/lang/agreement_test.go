@@ -28,10 +28,7 @@ func TestAgreesWithCEL(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ours, err := NewEnv()
-	if err != nil {
-		t.Fatal(err)
-	}
+	ours := testEnv(t)
 	integer := Type{Kind: KInt}
 	scope := NewScope(TxNone)
 	for slot, v := range []Var{{Name: "i", Type: integer}, {Name: "u", Type: Type{Kind: KUint}}, {Name: "d", Type: Type{Kind: KDouble}},

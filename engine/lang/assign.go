@@ -1,6 +1,10 @@
 package lang
 
-import "lockstep/engine/value"
+import (
+	"regexp"
+
+	"lockstep/engine/value"
+)
 
 // assignability is what static types say about an assignment.
 type assignability uint8
@@ -69,6 +73,12 @@ func mismatch(src string, t, want Type) *Problem {
 	return problemAt(src, 1, 1, "the expression is "+article(t.String())+"; "+article(want.String())+" is wanted", castHint(t, want))
 }
 
+var castOfDecimal = regexp.MustCompile(`(is an? [\w ]*decimal[^;]*; [^;]* is wanted[:;] write uint)\(\.\.\.\)`)
+
+// CorrectAdvice replaces a hint that doesn't work in the text of a problem. It is only for answers to
+// users: outcomes of log entries must keep their text.
+func CorrectAdvice(text string) string { return castOfDecimal.ReplaceAllString(text, "${1}(int(...))") }
+
 // castHint suggests how to convert a value to another type.
 func castHint(t, want Type) string {
 	numeric := func(k Kind) bool { return k == KInt || k == KUint || k == KDouble || k == KDecimal }
@@ -77,8 +87,6 @@ func castHint(t, want Type) string {
 		return "only what is optional can be null"
 	case t.Kind == KDouble && want.Kind == KDecimal:
 		return hintNoDouble
-	case t.Kind == KDecimal && want.Kind == KUint:
-		return "write uint(int(...)) around it"
 	case t.Kind == KInt && want.Kind == KDate:
 		return hintBareDate
 	case t.Kind == KTimestamp && want.Kind == KDate, t.Kind == KDate && want.Kind == KTimestamp:

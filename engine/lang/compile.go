@@ -51,6 +51,7 @@ type compiler struct {
 	maxLocals int
 	draws     bool // see Expr.Draws
 	zones     bool // see Expr.UsesZones
+	misses    bool // see Expr.MissesDecimals
 	calls     []*defined
 	extended  bool // it has met a decimal or a date
 }
@@ -213,7 +214,9 @@ func orMissing(ft *Fault, missing *value.Value) (value.Value, *Fault) {
 func (c *compiler) objectField(id int64, op node, field string, test bool) (node, *Problem) {
 	i, t, ok := op.typ.Object.Field(field)
 	if !ok {
-		return node{}, c.problem(id, "no field "+field+" in "+op.typ.bare(), "")
+		p := c.problem(id, "no field "+field+" in "+op.typ.bare(), "")
+		p.Field, p.Object = field, op.typ.bare()
+		return node{}, p
 	}
 	if test {
 		eval := op.eval
@@ -318,6 +321,7 @@ func (c *compiler) call(e ast.Expr) (node, *Problem) {
 	}
 	if c.scope.reading == readsText {
 		passText(call.FunctionName(), args)
+		c.misses = c.misses || c.env.version >= ApplicationsVersion && equatesJSONAndNumber(call.FunctionName(), args)
 	}
 	n, p := build(c, e.ID(), args, c.typeOf(e))
 	if p != nil {

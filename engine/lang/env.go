@@ -211,7 +211,7 @@ func (c *compiler) expression(parsed *ast.AST, declared *checker.Env, work int) 
 		return nil, p
 	}
 	return &Expr{src: c.src, work: work, typ: n.typ, eval: n.eval, cost: n.cost + c.env.extra, locals: c.maxLocals,
-		lit: n.lit, val: n.val, ref: n.ref, slot: n.slot, field: n.field, draws: c.draws, zones: c.zones, calls: c.calls,
+		lit: n.lit, val: n.val, ref: n.ref, slot: n.slot, field: n.field, draws: c.draws, zones: c.zones, misses: c.misses, calls: c.calls,
 		hints: c.env.version >= ApplicationsVersion, reading: c.scope.reading}, nil
 }
 
@@ -256,6 +256,7 @@ type Expr struct {
 	locals int    // maximum number of nested variables of comprehensions
 	draws  bool
 	zones  bool
+	misses bool
 	hints  bool       // its faults may have one
 	calls  []*defined // the functions of the schema that it names
 

@@ -10,6 +10,8 @@ import (
 	"github.com/google/cel-go/common/ast"
 	"github.com/google/cel-go/common/operators"
 	"github.com/google/cel-go/common/types"
+
+	"lockstep/engine/prose"
 )
 
 // between returns the text between the first occurrence of from and the last one of to.
@@ -96,6 +98,7 @@ type explainer struct {
 	checked *ast.AST
 	scope   *Scope
 	reg     *registry
+	since   uint32 // for Problem.Since
 }
 
 // problem rewords the first error, which is the innermost one.
@@ -112,7 +115,11 @@ func (x *explainer) problem(errs []*common.Error) *Problem {
 		column = x.nameColumn(node, name, line, column)
 	case strings.HasPrefix(e.Message, "undefined field"):
 		message, hint = x.undefinedField(node.AsSelect())
-		column++ // the place is that of the dot
+		p := problemAt(x.src, line, column+1, message, hint) // the checker's place is that of the dot
+		if t := x.typeOf(node.AsSelect().Operand()); t.Object != nil {
+			p.Field, p.Object = node.AsSelect().FieldName(), t.bare()
+		}
+		return p
 	case strings.HasPrefix(e.Message, "found no matching overload"):
 		message, hint = x.noOverload(node.AsCall())
 		column = x.nameColumn(node, node.AsCall().FunctionName(), line, column)
@@ -126,7 +133,9 @@ func (x *explainer) problem(errs []*common.Error) *Problem {
 		want, _ := between(e.Message, "expected type '", "' but")
 		message = article(x.typeOf(node).String()) + " where " + article(want) + " is wanted"
 	}
-	return problemAt(x.src, line, column, message, hint)
+	p := problemAt(x.src, line, column, message, hint)
+	p.Since = x.since
+	return p
 }
 
 // find returns the node with an id.
@@ -172,7 +181,10 @@ func (x *explainer) undeclared(node ast.Expr, name string) (message, hint string
 		if hint == "" && x.env.version >= ApplicationsVersion && x.env.defined == nil {
 			hint = "the functions of a schema are known only in it and in its transactions"
 		}
-		return "unknown function " + name, hint
+		if x.env.version < ApplicationsVersion && IsBuiltIn(name) {
+			x.since = ApplicationsVersion
+		}
+		return prose.UnknownFunction + name, hint
 	}
 	if _, ok := KindOf(name); ok {
 		return name + " is a type, not a value", "a value is converted as in " + name + "(x)"
@@ -254,6 +266,7 @@ func (x *explainer) noOverload(call ast.CallExpr) (message, hint string) {
 	}
 	if symbol == "" {
 		if x.env.version < ApplicationsVersion && strings.HasPrefix(name, "get") && len(args) == 2 && x.typeOf(args[0]).Kind == KTimestamp {
+			x.since = ApplicationsVersion
 			return name + " takes no time zone", "times are in UTC"
 		}
 		return name + " can't take " + strings.Join(kinds, ", "), x.env.usage(name)

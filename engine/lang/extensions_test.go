@@ -15,10 +15,7 @@ func TestAgreesWithExtensions(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ours, err := NewEnv()
-	if err != nil {
-		t.Fatal(err)
-	}
+	ours := testEnv(t)
 	for _, src := range []string{
 		"lists.range(0)", "lists.range(5)", "[1, 2, 3, 4].slice(0, 4)", "[1, 2, 3, 4].slice(1, 3)", "[1].slice(1, 1)",
 		"[1].slice(0, 2)", "[1].slice(1, 0)", "[1].slice(-1, 0)", "[[1, 2], [], [3]].flatten()", "[[[1]], [[2]]].flatten()",

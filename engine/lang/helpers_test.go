@@ -15,12 +15,18 @@ type scene struct {
 	frame *Frame
 }
 
-func newScene(t testing.TB) *scene {
+func testEnv(t testing.TB) *Env {
 	t.Helper()
 	env, err := NewEnv()
 	if err != nil {
 		t.Fatal(err)
 	}
+	return env
+}
+
+func newScene(t testing.TB) *scene {
+	t.Helper()
+	env := testEnv(t)
 	row := object("accounts",
 		"id", Type{Kind: KString}, "balance", Type{Kind: KInt}, "credit", Type{Kind: KInt, Nullable: true},
 		"rate", Type{Kind: KDouble, Nullable: true}, "opened", Type{Kind: KTimestamp, Nullable: true},

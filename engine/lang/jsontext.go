@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/google/cel-go/common/operators"
+
 	"lockstep/engine/value"
 )
 
@@ -32,6 +34,20 @@ func (s *Scope) ForChanges() *Scope {
 	n := *s
 	n.reading, n.untyped = readsText, true
 	return &n
+}
+
+// MissesDecimals reports whether a filter tests json for a number, which the text of a decimal never equals.
+func (x *Expr) MissesDecimals() bool { return x.misses }
+
+func equatesJSONAndNumber(name string, args []node) bool {
+	if name != operators.Equals && name != operators.NotEquals && name != operators.In {
+		return false
+	}
+	kinds := []Kind{args[0].typ.Kind, args[1].typ.Kind}
+	if name == operators.In && kinds[1] == KList {
+		kinds[1] = args[1].typ.elem().Kind
+	}
+	return slices.Contains(kinds, KJSON) && (slices.Contains(kinds, KInt) || slices.Contains(kinds, KDouble))
 }
 
 // align prepares two values of different kinds for a comparison. It changes nothing without a

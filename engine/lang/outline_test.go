@@ -11,10 +11,7 @@ import (
 // An outline lists what a source uses and compares, however it is written. Names that a
 // comprehension binds are not variables.
 func TestOutline(t *testing.T) {
-	env, err := NewEnv()
-	if err != nil {
-		t.Fatal(err)
-	}
+	env := testEnv(t)
 	for _, tt := range []struct{ src, reads, compared string }{
 		{"1 + 2", "", ""},
 		{"node.status == 'available' && 'x' != node.name", "node.name node.status", "node.status=available node.name=x"},
@@ -58,10 +55,7 @@ func TestOutline(t *testing.T) {
 
 // A missing key gives the value that its map's type declares; without one, it is a fault.
 func TestMissingKeys(t *testing.T) {
-	env, err := NewEnv()
-	if err != nil {
-		t.Fatal(err)
-	}
+	env := testEnv(t)
 	empty, zero := value.OfString(""), value.OfInt(0)
 	mapOf := func(k Kind, missing *value.Value) Type {
 		return Type{Kind: KMap, Elem: &Type{Kind: k}, Missing: missing}

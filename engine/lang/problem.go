@@ -11,6 +11,11 @@ type Problem struct {
 	Message      string // what is wrong
 	Hint         string // what to write instead; may be empty
 	Snippet      string // the source line with a caret below it
+
+	// Field is set if the expression selects an unknown field of an object. Object names its type.
+	Field, Object string
+	// Since is the first version that has what the expression uses, if that is the problem.
+	Since uint32
 }
 
 // Error implements error.

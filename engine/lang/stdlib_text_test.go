@@ -6,18 +6,19 @@ import "github.com/google/cel-go/common/operators"
 const libraryPreface = `# The standard library of the transaction language
 
 A test generates this page from the table of functions (` + "`go test ./engine/lang -run StandardLibrary -rewrite`" + `); every
-result and every cost on it was computed by the engine. It covers versions 1 to %d of the language.
+result and every cost on it was computed by the engine. It describes version %d of the language.
+[Upgrading](../../router/docs/upgrading.md#formats-and-languages) says what older groups lack.
 
 Expressions are [CEL](https://cel.dev). They appear in the steps of transactions, in defaults and in checks; the steps
 themselves are described in [program](../program/doc.go), how expressions are compiled in [doc.go](doc.go).
 
 **Types** are bool, int (64 bits, signed), uint, double, [decimal](#decimals), string, bytes, [date](#dates-and-time-zones), timestamp, duration, list, map, and json for values
 whose type is known at run time only (` + "`dyn(x)`" + ` converts any value to json). Comparisons between int, uint and double are allowed and
-exact; arithmetic needs matching types, and the error names the cast. Decimals, dates, time zones and formatting need version 7.
-So do a schema's own [functions](../program/LANGUAGE.md#functions).
+exact; arithmetic needs matching types, and the error names the cast.
+A schema can add its own [functions](../program/LANGUAGE.md#functions).
 
 **Large integers.** In JSON, an int or uint beyond ±(2^53-1) is written as a string, because many parsers would round it as a
-number. Within a json value it stays a number. From version 3 of the language on, a function's result has
+number. Within a json value it stays a number. A function's result has
 the type that the signature says: ` + "`int(x)`" + ` of a json value is an int like any other.
 
 **Null.** A type that ends in ` + "`?`" + ` allows null, and so does json. Null can be compared with ` + "`==`" + ` and ` + "`!=`" + `; computing with it is
@@ -80,7 +81,7 @@ func librarySections() []librarySection {
 			{"string", "formats as in outcomes; decodes UTF-8 bytes", "string(timestamp(0))"},
 			{"bytes", "the text's UTF-8", "bytes('é')"},
 			{"timestamp", "of RFC 3339 text, or of seconds since 1970; the years 1 to 9999", "timestamp('2026-05-01T12:00:00+02:00')"},
-			{"duration", "of h, m, s, ms, us and ns; from version 7 on also d, which is always 24 hours", "duration('1h30m')"},
+			{"duration", "of d, h, m, s, ms, us and ns; d is always 24 hours", "duration('1h30m')"},
 		}},
 		{"Text", "Positions count characters (Unicode code points), from 0. Case and white space are those of ASCII, since Unicode's tables\nchange. A pattern is one of RE2 that matches anywhere in the text, without Unicode classes and without ignoring case.\n", []libraryEntry{
 			{"size", "the number of characters, bytes, elements or entries", "size('né')"},
@@ -189,7 +190,7 @@ func librarySections() []librarySection {
 const timeText = "`tx.now` is the time that the group's primary stamped into the log entry, in milliseconds. It is the same on every copy, now and\n" +
 	"at every replay, and never goes back within a group; all transactions of one entry share it. No function reads a clock. In\n" +
 	"defaults and transactions it is the entry's, in a query the snapshot's. Parts are in UTC unless you name a [zone](#dates-and-time-zones).\n\n" +
-	"From version 6 on, `tx.due` is the time for which a [timer](../program/LANGUAGE.md#timers) planned the call.\n\n" +
+	"`tx.due` is the time for which a [timer](../program/LANGUAGE.md#timers) planned the call.\n\n" +
 	"For expiry, store the time and compare it: `tx.now - row.leased > duration('5m')`.\n"
 
 const decimalText = "A decimal is exact, has up to 38 digits, and is a string in JSON. Its *scale* is the number of digits after the point.\n" +
@@ -229,7 +230,7 @@ const moneyText = "Keep money in a column `{type: decimal, scale: 2}`, and its c
 	"Round one total, not its parts: the sum of rounded parts can differ. To share an amount so that not a cent is lost\n" +
 	"or made, give each the difference of two rounded running sums (here 100.00 in three):\n\n" +
 	"> lists.range(3).map(i, div(100 * (i + 1), 3, 2, 'half_up') - div(100 * i, 3, 2, 'half_up'))\n\n" +
-	"An `int` of cents is exact too, and works in every version. Apply rates to it with `muldiv`.\n\n" +
+	"An `int` of cents is exact too. Apply rates to it with `muldiv`.\n\n" +
 	"Use a table check for rules that every transaction must follow: `row.balance >= 0`.\n"
 
 type left struct{ example, why string }

@@ -1,6 +1,10 @@
 package lang
 
-import "strings"
+import (
+	"strings"
+
+	"lockstep/engine/prose"
+)
 
 // didYouMean suggests the candidate that is most similar to a name, if any is similar
 // enough.
@@ -8,7 +12,7 @@ func didYouMean(name string, candidates []string) string {
 	best, bestDistance := "", min(len(name), max(1, len(name)/3)+1)
 	for _, c := range candidates {
 		if strings.HasSuffix(c, "."+name) {
-			return "did you mean " + c + "?"
+			return prose.DidYouMean + c + "?"
 		}
 		if len(c) > MaxNameBytes || len(name) > MaxNameBytes {
 			continue
@@ -20,7 +24,7 @@ func didYouMean(name string, candidates []string) string {
 	if best == "" || best == name {
 		return ""
 	}
-	return "did you mean " + best + "?"
+	return prose.DidYouMean + best + "?"
 }
 
 // suggestion returns didYouMean as the end of a sentence.

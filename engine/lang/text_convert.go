@@ -27,6 +27,8 @@ const (
 type Converter struct {
 	Env  *Env
 	Vars map[string]*TextTypes
+	// Doubt is a part of the last source that may be meant for decimals or for text.
+	Doubt string
 
 	scope   *Scope
 	changed bool
@@ -51,7 +53,7 @@ func (c *Converter) Convert(src string, s *Scope, want *Type) (_ string, _ *Text
 	if len(errs.GetErrors()) > 0 {
 		return src, nil, syntaxProblem(src, errs.GetErrors())
 	}
-	c.scope, c.changed = s, false
+	c.scope, c.changed, c.Doubt = s, false, ""
 	root := c.visit(parsed.Expr(), want)
 	if c.changed {
 		src = c.source(root.Expr)
@@ -217,6 +219,7 @@ func (c *Converter) visit(e ast.Expr, want *Type) operand {
 			o.text = nil
 		} else if text, ok := literalOf[string](e); ok {
 			o.text = plainText(text)
+			o.text.whole = o.text.whole && text[0] > '0' // '0' may be padding, and '-5' a suffix
 		}
 	case ast.IdentKind:
 		o.text = c.Vars[strings.TrimPrefix(e.AsIdent(), ".")]
@@ -314,6 +317,12 @@ func (c *Converter) apply(e ast.Expr, name string, args []operand) *TextTypes {
 		if !list {
 			return nil
 		}
+		if items := first.text.items; name == "slice" && len(args) == 3 && len(items) > 1 {
+			from, known := literalOf[int64](args[1].Expr)
+			if to, _ := literalOf[int64](last.Expr); known && 0 <= from && from < to && to <= int64(len(items)) {
+				return TextList(items[from:to]...)
+			}
+		}
 		element := c.Element(first.text)
 		if (name == "sort" || name == "distinct") && element.is("decimal", "timestamp", "duration") && !element.null {
 			c.convert(first, nil)
@@ -324,7 +333,9 @@ func (c *Converter) apply(e ast.Expr, name string, args []operand) *TextTypes {
 		}
 		return TextList(element)
 	case operators.Less, operators.LessEquals, operators.Greater, operators.GreaterEquals:
-		c.compare(first, last, true)
+		if c.compare(first, last, true); first.text.is(mixed) || last.text.is(mixed) {
+			c.doubt(e, *first, *last)
+		}
 	case operators.Equals, operators.NotEquals, operators.In, "sets.contains", "sets.intersects", "sets.equivalent":
 		c.compare(first, last, false)
 	case "indexOf", "lastIndexOf":
@@ -385,6 +396,8 @@ func (c *Converter) peers(all []operand) (texts []*TextTypes) {
 			c.convert(&o, nil)
 		} else if o.text == nil && real["int"] && c.typeOf(o.Expr).Kind == KInt {
 			o.text = named("number")
+		} else if o.text == nil && real["string"] && c.typeOf(o.Expr).Kind == KString {
+			o.text = named("string")
 		}
 		texts = append(texts, o.text)
 	}
@@ -436,51 +449,4 @@ func (c *Converter) compare(a, b *operand, ordered bool) {
 	}
 	c.convert(a, nil)
 	c.convert(b, nil)
-}
-
-// add tells a sum from joined text.
-func (c *Converter) add(e ast.Expr, args []operand) *TextTypes {
-	a, b := &args[0], &args[1]
-	for i := range args {
-		if text := args[i].text; text.is("string") && text.amount && args[1-i].text.is("decimal") {
-			args[i].text = named("decimal")
-		}
-	}
-	if text, _ := literalOf[string](b.Expr); a.text.is("decimal") && onlyDigits(text) && text[0] != '0' { // '00' may be padding
-		adopt(b, "decimal")
-	}
-	switch {
-	case a.text.is("list") || b.text.is("list"):
-		both := c.peers(args)
-		return TextList(c.Either(c.Element(both[0]), c.Element(both[1])))
-	case a.text.is("string") || b.text.is("string"):
-		for _, o := range args {
-			if c.changed && o.text == nil && slices.Contains([]string{"decimal", "date", "timestamp", "duration"}, c.kind(o)) {
-				c.rewrite(o.Expr, "%s(%s)", c.builtIn("string"), c.source(o.Expr))
-			}
-		}
-		return named("string")
-	case !c.isText(*a) && !c.isText(*b):
-		return c.Either(a.text, b.text)
-	case !c.isText(*a):
-		a, b = b, a
-	}
-	switch kind, other := c.kind(*a), c.kind(*b); kind + " " + other {
-	case "decimal json": // only its value shows whether it is an amount or a label
-		c.rewrite(a.Expr, "%s(%s)", c.builtIn("string"), c.source(a.Expr)) // so that the result needs no conversion
-		joined, unknown := c.source(e), c.source(b.Expr)
-		b.text = named(kind)
-		c.convert(a, nil)
-		c.convert(b, nil)
-		c.rewrite(e, "(%s(%s).matches('^-?[0-9]+([.][0-9]+)?$') ? %[3]s(%[4]s) : %[3]s(%[5]s))", c.builtIn("string"), unknown, c.builtIn("dyn"), c.source(e), joined)
-	default:
-		if !numeric(kind) || !numeric(other) {
-			return named("string")
-		}
-		fallthrough
-	case "timestamp duration", "duration timestamp", "duration duration", "bytes bytes":
-		c.convert(a, nil)
-		c.convert(b, nil)
-	}
-	return nil
 }

@@ -15,9 +15,11 @@ import (
 // In JSON it is a type's name, null, an object, or a list with an entry for each element. A list of
 // one entry describes all elements. The result of a prepare has that form, so logs depend on it.
 type TextTypes struct {
-	name   string // one of textNames, or null, number, string, list or map
+	name   string // one of textNames, or null, number, string, list, map or mixed
 	null   bool   // the value may also be null
 	amount bool   // a plain string that looks like 9.50, as a decimal in a json column does
+	whole  bool   // a plain string that looks like 10, which may also be a code
+	vague  bool   // mixed, and even its value doesn't show whether it is the decimal
 	fields map[string]*TextTypes
 	items  []*TextTypes
 	static *Type // instead of fields and items
@@ -32,11 +34,19 @@ var textNames = []string{"decimal", "date", "timestamp", "duration", "bytes", "i
 // maxPositions is the length up to which a list may be a tuple, whose elements keep their own types.
 const maxPositions = 32
 
+// mixed is the name for a decimal or something else, as in a choice between a word and a price.
+const mixed = ""
+
 func named(name string) *TextTypes { return &TextTypes{name: name} }
 
 func plainText(text string) *TextTypes {
 	whole, fraction, _ := strings.Cut(strings.TrimPrefix(text, "-"), ".")
-	return &TextTypes{name: "string", amount: onlyDigits(whole) && onlyDigits(fraction)}
+	return &TextTypes{name: "string", amount: onlyDigits(whole) && onlyDigits(fraction), whole: fraction == "" && isDecimalText(value.OfString(text))}
+}
+
+// looksDecimal reports whether a value may be the text of a decimal.
+func (t *TextTypes) looksDecimal() bool {
+	return t.is("decimal", mixed) || t.is("string") && (t.amount || t.whole)
 }
 
 func onlyDigits(text string) bool { return text != "" && strings.TrimLeft(text, "0123456789") == "" }
@@ -105,6 +115,9 @@ func TextTypesOf(v value.Value, given ...*TextTypes) *TextTypes {
 		if i := slices.IndexFunc(given, func(t *TextTypes) bool { return t.is(textNames...) }); i >= 0 {
 			return named(given[i].name)
 		}
+		if isDecimalText(v) && slices.ContainsFunc(given, func(t *TextTypes) bool { return t.is(mixed) && !t.vague }) {
+			return named("decimal")
+		}
 		return plainText(v.Str())
 	case value.Int, value.Uint, value.Double:
 		if value.AppendJSON(make([]byte, 0, 32), v)[0] != '"' {
@@ -160,9 +173,9 @@ func commonText(all []*TextTypes) *TextTypes {
 		case t.is("null"), t.is("number") && numeric(one.name):
 			t.name = one.name
 		default:
-			return nil
+			return mixedText(all)
 		}
-		t.amount = t.amount || one.amount
+		t.amount, t.whole, t.vague = t.amount || one.amount, t.whole || one.whole, t.vague || one.vague
 		null, items = null || one.null || one.is("null"), append(items, one.items...)
 		for _, name := range one.names() {
 			members[name] = append(members[name], one.fields[name])
@@ -179,6 +192,16 @@ func commonText(all []*TextTypes) *TextTypes {
 	}
 	t.null = null
 	return t
+}
+
+// mixedText describes a value that is one of several with different types.
+func mixedText(all []*TextTypes) *TextTypes {
+	if !slices.ContainsFunc(all, func(t *TextTypes) bool { return t.is("decimal", mixed) }) {
+		return nil
+	}
+	return &TextTypes{name: mixed, vague: slices.ContainsFunc(all, func(t *TextTypes) bool {
+		return !t.is("decimal", mixed, "string", "date", "bool", "null") || t.whole || t.vague
+	})}
 }
 
 // commonList keeps the positions of lists that have one length, such as pairs of a name and a price.
@@ -216,6 +239,9 @@ func (t *TextTypes) append(dst []byte, all bool) []byte {
 	}
 	if all && t.amount {
 		dst = append(dst, '.')
+	}
+	if all && (t.whole || t.vague) {
+		dst = append(dst, '#')
 	}
 	var parts []string
 	for _, item := range t.items {

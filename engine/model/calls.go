@@ -82,7 +82,8 @@ func within(name string, fn func() any) any {
 	if abort == nil {
 		return v
 	}
-	if !strings.HasPrefix(abort.Message, "function ") {
+	if !abort.inFunction {
+		abort.inFunction = true
 		abort.Message = "function " + name + ": " + abort.Message
 	}
 	panic(abort)

@@ -8,6 +8,7 @@ type Abort struct {
 	Code, Step, Message string
 	null                bool     // a null was the reason, so that a check passes
 	own                 bool     // the user wrote the message, so nothing is added
+	inFunction          bool     // the message names a function already
 	values              []string // of the row that was rejected
 }
 

@@ -71,3 +71,56 @@ func (o *Overlay) Preload(key, row []byte) {
 	o.insert(key, row)
 	o.misses++
 }
+
+const (
+	// fillRows is how many rows Fill reads for one miss. In key order they cost about as much as five misses.
+	fillRows = 128
+	// fillBytes keeps one Fill at about 30 ms, which it reaches only in a large entry.
+	fillBytes = 4 << 20
+)
+
+// Fill caches more rows of a key's table after misses, while the cache has much room. It passes over each
+// table once. Without it, a restarted replica would be slower than the others until it had missed nearly
+// every row, and fall behind under full load. No slots may be open.
+func (o *Overlay) Fill(key []byte, misses int) {
+	table := key[:keyspace.PrefixBytes]
+	from, begun := o.filled[string(table)]
+	room := min(o.ampleRoom(), fillBytes)
+	if room <= 0 || begun && from == nil {
+		return
+	}
+	if !begun {
+		from = table
+	}
+	it := o.rows.NewIter(from, keyspace.PrefixEnd(table))
+	defer it.Close() // a failure recurs when an item needs the row
+	more := it.First()
+	for left := misses * fillRows; more && left > 0 && room > 0; more, left = it.Next(), left-1 {
+		if len(it.Value()) > 0 && !o.Cached(it.Key()) { // an empty row is damaged, and a cached one may be newer
+			o.insert(it.Key(), it.Value())
+		}
+		room -= len(it.Key()) + len(it.Value())
+	}
+	if o.filled[string(table)] = nil; more {
+		o.filled[string(table)] = bytes.Clone(it.Key())
+	}
+}
+
+// Peek returns a cached row, which is empty if there is none. It is valid until the cache changes.
+func (o *Overlay) Peek(key []byte) (row []byte, cached bool) {
+	p := o.locate(key)
+	if p == 0 {
+		return nil, false
+	}
+	return o.record(p).row(), true
+}
+
+// Offer caches a row that a reader has found in the store. It never displaces the rows of transactions.
+func (o *Overlay) Offer(key, row []byte) {
+	if len(row) > 0 && len(row) < o.ampleRoom() && !o.Cached(key) {
+		o.insert(key, row)
+	}
+}
+
+// ampleRoom returns the bytes that are left for rows which no transaction has asked for.
+func (o *Overlay) ampleRoom() int { return o.limit()/4*3 - o.CachedBytes() }

@@ -25,6 +25,9 @@ type rowCache struct {
 	bytes  int      // of table and chunks
 
 	dirty []dirtyRow
+
+	expected []uint32 // hashes of the keys for Touch
+	touched  byte     // keeps the compiler from removing its reads
 }
 
 const (

@@ -25,6 +25,9 @@ func TestRowCacheAgainstMaps(t *testing.T) {
 		if p == 0 && dirty[string(key)] || p != 0 && !bytes.Equal(c.record(p).row(), rows[string(key)]) {
 			t.Fatalf("step %d: the row %q is lost or wrong", i, key)
 		}
+		if c.Expect(key); c.Touch() == 0 && p != 0 {
+			t.Fatalf("step %d: the row %q was not touched", i, key)
+		}
 		switch n := rng.IntN(1000); {
 		case n < 500:
 			size := rng.IntN([]int{1, 20, 20, 600}[n%4])
@@ -86,5 +89,20 @@ func TestRowCacheSortsKeysThatBeginAlike(t *testing.T) {
 	c.takeDirty(func(key, _ []byte) { got = append(got, string(key)) })
 	if slices.Sort(want); !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestALoweredLimitIsReachedInSteps(t *testing.T) {
+	var o Overlay
+	limit := 3 * evictStep
+	o.Init(nil, nil, func() int { return limit })
+	for i := 0; o.CachedBytes() < 2*limit; i++ {
+		o.Preload(cacheKey(i), make([]byte, 4000))
+	}
+	for _, want := range []int{3 * evictStep, 2 * evictStep, evictStep, evictStep} {
+		if o.Evict(); o.CachedBytes() > want || o.CachedBytes() < want-evictStep/8 {
+			t.Fatalf("%d bytes are cached, want nearly %d", o.CachedBytes(), want)
+		}
+		limit = evictStep
 	}
 }

@@ -54,7 +54,9 @@ type Overlay struct {
 
 	rowCache
 	large  largeRows
-	misses int // rows read from the store since TakeMisses
+	kept   int               // bytes of the cache after the last Evict
+	filled map[string][]byte // by a table's prefix, the key at which Fill continues; nil: it has ended
+	misses int               // rows read from the store since TakeMisses
 
 	workingSet
 	hold   bool   // slots stay until the log entry ends, because forks refer to them
@@ -75,7 +77,7 @@ type Overlay struct {
 // Init empties the overlay and puts it on a store. rows reads the same store, but need not see a
 // commit that is still running. limit returns how many bytes the cache may use at present.
 func (o *Overlay) Init(store, rows keyspace.Reader, limit func() int) {
-	*o = Overlay{store: store, rows: rows, limit: limit, rowCache: newRowCache(), entries: map[string]*entrySlot{}, gaps: gaps{steps: gapSteps}}
+	*o = Overlay{store: store, rows: rows, limit: limit, rowCache: newRowCache(), filled: map[string][]byte{}, entries: map[string]*entrySlot{}, gaps: gaps{steps: gapSteps}}
 }
 
 // Begin starts an item. Its changes can be undone.
@@ -249,14 +251,22 @@ func (o *Overlay) Settle() {
 	o.sorted = sortedOverlay{}
 }
 
-// Evict removes committed rows until the cache is within its limit.
+// evictStep is how many bytes one Evict gives up after the limit has fallen. Transactions wait
+// meanwhile, for some milliseconds.
+const evictStep = 4 << 20
+
+// CachedBytes returns the size of the cache.
+func (o *Overlay) CachedBytes() int { return o.bytes + o.large.bytes }
+
+// Evict removes committed rows until the cache is within its limit, or a step nearer to a lowered one.
 func (o *Overlay) Evict() {
 	o.Release()
 	limit := o.limit()
 	if o.large.bytes > limit/2 {
 		o.large = largeRows{}
 	}
-	o.shrink(limit - o.large.bytes)
+	o.shrink(max(limit-o.large.bytes, o.kept-evictStep))
+	o.kept = o.bytes
 }
 
 // Drop removes every row after a schema change, because rows were decoded by the old

@@ -155,13 +155,23 @@ func (c *checkpoints) drop(i int) {
 	}
 }
 
-// forget drops a checkpoint whose snapshot was kept long enough.
+// forget drops a checkpoint whose snapshot was kept long enough. The digest of a large state may take longer.
 func (c *checkpoints) forget(k *checkpoint) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if i := slices.Index(c.contents, k); i >= 0 {
-		c.drop(i)
+	i := slices.Index(c.contents, k)
+	if i < 0 {
+		return
 	}
+	select {
+	case <-k.done:
+	default:
+		if k.begun {
+			k.life.Reset(contentLife)
+			return
+		}
+	}
+	c.drop(i)
 }
 
 // compute hashes a snapshot and closes it.

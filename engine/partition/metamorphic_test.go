@@ -63,6 +63,15 @@ func (c *testCopy) close() {
 	}
 }
 
+func (c *testCopy) view() *View {
+	c.t.Helper()
+	v, err := c.View()
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	return v
+}
+
 func (c *testCopy) apply(entries []entry.Raw) {
 	if err := c.Apply(entries); err != nil {
 		c.t.Fatal(err)
@@ -103,10 +112,7 @@ type result struct {
 }
 
 func (c *testCopy) result(h *history) result {
-	v, err := c.View()
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	v := c.view()
 	defer v.Close()
 	var all []byte
 	for _, it := range h.sent {
@@ -148,10 +154,7 @@ func run(t testing.TB, h *history, rng *rand.Rand) result {
 		case 3:
 			c = c.moved()
 		case 4: // from here on each call commits
-			v, err := c.View()
-			if err != nil {
-				t.Fatal(err)
-			}
+			v := c.view()
 			v.Close()
 		case 5: // from here on calls commit only if necessary
 			c.lastRead.Store(0)

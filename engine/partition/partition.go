@@ -49,6 +49,8 @@ type Config struct {
 	Trace func(*program.Trace)
 	// Spent is called with the cost of callers' transactions (engine.Options).
 	Spent func(token string, cost uint64, atMillis int64)
+	// Observer learns what programs use (engine.Options).
+	Observer engine.Observer
 	// Pacer limits scrubs, together with those of other replicas; nil: no limit.
 	Pacer *Pacer
 	// Known is what was known of this replica's digests before it was opened.
@@ -65,6 +67,9 @@ type Config struct {
 	// Voter returns the id that verdicts have for this replica, and whether it may become the
 	// primary; nil: it may not. It must not wait for the log.
 	Voter func() (id uint64, votes bool)
+	// Unverified reports whether the data has yet to be compared with the group's; nil: it hasn't.
+	// If such data is damaged, the replica has diverged, and Fatal is not called.
+	Unverified func() bool
 	// Fatal is called once, with the reason why the replica can't continue.
 	Fatal func(error)
 	Log   *slog.Logger
@@ -82,6 +87,7 @@ type Partition struct {
 	machine     *engine.Machine
 	failed      error        // of the machine, which may have executed half of an entry and must not commit it
 	uncommitted atomic.Bool  // the machine has changes that are not in the store
+	cached      atomic.Int64 // bytes of rows in the machine
 	lastRead    atomic.Int64 // Unix nanoseconds
 
 	open   atomic.Bool
@@ -89,6 +95,7 @@ type Partition struct {
 	once   sync.Once
 
 	diverged           atomic.Bool
+	damaged            atomic.Bool   // see Config.Unverified
 	condemned          chan struct{} // closed when Diverged has returned
 	published          atomic.Pointer[published]
 	waiters            waiters
@@ -152,7 +159,7 @@ func (p *Partition) Open(<-chan struct{}) (uint64, error) {
 }
 
 func (p *Partition) openMachine() (*engine.Machine, error) {
-	return engine.Open(machineStore{p.store}, engine.Options{Local: p.cfg.Local, Everyone: p.cfg.Everyone, Until: p.cfg.Until, Cores: p.cfg.Cores, Memory: p.cfg.Memory, Env: p.cfg.Env, Trace: p.cfg.Trace, Spent: p.cfg.Spent})
+	return engine.Open(machineStore{p.store}, engine.Options{Local: p.cfg.Local, Everyone: p.cfg.Everyone, Until: p.cfg.Until, Cores: p.cfg.Cores, Memory: p.cfg.Memory, Env: p.cfg.Env, Trace: p.cfg.Trace, Spent: p.cfg.Spent, Observer: p.cfg.Observer})
 }
 
 // loadMachine creates the machine from the contents of the store.
@@ -313,6 +320,7 @@ func (p *Partition) publish() {
 	next.tasks, next.epoch = p.machine.Tasks()
 	next.outcomes = p.machine.OutcomeIndex()
 	p.published.Store(next)
+	p.cached.Store(int64(p.machine.CachedBytes()))
 	p.waiters.wake(pos.Index, pos.Revision)
 	p.changes.wake(next.change, next.ends)
 	p.assigned.wake(next.epoch)
@@ -321,13 +329,20 @@ func (p *Partition) publish() {
 // stop reports an error of Apply. It blocks until the replica is closed, so that nothing
 // more is applied.
 func (p *Partition) stop(err error) error {
-	p.fatal(err)
+	if p.fatal(err); p.damaged.Load() {
+		return p.waitDiverged()
+	}
 	<-p.closed
 	return err
 }
 
 func (p *Partition) fatal(err error) {
 	p.once.Do(func() {
+		if IsDamage(err) && p.cfg.Unverified != nil && p.cfg.Unverified() {
+			p.damaged.Store(true)
+			go p.diverge(Finding{Kind: ByContent, Verdict: &entry.Verdict{}, Unreadable: err}) // the caller may hold locks
+			return
+		}
 		err = fmt.Errorf("the copy of group %s stops: %w", p.cfg.Group, err)
 		if p.cfg.Fatal != nil {
 			p.cfg.Fatal(err)

@@ -55,3 +55,16 @@ func (p *Partition) settle() ([]engine.Applied, error) {
 	}
 	return p.commit()
 }
+
+// TrimRows brings the cached rows of an idle replica a step nearer to Config.Memory, and returns their
+// bytes. A busy replica does that at its commits.
+func (p *Partition) TrimRows() int {
+	if p.cfg.Memory != nil && int(p.cached.Load()) > p.cfg.Memory() && p.working.TryLock() {
+		defer p.working.Unlock()
+		if p.open.Load() && !p.uncommitted.Load() {
+			p.machine.TrimRows()
+			p.cached.Store(int64(p.machine.CachedBytes()))
+		}
+	}
+	return int(p.cached.Load())
+}

@@ -21,10 +21,7 @@ func TestReadersSeeWhatIsNotCommittedYet(t *testing.T) {
 	if !c.uncommitted.Load() {
 		t.Fatal("everything was committed although nobody reads")
 	}
-	v, err := c.View()
-	if err != nil {
-		t.Fatal(err)
-	}
+	v := c.view()
 	defer v.Close()
 	if got := uint64(v.Revision()); got != c.Position().Revision || c.uncommitted.Load() {
 		t.Errorf("a reader sees revision %d, but %d was applied", got, c.Position().Revision)
@@ -167,10 +164,7 @@ func TestReadersGoOnWhileTheStateIsReplaced(t *testing.T) {
 	if to.uncommitted.Load() {
 		t.Error("a reader would commit into the contents that are being replaced")
 	}
-	v, err := to.View()
-	if err != nil {
-		t.Fatal(err)
-	}
+	v := to.view()
 	v.Close()
 	close(s.leave)
 	if err := <-done; err != nil || to.fatal != nil {

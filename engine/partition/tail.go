@@ -38,6 +38,15 @@ func (t *tail) reset() {
 	t.since.Store(0)
 }
 
+// flushed cuts the tail at a flush that the store began itself. What is left is too short to count
+// for its time, but it must still be flushed for its age.
+func (t *tail) flushed(at int64) {
+	if since := t.since.Load(); since != 0 && since < at {
+		t.took.Store(0)
+		t.since.Store(at)
+	}
+}
+
 func (t *tail) due(now time.Time) bool {
 	since := t.since.Load()
 	return since != 0 && (t.took.Load() >= int64(tailTime) || now.Sub(time.Unix(0, since)) >= tailAge)
@@ -46,7 +55,10 @@ func (t *tail) due(now time.Time) bool {
 // FlushWhenDue starts a flush, without waiting for it, if executing the tail again would
 // take too long.
 func (p *Partition) FlushWhenDue() {
-	if !p.open.Load() || !p.tail.due(time.Now()) {
+	if !p.open.Load() {
+		return
+	}
+	if p.tail.flushed(p.store.FlushBegan()); !p.tail.due(time.Now()) {
 		return
 	}
 	if err := p.Settle(); err != nil {

@@ -36,6 +36,8 @@ type Finding struct {
 	Unreadable error
 	// Missed means that the replica couldn't be compared with an operator's choice. Own is then unknown.
 	Missed bool
+	// Outvoted means that the primary lacks what the replica has committed. Verdict has only a revision then.
+	Outvoted bool
 }
 
 // Compared has the last revisions at which the replica's running digest and content
@@ -175,6 +177,16 @@ func (p *Partition) diverge(f Finding) {
 	close(p.condemned)
 }
 
+// Reject makes the replica diverge because of a comparison that has no verdict in the log.
+func (p *Partition) Reject(f Finding) { p.diverge(f) }
+
+// Outvote marks the replica as diverged, because its group goes on with another history. Both have the
+// revisions up to shared.
+func (p *Partition) Outvote(shared uint64) {
+	at := p.Position()
+	p.diverge(Finding{Kind: ByRunning, Outvoted: true, Own: Digests{Revision: at.Revision, Running: at.Digest}, Equal: shared, Verdict: &entry.Verdict{Revision: at.Revision}})
+}
+
 // Judged returns the last verdicts in the replica's log.
 func (p *Partition) Judged() engine.Judged { return p.published.Load().judged }
 
@@ -189,10 +201,14 @@ func (f *Finding) String() string {
 		right = "the chosen copy has"
 	}
 	switch {
+	case f.Outvoted:
+		return fmt.Sprintf("the primary lacks what it has committed up to revision %d, probably because another node was started from an old snapshot of its folder", f.Verdict.Revision)
 	case f.Missed:
 		return fmt.Sprintf("it was not compared with the copy that an operator chose at revision %d", f.Verdict.Revision)
 	case f.Kind == ByFault:
 		return fmt.Sprintf("it can't execute the transaction of revision %d, which %d others have executed; %s", f.Verdict.Revision, len(f.Verdict.Agreed), since)
+	case f.Unreadable != nil && f.Verdict.Checkpoint == 0:
+		return fmt.Sprintf("the data that it has reused can't be read (%v)", f.Unreadable)
 	case f.Unreadable != nil:
 		return fmt.Sprintf("its content can't be read (%v), which %s at revision %d; %s", f.Unreadable, right, f.Verdict.Revision, since)
 	case f.Kind == ByContent:

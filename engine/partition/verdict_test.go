@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"runtime"
+	"slices"
 	"sync"
 	"testing"
 	"time"
 
 	"lockstep/engine/entry"
+	"lockstep/txlog/testkit/wait"
 )
 
 // judged is a replica after a history and a checkpoint, with its findings.
@@ -180,13 +182,8 @@ func TestScrubIsComparedWhenItEnds(t *testing.T) {
 	c.apply([]entry.Raw{{Index: h.index + 1, Cmd: entry.Encode(&entry.Checkpoint{ID: 1, Contents: entry.ContentsScrubbed})}})
 	v := entry.Verdict{Checkpoint: 1, Revision: pos.Revision, Running: pos.Digest, HasContent: true, Content: [32]byte{1}, Agreed: []uint64{2, 3}}
 	c.apply([]entry.Raw{{Index: h.index + 2, Cmd: entry.Encode(&v)}})
-	select {
-	case f := <-findings:
-		if f.Kind != ByContent {
-			t.Errorf("found %+v", f)
-		}
-	case <-time.After(time.Minute):
-		t.Fatal("the scrub was not compared with the verdict")
+	if f := wait.For(t, "the scrub is compared with the verdict", findings); f.Kind != ByContent {
+		t.Errorf("found %+v", f)
 	}
 }
 
@@ -292,5 +289,32 @@ func TestOnlyAVoterThatMissesAChoiceLoses(t *testing.T) {
 			}
 			j.close()
 		}
+	}
+}
+
+// The digest of a large state takes longer than a snapshot waits for its request.
+func TestADigestThatHasBegunIsFinished(t *testing.T) {
+	j := newJudged(t, entry.ContentsAsked)
+	defer j.close()
+	j.log(entry.Encode(&entry.Checkpoint{ID: 1, Contents: entry.ContentsAsked}))
+	j.checkpoints.work.Lock()
+	k, err := j.checkpoints.find(t.Context(), 1)
+	if err == nil {
+		j.checkpoints.forget(k)
+	}
+	j.checkpoints.work.Unlock()
+	if err != nil {
+		t.Fatal(err)
+	}
+	select {
+	case <-k.stop:
+		t.Error("the digest was stopped")
+	default:
+	}
+	if d, err := j.Digests(t.Context(), 1); err != nil || d != j.own {
+		t.Errorf("the digests are %+v, %v", d, err)
+	}
+	if j.checkpoints.forget(k); slices.Contains(j.checkpoints.contents, k) {
+		t.Error("it is kept after its end")
 	}
 }

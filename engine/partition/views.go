@@ -22,6 +22,7 @@ type views struct {
 type sharedView struct {
 	view  *engine.View
 	snap  *store.Snapshot
+	rows  cachedRows
 	users atomic.Int64 // number of views, plus one while it is the current one
 }
 
@@ -47,6 +48,7 @@ func (v *views) acquire(open func() (*sharedView, error)) (*sharedView, error) {
 	m.users.Store(1)
 	if !v.private {
 		m.users.Store(2)
+		m.rows.current.Store(true)
 		v.current = m
 	}
 	return m, nil
@@ -62,6 +64,7 @@ func (v *views) invalidate() {
 
 func (v *views) end() {
 	if v.current != nil {
+		v.current.rows.current.Store(false)
 		v.current.release()
 		v.current = nil
 	}
@@ -107,14 +110,16 @@ func (p *Partition) View() (*View, error) {
 // openSharedView is called with views.mu held.
 func (p *Partition) openSharedView() (*sharedView, error) {
 	snap := p.store.Snapshot()
-	v, err := engine.OpenView(snapshotReader{snap}, p.Compiled(), p.cfg.Env)
+	m := &sharedView{snap: snap, rows: cachedRows{snapshotReader: snapshotReader{snap}, of: p}}
+	v, err := engine.OpenView(viewReader{snapshotReader{snap}, &m.rows}, p.Compiled(), p.cfg.Env)
 	if err != nil {
 		return nil, closeSnapshot(snap, err)
 	}
 	if !p.views.private { // otherwise the index may belong to other contents
 		v.UseIndex(p.published.Load().outcomes)
 	}
-	return &sharedView{view: v, snap: snap}, nil
+	m.view, m.rows.revision = v, v.Position().Revision
+	return m, nil
 }
 
 // Rehearse finds out what a schema document would do. It checks at most the given number

@@ -51,14 +51,8 @@ func TestAViewOutlivesItsMoment(t *testing.T) {
 	c := openTest(t, newDisk())
 	defer c.close()
 	c.apply(h.entries[:len(h.entries)/2])
-	first, err := c.View()
-	if err != nil {
-		t.Fatal(err)
-	}
-	second, err := c.View()
-	if err != nil {
-		t.Fatal(err)
-	}
+	first := c.view()
+	second := c.view()
 	if first.shared != second.shared {
 		t.Error("two readers opened separate snapshots although nothing was committed in between")
 	}
@@ -66,10 +60,7 @@ func TestAViewOutlivesItsMoment(t *testing.T) {
 	first.Close()
 	first.Close()
 	c.apply(h.entries[len(h.entries)/2:])
-	third, err := c.View()
-	if err != nil {
-		t.Fatal(err)
-	}
+	third := c.view()
 	if third.shared == second.shared || third.Position().Revision != c.Position().Revision {
 		t.Errorf("after a commit a reader still sees revision %d", third.Position().Revision)
 	}

@@ -16,6 +16,28 @@ type Limits struct {
 	// Query multiplies a transaction's limits for a query, which does not block others;
 	// 0: a transaction.
 	Query int
+
+	unlimited int // the most rows that a scan without a limit has matched; only Since reads it
+}
+
+// Usage is what a run has used. It is no part of its outcome.
+type Usage struct {
+	Rows  uint64  // read
+	Share float64 // of the limit that it came nearest to, from 0 to 1
+}
+
+// Mark begins a measurement for Since. The calls of a run over a table share their limits.
+func (l *Limits) Mark() Limits {
+	l.unlimited = 0
+	return *l
+}
+
+// Since returns what a run with some cost has used since a mark.
+func (l *Limits) Since(mark Limits, cost uint64) Usage {
+	rows := mark.Rows - l.Rows
+	work := max(cost, uint64(rows)*CostLimit/MaxRowsRead, uint64(mark.Steps-l.Steps)*CostLimit/MaxStepsRun) / uint64(max(l.Query, 1))
+	most := max(work, uint64(mark.Bytes-l.Bytes)*CostLimit/MaxBytesWritten, uint64(l.unlimited)*CostLimit/MaxUnlimited)
+	return Usage{Rows: uint64(rows), Share: float64(min(most, CostLimit)) / CostLimit}
 }
 
 // DefaultLimits returns the limits of a transaction.

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"lockstep/engine/lang"
+	"lockstep/engine/prose"
 	"lockstep/engine/schema"
 	"lockstep/engine/schema/tree"
 )
@@ -335,9 +336,9 @@ func listed(what string, names []string) string {
 	case len(names) == 0:
 		return "there are no " + what
 	case len(names) > maxShownNames:
-		return what + " are " + strings.Join(names[:maxShownNames], ", ") + " and others"
+		return what + prose.Are + strings.Join(names[:maxShownNames], ", ") + prose.AndOthers
 	}
-	return what + " are " + strings.Join(names, ", ")
+	return what + prose.Are + strings.Join(names, ", ")
 }
 
 // key compiles the expressions of a key, one for each column.

@@ -89,6 +89,14 @@ func IsOperation(source []byte) bool {
 	return bytes.HasPrefix(source, []byte(operationPrefix)) || bytes.HasPrefix(source, []byte(ownPrefix))
 }
 
+// OwnOperation returns the name of a group's own operation without targets, or "" for another source.
+func OwnOperation(source []byte) string {
+	if name, ok := bytes.CutPrefix(source, []byte(ownPrefix)); ok {
+		return string(name)
+	}
+	return ""
+}
+
 // Own marks an operation as the group's own. The engine then checks no rights, so
 // whoever uses it for a request must check them first.
 func (t Typed) Own() Typed {

@@ -129,8 +129,9 @@ func (c *Compiled) inlineDocument(doc document, tx lang.TxScope) (program *Progr
 	}
 	if refused != nil {
 		suggestTypes(refused, doc)
-		for i, e := range refused.Errors {
-			refused.Errors[i].Detail += schema.UpgradeHint(e.Pointer, e.Detail, c.Language)
+		schema.HintLanguage(refused.problems, c.Language)
+		for i, p := range refused.problems {
+			refused.Errors[i].Detail = p.Detail
 		}
 		refused.summarize()
 	}
@@ -224,12 +225,12 @@ func suggestTypes(r *Refusal, doc document) {
 	}
 	given := members(doc.params)
 	slices.SortFunc(given, func(a, b member) int { return cmp.Compare(a.name, b.name) })
-	for i := range r.Errors {
-		e := &r.Errors[i]
-		if !strings.Contains(e.Detail, "of the expression") {
+	for i := range r.problems {
+		e := &r.problems[i]
+		if e.Snippet == "" { // it is not in an expression
 			continue
 		}
-		text := expressionAt(doc, e.Pointer)
+		text := expressionAt(doc, e.JSONPointer)
 		for _, m := range given {
 			if mentions(text, m.name) && !declaredIn(doc.types, m.name) && !declaredIn(doc.textTypes, m.name) {
 				e.Detail += "; params." + m.name + " was taken as " + inferredType(m.value) + suggestion(m.name)
@@ -237,7 +238,6 @@ func suggestTypes(r *Refusal, doc document) {
 			}
 		}
 	}
-	r.summarize()
 }
 
 // mentions reports whether an expression uses a param.

@@ -22,6 +22,8 @@ type Refusal struct {
 	Code   string // one of the codes above
 	Detail string // for people
 	Errors []PointerDetail
+
+	problems []tree.Problem // one for each of Errors, if they come from the compiler
 }
 
 // PointerDetail is one error in a document.
@@ -70,8 +72,8 @@ func refusalOf(problems []tree.Problem) *Refusal {
 	r.Status = statusOf(r.Code)
 	// List the problems first that decided the code.
 	worst := tree.Worst(problems)
-	sorted := slices.Clone(problems)
-	slices.SortStableFunc(sorted, func(a, b tree.Problem) int {
+	r.problems = slices.Clone(problems)
+	slices.SortStableFunc(r.problems, func(a, b tree.Problem) int {
 		switch {
 		case a.Fault == b.Fault:
 			return 0
@@ -82,7 +84,7 @@ func refusalOf(problems []tree.Problem) *Refusal {
 		}
 		return 0
 	})
-	for _, p := range sorted {
+	for _, p := range r.problems {
 		r.Errors = append(r.Errors, PointerDetail{p.JSONPointer, p.Detail, p.Snippet})
 	}
 	r.summarize()

@@ -8,6 +8,7 @@ import (
 
 	"lockstep/engine/keys"
 	"lockstep/engine/lang"
+	"lockstep/engine/prose"
 	"lockstep/engine/schema"
 	"lockstep/engine/value"
 )
@@ -245,8 +246,7 @@ func (r *run) check(at string, t *schema.Table, row value.Value) *Abort {
 		case fault != nil:
 			return faulted(at, fault)
 		case !ok:
-			text := "the row of " + t.Name + " does not satisfy " + c.Expr.Source()
-			abort := r.failed(c.Code, at, c.Message, text)
+			abort := r.failed(c.Code, at, c.Message, prose.FailedCheck(t.Name, c.Expr.Source()))
 			abort.Columns, abort.table, abort.row = t.Names(c.Columns), t, row
 			return abort
 		}

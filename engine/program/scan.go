@@ -64,7 +64,11 @@ func (s *scanStep) run(r *run) (*Abort, error) {
 	if r.paged == s {
 		return s.runPage(r, &span, g)
 	}
-	if err := r.st.Scan(s.table, &span, g.visit); err != nil || g.abort != nil {
+	err := r.st.Scan(s.table, &span, g.visit)
+	if s.limit == nil && g.limit == MaxUnlimited {
+		r.lim.unlimited = max(r.lim.unlimited, g.matched)
+	}
+	if err != nil || g.abort != nil {
 		return s.stopped(g.abort, err)
 	}
 	r.matched = g.matched

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"lockstep/engine/lang"
+	"lockstep/engine/prose"
 	"lockstep/engine/schema"
 	"lockstep/engine/value"
 )
@@ -226,7 +227,7 @@ func (s *requireStep) run(r *run) (*Abort, error) {
 	case v.Bool():
 		return nil, nil
 	}
-	return r.failed(s.code, s.at, s.message, "not true: "+s.expr.Source()), nil
+	return r.failed(s.code, s.at, s.message, prose.NotTrue+s.expr.Source()), nil
 }
 
 // letStep binds values to names.

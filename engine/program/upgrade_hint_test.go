@@ -29,6 +29,7 @@ func TestAnOlderLanguageSaysHowToUpgrade(t *testing.T) {
 		procedure("return: money(1)"):       false,
 		"functions: {}":                     true,
 
+		procedure("return: tx.now.getHours('UTC')"):                     true,
 		procedure("steps: [{call: {procedure: p}}]"):                    true,
 		procedure("steps: [{expect_task: {task_expr: a, epoch: 1}}]"):   true,
 		procedure("") + "schedules: {s: {every: 1h, call: p, over: t}}": true,

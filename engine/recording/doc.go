@@ -21,7 +21,7 @@
 // trailer is incomplete.
 //
 //	record   = kind:1 length body
-//	begin    = 1: flags:1 taken_ms group node program language position
+//	begin    = 1: flags:1 taken_ms group node program language position [settings]
 //	snapshot = 2: bytes of the state (package store, SaveTo)
 //	entry    = 3: index command
 //	digest   = 4: index revision time_ms flags:1 running:32 [content:32]
@@ -30,8 +30,8 @@
 //	position = index revision time_ms schema running:32
 //
 // Text is preceded by its length. A command extends to the end of its record. Flags of begin:
-// bit 0, a state follows; bit 1, the recording continues another one (join.go). Flags of
-// digest: bit 0, there is a digest of the contents.
+// bit 0, a state follows; bit 1, the recording continues another one (join.go); bit 2, it has
+// the group's settings as text. Flags of digest: bit 0, there is a digest of the contents.
 //
 // The order is begin, snapshots, entries and digests with ascending indexes, end. A digest is
 // that of the writing replica after the entry with its index. Without a snapshot, the

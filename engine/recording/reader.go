@@ -297,3 +297,13 @@ func (r *Reader) damaged(what string) error {
 func (r *Reader) placed(err error) error {
 	return fmt.Errorf("%w, in block %d, which begins at byte %d", err, r.number, r.at)
 }
+
+// Peek reads the beginning of a recording, and returns a reader for all of it.
+func Peek(r io.Reader) (Begin, io.Reader, error) {
+	var head bytes.Buffer
+	rd, err := NewReader(io.TeeReader(r, &head))
+	if err != nil {
+		return Begin{}, nil, err
+	}
+	return rd.Begin(), io.MultiReader(&head, r), nil
+}

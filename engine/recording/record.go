@@ -31,6 +31,7 @@ const (
 
 	flagSnapshot = 1 << 0
 	flagGoesOn   = 1 << 1
+	flagSettings = 1 << 2
 	flagContent  = 1 << 0
 )
 
@@ -67,6 +68,9 @@ type Begin struct {
 	Snapshot    bool   // the state at From follows
 	GoesOn      bool   // there is no state, because another recording leads to From; with neither flag, From is the start of the group
 	From        Position
+	// Settings is what the cluster's catalog says of the group, or empty. Only programs with format 8
+	// can read a recording that has it.
+	Settings string
 }
 
 // Digest has the digests of the writing replica after the entry Index.
@@ -97,6 +101,9 @@ func (b *Begin) append(dst []byte) []byte {
 	if b.GoesOn {
 		flags |= flagGoesOn
 	}
+	if b.Settings != "" {
+		flags |= flagSettings
+	}
 	dst = appendTime(append(dst, flags), b.TakenMillis)
 	for _, s := range [...]string{b.Group, b.Node, b.Program} {
 		s = s[:min(len(s), maxTextBytes)]
@@ -107,7 +114,10 @@ func (b *Begin) append(dst []byte) []byte {
 	dst = binary.AppendUvarint(dst, b.From.Revision)
 	dst = appendTime(dst, b.From.TimeMillis)
 	dst = binary.AppendUvarint(dst, b.From.Schema)
-	return append(dst, b.From.Running[:]...)
+	if dst = append(dst, b.From.Running[:]...); b.Settings != "" {
+		dst = record.AppendTexts(dst, b.Settings)
+	}
+	return dst
 }
 
 func (d *Digest) append(dst []byte) []byte {
@@ -175,7 +185,7 @@ func (f *fields) end(what string) error {
 
 func decodeBegin(src []byte) (b Begin, err error) {
 	f := newFields(src)
-	flags := f.upTo(flagSnapshot|flagGoesOn, "flags")
+	flags := f.upTo(flagSnapshot|flagGoesOn|flagSettings, "flags")
 	b.Snapshot, b.GoesOn = flags&flagSnapshot != 0, flags&flagGoesOn != 0
 	b.TakenMillis = f.millis("taken")
 	b.Group, b.Node, b.Program = f.text("group"), f.text("node"), f.text("program")
@@ -183,6 +193,12 @@ func decodeBegin(src []byte) (b Begin, err error) {
 	b.From.Index, b.From.Revision = f.number("index"), f.number("revision")
 	b.From.TimeMillis, b.From.Schema = f.millis("time"), f.number("schema")
 	b.From.Running = f.hash("running")
+	if flags&flagSettings != 0 {
+		b.Settings = f.d.TextUpTo(maxRecordBytes)
+		if f.check("settings"); f.bad == "" && b.Settings == "" {
+			f.bad = "settings"
+		}
+	}
 	if f.bad == "" && (!b.Snapshot && !b.GoesOn && b.From != (Position{}) || b.Snapshot && b.GoesOn) {
 		f.bad = "position"
 	}

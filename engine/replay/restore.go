@@ -51,6 +51,9 @@ type Restoration struct {
 	// any.
 	Home   engine.Home
 	Format uint32
+	// Continues means that the group stays the same, as in a recovery, because all others are restored
+	// with it. Otherwise it becomes a fork.
+	Continues bool
 }
 
 // Restored describes a state that was restored.
@@ -241,7 +244,7 @@ func (r *run) newIncarnation() (*Restored, error) {
 			break
 		}
 	}
-	r.into.Home.Fork = true
+	r.into.Home.Fork = !r.into.Continues
 	if err := r.recorded.MoveTo(r.into.Home); err != nil {
 		return nil, err
 	}

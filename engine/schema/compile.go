@@ -131,7 +131,7 @@ func compileColumn(name string, c tree.Cursor, env *lang.Env, scope *lang.Scope)
 		return col
 	}
 	if col.Type, ok = scalarType(text, env.Version()); !ok {
-		typeField.Fail(tree.Invalid, "unknown type %q; a column's type is one of %s", text, typeNames(env.Version()))
+		failType(typeField, "a column's type is one of "+typeNames(env.Version()))
 		return col
 	}
 	col.Type.Nullable = col.Optional

@@ -112,17 +112,21 @@ func (e *evolution) converts(t *Table, column int, before *Table) bool {
 	return true
 }
 
-// remedy says how an existing column can be changed.
-func (e *evolution) remedy(t *Table, col, was *Column) string {
+// remedy says how an existing column can be changed. Logs have this text. Users get proposedFrom instead
+// of the example at its end, which often doesn't work.
+func (e *evolution) remedy(t *Table, col, was *Column) (text, example string) {
+	example = "old." + was.Name
 	switch {
 	case e.layout.Language < lang.EvolutionVersion:
-		return "; add another column and drop this one later"
+		return "; add another column and drop this one later", ""
 	case slices.Contains(keyNames(t), col.Name):
-		return ", because it is part of the key" + keyRemedy
+		return ", because it is part of the key" + keyRemedy, ""
 	case col.from.text != "":
-		return ` with the same from, which has already run; write one that starts from the present values, such as ` + proposedFrom(col, was)
+		return " with the same from, which has already run; write one that starts from the present values, such as ", `"` + example + `" to keep them`
+	case col.Type.Kind != was.Type.Kind && col.Type.Kind != lang.KJSON:
+		example = col.Type.Kind.String() + "(" + example + ")"
 	}
-	return " without converting its values; add a field such as from: " + proposedFrom(col, was)
+	return " without converting its values; add a field such as from: ", `"` + example + `"`
 }
 
 // Conversion computes a column from a row of the previous schema.

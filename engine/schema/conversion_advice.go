@@ -2,7 +2,6 @@ package schema
 
 import (
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
 
@@ -73,21 +72,4 @@ func converted(x string, from, to lang.Kind) string {
 		return through(lang.KInt)
 	}
 	return to.String() + "(" + x + ")"
-}
-
-var (
-	proposedCast  = regexp.MustCompile(`(?m)(?:(changed to )(\w+))?( without converting its values; add a field such as from: )".*?(old\.\w+).*$`)
-	proposedAgain = regexp.MustCompile(`(?m)(write one that starts from the present values, such as )".*?(old\.\w+).*$`)
-)
-
-// loggedConversions replaces each proposal with the plain cast that a log's reply has.
-func loggedConversions(problems string) string {
-	problems = strings.ReplaceAll(problems, "write uint(int(...)) around it", "write uint(...) around it")
-	problems = proposedAgain.ReplaceAllString(problems, `$1"$2" to keep them`)
-	return proposedCast.ReplaceAllStringFunc(problems, func(advice string) string {
-		if strings.HasPrefix(advice, "changed to ") && !strings.HasPrefix(advice, "changed to json") {
-			return proposedCast.ReplaceAllString(advice, `$1$2$3"$2($4)"`)
-		}
-		return proposedCast.ReplaceAllString(advice, `$1$2$3"$4"`)
-	})
 }

@@ -22,6 +22,7 @@ const (
 	OnCallers  DependantKind = "callers"
 	OnRun      DependantKind = "run"
 	OnTopic    DependantKind = "topic"
+	OnColumn   DependantKind = "column"
 )
 
 // ReaderDependants lists what concerns the readers of the feed and of topics. They may be away and

@@ -165,15 +165,26 @@ func (e *evolution) carried(t, before *Table, numbers *TableLayout) {
 func (e *evolution) sameColumn(t *Table, col *Column, before *Table) {
 	i, _ := before.Predecessor(col)
 	was := &before.Columns[i]
-	remedy := e.remedy(t, col, was)
+	remedy, example := e.remedy(t, col, was)
+	at, what := e.place(t, "columns", col.Name), ""
+	var since uint32
 	switch {
 	case was.Type.Kind != col.Type.Kind:
-		e.place(t, "columns", col.Name, "type").Fail(tree.Invalid, "the type of column %s.%s was %s and can't be changed to %s%s", t.Name, col.Name, was.Type.Kind, col.Type.Kind, remedy)
+		at = e.place(t, "columns", col.Name, "type")
+		what = fmt.Sprintf("the type of column %s.%s was %s and can't be changed to %s", t.Name, col.Name, was.Type.Kind, col.Type.Kind)
 	case was.Optional != col.Optional:
-		e.place(t, "columns", col.Name).Fail(tree.Invalid, "the column %s.%s was %s and can't be made %s%s", t.Name, col.Name, presence(was), presence(col), remedy)
+		what = fmt.Sprintf("the column %s.%s was %s and can't be made %s", t.Name, col.Name, presence(was), presence(col))
 	case was.defaultText != col.defaultText && e.layout.Language < lang.ApplicationsVersion:
-		e.place(t, "columns", col.Name).Fail(tree.Invalid, "the default of column %s.%s can't be changed%s", t.Name, col.Name, remedy)
+		since = lang.ApplicationsVersion
+		what = fmt.Sprintf("the default of column %s.%s can't be changed", t.Name, col.Name)
+	default:
+		return
 	}
+	logged := what + remedy + example
+	if example != "" {
+		example = proposedFrom(col, was)
+	}
+	at.FailReworded(Problem{Fault: tree.Invalid, Detail: what + remedy + example, Since: since}, logged)
 }
 
 func presence(c *Column) string {

@@ -2,6 +2,7 @@ package schema
 
 import (
 	"fmt"
+	"path"
 	"regexp"
 	"strings"
 
@@ -14,35 +15,61 @@ import (
 func HintLanguage(problems []Problem, version uint32) {
 	for i := range problems {
 		p := &problems[i]
-		evolves := strings.HasPrefix(p.Detail, `unknown field "renamed_from"`) ||
-			strings.HasPrefix(p.Detail, `unknown field "from"`) && strings.HasPrefix(p.Pointer, "tables.")
-		if evolves && version < lang.EvolutionVersion {
-			p.Detail += "; " + languageAdvice("this field", lang.EvolutionVersion, version)
+		feature, needed := "this field", languageOfField(p)
+		if needed == 0 {
+			feature, needed = "this", languageOfUse(p)
 		}
-		if version < lang.UpkeepVersion && strings.HasPrefix(p.Detail, `unknown field "again"`) && strings.HasPrefix(p.Pointer, "tables.") {
-			p.Detail += "; " + languageAdvice("this field", lang.UpkeepVersion, version)
+		if p.Detail = lang.CorrectAdvice(p.Detail); version < needed {
+			p.Detail += "; " + languageAdvice(feature, needed, version)
+			p.NeedsLanguage = needed
 		}
-		p.Detail += UpgradeHint(p.JSONPointer, p.Detail, version)
 	}
 }
 
-// How older versions refuse the features of lang.ApplicationsVersion, after the JSON pointer.
+// languageOfField returns the first version with an unknown field that is about migrations, or 0.
+func languageOfField(p *Problem) uint32 {
+	switch inTable := strings.HasPrefix(p.Pointer, "tables."); {
+	case p.UnknownField == "renamed_from" && !strings.HasPrefix(p.Pointer, "steps"), p.UnknownField == "from" && inTable:
+		return lang.EvolutionVersion
+	case p.UnknownField == "again" && inTable:
+		return lang.UpkeepVersion
+	}
+	return 0
+}
+
+// The places of the fields and steps that lang.ApplicationsVersion has added.
 var (
-	laterFeature = regexp.MustCompile(`^(/tables/\w+/references|/tables/\w+/columns/\w+/(references|on_delete|one_of|sequence|scale)` +
-		`|/procedures/\w+/(private|parts)|/schedules/\w+/over|\S*/expect_task/task_expr) unknown field` +
-		`|^\S* (unknown type "(decimal|date)"|unknown step "call"|the default of column \S+ can't be changed)|takes no time zone`)
-	unknownFunction = regexp.MustCompile(`of the expression: unknown function (\w+)`)
+	applicationsField = regexp.MustCompile(`^(/tables/\w+/references|/tables/\w+/columns/\w+/(references|on_delete|one_of|sequence|scale)` +
+		`|/procedures/\w+/(private|parts)|/schedules/\w+/over|\S*/expect_task/task_expr)$`)
+	callStep = regexp.MustCompile(`/(steps|then|else|do)/\d+/call$`)
 )
 
-// UpgradeHint returns what to append to a problem that a later version would not have,
-// or "". Like HintLanguage, it is only for answers.
-func UpgradeHint(pointer, detail string, version uint32) string {
-	if (strings.HasSuffix(pointer, "/scan/partial") || strings.HasSuffix(pointer, "/later/run_as")) && version < lang.UpkeepVersion {
-		return "; " + languageAdvice("this", lang.UpkeepVersion, version)
+// languageOfUse does the same as languageOfField for other features.
+func languageOfUse(p *Problem) uint32 {
+	switch at := p.JSONPointer; {
+	case strings.HasSuffix(at, "/scan/partial"), strings.HasSuffix(at, "/later/run_as"):
+		return lang.UpkeepVersion
+	case p.UnknownField != "" && applicationsField.MatchString(at), callStep.MatchString(at):
+		return lang.ApplicationsVersion
 	}
-	name := unknownFunction.FindStringSubmatch(detail)
-	if version < lang.ApplicationsVersion && (laterFeature.MatchString(pointer+" "+detail) || name != nil && lang.IsBuiltIn(name[1])) {
-		return "; " + languageAdvice("this", lang.ApplicationsVersion, version)
+	return p.Since
+}
+
+var applicationsText = regexp.MustCompile(`^unknown type "(?:decimal|date)"|^unknown step "call"|^the default of column \S+ can't be changed` +
+	`| takes no time zone|of the expression: unknown function (\w+)`)
+
+// UpgradeHint returns what to append to a problem that a later version would not have, or "".
+//
+// Deprecated: It depends on the problem's words. Use HintLanguage.
+func UpgradeHint(pointer, detail string, version uint32) string {
+	p := Problem{JSONPointer: pointer}
+	if strings.HasPrefix(detail, "unknown field ") {
+		p.UnknownField = path.Base(pointer)
+	} else if match := applicationsText.FindStringSubmatch(detail); match != nil && (match[1] == "" || lang.IsBuiltIn(match[1])) {
+		p.Since = lang.ApplicationsVersion
+	}
+	if needed := languageOfUse(&p); version < needed {
+		return "; " + languageAdvice("this", needed, version)
 	}
 	return ""
 }
@@ -60,7 +87,7 @@ func NeedTimers(c tree.Cursor, version uint32, feature string) bool {
 
 func needLanguage(c tree.Cursor, version uint32, feature string, needed uint32) bool {
 	if version < needed {
-		c.Fail(tree.Malformed, "%s", languageAdvice(feature, needed, version))
+		c.Report(Problem{Fault: tree.Malformed, Detail: languageAdvice(feature, needed, version), NeedsLanguage: needed})
 	}
 	return version >= needed
 }
@@ -76,15 +103,13 @@ func switchAdvice(language uint32) string {
 
 // HintFormat adds to the advice on a language if the cluster lacks the format of its features.
 func HintFormat(problems []Problem, format uint32) {
-	for i := range problems {
-		for language := lang.EvolutionVersion; language <= lang.NewestVersion; language++ {
-			needed := language - 1
-			if language >= lang.ApplicationsVersion {
-				needed = language
-			}
-			if p := &problems[i]; format < needed && strings.HasSuffix(p.Detail, switchAdvice(language)) {
-				p.Detail += fmt.Sprintf(". Before that, run: lockstep cluster format %d", needed)
-			}
+	for i, p := range problems {
+		needed := p.NeedsLanguage
+		if needed > 0 && needed < lang.ApplicationsVersion {
+			needed-- // formats were one behind until then
+		}
+		if format < needed {
+			problems[i].Detail += fmt.Sprintf(". Before that, run: lockstep cluster format %d", needed)
 		}
 	}
 }
@@ -95,5 +120,5 @@ func AsLogged(problems string) string {
 		problems = strings.ReplaceAll(problems, switchAdvice(language), fmt.Sprintf(
 			"After `lockstep cluster format %d`, switch with the current schema: lockstep schema apply GROUP FILE --language %d", language-1, language))
 	}
-	return loggedConversions(problems)
+	return problems
 }

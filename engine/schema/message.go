@@ -68,6 +68,15 @@ func (t *Topic) CompileFilter(env *lang.Env, src string) (*Filter, error) {
 	return &Filter{topic: t, expr: x}, nil
 }
 
+// Warnings say why the filter may skip messages that it is meant for.
+func (f *Filter) Warnings() []string {
+	if !f.expr.MissesDecimals() {
+		return nil
+	}
+	return []string{"the filter compares json with a number, but json holds a decimal as text, which equals no number; " +
+		"to match both, write decimal(100) for 100, and decimal('9.5') for 9.5"}
+}
+
 // Matches evaluates the filter on a stored message. As in SQL, a message doesn't match if the
 // filter needs a field that is null or missing. Other faults are returned.
 func (f *Filter) Matches(key string, valueJSON []byte, meter *lang.Meter) (bool, *lang.Fault) {

@@ -102,7 +102,7 @@ func Expression(c tree.Cursor, env *lang.Env, scope *lang.Scope, want *lang.Type
 		}
 		x, problem := env.Compile(c.Node.Text, scope, want)
 		if problem != nil {
-			c.FailAt(tree.Invalid, describe(problem), problem.Snippet)
+			c.Report(Problem{Fault: tree.Invalid, Detail: describe(problem), Snippet: problem.Snippet, Since: problem.Since})
 			return nil
 		}
 		return x
@@ -124,7 +124,7 @@ func describe(p *lang.Problem) string {
 	if p.Line > 1 {
 		place = fmt.Sprintf("line %d, column %d", p.Line, p.Column)
 	}
-	text := fmt.Sprintf("%s of the expression: %s", place, p.Message)
+	text := place + " of the expression: " + p.Message
 	if p.Hint != "" {
 		text += "; " + p.Hint
 	}

@@ -48,7 +48,7 @@ func paramType(c tree.Cursor, name string, language uint32, depth int) (lang.Typ
 	case tree.String:
 		t, ok := scalarType(c.Node.Text, language)
 		if !ok {
-			c.Fail(tree.Invalid, "unknown type %q; types are %s, [T] for a list and {name: T} for an object", c.Node.Text, typeNames(language))
+			failType(c, "types are "+typeNames(language)+", [T] for a list and {name: T} for an object")
 		}
 		return t, ok
 	case tree.List:
@@ -180,4 +180,13 @@ func sortFields(names []string, types []lang.Type) {
 			types[j-1], types[j] = types[j], types[j-1]
 		}
 	}
+}
+
+// failType refuses the name of a type. known says which there are.
+func failType(c tree.Cursor, known string) {
+	p := Problem{Fault: tree.Invalid, Detail: fmt.Sprintf("unknown type %q; %s", c.Node.Text, known)}
+	if _, ok := scalarType(c.Node.Text, lang.ApplicationsVersion); ok {
+		p.Since = lang.ApplicationsVersion
+	}
+	c.Report(p)
 }

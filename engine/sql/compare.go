@@ -107,6 +107,8 @@ type operand struct {
 	defined  *definition
 	collated bool // a function inside it has our collation
 	chosen   bool // a part of it has a collation of the author
+	// toward is 1 or -1 if the next int above or below gives the same result in a comparison with ints.
+	toward int64
 }
 
 func (a *analysis) operand(e ast.Expr, in *scope) operand {
@@ -130,6 +132,16 @@ type operandRows struct {
 
 func (r *operandRows) add(row []operand, finish func()) {
 	r.rows, r.finish = append(r.rows, row), append(r.finish, finish)
+}
+
+// rounding sets toward for each side. In a row value, rounding could make a tie.
+func (r operandRows) rounding(toward ...int64) operandRows {
+	for i, row := range r.rows {
+		if len(row) == 1 {
+			row[0].toward = toward[i]
+		}
+	}
+	return r
 }
 
 func (a *analysis) rows(in *scope, list ...ast.Expr) (r operandRows) {
@@ -255,12 +267,13 @@ const plainNumber = fromNumber | fromYear | fromNumberLiteral | fromLongFraction
 // compare converts operands that are compared with each other. With keep, the operands are also
 // returned, or without an order the first one. Times are then only checked, and others may be packed.
 func (a *analysis) compare(ordered bool, list []operand, keep bool) (packed bool) {
-	if slices.ContainsFunc(list, func(o operand) bool { return o.origin == fromNumber && o.column != "" }) {
-		a.loosen(list, "numeric") // the column's index still serves
+	if !keep {
+		a.loosenBesideColumn(list)
 	}
 	a.loosenBesideDoubles(list)
 	all := union(list)
-	if all.has(fromDecimal) || !keep && all.is(marked) && all.only(anyGiven&^fromList) && !slices.ContainsFunc(list, a.mayBeDouble) {
+	exact := all.only(anyGiven&^fromList) || !a.noLoose && all.only(fromParam|plainNumber)
+	if all.has(fromDecimal) || !keep && all.is(marked) && exact && !slices.ContainsFunc(list, a.mayBeDouble) {
 		a.compareDecimals(list)
 		return false
 	}

@@ -60,6 +60,7 @@ type statement struct {
 	respelled  edits  // they turn written into text
 	text       string
 	tokens     []token
+	shape      string // see Rows.Shape
 	tree       *ast.SelectStmt
 	prefixes   []*ast.Ident  // of its tables
 	params     []string      // their names

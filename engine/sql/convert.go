@@ -34,6 +34,8 @@ type adaptation struct {
 	// listDetours means the same for the numbers within a parameter's JSON.
 	detours, listDetours bool
 	results              []*conversion // for the doubles in each column with decimals; may be empty
+
+	warnings []string
 }
 
 // paramCheck refuses a wrong parameter even if no row is compared with it.
@@ -74,6 +76,9 @@ type conversion struct {
 	days bool
 	// key means that a decimal becomes text that needs no collation.
 	key bool
+	// amongInts means that a decimal becomes a number with the same place among the integers.
+	amongInts bool
+	toward    int64 // as in operand
 	// ofParam means that a decimal may come from a parameter by a detour, such as a subquery.
 	ofParam bool
 }
@@ -120,6 +125,9 @@ func isLongInteger(text string) bool {
 
 // apply converts a text or a number. It returns null if the value stays as it is.
 func (c *conversion) apply(v value.Value) (value.Value, error) {
+	if c.amongInts {
+		return amongInts(v, c.toward)
+	}
 	if c.kind == lang.KDecimal {
 		return c.decimal(v)
 	}
@@ -157,6 +165,8 @@ func (c *conversion) apply(v value.Value) (value.Value, error) {
 		} else if f, err := value.ParseDouble(text); err == nil {
 			if f.Double() >= 1<<63 {
 				return c.largeDouble(f.Double())
+			} else if n, _ := amongInts(v, 0); !n.IsNull() && !c.returned {
+				return n, nil
 			}
 			return f, nil
 		} else if c.refusesText(text) && !c.anyText {

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"encoding/hex"
 	"errors"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -88,6 +89,29 @@ func (c *conversion) decimal(v value.Value) (value.Value, error) {
 	default:
 		return value.OfString(decimalText(d)), nil
 	}
+}
+
+// amongInts returns a number of SQLite that compares with every int as the text of a decimal does.
+// It returns null for other values.
+func amongInts(v value.Value, toward int64) (value.Value, error) {
+	d, err := decimalOf(v)
+	if err != nil || v.Kind() != value.String {
+		return value.Value{}, nil
+	}
+	f := value.DecimalToDouble(d)
+	switch whole, fits := value.DecimalToInt(d); {
+	case fits && value.Equal(d, value.OfInt(whole)):
+		return value.OfInt(whole), nil
+	case !fits || whole == math.MaxInt64 || whole == math.MinInt64:
+		f = math.Nextafter(f, 2*f) // the nearest double may be the smallest int
+	case toward != 0:
+		return value.OfInt(whole + (toward+int64(d.Sign()))/2), nil
+	case math.Abs(f) >= 1<<52: // no double lies between two ints
+		return value.Value{}, invalid("%s has too many digits for a comparison with an int column: write decimal(x) around it", decimalText(d))
+	case f == math.Trunc(f):
+		f = math.Nextafter(f, float64(whole)+math.Copysign(0.5, f))
+	}
+	return value.OfDouble(f), nil
 }
 
 // keepDigits gives the parameters that are only used as decimals the text of their numbers.

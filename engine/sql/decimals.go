@@ -95,15 +95,20 @@ func (a *analysis) isGiven(o operand) bool {
 	return o.origin&^anyGiven == 0 || terms != nil && !slices.ContainsFunc(terms, func(o operand) bool { return !a.isGiven(o) })
 }
 
-// exactBranches applies exact to the given numbers in those columns of a union that have decimals.
-// It leaves a column alone that another place reads, because that expects SQLite's number.
-func (a *analysis) exactBranches(rows [][]output, own []*scope) {
+func formsOfColumns(rows [][]output) map[int]form {
 	columns := map[int]form{}
 	for _, row := range rows {
 		for i, c := range row {
 			columns[i] = columns[i].or(c.form)
 		}
 	}
+	return columns
+}
+
+// exactBranches applies exact to the given numbers in those columns of a union that have decimals.
+// It leaves a column alone that another place reads, because that expects SQLite's number.
+func (a *analysis) exactBranches(rows [][]output, own []*scope) {
+	columns := formsOfColumns(rows)
 	for _, row := range rows {
 		for i, c := range row {
 			d := c.defined
@@ -139,7 +144,7 @@ func (a *analysis) decimalOperator(e ast.Expr, op ast.Operator, terms ...operand
 		a.loosenBesideDoubles(terms)
 	case op == ast.OpDiv:
 		a.loosen(terms, "real")
-	case op == ast.OpMod && (union(terms).isLoose() || union(terms).traits&^floating == marked):
+	case op == ast.OpMod && (union(terms).isLoose() || union(terms).is(marked|loosened) && !union(terms).is(strict)):
 		return a.remainder(e.(*ast.BinaryExpr), terms)
 	default:
 		a.loosen(terms, "numeric")

@@ -192,7 +192,7 @@ func (a *analysis) formOfExpr(e ast.Expr, in *scope) form {
 			a.compareRows(false, a.rows(in, e.X, e.Y))
 		}
 	case *ast.BetweenExpr:
-		a.compareRows(true, a.rows(in, e.X, e.Lo, e.Hi))
+		a.compareRows(true, a.rows(in, e.X, e.Lo, e.Hi).rounding(0, 1, -1))
 	case *ast.InExpr:
 		a.member(e, in)
 	case *ast.ExistsExpr:
@@ -258,7 +258,8 @@ func literalForm(e *ast.Literal) form {
 func (a *analysis) binary(e *ast.BinaryExpr, in *scope) form {
 	switch e.Op {
 	case ast.OpEq, ast.OpNe, ast.OpLt, ast.OpLe, ast.OpGt, ast.OpGe:
-		a.compareRows(e.Op != ast.OpEq && e.Op != ast.OpNe, a.rows(in, e.X, e.Y))
+		toward := map[ast.Operator]int64{ast.OpLt: 1, ast.OpGe: 1, ast.OpLe: -1, ast.OpGt: -1}[e.Op]
+		a.compareRows(toward != 0, a.rows(in, e.X, e.Y).rounding(-toward, toward))
 		return formOf(fromNumber)
 	case ast.OpAdd, ast.OpSub, ast.OpMul, ast.OpDiv, ast.OpMod:
 		return a.arithmetic(e, a.operand(e.X, in), a.operand(e.Y, in))
@@ -330,7 +331,7 @@ func (a *analysis) choose(e ast.Expr, list []operand) form {
 	if f := union(list); f.is(marked) && f.has(plainNumber) && f.only(fromParam|plainNumber) { // text would sort after all numbers
 		if a.exactForParam(list) {
 			return a.oneOfDecimals(list)
-		} else if slices.ContainsFunc(list, a.mayBeDouble) {
+		} else if f.has(fromNumber) || slices.ContainsFunc(list, a.mayBeDouble) {
 			a.loosen(list, "real")
 		}
 	}
@@ -444,6 +445,7 @@ func (a *analysis) call(e *ast.FuncCall, in *scope) form {
 	case slices.Contains(textFunctions, name):
 		return union(args).asText()
 	case name == "avg" && union(first).has(fromTimestamp): // SQLite's users expect the average year
+		a.warnOfYears(args[0])
 		return formOf(fromNumber | fromYear)
 	case slices.Contains(sumFunctions, name) && len(args) > 0:
 		a.asNumber(args[0], false)

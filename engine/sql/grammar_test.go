@@ -195,7 +195,7 @@ func TestEveryOperatorAndClauseOverEveryType(t *testing.T) {
 				}
 				return
 			}
-			want := nativeRows(t, native, text)
+			want := plainRows(native, text)
 			for _, lines := range [][]string{got, want} {
 				for i := range lines {
 					lines[i] = negativeZero.ReplaceAllString(lines[i], "0$1")

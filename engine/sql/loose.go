@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"github.com/sqlc-dev/meyer/ast"
+
+	"lockstep/engine/lang"
 )
 
 // A decimal from a column or from decimal() is strict: what would round it is an error. One that a
@@ -19,6 +21,7 @@ const (
 	strict   traits = 1 << iota
 	floating        // SQLite may read a value as a double
 	marked          // a value may be the text of a marked parameter
+	loosened        // a double may stand for a decimal
 )
 
 func (t traits) is(some traits) bool { return t&some != 0 }
@@ -38,9 +41,9 @@ func (a *analysis) expr(e ast.Expr, in *scope) form {
 	case f.is(marked) && f.has(fromParam) && f.only(fromParam|plainNumber):
 		f.traits &^= strict
 	case f.has(fromString | fromJSON | anyGiven&^fromNumberLiteral):
-		f.traits = floating
+		f.traits = floating | f.traits&loosened
 	default:
-		f.traits &= floating
+		f.traits &= floating | loosened
 	}
 	a.operands = siblings | f.traits
 	return f
@@ -102,7 +105,7 @@ func (a *analysis) remainder(e *ast.BinaryExpr, terms []operand) (exact bool) {
 		a.asCall(e, exactName("%"))
 		return true
 	}
-	a.operands |= floating
+	a.operands |= floating | loosened
 	a.asCall(e, " mod")
 	return false
 }
@@ -118,8 +121,46 @@ func (a *analysis) loosen(list []operand, typ string) {
 				a.edits[at].before = " ("
 			}
 			a.wrap(o, " cast(", " as "+typ+") ", true)
-			list[i].form = form{origin: fromNumber, traits: floating, layout: anyLayout}
-			a.operands |= floating
+			list[i].form = form{origin: fromNumber, traits: floating | loosened, layout: anyLayout}
+			a.operands |= floating | loosened
+		}
+	}
+}
+
+// loosenBesideColumn makes decimals SQLite's numbers in a comparison with a column, so that its index serves.
+func (a *analysis) loosenBesideColumn(list []operand) {
+	at := slices.IndexFunc(list, func(o operand) bool { return o.origin == fromNumber && o.column != "" })
+	switch {
+	case at < 0 || union(list).is(strict):
+	case list[at].is(floating):
+		a.loosen(list, "numeric")
+	case at == 0 || union(list[1:]).only(fromNumber|fromNumberLiteral): // two decimals need all their digits
+		for i, o := range list {
+			if o.has(fromDecimal) || o.is(marked) {
+				a.convert(o, conversion{kind: lang.KDecimal, amongInts: true, toward: o.toward})
+				list[i].form = form{origin: fromNumber, traits: floating, layout: anyLayout}
+			}
+		}
+	}
+}
+
+// markedBranches makes marked parameters numbers in those columns of a union that have other numbers.
+func (a *analysis) markedBranches(rows [][]output, own []*scope) {
+	columns := formsOfColumns(rows)
+	for _, row := range rows {
+		for i, c := range row {
+			switch f, d := columns[i], c.defined; {
+			case len(rows) == 1 || !c.is(marked) || !f.has(plainNumber) || !f.only(fromParam|plainNumber|fromTextLiteral):
+			case !a.noLoose && !(f.has(fromNumber) && f.is(floating)):
+				row[i].form = formOf(fromDecimal | c.origin)
+			case d != nil && slices.Contains(own, d.in):
+				list := []operand{{form: c.form, node: d.node}}
+				a.loosen(list, "real")
+				a.keepName(d)
+				row[i].form = list[0].form
+			default:
+				a.fail(invalid("the column %.60s has a decimal parameter, and its union needs doubles: write cast(? as real)", c.name))
+			}
 		}
 	}
 }

@@ -1,7 +1,6 @@
 package sql
 
 import (
-	"encoding/json"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -74,7 +73,7 @@ tables:
 			"select b like "+pattern("aBé%%_!")+pick("", " escape '!'")+", b glob "+pattern("aAbé**?[[]]^-")+" from t",
 			"select "+pick("instr", "trim", "ltrim", "rtrim")+"("+c1+", "+c2+"), replace("+c1+", "+c2+", 'é') from t")
 		got, _, err := g.query(&Request{Text: text}, Options{})
-		want := nativeRows(t, native, text)
+		want := plainRows(native, text)
 		if !strings.Contains(text, "order by") {
 			slices.Sort(got)
 			slices.Sort(want)
@@ -83,18 +82,4 @@ tables:
 			t.Fatalf("%s: %v\n got %.300s\nwant %.300s", text, err, fmt.Sprint(got), fmt.Sprint(want))
 		}
 	}
-}
-
-func nativeRows(t *testing.T, db *sqlite3.Conn, text string) (lines []string) {
-	s, _, err := db.Prepare(text)
-	if err != nil {
-		t.Fatal(text, err)
-	}
-	defer s.Close()
-	for s.Step() {
-		row := make([]any, s.ColumnCount())
-		must(0, s.Columns(row...))
-		lines = append(lines, string(must(json.Marshal(row))))
-	}
-	return must(lines, s.Err())
 }

@@ -59,9 +59,20 @@ func noNumber(name string) error {
 		"julianday(b) - julianday(a) for days, unixepoch(t) for seconds, or strftime('%%Y', t) for the year", name)
 }
 
-// asNumber adapts an operand of a calculation. The results of date() pass, because SQLite's users
+// warnOfYears names only the first place, because the remedy is the same for all.
+func (a *analysis) warnOfYears(o operand) {
+	if a.warnings == nil {
+		a.warnings = []string{"arithmetic uses only the year of " + a.nameOf(o) +
+			": write date(t, '-7 days'), julianday(b) - julianday(a) for days, or strftime('%Y', t) for the year"}
+	}
+}
+
+// asNumber adapts an operand of a calculation. The results of date() only get a warning, because SQLite's users
 // subtract them to get years.
 func (a *analysis) asNumber(o operand, isDuration bool) {
+	if o.has(anyInstant) && o.has(fromDate|fromTimeText) {
+		a.warnOfYears(o)
+	}
 	switch {
 	case o.layout == clockLayout:
 		a.fail(invalid("%s is a time of day, and arithmetic would use only its hour: write time(t, '+30 minutes'), or unixepoch(b) - unixepoch(a) for seconds", a.nameOf(o)))

@@ -190,7 +190,7 @@ func TestComparisonsFollowTheTrueOrder(t *testing.T) {
 				s := g.statement()
 				params := strings.Join(g.params, ", ")
 				got, _, err := ours.query(must(ParseRequest(fmt.Appendf(nil, `{"sql": %q, "params": [%s]}`, s.ours, params))), Options{})
-				if want := nativeRows(t, ranks, s.ranks); err != nil || !slices.Equal(got, want) {
+				if want := plainRows(ranks, s.ranks); err != nil || !slices.Equal(got, want) {
 					t.Errorf("%s @ [%s]: %v\n got %.200s\nwant %.200s", s.ours, params, err, fmt.Sprint(got), fmt.Sprint(want))
 					wrong++
 				}

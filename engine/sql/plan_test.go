@@ -27,7 +27,9 @@ func (g *group) lines(text string, o Options) []string {
 
 func plainRows(db *sqlite3.Conn, text string) (lines []string) {
 	s, _, err := db.Prepare(text)
-	must(0, err)
+	if err != nil {
+		panic(fmt.Errorf("%s: %w", text, err))
+	}
 	defer s.Close()
 	for s.Step() {
 		row := make([]any, s.ColumnCount())

@@ -171,6 +171,9 @@ func (r *Rows) Columns() []Column {
 	return columns
 }
 
+// Warnings describes what the statement computes although its author hardly means it.
+func (r *Rows) Warnings() []string { return r.run.statement.warnings }
+
 // Err returns the error that ended the result early.
 func (r *Rows) Err() error { return r.run.err }
 

@@ -61,6 +61,7 @@ type run struct {
 
 	rowsRead, cost, polled uint64
 	memory                 int
+	wanted                 int    // the most memory that it has asked for
 	bulk                   uint64 // the part of cost that is for bytes
 	// err is the first error of our callbacks. SQLite would pass on only its text.
 	err error
@@ -93,6 +94,7 @@ func (r *run) countRow() error {
 }
 
 func (r *run) reserve(bytes int) error {
+	r.wanted = max(r.wanted, r.memory+bytes)
 	if r.memory+bytes > spillBytes {
 		return r.fail(overLimit("the statement needs more than %d MiB to sort, group or join: "+
 			"select fewer columns or rows, add a limit, or add an index on those columns", spillBytes>>20))

@@ -99,6 +99,7 @@ func (a *analysis) query(s *ast.SelectStmt, in *scope) []output {
 			}
 		}
 	}
+	a.markedBranches(rows, scopes)
 	a.exactBranches(rows, scopes)
 	for _, row := range rows {
 		columns = unite(columns, row)

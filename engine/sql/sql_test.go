@@ -94,6 +94,35 @@ func TestNowIsTheGivenTime(t *testing.T) {
 	}
 }
 
+func TestArithmeticWithYearsGetsAWarning(t *testing.T) {
+	g := numbers(t, 0)
+	for text, want := range map[string]int{
+		"date(t) - 7": 1, "date('now') - date(t)": 1, "avg(t)": 1, "sum(datetime(t))": 1, "cast(t as text) + 1": 1,
+		"date(t, '-7 days')": 0, "julianday('now') - julianday(t)": 0, "strftime('%Y', t) - 7": 0, "substr(date(t), 1, 4) + 1": 0,
+	} {
+		for range 2 { // the second run finds the statement prepared
+			rows := must(g.pool.Query(g.view, &Request{Text: "select " + text + " from (select timestamp('2026-03-01') t)"}, Options{}))
+			if !rows.Next() || len(rows.Warnings()) != want {
+				t.Errorf("%s: got %q, %v; want %d warnings", text, rows.Warnings(), rows.Err(), want)
+			}
+			rows.Close()
+		}
+	}
+}
+
+func TestIntsCompareWithACastAsWithADecimal(t *testing.T) {
+	g := numbers(t, 0)
+	const text = "select value < X, value <= X, value > X, value >= X, X < value, X <= value, X > value, X >= value, value = X, " +
+		"value between X and 9, value between -9 and X, X between value and 9, (value, 0) < (X, 1) from generate_series(-3, 3)"
+	for _, x := range strings.Fields("0 0.5 -0.5 2.0 2.00000000000000000001 -2.00000000000000000001 1.99999999999999999999 -1.99999999999999999999 9223372036854775807.5") {
+		got := g.answer("sql", strings.ReplaceAll(text, "X", "cast('"+x+"' as decimal)"))
+		_, want, _ := strings.Cut(g.answer("sql", strings.ReplaceAll(text, "X", "decimal('"+x+"')")), "}] ")
+		if want == "" || !strings.HasSuffix(got, want) {
+			t.Errorf("%s: got %s, want %s", x, got, want)
+		}
+	}
+}
+
 func TestADecimalParamUsesTheKey(t *testing.T) {
 	r := must(ParseRequest([]byte(`{"sql": "select id from numbers where id = ?1 or id = ?1 + 1", "params": ["7.0"], "text_types": ["decimal"]}`)))
 	if lines, _, err := numbers(t, 200).query(r, Options{MaxRows: 2}); err != nil || len(lines) != 2 {

@@ -59,7 +59,7 @@ func (s *Store) pebbleOptions(fs vfs.FS, fail *failure) *pebble.Options {
 		MemTableSize:                uint64(s.opt.MemTableBytes),
 		MemTableStopWritesThreshold: pebbleNeverStalls,
 		L0StopWritesThreshold:       pebbleNeverStalls,
-		L0CompactionThreshold:       l0Sublevels,
+		L0CompactionThreshold:       2 * l0Sublevels, // Pebble counts each twice
 		LBaseMaxBytes:               lBaseBytes,
 		CompactionConcurrencyRange:  func() (int, int) { return 1, 2 },
 		MaxOpenFiles:                maxOpenFiles,

@@ -44,9 +44,7 @@ func stride() int { return 5 / scaled(5) }
 func open(t testing.TB, fs vfs.FS) *Store {
 	t.Helper()
 	s, err := Open(Options{Dir: "data/group", FS: fs, MemTableBytes: MinMemTableBytes})
-	if err != nil {
-		t.Fatal(err)
-	}
+	check(t, err)
 	return s
 }
 

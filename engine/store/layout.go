@@ -71,7 +71,7 @@ func (s *Store) open() error {
 	if err := s.removeLeftovers(current); err != nil {
 		return err
 	}
-	c, err := s.openContents(name, fail)
+	c, err := s.openContents(name, fail, current != "")
 	if err != nil {
 		return err
 	}
@@ -94,13 +94,16 @@ func lockError(path string, err error) error {
 	return fmt.Errorf("%w by another process or store: %w", ErrLocked, err)
 }
 
-// openContents opens the database in the directory name.
-func (s *Store) openContents(name string, fail *failure) (*contents, error) {
+// openContents opens the database in the directory name. If one that exists has lost its own
+// pointer, Pebble would otherwise begin an empty one and delete the tables.
+func (s *Store) openContents(name string, fail *failure, exists bool) (*contents, error) {
 	dir := s.path(name)
 	if err := removeLogs(s.opt.FS, dir); err != nil {
 		return nil, err
 	}
-	db, err := pebble.Open(dir, s.pebbleOptions(&guardFS{FS: s.opt.FS, fail: fail}, fail))
+	options := s.pebbleOptions(&guardFS{FS: s.opt.FS, fail: fail}, fail)
+	options.ErrorIfNotExists = exists
+	db, err := pebble.Open(dir, options)
 	if first := fail.err(); first != nil {
 		if db != nil {
 			_ = db.Close()
@@ -108,7 +111,7 @@ func (s *Store) openContents(name string, fail *failure) (*contents, error) {
 		return nil, first
 	}
 	if err != nil {
-		if pebble.IsCorruptionError(err) || tableIsAmiss(err) {
+		if pebble.IsCorruptionError(err) || tableIsAmiss(err) || errors.Is(err, pebble.ErrDBDoesNotExist) || errors.Is(err, pebble.ErrDBNotPristine) {
 			return nil, fmt.Errorf("%w: opening: %w", ErrCorrupt, err)
 		}
 		return nil, diskError("open", dir, err)
@@ -188,7 +191,7 @@ func (s *Store) refuseTables(name string) error {
 	}
 	for _, f := range files {
 		if strings.HasSuffix(f, ".sst") {
-			return fmt.Errorf("%w: %s holds data but nothing points to it", ErrFormat, name)
+			return fmt.Errorf("%w, or %w: %s holds data but nothing points to it", ErrFormat, ErrCorrupt, name)
 		}
 	}
 	return nil

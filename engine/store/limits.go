@@ -42,14 +42,17 @@ const (
 	// and key trailer.
 	entryOverheadBytes = 48
 
+	// entryReserveBytes is the largest overhead. Pebble starts a flush itself unless the memtable has
+	// that much room for each entry of a batch. Our own would then follow with a tiny table.
+	entryReserveBytes = 192
+
 	// l0StopSublevels is the number of sublevels in level 0 at which commits wait for
 	// compaction. Each read has to look into that many tables.
 	l0StopSublevels = 20
 
-	// l0Sublevels is the number of sublevels at which a compaction of level 0 starts. A
-	// replica that flushes every second adds one per second. Waiting for more of them
-	// costs reads little, because bloom filters avoid most look-ups, and less data is
-	// rewritten.
+	// l0Sublevels is the number of sublevels at which a compaction of level 0 starts. Each
+	// flush adds one. If rows change at random, that compaction rewrites their whole table.
+	// Waiting for more sublevels costs reads little, because bloom filters avoid most look-ups.
 	l0Sublevels = 8
 
 	// lBaseBytes is the size of the level below level 0 at which another level is added.

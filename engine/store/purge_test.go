@@ -13,16 +13,12 @@ import (
 // The flushes don't overlap, so Pebble itself would never compact them.
 func TestManyDeletionsArePurged(t *testing.T) {
 	s, err := Open(Options{Dir: "copy", FS: vfs.NewMem(), MemTableBytes: 8 << 20})
-	if err != nil {
-		t.Fatal(err)
-	}
+	check(t, err)
 	defer s.Close()
 	flush := func(change func(*Batch)) {
 		b := s.NewBatch()
 		change(b)
-		if err := errors.Join(b.Commit(), b.Close(), s.Flush()); err != nil {
-			t.Fatal(err)
-		}
+		check(t, errors.Join(b.Commit(), b.Close(), s.Flush()))
 	}
 	const each = purgeDeletions / 2
 	key := func(n int) []byte { return binary.BigEndian.AppendUint64([]byte("queue"), uint64(n)) }

@@ -71,7 +71,8 @@ func (c *contents) sink(ctx context.Context, prefix []byte) error {
 	slices.SortFunc(tables, func(a, b pebble.SSTableInfo) int { return bytes.Compare(a.Largest.UserKey, b.Largest.UserKey) })
 	first, size := 0, uint64(0)
 	for i := 0; i < len(tables) && ctx.Err() == nil; i++ {
-		if size += tables[i].Size; size < sinkBytes {
+		beforeLarge := i+1 < len(tables) && tables[i+1].Size >= sinkBytes // merging would rewrite that one
+		if size += tables[i].Size; size < sinkBytes && !beforeLarge {
 			continue
 		}
 		end := append(bytes.Clone(tables[i].Largest.UserKey), 0)

@@ -8,21 +8,17 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// appendTables flushes tables of one key each, until the store begins to sink them.
-func appendTables(t *testing.T, tableBytes int) *Store {
+// appendTables flushes tables of one key each, until the store begins to sink them. Their sizes take turns.
+func appendTables(t *testing.T, tableBytes ...int) *Store {
 	s, err := Open(Options{Dir: "copy", FS: vfs.NewMem(), MemTableBytes: 4 << 20, AppendOnly: [][]byte{{'a'}}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	check(t, err)
 	t.Cleanup(func() { _ = s.Close() })
-	value := make([]byte, tableBytes)
+	value := make([]byte, sinkBytes)
 	_, _ = rand.NewChaCha8([32]byte{}).Read(value)
 	for i := range byte(sinkFlushes) {
 		b := s.NewBatch()
-		b.Set([]byte{'a', i}, value)
-		if err := errors.Join(b.Commit(), b.Close(), s.Flush()); err != nil {
-			t.Fatal(err)
-		}
+		b.Set([]byte{'a', i}, value[:tableBytes[int(i)%len(tableBytes)]])
+		check(t, errors.Join(b.Commit(), b.Close(), s.Flush()))
 	}
 	return s
 }
@@ -41,8 +37,38 @@ func TestSinkMovesLargeTablesAndMergesSmallOnes(t *testing.T) {
 
 func TestSinkEndsAtClose(t *testing.T) {
 	s := appendTables(t, sinkBytes/2)
-	if err := errors.Join(s.Close(), s.Err()); err != nil {
-		t.Fatal(err)
-	}
+	check(t, errors.Join(s.Close(), s.Err()))
 	<-s.cur.Load().write.sinking
+}
+
+func TestSinkRewritesNoLargeTableWithASmallOne(t *testing.T) {
+	s := appendTables(t, 100, sinkBytes)
+	<-s.cur.Load().write.sinking
+	if m := s.Metrics(); m.Compactions == 0 || m.CompactedBytes > 0 {
+		t.Errorf("%+v", m)
+	}
+}
+
+// rewriteRows commits the same thousand rows again.
+func rewriteRows(t *testing.T, s *Store) {
+	b := s.NewBatch()
+	for i := range 1000 {
+		b.Set([]byte{'r', byte(i >> 8), byte(i)}, make([]byte, 20))
+	}
+	check(t, errors.Join(b.Commit(), b.Close()))
+}
+
+func TestAFullWriteBufferIsFlushedOnce(t *testing.T) {
+	s, err := Open(Options{Dir: "copy", FS: vfs.NewMem(), MemTableBytes: 2 * MinMemTableBytes})
+	check(t, err)
+	defer s.Close()
+	c := s.cur.Load()
+	for i := range 50 {
+		rewriteRows(t, s)
+		check(t, c.wait(c.write.flushing))
+		// Pebble's first memtables are smaller.
+		if m := c.db.Metrics(); i > 20 && m.MemTable.Count > 1 {
+			t.Fatalf("Pebble began a memtable itself at commit %d", i)
+		}
+	}
 }

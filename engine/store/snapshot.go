@@ -143,7 +143,7 @@ func (r *recovery) discard(c *contents) {
 func (r *recovery) build(from io.Reader) (*contents, error) {
 	r.discard(nil)
 	fs := &guardFS{FS: r.s.opt.FS, fail: r.fail}
-	c, err := r.s.openContents(r.name, r.fail)
+	c, err := r.s.openContents(r.name, r.fail, false)
 	if err != nil {
 		return nil, fmt.Errorf("recover from snapshot: %w", err)
 	}

@@ -9,9 +9,7 @@ import (
 
 func TestGetSortedAgreesWithGet(t *testing.T) {
 	s, err := Open(Options{Dir: "copy", InMemory: true})
-	if err != nil {
-		t.Fatal(err)
-	}
+	check(t, err)
 	var keys [][]byte
 	for i := range 2000 {
 		keys = append(keys, fmt.Appendf(nil, "k%04d", i), fmt.Appendf(nil, "k%04d+", i))
@@ -23,9 +21,7 @@ func TestGetSortedAgreesWithGet(t *testing.T) {
 			b.Delete(keys[i-2])
 		}
 		b.DeleteRange(keys[100*step], keys[100*step+50])
-		if err := errors.Join(s.Flush(), b.Commit(), b.Close()); err != nil {
-			t.Fatal(err)
-		}
+		check(t, errors.Join(s.Flush(), b.Commit(), b.Close()))
 	}
 	seen := 0
 	err = s.GetSorted(keys, func(got []byte, ok bool) bool {

@@ -4,16 +4,15 @@ import (
 	"fmt"
 	"log/slog"
 	"testing"
-	"time"
+
+	"lockstep/txlog/testkit/wait"
 )
 
 // Concurrent clients insert nearly ascending keys. Each table then overlaps only the one before, and
 // gets a new sublevel. Pebble sees no need to compact them, so a commit must not wait for that.
 func TestCommitsDoNotWaitForACompactionThatNeverComes(t *testing.T) {
 	s, err := Open(Options{Dir: t.TempDir(), Log: slog.New(slog.DiscardHandler), MemTableBytes: MinMemTableBytes})
-	if err != nil {
-		t.Fatal(err)
-	}
+	check(t, err)
 	defer s.Close()
 	done := make(chan error, 1)
 	go func() {
@@ -28,12 +27,5 @@ func TestCommitsDoNotWaitForACompactionThatNeverComes(t *testing.T) {
 		}
 		done <- err
 	}()
-	select {
-	case err := <-done:
-		if err != nil {
-			t.Fatal(err)
-		}
-	case <-time.After(time.Minute):
-		t.Fatal("the commits hang")
-	}
+	check(t, wait.For(t, "the commits end", done))
 }

@@ -41,9 +41,7 @@ func TestCommitsWaitForCompaction(t *testing.T) {
 		}
 	}()
 	for s.Metrics().L0Sublevels < l0StopSublevels {
-		if err := s.Err(); err != nil {
-			t.Fatal(err)
-		}
+		check(t, s.Err())
 	}
 	before := s.Metrics()
 	go close(held)

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -14,6 +15,7 @@ type writeState struct {
 	mu       sync.Mutex      // held by a commit, and while a flush is started
 	pending  int             // estimated size of the commits since the last flush started
 	flushing <-chan struct{} // closed when the last started flush is durable; nil before the first one
+	began    atomic.Int64    // when that flush started, in Unix nanoseconds
 
 	appendOnly [][]byte        // of Options
 	flushes    int             // since sink was last started
@@ -128,15 +130,15 @@ func (b *Batch) Commit() error {
 	w := &c.write
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	size := b.b.Len() + int(b.b.Count())*entryOverheadBytes
-	if err := c.makeRoom(size, b.s.opt.MemTableBytes); err != nil {
+	size, count := b.Len(), b.Count()
+	if err := c.makeRoom(size+count*entryReserveBytes, b.s.opt.MemTableBytes); err != nil {
 		return fmt.Errorf("commit: %w", err)
 	}
 	if err := c.db.Apply(b.b, pebble.NoSync); err != nil {
 		return fmt.Errorf("commit: %w", c.fail.set(diskError("commit", c.dir, err)))
 	}
 	b.err = errCommitted
-	w.pending += size
+	w.pending += size + count*entryOverheadBytes
 	return c.fail.err()
 }
 
@@ -190,6 +192,7 @@ func (c *contents) beginFlush() error {
 		return c.fail.set(diskError("flush", c.dir, err))
 	}
 	w.flushing, w.pending = done, 0
+	w.began.Store(time.Now().UnixNano())
 	c.sinkWhenDue()
 	c.purgeWhenFlushed()
 	return nil
@@ -264,6 +267,9 @@ func (s *Store) FlushAsync() error {
 	}
 	return nil
 }
+
+// FlushBegan returns when the last flush started, in Unix nanoseconds; 0: there was none.
+func (s *Store) FlushBegan() int64 { return s.cur.Load().write.began.Load() }
 
 // flush starts a flush if there is something new and, with early, none is running. It
 // returns the channel that is closed when all commits are durable.

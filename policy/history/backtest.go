@@ -1,11 +1,9 @@
 package history
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"lockstep/policy"
@@ -419,6 +417,6 @@ func sameHolders(a, b []string) bool {
 
 func held(holders []string) []string {
 	list := slices.DeleteFunc(slices.Clone(holders), func(h string) bool { return h == "" })
-	slices.SortFunc(list, func(x, y string) int { return cmp.Or(strings.Compare(x, y)) })
+	slices.Sort(list)
 	return list
 }

@@ -35,6 +35,9 @@ type PageOptions struct {
 
 // QueryOptions control how a query runs.
 type QueryOptions struct {
+	// Request is the id under which the query is listed if it aborts or is slow.
+	Request []byte
+
 	Limit   int    // if positive, the page size of the scan
 	After   string // cursor from the previous page
 	Explain bool
@@ -56,6 +59,7 @@ type QueryAnswer struct {
 
 	Trace *program.Trace // only with Explain
 	Cost  uint64         // usage, as reported to Poll
+	Used  program.Usage
 }
 
 // ExportOptions select what to record.

@@ -54,6 +54,10 @@ type RestoreSpec struct {
 	// By is who asked for it, for the record.
 	By   string
 	Wait time.Duration
+	// WithSettings takes the settings and labels of the recorded group.
+	WithSettings bool
+	// OfCluster makes it a part of the cluster's restore. The group then continues the recorded one.
+	OfCluster bool
 }
 
 // Restored describes a restored group.
@@ -68,6 +72,10 @@ type Restored struct {
 	Transactions uint64 `json:"transactions"`
 	Digests      uint64 `json:"digests"`
 	Incarnation  uint64 `json:"incarnation"`
+	// LeftOut names the recorded group's settings that the new one lacks, and "labels" if it had any.
+	// SettingsUnknown means that the recording doesn't have them.
+	LeftOut         []string `json:"settings_left_out,omitempty"`
+	SettingsUnknown bool     `json:"settings_unknown,omitempty"`
 }
 
 // RecoveryPlan is a proposed recovery for an operator to approve.

@@ -31,6 +31,8 @@ type TaskRollout struct {
 	Node string `json:"node,omitempty"`
 	// Output has the last lines of the failed version. Only operators see it.
 	Output []string `json:"output,omitempty"`
+	// Down names the slots where the former version has returned and doesn't stay up, with the reasons.
+	Down string `json:"down,omitempty"`
 }
 
 // Values of TaskVersion.Status.

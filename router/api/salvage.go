@@ -5,11 +5,25 @@ import (
 	"time"
 )
 
-// SetAside is a node's data of a group from before a failover, with revisions that the cluster may lack.
+// RevokedTokensWarning is for every command that takes the catalog back in time.
+const RevokedTokensWarning = "the catalog goes back in time, so revoked tokens may work again, deleted roles and tasks may be back, and authentication may be off: " +
+	"afterwards check lockstep auth status, lockstep token list, lockstep role list and lockstep node token list"
+
+// Causes of a SetAside.
+const (
+	ByFailover   = "failover"
+	ByRecovery   = "recovery"   // of the group or the catalog
+	ByDivergence = "divergence" // the copy differed from the others
+)
+
+// SetAside is a node's former data of a group, which may have something that the cluster lacks.
 type SetAside struct {
 	Group string `json:"group"`
 	Node  string `json:"node"`
-	// Failover is the number of the failover that gave the data up.
+	// ID is the same for the copies that were given up together, and have one history.
+	ID    string `json:"id,omitempty"`
+	Cause string `json:"cause,omitempty"`
+	// Failover is the number of the failover that gave the data up, or 0.
 	Failover uint64 `json:"failover"`
 	// Kept is the last revision that the cluster has too. With AtLeast, it may have a few more,
 	// or other transactions under the next revisions.
@@ -34,8 +48,9 @@ type SetAsideList struct {
 // SalvageSpec chooses set-aside data, and a page of its transactions.
 type SalvageSpec struct {
 	Group string `json:"group"`
-	// Failover may be 0, unless the group has data from several.
+	// Failover or ID must be set if the group has data with several ids.
 	Failover uint64 `json:"failover,omitempty"`
+	ID       string `json:"id,omitempty"`
 	// As is the name of the fork, if one is wanted. By is who asked for it.
 	As    string `json:"as,omitempty"`
 	By    string `json:"by,omitempty"`

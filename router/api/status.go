@@ -26,6 +26,8 @@ type ClusterStatus struct {
 	Latency Latency `json:"latency,omitzero"`
 	// Mirrors are the tasks that keep copies of groups in PostgreSQL.
 	Mirrors []MirrorStatus `json:"mirrors,omitempty"`
+	// Backup is missing unless a node backs up the whole cluster.
+	Backup *ClusterBackup `json:"backup,omitempty"`
 	// Troubles are sorted by severity, worst first.
 	Troubles []Trouble `json:"troubles,omitempty"`
 	// InDoubt has the oldest transactions in doubt of each group.

@@ -189,11 +189,11 @@ func (b *bucket) uploads(ctx context.Context, prefix string) (out []minio.Object
 	}
 }
 
-// sweep removes a group's abandoned uploads.
+// sweep removes a group's abandoned uploads. The empty group stands for all.
 func (b *bucket) sweep(ctx context.Context, group string, now time.Time) error {
-	begun, err := b.uploads(ctx, group+"-") // also lists groups with longer names
+	begun, err := b.uploads(ctx, group) // also lists groups with longer names
 	for _, u := range begun {
-		if file, ok := read(strings.TrimPrefix(u.Key, b.prefix)); ok && file.Group == group && now.Sub(u.Initiated) > abandoned {
+		if file, ok := read(strings.TrimPrefix(u.Key, b.prefix)); ok && (group == "" || file.Group == group) && now.Sub(u.Initiated) > abandoned {
 			err = errors.Join(err, b.core.AbortMultipartUpload(ctx, b.name, u.Key, u.UploadID))
 		}
 	}

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/minio/minio-go/v7"
+
+	"lockstep/txlog/sleep"
 )
 
 // errReplaced means that a file has changed since it was first read.
@@ -67,10 +69,7 @@ func (d *download) resume(why error) error {
 		if d.broken.IsZero() {
 			d.broken = time.Now()
 		} else {
-			select {
-			case <-d.ctx.Done():
-			case <-time.After(resumePause):
-			}
+			sleep.For(d.ctx, resumePause)
 		}
 		if d.ctx.Err() != nil {
 			return d.ctx.Err()

@@ -81,7 +81,10 @@ type plain struct{ io.Writer }
 
 func (plain) Close() error { return nil }
 
-var errNoKey = errors.New("it is encrypted: give the file with its key (--identity; on a node backup.identity)")
+var (
+	errNoKey    = errors.New("it is encrypted: give the file with its key (--identity; on a node backup.identity)")
+	errOtherKey = errors.New("it is encrypted for another key than the one that was given")
+)
 
 // unsealed returns a reader that decrypts r if it is encrypted.
 func unsealed(r io.Reader, keys []age.Identity) (io.Reader, error) {
@@ -93,9 +96,8 @@ func unsealed(r io.Reader, keys []age.Identity) (io.Reader, error) {
 		return nil, errNoKey
 	}
 	out, err := age.Decrypt(in, keys...)
-	var none *age.NoIdentityMatchError
-	if errors.As(err, &none) {
-		return nil, errors.New("it is encrypted for another key than the one that was given")
+	if _, ok := errors.AsType[*age.NoIdentityMatchError](err); ok {
+		return nil, errOtherKey
 	}
 	return out, err
 }

@@ -3,6 +3,7 @@ package backups
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"os"
@@ -23,6 +24,8 @@ type File struct {
 	raw  io.ReadCloser // nil: it is closed
 	in   io.Reader
 	end  error // the error that ended this pass
+
+	failed error // of raw
 
 	matched bool   // a pattern found it
 	prefix  string // the last part of that pattern, up to its first wildcard
@@ -138,18 +141,42 @@ func (f *File) Read(b []byte) (n int, err error) {
 		return 0, f.end
 	}
 	if n, err = f.in.Read(b); err != nil {
+		err = f.blame(err)
 		f.Close()
 		f.end = err
 	}
 	return n, err
 }
 
+// ErrDamaged means that a file could be read, but not decrypted.
+var ErrDamaged = errors.New("the encrypted file is damaged")
+
+// blame marks an error that comes from the content, and not from reading it.
+func (f *File) blame(err error) error {
+	if err == io.EOF || f.failed != nil || errors.Is(err, errNoKey) || errors.Is(err, errOtherKey) {
+		return err
+	}
+	return fmt.Errorf("%w: %w", ErrDamaged, err)
+}
+
+// rawReader notes the errors of the file itself.
+type rawReader struct{ *File }
+
+func (r rawReader) Read(b []byte) (n int, err error) {
+	if n, err = r.raw.Read(b); err != nil && err != io.EOF {
+		r.failed = err
+	}
+	return n, err
+}
+
 func (f *File) begin() (err error) {
+	f.failed = nil
 	if f.raw, err = f.open(); err != nil {
 		f.raw = nil
 		return err
 	}
-	if f.in, err = unsealed(f.raw, f.keys); err != nil {
+	if f.in, err = unsealed(rawReader{f}, f.keys); err != nil {
+		err = f.blame(err)
 		f.Close()
 	}
 	return err

@@ -47,13 +47,11 @@ func (f *folder) remove(_ context.Context, name string) error {
 	return nil
 }
 
-// make writes a file and names it once it is complete and synced. It first removes the group's
-// leftovers.
-func (f *folder) make(group, name string, fill func(*os.File) error) error {
+// make writes a file and names it once it is complete and synced.
+func (f *folder) make(name string, replace bool, fill func(*os.File) error) error {
 	if err := system.MkdirAll(f.dir, 0o700); err != nil {
 		return fmt.Errorf("make the backup folder: %w", err)
 	}
-	f.removeLeftovers(group)
 	file, err := outfile.CreateBy(f.path(name+f.partial()), f.path(name), outfile.Private)
 	if err != nil {
 		return fmt.Errorf("make the backup's file: %w", err)
@@ -62,7 +60,7 @@ func (f *folder) make(group, name string, fill func(*os.File) error) error {
 	if err := fill(file.File); err != nil {
 		return err
 	}
-	if _, err := os.Lstat(f.path(name)); err == nil { // another cluster's backup without an owner in its name
+	if _, err := os.Lstat(f.path(name)); err == nil && !replace { // another cluster's backup without an owner in its name
 		return fmt.Errorf("give the backup its name: there is a file %s already, and it stays", f.path(name))
 	}
 	if err := file.Commit(); err != nil {
@@ -76,7 +74,8 @@ const partialSuffix = ".partial-"
 func (f *folder) partial() string { return partialSuffix + f.node }
 
 // removeLeftovers removes the files of unfinished runs. That is safe because a node makes one backup of
-// a group at a time. Other nodes' files are removed only once they are abandoned.
+// a group at a time. Other nodes' files are removed only once they are abandoned. The empty group
+// stands for all files.
 func (f *folder) removeLeftovers(group string) {
 	entries, err := os.ReadDir(f.dir)
 	if err != nil {
@@ -92,7 +91,7 @@ func (f *folder) removeLeftovers(group string) {
 			_, err := os.Stat(f.path(noted))
 			name, ours = noted, errors.Is(err, os.ErrNotExist)
 		}
-		if ours && len(named(group, []Backup{{Name: name}})) > 0 {
+		if ours && (group == "" || len(named(group, []Backup{{Name: name}})) > 0) {
 			_ = system.Remove(f.path(e.Name()))
 		}
 	}

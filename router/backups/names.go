@@ -51,10 +51,14 @@ type Backup struct {
 	Bytes int64     `json:"bytes"`
 	Log   bool      `json:"log,omitempty"`
 	Owner
-	run uint64 // orders backups within one second
+	epoch uint64
+	run   uint64 // orders backups within one second
 }
 
-var form = regexp.MustCompile(`^(.+)-(\d{8}T\d{6}Z)-e\d+-r(\d+)(?:-c([0-9a-f]{16})-s(\d{1,19}))?(-log)?` + regexp.QuoteMeta(suffix) + "$")
+// Numbers returns those after -e and -r in the file's name.
+func (b Backup) Numbers() (e, r uint64) { return b.epoch, b.run }
+
+var form = regexp.MustCompile(`^(.+)-(\d{8}T\d{6}Z)-e(\d+)-r(\d+)(?:-c([0-9a-f]{16})-s(\d{1,19}))?(-log)?` + regexp.QuoteMeta(suffix) + "$")
 
 // OwnerOf returns the owner in a file's name, if any.
 func OwnerOf(name string) Owner {
@@ -75,11 +79,12 @@ func read(name string) (b Backup, ok bool) {
 		return b, false
 	}
 	at, err := time.Parse(stamp, m[2])
-	b = Backup{Name: name, Group: m[1], Time: at, Log: m[6] != ""}
-	b.run, _ = strconv.ParseUint(m[3], 10, 64)
-	if m[4] != "" {
-		b.Cluster = m[4]
-		b.Shard, _ = strconv.ParseUint(m[5], 10, 64)
+	b = Backup{Name: name, Group: m[1], Time: at, Log: m[7] != ""}
+	b.epoch, _ = strconv.ParseUint(m[3], 10, 64)
+	b.run, _ = strconv.ParseUint(m[4], 10, 64)
+	if m[5] != "" {
+		b.Cluster = m[5]
+		b.Shard, _ = strconv.ParseUint(m[6], 10, 64)
 	}
 	return b, err == nil
 }

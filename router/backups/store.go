@@ -131,7 +131,8 @@ type Writing struct {
 
 // Write makes a backup. After an error no file has its name, but Resume may still upload it.
 func (s *Store) Write(ctx context.Context, w Writing) (bytes int64, err error) {
-	err = s.spool.make(w.Group, w.Name, func(f *os.File) (err error) {
+	s.spool.removeLeftovers(w.Group)
+	err = s.spool.make(w.Name, false, func(f *os.File) (err error) {
 		if bytes, err = s.fill(f, &w); err != nil {
 			return err
 		}

@@ -1,6 +1,7 @@
 package callers
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -28,6 +29,9 @@ type Role struct {
 	Version     uint64 // the revision of the catalog that wrote it
 	// AppliedMillis says what its names mean: see access.Stamp. It is 0 before format 7.
 	AppliedMillis int64
+	// Interim is what groups store instead until the cluster has format 8: the role without its functions.
+	// It is empty if there is no difference.
+	Interim string
 }
 
 // Stored returns the role as the catalog and the groups store it.
@@ -102,11 +106,21 @@ func (d *Directory) Table(group string) access.Table {
 	return t
 }
 
+// WithFunctions returns the directory as it is from format 8 on.
+func (d *Directory) WithFunctions() *Directory {
+	next := *d
+	next.Roles = slices.Clone(d.Roles)
+	for i := range next.Roles {
+		next.Roles[i].Interim = ""
+	}
+	return &next
+}
+
 // documents returns the documents of the selected roles.
 func (d *Directory) documents(selected func(Role) bool) (list []string) {
 	for _, r := range d.Roles {
 		if selected(r) {
-			list = append(list, r.Stored())
+			list = append(list, cmp.Or(r.Interim, r.Stored()))
 		}
 	}
 	return list

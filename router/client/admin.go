@@ -36,7 +36,11 @@ func (c *Client) schema(ctx context.Context, group string, query url.Values, pre
 	if err != nil {
 		return nil, err
 	}
-	return &Schema{Document: a.body, ContentType: a.header.Get("Content-Type"), ETag: a.header.Get("ETag")}, nil
+	return a.schema(), nil
+}
+
+func (a *answer) schema() *Schema {
+	return &Schema{Document: a.body, ContentType: a.header.Get("Content-Type"), ETag: a.header.Get("ETag")}
 }
 
 // SchemaOptions are the options of PutSchema.
@@ -66,18 +70,12 @@ func (c *Client) PutSchema(ctx context.Context, group string, doc []byte, o Sche
 		query: url.Values{}, header: http.Header{},
 		body: doc, contentType: documentType(doc), write: !o.DryRun, long: true,
 	}
-	if o.DryRun {
-		r.query.Set("dry_run", "true")
-	}
+	setFlag(r.query, "dry_run", o.DryRun)
 	if o.File != "" {
 		r.header.Set("Content-Disposition", mime.FormatMediaType("inline", map[string]string{"filename": o.File}))
 	}
-	if o.UpdateTimeZones {
-		r.query.Set("update_time_zones", "true")
-	}
-	if o.Language != 0 {
-		r.query.Set("language", strconv.FormatUint(uint64(o.Language), 10))
-	}
+	setFlag(r.query, "update_time_zones", o.UpdateTimeZones)
+	setNumber(r.query, "language", o.Language)
 	if o.RefuseDrops {
 		r.query.Set("drops", "refuse")
 	}
@@ -90,11 +88,7 @@ func (c *Client) PutSchema(ctx context.Context, group string, doc []byte, o Sche
 	if o.IfMatch != "" {
 		r.header.Set("If-Match", o.IfMatch)
 	}
-	a, err := c.do(ctx, r)
-	if err != nil {
-		return nil, err
-	}
-	return a.body, nil
+	return c.doBody(ctx, r)
 }
 
 // documentType distinguishes JSON from YAML by the first character. The document must be a mapping.
@@ -117,20 +111,12 @@ func (c *Client) Status(ctx context.Context) (*Status, error) {
 
 // Groups returns the server's list of groups.
 func (c *Client) Groups(ctx context.Context) (json.RawMessage, error) {
-	a, err := c.do(ctx, &call{method: http.MethodGet, path: "/v1/groups"})
-	if err != nil {
-		return nil, err
-	}
-	return a.body, nil
+	return c.administer(ctx, http.MethodGet, "/v1/groups", nil, nil)
 }
 
 // Group returns the document of one group.
 func (c *Client) Group(ctx context.Context, name string) (json.RawMessage, error) {
-	a, err := c.do(ctx, &call{method: http.MethodGet, path: groupPath(name)})
-	if err != nil {
-		return nil, err
-	}
-	return a.body, nil
+	return c.administer(ctx, http.MethodGet, groupPath(name), nil, nil)
 }
 
 // CreateGroup creates a group and returns when its copies are in place. If the same group exists
@@ -140,14 +126,10 @@ func (c *Client) CreateGroup(ctx context.Context, g Group) (json.RawMessage, err
 	if err != nil {
 		return nil, fmt.Errorf("client: writing the group: %w", err)
 	}
-	a, err := c.do(ctx, &call{
+	return c.doBody(ctx, &call{
 		method: http.MethodPost, path: "/v1/groups",
 		body: body, contentType: typeJSON, write: true, long: true,
 	})
-	if err != nil {
-		return nil, err
-	}
-	return a.body, nil
 }
 
 // Verify compares a group's copies at one revision. It waits up to timeout for all of them to reach
@@ -172,18 +154,7 @@ func (c *Client) Verify(ctx context.Context, group string, timeout time.Duration
 // Trust declares the copy on a node correct if a group's copies differ and no majority agrees. The
 // other copies are then rebuilt from it. It returns the group's document.
 func (c *Client) Trust(ctx context.Context, group, node string) (json.RawMessage, error) {
-	body, err := json.Marshal(map[string]string{"node": node})
-	if err != nil {
-		return nil, fmt.Errorf("client: writing the choice: %w", err)
-	}
-	a, err := c.do(ctx, &call{
-		method: http.MethodPost, path: groupPath(group, "trust"),
-		body: body, contentType: typeJSON, write: true, long: true,
-	})
-	if err != nil {
-		return nil, err
-	}
-	return a.body, nil
+	return c.administer(ctx, http.MethodPost, groupPath(group, "trust"), nil, map[string]string{"node": node})
 }
 
 // Skip makes a group's copies skip the transaction at which they have stopped because their program
@@ -194,14 +165,10 @@ func (c *Client) Skip(ctx context.Context, group string, revision uint64, reason
 	if err != nil {
 		return nil, fmt.Errorf("client: writing what is to be skipped: %w", err)
 	}
-	a, err := c.do(ctx, &call{
+	return c.doBody(ctx, &call{
 		method: http.MethodPost, path: groupPath(group, "skip"),
 		body: body, contentType: typeJSON, write: true,
 	})
-	if err != nil {
-		return nil, err
-	}
-	return a.body, nil
 }
 
 // Ready asks a single server once whether it is ready. If not, the *Problem has the reasons.

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -101,6 +102,8 @@ type Status struct {
 	// Troubles are the current problems, the most severe first.
 	Troubles []Trouble `json:"troubles"`
 	InDoubt  []InDoubt `json:"in_doubt,omitempty"`
+	// Backup is nil unless a node backs up the whole cluster.
+	Backup *ClusterBackup `json:"backup,omitempty"`
 
 	Raw json.RawMessage `json:"-"`
 }
@@ -296,4 +299,13 @@ func revision(h http.Header) uint64 {
 		return 0
 	}
 	return n
+}
+
+// doBody sends a request and returns the body of its answer.
+func (c *Client) doBody(ctx context.Context, r *call) ([]byte, error) {
+	a, err := c.do(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	return a.body, nil
 }

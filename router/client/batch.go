@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptrace"
+	"reflect"
 	"runtime"
 	"slices"
 	"strings"
@@ -34,22 +35,32 @@ const (
 	longestSilence = time.Second
 )
 
-// batcher lets concurrent transactions share requests. It only sees a call's first attempt, so after
+// batcher lets concurrent transactions or reads share requests. It only sees a call's first attempt, so after
 // any failure the call goes on like a single one.
 type batcher struct {
 	off      bool
+	readsOff bool
 	patience time.Duration // of a queue
 	readers  sync.Pool     // *bufio.Reader, for the answers of a usual batch
 	timers   sync.Pool     // *time.Timer
 
 	mu      sync.Mutex
 	lanes   map[laneKey]*lane
-	avoided avoidances[string]   // by server
-	silent  map[string]time.Time // by server: when the first batch left that has timed out since its last answer
+	avoided avoidances[service]
+	silent  map[service]time.Time // when the first batch left that has timed out since its last answer
+}
+
+// service is a server's batches of one kind. A server may take transactions in them, but no reads.
+type service struct {
+	server string
+	reads  bool
 }
 
 // laneKey has all that the calls of a batch must share.
-type laneKey struct{ server, group, header string }
+type laneKey struct {
+	service
+	group, header string
+}
 
 // lane has the calls of one laneKey. It exists while it has any.
 type lane struct {
@@ -62,7 +73,7 @@ type lane struct {
 
 // member is a call in a lane.
 type member struct {
-	document []byte      // on one line
+	document []byte      // on one line; for a read, from lineOfRead
 	key      string      // its Idempotency-Key
 	added    http.Header // by Config.AddHeaders
 	due      time.Time   // when the server must answer
@@ -94,21 +105,27 @@ type result struct {
 // errUnsent wraps the error of a call that ended before it was sent.
 var errUnsent = errors.New("it was not sent")
 
+// seesEachCaller reports whether a transport may choose a proxy or a certificate by each request's context.
+func seesEachCaller(t *http.Transport) bool {
+	return t.DisableKeepAlives || t.Proxy != nil && reflect.ValueOf(t.Proxy).Pointer() != reflect.ValueOf(http.ProxyFromEnvironment).Pointer()
+}
+
 // configure turns batches off for an unknown transport. It may read each request's context, for
 // example for a token, and a batch has no single caller's context.
 func (b *batcher) configure(cfg *Config) {
-	_, known := cfg.Transport.(*http.Transport)
+	t, known := cfg.Transport.(*http.Transport)
 	b.off, b.patience = !known || cfg.NoBatches, queuePatience
+	b.readsOff = b.off || seesEachCaller(t)
 	b.readers.New = func() any { return bufio.NewReaderSize(nil, 32<<10) }
 	b.timers.New = func() any { return time.NewTimer(time.Hour) }
-	b.silent = map[string]time.Time{}
-	b.lanes, b.avoided = map[laneKey]*lane{}, newAvoidances[string](firstUnbatched, longestUnbatched)
+	b.silent = map[service]time.Time{}
+	b.lanes, b.avoided = map[laneKey]*lane{}, newAvoidances[service](firstUnbatched, longestUnbatched)
 }
 
 // memberOf returns nil unless an attempt may be a line of a batch.
 func (c *Client) memberOf(ctx context.Context, r *call, t *tries, end time.Time) *member {
 	first := t.last == nil
-	if !first || ctx.Err() != nil || !r.transaction || c.batcher.off || len(r.body) > maxBatchedBytes || httptrace.ContextClientTrace(ctx) != nil {
+	if !first || ctx.Err() != nil || !r.transaction && (r.readGroup == "" || c.batcher.readsOff) || c.batcher.off || len(r.body) > maxBatchedBytes || httptrace.ContextClientTrace(ctx) != nil {
 		return nil
 	}
 	if c.cfg.AddHeaders != nil {
@@ -119,8 +136,13 @@ func (c *Client) memberOf(ctx context.Context, r *call, t *tries, end time.Time)
 			return nil // its headers may be missing, so it must not be sent
 		}
 	}
-	document, ok := oneLine(r.body)
-	if m := (&member{document: document, key: r.key, added: r.added}); ok && fitsLine(m) {
+	m, ok := &member{key: r.key, added: r.added}, false
+	if r.transaction {
+		m.document, ok = oneLine(r.body)
+	} else {
+		m.document, ok = lineOfRead(r)
+	}
+	if ok && fitsLine(m) {
 		return m
 	}
 	return nil
@@ -171,7 +193,7 @@ func (c *Client) join(key laneKey, m *member) (l *lane, alone bool) {
 		l = &lane{key: key}
 		b.lanes[key] = l
 	}
-	if l.idle() || b.avoided.has(key.server) {
+	if l.idle() || b.avoided.has(key.service) {
 		m.state = single
 		l.sent++
 		return l, true
@@ -301,7 +323,7 @@ func (b *batcher) forgetIdle(l *lane) {
 }
 
 // tried records whether a server has served a batch.
-func (b *batcher) tried(server string, works bool) {
+func (b *batcher) tried(server service, works bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.avoided.tried(server, works)
@@ -309,7 +331,7 @@ func (b *batcher) tried(server string, works bool) {
 
 // timedOut records that a batch's time ran out. Only a long silence is a failure, because a healthy
 // server misses short deadlines too.
-func (b *batcher) timedOut(server string, sent time.Time) {
+func (b *batcher) timedOut(server service, sent time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if _, ok := b.silent[server]; !ok {
@@ -321,7 +343,7 @@ func (b *batcher) timedOut(server string, sent time.Time) {
 }
 
 // heard ends a server's silence.
-func (b *batcher) heard(server string) {
+func (b *batcher) heard(server service) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	delete(b.silent, server)

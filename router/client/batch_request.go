@@ -102,21 +102,24 @@ func (m *member) appendLine(dst []byte, now time.Time) []byte {
 			dst = append(append(append(append(append(dst, `,"`...), name...), `":"`...), value...), '"')
 		}
 	}
-	dst = append(append(dst, `{"timeout":`...), seconds(m.due.Sub(now))...)
+	if dst = append(dst, '{'); !m.batch.lane.key.reads {
+		dst = append(dst, `"transaction":`...)
+	}
+	dst = append(append(append(dst, m.document...), `,"timeout":`...), seconds(m.due.Sub(now))...)
 	text("key", m.key)
 	for _, own := range lineHeaders {
 		for _, value := range m.added[own.header] {
 			text(own.member, value)
 		}
 	}
-	return append(append(append(dst, `,"transaction":`...), m.document...), "}\n"...)
+	return append(dst, "}\n"...)
 }
 
 // sendBatch sends a batch, and gives each member its result.
 func (c *Client) sendBatch(b *batch) {
 	defer b.cancel()
 	key := b.lane.key
-	r := &call{method: http.MethodPost, path: groupPath(key.group, "batch"), body: b.body, contentType: typeNDJSON, added: b.header, write: true}
+	r := &call{method: http.MethodPost, path: groupPath(key.group, "batch"), body: b.body, contentType: typeNDJSON, added: b.header, write: !key.reads}
 	if r.added == nil {
 		r.added = http.Header{}
 	}
@@ -127,9 +130,9 @@ func (c *Client) sendBatch(b *batch) {
 	}
 	// If the callers have left early, that says nothing about the server.
 	if works || b.ctx.Err() == nil {
-		c.batcher.tried(key.server, works)
+		c.batcher.tried(key.service, works)
 	} else if time.Now().After(b.due) {
-		c.batcher.timedOut(key.server, sent)
+		c.batcher.timedOut(key.service, sent)
 	}
 	var all []delivery
 	for _, m := range b.members {
@@ -147,6 +150,9 @@ func (c *Client) exchangeBatch(b *batch, r *call) (rest result, works bool) {
 	if err != nil {
 		return result{}, false // each call meets this error itself
 	}
+	if !r.write {
+		req.Header["Idempotency-Key"] = nil // it isn't sent, but net/http then replaces a stale connection, as for a GET
+	}
 	resp, err := c.send(req)
 	if err != nil {
 		return result{err: err}, false
@@ -155,12 +161,12 @@ func (c *Client) exchangeBatch(b *batch, r *call) (rest result, works bool) {
 	if resp.StatusCode != http.StatusOK || !strings.HasPrefix(resp.Header.Get("Content-Type"), typeNDJSON) {
 		_, err := c.readAnswer(server, req, resp)
 		p, _ := errors.AsType[*Problem](err)
-		return result{doubt: p == nil || p.Outcome != NotApplied}, false
+		return result{doubt: r.write && (p == nil || p.Outcome != NotApplied)}, false
 	}
 	// Nodes send no length. A proxy that adds one has kept all answers until the slowest was there.
 	streamed := resp.ContentLength < 0
 	if !streamed {
-		c.batcher.tried(server, false) // before its callers call again
+		c.batcher.tried(b.lane.key.service, false) // before its callers call again
 	}
 	if err := c.readBatch(b, resp); err != nil {
 		return result{err: fmt.Errorf("reading the answer: %w", err)}, false
@@ -197,9 +203,14 @@ func (c *Client) readBatch(b *batch, resp *http.Response) error {
 			return fmt.Errorf("a line is no answer to an open call: %s", excerpt(line))
 		}
 		if len(arrived) == 0 {
-			c.batcher.heard(b.lane.key.server)
+			c.batcher.heard(b.lane.key.service)
 		}
-		arrived = append(arrived, delivery{b.members[got.Index], got.result(b.lane.key.server, resp.Header)})
+		d := delivery{b.members[got.Index], got.result(b.lane.key.server, resp.Header)}
+		if b.lane.key.reads && lacksReads(d.err) {
+			c.batcher.tried(b.lane.key.service, false)
+			d.result = result{}
+		}
+		arrived = append(arrived, d)
 		b.members[got.Index] = nil
 		b.open--
 	}
@@ -214,6 +225,7 @@ type batchAnswer struct {
 	Index      int             `json:"index"`
 	Status     int             `json:"status"`
 	RetryAfter json.Number     `json:"retry_after"`
+	Revision   uint64          `json:"revision"`
 	Body       json.RawMessage `json:"body"`
 }
 
@@ -221,11 +233,18 @@ type batchAnswer struct {
 func parseBatchAnswer(line []byte) (a batchAnswer, ok bool) {
 	rest, begins := bytes.CutPrefix(line, []byte(`{"index":`))
 	index, rest, _ := bytes.Cut(rest, []byte(","))
-	rest, succeeded := bytes.CutPrefix(rest, []byte(`"status":200,"body":`))
+	rest, succeeded := bytes.CutPrefix(rest, []byte(`"status":200,`))
+	if after, has := bytes.CutPrefix(rest, []byte(`"revision":`)); has {
+		digits, after, _ := bytes.Cut(after, []byte(","))
+		if n, err := strconv.ParseUint(string(digits), 10, 64); err == nil {
+			a.Revision, rest = n, after
+		}
+	}
+	rest, hasBody := bytes.CutPrefix(rest, []byte(`"body":`))
 	body, ends := bytes.CutSuffix(rest, []byte("}\n"))
-	if begins && succeeded && ends {
+	if begins && succeeded && hasBody && ends {
 		n, err := strconv.Atoi(string(index))
-		return batchAnswer{Index: n, Status: http.StatusOK, Body: body}, err == nil
+		return batchAnswer{Index: n, Status: http.StatusOK, Revision: a.Revision, Body: body}, err == nil
 	}
 	other := &batchAnswer{Index: -1}
 	err := json.Unmarshal(line, other)
@@ -235,7 +254,7 @@ func parseBatchAnswer(line []byte) (a batchAnswer, ok bool) {
 // result returns what the line's single request would have returned.
 func (a batchAnswer) result(server string, header http.Header) result {
 	if a.Status/100 == 2 {
-		return result{answer: &answer{server: server, status: a.Status, header: header, body: a.Body}}
+		return result{answer: &answer{server: server, status: a.Status, header: header, body: a.Body, revision: a.Revision}}
 	}
 	return result{err: problemOf(server, a.Status, http.Header{"Retry-After": {a.RetryAfter.String()}}, a.Body)}
 }

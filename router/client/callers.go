@@ -108,24 +108,40 @@ func (c *Client) Role(ctx context.Context, name string) (json.RawMessage, error)
 	return c.administer(ctx, http.MethodGet, "/v1/roles/"+url.PathEscape(name), nil, nil)
 }
 
+// RoleWithETag is like Role, and also returns the ETag for RoleOptions.IfMatch.
+func (c *Client) RoleWithETag(ctx context.Context, name string) (document json.RawMessage, etag string, err error) {
+	a, err := c.do(ctx, &call{method: http.MethodGet, path: "/v1/roles/" + url.PathEscape(name)})
+	if err != nil {
+		return nil, "", err
+	}
+	return a.body, a.header.Get("ETag"), nil
+}
+
+// RoleOptions are the options of PutRoleWith.
+type RoleOptions struct {
+	DryRun   bool   // check, and change nothing
+	Rebind   bool   // see RebindRole
+	IfMatch  string // ETag that the role must have, "*" for any; empty: the role need not exist
+	IfAbsent bool   // only create the role
+}
+
 // PutRole stores a role. With dryRun it only checks the document, which is YAML or JSON.
 func (c *Client) PutRole(ctx context.Context, name string, document []byte, dryRun bool) (json.RawMessage, error) {
-	return c.putRole(ctx, name, document, url.Values{"dry_run": {fmt.Sprint(dryRun)}})
+	return c.PutRoleWith(ctx, name, document, RoleOptions{DryRun: dryRun})
 }
 
 // RebindRole is like PutRole, but the role's names get their present meaning. Use it if a name has
 // passed from something renamed to a namesake that the role shall cover.
 func (c *Client) RebindRole(ctx context.Context, name string, document []byte, dryRun bool) (json.RawMessage, error) {
-	return c.putRole(ctx, name, document, url.Values{"dry_run": {fmt.Sprint(dryRun)}, "rebind": {"true"}})
+	return c.PutRoleWith(ctx, name, document, RoleOptions{DryRun: dryRun, Rebind: true})
 }
 
-func (c *Client) putRole(ctx context.Context, name string, document []byte, query url.Values) (json.RawMessage, error) {
-	a, err := c.do(ctx, &call{method: http.MethodPut, path: "/v1/roles/" + url.PathEscape(name), write: true, long: true,
-		query: query, body: document, contentType: "application/yaml"})
-	if err != nil {
-		return nil, err
-	}
-	return a.body, nil
+// PutRoleWith is PutRole with all options.
+func (c *Client) PutRoleWith(ctx context.Context, name string, document []byte, o RoleOptions) (json.RawMessage, error) {
+	query, only := url.Values{"dry_run": {fmt.Sprint(o.DryRun)}}, TaskOptions{IfMatch: o.IfMatch, IfAbsent: o.IfAbsent}
+	setFlag(query, "rebind", o.Rebind)
+	return c.doBody(ctx, &call{method: http.MethodPut, path: "/v1/roles/" + url.PathEscape(name), write: true, long: true,
+		query: query, header: only.header(), body: document, contentType: "application/yaml"})
 }
 
 // DeleteRole deletes a role. Callers lose its rights.
@@ -140,9 +156,5 @@ func (c *Client) Audit(ctx context.Context, last int) (json.RawMessage, error) {
 
 // AuditLines returns the whole audit log, one JSON document per line.
 func (c *Client) AuditLines(ctx context.Context) ([]byte, error) {
-	a, err := c.do(ctx, &call{method: http.MethodGet, path: "/v1/audit", header: http.Header{"Accept": {typeNDJSON}}})
-	if err != nil {
-		return nil, err
-	}
-	return a.body, nil
+	return c.doBody(ctx, &call{method: http.MethodGet, path: "/v1/audit", header: http.Header{"Accept": {typeNDJSON}}})
 }

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	mathrand "math/rand/v2"
 	"time"
+
+	"lockstep/txlog/sleep"
 )
 
 // CertifyOptions are the options of Certify. The zero value is a good default.
@@ -88,10 +90,7 @@ func (c *Client) Certify(ctx context.Context, group string, o CertifyOptions, co
 		if !errors.As(err, &p) || !p.Recorded() || p.Code != "conflict" {
 			return done, err
 		}
-		if done.Attempts >= o.Attempts {
-			return done, &Contended{Attempts: done.Attempts, Last: p}
-		}
-		if !sleep(ctx, o.Backoff(done.Attempts, p)) {
+		if done.Attempts >= o.Attempts || !sleep.For(ctx, o.Backoff(done.Attempts, p)) {
 			return done, &Contended{Attempts: done.Attempts, Last: p}
 		}
 		o.Read = o.Read.after(p.Revision)

@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"math"
 	"reflect"
 	"slices"
@@ -122,13 +123,8 @@ func (a *Attempt) exprs(values []any) []string {
 // named makes parameters of the values of columns, sorted by column. So all attempts have the same
 // text, which servers have already compiled.
 func (a *Attempt) named(values map[string]any) map[string]string {
-	names := make([]string, 0, len(values))
-	for name := range values {
-		names = append(names, name)
-	}
-	slices.Sort(names)
-	exprs := make(map[string]string, len(names))
-	for _, name := range names {
+	exprs := make(map[string]string, len(values))
+	for _, name := range slices.Sorted(maps.Keys(values)) {
 		exprs[name] = a.Param(values[name])
 	}
 	return exprs

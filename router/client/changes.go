@@ -139,14 +139,10 @@ func changesCall(group string, o *ChangesOptions) *call {
 	if o.Once {
 		r.query.Set("follow", "false")
 	}
-	if o.Layout {
-		r.query.Set("layout", "true")
-	}
-	for name, value := range map[string]string{"tables": strings.Join(o.Tables, ","), "topics": strings.Join(o.Topics, ","), "where": o.Where} {
-		if value != "" {
-			r.query.Set(name, value)
-		}
-	}
+	setFlag(r.query, "layout", o.Layout)
+	setText(r.query, "tables", strings.Join(o.Tables, ","))
+	setText(r.query, "topics", strings.Join(o.Topics, ","))
+	setText(r.query, "where", o.Where)
 	return r
 }
 

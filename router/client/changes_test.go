@@ -27,12 +27,9 @@ func TestAFiniteFeedEndsOnlyWhenItIsComplete(t *testing.T) {
 			fmt.Fprintln(w, `{"revision":9}`)
 		}))
 		defer server.Close()
-		c, err := client.New(client.Config{Servers: []string{server.URL}, Timeout: 50 * time.Millisecond})
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer c.Close()
+		c := newClient(t, client.Config{Timeout: 50 * time.Millisecond}, server.URL)
 		events := 0
+		var err error
 		for _, err = range c.Changes(t.Context(), "bank", client.ChangesOptions{Once: true}) {
 			if err == nil {
 				events++
@@ -60,11 +57,7 @@ func TestChangesEndWithTheRightToThem(t *testing.T) {
 		}
 	}))
 	defer server.Close()
-	c, err := client.New(client.Config{Servers: []string{server.URL}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer c.Close()
+	c := newClient(t, client.Config{}, server.URL)
 	var events, shown []string
 	var ended error
 	o := client.ChangesOptions{Now: true, OnShown: func(tables []string, messages bool) { shown = append(shown, fmt.Sprint(tables, messages)) }}

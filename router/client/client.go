@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/tls"
@@ -51,8 +52,9 @@ type Config struct {
 	// connections open and follows HTTP_PROXY, HTTPS_PROXY and NO_PROXY.
 	Transport http.RoundTripper
 
-	// NoBatches sends each transaction in a request of its own. Otherwise concurrent ones share
-	// requests, unless Transport is set and is no *http.Transport.
+	// NoBatches sends each transaction and read in a request of its own. Otherwise concurrent ones share
+	// requests, unless Transport is set and is no *http.Transport. Reads also go singly if it has its own
+	// Proxy or DisableKeepAlives. Set NoBatches if an *http.Transport takes credentials from a request's context.
 	NoBatches bool
 
 	// Token authenticates this client; lockstep token create makes one. Use it only with TLS,
@@ -116,9 +118,7 @@ func New(cfg Config) (*Client, error) {
 	setDefault(&c.cfg.Timeout, DefaultTimeout)
 	setDefault(&c.cfg.AttemptTimeout, DefaultAttemptTimeout)
 	setDefault(&c.cfg.DialPatience, DefaultDialPatience)
-	if c.cfg.UserAgent == "" {
-		c.cfg.UserAgent = "lockstep-client"
-	}
+	c.cfg.UserAgent = cmp.Or(c.cfg.UserAgent, "lockstep-client")
 	if c.cfg.Transport == nil {
 		c.cfg.Transport = newTransport(cfg.TLS)
 	}

@@ -81,6 +81,7 @@ type ConsumerInfo struct {
 	Dead         int64     `json:"dead"`
 	Oldest       time.Time `json:"oldest"` // of the oldest unacknowledged message; zero if there is none
 	LastError    string    `json:"last_error"`
+	Warnings     []string  `json:"warnings,omitempty"` // about the filter; only from Put
 
 	Raw stdjson.RawMessage `json:"-"` // nil within a list
 }

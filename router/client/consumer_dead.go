@@ -26,9 +26,7 @@ type DeadMessage struct {
 // Dead lists the consumer's dead messages from an offset on. A limit of 0 means the server's default.
 func (c *Consumer) Dead(ctx context.Context, offset uint64, limit int) (page DeadPage, err error) {
 	query := url.Values{"offset": {strconv.FormatUint(offset, 10)}}
-	if limit != 0 {
-		query.Set("limit", strconv.Itoa(limit))
-	}
+	setNumber(query, "limit", limit)
 	page.Raw, err = c.topic.client.topicCall(ctx, &call{method: http.MethodGet, path: c.topic.path("consumers", c.name, "dead"), query: query}, &page)
 	return page, err
 }

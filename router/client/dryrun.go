@@ -83,9 +83,7 @@ type DryRunStep struct {
 // DryRun executes a transaction on a snapshot and writes nothing. An abort is a result, not an error.
 func (c *Client) DryRun(ctx context.Context, group string, doc []byte, o DryRunOptions) (*DryRun, error) {
 	q := url.Values{}
-	if o.Trace {
-		q.Set("trace", "true")
-	}
+	setFlag(q, "trace", o.Trace)
 	// Not transactions?dry_run=true: the first release would ignore the parameter and commit.
 	a, err := c.do(ctx, &call{method: http.MethodPost, path: groupPath(group, "dry-run"), query: q, body: doc, contentType: typeJSON, key: o.ID})
 	if p, ok := errors.AsType[*Problem](err); ok && p.Code == "not_found" {

@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"net/url"
 	"time"
+
+	"lockstep/txlog/sleep"
 )
 
 // ExportOptions select what a recording of a group contains.
@@ -24,12 +26,8 @@ type ExportOptions struct {
 // deadline.
 func (c *Client) Export(ctx context.Context, group string, o ExportOptions) (io.ReadCloser, error) {
 	r := &call{method: http.MethodGet, path: groupPath(group, "export"), query: url.Values{}}
-	if o.From != "" {
-		r.query.Set("from", o.From)
-	}
-	if o.Follow != "" {
-		r.query.Set("follow", o.Follow)
-	}
+	setText(r.query, "from", o.From)
+	setText(r.query, "follow", o.Follow)
 	return c.begin(ctx, r)
 }
 
@@ -62,10 +60,8 @@ func (c *Client) beginResponse(ctx context.Context, r *call) (*http.Response, er
 		if running {
 			way.failed(ctx, n, err)
 		}
-		if c.cfg.OnRetry != nil {
-			c.cfg.OnRetry(c.servers[n], err)
-		}
-		if t.attempts%len(c.servers) == 0 && !sleep(ctx, max(jitter(longestPause), t.wait)) {
+		c.reportRetry(n, err)
+		if t.attempts%len(c.servers) == 0 && !sleep.For(ctx, max(jitter(longestPause), t.wait)) {
 			break
 		}
 	}

@@ -10,8 +10,6 @@ import (
 	"fmt"
 	"iter"
 	"net/http"
-	"net/url"
-	"strconv"
 	"strings"
 	"time"
 )
@@ -152,11 +150,9 @@ type FileUsage struct {
 // Page returns one page of files, and the usage.
 func (f *Files) Page(ctx context.Context, o ListFilesOptions) (*FilePage, error) {
 	q := o.values()
-	setParameter(q, "prefix", o.Prefix)
-	setParameter(q, "after", o.After)
-	if o.PageSize != 0 {
-		q.Set("limit", strconv.Itoa(o.PageSize))
-	}
+	setText(q, "prefix", o.Prefix)
+	setText(q, "after", o.After)
+	setNumber(q, "limit", o.PageSize)
 	var page FilePage
 	_, err := f.client.do(ctx, &call{method: http.MethodGet, path: groupPath(f.group, "files"), query: q, read: func(a *answer) error {
 		page = FilePage{}
@@ -169,12 +165,6 @@ func (f *Files) Page(ctx context.Context, o ListFilesOptions) (*FilePage, error)
 		return nil, err
 	}
 	return &page, nil
-}
-
-func setParameter(q url.Values, name, value string) {
-	if value != "" {
-		q.Set(name, value)
-	}
 }
 
 // List iterates over the files of all pages. Each page is read at its own revision. An error ends

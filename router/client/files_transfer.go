@@ -9,6 +9,8 @@ import (
 	"net/http"
 	"sync"
 	"time"
+
+	"lockstep/txlog/sleep"
 )
 
 // errStalled ends an attempt during which no data has moved for too long.
@@ -72,11 +74,9 @@ func (t *transfer) failed(ctx context.Context, r *call, err error) error {
 	if ctx.Err() != nil || wait >= t.left() || limited && wait > time.Until(deadline) || c.hopeless(&t.tries, since) || c.lacksQuorum(&t.tries, since) {
 		return t.abandoned(ctx)
 	}
-	if c.cfg.OnRetry != nil {
-		c.cfg.OnRetry(c.servers[t.server], err)
-	}
+	c.reportRetry(t.server, err)
 	t.turn++
-	if t.server = t.way.at(t.turn); !sleep(ctx, wait) {
+	if t.server = t.way.at(t.turn); !sleep.For(ctx, wait) {
 		return t.abandoned(ctx)
 	}
 	return nil

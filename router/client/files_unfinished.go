@@ -7,7 +7,6 @@ import (
 	"iter"
 	"net/http"
 	"net/url"
-	"strconv"
 	"strings"
 	"time"
 )
@@ -61,11 +60,9 @@ type uploadPage struct {
 
 func (f *Files) uploadPage(ctx context.Context, o ListUploadsOptions, after string) (page uploadPage, err error) {
 	q := o.values()
-	setParameter(q, "prefix", o.Prefix)
-	setParameter(q, "after", after)
-	if o.PageSize != 0 {
-		q.Set("limit", strconv.Itoa(o.PageSize))
-	}
+	setText(q, "prefix", o.Prefix)
+	setText(q, "after", after)
+	setNumber(q, "limit", o.PageSize)
 	_, err = f.client.do(ctx, &call{method: http.MethodGet, path: groupPath(f.group, "uploads"), query: q, read: func(a *answer) error {
 		page = uploadPage{}
 		if json.Unmarshal(a.body, &page) != nil || page.Uploads == nil || page.Next != "" && page.Next == after {

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"io"
 	"time"
+
+	"lockstep/txlog/sleep"
 )
 
 // headerEnd asks a node to end a finite answer with endLine. The node confirms with the same header.
@@ -89,8 +91,8 @@ func (c *Client) follow(ctx context.Context, f feedSource) error {
 			if p, refused := errors.AsType[*Problem](err); err == nil || refused && !p.Retryable {
 				return err
 			}
-			if c.cfg.OnRetry != nil && ctx.Err() == nil {
-				c.cfg.OnRetry(c.servers[r.server], err)
+			if ctx.Err() == nil {
+				c.reportRetry(r.server, err)
 			}
 			c.passOver(ctx, r, err)
 		} else if moved.IsZero() || f.impatient || !isOutage(err) {
@@ -105,7 +107,7 @@ func (c *Client) follow(ctx context.Context, f feedSource) error {
 		case time.Since(asked) > silence: // a search for the next event may take that long
 			silence = min(2*silence, longestFeedSilence)
 		}
-		sleep(ctx, jitter(pause))
+		sleep.For(ctx, jitter(pause))
 	}
 	return ctx.Err()
 }

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"lockstep/txlog/sleep"
 )
 
 // HoldOptions are the options of Hold.
@@ -116,11 +118,10 @@ func (h *holding) heard(ctx context.Context, began time.Time, t *Task, err error
 		if h.options.OnError != nil && ctx.Err() == nil {
 			h.options.OnError(err)
 		}
-		var p *Problem
-		if errors.As(err, &p) && p.Code == "not_found" { // the task was deleted
+		if HasCode(err, "not_found") { // the task was deleted
 			h.end()
 		}
-		sleep(ctx, h.options.Lease/(2*leaseParts))
+		sleep.For(ctx, h.options.Lease/(2*leaseParts))
 		return
 	}
 	if !t.Stale {

@@ -30,11 +30,7 @@ func newTaskServer(t *testing.T) (*taskServer, *client.Client) {
 	s := &taskServer{changed: make(chan struct{})}
 	h := httptest.NewServer(s)
 	t.Cleanup(h.Close)
-	c, err := client.New(client.Config{Servers: []string{h.URL}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(c.Close)
+	c := newClient(t, client.Config{}, h.URL)
 	return s, c
 }
 

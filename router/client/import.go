@@ -88,11 +88,9 @@ func (c *Client) Import(ctx context.Context, group string, b *ImportBatch) (*Imp
 	if len(b.Rows) > 0 {
 		doc = append(append(doc, `,"rows":`...), b.Rows...)
 	}
-	id := NewID()
-	_, a, err := c.doOutcome(ctx, &call{
-		method: http.MethodPost, path: groupPath(group, "transactions"), body: append(doc, "}}"...),
-		contentType: typeJSON, header: http.Header{"Idempotency-Key": {id}}, id: id, write: true,
-	})
+	r := identifiedCall(http.MethodPost, groupPath(group, "transactions"), "")
+	r.body, r.contentType = append(doc, "}}"...), typeJSON
+	_, a, err := c.doOutcome(ctx, r)
 	if err != nil {
 		return nil, err
 	}

@@ -75,11 +75,7 @@ func (c *Client) administer(ctx context.Context, method, path string, query url.
 		}
 		r.contentType = typeJSON
 	}
-	a, err := c.do(ctx, r)
-	if err != nil {
-		return nil, err
-	}
-	return a.body, nil
+	return c.doBody(ctx, r)
 }
 
 // NodeChange is a change of a node; nil fields stay.
@@ -89,11 +85,7 @@ type NodeChange struct {
 }
 
 func nodePath(node string, rest ...string) string {
-	path := "/v1/nodes/" + url.PathEscape(node)
-	for _, part := range rest {
-		path += "/" + part
-	}
-	return path
+	return joinPath("/v1/nodes", node, rest)
 }
 
 // Nodes returns the server's list of nodes.
@@ -119,9 +111,7 @@ func (c *Client) UndrainNode(ctx context.Context, node string) (json.RawMessage,
 // RemoveNode removes a node permanently. With force it may still be in use.
 func (c *Client) RemoveNode(ctx context.Context, node string, force, wait bool) (json.RawMessage, error) {
 	q := url.Values{}
-	if force {
-		q.Set("force", "true")
-	}
+	setFlag(q, "force", force)
 	if !wait {
 		q.Set("wait", "false")
 	}

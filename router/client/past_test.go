@@ -15,11 +15,7 @@ func TestAnswerFromAnotherRevisionIsAnError(t *testing.T) {
 		_, _ = w.Write([]byte("{}"))
 	}))
 	defer server.Close()
-	c, err := client.New(client.Config{Servers: []string{server.URL}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer c.Close()
+	c := newClient(t, client.Config{}, server.URL)
 	if _, _, err := c.Row(t.Context(), "g", "t", []string{"a"}, client.ReadOptions{AtRevision: 9}); err != nil {
 		t.Error(err)
 	}

@@ -53,16 +53,14 @@ type PolicyApplied struct {
 type PolicyOptions struct {
 	DryRun  bool   // check, and change nothing
 	IfMatch string // ETag that the policy must have, "*" for any; empty: the policy need not exist
+	// IfAbsent only creates the policy.
+	IfAbsent bool
 }
 
 func policyPath(name string) string { return "/v1/policies/" + url.PathEscape(name) }
 
 func (o *PolicyOptions) header() http.Header {
-	h := http.Header{}
-	if o.IfMatch != "" {
-		h.Set("If-Match", o.IfMatch)
-	}
-	return h
+	return (&TaskOptions{IfMatch: o.IfMatch, IfAbsent: o.IfAbsent}).header()
 }
 
 // Policies returns the users' policies in the order in which they decide.
@@ -90,9 +88,7 @@ func (c *Client) Policy(ctx context.Context, name string) (*PolicyDocument, erro
 // stored already, nothing changes.
 func (c *Client) PutPolicy(ctx context.Context, name string, doc []byte, o PolicyOptions) (*PolicyApplied, error) {
 	r := &call{method: http.MethodPut, path: policyPath(name), query: url.Values{}, header: o.header(), body: doc, contentType: documentType(doc), write: !o.DryRun}
-	if o.DryRun {
-		r.query.Set("dry_run", "true")
-	}
+	setFlag(r.query, "dry_run", o.DryRun)
 	a, err := c.do(ctx, r)
 	if err != nil {
 		return nil, err
@@ -110,11 +106,7 @@ func (c *Client) DeletePolicy(ctx context.Context, name string, o PolicyOptions)
 // Explain returns who would hold a task and why. The question is YAML or JSON with group and task,
 // and optionally hypothetical nodes and a policy. It returns the server's document.
 func (c *Client) Explain(ctx context.Context, question []byte) (json.RawMessage, error) {
-	a, err := c.do(ctx, &call{method: http.MethodPost, path: "/v1/placements/explain", body: question, contentType: documentType(question)})
-	if err != nil {
-		return nil, err
-	}
-	return a.body, nil
+	return c.doBody(ctx, &call{method: http.MethodPost, path: "/v1/placements/explain", body: question, contentType: documentType(question)})
 }
 
 // History is the recorded history of a group.

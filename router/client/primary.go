@@ -116,9 +116,7 @@ func (c *Client) shortcut(ctx context.Context, r *call, t *tries) (*answer, erro
 	if ctx.Err() == nil {
 		c.primaries.tried(n, false)
 		c.primaries.set(r.group, -1)
-		if c.cfg.OnRetry != nil {
-			c.cfg.OnRetry(c.servers[n], err)
-		}
+		c.reportRetry(n, err)
 	}
 	return nil, nil
 }

@@ -2,12 +2,12 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net"
 	"net/http"
 	"net/url"
-	"strings"
 )
 
 // opProxyConnect is net/http's name for connecting to a proxy, in a *net.OpError.
@@ -30,11 +30,19 @@ func (c *Client) through(req *http.Request) string {
 // withProxy adds the request's proxy to an error, once. Otherwise people look for the fault at the
 // node.
 func (c *Client) withProxy(req *http.Request, err error) error {
-	if through := c.through(req); through != "" && !strings.Contains(err.Error(), through) {
-		return fmt.Errorf("%w%s", err, through)
+	if through := c.through(req); through != "" && !errors.As(err, new(*proxiedError)) {
+		return &proxiedError{err, through}
 	}
 	return err
 }
+
+type proxiedError struct {
+	err     error
+	through string
+}
+
+func (e *proxiedError) Error() string { return fmt.Sprintf("%v%s", e.err, e.through) }
+func (e *proxiedError) Unwrap() error { return e.err }
 
 // checkTunnel reports a refused tunnel as a failure to connect, because no request was sent.
 // net/http's own error has only the text of the status.

@@ -39,12 +39,8 @@ func TestQuorumPatienceEndsOnlyCallsWithoutEffect(t *testing.T) {
 			fmt.Fprint(w, answer)
 		}))
 		t.Cleanup(server.Close)
-		cl, err := client.New(client.Config{Servers: []string{server.URL}, QuorumPatience: tt.patience})
-		if err != nil {
-			t.Fatal(err)
-		}
-		_, err = cl.DrainNode(t.Context(), "n4", false, true)
-		cl.Close()
+		cl := newClient(t, client.Config{QuorumPatience: tt.patience}, server.URL)
+		_, err := cl.DrainNode(t.Context(), "n4", false, true)
 		if (err != nil) != tt.fails || client.HasCode(err, "no_quorum") != tt.fails {
 			t.Errorf("%s: %v", tt.name, err)
 		}

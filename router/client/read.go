@@ -18,9 +18,7 @@ type ReadOptions struct {
 
 func (o ReadOptions) values() url.Values {
 	v := url.Values{}
-	if o.Consistency != "" {
-		v.Set("consistency", o.Consistency)
-	}
+	setText(v, "consistency", o.Consistency)
 	if o.MinRevision > 0 || o.Consistency == "session" { // 0: no revision was seen yet
 		v.Set("min_revision", strconv.FormatUint(o.MinRevision, 10))
 	}
@@ -56,18 +54,12 @@ func (c *Client) QueryWith(ctx context.Context, group string, doc []byte, o Quer
 	if o.Limit > 0 {
 		q.Set("limit", strconv.Itoa(o.Limit))
 	}
-	if o.After != "" {
-		q.Set("after", o.After)
-	}
-	if o.Explain {
-		q.Set("explain", "true")
-	}
-	if o.CommitRevisions {
-		q.Set("commit_revisions", "true")
-	}
+	setText(q, "after", o.After)
+	setFlag(q, "explain", o.Explain)
+	setFlag(q, "commit_revisions", o.CommitRevisions)
 	a, err := c.do(ctx, &call{
 		method: http.MethodPost, path: groupPath(group, "query"),
-		query: q, body: doc, contentType: typeJSON,
+		query: q, body: doc, contentType: typeJSON, readGroup: group,
 	})
 	if err != nil {
 		return nil, err
@@ -81,11 +73,11 @@ func (c *Client) QueryWith(ctx context.Context, group string, doc []byte, o Quer
 func (c *Client) Row(ctx context.Context, group, table string, key []string, o ReadOptions) ([]byte, uint64, error) {
 	q := o.values()
 	q["key"] = key
-	a, err := c.do(ctx, &call{method: http.MethodGet, path: groupPath(group, "tables", table, "rows"), query: q})
+	a, err := c.do(ctx, &call{method: http.MethodGet, path: groupPath(group, "tables", table, "rows"), query: q, readGroup: group, table: table})
 	if err != nil {
 		return nil, 0, err
 	}
-	return a.body, revision(a.header), nil
+	return a.body, a.revision, nil
 }
 
 // PageOptions select rows of a table.
@@ -103,15 +95,11 @@ func (c *Client) Rows(ctx context.Context, group, table string, o PageOptions) (
 	if len(o.Prefix) > 0 {
 		q["prefix"] = o.Prefix
 	}
-	if o.Index != "" {
-		q.Set("index", o.Index)
-	}
+	setText(q, "index", o.Index)
 	if o.Limit > 0 {
 		q.Set("limit", strconv.Itoa(o.Limit))
 	}
-	if o.After != "" {
-		q.Set("after", o.After)
-	}
+	setText(q, "after", o.After)
 	a, err := c.do(ctx, &call{method: http.MethodGet, path: groupPath(group, "tables", table, "rows"), query: q})
 	if err != nil {
 		return nil, err

@@ -3,7 +3,6 @@ package client
 import (
 	"context"
 	"encoding/json"
-	"fmt"
 	"net/http"
 	"time"
 )
@@ -59,16 +58,5 @@ func (c *Client) RecoveryPlan(ctx context.Context, group string) (*RecoveryPlan,
 // Recover rebuilds a group according to the plan with that token, and waits until the group accepts
 // updates. by is the name of the person who decided. It can be called again to continue waiting.
 func (c *Client) Recover(ctx context.Context, group, token, by string) (json.RawMessage, error) {
-	body, err := json.Marshal(map[string]string{"token": token, "by": by})
-	if err != nil {
-		return nil, fmt.Errorf("client: writing the decision: %w", err)
-	}
-	a, err := c.do(ctx, &call{
-		method: http.MethodPost, path: groupPath(group, "recover"),
-		body: body, contentType: typeJSON, write: true, long: true,
-	})
-	if err != nil {
-		return nil, err
-	}
-	return a.body, nil
+	return c.administer(ctx, http.MethodPost, groupPath(group, "recover"), nil, map[string]string{"token": token, "by": by})
 }

@@ -9,22 +9,14 @@ import (
 
 // MissingParts lists the parts of committed transactions that a group has lost in a recovery.
 func (c *Client) MissingParts(ctx context.Context, group string) (json.RawMessage, error) {
-	a, err := c.do(ctx, &call{method: http.MethodGet, path: groupPath(group, "repair")})
-	if err != nil {
-		return nil, err
-	}
-	return a.body, nil
+	return c.administer(ctx, http.MethodGet, groupPath(group, "repair"), nil, nil)
 }
 
 // Repair applies or discards the missing part with that revision. If that has happened already, the
 // error has the code not_found.
 func (c *Client) Repair(ctx context.Context, group string, revision uint64, discard bool) (json.RawMessage, error) {
-	a, err := c.do(ctx, &call{
+	return c.doBody(ctx, &call{
 		method: http.MethodPost, path: groupPath(group, "repair"),
 		body: fmt.Appendf(nil, `{"revision":%d,"discard":%t}`, revision, discard), contentType: typeJSON, write: true,
 	})
-	if err != nil {
-		return nil, err
-	}
-	return a.body, nil
 }

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -28,6 +29,10 @@ type RestoreOptions struct {
 	// Wait is how long the server waits until the group accepts updates, after its state was
 	// restored; 0: the client's timeout.
 	Wait time.Duration
+	// WithSettings takes the settings and labels of the recorded group.
+	WithSettings bool
+	// OfCluster makes it a part of the restore that ContinueRestore has begun.
+	OfCluster bool
 }
 
 // Restore creates a new group from a recording, or from another group's history if body is nil. It
@@ -36,18 +41,20 @@ type RestoreOptions struct {
 // needs no deadline. If a proxy refuses the recording's size, it is sent in parts. For that, its
 // first 128 MiB stay in memory.
 func (c *Client) Restore(ctx context.Context, group string, o RestoreOptions, body io.Reader) (json.RawMessage, error) {
-	if o.Wait == 0 {
-		o.Wait = c.cfg.Timeout
-	}
+	o.Wait = cmp.Or(o.Wait, c.cfg.Timeout)
 	query := url.Values{"timeout": {strconv.FormatFloat(o.Wait.Seconds(), 'f', -1, 64)}}
-	copies := ""
+	setText(query, "at", o.At)
+	setText(query, "from", o.From)
+	setText(query, "by", o.By)
+	setText(query, "nodes", strings.Join(o.Nodes, ","))
 	if o.Copies > 0 {
-		copies = strconv.Itoa(o.Copies)
+		query.Set("copies", strconv.Itoa(o.Copies))
 	}
-	for name, value := range map[string]string{"at": o.At, "from": o.From, "by": o.By, "copies": copies, "nodes": strings.Join(o.Nodes, ",")} {
-		if value != "" {
-			query.Set(name, value)
-		}
+	if o.WithSettings {
+		query.Set("settings", "true")
+	}
+	if o.OfCluster {
+		query.Set("cluster", "true")
 	}
 	r := &call{method: http.MethodPost, path: groupPath(group, "restore"), query: query, write: true}
 	var t tries

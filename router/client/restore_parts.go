@@ -11,6 +11,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"lockstep/txlog/sleep"
 )
 
 const (
@@ -100,7 +102,7 @@ func (c *Client) sendPart(ctx context.Context, server string, r *call) (json.Raw
 		if HasCode(err, "change_in_progress") {
 			heard = time.Now()
 		}
-		if time.Since(heard) > c.cfg.Timeout || !sleep(ctx, min(time.Duration(t.attempts)*firstPause, longestPause)) {
+		if time.Since(heard) > c.cfg.Timeout || !sleep.For(ctx, min(time.Duration(t.attempts)*firstPause, longestPause)) {
 			// Only a Problem keeps Restore from sending the rest of the recording to the next server.
 			return nil, &Problem{Code: "unavailable", Outcome: Unknown, Server: server, Detail: "the restore broke off; lockstep group list shows whether the group exists: " + err.Error()}
 		}

@@ -15,6 +15,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"lockstep/txlog/sleep"
 )
 
 // codeHeld is the problem of a group that temporarily accepts no updates.
@@ -40,6 +42,8 @@ type call struct {
 
 	key         string // the header Idempotency-Key of a transaction
 	transaction bool   // it may be a line of a batch
+	readGroup   string // the group of a read that may be one
+	table       string // of such a read by key
 
 	wait time.Duration // how long the server may hold the request on purpose
 
@@ -57,6 +61,8 @@ type answer struct {
 	status int
 	header http.Header
 	body   []byte
+
+	revision uint64 // of a read; in a batch, the header has another
 }
 
 // tries is the state of a call over its attempts.
@@ -104,9 +110,7 @@ func (c *Client) do(ctx context.Context, r *call) (*answer, error) {
 			way.answered(n, nil)
 			return nil, t.failure(c, r)
 		}
-		if c.cfg.OnRetry != nil {
-			c.cfg.OnRetry(c.servers[n], err)
-		}
+		c.reportRetry(n, err)
 		wait := time.Duration(0)
 		if t.attempts%len(c.servers) == 0 {
 			wait, pause = max(jitter(pause), t.wait), min(2*pause, longestPause)
@@ -115,7 +119,7 @@ func (c *Client) do(ctx context.Context, r *call) (*answer, error) {
 			}
 			t.wait = 0
 		}
-		if t.heldToTheEnd(err, wait) || !sleep(ctx, t.limit(wait)) || !t.inherited && t.beyond(0) {
+		if t.heldToTheEnd(err, wait) || !sleep.For(ctx, t.limit(wait)) || !t.inherited && t.beyond(0) {
 			return nil, t.failure(c, r)
 		}
 	}
@@ -181,8 +185,7 @@ func (c *Client) lacksQuorum(t *tries, since time.Duration) bool {
 // note records a failed attempt and reports whether another one may succeed.
 func (t *tries) note(r *call, err error) (again bool) {
 	t.last = err
-	var p *Problem
-	if errors.As(err, &p) {
+	if p, ok := errors.AsType[*Problem](err); ok {
 		t.reached, t.problem = true, p
 		t.wait = max(t.wait, p.RetryAfter)
 		again = p.Retryable && !p.Recorded()
@@ -209,8 +212,13 @@ func neverSent(err error) bool {
 // is read.
 func distrust(err error) bool {
 	var refused *tls.CertificateVerificationError
-	var op *net.OpError
-	return errors.As(err, &refused) || errors.As(err, &op) && op.Op == "remote error" && strings.Contains(err.Error(), "certificate")
+	return errors.As(err, &refused) || refusedByServer(err)
+}
+
+// refusedByServer recognizes the TLS alerts about a certificate. Their type is not exported.
+func refusedByServer(err error) bool {
+	op, ok := errors.AsType[*net.OpError](err)
+	return ok && op.Op == "remote error" && strings.Contains(err.Error(), "certificate")
 }
 
 // explained adds the fix to an error about certificates.
@@ -219,7 +227,7 @@ func explained(err error) error {
 	switch {
 	case errors.As(err, &stranger):
 		return fmt.Errorf("%w: name the file with the cluster's authority (--cacert)", err)
-	case distrust(err) && strings.Contains(err.Error(), "remote error"):
+	case refusedByServer(err):
 		return fmt.Errorf("%w: the server wants a certificate that its authority signed (--cert and --key; lockstep cert client makes one)", err)
 	}
 	return err
@@ -238,8 +246,7 @@ func (t *tries) settle(r *call, err error) error {
 // failure returns the error of a call whose time is up. A node's answer is more useful than a later
 // connection error or a timeout.
 func (t *tries) failure(c *Client, r *call) error {
-	var p *Problem
-	if errors.As(t.last, &p) {
+	if _, refused := errors.AsType[*Problem](t.last); refused {
 		return t.settle(r, t.last)
 	}
 	if t.problem != nil && (neverSent(t.last) || errors.Is(t.last, context.DeadlineExceeded)) {
@@ -253,7 +260,7 @@ func (t *tries) failure(c *Client, r *call) error {
 }
 
 // attempt sends the request once, and gives up after patience unless that is 0. The first attempt of a
-// transaction may be a line of a batch.
+// transaction or read may be a line of a batch.
 func (c *Client) attempt(ctx context.Context, server string, r *call, t *tries, patience time.Duration) (*answer, error) {
 	now := time.Now()
 	asked := askedTime(t.deadline.Sub(now), c.attemptLimit(r))
@@ -261,7 +268,7 @@ func (c *Client) attempt(ctx context.Context, server string, r *call, t *tries, 
 	defer func() { r.added = nil }()
 	if m := c.memberOf(ctx, r, t, end); m != nil {
 		m.due = now.Add(asked)
-		l, alone := c.join(laneKey{server, r.group, sharedHeader(m.added)}, m)
+		l, alone := c.join(laneKey{service{server, !r.transaction}, cmp.Or(r.readGroup, r.group), sharedHeader(m.added)}, m)
 		defer c.batcher.leave(l, m)
 		if !alone {
 			got := c.batcher.await(ctx, l, m, end)
@@ -308,7 +315,7 @@ func (c *Client) exchange(ctx context.Context, server string, r *call, asked tim
 		return nil, &Problem{Status: http.StatusNotImplemented, Code: "not_implemented", Outcome: NotApplied, Server: server,
 			Detail: "the node runs an earlier version without at_revision: upgrade it first"}
 	}
-	a := &answer{server: server, status: resp.StatusCode, header: resp.Header, body: body}
+	a := &answer{server: server, status: resp.StatusCode, header: resp.Header, body: body, revision: revision(resp.Header)}
 	if p := r.unexpected(a); p != nil {
 		p.Detail += c.through(req)
 		return nil, p
@@ -339,7 +346,7 @@ func (r *call) check(a *answer) error {
 		return r.read(a)
 	}
 	kind := a.header.Get("Content-Type")
-	if len(a.body) > 0 && (strings.HasPrefix(kind, typeJSON) || strings.HasPrefix(kind, "text/html")) && !json.Valid(a.body) {
+	if len(a.body) > 0 && (r.readGroup != "" && kind == typeNDJSON || strings.HasPrefix(kind, typeJSON) || strings.HasPrefix(kind, "text/html")) && !json.Valid(a.body) {
 		return fmt.Errorf("%s answered %d with what is no JSON: %s", a.server, a.status, excerpt(a.body))
 	}
 	return nil
@@ -398,20 +405,5 @@ func forbidReplay(req *http.Request) {
 	if key, ok := req.Header["Idempotency-Key"]; ok && req.Body == http.NoBody {
 		delete(req.Header, "Idempotency-Key")
 		req.Header["idempotency-key"] = key // it looks only for the usual spelling
-	}
-}
-
-// sleep waits for d or the end of ctx, and reports whether there is time left.
-func sleep(ctx context.Context, d time.Duration) bool {
-	if d <= 0 {
-		return ctx.Err() == nil
-	}
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return ctx.Err() == nil
-	case <-ctx.Done():
-		return false
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"net/http"
 	"time"
+
+	"lockstep/txlog/sleep"
 )
 
 // rolloutPoll is the time between two questions about a rollout.
@@ -32,6 +34,7 @@ type TaskRollout struct {
 	Why     string    `json:"why"`    // what it waits for, or why it has failed
 	Node    string    `json:"node"`
 	Output  []string  `json:"output"` // the last lines of the failed version, which can be any text
+	Down    string    `json:"down"`   // where and why the former version doesn't stay up after its return
 }
 
 // ShortVersion abbreviates the id of a version for people.
@@ -45,6 +48,8 @@ type RolloutError struct {
 	Failed *TaskRollout
 	// ReplacedBy is the version that was deployed then, if any.
 	ReplacedBy string
+	// Down is set if the version is the one that has returned after another's failure, and doesn't stay up.
+	Down string
 }
 
 func (e *RolloutError) Error() string {
@@ -54,6 +59,8 @@ func (e *RolloutError) Error() string {
 		return text + "has failed on " + e.Failed.Node + ": " + e.Failed.Why
 	case e.Failed != nil:
 		return text + "has failed: " + e.Failed.Why
+	case e.Down != "":
+		return text + "doesn't stay up: " + e.Down
 	case e.ReplacedBy != "":
 		return text + "was replaced by version " + ShortVersion(e.ReplacedBy) + " before it was seen to pass"
 	}
@@ -114,6 +121,8 @@ func (d *Deployment) verdict(wasNew bool) (ended bool, err error) {
 		return r.Status == RolloutDone, nil
 	case r.From == d.Version && wasNew: // it has passed, and another has followed
 		return true, nil
+	case r.From == d.Version && r.Status == RolloutFailed && r.Down != "":
+		return true, &RolloutError{Task: d.Task.Task, Version: d.Version, Down: r.Down}
 	case r.From == d.Version && (r.Status == RolloutReturning || r.Status == RolloutFailed): // another is taken back
 		return r.Status == RolloutFailed, nil
 	}
@@ -126,7 +135,7 @@ func (d *Deployment) failure(replacedBy string) error {
 
 // refresh reads the task again after a pause. It skips the states of nodes that are behind.
 func (d *Deployment) refresh(ctx context.Context) error {
-	for began := time.Now(); sleep(ctx, rolloutPoll); {
+	for began := time.Now(); sleep.For(ctx, rolloutPoll); {
 		asking, cancel := context.WithTimeout(ctx, d.client.cfg.Timeout)
 		t, err := d.client.Task(asking, d.Task.Group, d.Task.Task)
 		cancel()

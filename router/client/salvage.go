@@ -15,21 +15,23 @@ type SalvageOptions struct {
 	By       string // who asks for the fork, for the record
 	After    uint64 // the member "next" of the previous page
 	Limit    uint64 // the most transactions in the page
+	ID       string // the data's id, as SetAside lists it; needed if the group has several
 }
 
 func (o SalvageOptions) query() url.Values {
 	query := url.Values{}
-	for name, n := range map[string]uint64{"failover": o.Failover, "after": o.After, "limit": o.Limit} {
-		if n != 0 {
-			query.Set(name, strconv.FormatUint(n, 10))
-		}
+	setNumber(query, "failover", o.Failover)
+	setNumber(query, "after", o.After)
+	setNumber(query, "limit", o.Limit)
+	if o.ID != "" {
+		query.Set("id", o.ID)
 	}
 	return query
 }
 
 func salvagePath(group string) string { return "/v1/salvage/" + url.PathEscape(group) }
 
-// SetAside lists the data that nodes have set aside after a failover.
+// SetAside lists the data that nodes have set aside after a failover, a recovery or a divergence.
 func (c *Client) SetAside(ctx context.Context) (json.RawMessage, error) {
 	return c.administer(ctx, http.MethodGet, "/v1/salvage", nil, nil)
 }
@@ -47,7 +49,12 @@ func (c *Client) Salvage(ctx context.Context, group string, o SalvageOptions) (j
 // DiscardSetAside deletes a group's set-aside data on all nodes that answer. failover may be 0, as in
 // SalvageOptions. If through is not nil, nothing is deleted if a copy has a later revision.
 func (c *Client) DiscardSetAside(ctx context.Context, group string, failover uint64, through *uint64) (json.RawMessage, error) {
-	query := SalvageOptions{Failover: failover}.query()
+	return c.DiscardChosen(ctx, group, SalvageOptions{Failover: failover}, through)
+}
+
+// DiscardChosen is DiscardSetAside for the data that o.ID or o.Failover chooses. The other options must be zero.
+func (c *Client) DiscardChosen(ctx context.Context, group string, o SalvageOptions, through *uint64) (json.RawMessage, error) {
+	query := o.query()
 	if through != nil {
 		query.Set("through", strconv.FormatUint(*through, 10))
 	}

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"net/http"
 	"net/url"
-	"strconv"
 	"time"
 )
 
@@ -43,9 +42,7 @@ type RestoreDropOptions struct {
 // RestoreDrop brings back a dropped TABLE or TABLE.COLUMN, and returns the server's answer.
 func (c *Client) RestoreDrop(ctx context.Context, group, name string, o RestoreDropOptions) (json.RawMessage, error) {
 	query := url.Values{"name": {name}}
-	if o.As != "" {
-		query.Set("as", o.As)
-	}
+	setText(query, "as", o.As)
 	if o.RefuseBreaks {
 		query.Set("breaks", "refuse")
 	}
@@ -63,13 +60,7 @@ func (c *Client) PurgeDrop(ctx context.Context, group, name string, revision uin
 }
 
 func (c *Client) changeDrop(ctx context.Context, r *call, revision uint64) (json.RawMessage, error) {
-	if revision != 0 {
-		r.query.Set("revision", strconv.FormatUint(revision, 10))
-	}
+	setNumber(r.query, "revision", revision)
 	r.method, r.write, r.long = http.MethodPost, true, true
-	a, err := c.do(ctx, r)
-	if err != nil {
-		return nil, err
-	}
-	return a.body, nil
+	return c.doBody(ctx, r)
 }

@@ -54,8 +54,7 @@ func (c *Client) send(req *http.Request) (*http.Response, error) {
 
 // unwrapURL removes net/http's "Post \"url\":", because our errors already have that.
 func unwrapURL(err error) error {
-	var u *url.Error
-	if errors.As(err, &u) {
+	if u, ok := errors.AsType[*url.Error](err); ok {
 		return u.Err
 	}
 	return err
@@ -91,5 +90,12 @@ func readLine(lines *bufio.Reader) (line []byte, err error) {
 		if err != bufio.ErrBufferFull {
 			return line, err
 		}
+	}
+}
+
+// reportRetry tells Config.OnRetry that an attempt at a server has failed.
+func (c *Client) reportRetry(server int, err error) {
+	if c.cfg.OnRetry != nil {
+		c.cfg.OnRetry(c.servers[server], err)
 	}
 }

@@ -42,6 +42,7 @@ type SQLResult struct {
 	Revision uint64              `json:"revision"`
 	Columns  []Column            `json:"columns"`
 	Rows     [][]json.RawMessage `json:"rows"`
+	Warnings []string            `json:"warnings,omitempty"` // of likely mistakes in the statement
 
 	Raw json.RawMessage `json:"-"`
 }
@@ -140,9 +141,7 @@ func (s Statement) call(group string, o SQLOptions, marks bool) (*call, error) {
 		return nil, fmt.Errorf("client: writing the statement's parameters: %w", err)
 	}
 	q := o.values()
-	if o.Explain {
-		q.Set("explain", "true")
-	}
+	setFlag(q, "explain", o.Explain)
 	request := &call{method: http.MethodPost, path: groupPath(group, "sql"), query: q, header: http.Header{}, body: body, contentType: typeJSON, long: true}
 	if o.SchemaOrder {
 		request.header.Set("Prefer", "order=written")

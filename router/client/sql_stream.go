@@ -20,6 +20,7 @@ var ErrIncomplete = errors.New("the result is incomplete")
 type SQLRows struct {
 	Revision uint64   `json:"revision"`
 	Columns  []Column `json:"columns"` // in a long result, expressions have the type "any"
+	Warnings []string `json:"warnings,omitempty"`
 
 	body    io.Closer
 	lines   *bufio.Scanner

@@ -88,11 +88,7 @@ func (c *Client) Stream(ctx context.Context, group string, o StreamOptions) *Str
 	ctx, cancel := context.WithCancel(ctx)
 	s := &Stream{c: c, group: group, o: o, ctx: ctx, cancel: cancel, prefix: NewID(), most: bufferedBytes, stopped: make(chan struct{})}
 	s.changed = sync.NewCond(&s.mu)
-	context.AfterFunc(ctx, func() {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		s.changed.Broadcast()
-	})
+	context.AfterFunc(ctx, s.wake)
 	go s.run()
 	return s
 }

@@ -10,6 +10,8 @@ import (
 	"net/http"
 	"slices"
 	"time"
+
+	"lockstep/txlog/sleep"
 )
 
 // run makes attempts, each with one connection to one server, until every line is answered and no
@@ -27,7 +29,7 @@ func (s *Stream) run() {
 			pause, t = firstPause, tries{reached: true, ambiguous: true}
 		}
 		if err == nil || s.shrinks(err) {
-			sleep(s.ctx, s.pauseHeld())
+			sleep.For(s.ctx, s.pauseHeld())
 			continue
 		}
 		t.attempts++
@@ -37,11 +39,11 @@ func (s *Stream) run() {
 			s.abandon(t.failure(s.c, &call{write: true}))
 			return
 		}
-		if s.c.cfg.OnRetry != nil && s.ctx.Err() == nil {
-			s.c.cfg.OnRetry(s.c.servers[n], err)
+		if s.ctx.Err() == nil {
+			s.c.reportRetry(n, err)
 		}
 		if t.attempts%len(s.c.servers) == 0 {
-			sleep(s.ctx, max(jitter(pause), min(t.wait, s.c.cfg.Timeout)))
+			sleep.For(s.ctx, max(jitter(pause), min(t.wait, s.c.cfg.Timeout)))
 			pause, t.wait = min(2*pause, longestPause), 0
 		}
 	}

@@ -13,6 +13,8 @@ import (
 	"net/http"
 	"strings"
 	"time"
+
+	"lockstep/txlog/sleep"
 )
 
 var errRowsDiffer = errors.New("the stream broke off, and the next one has other rows: the group or the caller's rights changed, so start again")
@@ -68,9 +70,7 @@ func (c *Client) StreamTable(ctx context.Context, group, table string, o TableOp
 func (r *TableRows) open() (err error) {
 	request := &call{method: http.MethodGet, path: r.path, query: r.options.values(), header: http.Header{"Accept": {typeNDJSON}}}
 	request.query["prefix"] = r.options.Prefix
-	if r.options.Index != "" {
-		request.query.Set("index", r.options.Index)
-	}
+	setText(request.query, "index", r.options.Index)
 	r.request = request
 	for range r.client.servers {
 		ctx, cancel := context.WithCancelCause(r.ctx)
@@ -155,7 +155,7 @@ func (r *TableRows) resume(cause error) {
 	default:
 		r.client.passOver(r.ctx, r.request, cause)
 		began, err := time.Now(), r.open()
-		for isOutage(err) && time.Since(began) < r.client.cfg.Timeout && sleep(r.ctx, firstPause) {
+		for isOutage(err) && time.Since(began) < r.client.cfg.Timeout && sleep.For(r.ctx, firstPause) {
 			err = r.open()
 		}
 		if err != nil {

@@ -15,9 +15,7 @@ func (c *Client) ReadableSchema(ctx context.Context, group, table string, revisi
 		return s, refusal
 	}
 	query := ReadOptions{AtRevision: revision}.values()
-	if table != "" {
-		query.Set("name", table)
-	}
+	setText(query, "name", table)
 	a, err := c.do(ctx, &call{method: http.MethodGet, path: groupPath(group, "tables"), query: query})
 	switch {
 	case HasCode(err, "not_found"): // older servers lack the route
@@ -25,15 +23,11 @@ func (c *Client) ReadableSchema(ctx context.Context, group, table string, revisi
 	case err != nil:
 		return nil, err
 	}
-	return &Schema{Document: a.body, ContentType: a.header.Get("Content-Type"), ETag: a.header.Get("ETag")}, nil
+	return a.schema(), nil
 }
 
 // TablesAsWritten returns a document with the tables that the caller may read. Their columns are
 // ordered as in SchemaAsWritten.
 func (c *Client) TablesAsWritten(ctx context.Context, group string, o ReadOptions) (json.RawMessage, error) {
-	a, err := c.do(ctx, &call{method: http.MethodGet, path: groupPath(group, "tables"), query: o.values(), header: http.Header{"Prefer": {"order=written"}}})
-	if err != nil {
-		return nil, err
-	}
-	return a.body, nil
+	return c.doBody(ctx, &call{method: http.MethodGet, path: groupPath(group, "tables"), query: o.values(), header: http.Header{"Prefer": {"order=written"}}})
 }

@@ -130,11 +130,7 @@ type TaskLine struct {
 }
 
 func taskPath(name string, more ...string) string {
-	path := "/v1/tasks/" + url.PathEscape(name)
-	for _, m := range more {
-		path += "/" + m
-	}
-	return path
+	return joinPath("/v1/tasks", name, more)
 }
 
 func groupQuery(group string) url.Values {
@@ -165,9 +161,7 @@ func (c *Client) Task(ctx context.Context, group, name string) (*Task, error) {
 // context ends first, it returns the current state.
 func (c *Client) AwaitTask(ctx context.Context, group, name string, after uint64) (*Task, error) {
 	query := url.Values{"after_epoch": {strconv.FormatUint(after, 10)}}
-	if group != "" {
-		query.Set("group", group)
-	}
+	setText(query, "group", group)
 	return c.task(ctx, &call{method: http.MethodGet, path: taskPath(name), query: query, long: true})
 }
 
@@ -269,9 +263,5 @@ func (t *Task) last() uint64 {
 
 // Backups returns the backups that nodes keep of a group, or of all groups if group is empty.
 func (c *Client) Backups(ctx context.Context, group string) (json.RawMessage, error) {
-	query := url.Values{}
-	if group != "" {
-		query.Set("group", group)
-	}
-	return c.administer(ctx, http.MethodGet, "/v1/backups", query, nil)
+	return c.administer(ctx, http.MethodGet, "/v1/backups", groupQuery(group), nil)
 }

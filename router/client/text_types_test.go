@@ -26,11 +26,7 @@ func TestPartsSendTheirTextTypesUnlessTheNodeIsTooOld(t *testing.T) {
 		_, _ = io.WriteString(w, `{"status": "committed"}`)
 	}))
 	defer old.Close()
-	c, err := client.New(client.Config{Servers: []string{old.URL}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer c.Close()
+	c := newClient(t, client.Config{}, old.URL)
 	type line struct {
 		Price *client.Decimal `json:"price"`
 		Name  string
@@ -64,11 +60,7 @@ func TestAStatementMarksDecimalsUnlessTheNodeIsTooOld(t *testing.T) {
 		_, _ = io.WriteString(w, `{"revision": 1, "columns": [{"name": "x", "type": "int"}], "rows": []}`+"\n")
 	}))
 	defer old.Close()
-	c, err := client.New(client.Config{Servers: []string{old.URL}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer c.Close()
+	c := newClient(t, client.Config{}, old.URL)
 	rows, err := c.StreamSQL(t.Context(), "g", client.Statement{Named: map[string]any{"p": new(client.Decimal("1"))}}, client.SQLOptions{})
 	if err != nil {
 		t.Fatal(err)

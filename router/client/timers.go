@@ -5,7 +5,6 @@ import (
 	stdjson "encoding/json"
 	"net/http"
 	"net/url"
-	"strconv"
 	"time"
 )
 
@@ -183,15 +182,9 @@ func (t *Timers) RetrySchedule(ctx context.Context, name string) (info ScheduleI
 // Calls returns a page of delayed calls.
 func (t *Timers) Calls(ctx context.Context, o CallsOptions) (page CallsPage, err error) {
 	query := url.Values{}
-	if o.Failed {
-		query.Set("failed", "true")
-	}
-	if o.After != "" {
-		query.Set("after", o.After)
-	}
-	if o.Limit != 0 {
-		query.Set("limit", strconv.Itoa(o.Limit))
-	}
+	setFlag(query, "failed", o.Failed)
+	setText(query, "after", o.After)
+	setNumber(query, "limit", o.Limit)
 	page.Raw, err = t.get(ctx, query, &page, "later")
 	return page, err
 }

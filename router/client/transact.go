@@ -17,7 +17,12 @@ const (
 
 // groupPath returns /v1/groups/{group}/… with each element escaped.
 func groupPath(group string, rest ...string) string {
-	path := "/v1/groups/" + url.PathEscape(group)
+	return joinPath("/v1/groups", group, rest)
+}
+
+// joinPath returns the path of a member of a collection, or of something below it.
+func joinPath(collection, name string, rest []string) string {
+	path := collection + "/" + url.PathEscape(name)
 	for _, r := range rest {
 		path += "/" + url.PathEscape(r)
 	}

@@ -48,7 +48,7 @@ func (c *Client) HoldCalls(group string) (release func()) { return c.HoldCallsTo
 
 func (c *Client) HoldCallsTo(server int, group string) (release func()) {
 	m := &member{}
-	l, _ := c.join(laneKey{server: c.servers[server], group: group}, m)
+	l, _ := c.join(laneKey{service: service{server: c.servers[server]}, group: group}, m)
 	c.batcher.mu.Lock()
 	defer c.batcher.mu.Unlock()
 	c.batcher.patience, c.batcher.avoided.first, c.batcher.avoided.longest = time.Hour, time.Hour, time.Hour
@@ -83,4 +83,15 @@ func FuzzDecodeCommit(f *testing.F) {
 			t.Fatalf("got %+v, want %+v", got, want)
 		}
 	})
+}
+
+// HoldReads is like HoldCalls for reads.
+func (c *Client) HoldReads(group string) (release func()) {
+	c.HoldCalls(group)()
+	m := &member{}
+	l, _ := c.join(laneKey{service: service{c.servers[0], true}, group: group}, m)
+	c.batcher.mu.Lock()
+	defer c.batcher.mu.Unlock()
+	m.state, l.sent, l.waking = waking, l.sent-1, l.waking+1
+	return func() { c.batcher.leave(l, m) }
 }

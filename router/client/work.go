@@ -7,6 +7,8 @@ import (
 	"log/slog"
 	"sync"
 	"time"
+
+	"lockstep/txlog/sleep"
 )
 
 const (
@@ -127,7 +129,7 @@ func (w *worker) run(ctx context.Context) error {
 		case ctx.Err() != nil:
 		case isOutage(err):
 			w.OnError(err)
-			sleep(ctx, jitter(longestPause))
+			sleep.For(ctx, jitter(longestPause))
 		default:
 			return err
 		}
@@ -195,7 +197,7 @@ func isOutage(err error) bool {
 func outlive(parent context.Context, d time.Duration) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(parent))
 	stop := context.AfterFunc(parent, func() {
-		sleep(ctx, d)
+		sleep.For(ctx, d)
 		cancel()
 	})
 	return ctx, func() { stop(); cancel() }

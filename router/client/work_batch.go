@@ -9,6 +9,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"lockstep/txlog/sleep"
 )
 
 // leases are the unsettled messages of a batch.
@@ -139,7 +141,7 @@ func (b *workBatch) giveBack() {
 func (w *worker) renew(ctx context.Context, l *leases, lease time.Duration) {
 	expiry := time.AfterFunc(lease, func() { l.drop(ErrLeaseLost, l.receipts()...) })
 	defer expiry.Stop()
-	for sleep(ctx, max(lease/leaseParts, firstPause)) {
+	for sleep.For(ctx, max(lease/leaseParts, firstPause)) {
 		sent := time.Now()
 		err := w.consumer.Extend(ctx, lease, l.receipts()...)
 		if lost := LostReceipts(err); err == nil || lost != nil {

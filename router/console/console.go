@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"embed"
 	"encoding/hex"
@@ -55,9 +56,7 @@ func New() (*Console, error) {
 
 // File finds a file by its name below the console's address; the empty name is the page.
 func (c *Console) File(name string) (f File, ok bool) {
-	if name == "" {
-		name = front
-	}
+	name = cmp.Or(name, front)
 	f, ok = c.files[name]
 	return f, ok
 }

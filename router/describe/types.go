@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"lockstep/engine/lang"
+	"lockstep/router/columntype"
 )
 
 // direction tells requests from answers. A request may omit a nullable field; an answer never does.
@@ -17,9 +18,12 @@ const (
 
 func text() object             { return object{"type": "string"} }
 func integer() object          { return object{"type": "integer", "format": "int64"} }
-func timestamp() object        { return object{"type": "string", "format": "date-time"} }
-func duration() object         { return object{"type": "string", "description": "A duration, such as 90s"} }
+func timestamp() object        { return scalar(lang.KTimestamp) }
+func duration() object         { return scalar(lang.KDuration) }
 func list(items object) object { return object{"type": "array", "items": items} }
+
+// scalar returns a copy, because callers add keywords.
+func scalar(k lang.Kind) object { return maps.Clone(columntype.Of(k.String()).OpenAPI) }
 
 // record returns an object with exactly these properties.
 func record(properties object, optional ...string) object {
@@ -47,26 +51,6 @@ func (b *builder) schema(t lang.Type, d direction) object {
 	}
 	var schema object
 	switch t.Kind {
-	case lang.KBool:
-		schema = object{"type": "boolean"}
-	case lang.KInt:
-		schema = ref("Int64")
-	case lang.KUint:
-		schema = ref("Uint64")
-	case lang.KDouble:
-		schema = object{"type": "number", "format": "double"}
-	case lang.KDecimal:
-		schema = object{"type": "string", "pattern": `^-?[0-9]+(\.[0-9]+)?$`, "description": "An exact decimal, such as 19.90"}
-	case lang.KDate:
-		schema = object{"type": "string", "format": "date"}
-	case lang.KString:
-		schema = text()
-	case lang.KBytes:
-		schema = object{"type": "string", "format": "byte"}
-	case lang.KTimestamp:
-		schema = timestamp()
-	case lang.KDuration:
-		schema = duration()
 	case lang.KList:
 		schema = list(b.schema(elem(t), d))
 	case lang.KMap:
@@ -76,7 +60,7 @@ func (b *builder) schema(t lang.Type, d direction) object {
 	case lang.KNull:
 		return object{"nullable": true, "description": "Always null"}
 	default:
-		return object{"nullable": true, "description": "Any JSON value"}
+		schema = scalar(t.Kind)
 	}
 	if t.Nullable {
 		return with(schema, "nullable", true)

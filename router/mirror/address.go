@@ -1,6 +1,7 @@
 package mirror
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -41,9 +42,7 @@ func parseTarget(address string) (*pgx.ConnConfig, error) {
 	if err != nil || strings.TrimSpace(address) == "" { // the library's message may quote a password
 		return nil, errors.New("the target is no address of PostgreSQL, or names a file that can't be read: write postgres://USER:PASSWORD@HOST:PORT/DATABASE, with %XX for special characters")
 	}
-	if c.ConnectTimeout == 0 {
-		c.ConnectTimeout = connectTime
-	}
+	c.ConnectTimeout = cmp.Or(c.ConnectTimeout, connectTime)
 	options := c.RuntimeParams
 	for name, values := range usualOptions {
 		if slices.Contains(values, options[name]) {

@@ -12,6 +12,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"lockstep/txlog/sleep"
 )
 
 const (
@@ -191,9 +193,7 @@ func (t *target) lock(ctx context.Context, owner string, epoch uint64) error {
 		if err != nil && !errors.Is(err, pgx.ErrNoRows) {
 			return err
 		}
-		select {
-		case <-time.After(lockEvery):
-		case <-ctx.Done():
+		if !sleep.For(ctx, lockEvery) {
 			return ctx.Err()
 		}
 	}

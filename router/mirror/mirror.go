@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"lockstep/router/client"
+	"lockstep/txlog/sleep"
 )
 
 const (
@@ -90,9 +91,7 @@ func (m *Mirror) Run(ctx context.Context, source *client.Client) error {
 			return err
 		}
 		m.cfg.Log.Warn("the mirror was interrupted; retrying", "reason", m.Status().Error)
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if !sleep.For(ctx, pause) {
 			return ctx.Err()
 		}
 	}

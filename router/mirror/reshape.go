@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"lockstep/router/client"
+	"lockstep/txlog/sleep"
 )
 
 // lockTime limits the wait for a table. Other readers queue behind a change of its definition.
@@ -146,9 +147,7 @@ func (s *session) whenUnlocked(ctx context.Context, work func() error) error {
 		if _, err := s.target.Exec(ctx, "ROLLBACK TO staged"); err != nil {
 			return err
 		}
-		select {
-		case <-time.After(lockTime): // for the readers that have queued
-		case <-ctx.Done():
+		if !sleep.For(ctx, lockTime) { // for the readers that have queued
 			return ctx.Err()
 		}
 	}

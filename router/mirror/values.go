@@ -2,6 +2,7 @@ package mirror
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/base64"
 	"encoding/hex"
 	"errors"
@@ -12,23 +13,20 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"lockstep/router/client"
+	"lockstep/router/columntype"
 )
 
 // maxKeyBytes is a little less than an entry of PostgreSQL's indexes may have. Each column adds keyPadding.
 const maxKeyBytes, keyPadding = 2688, 12
 
-// sqlTypes has PostgreSQL's type for each of the group's, except for decimals.
-var sqlTypes = map[string]string{
-	"bool": "boolean", "int": "bigint", "uint": "numeric(20)", "double": "double precision", "string": "text", "bytes": "bytea",
-	"timestamp": "timestamptz", "duration": "interval", "date": "date", "json": "jsonb",
-}
-
 // sqlType returns "" for a type that this version doesn't know.
 func sqlType(c *client.ColumnLayout) string {
-	if c.Type == "decimal" {
-		return fmt.Sprintf("numeric(38, %d)", c.Scale)
+	t := columntype.Of(c.Type)
+	name := strings.ToLower(cmp.Or(t.Mirrored, t.Postgres))
+	if t.Scaled {
+		return fmt.Sprintf("%s(38, %d)", name, c.Scale)
 	}
-	return sqlTypes[c.Type]
+	return name
 }
 
 // unfitError is a name or a value that PostgreSQL can't hold.
@@ -213,7 +211,6 @@ func (e *encoder) rowKey() rowKey {
 // cell converts one value. If PostgreSQL can't hold it, it returns why, and the flag that would change it.
 func (e *encoder) cell(c *client.ColumnLayout, v jsontext.Value, isKey bool) (cell []byte, why, flag string) {
 	const hasNUL, nulFlag = "PostgreSQL can't hold a NUL character", "--replace-nul"
-	const tooFine, timeFlag = "PostgreSQL can't hold nanoseconds", "--round-times"
 	switch {
 	case v.Kind() == 'n' && (c.Optional || c.Type != "json"):
 		return nil, "", ""
@@ -233,6 +230,9 @@ func (e *encoder) cell(c *client.ColumnLayout, v jsontext.Value, isKey bool) (ce
 	start := len(e.text)
 	e.text, _ = jsontext.AppendUnquote(e.text, v) // the decoder has checked it
 	cell = e.text[start:len(e.text):len(e.text)]
+	if columntype.Of(c.Type).HasNanoseconds(cell) && (isKey || !e.table.RoundTimes) {
+		return nil, "PostgreSQL can't hold nanoseconds", "--round-times"
+	}
 	switch c.Type {
 	case "string":
 		if bytes.IndexByte(cell, 0) >= 0 && (isKey || !e.table.ReplaceNUL) {
@@ -246,17 +246,10 @@ func (e *encoder) cell(c *client.ColumnLayout, v jsontext.Value, isKey bool) (ce
 			return nil, "this version can't read the value as bytes", ""
 		}
 		return hex.AppendEncode([]byte(`\x`), raw), "", ""
-	case "timestamp":
-		if _, fraction, _ := bytes.Cut(cell, []byte(".")); len(bytes.TrimRight(fraction, "0Z")) > 6 && (isKey || !e.table.RoundTimes) {
-			return nil, tooFine, timeFlag
-		}
 	case "duration":
 		d, err := time.ParseDuration(string(cell))
 		if err != nil {
 			return nil, "this version can't read the value as a duration", ""
-		}
-		if d%time.Microsecond != 0 && (isKey || !e.table.RoundTimes) {
-			return nil, tooFine, timeFlag
 		}
 		return interval(d), "", ""
 	}

@@ -33,21 +33,6 @@ func bothDeposits(fields, amount string) string {
 		{"group": "us", "procedure": "deposit", "params": {"id": "a"}, "with": {"amount": %q}}]}`, fields, amount)
 }
 
-// expecter returns a function that sends a request with a token and checks the answer.
-func (m *member) expecter(token string) func(method, path, body string, status int, texts ...string) {
-	return func(method, path, body string, status int, texts ...string) {
-		m.t.Helper()
-		got, answer := m.as(token, method, path, body)
-		ok := got == status
-		for _, text := range texts {
-			ok = ok && strings.Contains(answer, text)
-		}
-		if !ok {
-			m.t.Errorf("%s %s: %d %s, want %d with %q", method, path, got, answer, status, texts)
-		}
-	}
-}
-
 // No node has both groups, and the one that takes the requests has neither.
 func TestPartsOverHTTP(t *testing.T) {
 	t.Parallel()
@@ -100,7 +85,7 @@ func TestPartsOverHTTP(t *testing.T) {
 		expect("POST", euTransactions+"/undone/commit", "", 409, "aborted_by_caller")
 	}
 	expect("POST", euTransactions, bothDeposits(`"id": "late", "hold": "300ms"`, "5"), 202)
-	m.showsText(euTransactions+"/late", "hold_expired")
+	m.answerHas("", euTransactions+"/late", "hold_expired")
 	expect("POST", euTransactions+"/late/commit", "", 409, "hold_expired")
 	m.untilStatus("nothing in doubt", func(s *api.ClusterStatus) bool { return len(s.InDoubt) == 0 })
 	expect("POST", euTransactions, bothDeposits(`"id": "last"`, "1"), 200, `"result":130`, `"result":118`)
@@ -176,4 +161,29 @@ func TestHoldsFromBeforeAuthenticationNeedAWriter(t *testing.T) {
 	admin("PUT", "/v1/auth", `{"enabled": true}`, 200)
 	reader("POST", euTransactions+"/held/abort", "", 404)
 	writer("POST", euTransactions+"/held/commit", "", 200, `"status":"committed"`)
+}
+
+func TestWithDividesDoubles(t *testing.T) {
+	inBothFormats(t, 1, func(t *testing.T, all []*member, guarded bool) {
+		m := all[0]
+		m.must("POST", "/v1/groups", `{"name": "bills", "nodes": ["n1"]}`)
+		m.must("PUT", "/v1/groups/bills/schema", `
+procedures:
+  bill: {params: {total: double}, steps: [], return: "{'total': params.total, 'people': 4, 'note': '1.0', 'items': [params.total]}"}
+  book: {params: {amount: double}, steps: [], return: params.amount}`)
+		share := func(first, amount string, texts ...string) {
+			t.Helper()
+			m.expecter("")("POST", "/v1/groups/bills/transactions", `{"parts": [{"group": "bills", "as": "bill", `+first+`},
+				{"group": "bills", "procedure": "book", "with": {"amount": "`+amount+`"}}]}`, 200, texts...)
+		}
+		const bill = `"procedure": "bill", "params": {"total": 10}`
+		share(bill, "bill.total / bill.people", `"result":2.5`, `{"items":[10],"note":"1.0","people":4,"total":10}`)
+		share(bill, "bill.items[0] / 4", `"result":2.5`)
+		share(bill, "10 / bill.people", `"result":2}`)
+		m.expecter("")("POST", "/v1/groups/bills/transactions", `{"parts": [{"group": "bills", "as": "bill", `+bill+`},
+			{"group": "bills", "steps": [], "return": "100 - params.n", "with": {"n": "bill.total"}}]}`, 200, `"result":90`) // steps take it for an int
+		if guarded { // no type says that this is a double
+			share(`"steps": [], "params": {"total": 10.0}, "return": "params"`, "bill.total / 4", `"result":2.5`)
+		}
+	})
 }

@@ -1,7 +1,7 @@
 // Package node creates the parts of one node and connects them. Every node starts through Start.
 //
-// Read node.go for the start and the stop, parts.go for what each part uses, and serve.go for
-// what clients and other nodes can call.
+// Read node.go for the start and the stop, parts.go for what each part uses, subjects.go for the
+// services, and serve.go for what clients and other nodes can call.
 //
 // # The parts
 //
@@ -9,10 +9,12 @@
 // uses only the parts below it. The exceptions are all in hooks.go. State that must end with a
 // replica is stored on it, visible only to its owner (replica.Local).
 //
+//	selfcheck    finds out whether the data folder is the node's own, and names the remedy (in internal)
 //	repair       keeps transactions across groups whole when a group is recovered or deleted
+//	site         keeps a standby site, fences the one that lost, and salvages its data
 //	recovery     plans the recovery of a group that lost its majority
 //	reconcile    opens, rebuilds and wipes replicas until this node matches the catalog
-//	workload     runs the tasks that this node holds
+//	workload     runs the tasks that this node holds, including push, mirrors and deployments
 //	backup       makes backups, and groups from backups
 //	join, certs  joins a cluster and admits nodes; reloads certificates
 //	auth         tokens, roles and the audit log
@@ -32,12 +34,31 @@
 //	catalog      what should exist: nodes, groups, replicas, tasks, policies, callers
 //
 // They share config, datadir (the data folder), process (identity and lifetime), service and timing.
-// Pure decisions are in plan (is a change safe?), placement (which assignments change?) and
-// lastcopy. clock, heartbeat, measure, chronicle, series and traces are small libraries. nodetest
-// helps to test a part alone.
+// Pure decisions are in plan, placement, rollout and lastcopy. clock, heartbeat, measure, chronicle,
+// series and traces are small libraries. nodetest helps to test a part alone.
 //
 // A group's Raft log is a shard, and the leader of that log is the group's primary. A witness is
 // a member that votes but has no data. The system group stores the catalog.
+//
+// # Names that look alike
+//
+//	placer     asks the policies which nodes should have a task, the primary or a read
+//	placement  compares their choice with the current assignments, and lists what must change
+//	plan       is about replicas, not tasks: where a new one goes, and whether a change is safe
+//
+//	timers     the users' schedules, delayed calls and expiring rows
+//	due        the loop in which a primary waits for work, for timers, topics and files alike
+//	timing     the timeouts that several parts share
+//
+//	reconcile  makes this node match the catalog, all the time
+//	recovery   revives a group without a majority, when an operator asks
+//	repair     then completes that group's transactions across groups
+//
+// # A service is one row
+//
+// A service, such as mirrors or timers, is a subject.Subject in the list of subjects.go. Its row has its
+// routes, questions, background work, reports, troubles and metrics. Fences are explicit calls
+// instead. Package service is something else: it names the kinds of connections between nodes.
 //
 // # How a change flows
 //

@@ -26,13 +26,14 @@ func TestSlowEachKindOfStateMeetsEachEvent(t *testing.T) {
 	nodes := cluster(t, 4, 0, func(cfg *node.Config) { cfg.Keeper, cfg.Deployed = []string{self, "keep"}, cfg.Name == "n1" })
 	n1 := nodes[0]
 	admin := n1.grant("", "admin", "admin")
-	awaits(t, "authentication is on", func() bool { status, _ := n1.as(admin, "PUT", "/v1/auth", `{"enabled": true}`); return status == 200 })
+	n1.enableAuthentication(admin)
 	groups := make([]*eventGroup, len(stateEvents))
 	for i, e := range stateEvents {
-		groups[i] = &eventGroup{t: t, m: n1, spare: nodes[3], name: e.name, admin: admin, cells: map[string]string{}}
+		groups[i] = &eventGroup{t: t, m: n1, spare: nodes[3], far: nodes[1], name: e.name, admin: admin, cells: map[string]string{}}
 		groups[i].create(e.afterHold)
 	}
 	for i, e := range stateEvents {
+		groups[i].read(n1) // the row is in the cache
 		e.happen(groups[i])
 	}
 	var probing sync.WaitGroup // many probes wait for a hold
@@ -89,8 +90,9 @@ func TestEachKindOfStateHasARow(t *testing.T) {
 type eventGroup struct {
 	t          *testing.T
 	m, spare   *member
-	name       string // of the group that the caller uses
-	admin, app string // tokens
+	far        *member // has no copy
+	name       string  // of the group that the caller uses
+	admin, app string  // tokens
 	cells      map[string]string
 
 	// What the caller has read before the event.
@@ -174,8 +176,14 @@ func (g *eventGroup) steps(steps string, fields ...string) string {
 	return g.try("POST", "/transactions?"+g.timeout(), `{"steps": [`+steps+`]}`, fields...)
 }
 
+// read gets row 1 by key and by a scan, singly and in batches. Only the key uses the cache of rows.
+func (g *eventGroup) read(at *member) string {
+	all := at.readsAlike(g.app, g.name, "things", "1", `{"steps": [{"scan": {"table": "things", "as": "all"}}], "return": "all"}`, "linearizable", "local")
+	return eventCell(all[1].Status, string(all[1].Body), "n") + "; " + eventCell(all[2].Status, string(all[2].Body), "n")
+}
+
 // upload sends a part of the upload that has its path as its key.
-func (g *eventGroup) upload(path, part, body string) fileAnswer {
+func (g *eventGroup) upload(path, part, body string) reply {
 	return g.m.files(g.t).put("/v1/groups/"+g.name+"/files/"+path+"?"+g.timeout(), body, "Authorization: Bearer "+g.app, "Idempotency-Key: "+path, "Content-Range: "+part)
 }
 
@@ -292,6 +300,7 @@ var stateEvents = []struct {
 		awaits(g.m.t, "the group is deleted", func() bool { return g.tryAs(g.admin, "DELETE", "", "") == "ok" })
 		g.must(g.admin, "POST", "/restore?nodes=n1", backup, "")
 	}},
+	{"disaster", true, (*eventGroup).restoreCluster},
 	{"revoked", true, func(g *eventGroup) {
 		g.must(g.admin, "DELETE", "/v1/auth/tokens/revoked", "", "")
 		awaits(g.m.t, "the hold has ended", func() bool { return g.tryAs(g.admin, "GET", "/holds", "", "id") == "ok, id none" })
@@ -315,6 +324,7 @@ type stateKind struct {
 }
 
 var stateKinds = []stateKind{
+	{"reads", "", func(g *eventGroup) string { return g.read(g.m) + "; " + g.read(g.far) }},
 	{"outcomes", "Outcomes Packed Sessions", func(g *eventGroup) string {
 		return strings.Replace(g.try("POST", "/transactions", eventFirst, "revision"), "revision "+g.first, "as recorded", 1)
 	}},

@@ -5,13 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"sync"
 
 	"lockstep/router/client"
 	"lockstep/router/node"
 	"lockstep/testdata/bank"
-	"lockstep/txlog/testkit/ports"
 )
 
 // serveBank starts a cluster of one node with the bank, for an example.
@@ -20,12 +18,8 @@ func serveBank(ctx context.Context) (*client.Client, func(), error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	cfg := node.Defaults()
-	cfg.Name, cfg.Data, cfg.Bootstrap = "n1", filepath.Join(dir, "n1"), true
-	if cfg.HTTP, err = ports.TakeAddress(); err != nil {
-		return nil, nil, err
-	}
-	if cfg.Raft, err = ports.TakeAddress(); err != nil {
+	cfg, err := localConfig("n1", dir)
+	if err != nil {
 		return nil, nil, err
 	}
 	n, err := node.Start(ctx, cfg)

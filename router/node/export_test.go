@@ -4,6 +4,7 @@ import (
 	"context"
 	_ "embed"
 	"encoding/json"
+	"fmt"
 	"io"
 	"path/filepath"
 	"sync"
@@ -15,6 +16,7 @@ import (
 	"lockstep/engine/partition"
 	"lockstep/engine/program"
 	"lockstep/engine/value"
+	"lockstep/router/across/driver"
 	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/config"
@@ -141,6 +143,9 @@ func (n *Node) Lead(ctx context.Context, group string) error {
 	return c.Log.Transfer(ctx, n.self.ID)
 }
 
+// Troubles returns those of the node's status, without HTTP.
+func (n *Node) Troubles() []api.Trouble { return n.monitor.Status().Troubles }
+
 // CopyFolder returns the folder of a group's replica.
 func (n *Node) CopyFolder(group string) string {
 	c := n.replicas.Get(group)
@@ -247,6 +252,22 @@ func EditCatalog(ctx context.Context, n *Node, row any, steps ...any) error {
 	return err
 }
 
+// ExecuteOnCatalog orders a transaction that was planned with a catalog.
+func (n *Node) ExecuteOnCatalog(ctx context.Context, basis *catalog.Catalog, doc []byte) error {
+	_, err := n.catalog.Execute(ctx, basis, doc)
+	return err
+}
+
+// Term returns the last term in this node's log of a group, or 0 if that is not open.
+func (n *Node) Term(group string) uint64 {
+	c := n.replicas.Get(group)
+	if c == nil {
+		return 0
+	}
+	_, term, _ := n.replicas.Logs().LogEnd(c.Shard, c.Log.Replica())
+	return term
+}
+
 // EndAction records the result of an action in the audit log.
 func (n *Node) EndAction(a api.Action) { n.authority.End(a) }
 
@@ -297,6 +318,11 @@ func (n *Node) Follows(group string) engine.Position { return n.replicas.Get(gro
 // KnowFormat sets the newest format that a node supports.
 func KnowFormat(c *config.Config, newest uint32) { c.Overrides.NewestFormat = newest }
 
+// LoggedRoles returns the roles that belong in a group's log.
+func (n *Node) LoggedRoles(group string) []string {
+	return n.catalog.Current().Directory().Table(group).Roles
+}
+
 // SetClock replaces a node's clock.
 func SetClock(c *config.Config, wall func() time.Time) { c.Overrides.Wall = wall }
 
@@ -314,3 +340,75 @@ func (n *Node) LeadsLog(group string) bool {
 	log, ok := n.replicas.Logs().Group(g.Shard)
 	return ok && log.IsLeader()
 }
+
+// AnswerPeer answers as if another node had asked.
+func (n *Node) AnswerPeer(ctx context.Context, q remote.Question) (any, error) {
+	return hooks{n}.Answer(ctx, q)
+}
+
+// Groups returns what the node's driver reaches the groups with.
+func (n *Node) Groups() driver.Groups { return n.across.Groups }
+
+// Tests of whole nodes call the parts through these methods.
+
+func (n *Node) Changes(ctx context.Context, group string, o api.ChangesOptions) (api.Recording, error) {
+	return n.exporter.Changes(ctx, group, o)
+}
+
+func (n *Node) CreateGroup(ctx context.Context, spec api.GroupSpec) (api.GroupStatus, bool, error) {
+	return n.admin.CreateGroup(ctx, spec)
+}
+
+func (n *Node) Format() api.FormatStatus { return n.monitor.Format() }
+
+func (n *Node) PutPolicy(ctx context.Context, put api.PolicyPut) (api.PolicyResult, error) {
+	return n.placer.PutPolicy(ctx, put)
+}
+
+func (n *Node) PutTask(ctx context.Context, put api.TaskPut) (api.TaskStatus, bool, error) {
+	return n.workload.PutTask(ctx, put)
+}
+
+func (n *Node) Read(ctx context.Context, node uint64, request []byte) ([]byte, error) {
+	return n.remote.Read(ctx, node, request)
+}
+
+func (n *Node) Unready() []api.Unready { return n.reconciler.Unready() }
+
+// HasLogOf reports whether the log is on disk that belongs to a state's folder.
+func (n *Node) HasLogOf(folder string) bool {
+	var shard, replica uint64
+	if _, err := fmt.Sscanf(filepath.Base(folder), "%d-%d", &shard, &replica); err != nil {
+		panic(err)
+	}
+	return n.replicas.Logs().HasData(shard, replica)
+}
+
+// FirstEntry returns the first index that a group's log still has.
+func (n *Node) FirstEntry(group string) (uint64, error) {
+	return n.replicas.Get(group).Log.FirstEntry()
+}
+
+// Retired reports whether a group's replica gets no requests any more, and has answered all.
+func (n *Node) Retired(group string) bool {
+	_, done := n.replicas.Get(group).Retiring()
+	return done
+}
+
+// PolicyLag returns how far another node's replica is behind, as policies see it on this node.
+func (n *Node) PolicyLag(group, node string) time.Duration {
+	for _, c := range n.placer.GroupInput(n.catalog.Current(), n.replicas.Get(group)).Candidates {
+		if c.Node.Name == node {
+			return c.Partition.LagTime
+		}
+	}
+	return 0
+}
+
+// RaiseCounter raises a counter of the catalog.
+func (n *Node) RaiseCounter(ctx context.Context, name string, to uint64) error {
+	return n.catalog.Apply(ctx, n.replicas.System(), catalog.Call("raise_counter", map[string]any{"name": name, "to": to}))
+}
+
+// Catalog returns the catalog as this node has read it.
+func (n *Node) Catalog() *catalog.Catalog { return n.catalog.Current() }

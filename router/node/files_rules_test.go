@@ -96,7 +96,7 @@ func checkSlowDownloads(clients ...fileClient) {
 	c.get("slow", "Range: bytes=1-", "If-Match: "+tagOfFile(old)).is(412, "changed")
 	c.send("DELETE", "slow", "").is(200)
 	for _, rs := range downloads {
-		c.read("a slow download", rs).has(200, old)
+		readReply(c.t, "a slow download", rs).has(200, old)
 	}
 }
 
@@ -136,19 +136,16 @@ func checkFileRights(t *testing.T, nodes ...*member) {
 	tokens, as := map[string]string{}, map[string]string{}
 	for _, role := range []string{"admin", "writer", "reader", "operator", "clerk", "rows"} {
 		tokens[role] = n1.grant("", "the-"+role, role)
-		as[role] = "Authorization: Bearer " + tokens[role]
+		as[role] = bearer(tokens[role])
 	}
-	awaits(t, "authentication is on", func() bool {
-		status, _ := n1.as(tokens["admin"], "PUT", "/v1/auth", `{"enabled": true}`)
-		return status == 200
-	})
+	n1.enableAuthentication(tokens["admin"])
 	session := n1.session(tokens["writer"], `{"role": "clerk"}`)
 	feed := fmt.Sprint("/v1/groups/bank/changes?follow=false&from=", secret.Revision)
 	for _, m := range nodes {
 		c, own := m.files(t), "receipts/2"+m.cfg.Name
 		awaits(t, "the node asks for tokens", func() bool { return c.get("secret").status == 401 })
 		c.put("secret", "x").is(401)
-		for _, clerk := range []string{as["clerk"], "Authorization: Bearer " + session} {
+		for _, clerk := range []string{as["clerk"], bearer(session)} {
 			c.get("forms/a", clerk).has(200, form)
 			c.put(own, form, clerk).is(201)
 			c.get(own, clerk).has(200, form)
@@ -177,7 +174,7 @@ func checkFileRights(t *testing.T, nodes ...*member) {
 		key := "Idempotency-Key: " + own
 		c.put(own, "abc", as["clerk"], key, "Content-Range: bytes 0-2/6").is(202)
 		c.put(own, "def", as["writer"], key, "Content-Range: bytes 3-5/6").is(416)
-		checkUploadRights(c, as, "Authorization: Bearer "+session, own)
+		checkUploadRights(c, as, bearer(session), own)
 
 		c.get(feed, as["reader"]).is(200, hashOfFile("more"))
 		c.get(feed+"&topics=$files", as["reader"]).is(200, hashOfFile("more"))

@@ -65,7 +65,7 @@ func packFile(encoding compress.Encoding, content string) string {
 }
 
 // withTrailer sends a body in one chunk, and a field after it.
-func (c fileClient) withTrailer(path, body, trailer string, headers ...string) fileAnswer {
+func (c fileClient) withTrailer(path, body, trailer string, headers ...string) reply {
 	c.t.Helper()
 	name, _, _ := strings.Cut(trailer, ":")
 	return c.breakOff(path, fmt.Sprintf("%x\r\n%s\r\n0\r\n%s\r\n\r\n", len(body), body, trailer), append(headers, chunkedBody, "Trailer: "+name)...)

@@ -4,17 +4,18 @@ import (
 	"bufio"
 	"cmp"
 	"crypto/sha256"
-	"encoding/json"
 	"fmt"
-	"io"
+	"io/fs"
 	"math/rand/v2"
 	"net"
 	"net/http"
+	"os"
 	"strings"
 	"testing"
 
 	"lockstep/router/api"
 	"lockstep/router/node"
+	"lockstep/router/tasks"
 )
 
 const (
@@ -39,15 +40,6 @@ type fileClient struct {
 
 func (m *member) files(t *testing.T) fileClient { return fileClient{t, m.cfg.HTTP} }
 
-// fileAnswer is a whole answer.
-type fileAnswer struct {
-	t       *testing.T
-	request string
-	status  int
-	header  http.Header
-	body    string
-}
-
 // open sends a request. The path is that of a file of the bank, unless it begins with a slash.
 // Headers have the form "Name: value".
 func (c fileClient) open(method, path, body string, headers ...string) *http.Response {
@@ -55,52 +47,31 @@ func (c fileClient) open(method, path, body string, headers ...string) *http.Res
 	if !strings.HasPrefix(path, "/") {
 		path = bankFiles + path
 	}
-	rq, err := http.NewRequestWithContext(c.t.Context(), method, "http://"+c.address+path, strings.NewReader(body))
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	for _, h := range headers {
-		if name, value, _ := strings.Cut(h, ": "); name == "Transfer-Encoding" {
-			rq.ContentLength, rq.TransferEncoding = -1, []string{value}
-		} else {
-			rq.Header.Set(name, value)
-		}
-	}
-	rs, err := http.DefaultClient.Do(rq)
+	rs, err := roundTrip(c.t.Context(), http.DefaultClient, method, "http://"+c.address+path, strings.NewReader(body), headers...)
 	if err != nil {
 		c.t.Fatalf("%s %s %v: %v", method, path, headers, err)
 	}
 	return rs
 }
 
-func (c fileClient) send(method, path, body string, headers ...string) fileAnswer {
+func (c fileClient) send(method, path, body string, headers ...string) reply {
 	c.t.Helper()
-	return c.read(fmt.Sprintf("%s %.80s %v with %d bytes", method, path, headers, len(body)), c.open(method, path, body, headers...))
+	return readReply(c.t, fmt.Sprintf("%s %.80s %v with %d bytes", method, path, headers, len(body)), c.open(method, path, body, headers...))
 }
 
-func (c fileClient) read(request string, rs *http.Response) fileAnswer {
-	c.t.Helper()
-	defer rs.Body.Close()
-	text, err := io.ReadAll(rs.Body)
-	if err != nil {
-		c.t.Fatalf("%s: %v", request, err)
-	}
-	return fileAnswer{c.t, request, rs.StatusCode, rs.Header, string(text)}
-}
-
-func (c fileClient) put(path, body string, headers ...string) fileAnswer {
+func (c fileClient) put(path, body string, headers ...string) reply {
 	c.t.Helper()
 	return c.send("PUT", path, body, headers...)
 }
 
-func (c fileClient) get(path string, headers ...string) fileAnswer {
+func (c fileClient) get(path string, headers ...string) reply {
 	c.t.Helper()
 	return c.send("GET", path, "", headers...)
 }
 
 // breakOff sends the start of a PUT and closes its side of the connection. The node has dealt with
 // the request when it answers.
-func (c fileClient) breakOff(path, start string, headers ...string) fileAnswer {
+func (c fileClient) breakOff(path, start string, headers ...string) reply {
 	c.t.Helper()
 	conn, err := net.Dial("tcp", c.address)
 	if err != nil {
@@ -115,7 +86,7 @@ func (c fileClient) breakOff(path, start string, headers ...string) fileAnswer {
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	return c.read(fmt.Sprint("a broken PUT of ", path, headers), rs)
+	return readReply(c.t, fmt.Sprint("a broken PUT of ", path, headers), rs)
 }
 
 func (c fileClient) list(query string, headers ...string) (list api.FileList) {
@@ -129,45 +100,6 @@ func (c fileClient) uses(want api.FileUsage) {
 	c.t.Helper()
 	if got := c.list("prefix=" + want.Folder + "/").Usage; got == nil || *got != want {
 		c.t.Errorf("the usage is %+v, want %+v", got, want)
-	}
-}
-
-// is checks the status and parts of the body.
-func (a fileAnswer) is(status int, parts ...string) fileAnswer {
-	a.t.Helper()
-	ok := a.status == status
-	for _, part := range parts {
-		ok = ok && strings.Contains(a.body, part)
-	}
-	if !ok {
-		a.t.Errorf("%s: got %d %.400q, want %d with %q", a.request, a.status, a.body, status, parts)
-	}
-	return a
-}
-
-// has checks the status and the whole body.
-func (a fileAnswer) has(status int, body string) fileAnswer {
-	a.t.Helper()
-	if a.status != status || a.body != body {
-		a.t.Errorf("%s: got %d and %d bytes %.200q, want %d and %d bytes %.200q", a.request, a.status, len(a.body), a.body, status, len(body), body)
-	}
-	return a
-}
-
-// with checks headers.
-func (a fileAnswer) with(headers ...string) {
-	a.t.Helper()
-	for _, h := range headers {
-		if name, want, _ := strings.Cut(h, ": "); a.header.Get(name) != want {
-			a.t.Errorf("%s: %s is %q, want %q", a.request, name, a.header.Get(name), want)
-		}
-	}
-}
-
-func (a fileAnswer) into(document any) {
-	a.t.Helper()
-	if err := json.Unmarshal([]byte(a.body), document); err != nil {
-		a.t.Fatalf("%s: %v in %.200q", a.request, err, a.body)
 	}
 }
 
@@ -242,4 +174,39 @@ func TestFilesNeedTheirFormat(t *testing.T) {
 	c.send("POST", "/v1/groups", `{"name": "more", "nodes": ["n1"], "settings": {"file_quota": "1GiB"}}`).is(422, fix)
 	c.put("/v1/roles/clerk", `{"role": "clerk", "files": {"read": ["*"]}}`).is(422, fix)
 	c.put("/v1/roles/clerk", `{"role": "clerk", "read": ["accounts"]}`).is(201)
+}
+
+// Earlier versions can't read large entries beside the log store, so these wait for format 8.
+func TestPiecesBypassTheLogStoreFromFormat8(t *testing.T) {
+	t.Parallel()
+	for format, want := range map[uint32]bool{7: false, 8: true} {
+		m := cluster(t, 1, 1, func(cfg *node.Config) { node.KnowFormat(cfg, format) })[0]
+		content := fileContent(1, 3*filePiece)
+		m.files(t).put("a", content).is(201)
+		if files, err := fs.Glob(os.DirFS(m.cfg.Data), "raft/*/*/*.large"); err != nil || len(files) > 0 != want {
+			t.Errorf("format %d: the files of large entries are %v, %v", format, files, err)
+		}
+		m.crash()
+		m.start()
+		awaits(t, "the file is back", func() bool { return m.files(t).get("a").body == content })
+	}
+}
+
+// Whoever copies the files that the feed names must be able to read them.
+func TestTheFeedShowsVersionsOnlyToAdmins(t *testing.T) {
+	t.Parallel()
+	m := cluster(t, 1, 1)[0]
+	path := tasks.ProgramPath("web", hashOfFile("a"))
+	m.files(t).put(path, "a").is(201)
+	m.files(t).put("notes", "a").is(201)
+	admin, writer := m.grant("", "ann", "admin"), m.grant("", "bob", "writer")
+	m.enableAuthentication(admin)
+	for _, token := range []string{admin, writer} {
+		for _, filter := range []string{"", "&topics=$files"} {
+			_, text := m.as(token, "GET", "/v1/groups/bank/changes?from=0&follow=false"+filter, "")
+			if !strings.Contains(text, `"path":"notes"`) || strings.Contains(text, path) != (token == admin) {
+				t.Errorf("admin: %v, filter %q: %s", token == admin, filter, text)
+			}
+		}
+	}
 }

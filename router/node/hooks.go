@@ -2,36 +2,37 @@ package node
 
 import (
 	"context"
+	"encoding/json"
 
 	"lockstep/engine"
 	"lockstep/engine/partition"
 	"lockstep/router/api"
 	"lockstep/router/callers"
-	"lockstep/router/node/across"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/datadir"
 	"lockstep/router/node/due"
+	"lockstep/router/node/internal/subject"
 	"lockstep/router/node/monitor"
 	"lockstep/router/node/remote"
-	"lockstep/router/node/repair"
 	"lockstep/router/node/replica"
-	"lockstep/router/node/site"
 	"lockstep/router/node/supervisor"
-	"lockstep/router/node/timers"
-	"lockstep/router/node/topics"
 	"lockstep/router/order"
 	"lockstep/txlog"
 )
 
 // hooks has every call from a part into a part above it. Each part declares the ones that it
-// needs as its interface Hooks.
+// needs as its interface Hooks. A service gets these calls through its row in subjects.go.
 type hooks struct{ *Node }
 
 // CatalogChanged is called after each new revision of the catalog was read.
 func (n hooks) CatalogChanged(c *catalog.Catalog) {
 	n.sites.CatalogChanged()
 	n.authority.SaveEnabled(false)
-	n.workload.Wake()
+	for _, s := range *n.subjects {
+		if s.OnCatalog != nil {
+			s.OnCatalog(c)
+		}
+	}
 	n.monitor.WatchNodes(c)
 }
 
@@ -39,6 +40,7 @@ func (n hooks) CatalogChanged(c *catalog.Catalog) {
 func (n hooks) CatalogConfirmed() {
 	n.sites.CatalogConfirmed()
 	n.authority.SaveEnabled(true)
+	n.check.CatalogConfirmed()
 }
 
 // NodeMoved is called if the catalog has a new address for a node. The catalog here may be behind.
@@ -46,27 +48,39 @@ func (n hooks) NodeMoved(id txlog.NodeID, addr string) { n.peers.Suggest(uint64(
 
 // ReplicaOpened starts the work that lasts as long as a replica is open.
 func (n hooks) ReplicaOpened(c *replica.Replica) {
-	n.self.Go(func() { due.Run(n.self, c, "topics", topics.Housekeeping) })
-	n.self.Go(func() { due.Run(n.self, c, "files", replica.FileHousekeeping) })
 	n.self.Go(func() { due.WhilePrimary(n.self, c, "drops", c.WatchDrops().Step) })
-	n.self.Go(func() { timers.Run(n.self, n.catalog, c) })
 	n.self.Go(func() { n.leadership.RecordPrimaries(c) })
-	n.self.Go(func() { n.workload.WatchTasks(c) })
-	n.self.Go(func() { n.repairer.Watch(c) })
+	n.self.Go(func() { n.verifier.CheckReused(c) })
+	for _, s := range *n.subjects {
+		if s.OnReplica != nil {
+			n.self.Go(func() { s.OnReplica(c) })
+		}
+	}
 }
 
 // CompleteReport adds to this node's report what the upper parts know.
 func (n hooks) CompleteReport(r *monitor.NodeReport) {
 	n.certs.AddToReport(r)
-	n.sites.AddToReport(r)
-	n.salvager.AddToReport(r)
 	r.Kept, r.Catalog = n.reconciler.Leftovers()
 	r.Blocked = n.admin.BlockedDrains()
-	r.Failing, r.Failures = n.workload.FailingTasks(), n.workload.RecentFailures()
-	r.Programs, r.Mirrors = n.workload.Programs(), n.workload.Mirrors()
 	r.Latency = []api.LatencyBucket{}
 	if front := n.front.Load(); front != nil {
 		r.Latency = front.RecentLatency()
+	}
+	r.Subjects = map[string]json.RawMessage{}
+	for _, s := range *n.subjects {
+		if s.Report != nil {
+			s.Report(r)
+		}
+	}
+}
+
+// CompleteReplicaReport adds what the subjects know of a replica.
+func (n hooks) CompleteReplicaReport(c *replica.Replica, r *monitor.ReplicaReport) {
+	for _, s := range *n.subjects {
+		if s.ReplicaReport != nil {
+			s.ReplicaReport(c, r)
+		}
 	}
 }
 
@@ -75,30 +89,30 @@ func (n hooks) CompletePrimaryReport(c *replica.Replica, r *monitor.ReplicaRepor
 	r.Tasks = monitor.ReportTasks(partition.Tasks{List: supervisor.TasksToReport(c)})
 	r.Wanted, r.WantedWhy = n.leadership.Wanted(c)
 	n.membership.AddToReport(c, r)
-	n.placer.AddToReport(c, r)
-	r.TopicTroubles, r.TimerTroubles = topics.Troubles(n.self, c), append(timers.Troubles(n.self, c), c.ZoneTroubles()...)
 	r.BrokenRoles = c.BrokenRoles()
-	r.Doubts = across.InDoubt(n.self, c)
-	repair.AddToReport(c, &r.Doubts)
+	for _, s := range *n.subjects {
+		if s.PrimaryReport != nil {
+			s.PrimaryReport(c, r)
+		}
+	}
 }
 
-// Answer passes another node's question to the part that can answer it.
-func (n hooks) Answer(ctx context.Context, q remote.Question) (any, error) {
-	switch q.Op {
-	case "backups":
-		return n.backups.ListLocal(ctx, q.Group), nil
-	case "backup":
-		return n.backups.CheckLocal(ctx, q.Document)
-	case repair.OpManifests, repair.OpUnfinished:
-		return n.repairer.Answer(ctx, q)
-	case site.OpSalvage:
-		return n.salvager.Answer(ctx, q)
-	case "history":
-		return n.supervisor.AnswerHistory(q)
-	case "explain":
-		return n.placer.ExplainLocal(ctx, []byte(q.Document))
+// CompleteStatus adds the subjects' troubles.
+func (n hooks) CompleteStatus(status *api.ClusterStatus, cat *catalog.Catalog, reports []monitor.NodeReport) {
+	cluster := subject.Cluster{Status: status, Catalog: cat, Reports: reports}
+	for _, s := range *n.subjects {
+		if s.Troubles != nil {
+			status.Troubles = append(status.Troubles, s.Troubles(cluster)...)
+		}
 	}
-	return n.workload.Answer(ctx, q)
+}
+
+// Answer passes another node's question to the subject that can answer it.
+func (n hooks) Answer(ctx context.Context, q remote.Question) (any, error) {
+	if answer := n.subjects.Answerer(q.Op); answer != nil {
+		return answer(ctx, q)
+	}
+	return n.workload.Answer(ctx, q) // it refuses unknown questions
 }
 
 // Charge counts a transaction's cost against the router's limits. Spent has found its caller.

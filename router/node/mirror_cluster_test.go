@@ -1,9 +1,7 @@
 package node_test
 
 import (
-	"encoding/json"
 	"fmt"
-	"io"
 	"net/http"
 	"slices"
 	"strings"
@@ -145,29 +143,19 @@ func mirrorWithSecurity(t *testing.T, pg *postgres.Server) {
 	until := func(method, path, body, want string) string {
 		t.Helper()
 		return wait.Until(t, method+" "+path+" gives "+want, func() (string, bool) {
-			rq, err := http.NewRequestWithContext(t.Context(), method, "https://"+n1.cfg.HTTP+path, strings.NewReader(body))
+			rs, err := roundTrip(t.Context(), alice, method, "https://"+n1.cfg.HTTP+path, strings.NewReader(body), bearer(admin.Token))
 			if err != nil {
 				t.Fatal(err)
 			}
-			if admin.Token != "" {
-				rq.Header.Set("Authorization", "Bearer "+admin.Token)
-			}
-			rs, err := alice.Do(rq)
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer rs.Body.Close()
-			text, err := io.ReadAll(rs.Body)
-			return string(text), err == nil && rs.StatusCode/100 == 2 && strings.Contains(string(text), want)
+			status, text, err := readWhole(rs, nil)
+			return text, err == nil && status/100 == 2 && strings.Contains(text, want)
 		})
 	}
 	open := func(id string) {
 		t.Helper()
 		until("POST", "/v1/groups/bank/transactions", fmt.Sprintf(`{"id": %q, "procedure": "open", "params": {"id": %[1]q, "owner": "O", "balance": 1}}`, id), "")
 	}
-	if err := json.Unmarshal([]byte(until("POST", "/v1/auth/tokens", `{"name": "ann", "roles": ["admin"]}`, "")), &admin); err != nil {
-		t.Fatal(err)
-	}
+	decode(t, until("POST", "/v1/auth/tokens", `{"name": "ann", "roles": ["admin"]}`, ""), &admin)
 	until("PUT", "/v1/auth", `{"enabled": true}`, "")
 	until("POST", "/v1/groups", `{"name": "bank", "nodes": ["n2"]}`, "")
 	until("PUT", "/v1/groups/bank/schema", bank.Schema, "")
@@ -184,9 +172,7 @@ func mirrorWithSecurity(t *testing.T, pg *postgres.Server) {
 	// The audit log and the node's log have a mirror like any task.
 	wait.Until(t, "the mirror's changes are audited", func() (got []string, ok bool) {
 		var log struct{ Actions []api.Action }
-		if err := json.Unmarshal([]byte(until("GET", "/v1/audit", "", "")), &log); err != nil {
-			t.Fatal(err)
-		}
+		decode(t, until("GET", "/v1/audit", "", ""), &log)
 		for _, a := range log.Actions {
 			if a.Target == "reports" && a.Caller == "ann" && a.Status/100 == 2 && !strings.Contains(a.Action, "verify") {
 				got = append(got, a.Action)

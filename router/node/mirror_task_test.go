@@ -134,7 +134,7 @@ func TestSlowAMirrorNeedsItsRights(t *testing.T) {
 	}
 	role("", `{table: accounts}, {table: savings, when: "row.id == 1"}`)
 	admin, operator, narrow := m.grant("", "ann", "admin"), m.grant("", "bo", "operator"), m.grant("", "cy", "narrow")
-	awaits(t, "authentication is on", func() bool { status, _ := m.as(admin, "PUT", "/v1/auth", `{"enabled": true}`); return status == 200 })
+	m.enableAuthentication(admin)
 
 	m.useToken(narrow)
 	m.stops(m.mirror(), "name its tables with --tables", "row conditions")
@@ -151,7 +151,7 @@ func TestSlowAMirrorNeedsItsRights(t *testing.T) {
 	// The feed ends when the role loses any table. If that isn't mirrored, the mirror only connects again.
 	role(admin, `{table: accounts}`)
 	wait.Until(t, "the feed ends", func() (mirror.Status, bool) { return it.Status(), it.Status().Error != "" || loads() > 1 })
-	m.answers(admin, "POST", "/v1/groups/bank/transactions", `{"steps": [{"update": {"table": "accounts", "key": ["'a'"], "set": {"balance": "7"}}}]}`, 200, "")
+	m.answers(admin, "POST", "/v1/groups/bank/transactions", `{"steps": [{"update": {"table": "accounts", "key": ["'a'"], "set": {"balance": "7"}}}]}`, 200)
 	if m.gets("SELECT balance FROM m.accounts", "7"); loads() != 1 {
 		t.Errorf("the tables were loaded %d times", loads())
 	}
@@ -184,7 +184,7 @@ func TestSlowAMirrorNeedsItsRights(t *testing.T) {
 
 	// PostgreSQL quotes a value.
 	m.sql("CREATE INDEX ON bank.accounts ((owner::int)) WHERE id <> 'a'")
-	m.answers(admin, "POST", "/v1/groups/bank/transactions", `{"steps": [{"update": {"table": "accounts", "key": ["'secret'"], "set": {"owner": "'secret name'"}}}]}`, 200, "")
+	m.answers(admin, "POST", "/v1/groups/bank/transactions", `{"steps": [{"update": {"table": "accounts", "key": ["'secret'"], "set": {"owner": "'secret name'"}}}]}`, 200)
 	awaits(t, "an admin sees the value", func() bool {
 		_, text := m.as(admin, "GET", "/v1/status", "")
 		return strings.Contains(text, "secret name")

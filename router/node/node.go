@@ -15,6 +15,8 @@ import (
 	"lockstep/router/node/certs"
 	"lockstep/router/node/config"
 	"lockstep/router/node/datadir"
+	"lockstep/router/node/internal/selfcheck"
+	"lockstep/router/node/internal/subject"
 	"lockstep/router/node/process"
 	"lockstep/router/node/timing"
 	"lockstep/router/node/traces"
@@ -38,9 +40,11 @@ func Defaults() Config { return config.Defaults() }
 // Node is a running node.
 type Node struct {
 	parts
+	subjects *subject.List // never changes once the parts run; a pointer keeps Node comparable
 
 	self         *process.Process
 	certificates certs.Certificates
+	check        *selfcheck.Checker
 	dir          *datadir.Dir
 	peers        *peer.Network
 	http         net.Listener
@@ -52,6 +56,10 @@ type Node struct {
 // Start starts a node and returns when it serves. It may have to catch up before it is ready.
 // The context limits only the start.
 func Start(ctx context.Context, cfg Config) (*Node, error) {
+	return startWith(ctx, cfg, (*Node).listSubjects)
+}
+
+func startWith(ctx context.Context, cfg Config, subjects func(*Node) subject.List) (*Node, error) {
 	if err := Validate(&cfg); err != nil {
 		return nil, err
 	}
@@ -62,41 +70,56 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 		o.CatalogSchema, o.CatalogVersion = catalog.Schema, catalog.SchemaVersion
 	}
 	n := &Node{}
-	if err := n.start(ctx, cfg); err != nil {
+	if err := n.start(ctx, cfg, subjects); err != nil {
 		n.release()
+		if n.check != nil {
+			err = n.check.Explain(err)
+		}
 		return nil, err
 	}
 	return n, nil
 }
 
-func (n *Node) start(ctx context.Context, cfg Config) (err error) {
+func (n *Node) start(ctx context.Context, cfg Config, subjects func(*Node) subject.List) (err error) {
 	if n.certificates, err = certs.Open(&cfg.Security, cfg.Name); err != nil {
 		return err // not final: another service may deliver or renew the files
 	}
-	if n.dir, err = datadir.Open(cfg.Data, cfg.Name); err != nil {
+	n.check = selfcheck.New(cfg, n.certificates.Nodes, Final)
+	if n.dir, err = n.check.OpenFolder(); err != nil {
 		return err
 	}
 	if n.self, err = process.New(cfg, n.dir.NodeID()); err != nil {
 		return err
 	}
+	n.self.Explain, n.check.Self = n.check.Explain, n.self
 	// The catalog comes before the other parts, because the network looks up nodes in it.
 	n.catalog = catalog.NewStore(catalog.Deps{Self: n.self, Hooks: hooks{n}})
 	n.catalog.BeginRenewal(n.dir.Identity.Renewal)
+	n.check.Catalog = n.catalog
 	if err := n.listen(); err != nil {
 		return err
 	}
 	if err := n.wire(); err != nil {
 		return err
 	}
+	n.subjects = new(subjects(n))
+	n.workload.SetHolders(n.subjects.Holders())
+	n.check.Peers, n.check.Replicas, n.check.Monitor = n.peers, n.replicas, n.monitor
 	n.servePeers()
+	if err := n.check.BeforeJoining(ctx); err != nil {
+		return err
+	}
 	if err := n.joiner.Enter(ctx); err != nil {
 		return err
 	}
-	if err := n.replicas.OpenLogs(); err != nil {
+	if err := n.check.OpenLogs(ctx); err != nil {
 		return err
 	}
 	n.sites.Start()
 	if err := n.reconciler.StartSystem(); err != nil {
+		return err
+	}
+	if err := n.check.RecoverGroups(ctx); err != nil {
 		return err
 	}
 	if err := n.newRouter(); err != nil {
@@ -125,11 +148,13 @@ func (n *Node) run() error {
 	n.self.Go(n.monitor.PollPeers)
 	n.self.Go(n.verifier.WatchReplicas)
 	n.self.Go(n.placer.ReadersLoop)
-	n.self.Go(n.salvager.Run)
 	n.self.Go(n.supervisor.Run)
 	n.self.Go(n.supervisor.HistoryLoop)
-	n.self.Go(n.workload.Run)
-	n.self.Go(n.across.Maintain)
+	for _, s := range *n.subjects {
+		if s.Run != nil {
+			n.self.Go(s.Run)
+		}
+	}
 	if len(n.self.Config.Join) > 0 {
 		n.self.Go(func() { n.joiner.FindPeers(n.Ready()) })
 	}
@@ -179,6 +204,7 @@ func (n *Node) Stop(ctx context.Context) error {
 	_ = n.http.Close() // a stop right after the start may come before Serve began
 	n.self.Wait()
 	errs = append(errs, n.replicas.Flush())
+	n.check.Finish(ctx)
 	n.release()
 	return errors.Join(errs...)
 }

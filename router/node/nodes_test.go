@@ -2,7 +2,6 @@ package node_test
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"path/filepath"
 	"regexp"
@@ -16,27 +15,6 @@ import (
 	"lockstep/router/node/monitor"
 	"lockstep/txlog/testkit/wait"
 )
-
-func (m *member) node(name string) api.NodeDetail {
-	m.t.Helper()
-	var d api.NodeDetail
-	status, _, text := m.ask("GET", "/v1/nodes/"+name, "application/json", nil)
-	if status == 404 {
-		return api.NodeDetail{Name: name, Status: "removed"}
-	}
-	if err := json.Unmarshal([]byte(text), &d); err != nil {
-		m.t.Fatal(err)
-	}
-	return d
-}
-
-// ends waits until a node reports a fatal error, and stops it.
-func (m *member) ends() error {
-	m.t.Helper()
-	err := wait.For(m.t, m.cfg.Name+" to end", m.Failed())
-	m.stop()
-	return err
-}
 
 // A node is drained, undrained, removed, and added again with the same name and an empty disk.
 // Commits continue throughout, and no acknowledged transaction is lost.
@@ -158,21 +136,12 @@ func TestSlowReplacedNodes(t *testing.T) {
 func (m *member) nodeNames() []string {
 	m.t.Helper()
 	var list struct{ Nodes []api.NodeDetail }
-	if err := json.Unmarshal([]byte(m.must("GET", "/v1/nodes", "")), &list); err != nil {
-		m.t.Fatal(err)
-	}
+	decode(m.t, m.must("GET", "/v1/nodes", ""), &list)
 	var names []string
 	for _, d := range list.Nodes {
 		names = append(names, d.Name)
 	}
 	return names
-}
-
-// crash stops a node abruptly: nothing is handed over or flushed.
-func (m *member) crash() {
-	m.t.Helper()
-	m.Node.Crash()
-	m.Node = nil
 }
 
 // An operator dedicates a node to one group and labels it.
@@ -234,17 +203,13 @@ func TestJoinTokens(t *testing.T) {
 	n2.start()
 	n2.awaitReady()
 	var made api.Token
-	if err := json.Unmarshal([]byte(n2.must("POST", "/v1/tokens", `{"ttl": "1ms"}`)), &made); err != nil {
-		t.Fatal(err)
-	}
+	decode(t, n2.must("POST", "/v1/tokens", `{"ttl": "1ms"}`), &made)
 	n3 := newMember(t, "n3", n2.cfg.Raft)
 	n3.cfg.JoinToken = made.Token
 	if err := n3.refused(); !strings.Contains(err.Error(), "has expired") {
 		t.Errorf("with an expired token: %v", err)
 	}
-	if err := json.Unmarshal([]byte(n2.must("POST", "/v1/tokens", "")), &made); err != nil {
-		t.Fatal(err)
-	}
+	decode(t, n2.must("POST", "/v1/tokens", ""), &made)
 	if list := n1.must("GET", "/v1/tokens", ""); strings.Contains(list, made.Token) || !strings.Contains(list, made.ID) || !strings.Contains(list, `"required":true`) {
 		t.Errorf("the list is %s", list)
 	}

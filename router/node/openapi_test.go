@@ -1,7 +1,6 @@
 package node_test
 
 import (
-	"io"
 	"net/http"
 	"regexp"
 	"slices"
@@ -37,60 +36,47 @@ func TestAnswersAreAsDescribed(t *testing.T) {
 		method, path, _ := strings.Cut(request, " ")
 		path, header, _ := strings.Cut(path, " ")
 		known := strings.NewReplacer("BANK", bank.Schema, "EPOCH", epoch, "TOKEN", token, "SECRET", secret, "BACKUP", backup, "RECEIPT", receipt)
-		rq, err := http.NewRequestWithContext(t.Context(), method, "http://"+n1.cfg.HTTP+known.Replace(path), strings.NewReader(known.Replace(body)))
-		if err != nil {
-			t.Fatal(err)
-		}
-		for field := range strings.SplitSeq(known.Replace(header), " | ") {
-			if name, value, ok := strings.Cut(field, ": "); ok {
-				rq.Header.Set(name, value)
+		url, headers := n1.url(known.Replace(path)), strings.Split(known.Replace(header), " | ")
+		send := func() (status int, text string) {
+			status, text, err := readWhole(roundTrip(t.Context(), client, method, url, strings.NewReader(known.Replace(body)), headers...))
+			if err != nil {
+				t.Fatalf("%s: %v", request, err)
 			}
+			return status, text
 		}
 		if path == "/v1/tasks/web/health" {
-			wait.Until(t, "the task runs", func() (int, bool) {
-				rs, err := client.Do(rq)
-				if err != nil {
-					t.Fatal(err)
-				}
-				_ = rs.Body.Close()
-				return rs.StatusCode, rs.StatusCode == http.StatusOK
-			})
+			wait.Until(t, "the task runs", func() (string, bool) { status, text := send(); return text, status == http.StatusOK })
 		}
-		rs, err := client.Do(rq)
-		if err != nil {
-			t.Fatal(err)
+		status, text := send()
+		if status/100 != 2 && !refusedWhileWell.MatchString(path) {
+			t.Errorf("%s: %d %s", request, status, text)
 		}
-		text, err := io.ReadAll(rs.Body)
-		_ = rs.Body.Close()
-		if err != nil || rs.StatusCode/100 != 2 && !refusedWhileWell.MatchString(path) {
-			t.Errorf("%s: %d %s %v", request, rs.StatusCode, text, err)
+		if found := regexp.MustCompile(`"task":"report".*?"epoch":(\d+)`).FindStringSubmatch(text); found != nil {
+			epoch = found[1]
 		}
-		if found := regexp.MustCompile(`"task":"report".*?"epoch":(\d+)`).FindSubmatch(text); found != nil {
-			epoch = string(found[1])
+		if found := regexp.MustCompile(`"token":.*"id":"([^"]+)"`).FindStringSubmatch(text); found != nil {
+			token = found[1]
 		}
-		if found := regexp.MustCompile(`"token":.*"id":"([^"]+)"`).FindSubmatch(text); found != nil {
-			token = string(found[1])
+		if found := regexp.MustCompile(`"token":"([^"]+)"`).FindStringSubmatch(text); found != nil {
+			secret = found[1]
 		}
-		if found := regexp.MustCompile(`"token":"([^"]+)"`).FindSubmatch(text); found != nil {
-			secret = string(found[1])
+		if found := regexp.MustCompile(`"file":"([^"]+)"`).FindStringSubmatch(text); found != nil {
+			backup = found[1]
 		}
-		if found := regexp.MustCompile(`"file":"([^"]+)"`).FindSubmatch(text); found != nil {
-			backup = string(found[1])
-		}
-		if found := regexp.MustCompile(`"receipt":"([^"]+)"`).FindSubmatch(text); found != nil {
-			receipt = string(found[1])
+		if found := regexp.MustCompile(`"receipt":"([^"]+)"`).FindStringSubmatch(text); found != nil {
+			receipt = found[1]
 		}
 	}
 	if err := c.Wrong(); err != nil {
 		t.Error(err)
 	}
 	// A healthy group without PostgreSQL refuses these. Package router checks their types against the description.
-	if refused := []string{"failOver", "forkSetAside", "listLostTransactions", "planRecovery", "recoverGroup", "repairPart", "skipTransaction", "trustCopy", "verifyMirror"}; !slices.Equal(c.Unseen(), refused) {
+	if refused := []string{"continueClusterRestore", "failOver", "forkSetAside", "listLostTransactions", "planRecovery", "recoverGroup", "repairPart", "skipTransaction", "trustCopy", "verifyMirror"}; !slices.Equal(c.Unseen(), refused) {
 		t.Errorf("never succeeded: %v; want only %v", c.Unseen(), refused)
 	}
 }
 
-var refusedWhileWell = regexp.MustCompile(`/(failover|recover|repair|trust|skip)$`)
+var refusedWhileWell = regexp.MustCompile(`/(cluster/restore|failover|recover|repair|trust|skip)$`)
 
 // describedSteps are requests, with " | " between their headers, and after two spaces their bodies.
 const describedSteps = `
@@ -155,6 +141,11 @@ POST /v1/groups/bank/verify
 GET /v1/groups/bank/export
 GET /v1/groups/bank/changes?from=0&follow=false
 GET /v1/groups/bank/history
+GET /v1/cluster/logs
+GET /v1/cluster/logs/system?shard=1
+GET /v1/cluster/restore
+POST /v1/cluster/restore  {"finish": true}
+POST /v1/cluster/resume
 POST /v1/groups/copied/restore?from=bank&nodes=n1
 POST /v1/groups  {"name": "queue", "nodes": ["n1"]}
 PUT /v1/groups/queue/schema  {"topics": {"jobs": {}}}
@@ -195,6 +186,8 @@ DELETE /v1/groups/queue/files/logs%2Fa
 POST /v1/groups/timed/schedules/nightly/run
 POST /v1/groups/timed/timers/pause
 GET /v1/groups/timed/timers
+GET /v1/groups/timed/calls
+DELETE /v1/groups/bank/calls
 POST /v1/groups/timed/schedules/often/pause
 POST /v1/groups/timed/schedules/often/retry
 POST /v1/groups/timed/schedules/nightly/resume

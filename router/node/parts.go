@@ -8,6 +8,7 @@ import (
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/certs"
 	"lockstep/router/node/export"
+	"lockstep/router/node/internal/outvote"
 	"lockstep/router/node/join"
 	"lockstep/router/node/leadership"
 	"lockstep/router/node/membership"
@@ -47,14 +48,16 @@ type parts struct {
 	reconciler *reconcile.Reconciler
 	recovery   *recovery.Planner
 	sites      *site.Keeper
+	guard      *outvote.Guard
 	salvager   *site.Salvager
 	repairer   *repair.Repairer
 }
 
 // wire creates the parts above the catalog and connects them. None of them runs yet.
 func (n *Node) wire() (err error) {
+	n.guard = &outvote.Guard{Self: n.self}
 	n.replicas, err = replica.NewSet(replica.Deps{
-		Self: n.self, Dir: n.dir, Peers: n.peers, Catalog: n.catalog, Hooks: hooks{n},
+		Self: n.self, Dir: n.dir, Peers: n.peers, Catalog: n.catalog, Hooks: hooks{n}, Guard: n.guard,
 	})
 	if err != nil {
 		return err
@@ -106,7 +109,7 @@ func (n *Node) wire() (err error) {
 	n.certs = certs.New(certs.Deps{Self: n.self, Hooks: hooks{n}}, n.certificates)
 	n.joiner = join.New(join.Deps{
 		Self: n.self, Dir: n.dir, Peers: n.peers, Catalog: n.catalog, Replicas: n.replicas,
-		Monitor: n.monitor, Admin: n.admin,
+		Monitor: n.monitor, Admin: n.admin, Strangers: n.check,
 	})
 	n.backups, err = backup.New(backup.Deps{
 		Self: n.self, Dir: n.dir, Catalog: n.catalog, Replicas: n.replicas, Monitor: n.monitor,
@@ -139,8 +142,9 @@ func (n *Node) wire() (err error) {
 		return err
 	}
 	n.salvager = &site.Salvager{
-		Self: n.self, Catalog: n.catalog, Replicas: n.replicas, Monitor: n.monitor, Remote: n.remote, Backup: n.backups, Reconciler: n.reconciler,
+		Self: n.self, Catalog: n.catalog, Replicas: n.replicas, Monitor: n.monitor, Remote: n.remote, Backup: n.backups, Reconciler: n.reconciler, Singles: n.reconciler,
 	}
+	n.guard.Replicas, n.guard.Remote, n.guard.Reconciler = n.replicas, n.remote, n.reconciler
 	n.repairer = &repair.Repairer{
 		Driver: n.across.Driver, Groups: n.across.Groups, Self: n.self, Catalog: n.catalog, Replicas: n.replicas, Remote: n.remote,
 	}

@@ -1,7 +1,6 @@
 package node_test
 
 import (
-	"encoding/json"
 	"fmt"
 	"regexp"
 	"strings"
@@ -38,9 +37,7 @@ func (m *member) deploy(group, task, program string, more ...string) api.TaskSta
 
 func (m *member) define(task, definition string) (s api.TaskStatus) {
 	m.t.Helper()
-	if err := json.Unmarshal([]byte(m.must("PUT", "/v1/tasks/"+task, definition)), &s); err != nil {
-		m.t.Fatal(err)
-	}
+	decode(m.t, m.must("PUT", "/v1/tasks/"+task, definition), &s)
 	return s
 }
 
@@ -60,9 +57,7 @@ func (m *member) rolledOut(began api.TaskStatus, status string) (s api.TaskStatu
 func (m *member) versions(group, task string) (list []api.TaskVersion, statuses string) {
 	m.t.Helper()
 	var all api.TaskVersions
-	if err := json.Unmarshal([]byte(m.must("GET", "/v1/tasks/"+task+"/versions?group="+group, "")), &all); err != nil {
-		m.t.Fatal(err)
-	}
+	decode(m.t, m.must("GET", "/v1/tasks/"+task+"/versions?group="+group, ""), &all)
 	for _, v := range all.Versions {
 		statuses += " " + v.Status
 	}
@@ -73,9 +68,7 @@ func (m *member) versions(group, task string) (list []api.TaskVersion, statuses 
 func (m *member) rolloutActions(token string) (lines []string) {
 	m.t.Helper()
 	var log struct{ Actions []api.Action }
-	if err := json.Unmarshal([]byte(m.answers(token, "GET", "/v1/audit", "", 200, "")), &log); err != nil {
-		m.t.Fatal(err)
-	}
+	decode(m.t, m.answers(token, "GET", "/v1/audit", "", 200), &log)
 	for _, a := range log.Actions {
 		if what, ok := strings.CutPrefix(a.Action, "rollout "); ok {
 			lines = append(lines, strings.TrimSpace(a.Caller+" "+what))
@@ -159,8 +152,8 @@ func TestStatusNamesNodesThatAnybodyCouldDeployTo(t *testing.T) {
 	})[0]
 	awaits(t, "the status names the node", func() bool { return strings.Contains(m.must("GET", "/v1/status", ""), trouble) })
 	admin := m.grant("", "ann", "admin")
-	m.answers(admin, "PUT", "/v1/auth", `{"enabled": true}`, 200, "")
-	if text := m.answers(admin, "GET", "/v1/status", "", 200, ""); strings.Contains(text, "tasks.deployed") {
+	m.answers(admin, "PUT", "/v1/auth", `{"enabled": true}`, 200)
+	if text := m.answers(admin, "GET", "/v1/status", "", 200); strings.Contains(text, "tasks.deployed") {
 		t.Errorf("with authentication, the status is %s", text)
 	}
 }

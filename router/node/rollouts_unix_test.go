@@ -249,11 +249,11 @@ func TestOnlyOperatorsSeeVariablesAndTheOutputOfRollouts(t *testing.T) {
 	m := cluster(t, 1, 1, runsPrograms)[0]
 	m.must("PUT", programURL("bank", "app", crasher), crasher)
 	admin := m.grant("", "ann", "admin")
-	m.answers(admin, "PUT", "/v1/auth", `{"enabled": true}`, 200, "")
+	m.answers(admin, "PUT", "/v1/auth", `{"enabled": true}`, 200)
 	// With the race detector, a keeper needs a second to end.
-	m.answers(admin, "PUT", "/v1/tasks/app", strings.Replace(deployment("bank", crasher, `"env": {"PLACE": "atlantis"}`), "300ms", "30s", 1), 201, "")
+	m.answers(admin, "PUT", "/v1/tasks/app", strings.Replace(deployment("bank", crasher, `"env": {"PLACE": "atlantis"}`), "300ms", "30s", 1), 201)
 	awaits(t, "the rollout fails", func() bool {
-		return strings.Contains(m.answers(admin, "GET", "/v1/tasks/app", "", 200, ""), `"status":"failed"`)
+		return strings.Contains(m.answers(admin, "GET", "/v1/tasks/app", "", 200), `"status":"failed"`)
 	})
 	operator, reader := m.grant(admin, "olga", "operator@bank"), m.grant(admin, "rita", "reader@bank")
 	for _, path := range []string{"/v1/tasks/app", "/v1/tasks", "/v1/tasks/app/versions", "/v1/status"} {
@@ -268,7 +268,7 @@ func TestOnlyOperatorsSeeVariablesAndTheOutputOfRollouts(t *testing.T) {
 	}
 	question := `{"group": "bank", "task": "app"}`
 	m.answers(stranger, "POST", "/v1/placements/explain", question, 403, "in the group bank")
-	m.answers(reader, "POST", "/v1/placements/explain", question, 200, "")
+	m.answers(reader, "POST", "/v1/placements/explain", question, 200)
 	m.answers(stranger, "GET", "/v1/tasks", "", 200, `"tasks":[]`)
 	if text := m.answers(stranger, "GET", "/v1/status", "", 200, "n1"); strings.Contains(text, "bank") {
 		t.Errorf("the admin of another group gets %s", text)
@@ -289,10 +289,10 @@ func TestAVersionWhoseRoleIsMissingFails(t *testing.T) {
 	d.has("app starts one")
 	m.must("PUT", programURL("bank", "app", d.program("two")), d.program("two"))
 	admin := m.grant("", "ann", "admin")
-	m.answers(admin, "PUT", "/v1/auth", `{"enabled": true}`, 200, "")
-	m.answers(admin, "PUT", "/v1/tasks/app", deployment("bank", d.program("two"), `"role": "sender"`), 200, "")
+	m.answers(admin, "PUT", "/v1/auth", `{"enabled": true}`, 200)
+	m.answers(admin, "PUT", "/v1/tasks/app", deployment("bank", d.program("two"), `"role": "sender"`), 200)
 	wait.Until(t, "the rollout fails for the role", func() (string, bool) {
-		text := m.answers(admin, "GET", "/v1/tasks/app", "", 200, "")
+		text := m.answers(admin, "GET", "/v1/tasks/app", "", 200)
 		return text, strings.Contains(text, `"status":"failed"`) && strings.Contains(text, "there is no role sender")
 	})
 	if text, err := os.ReadFile(d.path); err != nil || len(text) > 0 {

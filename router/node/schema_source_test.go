@@ -41,7 +41,7 @@ func TestStoredRulesStayUntilTheyAreUpdated(t *testing.T) {
 		node.SetClock(cfg, clock.now)
 		node.Plant(cfg, "g", withEarlyRules)
 	})[0]
-	awaits(t, "the cluster has its format", func() bool { return m.format().Version == engine.NewestFormat })
+	m.awaitFormat(engine.NewestFormat)
 	const text = `time_zones: [Africa/Casablanca, Asia/Tokyo]
 procedures: {start: {return: "date('2030-07-16').startOfDay('Africa/Casablanca')"}}
 schedules: {s: {cron: "0 3 * * *", time_zone: Africa/Casablanca, call: start}}
@@ -72,7 +72,7 @@ schedules: {s: {cron: "0 3 * * *", time_zone: Africa/Casablanca, call: start}}
 func TestAnswersNameFilesAndLines(t *testing.T) {
 	t.Parallel()
 	m := cluster(t, 1, 0)[0]
-	awaits(t, "the cluster has its format", func() bool { return m.format().Version == engine.NewestFormat })
+	m.awaitFormat(engine.NewestFormat)
 	m.must("POST", "/v1/groups", `{"name": "g", "nodes": ["n1"]}`)
 	cl, err := client.New(client.Config{Servers: []string{m.cfg.HTTP}})
 	if err != nil {
@@ -147,7 +147,7 @@ procedures:
 func TestOnlyReadersOfTheSchemaSeeItsPlaces(t *testing.T) {
 	t.Parallel()
 	m := cluster(t, 1, 0)[0]
-	awaits(t, "the cluster has its format", func() bool { return m.format().Version == engine.NewestFormat })
+	m.awaitFormat(engine.NewestFormat)
 	m.must("POST", "/v1/groups", `{"name": "g", "nodes": ["n1"]}`)
 	m.must("PUT", "/v1/groups/g/schema", "procedures:\n  p: {steps: [{require: {expr: tx.revision < 0, code: refused}}]}")
 	m.must("PUT", "/v1/roles/app", `{role: app, group: g, call: [p]}`)
@@ -172,7 +172,7 @@ func TestOnlyReadersOfTheSchemaSeeItsPlaces(t *testing.T) {
 func TestEveryKindOfAbortHasItsPlace(t *testing.T) {
 	t.Parallel()
 	m := cluster(t, 1, 0)[0]
-	awaits(t, "the cluster has its format", func() bool { return m.format().Version == engine.NewestFormat })
+	m.awaitFormat(engine.NewestFormat)
 	for _, group := range []string{"first", "g"} {
 		m.must("POST", "/v1/groups", `{"name": "`+group+`", "nodes": ["n1"]}`)
 	}

@@ -29,13 +29,9 @@ import (
 	"lockstep/router/node/replica"
 	"lockstep/router/node/service"
 	"lockstep/router/node/supervisor"
-	"lockstep/router/node/timers"
-	"lockstep/router/node/topics"
 	"lockstep/router/node/traces"
 	"lockstep/router/node/verify"
 	adminroutes "lockstep/router/routes/admin"
-	timerroutes "lockstep/router/routes/timers"
-	topicroutes "lockstep/router/routes/topics"
 	"lockstep/router/version"
 	"lockstep/txlog/peer"
 )
@@ -54,6 +50,7 @@ func (n *Node) listen() (err error) {
 	n.peers, err = peer.Open(peer.Config{
 		Listen: at.Addr, Advertise: advertise, Self: uint64(n.self.ID), Cluster: n.dir.Cluster(),
 		Resolve: n.catalog.AddressOf, Name: n.catalog.NameOf, Certificates: n.certificates.Nodes, Log: n.self.Log,
+		Recall: n.check.Recall, Recalled: n.check.Recalled, Miscalled: n.check.Miscalled,
 	})
 	if err != nil {
 		return fmt.Errorf("listen for nodes at raft address %s: %w; choose another with %s, or stop what uses it", at.Addr, err, at.Flag())
@@ -77,6 +74,7 @@ func (n *Node) servePeers() {
 	n.peers.HandleCall(service.Questions, n.remote.Serve)
 	n.peers.HandleCall(service.Across, n.across.Groups.Answer)
 	n.peers.HandleCall(service.Forward, n.answerForward)
+	n.peers.HandleCall(service.Runs, n.check.Answer, peer.AllowUnknownCluster)
 	n.peers.HandleCall(service.Join, n.joiner.AnswerJoin, peer.AllowUnknownCluster)
 }
 
@@ -145,7 +143,7 @@ func (n *Node) newRouter() error {
 		Groups: cluster, Settings: n.admin, Partitions: cluster, Copies: n.verifier, Recovery: n.recovery, Repairs: n.repairer, Backups: n.backups,
 		Tasks: n.workload, Policies: &policiesAPI{n.placer, n.supervisor}, Nodes: cluster, Sites: n.sites, Tokens: n.joiner, Formats: cluster,
 		Rights: n.authority, Actions: n.authority, Salvage: n.salvager, Now: n.self.Clock.Now,
-	}), topicroutes.Routes(), timerroutes.Routes())
+	}), n.subjects.Routes(n.catalog.Current))
 	cfg.Forwarder, cfg.Readers = n.remote, &readersAPI{n.placer, n.remote}
 	cfg.Across, cfg.Covers = n.repairer, n.across.Groups
 	cfg.Callers, cfg.Audit, cfg.EpochEnded = n.authority, n.authority, n.replicas.EpochEnded
@@ -204,12 +202,15 @@ func (n *Node) metrics() (*prometheus.Registry, error) {
 		_, ok := n.catalog.Current().Group(name)
 		return ok || name == catalog.SystemGroup || n.replicas.Get(name) != nil
 	}
-	registry := prometheus.NewRegistry()
-	for _, c := range slices.Concat(
-		[]prometheus.Collector{info, n.workload.Collector(), n.workload.RolloutCollector(), n.sites.Collector()}, n.monitor.Collectors(isNode),
-		[]prometheus.Collector{topics.Collector(n.replicas.All, n.self.Clock.Now), timers.Collector(n.self, n.replicas.All)},
+	collectors := slices.Concat(
+		[]prometheus.Collector{info}, n.monitor.Collectors(isNode),
 		n.replicas.Collectors(isGroup), n.verifier.Collectors(isGroup), n.placer.Collectors(isGroup),
-	) {
+	)
+	for _, s := range *n.subjects {
+		collectors = append(collectors, s.Collectors...)
+	}
+	registry := prometheus.NewRegistry()
+	for _, c := range collectors {
 		if err := registry.Register(c); err != nil {
 			return nil, fmt.Errorf("register metrics: %w", err)
 		}

@@ -73,6 +73,7 @@ func TestSlowASiteStopsBeforeTheRevisionsOfAFailover(t *testing.T) {
 		t.Errorf("the group stopped at revision %d, only %d after the standby was lost", got, got-last)
 	}
 	n1.denies("GET", "/v1/groups/bank/tables/accounts/rows?timeout=1", "", "next revisions of bank")
+	n1.refusesBatches("next revisions of bank")
 	if s := n1.sites(); s.Fenced != "" {
 		t.Errorf("one group has fenced the whole node: %s", s.Fenced)
 	}

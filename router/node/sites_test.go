@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -45,9 +44,7 @@ func (m *member) settle(method, path, body string) (s api.SiteStatus) {
 		}
 		return text, status == 200
 	})
-	if err := json.Unmarshal([]byte(text), &s); err != nil {
-		m.t.Fatal(err)
-	}
+	decode(m.t, text, &s)
 	return s
 }
 
@@ -57,9 +54,7 @@ func (m *member) failoverPlan(site string) (p api.FailoverPlan) {
 		status, _, text := m.ask("GET", "/v1/sites/"+site+"/failover", "", nil)
 		return text, status == 200
 	})
-	if err := json.Unmarshal([]byte(text), &p); err != nil {
-		m.t.Fatal(err)
-	}
+	decode(m.t, text, &p)
 	return p
 }
 
@@ -93,15 +88,23 @@ func (m *member) openAccount(id string) uint64 {
 		status, _, text := m.ask("POST", "/v1/groups/bank/transactions", "application/json", fmt.Appendf(nil, `{"id": "open-%s", "procedure": "open", "params": {"id": %[1]q, "owner": "O", "balance": 1}}`, id))
 		return text, status == 200
 	})
-	if err := json.Unmarshal([]byte(text), &o); err != nil {
-		m.t.Fatal(err)
-	}
+	decode(m.t, text, &o)
 	return o.Revision
 }
 
 func (m *member) hasAccount(id string) bool {
 	m.t.Helper()
 	return strings.Contains(m.must("GET", "/v1/groups/bank/tables/accounts/rows?limit=1000", ""), fmt.Sprintf(`"id":%q`, id))
+}
+
+// readsAccount is hasAccount, and checks that reads by key agree. Only they use the cache of rows.
+func (m *member) readsAccount(id string) bool {
+	m.t.Helper()
+	has := m.hasAccount(id)
+	if row := m.readsAlike("", "bank", "accounts", id, balanceQuery(id), "linearizable")[0]; has != (row.Status == 200) {
+		m.t.Errorf("a scan at %s finds %s: %t, but its key gets %s", m.cfg.Name, id, has, row.Body)
+	}
+	return has
 }
 
 // servesNothing checks that a node is fenced for the given reason.
@@ -125,6 +128,7 @@ func (m *member) servesNothing(why string) {
 			return text, strings.Contains(text, why)
 		})
 	}
+	m.refusesBatches(why)
 	wait.Until(m.t, m.cfg.Name+" refuses a line of a stream", func() (string, bool) {
 		_, _, text := m.ask("POST", "/v1/groups/bank/transactions?timeout=1", "application/x-ndjson", []byte(`{"procedure": "open", "params": {"id": "x", "owner": "X", "balance": 1}}`+"\n"))
 		return text, strings.Contains(text, why)
@@ -132,14 +136,6 @@ func (m *member) servesNothing(why string) {
 	if text := m.must("GET", "/v1/status", ""); strings.Contains(text, "group recover") || strings.Contains(text, "elect one") {
 		m.t.Errorf("the status gives wrong advice: %s", text)
 	}
-}
-
-func each(nodes []*member, do func(*member)) {
-	var all sync.WaitGroup
-	for _, m := range nodes {
-		all.Go(func() { do(m) })
-	}
-	all.Wait()
 }
 
 func TestSlowSitesAreSwitchedUnderLoad(t *testing.T) {
@@ -180,7 +176,7 @@ func TestSlowAStandbySiteTakesOver(t *testing.T) {
 	east, west := sites(t, 3)
 	n1, n4 := east[0], west[0]
 	kept := n1.openAccount("kept")
-	each(west, func(m *member) { m.hasAccount("kept") })
+	each(west, func(m *member) { m.readsAccount("kept") })
 	each(west, (*member).crash)
 	lost := n1.openAccount("lost")
 	n1.must("POST", "/v1/groups", `{"name": "unknown", "nodes": ["n1"]}`)
@@ -199,7 +195,7 @@ func TestSlowAStandbySiteTakesOver(t *testing.T) {
 	if got, voters := n4.kinds("bank"), n4.status().Catalog.Voters; got != "(n1) (n2) (n3) n4 n5 n6" || len(voters) != 3 {
 		t.Errorf("the copies are %s, and %v vote on the catalog", got, voters)
 	}
-	if first := n4.openAccount("new"); first < catalog.EraGap || !n4.hasAccount("kept") || n4.hasAccount("lost") {
+	if first := n4.openAccount("new"); first < catalog.EraGap || !n4.readsAccount("kept") || n4.readsAccount("lost") {
 		t.Errorf("the new era begins at %d", first)
 	}
 	n4.denies("GET", fmt.Sprintf("/v1/groups/bank/changes?from=%d&follow=false", lost), "", "unknown_revision")
@@ -214,14 +210,15 @@ func TestSlowAStandbySiteTakesOver(t *testing.T) {
 	each(west, (*member).stop)
 	each(east, (*member).start)
 	each(east, func(m *member) { m.servesNothing("can't know whether site west has taken over") })
+	n1.ask("GET", "/v1/groups/bank/tables/accounts/rows?key=lost&consistency=local", "", nil) // caches the row
 	each(west, (*member).start)
 	n4.untilKinds("bank", "(n1) (n2) (n3) n4 n5 n6")
 	n4.settle("POST", "/v1/sites/west/switch", "")
-	if r := n1.verify(); !r.Equal || len(r.Partitions) != 6 || n1.hasAccount("lost") {
+	if r := n1.verify(); !r.Equal || len(r.Partitions) != 6 || n1.readsAccount("lost") {
 		t.Errorf("the old site has %+v", r)
 	}
-	if got := n1.aside(); len(got) != 2 {
-		t.Errorf("n1 has set aside %v, want its bank and the group that only it knew", got)
+	if got := n1.aside(); len(got) != 3 {
+		t.Errorf("n1 has set aside %v, want its catalog, its bank and the group that only it knew", got)
 	}
 	n4.settle("POST", "/v1/sites/east/switch", "")
 	n1.openAccount("back")
@@ -296,10 +293,7 @@ func TestSlowWorkUnderWayDoesNotCrossAFailover(t *testing.T) {
 	wait.For(t, "the restored state is ready", reached)
 	lines, feed := io.Pipe()
 	defer feed.Close()
-	stream, err := http.Post("http://"+west[0].cfg.HTTP+"/v1/groups/bank/transactions", "application/x-ndjson", io.MultiReader(strings.NewReader(`{"steps": []}`+"\n"), lines))
-	if err != nil {
-		t.Fatal(err)
-	}
+	stream := west[0].open("POST", "/v1/groups/bank/transactions", io.MultiReader(strings.NewReader(`{"steps": []}`+"\n"), lines), linesBody)
 	defer stream.Body.Close()
 	groups := west[0].Groups().(*across.Groups)
 	before := groups.Pin(t.Context())
@@ -367,4 +361,54 @@ func TestSlowANodeSaysThatItsCatalogIsReplaced(t *testing.T) {
 	east[0].answers("", "POST", "/v1/sites/west/switch", "", 503, "this node's copy of the catalog is closed")
 	release()
 	east[0].settle("POST", "/v1/sites/west/switch", "")
+}
+
+// unevenSites starts n1 and n2 in the east with the bank, and n3 as their standby.
+func unevenSites(t *testing.T, change ...func(*node.Config)) (n1, n2, n3 *member) {
+	all := cluster(t, 3, 2, append(change, func(cfg *node.Config) {
+		if cfg.Labels = map[string]string{"site": "east"}; cfg.Name == "n3" {
+			cfg.Labels["site"] = "west"
+		}
+	})...)
+	all[0].settle("PUT", "/v1/sites/west/standby", "")
+	return all[0], all[1], all[2]
+}
+
+func TestSlowVotesReturnFromASmallerSite(t *testing.T) {
+	t.Parallel()
+	var halting atomic.Bool
+	n1, n2, n3 := unevenSites(t, func(cfg *node.Config) {
+		node.Halt(cfg, func(at string) bool { return at == "take out of bank" && halting.Load() })
+	})
+	n1.denies("PATCH", "/v1/nodes/n2", `{"labels": {"site": "west"}}`, "first end the standby")
+	n1.denies("PUT", "/v1/sites/north/standby", "", "are east and west")
+
+	halting.Store(true)
+	n3.must("POST", "/v1/sites/west/switch?wait=false", "")
+	awaitsAll(t, []*member{n1, n2}, "the demoted copy has answered its requests", func(m *member) bool { return m.Retired("bank") })
+	halting.Store(false)
+	n3.settle("POST", "/v1/sites/west/switch", "")
+	n3.untilKinds("bank", "(n1) (n2) n3")
+	n3.settle("POST", "/v1/sites/east/switch", "")
+	n3.untilKinds("bank", "n1 n2 (n3)")
+}
+
+func TestSlowAStandbysLagOutlastsAnElection(t *testing.T) {
+	t.Parallel()
+	const lag = time.Second
+	n1, n2, n3 := unevenSites(t)
+	n1.handOver("bank", "n1")
+	first := n1.openAccount("a")
+	n2.untilStatus("the standby has reported", func(s *api.ClusterStatus) bool { return s.Groups[0].Partitions[2].Revision >= first })
+	n3.crash()
+	n1.openAccount("b")
+	n2.hasAccount("b")
+	n2.untilStatus("the standby is behind", func(s *api.ClusterStatus) bool { return s.Groups[0].Partitions[2].LagMillis >= lag.Milliseconds() })
+
+	n1.handOver("bank", "n2")
+	seen := wait.Until(t, "n2 measures the lag", func() (time.Duration, bool) { d := n2.PolicyLag("bank", "n3"); return d, d > 0 })
+	shown := n2.untilStatus("the status has a lag", func(s *api.ClusterStatus) bool { return s.Groups[0].Partitions[2].LagMillis > 0 }).Groups[0].Partitions[2]
+	if seen < lag || shown.LagMillis < lag.Milliseconds() {
+		t.Errorf("policies see a lag of %v, and the status has %d ms, want at least %v", seen, shown.LagMillis, lag)
+	}
 }

@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"lockstep/router/node"
-	"lockstep/txlog/testkit/ports"
 	"lockstep/txlog/testkit/wait"
 )
 
@@ -27,7 +26,6 @@ procedures:
   add:
     params: {id: int, owner: string, doc: json}
     steps: [{insert: {table: notes, row: {id: params.id, owner: params.owner, doc: params.doc}}}]`
-	ndjson = "application/x-ndjson"
 	// numbers defines the endless table n.
 	numbers      = "with recursive n(i) as (select 1 union all select i+1 from n) "
 	endlessRows  = numbers + "select i, format('%1000d', i) from n"
@@ -49,13 +47,8 @@ func sqlCluster(tb testing.TB, size, replicas int, configure ...func(*node.Confi
 	check := sqlNode{tb: tb}.check
 	var names, join []string
 	for i := range size {
-		cfg := node.Defaults()
-		cfg.Name, cfg.Data, cfg.Bootstrap, cfg.Join = fmt.Sprint("n", i+1), tb.TempDir(), i == 0, join
-		for _, address := range []*string{&cfg.HTTP, &cfg.Raft} {
-			var err error
-			*address, err = ports.TakeAddress()
-			check(err)
-		}
+		cfg, err := localConfig(fmt.Sprint("n", i+1), tb.TempDir(), join...)
+		check(err)
 		if size > 1 {
 			node.Patient(&cfg)
 		}
@@ -94,28 +87,16 @@ func (n sqlNode) check(err error) {
 }
 
 func (n sqlNode) send(ctx context.Context, method, path, accept, body string) (*http.Response, error) {
-	rq, err := http.NewRequestWithContext(ctx, method, "http://"+n.HTTPAddr()+"/v1/"+path, strings.NewReader(body))
-	if err != nil {
-		return nil, err
-	}
-	rq.Header.Set("Accept", accept)
-	if n.token != "" {
-		rq.Header.Set("Authorization", "Bearer "+n.token)
-	}
-	return n.client.Do(rq)
+	url := "http://" + n.HTTPAddr() + "/v1/" + path
+	return roundTrip(ctx, n.client, method, url, strings.NewReader(body), "Accept: "+accept, bearer(n.token))
 }
 
 func (n sqlNode) try(method, path, body string) (string, error) {
-	rs, err := n.send(context.Background(), method, path, "", body)
-	if err != nil {
-		return "", err
-	}
-	defer rs.Body.Close()
-	text, err := io.ReadAll(rs.Body)
-	if rs.StatusCode/100 != 2 {
+	status, text, err := readWhole(n.send(context.Background(), method, path, "", body))
+	if err == nil && status/100 != 2 {
 		err = fmt.Errorf("%s %s: %s", method, path, text)
 	}
-	return string(text), err
+	return text, err
 }
 
 func (n sqlNode) do(method, path, body string) string {

@@ -18,14 +18,6 @@ import (
 	"lockstep/router/tasks"
 )
 
-func (m *member) task(path string) (s api.TaskStatus) {
-	m.t.Helper()
-	if err := json.Unmarshal([]byte(m.must("GET", path, "")), &s); err != nil {
-		m.t.Fatal(err)
-	}
-	return s
-}
-
 // defineOwnTask defines a task of the bank whose name no other test uses.
 func (m *member) defineOwnTask() (name, path string) {
 	m.t.Helper()
@@ -49,15 +41,6 @@ func (m *member) assign(task string, holder *member, reason entry.Reason) {
 	}
 }
 
-// refuses sends a request that must fail, and checks its code and detail.
-func (m *member) refuses(method, path, body string, status int, code, detail string) {
-	m.t.Helper()
-	got, _, text := m.ask(method, path, "application/json", []byte(body))
-	if got != status || !strings.Contains(text, `"code":"`+code+`"`) || !strings.Contains(text, detail) {
-		m.t.Errorf("%s %s %s: %d %s", method, path, body, got, text)
-	}
-}
-
 // Task definitions are idempotent. Application task names are unique in the cluster. Built-in tasks
 // exist in every group and take ?group=.
 func TestSlowTasksAreDefinedAtAnyNode(t *testing.T) {
@@ -74,19 +57,11 @@ func TestSlowTasksAreDefinedAtAnyNode(t *testing.T) {
 	if status, head, text := n3.ask("PUT", "/v1/tasks/sweep", "application/json", []byte(`{"payload": {"every": 3.0}, "labels": {"team": "ops"}, "group": "bank"}`)); status != 200 || head.Get("ETag") != version {
 		t.Errorf("the same again: %d %v %s", status, head, text)
 	}
-	rq, _ := http.NewRequest("PUT", "http://"+n3.cfg.HTTP+"/v1/tasks/sweep", strings.NewReader("group: bank\nlabels: {team: night}\n"))
-	rq.Header.Set("If-Match", `"1"`)
-	rs, err := http.DefaultClient.Do(rq)
-	if err != nil || rs.StatusCode != http.StatusPreconditionFailed {
-		t.Errorf("with a stale version: %v %v", rs, err)
+	const relabelled = "group: bank\nlabels: {team: night}\n"
+	n3.send("PUT", "/v1/tasks/sweep", relabelled, `If-Match: "1"`).is(http.StatusPreconditionFailed)
+	if a := n3.send("PUT", "/v1/tasks/sweep", relabelled, "If-Match: "+version).is(http.StatusOK); a.header.Get("ETag") == version {
+		t.Errorf("the changed task still has the version %s", version)
 	}
-	_ = rs.Body.Close()
-	rq, _ = http.NewRequest("PUT", "http://"+n3.cfg.HTTP+"/v1/tasks/sweep", strings.NewReader("group: bank\nlabels: {team: night}\n"))
-	rq.Header.Set("If-Match", version)
-	if rs, err = http.DefaultClient.Do(rq); err != nil || rs.StatusCode != http.StatusOK || rs.Header.Get("ETag") == version {
-		t.Errorf("with the current version: %v %v", rs, err)
-	}
-	_ = rs.Body.Close()
 	n1.refuses("PUT", "/v1/tasks/sweep", `{"group": "alone"}`, 409, "already_exists", "task of the group bank")
 	n1.refuses("PUT", "/v1/tasks/other", `{"group": "nowhere"}`, 404, "unknown_group", "nowhere")
 	n1.refuses("PUT", "/v1/tasks/primary", `{"group": "bank"}`, 422, "invalid", "choose another name")
@@ -115,9 +90,7 @@ func TestSlowTasksAreDefinedAtAnyNode(t *testing.T) {
 			t.Errorf("%s: %+v", m.cfg.Name, s)
 		}
 		var list struct{ Tasks []api.TaskStatus }
-		if err := json.Unmarshal([]byte(m.must("GET", "/v1/tasks", "")), &list); err != nil {
-			t.Fatal(err)
-		}
+		decode(t, m.must("GET", "/v1/tasks", ""), &list)
 		var names []string
 		for _, s := range list.Tasks {
 			names = append(names, s.Group+"/"+s.Task)
@@ -148,9 +121,7 @@ func TestATaskIsAnsweredAsItWasPut(t *testing.T) {
 	for i := range 60 {
 		m := nodes[1+i%2]
 		var s api.TaskStatus
-		if err := json.Unmarshal([]byte(m.must("PUT", "/v1/tasks/"+m.bank+"-sweep", fmt.Sprintf(`{"group": %q, "payload": %d}`, m.bank, i))), &s); err != nil {
-			t.Fatal(err)
-		}
+		decode(t, m.must("PUT", "/v1/tasks/"+m.bank+"-sweep", fmt.Sprintf(`{"group": %q, "payload": %d}`, m.bank, i)), &s)
 		if s.Definition == nil || string(s.Payload) != fmt.Sprint(i) {
 			t.Fatalf("%s answers the definition %d with version %d: %s", m.cfg.Name, i, s.Version, s.Payload)
 		}

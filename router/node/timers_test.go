@@ -7,8 +7,11 @@ import (
 	"testing"
 	"time"
 
+	"lockstep/engine"
+	"lockstep/engine/timer"
 	"lockstep/router/api"
 	"lockstep/router/node"
+	"lockstep/router/zones"
 )
 
 const (
@@ -133,4 +136,121 @@ func TestTimersNeedTheirFormat(t *testing.T) {
 	m.must("POST", "/v1/groups", `{"name": "beat", "copies": 1}`)
 	m.refuses("PUT", beatGroup+"/settings", `{"timers_per_second": 5}`, 422, "invalid", "lockstep cluster format 5")
 	m.refuses("PUT", beatGroup+"/schema", beatSchema+everySecond, 400, "malformed", "format 5")
+}
+
+const countedSchema = `
+tables:
+  cells: {key: [id], columns: {id: {type: int}, calls: {type: int, default: 0}}}
+  others: {key: [id], columns: {id: {type: int}}}
+procedures:
+  count:
+    private: true
+    params: {id: int}
+    steps:
+      - each: {in: "[1, 2, 3, 4, 5, 6, 7, 8]", as: i, do: [{scan: {table: others, as: costly}}]}
+      - require: {expr: "params.id != 7", code: unlucky}
+      - update: {table: cells, key: [params.id], set: {calls: "row.calls + 1"}}
+schedules:
+  all: {every: 36500d, call: count, over: cells, retry: {attempts: 1}}
+`
+
+func TestAScheduledRunOverATableThroughAFailover(t *testing.T) {
+	t.Parallel()
+	const schedule = beatGroup + "/schedules/all"
+	nodes := cluster(t, 3, 0)
+	m := nodes[0]
+	m.must("POST", "/v1/groups", `{"name": "beat", "nodes": ["n1", "n2", "n3"], "settings": {"timers_per_second": 2}}`) // the run would take a minute
+	m.must("PUT", beatGroup+"/schema", countedSchema)
+	m.handOver("beat", "n3")
+	m.must("POST", beatTransactions, `{"steps": [{"each": {"in": "params.all", "as": "x", "index": "i", "do": [{"insert": {"table": "cells", "row": {"id": "i"}}}]}}],
+		"types": {"all": ["int"]}, "params": {"all": [`+strings.Repeat("0,", 999)+`0]}}`)
+	shows := func(text string) {
+		awaits(t, text, func() bool {
+			_, got := m.as("", "GET", schedule, "")
+			return strings.Contains(got, text)
+		})
+	}
+	m.must("POST", schedule+"/run", "")
+	shows(`"last_key"`)
+	shows(`"outcome":"running"`)
+	m.refuses("POST", schedule+"/run", "", 409, "schedule_not_ready", "has not ended")
+	if plan := m.must("PUT", beatGroup+"/schema?dry_run=true", strings.Replace(countedSchema, "over: cells", "over: others", 1)); !strings.Contains(plan, "before the last row") {
+		t.Errorf("the plan for another table is %s", plan)
+	}
+	nodes[2].crash()
+	awaits(t, "the full pace", func() bool {
+		status, _ := m.as("", "PUT", beatGroup+"/settings", `{"timers_per_second": 10000}`)
+		return status == 200
+	})
+	shows(`"called":999,"waiting":0,"failed":1`)
+	if got := m.must("POST", beatTransactions, `{"steps": [{"scan": {"table": "cells", "where": "row.calls != 1", "as": "odd"}}], "return": "odd.map(c, c.id)"}`); !strings.Contains(got, `"result":[7]`) {
+		t.Errorf("the rows without exactly one call: %s", got)
+	}
+	if got := m.must("GET", beatGroup+"/later?failed=true", ""); !strings.Contains(got, `"schedule":"all","params":{"id":7}`) {
+		t.Errorf("the failed rows: %s", got)
+	}
+}
+
+func TestAScheduleReportsFailedRowsOfRunsThatItHasForgotten(t *testing.T) {
+	t.Parallel()
+	const schedule = beatGroup + "/schedules/all"
+	m := cluster(t, 1, 0)[0]
+	m.must("POST", "/v1/groups", `{"name": "beat", "nodes": ["n1"]}`)
+	m.must("PUT", beatGroup+"/schema", countedSchema)
+	run := func() {
+		m.must("POST", schedule+"/run", "")
+		awaits(t, "the run has ended", func() bool {
+			got := m.must("GET", schedule, "")
+			return !strings.Contains(got, `"outcome":"running"`) && !strings.Contains(got, `"outcome":"pending"`)
+		})
+	}
+	m.must("POST", beatTransactions, `{"steps": [{"insert": {"table": "cells", "row": {"id": 7}}}]}`)
+	run()
+	m.must("POST", beatTransactions, `{"steps": [{"delete": {"table": "cells", "key": [7]}}]}`)
+	for range timer.KeptRuns {
+		run()
+	}
+	if got := m.must("GET", schedule, ""); strings.Contains(got, `"outcome":"failed"`) || !strings.Contains(got, `"has_failed_rows":true`) {
+		t.Errorf("after later runs: %s", got)
+	}
+	if got := m.must("POST", schedule+"/retry", ""); strings.Contains(got, "has_failed_rows") {
+		t.Errorf("after a retry: %s", got)
+	}
+}
+
+// In July 2030, 03:00 in Casablanca is 02:00 UTC by the early rules, and 03:00 UTC by the current ones.
+func TestNewRulesForAZoneRepeatNoRun(t *testing.T) {
+	t.Parallel()
+	var clock wrongClock
+	set := func(day, hour int) {
+		clock.off.Store(int64(time.Until(time.Date(2030, 7, day, hour, 10, 0, 0, time.UTC))))
+	}
+	set(15, 1)
+	m := cluster(t, 1, 0, func(cfg *node.Config) {
+		node.SetClock(cfg, clock.now)
+		node.KnowFormat(cfg, engine.FormatGuards-1)
+		cfg.Overrides.MaxSleep = 100 * time.Millisecond
+	})[0]
+	m.awaitFormat(engine.FormatGuards - 1)
+	m.must("POST", "/v1/groups", `{"name": "g", "nodes": ["n1"]}`)
+	m.must("PUT", "/v1/groups/g/schema", `
+tables: {runs: {key: [due], columns: {due: {type: timestamp}}}}
+procedures: {run: {steps: [{insert: {table: runs, row: {due: tx.due}}}]}}
+schedules: {s: {cron: "0 3 * * *", time_zone: Africa/Casablanca, call: run}}`)
+	m.answerHas("", "/v1/status", "the schedule s of g follows outdated rules for Africa/Casablanca")
+	m.answerHas("", "/v1/status", `"time_zones":"2025c"`)
+	set(15, 2)
+	m.answerHas("", "/v1/groups/g/tables/runs/rows", "07-15T02:00:00Z")
+
+	m.stop()
+	node.KnowFormat(&m.cfg, engine.FormatGuards)
+	m.start()
+	awaits(t, "the format is raised", func() bool { status, _ := m.as("", "PUT", "/v1/format", `{"version": 7}`); return status == 200 })
+	m.answerHas("", "/v1/status", `"time_zones":"`+zones.Version())
+	m.answerHas("", "/v1/groups/g/timers", "07-16T03:00:00Z")
+	set(16, 3)
+	m.answerHas("", "/v1/groups/g/tables/runs/rows", "07-16T03:00:00Z")
+	if rows := m.must("GET", "/v1/groups/g/tables/runs/rows", ""); strings.Count(rows, `"due"`) != 2 {
+		t.Errorf("the runs are %s", rows)
+	}
 }

@@ -101,7 +101,7 @@ func TestARetriedReceiveKeepsItsAcknowledgements(t *testing.T) {
 		t.Run(fmt.Sprint("format ", format), func(t *testing.T) {
 			t.Parallel()
 			m := cluster(t, 1, 0, func(cfg *node.Config) { node.KnowFormat(cfg, format) })[0]
-			awaits(t, "the cluster has its format", func() bool { return m.format().Version == format })
+			m.awaitFormat(format)
 			receive := m.workOnJobs(`{"lease": "1h"}`, 3)
 			answer := receive()
 			wantParts(t, answer, `"offset":1`, `"acknowledged":1,"lost":[]`)

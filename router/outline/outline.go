@@ -19,12 +19,14 @@ type Table struct {
 	Key     []string
 	Columns map[string]Column
 	Indexes map[string]struct{ Columns []string }
+	Unique  map[string]bool `json:"-"` // by the name of the index
 	Checks  []struct {
 		Expr json.RawMessage
 		Code string
 	}
 	// References include those of single columns, under the column's name.
 	References  map[string]Reference
+	Expires     string // a column
 	RenamedFrom string `json:"renamed_from"`
 }
 
@@ -33,9 +35,11 @@ type Column struct {
 	Type               string
 	Scale              int
 	Optional, Sequence bool
+	Default            json.RawMessage
 	OneOf              []json.RawMessage `json:"one_of"`
 	References         string
 	OnDelete           string `json:"on_delete"`
+	RenamedFrom        string `json:"renamed_from"`
 }
 
 // Reference says that columns hold the key of a row of Table.
@@ -55,7 +59,12 @@ type Procedure struct {
 // Read reads a document.
 func Read(document []byte) (*Schema, error) {
 	s := &Schema{}
-	if err := json.Unmarshal(document, s); err != nil {
+	var more struct { // another field in Table.Indexes would change a released type
+		Tables map[string]struct {
+			Indexes map[string]struct{ Unique bool }
+		}
+	}
+	if err := cmp.Or(json.Unmarshal(document, s), json.Unmarshal(document, &more)); err != nil {
 		return nil, fmt.Errorf("reading the schema: %w", err)
 	}
 	for name, t := range s.Tables {
@@ -69,7 +78,10 @@ func Read(document []byte) (*Schema, error) {
 		for name, r := range all {
 			all[name] = Reference{r.Columns, s.Name(r.Table), cmp.Or(r.OnDelete, "restrict")}
 		}
-		t.References = all
+		t.References, t.Unique = all, map[string]bool{}
+		for index, x := range more.Tables[name].Indexes {
+			t.Unique[index] = x.Unique
+		}
 		s.Tables[name] = t
 	}
 	return s, nil

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"lockstep/router/tasks"
+	"lockstep/txlog/sleep"
 )
 
 const (
@@ -69,10 +70,7 @@ func (w *worker) run(ctx, kill context.Context) {
 			requests.Go(func() { w.deliver(kill, m, began) })
 		}
 		if err != nil {
-			select {
-			case <-time.After(queuePause):
-			case <-ctx.Done():
-			}
+			sleep.For(ctx, queuePause)
 			w.mu.Lock()
 			w.queueError = nil // the next attempt may wait for a long time
 			w.mu.Unlock()

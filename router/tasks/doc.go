@@ -16,10 +16,12 @@
 //
 // # Commands
 //
-// A small keeper process (Keep) starts each command in its own process group. It kills the group
-// if the node orders it, dies, or fails to confirm a majority within the lease. So a command ends
-// even if its node gets SIGSTOP. On Linux the kernel kills the command if the keeper dies. A
-// process that leaves the group (setsid) is out of reach.
+// A small keeper process (Keep) starts each command. It kills the command's processes if the node
+// orders it, dies, or fails to confirm a majority within the lease. So a command ends even if its
+// node gets SIGSTOP. On Linux the keeper is a subreaper, so no descendant can leave it, and a command
+// has ended only when all have. If the keeper is killed, the node finds them by a variable, so it
+// misses those that have replaced their environment. On other Unix systems, and without /proc, the keeper
+// reaches and awaits only the process group. On Windows it kills the job when the first process ends.
 //
 // The environment has the reason, epoch, labels and payload. A command is stopped with SIGTERM,
 // then SIGKILL. It is restarted with exponential backoff. The node reports recent failures, so
@@ -32,10 +34,16 @@
 // # Deployed programs
 //
 // A deployed program runs in the folder that Config.Program gives. A new version replaces the
-// running one only when that folder and its token are ready, under the same epoch. If it is on trial,
+// running one only when that folder and its token are ready. If it is on trial,
 // the machine reports a verdict (trial.go), and a failure stops the version without moving the task.
 // Only the rollout brings the former version back. A trial is in memory, so a new holder or epoch
 // begins it again. So does the loss of the majority, within the same deadline.
+//
+// # Epochs
+//
+// A token is that of an epoch. When a version with a token has exited or used up its stop_timeout, the
+// machine asks for the next epoch, and starts nothing until it has that (fence.go). It does the same for
+// an epoch from before the node's start. A restart of the same version keeps its epoch.
 //
 // # Webhooks
 //

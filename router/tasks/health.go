@@ -29,6 +29,26 @@ type checkup struct {
 	lastFailure  string    // of any probe
 	checked      time.Time // when a probe last passed
 	healthySince time.Time // zero while it is not healthy
+	proven       bool      // it has once stayed healthy for healthy_for
+}
+
+// steadyAt returns when a command will have stayed healthy for healthy_for. It is zero if it has, or isn't healthy.
+func (r *run) steadyAt() time.Time {
+	if r.proven || r.ending != "" || r.healthySince.IsZero() {
+		return time.Time{}
+	}
+	healthyFor, _ := r.held.Definition.TrialTimes()
+	return r.healthySince.Add(healthyFor)
+}
+
+// prove notes that a command has stayed up. As on trial, a deployed program needs a check at the end.
+func (r *run) prove(now time.Time) {
+	if d := r.held.Definition; d.Health != nil && d.Program != nil {
+		now = r.checked
+	}
+	if at := r.steadyAt(); !at.IsZero() && !now.Before(at) {
+		r.proven = true
+	}
 }
 
 // beginChecks schedules the first probes of a new command.
@@ -56,7 +76,11 @@ func (d *Definition) probesEarly() bool {
 // probeDue returns the time of the next probe, or zero if none is planned.
 func (s *slot) probeDue() time.Time {
 	r := s.run
-	switch proven := s.provenAt(); {
+	proven := s.provenAt()
+	if proven.IsZero() && r.held.Definition.Program != nil {
+		proven = r.steadyAt()
+	}
+	switch {
 	case r.probing || r.ending != "":
 		return time.Time{}
 	case !r.earlyAt.IsZero():

@@ -3,6 +3,7 @@ package tasks
 import (
 	"bufio"
 	"cmp"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
@@ -22,20 +23,25 @@ const (
 	orderTime = 10 * time.Millisecond
 	// killWait is how long a keeper has to kill its command before it is killed itself.
 	killWait = 2 * time.Second
+	// The pause between rounds of SIGKILL doubles. After 1.3 s, a keeper gives up on processes that hang
+	// in the kernel or belong to another user. That must be within killWait, or nobody would hear of them.
+	firstKillPause = 10 * time.Millisecond
+	killRounds     = 7
 )
 
 // Orders from a node to a keeper, one per line. The end of the input means that the node died, and
 // the command is killed.
 const (
 	keepHold = "hold" // renew the lease
-	keepTerm = "term" // send SIGTERM
-	keepKill = "kill" // send SIGKILL to the process group
+	keepTerm = "term" // send SIGTERM to all processes
+	keepKill = "kill" // send SIGKILL
 )
 
 // Reports from a keeper to its node, one per line: "pid 123", then "exit " and the exit text,
-// which is empty for exit code 0.
+// which is empty for exit code 0. If the first process leaves others behind, "left " has that text earlier.
 const (
 	keptPID  = "pid "
+	keptLeft = "left "
 	keptExit = "exit "
 )
 
@@ -45,9 +51,9 @@ const NotStarted = "it can't be started: "
 // keeperDied is the exit text if a keeper ends without reporting one.
 const keeperDied = "unknown exit status: its keeper was killed"
 
-// Keep is the main function of a keeper process. It runs a command until it exits, reading the
-// node's orders and writing reports. It kills the command if the lease is not renewed in time. A
-// lease of 0 never expires.
+// Keep is the main function of a keeper process. It runs a command until all its processes have
+// ended, reading the node's orders and writing reports. It kills them if the lease is not renewed in
+// time. A lease of 0 never expires.
 func Keep(argv []string, lease time.Duration, orders io.Reader, reports, output *os.File) {
 	// The kernel ties the command to the thread that starts it (Pdeathsig).
 	runtime.LockOSThread()
@@ -55,18 +61,15 @@ func Keep(argv []string, lease time.Duration, orders io.Reader, reports, output 
 	discardSignals() // the node handles the terminal's signals
 	cmd := exec.Command(argv[0], argv[1:]...)
 	cmd.Env, cmd.Stdout, cmd.Stderr = commandEnvironment(os.Environ()), output, output
-	if err := startKept(cmd); err != nil {
+	tree, err := startTree(cmd)
+	if err != nil {
 		fmt.Fprintf(reports, "%s%s\n", keptExit, oneLine(fmt.Sprint(NotStarted, argv[0], ": ", cmp.Or(errors.Unwrap(err), err))))
 		return
 	}
 	fmt.Fprintf(reports, "%s%d\n", keptPID, cmd.Process.Pid)
-	k := &keeper{pid: cmd.Process.Pid, lease: lease, told: make(chan string)}
+	k := &keeper{tree: tree, lease: lease, told: make(chan string)}
 	go k.listen(orders)
-	ended := make(chan error, 1)
-	go func() { ended <- cmd.Wait() }()
-	err := k.watch(ended)
-	killGroup(k.pid) // leftover children
-	how := exitText(err)
+	how := k.watch(reports)
 	if k.why != "" {
 		how = strings.TrimSuffix(k.why+"; "+how, "; ")
 	}
@@ -92,10 +95,12 @@ func commandEnvironment(keepers []string) []string {
 }
 
 type keeper struct {
-	pid   int
+	tree  *tree
 	lease time.Duration
 	told  chan string
 	why   string // set if the keeper killed the command without an order
+	kills int
+	again <-chan time.Time // the next round of SIGKILL
 }
 
 // listen forwards the node's orders and closes the channel at their end.
@@ -107,8 +112,8 @@ func (k *keeper) listen(orders io.Reader) {
 	close(k.told)
 }
 
-// watch follows orders until the command exits, and returns its error.
-func (k *keeper) watch(ended <-chan error) error {
+// watch follows orders until all processes have ended, and returns the exit text of the first.
+func (k *keeper) watch(reports io.Writer) (how string) {
 	var out <-chan time.Time
 	var timer *time.Timer
 	if k.lease > 0 {
@@ -116,40 +121,45 @@ func (k *keeper) watch(ended <-chan error) error {
 		defer timer.Stop()
 		out = timer.C
 	}
-	told := k.told
-	for {
+	left, ended := make(chan string, 1), make(chan string, 1)
+	go func() { ended <- k.tree.wait(func(how string) { left <- how }) }()
+	for told := k.told; ; {
 		select {
-		case err := <-ended:
-			return err
+		case how = <-ended:
+			return how
+		case how = <-left:
+			if k.kills == 0 {
+				fmt.Fprintf(reports, "%s%s\n", keptLeft, oneLine(how))
+			}
+		case <-k.again:
+			if k.kills >= killRounds {
+				return strings.TrimPrefix(how+"; some of its processes can't be killed", "; ")
+			}
+			k.kill()
 		case <-out:
 			k.why = fmt.Sprintf("killed: for %v the node has not confirmed that it reaches a majority of the group", k.lease)
-			killGroup(k.pid)
+			k.kill()
 		case order, alive := <-told:
 			switch {
 			case !alive:
 				k.why, told = "killed: the node has ended", nil
-				killGroup(k.pid)
+				k.kill()
 			case order == keepHold && timer != nil:
 				timer.Reset(k.lease)
 			case order == keepTerm:
-				terminateGroup(k.pid)
+				k.tree.terminate()
 			case order == keepKill:
-				killGroup(k.pid)
+				k.kill()
 			}
 		}
 	}
 }
 
-// exitText says how a command ended; empty for exit code 0.
-func exitText(err error) string {
-	var exit *exec.ExitError
-	if errors.As(err, &exit) {
-		return strings.Replace(exit.ProcessState.String(), "exit status", "exit code", 1)
-	}
-	if err != nil {
-		return err.Error()
-	}
-	return ""
+// kill plans another round, because a process may have forked during this one.
+func (k *keeper) kill() {
+	k.tree.kill()
+	k.again = time.After(firstKillPause << min(k.kills, killRounds))
+	k.kills++
 }
 
 func oneLine(text string) string { return strings.Join(strings.Fields(text), " ") }
@@ -169,6 +179,8 @@ type launch struct {
 	folder            string // the working directory; empty: the node's
 	lease             time.Duration
 	output            io.Writer
+	// left is called if the first process leaves others behind. Without it, they are killed at once.
+	left func(how string)
 }
 
 // start starts the keeper. A goroutine calls started when the command runs, and exited after the keeper
@@ -176,7 +188,8 @@ type launch struct {
 func (l *launch) start(started func(pid int), exited func(how string)) (*kept, error) {
 	cmd := exec.Command(l.keeper[0], slices.Concat(l.keeper[1:], []string{l.lease.String()}, l.argv)...)
 	cmd.Args[0] = os.Args[0] // the name in process listings
-	cmd.Env, cmd.Dir, cmd.Stderr = l.env, l.folder, l.output
+	mark := ownPrefix + "KEEPER=" + rand.Text()
+	cmd.Env, cmd.Dir, cmd.Stderr = append(slices.Clip(l.env), mark), l.folder, l.output
 	cmd.SysProcAttr = keeperAttributes()
 	cmd.WaitDelay = killWait
 	taken, orders, err := os.Pipe()
@@ -194,14 +207,21 @@ func (l *launch) start(started func(pid int), exited func(how string)) (*kept, e
 	}
 	k := &kept{cmd: cmd, orders: orders, ended: make(chan struct{})}
 	go func() {
-		exit := keeperDied
+		exit, reported := keeperDied, false
 		for lines := bufio.NewScanner(reports); lines.Scan(); {
 			if text, ok := strings.CutPrefix(lines.Text(), keptPID); ok {
 				pid, _ := strconv.Atoi(text)
 				started(pid)
 			} else if how, ok := strings.CutPrefix(lines.Text(), keptExit); ok {
-				exit = how
+				exit, reported = how, true
+			} else if how, ok := strings.CutPrefix(lines.Text(), keptLeft); ok && l.left != nil {
+				l.left(how)
+			} else if ok {
+				k.send(keepKill)
 			}
+		}
+		if !reported {
+			killMarked(mark)
 		}
 		_ = cmd.Wait()
 		k.mu.Lock()
@@ -224,7 +244,7 @@ func (k *kept) send(order string) {
 	}
 }
 
-// awaitKill kills the keeper if it does not exit in time. The kernel then kills its command.
+// awaitKill kills the keeper if it does not exit in time.
 func (k *kept) awaitKill() {
 	select {
 	case <-time.After(killWait):

@@ -85,6 +85,8 @@ type State struct {
 	Exit     string    `json:"exit,omitempty"`     // how the command ended last
 	Next     time.Time `json:"next,omitzero"`      // when it is started or called again
 	Health   string    `json:"health,omitempty"`   // healthy or unhealthy, as last checked
+	// Unproven says that the command has yet to stay healthy for healthy_for, or has failed for good before that.
+	Unproven bool `json:"unproven,omitempty"`
 	// Version is that of the definition that runs, or is to run next. With a Trial, it is the one on
 	// trial, even while the former one still runs.
 	Version uint64 `json:"version,omitempty"`
@@ -102,6 +104,7 @@ type Effect struct {
 	Verify *Verify
 	Call   *Call
 	Renew  *Renew
+	Fence  *Fence
 }
 
 // Start starts a command.
@@ -163,12 +166,16 @@ type Machine struct {
 	effects []Effect
 
 	failures map[Key]*failureRecord // by task, not by slot
+	uses     map[Key]*epochUse
 }
 
 // NewMachine returns an idle machine. prepare returns an error if this node can't run a task, and
 // ErrPending if it can't yet.
 func NewMachine(times Times, prepare func(*Held) (Setup, error)) *Machine {
-	return &Machine{times: times.withDefaults(), prepare: prepare, slots: map[Key]*slot{}, reached: map[string]time.Time{}, failures: map[Key]*failureRecord{}}
+	return &Machine{
+		times: times.withDefaults(), prepare: prepare,
+		slots: map[Key]*slot{}, reached: map[string]time.Time{}, failures: map[Key]*failureRecord{}, uses: map[Key]*epochUse{},
+	}
 }
 
 func (t Times) withDefaults() Times {
@@ -224,6 +231,16 @@ func (m *Machine) Started(now time.Time, run uint64, pid int) {
 		if s.run.held.Definition.Health == nil {
 			s.run.healthySince = now
 		}
+		m.settle(now)
+	}
+}
+
+// Left records that a run's first process has ended before its others. That counts as its end, but they
+// get their stop_timeout.
+func (m *Machine) Left(now time.Time, run uint64, how string) {
+	if s := m.running(run); s != nil && s.run.ending == "" {
+		s.run.left, s.exit = true, exitOrZero(how)
+		m.endedOnTrial(now, s, &s.run.held, how)
 		m.settle(now)
 	}
 }
@@ -318,9 +335,7 @@ func (m *Machine) running(run uint64) *slot {
 }
 
 func (m *Machine) inOrder() []*slot {
-	return slices.SortedFunc(maps.Values(m.slots), func(a, b *slot) int {
-		return cmp.Or(cmp.Compare(a.key.Group, b.key.Group), cmp.Compare(a.key.Task, b.key.Task))
-	})
+	return slices.SortedFunc(maps.Values(m.slots), func(a, b *slot) int { return compareKeys(a.key, b.key) })
 }
 
 // settle takes every step that is due.
@@ -336,6 +351,7 @@ func (m *Machine) settle(now time.Time) {
 			delete(m.slots, s.key)
 		}
 	}
+	m.settleFences()
 	m.forgetFailures(now)
 }
 

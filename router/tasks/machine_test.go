@@ -15,7 +15,7 @@ import (
 // TestTranscripts runs the machine on a simulated clock.
 func TestTranscripts(t *testing.T) {
 	datadriven.Walk(t, "testdata/transcripts", func(t *testing.T, path string) {
-		s := &transcript{now: time.Unix(0, 0), programs: map[uint64]error{}}
+		s := &transcript{now: time.Unix(0, 0), programs: map[uint64]error{}, proofs: strings.HasSuffix(path, "steady")}
 		allow := Allow{Commands: []string{"/bin/sweep", "/bin/check"}, Hosts: []string{"hooks.example.org"}, Deployed: true}
 		s.machine = NewMachine(Times{Lease: 3 * time.Second, LeaseStop: time.Second}, func(h *Held) (Setup, error) {
 			return Setup{}, cmp.Or(allow.Refuse(h.Definition), s.programs[h.Version])
@@ -30,6 +30,7 @@ type transcript struct {
 	held     []Held
 	programs map[uint64]error // by version
 	verbose  bool             // show versions, trials, failures and who serves
+	proofs   bool             // also show what is unproven
 }
 
 func (s *transcript) at(seconds string) time.Time {
@@ -82,6 +83,14 @@ func (s *transcript) command(t *testing.T, d *datadriven.TestData) string {
 		s.machine.Verified(s.now, number, text)
 	case "exited":
 		s.machine.Exited(s.now, number, text)
+	case "left":
+		s.machine.Left(s.now, number, text)
+	case "inherit": // inherit epoch=N
+		d.ScanArgs(t, "epoch", &number)
+		s.machine.Inherit(Key{group, "app"}, number)
+	case "fenced": // fenced epoch=N [ended|how=]
+		d.ScanArgs(t, "epoch", &number)
+		s.machine.Fenced(s.now, Fence{Key{group, "app"}, number}, d.HasArg("ended"), text)
 	case "probed":
 		s.machine.Probed(s.now, number, text)
 	case "called":
@@ -153,6 +162,8 @@ func (s *transcript) effects(out *strings.Builder) {
 			fmt.Fprintf(out, "%s probe %d within %v\n", s.clock(s.now), e.Probe.Run, e.Probe.Timeout)
 		case e.Verify != nil:
 			fmt.Fprintf(out, "%s verify %d within %v\n", s.clock(s.now), e.Verify.Verify, e.Verify.Timeout)
+		case e.Fence != nil:
+			fmt.Fprintf(out, "%s fence epoch %d\n", s.clock(s.now), e.Fence.Epoch)
 		case e.Call != nil:
 			fmt.Fprintf(out, "%s call %d: %s, epoch %d, %s\n", s.clock(s.now), e.Call.Call, e.Call.Event, e.Call.Held.Epoch, e.Call.Reason)
 		}
@@ -197,6 +208,9 @@ func (s *transcript) showVersion(out *strings.Builder, st State) {
 	fmt.Fprintf(out, "  version %d", st.Version)
 	if s.now.Before(s.machine.Serving()[st.Task]) {
 		out.WriteString(", serving")
+	}
+	if st.Unproven && s.proofs {
+		out.WriteString(", unproven")
 	}
 	if st.Trial != "" {
 		out.WriteString(strings.TrimSuffix(", trial "+st.Trial+": "+st.TrialDetail, ": "))

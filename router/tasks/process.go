@@ -60,6 +60,7 @@ func (r *Runner) start(s *Start) {
 	p := &process{folder: s.Setup.Folder}
 	p.checks, p.endChecks = context.WithCancel(r.ctx)
 	l.lease, l.output = r.cfg.Times.Lease, out
+	l.left = func(how string) { r.send(func(now time.Time) { r.machine.Left(now, s.Run, how) }) }
 	r.doing.Add(1)
 	ended := func(how string) {
 		defer r.doing.Done()

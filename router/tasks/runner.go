@@ -40,6 +40,9 @@ type Config struct {
 	// program of a deployed task. Neither waits. An error refuses the task, unless it wraps ErrPending.
 	Token   func(*Held) (string, error)
 	Program func(*Held) (folder string, err error)
+	// Fence ends an epoch of this node. If the task stays here, Hold must follow with the next one. Fence
+	// returns false if the epoch goes on. It is repeated after an error, and may be nil.
+	Fence func(context.Context, Fence) (ended bool, err error)
 	// Mirror runs a mirror until its context ends or it fails. MirrorTargets are the names that it knows.
 	Mirror        func(ctx context.Context, h *Held, s Setup, output io.Writer) error
 	MirrorTargets []string
@@ -266,6 +269,8 @@ func (r *Runner) perform(e Effect) {
 	case e.Verify != nil:
 		r.examine(e.Verify.Run, func(ctx context.Context) string { return r.verify(ctx, e.Verify) },
 			func(now time.Time, how string) { r.machine.Verified(now, e.Verify.Verify, how) })
+	case e.Fence != nil:
+		r.effect(func() { r.fence(*e.Fence) })
 	case e.Call != nil:
 		r.effect(func() {
 			how := r.callWebhook(r.ctx, e.Call)

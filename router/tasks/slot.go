@@ -29,6 +29,7 @@ type slot struct {
 	notBefore time.Time // no start before
 	started   bool      // wanted has been started, so it stays until next is ready
 	finished  bool      // the command has ended for good
+	cutShort  bool      // it has failed before it was proven
 	exit      string
 	health    string
 }
@@ -42,6 +43,7 @@ type run struct {
 	pid    int
 	ending string    // why it is being stopped, or empty
 	killAt time.Time // when SIGKILL is due, or zero
+	left   bool      // its first process has ended by itself
 	checkup
 }
 
@@ -116,6 +118,8 @@ func (m *Machine) settleRun(now time.Time, s *slot) {
 	case err != nil && !pending:
 		s.enter(now, PhaseRefused, err.Error())
 		m.failed(now, w, s.detail, true)
+	case m.spent(s.key):
+		s.enter(now, PhaseWaiting, m.fenceDetail(s.key))
 	case !w.acts():
 		s.enter(now, PhaseWatched, "")
 	case w.Definition.Webhook != "":
@@ -137,6 +141,7 @@ func (m *Machine) settleRun(now time.Time, s *slot) {
 func (m *Machine) start(now time.Time, s *slot, setup Setup) {
 	r := &run{id: m.number(), held: *s.wanted, setup: setup, began: now}
 	r.beginChecks(now)
+	m.noteUse(&r.held)
 	s.run, s.started, s.health = r, true, ""
 	s.enter(now, PhaseRunning, "")
 	m.do(Effect{Start: &Start{Run: r.id, Held: r.held, Setup: setup}})
@@ -158,6 +163,7 @@ func (m *Machine) settleRunning(now time.Time, s *slot) {
 		r.killAt = time.Time{}
 		m.do(Effect{Signal: &Signal{Run: r.id, Kill: true}})
 	}
+	r.prove(now)
 	m.settleProbe(now, s)
 }
 
@@ -176,6 +182,8 @@ func (m *Machine) mustEnd(now time.Time, s *slot) (why string, grace time.Durati
 		return "no majority of the group can be reached from this node", min(grace, m.times.LeaseStop)
 	case s.rejects(s.wanted):
 		return rejected, grace
+	case r.left:
+		return "its first process has ended, and has left others behind", grace
 	case r.held.Definition.Health != nil && r.failedChecks >= r.held.Definition.Health.failures():
 		return unhealthy, grace
 	}
@@ -190,19 +198,17 @@ func (m *Machine) ended(now time.Time, s *slot, how string) {
 	if s.wanted == nil || !s.wanted.same(&r.held) {
 		return
 	}
-	own := r.ending == ""
-	if s.tries(&r.held) {
-		// A rollout judges this failure, so it must not move the task. Without a lease, the keeper may
-		// have ended the command.
-		if own && m.leased(now, s.key.Group) {
-			s.failTrial(exitOnTrial(r.held.Definition, how))
+	own := r.ending == "" || r.left
+	if s.tries(&r.held) { // a rollout judges this failure, so it must not move the task
+		if own {
+			m.endedOnTrial(now, s, &r.held, how)
 		}
 		return
 	}
 	if s.rejects(s.wanted) {
 		return
 	}
-	s.finished = own && !r.held.Definition.restarts(how != "")
+	s.finished, s.cutShort = own && !r.held.Definition.restarts(how != ""), how != "" && !r.proven
 	switch {
 	case strings.HasPrefix(how, NotStarted):
 		m.failed(now, &r.held, how, true)
@@ -232,7 +238,7 @@ func (s *slot) deadlines(m *Machine) []time.Time {
 	if r := s.run; r != nil {
 		due = append(due, r.killAt, s.probeDue())
 		if r.ending == "" {
-			due = append(due, m.lease(s.key.Group))
+			due = append(due, m.lease(s.key.Group), r.steadyAt())
 		}
 	} else if s.wanted != nil {
 		due = append(due, s.notBefore)
@@ -246,13 +252,14 @@ func (s *slot) deadlines(m *Machine) []time.Time {
 func (s *slot) state() State {
 	out := State{
 		Group: s.key.Group, Task: s.key.Task, Phase: s.phase, Detail: s.detail, Since: s.since,
-		Restarts: s.restarts, Exit: s.exit, Health: s.health,
+		Restarts: s.restarts, Exit: s.exit, Health: s.health, Unproven: s.finished && s.cutShort,
 	}
 	if s.wanted != nil {
 		out.Epoch, out.Version, out.Failures = s.wanted.Epoch, s.wanted.Version, max(s.failures, s.hook.failures)
 	}
 	if s.run != nil {
 		out.PID, out.Epoch, out.Version = s.run.pid, s.run.held.Epoch, s.run.held.Version
+		out.Unproven = !s.run.proven && s.run.held.Definition.Mirror == nil
 	} else if s.phase == PhaseWaiting && s.detail == "" {
 		out.Next = s.notBefore
 	}

@@ -136,6 +136,13 @@ func (m *Machine) Verified(now time.Time, verify uint64, how string) {
 	m.settle(now)
 }
 
+// endedOnTrial fails the trial of a command that has ended by itself. Without a lease, the keeper may have ended it.
+func (m *Machine) endedOnTrial(now time.Time, s *slot, h *Held, how string) {
+	if s.tries(h) && m.leased(now, s.key.Group) {
+		s.failTrial(exitOnTrial(h.Definition, how))
+	}
+}
+
 // exitOnTrial explains an exit that fails a trial.
 func exitOnTrial(d *Definition, how string) string {
 	if strings.HasPrefix(how, NotStarted) {

@@ -23,7 +23,7 @@ func (m *Machine) settleHook(now time.Time, s *slot) {
 		return
 	}
 	w := s.wanted
-	if w != nil && (w.Definition.Webhook == "" || m.refuses(w)) {
+	if w != nil && (w.Definition.Webhook == "" || m.refuses(w) || m.spent(s.key)) {
 		w = nil
 	}
 	paused := w != nil && !m.leased(now, s.key.Group)

@@ -3,6 +3,7 @@ package windows
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -73,7 +74,7 @@ func parseWindow(raw []byte) (v Window, problems []Problem) {
 		return v, []Problem{{"", `write an object, such as {"deny": "updates", "days": "mon-fri", "from": "08:00", "to": "18:00"}`}}
 	}
 	texts := map[string]string{}
-	for _, name := range sortedNames(fields) {
+	for _, name := range slices.Sorted(maps.Keys(fields)) {
 		text, ok := fields[name].(string)
 		switch {
 		case !slices.Contains([]string{"deny", "allow", "days", "from", "to", "name"}, name):
@@ -138,15 +139,6 @@ func parseWindow(raw []byte) (v Window, problems []Problem) {
 func has(texts map[string]string, name string) bool {
 	_, ok := texts[name]
 	return ok
-}
-
-func sortedNames(fields map[string]any) []string {
-	names := make([]string, 0, len(fields))
-	for name := range fields {
-		names = append(names, name)
-	}
-	slices.Sort(names)
-	return names
 }
 
 // escape escapes a name for a JSON pointer.

@@ -289,6 +289,18 @@ groups:
           summary: 'The {{ $labels.task }} of {{ $labels.group }} should have begun {{ $value | humanizeDuration }} ago.'
           runbook: 'lockstep policy explain {{ $labels.task }} --group {{ $labels.group }} shows why each node is excluded.'
           runbook_url: '{{ with query "lockstep_node_info" }}{{ . | first | label "url" }}{{ end }}/alerts/LockstepJobOverdue'
+      - alert: LockstepClusterBackupOverdue
+        # Only the node that writes the backup has these series. The second line bridges a takeover, and
+        # finds that nobody has taken over.
+        expr: >-
+          max(lockstep_cluster_backup_age_seconds > lockstep_cluster_backup_max_age_seconds)
+          or (max(last_over_time(lockstep_cluster_backup_age_seconds[1d])) and count(lockstep_node_info) unless max(lockstep_cluster_backup_age_seconds))
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The backup of the whole cluster is overdue, or no node writes it.'
+          runbook: 'lockstep status shows the age of the newest point, and the error. Check the place for backups, and the nodes with backup.cluster.'
+          runbook_url: '{{ with query "lockstep_node_info" }}{{ . | first | label "url" }}{{ end }}/alerts/LockstepClusterBackupOverdue'
   - name: lockstep-files
     rules:
       - alert: LockstepFilesNearlyFull

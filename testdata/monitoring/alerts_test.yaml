@@ -198,6 +198,41 @@ tests:
               summary: 'The last backup of shop has failed.'
               runbook: 'lockstep task get backup --group shop says why, and lockstep task run backup --group shop tries again.'
               runbook_url: '/alerts/LockstepJobFailed'
+  - name: The cluster's backup is taken over, falls behind through another takeover, recovers, and loses its last writer
+    interval: 1m
+    input_series:
+      - {series: 'lockstep_node_info{instance="c"}', values: '1x40 stale'}
+      - {series: 'lockstep_cluster_backup_age_seconds{instance="a"}', values: '1x4 stale _x6 400 460 520 1x9 stale'}
+      - {series: 'lockstep_cluster_backup_max_age_seconds{instance="a"}', values: '60x4 stale _x6 60x12 stale'}
+      - {series: 'lockstep_cluster_backup_age_seconds{instance="b"}', values: '_x6 1 1 120 180 240 stale'}
+      - {series: 'lockstep_cluster_backup_max_age_seconds{instance="b"}', values: '_x6 60x4 stale'}
+    alert_rule_test:
+      - {alertname: LockstepClusterBackupOverdue, eval_time: 5m45s}
+      - {alertname: LockstepClusterBackupOverdue, eval_time: 7m30s}
+      - {alertname: LockstepClusterBackupOverdue, eval_time: 9m}
+      - {alertname: LockstepClusterBackupOverdue, eval_time: 11m30s, exp_alerts: &backup_overdue [{exp_labels: {severity: warning}, exp_annotations: {
+          summary: 'The backup of the whole cluster is overdue, or no node writes it.',
+          runbook: 'lockstep status shows the age of the newest point, and the error. Check the place for backups, and the nodes with backup.cluster.',
+          runbook_url: '/alerts/LockstepClusterBackupOverdue'}}]}
+      - {alertname: LockstepClusterBackupOverdue, eval_time: 12m30s, exp_alerts: *backup_overdue}
+      - {alertname: LockstepClusterBackupOverdue, eval_time: 16m}
+      - {alertname: LockstepClusterBackupOverdue, eval_time: 26m}
+      - {alertname: LockstepClusterBackupOverdue, eval_time: 28m, exp_alerts: *backup_overdue}
+      - {alertname: LockstepClusterBackupOverdue, eval_time: 42m}
+  - name: A nightly backup of the cluster may be a day old
+    interval: 1m
+    input_series:
+      - {series: 'lockstep_node_info{instance="a"}', values: '1x10'}
+      - {series: 'lockstep_cluster_backup_age_seconds{instance="a"}', values: '86000+60x10'}
+      - {series: 'lockstep_cluster_backup_max_age_seconds{instance="a"}', values: '90000x10'}
+    alert_rule_test:
+      - {alertname: LockstepClusterBackupOverdue, eval_time: 10m}
+  - name: A cluster without such backups has no alert
+    interval: 1m
+    input_series:
+      - {series: 'lockstep_node_info{instance="a"}', values: '1x10'}
+    alert_rule_test:
+      - {alertname: LockstepClusterBackupOverdue, eval_time: 10m}
   - name: A failed rollout is reported at once, and until the next one begins
     interval: 1m
     input_series:

@@ -5,18 +5,19 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"net"
+	"slices"
 )
 
 // betweenNodes returns the TLS settings for connections between nodes, one for the node that
 // accepts and one for the node that dials. They require TLS 1.3, and a certificate of the cluster's
 // authority from both sides. There are no session tickets, so the certificates of every connection
 // are checked. The caller decides what the named node may do.
-func (h *Held) betweenNodes() (accept, dial *tls.Config) {
-	accept = &tls.Config{
+func (h *Held) betweenNodes() (receive, dial *tls.Config) {
+	receive = &tls.Config{
 		MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{h.own},
-		ClientAuth: tls.RequireAndVerifyClientCert, ClientCAs: h.roots,
+		ClientAuth: tls.RequireAnyClientCert, ClientCAs: h.roots, // Receive checks it
 		SessionTicketsDisabled: true,
-		VerifyConnection:       h.revoked.check,
 		// Small records at the start help browsers, but only cost time here.
 		DynamicRecordSizingDisabled: true,
 	}
@@ -30,20 +31,51 @@ func (h *Held) betweenNodes() (accept, dial *tls.Config) {
 		// everything else.
 		InsecureSkipVerify: true,
 		VerifyConnection: func(s tls.ConnectionState) error {
-			if len(s.PeerCertificates) == 0 {
-				return errors.New("the other side shows no certificate")
-			}
-			if err := verify(s.PeerCertificates[0], s.PeerCertificates[1:], h.roots, x509.ExtKeyUsageServerAuth); err != nil {
-				return err
-			}
-			return h.revoked.check(s)
+			return h.checkNode(s, x509.ExtKeyUsageServerAuth)
 		},
 	}
-	return accept, dial
+	return receive, dial
+}
+
+// ErrUnfit says that another node's certificate misses a requirement.
+var ErrUnfit = errors.New("a node can't use the certificate")
+
+// checkNode names the requirement that another node's certificate misses.
+func (h *Held) checkNode(s tls.ConnectionState, use x509.ExtKeyUsage) error {
+	if len(s.PeerCertificates) == 0 {
+		return fmt.Errorf("%w: the other side shows none", ErrUnfit)
+	}
+	c := s.PeerCertificates[0]
+	who := Of(c)
+	who.Name = fmt.Sprintf("%.64q", who.Name) // anybody may have written it
+	if lacks := nodeLacks(c); lacks != "" {
+		return fmt.Errorf("%w: it is that of %s: a node needs a certificate that lockstep cert node makes, and this one lacks %s", ErrUnfit, who, lacks)
+	}
+	if err := verify(c, s.PeerCertificates[1:], h.roots, use); err != nil {
+		return fmt.Errorf("%w of %s: %w", ErrUnfit, who, err)
+	}
+	return h.revoked.check(s)
+}
+
+// Receive is the handshake with a node that dials this one. TLS could refuse a certificate with only a
+// single word, so this checks it afterwards. If connected is set with an error, the caller may send the
+// reason, and must then close the connection.
+func (s *Source) Receive(raw net.Conn) (conn *tls.Conn, connected bool, err error) {
+	h := s.Held()
+	conn = tls.Server(raw, h.receive)
+	if err := conn.Handshake(); err != nil {
+		return conn, false, err
+	}
+	return conn, true, h.checkNode(conn.ConnectionState(), x509.ExtKeyUsageClientAuth)
 }
 
 // Accept returns the settings for a node that dials this one.
-func (s *Source) Accept() *tls.Config { return s.Held().accept }
+func (s *Source) Accept() *tls.Config {
+	h := s.Held()
+	c := h.receive.Clone()
+	c.ClientAuth, c.VerifyConnection = tls.RequireAndVerifyClientCert, h.revoked.check
+	return c
+}
 
 // Dial returns the settings for dialling a node.
 func (s *Source) Dial() *tls.Config { return s.Held().dial }
@@ -101,7 +133,11 @@ func ForClient(f Files) (*tls.Config, error) {
 	}
 	own, err := tls.X509KeyPair(p.Cert, p.Key)
 	if err != nil {
-		return nil, fmt.Errorf("%s and %s are no certificate with its key: %w", f.Cert, f.Key, err)
+		return nil, noPair(f, err)
+	}
+	// A server would only answer "bad certificate".
+	if uses := own.Leaf.ExtKeyUsage; len(uses) > 0 && !slices.Contains(uses, x509.ExtKeyUsageClientAuth) && !slices.Contains(uses, x509.ExtKeyUsageAny) {
+		return nil, fmt.Errorf("%s lacks the extended key usage clientAuth: lockstep cert client makes a certificate that has it", f.Cert)
 	}
 	c.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &own, nil }
 	return c, nil

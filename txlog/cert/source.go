@@ -29,10 +29,10 @@ type Held struct {
 	// Ends is when that certificate expires, or its authority if that is earlier.
 	Ends time.Time
 
-	own          tls.Certificate
-	roots        *x509.CertPool
-	revoked      revoked
-	accept, dial *tls.Config // between nodes
+	own           tls.Certificate
+	roots         *x509.CertPool
+	revoked       revoked
+	receive, dial *tls.Config // between nodes
 }
 
 // Source has a server's current certificate and follows its files.
@@ -119,7 +119,7 @@ func (s *Source) read() (*Held, string, error) {
 	}
 	h := &Held{}
 	if h.own, err = tls.X509KeyPair(p.Cert, p.Key); err != nil {
-		return nil, "", fmt.Errorf("%s and %s are no certificate with its key: %w", s.files.Cert, s.files.Key, err)
+		return nil, "", noPair(s.files, err)
 	}
 	if h.roots, err = pool(s.files.CA, authorities); err != nil {
 		return nil, "", err
@@ -139,13 +139,17 @@ func (s *Source) read() (*Held, string, error) {
 			return nil, "", fmt.Errorf("%s: %w", s.files.Cert, err)
 		}
 	}
-	h.accept, h.dial = h.betweenNodes()
+	h.receive, h.dial = h.betweenNodes()
 	sum := sha256.New()
 	for _, part := range [][]byte{p.Cert, p.Key, authorities, lists} {
 		one := sha256.Sum256(part)
 		sum.Write(one[:])
 	}
 	return h, string(sum.Sum(nil)), nil
+}
+
+func noPair(f Files, err error) error {
+	return fmt.Errorf("%s and %s are no certificate with its key: %w: give the two files that were made together", f.Cert, f.Key, err)
 }
 
 func pool(name string, text []byte) (*x509.CertPool, error) {
@@ -163,9 +167,9 @@ func ForNode(name string) func(*Held) error {
 		remedy := fmt.Sprintf("lockstep cert node %s makes one", name)
 		switch {
 		case !h.Whose.Node:
-			return fmt.Errorf("this is the certificate of %s, and a node needs a node's: %s", h.Whose, remedy)
+			return fmt.Errorf("this is the certificate of %s, and a node needs a node's: %s; this one lacks %s", h.Whose, remedy, nodeLacks(h.own.Leaf))
 		case h.Whose.Name != name:
-			return fmt.Errorf("this is the certificate of %s, and not of node %s: %s", h.Whose, name, remedy)
+			return fmt.Errorf("this is the certificate of %s, and not of node %s: %s; its common name (CN) must be the node's name", h.Whose, name, remedy)
 		}
 		for _, use := range []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth} {
 			if err := verify(h.own.Leaf, h.between(), h.roots, use); err != nil {
@@ -223,7 +227,7 @@ func verify(c *x509.Certificate, between []*x509.Certificate, roots *x509.CertPo
 	_, err := c.Verify(x509.VerifyOptions{Roots: roots, Intermediates: middle, KeyUsages: []x509.ExtKeyUsage{use}})
 	var stranger x509.UnknownAuthorityError
 	if errors.As(err, &stranger) {
-		return errors.New("it was not signed by the cluster's authority")
+		return fmt.Errorf("it is from %.64q, and was not signed by the cluster's authority", c.Issuer.CommonName)
 	}
 	// The library's text has the current time, so Look would never see the same problem twice.
 	if e, ok := errors.AsType[x509.CertificateInvalidError](err); ok && e.Reason == x509.Expired {

@@ -1,6 +1,7 @@
 package cert
 
 import (
+	"crypto/x509"
 	"errors"
 	"os"
 	"path/filepath"
@@ -129,6 +130,7 @@ func TestANodeRefusesACertificateThatOthersWouldRefuse(t *testing.T) {
 		want string
 	}{
 		{must(t)(a.Client("n1", Lasts)), "the certificate of client n1, and a node needs a node's: lockstep cert node n1"},
+		{must(t)(a.Client("n1", Lasts)), "lacks OU=lockstep-node in its subject and the extended key usage serverAuth"},
 		{must(t)(a.Node("n2", nil, Lasts)), "the certificate of node n2, and not of node n1"},
 		{must(t)(other.Node("n1", nil, Lasts)), "not signed by the cluster's authority: lockstep cert node n1"},
 		{must(t)(old.Node("n1", nil, Lasts)), "expired"},
@@ -139,6 +141,19 @@ func TestANodeRefusesACertificateThatOthersWouldRefuse(t *testing.T) {
 		}
 	}
 	if _, err := Open(f.files("n3"), nil); !errors.Is(err, os.ErrNotExist) {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestAClientLearnsThatItsCertificateIsOnlyForServers(t *testing.T) {
+	f, a := newFolder(t)
+	template, err := newTemplate("web", time.Now(), Lasts)
+	if err != nil {
+		t.Fatal(err)
+	}
+	template.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}
+	f.keep("web", must(t)(a.sign(template)), nil)
+	if _, err := ForClient(f.files("web")); err == nil || !strings.Contains(err.Error(), "clientAuth") {
 		t.Errorf("got %v", err)
 	}
 }

@@ -90,6 +90,12 @@ func (n *Network) serve(raw net.Conn) {
 	if n.exchanged(status, h.Cluster) {
 		n.Learn(h.From, h.Address)
 	}
+	if status == refusedNode && !h.Cluster.IsZero() && h.Cluster != n.Cluster() && n.cfg.Miscalled != nil {
+		n.cfg.Miscalled(h.Address)
+	}
+	if status == accepted && n.cfg.Recall != nil {
+		reason = n.cfg.Recall(h.From)
+	}
 	if err := n.answer(conn, status, reason); err != nil || status != accepted {
 		n.cfg.Log.Log(n.ctx, refusalLevel(status), "connection refused", "peer", nodeText(h.From),
 			"remote", raw.RemoteAddr().String(), "service", string(rune(h.Service)), "reason", reason)
@@ -97,7 +103,7 @@ func (n *Network) serve(raw net.Conn) {
 	}
 	_ = raw.SetDeadline(time.Time{})
 	c := newConn(n, conn, h.Service)
-	c.node, c.cluster, c.whose = h.From, h.Cluster, who
+	c.node, c.cluster, c.whose, c.address = h.From, h.Cluster, who, h.Address
 	n.mu.Lock()
 	delete(n.pending, raw)
 	delete(n.displaced, h.From)
@@ -164,6 +170,7 @@ func (n *Network) Dial(ctx context.Context, node uint64, service byte) (*Conn, e
 	if errors.Is(err, ErrWrongNode) {
 		n.displace(node, addr, err)
 	}
+	n.dialled(node, addr, err)
 	return c, err
 }
 
@@ -239,6 +246,9 @@ func (n *Network) introduce(ctx context.Context, raw net.Conn, node uint64, addr
 	if n.exchanged(w.Status, w.Cluster) && n.vouch(who, w.Node) == "" {
 		n.Suggest(w.Node, addr)
 	}
+	if w.Status == refusedNode && w.Cluster != n.Cluster() {
+		return nil, fmt.Errorf("%w: %s", ErrStranger, w.Reason)
+	}
 	if err := w.Status.err(); err != nil {
 		return nil, fmt.Errorf("%w: %s", err, w.Reason)
 	}
@@ -247,6 +257,11 @@ func (n *Network) introduce(ctx context.Context, raw net.Conn, node uint64, addr
 	}
 	if doubt := n.vouch(who, w.Node); doubt != "" {
 		return nil, fmt.Errorf("%w: %s", ErrUntrusted, doubt)
+	}
+	if w.Reason != "" && n.cfg.Recalled != nil {
+		if err := n.cfg.Recalled(w.Node, w.Reason); err != nil {
+			return nil, err
+		}
 	}
 	c := newConn(n, conn, service)
 	c.node, c.cluster, c.whose, c.dialled = w.Node, w.Cluster, who, true

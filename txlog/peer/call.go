@@ -140,6 +140,16 @@ func (n *Network) CallAddr(ctx context.Context, addr string, service byte, reque
 	return response, c.Node(), err
 }
 
+// Visit is CallAddr for a process that doesn't know yet whether it may act as its node. It has no id,
+// cluster or address, so the other side learns nothing. The service must allow an unknown cluster.
+func Visit(ctx context.Context, certificates *cert.Source, addr string, service byte, request []byte) ([]byte, error) {
+	n := &Network{cfg: Config{Self: randomID() | 1, Certificates: certificates}, ctx: ctx, conns: map[*Conn]struct{}{}}
+	n.cfg.defaults()
+	defer n.workers.Wait()
+	response, _, err := n.CallAddr(ctx, addr, service, request)
+	return response, err
+}
+
 type callKey struct {
 	node    uint64
 	service byte

@@ -25,6 +25,7 @@ type Conn struct {
 	cluster ClusterID
 	whose   cert.Identity // zero without TLS
 	dialled bool
+	address string // where the node that dialled listens
 	maximum int
 
 	read   *bufio.Reader

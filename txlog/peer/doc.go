@@ -27,7 +27,8 @@
 // Hello of peers, from Suggest for nodes without a connection, and from Config.Resolve. When a node's address changes, connections to the old one
 // are closed. A Hello for another cluster or another node is refused, and the dialler gets the
 // reason (ErrWrongCluster, ErrWrongNode). A node without a cluster can only use services that are
-// registered with AllowUnknownCluster.
+// registered with AllowUnknownCluster. If a node doesn't answer at its latest address, but is still
+// connected from another, that one counts again.
 //
 // # Security
 //

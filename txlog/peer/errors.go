@@ -14,6 +14,8 @@ var (
 	ErrNoCluster error = noCluster{}
 	// ErrWrongNode: the address belongs to another node than expected.
 	ErrWrongNode = errors.New("another node answers at this address")
+	// ErrStranger is an ErrWrongNode: the node at the address belongs to another cluster, or to none.
+	ErrStranger = fmt.Errorf("%w, and isn't of this cluster", ErrWrongNode)
 	// ErrDuplicateNode: another process has the same node id, probably with a copy of the data
 	// directory.
 	ErrDuplicateNode = errors.New("another process uses the same node id")

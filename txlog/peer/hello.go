@@ -37,7 +37,8 @@ type hello struct {
 	Address  string // the address at which From listens
 }
 
-// welcome is the answer: accepted, or a refusal with a readable reason.
+// welcome is the answer: a refusal with a readable reason, or accepted. Reason is then from Config.Recall,
+// and earlier versions ignore it.
 type welcome struct {
 	Status  refusal
 	Cluster ClusterID

@@ -31,6 +31,8 @@ const (
 
 	// displacedPause is how long a node isn't dialled after another one has answered at its address.
 	displacedPause = 5 * time.Second
+	// strangerPause is shorter, because a node that has lost its folder learns that from these calls.
+	strangerPause = 500 * time.Millisecond
 
 	// MaxAddressBytes limits an advertised address: a DNS name (253 bytes) and a port.
 	MaxAddressBytes = 300

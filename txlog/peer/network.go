@@ -35,6 +35,12 @@ type Config struct {
 	// doesn't know the node, or not yet. It must not block. Nil: any node's certificate is
 	// accepted.
 	Name func(node uint64) (name string, ok bool)
+	// Recall returns what this node remembers of another, or "". That node's Recalled gets it whenever it
+	// dials this one. After an error from Recalled it sends nothing. Both may be nil.
+	Recall   func(node uint64) string
+	Recalled func(by uint64, memory string) error
+	// Miscalled gets the address of a node of another cluster that expects one of its members here. It may be nil.
+	Miscalled func(addr string)
 	// Log receives messages. Nil discards them.
 	Log *slog.Logger
 	// MaxFrameBytes limits the payload of a frame in both directions. 0 means the constant of the
@@ -108,6 +114,7 @@ type Network struct {
 	services   map[byte]*service
 	addresses  map[uint64]string
 	displaced  map[uint64]displacement
+	refusals   map[uint64]error
 	conns      map[*Conn]struct{}
 	pending    map[net.Conn]struct{} // handshakes in progress
 	callers    map[callKey]*caller
@@ -131,7 +138,7 @@ func Open(cfg Config) (*Network, error) {
 		cfg: cfg, listener: listener, instance: randomID(), ctx: ctx, cancel: cancel,
 		cluster: cfg.Cluster, advertise: cfg.Advertise,
 		services: map[byte]*service{}, addresses: map[uint64]string{}, conns: map[*Conn]struct{}{},
-		pending: map[net.Conn]struct{}{}, callers: map[callKey]*caller{},
+		pending: map[net.Conn]struct{}{}, callers: map[callKey]*caller{}, refusals: map[uint64]error{},
 	}
 	if n.advertise == "" {
 		n.advertise = listener.Addr().String()
@@ -231,6 +238,7 @@ func (n *Network) Forget(node uint64) {
 	if node != n.cfg.Self {
 		delete(n.addresses, node)
 		delete(n.displaced, node)
+		delete(n.refusals, node)
 	}
 }
 

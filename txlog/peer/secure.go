@@ -20,7 +20,6 @@ const tlsHandshake = 0x16
 const (
 	remedyPlain  = "start the node without it with --cacert, --cert and --key, as the others (lockstep cert node makes them)"
 	remedySecure = "start this node with --cacert, --cert and --key, as the other (lockstep cert node makes them)"
-	remedyClient = "a node needs a certificate that lockstep cert node makes"
 )
 
 // secured is a TLS connection that is closed without a close_notify message. Sending one could
@@ -38,20 +37,17 @@ func (n *Network) receive(raw net.Conn) (net.Conn, cert.Identity, error) {
 	if n.cfg.Certificates == nil {
 		return raw, cert.Identity{}, nil
 	}
-	conn := &secured{tls.Server(raw, n.cfg.Certificates.Accept()), raw}
-	if err := conn.Handshake(); err != nil {
-		if err = explain(err); errors.Is(err, ErrPlain) {
-			n.dismiss(raw, refusedPlain, "this node speaks TLS alone: "+remedyPlain)
-		}
-		return nil, cert.Identity{}, err
+	conn, connected, err := n.cfg.Certificates.Receive(raw)
+	if err == nil {
+		return &secured{conn, raw}, cert.Of(conn.ConnectionState().PeerCertificates[0]), nil
 	}
-	who := cert.Of(conn.ConnectionState().PeerCertificates[0])
-	if !who.Node {
-		reason := fmt.Sprintf("the certificate is that of %s: %s", who, remedyClient)
-		n.dismiss(conn, refusedCertificate, reason)
-		return nil, who, fmt.Errorf("%w: %s", ErrUntrusted, reason)
+	if connected {
+		n.dismiss(conn, refusedCertificate, err.Error())
 	}
-	return conn, who, nil
+	if err = explain(err); errors.Is(err, ErrPlain) {
+		n.dismiss(raw, refusedPlain, "this node speaks TLS alone: "+remedyPlain)
+	}
+	return nil, cert.Identity{}, err
 }
 
 // dismiss refuses a connection whose first bytes weren't read. They are still received, because
@@ -79,11 +75,7 @@ func (n *Network) approach(ctx context.Context, raw net.Conn) (net.Conn, cert.Id
 	if err := conn.HandshakeContext(ctx); err != nil {
 		return nil, cert.Identity{}, explain(err)
 	}
-	who := cert.Of(conn.ConnectionState().PeerCertificates[0])
-	if !who.Node {
-		return nil, who, fmt.Errorf("%w: it is that of %s: %s", ErrUntrusted, who, remedyClient)
-	}
-	return conn, who, nil
+	return conn, cert.Of(conn.ConnectionState().PeerCertificates[0]), nil
 }
 
 // vouch checks that a node's certificate fits its id, if the cluster knows the name of the node
@@ -101,16 +93,17 @@ func (n *Network) vouch(who cert.Identity, node uint64) string {
 // explain translates an error of a TLS handshake and adds the fix.
 func explain(err error) error {
 	var record tls.RecordHeaderError
-	var verification *tls.CertificateVerificationError
 	text := err.Error()
 	switch {
 	case errors.As(err, &record) && strings.HasPrefix(string(record.RecordHeader[:]), magic):
 		return fmt.Errorf("%w: %s", ErrPlain, remedyPlain)
 	case errors.Is(err, cert.ErrRevoked):
 		return fmt.Errorf("%w: %w; if the node is to come back, lockstep cert node makes it another", ErrUntrusted, err)
+	case errors.Is(err, cert.ErrUnfit):
+		return fmt.Errorf("%w: %w", ErrUntrusted, err)
 	case errors.As(err, &record):
 		return fmt.Errorf("%w: %w", ErrIncompatible, err)
-	case errors.As(err, &verification), strings.Contains(text, "authority"), strings.Contains(text, "certificate"):
+	case strings.Contains(text, "authority"), strings.Contains(text, "certificate"):
 		// TLS reports only a single word if the other side refuses.
 		return fmt.Errorf("%w: %w; all nodes need certificates of the authorities in the others' --cacert that have not ended: lockstep cert show FILE tells", ErrUntrusted, err)
 	}

@@ -96,6 +96,11 @@ func names(node uint64) (string, bool) {
 // the fix.
 func TestNodesTalkWithinTLSAndStrangersDoNot(t *testing.T) {
 	ours, theirs := newAuthority(t), newAuthority(t)
+	pair, _ := cert.ReadPair(ours.ca, ours.ca+".key")
+	earlier, err := cert.ReadAuthority(pair, time.Now().Add(-time.Hour))
+	if err != nil {
+		t.Fatal(err)
+	}
 	for _, one := range []struct {
 		name      string
 		shows     *cert.Source
@@ -106,8 +111,10 @@ func TestNodesTalkWithinTLSAndStrangersDoNot(t *testing.T) {
 		{"a node of the cluster", ours.node("a"), 0xa, nil, "", ""},
 		{"a node that the cluster doesn't know yet", ours.node("c"), 0xc, nil, "", ""},
 		{"another node's id", ours.node("c"), 0xa, ErrUntrusted, "the certificate is that of node c, and node 000000000000000a is a", "is that of node c"},
-		{"a client", ours.client("a"), 0xa, ErrUntrusted, "that of client a: a node needs a certificate that lockstep cert node makes", "that of client a"},
-		{"another cluster's node", theirs.node("a"), 0xa, ErrUntrusted, "lockstep cert show", "all nodes need certificates of the authorities"},
+		{"a client", ours.client("a"), 0xa, ErrUntrusted, "lockstep cert node makes, and this one lacks OU=lockstep-node in its subject and the extended key usage serverAuth", "that of client"},
+		{"another cluster's node", theirs.node("a"), 0xa, ErrUntrusted, "it is from", "all nodes need certificates of the authorities"},
+		{"another authority", ours.open(theirs.by.Node("a", nil, cert.Lasts)), 0xa, ErrUntrusted, "not signed by the cluster's authority", "not signed by the cluster's authority"},
+		{"an expired certificate", ours.open(earlier.Node("a", nil, time.Minute)), 0xa, ErrUntrusted, "x509: certificate has expired", "has expired"},
 		{"a node without TLS", nil, 0xa, ErrSecure, "start the node without it with --cacert, --cert and --key", "start the node without it"},
 	} {
 		t.Run(one.name, func(t *testing.T) {

@@ -1,6 +1,10 @@
 package peer
 
-import "time"
+import (
+	"cmp"
+	"errors"
+	"time"
+)
 
 // Suggest offers an address from a source that may be out of date, such as another node or a stored
 // list. It is used only if there is no connection with that node. A node gives its address only when
@@ -39,7 +43,11 @@ func (n *Network) displace(node uint64, addr string, err error) {
 	if n.displaced == nil {
 		n.displaced = map[uint64]displacement{}
 	}
-	n.displaced[node] = displacement{addr, time.Now().Add(displacedPause), err}
+	pause := displacedPause
+	if errors.Is(err, ErrStranger) {
+		pause = strangerPause
+	}
+	n.displaced[node] = displacement{addr, time.Now().Add(pause), err}
 }
 
 // stillDisplaced returns the recent refusal at an address. A node that dials this one ends it at once.
@@ -50,4 +58,38 @@ func (n *Network) stillDisplaced(node uint64, addr string) error {
 		return d.err
 	}
 	return nil
+}
+
+// dialled notes how dialling a node has ended.
+func (n *Network) dialled(node uint64, addr string, err error) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	switch {
+	case errors.Is(err, ErrStranger) || mistrusts(err):
+		n.refusals[node] = err
+	case err == nil || errors.Is(err, ErrWrongNode):
+		delete(n.refusals, node)
+	}
+	if err == nil || n.addresses[node] != addr {
+		return
+	}
+	// A clone may have announced this address and ended. The original stays connected, so it won't announce its own again.
+	other := ""
+	for c := range n.conns {
+		if c.node == node && c.address == addr {
+			return
+		}
+		if c.node == node && !c.cluster.IsZero() && n.isPeerAddress(node, c.address) {
+			other = c.address
+		}
+	}
+	n.addresses[node] = cmp.Or(other, addr)
+}
+
+// Refusal returns why a node can't be dialled, if that is a certificate or an ErrStranger. It lasts until
+// the node answers again, because the process that was refused may have ended.
+func (n *Network) Refusal(node uint64) error {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.refusals[node]
 }

@@ -5,6 +5,8 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
+
+	"lockstep/txlog/testkit/wait"
 )
 
 // Three nodes start again, each at the address of another. Whoever is asked for another node learns who asks, and
@@ -70,4 +72,21 @@ func TestAReplacedNodeIsNotDialledAgainAndAgain(t *testing.T) {
 	if err != nil {
 		t.Error(err)
 	}
+}
+
+// The original stays connected, so it doesn't announce its address again.
+func TestAnEndedCloneDoesNotCutOffTheOriginal(t *testing.T) {
+	a, original, clone := open(t, 0xa, nil), open(t, 0xb, nil), open(t, 0xb, nil)
+	serveEcho(a)
+	serveEcho(original)
+	for _, b := range []*Network{original, clone} {
+		b.Learn(0xa, a.Addr())
+		dial(t, b, 0xa, echo)
+		wait.Until(t, "a has the address", func() (string, bool) { at, _ := a.Address(0xb); return at, at == b.Addr() })
+	}
+	clone.Close()
+	wait.Works(t, func() error {
+		_, err := a.Dial(within(t), 0xb, echo)
+		return err
+	})
 }

@@ -6,10 +6,12 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"lockstep/engine/prose"
 	"lockstep/router/client"
 )
 
@@ -17,13 +19,10 @@ import (
 const maxComparedBytes = 256
 
 var (
-	missingName = regexp.MustCompile(`\bno (table|procedure|topic|consumer|schedule|task|policy|role|node) (?:"([^"]+)"|([\w.-]+))`)
-	word        = regexp.MustCompile(`[\w.-]+`)
-	// listedNames matches the names with which the server ends a refusal.
-	listedNames = regexp.MustCompile(`; (procedures|params|columns) are (\w+(?:, \w+)*)`)
-	// missingHere matches the errors of commands that look for a table themselves.
-	missingHere  = regexp.MustCompile(`has no table "([^"]+)"; it has (.+)`)
-	missingParam = regexp.MustCompile(`the param "(\w+)" \(.*?\) is missing`)
+	word          = regexp.MustCompile(`[\w.-]+`)
+	lastList      = regexp.MustCompile(`\w+(, \w+)+$`)
+	kindInPointer = regexp.MustCompile(`/(table|procedure|topic|role)(s/\d+)?$`)
+	kindInUsage   = regexp.MustCompile(`\b(TASK|MIRROR|POLICY|ROLE|NODE)`)
 )
 
 // Names lists what the caller may see for a placeholder such as TASK. group may be empty.
@@ -34,84 +33,116 @@ type Names func(ctx context.Context, cmd *cobra.Command, cl *client.Client, plac
 func (a *App) ClosestName(ctx context.Context, cl *client.Client, err error) string {
 	p, ok := errors.AsType[*client.Problem](err)
 	if !ok {
-		if here := missingHere.FindStringSubmatch(err.Error()); here != nil {
-			return Closest(here[1], strings.Split(here[2], ", "))
+		if missing, ok := errors.AsType[*prose.NoTableError](err); ok {
+			return Closest(missing.Name, missing.Tables)
 		}
 		return ""
 	}
-	kind, name := unknownName(a.running, p)
-	var names []string
-	complete := false
-	if listed := listedNames.FindStringSubmatch(p.Error()); kind == "procedure" && listed != nil { // this needs no right to the schema
-		names, complete = strings.Split(listed[2], ", "), !strings.Contains(p.Error(), listed[0]+" and others")
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+	defer cancel()
+	for _, s := range suspects(a.running, p) {
+		var names []string
+		complete := false
+		if s.kind == "procedure" { // only the refusal lists them for a caller that may not see the schema
+			names, complete = prose.Procedures(p.Error())
+		}
+		if !complete && a.Names != nil {
+			names = append(names, a.Names(ctx, a.running, cl, strings.ToUpper(s.kind), p.Group)...)
+		}
+		if name := Closest(s.name, names); name != "" {
+			return name
+		}
 	}
-	if kind != "" && !complete && a.Names != nil {
-		ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
-		defer cancel()
-		names = append(names, a.Names(ctx, a.running, cl, strings.ToUpper(kind), p.Group)...)
-	}
-	return Closest(name, names)
+	return ""
 }
 
-// unknownName returns the name that a problem misses, and its kind, such as "task". Both may be empty.
-func unknownName(cmd *cobra.Command, p *client.Problem) (kind, name string) {
-	switch {
+// suspect is a name that may be misspelt. Its kind is a placeholder such as TASK, in any case.
+type suspect struct{ kind, name string }
+
+// suspects returns the names that a problem may miss.
+func suspects(cmd *cobra.Command, p *client.Problem) (list []suspect) {
+	switch kind, unknown := strings.CutPrefix(p.Code, "unknown_"); {
 	case p.Step != "": // an abort's message is the user's own
-		return "", ""
+		return nil
 	case p.Group != "" && (p.Code == "unknown_group" || p.Code == "forbidden" && strings.Contains(p.Detail, p.Group)): // strangers don't learn which groups exist
-		return "group", p.Group
+		return []suspect{{"group", p.Group}}
+	case unknown: // the name may be anywhere in a statement or a file
+		return []suspect{{kind, quotedName(p.Detail)}}
+	case p.Code == "not_found":
+		return slices.DeleteFunc(typedNames(cmd), func(s suspect) bool { return s.kind == "" || !strings.Contains(p.Detail, s.name) })
 	}
-	match := missingName.FindStringSubmatch(p.Error())
-	// With another code, it may be about a file that declares its own names, as a schema does.
-	if match == nil || !strings.HasPrefix(p.Code, "unknown_") && !wasTyped(cmd, match[2]+match[3]) {
-		return "", ""
+	for _, e := range p.Errors {
+		match, name := kindInPointer.FindStringSubmatch(e.Pointer), quotedName(e.Detail)
+		// The name must have been typed, because a file may declare its own, as a schema does.
+		if match != nil && slices.ContainsFunc(typedNames(cmd), func(s suspect) bool { return s.name == name }) {
+			list = append(list, suspect{match[1], name})
+		}
 	}
-	return match[1], match[2] + match[3]
+	return list
 }
 
-// wasTyped reports whether a name is a word in a command's arguments or flags.
-func wasTyped(cmd *cobra.Command, name string) bool {
-	line := strings.Join(cmd.Flags().Args(), " ")
-	cmd.Flags().Visit(func(f *pflag.Flag) { line += " " + f.Value.String() })
-	return slices.Contains(word.FindAllString(line, -1), name)
+// quotedName returns the first name that a text quotes, or "".
+func quotedName(text string) string {
+	_, rest, _ := strings.Cut(text, `"`)
+	name, _, _ := strings.Cut(rest, `"`)
+	return name
+}
+
+// typedNames returns the words in a command's arguments and flags, with the kinds that its usage gives them.
+func typedNames(cmd *cobra.Command) (list []suspect) {
+	add := func(usage, value string) {
+		for _, name := range word.FindAllString(value, -1) {
+			list = append(list, suspect{kindInUsage.FindString(usage), name})
+		}
+	}
+	usage := strings.Fields(cmd.Use)
+	for i, arg := range cmd.Flags().Args() {
+		add(usage[min(i+1, len(usage)-1)], arg)
+	}
+	cmd.Flags().Visit(func(f *pflag.Flag) {
+		placeholder, _ := pflag.UnquoteUsage(f)
+		add(placeholder, f.Value.String())
+	})
+	return list
 }
 
 // orderLists gives the params or columns that a refusal lists the schema's order. The server sorts
 // them by name, and programs may compare its text.
-func orderLists(ctx context.Context, cl *client.Client, group, text string) string {
-	orders := map[string]Order{}
-	return listedNames.ReplaceAllStringFunc(text, func(list string) string {
-		match := listedNames.FindStringSubmatch(list)
-		kind, names := match[1], strings.Split(match[2], ", ")
-		switch _, asked := orders[kind]; {
-		case asked || !slices.IsSorted(names):
-		case kind == "params":
-			orders[kind] = ParamOrder(ctx, cl, group)
-		case kind == "columns":
-			orders[kind] = ColumnOrder(ctx, cl, group, client.ReadOptions{})
+func orderLists(ctx context.Context, cl *client.Client, p *client.Problem, text string) string {
+	params := sync.OnceValue(func() Order { return ParamOrder(ctx, cl, p.Group) })
+	columns := sync.OnceValue(func() Order { return ColumnOrder(ctx, cl, p.Group, client.ReadOptions{}) })
+	for _, e := range p.Errors {
+		list, order := lastList.FindString(e.Detail), columns
+		names := strings.Split(list, ", ")
+		if list == "" || !slices.IsSorted(names) || strings.Contains(e.Pointer, "/scan/") { // an index has its own order
+			continue
 		}
-		if of := orders[kind].owner(names); len(orders[kind][of]) == len(names) && !strings.Contains(text, "the scan goes by") { // an index has its own order
-			return "; " + kind + " are " + strings.Join(orders[kind][of], ", ")
+		if strings.Contains(e.Pointer, "/params") {
+			order = params
 		}
-		return list
-	})
+		if ordered := order()[order().owner(names)]; len(ordered) == len(names) {
+			text = strings.ReplaceAll(text, e.Detail, strings.TrimSuffix(e.Detail, list)+strings.Join(ordered, ", "))
+		}
+	}
+	return text
 }
 
 // orderMissing reports the missing params of a procedure in the schema's order.
-func orderMissing(ctx context.Context, cl *client.Client, group, procedure, text string) string {
-	var names []string
+func orderMissing(ctx context.Context, cl *client.Client, p *client.Problem, procedure, text string) string {
+	var names, swaps []string
 	sentences := map[string]string{}
-	for _, match := range missingParam.FindAllStringSubmatch(text, -1) {
-		names, sentences[match[1]] = append(names, match[1]), match[0]
+	for _, e := range p.Errors {
+		if name := quotedName(e.Detail); e.Pointer == "/params" { // a param that was given has its own pointer
+			names, sentences[name] = append(names, name), e.Detail
+		}
 	}
 	if len(names) < 2 {
 		return text
 	}
-	names = ParamOrder(ctx, cl, group).Names(procedure, names)
-	return missingParam.ReplaceAllStringFunc(text, func(string) (sentence string) {
-		sentence, names = sentences[names[0]], names[1:]
-		return sentence
-	})
+	for i, name := range ParamOrder(ctx, cl, p.Group).Names(procedure, names) {
+		swaps = append(swaps, sentences[names[i]], sentences[name])
+	}
+	return strings.NewReplacer(swaps...).Replace(text)
 }
 
 // Closest returns the name that differs least from a misspelt one. It returns "" if none is close,

@@ -10,19 +10,19 @@ import (
 	"lockstep/router/client"
 )
 
-var (
-	// stepInPointer splits a pointer, in a request or in a file, into its program and the number of its outermost step.
-	stepInPointer = regexp.MustCompile(`^(.*?)[/.](?:steps[/\[](\d+)|return\b)`)
-	moreProblems  = regexp.MustCompile(` \(and (one more problem|more problems)\)$`)
-)
+// stepInPointer splits a pointer, in a request or in a file, into its program and the number of its outermost step.
+var stepInPointer = regexp.MustCompile(`^(.*?)[/.](?:steps[/\[](\d+)|return\b)`)
 
-// withoutFollowUps leaves out the unknown names that follow an unknown table in the same steps. That
-// step defines no name, so the compiler reports each use of it. The compiler can't be changed,
-// because logs and programs have its texts.
-func withoutFollowUps[T any](list []T, parts func(T) (pointer, detail string)) []T {
+// tableOfStep matches the pointer to a step's table.
+var tableOfStep = regexp.MustCompile(`[/\[]\d+\]?[/.]\w+[/.]table$`)
+
+// withoutFollowUps leaves out the problems of expressions that follow a wrong table in the same steps.
+// That step defines no name, so the compiler reports each use of it. The compiler can't be changed,
+// because logs and programs have its texts. Only the problem of an expression has a snippet.
+func withoutFollowUps[T any](list []T, parts func(T) (pointer, snippet string)) []T {
 	broken := map[string]int{} // the first such step of each program
 	for _, item := range list {
-		if pointer, detail := parts(item); strings.HasPrefix(detail, "there is no table ") {
+		if pointer, snippet := parts(item); snippet == "" && tableOfStep.MatchString(pointer) {
 			program, step := stepAt(pointer)
 			if first, known := broken[program]; !known || step < first {
 				broken[program] = step
@@ -30,10 +30,10 @@ func withoutFollowUps[T any](list []T, parts func(T) (pointer, detail string)) [
 		}
 	}
 	return slices.DeleteFunc(slices.Clone(list), func(item T) bool {
-		pointer, detail := parts(item)
+		pointer, snippet := parts(item)
 		program, step := stepAt(pointer)
 		first, known := broken[program]
-		return known && step >= first && strings.Contains(detail, ": unknown name ")
+		return known && step >= first && snippet != ""
 	})
 }
 
@@ -53,9 +53,9 @@ func stepAt(pointer string) (program string, step int) {
 // firstCauses returns a copy of a problem without its follow-ups.
 func firstCauses(p *client.Problem) *client.Problem {
 	short := *p
-	short.Errors = withoutFollowUps(p.Errors, func(e client.Detail) (string, string) { return e.Pointer, e.Detail })
-	if len(short.Errors) < len(p.Errors) {
-		short.Detail = moreProblems.ReplaceAllString(p.Detail, "")
+	short.Errors = withoutFollowUps(p.Errors, func(e client.Detail) (string, string) { return e.Pointer, e.Snippet })
+	if len(short.Errors) < len(p.Errors) && p.Detail != "" {
+		short.Detail = strings.SplitAfter(p.Detail, p.Errors[0].Detail)[0] // the rest counts the others
 	}
 	return &short
 }

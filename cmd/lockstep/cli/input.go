@@ -69,7 +69,7 @@ func (a *App) OpenFile(file string) (io.ReadCloser, error) {
 
 // ProblemsOf lists a file's problems and marks their positions in expressions.
 func ProblemsOf(file string, problems []tree.Problem) error {
-	problems = withoutFollowUps(problems, func(p tree.Problem) (string, string) { return p.Pointer, p.Detail })
+	problems = withoutFollowUps(problems, func(p tree.Problem) (string, string) { return p.Pointer, p.Snippet })
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s has %d problems", file, len(problems))
 	if len(problems) == 1 {

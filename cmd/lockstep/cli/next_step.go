@@ -6,6 +6,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"regexp"
 	"slices"
@@ -177,7 +178,7 @@ func (a *App) advise(cmd *cobra.Command, err error, text string) (_, next string
 		return text, didYouMean(name, next)
 	}
 	if p.Step == "" && p.Group != "" { // an abort's message is the user's own
-		text = orderMissing(ctx, cl, p.Group, cmd.Flags().Arg(1), orderLists(ctx, cl, p.Group, text))
+		text = orderMissing(ctx, cl, p, cmd.Flags().Arg(1), orderLists(ctx, cl, p, text))
 	}
 	return text, next
 }
@@ -232,8 +233,8 @@ func placeholders(cmd *cobra.Command, p *client.Problem) map[string]string {
 	if p.Group != "" && slices.Contains([]string{"tx", "query", "sql", "changes", "import", "export"}, cmd.Name()) {
 		values["SCHEMA"] = "lockstep schema show " + values["GROUP"]
 	}
-	if kind, _ := unknownName(cmd, p); slices.Contains([]string{"node", "task", "policy", "role"}, kind) {
-		values["LIST"] = "lockstep " + kind + " list"
+	if s := suspects(cmd, p); p.Code == "not_found" && len(s) > 0 && s[0].name == quotedName(p.Detail) {
+		values["LIST"] = "lockstep " + strings.ToLower(s[0].kind) + " list"
 	} else if cmd.HasParent() {
 		for _, sibling := range cmd.Parent().Commands() {
 			if sibling.Name() == "list" && sibling != cmd {
@@ -266,6 +267,7 @@ func connectionStep(cmd *cobra.Command, err error) string {
 	_, stranger := errors.AsType[x509.UnknownAuthorityError](err)
 	_, refused := errors.AsType[*tls.CertificateVerificationError](err)
 	_, plain := errors.AsType[tls.RecordHeaderError](err)
+	op, _ := errors.AsType[*net.OpError](err)
 	silent, unavailable := errors.AsType[*client.Unavailable](err)
 	switch {
 	case unavailable && silent.Outcome == client.Unknown && silent.ID != "":
@@ -278,7 +280,7 @@ func connectionStep(cmd *cobra.Command, err error) string {
 		return "To see when the node's certificate ends, and who signed it: lockstep cert show FILE"
 	case plain || errors.Is(err, http.ErrSchemeMismatch):
 		return "The node doesn't use TLS: leave out --cacert, --cert and https://, and unset LOCKSTEP_CACERT, or correct the context"
-	case strings.Contains(err.Error(), "remote error: tls:"):
+	case op != nil && op.Op == "remote error": // a TLS alert
 		return "To show a certificate of the cluster's authority, add --cert FILE --key FILE"
 	case unavailable && slices.Equal(silent.Servers, []string{"http://" + defaultServer}):
 		return "To start a cluster on this machine: lockstep dev"

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"lockstep/router/tasks"
+	"lockstep/txlog/sleep"
 )
 
 // UntilSignal returns a context that ends at SIGINT, SIGTERM or a signal in more. A second signal
@@ -56,16 +57,7 @@ func End(code int) {
 }
 
 // Pause waits for d. It returns false if ctx ends first.
-func Pause(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}
+func Pause(ctx context.Context, d time.Duration) bool { return sleep.For(ctx, d) }
 
 // OwnExecutable returns a path that runs this program, even if an upgrade has replaced its file.
 func OwnExecutable() (string, error) {

@@ -80,9 +80,6 @@ type request struct {
 
 // Names is the cli.Names of all commands, so a misspelt name is compared with what the tab key offers.
 func Names(ctx context.Context, cmd *cobra.Command, cl *client.Client, placeholder, group string) []string {
-	if placeholder == "TASK" && slices.Contains(Placeholders(cmd), "MIRROR") { // nodes call a mirror a task
-		placeholder = "MIRROR"
-	}
 	s, ok := sourceOf(placeholder)
 	if !ok {
 		return nil

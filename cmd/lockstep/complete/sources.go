@@ -12,6 +12,7 @@ import (
 	"lockstep/cmd/lockstep/cli"
 	"lockstep/cmd/lockstep/contexts"
 	"lockstep/router/client"
+	"lockstep/router/columntype"
 )
 
 // source lists the names for a placeholder. It has no error: a shell could not show it.
@@ -244,12 +245,8 @@ func procedures(ctx context.Context, r request) []string {
 	})
 }
 
-var (
-	// typeName matches the start of a type. An object or a list has none.
-	typeName = regexp.MustCompile(`^[a-z]+`)
-	// textTypes are written as strings in JSON.
-	textTypes = []string{"string", "bytes", "timestamp", "duration", "date", "decimal"}
-)
+// typeName matches the start of a type. An object or a list has none.
+var typeName = regexp.MustCompile(`^[a-z]+`)
 
 // params offers the params that are still missing, each with = or := as its type needs.
 func params(ctx context.Context, r request) (offers []string) {
@@ -265,7 +262,7 @@ func params(ctx context.Context, r request) (offers []string) {
 			continue
 		}
 		switch kind := typeName.FindString(cmp.Or(types[written], types[name])); {
-		case slices.Contains(textTypes, kind):
+		case columntype.Of(kind).Quoted:
 			offers = append(offers, name+"=\t"+kind)
 		case kind == "":
 			offers = append(offers, name+":=\tJSON")

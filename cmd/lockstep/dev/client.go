@@ -36,7 +36,7 @@ func (c *Cluster) Address() string { return append(c.running(), c.members[0].htt
 
 func (c *Cluster) running() (addresses []string) {
 	for _, m := range c.members {
-		if p := c.current(m); p != nil && !p.ended() {
+		if p := c.current(m); p != nil && !p.Ended() {
 			addresses = append(addresses, m.http)
 		}
 	}

@@ -5,10 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"lockstep/txlog/child"
 )
 
 // Node is one node of a running cluster.
@@ -37,8 +40,8 @@ type member struct {
 
 	relaunched chan struct{} // signalled after each launch
 
-	proc  *process      // the last run; guarded by Cluster.mu
-	pause time.Duration // delay before an automatic restart; only the watcher uses it
+	proc  *child.Process // the last run; guarded by Cluster.mu
+	pause time.Duration  // delay before an automatic restart; only the watcher uses it
 }
 
 // Cluster is a running cluster. It ends with Stop.
@@ -48,7 +51,7 @@ type Cluster struct {
 	lock     *os.File
 	rec      *record
 	fresh    bool // the folder was new, or its cluster never got ready
-	launcher *launcher
+	launcher child.Launcher
 	members  []*member
 	control  *control
 	up       atomic.Bool // the cluster has been ready
@@ -112,7 +115,7 @@ func open(o Options) (c *Cluster, err error) {
 	if c.control, err = listen(o.Port + raftOffset + o.Nodes); err != nil {
 		return nil, err
 	}
-	c.launcher = newLauncher()
+	c.launcher = child.NewLauncher()
 	return c, nil
 }
 
@@ -129,7 +132,7 @@ func (o *Options) member(i int) *member {
 	}
 	m.data = filepath.Join(o.Data, m.name)
 	m.log = filepath.Join(o.Data, m.name+".log")
-	m.args = []string{"serve", "--name", m.name, "--data", m.data, "--http", m.http, "--raft", m.raft}
+	m.args = []string{"serve", "--name", m.name, "--data", m.data, "--http", m.http, "--raft", m.raft, "--memory", fmt.Sprint(o.Memory / int64(o.Nodes))}
 	if o.Sites != nil {
 		m.site = o.Sites[i*len(o.Sites)/o.Nodes]
 		m.args = append(m.args, "--labels", "site="+m.site)
@@ -204,9 +207,11 @@ func (c *Cluster) launch(m *member) error {
 	if err := os.MkdirAll(m.data, 0o700); err != nil {
 		return fmt.Errorf("creating %s's data folder: %w", m.name, err)
 	}
-	p, err := c.launcher.launch(c.o.Executable, m.args, m.data, m.log)
+	cmd := exec.Command(c.o.Executable, m.args...)
+	cmd.Dir, cmd.Env = m.data, childEnvironment(os.Environ())
+	p, err := c.launcher.Launch(cmd, m.log, child.Start)
 	if err != nil {
-		return err
+		return fmt.Errorf("starting %s: %w", c.o.Executable, err)
 	}
 	m.proc = p
 	select {
@@ -236,7 +241,7 @@ func (c *Cluster) Info() Info {
 func (m *member) node() Node {
 	n := Node{Name: m.name, HTTP: m.http, Site: m.site}
 	if m.proc != nil {
-		n.PID = m.proc.pid()
+		n.PID = m.proc.Pid
 	}
 	return n
 }
@@ -258,7 +263,7 @@ func (c *Cluster) Stop() error {
 	left := newSurvivors(len(running), len(c.members))
 	for _, m := range running {
 		stops.Go(func() {
-			if m.proc.stop(left.few) {
+			if stop(m.proc, left.few) {
 				c.o.Notice(fmt.Sprintf("%s did not stop within %v and was killed", m.name, stopTime))
 			}
 			left.ended()
@@ -266,7 +271,7 @@ func (c *Cluster) Stop() error {
 	}
 	stops.Wait()
 	c.watchers.Wait()
-	c.launcher.close()
+	c.launcher.Close()
 	c.rec.PID, c.rec.Control, c.rec.Token = 0, "", ""
 	return errors.Join(c.rec.write(c.dir), c.lock.Close())
 }

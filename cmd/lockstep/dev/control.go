@@ -29,9 +29,7 @@ const maxControlBytes = 64 << 10
 // listen binds the first free port, starting at the given one. Requests wait until serve is called.
 func listen(port int) (*control, error) {
 	secret := make([]byte, 16)
-	if _, err := rand.Read(secret); err != nil {
-		return nil, fmt.Errorf("creating the control listener's token: %w", err)
-	}
+	rand.Read(secret) // it never fails
 	var err error
 	for i := range controlTries {
 		var l net.Listener
@@ -120,8 +118,7 @@ func AskRestart(ctx context.Context, dir, node string) (Node, error) {
 	req.Header.Set("Authorization", "Bearer "+rec.Token)
 	cl := &http.Client{Timeout: restartTime + stopTime + time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
 	resp, err := cl.Do(req)
-	var dial *net.OpError
-	if errors.As(err, &dial) && dial.Op == "dial" {
+	if dial, ok := errors.AsType[*net.OpError](err); ok && dial.Op == "dial" {
 		return Node{}, fmt.Errorf("%s: %w: name the folder of the one that runs with --data, or start it with lockstep dev --data %s (%v)", dir, ErrNotRunning, dir, dial)
 	}
 	if err != nil {

@@ -8,9 +8,9 @@
 // # Startup
 //
 // Start checks the ports, locks the folder (dev.lock) and starts n1 with --bootstrap. When n1
-// answers, it starts the others with --join (process.go). In a new cluster it then creates the
-// group on the first nodes and applies the schema (setup.go). The cluster is ready when /readyz and
-// a linearizable query succeed on every node.
+// answers, it starts the others with --join (cluster.go). In a new cluster it then creates the
+// group on the first nodes and applies the schema, or calls Options.Setup (setup.go). The cluster is
+// ready when /readyz and a linearizable query succeed on every node.
 //
 // After that, dev reports children that exit and optionally restarts them (watch.go). It also
 // serves dev restart (control.go), on 127.0.0.1 with the address and token in dev.json.

@@ -2,6 +2,7 @@ package dev
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -11,6 +12,8 @@ import (
 	"strconv"
 	"strings"
 
+	"lockstep/router/client"
+	"lockstep/router/node/measure"
 	"lockstep/txlog/system"
 )
 
@@ -22,6 +25,7 @@ type Options struct {
 	Port   int    // the first node's HTTP port
 	Data   string // folder; default: in the user's cache, named after the port
 	Group  string
+	Memory int64 // bytes for all nodes together; the cluster's record doesn't keep it
 	// Sites names the active site, which gets the first half of the nodes, and its standby.
 	Sites []string
 
@@ -32,6 +36,12 @@ type Options struct {
 	// AllowDeploy lets the nodes run deployed programs without authentication. The cluster's record
 	// doesn't keep it, so each start must ask for it.
 	AllowDeploy bool
+
+	// Setup, if set, creates the groups of a new cluster, and Schema is not used. It gets the completed
+	// options, and must create their Group with a schema. It is repeated if dev is interrupted.
+	Setup func(ctx context.Context, cl *client.Client, o Options) error
+	// FirstGroup takes the place of DefaultGroup.
+	FirstGroup string
 
 	// Notice receives one line per event, without a line break. It may be called concurrently.
 	Notice func(line string)
@@ -57,10 +67,11 @@ func (o *Options) complete(r *record) error {
 		}
 	}
 	sites := max(len(o.Sites), 1)
-	fill(&o.Nodes, sites*DefaultNodes)
-	fill(&o.Copies, min(o.Nodes/sites, defaultCopies))
-	fill(&o.Port, DefaultPort)
-	fill(&o.Group, DefaultGroup)
+	o.Nodes = cmp.Or(o.Nodes, sites*DefaultNodes)
+	o.Copies = cmp.Or(o.Copies, min(o.Nodes/sites, defaultCopies))
+	o.Port = cmp.Or(o.Port, DefaultPort)
+	o.Group = cmp.Or(o.Group, o.FirstGroup, DefaultGroup)
+	o.Memory = cmp.Or(o.Memory, int64(o.Nodes)*measure.DefaultMemory(o.Nodes))
 	switch {
 	case o.Nodes < 1 || o.Nodes > maxNodes:
 		return refusef("--nodes: %d: must be 1 to %d", o.Nodes, maxNodes)
@@ -72,6 +83,8 @@ func (o *Options) complete(r *record) error {
 		return refusef("--copies: %d: must be at most %d, the number of nodes in a site", o.Copies, o.Nodes/sites)
 	case o.Copies < 1 || o.Copies > o.Nodes:
 		return refusef("--copies: %d: must be 1 to the number of nodes, %d", o.Copies, o.Nodes)
+	case o.Memory/int64(o.Nodes) < measure.MinMemory:
+		return refusef("--memory: the nodes divide it, and each needs %dMiB: give at least %dMiB", measure.MinMemory>>20, o.Nodes*(measure.MinMemory>>20))
 	case o.Port < 1 || o.Port+raftOffset+o.Nodes+controlTries > 65535:
 		return refusef("--port: %d: must be 1 to %d, because the ports above it are used too", o.Port, 65535-raftOffset-o.Nodes-controlTries)
 	}
@@ -100,20 +113,13 @@ func (o *Options) adopt(r *record) error {
 	return nil
 }
 
-func fill[T comparable](field *T, value T) {
-	var zero T
-	if *field == zero {
-		*field = value
-	}
-}
-
 // DataFolder returns the default data folder of the cluster on a port.
 func DataFolder(port int) (string, error) {
 	cache, err := os.UserCacheDir()
 	if err != nil {
 		return "", fmt.Errorf("no folder for the data: %w: name one with --data", err)
 	}
-	fill(&port, DefaultPort)
+	port = cmp.Or(port, DefaultPort)
 	return filepath.Join(cache, "lockstep", "dev-"+strconv.Itoa(port)), nil
 }
 

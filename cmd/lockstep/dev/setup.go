@@ -1,6 +1,7 @@
 package dev
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -8,14 +9,15 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
 	"lockstep/router/client"
+	"lockstep/txlog/sleep"
 )
 
-// createGroup creates the group on the first nodes and applies its schema. Each step is idempotent,
-// because an interrupted dev repeats all of them.
+// createGroup fills a new cluster. Each step is idempotent, because an interrupted dev repeats all of them.
 func (c *Cluster) createGroup(ctx context.Context) error {
 	for _, m := range c.members {
 		if err := c.waitAlive(ctx, m); err != nil {
@@ -30,15 +32,12 @@ func (c *Cluster) createGroup(ctx context.Context) error {
 		return err
 	}
 	defer cl.Close()
-	group := client.Group{Name: c.o.Group}
-	for _, m := range c.members[:c.o.Copies] {
-		group.Nodes = append(group.Nodes, m.name)
+	setup := c.o.Setup
+	if setup == nil {
+		setup = createOneGroup
 	}
-	if _, err := cl.CreateGroup(ctx, group); err != nil {
-		return c.notInTime(ctx, fmt.Errorf("creating the group %s: %w", c.o.Group, err))
-	}
-	if _, err := cl.PutSchema(ctx, c.o.Group, c.o.Schema, client.SchemaOptions{File: c.o.SchemaFile, RefuseDrops: true}); err != nil {
-		return c.notInTime(ctx, fmt.Errorf("applying the schema: %w", err))
+	if err := setup(ctx, cl, c.o); err != nil {
+		return c.notInTime(ctx, cmp.Or(c.checkExited(nil), err))
 	}
 	if c.o.Sites == nil {
 		return nil
@@ -48,6 +47,28 @@ func (c *Cluster) createGroup(ctx context.Context) error {
 		return err
 	})
 }
+
+// createOneGroup creates the group on the first nodes and applies its schema.
+func createOneGroup(ctx context.Context, cl *client.Client, o Options) error {
+	if _, err := cl.CreateGroup(ctx, client.Group{Name: o.Group, Nodes: o.DataNodes()}); err != nil {
+		return fmt.Errorf("creating the group %s: %w", o.Group, err)
+	}
+	if _, err := cl.PutSchema(ctx, o.Group, o.Schema, client.SchemaOptions{File: o.SchemaFile, RefuseDrops: true}); err != nil {
+		return fmt.Errorf("applying the schema: %w", err)
+	}
+	return nil
+}
+
+// DataNodes returns the nodes that get the copies of a new group.
+func (o *Options) DataNodes() (names []string) {
+	for i := range o.Copies {
+		names = append(names, nodeName(i))
+	}
+	return names
+}
+
+// DataNodes is Options.DataNodes with the values of the cluster's record.
+func (c *Cluster) DataNodes() []string { return c.o.DataNodes() }
 
 // waitAlive waits until a node answers at all.
 func (c *Cluster) waitAlive(ctx context.Context, m *member) error {
@@ -81,12 +102,8 @@ func (c *Cluster) waitListed(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		known := map[string]bool{}
-		for _, n := range s.Nodes {
-			known[n.Name] = true
-		}
 		for _, m := range c.members {
-			if !known[m.name] {
+			if !slices.ContainsFunc(s.Nodes, func(n client.NodeStatus) bool { return n.Name == m.name }) {
 				return fmt.Errorf("%s has not joined yet", m.name)
 			}
 		}
@@ -120,7 +137,7 @@ func (c *Cluster) waitReady(ctx context.Context, m *member) error {
 			return err
 		}
 		_, err = cl.Query(ctx, c.o.Group, []byte(probe), client.ReadOptions{})
-		if p := (*client.Problem)(nil); errors.As(err, &p) && p.Code == "forbidden" {
+		if client.HasCode(err, "forbidden") {
 			return nil // this token can't read rows, but an up-to-date replica decided that
 		}
 		return err
@@ -136,8 +153,6 @@ func isFenced(ctx context.Context, cl *client.Client) bool {
 // poll calls look until it succeeds, the node exits, or time runs out. failing describes the
 // problem in the error.
 func (c *Cluster) poll(ctx context.Context, m *member, failing string, look func(context.Context) error) error {
-	tick := time.NewTicker(pollEvery)
-	defer tick.Stop()
 	last := errors.New("timed out")
 	for {
 		one, cancel := context.WithTimeout(ctx, requestTime)
@@ -152,10 +167,8 @@ func (c *Cluster) poll(ctx context.Context, m *member, failing string, look func
 		if err := c.checkExited(m); err != nil {
 			return err
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, pollEvery) {
 			return c.notInTime(ctx, fmt.Errorf("%s %s: %w; its log is %s", m.name, failing, last, m.log))
-		case <-tick.C:
 		}
 	}
 }
@@ -165,10 +178,10 @@ func (c *Cluster) poll(ctx context.Context, m *member, failing string, look func
 func (c *Cluster) checkExited(waited *member) error {
 	for _, m := range c.members {
 		p := c.current(m)
-		if p == nil || !p.ended() || c.up.Load() && m != waited {
+		if p == nil || !p.Ended() || c.up.Load() && m != waited {
 			continue
 		}
-		return fmt.Errorf("%s ended before the cluster was ready: %s; its log, %s, ends with\n%s", m.name, p.state, m.log, p.logTail())
+		return fmt.Errorf("%s ended before the cluster was ready: %s; its log, %s, ends with\n%s", m.name, p.State, m.log, logTail(p))
 	}
 	return nil
 }

@@ -3,16 +3,19 @@ package dev
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
+
+	"lockstep/txlog/child"
 )
 
 // watch reports unexpected exits of a member and optionally restarts it, until the cluster stops.
 func (c *Cluster) watch(m *member) {
-	var reported *process
+	var reported *child.Process
 	for {
 		p := c.current(m)
 		select {
-		case <-p.done:
+		case <-p.Done:
 		case <-c.stopped:
 			return
 		}
@@ -29,14 +32,14 @@ func (c *Cluster) watch(m *member) {
 	}
 }
 
-func (c *Cluster) current(m *member) *process {
+func (c *Cluster) current(m *member) *child.Process {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return m.proc
 }
 
 // lost reports whether p exited unexpectedly. It waits for a restart in progress.
-func (c *Cluster) lost(m *member, p *process) bool {
+func (c *Cluster) lost(m *member, p *child.Process) bool {
 	m.turn.Lock()
 	defer m.turn.Unlock()
 	c.mu.Lock()
@@ -44,8 +47,8 @@ func (c *Cluster) lost(m *member, p *process) bool {
 	return !c.stopping && m.proc == p
 }
 
-func (c *Cluster) report(m *member, p *process) {
-	text := fmt.Sprintf("%s (process %d) ended: %s", m.name, p.pid(), p.state)
+func (c *Cluster) report(m *member, p *child.Process) {
+	text := fmt.Sprintf("%s (process %d) ended: %s", m.name, p.Pid, p.State)
 	if !c.o.Restart {
 		text += fmt.Sprintf("; start it again with: lockstep dev restart %s --data %s", m.name, c.dir)
 	}
@@ -53,12 +56,10 @@ func (c *Cluster) report(m *member, p *process) {
 }
 
 // next restarts a lost member or waits for its restart. It returns false if the cluster stops.
-func (c *Cluster) next(m *member, p *process) bool {
+func (c *Cluster) next(m *member, p *child.Process) bool {
 	var due <-chan time.Time // nil without automatic restarts
 	if c.o.Restart {
-		timer := time.NewTimer(m.nextPause(p))
-		defer timer.Stop()
-		due = timer.C
+		due = time.After(m.nextPause(p))
 	}
 	select {
 	case <-c.stopped:
@@ -71,8 +72,8 @@ func (c *Cluster) next(m *member, p *process) bool {
 }
 
 // nextPause returns the delay before a restart. It grows with each early exit.
-func (m *member) nextPause(p *process) time.Duration {
-	if time.Since(p.began) > steadyAfter {
+func (m *member) nextPause(p *child.Process) time.Duration {
+	if time.Since(p.Began) > steadyAfter {
 		m.pause = 0
 	}
 	m.pause = min(max(firstRespawn, 2*m.pause), longestRespawn)
@@ -80,7 +81,7 @@ func (m *member) nextPause(p *process) time.Duration {
 }
 
 // respawn restarts a lost member, unless that has already happened.
-func (c *Cluster) respawn(m *member, p *process) {
+func (c *Cluster) respawn(m *member, p *child.Process) {
 	m.turn.Lock()
 	defer m.turn.Unlock()
 	if c.current(m) != p {
@@ -90,18 +91,19 @@ func (c *Cluster) respawn(m *member, p *process) {
 		c.o.Notice(fmt.Sprintf("%s could not be started again: %v", m.name, err))
 		return
 	}
-	c.o.Notice(fmt.Sprintf("%s was started again (process %d)", m.name, c.current(m).pid()))
+	c.o.Notice(fmt.Sprintf("%s was started again (process %d)", m.name, c.current(m).Pid))
 }
 
 // restart stops a member if it runs, starts it, and waits until it is ready.
 func (c *Cluster) restart(ctx context.Context, name string) (Node, error) {
-	m := c.find(name)
-	if m == nil {
+	i := slices.IndexFunc(c.members, func(m *member) bool { return m.name == name })
+	if i < 0 {
 		return Node{}, fmt.Errorf("there is no node %q: the nodes are n1 to n%d", name, len(c.members))
 	}
+	m := c.members[i]
 	m.turn.Lock()
 	defer m.turn.Unlock()
-	if c.current(m).stop(nil) {
+	if stop(c.current(m), nil) {
 		c.o.Notice(fmt.Sprintf("%s did not stop within %v and was killed", m.name, stopTime))
 	}
 	if err := c.launch(m); err != nil {
@@ -113,13 +115,4 @@ func (c *Cluster) restart(ctx context.Context, name string) (Node, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return m.node(), nil
-}
-
-func (c *Cluster) find(name string) *member {
-	for _, m := range c.members {
-		if m.name == name {
-			return m
-		}
-	}
-	return nil
 }

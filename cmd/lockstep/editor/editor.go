@@ -7,6 +7,8 @@ import (
 	"fmt"
 
 	"go.yaml.in/yaml/v3"
+
+	"lockstep/router/columntype"
 )
 
 //go:embed kinds project
@@ -20,7 +22,11 @@ func JSONSchema() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	definitions := object{}
+	var scalars []string
+	for _, t := range columntype.All() {
+		scalars = append(scalars, t.Name)
+	}
+	definitions := object{"scalar_type": object{"enum": scalars}}
 	for _, f := range kinds {
 		if err := yaml.Unmarshal(f.Content, &definitions); err != nil {
 			return nil, fmt.Errorf("%s: %w", f.Name, err)

@@ -1,11 +1,12 @@
 package exporter
 
 import (
-	"bytes"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
+
+	"lockstep/router/columntype"
 )
 
 // These are limits of PostgreSQL.
@@ -84,7 +85,7 @@ func (p *postgres) begin(t *Table) (table string, columns []string) {
 // check warns of what PostgreSQL does to a row.
 func (p *postgres) check(t *Table, cells []cell) {
 	for i, c := range cells {
-		if !p.rounded[i] && hasNanoseconds(t.columns[i].Type, c.text) {
+		if !p.rounded[i] && columntype.Of(t.columns[i].Type).HasNanoseconds(c.text) {
 			p.rounded[i] = true
 			p.warn(fmt.Sprintf("table %s, %s: PostgreSQL will round %s, and others like it, to microseconds", t.Name, t.place(cells, i), c.text))
 		}
@@ -105,14 +106,6 @@ func (p *postgres) check(t *Table, cells []cell) {
 			p.warn(fmt.Sprintf("table %s, %s: %s for %s in PostgreSQL; the dump then loads all rows without it, and says so", t.Name, t.place(cells, x.columns[0]), why, x.what))
 		}
 	}
-}
-
-func hasNanoseconds(kind string, text []byte) bool {
-	if kind != "timestamp" && kind != "duration" {
-		return false
-	}
-	_, fraction, _ := bytes.Cut(text, []byte("."))
-	return len(bytes.TrimRight(fraction, "0Zs")) > 6
 }
 
 // end keeps a table's indexes for the end of the dump. They would take names such as orders_pkey, which a later table may have.

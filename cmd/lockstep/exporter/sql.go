@@ -10,26 +10,12 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"lockstep/router/columntype"
 )
 
 // insertBytes is the size after which the next INSERT statement starts.
 const insertBytes = 32 << 10
-
-// sqlTypes has the column types of both dialects. In SQLite, a numeric type would round a large uint,
-// and the type JSON would convert numbers. The word TEXT keeps a decimal from becoming a double.
-var sqlTypes = map[string]struct{ sqlite, postgres string }{
-	"bool":      {"BOOLEAN", "BOOLEAN"},
-	"int":       {"BIGINT", "BIGINT"},
-	"uint":      {"", "NUMERIC(20)"},
-	"double":    {"DOUBLE PRECISION", "DOUBLE PRECISION"},
-	"decimal":   {"DECIMAL TEXT", "NUMERIC"},
-	"date":      {"DATE", "DATE"},
-	"string":    {"TEXT", "TEXT"},
-	"bytes":     {"BLOB", "BYTEA"},
-	"timestamp": {"TIMESTAMP", "TIMESTAMPTZ"},
-	"duration":  {"TEXT", "INTERVAL"},
-	"json":      {"TEXT", "JSON"},
-}
 
 type sqlFile struct {
 	textFile
@@ -65,9 +51,9 @@ func (f *sqlFile) begin(t *Table) error {
 	}
 	var lines []string
 	for i, c := range t.columns {
-		name, kind := c.Name, sqlTypes[c.Type].sqlite
+		name, kind := c.Name, columntype.Of(c.Type).SQLite
 		if f.postgres != nil {
-			name, kind = names[i], sqlTypes[c.Type].postgres
+			name, kind = names[i], columntype.Of(c.Type).Postgres
 		}
 		kind = f.refineType(t, c, kind)
 		if !c.Optional && c.Type != "json" { // null is a json value

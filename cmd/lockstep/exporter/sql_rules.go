@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"lockstep/engine/value"
+	"lockstep/router/columntype"
 )
 
 // restrict is SQL's default, NO ACTION, which also looks only at the rows that survive the cascades.
@@ -15,7 +16,7 @@ var sqlActions = map[string]string{"cascade": " ON DELETE CASCADE", "set_null": 
 
 func (f *sqlFile) refineType(t *Table, c column, kind string) string {
 	switch rules := t.rules.Columns[c.Name]; {
-	case c.Type == "decimal":
+	case columntype.Of(c.Type).Scaled:
 		return fmt.Sprintf("%s(%d, %d)", kind, value.MaxDigits, rules.Scale)
 	case !rules.Sequence:
 	case f.postgres == nil && slices.Equal(t.key, []string{c.Name}):
@@ -38,7 +39,7 @@ func (f *sqlFile) oneOf(t *Table, c column, name string) string {
 			text = string(raw)
 		}
 		d, err := value.ParseDecimal(text)
-		if err == nil && c.Type != "string" { // SQLite compares a decimal's text, so it must be that of the rows
+		if err == nil && columntype.Of(c.Type).Number { // SQLite compares a decimal's text, so it must be that of the rows
 			d, _ = value.Rescale(d, rules.Scale) // the schema was accepted, so it fits
 			text = string(value.AppendDecimal(nil, d))
 		}

@@ -2,7 +2,6 @@ package exporter
 
 import (
 	"bytes"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
@@ -24,9 +23,8 @@ type Table struct {
 	indexes map[string]index
 	rules   outline.Table
 
-	highest     map[string]int64 // of the written rows, for each counter
-	renamedFrom string
-	oldColumns  []string // old names, which follow the columns in a row
+	highest    map[string]int64 // of the written rows, for each counter
+	oldColumns []string         // old names, which follow the columns in a row
 }
 
 type column struct {
@@ -49,28 +47,16 @@ func (c cell) isNull() bool { return string(c.json) == "null" }
 
 // parseTables returns the tables of a schema document, sorted by name.
 func parseTables(document []byte) (tables []*Table, err error) {
-	var doc struct {
-		Tables map[string]struct {
-			Columns map[string]struct {
-				Type        string
-				Optional    bool
-				RenamedFrom string `json:"renamed_from"`
-			}
-			RenamedFrom string `json:"renamed_from"`
-			Key         []string
-			Indexes     map[string]index
-		}
-	}
-	if err := json.Unmarshal(document, &doc); err != nil {
-		return nil, fmt.Errorf("the schema can't be read: %w", err)
-	}
-	rules, err := outline.Read(document)
+	doc, err := outline.Read(document)
 	if err != nil {
 		return nil, err
 	}
 	for _, name := range slices.Sorted(maps.Keys(doc.Tables)) {
 		d := doc.Tables[name]
-		t := &Table{Name: name, key: d.Key, indexes: d.Indexes, rules: rules.Tables[name], renamedFrom: d.RenamedFrom}
+		t := &Table{Name: name, key: d.Key, indexes: map[string]index{}, rules: d}
+		for name, x := range d.Indexes {
+			t.indexes[name] = index{x.Columns, d.Unique[name]}
+		}
 		others := slices.DeleteFunc(slices.Sorted(maps.Keys(d.Columns)), func(c string) bool { return slices.Contains(d.Key, c) })
 		for _, c := range slices.Concat(d.Key, others) {
 			t.columns = append(t.columns, column{c, d.Columns[c].Type, d.Columns[c].Optional})
@@ -85,7 +71,7 @@ func parseTables(document []byte) (tables []*Table, err error) {
 	return tables, nil
 }
 
-func (t *Table) hasName(name string) bool { return name == t.Name || name == t.renamedFrom }
+func (t *Table) hasName(name string) bool { return name == t.Name || name == t.rules.RenamedFrom }
 
 // column returns the position of a column, or -1.
 func (t *Table) column(name string) int {

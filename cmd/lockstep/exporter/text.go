@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"io"
 
+	"lockstep/router/columntype"
 	"lockstep/router/csvfield"
 )
 
@@ -77,8 +78,7 @@ func (f *csvFile) row(t *Table, cells []cell) error {
 	b := f.line
 	for i, c := range cells {
 		if b = comma(b, i); !c.isNull() {
-			kind := t.columns[i].Type
-			b = csvfield.Finish(append(b, c.text...), len(b), f.escape && (kind == "string" || kind == "bytes"))
+			b = csvfield.Finish(append(b, c.text...), len(b), f.escape && columntype.Of(t.columns[i].Type).Text)
 		}
 	}
 	return f.write(append(b, "\r\n"...))

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"lockstep/router/client"
+	"lockstep/txlog/sleep"
 )
 
 const (
@@ -78,6 +79,12 @@ func (j *job) settle(ctx context.Context, b *batch) error {
 			}
 		}
 		result, err := j.send(ctx, b, next, dry)
+		if client.HasCode(err, "forbidden") && (len(b.sent) == 1 || j.numbers.column != "") {
+			// Before a row is blamed, see whether the caller may still import at all.
+			if _, err := j.send(ctx, &batch{existing: b.existing}, j.note, dry); err != nil {
+				return err
+			}
+		}
 		if j.numbers.taken(result, err) {
 			if err := j.renumber(ctx); err != nil {
 				return err
@@ -155,7 +162,7 @@ func (j *job) send(ctx context.Context, b *batch, n note, dry bool) (*client.Imp
 			}
 		case client.HasCode(err, "conflict"):
 			err = j.explainConflict(ctx, request.From, err)
-		case down != nil && down.Outcome == client.NotApplied && time.Since(began) < j.Patience && pause(ctx):
+		case down != nil && down.Outcome == client.NotApplied && time.Since(began) < j.Patience && sleep.For(ctx, pollEvery):
 			continue
 		}
 		return result, err
@@ -190,7 +197,7 @@ func (j *job) shrink(b *batch, err error) error {
 		return err
 	}
 	tooMuch := p.Code == "cost_exceeded" || p.Code == "limit_exceeded" || p.Status == http.StatusRequestEntityTooLarge
-	hidden := meetsHiddenRow(p)
+	hidden := p.Code == "forbidden" // a key may belong to a row of others
 	switch first := &b.items[b.sent[0]]; {
 	case !tooMuch && !hidden && p.Status != http.StatusBadRequest:
 		return err
@@ -206,11 +213,6 @@ func (j *job) shrink(b *batch, err error) error {
 		return fmt.Errorf("line %d: %w", first.Line, err)
 	}
 	return nil
-}
-
-// meetsHiddenRow reports whether a batch was refused because a key belongs to a row of others.
-func meetsHiddenRow(p *client.Problem) bool {
-	return p.Code == "forbidden" && strings.Contains(p.Detail, "may not see the row")
 }
 
 // reject marks the rows that the table rejected, and cuts off those that it didn't try.

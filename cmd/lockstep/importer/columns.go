@@ -2,7 +2,6 @@ package importer
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -11,13 +10,15 @@ import (
 	"unicode"
 
 	"lockstep/cmd/lockstep/tabular"
+	"lockstep/engine/prose"
 	"lockstep/engine/schema"
+	"lockstep/router/outline"
 )
 
 // Matcher finds the table's column for a name in the input.
 type Matcher struct {
 	name   string
-	table  table
+	table  outline.Table
 	folded map[string][]string // the table's columns by their folded names
 	rules  []rule
 
@@ -25,23 +26,6 @@ type Matcher struct {
 
 	// Old names are sent as they are, so the server compares the values if a file has both.
 	newNames map[string]string // of renamed columns, by their old names
-}
-
-type table struct {
-	Key     []string `json:"key"`
-	Columns map[string]struct {
-		Type     string          `json:"type"`
-		Optional bool            `json:"optional"`
-		Sequence bool            `json:"sequence"`
-		Default  json.RawMessage `json:"default"`
-
-		RenamedFrom string `json:"renamed_from"`
-	} `json:"columns"`
-	Indexes map[string]struct {
-		Columns []string `json:"columns"`
-		Unique  bool     `json:"unique"`
-	} `json:"indexes"`
-	RenamedFrom string `json:"renamed_from"`
 }
 
 // rule is a --map, or an --ignore if it has no column.
@@ -66,22 +50,15 @@ func fold(name string) string {
 
 // NewMatcher takes a JSON schema document, a table's name, and the values of --map and --ignore.
 func NewMatcher(document []byte, name string, mapped, ignored []string) (*Matcher, error) {
-	var doc struct {
-		Tables map[string]table `json:"tables"`
+	doc, err := outline.Read(document)
+	if err != nil {
+		return nil, err
 	}
-	if err := json.Unmarshal(document, &doc); err != nil {
-		return nil, fmt.Errorf("reading the schema: %w", err)
-	}
-	t, ok := doc.Tables[name]
-	for _, other := range doc.Tables {
-		if name != "" && other.RenamedFrom == name {
-			t, ok = other, true
-		}
-	}
+	t, ok := doc.Tables[doc.Name(name)]
 	if len(doc.Tables) == 0 {
 		return nil, fmt.Errorf("the group has no table %q, and no other", name)
 	} else if !ok {
-		return nil, fmt.Errorf("the group has no table %q; it has %s", name, strings.Join(slices.Sorted(maps.Keys(doc.Tables)), ", "))
+		return nil, &prose.NoTableError{Owner: "the group", Name: name, Tables: slices.Sorted(maps.Keys(doc.Tables))}
 	}
 	m := &Matcher{document: document, name: name, table: t, folded: map[string][]string{}, newNames: map[string]string{}}
 	for _, c := range m.columns() {

@@ -82,8 +82,7 @@ func (j *job) followHighest(ctx context.Context) (int64, error) {
 // taken reports whether a batch met a row that has one of its numbers. That is no fault of its records.
 func (n numbering) taken(result *client.ImportResult, err error) bool {
 	if n.column == "" || err != nil {
-		p, ok := errors.AsType[*client.Problem](err)
-		return n.column != "" && ok && meetsHiddenRow(p)
+		return n.column != "" && client.HasCode(err, "forbidden") // the row is hidden
 	}
 	return slices.ContainsFunc(result.Rejected, func(r client.RejectedRow) bool {
 		return r.Code == "already_exists" && slices.Equal(r.Columns, []string{n.column})

@@ -3,6 +3,7 @@ package importer
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"maps"
 	"path/filepath"
 	"slices"
@@ -67,5 +68,29 @@ func TestATakenNumberRejectsNoRow(t *testing.T) {
 		if !maps.Equal(table.rows, want) || report.Rejected > 0 || (err == nil) != c.visible || err != nil && !strings.Contains(err.Error(), "sees all rows") {
 			t.Errorf("%+v: %v, %d rejected, %v", c, table.rows, report.Rejected, err)
 		}
+	}
+}
+
+// revokingTable refuses the first batch with rows, and all later ones.
+type revokingTable struct {
+	numberedTable
+	revoked bool
+}
+
+func (r *revokingTable) Import(ctx context.Context, group string, b *client.ImportBatch) (*client.ImportResult, error) {
+	if r.revoked = r.revoked || string(b.Rows) != "[]"; r.revoked {
+		return nil, &client.Problem{Code: "forbidden", Step: "caller"}
+	}
+	return r.numberedTable.Import(ctx, group, b)
+}
+
+func TestARevokedTokenRejectsNoRow(t *testing.T) {
+	table := &revokingTable{numberedTable: numberedTable{rows: map[int64]int64{}}}
+	table.slowCopy = func() uint64 { return 0 }
+	_, err := Run(t.Context(), table, &lines{rows: strings.Fields("[0,7] [0,8] [0,9]")}, Options{
+		ID: "i", Notify: func(string) {}, Progress: func(Progress) {},
+	})
+	if !client.HasCode(err, "forbidden") || errors.As(err, new(*Rejection)) {
+		t.Errorf("got %v", err)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"lockstep/router/client"
+	"lockstep/txlog/sleep"
 )
 
 const (
@@ -64,7 +65,7 @@ func (j *job) awaitCopies(ctx context.Context) {
 		if revision != c.reached {
 			c.reached, moved = min(revision, j.report.Revision), time.Now()
 		}
-		if revision >= needed || !pause(ctx) {
+		if revision >= needed || !sleep.For(ctx, pollEvery) {
 			return
 		}
 		j.Progress(Progress{Records: j.report.Records, Share: j.share, WaitsFor: node})
@@ -99,13 +100,4 @@ func (j *job) slowestCopy(ctx context.Context) (node string, revision uint64) {
 		}
 	}
 	return node, revision
-}
-
-func pause(ctx context.Context) bool {
-	select {
-	case <-time.After(pollEvery):
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

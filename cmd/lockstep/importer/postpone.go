@@ -107,7 +107,7 @@ type Postponed struct {
 func (p Parts) Postponed() (list []Postponed) {
 	tables := map[string]string{} // by mark
 	for name, text := range p["tables"] {
-		var t table
+		var t outline.Table
 		if json.Unmarshal(text, &t) == nil {
 			tables[MarkOf(name)], tables[MarkOf(t.RenamedFrom)] = name, name
 		}

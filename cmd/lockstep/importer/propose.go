@@ -17,6 +17,7 @@ import (
 	"lockstep/engine/lang"
 	"lockstep/engine/schema"
 	"lockstep/engine/value"
+	"lockstep/router/columntype"
 )
 
 const (
@@ -192,11 +193,11 @@ func (p *Proposal) convertAll(ctx context.Context) (again bool, err error) {
 			if err != nil && c.Type != "string" && rec.Cells[i].Kind != tabular.Broken {
 				c.Type, c.Remark, again = "string", whyText(err, rec.Line), true
 			}
-			if err == nil && (c.Type == "double" || c.Type == "decimal") {
+			if err == nil && columntype.Of(c.Type).Fractional {
 				c.measure(bytes.Trim(text, `"-`))
 			}
 			if c.unique = c.unique && err == nil && canBeKey(text); c.unique {
-				seen.add(i, sameForm(text, c.Type), rec.Line)
+				seen.add(i, columntype.Of(c.Type).Canonical(text), rec.Line)
 			}
 		}
 		if rows == earlyRepeats && p.dropRepeated(ctx, seen) != nil {
@@ -250,16 +251,6 @@ func (c *proposed) remark() string {
 
 func canBeKey(json []byte) bool {
 	return len(json) <= maxProposedKey && string(json) != "null" && string(json) != `""`
-}
-
-// sameForm returns equal bytes for equal values. Only timestamps have several forms in JSON.
-func sameForm(json []byte, kind string) []byte {
-	if kind == "timestamp" {
-		if v, err := value.ParseTimestamp(bytes.Trim(json, `"`)); err == nil {
-			return value.AppendBinary(json[:0], v)
-		}
-	}
-	return json
 }
 
 func whyText(err error, line int64) string {
@@ -318,7 +309,7 @@ func (p *Proposal) Schema() []byte {
 			optional = ""
 		}
 		kind := c.Type
-		if kind == "decimal" {
+		if columntype.Of(kind).Scaled {
 			kind += fmt.Sprint(", scale: ", c.scale)
 		}
 		if c.name != "" {

@@ -74,7 +74,7 @@ func newDryRun(ctx context.Context, j *job) (*dryRun, error) {
 		d.keys, d.awaited = map[uint64]bool{}, map[string]map[uint64]int64{}
 	}
 	for _, name := range slices.Sorted(maps.Keys(j.Matcher.table.Indexes)) {
-		if x := j.Matcher.table.Indexes[name]; x.Unique {
+		if x := j.Matcher.table.Indexes[name]; j.Matcher.table.Unique[name] {
 			index, err := j.Matcher.keyOf(name, x.Columns, j.columns)
 			if err != nil {
 				return nil, err

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"slices"
 	"time"
 
 	"go.yaml.in/yaml/v3"
@@ -147,12 +148,9 @@ func (r *reader) test(n *yaml.Node) test {
 	} else {
 		t.steps = []step{r.step(n, fields)}
 	}
-	for i := range t.steps {
-		if t.steps[i].expect != nil {
-			return t
-		}
+	if !slices.ContainsFunc(t.steps, func(s step) bool { return s.expect != nil }) {
+		r.Fail(n, "the test expects nothing: add expect")
 	}
-	r.Fail(n, "the test expects nothing: add expect")
 	return t
 }
 

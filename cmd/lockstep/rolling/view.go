@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"lockstep/cmd/lockstep/cli"
+	"lockstep/cmd/lockstep/internal/command"
 	"lockstep/router/api"
 	"lockstep/router/client"
 )
@@ -37,12 +38,8 @@ type group struct {
 }
 
 func look(ctx context.Context, c Cluster) (*view, error) {
-	doc, err := c.Nodes(ctx)
+	list, err := command.Decode[struct{ Nodes []client.NodeDetail }](c.Nodes(ctx))
 	if err != nil {
-		return nil, err
-	}
-	var list struct{ Nodes []client.NodeDetail }
-	if err := cli.DecodeAnswer(doc, &list); err != nil {
 		return nil, err
 	}
 	s, err := c.Status(ctx)

@@ -1,6 +1,7 @@
 package schematest
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -119,6 +120,9 @@ func compileIn(env *lang.Env, old *program.Compiled, doc *schema.Document, versi
 		if first == nil {
 			first = problems
 		}
+	}
+	for i := range first {
+		first[i].Detail = lang.CorrectAdvice(first[i].Detail)
 	}
 	return nil, 0, first
 }
@@ -305,10 +309,7 @@ func (e *expectation) line() *yaml.Node {
 func (e *expectation) compare(d *testfile.Differ, got response, place string) {
 	failed := got.Status == aborted || got.Status == refused
 	if e.status != got.Status && (e.status != "" || !failed) {
-		want := e.status
-		if want == "" {
-			want = "aborted or refused"
-		}
+		want := cmp.Or(e.status, "aborted or refused")
 		if code := e.fields["code"]; code != nil {
 			want += " " + code.Value
 		}

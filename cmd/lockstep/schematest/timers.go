@@ -3,6 +3,7 @@ package schematest
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"time"
@@ -238,11 +239,7 @@ func (r *testRun) expectCalls(n *yaml.Node, calls []listedCall, place string, fi
 			continue
 		}
 		named := r.reader.Fields(wanted[i], "a call", fields...)
-		for _, name := range testfile.SortedKeys(c) {
-			if named[name] == nil {
-				delete(c, name)
-			}
-		}
+		maps.DeleteFunc(c, func(name string, _ any) bool { return named[name] == nil })
 		got = append(got, c)
 	}
 	var d testfile.Differ

@@ -2,6 +2,7 @@ package schematest
 
 import (
 	"bytes"
+	"cmp"
 
 	"go.yaml.in/yaml/v3"
 
@@ -80,10 +81,7 @@ func (w *wantedTable) amend(g *replica) error {
 	for _, row := range actual {
 		byKey[keyText(w.table.KeyOf(nil, row))] = row
 	}
-	list := w.node
-	if list == nil {
-		list = w.has
-	}
+	list := cmp.Or(w.node, w.has)
 	expected := map[string]bool{}
 	var kept []*yaml.Node
 	for _, row := range w.rows {

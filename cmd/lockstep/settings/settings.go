@@ -67,6 +67,7 @@ type Config struct {
 	LogLevel   slog.Level
 	LogFormat  string
 	Debug      string   // loopback address for the log and profiles; empty: off
+	HeapLimit  int64    // Go's soft limit in bytes: near it the garbage collector works harder, but nothing fails
 	Overridden []string // values that have no effect, because a stronger source has another
 
 	given  map[string]string // the text of each setting that has one, by name
@@ -124,6 +125,8 @@ func definitions() []setting {
 			func(c *Config, t string) error { c.Node.JoinToken = t; return nil }, nil},
 		{"replace", "", yesNo, "replace the node of this name after its data was lost; needs an empty data folder",
 			func(c *Config, t string) error { return setBool(&c.Node.Replace, t) }, nil},
+		{"accept-loss", "CODE", oneValue, "salvage the damaged data folder of a cluster's only node; its error has the code",
+			func(c *Config, t string) error { c.Node.AcceptLoss = t; return nil }, nil},
 		{"raft-profile", "lan|wan", oneValue, "speed of failure detection, the same on all nodes: lan within a data centre, otherwise wan",
 			func(c *Config, t string) error { c.Node.Profile = keyword(t); return nil },
 			func(c *Config) any { return c.Node.Profile }},
@@ -132,12 +135,11 @@ func definitions() []setting {
 				c.Node.Labels, err = cli.ParsePairs(cli.SplitList(t))
 				return err
 			}, nil},
-		{"cache-bytes", "BYTES", oneValue, "memory for blocks read from disk, shared by all groups",
-			func(c *Config, t string) error { return setBytes(&c.Node.CacheBytes, t) },
-			func(c *Config) any { return c.Node.CacheBytes }},
-		{"memtable-bytes", "BYTES", oneValue, "memory for rows not yet written to disk, shared by all groups",
-			func(c *Config, t string) error { return setBytes(&c.Node.MemTableBytes, t) },
-			func(c *Config) any { return c.Node.MemTableBytes }},
+		{"memory", "BYTES", oneValue, "memory that the node may use; its caches follow from it (default: a quarter of the machine's or the cgroup's, at least 512MiB)", setMemory, nil},
+		{"cache-bytes", "BYTES", oneValue, "memory for blocks read from disk, shared by all groups (default: a part of --memory)",
+			func(c *Config, t string) error { return setBytes(&c.Node.CacheBytes, t) }, nil},
+		{"memtable-bytes", "BYTES", oneValue, "memory for rows not yet written to disk, shared by all groups (default: a part of --memory)",
+			func(c *Config, t string) error { return setBytes(&c.Node.MemTableBytes, t) }, nil},
 		{"apply-cores", "NUMBER", oneValue, "maximum cores that execute one group's transactions; affects only speed",
 			func(c *Config, t string) error { return setInt(&c.Node.ApplyCores, t) },
 			func(c *Config) any { return c.Node.ApplyCores }},
@@ -191,7 +193,9 @@ func definitions() []setting {
 			func(c *Config, t string) error { c.Node.BackupRecipients = cli.SplitList(t); return nil }, nil},
 		{"backup-identity", "FILE", oneValue, "secret key; needed only if this node should read encrypted backups",
 			func(c *Config, t string) error { c.Node.BackupIdentity = t; return nil }, nil},
-		{"backup-whole", "DURATION", oneValue, "time between full backups; those in between contain only the new log; 0: always full",
+		{"backup-cluster", "WHEN", oneValue, "back up the whole cluster to backup.dir: continuous, or a schedule in UTC such as '0 3 * * *' (default never)",
+			func(c *Config, t string) error { c.Node.BackupCluster = t; return nil }, nil},
+		{"backup-whole", "DURATION", oneValue, "time between full backups; those in between contain only the new log; 0: always full, but daily for backup.cluster",
 			func(c *Config, t string) error { return setDuration(&c.Node.BackupWhole, t) },
 			func(c *Config) any { return c.Node.BackupWhole }},
 		{"backup-keep", "NUMBER", oneValue, "number of backups to keep per group; 0: all",

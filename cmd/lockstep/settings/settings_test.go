@@ -34,7 +34,9 @@ func TestConfigurationAcceptsWhatPeopleWrite(t *testing.T) {
 func TestConfigurationErrorsNameTheLine(t *testing.T) {
 	for lines, want := range map[string]string{
 		"backup:\n  max_age: 30": `line 4: backup.max_age: "30" is not a duration: write a number and a unit`,
+		"tasks: {commands: [a]}": `line 3: tasks.commands has "a"`,
 		"cache_bytes: 64":        "line 3: cache_bytes is 64: give at least 1 MiB",
+		"memory: 100MB":          `line 3: memory: "100MB" is too little: give at least 256MiB`,
 		"raft_profile: moon":     `line 3: raft_profile "moon" is unknown: write lan or wan`,
 		"log-level: info":        `line 3: unknown key "log-level": write log_level`,
 		"shutdown_delay: 1d":     "line 3: shutdown_delay is 24h0m0s: give 0 to",

@@ -1,6 +1,7 @@
 package settings
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -32,6 +33,7 @@ func Load(file string, flags map[string]string, lookup func(string) (string, boo
 	if err != nil {
 		return cfg, err
 	}
+	cfg.divideMemory(goLimit(lookup))
 	return cfg, check(&cfg)
 }
 
@@ -99,10 +101,13 @@ func mergeSources(sources ...source) (Config, error) {
 	return c, nil
 }
 
-// locate adds the line or variable to an error of Validate, which begins with a setting's key.
+// locate adds the line or variable to an error of Validate.
 func (c *Config) locate(err error) error {
-	key, _, _ := strings.Cut(err.Error(), " ")
-	key = strings.TrimRight(key, ":,")
+	var wrong interface{ Setting() string }
+	if !errors.As(err, &wrong) {
+		return err
+	}
+	key := wrong.Setting()
 	place, ok := c.places[key]
 	if !ok || strings.HasPrefix(place, "--") { // a flag is in plain sight
 		return err

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"math/bits"
 	"slices"
+
+	"lockstep/router/columntype"
 )
 
 // readings is a set of ways to read a cell. Its bits are indexes into a convention.
@@ -27,6 +29,7 @@ var (
 // column holds what is known about how a column is written.
 type column struct {
 	name, kind string
+	is         columntype.Type // the traits of kind
 	convention *convention
 	allowed    readings
 	given      bool // by an option
@@ -50,7 +53,7 @@ type evidence struct {
 	count int // of its readings
 }
 
-func (c *column) isText() bool { return c.kind == "string" || c.kind == "bytes" }
+func (c *column) isText() bool { return c.is.Text }
 
 // keepsText reports whether every character of a cell is stored.
 func (c *column) keepsText() bool { return c.kind == "string" || c.kind == "" && c.name != "" }
@@ -65,11 +68,12 @@ func (r *Reader) addColumn(name string) {
 
 func (r *Reader) newColumn(name string) *column {
 	c := &column{name: name, kind: r.options.Type(name), decided: r.streaming}
+	c.is = *columntype.Of(c.kind)
 	option := ""
-	switch c.kind {
-	case "int", "uint", "double", "decimal":
+	switch {
+	case c.is.Number:
 		c.convention, c.allowed, option = &decimalMarks, 0b11, r.options.Decimal
-	case "timestamp", "date":
+	case c.is.Calendar:
 		c.convention, c.allowed, option = &dateOrders, 0b111, r.options.DateOrder
 	}
 	if option != "" {
@@ -115,10 +119,10 @@ func (r *Reader) impliesPoint(c *column, cell Cell) bool {
 	if _, currency := cutCurrency(r.scalarText(cell)); currency != "" { // €1.234 was formatted for people
 		return false
 	}
-	if c.kind == "decimal" && cell.Kind == String { // the API's form
+	if c.is.Quoted && cell.Kind == String { // the API's form
 		return bytes.IndexByte(cell.Text, ',') < 0
 	}
-	if c.kind != "double" && c.kind != "decimal" || cell.Kind != Plain {
+	if !c.is.Fractional || cell.Kind != Plain {
 		return false
 	}
 	return r.separator == ',' || (r.options.hasEscapes() || r.fromR && r.separator != ';') && bytes.IndexByte(cell.Text, ',') < 0

@@ -117,9 +117,10 @@ func (r *Reader) scalarText(cell Cell) []byte {
 }
 
 func (r *Reader) appendTyped(dst []byte, c *column, cell Cell, text []byte) ([]byte, error) {
-	switch c.kind {
-	case "int", "uint", "double", "decimal":
+	if c.is.Number {
 		return r.appendNumber(dst, c, cell, text)
+	}
+	switch c.kind {
 	case "date":
 		return r.appendDate(dst, c, text)
 	case "timestamp":

@@ -71,7 +71,7 @@ func cutCurrency(text []byte) (number []byte, name string) {
 }
 
 // takesMoney is false for whole numbers, which may count cents.
-func (c *column) takesMoney() bool { return c.kind == "decimal" || c.kind == "double" }
+func (c *column) takesMoney() bool { return c.is.Fractional }
 
 func (c *column) whyNoNumber(text []byte) error {
 	if _, name := cutCurrency(text); name != "" && !c.takesMoney() {

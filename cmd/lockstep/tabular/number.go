@@ -105,22 +105,12 @@ func (r *Reader) appendNumber(dst []byte, c *column, cell Cell, text []byte) ([]
 	if c.kind == "double" && len(text) <= 32 && isDigit(text[len(text)-1]) && bytes.IndexByte(text, 'e') < 0 && bytes.IndexByte(text, 'E') < 0 {
 		return append(dst, text...), nil // a short JSON number without an exponent is always in range
 	}
-	var v value.Value
-	switch c.kind {
-	case "int":
-		v, err = value.ParseInt(text)
-	case "uint":
-		v, err = value.ParseUint(text)
-	case "decimal":
-		if cell.Kind == Literal && r.format == "xlsx" {
-			if text, err = r.withoutNoise(c, text); err != nil {
-				return nil, err
-			}
+	if c.is.Scaled && cell.Kind == Literal && r.format == "xlsx" {
+		if text, err = r.withoutNoise(c, text); err != nil {
+			return nil, err
 		}
-		v, err = value.ParseDecimal(text)
-	default:
-		v, err = value.ParseDouble(text)
 	}
+	v, err := c.is.Parse(text)
 	switch {
 	case err == nil:
 	case errors.Is(err, value.ErrSyntax):

@@ -194,7 +194,7 @@ func (w *goWriter) tableChoices() {
 }
 
 func (w *goWriter) oneOf(c *choice) {
-	name, plain := w.names.choices[c], goScalars[c.kind]
+	name, plain := w.names.choices[c], c.kind.row().Go
 	w.line("// %s is %s.\ntype %[1]s struct{ oneOf[%[3]s] }\n", name, c.about, plain)
 	literals := w.values(name, name, c.kind, c.values)
 	parse := w.names.claim("Parse" + name)
@@ -211,7 +211,7 @@ func (w *goWriter) values(prefix, typ string, k kind, values []string) (literals
 		if k == kindString {
 			name, v = goCase(v), strconv.Quote(v)
 		}
-		w.line("%s = %s{oneOf[%s]{%s}}", w.names.claim(prefix+name), typ, goScalars[k], v)
+		w.line("%s = %s{oneOf[%s]{%s}}", w.names.claim(prefix+name), typ, k.row().Go, v)
 		literals = append(literals, v)
 	}
 	w.line(")\n")
@@ -276,15 +276,9 @@ func goFieldName(f field) string {
 	return goCase(f.name)
 }
 
-var goScalars = map[kind]string{
-	kindNull: "struct{}", kindBool: "bool", kindInt: "int64", kindUint: "uint64", kindDouble: "float64", kindString: "string",
-	kindBytes: "[]byte", kindTimestamp: "time.Time", kindDuration: "Duration", kindJSON: "json.RawMessage",
-	kindDecimal: "client.Decimal", kindDate: "client.Date",
-}
-
 // typeOf uses a pointer for a nullable type that has no nil of its own.
 func (w *goWriter) typeOf(t *valueType) string {
-	name := cmp.Or(w.names.choices[t.choice], goScalars[t.kind])
+	name := cmp.Or(w.names.choices[t.choice], t.kind.row().Go)
 	switch t.kind {
 	case kindList:
 		return "[]" + w.typeOf(t.elem)

@@ -86,27 +86,46 @@ func (w *pyWriter) head() []byte {
 	head.line("# %s\n", Header)
 	head.line(`"""Typed procedures, tables and topics for the Lockstep client."""` + "\n")
 	before, tables, parts := head.Len(), len(w.tables) > 0, len(w.procedures) > 0
-	from := func(module string, wanted map[string]bool) {
-		if names := slices.DeleteFunc(sortedKeys(wanted), func(name string) bool { return !wanted[name] }); len(names) > 0 {
-			// isort puts classes first, and ignores case otherwise.
-			rank := func(name string) string { return name[:1] + strings.ToLower(name) }
-			slices.SortFunc(names, func(a, b string) int { return strings.Compare(rank(a), rank(b)) })
-			head.line("from %s import %s", module, strings.Join(names, ", "))
-		}
+	wanted := map[string]bool{
+		"collections.abc.AsyncGenerator": tables, "collections.abc.Generator": tables, "collections.abc.Mapping": tables,
+		"typing.Any": tables || parts, "typing.Generic": tables || parts, "typing.Literal": len(w.choicesWithoutIndexes()) > 0,
+		"typing.TypeVar": tables || parts, "typing.TypedDict": parts || len(w.objects) > 0, "typing.overload": parts,
 	}
-	from("collections.abc", map[string]bool{"AsyncGenerator": tables, "Generator": tables, "Mapping": tables})
-	from("datetime", map[string]bool{"date as Date": w.used[kindDate]}) // a column or a procedure may be called date
-	from("datetime", map[string]bool{"datetime": w.used[kindTimestamp], "timedelta": w.used[kindDuration]})
-	from("decimal", map[string]bool{"Decimal": w.used[kindDecimal]})
-	from("typing", map[string]bool{
-		"Any": tables || parts || w.used[kindJSON], "Generic": tables || parts, "Literal": len(w.choicesWithoutIndexes()) > 0,
-		"TypeVar": tables || parts, "TypedDict": parts || len(w.objects) > 0, "overload": parts,
-	})
+	for k := range w.used {
+		wanted[k.row().PythonImport] = true
+	}
+	pyImports(&head, wanted)
 	if head.Len() > before {
 		head.line("")
 	}
 	head.line("import lockstep")
 	return head.Bytes()
+}
+
+// pyImports imports each wanted MODULE.NAME in the order of isort. That puts classes first, ignores
+// case otherwise, and gives an alias a line of its own.
+func pyImports(head *source, wanted map[string]bool) {
+	modules := map[string][]string{}
+	for path, needed := range wanted {
+		if dot := strings.LastIndexByte(path, '.'); needed && dot >= 0 {
+			modules[path[:dot]] = append(modules[path[:dot]], path[dot+1:])
+		}
+	}
+	rank := func(name string) string { return name[:1] + strings.ToLower(name) }
+	for _, module := range sortedKeys(modules) {
+		slices.SortFunc(modules[module], func(a, b string) int { return strings.Compare(rank(a), rank(b)) })
+		var plain []string
+		for _, name := range modules[module] {
+			if strings.Contains(name, " as ") {
+				head.line("from %s import %s", module, name)
+			} else {
+				plain = append(plain, name)
+			}
+		}
+		if len(plain) > 0 {
+			head.line("from %s import %s", module, strings.Join(plain, ", "))
+		}
+	}
 }
 
 // object declares optional fields in a class of their own, because Python 3.10 has no NotRequired.
@@ -280,15 +299,9 @@ func (w *pyWriter) procedure(f pyFlavor, method string, p procedure) {
 	w.list("        return "+f.await+"self.group."+send+"(", append(arguments, "shape="+w.shapeOf(p.result), "timeout=timeout"), ")", pyStep)
 }
 
-var pyScalars = map[kind]string{
-	kindNull: "None", kindBool: "bool", kindInt: "int", kindUint: "int", kindDouble: "float", kindString: "str",
-	kindBytes: "bytes", kindTimestamp: "datetime", kindDuration: "timedelta", kindJSON: "Any",
-	kindDecimal: "Decimal", kindDate: "Date",
-}
-
 func (w *pyWriter) typeOf(t *valueType) string {
 	w.used[t.kind] = true
-	name := cmp.Or(w.names.choices[t.choice], pyScalars[t.kind])
+	name := cmp.Or(w.names.choices[t.choice], t.kind.row().Python)
 	switch t.kind {
 	case kindList:
 		name = "list[" + w.typeOf(t.elem) + "]"

@@ -4,28 +4,38 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"lockstep/router/columntype"
 )
 
 // kind is the outermost part of a type. Scalars have their names in schemas and in shapes.
 type kind string
 
+// These kinds need code of their own. For the others, their row is enough.
 const (
 	kindNull      kind = "null"
-	kindBool      kind = "bool"
 	kindInt       kind = "int"
 	kindUint      kind = "uint"
 	kindDouble    kind = "double"
-	kindDecimal   kind = "decimal"
-	kindDate      kind = "date"
 	kindString    kind = "string"
 	kindBytes     kind = "bytes"
 	kindTimestamp kind = "timestamp"
-	kindDuration  kind = "duration"
 	kindJSON      kind = "json"
 	kindList      kind = "list"
 	kindMap       kind = "map" // its keys are text in JSON, whatever their type in the schema
 	kindObject    kind = "object"
 )
+
+// nullRow names the type of a result that is always null. No column has it.
+var nullRow = &columntype.Type{Name: "null", Go: "struct{}", TypeScript: "null", Python: "None"}
+
+// row is empty unless k is a scalar.
+func (k kind) row() *columntype.Type {
+	if k == kindNull {
+		return nullRow
+	}
+	return columntype.Of(string(k))
+}
 
 type valueType struct {
 	kind     kind
@@ -62,8 +72,7 @@ func (o *object) needsValues() bool {
 func (t *valueType) addsNull() bool { return t.nullable && t.kind != kindJSON && t.kind != kindNull }
 
 func scalar(name string) (*valueType, error) {
-	switch k := kind(name); k {
-	case kindNull, kindBool, kindInt, kindUint, kindDouble, kindDecimal, kindDate, kindString, kindBytes, kindTimestamp, kindDuration, kindJSON:
+	if k := kind(name); k.row().Name != "" {
 		return &valueType{kind: k}, nil
 	}
 	return nil, fmt.Errorf("unknown type %q; upgrade this program to the version of the cluster", name)

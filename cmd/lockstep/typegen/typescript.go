@@ -213,17 +213,11 @@ func tsProperty(name string) string {
 	return quoted(name)
 }
 
-var tsScalars = map[kind]string{
-	kindNull: "null", kindBool: "boolean", kindInt: "lockstep.Int", kindUint: "lockstep.Int", kindDouble: "number", kindString: "string",
-	kindBytes: "Uint8Array", kindTimestamp: "string", kindDuration: "string", kindJSON: "lockstep.Json",
-	kindDecimal: "string", kindDate: "string",
-}
-
 func (w *tsWriter) typeOf(t *valueType) string { return w.typeIn(t, false) }
 
 // typeIn allows a Date in values that are only sent. Answers never have one.
 func (w *tsWriter) typeIn(t *valueType, onlySent bool) string {
-	name := cmp.Or(w.names.choices[t.choice], tsScalars[t.kind])
+	name := cmp.Or(w.names.choices[t.choice], t.kind.row().TypeScript)
 	switch t.kind {
 	case kindTimestamp:
 		if onlySent {

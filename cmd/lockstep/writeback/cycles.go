@@ -1,7 +1,6 @@
 package writeback
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -9,20 +8,16 @@ import (
 	"slices"
 
 	"lockstep/cmd/lockstep/internal/parents"
-	"lockstep/engine/value"
 	"lockstep/router/client"
+	"lockstep/router/columntype"
 	"lockstep/router/outline"
 )
 
 // identity is equal for a row's key and for the columns of a reference to it. Columns have the target's names.
 func (o orphan) identity(table string, columns []string) string {
 	t := o.of.table
-	for _, column := range columns {
-		text := o.write.Values[t.sourceNames[column]]
-		if d, err := value.ParseDecimal(bytes.Trim(text, `"`)); err == nil && t.Columns[t.sourceNames[column]].Type == "decimal" {
-			text = value.AppendDecimal(nil, value.TrimDecimal(d)) // the scales may differ
-		}
-		table += " " + string(text)
+	for _, name := range t.inSource(columns) {
+		table += " " + string(columntype.Of(t.Columns[name].Type).Canonical(o.write.Values[name])) // the scales may differ
 	}
 	return table
 }

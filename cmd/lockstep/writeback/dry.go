@@ -87,9 +87,9 @@ func (j *tableJob) uniqueValue(columns []string, r row) string {
 // rememberUnwritten keeps the key and the unique values of a row that a dry run would have written, or says
 // why an earlier one refuses it.
 func (j *tableJob) rememberUnwritten(w write) (reason string) {
-	changes, indexes := map[string]bool{}, named(j.targets, j.table.name).Indexes
-	for _, name := range slices.Sorted(maps.Keys(indexes)) {
-		if x := indexes[name]; x.Unique {
+	changes, target := map[string]bool{}, named(j.targets, j.table.name)
+	for _, name := range slices.Sorted(maps.Keys(target.Indexes)) {
+		if x := target.Indexes[name]; target.Unique[name] {
 			now := j.uniqueValue(x.Columns, w.Values)
 			if j.unwritten[now] {
 				return program.CodeUniqueViolation + ": another row of " + j.table.name + " has the same values in the unique index " + name

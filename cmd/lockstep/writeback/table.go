@@ -12,27 +12,15 @@ import (
 	"strings"
 
 	"lockstep/cmd/lockstep/internal/origin"
-	"lockstep/engine/value"
+	"lockstep/engine/prose"
+	"lockstep/router/columntype"
 	"lockstep/router/outline"
 )
 
 // table is a table of a schema document.
 type table struct {
-	name    string
-	Key     []string `json:"key"`
-	Columns map[string]struct {
-		Type     string          `json:"type"`
-		Optional bool            `json:"optional"`
-		Sequence bool            `json:"sequence"`
-		Default  json.RawMessage `json:"default"`
-
-		RenamedFrom string `json:"renamed_from"`
-	} `json:"columns"`
-	Indexes map[string]struct {
-		Columns []string `json:"columns"`
-		Unique  bool     `json:"unique"`
-	} `json:"indexes"`
-	RenamedFrom string `json:"renamed_from"`
+	outline.Table
+	name string
 
 	sourceNames map[string]string // of the target's columns
 	links       []link
@@ -66,7 +54,7 @@ func (j *job) tables(ctx context.Context) ([]*table, error) {
 	for _, name := range names {
 		t := named(source, name)
 		if t == nil {
-			return nil, fmt.Errorf("%s has no table %q; it has %s", j.Source, name, strings.Join(all, ", "))
+			return nil, &prose.NoTableError{Owner: j.Source, Name: name, Tables: all}
 		}
 		if err := t.fits(named(target, name).withNamesOf(t)); err != nil {
 			return nil, fmt.Errorf("table %s: %w in %s; change the schema of either group, or choose other --tables", name, err, j.Target)
@@ -75,8 +63,8 @@ func (j *job) tables(ctx context.Context) ([]*table, error) {
 			chosen = append(chosen, t)
 		}
 	}
-	for name, t := range source {
-		t.connect(ours.rules.Tables[name], ours, theirs)
+	for _, t := range source {
+		t.connect(ours, theirs)
 	}
 	if j.SameValues {
 		return chosen, nil
@@ -92,7 +80,7 @@ func (j *job) tables(ctx context.Context) ([]*table, error) {
 }
 
 // connect relates a table of the source to the target's, and to the parents that both groups have.
-func (t *table) connect(own outline.Table, source, target *group) {
+func (t *table) connect(source, target *group) {
 	other := named(target.Tables, t.name)
 	if other == nil {
 		return
@@ -111,12 +99,11 @@ func (t *table) connect(own outline.Table, source, target *group) {
 			t.links, parent.isTarget = append(t.links, link{parent, columns}), true
 		}
 	}
-	rules := target.rules.Tables[other.name]
-	t.numbered = own.Numbered() || rules.Numbered()
-	for _, r := range own.References {
+	t.numbered = t.Numbered() || other.Numbered()
+	for _, r := range t.References {
 		add(source.Tables[r.Table], r.Columns)
 	}
-	for _, r := range rules.References {
+	for _, r := range other.References {
 		add(cmp.Or(named(source.Tables, r.Table), source.Tables[target.rules.Tables[r.Table].RenamedFrom]), t.inSource(r.Columns))
 	}
 }
@@ -131,25 +118,22 @@ func (t *table) inSource(columns []string) (names []string) {
 
 // group is the schema and the history of the source or the target.
 type group struct {
-	Tables map[string]*table `json:"tables"`
+	Tables map[string]*table
 	rules  *outline.Schema
 	side   origin.Side
 }
 
 func (j *job) read(ctx context.Context, name string) (*group, error) {
-	g := &group{}
+	g := &group{Tables: map[string]*table{}}
 	s, err := j.client.Schema(ctx, name)
-	if err == nil {
-		err = json.Unmarshal(s.Document, g)
-	}
 	if err == nil {
 		g.rules, err = outline.Read(s.Document)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("reading the schema of %s: %w", name, err)
 	}
-	for name, t := range g.Tables {
-		t.name = name
+	for name, t := range g.rules.Tables {
+		g.Tables[name] = &table{Table: t, name: name}
 	}
 	g.side.Group, g.side.Schema = name, s.Document
 	if c, ok := j.client.(origin.Client); ok {
@@ -173,7 +157,7 @@ func (t *table) withNamesOf(source *table) *table {
 	if t == nil {
 		return nil
 	}
-	out := &table{Key: slices.Clone(t.Key), Columns: maps.Clone(t.Columns)}
+	out := &table{Table: outline.Table{Key: slices.Clone(t.Key), Columns: maps.Clone(t.Columns)}}
 	for name, c := range t.Columns {
 		if _, ok := source.Columns[c.RenamedFrom]; !ok {
 			continue
@@ -211,19 +195,13 @@ func (t *table) fits(target *table) error {
 // differences returns the names of the source's columns in which two rows differ.
 func (t *table) differences(a, b row) (names []string) {
 	for name, c := range t.Columns {
-		if !bytes.Equal(a[name], b[name]) && (c.Type != "decimal" || !sameDecimal(a[name], b[name])) {
+		kind := columntype.Of(c.Type) // its scale may differ between the groups
+		if !bytes.Equal(a[name], b[name]) && !bytes.Equal(kind.Canonical(a[name]), kind.Canonical(b[name])) {
 			names = append(names, name)
 		}
 	}
 	slices.Sort(names)
 	return names
-}
-
-// sameDecimal ignores the scale, which may have been changed in one of the groups.
-func sameDecimal(a, b json.RawMessage) bool {
-	x, errX := value.ParseDecimal(bytes.Trim(a, `"`))
-	y, errY := value.ParseDecimal(bytes.Trim(b, `"`))
-	return errX == nil && errY == nil && value.Equal(x, y)
 }
 
 // keyOf returns the expressions for the key of the row in a variable.

@@ -1,6 +1,19 @@
-# Three nodes with a volume each. Clients in the cluster use http://lockstep-http:7400.
-# Nothing is encrypted (insecure), so the NetworkPolicy below limits access. For TLS,
-# set cacert, cert and key from a Secret instead, and add scheme: HTTPS to the probes.
+# Three nodes with a volume each, TLS and continuous backups. Clients in the cluster use
+# https://lockstep-http:7400 and ca.crt. Enter your bucket in the ConfigMap below, and put its keys
+# into the file s3.keys, in the form of ~/.aws/credentials. In the namespace default:
+#
+#   lockstep cert ca
+#   for n in 0 1 2; do lockstep cert node lockstep-$n --out certs --host lockstep-http,lockstep-$n.lockstep.default.svc.cluster.local; done
+#   kubectl create secret generic lockstep-certs --from-file certs
+#   kubectl create secret generic lockstep-backup --from-file s3.keys
+#   kubectl apply -k cmd/packaging/kubernetes
+#   kubectl rollout status statefulset/lockstep
+#   kubectl exec lockstep-0 -- lockstep auth enable
+#   kubectl exec lockstep-0 -- lockstep status --token-file /data/recovery.token
+#
+# Until auth enable, the cluster is open: whoever reaches it may do everything.
+# Keep ca.key and the admin token outside the cluster. Add the other names that clients use to --host.
+# If all nodes are lost, lockstep cluster restore reads the backups into new ones: see router/docs/backups.md.
 apiVersion: v1
 kind: Service
 metadata: {name: lockstep}
@@ -51,6 +64,13 @@ data:
   # lost its volume neither starts nor creates a second cluster. Name it here to let it
   # rejoin and get its copies from the others.
   replace: ''
+  # Add recipients: [age1…] from lockstep backup key to encrypt them.
+  backup: |
+    backup:
+      dir: s3://lockstep-backups/cluster
+      endpoint: https://s3.example.org
+      credentials: /backup/s3.keys
+      cluster: continuous
   configure: |
     set -eu
     domain=lockstep.$NAMESPACE.svc.cluster.local
@@ -59,8 +79,11 @@ data:
       echo "http: $POD_NAME.$domain:7400"
       echo "raft: $POD_NAME.$domain:7500"
       echo "http_listen: ':7400'" # kubectl port-forward connects to the pod's localhost
+      echo "raft_listen: ':7500'" # its name may still lead to the former pod's address
       echo "shutdown_delay: 5s"   # until Services have stopped sending requests here
-      echo "insecure: true"
+      echo "cert: /certs/$POD_NAME.crt"
+      echo "key: /certs/$POD_NAME.key"
+      cat /scripts/backup
       if grep -qw "$POD_NAME" /scripts/replace; then echo "replace: true"; fi
       case $POD_NAME in lockstep-[012]) echo "bootstrap: true" ;; esac
       echo "join: ['lockstep-0.$domain:7500', 'lockstep-1.$domain:7500', 'lockstep-2.$domain:7500']"
@@ -77,7 +100,7 @@ spec:
   template:
     metadata:
       labels: {app.kubernetes.io/name: lockstep}
-      annotations: {prometheus.io/scrape: 'true', prometheus.io/port: '7400', kubectl.kubernetes.io/default-container: lockstep}
+      annotations: {prometheus.io/scrape: 'true', prometheus.io/scheme: https, prometheus.io/port: '7400', kubectl.kubernetes.io/default-container: lockstep}
     spec:
       enableServiceLinks: false # would set LOCKSTEP_HTTP_… variables that nodes don't know
       terminationGracePeriodSeconds: 45 # more than shutdown_delay plus 35 s
@@ -99,25 +122,31 @@ spec:
         - name: lockstep
           image: lockstep
           args: [serve, --config, /start/lockstep.yaml, --log-format, json]
-          env: # for kubectl exec lockstep-0 -- lockstep status, which also reaches pods that are not ready
-            - {name: LOCKSTEP_SERVER, value: 'lockstep:7400'}
+          env:
+            - {name: LOCKSTEP_CACERT, value: /certs/ca.crt}
+            - {name: LOCKSTEP_SERVER, value: 'localhost:7400'} # for kubectl exec
+            - {name: LOCKSTEP_MEMORY, valueFrom: {resourceFieldRef: {resource: requests.memory}}} # a pod above its request is evicted first
           ports:
             - {name: http, containerPort: 7400}
             - {name: raft, containerPort: 7500}
           # Catching up can take a while and must not cause a restart.
-          livenessProbe: {httpGet: {path: /healthz, port: http}, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6}
-          readinessProbe: {httpGet: {path: /readyz, port: http}, periodSeconds: 2, timeoutSeconds: 2}
-          startupProbe: {httpGet: {path: /healthz, port: http}, periodSeconds: 2, failureThreshold: 150}
+          livenessProbe: {httpGet: {path: /healthz, port: http, scheme: HTTPS}, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6}
+          readinessProbe: {httpGet: {path: /readyz, port: http, scheme: HTTPS}, periodSeconds: 2, timeoutSeconds: 2}
+          startupProbe: {httpGet: {path: /healthz, port: http, scheme: HTTPS}, periodSeconds: 2, failureThreshold: 150}
           resources: {requests: {cpu: 500m, memory: 1Gi}, limits: {memory: 2Gi}}
           securityContext: *confined
           volumeMounts:
             - {name: data, mountPath: /data}
             - {name: start, mountPath: /start}
             - {name: temporary, mountPath: /tmp}
+            - {name: certs, mountPath: /certs, readOnly: true} # a changed Secret needs no restart
+            - {name: backup, mountPath: /backup, readOnly: true}
       volumes:
         - {name: scripts, configMap: {name: lockstep-begin}}
         - {name: start, emptyDir: {}}
         - {name: temporary, emptyDir: {}}
+        - {name: certs, secret: {secretName: lockstep-certs, defaultMode: 288}} # 0440
+        - {name: backup, secret: {secretName: lockstep-backup, defaultMode: 288}}
   volumeClaimTemplates:
     - metadata: {name: data}
       spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 20Gi}}}

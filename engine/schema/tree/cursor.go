@@ -28,15 +28,26 @@ func (c Cursor) Fail(fault Fault, format string, args ...any) {
 
 // FailAt is Fail with the snippet of an expression.
 func (c Cursor) FailAt(fault Fault, detail, snippet string) {
+	c.Report(Problem{Fault: fault, Detail: detail, Snippet: snippet})
+}
+
+// FailReworded adds a problem that keeps an earlier text in a log.
+func (c Cursor) FailReworded(p Problem, logged string) {
+	p.logged = logged
+	c.Report(p)
+}
+
+// Report adds a problem, and gives it the cursor's place.
+func (c Cursor) Report(p Problem) {
 	if c.Problems == nil {
 		return
 	}
-	p := Problem{Fault: fault, Pointer: c.Path.String(), JSONPointer: c.Path.Pointer(), Detail: detail, Snippet: snippet}
+	p.Pointer, p.JSONPointer = c.Path.String(), c.Path.Pointer()
 	if c.Node != nil {
 		p.File, p.Line, p.Column = c.Node.File, c.Node.Line, c.Node.Column
 		if cut := c.Node.cut; cut != nil {
-			p.Pointer, p.JSONPointer, p.Line, p.Column, p.Detail, p.Snippet = cut.Pointer, cut.JSONPointer, cut.Line, cut.Column, cut.Detail, ""
-			p.cut = true
+			p = Problem{Fault: p.Fault, File: p.File, Detail: cut.Detail, cut: true}
+			p.Pointer, p.JSONPointer, p.Line, p.Column = cut.Pointer, cut.JSONPointer, cut.Line, cut.Column
 		}
 	}
 	c.Problems.Add(p)
@@ -51,7 +62,8 @@ func (c Cursor) Object(required []string, optional ...string) bool {
 	}
 	for i, key := range c.Node.Keys {
 		if !slices.Contains(required, key) && !slices.Contains(optional, key) {
-			c.at(i).Fail(Malformed, "unknown field %q; known here: %s", key, strings.Join(slices.Concat(required, optional), ", "))
+			detail := fmt.Sprintf("unknown field %q; known here: %s", key, strings.Join(slices.Concat(required, optional), ", "))
+			c.at(i).Report(Problem{Fault: Malformed, Detail: detail, UnknownField: key})
 		}
 	}
 	for _, key := range required {

@@ -33,7 +33,19 @@ type Problem struct {
 	Detail      string // what is wrong, with a remedy if there is one
 	Snippet     string // in an expression: its line with a caret below it; or empty
 
-	cut bool // one comma causes several problems, which are listed as one
+	// Hints use these. They are neither logged nor sent.
+	UnknownField  string `json:"-"` // its name, if that is the problem
+	Since         uint32 `json:"-"` // the first version that has what was refused, or 0
+	NeedsLanguage uint32 `json:"-"` // the version that Detail advises, or 0
+
+	cut    bool   // one comma causes several problems, which are listed as one
+	logged string // replaces Detail in a log, unless it is empty
+}
+
+// Logged returns the problem as the outcome of a log entry has it. That text never changes.
+func (p Problem) Logged() Problem {
+	p.Detail = cmp.Or(p.logged, p.Detail)
+	return p
 }
 
 // String returns the problem in one line: place (line 12): detail.
@@ -104,7 +116,7 @@ func (ps *Problems) Noted() []Problem { return ps.list[:min(len(ps.list), MaxPro
 // List returns up to MaxProblems problems in the order of the document.
 func (ps *Problems) List() []Problem {
 	slices.SortStableFunc(ps.list, func(a, b Problem) int {
-		return cmp.Or(cmp.Compare(a.File, b.File), cmp.Compare(a.Line, b.Line), cmp.Compare(a.Column, b.Column), cmp.Compare(a.Pointer, b.Pointer), cmp.Compare(a.Detail, b.Detail))
+		return cmp.Or(cmp.Compare(a.File, b.File), cmp.Compare(a.Line, b.Line), cmp.Compare(a.Column, b.Column), cmp.Compare(a.Pointer, b.Pointer), cmp.Compare(a.Logged().Detail, b.Logged().Detail))
 	})
 	ps.list = slices.CompactFunc(ps.list, func(a, b Problem) bool { return a.cut && b.cut && a.String() == b.String() })
 	if len(ps.list) > MaxProblems {

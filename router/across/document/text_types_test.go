@@ -67,6 +67,11 @@ func TestResultsKeepTheirTypes(t *testing.T) {
 		"q.net + '5'":                                                      `"105"`,
 		"q.same in ['100', '200']":                                         `true`,
 		"coalesce(q.net, int(q.n)) < coalesce(q.fee, int(q.n))":            `false`,
+		"[q.n, 'a', q.net].slice(2, 3).map(x, x + x)":                      `["200"]`,
+		"q.pairs[1].slice(q.n - 2, 2).map(x, x + x)":                       `["bb","4"]`,
+		"q.pairs[1].reverse()[0] + '0.5'":                                  `"2.5"`,
+		"[true, false].map(b, (b ? 'free' : q.net) + q.fee)":               `["free9.50","109.50"]`,
+		"q.fee + (q.n > 2 ? string(q.day) : q.net)":                        `"109.50"`,
 		"q.raw + q.raw":                                                    `"YWE="`,
 	} {
 		if got, warnings := compute(&p, source, quote); got != want || warnings != nil {
@@ -94,12 +99,57 @@ func TestWhatWasRightWithTextStaysRight(t *testing.T) {
 		"q.fee != ''", "q.fee != null", "q.fee in ['9.50']", "{q.day: q.fee}[q.day]", "q.day in {'2026-03-01': 1}", "size(q.fee)", "q.fee.split('.')",
 		"[q.day, q.fee].join(',')", "decimal(q.net) + decimal(q.fee)", "double(q.fee) / 2", "int(q.net)", "timestamp(q.at) + duration(q.short)",
 		"string(fromBase64(q.raw))", "hex(sha256(q.fee))", "has(q.fee) ? q.fee : 'none'", "q.pairs.map(p, p[0] + p[1])", "[q.due, q.day].sort()",
+		"(q.n > 2 ? 'free' : q.net) + ' EUR'", "['n'].map(k, q[k] + q[k])", "q.net + '-5'", "q.fee + (q.n > 1 ? '0' : '')",
 		"string(q.net) + string(q.fee)", "string(q.n) + q.fee", "q.lines.exists(l, l.off == q.fee)", "q.n > 1 ? q.at : timestamp(0)",
 	} {
 		was, _ := compute(&p, source, participant.Result{JSON: quote.JSON})
 		if got, _ := compute(&p, source, quote); got != was || !json.Valid([]byte(got)) {
 			t.Errorf("%s: got %s, and without types %s", source, got, was)
 		}
+	}
+}
+
+// Digits before a decimal may be a prefix or an amount, and only the caller knows which.
+func TestTextThatMayBeADecimalGetsAWarning(t *testing.T) {
+	var p Parser
+	for _, c := range []struct{ source, asText, asNumber string }{
+		{"F(q.zip) + F(q.net)", `"10100"`, `"110"`},
+		{"F(q.doc.tips[0]) + F(q.doc.tips[1])", `"10.25"`, `"1.25"`},
+		{"F(q.n > 2 ? q.zip : q.net) + F(q.zip)", `"10010"`, `"110"`},
+		{"F(q.n > 2 ? 'free' : q.net) < F('20')", `true`, `false`},
+	} {
+		for function, want := range map[string]string{"": c.asText, "string": c.asText, "decimal": c.asNumber} {
+			source := strings.ReplaceAll(c.source, "F", function)
+			if got, warnings := compute(&p, source, quote); got != want || (warnings != nil) != (function == "") {
+				t.Errorf("%s: got %s %v, want %s", source, got, warnings, want)
+			}
+		}
+	}
+}
+
+// A result doesn't show whether digits come from a string column or are a decimal within json.
+func TestDigitsAfterADecimalAreAddedWithAWarning(t *testing.T) {
+	var p Parser
+	for source, want := range map[string]string{
+		"q.net + q.doc.tips[0]":           `"101"`,
+		"q.net + q.zip":                   `"110"`,
+		"decimal(q.net) + decimal(q.zip)": `"110"`,
+		"string(q.net) + string(q.zip)":   `"10010"`,
+	} {
+		if got, warnings := compute(&p, source, quote); got != want || (warnings == nil) != strings.Contains(source, "(") {
+			t.Errorf("%s: got %s %v, want %s", source, got, warnings, want)
+		}
+	}
+}
+
+func TestAChosenDecimalKeepsItsTypeInTheNextPart(t *testing.T) {
+	d, r := new(Parser).Parse([]byte(`{"parts": [{"group": "a", "procedure": "p", "as": "q"},
+		{"group": "b", "steps": [], "with": {"x": "q.n > 2 ? 'free' : q.net", "y": "q.n > 1 ? 'free' : q.net"}}]}`))
+	if r != nil {
+		t.Fatal(r)
+	}
+	if got, err := d.Parts[1].Document([][]byte{quote.Append(nil)}); !strings.Contains(string(got), `"text_types":{"x":"decimal"}`) {
+		t.Errorf("got %s, %v", got, err)
 	}
 }
 

@@ -39,6 +39,7 @@ type expression struct {
 	*lang.Expr
 	needs []int
 	texts *lang.TextTypes // of its value
+	doubt string          // see lang.Converter
 }
 
 func (r *reader) with(at jsontext.Pointer, raw jsontext.Value, p *Part) {
@@ -161,6 +162,9 @@ func (p *Part) evaluate(c computed, in *inputs) (value.Value, *lang.TextTypes, e
 		p.warn(c, "it computes with the text of a number or a time, so its value may be wrong", "write "+x.Source())
 		x = c.expression
 	}
+	if x.doubt != "" {
+		p.warnings = append(p.warnings, fmt.Sprintf("/with/%s: %s may be meant for numbers or for text; write decimal(x) around both sides for numbers, or string(x) for text", c.param, x.doubt))
+	}
 	v, fault := x.Eval(&in.Frame)
 	if fault != nil {
 		return v, nil, &program.Abort{Code: fault.Code(), Step: "with." + c.param, Message: fault.Message()}
@@ -225,6 +229,7 @@ func (c *cache) compile(source string, results []string, in *inputs) (x *express
 		if source, x.texts, problem = in.Convert(source, scope, nil); problem != nil {
 			return nil, problem
 		}
+		x.doubt = in.Doubt
 	}
 	if x.Expr, problem = c.env.Compile(source, scope, nil); problem != nil {
 		return nil, problem

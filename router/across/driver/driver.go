@@ -12,6 +12,7 @@ import (
 	"lockstep/engine/across/coordinator"
 	"lockstep/engine/entry"
 	"lockstep/router/order"
+	"lockstep/txlog/sleep"
 )
 
 const (
@@ -147,13 +148,7 @@ func (rq *request) join(ctx context.Context) (*coordinator.Record, error) {
 // pause waits for a random time that grows with the tries. It returns false if the context ends.
 func pause(ctx context.Context, tries int) bool {
 	limit := min(minPause<<min(tries, 16), maxPause)
-	t := time.NewTimer(limit/2 + rand.N(limit/2))
-	defer t.Stop()
-	select {
-	case <-t.C:
-	case <-ctx.Done():
-	}
-	return ctx.Err() == nil
+	return sleep.For(ctx, limit/2+rand.N(limit/2))
 }
 
 // together calls f for 0 to n-1 concurrently and waits for all calls. The last one usually starts

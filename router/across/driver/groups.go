@@ -83,6 +83,13 @@ var (
 	ErrGone = errors.New("the group was deleted")
 )
 
+// heldError is ErrRowHeld with the message of the participant.
+type heldError string
+
+func (e heldError) Error() string     { return ErrRowHeld.Error() + ": " + string(e) }
+func (e heldError) Unwrap() error     { return ErrRowHeld }
+func (e heldError) WhatHolds() string { return string(e) }
+
 // PartError says which part an error concerns.
 type PartError struct {
 	Part  int

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"hash/crc32"
 	"slices"
 	"time"
@@ -176,7 +175,7 @@ func (a *attempt) collect(calls []call) (held bool, err error) {
 			if a.held == nil {
 				a.heldSince = time.Now()
 			}
-			held, a.held = true, &PartError{c.Index, p.Group.Name, fmt.Errorf("%w: %s", ErrRowHeld, o.Message)}
+			held, a.held = true, &PartError{c.Index, p.Group.Name, heldError(o.Message)}
 		case o.Committed:
 			p.Document, p.Result, p.PreparedAt = c.Document, withoutPoints(participant.ParseResult(o.Result).JSON), o.Revision
 			a.results[c.Index] = o.Result

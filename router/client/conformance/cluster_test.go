@@ -109,7 +109,7 @@ func devPort(t testing.TB, nodes int) int {
 	for n := 1; n < nodes; n++ {
 		offsets = append(offsets, n, 100+n)
 	}
-	port, err := ports.Take(offsets...)
+	port, err := ports.Hold(t, offsets...)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -17,12 +17,12 @@ import (
 
 const clientsPage = "../../docs/clients.md"
 
-// fromClientsPage returns what the group of a pattern matches in the page.
-func fromClientsPage(t *testing.T, pattern string) string {
+// fromPage returns what the group of a pattern matches in a page.
+func fromPage(t *testing.T, page, pattern string) string {
 	t.Helper()
-	found := regexp.MustCompile(pattern).FindStringSubmatch(textOfFile(t, clientsPage))
+	found := regexp.MustCompile(pattern).FindStringSubmatch(textOfFile(t, page))
 	if found == nil {
-		t.Fatalf("%s has nothing that matches %s", clientsPage, pattern)
+		t.Fatalf("%s has nothing that matches %s", page, pattern)
 	}
 	return found[1]
 }
@@ -42,14 +42,14 @@ func TestTheApplicationInTheDocs(t *testing.T) {
 			t.Parallel()
 			c.createGroup(t, test.lang, bank.Schema)
 			p := newTypedProject(t, c, "hello")
-			arguments := fromClientsPage(t, `(?m)^lockstep (schema types bank --lang `+test.lang+` .*)$`)
+			arguments := fromPage(t, clientsPage, `(?m)^lockstep (schema types bank --lang `+test.lang+` .*)$`)
 			p.run(append([]string{lockstepBin(t)}, strings.Fields(arguments)...)...)
-			p.write(test.file, fromClientsPage(t, "(?s)```"+test.lang+"\n(.*?)```"))
+			p.write(test.file, fromPage(t, clientsPage, "(?s)```"+test.lang+"\n(.*?)```"))
 			command := test.check(p)
 
 			proxy, lost := loseOneAnswer(t, c, test.lang)
 			p.env = append(p.env, "LOCKSTEP_SERVER="+proxy)
-			want := fromClientsPage(t, "(?s)```text\n(.*?)```")
+			want := fromPage(t, clientsPage, "(?s)```text\n(.*?)```")
 			for _, run := range []string{"first", "second"} {
 				if got := p.run(command...); got != want {
 					t.Errorf("the %s run printed\n%swant\n%s", run, got, want)

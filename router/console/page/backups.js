@@ -1,23 +1,38 @@
-// Each group's backups, with actions to create, check and restore them.
+// The whole cluster's backup, and each group's backups with actions to create, check and restore them.
 
 import { call } from "./api.js";
-import { h, clock, is, plural, size } from "./dom.js";
+import { h, clock, fill, is, plural, size, span } from "./dom.js";
 import { act } from "./dialog.js";
-import { listing } from "./parts.js";
+import { factList, listing, recipe, titled, unknown } from "./parts.js";
 import { get, needs, refreshing } from "./refresh.js";
 
 const every = 10000; // milliseconds between refreshes; backups rarely change
 
 export function backups(page, _, state) {
-  page.append(h("h1", { tabindex: -1 }, "Backups"),
+  const whole = h("div", { id: "whole-cluster" });
+  let locations = []; // only operators learn them
+  page.append(h("h1", { tabindex: -1 }, "Backups"), titled("The whole cluster", null, whole), titled("Single groups", null,
     h("p", { class: "quiet" }, "The node with a group's backup task creates backups on a policy's schedule or on request. With the saved log, you can restore any time between two backups."),
     refreshing(every, async () => {
       const list = await call("GET", "/v1/backups"), there = new Set((state.status ?? await get("/v1/status")).groups.map(g => g.name));
+      locations = list.places;
       const names = [...new Set([...there, ...list.backups.map(b => b.group)])].sort();
       const tasks = await Promise.all(names.map(group => there.has(group) ? get("/v1/tasks/backup", { group }).catch(() => null) : null));
       return [places(list), names.map((g, i) => groupOf(g, list, tasks[i], there.has(g)))];
-    }, needs("Operators and admins see backups.")));
-  return { title: "Backups" };
+    }, needs("Operators and admins see backups."))));
+  return { title: "Backups", draw: status => fill(whole, status.outdated ? unknown("the cluster's backup") : wholeCluster(status.backup, locations)) };
+}
+
+function wholeCluster(backup, locations) {
+  if (!backup) return h("div", { class: "card stack" }, h("p", { class: "warning" }, "No node backs up the whole cluster now."),
+    recipe("To turn that on, give all nodes these settings and restart them:", "backup:\n  dir: s3://BUCKET/PREFIX\n  cluster: continuous"),
+    h("p", { class: "quiet" }, "If they have them, look at the ", h("a", { href: "#/" }, "overview"), ". Backups begin with the first group, and a restored cluster is paused until ", h("code", null, "lockstep cluster resume"), "."));
+  const at = locations.find(p => p.nodes.includes(backup.node)), source = !at ? "SOURCE" : /^[\w:/.-]+$/.test(at.place) ? at.place : `'${at.place.replaceAll("'", "'\\''")}'`;
+  return h("div", { class: "card stack" },
+    factList([["Newest point", backup.point ? [h("strong", null, backup.age_seconds ? span(1000 * backup.age_seconds) : "under 1 s", " old"), ", from ", clock(backup.point)] : is("warning", "none yet")],
+      ["Written", [backup.when === "continuous" ? "continuously" : ["on the schedule ", h("code", null, backup.when), " (UTC)"], ", by ", backup.node]]]),
+    backup.point && recipe("After a total loss, start new nodes with empty data folders, and run this with their address:",
+      `lockstep cluster restore ${source}${source.includes("s3://") ? " --config NODE.yaml" : ""}${at?.encrypts ? " --identity KEY-FILE" : ""} --server ADDRESS`));
 }
 
 function places({ places, missing }) {
@@ -32,7 +47,7 @@ function groupOf(group, list, task, there) {
   const files = list.backups.filter(b => b.group === group), wholes = files.filter(b => !b.log), run = task?.runs?.[0];
   const encrypted = list.places.some(p => p.encrypts);
   return h("section", { id: "of-" + group, class: "stack backups" },
-    h("div", { class: "head" }, h("h2", null, group), !there && h("span", { class: "tag" }, "deleted"),
+    h("div", { class: "head" }, h("h3", null, group), !there && h("span", { class: "tag" }, "deleted"),
       there && list.places.length > 0 && act("backup", "Back up now …", group, { group }, "small end")),
     there && !task && h("p", { class: "warning" }, "The schedule and the last run could not be loaded."),
     task && h("p", { class: "quiet" }, task.schedule ? ["Schedule: ", h("code", null, task.schedule), " (UTC). "] : "No policy schedules backups of this group. ",

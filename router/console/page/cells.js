@@ -6,14 +6,19 @@ import { verbatim } from "./exact.js";
 /** Unreadable says why a text is no value. */
 export class Unreadable extends Error {}
 
+/** Unfit is for a well-formed number or date that its column can't take. */
+export class Unfit extends Unreadable {}
+
 const fail = why => { throw new Unreadable(why); };
+const unfit = why => { throw new Unfit(why); };
 const ranges = { int: [-(2n ** 63n), 2n ** 63n - 1n], uint: [0n, 2n ** 64n - 1n] };
 
 // number returns the text as a JSON number, if it fits the decimal mark.
 function number(text, mark) {
   const [, minus, rest] = /^\+()(.+)$/.exec(text) ?? /^([-−])(.+)$/.exec(text) ?? /^(\()(.+)\)$/.exec(text) ?? (/\d-$/.test(text) ? [, "-", text.slice(0, -1)] : [, "", text]);
   const groups = String.raw`([${mark === "." ? "," : "."}'’ \u00a0\u202f\u2009])\d{3}(?:\2\d{3})*`;
-  const m = new RegExp(String.raw`^(\d*|[1-9]\d{0,2}${groups})(?:[${mark}](\d*))?([eE][-+]?\d{1,4})?$`).exec(rest);
+  const indian = mark === "." ? String.raw`|(?:,\d{2,3})+,\d{3}(?!.*[eE])` : ""; // 12,34,567
+  const m = new RegExp(String.raw`^(\d*|[1-9]\d{0,2}(?:${groups}${indian}))(?:[${mark}](\d*))?([eE][-+]?\d{1,4})?$`).exec(rest);
   if (!m || !m[1] && !m[3] || m[2] && m[4]) fail("expected a number, without a unit, currency or percent sign");
   return (minus ? "-" : "") + (m[1].replace(/\D/g, "").replace(/^0+/, "") || "0") + (m[3] ? "." + m[3] : "") + (m[4] ?? "");
 }
@@ -24,15 +29,15 @@ function digits(json) {
   if (!exponent) return json;
   const shift = Number(exponent), all = whole + fraction, point = whole.length + shift;
   const exactInR = /^-?[1-9](\.[1-9])?e\+(0\d|1[0-4])$/.test(json) && json.length - sign.length <= shift;
-  if (!exactInR && (shift > fraction.length || Math.abs(json) >= 1e15)) fail("the number may have lost its last digits; write all of them, in a spreadsheet as text");
+  if (!exactInR && (shift > fraction.length || Math.abs(json) >= 1e15)) unfit("the number may have lost its last digits; write all of them, in a spreadsheet as text");
   if (point >= all.length) return sign + all.padEnd(point, "0");
   return sign + (point > 0 ? all.slice(0, point) + "." + all.slice(point) : "0." + "0".repeat(-point) + all);
 }
 
 const integer = type => (text, mark = ".") => {
   const [whole, fraction = ""] = digits(number(text, mark)).split("."), [least, most] = ranges[type];
-  if (/[1-9]/.test(fraction)) fail("expected a whole number");
-  return BigInt(whole) < least || BigInt(whole) > most ? fail(`the number is out of range for the type ${type}`) : String(BigInt(whole));
+  if (/[1-9]/.test(fraction)) unfit("expected a whole number");
+  return BigInt(whole) < least || BigInt(whole) > most ? unfit(`the number is out of range for the type ${type}`) : String(BigInt(whole));
 };
 
 const momentForm = /^(\d{1,4})([-/.])(\d\d?)\2(\d{1,4})(?:(?:T|,? +)(\d\d?):([0-5]\d)(?::([0-5]\d)(?:[.,](\d{1,9}))?)? *(am|pm)? *(Z|UTC|[-+]\d\d(?::?[0-5]\d)?)?)?$/i;
@@ -62,6 +67,15 @@ function duration(text) {
   return `${total < 0n ? "-" : ""}${size.slice(0, -9)}.${size.slice(-9)}s`;
 }
 
+/** @type {(...types: string[]) => (column: {type: string}) => boolean} */
+const trait = (...types) => column => types.includes(column.type);
+
+// These repeat the traits in router/columntype. A test compares them.
+export const numeric = trait("int", "uint", "double", "decimal");
+export const fractional = trait("double", "decimal");
+export const calendar = trait("date", "timestamp");
+export const textual = trait("string", "bytes");
+
 const readers = {
   string: text => text,
   int: integer("int"),
@@ -69,7 +83,7 @@ const readers = {
   decimal: (text, mark = ".") => digits(number(text, mark)),
   double(text, mark = ".") {
     const n = Number(number(text, mark));
-    return Number.isFinite(n) ? n : fail("the number is out of range for the type double");
+    return Number.isFinite(n) ? n : unfit("the number is out of range for the type double");
   },
   bool(text) {
     if (/^(true|1|t|yes|y|on|1\.0|wahr|ja|vrai|oui|verdadero|sí)$/i.test(text)) return true;
@@ -81,7 +95,7 @@ const readers = {
   },
   date(text, order) {
     const { day, time } = moment(text, order);
-    return /[1-9]/.test(time) ? fail("a date has no time of day") : day;
+    return /[1-9]/.test(time) ? unfit("a date has no time of day") : day;
   },
   timestamp(text, order) {
     const { day, time, offset } = moment(text, order);
@@ -107,7 +121,7 @@ export const readValue = (type, text, reading) => readers[type](type === "string
 
 /** readTyped is readValue for what a person has typed. Unlike a file, that has no other cells which show what a comma means. @param {string} type @param {string} text */
 export function readTyped(type, text) {
-  if (/int$|double|decimal/.test(type) && text.includes(",")) fail("a comma can be read in two ways; write " + (type.endsWith("int") ? "only digits" : "1234.5"));
+  if (numeric({ type }) && text.includes(",")) fail("a comma can be read in two ways; write " + (type.endsWith("int") ? "only digits" : "1234.5"));
   return readValue(type, text);
 }
 

@@ -1,6 +1,7 @@
 // Reads a CSV file into rows of a table, as lockstep import does.
 
-import { isFormula, readValue, Unreadable } from "./cells.js";
+import { calendar, fractional, isFormula, numeric, readValue, Unfit, Unreadable } from "./cells.js";
+import { cutCurrency } from "./csvmoney.js";
 
 /**
  * @typedef {{line: number, raw: string, cells: {text: string, quoted: boolean}[], error?: string, broken: boolean}} CSVRecord
@@ -86,27 +87,31 @@ const unwrapped = text => /^="([^"]*)"$/.exec(text)?.[1] ?? (text[0] === "'" && 
 function readings({ type }, cell, ways, separator) {
   if (!cell.text && !cell.quoted) return [{ value: null }];
   if (type === "string") return [{ value: unwrapped(cell.text) }];
-  const text = unwrapped(cell.text).replace(/^'(?=.)/, "").trim();
+  const written = unwrapped(cell.text).replace(/^'(?=.)/, "").trim(), takesMoney = fractional({ type }); // whole numbers may count cents
+  const { text, currency } = takesMoney ? cutCurrency(written) : { text: written };
   if (!text && type !== "bytes") return [{ value: null }];
-  const pointed = ways.length > 1 && separator === "," && !cell.quoted && (type === "double" || type === "decimal"); // a comma would need quotes
+  const pointed = ways.length > 1 && separator === "," && !cell.quoted && takesMoney && !currency; // a comma would need quotes, but €1.234 was formatted for people
   const plain = /^\d+$|^\d{4}-/.test(text);
   return (plain ? [undefined] : pointed ? ["."] : ways).map(way => {
     try {
-      return { way, value: readValue(type, text, way) };
+      return { way, currency, value: readValue(type, text, way) };
     } catch (e) {
       if (!(e instanceof Unreadable)) throw e;
-      return /^(null|\\N|N\/A|NA|none)$/i.test(text) ? { value: null } : { way, message: e.message, fits: /whole|range|lost|time of day/.test(e.message) };
+      return /^(null|\\N|N\/A|NA|none)$/i.test(text) ? { value: null } : { way, message: e.message, fits: e instanceof Unfit };
     }
   });
 }
 
 // readColumn lets the cells that have one reading decide about those that have two, such as 1,234.
 function readColumn(column, cells, separator, { mark, order }) {
-  const [chosen, both, option] = /int$|double|decimal/.test(column.type) ? [mark, [".", ","], "decimal mark"]
-    : /date|timestamp/.test(column.type) ? [order, ["dmy", "mdy"], "order of dates"] : [null, [undefined]];
+  const [chosen, both, option] = numeric(column) ? [mark, [".", ","], "decimal mark"]
+    : calendar(column) ? [order, ["dmy", "mdy"], "order of dates"] : [null, [undefined]];
   const ways = chosen ? [chosen] : both, all = cells.map(cell => readings(column, cell, ways, separator)), fits = r => !r.message || r.fits;
   const allowed = ways.filter(way => all.every(list => !list.some(r => r.way && fits(r)) || list.some(r => r.way === way && fits(r))));
+  const currencyOf = list => list.find(r => r.currency)?.currency, currency = all.map(currencyOf).find(Boolean);
   return all.map(list => {
+    const own = currencyOf(list);
+    if (own && own !== currency) return { message: `the amount is in ${own}, but the column's first is in ${currency}; move the currencies to a column of their own` };
     const [first, second] = list.filter(r => fits(r) && (!r.way || allowed.includes(r.way)));
     if (!first && !list.some(fits)) return list[0];
     if (!first && list.length > 1 && list.every(r => fits(r) && r.value === list[0].value)) return list[0];

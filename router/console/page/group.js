@@ -13,13 +13,14 @@ import { files } from "./files.js";
 import { holds } from "./holds.js";
 import { topics } from "./topics.js";
 import { timers } from "./timers.js";
+import { calls } from "./calls.js";
 import { sql } from "./sql.js";
 import { act } from "./dialog.js";
 import { link, listing } from "./parts.js";
 
 const parts = {
   "": ["Copies", copies], tables: ["Tables", tables], transact: ["Transaction", transact], query: ["Query", query], sql: ["SQL", sql], schema: ["Schema", schema],
-  topics: ["Topics", topics], timers: ["Timers", timers], files: ["Files", files], holds: ["Holds", holds],
+  topics: ["Topics", topics], timers: ["Timers", timers], files: ["Files", files], holds: ["Holds", holds], calls: ["Calls", calls],
 };
 
 export function group(page, [name, part = "", ...rest], state) {

@@ -69,9 +69,12 @@ function shown(r) {
   ];
 }
 
+// wrapped lets a long name break after its underscores, so that the answers stay in view.
+const wrapped = name => name.split(/(?<=_)/).map(part => [part, h("wbr")]);
+
 function permits(kind, list) {
   const [title, partly, ...actions] = kinds[kind];
   const cell = p => p?.extent === "always" ? is("available", "yes") : p?.extent === "sometimes" ? is("warning", partly) : is("notice", "no");
   return list.length > 0 && titled(title, null, grid([kind, ...actions].map(capital),
-    [...Map.groupBy(list, p => p.name)].map(([name, own]) => [name, ...actions.map(a => cell(own.find(p => p.action === a)))])));
+    [...Map.groupBy(list, p => p.name)].map(([name, own]) => [wrapped(name), ...actions.map(a => cell(own.find(p => p.action === a)))])));
 }

@@ -1,7 +1,7 @@
 // Saves the rows of a view as CSV or JSON Lines, in the bytes that lockstep export writes.
 
 import { failure } from "./api.js";
-import { isFormula } from "./cells.js";
+import { isFormula, textual } from "./cells.js";
 import { ask } from "./dialog.js";
 import { h, download, field, number, plural, size } from "./dom.js";
 import { write } from "./exact.js";
@@ -25,7 +25,7 @@ function json(v) {
 function csvField(value, type) {
   if (value === null) return "";
   const text = typeof value === "string" && type !== "json" ? value : json(value);
-  const safe = (type === "string" || type === "bytes") && isFormula(text) ? "'" + text : text;
+  const safe = textual({ type }) && isFormula(text) ? "'" + text : text;
   return /^$|[\0-\x1f",;|]|^[\p{White_Space}\ufeff]|\p{White_Space}$|^\\\.$/u.test(text) ? `"${safe.replaceAll('"', '""')}"` : safe;
 }
 

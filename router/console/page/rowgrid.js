@@ -1,8 +1,9 @@
 // The grid of a table: headers that sort, a filter for each column, and rows that update in place.
 
+import { numeric } from "./cells.js";
 import { h, fill } from "./dom.js";
 import { write } from "./exact.js";
-import { keyOf, numeric } from "./tableschema.js";
+import { keyOf } from "./tableschema.js";
 import { filterPrefix } from "./tableview.js";
 import { cell } from "./values.js";
 

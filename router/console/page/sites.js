@@ -70,7 +70,7 @@ function changes(s, status) {
       away.length > 0 && h("p", { class: "warning" }, `A switch can't begin without ${away.join(", ")}.`)),
     h("section", { class: "card stack guide" }, h("h2", null, `Fail over to ${s.standby}`),
       recipe(`Only if ${s.active} is lost. This shows what each group would keep:`, failover + " --plan"),
-      recipe([h("strong", null, `Make sure that ${s.active} is down and stays down.`), " Its last transactions may be lost."], failover)));
+      recipe([h("strong", null, `Make sure that ${s.active} is down and stays down.`), " Its last transactions may be lost, and revoked tokens may work again."], failover)));
 }
 
 function setUp(all, status) {

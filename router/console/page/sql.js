@@ -46,7 +46,7 @@ export function sql(body, group) {
     busy(null, place, async () => {
       try {
         const answer = await call("POST", path("groups", group, "sql") + (plan ? "?explain=true" : ""), { body: { sql: text.value }, headers: { Prefer: "order=written" }, signal });
-        return result(group, answer, performance.now() - began, plan);
+        return [...(answer.warnings ?? []).map(warning => h("p", { class: "warning" }, warning)), result(group, answer, performance.now() - began, plan)];
       } catch (refused) {
         if (!signal.aborted) throw refused;
         return h("p", { class: "quiet", role: "status" }, "The statement was cancelled.");

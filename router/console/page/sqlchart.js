@@ -1,12 +1,11 @@
 // A chart of a result: a line over time or over many numbers, or bars for a few categories.
 
+import { numeric } from "./cells.js";
 import { h, fill, number } from "./dom.js";
 import { cell } from "./values.js";
 
 const maxBars = 30, maxPoints = 5000;
 const date = /^\d{4}-\d\d(-\d\d([T ]\d\d:\d\d(:[\d.]+)?Z?)?)?$/;
-
-export const numeric = column => ["int", "uint", "double", "decimal"].includes(column.type);
 
 // SQLite's times have no zone, but are in UTC.
 const instant = text => date.test(text) ? Date.parse(text.length > 10 ? text.replace(" ", "T").replace(/Z?$/, "Z") : text) : NaN;

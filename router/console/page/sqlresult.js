@@ -1,9 +1,10 @@
 // The result of a statement: a sortable table with pages, and downloads.
 
+import { numeric, textual } from "./cells.js";
 import { write } from "./exact.js";
 import { h, fill, button, number, plural, span, download } from "./dom.js";
 import { cell } from "./values.js";
-import { chart, numeric } from "./sqlchart.js";
+import { chart } from "./sqlchart.js";
 
 const pageRows = 100;
 
@@ -31,7 +32,7 @@ function csv(columns, rows) {
   const quote = text => /^$|^\s|\s$|[",;|\t\r\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
   // A spreadsheet must not run text as a formula. The rule is that of package csvfield.
   const escape = text => /^'*([ \t\n\f\r]*[-=+@]|[\t\r])/.test(text) ? "'" + text : text;
-  const isText = (v, type) => type === "string" || type === "bytes" || !/^-[\d.]+s?$/.test(v);
+  const isText = (v, type) => textual({ type }) || !/^-[\d.]+s?$/.test(v);
   const plain = (v, type) => typeof v !== "string" || type === "json" ? write(v) : isText(v, type) ? escape(v) : v;
   const field = (v, i) => v === null ? "" : quote(plain(v, columns[i].type));
   return [columns.map(c => quote(escape(c.name))), ...rows.map(row => row.map(field))].map(fields => fields.join(",") + "\r\n").join("");

@@ -38,9 +38,6 @@ function describe(group, name, { key, columns: defined, indexes, references: nam
 /** @type {(table: Table, row: object) => unknown[]} */
 export const keyOf = (table, row) => table.key.map(c => row[c]);
 
-/** @type {(column: Column) => boolean} */
-export const numeric = column => ["int", "uint", "double", "decimal"].includes(column.type);
-
 /** typedParams collects the values of a document, so that none becomes part of an expression. */
 export function typedParams(table) {
   const params = {}, types = {};

@@ -31,6 +31,7 @@ function condition(task, { holder, execution: e }, { status, problem }) {
   if (task.stale || problem) return is("unknown", "not confirmed");
   if (!holder) return ["application", "push", "primary"].includes(task.kind) ? is("unassigned") : is("notice", "idle");
   if (["suspect", "unavailable"].includes(node?.status)) return is(node.status, `${holder} is ${node.status}`);
+  if (task.rollout?.down && (!e || e.unproven || e.phase !== "running")) return is("failing", "down");
   if (e?.health === "unhealthy") return is("unhealthy");
   if (e?.phase === "waiting" && e.failures) return is("failing");
   if (e) return is(...phases[e.phase] ?? [e.phase]);

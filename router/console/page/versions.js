@@ -33,8 +33,8 @@ export function rollout(t) {
   }
   return h("div", { class: "problem" }, h("p", null, h("strong", null, "Version ", version(r.to), " has failed"), r.node && " on " + r.node, ": ", r.why),
     r.output?.length > 0 && h("pre", { tabindex: 0 }, r.output.join("\n")),
-    h("p", null, !r.from ? "There is no version before it." : r.status === "failed" ? ["The task has ", version(r.from), " again."] : ["The task is returning to ",
-      version(r.from), "."]));
+    h("p", null, r.down ? ["The former version has returned, but doesn't stay up: ", h("strong", null, r.down)] : !r.from ? "There is no version before it."
+      : r.status === "failed" ? ["The task has ", version(r.from), " again."] : ["The task is returning to ", version(r.from), "."]));
 }
 
 // flat names each setting, and each member of one, such as env.DEBUG.
@@ -110,6 +110,7 @@ function verdict(t, id, replaces) {
   if (!r && t.deployed === id) return done;
   if (r?.to === id && ["returning", "failed"].includes(r.status)) throw failure("The version has failed", "rollout_failed", `${r.why}. The task's page has its last output.`);
   if (r?.to === id) return r.status === "done" ? done : waits();
+  if (r?.from === id && !replaces && r.status === "failed" && r.down) throw failure("The version doesn't stay up", "rollout_failed", `${r.down}. The task's page has its output.`);
   if (r?.from === id && (replaces || r.status === "failed")) return done;
   if (r?.from === id && r.status === "returning") return waits();
   throw failure("The task has changed", "changed", "Somebody deployed another version before this one had passed.");

@@ -1,9 +1,9 @@
 package across
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"strconv"
 	"time"
 
 	"lockstep/engine/access"
@@ -63,7 +63,7 @@ func (gs *Groups) Find(ctx context.Context, name string) (coordinator.Group, err
 		row, ok = gs.Catalog.Current().Group(name)
 	}
 	if !ok || name == catalog.SystemGroup {
-		return coordinator.Group{}, &api.Problem{Code: "unknown_group", Group: name, Detail: "there is no group " + strconv.Quote(name)}
+		return coordinator.Group{}, cmp.Or(gs.Catalog.Current().Restore.Incomplete(), error(api.UnknownGroup(name)))
 	}
 	return Identity(row), nil
 }
@@ -153,7 +153,7 @@ func (gs *Groups) call(ctx context.Context, q *question) (answer, error) {
 				return a, err
 			}
 		case !known && confirmed:
-			return answer{}, driver.ErrGone
+			return answer{}, cmp.Or(gs.Catalog.Current().Restore.Incomplete(), driver.ErrGone)
 		case !known:
 			if err := gs.Catalog.CatchUp(ctx); err != nil {
 				return answer{}, err

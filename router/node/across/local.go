@@ -16,6 +16,7 @@ import (
 	"lockstep/router"
 	"lockstep/router/across/driver"
 	"lockstep/router/api"
+	"lockstep/router/node/internal/upgrade"
 	"lockstep/router/node/replica"
 	"lockstep/router/order"
 )
@@ -141,11 +142,11 @@ func resultFor(p *driver.Prepare, logged []byte, compiled *program.Compiled, for
 func (gs *Groups) fill(r *order.Request, c *replica.Replica, compiled *program.Compiled, q *question) (err error) {
 	var op program.Typed
 	switch {
-	case c.State.Position().Format < engine.FormatServices:
-		return &api.Problem{Code: program.CodeInvalid, Group: c.Group,
-			Detail: fmt.Sprintf("transactions across groups need format %d: upgrade all nodes, then run: lockstep cluster format %[1]d", engine.FormatServices)}
 	case compiled == nil:
 		return &api.Problem{Code: program.CodeInvalid, Group: c.Group, Detail: "group " + c.Group + " has no schema yet: run lockstep schema apply"}
+	case c.State.Position().Format < engine.FormatServices:
+		return &api.Problem{Code: program.CodeInvalid, Group: c.Group,
+			Detail: upgrade.Refusal("transactions across groups need", engine.FormatServices)}
 	case q.Prepare == nil:
 		op = *q.Operate
 		r.Linger = lingers[string(op.Source)]

@@ -3,6 +3,7 @@ package across
 import (
 	"context"
 	"errors"
+	"strings"
 	"testing"
 
 	"lockstep/engine/program"
@@ -65,4 +66,12 @@ func TestAClosedReplica(t *testing.T) {
 			t.Errorf("got %v", err)
 		}
 	})
+}
+
+// A new group has the first format until its first schema, whatever the cluster's is.
+func TestAGroupWithoutASchemaAsksForOne(t *testing.T) {
+	c := &replica.Replica{Group: "new", State: nodetest.ClosedState(t, nodetest.Process(t))}
+	if err := new(Groups).fill(new(order.Request), c, nil, new(question)); err == nil || !strings.Contains(err.Error(), "lockstep schema apply") {
+		t.Errorf("got %v", err)
+	}
 }

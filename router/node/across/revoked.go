@@ -14,7 +14,7 @@ import (
 // orphaned reports whether a hold's caller has no valid token left, so that nobody will decide it.
 func (s *Service) orphaned(r *coordinator.Record) bool {
 	name, cat := r.ID.Caller, s.Groups.Catalog.Current()
-	if r.Status != coordinator.Prepared || name == "" {
+	if r.Status != coordinator.Prepared || name == "" || cat.Restore.Incomplete() != nil { // a restore adds the tasks last
 		return false
 	}
 	if node, ok := strings.CutPrefix(name, "owner."); ok { // only its node knows a recovery token

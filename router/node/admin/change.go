@@ -77,8 +77,7 @@ func (adm *Admin) changeWhenFree(ctx context.Context, decide func(cat *catalog.C
 
 // problemOf converts a plan.Refusal to an API problem.
 func problemOf(err error) error {
-	var r *plan.Refusal
-	if errors.As(err, &r) {
+	if r, ok := errors.AsType[*plan.Refusal](err); ok {
 		return &api.Problem{Code: r.Code, Detail: r.Detail}
 	}
 	return err

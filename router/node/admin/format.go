@@ -40,6 +40,7 @@ func (adm *Admin) SetFormat(ctx context.Context, version uint32) error {
 		}
 		adm.Self.Log.Info("the cluster's format was raised", "format", version)
 	}
+	adm.Catalog.Refresh() // a new format takes no revision, so nothing else notices it at once
 	adm.Supervisor.Reassess()
 	ctx, cancel := context.WithTimeout(ctx, timing.PropagateWait)
 	defer cancel()

@@ -48,8 +48,7 @@ func (adm *Admin) CreateGroup(ctx context.Context, spec api.GroupSpec) (api.Grou
 		return api.GroupStatus{}, false, err
 	}
 	if _, err := adm.Catalog.Execute(ctx, cat, doc); err != nil {
-		var p *api.Problem
-		if errors.As(err, &p) && p.Code == "already_exists" {
+		if p, ok := errors.AsType[*api.Problem](err); ok && p.Code == "already_exists" {
 			adm.Catalog.Refresh()
 			return adm.existing(ctx, adm.Catalog.Current(), spec)
 		}
@@ -215,7 +214,7 @@ func (adm *Admin) DeleteGroup(ctx context.Context, group string, wait bool) (api
 	_, err := adm.Change(ctx, func(cat *catalog.Catalog) (map[string]any, error) {
 		g, ok := cat.Group(group)
 		if !ok {
-			return nil, &api.Problem{Code: "unknown_group", Group: group, Detail: fmt.Sprintf("there is no group %q", group)}
+			return nil, api.UnknownGroup(group)
 		}
 		at, shard = nil, g.Shard
 		for _, p := range cat.Replicas(group) {

@@ -13,6 +13,7 @@ import (
 	"lockstep/engine/program"
 	"lockstep/router/api"
 	"lockstep/router/node/catalog"
+	"lockstep/router/node/internal/upgrade"
 	"lockstep/router/settings"
 )
 
@@ -30,7 +31,7 @@ func (adm *Admin) groupRow(ctx context.Context, group string) (catalog.Group, er
 	_ = adm.Catalog.CatchUp(ctx)
 	g, ok := adm.Catalog.Current().Group(group)
 	if !ok {
-		return g, &api.Problem{Code: "unknown_group", Group: group, Detail: fmt.Sprintf("there is no group %q", group)}
+		return g, api.UnknownGroup(group)
 	}
 	return g, nil
 }
@@ -64,8 +65,7 @@ func (adm *Admin) PutGroupSettings(ctx context.Context, group string, change []b
 		if string(next) != string(g.RawSettings) && (len(g.RawSettings) > 0 || string(next) != "{}") {
 			err = adm.writeSettings(ctx, g, next)
 		}
-		var p *api.Problem
-		if errors.As(err, &p) && p.Code == abortSettings && ctx.Err() == nil {
+		if p, ok := errors.AsType[*api.Problem](err); ok && p.Code == abortSettings && ctx.Err() == nil {
 			continue // merge again with the concurrent change
 		}
 		if err != nil {
@@ -147,7 +147,7 @@ func checkSettingsFormat(cat *catalog.Catalog, group string, given map[string]an
 		if _, ok := given[s.key]; ok && cat.Format < s.format {
 			return settingsProblem(group, []settings.Problem{{
 				Pointer: "/" + s.key,
-				Detail:  fmt.Sprintf("this needs format %d: upgrade all nodes, then run: lockstep cluster format %[1]d", s.format),
+				Detail:  upgrade.Refusal("this needs", s.format),
 			}})
 		}
 	}
@@ -183,8 +183,7 @@ func checkSameSpec(g *catalog.Group, spec api.GroupSpec) error {
 
 // prefixPointers makes a problem's JSON pointers relative to the enclosing document.
 func prefixPointers(err error, pointer string) error {
-	var p *api.Problem
-	if errors.As(err, &p) {
+	if p, ok := errors.AsType[*api.Problem](err); ok {
 		for i := range p.Errors {
 			p.Errors[i].Pointer = pointer + p.Errors[i].Pointer
 		}

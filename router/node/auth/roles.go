@@ -45,8 +45,12 @@ func (au *Authority) PutRole(ctx context.Context, put api.RolePut) (api.RoleResu
 		return result, err
 	}
 	upkeep := au.Catalog.ClusterFormat() >= engine.FormatUpkeep
+	document, whole := string(text), ""
 	if !upkeep && r.Functions != nil {
-		return result, invalidCaller("/functions", "this field needs format 8, before which every role may evaluate all functions: upgrade all nodes, then run: lockstep cluster format 8")
+		whole = document
+		if document, err = au.withoutFunctions(*r); err != nil {
+			return result, err
+		}
 	}
 	known, there := au.Catalog.Current().Directory().Role(name)
 	result.Document, result.Version = text, known.Version
@@ -80,13 +84,26 @@ func (au *Authority) PutRole(ctx context.Context, put api.RolePut) (api.RoleResu
 		}
 		return result, nil
 	}
-	result.CallersResult, err = au.changeCallers(ctx, func(*catalog.Catalog) (map[string]any, error) {
-		return putRole(name, access.Stamp(string(text), applied), put.Only), nil
+	result.CallersResult, err = au.changeCallers(ctx, func(cat *catalog.Catalog) (map[string]any, error) {
+		return putRole(cat, name, access.Stamp(document, applied), whole, put.Only), nil
 	})
 	err = roleRefusal(err, name)
 	known, _ = au.Catalog.Current().Directory().Role(name)
 	result.Version = known.Version
 	return result, err
+}
+
+// withoutFunctions returns a role as older versions can read it.
+func (au *Authority) withoutFunctions(r access.Role) (string, error) {
+	if au.Catalog.Current().Version < catalog.FunctionsVersion {
+		return "", &api.Problem{Code: "unavailable", Detail: "the catalog's schema is too old for a role with functions: upgrade all nodes first"}
+	}
+	r.Functions = nil
+	text, err := json.Marshal(&r)
+	if _, problems := access.Parse(text); err == nil && problems != nil {
+		err = invalidCaller("/functions", "a role with nothing but functions needs format 8: add them to a role that permits something else, or first run: lockstep cluster format 8")
+	}
+	return string(text), err
 }
 
 // DeleteRole deletes a role. Callers that have it lose its rights.
@@ -127,8 +144,16 @@ func checkRoleDeletion(d *callers.Directory, name string) error {
 
 // putRole builds the transaction that stores a role. Older versions call the catalog's procedure
 // put_role, which has no precondition.
-func putRole(name, document string, only api.Precondition) map[string]any {
+func putRole(cat *catalog.Catalog, name, document, whole string, only api.Precondition) map[string]any {
 	type step map[string]any
+	row := step{"name": "params.name", "document": "params.document", "version": "tx.revision"}
+	differs := "t == null || t.document != params.document"
+	if whole != "" {
+		row["whole"] = "params.whole"
+	}
+	if cat.Version >= catalog.FunctionsVersion {
+		differs += " || (t.whole == null ? '' : t.whole) != params.whole"
+	}
 	expr, version := catalog.Precondition(only)
 	return map[string]any{
 		"steps": []step{
@@ -136,14 +161,9 @@ func putRole(name, document string, only api.Precondition) map[string]any {
 			{"require": step{"expr": expr, "code": catalog.AbortOtherVersion}},
 			{"scan": step{"table": "roles", "count": true, "as": "roles_there", "limit": access.MaxRoles + 1}},
 			{"require": step{"expr": fmt.Sprintf("t != null || roles_there < %d", access.MaxRoles), "code": abortManyRoles}},
-			{"if": step{
-				"expr": "t == null || t.document != params.document",
-				"then": []step{{"upsert": step{"table": "roles", "row": step{
-					"name": "params.name", "document": "params.document", "version": "tx.revision",
-				}}}},
-			}},
+			{"if": step{"expr": differs, "then": []step{{"upsert": step{"table": "roles", "row": row}}}}},
 		},
-		"params": map[string]any{"name": name, "document": document, "match": version},
+		"params": map[string]any{"name": name, "document": document, "whole": whole, "match": version},
 	}
 }
 

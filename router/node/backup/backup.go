@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"encoding/hex"
 	"encoding/json"
@@ -136,10 +137,7 @@ func (bk *Manager) lastBackup(c *replica.Replica, list []backups.Backup) (last b
 		if r.Status != jobs.Done || json.Unmarshal(r.Result, &last) != nil || last.Shard != c.Shard || last.Next.Index == 0 {
 			continue
 		}
-		name := last.Log
-		if name == "" {
-			name = last.File
-		}
+		name := cmp.Or(last.Log, last.File)
 		return last, slices.ContainsFunc(list, func(b backups.Backup) bool { return b.Name == name })
 	}
 	return last, false
@@ -234,6 +232,9 @@ func (w *diskCheckWriter) Write(b []byte) (int, error) {
 func pointOf(p *recording.Position) replay.Point {
 	return replay.Point{Index: p.Index, Revision: p.Revision, TimeMillis: p.TimeMillis}
 }
+
+// Place returns this node's place for backups, or nil.
+func (bk *Manager) Place() *backups.Store { return bk.backups }
 
 // Configured reports whether this node has a place for backups.
 func (bk *Manager) Configured() bool { return bk.backups != nil }

@@ -11,6 +11,10 @@
 // replica. Package reconcile takes the same steps as for a recovery. SweepRestores removes folders
 // that no group starts from.
 //
+// The restore of a whole cluster (cluster.go) adds the catalog's rows in steps, and its groups through
+// Restore. These keep their identity, their prepared parts and their own pauses, so they count as recovered.
+// Instead, the catalog's table restore pauses the whole cluster until ResumeCluster.
+//
 // # What it never does
 //
 // It never restores into an existing group, and it never removes a backup that may belong to

@@ -155,7 +155,6 @@ func (bk *Manager) recordFiles(ctx context.Context, g catalog.Group, mine []back
 	if err != nil {
 		return err
 	}
-	type step map[string]any
 	doc, err := json.Marshal(map[string]any{
 		"steps": []step{
 			{"get": step{"table": "groups", "key": []string{"params.group"}, "as": "g", "optional": true}},

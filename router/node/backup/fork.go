@@ -8,6 +8,7 @@ import (
 
 	"lockstep/engine/recording"
 	"lockstep/router/api"
+	"lockstep/router/node/clusterbackup"
 	"lockstep/router/node/timing"
 )
 
@@ -35,7 +36,7 @@ func (bk *Manager) Fork(ctx context.Context, spec api.RestoreSpec, group string)
 		return api.Restored{}, err
 	}
 	defer rec.Close()
-	done, err := bk.restoreFrom(ctx, spec, func(w io.Writer) error { return rec.Write(ctx, w) })
+	done, err := bk.restoreFrom(ctx, spec, group, func(w io.Writer) error { return rec.Write(ctx, w) })
 	var differs mismatch
 	if from == "now" || !errors.As(err, &differs) {
 		return done, err
@@ -54,18 +55,12 @@ func (bk *Manager) Fork(ctx context.Context, spec api.RestoreSpec, group string)
 	return done, differs
 }
 
-// restoreFrom restores the recording that write produces.
-func (bk *Manager) restoreFrom(ctx context.Context, spec api.RestoreSpec, write func(io.Writer) error) (api.Restored, error) {
-	out, in := io.Pipe()
-	written := make(chan struct{})
-	go func() {
-		defer close(written)
-		in.CloseWithError(write(in))
-	}()
-	done, err := bk.Restore(ctx, spec, out)
-	out.Close() // unblocks the writer
-	<-written
-	return done, err
+// restoreFrom forks a group from the recording that write produces. Its settings are the present ones.
+func (bk *Manager) restoreFrom(ctx context.Context, spec api.RestoreSpec, group string, write func(io.Writer) error) (api.Restored, error) {
+	g, _ := bk.Catalog.Current().Group(group)
+	file, done := clusterbackup.Produce(write)
+	defer done() // restore reports its error
+	return bk.restore(ctx, spec, file, g.Recorded())
 }
 
 // forkBackup creates the group from the backups that lead to the requested point.
@@ -95,7 +90,7 @@ func (bk *Manager) forkBackup(ctx context.Context, spec api.RestoreSpec, group s
 		defer f.Close()
 		lead = append(lead, f)
 	}
-	done, err := bk.restoreFrom(ctx, spec, func(w io.Writer) error { return recording.Join(w, lead...) })
+	done, err := bk.restoreFrom(ctx, spec, group, func(w io.Writer) error { return recording.Join(w, lead...) })
 	if differs := (mismatch{}); errors.As(err, &differs) {
 		differs.Detail += ". The backups don't lead to the group's data. " + forkAdvice
 	}

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -14,6 +15,7 @@ import (
 	"strings"
 	"time"
 
+	"lockstep/engine/prose"
 	"lockstep/engine/recording"
 	"lockstep/engine/replay"
 	"lockstep/engine/store"
@@ -21,6 +23,7 @@ import (
 	"lockstep/router/backups"
 	"lockstep/router/node/admin"
 	"lockstep/router/node/catalog"
+	"lockstep/router/node/clusterbackup"
 	"lockstep/router/node/datadir"
 	"lockstep/router/node/process"
 	"lockstep/txlog"
@@ -35,13 +38,34 @@ const restoredCopies = 3
 // group in one catalog transaction. A failure before that transaction leaves only a folder, which
 // is removed. After it, package reconcile finishes the work.
 func (bk *Manager) Restore(ctx context.Context, spec api.RestoreSpec, file io.Reader) (api.Restored, error) {
+	return bk.restore(ctx, spec, file, "")
+}
+
+// restore is Restore. settings replaces those of the recording, unless it is empty.
+func (bk *Manager) restore(ctx context.Context, spec api.RestoreSpec, file io.Reader, settings string) (api.Restored, error) {
 	basis := bk.Catalog.Current() // the nodes and the first revision fit only its era
 	nodes, err := bk.mayRestore(ctx, &spec)
 	if err != nil {
 		return api.Restored{}, err
 	}
-	if file, err = checkMagic(file); err != nil {
+	var begin recording.Begin
+	if file, err = checkMagic(file); err == nil {
+		begin, file, err = recording.Peek(file)
+	}
+	if err != nil {
 		return api.Restored{}, bk.restoreProblem(ctx, spec.Name, err)
+	}
+	settings = cmp.Or(settings, begin.Settings)
+	leftOut, err := takeSettings(&spec, settings)
+	if err == nil && spec.WithSettings {
+		nodes, err = bk.mayRestore(ctx, &spec) // policies may choose by its labels
+	}
+	var share clusterbackup.Group // zero unless the group continues
+	if err == nil && spec.OfCluster {
+		share, err = shareOf(bk.Catalog.Current(), spec.Name)
+	}
+	if err != nil {
+		return api.Restored{}, err
 	}
 	select {
 	case bk.restores <- struct{}{}:
@@ -55,14 +79,14 @@ func (bk *Manager) Restore(ctx context.Context, spec api.RestoreSpec, file io.Re
 	}
 	bk.noteRestoring(shard, true)
 	defer bk.noteRestoring(shard, false) // by then the catalog has the group, or the folder can be swept
-	done, err := bk.makeState(ctx, shard, &spec, file)
+	done, err := bk.makeState(ctx, shard, &spec, share, file)
 	if err != nil {
 		return api.Restored{}, bk.restoreProblem(ctx, spec.Name, err)
 	}
 	if bk.Self.Halted("restore " + spec.Name) {
 		return api.Restored{}, errors.New("halted")
 	}
-	doc, err := restoredGroup(&spec, nodes, bk.Self.ID, shard, done, bk.Self.Clock.Now())
+	doc, err := restoredGroup(&spec, nodes, bk.Self.ID, shard, share.FirstShard, done, bk.Self.Clock.Now())
 	if err != nil {
 		return api.Restored{}, err
 	}
@@ -71,7 +95,9 @@ func (bk *Manager) Restore(ctx context.Context, spec api.RestoreSpec, file io.Re
 	}
 	bk.Catalog.Refresh()
 	bk.Self.Log.Info("restored a group from a recording", "group", spec.Name, "recording_of", done.Group, "revision", done.To.Revision, "by", spec.By)
-	return bk.awaitRestored(ctx, &spec, done)
+	r, err := bk.awaitRestored(ctx, &spec, done)
+	r.LeftOut, r.SettingsUnknown = leftOut, settings == ""
+	return r, err
 }
 
 // MayRestore checks a request before the client sends the recording.
@@ -148,7 +174,6 @@ func (bk *Manager) restoreProblem(ctx context.Context, group string, err error) 
 
 // reserveShard reserves a shard number that no group will ever have.
 func (bk *Manager) reserveShard(ctx context.Context, basis *catalog.Catalog) (shard uint64, err error) {
-	type step map[string]any
 	doc, err := json.Marshal(map[string]any{
 		"steps": []step{
 			{"get": step{"table": "counters", "key": []string{"'shard'"}, "as": "counter", "optional": true}},
@@ -176,7 +201,7 @@ func (bk *Manager) noteRestoring(shard uint64, is bool) {
 }
 
 // makeState replays the recording into a new folder.
-func (bk *Manager) makeState(ctx context.Context, shard uint64, spec *api.RestoreSpec, file io.Reader) (done *replay.Restored, err error) {
+func (bk *Manager) makeState(ctx context.Context, shard uint64, spec *api.RestoreSpec, share clusterbackup.Group, file io.Reader) (done *replay.Restored, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(bk.Self.Ctx, cancel)()
@@ -194,15 +219,22 @@ func (bk *Manager) makeState(ctx context.Context, shard uint64, spec *api.Restor
 	if err != nil {
 		return nil, err
 	}
+	home := catalog.HomeOf(cat, catalog.Group{Name: spec.Name, RawSettings: given})
+	if spec.OfCluster {
+		home.Revision = max(home.Revision, share.Saved.Revision+lostRevisions)
+	}
 	done, err = replay.Restore(ctx, &diskCheckReader{contextReader{ctx, file}, bk}, replay.Restoration{
 		Store:    store.Options{Dir: dir, Cache: bk.Replicas.BlockCache(), Log: bk.Self.Log.With("restoring", spec.Name), MemTableBytes: restoreMemTable},
 		Env:      bk.Self.Env,
 		Revision: spec.AtRevision, TimeMillis: spec.AtMillis,
 		Incarnation: cat.LastIncarnation(spec.Name) + 1, BegunMillis: bk.Self.Clock.Now().UnixMilli(),
-		Home: catalog.HomeOf(cat, catalog.Group{Name: spec.Name, RawSettings: given}), Format: bk.Catalog.ClusterFormat(),
+		Home: home, Format: bk.Catalog.ClusterFormat(), Continues: spec.OfCluster,
 	})
 	if err != nil {
 		return nil, err
+	}
+	if spec.OfCluster && (done.Group != share.Name || done.To.Index > share.Index) {
+		return nil, &api.Problem{Code: "invalid", Group: spec.Name, Detail: "the recording doesn't lead to the point that the cluster is being restored to; nothing was made"}
 	}
 	return done, errors.Join(system.SyncDir(dir), system.SyncDir(filepath.Dir(dir)), system.SyncDir(bk.Dir.Path))
 }
@@ -221,18 +253,21 @@ func (r *diskCheckReader) Read(b []byte) (int, error) {
 }
 
 // restoredGroup builds the transaction that creates a group from a state on the node at. If that
-// node was not chosen, its replica leaves once the first chosen replica votes.
-func restoredGroup(spec *api.RestoreSpec, nodes []catalog.Node, at txlog.NodeID, shard uint64, done *replay.Restored, now time.Time) ([]byte, error) {
-	type step map[string]any
-	token := "restored-" + strconv.FormatUint(shard, 10)
+// node was not chosen, its replica leaves once the first chosen replica votes. firstShard is the
+// identity of the group that it continues, or 0.
+func restoredGroup(spec *api.RestoreSpec, nodes []catalog.Node, at txlog.NodeID, shard, firstShard uint64, done *replay.Restored, now time.Time) ([]byte, error) {
+	token, formers := "restored-"+strconv.FormatUint(shard, 10), []uint64{shard}
+	if firstShard != 0 {
+		formers = []uint64{firstShard, shard}
+	}
 	params := map[string]any{
 		"name": spec.Name, "labels": spec.Labels, "settings": spec.Settings, "copies": len(nodes),
 		"node": at.String(), "first": map[string]string{"1": at.String()}, "incarnation": done.Incarnation, "by": spec.By,
-		"origin": catalog.Origin{Shard: shard, Replica: 1, Node: at.String(), Token: token, Formers: []uint64{shard}},
+		"origin": catalog.Origin{Shard: shard, Replica: 1, Node: at.String(), Token: token, Formers: formers},
 		"time":   now.UTC().Format(time.RFC3339Nano),
 		"plan": map[string]any{
 			"token": token, "incarnation": done.Incarnation, "node": done.Node, "revision": done.To.Revision,
-			"backup": "a recording of " + done.Group,
+			"backup": prose.RecordingOf + done.Group, "continues": firstShard != 0,
 		},
 	}
 	if spec.Labels == nil {

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"time"
 
+	"lockstep/engine"
 	"lockstep/engine/access"
 	"lockstep/engine/value"
 	"lockstep/router/callers"
@@ -58,6 +59,11 @@ func (c *Catalog) addCaller(row value.Value) error {
 func (c *Catalog) addRole(row value.Value) error {
 	r := callers.Role{Name: Text(row, "name"), Version: uint64(Number(row, "version"))}
 	r.Document, r.AppliedMillis = access.Unstamp(Text(row, "document"))
+	if whole := Text(row, "whole"); whole != "" {
+		if r.Document = whole; c.Format < engine.FormatUpkeep {
+			r.Interim = Text(row, "document")
+		}
+	}
 	c.callers.roles = append(c.callers.roles, r)
 	return nil
 }

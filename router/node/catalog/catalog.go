@@ -14,7 +14,7 @@ var Schema []byte
 // SchemaVersion counts the changes of Schema. The leader of the system group installs its own
 // schema if that is newer. The counter VersionCounter has the installed version.
 const (
-	SchemaVersion    = 15
+	SchemaVersion    = 17
 	LifecycleVersion = 8  // added draining, leaving and join tokens
 	AuditVersion     = 10 // added the audit log
 	RateVersion      = 11 // added rate limits
@@ -22,6 +22,8 @@ const (
 	SessionsVersion  = 13 // added the keys of session tokens
 	RolloutsVersion  = 14 // added the rollouts of tasks
 	StandbyVersion   = 15 // added copies without a vote, and sites
+	FunctionsVersion = 16 // added the functions of roles before format 8
+	RestoreVersion   = 17 // added the restore of a cluster
 	VersionCounter   = "catalog_schema"
 )
 
@@ -47,6 +49,7 @@ type Catalog struct {
 	Removed            map[txlog.NodeID]string // the names of removed nodes
 	Recoveries         []Recovery
 	Sites              Sites
+	Restore            Restore
 
 	// The join tokens, whether one is required, and whether that was ever set.
 	Tokens                      []JoinToken

@@ -103,6 +103,13 @@ tables:
       time:  {type: timestamp}
       plan:  {type: json}
     key: [group, shard]
+  # A cluster that is filled from a backup has one row here, until it is resumed.
+  restore:
+    columns:
+      id:     {type: int}     # 1
+      status: {type: string}  # restoring or paused
+      point:  {type: string}  # the text of the backup's point
+    key: [id]
   counters:
     columns:
       name: {type: string}
@@ -135,6 +142,8 @@ tables:
       name:     {type: string}
       document: {type: string}  # canonical JSON
       version:  {type: int}     # the revision that wrote it
+      # The document with its functions, if it was written before format 8. Older versions can't read that field.
+      whole:    {type: string, optional: true}
     key: [name]
   # The public keys of session tokens. A node adds one when it begins to issue sessions.
   session_keys:

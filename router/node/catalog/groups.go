@@ -1,10 +1,12 @@
 package catalog
 
 import (
+	"encoding/json"
 	"slices"
 	"strconv"
 	"strings"
 
+	"lockstep/engine"
 	"lockstep/router/node/lastcopy"
 	"lockstep/router/settings"
 	"lockstep/txlog"
@@ -34,6 +36,26 @@ type Group struct {
 func (g *Group) Settings() settings.Settings {
 	s, _ := settings.Parse(g.RawSettings)
 	return s
+}
+
+// Recorded is what a recording stores of a group besides its state.
+type Recorded struct {
+	Labels   map[string]string `json:"labels,omitempty"`
+	Settings json.RawMessage   `json:"settings,omitempty"`
+}
+
+// Recorded returns the text for recording.Begin.Settings.
+func (g *Group) Recorded() string {
+	text, _ := json.Marshal(Recorded{g.Labels, g.RawSettings}) // the settings were JSON when they were read
+	return string(text)
+}
+
+// Recorded returns Group.Recorded, or "" while older versions must be able to read recordings.
+func (c *Catalog) Recorded(group string) string {
+	if g, ok := c.Group(group); ok && c.Format >= engine.FormatUpkeep {
+		return g.Recorded()
+	}
+	return ""
 }
 
 // Origin is the replica that a group was rebuilt from.

@@ -14,10 +14,11 @@ import (
 type Store struct {
 	Deps
 
-	source   atomic.Pointer[Source] // nil until the replica of the system group is open
-	catalog  atomic.Pointer[Catalog]
-	reading  sync.Mutex                      // held while the catalog is read, so that it never goes back
-	renewing atomic.Pointer[datadir.Renewal] // set while the catalog is rebuilt from this node
+	source    atomic.Pointer[Source] // nil until the replica of the system group is open
+	catalog   atomic.Pointer[Catalog]
+	reading   sync.Mutex                      // held while the catalog is read, so that it never goes back
+	confirmed *Source                         // the last one that was read after a majority confirmed it; guarded by reading
+	renewing  atomic.Pointer[datadir.Renewal] // set while the catalog is rebuilt from this node
 }
 
 // NewStore returns a store with an empty catalog. Attach gives it a replica to read.

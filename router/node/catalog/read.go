@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -33,7 +34,7 @@ func Read(p *partition.Partition) (*Catalog, error) {
 		{"counters", c.addCounter}, {"nodes", c.addNode}, {"groups", c.addGroup}, {"partitions", c.addReplica},
 		{"removed_nodes", c.addRemoved}, {"tasks", c.addTask}, {"policies", c.addPolicy}, {"tokens", c.addToken},
 		{"recoveries", c.addRecovery}, {"callers", c.addCaller}, {"roles", c.addRole}, {"session_keys", c.addSessionKey},
-		{"sites", c.addSite},
+		{"sites", c.addSite}, {"restore", c.addRestore},
 	} {
 		if err := EachRow(v, t.table, t.add); err != nil {
 			return c, fmt.Errorf("read the catalog: %w", err)
@@ -122,9 +123,7 @@ func (c *Catalog) addReplica(row value.Value) error {
 		Group: Text(row, "group"), Node: id, ID: uint64(Number(row, "replica")), FirstID: uint64(Number(row, "first")),
 		Kind: Text(row, "kind"), Leaving: Text(row, "state") == "leaving", Away: Text(row, "state") == "away", Replaces: replaces,
 	}
-	if p.Kind == "" {
-		p.Kind = KindData // the catalog has no such column yet
-	}
+	p.Kind = cmp.Or(p.Kind, KindData) // the catalog has no such column yet
 	c.AllReplicas = append(c.AllReplicas, p)
 	return err
 }

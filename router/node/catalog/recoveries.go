@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"encoding/json"
 	"slices"
 	"strings"
@@ -20,6 +21,8 @@ type Recovery struct {
 	incarnation uint64
 	// lostUntil is set if the recovery may have lost more than a million revisions.
 	lostUntil uint64
+	// continues is set for a restore that was part of a cluster's. It counts as a recovery.
+	continues bool
 	api.Recovered
 }
 
@@ -29,11 +32,12 @@ func (c *Catalog) addRecovery(row value.Value) error {
 		Token       string `json:"token"`
 		Incarnation uint64 `json:"incarnation"` // set for a restore; otherwise the previous one plus 1
 		LostUntil   uint64 `json:"lost_until"`
+		Continues   bool   `json:"continues"`
 		api.Recovered
 	}
 	// Skip unreadable parts of the plan, because the rest of the record is still useful.
 	_ = json.Unmarshal(value.AppendJSON(nil, Field(row, "plan")), &plan)
-	r.Token, r.incarnation, r.Recovered = plan.Token, plan.Incarnation, plan.Recovered
+	r.Token, r.incarnation, r.continues, r.Recovered = plan.Token, plan.Incarnation, plan.Continues, plan.Recovered
 	if r.lostUntil = plan.LostUntil; r.incarnation == 0 {
 		r.incarnation = c.LastIncarnation(r.Group) + 1
 	}
@@ -56,7 +60,7 @@ func (c *Catalog) RecoveriesOf(g Group) (out []api.Recovered) {
 }
 
 // KeptAfter returns the revisions from which a group was rebuilt after an incarnation. Restores
-// don't count.
+// of single groups don't count.
 func (c *Catalog) KeptAfter(g Group, incarnation uint64) (revisions []uint64) {
 	if g.Origin == nil {
 		return nil
@@ -65,7 +69,7 @@ func (c *Catalog) KeptAfter(g Group, incarnation uint64) (revisions []uint64) {
 	shards := append(slices.Clone(g.Origin.Formers), g.Shard)
 	for _, r := range c.Recoveries {
 		i := slices.Index(shards, r.shard)
-		if r.Group == g.Name && r.Backup == "" && i >= 0 && g.Incarnation > incarnation+uint64(len(shards)-1-i) {
+		if r.Group == g.Name && (r.Backup == "" || r.continues) && i >= 0 && g.Incarnation > incarnation+uint64(len(shards)-1-i) {
 			revisions = append(revisions, r.Revision)
 		}
 	}
@@ -95,6 +99,9 @@ func (c *Catalog) LongGaps(group string) (until map[uint64]uint64) {
 	return until
 }
 
+// Breaks returns a number that grows with each recovery, restore and failover. The catalog's own may lose records.
+func (c *Catalog) Breaks() uint64 { return c.Incarnation<<32 + uint64(len(c.Recoveries)) }
+
 // LastIncarnation returns the highest known incarnation of any group of this name, including
 // deleted ones. It is 0 if none was rebuilt.
 func (c *Catalog) LastIncarnation(group string) (last uint64) {
@@ -121,10 +128,7 @@ func IsSystem(shard uint64) bool { return shard == SystemShard || shard >= Renew
 
 // SystemShardOf returns the shard of the system group that this node follows.
 func SystemShardOf(id *datadir.Identity) uint64 {
-	if id.Shard != 0 {
-		return id.Shard
-	}
-	return SystemShard
+	return cmp.Or(id.Shard, SystemShard)
 }
 
 // SkippedInRenewal returns how much a counter skips when the catalog is rebuilt, because lost replicas

@@ -3,12 +3,12 @@ package catalog
 import (
 	"context"
 	"fmt"
-	"strings"
 
 	"lockstep/engine"
 	"lockstep/engine/outcome"
 	"lockstep/engine/partition"
 	"lockstep/router/api"
+	"lockstep/router/internal/advice"
 	"lockstep/router/node/datadir"
 	"lockstep/router/node/process"
 	"lockstep/router/node/timing"
@@ -39,12 +39,17 @@ func (cs *Store) View() (*partition.View, error) { return cs.source.Load().State
 
 // Reload reads the catalog again and passes new addresses to the network. After an error, Current
 // is unchanged, and the caller must not start or stop anything based on it.
-func (cs *Store) Reload() error {
+func (cs *Store) Reload() error { return cs.reload(nil) }
+
+// reload ignores revisions only when a majority first confirms a source. The known catalog may then be
+// from a history that the cluster has lost.
+func (cs *Store) reload(confirmed *Source) error {
 	cs.reading.Lock()
 	defer cs.reading.Unlock()
 	sys := cs.source.Load()
 	// A new format takes no revision.
-	if at, known := sys.State.Position(), cs.Current(); at.Revision < known.Revision || at.Revision == known.Revision && at.Format <= known.Format {
+	at, known, anew := sys.State.Position(), cs.Current(), sys == confirmed && sys != cs.confirmed
+	if !anew && (at.Revision < known.Revision || at.Revision == known.Revision && at.Format <= known.Format) {
 		return nil // a reopened replica may have to catch up first
 	}
 	c, err := Read(sys.State)
@@ -66,7 +71,9 @@ func (cs *Store) Reload() error {
 			cs.Self.Log.Error("a task can't be read by this version: it keeps its holder, and this node does not run it", "task", t.Name, "reason", t.Unreadable)
 		}
 	}
-	c.Shard = sys.Shard
+	if c.Shard = sys.Shard; anew {
+		cs.confirmed = sys
+	}
 	cs.catalog.Store(c)
 	cs.Hooks.CatalogChanged(c)
 	return nil
@@ -84,10 +91,11 @@ func (cs *Store) CatchUp(ctx context.Context) error {
 	if cs.PendingRenewal() != nil {
 		return cs.Unavailable()
 	}
+	asked := cs.source.Load()
 	if err := cs.awaitMajority(ctx); err != nil {
 		return cs.Unavailable()
 	}
-	if err := cs.Reload(); err != nil {
+	if err := cs.reload(asked); err != nil {
 		return &api.Problem{Code: "unavailable", Detail: fmt.Sprintf("this node doesn't know which groups exist: %v; start it with the version that the others run, or ask another node", err)}
 	}
 	cs.reading.Lock()
@@ -189,11 +197,5 @@ func (cs *Store) BeginRenewal(r *datadir.Renewal) { cs.renewing.CompareAndSwap(n
 // EndRenewal notes that the order was carried out.
 func (cs *Store) EndRenewal() { cs.renewing.Store(nil) }
 
-// Silence returns advice for unresponsive nodes while a majority is missing. They may only be
-// stopped, or have new addresses or expired certificates. lost is the command that gives up their
-// data.
-func Silence(nodes []string, lost string) string {
-	return fmt.Sprintf("check whether %s are running, and start those that aren't; if they are, their addresses "+
-		"may have changed: restart one node with --join and the raft addresses of the others; "+
-		"with TLS, look for expired or rejected certificates in their logs; only if their data is lost for good: %s", strings.Join(nodes, ", "), lost)
-}
+// Silence returns advice for unresponsive nodes. lost is the command that gives up their data.
+func Silence(nodes []string, lost string) string { return advice.Silence(nodes, lost) }

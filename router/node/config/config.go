@@ -9,6 +9,7 @@ import (
 	"lockstep/engine/program"
 	"lockstep/engine/sql"
 	"lockstep/router/backups"
+	"lockstep/router/node/measure"
 	"lockstep/router/push"
 )
 
@@ -43,10 +44,17 @@ type Config struct {
 	JoinToken string
 	// Replace lets a node with an empty folder replace the node of the same name, whose data is lost.
 	Replace bool
+	// AcceptLoss is the code from the error of a cluster's only node. The node then salvages its damaged folder.
+	AcceptLoss string
 	// Profile selects the timeouts: lan or wan. It is the same on all nodes.
 	Profile string
 	// Labels describe the node for placement: zone, disk, …
 	Labels map[string]string
+	// Memory is what the whole process should stay within. The node only reports it: package settings
+	// derives the next three sizes and Go's limit from it.
+	Memory int64
+	// RowBytes is the memory for the rows that transactions use, shared by all groups.
+	RowBytes int
 	// CacheBytes is the memory for blocks read from disk, shared by all groups.
 	CacheBytes int64
 	// MemTableBytes is the memory for rows not flushed yet, divided among the
@@ -100,11 +108,15 @@ type Config struct {
 	// BackupWhole is the time between full backups. Runs in between save only the log since the
 	// previous run, if the log still reaches back that far. If it is 0, every backup is full.
 	BackupWhole time.Duration
+	// BackupCluster says when this node may back up the whole cluster: Continuous, a schedule, or "" for never.
+	BackupCluster string
 	// Traces is the address of an OTLP collector, such as http://127.0.0.1:4318. If it is empty, the
 	// OTEL_… variables decide.
 	Traces string
 	// Keeper is the command line that runs tasks.Keep. Without it, this node can't run commands.
 	Keeper []string
+	// OnFailure gets the error of Node.Failed, even while Start runs. It must not block, and may be nil.
+	OnFailure func(error)
 	// Log is the node's logger.
 	Log *slog.Logger
 
@@ -112,15 +124,16 @@ type Config struct {
 	Overrides Overrides
 }
 
-// Defaults and memory budgets.
+// Continuous is the value of BackupCluster that ships the logs all the time.
+const Continuous = "continuous"
+
+// Defaults. The sizes are those of a node with measure.BaseMemory.
 const (
 	defaultCacheBytes = 32 << 20
 	// defaultMemTableBytes is shared by the groups of a node.
 	defaultMemTableBytes = 96 << 20
-	// RowMemory is the memory for the cached rows of all groups. Together with blocks, memtables,
-	// the log's memory (three times 16 MiB, plus entries in flight) and a third more for the garbage
-	// collector, a node stays under 512 MB. Each group gets at least MinRowMemory, or it would write
-	// rows to its store after every entry.
+	// RowMemory is the memory for the cached rows of all groups. Each group gets at least MinRowMemory,
+	// or it would write rows to its store after every entry.
 	RowMemory    = 64 << 20
 	MinRowMemory = 8 << 20
 	// ExpectedGroups and MemTablesPerStore divide the memtable budget: the catalog and one group,
@@ -147,7 +160,7 @@ const (
 func Defaults() Config {
 	return Config{
 		HTTP: "127.0.0.1:7400", Raft: "127.0.0.1:7500", Profile: "lan",
-		CacheBytes: defaultCacheBytes, MemTableBytes: defaultMemTableBytes,
+		Memory: measure.BaseMemory, RowBytes: RowMemory, CacheBytes: defaultCacheBytes, MemTableBytes: defaultMemTableBytes,
 		ApplyCores: applyCores(runtime.GOMAXPROCS(0)), QueryBudget: program.DefaultQueryBudget, SQLMaxRows: sql.DefaultMaxRows,
 		CheckEvery: defaultCheckEvery, CheckRevisions: defaultCheckRevisions,
 		ScrubEvery: defaultScrubEvery, ScrubBytes: defaultScrubBytes,

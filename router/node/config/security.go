@@ -2,7 +2,6 @@ package config
 
 import (
 	"errors"
-	"fmt"
 	"net"
 
 	"lockstep/router/api"
@@ -37,15 +36,15 @@ func (s *Security) validate() error {
 	}
 	switch {
 	case given != 0 && given != 3:
-		return errors.New("cacert, cert and key go together: give all three, because nodes must authenticate each other; lockstep cert node makes them")
+		return settingError{"cacert", errors.New("cacert, cert and key go together: give all three, because nodes must authenticate each other; lockstep cert node makes them")}
 	case (s.HTTPCert == "") != (s.HTTPKey == ""):
-		return errors.New("http_cert and http_key go together: give both, or neither")
+		return invalid("http_cert", "and http_key go together: give both, or neither")
 	case s.HTTPCert != "" && !s.Enabled():
-		return errors.New("http_cert is given without cert: TLS for clients requires TLS between nodes; lockstep cert node makes the missing files")
+		return invalid("http_cert", "is given without cert: TLS for clients requires TLS between nodes; lockstep cert node makes the missing files")
 	case s.Revoked != "" && !s.Enabled():
-		return errors.New("crl is given without cert: a revocation list requires TLS")
+		return invalid("crl", "is given without cert: a revocation list requires TLS")
 	case s.ClientCertAuth && !s.Enabled():
-		return errors.New("client_cert_auth is given without cert: client certificates require TLS")
+		return invalid("client_cert_auth", "is given without cert: client certificates require TLS")
 	}
 	return nil
 }
@@ -66,9 +65,9 @@ func (c *Config) validateExposure() error {
 		if host == "" || net.ParseIP(host).IsUnspecified() {
 			host = "HOST"
 		}
-		return fmt.Errorf("%s is %s, which other machines reach: nothing would be encrypted, and anyone who reaches it could do anything. "+
-			"lockstep cert ca && lockstep cert node %[3]s --host %[4]s makes certificates; then add --cacert ca.crt --cert %[3]s.crt --key %[3]s.key; "+
-			"--insecure skips this check, on a network that you trust", a.Setting, a.Addr, c.Name, host)
+		return invalid(a.Setting, "is %s, which other machines reach: nothing would be encrypted, and anyone who reaches it could do anything. "+
+			"lockstep cert ca && lockstep cert node %[2]s --host %[3]s makes certificates; then add --cacert ca.crt --cert %[2]s.crt --key %[2]s.key; "+
+			"--insecure skips this check, on a network that you trust", a.Addr, c.Name, host)
 	}
 	return nil
 }
@@ -82,12 +81,12 @@ func (c *Config) validateOpenDeploy() error {
 	const remedy = "or leave out --allow-deploy, set tasks.deployed and turn authentication on"
 	for _, a := range []Listener{c.HTTPListener(), c.RaftListener()} {
 		if Exposed(a.Addr) {
-			return fmt.Errorf("%s is %s, so with --allow-deploy other machines could run any code here: listen on 127.0.0.1, %s", a.Setting, a.Addr, remedy)
+			return invalid(a.Setting, "is %s, so with --allow-deploy other machines could run any code here: listen on 127.0.0.1, %s", a.Addr, remedy)
 		}
 	}
 	for _, text := range c.CORSOrigins {
 		if origin, _ := api.ParseOrigin(text); origin == "*" {
-			return fmt.Errorf("cors_origins has *, so with --allow-deploy every site that you visit could run any code here: list your own pages, %s", remedy)
+			return invalid("cors_origins", "has *, so with --allow-deploy every site that you visit could run any code here: list your own pages, %s", remedy)
 		}
 	}
 	return nil

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 
 	"lockstep/txlog/system"
 )
@@ -24,6 +25,10 @@ var ErrInUse = errors.New("the data folder is in use")
 // ErrUnusable says that the node can't run with this data folder.
 var ErrUnusable = errors.New("the data folder can't be used")
 
+// ErrDamaged is an ErrUnusable: a file can't be read. It names no remedy, because that
+// depends on whether the cluster has other nodes.
+var ErrDamaged = fmt.Errorf("%w: a file is damaged", ErrUnusable)
+
 // ErrLost says that a part of the folder is gone. A node that lost its votes or entries must not
 // continue under the same identity. Otherwise, replicas that lack acknowledged transactions could
 // form a majority.
@@ -34,8 +39,11 @@ type Dir struct {
 	Path     string
 	lock     *os.File
 	Identity Identity
+	// RunsDamage says why Runs was empty at first although its file exists.
+	RunsDamage error
 
 	comparing sync.Mutex // the writers of one file share its temporary name
+	runs      atomic.Pointer[Runs]
 }
 
 // Open locks the folder and checks that it belongs to the named node. It claims a new folder.
@@ -49,6 +57,9 @@ func Open(dir, name string) (*Dir, error) {
 	}
 	f := &Dir{Path: dir, lock: lock}
 	if err := f.load(name); err != nil {
+		return nil, errors.Join(err, f.Close())
+	}
+	if err := f.loadRuns(); err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
 	return f, nil
@@ -99,7 +110,7 @@ func (f *Dir) CheckLogs() error {
 // checkLogsExist returns ErrLost if the folder had logs and has none now.
 func (f *Dir) checkLogsExist() error {
 	if _, err := os.Stat(filepath.Join(f.Path, RaftDir)); f.Identity.Opened && errors.Is(err, os.ErrNotExist) {
-		return fmt.Errorf("%w: %s has no %s, which held this node's votes and log entries; put it back, or start a new node under another name with an empty folder", ErrLost, f.Path, RaftDir)
+		return fmt.Errorf("%w: %s has no %s, which held this node's votes and log entries; put it back if it is only unmounted or was moved", ErrLost, f.Path, RaftDir)
 	}
 	return nil
 }
@@ -120,11 +131,11 @@ func (f *Dir) ReadJSON(name string, into any) error {
 	if errors.Is(err, os.ErrNotExist) {
 		return nil
 	}
-	if err == nil {
-		err = json.Unmarshal(raw, into)
-	}
 	if err != nil {
 		return fmt.Errorf("read %s: %w", path, err)
+	}
+	if err := json.Unmarshal(raw, into); err != nil {
+		return fmt.Errorf("%w: %s: %w", ErrDamaged, path, err)
 	}
 	return nil
 }

@@ -6,22 +6,27 @@
 //
 //	lock                      locked while a node uses the folder
 //	node.json                 the Identity
+//	runs.json                 the Runs: how far this node and the others have got
+//	damaged/code              what --accept-loss must be, while the folder waits for a salvage
+//	damaged/CODE/             the logs and states as they were before an operator accepted a loss
 //	failover.json             the latest failover that the node has heard of
-//	shards.json               in a cluster with sites: the groups' names, and which data a failover left
+//	shards.json               the groups' names, and which data may have something that the cluster lacks
 //	raft/                     the logs of all groups
 //	groups/S-R/               a replica's state; empty for a witness, so that a loss shows
 //	checks/S-R.begins         exists until the log knows a new replica
+//	checks/S-R.handed-down    its successor may have its state
+//	checks/S-R.unverified     its state is its predecessor's, and has not matched the group's digests yet
 //	checks/S-R.equal.json     the revisions at which its digests matched
 //	checks/S-R.diverged.json  the Evidence against a diverged replica
-//	checks/S-R.data/          its data; only a group's latest is kept
-//	aside/S-R/                a replica that was replaced or rebuilt; after a failover, raft/ may still have its log
+//	checks/S-R.data/          its data
+//	aside/S-R/                a replica that was replaced or rebuilt; raft/ may still have its log
 //	restores/S-1/             a state that is being restored from a backup
 //	sending/                  backups that wait for their upload
 //	deployed/                 the unpacked programs of tasks; each start makes them anew
 //	history/S.ndjson          status and assignments while this node led the shard
 //
-// Evidence and quarantined data stay while the node has a replica of the group. Data in aside is
-// wiped when the group is deleted. JSON files are replaced atomically, and moving or wiping a
+// Data that shards.json lists as lost stays until it is discarded. Evidence and other data in aside
+// are wiped when the group is deleted. JSON files are replaced atomically, and moving or wiping a
 // replica can be repeated after a crash.
 //
 // # What it never does

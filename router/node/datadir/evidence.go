@@ -36,7 +36,9 @@ type Evidence struct {
 	// chose them.
 	Agreed []uint64 `json:"agreed"`
 	Chosen bool     `json:"chosen,omitempty"`
-	// Data is the folder that the replica's data was moved to, if any. Only a group's latest is kept.
+	// Outvoted means that the group lacks what the replica has committed.
+	Outvoted bool `json:"outvoted,omitempty"`
+	// Data is the folder that the replica's data was moved to, if any.
 	Data string `json:"data,omitempty"`
 }
 
@@ -74,7 +76,7 @@ func NewEvidence(group, node string, shard, replica uint64, f *partition.Finding
 		Checkpoint: fmt.Sprintf("%016x", v.Checkpoint),
 		Own:        pair(f.Own.Running, f.Own.Content, f.Kind == partition.ByContent && f.Unreadable == nil),
 		Majority:   pair(v.Running, v.Content, v.HasContent),
-		Agreed:     v.Agreed, Chosen: v.Chosen,
+		Agreed:     v.Agreed, Chosen: v.Chosen, Outvoted: f.Outvoted,
 	}
 	if f.Missed {
 		e.Own = digestPair{}
@@ -114,29 +116,29 @@ func (f *Dir) Evidence() ([]*Evidence, error) {
 			err = errors.New("its content doesn't match its name")
 		}
 		if err != nil {
-			return nil, fmt.Errorf("%w: %s is damaged (%w): it names a copy that must not be served; move the file away only if that copy's data is gone", ErrUnusable, name, err)
+			return nil, fmt.Errorf("%w: %s names a copy that must not be served: %w", ErrDamaged, name, err)
 		}
 		all = append(all, e)
 	}
 	return all, nil
 }
 
-// Quarantine moves a diverged replica's data aside. It removes the group's older quarantined data,
-// because one sample is enough to find the cause. It can be repeated.
+// QuarantineDir returns where Quarantine puts a replica's data.
+func (f *Dir) QuarantineDir(r ReplicaID) string {
+	return f.CheckFile(r.Shard, r.Replica, quarantineSuffix)
+}
+
+// HasNothingOfItsOwn reports whether the replica wrote what the majority wrote, and then became unreadable.
+func (e *Evidence) HasNothingOfItsOwn() bool {
+	return !e.Chosen && e.Kind == partition.ByContent && e.Own.Content == "" && e.Own.Running == e.Majority.Running
+}
+
+// Quarantine moves a diverged replica's data aside. It can be repeated.
 func (f *Dir) Quarantine(e *Evidence) error {
 	from := filepath.Join(f.Path, GroupsDir, ReplicaName(e.Shard, e.Replica))
-	to := f.CheckFile(e.Shard, e.Replica, quarantineSuffix)
+	to := f.QuarantineDir(ReplicaID{Shard: e.Shard, Replica: e.Replica})
 	if _, err := os.Stat(from); errors.Is(err, os.ErrNotExist) {
 		return nil // already moved
-	}
-	older, err := f.matching(checksDir, fmt.Sprintf("%d-*%s", e.Shard, quarantineSuffix))
-	if err != nil {
-		return err
-	}
-	for _, dir := range older {
-		if err := system.RemoveAll(dir); err != nil {
-			return fmt.Errorf("remove older data that was put aside: %w", err)
-		}
 	}
 	if err := system.Rename(from, to); err != nil {
 		return fmt.Errorf("move the data of a diverged copy aside: %w", err)

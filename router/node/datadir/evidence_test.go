@@ -27,19 +27,13 @@ func TestDivergedReplicaIsNotListedAsAgreeing(t *testing.T) {
 
 func TestEvidenceIsFoundInAnyFolder(t *testing.T) {
 	dir, err := Open(filepath.Join(t.TempDir(), "data[x]"), "n1")
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	defer dir.Close()
-	if err := dir.SaveEvidence(&Evidence{Shard: 2, Replica: 3}); err != nil {
-		t.Fatal(err)
-	}
+	must(t, dir.SaveEvidence(&Evidence{Shard: 2, Replica: 3}))
 	if all, err := dir.Evidence(); err != nil || len(all) != 1 {
 		t.Fatalf("%v, %v", all, err)
 	}
-	if err := os.Rename(dir.CheckFile(2, 3, EvidenceSuffix), dir.CheckFile(2, 4, EvidenceSuffix)); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.Rename(dir.CheckFile(2, 3, EvidenceSuffix), dir.CheckFile(2, 4, EvidenceSuffix)))
 	if _, err := dir.Evidence(); err == nil || !strings.Contains(err.Error(), "doesn't match its name") {
 		t.Errorf("a renamed file: %v", err)
 	}

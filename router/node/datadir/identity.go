@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"time"
+	"unicode/utf8"
 
 	"lockstep/txlog"
 	"lockstep/txlog/peer"
@@ -131,7 +132,11 @@ func (f *Dir) read(name string) error {
 		return fmt.Errorf("read the identity of the data folder: %w", err)
 	}
 	if err := json.Unmarshal(raw, &f.Identity); err != nil {
-		return fmt.Errorf("%w: %s is damaged (%w); give the node an empty folder", ErrUnusable, path, err)
+		return fmt.Errorf("%w: %s: %w", ErrDamaged, path, err)
+	}
+	// This file has no checksum, and package json skips a field whose name is damaged.
+	if id := &f.Identity; !utf8.Valid(raw) || id.Format == 0 || id.Format == identityFormat && id.Name == name && id.Member && (id.System == 0 || f.Cluster().IsZero()) {
+		return fmt.Errorf("%w: %s lacks a field", ErrDamaged, path)
 	}
 	if f.Identity.Format != identityFormat {
 		return fmt.Errorf("%w: %s has format %d and this program knows %d; use a program of the version that wrote it", ErrUnusable, path, f.Identity.Format, identityFormat)
@@ -140,7 +145,7 @@ func (f *Dir) read(name string) error {
 		return fmt.Errorf("%w: %s belongs to node %s, not %s; give node %s a folder of its own", ErrUnusable, f.Path, f.Identity.Name, name, name)
 	}
 	if _, err := txlog.ParseNodeID(f.Identity.Node); err != nil {
-		return fmt.Errorf("%w: %s is damaged: %w", ErrUnusable, path, err)
+		return fmt.Errorf("%w: %s: %w", ErrDamaged, path, err)
 	}
 	return nil
 }
@@ -153,7 +158,7 @@ func (f *Dir) checkUnclaimed() error {
 	}
 	for _, e := range entries {
 		if e.Name() == RaftDir || e.Name() == GroupsDir {
-			return fmt.Errorf("%w: %s has a %s but no %s: it is incomplete, and using it could lose data; give the node an empty folder", ErrUnusable, f.Path, e.Name(), identityFile)
+			return fmt.Errorf("%w or missing: %s has a %s but no %s", ErrDamaged, f.Path, e.Name(), identityFile)
 		}
 	}
 	return nil

@@ -13,9 +13,7 @@ import (
 func TestUnopenedLogsAreRecreated(t *testing.T) {
 	dir := t.TempDir()
 	f, err := Open(dir, "n1")
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	defer func() { _ = f.Close() }()
 	piece := filepath.Join(dir, RaftDir, "half")
 	put := func(path string) {
@@ -24,16 +22,12 @@ func TestUnopenedLogsAreRecreated(t *testing.T) {
 		if err == nil {
 			err = os.WriteFile(path, nil, 0o600)
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 	}
 	check := func(what string, stays bool) {
 		t.Helper()
 		put(piece)
-		if err := f.CheckLogs(); err != nil {
-			t.Fatal(err)
-		}
+		must(t, f.CheckLogs())
 		if _, err := os.Stat(piece); errors.Is(err, os.ErrNotExist) == stays {
 			t.Errorf("%s: %v", what, err)
 		}
@@ -42,11 +36,7 @@ func TestUnopenedLogsAreRecreated(t *testing.T) {
 	copied := filepath.Join(dir, GroupsDir, "1-1", "x")
 	put(copied)
 	check("with a replica's state", true)
-	if err := os.RemoveAll(filepath.Dir(copied)); err != nil {
-		t.Fatal(err)
-	}
-	if err := f.MarkLogsOpened(); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.RemoveAll(filepath.Dir(copied)))
+	must(t, f.MarkLogsOpened())
 	check("opened", true)
 }

@@ -85,9 +85,9 @@ func (f *Dir) OpenReplica(name string, logged bool) (string, error) {
 	case err != nil && !missing:
 		return "", fmt.Errorf("list the state of a copy: %w", err)
 	case missing && logged:
-		return "", fmt.Errorf("%w: the log knows the copy %s, and %s is missing; put it back, or start a new node under another name with an empty folder", ErrLost, name, dir)
+		return "", fmt.Errorf("%w: the log knows the copy %s, and %s is missing; put it back if it is only unmounted or was moved", ErrLost, name, dir)
 	case len(entries) > 0 && !logged:
-		return "", fmt.Errorf("%w: %s is there, and the log does not know the copy %s; put the log back, or start a new node under another name with an empty folder", ErrLost, dir, name)
+		return "", fmt.Errorf("%w: %s is there, and the log does not know the copy %s; put the log back if it is only unmounted or was moved", ErrLost, dir, name)
 	}
 	// Create it before the log knows the replica, so that a missing folder always means a loss.
 	if err := os.MkdirAll(dir, 0o750); err != nil {

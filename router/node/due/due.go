@@ -74,6 +74,10 @@ func Await(self *process.Process, c *replica.Replica, revision uint64, pause, li
 
 // step proposes the next operation, or waits until the schedule must be read again.
 func step(self *process.Process, c *replica.Replica, next Schedule) error {
+	if c.ClusterPaused() { // as in a fork, nothing that has expired is removed
+		process.Sleep(self.Ctx, retryPause)
+		return nil
+	}
 	revision, began := c.State.Position().Revision, time.Now()
 	op, at, err := next(c)
 	if err != nil {

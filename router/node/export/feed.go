@@ -20,6 +20,7 @@ import (
 	"lockstep/engine/topic"
 	"lockstep/router/api"
 	"lockstep/router/node/catalog"
+	"lockstep/router/node/internal/upgrade"
 	"lockstep/router/node/process"
 	"lockstep/router/node/replica"
 	"lockstep/router/node/service"
@@ -42,10 +43,10 @@ const (
 // Changes opens a group's change feed from the local replica, or else from another node.
 func (ex *Exporter) Changes(ctx context.Context, group string, o api.ChangesOptions) (api.Recording, error) {
 	if group == catalog.SystemGroup {
-		return nil, &api.Problem{Code: "unknown_group", Group: group, Detail: fmt.Sprintf("there is no group %q", group)}
+		return nil, api.UnknownGroup(group)
 	}
 	if o.Layout && ex.Catalog.Current().Format < engine.FormatGuards {
-		return nil, &api.Problem{Code: "invalid", Group: group, Detail: fmt.Sprintf("layout: this needs format %d: upgrade all nodes, then run: lockstep cluster format %[1]d", engine.FormatGuards)}
+		return nil, &api.Problem{Code: "invalid", Group: group, Detail: upgrade.Refusal("layout: this needs", engine.FormatGuards)}
 	}
 	if c := ex.Replicas.Serving(group); c != nil {
 		return ex.openFeed(ctx, c, o)

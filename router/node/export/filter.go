@@ -10,6 +10,7 @@ import (
 	"lockstep/engine/file"
 	"lockstep/engine/lang"
 	"lockstep/engine/program"
+	"lockstep/engine/prose"
 	"lockstep/engine/value"
 	"lockstep/router/api"
 	"lockstep/router/node/replica"
@@ -181,14 +182,14 @@ func (f *feedFilter) check() error {
 	tables := f.tableNames()
 	for _, name := range f.tables {
 		if f.table(name) == nil {
-			detail := fmt.Sprintf("tables: the schema has no table %q; it has %s", name, listed(tables))
+			detail := fmt.Sprintf("tables: the schema has no table %q"+prose.ItHas+"%s", name, listed(tables))
 			return &api.Problem{Code: program.CodeUnknownTable, Detail: detail, Errors: []program.PointerDetail{{Pointer: "?tables", Detail: detail}}}
 		}
 	}
 	for _, c := range f.outline.Compared {
 		switch ops := []string{"insert", "update", "delete"}; {
 		case c.Field == "table" && f.table(c.Text) == nil:
-			return invalidWhere(fmt.Sprintf("the schema has no table %q; it has %s", c.Text, listed(tables)), "")
+			return invalidWhere(fmt.Sprintf("the schema has no table %q"+prose.ItHas+"%s", c.Text, listed(tables)), "")
 		case c.Field == "op" && !slices.Contains(ops, c.Text):
 			return invalidWhere(fmt.Sprintf("op is never %q; it is %s", c.Text, listed(ops)), "")
 		}
@@ -212,7 +213,7 @@ func (f *feedFilter) check() error {
 	for _, read := range f.outline.Reads {
 		row, column, field := strings.Cut(read, ".")
 		if field && (row == "old" || row == "new") && !slices.Contains(columns, column) {
-			return invalidWhere(fmt.Sprintf("%s: no table of this feed has a column %q; there are %s", read, column, listed(columns)), "")
+			return invalidWhere(fmt.Sprintf("%s: no table of this feed has a column %q"+prose.ThereAre+"%s", read, column, listed(columns)), "")
 		}
 	}
 	return nil

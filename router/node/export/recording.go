@@ -36,7 +36,7 @@ const (
 func (ex *Exporter) Export(ctx context.Context, group string, o api.ExportOptions) (api.Recording, error) {
 	c := ex.Replicas.Serving(group)
 	if group == catalog.SystemGroup {
-		return nil, &api.Problem{Code: "unknown_group", Group: group, Detail: fmt.Sprintf("there is no group %q", group)}
+		return nil, api.UnknownGroup(group)
 	}
 	if c == nil {
 		return ex.relayed(ctx, service.Export, exportQuestion{Group: group, From: o.From, Follow: o.Follow})
@@ -51,6 +51,8 @@ type Recording struct {
 	replica  *replica.Replica
 	follow   time.Duration
 	state    *partition.Frozen // the initial state; nil if the recording starts at the first entry
+	// onlyState ends it with the initial state. However long that takes, it then needs nothing of the log.
+	onlyState bool
 
 	out   *recording.Writer
 	last  uint64 // the index of the last entry written or skipped
@@ -151,6 +153,7 @@ func (e *Recording) write(ctx context.Context, w io.Writer) (err error) {
 	b := recording.Begin{
 		Group: e.replica.Group, Node: e.exporter.Self.Config.Name, Program: version.String(),
 		TakenMillis: e.exporter.Self.Clock.Now().UnixMilli(), Snapshot: e.state != nil,
+		Settings: e.exporter.Catalog.Current().Recorded(e.replica.Group),
 	}
 	if e.state != nil {
 		p := e.state.Position()
@@ -165,6 +168,9 @@ func (e *Recording) write(ctx context.Context, w io.Writer) (err error) {
 		if err := e.state.Save(e.out, ctx.Done()); err != nil {
 			return fmt.Errorf("write the state: %w", err)
 		}
+		if e.onlyState {
+			return e.finish(ctx, e.state)
+		}
 		e.state.Close()
 	}
 	if err := e.out.Flush(); err != nil {
@@ -173,7 +179,11 @@ func (e *Recording) write(ctx context.Context, w io.Writer) (err error) {
 	if err := e.followLog(ctx); err != nil {
 		return err
 	}
-	return e.finish(ctx)
+	f, err := e.replica.State.Freeze()
+	if err != nil {
+		return err
+	}
+	return e.finish(ctx, f)
 }
 
 // followLog records entries and digests as they are applied, until the time is up or the node stops.
@@ -225,22 +235,35 @@ func (e *Recording) recordUpTo(ctx context.Context, pos engine.Position) error {
 	return err
 }
 
-// finish records the remaining entries and both digests. The state is frozen only while its content
-// is digested.
-func (e *Recording) finish(ctx context.Context) error {
-	f, err := e.replica.State.Freeze()
-	if err != nil {
-		return err
-	}
-	content, err := f.Content(ctx.Done())
-	f.Close()
-	if err != nil {
-		return fmt.Errorf("digest the content: %w", err)
-	}
+// finish records the entries up to a state, and both its digests. It closes the state as soon as its
+// content is digested.
+func (e *Recording) finish(ctx context.Context, f *partition.Frozen) error {
+	ctx, cancel := context.WithCancel(ctx)
+	var content [32]byte
+	var failed error
+	digested := make(chan struct{})
+	go func() {
+		defer close(digested)
+		defer f.Close()
+		content, failed = f.Content(ctx.Done())
+	}()
+	defer func() { cancel(); <-digested }()
 	if err := e.recordUpTo(ctx, f.Position()); err != nil {
 		return err
 	}
 	d := DigestOf(f.Position())
+	for !process.Closed(digested) {
+		select {
+		case <-digested:
+		case <-time.After(exportSilence): // a large state takes so long that a relay or a proxy would give up
+			if err := errors.Join(e.out.Digest(d), e.out.Flush()); err != nil {
+				return err
+			}
+		}
+	}
+	if failed != nil {
+		return fmt.Errorf("digest the content: %w", failed)
+	}
 	d.HasContent, d.Content = true, content
 	if err := e.out.Digest(d); err != nil {
 		return err

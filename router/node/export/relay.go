@@ -36,6 +36,8 @@ type exportQuestion struct {
 	Timeout time.Duration `json:"timeout"` // for the first frame
 	// Changes, has the options for service.Changes.
 	Changes *api.ChangesOptions `json:"changes,omitempty"`
+	// Range asks for a part of a cluster's backup instead of From and Follow.
+	Range *api.LogRange `json:"range,omitempty"`
 	// Catalog is the catalog revision that the asker has read. Access checks must not use an older
 	// one.
 	Catalog uint64 `json:"catalog,omitempty"`
@@ -85,8 +87,7 @@ func (ex *Exporter) relayed(ctx context.Context, service byte, q exportQuestion)
 		}
 		last = err
 	}
-	var p *api.Problem
-	if errors.As(last, &p) {
+	if _, ok := errors.AsType[*api.Problem](last); ok {
 		return nil, last
 	}
 	return nil, &api.Problem{Code: "no_primary", Group: group, Detail: "no node with a copy of the group could be reached: " + last.Error()}
@@ -133,8 +134,7 @@ func (r *relayedRecording) Close() { _ = r.conn.Close() }
 // end asks the other node to end its answer with the reason, if that is meant for the client. Its
 // remaining output is still relayed.
 func (r *relayedRecording) end(why error) {
-	var p *api.Problem
-	if !errors.As(why, &p) || r.conn.Send(refusalOf(p)) != nil {
+	if p, ok := errors.AsType[*api.Problem](why); !ok || r.conn.Send(refusalOf(p)) != nil {
 		r.Close()
 		return
 	}
@@ -224,13 +224,15 @@ func (ex *Exporter) exportForPeer(ctx context.Context, q exportQuestion) (api.Re
 	if c == nil || q.Group == catalog.SystemGroup {
 		return nil, &api.Problem{Code: "starting", Detail: "this node has no copy of the group"}
 	}
+	if q.Range != nil {
+		return ex.exportRange(ctx, c, *q.Range)
+	}
 	return ex.ExportLocal(ctx, c, api.ExportOptions{From: q.From, Follow: q.Follow})
 }
 
 func refusalOf(err error) []byte {
 	r := refusal{Code: "starting", Detail: err.Error()}
-	var p *api.Problem
-	if errors.As(err, &p) {
+	if p, ok := errors.AsType[*api.Problem](err); ok {
 		r = refusal{Code: p.Code, Detail: p.Detail, Revision: p.Revision, Errors: p.Errors}
 	}
 	raw, _ := json.Marshal(r) // strings always encode

@@ -11,6 +11,7 @@ import (
 
 	"lockstep/policy/supervision"
 	"lockstep/router/node/clock"
+	"lockstep/txlog/sleep"
 )
 
 const (
@@ -130,20 +131,9 @@ func (p *Pulse) judge() {
 		for _, e := range p.cfg.Board.Tick() {
 			p.cfg.Changed(e)
 		}
-		if !p.sleep(p.cfg.Board.pause()) {
+		if !sleep.For(p.ctx, p.cfg.Board.pause()) {
 			return
 		}
-	}
-}
-
-func (p *Pulse) sleep(d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return true
-	case <-p.ctx.Done():
-		return false
 	}
 }
 

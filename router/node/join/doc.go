@@ -9,6 +9,8 @@
 // With TLS, a node must join under the name in its certificate, and its id then belongs to that
 // name. The catalog stores only hashes of join tokens (tokens.go).
 //
+// Package selfcheck makes sure before that the folder is the node's own.
+//
 // The package never creates a cluster while a configured member is silent, and never readmits a
 // removed node with its old data. Package membership assigns the votes.
 package join

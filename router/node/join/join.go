@@ -18,6 +18,7 @@ import (
 	"lockstep/router/version"
 	"lockstep/txlog"
 	"lockstep/txlog/peer"
+	"lockstep/txlog/sleep"
 )
 
 const (
@@ -132,8 +133,8 @@ func (jn *Joiner) greet(ctx context.Context) error {
 				jn.Monitor.NoteEntitlement(r.You)
 				jn.Monitor.SuggestAddresses(r.Where)
 			}
-			if errors.Is(err, peer.ErrWrongCluster) && !errors.Is(err, peer.ErrNoCluster) {
-				answers <- fmt.Errorf("the data folder %s belongs to cluster %s and the node at %s to another: give the node the folder of the right cluster, or an empty one to join again (%w)", jn.Dir.Path, jn.Dir.Identity.Cluster, addr, err)
+			if errors.Is(err, peer.ErrWrongCluster) && !errors.Is(err, peer.ErrNoCluster) && (jn.Strangers == nil || !jn.Strangers.MayBeEmptyMember(addr)) {
+				answers <- fmt.Errorf("the data folder %s belongs to cluster %s and the node at %s to another: stop that node if it has begun again with an empty folder; otherwise give this one the folder of the right cluster, or an empty one to join again (%w)", jn.Dir.Path, jn.Dir.Identity.Cluster, addr, err)
 				return
 			}
 			answers <- nil
@@ -174,11 +175,7 @@ func (jn *Joiner) join(ctx context.Context) error {
 		if begins {
 			return jn.bootstrap()
 		}
-		pause := time.NewTimer(joinPause)
-		select {
-		case <-pause.C:
-		case <-ctx.Done():
-			pause.Stop()
+		if !sleep.For(ctx, joinPause) {
 			var reasons []string
 			for _, addr := range jn.Self.Config.Join {
 				reasons = append(reasons, addr+": "+lastError[addr])

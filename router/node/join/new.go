@@ -29,6 +29,15 @@ type Deps struct {
 	Replicas Replicas
 	Monitor  Monitor
 	Admin    Admin
+	// Strangers may be nil.
+	Strangers Strangers
+}
+
+// Strangers judges nodes of other clusters.
+type Strangers interface {
+	// MayBeEmptyMember reports whether the node at an address may be a member that has begun again with an
+	// empty folder. It then says nothing against this node's folder.
+	MayBeEmptyMember(addr string) bool
 }
 
 // Peers reaches the other nodes.

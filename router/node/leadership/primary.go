@@ -39,8 +39,19 @@ func (ld *Leadership) FirstEntry(c *replica.Replica, term uint64) *order.Request
 	return &order.Request{
 		Command: &a, Deadline: time.Now().Add(timing.AssignWait),
 		// The entry fails if an earlier one took the epoch or another node leads by now.
-		// RecordPrimaries then corrects the record.
-		Done: func(order.Answer) {},
+		// RecordPrimaries then corrects the record, unless that names this node for an earlier term.
+		Done: func(answer order.Answer) {
+			if answer.Err != nil || answer.Reply.Outcome.Committed {
+				return
+			}
+			ld.Self.GoUnlessStopping(func() {
+				_ = c.State.Settle() // so that the epoch is the present one; a closed replica records nothing
+				tasks := c.State.Tasks()
+				if held, _ := tasks.Find(policy.TaskPrimary); held.Holder == a.Holder {
+					ld.recordPrimary(c)
+				}
+			})
+		},
 	}
 }
 

@@ -6,7 +6,7 @@
 // policy move anything.
 //
 // Shares refer to the whole machine, not to the limits of a container, because policies compare the
-// nodes of a cluster.
+// nodes of a cluster. Only [DefaultMemory] follows those limits.
 package measure
 
 import (

@@ -4,6 +4,7 @@
 // is promoted when it has caught up. A replica that it replaces leaves only then. A leaving replica
 // votes until it is removed. Then its catalog row is deleted, and its node wipes it. A standby is
 // never promoted. A voter that becomes one is removed, and joins again under a new replica id.
+// The primary keeps its log for that replica, which continues from the old data (package reconcile).
 //
 // Every node is a member of the system group (voters.go). Up to five vote, spread over zones. A
 // voter that stays away loses its vote to another node, and returns under a new replica id.

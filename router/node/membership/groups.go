@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"lockstep/engine"
@@ -109,8 +110,8 @@ func (mem *Membership) changeMembers(ctx context.Context, c *replica.Replica, g 
 }
 
 // demote removes one voter that has become a standby. The Raft library can't take a vote away, so
-// addMissing then lets its node join again under a new replica id. The primary, the tasks and
-// the requests move first.
+// addMissing then lets its node join again under a new replica id, which continues from the same data.
+// The primary, the tasks and the requests move first.
 func (mem *Membership) demote(ctx context.Context, c *replica.Replica, g *ledGroup, members *txlog.Membership, demoted []txlog.Member) error {
 	if len(demoted) == 0 {
 		return nil
@@ -131,6 +132,9 @@ func (mem *Membership) demote(ctx context.Context, c *replica.Replica, g *ledGro
 	return mem.removeOneVoter(ctx, c, members, demoted)
 }
 
+// demotion is what a local replica has done since it became a standby.
+type demotion struct{ compacted sync.Once }
+
 // Retire sends the requests for a local replica to other nodes once demote may remove it. Those in
 // progress at the removal would end with an unknown outcome.
 func (mem *Membership) Retire(c *replica.Replica) {
@@ -141,8 +145,12 @@ func (mem *Membership) Retire(c *replica.Replica) {
 		return
 	}
 	voters, _ := c.Log.KnownVoters()
+	votes := slices.Contains(voters, c.Log.Replica())
+	if votes { // its successor gets a copy of the log since the last snapshot
+		replica.Local[demotion](c).compacted.Do(c.Log.CompactSoon)
+	}
 	joins := func(p catalog.Replica) bool { return !p.Leaving && !slices.Contains(voters, p.ID) }
-	c.SetRetiring(slices.Contains(voters, c.Log.Replica()) && !slices.ContainsFunc(cat.VotingReplicas(c.Group), joins))
+	c.SetRetiring(votes && !slices.ContainsFunc(cat.VotingReplicas(c.Group), joins))
 }
 
 // removeOneVoter removes one leaving voter. Nodes may have failed since the removal was approved, so
@@ -228,6 +236,8 @@ func (mem *Membership) removeMember(ctx context.Context, c *replica.Replica, m t
 		if err := c.Log.DropStart(ctx); err != nil {
 			return err
 		}
+	} else if p.Kind == catalog.KindStandby && !p.Leaving { // its successor continues where it ends
+		c.Log.KeepLogFor(m.Replica)
 	}
 	if err := mem.alter(ctx, c, func() error { return c.Log.Remove(ctx, m.Replica) }); err != nil {
 		return err

@@ -14,6 +14,7 @@ import (
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/config"
 	"lockstep/router/zones"
+	"lockstep/txlog"
 )
 
 // Status returns this node's view of the whole cluster.
@@ -31,11 +32,26 @@ func (mon *Monitor) Status() api.ClusterStatus {
 		s.Groups[i].FailedRuns = mon.failedRuns(s.Groups[i].Name)
 	}
 	explainDoubts(s.Groups, mon.Self.Clock.Now())
-	s.Mirrors, s.Latency = mon.mirrors(cat), mon.latency(cat)
+	reports := recentReports(cat, mon.ReportOf)
+	s.Mirrors, s.Latency = mirrorsOf(cat, reports), mergeLatency(recentReports(cat, mon.CachedReport))
 	ofSites, stopped := mon.Hooks.SiteTroubles(&s)
-	s.Troubles = slices.Concat(ofSites, withoutEchoes(diagnose(withoutHealth(s, stopped)), cat), rolloutTroubles(cat, mon.Self.Clock.Now()), mirrorTroubles(s.Mirrors), mon.unguardedDeploys(cat))
+	s.Troubles = slices.Concat(ofSites, withoutEchoes(diagnose(withoutHealth(s, stopped)), cat), workloadTroubles(&s, cat, reports, mon.Self.Clock.Now()))
+	nameCauses(&s, reports)
+	if subjects, ok := mon.Hooks.(subjectHooks); ok {
+		subjects.CompleteStatus(&s, cat, reports)
+	}
 	api.SortTroubles(s.Troubles)
 	return s
+}
+
+// recentReports returns the reports of the nodes that answer.
+func recentReports(cat *catalog.Catalog, reportOf func(txlog.NodeID) (NodeReport, bool)) (all []NodeReport) {
+	for _, row := range cat.Nodes {
+		if r, ok := reportOf(row.ID); ok {
+			all = append(all, r)
+		}
+	}
+	return all
 }
 
 // withoutHealth hides the health of stopped groups. The advice to wait for elections or to recover them

@@ -81,14 +81,47 @@ func unfinishedRestart(nodes []api.NodeStatus) []api.Trouble {
 	}}
 }
 
+// Cause is why a node is away, and the remedy.
+type Cause struct {
+	What string `json:"what"`
+	Do   string `json:"do"`
+	// Told means that the node has said so itself. That counts for more than what others have seen.
+	Told bool `json:"told,omitempty"`
+}
+
+// nameCauses replaces the silence of a node and the general advice, if any node knows more.
+func nameCauses(s *api.ClusterStatus, reports []NodeReport) {
+	for i := range s.Nodes {
+		n := &s.Nodes[i]
+		var cause Cause
+		for _, r := range reports {
+			if c, ok := r.Causes[n.Name]; ok && (c.Told || !cause.Told) {
+				cause = c
+			}
+		}
+		if cause.What == "" || n.Status != "unavailable" && n.Status != "suspect" {
+			continue
+		}
+		general := describeNode(n)
+		n.Reason = cause.What
+		if at := slices.IndexFunc(s.Troubles, func(t api.Trouble) bool { return t.Node == n.Name && t.What == general }); at >= 0 {
+			s.Troubles[at].What, s.Troubles[at].Do = describeNode(n), cause.Do
+		}
+	}
+}
+
+func describeNode(n *api.NodeStatus) string {
+	if n.Reason == "" {
+		return n.Name + " is " + n.Status
+	}
+	return n.Name + " is " + n.Status + ": " + n.Reason
+}
+
 func nodeTroubles(n *api.NodeStatus, s *api.ClusterStatus) (out []api.Trouble) {
 	add := func(severity, what, affects, do string) {
 		out = append(out, api.Trouble{Severity: severity, Node: n.Name, What: what, Affects: affects, Do: do})
 	}
-	why := n.Name + " is " + n.Status
-	if n.Reason != "" {
-		why += ": " + n.Reason
-	}
+	why := describeNode(n)
 	switch n.Status {
 	case "unavailable":
 		add(api.Warning, why, affected(n.Name, s), unresponsiveAdvice(n.Name, s))

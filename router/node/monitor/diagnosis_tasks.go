@@ -71,6 +71,12 @@ func failedTrouble(n *api.NodeStatus, f tasks.Failure) api.Trouble {
 	return t
 }
 
+// workloadTroubles returns those of deployed tasks and mirrors. They are not in the rows of these services,
+// because a Monitor shows them with any Hooks.
+func workloadTroubles(s *api.ClusterStatus, cat *catalog.Catalog, reports []NodeReport, now time.Time) []api.Trouble {
+	return slices.Concat(rolloutTroubles(cat, now), mirrorTroubles(s.Mirrors), unguardedDeploys(cat, reports))
+}
+
 // rolloutTroubles describes the rollouts that are under way or have failed.
 func rolloutTroubles(cat *catalog.Catalog, now time.Time) (out []api.Trouble) {
 	for _, t := range cat.Tasks {
@@ -100,14 +106,14 @@ func nobodyHolds(task, group string) string {
 }
 
 // unguardedDeploys names the nodes that run deployed programs while authentication is off.
-func (mon *Monitor) unguardedDeploys(cat *catalog.Catalog) []api.Trouble {
+func unguardedDeploys(cat *catalog.Catalog, reports []NodeReport) []api.Trouble {
 	if cat.Directory().On {
 		return nil
 	}
 	var nodes []string
-	for _, row := range cat.Nodes {
-		if r, ok := mon.ReportOf(row.ID); ok && r.Deploys {
-			nodes = append(nodes, row.Name)
+	for _, r := range reports {
+		if r.Deploys {
+			nodes = append(nodes, r.Name)
 		}
 	}
 	if len(nodes) == 0 {

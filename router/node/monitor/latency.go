@@ -1,21 +1,8 @@
 package monitor
 
-import (
-	"lockstep/router/api"
-	"lockstep/router/node/catalog"
-)
+import "lockstep/router/api"
 
-// latency merges the recent latencies of the nodes that answer.
-func (mon *Monitor) latency(cat *catalog.Catalog) api.Latency {
-	var reports []NodeReport
-	for _, row := range cat.Nodes {
-		if r, ok := mon.CachedReport(row.ID); ok {
-			reports = append(reports, r)
-		}
-	}
-	return mergeLatency(reports)
-}
-
+// mergeLatency merges the recent latencies of several nodes.
 func mergeLatency(reports []NodeReport) (l api.Latency) {
 	var all []api.LatencyBucket
 	for i := range reports {

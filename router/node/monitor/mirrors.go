@@ -13,21 +13,16 @@ import (
 // lateMirror is the delay from which status warns.
 const lateMirror = time.Minute
 
-// mirrors combines the definitions of mirrors with what their holders report.
-func (mon *Monitor) mirrors(cat *catalog.Catalog) (all []api.MirrorStatus) {
+// mirrorsOf combines the definitions of mirrors with what their holders report.
+func mirrorsOf(cat *catalog.Catalog, reports []NodeReport) (all []api.MirrorStatus) {
 	var reported []api.MirrorStatus
+	for _, r := range reports {
+		reported = append(reported, r.Mirrors...)
+	}
 	for _, t := range cat.Tasks {
 		m := t.Definition.Mirror
 		if m == nil {
 			continue
-		}
-		if reported == nil {
-			reported = []api.MirrorStatus{}
-			for _, row := range cat.Nodes {
-				if r, recent := mon.ReportOf(row.ID); recent {
-					reported = append(reported, r.Mirrors...)
-				}
-			}
 		}
 		s := api.MirrorStatus{Phase: api.MirrorVacant}
 		for _, r := range reported {

@@ -105,3 +105,9 @@ type Hooks interface {
 	Reassess()
 	SiteTroubles(s *api.ClusterStatus) (troubles []api.Trouble, stopped []string)
 }
+
+// subjectHooks are more methods of a node's Hooks, which can't grow because it is released.
+type subjectHooks interface {
+	CompleteReplicaReport(c *replica.Replica, r *ReplicaReport)
+	CompleteStatus(s *api.ClusterStatus, cat *catalog.Catalog, reports []NodeReport)
+}

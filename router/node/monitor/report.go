@@ -1,6 +1,7 @@
 package monitor
 
 import (
+	"encoding/json"
 	"math"
 	"runtime"
 	"slices"
@@ -82,14 +83,21 @@ type NodeReport struct {
 	Failover    datadir.Failover `json:"failover,omitzero"`
 	Promised    uint64           `json:"promised,omitempty"`
 	Unconfirmed bool             `json:"unconfirmed,omitempty"`
-	// SetAside counts its copies from before a failover that have more than the cluster.
-	SetAside int `json:"set_aside,omitempty"`
+	// SetAside counts its former copies that may have more than the cluster. AsideOf names the first of
+	// their groups, and Revoked the first lost revocations that it has found in them.
+	SetAside int      `json:"set_aside,omitempty"`
+	AsideOf  []string `json:"aside_of,omitempty"`
+	Revoked  []string `json:"revoked,omitempty"`
 	// Blocked says why nodes can't drain, by id; the system group's leader sets it. You is the
 	// asker's entitlement, and Where has the Raft addresses of reachable peers. Heartbeats have
 	// neither.
 	Blocked map[string][]string `json:"blocked,omitempty"`
 	You     Entitlement         `json:"you"`
 	Where   map[string]string   `json:"where,omitempty"`
+	// Causes says why other nodes are away, by their names, as far as this one knows.
+	Causes map[string]Cause `json:"causes,omitempty"`
+	// Subjects has the data of the services that have no field here, by their names.
+	Subjects map[string]json.RawMessage `json:"subjects,omitempty"`
 
 	Primaries int64 `json:"-"` // the number of Groups that it leads; see count
 }
@@ -175,6 +183,8 @@ type ReplicaReport struct {
 	TimerTroubles []api.Trouble   `json:"timer_troubles,omitempty"`
 	BrokenRoles   api.BrokenRoles `json:"broken_roles,omitzero"`
 	api.Doubts
+	// CallTroubles come from every replica, because each runs queries.
+	CallTroubles []api.Trouble `json:"call_troubles,omitempty"`
 
 	Change *api.SchemaChange `json:"schema_change,omitempty"`
 }
@@ -242,6 +252,9 @@ func (mon *Monitor) replicaReport(c *replica.Replica) ReplicaReport {
 		report.ReceivedBytes = c.Log.StateReceived()
 	}
 	mon.reportChecks(c, &report)
+	if subjects, ok := mon.Hooks.(subjectHooks); ok {
+		subjects.CompleteReplicaReport(c, &report)
+	}
 	report.SizeBytes, report.ApplyRate = replica.Local[pace](c).measure(c, pos.Revision)
 	return report
 }

@@ -1,6 +1,7 @@
 package placement
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -108,10 +109,7 @@ func (p *Plan) place(set *policy.Set, in *policy.Input, t Task, held []Held) {
 			}
 			continue
 		}
-		cause := s.Cause
-		if cause == "" {
-			cause = policy.Normal
-		}
+		cause := cmp.Or(s.Cause, policy.Normal)
 		p.Assign = append(p.Assign, Assign{Slot: SlotName(t.Name, i), Holder: s.Node, Cause: cause, Why: s.Why})
 	}
 }

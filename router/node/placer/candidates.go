@@ -1,7 +1,6 @@
 package placer
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
@@ -21,7 +20,7 @@ import (
 func (pl *Placer) TaskInput(group, task string) (policy.Input, error) {
 	cat := pl.Catalog.Current()
 	if _, ok := cat.Group(group); !ok {
-		return policy.Input{}, &api.Problem{Code: "unknown_group", Group: group, Detail: fmt.Sprintf("there is no group %q", group)}
+		return policy.Input{}, api.UnknownGroup(group)
 	}
 	var in *policy.Input
 	var held []placement.Held
@@ -133,7 +132,7 @@ func (pl *Placer) HeldSlots(cat *catalog.Catalog, list []engine.Task) []placemen
 	out := make([]placement.Held, 0, len(list))
 	for i := range list {
 		t := &list[i]
-		out = append(out, placement.Held{Slot: t.Name, Holder: cat.HolderName(txlog.NodeID(t.Holder)), Since: time.UnixMilli(t.SinceMillis)})
+		out = append(out, placement.Held{Slot: t.Name, Holder: cat.HolderName(txlog.NodeID(t.Holder)), Since: time.UnixMilli(t.Tenure().SinceMillis)})
 	}
 	return out
 }
@@ -164,12 +163,17 @@ func (pl *Placer) GroupInput(cat *catalog.Catalog, c *replica.Replica) *policy.I
 	return in
 }
 
-// candidate describes a node for the policies.
-func (pl *Placer) candidate(row catalog.Node, states map[string]supervision.Status) policy.Candidate {
-	x := policy.Candidate{Node: policy.Node{
-		Name: row.Name, Status: policy.Unavailable, Labels: row.Labels, Version: row.Version, OS: row.OS, Arch: row.Arch,
+// unmeasured describes a node with only what the catalog knows.
+func unmeasured(row catalog.Node, status string) policy.Candidate {
+	return policy.Candidate{Node: policy.Node{
+		Name: row.Name, Status: status, Labels: row.Labels, Version: row.Version, OS: row.OS, Arch: row.Arch,
 		MemoryFree: 1, DiskFree: 1, Dedicated: row.Dedicated,
 	}}
+}
+
+// candidate describes a node for the policies.
+func (pl *Placer) candidate(row catalog.Node, states map[string]supervision.Status) policy.Candidate {
+	x := unmeasured(row, policy.Unavailable)
 	if s, ok := states[row.Name]; ok {
 		x.Node.Status, x.Node.HeartbeatAge = string(s.State), s.Age
 	}
@@ -180,14 +184,19 @@ func (pl *Placer) candidate(row catalog.Node, states map[string]supervision.Stat
 		}
 		return x
 	}
-	x.Node.CPU, x.Node.MemoryFree, x.Node.DiskFree = r.CPU, r.MemoryFree, r.DiskFree
-	x.Node.Uptime = time.Duration(r.UptimeSeconds) * time.Second
-	x.Node.Tasks, x.Node.Partitions = int64(len(r.Holds)), int64(len(r.Groups))
-	x.Node.Primaries = r.Primaries
-	if r.Status == "draining" && x.Node.Status == policy.Available {
-		x.Node.Status = policy.Draining // its process is stopping
-	}
+	addReport(&x.Node, &r)
 	return x
+}
+
+// addReport adds what a node has reported about itself.
+func addReport(n *policy.Node, r *monitor.NodeReport) {
+	n.CPU, n.MemoryFree, n.DiskFree = r.CPU, r.MemoryFree, r.DiskFree
+	n.Uptime = time.Duration(r.UptimeSeconds) * time.Second
+	n.Tasks, n.Partitions = int64(len(r.Holds)), int64(len(r.Groups))
+	n.Primaries = r.Primaries
+	if r.Status == "draining" && n.Status == policy.Available {
+		n.Status = policy.Draining // its process is stopping
+	}
 }
 
 // candidatePart describes a replica for the policies. Its lag is relative to the revision own.

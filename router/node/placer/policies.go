@@ -12,6 +12,7 @@ import (
 	"lockstep/policy"
 	"lockstep/router/api"
 	"lockstep/router/node/catalog"
+	"lockstep/router/node/internal/upgrade"
 )
 
 // policyCatalog is the first version of the catalog's schema that has policies.
@@ -99,7 +100,7 @@ func (pl *Placer) PutPolicy(ctx context.Context, put api.PolicyPut) (api.PolicyR
 		return result, &api.Problem{Code: "invalid", Detail: "task.failures needs format 2, because older nodes would ignore the policy: upgrade all nodes and raise the cluster's format"}
 	}
 	if p.NamesPush() && pl.Catalog.ClusterFormat() < engine.FormatServices {
-		return result, &api.Problem{Code: "invalid", Detail: fmt.Sprintf("push tasks need format %d: upgrade all nodes, then run: lockstep cluster format %[1]d", engine.FormatServices)}
+		return result, &api.Problem{Code: "invalid", Detail: upgrade.Refusal("push tasks need", engine.FormatServices)}
 	}
 	if p.NamesStandbys() && pl.Catalog.ClusterFormat() < engine.FormatGuards {
 		return result, &api.Problem{Code: "invalid", Detail: fmt.Sprintf("partition.kind and the role standby need format %d, because older nodes would ignore the policy: upgrade all nodes, then run: lockstep cluster format %[1]d", engine.FormatGuards)}
@@ -265,8 +266,7 @@ func (pl *Placer) everyTask(cat *catalog.Catalog) (list []*policy.Input) {
 // healthy.
 func (pl *Placer) idealCandidates(cat *catalog.Catalog, group string) (there, free []policy.Candidate) {
 	for _, row := range cat.Nodes {
-		c := policy.Candidate{Node: policy.Node{Name: row.Name, Status: policy.Available, Labels: row.Labels, Version: row.Version,
-			OS: row.OS, Arch: row.Arch, MemoryFree: 1, DiskFree: 1, Dedicated: row.Dedicated}}
+		c := unmeasured(row, policy.Available)
 		p, has := cat.Replica(group, row.ID)
 		if !has {
 			free = append(free, c)

@@ -118,18 +118,11 @@ func (pl *Placer) readerInput(now time.Time, cat *catalog.Catalog, g catalog.Gro
 			continue
 		}
 		r, heard := reports[p.Node]
-		x := policy.Candidate{Node: policy.Node{
-			Name: row.Name, Status: policy.Unavailable, Labels: row.Labels, Version: row.Version, OS: row.OS, Arch: row.Arch,
-			Dedicated: row.Dedicated, CPU: r.CPU, MemoryFree: r.MemoryFree, DiskFree: r.DiskFree,
-			Uptime: time.Duration(r.UptimeSeconds) * time.Second, Tasks: int64(len(r.Holds)), Partitions: int64(len(r.Groups)),
-		}}
+		x := unmeasured(row, policy.Unavailable)
 		if s, watched := states[row.Name]; watched {
 			x.Node.Status, x.Node.HeartbeatAge = string(s.State), s.Age
 		}
-		if r.Status == "draining" && x.Node.Status == policy.Available {
-			x.Node.Status = policy.Draining // its process is stopping
-		}
-		x.Node.Primaries = r.Primaries
+		addReport(&x.Node, &r)
 		reported, open := r.Groups[g.Name]
 		role := roleOf(cat, p, row.ID.String() == leader, &reported, func(p catalog.Replica) bool { return votesAmong(voters, p) })
 		part := &policy.Partition{Role: role, Status: policy.Unavailable}

@@ -1,13 +1,6 @@
 package process
 
-import (
-	"errors"
-	"fmt"
-	"time"
-
-	"lockstep/engine/store"
-	"lockstep/txlog"
-)
+import "time"
 
 // Go runs f in the background. f must return soon after Ctx ends.
 func (p *Process) Go(f func()) { p.work.Go(f) }
@@ -32,12 +25,15 @@ func (p *Process) Wait() {
 
 // Fatal records the first error after which the node must stop.
 func (p *Process) Fatal(err error) {
-	if errors.Is(err, store.ErrCorrupt) {
-		err = fmt.Errorf("%w. %s", err, txlog.ReplaceNode)
-	}
 	p.failOnce.Do(func() {
+		if p.Explain != nil {
+			err = p.Explain(err)
+		}
 		p.Log.Error("the node stops", "error", err)
 		p.failed <- err
+		if p.Config.OnFailure != nil {
+			p.Config.OnFailure(err)
+		}
 	})
 }
 

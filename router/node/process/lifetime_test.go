@@ -3,6 +3,7 @@ package process
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -23,6 +24,7 @@ func newProcess(t *testing.T) *Process {
 
 func TestFirstFatalErrorWins(t *testing.T) {
 	p := newProcess(t)
+	p.Explain = func(err error) error { return fmt.Errorf("%w. %s", err, txlog.ReplaceNode) }
 	p.Fatal(store.ErrCorrupt)
 	p.Fatal(errors.New("a consequence"))
 	if err := <-p.Failed(); !errors.Is(err, store.ErrCorrupt) || !strings.Contains(err.Error(), txlog.ReplaceNode) {

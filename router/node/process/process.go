@@ -27,6 +27,8 @@ type Process struct {
 	Clock   *clock.Clock // the time that the nodes agree on
 	Env     *lang.Env
 	Meter   *measure.Meter // measures the machine
+	// Explain adds the remedy to a fatal error. It may be nil.
+	Explain func(error) error
 
 	// Draining is set when the node begins to stop. Ctx ends later, when its work must end.
 	Draining atomic.Bool

@@ -5,17 +5,11 @@ import (
 	"time"
 
 	"lockstep/router/node/timing"
+	"lockstep/txlog/sleep"
 )
 
 // Sleep waits for d, or until the context ends.
-func Sleep(ctx context.Context, d time.Duration) {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-	case <-ctx.Done():
-	}
-}
+func Sleep(ctx context.Context, d time.Duration) { sleep.For(ctx, d) }
 
 // Await polls until check succeeds, the context ends or the node stops.
 func Await[T any](ctx context.Context, p *Process, check func() (T, bool)) (T, error) {

@@ -7,8 +7,13 @@
 // upgrades the catalog's schema and drives changes to voters and draining nodes.
 //
 // A leaving replica votes until the primary removes it. Then its row is deleted, and this node
-// wipes its log, evidence and data. A replaced replica's evidence and data are kept while the node
-// has a replica of the group.
+// wipes its log, evidence and data. A replaced replica's data is kept while the node has a replica
+// of the group. Data that a failover, a recovery or a verdict has given up is first listed as lost
+// (shards.go). It then stays until package site drops it (lost.go), even if the group is deleted.
+//
+// A standby takes over the log and the state of its predecessor on this node (inherit.go). It follows
+// at once, so a failover can use it. It serves and can be promoted only when package verify has compared
+// it with a voter. Unfit data is set aside, and the standby is sent the state. So is the catalog always.
 //
 // A starting node asks all known nodes whether the catalog was rebuilt, and catches up before it
 // opens replicas. If the catalog has no majority, it waits only a few seconds, because groups must
@@ -18,7 +23,7 @@
 //
 //	groups/S-R     replica R of shard S; empty for a witness, because no folder means data loss
 //	aside/S-R      a replaced replica; earlier ones of the shard are wiped when a successor has caught up, and all with the group
-//	shards.json    the shards that failovers left here, and the names of their groups
+//	shards.json    the names of the shards' groups, and the lost data
 //	formers.json   a JSON array of the shards that rebuilt groups had before
 //
 // # What it never does

@@ -96,3 +96,17 @@ func TestANodeKeepsItsCatalogWhileItRebuildsIt(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+// A deletion and a lost creation look alike in the new catalog. Only its incarnation tells them apart.
+func TestOnlyACatalogThatWentBackLosesCopies(t *testing.T) {
+	before := westCatalog(catalog.Sites{}, catalog.Group{Name: "new", Shard: 7}, catalog.Group{Name: "moved", Shard: 8})
+	after := westCatalog(catalog.Sites{}, before.Groups[1])
+	after.AllReplicas, after.Revision = nil, 1
+	if list := shardsAfter(t, before, after); len(list.Lost) != 0 {
+		t.Errorf("after a deletion and a removal, the list is %+v", list)
+	}
+	after.Incarnation = 1
+	if list := shardsAfter(t, before, after); len(list.Lost) != 2 || list.Lost[0].ID() != "7" || list.Lost[1].ID() != "8-1" {
+		t.Errorf("after a recovery, the list is %+v", list)
+	}
+}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -14,35 +13,30 @@ import (
 
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/datadir"
+	"lockstep/txlog"
 	"lockstep/txlog/system"
 )
 
-// shardsFile has a shardList. After a failover, the catalog can't tell the old site which data is whose:
-// it doesn't know the groups that were created there since.
-const shardsFile = "shards.json"
+// maxSamples limits the copies of a shard that stay after a majority's verdict. A bad build or disk makes each
+// successor differ too, although it has executed only the group's log.
+const maxSamples = 3
 
-// shardList names the groups of this node's replicas in a cluster with sites.
-type shardList struct {
-	// Era and Revision are those of the catalog that the list was made from.
-	Era      uint64            `json:"era"`
-	Revision uint64            `json:"revision,omitempty"`
-	Groups   map[uint64]string `json:"groups"`
-	// Data has the ids of the replicas that are not witnesses.
-	Data map[uint64]uint64 `json:"data,omitempty"`
-	// Lost has the shards that failovers left in the old site. Spare has those that they left in the new
-	// one, which have no more than the groups kept.
-	Lost  []LostCopy `json:"lost,omitempty"`
-	Spare []LostCopy `json:"spare,omitempty"`
-}
-
-// LostCopy is a replica that a failover has replaced. It may have transactions that the cluster lacks.
+// LostCopy is a replica that a failover, a recovery or a verdict has given up. It may have transactions
+// that the cluster lacks.
 type LostCopy struct {
 	Group string `json:"group"`
 	Shard uint64 `json:"shard"`
-	// Era is that of the failover.
+	// Era is that of the failover, or 0.
 	Era uint64 `json:"era"`
 	// Data is the id that it had last, or 0 for a witness.
 	Data uint64 `json:"data,omitempty"`
+	// Single means that only the replica Data is lost. Otherwise all replicas of the shard are.
+	Single bool `json:"single,omitempty"`
+	// Differed means that its history or its data is not the group's. Equal is a revision at which they were equal.
+	Differed bool   `json:"differed,omitempty"`
+	Equal    uint64 `json:"equal,omitempty"`
+	// Redundant means that it differed, but has nothing of its own or is beyond maxSamples.
+	Redundant bool `json:"redundant,omitempty"`
 	// Dropped means that its deletion has begun.
 	Dropped bool `json:"dropped,omitempty"`
 	// Dir is the folder with the state of Replica. It is empty if there is nothing to keep, as for a
@@ -53,61 +47,19 @@ type LostCopy struct {
 	Earlier *LostCopy `json:"-"`
 }
 
-// saveShards updates shardsFile. It must run before any replica is created or wiped (basis).
-func (rc *Reconciler) saveShards(cat *catalog.Catalog) error {
-	rc.saving.Lock()
-	defer rc.saving.Unlock()
-	old := rc.shardList()
-	if !cat.Sites.On() && old.Groups == nil {
-		return nil
+// ID names the data for operators.
+func (l LostCopy) ID() string {
+	if l.Single {
+		return datadir.ReplicaName(l.Shard, l.Data)
 	}
-	// After a restart the catalog may be older than the list, or still empty. A shard that the list forgets is wiped.
-	self, known := cat.Node(rc.Self.ID)
-	if !known || cat.Sites.Era < old.Era || cat.Sites.Era == old.Era && cat.Revision < old.Revision {
-		return nil
-	}
-	next := shardList{Era: cat.Sites.Era, Revision: cat.Revision, Groups: map[uint64]string{}, Data: map[uint64]uint64{}, Lost: old.Lost, Spare: old.Spare}
-	for _, g := range cat.Groups {
-		if p, mine := cat.Replica(g.Name, rc.Self.ID); mine {
-			if next.Groups[g.Shard] = g.Name; p.Kind != catalog.KindWitness {
-				next.Data[g.Shard] = p.ID
-			}
-		}
-	}
-	if next.Era > old.Era {
-		f := rc.Hooks.LastFailover()
-		tookOver := f.Era == next.Era && f.Site == self.Site() && slices.Contains(f.Nodes, self.ID)
-		for _, shard := range slices.Sorted(maps.Keys(old.Groups)) {
-			left := LostCopy{Group: old.Groups[shard], Shard: shard, Era: next.Era, Data: old.Data[shard]}
-			switch g, _ := cat.Group(left.Group); {
-			case cat.GroupOf(shard) != "":
-			case tookOver && g.Origin != nil && g.Origin.Shard == shard:
-				next.Spare = append(slices.Clip(next.Spare), left)
-			default:
-				next.Lost = append(slices.Clip(next.Lost), left)
-			}
-		}
-	} else if old.Groups != nil && maps.Equal(next.Groups, old.Groups) && maps.Equal(next.Data, old.Data) {
-		return nil
-	}
-	return rc.writeShards(next)
+	return strconv.FormatUint(l.Shard, 10)
 }
 
-func (rc *Reconciler) shardList() shardList {
-	rc.mu.Lock()
-	defer rc.mu.Unlock()
-	return rc.shards
-}
+// isQuarantined reports whether the data is beside its evidence. No recovery looks for a source there.
+func (l LostCopy) isQuarantined() bool { return l.Differed && !catalog.IsSystem(l.Shard) }
 
-// writeShards replaces the list. The caller holds rc.saving.
-func (rc *Reconciler) writeShards(list shardList) error {
-	if err := rc.Dir.WriteJSON(filepath.Join(rc.Dir.Path, shardsFile), list, true); err != nil {
-		return fmt.Errorf("record the groups of this node's copies: %w", err)
-	}
-	rc.mu.Lock()
-	defer rc.mu.Unlock()
-	rc.shards = list
-	return nil
+func (l LostCopy) covers(r datadir.ReplicaID) bool {
+	return l.Shard == r.Shard && (!l.Single || l.Data == r.Replica)
 }
 
 // inPlace returns the replicas that are neither wiped nor set aside. A lost one may have only its log left.
@@ -115,19 +67,74 @@ func (rc *Reconciler) inPlace() ([]datadir.ReplicaID, error) {
 	found, err := rc.Dir.Replicas()
 	for _, l := range rc.shardList().Lost {
 		r := datadir.ReplicaID{Shard: l.Shard, Replica: l.Data}
-		if l.Data == 0 || l.Dropped || slices.Contains(found, r) {
+		if l.Data == 0 || l.Dropped || l.isQuarantined() || slices.Contains(found, r) {
 			continue
 		}
-		if _, missing := os.Stat(rc.asideDir(r)); missing != nil && rc.Replicas.Logs().HasData(r.Shard, r.Replica) {
+		if rc.hasOnlyItsLog(r) {
 			found = append(found, r)
 		}
 	}
 	return found, cmp.Or(err, rc.Self.Ctx.Err()) // a stopping node finds no logs
 }
 
-// isLostFolder reports whether the named replica belongs to a lost shard.
+func (rc *Reconciler) hasOnlyItsLog(r datadir.ReplicaID) bool {
+	return !exists(rc.asideDir(r)) && rc.Replicas.Logs().HasData(r.Shard, r.Replica)
+}
+
+// exists takes a folder that can't be read for one that has data.
+func exists(path string) bool {
+	_, err := os.Stat(path)
+	return !errors.Is(err, os.ErrNotExist)
+}
+
+// isLostFolder reports whether the named replica belongs into the folder aside, as lost data.
 func (rc *Reconciler) isLostFolder(name string) bool {
-	return slices.ContainsFunc(rc.shardList().Lost, func(l LostCopy) bool { return strings.HasPrefix(name, strconv.FormatUint(l.Shard, 10)+"-") })
+	return slices.ContainsFunc(rc.shardList().Lost, func(l LostCopy) bool {
+		return !l.isQuarantined() && (name == l.ID() || strings.HasPrefix(name, l.ID()+"-"))
+	})
+}
+
+// isQuarantined reports whether a replica has diverged, and its data is not discarded yet.
+func (rc *Reconciler) isQuarantined(r datadir.ReplicaID) bool {
+	return slices.ContainsFunc(rc.shardList().Lost, func(l LostCopy) bool { return l.isQuarantined() && l.covers(r) })
+}
+
+// listDiverged adds a replica to the lost ones if it has diverged. It returns the evidence, unless nothing is left to do.
+func (rc *Reconciler) listDiverged(r datadir.ReplicaID) (*datadir.Evidence, error) {
+	if !rc.Replicas.Diverged(r) || catalog.IsSystem(r.Shard) || !rc.Dir.Has(r.Shard, r.Replica) && (rc.isQuarantined(r) || !exists(rc.Dir.QuarantineDir(r))) {
+		return nil, nil
+	}
+	all, err := rc.Dir.Evidence()
+	i := slices.IndexFunc(all, func(e *datadir.Evidence) bool { return e.Shard == r.Shard && e.Replica == r.Replica })
+	if i < 0 {
+		return nil, cmp.Or(err, errors.New("the evidence against a copy is not written yet"))
+	}
+	e := all[i]
+	l := LostCopy{Group: e.Group, Shard: r.Shard, Data: r.Replica, Single: true, Differed: true, Equal: e.EqualRevision, Redundant: e.HasNothingOfItsOwn()}
+	if rc.isQuarantined(r) {
+		return e, nil
+	}
+	return e, rc.changeShards(func(list *shardList) {
+		list.forget(l)
+		samples := slices.DeleteFunc(slices.Clone(list.Lost), func(o LostCopy) bool { return o.Shard != l.Shard || !o.isQuarantined() || o.Redundant })
+		l.Redundant = l.Redundant || len(samples) >= maxSamples && !e.Outvoted && !e.Chosen
+		list.Lost = append(list.Lost, l)
+	})
+}
+
+// quarantine takes a diverged replica's data out of its place, as package replica does when it replaces the
+// replica. rc.unopened is held.
+func (rc *Reconciler) quarantine(ctx context.Context, r datadir.ReplicaID) error {
+	e, err := rc.listDiverged(r)
+	if e == nil || err != nil {
+		return err
+	}
+	if e.Outvoted && rc.Replicas.Logs().HasData(r.Shard, r.Replica) { // the rest of its log may exist nowhere else
+		if err := rc.applyTailInPlace(ctx, r); err != nil && !errors.Is(err, txlog.ErrCompacted) {
+			return err
+		}
+	}
+	return rc.Dir.Quarantine(e)
 }
 
 // setLostAside moves the state of a lost copy aside without reading it, so that no fault in the state or
@@ -142,7 +149,7 @@ func (rc *Reconciler) setLostAside(r datadir.ReplicaID) (isAside bool, err error
 	if err := rc.Dir.SetAside(r); err != nil {
 		return false, err
 	}
-	hasData := func(l LostCopy) bool { return l.Shard == r.Shard && l.Data == r.Replica }
+	hasData := func(l LostCopy) bool { return l.Shard == r.Shard && l.Data == r.Replica && !l.isQuarantined() }
 	if slices.ContainsFunc(rc.shardList().Lost, hasData) && rc.Replicas.Logs().HasData(r.Shard, r.Replica) {
 		// Its state may be gone, and its log may still have every transaction.
 		if err := os.MkdirAll(rc.asideDir(r), 0o750); err != nil {
@@ -158,11 +165,11 @@ func (rc *Reconciler) setLostAside(r datadir.ReplicaID) (isAside bool, err error
 // error the log stays, because it may have acknowledged transactions that exist nowhere else. The caller
 // has the only access to the copy's folder.
 func (rc *Reconciler) CompleteLost(ctx context.Context, l LostCopy) error {
-	if slices.ContainsFunc(rc.shardList().Lost, func(now LostCopy) bool { return now.Shard == l.Shard && now.Dropped }) {
+	if slices.ContainsFunc(rc.shardList().Lost, func(now LostCopy) bool { return now.ID() == l.ID() && now.Dropped }) {
 		return errors.New("it is partly deleted: discard it again")
 	}
 	r := datadir.ReplicaID{Shard: l.Shard, Replica: l.Replica}
-	if !rc.Replicas.Logs().HasData(r.Shard, r.Replica) {
+	if l.isQuarantined() || !rc.Replicas.Logs().HasData(r.Shard, r.Replica) { // the rest of that log is the group's
 		return rc.Self.Ctx.Err() // a stopping node finds no logs
 	}
 	if err := rc.applyTail(ctx, r, l.Dir); err != nil {
@@ -171,51 +178,71 @@ func (rc *Reconciler) CompleteLost(ctx context.Context, l LostCopy) error {
 	return rc.removeLog(ctx, r)
 }
 
-// LostCopies returns the data that this node has set aside as a member of a site that was given up.
-// It returns nothing until that is complete for all failovers up to an era.
+// LostCopies returns the lost data that is set aside. complete means that no more will come of the
+// recoveries in the catalog, and of the failovers up to an era.
 func (rc *Reconciler) LostCopies(era uint64) (found []LostCopy, complete bool, err error) {
+	cat := rc.Catalog.Current()
+	complete = rc.listed.Load() >= cat.Breaks()
 	list := rc.shardList()
-	if list.Era < era && len(list.Groups) > 0 {
-		return nil, false, nil
+	complete = complete && (list.Era >= era || len(list.Groups) == 0)
+	if len(list.Lost) == 0 {
+		return nil, complete, nil
 	}
 	inPlace, err := rc.inPlace()
 	if err != nil {
 		return nil, false, err
 	}
+	aside, err := rc.Dir.AllAside()
+	if err != nil {
+		return nil, false, err
+	}
 	for _, l := range list.Lost {
-		if slices.ContainsFunc(inPlace, func(r datadir.ReplicaID) bool { return r.Shard == l.Shard }) {
-			return nil, false, nil
+		moves := func(r datadir.ReplicaID) bool {
+			return l.covers(r) && (rc.Dir.Has(r.Shard, r.Replica) || !l.isQuarantined() && rc.hasOnlyItsLog(r))
 		}
-		aside, err := rc.Dir.Aside(l.Shard)
-		if err != nil {
-			return nil, false, err
+		isSeed := func(r datadir.ReplicaID) bool { return rc.Replicas.IsSeed(cat, r) }
+		if slices.ContainsFunc(inPlace, moves) || slices.ContainsFunc(aside[l.Shard], isSeed) {
+			// Some are still in use: a loser may vote, and a later catalog may have the shard again.
+			complete = complete && (l.Differed || cat.GroupOf(l.Shard) != "" && !l.Single)
+			continue
 		}
-		for i := 0; i < len(aside) && !l.Dropped; i++ {
+		if l.isQuarantined() && !l.Dropped {
+			if dir := rc.Dir.QuarantineDir(datadir.ReplicaID{Shard: l.Shard, Replica: l.Data}); exists(dir) {
+				l.Dir, l.Replica = dir, l.Data
+			}
+		}
+		for _, r := range list.asideOf(l, aside[l.Shard]) {
+			if l.Dropped {
+				break
+			}
 			if l.Dir != "" {
 				l.Earlier = new(l)
 			}
-			l.Dir, l.Replica = rc.asideDir(aside[i]), aside[i].Replica
+			l.Dir, l.Replica = rc.asideDir(r), r.Replica
 		}
 		found = append(found, l)
 	}
-	return found, true, nil
+	return found, complete, nil
 }
 
-// DropLost deletes the log and the state of a lost shard, and then forgets it. It records its intent
-// first, so that what a crash leaves is never taken for a complete copy.
+// DropLost is DropCopy for a whole shard.
 func (rc *Reconciler) DropLost(ctx context.Context, shard uint64) error {
-	aside, err := rc.Dir.Aside(shard)
+	return rc.DropCopy(ctx, LostCopy{Shard: shard})
+}
+
+// DropCopy deletes the log and the state of lost data, and then forgets it. It records its intent
+// first, so that what a crash leaves is never taken for a complete copy.
+func (rc *Reconciler) DropCopy(ctx context.Context, l LostCopy) error {
+	aside, err := rc.Dir.Aside(l.Shard)
 	if err != nil {
 		return fmt.Errorf("delete set-aside data: %w", err)
 	}
-	rc.saving.Lock()
-	list := rc.shardList()
-	if i := slices.IndexFunc(list.Lost, func(l LostCopy) bool { return l.Shard == shard }); i >= 0 {
-		list.Lost = slices.Clone(list.Lost)
-		list.Lost[i].Dropped = true
-		err = rc.writeShards(list)
-	}
-	rc.saving.Unlock()
+	err = rc.changeShards(func(list *shardList) {
+		aside = list.asideOf(l, aside)
+		if i := list.find(l); i >= 0 {
+			list.Lost[i].Dropped = true
+		}
+	})
 	if err != nil {
 		return err
 	}
@@ -227,17 +254,16 @@ func (rc *Reconciler) DropLost(ctx context.Context, shard uint64) error {
 			return fmt.Errorf("delete the log of set-aside data: %w", err)
 		}
 	}
-	if rc.Self.Halted("discard " + strconv.FormatUint(shard, 10)) {
+	if rc.Self.Halted("discard " + l.ID()) {
 		return errors.New("halted")
 	}
-	if err := rc.wipeAside(aside); err != nil {
+	if err = rc.wipeAside(aside); l.isQuarantined() {
+		err = system.RemoveAll(rc.Dir.QuarantineDir(datadir.ReplicaID{Shard: l.Shard, Replica: l.Data}))
+	}
+	if err != nil {
 		return fmt.Errorf("delete set-aside data: %w", err)
 	}
-	rc.saving.Lock()
-	defer rc.saving.Unlock()
-	list = rc.shardList()
-	list.Lost = slices.DeleteFunc(slices.Clone(list.Lost), func(l LostCopy) bool { return l.Shard == shard })
-	return rc.writeShards(list)
+	return rc.changeShards(func(list *shardList) { list.forget(l) })
 }
 
 func (rc *Reconciler) asideDir(r datadir.ReplicaID) string {

@@ -24,6 +24,7 @@ type Reconciler struct {
 	opened   chan struct{}
 	ready    chan struct{} // closed when the node is first ready
 	swept    atomic.Uint64 // 1 + the catalog's revision for which all former replicas are wiped
+	listed   atomic.Uint64 // Breaks of the latest catalog that shards reflects
 	unopened sync.Mutex    // held while a state on disk is used without a running log
 	saving   sync.Mutex    // held while shards is changed
 
@@ -43,7 +44,10 @@ type Reconciler struct {
 // New returns the node's Reconciler.
 func New(d Deps) (*Reconciler, error) {
 	rc := &Reconciler{Deps: d, opened: make(chan struct{}), ready: make(chan struct{})}
-	return rc, errors.Join(d.Dir.ReadJSON(formersFile, &rc.formers), d.Dir.ReadJSON(shardsFile, &rc.shards))
+	err := errors.Join(d.Dir.ReadJSON(formersFile, &rc.formers), d.Dir.ReadJSON(shardsFile, &rc.shards))
+	rc.shards.Lost, rc.shards.Singles = append(rc.shards.Lost, rc.shards.Singles...), nil
+	rc.catalogRebuilt = rc.hasLeftOutvoted()
+	return rc, err
 }
 
 // Deps has the other parts that this package uses.

@@ -136,11 +136,11 @@ func TestAWipeKeepsWhatAFailoverLeftBehind(t *testing.T) {
 		before.Groups, before.AllReplicas = []catalog.Group{{Name: "bank", Shard: 7}}, rebuiltFrom().AllReplicas
 		rc.shards = shardList{Groups: map[uint64]string{}}
 		putState(t, rc.Dir, in, "7-1")
-		putState(t, rc.Dir, in, "9-1") // of a deleted group, so the wipe catches up
+		putState(t, rc.Dir, in, "9-1") // no catalog knows it, so the wipe catches up; the lost one may have known it
 		if err := rc.wipeRemoved(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		for shard, want := range map[uint64]int{7: 1, 9: 0} {
+		for shard, want := range map[uint64]int{7: 1, 9: 1} {
 			if aside, err := rc.Dir.Aside(shard); len(aside) != want {
 				t.Errorf("from %s: %v of shard %d is set aside, want %d replicas: %v", in, aside, shard, want, err)
 			}

@@ -63,6 +63,11 @@ func (rc *Reconciler) reconcile(ctx context.Context, sys *replica.Replica) error
 		// Ask whether the catalog was rebuilt without this node. Nodes that missed the rebuild
 		// could form a majority of the old catalog.
 		rc.Catalog.Refresh()
+		if rc.shardList().Groups == nil && !rc.catalogRebuilt { // after an upgrade, only this catalog may know the groups' names
+			if _, err := rc.basis(); err != nil {
+				return err
+			}
+		}
 		rc.Monitor.AskAll(rc.Catalog.Current(), func(txlog.NodeID) bool { return true })
 	}
 	// This comes before reading the catalog, because a replica that was removed may be closed.
@@ -189,7 +194,7 @@ func (rc *Reconciler) startMissing(ctx context.Context) (failed error) {
 		if !mine || rc.awaitsRebuild(cat, g) {
 			continue // rebuildGroups comes first
 		}
-		if rc.Replicas.MustNotOpen(g.Name, cfg.Shard, cfg.Replica) || rc.waitsForWipe(cfg.Shard) {
+		if rc.Replicas.MustNotOpen(g.Name, cfg.Shard, cfg.Replica) || rc.waitsForWipe(cfg.Shard) || rc.awaitsHandover(datadir.ReplicaID{Shard: cfg.Shard, Replica: cfg.Replica}) {
 			continue
 		}
 		c, err := rc.Replicas.Start(g.Name, cfg)

@@ -3,6 +3,7 @@ package reconcile
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/datadir"
@@ -30,7 +31,7 @@ func (rc *Reconciler) dropSpares(ctx context.Context) error {
 		return err
 	}
 	for _, g := range cat.Groups {
-		spares := aside[g.Shard]
+		spares := slices.DeleteFunc(aside[g.Shard], func(r datadir.ReplicaID) bool { return rc.isLostFolder(datadir.ReplicaName(r.Shard, r.Replica)) })
 		if p, _ := cat.Replica(g.Name, rc.Self.ID); p.Kind != catalog.KindStandby && len(spares) > 0 {
 			spares = spares[:len(spares)-1]
 		}
@@ -50,7 +51,7 @@ func (rc *Reconciler) dropSpares(ctx context.Context) error {
 	for _, l := range list.Spare {
 		if _, mine := cat.Replica(l.Group, rc.Self.ID); mine && !rc.IsCurrent(ctx, cat, l.Group) {
 			left = append(left, l)
-		} else if err := rc.wipeAside(aside[l.Shard]); err != nil {
+		} else if err := rc.wipeAside(list.asideOf(l, aside[l.Shard])); err != nil {
 			return err
 		}
 	}

@@ -142,13 +142,13 @@ func (rc *Reconciler) recordRenewal(ctx context.Context, r *datadir.Renewal) err
 		return errors.New("halted")
 	}
 	sys := rc.Replicas.System()
-	steps := []step{
+	steps := []step{ // the log's own time tells later tokens from earlier ones
 		{"get": step{"table": "recoveries", "key": []string{"'" + catalog.SystemGroup + "'", "params.shard"}, "as": "known", "optional": true}},
 		{"require": step{"expr": "known == null", "code": catalog.CodeStale}},
 		{"insert": step{"table": "recoveries", "row": step{
-			"group": "'" + catalog.SystemGroup + "'", "shard": "params.shard", "node": "params.node", "by": "params.by", "time": "timestamp(params.time)", "plan": "params.plan"}}},
+			"group": "'" + catalog.SystemGroup + "'", "shard": "params.shard", "node": "params.node", "by": "params.by", "time": "tx.now", "plan": "params.plan"}}},
 	}
-	params := map[string]any{"shard": r.Shard, "node": rc.Self.ID.String(), "by": r.By, "time": r.Time.Format(time.RFC3339Nano), "plan": r.Plan}
+	params := map[string]any{"shard": r.Shard, "node": rc.Self.ID.String(), "by": r.By, "plan": r.Plan}
 	v, err := sys.State.View()
 	if err != nil {
 		return err
@@ -174,8 +174,7 @@ func (rc *Reconciler) recordRenewal(ctx context.Context, r *datadir.Renewal) err
 		return err
 	}
 	_, err = sys.Execute(ctx, doc)
-	var refused *api.Problem
-	if errors.As(err, &refused) && refused.Code == catalog.CodeStale {
+	if refused, ok := errors.AsType[*api.Problem](err); ok && refused.Code == catalog.CodeStale {
 		return nil // it was written before a crash
 	}
 	return err
@@ -263,7 +262,7 @@ func (rc *Reconciler) adoptEntitlement() error {
 	if !t.After(monitor.EntitlementIn(id)) {
 		return nil
 	}
-	if t.Catalog > id.Catalog {
+	if t.Catalog > id.Catalog || rc.shardList().Outvoted.Shard != 0 {
 		rc.caughtUp, rc.begun, rc.catalogRebuilt = false, time.Time{}, true
 	}
 	if sys := rc.Replicas.System(); sys != nil && sys.State.Position().Revision > 0 {

@@ -28,6 +28,9 @@ func (rc *Reconciler) wipeRemoved(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := rc.resumeHandovers(ctx, found); err != nil {
+		rc.Self.Log.Info("a copy's data is not handed to its successor yet; retrying", "reason", err)
+	}
 	if slices.ContainsFunc(found, func(r datadir.ReplicaID) bool { return !rc.keeps(cat, r) }) {
 		// After a restart the local catalog may be older than the replicas on disk.
 		if err := rc.Catalog.CatchUp(ctx); err != nil {
@@ -53,10 +56,11 @@ func (rc *Reconciler) wipeRemoved(ctx context.Context) error {
 	var kept []uint64
 	var errs []error
 	for _, r := range found {
-		if rc.keeps(cat, r) {
-			continue
+		_, err := rc.listDiverged(r)
+		if err == nil && !rc.keeps(cat, r) {
+			err = rc.wipe(ctx, r)
 		}
-		if err := rc.wipe(ctx, r); err != nil {
+		if err != nil {
 			errs, kept = append(errs, err), append(kept, r.Shard)
 		}
 	}
@@ -112,7 +116,7 @@ func (rc *Reconciler) sweepAside(ctx context.Context) error {
 // keeps reports whether a replica's files stay: the catalog needs them here, or they are evidence
 // of a divergence.
 func (rc *Reconciler) keeps(cat *catalog.Catalog, r datadir.ReplicaID) bool {
-	if rc.Replicas.IsSeed(cat, r) {
+	if rc.Replicas.IsSeed(cat, r) || rc.isQuarantined(r) && !rc.Dir.Has(r.Shard, r.Replica) && !rc.Replicas.Logs().HasData(r.Shard, r.Replica) {
 		return true
 	}
 	if id := &rc.Dir.Identity; catalog.IsSystem(r.Shard) {
@@ -171,6 +175,12 @@ func (rc *Reconciler) wipe(ctx context.Context, r datadir.ReplicaID) error {
 	}
 	rc.unopened.Lock()
 	defer rc.unopened.Unlock()
+	if err := rc.handDown(ctx, r); err != nil {
+		return fmt.Errorf("hand the data of the copy %s to its successor: %w", name, err)
+	}
+	if err := rc.quarantine(ctx, r); err != nil {
+		return fmt.Errorf("keep the data of the copy %s aside: %w", name, err)
+	}
 	keepsLog, err := rc.setLostAside(r)
 	if err != nil {
 		return fmt.Errorf("keep the data of the copy %s aside: %w", name, err)
@@ -195,7 +205,7 @@ func (rc *Reconciler) wipe(ctx context.Context, r datadir.ReplicaID) error {
 			return fmt.Errorf("keep the data of the copy %s aside: %w", name, err)
 		}
 	}
-	if rc.keeps(rc.Catalog.Current(), r) {
+	if rc.keeps(rc.Catalog.Current(), r) || rc.isQuarantined(r) {
 		return nil // only evidence is left
 	}
 	if err := rc.Dir.Wipe(r); err != nil {

@@ -11,7 +11,6 @@ import (
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/datadir"
 	"lockstep/router/node/process"
-	"lockstep/router/node/service"
 	"lockstep/router/node/timing"
 	"lockstep/txlog"
 	"lockstep/txlog/loglimit"
@@ -27,7 +26,11 @@ func (rp *Planner) planCatalog(ctx context.Context) (*planned, error) {
 	if cat.Sites.On() && !slices.ContainsFunc(cat.NodesIn(cat.Sites.Active), func(row catalog.Node) bool { return answers[row.ID].Open }) {
 		return nil, &api.Problem{Code: "invalid", Group: catalog.SystemGroup, Detail: "no node of the active site answers, and it could come back and take writes: use lockstep site failover " + cat.Sites.Standby}
 	}
-	return recoveryOf(cat, g, answers)
+	p, err := recoveryOf(cat, g, answers)
+	if err == nil {
+		p.Warnings = append(p.Warnings, api.RevokedTokensWarning)
+	}
+	return p, err
 }
 
 // recoverCatalog orders the node with the best replica to rebuild the catalog, and waits until it
@@ -79,11 +82,7 @@ func (rp *Planner) OrderRenewal(ctx context.Context, at txlog.NodeID, r *datadir
 	if at == rp.Self.ID {
 		return rp.acceptRenewal(ctx, r)
 	}
-	raw, err := json.Marshal(recoverQuestion{Group: catalog.SystemGroup, Renew: r})
-	if err == nil {
-		_, err = rp.Peers.Call(ctx, uint64(at), service.Recover, raw)
-	}
-	return err
+	return rp.askPeer(ctx, at, recoverQuestion{Group: catalog.SystemGroup, Renew: r}, nil)
 }
 
 // acceptRenewal checks the order and stores it for package reconcile.

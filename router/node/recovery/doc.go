@@ -12,6 +12,7 @@
 // The group continues under a new shard, so that returning replicas can't pass for members. The
 // Raft library's snapshot import would keep the shard, and needs all other groups on the node to
 // stop. Revisions and epochs skip a million. The other nodes set their data aside and join again.
+// Package site offers that data for salvage.
 //
 // A lost catalog is recovered first. The node with its best replica restarts the system group
 // alone, under a random shard. Other nodes learn of it from any peer and join as followers.

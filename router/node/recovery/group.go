@@ -38,8 +38,7 @@ func (rp *Planner) Recover(ctx context.Context, group string, order api.Recovery
 		return api.RecoveryResult{}, err
 	}
 	if _, err := rp.Catalog.Execute(ctx, p.basis, doc); err != nil {
-		var refused *api.Problem
-		if errors.As(err, &refused) && refused.Code == catalog.CodeStale {
+		if refused, ok := errors.AsType[*api.Problem](err); ok && refused.Code == catalog.CodeStale {
 			return api.RecoveryResult{}, &api.Problem{Code: "changed", Group: group, Detail: "the group's copies have changed: look at the plan again (GET) and confirm the new one"}
 		}
 		return api.RecoveryResult{}, err
@@ -131,6 +130,8 @@ func Rebuild(cat *catalog.Catalog, g catalog.Group, p Source, d Decision) ([]byt
 		key := []string{"params.group", "params." + param}
 		switch {
 		case row.Node == p.At: // the source stays, even if it was leaving
+			// A successor since the plan may have taken over its data.
+			steps = append(steps, step{"require": step{"expr": fmt.Sprintf("copies.exists(c, c.node == params.node && c.replica == %d)", row.ID), "code": catalog.CodeStale}})
 			steps = append(steps, step{"update": step{"table": "partitions", "key": key, "set": step{"replica": "1", "first": "1", "kind": "'data'", "state": "''", "replaces": "''"}}})
 		case row.Kind == catalog.KindWitness || row.Leaving:
 			steps = append(steps, step{"delete": step{"table": "partitions", "key": key}})

@@ -50,7 +50,7 @@ func (rp *Planner) planRecovery(ctx context.Context, group string) (*planned, er
 	cat := rp.Catalog.Current()
 	g, ok := cat.Group(group)
 	if !ok {
-		return nil, &api.Problem{Code: "unknown_group", Group: group, Detail: fmt.Sprintf("there is no group %q", group)}
+		return nil, api.UnknownGroup(group)
 	}
 	return recoveryOf(cat, g, rp.askRecoverable(ctx, cat, group))
 }
@@ -200,10 +200,6 @@ func (rp *Planner) askRecoverable(ctx context.Context, cat *catalog.Catalog, gro
 }
 
 func (rp *Planner) askNodes(ctx context.Context, nodes []catalog.Node, q recoverQuestion) map[txlog.NodeID]recoverAnswer {
-	raw, err := json.Marshal(q)
-	if err != nil {
-		return nil
-	}
 	var mu sync.Mutex
 	answers := map[txlog.NodeID]recoverAnswer{}
 	var asking sync.WaitGroup
@@ -215,10 +211,8 @@ func (rp *Planner) askNodes(ctx context.Context, nodes []catalog.Node, q recover
 			var err error
 			if row.ID == rp.Self.ID {
 				a, err = rp.recoverable(ctx, q)
-			} else if raw, failed := rp.Peers.Call(ctx, uint64(row.ID), service.Recover, raw); failed == nil {
-				err = json.Unmarshal(raw, &a)
 			} else {
-				err = failed
+				err = rp.askPeer(ctx, row.ID, q, &a)
 			}
 			if err != nil {
 				return
@@ -230,6 +224,19 @@ func (rp *Planner) askNodes(ctx context.Context, nodes []catalog.Node, q recover
 	}
 	asking.Wait()
 	return answers
+}
+
+// askPeer asks another node, and decodes its answer unless into is nil.
+func (rp *Planner) askPeer(ctx context.Context, at txlog.NodeID, q recoverQuestion, into any) error {
+	raw, err := json.Marshal(q)
+	if err != nil {
+		return err
+	}
+	raw, err = rp.Peers.Call(ctx, uint64(at), service.Recover, raw)
+	if err != nil || into == nil {
+		return err
+	}
+	return json.Unmarshal(raw, into)
 }
 
 // recoveryOf computes the plan from the nodes' answers. It is a pure function.
@@ -335,7 +342,7 @@ func awayWarnings(g catalog.Group, from, away string) []string {
 	return []string{
 		fmt.Sprintf("%s can't be reached, which does not mean that they are lost: check whether they run; if they do, repair the network, or, if their addresses have changed, restart one node with --join and the raft addresses of the others, and nothing is lost", away),
 		fmt.Sprintf("be sure that %s are down, not merely cut off: as long as they reach each other they may still take updates, which would be lost", away),
-		fmt.Sprintf("updates that %s acknowledged after their last report are lost as well; if possible, bring one of them back instead", away),
+		fmt.Sprintf("updates that %s acknowledged after their last report are lost as well; if possible, bring one of them back instead; if one returns later, lockstep group salvage finds them", away),
 		again,
 	}
 }

@@ -11,7 +11,6 @@ import (
 
 	"lockstep/router/api"
 	"lockstep/router/node/catalog"
-	"lockstep/router/node/service"
 	"lockstep/txlog"
 )
 
@@ -68,13 +67,7 @@ func (rp *Planner) Survey(ctx context.Context, nodes []catalog.Node) (s Survey, 
 	if newest == rp.Self.ID {
 		s = rp.findSources(ctx, ids)
 	} else {
-		raw, err := json.Marshal(recoverQuestion{Sources: ids})
-		if err == nil {
-			raw, err = rp.Peers.Call(ctx, uint64(newest), service.Recover, raw)
-		}
-		if err == nil {
-			err = json.Unmarshal(raw, &s)
-		}
+		err := rp.askPeer(ctx, newest, recoverQuestion{Sources: ids}, &s)
 		if err != nil {
 			s.Refused = fmt.Sprintf("node %s has the newest catalog and did not answer (%v): try again", rp.Catalog.Current().NodeName(newest), err)
 		}

@@ -96,8 +96,7 @@ func (rm *Caller) Serve(ctx context.Context, _ uint64, raw []byte) ([]byte, erro
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
 	answer, err := rm.Hooks.Answer(ctx, q)
-	var p *api.Problem
-	if errors.As(err, &p) {
+	if p, ok := errors.AsType[*api.Problem](err); ok {
 		return json.Marshal(reply{Code: p.Code, Detail: p.Detail})
 	}
 	if err != nil {

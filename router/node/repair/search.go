@@ -99,6 +99,9 @@ func (rp *Repairer) pending(c *replica.Replica) (*inquiry, error) {
 	if !ok || g.Shard != c.Shard || g.Origin != nil && at.Incarnation < g.Incarnation {
 		return nil, errors.New("it is still being rebuilt")
 	}
+	if err := cat.Restore.Incomplete(); err != nil { // the groups that know its commits may be missing
+		return nil, err
+	}
 	v, err := c.State.View()
 	if err != nil {
 		return nil, err

@@ -29,7 +29,11 @@ func (c *Replica) rulesFor(compiled *program.Compiled) *Rules {
 	if last := c.rules.Load(); last != nil && last.directory == d && last.format == format && last.For(compiled) {
 		return last
 	}
-	table := d.Table(c.Group)
+	current := d
+	if format >= engine.FormatUpkeep { // this node's catalog may learn of the switch later
+		current = d.WithFunctions()
+	}
+	table := current.Table(c.Group)
 	judge := access.NewJudge(&table, compiled, c.language(), format >= engine.FormatGuards).WithUpkeep(format >= engine.FormatUpkeep)
 	next := &Rules{directory: d, format: format, fingerprint: engine.AccessPrint(table.Append(nil)), Judge: judge}
 	c.rules.Store(next)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -33,6 +34,12 @@ type rebuild struct {
 func (rs *Set) quarantine(c *Replica, replica uint64, f *partition.Finding) {
 	e := datadir.NewEvidence(c.Group, rs.Self.Config.Name, c.Shard, replica, f)
 	r := &rebuild{evidence: e, saved: make(chan struct{}), stopped: make(chan struct{})}
+	// The log may not lead to this state again. On a full disk a flush would wait, and the evidence with it.
+	if f.Unreadable == nil && !rs.Self.Meter.Sample().DiskLow {
+		if err := c.State.Flush(); err != nil {
+			rs.Self.Log.Warn("the data of a copy that differs lacks its last changes", "group", c.Group, "error", err)
+		}
+	}
 	err := rs.Dir.SaveEvidence(e)
 	if err == nil {
 		close(r.saved)
@@ -239,11 +246,26 @@ func (rs *Set) replaceOne(ctx context.Context, r *rebuild) (done bool, err error
 	if !process.Closed(r.stopped) || rs.Self.Halted("aside") {
 		return false, nil
 	}
-	if err := rs.Dir.Quarantine(e); err != nil {
+	if err := rs.setAside(ctx, e); err != nil {
 		return false, err
 	}
 	rs.Self.Log.Info("a copy that differed is replaced", "group", e.Group, "replica", e.Replica, "by", replica, "data", e.Data)
 	return true, nil
+}
+
+// setAside quarantines a stopped replica's data. An outvoted one first executes the rest of its log, which
+// may have been acknowledged and exists nowhere else.
+func (rs *Set) setAside(ctx context.Context, e *datadir.Evidence) error {
+	if e.Outvoted && rs.Dir.Has(e.Shard, e.Replica) {
+		part, err := rs.OpenOffline(ctx, e.Group, filepath.Join(rs.Dir.Path, datadir.GroupsDir, datadir.ReplicaName(e.Shard, e.Replica)), nil)
+		if err == nil {
+			err = errors.Join(rs.ApplyTail(ctx, part, datadir.ReplicaID{Shard: e.Shard, Replica: e.Replica}), part.Flush(), part.Close())
+		}
+		if err != nil && !errors.Is(err, txlog.ErrCompacted) { // then a snapshot has replaced the log
+			return fmt.Errorf("complete the outvoted copy: %w", err)
+		}
+	}
+	return rs.Dir.Quarantine(e)
 }
 
 // ClearReplaced cleans up after replaced replicas. It moves data aside that a crash left in place.
@@ -254,8 +276,9 @@ func (rs *Set) ClearReplaced(ctx context.Context) {
 		if rs.Rebuilding(e.Group) != nil {
 			continue
 		}
-		if err := rs.Dir.Quarantine(e); err != nil {
+		if err := rs.setAside(ctx, e); err != nil {
 			rs.Self.Log.Warn("a replaced copy's data is still in its place", "group", e.Group, "error", err)
+			continue // it may still need its log
 		}
 		c := rs.Get(e.Group)
 		if c == nil || c.Shard != e.Shard || c.Log.Replica() == e.Replica || c.State.Position().Index == 0 || !rs.Logs().HasData(e.Shard, e.Replica) {

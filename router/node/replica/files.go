@@ -9,6 +9,7 @@ import (
 	"lockstep/engine/program"
 	"lockstep/router"
 	"lockstep/router/api"
+	"lockstep/router/node/internal/upgrade"
 	"lockstep/router/settings"
 )
 
@@ -16,11 +17,7 @@ var _ router.FileCatalog = (*schemaCatalog)(nil)
 
 // CheckFileFormat refuses files as long as older programs may be part of the cluster.
 func CheckFileFormat(format uint32) error {
-	if format >= engine.FormatFiles {
-		return nil
-	}
-	return &api.Problem{Code: program.CodeInvalid,
-		Detail: fmt.Sprintf("files need format %d: upgrade all nodes, then run: lockstep cluster format %[1]d", engine.FormatFiles)}
+	return upgrade.Check("files need", engine.FormatFiles, format)
 }
 
 func (s *schemaCatalog) FileSettings() (settings.Files, error) {

@@ -143,7 +143,7 @@ func (c *Replica) View(who access.Who) (router.View, error) {
 }
 
 func (c *Replica) viewFor(who access.Who, v *partition.View) *View {
-	shown := &View{View: v, queryBudget: c.set.Self.Config.QueryBudget, Who: who, group: c.Group, Directory: c.set.Hooks.Directory(), clock: c.set.Self.Clock}
+	shown := &View{View: v, queryBudget: c.set.Self.Config.QueryBudget, Who: who, group: c.Group, Directory: c.set.Hooks.Directory(), clock: c.set.Self.Clock, calls: c.calls}
 	shown.formerHolder = c.epochEnded(who)
 	if shown.Directory.On {
 		shown.Rules = c.rulesFor(v.Compiled())

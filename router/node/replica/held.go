@@ -8,6 +8,7 @@ import (
 	"lockstep/engine/outcome"
 	"lockstep/router/api"
 	"lockstep/router/order"
+	"lockstep/txlog/sleep"
 )
 
 const (
@@ -36,9 +37,7 @@ func (c *Replica) orderUnheld(ctx context.Context, r *order.Request) (outcome.Re
 			if time.Until(deadline) < heldMargin || assigns && time.Since(began) > heldAssignWait {
 				return v, held
 			}
-			select {
-			case <-time.After(heldPause):
-			case <-ctx.Done():
+			if !sleep.For(ctx, heldPause) {
 				return v, held
 			}
 			// A barrier may last for minutes, and each try would be an entry in the log.

@@ -9,6 +9,7 @@ import (
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
 	"lockstep/engine/value"
+	"lockstep/router/node/internal/upgrade"
 )
 
 // checkBatches refuses imports and runs as long as older programs may have to execute the group's log.
@@ -17,7 +18,7 @@ func (c *Replica) checkBatches(what string) *program.Refusal {
 		return nil
 	}
 	return &program.Refusal{Status: 422, Code: program.CodeInvalid,
-		Detail: fmt.Sprintf("%s need format %d: upgrade all nodes, then run: lockstep cluster format %[2]d", what, engine.FormatImports)}
+		Detail: upgrade.Refusal(what+" need", engine.FormatImports)}
 }
 
 // checkDefaults refuses a batch of an import whose rows would share a default that each needs for itself.

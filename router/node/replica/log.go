@@ -26,9 +26,10 @@ type transfer struct{ sending, receiving atomic.Int32 }
 // logMachine adapts a partition to the log. It translates errors and takes measurements.
 type logMachine struct {
 	*partition.Partition
-	transfer *transfer
-	took     prometheus.Observer // the duration of Apply
-	began    *atomic.Int64       // the start of the last Apply, in Unix nanoseconds
+	transfer   *transfer
+	took       prometheus.Observer // the duration of Apply
+	began      *atomic.Int64       // the start of the last Apply, in Unix nanoseconds
+	mayReplace func() bool
 }
 
 func (m logMachine) Apply(entries []entry.Raw) error {
@@ -46,6 +47,10 @@ func (m logMachine) SaveSnapshot(prepared any, w io.Writer, stop <-chan struct{}
 }
 
 func (m logMachine) RecoverFromSnapshot(r io.Reader, stop <-chan struct{}) error {
+	if !m.mayReplace() { // the replica is being stopped, and any other error would end the process
+		<-stop
+		return txlog.ErrStopped
+	}
 	m.transfer.receiving.Add(1)
 	defer m.transfer.receiving.Add(-1)
 	return snapshotError(m.Partition.RecoverFromSnapshot(r, stop))

@@ -38,6 +38,7 @@ type replicaMetrics struct {
 	all []replicaMetric
 	// All replicas share the cache.
 	cacheBytes, cacheHits, cacheMisses *prometheus.Desc
+	memory                             *prometheus.Desc
 }
 
 type replicaMetric struct {
@@ -54,6 +55,7 @@ func newReplicaMetrics(rs *Set) *replicaMetrics {
 	single := func(name, help string) *prometheus.Desc {
 		return prometheus.NewDesc("lockstep_store_cache_"+name, help, nil, nil)
 	}
+	m.memory = prometheus.NewDesc("lockstep_memory_limit_bytes", "Memory that this node may use.", nil, nil)
 	m.cacheBytes = single("bytes", "Blocks and memtables in the memory that all copies of this node share.")
 	m.cacheHits = single("hits_total", "Blocks that were found in the cache.")
 	m.cacheMisses = single("misses_total", "Blocks that were read from disk.")
@@ -105,6 +107,7 @@ func (m *replicaMetrics) Describe(ch chan<- *prometheus.Desc) {
 	for i := range m.all {
 		ch <- m.all[i].desc
 	}
+	ch <- m.memory
 	ch <- m.cacheBytes
 	ch <- m.cacheHits
 	ch <- m.cacheMisses
@@ -112,6 +115,7 @@ func (m *replicaMetrics) Describe(ch chan<- *prometheus.Desc) {
 
 // Collect implements prometheus.Collector.
 func (m *replicaMetrics) Collect(ch chan<- prometheus.Metric) {
+	ch <- prometheus.MustNewConstMetric(m.memory, prometheus.GaugeValue, float64(m.set.Self.Config.Memory))
 	for _, c := range m.set.All() {
 		f, ok := c.sample()
 		if !ok {

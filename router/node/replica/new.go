@@ -24,12 +24,13 @@ import (
 type Set struct {
 	Deps
 
-	host    *txlog.Host // nil until OpenLogs
-	orders  *order.Switch
-	cache   *store.Cache
-	pacer   *partition.Pacer
-	timings timings
-	serving atomic.Int32 // len(replicas), readable without mu
+	host     *txlog.Host // nil until OpenLogs
+	orders   *order.Switch
+	cache    *store.Cache
+	pacer    *partition.Pacer
+	timings  timings
+	serving  atomic.Int32 // len(replicas), readable without mu
+	rowShare atomic.Int64 // bytes of rows that each replica may cache
 
 	mu        sync.Mutex
 	replicas  map[string]*Replica // by group, including the system group
@@ -51,6 +52,7 @@ func NewSet(d Deps) (*Set, error) {
 	if err := rs.loadEvidence(); err != nil {
 		return nil, err
 	}
+	rs.shareRows(nil)
 	// Memtables count against the cache. Without room for them, it would keep no blocks.
 	rs.cache = store.NewCache(cfg.CacheBytes + int64(cfg.MemTableBytes))
 	return rs, nil
@@ -103,6 +105,11 @@ type Deps struct {
 	Peers   *peer.Network
 	Catalog Catalog
 	Hooks   Hooks
+	// Guard may be nil.
+	Guard interface {
+		// MayReplace reports whether another replica's state may take the place of this one's.
+		MayReplace(c *Replica) bool
+	}
 }
 
 // Catalog is implemented by catalog.Store.

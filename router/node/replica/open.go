@@ -14,8 +14,8 @@ import (
 	"lockstep/engine/partition"
 	"lockstep/engine/program"
 	"lockstep/engine/store"
+	"lockstep/router/internal/calls"
 	"lockstep/router/node/catalog"
-	"lockstep/router/node/config"
 	"lockstep/router/node/datadir"
 	"lockstep/router/node/process"
 	"lockstep/router/order"
@@ -38,7 +38,8 @@ func (rs *Set) OpenLogs() error {
 	rs.host, err = txlog.Open(txlog.Config{
 		Dir: filepath.Join(rs.Dir.Path, datadir.RaftDir), NodeID: rs.Self.ID, Peers: rs.Peers,
 		Profile: profile, Log: rs.Self.Log, OnFatal: rs.Self.LogFailed, SnapshotEntries: rs.Self.Config.Overrides.SnapshotEntries,
-		Wrote: func(took time.Duration) { rs.timings.write.Observe(took.Seconds()) },
+		Sealed: rs.Dir.Runs().Last().Step,
+		Wrote:  func(took time.Duration) { rs.timings.write.Observe(took.Seconds()) },
 	})
 	if err != nil {
 		return fmt.Errorf("open the logs: %w", err)
@@ -51,9 +52,12 @@ func (rs *Set) OpenLogs() error {
 func (rs *Set) Start(name string, cfg txlog.GroupConfig) (*Replica, error) {
 	c := &Replica{Group: name, Opened: time.Now(), Shard: cfg.Shard, Env: rs.Self.Env, set: rs, session: process.NewSession(), Started: make(chan struct{})}
 	defer close(c.Started)
+	c.calls = calls.New(rs.Self.Clock.Now)
 	rs.timings.begin(name)
 	replica, logged := datadir.ReplicaName(cfg.Shard, cfg.Replica), rs.host.HasData(cfg.Shard, cfg.Replica)
 	empty := cfg.NonVoting && !logged
+	reused := logged && rs.Dir.Flagged(datadir.ReplicaID{Shard: cfg.Shard, Replica: cfg.Replica}, datadir.Unverified)
+	c.unverified.Store(reused)
 	prepare := rs.Dir.MarkStarting
 	if logged {
 		prepare = rs.Dir.MarkStarted
@@ -69,21 +73,21 @@ func (rs *Set) Start(name string, cfg txlog.GroupConfig) (*Replica, error) {
 		Group: name,
 		Store: store.Options{
 			Dir: dir, Cache: rs.cache, Log: rs.Self.Log.With("group", name),
-			MemTableBytes: max(rs.Self.Config.MemTableBytes/(config.ExpectedGroups*config.MemTablesPerStore*max(int(rs.serving.Load()), 1)), store.MinMemTableBytes),
+			MemTableBytes: rs.memTableBytes(),
 		},
-		Cores: engine.Cores{Many: rs.Self.Config.ApplyCores}, Memory: func() int { return max(config.RowMemory/rs.groups(), config.MinRowMemory) },
+		Cores: engine.Cores{Many: rs.Self.Config.ApplyCores}, Memory: func() int { return int(rs.rowShare.Load()) },
 		Local: c.session, Env: rs.Self.Env, Log: rs.Self.Log, Fatal: rs.Self.Fatal,
-		Applied: c.applied, Waiting: c.hurry, Trace: rs.traceOf(name), Spent: rs.Hooks.Spent,
+		Applied: c.applied, Waiting: c.hurry, Trace: rs.traceOf(name), Spent: rs.Hooks.Spent, Observer: c.calls,
 		Pacer: rs.pacer, Known: rs.Dir.Compared(cfg.Shard, cfg.Replica),
 		Compared: func(k partition.Compared) {
 			if err := rs.Dir.SaveCompared(cfg.Shard, cfg.Replica, k); err != nil {
 				rs.Self.Log.Warn("the result of comparing a copy's digests can't be saved", "group", name, "error", err)
 			}
 		},
-		Diverged: func(f partition.Finding) { rs.quarantine(c, cfg.Replica, &f) },
+		Diverged: func(f partition.Finding) { rs.quarantine(c, cfg.Replica, &f) }, Unverified: c.Unverified,
 		Voter: func() (uint64, bool) {
 			p, _ := rs.Catalog.Current().Replica(name, rs.Self.ID)
-			return cfg.Replica, p.Kind != catalog.KindStandby && (!empty || c.CaughtUp())
+			return cfg.Replica, p.Kind != catalog.KindStandby && (!empty && !reused || c.CaughtUp())
 		},
 	})
 	if _, err := c.State.Open(nil); err != nil {
@@ -94,10 +98,12 @@ func (rs *Set) Start(name string, cfg txlog.GroupConfig) (*Replica, error) {
 		}
 		return nil, err
 	}
-	cfg.StateMachine = logMachine{c.State, &c.transfer, rs.timings.apply.WithLabelValues(name), &c.began}
+	cfg.StateMachine = logMachine{c.State, &c.transfer, rs.timings.apply.WithLabelValues(name), &c.began, func() bool { return rs.Guard == nil || rs.Guard.MayReplace(c) }}
 	if rs.Self.Config.Overrides.Plant != nil {
 		cfg.StateMachine = rs.Self.Config.Overrides.Plant(name, cfg.StateMachine)
 	}
+	cfg.Applied = func() uint64 { return c.State.Position().Index }
+	cfg.LargeApart = func() bool { return c.State.Position().Format >= engine.FormatUpkeep }
 	log, err := rs.host.StartGroup(cfg)
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("start the copy of group %s: %w", name, err), c.State.Close())
@@ -120,8 +126,9 @@ func (rs *Set) Start(name string, cfg txlog.GroupConfig) (*Replica, error) {
 	rs.orders.Add(o)
 	rs.Self.Go(func() { rs.closeOrderer(c) })
 	rs.Self.Go(func() { rs.driveChanges(c) })
+	c.caughtUp.Store(!empty && !reused)
 	rs.Hooks.ReplicaOpened(c)
-	if c.caughtUp.Store(!empty); empty {
+	if empty {
 		rs.Self.Go(func() { rs.awaitCaughtUp(c) })
 	}
 	return c, nil

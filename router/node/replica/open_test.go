@@ -13,9 +13,7 @@ import (
 func TestSetAsideDataThatFailsYieldsAnError(t *testing.T) {
 	rs := &Set{Deps: Deps{Self: nodetest.Process(t)}}
 	part, err := rs.OpenOffline(t.Context(), "bank", t.TempDir(), nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	defer part.Close()
 	applied := make(chan error, 1)
 	go func() { applied <- part.Apply([]entry.Raw{{Index: 1, Cmd: []byte("damaged")}}) }()

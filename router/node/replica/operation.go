@@ -11,6 +11,7 @@ import (
 	"lockstep/engine/entry"
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
+	"lockstep/router/node/internal/upgrade"
 	"lockstep/router/order"
 )
 
@@ -18,7 +19,7 @@ import (
 // views of this replica show its effect. An abort is a *program.Abort.
 func (c *Replica) Operate(ctx context.Context, op program.Typed) (outcome.Outcome, error) {
 	if c.State.Position().Format < engine.FormatServices {
-		return outcome.Outcome{}, fmt.Errorf("this needs format %d: upgrade all nodes, then run: lockstep cluster format %[1]d", engine.FormatServices)
+		return outcome.Outcome{}, errors.New(upgrade.Refusal("this needs", engine.FormatServices))
 	}
 	ctx, cancel := context.WithDeadline(ctx, DeadlineOf(ctx))
 	defer cancel()
@@ -69,8 +70,7 @@ func (c *Replica) checkFormat(t *program.Typed) *program.Refusal {
 	if p == nil || engine.FormatFor(p) <= format {
 		return nil
 	}
-	return &program.Refusal{Status: 422, Code: program.CodeInvalid, Detail: fmt.Sprintf(
-		"%s needs format %d: upgrade all nodes, then run: lockstep cluster format %[2]d", p.Operation.Name, engine.FormatFor(p))}
+	return &program.Refusal{Status: 422, Code: program.CodeInvalid, Detail: upgrade.Refusal(p.Operation.Name+" needs", engine.FormatFor(p))}
 }
 
 // executeTyped orders a transaction without a caller, and types it again if the schema has changed.

@@ -8,6 +8,7 @@ import (
 	"lockstep/engine"
 	"lockstep/engine/lang"
 	"lockstep/engine/partition"
+	"lockstep/router/internal/calls"
 	"lockstep/router/node/catalog"
 	"lockstep/router/order"
 	"lockstep/txlog"
@@ -28,6 +29,7 @@ type Replica struct {
 	Started chan struct{} // closed when Start returns
 
 	set       *Set
+	calls     *calls.Table
 	session   uint64 // part of the transaction ids that this replica issues
 	orderer   atomic.Pointer[order.Orderer]
 	transfer  transfer
@@ -38,6 +40,7 @@ type Replica struct {
 	locals    sync.Map // see Local
 
 	preventsReplay atomic.Bool // see PreventReplay
+	unverified     atomic.Bool // see Unverified
 	progress       progress
 
 	// Caches.
@@ -115,6 +118,9 @@ func (c *Replica) HasPrimary() bool {
 	_, _, ok := c.Log.Leader()
 	return ok
 }
+
+// ClusterPaused reports whether the cluster was restored, and must do nothing by itself yet.
+func (c *Replica) ClusterPaused() bool { return c.set.Catalog.Current().Restore.Pauses() }
 
 // IsIn reports whether the replica belongs to the catalog's current group of its name. A recreated
 // or recovered group has another shard.

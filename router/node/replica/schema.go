@@ -87,10 +87,7 @@ func (c *Replica) PutSchema(ctx context.Context, put api.SchemaPut) (api.SchemaR
 
 // precondition returns the If-Match of an entry that was checked against a version.
 func precondition(base uint64) uint64 {
-	if base == 0 {
-		return entry.NoSchema
-	}
-	return base
+	return cmp.Or(base, entry.NoSchema)
 }
 
 // schemaApplied returns the result after this replica has the new schema, because the client may

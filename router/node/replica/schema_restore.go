@@ -9,6 +9,7 @@ import (
 	"lockstep/engine/entry"
 	"lockstep/engine/partition"
 	"lockstep/router/api"
+	"lockstep/router/node/internal/upgrade"
 	"lockstep/router/order"
 )
 
@@ -24,8 +25,7 @@ func (c *Replica) restoreDrop(ctx context.Context, put api.SchemaPut) (api.Schem
 	case at.Schema == 0:
 		return none, &api.Problem{Code: "not_found", Group: c.Group, Detail: "the group has no schema yet"}
 	case put.Restore.Purge && at.Format < engine.FormatGuards:
-		return none, &api.Problem{Code: "invalid", Group: c.Group, Detail: fmt.Sprintf(
-			"purging needs format %d: upgrade all nodes, then run: lockstep cluster format %[1]d", engine.FormatGuards)}
+		return none, &api.Problem{Code: "invalid", Group: c.Group, Detail: upgrade.Refusal("purging needs", engine.FormatGuards)}
 	case at.Format < engine.FormatDrops:
 		return none, &api.Problem{Code: "invalid", Group: c.Group, Detail: fmt.Sprintf(
 			"the group keeps drops only after `lockstep cluster format %d`; for an earlier drop, use `lockstep group fork` or a backup", engine.FormatDrops)}

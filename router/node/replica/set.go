@@ -124,20 +124,19 @@ func (rs *Set) Logs() *txlog.Host { return rs.host }
 // BlockCache returns the cache that all stores of this node share.
 func (rs *Set) BlockCache() *store.Cache { return rs.cache }
 
-// groups returns how many groups share this node's memory, not counting the system group.
-func (rs *Set) groups() int { return max(int(rs.serving.Load())-1, 1) }
-
-// FlushLoop flushes replicas regularly, which limits the replay after a crash. It ends with the
-// node.
+// FlushLoop flushes replicas regularly, which limits the replay after a crash. It also divides
+// their memory, and ends with the node.
 func (rs *Set) FlushLoop() {
 	tick := time.NewTicker(flushPoll)
 	defer tick.Stop()
 	for {
 		select {
 		case <-tick.C:
-			for _, c := range rs.All() {
+			all := rs.All()
+			for _, c := range all {
 				c.State.FlushWhenDue()
 			}
+			rs.shareRows(all)
 		case <-rs.Self.Ctx.Done():
 			return
 		}

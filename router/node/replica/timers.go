@@ -1,11 +1,8 @@
 package replica
 
 import (
-	"fmt"
-
 	"lockstep/engine"
-	"lockstep/engine/program"
-	"lockstep/router/api"
+	"lockstep/router/node/internal/upgrade"
 	"lockstep/router/routes/timers"
 )
 
@@ -16,11 +13,7 @@ var (
 
 // CheckTimers refuses changes of timers as long as older programs may be part of the cluster.
 func (s *schemaCatalog) CheckTimers() error {
-	if s.replica.State.Position().Format >= engine.FormatTimers {
-		return nil
-	}
-	return &api.Problem{Code: program.CodeInvalid,
-		Detail: fmt.Sprintf("timers need format %d: upgrade all nodes, then run: lockstep cluster format %[1]d", engine.FormatTimers)}
+	return upgrade.Check("timers need", engine.FormatTimers, s.replica.State.Position().Format)
 }
 
 // ReadsAll reports whether the caller may read all rows of all tables.

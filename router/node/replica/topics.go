@@ -1,13 +1,12 @@
 package replica
 
 import (
-	"fmt"
-
 	"lockstep/engine"
 	"lockstep/engine/access"
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
 	"lockstep/router/api"
+	"lockstep/router/node/internal/upgrade"
 	"lockstep/router/routes/topics"
 )
 
@@ -18,11 +17,7 @@ var (
 
 // CheckTopicFormat refuses topics as long as older programs may be part of the cluster.
 func CheckTopicFormat(format uint32) error {
-	if format >= engine.FormatServices {
-		return nil
-	}
-	return &api.Problem{Code: program.CodeInvalid,
-		Detail: fmt.Sprintf("topics need format %d: upgrade all nodes, then run: lockstep cluster format %[1]d", engine.FormatServices)}
+	return upgrade.Check("topics need", engine.FormatServices, format)
 }
 
 func (s *schemaCatalog) Topic(name string) (*schema.Topic, error) {
@@ -34,12 +29,15 @@ func (s *schemaCatalog) CheckFilter(t *schema.Topic, source string) error {
 	return err
 }
 
-func (s *schemaCatalog) CheckDiscard() error {
-	if s.replica.State.Position().Format >= engine.FormatGuards {
-		return nil
+func (s *schemaCatalog) FilterWarnings(t *schema.Topic, source string) []string {
+	if f, err := s.compiled.Filter(t, source); err == nil {
+		return f.Warnings()
 	}
-	return &api.Problem{Code: program.CodeInvalid,
-		Detail: fmt.Sprintf("discarding dead messages needs format %d: upgrade all nodes, then run: lockstep cluster format %[1]d", engine.FormatGuards)}
+	return nil
+}
+
+func (s *schemaCatalog) CheckDiscard() error {
+	return upgrade.Check("discarding dead messages needs", engine.FormatGuards, s.replica.State.Position().Format)
 }
 
 // DeclaredTopic finds a topic in the view's schema. A refusal is an *api.Problem.

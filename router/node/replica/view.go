@@ -13,6 +13,7 @@ import (
 	"lockstep/engine/value"
 	"lockstep/router/api"
 	"lockstep/router/callers"
+	"lockstep/router/internal/calls"
 	"lockstep/router/node/clock"
 )
 
@@ -24,6 +25,7 @@ type View struct {
 	group        string
 	Directory    *callers.Directory
 	clock        *clock.Clock
+	calls        *calls.Table
 	Rules        *Rules            // nil if authentication is off
 	laterSchema  *program.Compiled // the present schema, if the view has an earlier one
 	formerHolder bool              // the caller's epoch has ended
@@ -91,7 +93,9 @@ func (v *View) Query(raw []byte, o api.QueryOptions) (api.QueryAnswer, *program.
 		}
 		run.Document = fingerprint
 	}
+	began := v.calls.Nanos()
 	a, err := v.Run(p, params, run)
+	v.countQuery(p, &a, err, began, o.Request)
 	refusal, err = readRefusal("", err)
 	return api.QueryAnswer(a), refusal, err
 }

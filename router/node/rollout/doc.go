@@ -15,6 +15,9 @@
 // and says why it waits. A version that is deployed during a rollout takes over the slot that
 // changes, and the other slots keep what they run until it is their turn.
 //
+// A slot is up once its command has stayed healthy for healthy_for, also after a return. One that doesn't
+// get that far is listed in Down, which Next keeps current after the rollout has ended.
+//
 // # What it never does
 //
 // It reads no clock, stores nothing and asks nobody; package workload does. It never moves a task.

@@ -3,6 +3,7 @@ package rollout
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -29,6 +30,8 @@ type View struct {
 	Vacant string
 	// Impossible says why no node can run the new version, if that is so.
 	Impossible string
+	// StoresDown says that the cluster's format has Rollout.Down.
+	StoresDown bool
 }
 
 // Slot is one holder of the task.
@@ -36,6 +39,8 @@ type Slot struct {
 	Name  string
 	Node  string // empty while it waits for a holder
 	Epoch uint64
+	// Tenure is the first epoch of the holder, which takes a new one for each version.
+	Tenure uint64
 	// State is the holder's report for that epoch. It is nil if the holder doesn't answer, or doesn't
 	// know the rollout's last step yet.
 	State *tasks.State
@@ -47,6 +52,7 @@ type Slot struct {
 // Next returns the rollout after all steps that are due. It equals r if there is none.
 func (r *Rollout) Next(v View) Rollout {
 	next := *r
+	next.watchDown(v)
 	if !next.Underway() {
 		return next
 	}
@@ -70,7 +76,8 @@ func (r *Rollout) watchSlot(v View) {
 		return
 	}
 	s := v.Slots[i]
-	if s.Node != "" && s.Epoch != r.Epoch {
+	renewed := s.Tenure != 0 && s.Tenure <= r.Epoch && r.Epoch < s.Epoch
+	if s.Node != "" && s.Epoch != r.Epoch && !renewed {
 		if r.Epoch, r.Holders = s.Epoch, r.Holders+1; r.Holders <= maxHolders {
 			r.Since = v.Now
 		}
@@ -95,7 +102,7 @@ func (r *Rollout) watchTrial(v View, s Slot) {
 		r.fail(v, s.Node, detail)
 	case r.Holders > maxHolders:
 		r.fail(v, s.Node, fmt.Sprintf("%s has lost its holder %d times during the trial", s.Name, maxHolders))
-	case r.overdue(v):
+	case r.overdue(v, 0):
 		r.fail(v, s.Node, r.timedOut(cmp.Or(detail, obstacle(s))))
 	default:
 		r.wait(s, cmp.Or(detail, obstacle(s)))
@@ -104,19 +111,45 @@ func (r *Rollout) watchTrial(v View, s Slot) {
 
 func (r *Rollout) watchReturn(v View, s Slot) {
 	// No other slot is at risk after the last one, so that needs no patience.
-	broken := s.State != nil && s.State.Version == r.From.Number && (s.State.Failures > 0 || s.State.Phase == tasks.PhaseRefused)
 	switch {
 	case r.up(s):
 		r.endTurn(v)
-	case r.overdue(v) || broken && len(r.pending(v)) == 0:
-		if r.HasFailed() {
-			r.Why += fmt.Sprintf("; %s is not up with the former version either", s.Name)
-		} else {
+	case r.overdue(v, 0) || r.broken(s) && len(r.pending(v)) == 0:
+		if !r.HasFailed() {
 			r.fail(v, s.Node, obstacle(s))
+		} else if !v.StoresDown {
+			r.Why += "; with the former version, " + downText(s)
+		}
+		if v.StoresDown {
+			down := map[string]string{}
+			maps.Copy(down, r.Down)
+			down[s.Name], r.Down = downText(s), down
 		}
 		r.endTurn(v)
 	default:
 		r.wait(s, obstacle(s))
+	}
+}
+
+// broken reports whether the former version has failed in a slot.
+func (r *Rollout) broken(s Slot) bool {
+	st := s.State
+	return st != nil && st.Version == r.From.Number && !r.up(s) &&
+		(st.Failures > 0 || st.Phase == tasks.PhaseRefused || st.Phase == tasks.PhaseFinished)
+}
+
+// watchDown keeps Down true, also after the rollout has ended. A slot leaves it only by staying up, or if
+// the task has fewer holders.
+func (r *Rollout) watchDown(v View) {
+	r.Down = maps.Clone(r.Down)
+	for name := range r.Down {
+		switch i := slices.IndexFunc(v.Slots, func(s Slot) bool { return s.Name == name }); {
+		case len(v.Slots) == 0:
+		case i < 0 || r.up(v.Slots[i]):
+			delete(r.Down, name)
+		case r.broken(v.Slots[i]) && v.Slots[i].State.Phase != tasks.PhaseRunning: // a restart changes nothing
+			r.Down[name] = downText(v.Slots[i])
+		}
 	}
 }
 
@@ -133,7 +166,10 @@ func (r *Rollout) chooseSlot(v View) {
 	}
 	var blocker Slot
 	why := "no node holds the task: " + v.Vacant
-	if i := slices.IndexFunc(v.Slots, func(s Slot) bool { return !r.up(s) }); i >= 0 {
+	blocks := func(s Slot) bool { // the next slot needn't prove a version that it is about to lose
+		return !r.up(s) && !(len(pending) > 0 && s.Name == pending[0].Name && r.works(s))
+	}
+	if i := slices.IndexFunc(v.Slots, blocks); i >= 0 {
 		blocker = v.Slots[i]
 		why = "no holder is replaced until all are up, and " + obstacle(blocker)
 	} else if len(pending) > 0 {
@@ -141,7 +177,7 @@ func (r *Rollout) chooseSlot(v View) {
 		return
 	}
 	switch {
-	case !r.overdue(v):
+	case !r.overdue(v, r.timeToProve(v)):
 		r.wait(blocker, why)
 	case r.goesBack():
 		r.beginTurn(v, pending[0])
@@ -209,7 +245,7 @@ func (r *Rollout) end(v View) {
 		if r.From.ID != "" && r.From.ID != r.To.ID {
 			r.Former = r.From.ID
 		}
-		r.Status, r.Why, r.Node = api.RolloutDone, "", ""
+		r.Status, r.Why, r.Node, r.Down = api.RolloutDone, "", "", nil
 		r.From.Document, r.From.Definition = "", nil
 	}
 }
@@ -219,16 +255,32 @@ func (r *Rollout) limit() time.Duration {
 	return within + grace
 }
 
-func (r *Rollout) overdue(v View) bool {
-	return min(v.Now.Sub(r.Since), v.Now.Sub(v.Watching)) >= r.limit()
+func (r *Rollout) overdue(v View, extra time.Duration) bool {
+	return min(v.Now.Sub(r.Since), v.Now.Sub(v.Watching)) >= r.limit()+extra
+}
+
+// timeToProve is the longest healthy_for of the versions that the slots run. A new version must not fail
+// because that exceeds its own limit. All slots count, because one missing report makes any of them the
+// blocker. A return needs no such patience: it goes on when it is overdue.
+func (r *Rollout) timeToProve(v View) (longest time.Duration) {
+	for _, s := range v.Slots {
+		if has, _ := r.VersionOf(s.Name); has.Definition != nil && !r.goesBack() {
+			healthyFor, _ := has.Definition.TrialTimes()
+			longest = max(longest, healthyFor)
+		}
+	}
+	return longest
 }
 
 func (r *Rollout) timedOut(why string) string {
 	return fmt.Sprintf("it has waited longer than %v (healthy_within): %s", r.limit()-grace, why)
 }
 
-// up reports whether a slot's holder does what the rollout gives it.
-func (r *Rollout) up(s Slot) bool {
+// up reports whether a slot works, and has done so for healthy_for.
+func (r *Rollout) up(s Slot) bool { return r.works(s) && !s.State.Unproven }
+
+// works reports whether a slot's holder does what the rollout gives it, at this moment.
+func (r *Rollout) works(s Slot) bool {
 	v, _ := r.VersionOf(s.Name)
 	if s.State == nil || v.Definition == nil || s.State.Version != v.Number {
 		return false
@@ -236,16 +288,30 @@ func (r *Rollout) up(s Slot) bool {
 	switch s.State.Phase {
 	case tasks.PhaseRunning:
 		return s.State.PID != 0 && (v.Definition.Health == nil || s.State.Health == "healthy")
-	case tasks.PhaseWatched, tasks.PhaseTold, tasks.PhaseFinished:
+	case tasks.PhaseFinished:
+		return !s.State.Unproven
+	case tasks.PhaseWatched, tasks.PhaseTold:
 		return true
 	}
 	return false
 }
 
-// down reports whether a slot is known to do no work. A silent one is neither up nor down.
+// down reports whether a slot is known to do no work. A silent one is neither up nor down, and nor is one
+// that has just started.
 func (r *Rollout) down(s Slot) bool {
 	v, _ := r.VersionOf(s.Name)
-	return s.Node == "" || v.Definition == nil || s.State != nil && !r.up(s)
+	return s.Node == "" || v.Definition == nil || s.State != nil && !r.works(s)
+}
+
+// downText says how a slot has failed.
+func downText(s Slot) string {
+	switch st := s.State; {
+	case st != nil && st.Health == "unhealthy":
+		return fmt.Sprintf("%s is down on %s: its health check fails", s.Name, s.Node)
+	case st != nil && st.Exit != "" && st.Phase != tasks.PhaseRefused && (st.Failures > 0 || st.Phase == tasks.PhaseFinished):
+		return fmt.Sprintf("%s is down on %s: %s", s.Name, s.Node, st.Exit)
+	}
+	return s.Name + " is down: " + obstacle(s)
 }
 
 // obstacle says why a slot is not up.
@@ -255,6 +321,8 @@ func obstacle(s Slot) string {
 		return s.Name + " is about to get a holder"
 	case st == nil:
 		return fmt.Sprintf("%s has not reported on %s", s.Node, s.Name)
+	case st.Phase == tasks.PhaseRunning && st.Unproven && st.Health != "unhealthy":
+		return fmt.Sprintf("%s has yet to stay healthy on %s (healthy_for)", s.Name, s.Node)
 	case st.Phase == tasks.PhaseRunning:
 		return fmt.Sprintf("%s is not healthy on %s", s.Name, s.Node)
 	case st.Detail != "" || st.Exit != "":

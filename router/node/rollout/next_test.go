@@ -84,7 +84,85 @@ func TestAReturnToABrokenVersionEnds(t *testing.T) {
 	r := upgrade()
 	r = r.Next(after(0, crashing(0, 1)))
 	r = r.Next(after(0, running(0, 2, tasks.TrialFailed)))
-	expect(t, r.Next(after(0, crashing(0, 1))), api.RolloutFailed, "", "not up with the former version either")
+	expect(t, r.Next(after(0, crashing(0, 1))), api.RolloutFailed, "", "with the former version, app#1 is down on n1: exit code 1")
+}
+
+func unproven(s Slot) Slot {
+	s.State.Unproven = true
+	return s
+}
+
+func TestAReturnIsDownUntilItStaysUp(t *testing.T) {
+	finished := unproven(crashing(0, 1))
+	finished.State.Phase, finished.State.Failures = tasks.PhaseFinished, 0
+	for _, ends := range []Slot{crashing(0, 1), finished} {
+		r := upgrade()
+		step := func(slots ...Slot) {
+			v := after(0, slots...)
+			v.StoresDown = true
+			r = r.Next(v)
+		}
+		step(running(0, 1, ""))
+		step(running(0, 2, tasks.TrialFailed))
+		step(unproven(running(0, 1, "")))
+		expect(t, r, api.RolloutReturning, "app#1", "")
+		moved := unproven(running(0, 1, ""))
+		moved.Node = "n2"
+		for _, slots := range [][]Slot{{ends}, {moved}, {{Name: "app#1", Node: "n2"}}, nil} {
+			step(slots...)
+			expect(t, r, api.RolloutFailed, "", "")
+			const down = "app#1 is down on n1: exit code 1"
+			if got, ok := r.Trouble("shop", "app", start.Add(2*alarmFor)); !ok || got.Severity != api.Warning || !strings.Contains(got.Affects, down) || r.Describe().Down != down {
+				t.Fatalf("with %+v: %+v, %t", slots, got, ok)
+			}
+		}
+		if step(running(0, 1, "")); r.Watches() || r.Alarms(start.Add(alarmFor)) {
+			t.Errorf("it is up, but the rollout is %+v", r)
+		}
+	}
+}
+
+func TestASlotThatHasJustStartedIsNeitherUpNorDown(t *testing.T) {
+	r := upgrade()
+	expect(t, r.Next(after(0, running(0, 1, ""), unproven(running(1, 1, "")))), api.RolloutRunning, "", "app#2 has yet to stay healthy on n2")
+	expect(t, r.Next(after(0, unproven(running(0, 1, "")), running(1, 1, ""))), api.RolloutRunning, "app#1", "")
+}
+
+func TestAVersionWaitsForTheHealthyForOfTheFormerOne(t *testing.T) {
+	r := upgrade()
+	r.From.Definition.HealthyFor, r.From.Definition.HealthyWithin = "10m", "20m"
+	first, second := running(0, 1, ""), unproven(running(1, 1, ""))
+	r = r.Next(after(9*time.Minute, first, second))
+	expect(t, r, api.RolloutRunning, "", "app#2 has yet to stay healthy")
+	r = r.Next(after(9*time.Minute, first, Slot{Name: "app#2", Node: "n2"})) // one report is missing
+	expect(t, r.Next(after(10*time.Minute, first, running(1, 1, ""))), api.RolloutRunning, "app#1", "")
+	expect(t, r.Next(after(12*time.Minute, first, second)), api.RolloutReturning, "", "app#2 has yet to stay healthy")
+}
+
+func TestATaskStaysDownIfTheNextVersionFailsAtOnce(t *testing.T) {
+	const down = "app#1 is down on n1: exit code 1"
+	r := upgrade()
+	r.Status, r.Down = api.RolloutFailed, map[string]string{"app#1": down}
+	r = r.Begin(r.To, start)
+	v := after(0, crashing(0, 1))
+	v.StoresDown, v.Impossible = true, "n1: it is for arm64"
+	if failed := r.Next(v); failed.Describe().Down != down || !failed.Alarms(start.Add(2*alarmFor)) {
+		t.Errorf("the task is still down, but the rollout is %+v", failed)
+	}
+	r = r.Next(after(0, crashing(0, 1)))
+	if r = r.Next(after(0, unproven(running(0, 2, tasks.TrialPassed)))); r.Status != api.RolloutDone || r.Watches() {
+		t.Errorf("a version has passed, but the rollout is %+v", r)
+	}
+}
+
+func TestANewEpochOfTheSameHolderIsNoLoss(t *testing.T) {
+	r, s := upgrade(), running(0, 1, "")
+	for s.Tenure = 1; s.Epoch < 2*maxHolders; s.Epoch++ {
+		r = r.Next(after(0, s))
+	}
+	if expect(t, r, api.RolloutRunning, "app#1", ""); r.Holders != 1 {
+		t.Errorf("the slot has had %d holders", r.Holders)
+	}
 }
 
 func TestAFailedReturnToTheCurrentVersionCanBeTriedAgain(t *testing.T) {

@@ -98,7 +98,7 @@ func (w *world) newHolder() *holder {
 func (w *world) step() {
 	w.t.Helper()
 	w.now = w.now.Add(time.Second)
-	view, down := View{Now: w.now, Watching: w.watching}, 0
+	view, down := View{Now: w.now, Watching: w.watching, StoresDown: true}, 0
 	for i, h := range w.holders {
 		s := Slot{Name: slotName(i), Node: fmt.Sprint("n", h.epoch), Epoch: h.epoch}
 		if h.silent > 0 {
@@ -142,7 +142,7 @@ func (h *holder) step(slot string) *tasks.State {
 	}
 	s := &tasks.State{Epoch: h.epoch, Version: v.Number, Phase: tasks.PhaseWaiting}
 	if h.up {
-		s.Phase, s.PID = tasks.PhaseRunning, 1
+		s.Phase, s.PID, s.Unproven = tasks.PhaseRunning, 1, h.age <= 5
 	}
 	if onTrial {
 		h.tried++

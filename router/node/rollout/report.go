@@ -2,6 +2,8 @@ package rollout
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -39,9 +41,12 @@ func (r *Rollout) former() string {
 	return "version " + Short(r.From.ID)
 }
 
-// Alarms reports whether operators should hear of a failure: it is recent, or nothing runs.
+// outage joins the sentences of Down.
+func (r *Rollout) outage() string { return strings.Join(slices.Sorted(maps.Values(r.Down)), "; ") }
+
+// Alarms reports whether operators should hear of a failure: it is recent, or the task is down.
 func (r *Rollout) Alarms(now time.Time) bool {
-	return r.HasFailed() && (r.Underway() || r.From.Number == 0 || now.Sub(r.Ended) < alarmFor)
+	return r.HasFailed() && (r.Watches() || r.From.Number == 0 || now.Sub(r.Ended) < alarmFor)
 }
 
 // Trouble describes the rollout for the cluster's status, if there is something to say.
@@ -65,6 +70,9 @@ func (r *Rollout) Trouble(group, task string, now time.Time) (t api.Trouble, ok 
 	case r.From.Number == 0:
 		t.Severity, t.Affects = api.Warning, "the task is not running, because it has no former version"
 		t.Do = "fix the cause, and deploy again with all settings: lockstep task deploy " + task + " PROGRAM …"
+	case len(r.Down) > 0:
+		t.Severity, t.Affects = api.Warning, r.outage()+"; "+r.former()+" has returned, but doesn't stay up"
+		t.Do = "lockstep task logs " + task + " shows why; fix the cause, or deploy a version that works: lockstep task deploy " + task + " PROGRAM"
 	case r.Underway():
 		t.Severity, t.Affects = api.Warning, "its holders are returning to "+r.former()
 	default:

@@ -1,6 +1,7 @@
 package rollout
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -64,6 +65,8 @@ type Rollout struct {
 	Why    string   `json:"why,omitempty"`
 	Node   string   `json:"node,omitempty"`
 	Output []string `json:"output,omitempty"`
+	// Down has a sentence for each slot that has not stayed up since it returned to From.
+	Down map[string]string `json:"down,omitempty"`
 
 	// Former is the version before the current one. Past has those of earlier rollouts, oldest first.
 	Former string `json:"former,omitempty"`
@@ -95,7 +98,7 @@ func (r *Rollout) Begin(to Version, now time.Time) Rollout {
 	if to.ID == next.From.ID {
 		next.To = next.From // slots that still run it must not restart
 	}
-	next.Former, next.Slot, next.Left = r.Former, r.Slot, slices.Clone(r.Left)
+	next.Former, next.Slot, next.Left, next.Down = r.Former, r.Slot, slices.Clone(r.Left), r.Down
 	if r.Underway() && len(r.Passed) > 0 {
 		next.Left = append(next.Left, Left{r.To, r.Passed})
 	}
@@ -122,6 +125,9 @@ func (r *Rollout) hasWorked(id string) bool {
 func (r *Rollout) Underway() bool {
 	return r.Status == api.RolloutRunning || r.Status == api.RolloutReturning
 }
+
+// Watches reports whether Next may still have a step.
+func (r *Rollout) Watches() bool { return r.Underway() || len(r.Down) > 0 }
 
 // HasFailed reports whether the new version was given up.
 func (r *Rollout) HasFailed() bool {
@@ -217,7 +223,7 @@ func (r *Rollout) StatusOf(id string) string {
 func (r *Rollout) Describe() *api.TaskRollout {
 	return &api.TaskRollout{
 		ID: r.ID, From: r.From.ID, To: r.To.ID, Status: r.Status, Started: r.Started, Ended: r.Ended,
-		Passed: r.Passed, Slot: r.Slot, Why: r.Why, Node: r.Node, Output: r.Output,
+		Passed: r.Passed, Slot: r.Slot, Why: r.Why, Node: r.Node, Output: r.Output, Down: r.outage(),
 	}
 }
 
@@ -231,9 +237,7 @@ func (r *Rollout) Encode() (string, error) {
 func Decode(text string, id uint64) (*Rollout, error) {
 	r := &Rollout{ID: id}
 	err := json.Unmarshal([]byte(text), r)
-	if r.To.Number == 0 {
-		r.To.Number = id
-	}
+	r.To.Number = cmp.Or(r.To.Number, id)
 	all := []*Version{&r.From, &r.To}
 	for i := range r.Left {
 		all = append(all, &r.Left[i].Version)

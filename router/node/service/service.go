@@ -14,6 +14,7 @@ const (
 	SQL       byte = 'Q' // streamed results of SQL statements
 	Site      byte = 'W' // failovers between sites
 	Across    byte = 'G' // steps of transactions across groups
+	Runs      byte = 'I' // how far a node has got, and why it stops
 
 	HandOver byte = 'P' // a planned change of the primary
 

@@ -11,6 +11,9 @@
 // node with the best catalog to rebuild that. This node records all groups in the new catalog before
 // others can follow it (record.go). Package reconcile does the rest, as for any recovery.
 //
+// The Salvager shows, forks and discards set-aside data, also in a cluster without sites (salvage.go). It
+// repeats the revocations in a former catalog (salvage_rights.go).
+//
 // # What it never does
 //
 // It never fails over by itself, or while a node of the other site answers.

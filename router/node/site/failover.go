@@ -41,7 +41,7 @@ func (k *Keeper) FailoverPlan(ctx context.Context, site string) (api.FailoverPla
 		return p, err
 	}
 	if nodes == nil {
-		p.Warnings = append(p.Warnings, "this failover was ordered before, and continues as it was ordered then")
+		p.Warnings = append(p.Warnings, "this failover was ordered before, and continues as it was ordered then", api.RevokedTokensWarning)
 		return p, nil
 	}
 	found, err := k.Recovery.Survey(ctx, nodes)
@@ -63,8 +63,9 @@ func (k *Keeper) FailoverPlan(ctx context.Context, site string) (api.FailoverPla
 		p.Warnings = append(p.Warnings, fmt.Sprintf("no answer from %s in site %s, whose copies may have more: if possible, start them first", api.JoinNames(away, "and"), site))
 	}
 	p.Warnings = append(p.Warnings,
-		fmt.Sprintf("what site %s acknowledged after these revisions is lost; if it returns with its disks, lockstep site salvage finds it", other),
-		fmt.Sprintf("if site %s is only cut off, it can't know of this failover and keeps acknowledging writes until it reaches site %s: stop it, or keep all clients away from it", other, site))
+		fmt.Sprintf("what site %s acknowledged after these revisions is lost; if it returns with its disks, lockstep group salvage finds it", other),
+		fmt.Sprintf("if site %s is only cut off, it can't know of this failover and keeps acknowledging writes until it reaches site %s: stop it, or keep all clients away from it", other, site),
+		api.RevokedTokensWarning)
 	return p, err
 }
 

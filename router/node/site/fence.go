@@ -23,12 +23,22 @@ type fence struct {
 	heard     datadir.Failover
 	confirmed bool
 
-	why string   // why groups are fenced, or empty
-	old []uint64 // the shards of earlier eras that still run
+	why fenceReason // why groups are fenced, or empty
+	old []uint64    // the shards of earlier eras that still run
 	// behind is set until the catalog has the era of heard.
 	behind bool
 	// exhausted has the names of the groups that have no headroom, by shard.
 	exhausted map[uint64]string
+}
+
+// fenceReason is what has closed a fence, and what an operator can do.
+type fenceReason struct{ what, do string }
+
+func (r fenceReason) String() string {
+	if r.what == "" {
+		return ""
+	}
+	return r.what + ": " + r.do
 }
 
 // Run opens the fence when it may, and continues a failover that this node coordinates. It ends with the node.
@@ -62,7 +72,7 @@ func (k *Keeper) Run() {
 		k.mu.Lock()
 		k.stuck = err
 		var again <-chan time.Time
-		if err != nil || k.fence.why != "" || k.fence.old != nil || k.file.Promise.Era > 0 {
+		if err != nil || k.fence.why.what != "" || k.fence.old != nil || k.file.Promise.Era > 0 {
 			again = time.After(timing.Poll)
 		} else if k.Catalog.Current().Sites.On() {
 			again = time.After(headroomEvery)
@@ -217,7 +227,7 @@ func (k *Keeper) update() {
 	f.behind = behind
 	self, known := cat.Node(k.Self.ID) // a node that joins must get the rest of the catalog
 	var closed func(shard uint64) bool
-	var why string
+	var why fenceReason
 	switch {
 	case behind:
 		// Only the new catalog may run. It has another shard if it was recovered since.
@@ -226,13 +236,15 @@ func (k *Keeper) update() {
 			followed = t.Shard
 		}
 		closed = func(shard uint64) bool { return shard != ordered && shard != followed }
-		why = fmt.Sprintf("the cluster has failed over to site %s, and this node serves again when it follows the new catalog: if this lasts, see lockstep site status at a node of that site", f.heard.Site)
+		why.what = fmt.Sprintf("the cluster has failed over to site %s, and this node serves again when it follows the new catalog", f.heard.Site)
+		why.do = "if this lasts, see lockstep site status at a node of that site"
 	case !f.confirmed && cat.Sites.On() && known:
 		closed = func(uint64) bool { return true }
-		why = fmt.Sprintf("this node has started, and can't know whether site %s has taken over meanwhile: it serves again when most nodes of that site deny it; if they are down and did not take over: lockstep site override %s",
-			cat.Sites.Other(self.Site()), self.Site())
+		why.what = fmt.Sprintf("this node has started, and can't know whether site %s has taken over meanwhile", cat.Sites.Other(self.Site()))
+		why.do = "it serves again when most nodes of that site deny it; if they are down and did not take over: lockstep site override " + self.Site()
 		if self.Site() == cat.Sites.Standby {
-			why = fmt.Sprintf("this node has started, and most nodes of the active site %s don't answer: start them; if the rest of that site serves: lockstep site override %s; only if it is lost: lockstep site failover %[2]s", cat.Sites.Active, self.Site())
+			why.what = fmt.Sprintf("this node has started, and most nodes of the active site %s don't answer", cat.Sites.Active)
+			why.do = fmt.Sprintf("start them; if the rest of that site serves: lockstep site override %s; only if it is lost: lockstep site failover %[1]s", self.Site())
 		}
 	case len(f.old) > 0:
 		old := f.old
@@ -243,17 +255,19 @@ func (k *Keeper) update() {
 	default:
 		f.old = nil
 	}
-	if why == "" && f.why != "" {
+	if why.what == "" && f.why.what != "" {
 		k.Self.Log.Info("this node takes part in its groups again")
 	} else if why != f.why {
-		k.Self.Log.Info("this node is fenced", "reason", why)
+		k.Self.Log.Info("this node is fenced", "reason", why.String())
 	}
 	f.why = why
 	logs.Fence(closed)
 }
 
 // Fenced says why this node takes no part in its groups, or returns "".
-func (k *Keeper) Fenced() (why string) {
+func (k *Keeper) Fenced() (why string) { return k.whyFenced().String() }
+
+func (k *Keeper) whyFenced() fenceReason {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.fence.why

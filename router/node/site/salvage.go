@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"sync"
 
 	"lockstep/engine/outcome"
@@ -35,8 +36,8 @@ type salvageCatalog interface {
 	WaitRevision(ctx context.Context, revision uint64)
 }
 
-// Salvager shows, forks and discards the data that a failover left in the old site. Any node takes the
-// requests, and the one with the data does the work.
+// Salvager shows, forks and discards the data that failovers, recoveries and verdicts have given up. Any
+// node takes the requests, and the one with the data does the work.
 type Salvager struct {
 	Self     *process.Process
 	Catalog  salvageCatalog
@@ -57,10 +58,14 @@ type Salvager struct {
 		IsCurrent(ctx context.Context, cat *catalog.Catalog, group string) bool
 		LostCopies(era uint64) (found []reconcile.LostCopy, complete bool, err error)
 	}
+	Singles interface {
+		DropCopy(ctx context.Context, l reconcile.LostCopy) error
+	}
 
 	mu      sync.Mutex
 	held    []*heldCopy // the latest copy of each shard that this node has set aside
-	era     uint64      // held is complete up to this failover
+	era     uint64      // held is complete up to this failover,
+	breaks  uint64      // and up to these Breaks of the catalog
 	forking *forkJob    // the latest fork
 }
 
@@ -68,6 +73,7 @@ type Salvager struct {
 type salvageQuestion struct {
 	api.SalvageSpec
 	Era     uint64 `json:"era"`
+	Breaks  uint64 `json:"breaks,omitempty"`
 	Shard   uint64 `json:"shard,omitempty"`
 	Replica uint64 `json:"replica,omitempty"`
 	Discard bool   `json:"discard,omitempty"`
@@ -96,15 +102,12 @@ func (s *Salvager) ask(ctx context.Context, at txlog.NodeID, q salvageQuestion) 
 	return a, err
 }
 
-// survey asks all nodes for their data. Of each group, the latest and most advanced copy comes first.
+// survey asks all nodes for their data. Of each id, the most advanced copy comes first.
 func (s *Salvager) survey(ctx context.Context) (found []foundCopy, missing []string, err error) {
 	if err := s.Catalog.CatchUp(ctx); err != nil { // a node of the old site may not know of the failover
 		return nil, nil, err
 	}
 	cat := s.Catalog.Current()
-	if cat.Sites.Era == 0 {
-		return nil, nil, nil
-	}
 	s.Monitor.AskSilent(cat)
 	ctx, cancel := context.WithTimeout(ctx, timing.AskWait)
 	defer cancel()
@@ -113,7 +116,7 @@ func (s *Salvager) survey(ctx context.Context) (found []foundCopy, missing []str
 	for i, row := range cat.Nodes {
 		if row.ID == s.Self.ID || s.Monitor.Reachable(row.ID) {
 			asking.Go(func() {
-				if a, err := s.ask(ctx, row.ID, salvageQuestion{Era: cat.Sites.Era}); err == nil {
+				if a, err := s.ask(ctx, row.ID, salvageQuestion{Era: cat.Sites.Era, Breaks: cat.Breaks()}); err == nil {
 					answers[i] = &a
 				}
 			})
@@ -127,6 +130,11 @@ func (s *Salvager) survey(ctx context.Context) (found []foundCopy, missing []str
 			found = append(found, a.Copies...)
 		}
 	}
+	for i := range found {
+		if c := &found[i]; c.ID == "" { // from an earlier version
+			c.ID, c.Cause = reconcile.LostCopy{Shard: c.Shard}.ID(), api.ByFailover
+		}
+	}
 	slices.Sort(missing)
 	slices.SortFunc(found, bestFirst)
 	return found, missing, nil
@@ -134,7 +142,7 @@ func (s *Salvager) survey(ctx context.Context) (found []foundCopy, missing []str
 
 // bestFirst prefers a complete copy, unless an incomplete one has later revisions.
 func bestFirst(a, b foundCopy) int {
-	return cmp.Or(cmp.Compare(a.Group, b.Group), cmp.Compare(b.Failover, a.Failover), cmp.Compare(b.Last, a.Last),
+	return cmp.Or(cmp.Compare(a.Group, b.Group), cmp.Compare(b.Failover, a.Failover), cmp.Compare(a.ID, b.ID), cmp.Compare(b.Last, a.Last),
 		cmp.Compare(a.Error, b.Error), cmp.Compare(a.Incomplete, b.Incomplete), cmp.Compare(a.Node, b.Node))
 }
 
@@ -148,14 +156,14 @@ func (s *Salvager) SetAside(ctx context.Context) (api.SetAsideList, error) {
 	return list, err
 }
 
-// copiesOf is like survey, for one group and one failover.
+// copiesOf is like survey, for one group and one id.
 func (s *Salvager) copiesOf(ctx context.Context, spec api.SalvageSpec) (found []foundCopy, missing []string, err error) {
 	found, missing, err = s.survey(ctx)
 	found = slices.DeleteFunc(found, func(c foundCopy) bool {
-		return c.Group != spec.Group || spec.Failover != 0 && c.Failover != spec.Failover
+		return c.Group != spec.Group || spec.Failover != 0 && c.Failover != spec.Failover || spec.ID != "" && c.ID != spec.ID
 	})
-	if n := len(found); n > 0 && found[0].Failover != found[n-1].Failover {
-		err = &api.Problem{Code: "invalid", Group: spec.Group, Detail: fmt.Sprintf("several failovers have set data of group %s aside: choose one, such as --failover %d", spec.Group, found[0].Failover)}
+	if n := len(found); n > 0 && found[0].ID != found[n-1].ID {
+		err = &api.Problem{Code: "invalid", Group: spec.Group, Detail: fmt.Sprintf("data of group %s was set aside several times: choose from lockstep group salvage, such as --id %s", spec.Group, found[0].ID)}
 	}
 	return found, missing, err
 }
@@ -172,9 +180,10 @@ func (s *Salvager) Salvage(ctx context.Context, spec api.SalvageSpec) (api.Salva
 		if missing != nil {
 			detail += ", except perhaps on " + some(missing) + ", which did not answer"
 		}
-		return api.Salvage{}, &api.Problem{Code: "not_found", Group: spec.Group, Detail: detail + ": lockstep site salvage lists what there is"}
+		return api.Salvage{}, &api.Problem{Code: "not_found", Group: spec.Group, Detail: detail + ": lockstep group salvage lists what there is"}
 	}
 	best := found[0]
+	spec.ID = best.ID
 	a, err := s.ask(ctx, best.At, salvageQuestion{SalvageSpec: spec, Era: best.Failover, Shard: best.Shard, Replica: best.Replica})
 	if err != nil {
 		return api.Salvage{}, salvageProblem(best, err)
@@ -199,10 +208,11 @@ func (s *Salvager) Discard(ctx context.Context, spec api.SalvageSpec) (api.SetAs
 	}
 	for _, c := range found {
 		if spec.Through != nil && c.Last > *spec.Through {
-			return list, &api.Problem{Code: "changed", Group: c.Group, Detail: fmt.Sprintf("nothing was deleted, because %s has group %s up to revision %d, and only %d was confirmed: look at it with lockstep site salvage %[2]s, and repeat the command", c.Node, c.Group, c.Last, *spec.Through)}
+			return list, &api.Problem{Code: "changed", Group: c.Group, Detail: fmt.Sprintf("nothing was deleted, because %s has group %s up to revision %d, and only %d was confirmed: look at it with lockstep group salvage %[2]s, and repeat the command", c.Node, c.Group, c.Last, *spec.Through)}
 		}
 	}
 	for _, c := range found { // the best comes first, and a fork of it stops the whole request
+		spec.ID = c.ID
 		if _, err := s.ask(ctx, c.At, salvageQuestion{SalvageSpec: spec, Era: c.Failover, Shard: c.Shard, Replica: c.Replica, Discard: true}); err != nil {
 			return list, salvageProblem(c, err)
 		}
@@ -218,37 +228,66 @@ func salvageProblem(c foundCopy, err error) error {
 	return &api.Problem{Code: "node_unavailable", Group: c.Group, Detail: fmt.Sprintf("node %s has the set-aside data of group %s, and failed: %v; look at its log, and repeat the command", c.Node, c.Group, err)}
 }
 
-// AddToReport counts the copies that this node has set aside, except those that it will delete by itself.
+// AddToReport adds the data that this node has set aside, except what it will delete by itself.
 func (s *Salvager) AddToReport(r *monitor.NodeReport) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	r.SetAside = 0
-	for _, h := range s.held {
-		r.SetAside += len(h.needed())
+	r.SetAside, r.AsideOf, r.Revoked = 0, nil, nil
+	for _, latest := range s.held {
+		for _, h := range latest.needed() {
+			if r.SetAside++; len(r.AsideOf) <= shownGroups && !slices.Contains(r.AsideOf, h.Group) {
+				r.AsideOf = append(r.AsideOf, h.Group)
+			}
+			if c := h.compared.Load(); c != nil {
+				r.Revoked = append(r.Revoked, c.notes[:min(len(c.notes), shownGroups+1)]...)
+			}
+		}
 	}
 }
 
-// Troubles returns a notice while any node that answers has set-aside data.
-func (s *Salvager) Troubles() []api.Trouble {
+// Troubles tells of the set-aside data of all nodes that answer, and of the revocations in it.
+func (s *Salvager) Troubles() (out []api.Trouble) {
 	var own monitor.NodeReport
 	s.AddToReport(&own)
-	var holders []string
+	var holders, groups, revoked []string
 	for _, row := range s.Catalog.Current().Nodes {
 		r := own
 		if row.ID != s.Self.ID {
 			r, _ = s.Monitor.PeerReport(row.ID)
 		}
 		if r.SetAside > 0 {
-			holders = append(holders, row.Name)
+			holders, groups, revoked = append(holders, row.Name), append(groups, r.AsideOf...), append(revoked, r.Revoked...)
 		}
 	}
 	if holders == nil {
 		return nil
 	}
-	slices.Sort(holders)
-	return []api.Trouble{{
-		Severity: api.Notice, What: "data from before a failover is set aside on " + some(holders),
+	if revoked != nil {
+		out = append(out, api.Trouble{
+			Severity: api.Warning, What: "the catalog had lost revocations: " + first(revoked, "; "),
+			Affects: "callers had these rights again for a while",
+			Do:      "lockstep audit shows what they changed; lockstep group salvage system lists all of it; lockstep group salvage system --discard ends this warning",
+		})
+	}
+	what, group := "data", "GROUP"
+	if groups != nil { // earlier versions don't name them
+		what, group = "data of "+first(groups, ", "), slices.Min(groups)
+	}
+	look := fmt.Sprintf("lockstep group salvage %s --as %[1]s-lost opens it as a paused fork", group)
+	if group == catalog.SystemGroup && s.Catalog.Current().Directory().On {
+		look = "lockstep group salvage system shows the lost actions"
+	}
+	return append(out, api.Trouble{
+		Severity: api.Notice, What: what + " is set aside on " + some(holders),
 		Affects: "it may have transactions that the cluster lacks, and uses disk space",
-		Do:      "lockstep site salvage lists it; lockstep site salvage GROUP --as NEW opens it as a paused fork; lockstep site salvage GROUP --discard deletes it",
-	}}
+		Do:      fmt.Sprintf("lockstep group salvage lists it; %s; lockstep group salvage %s --discard deletes it", look, group),
+	})
+}
+
+// first joins the first few different texts. Reports are cut, so the number of the others is unknown.
+func first(texts []string, between string) string {
+	if texts = slices.Compact(slices.Sorted(slices.Values(texts))); len(texts) > shownGroups {
+		texts = append(texts[:shownGroups], "and more")
+	}
+	return strings.Join(texts, between)
 }

@@ -16,6 +16,7 @@ import (
 	"lockstep/engine/partition"
 	"lockstep/engine/recording"
 	"lockstep/router/api"
+	"lockstep/router/node/catalog"
 	"lockstep/router/node/export"
 	"lockstep/router/node/timing"
 	"lockstep/router/version"
@@ -23,6 +24,9 @@ import (
 
 // pageBytes ends a page of lost transactions early, so that it fits into an answer between nodes.
 const pageBytes = 4 << 20
+
+// forkCopies is as many as a restore makes.
+const forkCopies = 3
 
 // forkJob is a fork that outlives the request for it, because a large state takes longer than that.
 type forkJob struct {
@@ -34,6 +38,18 @@ type forkJob struct {
 
 func (s *Salvager) salvage(ctx context.Context, h *heldCopy, spec api.SalvageSpec) (api.Salvage, error) {
 	page := api.Salvage{From: s.describe(h), Fork: spec.As, Transactions: []api.LostTransaction{}}
+	if c := h.compared.Load(); c != nil {
+		page.Notes = append(slices.Concat(c.notes, c.actions), "a fork of the catalog has the audit log and the hashes of tokens, so it is made only while authentication is off")
+	}
+	if spec.As != "" && h.awaitsComparison() { // which may turn authentication on
+		return page, s.stillComparing()
+	}
+	if spec.As != "" && h.Group == catalog.SystemGroup && s.Catalog.Current().Directory().On {
+		return page, &api.Problem{Code: "invalid", Detail: "a fork of the catalog would show every reader the audit log and the hashes of tokens: lockstep group salvage system lists the actions that were lost"}
+	}
+	if h.Differed {
+		page.Notes = append(page.Notes, "this copy differed from the others, so its rows may be wrong, or differ without any transaction: compare a fork with the group")
+	}
 	if spec.As != "" {
 		if err := s.awaitFork(ctx, h, spec); err != nil {
 			return page, err
@@ -97,19 +113,22 @@ func (s *Salvager) fork(ctx context.Context, h *heldCopy, spec api.SalvageSpec) 
 	}
 	cat := s.Catalog.Current()
 	if g, ok := cat.Group(spec.As); ok && slices.ContainsFunc(cat.RecoveriesOf(g), func(r api.Recovered) bool {
-		return strings.HasSuffix(r.Backup, " "+h.Group) && r.Revision == h.found.Load().last
+		return strings.HasSuffix(r.Backup, " "+h.Group) && r.Revision == h.found.Load().last && (!h.Single || r.Node == s.Self.Config.Name)
 	}) {
 		return nil
 	} else if ok {
 		return &api.Problem{Code: "already_exists", Group: spec.As, Detail: fmt.Sprintf("there is a group %s: give the fork a new name, such as %s-lost", spec.As, spec.As)}
 	}
+	free := slices.DeleteFunc(slices.Clone(cat.Nodes), func(row catalog.Node) bool { // after a recovery, nodes are often away
+		return cat.Passive(row) || row.State != "" || row.Dedicated != "" || row.ID != s.Self.ID && !s.Monitor.Reachable(row.ID)
+	})
 	return s.read(ctx, h, func(part *partition.Partition) error {
 		out, in := io.Pipe()
 		var writing sync.WaitGroup
 		writing.Go(func() { in.CloseWithError(s.record(ctx, h.Group, part, in)) })
 		defer writing.Wait()
 		defer out.Close() // unblocks the writer
-		_, err := s.Backup.Restore(ctx, api.RestoreSpec{GroupSpec: api.GroupSpec{Name: spec.As}, Bytes: int64(part.DiskBytes()), By: spec.By, Wait: timing.DefaultWait}, out)
+		_, err := s.Backup.Restore(ctx, api.RestoreSpec{GroupSpec: api.GroupSpec{Name: spec.As, Copies: min(len(free), forkCopies)}, Bytes: int64(part.DiskBytes()), By: spec.By, Wait: timing.DefaultWait}, out)
 		return err
 	})
 }

@@ -13,15 +13,15 @@ import (
 	"lockstep/router/node/catalog"
 )
 
-// longestTail limits the search for the revision that a failover kept. Every recovery skips more.
+// longestTail limits the search for the revision that a recovery kept. Every recovery skips more.
 const longestTail = 999_000
 
-// keptCounter names the catalog's counter with the first revision of a shard that a failover lost.
+// keptCounter names the catalog's counter with the first revision of a shard that a recovery or failover lost.
 func keptCounter(shard uint64) string { return "lost/" + strconv.FormatUint(shard, 10) }
 
-// recordKept writes to the catalog where the histories part, for the groups that a failover rebuilt
+// recordKept writes to the catalog where the histories part, for the groups that were rebuilt
 // from this node. The plan has only a lower bound, because the rest of the log was applied later. The
-// group knows the revisions that it skipped, but may forget them before the old site returns.
+// group knows the revisions that it skipped, but may forget them before the lost nodes return.
 // The rest of the log may never have been committed, so this proves only that nothing more was kept.
 func (s *Salvager) recordKept(ctx context.Context, cat *catalog.Catalog, done map[uint64]bool) (complete bool) {
 	complete = true
@@ -30,7 +30,7 @@ func (s *Salvager) recordKept(ctx context.Context, cat *catalog.Catalog, done ma
 			continue
 		}
 		least, rebuilt := keptAtLeast(cat, g, g.Origin.Shard)
-		if rebuilt && slices.Contains(cat.KeptInFailovers(g), least) && s.recordKeptOf(ctx, cat, g, least) != nil {
+		if rebuilt && cat.Version >= catalog.StandbyVersion && s.recordKeptOf(ctx, cat, g, least) != nil {
 			complete = false
 			continue
 		}

@@ -15,6 +15,7 @@ import (
 	"lockstep/engine/store"
 	"lockstep/router/api"
 	"lockstep/router/node/catalog"
+	"lockstep/router/node/internal/outvote"
 	"lockstep/router/node/process"
 	"lockstep/router/node/reconcile"
 	"lockstep/router/node/remote"
@@ -40,6 +41,10 @@ type heldCopy struct {
 	turn  chan struct{} // has an element while a folder of the shard is in use
 	all   []*heldCopy   // the shard's copies, latest first
 
+	timeline atomic.Pointer[outvote.Timeline]
+	parted   atomic.Uint64              // its last revision in the group's history, if it was outvoted before the recovery
+	compared atomic.Pointer[comparison] // only of a former catalog
+
 	// Only Run uses these.
 	pause time.Duration
 	tried time.Time
@@ -54,42 +59,42 @@ type condition struct {
 
 func (c *condition) isWhole() bool { return c.broken == "" && c.incomplete == "" }
 
-// Run records what failovers have kept, and follows this node's set-aside data, until the node stops.
+// Run records what recoveries have kept, and follows this node's set-aside data, until the node stops.
 func (s *Salvager) Run() {
 	recorded := map[uint64]bool{}
-	for seen := uint64(0); s.Self.Ctx.Err() == nil; process.Sleep(s.Self.Ctx, salvageEvery) {
+	for seen := new(catalog.Catalog); s.Self.Ctx.Err() == nil; process.Sleep(s.Self.Ctx, salvageEvery) {
 		cat := s.Catalog.Current()
-		if cat.Sites.Era == 0 {
-			continue
-		}
-		if s.retry() {
-			seen = 0
-		}
-		if cat.Revision == seen {
-			continue
-		}
 		fresh, listed := s.findFresh(cat)
-		ctx, cancel := context.WithTimeout(s.Self.Ctx, timing.CatalogWait)
-		if examined := listed && s.examine(ctx, cat, fresh); s.recordKept(ctx, cat, recorded) && examined {
-			seen = cat.Revision
+		if mended := s.retry(); cat != seen || mended || fresh != nil {
+			ctx, cancel := context.WithTimeout(s.Self.Ctx, timing.CatalogWait)
+			seen = nil
+			if examined := s.examine(ctx, cat, fresh); s.recordKept(ctx, cat, recorded) && examined {
+				seen = cat
+			}
+			cancel()
 		}
-		cancel()
+		if listed {
+			s.mu.Lock()
+			s.era, s.breaks = cat.Sites.Era, cat.Breaks()
+			s.mu.Unlock()
+		}
 	}
 }
 
-// findFresh inspects the data that was set aside since the last failover that s.held covers.
+// findFresh inspects the set-aside data that s.held lacks.
 func (s *Salvager) findFresh(cat *catalog.Catalog) (fresh []*heldCopy, complete bool) {
-	held, era := s.holds()
-	if era >= cat.Sites.Era {
-		return nil, true
-	}
+	held := s.holds() // first, so that what is being discarded doesn't seem fresh
 	lost, complete, err := s.Reconciler.LostCopies(cat.Sites.Era)
-	if err != nil {
+	if err != nil && s.Self.Ctx.Err() == nil {
 		s.Self.Log.Warn("the set-aside data can't be listed; retrying", "error", err)
 		process.Sleep(s.Self.Ctx, timing.AskWait)
 	}
+	known := map[string]bool{}
+	for _, h := range held {
+		known[h.ID()] = true
+	}
 	for _, l := range lost {
-		if !slices.ContainsFunc(held, func(h *heldCopy) bool { return h.Shard == l.Shard }) {
+		if !known[l.ID()] {
 			fresh = append(fresh, s.hold(l))
 		}
 	}
@@ -115,10 +120,39 @@ func (s *Salvager) hold(latest reconcile.LostCopy) *heldCopy {
 
 // isSpare reports whether the cluster has all that a copy has.
 func (h *heldCopy) isSpare(cat *catalog.Catalog) bool {
-	g, _ := cat.Group(h.Group)
-	kept, known := keptAtLeast(cat, g, h.Shard)
+	kept, known := h.kept(cat)
 	found := h.found.Load()
-	return known && found.last <= kept && found.isWhole()
+	return h.Redundant || found.isWhole() && (known && !h.Single && found.last <= kept || h.Group == catalog.SystemGroup && found.last == 0)
+}
+
+// kept returns a revision up to which the cluster has a copy's history. known is false if it has none of it.
+func (h *heldCopy) kept(cat *catalog.Catalog) (revision uint64, known bool) {
+	if c := h.compared.Load(); c != nil {
+		return c.kept, c.continued || h.Single
+	}
+	if h.Single {
+		return h.Equal, true
+	}
+	if parted := h.parted.Load(); parted != 0 {
+		return parted, true
+	}
+	g, _ := cat.Group(h.Group)
+	return keptAtLeast(cat, g, h.Shard)
+}
+
+// hasOwnHistory reports whether a copy that seems to be a spare has other transactions under the group's revisions.
+func (s *Salvager) hasOwnHistory(h *heldCopy) bool {
+	own, c := h.timeline.Load(), s.Replicas.Get(h.Group)
+	if own == nil || c == nil || h.Redundant || h.Group == catalog.SystemGroup { // see partingOf
+		return false
+	}
+	shared := own.Shares(outvote.TimelineOf(c.State))
+	if shared == 0 || shared >= own.Revision {
+		return false
+	}
+	h.parted.Store(shared)
+	h.spare.Store(false)
+	return true
 }
 
 // needed returns the copies of h's shard that aren't spares. A shard without any is deleted without asking.
@@ -128,15 +162,14 @@ func (h *heldCopy) needed() []*heldCopy {
 
 // retry inspects the copies with a fault whose pause is over. It reports whether one is whole now.
 func (s *Salvager) retry() (mended bool) {
-	held, _ := s.holds()
-	for _, latest := range held {
+	for _, latest := range s.holds() {
 		for _, h := range latest.all {
 			if h.found.Load().isWhole() || time.Since(h.tried) < h.pause {
 				continue
 			}
 			select {
 			case h.turn <- struct{}{}:
-				if now, _ := s.holds(); slices.Contains(now, latest) {
+				if slices.Contains(s.holds(), latest) {
 					s.inspect(h)
 				}
 				<-h.turn
@@ -148,25 +181,29 @@ func (s *Salvager) retry() (mended bool) {
 	return mended
 }
 
-func (s *Salvager) holds() (held []*heldCopy, era uint64) {
+func (s *Salvager) holds() []*heldCopy {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return slices.Clone(s.held), s.era
+	return slices.Clone(s.held)
 }
 
 // examine adds fresh to the set-aside data, and deletes what has nothing that the cluster lacks.
 func (s *Salvager) examine(ctx context.Context, cat *catalog.Catalog, fresh []*heldCopy) (complete bool) {
-	held, _ := s.holds()
+	held := s.holds()
 	complete = true
 	dropped := func(h *heldCopy) bool {
 		if h.Dir != "" {
 			for _, c := range h.all { // each time, because a later recovery may keep less
+				if err := s.revokeAgain(ctx, c); err != nil {
+					complete = false
+					s.Self.Log.Info("a former catalog is not searched for lost revocations yet; retrying", "reason", err)
+				}
 				c.spare.Store(c.isSpare(cat))
 			}
 			if len(h.needed()) > 0 {
 				return false
 			}
-			if g, _ := cat.Group(h.Group); !s.isCopied(ctx, cat, g) {
+			if !s.isCopied(ctx, cat, h.Group) || slices.ContainsFunc(h.all, s.hasOwnHistory) {
 				complete = false
 				return false
 			}
@@ -184,17 +221,21 @@ func (s *Salvager) examine(ctx context.Context, cat *catalog.Catalog, fresh []*h
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.held, s.era = append(s.held, fresh...), cat.Sites.Era
+	s.held = append(s.held, fresh...)
 	return complete
 }
 
 // isCopied reports whether a rebuilt group would survive the loss of its source: this node's replica is
 // current, or another one if this node gets none.
-func (s *Salvager) isCopied(ctx context.Context, cat *catalog.Catalog, g catalog.Group) bool {
+func (s *Salvager) isCopied(ctx context.Context, cat *catalog.Catalog, group string) bool {
+	if group == catalog.SystemGroup {
+		return s.Catalog.CatchUp(ctx) == nil
+	}
+	g, _ := cat.Group(group)
 	if p, mine := cat.Replica(g.Name, s.Self.ID); mine && p.Kind != catalog.KindWitness {
 		return s.Reconciler.IsCurrent(ctx, cat, g.Name)
 	}
-	return slices.ContainsFunc(cat.Replicas(g.Name), func(p catalog.Replica) bool {
+	return g.Origin == nil || slices.ContainsFunc(cat.Replicas(g.Name), func(p catalog.Replica) bool {
 		node, _ := s.Monitor.PeerReport(p.Node)
 		r, ok := node.Groups[g.Name]
 		return ok && p.Node != g.Origin.NodeID && s.Monitor.Reachable(p.Node) && !p.Leaving &&
@@ -211,6 +252,7 @@ func (s *Salvager) inspect(h *heldCopy) {
 	}
 	if err := s.open(s.Self.Ctx, h, func(part *partition.Partition) error {
 		found.last = part.Position().Revision
+		h.timeline.Store(new(outvote.TimelineOf(part)))
 		return nil
 	}); err != nil {
 		found.broken = oneLine(err)
@@ -230,12 +272,15 @@ func oneLine(err error) string { return strings.ReplaceAll(err.Error(), "\n", ";
 
 func (s *Salvager) describe(h *heldCopy) api.SetAside {
 	found := h.found.Load()
-	c := api.SetAside{Group: h.Group, Node: s.Self.Config.Name, Failover: h.Era, Last: found.last, Error: found.broken, Incomplete: found.incomplete}
-	cat := s.Catalog.Current()
-	g, _ := cat.Group(h.Group)
-	kept, known := keptAtLeast(cat, g, h.Shard)
+	c := api.SetAside{Group: h.Group, Node: s.Self.Config.Name, ID: h.ID(), Cause: api.ByRecovery, Failover: h.Era, Last: found.last, Error: found.broken, Incomplete: found.incomplete}
+	if h.Differed {
+		c.Cause = api.ByDivergence
+	} else if h.Era > 0 {
+		c.Cause = api.ByFailover
+	}
+	kept, known := h.kept(s.Catalog.Current())
 	parted, recorded, _ := s.recordedKept(h.Shard) // without it, kept is shown as a lower bound
-	c.Kept, c.Unknown, c.AtLeast = kept, !known, known && (!recorded || parted != kept)
+	c.Kept, c.Unknown, c.AtLeast = kept, !known, known && (!recorded || parted != kept || h.Single)
 	return c
 }
 
@@ -280,15 +325,21 @@ func (s *Salvager) drop(ctx context.Context, h *heldCopy, through *uint64) error
 			last = max(last, c.found.Load().last)
 		}
 		if through != nil && last > *through {
-			return &api.Problem{Code: "changed", Group: h.Group, Detail: fmt.Sprintf("%s has just read group %s up to revision %d, and only %d was confirmed: look at it with lockstep site salvage %[2]s, and repeat the command", s.Self.Config.Name, h.Group, last, *through)}
+			return &api.Problem{Code: "changed", Group: h.Group, Detail: fmt.Sprintf("%s has just read group %s up to revision %d, and only %d was confirmed: look at it with lockstep group salvage %[2]s, and repeat the command", s.Self.Config.Name, h.Group, last, *through)}
 		}
-		if err := s.Reconciler.DropLost(ctx, h.Shard); err != nil {
+		var err error
+		if h.Single {
+			err = s.Singles.DropCopy(ctx, h.LostCopy)
+		} else {
+			err = s.Reconciler.DropLost(ctx, h.Shard)
+		}
+		if err != nil {
 			return err
 		}
-		s.Self.Log.Info("deleted set-aside data", "group", h.Group, "failover", h.Era, "revision", max(last, h.found.Load().last))
+		s.Self.Log.Info("deleted set-aside data", "group", h.Group, "id", h.ID(), "revision", max(last, h.found.Load().last))
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		s.held = slices.DeleteFunc(s.held, func(other *heldCopy) bool { return other.Shard == h.Shard })
+		s.held = slices.DeleteFunc(s.held, func(other *heldCopy) bool { return other.ID() == h.ID() })
 		return nil
 	})
 }
@@ -304,9 +355,11 @@ func (s *Salvager) Answer(ctx context.Context, asked remote.Question) (any, erro
 }
 
 func (s *Salvager) answer(ctx context.Context, q salvageQuestion) (a salvageAnswer, err error) {
-	held, era := s.holds()
-	if era < q.Era {
-		return a, &api.Problem{Code: "starting", Detail: fmt.Sprintf("node %s is still looking at its data from before the failover: try again", s.Self.Config.Name)}
+	s.mu.Lock()
+	held, behind := slices.Clone(s.held), s.era < q.Era || s.breaks < q.Breaks
+	s.mu.Unlock()
+	if behind {
+		return a, &api.Problem{Code: "starting", Detail: fmt.Sprintf("node %s is still looking at its former data: try again", s.Self.Config.Name)}
 	}
 	if q.Shard == 0 {
 		return salvageAnswer{Copies: s.list(held)}, nil
@@ -315,11 +368,15 @@ func (s *Salvager) answer(ctx context.Context, q salvageQuestion) (a salvageAnsw
 	for _, h := range held {
 		copies = append(copies, h.all...)
 	}
-	i := slices.IndexFunc(copies, func(h *heldCopy) bool { return h.Shard == q.Shard && h.Replica == q.Replica })
+	i := slices.IndexFunc(copies, func(h *heldCopy) bool {
+		return h.Shard == q.Shard && h.Replica == q.Replica && (q.ID == "" || q.ID == h.ID())
+	})
 	switch {
 	case i < 0 && q.Discard:
 	case i < 0:
 		err = &api.Problem{Code: "not_found", Detail: fmt.Sprintf("the set-aside data of group %s was just deleted", q.Group)}
+	case q.Discard && slices.ContainsFunc(copies[i].all, (*heldCopy).awaitsComparison):
+		err = s.stillComparing()
 	case q.Discard:
 		err = s.drop(ctx, copies[i], q.Through)
 	case copies[i].found.Load().broken != "":

@@ -194,9 +194,8 @@ func (k *Keeper) SiteTroubles(s *api.ClusterStatus) (out []api.Trouble, stopped 
 	add := func(severity, what, affects, do string) {
 		out = append(out, api.Trouble{Severity: severity, What: what, Affects: affects, Do: do})
 	}
-	if why := k.Fenced(); why != "" {
-		what, do, _ := strings.Cut(why, ": ")
-		add(api.Critical, what, "it serves no writes, linearizable reads, timers, push or tasks", do)
+	if why := k.whyFenced(); why.what != "" {
+		add(api.Critical, why.what, "it serves no writes, linearizable reads, timers, push or tasks", why.do)
 		return out, all
 	}
 	if !sites.On() {

@@ -277,8 +277,7 @@ func (sup *Supervisor) movePrimary(cat *catalog.Catalog, c *replica.Replica, in 
 		}
 		failed := *next
 		failed.Delay = "the handover failed: " + err.Error()
-		var p *api.Problem
-		if errors.As(err, &p) {
+		if p, ok := errors.AsType[*api.Problem](err); ok {
 			failed.Delay = p.Detail
 		}
 		leadership.SetPreference(c, &failed)

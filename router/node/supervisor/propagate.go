@@ -67,11 +67,11 @@ func keyRetention(cat *catalog.Catalog, c *replica.Replica) (millis int64, ok bo
 // writes nothing if authentication was never on, so that older versions can still read the log.
 func (sup *Supervisor) propagateAccess(c *replica.Replica) {
 	cat, has := sup.Catalog.Current(), c.State.Position()
-	if seen := (accessVersion{cat.Revision, has.AccessPrint}); replica.Local[groupState](c).accessVersion.Load() == seen {
+	if seen := (accessVersion{cat.Revision, has.AccessPrint, cat.Format}); replica.Local[groupState](c).accessVersion.Load() == seen {
 		return // unchanged since the last comparison
 	}
 	if raw := changedAccessTable(cat, c, &has); raw == nil {
-		replica.Local[groupState](c).accessVersion.Store(accessVersion{cat.Revision, has.AccessPrint})
+		replica.Local[groupState](c).accessVersion.Store(accessVersion{cat.Revision, has.AccessPrint, cat.Format})
 		return
 	}
 	sup.startJob(&replica.Local[groupState](c).writingAccess, timing.AssignWait, func(ctx context.Context) {
@@ -88,6 +88,8 @@ func (sup *Supervisor) propagateAccess(c *replica.Replica) {
 		}
 		if _, err := c.Order(ctx, &order.Request{Command: &entry.Access{Version: version, Table: raw}}); err != nil && sup.Self.Ctx.Err() == nil {
 			sup.Self.Log.Debug("the group's access table is not in its log yet; retrying", "group", c.Group, "reason", err)
+		} else if has.Format < cat.Format && c.State.Position().Access > has.Access {
+			sup.Reassess() // propagateFormat may be waiting
 		}
 	})
 }
@@ -108,7 +110,10 @@ func changedAccessTable(cat *catalog.Catalog, c *replica.Replica, has *engine.Po
 }
 
 // accessVersion pairs a catalog revision with the fingerprint of the access table in a group's log.
-type accessVersion struct{ catalog, print uint64 }
+type accessVersion struct {
+	catalog, print uint64
+	format         uint32 // of the catalog; it changes without a revision
+}
 
 // propagateFeed enables row changes in the feed of a group that an older version created. Older
 // versions can't read that entry, so it waits for feedSettled. A new group gets the entry before
@@ -122,9 +127,16 @@ func (sup *Supervisor) propagateFeed(c *replica.Replica) {
 
 // propagateFormat raises the group's format to the cluster's.
 func (sup *Supervisor) propagateFormat(c *replica.Replica) {
-	version := sup.Catalog.ClusterFormat()
-	if c.State.Position().Format >= version {
+	version, has := sup.Catalog.ClusterFormat(), c.State.Position()
+	if has.Format >= version {
 		return
+	}
+	if has.Format < engine.FormatUpkeep && version >= engine.FormatUpkeep && has.Access > 0 {
+		// The log must have the functions of roles before it demands them. A table that is too large never arrives.
+		cat := sup.Catalog.Current()
+		if raw := changedAccessTable(cat, c, &has); cat.Format < version || raw != nil && len(raw) <= access.MaxTableBytes {
+			return
+		}
 	}
 	sup.startJob(&replica.Local[groupState](c).raisingFormat, timing.AssignWait, func(ctx context.Context) {
 		if err := c.RaiseFormat(ctx, version); err != nil && sup.Self.Ctx.Err() == nil {

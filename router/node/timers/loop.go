@@ -84,6 +84,9 @@ func (l *loop) step() error {
 	if err != nil {
 		return err
 	}
+	if l.replica.ClusterPaused() { // rows still expire, as when the group's timers are paused
+		agenda.Schedules, agenda.NextCallMillis = nil, 0
+	}
 	if o := l.replica.Orderer(); o != nil {
 		requests := o.Stats()
 		l.pace.sample(requests.UnderWay+requests.Foreign > 0)
@@ -125,6 +128,9 @@ func (l *loop) readPerSecond() int {
 func (l *loop) wait(nextMillis, nowMillis int64) error {
 	pause, sleep := stepPause, due.MaxSleep
 	clock := l.self.Clock.Now().UnixMilli()
+	if l.replica.ClusterPaused() { // its end changes no revision of the group
+		sleep = rarePause
+	}
 	switch {
 	case nextMillis == 0:
 		if !declaresTimers(l.replica) {
@@ -139,7 +145,7 @@ func (l *loop) wait(nextMillis, nowMillis int64) error {
 			return err
 		}
 	case nextMillis > nowMillis:
-		sleep = sleepFor(nextMillis - nowMillis)
+		sleep = min(sleep, sleepFor(nextMillis-nowMillis))
 	default: // the pace holds it back
 		sleep = stepPause
 	}

@@ -25,7 +25,7 @@ const (
 func Troubles(self *process.Process, c *replica.Replica) []api.Trouble {
 	s := replica.Local[survey](c)
 	s.refresh(self, c, surveyEvery)
-	if f := s.Last(); f != nil {
+	if f := s.Last(); f != nil && !c.ClusterPaused() { // the cluster's own trouble says why they are late
 		troubles := diagnose(c.Group, f, groupMillis(self, c))
 		if f.Paused && c.State.Position().Format < engine.FormatGuards {
 			troubles[0].Affects += "; before format 7, abandoned uploads and replaced content may stay too"

@@ -1,6 +1,7 @@
 package traces
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -99,10 +100,7 @@ func newExporter(ctx context.Context, endpoint string) (sdk.SpanExporter, error)
 
 // newClient returns a client for the protocol that the environment names.
 func newClient(endpoint string) (otlptrace.Client, error) {
-	protocol := os.Getenv("OTEL_EXPORTER_OTLP_TRACES_PROTOCOL")
-	if protocol == "" {
-		protocol = os.Getenv("OTEL_EXPORTER_OTLP_PROTOCOL")
-	}
+	protocol := cmp.Or(os.Getenv("OTEL_EXPORTER_OTLP_TRACES_PROTOCOL"), os.Getenv("OTEL_EXPORTER_OTLP_PROTOCOL"))
 	switch protocol {
 	case "", "http/protobuf":
 		// This is the default proxy. Naming it makes the library use a new transport, not its global one.

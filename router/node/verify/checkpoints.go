@@ -17,6 +17,7 @@ import (
 	"lockstep/router/order"
 	"lockstep/txlog"
 	"lockstep/txlog/loglimit"
+	"lockstep/txlog/sleep"
 )
 
 const (
@@ -283,11 +284,7 @@ func (ver *Verifier) askDigests(ctx context.Context, at txlog.NodeID, q digestQu
 		case time.Since(heard) > silenceLimit:
 			return digestSet{}, err
 		}
-		pause := time.NewTimer(askPause)
-		select {
-		case <-pause.C:
-		case <-ctx.Done():
-			pause.Stop()
+		if !sleep.For(ctx, askPause) {
 			return digestSet{}, ctx.Err()
 		}
 	}
@@ -346,7 +343,7 @@ func (ver *Verifier) Trust(ctx context.Context, group, node string) (api.GroupSt
 	cat := ver.Catalog.Current()
 	g, ok := cat.Group(group)
 	if !ok {
-		return api.GroupStatus{}, &api.Problem{Code: "unknown_group", Group: group, Detail: fmt.Sprintf("there is no group %q", group)}
+		return api.GroupStatus{}, api.UnknownGroup(group)
 	}
 	row, ok := cat.NodeNamed(node)
 	c := ver.Replicas.Get(group)

@@ -47,7 +47,7 @@ func (ver *Verifier) Verify(ctx context.Context, group string) (api.VerifyReport
 		if _, ok := cat.Group(group); ok {
 			return api.VerifyReport{}, &api.Problem{Code: "starting", Group: group, Detail: "this node has no copy of the group: ask a node that has one"}
 		}
-		return api.VerifyReport{}, &api.Problem{Code: "unknown_group", Group: group, Detail: fmt.Sprintf("there is no group %q", group)}
+		return api.VerifyReport{}, api.UnknownGroup(group)
 	}
 	id := checkpointID()
 	v, err := c.Order(ctx, &order.Request{Command: &entry.Checkpoint{ID: id, Contents: entry.ContentsAsked}})

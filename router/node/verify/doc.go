@@ -10,8 +10,11 @@
 // shard S, the data directory has:
 //
 //	checks/S-R.diverged.json   the evidence against the replica
-//	checks/S-R.data            its data; only the latest of a group is kept
+//	checks/S-R.data            its data, until an operator discards it
 //	checks/S-R.equal.json      the revisions at which its digests were correct
+//
+// A standby that has started from its predecessor's data compares its contents with a voter's before it
+// serves (reused.go). If they differ, it is rebuilt in the same way.
 //
 // If no majority agrees, the verdict says so. Routers then reject writes until a majority agrees or
 // an operator chooses a replica (Trust). The rejected replicas keep voting until they are replaced,

@@ -47,7 +47,7 @@ func (ver *Verifier) Skip(ctx context.Context, group string, revision uint64, re
 	c := ver.Replicas.Get(group)
 	switch {
 	case !ok:
-		return api.GroupStatus{}, &api.Problem{Code: "unknown_group", Group: group, Detail: fmt.Sprintf("there is no group %q", group)}
+		return api.GroupStatus{}, api.UnknownGroup(group)
 	case c == nil:
 		return api.GroupStatus{}, &api.Problem{Code: "starting", Group: group, Detail: "this node has no copy of the group: ask a node that has one"}
 	}

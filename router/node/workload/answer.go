@@ -4,12 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"sync"
 	"time"
 
 	"lockstep/router/api"
+	"lockstep/router/node/internal/subject"
 	"lockstep/router/node/remote"
+	"lockstep/router/node/replica"
 	"lockstep/router/tasks"
 )
 
@@ -18,54 +19,60 @@ const taskStateWait = 500 * time.Millisecond
 
 // Answer handles another node's question about tasks.
 func (wl *Runner) Answer(ctx context.Context, q remote.Question) (any, error) {
-	switch q.Op {
-	case "states":
-		if q.After != nil {
-			return wl.statesAfter(*q.After), nil
-		}
-		return wl.states(), nil
-	case "secrets":
-		return wl.secretNames(), nil
-	case "mirror_targets":
-		return wl.targetNames(), nil
-	case "logs":
-		return wl.runner.Output(tasks.Key{Group: q.Group, Task: q.Task}), nil
+	answer := wl.Subjects().Answerer(q.Op)
+	if answer == nil {
+		answer = wl.withReplica(func(context.Context, *replica.Replica, remote.Question) (any, error) {
+			return nil, fmt.Errorf("this node does not know the question %q", q.Op)
+		})
 	}
-	wl.Catalog.WaitRevision(ctx, q.Catalog)
-	c := wl.Replicas.Get(q.Group)
-	if c == nil {
-		return nil, &api.Problem{Code: "starting", Group: q.Group, Detail: "this node has no open copy of the group"}
-	}
-	switch q.Op {
-	case "task":
-		return wl.localTask(ctx, c, q.Task, q.After)
-	case "list":
-		return wl.localTasks(ctx, c), nil
-	case "compare_mirror":
-		return wl.verifyHere(ctx, q.Task)
-	case "versions":
-		return wl.TaskVersions(ctx, q.Group, q.Task)
-	case "store_version":
-		return wl.storeVersionHere(ctx, q.Group, q.Task, q.Document)
-	case "prune":
-		if q.After == nil {
-			return nil, errors.New("the revision is missing")
-		}
-		return nil, wl.pruneHere(ctx, q.Group, q.Task, *q.After)
-	case "run":
-		return wl.beginHere(ctx, q.Group, q.Task)
-	case "release":
-		if q.After == nil {
-			return nil, errors.New("the epoch is missing")
-		}
-		return wl.ReleaseTask(ctx, q.Group, q.Task, *q.After)
-	}
-	return nil, fmt.Errorf("this node does not know the question %q", q.Op)
+	return answer(ctx, q)
 }
 
-// states describes the commands, webhooks and pushes of this node.
-func (wl *Runner) states() []tasks.State {
-	return slices.Concat(wl.runner.States(), wl.pushes.States())
+// withReplica waits for the asker's catalog. Then it answers if the group's replica is open.
+func (wl *Runner) withReplica(answer func(context.Context, *replica.Replica, remote.Question) (any, error)) subject.Answerer {
+	return func(ctx context.Context, q remote.Question) (any, error) {
+		wl.Catalog.WaitRevision(ctx, q.Catalog)
+		c := wl.Replicas.Get(q.Group)
+		if c == nil {
+			return nil, &api.Problem{Code: "starting", Group: q.Group, Detail: "this node has no open copy of the group"}
+		}
+		return answer(ctx, c, q)
+	}
+}
+
+func (wl *Runner) taskQuestions() subject.Questions {
+	return subject.Questions{
+		"states": func(_ context.Context, q remote.Question) (any, error) {
+			if q.After != nil {
+				return wl.statesAfter(*q.After), nil
+			}
+			return wl.states(), nil
+		},
+		"secrets": func(context.Context, remote.Question) (any, error) { return wl.secretNames(), nil },
+		"logs": func(_ context.Context, q remote.Question) (any, error) {
+			return wl.runner.Output(tasks.Key{Group: q.Group, Task: q.Task}), nil
+		},
+		"task": wl.withReplica(func(ctx context.Context, c *replica.Replica, q remote.Question) (any, error) {
+			return wl.localTask(ctx, c, q.Task, q.After)
+		}),
+		"list": wl.withReplica(func(ctx context.Context, c *replica.Replica, _ remote.Question) (any, error) {
+			return wl.localTasks(ctx, c), nil
+		}),
+		"release": wl.withReplica(func(ctx context.Context, _ *replica.Replica, q remote.Question) (any, error) {
+			if q.After == nil {
+				return nil, errors.New("the epoch is missing")
+			}
+			return wl.ReleaseTask(ctx, q.Group, q.Task, *q.After)
+		}),
+	}
+}
+
+// states describes the tasks of this node.
+func (wl *Runner) states() (all []tasks.State) {
+	for _, h := range wl.holders {
+		all = appendFrom(all, h.States)
+	}
+	return all
 }
 
 // addExecutions asks the holders for the state of their tasks.

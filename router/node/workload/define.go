@@ -27,7 +27,7 @@ func (wl *Runner) PutTask(ctx context.Context, put api.TaskPut) (api.TaskStatus,
 		if err := mayDefine(cat, put, wl.Self.Config.OpenDeploy); err != nil {
 			return transaction{}, err
 		}
-		if err := wl.checkMirror(ctx, cat, put); err != nil {
+		if err := wl.mirrors.check(ctx, cat, put); err != nil {
 			return transaction{}, err
 		}
 		if err := wl.checkSecrets(ctx, cat, put); err != nil {

@@ -19,6 +19,8 @@ func (wl *Runner) planDeployment(ctx context.Context, cat *catalog.Catalog, put 
 	switch {
 	case cat.Version < catalog.RolloutsVersion:
 		return transaction{}, &api.Problem{Code: "unavailable", Group: group, Detail: "the catalog is about to get the schema for rollouts: try again in a moment"}
+	case cat.Restore.Pauses():
+		return transaction{}, &api.Problem{Code: "invalid", Group: group, Detail: "the cluster was restored and starts no programs yet: deploy after lockstep cluster resume"}
 	case !put.Only.Holds(row.Version):
 		return transaction{}, &api.Problem{Code: catalog.AbortOtherVersion}
 	case exists && row.Group != group:

@@ -9,13 +9,17 @@ import (
 	"strings"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"lockstep/policy"
 	"lockstep/router/api"
 	"lockstep/router/jobs"
 	"lockstep/router/node/catalog"
+	"lockstep/router/node/internal/subject"
 	"lockstep/router/node/monitor"
 	"lockstep/router/node/placer"
 	"lockstep/router/node/remote"
+	"lockstep/router/node/replica"
 	"lockstep/txlog"
 )
 
@@ -25,6 +29,22 @@ const (
 	jobTime       = 24 * time.Hour
 	verifyJobTime = 15 * time.Minute
 )
+
+func (wl *Runner) jobSubject() subject.Subject {
+	return subject.Subject{
+		Name: "jobs",
+		Questions: subject.Questions{
+			"run": wl.withReplica(func(ctx context.Context, _ *replica.Replica, q remote.Question) (any, error) {
+				return wl.beginHere(ctx, q.Group, q.Task)
+			}),
+		},
+		Collectors: []prometheus.Collector{wl.Collector()},
+		Holder: subject.Holder{
+			Hold:      func() { wl.jobs.Hold(wl.heldJobs()) },
+			Interrupt: wl.jobs.Stop,
+		},
+	}
+}
 
 // startJobs starts the runner for verify and backup.
 func (wl *Runner) startJobs() {

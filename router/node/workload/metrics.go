@@ -67,7 +67,7 @@ func (wl *Runner) RolloutCollector() prometheus.Collector {
 	return &rolloutMetrics{
 		runner:   wl,
 		underway: desc("underway", "1 while the holders of a deployed task get a new version, or return to the former one."),
-		failed:   desc("failed", "1 for an hour after a task's last rollout has failed, and for as long as the task has no version to run."),
+		failed:   desc("failed", "1 for an hour after a task's last rollout has failed, and for as long as the task then has no version that stays up."),
 	}
 }
 

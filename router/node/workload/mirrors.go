@@ -13,12 +13,16 @@ import (
 	"sync"
 	"time"
 
+	"lockstep/engine"
 	"lockstep/router/api"
 	"lockstep/router/client"
 	"lockstep/router/mirror"
 	"lockstep/router/node/catalog"
+	"lockstep/router/node/internal/subject"
+	"lockstep/router/node/monitor"
 	"lockstep/router/node/process"
 	"lockstep/router/node/remote"
+	"lockstep/router/node/replica"
 	"lockstep/router/tasks"
 	"lockstep/txlog/cert"
 	"lockstep/txlog/loglimit"
@@ -42,6 +46,7 @@ const (
 
 // mirrorWork has the mirrors and their verifications on this node, by the names of their tasks.
 type mirrorWork struct {
+	wl        *Runner
 	mu        sync.Mutex
 	running   map[string]heldMirror
 	verifying map[string]*verification
@@ -64,12 +69,26 @@ type verification struct {
 	err    error
 }
 
-// newMirror returns a task's mirror, and a client for this node. The caller closes that.
-func (wl *Runner) newMirror(h *tasks.Held, token string, log *slog.Logger) (*mirror.Mirror, *client.Client, error) {
-	d, cfg := h.Definition.Mirror, &wl.Self.Config
+func (w *mirrorWork) subject() subject.Subject {
+	return subject.Subject{
+		Name: "mirrors", Since: engine.FormatGuards,
+		Questions: subject.Questions{
+			"mirror_targets": func(context.Context, remote.Question) (any, error) { return w.targetNames(), nil },
+			"compare_mirror": w.wl.withReplica(func(ctx context.Context, _ *replica.Replica, q remote.Question) (any, error) {
+				return w.verify(ctx, q.Task)
+			}),
+		},
+		Holder: subject.Holder{Hold: w.dropVerifications}, // the mirrors themselves run as tasks
+		Report: func(r *monitor.NodeReport) { r.Mirrors = w.statuses() },
+	}
+}
+
+// open returns a task's mirror, and a client for this node. The caller closes that.
+func (w *mirrorWork) open(h *tasks.Held, token string, log *slog.Logger) (*mirror.Mirror, *client.Client, error) {
+	d, cfg := h.Definition.Mirror, &w.wl.Self.Config
 	m, err := mirror.New(mirror.Config{
 		Group: h.Group, Target: cfg.MirrorTargets[d.Target], Schema: d.Schema, Tables: d.Tables, RoundTimes: d.RoundTimes, ReplaceNUL: d.ReplaceNUL,
-		Reload: d.Reload, Patience: mirrorPatience, Owner: fmt.Sprint(wl.Dir.Cluster(), h.Key), Epoch: h.Epoch, Log: log,
+		Reload: d.Reload, Patience: mirrorPatience, Owner: fmt.Sprint(w.wl.Dir.Cluster(), h.Key), Epoch: h.Epoch, Log: log,
 	})
 	if err != nil {
 		return nil, nil, err
@@ -88,18 +107,18 @@ func (wl *Runner) newMirror(h *tasks.Held, token string, log *slog.Logger) (*mir
 	return m, source, err
 }
 
-// runMirror runs a mirror until ctx ends, or until another node might do better.
-func (wl *Runner) runMirror(ctx context.Context, h *tasks.Held, setup tasks.Setup, out io.Writer) error {
+// run runs a mirror until ctx ends, or until another node might do better.
+func (w *mirrorWork) run(ctx context.Context, h *tasks.Held, setup tasks.Setup, out io.Writer) error {
 	log := slog.New(loglimit.Handler(slog.NewTextHandler(out, &slog.HandlerOptions{ReplaceAttr: withoutTime})))
 	defer loglimit.Flush(log)
-	m, source, err := wl.newMirror(h, setup.Token, log)
+	m, source, err := w.open(h, setup.Token, log)
 	if err != nil {
 		return err
 	}
 	defer source.Close()
-	wl.mirrors.mu.Lock()
-	wl.mirrors.running[h.Task] = heldMirror{m, *h}
-	wl.mirrors.mu.Unlock()
+	w.mu.Lock()
+	w.running[h.Task] = heldMirror{m, *h}
+	w.mu.Unlock()
 	last := ""
 	for pause := firstRetry; ; pause = min(2*pause, lastRetry) {
 		began, from := time.Now(), m.Status().Time
@@ -131,19 +150,21 @@ func withoutTime(_ []string, a slog.Attr) slog.Attr {
 }
 
 // Mirrors describes the mirrors that this node holds.
-func (wl *Runner) Mirrors() (all []api.MirrorStatus) {
-	wl.mirrors.mu.Lock()
-	defer wl.mirrors.mu.Unlock()
-	for name, m := range wl.mirrors.running {
-		if !slices.ContainsFunc(wl.runner.States(), func(s tasks.State) bool {
+func (wl *Runner) Mirrors() []api.MirrorStatus { return wl.mirrors.statuses() }
+
+func (w *mirrorWork) statuses() (all []api.MirrorStatus) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for name, m := range w.running {
+		if !slices.ContainsFunc(w.wl.runner.States(), func(s tasks.State) bool {
 			return s.Task == name && s.Epoch == m.held.Epoch && s.Version == m.held.Version
 		}) {
-			delete(wl.mirrors.running, name)
+			delete(w.running, name)
 			continue
 		}
 		s := m.Status()
 		all = append(all, api.MirrorStatus{
-			Mirror: name, Group: m.held.Group, Node: wl.Self.Config.Name, Epoch: m.held.Epoch, Version: m.held.Version,
+			Mirror: name, Group: m.held.Group, Node: w.wl.Self.Config.Name, Epoch: m.held.Epoch, Version: m.held.Version,
 			Phase: s.Phase, Revision: s.Revision, DelayMillis: s.Delay.Milliseconds(),
 			Table: s.Table, Rows: s.Rows, LastError: catalog.Truncate(s.Error, maxMirrorError), LastErrorTime: s.ErrorTime, WaitsFor: s.WaitsFor,
 			Row: catalog.Truncate(s.Row, maxMirrorError), Cause: catalog.Truncate(s.Cause, maxMirrorError),
@@ -167,7 +188,7 @@ func (wl *Runner) VerifyMirror(ctx context.Context, group, name string) (report 
 	case !held:
 		return report, &api.Problem{Code: "unavailable", Group: group, Detail: fmt.Sprintf("no node holds the mirror %s: lockstep status says why", name)}
 	case holder.ID == wl.Self.ID:
-		return wl.verifyHere(ctx, name)
+		return wl.mirrors.verify(ctx, name)
 	}
 	err = wl.Remote.AskNode(ctx, holder.ID, remote.Question{Op: "compare_mirror", Group: group, Task: name}, &report)
 	if err != nil && ctx.Err() == nil && !errors.As(err, new(*api.Problem)) {
@@ -176,14 +197,14 @@ func (wl *Runner) VerifyMirror(ctx context.Context, group, name string) (report 
 	return report, err
 }
 
-func (wl *Runner) verifyHere(ctx context.Context, name string) (client.MirrorReport, error) {
-	v, err := wl.beginVerification(name)
+func (w *mirrorWork) verify(ctx context.Context, name string) (client.MirrorReport, error) {
+	v, err := w.beginVerification(name)
 	if err != nil {
 		return client.MirrorReport{}, err
 	}
 	defer func() {
-		wl.mirrors.mu.Lock()
-		defer wl.mirrors.mu.Unlock()
+		w.mu.Lock()
+		defer w.mu.Unlock()
 		v.asking, v.asked = v.asking-1, time.Now()
 	}()
 	select {
@@ -191,10 +212,10 @@ func (wl *Runner) verifyHere(ctx context.Context, name string) (client.MirrorRep
 	case <-ctx.Done():
 		return client.MirrorReport{}, &api.Problem{Code: "outcome_unknown", Detail: fmt.Sprintf("%d rows are read so far: repeat the request to wait for the rest", v.Status().Rows)}
 	}
-	wl.mirrors.mu.Lock()
-	defer wl.mirrors.mu.Unlock()
-	if wl.mirrors.verifying[name] == v {
-		delete(wl.mirrors.verifying, name)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.verifying[name] == v {
+		delete(w.verifying, name)
 	}
 	if errors.Is(v.err, mirror.ErrUnreachable) {
 		return client.MirrorReport{}, &api.Problem{Code: "unavailable", Detail: v.err.Error() + ": try again when it runs"}
@@ -205,35 +226,35 @@ func (wl *Runner) verifyHere(ctx context.Context, name string) (client.MirrorRep
 }
 
 // beginVerification returns the verification that is under way, or a new one.
-func (wl *Runner) beginVerification(name string) (*verification, error) {
-	all, _ := wl.heldTasks(nil)
-	wl.mirrors.mu.Lock()
-	defer wl.mirrors.mu.Unlock()
+func (w *mirrorWork) beginVerification(name string) (*verification, error) {
+	all, _ := w.wl.heldTasks(nil)
+	w.mu.Lock()
+	defer w.mu.Unlock()
 	later := &api.Problem{Code: "starting", Detail: fmt.Sprintf("the mirror %s is moving or starting: try again", name)}
 	i := slices.IndexFunc(all, func(h tasks.Held) bool { return h.Task == name && h.Definition.Mirror != nil })
 	if i < 0 {
 		return nil, later
 	}
-	if v := wl.mirrors.verifying[name]; v != nil && v.held.Epoch == all[i].Epoch && v.held.Version == all[i].Version {
+	if v := w.verifying[name]; v != nil && v.held.Epoch == all[i].Epoch && v.held.Version == all[i].Version {
 		v.asking++
 		return v, nil
 	} else if v != nil {
 		v.cancel()
 	}
-	if err := wl.runner.Refuse(all[i].Definition); err != nil {
+	if err := w.wl.runner.Refuse(all[i].Definition); err != nil {
 		return nil, &api.Problem{Code: "invalid", Detail: err.Error()}
 	}
-	token, err := wl.token(&all[i])
+	token, err := w.wl.token(&all[i])
 	if err != nil {
 		return nil, later
 	}
-	m, source, err := wl.newMirror(&all[i], token, nil)
+	m, source, err := w.open(&all[i], token, nil)
 	if err != nil {
 		return nil, &api.Problem{Code: "invalid", Detail: err.Error()}
 	}
-	ctx, cancel := context.WithCancel(wl.Self.Ctx)
+	ctx, cancel := context.WithCancel(w.wl.Self.Ctx)
 	v := &verification{Mirror: m, held: all[i], cancel: cancel, asking: 1, done: make(chan struct{})}
-	if !wl.Self.GoUnlessStopping(func() {
+	if !w.wl.Self.GoUnlessStopping(func() {
 		defer source.Close()
 		defer cancel()
 		v.report, v.err = m.Verify(ctx, source)
@@ -243,24 +264,24 @@ func (wl *Runner) beginVerification(name string) (*verification, error) {
 		source.Close()
 		return nil, later
 	}
-	wl.mirrors.verifying[name] = v
+	w.verifying[name] = v
 	return v, nil
 }
 
 // dropVerifications ends those that nobody waits for. Their locks would keep a mirror from changing tables.
-func (wl *Runner) dropVerifications() {
-	wl.mirrors.mu.Lock()
-	defer wl.mirrors.mu.Unlock()
-	for name, v := range wl.mirrors.verifying {
+func (w *mirrorWork) dropVerifications() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for name, v := range w.verifying {
 		if v.asking == 0 && time.Since(v.asked) > reportKept {
 			v.cancel()
-			delete(wl.mirrors.verifying, name)
+			delete(w.verifying, name)
 		}
 	}
 }
 
-// checkMirror refuses a mirror that could never run, or would write to the schema of another.
-func (wl *Runner) checkMirror(ctx context.Context, cat *catalog.Catalog, put api.TaskPut) error {
+// check refuses a mirror that could never run, or would write to the schema of another.
+func (w *mirrorWork) check(ctx context.Context, cat *catalog.Catalog, put api.TaskPut) error {
 	d := put.Definition
 	if d.Mirror == nil {
 		return nil
@@ -274,7 +295,7 @@ func (wl *Runner) checkMirror(ctx context.Context, cat *catalog.Catalog, put api
 			return &api.Problem{Code: "already_exists", Group: d.Group, Detail: fmt.Sprintf("the mirror %s writes to the schema %s of %s already: choose another with --schema", t.Name, schema, m.Target)}
 		}
 	}
-	known := wl.targetNames()
+	known := w.targetNames()
 	if row, ok := cat.Task(put.Name); ok && row.Definition.Mirror != nil { // it can be paused while its nodes are away
 		known = append(known, row.Definition.Mirror.Target)
 	}
@@ -283,7 +304,7 @@ func (wl *Runner) checkMirror(ctx context.Context, cat *catalog.Catalog, put api
 		return slices.Contains(known, d.Mirror.Target)
 	}
 	if !found(nil) {
-		wl.askForNames(ctx, cat, "mirror_targets", found)
+		w.wl.askForNames(ctx, cat, "mirror_targets", found)
 	}
 	if found(nil) {
 		return nil
@@ -292,6 +313,6 @@ func (wl *Runner) checkMirror(ctx context.Context, cat *catalog.Catalog, put api
 	return api.Invalid("/mirror/target", fmt.Sprintf("no node has a target of this name, of those that answer; they have %v: choose one, or add it to tasks.mirror_targets and restart the nodes", slices.Compact(known)))
 }
 
-func (wl *Runner) targetNames() []string {
-	return slices.Collect(maps.Keys(wl.Self.Config.MirrorTargets))
+func (w *mirrorWork) targetNames() []string {
+	return slices.Collect(maps.Keys(w.wl.Self.Config.MirrorTargets))
 }

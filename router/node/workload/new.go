@@ -2,7 +2,6 @@ package workload
 
 import (
 	"context"
-	"sync"
 	"sync/atomic"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -13,6 +12,7 @@ import (
 	"lockstep/router/jobs"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/datadir"
+	"lockstep/router/node/internal/subject"
 	"lockstep/router/node/placer"
 	"lockstep/router/node/process"
 	"lockstep/router/node/remote"
@@ -28,36 +28,48 @@ type Runner struct {
 
 	runner  *tasks.Runner // commands and webhooks
 	jobs    *jobs.Runner  // backups and verifications
-	pushes  *push.Runner  // push consumers
 	recheck chan struct{} // wakes Run
 
-	programs programWork
-	tokens   tokenWork
-	mirrors  mirrorWork
+	holders []subject.Holder
 
-	holding atomic.Uint64 // the revision of the catalog that runner has been given
-	driving sync.Map      // the names of the tasks whose rollouts have a driver here
+	pushes      pushWork
+	deployments deploymentWork
+	tokens      tokenWork
+	mirrors     mirrorWork
+
+	holding  atomic.Uint64      // the revision of the catalog that runner has been given
+	lastHeld map[tasks.Key]bool // the tasks that it has been given; only Run uses it
 }
 
 // New returns a runner without tasks. The caller closes it.
 func New(d Deps) *Runner {
 	wl := &Runner{Deps: d, recheck: make(chan struct{}, 1)}
-	wl.mirrors.running, wl.mirrors.verifying = map[string]heldMirror{}, map[string]*verification{}
-	wl.startPrograms()
+	wl.mirrors = mirrorWork{wl: wl, running: map[string]heldMirror{}, verifying: map[string]*verification{}}
+	wl.deployments.wl = wl
+	wl.deployments.startPrograms()
 	wl.startRunner()
 	wl.startJobs()
-	wl.pushes = push.New(push.Config{Allow: *d.Self.Config.TaskAllowList(), Secrets: d.Self.Config.Secrets, Log: d.Self.Log})
+	wl.pushes = pushWork{self: d.Self, replicas: d.Replicas, wake: wl.Wake}
+	wl.pushes.runner = push.New(push.Config{Allow: *d.Self.Config.TaskAllowList(), Secrets: d.Self.Config.Secrets, Log: d.Self.Log})
+	wl.SetHolders(wl.Subjects().Holders())
 	return wl
 }
 
+// Subjects returns this package's rows for the node's list of services.
+func (wl *Runner) Subjects() subject.List {
+	return subject.List{wl.taskSubject(), wl.jobSubject(), wl.pushes.subject(), wl.deployments.subject(), wl.mirrors.subject()}
+}
+
+// SetHolders replaces the holders of Subjects with those of the node's whole list. Call it before the
+// runner is used.
+func (wl *Runner) SetHolders(all []subject.Holder) { wl.holders = all }
+
 // Close kills all tasks at once. Stop ends them gracefully.
 func (wl *Runner) Close() {
-	wl.jobs.Stop()
 	ended, cancel := context.WithCancel(context.Background())
 	cancel()
-	wl.runner.Stop(ended)
-	wl.pushes.Stop(ended)
-	wl.programs.store.Close()
+	wl.stopHolders(ended)
+	wl.deployments.store.Close()
 }
 
 // Collector returns the metrics of backups and verifications.

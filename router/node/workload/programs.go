@@ -6,7 +6,6 @@ import (
 	"io"
 	"path/filepath"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"lockstep/engine/file"
@@ -21,36 +20,30 @@ import (
 // programs are ready sooner, and their tasks shouldn't move for that.
 const lateAfter = 3 * time.Second
 
-// programWork keeps deployed programs ready.
-type programWork struct {
-	store  *programs.Store
-	report atomic.Pointer[programs.Report]
-}
-
 // startPrograms opens the node's folder of programs. It does so even without tasks.deployed, which
 // removes the programs of an earlier start.
-func (wl *Runner) startPrograms() {
-	dir := filepath.Join(wl.Self.Config.Data, datadir.DeployedDir)
+func (w *deploymentWork) startPrograms() {
+	dir := filepath.Join(w.wl.Self.Config.Data, datadir.DeployedDir)
 	if absolute, err := filepath.Abs(dir); err == nil { // the runner names folders that way
 		dir = absolute
 	}
-	allow := wl.Self.Config.TaskAllowList()
-	wl.programs.store = programs.New(programs.Config{
-		Dir: dir, Open: wl.openProgram, Room: wl.Self.Meter.Spares, Log: wl.Self.Log,
+	allow := w.wl.Self.Config.TaskAllowList()
+	w.store = programs.New(programs.Config{
+		Dir: dir, Open: w.openProgram, Room: w.wl.Self.Meter.Spares, Log: w.wl.Self.Log,
 		Listed: func(word string) bool {
 			_, err := allow.Program(word)
 			return err == nil
 		},
 		Changed: func() {
-			wl.runner.Wake()
-			wl.Wake()
+			w.wl.runner.Wake()
+			w.wl.Wake()
 		},
 	})
 }
 
 // programOf is tasks.Config.Program.
-func (wl *Runner) programOf(h *tasks.Held) (folder string, err error) {
-	switch s := wl.programs.store.Get(tasks.SlotOf(h.Task), h.Definition, true); {
+func (w *deploymentWork) programOf(h *tasks.Held) (folder string, err error) {
+	switch s := w.store.Get(tasks.SlotOf(h.Task), h.Definition, true); {
 	case s.Folder != "":
 		return s.Folder, nil
 	case s.Unable:
@@ -68,34 +61,34 @@ func (pendingProgram) Unwrap() error   { return tasks.ErrPending }
 
 // keepPrograms fetches every version that this node might be asked to run, so that a failover waits
 // for no download. It removes the others.
-func (wl *Runner) keepPrograms() {
-	began, cat := time.Now(), wl.Catalog.Current()
+func (w *deploymentWork) keepPrograms() {
+	began, cat := time.Now(), w.wl.Catalog.Current()
 	var report programs.Report
 	for _, t := range cat.Tasks {
 		for _, v := range t.Versions() {
-			if v.Definition.NeedsReport() && wl.hasData(cat, t.Group) {
-				is, why := wl.readiness(t.Name, v.Definition)
+			if v.Definition.NeedsReport() && w.hasData(cat, t.Group) {
+				is, why := w.readiness(t.Name, v.Definition)
 				report.Add(v.Version, is, why)
 			}
 		}
 	}
-	wl.programs.report.Store(&report)
-	wl.programs.store.Sweep(began, wl.runner.Folders())
+	w.report.Store(&report)
+	w.store.Sweep(began, w.wl.runner.Folders())
 }
 
 // hasData asks the catalog, because a replica is sometimes closed for a while.
-func (wl *Runner) hasData(cat *catalog.Catalog, group string) bool {
-	return slices.ContainsFunc(cat.DataReplicas(group), func(p catalog.Replica) bool { return p.Node == wl.Self.ID })
+func (w *deploymentWork) hasData(cat *catalog.Catalog, group string) bool {
+	return slices.ContainsFunc(cat.DataReplicas(group), func(p catalog.Replica) bool { return p.Node == w.wl.Self.ID })
 }
 
-func (wl *Runner) readiness(task string, d *tasks.Definition) (is programs.Readiness, why string) {
-	if err := wl.runner.Refuse(d); err != nil {
+func (w *deploymentWork) readiness(task string, d *tasks.Definition) (is programs.Readiness, why string) {
+	if err := w.wl.runner.Refuse(d); err != nil {
 		return programs.Unable, err.Error()
 	}
 	if d.Program == nil {
 		return programs.Ready, ""
 	}
-	switch s := wl.programs.store.Get(task, d, false); {
+	switch s := w.store.Get(task, d, false); {
 	case s.Folder != "":
 		return programs.Ready, ""
 	case s.Unable:
@@ -109,22 +102,22 @@ func (wl *Runner) readiness(task string, d *tasks.Definition) (is programs.Readi
 
 // Programs returns what this node reports about the versions of tasks.
 func (wl *Runner) Programs() programs.Report {
-	if r := wl.programs.report.Load(); r != nil {
+	if r := wl.deployments.report.Load(); r != nil {
 		return *r
 	}
 	return nil
 }
 
 // openProgram returns a file of the local replica. The store verifies it, so the replica may be stale.
-func (wl *Runner) openProgram(group, path string) (io.Reader, int64, error) {
-	r := &fileReader{replica: wl.Replicas.Get(group)}
+func (w *deploymentWork) openProgram(group, path string) (io.Reader, int64, error) {
+	r := &fileReader{replica: w.wl.Replicas.Get(group)}
 	if r.replica == nil {
 		return nil, 0, errors.New("this node's copy of the group is not open yet")
 	}
 	find := func(files *file.Reader) { r.file = files.File(path) }
 	err := r.read(find)
 	if err == nil && r.file == nil { // only a current copy can tell that it is gone
-		if !wl.catchUp(wl.Self.Ctx, r.replica) {
+		if !w.wl.catchUp(w.wl.Self.Ctx, r.replica) {
 			return nil, 0, errors.New("this node's copy of the group is catching up, and doesn't have the program yet")
 		}
 		err = r.read(find)

@@ -10,6 +10,7 @@ import (
 	"lockstep/engine"
 	"lockstep/engine/program"
 	"lockstep/engine/topic"
+	"lockstep/router/node/internal/subject"
 	"lockstep/router/node/process"
 	"lockstep/router/node/replica"
 	"lockstep/router/push"
@@ -19,22 +20,53 @@ import (
 // pushCheckEvery limits how often a push task without messages opens a view of a busy group.
 const pushCheckEvery = 20 * time.Millisecond
 
-// heldPushes returns the push tasks that this node holds.
-func (wl *Runner) heldPushes() (held []push.Held) {
-	for _, c := range wl.Replicas.All() {
+// pushWork runs the push consumers that this node holds.
+type pushWork struct {
+	self     *process.Process
+	replicas Replicas
+	runner   *push.Runner
+	wake     func() // makes the node check its assignments
+}
+
+func (w *pushWork) subject() subject.Subject {
+	return subject.Subject{Name: "push", Since: engine.FormatServices, Holder: subject.Holder{
+		Hold: func() {
+			w.runner.Hold(w.held())
+			w.forgetFailures()
+		},
+		Defines: func(c *replica.Replica, task string, maxAge time.Duration) bool {
+			return push.IsTask(task) && c.PushConsumers(maxAge)[task] != nil
+		},
+		States: w.runner.States, Failing: w.runner.Failing, Stop: w.runner.Stop,
+		Failures: func() []tasks.Failure {
+			all := w.runner.Failures()
+			return all[:min(len(all), reportedFailures)]
+		},
+		Assigned: func() (all []tasks.Held) {
+			for _, h := range w.held() {
+				all = append(all, tasks.Held{Key: h.Key, Epoch: h.Epoch})
+			}
+			return all
+		},
+	}}
+}
+
+// held returns the push tasks that this node holds.
+func (w *pushWork) held() (held []push.Held) {
+	for _, c := range w.replicas.All() {
 		if !c.CaughtUp() {
 			continue // it replays assignments of the past
 		}
 		var consumers map[string]*push.Consumer
 		for _, t := range c.State.Tasks().List {
-			if t.Holder != uint64(wl.Self.ID) || !push.IsTask(t.Name) {
+			if t.Holder != uint64(w.self.ID) || !push.IsTask(t.Name) {
 				continue
 			}
 			if consumers == nil {
 				consumers = c.PushConsumers(0)
 			}
 			if p := consumers[tasks.SlotOf(t.Name)]; p != nil {
-				queue := pushQueue{wl, c, topic.Ref{Topic: p.Topic, Consumer: p.Name}}
+				queue := pushQueue{w, c, topic.Ref{Topic: p.Topic, Consumer: p.Name}}
 				held = append(held, push.Held{Key: tasks.Key{Group: c.Group, Task: t.Name}, Epoch: t.Epoch, Consumer: *p, Queue: queue})
 			}
 		}
@@ -42,19 +74,19 @@ func (wl *Runner) heldPushes() (held []push.Held) {
 	return held
 }
 
-// forgetPushFailures drops the failures of consumers that were changed or deleted.
-func (wl *Runner) forgetPushFailures() {
-	wl.pushes.Forget(func(key tasks.Key) *push.Consumer {
-		if c := wl.Replicas.Get(key.Group); c != nil {
+// forgetFailures drops the failures of consumers that were changed or deleted.
+func (w *pushWork) forgetFailures() {
+	w.runner.Forget(func(key tasks.Key) *push.Consumer {
+		if c := w.replicas.Get(key.Group); c != nil {
 			return c.PushConsumers(recheckEvery)[key.Task]
 		}
 		return nil
 	})
 }
 
-// pushQueue implements push.Queue with the group's own operations.
+// pushQueue implements push.Queue with the group's own operations. It must be comparable.
 type pushQueue struct {
-	runner  *Runner
+	work    *pushWork
 	replica *replica.Replica
 	ref     topic.Ref
 }
@@ -90,7 +122,7 @@ func (q pushQueue) ready(as *push.Consumer, has func(*topic.Reader, topic.Ref) (
 func (q pushQueue) checkSettings(r *topic.Reader, as *push.Consumer) error {
 	s, err := r.Consumer(q.ref)
 	if err == nil && !reflect.DeepEqual(replica.PushConsumer(&s), as) {
-		q.runner.Wake()
+		q.work.wake()
 		return errors.New("the consumer has changed")
 	}
 	if s.StaleFilter { // a receive would only add an abort to the log
@@ -179,7 +211,7 @@ func (q pushQueue) Retry(ctx context.Context, receipt string, after time.Duratio
 
 func (q pushQueue) Pause(ctx context.Context) error {
 	_, err := q.replica.Operate(ctx, topic.Pause(q.ref))
-	q.runner.Wake()
+	q.work.wake()
 	return err
 }
 

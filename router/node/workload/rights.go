@@ -7,6 +7,7 @@ import (
 	"lockstep/engine"
 	"lockstep/router/api"
 	"lockstep/router/node/catalog"
+	"lockstep/router/node/internal/upgrade"
 )
 
 // mayDefine returns why a definition must not be stored. open is config.OpenDeploy.
@@ -15,8 +16,8 @@ import (
 // the node's secrets belong to no group.
 func mayDefine(cat *catalog.Catalog, put api.TaskPut, open bool) error {
 	d, on := put.Definition, cat.Directory().On
-	refuse := func(code, format string, args ...any) error {
-		return &api.Problem{Code: code, Group: d.Group, Detail: fmt.Sprintf(format, args...)}
+	refuse := func(code, detail string) error {
+		return &api.Problem{Code: code, Group: d.Group, Detail: detail}
 	}
 	switch {
 	case !d.Privileged():
@@ -25,7 +26,7 @@ func mayDefine(cat *catalog.Catalog, put api.TaskPut, open bool) error {
 	case on && put.By.Session:
 		return refuse("forbidden", "a session can't define a task with a role, env, secrets or a program, which would outlast it: use the caller's own token")
 	case cat.Format < engine.FormatGuards:
-		return refuse("invalid", "a task's role, env, secrets and program need format %d: upgrade all nodes, then run: lockstep cluster format %[1]d", engine.FormatGuards)
+		return refuse("invalid", upgrade.Refusal("a task's role, env, secrets and program need", engine.FormatGuards))
 	case d.RunsAnyCode() && !on && !open:
 		return refuse("forbidden", "a task with a program or env can run any code, so it needs authentication: run lockstep auth enable, or try it with lockstep dev --allow-deploy")
 	}

@@ -11,9 +11,10 @@ import (
 	"lockstep/engine/entry"
 	"lockstep/router/api"
 	"lockstep/router/node/catalog"
+	"lockstep/router/node/internal/subject"
+	"lockstep/router/node/monitor"
 	"lockstep/router/node/replica"
 	"lockstep/router/node/timing"
-	"lockstep/router/push"
 	"lockstep/router/tasks"
 )
 
@@ -28,29 +29,39 @@ const (
 	taskStopWait = 15 * time.Second
 )
 
+func (wl *Runner) taskSubject() subject.Subject {
+	return subject.Subject{
+		Name:      "tasks",
+		Questions: wl.taskQuestions(),
+		Run:       wl.Run,
+		OnReplica: wl.WatchTasks,
+		OnCatalog: func(*catalog.Catalog) { wl.Wake() },
+		Holder: subject.Holder{
+			Hold: wl.holdTasks, Stop: wl.runner.Stop,
+			States: wl.runner.States, Failing: wl.runner.Failing, Failures: wl.taskFailures,
+			Assigned: func() []tasks.Held {
+				held, _ := wl.heldTasks(nil)
+				return held
+			},
+		},
+		Report: func(r *monitor.NodeReport) { r.Failing, r.Failures = wl.FailingTasks(), wl.RecentFailures() },
+	}
+}
+
 // Run keeps the running tasks in line with the assignments until the node stops. It also unassigns
 // deleted tasks in the groups that this node leads.
 func (wl *Runner) Run() {
 	tick := time.NewTicker(recheckEvery)
 	defer tick.Stop()
-	before := map[tasks.Key]bool{}
 	var taking atomic.Bool // unassignDeleted is running
 	for {
-		if !wl.Self.Draining.Load() {
-			wl.publishKey()
-			revision := wl.Catalog.Current().Revision
-			held, lost := wl.heldTasks(before)
-			wl.runner.Hold(held, lost)
-			wl.holding.Store(revision)
-			wl.driveRollouts()
-			wl.jobs.Hold(wl.heldJobs())
-			wl.pushes.Hold(wl.heldPushes())
-			wl.forgetPushFailures()
-			wl.keepPrograms()
-			wl.dropVerifications()
-			clear(before)
-			for _, h := range held {
-				before[h.Key] = true
+		if wl.Catalog.Current().Restore.Pauses() {
+			wl.deployments.keepPrograms() // so a rehearsal shows which nodes could run them
+		} else if !wl.Self.Draining.Load() {
+			for _, h := range wl.holders {
+				if h.Hold != nil {
+					h.Hold()
+				}
 			}
 			// Unassigning needs the catalog's majority, and must not block this loop.
 			if left := wl.deletedTasks(); len(left) > 0 && taking.CompareAndSwap(false, true) {
@@ -69,6 +80,20 @@ func (wl *Runner) Run() {
 	}
 }
 
+// holdTasks passes this node's commands and webhooks to their runner.
+func (wl *Runner) holdTasks() {
+	wl.publishKey()
+	revision := wl.Catalog.Current().Revision
+	held, lost := wl.heldTasks(wl.lastHeld)
+	wl.passInherited()
+	wl.runner.Hold(held, lost)
+	wl.holding.Store(revision)
+	wl.lastHeld = map[tasks.Key]bool{}
+	for _, h := range held {
+		wl.lastHeld[h.Key] = true
+	}
+}
+
 // startRunner starts the runner for commands and webhooks.
 func (wl *Runner) startRunner() {
 	times := wl.Self.Config.Overrides.TaskTimes
@@ -81,7 +106,7 @@ func (wl *Runner) startRunner() {
 		Node: wl.Self.Config.Name, Server: server, CACert: authority, Cert: cert, Key: key,
 		Keeper: wl.Self.Config.Keeper, Allow: *wl.Self.Config.TaskAllowList(), Secret: []byte(wl.Self.Config.WebhookSecret),
 		Secrets: wl.Self.Config.Secrets, Times: times, Reach: wl.reachMajority, Log: wl.Self.Log,
-		Program: wl.programOf, Token: wl.token, Mirror: wl.runMirror, MirrorTargets: wl.targetNames(),
+		Program: wl.deployments.programOf, Token: wl.token, Fence: wl.fence, Mirror: wl.mirrors.run, MirrorTargets: wl.mirrors.targetNames(),
 	})
 }
 
@@ -105,6 +130,7 @@ func (wl *Runner) Wake() {
 
 // WatchTasks wakes Run at each assignment in a group.
 func (wl *Runner) WatchTasks(c *replica.Replica) {
+	wl.Self.Go(func() { wl.noteOpened(c) })
 	for {
 		changed := c.State.Tasks().Changed
 		wl.Wake()
@@ -166,11 +192,13 @@ func (wl *Runner) deletedTasks() (left []heldSlot) {
 	return left
 }
 
-// defined reports whether a slot's task exists. For a push task, the answer may be maxAge old.
+// defined reports whether a slot's task exists. The answer may be maxAge old.
 func (wl *Runner) defined(c *replica.Replica, slot string, maxAge time.Duration) bool {
 	name := tasks.SlotOf(slot)
-	if push.IsTask(name) {
-		return c.PushConsumers(maxAge)[name] != nil
+	for _, h := range wl.holders {
+		if h.Defines != nil && h.Defines(c, name, maxAge) {
+			return true
+		}
 	}
 	_, ok := wl.Catalog.Current().TaskOf(c.Group, name)
 	return ok || tasks.BuiltIn(name)
@@ -210,24 +238,18 @@ func (wl *Runner) unassign(p heldSlot) error {
 // Stop ends and releases this node's tasks. Call it before handing over the groups, because
 // commands may still write.
 func (wl *Runner) Stop(ctx context.Context) {
-	held, _ := wl.heldTasks(nil)
-	for _, h := range wl.heldPushes() {
-		held = append(held, tasks.Held{Key: h.Key, Epoch: h.Epoch})
+	var held []tasks.Held
+	for _, h := range wl.holders {
+		held = appendFrom(held, h.Assigned)
 	}
-	wl.jobs.Stop()
-	ending, cancel := context.WithTimeout(ctx, taskStopWait)
-	var stopping sync.WaitGroup
-	stopping.Go(func() { wl.pushes.Stop(ending) })
-	wl.runner.Stop(ending)
-	stopping.Wait()
-	cancel()
+	wl.stopHolders(ctx)
 	if len(held) == 0 || wl.Self.NoSuccessor() {
 		return
 	}
 	// The supervisor must learn that this node is stopping before it picks the next holder.
 	wl.Monitor.Broadcast(ctx)
 	// Releasing has its own timeout, in case the steps above used up theirs.
-	ctx, cancel = context.WithTimeout(ctx, timing.AssignWait)
+	ctx, cancel := context.WithTimeout(ctx, timing.AssignWait)
 	defer cancel()
 	for _, h := range held {
 		c := wl.Replicas.Get(h.Group)
@@ -236,21 +258,37 @@ func (wl *Runner) Stop(ctx context.Context) {
 		}
 		// Errors are harmless: the other nodes will notice that this one is gone.
 		now := c.State.Tasks()
-		if t, ok := now.Find(h.Task); ok && t.Epoch == h.Epoch {
+		if t, ok := now.Find(h.Task); ok && t.Holder == uint64(wl.Self.ID) { // its epoch may be newer than h's
 			_, _ = c.Assign(ctx, now.Epoch, entry.Assign{Task: h.Task, Reason: entry.ReasonShutdown, Text: wl.Self.Config.Name + " is stopping"})
 		}
 	}
 }
 
+// stopHolders interrupts the holders. Then it stops all at once, so that each has the whole time.
+func (wl *Runner) stopHolders(ctx context.Context) {
+	for _, h := range wl.holders {
+		if h.Interrupt != nil {
+			h.Interrupt()
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, taskStopWait)
+	defer cancel()
+	var stopping sync.WaitGroup
+	for _, h := range wl.holders {
+		if h.Stop != nil {
+			stopping.Go(func() { h.Stop(ctx) })
+		}
+	}
+	stopping.Wait()
+}
+
 // FailingTasks returns the tasks that this node holds but can't run.
 func (wl *Runner) FailingTasks() (out []api.TaskFailure) {
-	if wl.runner == nil {
-		return nil
+	var failing []tasks.State
+	for _, h := range wl.holders {
+		failing = appendFrom(failing, h.Failing)
 	}
-	for _, s := range slices.Concat(wl.runner.Failing(), wl.pushes.Failing()) {
-		if len(out) == reportedFailures {
-			break
-		}
+	for _, s := range failing[:min(len(failing), reportedFailures)] {
 		f := api.TaskFailure{Group: s.Group, Task: s.Task, Refused: s.Phase == tasks.PhaseRefused, Times: s.Failures, Why: s.Exit}
 		if f.Refused || f.Why == "" {
 			f.Why = s.Detail
@@ -262,14 +300,24 @@ func (wl *Runner) FailingTasks() (out []api.TaskFailure) {
 }
 
 // RecentFailures returns this node's failures, except those of deleted or changed tasks.
-func (wl *Runner) RecentFailures() []tasks.Failure {
-	if wl.runner == nil {
-		return nil
+func (wl *Runner) RecentFailures() (all []tasks.Failure) {
+	for _, h := range wl.holders {
+		all = appendFrom(all, h.Failures)
 	}
-	failures := slices.DeleteFunc(wl.runner.Failures(), func(f tasks.Failure) bool {
+	return all
+}
+
+func (wl *Runner) taskFailures() []tasks.Failure {
+	return slices.DeleteFunc(wl.runner.Failures(), func(f tasks.Failure) bool {
 		t, ok := wl.Catalog.Current().Task(f.Task)
 		return !ok || !slices.ContainsFunc(t.Versions(), func(v catalog.TaskVersion) bool { return v.Version == f.Version })
 	})
-	pushes := wl.pushes.Failures()
-	return append(failures, pushes[:min(len(pushes), reportedFailures)]...)
+}
+
+// appendFrom appends the result of a holder's function, which may be nil.
+func appendFrom[T any](all []T, list func() []T) []T {
+	if list == nil {
+		return all
+	}
+	return append(all, list()...)
 }

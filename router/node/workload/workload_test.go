@@ -97,7 +97,7 @@ func (r replaying) Get(string) *replica.Replica { return r.bank }
 func TestAReplicaThatCatchesUpHoldsNothing(t *testing.T) {
 	cat := &catalog.Catalog{Groups: []catalog.Group{{Name: "bank"}}}
 	wl := &Runner{Deps: Deps{Catalog: fixedCatalog{current: cat}, Replicas: replaying{bank: &replica.Replica{Group: "bank"}}}}
-	if jobs, pushes := wl.heldJobs(), wl.heldPushes(); jobs != nil || pushes != nil {
+	if jobs, pushes := wl.heldJobs(), (&pushWork{replicas: wl.Replicas}).held(); jobs != nil || pushes != nil {
 		t.Errorf("it holds %v and %v", jobs, pushes)
 	}
 }

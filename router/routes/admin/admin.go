@@ -99,10 +99,15 @@ func answerChange(rq *router.Request, path string, change func(wait bool) (any, 
 
 // doneStatus returns the HTTP status for a change to nodes or replicas.
 func doneStatus(wait, created bool) int {
-	switch {
-	case !wait:
+	if !wait {
 		return fasthttp.StatusAccepted
-	case created:
+	}
+	return storedStatus(created)
+}
+
+// storedStatus returns the HTTP status for a change that is complete.
+func storedStatus(created bool) int {
+	if created {
 		return fasthttp.StatusCreated
 	}
 	return fasthttp.StatusOK

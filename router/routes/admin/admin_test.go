@@ -111,3 +111,25 @@ func send(t *testing.T, c *http.Client, method, path, body string) (int, http.He
 	}
 	return resp.StatusCode, resp.Header, string(text)
 }
+
+// exchange is a request, with the status and a part of the answer that it must get.
+type exchange struct {
+	request, body string
+	status        int
+	answer        string
+}
+
+func checkExchanges(t *testing.T, exchanges []exchange) {
+	t.Helper()
+	client := startServer(t)
+	for _, c := range exchanges {
+		method, path, _ := strings.Cut(c.request, " ")
+		status, header, body := send(t, client, method, path, c.body)
+		if status != c.status || !strings.Contains(body, c.answer) {
+			t.Errorf("%s %s: %d %s", c.request, c.body, status, body)
+		}
+		if (status == 201 || status == 202) && header.Get("Location") == "" {
+			t.Errorf("%s: no Location", c.request)
+		}
+	}
+}

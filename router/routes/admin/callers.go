@@ -193,10 +193,7 @@ func (h roleHandlers) put(ctx context.Context, rq *router.Request) *api.Problem 
 		return router.ProblemOf(err)
 	}
 	rq.SetVersion(result.Version)
-	if result.Created && !result.DryRun {
-		return rq.Answer(fasthttp.StatusCreated, result)
-	}
-	return rq.Answer(fasthttp.StatusOK, result)
+	return rq.Answer(storedStatus(result.Created && !result.DryRun), result)
 }
 
 func (h roleHandlers) delete(ctx context.Context, rq *router.Request) *api.Problem {

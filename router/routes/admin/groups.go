@@ -80,10 +80,7 @@ func (h groupHandlers) create(ctx context.Context, rq *router.Request) *api.Prob
 		return router.ProblemOf(err)
 	}
 	rq.HTTP.Response.Header.Set(fasthttp.HeaderLocation, "/v1/groups/"+url.PathEscape(spec.Name))
-	if created {
-		return rq.Answer(fasthttp.StatusCreated, status)
-	}
-	return rq.Answer(fasthttp.StatusOK, status)
+	return rq.Answer(storedStatus(created), status)
 }
 
 func parseGroup(raw []byte) (api.GroupSpec, *api.Problem) {

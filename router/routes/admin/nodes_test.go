@@ -2,7 +2,6 @@ package admin
 
 import (
 	"context"
-	"strings"
 	"testing"
 	"time"
 
@@ -11,12 +10,7 @@ import (
 
 // The routes for nodes and join tokens.
 func TestNodesOverHTTP(t *testing.T) {
-	c1 := startServer(t)
-	for _, c := range []struct {
-		request, body string
-		status        int
-		answer        string
-	}{
+	checkExchanges(t, []exchange{
 		{"GET /v1/nodes", "", 200, `"nodes":[{"name":"n1"`},
 		{"GET /v1/nodes/n1", "", 200, `{"name":"n1"`},
 		{"GET /v1/nodes/n2", "", 404, `"code":"not_found"`},
@@ -39,16 +33,7 @@ func TestNodesOverHTTP(t *testing.T) {
 		{"POST /v1/tokens", `{"ttl": "soon"}`, 422, `/ttl`},
 		{"DELETE /v1/tokens/t1", "", 200, `"status":"removed"`},
 		{"DELETE /v1/tokens/t2", "", 404, `"code":"not_found"`},
-	} {
-		method, path, _ := strings.Cut(c.request, " ")
-		status, header, body := send(t, c1, method, path, c.body)
-		if status != c.status || !strings.Contains(body, c.answer) {
-			t.Errorf("%s %s: %d %s", c.request, c.body, status, body)
-		}
-		if (status == 201 || status == 202) && header.Get("Location") == "" {
-			t.Errorf("%s: no Location", c.request)
-		}
-	}
+	})
 }
 
 func (c *fakeCluster) Nodes() []api.NodeDetail {

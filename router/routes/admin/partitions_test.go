@@ -2,7 +2,6 @@ package admin
 
 import (
 	"context"
-	"strings"
 	"testing"
 
 	"lockstep/router/api"
@@ -10,12 +9,7 @@ import (
 
 // Changes respond once they are complete, or with ?wait=false immediately, with 202 and a Location.
 func TestPartitionsOverHTTP(t *testing.T) {
-	c1 := startServer(t)
-	for _, c := range []struct {
-		request, body string
-		status        int
-		answer        string
-	}{
+	checkExchanges(t, []exchange{
 		{"GET /v1/groups/bank/partitions", "", 200, `"partitions":[{"node":"n1"`},
 		{"GET /v1/groups/bank/partitions/n1", "", 200, `{"node":"n1"`},
 		{"GET /v1/groups/bank/partitions/n2", "", 404, `"code":"not_found"`},
@@ -38,16 +32,7 @@ func TestPartitionsOverHTTP(t *testing.T) {
 		{"DELETE /v1/groups/bank?wait=false", "", 202, `"status":"removed"`},
 		{"DELETE /v1/groups/nobody", "", 404, `"code":"unknown_group"`},
 		{"PUT /v1/groups/bank/partitions", "", 405, `GET, HEAD, POST`},
-	} {
-		method, path, _ := strings.Cut(c.request, " ")
-		status, header, body := send(t, c1, method, path, c.body)
-		if status != c.status || !strings.Contains(body, c.answer) {
-			t.Errorf("%s %s: %d %s", c.request, c.body, status, body)
-		}
-		if status == 202 && header.Get("Location") == "" {
-			t.Errorf("%s: no Location", c.request)
-		}
-	}
+	})
 }
 
 func (c *fakeCluster) Partitions(group string) ([]api.PartitionStatus, error) {

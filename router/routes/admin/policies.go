@@ -136,10 +136,8 @@ func (h policyHandlers) explain(ctx context.Context, rq *router.Request) *api.Pr
 }
 
 func (h policyHandlers) delete(ctx context.Context, rq *router.Request) *api.Problem {
-	if err := h.policies.DeletePolicy(ctx, rq.Arg, rq.Precondition); err != nil {
-		return router.ProblemOf(err)
-	}
-	return rq.Answer(fasthttp.StatusOK, map[string]any{"policy": rq.Arg, "deleted": true})
+	err := h.policies.DeletePolicy(ctx, rq.Arg, rq.Precondition)
+	return rq.Reply(map[string]any{"policy": rq.Arg, "deleted": true}, err)
 }
 
 // headerMissing names the nodes whose part of an answer is left out.

@@ -9,7 +9,7 @@ import (
 	"lockstep/router/api"
 )
 
-// Salvage handles the data that a failover left in the old site.
+// Salvage handles the data that nodes have set aside.
 type Salvage interface {
 	// SetAside lists that data.
 	SetAside(ctx context.Context) (api.SetAsideList, error)
@@ -42,19 +42,20 @@ func salvageRoutes(s Salvage) []router.Route {
 		return rq.Reply(s.Discard(ctx, spec))
 	}
 	failover, after, limit := router.Number("failover", 1, math.MaxInt64), router.Number("after", 0, math.MaxInt64), router.Number("limit", 1, router.MaxPageRows)
+	id := router.Text("id")
 	return []router.Route{
 		{Name: "set_aside", Path: "/v1/salvage", Methods: []router.Method{{Verb: router.GET, Needs: router.MayAdminister, Serve: waiting(list)}}},
 		{Name: "salvage", Path: "/v1/salvage/{name}", Methods: []router.Method{
-			{Verb: router.GET, Needs: router.MayAdminister, Params: []router.Param{failover, after, limit}, Serve: waiting(show)},
-			{Verb: router.POST, Needs: router.MayAdminister, Params: []router.Param{router.Text("as"), router.Text("by"), failover, after, limit}, Serve: waiting(fork)},
-			{Verb: router.DELETE, Needs: router.MayAdminister, Params: []router.Param{failover, router.Number("through", 0, math.MaxInt64)}, Serve: waiting(discard)},
+			{Verb: router.GET, Needs: router.MayAdminister, Params: []router.Param{id, failover, after, limit}, Serve: waiting(show)},
+			{Verb: router.POST, Needs: router.MayAdminister, Params: []router.Param{router.Text("as"), router.Text("by"), id, failover, after, limit}, Serve: waiting(fork)},
+			{Verb: router.DELETE, Needs: router.MayAdminister, Params: []router.Param{id, failover, router.Number("through", 0, math.MaxInt64)}, Serve: waiting(discard)},
 		}},
 	}
 }
 
 // salvageSpec reads the parameters, which the router has checked.
 func salvageSpec(rq *router.Request) api.SalvageSpec {
-	spec := api.SalvageSpec{Group: rq.Arg, As: rq.Text("as"), By: rq.Text("by"), Limit: rq.PageLimit()}
+	spec := api.SalvageSpec{Group: rq.Arg, ID: rq.Text("id"), As: rq.Text("as"), By: rq.Text("by"), Limit: rq.PageLimit()}
 	spec.Failover, _ = strconv.ParseUint(rq.Text("failover"), 10, 64)
 	spec.After, _ = strconv.ParseUint(rq.Text("after"), 10, 64)
 	return spec

@@ -12,11 +12,7 @@ import (
 // Each route passes on its site and its options.
 func TestSitesOverHTTP(t *testing.T) {
 	client := startServer(t)
-	for _, c := range []struct {
-		request, body string
-		status        int
-		answer        string
-	}{
+	for _, c := range []exchange{
 		{"GET /v1/sites", "", 200, `"active":"east"`},
 		{"PUT /v1/sites/west/standby", "", 200, `"standby west true"`},
 		{"PUT /v1/sites/west/standby?wait=false", "", 202, `"standby west false"`},

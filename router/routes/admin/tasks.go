@@ -231,10 +231,7 @@ func (h taskHandlers) put(ctx context.Context, rq *router.Request) *api.Problem 
 	if err != nil {
 		return router.ProblemOf(err)
 	}
-	if created {
-		return answerTask(rq, fasthttp.StatusCreated, status)
-	}
-	return answerTask(rq, fasthttp.StatusOK, status)
+	return answerTask(rq, storedStatus(created), status)
 }
 
 func definitionOf(rq *router.Request) (*tasks.Definition, *api.Problem) {
@@ -316,10 +313,8 @@ func (h taskHandlers) delete(ctx context.Context, rq *router.Request) *api.Probl
 		}
 		return &api.Problem{Code: "invalid", Detail: detail}
 	}
-	if err := h.tasks.DeleteTask(ctx, rq.Arg, rq.Precondition, authorOf(rq)); err != nil {
-		return router.ProblemOf(err)
-	}
-	return rq.Answer(fasthttp.StatusOK, map[string]any{"task": rq.Arg, "deleted": true})
+	err := h.tasks.DeleteTask(ctx, rq.Arg, rq.Precondition, authorOf(rq))
+	return rq.Reply(map[string]any{"task": rq.Arg, "deleted": true}, err)
 }
 
 // run runs verify or backup. If the deadline passes, the run continues and the response is 202.

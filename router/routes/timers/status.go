@@ -4,12 +4,12 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/valyala/fasthttp"
 
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
+	"lockstep/engine/prose"
 	"lockstep/engine/schema/tree"
 	"lockstep/engine/timer"
 	"lockstep/engine/value"
@@ -147,11 +147,10 @@ func (r reader) message(procedure string, a *timer.Attempts) string {
 		procedure = places[len(places)-1].Procedure
 	}
 	quoted := "'" + a.Message + "'"
-	condition, unmet := strings.CutPrefix(a.Message, "not true: ")
 	var has func(*tree.Node) bool
 	has = func(n *tree.Node) bool {
 		at := slices.Index(n.Keys, "message")
-		return at >= 0 && n.Items[at].Text == quoted || unmet && n.Text == condition || slices.ContainsFunc(n.Items, has)
+		return at >= 0 && n.Items[at].Text == quoted || a.Message == prose.NotTrue+n.Text || slices.ContainsFunc(n.Items, has)
 	}
 	if at := r.Schema.Doc.Cursor(new(tree.Problems)).Field("procedures").Field(procedure); at.Here() && has(at.Node) {
 		return a.Message

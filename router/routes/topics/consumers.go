@@ -9,6 +9,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"lockstep/engine/program"
+	"lockstep/engine/schema"
 	"lockstep/engine/topic"
 	"lockstep/router"
 	"lockstep/router/api"
@@ -24,6 +25,11 @@ type consumerSpec struct {
 	DeadLetters string         `json:"dead_letters"`
 	Filter      string         `json:"filter"`
 	Push        *topic.Push    `json:"push"`
+}
+
+// filterAdviser is a Catalog that finds likely mistakes in valid filters.
+type filterAdviser interface {
+	FilterWarnings(t *schema.Topic, source string) []string
 }
 
 // consuming returns the right that a consumer's workers need.
@@ -53,7 +59,7 @@ func (t request) switchConsumer(typed program.Typed) *api.Problem {
 		return p
 	}
 	t.anyTime = true
-	return t.changeConsumer(t.ifDeclared(typed))
+	return t.changeConsumer(t.ifDeclared(typed), nil)
 }
 
 func (t request) deleteConsumer() *api.Problem {
@@ -106,15 +112,18 @@ func (t request) putConsumer() *api.Problem {
 		return p
 	}
 	config := topic.Config{Mode: spec.Mode, LeaseMillis: lease, Attempts: attempts, DeadLetters: spec.DeadLetters, Filter: spec.Filter, Push: spec.Push}
+	var warnings []string
 	return t.changeConsumer(func(c router.Catalog) (program.Typed, *api.Problem) {
 		declared, p := t.declared(c)
 		if p == nil && spec.Filter != "" {
 			if err := c.(Catalog).CheckFilter(declared, spec.Filter); err != nil {
 				p = api.Invalid("/filter", err.Error())
+			} else if adviser, ok := c.(filterAdviser); ok {
+				warnings = adviser.FilterWarnings(declared, spec.Filter)
 			}
 		}
 		return topic.PutConsumer(t.ref(), config, from), p
-	})
+	}, &warnings)
 }
 
 func (t request) checkPush(to *topic.Push) *api.Problem {
@@ -146,11 +155,11 @@ func (t request) seek() *api.Problem {
 	if p != nil {
 		return p
 	}
-	return t.changeConsumer(t.ifDeclared(topic.Seek(t.ref(), from)))
+	return t.changeConsumer(t.ifDeclared(topic.Seek(t.ref(), from)), nil)
 }
 
 // changeConsumer executes an operation and answers with the consumer.
-func (t request) changeConsumer(build router.BuildFunc) *api.Problem {
+func (t request) changeConsumer(build router.BuildFunc, warnings *[]string) *api.Problem {
 	var done topic.Configured
 	revision, p := t.execute(build, &done)
 	if p != nil {
@@ -159,6 +168,10 @@ func (t request) changeConsumer(build router.BuildFunc) *api.Problem {
 	var doc any
 	p = t.InspectAfter(revision, withTopics(func(v View) (err error) {
 		doc, err = t.describeConsumer(v)
+		if status, ok := doc.(consumerStatus); ok && warnings != nil {
+			status.Warnings = *warnings
+			doc = status
+		}
 		return err
 	}))
 	switch {

@@ -11,6 +11,7 @@ import (
 	"lockstep/engine/topic"
 	"lockstep/router"
 	"lockstep/router/api"
+	"lockstep/txlog/sleep"
 )
 
 const (
@@ -103,7 +104,7 @@ func (r *receiver) awaitLocal(ctx context.Context) bool {
 		if r.Replica().WaitRevision(ctx, revision+1) != nil {
 			return ctx.Err() == nil
 		}
-		sleepUntil(ctx, checked.Add(pollPause))
+		sleep.For(ctx, time.Until(checked.Add(pollPause)))
 	}
 	return false
 }
@@ -120,7 +121,7 @@ func (r *receiver) awaitRemote(ctx context.Context) bool {
 	if status, err := r.Ask(ctx, began.Add(pollRound+r.Timeout)); err != nil || status != fasthttp.StatusNoContent {
 		return true
 	}
-	sleepUntil(ctx, began.Add(pollRound)) // a busy node answers at once
+	sleep.For(ctx, time.Until(began.Add(pollRound))) // a busy node answers at once
 	return false
 }
 
@@ -138,11 +139,4 @@ func (r *receiver) awaitForPeer() *api.Problem {
 		r.HTTP.SetStatusCode(fasthttp.StatusNoContent)
 	}
 	return nil
-}
-
-func sleepUntil(ctx context.Context, at time.Time) {
-	select {
-	case <-time.After(time.Until(at)):
-	case <-ctx.Done():
-	}
 }

@@ -43,6 +43,7 @@ type consumerStatus struct {
 	Dead         uint64      `json:"dead"`
 	Oldest       string      `json:"oldest,omitempty"`
 	LastError    string      `json:"last_error,omitempty"`
+	Warnings     []string    `json:"warnings,omitempty"` // only for a put
 }
 
 // describing returns a GET that answers with a description.

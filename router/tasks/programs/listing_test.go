@@ -185,9 +185,7 @@ func TestAProgramIsRefusedWithItsFix(t *testing.T) {
 // Folders count even if no member names them.
 func TestEntriesAreLimited(t *testing.T) {
 	l := &listing{entries: map[string]entry{".": {}}, members: MaxEntries - 4}
-	if err := l.add(&member{name: "a/b/c"}, nil); err != nil {
-		t.Fatal(err)
-	}
+	must(t, l.add(&member{name: "a/b/c"}, nil))
 	if err := l.add(&member{name: "d/e"}, nil); err != errManyEntries {
 		t.Errorf("got %v", err)
 	}

@@ -38,6 +38,28 @@ type taken struct {
 	next int
 	// promised marks the ports ahead of next that were given as offsets. Their user may not listen yet.
 	promised [blockSize]bool
+	// held marks the ports of tests that still run.
+	held [blockSize]bool
+}
+
+// Hold is Take for a node. Nobody else gets the ports until the test ends, even while the node is down.
+// Its peers would call another test's new node there, which then stops as a member with an empty folder.
+func Hold(t interface{ Cleanup(func()) }, offsets ...int) (int, error) {
+	port, err := Take(offsets...)
+	if err != nil {
+		return 0, err
+	}
+	b, _ := block()
+	hold := func(held bool) {
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		for _, o := range append(offsets, 0) {
+			b.held[port+o-b.start] = held
+		}
+	}
+	hold(true)
+	t.Cleanup(func() { hold(false) })
+	return port, nil
 }
 
 // Take returns a free port of this process's block. The ports at the given offsets are free too. It
@@ -85,7 +107,7 @@ func (b *taken) allFree(port int, offsets []int) bool {
 }
 
 func (b *taken) free(port int) bool {
-	if port >= b.start+blockSize || b.promised[port-b.start] {
+	if port >= b.start+blockSize || b.promised[port-b.start] || b.held[port-b.start] {
 		return false
 	}
 	l, err := net.Listen("tcp", Address(port))

@@ -30,3 +30,15 @@ func TestPortsAreFreeAndDiffer(t *testing.T) {
 		seen[next] = true
 	}
 }
+
+func TestHeldPortsAreNotGivenAgain(t *testing.T) {
+	held, err := ports.Hold(t, 100)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for range 1000 {
+		if port, err := ports.Take(); err != nil || port == held || port == held+100 {
+			t.Fatalf("got %d and %v, while %d is held", port, err, held)
+		}
+	}
+}

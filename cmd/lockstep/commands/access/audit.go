@@ -1,6 +1,7 @@
 package access
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -75,10 +76,7 @@ func auditTable(w io.Writer, doc json.RawMessage) error {
 		case a.Detail != "":
 			status += " " + a.Detail
 		}
-		if a.Caller == "" {
-			a.Caller = "(not known)"
-		}
-		t.Add(a.Time.Format(time.RFC3339), a.Caller, a.From, a.Node, a.Action, a.Group, a.Target, status)
+		t.Add(a.Time.Format(time.RFC3339), cmp.Or(a.Caller, "(not known)"), a.From, a.Node, a.Action, a.Group, a.Target, status)
 	}
 	if err := t.Write(w); err != nil || len(list.Truncated) == 0 {
 		return err

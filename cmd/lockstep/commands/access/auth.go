@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockstep/cmd/lockstep/cli"
+	"lockstep/cmd/lockstep/internal/command"
 	"lockstep/router/api"
 	"lockstep/router/client"
 	"lockstep/txlog/outfile"
@@ -40,12 +41,8 @@ type authState struct {
 }
 
 func authEnable(a *cli.App) *cobra.Command {
-	var (
-		conn cli.Connection
-		form cli.Format
-		name string
-	)
-	c := &cobra.Command{
+	var name string
+	c := command.Remote(a, &cobra.Command{
 		Use:   "enable [--name NAME]",
 		Short: "Turn authentication on and create the first admin token",
 		Long: `Turn authentication on. The command first creates and prints an admin token, so you are
@@ -54,8 +51,7 @@ creates no token. It names the tasks that lose access, because they have no role
 
 Later commands need the token: export LOCKSTEP_TOKEN=…`,
 		Args: cobra.NoArgs,
-	}
-	c.RunE = a.Runs(func(cmd *cobra.Command, _ []string) error {
+	}, func(cmd *cobra.Command, conn *cli.Connection, form cli.Format, _ []string) error {
 		token, err := conn.FindToken()
 		if err != nil {
 			return err
@@ -64,7 +60,7 @@ Later commands need the token: export LOCKSTEP_TOKEN=…`,
 		defer cancel()
 		made := ""
 		if token == "" {
-			if made, err = firstAdmin(ctx, &conn, name); err != nil {
+			if made, err = firstAdmin(ctx, conn, name); err != nil {
 				return err
 			}
 			conn.Token = made
@@ -86,10 +82,7 @@ Later commands need the token: export LOCKSTEP_TOKEN=…`,
 			return err
 		}
 		done.Token = made
-		if doc, err = json.Marshal(done); err != nil {
-			return err
-		}
-		return a.Show(form, doc, func(w io.Writer) error {
+		return a.ShowValue(form, done, func(w io.Writer) error {
 			fmt.Fprintf(a.Err, "Authentication is on. Admins: %s\n", strings.Join(done.Admins, ", "))
 			if made != "" {
 				fmt.Fprintln(a.Err, "Keep the token: it is not shown again. Use it with export LOCKSTEP_TOKEN=… or --token-file FILE.")
@@ -100,8 +93,6 @@ Later commands need the token: export LOCKSTEP_TOKEN=…`,
 			return notePending(a, done.Pending)
 		})
 	})
-	conn.AddFlags(c)
-	form.AddFlag(c)
 	c.Flags().StringVar(&name, "name", "admin", "name of the admin")
 	return a.Secret(c, outfile.Create)
 }
@@ -113,11 +104,7 @@ func enableFailed(a *cli.App, form cli.Format, made string) error {
 		return nil
 	}
 	if form != cli.FormatTable { // otherwise it was already printed
-		doc, err := json.Marshal(map[string]string{"token": made})
-		if err == nil {
-			err = a.Show(form, doc, nil)
-		}
-		if err != nil {
+		if err := a.ShowValue(form, map[string]string{"token": made}, nil); err != nil {
 			return err
 		}
 	}

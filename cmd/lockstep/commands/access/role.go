@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockstep/cmd/lockstep/cli"
+	"lockstep/cmd/lockstep/internal/command"
 	"lockstep/engine/access"
 	"lockstep/router/api"
 	"lockstep/router/client"
@@ -120,11 +121,7 @@ A request is refused unless one of the caller's roles allows it.`,
 			}
 			return doc, err
 		},
-		Table: func(w io.Writer, doc json.RawMessage) error {
-			var r api.RoleResult
-			if err := cli.DecodeAnswer(doc, &r); err != nil {
-				return err
-			}
+		Table: command.Table(func(w io.Writer, r api.RoleResult) error {
 			done := map[bool]string{true: "was created", false: "was changed"}[r.Created]
 			if !r.Changed {
 				done = "is unchanged"
@@ -139,7 +136,7 @@ A request is refused unless one of the caller's roles allows it.`,
 				fmt.Fprintln(a.Err, "warning:", text)
 			}
 			return notePending(a, r.Pending)
-		},
+		}),
 	})
 	c.Flags().BoolVar(&dryRun, "dry-run", false, "check it, and change nothing")
 	c.Flags().BoolVar(&rebind, "rebind", false, "let the role cover what has taken the name of something renamed")

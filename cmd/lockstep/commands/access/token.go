@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockstep/cmd/lockstep/cli"
+	"lockstep/cmd/lockstep/internal/command"
 	"lockstep/router/client"
 	"lockstep/txlog/outfile"
 )
@@ -90,11 +91,7 @@ A name may have several tokens, so you can replace one without downtime.`,
 			unmatched.find(ctx, cl, groups...)
 			return doc, nil
 		},
-		Table: func(w io.Writer, doc json.RawMessage) error {
-			var s callerStatus
-			if err := cli.DecodeAnswer(doc, &s); err != nil {
-				return err
-			}
+		Table: command.Table(func(w io.Writer, s callerStatus) error {
 			text := s.Token
 			if s.Certificate {
 				w, text = a.Err, "certificates of "+s.Name+" are known"
@@ -103,7 +100,7 @@ A name may have several tokens, so you can replace one without downtime.`,
 				return err
 			}
 			return notePending(a, s.Pending)
-		},
+		}),
 	})
 	c.Flags().StringSliceVar(&spec.Roles, "role", nil, "grant `ROLE[@GROUP]`, for all groups or for one; repeat for more")
 	c.Flags().StringVar(&spec.Expires, "expires", "", "how long it is valid, such as `90d` or 12h (default: forever)")
@@ -135,12 +132,9 @@ node. Only the given limits change, and 0 removes a limit.`,
 		What: func(args []string) string { return "limiting " + args[0] },
 		Do: func(ctx context.Context, cl *client.Client, args []string) (json.RawMessage, error) {
 			change := map[string]int{}
-			for flag, f := range map[string]struct {
-				name string
-				is   int
-			}{"rate": {"rate", l.Rate}, "concurrency": {"concurrency", l.Concurrency}, "max-bytes": {"max_bytes", l.MaxBytes}, "cost": {"cost", l.Cost}} {
+			for flag, limit := range map[string]int{"rate": l.Rate, "concurrency": l.Concurrency, "max-bytes": l.MaxBytes, "cost": l.Cost} {
 				if cmd.Flags().Changed(flag) {
-					change[f.name] = f.is
+					change[strings.ReplaceAll(flag, "-", "_")] = limit
 				}
 			}
 			if len(change) == 0 {
@@ -221,14 +215,10 @@ executes their requests.`,
 
 // doneTable prints a confirmation and the groups that don't have the change yet.
 func doneTable(a *cli.App, what string) func(io.Writer, json.RawMessage) error {
-	return func(w io.Writer, doc json.RawMessage) error {
-		var s callerStatus
-		if err := cli.DecodeAnswer(doc, &s); err != nil {
-			return err
-		}
+	return command.Table(func(w io.Writer, s callerStatus) error {
 		if _, err := fmt.Fprintln(w, what); err != nil {
 			return err
 		}
 		return notePending(a, s.Pending)
-	}
+	})
 }

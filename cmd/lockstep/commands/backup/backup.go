@@ -1,23 +1,29 @@
 package backup
 
 import (
+	"cmp"
 	"context"
+	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
+	"os"
+	"path/filepath"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"lockstep/cmd/lockstep/cli"
+	"lockstep/cmd/lockstep/internal/command"
 	"lockstep/cmd/lockstep/settings"
 	"lockstep/router/api"
 	"lockstep/router/backups"
 	"lockstep/router/client"
 	"lockstep/txlog/outfile"
+	"lockstep/txlog/system"
 )
 
 func backupCommand(a *cli.App) *cobra.Command {
@@ -34,15 +40,11 @@ func backupList(a *cli.App) *cobra.Command {
 		Do: func(ctx context.Context, cl *client.Client, args []string) (json.RawMessage, error) {
 			return cl.Backups(ctx, strings.Join(args, ""))
 		},
-		Table: backupTable,
+		Table: command.Table(backupTable),
 	})
 }
 
-func backupTable(w io.Writer, doc json.RawMessage) error {
-	var list api.BackupList
-	if err := cli.DecodeAnswer(doc, &list); err != nil {
-		return err
-	}
+func backupTable(w io.Writer, list api.BackupList) error {
 	unknown, others := 0, 0
 	t := cli.NewTable(w, "GROUP", "TIME", "SIZE", "IS", "NODE", "FILE").
 		Prefer("GROUP", "TIME", "IS")
@@ -80,50 +82,6 @@ func backupTable(w io.Writer, doc json.RawMessage) error {
 	return nil
 }
 
-func backupVerify(a *cli.App) *cobra.Command {
-	var f replayFlags
-	quick := false
-	c := &cobra.Command{
-		Use:   "verify FILE",
-		Short: "Verify a backup's checksums and digests",
-		Long: `Verify a backup on this machine, without a node. The command checks every checksum, then
-executes the backup as a restore would and compares every digest. --quick checks only
-the checksums.
-
-Exit codes: 0 intact, 1 damaged, 2 wrong usage.`,
-		Args: cobra.ExactArgs(1),
-		RunE: a.Runs(func(cmd *cobra.Command, args []string) error {
-			if !quick {
-				return replayFile(a, cmd, args[0], &f)
-			}
-			return verifyQuickly(cmd.Context(), a, &f, args[0])
-		}),
-	}
-	f.form.AddFlag(c)
-	f.from.flags(c)
-	c.Flags().BoolVar(&quick, "quick", false, "check only the format and the checksums")
-	c.Flags().StringVar(&f.dir, "dir", "", "`FOLDER` for temporary files, with room for the group's data (default: the system's)")
-	return c
-}
-
-func verifyQuickly(ctx context.Context, a *cli.App, f *replayFlags, name string) error {
-	files, err := f.from.find(ctx, name)
-	if err != nil {
-		return err
-	}
-	defer closeAll(files)
-	for _, file := range files {
-		s, err := checkRecording(a, file)
-		if err != nil {
-			return err
-		}
-		if err := showRecording(a, f.form, file.Name(), &s); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 func backupKey(a *cli.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "key",
@@ -147,7 +105,10 @@ it.`,
 }
 
 // backupFlags are the flags for reading backups, which may be encrypted or in a bucket.
-type backupFlags struct{ identity, config string }
+type backupFlags struct {
+	identity, config string
+	recipients       []string
+}
 
 func (r *backupFlags) flags(c *cobra.Command) {
 	c.Flags().StringVar(&r.identity, "identity", "", "the `FILE` with the key of encrypted backups, or LOCKSTEP_BACKUP_IDENTITY")
@@ -160,14 +121,32 @@ func (r *backupFlags) find(ctx context.Context, names ...string) ([]*backups.Fil
 	if err != nil {
 		return nil, err
 	}
-	if r.identity == "" {
-		r.identity = cfg.Node.BackupIdentity
-	}
+	r.identity = cmp.Or(r.identity, cfg.Node.BackupIdentity)
 	files, err := backups.Files(ctx, cfg.Node.BackupServer, r.identity, names...)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, cli.Usagef("%w", err)
 	}
 	return files, err
+}
+
+// place opens a folder or a bucket. done removes what was staged for the bucket.
+func (r *backupFlags) place(name string) (place *backups.Store, done func(), err error) {
+	cfg, err := settings.ForBackups(r.config)
+	if err != nil {
+		return nil, nil, err
+	}
+	if r.recipients == nil {
+		r.recipients = cfg.Node.BackupRecipients
+	}
+	writer := rand.Text() // several commands may write to one folder
+	spool := filepath.Join(os.TempDir(), "lockstep-backup-"+writer)
+	place, err = backups.New(backups.Config{
+		Place: name, Spool: spool, Node: writer, Server: cfg.Node.BackupServer, Recipients: r.recipients, Identity: cmp.Or(r.identity, cfg.Node.BackupIdentity),
+	})
+	if err != nil {
+		return nil, nil, cli.Usagef("%w", err)
+	}
+	return place, func() { _ = system.RemoveAll(spool) }, nil
 }
 
 func closeAll(files []*backups.File) {

@@ -3,12 +3,14 @@ package backup
 import (
 	"strings"
 	"testing"
+
+	"lockstep/cmd/lockstep/internal/command"
 )
 
 // If clusters share a folder, the list says which backups belong to this one.
 func TestBackupListMarksOtherClusters(t *testing.T) {
 	var out strings.Builder
-	if err := backupTable(&out, []byte(`{"cluster": "aa", "backups": [
+	if err := command.Table(backupTable)(&out, []byte(`{"cluster": "aa", "backups": [
 		{"group": "bank", "name": "bank-1-caa-s2.lockstep", "cluster": "aa"}, {"group": "bank", "name": "bank-1-cbb-s2.lockstep", "cluster": "bb"}]}`)); err != nil {
 		t.Fatal(err)
 	}

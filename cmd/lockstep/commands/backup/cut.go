@@ -16,12 +16,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockstep/cmd/lockstep/cli"
+	"lockstep/cmd/lockstep/internal/command"
 	"lockstep/cmd/lockstep/taskrun"
 	"lockstep/engine/recording"
 	"lockstep/router/api"
 	"lockstep/router/backups"
 	"lockstep/router/client"
 	"lockstep/txlog/outfile"
+	"lockstep/txlog/sleep"
 )
 
 const (
@@ -47,12 +49,8 @@ type cutPoint struct {
 }
 
 func backupCut(a *cli.App) *cobra.Command {
-	var (
-		conn cli.Connection
-		form cli.Format
-		out  string
-	)
-	c := &cobra.Command{
+	var out string
+	c := command.Remote(a, &cobra.Command{
 		Use:   "cut GROUP GROUP… --out FILE",
 		Short: "Back up several groups at one consistent point",
 		Long: `Back up several groups, so that every transaction across them is restored completely or
@@ -62,19 +60,16 @@ note their revisions, and runs the backups again to save the log up to there.
 FILE gets the revisions, for lockstep restore --cut. The data goes to backup.dir.`,
 		Example: `  lockstep backup cut eu us --out friday.json`,
 		Args:    cobra.MinimumNArgs(2),
-		RunE: a.Runs(func(cmd *cobra.Command, args []string) error {
-			if out == "" {
-				return cli.Usagef("name the file for the cut with --out FILE")
-			}
-			if !cmd.Flags().Changed("timeout") {
-				conn.Timeout = cli.OperationTimeout
-			}
-			return writeCut(a, cmd, &conn, form, slices.Compact(slices.Sorted(slices.Values(args))), out)
-		}),
-	}
-	conn.AddFlags(c)
+	}, func(cmd *cobra.Command, conn *cli.Connection, form cli.Format, args []string) error {
+		if out == "" {
+			return cli.Usagef("name the file for the cut with --out FILE")
+		}
+		if !cmd.Flags().Changed("timeout") {
+			conn.Timeout = cli.OperationTimeout
+		}
+		return writeCut(a, cmd, conn, form, slices.Compact(slices.Sorted(slices.Values(args))), out)
+	})
 	cli.ShowOperationTimeout(c)
-	form.AddFlag(c)
 	c.Flags().StringVar(&out, "out", "", "the `FILE` to write; - is standard output")
 	return c
 }
@@ -169,10 +164,8 @@ func awaitCut(ctx context.Context, a *cli.App, cl *client.Client, groups []strin
 		if !client.HasCode(err, "row_held") {
 			return c, err
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, cutPause) {
 			return c, fmt.Errorf("the cut needs a moment without prepared transactions; wait for those that lockstep status lists, or pass a longer --timeout: %w", err)
-		case <-time.After(cutPause):
 		}
 	}
 }
@@ -228,12 +221,8 @@ func (p *cutPoint) reachedBy(runs []client.TaskRun, after uint64) (bool, error) 
 
 // checkBase makes sure that retention has left a whole state from before the point.
 func (p *cutPoint) checkBase(ctx context.Context, cl *client.Client, before *client.TaskRun) error {
-	doc, err := cl.Backups(ctx, p.Group)
+	list, err := command.Decode[api.BackupList](cl.Backups(ctx, p.Group))
 	if err != nil {
-		return err
-	}
-	var list api.BackupList
-	if err := cli.DecodeAnswer(doc, &list); err != nil {
 		return err
 	}
 	for _, b := range list.Backups {
@@ -322,20 +311,12 @@ func (p *cutPoint) filesAmong(all []*backups.File) ([]*backups.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	var parts []io.Reader
+	joined, done := join(files)
+	s, err := recording.Summarize(joined)
+	_ = done() // Summarize has got its error
 	for _, file := range files {
-		parts = append(parts, file)
-		defer file.Rewind()
+		file.Rewind()
 	}
-	out, in := io.Pipe()
-	joined := make(chan struct{})
-	go func() {
-		defer close(joined)
-		in.CloseWithError(recording.Join(in, parts...))
-	}()
-	s, err := recording.Summarize(out)
-	out.Close()
-	<-joined
 	if err == nil && (s.From.Revision > p.Revision || s.To.Revision < p.Revision) {
 		err = fmt.Errorf("the files have revisions %d to %d, but the cut is at %d: add the other backups and logs", s.From.Revision, s.To.Revision, p.Revision)
 	}

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockstep/cmd/lockstep/cli"
+	"lockstep/cmd/lockstep/internal/command"
 	"lockstep/engine/recording"
 	"lockstep/engine/replay"
 	"lockstep/router/backups"
@@ -22,13 +24,11 @@ import (
 
 func replayExport(a *cli.App) *cobra.Command {
 	var (
-		conn               cli.Connection
-		form               cli.Format
 		out                string
 		fromStart, fromNow bool
 		follow             time.Duration
 	)
-	c := &cobra.Command{
+	c := command.Remote(a, &cobra.Command{
 		Use:   "export GROUP",
 		Short: "Record a group's log, for a replay",
 		Long: `Write a recording: a state of the group, the log entries after it, and the copy's
@@ -41,29 +41,23 @@ and only its owner can read it. Pipes and devices are written directly.`,
 		Example: `  lockstep replay export bank --out bank.lockstep
   lockstep replay export bank --from-now --follow 10m --out peak.lockstep`,
 		Args: cobra.ExactArgs(1),
-		RunE: a.Runs(func(cmd *cobra.Command, args []string) error {
-			var o client.ExportOptions
-			switch {
-			case fromStart && fromNow:
-				return cli.Usagef("give --from-start or --from-now, not both")
-			case follow < 0:
-				return cli.Usagef("--follow: must be positive, for example 30s")
-			case fromStart:
-				o.From = "start"
-			case fromNow:
-				o.From = "now"
-			}
-			if follow > 0 {
-				o.Follow = follow.String()
-			}
-			if out == "" {
-				out = args[0] + ".lockstep"
-			}
-			return record(a, cmd, &conn, form, args[0], out, o)
-		}),
-	}
-	conn.AddFlags(c)
-	form.AddFlag(c)
+	}, func(cmd *cobra.Command, conn *cli.Connection, form cli.Format, args []string) error {
+		var o client.ExportOptions
+		switch {
+		case fromStart && fromNow:
+			return cli.Usagef("give --from-start or --from-now, not both")
+		case follow < 0:
+			return cli.Usagef("--follow: must be positive, for example 30s")
+		case fromStart:
+			o.From = "start"
+		case fromNow:
+			o.From = "now"
+		}
+		if follow > 0 {
+			o.Follow = follow.String()
+		}
+		return record(a, cmd, conn, form, args[0], cmp.Or(out, args[0]+".lockstep"), o)
+	})
 	c.Flags().StringVar(&out, "out", "", "the `FILE` to write; default GROUP.lockstep, - is standard output")
 	c.Flags().BoolVar(&fromStart, "from-start", false, "start at the group's creation; fail if the log no longer reaches back that far")
 	c.Flags().BoolVar(&fromNow, "from-now", false, "start at the current state")
@@ -105,7 +99,12 @@ func record(a *cli.App, cmd *cobra.Command, conn *cli.Connection, form cli.Forma
 	if target.InPlace() {
 		left = "the output is incomplete"
 	}
-	body, err := beginRecording(ctx, cl, conn.Timeout, group, o)
+	// --timeout applies only to the start of the response.
+	request, cancel := context.WithCancel(ctx)
+	defer cancel()
+	limit := time.AfterFunc(conn.Timeout, cancel)
+	body, err := cl.Export(request, group, o)
+	limit.Stop()
 	if err != nil {
 		return err
 	}
@@ -135,31 +134,6 @@ func record(a *cli.App, cmd *cobra.Command, conn *cli.Connection, form cli.Forma
 		return nil
 	}
 	return showRecording(a, form, out, &s)
-}
-
-// beginRecording applies --timeout only to the start of the response.
-func beginRecording(ctx context.Context, cl *client.Client, timeout time.Duration, group string, o client.ExportOptions) (io.ReadCloser, error) {
-	ctx, cancel := context.WithCancel(ctx)
-	limit := time.AfterFunc(timeout, cancel)
-	body, err := cl.Export(ctx, group, o)
-	if err != nil || !limit.Stop() {
-		cancel()
-	}
-	if err != nil {
-		return nil, err
-	}
-	return &cancelOnClose{body, cancel}, nil
-}
-
-// cancelOnClose cancels the request when its body is closed.
-type cancelOnClose struct {
-	io.ReadCloser
-	cancel context.CancelFunc
-}
-
-func (c *cancelOnClose) Close() error {
-	c.cancel()
-	return c.ReadCloser.Close()
 }
 
 // countingWriter counts bytes and keeps the write error, to distinguish it from a read error.

@@ -162,10 +162,7 @@ func tablesText(w io.Writer, tables []replay.TableDiff) (same uint64, err error)
 }
 
 func outcomeText(w io.Writer, d *replay.OutcomeDiff) {
-	name := d.Procedure
-	if name == "" {
-		name = "inline steps"
-	}
+	name := cmp.Or(d.Procedure, "inline steps")
 	fmt.Fprintf(w, "\n%s: %s (%d)\n", name, cli.Plain(d.Kind), d.Count)
 	for i := range d.Examples {
 		e := &d.Examples[i]

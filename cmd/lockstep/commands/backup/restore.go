@@ -40,6 +40,7 @@ func (f *restoreFlags) flags(c *cobra.Command) {
 	f.form.AddFlag(c)
 	c.Flags().StringSliceVar(&f.Nodes, "nodes", nil, "the `NODES` that hold its copies")
 	c.Flags().IntVar(&f.Copies, "copies", 0, "number of copies, on nodes that Lockstep chooses; default 3, or as many as there are nodes")
+	c.Flags().BoolVar(&f.WithSettings, "with-settings", false, "give it the settings and labels of the original group, instead of the defaults")
 }
 
 func (f *restoreFlags) check() error {
@@ -246,8 +247,14 @@ func makeGroup(a *cli.App, cmd *cobra.Command, f *restoreFlags, group string, bo
 		return err
 	}
 	// A new group begins in the present era.
-	if r := (api.Restored{}); body == nil && json.Unmarshal(doc, &r) == nil && r.Restored/entry.EraGap < r.Revision/entry.EraGap {
+	var r api.Restored
+	if json.Unmarshal(doc, &r) == nil && body == nil && r.Restored/entry.EraGap < r.Revision/entry.EraGap {
 		fmt.Fprintln(a.Err, oldSiteWarning)
+	}
+	if r.SettingsUnknown {
+		fmt.Fprintf(a.Err, "The recording doesn't have the original's settings, so it has the defaults. See lockstep group settings %s.\n", cli.Plain(group))
+	} else if len(r.LeftOut) > 0 {
+		fmt.Fprintf(a.Err, "It has the defaults instead of the original's %s. To take those, create it with --with-settings.\n", cli.Plain(strings.Join(r.LeftOut, ", ")))
 	}
 	listPauses(ctx, a.Err, cl, group)
 	return nil

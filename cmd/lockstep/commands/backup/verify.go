@@ -7,15 +7,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockstep/cmd/lockstep/cli"
+	"lockstep/cmd/lockstep/internal/command"
 	"lockstep/router/client"
 )
 
 func verifyCommand(a *cli.App) *cobra.Command {
-	var (
-		conn cli.Connection
-		form cli.Format
-	)
-	c := &cobra.Command{
+	return command.Remote(a, &cobra.Command{
 		Use:   "verify GROUP",
 		Short: "Compare all data of a group's copies at one revision",
 		Long: `Take the primary's revision, wait up to --timeout for every data copy to reach it,
@@ -23,28 +20,24 @@ and compare whole contents and running digests at that one revision.
 
 Exit codes: 0 all equal, 1 digests differ, 3 a copy could not be checked.`,
 		Args: cobra.ExactArgs(1),
-		RunE: a.Runs(func(cmd *cobra.Command, args []string) error {
-			conn.NeedsMajority(cmd)
-			cl, err := conn.Client()
-			if err != nil {
-				return err
-			}
-			defer cl.Close()
-			stop := a.Waiting("comparing the copies of " + args[0])
-			v, err := cl.Verify(cmd.Context(), args[0], conn.Timeout)
-			stop()
-			if err != nil {
-				return err
-			}
-			if err := a.Show(form, v.Raw, func(w io.Writer) error { return verifyTable(w, v) }); err != nil {
-				return err
-			}
-			return verifyError(v)
-		}),
-	}
-	conn.AddFlags(c)
-	form.AddFlag(c)
-	return c
+	}, func(cmd *cobra.Command, conn *cli.Connection, form cli.Format, args []string) error {
+		conn.NeedsMajority(cmd)
+		cl, err := conn.Client()
+		if err != nil {
+			return err
+		}
+		defer cl.Close()
+		stop := a.Waiting("comparing the copies of " + args[0])
+		v, err := cl.Verify(cmd.Context(), args[0], conn.Timeout)
+		stop()
+		if err != nil {
+			return err
+		}
+		if err := a.Show(form, v.Raw, func(w io.Writer) error { return verifyTable(w, v) }); err != nil {
+			return err
+		}
+		return verifyError(v)
+	})
 }
 
 // verifyError turns a comparison into an exit code. Different digests take precedence over a replica

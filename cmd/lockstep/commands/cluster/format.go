@@ -12,13 +12,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockstep/cmd/lockstep/cli"
+	"lockstep/cmd/lockstep/internal/command"
 	"lockstep/engine"
 	"lockstep/router/api"
 	"lockstep/router/client"
 )
 
 func clusterCommand(a *cli.App) *cobra.Command {
-	return a.ParentCommand("cluster", "Manage the cluster as a whole", clusterFormat(a), clusterRestart(a))
+	return a.ParentCommand("cluster", "Manage the cluster as a whole", clusterExport(a), clusterFormat(a), clusterRestart(a))
 }
 
 func clusterFormat(a *cli.App) *cobra.Command {
@@ -46,17 +47,13 @@ Existing groups keep their language until "lockstep schema upgrade" switches the
 			}
 			return cl.SetFormat(ctx, uint32(version))
 		},
-		Table: func(w io.Writer, doc json.RawMessage) error {
-			var s api.FormatStatus
-			if err := cli.DecodeAnswer(doc, &s); err != nil {
-				return err
-			}
+		Table: command.Table(func(w io.Writer, s api.FormatStatus) error {
 			fmt.Fprintf(w, "format  %d\n", s.Version)
 			if len(s.Pending) > 0 {
 				fmt.Fprintf(w, "These groups still write an older format and will switch soon: %s\n", strings.Join(s.Pending, ", "))
 			}
 			return errors.Join(formatNote(w, s.Version, s.Newest), writeOldLanguages(w, &s))
-		},
+		}),
 	})
 }
 
@@ -66,7 +63,7 @@ func formatNote(w io.Writer, version, newest uint32) error {
 		return nil
 	}
 	if version < engine.FormatUpkeep && newest >= engine.FormatUpkeep {
-		fmt.Fprintln(w, "From format 8 on, a custom role needs functions: [NAME] if its own steps call a schema's function. Add that right after the switch.")
+		fmt.Fprintln(w, "From format 8 on, a custom role needs functions: [NAME] if its own steps call a schema's function. Add that before the switch.")
 	}
 	_, err := fmt.Fprintf(w, "All nodes know format %d. Once you are sure that you stay with this version: lockstep cluster format %d\n", newest, newest)
 	return err

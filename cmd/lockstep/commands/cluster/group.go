@@ -13,18 +13,17 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockstep/cmd/lockstep/cli"
+	"lockstep/cmd/lockstep/internal/command"
 	"lockstep/router/api"
 	"lockstep/router/client"
 )
 
 func groupCommand(a *cli.App) *cobra.Command {
-	return a.ParentCommand("group", "Create, list, repair and delete redundancy groups", groupCreate(a), groupList(a), groupGet(a), groupDelete(a), groupTrust(a), groupSkip(a), groupRecover(a), groupRepair(a), groupHandover(a), groupSettings(a))
+	return a.ParentCommand("group", "Create, list, repair and delete redundancy groups", groupCreate(a), groupList(a), groupGet(a), groupDelete(a), groupTrust(a), groupSkip(a), groupRecover(a), salvageCommand(a), groupRepair(a), groupHandover(a), groupSettings(a))
 }
 
 func groupCreate(a *cli.App) *cobra.Command {
 	var (
-		conn   cli.Connection
-		form   cli.Format
 		group  client.Group
 		labels []string
 	)
@@ -34,7 +33,7 @@ func groupCreate(a *cli.App) *cobra.Command {
 		Example: `  lockstep group create orders --nodes n1,n2,n3
   lockstep group create orders --copies 3`,
 		Args: cobra.ExactArgs(1),
-		RunE: a.Runs(func(cmd *cobra.Command, args []string) error {
+		PreRunE: func(_ *cobra.Command, args []string) error {
 			group.Name = args[0]
 			if (len(group.Nodes) == 0) == (group.Copies == 0) {
 				return cli.Usagef("give either --nodes or --copies")
@@ -46,31 +45,19 @@ func groupCreate(a *cli.App) *cobra.Command {
 			if group.Labels, err = cli.ParsePairs(labels); err != nil {
 				return cli.Usagef("--label: %w", err)
 			}
-			return createGroup(a, cmd, &conn, form, group)
-		}),
+			return nil
+		},
 	}
-	conn.AddFlags(c)
-	form.AddFlag(c)
 	c.Flags().StringSliceVar(&group.Nodes, "nodes", nil, "the `NODES` that hold its copies")
 	c.Flags().IntVar(&group.Copies, "copies", 0, "number of copies, on nodes that Lockstep chooses")
 	c.Flags().StringSliceVar(&labels, "label", nil, "a label, `NAME=VALUE`; repeat for more")
-	return c
-}
-
-func createGroup(a *cli.App, cmd *cobra.Command, conn *cli.Connection, form cli.Format, g client.Group) error {
-	conn.NeedsMajority(cmd)
-	ctx, cl, release, err := conn.Open(cmd)
-	if err != nil {
-		return err
-	}
-	defer release()
-	stop := a.Waiting("creating the group " + g.Name)
-	doc, err := cl.CreateGroup(ctx, g)
-	stop()
-	if err != nil {
-		return err
-	}
-	return a.Show(form, doc, func(w io.Writer) error { return oneGroup(w, doc) })
+	return a.RequestCommand(c, cli.Request{
+		What: func(args []string) string { return "creating the group " + args[0] },
+		Do: func(ctx context.Context, cl *client.Client, _ []string) (json.RawMessage, error) {
+			return cl.CreateGroup(ctx, group)
+		},
+		Table: oneGroup,
+	})
 }
 
 func groupList(a *cli.App) *cobra.Command {
@@ -141,7 +128,7 @@ func oneGroup(w io.Writer, doc json.RawMessage) error {
 		return err
 	}
 	fmt.Fprintln(w)
-	if err := partitionTable(w, doc); err != nil || len(g.Recoveries) == 0 {
+	if err := partitionTable(w, partitionsAnswer{g.Partitions}); err != nil || len(g.Recoveries) == 0 {
 		return err
 	}
 	fmt.Fprintln(w)
@@ -202,11 +189,7 @@ func groupTable(w io.Writer, doc json.RawMessage) error {
 }
 
 func groupSettings(a *cli.App) *cobra.Command {
-	var (
-		conn cli.Connection
-		form cli.Format
-	)
-	c := &cobra.Command{
+	return command.Remote(a, &cobra.Command{
 		Use:   "settings GROUP [KEY=VALUE]...",
 		Short: "Show a group's settings, or change some of them",
 		Long: `Show all settings of a group, or change those that are given and leave the rest. An
@@ -225,34 +208,30 @@ list) is taken as it is, anything else as text.
   lockstep group settings bank file_quota=10GiB 'file_folders={"logs": {"quota": "1GiB", "retain": "30d"}}'
   lockstep group settings bank 'update_windows=[{"deny": "updates", "days": "sun", "from": "02:00", "to": "04:00"}]'`,
 		Args: cobra.MinimumNArgs(1),
-		RunE: a.Runs(func(cmd *cobra.Command, args []string) error {
-			change, err := settingsOf(args[1:])
-			if err != nil {
-				return err
-			}
-			conn.NeedsMajority(cmd)
-			ctx, cl, release, err := conn.Open(cmd)
-			if err != nil {
-				return err
-			}
-			defer release()
-			stop := a.Waiting("asking " + cl.Servers()[0])
-			var doc json.RawMessage
-			if change == nil {
-				doc, err = cl.GroupSettings(ctx, args[0])
-			} else {
-				doc, err = cl.PutGroupSettings(ctx, args[0], change)
-			}
-			stop()
-			if err != nil {
-				return err
-			}
-			return a.Show(form, doc, func(w io.Writer) error { return cli.JSONTable(w, doc) })
-		}),
-	}
-	conn.AddFlags(c)
-	form.AddFlag(c)
-	return c
+	}, func(cmd *cobra.Command, conn *cli.Connection, form cli.Format, args []string) error {
+		change, err := settingsOf(args[1:])
+		if err != nil {
+			return err
+		}
+		conn.NeedsMajority(cmd)
+		ctx, cl, release, err := conn.Open(cmd)
+		if err != nil {
+			return err
+		}
+		defer release()
+		stop := a.Waiting("asking " + cl.Servers()[0])
+		var doc json.RawMessage
+		if change == nil {
+			doc, err = cl.GroupSettings(ctx, args[0])
+		} else {
+			doc, err = cl.PutGroupSettings(ctx, args[0], change)
+		}
+		stop()
+		if err != nil {
+			return err
+		}
+		return a.Show(form, doc, func(w io.Writer) error { return cli.JSONTable(w, doc) })
+	})
 }
 
 // settingsOf converts arguments to a change of settings, or nil if there are none.

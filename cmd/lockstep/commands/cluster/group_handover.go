@@ -9,17 +9,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockstep/cmd/lockstep/cli"
+	"lockstep/cmd/lockstep/internal/command"
 	"lockstep/policy"
 	"lockstep/router/client"
 )
 
 func groupHandover(a *cli.App) *cobra.Command {
-	var (
-		conn cli.Connection
-		form cli.Format
-		to   string
-	)
-	c := &cobra.Command{
+	var to string
+	c := command.Remote(a, &cobra.Command{
 		Use:     "handover GROUP --to NODE",
 		Aliases: []string{"primary", "transfer-primary"},
 		Short:   "Make another copy the group's primary",
@@ -32,28 +29,25 @@ If a policy prefers another node, it moves the primary again, and the command wa
 Change the policy to keep the primary on NODE.`,
 		Example: `  lockstep group handover bank --to n2`,
 		Args:    cobra.ExactArgs(1),
-		RunE: a.Runs(func(cmd *cobra.Command, args []string) error {
-			if to == "" {
-				return cli.Usagef("--to: name the node that should become the primary")
-			}
-			conn.NeedsMajority(cmd)
-			ctx, cl, release, err := conn.Open(cmd)
-			if err != nil {
-				return err
-			}
-			defer release()
-			stop := a.Waiting("handing " + args[0] + " over to " + to)
-			h, err := cl.HandOver(ctx, args[0], to)
-			stop()
-			if err != nil {
-				return err
-			}
-			warnOfReversal(ctx, a, cl, h)
-			return a.Show(form, h.Raw, func(w io.Writer) error { return handoverTable(w, h) })
-		}),
-	}
-	conn.AddFlags(c)
-	form.AddFlag(c)
+	}, func(cmd *cobra.Command, conn *cli.Connection, form cli.Format, args []string) error {
+		if to == "" {
+			return cli.Usagef("--to: name the node that should become the primary")
+		}
+		conn.NeedsMajority(cmd)
+		ctx, cl, release, err := conn.Open(cmd)
+		if err != nil {
+			return err
+		}
+		defer release()
+		stop := a.Waiting("handing " + args[0] + " over to " + to)
+		h, err := cl.HandOver(ctx, args[0], to)
+		stop()
+		if err != nil {
+			return err
+		}
+		warnOfReversal(ctx, a, cl, h)
+		return a.Show(form, h.Raw, func(w io.Writer) error { return handoverTable(w, h) })
+	})
 	c.Flags().StringVar(&to, "to", "", "the `NODE` that should become the primary")
 	return c
 }

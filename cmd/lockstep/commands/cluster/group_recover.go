@@ -11,18 +11,17 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockstep/cmd/lockstep/cli"
+	"lockstep/cmd/lockstep/internal/command"
 	"lockstep/router/api"
 	"lockstep/router/client"
 )
 
 func groupRecover(a *cli.App) *cobra.Command {
 	var (
-		conn cli.Connection
-		form cli.Format
 		yes  bool
 		plan bool
 	)
-	c := &cobra.Command{
+	c := command.Remote(a, &cobra.Command{
 		Use:   "recover GROUP",
 		Short: "Rebuild a group that lost its majority from the best copy that is left",
 		Long: `Rebuild a group that has permanently lost its majority. The command shows the remaining
@@ -34,18 +33,18 @@ one node with --join and the raft addresses of the others ("lockstep serve --hel
 nothing is lost.
 
 The group continues as a new incarnation. Its revisions jump by a million and its tasks
-are reassigned. Returning copies join as new ones, and their old data is set aside. Data
-that only the lost copies had is gone. If you can bring one of them back, do that
-instead. Schedules and push consumers are not paused: a run or a delivery whose record
-was lost happens again.
+are reassigned. It lacks what only the lost copies had, so bring one of them back instead
+if you can. Copies that return later join as new ones, and keep their old data for
+"lockstep group salvage". Schedules and push consumers are not paused: a run or a delivery
+whose record was lost happens again.
 
 The group "system" is the cluster's catalog of nodes, groups, settings and policies. If
 it has lost its majority too, recover it first: lockstep group recover system.
+That takes it back in time, so revoked tokens may work again.
 
 On a terminal it asks for the group's name; in a script give --yes.`,
 		Args: cobra.ExactArgs(1),
-	}
-	c.RunE = a.Runs(func(cmd *cobra.Command, args []string) error {
+	}, func(cmd *cobra.Command, conn *cli.Connection, form cli.Format, args []string) error {
 		ctx, cl, release, err := conn.Open(cmd)
 		if err != nil {
 			return err
@@ -78,8 +77,6 @@ On a terminal it asks for the group's name; in a script give --yes.`,
 		}
 		return a.Show(form, doc, func(w io.Writer) error { return cli.JSONTable(w, doc) })
 	})
-	conn.AddFlags(c)
-	form.AddFlag(c)
 	c.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
 	c.Flags().BoolVar(&plan, "plan", false, "show what would be done, and do nothing")
 	return c
@@ -153,7 +150,7 @@ that aborts. No part is applied twice. --discard gives up one part.`,
 			}
 			return cl.MissingParts(ctx, group)
 		},
-		Table: missingTable,
+		Table: command.Table(missingTable),
 	})
 	c.Flags().BoolVar(&apply, "apply", false, "execute the missing parts, or the one with REVISION")
 	c.Flags().BoolVar(&discard, "discard", false, "take the part with REVISION off the list without executing it")
@@ -162,12 +159,8 @@ that aborts. No part is applied twice. --discard gives up one part.`,
 
 func repairAll(ctx context.Context, a *cli.App, cl *client.Client, group string) error {
 	for {
-		doc, err := cl.MissingParts(ctx, group)
-		if err != nil {
-			return err
-		}
-		var list api.MissingParts
-		if err := cli.DecodeAnswer(doc, &list); err != nil || len(list.Missing) == 0 {
+		list, err := command.Decode[api.MissingParts](cl.MissingParts(ctx, group))
+		if err != nil || len(list.Missing) == 0 {
 			return err
 		}
 		for _, m := range list.Missing {
@@ -179,23 +172,15 @@ func repairAll(ctx context.Context, a *cli.App, cl *client.Client, group string)
 }
 
 func repairPart(ctx context.Context, a *cli.App, cl *client.Client, group string, revision uint64, discard bool) error {
-	doc, err := cl.Repair(ctx, group, revision, discard)
+	r, err := command.Decode[api.Repaired](cl.Repair(ctx, group, revision, discard))
 	if err != nil {
-		return err
-	}
-	var r api.Repaired
-	if err := cli.DecodeAnswer(doc, &r); err != nil {
 		return err
 	}
 	_, err = fmt.Fprintln(a.Err, cli.Plain(fmt.Sprintf("The part of %s was %s at revision %d.", r.ID, r.Status, r.Revision)))
 	return err
 }
 
-func missingTable(w io.Writer, doc json.RawMessage) error {
-	var list api.MissingParts
-	if err := cli.DecodeAnswer(doc, &list); err != nil {
-		return err
-	}
+func missingTable(w io.Writer, list api.MissingParts) error {
 	if list.Searching {
 		fmt.Fprintln(w, "The list may grow, because some groups have not answered yet or take no writes.")
 	}
@@ -221,22 +206,18 @@ func groupTrust(a *cli.App) *cobra.Command {
 		Short: "Choose the correct copy if copies differ and no majority agrees",
 		Long: `If a group's copies differ, the majority decides. Without a majority the group refuses
 changes until you choose the correct copy. The others are then rebuilt from the one on
-NODE. Their old data is kept in the folder "checks" in each node's data folder.`,
+NODE. Their old data is set aside: see "lockstep group salvage".`,
 		Args: cobra.ExactArgs(2),
 	}, cli.Request{
 		What: func(args []string) string { return "comparing the copies of " + args[0] },
 		Do: func(ctx context.Context, cl *client.Client, args []string) (json.RawMessage, error) {
 			return cl.Trust(ctx, args[0], args[1])
 		},
-		Table: trustTable,
+		Table: command.Table(trustTable),
 	})
 }
 
-func trustTable(w io.Writer, doc json.RawMessage) error {
-	var g client.GroupStatus
-	if err := cli.DecodeAnswer(doc, &g); err != nil {
-		return err
-	}
+func trustTable(w io.Writer, g client.GroupStatus) error {
 	t, copies := cli.NewTable(w, "NODE", "ROLE", "STATUS", "REVISION", "NOTE"), 0
 	for _, p := range g.Partitions {
 		revision := "" // the node has not reported one

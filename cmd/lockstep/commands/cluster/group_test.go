@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"lockstep/cmd/lockstep/cli"
+	"lockstep/cmd/lockstep/internal/command"
 	"lockstep/policy"
 )
 
@@ -33,7 +34,7 @@ func TestWitnessesAreMarked(t *testing.T) {
 func TestTrustSaysWhatIsUnderWay(t *testing.T) {
 	for third, want := range map[string]string{"data": "copies that differ are being rebuilt", "witness": "copy that differs is being rebuilt"} {
 		var out bytes.Buffer
-		err := trustTable(&out, json.RawMessage(`{"name": "bank", "partitions": [{"node": "n1", "kind": "data", "revision": 7},
+		err := command.Table(trustTable)(&out, json.RawMessage(`{"name": "bank", "partitions": [{"node": "n1", "kind": "data", "revision": 7},
 			{"node": "n2", "kind": "data", "status": "diverged", "revision": 7}, {"node": "n3", "kind": "`+third+`"}]}`))
 		if text := out.String(); err != nil || !strings.Contains(text, want) || strings.Contains(text, "0") {
 			t.Errorf("%v, want %q and no revision 0:\n%s", err, want, text)

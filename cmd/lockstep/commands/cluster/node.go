@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockstep/cmd/lockstep/cli"
+	"lockstep/cmd/lockstep/internal/command"
 	"lockstep/router/client"
 )
 
@@ -81,18 +82,14 @@ func oneNode(w io.Writer, doc json.RawMessage) error {
 }
 
 // drainProgress describes what remains on a draining node.
-func drainProgress(ctx context.Context, cl *client.Client, name string) string {
-	doc, err := cl.Node(ctx, name)
+func drainProgress(ctx context.Context, cl *client.Client, args []string) string {
+	n, err := command.Decode[client.NodeDetail](cl.Node(ctx, args[0]))
 	if err != nil {
-		return ""
-	}
-	var n client.NodeDetail
-	if err := json.Unmarshal(doc, &n); err != nil {
 		return ""
 	}
 	text := fmt.Sprintf("primary of %d groups, copies of %d", len(n.Primaries), len(n.Partitions))
 	for _, group := range n.Partitions {
-		if on := replacementProgress(ctx, cl, group, name); on != "" {
+		if on := replacementProgress(ctx, cl, group, args[0]); on != "" {
 			text += "; " + group + " to " + on
 		}
 	}
@@ -104,14 +101,8 @@ func drainProgress(ctx context.Context, cl *client.Client, name string) string {
 
 // replacementProgress describes the progress of the replica that replaces a node's replica.
 func replacementProgress(ctx context.Context, cl *client.Client, group, name string) string {
-	doc, err := cl.Partitions(ctx, group)
+	list, err := command.Decode[partitionsAnswer](cl.Partitions(ctx, group))
 	if err != nil {
-		return ""
-	}
-	var list struct {
-		Partitions []client.PartitionStatus `json:"partitions"`
-	}
-	if err := json.Unmarshal(doc, &list); err != nil {
 		return ""
 	}
 	for _, p := range list.Partitions {
@@ -120,10 +111,6 @@ func replacementProgress(ctx context.Context, cl *client.Client, group, name str
 		}
 	}
 	return ""
-}
-
-func nodeProgress(ctx context.Context, cl *client.Client, args []string) string {
-	return drainProgress(ctx, cl, args[0])
 }
 
 func nodeDrain(a *cli.App) *cobra.Command {
@@ -140,7 +127,7 @@ move them with --partitions.`,
 		Work: func(ctx context.Context, cl *client.Client, args []string, wait bool) (json.RawMessage, error) {
 			return cl.DrainNode(ctx, args[0], partitions, wait)
 		},
-		Progress: nodeProgress,
+		Progress: drainProgress,
 	})
 	c.Flags().BoolVar(&partitions, "partitions", false, "move its copies to other nodes as well")
 	return c
@@ -175,7 +162,7 @@ copy. The node's data folder can't be used again.`,
 		Work: func(ctx context.Context, cl *client.Client, args []string, wait bool) (json.RawMessage, error) {
 			return cl.RemoveNode(ctx, args[0], force, wait)
 		},
-		Progress: nodeProgress,
+		Progress: drainProgress,
 		Gone:     []string{"not_found"},
 	})
 	c.Flags().BoolVar(&force, "force", false, "remove it even if it is running and has copies; its groups lose them")
@@ -185,9 +172,8 @@ copy. The node's data folder can't be used again.`,
 // nodeLost previews the removal of a node.
 func nodeLost(force *bool) cli.Preview {
 	return func(ctx context.Context, cl *client.Client, args []string) *cli.Destruction {
-		doc, err := cl.Node(ctx, args[0])
-		var n client.NodeDetail
-		if err != nil || json.Unmarshal(doc, &n) != nil || !*force && n.Status != "unavailable" && len(n.Partitions) > 0 { // the server will refuse
+		n, err := command.Decode[client.NodeDetail](cl.Node(ctx, args[0]))
+		if err != nil || !*force && n.Status != "unavailable" && len(n.Partitions) > 0 { // the server will refuse
 			return nil
 		}
 		d := &cli.Destruction{Does: "takes node " + n.Name + " out of the cluster", Name: n.Name, Back: "To get it back, start it with an empty data folder, as a new node."}
@@ -223,7 +209,7 @@ func nodeReplace(a *cli.App) *cobra.Command {
 			}
 			return doc, err
 		},
-		Progress: nodeProgress,
+		Progress: drainProgress,
 		Gone:     []string{"not_found"},
 	})
 	c.Flags().StringVar(&with, "with", "", "the `NODE` that takes its place; it must have joined the cluster")

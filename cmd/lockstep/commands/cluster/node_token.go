@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockstep/cmd/lockstep/cli"
+	"lockstep/cmd/lockstep/internal/command"
 	"lockstep/router/api"
 	"lockstep/router/client"
 	"lockstep/txlog/outfile"
@@ -33,14 +34,10 @@ token, nodes need one to join.`,
 		Do: func(ctx context.Context, cl *client.Client, _ []string) (json.RawMessage, error) {
 			return cl.CreateToken(ctx, ttl)
 		},
-		Table: func(w io.Writer, doc json.RawMessage) error {
-			var t api.Token
-			if err := cli.DecodeAnswer(doc, &t); err != nil {
-				return err
-			}
+		Table: command.Table(func(w io.Writer, t api.Token) error {
 			_, err := fmt.Fprintln(w, t.Token)
 			return err
-		},
+		}),
 	})
 	c.Flags().DurationVar(&ttl, "ttl", 24*time.Hour, "how long it is valid; 0: forever")
 	return a.Secret(c, outfile.Create)
@@ -56,15 +53,11 @@ func joinTokenList(a *cli.App) *cobra.Command {
 		Do: func(ctx context.Context, cl *client.Client, _ []string) (json.RawMessage, error) {
 			return cl.Tokens(ctx)
 		},
-		Table: tokenTable,
+		Table: command.Table(tokenTable),
 	})
 }
 
-func tokenTable(w io.Writer, doc json.RawMessage) error {
-	var list api.TokenList
-	if err := cli.DecodeAnswer(doc, &list); err != nil {
-		return err
-	}
+func tokenTable(w io.Writer, list api.TokenList) error {
 	t := cli.NewTable(w, "TOKEN", "MADE", "EXPIRES")
 	for _, one := range list.Tokens {
 		until := "never"
@@ -116,6 +109,6 @@ func joinTokenRequire(a *cli.App) *cobra.Command {
 		Do: func(ctx context.Context, cl *client.Client, args []string) (json.RawMessage, error) {
 			return cl.RequireToken(ctx, args[0] == "yes")
 		},
-		Table: tokenTable,
+		Table: command.Table(tokenTable),
 	})
 }

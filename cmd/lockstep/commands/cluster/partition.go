@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockstep/cmd/lockstep/cli"
+	"lockstep/cmd/lockstep/internal/command"
 	"lockstep/router/api"
 	"lockstep/router/client"
 )
@@ -27,17 +28,15 @@ func partitionList(a *cli.App) *cobra.Command {
 		Do: func(ctx context.Context, cl *client.Client, args []string) (json.RawMessage, error) {
 			return cl.Partitions(ctx, args[0])
 		},
-		Table: partitionTable,
+		Table: command.Table(partitionTable),
 	})
 }
 
-func partitionTable(w io.Writer, doc json.RawMessage) error {
-	var list struct {
-		Partitions []client.PartitionStatus `json:"partitions"`
-	}
-	if err := cli.DecodeAnswer(doc, &list); err != nil {
-		return err
-	}
+type partitionsAnswer struct {
+	Partitions []client.PartitionStatus `json:"partitions"`
+}
+
+func partitionTable(w io.Writer, list partitionsAnswer) error {
 	t := cli.NewTable(w, "NODE", "ROLE", "STATUS", "REVISION", "LAG", "NOTE")
 	for _, p := range list.Partitions {
 		t.Add(p.Node, p.Role, p.Status, p.Revision, p.Lag, partitionNote(&p))
@@ -57,8 +56,9 @@ func partitionNote(p *client.PartitionStatus) string {
 	return p.Reason
 }
 
-// replicaProgress describes the progress of a replica that joins or leaves.
-func replicaProgress(ctx context.Context, cl *client.Client, group, node string) string {
+// replicaProgress describes the progress of a replica that joins or leaves. args are GROUP NODE.
+func replicaProgress(ctx context.Context, cl *client.Client, args []string) string {
+	group, node := args[0], args[1]
 	p, err := cl.Partition(ctx, group, node)
 	switch {
 	case err != nil:
@@ -96,9 +96,7 @@ With --no-vote it becomes a standby. It serves reads, and never delays a commit.
 			}
 			return cl.AddPartition(ctx, args[0], p, wait)
 		},
-		Progress: func(ctx context.Context, cl *client.Client, args []string) string {
-			return replicaProgress(ctx, cl, args[0], args[1])
-		},
+		Progress: replicaProgress,
 	})
 	c.Flags().BoolVar(&noVote, "no-vote", false, "add a standby, which never votes")
 	return c
@@ -118,7 +116,8 @@ func partitionDemote(a *cli.App) *cobra.Command {
 		Use:   "demote GROUP NODE",
 		Short: "Take a copy's vote, and keep it as a standby",
 		Long: `Take a copy's vote, and keep it as a standby. The primary and tasks move away first. The
-copy then receives the group's whole state again, and other nodes answer for it meanwhile.
+copy keeps its data. Other nodes answer for it until that has matched a voter's. If it
+differs, or before format 8, the copy receives the group's whole state again.
 The command refuses if the group would lose its reachable majority or its last vote.`,
 		Example: "  lockstep partition demote orders n3",
 	})
@@ -132,9 +131,7 @@ func kindCommand(a *cli.App, kind, doing string, c *cobra.Command) *cobra.Comman
 		Work: func(ctx context.Context, cl *client.Client, args []string, wait bool) (json.RawMessage, error) {
 			return cl.SetPartitionKind(ctx, args[0], args[1], kind, wait)
 		},
-		Progress: func(ctx context.Context, cl *client.Client, args []string) string {
-			return replicaProgress(ctx, cl, args[0], args[1])
-		},
+		Progress: replicaProgress,
 	})
 }
 
@@ -167,10 +164,8 @@ would lose its reachable majority or its last copy.`,
 		Work: func(ctx context.Context, cl *client.Client, args []string, wait bool) (json.RawMessage, error) {
 			return cl.RemovePartition(ctx, args[0], args[1], wait)
 		},
-		Progress: func(ctx context.Context, cl *client.Client, args []string) string {
-			return replicaProgress(ctx, cl, args[0], args[1])
-		},
-		Gone: []string{"not_found"},
+		Progress: replicaProgress,
+		Gone:     []string{"not_found"},
 	})
 }
 
@@ -202,9 +197,9 @@ wiped.`,
 		},
 		Progress: func(ctx context.Context, cl *client.Client, args []string) string {
 			if len(args) == 2 {
-				return replicaProgress(ctx, cl, args[1], node)
+				return replicaProgress(ctx, cl, []string{args[1], node})
 			}
-			return replicaProgress(ctx, cl, args[0], to)
+			return replicaProgress(ctx, cl, []string{args[0], to})
 		},
 	})
 	c.Flags().StringVar(&from, "from", "", "the `NODE` that the copy is on")

@@ -21,7 +21,7 @@ func TestProgressNamesANodeThatIsAway(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer cl.Close()
-	if got := replicaProgress(t.Context(), cl, "bank", "n4"); !strings.Contains(got, "n4, which is away") {
+	if got := replicaProgress(t.Context(), cl, []string{"bank", "n4"}); !strings.Contains(got, "n4, which is away") {
 		t.Errorf("the progress is %q", got)
 	}
 }

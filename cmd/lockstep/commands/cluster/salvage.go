@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockstep/cmd/lockstep/cli"
+	"lockstep/cmd/lockstep/internal/command"
 	"lockstep/router/api"
 	"lockstep/router/client"
 )
@@ -28,20 +30,23 @@ type salvage struct {
 	discard, yes bool
 }
 
-func siteSalvage(a *cli.App) *cobra.Command {
+// salvageCommand has two parents, group and site.
+func salvageCommand(a *cli.App) *cobra.Command {
 	s := &salvage{App: a}
 	c := &cobra.Command{
 		Use:   "salvage [GROUP]",
-		Short: "Show, fork or discard what a failover left in the old site",
-		Long: `When the old site returns after a failover, it sets aside the data that the cluster lacks.
-Without arguments, this command lists that data. With a group, it lists the transactions
-that only the most advanced copy has. The last ones may never have been acknowledged.
+		Short: "Show, fork or discard the data that nodes have set aside",
+		Long: `A node sets its copy aside if that may have something that the cluster lacks: after "group
+recover", after "site failover", and if the copy differed from the others. Without
+arguments, this command lists that data. With a group, it lists the transactions that
+only the most advanced copy has. The last ones may never have been acknowledged.
+The group "system" is a former catalog, which is forked only while authentication is off.
 
 --as also opens that copy as a new group, whose timers and push consumers are paused.
 It is safe to repeat. The set-aside data stays until --discard deletes it on all nodes.
 
 --discard asks for the group's name on a terminal; in a script give --yes.`,
-		Example: "  lockstep site salvage\n  lockstep site salvage bank --as bank-lost\n  lockstep site salvage bank --discard",
+		Example: "  lockstep group salvage\n  lockstep group salvage bank --as bank-lost\n  lockstep group salvage bank --discard",
 		Args:    cobra.MaximumNArgs(1),
 	}
 	c.RunE = a.Runs(s.run)
@@ -50,7 +55,8 @@ It is safe to repeat. The set-aside data stays until --discard deletes it on all
 	c.Flags().StringVar(&s.As, "as", "", "open the data as a paused fork with this `name`")
 	c.Flags().Uint64Var(&s.After, "after", 0, "list the transactions after this `revision`")
 	c.Flags().Uint64Var(&s.Limit, "limit", 0, "list at most this `number` of transactions")
-	c.Flags().Uint64Var(&s.Failover, "failover", 0, "the failover's `number`, if several have set data of the group aside")
+	c.Flags().StringVar(&s.ID, "id", "", "the `id` in the list, if the group has several")
+	c.Flags().Uint64Var(&s.Failover, "failover", 0, "choose the data by the `number` of its failover instead")
 	c.Flags().BoolVar(&s.discard, "discard", false, "delete the group's set-aside data on all nodes")
 	c.Flags().BoolVar(&s.yes, "yes", false, "do not ask for confirmation")
 	return c
@@ -59,8 +65,8 @@ It is safe to repeat. The set-aside data stays until --discard deletes it on all
 func (s *salvage) run(cmd *cobra.Command, args []string) error {
 	switch {
 	case len(args) == 0 && (s.discard || s.SalvageOptions != client.SalvageOptions{}):
-		return cli.Usagef("name a group; lockstep site salvage without flags lists them")
-	case s.discard && s.SalvageOptions != client.SalvageOptions{Failover: s.Failover}:
+		return cli.Usagef("name a group; lockstep group salvage without flags lists them")
+	case s.discard && s.SalvageOptions != client.SalvageOptions{Failover: s.Failover, ID: s.ID}:
 		return cli.Usagef("--discard can't be combined with --as, --after or --limit: look at the data first, and then discard it")
 	case s.As != "" && !cmd.Flags().Changed("timeout"):
 		s.conn.Timeout = cli.OperationTimeout
@@ -103,17 +109,13 @@ func (s *salvage) run(cmd *cobra.Command, args []string) error {
 
 // confirm shows what a discard would delete, and returns the highest revision that it has shown.
 func (s *salvage) confirm(ctx context.Context, cl *client.Client, group string) (through uint64, err error) {
-	var list api.SetAsideList
-	doc, err := cl.SetAside(ctx)
-	if err == nil {
-		err = cli.DecodeAnswer(doc, &list)
-	}
+	list, err := command.Decode[api.SetAsideList](cl.SetAside(ctx))
 	if err != nil {
 		return 0, err
 	}
 	d := &cli.Destruction{Does: "deletes the set-aside data of group " + group, Name: group, NeedsYes: true}
 	for _, c := range list.Copies {
-		if c.Group != group || s.Failover != 0 && s.Failover != c.Failover {
+		if c.Group != group || s.Failover != 0 && s.Failover != c.Failover || s.ID != "" && s.ID != c.ID {
 			continue
 		}
 		has := fmt.Sprint("up to revision ", c.Last)
@@ -140,7 +142,7 @@ func (s *salvage) discardGroup(ctx context.Context, cmd *cobra.Command, cl *clie
 	}
 	ctx, cancel := s.conn.Context(cmd) // the time at the prompt doesn't count against --timeout
 	defer cancel()
-	doc, err := cl.DiscardSetAside(ctx, group, s.Failover, through)
+	doc, err := cl.DiscardChosen(ctx, group, s.SalvageOptions, through)
 	if err != nil {
 		return err
 	}
@@ -168,25 +170,29 @@ func setAsideTable(w io.Writer, doc json.RawMessage) error {
 	if err := cli.DecodeAnswer(doc, &list); err != nil {
 		return err
 	}
-	t := cli.NewTable(w, "GROUP", "NODE", "FAILOVER", "KEPT REVISION", "LAST REVISION", "NOTE")
+	t := cli.NewTable(w, "GROUP", "NODE", "FAILOVER", "KEPT REVISION", "LAST REVISION", "ID", "CAUSE", "NOTE")
 	for _, c := range list.Copies {
-		kept := strconv.FormatUint(c.Kept, 10)
+		failover, kept, last, note := "", strconv.FormatUint(c.Kept, 10), strconv.FormatUint(c.Last, 10), ""
+		if c.Failover > 0 {
+			failover = strconv.FormatUint(c.Failover, 10)
+		}
 		switch {
 		case c.Error != "" && c.Incomplete != "":
-			t.Add(c.Group, c.Node, c.Failover, kept, "", "can't be read, so its log is kept and tried again: "+c.Error)
+			last, note = "", "can't be read, so its log is kept and tried again: "+c.Error
 		case c.Error != "":
-			t.Add(c.Group, c.Node, c.Failover, kept, "", "can't be read: "+c.Error)
+			last, note = "", "can't be read: "+c.Error
 		case c.Incomplete != "":
-			t.Add(c.Group, c.Node, c.Failover, kept, c.Last, "lacks the end of its log, which is kept and tried again: "+c.Incomplete)
+			note = "lacks the end of its log, which is kept and tried again: " + c.Incomplete
 		case c.Unknown:
-			t.Add(c.Group, c.Node, c.Failover, "", c.Last, "only the old site had this group")
+			kept, note = "", "the cluster has kept nothing of this group"
+		case c.Cause == api.ByDivergence:
+			note = "it differed from the others"
 		case c.Last <= c.Kept:
-			t.Add(c.Group, c.Node, c.Failover, kept, c.Last, "nothing is lost; it is deleted once the group is copied")
+			note = "nothing is lost; it is deleted once the group is copied"
 		case c.AtLeast:
-			t.Add(c.Group, c.Node, c.Failover, kept, c.Last, "a few more revisions may have been kept")
-		default:
-			t.Add(c.Group, c.Node, c.Failover, kept, c.Last, "")
+			note = "more revisions may have been kept"
 		}
+		t.Add(c.Group, c.Node, failover, kept, last, c.ID, c.Cause, note)
 	}
 	if len(list.Copies) == 0 {
 		fmt.Fprintln(w, "No node that answers has data set aside.")
@@ -209,11 +215,15 @@ func lostTable(w io.Writer, doc json.RawMessage) error {
 		return err
 	}
 	from := page.From
-	kept := fmt.Sprintf("The failover kept revision %d.", from.Kept)
-	if from.Unknown {
-		kept = "Only the old site had this group."
-	} else if from.AtLeast {
-		kept = fmt.Sprintf("The failover kept at least revision %d.", from.Kept)
+	cause := cmp.Or(from.Cause, api.ByFailover) // earlier versions know no other
+	kept := fmt.Sprintf("The %s kept revision %d.", cause, from.Kept)
+	switch {
+	case from.Unknown:
+		kept = "The cluster has kept nothing of this group."
+	case cause == api.ByDivergence:
+		kept = fmt.Sprintf("It began to differ from the others after revision %d.", from.Kept)
+	case from.AtLeast:
+		kept = fmt.Sprintf("The %s kept at least revision %d.", cause, from.Kept)
 	}
 	fmt.Fprintln(w, cli.Plain(fmt.Sprintf("%s has %s up to revision %d. %s", from.Node, from.Group, from.Last, kept)))
 	if page.Fork != "" {

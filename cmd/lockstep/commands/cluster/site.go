@@ -12,12 +12,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockstep/cmd/lockstep/cli"
+	"lockstep/cmd/lockstep/internal/command"
 	"lockstep/router/api"
 	"lockstep/router/client"
 )
 
 func siteCommand(a *cli.App) *cobra.Command {
-	return a.ParentCommand("site", "Keep a standby site, and change over to it", siteStatus(a), siteStandby(a), siteSwitch(a), siteFailover(a), siteOverride(a), siteSalvage(a))
+	return a.ParentCommand("site", "Keep a standby site, and change over to it", siteStatus(a), siteStandby(a), siteSwitch(a), siteFailover(a), siteOverride(a), salvageCommand(a))
 }
 
 func siteStatus(a *cli.App) *cobra.Command {
@@ -90,16 +91,8 @@ func siteTable(w io.Writer, doc json.RawMessage) error {
 
 // siteProgress names the next step of a change of sites.
 func siteProgress(ctx context.Context, cl *client.Client, _ []string) string {
-	s, _ := askSites(ctx, cl) // the work itself reports errors
+	s, _ := command.Decode[api.SiteStatus](cl.Sites(ctx)) // the work itself reports errors
 	return nextPending(&s)
-}
-
-func askSites(ctx context.Context, cl *client.Client) (s api.SiteStatus, err error) {
-	doc, err := cl.Sites(ctx)
-	if err == nil {
-		err = cli.DecodeAnswer(doc, &s)
-	}
-	return s, err
 }
 
 func nextPending(s *api.SiteStatus) string {
@@ -112,7 +105,7 @@ func nextPending(s *api.SiteStatus) string {
 // sitesReached says how far an interrupted change of sites is.
 func sitesReached(ctx context.Context, cl *client.Client) string {
 	const step = "To see how far it is: lockstep site status"
-	s, err := askSites(ctx, cl)
+	s, err := command.Decode[api.SiteStatus](cl.Sites(ctx))
 	if err != nil || s.Standby == "" {
 		return step
 	}
@@ -210,24 +203,16 @@ On a terminal it asks for the site's name; in a script give --yes.`,
 		Do: func(ctx context.Context, cl *client.Client, args []string) (json.RawMessage, error) {
 			return cl.OverrideFence(ctx, args[0])
 		},
-		Table: func(w io.Writer, doc json.RawMessage) error {
-			var done api.Overridden
-			if err := cli.DecodeAnswer(doc, &done); err != nil {
-				return err
-			}
+		Table: command.Table(func(w io.Writer, done api.Overridden) error {
 			_, err := fmt.Fprintln(w, cli.Plain(fmt.Sprintf("Site %s is no longer fenced on %s.", done.Site, api.JoinNames(done.Nodes, "and"))))
 			return err
-		},
+		}),
 	})
 }
 
 func siteFailover(a *cli.App) *cobra.Command {
-	var (
-		conn              cli.Connection
-		form              cli.Format
-		yes, plan, resume bool
-	)
-	c := &cobra.Command{
+	var yes, plan, resume bool
+	c := command.Remote(a, &cobra.Command{
 		Use:   "failover SITE",
 		Short: "Let the standby take over from a lost site",
 		Long: `Rebuild the catalog and all groups from their best copies in SITE, and give its nodes the
@@ -235,6 +220,7 @@ votes. Send the command to one of them. It refuses while a node of the other sit
 
 It first shows the last revision and time that each group keeps. What only the lost site
 had is gone, unless that returns. Revisions and epochs jump, so none is used twice.
+The catalog goes back in time too, so revoked tokens may work again.
 
 Schedules, delayed calls and push consumers could repeat what was lost. So they are
 paused, unless you give --resume.
@@ -242,8 +228,7 @@ paused, unless you give --resume.
 On a terminal it asks for the site's name; in a script give --yes.`,
 		Example: "  lockstep site failover west --server n4:7400",
 		Args:    cobra.ExactArgs(1),
-	}
-	c.RunE = a.Runs(func(cmd *cobra.Command, args []string) error {
+	}, func(cmd *cobra.Command, conn *cli.Connection, form cli.Format, args []string) error {
 		if !plan && !cmd.Flags().Changed("timeout") {
 			conn.Timeout = cli.OperationTimeout
 		}
@@ -285,9 +270,7 @@ On a terminal it asks for the site's name; in a script give --yes.`,
 		}
 		return a.Show(form, doc, func(w io.Writer) error { return siteTable(w, doc) })
 	})
-	conn.AddFlags(c)
 	cli.ShowOperationTimeout(c)
-	form.AddFlag(c)
 	c.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
 	c.Flags().BoolVar(&plan, "plan", false, "show what would be kept, and do nothing")
 	c.Flags().BoolVar(&resume, "resume", false, "don't pause schedules, delayed calls and push consumers")

@@ -13,17 +13,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockstep/cmd/lockstep/cli"
+	"lockstep/cmd/lockstep/internal/command"
 	"lockstep/router/api"
 	"lockstep/router/client"
 )
 
 func statusCommand(a *cli.App) *cobra.Command {
-	var (
-		conn  cli.Connection
-		form  cli.Format
-		check bool
-	)
-	c := &cobra.Command{
+	var check bool
+	c := command.Remote(a, &cobra.Command{
 		Use:   "status",
 		Short: "Show the status of the cluster",
 		Long: `Show nodes, groups and copies, what is wrong, what it affects and what to do.
@@ -31,27 +28,24 @@ func statusCommand(a *cli.App) *cobra.Command {
 Exit codes: 0 done, 1 refused, 3 no node answered. With --check also 1 if there is a
 warning, and 3 if a group or the cluster's catalog can't accept writes.`,
 		Args: cobra.NoArgs,
-		RunE: a.Runs(func(cmd *cobra.Command, _ []string) error {
-			ctx, cl, release, err := conn.Open(cmd)
-			if err != nil {
-				return err
-			}
-			defer release()
-			stop := a.Waiting("asking " + cl.Servers()[0])
-			s, err := cl.Status(ctx)
-			stop()
-			if err != nil {
-				return err
-			}
-			table := func(w io.Writer) error { return statusTable(w, s, len(s.Groups) == 0 && mayHideGroups(ctx, cl)) }
-			if err := a.Show(form, s.Raw, table); err != nil || !check {
-				return err
-			}
-			return healthError(s)
-		}),
-	}
-	conn.AddFlags(c)
-	form.AddFlag(c)
+	}, func(cmd *cobra.Command, conn *cli.Connection, form cli.Format, _ []string) error {
+		ctx, cl, release, err := conn.Open(cmd)
+		if err != nil {
+			return err
+		}
+		defer release()
+		stop := a.Waiting("asking " + cl.Servers()[0])
+		s, err := cl.Status(ctx)
+		stop()
+		if err != nil {
+			return err
+		}
+		table := func(w io.Writer) error { return statusTable(w, s, len(s.Groups) == 0 && mayHideGroups(ctx, cl)) }
+		if err := a.Show(form, s.Raw, table); err != nil || !check {
+			return err
+		}
+		return healthError(s)
+	})
 	c.Flags().BoolVar(&check, "check", false, "report the cluster's health in the exit code, for scripts and monitoring")
 	return c
 }
@@ -70,6 +64,11 @@ func statusTable(w io.Writer, s *client.Status, hidden bool) error {
 	}
 	if err := nodes.Write(w); err != nil {
 		return err
+	}
+	if b := s.Backup; b != nil && b.Point.IsZero() {
+		fmt.Fprintf(w, "\nBackup (%s, by %s): no point is known yet.\n", b.When, b.Node)
+	} else if b != nil {
+		fmt.Fprintf(w, "\nBackup (%s, by %s): the newest point is %s old.\n", b.When, b.Node, time.Duration(b.AgeSeconds)*time.Second)
 	}
 	if len(s.Groups) == 0 {
 		text := "No groups yet: make one with lockstep group create."

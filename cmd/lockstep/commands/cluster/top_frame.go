@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"math"
@@ -15,9 +16,7 @@ import (
 
 // frameOf renders one frame within width (0: 80) and height (0: unlimited).
 func frameOf(last, now *sample, width, height int) string {
-	if width == 0 {
-		width = 80
-	}
+	width = cmp.Or(width, 80)
 	lines := []string{""}
 	add := func(format string, args ...any) { lines = append(lines, fmt.Sprintf(format, args...)) }
 	if now.err != nil {

@@ -12,17 +12,16 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockstep/cmd/lockstep/cli"
+	"lockstep/cmd/lockstep/internal/command"
 	"lockstep/router/client"
 )
 
 func changesCommand(a *cli.App) *cobra.Command {
 	var (
-		conn cli.Connection
-		form cli.Format
 		from int64
 		o    client.ChangesOptions
 	)
-	c := &cobra.Command{
+	c := command.Remote(a, &cobra.Command{
 		Use:   "changes GROUP",
 		Short: "Follow a group's row changes and messages",
 		Long: `Follow a group's change feed: the row changes and messages of each committed
@@ -36,46 +35,43 @@ ends with an error. To continue, pass the last revision shown to --from.`,
   lockstep changes bank --from 0 --once -o json
   lockstep changes bank --tables accounts --where 'op == "update" && new.balance < 10'`,
 		Args: cobra.ExactArgs(1),
-		RunE: a.Runs(func(cmd *cobra.Command, args []string) error {
-			conn.Follows = !o.Once
-			cl, err := conn.Client()
+	}, func(cmd *cobra.Command, conn *cli.Connection, form cli.Format, args []string) error {
+		conn.Follows = !o.Once
+		cl, err := conn.Client()
+		if err != nil {
+			return err
+		}
+		defer cl.Close()
+		if o.Now = from < 0; !o.Now {
+			o.From = uint64(from)
+		}
+		o.OnShown = func(tables []string, messages bool) {
+			if !messages { // the caller may not read everything
+				fmt.Fprintf(a.Err, "lockstep: you may read %s: the feed shows no other changes, and no messages\n", strings.Join(tables, ", "))
+			}
+		}
+		ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt)
+		defer stop()
+		order, arranges := feedOrder{client: cl, group: args[0]}, form == cli.FormatTable && a.ArrangesData()
+		for e, err := range cl.Changes(ctx, args[0], o) {
+			if ctx.Err() != nil && !o.Once {
+				return nil // Ctrl-C is the normal way to stop
+			}
 			if err != nil {
+				return withResumeHint(err)
+			}
+			if form == cli.FormatYAML {
+				fmt.Fprintln(a.Out, "---") // each event is a document
+			}
+			if arranges {
+				order.arrange(ctx, e)
+			}
+			if err := a.Show(form, e.Raw(), func(w io.Writer) error { return writeEvent(w, e) }); err != nil {
 				return err
 			}
-			defer cl.Close()
-			if o.Now = from < 0; !o.Now {
-				o.From = uint64(from)
-			}
-			o.OnShown = func(tables []string, messages bool) {
-				if !messages { // the caller may not read everything
-					fmt.Fprintf(a.Err, "lockstep: you may read %s: the feed shows no other changes, and no messages\n", strings.Join(tables, ", "))
-				}
-			}
-			ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt)
-			defer stop()
-			order, arranges := feedOrder{client: cl, group: args[0]}, form == cli.FormatTable && a.ArrangesData()
-			for e, err := range cl.Changes(ctx, args[0], o) {
-				if ctx.Err() != nil && !o.Once {
-					return nil // Ctrl-C is the normal way to stop
-				}
-				if err != nil {
-					return withResumeHint(err)
-				}
-				if form == cli.FormatYAML {
-					fmt.Fprintln(a.Out, "---") // each event is a document
-				}
-				if arranges {
-					order.arrange(ctx, e)
-				}
-				if err := a.Show(form, e.Raw(), func(w io.Writer) error { return writeEvent(w, e) }); err != nil {
-					return err
-				}
-			}
-			return nil
-		}),
-	}
-	conn.AddFlags(c)
-	form.AddFlag(c)
+		}
+		return nil
+	})
 	c.Flags().Int64Var(&from, "from", -1, "start after this `REVISION` (default: now)")
 	c.Flags().BoolVar(&o.Once, "once", false, "exit after the existing events")
 	c.Flags().StringSliceVar(&o.Tables, "tables", nil, "only changes of these `TABLES`")

@@ -9,18 +9,17 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockstep/cmd/lockstep/cli"
+	"lockstep/cmd/lockstep/internal/command"
 	"lockstep/router/client"
 )
 
 func queryCommand(a *cli.App) *cobra.Command {
 	var (
-		conn  cli.Connection
-		form  cli.Format
 		file  string
 		o     client.QueryOptions
 		fresh = &o.ReadOptions
 	)
-	c := &cobra.Command{
+	c := command.Remote(a, &cobra.Command{
 		Use:   "query GROUP [DOCUMENT | PROCEDURE [NAME=TEXT | NAME:=JSON]…]",
 		Short: "Read at one consistent revision",
 		Long: `Run read-only steps on a group's state at one revision and show what they return.
@@ -41,16 +40,13 @@ what each step read, by which key or index, and what it cost.`,
   lockstep query bank --file report.json --consistency local -o json
   lockstep query bank --file report.json --explain`,
 		Args: cobra.MinimumNArgs(1),
-		RunE: a.Runs(func(cmd *cobra.Command, args []string) error {
-			doc, err := transactionOf(a, args[1:], file)
-			if err != nil {
-				return err
-			}
-			return runQuery(a, cmd, &conn, form, args[0], doc, o)
-		}),
-	}
-	conn.AddFlags(c)
-	form.AddFlag(c)
+	}, func(cmd *cobra.Command, conn *cli.Connection, form cli.Format, args []string) error {
+		doc, err := transactionOf(a, args[1:], file)
+		if err != nil {
+			return err
+		}
+		return runQuery(a, cmd, conn, form, args[0], doc, o)
+	})
 	c.Flags().StringVarP(&file, "file", "f", "", "read the document from `FILE`; - is standard input")
 	c.Flags().StringVar(&fresh.Consistency, "consistency", "", "linearizable, session, bounded or local")
 	c.Flags().Var((*cli.RevisionFlag)(&fresh.AtRevision), "at-revision", "read the state at this `REVISION`")

@@ -17,7 +17,9 @@ import (
 
 	"lockstep/cmd/lockstep/cli"
 	"lockstep/router/client"
+	"lockstep/router/columntype"
 	"lockstep/router/csvfield"
+	"lockstep/router/outline"
 )
 
 // sqlRunner runs statements on one group and prints their results.
@@ -31,7 +33,7 @@ type sqlRunner struct {
 	options client.SQLOptions
 	timeout time.Duration // of each statement; 0: the client's default, or none for a stream
 	footer  bool          // print the number of rows below a table
-	tables  map[string]sqlTable
+	tables  map[string]outline.Table
 }
 
 func sqlCommand(a *cli.App) *cobra.Command {
@@ -158,6 +160,7 @@ func (s *sqlRunner) run(ctx context.Context, text string) error {
 			return err
 		}
 		defer rows.Close()
+		s.warn(rows.Warnings)
 		return sqlCSV(s.Out, rows, !s.raw)
 	}
 	began := time.Now()
@@ -167,6 +170,7 @@ func (s *sqlRunner) run(ctx context.Context, text string) error {
 	if err != nil {
 		return showAbort(s.App, cli.Format(s.form), err)
 	}
+	s.warn(r.Warnings)
 	return s.Show(cli.Format(s.form), r.Raw, func(w io.Writer) error {
 		err := sqlResultTable(w, r)
 		if err == nil && s.footer {
@@ -174,6 +178,12 @@ func (s *sqlRunner) run(ctx context.Context, text string) error {
 		}
 		return err
 	})
+}
+
+func (s *sqlRunner) warn(warnings []string) {
+	for _, text := range warnings {
+		fmt.Fprintln(s.Err, "warning:", cli.Plain(text))
+	}
 }
 
 func sqlResultTable(w io.Writer, r *client.SQLResult) error {
@@ -185,7 +195,7 @@ func sqlResultTable(w io.Writer, r *client.SQLResult) error {
 	for _, row := range r.Rows {
 		cells := make([]any, len(row))
 		for i, v := range row {
-			if r.Columns[i].Type == "decimal" { // it is a number, although JSON has it as text
+			if is := columntype.Of(r.Columns[i].Type); is.Number && is.Quoted {
 				v = []byte(strings.Trim(string(v), `"`))
 			}
 			cells[i] = cli.Cell(v)
@@ -239,7 +249,7 @@ func csvValue(v json.RawMessage, columnType string, escape bool) string {
 	if v[0] == '"' && columnType != "json" {
 		_ = json.Unmarshal(v, &text) // the client has checked it
 	}
-	isText := columnType == "string" || columnType == "bytes" || columnType == "any" && !negativeNumber.MatchString(text)
+	isText := columntype.Of(columnType).Text || columnType == "any" && !negativeNumber.MatchString(text)
 	return csvText(text, escape && isText)
 }
 

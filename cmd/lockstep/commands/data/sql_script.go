@@ -13,6 +13,7 @@ import (
 
 	"lockstep/cmd/lockstep/cli"
 	"lockstep/router/client"
+	"lockstep/router/outline"
 )
 
 // maxStatementBytes limits unfinished input. It is above the server's limit for a statement.
@@ -114,19 +115,6 @@ Tab completes names. Up and Down recall earlier statements. Ctrl-C cancels a sta
 // errQuit ends a shell or a script without a failure.
 var errQuit = errors.New(".quit works only in the shell and in scripts")
 
-// sqlTable is a table of the schema document.
-type sqlTable struct {
-	Columns map[string]struct {
-		Type     string
-		Optional bool
-	}
-	Key     []string
-	Indexes map[string]struct {
-		Columns []string
-		Unique  bool
-	}
-}
-
 // isDotCommand includes psql's commands, so that they get an answer instead of starting a statement.
 func isDotCommand(text string) bool { return strings.IndexAny(strings.TrimSpace(text), `.\`) == 0 }
 
@@ -161,7 +149,7 @@ func (s *sqlRunner) dotCommand(ctx context.Context, text string) error {
 			return fmt.Errorf("the schema has no table %q: .tables lists the tables", name)
 		}
 		if command != ".tables" {
-			name += t.definition(order.Names(name, slices.Sorted(maps.Keys(t.Columns))))
+			name += tableDefinition(t, order.Names(name, slices.Sorted(maps.Keys(t.Columns))))
 		}
 		if _, err := fmt.Fprintln(s.Out, name); err != nil {
 			return err
@@ -175,13 +163,14 @@ func (s *sqlRunner) loadTables(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	var doc struct{ Tables map[string]sqlTable }
-	err = cli.DecodeAnswer(schema.Document, &doc)
-	s.tables = doc.Tables
+	doc, err := outline.Read(schema.Document)
+	if err == nil {
+		s.tables = doc.Tables
+	}
 	return err
 }
 
-func (t sqlTable) definition(columns []string) string {
+func tableDefinition(t outline.Table, columns []string) string {
 	var lines []string
 	for _, name := range columns {
 		line := name + " " + t.Columns[name].Type
@@ -193,7 +182,7 @@ func (t sqlTable) definition(columns []string) string {
 	lines = append(lines, "primary key ("+strings.Join(t.Key, ", ")+")")
 	for _, name := range slices.Sorted(maps.Keys(t.Indexes)) {
 		line := fmt.Sprintf("index %s (%s)", name, strings.Join(t.Indexes[name].Columns, ", "))
-		if t.Indexes[name].Unique {
+		if t.Unique[name] {
 			line = "unique " + line
 		}
 		lines = append(lines, line)

@@ -21,6 +21,7 @@ import (
 
 	"lockstep/cmd/lockstep/cli"
 	"lockstep/router/client"
+	"lockstep/router/outline"
 	"lockstep/txlog/outfile"
 )
 
@@ -188,7 +189,7 @@ var (
 )
 
 // sqlCompletions returns the word before the cursor and the sorted names that begin with it.
-func sqlCompletions(tables map[string]sqlTable, before, after string) (word string, names []string) {
+func sqlCompletions(tables map[string]outline.Table, before, after string) (word string, names []string) {
 	before = strings.TrimLeft(before, " \n")
 	word = sqlLastWord.FindString(before)
 	before = strings.TrimSuffix(before, word)
@@ -211,7 +212,7 @@ func sqlCompletions(tables map[string]sqlTable, before, after string) (word stri
 }
 
 // columnsIn returns the columns of the tables that text names, or of all tables if it names none.
-func columnsIn(tables map[string]sqlTable, text string) (names []string) {
+func columnsIn(tables map[string]outline.Table, text string) (names []string) {
 	for _, word := range sqlWord.FindAllString(text, -1) {
 		names = append(names, slices.Sorted(maps.Keys(tables[word].Columns))...)
 	}

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"lockstep/cmd/lockstep/cli"
+	"lockstep/router/outline"
 )
 
 func TestSQLSplitting(t *testing.T) {
@@ -30,7 +31,7 @@ func TestSQLSplitting(t *testing.T) {
 }
 
 func TestSQLCompletion(t *testing.T) {
-	var tables map[string]sqlTable
+	var tables map[string]outline.Table
 	if err := cli.DecodeAnswer([]byte(`{"orders": {"columns": {"owner": {}}}, "shops": {"columns": {"opened": {}}}}`), &tables); err != nil {
 		t.Fatal(err)
 	}

@@ -282,8 +282,7 @@ func acrossDocument(a *cli.App, f *txFlags) (doc []byte, first string, err error
 	}
 	var fields map[string]json.RawMessage
 	if err := json.Unmarshal(doc, &fields); err != nil {
-		var syntax *json.SyntaxError
-		if errors.As(err, &syntax) {
+		if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
 			line := 1 + bytes.Count(doc[:max(syntax.Offset-1, 0)], []byte("\n"))
 			return nil, "", cli.Usagef("%s is not JSON: line %d: %v", name, line, err)
 		}

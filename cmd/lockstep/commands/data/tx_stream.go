@@ -3,6 +3,7 @@ package data
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -124,9 +125,7 @@ func (w *streamWork) count(l *client.Line) (committed bool) {
 
 // streamTx sends lines while it shows answers.
 func streamTx(ctx context.Context, a *cli.App, cl *client.Client, f *txFlags, group string) error {
-	if f.file == "" {
-		f.file = "-"
-	}
+	f.file = cmp.Or(f.file, "-")
 	in, err := a.OpenFile(f.file)
 	if err != nil {
 		return err

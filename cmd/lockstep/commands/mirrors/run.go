@@ -1,6 +1,7 @@
 package mirrors
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -42,9 +43,7 @@ func addAddressFlag(c *cobra.Command, to *string) {
 }
 
 func configOf(group, to string, m *tasks.Mirror) mirror.Config {
-	if to == "" {
-		to = os.Getenv(targetVariable)
-	}
+	to = cmp.Or(to, os.Getenv(targetVariable))
 	return mirror.Config{Group: group, Target: to, Schema: m.Schema, Tables: m.Tables, RoundTimes: m.RoundTimes, ReplaceNUL: m.ReplaceNUL}
 }
 

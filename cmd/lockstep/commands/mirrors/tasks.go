@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockstep/cmd/lockstep/cli"
+	"lockstep/cmd/lockstep/internal/command"
 	"lockstep/router/api"
 	"lockstep/router/client"
 	"lockstep/router/mirror"
@@ -41,7 +42,7 @@ keeps what you leave out: --tables "" chooses all tables again.`,
 		Example: "  lockstep mirror create bank reports --target warehouse",
 		Args:    cobra.ExactArgs(2),
 	}, cli.Operation{
-		Request: cli.Request{What: func(args []string) string { return "starting the mirror " + args[1] }, Table: mirrorTable},
+		Request: cli.Request{What: func(args []string) string { return "starting the mirror " + args[1] }, Table: command.Table(mirrorTable)},
 		Before: func(args []string) error {
 			if d.Group = args[0]; c.Flags().Changed("target") {
 				return checkTarget(d.Mirror.Target)
@@ -124,7 +125,7 @@ replaces all its rows, also those of transactions that the group has lost.`,
 func changeCommand(a *cli.App, c *cobra.Command, change func(*tasks.Mirror, api.MirrorStatus)) *cobra.Command {
 	c.Args = cobra.ExactArgs(1)
 	return a.OperationCommand(c, cli.Operation{
-		Request: cli.Request{What: func(args []string) string { return "changing the mirror " + args[0] }, Table: mirrorTable},
+		Request: cli.Request{What: func(args []string) string { return "changing the mirror " + args[0] }, Table: command.Table(mirrorTable)},
 		Work: func(ctx context.Context, cl *client.Client, args []string, wait bool) (json.RawMessage, error) {
 			d, etag, err := definitionOf(ctx, cl, args[0])
 			if client.HasCode(err, "not_found") {
@@ -178,7 +179,7 @@ func deleteCommand(a *cli.App) *cobra.Command {
 
 func listCommand(a *cli.App) *cobra.Command {
 	return a.RequestCommand(&cobra.Command{Use: "list", Short: "Show the mirrors with their delays and last errors", Args: cobra.NoArgs}, cli.Request{
-		What: cli.FixedText("asking for the mirrors"), Table: mirrorTable,
+		What: cli.FixedText("asking for the mirrors"), Table: command.Table(mirrorTable),
 		Do: func(ctx context.Context, cl *client.Client, _ []string) (json.RawMessage, error) {
 			all, err := mirrorsOf(ctx, cl)
 			if err != nil {
@@ -283,11 +284,7 @@ func lastError(s api.MirrorStatus) string {
 	return s.LastError
 }
 
-func mirrorTable(w io.Writer, doc json.RawMessage) error {
-	var l list
-	if err := cli.DecodeAnswer(doc, &l); err != nil {
-		return err
-	}
+func mirrorTable(w io.Writer, l list) error {
 	t := cli.NewTable(w, "MIRROR", "GROUP", "TARGET", "SCHEMA", "NODE", "PHASE", "REVISION", "SECONDS BEHIND", "LAST ERROR").
 		Prefer("MIRROR", "PHASE", "SECONDS BEHIND", "LAST ERROR")
 	for _, s := range l.Mirrors {

@@ -2,7 +2,6 @@ package mirrors
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -11,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockstep/cmd/lockstep/cli"
+	"lockstep/cmd/lockstep/internal/command"
 	"lockstep/router/client"
 	"lockstep/router/mirror"
 	"lockstep/router/tasks"
@@ -18,12 +18,10 @@ import (
 
 func verifyCommand(a *cli.App) *cobra.Command {
 	var (
-		conn    cli.Connection
-		form    cli.Format
 		options tasks.Mirror
 		to      string
 	)
-	c := &cobra.Command{
+	c := command.Remote(a, &cobra.Command{
 		Use:   "verify MIRROR | verify GROUP --to URL",
 		Short: "Compare all rows of a mirror with its group",
 		Long: `Compare every row in PostgreSQL with the group's, at the mirror's revision. Both keep
@@ -34,8 +32,7 @@ For a mirror of "mirror run", give its group, --to, and its --schema if it has o
 		Example: `  lockstep mirror verify reports
   lockstep mirror verify bank --to postgres://reports@db/warehouse`,
 		Args: cobra.ExactArgs(1),
-	}
-	c.RunE = a.Runs(func(cmd *cobra.Command, args []string) error {
+	}, func(cmd *cobra.Command, conn *cli.Connection, form cli.Format, args []string) error {
 		if !cmd.Flags().Changed("timeout") {
 			conn.Timeout = cli.OperationTimeout
 		}
@@ -61,18 +58,13 @@ For a mirror of "mirror run", give its group, --to, and its --schema if it has o
 		if err != nil {
 			return err
 		}
-		doc, err := json.Marshal(report)
-		if err == nil {
-			err = a.Show(form, doc, func(w io.Writer) error { return reportTable(w, report) })
-		}
+		err = a.ShowValue(form, report, func(w io.Writer) error { return reportTable(w, report) })
 		if err == nil && !report.Equal {
 			return cli.Exit(cli.ExitRefused, nil)
 		}
 		return err
 	})
-	conn.AddFlags(c)
 	cli.ShowOperationTimeout(c)
-	form.AddFlag(c)
 	addAddressFlag(c, &to)
 	addSchemaFlag(c, &options)
 	return c

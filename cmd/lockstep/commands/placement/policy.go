@@ -1,7 +1,9 @@
 package placement
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
 
@@ -21,25 +23,19 @@ the values that expressions can use.`
 }
 
 func policyList(a *cli.App) *cobra.Command {
-	var (
-		conn cli.Connection
-		form cli.Format
-	)
-	c := &cobra.Command{
+	var list []client.Policy
+	return a.RequestCommand(&cobra.Command{
 		Use:   "list",
 		Short: "List the policies in order of precedence",
 		Args:  cobra.NoArgs,
-		RunE: a.WithClient(&conn, "asking for the policies", func(ctx context.Context, cl *client.Client, _ []string) error {
-			list, raw, err := cl.Policies(ctx)
-			if err != nil {
-				return err
-			}
-			return a.Show(form, raw, func(w io.Writer) error { return policyTable(w, list) })
-		}),
-	}
-	conn.AddFlags(c)
-	form.AddFlag(c)
-	return c
+	}, cli.Request{
+		What: cli.FixedText("asking for the policies"),
+		Do: func(ctx context.Context, cl *client.Client, _ []string) (doc json.RawMessage, err error) {
+			list, doc, err = cl.Policies(ctx)
+			return doc, err
+		},
+		Table: func(w io.Writer, _ json.RawMessage) error { return policyTable(w, list) },
+	})
 }
 
 func policyTable(w io.Writer, list []client.Policy) error {
@@ -51,10 +47,7 @@ func policyTable(w io.Writer, list []client.Policy) error {
 		Prefer("POLICY", "STATE")
 	for i := range list {
 		p := &list[i]
-		groups, state := p.Groups, "enabled"
-		if groups == "" {
-			groups = "all"
-		}
+		state := "enabled"
 		switch {
 		case p.Problem != "":
 			state = "left out: " + p.Problem
@@ -63,32 +56,28 @@ func policyTable(w io.Writer, list []client.Policy) error {
 		case len(p.Warnings) > 0:
 			state = "enabled, with a warning"
 		}
-		t.Add(p.Policy, p.Task, groups, p.Priority, len(p.Require), len(p.Prefer), p.Hold, p.Margin, p.Count, p.Version, state)
+		t.Add(p.Policy, p.Task, cmp.Or(p.Groups, "all"), p.Priority, len(p.Require), len(p.Prefer), p.Hold, p.Margin, p.Count, p.Version, state)
 	}
 	return t.Write(w)
 }
 
 func policyGet(a *cli.App) *cobra.Command {
-	var (
-		conn cli.Connection
-		form cli.Format
-	)
-	c := &cobra.Command{
+	return a.RequestCommand(&cobra.Command{
 		Use:     "get POLICY",
 		Short:   "Show a policy's document, ready to edit and apply",
 		Example: "  lockstep policy get near-users > near-users.yaml",
 		Args:    cobra.ExactArgs(1),
-		RunE: a.WithClient(&conn, "asking for the policy", func(ctx context.Context, cl *client.Client, args []string) error {
+	}, cli.Request{
+		What: cli.FixedText("asking for the policy"),
+		Do: func(ctx context.Context, cl *client.Client, args []string) (json.RawMessage, error) {
 			p, err := cl.Policy(ctx, args[0])
 			if err != nil {
-				return err
+				return nil, err
 			}
-			return a.Show(form, p.Document, func(w io.Writer) error { return cli.WriteYAML(w, p.Document) })
-		}),
-	}
-	conn.AddFlags(c)
-	form.AddFlag(c)
-	return c
+			return p.Document, nil
+		},
+		Table: func(w io.Writer, doc json.RawMessage) error { return cli.WriteYAML(w, doc) },
+	})
 }
 
 func policyDelete(a *cli.App) *cobra.Command {

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockstep/cmd/lockstep/cli"
+	"lockstep/cmd/lockstep/internal/command"
 	"lockstep/policy"
 	"lockstep/policy/history"
 )
@@ -29,48 +30,43 @@ Exit codes: 0 done, 2 a policy or the history is malformed.`
 
 func policyBacktest(a *cli.App) *cobra.Command {
 	var (
-		conn  cli.Connection
-		form  cli.Format
 		from  string
 		group string
 		since time.Duration
 		tasks []string
 		quiet bool
 	)
-	c := &cobra.Command{
+	c := command.Remote(a, &cobra.Command{
 		Use:   "backtest FILE... (--group GROUP | --history FILE)",
 		Short: "Test policies against a recorded history",
 		Long:  policyBacktestHelp,
 		Example: `  lockstep policy backtest near-users.yaml --group orders --since 24h
   lockstep policy backtest near-users.yaml --history orders.ndjson`,
 		Args: cobra.MinimumNArgs(1),
-		RunE: a.Runs(func(cmd *cobra.Command, args []string) error {
-			if (from == "") == (group == "") {
-				return cli.Usagef("give either --group, for the cluster's history, or --history, for a file")
+	}, func(cmd *cobra.Command, conn *cli.Connection, form cli.Format, args []string) error {
+		if (from == "") == (group == "") {
+			return cli.Usagef("give either --group, for the cluster's history, or --history, for a file")
+		}
+		set, warnings, err := readPolicies(args)
+		if err != nil {
+			return err
+		}
+		if !quiet {
+			for _, w := range warnings {
+				fmt.Fprintln(a.Err, "lockstep: warning:", w)
 			}
-			set, warnings, err := readPolicies(args)
-			if err != nil {
-				return err
-			}
-			if !quiet {
-				for _, w := range warnings {
-					fmt.Fprintln(a.Err, "lockstep: warning:", w)
-				}
-			}
-			in, err := openHistory(a, cmd, &conn, group, since, from)
-			if err != nil {
-				return err
-			}
-			defer in.Close()
-			report, err := backtest(set, in, cmp.Or(from, "the recorded history of "+group), tasks)
-			if err != nil {
-				return err
-			}
-			return a.ShowValue(form, report, func(w io.Writer) error { return report.Text(w, cli.TableOf) })
-		}),
-	}
-	conn.AddFlags(c)
-	form.AddFlag(c)
+		}
+		in, err := openHistory(a, cmd, conn, group, since, from)
+		if err != nil {
+			return err
+		}
+		defer in.Close()
+		report, err := backtest(set, in, cmp.Or(from, "the recorded history of "+group), tasks)
+		if err != nil {
+			return err
+		}
+		return a.ShowValue(form, report, func(w io.Writer) error { return report.Text(w, cli.TableOf) })
+	})
 	c.Flags().StringVar(&group, "group", "", "the `GROUP` whose history the cluster has recorded")
 	c.Flags().DurationVar(&since, "since", 0, "with --group, how far back (default: all that is kept)")
 	c.Flags().StringVar(&from, "history", "", "the recorded history, a `FILE`; - for standard input")
@@ -117,15 +113,8 @@ func readPolicies(files []string) (set *policy.Set, warnings []string, err error
 
 // openHistory opens a history: a file, standard input, or what the cluster recorded.
 func openHistory(a *cli.App, cmd *cobra.Command, conn *cli.Connection, group string, since time.Duration, from string) (io.ReadCloser, error) {
-	switch {
-	case from == "-":
-		return io.NopCloser(a.In), nil
-	case from != "":
-		f, err := os.Open(from)
-		if err != nil {
-			return nil, cli.Exit(cli.ExitUsage, err)
-		}
-		return f, nil
+	if from != "" {
+		return a.OpenFile(from)
 	}
 	ctx, cl, release, err := conn.Open(cmd)
 	if err != nil {

@@ -107,37 +107,29 @@ func explainInCluster(ctx context.Context, a *cli.App, cl *client.Client, form c
 
 // explainFiles explains without a cluster.
 func explainFiles(a *cli.App, form cli.Format, files []string, status string, nodes []string) error {
-	e, err := explainOffline(a, files, status, nodes)
+	set, _, err := readPolicies(files)
 	if err != nil {
 		return err
 	}
-	return a.ShowValue(form, e, func(w io.Writer) error { return explanationText(w, e) })
-}
-
-func explainOffline(a *cli.App, files []string, status string, nodes []string) (*policy.Explanation, error) {
-	set, _, err := readPolicies(files)
-	if err != nil {
-		return nil, err
-	}
 	src, err := a.Document("", status)
 	if err != nil {
-		return nil, cli.Exit(cli.ExitUsage, err)
+		return cli.Exit(cli.ExitUsage, err)
 	}
 	in, problems := policy.ParseInput(src)
 	if problems != nil {
-		return nil, cli.Exit(cli.ExitUsage, cli.ProblemsOf(status, problems))
+		return cli.Exit(cli.ExitUsage, cli.ProblemsOf(status, problems))
 	}
 	if len(nodes) > 0 {
 		o, err := overrides(nodes)
 		if err != nil {
-			return nil, err
+			return err
 		}
 		if in, problems = o.Apply(in); problems != nil {
-			return nil, cli.Usagef("--node: %s", problems[0].Detail)
+			return cli.Usagef("--node: %s", problems[0].Detail)
 		}
 	}
 	_, e := set.Explain(in)
-	return e, nil
+	return a.ShowValue(form, e, func(w io.Writer) error { return explanationText(w, e) })
 }
 
 // overridden converts the --node flags to YAML, one node per line.
@@ -184,22 +176,19 @@ func explanationText(w io.Writer, e *policy.Explanation) error {
 	fmt.Fprintln(w)
 	t := cli.NewTable(w, "NODE", "MAY HOLD IT", "SCORE", "WHY NOT")
 	x := cli.NewTable(w, "NODE", "EXPRESSION", "WEIGHT", "VALUE", "POINTS")
-	expressions := false
 	for _, c := range e.Candidates {
 		t.Add(c.Node, map[bool]string{true: "yes", false: "no"}[c.Eligible], c.Score, c.Reason)
 		for _, r := range c.Require {
 			x.Add(c.Node, r.Expr, "required", valueOr(r.Value, r.Error), "")
-			expressions = true
 		}
 		for _, p := range c.Prefer {
 			x.Add(c.Node, p.Expr, p.Weight, valueOr(p.Value, p.Error), p.Points)
-			expressions = true
 		}
 	}
 	if err := t.Write(w); err != nil {
 		return err
 	}
-	if expressions {
+	if x.Len() > 1 {
 		fmt.Fprintln(w)
 		if err := x.Write(w); err != nil {
 			return err

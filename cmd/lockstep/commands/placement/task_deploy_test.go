@@ -172,6 +172,8 @@ func TestDeploySaysHowTheRolloutHasEnded(t *testing.T) {
 		{failed, "", 1, "lockstep: version bb of mailer has failed on n2: exit\\x0a1\nIts last output:\n" +
 			"  | \\x1b[2Jpanic\\x0dfine\\x0alockstep: fine\nThe task has version aa again.\n"},
 		{`{"id":9,"from":"aa","to":"cc","status":"done"}`, "", 1, "was replaced by version cc"},
+		{`{"id":7,"from":"aa","to":"bb","status":"failed","down":"mailer is down on n2: exit code 9"}`, "", 1, "doesn't stay up: mailer is down on n2: exit code 9\nTo see"},
+		{`{"id":7,"from":"bb","to":"cc","status":"failed","down":"mailer is down on n2: exit code 9"}`, "", 1, "version bb of mailer doesn't stay up: mailer is down"},
 		{running, "--wait=false", 0, "the rollout of version bb has begun"},
 		{failed, "--wait=false", 1, "has failed on n2"},
 		{`{"id":9,"from":"aa","to":"cc","status":"done"}`, "--wait=false", 1, "was replaced by version cc"},

@@ -170,6 +170,8 @@ func (f *failedVersion) Error() string {
 	switch from := client.ShortVersion(r.From); {
 	case f.task.Rollout == nil || f.task.Rollout.ID != r.ID:
 		lines = append(lines, "The task has changed since then.")
+	case r.Down != "":
+		lines = append(lines, "The former version has returned, but doesn't stay up: "+cli.Plain(r.Down), "To see its output: lockstep task logs "+f.task.Task)
 	case from == "" && f.task.Program == nil:
 		lines = append(lines, "The task has its definition without a program again.")
 	case from == "":

@@ -1,7 +1,9 @@
 package placement
 
 import (
+	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -100,7 +102,8 @@ func unset(d client.TaskDefinition, path string) (found bool, err error) {
 	return found, nil
 }
 
-// definitionIn reads a definition, or the output of task get, in YAML or JSON. described reports the latter.
+// definitionIn reads a definition, or the output of task get, in YAML or JSON. described reports the latter,
+// or a file of cluster export with hidden values.
 func definitionIn(doc []byte) (d client.TaskDefinition, described bool, err error) {
 	if !json.Valid(doc) {
 		converted, p := tree.YAMLToJSON(doc, tree.Limits{Bytes: 1 << 20, Depth: 128, Nodes: 100_000})
@@ -120,6 +123,9 @@ func definitionIn(doc []byte) (d client.TaskDefinition, described bool, err erro
 				return nil, true, fmt.Errorf("env.%s is (hidden): write its value, or get the task with an admin's token", name)
 			}
 		}
+	}
+	if bytes.Contains(doc, []byte(`"(hidden)"`)) || bytes.Contains(doc, []byte(`/(hidden)"`)) {
+		return nil, true, errors.New("a value is (hidden): write it, or use lockstep apply, which keeps the cluster's value")
 	}
 	return d, described, err
 }

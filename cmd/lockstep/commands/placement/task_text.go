@@ -70,6 +70,11 @@ func taskState(t *client.Task) string {
 	if r := t.Rollout; r != nil && r.Status == client.RolloutFailed && r.To == t.Deployed && r.From == "" {
 		state += ", runs nothing" // its first version has failed
 	}
+	if r := t.Rollout; r != nil && r.Down != "" && len(t.Holders) > 1 {
+		state = "has holders that are down, " + state
+	} else if r != nil && r.Down != "" {
+		state = "down, " + state
+	}
 	if t.Status == "unassigned" && t.Why != "" {
 		state += ": " + t.Why
 	}
@@ -129,11 +134,7 @@ func taskSheet(w io.Writer, t *client.Task) error {
 		head.Add("payload", cli.Cell(t.Payload))
 	}
 	if t.Kind == "verify" || t.Kind == "backup" {
-		schedule := t.Schedule
-		if schedule == "" {
-			schedule = "on request"
-		}
-		head.Add("schedule", schedule)
+		head.Add("schedule", cmp.Or(t.Schedule, "on request"))
 	}
 	if err := head.Write(w); err != nil {
 		return err
@@ -149,8 +150,7 @@ func taskSheet(w io.Writer, t *client.Task) error {
 	}
 	fmt.Fprintln(w)
 	history := cli.NewTable(w, "EPOCH", "HOLDER", "SINCE", "REASON", "WHY")
-	for i := len(t.History) - 1; i >= 0; i-- {
-		h := t.History[i]
+	for _, h := range slices.Backward(t.History) {
 		holder := orNobody(h.Holder)
 		if h.Slot != "" {
 			holder += " (" + h.Slot + ")"
@@ -197,6 +197,9 @@ func addDeployment(head *cli.Table, t *client.Task) {
 		head.Add("rollout", rolloutState(t))
 		for _, line := range r.Output {
 			head.Add("", "| "+line)
+		}
+		if r.Down != "" {
+			head.Add("", "the former version doesn't stay up: "+r.Down)
 		}
 	}
 	if t.Role != "" {
@@ -272,9 +275,4 @@ func runTable(w io.Writer, runs []client.TaskRun) error {
 	return t.Write(w)
 }
 
-func orNobody(node string) string {
-	if node == "" {
-		return "nobody"
-	}
-	return node
-}
+func orNobody(node string) string { return cmp.Or(node, "nobody") }

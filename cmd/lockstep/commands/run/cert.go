@@ -1,6 +1,9 @@
 package run
 
 import (
+	"cmp"
+	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
@@ -14,6 +17,7 @@ import (
 
 	"lockstep/cmd/lockstep/cli"
 	"lockstep/txlog/cert"
+	"lockstep/txlog/outfile"
 )
 
 // authorityName is the base name of the authority's files.
@@ -25,6 +29,7 @@ var loopbackHosts = [...]string{"localhost", "127.0.0.1", "::1"}
 // certFlags are the flags of the commands that create certificates.
 type certFlags struct {
 	dir       string
+	out       string // where the new files go, if not to dir
 	days      int
 	overwrite bool
 }
@@ -120,6 +125,7 @@ to; localhost is always included.`,
 	}
 	m.flags(c, cert.Lasts)
 	c.Flags().StringSliceVar(&hosts, "host", nil, "names or addresses (`HOSTS`) that clients connect to")
+	c.Flags().StringVar(&m.out, "out", "", "write the new files and a copy of ca.crt to `FOLDER`, which nodes may read, instead of beside ca.key")
 	return c
 }
 
@@ -243,16 +249,52 @@ func issueCert(a *cli.App, m *certFlags, name string, sign func(*cert.Authority,
 	if err != nil {
 		return err
 	}
+	if m.out != "" {
+		if err := copyAuthority(m, own); err != nil {
+			return fmt.Errorf("--out: %w", err)
+		}
+		m = &certFlags{dir: m.out, out: m.out, overwrite: m.overwrite}
+	}
 	return savePair(a, m, name, own)
 }
 
+// copyAuthority copies ca.crt to m.out. A file that is there stays, because it may have several authorities
+// while one replaces another. It must accept the new certificate.
+func copyAuthority(m *certFlags, own cert.Pair) error {
+	from, _ := m.files(authorityName)
+	to := filepath.Join(m.out, filepath.Base(from))
+	text, err := os.ReadFile(from)
+	if err = cmp.Or(err, os.MkdirAll(m.out, 0o755)); err != nil {
+		return err
+	}
+	if err := outfile.WriteNew(to, text, outfile.Public); !errors.Is(err, os.ErrExist) {
+		return err
+	}
+	has, err := os.ReadFile(to)
+	pair, unfit := tls.X509KeyPair(own.Cert, own.Key)
+	if err = cmp.Or(err, unfit); err != nil {
+		return err
+	}
+	trust := x509.VerifyOptions{Roots: x509.NewCertPool(), Intermediates: x509.NewCertPool()}
+	trust.Roots.AppendCertsFromPEM(has)
+	trust.Intermediates.AppendCertsFromPEM(own.Cert)
+	if _, err := pair.Leaf.Verify(trust); err != nil {
+		return fmt.Errorf("%s lacks the authority of %s: append that file to it, or name another folder", to, from)
+	}
+	return nil
+}
+
 func savePair(a *cli.App, m *certFlags, name string, pair cert.Pair) error {
+	flag := "--dir"
+	if m.out != "" {
+		flag = "--out"
+	}
 	if err := os.MkdirAll(m.dir, 0o755); err != nil {
-		return fmt.Errorf("--dir: %w", err)
+		return fmt.Errorf("%s: %w", flag, err)
 	}
 	certFile, keyFile := m.files(name)
 	if err := pair.Write(certFile, keyFile, m.overwrite); errors.Is(err, os.ErrExist) {
-		return fmt.Errorf("%w: --overwrite replaces it, or --dir names another folder", err)
+		return fmt.Errorf("%w: --overwrite replaces it, or %s names another folder", err, flag)
 	} else if err != nil {
 		return err
 	}

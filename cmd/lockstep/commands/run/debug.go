@@ -2,6 +2,7 @@ package run
 
 import (
 	"archive/tar"
+	"cmp"
 	"compress/gzip"
 	"context"
 	"errors"
@@ -55,10 +56,7 @@ on this machine with --debug ADDR.`,
 }
 
 func debugFlag(c *cobra.Command, address *string) {
-	is := os.Getenv("LOCKSTEP_DEBUG")
-	if is == "" {
-		is = defaultDebug
-	}
+	is := cmp.Or(os.Getenv("LOCKSTEP_DEBUG"), defaultDebug)
 	c.Flags().StringVar(address, "debug", is, "the node's debug address `ADDR` (LOCKSTEP_DEBUG)")
 }
 
@@ -150,9 +148,7 @@ It does contain addresses, log lines, and the names of groups, nodes, tables and
 			defer cl.Close()
 			now := time.Now().UTC()
 			folder := "lockstep-" + now.Format("20060102-150405")
-			if file == "" {
-				file = folder + ".tar.gz"
-			}
+			file = cmp.Or(file, folder+".tar.gz")
 			out, err := a.OutFile(file, outfile.CreateNew)
 			if err != nil {
 				return cli.Usagef("%w; name another with --file", err)

@@ -1,6 +1,7 @@
 package run
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,8 +17,10 @@ import (
 
 	"lockstep/cmd/lockstep/cli"
 	"lockstep/cmd/lockstep/dev"
+	"lockstep/cmd/lockstep/internal/configuration"
 	"lockstep/cmd/lockstep/schemachange"
 	"lockstep/cmd/lockstep/schemafile"
+	"lockstep/router/units"
 	"lockstep/testdata/bank"
 )
 
@@ -29,6 +32,7 @@ func devCommand(a *cli.App, watch Watch) *cobra.Command {
 		o        dev.Options
 		project  dev.Project
 		watching bool
+		from     string
 	)
 	c := &cobra.Command{
 		Use:   "dev",
@@ -37,6 +41,10 @@ func devCommand(a *cli.App, watch Watch) *cobra.Command {
 --schema). The command prints addresses and sample requests, and runs until Ctrl-C. The
 data is kept for the next run with the same folder. If --schema then differs from the
 group's schema, the command shows the difference and offers to apply it.
+
+With --from, a new cluster gets the groups, roles, policies, consumers and tasks in a folder
+of lockstep cluster export. What these nodes can't have, such as a mirror without its
+target, is named and left out. A later start shows the difference and offers to apply it.
 
 With --watch, each save of the schema applies it, runs its tests and writes the files of
 --types. A change that drops or converts data needs your consent on a terminal; without one
@@ -51,10 +59,15 @@ rehearse lockstep site switch and lockstep site failover.`,
 		Example: `  lockstep dev
   lockstep dev --nodes 5 --copies 3 --port 8400 --data /tmp/cluster --schema schema.yaml
   lockstep dev --watch --schema app/schema.yaml --types src/bank.ts
+  lockstep dev --from config
   lockstep dev --sites east,west
   lockstep dev restart n2 --data /tmp/cluster`,
 		Args: cobra.NoArgs,
 		RunE: a.Runs(func(cmd *cobra.Command, _ []string) error {
+			folder, err := devFrom(a, cmd, &o, from, project, watching)
+			if err != nil {
+				return err
+			}
 			follower, err := devFollower(a, watch, project, watching)
 			if err != nil {
 				return err
@@ -63,7 +76,7 @@ rehearse lockstep site switch and lockstep site failover.`,
 				return err
 			}
 			o.Notice = notices(a)
-			return runDev(cmd.Context(), a, o, project, follower)
+			return runDev(cmd.Context(), a, o, project, follower, folder)
 		}),
 	}
 	f := c.Flags()
@@ -72,8 +85,10 @@ rehearse lockstep site switch and lockstep site failover.`,
 	f.StringSliceVar(&o.Sites, "sites", nil, "the `NAMES` of an active site and its standby, which each get half of the nodes (default then: 6)")
 	f.IntVar(&o.Port, "port", dev.DefaultPort, "HTTP port of the first node")
 	f.StringVar(&o.Data, "data", "", "the cluster's `DIR` (default: one per port in your cache folder)")
+	f.String("memory", "", "`BYTES` of memory that the nodes divide (LOCKSTEP_MEMORY; default: a quarter of the machine's, at least 512MiB each)")
 	f.StringVar(&o.Group, "group", dev.DefaultGroup, "name of the group to create")
 	f.StringVar(&project.Schema, "schema", "", "schema `FILE` or folder of the group (default: the bank example)")
+	f.StringVar(&from, "from", "", "start from the configuration in this `FOLDER`, as for lockstep apply")
 	f.BoolVar(&watching, "watch", false, "apply the schema, test it and generate types whenever it is saved")
 	f.StringArrayVar(&project.Tests, "tests", nil, "with --watch: a test `FILE` or a folder of them; may be repeated (default: those beside the schema)")
 	f.StringArrayVar(&project.Types, "types", nil, "with --watch: generate typed code in this .ts, .py or .go `FILE`; may be repeated")
@@ -110,6 +125,12 @@ func devOptions(o *dev.Options, cmd *cobra.Command, schema string, follower dev.
 	if !cmd.Flags().Changed("group") {
 		o.Group = ""
 	}
+	if text := cmp.Or(cmd.Flag("memory").Value.String(), os.Getenv("LOCKSTEP_MEMORY")); text != "" {
+		if o.Memory, err = units.Bytes(text); err != nil {
+			return cli.Usagef("--memory or LOCKSTEP_MEMORY: %w", err)
+		}
+		o.Memory = max(o.Memory, 1) // 0 is too little, and not the default
+	}
 	o.Schema = []byte(bank.Schema)
 	if schema != "" {
 		o.SchemaFile = schemafile.Name(schema)
@@ -136,7 +157,7 @@ func notices(a *cli.App) func(string) {
 	}
 }
 
-func runDev(ctx context.Context, a *cli.App, o dev.Options, project dev.Project, follower dev.Follower) error {
+func runDev(ctx context.Context, a *cli.App, o dev.Options, project dev.Project, follower dev.Follower, folder *configuration.Folder) error {
 	schemaFile, asJSON := project.Schema, project.JSON
 	ctx, cancel := cli.UntilSignal(ctx, syscall.SIGHUP) // otherwise the nodes would outlive a closed terminal
 	defer cancel()
@@ -150,8 +171,7 @@ func runDev(ctx context.Context, a *cli.App, o dev.Options, project dev.Project,
 		}
 		return nil
 	}
-	var option *dev.OptionError
-	if errors.As(err, &option) {
+	if _, ok := errors.AsType[*dev.OptionError](err); ok {
 		return cli.Usagef("%w", err)
 	}
 	if err != nil {
@@ -160,9 +180,11 @@ func runDev(ctx context.Context, a *cli.App, o dev.Options, project dev.Project,
 	took := time.Since(began)
 	if info := c.Info(); schemaFile != "" && !c.Fresh() && follower == nil {
 		schemachange.MakeOffer(ctx, a, schemachange.Offer{Server: info.Nodes[0].HTTP, Group: info.Group, File: schemaFile, Document: o.Schema}, !asJSON && a.CanAsk())
-		if ctx.Err() != nil {
-			return c.Stop()
-		}
+	} else if folder != nil && !c.Fresh() {
+		offerFolder(ctx, a, c, folder, !asJSON && a.CanAsk())
+	}
+	if ctx.Err() != nil {
+		return c.Stop()
 	}
 	if err := announce(a, c, asJSON, o, took); err != nil {
 		return errors.Join(err, c.Stop())
@@ -186,12 +208,10 @@ func runDev(ctx context.Context, a *cli.App, o dev.Options, project dev.Project,
 func announce(a *cli.App, c *dev.Cluster, asJSON bool, o dev.Options, took time.Duration) error {
 	info := c.Info()
 	if !asJSON {
-		return printCluster(a.Out, c, isBank(o.Schema), took)
+		return printCluster(a.Out, c, o.Setup == nil && string(o.Schema) == bank.Schema, took)
 	}
 	return a.ShowValue(cli.FormatJSON, info, nil)
 }
-
-func isBank(schema []byte) bool { return string(schema) == bank.Schema }
 
 func devRestart(a *cli.App) *cobra.Command {
 	var (

@@ -87,21 +87,9 @@ overrides the file. Write durations as 10s or 30d, sizes as 512MiB or 1GB.`,
 	return c
 }
 
-// memoryLimit is a soft limit in bytes: above it the garbage collector works harder, but nothing
-// fails. Below it the collector keeps its defaults, because getting memory for a larger heap
-// costs more than it saves.
-const memoryLimit = 460 << 20
-
-// limitMemory sets the limit, unless the environment does.
-func limitMemory() {
-	if os.Getenv("GOMEMLIMIT") == "" {
-		debug.SetMemoryLimit(memoryLimit)
-	}
-}
-
 // serve runs a node until a signal. read reads its configuration again.
 func serve(ctx context.Context, a *cli.App, cfg settings.Config, read func() (settings.Config, error)) error {
-	limitMemory()
+	debug.SetMemoryLimit(cfg.HeapLimit)
 	relaxTimers(runtime.NumCPU(), runtime.GOMAXPROCS(0))
 	reloads := make(chan os.Signal, 1) // from the start: SIGHUP would end a node that is still joining
 	signal.Notify(reloads, syscall.SIGHUP)
@@ -122,11 +110,13 @@ func serve(ctx context.Context, a *cli.App, cfg settings.Config, read func() (se
 	for _, which := range cfg.Overridden {
 		log.Info("a setting is given twice", "which", which)
 	}
+	log.Info("memory in MiB", "memory", cfg.Node.Memory>>20, "rows", cfg.Node.RowBytes>>20, "blocks", cfg.Node.CacheBytes>>20,
+		"memtables", cfg.Node.MemTableBytes>>20, "heap_limit", cfg.HeapLimit>>20)
 	cfg.Node.Log = log
 	cfg.Node.Keeper = keeperCommand(noCore())
 	ctx, cancel := cli.UntilSignal(ctx)
 	defer cancel()
-	n, err := node.Start(ctx, cfg.Node)
+	n, err := startNode(ctx, cfg.Node)
 	if err != nil {
 		if ctx.Err() != nil && errors.Is(err, context.Canceled) {
 			return nil // asked to stop while it was starting
@@ -144,6 +134,22 @@ func serve(ctx context.Context, a *cli.App, cfg settings.Config, read func() (se
 	}
 	log.Info("stopped")
 	return nil
+}
+
+// startNode doesn't wait for a start that has failed. The log's library would soon panic instead of returning.
+func startNode(ctx context.Context, cfg node.Config) (*node.Node, error) {
+	var n *node.Node
+	ended := make(chan error, 2)
+	cfg.OnFailure = func(err error) { ended <- err }
+	go func() {
+		var err error
+		n, err = node.Start(ctx, cfg)
+		ended <- err
+	}()
+	if err := <-ended; err != nil {
+		return nil, err
+	}
+	return n, nil
 }
 
 // withFinalCode adds the exit code that stops the service manager from restarting a node in vain.

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockstep/cmd/lockstep/cli"
+	"lockstep/cmd/lockstep/internal/schemaplan"
 	"lockstep/cmd/lockstep/schemachange"
 	"lockstep/cmd/lockstep/schemafile"
 	"lockstep/engine/schema"
@@ -135,68 +136,7 @@ func schemaText(w io.Writer, group string, answer json.RawMessage, dry bool) err
 	if result.Held != "" {
 		lines = append(lines, "  waits    "+result.Held)
 	}
-	for _, l := range result.Plan.Lost {
-		if l.Deletes != "" {
-			lines = append(lines, fmt.Sprintf("  deletes  %s, %s", l.Place, extent(l)))
-		}
-	}
-	for _, part := range []struct {
-		what, after string
-		names       []string
-	}{
-		{"drops", ", with all its data", result.Plan.Drops}, // first: it matters most
-		{"changes", "", result.Plan.Changes},
-		{"adds", "", result.Plan.Adds},
-	} {
-		for _, name := range part.names {
-			after := part.after
-			if !holdsData(name) {
-				after = ""
-			}
-			if part.what == "changes" && isColumn(name) {
-				after = ": from replaces its value in every row"
-			}
-			for _, l := range result.Plan.Lost {
-				if l.Place == name && l.Deletes == "" {
-					after += ", " + extent(l)
-				}
-			}
-			lines = append(lines, fmt.Sprintf("  %-8s %s%s", part.what, name, after))
-		}
-	}
-	if dry { // otherwise they were warnings
-		for _, sentence := range breakages(&result.Plan) {
-			lines = append(lines, "  breaks   "+sentence)
-		}
-	}
-	for _, text := range result.Plan.Warnings {
-		lines = append(lines, "  warns    "+text)
-	}
-	for _, r := range result.Plan.Renames {
-		lines = append(lines, fmt.Sprintf("  renames  %s to %s; both names work", r.From, r.Place))
-	}
-	for _, r := range result.Plan.Retires {
-		lines = append(lines, fmt.Sprintf("  retires  %s, the old name of %s", r.From, r.Place))
-	}
-	for _, p := range result.Plan.Passes {
-		rows := fmt.Sprintf("the %d rows", p.Rows)
-		if !p.All {
-			rows = fmt.Sprintf("more than %d rows", p.Rows)
-		}
-		lines = append(lines, fmt.Sprintf("  %-8s %s of tables.%s, for %s", "looks at", rows, p.Table, strings.Join(p.For, ", ")))
-	}
+	lines = append(lines, schemaplan.Lines(&result.Plan, dry)...) // in a real change, what breaks was a warning
 	_, err := fmt.Fprintln(w, strings.Join(lines, "\n"))
 	return err
-}
-
-// holdsData reports whether a place of a plan is a table, a column or a topic. The first release
-// doesn't list them as lost.
-func holdsData(place string) bool {
-	section, name, _ := strings.Cut(place, ".")
-	return section == "topics" || section == "tables" && !strings.Contains(name, ".") || isColumn(place)
-}
-
-func isColumn(place string) bool {
-	parts := strings.Split(place, ".")
-	return len(parts) == 4 && parts[0] == "tables" && parts[2] == "columns"
 }

@@ -13,34 +13,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockstep/cmd/lockstep/cli"
+	"lockstep/cmd/lockstep/internal/schemaplan"
 	"lockstep/router/api"
 	"lockstep/router/client"
 )
 
-func isTopic(l api.SchemaLoss) bool { return strings.HasPrefix(l.Place, "topics.") }
-
 // isTableOrColumn reports whether the loss is a drop that can be restored or renamed instead.
-func isTableOrColumn(l api.SchemaLoss) bool { return !isTopic(l) && l.Deletes == "" }
-
-// extent formats the number of rows or messages that are lost.
-func extent(l api.SchemaLoss) string {
-	switch {
-	case l.Deletes != "" && !l.All:
-		return fmt.Sprintf("%s: at least %s at once, and others when their time comes", l.Deletes, cli.Counted(l.Expired, "row"))
-	case l.Deletes != "":
-		return fmt.Sprintf("%s: %s at once, and %d later", l.Deletes, cli.Counted(l.Expired, "row"), l.Rows-l.Expired)
-	case isTopic(l):
-		return cli.Counted(l.Rows, "message") + " and all consumers"
-	}
-	rows := cli.Counted(l.Rows, "row")
-	if !l.All {
-		rows = "more than " + rows
-	}
-	if strings.Contains(l.Place, ".columns.") {
-		return "in " + rows
-	}
-	return rows
-}
+func isTableOrColumn(l api.SchemaLoss) bool { return !schemaplan.IsTopic(l) && l.Deletes == "" }
 
 // dropsRefused is the server's refusal to drop data or to break dependants.
 type dropsRefused struct {
@@ -107,18 +86,18 @@ func putCarefully(a *cli.App, o client.SchemaOptions, put putFunc) (json.RawMess
 // destruction describes the refused plan for the question.
 func (r *dropsRefused) destruction(ctx context.Context, cl *client.Client, group string) *cli.Destruction {
 	if len(r.Plan.Lost) == 0 {
-		return &cli.Destruction{Does: "breaks what depends on the schema of " + group, Name: group, Parts: breakages(&r.Plan), Back: "--yes skips this question."}
+		return &cli.Destruction{Does: "breaks what depends on the schema of " + group, Name: group, Parts: schemaplan.Breakages(&r.Plan), Back: "--yes skips this question."}
 	}
 	d := &cli.Destruction{Does: "drops data of " + group, Name: group, Back: restoreHint(ctx, cl, group, r)}
 	renamable := false
 	for _, l := range r.Plan.Lost {
 		renamable = renamable || isTableOrColumn(l)
-		d.Parts = append(d.Parts, l.Place+", "+extent(l))
+		d.Parts = append(d.Parts, l.Place+", "+schemaplan.Extent(l))
 	}
 	if renamable && len(r.Plan.Adds) > 0 {
 		d.Back += "\nTo rename instead, add renamed_from: OLD_NAME under the new name."
 	}
-	for _, line := range breakages(&r.Plan) {
+	for _, line := range schemaplan.Breakages(&r.Plan) {
 		d.Parts = append(d.Parts, "warning: "+line)
 	}
 	return d
@@ -187,17 +166,6 @@ func historyHint(ctx context.Context, cl *client.Client, group string, r *dropsR
 
 const listBackupsTimeout = 10 * time.Second
 
-// breakages describes what a plan breaks, in a line for each dependant.
-func breakages(p *api.SchemaPlan) (lines []string) {
-	for _, one := range p.Dependants {
-		lines = append(lines, one.Detail)
-	}
-	if p.MoreDependants > 0 {
-		lines = append(lines, fmt.Sprintf("%d more", p.MoreDependants))
-	}
-	return lines
-}
-
 // refuseFlag is --drops or --breaks. Like the API's parameter, it has one value.
 type refuseFlag struct{ set *bool }
 
@@ -236,7 +204,7 @@ func warnOfBreaks(a *cli.App, group string, answer json.RawMessage, err error) {
 	if json.Unmarshal(answer, &result) != nil {
 		return
 	}
-	for _, line := range breakages(&result.Plan) {
+	for _, line := range schemaplan.Breakages(&result.Plan) {
 		fmt.Fprintf(a.Err, "%s: warning: %s\n", group, cli.Plain(line))
 	}
 }

@@ -12,17 +12,17 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockstep/cmd/lockstep/cli"
+	"lockstep/cmd/lockstep/internal/command"
 	"lockstep/router/client"
+	"lockstep/router/outline"
 )
 
 func schemaRestore(a *cli.App) *cobra.Command {
 	var (
-		conn   cli.Connection
-		form   cli.Format
 		option client.RestoreDropOptions
 		yes    bool
 	)
-	c := &cobra.Command{
+	c := command.Remote(a, &cobra.Command{
 		Use:   "restore GROUP TABLE[.COLUMN]",
 		Short: "Bring back a dropped table or column",
 		Long: `Bring back a dropped table or column with its data. Drops are kept for at least a day;
@@ -35,44 +35,41 @@ such rows, a required column without a default becomes optional.`,
 		Example: `  lockstep schema restore shop orders
   lockstep schema restore shop customers.city --as old_city`,
 		Args: cobra.ExactArgs(2),
-		RunE: a.Runs(func(cmd *cobra.Command, args []string) error {
-			conn.NeedsMajority(cmd)
-			ctx, cl, release, err := conn.Open(cmd)
-			if err != nil {
-				return err
-			}
-			defer release()
-			drops, err := cl.Drops(ctx, args[0])
-			if err != nil {
-				return err
-			}
-			restore := func(o client.SchemaOptions) (json.RawMessage, error) {
-				ctx, cancel := conn.Context(cmd)
-				defer cancel()
-				asked := option
-				asked.RefuseBreaks, asked.IfMatch = o.RefuseBreaks, o.IfMatch
-				return cl.RestoreDrop(ctx, args[0], args[1], asked)
-			}
-			answer, err := putConfirmed(cmd.Context(), a, cl, args[0], client.SchemaOptions{RefuseBreaks: option.RefuseBreaks}, yes, restore)
-			if err != nil {
-				return err
-			}
-			var result schemaAnswer
-			if err := cli.DecodeAnswer(answer, &result); err != nil {
-				return err
-			}
-			for _, text := range result.Plan.Warnings {
-				fmt.Fprintf(a.Err, "%s: warning: %s\n", args[0], cli.Plain(text))
-			}
-			return a.Show(form, answer, func(w io.Writer) error {
-				ctx, cancel := conn.Context(cmd)
-				defer cancel()
-				return restoredDropText(w, args[0], args[1], option, cameBackOptional(ctx, cl, args[0], args[1], option, drops))
-			})
-		}),
-	}
-	conn.AddFlags(c)
-	form.AddFlag(c)
+	}, func(cmd *cobra.Command, conn *cli.Connection, form cli.Format, args []string) error {
+		conn.NeedsMajority(cmd)
+		ctx, cl, release, err := conn.Open(cmd)
+		if err != nil {
+			return err
+		}
+		defer release()
+		drops, err := cl.Drops(ctx, args[0])
+		if err != nil {
+			return err
+		}
+		restore := func(o client.SchemaOptions) (json.RawMessage, error) {
+			ctx, cancel := conn.Context(cmd)
+			defer cancel()
+			asked := option
+			asked.RefuseBreaks, asked.IfMatch = o.RefuseBreaks, o.IfMatch
+			return cl.RestoreDrop(ctx, args[0], args[1], asked)
+		}
+		answer, err := putConfirmed(cmd.Context(), a, cl, args[0], client.SchemaOptions{RefuseBreaks: option.RefuseBreaks}, yes, restore)
+		if err != nil {
+			return err
+		}
+		var result schemaAnswer
+		if err := cli.DecodeAnswer(answer, &result); err != nil {
+			return err
+		}
+		for _, text := range result.Plan.Warnings {
+			fmt.Fprintf(a.Err, "%s: warning: %s\n", args[0], cli.Plain(text))
+		}
+		return a.Show(form, answer, func(w io.Writer) error {
+			ctx, cancel := conn.Context(cmd)
+			defer cancel()
+			return restoredDropText(w, args[0], args[1], option, cameBackOptional(ctx, cl, args[0], args[1], option, drops))
+		})
+	})
 	c.Flags().StringVar(&option.As, "as", "", "give the table or column this `NAME`")
 	c.Flags().Uint64Var(&option.Revision, "revision", 0, "the `REVISION` of the drop, if the name was dropped more than once")
 	c.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
@@ -89,13 +86,12 @@ func cameBackOptional(ctx context.Context, cl *client.Client, group, name string
 	if !may {
 		return false
 	}
-	var doc struct {
-		Tables map[string]struct {
-			Columns map[string]struct{ Optional bool }
-		}
-	}
 	s, err := cl.Schema(ctx, group)
-	if err != nil || json.Unmarshal(s.Document, &doc) != nil {
+	if err != nil {
+		return true
+	}
+	doc, err := outline.Read(s.Document)
+	if err != nil {
 		return true
 	}
 	table, column, _ := strings.Cut(name, ".")

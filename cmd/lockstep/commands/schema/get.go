@@ -7,16 +7,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockstep/cmd/lockstep/cli"
+	"lockstep/cmd/lockstep/internal/command"
 	"lockstep/router/client"
 )
 
 func schemaGet(a *cli.App) *cobra.Command {
-	var (
-		conn  cli.Connection
-		form  cli.Format
-		types bool
-	)
-	c := &cobra.Command{
+	var types bool
+	c := command.Remote(a, &cobra.Command{
 		Use:     "get GROUP",
 		Aliases: []string{"show"},
 		Short:   "Show a group's schema",
@@ -28,31 +25,28 @@ other forms keep the order of the schema's files.
 The default output and "derived" also list the drops that "schema restore" can undo.`,
 		Example: "  lockstep schema get bank -o yaml > schema.yaml",
 		Args:    cobra.ExactArgs(1),
-		RunE: a.Runs(func(cmd *cobra.Command, args []string) error {
-			ctx, cl, release, err := conn.Open(cmd)
-			if err != nil {
-				return err
+	}, func(cmd *cobra.Command, conn *cli.Connection, form cli.Format, args []string) error {
+		ctx, cl, release, err := conn.Open(cmd)
+		if err != nil {
+			return err
+		}
+		defer release()
+		read := cl.Schema
+		if form != cli.FormatJSON { // programs may compare the canonical text
+			read = func(ctx context.Context, group string) (*client.Schema, error) {
+				return cl.SchemaAsWritten(ctx, group, types || form == cli.FormatTable)
 			}
-			defer release()
-			read := cl.Schema
-			if form != cli.FormatJSON { // programs may compare the canonical text
-				read = func(ctx context.Context, group string) (*client.Schema, error) {
-					return cl.SchemaAsWritten(ctx, group, types || form == cli.FormatTable)
-				}
-			} else if types {
-				read = cl.TypedSchema
-			}
-			stop := a.Waiting("asking for the schema")
-			s, err := read(ctx, args[0])
-			stop()
-			if err != nil {
-				return err
-			}
-			return a.Show(form, s.Document, func(w io.Writer) error { return schemaTable(w, s) })
-		}),
-	}
-	conn.AddFlags(c)
-	form.AddFlag(c)
+		} else if types {
+			read = cl.TypedSchema
+		}
+		stop := a.Waiting("asking for the schema")
+		s, err := read(ctx, args[0])
+		stop()
+		if err != nil {
+			return err
+		}
+		return a.Show(form, s.Document, func(w io.Writer) error { return schemaTable(w, s) })
+	})
 	c.Flags().BoolVar(&types, "types", false, "with -o yaml or json: add the types of procedures")
 	return c
 }

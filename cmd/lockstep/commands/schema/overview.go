@@ -15,6 +15,8 @@ import (
 	"lockstep/engine"
 	"lockstep/router/api"
 	"lockstep/router/client"
+	"lockstep/router/columntype"
+	"lockstep/router/outline"
 )
 
 // shownValues keeps a one_of within a line. It may have 1,000 values.
@@ -24,16 +26,7 @@ const shownValues = 8
 type overview struct {
 	columns, params cli.Order
 
-	Tables map[string]struct {
-		Columns    map[string]shownColumn `json:"columns"`
-		Key        []string               `json:"key"`
-		Expires    string                 `json:"expires"`
-		References map[string]struct {
-			Columns  []string `json:"columns"`
-			Table    string   `json:"table"`
-			OnDelete string   `json:"on_delete"`
-		} `json:"references"`
-	} `json:"tables"`
+	Tables    map[string]outline.Table `json:"tables"` // as written; outline.Read would merge the two kinds of references
 	Schedules map[string]struct {
 		Cron     string `json:"cron"`
 		TimeZone string `json:"time_zone"`
@@ -61,16 +54,6 @@ type overview struct {
 			Value string `json:"value"`
 		} `json:"topics"`
 	} `json:"derived"`
-}
-
-type shownColumn struct {
-	Type       string            `json:"type"`
-	Optional   bool              `json:"optional"`
-	Scale      json.Number       `json:"scale"`
-	Sequence   bool              `json:"sequence"`
-	OneOf      []json.RawMessage `json:"one_of"`
-	References string            `json:"references"`
-	OnDelete   string            `json:"on_delete"`
 }
 
 // schemaTable prints an overview. The document must include derived types.
@@ -107,21 +90,21 @@ func (o *overview) tables(w io.Writer) *cli.Table {
 		t := o.Tables[name]
 		var columns []string
 		for _, c := range o.columns[name] {
-			columns = append(columns, c+" "+t.Columns[c].text(c == t.Expires))
+			columns = append(columns, c+" "+columnText(t.Columns[c], c == t.Expires))
 		}
 		list.Add(name, strings.Join(t.Key, ", "), strings.Join(columns, ", "))
 	}
 	return list
 }
 
-// text returns a column's type and rules.
-func (c shownColumn) text(expires bool) string {
+// columnText returns a column's type and rules.
+func columnText(c outline.Column, expires bool) string {
 	text := c.Type
 	if c.Optional {
 		text += "?"
 	}
-	if c.Scale != "" {
-		text += " (scale " + c.Scale.String() + ")"
+	if columntype.Of(c.Type).Scaled {
+		text += " (scale " + strconv.Itoa(c.Scale) + ")"
 	}
 	if c.Sequence {
 		text += " (sequence)"

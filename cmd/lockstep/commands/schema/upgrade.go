@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockstep/cmd/lockstep/cli"
+	"lockstep/cmd/lockstep/internal/command"
 	"lockstep/router/api"
 	"lockstep/router/client"
 )
@@ -58,10 +59,8 @@ func upgradeGroups(a *cli.App, cmd *cobra.Command, s *languageSwitch, groups []s
 		return err
 	}
 	defer release()
-	var known api.FormatStatus
-	if doc, err := cl.Format(ctx); err != nil {
-		return err
-	} else if err := cli.DecodeAnswer(doc, &known); err != nil {
+	known, err := command.Decode[api.FormatStatus](cl.Format(ctx))
+	if err != nil {
 		return err
 	}
 	if known.Language == 0 && (s.all || s.option.Language == 0) {

@@ -181,10 +181,10 @@ func (w *watcher) generate(path string) watchStep {
 		return watchStep{Step: "types", OK: true, Status: "unchanged", File: path, Detail: path + " is up to date"}
 	}
 	if err == nil {
-		err = writeTypes(path, code)
+		err = writeTypes("--types", path, code)
 	}
 	if err != nil {
-		return watchStep{Step: "types", Status: "failed", File: path, Detail: strings.Replace(err.Error(), "--out: ", "--types: ", 1)}
+		return watchStep{Step: "types", Status: "failed", File: path, Detail: err.Error()}
 	}
 	return watchStep{Step: "types", OK: true, Status: "written", File: path, Detail: "wrote " + path}
 }

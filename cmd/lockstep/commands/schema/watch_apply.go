@@ -5,16 +5,14 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 
 	"lockstep/cmd/lockstep/cli"
 	"lockstep/cmd/lockstep/dev"
+	"lockstep/cmd/lockstep/internal/schemaplan"
 	"lockstep/cmd/lockstep/schemachange"
 	"lockstep/cmd/lockstep/schemafile"
-	"lockstep/engine/schema"
-	"lockstep/router/api"
 	"lockstep/router/client"
 )
 
@@ -93,25 +91,9 @@ func (w *watcher) put(ctx context.Context, doc []byte, o client.SchemaOptions) (
 	return cl.PutSchema(ctx, group, doc, o)
 }
 
-// otherLosses describes the data that a plan loses without a drop. No restore brings it back.
-func otherLosses(p *api.SchemaPlan) (parts []string) {
-	for _, d := range p.Dependants {
-		dropped := slices.ContainsFunc(p.Lost, func(l api.SchemaLoss) bool { return l.Place == d.Name })
-		if d.Kind == schema.OnFeed && !dropped {
-			parts = append(parts, d.Name+", whose values are replaced by a conversion")
-		} else if d.Kind == schema.OnMessages {
-			parts = append(parts, d.Name+", the messages beyond the new limit")
-		}
-	}
-	if p.MoreDependants > 0 {
-		parts = append(parts, "perhaps more, because the plan is too long to be listed")
-	}
-	return parts
-}
-
 // consent returns nil if a plan loses no data or the user agrees to it, and otherwise the step to report.
 func (w *watcher) consent(ctx context.Context, files dev.Files, r *dropsRefused) *watchStep {
-	others := otherLosses(&r.Plan)
+	others := schemaplan.OtherLosses(&r.Plan)
 	if len(r.Plan.Lost)+len(others) == 0 {
 		return nil
 	}
@@ -182,7 +164,7 @@ func (w *watcher) stepOf(answer json.RawMessage, err error) watchStep {
 	case !result.Changed:
 		return watchStep{Step: "schema", OK: true, Status: "unchanged", Detail: w.cluster.Info().Group + " is up to date"}
 	}
-	for _, sentence := range breakages(&result.Plan) {
+	for _, sentence := range schemaplan.Breakages(&result.Plan) {
 		fmt.Fprintf(&text, "  breaks   %s\n", sentence)
 	}
 	return watchStep{Step: "schema", OK: true, Status: "applied", Detail: text.String(), Plan: planOf(answer)}

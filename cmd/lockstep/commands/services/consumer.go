@@ -110,6 +110,9 @@ func consumerPut(a *cli.App) *cobra.Command {
 		if lost := resetFlags(before.ConsumerConfig, cfg, after.ConsumerConfig); err == nil && lost != nil {
 			fmt.Fprintln(a.Err, "lockstep: warning: put has reset the settings that you left out; to get them back, repeat it with", cli.Plain(strings.Join(lost, " ")))
 		}
+		for _, warning := range after.Warnings {
+			fmt.Fprintln(a.Err, "lockstep: warning:", cli.Plain(warning))
+		}
 		return after, err
 	})
 	c.SuggestFor = []string{"create", "add", "apply", "update"}

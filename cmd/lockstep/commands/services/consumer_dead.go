@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockstep/cmd/lockstep/cli"
+	"lockstep/cmd/lockstep/internal/command"
 	"lockstep/router/client"
 )
 
@@ -162,13 +163,9 @@ func discardAllDead(ctx context.Context, c *client.Consumer, counted *client.Dea
 const redriveStep = 1000
 
 func consumerRedrive(a *cli.App) *cobra.Command {
-	var (
-		conn  cli.Connection
-		form  cli.Format
-		limit uint32
-	)
+	var limit uint32
 	c := consumerUsage("redrive", "Give a consumer's dead letters to it again")
-	c.RunE = a.Runs(func(cmd *cobra.Command, args []string) error {
+	command.Remote(a, c, func(cmd *cobra.Command, conn *cli.Connection, form cli.Format, args []string) error {
 		cl, err := conn.Client()
 		if err != nil {
 			return err
@@ -181,8 +178,6 @@ func consumerRedrive(a *cli.App) *cobra.Command {
 		doc := fmt.Appendf(nil, `{"count":%d}`, count)
 		return a.Show(form, doc, func(w io.Writer) error { return cli.JSONTable(w, doc) })
 	})
-	conn.AddFlags(c)
-	form.AddFlag(c)
 	c.Flags().Uint32Var(&limit, "max", 0, "the most dead letters to send (default: all)")
 	return c
 }

@@ -3,7 +3,6 @@ package services
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"time"
@@ -26,10 +25,7 @@ func fileCommand(a *cli.App) *cobra.Command {
 // filesCommand adds the connection's flags to c, and makes it run do on the files of the group in
 // the first argument.
 func filesCommand(a *cli.App, c *cobra.Command, do func(cmd *cobra.Command, files *client.Files, args []string) error) *cobra.Command {
-	return filesCommandOn(a, new(cli.Connection), c, do)
-}
-
-func filesCommandOn(a *cli.App, conn *cli.Connection, c *cobra.Command, do func(cmd *cobra.Command, files *client.Files, args []string) error) *cobra.Command {
+	var conn cli.Connection
 	conn.AddFlags(c)
 	c.Flags().Lookup("timeout").Usage = "how long to wait without progress"
 	c.RunE = a.Runs(func(cmd *cobra.Command, args []string) error {
@@ -44,15 +40,6 @@ func filesCommandOn(a *cli.App, conn *cli.Connection, c *cobra.Command, do func(
 }
 
 func fileSize(n int64) string { return humanize.IBytes(uint64(n)) }
-
-// fileProblemCode returns the code of a problem, or "" for another error.
-func fileProblemCode(err error) string {
-	var p *client.Problem
-	if errors.As(err, &p) {
-		return p.Code
-	}
-	return ""
-}
 
 func fileList(a *cli.App) *cobra.Command {
 	var form cli.Format
@@ -145,8 +132,7 @@ func showFileRecord(a *cli.App, form cli.Format, record any, line string) error 
 
 func fileRemove(a *cli.App) *cobra.Command {
 	var form cli.Format
-	var conn cli.Connection
-	c := filesCommandOn(a, &conn, &cobra.Command{
+	c := filesCommand(a, &cobra.Command{
 		Use:     "remove GROUP PATH...",
 		Short:   "Remove files",
 		Long:    `Remove files one by one. A missing file is an error, but the others are still removed.`,
@@ -160,7 +146,7 @@ func fileRemove(a *cli.App) *cobra.Command {
 				err = showFileRecord(a, form, map[string]any{"status": "removed", "path": path, "revision": revision}, "removed "+path)
 			}
 			switch left := len(args) - 2 - i; {
-			case fileProblemCode(err) == "unknown_file":
+			case client.HasCode(err, "unknown_file"):
 				fmt.Fprintf(a.Err, "lockstep: %s: %v\n", cli.Plain(path), err)
 				missing = cli.Exit(cli.ExitRefused, nil)
 			case err != nil && left > 0:
@@ -172,7 +158,7 @@ func fileRemove(a *cli.App) *cobra.Command {
 		return missing
 	})
 	form.AddFlag(c)
-	a.Destroys(c, &conn, filesLost)
+	a.Destroys(c, cli.ConnectionOf(c), filesLost)
 	return c
 }
 
@@ -183,7 +169,7 @@ func filesLost(ctx context.Context, cl *client.Client, args []string) *cli.Destr
 		switch info, err := cl.Files(args[0]).Stat(ctx, path); {
 		case err == nil:
 			parts = append(parts, cli.Plain(path)+" ("+fileSize(info.Size)+")")
-		case fileProblemCode(err) == "unknown_file":
+		case client.HasCode(err, "unknown_file"):
 		case parts == nil:
 			return nil // the removal reports it
 		default:

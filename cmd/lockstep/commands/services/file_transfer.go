@@ -154,19 +154,19 @@ func isLocalFile(name string) bool {
 // uploadFailure adds to an error what the user can do next. given means that they gave a size or a hash.
 func uploadFailure(err error, continued, given, interrupted bool) error {
 	var (
-		p           *client.Problem
-		u           *client.Unavailable
-		id, outcome string
+		p                 *client.Problem
+		u                 *client.Unavailable
+		id, outcome, code string
 	)
 	if errors.As(err, &p) {
-		id, outcome = p.ID, p.Outcome
+		id, outcome, code = p.ID, p.Outcome, p.Code
 	} else if errors.As(err, &u) {
 		id, outcome = u.ID, u.Outcome
 	}
 	if interrupted && u != nil {
 		err = cli.Exit(cli.ExitUnavailable, errors.New("interrupted"))
 	}
-	switch code := fileProblemCode(err); {
+	switch {
 	case outcome == client.Unknown:
 		return fmt.Errorf("%w\nthe file may have been stored; to finish or find out, repeat the command within an hour with --id %s", err, id)
 	case cli.ExitCode(err) == cli.ExitUnavailable:
@@ -210,7 +210,7 @@ read it. A pipe gets the data at once, so check the exit code. A terminal gets o
 			return to.Commit()
 		case ctx.Err() != nil:
 			return cli.Exit(cli.ExitUnavailable, fmt.Errorf("interrupted: %s is unchanged", name))
-		case fileProblemCode(err) == "unknown_file" && name != "-":
+		case client.HasCode(err, "unknown_file") && name != "-":
 			if _, other := files.Stat(ctx, name); other == nil {
 				return cli.Usagef("the group has no file %s, but it has %s: the order is GROUP PATH FILE", path, name)
 			}

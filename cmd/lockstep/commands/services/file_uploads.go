@@ -97,7 +97,7 @@ func cancelUploads(a *cli.App, cmd *cobra.Command, form cli.Format, files *clien
 		}
 		none = false
 		found, err := files.CancelUpload(cmd.Context(), path, u.ID, client.CancelUploadOptions{Owner: &u.Owner})
-		if fileProblemCode(err) == "invalid" {
+		if client.HasCode(err, "invalid") {
 			refused = errors.Join(refused, fmt.Errorf("the upload %s: %w", u.ID, err))
 			continue
 		} else if err != nil {

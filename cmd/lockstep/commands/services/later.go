@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockstep/cmd/lockstep/cli"
+	"lockstep/cmd/lockstep/internal/command"
 	"lockstep/router/client"
 )
 
@@ -148,12 +149,8 @@ func laterForget(a *cli.App) *cobra.Command {
 }
 
 func laterRetry(a *cli.App) *cobra.Command {
-	var (
-		conn cli.Connection
-		form cli.Format
-		all  bool
-	)
-	c := &cobra.Command{
+	var all bool
+	c := command.Remote(a, &cobra.Command{
 		Use:   "retry GROUP (ID | --all)",
 		Short: "Give failed calls new attempts",
 		Example: `  lockstep later retry shop cancel-1042
@@ -167,8 +164,7 @@ func laterRetry(a *cli.App) *cobra.Command {
 			}
 			return groupAndID(cmd, args)
 		},
-	}
-	c.RunE = a.Runs(func(cmd *cobra.Command, args []string) error {
+	}, func(cmd *cobra.Command, conn *cli.Connection, form cli.Format, args []string) error {
 		cl, err := conn.Client()
 		if err != nil {
 			return err
@@ -190,8 +186,6 @@ func laterRetry(a *cli.App) *cobra.Command {
 		doc := fmt.Appendf(nil, `{"retried":%d}`, retried.Load())
 		return a.Show(form, doc, func(w io.Writer) error { return cli.JSONTable(w, doc) })
 	})
-	conn.AddFlags(c)
-	form.AddFlag(c)
 	c.Flags().BoolVar(&all, "all", false, "retry all calls that have used up their attempts")
 	return c
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockstep/cmd/lockstep/cli"
+	"lockstep/cmd/lockstep/internal/command"
 	"lockstep/router/client"
 )
 
@@ -55,13 +56,11 @@ func messageAge(appended time.Time) string {
 
 func topicRead(a *cli.App) *cobra.Command {
 	var (
-		conn          cli.Connection
-		form          cli.Format
 		from          = positionFlag(client.FromStart)
 		offset, limit uint64
 		follow        bool
 	)
-	c := &cobra.Command{
+	c := command.Remote(a, &cobra.Command{
 		Use:   "read GROUP TOPIC",
 		Short: "Print a topic's messages without consuming them",
 		Long: `Print the offset, time, key and value of each message. With -o json each message is
@@ -70,41 +69,38 @@ a message. With --follow it waits through any outage.`,
 		Example: `  lockstep topic read shop orders --limit 10
   lockstep topic read shop orders --from end --follow -o json`,
 		Args: cobra.ExactArgs(2),
-		RunE: a.Runs(func(cmd *cobra.Command, args []string) error {
-			conn.Follows = follow
-			cl, err := conn.Client()
-			if err != nil {
+	}, func(cmd *cobra.Command, conn *cli.Connection, form cli.Format, args []string) error {
+		conn.Follows = follow
+		cl, err := conn.Client()
+		if err != nil {
+			return err
+		}
+		defer cl.Close()
+		o := client.TopicReadOptions{From: from.revision(), Now: client.Position(from) == client.FromEnd, Follow: follow}
+		if cmd.Flags().Changed("offset") {
+			o.Offset = &offset
+		}
+		ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt)
+		defer stop()
+		var shown uint64
+		for m, err := range cl.Topic(args[0], args[1]).Read(ctx, o) {
+			switch {
+			case follow && ctx.Err() != nil:
+				return nil // Ctrl-C is the normal way to stop
+			case err != nil && shown > 0 && !client.HasCode(err, "unknown_revision"): // no offset leads across a break
+				return fmt.Errorf("%w\ncontinue with --offset %d", err, offset)
+			case err != nil:
+				return err
+			case form == cli.FormatYAML:
+				fmt.Fprintln(a.Out, "---") // each message is a document
+			}
+			err = a.ShowValue(form, m, func(w io.Writer) error { return writeTopicMessage(w, m) })
+			if shown, offset = shown+1, m.Offset+1; err != nil || shown == limit {
 				return err
 			}
-			defer cl.Close()
-			o := client.TopicReadOptions{From: from.revision(), Now: client.Position(from) == client.FromEnd, Follow: follow}
-			if cmd.Flags().Changed("offset") {
-				o.Offset = &offset
-			}
-			ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt)
-			defer stop()
-			var shown uint64
-			for m, err := range cl.Topic(args[0], args[1]).Read(ctx, o) {
-				switch {
-				case follow && ctx.Err() != nil:
-					return nil // Ctrl-C is the normal way to stop
-				case err != nil && shown > 0 && !client.HasCode(err, "unknown_revision"): // no offset leads across a break
-					return fmt.Errorf("%w\ncontinue with --offset %d", err, offset)
-				case err != nil:
-					return err
-				case form == cli.FormatYAML:
-					fmt.Fprintln(a.Out, "---") // each message is a document
-				}
-				err = a.ShowValue(form, m, func(w io.Writer) error { return writeTopicMessage(w, m) })
-				if shown, offset = shown+1, m.Offset+1; err != nil || shown == limit {
-					return err
-				}
-			}
-			return nil
-		}),
-	}
-	conn.AddFlags(c)
-	form.AddFlag(c)
+		}
+		return nil
+	})
 	c.Flags().Var(&from, "from", "begin at the start, at the end, or after a revision")
 	c.Flags().Uint64Var(&offset, "offset", 0, "begin with the message at this offset")
 	c.Flags().Uint64Var(&limit, "limit", 0, "exit after this many messages")

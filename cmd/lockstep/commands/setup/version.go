@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockstep/cmd/lockstep/cli"
+	"lockstep/cmd/lockstep/internal/command"
 	"lockstep/router/version"
 )
 
@@ -30,18 +31,13 @@ type nodeVersion struct {
 }
 
 func versionCommand(a *cli.App) *cobra.Command {
-	var (
-		conn cli.Connection
-		form cli.Format
-	)
-	c := &cobra.Command{
+	c := command.Remote(a, &cobra.Command{
 		Use:   "version",
 		Short: "Show the versions of this program and of the nodes",
 		Long: `Show the versions of this program and of the nodes. If no node answers, it shows only
 its own, says why, and still succeeds. The flag --version of the program asks no node.`,
 		Args: cobra.NoArgs,
-	}
-	c.RunE = a.Runs(func(cmd *cobra.Command, _ []string) error {
+	}, func(cmd *cobra.Command, conn *cli.Connection, form cli.Format, _ []string) error {
 		if form == cli.FormatTable { // before any waiting
 			fmt.Fprintln(a.Out, "lockstep", cli.Version())
 		}
@@ -67,9 +63,7 @@ its own, says why, and still succeeds. The flag --version of the program asks no
 		}
 		return a.ShowValue(form, v, v.table)
 	})
-	conn.AddFlags(c)
 	c.Flag("timeout").DefValue = versionPatience.String()
-	form.AddFlag(c)
 	return c
 }
 

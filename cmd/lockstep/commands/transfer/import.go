@@ -41,6 +41,9 @@ type importRun struct {
 	unwritten importer.Unwritten
 	postponed map[string][]string // in a dry run, the references that the import would postpone, by table
 
+	inputTables []string // of a folder or a database
+	compared    bool     // their numbered rows, with those of the group
+
 	lastSchema []byte // as it was read or applied
 
 	mu    sync.Mutex // guards notes and standard error
@@ -180,9 +183,7 @@ func (r *importRun) table(ctx context.Context, t importTable) error {
 		report, err = importer.Run(ctx, r.cl, t.source, o)
 	}
 	if report != nil {
-		if !t.isNew {
-			r.noteNumbers(report)
-		}
+		r.noteNumbers(t, report)
 		r.reports = append(r.reports, importReport{Report: report, Rejects: t.rejects, Notes: r.notes, Rate: meter.rate()})
 		r.notes = nil
 	}

@@ -57,10 +57,11 @@ func (f *folderImport) checkOrigin(ctx context.Context, s *growingSchema, tables
 // checkNumbers fails if a row would get a stranger as its parent. only names the one table that is imported, if any.
 func (f *folderImport) checkNumbers(ctx context.Context, document []byte, source, target origin.Side, tables []importTable, only string) error {
 	doc, err := outline.Read(document)
-	if err != nil || source.Group == "" || f.sameRows {
+	if err != nil || f.sameRows {
 		return err
 	}
-	if f.sameRows = true; !slices.ContainsFunc(tables, func(t importTable) bool { return !t.isNew }) || target.Continues(source.Origin) {
+	f.compared, f.sameRows = true, target.Continues(source.Origin)
+	if f.sameRows || !slices.ContainsFunc(tables, func(t importTable) bool { return !t.isNew }) {
 		return nil
 	}
 	defer f.Waiting("comparing numbered rows")()
@@ -72,10 +73,12 @@ func (f *folderImport) checkNumbers(ctx context.Context, document []byte, source
 	}
 	found, err := importer.FindStranger(document, input, f.storedRows(ctx), f.upsert, only)
 	switch {
-	case client.HasCode(err, "forbidden"):
-		f.warn("rows may get the wrong parent, because the numbers of " + source.Group + " can't be compared with those here: " + err.Error())
+	case client.HasCode(err, "forbidden"), err != nil && source.Group == "" && ctx.Err() == nil:
+		f.warn("rows may get the wrong parent, because the numbers of " + f.path + " can't be compared with those here: " + err.Error())
 	case err != nil:
 		return fmt.Errorf("comparing numbered rows, which --same-rows leaves out: %w", err)
+	case found != "" && source.Group == "" && !f.isForeign(ctx, doc, document, input, only):
+		f.warn(fmt.Sprintf("%s, which differs between %s and %s. That is the wrong parent if the folder is from another group; --same-rows says that it is the same row", found, f.path, f.group))
 	case found != "":
 		return fmt.Errorf("%s, which differs between %s and %s. Two sequences may have given one number to different parents\n"+
 			"Nothing was imported. Give the parent a free number in the folder's files. If equal numbers mean the same row, add --same-rows", found, f.path, f.group)
@@ -125,16 +128,6 @@ func (r *importRun) storedRows(ctx context.Context) importer.Rows {
 	}
 }
 
-// noteNumbers warns if an input of unknown origin has met numbered rows.
-func (r *importRun) noteNumbers(report *importer.Report) {
-	met := report.Updated+report.Skipped > 0 || slices.ContainsFunc(report.Rejections, func(r *importer.Rejection) bool { return r.Code == "already_exists" })
-	if doc, err := outline.Read(r.lastSchema); err == nil && met && !r.sameRows {
-		if table := doc.Name(report.Table); doc.IsTarget(table) && doc.Tables[table].Numbered() {
-			r.warn("the input has numbers that " + table + " has too. If another sequence issued them, a row that refers to one gets the wrong parent; --same-rows says that they mean the same rows")
-		}
-	}
-}
-
 // checkFile compares a single file of an exported folder. It only warns of old values, because any file may lie beside a schema.
 func (r *importRun) checkFile(ctx context.Context, table string) error {
 	folder, name := filepath.Split(r.reading.Name)
@@ -152,10 +145,13 @@ func (r *importRun) checkFile(ctx context.Context, table string) error {
 			r.warn(fmt.Sprintf("%s may have old values, going by the %s beside it: %s", name, exportedSchema, text))
 		}
 	}
-	if err != nil || source.Group == "" {
+	if err != nil {
 		return err
 	}
 	f := &folderImport{importRun: r, path: filepath.Clean(folder), files: map[string]string{}}
+	if source.Group == "" && (f.readCounters(doc.Canonical()) != nil || f.counters == nil) {
+		return nil // it is no export of numbered rows
+	}
 	entries, err := os.ReadDir(f.path)
 	here, unread := outline.Read(r.lastSchema)
 	if err != nil || unread != nil {
@@ -174,6 +170,7 @@ func (r *importRun) checkFile(ctx context.Context, table string) error {
 			tables, f.files[t.name] = append(tables, t), filepath.Join(folder, e.Name())
 		}
 	}
+	r.inputTables = slices.Collect(maps.Keys(f.files))
 	return f.checkNumbers(ctx, r.lastSchema, source, target, tables, here.Name(table))
 }
 

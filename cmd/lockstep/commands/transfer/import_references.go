@@ -23,7 +23,7 @@ func (s *growingSchema) fill(ctx context.Context, tables []string, copyTable fun
 	}
 	order, cyclic := doc.Order(tables)
 	changed := s.added != nil
-	s.run.postponed = map[string][]string{}
+	s.run.postponed, s.run.inputTables = map[string][]string{}, tables
 	for _, table := range order {
 		switch name := doc.Name(table); {
 		case s.run.dryRun && len(cyclic[table]) > 0:

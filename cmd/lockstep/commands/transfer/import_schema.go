@@ -10,6 +10,7 @@ import (
 	"lockstep/cmd/lockstep/importer"
 	"lockstep/engine/lang"
 	"lockstep/router/client"
+	"lockstep/router/outline"
 )
 
 // growingSchema is a group's schema, and the tables that an import adds to it.
@@ -43,17 +44,15 @@ func (r *importRun) readSchema(ctx context.Context) (*growingSchema, error) {
 
 // tableNames returns the names and the old names of a schema's tables.
 func tableNames(document []byte) (map[string]bool, error) {
-	var doc struct {
-		Tables map[string]struct {
-			RenamedFrom string `json:"renamed_from"`
-		}
+	doc, err := outline.Read(document)
+	if err != nil {
+		return nil, err
 	}
-	err := cli.DecodeAnswer(document, &doc)
 	known := map[string]bool{}
 	for name, t := range doc.Tables {
 		known[name], known[t.RenamedFrom] = true, true
 	}
-	return known, err
+	return known, nil
 }
 
 // lacks reports whether a table is new. It fails if this run can't create it.

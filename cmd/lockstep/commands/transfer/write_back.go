@@ -14,17 +14,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockstep/cmd/lockstep/cli"
+	"lockstep/cmd/lockstep/internal/command"
 	"lockstep/cmd/lockstep/writeback"
 )
 
 // GroupWriteBack returns the subcommand write-back of lockstep group.
 func GroupWriteBack(a *cli.App) *cobra.Command {
-	var (
-		conn cli.Connection
-		form cli.Format
-		o    writeback.Options
-	)
-	c := &cobra.Command{
+	var o writeback.Options
+	c := command.Remote(a, &cobra.Command{
 		Use:   "write-back SOURCE --to GROUP",
 		Short: "Copy missing rows back from a restored or forked group",
 		Long: `Insert the rows of SOURCE that GROUP doesn't have. That includes rows that were deleted
@@ -49,27 +46,24 @@ A dry run has the exit code that it predicts.`,
   lockstep group write-back bank-before --to bank --tables accounts --where 'row.balance > 0'
   lockstep group write-back bank-before --to bank --overwrite-until 1042`,
 		Args: cobra.ExactArgs(1),
-		RunE: a.Runs(func(cmd *cobra.Command, args []string) error {
-			switch o.Source = args[0]; {
-			case o.Target == "" || o.Target == o.Source:
-				return cli.Usagef("--to: name the group that gets the rows of %s", o.Source)
-			case o.Show < 0:
-				return cli.Usagef("--show: must be 0 or more")
-			case cmd.Flags().Changed("tables") && len(o.Tables) == 0, cmd.Flags().Changed("where") && o.Where == "":
-				return cli.Usagef("--tables and --where can't be empty; leave them out to choose everything")
-			}
-			cl, err := conn.Client()
-			if err != nil {
-				return err
-			}
-			defer cl.Close()
-			ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt)
-			defer stop()
-			return writeBack(ctx, a, cl, form, o)
-		}),
-	}
-	conn.AddFlags(c)
-	form.AddFlag(c)
+	}, func(cmd *cobra.Command, conn *cli.Connection, form cli.Format, args []string) error {
+		switch o.Source = args[0]; {
+		case o.Target == "" || o.Target == o.Source:
+			return cli.Usagef("--to: name the group that gets the rows of %s", o.Source)
+		case o.Show < 0:
+			return cli.Usagef("--show: must be 0 or more")
+		case cmd.Flags().Changed("tables") && len(o.Tables) == 0, cmd.Flags().Changed("where") && o.Where == "":
+			return cli.Usagef("--tables and --where can't be empty; leave them out to choose everything")
+		}
+		cl, err := conn.Client()
+		if err != nil {
+			return err
+		}
+		defer cl.Close()
+		ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt)
+		defer stop()
+		return writeBack(ctx, a, cl, form, o)
+	})
 	c.Flags().StringVar(&o.Target, "to", "", "the `GROUP` that gets the rows")
 	c.Flags().StringSliceVar(&o.Tables, "tables", nil, "only these `TABLES`, in this order (default: all, parents first)")
 	c.Flags().StringVar(&o.Where, "where", "", "only rows of SOURCE for which this `EXPRESSION` over row is true")

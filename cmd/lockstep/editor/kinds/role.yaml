@@ -22,7 +22,7 @@ role:
           - {is: table_rule}
           - {required: [topic], fields: {topic: &topic {type: string, doc: "The name of a declared topic."}}}
     write: {type: array, items: {is: table_rule}, doc: "Tables that their own steps may write and read, or \"*\"."}
-    functions: {is: names, doc: "Functions of the schema that their own steps may evaluate. Format 8."}
+    functions: {is: names, doc: "Functions of the schema that their own steps may evaluate. Before format 8, they may evaluate all."}
     emit: {is: names, doc: "Topics to which their own steps may emit."}
     append: {is: names, doc: "Declared topics to which they may append."}
     consume:

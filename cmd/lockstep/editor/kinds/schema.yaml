@@ -8,7 +8,7 @@ schema:
     schedules: {type: [object, "null"], additionalProperties: {is: schedule}, doc: "Calls that the group makes by itself, exactly once for each due time."}
     time_zones: {type: [array, "null"], items: {type: string}, doc: "The IANA zones that expressions use, such as Europe/Berlin. Their rules are stored with the schema. Language 7."}
 
-scalar_type: {enum: [bool, int, uint, double, decimal, string, bytes, date, timestamp, duration, json]}
+# JSONSchema adds scalar_type, with the names from router/columntype.
 type:
   anyOf: [{is: scalar_type}, {type: array, items: {is: type}, minItems: 1, maxItems: 1}, {is: types}]
 types: {type: object, additionalProperties: {is: type}}

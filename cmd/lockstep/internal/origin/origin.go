@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"lockstep/engine/prose"
 	"lockstep/router/api"
 	"lockstep/router/client"
 )
@@ -88,7 +89,7 @@ func Shared(a, b Origin) uint64 {
 	lineage := func(o Origin) []string {
 		names := []string{o.Group}
 		for _, r := range o.Recoveries {
-			if name, ok := strings.CutPrefix(r.Backup, "a recording of "); ok {
+			if name, ok := prose.RecordedGroup(r.Backup); ok {
 				names = append(names, name)
 			}
 		}

@@ -1,4 +1,4 @@
-"""Makes transfers through one AsyncClient, and prints what it measured as one line of JSON.
+"""Makes transfers or reads through one AsyncClient, and prints its figures as one line of JSON.
 
     PYTHONPATH=src python3 bench/load.py --servers a,b,c --group bank --accounts 10000
 
@@ -11,6 +11,7 @@ import json
 import sys
 import time
 from dataclasses import dataclass, field
+from functools import partial
 from random import random
 
 import lockstep
@@ -27,11 +28,11 @@ class Tally:
     latencies: list[float] = field(default_factory=list)
     aborted: int = 0
 
-    def report(self) -> dict[str, float]:
+    def report(self, counted: str) -> dict[str, float]:
         seconds, cpu = time.perf_counter() - self.began, time.process_time() - self.cpu_began
         ordered = sorted(self.latencies) or [0.0]
         return {
-            "committed": len(self.latencies) - self.aborted,
+            counted: len(self.latencies) - self.aborted,
             "aborted": self.aborted,
             "seconds": seconds,
             "p50_ms": 1000 * ordered[len(ordered) // 2],
@@ -47,15 +48,27 @@ class Load:
         self._tally = Tally()
         self._stopping = False
 
-    async def measure(self, callers: int, warmup: float, duration: float) -> dict[str, float]:
-        running = asyncio.gather(*(self._transfer() for _ in range(callers)))
-        await asyncio.wait([running], timeout=warmup)
+    async def measure(self, options: argparse.Namespace) -> dict[str, float]:
+        reads = options.read is not None
+        work = partial(self._read, options.read) if reads else self._transfer
+        running = asyncio.gather(*(work() for _ in range(options.callers)))
+        await asyncio.wait([running], timeout=options.warmup)
         self._tally = Tally()
-        await asyncio.wait([running], timeout=duration)
-        report = self._tally.report()
+        await asyncio.wait([running], timeout=options.duration)
+        report = self._tally.report("reads" if reads else "committed")
         self._stopping = True
         await running
         return report
+
+    async def _read(self, balance: int) -> None:
+        accounts, count = self._accounts, len(self._accounts)
+        while not self._stopping:
+            account = accounts[int(random() * count)]
+            began = time.perf_counter()
+            row = await self._group.row("accounts", [account])
+            if row is None or row["id"] != account or row["balance"] != balance:
+                raise ValueError(f"the read of {account} gave {row}")
+            self._tally.latencies.append(time.perf_counter() - began)
 
     async def _transfer(self) -> None:
         accounts, count = self._accounts, len(self._accounts)
@@ -78,7 +91,7 @@ class Load:
 
 
 def parse_arguments() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(description="Make transfers through one AsyncClient.")
+    parser = argparse.ArgumentParser(description="Make transfers or reads through one AsyncClient.")
     parser.add_argument("--servers", required=True, help="nodes, separated by commas")
     parser.add_argument("--group", required=True)
     parser.add_argument("--accounts", type=int, required=True, help="how many accounts exist")
@@ -86,6 +99,7 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--callers", type=int, default=64)
     parser.add_argument("--warmup", type=float, default=1, help="in seconds")
     parser.add_argument("--duration", type=float, default=10, help="in seconds")
+    parser.add_argument("--read", type=int, help="read the accounts, which must have this balance")
     options = parser.parse_args()
     if options.accounts < 2 or options.callers < 1 or options.duration <= 0:
         parser.error("give at least 2 accounts, 1 caller and a positive duration")
@@ -95,7 +109,7 @@ def parse_arguments() -> argparse.Namespace:
 async def main(options: argparse.Namespace) -> None:
     async with lockstep.AsyncClient(options.servers) as client:
         load = Load(client.group(options.group), options.prefix, options.accounts)
-        print(json.dumps(await load.measure(options.callers, options.warmup, options.duration)))
+        print(json.dumps(await load.measure(options)))
 
 
 if __name__ == "__main__":

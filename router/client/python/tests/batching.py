@@ -7,6 +7,7 @@ import json
 import threading
 from concurrent import futures
 from functools import partial
+from urllib.parse import parse_qs, urlsplit
 
 from support import COMMITTED, PATIENCE, Async, Mock, eventually, on_loop
 
@@ -26,16 +27,25 @@ def lines_of(exchange):
 
 
 def ids_of(exchange):
-    return [line.get("transaction", line)["id"] for line in lines_of(exchange)]
+    """The id of a row is the first part of its key."""
+    if exchange.command == "GET":
+        return parse_qs(urlsplit(exchange.path).query)["key"][:1]
+    calls = [line.get("transaction") or line.get("query") or line for line in lines_of(exchange)]
+    return [call["row"]["key"][0] if "row" in call else call["id"] for call in calls]
+
+
+def success(id):
+    """Return what passes for an outcome, a row and the answer to a query."""
+    return {**COMMITTED, "id": id, "result": id, "_revision": 7}
 
 
 def commit(exchange, headers=None, end=True):
-    """Answer a single request or a batch. Each outcome has the id of its transaction."""
+    """Answer a single request or a batch. Each answer has the id of its call."""
     if not is_batch(exchange):
-        return exchange.answer({**COMMITTED, "id": ids_of(exchange)[0]}, 200, headers)
+        return exchange.answer(success(ids_of(exchange)[0]), 200, headers)
     exchange.begin(200, STREAMED | (headers or {}))
     for index, id in enumerate(ids_of(exchange)):
-        exchange.line({"index": index, "status": 200, "body": {**COMMITTED, "id": id}})
+        exchange.line({"index": index, "status": 200, "body": success(id)})
     if end:
         exchange.end()
         exchange.close_connection = False
@@ -60,13 +70,22 @@ class Rig:
         self.test, self.kind, self.script = test, kind, script
         self.seen, self.holding, self.holders = [], [], []
         self.mocks = [Mock(test, partial(self.serve, n)) for n in range(count)]
-        self.client = kind.new_client([server.address for server in self.mocks], **options)
+        servers = [server.address for server in self.mocks]
+        nearby = [servers[n] for n in options.pop("nearby", ())]
+        self.client = kind.new_client(servers, nearby=nearby, **options)
         test.addCleanup(self.client.close)
         self.core = getattr(self.client, "target", self.client)._core
         self.group = getattr(self.client, "target", self.client).group("bank")
 
+    @property
+    def batches(self):
+        return self.core.batches
+
+    def call(self, id, params, **options):
+        return self.group.call("p", params, id=id, **options)
+
     def serve(self, server, exchange):
-        if b'"hold"' in exchange.body:
+        if "hold" in ids_of(exchange):
             self.holding.append(released := threading.Event())
             released.wait(PATIENCE)
             return commit(exchange)
@@ -75,7 +94,7 @@ class Rig:
 
     def start(self, id, params=None, **options):
         """Begin a call with this thread's context, and return its future."""
-        call = partial(self.group.call, "p", params, id=id, **options)
+        call = partial(self.call, id, params, **options)
         if self.kind is Async:
             loop = on_loop(running_loop())
             return asyncio.run_coroutine_threadsafe(call(), loop)
@@ -87,19 +106,19 @@ class Rig:
 
     def hold(self):
         """Keep so many requests in flight that further calls wait until `release`."""
-        eventually(lambda: not self.core.batches._lanes)
-        self.core.batches.linger = PATIENCE
+        eventually(lambda: not self.batches._lanes)
+        self.batches.linger = PATIENCE
         for n in range(_batch.BUSY_REQUESTS):
             self.holders.append(self.start("hold"))
             eventually(lambda n=n: len(self.holding) > n)
 
     def queued(self):
-        lanes = list(self.core.batches._lanes.values())
+        lanes = list(self.batches._lanes.values())
         return [call for lane in lanes if (queue := lane.queue) for call in list(queue.waiting)]
 
     def enqueue(self, id, params=None, **options):
-        call, member = self.start(id, params, **options), f'"id":"{id}"'.encode()
-        eventually(lambda: call.done() or any(member in other.document for other in self.queued()))
+        call, member = self.start(id, params, **options), f'"{id}"'.encode()
+        eventually(lambda: call.done() or any(member in other.members for other in self.queued()))
         return call
 
     def release(self):
@@ -108,6 +127,7 @@ class Rig:
         for holder in self.holders:
             holder.result(PATIENCE)
         self.holding, self.holders = [], []
+        eventually(lambda: not self.queued())  # or the test's next call could still join them
 
     def together(self, *ids):
         self.hold()
@@ -125,7 +145,7 @@ class Rig:
             futures.wait(calls, PATIENCE)
             if left() if left else any(seen[2] == list(ids) for seen in self.seen):
                 return calls
-            self.core.batches._avoidance._avoided.clear()
+            self.batches._avoidance._avoided.clear()
         raise AssertionError("the calls never left in a batch")
 
     def check_committed(self, calls, *requests):

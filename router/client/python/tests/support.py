@@ -7,8 +7,9 @@ import socket
 import sys
 import threading
 import time
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from unittest import mock
 
 import lockstep
 
@@ -104,6 +105,15 @@ def eventually(condition):
             raise AssertionError("the condition never became true")
         time.sleep(0.02)
     return value
+
+
+@contextmanager
+def skipping_time():
+    """Yield a function that skips seconds, so that limits can be long enough for a busy machine."""
+    skipped, now = [], time.monotonic
+    quiet = mock.patch("asyncio.log.logger.warning")  # it would report each skip as a slow callback
+    with quiet, mock.patch("time.monotonic", lambda: now() + sum(skipped)):
+        yield skipped.append
 
 
 def refusing(test):

@@ -10,7 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 from datetime import timedelta
 from json import loads
 
-from support import COMMITTED, Async, Blocking, Mock, eventually, problem
+from support import COMMITTED, Async, Blocking, Mock, eventually, problem, skipping_time
 
 import lockstep
 
@@ -290,6 +290,25 @@ class AsyncHandlers(Async, Handlers):
 
         self.consumer.work(handle, stop=self.stop)
         self.assertEqual([action for action, _ in self.settled], ["ack"])
+
+    def test_a_plain_function_keeps_its_lease_while_it_blocks_the_loop(self):
+        def serve(exchange):
+            if "receive" not in exchange.path:
+                return self.serve(exchange)
+            self.stop.set()
+            return exchange.answer({"lease": "300s", "messages": [MESSAGE]})
+
+        def handle(_):
+            for n in range(4):  # these renewals take more than one lease
+                skip(110)
+                eventually(lambda n=n: len(self.settled) > n)
+            return asyncio.create_task(asyncio.to_thread(int))  # it needs the loop's thread
+
+        consumer = self.client(Mock(self, serve).address).group("g").topic("t").consumer("c")
+        with self.assertLogs("lockstep", "WARNING") as logs, skipping_time() as skip:
+            consumer.work(handle, stop=self.stop, grace=3600, on_error=self.errors.append)
+        self.assertEqual({action for action, _ in self.settled}, {"extend", "ack"})
+        self.assertEqual((self.errors, len(logs.output)), ([], 1))
 
     def test_a_slow_on_error_delays_nothing(self):
         async def on_error(error):

@@ -121,6 +121,7 @@ class Nearby(unittest.TestCase):
                 self.subTest(call.__name__),
                 mock.patch("lockstep._avoidance.time", clock),
                 mock.patch("lockstep._nearby.time", clock),
+                mock.patch("lockstep._core.time", clock),
             ):
                 asyncio.run(run(call))
 

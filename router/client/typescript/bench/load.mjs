@@ -1,4 +1,4 @@
-// Makes transfers between random accounts through one client, and prints what it measured as a line of JSON.
+// Makes transfers between random accounts through one client, or reads them, and prints its figures as a line of JSON.
 // The program bench starts the cluster, opens the accounts and runs this one. Build the package first.
 import { parseArgs } from "node:util";
 import { Client, LockstepError } from "lockstep-client";
@@ -14,6 +14,7 @@ const { values: flags } = parseArgs({
     callers: { type: "string", default: "64" },
     warmup: { type: "string", default: "2" },
     duration: { type: "string", default: "10" },
+    read: { type: "string" }, // read the accounts, which must have this balance
     "no-batches": { type: "boolean", default: false },
   },
 });
@@ -57,6 +58,17 @@ async function transfer() {
   }
 }
 
+async function read() {
+  const balance = amount("read", 0);
+  while (running) {
+    const id = accounts[below(accounts.length)];
+    const began = performance.now();
+    const row = await bank.row("accounts", [id]);
+    if (row?.id !== id || row.balance !== balance) throw new Error(`the read of ${id} gave ${JSON.stringify(row)}`);
+    latencies.push(performance.now() - began);
+  }
+}
+
 async function measure() {
   await pass(warmup);
   [latencies, aborted] = [[], 0];
@@ -67,10 +79,11 @@ async function measure() {
   const { user, system } = process.cpuUsage(cpuBefore);
   const sorted = Float64Array.from(latencies).sort();
   const [p50_ms, p99_ms] = [0.5, 0.99].map((share) => sorted[Math.floor(share * sorted.length)] ?? 0);
-  return { committed: sorted.length - aborted, aborted, seconds, p50_ms, p99_ms, cpu_seconds: (user + system) / 1e6 };
+  const counts = flags.read ? { reads: sorted.length } : { committed: sorted.length - aborted, aborted };
+  return { ...counts, seconds, p50_ms, p99_ms, cpu_seconds: (user + system) / 1e6 };
 }
 
 // An error that nobody catches ends Node with the exit code 1.
-const [result] = await Promise.all([measure(), ...Array.from({ length: callers }, transfer)]);
+const [result] = await Promise.all([measure(), ...Array.from({ length: callers }, flags.read ? read : transfer)]);
 client.close();
 console.log(JSON.stringify(result));

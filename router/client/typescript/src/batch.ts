@@ -1,5 +1,5 @@
 import type { Avoidance } from "./avoidance.js";
-import { excerpt, parseObject, problemOf } from "./errors.js";
+import { excerpt, hasCode, parseObject, problemOf, refusedAt } from "./errors.js";
 import { isObject } from "./json.js";
 import type { Reply, Whole } from "./reply.js";
 import { now, Scope } from "./time.js";
@@ -86,16 +86,30 @@ export class Batch {
   }
 
   #answer(reply: Reply, text: string): void {
-    const { index, status, retry_after, body } = parseObject(text) ?? {};
+    const { index, status, retry_after, revision, body } = parseObject(text) ?? {};
     if (typeof index !== "number" || this.#answered[index] !== false || typeof status !== "number" || !isObject(body)) {
       throw new Error(`${reply.server} answered a batch with a line that fits no call: ${excerpt(text)}`);
     }
     this.#answered[index] = true;
     this.#unanswered--;
     this.sender.avoided.heard(reply.server);
-    const header: Whole["header"] =
-      retry_after === undefined ? reply.header : (name) => (name === "retry-after" ? `${retry_after}` : undefined);
-    this.#take(index)?.resolve({ server: reply.server, status, header, text, body });
+    const member = this.#take(index);
+    if (!member) return;
+    if (
+      status === 400 &&
+      !member.sending.request.write &&
+      takesNoReads(problemOf(text, reply.server, status, undefined, body))
+    ) {
+      this.sender.avoided.tried(reply.server, false);
+      member.tries.reached = true;
+      this.sender.alone(member);
+      return;
+    }
+    const header: Whole["header"] = (name) => {
+      if (name === "retry-after") return retry_after?.toString();
+      return name === "lockstep-revision" ? revision?.toString() : reply.header(name);
+    };
+    member.resolve({ server: reply.server, status, header, text, body });
   }
 
   /** A released node or a proxy doesn't take batches. Each call gets its own answer instead. */
@@ -108,7 +122,7 @@ export class Batch {
       const member = this.#take(index);
       if (!member) continue;
       member.tries.reached = true;
-      member.tries.doubt ||= doubt;
+      member.tries.doubt ||= doubt && member.sending.request.write;
       this.sender.alone(member);
     }
   }
@@ -125,4 +139,9 @@ export class Batch {
     if (this.#unanswered > 0) this.#scope.abort();
     else this.#scope.limit(endPatience);
   }
+}
+
+/** Recognizes a node whose batches take only transactions. */
+function takesNoReads(refusal: unknown): boolean {
+  return hasCode(refusal, "malformed") && ["/row", "/query"].some((pointer) => refusedAt(refusal, pointer));
 }

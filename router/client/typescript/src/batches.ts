@@ -1,10 +1,11 @@
 import { Avoidance } from "./avoidance.js";
 import { Batch, type Member, type Sender } from "./batch.js";
+import type { Query } from "./options.js";
 import type { Whole } from "./reply.js";
 import { now } from "./time.js";
 import { Unreachable } from "./transport.js";
 import type { Tries } from "./tries.js";
-import { type Carrier, ndjson, plainHeaders, type Sending, secondsUntil, type Wire } from "./wire.js";
+import { type Carrier, ndjson, noHeaders, plainHeaders, type Sending, secondsUntil, type Wire } from "./wire.js";
 
 /** Nodes take no more lines. */
 const maxLines = 128;
@@ -16,6 +17,11 @@ const maxDocumentBytes = 16 << 10;
 const busyRequests = 4;
 /** Calls gather for at most this time, because the requests in flight may be slow. */
 const longestGathering = 1;
+/**
+ * So many reads are worth a request. They wait for no others, and twice as many for an idle server are divided, so that
+ * the client handles the answers of one half while the node reads the other. Transactions gain more from one commit.
+ */
+const enoughReads = 20;
 /** The time without batches to a server after one has failed. */
 const firstAvoidance = 1000;
 const longestAvoidance = 60_000;
@@ -27,6 +33,10 @@ const lineMembers = new Map([
   ["tracestate", "tracestate"],
 ]);
 
+/** These headers would apply to the batch, so their calls go alone. */
+const unsharedHeaders = ["idempotency-key", "request-timeout"];
+const unsharedReadHeaders = [...unsharedHeaders, "accept", "if-none-match"];
+
 let detached = (send: () => void): void => send();
 
 /** Sets the function that runs a batch outside the async context of its calls. Only Node's entry point has one. */
@@ -34,7 +44,10 @@ export function detachWith(run: typeof detached): void {
   detached = run;
 }
 
-/** Combines transactions that are made at the same time into one request. */
+/** Reports whether calls to a server may share a request now. */
+export type MayShare = (server: string) => boolean;
+
+/** Combines calls that are made at the same time into one request. */
 export class Batches {
   readonly avoided = new Avoidance(firstAvoidance, longestAvoidance);
   /** The queues with calls that wait or are in flight, by server and path. */
@@ -43,23 +56,26 @@ export class Batches {
   constructor(
     readonly wire: Wire,
     readonly closed: AbortSignal,
+    private readonly mayShare: MayShare,
   ) {}
 
-  /** The carrier sends a transaction together with others, if there are any. path is the group's route for batches. */
+  /** The carrier sends a call together with others, if there are any. path is the group's route for batches. */
   carrier(path: string, tries: Tries): Carrier<Whole> {
-    return (sending) => this.#send(path, sending, tries);
+    return (sending) => this.send(path, sending, tries);
   }
 
-  #send(path: string, sending: Sending, tries: Tries): Promise<Whole> {
+  send(path: string, sending: Sending, tries: Tries): Promise<Whole> {
     const { server } = sending;
     if (this.avoided.has(server)) return this.wire.whole(sending);
     const queues = this.#queues.get(server) ?? new Map<string, Queue>();
     let queue = queues.get(path);
     if (!queue) {
+      if (!this.mayShare(server)) return this.wire.whole(sending);
       queue = new Queue(
         this.wire,
         this.avoided,
         this.closed,
+        this.mayShare,
         path,
         (idle) => queues.get(path) === idle && queues.delete(path),
       );
@@ -92,6 +108,7 @@ class Queue implements Sender {
     readonly wire: Wire,
     readonly avoided: Avoidance,
     readonly closed: AbortSignal,
+    private readonly mayShare: MayShare,
     private readonly path: string,
     private readonly forget: (queue: Queue) => void,
   ) {}
@@ -99,7 +116,10 @@ class Queue implements Sender {
   async add(sending: Sending, tries: Tries): Promise<Whole> {
     const answer = await new Promise<Whole | undefined>((resolve, reject) => {
       sending.scope.watch(() => reject(new Unreachable(sending.scope.signal.reason, true)));
-      this.#members.push({ sending, tries, resolve, reject });
+      const count = this.#members.push({ sending, tries, resolve, reject });
+      if (count === enoughReads && !sending.request.write && this.#inFlight < busyRequests) {
+        void Promise.resolve().then(() => this.flush());
+      }
       this.#schedule();
     });
     if (answer) return answer;
@@ -120,6 +140,8 @@ class Queue implements Sender {
     this.#timer = undefined;
     const drafts = new Map<string, Draft>();
     const time = now();
+    const divide = this.#inFlight === 0 && members.length >= 2 * enoughReads && !members[0]?.sending.request.write;
+    const mostLines = divide ? Math.min(Math.ceil(members.length / 2), maxLines) : maxLines;
     for (const member of members) {
       const { server, scope } = member.sending;
       if (scope.aborted) continue;
@@ -130,7 +152,7 @@ class Queue implements Sender {
         continue;
       }
       let draft = drafts.get(line.shared);
-      if (!draft || draft.members.length === maxLines || draft.bytes + line.bytes > maxBytes) {
+      if (!draft || draft.members.length === mostLines || draft.bytes + line.bytes > maxBytes) {
         if (draft) this.#send(draft);
         draft = { members: [], body: "", bytes: 0 };
         drafts.set(line.shared, draft);
@@ -175,13 +197,18 @@ class Queue implements Sender {
 
   #send({ members, body }: Draft): void {
     const first = members[0] as Member;
-    if (members.length === 1) return void this.alone(first);
     const { server, token, request } = first.sending;
+    // A patch may be younger than this queue.
+    if (members.length === 1 || !this.mayShare(server)) {
+      for (const member of members) this.alone(member);
+      return;
+    }
     const headers: Record<string, string> = { ...request.headers, "content-type": ndjson };
     for (const name of lineMembers.keys()) if (name in headers) delete headers[name];
     this.#inFlight++;
     const batch = new Batch(this, members);
-    detached(() => void batch.send({ server, token, request: { ...request, target: this.path, headers, body } }));
+    const post = { method: "POST", target: this.path, write: request.write, readBatch: !request.write, headers, body };
+    detached(() => void batch.send({ server, token, request: post }));
   }
 }
 
@@ -190,20 +217,35 @@ function inHiddenPage(): boolean {
   return (globalThis as { document?: { hidden?: boolean } }).document?.hidden === true;
 }
 
+/** Returns the line of a Request. A read whose options no line can express goes alone, and the node judges them. */
+export function readLine(kind: "row" | "query", document: string, freshness: Query): string | undefined {
+  let line = `"${kind}":${document}`; // it comes first, so that it is the member that earlier nodes refuse
+  for (const name of Object.keys(freshness)) {
+    const value = freshness[name];
+    if (value === undefined) continue;
+    const fits =
+      name === "consistency" ? value && typeof value === "string" : Number.isSafeInteger(value) && +value >= 0;
+    if (!fits) return undefined;
+    line += `,"${name}":${JSON.stringify(value)}`;
+  }
+  return line;
+}
+
 /**
  * Returns a call's line, unless it must go alone. shared is equal for calls that may share a request. The document
  * comes from stringify, so it is one JSON value without a line break.
  */
 function lineOf({ request, token, due }: Sending, time: number) {
-  const { headers, body } = request;
-  if (typeof body !== "string") return undefined;
-  const documentBytes = byteLength(body);
+  const { headers, line } = request;
+  const document = line ?? request.body;
+  if (typeof document !== "string") return undefined;
+  const documentBytes = byteLength(document);
   if (documentBytes > maxDocumentBytes) return undefined;
-  let head = `{"timeout":${secondsUntil(due, time)}`;
+  let head = `"timeout":${secondsUntil(due, time)}`;
   let shared = token ?? "";
   let bytes = head.length;
-  if (headers !== plainHeaders) {
-    if ("idempotency-key" in headers || "request-timeout" in headers) return undefined; // they would apply to the batch
+  if (headers !== plainHeaders && headers !== noHeaders) {
+    if ((line ? unsharedReadHeaders : unsharedHeaders).some((name) => name in headers)) return undefined;
     for (const name of Object.keys(headers).sort()) {
       const member = lineMembers.get(name);
       if (member) head += `,"${member}":${JSON.stringify(headers[name])}`;
@@ -211,10 +253,12 @@ function lineOf({ request, token, due }: Sending, time: number) {
     }
     bytes = byteLength(head);
   }
-  const text = `${head},"transaction":${body}}\n`;
-  return { text, shared, bytes: bytes + documentBytes + (text.length - head.length - body.length) };
+  const text = line ? `{${line},${head}}\n` : `{${head},"transaction":${document}}\n`;
+  return { text, shared, bytes: bytes + documentBytes + (text.length - head.length - document.length) };
 }
 
+/** For a short text, it returns an upper bound, which is cheaper. */
 function byteLength(text: string): number {
+  if (text.length <= 256) return 3 * text.length;
   return /[^ -~]/.test(text) ? new TextEncoder().encode(text).length : text.length;
 }

@@ -39,9 +39,9 @@ export interface ClientOptions {
   /** Compresses large bodies and asks for compressed answers. Nodes of earlier versions refuse such bodies. */
   compression?: "gzip";
   /**
-   * Whether concurrent transactions share requests. It is true by default, unless fetch is given. A fetch, also a
-   * patched global one, and a patched node:http see a batch as one request. If they add each caller's credentials,
-   * for example from AsyncLocalStorage, this must be false.
+   * Whether concurrent transactions, and concurrent reads, share requests. By default they do, unless fetch is given,
+   * or the global fetch or node:http is patched. Set it to true only if such code treats all callers alike: it sees a
+   * batch as one request, so it can't add each caller's credentials.
    */
   batches?: boolean;
   /** Is told of each failed attempt that will be repeated. */
@@ -94,11 +94,12 @@ export class Client {
     if (!options?.servers?.length)
       throw new TypeError('name at least one node: new Client({ servers: ["127.0.0.1:7400"] })');
     check(options, tuningNames, "servers", "token", "tls");
-    const { servers, tls, compression, batches = !options.fetch } = options;
+    const { servers, tls, compression, batches } = options;
     check(tls ?? {}, ["ca", "cert", "key"]);
     if (!tls?.cert !== !tls?.key) throw new TypeError("give both tls.cert and tls.key, or neither");
     if (compression !== undefined && compression !== "gzip") throw new TypeError('the only compression is "gzip"');
-    if (typeof batches !== "boolean") throw new TypeError("the option batches must be true or false");
+    if (batches !== undefined && typeof batches !== "boolean")
+      throw new TypeError("the option batches must be true or false");
     const urls = baseUrls(servers, tls ? "https" : "http");
     const nearby = [...new Set(baseUrls(options.nearby || [], tls ? "https" : "http"))];
     const stranger = nearby.find((server) => !urls.includes(server));
@@ -118,7 +119,8 @@ export class Client {
       shortcutPatience: options.shortcutPatience ?? 200,
       onRetry: options.onRetry && new Listener("onRetry", options.onRetry).tell,
     };
-    this.#cluster = new Cluster(urls, wire, patience, batches, nearby);
+    const mayShare = (server: string) => batches ?? !transport.isHooked(server);
+    this.#cluster = new Cluster(urls, wire, patience, batches === false ? undefined : mayShare, nearby);
   }
 
   /**

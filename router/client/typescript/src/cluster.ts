@@ -1,4 +1,4 @@
-import { Batches } from "./batches.js";
+import { Batches, type MayShare } from "./batches.js";
 import { cancelled, excerpt, LockstepError } from "./errors.js";
 import { Nearby, type Read, rotated } from "./nearby.js";
 import type { CallOptions } from "./options.js";
@@ -6,7 +6,7 @@ import { Primaries } from "./primaries.js";
 import type { Reply, Whole } from "./reply.js";
 import { now, Scope, sleep } from "./time.js";
 import { Tries } from "./tries.js";
-import { ndjson, type Request, type Wire } from "./wire.js";
+import { type Carried, ndjson, type Request, type Wire } from "./wire.js";
 
 /** The client waits this much longer than the server, so that the server's answer arrives in time. */
 const answerGrace = 250;
@@ -52,11 +52,19 @@ export interface Patience {
 /** left is the time of the whole call. The attempt ends after most, but the server isn't told that. */
 type Attempt<T> = (server: string, left: number, most: number, tries: Tries) => Promise<T>;
 
+/** The first attempt of a read, which was made before the loop of attempts. */
+interface FirstAttempt extends Carried<Whole> {
+  began: number;
+  tries: Tries;
+}
+
 /** Repeats a request on one server after another, until there is an answer or the time is up. */
 export class Cluster {
   readonly #primaries = new Primaries();
   readonly #closed = new Scope();
   readonly #batches: Batches | undefined;
+  /** Reads have their own, so that they wait for no commit, and a server can refuse only them. */
+  readonly #readBatches: Batches | undefined;
   readonly #nearby: Nearby;
   #current = 0;
 
@@ -64,11 +72,12 @@ export class Cluster {
     readonly servers: readonly string[],
     readonly wire: Wire,
     readonly patience: Patience,
-    batches: boolean,
+    mayShare: MayShare | undefined,
     nearby: readonly string[],
   ) {
     this.#nearby = new Nearby(nearby);
-    this.#batches = batches ? new Batches(wire, this.#closed.signal) : undefined;
+    this.#batches = mayShare && new Batches(wire, this.#closed.signal, mayShare);
+    this.#readBatches = mayShare && new Batches(wire, this.#closed.signal, mayShare);
   }
 
   /** The server that answered last. */
@@ -88,22 +97,50 @@ export class Cluster {
     return (await this.fetch<T>(call, options)).body;
   }
 
+  /**
+   * Like json, for a read that may share a request. The loop of attempts is a large part of such a read's cost, so
+   * it begins only if the first attempt is no plain success.
+   */
+  async read<T>(call: Call & { batchPath: string }, options: CallOptions): Promise<T> {
+    const batches = this.#readBatches;
+    const began = now();
+    const asked = Math.min(askedTime(options.timeout ?? this.patience.timeout), this.#attemptLimit(call));
+    const usual =
+      batches && call.line && this.#nearby.servers.length === 0 && !this.#closed.aborted && !options.signal?.aborted;
+    const sending = usual && this.wire.begin(this.current, call, began + asked, options);
+    if (!sending) return await this.json(call, options);
+    const tries = new Tries(this.servers, false);
+    sending.scope.limit(asked + answerGrace);
+    const answer = batches.send(call.batchPath, sending, tries);
+    try {
+      const whole = await answer;
+      checkRevision(call, whole);
+      if (whole.status === 200) return bodyOf(call, whole) as T;
+    } catch {
+      // The loop meets the same error, and judges it.
+    } finally {
+      sending.scope.close();
+    }
+    return (await this.fetch<T>(call, options, false, { sending, answer, began, tries })).body;
+  }
+
   /** Returns a whole answer. With anyType, one that doesn't claim to be JSON is returned as text. */
-  async fetch<T>(call: Call, options: CallOptions, anyType = false): Promise<Answer<T>> {
-    const request = await this.wire.prepare(call, options.headers);
-    const { batchPath } = call;
-    let batches = this.#batches;
-    return await this.#repeat(call, options, async (server, left, most, tries) => {
+  async fetch<T>(call: Call, options: CallOptions, anyType = false, first?: FirstAttempt): Promise<Answer<T>> {
+    const request = first?.sending.request ?? (await this.wire.prepare(call, options.headers));
+    const batchPath = call.write || call.line ? call.batchPath : undefined;
+    let batches = call.write ? this.#batches : this.#readBatches;
+    const attempt: Attempt<Answer<T>> = async (server, left, most, tries) => {
       const asked = Math.min(askedTime(left), this.#attemptLimit(call));
       const limit = Math.min(asked + answerGrace, most);
-      const carrier = batchPath === undefined ? undefined : batches?.carrier(batchPath, tries);
+      const carrier = batches && batchPath ? (first ?? batches.carrier(batchPath, tries)) : undefined;
       batches = undefined; // only the first attempt may share a request
       const answer = await this.wire.fetch(server, request, limit, asked, options.signal, carrier);
       checkRevision(call, answer);
       if (call.group !== undefined) this.#learnPrimary(call.group, answer);
       const plain = anyType && !answer.header("content-type")?.startsWith("application/json");
       return { body: (plain ? answer.text : bodyOf(call, answer)) as T, status: answer.status, header: answer.header };
-    });
+    };
+    return await this.#repeat(call, options, attempt, first);
   }
 
   /** Returns an answer of lines or content as soon as it begins. The server gets a deadline only if the call is long. */
@@ -134,6 +171,7 @@ export class Cluster {
   close(): void {
     this.#closed.abort(new Error("the client was closed"));
     this.#batches?.close();
+    this.#readBatches?.close();
     this.wire.close();
   }
 
@@ -144,24 +182,30 @@ export class Cluster {
     return tries.problem?.code === "no_quorum" && !tries.doubt && since >= this.patience.quorumPatience;
   }
 
-  async #repeat<T extends Pick<Reply, "header">>(call: Call, options: CallOptions, attempt: Attempt<T>): Promise<T> {
+  async #repeat<T extends Pick<Reply, "header">>(
+    call: Call,
+    options: CallOptions,
+    attempt: Attempt<T>,
+    first?: FirstAttempt,
+  ): Promise<T> {
     const { signal } = options;
-    const began = now();
+    const began = first?.began ?? now();
     const deadline = began + (options.timeout ?? this.patience.timeout + (call.wait ?? 0));
     const left = () => deadline - now();
-    const tries = new Tries(this.servers, call.write ?? false, call.id);
-    tries.reached = call.resumed ?? false;
+    const tries = first?.tries ?? new Tries(this.servers, call.write ?? false, call.id);
+    tries.reached ||= call.resumed ?? false;
     const checkRunning = () => {
       const outcome = tries.doubt ? "unknown" : "not_applied";
       if (signal?.aborted) throw cancelled(signal, outcome, call.id);
       this.checkOpen(outcome, call.id);
     };
     checkRunning();
-    const direct = await this.#shortcut(call, tries, left(), signal, attempt);
+    const direct = call.group !== undefined && (await this.#shortcut(call, tries, left(), signal, attempt));
     if (direct) return direct;
     const read = this.#nearby.readOf(call);
     const order = read ? this.#nearby.order(read, rotated(this.servers, this.#current)) : this.servers;
-    for (let n = read ? 0 : this.#current; ; n++) {
+    const start = first ? order.indexOf(first.sending.server) : this.#current;
+    for (let n = read ? 0 : start; ; n++) {
       checkRunning();
       const server = order[n % order.length] as string;
       const near = this.#prefers(read, server);

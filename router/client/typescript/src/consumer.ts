@@ -44,6 +44,8 @@ export interface ConsumerInfo {
   dead: number;
   oldest?: string;
   last_error?: string;
+  /** Likely mistakes in the filter. Only `put` returns them. */
+  warnings?: string[];
 }
 
 export interface ReceiveOptions extends CallOptions {

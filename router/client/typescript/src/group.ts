@@ -1,3 +1,4 @@
+import { readLine } from "./batches.js";
 import { type Attempt, type Certified, type CertifyOptions, certify } from "./certify.js";
 import { type ChangeEvent, type ChangesOptions, changes } from "./changes.js";
 import type { Cluster } from "./cluster.js";
@@ -25,9 +26,11 @@ import {
   type Key,
   keyTexts,
   pathOf,
+  quoted,
   type ReadOptions,
   readNames,
   readQuery,
+  segmentOf,
   type WriteOptions,
   writeNames,
 } from "./options.js";
@@ -67,7 +70,7 @@ export class Group {
   readonly files: Files;
   readonly #cluster: Cluster;
   readonly #columns: Columns;
-  #routes: { single: string; batch: string } | undefined;
+  #knownRoutes: Record<"transactions" | "batch" | "query" | "tables", string> | undefined;
 
   constructor(cluster: Cluster, name: string) {
     this.#cluster = cluster;
@@ -94,10 +97,9 @@ export class Group {
 
   async #transact<T>(document: Transaction, options: TransactOptions): Promise<Outcome<T>> {
     const { id, body } = identified(document, options.id);
-    this.#routes ??= { single: this.#path("transactions"), batch: this.#path("batch") };
     const call = {
       method: "POST",
-      path: this.#routes.single,
+      path: this.#routes.transactions,
       batchPath: this.#routes.batch,
       body,
       id,
@@ -156,12 +158,17 @@ export class Group {
   async query<T = unknown>(document: QueryDocument, options: QueryOptions = {}): Promise<QueryResult<T>> {
     check(options, readNames, "shape", "paramShape", "limit", "after", "explain");
     const { limit, after, explain } = options;
-    const query = { ...readQuery(options), limit, after, explain };
-    const call = { method: "POST", path: this.#path("query"), query, valid: hasRevision };
-    const answer = await sendDescribed(described(encoded(document, options)), (form) =>
-      this.#cluster.json<QueryResult>({ ...call, body: stringify(form) }, options),
-    );
-    return { ...answer, result: shaped<T>(options.shape, answer.result) };
+    const plain = limit === undefined && after === undefined && explain === undefined;
+    const query = plain ? readQuery(options) : { limit, after, explain, ...readQuery(options) };
+    const { query: path, batch: batchPath } = this.#routes;
+    const answer = await sendDescribed(described(encoded(document, options)), (form) => {
+      const body = stringify(form);
+      const line = plain ? readLine("query", body, query) : undefined;
+      const call = { method: "POST", path, query, body, batchPath, line, valid: hasRevision };
+      return this.#cluster.read<QueryResult<T>>(call, options);
+    });
+    answer.result = shaped<T>(options.shape, answer.result);
+    return answer;
   }
 
   /** Iterates over the pages of a query's scan. Each is read at its own revision, unless atRevision is set. */
@@ -177,14 +184,15 @@ export class Group {
   /** Returns a row, or null if there is none. */
   async row<T = Row>(table: string, key: Key, options: RowOptions = {}): Promise<T | null> {
     check(options, readNames, "shape");
-    const query = { ...readQuery(options), key: keyTexts(key) };
-    if (query.key.length === 0) throw new TypeError("a key needs at least one value");
+    const texts = keyTexts(key);
+    if (texts.length === 0) throw new TypeError("a key needs at least one value");
+    const path = `${this.#routes.tables}/${segmentOf(table)}/rows`;
+    const query = readQuery(options);
+    const line = readLine("row", `{"table":${quoted(table)},"key":[${texts.map(quoted).join()}]}`, query);
+    query.key = texts; // on Node, a copy with a further member is many times slower
+    const call = { method: "GET", path, query, batchPath: this.#routes.batch, line, valid: hasRevision };
     try {
-      const row = await this.#cluster.json(
-        { method: "GET", path: this.#path("tables", table, "rows"), query, valid: hasRevision },
-        options,
-      );
-      return shaped<T>(options.shape, row);
+      return shaped<T>(options.shape, await this.#cluster.read(call, options));
     } catch (error) {
       if (hasCode(error, "not_found")) return null;
       if (refusedAt(error, "?key")) {
@@ -250,6 +258,19 @@ export class Group {
     check(options, callNames);
     const path = this.#path("transactions", id, decision);
     return this.#cluster.json({ method: "POST", path, id, group: this.name, write: true, valid: isOutcome }, options);
+  }
+
+  /** The paths of frequent calls. They are made on first use, because a wrong name fails the call. */
+  get #routes() {
+    if (this.#knownRoutes) return this.#knownRoutes;
+    const path = this.#path();
+    this.#knownRoutes = {
+      transactions: `${path}/transactions`,
+      batch: `${path}/batch`,
+      query: `${path}/query`,
+      tables: `${path}/tables`,
+    };
+    return this.#knownRoutes;
   }
 
   #path(...rest: string[]): string {

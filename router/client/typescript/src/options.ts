@@ -50,7 +50,8 @@ export function check(options: object, names: readonly string[], ...more: string
     const example = names.includes("id") ? '{ id: "my-id" }' : `{ ${more[0] ?? names[0]}: … }`;
     throw new TypeError(`the options must be an object such as ${example}, not ${kindOf(options)}`);
   }
-  for (const [name, value] of Object.entries(options)) {
+  for (const name of Object.keys(options)) {
+    const value = options[name];
     if (!names.includes(name) && !more.includes(name)) {
       throw new TypeError(`there is no option "${name}"; the options are ${[...more, ...names].join(", ")}`);
     }
@@ -67,6 +68,7 @@ export function check(options: object, names: readonly string[], ...more: string
 export type Query = Record<string, string | number | boolean | readonly string[] | undefined>;
 
 export function readQuery(options: ReadOptions): Query {
+  if ((options.consistency ?? options.minRevision ?? options.maxLag ?? options.atRevision) === undefined) return {};
   return {
     consistency: options.consistency,
     min_revision: options.minRevision ?? (options.consistency === "session" ? 0 : undefined),
@@ -85,13 +87,14 @@ export const keyValues = (key: Key): readonly KeyValue[] => (Array.isArray(key) 
 /** Formats a key for a URL. */
 export function keyTexts(key: Key): string[] {
   return keyValues(key).map((value) => {
+    if (typeof value === "string") return value;
     if (value instanceof Uint8Array) return toBase64Url(value);
     if (value instanceof Typed) return value.text;
     if (value instanceof Date) return value.toISOString();
     if (typeof value === "number" && !(Math.abs(value) <= Number.MAX_SAFE_INTEGER)) {
       throw new TypeError(`the key ${value} is not exact: use a bigint`);
     }
-    if (["string", "number", "bigint", "boolean"].includes(typeof value)) return String(value);
+    if (["number", "bigint", "boolean"].includes(typeof value)) return String(value);
     if (isObject(value)) {
       throw new TypeError(
         `the key is an object {${Object.keys(value)}}: give only the value, or an array with a value for each column`,
@@ -105,14 +108,22 @@ export function keyTexts(key: Key): string[] {
 
 /** Joins names to a path below /v1. */
 export function pathOf(...names: string[]): string {
-  for (const name of names) {
-    // URLs resolve dots even if they are escaped, so such a name would reach another route.
-    if (typeof name !== "string" || /^\.{0,2}$/.test(name)) {
-      throw new TypeError(`${JSON.stringify(name)} can't be a name in a URL`);
-    }
-  }
-  return `/v1/${names.map(encodeURIComponent).join("/")}`;
+  return `/v1/${names.map(segmentOf).join("/")}`;
 }
+
+/** Escapes one name of a path. */
+export function segmentOf(name: string): string {
+  // URLs resolve dots even if they are escaped, so such a name would reach another route.
+  if (typeof name !== "string" || /^\.{0,2}$/.test(name)) {
+    throw new TypeError(`${JSON.stringify(name)} can't be a name in a URL`);
+  }
+  return escaped(name);
+}
+
+/** Most names and keys need no escapes. Finding that out is several times cheaper than escaping. */
+const plainWord = /^[\w-]*$/;
+export const escaped = (text: string): string => (plainWord.test(text) ? text : encodeURIComponent(text));
+export const quoted = (text: string): string => (plainWord.test(text) ? `"${text}"` : JSON.stringify(text));
 
 /** An id has 22 characters of base64url. Asking for random bytes is slow, so one request serves many ids. */
 const idLength = 22;

@@ -30,12 +30,12 @@ function composite(shape: Exclude<Shape, Scalar>, value: unknown, place: string)
   }
   if (!("map" in shape || "fields" in shape)) throw unknownShape(shape);
   if (!isObject(value)) return undefined;
-  return Object.fromEntries(
-    Object.entries(value).map(([name, member]) => {
-      const inner = "map" in shape ? shape.map : Object.hasOwn(shape.fields, name) && shape.fields[name];
-      return [name, inner ? convert(inner, member, `${place}.${name}`) : member];
-    }),
-  );
+  const copy = { ...value }; // it has each member already, so even __proto__ can be assigned
+  for (const name of Object.keys(copy)) {
+    const inner = "map" in shape ? shape.map : Object.hasOwn(shape.fields, name) && shape.fields[name];
+    if (inner) copy[name] = convert(inner, copy[name], `${place}.${name}`);
+  }
+  return copy;
 }
 
 function scalar(shape: Scalar, value: unknown): unknown {

@@ -25,6 +25,8 @@ export interface SqlResult<T> {
   columns: Column[];
   /** Objects with a member for each column, decoded by the column's type. */
   rows: T[];
+  /** Likely mistakes in the statement. */
+  warnings?: string[];
 }
 
 /** Iterating throws the code "incomplete" if the result breaks off. It can't continue at the same revision. */

@@ -23,6 +23,11 @@ export class Tokens {
     if (source !== undefined && typeof source !== "function") this.#token = checked(source);
   }
 
+  /** Reports whether get returns no promise. */
+  get ready(): boolean {
+    return this.#token !== undefined || typeof this.#source !== "function";
+  }
+
   /** Returns a promise only if the function must be asked. */
   get(scope: Scope): string | undefined | Promise<string> {
     if (this.#token !== undefined || typeof this.#source !== "function") return this.#token;

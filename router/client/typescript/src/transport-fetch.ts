@@ -10,10 +10,12 @@ interface Runtimes {
 export class FetchTransport implements Transport {
   readonly resends = true;
   readonly #fetch: typeof fetch;
+  readonly #custom: boolean;
   readonly #extras: { client?: { close(): void }; tls?: TlsOptions } = {};
 
   constructor(tls: TlsOptions | undefined, custom: typeof fetch | undefined) {
     this.#fetch = (url, init) => (custom ?? fetch)(url, init); // browsers refuse fetch as another object's method
+    this.#custom = custom !== undefined;
     const [ca, cert, key] = [tls?.ca, tls?.cert, tls?.key].map(pem);
     if (!ca && !cert) return;
     const { Deno, Bun } = globalThis as Runtimes;
@@ -25,11 +27,18 @@ export class FetchTransport implements Transport {
       );
   }
 
-  async send({ url, method, headers, body: content, scope }: HttpRequest): Promise<HttpResponse> {
+  async send({ server, target, method, headers, body: content, scope }: HttpRequest): Promise<HttpResponse> {
     const body = typeof content === "string" ? new TextEncoder().encode(content) : content;
     const { signal } = scope;
     try {
-      const response = await this.#fetch(url, { method, headers, body, signal, ...this.#extras, redirect: "manual" });
+      const response = await this.#fetch(server + target, {
+        method,
+        headers,
+        body,
+        signal,
+        ...this.#extras,
+        redirect: "manual",
+      });
       return {
         status: response.status,
         header: (name) => response.headers.get(name) ?? undefined,
@@ -43,6 +52,10 @@ export class FetchTransport implements Transport {
     }
   }
 
+  isHooked(): boolean {
+    return this.#custom || !isPlain(globalThis.fetch);
+  }
+
   /** Browsers delay timers, in hidden pages by a second or more. */
   afterTurn(callback: () => void): void {
     queueMicrotask(callback);
@@ -52,6 +65,17 @@ export class FetchTransport implements Transport {
     this.#extras.client?.close();
     this.#extras.client = undefined;
   }
+}
+
+/**
+ * Recognizes the runtime's own fetch by its source, because a patch may be older than this module. Node's doesn't
+ * count: its dispatchers and subscribers can't be seen from here.
+ */
+function isPlain(send: typeof fetch | undefined): boolean {
+  if (send?.name !== "fetch") return false; // a bound function looks native too
+  const source = Function.prototype.toString.call(send);
+  if ((globalThis as Runtimes).Deno) return /\blazyFetch\(\)\.fetch\(|\bopPromise\b/.test(source);
+  return /^function fetch\(\) \{\s*\[native code]\s*}$/.test(source) && !("prototype" in send);
 }
 
 /** Recognizes the errors of Bun and Deno. It only shortens the wait for a wrong address, and never decides an outcome. */

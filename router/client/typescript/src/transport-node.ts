@@ -4,39 +4,45 @@ import { pipeline, type Readable } from "node:stream";
 import { setImmediate } from "node:timers";
 import { createSecureContext } from "node:tls";
 import { createGunzip } from "node:zlib";
-import { type HttpRequest, type HttpResponse, pem, type TlsOptions, type Transport, Unreachable } from "./transport.js";
+import { isHooked } from "./hooks-node.js";
+import { type HttpRequest, type HttpResponse, pem, type TlsOptions, type Transport } from "./transport.js";
+import { type Address, dialTimeout, failureOf, Sockets } from "./transport-sockets.js";
 
-/** A connection gets time for several retransmissions of a SYN. */
-const dialTimeout = 3000;
-
-/** With TLS 1.3, a server refuses a certificate after the client's handshake, but before it reads the request. */
-const refusedCertificate = /^ERR_SSL_.*ALERT_.*(CERTIFICATE|UNKNOWN_CA)/;
+/** The class URL would leave such a target as it is: nothing needs escapes, and its path has no dots to resolve. */
+const plainTarget = /^[\w/-]+(\?[\w%&=.-]+)?$/;
 
 /** The transport of Node. Its fetch takes no certificates, and doesn't say whether a request was sent. */
 export class NodeTransport implements Transport {
   readonly resends = false;
   readonly #plain: http.Agent;
   readonly #secure: https.Agent;
+  readonly #sockets: Sockets;
+  readonly #addresses = new Map<string, Address>();
 
   constructor(tls: TlsOptions | undefined) {
     const pool = { keepAlive: true, timeout: 60_000 };
     const secureContext = tls && createSecureContext({ ca: pem(tls.ca), cert: pem(tls.cert), key: pem(tls.key) });
     this.#plain = new http.Agent(pool);
     this.#secure = new https.Agent({ ...pool, secureContext });
+    this.#sockets = new Sockets(secureContext);
   }
 
-  send({ url, method, headers, body: content, scope }: HttpRequest): Promise<HttpResponse> {
+  send(request: HttpRequest): Promise<HttpResponse> {
+    const direct = request.readBatch && plainTarget.test(request.target) && !this.isHooked(request.server);
+    return (direct && this.#sockets.send(this.#addressOf(request.server), request)) || this.#request(request);
+  }
+
+  #request({ server, target, method, headers, body: content, scope }: HttpRequest): Promise<HttpResponse> {
     return new Promise((resolve, reject) => {
-      // Node is slow to take a URL apart, and copies the parts several times.
-      const { protocol, hostname, port, pathname, search } = new URL(url);
-      const secure = protocol === "https:";
+      const { secure, host, port } = this.#addressOf(server);
+      const url = plainTarget.test(target) ? undefined : new URL(server + target);
       const body = typeof content === "string" ? Buffer.from(content) : content;
       const all: http.OutgoingHttpHeaders = { "user-agent": "lockstep-client", ...headers };
       if (body) all["content-length"] = body.length;
       const request = (secure ? https : http).request({
-        host: hostname.startsWith("[") ? hostname.slice(1, -1) : hostname,
+        host,
         port,
-        path: pathname + search,
+        path: url ? url.pathname + url.search : target,
         method,
         headers: all,
         agent: secure ? this.#secure : this.#plain,
@@ -52,9 +58,7 @@ export class NodeTransport implements Transport {
         dialing = setTimeout(() => request.destroy(new Error(`no connection within ${dialTimeout} ms`)), dialTimeout);
         socket.once(secure ? "secureConnect" : "connect", connect);
       });
-      request.on("error", (error: NodeJS.ErrnoException) => {
-        reject(!connected || refusedCertificate.test(error.code ?? "") ? new Unreachable(error, true) : error);
-      });
+      request.on("error", (error) => reject(failureOf(error, connected)));
       request.on("response", (response) => {
         const gzip = response.headers["content-encoding"] === "gzip";
         const body = gzip ? pipeline(response, createGunzip(), () => {}) : response; // the reader gets the errors
@@ -75,6 +79,11 @@ export class NodeTransport implements Transport {
     });
   }
 
+  isHooked(server: string): boolean {
+    const { secure } = this.#addressOf(server);
+    return isHooked(secure, secure ? this.#secure : this.#plain);
+  }
+
   afterTurn(callback: () => void): void {
     setImmediate(callback);
   }
@@ -82,6 +91,18 @@ export class NodeTransport implements Transport {
   close(): void {
     this.#plain.destroy();
     this.#secure.destroy();
+    this.#sockets.close();
+  }
+
+  /** Node is slow to take a URL apart. */
+  #addressOf(server: string): Address {
+    let address = this.#addresses.get(server);
+    if (!address) {
+      const { protocol, hostname, port } = new URL(server);
+      address = { secure: protocol === "https:", host: hostname.replace(/^\[|]$/g, ""), port };
+      this.#addresses.set(server, address);
+    }
+    return address;
   }
 }
 

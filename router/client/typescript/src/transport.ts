@@ -11,10 +11,14 @@ export interface TlsOptions {
 }
 
 export interface HttpRequest {
-  url: string;
+  /** An origin, and the rest of the URL. */
+  server: string;
+  target: string;
   method: string;
   headers: Record<string, string>;
   body: string | Uint8Array<ArrayBuffer> | undefined;
+  /** It is a batch of reads. They are sent again singly if it fails. */
+  readBatch?: boolean;
   /** Ends the request. It isn't aborted yet, and the transport may watch it. */
   scope: Scope;
 }
@@ -33,6 +37,8 @@ export interface Transport {
   /** The runtime may send a request again after a broken connection, without telling. Browsers do. */
   readonly resends: boolean;
   send(request: HttpRequest): Promise<HttpResponse>;
+  /** Reports whether other code may see the requests to a server. It could add each caller's credentials. */
+  isHooked(server: string): boolean;
   /** Calls back when the work that is ready now has run. */
   afterTurn(callback: () => void): void;
   close(): void;

@@ -1,6 +1,6 @@
 import { LockstepError, problemOf, settled } from "./errors.js";
 import { complete } from "./handlers.js";
-import type { Query } from "./options.js";
+import { type CallOptions, escaped, type Query } from "./options.js";
 import { Reply, type Whole } from "./reply.js";
 import { now, Scope } from "./time.js";
 import type { Tokens } from "./tokens.js";
@@ -21,6 +21,8 @@ export interface Request {
   write?: boolean;
   /** The route that takes this request as a line of a batch. */
   batchPath?: string;
+  /** The members of a read's line that stand for its URL and body. Without them, a read joins no batch. */
+  line?: string;
 }
 
 /** A request in the form that all its attempts share. */
@@ -32,6 +34,8 @@ export interface Prepared {
   /** The headers have the call's own credentials, so the client's token must stay out. */
   ownCredentials?: boolean;
   body: Request["body"];
+  line?: string;
+  readBatch?: boolean;
   /** The compressed body, once it was needed. */
   packed?: Uint8Array<ArrayBuffer>;
 }
@@ -46,11 +50,18 @@ export interface Sending {
   scope: Scope;
 }
 
+/** An attempt that was carried already. Its answer is still to be judged. */
+export interface Carried<T> {
+  sending: Sending;
+  answer: Promise<T>;
+}
+
 /** Brings an attempt to its server, and returns an answer of any status. */
 export type Carrier<T> = (sending: Sending) => Promise<T>;
 
 /** Most requests with a body have only these headers, and share this object. */
 export const plainHeaders: Prepared["headers"] = { "content-type": "application/json" };
+export const noHeaders: Prepared["headers"] = {};
 
 export type HeaderSource = Record<string, string> | (() => Record<string, string> | Promise<Record<string, string>>);
 
@@ -66,17 +77,31 @@ export class Wire {
   /** Mistakes of the caller show here, where they can't be taken for a broken connection. */
   async prepare(request: Request, extra: Record<string, string> | undefined): Promise<Prepared> {
     const common = typeof this.headers === "function" ? await complete(this.headers()) : this.headers;
-    const { method, path, query, body, write = false } = request;
-    let headers = body === undefined ? {} : plainHeaders;
+    const prepared = this.#prepared(request, common, extra);
+    // A line is compressed with its batch.
+    if (this.compression && !request.batchPath) prepared.packed = await packed(request.body);
+    return prepared;
+  }
+
+  /** Prepares a first attempt, unless a function must be asked for headers or a token. Close its scope. */
+  begin(server: string, call: Request, due: number, { headers, signal }: CallOptions): Sending | undefined {
+    if (typeof this.headers === "function" || !this.tokens.ready) return undefined;
+    const request = this.#prepared(call, this.headers, headers);
+    const scope = new Scope(signal);
+    const token = request.ownCredentials ? undefined : (this.tokens.get(scope) as string | undefined);
+    return { server, request, token, due, scope };
+  }
+
+  #prepared(request: Request, common: Request["headers"], extra: Request["headers"]): Prepared {
+    const { method, path, query, body, line, write = false } = request;
+    let headers = body === undefined ? noHeaders : plainHeaders;
     if (common || extra || request.headers) headers = merged(headers, common, extra, request.headers);
-    const prepared: Prepared = { method, target: query ? targetOf(path, query) : path, write, headers, body };
+    const prepared: Prepared = { method, target: query ? targetOf(path, query) : path, write, headers, body, line };
     if ("authorization" in headers) {
       prepared.ownCredentials = typeof this.headers === "function" || "authorization" in merged(extra);
       // With an empty header, the client's certificate would count.
       if (prepared.ownCredentials && !headers.authorization) prepared.headers = { ...headers, authorization: "Bearer" };
     }
-    // A line is compressed with its batch.
-    if (this.compression && !request.batchPath) prepared.packed = await packed(body);
     return prepared;
   }
 
@@ -92,7 +117,7 @@ export class Wire {
     limit: number,
     asked: number,
     signal?: AbortSignal,
-    carrier = this.whole,
+    carrier: Carrier<Whole> | Carried<Whole> = this.whole,
   ): Promise<Whole> {
     return this.#attempt(server, request, limit, asked, signal, carrier, this.whole);
   }
@@ -107,8 +132,9 @@ export class Wire {
     if (request.packed) headers["content-encoding"] = "gzip";
     if (token) headers.authorization = `Bearer ${token}`;
     if (due < Infinity) headers["request-timeout"] = String(secondsUntil(due, now()));
-    const { method, target, packed: body = request.body } = request;
-    return new Reply(server, await this.transport.send({ url: server + target, method, headers, body, scope }), scope);
+    const { method, target, readBatch, packed: body = request.body } = request;
+    const response = await this.transport.send({ server, target, method, headers, body, readBatch, scope });
+    return new Reply(server, response, scope);
   };
 
   readonly whole: Carrier<Whole> = async (sending) => (await this.open(sending)).whole();
@@ -119,16 +145,24 @@ export class Wire {
     limit: number,
     asked: number,
     signal: AbortSignal | undefined,
-    first: Carrier<T>,
+    first: Carrier<T> | Carried<T>,
     again: Carrier<T>,
   ): Promise<T> {
     for (let renewed = false; ; renewed = true) {
-      const scope = new Scope(signal).limit(limit);
+      const carrier = renewed ? again : first;
+      const scope = typeof carrier === "function" ? new Scope(signal).limit(limit) : carrier.sending.scope;
       try {
-        let token = request.ownCredentials ? undefined : this.tokens.get(scope);
-        if (typeof token === "object") token = await token;
-        if (scope.aborted) throw new Unreachable(scope.signal.reason, true);
-        const answer: T = await (renewed ? again : first)({ server, request, token, due: now() + asked, scope });
+        let token: string | undefined;
+        let answer: T;
+        if (typeof carrier === "function") {
+          const got = request.ownCredentials ? undefined : this.tokens.get(scope);
+          token = typeof got === "object" ? await got : got;
+          if (scope.aborted) throw new Unreachable(scope.signal.reason, true);
+          answer = await carrier({ server, request, token, due: now() + asked, scope });
+        } else {
+          token = carrier.sending.token;
+          answer = await carrier.answer;
+        }
         if (!(answer instanceof Reply)) scope.close();
         if (answer.status >= 200 && answer.status < 300) return answer;
         const { text, status, header, body } = answer instanceof Reply ? await answer.whole() : (answer as Whole);
@@ -190,10 +224,15 @@ function merged(...sources: (Prepared["headers"] | undefined)[]): Record<string,
 }
 
 function targetOf(path: string, query: Query): string {
-  const pairs = Object.entries(query).flatMap(([name, values]) =>
-    [values ?? []].flat().map((value) => `${encodeURIComponent(name)}=${encodeURIComponent(value)}`),
-  );
-  return pairs.length ? `${path}?${pairs.join("&")}` : path;
+  let search = "";
+  for (const name of Object.keys(query)) {
+    const values = query[name];
+    if (values === undefined || values === null) continue;
+    for (const value of Array.isArray(values) ? values : [values]) {
+      search += `${search ? "&" : "?"}${escaped(name)}=${escaped(String(value))}`;
+    }
+  }
+  return path + search;
 }
 
 /** Compresses a body, unless it is small. */

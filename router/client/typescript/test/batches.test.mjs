@@ -80,7 +80,7 @@ for (const [name, custom] of Object.entries({ "Node's transport": undefined, fet
       const signed = (init) => ({ ...init, headers: { ...init.headers, user: user.getStore() ?? "nobody" } });
       const { request } = http;
       t.mock.method(http, "request", (options) => request(signed(options)));
-      const options = { fetch: custom && ((url, init) => fetch(url, signed(init))) };
+      const options = { batches: true, fetch: custom && ((url, init) => fetch(url, signed(init))) };
       const released = (request, response) =>
         isBatch(request) ? sendJson(response, problem("not_found"), 404) : commit(request, response);
       const { call, requests } = await user.run("creator", () => start(t, released, options));

@@ -20,12 +20,13 @@ from ._blocking import (
 )
 from ._certify import AsyncAttempt, Certified
 from ._client import AsyncClient
-from ._core import Response, trace
+from ._core import Response
 from ._download import AsyncDownload
 from ._errors import Aborted, Contended, Incomplete, LeaseLost, LockstepError, Problem, Unavailable
 from ._feed import Change, Emitted, Event, SchemaNotice
 from ._files import AsyncFiles
 from ._group import AsyncGroup
+from ._headers import trace
 from ._ledger import Line
 from ._messages import Appended, Delivery, Message, NewMessage
 from ._sql import AsyncSQLRows, Column, SQLResult

@@ -1,4 +1,4 @@
-"""Combines concurrent transactions into one request.
+"""Combines concurrent calls into one request: either transactions, or reads.
 
 Calls with the same server, group and headers share a lane. A call that finds its lane empty goes
 alone. Otherwise it joins the lane's queue. The first call of a queue decides when it leaves. A job
@@ -20,7 +20,7 @@ from typing import Any, TypeVar
 
 from ._address import Route
 from ._avoidance import Avoidance
-from ._batch_lines import LineForm, parse_line
+from ._batch_lines import LineForm, knows_no_reads, parse_line
 from ._errors import Broken, Problem
 from ._http import Connection
 from ._pool import Pool
@@ -36,6 +36,10 @@ MAX_BYTES = 256 << 10
 # With so many requests in flight, a queue waits for one of them, but no longer than LINGER seconds.
 BUSY_REQUESTS = 4
 LINGER = 0.001
+# If all callers of an event loop share one batch, the program and the node take turns at idling.
+# So after this many answers, their callers may send the next batch before the others wake up.
+WAVE = 32
+_TURNS_TO_SEND = 3  # of the loop: the callers queue, the first one starts the job, and that sends
 # How many seconds the end of an answer may take after its last line or its last deadline.
 _END_PATIENCE = 1.0
 # For how many seconds a server gets no batches after a failure.
@@ -60,14 +64,14 @@ Answer = tuple[dict[str, Any], Mapping[str, str]]
 @dataclass(eq=False, slots=True)
 class _Call:
     form: LineForm
-    document: bytes
+    members: bytes
     server_deadline: float
     deadline: float
     result: Slot[Answer | Broken | Alone]
     sent: bool = False
 
     def line(self, now: float) -> bytes:
-        return self.form.line(self.document, max(self.server_deadline - now, 0.001))
+        return self.form.line(self.members, max(self.server_deadline - now, 0.001))
 
 
 class _Lane:
@@ -132,8 +136,9 @@ class _Batch:
 class Batches:
     """Serves both clients: it locks for threads, and waits only through the runtime."""
 
-    def __init__(self, runtime: Runtime, pool: Pool, post: Post) -> None:
+    def __init__(self, runtime: Runtime, pool: Pool, post: Post, *, waves: bool = False) -> None:
         self.linger = LINGER
+        self._waves = waves and not runtime.blocking
         self._runtime = runtime
         self._pool = pool
         self._post = post
@@ -149,13 +154,13 @@ class Batches:
         route: Route,
         group: str,
         headers: Mapping[str, str],
-        document: bytes,
+        members: bytes,
         timeout: float,
         deadline: float,
         cutoff: float | None,
         alone: Callable[[], Awaitable[T]],
     ) -> Answer | Broken | Alone | T:
-        """Send a transaction in a batch, or through `alone` if no other call joins it.
+        """Send a line with `members` in a batch, or use `alone` if no other call joins it.
 
         The server gets `timeout` seconds from now. A `cutoff` ends the wait before that.
         """
@@ -171,9 +176,9 @@ class Batches:
         try:
             with lane.lock:
                 if lane.requests or lane.queue:
-                    slot, size = self._runtime.slot(scope), len(document) + form.overhead
+                    slot, size = self._runtime.slot(scope), len(members) + form.overhead
                     call = _Call(
-                        form, document, time.monotonic() + timeout, cutoff or deadline, slot
+                        form, members, time.monotonic() + timeout, cutoff or deadline, slot
                     )
                     batch = self._queue_for(lane, call, size)
                     lane.queue = batch  # only now, so that an interrupt finds `batch` below
@@ -358,17 +363,26 @@ class Batches:
             if not lines:
                 raise Broken(f"{route}: the answer to a batch ended before its last line")
             self._avoidance.heard(route)
-            for line in lines:
+            for n, line in enumerate(lines):
+                if n % WAVE == 0 and n and self._waves and len(lines) - n >= WAVE // 2:
+                    await self._let_wave_leave(min([call.deadline for call in calls]))
                 answer = parse_line(route, line)
                 call = unanswered.pop(answer["index"], None)
                 if call is None:
                     raise Broken(f"{route}: the answer to a batch has a line for no open call")
+                if answer["status"] == 400 and knows_no_reads(route, answer):
+                    self._avoidance.tried(route, worked=False)
                 batch.give(call, (answer, headers))
         if self._closed:
             return False
         if await connection.read_lines(time.monotonic() + _END_PATIENCE):
             raise Broken(f"{route}: the answer to a batch has too many lines")
         return True
+
+    async def _let_wave_leave(self, deadline: float) -> None:
+        for _ in range(_TURNS_TO_SEND):
+            if time.monotonic() < deadline:  # or a call would time out although its answer is here
+                await self._runtime.sleep(0)
 
 
 def _late(route: Route, call: _Call) -> Broken:

@@ -71,7 +71,7 @@ class BaseClient:
             headers: Headers for every request, or a function that returns them.
             user_agent: The name of the program.
             on_retry: Gets the server and the error of each attempt that will be repeated.
-            batches: Whether concurrent transactions may share a request.
+            batches: Whether concurrent transactions, and concurrent reads, may share a request.
         """
         context = _context(ca, cert, key, tls)
         listed = servers.split(",") if isinstance(servers, str) else servers

@@ -7,26 +7,25 @@ import json
 import logging
 import ssl
 import time
-from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
-from contextvars import ContextVar
+from asyncio import CancelledError
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
 from typing import Any, TypeVar
-from urllib.parse import quote, urlencode
 
 from ._address import Route
 from ._batch import MAX_DOCUMENT_BYTES, Alone, Batches
-from ._batch_lines import failure_of
+from ._batch_lines import failure_of, needs_single
 from ._errors import Aborted, Broken, Problem, foreign, problem_from, refusal
 from ._handlers import Listener
-from ._http import Connection, head
+from ._headers import request_head, timeout_header, with_trace
+from ._http import Connection
 from ._nearby import Nearby, Read
 from ._pool import Pool
 from ._primaries import SHORTCUT_PATIENCE, Primaries
 from ._retry import JSON, LONGEST_PAUSE, NDJSON, Failure, Patience, Request, Tries, jitter, path
 from ._runtime import Runtime
-from ._values import Duration, key_parts, positive, present, url_text
+from ._values import Duration, positive
 
 T = TypeVar("T")
 
@@ -36,18 +35,6 @@ log = logging.getLogger("lockstep")
 _ANSWER_GRACE = 0.25
 _OPENING_ROUNDS = 3
 _LEAST_COMPRESSED = 1024
-
-_trace: ContextVar[Mapping[str, str] | None] = ContextVar("lockstep_trace", default=None)
-
-
-@contextmanager
-def trace(traceparent: str, tracestate: str | None = None) -> Iterator[None]:
-    """Send these W3C trace headers with the requests that this thread or task makes within."""
-    token = _trace.set(present({"traceparent": traceparent, "tracestate": tracestate}))
-    try:
-        yield
-    finally:
-        _trace.reset(token)
 
 
 @dataclass(frozen=True)
@@ -99,9 +86,12 @@ class Core:
         self.renews = settings.renews
         self.pool = Pool(runtime, settings.routes, settings.tls)
         self.batches = Batches(runtime, self.pool, self._post_batch)
+        # Reads never wait for transactions, and a node may accept only batches of those.
+        self.read_batches = Batches(runtime, self.pool, self._post_batch, waves=True)
         self.current = 0  # the server that answered last
         self.shortcut_patience = SHORTCUT_PATIENCE
         self._settings = settings
+        self._head = partial(request_head, settings.compression)
         self._primaries = Primaries()
         self._nearby = Nearby(settings.nearby)
         self._by_authority: dict[str, int] = {}
@@ -114,6 +104,7 @@ class Core:
     async def close(self) -> None:
         self.pool.close()
         await self.batches.close()
+        await self.read_batches.close()
 
     def deadline(self, timeout: Duration | None, wait: float = 0) -> float:
         limit = self.patience.call + wait if timeout is None else positive("timeout", timeout)
@@ -189,9 +180,10 @@ class Core:
         request.needs = "status"
         began, deadline = time.monotonic(), self.deadline(timeout)
         n, cutoff = self._first_server(request, deadline - began)
-        route, given = self.routes[n], self._given_headers()
+        route, given = self.routes[n], with_trace(self._settings.headers())
         asked, limit = self._attempt_time(request, deadline)
         alone = partial(self._attempt, request, deadline, route, cutoff, given)
+        body = b'"transaction":' + body
         result = await self.batches.attempt(route, group, given, body, asked, limit, cutoff, alone)
         in_doubt = result is Alone.IN_DOUBT
         if isinstance(result, tuple):
@@ -206,6 +198,48 @@ class Core:
         response = await self._conclude(request, began, deadline, n, cutoff, result, in_doubt)
         outcome: dict[str, Any] = response.json
         return outcome
+
+    async def read(
+        self, request: Request, needs: str, group: str, members: bytes, timeout: Duration | None
+    ) -> dict[str, Any]:
+        """Like `json` for a read. Its first attempt may be a line of a batch, with `members`."""
+        if not self._settings.batches or len(members) > MAX_DOCUMENT_BYTES:
+            return await self.json(request, needs, timeout)
+        request.needs = needs
+        began, deadline = time.monotonic(), self.deadline(timeout)
+        order = self._order(request, self.current) if self._nearby.servers else None
+        n = order[0] if order else self.current
+        route, given = self.routes[n], with_trace(self._settings.headers())
+        asked, limit = self._attempt_time(request, deadline)
+        alone = partial(self._attempt, request, deadline, route, None, given)
+        try:
+            result = await self.read_batches.attempt(
+                route, group, given, members, asked, limit, None, alone
+            )
+            if isinstance(result, tuple):
+                line, headers = result
+                document = line["body"]
+                if needs_single(line, request.query):
+                    result = await alone()
+                elif line["status"] == 200 and isinstance(document, dict) and needs in document:
+                    self._stay(request, n, headers)
+                    return document
+                else:
+                    result = failure_of(route, line)
+            elif isinstance(result, Alone):
+                result = await alone()
+        except CancelledError:
+            self._nearby.gave_up(request, n, began)
+            raise
+        if isinstance(result, Response):
+            response = result
+        else:
+            tries, attempt = self.tries(request), partial(self._attempt, request, deadline)
+            order = order or self._order(request, n)
+            n, response = await self._repeat(tries, began, deadline, attempt, order, result)
+        self._stay(request, n, response.headers)
+        answer: dict[str, Any] = response.json
+        return answer
 
     def _first_server(self, request: Request, left: float) -> tuple[int, float | None]:
         """Return the server to ask first. If that is a shortcut, also say when to give it up."""
@@ -254,7 +288,7 @@ class Core:
         async def attempt(route: Route) -> Connection | Failure:
             asked, limit = self._attempt_time(request, deadline)
             try:
-                head = self.head(route, request, _timeout_header(asked))
+                head = self.head(route, request, timeout_header(asked))
                 return await self._exchange(route, request, head, limit)
             except (Problem, Broken) as failure:
                 return failure
@@ -307,7 +341,7 @@ class Core:
             route, now = self.routes[n], time.monotonic()
             # A statement may compute for a long time before its first row.
             limit = deadline if request.long else self.deadline(None, request.wait)
-            extra = {} if deadline is None else _timeout_header(server_time(deadline - now))
+            extra = {} if deadline is None else timeout_header(server_time(deadline - now))
             try:
                 head = self.head(route, request, extra)
                 with self._nearby.asking(request, n):
@@ -374,12 +408,12 @@ class Core:
         given: Mapping[str, str] | None = None,
     ) -> Response | Failure:
         """Make a single request. `given` has the program's headers, if it was asked already."""
-        given = self._given_headers() if given is None else given
+        given = with_trace(self._settings.headers()) if given is None else given
         if self.compression:
             await self._compress(request)
         asked, deadline = self._attempt_time(request, deadline)
         deadline = cutoff or deadline
-        head = self._head(route, request, given, _timeout_header(asked))
+        head = self._head(route, request, given, timeout_header(asked))
         try:
             connection = await self._exchange(route, request, head, deadline)
             try:
@@ -453,37 +487,4 @@ class Core:
             raise refusal(route.server.url, str(route), connection.status, advice, body)
 
     def head(self, route: Route, request: Request, extra: Mapping[str, str]) -> bytes:
-        return self._head(route, request, self._given_headers(), extra)
-
-    def _given_headers(self) -> Mapping[str, str]:
-        """Return the program's headers. They may depend on the thread or task that asks."""
-        given, traced = self._settings.headers(), _trace.get()
-        if not traced:
-            return given
-        return {name.title(): value for layer in (given, traced) for name, value in layer.items()}
-
-    def _head(
-        self, route: Route, request: Request, given: Mapping[str, str], extra: Mapping[str, str]
-    ) -> bytes:
-        own = {"Accept-Encoding": "gzip" if self.compression else "identity"}
-        if request.body is not None:
-            own["Content-Type"] = JSON
-        framing = {"Host": route.server.authority}
-        if "Transfer-Encoding" not in extra and (request.body or request.method != "GET"):
-            framing["Content-Length"] = str(len(request.body or b""))
-        target = request.path
-        if request.query and (query := present(request.query)):
-            pairs = [(name, url_text(v)) for name in query for v in key_parts(query[name])]
-            target += "?" + urlencode(pairs, quote_via=quote)
-        if route.proxy and route.server.scheme == "http":
-            target = route.server.url + target
-            framing |= present({"Proxy-Authorization": route.proxy.credentials})
-        layers = own, given, request.headers, extra, framing
-        headers = {name.title(): value for layer in layers for name, value in layer.items()}
-        if not headers.get("Authorization", "none").strip():
-            headers["Authorization"] = "Bearer"  # or the client's certificate would count
-        return head(request.method, target, headers)
-
-
-def _timeout_header(seconds: float) -> dict[str, str]:
-    return {"Request-Timeout": f"{int(seconds * 1000) / 1000:.3f}".rstrip("0").rstrip(".")}
+        return self._head(route, request, with_trace(self._settings.headers()), extra)

@@ -13,9 +13,11 @@ from collections.abc import (
     Sequence,
 )
 from contextlib import aclosing
+from functools import lru_cache
 from typing import Any, TypeVar
 
 from ._answers import Document, Outcome, Page, Read, Result, outcome_of, read_query, shaped
+from ._batch_lines import query_members, row_members
 from ._certify import AsyncAttempt, Backoff, Certified, advised, certify
 from ._columns import Columns
 from ._core import Core
@@ -38,6 +40,7 @@ from ._values import (
     optional_duration,
     positive,
     present,
+    url_text,
 )
 
 T = TypeVar("T")
@@ -45,6 +48,8 @@ T = TypeVar("T")
 WINDOW = 4096
 STALL = 5.0
 ATTEMPTS = 50
+
+_read_path = lru_cache(maxsize=1024)(path)  # escaping is slow beside a read in a batch
 
 
 class AsyncGroup:
@@ -193,11 +198,16 @@ class AsyncGroup:
         timeout: Duration | None = None,
     ) -> Result[Any]:
         """Execute read-only steps, or a procedure that has only those, at one revision."""
-        query = {**read_query(read), "limit": limit, "after": after, "explain": explain or None}
+        fresh = read_query(read)
 
-        async def send(typed: Document) -> dict[str, Any]:
-            request = Request("POST", self._path("query"), query, encode(typed))
-            return await self._core.json(request, "revision", timeout)
+        def send(typed: Document) -> Awaitable[dict[str, Any]]:
+            body = encode(typed)
+            request = Request("POST", _read_path("groups", self.name, "query"), fresh, body)
+            if limit is None and after is None and not explain:
+                members = query_members(body, fresh)
+                return self._core.read(request, "revision", self.name, members, timeout)
+            request.query = {**fresh, "limit": limit, "after": after, "explain": explain or None}
+            return self._core.json(request, "revision", timeout)
 
         raw = await send_typed(with_types(document), send)
         result, truncated = shaped(shape, raw.get("result")), raw.get("truncated", [])
@@ -232,12 +242,15 @@ class AsyncGroup:
         timeout: Duration | None = None,
     ) -> Any:
         """Return a row as a dict with its `_revision`, or None if there is none."""
-        if not key_parts(key):
+        texts = [key] if isinstance(key, str) else list(map(url_text, key_parts(key)))
+        if not texts:
             raise ValueError("the key is empty: give one value for each of its columns")
-        query = {**read_query(read), "key": key_parts(key)}
-        request = Request("GET", self._path("tables", table, "rows"), query)
+        fresh, route = read_query(read), _read_path("groups", self.name, "tables", table, "rows")
+        request = Request("GET", route, {**fresh, "key": texts})
+        members = row_members(table, texts, fresh)
         try:
-            return shaped(shape, await self._core.json(request, "_revision", timeout))
+            row = await self._core.read(request, "_revision", self.name, members, timeout)
+            return shaped(shape, row)
         except Problem as problem:
             if problem.code == "not_found":
                 return None

@@ -79,14 +79,17 @@ class Nearby:
 
     @contextmanager
     def asking(self, request: Request, server: int) -> Iterator[None]:
-        """Record a caller that gives up. Its own timeout may be shorter than that of an attempt."""
         sent = time.monotonic()
         try:
             yield
         except CancelledError:
-            if self._prefers(request, server):
-                self._silent.timed_out(server, time.monotonic() - sent)
+            self.gave_up(request, server, sent)
             raise
+
+    def gave_up(self, request: Request, server: int, sent: float) -> None:
+        """Record a caller that gives up. Its own timeout may be shorter than that of an attempt."""
+        if self._prefers(request, server):
+            self._silent.timed_out(server, time.monotonic() - sent)
 
     def _prefers(self, request: Request, server: int) -> bool:
         return server in self.servers and self.read_of(request) is not None

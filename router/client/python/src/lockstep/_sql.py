@@ -80,6 +80,8 @@ def _param(value: Any) -> Any:
 
 
 def _columns(head: Mapping[str, Any]) -> list[Column]:
+    for text in head.get("warnings", ()):
+        log.warning("SQL: %s", text)
     return [Column(column["name"], column["type"]) for column in head["columns"]]
 
 

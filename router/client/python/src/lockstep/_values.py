@@ -158,6 +158,8 @@ _SCALARS: dict[str, tuple[tuple[type, ...], Callable[[Any], Any]]] = {
     "timestamp": ((str,), parse_timestamp),
     "duration": ((str,), parse_duration),
 }
+# Most values need no conversion, because they already have the type of this shape.
+_OWN_SHAPES = {str: "string", int: "int", bool: "bool", float: "double"}
 
 
 def decode(shape: Shape, value: Any) -> Any:
@@ -170,7 +172,7 @@ def decode(shape: Shape, value: Any) -> Any:
 
 
 def _decode(shape: Shape, value: Any, place: str) -> Any:
-    if value is None or shape == "json":
+    if value is None or shape in ("json", _OWN_SHAPES.get(type(value), "json")):
         return value
     match shape:
         case str() if shape in _SCALARS:

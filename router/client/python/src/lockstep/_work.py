@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import enum
+import inspect
 import math
 import time
-from asyncio import CancelledError
+from asyncio import CancelledError, wait_for
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from functools import partial
@@ -17,6 +18,7 @@ from ._handlers import Listener, complete, refuse_unrunnable
 from ._messages import Delivery
 from ._retry import FIRST_PAUSE, LONGEST_PAUSE, jitter
 from ._runtime import POLL, Job, Runtime, Stop
+from ._stall import watched
 from ._values import Duration, positive, seconds
 
 if TYPE_CHECKING:
@@ -85,6 +87,7 @@ class Worker:
         self._on_error = on_error and Listener(runtime, on_error, self._fail)
         self._monitor = runtime.monitor()
         self._stopping = False
+        self._warned = False
         self._raised: list[Exception] = []  # by on_error, while an answer was decoded, or fenced
         self._batches: dict[int, list[_Batch]] = {}  # those that are open, by lane
 
@@ -133,6 +136,24 @@ class Worker:
         positive("concurrency", concurrency)
         if seconds(grace) < 0:
             raise ValueError(f"grace is {grace!r}: give 0 or more")
+        if self.runtime.blocking or inspect.iscoroutinefunction(self.handle):
+            await self._run(concurrency, stop, grace)
+        else:
+            with watched(self.handle, self._renew_stalled) as self.handle:
+                await self._run(concurrency, stop, grace)
+
+    async def _renew_stalled(self) -> None:
+        for batches in self._batches.values():
+            for batch in batches:
+                if await batch.renew_stalled() and not self._warned:
+                    self._warned = True
+                    log.warning(
+                        "consumer %s: the handler blocks the event loop, so other messages may "
+                        "lose their leases; pass lambda d: asyncio.to_thread(handler, d)",
+                        self.consumer.name,
+                    )
+
+    async def _run(self, concurrency: int, stop: Stop | None, grace: Duration) -> None:
         lanes = [Job(self.runtime, self._monitor, self._lane(n, stop)) for n in range(concurrency)]
 
         def ending() -> bool:
@@ -259,6 +280,8 @@ class _Batch:
         self._leased = {delivery.receipt: delivery for delivery in deliveries}
         self.done: list[str] = []  # handled, and not yet acknowledged
         self._shared: bool | None = None
+        self._lease = deliveries[0].lease.total_seconds()
+        self._expires = time.monotonic() + self._lease
         self._renewing = Job(worker.runtime, self._monitor, self._renew())
 
     def cancel_handlers(self) -> None:
@@ -353,15 +376,28 @@ class _Batch:
                 self._shared = False  # keeping the order is the safe choice
         return self._shared
 
+    async def renew_stalled(self) -> bool:
+        """Renew from another thread, and report whether it was due. `_renew` reports failures."""
+        sent, lease = time.monotonic(), self._lease
+        left = self._expires - sent
+        if not 0 < left < lease - lease / _RENEWALS:
+            return False
+        with suppress(Exception):
+            with suppress(LeaseLost):  # the others were extended
+                await wait_for(
+                    self._consumer.extend(*self._leased, lease=lease, timeout=left), left
+                )
+            self._expires = sent + lease
+        return True
+
     async def _renew(self) -> None:
         """Extend the leases. After a whole lease without success, others may have the messages."""
-        lease = self._deliveries[0].lease.total_seconds()
-        expires = time.monotonic() + lease
+        lease = self._lease
         while True:
-            due = min(time.monotonic() + max(lease / _RENEWALS, FIRST_PAUSE), expires)
+            due = min(time.monotonic() + max(lease / _RENEWALS, FIRST_PAUSE), self._expires)
             if await self._monitor.until(lambda: not self._leased, due):
                 return
-            sent = time.monotonic()
+            sent, expires = time.monotonic(), self._expires
             if sent >= expires:
                 self._drop(*self._receipts(), lost=True)
                 return
@@ -372,4 +408,4 @@ class _Batch:
             except LockstepError as error:
                 self._worker.failed("renewing leases", error)
                 continue
-            expires = sent + lease
+            self._expires = max(self._expires, sent + lease)

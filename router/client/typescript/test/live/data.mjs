@@ -63,6 +63,33 @@ export default {
     assert.equal((await shop.call("store", { ...value, d: 10n ** 17n }, { shape })).result.d, 1e17);
   },
 
+  async "reads get the same answers together as alone"(_, { shop, connect }) {
+    const key = 'a "&+%€\n';
+    const { revision } = await shop.transact(record(key));
+    const get = { steps: [{ get: { table: "records", key: ["params.key"], as: "r" } }], return: "r" };
+    const answers = async (group) => {
+      const all = await Promise.allSettled([
+        group.row("records", key),
+        group.row("records", key, { consistency: "session", minRevision: revision }),
+        group.row("records", key, { consistency: "bounded", maxLag: 60_000 }),
+        group.row("records", key, { atRevision: revision - 1 }),
+        group.row("records", key, { consistency: "eventual" }),
+        group.row("records", key, { maxLag: 5 }),
+        group.row("records", ""),
+        group.row("values", [value.id, value.tag], { shape }),
+        group.row("values", 1),
+        group.row("none", 1),
+        group.query({ ...get, params: { key } }, { atRevision: revision }),
+        group.query({ ...get, params: { key: "none" } }, { atRevision: revision }),
+        group.query(record("written")),
+      ]);
+      return all.map(({ value, reason }) => (reason ? `${reason.status} ${reason.message}` : value));
+    };
+    const together = await answers(shop);
+    assert.equal(together[0].key, key);
+    assert.deepEqual(together, await answers(connect({ batches: false }).group("shop")));
+  },
+
   async "a stream survives broken connections, and pages return all its rows"(t, { shop, connect, port }) {
     const { servers, loseAnswer } = await relay(t, port);
     const keys = Array.from({ length: 600 }, (_, i) => `s${1000 + i}`);

@@ -1,0 +1,2 @@
+// Package runtest has the assertions that the tests of the runs share.
+package runtest

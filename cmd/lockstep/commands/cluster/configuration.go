@@ -1,0 +1,147 @@
+package cluster
+
+import (
+	"errors"
+	"io"
+	"sync"
+
+	"github.com/spf13/cobra"
+
+	"lockstep/cmd/lockstep/cli"
+	"lockstep/cmd/lockstep/internal/command"
+	"lockstep/cmd/lockstep/internal/configuration"
+)
+
+func clusterExport(a *cli.App) *cobra.Command {
+	var (
+		out string
+		yes bool
+	)
+	c := command.Remote(a, &cobra.Command{
+		Use:   "export --out FOLDER",
+		Short: "Write the cluster's configuration to a folder, for git",
+		Long: `Write the cluster's configuration in the form that "lockstep apply" reads:
+
+` + configuration.Layout + `
+
+A file that already describes its object stays as it is, with its comments. The files of
+objects that the cluster lacks are removed, and invalid files of its objects are replaced.
+The command asks before that; in a script give --yes. Other files are never touched.
+
+Rows, tokens, positions, pauses and deployed programs are not exported. Values that look
+like credentials are written as (hidden). This needs an admin of the whole cluster.`,
+		Example: "  lockstep cluster export --out config",
+		Args:    cobra.NoArgs,
+	}, func(cmd *cobra.Command, conn *cli.Connection, form cli.Format, _ []string) error {
+		if out == "" {
+			return cli.Usagef("give --out FOLDER")
+		}
+		conn.NeedsMajority(cmd)
+		cl, err := conn.Client()
+		if err != nil {
+			return err
+		}
+		defer cl.Close()
+		stop := sync.OnceFunc(a.Waiting("reading the configuration"))
+		done, err := configuration.Export(cmd.Context(), cl, out, func(d *cli.Destruction) error {
+			if stop(); yes {
+				return nil
+			}
+			return a.Confirm(d)
+		})
+		if stop(); err != nil {
+			return err
+		}
+		return a.ShowValue(form, done, done.Write)
+	})
+	c.Flags().StringVar(&out, "out", "", "the `FOLDER` to write; it may have an earlier export")
+	c.Flags().BoolVar(&yes, "yes", false, "do not ask before files are discarded")
+	return c
+}
+
+func applyCommand(a *cli.App) *cobra.Command {
+	var (
+		o             configuration.Options
+		dryRun, yes   bool
+		drops, breaks = consent("refuse"), consent("allow")
+	)
+	c := command.Remote(a, &cobra.Command{
+		Use:   "apply FOLDER",
+		Short: "Make the cluster's configuration match a folder",
+		Long: `Check a folder, show how it differs from the cluster, and apply that after you confirm.
+In a script give --yes. "lockstep cluster export" writes such a folder:
+
+` + configuration.Layout + `
+
+Objects that the folder lacks are listed, and never deleted. A schema change that drops,
+deletes or converts data is refused without --drops=allow. If the command fails or is
+interrupted, repeat it. It needs an admin of the whole cluster.
+
+A deployed task's file names its program, but doesn't have it. If the group has that program,
+apply begins a rollout and doesn't wait for its end. Otherwise it skips the task, applies
+the rest, and exits with 1.`,
+		Example: `  lockstep apply config --dry-run
+  lockstep apply config --yes --copies 1 --context staging`,
+		Args: cobra.ExactArgs(1),
+	}, func(cmd *cobra.Command, conn *cli.Connection, form cli.Format, args []string) error {
+		if cmd.Flags().Changed("copies") && (o.Copies < 1 || o.Nodes != nil) {
+			return cli.Usagef("--copies: must be at least 1, and can't be combined with --nodes")
+		}
+		o.AllowDrops, o.RefuseBreaks = drops == "allow", breaks == "refuse"
+		folder, err := configuration.Read(args[0])
+		if err != nil {
+			return err
+		}
+		conn.NeedsMajority(cmd)
+		cl, err := conn.Client()
+		if err != nil {
+			return err
+		}
+		defer cl.Close()
+		stop := a.Waiting("comparing the folder with the cluster")
+		plan, err := configuration.NewPlan(cmd.Context(), cl, folder, o)
+		if stop(); plan == nil {
+			return err
+		}
+		text := cli.Escaped(a.Out)
+		if form != cli.FormatTable { // people still need the plan for the question, and the progress
+			if text = cli.Escaped(a.Err); !cli.IsInteractive(a.Err) {
+				text = io.Discard
+			}
+		}
+		plan.Write(text)
+		act := !dryRun && plan.Pending() > 0
+		if err == nil && act && !yes {
+			err = a.Confirm(plan.Question())
+		}
+		if err == nil && act {
+			err = plan.Apply(cmd.Context(), a, func(c *configuration.Change) { c.WriteResult(text) })
+		}
+		if err == nil {
+			err = plan.LeftOut()
+		}
+		return errors.Join(err, a.ShowValue(form, plan, func(io.Writer) error { return nil }))
+	})
+	f := c.Flags()
+	f.BoolVar(&dryRun, "dry-run", false, "show the difference, and change nothing")
+	f.BoolVar(&yes, "yes", false, "do not ask for confirmation")
+	f.Var(&drops, "drops", "what to do if a schema change drops, deletes or converts data")
+	f.Var(&breaks, "breaks", "what to do if a schema change breaks callers, roles, delayed calls, consumers or readers of the feed")
+	f.IntVar(&o.Copies, "copies", 0, "give new groups this many copies, whatever their files say")
+	f.StringSliceVar(&o.Nodes, "nodes", nil, "put new groups on these `NODES`, whatever their files say")
+	return c
+}
+
+// consent is the value of --drops and --breaks.
+type consent string
+
+func (c *consent) Type() string   { return "allow|refuse" }
+func (c *consent) String() string { return string(*c) }
+
+func (c *consent) Set(text string) error {
+	if text != "allow" && text != "refuse" {
+		return errors.New("write allow or refuse")
+	}
+	*c = consent(text)
+	return nil
+}

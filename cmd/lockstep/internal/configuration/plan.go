@@ -1,0 +1,281 @@
+package configuration
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/rogpeppe/go-internal/diff"
+
+	"lockstep/cmd/lockstep/cli"
+	"lockstep/cmd/lockstep/internal/schemaplan"
+	"lockstep/cmd/lockstep/schemachange"
+	"lockstep/engine/lang"
+	"lockstep/engine/program"
+	"lockstep/router/api"
+	"lockstep/router/client"
+)
+
+// Options say what a plan may do.
+type Options struct {
+	AllowDrops   bool // schema changes may drop, delete and convert data
+	RefuseBreaks bool // schema changes must break nothing
+	// Nodes or Copies replace those of each group's file, because a folder may be for several clusters.
+	Nodes  []string
+	Copies int
+	// Lenient skips what the cluster refuses, except for groups and schemas. Nodes for development lack
+	// the labels, secrets and targets of production.
+	Lenient bool
+}
+
+// The values of Change.Status.
+const (
+	statusPlanned = "planned"
+	statusRefused = "refused" // so nothing is applied
+	statusSkipped = "skipped" // it needs something that no folder has, but the rest is applied
+	statusApplied = "applied"
+	statusFailed  = "failed"
+)
+
+// Change creates or updates one object.
+type Change struct {
+	Ref
+	File     string          `json:"file"`
+	Action   string          `json:"action"` // create or update
+	Status   string          `json:"status"`
+	Reason   string          `json:"reason,omitempty"` // why it is refused, skipped or failed
+	Diff     string          `json:"diff,omitempty"`   // of the normal forms in YAML
+	Plan     *api.SchemaPlan `json:"plan,omitempty"`
+	Warnings []string        `json:"warnings,omitempty"`
+
+	was, is *object // was is nil for a new object
+	// send makes the change, and returns the node's warnings.
+	send  func(context.Context) ([]string, error)
+	shown int // the number of warnings that the plan had
+}
+
+// Plan is the difference between a folder and a cluster. Apply notes its results in it.
+type Plan struct {
+	Changes       []*Change `json:"changes"` // in the order of applying
+	Unchanged     int       `json:"unchanged"`
+	OnlyInCluster []Ref     `json:"only_in_cluster"`
+	Warnings      []string  `json:"warnings"`
+
+	cluster *cluster
+	folder  objects
+	o       Options
+	env     *lang.Env
+	schemas map[string]*program.Compiled // by group, as they will be; nil if unknown
+	changed map[string]bool              // the groups that get another schema
+}
+
+// skip is the reason for statusSkipped.
+type skip struct{ error }
+
+// NewPlan compares a folder with a cluster, and checks each change. If some are refused, it returns
+// both the plan and their errors.
+func NewPlan(ctx context.Context, cl *client.Client, f *Folder, o Options) (_ *Plan, err error) {
+	p := &Plan{
+		Changes: []*Change{}, OnlyInCluster: []Ref{}, Warnings: []string{},
+		folder: f.objects, o: o, schemas: map[string]*program.Compiled{}, changed: map[string]bool{},
+	}
+	if p.env, err = lang.NewEnv(); err != nil {
+		return nil, err
+	}
+	if p.cluster, err = readCluster(ctx, cl); err != nil {
+		return nil, err
+	}
+	for _, file := range f.others {
+		p.Warnings = append(p.Warnings, file+" is left out, because its name doesn't end in .yaml, .yml or .json")
+	}
+	var refusals []error
+	for _, is := range f.objects.sorted() {
+		if err := p.add(ctx, is); cli.ExitCode(err) == cli.ExitUnavailable {
+			return nil, err
+		} else if err != nil {
+			refusals = append(refusals, err)
+		}
+	}
+	for _, was := range p.cluster.objects.sorted() {
+		if f.objects[was.key()] == nil {
+			p.OnlyInCluster = append(p.OnlyInCluster, was.Ref)
+		}
+	}
+	if refusals != nil {
+		return p, fmt.Errorf("nothing was changed:\n%w", errors.Join(refusals...))
+	}
+	return p, nil
+}
+
+// errNoChange means that an object differs only in what can't be applied.
+var errNoChange = errors.New("no change")
+
+// add plans one object.
+func (p *Plan) add(ctx context.Context, is *object) error {
+	was := p.cluster.objects[is.key()]
+	is, missing := is.unmask(was)
+	if is.Kind == kindGroup {
+		is = p.placed(is, was)
+	}
+	if was != nil && same(was.doc, is.doc) {
+		p.Unchanged++
+		if group, _, _ := is.consumer(); is.Kind == kindConsumer && p.changed[group] {
+			return p.checkConsumer(is, decoded[*consumerSpec](is.doc)) // the new schema may lack what it needs
+		}
+		return nil
+	}
+	c := &Change{Ref: is.Ref, File: is.file, Action: "update", Status: statusPlanned, was: was, is: is}
+	if was == nil {
+		c.Action = "create"
+	}
+	if was != nil || is.Kind != kindSchema { // a new schema is long, and all in its file
+		c.Diff = difference(shownPair(was, is))
+	}
+	err := map[string]func(context.Context, *Change) error{
+		kindGroup: p.group, kindSchema: p.schema, kindRole: p.role, kindPolicy: p.policy, kindConsumer: p.consumer, kindTask: p.task,
+	}[is.key().Kind](ctx, c)
+	if err == nil && missing != nil {
+		err = skip{is.wrong(missing[0], "the value is %s, and the cluster doesn't have it at this place: write it, or use a secret of the nodes", hidden)}
+	}
+	if errors.Is(err, errNoChange) {
+		p.Unchanged++
+		return nil
+	}
+	p.Changes, c.shown = append(p.Changes, c), len(c.Warnings)
+	if _, skipped := errors.AsType[skip](err); skipped || p.tolerates(c, err) {
+		c.Status, c.Reason = statusSkipped, err.Error()
+		return nil
+	} else if err != nil {
+		c.Status, c.Reason = statusRefused, err.Error()
+	}
+	return err
+}
+
+func (p *Plan) tolerates(c *Change, err error) bool {
+	return p.o.Lenient && c.Kind != kindGroup && c.Kind != kindSchema && cli.ExitCode(err) == cli.ExitRefused
+}
+
+// difference returns a unified difference without line numbers, which would not be those of the file.
+func difference(before, after []byte) (text string) {
+	var b strings.Builder
+	for i, line := range slices.Collect(strings.Lines(string(diff.Diff("", before, "", after)))) {
+		if strings.HasPrefix(line, "@@") {
+			line = " …\n"
+		}
+		if i > 3 { // after the header
+			b.WriteString(line)
+		}
+	}
+	return b.String()
+}
+
+func (p *Plan) with(status string) (list []*Change) {
+	return slices.DeleteFunc(slices.Clone(p.Changes), func(c *Change) bool { return c.Status != status })
+}
+
+// Pending counts the changes that Apply would make.
+func (p *Plan) Pending() int { return len(p.with(statusPlanned)) }
+
+// Apply makes the changes, and calls done after each. It stops at a failure, unless the cluster has only
+// refused a consumer, task or mirror. Nothing depends on those.
+func (p *Plan) Apply(ctx context.Context, a *cli.App, done func(*Change)) error {
+	var failures []error
+	for _, c := range p.with(statusPlanned) {
+		var stop func()
+		if c.Kind == kindSchema {
+			stop = schemachange.ShowProgress(ctx, a, p.cluster.cl, c.Name, false)
+		} else {
+			stop = a.Waiting("applying the " + c.String())
+		}
+		warnings, err := c.send(ctx)
+		stop()
+		c.Status, c.Warnings = statusApplied, append(c.Warnings, warnings...)
+		if err = c.is.refusal(err); ctx.Err() == nil && p.tolerates(c, err) {
+			c.Status, c.Reason = statusSkipped, err.Error()
+		} else if err != nil {
+			c.Status, c.Reason, failures = statusFailed, err.Error(), append(failures, err)
+		}
+		done(c)
+		if c.Status == statusFailed && (cli.ExitCode(err) != cli.ExitRefused || slices.Index(kinds, c.Kind) < slices.Index(kinds, kindConsumer)) {
+			break
+		}
+	}
+	if failures != nil {
+		return fmt.Errorf("%d of %s were applied; you can repeat the command:\n%w", len(p.with(statusApplied)), cli.Counted(len(p.Changes), "change"), errors.Join(failures...))
+	}
+	return nil
+}
+
+// LeftOut returns an error if objects are skipped, because the cluster then differs from the folder.
+func (p *Plan) LeftOut() error {
+	var reasons []string
+	for _, c := range p.with(statusSkipped) {
+		reasons = append(reasons, c.Reason)
+	}
+	if reasons != nil {
+		return fmt.Errorf("%s can't be applied:\n%s", cli.Counted(len(reasons), "file"), strings.Join(reasons, "\n"))
+	}
+	return nil
+}
+
+// Remarks returns the warnings and what is skipped, for a user who hasn't seen the plan.
+func (p *Plan) Remarks() []string {
+	lines := slices.Clone(p.Warnings)
+	for _, c := range p.with(statusSkipped) {
+		lines = append(lines, "left out the "+c.String()+": "+c.Reason)
+	}
+	return lines
+}
+
+// Question asks for consent. It repeats the losses, because a long plan may have hidden them.
+func (p *Plan) Question() *cli.Destruction {
+	d := &cli.Destruction{Does: "makes " + cli.Counted(p.Pending(), "change"), Name: "yes", NeedsYes: true, Passing: true}
+	for _, c := range p.Changes {
+		for _, loss := range losses(c.Plan) {
+			d.Parts = append(d.Parts, c.Name+" loses "+loss)
+		}
+	}
+	return d
+}
+
+// Write shows the plan to people.
+func (p *Plan) Write(w io.Writer) {
+	for _, c := range p.Changes {
+		state := ""
+		if c.Status != statusPlanned {
+			state = ": " + c.Status
+		}
+		fmt.Fprintf(w, "%s %s (%s)%s\n", c.Action, c, c.File, state)
+		if c.Plan != nil {
+			writeEach(w, "", schemaplan.Lines(c.Plan, true))
+		}
+		if c.Status == statusSkipped && p.o.Lenient { // otherwise LeftOut tells it
+			fmt.Fprintln(w, "  because  "+c.Reason)
+		}
+		writeEach(w, "  warns    ", c.Warnings)
+		for line := range strings.Lines(c.Diff) {
+			fmt.Fprint(w, "    "+line)
+		}
+	}
+	for _, r := range p.OnlyInCluster {
+		fmt.Fprintf(w, "keep %s, which is only in the cluster\n", r)
+	}
+	writeEach(w, "warning: ", p.Warnings)
+	fmt.Fprintf(w, "%d to change, %d unchanged\n", p.Pending(), p.Unchanged)
+}
+
+// WriteResult shows how a change has ended.
+func (c *Change) WriteResult(w io.Writer) {
+	switch c.Status {
+	case statusApplied:
+		fmt.Fprintf(w, "%sd %s\n", c.Action, c)
+	case statusSkipped:
+		fmt.Fprintf(w, "skipped %s: %s\n", c, c.Reason)
+	default:
+		fmt.Fprintf(w, "%s failed\n", c)
+	}
+	writeEach(w, "  warns    ", c.Warnings[c.shown:])
+}

@@ -1,0 +1,146 @@
+package configuration
+
+import (
+	"bytes"
+	"fmt"
+	"net/url"
+	"reflect"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"github.com/go-json-experiment/json/jsontext"
+)
+
+// Real secrets are in the nodes' configuration, and objects have only their names. But people also
+// write credentials into headers, URLs, variables, arguments and payloads. Those must not reach git or
+// the log of a CI job.
+
+// hidden ends a text that stands for the cluster's value. Nodes use the same word.
+const hidden = "(hidden)"
+
+var (
+	secretName = regexp.MustCompile(`(?i)passw|passphrase|secret|token|credential|cookie|authorization|(^|[^a-z])(pass|pwd|auth|dsn)$|[a-z][-_]?key$`)
+	// secretText finds a URL with a user or a query, an assignment, and the value of Authorization.
+	secretText = regexp.MustCompile(`(?i)://[^/\s]*@|^https?://.*\?.|(pass|pwd|secret|token|key)\w*=.|\b(bearer|basic) \S`)
+	longWord   = regexp.MustCompile(`[A-Za-z0-9]{20,}|(?i)[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}`)
+	freeText   = regexp.MustCompile(`^/(env/|payload(/|$)|webhook$|push/url$|health/http$|(run|verify|health/run)/[1-9])`)
+)
+
+// looksSecret judges a text at a pointer. name is its key, or the flag before it.
+func looksSecret(at, name, text string) bool {
+	if strings.HasPrefix(at, "/push/headers/") {
+		return !strings.Contains(text, "${") // most headers are credentials
+	}
+	if text == "" || !freeText.MatchString(at) {
+		return false
+	}
+	for _, word := range longWord.FindAllString(text, -1) {
+		if strings.ContainsAny(word, "0123456789") { // probably random
+			return true
+		}
+	}
+	return secretName.MatchString(name) || secretText.MatchString(text)
+}
+
+// mask keeps the host of a URL, so that the result is still a URL.
+func mask(text string) string {
+	if u, err := url.Parse(text); err == nil && (u.Scheme == "http" || u.Scheme == "https") && u.User == nil {
+		return u.Scheme + "://" + u.Host + "/" + hidden
+	}
+	return hidden
+}
+
+// rewrite replaces each text of a consumer or task with the result of f. Other kinds have no credentials.
+func (o *object) rewrite(f func(at, text string, secret bool) string) []byte {
+	if o.Kind != kindConsumer && o.key().Kind != kindTask {
+		return o.doc
+	}
+	var out bytes.Buffer
+	dec, enc, last := jsontext.NewDecoder(bytes.NewReader(o.doc)), jsontext.NewEncoder(&out), ""
+	for {
+		token, err := dec.ReadToken()
+		if err != nil {
+			return out.Bytes() // the end, because the document is valid
+		}
+		if within, n := dec.StackIndex(dec.StackDepth()); token.Kind() == '"' && (within == '[' || n%2 == 0) {
+			at, text := dec.StackPointer(), token.String()
+			name := at.LastToken()
+			if within == '[' && strings.HasPrefix(last, "-") && !strings.Contains(last, "=") {
+				name = last
+			}
+			token, last = jsontext.String(f(string(at), text, looksSecret(string(at), name, text))), text
+		}
+		_ = enc.WriteToken(token) // a buffer takes every valid token
+	}
+}
+
+// masked returns the normal form without credentials, and those by their pointers.
+func (o *object) masked() (doc []byte, secrets map[string]string) {
+	secrets = map[string]string{}
+	return o.rewrite(func(at, text string, secret bool) string {
+		if !secret {
+			return text
+		}
+		secrets[at] = text
+		return mask(text)
+	}), secrets
+}
+
+// unmask gives a file's hidden texts the values of was, which may be nil. It returns the pointers of
+// those that was lacks.
+func (o *object) unmask(was *object) (_ *object, missing []string) {
+	var before []byte
+	var secrets map[string]string
+	if was != nil {
+		before, secrets = was.masked()
+	}
+	whole := *o
+	after, _ := o.masked()
+	whole.doc = o.rewrite(func(at, text string, _ bool) string {
+		if value, ok := secrets[at]; ok && mask(value) == text && reflect.DeepEqual(surroundings(before, at), surroundings(after, at)) {
+			return value
+		} else if text == hidden || strings.HasSuffix(text, "/"+hidden) {
+			missing = append(missing, at)
+		}
+		return text
+	})
+	return &whole, missing
+}
+
+// surroundings returns what identifies a text within a list of a masked document, or nil if it is in none.
+// Its index doesn't, because an edit may have moved another credential there.
+func surroundings(doc []byte, at string) any {
+	v := decoded[any](doc)
+	for token := range jsontext.Pointer(at).Tokens() {
+		if fields, ok := v.(map[string]any); ok {
+			v = fields[token]
+			continue
+		}
+		list, _ := v.([]any)
+		i, _ := strconv.Atoi(token)
+		if strings.HasPrefix(at, "/payload/") || i < 1 || i >= len(list) {
+			return list
+		}
+		return []any{list[i-1], strings.Count(fmt.Sprint(list), hidden)} // other arguments may change
+	}
+	return nil
+}
+
+// shownPair returns the texts for a difference. It marks the credentials that change.
+func shownPair(was, is *object) (before, after []byte) {
+	var secrets map[string]string
+	if was != nil {
+		before, secrets = was.masked()
+		before = asYAML(before)
+	}
+	return before, asYAML(is.rewrite(func(at, text string, secret bool) string {
+		switch old, had := secrets[at]; {
+		case had && old != text && secret:
+			return mask(text) + " with a new value"
+		case secret:
+			return mask(text)
+		}
+		return text
+	}))
+}

@@ -1,0 +1,9 @@
+// Package prose holds the words of messages that other code must recognize, and their recognizers.
+//
+// Code decides by an error's type or code. Some messages have neither where they are read: they come
+// from a recorded outcome or a node's answer, and one code covers several cases. Their bytes can't
+// change, because logs and released nodes have them. So the writer takes its words from here, and the
+// reader calls the function beside them.
+//
+// A new message gets its own code instead.
+package prose

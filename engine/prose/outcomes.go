@@ -1,0 +1,19 @@
+package prose
+
+import "strings"
+
+// These words are in recorded outcomes.
+const (
+	NotTrue     = "not true: "      // before the expression of a require step
+	RecordingOf = "a recording of " // before the group that a restored one comes from
+)
+
+// FailedCheck returns the default message of a table's check.
+func FailedCheck(table, expr string) string {
+	return "the row of " + table + " does not satisfy " + expr
+}
+
+// RecordedGroup returns the group whose recording was the source of a restore.
+func RecordedGroup(source string) (group string, ok bool) {
+	return strings.CutPrefix(source, RecordingOf)
+}

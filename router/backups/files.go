@@ -1,0 +1,128 @@
+package backups
+
+import (
+	"bytes"
+	"context"
+	"crypto/md5"
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/minio/minio-go/v7"
+
+	"lockstep/txlog/system"
+)
+
+const (
+	// putWait limits the upload of a small file, so that a connection that hangs is soon replaced.
+	putWait = 30 * time.Second
+	// abortWait is short, because a stopping node waits for it.
+	abortWait = 2 * time.Second
+)
+
+// Within returns the store of a folder in this one. Its user chooses the names of the files there.
+func (s *Store) Within(name string) *Store {
+	in := *s
+	in.spool.dir, in.place = filepath.Join(s.spool.dir, name), &in.spool
+	if in.cfg.Place = in.spool.dir; s.bucket != nil {
+		b := *s.bucket
+		b.prefix += name + "/"
+		in.bucket, in.place, in.cfg.Place = &b, &b, strings.TrimSuffix(s.Place(), "/")+"/"+name
+	}
+	return &in
+}
+
+// Names returns the names of all files and folders that begin with a prefix.
+func (s *Store) Names(ctx context.Context, prefix string) (names []string, err error) {
+	if s.bucket != nil {
+		list, err := s.bucket.list(ctx, prefix)
+		for _, b := range list {
+			names = append(names, strings.TrimSuffix(b.Name, "/"))
+		}
+		return names, err
+	}
+	entries, err := os.ReadDir(s.spool.dir)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("read the backup folder: %w", err)
+	}
+	for _, e := range entries {
+		if strings.HasPrefix(e.Name(), prefix) {
+			names = append(names, e.Name())
+		}
+	}
+	return names, nil
+}
+
+// Put stores a small file in one step. It is encrypted if it is secret and the store has recipients.
+func (s *Store) Put(ctx context.Context, name string, content []byte, secret bool) error {
+	if secret && s.Encrypts() {
+		var b bytes.Buffer
+		out, err := sealed(&b, s.to)
+		if err == nil {
+			_, err = out.Write(content)
+			err = errors.Join(err, out.Close())
+		}
+		if err != nil {
+			return fmt.Errorf("encrypt the backup: %w", err)
+		}
+		content = b.Bytes()
+	}
+	if s.bucket == nil {
+		return s.spool.make(name, true, func(f *os.File) error {
+			_, err := f.Write(content)
+			return err
+		})
+	}
+	ctx, cancel := context.WithTimeout(ctx, putWait)
+	defer cancel()
+	sum, signed := md5.Sum(content), sha256.Sum256(content)
+	_, err := s.bucket.core.PutObject(ctx, s.bucket.name, s.bucket.prefix+name, bytes.NewReader(content), int64(len(content)),
+		base64.StdEncoding.EncodeToString(sum[:]), hex.EncodeToString(signed[:]), minio.PutObjectOptions{DisableContentSha256: true})
+	if err != nil {
+		return fmt.Errorf("write %s to the bucket %s: %w", name, s.bucket.name, err)
+	}
+	return nil
+}
+
+// Stream stores a file of any size. Unlike Write, it may run beside other writes of the group, and
+// leaves nothing to resume. It ignores the fields Group, Note and Progress.
+func (s *Store) Stream(ctx context.Context, w Writing) error {
+	err := s.spool.make(w.Name, true, func(f *os.File) error {
+		_, err := s.fill(f, &w)
+		return err
+	})
+	if err != nil || s.bucket == nil {
+		return err
+	}
+	if err = s.send(ctx, w.Name, func(_, _ int64) {}); err != nil { // if this fails too, Sweep removes the parts
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), abortWait)
+		defer cancel()
+		_ = s.bucket.core.RemoveIncompleteUpload(ctx, s.bucket.name, s.bucket.prefix+w.Name)
+	}
+	return errors.Join(err, s.forget(w.Name))
+}
+
+// Remove removes a file, if it exists.
+func (s *Store) Remove(ctx context.Context, name string) error { return s.place.remove(ctx, name) }
+
+// Sweep removes what interrupted calls of Put and Stream have left. None may be running on this node.
+func (s *Store) Sweep(ctx context.Context, now time.Time) error {
+	if s.bucket == nil {
+		s.spool.removeLeftovers("")
+		return nil
+	}
+	return errors.Join(system.RemoveAll(s.spool.dir), s.bucket.sweep(ctx, "", now))
+}
+
+// IsMissing reports whether reading failed because a file doesn't exist.
+func IsMissing(err error) bool {
+	answer, _ := errors.AsType[minio.ErrorResponse](err)
+	return errors.Is(err, fs.ErrNotExist) || answer.Code == minio.NoSuchKey
+}

@@ -1,0 +1,42 @@
+package backup
+
+import (
+	"bytes"
+	"encoding/json"
+	"maps"
+	"slices"
+
+	"lockstep/router/api"
+	"lockstep/router/node/catalog"
+)
+
+// takeSettings gives a spec the recorded settings and labels if it wants them. Otherwise it returns
+// their names. recorded is empty if they are unknown.
+func takeSettings(spec *api.RestoreSpec, recorded string) (leftOut []string, err error) {
+	refuse := func(detail string) ([]string, error) {
+		return nil, &api.Problem{Code: "invalid", Group: spec.Name, Detail: detail + ": restore it without them, and then use lockstep group settings; nothing was made"}
+	}
+	if recorded == "" && spec.WithSettings {
+		return refuse("the recording is from before format 8, and doesn't have the group's settings")
+	} else if recorded == "" {
+		return nil, nil
+	}
+	var was catalog.Recorded
+	var settings map[string]any
+	if err = json.Unmarshal([]byte(recorded), &was); err == nil && was.Settings != nil {
+		d := json.NewDecoder(bytes.NewReader(was.Settings))
+		d.UseNumber()
+		err = d.Decode(&settings)
+	}
+	switch {
+	case spec.WithSettings && err != nil:
+		return refuse("the recording's settings can't be read")
+	case spec.WithSettings:
+		spec.Settings, spec.Labels = settings, was.Labels
+		return nil, nil
+	}
+	if leftOut = slices.Sorted(maps.Keys(settings)); len(was.Labels) > 0 {
+		leftOut = append(leftOut, "labels")
+	}
+	return leftOut, nil
+}

@@ -1,0 +1,16 @@
+// Package outvote finds replicas whose group goes on without something that they have committed.
+//
+// A node that starts from an old snapshot of its folder has forgotten entries that it confirmed. With a node
+// that lags, it is a majority without them. Neither can know that while the third node is away. When that one
+// returns, its log never matches the primary's again, and a snapshot would at last overwrite its data.
+//
+// # How data flows
+//
+// A follower asks each new primary whether it has the follower's last committed entry. If the primary's log is
+// compacted, and before any snapshot is installed, they compare their timelines instead. An outvoted replica
+// of a group counts as diverged. One of the catalog gets a new replica id. Both are set aside and rebuilt.
+//
+// # What it never does
+//
+// It never decides which history is right, and never holds up a replica whose primary doesn't answer.
+package outvote

@@ -1,0 +1,193 @@
+package outvote
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"slices"
+	"time"
+
+	"lockstep/router/api"
+	"lockstep/router/node/catalog"
+	"lockstep/router/node/datadir"
+	"lockstep/router/node/internal/subject"
+	"lockstep/router/node/process"
+	"lockstep/router/node/remote"
+	"lockstep/router/node/replica"
+	"lockstep/router/node/timing"
+	"lockstep/txlog"
+	"lockstep/txlog/loglimit"
+)
+
+const (
+	op = "outvoted"
+	// askAgain is the pause after a question without an answer. It doubles up to askAtLeast, because a primary
+	// of an earlier version never answers.
+	askAgain, askAtLeast = 200 * time.Millisecond, 30 * time.Second
+)
+
+// Guard compares this node's replicas with their primaries.
+type Guard struct {
+	Self     *process.Process
+	Replicas interface {
+		Get(name string) *replica.Replica
+	}
+	Remote interface {
+		AskNode(ctx context.Context, at txlog.NodeID, q remote.Question, into any) error
+	}
+	Reconciler interface {
+		KeepCatalog(r datadir.ReplicaID) error
+	}
+}
+
+type question struct {
+	Shard uint64 `json:"shard"`
+	// Entries were committed in Term or before.
+	Term    uint64          `json:"term"`
+	Entries []txlog.EntryID `json:"entries,omitempty"`
+	// Replace asks to remove this replica of the catalog. Package membership then gives its node another.
+	Replace uint64 `json:"replace,omitempty"`
+}
+
+type answer struct {
+	Lacks bool `json:"lacks,omitempty"`
+	// Compacted means that only the timeline can tell.
+	Compacted bool     `json:"compacted,omitempty"`
+	Timeline  Timeline `json:"timeline"`
+}
+
+// Subject returns the guard as a service of the node.
+func (g *Guard) Subject() subject.Subject {
+	return subject.Subject{Name: "comparisons with the primary", Questions: subject.Questions{op: g.answer}, OnReplica: g.watch}
+}
+
+// watch asks each new primary, until the replica closes.
+func (g *Guard) watch(c *replica.Replica) {
+	changed := make(chan struct{}, 1)
+	defer c.Log.Watch(func(txlog.LeaderEvent) {
+		select {
+		case changed <- struct{}{}:
+		default:
+		}
+	})()
+	// If both histories have used the same term, the replica follows, and only this entry shows the difference.
+	opened, _ := c.Log.LastCommitted()
+	var cleared uint64
+	for pause := askAgain; ; {
+		var again <-chan time.Time
+		last, _ := c.Log.LastCommitted() // before the term; a log that can't be read stops the node anyway
+		switch leader, term, led := c.Log.Leader(); {
+		case !led || leader == g.Self.ID || term == cleared || opened.Index == 0 && last.Term == term:
+		case g.agrees(c, leader, question{Shard: c.Shard, Term: term, Entries: []txlog.EntryID{opened, last}}):
+			opened, cleared, pause = txlog.EntryID{}, term, askAgain
+		default:
+			again, pause = time.After(pause), min(2*pause, askAtLeast)
+		}
+		select {
+		case <-changed:
+		case <-again:
+		case <-c.State.Closed():
+			return
+		case <-g.Self.Ctx.Done():
+			return
+		}
+	}
+}
+
+// agrees reports whether the primary has what a replica has committed. If it hasn't, the replica is given up.
+func (g *Guard) agrees(c *replica.Replica, leader txlog.NodeID, q question) bool {
+	own := TimelineOf(c.State)
+	a, err := g.ask(c, leader, q)
+	// If a group's logs match and its states don't, a verdict decides. The catalog has no verdicts.
+	if err != nil || !a.Lacks && !((a.Compacted || c.Group == catalog.SystemGroup) && own.Contradicts(a.Timeline)) {
+		return err == nil
+	}
+	g.giveUp(c, leader, own.Shares(a.Timeline))
+	return false
+}
+
+// giveUp has an outvoted replica set aside and replaced. It can be repeated.
+func (g *Guard) giveUp(c *replica.Replica, leader txlog.NodeID, shared uint64) {
+	if c.Group != catalog.SystemGroup {
+		c.State.Outvote(shared)
+		return
+	}
+	loglimit.Exempt(g.Self.Log).Error("the catalog's leader lacks what this node's copy has committed, probably because another node was started from an old snapshot of its folder; the copy is set aside and rebuilt")
+	err := errors.Join(c.State.Flush(), g.Reconciler.KeepCatalog(datadir.ReplicaID{Shard: c.Shard, Replica: c.Log.Replica()}))
+	if err == nil {
+		_, err = g.ask(c, leader, question{Shard: c.Shard, Replace: c.Log.Replica()})
+	}
+	if err != nil {
+		g.Self.Log.Warn("an outvoted copy of the catalog is not replaced yet; retrying", "reason", err)
+	}
+}
+
+// MayReplace reports whether a snapshot may overwrite a replica's state. If not, the replica is given up.
+func (g *Guard) MayReplace(c *replica.Replica) bool {
+	own := TimelineOf(c.State)
+	if len(own.Reigns) == 0 {
+		return true
+	}
+	ctx, cancel := context.WithTimeout(g.Self.Ctx, timing.MajorityWait)
+	defer cancel()
+	var leader txlog.NodeID
+	a, _ := process.Await(ctx, g.Self, func() (a answer, done bool) {
+		if !process.Closed(c.Started) || c.Log == nil {
+			return a, false
+		}
+		var led bool
+		if leader, _, led = c.Log.Leader(); !led {
+			return a, false
+		}
+		a, err := g.ask(c, leader, question{Shard: c.Shard})
+		return a, err == nil
+	})
+	if !own.Contradicts(a.Timeline) {
+		return true
+	}
+	g.giveUp(c, leader, own.Shares(a.Timeline))
+	return false
+}
+
+func (g *Guard) ask(c *replica.Replica, leader txlog.NodeID, q question) (a answer, err error) {
+	doc, err := json.Marshal(q)
+	if err != nil {
+		return a, err
+	}
+	ctx, cancel := context.WithTimeout(g.Self.Ctx, timing.AskWait)
+	defer cancel()
+	err = g.Remote.AskNode(ctx, leader, remote.Question{Op: op, Group: c.Group, Document: string(doc)}, &a)
+	return a, err
+}
+
+func (g *Guard) answer(ctx context.Context, asked remote.Question) (any, error) {
+	var q question
+	if err := json.Unmarshal([]byte(asked.Document), &q); err != nil {
+		return nil, err
+	}
+	c := g.Replicas.Get(asked.Group)
+	notPrimary := &api.Problem{Code: "unavailable", Detail: "this node is not the group's primary"}
+	if c == nil || c.Shard != q.Shard {
+		return nil, notPrimary
+	}
+	leader, term, led := c.Log.Leader()
+	if !led || leader != g.Self.ID || term < q.Term {
+		return nil, notPrimary
+	}
+	a := answer{Timeline: TimelineOf(c.State), Compacted: !slices.ContainsFunc(q.Entries, func(e txlog.EntryID) bool { return e.Index != 0 })}
+	if q.Replace != 0 && c.Group == catalog.SystemGroup {
+		return a, c.Log.Remove(ctx, q.Replace)
+	}
+	for _, e := range q.Entries {
+		if e.Index == 0 {
+			continue
+		}
+		lacks, err := c.Log.Lacks(ctx, e)
+		if compacted := errors.Is(err, txlog.ErrCompacted); compacted || err == nil {
+			a.Lacks, a.Compacted = a.Lacks || lacks, a.Compacted || compacted
+		} else {
+			return nil, err
+		}
+	}
+	return a, nil
+}

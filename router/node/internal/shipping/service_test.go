@@ -1,0 +1,55 @@
+package shipping
+
+import (
+	"testing"
+	"time"
+
+	"go.uber.org/goleak"
+)
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+func TestWhoseTurnItIs(t *testing.T) {
+	now := time.Date(2026, 1, 31, 12, 0, 0, 0, time.UTC)
+	long := now.Add(-2 * turnPatience)
+	idle, writes, stops := report{}, report{Since: long}, report{Since: long, Stopping: true}
+	stumbles, fails, failed := report{Since: long, Error: "briefly"}, report{Since: long, GivesWay: true}, report{GivesWay: true}
+	for name, test := range map[string]struct {
+		candidates []report
+		want       int
+	}{
+		"the first begins":              {[]report{idle, idle}, 0},
+		"a node that returns waits":     {[]report{idle, writes}, 1},
+		"one of two writers ends":       {[]report{writes, writes}, 0},
+		"a writer that stops":           {[]report{stops, idle}, 1},
+		"all stop":                      {[]report{stops}, -1},
+		"a short failure":               {[]report{idle, stumbles}, 1},
+		"a long failure":                {[]report{fails, idle}, 1},
+		"a node that has failed before": {[]report{failed, fails, idle}, 2},
+		"a cause that all have":         {[]report{failed, fails}, 1},
+	} {
+		if got := choose(test.candidates); got != test.want {
+			t.Errorf("%s: got %d, want %d", name, got, test.want)
+		}
+	}
+}
+
+func TestWhenABackupIsOverdue(t *testing.T) {
+	now := time.Date(2026, 1, 31, 12, 0, 0, 0, time.UTC)
+	for _, test := range []struct {
+		report
+		overdue bool
+	}{
+		{report{When: "continuous", Point: now.Add(-5 * time.Second)}, false},
+		{report{When: "continuous", Point: now.Add(-5 * time.Minute)}, true},
+		{report{When: "continuous", Since: now.Add(-5 * time.Minute)}, false},
+		{report{When: "continuous", Since: now.Add(-2 * time.Hour)}, true},
+		{report{When: "0 3 * * *", Since: now.Add(-5 * time.Minute), Error: "the bucket can't be reached"}, true},
+		{report{When: "0 3 * * *", Point: now.Add(-9 * time.Hour)}, false},
+		{report{When: "0 3 * * *", Point: now.Add(-33 * time.Hour)}, true},
+	} {
+		if age, most := test.age(now); age > most != test.overdue {
+			t.Errorf("%+v is %s old, of at most %s", test.report, age, most)
+		}
+	}
+}

@@ -1,0 +1,160 @@
+package node_test
+
+import (
+	"fmt"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"lockstep/router/api"
+	"lockstep/router/node"
+	"lockstep/testdata/bank"
+)
+
+// recoverCatalog rebuilds the catalog from the surviving replica, as an operator would.
+func (m *member) recoverCatalog() (p api.RecoveryPlan) {
+	m.t.Helper()
+	p = m.plan("system")
+	order := fmt.Sprintf(`{"token": %q, "by": "somebody"}`, p.Token)
+	for range 2 { // repeating the request changes nothing
+		if text := m.must("POST", "/v1/groups/system/recover", order); !strings.Contains(text, `"status":"recovered"`) {
+			m.t.Fatalf("the catalog: %s", text)
+		}
+	}
+	return p
+}
+
+// In a cluster of three, the catalog loses its majority together with the group, and must be
+// recovered first.
+func TestSlowAClusterIsRecoveredFromItsLastNode(t *testing.T) {
+	t.Parallel()
+	nodes := three(t, node.QuickRecovery)
+	n1, n2, n3 := nodes[0], nodes[1], nodes[2]
+	n3.must("POST", "/v1/groups/bank/transactions", `{"procedure": "open", "params": {"id": "a", "owner": "A", "balance": 100}}`)
+	n1.until("n1 has all", func(g api.GroupStatus) bool { return partitionOf(g, "n1").Revision >= g.Revision && g.Revision > 1 })
+	n2.crash()
+	n3.crash()
+	s := n1.untilStatus("the catalog has no majority", func(s *api.ClusterStatus) bool { return s.Catalog.Status == api.HealthNoQuorum })
+	if x := s.Troubles[0]; x.Severity != api.Critical || !strings.Contains(x.What, "catalog") || !strings.Contains(x.Do, "check whether n2, n3 are running") || !strings.Contains(x.Do, "lockstep group recover system") {
+		t.Errorf("the first problem is %+v", x)
+	}
+	for _, ask := range [][2]string{{"GET", "/v1/groups/bank/recover"}, {"POST", "/v1/nodes/n2/drain"}} {
+		if status, _, text := n1.ask(ask[0], ask[1], "application/json", nil); status != 503 || !strings.Contains(text, `"no_quorum"`) || !strings.Contains(text, "lockstep group recover system") {
+			t.Errorf("%v: %d %s", ask, status, text)
+		}
+	}
+	if p := n1.recoverCatalog(); p.Node != "n1" || len(p.Copies) != 3 || len(p.Warnings) != 5 || p.Warnings[4] != api.RevokedTokensWarning {
+		t.Errorf("the plan is %+v", p)
+	}
+	n1.rebuild("bank")
+	n1.must("POST", "/v1/groups/bank/transactions", `{"procedure": "open", "params": {"id": "b", "owner": "B", "balance": 100}}`)
+	c := n1.status().Catalog
+	if c.Status != api.HealthAvailable || c.Incarnation != 1 || len(c.Recoveries) != 1 || c.Recoveries[0].By != "somebody" || c.Recoveries[0].Node != "n1" {
+		t.Errorf("the catalog is %+v", c)
+	}
+	// The recovery survives a restart, and the lost nodes rejoin.
+	n1.stop()
+	n1.start()
+	var starting sync.WaitGroup
+	for _, m := range nodes[1:] {
+		starting.Go(m.start)
+	}
+	starting.Wait()
+	n1.until("all copies", func(g api.GroupStatus) bool {
+		return g.Durability == "" && len(g.Partitions) == 3 && !strings.Contains(fmt.Sprint(g.Partitions), "joining") && g.Incarnation == 1
+	})
+	if r := n2.verify(); !r.Equal || len(r.Partitions) != 3 {
+		t.Errorf("the replicas are %+v", r)
+	}
+	if s := n2.untilStatus("three nodes vote on the catalog", func(s *api.ClusterStatus) bool { return len(s.Catalog.Voters) == 3 }); s.Catalog.Incarnation != 1 {
+		t.Errorf("n2 has the catalog %+v", s.Catalog)
+	}
+}
+
+// The lost nodes return together as a majority of the old catalog. They must learn of the new one
+// before they act. A node that stayed up follows the new one too.
+func TestSlowReturningNodesFollowTheRecoveredCatalog(t *testing.T) {
+	t.Parallel()
+	nodes := cluster(t, 5, 0, node.QuickRecovery)
+	n4, n5 := nodes[3], nodes[4]
+	n5.must("POST", "/v1/groups", `{"name": "bank", "nodes": ["n1", "n2", "n3"]}`)
+	n5.must("PUT", "/v1/groups/bank/schema", bank.Schema)
+	n5.must("POST", "/v1/groups/bank/transactions", `{"procedure": "open", "params": {"id": "a", "owner": "A", "balance": 100}}`)
+	n4.untilStatus("all five vote on the catalog", func(s *api.ClusterStatus) bool { return len(s.Catalog.Voters) == 5 })
+	for _, m := range nodes[:3] {
+		m.crash()
+	}
+	n4.untilStatus("the catalog has no majority", func(s *api.ClusterStatus) bool { return s.Catalog.Status == api.HealthNoQuorum })
+	n5.recoverCatalog()
+	for _, m := range []*member{n4, n5} {
+		m.untilStatus("both vote on the new catalog", func(s *api.ClusterStatus) bool {
+			return s.Catalog.Incarnation == 1 && len(s.Catalog.Voters) == 2 && s.Catalog.Status == api.HealthAvailable
+		})
+	}
+	n4.must("POST", "/v1/groups", `{"name": "orders", "nodes": ["n4", "n5"]}`)
+	var starting sync.WaitGroup
+	for _, m := range nodes[:3] {
+		starting.Go(m.start)
+	}
+	starting.Wait()
+	for _, m := range nodes {
+		m.untilStatus("all five vote on the new catalog", func(s *api.ClusterStatus) bool {
+			return s.Catalog.Incarnation == 1 && len(s.Catalog.Voters) == 5 && len(s.Groups) == 2
+		})
+	}
+	nodes[0].must("POST", "/v1/groups/bank/transactions", `{"procedure": "open", "params": {"id": "b", "owner": "B", "balance": 100}}`)
+	if text := nodes[1].must("GET", "/v1/groups/bank/tables/accounts/rows?limit=10", ""); strings.Count(text, `"owner"`) != 2 {
+		t.Errorf("the accounts are %s", text)
+	}
+}
+
+// Every step is repeatable. The node stops before each one and resumes after a restart.
+func TestSlowInterruptedCatalogRecovery(t *testing.T) {
+	t.Parallel()
+	var at atomic.Pointer[string]
+	var met atomic.Int64
+	halt := func(step string) {
+		at.Store(&step)
+		met.Store(0)
+	}
+	halt("tail of system")
+	nodes := cluster(t, 2, 1, node.QuickRecovery, func(cfg *node.Config) {
+		node.Halt(cfg, func(step string) bool {
+			if step != *at.Load() {
+				return false
+			}
+			met.Add(1)
+			return true
+		})
+	})
+	n1 := nodes[0]
+	n1.untilStatus("both vote on the catalog", func(s *api.ClusterStatus) bool { return len(s.Catalog.Voters) == 2 })
+	nodes[1].crash()
+	n1.untilStatus("the catalog has no majority", func(s *api.ClusterStatus) bool { return s.Catalog.Status == api.HealthNoQuorum })
+	order := fmt.Sprintf(`{"token": %q}`, n1.plan("system").Token)
+	if status, _, text := n1.ask("POST", "/v1/groups/system/recover?timeout=5", "application/json", []byte(order)); status != 504 {
+		t.Fatalf("%d %s", status, text)
+	}
+	awaits(t, "it is about to begin", func() bool { return met.Load() > 0 })
+	n1.crash()
+	for _, step := range []string{"begin system", "move system"} {
+		halt(step)
+		if err := n1.refused(); !strings.Contains(err.Error(), "halted") {
+			t.Fatal(err)
+		}
+	}
+	halt("record of system")
+	n1.start()
+	awaits(t, "it is about to be recorded", func() bool { return met.Load() > 0 })
+	n1.crash()
+	halt("")
+	n1.start()
+	n1.must("POST", "/v1/groups/system/recover", order)
+	if c := n1.status().Catalog; c.Incarnation != 1 || len(c.Recoveries) != 1 {
+		t.Errorf("the catalog is %+v", c)
+	}
+	n1.until("the bank is open again", func(g api.GroupStatus) bool { return g.Primary == "n1" })
+	n1.must("POST", "/v1/groups/bank/transactions", `{"procedure": "open", "params": {"id": "a", "owner": "A", "balance": 100}}`)
+	n1.must("POST", "/v1/groups", `{"name": "orders", "copies": 1}`)
+}

@@ -1,0 +1,129 @@
+package node
+
+import (
+	"context"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"lockstep/engine"
+	"lockstep/router/node/across"
+	"lockstep/router/node/due"
+	"lockstep/router/node/internal/shipping"
+	"lockstep/router/node/internal/subject"
+	"lockstep/router/node/monitor"
+	"lockstep/router/node/remote"
+	"lockstep/router/node/repair"
+	"lockstep/router/node/replica"
+	"lockstep/router/node/site"
+	"lockstep/router/node/timers"
+	"lockstep/router/node/topics"
+	timerroutes "lockstep/router/routes/timers"
+	topicroutes "lockstep/router/routes/topics"
+)
+
+// listSubjects returns the services of a node whose parts exist. A new one goes last.
+func (n *Node) listSubjects() subject.List {
+	return append(n.workload.Subjects(), // tasks, jobs, push, deployments and mirrors
+		n.placementSubject(),
+		n.backupSubject(),
+		n.siteSubject(),
+		n.acrossSubject(),
+		n.topicSubject(),
+		n.timerSubject(),
+		n.fileSubject(),
+		n.callSubject(),
+		shipping.Subject(shipping.Deps{
+			Self: n.self, Dir: n.dir, Catalog: n.catalog, Replicas: n.replicas, Monitor: n.monitor, Remote: n.remote, Exporter: n.exporter, Restorer: n.backups,
+		}, n.backups.Place()),
+		n.guard.Subject(),
+		n.check.Subject(),
+	)
+}
+
+func (n *Node) placementSubject() subject.Subject {
+	return subject.Subject{
+		Name: "policies",
+		Questions: subject.Questions{
+			"history": func(_ context.Context, q remote.Question) (any, error) {
+				return n.supervisor.AnswerHistory(q)
+			},
+			"explain": func(ctx context.Context, q remote.Question) (any, error) {
+				return n.placer.ExplainLocal(ctx, []byte(q.Document))
+			},
+		},
+		PrimaryReport: n.placer.AddToReport,
+	}
+}
+
+func (n *Node) backupSubject() subject.Subject {
+	return subject.Subject{
+		Name: "backups",
+		Questions: subject.Questions{
+			"backups": func(ctx context.Context, q remote.Question) (any, error) {
+				return n.backups.ListLocal(ctx, q.Group), nil
+			},
+			"backup": func(ctx context.Context, q remote.Question) (any, error) {
+				return n.backups.CheckLocal(ctx, q.Document)
+			},
+		},
+	}
+}
+
+// siteSubject lacks the fence and its troubles. Those calls are explicit, because their order matters.
+func (n *Node) siteSubject() subject.Subject {
+	return subject.Subject{
+		Name: "sites", Since: engine.FormatGuards,
+		Questions:  subject.Questions{site.OpSalvage: n.salvager.Answer},
+		Collectors: []prometheus.Collector{n.sites.Collector()},
+		Run:        n.salvager.Run,
+		Report: func(r *monitor.NodeReport) {
+			n.sites.AddToReport(r)
+			n.salvager.AddToReport(r)
+		},
+	}
+}
+
+func (n *Node) acrossSubject() subject.Subject {
+	return subject.Subject{
+		Name: "transactions across groups", Since: engine.FormatServices,
+		Questions: subject.Questions{repair.OpManifests: n.repairer.Answer, repair.OpUnfinished: n.repairer.Answer},
+		Run:       n.across.Maintain,
+		OnReplica: n.repairer.Watch,
+		PrimaryReport: func(c *replica.Replica, r *monitor.ReplicaReport) {
+			r.Doubts = across.InDoubt(n.self, c)
+			repair.AddToReport(c, &r.Doubts)
+		},
+	}
+}
+
+func (n *Node) topicSubject() subject.Subject {
+	return subject.Subject{
+		Name: "topics", Since: engine.FormatServices, ChecksFormat: true,
+		Routes:     topicroutes.Routes(),
+		Collectors: []prometheus.Collector{topics.Collector(n.replicas.All, n.self.Clock.Now)},
+		OnReplica:  func(c *replica.Replica) { due.Run(n.self, c, "topics", topics.Housekeeping) },
+		PrimaryReport: func(c *replica.Replica, r *monitor.ReplicaReport) {
+			r.TopicTroubles = topics.Troubles(n.self, c)
+		},
+	}
+}
+
+func (n *Node) timerSubject() subject.Subject {
+	return subject.Subject{
+		Name: "timers", Since: engine.FormatTimers, ChecksFormat: true,
+		Routes:     timerroutes.Routes(),
+		Collectors: []prometheus.Collector{timers.Collector(n.self, n.replicas.All)},
+		OnReplica:  func(c *replica.Replica) { timers.Run(n.self, n.catalog, c) },
+		PrimaryReport: func(c *replica.Replica, r *monitor.ReplicaReport) {
+			r.TimerTroubles = append(timers.Troubles(n.self, c), c.ZoneTroubles()...)
+		},
+	}
+}
+
+// fileSubject has no routes, because the router serves files itself.
+func (n *Node) fileSubject() subject.Subject {
+	return subject.Subject{
+		Name: "files", Since: engine.FormatFiles,
+		OnReplica: func(c *replica.Replica) { due.Run(n.self, c, "files", replica.FileHousekeeping) },
+	}
+}
