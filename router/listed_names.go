@@ -33,6 +33,9 @@ func hideFunction(suggestion string) string {
 
 // hideNames reduces the lists in a refusal to the names in the caller's roles, unless the caller may
 // see the schema. The engine doesn't know who asks. An abort is a recorded result, and stays as it is.
+//
+// It finds the lists by the words in package prose. A refusal may be relayed from a released node, which
+// sends only its text, so a typed list could only be a second way to the same result.
 func (rq *Request) hideNames(p *api.Problem) {
 	v, group := rq.viewer(), p.Group
 	if p.Aborted || group == "" || !v.restricted() || v.token.May(callers.View, group) {

@@ -103,6 +103,7 @@ func checksOf(s *Server, verb, path string) (words []string) {
 	(&Server{cfg: Config{Tracer: noop.Tracer{}}}).trace(rq)
 	add("untraced", rq.traced == nil)
 	add("compressed", rq.has(Compress))
+	add("fresh", rq.has(Fresh))
 	add("query", rq.has(longRead))
 	add("only-reads", rq.has(OnlyReads))
 	add("any-reader", rq.has(anyReader))

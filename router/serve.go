@@ -148,6 +148,9 @@ func (s *Server) dispatch(rq *Request) *api.Problem {
 			return p
 		}
 	}
+	if rq.has(Fresh) {
+		_ = rq.SyncCatalogBriefly()
+	}
 	if where == Replica {
 		return rq.AtReplica(rq.method.Serve)
 	}
@@ -173,6 +176,18 @@ func (rq *Request) CheckGroup() *api.Problem {
 func (rq *Request) SyncCatalog() error {
 	ctx, cancel := context.WithDeadline(rq.srv.ctx, rq.srv.patience(rq.Deadline))
 	defer cancel()
+	return rq.srv.cfg.Cluster.CatchUp(ctx)
+}
+
+// briefSync limits the wait of a request that can do with what this node knows.
+const briefSync = time.Second
+
+// SyncCatalogBriefly is SyncCatalog for a request that must also be answered while the catalog has no majority.
+func (rq *Request) SyncCatalogBriefly() error {
+	ctx, cancel := rq.EarlyContext()
+	defer cancel()
+	ctx, stop := context.WithTimeout(ctx, briefSync)
+	defer stop()
 	return rq.srv.cfg.Cluster.CatchUp(ctx)
 }
 

@@ -38,7 +38,7 @@ type Services struct {
 func Routes(s Services) []router.Route {
 	return slices.Concat(
 		statusRoutes(s.Groups), groupRoutes(s.Groups, s.Settings), partitionRoutes(s.Partitions),
-		recoveryRoutes(s.Copies, s.Recovery, s.Repairs), taskRoutes(s.Tasks, s.Groups), policyRoutes(s.Policies),
+		recoveryRoutes(s.Copies, s.Recovery, s.Repairs), taskRoutes(s.Tasks), policyRoutes(s.Policies),
 		nodeRoutes(s.Nodes), siteRoutes(s.Sites), tokenRoutes(s.Tokens), formatRoutes(s.Formats),
 		callerRoutes(s.Rights, s.Now), roleRoutes(s.Rights, s.Groups), auditRoutes(s.Actions), backupRoutes(s.Backups),
 		salvageRoutes(s.Salvage),

@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/valyala/fasthttp/fasthttputil"
@@ -30,6 +31,7 @@ func TestMain(m *testing.M) {
 type fakeCluster struct {
 	router.Cluster
 	router.Callers
+	caughtUp atomic.Bool
 }
 
 // unused has the parts of a node that these routes never reach.
@@ -44,7 +46,11 @@ type unused struct {
 
 func (*fakeCluster) Lookup(name string) (router.Group, bool) { return nil, name == "bank" }
 func (*fakeCluster) Directory() *callers.Directory           { return callers.NewDirectory(false, nil, nil) }
-func (*fakeCluster) CatchUp(context.Context) error           { return nil }
+
+func (c *fakeCluster) CatchUp(context.Context) error {
+	c.caughtUp.Store(true)
+	return nil
+}
 
 // fakeGroups only deletes groups.
 type fakeGroups struct{ unfaked }

@@ -50,7 +50,7 @@ func callerRoutes(rights Rights, now func() time.Time) []router.Route {
 			{Verb: router.PUT, Needs: router.MayAdminister, Body: router.MaxAdminBytes, Traits: router.ChangesRights | router.NoSession, Serve: early(h.setMode)},
 		}},
 		{Name: "auth_tokens", Path: "/v1/auth/tokens", Methods: []router.Method{
-			{Verb: router.GET, Needs: router.MayAdminister, Serve: h.list},
+			{Verb: router.GET, Needs: router.MayAdminister, Traits: router.Fresh, Serve: h.list},
 			{Verb: router.POST, Needs: router.MayAdminister, Body: router.MaxAdminBytes, Traits: router.ChangesRights | router.NoSession, Serve: early(h.add)},
 		}},
 		{Name: "auth_token", Path: "/v1/auth/tokens/{name}", Valid: access.IsName, Methods: []router.Method{
@@ -152,9 +152,9 @@ type roleHandlers struct {
 func roleRoutes(rights Rights, groups Groups) []router.Route {
 	h := roleHandlers{rights, groups}
 	return []router.Route{
-		{Name: "roles", Path: "/v1/roles", Methods: []router.Method{{Verb: router.GET, Needs: router.MayAdminister, Serve: h.list}}},
+		{Name: "roles", Path: "/v1/roles", Methods: []router.Method{{Verb: router.GET, Needs: router.MayAdminister, Traits: router.Fresh, Serve: h.list}}},
 		{Name: "role", Path: "/v1/roles/{name}", Valid: access.IsName, Methods: []router.Method{
-			{Verb: router.GET, Needs: router.MayAdminister, Serve: h.get},
+			{Verb: router.GET, Needs: router.MayAdminister, Traits: router.Fresh, Serve: h.get},
 			{Verb: router.PUT, Needs: router.MayAdminister, Params: []router.Param{router.Flag("dry_run"), router.Flag("rebind")}, Body: access.MaxRoleBytes, Traits: router.ChangesRights | router.Conditional, Serve: early(h.put)},
 			{Verb: router.DELETE, Needs: router.MayAdminister, Traits: router.ChangesRights | router.Conditional, Serve: early(h.delete)},
 		}},

@@ -48,7 +48,7 @@ func groupRoutes(groups Groups, settings Settings) []router.Route {
 	h := groupHandlers{groups, settings}
 	return []router.Route{
 		{Name: "groups", Path: "/v1/groups", Methods: []router.Method{
-			{Verb: router.GET, Needs: router.MayView, Serve: h.list},
+			{Verb: router.GET, Needs: router.MayView, Traits: router.Fresh, Serve: h.list},
 			{Verb: router.POST, Needs: router.MayOperate, Body: router.MaxAdminBytes, Serve: timed(h.create)},
 		}},
 		{Name: "group", Path: "/v1/groups/{group}", Where: router.KnownGroup, Methods: []router.Method{

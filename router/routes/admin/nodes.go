@@ -36,9 +36,9 @@ func nodeRoutes(nodes Nodes) []router.Route {
 		return []router.Method{{Verb: router.POST, Needs: router.MayOperate, Params: waitParam, Body: router.MaxAdminBytes, Serve: timed(serve)}}
 	}
 	return []router.Route{
-		{Name: "nodes", Path: "/v1/nodes", Methods: []router.Method{{Verb: router.GET, Needs: router.MayView, Traits: router.Compress, Serve: h.list}}},
+		{Name: "nodes", Path: "/v1/nodes", Methods: []router.Method{{Verb: router.GET, Needs: router.MayView, Traits: router.Compress | router.Fresh, Serve: h.list}}},
 		{Name: "node", Path: "/v1/nodes/{node}", Methods: []router.Method{
-			{Verb: router.GET, Needs: router.MayView, Serve: h.get},
+			{Verb: router.GET, Needs: router.MayView, Traits: router.Fresh, Serve: h.get},
 			{Verb: router.DELETE, Needs: router.MayOperate, Params: []router.Param{router.Flag("wait"), router.Flag("force")}, Serve: timed(h.remove)},
 			{Verb: router.PATCH, Needs: router.MayOperate, Body: router.MaxAdminBytes, Serve: timed(h.change)},
 		}},
@@ -121,7 +121,7 @@ type formatHandlers struct{ formats Formats }
 func formatRoutes(formats Formats) []router.Route {
 	h := formatHandlers{formats}
 	return []router.Route{{Name: "format", Path: "/v1/format", Methods: []router.Method{
-		{Verb: router.GET, Needs: router.MayView, Serve: h.get},
+		{Verb: router.GET, Needs: router.MayView, Traits: router.Fresh, Serve: h.get},
 		{Verb: router.PUT, Needs: router.MayAdminister, Body: router.MaxAdminBytes, Serve: timed(h.raise)},
 	}}}
 }

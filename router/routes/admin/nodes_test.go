@@ -8,6 +8,10 @@ import (
 	"lockstep/router/api"
 )
 
+func TestAListHasWhatAnotherNodeChanged(t *testing.T) {
+	checkExchanges(t, []exchange{{"GET /v1/tokens", "", 200, `"required":true`}})
+}
+
 // The routes for nodes and join tokens.
 func TestNodesOverHTTP(t *testing.T) {
 	checkExchanges(t, []exchange{
@@ -26,7 +30,6 @@ func TestNodesOverHTTP(t *testing.T) {
 		{"DELETE /v1/nodes/n1?force=true", "", 200, `"status":"removed"`},
 		{"PATCH /v1/nodes/n1", `{"dedicated": "orders", "labels": {"zone": "eu-1", "old": null}}`, 200, `"dedicated":"orders"`},
 		{"PUT /v1/nodes/n1", "", 405, `GET, HEAD, DELETE, PATCH`},
-		{"GET /v1/tokens", "", 200, `"required":true`},
 		{"PUT /v1/tokens", `{"required": false}`, 200, `"tokens":[]`},
 		{"PUT /v1/tokens", "", 422, `/required`},
 		{"POST /v1/tokens", `{"ttl": "24h"}`, 201, `"token":"secret for 24h0m0s"`},
@@ -84,8 +87,9 @@ func (c *fakeCluster) SetNode(_ context.Context, node string, change api.NodeCha
 	return d, err
 }
 
+// Tokens says that they are required once the node has caught up, because another node has set that.
 func (c *fakeCluster) Tokens() api.TokenList {
-	return api.TokenList{Required: true, Tokens: []api.TokenStatus{}}
+	return api.TokenList{Required: c.caughtUp.Load(), Tokens: []api.TokenStatus{}}
 }
 
 func (c *fakeCluster) CreateToken(_ context.Context, ttl time.Duration) (api.Token, error) {

@@ -30,11 +30,11 @@ func partitionRoutes(partitions Partitions) []router.Route {
 	h := partitionHandlers{partitions}
 	return []router.Route{
 		{Name: "partitions", Path: "/v1/groups/{group}/partitions", Where: router.KnownGroup, Methods: []router.Method{
-			{Verb: router.GET, Needs: router.MayView, Serve: h.list},
+			{Verb: router.GET, Needs: router.MayView, Traits: router.Fresh, Serve: h.list},
 			{Verb: router.POST, Needs: router.MayOperate, Params: waitParam, Body: router.MaxAdminBytes, Serve: timed(h.add)},
 		}},
 		{Name: "partition", Path: "/v1/groups/{group}/partitions/{node}", Where: router.KnownGroup, Methods: []router.Method{
-			{Verb: router.GET, Needs: router.MayView, Serve: h.get},
+			{Verb: router.GET, Needs: router.MayView, Traits: router.Fresh, Serve: h.get},
 			{Verb: router.PATCH, Needs: router.MayOperate, Params: waitParam, Body: router.MaxAdminBytes, Serve: timed(h.change)},
 			{Verb: router.DELETE, Needs: router.MayOperate, Params: waitParam, Serve: timed(h.remove)},
 		}},

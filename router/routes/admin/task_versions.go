@@ -23,8 +23,8 @@ func (h taskHandlers) versions(ctx context.Context, rq *router.Request) *api.Pro
 		if p := useGroup(rq, group); p != nil {
 			return p
 		}
-		_ = h.catchUp(ctx) // on failure, use the local view
-	} else if p := h.findGroup(ctx, rq, rq.Arg); p != nil {
+		_ = rq.SyncCatalogBriefly() // on failure, use the local view
+	} else if p := h.findGroup(rq, rq.Arg); p != nil {
 		if p.Code == "not_found" {
 			p.Detail += ": name a group to list the versions that it has stored (?group=)"
 		}

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/valyala/fasthttp"
 
@@ -51,20 +50,14 @@ type Tasks interface {
 	ServesTask(name string) bool
 }
 
-// catchUpTime limits the wait for changes to tasks. After it, the node uses what it knows.
-const catchUpTime = time.Second
-
-type taskHandlers struct {
-	tasks  Tasks
-	groups Groups
-}
+type taskHandlers struct{ tasks Tasks }
 
 // taskRoutes has no compressed answers, because definitions and output may have secrets.
-func taskRoutes(all Tasks, groups Groups) []router.Route {
-	h, group := taskHandlers{all, groups}, router.Text("group")
+func taskRoutes(all Tasks) []router.Route {
+	h, group := taskHandlers{all}, router.Text("group")
 	return []router.Route{
 		{Name: "tasks", Path: "/v1/tasks", Methods: []router.Method{
-			{Verb: router.GET, Needs: router.MayView, Params: []router.Param{group}, Body: router.MaxAdminBytes, Serve: waiting(h.list)},
+			{Verb: router.GET, Needs: router.MayView, Params: []router.Param{group}, Body: router.MaxAdminBytes, Traits: router.Fresh, Serve: waiting(h.list)},
 		}},
 		{Name: "task", Path: "/v1/tasks/{task}", Methods: []router.Method{
 			{Verb: router.GET, Needs: router.MayView, Params: []router.Param{group, router.Number("after_epoch", 0, math.MaxInt64)}, Body: router.MaxAdminBytes, Serve: waiting(h.get)},
@@ -93,14 +86,14 @@ func taskRoutes(all Tasks, groups Groups) []router.Route {
 }
 
 func (h taskHandlers) logs(ctx context.Context, rq *router.Request) *api.Problem {
-	if p := h.findGroup(ctx, rq, tasks.SlotOf(rq.Arg)); p != nil { // each holder has its own output
+	if p := h.findGroup(rq, tasks.SlotOf(rq.Arg)); p != nil { // each holder has its own output
 		return p
 	}
 	return rq.Reply(h.tasks.TaskLogs(ctx, rq.Group, rq.Arg))
 }
 
 func (h taskHandlers) verify(ctx context.Context, rq *router.Request) *api.Problem {
-	if p := h.findGroup(ctx, rq, rq.Arg); p != nil {
+	if p := h.findGroup(rq, rq.Arg); p != nil {
 		return p
 	}
 	return rq.Reply(h.tasks.VerifyMirror(ctx, rq.Group, rq.Arg))
@@ -117,7 +110,7 @@ func (h taskHandlers) health(rq *router.Request) *api.Problem {
 
 // findGroup sets the group of the task that a request names, if the caller may see that group. name is
 // that of its definition.
-func (h taskHandlers) findGroup(ctx context.Context, rq *router.Request, name string) *api.Problem {
+func (h taskHandlers) findGroup(rq *router.Request, name string) *api.Problem {
 	group := rq.Text("group")
 	if push.IsTask(rq.Arg) && group == "" {
 		return &api.Problem{Code: "ambiguous", Detail: "any group may have a task " + strconv.Quote(rq.Arg) + ": say which with ?group="}
@@ -131,7 +124,7 @@ func (h taskHandlers) findGroup(ctx context.Context, rq *router.Request, name st
 	if p := rq.Require(callers.View, group); p != nil { // before it learns whether the task exists
 		return p
 	}
-	err := h.catchUp(ctx)
+	err := rq.SyncCatalogBriefly()
 	owner, known := h.tasks.TaskGroup(name)
 	if !known && err != nil {
 		return router.ProblemOf(err)
@@ -152,13 +145,6 @@ func useGroup(rq *router.Request, group string) *api.Problem {
 	return rq.CheckGroup()
 }
 
-// catchUp waits briefly until this node knows all task changes from before the call.
-func (h taskHandlers) catchUp(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, catchUpTime)
-	defer cancel()
-	return h.groups.CatchUp(ctx)
-}
-
 func noTask(name, group string) *api.Problem {
 	p := &api.Problem{Code: "not_found", Detail: "there is no task " + strconv.Quote(name), Group: group}
 	if group != "" {
@@ -173,7 +159,6 @@ func (h taskHandlers) list(ctx context.Context, rq *router.Request) *api.Problem
 			return p
 		}
 	}
-	_ = h.catchUp(ctx) // on failure, use the local view
 	list, err := h.tasks.AllTasks(ctx, rq.Group)
 	if err != nil {
 		return router.ProblemOf(err)
@@ -186,7 +171,7 @@ func (h taskHandlers) list(ctx context.Context, rq *router.Request) *api.Problem
 }
 
 func (h taskHandlers) get(ctx context.Context, rq *router.Request) *api.Problem {
-	if p := h.findGroup(ctx, rq, rq.Arg); p != nil {
+	if p := h.findGroup(rq, rq.Arg); p != nil {
 		return p
 	}
 	var after *uint64
@@ -319,7 +304,7 @@ func (h taskHandlers) delete(ctx context.Context, rq *router.Request) *api.Probl
 
 // run runs verify or backup. If the deadline passes, the run continues and the response is 202.
 func (h taskHandlers) run(ctx context.Context, rq *router.Request) *api.Problem {
-	if p := h.findGroup(ctx, rq, rq.Arg); p != nil {
+	if p := h.findGroup(rq, rq.Arg); p != nil {
 		return p
 	}
 	if rq.Arg != "verify" && rq.Arg != "backup" {
@@ -346,7 +331,7 @@ func (h taskHandlers) run(ctx context.Context, rq *router.Request) *api.Problem 
 }
 
 func (h taskHandlers) release(ctx context.Context, rq *router.Request) *api.Problem {
-	if p := h.findGroup(ctx, rq, rq.Arg); p != nil {
+	if p := h.findGroup(rq, rq.Arg); p != nil {
 		return p
 	}
 	var ask struct {

@@ -27,7 +27,7 @@ func tokenRoutes(tokens Tokens) []router.Route {
 	h := tokenHandlers{tokens}
 	return []router.Route{
 		{Name: "tokens", Path: "/v1/tokens", Methods: []router.Method{
-			{Verb: router.GET, Needs: router.MayAdminister, Serve: h.list},
+			{Verb: router.GET, Needs: router.MayAdminister, Traits: router.Fresh, Serve: h.list},
 			{Verb: router.POST, Needs: router.MayAdminister, Body: router.MaxAdminBytes, Traits: router.NoSession, Serve: timed(h.create)},
 			{Verb: router.PUT, Needs: router.MayAdminister, Body: router.MaxAdminBytes, Traits: router.NoSession, Serve: timed(h.require)},
 		}},
