@@ -116,8 +116,8 @@ const (
 	// NoSession refuses sessions, because the method makes credentials or turns them off. Either
 	// would outlast the session.
 	NoSession
-	// Fresh methods show the catalog. The node catches up first, so that a client finds what it changed at
-	// another node. If no majority answers soon, the handler shows what the node knows.
+	// Fresh methods answer from the catalog. The node catches up first, so that a client finds what it changed at
+	// another node. If no majority answers soon, the handler uses what the node knows.
 	Fresh
 
 	// Only the router's own routes have the remaining traits.

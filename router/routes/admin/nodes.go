@@ -122,7 +122,7 @@ func formatRoutes(formats Formats) []router.Route {
 	h := formatHandlers{formats}
 	return []router.Route{{Name: "format", Path: "/v1/format", Methods: []router.Method{
 		{Verb: router.GET, Needs: router.MayView, Traits: router.Fresh, Serve: h.get},
-		{Verb: router.PUT, Needs: router.MayAdminister, Body: router.MaxAdminBytes, Serve: timed(h.raise)},
+		{Verb: router.PUT, Needs: router.MayAdminister, Body: router.MaxAdminBytes, Traits: router.Fresh, Serve: timed(h.raise)},
 	}}}
 }
 
