@@ -299,6 +299,10 @@ func (p *Plan) task(ctx context.Context, c *Change) error {
 	}
 	if d.Mirror != nil && was.Mirror != nil {
 		d.Mirror.Paused, d.Mirror.Reload = was.Mirror.Paused, was.Mirror.Reload
+		leftOut := func(table string) bool { return !slices.Contains(d.Mirror.Tables, table) }
+		if len(d.Mirror.Tables) > 0 && (len(was.Mirror.Tables) == 0 || slices.ContainsFunc(was.Mirror.Tables, leftOut)) {
+			c.Warnings = append(c.Warnings, "the mirror drops its tables in PostgreSQL that are not listed; the group keeps them")
+		}
 	}
 	doc, err := d.Canonical()
 	o := client.TaskOptions{}

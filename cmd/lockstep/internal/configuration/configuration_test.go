@@ -96,11 +96,29 @@ func TestCredentialsAreNeitherExportedNorShown(t *testing.T) {
 	}
 }
 
-func TestAHiddenPathStaysWithItsHost(t *testing.T) {
-	was := live(Ref{kindTask, "t"}, []byte(`{"group": "g", "webhook": "https://example.org/?t=1"}`), "")
-	moved := live(was.Ref, []byte(`{"group": "g", "webhook": "https://example.com/(hidden)"}`), "")
-	if whole, missing := moved.unmask(was); len(missing) != 1 {
-		t.Errorf("got %s", whole.doc)
+func TestAHiddenValueStaysWithItsHost(t *testing.T) {
+	task, consumer := Ref{kindTask, "t"}, Ref{kindConsumer, "g/t/c"}
+	for _, c := range []struct {
+		of          Ref
+		doc, secret string
+	}{
+		{task, `{"group": "g", "webhook": "https://HOST/VALUE"}`, "?t=1"},
+		{task, `{"group": "g", "webhook": "https://HOST/", "payload": {"token": "VALUE"}}`, "1"},
+		{consumer, `{"push": {"url": "https://HOST/", "headers": {"Authorization": "VALUE"}}}`, "1"},
+	} {
+		at := func(host, value string) *object {
+			return live(c.of, []byte(strings.NewReplacer("HOST", host, "VALUE", value).Replace(c.doc)), "")
+		}
+		for host, want := range map[string]int{"example.org": 0, "example.com": 1, "example.org:8443": 1} {
+			if whole, missing := at(host, hidden).unmask(at("example.org", c.secret)); len(missing) != want {
+				t.Errorf("got %s", whole.doc)
+			}
+		}
+		was := at("ann:pw@example.org", c.secret)
+		exported, _ := was.masked()
+		if whole, _ := live(c.of, exported, "").unmask(was); !same(whole.doc, was.doc) {
+			t.Errorf("%s became %s", exported, whole.doc)
+		}
 	}
 }
 

@@ -138,7 +138,7 @@ func (p *Plan) add(ctx context.Context, is *object) error {
 		kindGroup: p.group, kindSchema: p.schema, kindRole: p.role, kindPolicy: p.policy, kindConsumer: p.consumer, kindTask: p.task,
 	}[is.key().Kind](ctx, c)
 	if err == nil && missing != nil {
-		err = skip{is.wrong(missing[0], "the value is %s, and the cluster doesn't have it at this place: write it, or use a secret of the nodes", hidden)}
+		err = skip{is.wrong(missing[0], "the value is %s, and the cluster doesn't have it at this place or for this host: write it, or use a secret of the nodes", hidden)}
 	}
 	if errors.Is(err, errNoChange) {
 		p.Unchanged++

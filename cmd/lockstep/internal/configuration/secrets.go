@@ -92,7 +92,7 @@ func (o *object) masked() (doc []byte, secrets map[string]string) {
 func (o *object) unmask(was *object) (_ *object, missing []string) {
 	var before []byte
 	var secrets map[string]string
-	if was != nil {
+	if to := o.receiver(); was != nil && (to == hidden || to == was.receiver()) {
 		before, secrets = was.masked()
 	}
 	whole := *o
@@ -106,6 +106,21 @@ func (o *object) unmask(was *object) (_ *object, missing []string) {
 		return text
 	})
 	return &whole, missing
+}
+
+// receiver returns the server that gets a consumer's headers or a task's payload. Whoever edits a file
+// must not be able to send a credential elsewhere without knowing it.
+func (o *object) receiver() (server string) {
+	o.rewrite(func(at, text string, _ bool) string {
+		if at == "/webhook" || at == "/push/url" {
+			server = text
+		}
+		return text
+	})
+	if u, err := url.Parse(server); err == nil && u.Host != "" {
+		return u.Scheme + "://" + u.Host
+	}
+	return server
 }
 
 // surroundings returns what identifies a text within a list of a masked document, or nil if it is in none.
