@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"lockstep/router/api"
 	"lockstep/router/node"
@@ -19,6 +20,7 @@ import (
 
 const (
 	reuseVerified = "reused data matches"
+	onlyWrites    = "compared=writes"
 	reuseRefused  = "can't reuse the data"
 )
 
@@ -228,6 +230,33 @@ func TestSlowWrongDataIsNeverServedByADemotedCopy(t *testing.T) {
 	}
 }
 
+// The copy serves until it is demoted, and no checkpoint has shown yet that it wrote other rows.
+func TestSlowADemotedCopyWithWrongWritesIsRebuilt(t *testing.T) {
+	t.Parallel()
+	var d demotions
+	var wrong divider
+	nodes := three(t, d.watch, func(cfg *node.Config) {
+		if cfg.CheckEvery, cfg.ScrubEvery = time.Hour, 0; cfg.Name == "n3" {
+			node.Plant(cfg, "bank", wrong.change(1))
+		}
+	})
+	n1, n3 := nodes[0], nodes[2]
+	n1.openAccount("a")
+	n3.hasAccount("a")
+	wrong.on.Store(true)
+	n1.must("POST", transactions, drawing)
+	n1.openAccount("b")
+	n3.hasAccount("b")
+	d.at("compare bank")
+	n1.setKind("n3", "standby", "?wait=false")
+	d.awaitStep(t)
+	wrong.on.Store(false)
+	d.at("")
+	if got := n1.rebuilt("n3"); got.Kind != "running" || d.logged(reuseVerified) > 0 {
+		t.Errorf("it was rebuilt because %s", got.Reason)
+	}
+}
+
 func TestSlowDataThatDoesNotOpenIsNotHandedDown(t *testing.T) {
 	t.Parallel()
 	var d demotions
@@ -261,7 +290,7 @@ func TestSlowADemotedCopyIsSentTheStateIfItMust(t *testing.T) {
 	}
 }
 
-// The catalog's copies are sent again, and the switch waits for them too.
+// Nor does it read the data. The catalog's copies are sent again, and the switch waits for them too.
 func TestSlowASwitchSendsNoState(t *testing.T) {
 	t.Parallel()
 	var d demotions
@@ -273,7 +302,7 @@ func TestSlowASwitchSendsNoState(t *testing.T) {
 	l.through("there", func() { east[0].settle("POST", "/v1/sites/west/switch", "") })
 	l.through("back", func() { west[0].settle("POST", "/v1/sites/east/switch", "") })
 	l.stop(east[0])
-	if east[0].equalCopies(4); d.states.Load() > 0 || d.logged(reuseVerified) != 4 {
+	if east[0].equalCopies(4); d.states.Load() > 0 || d.logged(reuseVerified) != 4 || d.logged(onlyWrites) != 4 {
 		t.Errorf("%d states were sent\n%s", d.states.Load(), d.refusals())
 	}
 	each(all, (*member).hasOneCopy)

@@ -36,6 +36,7 @@ type Set struct {
 	replicas  map[string]*Replica // by group, including the system group
 	system    *Replica
 	witnesses map[string]*txlog.Group // by group
+	served    map[uint64]bool         // by shard; see Replica.Continues
 	// These are about replicas that differ from the majority.
 	rebuilds map[string]*rebuild // being replaced, by group
 	evidence []*datadir.Evidence // already replaced
@@ -47,7 +48,7 @@ func NewSet(d Deps) (*Set, error) {
 	cfg := &d.Self.Config
 	rs := &Set{
 		Deps: d, orders: order.NewSwitch(), pacer: partition.NewPacer(cfg.ScrubBytes), timings: newTimings(),
-		replicas: map[string]*Replica{}, rebuilds: map[string]*rebuild{}, diverged: map[string]bool{},
+		replicas: map[string]*Replica{}, served: map[uint64]bool{}, rebuilds: map[string]*rebuild{}, diverged: map[string]bool{},
 	}
 	if err := rs.loadEvidence(); err != nil {
 		return nil, err

@@ -110,6 +110,7 @@ func (rs *Set) Start(name string, cfg txlog.GroupConfig) (*Replica, error) {
 	}
 	rs.Self.Halted("opened " + name) // entries are applied already
 	c.Log = log
+	log.Watch(func(e txlog.LeaderEvent) { c.followed.CompareAndSwap(false, e.Replica != 0) })
 	if err := rs.Dir.MarkStarted(replica); err != nil {
 		return nil, errors.Join(fmt.Errorf("start the copy of group %s: %w", name, err), rs.host.StopGroup(context.Background(), cfg.Shard))
 	}

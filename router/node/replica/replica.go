@@ -41,6 +41,7 @@ type Replica struct {
 
 	preventsReplay atomic.Bool // see PreventReplay
 	unverified     atomic.Bool // see Unverified
+	followed       atomic.Bool // it has known a primary
 	progress       progress
 
 	// Caches.

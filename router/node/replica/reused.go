@@ -10,6 +10,14 @@ import (
 // group's digests yet. It follows the log, but doesn't count as caught up. So it serves nothing and gets no vote.
 func (c *Replica) Unverified() bool { return c.unverified.Load() }
 
+// Continues reports whether the replica's predecessor served in its group until it was removed, since this
+// node started. Its data then deserves the trust that it had a moment ago.
+func (c *Replica) Continues() bool {
+	c.set.mu.Lock()
+	defer c.set.mu.Unlock()
+	return c.set.served[c.Shard]
+}
+
 // Verified lets such a replica serve.
 func (c *Replica) Verified() error {
 	if err := c.set.Dir.ClearFlag(datadir.ReplicaID{Shard: c.Shard, Replica: c.Log.Replica()}, datadir.Unverified); err != nil {

@@ -76,6 +76,7 @@ func (rs *Set) Remove(c *Replica) {
 func (rs *Set) removeLocked(c *Replica) {
 	if rs.replicas[c.Group] == c {
 		delete(rs.replicas, c.Group)
+		rs.served[c.Shard] = c.CaughtUp() && c.followed.Load()
 		rs.serving.Store(int32(len(rs.replicas)))
 	}
 }

@@ -200,6 +200,7 @@ func (ver *Verifier) orderVerdict(ctx context.Context, c *replica.Replica, v *en
 // poll has the voters' answers for one checkpoint.
 type poll struct {
 	checkpoint uint64
+	contents   entry.Contents
 	voters     []txlog.Member
 	answers    []vote
 	silent     []error
@@ -222,7 +223,7 @@ type digestSet struct {
 // poll orders a checkpoint and asks every voter for its digests. It returns when all have answered
 // or failed, or shortly after a majority agrees.
 func (ver *Verifier) poll(ctx context.Context, c *replica.Replica, contents entry.Contents) (*poll, error) {
-	p := &poll{checkpoint: checkpointID()}
+	p := &poll{checkpoint: checkpointID(), contents: contents}
 	ordering, cancel := context.WithTimeout(ctx, timing.CatalogWait)
 	defer cancel()
 	members, err := c.Log.Members(ordering)

@@ -13,8 +13,8 @@
 //	checks/S-R.data            its data, until an operator discards it
 //	checks/S-R.equal.json      the revisions at which its digests were correct
 //
-// A standby that has started from its predecessor's data compares its contents with a voter's before it
-// serves (reused.go). If they differ, it is rebuilt in the same way.
+// A standby that has started from its predecessor's data compares its running digest with a voter's before it
+// serves, and its contents too if that data was out of service (reused.go). If they differ, it is rebuilt in the same way.
 //
 // If no majority agrees, the verdict says so. Routers then reject writes until a majority agrees or
 // an operator chooses a replica (Trust). The rejected replicas keep voting until they are replaced,

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"lockstep/engine"
 	"lockstep/engine/entry"
 	"lockstep/engine/partition"
 	"lockstep/router/node/replica"
@@ -26,7 +27,7 @@ const (
 )
 
 // CheckReused compares a replica that has started from its predecessor's data with a voter, at a checkpoint
-// of its own. If all contents are equal, the replica serves. Otherwise it has diverged like any other.
+// of its own. If their digests are equal, the replica serves. Otherwise it has diverged like any other.
 func (ver *Verifier) CheckReused(c *replica.Replica) {
 	if !c.Unverified() {
 		return
@@ -56,7 +57,11 @@ func (ver *Verifier) CheckReused(c *replica.Replica) {
 		}
 		if err == nil {
 			if err = c.Verified(); err == nil {
-				log.Info("a standby's reused data matches the group's digests", "took", time.Since(c.Opened).Round(time.Millisecond))
+				what := "contents"
+				if p.contents == entry.ContentsNone {
+					what = "writes"
+				}
+				log.Info("a standby's reused data matches the group's digests", "compared", what, "took", time.Since(c.Opened).Round(time.Millisecond))
 				return
 			}
 		}
@@ -71,6 +76,19 @@ func (ver *Verifier) CheckReused(c *replica.Replica) {
 	}
 }
 
+// reuseContents decides what a comparison must cover. The running digest proves that the replica has the
+// group's history, and the store's checksums that it reads what was written. Only a scrub finds more. A replica
+// that continues a serving one can wait for the next, like all others, so its demotion takes no longer with more data.
+//
+// Other data is read completely. Nobody knows what happened to it while it was out of service, and its
+// predecessor may have left before a verdict against it.
+func reuseContents(continues bool, j engine.Judged) entry.Contents {
+	if continues && j.Held == nil && (j.Content == nil || len(j.Content.Differed) == 0) {
+		return entry.ContentsNone
+	}
+	return entry.ContentsAsked
+}
+
 // orderOwnCheckpoint waits until the replica has caught up, and then orders a checkpoint.
 func orderOwnCheckpoint(ctx context.Context, c *replica.Replica) (*poll, error) {
 	ctx, cancel := context.WithTimeout(ctx, timing.MembersWait)
@@ -79,14 +97,14 @@ func orderOwnCheckpoint(ctx context.Context, c *replica.Replica) (*poll, error) 
 	if err != nil {
 		return nil, err
 	}
-	p := &poll{checkpoint: checkpointID()}
+	p := &poll{checkpoint: checkpointID(), contents: reuseContents(c.Continues(), c.State.Judged())}
 	p.voters = slices.DeleteFunc(members.Members, func(m txlog.Member) bool { return !m.Voting || m.Witness || m.Replica == c.Log.Replica() })
-	_, err = c.Order(ctx, &order.Request{Command: &entry.Checkpoint{ID: p.checkpoint, Contents: entry.ContentsAsked}})
+	_, err = c.Order(ctx, &order.Request{Command: &entry.Checkpoint{ID: p.checkpoint, Contents: p.contents}})
 	return p, err
 }
 
-// compareWithVoters asks one voter after the other, until one has this replica's digests. Each reads all its
-// data for that, so the replicas of one switch begin with different ones. An error means that nothing is known.
+// compareWithVoters asks one voter after the other, until one has this replica's digests. Each may read all
+// its data for that, so the replicas of one switch begin with different ones. An error means that nothing is known.
 func (ver *Verifier) compareWithVoters(ctx context.Context, c *replica.Replica, p *poll) (*partition.Finding, error) {
 	if ver.Self.Halted("ask the voters of " + c.Group) {
 		return nil, errHalted
@@ -120,10 +138,10 @@ func (ver *Verifier) compareWithVoters(ctx context.Context, c *replica.Replica, 
 	v := verdictFor(&p.answers[0], p.answers)
 	v.Checkpoint = p.checkpoint
 	f := &partition.Finding{Kind: partition.ByContent, Verdict: &v}
-	f.Own = partition.Digests{Revision: own.revision, Running: parseDigest(own.running), HasContent: true, Content: parseDigest(own.content)}
+	f.Own = partition.Digests{Revision: own.revision, Running: parseDigest(own.running), HasContent: p.contents != entry.ContentsNone, Content: parseDigest(own.content)}
 	if own.unreadable != "" {
 		f.Unreadable = errors.New(own.unreadable)
-	} else if f.Own.Running != v.Running {
+	} else if f.Own.Running != v.Running || !f.Own.HasContent {
 		f.Kind = partition.ByRunning
 	}
 	return f, nil
