@@ -49,14 +49,28 @@ func (l libraryLogger) Errorf(format string, args ...any) { l.log(slog.LevelInfo
 // Panicf must panic: the library relies on it.
 func (l libraryLogger) Panicf(format string, args ...any) {
 	l.log(slog.LevelError, format, args)
-	if strings.HasPrefix(format, "invalid commitTo index") {
-		lacking := fmt.Errorf("%w, or of an earlier day: it lacks entries that this node has acknowledged", ErrDamaged)
+	text := fmt.Sprintf("raft library ("+l.pkg+"): "+format, args...)
+	if damage := l.damage(format, args); damage != nil {
 		if fatal := libraryLog.fatal.Load(); fatal != nil && *fatal != nil {
-			(*fatal)(lacking)
+			(*fatal)(damage)
 		}
-		format += ": " + lacking.Error()
+		text += ": " + damage.Error()
 	}
-	panic(fmt.Sprintf("raft library ("+l.pkg+"): "+format, args...))
+	panic(text)
+}
+
+// damage returns ErrDamaged if that is why the library panics on a goroutine of its own. checkedStore
+// has the panics of reads, whose callers may continue.
+func (l libraryLogger) damage(format string, args []any) error {
+	if strings.HasPrefix(format, "invalid commitTo index") {
+		return fmt.Errorf("%w, or of an earlier day: it lacks entries that this node has acknowledged", ErrDamaged)
+	}
+	if l.pkg == "logdb" && len(args) == 1 {
+		if err, ok := args[0].(error); ok && showsDamage(err) {
+			return fmt.Errorf("%w: a compaction can't read it: %w", ErrDamaged, err)
+		}
+	}
+	return nil
 }
 
 func (l libraryLogger) log(level slog.Level, format string, args []any) {

@@ -1,7 +1,9 @@
 package main
 
 import (
+	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"maps"
 	"net/http"
@@ -175,6 +177,46 @@ func TestSlowEachKindOfFileIsDamaged(t *testing.T) {
 				n.end(syscall.SIGKILL)
 			})
 		}
+	}
+}
+
+// Nobody reads old entries again, until the log is shortened.
+func TestSlowACompactionOfTheLogMeetsDamage(t *testing.T) {
+	t.Parallel()
+	n := usedFolder(t)
+	n.start()
+	n.serves("g")
+	for i := range 8 {
+		n.run("tx", "g", "note", fmt.Sprint("id=", i), "text=", "more="+strings.Repeat("z", 20<<10))
+	}
+	n.end(syscall.SIGTERM)
+	n.start() // which moves these entries into a table
+	n.serves("g")
+	tables, _ := filepath.Glob(filepath.Join(n.data, "raft/*/*/logdb-*/*.sst"))
+	for _, path := range tables {
+		raw := string(readFile(t, path))
+		if at := strings.Index(raw[len(raw)/2:], "zzzzzzzz"); at >= 0 {
+			f, err := os.OpenFile(path, os.O_WRONLY, 0)
+			if err != nil {
+				t.Fatal(err)
+			}
+			_, err = f.WriteAt([]byte("!"), int64(len(raw)/2+at))
+			if err := errors.Join(err, f.Close()); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	wait.Until(t, "the node ends", func() (string, bool) {
+		rq, _ := http.NewRequestWithContext(t.Context(), "POST", "http://"+n.address()+"/v1/groups/g/transactions", strings.NewReader(strings.Repeat(`{"steps": []}`+"\n", 1000)))
+		rq.Header = http.Header{"Authorization": {"Bearer " + n.token}, "Content-Type": {"application/x-ndjson"}}
+		if rs, err := (&http.Client{Transport: &http.Transport{DisableKeepAlives: true}}).Do(rq); err == nil {
+			_, _ = io.Copy(io.Discard, rs.Body) // the node may end meanwhile
+			rs.Body.Close()
+		}
+		return n.errs.String(), zombie(n.cmd.Process.Pid)
+	})
+	if n.followRemedy(); !n.serves("g") || !n.serves("other") {
+		t.Fatalf("after the remedy:\n%.3000s", &n.errs)
 	}
 }
 
