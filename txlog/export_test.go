@@ -76,3 +76,17 @@ func LoseHeldCommit(g *Group) {
 func LoseEntries(h *Host, shard, replica uint64) error {
 	return h.store.RemoveEntriesTo(shard, replica, 1<<40)
 }
+
+// AppendInDoubt adds an entry to a stopped replica's log, like one whose commit it has not heard of.
+func AppendInDoubt(h *Host, shard, replica uint64) (index uint64, err error) {
+	_, state, err := h.headOf(replicaKey{shard, replica})
+	if err != nil {
+		return 0, err
+	}
+	last, _, err := h.LogEnd(shard, replica)
+	if err != nil {
+		return 0, err
+	}
+	entries := []raftpb.Entry{{Index: last + 1, Term: state.Term, Cmd: []byte("in doubt")}}
+	return last + 1, h.store.ILogDB.SaveRaftState([]raftpb.Update{{ShardID: shard, ReplicaID: replica, State: state, EntriesToSave: entries}}, h.store.own)
+}

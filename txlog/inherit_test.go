@@ -152,26 +152,18 @@ func TestAStateThatItsLogDoesNotContinueIsNotInherited(t *testing.T) {
 // Another replica may have acknowledged such an entry, and may be lost next.
 func TestAnHeirKeepsEntriesThatAreNotKnownToBeCommitted(t *testing.T) {
 	t.Parallel()
-	c := txlogtest.Start(t, 2, txlogtest.Options{})
+	c := txlogtest.Start(t, 1, txlogtest.Options{})
 	c.Propose("before")
-	leader := c.Leader()
-	host, old := c.Host(leader), uint64(leader+1)
-	applied, _ := c.Group(leader).Progress()
-	c.Crash(1 - leader)
-	if err := c.Group(leader).Propose([]byte("id|in doubt"), nil); err != nil {
-		t.Skip("the leader has stepped down already:", err)
+	const old = 1
+	host := c.Host(0)
+	applied, _ := c.Group(0).Progress()
+	check(t, host.StopGroup(c.Context(), txlogtest.Shard))
+	inDoubt, err := txlog.AppendInDoubt(host, txlogtest.Shard, old)
+	check(t, err, host.Inherit(c.Context(), txlogtest.Shard, old, heir, applied))
+	if last, _, err := host.LogEnd(txlogtest.Shard, heir); err != nil || last != inDoubt {
+		t.Errorf("the heir's log ends at %d, want %d: %v", last, inDoubt, err)
 	}
-	c.Eventually("the entry to be on disk", func() bool {
-		last, _, _ := host.LogEnd(txlogtest.Shard, old)
-		return last > applied
-	})
-	if err := errors.Join(host.StopGroup(c.Context(), txlogtest.Shard), host.Inherit(c.Context(), txlogtest.Shard, old, heir, applied)); err != nil {
-		t.Fatal(err)
-	}
-	if last, _, err := host.LogEnd(txlogtest.Shard, heir); err != nil || last <= applied {
-		t.Errorf("the heir's log ends at %d, and %d is committed: %v", last, applied, err)
-	}
-	if err := host.Inherit(c.Context(), txlogtest.Shard, heir, heir+1, applied+1); err == nil {
+	if err := host.Inherit(c.Context(), txlogtest.Shard, heir, heir+1, inDoubt); err == nil {
 		t.Error("the heir takes the entry for committed")
 	}
 }
