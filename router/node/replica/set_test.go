@@ -305,6 +305,28 @@ func TestARebuildLeavesALaterShardAlone(t *testing.T) {
 	}
 }
 
+// The log of an outvoted copy may have acknowledged transactions that its state lacks.
+func TestAnOutvotedCopyKeepsItsLogUntilItIsSetAside(t *testing.T) {
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	rs, _, successor := startCatalog(ctx, t)
+	_, err := successor.PutSchema(ctx, api.SchemaPut{Document: catalog.Schema})
+	must(t, err)
+	e := &datadir.Evidence{Group: successor.Group, Shard: successor.Shard, Replica: 2, Outvoted: true}
+	dir, err := rs.Dir.OpenReplica(datadir.ReplicaName(e.Shard, e.Replica), false)
+	must(t, err)
+	must(t, errors.Join(rs.Dir.SaveEvidence(e), rs.loadEvidence(), rs.Logs().Begin(e.Shard, e.Replica, 5, 1)))
+	obstacle, err := rs.OpenOffline(ctx, e.Group, dir, nil) // it locks the folder
+	must(t, err)
+	if rs.ClearReplaced(ctx); !rs.Logs().HasData(e.Shard, e.Replica) {
+		t.Error("the log was removed before it was applied")
+	}
+	must(t, obstacle.Close())
+	if rs.ClearReplaced(ctx); rs.Logs().HasData(e.Shard, e.Replica) || rs.Dir.Has(e.Shard, e.Replica) {
+		t.Error("the log or the state is still in its place")
+	}
+}
+
 // Only the loser of an operator's choice keeps voting, so no change of members may count on another.
 func TestADivergedReplicaVotesOnlyAfterAChoice(t *testing.T) {
 	for _, chosen := range []bool{false, true} {
