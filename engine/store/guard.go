@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
@@ -128,7 +129,7 @@ func (g *guardFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File,
 	}
 	switch {
 	case err == nil:
-		return &guardFile{File: f, fs: g, name: name, manifest: manifest}, nil
+		return &guardFile{File: f, fs: g, name: name, manifest: manifest, compaction: category == "pebble-compaction"}, nil
 	case manifest:
 		return &guardFile{File: vfs.NewMemFile(nil), fs: g, name: name, manifest: true}, nil
 	default:
@@ -211,9 +212,10 @@ func (g *guardFS) MkdirAll(dir string, perm os.FileMode) error {
 // guardFile is a file that is open for writing.
 type guardFile struct {
 	vfs.File
-	fs       *guardFS
-	name     string
-	manifest bool
+	fs         *guardFS
+	name       string
+	manifest   bool
+	compaction bool // a compaction writes it
 }
 
 // change makes a change unless there was a failure.
@@ -228,7 +230,12 @@ func (f *guardFile) change(op string, do func() error) error {
 	return err
 }
 
+// Write gives up a compaction once the store is closing. Pebble would wait for its end, and it may
+// rewrite hundreds of MiB. Its inputs stay, so the next opening does it again.
 func (f *guardFile) Write(p []byte) (int, error) {
+	if f.compaction && isClosed(f.fs.fail.closing) {
+		return 0, pebble.ErrCancelledCompaction
+	}
 	err := f.change("write", func() error { _, err := f.File.Write(p); return err })
 	if err != nil {
 		return 0, err

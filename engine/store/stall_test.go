@@ -2,6 +2,7 @@ package store
 
 import (
 	"fmt"
+	"maps"
 	"strings"
 	"testing"
 
@@ -49,5 +50,38 @@ func TestCommitsWaitForCompaction(t *testing.T) {
 	wantErr(t, <-ended, ErrClosed)
 	if before.L0Sublevels > l0StopSublevels+1 {
 		t.Fatalf("%d sublevels, at most %d", before.L0Sublevels, l0StopSublevels)
+	}
+}
+
+// A compaction may rewrite hundreds of MiB, and a replica's successor waits for its store.
+func TestCloseGivesUpACompaction(t *testing.T) {
+	held, disk := make(chan struct{}), vfs.NewMem()
+	s := open(t, compactionFS{FS: disk, held: held})
+	c := s.cur.Load()
+	for n := range l0Sublevels + 1 {
+		set(t, s, "a", fmt.Sprint(n), "z", fmt.Sprint(n))
+		check(t, s.Flush())
+	}
+	for c.db.Metrics().Compact.NumInProgress == 0 {
+		check(t, s.Err())
+	}
+	want := contentsOf(t, s)
+	before, err := disk.List(c.dir)
+	check(t, err)
+	go func() {
+		<-c.fail.closing
+		close(held)
+	}()
+	check(t, s.Close())
+	check(t, c.fail.err())
+	for _, name := range before {
+		if _, err := disk.Stat(disk.PathJoin(c.dir, name)); err != nil && strings.HasSuffix(name, ".sst") {
+			t.Errorf("the compaction has replaced %s", name)
+		}
+	}
+	again := open(t, disk)
+	defer again.Close()
+	if got := contentsOf(t, again); !maps.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
 	}
 }
