@@ -92,6 +92,9 @@ func (cs *Store) CatchUp(ctx context.Context) error {
 		return cs.Unavailable()
 	}
 	asked := cs.source.Load()
+	if asked == nil {
+		return &api.Problem{Code: "starting", Detail: "this node has not opened its copy of the catalog yet: try again, or ask another node"}
+	}
 	if err := cs.awaitMajority(ctx); err != nil {
 		return cs.Unavailable()
 	}
@@ -130,9 +133,9 @@ func (cs *Store) TryCatchUp(ctx context.Context) bool {
 }
 
 // WaitRevision waits briefly until Current has reached a revision that another node has read. So a
-// client that defined a task there finds it here.
+// client that defined a task there finds it here. Other nodes may ask before Attach.
 func (cs *Store) WaitRevision(ctx context.Context, revision uint64) {
-	if cs.Current().Revision >= revision {
+	if cs.Current().Revision >= revision || cs.source.Load() == nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, timing.CatchUpWait)

@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"testing"
 
@@ -41,5 +42,14 @@ func TestAPlanFromBeforeAFailoverIsRefused(t *testing.T) {
 		if o.Committed == c.refused || c.refused && !strings.Contains(err.Error(), "has failed over") {
 			t.Errorf("%s: %+v, %v", c.name, o, err)
 		}
+	}
+}
+
+// A node answers its peers before it opens the catalog, for example if a change feed reconnects.
+func TestAStartingNodeWaitsForNoRevision(t *testing.T) {
+	cs := NewStore(Deps{Hooks: committing{}})
+	cs.WaitRevision(t.Context(), 14)
+	if p, ok := errors.AsType[*api.Problem](cs.CatchUp(t.Context())); !ok || p.Code != "starting" {
+		t.Errorf("got %v", p)
 	}
 }
