@@ -165,14 +165,7 @@ func (c *Cluster) Grow(ctx context.Context, binary string) (*Node, error) {
 
 // Rejoin starts a node with an empty folder. how are additional flags.
 func (c *Cluster) Rejoin(n *Node, how ...string) error {
-	err := c.launcher.Do(func() error {
-		all, err := os.ReadDir(n.dir)
-		for _, one := range all {
-			err = errors.Join(err, os.RemoveAll(filepath.Join(n.dir, one.Name())))
-		}
-		return err
-	})
-	if err != nil {
+	if err := c.launcher.Do(n.emptyFolder); err != nil {
 		return fmt.Errorf("emptying the folder of %s: %w", n.Name, err)
 	}
 	var others []string
@@ -191,6 +184,26 @@ func (c *Cluster) Rejoin(n *Node, how ...string) error {
 	}
 	n.args = append(n.args, rest...)
 	return c.Start(n)
+}
+
+// emptyFolder keeps the folder itself, which may be a small disk.
+func (n *Node) emptyFolder() error {
+	all, err := os.ReadDir(n.dir)
+	for _, one := range all {
+		err = errors.Join(err, os.RemoveAll(filepath.Join(n.dir, one.Name())))
+	}
+	return err
+}
+
+// CopyFolder copies a stopped node's folder, like a snapshot of its disk. putBack works once.
+func (c *Cluster) CopyFolder(n *Node) (putBack func() error, err error) {
+	kept := n.dir + ".old"
+	putBack = func() error {
+		return c.launcher.Do(func() error {
+			return errors.Join(n.emptyFolder(), os.CopyFS(n.dir, os.DirFS(kept)), os.RemoveAll(kept))
+		})
+	}
+	return putBack, c.launcher.Do(func() error { return os.CopyFS(kept, os.DirFS(n.dir)) })
 }
 
 // Withdraw stops using a node that is about to be removed, and allows it to end by itself.

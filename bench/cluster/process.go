@@ -158,6 +158,16 @@ func (n *Node) PID() int {
 	return n.run.Pid
 }
 
+// End returns how the last process has ended, such as "exit status 1"; empty: it hasn't.
+func (n *Node) End() string {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.run == nil || n.running() {
+		return ""
+	}
+	return n.run.State
+}
+
 // running reports whether the process runs. The caller holds the lock.
 func (n *Node) running() bool { return n.run != nil && !n.run.Ended() }
 

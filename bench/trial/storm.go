@@ -180,6 +180,7 @@ func (cfg *StormConfig) drawn() (all []stormFault) {
 	for _, f := range stormFaults() {
 		switch {
 		case len(cfg.Faults) > 0 && !slices.Contains(cfg.Faults, f.name):
+		case len(cfg.Faults) == 0 && f.name == oldFolder && cfg.Time < oldFolderFrom:
 		case f.realm == network && !cfg.Cluster.Apart, f.realm == disks && !cfg.Cluster.SmallDisks,
 			f.realm == syncs && !cfg.Cluster.FaultySyncs, f.realm == clocks && !cfg.Cluster.OwnClocks:
 		case f.realm == processes:

@@ -22,6 +22,10 @@ const (
 	longestOfStorm      = 10 * time.Second
 	// operationTime is how long an operator retries an operation while faults are injected.
 	operationTime = 20 * time.Second
+	// oldFolder starts a node three times, and compares all copies as often. It would use up a storm
+	// of less than oldFolderFrom, which therefore has it only on request.
+	oldFolder     = "old-folder"
+	oldFolderFrom = 2 * time.Minute
 )
 
 // realm is what a fault affects. Only faults of processes affect several nodes at a time.
@@ -107,6 +111,7 @@ func stormFaults() []stormFault {
 		{"standby", operators, 0, false, operate(renewStandby)},
 		{"promote", operators, 0, false, operate(promoteStandby)},
 		{"demote", operators, 0, false, operate(demotePrimary)},
+		{oldFolder, files, 1, false, putOldFolderBack},
 	}
 }
 

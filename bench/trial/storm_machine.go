@@ -1,6 +1,7 @@
 package trial
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"lockstep/bench/await"
 	"lockstep/bench/cluster"
 	"lockstep/bench/internal/fault"
+	"lockstep/bench/internal/harness"
 	"lockstep/bench/tamper"
 )
 
@@ -180,11 +182,58 @@ func damage(patterns ...string) strokeFunc {
 	}
 }
 
+// putOldFolderBack starts a node from a copy of its folder that was taken before its last run. The node has
+// voted and confirmed entries since, so it must end with 4. Its remedy must then bring it back.
+func putOldFolderBack(ctx context.Context, s *storm, k Stroke) (func() error, string, error) {
+	if err := s.awaitEqualCopies(ctx); err != nil {
+		return nil, "", err
+	}
+	n := s.nodes(k)[0]
+	s.cluster.Kill(n)
+	putBack, err := s.cluster.CopyFolder(n)
+	if err := errors.Join(err, s.cluster.Start(n)); err != nil {
+		return nil, "", err
+	}
+	if err := s.awaitEqualCopies(ctx); err != nil {
+		return nil, "", err
+	}
+	s.cluster.Kill(n)
+	from, err := n.LogSize()
+	if err := errors.Join(err, putBack(), s.cluster.Start(n)); err != nil {
+		return nil, "", err
+	}
+	n.MayEnd(true)
+	if err := harness.Await(ctx, cluster.StartTime, n.Name+" refuses its old folder", func(context.Context) error {
+		if n.End() == "" {
+			return errors.New("it runs")
+		}
+		return nil
+	}); err != nil {
+		return nil, "", err
+	}
+	said, err := n.LogSince(from)
+	if err != nil {
+		return nil, "", err
+	}
+	if n.End() != "exit status 4" || !strings.Contains(said, "--replace") {
+		return nil, "", fmt.Errorf("%s ended with %s, want 4 and a remedy:\n%s", n.Name, n.End(), said[max(len(said)-shownLogBytes, 0):])
+	}
+	if err := s.replace(n); err != nil {
+		return nil, "", err
+	}
+	n.MayEnd(false)
+	s.damaged(k.Fault, replaced)
+	return nil, replaced, s.awaitEqualCopies(ctx)
+}
+
 // shownLogBytes is how much of a node's log an error shows.
 const shownLogBytes = 3000
 
-// unaffected is the outcome for a node that didn't read the damaged part.
-const unaffected = "it went on, and its copies are equal"
+// The outcomes for a node that didn't read the damaged part, and for one that ended.
+const (
+	unaffected = "it went on, and its copies are equal"
+	replaced   = "the node refused it and was replaced"
+)
 
 // survive waits until a node with damaged files is ready again, and returns how it recovered. from
 // is the size of its log when it was started.
@@ -207,11 +256,11 @@ func (s *storm) survive(ctx context.Context, n *cluster.Node, from int64) (how s
 			if !mentionsDamage(said) && silent == nil {
 				silent = fmt.Errorf("%s ended without reporting that its data is damaged:\n%s", n.Name, said[:min(len(said), shownLogBytes)])
 			}
-			how = "the node refused it and was replaced"
+			how = replaced
 			if from, err = n.LogSize(); err != nil {
 				return err
 			}
-			return s.replace(n)
+			return cmp.Or(s.replace(n), fmt.Errorf("%s was just restarted with an empty folder", n.Name))
 		}
 		if err := one.Ready(probe, n.HTTP); err != nil {
 			return err
@@ -249,5 +298,5 @@ func (s *storm) replace(n *cluster.Node) error {
 		return err
 	}
 	n.MayEnd(true)
-	return fmt.Errorf("%s was just restarted with an empty folder", n.Name)
+	return nil
 }
