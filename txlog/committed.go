@@ -17,15 +17,18 @@ type EntryID struct {
 }
 
 // LastCommitted returns the last committed entry on this replica's disk, or none if that is compacted.
-func (g *Group) LastCommitted() (EntryID, error) {
+func (g *Group) LastCommitted() (EntryID, error) { return g.host.LastCommitted(g.id, g.replica) }
+
+// LastCommitted is Group.LastCommitted for a replica that need not run.
+func (h *Host) LastCommitted(shard, replica uint64) (EntryID, error) {
 	var index uint64
-	if err := g.host.withOldLog(func(s *logStore) error {
-		snapshot, err := s.GetSnapshot(g.id, g.replica)
+	if err := h.withOldLog(func(s *logStore) error {
+		snapshot, err := s.GetSnapshot(shard, replica)
 		if err != nil {
 			return err
 		}
 		// An index that is only in memory may name an entry that is about to be overwritten.
-		saved, err := s.ILogDB.ReadRaftState(g.id, g.replica, snapshot.Index)
+		saved, err := s.ILogDB.ReadRaftState(shard, replica, snapshot.Index)
 		if index = saved.State.Commit; errors.Is(err, raftio.ErrNoSavedLog) {
 			return nil
 		}
@@ -33,15 +36,15 @@ func (g *Group) LastCommitted() (EntryID, error) {
 	}); err != nil || index == 0 {
 		return EntryID{}, err
 	}
-	return g.identify(index)
+	return h.identify(shard, replica, index)
 }
 
-func (g *Group) identify(index uint64) (c EntryID, err error) {
-	if floor, err := g.received(); err != nil || index <= floor {
-		return c, err
+func (h *Host) identify(shard, replica, index uint64) (c EntryID, err error) {
+	if snapshot, err := h.lastSnapshot(shard, replica); err != nil || !snapshot.Dummy && index <= snapshot.Index {
+		return c, err // the entries before a snapshot that it was sent may be of another history
 	}
-	err = g.host.withOldLog(func(s *logStore) error {
-		entries, err := s.between(g.id, g.replica, index, index)
+	err = h.withOldLog(func(s *logStore) error {
+		entries, err := s.between(shard, replica, index, index)
 		if err != nil || len(entries) == 0 || entries[0].Index != index {
 			return err
 		}
@@ -68,7 +71,7 @@ func (g *Group) Lacks(ctx context.Context, c EntryID) (bool, error) {
 	if err != nil || last < c.Index {
 		return err == nil, err
 	}
-	own, err := g.identify(c.Index)
+	own, err := g.host.identify(g.id, g.replica, c.Index)
 	if err == nil && own.Index == 0 {
 		err = ErrCompacted
 	}

@@ -16,6 +16,7 @@ import (
 	"lockstep/engine/partition"
 	"lockstep/engine/program"
 	"lockstep/engine/value"
+	"lockstep/policy"
 	"lockstep/router/across/driver"
 	"lockstep/router/api"
 	"lockstep/router/node/catalog"
@@ -143,6 +144,13 @@ func (n *Node) Lead(ctx context.Context, group string) error {
 	return c.Log.Transfer(ctx, n.self.ID)
 }
 
+// RecordsItself reports whether the node's state of a group names it as the primary.
+func (n *Node) RecordsItself(group string) bool {
+	tasks := n.replicas.Get(group).State.Tasks()
+	held, _ := tasks.Find(policy.TaskPrimary)
+	return held.Holder == uint64(n.self.ID)
+}
+
 // Troubles returns those of the node's status, without HTTP.
 func (n *Node) Troubles() []api.Trouble { return n.monitor.Status().Troubles }
 
@@ -190,6 +198,20 @@ func (n *Node) CatalogVersion() (is, latest int64) {
 // LatestCatalog undoes FirstCatalog.
 func LatestCatalog(c, as *config.Config) {
 	c.Overrides.CatalogSchema, c.Overrides.CatalogVersion = as.Overrides.CatalogSchema, as.Overrides.CatalogVersion
+}
+
+// TakeOutOfCatalog removes a replica of the catalog, as its leader does if a voter stays away.
+func (n *Node) TakeOutOfCatalog(ctx context.Context, replica uint64) error {
+	return n.replicas.System().Log.Remove(ctx, replica)
+}
+
+// ReplaceCopy gives a node a new replica id in a group, as after a witness has stood in for it.
+func (n *Node) ReplaceCopy(ctx context.Context, group, node string) error {
+	cat := n.catalog.Current()
+	row, _ := cat.NodeNamed(node)
+	p, _ := cat.Replica(group, row.ID)
+	_, err := n.catalog.ReplaceReplica(ctx, cat, group, row.ID, p.ID)
+	return err
 }
 
 // LeadSystem makes the node the system group's leader.

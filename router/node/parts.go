@@ -125,7 +125,7 @@ func (n *Node) wire() (err error) {
 	n.reconciler, err = reconcile.New(reconcile.Deps{
 		Self: n.self, Dir: n.dir, Catalog: n.catalog, Replicas: n.replicas, Monitor: n.monitor,
 		Leadership: n.leadership, Membership: n.membership, Verifier: n.verifier, Admin: n.admin, Joiner: n.joiner,
-		Backup: n.backups, Hooks: hooks{n},
+		Backup: n.backups, Hooks: hooks{n}, Guard: n.guard,
 	})
 	if err != nil {
 		return err
@@ -143,8 +143,9 @@ func (n *Node) wire() (err error) {
 	}
 	n.salvager = &site.Salvager{
 		Self: n.self, Catalog: n.catalog, Replicas: n.replicas, Monitor: n.monitor, Remote: n.remote, Backup: n.backups, Reconciler: n.reconciler, Singles: n.reconciler,
+		Guard: n.guard,
 	}
-	n.guard.Replicas, n.guard.Remote, n.guard.Reconciler = n.replicas, n.remote, n.reconciler
+	n.guard.Replicas, n.guard.Monitor, n.guard.Remote, n.guard.Reconciler = n.replicas, n.monitor, n.remote, n.reconciler
 	n.repairer = &repair.Repairer{
 		Driver: n.across.Driver, Groups: n.across.Groups, Self: n.self, Catalog: n.catalog, Replicas: n.replicas, Remote: n.remote,
 	}

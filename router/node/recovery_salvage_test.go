@@ -2,10 +2,7 @@ package node_test
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -133,6 +130,9 @@ func TestSlowLostRevocationsTakeEffect(t *testing.T) {
 	halted.Store(0)
 	n1.start()
 	n3.answerHas(admin, "/v1/status", "lost revocations")
+	if text := n3.answers(namesake, "GET", "/v1/status", "", 200); strings.Contains(text, "is revoked again") {
+		t.Errorf("a reader sees %s", text)
+	}
 	n3.answerHas(admin, "/v1/salvage", `"group":"system"`)
 	for token, status := range map[string]int{"": 401, leaver: 401, limited: 401, later: 403, namesake: 403, admin: 200} {
 		n3.answers(token, "GET", "/v1/audit", "", status)
@@ -160,72 +160,18 @@ func TestSlowLostRevocationsTakeEffect(t *testing.T) {
 	n1.untilStatus("it has compared again", warnsOfRevocations)
 	n3.must("GET", "/v1/roles/deleted", "")
 	audited()
+
+	var forget []any // as after 10,000 later actions
+	for number := range 100 {
+		forget = append(forget, json.RawMessage(fmt.Sprintf(`{"delete": {"table": "audit", "key": ["%d"], "optional": true}}`, number)))
+	}
+	eventually(t, func() error { return node.EditCatalog(t.Context(), n3.Node, "", forget...) })
+	n1.stop()
+	n1.start()
+	n3.answerHas(admin, "/v1/salvage/system", "hashes of tokens") // it has compared again
+	n3.must("GET", "/v1/roles/applied", "")
 	n3.answerHas(admin, "/v1/salvage", `"group":"system"`)
 	n3.setAside("n2") // a discard skips a node that doesn't answer yet
 	n3.must("DELETE", "/v1/salvage/system", "")
 	n3.untilStatus("the warning has ended", func(s *api.ClusterStatus) bool { return !warnsOfRevocations(s) })
-}
-
-// n2 returns to an old snapshot of its folder and n3 lags, so they go on without what only n1 has.
-func TestSlowAnOutvotedCopyIsKept(t *testing.T) {
-	t.Parallel()
-	for name, writes := range map[string]int{"from the log": 1, "from a snapshot": 100, "after a recovery": 3} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			nodes := three(t, node.QuickRecovery, func(cfg *node.Config) { cfg.Overrides.SnapshotEntries = 50 })
-			n1, n2, n3 := nodes[0], nodes[1], nodes[2]
-			n1.grant("", "leaver", "reader")
-			n1.openAccount("kept")
-			each(nodes, func(m *member) { m.hasAccount("kept"); m.must("GET", "/v1/audit", "") })
-			n3.stop()
-			n2.stop()
-			snapshot := filepath.Join(t.TempDir(), "n2")
-			if err := os.CopyFS(snapshot, os.DirFS(n2.cfg.Data)); err != nil {
-				t.Fatal(err)
-			}
-			n2.start()
-			n1.openAccount("lost")
-			n1.must("DELETE", "/v1/auth/tokens/leaver", "")
-			n2.crash()
-			bankTerm, catalogTerm := n1.Term("bank"), n1.Term("system")
-			n1.stop()
-			if err := errors.Join(os.RemoveAll(n2.cfg.Data), os.Rename(snapshot, n2.cfg.Data)); err != nil {
-				t.Fatal(err)
-			}
-			for { // with a term as high as theirs, n1 may outvote both
-				each(nodes[1:], (*member).start)
-				n3.answerHas("", "/v1/groups/bank/tables/accounts/rows?key=kept", `"balance"`)
-				n3.answerHas("", "/v1/audit", "leaver")
-				awaits(t, "n3 has opened its copy", func() bool { return n3.Term("bank") > 0 })
-				if n3.Term("bank") > bankTerm && n3.Term("system") > catalogTerm {
-					break
-				}
-				each(nodes[1:], (*member).crash)
-			}
-			for i := range writes {
-				n3.openAccount(fmt.Sprint("new", i))
-				n3.must("PUT", "/v1/groups/bank/settings", fmt.Sprintf(`{"timers_per_second": %d}`, 1000+i)) // the catalog's log grows too
-			}
-			if name == "after a recovery" { // which keeps more revisions than n1 has
-				n3.hasAccount("new2")
-				n2.stop()
-				n3.recoverCatalog()
-				n3.rebuild("bank")
-				n2.start()
-			}
-			n1.remove("runs.json") // or else it would stop n2 as an old copy
-			n1.start()
-			n3.untilStatus("the revocation is found", warnsOfRevocations)
-			n3.equalCopies(3)
-			n3.awaitAside("bank on n1")
-			n3.answerHas("", "/v1/salvage/bank", "open-lost")
-			if page := n3.salvage("POST", "bank?as=found"); strings.Contains(lostIDs(page), "open-kept") {
-				t.Errorf("the answer is %+v", page)
-			}
-			n3.must("GET", "/v1/groups/found/tables/accounts/rows?key=lost", "")
-			if text := n1.must("GET", "/v1/auth/tokens", ""); strings.Contains(text, "leaver") {
-				t.Errorf("the tokens are %s", text)
-			}
-		})
-	}
 }

@@ -3,6 +3,8 @@ package node_test
 import (
 	"encoding/json"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -58,8 +60,8 @@ func TestSlowLostTransactionsAreSalvaged(t *testing.T) {
 	each(west, func(m *member) {
 		m.hasAccount("kept")
 		m.must("GET", "/v1/groups/idle/topics", "")
-		m.stop() // after a crash, the plan might announce an earlier revision
 	})
+	each(west, (*member).stop) // after a crash, the plan might announce an earlier revision
 	n1.openAccount("a")
 	n1.denies("POST", "/v1/groups/bank/transactions", `{"steps": [{"require": {"expr": "false", "code": "unwanted"}}]}`, "unwanted")
 	last := n1.openAccount("b")
@@ -210,4 +212,25 @@ func failsOverWithAnUncommittedTail(t *testing.T) (staged bool) {
 		t.Errorf("the plan had revision %d, and the answer is %+v", kept, page)
 	}
 	return true
+}
+
+// The old site still has the copy that it was about to hand down. Without a catalog it can't do that.
+func TestSlowAFailoverFindsADemotedCopyThatIsNotHandedDown(t *testing.T) {
+	t.Parallel()
+	var h halting
+	east, west := sites(t, 1, func(cfg *node.Config) { node.Halt(cfg, h.of(cfg.Name)) })
+	n1, n2 := east[0], west[0]
+	n1.openAccount("kept")
+	h.at("hand down bank")
+	n2.must("POST", "/v1/sites/west/switch?wait=false", "")
+	awaits(t, "n1 is about to hand its copy down", func() bool { return h.first.Load() != nil })
+	n1.untilStatus("only n2 votes", func(s *api.ClusterStatus) bool { return slices.Equal(s.Catalog.Voters, []string{"n2"}) })
+	awaits(t, "n1 has left its first catalog", func() bool {
+		_, err := os.Stat(filepath.Join(n1.cfg.Data, "groups", "1-1"))
+		return err != nil
+	})
+	n1.must("GET", "/v1/audit", "")
+	n2.crash()
+	n1.failover("east")
+	n1.answerHas("", "/v1/groups/bank/tables/accounts/rows?key=kept", `"balance"`)
 }

@@ -20,6 +20,7 @@
 //	checks/S-R.diverged.json  the Evidence against a diverged replica
 //	checks/S-R.data/          its data
 //	aside/S-R/                a replica that was replaced or rebuilt; raft/ may still have its log
+//	duplicate/                a state on its way to aside/, before a snapshot replaces it
 //	restores/S-1/             a state that is being restored from a backup
 //	sending/                  backups that wait for their upload
 //	deployed/                 the unpacked programs of tasks; each start makes them anew

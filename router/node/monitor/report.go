@@ -84,10 +84,10 @@ type NodeReport struct {
 	Promised    uint64           `json:"promised,omitempty"`
 	Unconfirmed bool             `json:"unconfirmed,omitempty"`
 	// SetAside counts its former copies that may have more than the cluster. AsideOf names the first of
-	// their groups, and Revoked the first lost revocations that it has found in them.
+	// their groups, and Revoked means that it has found lost revocations in them.
 	SetAside int      `json:"set_aside,omitempty"`
 	AsideOf  []string `json:"aside_of,omitempty"`
-	Revoked  []string `json:"revoked,omitempty"`
+	Revoked  bool     `json:"revoked,omitempty"`
 	// Blocked says why nodes can't drain, by id; the system group's leader sets it. You is the
 	// asker's entitlement, and Where has the Raft addresses of reachable peers. Heartbeats have
 	// neither.

@@ -10,6 +10,7 @@
 // wipes its log, evidence and data. A replaced replica's data is kept while the node has a replica
 // of the group. Data that a failover, a recovery or a verdict has given up is first listed as lost
 // (shards.go). It then stays until package site drops it (lost.go), even if the group is deleted.
+// Any other state may have been outvoted, so it stays aside until its primary has confirmed it (doubts.go).
 //
 // A standby takes over the log and the state of its predecessor on this node (inherit.go). It follows
 // at once, so a failover can use it. It serves and can be promoted only when package verify has compared
@@ -23,7 +24,7 @@
 //
 //	groups/S-R     replica R of shard S; empty for a witness, because no folder means data loss
 //	aside/S-R      a replaced replica; earlier ones of the shard are wiped when a successor has caught up, and all with the group
-//	shards.json    the names of the shards' groups, and the lost data
+//	shards.json    the names of the shards' groups, and the lost and the doubted data
 //	formers.json   a JSON array of the shards that rebuilt groups had before
 //
 // # What it never does

@@ -35,6 +35,8 @@ type LostCopy struct {
 	// Differed means that its history or its data is not the group's. Equal is a revision at which they were equal.
 	Differed bool   `json:"differed,omitempty"`
 	Equal    uint64 `json:"equal,omitempty"`
+	// Aside means that it had left its group before that was found, so it has no evidence.
+	Aside bool `json:"aside,omitempty"`
 	// Redundant means that it differed, but has nothing of its own or is beyond maxSamples.
 	Redundant bool `json:"redundant,omitempty"`
 	// Dropped means that its deletion has begun.
@@ -56,7 +58,7 @@ func (l LostCopy) ID() string {
 }
 
 // isQuarantined reports whether the data is beside its evidence. No recovery looks for a source there.
-func (l LostCopy) isQuarantined() bool { return l.Differed && !catalog.IsSystem(l.Shard) }
+func (l LostCopy) isQuarantined() bool { return l.Differed && !l.Aside && !catalog.IsSystem(l.Shard) }
 
 func (l LostCopy) covers(r datadir.ReplicaID) bool {
 	return l.Shard == r.Shard && (!l.Single || l.Data == r.Replica)

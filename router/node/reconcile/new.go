@@ -3,6 +3,7 @@ package reconcile
 import (
 	"context"
 	"errors"
+	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -11,10 +12,12 @@ import (
 	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/datadir"
+	"lockstep/router/node/internal/outvote"
 	"lockstep/router/node/monitor"
 	"lockstep/router/node/process"
 	"lockstep/router/node/replica"
 	"lockstep/txlog"
+	"lockstep/txlog/system"
 )
 
 // Reconciler makes the replicas on this node match the catalog.
@@ -27,6 +30,7 @@ type Reconciler struct {
 	listed   atomic.Uint64 // Breaks of the latest catalog that shards reflects
 	unopened sync.Mutex    // held while a state on disk is used without a running log
 	saving   sync.Mutex    // held while shards is changed
+	doubting sync.Mutex    // held while a state is duplicated, or doubts are settled
 
 	mu      sync.Mutex
 	formers []uint64 // shards that groups had before they were rebuilt
@@ -44,7 +48,7 @@ type Reconciler struct {
 // New returns the node's Reconciler.
 func New(d Deps) (*Reconciler, error) {
 	rc := &Reconciler{Deps: d, opened: make(chan struct{}), ready: make(chan struct{})}
-	err := errors.Join(d.Dir.ReadJSON(formersFile, &rc.formers), d.Dir.ReadJSON(shardsFile, &rc.shards))
+	err := errors.Join(d.Dir.ReadJSON(formersFile, &rc.formers), d.Dir.ReadJSON(shardsFile, &rc.shards), system.RemoveAll(filepath.Join(d.Dir.Path, duplicateDir)))
 	rc.shards.Lost, rc.shards.Singles = append(rc.shards.Lost, rc.shards.Singles...), nil
 	rc.catalogRebuilt = rc.hasLeftOutvoted()
 	return rc, err
@@ -64,6 +68,9 @@ type Deps struct {
 	Joiner     Joiner
 	Backup     Backup
 	Hooks      Hooks
+	Guard      interface {
+		TimelineOfPrimary(ctx context.Context, cat *catalog.Catalog, group string, shard uint64) outvote.Timeline
+	}
 }
 
 // Hooks are calls into package site.

@@ -117,7 +117,7 @@ func (rc *Reconciler) reconcile(ctx context.Context, sys *replica.Replica) error
 		return err
 	}
 	rc.Replicas.ClearReplaced(ctx)
-	err = errors.Join(err, rc.dropSpares(ctx))
+	err = errors.Join(err, rc.settleDoubts(ctx), rc.dropSpares(ctx))
 	if err = errors.Join(err, rc.Joiner.UpdateSelf(ctx, sys)); err != nil {
 		return err
 	}
@@ -131,7 +131,17 @@ func (rc *Reconciler) reconcile(ctx context.Context, sys *replica.Replica) error
 // basis returns the catalog by which a step creates, rebuilds or wipes replicas. The catalog may change between
 // any two steps, so each of them first records what the node must not forget of it.
 func (rc *Reconciler) basis() (*catalog.Catalog, error) {
-	cat := rc.Catalog.Current()
+	cat := rc.Catalog.Current() // first, so that the catalog's state is not older
+	if cat == rc.recorded && len(rc.shardList().Doubts) == 0 {
+		return cat, nil
+	}
+	found, err := rc.findOutvotedCatalog()
+	if err != nil {
+		return nil, err
+	}
+	if found {
+		cat, rc.recorded = rc.Catalog.Current(), nil
+	}
 	if cat != rc.recorded {
 		if err := errors.Join(rc.saveFormers(cat), rc.saveShards(cat)); err != nil {
 			return nil, err

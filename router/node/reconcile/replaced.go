@@ -25,6 +25,8 @@ type ReplacedReplica struct {
 	Applied   uint64 `json:"applied"`
 	LastIndex uint64 `json:"last_index"`
 	LastTerm  uint64 `json:"last_term"`
+	// Moves means that it is still in its place, and its successor may yet take its data.
+	Moves bool `json:"-"`
 }
 
 // End returns the last index in the replica's state or log.
@@ -54,18 +56,27 @@ func (rc *Reconciler) Replaced(ctx context.Context, group string) (*ReplacedRepl
 			rc.Self.Log.Warn("can't read the data of a replaced copy", "group", group, "folder", dir, "error", err)
 		}
 		if err == nil && c.End() > 0 {
+			c.Moves = r.Replica < p.ID && rc.Dir.Has(r.Shard, r.Replica)
 			found = append(found, c)
 		}
 	}
-	if r := (datadir.ReplicaID{Shard: g.Shard, Replica: p.ID}); p.Away && rc.Replicas.Get(group) == nil && rc.Dir.Has(r.Shard, r.Replica) {
-		look(filepath.Join(rc.Dir.Path, datadir.GroupsDir, datadir.ReplicaName(r.Shard, r.Replica)), r)
+	inPlace, err := rc.Dir.Replicas()
+	if err != nil {
+		return nil, err
+	}
+	for _, r := range inPlace { // a predecessor stays there while the catalog has no majority
+		if r.Shard == g.Shard && (r.Replica < p.ID || r.Replica == p.ID && p.Away) && rc.Replicas.Get(group) == nil && rc.Dir.Has(r.Shard, r.Replica) && !rc.Replicas.Diverged(r) {
+			look(filepath.Join(rc.Dir.Path, datadir.GroupsDir, datadir.ReplicaName(r.Shard, r.Replica)), r)
+		}
 	}
 	aside, err := rc.Dir.Aside(g.Shard)
 	if err != nil {
 		return nil, err
 	}
 	for _, r := range aside {
-		look(filepath.Join(rc.Dir.Path, datadir.AsideDir, datadir.ReplicaName(r.Shard, r.Replica)), r)
+		if !slices.ContainsFunc(rc.shardList().Lost, func(l LostCopy) bool { return l.Differed && l.covers(r) }) {
+			look(rc.asideDir(r), r)
+		}
 	}
 	if len(found) == 0 && g.Origin != nil && slices.ContainsFunc(rc.shardList().Spare, func(l LostCopy) bool { return l.Shard == g.Origin.Shard }) {
 		if aside, err = rc.Dir.Aside(g.Origin.Shard); err != nil {

@@ -33,6 +33,7 @@ type shardList struct {
 	Singles []LostCopy `json:"singles,omitempty"`
 	// Outvoted is this node's replica of the catalog, if the leader lacks what that has committed.
 	Outvoted datadir.ReplicaID `json:"outvoted,omitzero"`
+	Doubts   []doubt           `json:"doubts,omitempty"`
 }
 
 func (list *shardList) find(l LostCopy) int {
@@ -94,7 +95,7 @@ func (rc *Reconciler) saveShards(cat *catalog.Catalog) error {
 		}
 	}
 	if r := old.Outvoted; outvoted {
-		if next.Outvoted = (datadir.ReplicaID{}); rc.Dir.Has(r.Shard, r.Replica) { // or else the catalog was rebuilt from it
+		if next.Outvoted = (datadir.ReplicaID{}); rc.Dir.Has(r.Shard, r.Replica) || exists(rc.asideDir(r)) { // or else the catalog was rebuilt from it
 			next.Lost = append(next.Lost, LostCopy{Group: catalog.SystemGroup, Shard: r.Shard, Data: r.Replica, Single: true, Differed: true})
 		}
 	}

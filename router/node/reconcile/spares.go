@@ -31,7 +31,9 @@ func (rc *Reconciler) dropSpares(ctx context.Context) error {
 		return err
 	}
 	for _, g := range cat.Groups {
-		spares := slices.DeleteFunc(aside[g.Shard], func(r datadir.ReplicaID) bool { return rc.isLostFolder(datadir.ReplicaName(r.Shard, r.Replica)) })
+		spares := slices.DeleteFunc(aside[g.Shard], func(r datadir.ReplicaID) bool {
+			return rc.isLostFolder(datadir.ReplicaName(r.Shard, r.Replica)) || rc.isDoubted(r)
+		})
 		if p, _ := cat.Replica(g.Name, rc.Self.ID); p.Kind != catalog.KindStandby && len(spares) > 0 {
 			spares = spares[:len(spares)-1]
 		}

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"lockstep/router/node/catalog"
@@ -87,7 +88,9 @@ func (rc *Reconciler) sweepAside(ctx context.Context) error {
 		return fmt.Errorf("look for data that was put aside: %w", err)
 	}
 	cat := rc.Catalog.Current()
-	needed := func(e os.DirEntry) bool { return cat.KnowsShardOf(e.Name()) || rc.isLostFolder(e.Name()) }
+	needed := func(e os.DirEntry) bool {
+		return cat.KnowsShardOf(e.Name()) || rc.isLostFolder(e.Name()) || strings.HasPrefix(e.Name(), fmt.Sprint(catalog.SystemShardOf(&rc.Dir.Identity), "-"))
+	}
 	over := slices.DeleteFunc(entries, needed)
 	if len(over) == 0 {
 		return nil
@@ -178,6 +181,11 @@ func (rc *Reconciler) wipe(ctx context.Context, r datadir.ReplicaID) error {
 	if err := rc.handDown(ctx, r); err != nil {
 		return fmt.Errorf("hand the data of the copy %s to its successor: %w", name, err)
 	}
+	if group := rc.Catalog.Current().GroupOf(r.Shard); group != "" {
+		if err := rc.doubtStopped(ctx, group, r); err != nil {
+			return fmt.Errorf("find what the copy %s has committed: %w", name, err)
+		}
+	}
 	if err := rc.quarantine(ctx, r); err != nil {
 		return fmt.Errorf("keep the data of the copy %s aside: %w", name, err)
 	}
@@ -185,8 +193,9 @@ func (rc *Reconciler) wipe(ctx context.Context, r datadir.ReplicaID) error {
 	if err != nil {
 		return fmt.Errorf("keep the data of the copy %s aside: %w", name, err)
 	}
+	keepsAside := rc.keepsAside(r) || rc.isDoubted(r)
 	if !keepsLog && rc.Replicas.Logs().HasData(r.Shard, r.Replica) {
-		if rc.keepsAside(r) {
+		if keepsAside {
 			if err := rc.applyTailInPlace(ctx, r); ctx.Err() != nil {
 				return ctx.Err() // progress is kept: a long tail takes several rounds
 			} else if err != nil {
@@ -200,7 +209,7 @@ func (rc *Reconciler) wipe(ctx context.Context, r datadir.ReplicaID) error {
 	if rc.Self.Halted("wipe " + name) {
 		return errors.New("halted")
 	}
-	if rc.keepsAside(r) {
+	if keepsAside {
 		if err := rc.Dir.SetAside(r); err != nil {
 			return fmt.Errorf("keep the data of the copy %s aside: %w", name, err)
 		}

@@ -8,6 +8,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -15,6 +17,7 @@ import (
 	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/datadir"
+	"lockstep/router/node/internal/outvote"
 	"lockstep/router/node/reconcile"
 	"lockstep/router/node/service"
 	"lockstep/router/node/timing"
@@ -81,6 +84,8 @@ type recoverAnswer struct {
 	LastIndex uint64 `json:"last_index"`
 	LastTerm  uint64 `json:"last_term"`
 	Diverged  bool   `json:"diverged"`
+	// Outvoted is set if the replica still answers its leader, although it will never confirm an entry.
+	Outvoted bool `json:"outvoted,omitempty"`
 	// Unready is set if the replica has a log, but its state is not open or is still being installed.
 	Unready bool `json:"unready,omitempty"`
 	// Unsure says why a running node can't describe its data. The other fields are then empty.
@@ -152,6 +157,9 @@ func (rp *Planner) describe(ctx context.Context, group string, quick bool) (a re
 	if a.Replaced, err = rp.Reconciler.Replaced(waiting, group); err != nil {
 		return a, err
 	}
+	if a.Replaced != nil && a.Replaced.Moves && !quick { // only a failover keeps the node from going on
+		return a, errors.New("it is handing a former copy to its successor")
+	}
 	c := rp.Replicas.Get(group)
 	if c == nil {
 		return a, rp.describeUnopened(&a, group)
@@ -162,7 +170,7 @@ func (rp *Planner) describe(ctx context.Context, group string, quick bool) (a re
 	}
 	pos := c.State.Position()
 	a.Open, a.Shard, a.Replica, a.Revision, a.Applied = true, c.Shard, c.Log.Replica(), pos.Revision, pos.Index
-	a.Time, a.Unready = pos.NowMillis, pos.Index < needed
+	a.Time, a.Unready, a.Outvoted = pos.NowMillis, pos.Index < needed, outvote.IsGivenUp(c)
 	if a.LastIndex, a.LastTerm, err = rp.Replicas.Logs().LogEnd(c.Shard, a.Replica); err != nil {
 		return a, err
 	}
@@ -264,7 +272,7 @@ func recoveryOf(cat *catalog.Catalog, g catalog.Group, answers map[txlog.NodeID]
 			unsure = append(unsure, fmt.Sprintf("node %s can't describe its copy of group %s (%s)", name, g.Name, a.Unsure))
 		case a.Diverged:
 			s.Status = "diverged"
-		case has && a.Majority:
+		case has && a.Majority && !anyOutvoted(answers):
 			return nil, &api.Problem{Code: "quorum_present", Group: g.Name, Detail: fmt.Sprintf("the majority of group %s answers, as node %s says: there is nothing to recover", g.Name, name)}
 		case has && !isAhead(a.Replaced, &a):
 			s.Revision, s.LastTerm, s.LastIndex = a.Revision, a.LastTerm, a.LastIndex
@@ -319,6 +327,11 @@ func recoveryOf(cat *catalog.Catalog, g catalog.Group, answers map[txlog.NodeID]
 	}
 	p.Token = tokenOf(g, p)
 	return p, nil
+}
+
+// anyOutvoted reports whether a majority that answers its leader may be unable to commit.
+func anyOutvoted(answers map[txlog.NodeID]recoverAnswer) bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(answers)), func(a recoverAnswer) bool { return a.Outvoted })
 }
 
 // isBetter compares two members as an election does. Of two equal logs, the one that is ready wins.

@@ -11,6 +11,7 @@ import (
 
 	"lockstep/router/api"
 	"lockstep/router/node/catalog"
+	"lockstep/router/node/reconcile"
 	"lockstep/txlog"
 )
 
@@ -118,8 +119,14 @@ func (rp *Planner) findSources(ctx context.Context, ids []txlog.NodeID) (s Surve
 func (rp *Planner) planOn(ctx context.Context, cat *catalog.Catalog, g catalog.Group, nodes []catalog.Node) (*planned, error) {
 	answers := rp.askNodes(ctx, nodes, recoverQuestion{Group: g.Name, Quick: true})
 	for _, row := range nodes {
-		if _, ok := answers[row.ID]; !ok {
+		a, ok := answers[row.ID]
+		if !ok {
 			return nil, &api.Problem{Code: "starting", Group: g.Name, Detail: fmt.Sprintf("node %s did not describe its copy of group %s: try again; to give its copies up, stop that node", row.Name, g.Name)}
+		}
+		// A node that has lost the catalog may still run the predecessor of its replica.
+		if p, _ := cat.Replica(g.Name, row.ID); g.Name != catalog.SystemGroup && a.Open && !a.Unready && a.Shard == g.Shard && a.Replica < p.ID && a.LastIndex > 0 && (a.Replaced == nil || a.Replaced.End() < a.LastIndex) {
+			a.Replaced = &reconcile.ReplacedReplica{Replica: a.Replica, Revision: a.Revision, Applied: a.Applied, LastIndex: a.LastIndex, LastTerm: a.LastTerm}
+			answers[row.ID] = a
 		}
 	}
 	return recoveryOf(cat, g, answers)

@@ -14,6 +14,7 @@ import (
 	"lockstep/engine/partition"
 	"lockstep/engine/store"
 	"lockstep/router/node/service"
+	"lockstep/router/node/timing"
 	"lockstep/router/order"
 	"lockstep/txlog"
 	"lockstep/txlog/peer"
@@ -47,9 +48,12 @@ func (m logMachine) SaveSnapshot(prepared any, w io.Writer, stop <-chan struct{}
 }
 
 func (m logMachine) RecoverFromSnapshot(r io.Reader, stop <-chan struct{}) error {
-	if !m.mayReplace() { // the replica is being stopped, and any other error would end the process
-		<-stop
-		return txlog.ErrStopped
+	for !m.mayReplace() {
+		select {
+		case <-stop: // any other error would end the process
+			return txlog.ErrStopped
+		case <-time.After(timing.AskWait):
+		}
 	}
 	m.transfer.receiving.Add(1)
 	defer m.transfer.receiving.Add(-1)

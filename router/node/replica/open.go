@@ -104,6 +104,9 @@ func (rs *Set) Start(name string, cfg txlog.GroupConfig) (*Replica, error) {
 	}
 	cfg.Applied = func() uint64 { return c.State.Position().Index }
 	cfg.LargeApart = func() bool { return c.State.Position().Format >= engine.FormatUpkeep }
+	if logged {
+		c.Committed, _ = rs.host.LastCommitted(cfg.Shard, cfg.Replica) // StartGroup reports a log that can't be read
+	}
 	log, err := rs.host.StartGroup(cfg)
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("start the copy of group %s: %w", name, err), c.State.Close())

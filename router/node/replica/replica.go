@@ -27,6 +27,8 @@ type Replica struct {
 	Env     *lang.Env
 	Opened  time.Time
 	Started chan struct{} // closed when Start returns
+	// Committed is the last committed entry that its log had before a leader could add any.
+	Committed txlog.EntryID
 
 	set       *Set
 	calls     *calls.Table

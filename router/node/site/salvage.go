@@ -15,6 +15,7 @@ import (
 	"lockstep/engine/partition"
 	"lockstep/router/api"
 	"lockstep/router/node/catalog"
+	"lockstep/router/node/internal/outvote"
 	"lockstep/router/node/monitor"
 	"lockstep/router/node/process"
 	"lockstep/router/node/reconcile"
@@ -60,6 +61,9 @@ type Salvager struct {
 	}
 	Singles interface {
 		DropCopy(ctx context.Context, l reconcile.LostCopy) error
+	}
+	Guard interface {
+		TimelineOfPrimary(ctx context.Context, cat *catalog.Catalog, group string, shard uint64) outvote.Timeline
 	}
 
 	mu      sync.Mutex
@@ -232,14 +236,14 @@ func salvageProblem(c foundCopy, err error) error {
 func (s *Salvager) AddToReport(r *monitor.NodeReport) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	r.SetAside, r.AsideOf, r.Revoked = 0, nil, nil
+	r.SetAside, r.AsideOf, r.Revoked = 0, nil, false
 	for _, latest := range s.held {
 		for _, h := range latest.needed() {
 			if r.SetAside++; len(r.AsideOf) <= shownGroups && !slices.Contains(r.AsideOf, h.Group) {
 				r.AsideOf = append(r.AsideOf, h.Group)
 			}
-			if c := h.compared.Load(); c != nil {
-				r.Revoked = append(r.Revoked, c.notes[:min(len(c.notes), shownGroups+1)]...)
+			if c := h.compared.Load(); c != nil && len(c.notes) > 0 {
+				r.Revoked = true
 			}
 		}
 	}
@@ -249,29 +253,30 @@ func (s *Salvager) AddToReport(r *monitor.NodeReport) {
 func (s *Salvager) Troubles() (out []api.Trouble) {
 	var own monitor.NodeReport
 	s.AddToReport(&own)
-	var holders, groups, revoked []string
+	var holders, groups []string
+	var revoked bool
 	for _, row := range s.Catalog.Current().Nodes {
 		r := own
 		if row.ID != s.Self.ID {
 			r, _ = s.Monitor.PeerReport(row.ID)
 		}
 		if r.SetAside > 0 {
-			holders, groups, revoked = append(holders, row.Name), append(groups, r.AsideOf...), append(revoked, r.Revoked...)
+			holders, groups, revoked = append(holders, row.Name), append(groups, r.AsideOf...), revoked || r.Revoked
 		}
 	}
 	if holders == nil {
 		return nil
 	}
-	if revoked != nil {
+	if revoked { // every viewer sees the status, so it names no token or role
 		out = append(out, api.Trouble{
-			Severity: api.Warning, What: "the catalog had lost revocations: " + first(revoked, "; "),
-			Affects: "callers had these rights again for a while",
-			Do:      "lockstep audit shows what they changed; lockstep group salvage system lists all of it; lockstep group salvage system --discard ends this warning",
+			Severity: api.Warning, What: "the catalog had lost revocations",
+			Affects: "callers had revoked rights again for a while",
+			Do:      "lockstep group salvage system lists them; lockstep audit shows what those callers changed; lockstep group salvage system --discard ends this warning",
 		})
 	}
 	what, group := "data", "GROUP"
 	if groups != nil { // earlier versions don't name them
-		what, group = "data of "+first(groups, ", "), slices.Min(groups)
+		what, group = "data of "+first(groups), slices.Min(groups)
 	}
 	look := fmt.Sprintf("lockstep group salvage %s --as %[1]s-lost opens it as a paused fork", group)
 	if group == catalog.SystemGroup && s.Catalog.Current().Directory().On {
@@ -285,9 +290,9 @@ func (s *Salvager) Troubles() (out []api.Trouble) {
 }
 
 // first joins the first few different texts. Reports are cut, so the number of the others is unknown.
-func first(texts []string, between string) string {
+func first(texts []string) string {
 	if texts = slices.Compact(slices.Sorted(slices.Values(texts))); len(texts) > shownGroups {
 		texts = append(texts[:shownGroups], "and more")
 	}
-	return strings.Join(texts, between)
+	return strings.Join(texts, ", ")
 }

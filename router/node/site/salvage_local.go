@@ -42,7 +42,7 @@ type heldCopy struct {
 	all   []*heldCopy   // the shard's copies, latest first
 
 	timeline atomic.Pointer[outvote.Timeline]
-	parted   atomic.Uint64              // its last revision in the group's history, if it was outvoted before the recovery
+	parted   atomic.Pointer[uint64]     // its last revision that is known to be in the group's history, if it may have been outvoted
 	compared atomic.Pointer[comparison] // only of a former catalog
 
 	// Only Run uses these.
@@ -127,32 +127,44 @@ func (h *heldCopy) isSpare(cat *catalog.Catalog) bool {
 
 // kept returns a revision up to which the cluster has a copy's history. known is false if it has none of it.
 func (h *heldCopy) kept(cat *catalog.Catalog) (revision uint64, known bool) {
+	if parted := h.parted.Load(); parted != nil {
+		return *parted, true
+	}
 	if c := h.compared.Load(); c != nil {
 		return c.kept, c.continued || h.Single
 	}
 	if h.Single {
 		return h.Equal, true
 	}
-	if parted := h.parted.Load(); parted != 0 {
-		return parted, true
-	}
 	g, _ := cat.Group(h.Group)
 	return keptAtLeast(cat, g, h.Shard)
 }
 
-// hasOwnHistory reports whether a copy that seems to be a spare has other transactions under the group's revisions.
-func (s *Salvager) hasOwnHistory(h *heldCopy) bool {
-	own, c := h.timeline.Load(), s.Replicas.Get(h.Group)
-	if own == nil || c == nil || h.Redundant || h.Group == catalog.SystemGroup { // see partingOf
-		return false
+// sharesHistory reports whether the group's timeline shows that copies which seem to be spares have its transactions,
+// and not others under the same revisions. If it doesn't, they are no spares any more.
+func (s *Salvager) sharesHistory(ctx context.Context, cat *catalog.Catalog, latest *heldCopy) bool {
+	var group outvote.Timeline
+	shares := true
+	for _, h := range latest.all {
+		own := h.timeline.Load()
+		if own == nil || own.Revision == 0 || h.Redundant {
+			continue
+		}
+		if c := s.Replicas.Get(h.Group); c != nil {
+			group = outvote.TimelineOf(c.State)
+		} else if g, _ := cat.Group(h.Group); group.Reigns == nil {
+			group = s.Guard.TimelineOfPrimary(ctx, cat, g.Name, g.Shard)
+		}
+		if group.Reigns == nil {
+			return false
+		}
+		if shared := own.Shares(group); shared < own.Revision {
+			h.parted.Store(&shared)
+			h.spare.Store(false)
+			shares = false
+		}
 	}
-	shared := own.Shares(outvote.TimelineOf(c.State))
-	if shared == 0 || shared >= own.Revision {
-		return false
-	}
-	h.parted.Store(shared)
-	h.spare.Store(false)
-	return true
+	return shares
 }
 
 // needed returns the copies of h's shard that aren't spares. A shard without any is deleted without asking.
@@ -203,7 +215,7 @@ func (s *Salvager) examine(ctx context.Context, cat *catalog.Catalog, fresh []*h
 			if len(h.needed()) > 0 {
 				return false
 			}
-			if !s.isCopied(ctx, cat, h.Group) || slices.ContainsFunc(h.all, s.hasOwnHistory) {
+			if !s.isCopied(ctx, cat, h.Group) || !s.sharesHistory(ctx, cat, h) {
 				complete = false
 				return false
 			}

@@ -43,15 +43,21 @@ func (s *Salvager) revokeAgain(ctx context.Context, h *heldCopy) error {
 		return err
 	}
 	var former *rights
+	var unreadable error
 	done := &comparison{last: h.found.Load().last}
-	err := s.read(ctx, h, func(part *partition.Partition) (err error) {
-		former, err = readRights(part)
-		return err
+	err := s.read(ctx, h, func(part *partition.Partition) error {
+		former, unreadable = readRights(part)
+		return nil
 	})
+	basis := s.Catalog.Current()
+	if unreadable != nil { // it stays until it is discarded
+		done.incarnation, done.notes = basis.Incarnation, []string{"the former catalog's rights can't be read (" + oneLine(unreadable) + "): check tokens and roles yourself"}
+		h.compared.Store(done)
+		return nil
+	}
 	if err != nil {
 		return err
 	}
-	basis := s.Catalog.Current()
 	present, err := readRights(s.Replicas.Get(catalog.SystemGroup).State)
 	if err != nil {
 		return err
@@ -64,7 +70,16 @@ func (s *Salvager) revokeAgain(ctx context.Context, h *heldCopy) error {
 	if h.Differed && done.seen == 0 {
 		done.notes = append(done.notes, "an outvoted catalog can't be compared with the present one: check tokens and roles yourself")
 	}
-	for _, r := range lostRevocations(former, present, done.parting) {
+	lost, overruled := lostRevocations(former, present, done.parting)
+	for action, revision := range overruled { // the audit log will forget it
+		if revision > present.remembered[action] {
+			doc, _ := json.Marshal(raise(decidedCounter+action, revision)) // it has only texts and numbers
+			if _, err := s.Catalog.Execute(ctx, basis, doc); err != nil {
+				return fmt.Errorf("record the decision %s: %w", action, err)
+			}
+		}
+	}
+	for _, r := range lost {
 		if r.steps != nil {
 			if err := s.revoke(ctx, basis, r, h.ID()); err != nil {
 				return fmt.Errorf("%s: %w", r.what, err)

@@ -20,6 +20,9 @@ import (
 // shownActions limits the list of a former catalog's lost actions.
 const shownActions = 1000
 
+// decidedCounter and an action name the counter with the revision of a decision that has overruled a lost revocation.
+const decidedCounter = "decided/"
+
 // rights is what one catalog says about access.
 type rights struct {
 	*catalog.Catalog
@@ -28,6 +31,7 @@ type rights struct {
 	rows       map[rowKey]right
 	recoveries map[int64]right     // the catalog's own, by their new shards; revision is that of the plan
 	decisions  map[string]decision // the successful actions in the audit log, by time and node
+	remembered map[string]uint64   // the counters of decisions, by action
 	redone     map[string][]string // the details of the audit log's lost revocations, by the id of their source
 }
 
@@ -66,7 +70,7 @@ func readRights(part *partition.Partition) (*rights, error) {
 	defer v.Close()
 	r := &rights{
 		Catalog: cat, now: time.UnixMilli(v.Position().NowMillis), timeline: outvote.TimelineOf(part),
-		rows: map[rowKey]right{}, recoveries: map[int64]right{}, decisions: map[string]decision{}, redone: map[string][]string{},
+		rows: map[rowKey]right{}, recoveries: map[int64]right{}, decisions: map[string]decision{}, remembered: map[string]uint64{}, redone: map[string][]string{},
 	}
 	if r.Revision = v.Position().Revision; v.Compiled() == nil {
 		return r, nil
@@ -93,6 +97,8 @@ func (r *rights) add(table string, row value.Value) error {
 	case "counters":
 		if _, is := switches[text("name")]; is {
 			r.rows[rowKey{table, text("name")}] = right{revision: revision, written: revision, on: catalog.Number(row, "next") != 0}
+		} else if action, is := strings.CutPrefix(text("name"), decidedCounter); is {
+			r.remembered[action] = uint64(catalog.Number(row, "next"))
 		}
 	case "recoveries":
 		var plan api.Recovered
@@ -159,10 +165,24 @@ type step map[string]any
 
 // lostRevocations returns what the former catalog took away, and nobody has decided anew. It never adds a
 // token, role or task. Each result ends its own cause, so the search can be repeated after a crash.
-func lostRevocations(former, present *rights, p parting) (lost []revocation) {
-	decided := map[string]bool{} // also by an action that changed nothing, and so wrote no row
+// overruled has the revisions of the actions that have decided anew without writing a row.
+func lostRevocations(former, present *rights, p parting) (lost []revocation, overruled map[string]uint64) {
+	latest, overruled := map[string]uint64{}, map[string]uint64{}
+	for action, revision := range present.remembered {
+		if revision != former.remembered[action] {
+			latest[action] = revision
+		}
+	}
 	for id, d := range present.decisions {
-		decided[d.action] = decided[d.action] || d.revision > p.kept && former.decisions[id].action == "" // a full log forgets old ones
+		if former.decisions[id].action == "" {
+			latest[d.action] = max(latest[d.action], d.revision)
+		}
+	}
+	decided := func(action string) bool {
+		if latest[action] > p.kept { // the former catalog's full log has forgotten earlier ones
+			overruled[action] = latest[action]
+		}
+		return overruled[action] > 0
 	}
 	keys := slices.Collect(maps.Keys(present.rows))
 	for name := range switches {
@@ -180,17 +200,17 @@ func lostRevocations(former, present *rights, p parting) (lost []revocation) {
 		}
 		r := revocation{rowKey: k, has: now.revision, with: was, steps: []step{{"delete": step{"table": k.table, "key": []string{"params.key"}}}}}
 		switch {
-		case k.table == "counters" && was.on && !now.on && !decided[switches[k.key].action]:
+		case k.table == "counters" && was.on && !now.on && !decided(switches[k.key].action):
 			r.what = switches[k.key].name + " is turned on again"
 			r.steps = []step{{"upsert": step{"table": k.table, "row": step{"name": "params.key", "next": "1"}}}}
 		case k.table == "callers" && !stays:
 			r.what = fmt.Sprintf("token %s of %s is revoked again", k.key, now.name)
 		case k.table == "tokens" && !stays:
 			r.what = "join token " + k.key + " is revoked again"
-		case k.table == "tasks" && !stays && !decided["put task "+k.key]:
+		case k.table == "tasks" && !stays && !decided("put task "+k.key):
 			r.what = "task " + k.key + " is deleted again"
 			r.steps = append(r.steps, step{"delete": step{"table": "counters", "key": []string{"'" + catalog.CreatedCounter + "' + params.key"}, "optional": true}})
-		case k.table != "roles" || stays && was.document == now.document && was.whole == now.whole || decided["put role "+k.key]:
+		case k.table != "roles" || stays && was.document == now.document && was.whole == now.whole || decided("put role "+k.key):
 			continue
 		case present.hasGranted(k.key, former, p) || former.Format > present.Format && stays:
 			r.what, r.steps = "role "+k.key+" had been changed or deleted, but stays because it was granted anew or needs a later format: check it", nil
@@ -211,7 +231,7 @@ func lostRevocations(former, present *rights, p parting) (lost []revocation) {
 			lost = append(lost, revocation{what: "node " + row.Name + " had been removed, and is a member again: run lockstep node remove " + row.Name})
 		}
 	}
-	return lost
+	return lost, overruled
 }
 
 // lostActions describes the first successful actions that only the former catalog's audit log has.

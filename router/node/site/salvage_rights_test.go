@@ -27,7 +27,7 @@ func TestOnlyATokenThatTheFormerCatalogHasSeenIsRevoked(t *testing.T) {
 	} {
 		former := &rights{Catalog: &catalog.Catalog{Revision: test.last}, now: time.Unix(60, 0), recoveries: test.theirs}
 		present := &rights{Catalog: &catalog.Catalog{}, recoveries: ours, rows: map[rowKey]right{{"callers", "id"}: {written: test.written, made: time.Unix(test.made, 0)}}}
-		if lost := lostRevocations(former, present, partingOf(former, present, false)); len(lost) > 0 != test.revoked {
+		if lost, _ := lostRevocations(former, present, partingOf(former, present, false)); len(lost) > 0 != test.revoked {
 			t.Errorf("%s: got %+v", name, lost)
 		}
 	}
@@ -42,7 +42,7 @@ func TestNewLimitsDoNotSaveATokenThatAnOutvotedCatalogHasRevoked(t *testing.T) {
 		timeline: outvote.Timeline{Reigns: []outvote.Reign{shared, {Epoch: 2, SinceMillis: 50_000, First: 21}}, Revision: 40},
 		rows:     map[rowKey]right{{"callers", "limited"}: {written: 25, made: time.Unix(10, 0)}, {"callers", "new"}: {written: 21, made: time.Unix(50, 0)}},
 	}
-	if lost := lostRevocations(former, present, partingOf(former, present, true)); len(lost) != 1 || lost[0].key != "limited" {
+	if lost, _ := lostRevocations(former, present, partingOf(former, present, true)); len(lost) != 1 || lost[0].key != "limited" {
 		t.Errorf("got %+v", lost)
 	}
 }
@@ -55,7 +55,7 @@ func TestAnActionFromBeforeTheLossIsNoNewDecision(t *testing.T) {
 			Catalog: &catalog.Catalog{}, recoveries: map[int64]right{1: {revision: 100}}, rows: map[rowKey]right{{"roles", "clerk"}: {written: 4}},
 			decisions: map[string]decision{"id": {action: "put role clerk", revision: revision}},
 		}
-		if lost := lostRevocations(former, present, partingOf(former, present, false)); len(lost) > 0 != revoked {
+		if lost, _ := lostRevocations(former, present, partingOf(former, present, false)); len(lost) > 0 != revoked {
 			t.Errorf("an action at revision %d: got %+v", revision, lost)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"lockstep/router/node/monitor"
 	"lockstep/router/node/nodetest"
 	"lockstep/router/node/reconcile"
+	"lockstep/router/node/replica"
 )
 
 func TestACompleteCopyIsPreferredUnlessItHasLess(t *testing.T) {
@@ -113,6 +114,31 @@ func TestEachCopyThatMayHaveMoreThanTheClusterIsListed(t *testing.T) {
 				t.Errorf("the cluster keeps %d, and the list has %v (%v), want %v", kept, got, err, test.want[i])
 			}
 		}
+	}
+}
+
+// unreadable opens every state as one without a view.
+type unreadable struct {
+	keeping
+	*replica.Set
+	part *partition.Partition
+}
+
+func (unreadable) CatchUp(context.Context) error { return nil }
+
+func (u unreadable) OpenOffline(context.Context, string, string, func(partition.Finding)) (*partition.Partition, error) {
+	return u.part, nil
+}
+
+func TestAFormerCatalogWhoseRightsCannotBeReadIsKeptUntilItIsDiscarded(t *testing.T) {
+	s, dropped := holding(t, condition{last: 5}), &dropping{}
+	u := unreadable{part: nodetest.ClosedState(t, s.Self)}
+	s.Catalog, s.Replicas, s.Reconciler, s.held[0].Group = u, u, dropped, catalog.SystemGroup
+	if s.examine(t.Context(), u.Current(), nil); dropped.shard != 0 {
+		t.Fatal("it is deleted without asking")
+	}
+	if _, err := s.answer(t.Context(), salvageQuestion{Shard: 7, Replica: 1, Discard: true}); err != nil || dropped.shard != 7 {
+		t.Errorf("got %v, and shard %d is deleted", err, dropped.shard)
 	}
 }
 

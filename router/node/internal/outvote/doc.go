@@ -10,7 +10,11 @@
 // compacted, and before any snapshot is installed, they compare their timelines instead. An outvoted replica
 // of a group counts as diverged. One of the catalog gets a new replica id. Both are set aside and rebuilt.
 //
+// A replica that has left its group can't ask. Package reconcile keeps its state and its timeline until
+// Timeline.Judge can tell. It does the same with a duplicate of a state that a snapshot replaces in doubt.
+//
 // # What it never does
 //
-// It never decides which history is right, and never holds up a replica whose primary doesn't answer.
+// It never decides which history is right, and never makes a replica wait long for an answer. Before format 8,
+// silence counts as agreement, because a primary of an earlier version never answers.
 package outvote

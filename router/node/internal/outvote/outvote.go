@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"lockstep/router/api"
@@ -32,13 +33,22 @@ type Guard struct {
 	Replicas interface {
 		Get(name string) *replica.Replica
 	}
+	Monitor interface {
+		Reachable(id txlog.NodeID) bool
+	}
 	Remote interface {
 		AskNode(ctx context.Context, at txlog.NodeID, q remote.Question, into any) error
 	}
 	Reconciler interface {
 		KeepCatalog(r datadir.ReplicaID) error
+		KeepDuplicate(c *replica.Replica, own Timeline) error
 	}
 }
+
+type givenUp struct{ atomic.Bool }
+
+// IsGivenUp reports whether a replica was outvoted. One of the catalog runs until a majority has removed it.
+func IsGivenUp(c *replica.Replica) bool { return replica.Local[givenUp](c).Load() }
 
 type question struct {
 	Shard uint64 `json:"shard"`
@@ -58,7 +68,7 @@ type answer struct {
 
 // Subject returns the guard as a service of the node.
 func (g *Guard) Subject() subject.Subject {
-	return subject.Subject{Name: "comparisons with the primary", Questions: subject.Questions{op: g.answer}, OnReplica: g.watch}
+	return subject.Subject{Name: "comparisons with the primary", Questions: subject.Questions{op: g.serve}, OnReplica: g.watch}
 }
 
 // watch asks each new primary, until the replica closes.
@@ -71,7 +81,7 @@ func (g *Guard) watch(c *replica.Replica) {
 		}
 	})()
 	// If both histories have used the same term, the replica follows, and only this entry shows the difference.
-	opened, _ := c.Log.LastCommitted()
+	opened := c.Committed
 	var cleared uint64
 	for pause := askAgain; ; {
 		var again <-chan time.Time
@@ -97,7 +107,7 @@ func (g *Guard) watch(c *replica.Replica) {
 // agrees reports whether the primary has what a replica has committed. If it hasn't, the replica is given up.
 func (g *Guard) agrees(c *replica.Replica, leader txlog.NodeID, q question) bool {
 	own := TimelineOf(c.State)
-	a, err := g.ask(c, leader, q)
+	a, err := g.ask(g.Self.Ctx, c.Group, leader, q)
 	// If a group's logs match and its states don't, a verdict decides. The catalog has no verdicts.
 	if err != nil || !a.Lacks && !((a.Compacted || c.Group == catalog.SystemGroup) && own.Contradicts(a.Timeline)) {
 		return err == nil
@@ -108,6 +118,7 @@ func (g *Guard) agrees(c *replica.Replica, leader txlog.NodeID, q question) bool
 
 // giveUp has an outvoted replica set aside and replaced. It can be repeated.
 func (g *Guard) giveUp(c *replica.Replica, leader txlog.NodeID, shared uint64) {
+	replica.Local[givenUp](c).Store(true)
 	if c.Group != catalog.SystemGroup {
 		c.State.Outvote(shared)
 		return
@@ -115,15 +126,19 @@ func (g *Guard) giveUp(c *replica.Replica, leader txlog.NodeID, shared uint64) {
 	loglimit.Exempt(g.Self.Log).Error("the catalog's leader lacks what this node's copy has committed, probably because another node was started from an old snapshot of its folder; the copy is set aside and rebuilt")
 	err := errors.Join(c.State.Flush(), g.Reconciler.KeepCatalog(datadir.ReplicaID{Shard: c.Shard, Replica: c.Log.Replica()}))
 	if err == nil {
-		_, err = g.ask(c, leader, question{Shard: c.Shard, Replace: c.Log.Replica()})
+		_, err = g.ask(g.Self.Ctx, c.Group, leader, question{Shard: c.Shard, Replace: c.Log.Replica()})
 	}
 	if err != nil {
-		g.Self.Log.Warn("an outvoted copy of the catalog is not replaced yet; retrying", "reason", err)
+		g.Self.Log.Warn("an outvoted copy of the catalog is not replaced yet; retrying: if the other voters are no majority, run lockstep group recover system", "reason", err)
 	}
 }
 
-// MayReplace reports whether a snapshot may overwrite a replica's state. If not, the replica is given up.
+// MayReplace reports whether a snapshot may overwrite a replica's state now. An outvoted replica is given up.
+// In doubt it keeps a duplicate of the state and agrees, because the group may have no majority without this replica.
 func (g *Guard) MayReplace(c *replica.Replica) bool {
+	if IsGivenUp(c) {
+		return false
+	}
 	own := TimelineOf(c.State)
 	if len(own.Reigns) == 0 {
 		return true
@@ -139,40 +154,65 @@ func (g *Guard) MayReplace(c *replica.Replica) bool {
 		if leader, _, led = c.Log.Leader(); !led {
 			return a, false
 		}
-		a, err := g.ask(c, leader, question{Shard: c.Shard})
+		a, err := g.ask(ctx, c.Group, leader, question{Shard: c.Shard})
 		return a, err == nil
 	})
-	if !own.Contradicts(a.Timeline) {
+	if own.Contradicts(a.Timeline) {
+		g.giveUp(c, leader, own.Shares(a.Timeline))
+		return false
+	}
+	if own.Judge(a.Timeline) == Spare {
 		return true
 	}
-	g.giveUp(c, leader, own.Shares(a.Timeline))
-	return false
+	if err := g.Reconciler.KeepDuplicate(c, own); err != nil {
+		g.Self.Log.Warn("a copy that may have more than its group can't be duplicated before a snapshot replaces it; retrying", "group", c.Group, "error", err)
+		return false
+	}
+	return true
 }
 
-func (g *Guard) ask(c *replica.Replica, leader txlog.NodeID, q question) (a answer, err error) {
-	doc, err := json.Marshal(q)
-	if err != nil {
-		return a, err
+// TimelineOfPrimary returns the timeline of a group or of the catalog. It is empty if no primary answers.
+func (g *Guard) TimelineOfPrimary(ctx context.Context, cat *catalog.Catalog, group string, shard uint64) Timeline {
+	for _, row := range cat.Nodes {
+		if _, has := cat.Replica(group, row.ID); (has || group == catalog.SystemGroup) && (row.ID == g.Self.ID || g.Monitor.Reachable(row.ID)) {
+			if a, err := g.ask(ctx, group, row.ID, question{Shard: shard}); err == nil {
+				return a.Timeline
+			}
+		}
 	}
-	ctx, cancel := context.WithTimeout(g.Self.Ctx, timing.AskWait)
+	return Timeline{}
+}
+
+func (g *Guard) ask(ctx context.Context, group string, leader txlog.NodeID, q question) (a answer, err error) {
+	ctx, cancel := context.WithTimeout(ctx, timing.AskWait)
 	defer cancel()
-	err = g.Remote.AskNode(ctx, leader, remote.Question{Op: op, Group: c.Group, Document: string(doc)}, &a)
+	if leader == g.Self.ID {
+		return g.answer(ctx, group, q)
+	}
+	doc, err := json.Marshal(q)
+	if err == nil {
+		err = g.Remote.AskNode(ctx, leader, remote.Question{Op: op, Group: group, Document: string(doc)}, &a)
+	}
 	return a, err
 }
 
-func (g *Guard) answer(ctx context.Context, asked remote.Question) (any, error) {
+func (g *Guard) serve(ctx context.Context, asked remote.Question) (any, error) {
 	var q question
 	if err := json.Unmarshal([]byte(asked.Document), &q); err != nil {
 		return nil, err
 	}
-	c := g.Replicas.Get(asked.Group)
+	return g.answer(ctx, asked.Group, q)
+}
+
+func (g *Guard) answer(ctx context.Context, group string, q question) (answer, error) {
+	c := g.Replicas.Get(group)
 	notPrimary := &api.Problem{Code: "unavailable", Detail: "this node is not the group's primary"}
-	if c == nil || c.Shard != q.Shard {
-		return nil, notPrimary
+	if c == nil || c.Shard != q.Shard || g.Self.Halted("vouch for "+group) {
+		return answer{}, notPrimary
 	}
 	leader, term, led := c.Log.Leader()
 	if !led || leader != g.Self.ID || term < q.Term {
-		return nil, notPrimary
+		return answer{}, notPrimary
 	}
 	a := answer{Timeline: TimelineOf(c.State), Compacted: !slices.ContainsFunc(q.Entries, func(e txlog.EntryID) bool { return e.Index != 0 })}
 	if q.Replace != 0 && c.Group == catalog.SystemGroup {
@@ -186,7 +226,7 @@ func (g *Guard) answer(ctx context.Context, asked remote.Question) (any, error) 
 		if compacted := errors.Is(err, txlog.ErrCompacted); compacted || err == nil {
 			a.Lacks, a.Compacted = a.Lacks || lacks, a.Compacted || compacted
 		} else {
-			return nil, err
+			return answer{}, err
 		}
 	}
 	return a, nil

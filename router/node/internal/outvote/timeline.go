@@ -3,14 +3,20 @@ package outvote
 import (
 	"slices"
 
+	"lockstep/engine"
 	"lockstep/engine/partition"
 	"lockstep/policy"
 )
+
+// recoveryGap is less than the epochs that a recovery skips, and more than one primary uses.
+const recoveryGap = 999_000
 
 // Timeline has the last primaries of a state, oldest first, and its revision.
 type Timeline struct {
 	Reigns   []Reign `json:"reigns"`
 	Revision uint64  `json:"revision"`
+	// Early means that the state is from before format 8. Its primary may be of a version that never answers.
+	Early bool `json:"early,omitempty"`
 }
 
 // Reign is the time of one primary. First is its first revision, or 0 before format 8.
@@ -25,7 +31,8 @@ func TimelineOf(p *partition.Partition) (t Timeline) {
 	if p.Fault() != nil {
 		return t
 	}
-	t.Revision = p.Position().Revision // first, so that no reign before it is missing
+	at := p.Position() // first, so that no reign before it is missing
+	t.Revision, t.Early = at.Revision, at.Format < engine.FormatUpkeep
 	tasks := p.Tasks()
 	if primary, ok := tasks.Find(policy.TaskPrimary); ok {
 		for _, a := range append(slices.Clip(primary.History), primary.Assignment) {
@@ -33,6 +40,30 @@ func TimelineOf(p *partition.Partition) (t Timeline) {
 		}
 	}
 	return t
+}
+
+// Verdict says whether a group has all that a copy has committed.
+type Verdict int
+
+// Verdicts. Keep is also for a copy that is so old that the group's timeline no longer tells.
+const (
+	Undecided Verdict = iota
+	Spare
+	Keep
+)
+
+// Judge compares a copy's timeline with that of its group, which is empty if the primary didn't answer.
+func (t Timeline) Judge(group Timeline) Verdict {
+	if len(t.Reigns) == 0 || len(group.Reigns) == 0 && t.Early {
+		return Spare
+	}
+	switch last := t.Reigns[len(t.Reigns)-1]; {
+	case t.Contradicts(group) || len(group.Reigns) > 0 && last.Epoch < group.Reigns[0].Epoch:
+		return Keep
+	case slices.Contains(group.Reigns, last) && group.Revision >= t.Revision:
+		return Spare
+	}
+	return Undecided
 }
 
 // Contradicts reports whether neither state can have come from the other.
@@ -52,7 +83,11 @@ func (t Timeline) Shares(other Timeline) uint64 {
 		if i+1 == len(t.Reigns) {
 			return t.Revision
 		}
-		return max(t.Reigns[i+1].First, 1) - 1
+		next := t.Reigns[i+1]
+		if next.First == 0 && next.Epoch > t.Reigns[i].Epoch+recoveryGap {
+			return t.Revision // the reign lasted until a recovery, whose plan tells the rest
+		}
+		return max(next.First, 1) - 1
 	}
 	for i, r := range slices.Backward(t.Reigns) {
 		if j := slices.Index(other.Reigns, r); j >= 0 {

@@ -1,0 +1,313 @@
+package node_test
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"lockstep/engine"
+	"lockstep/engine/entry"
+	"lockstep/router/api"
+	"lockstep/router/node"
+	"lockstep/txlog"
+)
+
+var bankAndCatalog = []string{"bank", "system"}
+
+// absence is a cluster of three whose n1 is stopped. Its logs are compacted often.
+type absence struct {
+	halting
+	t          *testing.T
+	n1, n2, n3 *member
+}
+
+func newAbsence(t *testing.T, format uint32) *absence {
+	a := &absence{t: t}
+	nodes := three(t, node.QuickRecovery, func(cfg *node.Config) {
+		cfg.Overrides.SnapshotEntries, cfg.CheckEvery = 50, time.Hour // no verdict finds the difference
+		node.KnowFormat(cfg, format)
+		node.Halt(cfg, a.of(cfg.Name))
+	})
+	a.n1, a.n2, a.n3 = nodes[0], nodes[1], nodes[2]
+	a.n1.awaitFormat(format)
+	a.n1.grant("", "leaver", "reader")
+	a.n1.openAccount("kept")
+	each(nodes, func(m *member) { m.hasAccount("kept"); m.must("GET", "/v1/audit", "") })
+	return a
+}
+
+func (m *member) tryToTakeOver(group string) bool {
+	ctx, cancel := context.WithTimeout(m.t.Context(), time.Second)
+	defer cancel()
+	return m.Lead(ctx, group) == nil && m.RecordsItself(group)
+}
+
+func (m *member) takeOver(group string) {
+	m.t.Helper()
+	awaits(m.t, m.cfg.Name+" leads "+group, func() bool { return m.tryToTakeOver(group) })
+}
+
+// elect hands a group back and forth until it has reached a term.
+func elect(group string, term uint64, between ...*member) {
+	t := between[0].t
+	t.Helper()
+	for reached := uint64(0); reached < term; {
+		for _, m := range between {
+			awaits(t, m.cfg.Name+" leads "+group, func() bool {
+				reached = max(between[0].Term(group), between[1].Term(group))
+				return reached >= term || m.tryToTakeOver(group)
+			})
+		}
+	}
+}
+
+// outvote lets n2, from an old snapshot of its folder, and n3, which lags, go on without what only n1 has. Their
+// terms are ahead of its terms by at least that much, and their logs are longer. So n1 can't win an election.
+func (a *absence) outvote(ahead uint64) {
+	a.n3.stop()
+	a.n2.stop()
+	snapshot := a.n2.copyOfFolder()
+	a.n2.start()
+	for _, group := range bankAndCatalog { // so that the others' first election stays below
+		elect(group, a.n1.Term(group)+4, a.n1, a.n2)
+	}
+	a.write(a.n1, "gone", 3)
+	a.n1.openAccount("lost")
+	a.n1.must("DELETE", "/v1/auth/tokens/leaver", "")
+	a.n1.hasAccount("lost")
+	a.n2.crash()
+	terms := map[string]uint64{"bank": a.n1.Term("bank"), "system": a.n1.Term("system")}
+	a.n1.stop()
+	a.n2.cfg.Data = snapshot
+	each([]*member{a.n2, a.n3}, (*member).start)
+	for _, group := range bankAndCatalog {
+		elect(group, terms[group]+ahead, a.n2, a.n3)
+	}
+	a.write(a.n3, "new", 15)
+}
+
+// write adds entries to the logs of the bank and the catalog.
+func (a *absence) write(at *member, prefix string, count int) {
+	for i := range count {
+		at.openAccount(fmt.Sprint(prefix, i))
+		awaits(a.t, "the catalog takes a write", func() bool {
+			status, _ := at.as("", "PUT", "/v1/groups/bank/settings", fmt.Sprintf(`{"timers_per_second": %d}`, 1000+i))
+			return status == 200
+		})
+	}
+}
+
+// compact writes until no log reaches back to where n1 is.
+func (a *absence) compact() {
+	round := 0
+	for _, group := range bankAndCatalog {
+		last := a.n3.Follows(group).Index
+		awaitsAll(a.t, []*member{a.n2, a.n3}, "the log of "+group+" is compacted", func(m *member) bool {
+			round++
+			a.write(a.n3, fmt.Sprint("more", round, "-"), 5)
+			first, err := m.FirstEntry(group)
+			return err == nil && first > last
+		})
+	}
+}
+
+func (a *absence) forgetPrimaries() {
+	for _, group := range bankAndCatalog {
+		elect(group, a.n3.Term(group)+engine.AssignmentsKept+2, a.n2, a.n3)
+	}
+	a.compact()
+}
+
+func (a *absence) removeCopies() {
+	a.n3.must("DELETE", bankCopies+"/n1?wait=false", "")
+	a.n3.until("n1 has no copy", func(g api.GroupStatus) bool { return len(g.Partitions) == 2 })
+	a.renumberCatalog()
+}
+
+func (a *absence) renumberCatalog() {
+	before, _ := a.n3.Catalog().NodeNamed("n1")
+	eventually(a.t, func() error {
+		ctx, cancel := context.WithTimeout(a.t.Context(), time.Second)
+		defer cancel()
+		return a.n3.TakeOutOfCatalog(ctx, before.Replica)
+	})
+	awaitsAll(a.t, []*member{a.n2, a.n3}, "n1 has a new replica id", func(m *member) bool {
+		row, _ := m.Catalog().NodeNamed("n1")
+		return row.Replica != before.Replica
+	})
+}
+
+func (a *absence) replaceCopies() {
+	eventually(a.t, func() error { return a.n3.ReplaceCopy(a.t.Context(), "bank", "n1") })
+	a.renumberCatalog()
+}
+
+// recover keeps more revisions than n1 has.
+func (a *absence) recover() {
+	for _, group := range bankAndCatalog { // before format 8, n2 is kept if it misses an election
+		a.n3.takeOver(group)
+	}
+	a.n3.hasAccount("new0")
+	a.n2.stop()
+	a.n3.recoverCatalog()
+	a.n3.rebuild("bank")
+	a.n2.start()
+}
+
+// returnUnanswered starts n1, and lets the primaries answer only when it has installed their snapshots.
+func (a *absence) returnUnanswered() {
+	a.compact()
+	a.at("vouch for")
+	a.n1.start()
+	a.n1.awaitReady()
+	for _, group := range bankAndCatalog {
+		sent := a.n3.Follows(group).Revision
+		awaits(a.t, "n1 has the state of "+group, func() bool { return a.n1.Follows(group).Revision >= sent })
+	}
+	a.at("")
+}
+
+// followAtOnce lets n1 take its primaries' entries before it looks at its logs. With equal terms, Raft appends them.
+func (a *absence) followAtOnce() {
+	followed := make(chan struct{}, 1)
+	last := a.n3.Follows("bank").Index
+	a.n1.cfg.Overrides.Plant = func(name string, sm txlog.StateMachine) txlog.StateMachine {
+		if name != "bank" {
+			return sm
+		}
+		return reaching{sm, last, followed}
+	}
+	node.Halt(&a.n1.cfg, func(step string) bool {
+		if step == "opened bank" {
+			select {
+			case <-followed:
+			case <-time.After(2 * time.Second): // a spare election has made the terms differ, or this is the successor
+			}
+		}
+		return false
+	})
+}
+
+// reaching tells when a state has reached an index.
+type reaching struct {
+	txlog.StateMachine
+	index   uint64
+	reached chan<- struct{}
+}
+
+func (r reaching) Apply(entries []entry.Raw) error {
+	if n := len(entries); n > 0 && entries[n-1].Index >= r.index {
+		select {
+		case r.reached <- struct{}{}:
+		default:
+		}
+	}
+	return r.StateMachine.Apply(entries)
+}
+
+func TestSlowAnOutvotedCopyIsKept(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		format, ahead, copies int
+		meanwhile             func(*absence)
+	}{
+		"from the log":                 {8, 1, 3, func(*absence) {}},
+		"with equal terms":             {8, 0, 3, (*absence).followAtOnce},
+		"from a snapshot":              {8, 1, 3, (*absence).compact},
+		"after many elections":         {8, 1, 3, (*absence).forgetPrimaries},
+		"without an answer":            {8, 1, 3, (*absence).returnUnanswered},
+		"removed":                      {8, 1, 2, (*absence).removeCopies},
+		"replaced":                     {8, 1, 3, (*absence).replaceCopies},
+		"after a recovery":             {8, 1, 3, (*absence).recover},
+		"after a recovery in format 7": {7, 1, 3, (*absence).recover},
+		"removed after a recovery":     {8, 1, 2, func(a *absence) { a.recover(); a.removeCopies() }},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			a := newAbsence(t, uint32(test.format))
+			n1, n3 := a.n1, a.n3
+			a.outvote(uint64(test.ahead))
+			n1.remove("runs.json") // or else it would stop n2 as an old copy
+			if test.meanwhile(a); n1.Node == nil {
+				n1.start()
+			}
+			n3.awaitAside("bank on n1")
+			n3.untilStatus("data is set aside", advisesSalvage)
+			n3.untilStatus("the former catalog is compared", warnsOfRevocations)
+			n3.equalCopies(test.copies)
+			n3.answerHas("", "/v1/salvage/bank", "open-lost")
+			page := n3.salvage("POST", "bank?as=found")
+			n3.must("GET", "/v1/groups/found/tables/accounts/rows?key=lost", "")
+			if page.From.Kept > 0 && strings.Contains(lostIDs(page), "open-kept") {
+				t.Errorf("the answer is %+v", page)
+			}
+			if name != "after many elections" { // nothing tells then which tokens it knew
+				n3.answerHas("", "/v1/audit", "of leaver is revoked again")
+			}
+			for _, group := range bankAndCatalog {
+				n3.must("DELETE", "/v1/salvage/"+group, "")
+			}
+			awaits(t, "it is discarded", func() bool { return n1.aside() == nil })
+		})
+	}
+}
+
+func TestSlowAHealthyCopyThatWasAwayIsNotKept(t *testing.T) {
+	t.Parallel()
+	for name, meanwhile := range map[string]func(*absence){
+		"removed":           (*absence).removeCopies,
+		"without an answer": (*absence).returnUnanswered,
+	} {
+		for _, format := range []uint32{7, 8} {
+			t.Run(fmt.Sprint(name, " in format ", format), func(t *testing.T) {
+				t.Parallel()
+				a := newAbsence(t, format)
+				a.n1.crash()
+				a.write(a.n3, "new", 1)
+				if format < engine.FormatUpkeep { // as a primary of an earlier version
+					a.at("vouch for")
+				}
+				if meanwhile(a); a.n1.Node == nil {
+					a.n1.start()
+				}
+				a.n1.awaitReady()
+				awaits(t, "n1 has only its present copies", func() bool {
+					inPlace, _ := filepath.Glob(filepath.Join(a.n1.cfg.Data, "groups", "*"))
+					return (name != "removed" || len(inPlace) == 1) && a.n1.aside() == nil
+				})
+			})
+		}
+	}
+}
+
+// n1 remembers later runs of n2, and so stops it. Each of the two others then has something of its own.
+func TestSlowAWitnessStopsTheOldFolderThatHasOutvotedIt(t *testing.T) {
+	t.Parallel()
+	a := newAbsence(t, engine.FormatUpkeep)
+	n1, n2, n3 := a.n1, a.n2, a.n3
+	folder := filepath.Base(n1.CopyFolder("bank"))
+	a.outvote(1)
+	for _, group := range bankAndCatalog { // its heartbeats are then answered, although nothing can be committed
+		n3.takeOver(group)
+	}
+	n3.hasAccount("new11")
+	n3.must("GET", "/v1/audit", "")
+	var log logBuffer
+	n1.cfg.Log = log.logger()
+	a.at("vouch for") // or else n2 may help to replace n1 before it ends
+	n1.start()
+	wantFinal(t, n2.ends(), "is an old copy", "n1 remembers")
+	a.at("")
+	for _, group := range []string{"system", "bank"} {
+		found := map[string]string{"system": "the catalog's leader lacks", "bank": "the primary lacks"}[group]
+		awaits(t, "n1 says that "+found, func() bool { return strings.Contains(log.String(), found) })
+		n3.answerHas("", "/v1/groups/"+group+"/recover", `"token"`)
+		n3.rebuild(group)
+	}
+	n3.answerHas("", "/v1/salvage/bank?id="+folder, "open-lost") // its log may be listed too
+	n3.answerHas("", "/v1/audit", "of leaver is revoked again")
+	n1.answerHas("", "/v1/groups/bank/tables/accounts/rows?key=new11", `"balance"`)
+}
