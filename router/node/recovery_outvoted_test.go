@@ -2,14 +2,18 @@ package node_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"lockstep/engine"
 	"lockstep/engine/entry"
+	"lockstep/engine/program"
 	"lockstep/router/api"
 	"lockstep/router/node"
 	"lockstep/txlog"
@@ -22,14 +26,24 @@ type absence struct {
 	halting
 	t          *testing.T
 	n1, n2, n3 *member
+	late       atomic.Pointer[chan struct{}] // primaries answer only when it is closed
 }
 
-func newAbsence(t *testing.T, format uint32) *absence {
+func newAbsence(t *testing.T, format uint32, tunes ...func(*node.Config)) *absence {
 	a := &absence{t: t}
 	nodes := three(t, node.QuickRecovery, func(cfg *node.Config) {
 		cfg.Overrides.SnapshotEntries, cfg.CheckEvery = 50, time.Hour // no verdict finds the difference
 		node.KnowFormat(cfg, format)
-		node.Halt(cfg, a.of(cfg.Name))
+		halts := a.of(cfg.Name)
+		node.Halt(cfg, func(step string) bool {
+			if late := a.late.Load(); late != nil && strings.HasPrefix(step, "vouch for") {
+				<-*late
+			}
+			return halts(step)
+		})
+		for _, tune := range tunes {
+			tune(cfg)
+		}
 	})
 	a.n1, a.n2, a.n3 = nodes[0], nodes[1], nodes[2]
 	a.n1.awaitFormat(format)
@@ -38,6 +52,8 @@ func newAbsence(t *testing.T, format uint32) *absence {
 	each(nodes, func(m *member) { m.hasAccount("kept"); m.must("GET", "/v1/audit", "") })
 	return a
 }
+
+func uncompacted(cfg *node.Config) { cfg.Overrides.SnapshotEntries = 0 }
 
 func (m *member) tryToTakeOver(group string) bool {
 	ctx, cancel := context.WithTimeout(m.t.Context(), time.Second)
@@ -102,14 +118,20 @@ func (a *absence) write(at *member, prefix string, count int) {
 
 // compact writes until no log reaches back to where n1 is.
 func (a *absence) compact() {
-	round := 0
+	both, round := []*member{a.n2, a.n3}, 0
+	last := map[string]uint64{"bank": a.n3.Follows("bank").Index, "system": a.n3.Follows("system").Index}
+	a.write(a.n3, "before-restart", 10)
+	a.n2.hasAccount("before-restart9")
+	a.n2.must("GET", "/v1/audit", "")
+	each(both, (*member).stop) // or else a leader keeps for a minute what it has sent to a follower that lagged
+	each(both, (*member).start)
+	each(both, (*member).awaitReady)
 	for _, group := range bankAndCatalog {
-		last := a.n3.Follows(group).Index
-		awaitsAll(a.t, []*member{a.n2, a.n3}, "the log of "+group+" is compacted", func(m *member) bool {
+		awaitsAll(a.t, both, "the log of "+group+" is compacted", func(m *member) bool {
 			round++
 			a.write(a.n3, fmt.Sprint("more", round, "-"), 5)
 			first, err := m.FirstEntry(group)
-			return err == nil && first > last
+			return err == nil && first > last[group]
 		})
 	}
 }
@@ -155,19 +177,34 @@ func (a *absence) recover() {
 	a.n3.recoverCatalog()
 	a.n3.rebuild("bank")
 	a.n2.start()
+	awaits(a.t, "n2 has left the former catalog, and so can't go on with n1", func() bool { return a.n2.Catalog().Incarnation > 0 })
 }
 
-// returnUnanswered starts n1, and lets the primaries answer only when it has installed their snapshots.
+// returnUnanswered lets the primaries refuse n1's questions.
 func (a *absence) returnUnanswered() {
 	a.compact()
 	a.at("vouch for")
+	defer a.at("")
+	a.takeSnapshots()
+}
+
+// returnAnsweredLate lets the primaries answer questions about states that n1 no longer has.
+func (a *absence) returnAnsweredLate() {
+	a.compact()
+	late := make(chan struct{})
+	a.late.Store(&late)
+	defer close(late)
+	a.takeSnapshots()
+}
+
+// takeSnapshots starts n1, and waits until it has installed the primaries' snapshots.
+func (a *absence) takeSnapshots() {
 	a.n1.start()
 	a.n1.awaitReady()
 	for _, group := range bankAndCatalog {
 		sent := a.n3.Follows(group).Revision
 		awaits(a.t, "n1 has the state of "+group, func() bool { return a.n1.Follows(group).Revision >= sent })
 	}
-	a.at("")
 }
 
 // followAtOnce lets n1 take its primaries' entries before it looks at its logs. With equal terms, Raft appends them.
@@ -219,6 +256,7 @@ func TestSlowAnOutvotedCopyIsKept(t *testing.T) {
 		"from a snapshot":              {8, 1, 3, (*absence).compact},
 		"after many elections":         {8, 1, 3, (*absence).forgetPrimaries},
 		"without an answer":            {8, 1, 3, (*absence).returnUnanswered},
+		"with a late answer":           {8, 1, 3, (*absence).returnAnsweredLate},
 		"removed":                      {8, 1, 2, (*absence).removeCopies},
 		"replaced":                     {8, 1, 3, (*absence).replaceCopies},
 		"after a recovery":             {8, 1, 3, (*absence).recover},
@@ -283,10 +321,49 @@ func TestSlowAHealthyCopyThatWasAwayIsNotKept(t *testing.T) {
 	}
 }
 
+// Its timeline ends where it halts, and so says nothing about the rest of its log.
+func TestSlowAFormerCopyThatHaltsIsKept(t *testing.T) {
+	t.Parallel()
+	a := newAbsence(t, engine.FormatUpkeep, uncompacted)
+	n1, state := a.n1, a.n1.CopyFolder("bank")
+	n1.stop()
+	flushed := filepath.Join(n1.copyOfFolder(), "groups", filepath.Base(state))
+	n1.start()
+	a.write(n1, "logged", 3)
+	n1.hasAccount("logged2")
+	n1.stop()
+	if err := errors.Join(os.RemoveAll(state), os.CopyFS(state, os.DirFS(flushed))); err != nil {
+		t.Fatal(err)
+	}
+	n1.cfg.Overrides.Trace = func(name string) func(*program.Trace) {
+		return func(*program.Trace) {
+			if name == "bank" || name == filepath.Base(state) {
+				panic("a defect")
+			}
+		}
+	}
+	a.removeCopies()
+	n1.start()
+	a.n3.awaitAside("bank on n1")
+}
+
+// An operator may wipe the disk once a removal is done.
+func TestSlowARemovalWaitsUntilTheCopyIsCompared(t *testing.T) {
+	t.Parallel()
+	a := newAbsence(t, engine.FormatUpkeep)
+	a.at("vouch for")
+	if status, text := a.n1.as("", "DELETE", bankCopies+"/n3?timeout=5s", ""); status == 200 && !strings.Contains(text, "waiting") {
+		t.Errorf("the answer is %s", text)
+	}
+	awaits(t, "n3 has set its copy aside", func() bool { return a.n3.aside() != nil })
+	a.at("")
+	awaits(t, "n3 has deleted it", func() bool { return a.n3.aside() == nil })
+}
+
 // n1 remembers later runs of n2, and so stops it. Each of the two others then has something of its own.
 func TestSlowAWitnessStopsTheOldFolderThatHasOutvotedIt(t *testing.T) {
 	t.Parallel()
-	a := newAbsence(t, engine.FormatUpkeep)
+	a := newAbsence(t, engine.FormatUpkeep, uncompacted) // no snapshot comes first
 	n1, n2, n3 := a.n1, a.n2, a.n3
 	folder := filepath.Base(n1.CopyFolder("bank"))
 	a.outvote(1)

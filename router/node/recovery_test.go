@@ -55,12 +55,17 @@ func (m *member) plan(group string) (p api.RecoveryPlan) {
 func (m *member) rebuild(group string) {
 	m.t.Helper()
 	eventually(m.t, func() error {
-		order := fmt.Sprintf(`{"token": %q}`, m.plan(group).Token)
-		status, _, text := m.ask("POST", "/v1/groups/"+group+"/recover", "application/json", []byte(order))
+		var p api.RecoveryPlan
+		status, _, text := m.ask("GET", "/v1/groups/"+group+"/recover", "", nil)
+		if status != 200 { // a node may be changing its catalog
+			return errors.New(text)
+		}
+		decode(m.t, text, &p)
+		status, _, text = m.ask("POST", "/v1/groups/"+group+"/recover", "application/json", fmt.Appendf(nil, `{"token": %q}`, p.Token))
 		switch status {
 		case 200:
 			return nil
-		case 412:
+		case 412, 503:
 			return errors.New(text)
 		}
 		m.t.Fatalf("group %s is not rebuilt: %d %s", group, status, text)

@@ -84,7 +84,7 @@ type NodeReport struct {
 	Promised    uint64           `json:"promised,omitempty"`
 	Unconfirmed bool             `json:"unconfirmed,omitempty"`
 	// SetAside counts its former copies that may have more than the cluster. AsideOf names the first of
-	// their groups, and Revoked means that it has found lost revocations in them.
+	// their groups, and Revoked means that they have lost revocations, or can't be searched for them.
 	SetAside int      `json:"set_aside,omitempty"`
 	AsideOf  []string `json:"aside_of,omitempty"`
 	Revoked  bool     `json:"revoked,omitempty"`

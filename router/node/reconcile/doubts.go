@@ -91,7 +91,7 @@ func (rc *Reconciler) committedTimeline(ctx context.Context, r datadir.ReplicaID
 	if errors.Is(err, txlog.ErrCompacted) { // a snapshot has replaced the log
 		err = nil
 	}
-	err = cmp.Or(err, part.Flush())
+	err = cmp.Or(err, part.Flush(), halted(part))
 	return outvote.TimelineOf(part), err
 }
 

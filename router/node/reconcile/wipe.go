@@ -239,12 +239,16 @@ func (rc *Reconciler) waitsForWipe(shard uint64) bool {
 	return slices.Contains(rc.kept, shard)
 }
 
-// Leftovers returns the shards with a former replica still on disk, and the revision of the
+// Leftovers returns the shards with a former replica still on disk or in doubt, and the revision of the
 // catalog for which all other former replicas are wiped.
 func (rc *Reconciler) Leftovers() (shards []uint64, revision uint64) {
 	rc.mu.Lock()
-	defer rc.mu.Unlock()
-	return slices.Clone(rc.kept), max(rc.swept.Load(), 1) - 1
+	shards, revision = slices.Clone(rc.kept), max(rc.swept.Load(), 1)-1
+	rc.mu.Unlock()
+	for _, d := range rc.shardList().Doubts { // last, because a sweep records its doubts before it ends
+		shards = append(shards, d.Of.Shard)
+	}
+	return shards, revision
 }
 
 // keepsAside reports whether a replica's data is set aside instead of wiped: another replica here

@@ -269,8 +269,8 @@ func (s *Salvager) Troubles() (out []api.Trouble) {
 	}
 	if revoked { // every viewer sees the status, so it names no token or role
 		out = append(out, api.Trouble{
-			Severity: api.Warning, What: "the catalog had lost revocations",
-			Affects: "callers had revoked rights again for a while",
+			Severity: api.Warning, What: "the catalog may have lost revocations",
+			Affects: "callers may have had revoked rights again for a while",
 			Do:      "lockstep group salvage system lists them; lockstep audit shows what those callers changed; lockstep group salvage system --discard ends this warning",
 		})
 	}

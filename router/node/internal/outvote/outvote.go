@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -45,10 +46,15 @@ type Guard struct {
 	}
 }
 
-type givenUp struct{ atomic.Bool }
+// fate is what was decided about a replica's state. It is given up or replaced by a snapshot, but never both.
+type fate struct {
+	deciding sync.Mutex
+	givenUp  atomic.Bool
+	replaced atomic.Uint64 // the index of the last state that a snapshot may overwrite
+}
 
 // IsGivenUp reports whether a replica was outvoted. One of the catalog runs until a majority has removed it.
-func IsGivenUp(c *replica.Replica) bool { return replica.Local[givenUp](c).Load() }
+func IsGivenUp(c *replica.Replica) bool { return replica.Local[fate](c).givenUp.Load() }
 
 type question struct {
 	Shard uint64 `json:"shard"`
@@ -85,6 +91,9 @@ func (g *Guard) watch(c *replica.Replica) {
 	var cleared uint64
 	for pause := askAgain; ; {
 		var again <-chan time.Time
+		if replica.Local[fate](c).replaced.Load() > 0 {
+			opened = txlog.EntryID{}
+		}
 		last, _ := c.Log.LastCommitted() // before the term; a log that can't be read stops the node anyway
 		switch leader, term, led := c.Log.Leader(); {
 		case !led || leader == g.Self.ID || term == cleared || opened.Index == 0 && last.Term == term:
@@ -106,19 +115,24 @@ func (g *Guard) watch(c *replica.Replica) {
 
 // agrees reports whether the primary has what a replica has committed. If it hasn't, the replica is given up.
 func (g *Guard) agrees(c *replica.Replica, leader txlog.NodeID, q question) bool {
-	own := TimelineOf(c.State)
+	index, own := c.State.Position().Index, TimelineOf(c.State)
 	a, err := g.ask(g.Self.Ctx, c.Group, leader, q)
 	// If a group's logs match and its states don't, a verdict decides. The catalog has no verdicts.
 	if err != nil || !a.Lacks && !((a.Compacted || c.Group == catalog.SystemGroup) && own.Contradicts(a.Timeline)) {
 		return err == nil
 	}
-	g.giveUp(c, leader, own.Shares(a.Timeline))
+	f := replica.Local[fate](c)
+	f.deciding.Lock()
+	defer f.deciding.Unlock()
+	if replaced := f.replaced.Load(); replaced == 0 || index > replaced && q.Entries[0].Index == 0 { // or else its duplicate is judged
+		g.giveUp(c, leader, own.Shares(a.Timeline))
+	}
 	return false
 }
 
 // giveUp has an outvoted replica set aside and replaced. It can be repeated.
 func (g *Guard) giveUp(c *replica.Replica, leader txlog.NodeID, shared uint64) {
-	replica.Local[givenUp](c).Store(true)
+	replica.Local[fate](c).givenUp.Store(true)
 	if c.Group != catalog.SystemGroup {
 		c.State.Outvote(shared)
 		return
@@ -157,30 +171,43 @@ func (g *Guard) MayReplace(c *replica.Replica) bool {
 		a, err := g.ask(ctx, c.Group, leader, question{Shard: c.Shard})
 		return a, err == nil
 	})
-	if own.Contradicts(a.Timeline) {
+	f := replica.Local[fate](c)
+	f.deciding.Lock()
+	defer f.deciding.Unlock()
+	switch {
+	case f.givenUp.Load():
+		return false
+	case own.Contradicts(a.Timeline):
 		g.giveUp(c, leader, own.Shares(a.Timeline))
 		return false
+	case own.Judge(a.Timeline) != Spare:
+		if err := g.Reconciler.KeepDuplicate(c, own); err != nil {
+			g.Self.Log.Warn("a copy that may have more than its group can't be duplicated before a snapshot replaces it; retrying", "group", c.Group, "error", err)
+			return false
+		}
 	}
-	if own.Judge(a.Timeline) == Spare {
-		return true
-	}
-	if err := g.Reconciler.KeepDuplicate(c, own); err != nil {
-		g.Self.Log.Warn("a copy that may have more than its group can't be duplicated before a snapshot replaces it; retrying", "group", c.Group, "error", err)
-		return false
-	}
+	f.replaced.Store(c.State.Position().Index)
 	return true
 }
 
 // TimelineOfPrimary returns the timeline of a group or of the catalog. It is empty if no primary answers.
-func (g *Guard) TimelineOfPrimary(ctx context.Context, cat *catalog.Catalog, group string, shard uint64) Timeline {
+func (g *Guard) TimelineOfPrimary(ctx context.Context, cat *catalog.Catalog, group string, shard uint64) (t Timeline) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var first sync.Once
+	var asking sync.WaitGroup // all at once, so that a slow node can't use up the time
 	for _, row := range cat.Nodes {
 		if _, has := cat.Replica(group, row.ID); (has || group == catalog.SystemGroup) && (row.ID == g.Self.ID || g.Monitor.Reachable(row.ID)) {
-			if a, err := g.ask(ctx, group, row.ID, question{Shard: shard}); err == nil {
-				return a.Timeline
-			}
+			asking.Go(func() {
+				if a, err := g.ask(ctx, group, row.ID, question{Shard: shard}); err == nil {
+					first.Do(func() { t = a.Timeline })
+					cancel()
+				}
+			})
 		}
 	}
-	return Timeline{}
+	asking.Wait()
+	return t
 }
 
 func (g *Guard) ask(ctx context.Context, group string, leader txlog.NodeID, q question) (a answer, err error) {
