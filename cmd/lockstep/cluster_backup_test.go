@@ -239,6 +239,7 @@ func TestSlowAnApplicationSurvivesTheLossOfEverything(t *testing.T) {
 	backedUp := func(after time.Time) time.Time {
 		return wait.Until(t, "the backup is current", func() (time.Time, bool) { at := admin.point(cl); return at, at.After(after) })
 	}
+	wait.Until(t, "the worker has worked", func() (int, bool) { n := admin.balance(cl, "eu", "worked"); return n, n > 0 })
 	backedUp(time.Now())
 	nodes[0].end(syscall.SIGKILL) // it was shipping
 	point := backedUp(time.Now())

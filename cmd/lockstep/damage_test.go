@@ -166,12 +166,20 @@ func TestSlowEachKindOfFileIsDamaged(t *testing.T) {
 				if content != nil {
 					writeFileIn(t, n.data, path, string(content))
 				}
-				if n.start(); !n.serves("g") || !n.serves("other") {
-					if n.followRemedy(); !n.serves("g") || !n.serves("other") {
+				var status int
+				works := func() bool { // it may also end after it has served
+					if !n.serves("g") || !n.serves("other") {
+						return false
+					}
+					status = n.status("/v1/groups", "", patience)
+					return status != 0
+				}
+				if n.start(); !works() {
+					if n.followRemedy(); !works() {
 						t.Fatalf("after the remedy:\n%.3000s", &n.errs)
 					}
 				}
-				if status := n.status("/v1/groups", "", patience); status != http.StatusUnauthorized {
+				if status != http.StatusUnauthorized {
 					t.Errorf("a request without a token gets %d", status)
 				}
 				n.end(syscall.SIGKILL)

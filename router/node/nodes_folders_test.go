@@ -112,9 +112,9 @@ func TestSlowOldFoldersHelpToLoseNothing(t *testing.T) {
 	err := n3.ends()
 	wantFinal(t, err, "is an old copy", "n1 remembers", "lockstep group recover", "--replace")
 	n3.cfg.AcceptLoss = codeIn(err)
-	wantFinal(t, n3.refused(), "is an old copy")
+	wantFinal(t, n3.refusedOrEnds(), "is an old copy")
 	n2.remove("runs.json")
-	wantFinal(t, n2.refused(), "is an old copy", "n1 remembers")
+	wantFinal(t, n2.refusedOrEnds(), "is an old copy", "n1 remembers")
 	wait.Until(t, "n1 names the cause", func() ([]api.Trouble, bool) {
 		all := n1.Troubles()
 		return all, slices.ContainsFunc(all, func(x api.Trouble) bool { return x.Node == "n2" && strings.Contains(x.What, "is an old copy") })

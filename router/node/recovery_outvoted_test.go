@@ -36,7 +36,7 @@ func newAbsence(t *testing.T, format uint32, tunes ...func(*node.Config)) *absen
 		node.KnowFormat(cfg, format)
 		halts := a.of(cfg.Name)
 		node.Halt(cfg, func(step string) bool {
-			if late := a.late.Load(); late != nil && strings.HasPrefix(step, "vouch for") {
+			if late := a.late.Load(); late != nil && cfg.Name != "n1" && strings.HasPrefix(step, "vouch for") {
 				<-*late
 			}
 			return halts(step)
@@ -352,10 +352,15 @@ func TestSlowARemovalWaitsUntilTheCopyIsCompared(t *testing.T) {
 	t.Parallel()
 	a := newAbsence(t, engine.FormatUpkeep)
 	a.at("vouch for")
-	if status, text := a.n1.as("", "DELETE", bankCopies+"/n3?timeout=5s", ""); status == 200 && !strings.Contains(text, "waiting") {
-		t.Errorf("the answer is %s", text)
-	}
+	a.n1.must("DELETE", bankCopies+"/n3?wait=false", "")
 	awaits(t, "n3 has set its copy aside", func() bool { return a.n3.aside() != nil })
+	a.n3.until("n3 has no copy", func(g api.GroupStatus) bool { return len(g.Partitions) == 2 })
+	eventually(t, func() error {
+		if _, text := a.n3.as("", "DELETE", bankCopies+"/n3?timeout=1s", ""); !strings.Contains(text, "not all copies are gone yet") {
+			return errors.New(text)
+		}
+		return nil
+	})
 	a.at("")
 	awaits(t, "n3 has deleted it", func() bool { return a.n3.aside() == nil })
 }

@@ -196,14 +196,15 @@ func (adm *Admin) RemovePartition(ctx context.Context, group, node string, wait 
 	var shard uint64
 	var at txlog.NodeID
 	_, err := adm.Change(ctx, func(cat *catalog.Catalog) (map[string]any, error) {
-		if err := orNil(adm.Placer.Cluster(cat).TakeOut(group, node)); err != nil {
-			return nil, err
-		}
 		row, _ := cat.NodeNamed(node)
 		g, _ := cat.Group(group)
-		p, _ := cat.Replica(group, row.ID)
-		if at, shard = row.ID, g.Shard; p.Leaving {
-			return nil, nil
+		p, has := cat.Replica(group, row.ID)
+		at, shard = row.ID, g.Shard
+		if report, _ := adm.Monitor.ReportOf(at); !has && slices.Contains(report.Kept, shard) {
+			return nil, nil // a repeated request waits for the node too
+		}
+		if err := orNil(adm.Placer.Cluster(cat).TakeOut(group, node)); err != nil || p.Leaving {
+			return nil, err
 		}
 		return catalog.Call("leave_partition", map[string]any{"group": group, "node": row.ID.String()}), nil
 	})

@@ -91,7 +91,7 @@ func (rc *Reconciler) committedTimeline(ctx context.Context, r datadir.ReplicaID
 	if errors.Is(err, txlog.ErrCompacted) { // a snapshot has replaced the log
 		err = nil
 	}
-	err = cmp.Or(err, part.Flush(), halted(part))
+	err = cmp.Or(err, part.Flush())
 	return outvote.TimelineOf(part), err
 }
 
@@ -139,7 +139,7 @@ func (rc *Reconciler) keepDoubted(group string, r datadir.ReplicaID, shared uint
 	})
 }
 
-var errNotShared = errors.New("the group has gone on with another history, or has had too many primaries since to tell")
+var errNotShared = errors.New("the group has gone on with another history, or that can no longer be told")
 
 // findOutvotedCatalog compares the former states of the catalog with the present one. That comes before the node
 // acts on it, because the groups that only they knew would seem deleted.

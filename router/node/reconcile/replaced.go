@@ -10,7 +10,6 @@ import (
 	"slices"
 	"time"
 
-	"lockstep/engine/partition"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/datadir"
 	"lockstep/router/node/timing"
@@ -149,20 +148,12 @@ func (rc *Reconciler) applyUpTo(ctx context.Context, r datadir.ReplicaID, dir st
 		}
 	}
 	// A state that has halted or diverged takes further entries without executing them.
-	if err := halted(part); err != nil {
-		return err
+	if f := part.Fault(); f != nil {
+		return fmt.Errorf("this program can't execute entry %d: %s", f.Index, f.Reason)
 	}
 	v, err := part.View()
 	if err == nil {
 		v.Close()
 	}
 	return err
-}
-
-// halted returns an error if a state has stopped executing its log.
-func halted(part *partition.Partition) error {
-	if f := part.Fault(); f != nil {
-		return fmt.Errorf("this program can't execute entry %d: %s", f.Index, f.Reason)
-	}
-	return nil
 }

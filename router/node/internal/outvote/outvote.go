@@ -154,7 +154,7 @@ func (g *Guard) MayReplace(c *replica.Replica) bool {
 		return false
 	}
 	own := TimelineOf(c.State)
-	if len(own.Reigns) == 0 {
+	if len(own.Reigns) == 0 && !own.Halted {
 		return true
 	}
 	ctx, cancel := context.WithTimeout(g.Self.Ctx, timing.MajorityWait)

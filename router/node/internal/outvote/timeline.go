@@ -17,6 +17,8 @@ type Timeline struct {
 	Revision uint64  `json:"revision"`
 	// Early means that the state is from before format 8. Its primary may be of a version that never answers.
 	Early bool `json:"early,omitempty"`
+	// Halted means that the state has entries that it has not executed, so that nothing else is known.
+	Halted bool `json:"halted,omitempty"`
 }
 
 // Reign is the time of one primary. First is its first revision, or 0 before format 8.
@@ -26,10 +28,10 @@ type Reign struct {
 	First       uint64 `json:"first"`
 }
 
-// TimelineOf returns a state's timeline. It is empty for a state that has halted, and so postpones entries.
+// TimelineOf returns a state's timeline.
 func TimelineOf(p *partition.Partition) (t Timeline) {
 	if p.Fault() != nil {
-		return t
+		return Timeline{Halted: true}
 	}
 	at := p.Position() // first, so that no reign before it is missing
 	t.Revision, t.Early = at.Revision, at.Format < engine.FormatUpkeep
@@ -54,6 +56,9 @@ const (
 
 // Judge compares a copy's timeline with that of its group, which is empty if the primary didn't answer.
 func (t Timeline) Judge(group Timeline) Verdict {
+	if t.Halted {
+		return Keep
+	}
 	if len(t.Reigns) == 0 || len(group.Reigns) == 0 && t.Early {
 		return Spare
 	}

@@ -38,6 +38,7 @@ func TestACopyIsASpareOnlyIfItsGroupIsKnownToHaveIt(t *testing.T) {
 		"no answer, before format 8": {Timeline{Reigns: []Reign{a}, Early: true}, Timeline{}, Spare},
 		"one more transaction":       {at(11, a), at(30, a, b), Keep},
 		"too many elections":         {at(10, a), at(30, c), Keep},
+		"it has halted":              {Timeline{Halted: true}, Timeline{}, Keep},
 	} {
 		if got := test.own.Judge(test.group); got != test.want {
 			t.Errorf("%s: got %d", name, got)
