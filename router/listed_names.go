@@ -2,7 +2,6 @@ package router
 
 import (
 	"slices"
-	"strings"
 	"sync"
 
 	"lockstep/engine/access"
@@ -23,42 +22,19 @@ var builtInFunctions = sync.OnceValue(func() []string {
 	return env.Functions()
 })
 
-// hideFunction removes the suggestion of a function that is one of the schema.
-func hideFunction(suggestion string) string {
-	if match := prose.NearFunction.FindStringSubmatch(suggestion); !slices.Contains(builtInFunctions(), match[2]) {
-		return match[1]
-	}
-	return suggestion
-}
-
-// hideNames reduces the lists in a refusal to the names in the caller's roles, unless the caller may
+// hideNames reduces the names that a refusal offers to those in the caller's roles, unless the caller may
 // see the schema. The engine doesn't know who asks. An abort is a recorded result, and stays as it is.
-//
-// It finds the lists by the words in package prose. A refusal may be relayed from a released node, which
-// sends only its text, so a typed list could only be a second way to the same result.
 func (rq *Request) hideNames(p *api.Problem) {
 	v, group := rq.viewer(), p.Group
-	if p.Aborted || group == "" || !v.restricted() || v.token.May(callers.View, group) {
+	if len(p.Errors) == 0 || p.Aborted || group == "" || !v.restricted() || v.token.May(callers.View, group) {
 		return
 	}
-	var roles []*access.Role
-	hide := func(list string) string {
-		if roles == nil {
-			roles = v.customRoles(group)
-		}
-		match := prose.SchemaList.FindStringSubmatch(list)
-		start, names, more := match[1], strings.Split(match[2], ", "), match[3]
-		if names = slices.DeleteFunc(names, func(name string) bool { return !hasRuleFor(roles, start, name) }); len(names) == 0 {
-			return start[:strings.Index(start, ";")]
-		}
-		return start + strings.Join(names, ", ") + more
-	}
-	reduce := func(detail string) string {
-		return prose.NearFunction.ReplaceAllStringFunc(prose.SchemaList.ReplaceAllStringFunc(detail, hide), hideFunction)
-	}
-	p.Detail, p.Errors = reduce(p.Detail), slices.Clone(p.Errors) // others may share them
+	roles := sync.OnceValue(func() []*access.Role { return v.customRoles(group) })
+	p.Errors = slices.Clone(p.Errors) // others may share them
 	for i, e := range p.Errors {
-		p.Errors[i].Detail = reduce(e.Detail)
+		known := func(name string) bool { return maySee(roles(), e.Names.Kind, name) }
+		p.Errors[i].Detail = e.Names.Only(known, e.Detail)
+		p.Detail = e.Names.Only(known, p.Detail)
 	}
 }
 
@@ -77,11 +53,14 @@ func (v viewer) customRoles(group string) (roles []*access.Role) {
 	return roles
 }
 
-// hasRuleFor reports whether a role covers a name. The start of its list says what it names.
-func hasRuleFor(roles []*access.Role, start, name string) bool {
+// maySee reports whether a name is built in, or a role covers it.
+func maySee(roles []*access.Role, kind, name string) bool {
+	if kind == prose.Functions {
+		return slices.Contains(builtInFunctions(), name)
+	}
 	return slices.ContainsFunc(roles, func(r *access.Role) bool {
-		rules, topic := slices.Concat(r.Read, r.Write), strings.Contains(start, "topics")
-		if strings.Contains(start, "procedures") {
+		rules, topic := slices.Concat(r.Read, r.Write), kind == prose.Topics
+		if kind == prose.Procedures {
 			rules = r.Call
 		}
 		return slices.ContainsFunc(rules, func(rule access.Rule) bool {

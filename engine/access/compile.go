@@ -2,7 +2,6 @@ package access
 
 import (
 	"slices"
-	"strings"
 
 	"lockstep/engine/lang"
 	"lockstep/engine/program"
@@ -23,7 +22,7 @@ type rights struct {
 	consume             []ConsumeRule
 	files               FileRules
 
-	void []string // why the first rules with errors permit nothing
+	void []tree.Problem // why the first rules with errors permit nothing
 	// faults has the kinds of errors at each place. Unlike their texts, they list nothing of the schema.
 	faults map[string][]string
 }
@@ -110,9 +109,7 @@ func compile(r *Role, s *program.Compiled, env *lang.Env, ps *tree.Problems) *ri
 		}
 	}
 	out.readsAll = slices.ContainsFunc(out.read, func(t tableRule) bool { return t.name == All })
-	for _, p := range ps.Noted()[:min(ps.Len(), shownVoid)] {
-		out.void = append(out.void, p.Pointer+": "+p.Detail)
-	}
+	out.void = ps.Noted()[:min(ps.Len(), shownVoid)]
 	return out
 }
 
@@ -202,7 +199,8 @@ func (c *compiler) table(at tree.Cursor, name string) *schema.Table {
 		for _, known := range c.schema.Tables {
 			names = append(names, known.Name)
 		}
-		c.fail(at, "the group's schema has no table %q"+prose.ItHas+"%s", name, strings.Join(names, ", "))
+		c.noteFault(at, "no such table")
+		at.FailOffering(tree.Invalid, prose.ItHas(names), "the group's schema has no table %q", name)
 	} else if !c.current(at, "table", schema.Reference{Kind: schema.OfTable, Name: name}, t.Name) {
 		return nil
 	}

@@ -204,8 +204,12 @@ func (j *Judge) Why(who Who) string {
 		if problems := j.unread[name]; problems != nil {
 			return fmt.Sprintf("; its role %s permits nothing in this group: %s", name, problems[0].Detail)
 		}
-		if role := j.roles[name]; role != nil && role().void != nil {
-			return fmt.Sprintf("; rules of its role %s permit nothing in this group: %s", name, strings.Join(role().void, ". "))
+		if role := j.roles[name]; role != nil && len(role().void) > 0 {
+			var reasons []string
+			for _, p := range role().void {
+				reasons = append(reasons, p.Pointer+": "+p.Names.Without(p.Detail)) // the caller may not know other tables
+			}
+			return fmt.Sprintf("; rules of its role %s permit nothing in this group: %s", name, strings.Join(reasons, ". "))
 		}
 	}
 	return ""

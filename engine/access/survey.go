@@ -61,8 +61,8 @@ func (j *Judge) Survey(roles []string) Survey {
 		for _, r := range j.rightsOf([]string{name}) {
 			s.Files.Read, s.Files.Write = append(s.Files.Read, r.files.Read...), append(s.Files.Write, r.files.Write...)
 			s.Emits = append(s.Emits, r.emit...)
-			for _, why := range r.void {
-				s.Void = append(s.Void, name+": "+why)
+			for _, p := range r.void {
+				s.Void = append(s.Void, name+": "+p.Pointer+": "+p.Detail)
 			}
 		}
 	}

@@ -99,6 +99,7 @@ type explainer struct {
 	scope   *Scope
 	reg     *registry
 	since   uint32 // for Problem.Since
+	near    string // for Problem.Near
 }
 
 // problem rewords the first error, which is the innermost one.
@@ -134,7 +135,7 @@ func (x *explainer) problem(errs []*common.Error) *Problem {
 		message = article(x.typeOf(node).String()) + " where " + article(want) + " is wanted"
 	}
 	p := problemAt(x.src, line, column, message, hint)
-	p.Since = x.since
+	p.Since, p.Near = x.since, x.near
 	return p
 }
 
@@ -177,7 +178,8 @@ func (x *explainer) undeclared(node ast.Expr, name string) (message, hint string
 		if d := x.env.defined[name]; d != nil {
 			return name + " is not a method", d.usage()
 		}
-		hint = didYouMean(name, append(slices.Sorted(maps.Keys(x.env.defined)), x.env.names...))
+		x.near = nearest(name, append(slices.Sorted(maps.Keys(x.env.defined)), x.env.names...))
+		hint = asking(x.near)
 		if hint == "" && x.env.version >= ApplicationsVersion && x.env.defined == nil {
 			hint = "the functions of a schema are known only in it and in its transactions"
 		}

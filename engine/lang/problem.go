@@ -14,6 +14,8 @@ type Problem struct {
 
 	// Field is set if the expression selects an unknown field of an object. Object names its type.
 	Field, Object string
+	// Near is the function that Hint suggests for an unknown one, or empty.
+	Near string
 	// Since is the first version that has what the expression uses, if that is the problem.
 	Since uint32
 }

@@ -1,18 +1,23 @@
 package lang
 
-import (
-	"strings"
-
-	"lockstep/engine/prose"
-)
+import "strings"
 
 // didYouMean suggests the candidate that is most similar to a name, if any is similar
 // enough.
-func didYouMean(name string, candidates []string) string {
+func didYouMean(name string, candidates []string) string { return asking(nearest(name, candidates)) }
+
+func asking(near string) string {
+	if near == "" {
+		return ""
+	}
+	return "did you mean " + near + "?"
+}
+
+func nearest(name string, candidates []string) string {
 	best, bestDistance := "", min(len(name), max(1, len(name)/3)+1)
 	for _, c := range candidates {
 		if strings.HasSuffix(c, "."+name) {
-			return prose.DidYouMean + c + "?"
+			return c
 		}
 		if len(c) > MaxNameBytes || len(name) > MaxNameBytes {
 			continue
@@ -21,10 +26,10 @@ func didYouMean(name string, candidates []string) string {
 			best, bestDistance = c, d
 		}
 	}
-	if best == "" || best == name {
+	if best == name {
 		return ""
 	}
-	return prose.DidYouMean + best + "?"
+	return best
 }
 
 // suggestion returns didYouMean as the end of a sentence.

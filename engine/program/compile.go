@@ -325,21 +325,16 @@ func (c *compiler) table(body tree.Cursor) *schema.Table {
 		for _, t := range c.schema.Tables {
 			known = append(known, t.Name)
 		}
-		at.Fail(fault, "there is no table %q; %s", name, listed("tables", known))
+		at.FailOffering(fault, offer(prose.Tables, known), "there is no table %q", name)
 	}
 	return t
 }
 
-// listed lists the existing names for an error message.
-func listed(what string, names []string) string {
-	switch {
-	case len(names) == 0:
-		return "there are no " + what
-	case len(names) > maxShownNames:
-		return what + prose.Are + strings.Join(names[:maxShownNames], ", ") + prose.AndOthers
-	}
-	return what + prose.Are + strings.Join(names, ", ")
-}
+// offer returns the existing names for an error about a wrong one.
+func offer(kind string, names []string) *prose.Names { return prose.Listed(kind, names, maxShownNames) }
+
+// listed is the text of an offer whose names every caller may see.
+func listed(kind string, names []string) string { return offer(kind, names).String()[len("; "):] }
 
 // key compiles the expressions of a key, one for each column.
 func (c *compiler) key(t *schema.Table, at tree.Cursor) []*lang.Expr {

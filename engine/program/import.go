@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"lockstep/engine/lang"
+	"lockstep/engine/prose"
 	"lockstep/engine/schema"
 )
 
@@ -103,7 +104,7 @@ func (c *Compiled) importTable(name string) (*schema.Table, *Refusal) {
 	for _, t := range c.Tables {
 		known = append(known, t.Name)
 	}
-	return nil, refusal(CodeUnknownTable, "/import/table", "there is no table "+quote(name)+"; "+listed("tables", known))
+	return nil, refusalOffering(offer(prose.Tables, known), CodeUnknownTable, "/import/table", "there is no table "+quote(name))
 }
 
 func noColumn(t *schema.Table, name string) string {

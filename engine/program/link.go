@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"lockstep/engine/lang"
+	"lockstep/engine/prose"
 	"lockstep/engine/schema/tree"
 )
 
@@ -56,7 +57,7 @@ func (c *compiler) callee(at tree.Cursor) (callee, bool) {
 	hidden := func(name string) bool { return c.inlined && c.callees[name].private }
 	switch found, ok := c.callees[name]; {
 	case !ok:
-		at.Fail(tree.Invalid, "there is no procedure %q; %s", name, listed("procedures", slices.DeleteFunc(sortedNames(c.callees), hidden)))
+		at.FailOffering(tree.Invalid, offer(prose.Procedures, slices.DeleteFunc(sortedNames(c.callees), hidden)), "there is no procedure %q", name)
 	case hidden(name):
 		at.Fail(tree.Invalid, "%s", privateText(name))
 	default:

@@ -106,7 +106,9 @@ func (c *Compiled) compileOver(source []byte) (*Program, *Refusal) {
 func (c *Compiled) over(table, procedure string, constants []string) (*Over, *Refusal) {
 	t, refused := c.importTable(table)
 	if refused != nil {
-		return nil, refusal(refused.Code, "/over/table", refused.Errors[0].Detail)
+		refused.Errors[0].Pointer = "/over/table"
+		refused.summarize()
+		return nil, refused
 	}
 	at, ok := c.Procedure(procedure)
 	if !ok {

@@ -10,6 +10,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"lockstep/engine/lang"
+	"lockstep/engine/prose"
 	"lockstep/engine/schema/tree"
 	"lockstep/engine/value"
 )
@@ -104,7 +105,7 @@ func (c *Compiled) unknownProcedure(name string) *Refusal {
 	if c == nil {
 		return refusal(CodeUnknownProcedure, "/procedure", "the group has no schema yet, so no procedures; apply one first")
 	}
-	return refusal(CodeUnknownProcedure, "/procedure", "there is no procedure "+quote(name)+"; "+listed("procedures", c.publicNames()))
+	return refusalOffering(offer(prose.Procedures, c.publicNames()), CodeUnknownProcedure, "/procedure", "there is no procedure "+quote(name))
 }
 
 func (c *Compiled) queryProcedure(name string) (*Program, *Refusal) {

@@ -3,6 +3,7 @@ package program
 import (
 	"slices"
 
+	"lockstep/engine/prose"
 	"lockstep/engine/schema/tree"
 )
 
@@ -31,6 +32,16 @@ type PointerDetail struct {
 	Pointer string // JSON pointer into the document (RFC 6901)
 	Detail  string
 	Snippet string // in an expression: its line with a caret below it; or empty
+
+	Names *prose.Names `json:"-"` // that Detail offers, or nil
+}
+
+// Received gives errors that another node has sent their Names.
+func Received(errors []PointerDetail) []PointerDetail {
+	for i := range errors {
+		errors[i].Names = prose.Received(errors[i].Detail)
+	}
+	return errors
 }
 
 // Error implements error.
@@ -56,6 +67,13 @@ func refusal(code, pointer, detail string) *Refusal {
 		text = pointer + ": " + detail
 	}
 	return &Refusal{Status: statusOf(code), Code: code, Detail: text, Errors: []PointerDetail{{Pointer: pointer, Detail: detail}}}
+}
+
+// refusalOffering is refusal for a wrong name. The right ones follow the detail.
+func refusalOffering(names *prose.Names, code, pointer, detail string) *Refusal {
+	r := refusal(code, pointer, detail+names.String())
+	r.Errors[0].Names = names
+	return r
 }
 
 // refusalOf returns the refusal for the problems of a transaction document.
@@ -85,7 +103,7 @@ func refusalOf(problems []tree.Problem) *Refusal {
 		return 0
 	})
 	for _, p := range r.problems {
-		r.Errors = append(r.Errors, PointerDetail{p.JSONPointer, p.Detail, p.Snippet})
+		r.Errors = append(r.Errors, PointerDetail{p.JSONPointer, p.Detail, p.Snippet, p.Names})
 	}
 	r.summarize()
 	return r
@@ -128,7 +146,7 @@ func RefuseSchema(problems []tree.Problem) *Refusal {
 		if p.Pointer != "" {
 			detail = p.Pointer + ": " + detail
 		}
-		r.Errors = append(r.Errors, PointerDetail{p.JSONPointer, detail, p.Snippet})
+		r.Errors = append(r.Errors, PointerDetail{p.JSONPointer, detail, p.Snippet, p.Names})
 	}
 	r.Detail = r.Errors[0].Detail + r.others()
 	return r

@@ -26,7 +26,7 @@ func (c *Compiled) compileOverSchedule(s *Schedule, comp *compiler, at tree.Curs
 	}
 	t, refused := c.importTable(table)
 	if refused != nil {
-		at.Field("over").Fail(tree.Invalid, "%s", refused.Errors[0].Detail)
+		at.Field("over").Report(tree.Problem{Fault: tree.Invalid, Detail: refused.Errors[0].Detail, Names: refused.Errors[0].Names})
 		return
 	}
 	name := called.name

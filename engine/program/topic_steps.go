@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"lockstep/engine/lang"
+	"lockstep/engine/prose"
 	"lockstep/engine/schema"
 	"lockstep/engine/schema/tree"
 	"lockstep/engine/value"
@@ -106,7 +107,7 @@ func (c *compiler) emitStep(body tree.Cursor, name string) step {
 	}
 	s.declared = c.schema.Topic(s.topic)
 	if options && s.declared == nil && s.topic != "" {
-		body.Field("topic").Fail(tree.Invalid, "a key or a delay needs a topic that the schema declares; %s", listed("topics", c.schema.TopicNames()))
+		body.Field("topic").FailOffering(tree.Invalid, offer(prose.Topics, c.schema.TopicNames()), "a key or a delay needs a topic that the schema declares")
 	}
 	if s.declared == nil || s.declared.Value.Kind == lang.KJSON {
 		s.value = c.expr(body.Field("value"), nil)
@@ -190,7 +191,7 @@ func (c *compiler) ackStep(body tree.Cursor, name string) step {
 	topic, named := body.Field("topic").Text()
 	switch s.topic = c.schema.Topic(topic); {
 	case named && s.topic == nil:
-		body.Field("topic").Fail(tree.Invalid, "there is no topic %q; %s", topic, listed("topics", c.schema.TopicNames()))
+		body.Field("topic").FailOffering(tree.Invalid, offer(prose.Topics, c.schema.TopicNames()), "there is no topic %q", topic)
 	case len(c.schema.Topics) == 0:
 		body.Fail(tree.Invalid, "there is nothing to acknowledge; declare a topic in the schema")
 	}

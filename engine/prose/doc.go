@@ -5,5 +5,7 @@
 // change, because logs and released nodes have them. So the writer takes its words from here, and the
 // reader calls the function beside them.
 //
+// Within a node, the names that a refusal offers are a value, Names. Only what a server has sent is searched for them.
+//
 // A new message gets its own code instead.
 package prose

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"lockstep/engine/lang"
+	"lockstep/engine/prose"
 	"lockstep/engine/schema/tree"
 )
 
@@ -102,7 +103,7 @@ func Expression(c tree.Cursor, env *lang.Env, scope *lang.Scope, want *lang.Type
 		}
 		x, problem := env.Compile(c.Node.Text, scope, want)
 		if problem != nil {
-			c.Report(Problem{Fault: tree.Invalid, Detail: describe(problem), Snippet: problem.Snippet, Since: problem.Since})
+			c.Report(Problem{Fault: tree.Invalid, Detail: describe(problem), Snippet: problem.Snippet, Since: problem.Since, Names: prose.NearFunction(problem.Near)})
 			return nil
 		}
 		return x

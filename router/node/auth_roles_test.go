@@ -10,6 +10,7 @@ import (
 	"lockstep/engine"
 	"lockstep/router/api"
 	"lockstep/router/node"
+	"lockstep/txlog/testkit/wait"
 )
 
 const (
@@ -226,33 +227,47 @@ func TestStatusTellsHoldsWithOneIDApart(t *testing.T) {
 
 func TestRefusalsListOnlyTheNamesOfANarrowRole(t *testing.T) {
 	t.Parallel()
-	m := cluster(t, 1, 1)[0]
+	nodes := cluster(t, 2, 1)
+	m := nodes[0]
 	m.must("POST", "/v1/groups", `{"name": "clinic", "nodes": ["n1"]}`)
+	m.must("POST", "/v1/groups", `{"name": "clinic-desk", "nodes": ["n2"]}`)
+	m.must("PUT", "/v1/groups/clinic-desk/schema", `{topics: {admitted: {}}, tables: {visits: {key: [id], columns: {id: {type: int}}}}, procedures: {admit: {steps: [{let: {a: 1}}]}}}`)
 	m.must("PUT", "/v1/groups/clinic/schema", `
 tables: {visits: {key: [id], columns: {id: {type: int}}}, salaries: {key: [id], columns: {id: {type: int}}}}
+topics: {admitted: {}, dismissed: {}}
 procedures: {admit: {steps: [{let: {a: 1}}]}, dismiss: {steps: [{let: {a: 1}}]}}`)
-	m.must("PUT", "/v1/roles/nurse", `{"role": "nurse", "group": "clinic", "call": ["admit"], "read": ["visits"]}`)
+	m.must("PUT", "/v1/roles/nurse", `{"role": "nurse", "group": "clinic*", "call": ["admit"], "read": ["visits", {"topic": "admitted"}]}`)
 	root, nurse := m.grant("", "root", "admin"), m.grant("", "nina", "nurse")
 	m.expecter(root)("PUT", "/v1/auth", `{"enabled": true}`, 200)
 	const clinic, lines = "/v1/groups/clinic", "Content-Type: application/x-ndjson"
 	for token, narrow := range map[string]bool{root: false, nurse: true, m.session(root, `{"role": "nurse"}`): true} {
-		answers := []string{
-			m.asWith(token, clinic+"/transactions", lines, `{"procedure": "x"}`),
-			m.asWith(token, clinic+"/batch", lines, `{"transaction": {"procedure": "x"}}`),
-		}
-		for _, request := range []string{
-			`POST /transactions {"procedure": "x"}`,
-			`POST /transactions {"steps": [{"insert": {"table": "x", "row": {"id": 1}}}]}`,
-			`POST /transactions {"steps": [{"call": {"procedure": "x"}}]}`,
-			`POST /transactions {"import": {"table": "x", "rows": []}}`,
-			`POST /query {"procedure": "x"}`,
-			`POST /sql {"sql": "select * from x"}`,
-			`GET /changes?follow=false&tables=x%22y`,
-			`GET /changes?follow=false&where=table==%22x%22`,
-		} {
-			words := append(strings.SplitN(request, " ", 3), "")
-			_, answer := m.as(token, words[0], clinic+words[1], words[2])
-			answers = append(answers, answer)
+		var answers []string
+		for _, m := range nodes { // the second has no copy, and gets some refusals as text
+			wait.Until(t, "the node has authentication and the token", func() (string, bool) {
+				stranger, _ := m.as("", "GET", clinic+"/tables/visits/rows", "")
+				status, text := m.as(token, "GET", clinic+"/tables/visits/rows", "")
+				return text, stranger == 401 && status == 200
+			})
+			answers = append(answers,
+				m.asWith(token, clinic+"/transactions", lines, `{"procedure": "x"}`),
+				m.asWith(token, clinic+"/batch", lines, `{"transaction": {"procedure": "x"}}`))
+			for _, request := range []string{
+				`POST /transactions {"procedure": "x"}`,
+				`POST /transactions {"steps": [{"insert": {"table": "x", "row": {"id": 1}}}]}`,
+				`POST /transactions {"steps": [{"call": {"procedure": "x"}}]}`,
+				`POST /transactions {"import": {"table": "x", "rows": []}}`,
+				`POST /transactions {"procedure": "admit", "over": {"table": "x", "run": 1, "rows": 1}}`,
+				`POST -desk/transactions {"parts": [{"group": "clinic-desk", "procedure": "admit"}, {"group": "clinic", "procedure": "x"}]}`,
+				`POST /transactions {"steps": [{"ack": {"topic": "x", "receipt": "'r'"}}]}`,
+				`POST /query {"procedure": "x"}`,
+				`POST /sql {"sql": "select * from x"}`,
+				`GET /changes?follow=false&tables=x%22y`,
+				`GET /changes?follow=false&where=table==%22x%22`,
+			} {
+				words := append(strings.SplitN(request, " ", 3), "")
+				_, answer := m.as(token, words[0], clinic+words[1], words[2])
+				answers = append(answers, answer)
+			}
 		}
 		for _, answer := range answers {
 			has := func(a, b string) bool { return strings.Contains(answer, a) || strings.Contains(answer, b) }

@@ -43,8 +43,9 @@ func (a *App) ClosestName(ctx context.Context, cl *client.Client, err error) str
 	for _, s := range suspects(a.running, p) {
 		var names []string
 		complete := false
-		if s.kind == "procedure" { // only the refusal lists them for a caller that may not see the schema
-			names, complete = prose.Procedures(p.Error())
+		// Only the refusal lists procedures for a caller that may not see the schema.
+		if offer := prose.Received(p.Detail); s.kind == "procedure" && offer != nil && offer.Kind == prose.Procedures {
+			names, complete = offer.List, offer.Complete()
 		}
 		if !complete && a.Names != nil {
 			names = append(names, a.Names(ctx, a.running, cl, strings.ToUpper(s.kind), p.Group)...)

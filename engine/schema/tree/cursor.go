@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"lockstep/engine/prose"
 )
 
 // Cursor refers to a node of a document. If the node is not what the caller expects, its
@@ -24,6 +26,11 @@ func (c Cursor) Here() bool { return c.Node != nil }
 // Fail adds a problem at this place.
 func (c Cursor) Fail(fault Fault, format string, args ...any) {
 	c.FailAt(fault, fmt.Sprintf(format, args...), "")
+}
+
+// FailOffering is Fail for a wrong name. The right ones follow the text.
+func (c Cursor) FailOffering(fault Fault, names *prose.Names, format string, args ...any) {
+	c.Report(Problem{Fault: fault, Detail: fmt.Sprintf(format, args...) + names.String(), Names: names})
 }
 
 // FailAt is Fail with the snippet of an expression.

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"lockstep/engine/prose"
 )
 
 // MaxProblems is the maximum number of problems that are reported for a document.
@@ -37,6 +39,8 @@ type Problem struct {
 	UnknownField  string `json:"-"` // its name, if that is the problem
 	Since         uint32 `json:"-"` // the first version that has what was refused, or 0
 	NeedsLanguage uint32 `json:"-"` // the version that Detail advises, or 0
+
+	Names *prose.Names `json:"-"` // that Detail offers, or nil
 
 	cut    bool   // one comma causes several problems, which are listed as one
 	logged string // replaces Detail in a log, unless it is empty

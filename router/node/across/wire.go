@@ -11,6 +11,7 @@ import (
 	"lockstep/engine/entry"
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
+	"lockstep/engine/prose"
 	"lockstep/router/across/driver"
 	"lockstep/router/api"
 	"lockstep/router/node/monitor"
@@ -86,8 +87,12 @@ func (gs *Groups) ask(ctx context.Context, node txlog.NodeID, q *question) (answ
 	case err != nil:
 		err = order.ErrOutcomeUnknown
 	case r.Refusal != nil:
+		if len(program.Received(r.Refusal.Errors)) == 0 { // released nodes list tables when they explain a role
+			r.Refusal.Detail = prose.WithoutReceived(r.Refusal.Detail)
+		}
 		err = r.Refusal
 	case r.Problem != nil:
+		program.Received(r.Problem.Errors)
 		r.Problem.SetWindow(r.Window)
 		err = r.Problem
 	case r.Error != "":

@@ -179,19 +179,19 @@ func (f *feedFilter) tableNames() (names []string) {
 
 // check rejects names that are not in the schema, because they would never match.
 func (f *feedFilter) check() error {
-	tables := f.tableNames()
+	tables := prose.ItHas(orNone(f.tableNames()))
 	for _, name := range f.tables {
 		if f.table(name) == nil {
-			detail := fmt.Sprintf("tables: the schema has no table %q"+prose.ItHas+"%s", name, listed(tables))
-			return &api.Problem{Code: program.CodeUnknownTable, Detail: detail, Errors: []program.PointerDetail{{Pointer: "?tables", Detail: detail}}}
+			detail := fmt.Sprintf("tables: the schema has no table %q%s", name, tables)
+			return &api.Problem{Code: program.CodeUnknownTable, Detail: detail, Errors: []program.PointerDetail{{Pointer: "?tables", Detail: detail, Names: tables}}}
 		}
 	}
 	for _, c := range f.outline.Compared {
 		switch ops := []string{"insert", "update", "delete"}; {
 		case c.Field == "table" && f.table(c.Text) == nil:
-			return invalidWhere(fmt.Sprintf("the schema has no table %q"+prose.ItHas+"%s", c.Text, listed(tables)), "")
+			return unknownInWhere(fmt.Sprintf("the schema has no table %q", c.Text), tables)
 		case c.Field == "op" && !slices.Contains(ops, c.Text):
-			return invalidWhere(fmt.Sprintf("op is never %q; it is %s", c.Text, listed(ops)), "")
+			return invalidWhere(fmt.Sprintf("op is never %q; it is %s", c.Text, strings.Join(ops, ", ")), "")
 		}
 	}
 	var columns []string
@@ -213,17 +213,23 @@ func (f *feedFilter) check() error {
 	for _, read := range f.outline.Reads {
 		row, column, field := strings.Cut(read, ".")
 		if field && (row == "old" || row == "new") && !slices.Contains(columns, column) {
-			return invalidWhere(fmt.Sprintf("%s: no table of this feed has a column %q"+prose.ThereAre+"%s", read, column, listed(columns)), "")
+			return unknownInWhere(fmt.Sprintf("%s: no table of this feed has a column %q", read, column), prose.ThereAre(orNone(columns)))
 		}
 	}
 	return nil
 }
 
-func listed(names []string) string {
+func unknownInWhere(detail string, names *prose.Names) *api.Problem {
+	p := invalidWhere(detail+names.String(), "")
+	p.Errors[0].Names = names
+	return p
+}
+
+func orNone(names []string) []string {
 	if len(names) == 0 {
-		return "none yet"
+		return []string{"none yet"}
 	}
-	return strings.Join(names, ", ")
+	return names
 }
 
 // apply filters an event in place and reports whether anything is left. It returns a

@@ -60,7 +60,7 @@ type refusal struct {
 }
 
 func (r *refusal) problem() *api.Problem {
-	return &api.Problem{Code: r.Code, Detail: r.Detail, Revision: r.Revision, Errors: r.Errors}
+	return &api.Problem{Code: r.Code, Detail: r.Detail, Revision: r.Revision, Errors: program.Received(r.Errors)}
 }
 
 // relayed opens a recording or a change feed on another node.
