@@ -337,6 +337,23 @@ func (s checkedStore) GetSnapshot(shard, replica uint64) (_ raftpb.Snapshot, err
 	return s.ILogDB.GetSnapshot(shard, replica)
 }
 
+// The next three writes read the records of snapshots. The library panics at their errors: see libraryLogger.damage.
+
+func (s checkedStore) SaveRaftState(updates []raftpb.Update, worker uint64) (err error) {
+	defer s.check(replicaKey{}, &err)
+	return s.ILogDB.SaveRaftState(updates, worker)
+}
+
+func (s checkedStore) SaveSnapshots(updates []raftpb.Update) (err error) {
+	defer s.check(replicaKey{}, &err)
+	return s.ILogDB.SaveSnapshots(updates)
+}
+
+func (s checkedStore) RemoveNodeData(shard, replica uint64) (err error) {
+	defer s.check(replicaKey{}, &err)
+	return s.ILogDB.RemoveNodeData(shard, replica)
+}
+
 func (s checkedStore) ListNodeInfo() (_ []raftio.NodeInfo, err error) {
 	defer s.check(replicaKey{}, &err)
 	return s.ILogDB.ListNodeInfo()

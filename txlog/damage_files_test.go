@@ -32,6 +32,10 @@ func check(t *testing.T, errs ...error) {
 
 func newUsedLog(t *testing.T) *usedLog {
 	t.Parallel()
+	return makeUsedLog(t)
+}
+
+func makeUsedLog(t *testing.T) *usedLog {
 	c := txlogtest.Start(t, 1, txlogtest.Options{})
 	c.Propose("first")
 	for _, text := range []string{"second", "third"} {
@@ -135,6 +139,42 @@ func TestAFailedReadIsNoDamageButMissingEntriesAre(t *testing.T) {
 		check(t, l.whole(h), txlog.LoseEntries(h, txlogtest.Shard, 1))
 		if _, err := h.StartGroup(txlog.GroupConfig{Shard: txlogtest.Shard, Replica: 1, StateMachine: txlogtest.NewMachine(t.TempDir())}); !errors.Is(err, txlog.ErrDamaged) {
 			t.Errorf("without entries: %v", err)
+		}
+		return nil
+	}))
+}
+
+// rottenDisk has wrong checksums while it is set.
+type rottenDisk struct{ atomic.Bool }
+
+func (d *rottenDisk) MaybeError(op vfs.Op) error {
+	if op == vfs.OpRead && d.Load() {
+		return errors.New("checksum mismatch")
+	}
+	return nil
+}
+
+// It is not parallel, because the library's panics go to the host that was opened last.
+func TestWritesThatMeetDamageReportIt(t *testing.T) {
+	l := makeUsedLog(t)
+	var rotten rottenDisk
+	var fatal error
+	l.cfg.OnFatal = func(err error) { fatal = err }
+	txlog.KeepOn(&l.cfg, vfs.Wrap(vfs.Default, &rotten))
+	attempt := func(write func() error) error {
+		defer func() { _ = recover() }() // a node has ended by then
+		return write()
+	}
+	check(t, l.with(func(h *txlog.Host) error {
+		rotten.Store(true)
+		defer rotten.Store(false)
+		for i, received := range []bool{false, true} {
+			if err := attempt(func() error { return txlog.RecordSnapshot(h, txlogtest.Shard, 1, l.last+uint64(i), received) }); !errors.Is(err, txlog.ErrDamaged) {
+				t.Errorf("a snapshot (received: %t) gives %v", received, err)
+			}
+		}
+		if _ = attempt(func() error { return h.RemoveData(t.Context(), txlogtest.Shard, 1) }); !errors.Is(fatal, txlog.ErrDamaged) {
+			t.Errorf("a removal reports %v", fatal)
 		}
 		return nil
 	}))

@@ -90,3 +90,12 @@ func AppendInDoubt(h *Host, shard, replica uint64) (index uint64, err error) {
 	entries := []raftpb.Entry{{Index: last + 1, Term: state.Term, Cmd: []byte("in doubt")}}
 	return last + 1, h.store.ILogDB.SaveRaftState([]raftpb.Update{{ShardID: shard, ReplicaID: replica, State: state, EntriesToSave: entries}}, h.store.own)
 }
+
+// RecordSnapshot records a snapshot as the library does for one of its own, or for one that it has received.
+func RecordSnapshot(h *Host, shard, replica, index uint64, received bool) error {
+	updates := []raftpb.Update{{ShardID: shard, ReplicaID: replica, Snapshot: raftpb.Snapshot{Index: index, Term: 1}}}
+	if received {
+		return h.store.ILogDB.SaveRaftState(updates, h.store.own)
+	}
+	return h.store.SaveSnapshots(updates)
+}

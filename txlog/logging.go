@@ -2,6 +2,7 @@ package txlog
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"strings"
@@ -65,10 +66,14 @@ func (l libraryLogger) damage(format string, args []any) error {
 	if strings.HasPrefix(format, "invalid commitTo index") {
 		return fmt.Errorf("%w, or of an earlier day: it lacks entries that this node has acknowledged", ErrDamaged)
 	}
-	if l.pkg == "logdb" && len(args) == 1 {
-		if err, ok := args[0].(error); ok && showsDamage(err) {
-			return fmt.Errorf("%w: a compaction can't read it: %w", ErrDamaged, err)
-		}
+	if len(args) != 1 {
+		return nil
+	}
+	switch err, ok := args[0].(error); {
+	case errors.Is(err, ErrDamaged):
+		return err
+	case ok && l.pkg == "logdb" && showsDamage(err):
+		return fmt.Errorf("%w: a compaction can't read it: %w", ErrDamaged, err)
 	}
 	return nil
 }
