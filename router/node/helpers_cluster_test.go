@@ -98,6 +98,13 @@ func (m *member) refused() error {
 	return err
 }
 
+// refusedByAPeer is refused for a cause that only another node knows. A start goes on without a slow answer.
+func (m *member) refusedByAPeer() error {
+	m.t.Helper()
+	m.cfg.Overrides.GreetWait = patience
+	return m.refused()
+}
+
 // crash stops a node abruptly: nothing is handed over or flushed.
 func (m *member) crash() {
 	m.t.Helper()

@@ -229,7 +229,7 @@ func TestSlowAFolderOfAnotherClusterEnds(t *testing.T) {
 	}
 	n2.stop()
 	n2.cfg.Data = former
-	wantFinal(t, n2.refused(), "belongs to cluster")
+	wantFinal(t, n2.refusedByAPeer(), "belongs to cluster")
 	for _, x := range n1.Troubles() {
 		if strings.Contains(x.Affects, "second cluster") {
 			t.Errorf("the healthy node is blamed: %+v", x)
@@ -249,7 +249,7 @@ func TestSlowACloneEndsAndAMovedFolderRuns(t *testing.T) {
 	n1.cfg.Data = n1.copyOfFolder()
 	n1.start()
 	n1.awaitReady()
-	err := clone.refused()
+	err := clone.refusedByAPeer()
 	wantFinal(t, err, "is a clone", n1.cfg.Raft)
 	if strings.Contains(err.Error(), "--replace") {
 		t.Errorf("the original would be replaced: %v", err)

@@ -66,7 +66,7 @@ func TestFoldersThatAreNotUsed(t *testing.T) {
 	other.start()
 	foreign := &member{t: t, cfg: n2.cfg}
 	foreign.cfg.Join = []string{other.cfg.Raft}
-	if err := foreign.refused(); !strings.Contains(err.Error(), "another") {
+	if err := foreign.refusedByAPeer(); !strings.Contains(err.Error(), "another") {
 		t.Errorf("another cluster's folder: %v", err)
 	}
 	renamed := &member{t: t, cfg: n2.cfg}

@@ -35,6 +35,8 @@ type Overrides struct {
 	VoterPatience time.Duration
 	// MajorityWait replaces timing.MajorityWait unless it is 0, where a recovery checks that the majority is gone.
 	MajorityWait time.Duration
+	// GreetWait lengthens the wait for the nodes that are asked at a start, so that a busy machine misses no answer.
+	GreetWait time.Duration
 	// Headroom replaces the number of revisions that a group may make without its standby, unless it is 0.
 	Headroom uint64
 	// MaxSleep shortens due.MaxSleep unless it is 0, so that a node soon notices a jump of Wall.

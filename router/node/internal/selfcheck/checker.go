@@ -373,5 +373,5 @@ func (c *Checker) askWait() time.Duration {
 	if c.cfg.Profile == "wan" {
 		return peer.HandshakeTimeout
 	}
-	return time.Second
+	return max(time.Second, c.cfg.Overrides.GreetWait)
 }
