@@ -110,6 +110,16 @@ func (c *Catalog) GroupOf(shard uint64) string {
 	return ""
 }
 
+// Continuing returns the group that has a shard, or had it before it was rebuilt.
+func (c *Catalog) Continuing(shard uint64) (Group, bool) {
+	for _, g := range c.Groups {
+		if g.Shard == shard || g.Origin != nil && slices.Contains(g.Origin.Formers, shard) {
+			return g, true
+		}
+	}
+	return Group{}, false
+}
+
 // KnowsShardOf reports whether the named replica folder belongs to a current or former shard of a
 // group. It is also true for other names, so that foreign files are left alone.
 func (c *Catalog) KnowsShardOf(name string) bool {

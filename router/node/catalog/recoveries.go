@@ -76,6 +76,19 @@ func (c *Catalog) KeptAfter(g Group, incarnation uint64) (revisions []uint64) {
 	return revisions
 }
 
+// KeptAtLeast returns the planned revision of the recovery that replaced one of a group's shards.
+func (c *Catalog) KeptAtLeast(g Group, shard uint64) (revision uint64, ok bool) {
+	if g.Origin == nil || !slices.Contains(g.Origin.Formers, shard) {
+		return 0, false
+	}
+	since := len(g.Origin.Formers) - slices.Index(g.Origin.Formers, shard)
+	kept := c.KeptAfter(g, g.Incarnation-uint64(since))
+	if kept == nil {
+		return 0, false
+	}
+	return slices.Min(kept), true
+}
+
 // KeptInFailovers returns the revisions from which failovers rebuilt a group. They skip EraGap revisions.
 func (c *Catalog) KeptInFailovers(g Group) (revisions []uint64) {
 	for _, r := range c.RecoveriesOf(g) {

@@ -188,29 +188,38 @@ func (rc *Reconciler) settleDoubts(ctx context.Context) (failed error) {
 }
 
 func (rc *Reconciler) settle(ctx context.Context, cat *catalog.Catalog, d doubt) error {
-	r, group := d.Of, cat.GroupOf(d.Of.Shard)
-	if r.Shard == catalog.SystemShardOf(&rc.Dir.Identity) {
-		group = catalog.SystemGroup
+	r, g := d.Of, catalog.Group{Name: catalog.SystemGroup, Shard: d.Of.Shard}
+	if r.Shard != catalog.SystemShardOf(&rc.Dir.Identity) {
+		g, _ = cat.Continuing(r.Shard)
 	}
 	switch {
 	case rc.Dir.Has(r.Shard, r.Replica):
 		return nil // it is not set aside yet
-	case !exists(rc.asideDir(r)) || rc.isLostFolder(datadir.ReplicaName(r.Shard, r.Replica)) || group == "" && rc.isFormer(r.Shard):
-		// The group was deleted or rebuilt, and that decides.
-	case group == "":
+	case !exists(rc.asideDir(r)) || rc.isLostFolder(datadir.ReplicaName(r.Shard, r.Replica)):
+		// The group was deleted, or the data is listed anyway.
+	case g.Name == "":
 		return nil
 	default:
 		ctx, cancel := context.WithTimeout(ctx, timing.StatusWait) // the node has other work
 		defer cancel()
-		primary := rc.Guard.TimelineOfPrimary(ctx, cat, group, r.Shard)
-		verdict := d.Committed.Judge(primary)
-		if verdict == outvote.Keep && group != catalog.SystemGroup {
-			return rc.keepDoubted(group, r, d.Committed.Shares(primary), errNotShared)
+		primary := rc.Guard.TimelineOfPrimary(ctx, cat, g.Name, g.Shard)
+		verdict, shared := d.Committed.Judge(primary), d.Committed.Shares(primary)
+		// A timeline doesn't show where a rebuild has cut a reign short. Only a member was sure to be among
+		// the copies of which a failover chose the longest.
+		wasMember := func(l LostCopy) bool { return l.Shard == r.Shard && l.Data == r.Replica }
+		if g.Shard != r.Shard && !slices.ContainsFunc(rc.shardList().Spare, wasMember) {
+			kept, _ := cat.KeptAtLeast(g, r.Shard)
+			if shared = min(shared, kept); verdict == outvote.Spare && d.Committed.Revision > kept {
+				verdict = outvote.Keep
+			}
+		}
+		if verdict == outvote.Keep && g.Name != catalog.SystemGroup {
+			return rc.keepDoubted(g.Name, r, shared, errNotShared)
 		}
 		if verdict != outvote.Spare {
 			return nil
 		}
-		if r.Replica >= duplicateIDs || !rc.keepsAside(r) {
+		if g.Shard == r.Shard && (r.Replica >= duplicateIDs || !rc.keepsAside(r)) { // dropSpares has the rest
 			if err := rc.wipeAside([]datadir.ReplicaID{r}); err != nil {
 				return err
 			}

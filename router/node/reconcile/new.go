@@ -35,6 +35,7 @@ type Reconciler struct {
 	mu      sync.Mutex
 	formers []uint64 // shards that groups had before they were rebuilt
 	kept    []uint64 // shards with a former replica still on disk
+	going   []uint64 // shards with a replica that a sweep is about to wipe; only for reports
 	shards  shardList
 
 	// Only Run uses these, and StartSystem before it.

@@ -136,3 +136,16 @@ func TestANodeIsNotReadyWithTheCatalogThatItFoundOnDisk(t *testing.T) {
 		t.Errorf("got %+v after it has opened its copies", got)
 	}
 }
+
+// A repeated removal takes a copy that neither the catalog nor the report has for one that never was.
+func TestACopyIsReportedWhileItIsWiped(t *testing.T) {
+	cat := &catalog.Catalog{Nodes: []catalog.Node{{ID: 1}}}
+	rc := withLogs(t, newReconciler(t, openDir(t), &staleCatalog{local: cat, latest: cat}))
+	putState(t, rc.Dir, datadir.GroupsDir, "7-1")
+	var during []uint64
+	rc.Self.Config.Overrides.Halt = func(string) bool { during, _ = rc.Leftovers(); return false }
+	err := rc.wipeRemoved(t.Context())
+	if after, _ := rc.Leftovers(); err != nil || len(during) != 1 || len(after) != 0 {
+		t.Errorf("the report has %v, and then %v: %v", during, after, err)
+	}
+}

@@ -26,7 +26,7 @@ type shardList struct {
 	// Data has the ids of the replicas that are not witnesses.
 	Data map[uint64]uint64 `json:"data,omitempty"`
 	// Lost may have more than the cluster. Spare has the shards that failovers left in the new site,
-	// which have no more than the groups kept.
+	// which have no more than the groups kept, unless they were outvoted (Doubts).
 	Lost  []LostCopy `json:"lost,omitempty"`
 	Spare []LostCopy `json:"spare,omitempty"`
 	// Singles has a part of Lost, only in the file. Earlier versions would take these for whole shards.

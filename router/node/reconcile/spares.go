@@ -51,7 +51,8 @@ func (rc *Reconciler) dropSpares(ctx context.Context) error {
 	list := rc.shardList()
 	var left []LostCopy
 	for _, l := range list.Spare {
-		if _, mine := cat.Replica(l.Group, rc.Self.ID); mine && !rc.IsCurrent(ctx, cat, l.Group) {
+		doubted := slices.ContainsFunc(list.Doubts, func(d doubt) bool { return d.Of.Shard == l.Shard })
+		if _, mine := cat.Replica(l.Group, rc.Self.ID); doubted || mine && !rc.IsCurrent(ctx, cat, l.Group) {
 			left = append(left, l)
 		} else if err := rc.wipeAside(list.asideOf(l, aside[l.Shard])); err != nil {
 			return err

@@ -29,10 +29,19 @@ func (rc *Reconciler) wipeRemoved(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	var going []uint64
+	for _, r := range found {
+		if !rc.keeps(cat, r) {
+			going = append(going, r.Shard)
+		}
+	}
+	rc.mu.Lock()
+	rc.going = going
+	rc.mu.Unlock()
 	if err := rc.resumeHandovers(ctx, found); err != nil {
 		rc.Self.Log.Info("a copy's data is not handed to its successor yet; retrying", "reason", err)
 	}
-	if slices.ContainsFunc(found, func(r datadir.ReplicaID) bool { return !rc.keeps(cat, r) }) {
+	if len(going) > 0 {
 		// After a restart the local catalog may be older than the replicas on disk.
 		if err := rc.Catalog.CatchUp(ctx); err != nil {
 			return err
@@ -69,7 +78,7 @@ func (rc *Reconciler) wipeRemoved(ctx context.Context) error {
 		errs = append(errs, err)
 	}
 	rc.mu.Lock()
-	rc.kept = kept
+	rc.kept, rc.going = kept, nil
 	rc.mu.Unlock()
 	if len(errs) == 0 {
 		rc.swept.Store(cat.Revision + 1)
@@ -181,8 +190,8 @@ func (rc *Reconciler) wipe(ctx context.Context, r datadir.ReplicaID) error {
 	if err := rc.handDown(ctx, r); err != nil {
 		return fmt.Errorf("hand the data of the copy %s to its successor: %w", name, err)
 	}
-	if group := rc.Catalog.Current().GroupOf(r.Shard); group != "" {
-		if err := rc.doubtStopped(ctx, group, r); err != nil {
+	if g, ok := rc.Catalog.Current().Continuing(r.Shard); ok {
+		if err := rc.doubtStopped(ctx, g.Name, r); err != nil {
 			return fmt.Errorf("find what the copy %s has committed: %w", name, err)
 		}
 	}
@@ -243,7 +252,7 @@ func (rc *Reconciler) waitsForWipe(shard uint64) bool {
 // catalog for which all other former replicas are wiped.
 func (rc *Reconciler) Leftovers() (shards []uint64, revision uint64) {
 	rc.mu.Lock()
-	shards, revision = slices.Clone(rc.kept), max(rc.swept.Load(), 1)-1
+	shards, revision = slices.Concat(rc.kept, rc.going), max(rc.swept.Load(), 1)-1
 	rc.mu.Unlock()
 	for _, d := range rc.shardList().Doubts { // last, because a sweep records its doubts before it ends
 		shards = append(shards, d.Of.Shard)
@@ -255,15 +264,13 @@ func (rc *Reconciler) Leftovers() (shards []uint64, revision uint64) {
 // or a witness replaced it, or its group was rebuilt.
 func (rc *Reconciler) keepsAside(r datadir.ReplicaID) bool {
 	cat := rc.Catalog.Current()
-	i := slices.IndexFunc(cat.Groups, func(g catalog.Group) bool {
-		return g.Shard == r.Shard || g.Origin != nil && slices.Contains(g.Origin.Formers, r.Shard)
-	})
-	if i < 0 {
+	g, ok := cat.Continuing(r.Shard)
+	if !ok {
 		return false
 	}
-	if cat.Groups[i].Shard != r.Shard {
+	if g.Shard != r.Shard {
 		return true // it may have lost transactions, even if it was leaving
 	}
-	p, mine := cat.Replica(cat.Groups[i].Name, rc.Self.ID)
+	p, mine := cat.Replica(g.Name, rc.Self.ID)
 	return mine && p.Kind != catalog.KindWitness && !p.Leaving
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"slices"
 	"sort"
 	"strconv"
 
@@ -29,7 +28,7 @@ func (s *Salvager) recordKept(ctx context.Context, cat *catalog.Catalog, done ma
 		if g.Origin == nil || g.Origin.NodeID != s.Self.ID || done[g.Shard] {
 			continue
 		}
-		least, rebuilt := keptAtLeast(cat, g, g.Origin.Shard)
+		least, rebuilt := cat.KeptAtLeast(g, g.Origin.Shard)
 		if rebuilt && cat.Version >= catalog.StandbyVersion && s.recordKeptOf(ctx, cat, g, least) != nil {
 			complete = false
 			continue
@@ -77,17 +76,4 @@ func (s *Salvager) recordedKept(shard uint64) (revision uint64, known bool, err 
 		return 0, false, err
 	}
 	return uint64(catalog.Number(row, "next")) - 1, true, nil
-}
-
-// keptAtLeast returns the planned revision of the recovery that replaced one of a group's shards.
-func keptAtLeast(cat *catalog.Catalog, g catalog.Group, shard uint64) (revision uint64, ok bool) {
-	if g.Origin == nil || !slices.Contains(g.Origin.Formers, shard) {
-		return 0, false
-	}
-	since := len(g.Origin.Formers) - slices.Index(g.Origin.Formers, shard)
-	kept := cat.KeptAfter(g, g.Incarnation-uint64(since))
-	if kept == nil {
-		return 0, false
-	}
-	return slices.Min(kept), true
 }

@@ -137,7 +137,7 @@ func (h *heldCopy) kept(cat *catalog.Catalog) (revision uint64, known bool) {
 		return h.Equal, true
 	}
 	g, _ := cat.Group(h.Group)
-	return keptAtLeast(cat, g, h.Shard)
+	return cat.KeptAtLeast(g, h.Shard)
 }
 
 // sharesHistory reports whether the group's timeline shows that copies which seem to be spares have its transactions,
