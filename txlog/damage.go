@@ -337,7 +337,7 @@ func (s checkedStore) GetSnapshot(shard, replica uint64) (_ raftpb.Snapshot, err
 	return s.ILogDB.GetSnapshot(shard, replica)
 }
 
-// The next three writes read the records of snapshots. The library panics at their errors: see libraryLogger.damage.
+// The next four writes read the records of snapshots. The library panics at their errors: see libraryLogger.damage.
 
 func (s checkedStore) SaveRaftState(updates []raftpb.Update, worker uint64) (err error) {
 	defer s.check(replicaKey{}, &err)
@@ -349,9 +349,23 @@ func (s checkedStore) SaveSnapshots(updates []raftpb.Update) (err error) {
 	return s.ILogDB.SaveSnapshots(updates)
 }
 
+func (s checkedStore) ImportSnapshot(snapshot raftpb.Snapshot, replica uint64) (err error) {
+	defer s.check(replicaKey{}, &err)
+	return s.ILogDB.ImportSnapshot(snapshot, replica)
+}
+
 func (s checkedStore) RemoveNodeData(shard, replica uint64) (err error) {
 	defer s.check(replicaKey{}, &err)
 	return s.ILogDB.RemoveNodeData(shard, replica)
+}
+
+// changeLog is withLog for a write of our own. Damage ends the host, because a retry would meet it again.
+func (h *Host) changeLog(shard uint64, write func(*logStore) error) error {
+	err := h.withLog(write)
+	if errors.Is(err, ErrDamaged) {
+		h.fatal(shard, "changing its log", err)
+	}
+	return err
 }
 
 func (s checkedStore) ListNodeInfo() (_ []raftio.NodeInfo, err error) {

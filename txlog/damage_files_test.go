@@ -176,6 +176,15 @@ func TestWritesThatMeetDamageReportIt(t *testing.T) {
 		if _ = attempt(func() error { return h.RemoveData(t.Context(), txlogtest.Shard, 1) }); !errors.Is(fatal, txlog.ErrDamaged) {
 			t.Errorf("a removal reports %v", fatal)
 		}
+		for what, write := range map[string]func() error{
+			"a rebuild":          func() error { return h.Begin(txlogtest.Shard+1, 1, 5, 1) },
+			"an undone handover": func() error { return h.Disinherit(txlogtest.Shard, 1) },
+		} {
+			fatal = nil
+			if err := attempt(write); !errors.Is(fatal, txlog.ErrDamaged) {
+				t.Errorf("%s returns %v and reports %v", what, err, fatal)
+			}
+		}
 		return nil
 	}))
 }

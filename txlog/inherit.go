@@ -35,7 +35,7 @@ func (h *Host) copyLog(ctx context.Context, old replicaKey, to, applied uint64) 
 		return fmt.Errorf("the state has entry %d, and only %d is known to be committed", applied, state.Commit)
 	}
 	if !h.HasData(old.shard, to) {
-		if err := h.withLog(func(s *logStore) error { return s.beginAt(replicaKey{old.shard, to}, &snapshot) }); err != nil {
+		if err := h.changeLog(old.shard, func(s *logStore) error { return s.beginAt(replicaKey{old.shard, to}, &snapshot) }); err != nil {
 			return err
 		}
 	}
@@ -105,7 +105,7 @@ func (h *Host) Disinherit(shard, replica uint64) error {
 	if g, ok := h.Group(shard); ok && g.replica == replica {
 		return errors.New("txlog: the log of a running replica can't be deleted")
 	}
-	return h.withLog(func(s *logStore) error { return s.RemoveNodeData(shard, replica) })
+	return h.changeLog(shard, func(s *logStore) error { return s.RemoveNodeData(shard, replica) })
 }
 
 // CompactSoon asks for a snapshot and a compaction, so that Inherit has few entries to copy.

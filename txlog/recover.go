@@ -150,7 +150,7 @@ func (h *Host) Begin(shard, replica, index, term uint64) error {
 	if index == 0 || term == 0 || shard == 0 || replica == 0 {
 		return fmt.Errorf("txlog: beginning group %d: a state without an entry (index %d, term %d)", shard, index, term)
 	}
-	err := h.withLog(func(s *logStore) error {
+	err := h.changeLog(shard, func(s *logStore) error {
 		return s.ImportSnapshot(raftpb.Snapshot{
 			ShardID: shard, Index: index, Term: term, OnDiskIndex: index,
 			Dummy: true, // the state machine has the state itself

@@ -83,7 +83,7 @@ func (n *Names) Only(keep func(name string) bool, text string) string {
 func (n *Names) Without(text string) string { return n.Only(func(string) bool { return false }, text) }
 
 var sentNames = regexp.MustCompile(`(?:(; (tables|procedures|topics)` + are + `)|"(` + itHas + `|` + thereAre + `)|` +
-	UnknownFunction + `\w+(` + didYouMean + `))([\w.-]+(?:, [\w.-]+)*)(` + andOthers + `|\?)?`)
+	UnknownFunction + `\w+(` + didYouMean + `))([\w.-]*[\w-](?:, [\w.-]*[\w-])*)(` + andOthers + `|\?)?`)
 
 // Received returns the offer in a refusal that a server has sent, or nil. Released servers send only
 // text, to clients and to each other. The last offer counts, because a wrong name before it may look like one.

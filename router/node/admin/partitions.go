@@ -200,7 +200,8 @@ func (adm *Admin) RemovePartition(ctx context.Context, group, node string, wait 
 		g, _ := cat.Group(group)
 		p, has := cat.Replica(group, row.ID)
 		at, shard = row.ID, g.Shard
-		if report, _ := adm.Monitor.ReportOf(at); !has && slices.Contains(report.Kept, shard) {
+		report, _ := adm.Monitor.ReportOf(at)
+		if _, runs := report.Groups[group]; !has && (runs || slices.Contains(report.Kept, shard)) {
 			return nil, nil // a repeated request waits for the node too
 		}
 		if err := orNil(adm.Placer.Cluster(cat).TakeOut(group, node)); err != nil || p.Leaving {

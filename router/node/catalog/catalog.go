@@ -57,6 +57,9 @@ type Catalog struct {
 
 	index   index
 	callers callerRows
+	// KeptAtMost has, by former shard, the last revision that its rebuild has kept. It is missing until the source has recorded it.
+	KeptAtMost map[uint64]uint64
+
 	reached map[string]Progress // by the names of deleted groups; see names.go
 	marks   map[string]uint64   // by the names of groups; see StandbyMark
 }

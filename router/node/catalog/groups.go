@@ -71,6 +71,11 @@ type Origin struct {
 	NodeID txlog.NodeID `json:"-"`
 }
 
+// Follows reports whether the group was rebuilt from a shard, and not again since.
+func (g Group) Follows(shard uint64) bool {
+	return g.Origin != nil && slices.Index(g.Origin.Formers, shard) == len(g.Origin.Formers)-1
+}
+
 // Replica places a group on a node. It is a row of the table partitions.
 type Replica struct {
 	Group   string

@@ -64,6 +64,7 @@ func (c *Catalog) addCounter(row value.Value) error {
 		c.addReached(row)
 		c.addCreated(row)
 		c.addMark(row)
+		c.addParted(row)
 	}
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -87,6 +88,21 @@ func (c *Catalog) KeptAtLeast(g Group, shard uint64) (revision uint64, ok bool) 
 		return 0, false
 	}
 	return slices.Min(kept), true
+}
+
+const lostCounter = "lost/"
+
+// LostCounter names the counter with the first revision of a shard that a recovery or failover lost.
+func LostCounter(shard uint64) string { return lostCounter + strconv.FormatUint(shard, 10) }
+
+func (c *Catalog) addParted(row value.Value) {
+	name, ok := strings.CutPrefix(Text(row, "name"), lostCounter)
+	if shard, err := strconv.ParseUint(name, 10, 64); ok && err == nil {
+		if c.KeptAtMost == nil {
+			c.KeptAtMost = map[uint64]uint64{}
+		}
+		c.KeptAtMost[shard] = uint64(Number(row, "next")) - 1
+	}
 }
 
 // KeptInFailovers returns the revisions from which failovers rebuilt a group. They skip EraGap revisions.

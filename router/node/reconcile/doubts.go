@@ -204,13 +204,12 @@ func (rc *Reconciler) settle(ctx context.Context, cat *catalog.Catalog, d doubt)
 		defer cancel()
 		primary := rc.Guard.TimelineOfPrimary(ctx, cat, g.Name, g.Shard)
 		verdict, shared := d.Committed.Judge(primary), d.Committed.Shares(primary)
-		// A timeline doesn't show where a rebuild has cut a reign short. Only a member was sure to be among
-		// the copies of which a failover chose the longest.
-		wasMember := func(l LostCopy) bool { return l.Shard == r.Shard && l.Data == r.Replica }
-		if g.Shard != r.Shard && !slices.ContainsFunc(rc.shardList().Spare, wasMember) {
-			kept, _ := cat.KeptAtLeast(g, r.Shard)
+		if g.Shard != r.Shard { // a timeline doesn't show where a rebuild has cut a reign short
+			kept, known := rc.keptOf(cat, g, d)
 			if shared = min(shared, kept); verdict == outvote.Spare && d.Committed.Revision > kept {
-				verdict = outvote.Keep
+				if verdict = outvote.Keep; !known {
+					verdict = outvote.Undecided
+				}
 			}
 		}
 		if verdict == outvote.Keep && g.Name != catalog.SystemGroup {
@@ -226,4 +225,16 @@ func (rc *Reconciler) settle(ctx context.Context, cat *catalog.Catalog, d doubt)
 		}
 	}
 	return rc.changeShards(func(list *shardList) { list.endDoubt(r) })
+}
+
+// keptOf returns the revision up to which a rebuilt group has a state of a former shard. The plan has a lower
+// bound, and a member of a failover is often beyond it. known is false until the source has told the rest.
+func (rc *Reconciler) keptOf(cat *catalog.Catalog, g catalog.Group, d doubt) (kept uint64, known bool) {
+	kept, _ = cat.KeptAtLeast(g, d.Of.Shard)
+	wasMember := func(l LostCopy) bool { return l.Shard == d.Of.Shard && l.Data == d.Of.Replica }
+	if !g.Follows(d.Of.Shard) || !slices.ContainsFunc(rc.shardList().Spare, wasMember) {
+		return kept, true
+	}
+	most, known := cat.KeptAtMost[d.Of.Shard]
+	return max(kept, most), known
 }

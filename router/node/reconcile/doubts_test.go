@@ -32,6 +32,7 @@ func afterFailover(t *testing.T) *Reconciler {
 	after := westCatalog(catalog.Sites{Active: "west", Standby: "east", Era: 1},
 		catalog.Group{Name: "bank", Incarnation: 1, Origin: &catalog.Origin{Shard: 7, Replica: 9, Formers: []uint64{7}}})
 	after.AllReplicas, after.Recoveries = nil, []catalog.Recovery{{Group: "bank", Recovered: api.Recovered{Revision: 20}}}
+	after.KeptAtMost = map[uint64]uint64{7: 22}
 	rc := withLogs(t, newReconciler(t, openDir(t), &staleCatalog{local: after, latest: after}))
 	rc.Hooks = failedOver{}
 	if err := rc.saveShards(before); err != nil {
@@ -62,6 +63,7 @@ func TestADoubtOutlivesAFailover(t *testing.T) {
 		"behind":                          {1, 20, 2, 0},
 		"beyond the plan":                 {1, 21, 2, 20},
 		"a member that is beyond it":      {2, 21, 2, 0}, // the source had that in its log
+		"a member beyond the source":      {2, 23, 2, 22},
 		"a member that has been outvoted": {2, 15, 1, 10},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -82,6 +84,32 @@ func TestADoubtOutlivesAFailover(t *testing.T) {
 	}
 }
 
+func TestAMemberWaitsUntilTheSourceHasToldWhatItKept(t *testing.T) {
+	rc, r := afterFailover(t), datadir.ReplicaID{Shard: 7, Replica: 2}
+	reigns := []outvote.Reign{{Epoch: 1, First: 1}, {Epoch: 1_000_003}}
+	rc.Catalog.Current().KeptAtMost = nil
+	putState(t, rc.Dir, datadir.AsideDir, "7-2")
+	if err := rc.addDoubt(doubt{r, outvote.Timeline{Reigns: reigns[:1], Revision: 21}}); err != nil {
+		t.Fatal(err)
+	}
+	if tidy(t, rc, primary{Revision: 1_000_030, Reigns: reigns}); !exists(rc.asideDir(r)) || !rc.isDoubted(r) {
+		t.Errorf("the data is there: %t, and the list is %+v", exists(rc.asideDir(r)), rc.shardList())
+	}
+}
+
+// The failover's source was lost, and another node's spare had less.
+func TestASpareIsListedAfterALaterRecovery(t *testing.T) {
+	rc, r := afterFailover(t), datadir.ReplicaID{Shard: 7, Replica: 2}
+	putState(t, rc.Dir, datadir.AsideDir, "7-2")
+	if err := rc.saveShards(rc.Catalog.Current()); err != nil || len(rc.shardList().Spare) != 1 {
+		t.Fatal(err, rc.shardList())
+	}
+	rc.Catalog.Current().Groups[0].Origin.Formers = []uint64{7, 20}
+	if tidy(t, rc, primary{}); !exists(rc.asideDir(r)) || len(rc.shardList().Lost) != 1 || len(rc.shardList().Spare) > 0 {
+		t.Errorf("the data is there: %t, and the list is %+v", exists(rc.asideDir(r)), rc.shardList())
+	}
+}
+
 // Its node was away, so nothing has compared it before the failover.
 func TestAFailoverKeepsAnOutvotedCopyThatWasInItsPlace(t *testing.T) {
 	rc, r := afterFailover(t), datadir.ReplicaID{Shard: 7, Replica: 2}
@@ -97,5 +125,28 @@ func TestAFailoverKeepsAnOutvotedCopyThatWasInItsPlace(t *testing.T) {
 	tidy(t, rc, primary{Revision: 1_000_030, Reigns: []outvote.Reign{{Epoch: 1, SinceMillis: 200}}})
 	if list := rc.shardList(); !exists(rc.asideDir(r)) || len(list.Lost) != 1 {
 		t.Errorf("the data is there: %t, and the list is %+v", exists(rc.asideDir(r)), list)
+	}
+}
+
+func TestAnOutvotedSpareIsNoSourceOfARecovery(t *testing.T) {
+	rc, r := afterFailover(t), datadir.ReplicaID{Shard: 7, Replica: 2}
+	cat := rc.Catalog.Current()
+	cat.AllReplicas = []catalog.Replica{{Group: "bank", Node: 1, ID: 1, Kind: catalog.KindData}}
+	putState(t, rc.Dir, datadir.AsideDir, "7-2")
+	part, err := rc.Replicas.OpenOffline(t.Context(), "bank", rc.asideDir(r), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := errors.Join(part.Apply([]entry.Raw{{Index: 1}}), part.Flush(), part.Close(), rc.saveShards(cat)); err != nil {
+		t.Fatal(err)
+	}
+	if found, err := rc.Replaced(t.Context(), "bank"); found == nil {
+		t.Fatal("a sound spare is not offered:", err)
+	}
+	if err := rc.keepDoubted("bank", r, 0, errNotShared); err != nil {
+		t.Fatal(err)
+	}
+	if found, err := rc.Replaced(t.Context(), "bank"); found != nil || err != nil {
+		t.Errorf("it is offered: %+v, %v", found, err)
 	}
 }

@@ -73,18 +73,19 @@ func (rc *Reconciler) Replaced(ctx context.Context, group string) (*ReplacedRepl
 	if err != nil {
 		return nil, err
 	}
-	for _, r := range aside {
-		if !slices.ContainsFunc(rc.shardList().Lost, func(l LostCopy) bool { return l.Differed && l.covers(r) }) {
-			look(rc.asideDir(r), r)
+	lookAside := func(aside []datadir.ReplicaID) {
+		for _, r := range aside {
+			if !slices.ContainsFunc(rc.shardList().Lost, func(l LostCopy) bool { return l.Differed && l.covers(r) }) {
+				look(rc.asideDir(r), r)
+			}
 		}
 	}
+	lookAside(aside)
 	if len(found) == 0 && g.Origin != nil && slices.ContainsFunc(rc.shardList().Spare, func(l LostCopy) bool { return l.Shard == g.Origin.Shard }) {
 		if aside, err = rc.Dir.Aside(g.Origin.Shard); err != nil {
 			return nil, err
 		}
-		for _, r := range aside {
-			look(rc.asideDir(r), r)
-		}
+		lookAside(aside)
 		for _, c := range found {
 			c.Shard = g.Origin.Shard
 		}

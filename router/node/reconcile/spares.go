@@ -52,10 +52,17 @@ func (rc *Reconciler) dropSpares(ctx context.Context) error {
 	var left []LostCopy
 	for _, l := range list.Spare {
 		doubted := slices.ContainsFunc(list.Doubts, func(d doubt) bool { return d.Of.Shard == l.Shard })
-		if _, mine := cat.Replica(l.Group, rc.Self.ID); doubted || mine && !rc.IsCurrent(ctx, cat, l.Group) {
+		_, mine := cat.Replica(l.Group, rc.Self.ID)
+		data := list.asideOf(l, aside[l.Shard])
+		switch g, lives := cat.Continuing(l.Shard); {
+		case doubted || mine && !rc.IsCurrent(ctx, cat, l.Group):
 			left = append(left, l)
-		} else if err := rc.wipeAside(list.asideOf(l, aside[l.Shard])); err != nil {
-			return err
+		case lives && len(data) > 0 && !g.Follows(l.Shard): // a later recovery may have kept less
+			list.Lost = append(slices.Clip(list.Lost), l)
+		default:
+			if err := rc.wipeAside(data); err != nil {
+				return err
+			}
 		}
 	}
 	if len(left) == len(list.Spare) {

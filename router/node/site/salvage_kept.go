@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"sort"
-	"strconv"
 
 	"lockstep/engine"
 	"lockstep/engine/feed"
@@ -14,9 +13,6 @@ import (
 
 // longestTail limits the search for the revision that a recovery kept. Every recovery skips more.
 const longestTail = 999_000
-
-// keptCounter names the catalog's counter with the first revision of a shard that a recovery or failover lost.
-func keptCounter(shard uint64) string { return "lost/" + strconv.FormatUint(shard, 10) }
 
 // recordKept writes to the catalog where the histories part, for the groups that were rebuilt
 // from this node. The plan has only a lower bound, because the rest of the log was applied later. The
@@ -39,8 +35,8 @@ func (s *Salvager) recordKept(ctx context.Context, cat *catalog.Catalog, done ma
 }
 
 func (s *Salvager) recordKeptOf(ctx context.Context, cat *catalog.Catalog, g catalog.Group, least uint64) error {
-	if _, known, err := s.recordedKept(g.Origin.Shard); known || err != nil {
-		return err
+	if _, known := cat.KeptAtMost[g.Origin.Shard]; known {
+		return nil
 	}
 	c := s.Replicas.Get(g.Name)
 	if c == nil || c.Shard != g.Shard {
@@ -57,23 +53,9 @@ func (s *Salvager) recordKeptOf(ctx context.Context, cat *catalog.Catalog, g cat
 	if n == longestTail {
 		return nil // the group doesn't know, so the lower bound stays
 	}
-	doc, err := json.Marshal(raise(keptCounter(g.Origin.Shard), least+1+uint64(n)))
+	doc, err := json.Marshal(raise(catalog.LostCounter(g.Origin.Shard), least+1+uint64(n)))
 	if err == nil {
 		_, err = s.Catalog.Execute(ctx, cat, doc)
 	}
 	return err
-}
-
-// recordedKept returns what recordKept has written.
-func (s *Salvager) recordedKept(shard uint64) (revision uint64, known bool, err error) {
-	v, err := s.Catalog.View()
-	if err != nil {
-		return 0, false, err
-	}
-	defer v.Close()
-	row, err := v.Row("counters", []string{keptCounter(shard)})
-	if err != nil || row.IsNull() {
-		return 0, false, err
-	}
-	return uint64(catalog.Number(row, "next")) - 1, true, nil
 }

@@ -290,8 +290,9 @@ func (s *Salvager) describe(h *heldCopy) api.SetAside {
 	} else if h.Era > 0 {
 		c.Cause = api.ByFailover
 	}
-	kept, known := h.kept(s.Catalog.Current())
-	parted, recorded, _ := s.recordedKept(h.Shard) // without it, kept is shown as a lower bound
+	cat := s.Catalog.Current()
+	kept, known := h.kept(cat)
+	parted, recorded := cat.KeptAtMost[h.Shard] // without it, kept is shown as a lower bound
 	c.Kept, c.Unknown, c.AtLeast = kept, !known, known && (!recorded || parted != kept || h.Single)
 	return c
 }
