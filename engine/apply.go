@@ -202,6 +202,10 @@ func (m *Machine) executeNew(b *entry.Batch, it *entry.Item, g *guess, wanted bo
 				return outcome.Reply{Kind: outcome.Held, Outcome: outcome.Outcome{Code: outcome.CodeHeld, Message: why}}, nil
 			}
 		}
+		if m.stale {
+			m.revision--
+			return outcome.Reply{Kind: outcome.Held, Outcome: outcome.Outcome{Code: o.Code, Step: o.Step, Message: o.Message}}, nil
+		}
 	}
 	if o.Committed {
 		if m.change != nil {

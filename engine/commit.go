@@ -124,6 +124,7 @@ func (m *Machine) fill() {
 	m.outcomes.FillPacked(m.batch)
 	m.tasks.fill(m.batch)
 	m.parts.fill(m.batch)
+	m.watched.fill(m.batch)
 	m.sessions.Fill(m.batch)
 	if m.change != nil && m.change.dirty {
 		m.change.dirty = false

@@ -53,6 +53,7 @@ type Cursor struct {
 	gets   int
 	finder finder      // reads rows by their keys, once there were many gets
 	shared *SharedRows // nil: none
+	noted  *keySpan    // the present range among the reads of a Draft, or nil
 
 	// These describe an entry: the index's columns, then the key's.
 	entryColumns []int
@@ -80,6 +81,7 @@ type reusable interface {
 
 // Start moves to the first row of a range, or with desc to the last one.
 func (c *Cursor) Start(r *Range, desc bool) error {
+	c.noteEnd()
 	if c.valid, c.single = false, c.index == nil && len(r.Equal) == len(c.table.Key); c.single {
 		return c.find(r.Equal)
 	}
@@ -96,13 +98,22 @@ func (c *Cursor) Start(r *Range, desc bool) error {
 		high = keys.Append(head, r.To)
 	}
 	high = keyspace.PrefixEnd(high)
+	if c.view.draft != nil {
+		some, x := true, c.index
+		if x != nil && x.Unique && len(r.Equal) == len(x.Columns) && !slices.ContainsFunc(r.Equal, value.Value.IsNull) {
+			c.noteRange(low, nil)
+		} else if low, high, some = c.noteRange(low, high); !some {
+			return nil
+		}
+	}
+	noted := c.noted // Close would end it
 	if it, ok := c.it.(reusable); !ok || bytes.Compare(low, high) >= 0 || !it.SetBounds(low, high) {
 		if err := c.Close(); err != nil {
 			return err
 		}
 		c.it = c.reader.NewIter(low, high)
 	}
-	c.desc, c.key = desc, c.key[:0] // raw will be another row
+	c.desc, c.key, c.noted = desc, c.key[:0], noted // raw will be another row
 	if desc {
 		return c.settle(c.it.Last())
 	}
@@ -111,8 +122,13 @@ func (c *Cursor) Start(r *Range, desc bool) error {
 
 // find reads one row by its key, which is cheaper than opening an iterator.
 func (c *Cursor) find(key []value.Value) (err error) {
+	if c.wanted = keyspace.AppendRowKey(c.wanted[:0], c.table, key); c.view.draft != nil {
+		if _, _, some := c.noteRange(c.wanted, nil); !some {
+			return nil
+		}
+	}
 	// A join often asks for one row several times in succession.
-	if c.wanted = keyspace.AppendRowKey(c.wanted[:0], c.table, key); !c.hasRaw || !bytes.Equal(c.wanted, c.key) {
+	if !c.hasRaw || !bytes.Equal(c.wanted, c.key) {
 		c.key, c.wanted, c.hasColumns = c.wanted, c.key, false
 		if err := c.get(); err != nil || !c.hasRaw {
 			return err
@@ -308,11 +324,16 @@ func (s *SharedRows) add(key, raw []byte) {
 func (c *Cursor) Valid() bool { return c.valid }
 
 // Value returns a column of the present row, or its revision for the table's RevisionIndex.
-func (c *Cursor) Value(column int) (value.Value, error) {
+func (c *Cursor) Value(column int) (v value.Value, err error) {
 	if c.visible != nil {
-		return c.row.Field(column), nil
+		v = c.row.Field(column)
+	} else {
+		v, err = c.storedValue(column)
 	}
-	return c.storedValue(column)
+	if c.view.draft != nil && column == len(c.stored) && err == nil && v.Int() > c.view.Revision() {
+		err = errOwnRevision
+	}
+	return v, err
 }
 
 // AppendValue appends the binary form of Value, if possible without decoding it.
@@ -388,6 +409,7 @@ func (c *Cursor) damaged(err error) error {
 
 // Close frees the cursor's iterators. Start may open others.
 func (c *Cursor) Close() (err error) {
+	c.noteEnd()
 	if c.finder != nil {
 		err = c.finder.Close()
 	}

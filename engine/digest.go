@@ -113,6 +113,7 @@ func (m *Machine) record(o *outcome.Outcome) {
 	d = record.AppendTexts(d, id)
 	d = record.AppendTexts(d, val)
 	changes := m.rows.Changes(overlay.Mark{})
+	m.watched.note(changes, m.revision)
 	for i := range changes {
 		s := changes[i].Slot
 		d = record.AppendTexts(d, s.Key)

@@ -23,6 +23,11 @@
 // Queries run over a View (view.go), which is a snapshot of the store. They never wait for
 // the Machine. A view of an earlier revision adds old rows from the change feed (past.go).
 //
+// # SQL that writes
+//
+// A node evaluates the statements on a Draft of a View. The log gets the keys that they read and the
+// rows to write. Each replica certifies the reads, and then writes as steps do (sql.go).
+//
 // # Subjects
 //
 // An operation is a transaction with a Go function instead of steps. Its subject is a kind of

@@ -52,7 +52,7 @@ func (v *View) DryRun(t *program.Typed, o DryRunOptions) (*DryRun, error) {
 	m.tick(o.TimeMillis)
 	m.retention.Advance(o.TimeMillis)
 	m.parts.Claims.Expire(m.nowMillis)
-	m.revision++
+	m.revision, m.trying = m.revision+1, true
 	// The executor lists messages and timers only for a part.
 	m.parts.partItem = partItem{tracked: true, prepared: new(participant.Prepared)}
 	end, err := m.attempt(&entry.Batch{TimeMillis: o.TimeMillis, Seed: o.Seed}, &it, prog, params, m.nowMillis, true)

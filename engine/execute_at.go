@@ -25,7 +25,7 @@ func (m *Machine) ExecuteAt(b entry.Batch, it *entry.Item, revision uint64, nowM
 	b.SchemaVersion = m.schema
 	m.advance(b.TimeMillis)
 	m.StandAt(revision-1, nowMillis)
-	m.meter.Used = idleCost
+	m.meter.Used, m.rehearsing = idleCost, true
 	return m.executeNew(&b, it, nil, true)
 }
 

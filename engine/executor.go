@@ -40,6 +40,10 @@ type executor struct {
 	call        opCall       // of the present item
 	coordinator coordinator.Coordinator
 
+	stale      bool // the present item is a SQL transaction that must be evaluated again
+	trying     bool // it is a dry run on the snapshot of its evaluation
+	rehearsing bool // it has been certified in another history
+
 	frame   lang.Frame
 	meter   lang.Meter
 	tx      lang.Tx
@@ -63,7 +67,7 @@ func (e *executor) init(held *tasks, who *callers, dropped *drops, trace func(*p
 // none. If wanted is false, the outcome's result is valid only until the next use of e.
 func (e *executor) attempt(b *entry.Batch, it *entry.Item, prog *program.Program, params value.Value, nowMillis int64, wanted bool) (outcome.Outcome, error) {
 	e.rows.Begin()
-	e.executions = e.executions[:0]
+	e.executions, e.stale = e.executions[:0], false
 	e.emitted.Reset()
 	e.prepare(b, it, prog, params, nowMillis)
 	judged := nowMillis
@@ -133,6 +137,9 @@ func (e *executor) run(it *entry.Item, prog *program.Program, rows program.State
 	}
 	if abort := prog.Forges(); abort != nil && e.callers.guards() {
 		return value.Value{}, abort, nil
+	}
+	if prog.IsSQL() {
+		return e.runSQL(it, prog, rows)
 	}
 	if prog.ImportsInto() != nil {
 		return e.runImport(prog, rows, it.ID.Caller)

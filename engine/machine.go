@@ -82,6 +82,7 @@ type Machine struct {
 	tasks       tasks
 	access      callers // who may do what
 	drops       drops
+	watched     watchedTables
 
 	// What subjects keep in memory. The executor has that of parts and the coordinator.
 	topics   topicState

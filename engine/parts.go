@@ -113,7 +113,7 @@ func (e *executor) runOwnPart(b *entry.Batch, request *participant.Prepare, nowM
 func (e *executor) runProgramOf(b *entry.Batch, request *participant.Prepare, nowMillis, judgedAt int64) (result value.Value, abort *program.Abort, err error) {
 	it := request.Item()
 	prog, params, ok := e.bind(e.machine.compiled, it)
-	if !ok || prog.Operation != nil || prog.Over != nil || prog.ImportsInto() != nil {
+	if !ok || prog.Operation != nil || prog.Over != nil || prog.ImportsInto() != nil || prog.IsSQL() {
 		return result, partAbort(program.CodeInvalid, "a part must be a procedure or steps that fit the group's schema"), nil
 	}
 	if prog.NoPart != "" {

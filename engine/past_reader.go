@@ -74,17 +74,17 @@ func (r *pastReader) NewIter(lower, upper []byte) keyspace.Iterator {
 		return present
 	}
 	replaced, err := r.past.Replaced(t)
-	it := &pastIter{reader: r, table: t, present: present, err: err}
+	it := &mergedIter{present: present, poll: r.past.Poll, err: err, keeps: func(key, stored []byte) (bool, error) { return r.unchanged(t, key, stored) }}
 	if err == nil && replaced != nil {
 		it.replaced = replaced.NewIter(lower, upper)
 	}
 	return it
 }
 
-// pastIter merges the unchanged keys of a snapshot with the replaced ones.
-type pastIter struct {
-	reader *pastReader
-	table  *schema.Table
+// mergedIter merges the unchanged keys of a snapshot with the replaced ones.
+type mergedIter struct {
+	keeps func(key, value []byte) (bool, error) // reports whether a key of the snapshot is unchanged
+	poll  func() error
 
 	present, replaced       keyspace.Iterator // replaced may be nil
 	hasPresent, hasReplaced bool
@@ -94,37 +94,37 @@ type pastIter struct {
 	err                     error
 }
 
-func (it *pastIter) First() bool { return it.seek(false, keyspace.Iterator.First) }
-func (it *pastIter) Last() bool  { return it.seek(true, keyspace.Iterator.Last) }
+func (it *mergedIter) First() bool { return it.seek(false, keyspace.Iterator.First) }
+func (it *mergedIter) Last() bool  { return it.seek(true, keyspace.Iterator.Last) }
 
-func (it *pastIter) SeekGE(key []byte) bool {
+func (it *mergedIter) SeekGE(key []byte) bool {
 	return it.seek(false, func(i keyspace.Iterator) bool { return i.SeekGE(key) })
 }
 
-func (it *pastIter) SeekLT(key []byte) bool {
+func (it *mergedIter) SeekLT(key []byte) bool {
 	return it.seek(true, func(i keyspace.Iterator) bool { return i.SeekLT(key) })
 }
 
-func (it *pastIter) seek(desc bool, move func(keyspace.Iterator) bool) bool {
+func (it *mergedIter) seek(desc bool, move func(keyspace.Iterator) bool) bool {
 	it.desc, it.hasPresent, it.hasReplaced = desc, move(it.present), it.replaced != nil && move(it.replaced)
 	return it.settle()
 }
 
-func (it *pastIter) Next() bool {
+func (it *mergedIter) Next() bool {
 	if it.desc && it.at != nil {
 		return it.SeekGE(append(slices.Clone(it.Key()), 0))
 	}
 	return it.advance()
 }
 
-func (it *pastIter) Prev() bool {
+func (it *mergedIter) Prev() bool {
 	if !it.desc && it.at != nil {
 		return it.SeekLT(slices.Clone(it.Key()))
 	}
 	return it.advance()
 }
 
-func (it *pastIter) advance() bool {
+func (it *mergedIter) advance() bool {
 	switch it.at {
 	case nil:
 		return false
@@ -136,7 +136,7 @@ func (it *pastIter) advance() bool {
 	return it.settle()
 }
 
-func (it *pastIter) step(i keyspace.Iterator) bool {
+func (it *mergedIter) step(i keyspace.Iterator) bool {
 	if it.desc {
 		return i.Prev()
 	}
@@ -144,7 +144,7 @@ func (it *pastIter) step(i keyspace.Iterator) bool {
 }
 
 // settle chooses the side with the next key.
-func (it *pastIter) settle() bool {
+func (it *mergedIter) settle() bool {
 	for it.at = nil; it.hasPresent && it.Err() == nil; it.hasPresent = it.step(it.present) {
 		if it.hasReplaced {
 			order := bytes.Compare(it.replaced.Key(), it.present.Key())
@@ -156,12 +156,12 @@ func (it *pastIter) settle() bool {
 			}
 		}
 		var ok bool
-		if ok, it.err = it.reader.unchanged(it.table, it.present.Key(), it.present.Value()); ok {
+		if ok, it.err = it.keeps(it.present.Key(), it.present.Value()); ok {
 			it.at = it.present
 			return true
 		}
 		if it.skipped++; it.skipped%pollSkipped == 0 && it.err == nil {
-			it.err = it.reader.past.Poll()
+			it.err = it.poll()
 		}
 	}
 	if it.hasReplaced && it.Err() == nil {
@@ -170,18 +170,18 @@ func (it *pastIter) settle() bool {
 	return it.at != nil
 }
 
-func (it *pastIter) Skipped() int  { return it.skipped + it.present.Skipped() }
-func (it *pastIter) Key() []byte   { return it.at.Key() }
-func (it *pastIter) Value() []byte { return it.at.Value() }
+func (it *mergedIter) Skipped() int  { return it.skipped + it.present.Skipped() }
+func (it *mergedIter) Key() []byte   { return it.at.Key() }
+func (it *mergedIter) Value() []byte { return it.at.Value() }
 
-func (it *pastIter) Err() error {
+func (it *mergedIter) Err() error {
 	if it.err == nil && it.replaced != nil {
 		it.err = it.replaced.Err()
 	}
 	return cmp.Or(it.err, it.present.Err())
 }
 
-func (it *pastIter) Close() error {
+func (it *mergedIter) Close() error {
 	if it.replaced == nil {
 		return it.present.Close()
 	}

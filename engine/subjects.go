@@ -131,6 +131,8 @@ func (t subjectTable) formatFor(prog *program.Program) uint32 {
 	switch s := t.of(prog); {
 	case s != nil:
 		return max(s.since, prog.Operation.Since)
+	case prog.IsSQL():
+		return FormatUpkeep
 	case prog.UsesTimers:
 		return FormatTimers
 	case prog.ImportsInto() != nil, prog.Over != nil:
@@ -177,6 +179,7 @@ func (m *Machine) eachSubject(hook func(*subject) func(*Machine) error) error {
 // adaptSubjects is called when the present schema has replaced old, which is nil at first.
 func (m *Machine) adaptSubjects(old *program.Compiled) {
 	m.rows.Begin()
+	m.watched.forget()
 	if old != nil && m.format >= FormatGuards && m.err == nil {
 		if m.err = m.moveRuns(old); m.err == nil {
 			m.err = moveCounters(&m.rows, old.Schema, m.compiled.Schema)

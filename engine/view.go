@@ -31,6 +31,7 @@ type View struct {
 	guard     func(program.State) program.State // nil: no rows are hidden
 	meter     *lang.Meter                       // of the running query, or nil
 	spared    map[string]bool                   // from loadSpared; nil until a read meets an expired row
+	draft     *Draft                            // records the reads of cursors; usually nil
 }
 
 // OpenView opens a snapshot. It uses the present schema if the snapshot has the same
@@ -137,15 +138,19 @@ func (v *View) Get(t *schema.Table, key []value.Value) (value.Value, error) {
 	if len(v.key) > keyspace.MaxRowKey {
 		return value.Value{}, nil
 	}
-	from := v.reader
-	if r, ok := from.(interface{ ForRows() keyspace.Reader }); ok { // a faster way to single rows
-		from = r.ForRows()
-	}
-	row, _, err := keyspace.ReadRow(from, t, v.key, &v.buf)
+	row, _, err := keyspace.ReadRow(forRows(v.reader), t, v.key, &v.buf)
 	if expired, err := v.expired(t, row); expired {
 		return value.Value{}, err
 	}
 	return row, err
+}
+
+// forRows returns a faster way to single rows, if a reader has one.
+func forRows(r keyspace.Reader) keyspace.Reader {
+	if fast, ok := r.(interface{ ForRows() keyspace.Reader }); ok {
+		return fast.ForRows()
+	}
+	return r
 }
 
 // now returns the time by which rows expire.

@@ -277,6 +277,10 @@ func (c *call) follow(at step) {
 				return
 			case c.answer.Err != nil:
 				pause = c.backOff(pause)
+			case c.answer.Reply.Kind == outcome.Held && c.outcome().Code == outcome.CodeStale && c.op != nil && c.op.again != nil:
+				if c.problem = c.op.again(c.outcome()); c.problem != nil {
+					return
+				}
 			case c.answer.Reply.Kind == outcome.Held:
 				if c.problem = c.awaitRelease(); c.problem != nil {
 					return

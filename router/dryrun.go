@@ -9,6 +9,7 @@ import (
 	"lockstep/engine"
 	"lockstep/engine/access"
 	"lockstep/engine/program"
+	"lockstep/engine/sql"
 	"lockstep/router/across/document"
 	"lockstep/router/api"
 	"lockstep/router/callers"
@@ -56,14 +57,19 @@ func (s *Server) transactOrTry(rq *Request) *api.Problem {
 	if !rq.wantsDryRun() {
 		return rq.AtReplica(s.transact)
 	}
-	rq.route = s.routes.named(routeDryRun)
-	rq.method = rq.route.method(POST)
 	rq.HTTP.URI().SetPath("/v1/groups/" + rq.Group + "/dry-run")
 	rq.HTTP.QueryArgs().Del(paramDryRun)
-	if p := authorize(rq); p != nil { // a caller without a role gets this far, because it might be retrying
+	if p := s.becomeDryRun(rq); p != nil {
 		return p
 	}
 	return rq.AtReplica(rq.method.Serve)
+}
+
+// becomeDryRun treats a request as a read. A caller without a role has got this far, because it might be retrying.
+func (s *Server) becomeDryRun(rq *Request) *api.Problem {
+	rq.route = s.routes.named(routeDryRun)
+	rq.method = rq.route.method(POST)
+	return authorize(rq)
 }
 
 // withReason adds a temporary refusal, which may be nil, to the reasons for which a real run would wait.
@@ -87,10 +93,15 @@ func (s *Server) dryRun(rq *Request, f *localGroup, v View) (*api.Problem, bool)
 	if refusal != nil {
 		return refusedRead(refusal)
 	}
-	o := engine.DryRunOptions{ID: cmp.Or(key, typed.Keyed, "dry-run"), Trace: rq.Flag(paramTrace, false)}
+	return s.answerDryRun(rq, f, v, &typed, cmp.Or(key, typed.Keyed, "dry-run"), nil)
+}
+
+// answerDryRun executes a typed transaction. batches is nil unless that is a batch of a statement.
+func (s *Server) answerDryRun(rq *Request, f *localGroup, v View, typed *program.Typed, id string, batches *sql.Preview) (*api.Problem, bool) {
+	o := engine.DryRunOptions{ID: id, Trace: rq.Flag(paramTrace, false)}
 	o.ReadsSchema = rq.Require(callers.View, f.name) == nil
 	_, _ = rand.Read(o.Seed[:]) // it never fails
-	d, refusal, err := v.(dryRunView).DryRun(&typed, o)
+	d, refusal, err := v.(dryRunView).DryRun(typed, o)
 	switch {
 	case err != nil:
 		return ReadFailed(err), false
@@ -111,8 +122,9 @@ func (s *Server) dryRun(rq *Request, f *localGroup, v View) (*api.Problem, bool)
 		*engine.DryRun
 		Source   []api.SourcePlace `json:"source,omitempty"`
 		Warnings []string          `json:"warnings,omitempty"`
-	}{DryRun: d, Source: abort.Source}
-	for _, w := range program.CutTotalsOf(v.Unguarded().Compiled(), &typed) {
+		Batches  *sql.Preview      `json:"batches,omitempty"`
+	}{DryRun: d, Source: abort.Source, Batches: batches}
+	for _, w := range program.CutTotalsOf(v.Unguarded().Compiled(), typed) {
 		answer.Warnings = append(answer.Warnings, w.Pointer+": "+w.Detail)
 	}
 	rq.HTTP.SetContentTypeBytes(typeJSON)

@@ -25,6 +25,8 @@ type Operation struct {
 	OnlyRecall  bool // the caller is a stranger, and gets at most an earlier outcome, even if it gets a role meanwhile
 
 	stranger *viewer // the caller of an OnlyRecall operation
+	// again is set if Build evaluates SQL. It prepares the next attempt after stale reads, or returns why there is none.
+	again func(stale *outcome.Outcome) *api.Problem
 }
 
 // BuildFunc builds an operation's transaction. It is called again if the schema changes.

@@ -63,6 +63,9 @@ func (s *Server) transactionRoutes() []Route {
 		{Name: "procedure", Path: "/v1/groups/{group}/procedures/{procedure}", Where: HandlerDecides, Methods: []Method{
 			{Verb: POST, Needs: AnyCaller, Params: withDryRun(), Body: MaxDocumentBytes, Traits: Keyed | idInBody | recalls, Serve: s.callProcedure},
 		}},
+		{Name: "execute", Path: "/v1/groups/{group}/execute", Feature: "SQL that writes", Where: Replica, Methods: []Method{
+			{Verb: POST, Needs: AnyCaller, Params: []Param{Flag(paramDryRun)}, Body: MaxDocumentBytes, Traits: Compress | Keyed | idInBody | recalls, Serve: s.execute},
+		}},
 		{Name: routeDryRun, Path: "/v1/groups/{group}/dry-run", Feature: "dry runs", Where: Replica, Methods: []Method{
 			{Verb: POST, Needs: AnyCaller, Params: []Param{Flag(paramTrace)}, Body: MaxDocumentBytes, Traits: Compress | OnlyReads | IgnoresKey, Serve: reading(s.dryRun)},
 		}},

@@ -176,7 +176,7 @@ func (c *call) hasOwnOutcome() (own, ok bool) {
 
 // cover returns how far the caller's rights cover the call under the present schema.
 func (c *call) cover() api.Cover {
-	if c.op != nil && c.op.Build == nil {
+	if c.op != nil && (c.op.Build == nil || c.op.again != nil) { // another evaluation may reach other tables
 		return api.CoversNothing
 	}
 	typed, refusal := c.parse(c.group.catalog())

@@ -22,6 +22,7 @@ import (
 	"lockstep/router/callers"
 	"lockstep/router/compress"
 	"lockstep/router/console"
+	"lockstep/router/internal/turns"
 	"lockstep/router/spread"
 )
 
@@ -89,6 +90,7 @@ type localGroup struct {
 	contention *contention
 	tally      tally
 	pieces     piecePacer
+	turns      turns.Queues // of SQL transactions, by the keys that they compete for
 }
 
 // New creates a server. Serve starts it.

@@ -45,7 +45,14 @@ func (s *Server) transact(rq *Request) *api.Problem {
 		return s.serveAcross(rq, rq.callersID(key), (*acrossRequest).run)
 	}
 	c := s.getCall(f, rq.body.b, rq.Deadline)
-	c.key, c.who, c.from = key, rq.Caller.Who(), rq.HTTP.RemoteAddr()
+	c.key = key
+	return s.serveCall(rq, c)
+}
+
+// serveCall runs the call of a request, answers with its outcome, and returns it to the pool.
+func (s *Server) serveCall(rq *Request, c *call) *api.Problem {
+	f := c.group
+	c.who, c.from = rq.Caller.Who(), rq.HTTP.RemoteAddr()
 	if rq.traced != nil {
 		c.req.Trace = &rq.traced.order
 	}

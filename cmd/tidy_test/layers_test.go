@@ -104,6 +104,7 @@ var layers = []string{
 	"router/internal/clusterroutes",
 	"router",
 	"router/internal/calls",
+	"router/internal/turns",
 	"router/internal/advice",
 	"router/node/series",
 	"router/describe",
@@ -246,7 +247,7 @@ var impure = []string{
 }
 
 // impureParts lists the engine's packages that are exempt from this: the store on disk, the packages
-// that connect the engine to a log or to a recording, SQL, which only reads, and the model that only tests use.
+// that connect the engine to a log or to a recording, SQL, which runs before the log, and the model that only tests use.
 var impureParts = []string{"engine/store", "engine/partition", "engine/replay", "engine/sql", "engine/model"}
 
 // matches reports whether a path matches a pattern: a path, or a path with "/..." at its end.

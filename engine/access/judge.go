@@ -17,7 +17,7 @@ import (
 // its step if it concerns no particular one. With these, routers distinguish it from a
 // user's own abort.
 const (
-	Code = "forbidden"
+	Code = program.CodeForbidden
 	Step = "caller"
 )
 

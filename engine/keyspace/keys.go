@@ -39,6 +39,8 @@ func DropsPrefix() []byte    { return []byte{Meta, 'k'} }      // dropped tables
 func LayoutKey() []byte      { return []byte{Meta, 'l'} }      // the schema's layout
 func PackedStateKey() []byte { return []byte{Meta, 'o'} }      // where the packed outcomes are
 func StateKey() []byte       { return []byte{Meta, 's'} }      // counters, clocks and the running digest
+func WatchedKey() []byte     { return []byte{Meta, 'w'} }      // the last changes of some tables
+func SQLRunsPrefix() []byte  { return []byte{Meta, 'O', 's'} } // the progress of statements in batches
 func RunsPrefix() []byte     { return []byte{Meta, 'O', 'p'} } // the progress of runs over a table
 func RunMarksPrefix() []byte { return []byte{Meta, 'O', 'm'} } // the rows that such runs have inserted
 

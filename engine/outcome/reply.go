@@ -29,14 +29,18 @@ const (
 	// leaves the primary.
 	Deferred Kind = 6
 	// Held: it met a mark of a transaction across groups. It had no effect and may be ordered
-	// again. The outcome has only CodeHeld and a message.
+	// again. The outcome has only CodeHeld and a message. With CodeStale, it is a SQL transaction
+	// whose reads give other rows now. It must be evaluated again, and Step has the key of that read.
 	Held Kind = 7
 	// Fenced: its caller is a former holder of a task. It had no effect, and its id is still free.
 	Fenced Kind = 8
 )
 
-// CodeHeld is the code of the reply Held.
-const CodeHeld = "row_held"
+// The codes of the reply Held.
+const (
+	CodeHeld  = "row_held"
+	CodeStale = "contended"
+)
 
 func (k Kind) hasOutcome() bool { return k == Executed || k == Duplicate || k == Held }
 

@@ -75,6 +75,11 @@ func (r *run) overBytes(at string) *Abort {
 	return r.lim.exceeded(at, "bytes written", MaxBytesWritten, "write smaller rows")
 }
 
+// overLimits reports whether an abort is that of a limit of the whole transaction.
+func (r *run) overLimits(a *Abort) bool {
+	return r.lim.Rows < 0 || r.lim.Bytes < 0 || a.Fault != nil && a.Fault.Kind == lang.FaultCost
+}
+
 // overCost adds the remedy to an abort because of cost. The language, which raised it,
 // does not know whether it ran a transaction or a query.
 func (l *Limits) overCost(a *Abort) {

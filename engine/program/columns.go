@@ -53,3 +53,37 @@ func (r *run) nextNumber(at string, t *schema.Table, column int) (*Abort, error)
 	r.fields[column] = value.OfInt(last + 1)
 	return nil, err
 }
+
+// complete gives a column that a row lacks its old value, or else its next number or its default. row is for EvalDefault.
+func (r *run) complete(at string, t *schema.Table, column int, given []bool, old value.Value, row int) (*Abort, error) {
+	switch c := &t.Columns[column]; {
+	case given[column]:
+	case !old.IsNull():
+		r.fields[column] = old.Field(column)
+	case c.Sequence:
+		if abort, err := r.nextNumber(at, t, column); abort != nil || err != nil {
+			return abort, err
+		}
+	case c.Default != nil:
+		var fault *lang.Fault
+		if r.fields[column], fault = EvalDefault(r.f, c.Default, row); fault != nil {
+			abort := faulted(at, fault)
+			abort.Columns = []string{c.Name}
+			return abort, nil
+		}
+	case !c.Optional:
+		return &Abort{Code: CodeInvalid, Columns: []string{c.Name}, Message: c.Name + " needs a value: it is not optional and has no default"}, nil
+	}
+	given[column] = true
+	return nil, nil
+}
+
+// EvalDefault evaluates a default for one of a transaction's rows, counted from 1. The row gets its own tx.id, like
+// a call of a run over a table, and tx.uuid and tx.random are derived from that. With 0, it has the transaction's.
+func EvalDefault(f *lang.Frame, x *lang.Expr, row int) (value.Value, *lang.Fault) {
+	if id := f.Tx.ID; row > 0 && x.Draws() {
+		f.Tx.ID += "/" + itoa(row)
+		defer func() { f.Tx.ID = id }()
+	}
+	return x.Eval(f)
+}

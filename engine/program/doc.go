@@ -18,6 +18,8 @@
 // An [Operation] is logged in the same way, but has a Go function instead of steps. This package
 // knows none: the package of each subject declares its own.
 //
+// A SQL transaction is logged as an [Evaluation]: what a node has read, and the rows that it wants written.
+//
 // A run reads and writes rows only through [State] and never commits or rolls back. An
 // [Abort] means that the transaction must have no effect: the caller undoes its changes. An
 // error means that the state could not be read or written, and is never an outcome.

@@ -3,22 +3,11 @@ package program
 import (
 	"slices"
 
-	"lockstep/engine/lang"
 	"lockstep/engine/schema"
 	"lockstep/engine/value"
 )
 
 func draws(c schema.Column) bool { return c.Default.Draws() }
-
-// evalDefault evaluates a default for the present row. The row gets its own tx.id, like a call of a
-// run over a table, and tx.uuid and tx.random are derived from that.
-func (b *importRun) evalDefault(x *lang.Expr) (value.Value, *lang.Fault) {
-	if id := b.f.Tx.ID; b.ownDefaults && x.Draws() {
-		b.f.Tx.ID += "/" + itoa(b.tried)
-		defer func() { b.f.Tx.ID = id }()
-	}
-	return x.Eval(b.f)
-}
 
 // SharedDefault returns a column whose default draws and is needed by several rows of a batch, or "".
 // Without ownDefaults, they would all get one value. Rows that exist need only their key.

@@ -158,7 +158,7 @@ func (b *importRun) rows() (*Abort, error) {
 			continue
 		case abort == errImportRows:
 			return &Abort{Code: CodeInvalid, Step: importStep, Message: "the rows do not fit the columns of " + b.table.Name}, nil
-		case b.lim.Rows < 0 || b.lim.Bytes < 0 || abort.Fault != nil && abort.Fault.Kind == lang.FaultCost:
+		case b.overLimits(abort):
 			return batchTooLarge(n), nil
 		}
 		b.reject(n, abort)
@@ -234,28 +234,12 @@ func (b *importRun) row() (*Abort, error) {
 	return abort, err
 }
 
-// complete gives a missing column its old value, or else its next number or its default.
-func (b *importRun) complete(at int, old value.Value) (*Abort, error) {
-	switch c := &b.table.Columns[at]; {
-	case b.given[at]:
-	case !old.IsNull():
-		b.fields[at] = old.Field(at)
-	case c.Sequence:
-		if abort, err := b.nextNumber(importStep, b.table, at); abort != nil || err != nil {
-			return abort, err
-		}
-	case c.Default != nil:
-		var fault *lang.Fault
-		if b.fields[at], fault = b.evalDefault(c.Default); fault != nil {
-			abort := faulted(importStep, fault)
-			abort.Columns = []string{c.Name}
-			return abort, nil
-		}
-	case !c.Optional:
-		return &Abort{Code: CodeInvalid, Columns: []string{c.Name}, Message: c.Name + " needs a value: it is not optional and has no default"}, nil
+func (b *importRun) complete(column int, old value.Value) (*Abort, error) {
+	own := 0
+	if b.ownDefaults {
+		own = b.tried
 	}
-	b.given[at] = true
-	return nil, nil
+	return b.run.complete(importStep, b.table, column, b.given, old, own)
 }
 
 // errImportRows means that the rows were typed against another schema, or are damaged.

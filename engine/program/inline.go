@@ -23,6 +23,9 @@ func (c *Compiled) Inline(source []byte) (*Program, *Refusal) {
 		}
 		return p, refused
 	}
+	if IsSQL(source) {
+		return c.compileSQL(source)
+	}
 	if IsImport(source) {
 		return c.compileImport(source)
 	}

@@ -47,8 +47,9 @@ type Program struct {
 
 	warnings []schema.Problem // those that need the types of expressions
 
-	converted *converted // only in Compiled.conversions
-	importer  *importer  // nil unless it is a batch of an import
+	converted *converted  // only in Compiled.conversions
+	importer  *importer   // nil unless it is a batch of an import
+	sqlTables []*SQLTable // nil unless it is a SQL transaction
 
 	scratch *scratch
 }
@@ -108,6 +109,7 @@ const (
 	CodeUniqueViolation = "unique_violation"
 	CodeCostExceeded    = "cost_exceeded"
 	CodeEvaluationError = "evaluation_error"
+	CodeForbidden       = "forbidden"
 )
 
 // Abort is the reason why a transaction has no effect. It is a definite outcome, the same

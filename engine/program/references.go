@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 
+	"lockstep/engine/lang"
 	"lockstep/engine/schema"
 	"lockstep/engine/value"
 )
@@ -75,8 +76,9 @@ func dangling(at string, f *schema.ForeignKey, row value.Value) *Abort {
 // deletion is a delete step with its consequences.
 type deletion struct {
 	*run
-	at   string
-	rows []deletedRow // the step's own comes first
+	at    string
+	rows  []deletedRow
+	roots int // the first rows, which the step itself has deleted
 }
 
 type deletedRow struct {
@@ -84,11 +86,11 @@ type deletedRow struct {
 	key   []value.Value
 }
 
-// followDelete applies on_delete after a row was deleted. Each action sees only the rows that the
+// followDeletes applies on_delete after rows of one table were deleted. Each action sees only the rows that the
 // earlier ones have left, so the result doesn't depend on the names of tables or references. Cycles
 // end because a deleted row is not found again.
-func (r *run) followDelete(at string, t *schema.Table, key []value.Value) (*Abort, error) {
-	d := deletion{run: r, at: at, rows: []deletedRow{{t, key}}}
+func (r *run) followDeletes(at string, rows ...deletedRow) (*Abort, error) {
+	d := deletion{run: r, at: at, rows: rows, roots: len(rows)}
 	for _, action := range [...]schema.OnDelete{schema.Cascade, schema.SetNull, schema.Restrict} {
 		for i := 0; i < len(d.rows); i++ {
 			for _, f := range d.rows[i].table.Referrers {
@@ -96,7 +98,7 @@ func (r *run) followDelete(at string, t *schema.Table, key []value.Value) (*Abor
 					continue
 				}
 				if abort, err := d.follow(f, i); abort != nil || err != nil {
-					return abort, err
+					return d.nameCascade(abort, f), err
 				}
 			}
 		}
@@ -104,9 +106,20 @@ func (r *run) followDelete(at string, t *schema.Table, key []value.Value) (*Abor
 	return nil, nil
 }
 
+// nameCascade explains an abort at a limit, which the step alone is far from.
+func (d *deletion) nameCascade(a *Abort, f *schema.ForeignKey) *Abort {
+	t := d.rows[0].table
+	if a == nil || !d.overLimits(a) || t.Language() < lang.UpkeepVersion {
+		return a
+	}
+	return &Abort{Code: CodeCostExceeded, Step: d.at, culprit: culprit{ownMessage: true},
+		Message: "the delete in " + t.Name + " exceeds the limits of a transaction when on_delete reaches " + f.Table.Name +
+			`; delete fewer rows at once, or any number with lockstep sql GROUP --write --batches "delete from ` + t.Name + ` where …"`}
+}
+
 // follow applies one reference to the i-th deleted row.
 func (d *deletion) follow(f *schema.ForeignKey, i int) (*Abort, error) {
-	rows, abort, err := d.referring(f, d.rows[i].key)
+	rows, abort, err := d.someReferring(f, d.rows[i].key, func(value.Value, int) (wanted, enough bool) { return true, f.OnDelete == schema.Restrict })
 	for ; len(rows) > 0 && abort == nil && err == nil; rows = rows[1:] {
 		switch f.OnDelete {
 		case schema.Cascade:
@@ -120,13 +133,17 @@ func (d *deletion) follow(f *schema.ForeignKey, i int) (*Abort, error) {
 	return abort, err
 }
 
-func (d *deletion) referring(f *schema.ForeignKey, key []value.Value) (rows []value.Value, abort *Abort, err error) {
+// someReferring returns the rows that refer to a key and that choose wants. That also gets their number so far.
+func (d *deletion) someReferring(f *schema.ForeignKey, key []value.Value, choose func(row value.Value, found int) (wanted, enough bool)) (rows []value.Value, abort *Abort, err error) {
 	if fault := d.f.Meter.Charge(seekCost); fault != nil {
 		return nil, faulted(d.at, fault), nil
 	}
 	err = d.st.Referring(f, key, func(row value.Value) bool {
-		rows, abort = append(rows, row), d.chargeRow(d.at, indexRowCost, row)
-		return abort == nil && f.OnDelete != schema.Restrict
+		wanted, enough := choose(row, len(rows))
+		if abort = d.chargeRow(d.at, indexRowCost, row); wanted {
+			rows = append(rows, row)
+		}
+		return abort == nil && !(wanted && enough)
 	})
 	if stopped, ok := errors.AsType[*Abort](err); ok {
 		stopped.Step = d.at
@@ -136,12 +153,9 @@ func (d *deletion) referring(f *schema.ForeignKey, key []value.Value) (rows []va
 }
 
 func (d *deletion) cascade(t *schema.Table, row value.Value) (*Abort, error) {
-	if fault := d.f.Meter.Charge(writeCost); fault != nil {
-		return faulted(d.at, fault), nil
-	}
 	key := t.KeyOf(nil, row)
 	d.rows = append(d.rows, deletedRow{t, key})
-	return nil, d.st.Delete(t, key, row)
+	return d.remove(d.at, t, key, row)
 }
 
 func (d *deletion) setNull(f *schema.ForeignKey, row value.Value) (*Abort, error) {
@@ -156,10 +170,14 @@ func (d *deletion) setNull(f *schema.ForeignKey, row value.Value) (*Abort, error
 	return d.write(d.at, t, t.KeyOf(nil, row), fields, row, noSlot)
 }
 
-// restricted names only the key that the step itself has named.
+// restricted names only a key that the step itself has named.
 func (d *deletion) restricted(f *schema.ForeignKey, i int) *Abort {
 	what := "the row " + KeyText(d.rows[0].key) + " of " + d.rows[0].table.Name
-	if i > 0 {
+	if i < d.roots {
+		what = "the row " + KeyText(d.rows[i].key) + " of " + d.rows[i].table.Name
+	} else if d.roots > 1 {
+		what = "a row of " + f.Target.Name + " that would be deleted with the rows of " + d.rows[0].table.Name
+	} else {
 		what = "a row of " + f.Target.Name + " that would be deleted with " + what
 	}
 	return &Abort{Code: CodeReferenceViolation, Step: d.at,

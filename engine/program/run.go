@@ -238,6 +238,14 @@ func (r *run) write(at string, t *schema.Table, key, fields []value.Value, old v
 	return abort, err
 }
 
+// remove deletes a row, but doesn't follow the references to it.
+func (r *run) remove(at string, t *schema.Table, key []value.Value, old value.Value) (*Abort, error) {
+	if fault := r.f.Meter.Charge(writeCost); fault != nil {
+		return faulted(at, fault), nil
+	}
+	return nil, r.st.Delete(t, key, old)
+}
+
 // check runs the table's checks on a new row.
 func (r *run) check(at string, t *schema.Table, row value.Value) *Abort {
 	for _, c := range t.Checks {
@@ -270,6 +278,10 @@ func clipTo(s string, n int) string {
 // notFound is the abort for a missing row.
 func notFound(at string, t *schema.Table, key []value.Value) *Abort {
 	return &Abort{Code: CodeNotFound, Step: at, Message: "no row " + KeyText(key) + " in " + t.Name}
+}
+
+func alreadyExists(at string, t *schema.Table, key []value.Value) *Abort {
+	return &Abort{Code: CodeAlreadyExists, Step: at, Message: "the row " + KeyText(key) + " is in " + t.Name + " already"}
 }
 
 // KeyText returns a key for messages: its values as JSON, in brackets.

@@ -92,7 +92,7 @@ func (s *rowStep) run(r *run) (*Abort, error) {
 		return abort, err
 	}
 	if !old.IsNull() && !s.replace {
-		return &Abort{Code: CodeAlreadyExists, Step: s.at, Message: "the row " + KeyText(key) + " is in " + s.table.Name + " already"}, nil
+		return alreadyExists(s.at, s.table, key), nil
 	}
 	if abort, err := r.numberOmitted(s.at, s.table, s.columns, false, old); abort != nil || err != nil {
 		return abort, err
@@ -195,13 +195,10 @@ func (s *deleteStep) run(r *run) (*Abort, error) {
 	}
 	switch {
 	case !old.IsNull():
-		if fault := r.f.Meter.Charge(writeCost); fault != nil {
-			return faulted(s.at, fault), nil
+		if abort, err := r.remove(s.at, s.table, key, old); abort != nil || err != nil || len(s.table.Referrers) == 0 {
+			return abort, err
 		}
-		if err := r.st.Delete(s.table, key, old); err != nil || len(s.table.Referrers) == 0 {
-			return nil, err
-		}
-		return r.followDelete(s.at, s.table, key)
+		return r.followDeletes(s.at, deletedRow{s.table, key})
 	case !s.optional:
 		return notFound(s.at, s.table, key), nil
 	}

@@ -100,6 +100,8 @@ func (p *pair) unwrap() error {
 func (p *pair) kind() string {
 	a, b := p.before, p.after
 	switch {
+	case p.refusal != nil && program.IsSQL(p.item.Source):
+		return status(a) + " → can't be rehearsed, because the log has no SQL"
 	case p.refusal != nil:
 		return status(a) + " → can't be typed: " + p.refusal.Code
 	case a.Committed && b.Committed:

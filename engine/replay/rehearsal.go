@@ -314,6 +314,9 @@ func (h *rehearsal) item(b entry.Batch, it *entry.Item, o *outcome.Outcome, c *p
 		if v.Kind != outcome.Executed && v.Kind != outcome.Held {
 			return errors.New("the new schema accepted it, but didn't execute it")
 		}
+		if v.Kind == outcome.Held && v.Outcome.Code == outcome.CodeStale {
+			refusal = &program.Refusal{Code: v.Outcome.Code, Detail: "the SQL transaction would read other rows, or an index that is gone"}
+		}
 	}
 	if !h.holds {
 		return nil

@@ -60,8 +60,11 @@ type Table struct {
 	Ints []int
 
 	isKey    []bool // by position in Columns
-	language uint32 // of the schema; it decides which types messages list
+	language uint32 // of the schema; messages depend on it
 }
+
+// Language returns the version of the language for which the table was compiled.
+func (t *Table) Language() uint32 { return t.language }
 
 // RevisionIndex returns the position of _revision in a row.
 func (t *Table) RevisionIndex() int { return len(t.Columns) }

@@ -74,19 +74,16 @@ func (c *conn) noteRead(name, column string) error {
 }
 
 const (
-	asTransaction = "POST this to the group's /transactions instead: "
+	asTransaction = `run it with lockstep sql --write, or POST {"statements": [{"sql": "…"}]} to the group's /execute`
 	asSchema      = "change the schema document instead, and run lockstep schema apply"
-	asOneRequest  = "every statement reads one revision, and a transaction is one POST to the group's /transactions"
+	asOneRequest  = "every statement reads one revision, and a transaction is one POST to the group's /execute"
 	asSchemaShow  = "lockstep schema show lists the tables and their columns"
 )
 
 // alternatives says for each kind of statement how to do the same in Lockstep.
 var alternatives = map[string]string{
-	"insert":  asTransaction + `{"steps": [{"insert": {"table": "TABLE", "row": {"COLUMN": "params.value"}}}], "params": {"value": 1}}`,
-	"replace": asTransaction + `{"steps": [{"upsert": {"table": "TABLE", "row": {"COLUMN": "params.value"}}}], "params": {"value": 1}}`,
-	"update":  asTransaction + `{"steps": [{"update": {"table": "TABLE", "key": ["params.key"], "set": {"COLUMN": "params.value"}}}], "params": {"key": "a", "value": 1}}`,
-	"delete":  asTransaction + `{"steps": [{"delete": {"table": "TABLE", "key": ["params.key"]}}], "params": {"key": "a"}}`,
-	"create":  asSchema, "alter": asSchema, "drop": asSchema,
+	"insert": asTransaction, "replace": asTransaction, "update": asTransaction, "delete": asTransaction,
+	"create": asSchema, "alter": asSchema, "drop": asSchema,
 	"begin": asOneRequest, "start": asOneRequest, "commit": asOneRequest, "rollback": asOneRequest, "savepoint": asOneRequest,
 	"show": asSchemaShow, "describe": asSchemaShow, "pragma": asSchemaShow,
 	"explain": "send the SELECT with explain=true, or run lockstep sql --explain",
@@ -103,7 +100,7 @@ func (s *statement) checkText() error {
 	}
 	if word := verb(s.tokens); word != "select" {
 		return invalid("only SELECT is allowed, not %.40q: %s", word,
-			cmp.Or(alternatives[word], "begin with SELECT or WITH, and change rows with a POST to the group's /transactions"))
+			cmp.Or(alternatives[word], "begin with SELECT or WITH, and change rows with a POST to the group's /execute"))
 	}
 	return nil
 }

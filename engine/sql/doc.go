@@ -1,5 +1,5 @@
-// Package sql runs SELECT statements on a view of a group. It uses SQLite, translated to Go, with
-// one virtual table for each table of the schema.
+// Package sql runs statements on a view of a group. It uses SQLite, translated to Go, with one
+// virtual table for each table of the schema.
 //
 // # How data flows
 //
@@ -21,9 +21,17 @@
 // than reading a row, so a Pool keeps a few of them with their prepared statements. A connection
 // keeps no rows and no access rights from one statement to the next. The Pool keeps the samples.
 //
+// # Statements that write
+//
+//	Transaction ─▶ Pool.Evaluate ─▶ write.go derives SELECTs ─▶ engine.Draft ─▶ the log
+//
+// An INSERT, UPDATE or DELETE becomes a SELECT of the rows to write, and fit.go gives their values the
+// types of their columns. The draft records what is read, and shows the writes to later statements.
+// The log gets those reads and writes, but no SQL. batches.go evaluates a large statement piece by piece.
+//
 // # What it never does
 //
-// It never writes, and nothing here is part of the log, so it need not be deterministic. It opens
+// SQLite never writes, and no replica repeats its work, so it need not be deterministic. It opens
 // no files: sorts spill into limited memory (spill.go). An authorizer allows only reads and listed
 // functions (allow.go). SQLite panics if its memory is exhausted; that ends only the statement.
 package sql

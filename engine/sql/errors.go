@@ -106,13 +106,23 @@ func (c *conn) rejected(s *statement, err error) error {
 			detail += hint
 		}
 	}
-	place := program.PointerDetail{Pointer: "/sql"}
+	written, at := s.written, -1
 	if e, ok := errors.AsType[*sqlite3.Error](err); ok && e.SQL() != "" && len(e.SQL()) <= len(s.text) {
-		at := s.respelled.source(len(s.text) - len(e.SQL()))
-		before := strings.Split(s.written[:at], "\n")
+		if at = s.respelled.source(len(s.text) - len(e.SQL())); c.run.derived != nil {
+			written, at = c.run.derived.source, c.run.derived.sourceOf(at)
+		}
+	}
+	return placed(detail, written, at)
+}
+
+// placed returns a refusal that shows a position in a statement, unless that is negative.
+func placed(detail, text string, at int) error {
+	place := program.PointerDetail{Pointer: "/sql"}
+	if at >= 0 {
+		before := strings.Split(text[:at], "\n")
 		left := []rune(strings.ReplaceAll(before[len(before)-1], "\t", " "))
 		detail = fmt.Sprintf("line %d, column %d: %s", len(before), len(left)+1, detail)
-		right, _, _ := strings.Cut(s.written[at:], "\n")
+		right, _, _ := strings.Cut(text[at:], "\n")
 		left = left[max(0, len(left)-60):]
 		place.Snippet = fmt.Sprintf("%s%.40s\n%*s", string(left), right, len(left)+1, "^")
 	}

@@ -35,6 +35,9 @@ type group struct {
 	machine *engine.Machine
 	index   uint64
 	view    *engine.View
+
+	nowMillis int64
+	evaluated []program.Typed // and not logged yet
 }
 
 func must[T any](v T, err error) T {
@@ -46,7 +49,7 @@ func must[T any](v T, err error) T {
 
 func newGroup(t testing.TB, document string) *group {
 	cache := store.NewCache(160 << 20)
-	g := &group{TB: t, env: must(lang.NewEnv())}
+	g := &group{TB: t, nowMillis: 1, env: must(lang.NewEnv())}
 	g.store.Store = must(store.Open(store.Options{Dir: "db", FS: vfs.NewMem(), MemTableBytes: 8 << 20, Cache: cache, TableEnd: engine.TableEnd}))
 	t.Cleanup(func() {
 		g.pool.Close()
@@ -56,7 +59,7 @@ func newGroup(t testing.TB, document string) *group {
 		cache.Close()
 	})
 	g.machine = must(engine.Open(g.store, engine.Options{Local: 1, Env: g.env}))
-	if strings.Contains(document, "decimal") || strings.Contains(document, "time_zones") { // the other tests also cover what early languages could store
+	if strings.HasPrefix(document, "# ordered") || strings.Contains(document, "decimal") || strings.Contains(document, "time_zones") { // the other tests also cover what early languages could store
 		g.apply(entry.Encode(&entry.Format{TimeMillis: 1, Version: engine.NewestFormat}))
 	}
 	g.setSchema(document)
@@ -69,7 +72,7 @@ func (g *group) setSchema(document string) {
 		g.Fatal(problems)
 	}
 	stored := doc.Canonical()
-	if len(doc.Zones()) > 0 {
+	if len(doc.Zones()) > 0 || strings.HasPrefix(document, "# ordered") {
 		stored = doc.Stored()
 	}
 	g.apply(entry.Encode(&entry.Schema{Origin: entry.Origin{Proposer: 1, Sequence: g.index + 1}, Document: stored, TimeMillis: 1}))

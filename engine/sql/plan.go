@@ -149,7 +149,7 @@ func (t *table) BestIndex(info *sqlite3.IndexInfo) error {
 	e := estimator{s, checks}
 	best := t.plan(nil, e, terms, info)
 	for _, x := range t.Indexes {
-		if p := t.plan(x, e, terms, info); p.withSort() < best.withSort() {
+		if p := t.plan(x, e, terms, info); p.withSort() < best.withSort() && t.Table != t.conn.run.byKey {
 			best = p
 		}
 	}

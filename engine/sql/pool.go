@@ -30,13 +30,16 @@ type Pool struct {
 	idle   []*conn // the most recently used is last
 	closed bool
 
+	writes     map[writeKey]*write
+	writeBytes int
+
 	samples sampleCache
 }
 
 // Query starts a statement. The view must stay open until the Rows are closed. If the statement
 // is wrong or exceeds a limit, the error of Query or Rows.Err is a *program.Refusal.
 func (p *Pool) Query(view *engine.View, request *Request, o Options) (*Rows, error) {
-	r := &Rows{pool: p, conn: p.take(view.Compiled(), request.SchemaOrder), run: run{Options: o, view: view}}
+	r := &Rows{pool: p, conn: p.take(view.Compiled(), request.SchemaOrder), run: run{Options: o, view: view, derived: request.derived}}
 	r.conn.run, r.run.samples = &r.run, &p.samples
 	r.fail(guard(func() error {
 		if err := r.start(request); err != nil || !r.conn.forgetForeignPlan() {

@@ -29,6 +29,7 @@ type Request struct {
 
 	written *Request // has the text of each parameter that is a double, and true for a decimal; may be nil
 	types   string   // lists the decimals, because a statement is adapted to them
+	derived *derived // nil unless it is a part of a statement that writes
 }
 
 // ParseRequest reads {"sql": …, "params": …, "text_types": …}. Its error is a *program.Refusal.
@@ -39,26 +40,38 @@ func ParseRequest(raw []byte) (*Request, error) {
 		Params jsontext.Value `json:"params"`
 		Types  jsontext.Value `json:"text_types"`
 	}
-	err := json.Unmarshal(raw, &doc, json.RejectUnknownMembers(true))
+	if err := decodeBody(raw, &doc, form); err != nil {
+		return nil, err
+	}
+	return newRequest(doc.SQL, doc.Params, doc.Types)
+}
+
+// decodeBody reads a request. form says how to write it.
+func decodeBody(raw []byte, doc any, form string) error {
+	err := json.Unmarshal(raw, doc, json.RejectUnknownMembers(true))
 	if wrong, ok := errors.AsType[*json.SemanticError](err); ok {
-		return nil, malformed("%s is unknown or has the wrong type: %s", cmp.Or(string(wrong.JSONPointer), "the body"), form)
+		return malformed("%s is unknown or has the wrong type: %s", cmp.Or(string(wrong.JSONPointer), "the body"), form)
 	}
 	if err != nil {
-		return nil, malformed("the body is not valid JSON (%s): %s", strings.TrimPrefix(err.Error(), "jsontext: "), form)
+		return malformed("the body is not valid JSON (%s): %s", strings.TrimPrefix(err.Error(), "jsontext: "), form)
 	}
-	r := &Request{Text: doc.SQL, written: &Request{Named: map[string]value.Value{}}}
-	switch doc.Params.Kind() {
+	return nil
+}
+
+func newRequest(text string, params, types jsontext.Value) (r *Request, err error) {
+	r = &Request{Text: text, written: &Request{Named: map[string]value.Value{}}}
+	switch params.Kind() {
 	case 0, 'n':
 	case '[':
 		var list []parameter
-		err = json.Unmarshal(doc.Params, &list)
+		err = json.Unmarshal(params, &list)
 		for _, p := range list {
 			r.Positional = append(r.Positional, p.value)
 			r.written.Positional = append(r.written.Positional, p.written)
 		}
 	case '{':
 		var named map[string]parameter
-		err = json.Unmarshal(doc.Params, &named)
+		err = json.Unmarshal(params, &named)
 		r.Named = make(map[string]value.Value, len(named))
 		for name, p := range named {
 			r.Named[name], r.written.Named[name] = p.value, p.written
@@ -69,7 +82,7 @@ func ParseRequest(raw []byte) (*Request, error) {
 	if wrong, ok := errors.AsType[*json.SemanticError](err); ok {
 		return nil, malformed("/params%s: %v", wrong.JSONPointer, wrong.Err)
 	}
-	return r, cmp.Or(err, r.markDecimals(doc.Types))
+	return r, cmp.Or(err, r.markDecimals(types))
 }
 
 // markDecimals reads text_types. SQL reads the other types from their text, and lists stay JSON.
@@ -130,6 +143,9 @@ func (p *parameter) UnmarshalJSON(raw []byte) (err error) {
 
 // arguments returns a value for each of a statement's parameters. A name is empty for a plain ?.
 func (r *Request) arguments(names []string) ([]value.Value, error) {
+	if r.derived != nil { // it may leave out the last ones
+		return r.Positional[:len(names)], nil
+	}
 	if len(r.Named) > 0 {
 		return r.namedArguments(names)
 	}

@@ -30,6 +30,7 @@ type Rows struct {
 	values []value.Value
 	seen   []uint // by column: a bit for each lang.Kind among its values
 	done   bool
+	misfit string // why a value of the present row doesn't fit its target
 }
 
 func (r *Rows) start(request *Request) error {
@@ -63,6 +64,9 @@ func (r *Rows) start(request *Request) error {
 	if r.names = s.columns; r.run.explain {
 		r.names = []string{"step", "parent", "plan"}
 	}
+	if d := r.run.derived; d != nil && d.into != nil && len(d.into) != len(r.names) {
+		return invalid("the SELECT has %d values for %d columns", len(r.names), len(d.into))
+	}
 	r.values, r.seen = make([]value.Value, len(r.names)), make([]uint, len(r.names))
 	for i, v := range args {
 		if err := bind(s.Stmt, i+1, v); err != nil {
@@ -94,6 +98,9 @@ func (r *Rows) step() error {
 		r.values = []value.Value{value.OfInt(s.ColumnInt64(0)), value.OfInt(s.ColumnInt64(1)), value.OfString(plan)}
 		r.seen = []uint{1 << lang.KInt, 1 << lang.KInt, 1 << lang.KString}
 		return nil
+	}
+	if d := r.run.derived; d != nil && d.into != nil {
+		return r.stepInto(d.into)
 	}
 	size := 0
 	for i, kind := range s.kinds {

@@ -48,6 +48,8 @@ type Options struct {
 	// Access is called once for each table of the statement. It returns an error if the caller
 	// may not read the table, and a filter if the caller may read only some rows.
 	Access func(*schema.Table) (engine.RowFilter, error)
+
+	byKey *schema.Table // is read without its indexes, for a batch
 }
 
 // run is the state of one execution of a statement.
@@ -56,6 +58,7 @@ type run struct {
 	view      *engine.View
 	statement *statement
 	explain   bool
+	derived   *derived // nil unless it is a part of a statement that writes
 	filters   map[*schema.Table]engine.RowFilter
 	joins
 

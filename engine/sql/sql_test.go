@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -17,7 +18,7 @@ import (
 	"lockstep/engine/value"
 )
 
-// In a transcript, each line of sql and explain is a statement, with its params after " @ ".
+// In a transcript, each line of sql and explain is a statement, with its params after " @ ". See group.write for more commands.
 func TestTranscripts(t *testing.T) {
 	datadriven.Walk(t, "testdata", func(t *testing.T, path string) {
 		var g *group
@@ -32,6 +33,8 @@ func TestTranscripts(t *testing.T) {
 				for row := range strings.Lines(d.Input) {
 					g.insert(d.CmdArgs[0].Key, row)
 				}
+			case d.Cmd == "time":
+				g.nowMillis = must(time.Parse(time.RFC3339, d.Input)).UnixMilli()
 			default:
 				for line := range strings.SplitSeq(d.Input, "\n") {
 					fmt.Fprintln(&out, g.answer(d.Cmd, line))
@@ -43,6 +46,9 @@ func TestTranscripts(t *testing.T) {
 }
 
 func (g *group) answer(command, line string) string {
+	if slices.Contains([]string{"execute", "evaluate", "submit", "batches"}, command) {
+		return g.write(command, line)
+	}
 	if text, params, _ := strings.Cut(line, " @ "); command != "body" {
 		line = fmt.Sprintf(`{"sql": %q, "params": %s}`, text, cmp.Or(params, "null"))
 	}

@@ -68,7 +68,7 @@ func (t *table) statistics() (*statistics, error) {
 		return t.count()
 	}
 	if r.statistics[t.Table] == nil { // all plans of a statement must agree
-		s, err := r.samples.of(r.view, t.Table)
+		s, err := r.samples.of(r.view.Committed(), t.Table)
 		if err != nil {
 			return nil, err
 		}
@@ -124,7 +124,7 @@ func (t *table) count() (*statistics, error) {
 		return t.counted, nil
 	}
 	count := 0.0
-	c := t.conn.run.view.Cursor(t.Table, nil, nil, func() error { count++; return nil })
+	c := t.conn.run.view.Committed().Cursor(t.Table, nil, nil, func() error { count++; return nil })
 	defer c.Close()
 	err := c.Start(&engine.Range{}, false)
 	for err == nil && c.Valid() && count < countedRows {

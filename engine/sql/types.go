@@ -175,6 +175,8 @@ func bind(s *sqlite3.Stmt, number int, v value.Value) error {
 		return s.BindInt64(number, v.Int())
 	case value.Double:
 		return s.BindFloat(number, v.Double())
+	case value.Bytes:
+		return s.BindBlob(number, append([]byte{}, v.Str()...))
 	case value.Uint:
 		if v.Uint() > math.MaxInt64 {
 			return s.BindText(number, uintText(v.Uint()))

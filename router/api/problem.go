@@ -107,6 +107,7 @@ var rules = [...]rule{
 	{"already_exists", 409, "It already exists with a different definition", false, notApplied, false},
 	{"fenced", 409, "The task is held under another epoch", false, notApplied, false},
 	{"row_held", 409, "A transaction across groups holds the rows", true, notApplied, true},
+	{"contended", 409, "Other transactions kept changing what it read", false, notApplied, false},
 	{"already_committed", 409, "The transaction has already committed", false, notApplied, false},
 	{"lease_lost", 409, "The receipt is no longer valid", false, notApplied, false},
 	{"topic_full", 409, "The topic is full", false, notApplied, false},

@@ -36,6 +36,7 @@ const (
 	Steps   = "(steps)"
 	Hidden  = "(hidden)"
 	imports = "(import)"
+	writes  = "(execute)"
 	other   = "(other)"
 )
 
@@ -110,6 +111,8 @@ func (t *Table) Executed(x *engine.Execution) {
 	name := cmp.Or(x.Program.Name, Steps)
 	if x.Program.ImportsInto() != nil {
 		name = imports
+	} else if x.Program.IsSQL() {
+		name = writes
 	}
 	t.Add(Transaction, name, x, nil)
 }
@@ -127,7 +130,7 @@ func (t *Table) Add(kind Kind, name string, x *engine.Execution, request []byte)
 	raise(&c.maxNanos, nanos)
 	raise(&c.share, math.Float64bits(x.Used.Share))
 	slow := time.Duration(nanos) >= slowRead || kind == Transaction && time.Duration(nanos) >= slowTransaction
-	near := x.Used.Share >= nearShare && kind != SQL && name != Steps && name != imports
+	near := x.Used.Share >= nearShare && kind != SQL && name != Steps && name != imports && name != writes
 	if x.Abort == nil && !slow && !near {
 		return
 	}

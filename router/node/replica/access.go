@@ -79,7 +79,7 @@ func (c *Replica) Judge(who access.Who, t *program.Typed) api.Judgement {
 // applications would push all else out of it.
 func (c *Replica) audited(who access.Who, t *program.Typed) *api.AuditedBatch {
 	d := c.set.Hooks.Directory()
-	if !d.On || !program.IsOver(t.Source) && !(program.IsImport(t.Source) && d.Find(who).May(callers.Administer, c.Group)) {
+	if !d.On || !program.IsOver(t.Source) && !program.IsSQL(t.Source) && !(program.IsImport(t.Source) && d.Find(who).May(callers.Administer, c.Group)) {
 		return nil
 	}
 	p := programOf(c.State.Compiled(), t)
@@ -93,6 +93,10 @@ func (c *Replica) audited(who access.Who, t *program.Typed) *api.AuditedBatch {
 	}
 	switch {
 	case err != nil:
+	case p.IsSQL():
+		if ev := p.Evaluation(params); ev != nil && ev.Batch != nil && !ev.Batch.Status {
+			return &api.AuditedBatch{Action: "post run", Target: fmt.Sprintf("%s, run %d", ev.Batch.Title, ev.Batch.Before.Run)}
+		}
 	case p.Over != nil && p.Over.Batch(params).Rows > 0:
 		return &api.AuditedBatch{Action: "post run", Target: fmt.Sprintf("%s over %s, run %d", p.Over.Procedure.Name, p.Over.Table.Name, p.Over.Batch(params).Run)}
 	case p.Over == nil && !param("dry_run").Bool():

@@ -59,7 +59,7 @@ func (c *Replica) OperateAll(ctx context.Context, ops []program.Typed) []order.A
 // checkFormat refuses an operation that older programs in the cluster can't execute. If only the
 // group lags behind the cluster's format, the request waits for it.
 func (c *Replica) checkFormat(t *program.Typed) *program.Refusal {
-	if !program.IsOperation(t.Source) {
+	if !program.IsOperation(t.Source) && !program.IsSQL(t.Source) {
 		return nil
 	}
 	format := max(c.State.Position().Format, c.set.Catalog.ClusterFormat())
@@ -70,7 +70,11 @@ func (c *Replica) checkFormat(t *program.Typed) *program.Refusal {
 	if p == nil || engine.FormatFor(p) <= format {
 		return nil
 	}
-	return &program.Refusal{Status: 422, Code: program.CodeInvalid, Detail: upgrade.Refusal(p.Operation.Name+" needs", engine.FormatFor(p))}
+	what := "SQL that writes"
+	if p.Operation != nil {
+		what = p.Operation.Name
+	}
+	return &program.Refusal{Status: 422, Code: program.CodeInvalid, Detail: upgrade.Refusal(what+" needs", engine.FormatFor(p))}
 }
 
 // executeTyped orders a transaction without a caller, and types it again if the schema has changed.

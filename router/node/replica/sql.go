@@ -63,3 +63,11 @@ func (rs *Set) Revisions() (sum uint64) {
 	}
 	return sum
 }
+
+// AccessPrint identifies the access table by which RowFilter hides rows.
+func (v *View) AccessPrint() uint64 {
+	if v.Rules == nil {
+		return 0
+	}
+	return v.Rules.fingerprint
+}

@@ -1,0 +1,315 @@
+package engine
+
+import (
+	"cmp"
+	"errors"
+	"regexp"
+	"slices"
+
+	"lockstep/engine/entry"
+	"lockstep/engine/lang"
+	"lockstep/engine/program"
+	"lockstep/engine/schema"
+	"lockstep/engine/value"
+)
+
+// DraftOptions has what the log's entry would give a transaction.
+type DraftOptions struct {
+	ID         entry.ID // zero if it has none yet
+	TimeMillis int64
+	Seed       [16]byte
+	Access     uint64 // the print of the access table by which the node hides rows
+}
+
+// Draft is a SQL transaction while a node evaluates it on a snapshot. It records what its View reads, and
+// collects the writes. Those run on a scratch state only if something reads them, so values that the engine
+// gives to rows, such as the numbers of sequences, usually cause no conflict. It checks no rights, because the log does.
+//
+// After an error from Read, Flush or End, only Typed may be called. It is not safe for concurrent use.
+type Draft struct {
+	DraftOptions
+	base, view *View
+	reads      readSet
+	changes    changedKeys
+	window     *window // nil unless it is a batch
+
+	ev         program.Evaluation
+	statements []*draftStatement
+	applied    int // statements that the scratch state has in full
+	rows, size int // of all writes and results
+
+	scratch *executor // nil until it is needed
+	run     *program.SQLRun
+}
+
+type draftStatement struct {
+	program.Statement
+	table   *program.SQLTable
+	reach   []*schema.Table // that it may change
+	pending []draftWrite    // not in Writes yet
+	ended   bool
+
+	before  program.Savepoint // nil until the scratch state has begun it
+	effects map[*schema.Table][]byte
+	seen    []*schema.Table // its changes of these must be the same in the log
+}
+
+type draftWrite struct {
+	program.Write
+	number int // in the transaction, from 1
+	fields []value.Value
+	given  []bool
+}
+
+// ErrDraftEnded means that only the log can tell what becomes of a transaction.
+var ErrDraftEnded = errors.New("a statement has aborted on the node")
+
+// Draft begins a transaction. The view must have a schema.
+func (v *View) Draft(o DraftOptions) *Draft {
+	d := &Draft{DraftOptions: o, base: v, view: v.Clone()}
+	d.view.reader, d.view.draft = draftReader{v.reader, &d.changes}, d
+	d.ev.Access = o.Access
+	return d
+}
+
+// View shows the snapshot with the writes so far, for the tables that were passed to Read.
+func (d *Draft) View() *View { return d.view }
+
+// Committed returns the view without the writes of a Draft. Its reads are not recorded.
+func (v *View) Committed() *View {
+	if v.draft != nil {
+		return v.draft.base
+	}
+	return v
+}
+
+// Use notes that the caller needs the right to read a table. filtered says that it sees only some rows.
+func (d *Draft) Use(t *schema.Table, filtered bool) {
+	d.place(t)
+	d.ev.Filtered = d.ev.Filtered || filtered
+}
+
+func (d *Draft) place(t *schema.Table) int {
+	at := slices.IndexFunc(d.ev.Tables, func(used *program.SQLTable) bool { return used.Table == t })
+	if at < 0 {
+		at, d.ev.Tables = len(d.ev.Tables), append(d.ev.Tables, &program.SQLTable{Table: t})
+	}
+	return at
+}
+
+// Read prepares the view for reads of a table. With own, they may see the writes of the present statement.
+func (d *Draft) Read(t *schema.Table, own bool) error {
+	for i, s := range d.statements {
+		if (s.ended || own) && slices.Contains(s.reach, t) && (s.before != nil || len(s.pending) > 0) {
+			if !slices.Contains(s.seen, t) {
+				s.seen = append(s.seen, t)
+			}
+			if _, err := d.flush(i); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// Begin starts a statement that writes a table, or with nil one that only reads. expect is -1 or its number of changes.
+func (d *Draft) Begin(t *schema.Table, deletes bool, expect int64) {
+	s := &draftStatement{Statement: program.Statement{Table: -1, Expect: expect}}
+	if d.statements = append(d.statements, s); t == nil {
+		return
+	}
+	s.Table, s.reach = d.place(t), []*schema.Table{t}
+	s.table = d.ev.Tables[s.Table]
+	if s.table.Writes = true; deletes {
+		s.table.Deletes, s.reach = true, append(s.reach, t.Cascades()...)
+	}
+}
+
+func (d *Draft) present() *draftStatement { return d.statements[len(d.statements)-1] }
+
+// Step returns the step in the aborts of the present statement.
+func (d *Draft) Step() string { return program.StatementStep(len(d.statements) - 1) }
+
+// Add adds a write to the present statement, and keeps the slices. They have an element for each column.
+// The error is an abort.
+func (d *Draft) Add(w program.Write, fields []value.Value, given []bool) error {
+	s := d.present()
+	d.rows++
+	s.pending = append(s.pending, draftWrite{w, d.rows, fields, given})
+	for _, v := range fields {
+		d.size += v.Size().Bytes + v.Size().Nodes
+	}
+	if d.rows > program.MaxRowsRead || d.size > program.MaxBytesWritten {
+		return program.OverBudget(d.Step())
+	}
+	return nil
+}
+
+// Return adds a row to the result of the present statement. The error is an abort.
+func (d *Draft) Return(row []value.Value) error {
+	s := d.present()
+	before := len(s.Rows)
+	s.Rows = value.AppendBinary(s.Rows, value.OfList(slices.Clone(row)))
+	if d.size += len(s.Rows) - before; len(s.Rows) > 2*value.MaxBytes || d.size > program.MaxBytesWritten {
+		return program.ResultTooLarge(d.Step())
+	}
+	return nil
+}
+
+// End completes the present statement. The engine returns the plain columns of its written rows, if there are any.
+func (d *Draft) End(columns []program.ResultColumn, plain []int, warnings []string) error {
+	s := d.present()
+	s.ended, s.Columns, s.Warnings = true, columns, warnings
+	for _, column := range plain {
+		s.Returning = append(s.Returning, s.table.Place(column))
+	}
+	if s.before == nil {
+		return nil
+	}
+	_, err := d.Flush()
+	return err
+}
+
+var (
+	usesID       = regexp.MustCompile(`\btx\s*\.\s*id\b`)
+	usesRevision = regexp.MustCompile(`\btx\s*\.\s*revision\b`)
+)
+
+// Complete gives the next row of the present statement its defaults, so that the log has those that the node has seen.
+func (d *Draft) Complete(fields []value.Value, given []bool) error {
+	return d.complete(d.present().table.Table, d.rows+1, fields, given)
+}
+
+func (d *Draft) complete(t *schema.Table, number int, fields []value.Value, given []bool) error {
+	for i := range t.Columns {
+		c := &t.Columns[i]
+		switch {
+		case given[i] || c.Default == nil:
+			continue
+		case usesRevision.MatchString(c.Default.Source()):
+			return &program.Abort{Code: program.CodeInvalid, Step: d.Step(), Message: "the default of " + t.Name + "." + c.Name +
+				" has the transaction's revision, which SQL can't read before the commit: give the column a value, or read the table in another transaction"}
+		case d.ID.IsZero() && usesID.MatchString(c.Default.Source()):
+			d.statements, d.ev.Open = nil, true // the router names the transaction, and it is evaluated again
+			return ErrDraftEnded
+		}
+		e := d.scratchState()
+		if v, fault := program.EvalDefault(&e.frame, c.Default, number); fault == nil { // or else the write aborts
+			fields[i], given[i] = v, true
+		}
+	}
+	return nil
+}
+
+func (d *Draft) scratchState() *executor {
+	if d.scratch == nil {
+		e := &executor{revision: d.base.pos.Revision + 1}
+		e.rows.Init(d.base.reader, forRows(d.base.reader), func() int { return 0 })
+		e.init(nil, nil, &drops{}, nil)
+		e.rows.Begin()
+		e.limits, e.meter = program.DefaultLimits(), lang.Meter{Limit: program.CostLimit}
+		e.tx = lang.Tx{Item: &d.ID, Revision: int64(e.revision), Seed: d.Seed, Now: instant(max(d.TimeMillis, d.base.pos.NowMillis))}
+		e.frame.Slots = make([]value.Value, schema.FirstSlot)
+		d.scratch, d.run = e, program.NewSQLRun(&e.frame, e, &e.limits, e.markSQL)
+	}
+	return d.scratch
+}
+
+// Flush makes all writes so far on the scratch state, and returns the row of the last one.
+func (d *Draft) Flush() (value.Value, error) { return d.flush(len(d.statements) - 1) }
+
+func (d *Draft) flush(last int) (row value.Value, err error) {
+	for ; d.applied <= last; d.applied++ {
+		s, e := d.statements[d.applied], d.scratchState()
+		if s.before == nil {
+			s.before = e.markSQL()
+			d.run.Begin(s.table, d.applied)
+		}
+		from := e.savepoint()
+		var abort *program.Abort
+		for ; len(s.pending) > 0 && abort == nil && err == nil; s.pending = s.pending[1:] {
+			w := &s.pending[0]
+			if w.Kind == program.Insert {
+				if err := d.complete(s.table.Table, w.number, w.fields, w.given); err != nil {
+					return row, err
+				}
+			}
+			row, abort, err = d.run.Write(s.encode(w))
+		}
+		if s.Partial = abort != nil; s.ended && abort == nil && err == nil {
+			abort, err = d.run.End()
+		}
+		if abort != nil && err == nil {
+			s.pending, d.statements, d.ev.Open, err = nil, d.statements[:d.applied+1], true, ErrDraftEnded
+		}
+		if d.changes.add(&e.rows, from.rows); err != nil || !s.ended {
+			return row, err
+		}
+		s.effects = map[*schema.Table][]byte{}
+		for _, t := range s.reach {
+			s.effects[t] = s.before.Effect(t)
+		}
+	}
+	return row, nil
+}
+
+func (s *draftStatement) encode(w *draftWrite) program.Write {
+	w.Cells = s.table.Cells(w.fields, w.given)
+	s.Writes = append(s.Writes, w.Write)
+	return w.Write
+}
+
+// Again returns a transaction that has only the recorded outcome of its id, if there is one.
+func Again() program.Typed { return (&program.Evaluation{Open: true}).Typed() }
+
+// Typed returns the transaction in the form for the log. failed is the error that has ended its evaluation, if
+// any. An abort is logged with the reads that led to it, because another attempt may yet commit.
+func (d *Draft) Typed(failed error) (program.Typed, error) {
+	ev := &d.ev
+	abort, aborted := errors.AsType[*program.Abort](failed)
+	if aborted && !ev.Open {
+		abort = &program.Abort{Code: abort.Code, Step: cmp.Or(abort.Step, d.Step()), Message: abort.Message}
+	}
+	switch {
+	case ev.Open:
+	case !aborted && failed != nil:
+		return program.Typed{}, failed
+	case aborted && ev.Batch != nil:
+		ev.End, d.present().pending = *abort, nil
+	case aborted && (abort.Code == program.CodeCostExceeded || abort.Code == program.CodeLimitExceeded): // a busy table must not hide it
+		ev.End, d.statements, d.reads = *abort, nil, readSet{}
+	case aborted:
+		ev.End, d.statements = *abort, d.statements[:len(d.statements)-1]
+	}
+	for _, s := range d.statements {
+		for i := range s.pending {
+			s.encode(&s.pending[i])
+		}
+		for _, t := range s.seen {
+			if digest := s.effects[t]; digest != nil {
+				s.Effects = append(s.Effects, program.Effect{Table: d.place(t), Digest: digest})
+			}
+		}
+		ev.Statements = append(ev.Statements, s.Statement)
+	}
+	err := d.certify()
+	return ev.Typed(), err
+}
+
+// Contested returns the keys at which the reads of tables begin that the transaction also writes. It
+// competes for them with others that have the same. Call it after Typed.
+func (d *Draft) Contested() (keys []string) {
+	for _, r := range d.ev.Reads {
+		if d.ev.Tables[r.Table].Writes {
+			keys = append(keys, string(r.Low))
+		}
+	}
+	for _, s := range d.statements {
+		for _, t := range s.seen {
+			if len(t.Sequences) > 0 {
+				keys = append(keys, t.Name)
+			}
+		}
+	}
+	return keys
+}

@@ -1,0 +1,110 @@
+package engine
+
+import (
+	"bytes"
+	"cmp"
+
+	"lockstep/engine/keyspace"
+	"lockstep/engine/program"
+	"lockstep/engine/schema"
+	"lockstep/engine/value"
+)
+
+// window limits the cursors of a batch to some keys of its table. Their reads aren't recorded, because
+// the log certifies each written row, and a row that doesn't match has had its turn.
+type window struct {
+	table *schema.Table
+	keySpan
+	// While probing, cursors find nothing, and only tell which keys the statement asks for.
+	probing bool
+	asked   []*keySpan
+	ranges  []keySpan
+}
+
+func (w *window) admit(low, high []byte) (from, to []byte, some bool) {
+	if high == nil {
+		high = append(bytes.Clone(low), 0)
+	}
+	if w.probing {
+		w.asked = append(w.asked, &keySpan{bytes.Clone(low), bytes.Clone(high)})
+		return nil, nil, false
+	}
+	return w.cut(keySpan{low, high})
+}
+
+func (r keySpan) cut(other keySpan) (low, high []byte, some bool) {
+	if low, high = r.low, r.high; bytes.Compare(other.low, low) > 0 {
+		low = other.low
+	}
+	if bytes.Compare(other.high, high) < 0 {
+		high = other.high
+	}
+	return low, high, bytes.Compare(low, high) < 0
+}
+
+// BeginBatch makes the present statement, which must be the only one, a batch of a run. It completes b. The
+// statement must then be probed: it runs once without finding rows of its table, before the first Window.
+// It must read that table only by its key, and only in its outermost loop.
+func (d *Draft) BeginBatch(b *program.Batch, run int64) (err error) {
+	t := d.present().table.Table
+	d.ev.Batch, d.window = b, &window{table: t, probing: true}
+	if b.Before, err = loadSQLRun(d.base.Records(), t, b.Name); err != nil || b.Status {
+		return err
+	}
+	if b.Starts = run == b.Before.Run+1; b.Starts {
+		b.Before = program.RunProgress{NowMillis: d.TimeMillis}
+		all := spanBounds(t, &program.Span{})
+		it := d.base.reader.NewIter(all.low, all.high)
+		if it.Last() { // the run ends although the table grows
+			b.Before.End = string(it.Key()[keyspace.PrefixBytes:]) + "\x00"
+		}
+		err = keyspace.Close(it, it.Err())
+	} else if run != b.Before.Run { // the log refuses it
+		b.Before = program.RunProgress{}
+	}
+	b.Before.Run, b.Next = run, b.Before.Next
+	return err
+}
+
+// Window lets the statement see the next rows from an encoded key on, of those that it asks for. It returns the key after them.
+func (d *Draft) Window(from string, rows int) (to string, err error) {
+	w := d.window
+	if w.probing {
+		w.probing, w.ranges = false, merged(w.asked)
+	}
+	prefix, end := keyspace.Prefix(keyspace.Rows, w.table.ID), d.ev.Batch.Before.End
+	w.keySpan = keySpan{append(bytes.Clone(prefix), from...), append(prefix, end...)}
+	for _, r := range w.ranges {
+		if low, high, some := w.cut(r); some && rows >= 0 && err == nil {
+			err = snapshotRows{d.base}.scanEntries(low, high, func(key, _ []byte) (bool, error) {
+				if rows--; rows < 0 {
+					w.high = bytes.Clone(key)
+				}
+				return rows >= 0, nil
+			})
+		}
+	}
+	return string(w.high[keyspace.PrefixBytes:]), err
+}
+
+// Obstacle returns the abort of a restrict that is in the way of deleting a row, or nil. It calls step for each row.
+func (v *View) Obstacle(t *schema.Table, key []value.Value, step func() error) (*program.Abort, error) {
+	return program.Obstacle(viewReferences{v, step}, t, key)
+}
+
+type viewReferences struct {
+	view *View
+	step func() error
+}
+
+func (r viewReferences) Referred(f *schema.ForeignKey, key []value.Value) (value.Value, error) {
+	return r.view.Get(f.Target, key)
+}
+
+func (r viewReferences) Referring(f *schema.ForeignKey, key []value.Value, visit func(value.Value) bool) (failed error) {
+	err := r.view.Scan(f.Table, referringSpan(f, key), func(row value.Value) bool {
+		failed = r.step()
+		return failed == nil && visit(row)
+	})
+	return cmp.Or(err, failed)
+}

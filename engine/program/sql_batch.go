@@ -1,0 +1,151 @@
+package program
+
+import (
+	"errors"
+
+	"lockstep/engine/keys"
+	"lockstep/engine/record"
+	"lockstep/engine/value"
+)
+
+// These limits end a batch early, so that other transactions wait only briefly. They are part of the
+// meaning of the log.
+const (
+	batchCost   = CostLimit / 3
+	batchFailed = 100
+)
+
+// Batch makes an Evaluation one batch of a run: an UPDATE or DELETE of any size, in key order. The group
+// has the only cursor, so repeated and concurrent batches never get the same row.
+type Batch struct {
+	Name  string // a digest of the statement and its params
+	Title string // the statement without its values, for the audit log
+	// Before is the progress that the node started from. Its Run may be the next one.
+	Before RunProgress
+	// Next is the cursor after all writes.
+	Next       string
+	Starts     bool // the node found no such run
+	Status     bool // it only asks for the progress
+	SkipFailed bool
+}
+
+func (b *Batch) fields(c *record.Codec) {
+	record.Texts(c, &b.Name, &b.Title, &b.Next)
+	record.Flags(c, &b.Starts, &b.Status, &b.SkipFailed)
+	b.Before.Fields(c)
+}
+
+// RunProgress is what a group records about the latest run of a statement.
+type RunProgress struct {
+	Run       int64  // counts them from 1
+	Next, End string // encoded keys: the rows from Next on and before End are left
+	// Chosen means that some rows that depend on the row at Next are deleted. So that row follows,
+	// whether it still matches or not.
+	Chosen, Done     bool
+	Changed, Skipped int64
+	NowMillis        int64 // of its start, which is 'now' in all batches
+	LastMillis       int64 // of the last batch
+	Revised          int64 // changes when a column of its tables is converted
+}
+
+// Fields lists the fields for a codec.
+func (p *RunProgress) Fields(c *record.Codec) {
+	record.Numbers(c, &p.Run, &p.Changed, &p.Skipped, &p.NowMillis, &p.LastMillis, &p.Revised)
+	record.Texts(c, &p.Next, &p.End)
+	record.Flags(c, &p.Chosen, &p.Done)
+}
+
+// FailedRow is a row that a batch couldn't change.
+type FailedRow struct {
+	Key []value.Value
+	*Abort
+}
+
+// batchRun is the execution of one batch.
+type batchRun struct {
+	*SQLRun
+	*Batch
+	progress *RunProgress
+	failed   []FailedRow
+	worked   bool // an earlier row has used a part of the limits
+}
+
+// RunBatch makes the writes of a batch, and moves the progress past them. It stops before a row that has changed since
+// the node read it, so a busy table only makes batches smaller. An abort concerns the whole batch.
+func (r *SQLRun) RunBatch(ev *Evaluation, p *RunProgress) ([]FailedRow, *Abort, error) {
+	r.Begin(ev.Tables[ev.Statements[0].Table], 0)
+	b, writes := batchRun{SQLRun: r, Batch: ev.Batch, progress: p}, ev.Statements[0].Writes
+	for _, w := range writes {
+		if passed, abort, err := b.row(w); !passed {
+			return b.failed, abort, err
+		}
+	}
+	p.Next, p.Chosen, p.Done = b.Next, false, b.Next >= p.End
+	return b.failed, nil, nil
+}
+
+func (b *batchRun) full() bool {
+	return b.f.Meter.Used > batchCost || b.lim.Bytes < MaxBytesWritten/2
+}
+
+// row reports whether the cursor may pass the row of a write.
+func (b *batchRun) row(w Write) (passed bool, abort *Abort, err error) {
+	p, before := b.progress, b.mark()
+	key, old, abort, err := b.locate(w)
+	if key == nil || err != nil {
+		return false, abort, err
+	}
+	at := string(keys.AppendTuple(nil, key))
+	chosen := p.Chosen && p.Next == at
+	changed := !chosen && (old.IsNull() || old.Field(b.table.RevisionIndex()).Int() != w.Revision)
+	p.Next, p.Chosen = at, chosen
+	finished := true
+	switch {
+	case b.worked && (changed || abort != nil || b.full() || len(b.failed) == batchFailed):
+		return false, nil, nil
+	case abort != nil:
+		return false, b.explain(abort), nil
+	case changed:
+		return false, nil, &StaleError{Why: "other transactions kept changing the next row of " + b.table.Name}
+	case w.Misfit != "":
+		abort = &Abort{Code: CodeEvaluationError, Message: clip(w.Misfit)}
+	case old.IsNull(): // another transaction has deleted the chosen row
+	case w.Kind == Delete:
+		finished, abort, err = b.prune(key)
+	default:
+		if _, abort, err = b.change(w.Kind, key, old); abort == nil && err == nil {
+			abort, err = b.End()
+		}
+	}
+	if stopped, ok := errors.AsType[*Abort](err); ok {
+		abort, err = stopped, nil
+	}
+	switch {
+	case err != nil:
+		return false, nil, err
+	case b.worked && (!finished || abort != nil && abort.Code == CodeCostExceeded): // in the next batch, it has the limits for itself
+		before.Undo()
+		return false, nil, nil
+	case abort != nil && abort.Code == CodeForbidden: // never skipped: a caller without rights must not move the cursor
+		return false, b.explain(abort), nil
+	case abort != nil:
+		before.Undo()
+		if abort.Step = b.at; b.overLimits(abort) {
+			abort.Message = "this row alone exceeds the limits of a transaction"
+		}
+		if chosen {
+			abort.extend("; this row is half deleted: some rows that depended on it are gone")
+		}
+		if b.failed = append(b.failed, FailedRow{key, abort}); !b.SkipFailed {
+			return false, nil, nil
+		}
+		p.Skipped++
+	case !finished:
+		p.Chosen = true
+		return false, nil, nil
+	case !old.IsNull():
+		p.Changed++
+	}
+	b.worked, p.Next, p.Chosen = true, at+"\x00", false
+	return true, nil, nil
+}

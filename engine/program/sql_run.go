@@ -1,0 +1,257 @@
+package program
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+	"strconv"
+
+	"lockstep/engine/lang"
+	"lockstep/engine/schema"
+	"lockstep/engine/value"
+)
+
+// CodeUnexpectedChanges is the code of a statement that changes another number of rows than it expects.
+const CodeUnexpectedChanges = "unexpected_changes"
+
+// StaleError says why a SQL transaction must be evaluated again. It has no outcome yet.
+type StaleError struct {
+	Key string // in the store: where the read begins that gives other rows now; may be empty
+	Why string // names no key, because the caller may lack the right to see it
+}
+
+func (e *StaleError) Error() string { return e.Why }
+
+// Savepoint is a point within a transaction.
+type Savepoint interface {
+	// Undo undoes the writes since.
+	Undo()
+	// Effect returns a digest of the writes to a table since.
+	Effect(t *schema.Table) []byte
+}
+
+// SQLRun makes the writes of a SQL transaction, in the log or on a node's scratch state. They take
+// the paths of steps. References are followed at the end of each statement, as in SQL.
+type SQLRun struct {
+	run
+	mark func() Savepoint
+
+	at      string
+	table   *SQLTable
+	given   []bool        // by column, for the present row
+	written int           // rows, with the present one
+	early   []value.Value // the statement's rows that came before their targets
+	deleted []deletedRow  // and those that it has deleted
+}
+
+// NewSQLRun begins a transaction.
+func NewSQLRun(f *lang.Frame, st State, lim *Limits, mark func() Savepoint) *SQLRun {
+	return &SQLRun{run: run{f: f, st: st, lim: lim}, mark: mark}
+}
+
+// StatementStep returns the step in the aborts of a statement.
+func StatementStep(i int) string { return "statements[" + strconv.Itoa(i) + "]" }
+
+// The shapes of a result. They are read-only.
+var (
+	changesShape = value.NewShape("statement", []string{"changes"})
+	rowsShape    = value.NewShape("statement", []string{"changes", "columns", "rows"})
+	columnShape  = value.NewShape("column", []string{"name", "type"})
+)
+
+// Run executes the statements of an evaluation whose reads are certified. With trusting, their effects
+// need not be those that the node saw. The error may be a *StaleError.
+func (r *SQLRun) Run(ev *Evaluation, trusting bool) (value.Value, *Abort, error) {
+	results := make([]value.Value, len(ev.Statements))
+	for i := range ev.Statements {
+		s, before := &ev.Statements[i], r.mark()
+		rows, abort, err := r.statement(ev, i)
+		if abort != nil || err != nil {
+			return value.Value{}, abort, err
+		}
+		for _, effect := range s.Effects {
+			if t := ev.Tables[effect.Table].Table; !trusting && !bytes.Equal(before.Effect(t), effect.Digest) {
+				return value.Value{}, nil, &StaleError{Key: t.Name, Why: "other transactions kept changing the numbers or rows of " + t.Name + " that a later statement reads"}
+			}
+		}
+		results[i] = s.result(rows)
+	}
+	result := value.OfList(results)
+	switch {
+	case ev.Open:
+		return value.Value{}, nil, &StaleError{Why: "other transactions kept changing what decides whether a statement aborts"}
+	case ev.End.Code != "":
+		return value.Value{}, &Abort{Code: ev.End.Code, Step: ev.End.Step, Message: ev.End.Message}, nil
+	case result.TooLarge():
+		return value.Value{}, ResultTooLarge("statements"), nil
+	}
+	return result, nil, nil
+}
+
+// ResultTooLarge is the abort of statements that return more than an outcome can keep.
+func ResultTooLarge(at string) *Abort {
+	return &Abort{Code: CodeLimitExceeded, Step: at, Message: "the result is larger than an outcome may be: return fewer rows or columns, and read the rest with a query"}
+}
+
+// OverBudget is the abort of statements that change more than a transaction may.
+func OverBudget(at string) *Abort {
+	return &Abort{Code: CodeCostExceeded, Step: at, Message: "the statements change more than one transaction may, which is about 4,000 small rows: " +
+		`run a large UPDATE or DELETE with lockstep sql GROUP --write --batches "STATEMENT", and load many rows with lockstep import`}
+}
+
+// statement returns the rows of a statement's result.
+func (r *SQLRun) statement(ev *Evaluation, i int) (rows []value.Value, abort *Abort, err error) {
+	s := &ev.Statements[i]
+	var t *SQLTable
+	if s.Table >= 0 {
+		t = ev.Tables[s.Table]
+	}
+	r.Begin(t, i)
+	for rest := s.Rows; len(rest) > 0; {
+		var row value.Value
+		if row, rest, err = value.DecodeBinary(rest); err != nil {
+			return nil, r.misfit(), nil
+		}
+		rows = append(rows, row)
+	}
+	for _, w := range s.Writes {
+		row, abort, err := r.Write(w)
+		if abort != nil || err != nil {
+			return nil, abort, err
+		}
+		if len(s.Returning) > 0 {
+			rows = append(rows, r.returned(row, s.Returning))
+		}
+	}
+	if s.Partial {
+		return nil, nil, nil
+	}
+	if abort, err = r.End(); abort == nil && s.Expect >= 0 && s.Expect != int64(len(s.Writes)) {
+		abort = &Abort{Code: CodeUnexpectedChanges, Step: r.at,
+			Message: "the number of changed rows is " + itoa(len(s.Writes)) + ", and expect_changes is " + strconv.FormatInt(s.Expect, 10)}
+	}
+	return rows, abort, err
+}
+
+func (r *SQLRun) returned(row value.Value, places []int) value.Value {
+	fields := make([]value.Value, len(places))
+	for i, place := range places {
+		if place < 0 {
+			fields[i] = row.Field(r.table.RevisionIndex())
+		} else {
+			fields[i] = row.Field(r.table.columns[place])
+		}
+	}
+	return value.OfList(fields)
+}
+
+func (s *Statement) result(rows []value.Value) value.Value {
+	shape, fields := changesShape, []value.Value{value.OfInt(int64(len(s.Writes)))}
+	if len(s.Columns) > 0 {
+		columns := make([]value.Value, len(s.Columns))
+		for i, c := range s.Columns {
+			columns[i] = value.OfObject(columnShape, []value.Value{value.OfString(c.Name), value.OfString(c.Type)})
+		}
+		shape, fields = rowsShape, append(fields, value.OfList(columns), value.OfList(rows))
+	}
+	if len(s.Warnings) > 0 {
+		var warnings []value.Value
+		for _, text := range s.Warnings {
+			warnings = append(warnings, value.OfString(text))
+		}
+		shape, fields = value.NewShape("statement", append(slices.Clip(shape.Fields), "warnings")), append(fields, value.OfList(warnings))
+	}
+	return value.OfObject(shape, fields)
+}
+
+// Begin starts the i-th statement, which writes a table unless that is nil.
+func (r *SQLRun) Begin(t *SQLTable, i int) {
+	if r.at, r.table = StatementStep(i), t; t != nil {
+		r.given = make([]bool, len(t.Columns))
+	}
+}
+
+// misfit is for an entry that no node writes.
+func (r *SQLRun) misfit() *Abort {
+	return &Abort{Code: CodeInvalid, Step: r.at, Message: "the writes do not fit the group's schema"}
+}
+
+// Write makes one write of the present statement. It returns the new row, or the deleted one.
+func (r *SQLRun) Write(w Write) (value.Value, *Abort, error) {
+	key, old, abort, err := r.locate(w)
+	if abort == nil && err == nil {
+		old, abort, err = r.change(w.Kind, key, old)
+	}
+	return old, r.explain(abort), err
+}
+
+// locate decodes a write into r.fields, and reads its row.
+func (r *SQLRun) locate(w Write) (key []value.Value, old value.Value, abort *Abort, err error) {
+	t := r.table
+	r.written++
+	clear(r.given)
+	if !t.readCells(w.Cells, r.resetFields(len(t.Columns)+1), r.given) || w.Kind > Delete || !t.Writes || w.Kind == Delete && !t.Deletes {
+		return nil, old, r.misfit(), nil
+	}
+	for _, c := range t.Key {
+		if abort, err := r.complete(r.at, t.Table, c, r.given, value.Value{}, r.written); abort != nil || err != nil {
+			return nil, old, abort, err
+		}
+		key = append(key, r.fields[c])
+	}
+	if abort := r.checkKey(r.at, key); abort != nil {
+		return nil, old, abort, nil
+	}
+	old, abort, err = r.read(r.at, t.Table, key)
+	return key, old, abort, err
+}
+
+func (r *SQLRun) change(kind WriteKind, key []value.Value, old value.Value) (row value.Value, abort *Abort, err error) {
+	t := r.table.Table
+	switch {
+	case kind == Insert && !old.IsNull():
+		return row, alreadyExists(r.at, t, key), nil
+	case kind != Insert && old.IsNull():
+		return row, notFound(r.at, t, key), nil
+	case kind == Delete:
+		r.deleted = append(r.deleted, deletedRow{t, key})
+		abort, err = r.remove(r.at, t, key, old)
+		return old, abort, err
+	}
+	for c := range t.Columns {
+		if abort, err := r.complete(r.at, t, c, r.given, old, r.written); abort != nil || err != nil {
+			return row, abort, err
+		}
+	}
+	if abort, err = r.write(r.at, t, key, r.fields, old, schema.RowSlot); abort != nil && abort.stored {
+		r.early, abort = append(r.early, abort.row), nil
+	}
+	return r.f.Slots[schema.RowSlot], abort, err
+}
+
+// End applies the references to the writes of the present statement.
+func (r *SQLRun) End() (abort *Abort, err error) {
+	for i := 0; i < len(r.early) && abort == nil && err == nil; i++ {
+		var row value.Value // an upsert may have changed it again
+		if row, abort, err = r.read(r.at, r.table.Table, r.table.KeyOf(nil, r.early[i])); abort == nil && err == nil {
+			abort, err = r.checkReferences(r.at, r.table.Table, row, value.Value{})
+		}
+	}
+	if abort == nil && err == nil && len(r.deleted) > 0 {
+		abort, err = r.followDeletes(r.at, r.deleted...)
+	}
+	r.early, r.deleted = nil, nil
+	return r.explain(abort), err
+}
+
+// explain gives an abort its step, and one at a limit the remedy for SQL.
+func (r *SQLRun) explain(a *Abort) *Abort {
+	if a == nil {
+		return nil
+	}
+	if r.overLimits(a) && !a.ownMessage {
+		return OverBudget(r.at)
+	}
+	a.Step = cmp.Or(a.Step, r.at)
+	return a
+}

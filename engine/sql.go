@@ -1,0 +1,72 @@
+package engine
+
+import (
+	"bytes"
+	"crypto/sha256"
+
+	"lockstep/engine/access"
+	"lockstep/engine/entry"
+	"lockstep/engine/keyspace"
+	"lockstep/engine/outcome"
+	"lockstep/engine/overlay"
+	"lockstep/engine/program"
+	"lockstep/engine/schema"
+	"lockstep/engine/value"
+)
+
+// One node evaluates the statements of a SQL transaction on a snapshot (Draft). The log has what they
+// read and the rows to write, but no SQL. Each replica reads the same keys again (certify.go). If it
+// finds the same revisions, the transaction happens here in the log. If not, nothing is recorded.
+
+// digestBytes is the length of the digests in an Evaluation.
+const digestBytes = 16
+
+// runSQL runs a SQL transaction on the rows that its caller may write.
+func (e *executor) runSQL(it *entry.Item, prog *program.Program, rows program.State) (result value.Value, abort *program.Abort, err error) {
+	ev := prog.Evaluation(e.frame.Slots[0])
+	if ev == nil {
+		return result, &program.Abort{Code: program.CodeInvalid, Step: "statements", Message: "the transaction does not fit the group's schema"}, nil
+	}
+	who := access.Who{Name: it.ID.Caller, Token: it.Token}
+	cost, err := e.certify(who, ev)
+	if run := program.NewSQLRun(&e.frame, rows, &e.limits, e.markSQL); err == nil && ev.Batch != nil {
+		result, abort, err = e.runBatch(who, ev, run)
+	} else if err == nil {
+		result, abort, err = run.Run(ev, e.trying)
+	}
+	e.meter.Used += cost // it has its own limit
+	if stale, ok := err.(*program.StaleError); ok {
+		e.stale = true
+		return value.Value{}, &program.Abort{Code: outcome.CodeStale, Step: stale.Key, Message: stale.Why}, nil
+	}
+	return result, abort, err
+}
+
+// sqlSavepoint implements program.Savepoint.
+type sqlSavepoint struct {
+	e *executor
+	savepoint
+}
+
+func (e *executor) markSQL() program.Savepoint { return sqlSavepoint{e, e.savepoint()} }
+
+func (p sqlSavepoint) Undo() { p.e.rollbackTo(p.savepoint) }
+
+// Effect leaves out the revision, which the node can't know.
+func (p sqlSavepoint) Effect(t *schema.Table) []byte {
+	h := sha256.New()
+	var buf []byte
+	for _, u := range p.changes() {
+		if keyspace.NumberOf(u.Slot.Key) != t.ID {
+			continue
+		}
+		buf = value.AppendBinary(buf[:0], value.OfBytes(u.Slot.Key))
+		if row := u.Slot.Row; !row.IsNull() {
+			buf = keyspace.AppendRow(buf, t, 1, row)
+		}
+		h.Write(append(buf, 0))
+	}
+	return bytes.Clone(h.Sum(buf[:0])[:digestBytes])
+}
+
+func (p sqlSavepoint) changes() []overlay.Change { return p.e.rows.Changes(p.rows) }

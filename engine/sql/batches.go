@@ -1,0 +1,193 @@
+package sql
+
+import (
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/sqlc-dev/meyer/ast"
+
+	"lockstep/engine/program"
+	"lockstep/engine/schema"
+	"lockstep/engine/value"
+)
+
+// A batch looks at windows of its table's keys. They grow while few rows match.
+const (
+	maxWindowRows = 50_000
+	// maxBatchRows limits the rows that one batch looks at, so that it ends within a fraction of a second.
+	maxBatchRows  = 200_000
+	maxBatchBytes = program.MaxBytesWritten / 2
+	maxTitleBytes = 200
+)
+
+// Preview is what the rest of a run would do.
+type Preview struct {
+	Table   string `json:"table"`
+	Matches int64  `json:"matches"` // rows that it would change, without those of cascades
+	// Cascades are the tables that on_delete changes too.
+	Cascades []string `json:"cascades,omitempty"`
+	Obstacle string   `json:"obstacle,omitempty"` // a restrict that would stop it
+}
+
+// checkBatched refuses a statement whose meaning would depend on the batches.
+func (w *writer) checkBatched(tree ast.Node) (err error) {
+	changed := []*schema.Table{w.table}
+	switch {
+	case w.kind == program.Insert:
+		return invalid("only an UPDATE or a DELETE runs in batches: load many rows with lockstep import")
+	case w.returning != nil:
+		return w.invalidAt(w.returning[0], "a statement in batches returns no rows: leave out RETURNING")
+	case w.kind == program.Delete:
+		changed = append(changed, w.table.Cascades()...)
+	}
+	ast.Walk(tree, func(n ast.Node) bool {
+		if name, ok := n.(*ast.QualifiedName); ok && name != w.name {
+			for _, t := range changed {
+				if w.conn.table(lower(name.Name)) == t || essence(name.Name.Name) == essence(t.Name) {
+					err = w.invalidAt(name, "the run changes %s, so later batches would read other rows there than earlier ones: "+
+						"query that value first, and pass it as a parameter", t.Name)
+				}
+			}
+		}
+		return err == nil
+	})
+	return err
+}
+
+// identify names the run of a statement, whatever its spaces, comments and the case of its words.
+func identify(text string, args *arguments) (name, title string) {
+	h := sha256.New()
+	var words []string
+	for _, t := range tokens(text) {
+		word := t.text
+		if word[0] != '\'' {
+			word = foldCase(word)
+		}
+		fmt.Fprintf(h, "%q", word)
+		if strings.IndexByte("'0123456789", word[0]) >= 0 {
+			word = "?"
+		}
+		words = append(words, word)
+	}
+	for i, v := range args.values {
+		if v.Kind() == value.Double { // its digits may mean more
+			v = value.OfList([]value.Value{v, args.marks[i]})
+		}
+		h.Write(value.AppendBinary(nil, v))
+	}
+	title = strings.Join(words, " ")
+	return string(h.Sum(nil)[:16]), strings.ToValidUTF8(title[:min(len(title), maxTitleBytes)], "")
+}
+
+// batch finds the next rows of a run.
+func (e *evaluation) batch(s *Statement, o *Batches, preview bool) (p *Preview, err error) {
+	b := &program.Batch{Status: o.Rows == 0, SkipFailed: o.SkipFailed}
+	b.Name, b.Title = identify(s.Text, e.args)
+	if err := e.draft.BeginBatch(b, o.Run); err != nil {
+		return nil, err
+	}
+	if e.byKey = e.table; b.Before.NowMillis != 0 {
+		e.Now = time.UnixMilli(b.Before.NowMillis)
+	}
+	if _, err := e.find(0, 0); err != nil || b.Status { // the probe
+		return nil, err
+	}
+	if preview {
+		if p, err = e.preview(b); err != nil {
+			return nil, err
+		}
+	}
+	var found []newRow
+	if b.Before.Chosen {
+		found, err = e.chosen(b)
+	} else {
+		found, err = e.nextRows(b, o.Rows)
+	}
+	for i := 0; i < len(found) && err == nil; i++ {
+		row := &found[i]
+		err = e.draft.Add(program.Write{Kind: e.kind, Revision: row.revision, Misfit: row.misfit}, row.fields, row.given)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return p, e.draft.End(nil, nil, nil)
+}
+
+// chosen returns the half-deleted row.
+func (e *evaluation) chosen(b *program.Batch) ([]newRow, error) {
+	key, err := e.table.DecodeKey([]byte(b.Next))
+	row := e.emptyRow()
+	for i, v := range key {
+		column := e.table.Key[i]
+		row.fields[column], row.given[column] = v, true
+	}
+	b.Next += "\x00"
+	return []newRow{row}, err
+}
+
+// nextRows returns up to some rows in key order, and moves the batch's cursor past them.
+func (e *evaluation) nextRows(b *program.Batch, most int) (found []newRow, err error) {
+	for size, seen, bytes := most, 0, 0; b.Next < b.Before.End && 2*len(found) < most && seen < maxBatchRows && 2*bytes < maxBatchBytes; {
+		to, err := e.draft.Window(b.Next, size)
+		var rows []newRow
+		if err == nil {
+			rows, err = e.find(4*most, maxBatchBytes-bytes)
+		}
+		switch {
+		case errors.Is(err, errTooManyRows) && size > 1:
+			size, seen = max(1, size/8), maxBatchRows-1
+			continue
+		case errors.Is(err, errTooManyRows) && found == nil: // the log refuses that row
+		case errors.Is(err, errTooManyRows):
+			return found, nil
+		case err != nil:
+			return nil, err
+		}
+		slices.SortFunc(rows, func(a, b newRow) int { return strings.Compare(a.key, b.key) })
+		if found = append(found, rows...); len(found) > most {
+			found, to = found[:most], found[most].key
+		}
+		for i := range rows {
+			bytes += rows[i].bytes()
+		}
+		b.Next, seen, size = to, seen+size, min(2*size, maxWindowRows)
+	}
+	return found, nil
+}
+
+func (e *evaluation) preview(b *program.Batch) (p *Preview, err error) {
+	t := e.table
+	p = &Preview{Table: t.Name}
+	deletes := e.kind == program.Delete
+	for _, reached := range t.Cascades() {
+		if deletes {
+			p.Cascades = append(p.Cascades, reached.Name)
+		}
+	}
+	restricted := deletes && program.MayBeRestricted(t)
+	for from := b.Next; from < b.Before.End && err == nil; {
+		if from, err = e.draft.Window(from, maxWindowRows); err != nil {
+			break
+		}
+		last := "" // FROM may have several rows for one
+		err = e.each(e.rows.request(e.args, nil), false, func(rows *Rows) error {
+			key := rows.Values()[:len(t.Key)]
+			if text := string(value.AppendBinary(nil, value.OfList(key))); text != last {
+				p.Matches, last = p.Matches+1, text
+			}
+			if !restricted || p.Obstacle != "" {
+				return nil
+			}
+			abort, err := e.draft.View().Committed().Obstacle(t, key, func() error { return rows.run.charge(seekCost) })
+			if abort != nil {
+				p.Obstacle = abort.Message
+			}
+			return err
+		})
+	}
+	return p, err
+}

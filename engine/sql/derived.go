@@ -1,0 +1,139 @@
+package sql
+
+import (
+	"cmp"
+	"slices"
+	"sort"
+	"strconv"
+
+	"github.com/sqlc-dev/meyer/ast"
+
+	"lockstep/engine/lang"
+	"lockstep/engine/value"
+)
+
+// derived is a SELECT that is made of the parts of a statement that writes.
+type derived struct {
+	text   string
+	source string   // the statement, as its author wrote it
+	copies []copied // ascending
+	into   []target // for each column of the result, if they are written
+	given  []int    // the columns of a row that follow the author's parameters
+}
+
+// copied says that a text continues like its source from two positions on.
+type copied struct{ at, from int }
+
+// sourceOf returns the position in the source that is nearest to one in the text.
+func (d *derived) sourceOf(at int) int {
+	i := sort.Search(len(d.copies), func(i int) bool { return d.copies[i].at > at }) - 1
+	if i < 0 {
+		return 0
+	}
+	return min(d.copies[i].from+at-d.copies[i].at, len(d.source))
+}
+
+// cut replaces a part of the source, which may be empty.
+type cut struct {
+	start, end int
+	text       string
+}
+
+// deriver writes a derived statement.
+type deriver struct {
+	derived
+	buf    []byte
+	cuts   []cut // ascending
+	params int   // of the author
+}
+
+func (w *deriver) add(texts ...string) *deriver {
+	for _, text := range texts {
+		w.buf = append(w.buf, text...)
+	}
+	return w
+}
+
+func (w *deriver) cut(cuts ...cut) {
+	w.cuts = append(slices.Clip(w.cuts), cuts...)
+	slices.SortStableFunc(w.cuts, func(a, b cut) int { return cmp.Or(a.start-b.start, a.end-b.end) })
+}
+
+// copy adds a part of the source.
+func (w *deriver) copy(n ast.Node) *deriver {
+	from := n.Pos()
+	until := func(end int) {
+		w.copies = append(w.copies, copied{len(w.buf), from})
+		w.add(w.source[from:end])
+	}
+	for _, c := range w.cuts[sort.Search(len(w.cuts), func(i int) bool { return w.cuts[i].start >= from }):] {
+		if c.end > n.End() {
+			break
+		}
+		until(c.start)
+		w.add(c.text)
+		from = c.end
+	}
+	until(n.End())
+	return w
+}
+
+// param returns the parameter that has a column of the given row.
+func (w *deriver) param(column int) string {
+	w.given = append(w.given, column)
+	return "?" + strconv.Itoa(w.params+len(w.given)) + " "
+}
+
+func (w *deriver) done() *derived {
+	w.text = string(w.buf)
+	return &w.derived
+}
+
+// request returns the statement with the author's arguments, and the values of a row. That may be nil.
+func (d *derived) request(args *arguments, row []value.Value) *Request {
+	r := &Request{Text: d.text, Positional: slices.Clone(args.values), SchemaOrder: true, types: args.types, derived: d}
+	for _, column := range d.given {
+		var v value.Value
+		if row != nil {
+			v = asParameter(row[column])
+		}
+		r.Positional = append(r.Positional, v)
+	}
+	r.written = &Request{Positional: append(slices.Clip(args.marks), make([]value.Value, len(d.given))...), derived: d}
+	return r
+}
+
+// arguments has the values of a statement's parameters by their numbers, as Request has them.
+type arguments struct {
+	values, marks []value.Value
+	types         string
+}
+
+func (r *Request) numbered(names []string) (a *arguments, err error) {
+	a = &arguments{marks: make([]value.Value, len(names))}
+	if a.values, err = r.arguments(names); err == nil && r.written != nil {
+		a.marks, err = r.written.arguments(names)
+	}
+	for i, mark := range a.marks {
+		if mark.Kind() == value.Bool {
+			a.types += strconv.Itoa(i) + " "
+		}
+	}
+	return a, err
+}
+
+// asParameter returns a column's value in the form that SQLite has.
+func asParameter(v value.Value) value.Value {
+	switch v.Kind() {
+	case value.Timestamp:
+		return value.OfString(string(appendTimestamp(nil, v)))
+	case value.Duration:
+		return value.OfInt(v.Duration())
+	case value.Decimal, value.Date:
+		return value.OfString(string(value.AppendText(nil, v)))
+	}
+	return v
+}
+
+// typedBy names the function that gives such a parameter its type again.
+var typedBy = map[lang.Kind]string{lang.KTimestamp: "timestamp", lang.KDecimal: "decimal", lang.KDate: "date"}

@@ -1,0 +1,416 @@
+package sql
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"strings"
+
+	"lockstep/engine"
+	"lockstep/engine/access"
+	"lockstep/engine/keys"
+	"lockstep/engine/lang"
+	"lockstep/engine/program"
+	"lockstep/engine/schema"
+	"lockstep/engine/schema/tree"
+	"lockstep/engine/value"
+)
+
+// maxKeptWrites limits the texts of the compiled statements that a Pool keeps, in bytes.
+const maxKeptWrites = 1 << 20
+
+type writeKey struct {
+	schema      *program.Compiled
+	outline     *tree.Outline
+	group, text string
+	batched     bool
+}
+
+// Evaluated is a transaction that a node has evaluated.
+type Evaluated struct {
+	program.Typed
+	Cost    uint64   // in the units of queries
+	Preview *Preview // nil unless it was asked for
+}
+
+// evaluation is one attempt at a transaction.
+type evaluation struct {
+	Options
+	pool  *Pool
+	draft *engine.Draft
+	cost  uint64 // of the queries that have ended
+
+	// These belong to the present statement.
+	*write
+	args     *arguments
+	result   []Column // of its last query for RETURNING
+	warnings []string
+	numbered bool // one of its rows gets a number from a sequence
+}
+
+// Evaluate runs the statements of a transaction on a draft, and returns what to log. What goes wrong because of
+// rows or rights is an abort in there. An error that no rows could prevent is a *program.Refusal. With preview,
+// it also looks at all rows that batches would change.
+func (p *Pool) Evaluate(d *engine.Draft, tx *Transaction, o Options, preview bool) (done Evaluated, err error) {
+	e := &evaluation{Options: o, pool: p, draft: d}
+	for i := 0; i < len(tx.Statements) && err == nil; i++ {
+		s := &tx.Statements[i]
+		switch err = e.begin(s, tx.Batches != nil); {
+		case err != nil:
+		case tx.Batches != nil:
+			done.Preview, err = e.batch(s, tx.Batches, preview)
+		case e.table == nil:
+			err = e.query(s.Request)
+		default:
+			err = e.change()
+		}
+		err = inStatement(i, err)
+	}
+	done.Typed, err = d.Typed(err)
+	done.Keyed, done.Cost = tx.ID, e.cost
+	return done, err
+}
+
+// begin compiles a statement and checks its parameters.
+func (e *evaluation) begin(s *Statement, batched bool) (err error) {
+	e.result, e.warnings, e.numbered = nil, nil, false
+	e.write, err = e.compile(strings.TrimPrefix(s.Text, "\ufeff"), batched)
+	switch {
+	case err != nil:
+		e.draft.Begin(nil, false, -1)
+		return e.asAbort(err, false)
+	case e.table == nil && (batched || s.Expect >= 0):
+		return invalid("a SELECT changes no rows: leave out expect_changes and batches")
+	}
+	if e.draft.Begin(e.table, e.kind == program.Delete, s.Expect); e.table == nil {
+		return nil
+	}
+	if _, err := e.access(e.table); err != nil {
+		return e.asAbort(err, false)
+	}
+	if e.args, err = s.numbered(e.params); err != nil {
+		return err
+	}
+	checked := append(slices.Clip(e.others), e.computed)
+	for _, u := range e.upserts {
+		checked = append(checked, u.update)
+	}
+	for _, d := range checked {
+		if d == nil || err != nil {
+			continue
+		}
+		var rows *Rows
+		if rows, err = e.open(d.request(e.args, nil), e.access); err == nil {
+			if d == e.computed {
+				e.result = rows.Columns()
+			}
+			e.close(rows)
+		}
+	}
+	return e.asAbort(err, false)
+}
+
+func (e *evaluation) compile(text string, batched bool) (*write, error) {
+	compiled, p := e.draft.View().Compiled(), e.pool
+	key := writeKey{compiled, compiled.Doc.Outline(), e.Group, text, batched}
+	p.mu.Lock()
+	w := p.writes[key]
+	p.mu.Unlock()
+	if w != nil {
+		return w, nil
+	}
+	c := &conn{schema: compiled, outline: key.outline, run: &run{Options: Options{Group: e.Group, Access: e.access}}}
+	w, err := c.compileWrite(text, batched)
+	if err != nil {
+		return nil, err
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.writeBytes += len(text) + 1000; p.writes == nil || p.writeBytes > maxKeptWrites {
+		p.writes, p.writeBytes = map[writeKey]*write{}, 0
+	}
+	p.writes[key] = w
+	return w, nil
+}
+
+// access checks the right to read a table. The log checks it again.
+func (e *evaluation) access(t *schema.Table) (visible engine.RowFilter, err error) {
+	if e.Access != nil {
+		visible, err = e.Access(t)
+	}
+	e.draft.Use(t, visible != nil || err != nil)
+	return visible, err
+}
+
+// asAbort turns an error that rows or rights may have caused into an abort. If it came while rows were read, any may.
+func (e *evaluation) asAbort(err error, reading bool) error {
+	if abort := access.Denied(err); abort != nil {
+		return abort
+	}
+	if r, ok := errors.AsType[*program.Refusal](err); ok && (reading || r.Status == 403 || r.Status == 409) {
+		return &program.Abort{Code: r.Code, Message: r.Detail}
+	}
+	return err
+}
+
+func (e *evaluation) open(r *Request, access func(*schema.Table) (engine.RowFilter, error)) (*Rows, error) {
+	o := e.Options
+	if o.Access = access; e.Poll != nil {
+		o.Poll = func(cost uint64) error { return e.Poll(e.cost + cost) }
+	}
+	return e.pool.Query(e.draft.View(), r, o)
+}
+
+func (e *evaluation) close(rows *Rows) {
+	e.cost += rows.Cost()
+	for _, text := range rows.Warnings() {
+		if !slices.Contains(e.warnings, text) {
+			e.warnings = append(e.warnings, text)
+		}
+	}
+	rows.Close()
+}
+
+// each visits the rows of a query. With own, that is about one row, and sees the writes of the present statement.
+func (e *evaluation) each(r *Request, own bool, visit func(*Rows) error) error {
+	rows, err := e.open(r, func(t *schema.Table) (engine.RowFilter, error) {
+		visible, err := e.access(t)
+		if err == nil {
+			err = e.draft.Read(t, own)
+		}
+		return visible, err
+	})
+	if err != nil {
+		return e.asAbort(err, own)
+	}
+	defer e.close(rows)
+	for err == nil && rows.Next() {
+		err = visit(rows)
+	}
+	if r.derived == nil || r.derived == e.computed {
+		e.result = commonTypes(e.result, rows.Columns())
+	}
+	return e.asAbort(cmp.Or(err, rows.Err()), true)
+}
+
+// commonTypes describes the columns of two results together.
+func commonTypes(earlier, columns []Column) []Column {
+	for i, c := range earlier {
+		if unknown := sqlTypes[lang.KNull].name; columns[i].Type == unknown {
+			columns[i].Type = c.Type
+		} else if c.Type != unknown && c.Type != columns[i].Type {
+			columns[i].Type = unknown
+		}
+	}
+	return columns
+}
+
+// query runs a SELECT.
+func (e *evaluation) query(r *Request) error {
+	if err := e.each(r, false, func(rows *Rows) error { return e.draft.Return(rows.Values()) }); err != nil {
+		return err
+	}
+	var columns []program.ResultColumn
+	for _, c := range e.result {
+		columns = append(columns, program.ResultColumn(c))
+	}
+	return e.draft.End(columns, nil, e.warnings)
+}
+
+// newRow is a row to write.
+type newRow struct {
+	fields []value.Value
+	given  []bool
+	misfit string // why it can't be written
+	// These are empty in an insert.
+	key      string // encoded
+	revision int64  // only in a batch
+}
+
+func (e *evaluation) emptyRow() newRow {
+	return newRow{fields: make([]value.Value, len(e.table.Columns)), given: make([]bool, len(e.table.Columns))}
+}
+
+// read returns the present row of a derived statement.
+func (e *evaluation) read(rows *Rows, into []target, inserts bool) newRow {
+	row, values := e.emptyRow(), rows.Values()
+	if last := len(into) - 1; into[last].column == e.table.RevisionIndex() {
+		row.revision, into = values[last].Int(), into[:last]
+	}
+	if row.misfit = cmp.Or(rows.misfit, fill(into, values, row.fields, row.given, inserts)); !inserts {
+		row.key = string(keys.AppendTuple(nil, values[:len(e.table.Key)]))
+	}
+	return row
+}
+
+func (r *newRow) bytes() (n int) {
+	for _, v := range r.fields {
+		n += v.Size().Bytes + v.Size().Nodes
+	}
+	return n
+}
+
+var errTooManyRows = errors.New("the statement finds more rows than it may write")
+
+// find returns all rows to write, before the first is written. It fails with errTooManyRows beyond the limits.
+func (e *evaluation) find(most, mostBytes int) (found []newRow, err error) {
+	if e.rows == nil {
+		return []newRow{e.emptyRow()}, nil
+	}
+	places := map[string]int{}
+	err = e.each(e.rows.request(e.args, nil), false, func(rows *Rows) error {
+		row := e.read(rows, e.rows.into, e.kind == program.Insert)
+		if at, again := places[row.key]; again && e.kind != program.Insert {
+			if !slices.EqualFunc(found[at].fields, row.fields, value.Equal) {
+				found[at].misfit = "FROM has several rows with different values for the row " + program.KeyText(rows.Values()[:len(e.table.Key)]) +
+					" of " + e.table.Name + ": add a condition, or group them"
+			}
+			found[at].misfit = cmp.Or(found[at].misfit, row.misfit)
+			return nil
+		}
+		places[row.key], found = len(found), append(found, row)
+		if mostBytes -= row.bytes(); len(found) > most || mostBytes < 0 {
+			return errTooManyRows
+		}
+		return nil
+	})
+	return found, err
+}
+
+// change runs an INSERT, UPDATE or DELETE.
+func (e *evaluation) change() error {
+	found, err := e.find(program.MaxRowsRead, program.MaxBytesWritten)
+	if errors.Is(err, errTooManyRows) {
+		return program.OverBudget(e.draft.Step())
+	}
+	for i := 0; i < len(found) && err == nil; i++ {
+		if row := &found[i]; e.upserts != nil && row.misfit == "" {
+			err = e.upsert(row)
+		} else {
+			err = e.add(e.kind, row)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	columns := slices.Clone(e.columns)
+	for i, c := range e.result {
+		columns[i].Type = c.Type
+	}
+	return e.draft.End(columns, e.plain, e.warnings)
+}
+
+// add writes a row, and returns the expressions of RETURNING for it.
+func (e *evaluation) add(kind program.WriteKind, row *newRow) (err error) {
+	if row.misfit != "" {
+		return &program.Abort{Code: program.CodeEvaluationError, Message: row.misfit}
+	}
+	returnRow := func(fields []value.Value) error {
+		return e.each(e.computed.request(e.args, fields), true, func(rows *Rows) error { return e.draft.Return(rows.Values()) })
+	}
+	if e.computed != nil && kind == program.Delete {
+		err = returnRow(row.fields)
+	}
+	if err == nil {
+		err = e.draft.Add(program.Write{Kind: kind}, row.fields, row.given)
+	}
+	if err != nil || e.computed == nil || kind == program.Delete {
+		return err
+	}
+	written, err := e.draft.Flush()
+	if err != nil {
+		return err
+	}
+	return returnRow(written.Elems())
+}
+
+// upsert inserts a row, or applies the first ON CONFLICT that finds another. It goes row by row.
+func (e *evaluation) upsert(row *newRow) error {
+	t := e.table
+	err := e.draft.Complete(row.fields, row.given)
+	if err == nil {
+		err = e.draft.Read(t, false)
+	}
+	if err == nil {
+		_, err = e.draft.Flush()
+	}
+	for _, u := range e.upserts {
+		for i := 0; i < len(u.on) && err == nil; i++ {
+			var old []value.Value
+			if old, err = e.conflicting(u.on[i], row); old != nil && err == nil {
+				return e.resolve(u, old, row)
+			}
+		}
+	}
+	if err != nil {
+		return err
+	}
+	e.numbered = e.numbered || slices.ContainsFunc(t.Sequences, func(column int) bool { return !row.given[column] })
+	return e.add(program.Insert, row)
+}
+
+// conflicting returns the fields of the row that has the same values in a key or index, even if the caller may not see it.
+func (e *evaluation) conflicting(x *schema.Index, row *newRow) (old []value.Value, err error) {
+	t, r := e.table, engine.Range{}
+	for _, column := range uniqueColumns(t, x) {
+		v, misfit := t.Columns[column].Fit(row.fields[column])
+		if r.Equal = append(r.Equal, v); v.IsNull() || misfit != nil { // or a new number
+			return nil, nil
+		}
+		if e.numbered && t.Columns[column].Sequence { // an earlier row may get this number
+			err = cmp.Or(err, e.draft.Read(t, true))
+		}
+	}
+	c := e.draft.View().Cursor(t, x, nil, func() error { e.cost += seekCost; return nil })
+	defer c.Close()
+	if err = cmp.Or(err, c.Start(&r, false)); err != nil || !c.Valid() {
+		return nil, err
+	}
+	old = make([]value.Value, len(t.Columns))
+	for i := 0; i < len(old) && err == nil; i++ {
+		old[i], err = c.Value(i)
+	}
+	return old, err
+}
+
+func (e *evaluation) resolve(u upsert, old []value.Value, excluded *newRow) error {
+	if u.update == nil {
+		return nil
+	}
+	t := e.table
+	visible, err := e.access(t)
+	if err == nil && visible != nil {
+		err = e.needVisible(old, visible)
+	}
+	given := slices.Concat(old, excluded.fields)
+	for i := range t.Columns {
+		if v := &given[len(old)+i]; kindOf(t, i) == lang.KJSON && !v.IsNull() {
+			*v = value.OfString(string(value.AppendRawJSON(nil, *v)))
+		}
+	}
+	var changed *newRow
+	if err == nil {
+		err = e.each(u.update.request(e.args, given), true, func(rows *Rows) error {
+			changed = new(e.read(rows, u.update.into, false))
+			return nil
+		})
+	}
+	if err != nil || changed == nil {
+		return e.asAbort(err, true)
+	}
+	return e.add(program.Update, changed)
+}
+
+// needVisible refuses to change a hidden row. Its WHERE must not even see it.
+func (e *evaluation) needVisible(old []value.Value, visible engine.RowFilter) error {
+	var r engine.Range
+	for _, column := range e.table.Key {
+		r.Equal = append(r.Equal, old[column])
+	}
+	c := e.draft.View().Cursor(e.table, nil, visible, func() error { return nil })
+	defer c.Close()
+	if err := c.Start(&r, false); err != nil || c.Valid() {
+		return err
+	}
+	return &program.Abort{Code: access.Code, Message: "the new row conflicts with a row of " + e.table.Name + " that the caller may not see"}
+}

@@ -1,0 +1,207 @@
+package sql
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/sqlc-dev/meyer/ast"
+
+	"lockstep/engine/schema"
+)
+
+// upsert is one ON CONFLICT.
+type upsert struct {
+	on     []*schema.Index // unique ones; nil stands for the key
+	update *derived        // the new values of the existing row; nil: DO NOTHING
+}
+
+func uniqueColumns(t *schema.Table, x *schema.Index) []int {
+	if x == nil {
+		return t.Key
+	}
+	return x.Columns
+}
+
+func (w *writer) insert(s *ast.InsertStmt) error {
+	t, clauses := w.table, s.Upserts
+	switch s.OrConflict {
+	case ast.ConflictIgnore:
+		clauses = append(slices.Clip(clauses), &ast.Upsert{DoNothing: true})
+	case ast.ConflictReplace, ast.ConflictFail:
+		return invalid("INSERT OR %s is not available: %s", s.OrConflict, asUpsert)
+	}
+	into, err := w.insertedColumns(s)
+	if err != nil {
+		return err
+	}
+	for i := range t.Columns {
+		if c := &t.Columns[i]; c.MustBeGiven() && !slices.ContainsFunc(into, func(to target) bool { return to.column == i }) {
+			return w.invalidAt(w.name, "%s.%s is not optional and has no default: give it a value", t.Name, c.Name)
+		}
+	}
+	if s.Select != nil {
+		d := w.derive()
+		if err := w.keepDigits(d, s.Select, into); err != nil {
+			return err
+		}
+		if w.with != nil && s.Select.With != nil || verb(tokens(w.source[s.Select.Pos():s.Select.End()])) != "select" {
+			d.add("select * from (").copy(s.Select).add(")")
+		} else {
+			d.copy(s.Select)
+		}
+		d.into = into
+		w.rows = d.done()
+	}
+	for _, clause := range clauses {
+		u, err := w.upsert(clause)
+		if w.upserts = append(w.upserts, u); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (w *writer) insertedColumns(s *ast.InsertStmt) (into []target, err error) {
+	t := w.table
+	for _, name := range s.Columns {
+		to, err := w.column(name, into)
+		if into = append(into, to); err != nil {
+			return nil, err
+		}
+	}
+	switch {
+	case s.DefaultValues && into != nil:
+		return nil, w.invalidAt(s.Columns[0], "DEFAULT VALUES takes no columns: leave them out")
+	case s.DefaultValues || into != nil:
+		return into, nil
+	}
+	// Values must never go to other columns than their author thinks. So * and the schema's files must agree.
+	order, declared := w.conn.columnsOf(t), w.conn.outline.Find("tables", t.Name, "columns")
+	for i, column := range order {
+		if len(order) > 1 && (declared == nil || i >= len(declared.Parts) || declared.Parts[i].Key != t.Columns[column].Name) {
+			return nil, w.invalidAt(w.name, "the order of the columns is not certain, because the schema doesn't list the key first, or was sent without an order: "+
+				"name them, as in insert into %s (%s)", t.Name, strings.Join(t.Names(order), ", "))
+		}
+		into = append(into, target{table: t, column: column})
+	}
+	return into, nil
+}
+
+// keepDigits keeps SQLite from rounding the numbers that are given for new rows.
+func (w *writer) keepDigits(d *deriver, s *ast.SelectStmt, into []target) error {
+	var cuts []cut
+	params := make([]int, len(into)) // cells that are parameters or null, less those that aren't
+	cell := func(i int, e ast.Expr, always bool) {
+		before, after := into[i].around(e)
+		if l, ok := e.(*ast.Literal); !into[i].param && !(ok && (l.Kind == ast.LitNull || l.Kind == ast.LitBlob)) {
+			params[i]++
+		}
+		if before != " (" && (always || isNumber(e)) {
+			cuts = append(cuts, cut{e.Pos(), e.Pos(), before}, cut{e.End(), e.End(), after})
+		}
+	}
+	for _, core := range s.Cores {
+		switch core := core.(type) {
+		case *ast.ValuesClause:
+			for _, row := range core.Rows {
+				if len(row) != len(into) {
+					return w.invalidAt(row[0], "the row has %d values for %d columns", len(row), len(into))
+				}
+				for i, e := range row {
+					cell(i, e, true)
+				}
+			}
+		case *ast.SelectQuery:
+			for i, c := range core.Columns[:min(len(core.Columns), len(into))] {
+				if _, star := c.Expr.(*ast.Star); star {
+					for ; i < len(into); i++ {
+						params[i]++
+					}
+					break
+				}
+				cell(i, c.Expr, false)
+			}
+		}
+	}
+	for i := range into {
+		into[i].param = params[i] == 0
+	}
+	d.cut(cuts...)
+	return nil
+}
+
+// isNumber reports whether an expression is a literal or a parameter, with or without a sign.
+func isNumber(e ast.Expr) bool {
+	switch e := bare(e).(type) {
+	case *ast.UnaryExpr:
+		return isNumber(e.X)
+	case *ast.Literal, *ast.BindParam:
+		return true
+	}
+	return false
+}
+
+func (w *writer) upsert(s *ast.Upsert) (u upsert, err error) {
+	t := w.table
+	var named []target
+	for _, term := range s.Target {
+		// Drizzle puts the table before the column.
+		name, ok := bare(term.Expr).(*ast.Ident)
+		if ref, qualified := bare(term.Expr).(*ast.QualifiedRef); qualified {
+			name, ok = ref.Parts[len(ref.Parts)-1], true
+		}
+		if !ok || s.TargetWhere != nil {
+			return u, w.invalidAt(term, "ON CONFLICT takes only the columns of the key or of a unique index")
+		}
+		to, err := w.column(name, named)
+		if named = append(named, to); err != nil {
+			return u, err
+		}
+	}
+	var choices []string
+	for _, x := range append([]*schema.Index{nil}, t.Indexes...) {
+		columns := uniqueColumns(t, x)
+		if x != nil && !x.Unique {
+			continue
+		}
+		choices = append(choices, "("+strings.Join(t.Names(columns), ", ")+")")
+		if named == nil || len(named) == len(columns) && !slices.ContainsFunc(named, func(to target) bool { return !slices.Contains(columns, to.column) }) {
+			u.on = append(u.on, x)
+		}
+	}
+	if u.on == nil {
+		return u, w.invalidAt(s.Target[0], "these columns are not the key or a unique index of %s: write %s", t.Name, strings.Join(choices, " or "))
+	}
+	if s.DoNothing {
+		return u, nil
+	}
+	d := w.withExcluded(s)
+	w.selectKey(d)
+	values, err := w.assign(d, s.Set)
+	if err != nil {
+		return u, err
+	}
+	if w.whereGiven(w.from(d)); s.Where != nil {
+		d.add(" and (").copy(s.Where).add(")")
+	}
+	u.update = d.done()
+	w.refuseAggregates(values, w.from, w.withExcluded(s))
+	return u, nil
+}
+
+// withExcluded begins a statement in which parameters stand for the row that wasn't inserted. Its
+// given row has the existing one, and then that.
+func (w *writer) withExcluded(s *ast.Upsert) *deriver {
+	t, d := w.table, w.derive()
+	var cuts []cut
+	ast.Walk(s, func(n ast.Node) bool {
+		if ref, ok := n.(*ast.QualifiedRef); ok && len(ref.Parts) == 2 && lower(ref.Parts[0]) == "excluded" {
+			if to, err := w.column(ref.Parts[1], nil); err == nil { // or else SQLite names the mistake
+				cuts = append(cuts, cut{ref.Pos(), ref.End(), " " + typedBy[kindOf(t, to.column)] + "(" + d.param(len(t.Columns)+to.column) + ")"})
+			}
+		}
+		return true
+	})
+	d.cut(cuts...)
+	return d
+}

@@ -1,0 +1,129 @@
+package engine
+
+import (
+	"encoding/binary"
+	"fmt"
+	"strconv"
+
+	"lockstep/engine/access"
+	"lockstep/engine/keyspace"
+	"lockstep/engine/program"
+	"lockstep/engine/record"
+	"lockstep/engine/schema"
+	"lockstep/engine/value"
+)
+
+// maxSQLRuns is the number of statements whose runs a group remembers. It is part of the meaning of the log.
+const maxSQLRuns = 1000
+
+func sqlRunKey(t *schema.Table, name string) []byte {
+	return append(binary.BigEndian.AppendUint32(keyspace.SQLRunsPrefix(), t.ID), name...)
+}
+
+func decodeSQLRun(raw []byte) (p program.RunProgress, err error) {
+	if raw != nil && !record.Decode(raw, record.Signed, p.Fields) {
+		err = fmt.Errorf("%w: progress of a statement in batches", keyspace.ErrCorrupt)
+	}
+	return p, err
+}
+
+func loadSQLRun(records record.Source, t *schema.Table, name string) (program.RunProgress, error) {
+	raw, err := records.Get(sqlRunKey(t, name))
+	if err != nil {
+		return program.RunProgress{}, err
+	}
+	return decodeSQLRun(raw)
+}
+
+// revised changes when a column of the tables is converted.
+func revised(tables []*program.SQLTable) (latest int64) {
+	for _, t := range tables {
+		latest = max(latest, int64(t.Revised))
+	}
+	return latest
+}
+
+// runBatch starts or continues the run of a statement. Its result is like that of a run over a table.
+func (e *executor) runBatch(who access.Who, ev *program.Evaluation, run *program.SQLRun) (result value.Value, abort *program.Abort, err error) {
+	b, table, records := ev.Batch, ev.Tables[ev.Statements[0].Table], overlayRecords{e}
+	reached := []*schema.Table{table.Table}
+	if table.Deletes {
+		reached = append(reached, table.Cascades()...)
+	}
+	for _, t := range reached {
+		if j := e.callers.judge; j != nil && !j.SeesAll(who, 0, t.Name) {
+			return result, &program.Abort{Code: access.Code, Step: overStep, Message: "a run needs the right to read all rows of " + t.Name}, nil
+		}
+	}
+	p, err := loadSQLRun(records, table.Table, b.Name)
+	var failed []program.FailedRow
+	switch {
+	case err != nil || b.Status:
+		return sqlRunResult(&p, nil), nil, err
+	case b.Starts && b.Before.Run == p.Run+1:
+		if p.Run == 0 {
+			abort, err = e.makeRoomForRun()
+		}
+		p = b.Before
+		p.Revised = revised(ev.Tables)
+	case b.Before.Run != p.Run:
+		abort = runConflict("the latest run is number %d, not %d", p.Run, b.Before.Run)
+	case p.Done:
+		return sqlRunResult(&p, nil), nil, nil
+	case b.Starts || b.Before != p:
+		err = &program.StaleError{Why: "another command kept continuing this run"}
+	case p.Revised < revised(ev.Tables):
+		abort = runConflict("a column was converted since the run began, so the statement may mean something else now")
+	}
+	if abort == nil && err == nil && ev.End.Code != "" {
+		abort = &ev.End
+	}
+	if abort == nil && err == nil {
+		failed, abort, err = run.RunBatch(ev, &p)
+	}
+	if abort != nil || err != nil {
+		return result, abort, err
+	}
+	p.LastMillis = program.CeilMillis(e.tx.Now)
+	c := record.Codec{Form: record.Signed}
+	p.Fields(&c)
+	records.Set(sqlRunKey(table.Table, b.Name), c.Buf)
+	return sqlRunResult(&p, failed), nil, nil
+}
+
+func sqlRunResult(p *program.RunProgress, failed []program.FailedRow) value.Value {
+	shown := runProgress{number: p.Run, called: p.Changed, skipped: p.Skipped, done: p.Done}
+	if p.Run > 0 {
+		shown.time = instant(p.LastMillis)
+	}
+	var rows []value.Value
+	for _, f := range failed {
+		rows = append(rows, failedRow(f.Key, f.Abort))
+	}
+	return shown.result(rows, "")
+}
+
+// makeRoomForRun forgets the run that finished first, or one whose table is gone, if the group has too many.
+// It never forgets another unfinished one, whose command would then change rows twice.
+func (e *executor) makeRoomForRun() (*program.Abort, error) {
+	var oldestKey []byte
+	var oldest int64
+	count, prefix := 0, keyspace.SQLRunsPrefix()
+	err := e.rows.ScanEntries(prefix, keyspace.PrefixEnd(prefix), false, func(key, raw []byte) (bool, error) {
+		p, err := decodeSQLRun(raw)
+		ended := p.Done || e.machine.compiled.TableByID(binary.BigEndian.Uint32(key[len(prefix):])) == nil
+		if count++; ended && (oldestKey == nil || p.LastMillis < oldest) {
+			oldest, oldestKey = p.LastMillis, append(oldestKey[:0], key...)
+		}
+		return true, err
+	})
+	switch {
+	case err != nil || count < maxSQLRuns:
+		return nil, err
+	case oldestKey == nil:
+		return &program.Abort{Code: program.CodeLimitExceeded, Step: overStep,
+			Message: "the group has " + strconv.Itoa(maxSQLRuns) + " unfinished statements in batches; repeat the command of one to finish it"}, nil
+	}
+	e.rows.SetEntry(oldestKey, nil)
+	return nil, nil
+}

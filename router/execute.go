@@ -1,0 +1,214 @@
+package router
+
+import (
+	"cmp"
+	"crypto/rand"
+	"errors"
+	"slices"
+	"time"
+
+	"lockstep/engine"
+	"lockstep/engine/entry"
+	"lockstep/engine/outcome"
+	"lockstep/engine/program"
+	"lockstep/engine/sql"
+	"lockstep/router/api"
+)
+
+const (
+	// maxHeavyAttempts limits the evaluations of a transaction that reads much. If its table is busy, more would only add load.
+	maxHeavyAttempts = 5
+	// maxTurns limits the rows for which one transaction takes turns.
+	maxTurns = 16
+	// attemptRoom is the time that another attempt needs besides its evaluation. One just before the deadline would turn a
+	// definite answer into an unknown outcome.
+	attemptRoom = 200 * time.Millisecond
+)
+
+// execution is a SQL transaction on the node that evaluates it. That needs no fresh snapshot, because the
+// log certifies its reads. If they are stale, it is evaluated again.
+type execution struct {
+	sqlRequest
+	tx   *sql.Transaction
+	call *call
+
+	attempts  int
+	took      time.Duration // the last evaluation
+	heavy     bool          // it was
+	why       string        // the last conflict
+	turns     []string      // that it has
+	atPrimary bool          // the primary is to evaluate it instead
+}
+
+// execute serves a transaction of SQL statements.
+func (s *Server) execute(rq *Request) *api.Problem {
+	f := rq.local
+	tx, err := sql.ParseTransaction(rq.body.b)
+	if err != nil {
+		return evaluationFailed(err)
+	}
+	x := &execution{sqlRequest: sqlRequest{srv: s, rq: rq, format: sqlJSON, deadline: rq.Deadline}, tx: tx}
+	defer x.close()
+	if rq.wantsDryRun() {
+		if p := s.becomeDryRun(rq); p != nil {
+			return p
+		}
+		return s.read(rq, f, x.dryRun)
+	}
+	op, p := rq.NewOperation(x.build, "id")
+	if p == nil {
+		p = s.checkCrowd(rq)
+	}
+	if p == nil && tx.Batches != nil { // nothing certifies the rows that a batch passes over
+		p = s.linearize(f, rq.Deadline, s.patience(rq.Deadline))
+	}
+	if p != nil {
+		return p
+	}
+	op.again = x.again
+	x.call = s.getCall(f, rq.body.b, rq.Deadline)
+	x.call.op, x.call.key = op, op.Key
+	defer x.takeTurns(nil)
+	if p = s.serveCall(rq, x.call); x.atPrimary {
+		x.takeTurns(nil)
+		return s.forward(rq, p)
+	}
+	return p
+}
+
+func evaluationFailed(err error) *api.Problem {
+	if r, ok := errors.AsType[*program.Refusal](err); ok {
+		return refused(r)
+	}
+	return ReadFailed(err)
+}
+
+// build evaluates the transaction. If others wait for a row that it competes for, it waits behind them.
+func (x *execution) build(catalog Catalog) (program.Typed, *api.Problem) {
+	for {
+		typed, contested, err := x.attempt(catalog)
+		if err != nil {
+			return typed, evaluationFailed(err)
+		}
+		typed.Keyed = x.tx.ID
+		key := ""
+		if len(x.turns) == 0 && x.attempts == 0 {
+			key = x.call.group.turns.Wanted(contested)
+		}
+		if x.attempts++; key == "" {
+			return typed, nil
+		}
+		if p := x.takeTurns([]string{key}); p != nil {
+			return typed, p
+		}
+	}
+}
+
+func (x *execution) attempt(catalog Catalog) (typed program.Typed, contested []string, err error) {
+	c := x.call
+	v, err := c.group.View(c.who)
+	if err != nil {
+		return typed, nil, err
+	}
+	defer v.Close()
+	id := c.req.Item.ID
+	if key := cmp.Or(c.key, x.tx.ID); id.IsZero() && key != "" {
+		id = entry.ParseID(key)
+		id.Caller = c.who.Name
+		// The log answers a retry, whatever its statements would find now.
+		if _, found, err := v.Outcome(id); found || err != nil {
+			return engine.Again(), nil, err
+		}
+	}
+	if compiled := v.Unguarded().Compiled(); compiled != nil && compiled.Version != catalog.Version() {
+		return engine.Again(), nil, nil
+	}
+	done, d, err := x.evaluate(c.group, v, id, false)
+	if err != nil {
+		return typed, nil, err
+	}
+	return done.Typed, d.Contested(), nil
+}
+
+// evaluate runs the statements on a snapshot, within the limits of a query.
+func (x *execution) evaluate(f *localGroup, v View, id entry.ID, preview bool) (done sql.Evaluated, d *engine.Draft, err error) {
+	if v.Unguarded().Compiled() == nil {
+		return done, nil, &program.Refusal{Code: program.CodeInvalid, Detail: "the group has no schema yet; apply one first"}
+	}
+	x.replica.Store(f)
+	began := time.Now()
+	st := &statement{sqlRequest: &x.sqlRequest, group: f, view: v, checked: began}
+	defer st.leaveSlots()
+	if err := st.admit(); err != nil {
+		return done, nil, err
+	}
+	now := x.srv.cfg.Now()
+	o := engine.DraftOptions{ID: id, TimeMillis: now.UnixMilli()}
+	_, _ = rand.Read(o.Seed[:]) // it never fails
+	if rules, ok := v.(interface{ AccessPrint() uint64 }); ok {
+		o.Access = rules.AccessPrint()
+	}
+	d = v.Unguarded().Draft(o)
+	done, err = x.srv.sqlPool.Evaluate(d, x.tx, sql.Options{Group: f.name, Now: now, Poll: st.poll, Access: st.access}, preview)
+	st.spend(max(done.Cost, st.spent) + rowCost)
+	x.took, x.heavy = time.Since(began), st.heavy
+	return done, d, err
+}
+
+// again prepares another attempt after the log has found stale reads, or returns why there is none.
+func (x *execution) again(stale *outcome.Outcome) *api.Problem {
+	c := x.call
+	x.why = stale.Message
+	switch elsewhere := c.group.PrimaryAddress() != ""; {
+	case x.heavy && x.attempts >= maxHeavyAttempts, time.Until(c.deadline) < 2*x.took+attemptRoom:
+		return x.contended()
+	case elsewhere && stale.Step != "" && !x.rq.Forwarded && !c.req.Attempted: // its snapshots are ahead of ours, so it would always win
+		x.atPrimary = true
+		return &api.Problem{Code: "no_primary", Detail: "the transaction met another one, and the primary could not be reached to evaluate it again"}
+	case elsewhere:
+		if p := c.catchUp(); p != nil {
+			return p
+		}
+	}
+	if stale.Step == "" || slices.Contains(x.turns, stale.Step) || len(x.turns) == maxTurns { // its rivals take no turns
+		c.backOff(min(time.Duration(x.attempts/4)*time.Millisecond, heldPauseMax))
+		return nil
+	}
+	return x.takeTurns(append(slices.Clone(x.turns), stale.Step))
+}
+
+func (x *execution) contended() *api.Problem {
+	return &api.Problem{Code: outcome.CodeStale, Unknown: x.call.req.Attempted,
+		Detail: cmp.Or(x.why, "other transactions kept waiting for the same rows") + "; send it again, or write a procedure, which never conflicts"}
+}
+
+// takeTurns gives up the present turns, and waits for others. Of all attempts from one snapshot, only one can
+// commit, so those that have met on a row go one after the other. None starves, and few are evaluated in vain.
+func (x *execution) takeTurns(keys []string) *api.Problem {
+	queues := &x.rq.local.turns
+	queues.Leave(x.turns)
+	if x.turns = nil; keys == nil {
+		return nil
+	}
+	if !queues.Take(x.srv.ctx, keys, x.deadline.Add(-attemptRoom)) {
+		return x.contended()
+	}
+	x.turns = keys
+	return nil
+}
+
+// dryRun evaluates the transaction, and executes it on the same snapshot.
+func (x *execution) dryRun(rq *Request, f *localGroup, v View) (*api.Problem, bool) {
+	key, _, p := rq.Key()
+	if p != nil {
+		return p, false
+	}
+	key = cmp.Or(key, x.tx.ID, "dry-run")
+	done, _, err := x.evaluate(f, v, entry.ID{Key: key, Caller: rq.Caller.Who().Name}, true)
+	if r, ok := errors.AsType[*program.Refusal](err); ok {
+		return refusedRead(r)
+	} else if err != nil {
+		return ReadFailed(err), false
+	}
+	return x.srv.answerDryRun(rq, f, v, &done.Typed, key, done.Preview)
+}
