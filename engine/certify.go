@@ -125,6 +125,9 @@ func (c *certifier) add(t *schema.Table, row value.Value) error {
 type itemRows struct{ e *executor }
 
 func (r itemRows) row(t *schema.Table, key []byte) (value.Value, error) {
+	if len(key) > keyspace.MaxRowKey { // no row has it, and the cache can't hold it
+		return value.Value{}, nil
+	}
 	r.e.parts.read(participant.OnRow, key)
 	s, err := r.e.rows.Row(t, key)
 	if err != nil {
@@ -200,7 +203,7 @@ func (e *executor) certify(who access.Who, ev *program.Evaluation) (cost uint64,
 			if r.UntilMillis == 0 || program.CeilMillis(e.tx.Now) < r.UntilMillis {
 				seen = binary.AppendUvarint(nil, e.machine.watched.lastChange(t.ID, e.revision-1))
 			}
-		case !isIn(t, r.Low):
+		case !isIn(t, r.Low) || bytes.Compare(r.High, keyspace.PrefixEnd(r.Low[:keyspace.PrefixBytes])) > 0:
 			err = errTooManyReads // in a rehearsal, the index is gone
 		default:
 			seen, err = c.seen(t, r)
@@ -245,10 +248,13 @@ func (w *watchedTables) lastChange(table uint32, present uint64) uint64 {
 
 func (w *watchedTables) note(changes []overlay.Change, revision uint64) {
 	for i := 0; i < len(changes) && len(w.last) > 0; i++ {
-		table := keyspace.NumberOf(changes[i].Slot.Key)
-		if last, ok := w.last[table]; ok && last != revision {
-			w.last[table], w.dirty = revision, true
-		}
+		w.changed(keyspace.NumberOf(changes[i].Slot.Key), revision)
+	}
+}
+
+func (w *watchedTables) changed(table uint32, revision uint64) {
+	if last, ok := w.last[table]; ok && last != revision {
+		w.last[table], w.dirty = revision, true
 	}
 }
 

@@ -35,11 +35,13 @@ type Draft struct {
 
 	ev         program.Evaluation
 	statements []*draftStatement
+	atLimit    bool
 	applied    int // statements that the scratch state has in full
 	rows, size int // of all writes and results
 
-	scratch *executor // nil until it is needed
-	run     *program.SQLRun
+	scratch  *executor // nil until it is needed
+	run      *program.SQLRun
+	defaults lang.Meter
 }
 
 type draftStatement struct {
@@ -66,7 +68,7 @@ var ErrDraftEnded = errors.New("a statement has aborted on the node")
 
 // Draft begins a transaction. The view must have a schema.
 func (v *View) Draft(o DraftOptions) *Draft {
-	d := &Draft{DraftOptions: o, base: v, view: v.Clone()}
+	d := &Draft{DraftOptions: o, base: v, view: v.Clone(), defaults: lang.Meter{Limit: program.CostLimit}}
 	d.view.reader, d.view.draft = draftReader{v.reader, &d.changes}, d
 	d.ev.Access = o.Access
 	return d
@@ -193,9 +195,13 @@ func (d *Draft) complete(t *schema.Table, number int, fields []value.Value, give
 			d.statements, d.ev.Open = nil, true // the router names the transaction, and it is evaluated again
 			return ErrDraftEnded
 		}
-		e := d.scratchState()
-		if v, fault := program.EvalDefault(&e.frame, c.Default, number); fault == nil { // or else the write aborts
+		// The log doesn't pay for these, so the scratch state must not either: it would abort where the log doesn't.
+		frame := lang.Frame{Meter: &d.defaults, Tx: &d.scratchState().tx, Slots: make([]value.Value, schema.FirstSlot)}
+		switch v, fault := program.EvalDefault(&frame, c.Default, number); {
+		case fault == nil:
 			fields[i], given[i] = v, true
+		case fault.Kind == lang.FaultCost: // after any other, the write aborts
+			return program.OverBudget(d.Step())
 		}
 	}
 	return nil
@@ -276,8 +282,8 @@ func (d *Draft) Typed(failed error) (program.Typed, error) {
 		return program.Typed{}, failed
 	case aborted && ev.Batch != nil:
 		ev.End, d.present().pending = *abort, nil
-	case aborted && (abort.Code == program.CodeCostExceeded || abort.Code == program.CodeLimitExceeded): // a busy table must not hide it
-		ev.End, d.statements, d.reads = *abort, nil, readSet{}
+	case aborted && (abort.Code == program.CodeCostExceeded || abort.Code == program.CodeLimitExceeded):
+		ev.End, d.statements, d.reads, d.atLimit = *abort, nil, readSet{}, true
 	case aborted:
 		ev.End, d.statements = *abort, d.statements[:len(d.statements)-1]
 	}
@@ -295,6 +301,10 @@ func (d *Draft) Typed(failed error) (program.Typed, error) {
 	err := d.certify()
 	return ev.Typed(), err
 }
+
+// AtLimit reports whether the transaction aborts at a limit. A busy table must not hide that, so its reads
+// aren't certified, and the snapshot must have been current. Call it after Typed.
+func (d *Draft) AtLimit() bool { return d.atLimit }
 
 // Contested returns the keys at which the reads of tables begin that the transaction also writes. It
 // competes for them with others that have the same. Call it after Typed.

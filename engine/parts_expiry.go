@@ -126,6 +126,7 @@ func (e *executor) stopSparing(p *participant.Prepared) error {
 		if t.Expired(s.Row, instant(m.nowMillis)) {
 			records.Set(sparedKey(e.revision, w.Key), bytes.Clone(since))
 			e.parts.noteSpared(s.Key)
+			m.watched.changed(t.ID, e.revision) // after an abort, readers no longer see the row
 			kept++
 		}
 		records.Set(sparedKey(undecided, w.Key), nil)

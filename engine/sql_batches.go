@@ -103,15 +103,15 @@ func sqlRunResult(p *program.RunProgress, failed []program.FailedRow) value.Valu
 	return shown.result(rows, "")
 }
 
-// makeRoomForRun forgets the run that finished first, or one whose table is gone, if the group has too many.
-// It never forgets another unfinished one, whose command would then change rows twice.
+// makeRoomForRun forgets the oldest run that has finished, changed nothing or lost its table, if the group has
+// too many. The command of any other would then change rows twice.
 func (e *executor) makeRoomForRun() (*program.Abort, error) {
 	var oldestKey []byte
 	var oldest int64
 	count, prefix := 0, keyspace.SQLRunsPrefix()
 	err := e.rows.ScanEntries(prefix, keyspace.PrefixEnd(prefix), false, func(key, raw []byte) (bool, error) {
 		p, err := decodeSQLRun(raw)
-		ended := p.Done || e.machine.compiled.TableByID(binary.BigEndian.Uint32(key[len(prefix):])) == nil
+		ended := p.Done || p.Changed == 0 && !p.Chosen || e.machine.compiled.TableByID(binary.BigEndian.Uint32(key[len(prefix):])) == nil
 		if count++; ended && (oldestKey == nil || p.LastMillis < oldest) {
 			oldest, oldestKey = p.LastMillis, append(oldestKey[:0], key...)
 		}

@@ -37,6 +37,7 @@ type execution struct {
 	heavy     bool          // it was
 	why       string        // the last conflict
 	turns     []string      // that it has
+	refusal   *api.Problem  // of the last evaluation, or nil
 	atPrimary bool          // the primary is to evaluate it instead
 }
 
@@ -69,9 +70,12 @@ func (s *Server) execute(rq *Request) *api.Problem {
 	x.call = s.getCall(f, rq.body.b, rq.Deadline)
 	x.call.op, x.call.key = op, op.Key
 	defer x.takeTurns(nil)
-	if p = s.serveCall(rq, x.call); x.atPrimary {
+	switch p = s.serveCall(rq, x.call); {
+	case x.atPrimary:
 		x.takeTurns(nil)
 		return s.forward(rq, p)
+	case p != nil && x.refusal != nil && x.refusal.WindowName != "": // a call keeps only the code and the text
+		p.SetWindow(x.refusal.Window())
 	}
 	return p
 }
@@ -84,27 +88,32 @@ func evaluationFailed(err error) *api.Problem {
 }
 
 // build evaluates the transaction. If others wait for a row that it competes for, it waits behind them.
-func (x *execution) build(catalog Catalog) (program.Typed, *api.Problem) {
-	for {
-		typed, contested, err := x.attempt(catalog)
-		if err != nil {
+func (x *execution) build(catalog Catalog) (typed program.Typed, p *api.Problem) {
+	defer func() { typed.Keyed, x.refusal = x.tx.ID, p }()
+	for c := x.call; p == nil; {
+		var d *engine.Draft
+		var err error
+		if typed, d, err = x.attempt(catalog); err != nil {
 			return typed, evaluationFailed(err)
 		}
-		typed.Keyed = x.tx.ID
-		key := ""
-		if len(x.turns) == 0 && x.attempts == 0 {
-			key = x.call.group.turns.Wanted(contested)
+		wanted := ""
+		if x.attempts++; d != nil && x.attempts == 1 {
+			wanted = c.group.turns.Wanted(d.Contested())
 		}
-		if x.attempts++; key == "" {
+		switch {
+		case d != nil && d.AtLimit() && !c.caughtUp:
+			p = c.catchUp()
+		case wanted != "" && c.group.Judge(c.who, &typed).Refusal == nil:
+			p = x.takeTurns([]string{wanted})
+		default:
 			return typed, nil
 		}
-		if p := x.takeTurns([]string{key}); p != nil {
-			return typed, p
-		}
 	}
+	return typed, p
 }
 
-func (x *execution) attempt(catalog Catalog) (typed program.Typed, contested []string, err error) {
+// attempt returns no draft if the log needs no evaluation to answer.
+func (x *execution) attempt(catalog Catalog) (typed program.Typed, d *engine.Draft, err error) {
 	c := x.call
 	v, err := c.group.View(c.who)
 	if err != nil {
@@ -124,10 +133,7 @@ func (x *execution) attempt(catalog Catalog) (typed program.Typed, contested []s
 		return engine.Again(), nil, nil
 	}
 	done, d, err := x.evaluate(c.group, v, id, false)
-	if err != nil {
-		return typed, nil, err
-	}
-	return done.Typed, d.Contested(), nil
+	return done.Typed, d, err
 }
 
 // evaluate runs the statements on a snapshot, within the limits of a query.
@@ -149,7 +155,7 @@ func (x *execution) evaluate(f *localGroup, v View, id entry.ID, preview bool) (
 		o.Access = rules.AccessPrint()
 	}
 	d = v.Unguarded().Draft(o)
-	done, err = x.srv.sqlPool.Evaluate(d, x.tx, sql.Options{Group: f.name, Now: now, Poll: st.poll, Access: st.access}, preview)
+	done, err = x.srv.sqlPool.Evaluate(d, x.tx, sql.Options{Group: f.name, Now: now, MaxRows: uint64(x.srv.cfg.SQLMaxRows), Poll: st.poll, Access: st.access}, preview)
 	st.spend(max(done.Cost, st.spent) + rowCost)
 	x.took, x.heavy = time.Since(began), st.heavy
 	return done, d, err
@@ -158,7 +164,9 @@ func (x *execution) evaluate(f *localGroup, v View, id entry.ID, preview bool) (
 // again prepares another attempt after the log has found stale reads, or returns why there is none.
 func (x *execution) again(stale *outcome.Outcome) *api.Problem {
 	c := x.call
-	x.why = stale.Message
+	if x.why = stale.Message; x.tx.Batches != nil && x.tx.Batches.Rows > 0 && stale.Step != "" { // fewer rows read less of other tables
+		x.tx.Batches.Rows = max(1, x.tx.Batches.Rows/4)
+	}
 	switch elsewhere := c.group.PrimaryAddress() != ""; {
 	case x.heavy && x.attempts >= maxHeavyAttempts, time.Until(c.deadline) < 2*x.took+attemptRoom:
 		return x.contended()
@@ -209,6 +217,9 @@ func (x *execution) dryRun(rq *Request, f *localGroup, v View) (*api.Problem, bo
 		return refusedRead(r)
 	} else if err != nil {
 		return ReadFailed(err), false
+	}
+	if unfit := f.Judge(rq.Caller.Who(), &done.Typed).Unfit; unfit != nil {
+		return refusedRead(unfit)
 	}
 	return x.srv.answerDryRun(rq, f, v, &done.Typed, key, done.Preview)
 }

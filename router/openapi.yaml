@@ -270,6 +270,29 @@ paths:
           headers: {Lockstep-Revision: {$ref: '#/components/headers/RevisionHeader'}, Lockstep-Lag: {$ref: '#/components/headers/LagHeader'}}
           content: {application/json: {schema: {$ref: '#/components/schemas/Outcome'}}}
         default: {$ref: '#/components/responses/ProblemAnswer'}
+  /v1/groups/{group}/execute:
+    parameters: [{$ref: '#/components/parameters/GroupParam'}]
+    post:
+      tags: [data]
+      operationId: execute
+      summary: Run INSERT, UPDATE, DELETE and SELECT statements as one transaction
+      description: |
+        It takes effect once, like any transaction. `result` has an item for each statement, with `changes`, and with
+        `columns` and `rows` if it returns rows. An abort's `step` is like `statements[0]`. The node repeats conflicts
+        by itself. If they last until the deadline, the answer is 409 `contended`, and the id is still free.
+
+        With `batches`, the only statement runs in many transactions, and each request makes the next one. `result` is
+        then the run's progress, as for `over`. Its dry run also counts the rows that are left.
+      parameters:
+        - {name: Idempotency-Key, in: header, schema: {type: string}, description: The transaction id}
+        - {$ref: '#/components/parameters/TryParam'}
+      requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/Statements'}}}}
+      responses:
+        '200':
+          description: The committed transaction
+          headers: {Lockstep-Revision: {$ref: '#/components/headers/RevisionHeader'}, Lockstep-Lag: {$ref: '#/components/headers/LagHeader'}}
+          content: {application/json: {schema: {$ref: '#/components/schemas/Outcome'}}}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/groups/{group}/dry-run:
     parameters: [{$ref: '#/components/parameters/GroupParam'}]
     post:
@@ -2203,6 +2226,28 @@ components:
         sql: {type: string}
         params: {description: 'A list for `?` and `$1`, or an object for `:name`'}
         text_types: {description: 'Marks the params that are decimals, as in `["decimal", null]` or `{"price": "decimal"}`. Earlier nodes refuse it'}
+    Statements:
+      type: object
+      required: [statements]
+      properties:
+        id: {type: string}
+        statements:
+          type: array
+          items:
+            type: object
+            required: [sql]
+            properties:
+              sql: {type: string}
+              params: {description: 'A list for `?` and `$1`, or an object for `:name`'}
+              text_types: {description: 'Marks the params that are decimals, as in `["decimal", null]`'}
+              expect_changes: {type: integer, format: int64, minimum: 0, description: 'Another number of changed rows aborts with `unexpected_changes`'}
+        batches:
+          type: object
+          description: Without `rows`, it only asks for the progress.
+          properties:
+            run: {type: integer, format: int64, description: 'The latest run of this statement with these params, or the next number to start one'}
+            rows: {type: integer, format: int64, minimum: 0, maximum: 1000}
+            skip_failed: {type: boolean}
     StatementResult:
       type: object
       required: [revision, columns, rows]
@@ -2384,6 +2429,15 @@ components:
         messages: {type: array, items: {$ref: '#/components/schemas/DryRunMessage'}}
         delayed_calls: {type: array, items: {$ref: '#/components/schemas/DryRunCall'}}
         acks: {type: integer, format: int64}
+        batches:
+          type: object
+          description: What the rest of a statement's run would do
+          required: [table, matches]
+          properties:
+            table: {type: string}
+            matches: {type: integer, format: int64, description: 'The rows that it would change, without those of cascades'}
+            cascades: {type: array, items: {type: string}, description: The tables that `on_delete` changes too}
+            obstacle: {type: string, description: A `restrict` that would stop it}
         trace: {type: array, items: {$ref: '#/components/schemas/DryRunStep'}}
         omitted: {type: object, additionalProperties: {type: integer, format: int64}, description: 'For each list, how many entries were cut or withheld'}
         warnings: {type: array, items: {type: string}, description: Sums over scans that their limit may cut short}

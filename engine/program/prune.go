@@ -53,7 +53,7 @@ type pruner struct {
 	deletion
 	full    func() bool
 	path    []deletedRow // from the root to the present row
-	kept    []deletedRow // they refer to each other, and go at once
+	waiting []deletedRow // rows on the path refer to them, so they go together with those
 	changed bool
 }
 
@@ -85,6 +85,7 @@ func (p *pruner) prune(d deletedRow) (waitsFor int, err error) {
 	if depth == maxCascadeDepth {
 		return 0, &Abort{Code: CodeLimitExceeded, Message: "the cascade is more than " + itoa(maxCascadeDepth) + " rows deep in " + d.table.Name + "; delete the deepest rows first"}
 	}
+	earlier := len(p.waiting)
 	p.path, waitsFor = append(p.path, d), maxCascadeDepth
 	defer func() { p.path = p.path[:depth] }()
 	for _, f := range d.table.Referrers {
@@ -93,38 +94,51 @@ func (p *pruner) prune(d deletedRow) (waitsFor int, err error) {
 			return 0, err
 		}
 	}
-	if waitsFor < depth {
+	if p.waiting = append(p.waiting, d); waitsFor < depth {
 		return waitsFor, nil
 	}
-	row, abort, err := p.read(p.at, d.table, d.key)
-	if abort == nil && err == nil && !row.IsNull() {
-		if abort, err = p.remove(p.at, d.table, d.key, row); abort == nil && err == nil && waitsFor == depth {
-			abort, err = p.followDeletes(p.at, d)
+	var removed []deletedRow
+	for _, d := range p.waiting[earlier:] {
+		row, abort, err := p.read(p.at, d.table, d.key)
+		if abort == nil && err == nil && !row.IsNull() {
+			abort, err = p.remove(p.at, d.table, d.key, row)
+			removed = append(removed, d)
+		}
+		if abort != nil || err != nil {
+			return 0, asError(abort, err)
 		}
 	}
-	p.changed = true
-	return maxCascadeDepth, asError(abort, err)
+	if p.waiting, p.changed = p.waiting[:earlier], true; waitsFor == depth && removed != nil {
+		err = asError(p.followDeletes(p.at, removed...))
+	}
+	return maxCascadeDepth, err
 }
 
 // release deletes or changes the rows that refer to a key through one reference.
 func (p *pruner) release(f *schema.ForeignKey, key []value.Value) (waitsFor int, err error) {
 	waitsFor = maxCascadeDepth
-	defer func(n int) { p.kept = p.kept[:n] }(len(p.kept))
+	var kept []deletedRow
 	for more := true; more; {
+		more = false
 		rows, abort, err := p.someReferring(f, key, func(row value.Value, found int) (wanted, enough bool) {
-			return !slices.ContainsFunc(p.kept, deletedRow{f.Table, f.Table.KeyOf(nil, row)}.is), found+1 == prunedAtOnce
+			wanted = !slices.ContainsFunc(kept, deletedRow{f.Table, f.Table.KeyOf(nil, row)}.is)
+			more = wanted && (found+1 == prunedAtOnce || p.full())
+			return wanted, more
 		})
 		if abort != nil || err != nil {
 			return 0, asError(abort, err)
 		}
-		more = len(rows) == prunedAtOnce
 		for _, row := range rows {
 			if p.changed && p.full() {
 				return 0, errBatchFull
 			}
-			highest, err := p.releaseRow(f, deletedRow{f.Table, f.Table.KeyOf(nil, row)})
+			d := deletedRow{f.Table, f.Table.KeyOf(nil, row)}
+			highest, err := p.releaseRow(f, d)
 			if waitsFor = min(waitsFor, highest); err != nil {
 				return 0, err
+			}
+			if highest < maxCascadeDepth {
+				kept = append(kept, d)
 			}
 		}
 	}
@@ -137,23 +151,25 @@ func (p *pruner) releaseRow(f *schema.ForeignKey, d deletedRow) (waitsFor int, e
 		return row, asError(p.chargeRow(p.at, readCost, row), err)
 	}
 	row, err := read(&schema.ForeignKey{Target: d.table}, d.key) // an earlier row may have taken it along, or changed it
-	doomed := f.OnDelete == schema.Cascade
-	if err == nil && !row.IsNull() && f.OnDelete == schema.Restrict {
-		doomed, err = p.rows[0].doomedBy(read, d.table, row, new([]deletedRow))
-	}
-	switch {
-	case err != nil || row.IsNull():
+	if err != nil || row.IsNull() {
 		return maxCascadeDepth, err
-	case doomed:
-		if waitsFor, err = p.prune(d); waitsFor < maxCascadeDepth {
-			p.kept = append(p.kept, d)
-		}
-		return waitsFor, err
-	case f.OnDelete == schema.Restrict:
-		return 0, p.restricted(f, len(p.path)-1)
 	}
-	p.changed = true
-	return maxCascadeDepth, asError(p.setNull(f, row))
+	var refusal *Abort // unless the cascade takes the row anyway
+	switch f.OnDelete {
+	case schema.Cascade:
+		return p.prune(d)
+	case schema.Restrict:
+		refusal = p.restricted(f, len(p.path)-1)
+	case schema.SetNull:
+		if refusal, err = p.setNull(f, row); refusal == nil || err != nil || p.overLimits(refusal) {
+			p.changed = true
+			return maxCascadeDepth, asError(refusal, err)
+		}
+	}
+	if doomed, err := p.rows[0].doomedBy(read, d.table, row, new([]deletedRow)); !doomed || err != nil {
+		return 0, asError(refusal, err)
+	}
+	return p.prune(d)
 }
 
 // Obstacle returns the abort of a restrict that is in the way of deleting a row, or nil. It changes nothing.

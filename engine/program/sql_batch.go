@@ -95,9 +95,13 @@ func (b *batchRun) row(w Write) (passed bool, abort *Abort, err error) {
 	if key == nil || err != nil {
 		return false, abort, err
 	}
+	revision, err := b.st.LastWriter(b.table.Table, key) // the batch's own cascades don't count
+	if err != nil {
+		return false, nil, err
+	}
 	at := string(keys.AppendTuple(nil, key))
 	chosen := p.Chosen && p.Next == at
-	changed := !chosen && (old.IsNull() || old.Field(b.table.RevisionIndex()).Int() != w.Revision)
+	changed := !chosen && revision != w.Revision
 	p.Next, p.Chosen = at, chosen
 	finished := true
 	switch {
@@ -109,7 +113,7 @@ func (b *batchRun) row(w Write) (passed bool, abort *Abort, err error) {
 		return false, nil, &StaleError{Why: "other transactions kept changing the next row of " + b.table.Name}
 	case w.Misfit != "":
 		abort = &Abort{Code: CodeEvaluationError, Message: clip(w.Misfit)}
-	case old.IsNull(): // another transaction has deleted the chosen row
+	case old.IsNull(): // a cascade or another transaction has deleted it
 	case w.Kind == Delete:
 		finished, abort, err = b.prune(key)
 	default:

@@ -40,6 +40,7 @@ type SQLRun struct {
 	table   *SQLTable
 	given   []bool        // by column, for the present row
 	written int           // rows, with the present one
+	cells   int           // that the engine has returned
 	early   []value.Value // the statement's rows that came before their targets
 	deleted []deletedRow  // and those that it has deleted
 }
@@ -121,6 +122,9 @@ func (r *SQLRun) statement(ev *Evaluation, i int) (rows []value.Value, abort *Ab
 		}
 		if len(s.Returning) > 0 {
 			rows = append(rows, r.returned(row, s.Returning))
+		}
+		if r.cells += len(s.Returning); r.cells > value.MaxNodes { // they cost nothing
+			return nil, ResultTooLarge(r.at), nil
 		}
 	}
 	if s.Partial {
@@ -233,7 +237,10 @@ func (r *SQLRun) change(kind WriteKind, key []value.Value, old value.Value) (row
 func (r *SQLRun) End() (abort *Abort, err error) {
 	for i := 0; i < len(r.early) && abort == nil && err == nil; i++ {
 		var row value.Value // an upsert may have changed it again
-		if row, abort, err = r.read(r.at, r.table.Table, r.table.KeyOf(nil, r.early[i])); abort == nil && err == nil {
+		if row, abort, err = r.read(r.at, r.table.Table, r.table.KeyOf(nil, r.early[i])); row.IsNull() {
+			row = r.early[i] // it has expired at once, but is stored
+		}
+		if abort == nil && err == nil {
 			abort, err = r.checkReferences(r.at, r.table.Table, row, value.Value{})
 		}
 	}

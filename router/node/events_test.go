@@ -197,6 +197,8 @@ func (g *eventGroup) hold(token, id, part string) {
 
 const eventFirst = `{"id": "first", "procedure": "act", "params": {"id": 1}}`
 
+const eventBatch = `{"statements": [{"sql": "update things set n = n where id = 0 or id > 1"}], "batches": {"run": 1, "rows": 1}}`
+
 const eventDoomed = "/topics/news/consumers/doomed"
 
 const eventHeld = `"steps": [{"insert": {"table": "things", "row": {"id": 9, "n": 9}}}]`
@@ -219,6 +221,7 @@ func (g *eventGroup) create(withHold bool) {
 		{"later": {"id": "'call'", "in": "1h", "call": "act", "params": {"id": 1}}}]}`, "revision")
 	g.must(g.app, "POST", "/transactions", `{"import": {"table": "things", "id": "x", "to": 1, "rows": [{"id": 2, "n": 2}]}}`, "")
 	g.must(g.app, "POST", "/transactions", `{"procedure": "act", "over": {"table": "things", "run": 1, "rows": 1}}`, "")
+	g.must(g.app, "POST", "/execute", eventBatch, "")
 	g.must(g.app, "PUT", "/topics/news/consumers/work", `{"lease": "1h", "filter": "value.at > timestamp('2026-01-01T00:00:00Z')"}`, "")
 	g.must(g.app, "POST", "/topics/news", `{"value": {"at": "2026-06-01T00:00:00Z"}}`, "")
 	g.receipt = g.must(g.app, "POST", "/topics/news/consumers/work/receive", "{}", "receipt")
@@ -346,6 +349,10 @@ var stateKinds = []stateKind{
 	}},
 	{"imports", "", func(g *eventGroup) string {
 		return g.try("POST", "/transactions?"+g.timeout(), `{"import": {"table": "things", "id": "x", "from": 1, "to": 2, "rows": [{"id": 4, "n": 4}]}}`)
+	}},
+	{"sql", "", func(g *eventGroup) string {
+		const update = `{"statements": [{"sql": "update things set n = n + 0 where id = 1 returning n"}]}`
+		return g.try("POST", "/execute?"+g.timeout(), update, "changes") + "; " + g.try("POST", "/execute?"+g.timeout(), eventBatch, "called", "done")
 	}},
 	{"migrations", "", func(g *eventGroup) string {
 		_, shown := g.ask(g.admin, "GET", "/schema", "")
