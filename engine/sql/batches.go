@@ -1,6 +1,7 @@
 package sql
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -44,7 +45,22 @@ func (w *writer) checkBatched(tree ast.Node) (err error) {
 	case w.kind == program.Delete:
 		changed = append(changed, w.table.Cascades()...)
 	}
+	var nulled []string // columns that the run's own deletes change
+	for _, f := range w.table.References {
+		if w.kind == program.Delete && f.OnDelete == schema.SetNull && slices.Contains(changed, f.Target) {
+			nulled = append(nulled, essence(schema.RevisionField))
+			for _, column := range f.Columns {
+				if c := &w.table.Columns[column]; c.Optional {
+					nulled = append(nulled, essence(c.Name), essence(cmp.Or(c.RenamedFrom, c.Name)))
+				}
+			}
+		}
+	}
 	ast.Walk(tree, func(n ast.Node) bool {
+		if name, ok := n.(*ast.Ident); ok && name != w.name.Name && slices.Contains(nulled, essence(name.Name)) {
+			err = w.invalidAt(name, "on_delete changes %s during the run, so later batches would find rows that don't match now: "+
+				"mark the rows with an UPDATE first, and delete those", name.Name)
+		}
 		if name, ok := n.(*ast.QualifiedName); ok && name != w.name {
 			for _, t := range changed {
 				if w.conn.table(lower(name.Name)) == t || essence(name.Name.Name) == essence(t.Name) {

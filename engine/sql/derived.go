@@ -49,12 +49,18 @@ type deriver struct {
 
 func (w *deriver) add(texts ...string) *deriver {
 	for _, text := range texts {
+		if len(w.buf) > maxTextBytes { // it will be refused
+			break
+		}
 		w.buf = append(w.buf, text...)
 	}
 	return w
 }
 
 func (w *deriver) cut(cuts ...cut) {
+	if len(cuts) == 0 {
+		return
+	}
 	w.cuts = append(slices.Clip(w.cuts), cuts...)
 	slices.SortStableFunc(w.cuts, func(a, b cut) int { return cmp.Or(a.start-b.start, a.end-b.end) })
 }
@@ -67,7 +73,7 @@ func (w *deriver) copy(n ast.Node) *deriver {
 		w.add(w.source[from:end])
 	}
 	for _, c := range w.cuts[sort.Search(len(w.cuts), func(i int) bool { return w.cuts[i].start >= from }):] {
-		if c.end > n.End() {
+		if c.end > n.End() || len(w.buf) > maxTextBytes {
 			break
 		}
 		until(c.start)
@@ -78,6 +84,23 @@ func (w *deriver) copy(n ast.Node) *deriver {
 	return w
 }
 
+// copyRows adds a SELECT as a table with a column for each target: c0, c1 and so on.
+func (w *deriver) copyRows(s *ast.SelectStmt, columns int) *deriver {
+	w.add(`(with "given rows"(c0`)
+	for i := 1; i < columns; i++ {
+		w.add(", c", strconv.Itoa(i))
+	}
+	return w.add(") as (").copy(s).add(`) select * from "given rows")`)
+}
+
+// addColumn adds the i-th column of copyRows. For a decimal, the analysis then refuses a number that SQLite has rounded.
+func (w *deriver) addColumn(i int, to target) *deriver {
+	if kindOf(to.table, to.column) == lang.KDecimal {
+		w.add("decimal")
+	}
+	return w.add("(c", strconv.Itoa(i), ")")
+}
+
 // param returns the parameter that has a column of the given row.
 func (w *deriver) param(column int) string {
 	w.given = append(w.given, column)
@@ -85,21 +108,33 @@ func (w *deriver) param(column int) string {
 }
 
 func (w *deriver) done() *derived {
-	w.text = string(w.buf)
-	return &w.derived
+	d := w.derived
+	d.text = string(w.buf)
+	return &d
+}
+
+// bytes estimates its memory.
+func (d *derived) bytes() int {
+	if d == nil {
+		return 0
+	}
+	return len(d.text) + 16*len(d.copies) + 1000
 }
 
 // request returns the statement with the author's arguments, and the values of a row. That may be nil.
 func (d *derived) request(args *arguments, row []value.Value) *Request {
 	r := &Request{Text: d.text, Positional: slices.Clone(args.values), SchemaOrder: true, types: args.types, derived: d}
+	r.written = &Request{Positional: slices.Clone(args.marks), derived: d}
 	for _, column := range d.given {
-		var v value.Value
+		var v, written value.Value
 		if row != nil {
 			v = asParameter(row[column])
 		}
-		r.Positional = append(r.Positional, v)
+		if v.Kind() == value.Double { // it may meet a decimal
+			written = value.OfString(string(value.AppendDouble(nil, v.Double())))
+		}
+		r.Positional, r.written.Positional = append(r.Positional, v), append(r.written.Positional, written)
 	}
-	r.written = &Request{Positional: append(slices.Clip(args.marks), make([]value.Value, len(d.given))...), derived: d}
 	return r
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"slices"
+	"strconv"
 	"strings"
 
 	"lockstep/engine"
@@ -16,8 +17,8 @@ import (
 	"lockstep/engine/value"
 )
 
-// maxKeptWrites limits the texts of the compiled statements that a Pool keeps, in bytes.
-const maxKeptWrites = 1 << 20
+// maxKeptWrites limits the compiled statements that a Pool keeps, in bytes.
+const maxKeptWrites = 4 << 20
 
 type writeKey struct {
 	schema      *program.Compiled
@@ -38,7 +39,8 @@ type evaluation struct {
 	Options
 	pool  *Pool
 	draft *engine.Draft
-	cost  uint64 // of the queries that have ended
+
+	cost, polled, rowsRead uint64 // without the open query
 
 	// These belong to the present statement.
 	*write
@@ -91,11 +93,12 @@ func (e *evaluation) begin(s *Statement, batched bool) (err error) {
 	if e.args, err = s.numbered(e.params); err != nil {
 		return err
 	}
-	checked := append(slices.Clip(e.others), e.computed)
-	for _, u := range e.upserts {
-		checked = append(checked, u.update)
+	for i, v := range e.args.values {
+		if uses, ok := e.asJSON[i+1]; ok && uses == 0 && v.Kind() == value.Bool {
+			e.args.values[i] = value.OfString(strconv.FormatBool(v.Bool()))
+		}
 	}
-	for _, d := range checked {
+	for _, d := range e.checked() {
 		if d == nil || err != nil {
 			continue
 		}
@@ -126,8 +129,12 @@ func (e *evaluation) compile(text string, batched bool) (*write, error) {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.writeBytes += len(text) + 1000; p.writes == nil || p.writeBytes > maxKeptWrites {
-		p.writes, p.writeBytes = map[writeKey]*write{}, 0
+	size := len(text) + 100
+	for _, d := range append(w.checked(), w.rows) {
+		size += d.bytes()
+	}
+	if p.writeBytes += size; p.writes == nil || p.writeBytes > maxKeptWrites {
+		p.writes, p.writeBytes = map[writeKey]*write{}, size
 	}
 	p.writes[key] = w
 	return w, nil
@@ -153,8 +160,23 @@ func (e *evaluation) asAbort(err error, reading bool) error {
 	return err
 }
 
+// charge lets the limits apply to many small queries, of which none polls by itself.
+func (e *evaluation) charge(cost uint64) error {
+	if e.cost += cost; e.cost-e.polled < pollEvery || e.Poll == nil {
+		return nil
+	}
+	e.polled = e.cost
+	return e.Poll(e.cost)
+}
+
 func (e *evaluation) open(r *Request, access func(*schema.Table) (engine.RowFilter, error)) (*Rows, error) {
+	if err := e.charge(seekCost + uint64(len(r.Text))); err != nil { // it may have to be prepared
+		return nil, err
+	}
 	o := e.Options
+	if o.MaxRows > 0 && e.byKey == nil { // the windows of a batch have their own limit
+		o.MaxRows -= min(e.rowsRead, o.MaxRows-1)
+	}
 	if o.Access = access; e.Poll != nil {
 		o.Poll = func(cost uint64) error { return e.Poll(e.cost + cost) }
 	}
@@ -162,7 +184,7 @@ func (e *evaluation) open(r *Request, access func(*schema.Table) (engine.RowFilt
 }
 
 func (e *evaluation) close(rows *Rows) {
-	e.cost += rows.Cost()
+	e.cost, e.rowsRead = e.cost+rows.Cost(), e.rowsRead+rows.run.rowsRead
 	for _, text := range rows.Warnings() {
 		if !slices.Contains(e.warnings, text) {
 			e.warnings = append(e.warnings, text)
@@ -361,9 +383,9 @@ func (e *evaluation) conflicting(x *schema.Index, row *newRow) (old []value.Valu
 			err = cmp.Or(err, e.draft.Read(t, true))
 		}
 	}
-	c := e.draft.View().Cursor(t, x, nil, func() error { e.cost += seekCost; return nil })
+	c := e.draft.View().Cursor(t, x, nil, func() error { return nil })
 	defer c.Close()
-	if err = cmp.Or(err, c.Start(&r, false)); err != nil || !c.Valid() {
+	if err = cmp.Or(err, e.charge(seekCost), c.Start(&r, false)); err != nil || !c.Valid() {
 		return nil, err
 	}
 	old = make([]value.Value, len(t.Columns))

@@ -38,7 +38,10 @@ func (r *Rows) stepInto(into []target) error {
 	for i, to := range into {
 		v := r.run.statement.ColumnValue(i)
 		var ok bool
-		if r.values[i], ok = to.fit(v); !ok && r.misfit == "" {
+		if r.values[i], ok = to.fit(v); !ok {
+			r.values[i] = value.Value{}
+		}
+		if !ok && r.misfit == "" {
 			c, shown := &to.table.Columns[to.column], "a blob"
 			if given := valueOf(v); !given.IsNull() {
 				shown = string(value.AppendJSON(nil, given))

@@ -6,8 +6,12 @@ import (
 
 	"github.com/sqlc-dev/meyer/ast"
 
+	"lockstep/engine/lang"
 	"lockstep/engine/schema"
 )
+
+// maxUpserts limits the ON CONFLICT clauses of a statement, each of which repeats its WITH.
+const maxUpserts = 8
 
 // upsert is one ON CONFLICT.
 type upsert struct {
@@ -30,6 +34,9 @@ func (w *writer) insert(s *ast.InsertStmt) error {
 	case ast.ConflictReplace, ast.ConflictFail:
 		return invalid("INSERT OR %s is not available: %s", s.OrConflict, asUpsert)
 	}
+	if len(s.Upserts) > maxUpserts {
+		return w.invalidAt(s.Upserts[maxUpserts], "a statement has at most %d ON CONFLICT clauses: let the last one name no columns", maxUpserts)
+	}
 	into, err := w.insertedColumns(s)
 	if err != nil {
 		return err
@@ -44,10 +51,14 @@ func (w *writer) insert(s *ast.InsertStmt) error {
 		if err := w.keepDigits(d, s.Select, into); err != nil {
 			return err
 		}
-		if w.with != nil && s.Select.With != nil || verb(tokens(w.source[s.Select.Pos():s.Select.End()])) != "select" {
-			d.add("select * from (").copy(s.Select).add(")")
+		_, values := s.Select.Cores[0].(*ast.ValuesClause)
+		if (!values || len(s.Select.Cores) > 1) && slices.ContainsFunc(into, func(to target) bool { return kindOf(t, to.column) == lang.KDecimal }) {
+			for i, to := range into {
+				d.add([]string{"select ", ", "}[min(i, 1)]).addColumn(i, to)
+			}
+			d.add(" from ").copyRows(s.Select, len(into))
 		} else {
-			d.copy(s.Select)
+			d.add("select * from (").copy(s.Select).add(")")
 		}
 		d.into = into
 		w.rows = d.done()
@@ -92,11 +103,11 @@ func (w *writer) keepDigits(d *deriver, s *ast.SelectStmt, into []target) error 
 	var cuts []cut
 	params := make([]int, len(into)) // cells that are parameters or null, less those that aren't
 	cell := func(i int, e ast.Expr, always bool) {
-		before, after := into[i].around(e)
+		before, after := w.around(&into[i], e)
 		if l, ok := e.(*ast.Literal); !into[i].param && !(ok && (l.Kind == ast.LitNull || l.Kind == ast.LitBlob)) {
 			params[i]++
 		}
-		if before != " (" && (always || isNumber(e)) {
+		if before != " (" && (always || isNumber(e) || before != " decimal(") {
 			cuts = append(cuts, cut{e.Pos(), e.Pos(), before}, cut{e.End(), e.End(), after})
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/go-json-experiment/json/jsontext"
 
@@ -68,8 +67,10 @@ func ParseTransaction(raw []byte) (*Transaction, error) {
 		if err == nil && s.Expect != nil && *s.Expect < 0 {
 			err = malformed("/expect_changes is negative: give the number of rows, or leave it out")
 		}
-		if err != nil {
-			return nil, inStatement(i, err)
+		if wrong, ok := errors.AsType[*program.Refusal](err); ok { // it begins with a pointer
+			return nil, malformed("/statements/%d%s", i, wrong.Detail)
+		} else if err != nil {
+			return nil, err
 		}
 		r.SchemaOrder = true
 		tx.Statements = append(tx.Statements, Statement{r, *cmp.Or(s.Expect, new(int64(-1)))})
@@ -84,9 +85,6 @@ func inStatement(i int, err error) error {
 		return err
 	}
 	at := fmt.Sprintf("/statements/%d", i)
-	if strings.HasPrefix(r.Detail, "/") {
-		return refusal(r.Status, r.Code, "%s%s", at, r.Detail)
-	}
 	placed, place := refusal(r.Status, r.Code, "%s: %s", at, r.Detail), program.PointerDetail{Detail: r.Detail}
 	if len(r.Errors) > 0 {
 		place = r.Errors[0]

@@ -25,6 +25,8 @@ type write struct {
 	table  *schema.Table // nil: the statement is a SELECT
 	kind   program.WriteKind
 	params []string // their names
+	// asJSON counts the uses of each parameter that gives a json column its value, less all its uses.
+	asJSON map[int]int
 
 	rows    *derived   // to write; nil for DEFAULT VALUES
 	others  []*derived // only prepared, so that an error doesn't depend on the rows
@@ -34,6 +36,15 @@ type write struct {
 	columns  []program.ResultColumn
 	plain    []int
 	computed *derived
+}
+
+// checked returns the statements besides rows. Some may be nil.
+func (w *write) checked() []*derived {
+	list := append(slices.Clip(w.others), w.computed)
+	for _, u := range w.upserts {
+		list = append(list, u.update)
+	}
+	return list
 }
 
 // writer compiles one statement.
@@ -85,7 +96,7 @@ func (c *conn) compileWrite(text string, batched bool) (*write, error) {
 	} else if err != nil || len(trees) != 1 {
 		return nil, invalid("the text has more than one statement: give each its own item in statements")
 	}
-	w := &writer{conn: c, source: text, batched: batched}
+	w := &writer{write: write{asJSON: map[int]int{}}, conn: c, source: text, batched: batched}
 	if err := w.numberParams(trees[0]); err != nil {
 		return nil, err
 	}
@@ -114,7 +125,7 @@ func (c *conn) compileWrite(text string, batched bool) (*write, error) {
 	if err == nil {
 		err = w.compileReturning()
 	}
-	return &w.write, err
+	return new(w.write), err
 }
 
 func (w *writer) invalidAt(n ast.Node, format string, args ...any) error {
@@ -131,17 +142,19 @@ func (w *writer) numberParams(tree ast.Node) (err error) {
 			if p.Kind != ast.ParamAnon && w.params[p.Number-1] == "" {
 				w.params[p.Number-1] = p.Raw
 			}
+			w.asJSON[p.Number]--
 			w.cuts = append(w.cuts, cut{p.Pos(), p.End(), "?" + strconv.Itoa(p.Number) + " "})
 		}
 		return err == nil
 	})
+	slices.SortFunc(w.cuts, func(a, b cut) int { return a.start - b.start })
 	return err
 }
 
 // derive begins a statement with the author's WITH.
 func (w *writer) derive() *deriver {
-	d := &deriver{derived: derived{source: w.source}, params: len(w.params)}
-	if d.cut(w.cuts...); w.with != nil {
+	d := &deriver{derived: derived{source: w.source}, cuts: w.cuts, params: len(w.params)}
+	if w.with != nil {
 		d.copy(w.with).add(" ")
 	}
 	return d
@@ -216,10 +229,16 @@ func (w *writer) whereGiven(d *deriver) *deriver {
 	return d
 }
 
-// around returns the texts that keep the digits of an expression that a column gets.
-func (to *target) around(e ast.Expr) (before, after string) {
-	_, to.param = bare(e).(*ast.BindParam)
+// around returns the texts that keep SQLite from changing a value that is given for a column.
+func (w *writer) around(to *target, e ast.Expr) (before, after string) {
+	p, isParam := bare(e).(*ast.BindParam)
+	to.param = isParam
+	word, isJSON := foldCase(w.source[e.Pos():e.End()]), kindOf(to.table, to.column) == lang.KJSON
 	switch l, _ := e.(*ast.Literal); {
+	case isJSON && isParam:
+		w.asJSON[p.Number]++
+	case isJSON && (word == "true" || word == "false"): // SQLite has only 1 and 0
+		return " lower('", "')"
 	case kindOf(to.table, to.column) == lang.KDecimal:
 		return " decimal(", ")"
 	case l != nil && l.Kind != ast.LitString && isLongInteger(l.Value):
@@ -249,19 +268,18 @@ func (w *writer) assign(d *deriver, set []*ast.SetPair) (values []ast.Expr, err 
 		if several = several && len(pair.Columns) > 1; !several && len(list) != len(pair.Columns) {
 			return nil, w.invalidAt(pair, "%d columns are assigned %d values", len(pair.Columns), len(list))
 		}
+		if several && (&statement{tokens: tokens(w.source)}).hasWord("random") { // each column runs the subquery
+			return nil, w.invalidAt(pair, "with random(), the columns could come from different rows: choose the row in a FROM")
+		}
 		for i, name := range pair.Columns {
 			to, err := w.column(name, d.into[first:])
 			if err != nil {
 				return nil, err
 			}
 			if several {
-				d.add(`, (with "assigned row"(c0`)
-				for n := range len(pair.Columns) - 1 {
-					d.add(", c", strconv.Itoa(n+1))
-				}
-				d.add(") as (").copy(subquery.Select).add(") select c", strconv.Itoa(i), ` from "assigned row")`)
+				d.add(", (select ").addColumn(i, to).add(" from ").copyRows(subquery.Select, len(pair.Columns)).add(")")
 			} else {
-				before, after := to.around(list[i])
+				before, after := w.around(&to, list[i])
 				d.add(",", before).copy(list[i]).add(after)
 			}
 			d.into = append(d.into, to)
@@ -296,6 +314,8 @@ func (w *writer) change(s *ast.UpdateStmt) error {
 		return w.invalidAt(s.IndexedBy, "INDEXED BY is not available: leave it out")
 	case w.batched && (s.Limit != nil || s.OrderBy != nil):
 		return invalid("a statement in batches can't have ORDER BY or LIMIT, which would apply to each batch: choose the rows with a condition")
+	case s.Limit != nil && s.From != nil:
+		return invalid("LIMIT would count the rows of the join: choose the rows with where KEY in (select … limit N)")
 	case s.OrderBy != nil && s.Limit == nil:
 		return invalid("ORDER BY has no effect here without LIMIT: leave it out")
 	}
