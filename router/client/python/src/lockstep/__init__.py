@@ -29,7 +29,7 @@ from ._group import AsyncGroup
 from ._headers import trace
 from ._ledger import Line
 from ._messages import Appended, Delivery, Message, NewMessage
-from ._sql import AsyncSQLRows, Column, SQLResult
+from ._sql import AsyncSQLRows, Column, SQLResult, Statement, StatementResult
 from ._stream import AsyncStream
 from ._task import AsyncTask, Held
 from ._topic import AsyncConsumer, AsyncTopic
@@ -87,6 +87,8 @@ __all__ = [
     "SchemaNotice",
     "Session",
     "Shape",
+    "Statement",
+    "StatementResult",
     "Stream",
     "Task",
     "Topic",

@@ -137,6 +137,7 @@ class Group:
 
     call = _blocking(AsyncGroup.call)
     transact = _blocking(AsyncGroup.transact)
+    execute = _blocking(AsyncGroup.execute)
     outcome = _blocking(AsyncGroup.outcome)
     across = _blocking(AsyncGroup.across)
     commit = _blocking(AsyncGroup.commit)

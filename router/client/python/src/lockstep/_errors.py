@@ -100,7 +100,11 @@ class Unavailable(LockstepError):
 
 
 class Contended(LockstepError):
-    """Every attempt of `certify` met a conflict. Nothing was applied."""
+    """Every attempt of `certify` or `execute` met a conflict."""
+
+
+class _ContendedAtNode(Contended, Problem):
+    """The node has made the attempts."""
 
 
 class Incomplete(LockstepError):
@@ -138,6 +142,8 @@ def problem_from(document: Mapping[str, Any], server: str, status: int = 0) -> P
         kind = _RecordedLeaseLost if status == 409 and recorded else LeaseLost
     elif status == 409 and recorded:
         kind = Aborted
+    elif document["code"] == "contended":
+        kind = _ContendedAtNode
     outcome = document.get("outcome")
     problem = kind(
         str(document.get("detail", "")),

@@ -26,7 +26,18 @@ from ._feed import ChangesPosition, Event, event_of, follow_feed, names
 from ._files import AsyncFiles
 from ._ledger import Line
 from ._retry import Request, path
-from ._sql import AsyncSQLRows, Params, SQLResult, result_of, send_statement, statement
+from ._sql import (
+    AsyncSQLRows,
+    Params,
+    SQLResult,
+    Statement,
+    StatementResult,
+    result_of,
+    send_statement,
+    statement,
+    transaction_of,
+    with_results,
+)
 from ._stream import AsyncStream, identified, transact_many
 from ._text_types import FIELD, send_typed, with_types
 from ._topic import AsyncTopic
@@ -106,10 +117,23 @@ class AsyncGroup:
         self._transactions = self._transactions or self._path("transactions")
         request = Request("POST", self._transactions, {}, body, {}, self.name, id, write=True)
         try:
+            if "statements" in document:  # they have their own route, which batches lack
+                request.path = self._path("execute")
+                return outcome_of(await self._core.json(request, "status", timeout), shape)
             return outcome_of(await self._core.transact(request, timeout), shape)
         except LockstepError as error:
             error.id, error.document = id, json.loads(body)
             raise
+
+    async def execute(
+        self,
+        statements: Sequence[Statement],
+        *,
+        id: str | None = None,
+        timeout: Duration | None = None,
+    ) -> Outcome[list[StatementResult]]:
+        """Execute SQL statements as one transaction, with a result for each. See `transact`."""
+        return with_results(await self.transact(transaction_of(statements), id=id, timeout=timeout))
 
     async def outcome(
         self, id: str, *, shape: Shape | None = None, timeout: Duration | None = None

@@ -9,9 +9,9 @@ from datetime import timedelta
 from decimal import Decimal
 from typing import Any
 
-from ._answers import Read, read_query, shaped
+from ._answers import Document, Outcome, Read, read_query, shaped
 from ._core import Core, log, parse_object
-from ._errors import Broken, Incomplete, Problem, excerpt, problem_from
+from ._errors import Broken, Incomplete, LockstepError, Problem, excerpt, problem_from
 from ._http import Connection
 from ._retry import NDJSON, Request, path
 from ._text_types import FIELD, T
@@ -38,15 +38,42 @@ class SQLResult:
 
     def dicts(self) -> list[dict[str, Any]]:
         """Return the rows with the names of their columns."""
-        names = [column.name for column in self.columns]
-        if len(set(names)) < len(names):
-            raise ValueError(f"some of the columns {names} have the same name: rename them with AS")
-        return [dict(zip(names, row, strict=True)) for row in self.rows]
+        return _dicts(self.columns, self.rows)
 
 
-def statement(
-    group: str, sql: str, params: Params | None, read: Read | None, explain: bool = False
-) -> Request:
+@dataclass(frozen=True)
+class Statement:
+    """An INSERT, UPDATE, DELETE or SELECT in a transaction."""
+
+    sql: str
+    params: Params | None = None
+    """A list for ?, or a dict for :name."""
+    expect_changes: int | None = None
+    """The transaction aborts with unexpected_changes unless this many rows change."""
+
+
+@dataclass(frozen=True)
+class StatementResult:
+    """What a statement of a transaction did. Values have the types of their columns."""
+
+    changes: int
+    """How many rows it has inserted, updated or deleted."""
+    columns: list[Column]
+    rows: list[tuple[Any, ...]]
+
+    def dicts(self) -> list[dict[str, Any]]:
+        """Return the rows with the names of their columns."""
+        return _dicts(self.columns, self.rows)
+
+
+def _dicts(columns: list[Column], rows: list[tuple[Any, ...]]) -> list[dict[str, Any]]:
+    names = [column.name for column in columns]
+    if len(set(names)) < len(names):
+        raise ValueError(f"some of the columns {names} have the same name: rename them with AS")
+    return [dict(zip(names, row, strict=True)) for row in rows]
+
+
+def _document(sql: str, params: Params | None, expect_changes: int | None = None) -> Document:
     if isinstance(params, str | bytes):
         raise TypeError("params is a single value: put it in a list")
     types: object = None
@@ -57,9 +84,39 @@ def statement(
         params = [_param(value) for value in params]
         if any(marks := ["decimal" if isinstance(value, Decimal) else None for value in params]):
             types = marks
+    return present(
+        {"sql": sql, "params": params, FIELD: types or None, "expect_changes": expect_changes}
+    )
+
+
+def statement(
+    group: str, sql: str, params: Params | None, read: Read | None, explain: bool = False
+) -> Request:
     query = {**read_query(read), "explain": explain or None}
-    body = encode(present({"sql": sql, "params": params, FIELD: types or None}))
+    body = encode(_document(sql, params))
     return Request("POST", path("groups", group, "sql"), query, body, long=True)
+
+
+def transaction_of(statements: Sequence[Statement]) -> Document:
+    if not isinstance(statements, Sequence) or not all(
+        isinstance(one, Statement) for one in statements
+    ):
+        raise TypeError("statements must be a list such as [Statement(sql, params)]")
+    return {"statements": [_document(s.sql, s.params, s.expect_changes) for s in statements]}
+
+
+def with_results(outcome: Outcome[Any]) -> Outcome[list[StatementResult]]:
+    """Decode the result of a transaction of statements."""
+    results = []
+    try:
+        for raw in outcome.result:
+            columns = _columns({"columns": (), **raw})
+            rows = [_row(columns, row) for row in raw.get("rows", ())]
+            results.append(StatementResult(raw["changes"], columns, rows))
+    except LockstepError as error:
+        error.outcome, error.id = "applied", outcome.id
+        raise
+    return replace(outcome, result=results)
 
 
 async def send_statement(request: Request, send: Callable[[Request], Awaitable[T]]) -> T:
