@@ -81,16 +81,15 @@ export function shaped<T>(shape: Shape | undefined, value: unknown, applied?: st
   try {
     return shape === undefined ? (value as T) : decode<T>(shape, value);
   } catch (cause) {
-    const outcome = applied === undefined ? "not_applied" : "applied";
-    const problem = {
-      code: "unexpected_answer",
-      outcome,
-      retryable: false,
-      id: applied,
-      detail: messageOf(cause),
-    } as const;
-    throw new LockstepError(problem, { cause });
+    throw unreadable(cause, applied);
   }
+}
+
+/** The error for an answer that can't be decoded. applied is the id of its transaction. */
+export function unreadable(cause: unknown, applied?: string): LockstepError {
+  const outcome = applied === undefined ? "not_applied" : "applied";
+  const detail = messageOf(cause);
+  return new LockstepError({ code: "unexpected_answer", outcome, retryable: false, id: applied, detail }, { cause });
 }
 
 const statuses: unknown[] = ["committed", "aborted", "pending", "preparing", "prepared"];

@@ -36,7 +36,18 @@ import {
 } from "./options.js";
 import { type PageOptions, pages, streamRows, type TableOptions } from "./rows.js";
 import { encode, type Shape } from "./shape.js";
-import { type SqlOptions, type SqlParams, type SqlResult, type SqlStream, sql, streamSql } from "./sql.js";
+import {
+  type ExecuteOptions,
+  execute,
+  type SqlOptions,
+  type SqlParams,
+  type SqlResult,
+  type SqlStream,
+  type Statement,
+  type StatementResult,
+  sql,
+  streamSql,
+} from "./sql.js";
 import { identified, type Line, type StreamOptions, stream } from "./stream.js";
 import { described, sendDescribed } from "./text-types.js";
 import { duration } from "./time.js";
@@ -110,6 +121,17 @@ export class Group {
     const { body: outcome } = await this.#cluster.fetch<Outcome<T>>(call, options);
     outcome.result = shaped<T>(options.shape, outcome.result ?? null, id);
     return outcome;
+  }
+
+  /**
+   * Executes SQL statements as one transaction, with a result for each. Ids, retries and errors are those of transact.
+   * If an error's outcome is "unknown", call it again with the same statements and the error's id.
+   */
+  execute<T = Record<string, unknown>>(
+    statements: readonly Statement[],
+    options: ExecuteOptions = {},
+  ): Promise<Outcome<StatementResult<T>[]>> {
+    return execute(this.#cluster, this.name, statements, options);
   }
 
   /** Looks up an id. The error unknown_transaction doesn't settle it: only sending the document again does. */

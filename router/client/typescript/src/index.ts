@@ -31,7 +31,16 @@ export { type Int, type Json, parse, stringify } from "./json.js";
 export { type CallOptions, type Key, type KeyValue, newId, type ReadOptions, type WriteOptions } from "./options.js";
 export type { PageOptions, TableOptions } from "./rows.js";
 export { decode, type Scalar, type Shape } from "./shape.js";
-export type { Column, SqlOptions, SqlParams, SqlResult, SqlStream } from "./sql.js";
+export type {
+  Column,
+  ExecuteOptions,
+  SqlOptions,
+  SqlParams,
+  SqlResult,
+  SqlStream,
+  Statement,
+  StatementResult,
+} from "./sql.js";
 export type { Line, StreamOptions } from "./stream.js";
 export type { Task, TaskHolder, TaskInfo } from "./task.js";
 export { date, decimal, duration, type Typed, timestamp } from "./text-types.js";

@@ -1,15 +1,23 @@
 import type { Call, Cluster } from "./cluster.js";
-import { hasRevision, shaped } from "./documents.js";
+import { hasRevision, isOutcome, type Outcome, shaped, unreadable } from "./documents.js";
 import { cancelled, excerpt, hasCode, incomplete, problemOf } from "./errors.js";
-import { isObject, parse, stringify } from "./json.js";
-import { check, type ReadOptions, readNames, readQuery } from "./options.js";
+import { isObject, kindOf, parse, stringify } from "./json.js";
+import { check, pathOf, type ReadOptions, readNames, readQuery, type WriteOptions, writeNames } from "./options.js";
 import type { Scalar } from "./shape.js";
+import { identified } from "./stream.js";
 import { Typed } from "./text-types.js";
 
 /** A list for ? and $1, or an object for :name. A Uint8Array is sent as base64, so write bytes(?). */
 export type SqlParams = readonly unknown[] | Readonly<Record<string, unknown>>;
 
-export interface SqlOptions extends ReadOptions {
+interface RowForm {
+  /** Returns each row as an array instead of an object, so columns may have the same name. */
+  arrays?: boolean;
+}
+
+export interface ExecuteOptions extends WriteOptions, RowForm {}
+
+export interface SqlOptions extends ReadOptions, RowForm {
   /** Returns the plan instead of the rows. */
   explain?: boolean;
 }
@@ -29,6 +37,20 @@ export interface SqlResult<T> {
   warnings?: string[];
 }
 
+/** An INSERT, UPDATE, DELETE or SELECT in a transaction. */
+export interface Statement {
+  sql: string;
+  params?: SqlParams;
+  /** The transaction aborts with unexpected_changes unless the statement changes this many rows. */
+  expectChanges?: number;
+}
+
+/** A statement that returns no rows has no columns either. */
+export interface StatementResult<T> extends Omit<SqlResult<T>, "revision"> {
+  /** How many rows it has inserted, updated or deleted. */
+  changes: number;
+}
+
 /** Iterating throws the code "incomplete" if the result breaks off. It can't continue at the same revision. */
 export interface SqlStream<T> extends AsyncIterable<T> {
   revision: number;
@@ -37,9 +59,16 @@ export interface SqlStream<T> extends AsyncIterable<T> {
 }
 
 function callOf(path: string, statement: string, params: SqlParams | undefined, options: SqlOptions): Call {
-  check(options, readNames, "explain");
+  check(options, readNames, "explain", "arrays");
   const query = { ...readQuery(options), explain: options.explain };
   return { method: "POST", path, query, body: stringify({ sql: statement, params }), long: true, valid: hasRevision };
+}
+
+function textTypes(params: SqlParams | undefined): unknown {
+  const mark = (value: unknown) => (value instanceof Typed && value.type === "decimal" ? value.type : null);
+  const marked = Object.entries(params ?? {}).filter(([, value]) => mark(value));
+  if (marked.length === 0) return undefined;
+  return Array.isArray(params) ? params.map(mark) : Object.fromEntries(marked.map(([name]) => [name, "decimal"]));
 }
 
 /** Marks the decimals among the params, unless the node is too old for that. */
@@ -49,12 +78,8 @@ async function sendMarked<T>(
   params: SqlParams | undefined,
   send: (call: Call) => Promise<T>,
 ): Promise<T> {
-  const mark = (value: unknown) => (value instanceof Typed && value.type === "decimal" ? value.type : null);
-  const marked = Object.entries(params ?? {}).filter(([, value]) => mark(value));
-  if (marked.length === 0) return send(call);
-  const types = Array.isArray(params)
-    ? params.map(mark)
-    : Object.fromEntries(marked.map(([name]) => [name, "decimal"]));
+  const types = textTypes(params);
+  if (!types) return send(call);
   try {
     return await send({ ...call, body: stringify({ sql: statement, params, text_types: types }) });
   } catch (refusal) {
@@ -64,13 +89,50 @@ async function sendMarked<T>(
   }
 }
 
-function rowReader<T>(columns: Column[]): (values: unknown[]) => T {
+function rowReader<T>(columns: Column[], { arrays }: RowForm): (values: unknown[]) => T {
+  const decoded = ({ type }: Column, value: unknown) => shaped(type === "any" ? undefined : type, value);
+  if (arrays) return (values) => columns.map((column, i) => decoded(column, values[i])) as T;
   const repeated = columns.find(({ name }, i) => columns.findIndex((other) => other.name === name) < i);
   if (repeated) throw new TypeError(`the result has two columns named ${repeated.name}: rename one with "as"`);
-  return (values) =>
-    Object.fromEntries(
-      columns.map(({ name, type }, i) => [name, shaped(type === "any" ? undefined : type, values[i])]),
-    ) as T;
+  return (values) => Object.fromEntries(columns.map((column, i) => [column.name, decoded(column, values[i])])) as T;
+}
+
+function documentOf(statement: Statement, index: number): object {
+  const form = "{ sql, params, expectChanges }";
+  if (!isObject(statement as unknown)) {
+    throw new TypeError(`statements[${index}] is ${kindOf(statement)}: give an object ${form}`);
+  }
+  const { sql, params, expectChanges, ...rest } = statement;
+  const [unknown] = Object.keys(rest);
+  if (unknown) throw new TypeError(`statements[${index}] has the unknown member "${unknown}": give ${form}`);
+  return { sql, params, text_types: textTypes(params), expect_changes: expectChanges };
+}
+
+export async function execute<T>(
+  cluster: Cluster,
+  group: string,
+  statements: readonly Statement[],
+  options: ExecuteOptions,
+): Promise<Outcome<StatementResult<T>[]>> {
+  if (!Array.isArray(statements)) {
+    throw new TypeError(`the statements must be an array such as [{ sql, params }], not ${kindOf(statements)}`);
+  }
+  check(options, writeNames, "arrays");
+  const document: object = { statements: statements.map(documentOf) };
+  const { id, body } = identified(document, options.id);
+  const path = pathOf("groups", group, "execute");
+  const call = { method: "POST", path, body, id, group, write: true, valid: isOutcome };
+  const outcome = await cluster.json<Outcome<({ changes: number } & Partial<SqlResult<unknown[]>>)[]>>(call, options);
+  try {
+    const result = outcome.result.map(({ columns = [], rows = [], ...rest }) => ({
+      ...rest,
+      columns,
+      rows: rows.map(rowReader<T>(columns, options)),
+    }));
+    return { ...outcome, result };
+  } catch (cause) {
+    throw unreadable(cause, id);
+  }
 }
 
 export async function sql<T>(
@@ -82,7 +144,7 @@ export async function sql<T>(
 ): Promise<SqlResult<T>> {
   const call = callOf(path, statement, params, options);
   const result = await sendMarked(call, statement, params, (c) => cluster.json<SqlResult<unknown[]>>(c, options));
-  return { ...result, rows: result.rows.map(rowReader<T>(result.columns)) };
+  return { ...result, rows: result.rows.map(rowReader<T>(result.columns, options)) };
 }
 
 export async function streamSql<T>(
@@ -120,7 +182,7 @@ export async function streamSql<T>(
     throw failure(error);
   }
   try {
-    read = rowReader(head.columns);
+    read = rowReader(head.columns, options);
   } catch (error) {
     reply.close();
     throw error;

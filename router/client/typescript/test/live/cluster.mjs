@@ -9,6 +9,8 @@ import { eventually, folder, listen, root, run } from "../support.mjs";
 
 const program = resolve(process.env.LOCKSTEP_BIN ?? join(root, "../../../bin/lockstep"));
 
+const schemas = { bank: "test/live/bank.yaml", shop: "test/live/schema.yaml", blog: "example/drizzle/schema.yaml" };
+
 function isFree(port) {
   return new Promise((done) => {
     const server = net.createServer().on("error", () => done(false));
@@ -25,7 +27,7 @@ async function freePort() {
 }
 
 /**
- * Starts a node with the groups bank and shop that requires TLS, a client certificate and a token. It uses lockstep
+ * Starts a node with the groups of schemas that requires TLS, a client certificate and a token. It uses lockstep
  * serve, because lockstep dev has no TLS.
  */
 export async function startCluster(t) {
@@ -53,7 +55,7 @@ export async function startCluster(t) {
     assert.equal(node.exitCode, null, readFileSync(log, "utf8"));
     return /^n1 +available/m.test(await run(program, ["status"], { env }).catch(String));
   });
-  for (const [group, schema] of Object.entries({ bank: "test/live/bank.yaml", shop: "test/live/schema.yaml" })) {
+  for (const [group, schema] of Object.entries(schemas)) {
     await run(program, ["group", "create", group, "--copies", "1"], { env });
     await run(program, ["schema", "apply", group, join(root, schema)], { env });
   }

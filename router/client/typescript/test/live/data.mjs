@@ -188,7 +188,7 @@ export default {
       cut();
     }
     await feed.return();
-    assert.deepEqual(shown, [["counters", "records", "values"]]);
+    assert.deepEqual(shown, [["counters", "owners", "records", "things", "values"]]);
   },
 
   async "a feed with a filter begins now, and ends with its signal"(_, { shop }) {

@@ -16,6 +16,24 @@ tables:
       at: { type: timestamp }
       span: { type: duration }
       doc: { type: json }
+  owners:
+    key: [id]
+    columns: { id: { type: int, sequence: true }, name: { type: string }, visits: { type: int, default: 0 } }
+    indexes: { by_name: { columns: [name], unique: true } }
+  things:
+    key: [id]
+    columns:
+      id: { type: int, sequence: true }
+      owner: { type: int, optional: true, references: owners }
+      flag: { type: bool, optional: true }
+      seconds: { type: int, optional: true }
+      at: { type: timestamp, optional: true }
+      doc: { type: json, optional: true }
+      price: { type: decimal, scale: 2, optional: true }
+      ratio: { type: double, optional: true }
+      big: { type: int, optional: true }
+      raw: { type: bytes, optional: true }
+      digits: { type: bytes, optional: true }
 procedures:
   record:
     params: { key: string }

@@ -1,0 +1,136 @@
+import assert from "node:assert/strict";
+import { eq, inArray, relations, sql } from "drizzle-orm";
+import { blob, integer, numeric, real, sqliteTable, text } from "drizzle-orm/sqlite-core";
+import { drizzle, timestamp } from "lockstep-client/drizzle";
+import { root, run } from "../support.mjs";
+
+const owners = sqliteTable("owners", {
+  id: integer().primaryKey(),
+  name: text().notNull(),
+  visits: integer().notNull().default(0),
+});
+const things = sqliteTable("things", {
+  id: integer().primaryKey(),
+  owner: integer(),
+  flag: integer({ mode: "boolean" }),
+  seconds: integer({ mode: "timestamp" }),
+  at: timestamp(),
+  doc: text({ mode: "json" }),
+  price: numeric(),
+  ratio: real(),
+  big: numeric({ mode: "bigint" }),
+  raw: blob({ mode: "buffer" }),
+  digits: blob({ mode: "bigint" }),
+});
+const schema = {
+  owners,
+  things,
+  ofOwners: relations(owners, ({ many }) => ({ things: many(things) })),
+  ofThings: relations(things, ({ one }) => ({ by: one(owners, { fields: [things.owner], references: [owners.id] }) })),
+};
+const values = {
+  flag: true,
+  seconds: new Date(1_700_000_000_000),
+  at: new Date("2026-03-01T12:00:00.123Z"),
+  doc: { list: [1, "two", null] },
+  price: "19.90",
+  ratio: 0.1 + 0.2,
+  big: 2n ** 60n + 1n,
+  raw: Buffer.of(0, 255),
+  digits: 10n ** 30n,
+};
+const named = (name) => eq(owners.name, name);
+
+export default {
+  async "Drizzle writes, finds and returns values of every mode"(_, { shop }) {
+    const db = drizzle(shop);
+    const [{ id, ...row }, empty] = await db.insert(things).values([values, {}]).returning();
+    assert.deepEqual(row, { ...values, owner: null });
+    assert.deepEqual(new Set(Object.values(empty)), new Set([id + 1, null]));
+    for (const [name, value] of Object.entries(values)) {
+      assert.deepEqual(await db.select().from(things).where(eq(things[name], value)), [{ id, ...row }], name);
+    }
+    for (const change of [{ doc: "text" }, { doc: false }, { doc: 1.5 }, { flag: false }, { raw: Buffer.of() }]) {
+      const changed = await db.update(things).set(change).where(eq(things.id, empty.id)).returning().get();
+      assert.deepEqual(changed, Object.assign(empty, change));
+    }
+    assert.deepEqual(await db.get(sql`select '?' as "?", /* ? */ ${1}, hex(${values.raw})`), ["?", 1, "00FF"]);
+  },
+
+  async "Drizzle gets the form of each method, alone and in a batch"(_, { shop }) {
+    const db = drizzle(shop, { schema });
+    assert.equal((await db.insert(owners).values([{ name: "a" }, { name: "b" }])).changes, 2);
+    const cases = [
+      [db.select({ name: owners.name }).from(owners).where(named("a")), [{ name: "a" }]],
+      [db.query.owners.findFirst({ columns: { name: true }, where: named("a") }), { name: "a" }],
+      [db.query.owners.findFirst({ where: named("nobody") }), undefined],
+      [db.delete(owners).where(named("nobody")).returning(), []],
+      [db.update(owners).set({ visits: 1 }).where(named("a")), { changes: 1, rows: [] }],
+      [db.get(sql`select 1, 2`), [1, 2]],
+      [db.get(sql`select 1 where 0`), undefined],
+      [db.all(sql`select 1, 2`), [[1, 2]]],
+      [db.values(sql`select 1, 2`), [[1, 2]]],
+    ];
+    for (const [query, wanted] of cases) assert.deepEqual(await query, wanted);
+    assert.deepEqual(
+      await db.batch(cases.map(([query]) => query)),
+      cases.map(([, wanted]) => wanted),
+    );
+    assert.equal(await db.select().from(owners).where(named("nobody")).get(), undefined);
+    assert.equal(await db.$count(owners, inArray(owners.name, ["a", "b"])), 2);
+  },
+
+  async "Drizzle joins tables, nests relations and resolves conflicts"(_, { shop }) {
+    const db = drizzle(shop, { schema });
+    const visit = db
+      .insert(owners)
+      .values({ name: "c" })
+      .onConflictDoUpdate({ target: owners.name, set: { visits: sql`${owners.visits} + 1` } })
+      .returning();
+    const [[{ id }], [owner]] = [await visit, await visit];
+    assert.deepEqual(owner, { id, name: "c", visits: 1 });
+    assert.equal((await db.insert(owners).values({ name: "c" }).onConflictDoNothing()).changes, 0);
+    // SQLite puts no blobs into JSON, and Drizzle reads nested numbers as doubles.
+    const thing = await db
+      .insert(things)
+      .values({ ...values, owner: id, big: 7n, raw: null, digits: null })
+      .returning()
+      .get();
+    const joined = await db.select().from(owners).innerJoin(things, eq(things.owner, owners.id)).where(named("c"));
+    assert.deepEqual(joined, [{ owners: owner, things: thing }]);
+    const nested = await db.query.owners.findMany({ where: named("c"), with: { things: { with: { by: true } } } });
+    assert.deepEqual(nested, [{ ...owner, things: [{ ...thing, by: owner }] }]);
+  },
+
+  async "Drizzle's reads stay out of the log, and see its writes"(t, { client }) {
+    const shop = client.group("shop");
+    const execute = t.mock.method(shop, "execute");
+    const db = drizzle(shop);
+    await db.insert(owners).values({ name: "d" });
+    const mine = db.$with("update").as(db.select({ id: owners.id }).from(owners).where(sql`name in ('d', 'delete')`));
+    assert.equal((await db.with(mine).select().from(mine)).length, 1);
+    assert.equal(execute.mock.callCount(), 1);
+    const deleted = await db
+      .with(mine)
+      .delete(owners)
+      .where(inArray(owners.id, db.select().from(mine)));
+    assert.equal(deleted.changes, 1);
+  },
+
+  async "Drizzle's batch is atomic, and its transaction names batch"(_, { shop }) {
+    const db = drizzle(shop);
+    const insert = db.insert(owners).values({ name: "e" });
+    await assert.rejects(db.batch([insert, insert]), { code: "unique_violation", outcome: "not_applied" });
+    await assert.rejects(db.transaction(assert.fail), { message: /use db\.batch/ });
+    assert.equal(await db.$count(owners, named("e")), 0);
+    await insert;
+    await assert.rejects(insert.run(), ({ cause }) => cause.code === "unique_violation");
+  },
+
+  async "the example for Drizzle runs"(_, { env }) {
+    for (const n of [1, 2]) {
+      const printed = await run(process.execPath, ["example/drizzle/app.mjs"], { cwd: root, env });
+      assert.equal(printed, `Hello is post ${n} of Ann`);
+    }
+  },
+};
