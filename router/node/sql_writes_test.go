@@ -41,7 +41,7 @@ func TestSQLWritesTakeEffectOnce(t *testing.T) {
 		expect("POST", path+"/execute", statements("", "select 1", "delete from acounts"), 404, `"pointer":"/statements/1"`)
 		expect("POST", path+"/sql", `{"sql": "delete from accounts"}`, 422, "/execute")
 	}
-	nodes[0].answers("", "GET", path+"/changes?follow=false&tables=accounts", "", 200, `"id":"pay"`, `"balance":70`)
+	nodes[0].answers("", "GET", path+"/changes?follow=false&from=1&tables=accounts", "", 200, `"id":"pay"`, `"balance":70`)
 
 	// A default can have the id that the router gives, although a statement reads it before the commit.
 	nodes[0].must("PUT", path+"/schema", `tables: {accounts: {key: [id], columns: {id: {type: string}, owner: {type: string}, balance: {type: int}, by: {type: string, default: tx.id}}}}`)
