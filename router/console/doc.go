@@ -18,7 +18,7 @@
 //	tables.js     a table, with table*.js, row*.js, csv*.js, filters.js and feed.js
 //	transact.js   queries and transactions, with steps.js, results.js and outcome.js
 //	schema.js     the schema, with schemaedit.js, schemaplan.js and editor.js
-//	sql.js        the SQL editor, with sqlresult.js and sqlchart.js
+//	sql.js        the SQL editor, with sqlresult.js and sqlchart.js; sqlsplit.js and sqlwrite.js preview writes
 //	tasks.js      tasks; versions.js has rollouts
 //	access.js     tokens, with roles.js and rights.js
 //	files.js      a group's files; transfer.js uploads and downloads them

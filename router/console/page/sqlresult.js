@@ -38,12 +38,13 @@ function csv(columns, rows) {
   return [columns.map(c => quote(escape(c.name))), ...rows.map(row => row.map(field))].map(fields => fields.join(",") + "\r\n").join("");
 }
 
-export function result(group, { revision, columns, rows }, ms, plan) {
+// result shows rows. part is the title of one among several results, which has no chart and no ids.
+export function result(group, { revision, columns, rows }, { ms, plan, part }) {
   let first = 0;
   const body = h("tbody"), range = h("span", { class: "quiet" });
-  const previous = button(null, "Previous page", () => show(first - pageRows)), next = button({ id: "next" }, "Next page", () => show(first + pageRows));
+  const previous = button(null, "Previous page", () => show(first - pageRows)), next = button({ id: !part && "next" }, "Next page", () => show(first + pageRows));
   const heads = columns.map((c, i) => h("th", { scope: "col", class: numeric(c) && "number" }, button({ title: `Sort by this column (${c.type})` }, c.name, () => sort(i))));
-  const table = h("div", { class: "scroll sortable", role: "region", tabindex: 0, "aria-label": "Rows" }, h("table", null, h("thead", null, h("tr", null, heads)), body));
+  const table = h("div", { class: "scroll sortable", role: "region", tabindex: 0, "aria-label": part ?? "Rows" }, h("table", null, h("thead", null, h("tr", null, heads)), body));
 
   function show(from) {
     const end = Math.min(from + pageRows, rows.length);
@@ -65,10 +66,10 @@ export function result(group, { revision, columns, rows }, ms, plan) {
 
   show(0);
   return [
-    h("div", { class: "head" }, h("h2", null, plan ? "Plan" : "Result"), h("span", { class: "quiet", role: "status" }, `${plural(rows.length, "row")} at revision ${number(revision)}, in ${span(ms)}`),
+    h("div", { class: "head" }, h("h2", null, part ?? (plan ? "Plan" : "Result")), h("span", { class: "quiet", role: !part && "status" }, plural(rows.length, "row"), !part && ` at revision ${number(revision)}, in ${span(ms)}`),
       h("div", { class: "buttons end" },
-        button({ id: "csv", class: "small" }, "Download CSV", () => download(`${group}-${revision}.csv`, "text/csv", [csv(columns, rows)])),
-        button({ id: "json", class: "small" }, "Download JSON", () => download(`${group}-${revision}.json`, "application/json", [write({ revision, columns, rows })])))),
-    !plan && chart(columns, rows), table, rows.length > pageRows && h("div", { class: "buttons" }, previous, next, range),
+        button({ id: !part && "csv", class: "small" }, "Download CSV", () => download(`${group}-${revision}.csv`, "text/csv", [csv(columns, rows)])),
+        button({ id: !part && "json", class: "small" }, "Download JSON", () => download(`${group}-${revision}.json`, "application/json", [write({ revision, columns, rows })])))),
+    !plan && !part && chart(columns, rows), table, rows.length > pageRows && h("div", { class: "buttons" }, previous, next, range),
   ];
 }

@@ -10,12 +10,12 @@ const pausesMs = [300, 1000, 2000, 3000]; // together longer than a failover
  * After send has thrown, unknown says whether it may have been executed all the same.
  * @returns {{id: string, unknown: boolean, send: () => Promise<object>}}
  */
-export function submission(group, body) {
+export function submission(group, body, route = "transactions") {
   const it = { id: newID(), unknown: false };
   it.send = async () => {
     for (let attempt = 0; ; attempt++) {
       try {
-        const outcome = await call("POST", path("groups", group, "transactions"), { body, headers: { "Idempotency-Key": it.id } });
+        const outcome = await call("POST", path("groups", group, route), { body, headers: { "Idempotency-Key": it.id } });
         it.unknown = false;
         return outcome;
       } catch (refused) {

@@ -9,7 +9,7 @@ import { stepList } from "./steps.js";
 import { abort, lookUp } from "./outcome.js";
 
 // readable returns a group's schema, or an empty one with the reason. Many callers may run things but not read it.
-const readable = group => schemaOf(group).catch(refused => {
+export const readable = group => schemaOf(group).catch(refused => {
   if (!refused.problem) throw refused;
   return { problem: refused.problem };
 });
@@ -137,7 +137,8 @@ async function commit({ group, name, schema, document }) {
 
 const traced = ({ name, schema, params }, { step, trace, omitted }) => stepList(schema, name, { params, failed: step, trace, cut: omitted?.trace > 0 });
 
-function gaps({ omitted, withheld }) {
+// gaps says what a dry run leaves out.
+export function gaps({ omitted, withheld }) {
   const lists = Object.entries(omitted ?? {}).map(([list, n]) => `${number(n)} of ${list.replace("_", " ")}`);
   return lists.length > 0 && h("p", { class: "warning" }, `Entries that are left out: ${lists.join(", ")}. `,
     withheld?.length ? `You lack these rights: ${withheld.join("; ")}.` : "A dry run reports only the first ones.");
