@@ -125,7 +125,7 @@ tables:
 	v.sees(".warning", "It would write 2 rows")
 	must(t, "tx", "shop", `{"steps": [{"update": {"table": "accounts", "key": ["1"], "set": {"balance": "16"}}}]}`, "--server", addresses(info))
 	v.press("#commit")
-	v.sees(".problem", "another number of rows than in the preview")
+	v.sees(".problem", "differs from that of the preview")
 	v.audit("sql-aborted")
 	balances("16 20 30")
 

@@ -43,10 +43,10 @@ export async function preview(job) {
   return [
     h("div", { class: "warning stack" },
       h("p", { role: "status" }, h("strong", null, "Preview."), ` It would write ${plural(rows, "row")}, including cascades. Nothing is written yet.`),
-      h("p", null, "Commit runs the statements again, on the rows as they are then. If one changes another number of rows than below, nothing is written."),
+      h("p", null, "Commit runs the statements again, on the rows as they are then. If a count below differs then, nothing is written."),
       h("div", { class: "buttons" }, offer(job, expecting))),
     tried.held && h("p", { class: "warning" }, "It would have to wait: ", tried.held),
-    results(job, tried, "Would change"), gaps(tried), effects(schema, tried),
+    counts(job, tried, "Would change"), gaps(tried), effects(schema, tried), results(job, tried),
   ];
 }
 
@@ -77,13 +77,13 @@ async function commit(job, sent) {
     try {
       const done = await sent.send();
       return [h("p", { class: "done", role: "status" }, h("strong", null, "Committed"), ` as revision ${number(done.revision)}. `, h("small", null, "Id ", h("code", null, done.id))),
-        results(job, done, "Changed")];
+        counts(job, done, "Changed"), results(job, done)];
     } catch (refused) {
       const p = refused.problem;
       if (!p) throw refused;
       if (sent.unknown) return [refusal(p), unknown(job, sent)];
       if (p.type !== "/problems/aborted") return [refusal(p), culprit(job, p), h("p", null, "Nothing was written. Press Run for a new preview.")];
-      return aborted(job, "Aborted", p, p.code === "unexpected_changes" && "The statement now changes another number of rows than in the preview. ",
+      return aborted(job, "Aborted", p, p.code === "unexpected_changes" && "The count differs from that of the preview. ",
         "Nothing was written. Press Run for a new preview.");
     } finally {
       if (!sent.unknown) undecided.delete(keyOf(job));
@@ -107,9 +107,11 @@ function culprit({ statements }, { step, errors }) {
 
 const aborted = (job, title, why, ...words) => abort({}, title, { ...why, step: null, source: null }, [], culprit(job, why), h("p", null, words));
 
-// results shows each statement's number of changed rows, its warnings, and the rows that it returns.
-const results = ({ group, statements }, { revision, result: list }, changed) => [
-  grid(["Statement", changed, "SQL"], statements.map((s, i) => [i + 1, s.verb === "select" ? "–" : plural(list[i].changes, "row"), short(s.sql)])),
-  list.map((one, i) => [one.warnings?.map(text => h("p", { class: "warning" }, `Statement ${i + 1}: ${text}`)),
-    one.columns && result(group, { revision, ...one }, { part: `Result of statement ${i + 1}` })]),
-];
+const counts = ({ statements }, { result: list }, title) =>
+  grid(["Statement", title, "SQL"], statements.map((s, i) => [i + 1, s.verb === "select" ? "–" : plural(list[i].changes, "row"), short(s.sql)]));
+
+// results shows each statement's warnings, and the rows that it returns.
+const results = ({ group }, { revision, result: list }) => list.map((one, i) => [
+  one.warnings?.map(text => h("p", { class: "warning" }, `Statement ${i + 1}: ${text}`)),
+  one.columns && result(group, { revision, ...one }, { part: `Result of statement ${i + 1}` }),
+]);
