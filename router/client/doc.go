@@ -37,6 +37,8 @@
 //     order, and repeats unanswered ones after a failure.
 //   - Client.Select reads the rows of an SQL statement into structs. Client.StreamSQL iterates
 //     over a result of any length.
+//   - Client.Execute runs INSERT, UPDATE and DELETE statements as one transaction.
+//     Client.ExecuteBatch changes any number of rows in small ones.
 //   - Client.Changes follows the change feed.
 //   - Client.Topic appends and reads messages. Consumer.Work handles them, renews their leases and
 //     stops cleanly.

@@ -35,6 +35,8 @@ type DryRun struct {
 	Omitted  map[string]int  `json:"omitted"`  // entries that were cut or withheld, by the JSON name of their list
 	Withheld []string        `json:"withheld"` // the rights that the caller lacks for them
 
+	Batches *BatchPreview `json:"batches"` // only from PreviewBatch
+
 	Cost         uint64 `json:"cost"`
 	CostLimit    uint64 `json:"cost_limit"`
 	Steps        int    `json:"steps_executed"`

@@ -26,10 +26,10 @@ type OverBatch struct {
 	SkipFailed bool `json:"skip_failed,omitempty"`
 }
 
-// OverProgress describes the latest run of a procedure over a table.
+// OverProgress describes the latest run of a procedure over a table, or of a statement in batches.
 type OverProgress struct {
-	Run     int64       `json:"run"` // 0: there was none
-	Called  int64       `json:"called"`
+	Run     int64       `json:"run"`    // 0: there was none
+	Called  int64       `json:"called"` // for a statement: the rows that it has changed
 	Skipped int64       `json:"skipped"`
 	Done    bool        `json:"done"`
 	Time    time.Time   `json:"time,omitzero"`    // of the last batch
@@ -61,6 +61,10 @@ func (c *Client) RunOver(ctx context.Context, group string, b *OverBatch) (*Over
 	if err != nil {
 		return nil, err
 	}
+	return progressOf(o)
+}
+
+func progressOf(o *Outcome) (*OverProgress, error) {
 	var p OverProgress
 	var places struct {
 		OfFailed [][]SourcePlace `json:"failed_sources"`

@@ -12,7 +12,7 @@ import (
 	"strings"
 )
 
-// Statement is a SELECT statement with either positional or named parameters.
+// Statement is an SQL statement with either positional or named parameters.
 //
 // A time.Time or time.Duration can be compared with a column of that type. A []byte is sent as
 // base64 text, so write bytes(?) in the statement. Other slices, maps and structs become JSON text.
@@ -20,6 +20,9 @@ type Statement struct {
 	SQL    string
 	Params []any          // for ? and $1
 	Named  map[string]any // for :name
+	// ExpectChanges makes Execute abort with unexpected_changes unless the statement changes
+	// exactly so many rows. Write new(1).
+	ExpectChanges *int
 }
 
 // SQLOptions are the options of a statement.
@@ -47,7 +50,7 @@ type SQLResult struct {
 	Raw json.RawMessage `json:"-"`
 }
 
-// SQL runs a statement at one revision. The server refuses results over 16 MiB; StreamSQL has no
+// SQL runs a SELECT at one revision. The server refuses results over 16 MiB; StreamSQL has no
 // such limit. Config.AttemptTimeout doesn't apply, because a statement may need the whole deadline.
 func (c *Client) SQL(ctx context.Context, group string, s Statement, o SQLOptions) (*SQLResult, error) {
 	a, err := sendStatement(ctx, group, s, o, c.do)
@@ -73,25 +76,16 @@ func (c *Client) SQL(ctx context.Context, group string, s Statement, o SQLOption
 // ignoring case and underscores. A null needs a field that can be nil, such as a pointer. Numbers
 // in a field of type any are json.Number. After an error, the slice is unchanged.
 func (c *Client) Select(ctx context.Context, group string, into any, s Statement, o SQLOptions) (revision uint64, err error) {
-	target := reflect.ValueOf(into)
-	if target.Kind() != reflect.Pointer || target.Elem().Kind() != reflect.Slice {
+	if !pointsToSlice(into) {
 		return 0, fmt.Errorf("client: Select needs a pointer to a slice of structs, not %T", into)
 	}
 	r, err := c.SQL(ctx, group, s, o)
 	if err != nil {
 		return 0, err
 	}
-	rows := reflect.MakeSlice(target.Elem().Type(), len(r.Rows), len(r.Rows))
-	m, err := newRowMapping(rows.Type().Elem(), r.Columns)
-	if err != nil {
+	if err := scanRows(into, r.Columns, r.Rows); err != nil {
 		return 0, err
 	}
-	for i, values := range r.Rows {
-		if err := m.scan(i+1, values, rows.Index(i)); err != nil {
-			return 0, err
-		}
-	}
-	target.Elem().Set(rows)
 	return r.Revision, nil
 }
 
@@ -109,7 +103,8 @@ func sendStatement[T any](ctx context.Context, group string, s Statement, o SQLO
 	}
 }
 
-func (s Statement) call(group string, o SQLOptions, marks bool) (*call, error) {
+// document returns the statement as requests have it. With marks, it names the decimals among the params.
+func (s Statement) document(marks bool) (map[string]any, error) {
 	doc := map[string]any{"sql": s.SQL}
 	isMarked := func(v any) bool {
 		_, plain := v.(Decimal)
@@ -135,6 +130,20 @@ func (s Statement) call(group string, o SQLOptions, marks bool) (*call, error) {
 			}
 		}
 		doc["params"] = params
+	}
+	if s.ExpectChanges != nil {
+		doc["expect_changes"] = *s.ExpectChanges
+	}
+	return doc, nil
+}
+
+func (s Statement) call(group string, o SQLOptions, marks bool) (*call, error) {
+	if s.ExpectChanges != nil {
+		return nil, errors.New("client: a SELECT changes no rows: leave out ExpectChanges, or call Execute")
+	}
+	doc, err := s.document(marks)
+	if err != nil {
+		return nil, err
 	}
 	body, err := json.Marshal(doc)
 	if err != nil {

@@ -11,6 +11,28 @@ import (
 	"time"
 )
 
+func pointsToSlice(into any) bool {
+	target := reflect.ValueOf(into)
+	return target.Kind() == reflect.Pointer && target.Elem().Kind() == reflect.Slice
+}
+
+// scanRows replaces the slice that into points to. After an error, it is unchanged.
+func scanRows(into any, columns []Column, from [][]json.RawMessage) error {
+	target := reflect.ValueOf(into).Elem()
+	rows := reflect.MakeSlice(target.Type(), len(from), len(from))
+	m, err := newRowMapping(rows.Type().Elem(), columns)
+	if err != nil {
+		return err
+	}
+	for i, values := range from {
+		if err := m.scan(i+1, values, rows.Index(i)); err != nil {
+			return err
+		}
+	}
+	target.Set(rows)
+	return nil
+}
+
 // rowMapping assigns the columns of a result to the fields of a struct.
 type rowMapping struct {
 	row     reflect.Type // a struct or a pointer to one
