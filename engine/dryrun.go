@@ -132,6 +132,9 @@ func (a asker) mayTry(prog *program.Program, params value.Value) *program.Abort 
 		return &program.Abort{Code: access.Code, Step: step,
 			Message: "this dry run would show which delayed calls are pending; " + a.Name + ` needs a role with read: ["*"]`}
 	default:
+		if prog.IsSQL() { // so a client can tell that the transaction itself may be allowed
+			step = "dry_run"
+		}
 		return &program.Abort{Code: access.Code, Step: step,
 			Message: "a dry run needs the right to read all rows of each table that it uses; " + a.Name + " needs a role with read: [" + table + "]"}
 	}

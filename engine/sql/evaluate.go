@@ -46,6 +46,7 @@ type evaluation struct {
 	*write
 	args     *arguments
 	result   []Column // of its last query for RETURNING
+	seen     []uint   // as in Rows, for all of them
 	warnings []string
 	numbered bool // one of its rows gets a number from a sequence
 }
@@ -75,14 +76,16 @@ func (p *Pool) Evaluate(d *engine.Draft, tx *Transaction, o Options, preview boo
 
 // begin compiles a statement and checks its parameters.
 func (e *evaluation) begin(s *Statement, batched bool) (err error) {
-	e.result, e.warnings, e.numbered = nil, nil, false
+	e.result, e.seen, e.warnings, e.numbered = nil, nil, nil, false
 	e.write, err = e.compile(strings.TrimPrefix(s.Text, "\ufeff"), batched)
 	switch {
 	case err != nil:
 		e.draft.Begin(nil, false, -1)
 		return e.asAbort(err, false)
-	case e.table == nil && (batched || s.Expect >= 0):
-		return invalid("a SELECT changes no rows: leave out expect_changes and batches")
+	case e.table == nil && batched:
+		return invalid("only an UPDATE or a DELETE runs in batches")
+	case e.table == nil && s.Expect >= 0:
+		return invalid("a SELECT changes no rows: leave out expect_changes")
 	}
 	if e.draft.Begin(e.table, e.kind == program.Delete, s.Expect); e.table == nil {
 		return nil
@@ -210,21 +213,12 @@ func (e *evaluation) each(r *Request, own bool, visit func(*Rows) error) error {
 		err = visit(rows)
 	}
 	if r.derived == nil || r.derived == e.computed {
-		e.result = commonTypes(e.result, rows.Columns())
+		for i, kinds := range e.seen { // RETURNING has a query for each row
+			rows.seen[i] |= kinds
+		}
+		e.result, e.seen = rows.Columns(), rows.seen
 	}
 	return e.asAbort(cmp.Or(err, rows.Err()), true)
-}
-
-// commonTypes describes the columns of two results together.
-func commonTypes(earlier, columns []Column) []Column {
-	for i, c := range earlier {
-		if unknown := sqlTypes[lang.KNull].name; columns[i].Type == unknown {
-			columns[i].Type = c.Type
-		} else if c.Type != unknown && c.Type != columns[i].Type {
-			columns[i].Type = unknown
-		}
-	}
-	return columns
 }
 
 // query runs a SELECT.

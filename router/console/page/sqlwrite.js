@@ -34,7 +34,7 @@ export async function preview(job) {
   } catch (refused) {
     const p = refused.problem;
     if (!p || signal.aborted) throw refused;
-    return p.code === "forbidden" && p.detail.includes("a dry run needs") ? blind(job, body, p) : [refusal(p), culprit(job, p)];
+    return p.code === "forbidden" && p.step === "dry_run" ? blind(job, body, p) : [refusal(p), culprit(job, p)];
   }
   signal.throwIfAborted();
   if (tried.status === "would_abort") return aborted(job, "Would abort", tried, "This was a dry run. Nothing was written.");
