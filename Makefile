@@ -241,7 +241,7 @@ bench-check: build
 
 # Run each workload briefly. Takes about five minutes.
 bench-workloads: build
-	for w in transfer groups across read smallbank ycsb-a ycsb-b ycsb-c ycsb-d ycsb-e ycsb-f shop jobs reservations ratelimit certify; do \
+	for w in transfer sql groups across read smallbank ycsb-a ycsb-b ycsb-c ycsb-d ycsb-e ycsb-f shop jobs reservations ratelimit certify; do \
 		bin/bench throughput --workload $$w --connections 64 --duration 5s || exit 1; echo; \
 	done
 

@@ -32,6 +32,8 @@ const (
 	adminGrace = 500 * time.Millisecond
 	// maxAdminBytes is the largest answer that is read.
 	maxAdminBytes = 16 << 20
+	// sqlFormat is the first format with SQL that writes.
+	sqlFormat = 8
 )
 
 // RefusedError is a definite refusal of an administrative request.
@@ -122,6 +124,19 @@ func (c *Cluster) Version(ctx context.Context) (string, error) {
 		}
 	}
 	return strings.Join(all, ", "), nil
+}
+
+// WritesSQL reports whether the cluster's format has SQL that writes.
+func (c *Cluster) WritesSQL(ctx context.Context) (bool, error) {
+	var f api.FormatStatus
+	doc, err := c.client.Format(ctx)
+	if err == nil {
+		err = json.Unmarshal(doc, &f)
+	}
+	if err != nil && !unsupported(err) {
+		return false, fmt.Errorf("reading the cluster's format: %w", err)
+	}
+	return f.Version >= sqlFormat, nil
 }
 
 // PartitionsPath is the path for the copies of a group, or for the copy on one node.

@@ -30,6 +30,8 @@ type Config struct {
 	Kills       int           // number of times to kill each primary, if another node takes over; 0: never
 	Seed        uint64
 
+	// SQL adds a line with Lockstep's transfers as SQL to the first row and the row with contention.
+	SQL bool
 	// Pipelined adds a row in which each system uses its best client and pipelines, with as many
 	// transfers in flight as there are Connections.
 	Pipelined bool
@@ -194,10 +196,29 @@ func runRow(ctx context.Context, cfg Config) (result *Result, err error) {
 		cfg.extend(all[0])
 	}
 	result = cfg.newResult()
+	if cfg.SQL && !cfg.NoSingle && !own.combines && cfg.extend == nil {
+		if err := result.addSQL(ctx, &cfg, own, all[0]); err != nil {
+			return nil, err
+		}
+	}
 	if err := result.measure(ctx, &cfg, own, all); err != nil {
 		return nil, err
 	}
 	return result, result.Checks.Failure()
+}
+
+// addSQL gives Lockstep turns with SQL on the same accounts, so the same checks cover them.
+func (r *Result) addSQL(ctx context.Context, cfg *Config, own *ownPeer, s *competitor) error {
+	if ok, err := own.cluster.WritesSQL(ctx); !ok {
+		r.Notes = append(r.Notes, "this version of Lockstep has no SQL that writes")
+		return err
+	}
+	s.addVariant("SQL: two UPDATE statements in one request", func(ctx context.Context) (stats.Figures, error) {
+		own.pool.UseSQL(true)
+		defer own.pool.UseSQL(false)
+		return s.turnOfRow(ctx, cfg)
+	})
+	return nil
 }
 
 // measure measures all databases in turn, and checks them.

@@ -235,6 +235,17 @@ func TestSlowAnErrorInALaterRowKeepsTheFinishedOnes(t *testing.T) {
 	}
 }
 
+func TestSlowSQLHasALineOfItsOwn(t *testing.T) {
+	ctx := benchtest.Context(t)
+	result, err := Run(ctx, Config{
+		Cluster:     cluster.Config{Binary: benchtest.Program(t), Dir: benchtest.Folder(t), Group: "bench"},
+		Connections: 4, Accounts: 10, Duration: 200 * time.Millisecond, Repeat: 2, SQL: true,
+	})
+	if err != nil || len(result.Peers) != 2 || !strings.HasPrefix(result.Peers[1].Work, "SQL") {
+		t.Errorf("got %+v: %v", result, err)
+	}
+}
+
 func TestSlowLockstepPipelinesWithBatches(t *testing.T) {
 	ctx := benchtest.Context(t)
 	cfg := &Config{

@@ -114,10 +114,12 @@ func (r *Result) addRow(ctx context.Context, cfg Config, suffix string) ([]Line,
 
 // reportRows adds a system's figures in the other rows to its result.
 func (r *Result) reportRows(one *report.Result, name string) {
+	last := ""
 	for _, l := range slices.Concat(r.Pipelined, r.Contended) {
-		if l.Name != name {
+		if l.Name != name || l.Row == last { // only a row's first line has the usual work
 			continue
 		}
+		last = l.Row
 		for _, f := range record.Figures(&stats.Figures{PerSecond: &l.PerSecond, P99: &l.P99}, l.turns) {
 			f.Name += ", " + l.Row
 			one.Figures = append(one.Figures, f)

@@ -16,6 +16,8 @@ const (
 	// MaxResend is the most acknowledged transactions that a measuring run sends again at its end.
 	// Checking should not take longer than measuring.
 	MaxResend = 200_000
+	// maxResendSingly replaces it for transactions that need a request each.
+	maxResendSingly = 2000
 	// resendBatch transactions are sent again in one request.
 	resendBatch = 500
 )
@@ -25,8 +27,9 @@ const (
 // transactions, evenly spread over the book.
 func resend(ctx context.Context, load documents, s *servers, b book, most int, progress func(string)) (book, error) {
 	batch := resendBatch
-	if _, across := load.(*acrossTransfers); across {
-		batch, most = 1, min(most, maxResendAcross)
+	switch load.(type) {
+	case *acrossTransfers, sqlTransfers:
+		batch, most = 1, min(most, maxResendSingly)
 	}
 	stride := max(1, (b.size()+most-1)/most)
 	again := make(book, len(b))

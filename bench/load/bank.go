@@ -101,7 +101,7 @@ func (b *Bank) AuditUnseen(ctx context.Context) (check.Results, error) {
 
 // audit sends up to `most` acknowledged transfers again. It also returns the balances.
 func (b *Bank) audit(ctx context.Context, most int) (check.Results, []int64, error) {
-	checks, err := auditBook(ctx, b.transfers, b.servers, b.book(), most, b.progress)
+	checks, err := auditBook(ctx, b.load, b.servers, b.book(), most, b.progress)
 	if err != nil {
 		return nil, nil, err
 	}

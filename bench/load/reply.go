@@ -72,7 +72,7 @@ func readReply(doc, wantID []byte) (reply, error) {
 		r.kind = aborted
 	case f.Outcome == "unknown":
 		r.kind = unknown
-	case f.Retryable:
+	case f.Retryable, f.Code == "contended", f.Code == "row_held":
 		r.kind = later
 	default:
 		r.kind = refused

@@ -39,6 +39,7 @@ type servers struct {
 	name  string                 // of the group
 	group string                 // address of the group
 	url   string                 // address of its transactions
+	sql   string                 // address of its SQL transactions
 
 	authorization string // value of the Authorization header; empty: no authentication
 }
@@ -56,7 +57,7 @@ func newServers(addresses []string, group string, connections int) (*servers, er
 			return nil, fmt.Errorf("reading the server %q: %w", address, err)
 		}
 		s.group = base + "/v1/groups/" + url.PathEscape(group)
-		s.url = s.group + "/transactions"
+		s.url, s.sql = s.group+"/transactions", s.group+"/execute"
 		host := u.Host
 		if u.Port() == "" {
 			host = net.JoinHostPort(u.Hostname(), map[bool]string{true: "443", false: "80"}[u.Scheme == "https"])
@@ -100,6 +101,7 @@ type exchange struct {
 	id   []byte
 	path []byte // of a read
 	sent time.Time
+	sql  bool // the document has statements
 }
 
 // prepare fills in the header of a request.
@@ -107,7 +109,11 @@ func (x *exchange) prepare(s *servers, contentType string) {
 	x.req.Reset()
 	x.resp.Reset()
 	x.req.Header.SetMethod(fasthttp.MethodPost)
-	x.req.SetRequestURI(s.url)
+	if x.sql {
+		x.req.SetRequestURI(s.sql)
+	} else {
+		x.req.SetRequestURI(s.url)
+	}
 	x.req.Header.SetContentType(contentType)
 	if s.authorization != "" {
 		x.req.Header.Set(fasthttp.HeaderAuthorization, s.authorization)

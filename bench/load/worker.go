@@ -200,6 +200,7 @@ func (w *worker) attemptOne(p *waiting) error {
 		w.body = w.load.appendDocument(w.body[:0], w.number, p.number)
 	}
 	w.yielded = false
+	_, w.x.sql = w.load.(sqlTransfers)
 	w.x.id = w.load.appendID(w.x.id[:0], w.number, p.number)
 	r, sent, err := w.x.one(w.servers, w.shortcut.or(w.node), w.body, w.x.id)
 	w.shortcut.learn(w.servers, &w.x, err == nil && r.definite())

@@ -18,9 +18,6 @@ const debitProcedure = `
     return: "account.balance"
 `
 
-// maxResendAcross replaces MaxResend for transactions across groups, which need a request each.
-const maxResendAcross = 2000
-
 // acrossTransfers is one group's share of the workload across. The groups form a ring: each
 // coordinates the transfers from its own accounts to those of the next group.
 type acrossTransfers struct {

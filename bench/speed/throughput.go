@@ -118,6 +118,8 @@ func (cfg *ThroughputConfig) validate() error {
 		return fmt.Errorf("rate %v: must be above 0, and at most 10 million per second", cfg.Rate)
 	case cfg.Repeat > load.MaxRepeat:
 		return fmt.Errorf("repeat %d: must be 1 to %d", cfg.Repeat, load.MaxRepeat)
+	case cfg.kind.SQL && (cfg.Batch > 1 || cfg.clientName() != ""):
+		return fmt.Errorf("workload %s: each transaction is a request on a plain connection: leave --batch, --client and --program out", cfg.Workload)
 	case cfg.kind.Across && cfg.Batch > 1:
 		return fmt.Errorf("batch %d: each transaction across groups needs its own request", cfg.Batch)
 	case cfg.kind.Across && (cfg.Groups < 2 || cfg.Groups > cfg.Connections+1):

@@ -79,7 +79,7 @@ func work(t *testing.T, c *cluster.Cluster, w load.Workload) {
 	case w.Name == "transfer":
 		cfg.Rate, cfg.Repeat = 500, 2
 	}
-	if w.Reads || w.Across {
+	if w.Reads || w.Across || w.SQL {
 		cfg.Batch = 1
 	}
 	if w.Shared {

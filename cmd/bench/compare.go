@@ -45,6 +45,8 @@ transfers on newly started systems. In "pipelined", each system uses its best cl
 as many transfers in flight as --connections. Lockstep's callers share one Go client. For
 a peer, short trials find the fastest length of a pipeline. rqlite's pipelines go to its
 leader. The next row has only --contended accounts, and again one request at a time.
+There and in the first row, Lockstep also makes the transfers as two UPDATE statements.
+The goal for that line's ratio in the first row is 0.4.
 
 In "reads", callers read accounts by key. Lockstep's share one Go client. Peers appear
 without and with pipelines. The row "large" takes minutes, so it runs only if you name it
@@ -63,6 +65,9 @@ memory as a node of Lockstep.`,
 			validate := func() error {
 				if err := selectRows(&cfg, only, cmd.Flags().Changed); err != nil {
 					return err
+				}
+				if slices.Equal(names, []string{"none"}) {
+					return cfg.Validate()
 				}
 				found, tuned, not, err := peers.FindWithMemory(names, c.cluster.Dir, cluster.NodeMemory(cluster.DefaultNodes))
 				if err != nil {
@@ -91,9 +96,10 @@ memory as a node of Lockstep.`,
 	c.flags(cmd, false)
 	c.outFlag(cmd)
 	f := cmd.Flags()
-	f.StringSliceVar(&names, "peers", nil, "`NAMES` of the systems to compare with (default: all that are installed)")
+	f.StringSliceVar(&names, "peers", nil, "`NAMES` of the systems to compare with, or none (default: all that are installed)")
 	f.IntVar(&cfg.Connections, "connections", 64, "operations in flight per system; without pipelines, each has its own connection")
 	f.IntVar(&cfg.Accounts, "accounts", 10_000, "number of accounts")
+	f.BoolVar(&cfg.SQL, "sql", true, "add Lockstep's transfers as SQL; --sql=false leaves them out")
 	f.BoolVar(&cfg.Pipelined, "pipelined", true, "add the row in which each system may pipeline; --pipelined=false leaves it out")
 	f.IntVar(&cfg.Contended, "contended", 10, "number of accounts in the row with contention; 0 leaves it out")
 	f.StringSliceVar(&only, "only", nil, "`ROWS` to measure: "+strings.Join(compareRows, ", ")+" (default: all but large)")
