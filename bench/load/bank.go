@@ -3,6 +3,7 @@ package load
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 
 	"lockstep/bench/check"
@@ -87,6 +88,19 @@ func (b *Bank) CheckBalances(ctx context.Context) (check.Results, error) {
 func (b *Bank) Audit(ctx context.Context) (check.Results, error) {
 	checks, _, err := b.audit(ctx, MaxResend)
 	return checks, err
+}
+
+// AuditTransfers is Audit without the copies.
+func (b *Bank) AuditTransfers(ctx context.Context) (check.Results, error) {
+	checks, err := auditBook(ctx, b.load, b.servers, b.book(), MaxResend, b.progress)
+	if err != nil {
+		return nil, err
+	}
+	balances, err := b.CheckBalances(ctx)
+	if b.Commits() == 0 && err == nil {
+		err = errors.New("no transfer committed")
+	}
+	return append(checks, balances...), err
 }
 
 // AuditUnseen checks the total and the copies after transfers whose outcomes bench has not seen.

@@ -218,6 +218,11 @@ func (cfg *StormConfig) run(ctx context.Context, c *cluster.Cluster, result *Sto
 	if err != nil {
 		return err
 	}
+	if features.sql != nil {
+		defer features.sql.Close()
+	} else {
+		result.LeftOut = append(result.LeftOut, "this version of Lockstep has no SQL that writes")
+	}
 	uploads := &uploadTrial{cluster: c, group: features.group}
 	s := &storm{StormConfig: cfg, trial: t, across: across, features: features, course: record.NewCourse(), faults: cfg.drawn(), began: time.Now(), result: result}
 	if len(s.faults) == 0 && len(cfg.Script) == 0 {
@@ -234,6 +239,9 @@ func (cfg *StormConfig) run(ctx context.Context, c *cluster.Cluster, result *Sto
 		return err
 	}
 	clients := []func(context.Context, <-chan struct{}) error{s.counters.work, s.holders.work, reader.work, across.work, features.work, uploads.work, t.addCrowd().Work}
+	if features.sql != nil {
+		clients = append(clients, features.transfer)
+	}
 	if cfg.Cluster.Deployed {
 		if s.deployed, err = newDeployTrial(ctx, c, cfg.Program); err != nil {
 			return err
@@ -278,7 +286,7 @@ func (cfg *StormConfig) run(ctx context.Context, c *cluster.Cluster, result *Sto
 	if err != nil {
 		return err
 	}
-	cfg.Progress("checking topics, timers, files, imports and conversions")
+	cfg.Progress("checking topics, timers, files, imports, SQL and conversions")
 	ended, err := uploads.check(ctx, result.Faults["clock"] > 0)
 	if err != nil {
 		return err

@@ -50,7 +50,13 @@ func (t *featureTrial) check(ctx context.Context, clocksJumped bool) (check.Resu
 		return nil, err
 	}
 	copies[0].Name = "features_" + copies[0].Name
-	return append(slices.Concat(t.sent.check(s), relayed), checkDownloads(t.files.sums, t.files.downloads), copies[0]), nil
+	var bySQL check.Results
+	if t.sql != nil {
+		if bySQL, err = t.sql.AuditTransfers(ctx); err != nil {
+			return nil, fmt.Errorf("checking the SQL transfers in %s: %w", t.group, err)
+		}
+	}
+	return append(slices.Concat(t.sent.check(s), relayed, harness.OfPart("sql", bySQL)), checkDownloads(t.files.sums, t.files.downloads), copies[0]), nil
 }
 
 // read lets the timers finish their work, pauses them, and reads everything.
@@ -79,7 +85,7 @@ func (t *featureTrial) read(ctx context.Context) (*featureState, error) {
 	if s.timers, err = cl.Timers(t.group).Pause(ctx); err != nil {
 		return nil, err
 	}
-	for _, table := range []string{"handled", "made", "sessions", "runs", "items", "payers", "bills", "debts", "rounds"} {
+	for _, table := range []string{"handled", "made", "sessions", "runs", "items", "payers", "bills", "debts", "rounds", "accounts"} {
 		err := cluster.EachRow(ctx, t.cluster, t.group, table, func(r featureRow) { s.rows[table] = append(s.rows[table], r) })
 		if err != nil {
 			return nil, err

@@ -14,6 +14,7 @@ import (
 
 	"lockstep/bench/await"
 	"lockstep/bench/cluster"
+	"lockstep/bench/internal/harness"
 	"lockstep/bench/load"
 	"lockstep/bench/messages"
 	"lockstep/router/client"
@@ -30,6 +31,9 @@ const (
 	// featureKeys is few enough that messages wait for others of their key.
 	featureKeys = 3
 	importID    = "storm"
+	// sqlCallers make SQL transfers, each at another node. sqlAccounts is few enough that they conflict.
+	sqlCallers  = stormNodes
+	sqlAccounts = 5
 )
 
 // featureSchema returns the schema after some conversions. Each adds its number to the age of all
@@ -51,7 +55,12 @@ tables:` + billsSchema.tables + `
   sessions: {key: [n], columns: {n: {type: int}, ends: {type: timestamp}, AGE}, expires: ends}
   runs: {key: [due, revision], columns: {due: {type: timestamp}, revision: {type: int}, at: {type: timestamp}, AGE}}
   items: {key: [n], columns: {n: {type: int}, text: {type: string}, revision: {type: int, default: tx.revision}, ZIP, AGE}}
+  accounts: {key: [id], columns: {id: {type: string}, balance: {type: int}, AGE}}
 procedures:` + billsSchema.procedures + `
+  open:
+    params: {id: string, owner: string, balance: int}
+    steps:
+      - insert: {table: accounts, row: {id: params.id, balance: params.balance}}
   handle:
     params: {n: int, receipt: string}
     steps:
@@ -75,7 +84,7 @@ schedules:` + billsSchema.schedules + `
 
 func ageAfter(conversions int) int { return conversions * (conversions + 1) / 2 }
 
-// featureTrial contains a storm's clients of topics, timers, files, imports, bills and conversions.
+// featureTrial contains a storm's clients of topics, timers, files, imports, bills, SQL and conversions.
 // They share a group of their own, because timers never leave it quiet. Each client repeats a request
 // until it has an outcome.
 type featureTrial struct {
@@ -84,6 +93,7 @@ type featureTrial struct {
 	began   time.Time
 	files   *fileVersions
 	relay   relay
+	sql     *load.Bank // nil: the cluster has no SQL that writes
 
 	mu   sync.Mutex
 	sent featureWork
@@ -114,7 +124,33 @@ func newFeatureTrial(ctx context.Context, c *cluster.Cluster, seed uint64) (*fea
 	if _, err := t.doomed(c.Client()).Put(ctx, client.ConsumerConfig{Filter: doomedFilter}); err != nil {
 		return nil, fmt.Errorf("creating the consumer for dead messages: %w", err)
 	}
-	return t, t.files.prepare(ctx, c.Client())
+	if err := t.files.prepare(ctx, c.Client()); err != nil {
+		return nil, err
+	}
+	writes, err := c.WritesSQL(ctx)
+	if !writes {
+		return t, err
+	}
+	if t.sql, err = load.OpenBank(ctx, c, load.BankConfig{Group: t.group, Accounts: sqlAccounts, Connections: sqlCallers, Seed: seed}); err != nil {
+		return nil, err
+	}
+	t.sql.UseSQL(true)
+	return t, nil
+}
+
+// transfer makes SQL transfers until stop closes. The callers begin at the same moments, so that they meet.
+func (t *featureTrial) transfer(ctx context.Context, stop <-chan struct{}) error {
+	err := t.sql.Run(ctx, 1, func(most int) int {
+		if !await.Sleep(ctx, time.Until(time.Now().Truncate(featurePause).Add(featurePause))) || harness.Stopped(stop) {
+			return 0
+		}
+		t.sql.ResetNodes()
+		return most
+	})
+	if err != nil {
+		return fmt.Errorf("SQL transfers in %s: %w", t.group, err)
+	}
+	return nil
 }
 
 // work runs the clients until stop closes. The workers then handle the messages that are left.

@@ -25,7 +25,7 @@ func (a *app) stormCommand() *cobra.Command {
 until the cluster is healthy, and check the same properties as bench chaos. A run that
 completes too few operations fails. Other clients send transactions across three groups,
 which must be atomic and serialisable, and must not stay in doubt. In a fourth group,
-clients use topics, timers, files and imports while schema changes convert its rows.
+clients use topics, timers, files, imports and SQL while schema changes convert its rows.
 With --auth, a deployed application commits in a fifth group, while good and broken
 versions of it roll out. With --mirror, a mirror follows the fourth group.
 The nodes ship their logs throughout. At the end, the backup is restored into a new node.
