@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/creack/pty"
+	"github.com/rogpeppe/go-internal/testscript"
 
 	"lockstep/cmd/lockstep/cli"
 	"lockstep/router/client"
@@ -29,6 +30,14 @@ func TestSQLWithANode(t *testing.T) {
 	t.Run("csv", func(t *testing.T) { checkSQLCSV(t, addresses(info)) })
 	t.Run("structs", func(t *testing.T) { checkSQLStructs(t, addresses(info)) })
 	t.Run("shell", checkSQLShell)
+	t.Run("execute", func(t *testing.T) { checkExecute(t, addresses(info)) })
+	t.Run("shell that writes", checkSQLShellWrites)
+	t.Run("writes", func(t *testing.T) {
+		testscript.Run(t, testscript.Params{
+			Dir: "testdata/sql", RequireExplicitExec: true, Setup: useServers(addresses(info)),
+			Cmds: map[string]func(*testscript.TestScript, bool, []string){"exits": exits},
+		})
+	})
 }
 
 func checkSQLCommand(t *testing.T) {

@@ -54,6 +54,7 @@ var nextSteps = map[string][]string{
 	"already_exists":         {"Choose another name. To see those in use: LIST", seeHelp},
 	"fenced":                 {"To see who holds the task: lockstep task list"},
 	"row_held":               {"Run the command again. To see what holds the rows: lockstep hold list GROUP"},
+	"contended":              {"Run the command again. To watch the load: lockstep top"},
 	"already_committed":      {"To see its outcome: lockstep tx GROUP --outcome ID", "Undo it with a new transaction: lockstep tx --help"},
 	"lease_lost":             {"To get a new receipt: lockstep consumer receive GROUP TOPIC CONSUMER"},
 	"topic_full":             {"To see which consumer is behind: lockstep consumer list GROUP TOPIC"},
@@ -251,8 +252,11 @@ func canAdd(cmd *cobra.Command, flag string) bool {
 	if flag == "dry-run" { // other commands have that flag, but no trace
 		return cmd.Flag("trace") != nil && !slices.ContainsFunc([]string{"across", "stream", "commit", "abort", "outcome"}, cmd.Flags().Changed)
 	}
-	if flag == "id" && (cmd.Name() == "cancel" || slices.ContainsFunc([]string{"stream", "commit", "abort", "outcome"}, cmd.Flags().Changed)) {
+	if flag == "id" && (cmd.Name() == "cancel" || slices.ContainsFunc([]string{"stream", "commit", "abort", "outcome", "batches"}, cmd.Flags().Changed)) {
 		return false // it names an upload, or the command sends no single transaction
+	}
+	if (flag == "explain" || flag == "consistency") && cmd.Flags().Changed("write") {
+		return false
 	}
 	if flag == "owner" {
 		return cmd.Flags().Changed("outcome")

@@ -2,6 +2,7 @@ package data
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -34,6 +35,8 @@ type sqlRunner struct {
 	timeout time.Duration // of each statement; 0: the client's default, or none for a stream
 	footer  bool          // print the number of rows below a table
 	tables  map[string]outline.Table
+	writes  sqlWrites
+	line    int // of a script, where the present statement ends
 }
 
 func sqlCommand(a *cli.App) *cobra.Command {
@@ -41,16 +44,26 @@ func sqlCommand(a *cli.App) *cobra.Command {
 		conn          cli.Connection
 		file, history string
 		s             = &sqlRunner{App: a}
+		large         = &sqlBatches{sqlRunner: s, conn: &conn}
 	)
 	c := &cobra.Command{
 		Use:   "sql GROUP [STATEMENT] [NAME=TEXT | NAME:=JSON]…",
-		Short: "Read with SQL, or start an SQL shell",
+		Short: "Read and write with SQL, or start an SQL shell",
 		Long: `Run a SELECT statement in SQLite's dialect at one revision of a group.
 NAME=TEXT and NAME:=JSON set the parameter :NAME. Use the names 1, 2, … for ? and $1.
 
 Without a statement, start a shell with history and completion; .help lists its
 commands. With --file or piped input, run the statements, which are separated by
 semicolons, until one fails. Each statement reads its own revision.
+
+--write allows INSERT, UPDATE and DELETE. Each is a transaction of its own, unless it
+stands between BEGIN and COMMIT. Those statements are sent together at COMMIT, and
+ROLLBACK discards them. --id, --dry-run and the exit codes work as for lockstep tx. In
+a file, the transactions after the first get the ids ID.2, ID.3, …
+
+--write --batches runs one UPDATE or DELETE of any size in small transactions, and
+changes each row exactly once. It shows the count and a sample, and asks first. The run
+isn't atomic. Repeat the command to continue it after an interruption.
 
 On a terminal, * has the key and then the other columns in the schema's order. In
 pipes, JSON and CSV those are sorted by name.
@@ -61,6 +74,9 @@ If the stream fails, the exit code is not 0 and the last line is not valid CSV.
 		Example: `  lockstep sql bank "select owner, sum(balance) from accounts group by owner"
   lockstep sql bank "select * from accounts where balance > :least" least:=100
   lockstep sql bank "select * from accounts" -o csv > accounts.csv
+  lockstep sql bank --write "update accounts set owner = :to where id = 'a1'" to=Ann
+  lockstep sql bank --write --file correction.sql --dry-run
+  lockstep sql bank --write --batches "delete from accounts where balance = 0"
   lockstep sql bank`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: a.Runs(func(cmd *cobra.Command, args []string) (err error) {
@@ -76,6 +92,10 @@ If the stream fails, the exit code is not 0 and the last line is not valid CSV.
 			if lag := s.options.MaxLag; lag < 0 || lag%time.Millisecond != 0 {
 				return cli.Usagef("--max-lag: must be whole milliseconds, for example 500ms")
 			}
+			interactive := len(args) == 1 && file == "" && cli.IsInteractive(a.In)
+			if err := cmp.Or(s.checkWriteFlags(cmd, interactive), large.checkFlags(cmd, args)); err != nil {
+				return err
+			}
 			if cmd.Flags().Changed("timeout") {
 				s.timeout = conn.Timeout
 			}
@@ -84,7 +104,10 @@ If the stream fails, the exit code is not 0 and the last line is not valid CSV.
 			}
 			defer s.client.Close()
 			s.group, s.options.SchemaOrder = args[0], s.form == "table" && a.ArrangesData()
-			if len(args) == 1 && file == "" && cli.IsInteractive(a.In) {
+			switch {
+			case large.wanted:
+				return large.command(cmd.Context(), args[1], args[2:])
+			case interactive:
 				return s.shell(cmd.Context(), history)
 			}
 			return s.batch(cmd.Context(), args[1:], file)
@@ -101,6 +124,10 @@ If the stream fails, the exit code is not 0 and the last line is not valid CSV.
 	c.Flags().Uint64Var(&s.options.MinRevision, "min-revision", 0, "with session: the `REVISION` to wait for")
 	c.Flags().DurationVar(&s.options.MaxLag, "max-lag", 0, "with bounded: how old the answer may be")
 	c.Flags().BoolVar(&s.options.Explain, "explain", false, "show the plan instead of running the statement")
+	c.Flags().BoolVar(&s.writes.allowed, "write", false, "allow INSERT, UPDATE, DELETE and BEGIN … COMMIT")
+	c.Flags().BoolVar(&s.writes.dryRun, "dry-run", false, "with --write: write nothing, and show the rows that would change")
+	c.Flags().StringVar(&s.writes.id, "id", "", "with --write: the transaction's id, 1 to 255 printable characters (default: a new one)")
+	large.addFlags(c)
 	return c
 }
 
@@ -116,6 +143,9 @@ func (s *sqlRunner) batch(ctx context.Context, args []string, file string) (err 
 	if s.params, err = sqlParams(args); err != nil {
 		return err
 	}
+	if text != "-" && s.writes.allowed {
+		return s.argument(ctx, text)
+	}
 	if text != "-" {
 		return s.run(ctx, text)
 	}
@@ -124,7 +154,7 @@ func (s *sqlRunner) batch(ctx context.Context, args []string, file string) (err 
 		return err
 	}
 	defer in.Close()
-	return s.script(ctx, in)
+	return s.writes.withCommitted(s.script(ctx, in))
 }
 
 // sqlParams reads parameters. They are positional if their names are 1, 2 and so on.
@@ -149,6 +179,9 @@ func (s *sqlRunner) run(ctx context.Context, text string) error {
 	}
 	if isDotCommand(text) {
 		return s.dotCommand(ctx, text)
+	}
+	if taken, err := s.write(ctx, text); taken {
+		return err
 	}
 	statement := s.params
 	statement.SQL = text
@@ -209,16 +242,9 @@ func sqlResultTable(w io.Writer, r *client.SQLResult) error {
 // has the code of a late error. encoding/csv can't write null and empty text differently.
 func sqlCSV(to io.Writer, rows *client.SQLRows, escape bool) error {
 	w := bufio.NewWriterSize(to, 64<<10)
-	fields := make([]string, len(rows.Columns))
-	for i, c := range rows.Columns {
-		fields[i] = csvText(c.Name, escape)
-	}
-	err := writeWhole(w, strings.Join(fields, ",")+"\r\n")
+	err := writeWhole(w, csvHead(rows.Columns, escape))
 	for err == nil && rows.Next() {
-		for i, v := range rows.Values() {
-			fields[i] = csvValue(v, rows.Columns[i].Type, escape)
-		}
-		err = writeWhole(w, strings.Join(fields, ",")+"\r\n")
+		err = writeWhole(w, csvRow(rows.Columns, rows.Values(), escape))
 	}
 	if rows.Err() == nil {
 		return w.Flush() // it repeats the error of a failed write
@@ -230,6 +256,22 @@ func sqlCSV(to io.Writer, rows *client.SQLRows, escape bool) error {
 		return cli.Exit(cli.ExitUnavailable, err)
 	}
 	return err
+}
+
+func csvHead(columns []client.Column, escape bool) string {
+	fields := make([]string, len(columns))
+	for i, c := range columns {
+		fields[i] = csvText(c.Name, escape)
+	}
+	return strings.Join(fields, ",") + "\r\n"
+}
+
+func csvRow(columns []client.Column, values []json.RawMessage, escape bool) string {
+	fields := make([]string, len(values))
+	for i, v := range values {
+		fields[i] = csvValue(v, columns[i].Type, escape)
+	}
+	return strings.Join(fields, ",") + "\r\n"
 }
 
 // writeWhole never splits a line, because an escaper looks at each write separately.

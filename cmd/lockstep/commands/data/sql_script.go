@@ -72,34 +72,36 @@ func (p *sqlSplitter) empty() bool { return oneLine(p.pending.String()) == "" }
 // script runs statements until one fails. The last one needs no semicolon.
 func (s *sqlRunner) script(ctx context.Context, in io.Reader) error {
 	var split sqlSplitter
-	lines, number := bufio.NewScanner(in), 0
+	lines := bufio.NewScanner(in)
 	lines.Buffer(nil, maxStatementBytes)
 	located := func(err error) error {
 		if err == nil || err.Error() == "" { // without text, it was already reported
 			return err
 		}
-		return fmt.Errorf("the statement that ends in line %d: %w", number, err)
+		return fmt.Errorf("the statement that ends in line %d: %w", s.line, err)
 	}
 	for lines.Scan() {
-		number++
+		s.line++
 		statements, err := split.add(lines.Text())
 		for i := 0; err == nil && i < len(statements); i++ {
 			err = s.run(ctx, statements[i])
 		}
 		if errors.Is(err, errQuit) {
-			return nil
+			return s.writes.unfinished()
 		}
 		if err != nil {
 			return located(err)
 		}
 	}
 	if err := lines.Err(); err != nil {
-		return fmt.Errorf("reading line %d: %w", number+1, err)
+		return fmt.Errorf("reading line %d: %w", s.line+1, err)
 	}
-	if split.empty() {
-		return nil
+	if !split.empty() {
+		if err := s.run(ctx, strings.TrimSpace(split.pending.String())); err != nil {
+			return located(err)
+		}
 	}
-	return located(s.run(ctx, strings.TrimSpace(split.pending.String())))
+	return s.writes.unfinished()
 }
 
 const sqlHelp = `End a statement with a semicolon. It may have several lines.
@@ -108,6 +110,9 @@ const sqlHelp = `End a statement with a semicolon. It may have several lines.
 .schema [TABLE]…   show columns, keys and indexes
 .help              show this text
 .quit              leave the shell (or press Ctrl-D)
+
+With --write, a statement that writes commits at once. After BEGIN, statements are only
+queued: COMMIT sends them as one transaction, and ROLLBACK discards them.
 
 Tab completes names. Up and Down recall earlier statements. Ctrl-C cancels a statement.
 `

@@ -61,7 +61,7 @@ func (s *sqlRunner) shell(ctx context.Context, historyFile string) error {
 		}
 		fmt.Fprintln(s.Err, "warning: names can't be completed:", err)
 	}
-	s.footer = true
+	s.footer, s.writes.inShell = true, true
 	sh := &sqlShell{sqlRunner: s, keys: keyboard{file: s.In.(*os.File)}}
 	sh.editor = term.NewTerminal(struct {
 		io.Reader
@@ -80,18 +80,21 @@ func (s *sqlRunner) shell(ctx context.Context, historyFile string) error {
 		line, err := sh.readLine()
 		if errors.Is(err, io.EOF) {
 			fmt.Fprintln(s.Err)
-			if !sh.split.empty() {
+			if !sh.split.empty() && s.writes.open == nil {
 				return errors.New("the last statement was not run, because it has no semicolon")
 			}
-			return nil
+			return s.writes.unfinished()
 		}
 		if err != nil {
 			return fmt.Errorf("reading the terminal: %w", err)
 		}
 		if err := sh.enter(ctx, line); errors.Is(err, errQuit) {
-			return nil
+			return s.writes.unfinished()
 		} else if err != nil && err.Error() != "" {
 			fmt.Fprintln(s.Err, err)
+			if t := s.writes.open; t != nil && !errors.Is(err, errCancelled) && !isDotCommand(line) {
+				t.broken = true
+			}
 			if name := s.ClosestName(ctx, s.client, err); name != "" {
 				fmt.Fprintf(s.Err, "Did you mean %s?\n", name)
 			}
@@ -110,6 +113,9 @@ func (sh *sqlShell) readLine() (string, error) {
 		_ = sh.editor.SetSize(width, height) // there is no line to repaint yet
 	}
 	prompt := cli.Plain(sh.group)
+	if sh.writes.open != nil {
+		prompt += "*"
+	}
 	if !sh.split.empty() {
 		prompt = fmt.Sprintf("%*s", len(prompt), "...")
 	}
@@ -123,13 +129,14 @@ func (sh *sqlShell) readLine() (string, error) {
 	return line, errors.Join(err, term.Restore(fd, before))
 }
 
+var errCancelled = errors.New("cancelled")
+
 // enter runs the statements that a line completes.
 func (sh *sqlShell) enter(ctx context.Context, line string) error {
-	cancelled := errors.New("cancelled")
 	switch {
 	case sh.keys.interrupted:
 		sh.split.pending.Reset()
-		return cancelled
+		return errCancelled
 	case utf8.RuneCountInString(line) == editorLineLimit:
 		sh.split.pending.Reset()
 		return fmt.Errorf("a line must be shorter than %d characters: use several lines, or --file", editorLineLimit)
@@ -149,7 +156,9 @@ func (sh *sqlShell) enter(ctx context.Context, line string) error {
 	}
 	if err != nil && ctx.Err() != nil {
 		fmt.Fprintln(sh.Err) // after the echoed ^C
-		return cancelled
+		if _, doubtful := errors.AsType[*doubtError](err); !doubtful {
+			return errCancelled
+		}
 	}
 	return err
 }

@@ -26,20 +26,29 @@ func dryRunTx(ctx context.Context, a *cli.App, cl *client.Client, f *txFlags, gr
 	if err != nil {
 		return showAbort(a, f.format, err)
 	}
-	if f.format == cli.FormatTable && a.ArrangesData() {
+	return showDryRun(ctx, a, cl, f.format, group, d)
+}
+
+func showDryRun(ctx context.Context, a *cli.App, cl *client.Client, f cli.Format, group string, d *client.DryRun) error {
+	if f == cli.FormatTable && a.ArrangesData() {
 		orderDryRun(ctx, cl, group, d)
 	}
-	if err := a.Show(f.format, d.Raw, func(w io.Writer) error { return writeDryRun(w, d) }); err != nil || d.Code == "" {
+	if err := a.Show(f, d.Raw, func(w io.Writer) error { return writeDryRun(w, d) }); err != nil || d.Code == "" {
 		return err
 	}
 	return cli.Exit(cli.ExitRefused, nil)
 }
 
-func writeDryRun(w io.Writer, d *client.DryRun) error {
-	rows := cli.NewTable(w, "WRITE", "TABLE", "KEY", "COLUMNS")
-	for _, r := range d.Rows {
-		rows.Add(r.Op, r.Table, string(r.Key), changedColumns(&r))
+func writtenRows(w io.Writer, rows []client.DryRunRow) *cli.Table {
+	t := cli.NewTable(w, "WRITE", "TABLE", "KEY", "COLUMNS")
+	for _, r := range rows {
+		t.Add(r.Op, r.Table, string(r.Key), changedColumns(&r))
 	}
+	return t
+}
+
+func writeDryRun(w io.Writer, d *client.DryRun) error {
+	rows := writtenRows(w, d.Rows)
 	messages := cli.NewTable(w, "TOPIC", "KEY", "DELAY", "VALUE")
 	for _, m := range d.Messages {
 		messages.Add(m.Topic, m.Key, time.Duration(m.DelayMillis)*time.Millisecond, string(m.Value))

@@ -2,30 +2,25 @@ package schema
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
-	"sync/atomic"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"lockstep/cmd/lockstep/cli"
+	"lockstep/cmd/lockstep/internal/command"
 	"lockstep/router/client"
 )
-
-// runLogEvery is the time between progress lines if standard error is no terminal.
-const runLogEvery = 10 * time.Second
 
 // tableRun is one use of lockstep schema run.
 type tableRun struct {
 	*cli.App
-	conn                   cli.Connection
-	form                   cli.Format
-	batch                  client.OverBatch
-	rows                   int
-	again, restart, status bool
-	keepFinished           bool
+	conn         cli.Connection
+	form         cli.Format
+	batch        client.OverBatch
+	run          command.Batches
+	keepFinished bool
 
 	cl    *client.Client
 	group string
@@ -53,27 +48,21 @@ If a call aborts, the run stops at that row and names it.`,
 	r.form.AddFlag(c)
 	f := c.Flags()
 	f.StringVar(&r.batch.Table, "over", "", "call the procedure for the rows of `TABLE`")
-	f.IntVar(&r.rows, "batch", 500, "at most `N` rows in one transaction")
-	f.BoolVar(&r.batch.SkipFailed, "skip-failed", false, "skip rows whose call aborts, and list them on standard error")
-	f.BoolVar(&r.again, "again", false, "start a new run if the last one has finished")
-	f.BoolVar(&r.restart, "restart", false, "start at the first row even if the last run is unfinished")
+	r.run.AddFlags(f, 500, "whose call aborts")
 	f.BoolVar(&r.keepFinished, "keep-finished", false, "accept a finished run even if the procedure, its params or its tables have changed since")
-	f.BoolVar(&r.status, "status", false, "only check the params and show the progress")
 	return c
 }
 
 func (r *tableRun) command(cmd *cobra.Command, args []string) (err error) {
-	switch {
+	switch err := r.run.Check(); {
 	case r.batch.Table == "":
 		return cli.Usagef("name the table with --over TABLE")
-	case r.rows < 1 || r.rows > client.MaxOverRows:
-		return cli.Usagef("--batch is a number from 1 to %d", client.MaxOverRows)
-	case r.status && (r.again || r.restart || r.batch.SkipFailed):
-		return cli.Usagef("--status runs nothing: leave out --again, --restart and --skip-failed")
-	case r.keepFinished && (r.again || r.restart):
+	case err != nil:
+		return err
+	case r.keepFinished && (r.run.Again || r.run.Restart):
 		return cli.Usagef("--keep-finished repeats no run: leave out --again and --restart")
 	}
-	r.group, r.batch.Procedure = args[0], args[1]
+	r.group, r.batch.Procedure, r.batch.SkipFailed = args[0], args[1], r.run.SkipFailed
 	if r.batch.Params, err = cli.ParseParams(args[2:]); err != nil {
 		return err
 	}
@@ -85,14 +74,11 @@ func (r *tableRun) command(cmd *cobra.Command, args []string) (err error) {
 	if err != nil {
 		return err
 	}
-	if r.status || r.keepFinished && p.Done {
+	if r.run.Status || r.keepFinished && p.Done {
 		return r.report(p)
 	}
-	r.batch.Run, r.batch.Rows = p.Run, r.rows
-	fresh := p.Run == 0 || r.restart || p.Done && r.again
-	if fresh {
-		r.batch.Run++
-	}
+	r.batch.Run, r.batch.Rows = r.run.Number(p), r.run.Rows
+	fresh := r.batch.Run > p.Run
 	// A finished run gets a batch too, because the group then compares the params.
 	last, err := r.batches(cmd.Context())
 	switch {
@@ -102,14 +88,10 @@ func (r *tableRun) command(cmd *cobra.Command, args []string) (err error) {
 		fmt.Fprintln(r.Err, "The last run is unfinished. Add --restart to start a new one.")
 	case client.HasCode(err, "conflict"):
 		fmt.Fprintln(r.Err, "Continue the latest run with its params, or abandon it with --restart.")
-	case err != nil && r.restart:
-		fmt.Fprintf(r.Err, "If --status shows run %d, repeat the command without --restart to continue.\n", r.batch.Run)
-	case err != nil && r.again:
-		fmt.Fprintf(r.Err, "Repeat the command to continue, unless --status shows that run %d has finished.\n", r.batch.Run)
 	case err != nil:
-		fmt.Fprintln(r.Err, "Repeat the command to continue.")
+		fmt.Fprintln(r.Err, r.run.HowToContinue(r.batch.Run))
 	case !fresh && p.Done:
-		fmt.Fprintln(r.Err, "Nothing was changed: the run had already finished. Add --again to start a new one.")
+		fmt.Fprintln(r.Err, command.AlreadyFinished)
 	case !fresh:
 		fmt.Fprintf(r.Err, "Continued after %d rows.\n", p.Called+p.Skipped)
 	case last.Called+last.Skipped == 0:
@@ -132,43 +114,20 @@ func (r *tableRun) send(ctx context.Context) (*client.OverProgress, error) {
 	return r.cl.RunOver(ctx, r.group, &r.batch)
 }
 
-// batches sends batches until the run ends. It returns the last known progress, also with an error.
-func (r *tableRun) batches(ctx context.Context) (last *client.OverProgress, err error) {
-	var rows atomic.Int64
-	text := func() string {
-		return fmt.Sprintf("%s over %s: %d rows", r.batch.Procedure, r.batch.Table, rows.Load())
-	}
-	stop := r.Progress(text)
-	defer func() { stop() }()
-	for logged := time.Now(); ctx.Err() == nil; {
-		// Ctrl-C waits for the answer, which may list skipped rows.
-		p, err := r.send(context.WithoutCancel(ctx))
-		if err != nil {
-			return last, err
-		}
-		last = p
-		rows.Store(p.Called + p.Skipped)
-		for _, f := range p.Failed {
+func (r *tableRun) batches(ctx context.Context) (*client.OverProgress, error) {
+	return r.run.Run(ctx, r.App, command.Work{
+		Send: r.send, Fix: "the procedure",
+		Progress: func(rows int64) string {
+			return fmt.Sprintf("%s over %s: %d rows", r.batch.Procedure, r.batch.Table, rows)
+		},
+		Failure: func(f client.FailedRow) string {
 			what := fmt.Sprintf("row %s of %s: %s at %s: %s", f.Key, r.batch.Table, f.Code, f.Step, f.Message)
 			for _, s := range f.Source {
 				what += ", at " + cli.Place(s)
 			}
-			if !r.batch.SkipFailed {
-				return p, fmt.Errorf("stopped at %s; fix the row or the procedure, or add --skip-failed", what)
-			}
-			stop()
-			fmt.Fprintln(r.Err, "skipped", cli.Plain(what))
-			stop = r.Progress(text)
-		}
-		if p.Failed = nil; p.Done {
-			return p, nil
-		}
-		if !cli.IsTerminal(r.Err) && time.Since(logged) > runLogEvery {
-			fmt.Fprintln(r.Err, text())
-			logged = time.Now()
-		}
-	}
-	return last, cli.Exit(cli.ExitUnavailable, errors.New("the run was interrupted"))
+			return what
+		},
+	})
 }
 
 func (r *tableRun) report(p *client.OverProgress) error {

@@ -1,0 +1,211 @@
+package data
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"lockstep/cmd/lockstep/cli"
+	"lockstep/cmd/lockstep/internal/command"
+	"lockstep/router/client"
+)
+
+const (
+	sampleRows = 5
+	// previewTimeout applies without --timeout, because the preview reads all matching rows. Nodes allow no more.
+	previewTimeout = 10 * time.Minute
+	// batchPatience is how long a run waits for rows that other transactions hold or keep changing.
+	batchPatience = 2 * time.Minute
+)
+
+// sqlBatches is one use of lockstep sql --batches.
+type sqlBatches struct {
+	*sqlRunner
+	conn        *cli.Connection
+	wanted, yes bool
+	flags       command.Batches
+	next        client.SQLBatch
+}
+
+func (b *sqlBatches) addFlags(c *cobra.Command) {
+	f := c.Flags()
+	f.BoolVar(&b.wanted, "batches", false, "with --write: run one UPDATE or DELETE of any size in small transactions")
+	f.BoolVar(&b.yes, "yes", false, "do not ask for confirmation")
+	b.flags.AddFlags(f, client.MaxOverRows, "that can't be changed")
+	for _, name := range batchFlags {
+		f.Lookup(name).Usage = "with --batches: " + f.Lookup(name).Usage
+	}
+}
+
+var batchFlags = []string{"batch", "skip-failed", "again", "restart", "status", "yes"}
+
+func (b *sqlBatches) checkFlags(cmd *cobra.Command, args []string) error {
+	switch given := changedFlag(cmd, batchFlags...); {
+	case !b.wanted && given != "":
+		return cli.Usagef("%s needs --batches", given)
+	case !b.wanted:
+		return nil
+	case len(args) < 2 || args[1] == "-" || cmd.Flags().Changed("file"):
+		return cli.Usagef(`--batches takes its statement as an argument: lockstep sql GROUP --write --batches "STATEMENT"`)
+	case b.writes.id != "":
+		return cli.Usagef("the group knows a run by its statement and params: leave out --id")
+	case b.form == "csv":
+		return cli.Usagef("--batches returns no rows: use -o table or -o json")
+	case b.flags.Status && b.writes.dryRun:
+		return cli.Usagef("give --status or --dry-run, not both")
+	}
+	return b.flags.Check()
+}
+
+func (b *sqlBatches) command(ctx context.Context, text string, params []string) (err error) {
+	if b.next.Statement, err = sqlParams(params); err != nil {
+		return err
+	}
+	statements, err := splitArgument(text)
+	if err != nil || len(statements) != 1 {
+		return cmp.Or(err, cli.Usagef("--batches takes one UPDATE or DELETE"))
+	}
+	b.next.Statement.SQL = statements[0]
+	latest, err := b.send(ctx)
+	if err != nil {
+		return b.failed(&sqlTransaction{statements: []client.Statement{b.next.Statement}, lines: []int{0}}, err)
+	}
+	b.next.Run, b.next.Rows, b.next.SkipFailed = b.flags.Number(latest), b.flags.Rows, b.flags.SkipFailed
+	var passed int64
+	switch continues := b.next.Run == latest.Run; {
+	case b.flags.Status:
+		return b.report(latest)
+	case continues && latest.Done:
+		fmt.Fprintln(b.Err, command.AlreadyFinished)
+		return b.report(latest)
+	case continues:
+		passed = latest.Called + latest.Skipped
+		fmt.Fprintf(b.Err, "Run %d is unfinished, and continues after %s.\n", latest.Run, cli.Counted(passed, "row"))
+	case latest.Run > 0 && !latest.Done:
+		fmt.Fprintf(b.Err, "Run %d is unfinished. The new run may change its %s again.\n", latest.Run, cli.Counted(latest.Called, "row"))
+	}
+	rest, err := b.preview(ctx)
+	if err != nil || b.writes.dryRun {
+		return err
+	}
+	if !b.yes {
+		does := fmt.Sprintf("%s %s of %s", b.verb()+"s", cli.Counted(rest.Matches, "row"), cli.Plain(rest.Table))
+		if err := b.Confirm(&cli.Destruction{Does: does, Name: rest.Table, NeedsYes: true, Passing: true}); err != nil {
+			return err
+		}
+	}
+	return b.batches(ctx, rest, passed)
+}
+
+func (b *sqlBatches) verb() string { return sqlVerb(sqlWords(b.next.Statement.SQL)) }
+
+func (b *sqlBatches) send(ctx context.Context) (*client.OverProgress, error) {
+	ctx, cancel := context.WithTimeout(ctx, b.conn.Timeout)
+	defer cancel()
+	return b.client.ExecuteBatch(ctx, b.group, &b.next)
+}
+
+// preview shows what the rest of the run would do. It fails if that is certain to stop.
+func (b *sqlBatches) preview(ctx context.Context) (*client.BatchPreview, error) {
+	ctx, cancel := context.WithTimeout(ctx, cmp.Or(b.timeout, previewTimeout))
+	defer cancel()
+	sample := b.next
+	sample.Rows = min(sampleRows, sample.Rows)
+	stop := b.LoggedProgress(func() string { return "counting the rows that match" }, func(line string) { fmt.Fprintln(b.Err, line) })
+	d, err := b.client.PreviewBatch(ctx, b.group, &sample)
+	stop()
+	switch {
+	case err != nil:
+		return nil, err
+	case d.Code == "conflict":
+		return nil, fmt.Errorf("%s: %s; to start at the first row, add --restart", d.Code, d.Message)
+	case d.Code != "":
+		return nil, fmt.Errorf("%s: %s", d.Code, d.Message)
+	case d.Batches == nil:
+		return nil, errors.New("the answer has no preview: check that --server names a node")
+	}
+	if b.ArrangesData() {
+		orderDryRun(ctx, b.client, b.group, d)
+	}
+	if b.writes.dryRun {
+		err = b.Show(cli.Format(b.form), d.Raw, func(w io.Writer) error { return b.writePreview(w, d) })
+	} else {
+		err = b.writePreview(cli.Escaped(b.Err), d)
+	}
+	if err == nil && d.Batches.Obstacle != "" {
+		err = fmt.Errorf("nothing was changed, because a reference is in the way: %s", d.Batches.Obstacle)
+	}
+	return d.Batches, err
+}
+
+func (b *sqlBatches) writePreview(w io.Writer, d *client.DryRun) error {
+	var first client.OverProgress
+	if err := cli.DecodeAnswer(d.Result, &first); err != nil {
+		return err
+	}
+	rest := d.Batches
+	fmt.Fprintf(w, "The statement matches %s of %s.\n", cli.Counted(rest.Matches, "row"), rest.Table)
+	if len(d.Rows) > 0 {
+		fmt.Fprintln(w, "A sample:")
+		if err := writtenRows(w, d.Rows[:min(len(d.Rows), sampleRows)]).Write(w); err != nil {
+			return err
+		}
+	}
+	if len(rest.Cascades) > 0 {
+		fmt.Fprintf(w, "Through on_delete, it also deletes or changes rows of %s.\n", strings.Join(rest.Cascades, ", "))
+	}
+	if len(first.Failed) > 0 && rest.Obstacle == "" {
+		fmt.Fprintf(w, "It would fail at %s.\n", cli.Plain(failedRow(rest.Table, first.Failed[0])))
+	}
+	_, err := fmt.Fprintln(w, "The run isn't atomic: others see each batch at once, and an error or interruption undoes nothing.")
+	return err
+}
+
+func failedRow(table string, f client.FailedRow) string {
+	return fmt.Sprintf("row %s of %s: %s: %s", f.Key, table, f.Code, f.Message)
+}
+
+func (b *sqlBatches) batches(ctx context.Context, rest *client.BatchPreview, passed int64) error {
+	ctx, stop := cli.UntilSignal(ctx)
+	defer stop()
+	last, err := b.flags.Run(ctx, b.App, command.Work{
+		Send: b.send, Fix: "the statement", Rows: passed, Patience: batchPatience,
+		Progress: func(rows int64) string {
+			return fmt.Sprintf("%s: %d of %d rows", rest.Table, rows, max(rows, passed+rest.Matches))
+		},
+		Failure: func(f client.FailedRow) string { return failedRow(rest.Table, f) },
+	})
+	switch {
+	case client.HasCode(err, "conflict"):
+		fmt.Fprintln(b.Err, "This run can't continue. --status shows the latest one, and --restart starts at the first row.")
+	case err != nil && last != nil && len(last.Failed) > 0 && last.Called > 0:
+		fmt.Fprintln(b.Err, b.flags.HowToContinue(b.next.Run), "A changed statement starts at the first row, so exclude the rows that are done.")
+	case err != nil:
+		fmt.Fprintln(b.Err, b.flags.HowToContinue(b.next.Run))
+	}
+	if last != nil {
+		err = cmp.Or(err, b.report(last))
+	}
+	return err
+}
+
+func (b *sqlBatches) report(p *client.OverProgress) error {
+	return b.ShowValue(cli.Format(b.form), p, func(w io.Writer) error {
+		state := "is unfinished"
+		if p.Done {
+			state = "finished at " + p.Time.Format(time.RFC3339)
+		}
+		state = fmt.Sprintf("run %d %s: %s changed, %d skipped", p.Run, state, cli.Counted(p.Called, "row"), p.Skipped)
+		if p.Run == 0 {
+			state = "not started"
+		}
+		_, err := fmt.Fprintln(w, state)
+		return err
+	})
+}

@@ -1,0 +1,111 @@
+package main
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"lockstep/cmd/lockstep/cli"
+	"lockstep/router/client"
+)
+
+func checkExecute(t *testing.T, server string) {
+	cl := connect(t, server)
+	statements := []client.Statement{
+		{SQL: "insert into savings (id, balance) values (?, ?)", Params: []any{1, int64(9007199254740993)}, ExpectChanges: new(1)},
+		{SQL: "update savings set balance = balance + :n returning balance", Named: map[string]any{"n": 2}},
+	}
+	if d, err := cl.DryRunSQL(t.Context(), "bank", statements, ""); err != nil || d.Status != "would_commit" || len(d.Rows) != 1 {
+		t.Fatalf("the dry run: got %+v, %v", d, err)
+	}
+	for range 2 {
+		var rows []struct{ Balance int64 }
+		e, err := cl.Execute(t.Context(), "bank", statements, "once")
+		if err != nil || e.Results[1].Scan(&rows) != nil || e.Results[0].Changes != 1 || rows[0].Balance != 9007199254740995 {
+			t.Fatalf("got %+v, %+v, %v", e, rows, err)
+		}
+	}
+	_, err := cl.Execute(t.Context(), "bank", []client.Statement{{SQL: "delete from savings", ExpectChanges: new(0)}}, "")
+	if !client.HasCode(err, "unexpected_changes") {
+		t.Errorf("got %v, want unexpected_changes", err)
+	}
+}
+
+func checkSQLShellWrites(t *testing.T) {
+	const prompt, queueing, noSignal = "bank> ", "bank*> ", 0
+	p, press := startSQLShell(t, "--write", "--history=")
+	press("begin;\r", "only queued", queueing)
+	press("insert into checking (id, balance) values (1, 10);\r", queueing)
+	press("update checking set balanse = 1;\r", queueing)
+	press("commit;\r", "statement 2 (update checking", "no column", prompt)
+	press("begin; insert into checking (id, balance) values (2, 10); begin;\r", "already begun", queueing)
+	press("commit;\r", "nothing was sent", prompt)
+	press("begin; insert into checking (id, balance) values (3, 10); commit;\r", "1 row changed", "committed", prompt)
+	press("insert into checking (id, balance) values (4, 10);\r", "committed", prompt)
+	press("begin; delete from checking;\r", queueing)
+	press("\x04", "has no COMMIT")
+	if code := p.end(noSignal); code != cli.ExitRefused {
+		t.Errorf("exit code %d after an unfinished BEGIN", code)
+	}
+	if got := must(t, "sql", "bank", "select id from checking"); got != "ID\n3\n4\n" {
+		t.Errorf("got %q", got)
+	}
+}
+
+// scriptedNode gives its answers in turn, and repeats the last one. ids returns the ids that it has seen.
+func scriptedNode(t *testing.T, answers ...string) (server string, ids func() []string) {
+	var mu sync.Mutex
+	var seen []string
+	s := startServer(t, func(w http.ResponseWriter, r *http.Request) {
+		mu.Lock()
+		defer mu.Unlock()
+		if !strings.HasSuffix(r.URL.Path, "/execute") {
+			http.NotFound(w, r)
+			return
+		}
+		answer, status := answers[min(len(seen), len(answers)-1)], http.StatusOK
+		seen = append(seen, r.Header.Get("Idempotency-Key"))
+		_, _ = fmt.Sscanf(answer, `{"status":%d`, &status)
+		w.WriteHeader(status)
+		_, _ = io.WriteString(w, answer)
+	})
+	return "--server=" + s.URL, func() []string {
+		mu.Lock()
+		defer mu.Unlock()
+		return slices.Clone(seen)
+	}
+}
+
+func TestSQLNamesTheIDAfterAnUnknownOutcome(t *testing.T) {
+	const committed = `{"status":"committed","revision":1,"result":[{"changes":1}]}`
+	const unknown = `{"status":504,"code":"outcome_unknown","outcome":"unknown","id":"x"}`
+	server, _ := scriptedNode(t, unknown)
+	if code, _, errs := outcome(t, "sql", "g", "--write", "delete from t", "--id=x", server); code != cli.ExitUnavailable || !strings.Contains(errs, "add --id x") {
+		t.Errorf("got exit code %d and %q", code, errs)
+	}
+	server, ids := scriptedNode(t, committed, unknown)
+	var out bytes.Buffer
+	code := execute([]string{"sql", "g", "--write", server}, strings.NewReader("delete from t;\ndelete from u;"), &out, &out)
+	if sent := ids(); code != cli.ExitUnavailable || sent[1] != sent[0]+".2" || !strings.HasSuffix(out.String(), "again with --id "+sent[0]+"\n") {
+		t.Errorf("got exit code %d and %q after sending %q", code, &out, sent)
+	}
+}
+
+func TestSQLBatchesWaitForOtherTransactions(t *testing.T) {
+	server, ids := scriptedNode(t,
+		`{"status":"committed","result":{"run":0}}`,
+		`{"status":"would_commit","result":{},"batches":{"table":"t","matches":2}}`,
+		`{"status":409,"code":"contended","outcome":"not_applied"}`,
+		`{"status":"committed","result":{"run":1,"called":1}}`,
+		`{"status":409,"code":"row_held","outcome":"not_applied"}`,
+		`{"status":"committed","result":{"run":1,"called":2,"done":true}}`)
+	code, out, errs := outcome(t, "sql", "g", "--write", "--batches", "delete from t", "--yes", server)
+	if code != 0 || !strings.Contains(out, "2 rows changed") || strings.Count(errs, "waiting for other") != 2 || len(slices.Compact(ids())) != 6 {
+		t.Errorf("got exit code %d, %q and %q after sending %q", code, out, errs, ids())
+	}
+}
