@@ -32,7 +32,7 @@ func TestUsage(t *testing.T) {
 		{"chaos --help", exitDone, ""},
 		{"flood", exitUsage, "unknown command"},
 		{"throughput --speed 9", exitUsage, "unknown flag"},
-		{"throughput --workload mine", exitUsage, "there are transfer, groups, across, read, "},
+		{"throughput --workload mine", exitUsage, "there are transfer, sql, groups, across, read, "},
 		{"throughput -o yaml", exitUsage, "must be json or table"},
 		{"failover --fault partition --server " + nobody, exitUsage, "fault partition"},
 		{"failover --fault kill --server " + nobody, exitUsage, "leave the servers out"},
