@@ -45,6 +45,9 @@ func checkSQLShellWrites(t *testing.T) {
 	press("commit;\r", "statement 2 (update checking", "no column", prompt)
 	press("begin; insert into checking (id, balance) values (2, 10); begin;\r", "already begun", queueing)
 	press("commit;\r", "nothing was sent", prompt)
+	press("select typo; begin;\r", "1 statement did not run", queueing)
+	press("insert into checking (id, balance) values (5, 10);\r", queueing)
+	press("rollback;\r", prompt)
 	press("begin; insert into checking (id, balance) values (3, 10); commit;\r", "1 row changed", "committed", prompt)
 	press("insert into checking (id, balance) values (4, 10);\r", "committed", prompt)
 	press("begin; delete from checking;\r", queueing)
@@ -57,7 +60,7 @@ func checkSQLShellWrites(t *testing.T) {
 	}
 }
 
-// scriptedNode gives its answers in turn, and repeats the last one. ids returns the ids that it has seen.
+// scriptedNode gives its answers in turn, and repeats the last one. An empty one breaks the connection. ids returns the ids that it has seen.
 func scriptedNode(t *testing.T, answers ...string) (server string, ids func() []string) {
 	var mu sync.Mutex
 	var seen []string
@@ -70,6 +73,9 @@ func scriptedNode(t *testing.T, answers ...string) (server string, ids func() []
 		}
 		answer, status := answers[min(len(seen), len(answers)-1)], http.StatusOK
 		seen = append(seen, r.Header.Get("Idempotency-Key"))
+		if answer == "" {
+			panic(http.ErrAbortHandler)
+		}
 		_, _ = fmt.Sscanf(answer, `{"status":%d`, &status)
 		w.WriteHeader(status)
 		_, _ = io.WriteString(w, answer)
@@ -88,11 +94,25 @@ func TestSQLNamesTheIDAfterAnUnknownOutcome(t *testing.T) {
 	if code, _, errs := outcome(t, "sql", "g", "--write", "delete from t", "--id=x", server); code != cli.ExitUnavailable || !strings.Contains(errs, "add --id x") {
 		t.Errorf("got exit code %d and %q", code, errs)
 	}
-	server, ids := scriptedNode(t, committed, unknown)
-	var out bytes.Buffer
-	code := execute([]string{"sql", "g", "--write", server}, strings.NewReader("delete from t;\ndelete from u;"), &out, &out)
-	if sent := ids(); code != cli.ExitUnavailable || sent[1] != sent[0]+".2" || !strings.HasSuffix(out.String(), "again with --id "+sent[0]+"\n") {
-		t.Errorf("got exit code %d and %q after sending %q", code, &out, sent)
+	for _, second := range []string{unknown, ""} {
+		server, ids := scriptedNode(t, committed, second)
+		var out bytes.Buffer
+		code := execute([]string{"sql", "g", "--write", "--timeout=1s", server}, strings.NewReader("delete from t;\ndelete from u;"), &out, &out)
+		sent, text := ids(), out.String()
+		if code != cli.ExitUnavailable || sent[1] != sent[0]+".2" || strings.Contains(text, sent[1]) ||
+			!strings.HasPrefix(text, "If this script is interrupted, continue it with --id "+sent[0]) || !strings.HasSuffix(text, "again with --id "+sent[0]+"\n") {
+			t.Errorf("got exit code %d and %q after sending %q", code, text, sent)
+		}
+	}
+}
+
+func TestSQLBatchesNeverAdviseASecondRestart(t *testing.T) {
+	server, _ := scriptedNode(t,
+		`{"status":"committed","result":{"run":1}}`,
+		`{"status":"would_commit","result":{},"batches":{"table":"t","matches":2}}`,
+		`{"status":503,"code":"no_primary","outcome":"not_applied"}`)
+	if _, _, errs := outcome(t, "sql", "g", "--write", "--batches", "delete from t", "--yes", "--restart", server); !strings.HasSuffix(errs, "without --restart to continue.\n") {
+		t.Errorf("got %q", errs)
 	}
 }
 
@@ -107,5 +127,18 @@ func TestSQLBatchesWaitForOtherTransactions(t *testing.T) {
 	code, out, errs := outcome(t, "sql", "g", "--write", "--batches", "delete from t", "--yes", server)
 	if code != 0 || !strings.Contains(out, "2 rows changed") || strings.Count(errs, "waiting for other") != 2 || len(slices.Compact(ids())) != 6 {
 		t.Errorf("got exit code %d, %q and %q after sending %q", code, out, errs, ids())
+	}
+}
+
+func TestAScriptKeepsCarriageReturnsInLiterals(t *testing.T) {
+	var sent []byte
+	s := startServer(t, func(w http.ResponseWriter, r *http.Request) {
+		sent, _ = io.ReadAll(r.Body)
+		_, _ = io.WriteString(w, `{"status":"committed","revision":1,"result":[{"changes":1}]}`)
+	})
+	var out bytes.Buffer
+	code := execute([]string{"sql", "g", "--write", "--server=" + s.URL}, strings.NewReader("update t set a = 'x\r\ny';\r\n"), &out, &out)
+	if s.Close(); code != 0 || !bytes.Contains(sent, []byte(`'x\r\ny'`)) {
+		t.Errorf("got exit code %d and %q after sending %s", code, &out, sent)
 	}
 }

@@ -138,8 +138,12 @@ func (b *sqlBatches) preview(ctx context.Context) (*client.BatchPreview, error) 
 	} else {
 		err = b.writePreview(cli.Escaped(b.Err), d)
 	}
-	if err == nil && d.Batches.Obstacle != "" {
-		err = fmt.Errorf("nothing was changed, because a reference is in the way: %s", d.Batches.Obstacle)
+	switch obstacle := d.Batches.Obstacle; {
+	case err != nil || obstacle == "":
+	case b.flags.SkipFailed:
+		b.warn([]string{"the run will skip rows, because a reference is in the way: " + obstacle})
+	default:
+		err = fmt.Errorf("this command changed nothing, because a reference is in the way: %s", obstacle)
 	}
 	return d.Batches, err
 }
@@ -183,11 +187,11 @@ func (b *sqlBatches) batches(ctx context.Context, rest *client.BatchPreview, pas
 	})
 	switch {
 	case client.HasCode(err, "conflict"):
-		fmt.Fprintln(b.Err, "This run can't continue. --status shows the latest one, and --restart starts at the first row.")
+		err = fmt.Errorf("%w\nThis run can't continue: --status shows the latest one, and --restart starts at the first row", err)
 	case err != nil && last != nil && len(last.Failed) > 0 && last.Called > 0:
-		fmt.Fprintln(b.Err, b.flags.HowToContinue(b.next.Run), "A changed statement starts at the first row, so exclude the rows that are done.")
+		err = fmt.Errorf("%w A changed statement starts at the first row, so exclude the rows that are done", b.flags.Stopped(b.next.Run, err))
 	case err != nil:
-		fmt.Fprintln(b.Err, b.flags.HowToContinue(b.next.Run))
+		err = b.flags.Stopped(b.next.Run, err)
 	}
 	if last != nil {
 		err = cmp.Or(err, b.report(last))

@@ -2,6 +2,7 @@ package data
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -74,6 +75,13 @@ func (s *sqlRunner) script(ctx context.Context, in io.Reader) error {
 	var split sqlSplitter
 	lines := bufio.NewScanner(in)
 	lines.Buffer(nil, maxStatementBytes)
+	lines.Split(func(data []byte, atEOF bool) (int, []byte, error) { // a carriage return may belong to a literal
+		n, line, err := bufio.ScanLines(data, atEOF)
+		if line != nil {
+			line = bytes.TrimSuffix(data[:n], []byte("\n"))
+		}
+		return n, line, err
+	})
 	located := func(err error) error {
 		if err == nil || err.Error() == "" { // without text, it was already reported
 			return err

@@ -149,11 +149,12 @@ func (sh *sqlShell) enter(ctx context.Context, line string) error {
 	statements, err := sh.split.add(line)
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt)
 	defer stop()
-	for i := 0; err == nil && i < len(statements); i++ {
-		if err = sh.run(ctx, statements[i]); !errors.Is(err, errQuit) {
-			sh.warnOfHistory(sh.history.record(oneLine(statements[i])))
+	for ; err == nil && len(statements) > 0; statements = statements[1:] {
+		if err = sh.run(ctx, statements[0]); !errors.Is(err, errQuit) {
+			sh.warnOfHistory(sh.history.record(oneLine(statements[0])))
 		}
 	}
+	defer sh.skip(statements)
 	if err != nil && ctx.Err() != nil {
 		fmt.Fprintln(sh.Err) // after the echoed ^C
 		if _, doubtful := errors.AsType[*doubtError](err); !doubtful {
@@ -161,6 +162,22 @@ func (sh *sqlShell) enter(ctx context.Context, line string) error {
 		}
 	}
 	return err
+}
+
+// skip reports the rest of a line after an error. Its BEGIN still counts, or else each of the next lines would commit.
+func (sh *sqlShell) skip(statements []string) {
+	if len(statements) > 0 {
+		fmt.Fprintf(sh.Err, "The line's last %s did not run.\n", cli.Counted(len(statements), "statement"))
+	}
+	for _, text := range statements {
+		switch words := sqlWords(text); {
+		case !sh.writes.allowed:
+		case sqlEnd.MatchString(strings.Join(words, " ")):
+			sh.writes.open = nil
+		case sh.writes.open != nil || sqlVerb(words) == "begin" || sqlVerb(words) == "start":
+			sh.writes.open = &sqlTransaction{broken: true}
+		}
+	}
 }
 
 func (sh *sqlShell) warnOfHistory(err error) {

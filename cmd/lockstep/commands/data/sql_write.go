@@ -142,6 +142,8 @@ func (s *sqlRunner) write(ctx context.Context, text string) (taken bool, err err
 	w, words := &s.writes, sqlWords(text)
 	verb, all := sqlVerb(words), strings.Join(words, " ")
 	switch {
+	case !w.allowed && (s.form == "json" || s.options.Explain): // the node's refusal is a document
+		return false, nil
 	case !w.allowed && slices.Contains([]string{"insert", "update", "delete", "begin"}, verb):
 		return true, fmt.Errorf("%s is allowed only with lockstep sql --write", strings.ToUpper(verb))
 	case !w.allowed, verb == "select" && w.open == nil:
@@ -247,11 +249,11 @@ func (w *sqlWrites) withCommitted(err error) error {
 		return err
 	}
 	note := cli.Counted(w.completed, "transaction") + " committed before that."
-	if p, ok := errors.AsType[*client.Problem](err); !ok || !p.Recorded() && p.Code != "idempotency_key_reused" {
+	switch p, ok := errors.AsType[*client.Problem](err); {
+	case ok && p.Code == "idempotency_key_reused":
+		note += " This one differs from the one that had its id. Remove those that have committed from the script, and run the rest with a new --id."
+	case !ok || !p.Recorded():
 		note += " To continue without repeating any, run the script again with --id " + cli.CommandLine(cli.Plain(w.id))
-	}
-	if u, ok := errors.AsType[*client.Unavailable](err); ok {
-		u.ID = "" // or else the next step would name it for --id
 	}
 	if err.Error() != "" { // without text, it was already reported
 		note = "\n" + note
@@ -274,13 +276,20 @@ func (s *sqlRunner) send(ctx context.Context, t *sqlTransaction) error {
 	if w.dryRun {
 		return s.dryRun(ctx, t)
 	}
+	unnamed := w.id == ""
 	id := w.nextID()
+	if unnamed && s.line > 0 { // a killed command can't say it later
+		fmt.Fprintln(s.Err, "If this script is interrupted, continue it with --id", id)
+	}
 	stop := s.Waiting("waiting for the outcome")
 	e, err := s.client.Execute(ctx, s.group, t.statements, id)
 	stop()
 	if err != nil {
 		if w.inShell && isUnknown(err) {
 			return &doubtError{err, s.group, id}
+		}
+		if u, ok := errors.AsType[*client.Unavailable](err); ok && id != w.id {
+			u.ID = "" // as --id, it would repeat the script's earlier transactions
 		}
 		return s.failed(t, err)
 	}

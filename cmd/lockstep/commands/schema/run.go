@@ -89,7 +89,7 @@ func (r *tableRun) command(cmd *cobra.Command, args []string) (err error) {
 	case client.HasCode(err, "conflict"):
 		fmt.Fprintln(r.Err, "Continue the latest run with its params, or abandon it with --restart.")
 	case err != nil:
-		fmt.Fprintln(r.Err, r.run.HowToContinue(r.batch.Run))
+		err = r.run.Stopped(r.batch.Run, err)
 	case !fresh && p.Done:
 		fmt.Fprintln(r.Err, command.AlreadyFinished)
 	case !fresh:

@@ -53,15 +53,16 @@ func (r *Batches) Number(latest *client.OverProgress) int64 {
 	return latest.Run
 }
 
-// HowToContinue is the advice after a run has stopped.
-func (r *Batches) HowToContinue(number int64) string {
+// Stopped adds to an error how its run continues. That replaces the usual next step, which would start another run.
+func (r *Batches) Stopped(number int64, err error) error {
+	advice := "Repeat the command to continue."
 	switch {
 	case r.Restart:
-		return fmt.Sprintf("If --status shows run %d, repeat the command without --restart to continue.", number)
+		advice = fmt.Sprintf("If --status shows run %d, repeat the command without --restart to continue.", number)
 	case r.Again:
-		return fmt.Sprintf("Repeat the command to continue, unless --status shows that run %d has finished.", number)
+		advice = fmt.Sprintf("Repeat the command to continue, unless --status shows that run %d has finished.", number)
 	}
-	return "Repeat the command to continue."
+	return fmt.Errorf("%w\n%s", err, advice)
 }
 
 // Work is what differs between the kinds of runs.

@@ -130,7 +130,7 @@ export class Cluster {
     const batchPath = call.write || call.line ? call.batchPath : undefined;
     let batches = call.write ? this.#batches : this.#readBatches;
     const attempt: Attempt<Answer<T>> = async (server, left, most, tries) => {
-      const asked = Math.min(askedTime(left), this.#attemptLimit(call));
+      const asked = Math.min(askedTime(left), this.#attemptLimit(call) * tries.stretch);
       const limit = Math.min(asked + answerGrace, most);
       const carrier = batches && batchPath ? (first ?? batches.carrier(batchPath, tries)) : undefined;
       batches = undefined; // only the first attempt may share a request

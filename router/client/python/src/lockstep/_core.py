@@ -396,7 +396,7 @@ class Core:
         now = time.monotonic()
         asked = server_time(deadline - now)
         if not request.long and len(self.routes) > 1:
-            asked = min(asked, self.patience.attempt + request.wait)
+            asked = min(asked, (self.patience.attempt + request.wait) * request.stretch)
         return asked, min(deadline, now + asked + _ANSWER_GRACE)
 
     async def _attempt(
