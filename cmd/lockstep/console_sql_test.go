@@ -136,15 +136,32 @@ tables:
 			if (!args[0].endsWith("/execute") || ++sent > 2) return real(...args);
 			if (sent === 2) return new Response("", { status: 400 });
 			await real(...args);
+			await new Promise(go => { window.lose = go });
 			throw new Error("lost");
 		}; return "ready"`)
 	run(raise)
 	v.press("#commit")
+	const mayLeave = `dispatchEvent(new Event("beforeunload", { cancelable: true }))`
+	v.sees("p", "Committing under the id")
+	v.equals(mayLeave, "false")
+	v.waits("the commit", `window.lose && (window.sentID = document.querySelector(".sql [role=status] code").innerText)`)
+	v.evaluate("lose it", `window.lose(); return "lost"`)
 	v.sees(".warning", "The outcome is unknown")
 	balances("17 21 31")
 	run(raise)
-	v.press("#again")
+	v.reaches(".again", "")
+	v.equals(`document.querySelector("#commit")`, "null")
+	run(raise + " where id = 1")
+	v.sees(".warning", "It would write 1 row")
+	v.equals(`document.querySelector(".sql .warning").innerText.includes(window.sentID)`, "true")
+	v.audit("sql-undecided")
+	v.write("#sql", "delete from orders")
+	v.sees("p", "The preview is withdrawn")
+	v.equals(mayLeave, "false")
+	v.press(".again")
 	v.sees(".done", "Committed")
+	v.sees("td", "3 rows")
+	v.equals(mayLeave, "true")
 	balances("17 21 31")
 
 	ann := filepath.Join(t.TempDir(), "ann")

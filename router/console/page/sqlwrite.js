@@ -2,7 +2,7 @@
 
 import { call, path } from "./api.js";
 import { write } from "./exact.js";
-import { h, busy, button, grid, number, plural, refusal } from "./dom.js";
+import { h, button, grid, number, plural, refusal } from "./dom.js";
 import { abort } from "./outcome.js";
 import { effects } from "./results.js";
 import { result } from "./sqlresult.js";
@@ -20,14 +20,24 @@ const longest = 200; // characters of a statement that are repeated in an answer
  * @property {(locked: boolean) => void} lock keeps the editor from replacing the answer to a commit
  */
 
-// The commits without a known outcome. A new preview of one would get a new id, and might write twice.
+// The commits without a known outcome: submission → job. A new commit gets a new id, and might write twice.
 const undecided = new Map();
+addEventListener("beforeunload", e => undecided.size > 0 && e.preventDefault());
 const keyOf = ({ group, statements }) => write([group, statements.map(s => s.sql)]);
 
-/** preview runs the statements as a dry run. @param {Job} job @returns {Promise<any>} */
+// doubts shows the group's undecided commits. Any of them may be what the editor now says in other words.
+const doubts = job => [...undecided].filter(([, old]) => old.group === job.group).map(([sent, { statements }]) => unknown({ ...job, statements }, sent));
+
+const changes = ({ verb }) => ["insert", "update", "delete"].includes(verb);
+
+/** preview runs the statements as a dry run, unless they are undecided. @param {Job} job @returns {Promise<any>} */
 export async function preview(job) {
+  const repeated = [...undecided.values()].some(old => keyOf(old) === keyOf(job)), shown = !repeated && await dryRun(job);
+  return [doubts(job), shown];
+}
+
+async function dryRun(job) {
   const { group, statements, signal } = job, body = { statements: statements.map(({ sql }) => ({ sql })) };
-  if (undecided.has(keyOf(job))) return unknown(job, undecided.get(keyOf(job)));
   let schema, tried;
   try {
     [schema, tried] = await Promise.all([readable(group), call("POST", path("groups", group, "execute") + "?dry_run=true", { body, signal })]);
@@ -38,7 +48,7 @@ export async function preview(job) {
   }
   signal.throwIfAborted();
   if (tried.status === "would_abort") return aborted(job, "Would abort", tried, "This was a dry run. Nothing was written.");
-  const expecting = { statements: statements.map(({ sql, verb }, i) => ({ sql, expect_changes: verb === "select" ? undefined : tried.result[i].changes })) };
+  const expecting = { statements: statements.map((s, i) => ({ sql: s.sql, expect_changes: changes(s) ? tried.result[i].changes : undefined })) };
   const rows = tried.rows.length + (tried.omitted?.rows ?? 0);
   return [
     h("div", { class: "warning stack" },
@@ -64,38 +74,48 @@ function blind(job, body, problem) {
 function offer(job, body) {
   const go = button({ id: "commit", class: "main" }, "Commit", () => commit(job, submission(job.group, body, "execute")));
   job.signal.addEventListener("abort", () => {
-    if (go.isConnected) job.place.replaceChildren(h("p", { class: "quiet", role: "status" }, "The preview is withdrawn, and nothing was written. Press Run for a new one."));
+    if (go.isConnected) show(job, doubts(job), h("p", { class: "quiet", role: "status" }, "The preview is withdrawn, and nothing was written. Press Run for a new one."));
   });
   return go;
 }
 
+// commit does without busy, whose "Working …" would replace the id.
 async function commit(job, sent) {
-  undecided.set(keyOf(job), sent);
-  job.place.replaceChildren(h("p", { class: "quiet", role: "status" }, "Committing …"));
+  undecided.set(sent, job);
+  show(job, h("p", { class: "quiet", role: "status" }, "Committing under the id ", h("code", null, sent.id), " …"));
   job.lock(true);
-  await busy(null, job.place, async () => {
-    try {
-      const done = await sent.send();
-      return [h("p", { class: "done", role: "status" }, h("strong", null, "Committed"), ` as revision ${number(done.revision)}. `, h("small", null, "Id ", h("code", null, done.id))),
-        counts(job, done, "Changed"), results(job, done)];
-    } catch (refused) {
-      const p = refused.problem;
-      if (!p) throw refused;
-      if (sent.unknown) return [refusal(p), unknown(job, sent)];
-      if (p.type !== "/problems/aborted") return [refusal(p), culprit(job, p), h("p", null, "Nothing was written. Press Run for a new preview.")];
-      return aborted(job, "Aborted", p, p.code === "unexpected_changes" && "The count differs from that of the preview. ",
-        "Nothing was written. Press Run for a new preview.");
-    } finally {
-      if (!sent.unknown) undecided.delete(keyOf(job));
-    }
-  }).finally(() => job.lock(false));
+  try {
+    const shown = await answer(job, sent);
+    if (!sent.unknown) undecided.delete(sent);
+    show(job, shown, doubts(job));
+  } finally {
+    job.lock(false);
+  }
+}
+
+async function answer(job, sent) {
+  try {
+    const done = await sent.send();
+    return [h("p", { class: "done", role: "status" }, h("strong", null, "Committed"), ` as revision ${number(done.revision)}. `, h("small", null, "Id ", h("code", null, done.id))),
+      counts(job, done, "Changed"), results(job, done)];
+  } catch (refused) {
+    const p = refused.problem;
+    if (!p) throw refused;
+    if (sent.unknown) return refusal(p);
+    if (p.type !== "/problems/aborted") return [refusal(p), culprit(job, p), h("p", null, "Nothing was written. Press Run for a new preview.")];
+    return aborted(job, "Aborted", p, p.code === "unexpected_changes" && "The count differs from that of the preview. ",
+      "Nothing was written. Press Run for a new preview.");
+  }
 }
 
 const unknown = (job, sent) => h("div", { class: "warning stack" },
   h("p", { role: "status" }, h("strong", null, "The outcome is unknown."), " These statements may have been committed:"),
   h("pre", { tabindex: 0, role: "group", "aria-label": "Statements" }, job.statements.map(s => s.sql).join(";\n")),
-  h("p", null, "Sending them again keeps the id ", h("code", null, sent.id), ", so they are executed only once. A reload forgets the id; after one, look it up under Transaction."),
-  h("div", { class: "buttons" }, button({ id: "again", class: "main" }, "Send again", () => commit(job, sent))));
+  h("p", null, "Sending them again keeps the id ", h("code", null, sent.id), ", so they are executed only once. A new commit of the same change may write twice. A reload forgets the id; after one, look it up under Transaction."),
+  h("div", { class: "buttons" }, button({ class: "main again" }, "Send again", () => commit(job, sent))));
+
+// show replaces the elements, since fill would keep a button that sends another commit.
+const show = ({ place }, ...parts) => place.replaceChildren(h("div", { class: "stack" }, parts));
 
 const short = sql => h("code", null, sql.length > longest ? sql.slice(0, longest) + " …" : sql);
 
@@ -108,7 +128,7 @@ function culprit({ statements }, { step, errors }) {
 const aborted = (job, title, why, ...words) => abort({}, title, { ...why, step: null, source: null }, [], culprit(job, why), h("p", null, words));
 
 const counts = ({ statements }, { result: list }, title) =>
-  grid(["Statement", title, "SQL"], statements.map((s, i) => [i + 1, s.verb === "select" ? "–" : plural(list[i].changes, "row"), short(s.sql)]));
+  grid(["Statement", title, "SQL"], statements.map((s, i) => [i + 1, changes(s) ? plural(list[i].changes, "row") : "–", short(s.sql)]));
 
 // results shows each statement's warnings, and the rows that it returns.
 const results = ({ group }, { revision, result: list }) => list.map((one, i) => [
