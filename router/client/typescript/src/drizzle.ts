@@ -2,8 +2,9 @@
 import type { DrizzleConfig } from "drizzle-orm";
 import { type BaseSQLiteDatabase, customType } from "drizzle-orm/sqlite-core";
 import { drizzle as proxy, type SqliteRemoteDatabase } from "drizzle-orm/sqlite-proxy";
+import { LockstepError } from "./errors.js";
 import type { Group } from "./group.js";
-import { stringify } from "./json.js";
+import { Double, stringify } from "./json.js";
 import type { Statement, StatementResult } from "./sql.js";
 
 /** The result of a write without returning. */
@@ -33,12 +34,17 @@ export function drizzle<Schema extends Record<string, unknown> = Record<string, 
 ): Database<Schema> {
   const batch = async (queries: { sql: string; params: unknown[]; method: string }[]) => {
     const statements = queries.map(({ sql, params }) => statementOf(sql, params));
-    const { result } = await group.execute<unknown[]>(statements, { arrays: true });
+    const { result } = await group.execute<unknown[]>(statements, { arrays: true }).catch((error) => {
+      // Awaiting the query again would send it under a new id.
+      if (error instanceof LockstepError && error.outcome === "unknown") error.statements = statements;
+      throw error;
+    });
     return result.map((one, i) => answerOf(one, queries[i]?.method));
   };
   const single = async (sql: string, params: unknown[], method: string) => {
     if (!onlyReads(sql)) return (await batch([{ sql, params, method }]))[0] as Answer;
-    const read = await group.sql<unknown[]>(statementOf(sql, params).sql, params, { arrays: true });
+    const statement = statementOf(sql, params);
+    const read = await group.sql<unknown[]>(statement.sql, statement.params, { arrays: true });
     return answerOf({ ...read, changes: 0 }, method);
   };
   const db = proxy(single, batch, config);
@@ -66,8 +72,15 @@ function onlyReads(sql: string): boolean {
   );
 }
 
+/** Drizzle doesn't say which column a param is for. As in SQLite's drivers, a number beyond 2^53 is a double. */
+const paramOf = (value: unknown) =>
+  typeof value === "number" && Number.isFinite(value) && Math.abs(value) > Number.MAX_SAFE_INTEGER
+    ? new Double(value)
+    : value;
+
 /** Bytes are sent as base64, which SQL would take for text. */
-function statementOf(sql: string, params: unknown[]): Statement {
+function statementOf(sql: string, given: unknown[]): Statement {
+  const params = given.map(paramOf);
   if (!params.some((param) => param instanceof Uint8Array)) return { sql, params };
   let next = 0;
   const marked = (token: string) => (token === "?" && params[next++] instanceof Uint8Array ? "bytes(?)" : token);

@@ -1,4 +1,5 @@
 import { isObject, parse } from "./json.js";
+import type { Statement } from "./sql.js";
 
 /** What is known about a request that failed. After "unknown", send the same document under the same id. */
 export type ErrorOutcome = "not_applied" | "applied" | "unknown";
@@ -46,6 +47,8 @@ export class LockstepError extends Error {
   /** How many milliseconds the server advises to wait. */
   readonly retryAfter: number;
   readonly problem: Problem;
+  /** What Drizzle sent, if the outcome is unknown. group.execute(statements, { id }) settles it. */
+  declare statements?: readonly Statement[];
 
   constructor(problem: Problem, origin: Origin = {}) {
     super(describe(problem), origin.cause === undefined ? undefined : { cause: origin.cause });

@@ -10,6 +10,11 @@ export function toInt(value: bigint): Int {
   return Number.isSafeInteger(number) ? number : value;
 }
 
+/** A finite number that is written with an exponent, so that SQL takes it for a double. */
+export class Double {
+  constructor(readonly value: number) {}
+}
+
 /** V8 finds this several times faster than \d{16}. */
 const manyDigits = /\d\d\d\d\d\d\d\d\d\d\d\d\d\d\d\d/;
 
@@ -98,6 +103,7 @@ function write(value: unknown, place: string): string {
       throw refuse(`has the type ${typeof value}, which JSON can't express`);
   }
   if (value === null) return "null";
+  if (value instanceof Double) return value.value.toExponential();
   if (value instanceof Uint8Array) return `"${toBase64(value)}"`;
   if (value instanceof Date && Number.isNaN(value.getTime())) throw refuse("is an invalid Date");
   if (Array.isArray(value)) return `[${Array.from(value, (item, i) => write(item, `${place}[${i}]`)).join(",")}]`;

@@ -3,6 +3,7 @@ import { eq, inArray, relations, sql } from "drizzle-orm";
 import { blob, integer, numeric, real, sqliteTable, text } from "drizzle-orm/sqlite-core";
 import { drizzle, timestamp } from "lockstep-client/drizzle";
 import { root, run } from "../support.mjs";
+import { relay } from "./cluster.mjs";
 
 const owners = sqliteTable("owners", {
   id: integer().primaryKey(),
@@ -125,6 +126,38 @@ export default {
     assert.equal(await db.$count(owners, named("e")), 0);
     await insert;
     await assert.rejects(insert.run(), ({ cause }) => cause.code === "unique_violation");
+  },
+
+  async "Drizzle writes and finds doubles that look like rounded ints"(_, { shop }) {
+    const db = drizzle(shop);
+    for (const ratio of [2 ** 53, 1e17, -1e17, 2 ** 63, 2 ** 64]) {
+      const written = await db.insert(things).values({ ratio }).returning();
+      assert.equal(written[0].ratio, ratio);
+      assert.deepEqual(await db.select().from(things).where(eq(things.ratio, ratio)), written);
+    }
+  },
+
+  async "Drizzle's error has the statements that settle a lost answer"(t, { connect, port, shop }) {
+    const { servers, loseAnswer } = await relay(t, port);
+    let patience;
+    const group = connect({ servers, onRetry: () => patience.abort() }).group("shop");
+    const execute = group.execute.bind(group);
+    // Giving up at the first retry leaves the outcome unknown, as a timeout would.
+    t.mock.method(group, "execute", (statements, options) => {
+      patience = new AbortController();
+      return execute(statements, { ...options, signal: patience.signal });
+    });
+    const db = drizzle(group);
+    const insert = db.insert(things).values({ price: "404", ratio: 4e17, raw: values.raw });
+    const count = () => db.$count(things, eq(things.price, "404"));
+    for (const send of [() => insert.run().catch(({ cause }) => cause), () => db.batch([insert]).catch((e) => e)]) {
+      const before = await count(); // this also connects, so the next answer is that of the write
+      loseAnswer();
+      const { outcome, statements, id } = await send();
+      assert.equal(outcome, "unknown");
+      assert.equal((await shop.execute(statements, { id })).result[0].changes, 1);
+      assert.equal(await count(), before + 1);
+    }
   },
 
   async "the example for Drizzle runs"(_, { env }) {
