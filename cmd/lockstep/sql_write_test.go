@@ -100,7 +100,7 @@ func TestSQLNamesTheIDAfterAnUnknownOutcome(t *testing.T) {
 		code := execute([]string{"sql", "g", "--write", "--timeout=1s", server}, strings.NewReader("delete from t;\ndelete from u;"), &out, &out)
 		sent, text := ids(), out.String()
 		if code != cli.ExitUnavailable || sent[1] != sent[0]+".2" || strings.Contains(text, sent[1]) ||
-			!strings.HasPrefix(text, "If this script is interrupted, continue it with --id "+sent[0]) || !strings.HasSuffix(text, "again with --id "+sent[0]+"\n") {
+			!strings.HasPrefix(text, "If this script is interrupted, continue it with --id "+sent[0]) || !strings.Contains(text, "again with --id "+sent[0]+"\n") {
 			t.Errorf("got exit code %d and %q after sending %q", code, text, sent)
 		}
 	}

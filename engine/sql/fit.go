@@ -24,8 +24,8 @@ type target struct {
 }
 
 var fitHints = map[lang.Kind]string{
-	lang.KBool: "write true or false", lang.KInt: "write a whole number, or cast(round(x) as integer)",
-	lang.KUint: "write a whole number from 0 on, in quotes if it has more than 18 digits", lang.KDouble: "write a number, or cast(x as real)",
+	lang.KBool: "write true or false", lang.KInt: "write an integer, or cast(round(x) as integer)",
+	lang.KUint: "write an integer from 0 on, in quotes if it has more than 18 digits", lang.KDouble: "write a number, or cast(x as real)",
 	lang.KString: "write cast(x as text)", lang.KBytes: "write x'6869' or bytes('aGk=')", lang.KDecimal: "write a number like 19.99",
 	lang.KTimestamp: "write it like '2026-03-01T12:00:00Z', or datetime(n, 'unixepoch')", lang.KDate: "write it like '2026-03-01', or date(t)",
 	lang.KDuration: "write it like '90s'", lang.KJSON: "write JSON text, or json_quote(x) for a string",

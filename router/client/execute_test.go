@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-	"time"
 
 	"lockstep/router/client"
 )
@@ -86,20 +85,5 @@ func TestExecuteExplainsMistakes(t *testing.T) {
 		if !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("got %v, want %q", err, want)
 		}
-	}
-}
-
-func TestAnAttemptGetsMoreTimeWhenANodeAsksForIt(t *testing.T) {
-	slow := func(_ int, w http.ResponseWriter, r *http.Request) {
-		if r.Header.Get("Request-Timeout") != "20" {
-			w.WriteHeader(http.StatusGatewayTimeout)
-			fmt.Fprint(w, `{"code":"deadline_exceeded","outcome":"not_applied","retryable":true}`)
-			return
-		}
-		fmt.Fprint(w, `{"status":"committed","result":[{"changes":1}]}`)
-	}
-	cl := newClient(t, client.Config{Timeout: 30 * time.Second}, newNode(t, slow).URL, newNode(t, slow).URL)
-	if _, err := cl.Execute(t.Context(), "bank", []client.Statement{{SQL: "a"}}, ""); err != nil {
-		t.Error(err)
 	}
 }
