@@ -2,6 +2,7 @@ package program
 
 import (
 	"errors"
+	"math"
 	"slices"
 
 	"lockstep/engine/schema"
@@ -51,11 +52,16 @@ func (d deletedRow) doomedBy(read func(*schema.ForeignKey, []value.Value) (value
 // Its errors include aborts.
 type pruner struct {
 	deletion
-	full    func() bool
-	path    []deletedRow // from the root to the present row
-	kept    []deletedRow // they refer to each other, and go at once
+	full  func() bool
+	depth int // of the present row; the root has 1
+	// open has the rows from the root to the present one, and those in a cycle with one of them, in the
+	// order of their visits. This is Tarjan's search for strongly connected components.
+	open    []deletedRow
 	changed bool
 }
+
+// noRow is after every position in pruner.open.
+const noRow = math.MaxInt
 
 var errBatchFull = errors.New("the batch is full")
 
@@ -75,44 +81,50 @@ func asError(abort *Abort, err error) error {
 	return err
 }
 
-// prune deletes a row after those that refer to it. If one of those is on the path, the row stays, and
-// prune returns the depth of the highest such row. That one deletes the whole cycle.
+// prune deletes a row after those that refer to it. If that needs an earlier open row, the row stays open, and
+// prune returns the position of the first such row. That one deletes the whole cycle.
 func (p *pruner) prune(d deletedRow) (waitsFor int, err error) {
-	depth := len(p.path)
-	if at := slices.IndexFunc(p.path, d.is); at >= 0 {
+	if at := slices.IndexFunc(p.open, d.is); at >= 0 {
 		return at, nil
 	}
-	if depth == maxCascadeDepth {
+	if p.depth == maxCascadeDepth {
 		return 0, &Abort{Code: CodeLimitExceeded, Message: "the cascade is more than " + itoa(maxCascadeDepth) + " rows deep in " + d.table.Name + "; delete the deepest rows first"}
 	}
-	p.path, waitsFor = append(p.path, d), maxCascadeDepth
-	defer func() { p.path = p.path[:depth] }()
+	own := len(p.open)
+	p.open, p.depth, waitsFor = append(p.open, d), p.depth+1, noRow
+	defer func() { p.depth-- }()
 	for _, f := range d.table.Referrers {
-		highest, err := p.release(f, d.key)
-		if waitsFor = min(waitsFor, highest); err != nil {
+		first, err := p.release(f, d.key)
+		if waitsFor = min(waitsFor, first); err != nil {
 			return 0, err
 		}
 	}
-	if waitsFor < depth {
+	if waitsFor < own {
 		return waitsFor, nil
 	}
-	row, abort, err := p.read(p.at, d.table, d.key)
-	if abort == nil && err == nil && !row.IsNull() {
-		if abort, err = p.remove(p.at, d.table, d.key, row); abort == nil && err == nil && waitsFor == depth {
-			abort, err = p.followDeletes(p.at, d)
+	for _, d := range p.open[own:] {
+		row, abort, err := p.read(p.at, d.table, d.key)
+		if abort == nil && err == nil && !row.IsNull() {
+			abort, err = p.remove(p.at, d.table, d.key, row)
+		}
+		if abort != nil || err != nil {
+			return 0, asError(abort, err)
 		}
 	}
-	p.changed = true
-	return maxCascadeDepth, asError(abort, err)
+	p.open, p.changed = p.open[:own], true
+	return noRow, nil
 }
 
 // release deletes or changes the rows that refer to a key through one reference.
 func (p *pruner) release(f *schema.ForeignKey, key []value.Value) (waitsFor int, err error) {
-	waitsFor = maxCascadeDepth
-	defer func(n int) { p.kept = p.kept[:n] }(len(p.kept))
+	waitsFor = noRow
 	for more := true; more; {
 		rows, abort, err := p.someReferring(f, key, func(row value.Value, found int) (wanted, enough bool) {
-			return !slices.ContainsFunc(p.kept, deletedRow{f.Table, f.Table.KeyOf(nil, row)}.is), found+1 == prunedAtOnce
+			if at := slices.IndexFunc(p.open, deletedRow{f.Table, f.Table.KeyOf(nil, row)}.is); at >= 0 && f.OnDelete != schema.SetNull {
+				waitsFor = min(waitsFor, at)
+				return false, false
+			}
+			return true, found+1 == prunedAtOnce
 		})
 		if abort != nil || err != nil {
 			return 0, asError(abort, err)
@@ -122,8 +134,8 @@ func (p *pruner) release(f *schema.ForeignKey, key []value.Value) (waitsFor int,
 			if p.changed && p.full() {
 				return 0, errBatchFull
 			}
-			highest, err := p.releaseRow(f, deletedRow{f.Table, f.Table.KeyOf(nil, row)})
-			if waitsFor = min(waitsFor, highest); err != nil {
+			first, err := p.releaseRow(f, deletedRow{f.Table, f.Table.KeyOf(nil, row)})
+			if waitsFor = min(waitsFor, first); err != nil {
 				return 0, err
 			}
 		}
@@ -143,17 +155,14 @@ func (p *pruner) releaseRow(f *schema.ForeignKey, d deletedRow) (waitsFor int, e
 	}
 	switch {
 	case err != nil || row.IsNull():
-		return maxCascadeDepth, err
+		return noRow, err
 	case doomed:
-		if waitsFor, err = p.prune(d); waitsFor < maxCascadeDepth {
-			p.kept = append(p.kept, d)
-		}
-		return waitsFor, err
+		return p.prune(d)
 	case f.OnDelete == schema.Restrict:
-		return 0, p.restricted(f, len(p.path)-1)
+		return 0, p.restricted(f, p.depth-1)
 	}
 	p.changed = true
-	return maxCascadeDepth, asError(p.setNull(f, row))
+	return noRow, asError(p.setNull(f, row))
 }
 
 // Obstacle returns the abort of a restrict that is in the way of deleting a row, or nil. It changes nothing.
