@@ -200,7 +200,7 @@ func (e *executor) certify(who access.Who, ev *program.Evaluation) (cost uint64,
 			if r.UntilMillis == 0 || program.CeilMillis(e.tx.Now) < r.UntilMillis {
 				seen = binary.AppendUvarint(nil, e.machine.watched.lastChange(t.ID, e.revision-1))
 			}
-		case !isIn(t, r.Low):
+		case !isIn(t, r.Low, r.High):
 			err = errTooManyReads // in a rehearsal, the index is gone
 		default:
 			seen, err = c.seen(t, r)
@@ -215,9 +215,10 @@ func (e *executor) certify(who access.Who, ev *program.Evaluation) (cost uint64,
 	return c.cost, nil
 }
 
-// isIn reports whether a key is one of a table's rows or index entries.
-func isIn(t *schema.Table, key []byte) bool {
-	if len(key) < keyspace.PrefixBytes {
+// isIn reports whether a key, or the range from it to high, is within a table's rows or one of its indexes.
+func isIn(t *schema.Table, key, high []byte) bool {
+	if len(key) < keyspace.PrefixBytes ||
+		len(high) > 0 && (bytes.Compare(key, high) >= 0 || bytes.Compare(high, keyspace.PrefixEnd(key[:keyspace.PrefixBytes])) > 0) {
 		return false
 	}
 	id := binary.BigEndian.Uint32(key[1:])
