@@ -36,13 +36,14 @@ type Preview struct {
 // checkBatched refuses a statement whose meaning would depend on the batches.
 func (w *writer) checkBatched(tree ast.Node) (err error) {
 	changed := []*schema.Table{w.table}
+	var cleared []string
 	switch {
 	case w.kind == program.Insert:
 		return invalid("only an UPDATE or a DELETE runs in batches: load many rows with lockstep import")
 	case w.returning != nil:
 		return w.invalidAt(w.returning[0], "a statement in batches returns no rows: leave out RETURNING")
 	case w.kind == program.Delete:
-		changed = append(changed, w.table.Cascades()...)
+		changed, cleared = append(changed, w.table.Cascades()...), clearedColumns(w.table)
 	}
 	ast.Walk(tree, func(n ast.Node) bool {
 		if name, ok := n.(*ast.QualifiedName); ok && name != w.name {
@@ -53,9 +54,33 @@ func (w *writer) checkBatched(tree ast.Node) (err error) {
 				}
 			}
 		}
+		if e, ok := n.(ast.Expr); ok && columnIn(e) != "" {
+			if at := slices.IndexFunc(cleared, func(name string) bool { return essence(name) == essence(columnIn(e)) }); at >= 0 {
+				err = w.invalidAt(e, "the run changes %s.%s through set_null, so later batches would match other rows than the statement does now: "+
+					"mark the rows in another column first, or pass their keys as a parameter", w.table.Name, cleared[at])
+			}
+		}
 		return err == nil
 	})
 	return err
+}
+
+// clearedColumns names what a delete in a table may change in the rows that are left there.
+func clearedColumns(t *schema.Table) (names []string) {
+	deleted := []*schema.Table{t}
+	for i := 0; i < len(deleted); i++ {
+		for _, f := range deleted[i].Referrers {
+			if f.OnDelete == schema.Cascade && !slices.Contains(deleted, f.Table) {
+				deleted = append(deleted, f.Table)
+			}
+			for _, column := range f.Columns {
+				if f.OnDelete == schema.SetNull && f.Table == t && t.Columns[column].Optional {
+					names = append(names, t.Columns[column].Name, schema.RevisionField)
+				}
+			}
+		}
+	}
+	return names
 }
 
 // identify names the run of a statement, whatever its spaces, comments and the case of its words.
