@@ -148,9 +148,9 @@ var layers = []string{
 	"txlog/peer",
 	"txlog/cert",
 	"txlog/loglimit",
+	"engine/golden", // only tests
 	"engine/sql",
 	"engine/replay",
-	"engine/golden", // only tests
 	"engine/partition",
 	"engine/model",
 	"engine",

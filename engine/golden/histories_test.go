@@ -46,6 +46,7 @@ var histories = []history{
 	{"versions", makeVersions},
 	{"migrations", makeMigrations},
 	{"text-types", makeTextTypes},
+	{"sql", makeSQL},
 }
 
 // checkpoints is the number of checkpoints in a history, in addition to the one at its
