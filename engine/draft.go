@@ -245,12 +245,16 @@ func (d *Draft) flush(last int) (row value.Value, err error) {
 		if d.changes.add(&e.rows, from.rows); err != nil || !s.ended {
 			return row, err
 		}
-		s.effects = map[*schema.Table][]byte{}
-		for _, t := range s.reach {
-			s.effects[t] = s.before.Effect(t)
-		}
+		s.noteEffects()
 	}
 	return row, nil
+}
+
+func (s *draftStatement) noteEffects() {
+	s.effects = map[*schema.Table][]byte{}
+	for _, t := range s.reach {
+		s.effects[t] = s.before.Effect(t)
+	}
 }
 
 func (s *draftStatement) encode(w *draftWrite) program.Write {
@@ -278,6 +282,10 @@ func (d *Draft) Typed(failed error) (program.Typed, error) {
 		ev.End, d.present().pending = *abort, nil
 	case aborted && (abort.Code == program.CodeCostExceeded || abort.Code == program.CodeLimitExceeded): // a busy table must not hide it
 		ev.End, d.statements, d.reads = *abort, nil, readSet{}
+	case aborted && d.present().seen != nil: // the abort may rest on what the engine gave to the statement's own rows
+		s := d.present()
+		ev.End, s.pending, s.Partial = *abort, nil, true
+		s.noteEffects()
 	case aborted:
 		ev.End, d.statements = *abort, d.statements[:len(d.statements)-1]
 	}
