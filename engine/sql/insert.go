@@ -175,6 +175,16 @@ func (w *writer) upsert(s *ast.Upsert) (u upsert, err error) {
 	if s.DoNothing {
 		return u, nil
 	}
+	hides := w.alias
+	ast.Walk(s, func(n ast.Node) bool {
+		if ref, ok := n.(*ast.TableRef); ok && lower(ref.Alias) == "excluded" {
+			hides = ref.Alias
+		}
+		return true
+	})
+	if lower(hides) == "excluded" {
+		return u, w.invalidAt(hides, "excluded is the row that wasn't inserted: choose another alias")
+	}
 	d := w.withExcluded(s)
 	w.selectKey(d)
 	values, err := w.assign(d, s.Set)

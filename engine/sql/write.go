@@ -296,6 +296,8 @@ func (w *writer) change(s *ast.UpdateStmt) error {
 		return w.invalidAt(s.IndexedBy, "INDEXED BY is not available: leave it out")
 	case w.batched && (s.Limit != nil || s.OrderBy != nil):
 		return invalid("a statement in batches can't have ORDER BY or LIMIT, which would apply to each batch: choose the rows with a condition")
+	case s.Limit != nil && len(s.From) > 0:
+		return invalid("LIMIT would count the rows of the join with FROM: choose the rows with a condition like id in (select … limit 10)")
 	case s.OrderBy != nil && s.Limit == nil:
 		return invalid("ORDER BY has no effect here without LIMIT: leave it out")
 	}
@@ -325,8 +327,8 @@ func (w *writer) change(s *ast.UpdateStmt) error {
 		d.add(" where ").copy(s.Where)
 	}
 	for i, term := range s.OrderBy {
-		if l, ok := bare(term.Expr).(*ast.Literal); ok {
-			return w.invalidAt(l, "ORDER BY needs a column here: name it")
+		if isNumber(uncollated(term.Expr)) { // SQLite would take it for a column of the derived statement
+			return w.invalidAt(term.Expr, "ORDER BY needs a column here: name it")
 		}
 		d.add([]string{" order by ", ", "}[min(i, 1)]).copy(term)
 	}
