@@ -3,6 +3,7 @@ package load
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 
 	"lockstep/bench/check"
@@ -89,6 +90,19 @@ func (b *Bank) Audit(ctx context.Context) (check.Results, error) {
 	return checks, err
 }
 
+// AuditTransfers is Audit without the copies.
+func (b *Bank) AuditTransfers(ctx context.Context) (check.Results, error) {
+	checks, err := auditBook(ctx, b.load, b.servers, b.book(), MaxResend, b.progress)
+	if err != nil {
+		return nil, err
+	}
+	balances, err := b.CheckBalances(ctx)
+	if b.Commits() == 0 && err == nil {
+		err = errors.New("no transfer committed")
+	}
+	return append(checks, balances...), err
+}
+
 // AuditUnseen checks the total and the copies after transfers whose outcomes bench has not seen.
 func (b *Bank) AuditUnseen(ctx context.Context) (check.Results, error) {
 	balances, err := b.Balances(ctx)
@@ -101,7 +115,7 @@ func (b *Bank) AuditUnseen(ctx context.Context) (check.Results, error) {
 
 // audit sends up to `most` acknowledged transfers again. It also returns the balances.
 func (b *Bank) audit(ctx context.Context, most int) (check.Results, []int64, error) {
-	checks, err := auditBook(ctx, b.transfers, b.servers, b.book(), most, b.progress)
+	checks, err := auditBook(ctx, b.load, b.servers, b.book(), most, b.progress)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -119,17 +119,18 @@ func (p *pruner) prune(d deletedRow) (waitsFor int, err error) {
 func (p *pruner) release(f *schema.ForeignKey, key []value.Value) (waitsFor int, err error) {
 	waitsFor = noRow
 	for more := true; more; {
+		more = false
 		rows, abort, err := p.someReferring(f, key, func(row value.Value, found int) (wanted, enough bool) {
 			if at := slices.IndexFunc(p.open, deletedRow{f.Table, f.Table.KeyOf(nil, row)}.is); at >= 0 && f.OnDelete != schema.SetNull {
 				waitsFor = min(waitsFor, at)
 				return false, false
 			}
-			return true, found+1 == prunedAtOnce
+			more = found+1 == prunedAtOnce || p.full()
+			return true, more
 		})
 		if abort != nil || err != nil {
 			return 0, asError(abort, err)
 		}
-		more = len(rows) == prunedAtOnce
 		for _, row := range rows {
 			if p.changed && p.full() {
 				return 0, errBatchFull
@@ -149,20 +150,25 @@ func (p *pruner) releaseRow(f *schema.ForeignKey, d deletedRow) (waitsFor int, e
 		return row, asError(p.chargeRow(p.at, readCost, row), err)
 	}
 	row, err := read(&schema.ForeignKey{Target: d.table}, d.key) // an earlier row may have taken it along, or changed it
-	doomed := f.OnDelete == schema.Cascade
-	if err == nil && !row.IsNull() && f.OnDelete == schema.Restrict {
-		doomed, err = p.rows[0].doomedBy(read, d.table, row, new([]deletedRow))
-	}
-	switch {
-	case err != nil || row.IsNull():
+	if err != nil || row.IsNull() {
 		return noRow, err
-	case doomed:
-		return p.prune(d)
-	case f.OnDelete == schema.Restrict:
-		return 0, p.restricted(f, p.depth-1)
 	}
-	p.changed = true
-	return noRow, asError(p.setNull(f, row))
+	var refusal *Abort // unless the cascade takes the row anyway
+	switch f.OnDelete {
+	case schema.Cascade:
+		return p.prune(d)
+	case schema.Restrict:
+		refusal = p.restricted(f, p.depth-1)
+	case schema.SetNull:
+		if refusal, err = p.setNull(f, row); refusal == nil || err != nil || p.overLimits(refusal) {
+			p.changed = true
+			return noRow, asError(refusal, err)
+		}
+	}
+	if doomed, err := p.rows[0].doomedBy(read, d.table, row, new([]deletedRow)); !doomed || err != nil {
+		return 0, asError(refusal, err)
+	}
+	return p.prune(d)
 }
 
 // Obstacle returns the abort of a restrict that is in the way of deleting a row, or nil. It changes nothing.
