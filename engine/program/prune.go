@@ -2,6 +2,7 @@ package program
 
 import (
 	"errors"
+	"math"
 	"slices"
 
 	"lockstep/engine/schema"
@@ -51,11 +52,16 @@ func (d deletedRow) doomedBy(read func(*schema.ForeignKey, []value.Value) (value
 // Its errors include aborts.
 type pruner struct {
 	deletion
-	full    func() bool
-	path    []deletedRow // from the root to the present row
-	waiting []deletedRow // rows on the path refer to them, so they go together with those
+	full  func() bool
+	depth int // of the present row; the root has 1
+	// open has the rows from the root to the present one, and those in a cycle with one of them, in the
+	// order of their visits. This is Tarjan's search for strongly connected components.
+	open    []deletedRow
 	changed bool
 }
+
+// noRow is after every position in pruner.open.
+const noRow = math.MaxInt
 
 var errBatchFull = errors.New("the batch is full")
 
@@ -75,55 +81,52 @@ func asError(abort *Abort, err error) error {
 	return err
 }
 
-// prune deletes a row after those that refer to it. If one of those is on the path, the row stays, and
-// prune returns the depth of the highest such row. That one deletes the whole cycle.
+// prune deletes a row after those that refer to it. If that needs an earlier open row, the row stays open, and
+// prune returns the position of the first such row. That one deletes the whole cycle.
 func (p *pruner) prune(d deletedRow) (waitsFor int, err error) {
-	depth := len(p.path)
-	if at := slices.IndexFunc(p.path, d.is); at >= 0 {
+	if at := slices.IndexFunc(p.open, d.is); at >= 0 {
 		return at, nil
 	}
-	if depth == maxCascadeDepth {
+	if p.depth == maxCascadeDepth {
 		return 0, &Abort{Code: CodeLimitExceeded, Message: "the cascade is more than " + itoa(maxCascadeDepth) + " rows deep in " + d.table.Name + "; delete the deepest rows first"}
 	}
-	earlier := len(p.waiting)
-	p.path, waitsFor = append(p.path, d), maxCascadeDepth
-	defer func() { p.path = p.path[:depth] }()
+	own := len(p.open)
+	p.open, p.depth, waitsFor = append(p.open, d), p.depth+1, noRow
+	defer func() { p.depth-- }()
 	for _, f := range d.table.Referrers {
-		highest, err := p.release(f, d.key)
-		if waitsFor = min(waitsFor, highest); err != nil {
+		first, err := p.release(f, d.key)
+		if waitsFor = min(waitsFor, first); err != nil {
 			return 0, err
 		}
 	}
-	if p.waiting = append(p.waiting, d); waitsFor < depth {
+	if waitsFor < own {
 		return waitsFor, nil
 	}
-	var removed []deletedRow
-	for _, d := range p.waiting[earlier:] {
+	for _, d := range p.open[own:] {
 		row, abort, err := p.read(p.at, d.table, d.key)
 		if abort == nil && err == nil && !row.IsNull() {
 			abort, err = p.remove(p.at, d.table, d.key, row)
-			removed = append(removed, d)
 		}
 		if abort != nil || err != nil {
 			return 0, asError(abort, err)
 		}
 	}
-	if p.waiting, p.changed = p.waiting[:earlier], true; waitsFor == depth && removed != nil {
-		err = asError(p.followDeletes(p.at, removed...))
-	}
-	return maxCascadeDepth, err
+	p.open, p.changed = p.open[:own], true
+	return noRow, nil
 }
 
 // release deletes or changes the rows that refer to a key through one reference.
 func (p *pruner) release(f *schema.ForeignKey, key []value.Value) (waitsFor int, err error) {
-	waitsFor = maxCascadeDepth
-	var kept []deletedRow
+	waitsFor = noRow
 	for more := true; more; {
 		more = false
 		rows, abort, err := p.someReferring(f, key, func(row value.Value, found int) (wanted, enough bool) {
-			wanted = !slices.ContainsFunc(kept, deletedRow{f.Table, f.Table.KeyOf(nil, row)}.is)
-			more = wanted && (found+1 == prunedAtOnce || p.full())
-			return wanted, more
+			if at := slices.IndexFunc(p.open, deletedRow{f.Table, f.Table.KeyOf(nil, row)}.is); at >= 0 && f.OnDelete != schema.SetNull {
+				waitsFor = min(waitsFor, at)
+				return false, false
+			}
+			more = found+1 == prunedAtOnce || p.full()
+			return true, more
 		})
 		if abort != nil || err != nil {
 			return 0, asError(abort, err)
@@ -132,13 +135,9 @@ func (p *pruner) release(f *schema.ForeignKey, key []value.Value) (waitsFor int,
 			if p.changed && p.full() {
 				return 0, errBatchFull
 			}
-			d := deletedRow{f.Table, f.Table.KeyOf(nil, row)}
-			highest, err := p.releaseRow(f, d)
-			if waitsFor = min(waitsFor, highest); err != nil {
+			first, err := p.releaseRow(f, deletedRow{f.Table, f.Table.KeyOf(nil, row)})
+			if waitsFor = min(waitsFor, first); err != nil {
 				return 0, err
-			}
-			if highest < maxCascadeDepth {
-				kept = append(kept, d)
 			}
 		}
 	}
@@ -152,18 +151,18 @@ func (p *pruner) releaseRow(f *schema.ForeignKey, d deletedRow) (waitsFor int, e
 	}
 	row, err := read(&schema.ForeignKey{Target: d.table}, d.key) // an earlier row may have taken it along, or changed it
 	if err != nil || row.IsNull() {
-		return maxCascadeDepth, err
+		return noRow, err
 	}
 	var refusal *Abort // unless the cascade takes the row anyway
 	switch f.OnDelete {
 	case schema.Cascade:
 		return p.prune(d)
 	case schema.Restrict:
-		refusal = p.restricted(f, len(p.path)-1)
+		refusal = p.restricted(f, p.depth-1)
 	case schema.SetNull:
 		if refusal, err = p.setNull(f, row); refusal == nil || err != nil || p.overLimits(refusal) {
 			p.changed = true
-			return maxCascadeDepth, asError(refusal, err)
+			return noRow, asError(refusal, err)
 		}
 	}
 	if doomed, err := p.rows[0].doomedBy(read, d.table, row, new([]deletedRow)); !doomed || err != nil {

@@ -345,8 +345,8 @@ func (w *writer) change(s *ast.UpdateStmt) error {
 		d.add(" where ").copy(s.Where)
 	}
 	for i, term := range s.OrderBy {
-		if l, ok := bare(term.Expr).(*ast.Literal); ok {
-			return w.invalidAt(l, "ORDER BY needs a column here: name it")
+		if isNumber(uncollated(term.Expr)) { // SQLite would take it for a column of the derived statement
+			return w.invalidAt(term.Expr, "ORDER BY needs a column here: name it")
 		}
 		d.add([]string{" order by ", ", "}[min(i, 1)]).copy(term)
 	}
