@@ -288,7 +288,7 @@ func (d *Draft) Typed(failed error) (program.Typed, error) {
 		ev.End, d.present().pending = *abort, nil
 	case aborted && (abort.Code == program.CodeCostExceeded || abort.Code == program.CodeLimitExceeded):
 		ev.End, d.statements, d.reads, d.atLimit = *abort, nil, readSet{}, true
-	case aborted && d.present().seen != nil: // the abort may rest on what the engine gave to the statement's own rows
+	case aborted && d.present().seen != nil && d.present().before != nil: // the abort may rest on what the engine gave to the statement's own rows
 		s := d.present()
 		ev.End, s.pending, s.Partial = *abort, nil, true
 		s.noteEffects()

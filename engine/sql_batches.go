@@ -79,6 +79,8 @@ func (e *executor) runBatch(who access.Who, ev *program.Evaluation, run *program
 		abort = &ev.End
 	}
 	if abort == nil && err == nil {
+		e.rows.ReadAhead(keyspace.Prefix(keyspace.Rows, table.ID))
+		defer e.rows.EndReadAhead()
 		failed, abort, err = run.RunBatch(ev, &p)
 	}
 	if abort != nil || err != nil {

@@ -167,8 +167,11 @@ func (x *execution) again(stale *outcome.Outcome) *api.Problem {
 	if x.why = stale.Message; x.tx.Batches != nil && x.tx.Batches.Rows > 0 && stale.Step != "" { // fewer rows read less of other tables
 		x.tx.Batches.Rows = max(1, x.tx.Batches.Rows/4)
 	}
+	late := time.Until(c.deadline) < 2*x.took+attemptRoom
 	switch elsewhere := c.group.PrimaryAddress() != ""; {
-	case x.heavy && x.attempts >= maxHeavyAttempts, time.Until(c.deadline) < 2*x.took+attemptRoom:
+	case late && x.took > attemptRoom && x.attempts < maxHeavyAttempts: // clients try again, with more time
+		return &api.Problem{Code: "deadline_exceeded", Unknown: c.req.Attempted, Detail: x.why + "; the time was too short to evaluate the statements again"}
+	case late, x.heavy && x.attempts >= maxHeavyAttempts:
 		return x.contended()
 	case elsewhere && stale.Step != "" && !x.rq.Forwarded && !c.req.Attempted: // its snapshots are ahead of ours, so it would always win
 		x.atPrimary = true

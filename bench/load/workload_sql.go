@@ -10,10 +10,10 @@ func makeSQLTransfers(cfg *Options) workload { return sqlTransfers{makeTransfers
 func (t sqlTransfers) appendDocument(dst []byte, worker, number int) []byte {
 	d := t.draw(worker, number)
 	dst = t.appendID(append(dst, `{"id":"`...), worker, number)
-	dst = append(dst, `","statements":[{"sql":"update accounts set balance = balance - ? where id = ? and balance >= ?","params":[`...)
+	dst = append(dst, `","statements":[{"sql":"update accounts set balance = balance - ? where id = ? and balance >= ? returning balance","params":[`...)
 	dst = t.appendAccount(append(strconv.AppendInt(dst, d.Amount, 10), `,"`...), d.From)
 	dst = strconv.AppendInt(append(dst, `",`...), d.Amount, 10)
-	dst = append(dst, `],"expect_changes":1},{"sql":"update accounts set balance = balance + ? where id = ?","params":[`...)
+	dst = append(dst, `],"expect_changes":1},{"sql":"update accounts set balance = balance + ? where id = ? returning balance","params":[`...)
 	dst = t.appendAccount(append(strconv.AppendInt(dst, d.Amount, 10), `,"`...), d.To)
 	return append(dst, `"],"expect_changes":1}]}`...)
 }

@@ -159,8 +159,10 @@ func (b batchTrial) interrupt(cmd *exec.Cmd, kill int) {
 	if b.must(err); kill%2 == 1 {
 		reach(2*kill + 2)
 	}
-	_ = cmd.Process.Kill() // on a very busy machine, it may have finished
+	_ = cmd.Process.Kill() // on a very busy machine, a later run may have finished
 	<-ctx.Done()
-	b.Logf("kill %d: %v", kill+1, cmd.ProcessState)
+	if b.Logf("kill %d: %v", kill+1, cmd.ProcessState); kill == 0 && cmd.ProcessState.Success() {
+		b.Error("the run has ended before the first kill")
+	}
 	b.must(fault.Recover(b.Context(), b.cluster))
 }

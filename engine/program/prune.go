@@ -118,10 +118,11 @@ func (p *pruner) prune(d deletedRow) (waitsFor int, err error) {
 // release deletes or changes the rows that refer to a key through one reference.
 func (p *pruner) release(f *schema.ForeignKey, key []value.Value) (waitsFor int, err error) {
 	waitsFor = noRow
+	var waiting []int // positions of open rows that refuse their set_null
 	for more := true; more; {
 		more = false
 		rows, abort, err := p.someReferring(f, key, func(row value.Value, found int) (wanted, enough bool) {
-			if at := slices.IndexFunc(p.open, deletedRow{f.Table, f.Table.KeyOf(nil, row)}.is); at >= 0 && f.OnDelete != schema.SetNull {
+			if at := slices.IndexFunc(p.open, deletedRow{f.Table, f.Table.KeyOf(nil, row)}.is); at >= 0 && (f.OnDelete != schema.SetNull || slices.Contains(waiting, at)) {
 				waitsFor = min(waitsFor, at)
 				return false, false
 			}
@@ -135,9 +136,13 @@ func (p *pruner) release(f *schema.ForeignKey, key []value.Value) (waitsFor int,
 			if p.changed && p.full() {
 				return 0, errBatchFull
 			}
-			first, err := p.releaseRow(f, deletedRow{f.Table, f.Table.KeyOf(nil, row)})
+			d := deletedRow{f.Table, f.Table.KeyOf(nil, row)}
+			first, err := p.releaseRow(f, d)
 			if waitsFor = min(waitsFor, first); err != nil {
 				return 0, err
+			}
+			if first != noRow && f.OnDelete == schema.SetNull {
+				waiting = append(waiting, slices.IndexFunc(p.open, d.is))
 			}
 		}
 	}

@@ -129,7 +129,9 @@ func TestADeleteInBatchesEqualsOneInPlainSQLite(t *testing.T) {
 			g.sameRows(native, "select 0, * from t0 union all select 1, * from t1 union all select 2, * from t2 order by 1, 2", text)
 		}
 	})
-	t.Log(tally)
+	if t.Log(tally); tally["runs"] == 0 || tally["batches"] <= tally["runs"] {
+		t.Error("no run had several batches")
+	}
 }
 
 // Other transactions write between and during the batches, and some batches are logged late or twice.

@@ -97,7 +97,10 @@ func (e *evaluation) begin(s *Statement, batched bool) (err error) {
 		return err
 	}
 	for i, v := range e.args.values {
-		if uses, ok := e.asJSON[i+1]; ok && uses == 0 && v.Kind() == value.Bool {
+		if n := e.asJSON[i+1]; n > 0 && v.Kind() == value.Bool {
+			if n < e.uses[i+1] {
+				return invalid("parameter %d is a bool for a json column, and a number in its other uses: send it as two parameters", i+1)
+			}
 			e.args.values[i] = value.OfString(strconv.FormatBool(v.Bool()))
 		}
 	}
@@ -177,8 +180,8 @@ func (e *evaluation) open(r *Request, access func(*schema.Table) (engine.RowFilt
 		return nil, err
 	}
 	o := e.Options
-	if o.MaxRows > 0 && e.byKey == nil { // the windows of a batch have their own limit
-		o.MaxRows -= min(e.rowsRead, o.MaxRows-1)
+	if o.inTransaction = true; e.byKey == nil { // the windows of a batch have their own limit
+		o.rowsBefore = e.rowsRead
 	}
 	if o.Access = access; e.Poll != nil {
 		o.Poll = func(cost uint64) error { return e.Poll(e.cost + cost) }

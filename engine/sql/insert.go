@@ -190,11 +190,13 @@ func (w *writer) upsert(s *ast.Upsert) (u upsert, err error) {
 	ast.Walk(s, func(n ast.Node) bool {
 		if ref, ok := n.(*ast.TableRef); ok && lower(ref.Alias) == "excluded" {
 			hides = ref.Alias
+		} else if ok && ref.Alias == nil && ref.Name != nil && lower(ref.Name.Name) == "excluded" {
+			hides = ref.Name.Name
 		}
 		return true
 	})
 	if lower(hides) == "excluded" {
-		return u, w.invalidAt(hides, "excluded is the row that wasn't inserted: choose another alias")
+		return u, w.invalidAt(hides, "excluded is the row that wasn't inserted: give the table another alias")
 	}
 	d := w.withExcluded(s)
 	w.selectKey(d)

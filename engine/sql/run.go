@@ -49,7 +49,9 @@ type Options struct {
 	// may not read the table, and a filter if the caller may read only some rows.
 	Access func(*schema.Table) (engine.RowFilter, error)
 
-	byKey *schema.Table // is read without its indexes, for a batch
+	byKey         *schema.Table // is read without its indexes, for a batch
+	inTransaction bool
+	rowsBefore    uint64 // that the transaction has read
 }
 
 // run is the state of one execution of a statement.
@@ -89,7 +91,12 @@ func (r *run) chargeBulk(cost uint64) error {
 }
 
 func (r *run) countRow() error {
-	if r.rowsRead++; r.rowsRead > r.MaxRows && r.MaxRows > 0 {
+	switch r.rowsRead++; {
+	case r.MaxRows == 0 || r.rowsBefore+r.rowsRead <= r.MaxRows:
+	case r.inTransaction:
+		return overLimit("the statements read more than %d rows: add a condition on a key or an index, "+
+			"use lockstep sql --write --batches, or raise the setting sql_max_rows", r.MaxRows)
+	default:
 		return overLimit("the statement reads more than %d rows: add a condition on a key or an index, "+
 			"stream the result (Accept: application/x-ndjson), or raise the setting sql_max_rows", r.MaxRows)
 	}

@@ -25,8 +25,8 @@ type write struct {
 	table  *schema.Table // nil: the statement is a SELECT
 	kind   program.WriteKind
 	params []string // their names
-	// asJSON counts the uses of each parameter that gives a json column its value, less all its uses.
-	asJSON map[int]int
+	// uses counts how often each parameter occurs, and asJSON how often it gives a json column its value.
+	uses, asJSON map[int]int
 
 	rows    *derived   // to write; nil for DEFAULT VALUES
 	others  []*derived // only prepared, so that an error doesn't depend on the rows
@@ -96,7 +96,7 @@ func (c *conn) compileWrite(text string, batched bool) (*write, error) {
 	} else if err != nil || len(trees) != 1 {
 		return nil, invalid("the text has more than one statement: give each its own item in statements")
 	}
-	w := &writer{write: write{asJSON: map[int]int{}}, conn: c, source: text, batched: batched}
+	w := &writer{write: write{uses: map[int]int{}, asJSON: map[int]int{}}, conn: c, source: text, batched: batched}
 	if err := w.numberParams(trees[0]); err != nil {
 		return nil, err
 	}
@@ -142,7 +142,7 @@ func (w *writer) numberParams(tree ast.Node) (err error) {
 			if p.Kind != ast.ParamAnon && w.params[p.Number-1] == "" {
 				w.params[p.Number-1] = p.Raw
 			}
-			w.asJSON[p.Number]--
+			w.uses[p.Number]++
 			w.cuts = append(w.cuts, cut{p.Pos(), p.End(), "?" + strconv.Itoa(p.Number) + " "})
 		}
 		return err == nil
@@ -233,12 +233,12 @@ func (w *writer) whereGiven(d *deriver) *deriver {
 func (w *writer) around(to *target, e ast.Expr) (before, after string) {
 	p, isParam := bare(e).(*ast.BindParam)
 	to.param = isParam
-	word, isJSON := foldCase(w.source[e.Pos():e.End()]), kindOf(to.table, to.column) == lang.KJSON
+	word, isJSON := foldCase(w.source[bare(e).Pos():bare(e).End()]), kindOf(to.table, to.column) == lang.KJSON
 	switch l, _ := e.(*ast.Literal); {
 	case isJSON && isParam:
 		w.asJSON[p.Number]++
 	case isJSON && (word == "true" || word == "false"): // SQLite has only 1 and 0
-		return " lower('", "')"
+		return " iif(", ", 'true', 'false')"
 	case kindOf(to.table, to.column) == lang.KDecimal:
 		return " decimal(", ")"
 	case l != nil && l.Kind != ast.LitString && isLongInteger(l.Value):

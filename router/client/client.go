@@ -32,7 +32,7 @@ type Config struct {
 	Timeout time.Duration
 
 	// AttemptTimeout limits one attempt if there is another server to try; 0 means
-	// DefaultAttemptTimeout. It doubles within a call after each deadline_exceeded.
+	// DefaultAttemptTimeout. It doubles within a call when all servers have answered deadline_exceeded.
 	AttemptTimeout time.Duration
 
 	// DialPatience is how long a call continues if no server can be connected to; 0 means

@@ -25,7 +25,7 @@ const codeHeld = "held"
 // leastHeldAttempt is the time that must be left to try again after row_held.
 const leastHeldAttempt = 300 * time.Millisecond
 
-// maxDoublings limits how much longer attempts become for work that needs more time, such as SQL that writes.
+// maxDoublings limits how much longer the attempts of a call become.
 const maxDoublings = 8
 
 // call is a request, which may be sent several times.
@@ -78,7 +78,7 @@ type tries struct {
 	last      error
 	problem   *Problem      // the last problem that a server returned
 	wait      time.Duration // the advice of the last problem
-	doubled   int           // how often a node has found the time of an attempt too short
+	exceeded  int           // answers that the time of an attempt was too short
 }
 
 // do makes attempts until there is an answer, an error that repeating doesn't solve, or the
@@ -193,8 +193,8 @@ func (t *tries) note(r *call, err error) (again bool) {
 		t.reached, t.problem = true, p
 		t.wait = max(t.wait, p.RetryAfter)
 		again = p.Retryable && !p.Recorded()
-		if p.Code == "deadline_exceeded" && t.doubled < maxDoublings {
-			t.doubled++
+		if p.Code == "deadline_exceeded" {
+			t.exceeded++
 		}
 		if again && r.write && p.Outcome != NotApplied {
 			t.ambiguous = true
@@ -270,7 +270,8 @@ func (t *tries) failure(c *Client, r *call) error {
 // transaction or read may be a line of a batch.
 func (c *Client) attempt(ctx context.Context, server string, r *call, t *tries, patience time.Duration) (*answer, error) {
 	now := time.Now()
-	asked := askedTime(t.deadline.Sub(now), c.attemptLimit(r)<<t.doubled)
+	// Work that is too slow for every server gets more time. Doing so earlier would delay a failover.
+	asked := askedTime(t.deadline.Sub(now), c.attemptLimit(r)<<min(t.exceeded/len(c.servers), maxDoublings))
 	end := now.Add(t.limit(min(asked+answerGrace, cmp.Or(patience, asked+answerGrace))))
 	defer func() { r.added = nil }()
 	if m := c.memberOf(ctx, r, t, end); m != nil {

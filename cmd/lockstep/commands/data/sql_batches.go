@@ -140,6 +140,8 @@ func (b *sqlBatches) preview(ctx context.Context) (*client.BatchPreview, error) 
 	}
 	switch obstacle := d.Batches.Obstacle; {
 	case err != nil || obstacle == "":
+	case b.flags.SkipFailed && len(d.Batches.Cascades) > 0:
+		err = fmt.Errorf("this command changed nothing, because a row that it skips could be half deleted: remove the reference, or exclude the row in the condition: %s", obstacle)
 	case b.flags.SkipFailed:
 		b.warn([]string{"the run will skip rows, because a reference is in the way: " + obstacle})
 	default:

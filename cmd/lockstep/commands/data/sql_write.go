@@ -245,13 +245,15 @@ func (w *sqlWrites) nextID() string {
 
 // withCommitted adds to the error of a script what has happened before it.
 func (w *sqlWrites) withCommitted(err error) error {
-	if err == nil || w.completed == 0 || w.dryRun {
+	p, ok := errors.AsType[*client.Problem](err)
+	reused := ok && p.Code == "idempotency_key_reused"
+	if err == nil || w.completed == 0 && !reused || w.dryRun {
 		return err
 	}
 	note := cli.Counted(w.completed, "transaction") + " committed before that."
-	switch p, ok := errors.AsType[*client.Problem](err); {
-	case ok && p.Code == "idempotency_key_reused":
-		note += " This one differs from the one that had its id. Remove those that have committed from the script, and run the rest with a new --id."
+	switch {
+	case reused:
+		note = "An earlier run sent another text with this id, and may have gone further. Remove the transactions that have committed from the script, and run the rest with a new --id."
 	case !ok || !p.Recorded():
 		note += " To continue without repeating any, run the script again with --id " + cli.CommandLine(cli.Plain(w.id))
 	}

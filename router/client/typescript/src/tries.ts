@@ -15,8 +15,9 @@ export class Tries {
   problem: LockstepError | undefined;
   /** The longest wait that a server advised in this round. */
   advice = 0;
-  /** The factor for an attempt's time. It grows when a node has found that too short. */
+  /** The factor for an attempt's time. It doubles when all servers have found that too short. */
   stretch = 1;
+  #exceeded = 0;
   #last: unknown;
   #fetchFailed = false;
   #pause = firstPause;
@@ -37,7 +38,7 @@ export class Tries {
     const again = !(error instanceof LockstepError) || (error.retryable && !error.recorded);
     if (error instanceof LockstepError) {
       this.problem = error;
-      if (error.code === "deadline_exceeded") this.stretch *= 2;
+      if (error.code === "deadline_exceeded" && ++this.#exceeded % this.servers.length === 0) this.stretch *= 2;
       this.advice = Math.max(this.advice, error.retryAfter);
     }
     this.doubt ||= again && this.write && mayHaveApplied(error);

@@ -396,7 +396,9 @@ class Core:
         now = time.monotonic()
         asked = server_time(deadline - now)
         if not request.long and len(self.routes) > 1:
-            asked = min(asked, (self.patience.attempt + request.wait) * request.stretch)
+            # Work that is too slow for every server gets more time.
+            doublings = min(request.exceeded // len(self.routes), 8)
+            asked = min(asked, (self.patience.attempt + request.wait) * 2**doublings)
         return asked, min(deadline, now + asked + _ANSWER_GRACE)
 
     async def _attempt(

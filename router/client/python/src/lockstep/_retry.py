@@ -49,7 +49,7 @@ class Request:
     long: bool = False  # one attempt may take all the remaining time
     resumed: bool = False  # the addresses have worked, so refused connections are an outage
     wait: float = 0.0  # how long the server may hold the request on purpose
-    stretch: float = 1.0  # of an attempt's time, after nodes have found that too short
+    exceeded: int = 0  # answers that the time of an attempt was too short
     json: bool = True  # an answer is unreadable unless it is a JSON object
     needs: str | None = None  # the same, unless it has this member
 
@@ -90,7 +90,7 @@ class Tries:
         self.reached, self._problem = True, failure
         self._advice = max(self._advice, failure.retry_after)
         if failure.code == "deadline_exceeded":
-            self.request.stretch *= 2
+            self.request.exceeded += 1
         again = failure.retryable and not isinstance(failure, Aborted)
         self.ambiguous |= again and self.request.write and failure.outcome != "not_applied"
         return again
