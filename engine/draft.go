@@ -132,6 +132,12 @@ func (d *Draft) present() *draftStatement { return d.statements[len(d.statements
 // Step returns the step in the aborts of the present statement.
 func (d *Draft) Step() string { return program.StatementStep(len(d.statements) - 1) }
 
+// Grow makes room for more writes of the present statement.
+func (d *Draft) Grow(writes int) {
+	s := d.present()
+	s.pending, s.Writes = slices.Grow(s.pending, writes), slices.Grow(s.Writes, writes)
+}
+
 // Add adds a write to the present statement, and keeps the slices. They have an element for each column.
 // The error is an abort.
 func (d *Draft) Add(w program.Write, fields []value.Value, given []bool) error {

@@ -48,12 +48,13 @@ type sqlSavepoint struct {
 	savepoint
 }
 
-func (e *executor) markSQL() program.Savepoint { return sqlSavepoint{e, e.savepoint()} }
+func (e *executor) markSQL() program.Savepoint { return &sqlSavepoint{e, e.savepoint()} }
 
-func (p sqlSavepoint) Undo() { p.e.rollbackTo(p.savepoint) }
+func (p *sqlSavepoint) Undo()    { p.e.rollbackTo(p.savepoint) }
+func (p *sqlSavepoint) Advance() { p.savepoint = p.e.savepoint() }
 
 // Effect leaves out the revision, which the node can't know.
-func (p sqlSavepoint) Effect(t *schema.Table) []byte {
+func (p *sqlSavepoint) Effect(t *schema.Table) []byte {
 	h := sha256.New()
 	var buf []byte
 	for _, u := range p.changes() {
@@ -69,4 +70,4 @@ func (p sqlSavepoint) Effect(t *schema.Table) []byte {
 	return bytes.Clone(h.Sum(buf[:0])[:digestBytes])
 }
 
-func (p sqlSavepoint) changes() []overlay.Change { return p.e.rows.Changes(p.rows) }
+func (p *sqlSavepoint) changes() []overlay.Change { return p.e.rows.Changes(p.rows) }

@@ -2246,7 +2246,7 @@ components:
           description: Without `rows`, it only asks for the progress.
           properties:
             run: {type: integer, format: int64, description: 'The latest run of this statement with these params, or the next number to start one'}
-            rows: {type: integer, format: int64, minimum: 0, maximum: 1000}
+            rows: {type: integer, format: int64, minimum: 0, maximum: 4000}
             skip_failed: {type: boolean}
     StatementResult:
       type: object

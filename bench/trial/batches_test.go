@@ -59,7 +59,7 @@ func TestSlowBatchesChangeEachRowOnce(t *testing.T) {
 	updated := b.measure("update", b.update("n"))
 	t.Logf("the update has %.2f of the import's speed; the goal is 0.5", imported/updated)
 
-	size := "--batch=" + strconv.Itoa(max(1, min(*batchRows/leastBatches, client.MaxOverRows)))
+	size := "--batch=" + strconv.Itoa(max(1, min(*batchRows/leastBatches, client.MaxSQLBatchRows)))
 	for kill := range batchKills {
 		b.interrupt(b.update("m", size), kill)
 	}

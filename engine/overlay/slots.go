@@ -43,6 +43,9 @@ const (
 
 // find returns the slot of a key if there is one.
 func (w *workingSet) find(key []byte) *Slot {
+	if n := len(w.open); n > fewSlots && w.open[n-1].Key == string(key) { // a write follows its read
+		return w.open[n-1]
+	}
 	for _, s := range w.open[:min(len(w.open), fewSlots)] {
 		if s.Key == string(key) {
 			return s

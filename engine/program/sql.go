@@ -119,6 +119,7 @@ func (t *SQLTable) Place(column int) int {
 
 // Cells encodes the given fields of a row.
 func (t *SQLTable) Cells(fields []value.Value, given []bool) (cells []byte) {
+	cells = make([]byte, 0, 32)
 	for column, is := range given {
 		if is {
 			cells = value.AppendBinary(binary.AppendUvarint(cells, uint64(t.Place(column))), fields[column])

@@ -2,6 +2,7 @@ package program
 
 import (
 	"errors"
+	"slices"
 
 	"lockstep/engine/keys"
 	"lockstep/engine/record"
@@ -11,9 +12,14 @@ import (
 // These limits end a batch early, so that other transactions wait only briefly. They are part of the
 // meaning of the log.
 const (
-	batchCost   = CostLimit / 3
+	batchCost = CostLimit * 9 / 10
+	// pruneCost applies to deletes, and leaves room for a cycle of rows that must go together.
+	pruneCost   = CostLimit / 3
 	batchFailed = 100
 )
+
+// MaxBatchRows limits the rows that a request may ask one batch to change.
+const MaxBatchRows = 4000
 
 // Batch makes an Evaluation one batch of a run: an UPDATE or DELETE of any size, in key order. The group
 // has the only cursor, so repeated and concurrent batches never get the same row.
@@ -66,6 +72,8 @@ type batchRun struct {
 	*SQLRun
 	*Batch
 	progress *RunProgress
+	cursor   []byte    // becomes progress.Next
+	before   Savepoint // the present row
 	failed   []FailedRow
 	worked   bool // an earlier row has used a part of the limits
 }
@@ -74,9 +82,10 @@ type batchRun struct {
 // the node read it, so a busy table only makes batches smaller. An abort concerns the whole batch.
 func (r *SQLRun) RunBatch(ev *Evaluation, p *RunProgress) ([]FailedRow, *Abort, error) {
 	r.Begin(ev.Tables[ev.Statements[0].Table], 0)
-	b, writes := batchRun{SQLRun: r, Batch: ev.Batch, progress: p}, ev.Statements[0].Writes
+	b, writes := batchRun{SQLRun: r, Batch: ev.Batch, progress: p, cursor: []byte(p.Next), before: r.mark()}, ev.Statements[0].Writes
 	for _, w := range writes {
 		if passed, abort, err := b.row(w); !passed {
+			p.Next = string(b.cursor)
 			return b.failed, abort, err
 		}
 	}
@@ -85,12 +94,13 @@ func (r *SQLRun) RunBatch(ev *Evaluation, p *RunProgress) ([]FailedRow, *Abort, 
 }
 
 func (b *batchRun) full() bool {
-	return b.f.Meter.Used > batchCost || b.lim.Bytes < MaxBytesWritten/2
+	return b.f.Meter.Used > batchCost || b.table.Deletes && b.f.Meter.Used > pruneCost || b.lim.Bytes < MaxBytesWritten/2
 }
 
 // row reports whether the cursor may pass the row of a write.
 func (b *batchRun) row(w Write) (passed bool, abort *Abort, err error) {
-	p, before := b.progress, b.mark()
+	p, before := b.progress, b.before
+	before.Advance()
 	key, old, abort, err := b.locate(w)
 	if key == nil || err != nil {
 		return false, abort, err
@@ -99,10 +109,10 @@ func (b *batchRun) row(w Write) (passed bool, abort *Abort, err error) {
 	if err != nil {
 		return false, nil, err
 	}
-	at := string(keys.AppendTuple(nil, key))
-	chosen := p.Chosen && p.Next == at
+	b.cursor = keys.AppendTuple(b.cursor[:0], key)
+	chosen := p.Chosen && p.Next == string(b.cursor)
 	changed := !chosen && revision != w.Revision
-	p.Next, p.Chosen = at, chosen
+	p.Chosen = chosen
 	finished := true
 	switch {
 	case b.worked && (changed || abort != nil || b.full() || len(b.failed) == batchFailed):
@@ -140,7 +150,7 @@ func (b *batchRun) row(w Write) (passed bool, abort *Abort, err error) {
 		if chosen {
 			abort.extend("; this row is half deleted: some rows that depended on it are gone")
 		}
-		if b.failed = append(b.failed, FailedRow{key, abort}); !b.SkipFailed {
+		if b.failed = append(b.failed, FailedRow{slices.Clone(key), abort}); !b.SkipFailed {
 			return false, nil, nil
 		}
 		p.Skipped++
@@ -150,6 +160,6 @@ func (b *batchRun) row(w Write) (passed bool, abort *Abort, err error) {
 	case !old.IsNull():
 		p.Changed++
 	}
-	b.worked, p.Next, p.Chosen = true, at+"\x00", false
+	b.worked, b.cursor, p.Chosen = true, append(b.cursor, 0), false
 	return true, nil, nil
 }

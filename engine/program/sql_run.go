@@ -26,6 +26,8 @@ func (e *StaleError) Error() string { return e.Why }
 type Savepoint interface {
 	// Undo undoes the writes since.
 	Undo()
+	// Advance moves it to the present.
+	Advance()
 	// Effect returns a digest of the writes to a table since.
 	Effect(t *schema.Table) []byte
 }
@@ -35,6 +37,8 @@ type Savepoint interface {
 type SQLRun struct {
 	run
 	mark func() Savepoint
+
+	keyRoom [schema.MaxKeyColumns]value.Value
 
 	at      string
 	table   *SQLTable
@@ -196,6 +200,9 @@ func (r *SQLRun) locate(w Write) (key []value.Value, old value.Value, abort *Abo
 	clear(r.given)
 	if !t.readCells(w.Cells, r.resetFields(len(t.Columns)+1), r.given) || w.Kind > Delete || !t.Writes || w.Kind == Delete && !t.Deletes {
 		return nil, old, r.misfit(), nil
+	}
+	if w.Kind != Delete { // which keeps its key
+		key = r.keyRoom[:0]
 	}
 	for _, c := range t.Key {
 		if abort, err := r.complete(r.at, t.Table, c, r.given, value.Value{}, r.written); abort != nil || err != nil {

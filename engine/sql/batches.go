@@ -109,7 +109,7 @@ func (e *evaluation) batch(s *Statement, o *Batches, preview bool) (p *Preview, 
 	if e.byKey = e.table; b.Before.NowMillis != 0 {
 		e.Now = time.UnixMilli(b.Before.NowMillis)
 	}
-	if _, err := e.find(0, 0); err != nil || b.Status { // the probe
+	if _, err := e.find(nil, 0, 0); err != nil || b.Status { // the probe
 		return nil, err
 	}
 	if preview {
@@ -123,6 +123,7 @@ func (e *evaluation) batch(s *Statement, o *Batches, preview bool) (p *Preview, 
 	} else {
 		found, err = e.nextRows(b, o.Rows)
 	}
+	e.draft.Grow(len(found))
 	for i := 0; i < len(found) && err == nil; i++ {
 		row := &found[i]
 		err = e.draft.Add(program.Write{Kind: e.kind, Revision: row.revision, Misfit: row.misfit}, row.fields, row.given)
@@ -147,24 +148,26 @@ func (e *evaluation) chosen(b *program.Batch) ([]newRow, error) {
 
 // nextRows returns up to some rows in key order, and moves the batch's cursor past them.
 func (e *evaluation) nextRows(b *program.Batch, most int) (found []newRow, err error) {
+	found = make([]newRow, 0, most)
 	for size, seen, bytes := most, 0, 0; b.Next < b.Before.End && 2*len(found) < most && seen < maxBatchRows && 2*bytes < maxBatchBytes; {
 		to, err := e.draft.Window(b.Next, size)
-		var rows []newRow
+		var all []newRow
 		if err == nil {
-			rows, err = e.find(4*most, maxBatchBytes-bytes)
+			all, err = e.find(found, most+max(most, 3000), maxBatchBytes-bytes)
 		}
 		switch {
 		case errors.Is(err, errTooManyRows) && size > 1:
 			size, seen = max(1, size/8), maxBatchRows-1
 			continue
-		case errors.Is(err, errTooManyRows) && found == nil: // the log refuses that row
+		case errors.Is(err, errTooManyRows) && len(found) == 0: // the log refuses that row
 		case errors.Is(err, errTooManyRows):
 			return found, nil
 		case err != nil:
 			return nil, err
 		}
+		rows := all[len(found):]
 		slices.SortFunc(rows, func(a, b newRow) int { return strings.Compare(a.key, b.key) })
-		if found = append(found, rows...); len(found) > most {
+		if found = all; len(found) > most {
 			found, to = found[:most], found[most].key
 		}
 		for i := range rows {
@@ -188,6 +191,13 @@ func (e *evaluation) preview(b *program.Batch) (p *Preview, err error) {
 	for from := b.Next; from < b.Before.End && err == nil; {
 		if from, err = e.draft.Window(from, maxWindowRows); err != nil {
 			break
+		}
+		if e.count != nil && (!restricted || p.Obstacle != "") {
+			err = e.each(e.count.request(e.args, nil), false, func(rows *Rows) error {
+				p.Matches += rows.Values()[0].Int()
+				return nil
+			})
+			continue
 		}
 		last := "" // FROM may have several rows for one
 		err = e.each(e.rows.request(e.args, nil), false, func(rows *Rows) error {

@@ -136,7 +136,7 @@ func (e *evaluation) compile(text string, batched bool) (*write, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	size := len(text) + 100
-	for _, d := range append(w.checked(), w.rows) {
+	for _, d := range append(w.checked(), w.rows, w.count) {
 		size += d.bytes()
 	}
 	if p.writeBytes += size; p.writes == nil || p.writeBytes > maxKeptWrites {
@@ -257,7 +257,7 @@ func (e *evaluation) read(rows *Rows, into []target, inserts bool) newRow {
 		row.revision, into = values[last].Int(), into[:last]
 	}
 	if row.misfit = cmp.Or(rows.misfit, fill(into, values, row.fields, row.given, inserts)); !inserts {
-		row.key = string(keys.AppendTuple(nil, values[:len(e.table.Key)]))
+		row.key = string(keys.AppendTuple(make([]byte, 0, 64), values[:len(e.table.Key)]))
 	}
 	return row
 }
@@ -271,15 +271,15 @@ func (r *newRow) bytes() (n int) {
 
 var errTooManyRows = errors.New("the statement finds more rows than it may write")
 
-// find returns all rows to write, before the first is written. It fails with errTooManyRows beyond the limits.
-func (e *evaluation) find(most, mostBytes int) (found []newRow, err error) {
+// find appends all rows to write, before the first is written. It fails with errTooManyRows beyond the limits.
+func (e *evaluation) find(found []newRow, most, mostBytes int) ([]newRow, error) {
 	if e.rows == nil {
-		return []newRow{e.emptyRow()}, nil
+		return append(found, e.emptyRow()), nil
 	}
 	places := map[string]int{}
-	err = e.each(e.rows.request(e.args, nil), false, func(rows *Rows) error {
+	err := e.each(e.rows.request(e.args, nil), false, func(rows *Rows) error {
 		row := e.read(rows, e.rows.into, e.kind == program.Insert)
-		if at, again := places[row.key]; again && e.kind != program.Insert {
+		if at, again := places[row.key]; again {
 			if !slices.EqualFunc(found[at].fields, row.fields, value.Equal) {
 				found[at].misfit = "FROM has several rows with different values for the row " + program.KeyText(rows.Values()[:len(e.table.Key)]) +
 					" of " + e.table.Name + ": add a condition, or group them"
@@ -287,7 +287,9 @@ func (e *evaluation) find(most, mostBytes int) (found []newRow, err error) {
 			found[at].misfit = cmp.Or(found[at].misfit, row.misfit)
 			return nil
 		}
-		places[row.key], found = len(found), append(found, row)
+		if found = append(found, row); e.joins {
+			places[row.key] = len(found) - 1
+		}
 		if mostBytes -= row.bytes(); len(found) > most || mostBytes < 0 {
 			return errTooManyRows
 		}
@@ -298,7 +300,7 @@ func (e *evaluation) find(most, mostBytes int) (found []newRow, err error) {
 
 // change runs an INSERT, UPDATE or DELETE.
 func (e *evaluation) change() error {
-	found, err := e.find(program.MaxRowsRead, program.MaxBytesWritten)
+	found, err := e.find(nil, program.MaxRowsRead, program.MaxBytesWritten)
 	if errors.Is(err, errTooManyRows) {
 		return program.OverBudget(e.draft.Step())
 	}

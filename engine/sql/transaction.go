@@ -57,8 +57,8 @@ func ParseTransaction(raw []byte) (*Transaction, error) {
 		return nil, malformed("/statements has %d items, and needs 1 to %d: %s", n, maxTransactionStatements, form)
 	case b != nil && (n > 1 || doc.Statements[0].Expect != nil):
 		return nil, malformed("/batches takes one statement, without expect_changes, because a run isn't atomic")
-	case b != nil && (b.Rows < 0 || b.Rows > program.MaxOverRows || b.Run < 0 || b.Rows > 0 && b.Run == 0):
-		return nil, malformed(`/batches is {} to ask for the progress, or like {"run": 1, "rows": 500} with at most %d rows`, program.MaxOverRows)
+	case b != nil && (b.Rows < 0 || b.Rows > program.MaxBatchRows || b.Run < 0 || b.Rows > 0 && b.Run == 0):
+		return nil, malformed(`/batches is {} to ask for the progress, or like {"run": 1, "rows": 500} with at most %d rows`, program.MaxBatchRows)
 	case doc.ID != nil:
 		tx.ID = *doc.ID
 	}

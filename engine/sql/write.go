@@ -29,6 +29,8 @@ type write struct {
 	uses, asJSON map[int]int
 
 	rows    *derived   // to write; nil for DEFAULT VALUES
+	count   *derived   // of those, for a run without FROM
+	joins   bool       // it has FROM, so a row may be found twice
 	others  []*derived // only prepared, so that an error doesn't depend on the rows
 	upserts []upsert
 
@@ -355,7 +357,12 @@ func (w *writer) change(s *ast.UpdateStmt) error {
 			d.add(" offset ").copy(s.Limit.Offset)
 		}
 	}
-	w.rows = d.done()
+	if w.rows, w.joins = d.done(), len(s.From) > 0; w.batched && !w.joins {
+		if d = from(w.derive().add(`select count(*) as "rows of a batch"`)); s.Where != nil {
+			d.add(" where ").copy(s.Where)
+		}
+		w.count = d.done()
+	}
 	w.refuseAggregates(values, from, w.derive())
 	return nil
 }

@@ -1,17 +1,36 @@
 package value
 
-// Arena is reused memory for the first few objects and maps of a transaction. Further ones
+// Arena is reused memory for the objects and maps of a transaction. Very large or many ones
 // come from the heap, as do all those of a nil Arena. It is not safe for concurrent use.
 type Arena struct {
+	first arenaBlock
+	// more serves a series of large transactions. A small one frees it.
+	more     []*arenaBlock
+	usedMore int
+}
+
+type arenaBlock struct {
 	usedBodies, usedElems int
 
 	bodies [24]Composite
 	elems  [192]Value
 }
 
+const maxArenaBlocks = 128 // under 1 MiB
+
 // Reset reuses the memory. No value that the arena made may be used afterwards. Scalars
 // and other values that were read from such a value stay valid.
 func (a *Arena) Reset() {
+	if a.usedMore == 0 && a.first.usedBodies > 0 {
+		a.more = nil
+	}
+	for ; a.usedMore > 0; a.usedMore-- {
+		a.more[a.usedMore-1].reset()
+	}
+	a.first.reset()
+}
+
+func (a *arenaBlock) reset() {
 	clear(a.bodies[:a.usedBodies])
 	clear(a.elems[:a.usedElems])
 	a.usedBodies, a.usedElems = 0, 0
@@ -39,11 +58,27 @@ func (a *Arena) Map(keys Value, vals []Value) Value {
 }
 
 func (a *Arena) withRoom(n int) *Composite {
-	if a == nil || a.usedBodies == len(a.bodies) || n > len(a.elems)-a.usedElems {
+	if a == nil || n > len(a.first.elems)/4 && !a.first.fits(n) {
 		return withRoom(n)
 	}
-	c, end := &a.bodies[a.usedBodies], a.usedElems+n
-	c.elems = a.elems[a.usedElems:end:end]
-	a.usedBodies, a.usedElems = a.usedBodies+1, end
+	b := &a.first
+	if !b.fits(n) {
+		if a.usedMore == 0 || !a.more[a.usedMore-1].fits(n) {
+			if a.usedMore == maxArenaBlocks {
+				return withRoom(n)
+			}
+			if a.usedMore++; a.usedMore > len(a.more) {
+				a.more = append(a.more, new(arenaBlock))
+			}
+		}
+		b = a.more[a.usedMore-1]
+	}
+	c, end := &b.bodies[b.usedBodies], b.usedElems+n
+	c.elems = b.elems[b.usedElems:end:end]
+	b.usedBodies, b.usedElems = b.usedBodies+1, end
 	return c
+}
+
+func (a *arenaBlock) fits(n int) bool {
+	return a.usedBodies < len(a.bodies) && n <= len(a.elems)-a.usedElems
 }

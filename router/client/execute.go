@@ -59,6 +59,9 @@ func (c *Client) DryRunSQL(ctx context.Context, group string, statements []State
 	return c.dryRunSQL(ctx, group, statements, nil, id)
 }
 
+// MaxSQLBatchRows is the limit of SQLBatch.Rows.
+const MaxSQLBatchRows = 4000
+
 // SQLBatch is one transaction of a run, which executes an UPDATE or DELETE of any size and changes
 // each row once. The group records the run's cursor under its statement and params. So it is safe
 // to send another batch after any error. The other fields are as in OverBatch.

@@ -18,6 +18,8 @@ import (
 
 const (
 	sampleRows = 5
+	// leastGrowth is how many more rows a batch asks for than the last one has changed.
+	leastGrowth = 50
 	// previewTimeout applies without --timeout, because the preview reads all matching rows. Nodes allow no more.
 	previewTimeout = 10 * time.Minute
 	// batchPatience is how long a run waits for rows that other transactions hold or keep changing.
@@ -37,7 +39,7 @@ func (b *sqlBatches) addFlags(c *cobra.Command) {
 	f := c.Flags()
 	f.BoolVar(&b.wanted, "batches", false, "with --write: run one UPDATE or DELETE of any size in small transactions")
 	f.BoolVar(&b.yes, "yes", false, "do not ask for confirmation")
-	b.flags.AddFlags(f, client.MaxOverRows, "that can't be changed")
+	b.flags.AddFlags(f, client.MaxSQLBatchRows, client.MaxSQLBatchRows, "that can't be changed")
 	for _, name := range batchFlags {
 		f.Lookup(name).Usage = "with --batches: " + f.Lookup(name).Usage
 	}
@@ -180,8 +182,17 @@ func failedRow(table string, f client.FailedRow) string {
 func (b *sqlBatches) batches(ctx context.Context, rest *client.BatchPreview, passed int64) error {
 	ctx, stop := cli.UntilSignal(ctx)
 	defer stop()
+	before := passed
+	send := func(ctx context.Context) (*client.OverProgress, error) {
+		p, err := b.send(ctx)
+		if err == nil { // the node would evaluate many more rows in vain than fit into a batch
+			done := int(p.Called + p.Skipped - before)
+			b.next.Rows, before = min(b.flags.Rows, max(done+done/4, b.next.Rows/2)+leastGrowth), p.Called+p.Skipped
+		}
+		return p, err
+	}
 	last, err := b.flags.Run(ctx, b.App, command.Work{
-		Send: b.send, Fix: "the statement", Rows: passed, Patience: batchPatience,
+		Send: send, Fix: "the statement", Rows: passed, Patience: batchPatience,
 		Progress: func(rows int64) string {
 			return fmt.Sprintf("%s: %d of %d rows", rest.Table, rows, max(rows, passed+rest.Matches))
 		},

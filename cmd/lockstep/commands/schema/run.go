@@ -48,7 +48,7 @@ If a call aborts, the run stops at that row and names it.`,
 	r.form.AddFlag(c)
 	f := c.Flags()
 	f.StringVar(&r.batch.Table, "over", "", "call the procedure for the rows of `TABLE`")
-	r.run.AddFlags(f, 500, "whose call aborts")
+	r.run.AddFlags(f, 500, client.MaxOverRows, "whose call aborts")
 	f.BoolVar(&r.keepFinished, "keep-finished", false, "accept a finished run even if the procedure, its params or its tables have changed since")
 	return c
 }

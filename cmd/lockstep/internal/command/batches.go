@@ -23,10 +23,13 @@ const AlreadyFinished = "Nothing was changed: the run had already finished. Add 
 type Batches struct {
 	Rows                               int
 	SkipFailed, Again, Restart, Status bool
+
+	most int // the limit of Rows
 }
 
 // AddFlags adds them. failing completes "skip rows".
-func (r *Batches) AddFlags(f *pflag.FlagSet, rows int, failing string) {
+func (r *Batches) AddFlags(f *pflag.FlagSet, rows, most int, failing string) {
+	r.most = most
 	f.IntVar(&r.Rows, "batch", rows, "at most `N` rows in one transaction")
 	f.BoolVar(&r.SkipFailed, "skip-failed", false, "skip rows "+failing+", and list them on standard error")
 	f.BoolVar(&r.Again, "again", false, "start a new run if the last one has finished")
@@ -37,8 +40,8 @@ func (r *Batches) AddFlags(f *pflag.FlagSet, rows int, failing string) {
 // Check refuses wrong flags.
 func (r *Batches) Check() error {
 	switch {
-	case r.Rows < 1 || r.Rows > client.MaxOverRows:
-		return cli.Usagef("--batch is a number from 1 to %d", client.MaxOverRows)
+	case r.Rows < 1 || r.Rows > r.most:
+		return cli.Usagef("--batch is a number from 1 to %d", r.most)
 	case r.Status && (r.Again || r.Restart || r.SkipFailed):
 		return cli.Usagef("--status runs nothing: leave out --again, --restart and --skip-failed")
 	}
