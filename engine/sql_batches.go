@@ -3,6 +3,7 @@ package engine
 import (
 	"encoding/binary"
 	"fmt"
+	"slices"
 	"strconv"
 
 	"lockstep/engine/access"
@@ -102,8 +103,14 @@ func sqlRunResult(p *program.RunProgress, failed []program.FailedRow) value.Valu
 	for _, f := range failed {
 		rows = append(rows, failedRow(f.Key, f.Abort))
 	}
-	return shown.result(rows, "")
+	result := shown.result(rows, "")
+	if p.Dependents == 0 {
+		return result
+	}
+	return value.OfObject(cascadedRunShape, slices.Insert(slices.Clone(result.Elems()), 1, value.OfInt(p.Dependents)))
 }
+
+var cascadedRunShape = value.NewShape("run", slices.Insert(slices.Clone(runResultShape.Fields), 1, "dependents"))
 
 // makeRoomForRun forgets the oldest run that has finished, changed nothing or lost its table, if the group has
 // too many. The command of any other would then change rows twice.

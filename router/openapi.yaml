@@ -282,7 +282,7 @@ paths:
         by itself. If they last until the deadline, the answer is 409 `contended`, and the id is still free.
 
         With `batches`, the only statement runs in many transactions, and each request makes the next one. `result` is
-        then the run's progress, as for `over`. Its dry run also counts the rows that are left.
+        then the run's progress, as for `over`, with `dependents` if `on_delete` has reached rows. Its dry run also counts the rows that are left.
       parameters:
         - {name: Idempotency-Key, in: header, schema: {type: string}, description: The transaction id}
         - {$ref: '#/components/parameters/TryParam'}

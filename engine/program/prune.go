@@ -57,7 +57,7 @@ type pruner struct {
 	// open has the rows from the root to the present one, and those in a cycle with one of them, in the
 	// order of their visits. This is Tarjan's search for strongly connected components.
 	open    []deletedRow
-	changed bool
+	changed int64 // rows
 }
 
 // noRow is after every position in pruner.open.
@@ -68,9 +68,11 @@ var errBatchFull = errors.New("the batch is full")
 func (b *batchRun) prune(key []value.Value) (finished bool, abort *Abort, err error) {
 	root := deletedRow{b.table.Table, key}
 	p := pruner{deletion: deletion{run: &b.run, at: b.at, rows: []deletedRow{root}, roots: 1}, full: b.full}
-	if _, err = p.prune(root); errors.Is(err, errBatchFull) {
+	_, err = p.prune(root)
+	if b.progress.Dependents += p.changed; errors.Is(err, errBatchFull) {
 		return false, nil, nil
 	}
+	b.progress.Dependents-- // the root
 	return true, nil, err
 }
 
@@ -111,7 +113,7 @@ func (p *pruner) prune(d deletedRow) (waitsFor int, err error) {
 			return 0, asError(abort, err)
 		}
 	}
-	p.open, p.changed = p.open[:own], true
+	p.open, p.changed = p.open[:own], p.changed+int64(len(p.open)-own)
 	return noRow, nil
 }
 
@@ -133,7 +135,7 @@ func (p *pruner) release(f *schema.ForeignKey, key []value.Value) (waitsFor int,
 			return 0, asError(abort, err)
 		}
 		for _, row := range rows {
-			if p.changed && p.full() {
+			if p.changed > 0 && p.full() {
 				return 0, errBatchFull
 			}
 			d := deletedRow{f.Table, f.Table.KeyOf(nil, row)}
@@ -166,7 +168,7 @@ func (p *pruner) releaseRow(f *schema.ForeignKey, d deletedRow) (waitsFor int, e
 		refusal = p.restricted(f, p.depth-1)
 	case schema.SetNull:
 		if refusal, err = p.setNull(f, row); refusal == nil || err != nil || p.overLimits(refusal) {
-			p.changed = true
+			p.changed++
 			return noRow, asError(refusal, err)
 		}
 	}

@@ -49,6 +49,7 @@ type RunProgress struct {
 	// whether it still matches or not.
 	Chosen, Done     bool
 	Changed, Skipped int64
+	Dependents       int64 // rows that on_delete has deleted or changed
 	NowMillis        int64 // of its start, which is 'now' in all batches
 	LastMillis       int64 // of the last batch
 	Revised          int64 // changes when a column of its tables is converted
@@ -56,7 +57,7 @@ type RunProgress struct {
 
 // Fields lists the fields for a codec.
 func (p *RunProgress) Fields(c *record.Codec) {
-	record.Numbers(c, &p.Run, &p.Changed, &p.Skipped, &p.NowMillis, &p.LastMillis, &p.Revised)
+	record.Numbers(c, &p.Run, &p.Changed, &p.Skipped, &p.Dependents, &p.NowMillis, &p.LastMillis, &p.Revised)
 	record.Texts(c, &p.Next, &p.End)
 	record.Flags(c, &p.Chosen, &p.Done)
 }
@@ -113,7 +114,7 @@ func (b *batchRun) row(w Write) (passed bool, abort *Abort, err error) {
 	chosen := p.Chosen && p.Next == string(b.cursor)
 	changed := !chosen && revision != w.Revision
 	p.Chosen = chosen
-	finished := true
+	finished, dependents := true, p.Dependents
 	switch {
 	case b.worked && (changed || abort != nil || b.full() || len(b.failed) == batchFailed):
 		return false, nil, nil
@@ -139,11 +140,13 @@ func (b *batchRun) row(w Write) (passed bool, abort *Abort, err error) {
 		return false, nil, err
 	case b.worked && (!finished || abort != nil && abort.Code == CodeCostExceeded): // in the next batch, it has the limits for itself
 		before.Undo()
+		p.Dependents = dependents
 		return false, nil, nil
 	case abort != nil && abort.Code == CodeForbidden: // never skipped: a caller without rights must not move the cursor
 		return false, b.explain(abort), nil
 	case abort != nil:
 		before.Undo()
+		p.Dependents = dependents
 		if abort.Step = b.at; b.overLimits(abort) {
 			abort.Message = "this row alone exceeds the limits of a transaction"
 		}

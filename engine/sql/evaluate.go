@@ -262,11 +262,12 @@ func (e *evaluation) read(rows *Rows, into []target, inserts bool) newRow {
 	return row
 }
 
+// bytes returns roughly the most that it takes in the log.
 func (r *newRow) bytes() (n int) {
 	for _, v := range r.fields {
-		n += v.Size().Bytes + v.Size().Nodes
+		n += v.Size().Bytes + 9*v.Size().Nodes
 	}
-	return n
+	return n + len(r.misfit)
 }
 
 var errTooManyRows = errors.New("the statement finds more rows than it may write")

@@ -75,6 +75,43 @@ const (
 	asStatements = "a transaction is one request with all its statements; let expect_changes or a condition decide instead of the client, or write a procedure"
 )
 
+// writeDialect has SQLite's forms for the words of other databases at which the parser of a write stops.
+var writeDialect = map[string]string{
+	"default": "leave out the column to get its default", "using": "write where KEY in (select …)",
+	"do": "write where true before the ON CONFLICT of a SELECT", "constraint": "name the columns, as in on conflict (id)",
+	"for": "leave out FOR UPDATE, because every transaction is serializable", "%": "a parameter is ?, $1 or :name",
+	"delete": noWriteInWith, "update": noWriteInWith, "insert": noWriteInWith,
+	"(": "if this names the columns of a table, write with v(a, b) as (values …)", ".": "SET takes a column without its table",
+}
+
+const noWriteInWith = "WITH can't write, and each statement needs its own item or semicolon"
+
+// syntaxHint returns advice for an error at a token, or "".
+func syntaxHint(list []token, at int) string {
+	word := func(i int) string {
+		if i < 0 || i >= len(list) {
+			return ""
+		}
+		return foldCase(list[i].text)
+	}
+	switch {
+	case at == 2 && word(0) == "update" && word(3) == "set", at == 3 && word(0) == "delete" && word(4) == "where":
+		return "; write AS before an alias"
+	case word(at) == "on" && word(at+1) == "constraint":
+		return "; " + writeDialect["constraint"]
+	case word(at) == "." && word(at+2) != "=", word(at) == "(" && word(at-2) != "as" && word(at-2) != ")":
+		return ""
+	case writeDialect[word(at)] != "":
+		return "; " + writeDialect[word(at)]
+	}
+	for _, near := range []string{word(at), word(at - 1)} {
+		if dialect[near] != "" {
+			return fmt.Sprintf("; for %q, SQLite has %s", near, dialect[near])
+		}
+	}
+	return ""
+}
+
 // compileWrite parses a statement. batched adds the revisions to its rows, and keeps its table in the outermost loop.
 func (c *conn) compileWrite(text string, batched bool) (*write, error) {
 	if len(text) > maxTextBytes {
@@ -94,7 +131,8 @@ func (c *conn) compileWrite(text string, batched bool) (*write, error) {
 	}
 	trees, err := parser.Options{UpdateDeleteLimit: true}.ParseString(text)
 	if wrong, ok := errors.AsType[*parser.Error](err); ok {
-		return nil, placed(wrong.Message, text, min(max(wrong.Offset, 0), len(text)))
+		at := min(max(wrong.Offset, 0), len(text))
+		return nil, placed(wrong.Message+syntaxHint(list, len(tokens(text[:at]))), text, at)
 	} else if err != nil || len(trees) != 1 {
 		return nil, invalid("the text has more than one statement: give each its own item in statements")
 	}
@@ -357,8 +395,12 @@ func (w *writer) change(s *ast.UpdateStmt) error {
 			d.add(" offset ").copy(s.Limit.Offset)
 		}
 	}
-	if w.rows, w.joins = d.done(), len(s.From) > 0; w.batched && !w.joins {
-		if d = from(w.derive().add(`select count(*) as "rows of a batch"`)); s.Where != nil {
+	if w.rows, w.joins = d.done(), len(s.From) > 0; w.batched && !w.joins && !slices.ContainsFunc(s.Set, func(p *ast.SetPair) bool { return len(p.Columns) > 1 }) {
+		d = w.derive().add(`select count(*) as "rows of a batch"`)
+		for _, e := range values { // their errors must show before the run begins
+			d.add(", count((").copy(e).add("))")
+		}
+		if from(d); s.Where != nil {
 			d.add(" where ").copy(s.Where)
 		}
 		w.count = d.done()

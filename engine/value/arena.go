@@ -1,12 +1,12 @@
 package value
 
+import "sync"
+
 // Arena is reused memory for the objects and maps of a transaction. Very large or many ones
 // come from the heap, as do all those of a nil Arena. It is not safe for concurrent use.
 type Arena struct {
 	first arenaBlock
-	// more serves a series of large transactions. A small one frees it.
-	more     []*arenaBlock
-	usedMore int
+	more  []*arenaBlock // from spareBlocks
 }
 
 type arenaBlock struct {
@@ -16,17 +16,19 @@ type arenaBlock struct {
 	elems  [192]Value
 }
 
-const maxArenaBlocks = 128 // under 1 MiB
+const maxArenaBlocks = 512 // under 4 MiB
+
+// spareBlocks serves a series of large transactions, and leaves no memory with idle groups.
+var spareBlocks = sync.Pool{New: func() any { return new(arenaBlock) }}
 
 // Reset reuses the memory. No value that the arena made may be used afterwards. Scalars
 // and other values that were read from such a value stay valid.
 func (a *Arena) Reset() {
-	if a.usedMore == 0 && a.first.usedBodies > 0 {
-		a.more = nil
+	for _, b := range a.more {
+		b.reset()
+		spareBlocks.Put(b)
 	}
-	for ; a.usedMore > 0; a.usedMore-- {
-		a.more[a.usedMore-1].reset()
-	}
+	a.more = nil
 	a.first.reset()
 }
 
@@ -63,15 +65,13 @@ func (a *Arena) withRoom(n int) *Composite {
 	}
 	b := &a.first
 	if !b.fits(n) {
-		if a.usedMore == 0 || !a.more[a.usedMore-1].fits(n) {
-			if a.usedMore == maxArenaBlocks {
+		if len(a.more) == 0 || !a.more[len(a.more)-1].fits(n) {
+			if len(a.more) == maxArenaBlocks {
 				return withRoom(n)
 			}
-			if a.usedMore++; a.usedMore > len(a.more) {
-				a.more = append(a.more, new(arenaBlock))
-			}
+			a.more = append(a.more, spareBlocks.Get().(*arenaBlock))
 		}
-		b = a.more[a.usedMore-1]
+		b = a.more[len(a.more)-1]
 	}
 	c, end := &b.bodies[b.usedBodies], b.usedElems+n
 	c.elems = b.elems[b.usedElems:end:end]

@@ -34,6 +34,8 @@ type OverProgress struct {
 	Done    bool        `json:"done"`
 	Time    time.Time   `json:"time,omitzero"`    // of the last batch
 	Failed  []FailedRow `json:"failed,omitempty"` // in this batch
+	// Dependents counts the rows that on_delete has deleted or changed in the run of a statement.
+	Dependents int64 `json:"dependents,omitempty"`
 	// Warning says that the run was made by another procedure, or by another text of this one.
 	Warning string `json:"warning,omitempty"`
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -18,7 +19,7 @@ import (
 
 const (
 	sampleRows = 5
-	// leastGrowth is how many more rows a batch asks for than the last one has changed.
+	// leastGrowth is how many rows a batch asks for beyond twice those of the last one. A node may stop at half.
 	leastGrowth = 50
 	// previewTimeout applies without --timeout, because the preview reads all matching rows. Nodes allow no more.
 	previewTimeout = 10 * time.Minute
@@ -40,6 +41,7 @@ func (b *sqlBatches) addFlags(c *cobra.Command) {
 	f.BoolVar(&b.wanted, "batches", false, "with --write: run one UPDATE or DELETE of any size in small transactions")
 	f.BoolVar(&b.yes, "yes", false, "do not ask for confirmation")
 	b.flags.AddFlags(f, client.MaxSQLBatchRows, client.MaxSQLBatchRows, "that can't be changed")
+	f.Lookup("batch").Usage += ", besides those of cascades"
 	for _, name := range batchFlags {
 		f.Lookup(name).Usage = "with --batches: " + f.Lookup(name).Usage
 	}
@@ -88,7 +90,7 @@ func (b *sqlBatches) command(ctx context.Context, text string, params []string) 
 		return b.report(latest)
 	case continues:
 		passed = latest.Called + latest.Skipped
-		fmt.Fprintf(b.Err, "Run %d is unfinished, and continues after %s.\n", latest.Run, cli.Counted(passed, "row"))
+		fmt.Fprintf(b.Err, "Run %d is unfinished, and continues after %s%s.\n", latest.Run, cli.Counted(passed, "row"), through(latest.Dependents))
 	case latest.Run > 0 && !latest.Done:
 		fmt.Fprintf(b.Err, "Run %d is unfinished. The new run may change its %s again.\n", latest.Run, cli.Counted(latest.Called, "row"))
 	}
@@ -143,7 +145,7 @@ func (b *sqlBatches) preview(ctx context.Context) (*client.BatchPreview, error) 
 	switch obstacle := d.Batches.Obstacle; {
 	case err != nil || obstacle == "":
 	case b.flags.SkipFailed && len(d.Batches.Cascades) > 0:
-		err = fmt.Errorf("this command changed nothing, because a row that it skips could be half deleted: remove the reference, or exclude the row in the condition: %s", obstacle)
+		err = fmt.Errorf("this command changed nothing, because a reference is in the way: %s\nWith --skip-failed, that row could be half deleted, so exclude it in the condition", obstacle)
 	case b.flags.SkipFailed:
 		b.warn([]string{"the run will skip rows, because a reference is in the way: " + obstacle})
 	default:
@@ -175,6 +177,13 @@ func (b *sqlBatches) writePreview(w io.Writer, d *client.DryRun) error {
 	return err
 }
 
+func through(dependents int64) string {
+	if dependents == 0 {
+		return ""
+	}
+	return fmt.Sprintf(", and %d more through on_delete", dependents)
+}
+
 func failedRow(table string, f client.FailedRow) string {
 	return fmt.Sprintf("row %s of %s: %s: %s", f.Key, table, f.Code, f.Message)
 }
@@ -182,26 +191,28 @@ func failedRow(table string, f client.FailedRow) string {
 func (b *sqlBatches) batches(ctx context.Context, rest *client.BatchPreview, passed int64) error {
 	ctx, stop := cli.UntilSignal(ctx)
 	defer stop()
+	var dependents atomic.Int64
 	before := passed
 	send := func(ctx context.Context) (*client.OverProgress, error) {
 		p, err := b.send(ctx)
 		if err == nil { // the node would evaluate many more rows in vain than fit into a batch
 			done := int(p.Called + p.Skipped - before)
-			b.next.Rows, before = min(b.flags.Rows, max(done+done/4, b.next.Rows/2)+leastGrowth), p.Called+p.Skipped
+			b.next.Rows, before = min(b.flags.Rows, max(2*done, b.next.Rows/2)+leastGrowth), p.Called+p.Skipped
+			dependents.Store(p.Dependents)
 		}
 		return p, err
 	}
 	last, err := b.flags.Run(ctx, b.App, command.Work{
 		Send: send, Fix: "the statement", Rows: passed, Patience: batchPatience,
 		Progress: func(rows int64) string {
-			return fmt.Sprintf("%s: %d of %d rows", rest.Table, rows, max(rows, passed+rest.Matches))
+			return fmt.Sprintf("%s: %d of %d rows", rest.Table, rows, max(rows, passed+rest.Matches)) + through(dependents.Load())
 		},
 		Failure: func(f client.FailedRow) string { return failedRow(rest.Table, f) },
 	})
-	switch {
+	switch refusal, _ := errors.AsType[*client.Problem](err); {
 	case client.HasCode(err, "conflict"):
 		err = fmt.Errorf("%w\nThis run can't continue: --status shows the latest one, and --restart starts at the first row", err)
-	case err != nil && last != nil && len(last.Failed) > 0 && last.Called > 0:
+	case err != nil && last != nil && last.Called > 0 && (len(last.Failed) > 0 || refusal != nil && refusal.Recorded()):
 		err = fmt.Errorf("%w A changed statement starts at the first row, so exclude the rows that are done", b.flags.Stopped(b.next.Run, err))
 	case err != nil:
 		err = b.flags.Stopped(b.next.Run, err)
@@ -218,7 +229,7 @@ func (b *sqlBatches) report(p *client.OverProgress) error {
 		if p.Done {
 			state = "finished at " + p.Time.Format(time.RFC3339)
 		}
-		state = fmt.Sprintf("run %d %s: %s changed, %d skipped", p.Run, state, cli.Counted(p.Called, "row"), p.Skipped)
+		state = fmt.Sprintf("run %d %s: %s changed, %d skipped", p.Run, state, cli.Counted(p.Called, "row"), p.Skipped) + through(p.Dependents)
 		if p.Run == 0 {
 			state = "not started"
 		}
