@@ -68,26 +68,50 @@ func (w *watch) convert(stored []byte) ([]byte, *Violation, error) {
 	checks := w.meter
 	w.meter = lang.Meter{Limit: rowConversionCost}
 	defer func() { w.cost, w.meter = w.cost+w.meter.Used, checks }()
+	stored, v, err := w.withValues(stored, old, false)
+	if v != nil || err != nil || !slices.ContainsFunc(w.look.Conversions, func(c schema.Conversion) bool { return c.Column.Computed != nil }) {
+		return stored, v, err
+	}
+	stored = slices.Clone(stored)
+	next, _, err := keyspace.DecodeRow(stored, w.look.Table)
+	if err != nil {
+		return nil, nil, err
+	}
+	return w.withValues(stored, next, true)
+}
+
+// withValues stores the conversions of an old row, or with computed the computed columns of a new one.
+func (w *watch) withValues(stored []byte, row value.Value, computed bool) (_ []byte, _ *Violation, err error) {
 	w.ids, w.values = w.ids[:0], w.values[:0]
-	size := 0
+	size, t := 0, w.present
+	if computed {
+		t = w.look.Table
+	}
 	for i := range w.look.Conversions {
 		c := &w.look.Conversions[i]
-		v, why := c.Eval(&w.frame, old)
-		if why != nil {
-			return nil, w.unconverted(c, old, why.Error()), nil
+		var v value.Value
+		var why error
+		switch {
+		case computed != (c.Column.Computed != nil):
+			continue
+		case computed:
+			var cost uint64
+			v, cost, why = c.Column.Compute(row)
+			w.meter.Used += cost
+		default:
+			v, why = c.Eval(&w.frame, row)
 		}
-		if size += v.Size().Bytes; size > program.MaxBytesWritten {
-			return nil, w.unconverted(c, old, fmt.Sprintf("the result is larger than %d bytes", program.MaxBytesWritten)), nil
+		if size += v.Size().Bytes; why == nil && size > program.MaxBytesWritten {
+			why = fmt.Errorf("the result is larger than %d bytes", program.MaxBytesWritten)
+		}
+		if why != nil {
+			return nil, w.violation(c.Place(), keyText(t.KeyOf(nil, row)), "can't be converted: %s", why.Error()), nil
 		}
 		w.ids, w.values = append(w.ids, c.Column.ID), append(w.values, v)
 	}
 	w.meter.Used += uint64(size / 8)
 	w.encoded, err = rows.With(w.encoded[:0], stored, w.ids, w.values)
 	return w.encoded, nil, err
-}
-
-func (w *watch) unconverted(c *schema.Conversion, old value.Value, why string) *Violation {
-	return w.violation(c.Place(), keyText(w.present.KeyOf(nil, old)), "can't be converted: %s", why)
 }
 
 // reserveColumns keeps later columns from showing the values of an abandoned change.

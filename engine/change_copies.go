@@ -35,7 +35,7 @@ func namesRead(at tree.Cursor) (names []string) {
 	return names
 }
 
-func assignmentsIn(c *program.Compiled, steps tree.Cursor) (list []assignment) {
+func assignmentsIn(c *program.Compiled, steps tree.Cursor, procedure string) (list []assignment) {
 	for _, step := range steps.Elements() {
 		kind, body := step.Entries()[0].Key, step.Entries()[0].Value
 		bound := body
@@ -45,10 +45,13 @@ func assignmentsIn(c *program.Compiled, steps tree.Cursor) (list []assignment) {
 		for _, e := range bound.Entries() {
 			list = append(list, assignment{name: e.Key, reads: namesRead(e.Value)})
 		}
-		for _, pair := range [][2]string{{"as", "in"}, {"as", "procedure"}, {"into", "collect"}} {
+		for _, pair := range [][2]string{{"as", "in"}, {"as", "procedure"}, {"into", "collect"}, {"name", "value"}} {
 			if name := body.Field(pair[0]); name.Here() {
 				list = append(list, assignment{name: name.Node.Text, reads: namesRead(body.Field(pair[1]))})
 			}
+		}
+		if kind == "return" {
+			list = append(list, assignment{name: procedure, reads: namesRead(body.Field("value"))})
 		}
 		for _, e := range slices.Concat(body.Field("row").Entries(), body.Field("set").Entries()) {
 			t := c.Table(body.Field("table").Node.Text)
@@ -57,7 +60,7 @@ func assignmentsIn(c *program.Compiled, steps tree.Cursor) (list []assignment) {
 			}
 		}
 		for _, nested := range []string{"then", "else", "do"} {
-			list = append(list, assignmentsIn(c, body.Field(nested))...)
+			list = append(list, assignmentsIn(c, body.Field(nested), procedure)...)
 		}
 	}
 	return list
@@ -67,7 +70,7 @@ func assignmentsIn(c *program.Compiled, steps tree.Cursor) (list []assignment) {
 func assignmentsOf(c *program.Compiled, p *program.Program) (list []assignment) {
 	for _, reached := range reachedFrom(c, p, true) {
 		at := definitionOf(c, reached)
-		list = append(append(list, assignmentsIn(c, at.Field("steps"))...), assignment{name: reached.Name, reads: namesRead(at.Field("return"))})
+		list = append(append(list, assignmentsIn(c, at.Field("steps"), reached.Name)...), assignment{name: reached.Name, reads: namesRead(at.Field("return"))})
 	}
 	return list
 }

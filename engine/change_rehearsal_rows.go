@@ -120,7 +120,9 @@ func (s *rowCheck) judge(w *watch, row value.Value) (err error) {
 		})
 	}
 	for i := 0; v == nil && i < len(w.look.Indexes); i++ {
-		v = w.tooLong(w.look.Indexes[i], tuple, keyspace.AppendIndexKey(nil, w.look.Indexes[i], tuple, row))
+		if x := w.look.Indexes[i]; x.Has(row) {
+			v = w.tooLong(x, tuple, keyspace.AppendIndexKey(nil, x, tuple, row))
+		}
 	}
 	if v != nil {
 		s.broken(v)
@@ -219,7 +221,7 @@ type duplicates struct {
 // key returns a row's values in the index. ok is false if a null exempts the row, or
 // if it could not be converted.
 func (u *duplicates) key(t *schema.Table, row value.Value) (string, bool) {
-	if row.IsNull() || keyspace.HasNull(u.index, row) {
+	if !u.index.Has(row) || keyspace.HasNull(u.index, row) {
 		return "", false
 	}
 	u.scratch = keyspace.AppendIndexKey(u.scratch[:0], u.index, nil, row)

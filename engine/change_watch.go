@@ -61,6 +61,12 @@ func (w *watch) check(tuple []value.Value, row value.Value) *Violation {
 			return w.violation("columns."+col.Name+".one_of", keyText(tuple), "has %.100s, but %s", value.AppendJSON(nil, row.Field(c)), misfit)
 		}
 	}
+	for _, x := range w.look.Indexes {
+		_, cost, err := x.Judge(row)
+		if w.entries += 2 * cost; err != nil {
+			return w.violation("indexes."+x.Name+".where", keyText(tuple), "can't be judged: %s", err)
+		}
+	}
 	for _, c := range w.look.Checks {
 		ok, fault := c.Passes(&w.frame, row)
 		place := func() string { return fmt.Sprintf("checks[%d]", slices.Index(w.look.Table.Checks, c)) }
@@ -161,7 +167,7 @@ func (b builder) watchBefore(w *watch, u *overlay.Change) error {
 	tuple := w.look.Table.KeyOf(nil, row)
 	own := keyspace.AppendTuple(nil, tuple)
 	for i, x := range w.look.Indexes {
-		if !after.row.IsNull() && sameColumns(x, row, after.row) {
+		if !x.Has(row) || x.Has(after.row) && sameColumns(x, row, after.row) {
 			continue
 		}
 		k := keyspace.AppendIndexKey(nil, x, tuple, row)
@@ -222,6 +228,9 @@ func (b builder) checkAndIndex(w *watch, next nextRow) (*Violation, error) {
 	}
 	own := keyspace.AppendTuple([]byte{}, tuple)
 	for i, x := range w.look.Indexes {
+		if !x.Has(row) {
+			continue
+		}
 		k := keyspace.AppendIndexKey(nil, x, tuple, row)
 		if v := w.tooLong(x, tuple, k); v != nil {
 			return v, nil

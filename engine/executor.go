@@ -89,7 +89,9 @@ func (e *executor) attempt(b *entry.Batch, it *entry.Item, prog *program.Program
 	case prog.Operation != nil && prog.Operation.Own: // the group needs no rights
 		result, abort, err = e.runOperation(prog)
 	default:
+		e.rows.ShareIterators()
 		result, abort, err = e.runFor(it, prog, judged)
+		e.rows.EndSharing()
 	}
 	if err != nil {
 		return outcome.Outcome{}, err

@@ -98,14 +98,20 @@ func (e *executor) Delete(t *schema.Table, key []value.Value, old value.Value) e
 
 func (e *executor) removeIndexes(t *schema.Table, key []value.Value, old value.Value) {
 	for _, x := range t.Indexes {
-		e.rows.SetEntry(keyspace.AppendIndexKey(nil, x, key, old), nil)
+		if x.Has(old) {
+			e.rows.SetEntry(keyspace.AppendIndexKey(nil, x, key, old), nil)
+		}
 	}
 }
 
 // putIndexes replaces the index entries of the old row by those of the new one.
 func (e *executor) putIndexes(t *schema.Table, key []value.Value, row, old value.Value) (*program.Abort, error) {
 	for _, x := range t.Indexes {
-		if !old.IsNull() && sameColumns(x, row, old) {
+		had, has := x.Has(old), x.Has(row)
+		if had && !has {
+			e.rows.SetEntry(keyspace.AppendIndexKey(nil, x, key, old), nil)
+		}
+		if !has || had && sameColumns(x, row, old) {
 			continue
 		}
 		to := keyspace.AppendIndexKey(nil, x, key, row)
@@ -126,7 +132,7 @@ func (e *executor) putIndexes(t *schema.Table, key []value.Value, row, old value
 				return &program.Abort{Code: "unique_violation", Message: fmt.Sprintf("another row of %s has the same values in the unique index %s", t.Name, x.Name), Columns: t.Names(x.Columns)}, nil
 			}
 		}
-		if !old.IsNull() {
+		if had {
 			e.rows.SetEntry(keyspace.AppendIndexKey(nil, x, key, old), nil)
 		}
 		e.rows.SetEntry(to, keyspace.AppendTuple([]byte{}, key))

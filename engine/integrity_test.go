@@ -1,8 +1,10 @@
 package engine_test
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -14,6 +16,7 @@ import (
 	"lockstep/engine/outcome"
 	"lockstep/engine/schema"
 	"lockstep/engine/schema/tree"
+	"lockstep/engine/value"
 )
 
 // The transcripts show references, sequences, one_of and scales together with the other features.
@@ -70,6 +73,8 @@ func (s *integrityScript) command(d *datadriven.TestData) {
 			s.held = append(s.held, attempt)
 			s.report(v)
 		}
+	case "run": // a body
+		s.report(s.send(arg, `{"body": `+strconv.Quote(d.Input)+`}`))
 	case "commit", "abort":
 		for ; len(s.held) > 0; s.held = s.held[1:] {
 			s.decide(s.held[0], d.Cmd == "commit")
@@ -136,6 +141,9 @@ func (s *integrityScript) changeTo(d *datadriven.TestData) {
 			s.proposed = strings.ReplaceAll(s.proposed, was, strings.ReplaceAll(strings.TrimSpace(is), `\n`, "\n"))
 		}
 	}
+	if doc, _ := schema.Parse([]byte(s.proposed)); strings.Contains(s.proposed, "body:") { // a node expands it before the log
+		s.proposed = string(doc.Canonical())
+	}
 	s.before = s.machine.Compiled().Layout
 	r := s.view().Rehearse([]byte(s.proposed), s.machine.Compiled().Env(), 0, nil)
 	for i, places := range [][]string{r.Plan.Adds, r.Plan.Changes, r.Plan.Drops} {
@@ -181,9 +189,10 @@ func (l *lab) eachStored(prefix []byte, visit func(stored []byte)) {
 	}
 }
 
-// brokenRow describes a stored row, expired or not, with a dangling reference; "" if there is none.
+// brokenRow describes a stored row, expired or not, with a dangling reference or an outdated formula; "" if there is none.
 func (l *lab) brokenRow() (broken string) {
 	for _, t := range l.machine.Compiled().Tables {
+		broken = cmp.Or(broken, l.brokenFormula(t))
 		for _, f := range t.References {
 			l.eachStored(keyspace.Prefix(keyspace.Rows, t.ID), func(stored []byte) {
 				row, _, err := keyspace.DecodeRow(stored, t)
@@ -191,6 +200,34 @@ func (l *lab) brokenRow() (broken string) {
 					broken = fmt.Sprintf("%s.%s dangles in %s", t.Name, f.Name, show(row, nil))
 				}
 			})
+		}
+	}
+	return broken
+}
+
+func (l *lab) brokenFormula(t *schema.Table) (broken string) {
+	if !t.Partial && t.Computed == nil {
+		return ""
+	}
+	wanted := map[*schema.Index][]string{}
+	l.eachStored(keyspace.Prefix(keyspace.Rows, t.ID), func(stored []byte) {
+		row, _, err := keyspace.DecodeRow(stored, t)
+		for _, c := range t.Computed {
+			if v, _, err := t.Columns[c].Compute(orFail(row, err)); err != nil || !value.Equal(v, row.Field(c)) {
+				broken = fmt.Sprintf("%s.%s is outdated in %s", t.Name, t.Columns[c].Name, show(row, nil))
+			}
+		}
+		for _, x := range t.Indexes {
+			if x.Has(row) {
+				wanted[x] = append(wanted[x], string(keyspace.AppendTuple(nil, t.KeyOf(nil, row))))
+			}
+		}
+	})
+	for _, x := range t.Indexes {
+		var found []string
+		l.eachStored(keyspace.Prefix(keyspace.Indexes, x.ID), func(key []byte) { found = append(found, string(key)) })
+		if slices.Sort(found); !slices.Equal(found, wanted[x]) {
+			broken = fmt.Sprintf("%s.%s has the rows %q instead of %q", t.Name, x.Name, found, wanted[x])
 		}
 	}
 	return broken

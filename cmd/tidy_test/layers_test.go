@@ -165,6 +165,7 @@ var layers = []string{
 	"engine/schema",
 	"engine/lang",
 	"engine/zone",
+	"engine/schema/body",
 	"engine/schema/tree",
 	"engine/recording",
 	"engine/rows",

@@ -98,7 +98,9 @@ func putWithEntries(t *schema.Table, stored []byte, put func(key, value []byte))
 	key := keyspace.AppendRowKey(nil, t, tuple)
 	put(key, stored)
 	for _, x := range t.Indexes {
-		put(keyspace.AppendIndexKey(nil, x, tuple, row), key[keyspace.PrefixBytes:])
+		if x.Has(row) {
+			put(keyspace.AppendIndexKey(nil, x, tuple, row), key[keyspace.PrefixBytes:])
+		}
 	}
 	return nil
 }

@@ -55,10 +55,8 @@ func NewEnv() (*Env, error) {
 	if e.versions[ApplicationsVersion], err = e.extend(ApplicationsVersion, functions()); err != nil {
 		return nil, err
 	}
-	upkeep := *e.versions[ApplicationsVersion]
-	upkeep.version = UpkeepVersion
-	e.versions[UpkeepVersion] = &upkeep
-	return e, nil
+	e.versions[UpkeepVersion], err = e.extend(UpkeepVersion, append(functions(), upkeepTable()...))
+	return e, err
 }
 
 // Version returns the language version of this environment.

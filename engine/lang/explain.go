@@ -91,6 +91,24 @@ func unexpected(token string) (message, hint string) {
 	return "unexpected " + clip(token), hint
 }
 
+// habits has our forms for the functions of other languages.
+var habits = map[string]string{
+	"toLowerCase": hintLower, "lower": hintLower, "toLower": hintLower, "casefold": hintLower,
+	"toUpperCase": hintUpper, "upper": hintUpper, "toUpper": hintUpper,
+	"len": "write size(x)", "length": "write size(x)", "count": "write size(list)",
+	"includes": hintIncludes, "some": "write list.exists(x, condition)", "every": "write list.all(x, condition)",
+	"push": hintAppend, "append": hintAppend, "reduce": "write sum(list), or change a var in each",
+	"toString": "write string(x)", "str": "write string(x)", "strip": "write text.trim()",
+	"now": "write tx.now", "uuid": "write tx.uuid(0)", "abs": "write math.abs(x)",
+}
+
+const (
+	hintLower    = "write fold(text) to ignore case and accents, or text.lowerAscii()"
+	hintUpper    = "write text.upperAscii(), or fold(text) to ignore case and accents"
+	hintIncludes = "write x in list, or text.contains(part)"
+	hintAppend   = "write list + [x]"
+)
+
 // explainer rewords the errors of the type checker.
 type explainer struct {
 	env     *Env
@@ -183,8 +201,13 @@ func (x *explainer) undeclared(node ast.Expr, name string) (message, hint string
 		if hint == "" && x.env.version >= ApplicationsVersion && x.env.defined == nil {
 			hint = "the functions of a schema are known only in it and in its transactions"
 		}
-		if x.env.version < ApplicationsVersion && IsBuiltIn(name) {
+		if slices.ContainsFunc(upkeepTable(), isNamed(name)) {
+			x.since = UpkeepVersion
+		} else if x.env.version < ApplicationsVersion && IsBuiltIn(name) {
 			x.since = ApplicationsVersion
+		}
+		if x.env.version >= UpkeepVersion && habits[name] != "" {
+			x.near, hint = "", habits[name]
 		}
 		return prose.UnknownFunction + name, hint
 	}
@@ -270,6 +293,9 @@ func (x *explainer) noOverload(call ast.CallExpr) (message, hint string) {
 		if x.env.version < ApplicationsVersion && strings.HasPrefix(name, "get") && len(args) == 2 && x.typeOf(args[0]).Kind == KTimestamp {
 			x.since = ApplicationsVersion
 			return name + " takes no time zone", "times are in UTC"
+		}
+		if x.env.version >= UpkeepVersion && (name == "min" || name == "max") && len(args) > 1 {
+			return name + " takes one list", "write " + name + "([a, b])"
 		}
 		return name + " can't take " + strings.Join(kinds, ", "), x.env.usage(name)
 	}

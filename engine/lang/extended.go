@@ -37,7 +37,19 @@ func extendedTable(table []function) []function {
 
 // IsBuiltIn reports whether the newest version has a function or a method.
 func IsBuiltIn(name string) bool {
-	return slices.ContainsFunc(extendedTable(functions()), func(fn function) bool { return fn.name == name })
+	return slices.ContainsFunc(extendedTable(append(functions(), upkeepTable()...)), isNamed(name))
+}
+
+func isNamed(name string) func(function) bool {
+	return func(fn function) bool { return fn.name == name }
+}
+
+// upkeepTable has the functions that UpkeepVersion adds.
+func upkeepTable() []function {
+	return []function{
+		{"fold", unaryOf(fold), []string{"string -> string"}},
+		{"at", buildAt, []string{".date, string, string -> timestamp"}},
+	}
 }
 
 // overloads returns entries that give existing functions more signatures.

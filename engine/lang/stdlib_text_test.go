@@ -90,6 +90,7 @@ func librarySections() []librarySection {
 			{"endsWith", "whether it has the suffix", "'transfer'.endsWith('er')"},
 			{"matches", "whether the pattern matches anywhere", "'a-17'.matches('^[a-z]-[0-9]+$')"},
 			{"lowerAscii", "converts A to Z to lower case", "'Ärger'.lowerAscii()"},
+			{"fold", "the text without case and accents, for searching; its table belongs to the language version", "fold('Straße à Łódź')"},
 			{"upperAscii", "converts a to z to upper case", "'abc'.upperAscii()"},
 			{"trim", "without white space at its ends", "' a '.trim()"},
 			{"charAt", "the character at a position; '' just after the last", "'abc'.charAt(1)"},
@@ -154,6 +155,7 @@ func librarySections() []librarySection {
 		{"Dates and time zones", dateText, []libraryEntry{
 			{"date", "of text, of an instant in a zone, or of year, month and day", "date(timestamp('2026-02-28T23:30:00Z'), 'Europe/Berlin')"},
 			{"startOfDay", "its first instant in a zone, also if the clocks skip midnight", "date('2026-07-01').startOfDay('Europe/Berlin')"},
+			{"at", "its instant at a time of day in a zone: the first if that comes twice, and the change if the clocks skip it", "date('2026-03-29').at('14:30', 'Europe/Berlin')"},
 			{"addDays", "a later or an earlier day", "date('2026-03-01').addDays(-1)"},
 			{"addMonths", "the same day of another month, or its last day", "date('2026-01-31').addMonths(1)"},
 			{"startOfMonth", "the first day of its month", "date('2026-03-17').startOfMonth()"},

@@ -2,8 +2,10 @@ package lang
 
 import (
 	"maps"
+	"regexp"
 	"slices"
 	"sort"
+	"strconv"
 
 	"lockstep/engine/value"
 )
@@ -92,6 +94,38 @@ func buildStartOfDay(c *compiler, id int64, args []node, _ Type) (node, *Problem
 	})
 	n.cost = 4 * zoneUnits
 	return n, p
+}
+
+// buildAt compiles date.at('14:30', zone). A time that the clocks jump over is the instant of the jump.
+func buildAt(c *compiler, id int64, args []node, _ Type) (node, *Problem) {
+	local, p := binaryOf(onClock)(c, id, args[:2], Type{Kind: KTimestamp})
+	if p != nil {
+		return node{}, p
+	}
+	n, p := c.zoned(id, "at", value.Timestamp, local, args[2], func(t value.Value, z Zone) (int64, int32) {
+		return firstInstant(t.Seconds(), z), 0
+	})
+	n.cost = 4 * zoneUnits
+	return n, p
+}
+
+var timeOfDay = regexp.MustCompile(`^([01]\d|2[0-3]):([0-5]\d)(?::([0-5]\d))?$`)
+
+// onClock returns a date and a time of day as if they were in UTC.
+func onClock(_ *Frame, date, clock value.Value) (value.Value, *Fault) {
+	if date.Kind() != value.Date || clock.Kind() != value.String {
+		return noOperation("at", date, clock)
+	}
+	parts := timeOfDay.FindStringSubmatch(clock.Str())
+	if parts == nil {
+		return unconvertible("time of day like '14:30'", clock)
+	}
+	seconds := 0
+	for _, part := range parts[1:] {
+		n, _ := strconv.Atoi(part) // the seconds may be missing
+		seconds = 60*seconds + n
+	}
+	return value.OfTimestamp(date.Days()*daySeconds+int64(seconds), 0), nil
 }
 
 // firstInstant returns when a zone's clocks first show a time, or jump over it. No zone is a

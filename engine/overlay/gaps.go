@@ -1,6 +1,7 @@
 package overlay
 
 import (
+	"bytes"
 	"slices"
 	"strings"
 
@@ -104,9 +105,46 @@ type walk struct {
 	ok        bool
 }
 
+// iterators opens those of scans. Within an item, each scan passes its own to the next, which is several times cheaper.
+type iterators struct {
+	sharing bool
+	spare   keyspace.Iterator
+}
+
+func (its *iterators) open(r keyspace.Reader, low, high []byte) keyspace.Iterator {
+	if it, ok := its.spare.(interface{ SetBounds(low, high []byte) bool }); ok && bytes.Compare(low, high) < 0 && it.SetBounds(low, high) {
+		defer func() { its.spare = nil }()
+		return its.spare
+	}
+	return r.NewIter(low, high)
+}
+
+// close returns the first error.
+func (its *iterators) close(it keyspace.Iterator, err error) error {
+	if !its.sharing || err != nil {
+		return keyspace.Close(it, err)
+	}
+	if it, its.spare = its.spare, it; it != nil {
+		return it.Close()
+	}
+	return nil
+}
+
+// ShareIterators lets scans share an iterator until EndSharing. The store must not change meanwhile.
+func (o *Overlay) ShareIterators() { o.iterators.sharing = true }
+
+// EndSharing frees what scans have left open.
+func (o *Overlay) EndSharing() {
+	if it := o.iterators.spare; it != nil {
+		_ = it.Close() // its scan has returned its error
+	}
+	o.iterators = iterators{}
+}
+
 // newWalk starts at the first key of a range, or at the last if desc is set. Close its
-// iterator.
-func newWalk(r keyspace.Reader, low, high []byte, desc bool, g *gaps) *walk {
+// iterator with o.iterators.
+func (o *Overlay) newWalk(low, high []byte, desc bool) *walk {
+	g := &o.gaps
 	w := &walk{desc: desc, low: string(low), high: string(high), gaps: g}
 	if x, in := g.at(w.low); in {
 		w.low = min(x.high, w.high)
@@ -114,8 +152,8 @@ func newWalk(r keyspace.Reader, low, high []byte, desc bool, g *gaps) *walk {
 	if x, in := g.before(w.high); in {
 		w.high = max(x.low, w.low)
 	}
-	w.it = r.NewIter([]byte(w.low), []byte(w.high))
-	if w.low >= w.high {
+	w.it = o.iterators.open(o.store, []byte(w.low), []byte(w.high))
+	if w.skipped = w.it.Skipped(); w.low >= w.high {
 		return w
 	}
 	if desc {

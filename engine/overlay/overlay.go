@@ -68,6 +68,8 @@ type Overlay struct {
 	sorted sortedOverlay
 	gaps   gaps // in the store
 
+	iterators iterators
+
 	item         uint64 // number of the item being executed
 	journal      []Change
 	entryJournal []EntryChange

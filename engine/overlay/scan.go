@@ -7,7 +7,6 @@ import (
 
 	"github.com/tidwall/btree"
 
-	"lockstep/engine/keyspace"
 	"lockstep/engine/schema"
 	"lockstep/engine/value"
 )
@@ -132,7 +131,7 @@ func merge[T changed](o *Overlay, low, high []byte, desc bool, changes iter.Seq[
 	if bytes.Compare(low, high) >= 0 {
 		return nil
 	}
-	w := newWalk(o.store, low, high, desc, &o.gaps)
+	w := o.newWalk(low, high, desc)
 	before := func(key string) bool { // reports whether the store's present key comes before
 		c := bytes.Compare(w.it.Key(), []byte(key))
 		return desc && c > 0 || !desc && c < 0
@@ -166,7 +165,7 @@ func merge[T changed](o *Overlay, low, high []byte, desc bool, changes iter.Seq[
 		store()
 	}
 	if failed != nil {
-		return keyspace.Close(w.it, failed)
+		return o.iterators.close(w.it, failed)
 	}
-	return keyspace.Close(w.it, w.it.Err())
+	return o.iterators.close(w.it, w.it.Err())
 }

@@ -102,9 +102,7 @@ func (r *run) call(s *callStep, st State, params value.Value) (result value.Valu
 	if t := r.extras.Trace; t != nil {
 		t.Called[p.Name]++
 	}
-	if abort, err = r.all(p); abort == nil && err == nil && p.result != nil {
-		result, abort = r.result(p.result)
-	}
+	result, abort, err = r.all(p)
 	c.drawAs(number, r.f.Tx)
 	clear(r.f.Slots)
 	r.f.Slots, r.st, c.open = slots, outer, c.open[:len(c.open)-1]
@@ -150,7 +148,7 @@ func (c *compiler) callStep(body tree.Cursor, name string) step {
 	}
 	s.args = c.arguments(body, s.target.Name, s.target.ParamsType, (*lang.Expr).AsStrictArgument)
 	result := s.target.ResultType
-	if s.target.result == nil {
+	if s.target.result == nil && !s.target.returnsEarly {
 		result = lang.Type{Kind: lang.KJSON}
 		if as.Here() && !s.target.returns {
 			as.Fail(tree.Invalid, "the procedure %s returns nothing; give it a return, or leave out as", s.target.Name)

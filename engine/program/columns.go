@@ -1,6 +1,7 @@
 package program
 
 import (
+	"errors"
 	"math"
 
 	"lockstep/engine/lang"
@@ -22,6 +23,46 @@ func (r *run) fit(at string, t *schema.Table, fields []value.Value) *Abort {
 		}
 		abort.table, abort.row = t, r.f.Arena.Object(t.RowType.Shape, fields)
 		return abort
+	}
+	return nil
+}
+
+// compute fills the computed columns of a new row, and tries the conditions of its indexes. A writer may
+// repeat the old or the new value of such a column, so that a row that was read can be written back.
+func (r *run) compute(at string, t *schema.Table, fields []value.Value, old value.Value) *Abort {
+	failed := func(cost uint64, err error, columns ...int) *Abort {
+		if fault := r.f.Meter.Charge(cost); fault != nil {
+			return faulted(at, fault)
+		}
+		if err == nil {
+			return nil
+		}
+		abort := &Abort{Code: CodeEvaluationError, Step: at, Message: clip(t.Name + ": " + err.Error()), Columns: t.Names(columns)}
+		if misfit, ok := errors.AsType[*schema.Misfit](err); ok && misfit.OneOf {
+			abort.Code = CodeOneOfViolation
+		}
+		return abort
+	}
+	row := r.f.Arena.Object(t.RowType.Shape, fields)
+	for _, c := range t.Computed {
+		v, cost, err := t.Columns[c].Compute(row)
+		if given := fields[c]; err == nil && !given.IsNull() && !value.Equal(given, v) && (old.IsNull() || !value.Equal(given, old.Field(c))) {
+			err = errors.New(t.Columns[c].Name + " is computed, and has another value than the given one; leave it out")
+		}
+		if abort := failed(cost, err, c); abort != nil {
+			return abort
+		}
+		fields[c] = v
+	}
+	if t.Partial && len(t.Computed) > 0 {
+		row = r.f.Arena.Object(t.RowType.Shape, fields)
+	}
+	for _, x := range t.Indexes {
+		const evaluations = 3 // storing the row tries it and the old one again
+		_, cost, err := x.Judge(row)
+		if abort := failed(evaluations*cost, err); abort != nil {
+			return abort
+		}
 	}
 	return nil
 }
@@ -71,7 +112,7 @@ func (r *run) complete(at string, t *schema.Table, column int, given []bool, old
 			abort.Columns = []string{c.Name}
 			return abort, nil
 		}
-	case !c.Optional:
+	case c.MustBeGiven():
 		return &Abort{Code: CodeInvalid, Columns: []string{c.Name}, Message: c.Name + " needs a value: it is not optional and has no default"}, nil
 	}
 	given[column] = true

@@ -39,6 +39,13 @@ type compiler struct {
 	inlined    bool            // the steps are a caller's own
 	texts      *conversions    // nil unless it applies the text types of a request
 	warnings   []schema.Problem
+
+	variables  []string    // those of bound that may change
+	loops      int         // around the present step
+	ended      bool        // no run gets past the last step
+	returns    []*jumpStep // so far
+	givesValue bool        // one of those does
+
 	// seesCaller is set if an expression may use the caller.
 	seesCaller bool
 	// namesCaller is the same, but not misled by names such as caller_id.
@@ -111,6 +118,12 @@ func (c *compiler) program(name string, params *lang.ObjectType, steps, result t
 	p.steps = c.steps(steps, "steps", 1)
 	if p.result = c.expr(result, nil); p.result != nil {
 		p.ResultType = p.result.Type()
+	}
+	if c.ended && result.Here() {
+		result.Fail(tree.Invalid, "this is never reached, because each way returns earlier; remove it")
+	}
+	if p.returnsEarly = c.givesValue; c.returns != nil {
+		p.ResultType = c.unite(&p.result, !c.ended)
 	}
 	p.Slots, p.ReadOnly, p.Scans = c.next, !c.writes, c.scans
 	p.uses, p.delays, p.functions = usesOf(p.steps, nil), c.delays, c.functions
@@ -202,9 +215,10 @@ func lookup(bound []lang.Var, name string) (lang.Var, bool) {
 
 // steps compiles a list of steps. name is the name of the list in aborts.
 func (c *compiler) steps(at tree.Cursor, name string, depth int) []step {
-	if !at.Here() || !at.IsList() {
+	if c.ended = false; !at.Here() || !at.IsList() {
 		return nil
 	}
+	defer func(outer []string) { c.variables = outer }(c.variables)
 	if depth > MaxNesting {
 		at.Fail(tree.Invalid, "steps nest at most %d levels", MaxNesting)
 		return nil
@@ -214,6 +228,10 @@ func (c *compiler) steps(at tree.Cursor, name string, depth int) []step {
 		if c.count++; c.count > MaxSteps {
 			e.Fail(tree.Invalid, "a program has at most %d steps", MaxSteps)
 			return nil
+		}
+		if c.ended {
+			e.Fail(tree.Invalid, "this step is never reached, because of the break, continue or return before it; remove it")
+			c.ended = false
 		}
 		if s := c.step(e, fmt.Sprintf("%s[%d]", name, i), depth); s != nil {
 			list = append(list, s)
@@ -234,6 +252,9 @@ func (c *compiler) stepNames() string {
 	if c.env.Version() >= lang.ApplicationsVersion {
 		names += ", call"
 	}
+	if c.env.Version() >= lang.UpkeepVersion {
+		names += ", var, assign, break, continue, return"
+	}
 	return names
 }
 
@@ -249,7 +270,8 @@ func (c *compiler) step(at tree.Cursor, name string, depth int) step {
 		return nil
 	}
 	body := entries[0].Value
-	switch kind := entries[0].Key; kind {
+	kind := entries[0].Key
+	switch kind {
 	case "get":
 		return c.getStep(body, name)
 	case "scan":
@@ -272,10 +294,12 @@ func (c *compiler) step(at tree.Cursor, name string, depth int) step {
 		if c.env.Version() >= lang.ApplicationsVersion {
 			return c.callStep(body, name)
 		}
-		fallthrough
-	default:
-		body.Fail(tree.Malformed, "unknown step %q; steps are %s", kind, c.stepNames())
+	case "var", "assign", "break", "continue", "return":
+		if c.env.Version() >= lang.UpkeepVersion {
+			return c.flowStep(kind, body, name, depth)
+		}
 	}
+	body.Fail(tree.Malformed, "unknown step %q; steps are %s", kind, c.stepNames())
 	return nil
 }
 
@@ -336,8 +360,8 @@ func offer(kind string, names []string) *prose.Names { return prose.Listed(kind,
 // listed is the text of an offer whose names every caller may see.
 func listed(kind string, names []string) string { return offer(kind, names).String()[len("; "):] }
 
-// key compiles the expressions of a key, one for each column.
-func (c *compiler) key(t *schema.Table, at tree.Cursor) []*lang.Expr {
+// key compiles the expressions of a key, one for each column. If the row is optional, null finds none.
+func (c *compiler) key(t *schema.Table, at tree.Cursor, optional bool) []*lang.Expr {
 	if t == nil || !at.Here() || !at.IsList() {
 		return nil
 	}
@@ -352,7 +376,9 @@ func (c *compiler) key(t *schema.Table, at tree.Cursor) []*lang.Expr {
 	}
 	exprs := make([]*lang.Expr, len(parts))
 	for i, part := range parts {
-		exprs[i] = c.expr(part, &t.Columns[t.Key[i]].Type)
+		want := t.Columns[t.Key[i]].Type
+		want.Nullable = optional && c.env.Version() >= lang.UpkeepVersion
+		exprs[i] = c.expr(part, &want)
 	}
 	return exprs
 }

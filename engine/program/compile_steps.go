@@ -14,7 +14,7 @@ func (c *compiler) getStep(body tree.Cursor, name string) step {
 	}
 	s := &getStep{at: name, optional: body.Field("optional").Flag()}
 	s.table = c.table(body)
-	s.key = c.key(s.table, body.Field("key"))
+	s.key = c.key(s.table, body.Field("key"), s.optional)
 	s.as = c.as(body, s.table, s.optional)
 	return s
 }
@@ -25,7 +25,7 @@ func (c *compiler) deleteStep(body tree.Cursor, name string) step {
 	}
 	s := &deleteStep{at: name, optional: body.Field("optional").Flag()}
 	s.table = c.table(body)
-	s.key = c.key(s.table, body.Field("key"))
+	s.key = c.key(s.table, body.Field("key"), s.optional)
 	s.as = c.as(body, s.table, s.optional)
 	return s
 }
@@ -56,7 +56,7 @@ func (c *compiler) setStep(body tree.Cursor, name string, upsert bool) step {
 	if s.table == nil {
 		return nil
 	}
-	s.key = c.key(s.table, body.Field("key"))
+	s.key = c.key(s.table, body.Field("key"), false)
 	row := lang.Type{Kind: lang.KObject, Object: s.table.RowType, Nullable: upsert}
 	set := body.Field("set")
 	given, repeated := c.columns(s.table, set, &lang.Var{Name: "row", Type: row, Slot: schema.RowSlot}, true)
@@ -89,6 +89,8 @@ func (c *compiler) columns(t *schema.Table, at tree.Cursor, row *lang.Var, set b
 			e.Value.Fail(tree.Invalid, "the table %s has no column %q; %s", t.Name, e.Key, listed("columns", t.RowType.Shape.Fields[:len(t.Columns)]))
 		case set && t.IsKey(i):
 			e.Value.Fail(tree.Invalid, "the column %q is part of the key of %s and can't be set; delete the row and insert another", e.Key, t.Name)
+		case set && t.Columns[i].Computed != nil:
+			e.Value.Fail(tree.Invalid, "the column %q of %s is computed and can't be set; set the columns that it uses", e.Key, t.Name)
 		case given[i] != nil:
 			repeated = append(repeated, assignment{i, c.exprWith(e.Value, row, &t.Columns[i].Type)})
 		default:
@@ -159,12 +161,12 @@ func (c *compiler) ifStep(body tree.Cursor, name string, depth int) step {
 	s.expr = c.expr(body.Field("expr"), &lang.Type{Kind: lang.KBool})
 	before := c.bound
 	s.then = c.steps(body.Field("then"), name+".then", depth+1)
-	then := c.bound
+	then, ended := c.bound, c.ended
 	defer c.texts.branch(then[len(before):])()
 	c.bound = before
 	s.otherwise = c.steps(body.Field("else"), name+".else", depth+1)
 	another := c.bound
-	c.bound = before
+	c.bound, c.ended = before, c.ended && ended
 	c.join(then, another)
 	return s
 }
@@ -191,7 +193,7 @@ func (c *compiler) expectStep(body tree.Cursor, name string) step {
 	}
 	s := &expectStep{at: name}
 	s.table = c.table(body)
-	s.key = c.key(s.table, body.Field("key"))
+	s.key = c.key(s.table, body.Field("key"), false)
 	s.revision = c.expr(body.Field("revision"), &lang.Type{Kind: lang.KInt})
 	return s
 }

@@ -140,7 +140,7 @@ func (c *Compiled) compileProcedure(name string, at tree.Cursor, tx lang.TxScope
 	if parts := at.Field("parts"); c.env.Version() >= lang.ApplicationsVersion && parts.Here() && !parts.Flag() {
 		p.NoPart = name
 	}
-	p.returns = at.Field("return").Here()
+	p.returns = at.Field("return").Here() || p.returnsEarly
 	return p
 }
 

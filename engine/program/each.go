@@ -1,6 +1,7 @@
 package program
 
 import (
+	"slices"
 	"strconv"
 
 	"lockstep/engine/lang"
@@ -9,20 +10,43 @@ import (
 	"lockstep/engine/value"
 )
 
-// eachStep runs steps once for each element of a list, in order.
+// eachStep runs steps once for each element of a list or each row of a range, in order.
 type eachStep struct {
 	at        string
 	in        *lang.Expr
+	rows      *scanStep // instead of in
 	as, index int
 	do        []step
 	collect   *lang.Expr // nil: no results are collected
 	into      int
 }
 
-func (s *eachStep) run(r *run) (*Abort, error) {
+// rounds is what the rounds of a loop have collected.
+type rounds struct {
+	values []value.Value
+	size   value.Size
+}
+
+func (s *eachStep) run(r *run) (abort *Abort, err error) {
 	if abort := r.begin(s.at); abort != nil {
 		return abort, nil
 	}
+	done := rounds{size: value.Size{Nodes: 1, Depth: 1}}
+	if s.rows != nil {
+		abort, err = s.overRows(r, &done)
+	} else {
+		abort, err = s.overList(r, &done)
+	}
+	if abort != nil || err != nil && err != errBreak {
+		return abort, err
+	}
+	if s.into >= 0 {
+		r.f.Slots[s.into] = value.OfList(done.values)
+	}
+	return nil, nil
+}
+
+func (s *eachStep) overList(r *run, done *rounds) (*Abort, error) {
 	list, fault := s.in.Eval(r.f)
 	if fault != nil {
 		return faulted(s.at, fault), nil
@@ -30,36 +54,52 @@ func (s *eachStep) run(r *run) (*Abort, error) {
 	if list.Kind() != value.List {
 		return faulted(s.at, notAList(list)), nil
 	}
-	var collected []value.Value
-	size := value.Size{Nodes: 1, Depth: 1}
 	for i, e := range list.Elems() {
-		if fault := r.f.Meter.Charge(stepCost); fault != nil {
-			return faulted(s.at, fault), nil
+		if abort, err := s.round(r, i, e, done); abort != nil || err != nil {
+			return abort, err
 		}
-		r.f.Slots[s.as] = e
-		if s.index >= 0 {
-			r.f.Slots[s.index] = value.OfInt(int64(i))
-		}
-		if abort, err := r.steps(s.do); abort != nil || err != nil {
-			return abort.atPosition(i), err
-		}
-		if s.collect == nil {
-			continue
-		}
-		v, fault := s.collect.Eval(r.f)
-		if fault != nil {
-			return faulted(s.at, fault).atPosition(i), nil
-		}
-		part := v.Size()
-		size.Nodes, size.Bytes, size.Depth = size.Nodes+part.Nodes, size.Bytes+part.Bytes, max(size.Depth, part.Depth+1)
-		if size.TooLarge() {
-			return tooLarge(s.at), nil
-		}
-		collected = append(collected, v)
 	}
-	if s.into >= 0 {
-		r.f.Slots[s.into] = value.OfList(collected)
+	return nil, nil
+}
+
+func (s *eachStep) overRows(r *run, done *rounds) (abort *Abort, err error) {
+	l, abort := r.beginRows(s.rows)
+	r.loops = append(r.loops, l)
+	for i := 0; abort == nil && err == nil; i++ {
+		var row value.Value
+		if row, abort, err = l.next(); abort != nil || err != nil || row.IsNull() {
+			break
+		}
+		abort, err = s.round(r, i, row, done)
 	}
+	r.loops = slices.Delete(r.loops, len(r.loops)-1, len(r.loops))
+	return abort, err
+}
+
+func (s *eachStep) round(r *run, i int, element value.Value, done *rounds) (*Abort, error) {
+	if fault := r.f.Meter.Charge(stepCost); fault != nil {
+		return faulted(s.at, fault), nil
+	}
+	r.f.Slots[s.as] = element
+	if s.index >= 0 {
+		r.f.Slots[s.index] = value.OfInt(int64(i))
+	}
+	switch abort, err := r.steps(s.do); {
+	case err == errContinue:
+		return nil, nil
+	case abort != nil || err != nil || s.collect == nil:
+		return abort.atPosition(i), err
+	}
+	v, fault := s.collect.Eval(r.f)
+	if fault != nil {
+		return faulted(s.at, fault).atPosition(i), nil
+	}
+	part, size := v.Size(), &done.size
+	size.Nodes, size.Bytes, size.Depth = size.Nodes+part.Nodes, size.Bytes+part.Bytes, max(size.Depth, part.Depth+1)
+	if size.TooLarge() {
+		return tooLarge(s.at), nil
+	}
+	done.values = append(done.values, v)
 	return nil, nil
 }
 
@@ -74,7 +114,11 @@ func notAList(v value.Value) *lang.Fault {
 // eachStep compiles a loop. Names that its steps bind are in scope only within the steps
 // and in collect.
 func (c *compiler) eachStep(body tree.Cursor, name string, depth int) step {
-	if !body.Object([]string{"in", "as"}, "index", "do", "collect", "into") {
+	source := "in"
+	if c.env.Version() >= lang.UpkeepVersion && body.Field("scan").Here() {
+		source = "scan"
+	}
+	if !body.Object([]string{source, "as"}, "index", "do", "collect", "into") {
 		return nil
 	}
 	do, collect, into := body.Field("do"), body.Field("collect"), body.Field("into")
@@ -84,12 +128,22 @@ func (c *compiler) eachStep(body tree.Cursor, name string, depth int) step {
 	case collect.Here() != into.Here():
 		body.Fail(tree.Malformed, "collect says what is collected and into the name of the list: each needs the other")
 	}
-	s := &eachStep{at: name, in: c.expr(body.Field("in"), nil), as: noSlot, index: noSlot, into: noSlot}
+	s, element := &eachStep{at: name, as: noSlot, index: noSlot, into: noSlot}, lang.Type{Kind: lang.KJSON}
+	if at := body.Field(source); source == "in" {
+		s.in = c.expr(at, nil)
+		element = c.elementType(at, s.in)
+	} else if at.Object([]string{"table"}, rangeFields()...) {
+		if s.rows = c.rangeOf(at, name); s.rows != nil {
+			element = lang.Type{Kind: lang.KObject, Object: s.rows.table.RowType}
+		}
+	}
 	before := c.bound
-	s.as = c.bindText(body.Field("as"), c.elementType(body.Field("in"), s.in))
+	s.as = c.bindText(body.Field("as"), element)
 	c.texts.bindElement(body)
 	s.index = c.bindText(body.Field("index"), lang.Type{Kind: lang.KInt})
+	c.loops++
 	s.do = c.steps(do, name+".do", depth+1)
+	c.loops, c.ended = c.loops-1, false
 	s.collect = c.expr(collect, nil)
 	c.bound = before
 	elem := lang.Type{Kind: lang.KJSON} // if the expression has an error

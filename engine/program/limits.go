@@ -47,6 +47,7 @@ const (
 	readCost      = 40
 	writeCost     = 120
 	seekCost      = 3_000 // for each scan, without its rows
+	nearSeekCost  = 200   // for each scan of a series, from lang.UpkeepVersion on: they share an iterator
 	indexRowCost  = 100   // for each row that a scan finds through an index
 	scanRowCost   = 10    // for each row that a scan finds in key order
 	bytesPerUnit  = 16    // bytes of a row for one unit

@@ -172,11 +172,7 @@ func (p *Program) RunWith(f *lang.Frame, st State, lim *Limits, x Extras) (value
 	if x.Trace != nil {
 		x.Trace.begin(p)
 	}
-	abort, err := r.all(p)
-	var result value.Value
-	if abort == nil && err == nil && p.result != nil {
-		result, abort = r.result(p.result)
-	}
+	result, abort, err := r.all(p)
 	if x.Trace != nil {
 		x.Trace.end(r)
 	}

@@ -310,6 +310,9 @@ type document struct {
 	params, steps, result, types jsontext.Value
 	batch                        jsontext.Value // of an import
 	over, textTypes              jsontext.Value
+
+	body     jsontext.Value
+	expanded *tree.Node // the steps and the return that the body has become
 }
 
 // document splits a document into its fields and checks their types.
@@ -345,6 +348,9 @@ func (p *parser) document(raw []byte, mayHaveID bool) (document, *Refusal) {
 	if _, err := p.dec.ReadToken(); !errors.Is(err, io.EOF) {
 		return d, refusal(CodeMalformed, "", "something follows after the end of the document")
 	}
+	if refusal := d.expand(); refusal != nil {
+		return d, refusal
+	}
 	return d, d.shape()
 }
 
@@ -376,6 +382,8 @@ func (d *document) field(name string, v jsontext.Value, mayHaveID bool) *Refusal
 		d.textTypes, wanted, what = v, '{', "an object"
 	case "steps":
 		d.steps, wanted, what = v, '[', "a list of steps"
+	case "body":
+		d.body, wanted, what = v, '"', "text"
 	case "return":
 		d.result = v
 	case "over":
@@ -389,7 +397,7 @@ func (d *document) field(name string, v jsontext.Value, mayHaveID bool) *Refusal
 		}
 		d.batch, wanted, what = v, '{', "an object"
 	default:
-		return refusal(CodeMalformed, "/"+escapePointer(name), "unknown field "+quote(name)+"; known here: id, procedure, params, steps, return, types")
+		return refusal(CodeMalformed, "/"+escapePointer(name), "unknown field "+quote(name)+"; known here: id, procedure, params, body, steps, return, types")
 	}
 	if wanted != 0 && v.Kind() != wanted {
 		return refusal(CodeMalformed, "/"+name, what+" is wanted here, not "+kindText(v.Kind()))

@@ -132,6 +132,7 @@ func (c *Compiled) inlineDocument(doc document, tx lang.TxScope) (program *Progr
 		schema.HintLanguage(refused.problems, c.Language)
 		for i, p := range refused.problems {
 			refused.Errors[i].Detail = p.Detail
+			doc.placeInBody(p, &refused.Errors[i])
 		}
 		refused.summarize()
 	}

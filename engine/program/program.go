@@ -43,6 +43,8 @@ type Program struct {
 	depth   int  // of the calls below it
 	returns bool // it is a procedure with a return, even a wrong one
 
+	returnsEarly bool // a return step has a value
+
 	namesRows bool // aborts name positions and values: see culprit.go
 
 	warnings []schema.Problem // those that need the types of expressions

@@ -135,7 +135,11 @@ func (d *deletion) follow(f *schema.ForeignKey, i int) (*Abort, error) {
 
 // someReferring returns the rows that refer to a key and that choose wants. That also gets their number so far.
 func (d *deletion) someReferring(f *schema.ForeignKey, key []value.Value, choose func(row value.Value, found int) (wanted, enough bool)) (rows []value.Value, abort *Abort, err error) {
-	if fault := d.f.Meter.Charge(seekCost); fault != nil {
+	cost := uint64(nearSeekCost)
+	if f.Table.Language() < lang.UpkeepVersion {
+		cost = seekCost
+	}
+	if fault := d.f.Meter.Charge(cost); fault != nil {
 		return nil, faulted(d.at, fault), nil
 	}
 	err = d.st.Referring(f, key, func(row value.Value) bool {

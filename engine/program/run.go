@@ -24,7 +24,9 @@ type run struct {
 	st  State
 	lim *Limits
 
-	calls callStack
+	calls    callStack
+	loops    []*rowLoop  // that are running
+	returned value.Value // by a return step
 
 	extras  Extras    // of a query
 	paged   *scanStep // the scan that extras.Page applies to, nil if none
@@ -62,12 +64,18 @@ func (r *run) resetFields(n int) []value.Value {
 	return r.fields
 }
 
-// all executes a program without its return expression.
-func (r *run) all(p *Program) (*Abort, error) {
+// all executes a program.
+func (r *run) all(p *Program) (result value.Value, abort *Abort, err error) {
 	if r.f.Slots[schema.ParamsSlot].TooLarge() {
-		return tooLarge("params"), nil
+		return result, tooLarge("params"), nil
 	}
-	return r.steps(p.steps)
+	switch abort, err = r.steps(p.steps); {
+	case err == errReturn:
+		return r.takeResult(), nil, nil
+	case abort == nil && err == nil && p.result != nil:
+		result, abort = r.result("return", p.result)
+	}
+	return result, abort, err
 }
 
 // steps executes a list of steps.
@@ -99,15 +107,14 @@ func faulted(at string, fault *lang.Fault) *Abort {
 	return &Abort{Code: fault.Code(), Step: at, Message: clip(fault.Message()), Fault: fault}
 }
 
-// result evaluates the return expression.
-func (r *run) result(x *lang.Expr) (value.Value, *Abort) {
-	const at = "return"
+// result evaluates a return expression.
+func (r *run) result(at string, x *lang.Expr) (value.Value, *Abort) {
 	v, fault := x.Eval(r.f)
 	if fault != nil {
-		return v, faulted(at, fault)
+		return value.Value{}, faulted(at, fault)
 	}
 	if v.TooLarge() {
-		return v, tooLarge(at)
+		return value.Value{}, tooLarge(at)
 	}
 	return v, nil
 }
@@ -213,6 +220,11 @@ func (r *run) write(at string, t *schema.Table, key, fields []value.Value, old v
 			return abort, nil
 		}
 	}
+	if len(t.Computed) > 0 || t.Partial {
+		if abort := r.compute(at, t, fields, old); abort != nil {
+			return abort, nil
+		}
+	}
 	row := r.f.Arena.Object(t.RowType.Shape, fields)
 	if row.TooLarge() {
 		return tooLarge(at), nil
@@ -222,6 +234,9 @@ func (r *run) write(at string, t *schema.Table, key, fields []value.Value, old v
 	}
 	if abort := r.check(at, t, row); abort != nil {
 		return abort, nil
+	}
+	if len(r.loops) > 0 && old.IsNull() {
+		r.inserted(t, key)
 	}
 	abort, err := r.st.Put(t, key, row, old)
 	if abort != nil {

@@ -48,15 +48,9 @@ func (s *scanStep) run(r *run) (*Abort, error) {
 	if s.count && (s.countAll || r.lim.Query > 0) {
 		g.limit = math.MaxInt // counting needs no memory, and the budget limits it
 	}
-	if s.limit != nil {
-		n, fault := s.limit.Eval(r.f)
-		if fault != nil {
-			return faulted(s.at, fault), nil
-		}
-		if n.Int() < 1 || n.Int() > MaxScanLimit {
-			return &Abort{Code: CodeEvaluationError, Step: s.at, Message: "the limit is " + strconv.FormatInt(n.Int(), 10) + "; it is a number from 1 to " + strconv.Itoa(MaxScanLimit)}, nil
-		}
-		g.limit = int(n.Int())
+	var abort *Abort
+	if g.limit, abort = s.limitOr(r, g.limit); abort != nil {
+		return abort, nil
 	}
 	if fault := r.f.Meter.Charge(seekCost); fault != nil {
 		return faulted(s.at, fault), nil
@@ -83,6 +77,21 @@ func (s *scanStep) run(r *run) (*Abort, error) {
 		r.f.Slots[s.as] = value.OfList(g.rows)
 	}
 	return nil, nil
+}
+
+// limitOr evaluates the limit, if there is one.
+func (s *scanStep) limitOr(r *run, none int) (int, *Abort) {
+	if s.limit == nil {
+		return none, nil
+	}
+	n, fault := s.limit.Eval(r.f)
+	if fault != nil {
+		return 0, faulted(s.at, fault)
+	}
+	if n.Int() < 1 || n.Int() > MaxScanLimit {
+		return 0, &Abort{Code: CodeEvaluationError, Step: s.at, Message: "the limit is " + strconv.FormatInt(n.Int(), 10) + "; it is a number from 1 to " + strconv.Itoa(MaxScanLimit)}
+	}
+	return int(n.Int()), nil
 }
 
 // bounds evaluates prefix, from and to, in this order.
@@ -151,7 +160,8 @@ func (g *collector) visit(row value.Value) bool {
 	return !g.full || g.run.lim.Query > 0 && g.limit > 1
 }
 
-func (g *collector) take(row value.Value) *Abort {
+// charge counts a row that the scan has found.
+func (g *collector) charge(row value.Value) *Abort {
 	r, s := g.run, g.step
 	if abort := r.countRow(s.at); abort != nil {
 		return abort
@@ -162,6 +172,14 @@ func (g *collector) take(row value.Value) *Abort {
 	}
 	if fault := r.f.Meter.Charge(cost + uint64(rowBytes(row))/bytesPerUnit); fault != nil {
 		return faulted(s.at, fault)
+	}
+	return nil
+}
+
+func (g *collector) take(row value.Value) *Abort {
+	r, s := g.run, g.step
+	if abort := g.charge(row); abort != nil {
+		return abort
 	}
 	if s.where != nil {
 		r.f.Slots[schema.RowSlot] = row
@@ -190,7 +208,7 @@ func (g *collector) take(row value.Value) *Abort {
 
 // scanStep compiles a scan.
 func (c *compiler) scanStep(body tree.Cursor, name string) step {
-	fields := []string{"index", "prefix", "from", "to", "where", "order", "limit", "as", "count"}
+	fields := append(rangeFields(), "as", "count")
 	declares := c.env.Version() >= lang.UpkeepVersion
 	if declares {
 		fields = append(fields, "partial")
@@ -201,8 +219,31 @@ func (c *compiler) scanStep(body tree.Cursor, name string) step {
 	if partial := body.Field("partial"); declares && partial.Flag() && !body.Field("limit").Here() {
 		partial.Fail(tree.Invalid, "partial says that the rows up to the limit are enough; add a limit")
 	}
+	s := c.rangeOf(body, name)
+	if s == nil {
+		return nil
+	}
+	row := lang.Type{Kind: lang.KObject, Object: s.table.RowType}
+	if as := body.Field("as"); as.Here() {
+		t := lang.Type{Kind: lang.KList, Elem: &row}
+		if s.count {
+			t = lang.Type{Kind: lang.KInt}
+		}
+		if bound, ok := as.Text(); ok {
+			s.as = c.bind(as, bound, t)
+		}
+	}
+	return s
+}
+
+func rangeFields() []string {
+	return []string{"index", "prefix", "from", "to", "where", "order", "limit"}
+}
+
+// rangeOf compiles what a scan and a loop over a table have in common. It returns nil without a table.
+func (c *compiler) rangeOf(body tree.Cursor, name string) *scanStep {
 	c.scans = true
-	s := &scanStep{at: name, table: c.table(body), count: body.Field("count").Flag(), countAll: c.env.Version() >= lang.TypedVersion}
+	s := &scanStep{at: name, table: c.table(body), count: body.Field("count").Flag(), as: noSlot, countAll: c.env.Version() >= lang.TypedVersion}
 	if s.table == nil {
 		return nil
 	}
@@ -215,16 +256,6 @@ func (c *compiler) scanStep(body tree.Cursor, name string) step {
 	s.where = c.exprWith(body.Field("where"), &lang.Var{Name: "row", Type: row, Slot: schema.RowSlot}, &lang.Type{Kind: lang.KBool})
 	s.desc = c.order(body.Field("order"))
 	s.limit = c.scanLimit(body.Field("limit"))
-	s.as = noSlot
-	if as := body.Field("as"); as.Here() {
-		t := lang.Type{Kind: lang.KList, Elem: &row}
-		if s.count {
-			t = lang.Type{Kind: lang.KInt}
-		}
-		if bound, ok := as.Text(); ok {
-			s.as = c.bind(as, bound, t)
-		}
-	}
 	return s
 }
 

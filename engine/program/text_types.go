@@ -107,6 +107,13 @@ func (v *conversions) bind(name string, expr tree.Cursor) {
 	}
 }
 
+// assign describes a variable that gets another value.
+func (v *conversions) assign(name string, expr tree.Cursor) {
+	if v != nil {
+		v.Vars[name] = v.Either(v.Vars[name], v.of[expr.Node])
+	}
+}
+
 // bindElement describes the name of a loop's elements.
 func (v *conversions) bindElement(each tree.Cursor) {
 	if v != nil {

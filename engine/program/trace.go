@@ -98,7 +98,7 @@ func (r *run) traced(list []step) (*Abort, error) {
 		r.matched = 0
 		journal.begin(r, s)
 		abort, err := s.run(r)
-		journal.end(r, r.f.Meter.Used-cost, abort == nil && err == nil)
+		journal.end(r, r.f.Meter.Used-cost, abort == nil && (err == nil || isJump(err)))
 		t.Runs++
 		t.RowsRead += rows - max(r.lim.Rows, 0)
 		t.Cost += r.f.Meter.Used - cost
@@ -143,7 +143,16 @@ func planOf(s step) StepTrace {
 	case *ifStep:
 		return StepTrace{Step: s.at, Kind: "if"}
 	case *eachStep:
-		return StepTrace{Step: s.at, Kind: "each"}
+		t := StepTrace{Step: s.at}
+		if s.rows != nil {
+			t = s.rows.plan()
+		}
+		t.Kind, t.Returned = "each", nil
+		return t
+	case *assignStep:
+		return StepTrace{Step: s.at, Kind: s.kind}
+	case *jumpStep:
+		return StepTrace{Step: s.at, Kind: s.jump.Error()}
 	case *callStep:
 		return StepTrace{Step: s.at, Kind: "call"}
 	case *emitStep:
@@ -199,7 +208,7 @@ func (s *scanStep) hint(t *StepTrace) string {
 	}
 	read := fmt.Sprintf("%d rows were read for %d", t.RowsRead, *t.Returned)
 	for _, x := range s.table.Indexes {
-		if x != s.index && slices.Contains(compared, s.table.Columns[x.Columns[0]].Name) {
+		if x != s.index && x.Where == nil && slices.Contains(compared, s.table.Columns[x.Columns[0]].Name) {
 			return read + "; the index " + x.Name + " begins with " + s.table.Columns[x.Columns[0]].Name + ": scan by it, with a prefix or a range"
 		}
 	}

@@ -129,6 +129,8 @@ func boundBy(s step) (slots []int, written *schema.Table) {
 		slots = []int{s.as}
 	case *eachStep:
 		slots = []int{s.into}
+	case *assignStep:
+		slots = []int{s.slot}
 	case *letStep:
 		for _, b := range s.names {
 			slots = append(slots, b.slot)

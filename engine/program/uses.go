@@ -124,6 +124,9 @@ func usesOf(list []step, into []Use) []Use {
 		case *ifStep:
 			into = usesOf(s.otherwise, usesOf(s.then, into))
 		case *eachStep:
+			if s.rows != nil {
+				add(s.at, s.rows.table, false)
+			}
 			into = usesOf(s.do, into)
 		}
 	}

@@ -32,6 +32,10 @@ func Warnings(c *Compiled) []schema.Problem {
 		for _, col := range t.Value.Field("columns").Entries() {
 			fresh().expressions(col.Value.Field("default"), lang.Claim{})
 			fresh().expressions(col.Value.Field("from"), lang.Claim{})
+			fresh(c.rowOf(t.Key)...).expressions(col.Value.Field("computed"), lang.Claim{})
+		}
+		for _, x := range t.Value.Field("indexes").Entries() {
+			fresh(c.rowOf(t.Key)...).expressions(x.Value.Field("where"), lang.Claim{})
 		}
 		fresh(c.rowOf(t.Key)...).expressions(t.Value.Field("checks"), lang.Claim{})
 	}
@@ -53,7 +57,7 @@ func Warnings(c *Compiled) []schema.Problem {
 		r := fresh(lang.Var{Name: "params", Type: lang.Type{Kind: lang.KObject, Object: p.ParamsType}})
 		known := r.steps(at.Field("steps"), lang.Claim{})
 		r.expressions(at.Field("return"), known)
-		givesNull[p] = r.MayBeNull(written(at.Field("return")), known)
+		givesNull[p] = r.returnsNull || r.MayBeNull(written(at.Field("return")), known) || p.returnsEarly && p.result == nil && p.ResultType.Nullable
 		scans.of(p)
 		addAll(&ps, p.warnings)
 	}
@@ -100,6 +104,8 @@ type review struct {
 	lang.Inspector
 	schema    *Compiled
 	givesNull map[*Program]bool // unlike the type of a result, this knows what the procedure has checked
+
+	returnsNull bool // a return step may
 }
 
 // written returns a name, an expression or a literal as text; empty if it is missing.
@@ -122,7 +128,7 @@ func (c *Compiled) calledBy(body tree.Cursor) *Program {
 func (r *review) expressions(at tree.Cursor, known lang.Claim) {
 	if at.Here() && at.Node.Kind == tree.String && !lang.IsColumnName(at.Node.Text) {
 		for _, p := range r.Inspect(at.Node.Text, known) {
-			at.FailAt(tree.Invalid, p.Message+"; "+p.Hint, p.Snippet)
+			at.Report(tree.Problem{Fault: tree.Invalid, Detail: p.Message + "; " + p.Hint, Snippet: p.Snippet, Within: tree.Within{Line: p.Line, Column: p.Column}})
 		}
 	}
 	for _, e := range at.Elements() {
@@ -161,8 +167,20 @@ func (r *review) step(kind string, body tree.Cursor, known lang.Claim) (learned 
 	case "each":
 		r.expressions(body.Field("in"), known)
 		r.DeclareElement(written(body.Field("as")), written(body.Field("in")))
+		for _, row := range r.schema.rowOf(written(body.Field("scan").Field("table"))) {
+			r.plainStep("scan", body.Field("scan"), known)
+			r.Declare(written(body.Field("as")), row.Type)
+		}
 		r.expressions(body.Field("collect"), known.And(r.steps(body.Field("do"), known)))
 		r.Declare(written(body.Field("into")), lang.Type{Kind: lang.KList})
+	case "var", "assign": // nothing stays known about a variable
+		r.expressions(body.Field("value"), known)
+		r.Declare(written(body.Field("name")), lang.Type{Kind: lang.KJSON})
+	case "break", "continue", "return":
+		result := body.Field("value")
+		r.expressions(result, known)
+		r.returnsNull = r.returnsNull || kind == "return" && (!result.Here() || written(result) == "null" || r.MayBeNull(written(result), known))
+		return lang.Claim{}.Not() // no run goes on from here
 	default:
 		r.plainStep(kind, body, known)
 	}

@@ -39,7 +39,7 @@ func (s *scanReview) of(p *Program) *flow {
 }
 
 func (s *scanReview) follow(program tree.Cursor, params []Param) *flow {
-	f := &flow{scanReview: s, names: map[string]origins{}, loops: map[string]string{}}
+	f := &flow{scanReview: s, names: map[string]origins{}, loops: map[string]string{}, result: origins{}}
 	for _, param := range params {
 		if param.Type.Kind >= lang.KJSON { // a scalar can't hold rows
 			f.names["params."+param.Name] = origins{param.Name: {}}
@@ -47,7 +47,7 @@ func (s *scanReview) follow(program tree.Cursor, params []Param) *flow {
 	}
 	f.steps(program.Field("steps"))
 	f.totalsAt(program.Field("return"), false)
-	f.result = f.from(program.Field("return"))
+	maps.Copy(f.result, f.from(program.Field("return")))
 	return f
 }
 
@@ -89,6 +89,12 @@ func (f *flow) step(kind string, body tree.Cursor) (writes bool) {
 		for _, e := range body.Entries() {
 			f.names[e.Key] = f.from(e.Value)
 		}
+	case "var", "assign":
+		name := written(body.Field("name"))
+		f.names[name] = f.originsOf([]string{name})
+		maps.Copy(f.names[name], f.from(body.Field("value")))
+	case "return":
+		maps.Copy(f.result, f.from(body.Field("value")))
 	case "if":
 		before := maps.Clone(f.names)
 		writes = f.steps(body.Field("then"))
@@ -105,6 +111,9 @@ func (f *flow) step(kind string, body tree.Cursor) (writes bool) {
 		}
 	case "each":
 		over := f.from(body.Field("in"))
+		if scan := body.Field("scan"); scan.Here() && f.totals == nil && f.unbounded(scan) && !leaves(body.Field("do")) {
+			over[scan.Path.String()] = scan
+		}
 		if writes = f.steps(body.Field("do")); writes && f.totals == nil {
 			f.drives(over, body.Path.String())
 		}
@@ -118,6 +127,13 @@ func (f *flow) step(kind string, body tree.Cursor) (writes bool) {
 		return true
 	}
 	return writes
+}
+
+// leaves reports whether the steps of a loop may end it early.
+func leaves(steps tree.Cursor) bool {
+	return slices.ContainsFunc(steps.Elements(), func(step tree.Cursor) bool {
+		return step.Field("break").Here() || step.Field("return").Here() || leaves(step.Field("if").Field("then")) || leaves(step.Field("if").Field("else"))
+	})
 }
 
 func (f *flow) call(body tree.Cursor) (writes bool) {

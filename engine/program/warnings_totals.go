@@ -82,6 +82,9 @@ func (f *flow) accumulates(step tree.Cursor) bool {
 		return slices.ContainsFunc(outline.Reads, wanted)
 	}
 	body := step.Entries()[0].Value
+	if step.Field("assign").Here() {
+		return reads(body.Field("value"), func(name string) bool { return name == written(body.Field("name")) })
+	}
 	return !slices.ContainsFunc(body.Field("key").Elements(), func(part tree.Cursor) bool {
 		return reads(part, func(name string) bool { return !strings.HasPrefix(name, "params.") })
 	}) && slices.ContainsFunc(body.Field("set").Entries(), func(e tree.Entry) bool {

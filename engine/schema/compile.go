@@ -49,6 +49,14 @@ func countExpressions(tables []tree.Entry, env *lang.Env) (n, size int) {
 			if x := col.Value.Field("from"); x.Here() && env.Version() >= lang.EvolutionVersion {
 				n, size = n+1, size+len(x.Node.Text)
 			}
+			if x := col.Value.Field("computed"); x.Here() && env.Version() >= lang.UpkeepVersion {
+				n, size = n+1, size+len(x.Node.Text)
+			}
+		}
+		for _, index := range t.Value.Field("indexes").Entries() {
+			if x := index.Value.Field("where"); x.Here() && env.Version() >= lang.UpkeepVersion {
+				n, size = n+1, size+len(x.Node.Text)
+			}
 		}
 		for _, check := range t.Value.Field("checks").Elements() {
 			n++
@@ -82,6 +90,7 @@ func compileTable(name string, c tree.Cursor, env *lang.Env) *Table {
 	t.RowType = rowType(t)
 	t.listRules(c.Field("columns"))
 	compileKey(t, c.Field("key"))
+	compileComputed(t, c.Field("columns"), env)
 	compileIndexes(t, c.Field("indexes"), env)
 	compileExpiry(t, expires)
 	compileChecks(t, c.Field("checks"), env)
@@ -163,10 +172,17 @@ func compileIndexes(t *Table, c tree.Cursor, env *lang.Env) {
 		c.Fail(tree.Invalid, "%d indexes; a table has at most %d", n, MaxIndexes)
 		return
 	}
+	optional := Renamable(env, "unique")
+	if env.Version() >= lang.UpkeepVersion {
+		optional = append(optional, "where")
+	}
 	for _, e := range c.Entries() {
-		if Name(e.Value, "index", e.Key) && e.Value.Object([]string{"columns"}, Renamable(env, "unique")...) {
+		if Name(e.Value, "index", e.Key) && e.Value.Object([]string{"columns"}, optional...) {
 			columns := columnList(t, e.Value.Field("columns"), "index")
-			t.Indexes = append(t.Indexes, &Index{Name: e.Key, RenamedFrom: OldName(e.Value.Node), Columns: columns, Unique: e.Value.Field("unique").Flag()})
+			x := &Index{Name: e.Key, RenamedFrom: OldName(e.Value.Node), Columns: columns, Unique: e.Value.Field("unique").Flag()}
+			x.Where = compileFormula(t, e.Value.Field("where"), env, &lang.Type{Kind: lang.KBool}, true)
+			x.Simple = comparisons(t, x.Where, env)
+			t.Indexes, t.Partial = append(t.Indexes, x), t.Partial || x.Where != nil
 		}
 	}
 }

@@ -30,7 +30,7 @@ func columnFields(env *lang.Env) []string {
 		fields = append(fields, "references", "on_delete", "one_of", "sequence", "scale")
 	}
 	if env.Version() >= lang.UpkeepVersion {
-		fields = append(fields, "again")
+		fields = append(fields, "again", "computed")
 	}
 	return fields
 }
@@ -129,7 +129,7 @@ func (e *evolution) remedy(t *Table, col, was *Column) (text, example string) {
 	return " without converting its values; add a field such as from: ", `"` + example + `"`
 }
 
-// Conversion computes a column from a row of the previous schema.
+// Conversion computes a column from a row of the previous schema. A column with Computed needs the new row instead of Eval.
 type Conversion struct {
 	Column *Column
 
@@ -144,6 +144,9 @@ func conversions(old *Schema, t *Table) (list []Conversion) {
 		col := &t.Columns[i]
 		at, ok := before.Predecessor(col)
 		switch {
+		case col.ID >= first && col.Computed != nil:
+			list = append(list, Conversion{Column: col, replaces: -1})
+			continue
 		case col.ID < first || !ok && col.from.text == "":
 			continue
 		case !ok:
@@ -160,6 +163,9 @@ func conversions(old *Schema, t *Table) (list []Conversion) {
 
 // Place returns the field of its table's definition that causes the conversion.
 func (c *Conversion) Place() string {
+	if c.Column.Computed != nil {
+		return "columns." + c.Column.Name + ".computed"
+	}
 	if c.expr == nil {
 		return "columns." + c.Column.Name + ".scale"
 	}

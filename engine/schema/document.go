@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"sync/atomic"
 
+	"lockstep/engine/schema/body"
 	"lockstep/engine/schema/tree"
 	"lockstep/engine/zone"
 )
@@ -48,6 +49,9 @@ func ParseFile(name string, src []byte) (*Document, []Problem) {
 	default:
 		checkSections(root, Sections(), &ps)
 		generated = name == "" && !bytes.ContainsAny(bytes.TrimSpace(src), "\r\n")
+	}
+	for _, procedure := range tree.Root(root, &ps).Field("procedures").Entries() {
+		body.Expand(procedure.Value)
 	}
 	if !ps.None() {
 		return nil, ps.List()

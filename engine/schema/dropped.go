@@ -151,7 +151,7 @@ func DecodeDropped(src []byte) (Dropped, error) {
 	d.Table = l.Tables[0]
 	if definition, annex, annexed := strings.Cut(d.definition, string(rune(annexMark))); annexed {
 		in := record.NewDecoder([]byte(annex))
-		for range in.UpTo(MaxChecks) {
+		for range in.UpTo(MaxChecks + 1) {
 			d.bases = append(d.bases, in.Text())
 		}
 		var rest Document

@@ -2,7 +2,9 @@ package schema
 
 import (
 	"crypto/sha256"
+	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"lockstep/engine/lang"
@@ -20,12 +22,42 @@ func basis(k *Check) string {
 	return string(sum[:])
 }
 
+// basisOfAll is like basis for the formulas of a table. It follows those of its checks.
+func basisOfAll(formulas []*Formula) string {
+	h := sha256.New()
+	for _, f := range formulas {
+		h.Write([]byte(f.expr.Functions() + "\x00"))
+	}
+	return string(h.Sum(nil))
+}
+
+// keepsFormulas returns an error if the stored results of a dropped table's formulas may be out of date.
+func (s *Schema) keepsFormulas(d *Dropped, definition *tree.Node) error {
+	if len(d.bases) <= len(itemsOf(definition, "checks")) {
+		return nil
+	}
+	if t := compileTable(d.Table.Name, tree.Root(definition, new(tree.Problems)), s.Env); t != nil {
+		formulas := t.formulas()
+		zoned := slices.ContainsFunc(formulas, func(f *Formula) bool { return f.expr.UsesZones() })
+		if basisOfAll(formulas) == d.bases[len(d.bases)-1] && (!zoned || (&Document{zones: d.zones}).keepsZones(s.Doc)) {
+			return nil
+		}
+	}
+	return errors.New("its computed columns or partial indexes were made with other functions or time zones; first apply a schema that has those again")
+}
+
 // noteUses records what the checks of a dropped table were verified with. It records nothing if
 // they use no functions and no declared zones.
 func (d *Dropped) noteUses(s *Schema, t *Table) {
 	for _, k := range t.Checks {
 		d.bases = append(d.bases, basis(k))
 		if k.Expr.UsesZones() {
+			d.zones = s.Doc.zones
+		}
+	}
+	if formulas := t.formulas(); formulas != nil {
+		d.bases = append(d.bases, basisOfAll(formulas))
+		if slices.ContainsFunc(formulas, func(f *Formula) bool { return f.expr.UsesZones() }) {
 			d.zones = s.Doc.zones
 		}
 	}
@@ -40,8 +72,14 @@ func (s *Schema) fitUses(d *Dropped, definition *tree.Node) error {
 	if s.Language < lang.ApplicationsVersion && d.bases == nil {
 		return nil
 	}
+	if d.Column != "" && definition.Get("computed") != nil {
+		return errors.New("the values of a computed column may be out of date; apply a schema that has it, which computes them again")
+	}
 	if d.Column != "" {
 		return s.keepsDefault(d.Column, definition)
+	}
+	if err := s.keepsFormulas(d, definition); err != nil {
+		return err
 	}
 	columns := definition.Get("columns")
 	for i, name := range columns.Keys {

@@ -136,6 +136,10 @@ func (e *evolution) carried(t, before *Table, numbers *TableLayout) {
 	l := TableLayout{Name: t.Name, ID: numbers.ID, NextColumn: numbers.NextColumn, Revised: numbers.Revised}
 	for i := range t.Columns {
 		col := &t.Columns[i]
+		if col.Computed != nil {
+			l.Columns = append(l.Columns, ColumnLayout{Name: col.Name})
+			continue
+		}
 		if e.converts(t, i, before) || e.rescales(t, i, before) {
 			l.Columns = append(l.Columns, ColumnLayout{Name: col.Name, ID: l.NextColumn})
 			l.NextColumn++
@@ -151,8 +155,10 @@ func (e *evolution) carried(t, before *Table, numbers *TableLayout) {
 		l.NextColumn++
 	}
 	renumbered := func(column int) bool { return l.Columns[column].ID >= numbers.NextColumn }
+	e.renumberComputed(t, before, &l, renumbered)
 	for _, x := range t.Indexes {
-		if was := cmp.Or(before.Index(x.Name), before.Index(x.RenamedFrom)); was != nil && sameIndex(t, x, before, was) && !slices.ContainsFunc(x.Columns, renumbered) {
+		was := cmp.Or(before.Index(x.Name), before.Index(x.RenamedFrom))
+		if was != nil && sameIndex(t, x, before, was) && !slices.ContainsFunc(x.Columns, renumbered) && e.keeps(t, x.Where, before, was.Where, renumbered) {
 			l.Indexes = append(l.Indexes, IndexLayout{Name: x.Name, ID: was.ID})
 			continue
 		}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 
 	"lockstep/engine/lang"
@@ -31,7 +32,7 @@ func languageOfField(p *Problem) uint32 {
 	switch inTable := strings.HasPrefix(p.Pointer, "tables."); {
 	case p.UnknownField == "renamed_from" && !strings.HasPrefix(p.Pointer, "steps"), p.UnknownField == "from" && inTable:
 		return lang.EvolutionVersion
-	case p.UnknownField == "again" && inTable:
+	case slices.Contains([]string{"again", "computed", "where"}, p.UnknownField) && inTable:
 		return lang.UpkeepVersion
 	}
 	return 0
@@ -44,10 +45,12 @@ var (
 	callStep = regexp.MustCompile(`/(steps|then|else|do)/\d+/call$`)
 )
 
+var upkeepStep = regexp.MustCompile(`/(steps|then|else|do)/\d+/(var|assign|break|continue|return|each/scan)$`)
+
 // languageOfUse does the same as languageOfField for other features.
 func languageOfUse(p *Problem) uint32 {
 	switch at := p.JSONPointer; {
-	case strings.HasSuffix(at, "/scan/partial"), strings.HasSuffix(at, "/later/run_as"):
+	case strings.HasSuffix(at, "/scan/partial"), strings.HasSuffix(at, "/later/run_as"), upkeepStep.MatchString(at):
 		return lang.UpkeepVersion
 	case p.UnknownField != "" && applicationsField.MatchString(at), callStep.MatchString(at):
 		return lang.ApplicationsVersion

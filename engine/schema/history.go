@@ -215,6 +215,9 @@ func (s *Schema) continueHistory(old *Schema, revision uint64, atMillis int64) H
 			continue
 		}
 		for _, ran := range conversions(old, t) {
+			if ran.Column.Computed != nil { // repeating it does no harm
+				continue
+			}
 			c := Converted{Table: t.ID, Cast: true, Type: ran.Column.typeText()}
 			if ran.expr != nil {
 				c = describeFrom(t, ran.Column, before)

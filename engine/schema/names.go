@@ -103,7 +103,8 @@ func Expression(c tree.Cursor, env *lang.Env, scope *lang.Scope, want *lang.Type
 		}
 		x, problem := env.Compile(c.Node.Text, scope, want)
 		if problem != nil {
-			c.Report(Problem{Fault: tree.Invalid, Detail: describe(problem), Snippet: problem.Snippet, Since: problem.Since, Names: prose.NearFunction(problem.Near)})
+			within := tree.Within{Line: problem.Line, Column: problem.Column, Intro: len(placeOf(problem))}
+			c.Report(Problem{Fault: tree.Invalid, Detail: describe(problem), Within: within, Snippet: problem.Snippet, Since: problem.Since, Names: prose.NearFunction(problem.Near)})
 			return nil
 		}
 		return x
@@ -121,13 +122,16 @@ func Expression(c tree.Cursor, env *lang.Env, scope *lang.Scope, want *lang.Type
 
 // describe formats a problem of an expression with its place and remedy.
 func describe(p *lang.Problem) string {
-	place := fmt.Sprintf("column %d", p.Column)
-	if p.Line > 1 {
-		place = fmt.Sprintf("line %d, column %d", p.Line, p.Column)
-	}
-	text := place + " of the expression: " + p.Message
+	text := placeOf(p) + p.Message
 	if p.Hint != "" {
 		text += "; " + p.Hint
 	}
 	return text
+}
+
+func placeOf(p *lang.Problem) string {
+	if p.Line > 1 {
+		return fmt.Sprintf("line %d, column %d of the expression: ", p.Line, p.Column)
+	}
+	return fmt.Sprintf("column %d of the expression: ", p.Column)
 }

@@ -161,6 +161,10 @@ func (l linker) ofTable(t *Table, section tree.Cursor) {
 // link completes a reference and adds it to its table.
 func (l linker) link(f *ForeignKey, target, action tree.Cursor) {
 	name, ok := target.Text()
+	if slices.ContainsFunc(f.Columns, func(c int) bool { return f.Table.Columns[c].Computed != nil }) {
+		target.Fail(tree.Invalid, "a computed column can't refer to a row; let the writers give its value")
+		return
+	}
 	switch f.Target = l[name]; {
 	case !ok:
 	case f.Target == nil:
@@ -213,7 +217,7 @@ func (f *ForeignKey) chooseIndex() {
 	if serves(t.Key) {
 		return
 	}
-	if at := slices.IndexFunc(t.Indexes, func(x *Index) bool { return x != t.Expiry && serves(x.Columns) }); at >= 0 {
+	if at := slices.IndexFunc(t.Indexes, func(x *Index) bool { return x != t.Expiry && x.Where == nil && serves(x.Columns) }); at >= 0 {
 		f.Index = t.Indexes[at]
 		return
 	}

@@ -48,6 +48,8 @@ type Table struct {
 	Referrers  []*ForeignKey // the references to this table, by their tables and names
 	Fitted     []int         // positions of the columns whose values must pass Column.Fit
 	Sequences  []int         // positions of the columns with a sequence
+	Computed   []int         // positions of the computed columns
+	Partial    bool          // an index has a Where
 
 	// Rows are stored with their columns in the order of their numbers.
 	StoredIDs []uint32      // numbers of all columns, ascending
@@ -142,6 +144,7 @@ type Column struct {
 	OneOf    []value.Value // the allowed values, in the order of the document; nil: all
 	Scale    int           // of a decimal: its digits after the point
 	Sequence bool          // a new row that omits the column gets the next number
+	Computed *Formula      // nil: writers give its values
 
 	sorted      []value.Value // OneOf, ascending
 	defaultText string        // canonical text of the default, to detect changes
@@ -149,7 +152,9 @@ type Column struct {
 }
 
 // MustBeGiven reports whether an insert must set the column.
-func (c *Column) MustBeGiven() bool { return !c.Optional && c.Default == nil && !c.Sequence }
+func (c *Column) MustBeGiven() bool {
+	return !c.Optional && c.Default == nil && !c.Sequence && c.Computed == nil
+}
 
 // Index is a compiled index.
 type Index struct {
@@ -157,6 +162,8 @@ type Index struct {
 	ID      uint32 // never reused in the schema's history, unique across tables
 	Columns []int  // positions in Table.Columns
 	Unique  bool
+	Where   *Formula     // nil: it has all rows; see Has
+	Simple  []Comparison // the same condition, if it has that form
 
 	RenamedFrom string // the old name, which also works; may be empty
 }

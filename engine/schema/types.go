@@ -61,6 +61,11 @@ func paramType(c tree.Cursor, name string, language uint32, depth int) (lang.Typ
 	return lang.Type{}, false
 }
 
+// TypeAt reads a type that is written like that of a param.
+func TypeAt(c tree.Cursor, name string, language uint32) (lang.Type, bool) {
+	return paramType(c, name, language, 0)
+}
+
 func listType(c tree.Cursor, name string, language uint32, depth int) (lang.Type, bool) {
 	elements := c.Elements()
 	if len(elements) != 1 {

@@ -15,7 +15,7 @@ import (
 var allowedFunctions = strings.Fields(`
 	abs char coalesce concat concat_ws format glob hex if ifnull iif instr length like likelihood likely
 	lower ltrim max min nullif octet_length printf quote random randomblob replace round rtrim sign
-	soundex sqlite_version substr substring trim typeof unhex unicode unistr unlikely upper zeroblob
+	fold soundex sqlite_version substr substring trim typeof unhex unicode unistr unlikely upper zeroblob
 	avg count group_concat string_agg sum total
 	corr covar_pop covar_samp median percentile_cont stddev_pop stddev_samp var_pop var_samp
 	cume_dist dense_rank first_value lag last_value lead nth_value ntile percent_rank rank row_number

@@ -356,8 +356,12 @@ func (e *evaluation) upsert(row *newRow) error {
 	if err == nil {
 		_, err = e.draft.Flush()
 	}
+	proposed := e.proposed(row)
 	for _, u := range e.upserts {
 		for i := 0; i < len(u.on) && err == nil; i++ {
+			if x := u.on[i]; x != nil && x.Where != nil && !x.Has(proposed) {
+				continue
+			}
 			var old []value.Value
 			if old, err = e.conflicting(u.on[i], row); old != nil && err == nil {
 				return e.resolve(u, old, row)
@@ -369,6 +373,25 @@ func (e *evaluation) upsert(row *newRow) error {
 	}
 	e.numbered = e.numbered || slices.ContainsFunc(t.Sequences, func(column int) bool { return !row.given[column] })
 	return e.add(program.Insert, row)
+}
+
+// proposed gives a new row its computed columns, and returns it if the table has formulas. The log reports their errors.
+func (e *evaluation) proposed(row *newRow) value.Value {
+	t := e.table
+	if len(t.Computed) == 0 && !t.Partial {
+		return value.Value{}
+	}
+	fields := append(slices.Clone(row.fields), value.OfInt(0))
+	for _, c := range t.Fitted {
+		fields[c], _ = t.Columns[c].Fit(fields[c])
+	}
+	for _, c := range t.Computed {
+		v, cost, err := t.Columns[c].Compute(value.CopyObject(t.RowType.Shape, fields))
+		if e.cost += cost; err == nil && row.fields[c].IsNull() {
+			fields[c], row.fields[c] = v, v
+		}
+	}
+	return value.OfObject(t.RowType.Shape, fields)
 }
 
 // conflicting returns the fields of the row that has the same values in a key or index, even if the caller may not see it.

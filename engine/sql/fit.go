@@ -96,7 +96,7 @@ func fill(into []target, values, fields []value.Value, given []bool, inserts boo
 	for i, to := range into {
 		c, v := &to.table.Columns[to.column], values[i]
 		switch {
-		case v.IsNull() && !c.Optional && c.Sequence && inserts: // Drizzle sends null for a column that its caller has omitted
+		case v.IsNull() && !c.Optional && (c.Sequence || c.Computed != nil) && inserts: // Drizzle sends null for a column that its caller has omitted
 		case v.IsNull() && !c.Optional:
 			misfit = cmp.Or(misfit, fmt.Sprintf("%s.%s is not optional, and its value is null: give it one, or leave out a column that has a default", to.table.Name, c.Name))
 		case given[to.column] && !value.Equal(fields[to.column], v): // only the key comes twice

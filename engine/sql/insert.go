@@ -93,7 +93,9 @@ func (w *writer) insertedColumns(s *ast.InsertStmt) (into []target, err error) {
 			return nil, w.invalidAt(w.name, "the order of the columns is not certain, because the schema doesn't list the key first, or was sent without an order: "+
 				"name them, as in insert into %s (%s)", t.Name, strings.Join(t.Names(order), ", "))
 		}
-		into = append(into, target{table: t, column: column})
+		if t.Columns[column].Computed == nil {
+			into = append(into, target{table: t, column: column})
+		}
 	}
 	return into, nil
 }

@@ -12,6 +12,7 @@ import (
 	"lockstep/engine"
 	"lockstep/engine/lang"
 	"lockstep/engine/schema"
+	"lockstep/engine/value"
 )
 
 // table is a table of the schema as a virtual table of one connection.
@@ -148,9 +149,11 @@ func (t *table) BestIndex(info *sqlite3.IndexInfo) error {
 	}
 	e := estimator{s, checks}
 	best := t.plan(nil, e, terms, info)
+	var repeated []int
 	for _, x := range t.Indexes {
-		if p := t.plan(x, e, terms, info); p.withSort() < best.withSort() && t.Table != t.conn.run.byKey {
-			best = p
+		constraints, usable := t.repeats(x, info)
+		if p := t.plan(x, e, terms, info); usable && p.withSort() < best.withSort() && t.Table != t.conn.run.byKey {
+			best, repeated = p, constraints
 		}
 	}
 	if best.index == nil && len(best.terms) == 0 {
@@ -172,6 +175,13 @@ func (t *table) BestIndex(info *sqlite3.IndexInfo) error {
 			info.In(term.constraint, 1)
 		}
 	}
+	arguments := len(best.terms) + len(best.checks)
+	for _, i := range repeated { // like checks, they must be allowed to remove rows
+		if info.ConstraintUsage[i].ArgvIndex == 0 {
+			arguments++
+			info.ConstraintUsage[i].ArgvIndex = arguments
+		}
+	}
 	info.IdxNum, info.OrderByConsumed = len(t.conn.plans), best.ordered
 	if t.conn.run.explain { // the library copies this text for each lookup
 		info.IdxStr = t.describe(best)
@@ -179,7 +189,7 @@ func (t *table) BestIndex(info *sqlite3.IndexInfo) error {
 	info.EstimatedCost, info.EstimatedRows = best.cost, int64(math.Ceil(best.rows))
 	best.sorts = best.ordered && len(info.OrderBy) > 0 && !best.hashed
 	// A hash table has its rows in the ascending order of the key.
-	best.repeats = len(best.terms) > 0 && !slices.ContainsFunc(best.terms, func(c term) bool { return c.op != equal }) &&
+	best.repeats = repeated == nil && len(best.terms) > 0 && !slices.ContainsFunc(best.terms, func(c term) bool { return c.op != equal }) &&
 		(!best.sorts || best.index == nil && !best.desc)
 	best.used, best.tableRows = t.used(info.ColumnsUsed), s.rows
 	if r := t.conn.run; r.hasJoin() {
@@ -187,6 +197,34 @@ func (t *table) BestIndex(info *sqlite3.IndexInfo) error {
 	}
 	t.conn.plans = append(t.conn.plans, best)
 	return nil
+}
+
+// celOperators has the operators of the constraints that may repeat the condition of a partial index.
+var celOperators = map[sqlite3.IndexConstraintOp]string{
+	sqlite3.INDEX_CONSTRAINT_EQ: "==", sqlite3.INDEX_CONSTRAINT_NE: "!=", sqlite3.INDEX_CONSTRAINT_ISNULL: "==", sqlite3.INDEX_CONSTRAINT_ISNOTNULL: "!=",
+	sqlite3.INDEX_CONSTRAINT_GT: ">", sqlite3.INDEX_CONSTRAINT_GE: ">=", sqlite3.INDEX_CONSTRAINT_LT: "<", sqlite3.INDEX_CONSTRAINT_LE: "<=",
+}
+
+// repeats reports whether an index has all rows that the statement wants. For a partial one, it returns the constraints that say so.
+func (t *table) repeats(x *schema.Index, info *sqlite3.IndexInfo) (constraints []int, ok bool) {
+	for _, want := range x.Simple {
+		for i, c := range info.Constraint {
+			if !c.Usable || c.Column < 0 || t.order[c.Column] != want.Column || celOperators[c.Op] != want.Operator {
+				continue
+			}
+			kind, ofNull := t.kinds[want.Column], c.Op == sqlite3.INDEX_CONSTRAINT_ISNULL || c.Op == sqlite3.INDEX_CONSTRAINT_ISNOTNULL
+			same := ofNull && want.With.IsNull()
+			if v, err := info.RHSValue(i); err == nil && !ofNull && kind != lang.KJSON && strings.EqualFold(info.Collation(i), sqlTypes[kind].collation) {
+				with, exact := exactly(kind, v)
+				same = exact && !want.With.IsNull() && value.Equal(with, want.With)
+			}
+			if same {
+				constraints = append(constraints, i)
+				break
+			}
+		}
+	}
+	return constraints, x.Where == nil || x.Simple != nil && len(constraints) == len(x.Simple)
 }
 
 // hash lets a plan that scans the whole table use the equalities that may come from a join.

@@ -304,6 +304,11 @@ func (w *writer) assign(d *deriver, set []*ast.SetPair) (values []ast.Expr, err 
 		if vector, ok := bare(pair.Value).(*ast.VectorExpr); ok {
 			list = vector.List
 		}
+		for _, name := range pair.Columns {
+			if to, err := w.column(name, nil); err == nil && w.table.Columns[to.column].Computed != nil {
+				return nil, w.invalidAt(name, "%s.%s is computed: set the columns that it uses", w.table.Name, w.table.Columns[to.column].Name)
+			}
+		}
 		subquery, several := bare(pair.Value).(*ast.SubqueryExpr)
 		if several = several && len(pair.Columns) > 1; !several && len(list) != len(pair.Columns) {
 			return nil, w.invalidAt(pair, "%d columns are assigned %d values", len(pair.Columns), len(list))

@@ -52,6 +52,9 @@ func (c Cursor) Report(p Problem) {
 	p.Pointer, p.JSONPointer = c.Path.String(), c.Path.Pointer()
 	if c.Node != nil {
 		p.File, p.Line, p.Column = c.Node.File, c.Node.Line, c.Node.Column
+		if x := c.Node.Excerpt; x != nil {
+			x.Place(&p, c.Node.Text)
+		}
 		if cut := c.Node.cut; cut != nil {
 			p = Problem{Fault: p.Fault, File: p.File, Detail: cut.Detail, cut: true}
 			p.Pointer, p.JSONPointer, p.Line, p.Column = cut.Pointer, cut.JSONPointer, cut.Line, cut.Column

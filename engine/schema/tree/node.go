@@ -49,6 +49,9 @@ type Node struct {
 	KeyLine []int    // Map: the line of each key
 	File    string   // that has the node; empty if the document has no name
 
+	Excerpt *Excerpt // nil unless it was parsed from a text within the document
+	margin  int      // String: its indentation if it is a literal block of YAML, whose lines are the document's
+
 	cut *Problem // replaces the problems of this node: see CutByComma
 
 	written string // Float: the text in the document; see KeepDigits

@@ -42,6 +42,8 @@ type Problem struct {
 
 	Names *prose.Names `json:"-"` // that Detail offers, or nil
 
+	Within Within `json:"-"` // its place in an expression, if it has one
+
 	cut    bool   // one comma causes several problems, which are listed as one
 	logged string // replaces Detail in a log, unless it is empty
 }

@@ -42,7 +42,7 @@ func Parse(src []byte, lim Limits) (*Node, []Problem) {
 		ps.Add(*problem)
 		return nil, ps.List()
 	}
-	r := yamlReader{ps: &ps, lim: lim, left: lim.Nodes}
+	r := yamlReader{ps: &ps, lim: lim, left: lim.Nodes, lines: strings.Split(string(src), "\n")}
 	n := r.node(doc.Content[0], nil, 0)
 	if !ps.None() {
 		return nil, ps.List()
@@ -66,6 +66,8 @@ type yamlReader struct {
 	ps   *Problems
 	lim  Limits
 	left int // number of nodes that are still allowed
+
+	lines []string
 }
 
 func (r *yamlReader) fail(fault Fault, y *yaml.Node, at *Path, format string, args ...any) *Node {
@@ -102,6 +104,9 @@ func (r *yamlReader) node(y *yaml.Node, at *Path, depth int) *Node {
 	case yaml.ScalarNode:
 		if problem := scalar(n, y); problem != "" {
 			return r.fail(Malformed, y, at, "%s", problem)
+		}
+		if y.Style == yaml.LiteralStyle {
+			n.margin = marginOf(y.Value, r.lines, y.Line)
 		}
 	default:
 		return r.fail(Malformed, y, at, "this kind of YAML node is not taken")
