@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"lockstep/bench/await"
+	"lockstep/engine/schema"
 	"lockstep/router/client"
 )
 
@@ -43,6 +44,15 @@ func (c *Cluster) copies(ctx context.Context) (int, error) {
 	return max(1, min(DefaultNodes, len(s.Nodes))), nil
 }
 
+// WithSteps returns a schema whose bodies have become steps, because earlier releases know only those.
+// It leaves an invalid one to the node.
+func WithSteps(text string) []byte {
+	if doc, problems := schema.Parse([]byte(text)); problems == nil && strings.Contains(text, "body:") {
+		return doc.AsWritten()
+	}
+	return []byte(text)
+}
+
 // applySchema applies a schema to the group if it has none. An existing schema belongs to the user,
 // so it isn't changed.
 func (c *Cluster) applySchema(ctx context.Context, group, schema string) error {
@@ -53,7 +63,7 @@ func (c *Cluster) applySchema(ctx context.Context, group, schema string) error {
 	if !client.HasCode(err, "not_found") {
 		return fmt.Errorf("reading the schema of group %s: %w", group, err)
 	}
-	if _, err := c.client.PutSchema(ctx, group, []byte(schema), client.SchemaOptions{}); err != nil {
+	if _, err := c.client.PutSchema(ctx, group, WithSteps(schema), client.SchemaOptions{}); err != nil {
 		return fmt.Errorf("applying the schema of group %s: %w", group, err)
 	}
 	return nil

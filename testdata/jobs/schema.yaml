@@ -5,5 +5,5 @@ topics:
 procedures:
   welcome:
     params: {to: string}
-    steps:
-      - emit: {topic: mail, value: params, key: params.to}
+    body: |
+      emit mail value params key params.to

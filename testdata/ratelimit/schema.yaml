@@ -34,79 +34,67 @@ tables:
 procedures:
   set_limit:
     params: {name: string, rate: int, burst: int, span: duration, within: int}
-    steps:
-      - upsert: {table: limits, row: {name: "params.name", rate: "params.rate", burst: "params.burst", span: "params.span", within: "params.within"}}
+    body: |
+      upsert limits {name: params.name, rate: params.rate, burst: params.burst, span: params.span,
+          within: params.within}
 
   # Takes tokens from a key's bucket if it has enough. A rejected call writes nothing,
   # so a flood of them is cheap.
   take:
     params: {limit: string, key: string, "tokens?": int}
-    steps:
-      - let:     {wanted: "coalesce(params.tokens, 1)"}
-      - get:     {table: limits, key: ["params.limit"], as: limit}
-      - require: {expr: "wanted >= 1 && wanted <= limit.burst", code: bad_count, message: "'from 1 to ' + string(limit.burst) + ' tokens can be taken at once'"}
-      - get:     {table: buckets, key: ["params.limit", "params.key"], as: bucket, optional: true}
-      - let:
-          full: limit.burst * 1000
-          passed: "bucket == null ? 0 : (tx.now - bucket.filled).getMilliseconds()"
-      - let:                   # a bucket is full after full / rate milliseconds: more would only overflow
-          level: "bucket == null ? full : min([full, bucket.level + min([passed, full / limit.rate + 1]) * limit.rate])"
-      - let:
-          allowed: level >= wanted * 1000
-          left: "level >= wanted * 1000 ? level - wanted * 1000 : level"
-      - if:
-          expr: allowed
-          then:
-            - upsert: {table: buckets, row: {limit: "params.limit", key: "params.key", level: "left", filled: "tx.now"}}
-    return: "{'allowed': allowed, 'left': left / 1000, 'wait_ms': allowed ? 0 : (wanted * 1000 - level + limit.rate - 1) / limit.rate}"
+    body: |
+      let wanted = coalesce(params.tokens, 1)
+      get limits[params.limit] as limit
+      require wanted >= 1 && wanted <= limit.burst else bad_count
+          message 'from 1 to ' + string(limit.burst) + ' tokens can be taken at once'
+      get buckets[params.limit, params.key] optional as bucket
+      let full = limit.burst * 1000, passed = bucket == null ? 0 : (tx.now - bucket.filled).getMilliseconds()
+      # A bucket is full after full / rate milliseconds. More would only overflow.
+      let level = bucket == null ? full : min([full, bucket.level + min([passed, full / limit.rate + 1]) * limit.rate])
+      let allowed = level >= wanted * 1000, left = level >= wanted * 1000 ? level - wanted * 1000 : level
+      if allowed:
+        upsert buckets {limit: params.limit, key: params.key, level: left, filled: tx.now}
+      return {'allowed': allowed, 'left': left / 1000,
+          'wait_ms': allowed ? 0 : (wanted * 1000 - level + limit.rate - 1) / limit.rate}
 
   # Counts a hit if the window has fewer hits than allowed. It also deletes hits that
   # are older than the window.
   hit:
     params: {limit: string, key: string}
-    steps:
-      - get:  {table: limits, key: ["params.limit"], as: limit}
-      - let:  {since: "tx.now - limit.span + duration('1ms')"}   # the window's first millisecond
-      - scan: {table: hits, prefix: ["params.limit", "params.key"], to: ["since"], limit: 20, as: old}
-      - each:
-          in: old
-          as: h
-          do:
-            - delete: {table: hits, key: ["h.limit", "h.key", "h.at", "h.n"]}
-      - scan: {table: hits, prefix: ["params.limit", "params.key"], from: ["since"], limit: 1000, as: recent}
-      - let:  {allowed: "size(recent) < limit.within"}
-      - if:
-          expr: allowed
-          then:
-            - insert: {table: hits, row: {limit: "params.limit", key: "params.key", at: "tx.now", n: "tx.revision"}}
-    return: "{'allowed': allowed, 'left': limit.within - size(recent) - (allowed ? 1 : 0), 'wait_ms': allowed ? 0 : (recent[size(recent) - limit.within].at + limit.span - tx.now).getMilliseconds()}"
+    body: |
+      get limits[params.limit] as limit
+      let since = tx.now - limit.span + duration('1ms')  # the window's first millisecond
+      scan hits prefix [params.limit, params.key] to [since] limit 20 as old
+      each h in old:
+        delete hits[h.limit, h.key, h.at, h.n]
+      scan hits prefix [params.limit, params.key] from [since] limit 1000 as recent
+      let allowed = size(recent) < limit.within
+      if allowed:
+        insert hits {limit: params.limit, key: params.key, at: tx.now, n: tx.revision}
+      return {'allowed': allowed, 'left': limit.within - size(recent) - (allowed ? 1 : 0),
+          'wait_ms': allowed ? 0 : (recent[size(recent) - limit.within].at + limit.span - tx.now).getMilliseconds()}
 
   # Returns the state that take or hit would see. It only reads.
   peek:
     params: {limit: string, key: string}
-    steps:
-      - get:  {table: limits, key: ["params.limit"], as: limit}
-      - get:  {table: buckets, key: ["params.limit", "params.key"], as: bucket, optional: true}
-      - scan: {table: hits, prefix: ["params.limit", "params.key"], from: ["tx.now - limit.span + duration('1ms')"], count: true, as: recent}
-      - let:
-          full: limit.burst * 1000
-          passed: "bucket == null ? 0 : (tx.now - bucket.filled).getMilliseconds()"
-    return: "{'tokens': (bucket == null ? full : min([full, bucket.level + min([passed, full / limit.rate + 1]) * limit.rate])) / 1000, 'hits': recent}"
+    body: |
+      get limits[params.limit] as limit
+      get buckets[params.limit, params.key] optional as bucket
+      scan hits prefix [params.limit, params.key] from [tx.now - limit.span + duration('1ms')] count as recent
+      let full = limit.burst * 1000, passed = bucket == null ? 0 : (tx.now - bucket.filled).getMilliseconds()
+      return {'tokens': (bucket == null ? full
+          : min([full, bucket.level + min([passed, full / limit.rate + 1]) * limit.rate])) / 1000, 'hits': recent}
 
   # Deletes a batch of idle buckets, oldest first, and returns their number. Deleting a
   # bucket that has refilled changes nothing, because new buckets are full.
   forget:
     params: {idle: duration, at_most: int}
-    steps:
-      - require: {expr: "params.at_most >= 1 && params.at_most <= 1000", code: bad_count}
-      - scan:    {table: buckets, index: by_filled, to: ["tx.now - params.idle"], limit: params.at_most, as: idle}
-      - each:
-          in: idle
-          as: b
-          do:
-            - get: {table: limits, key: ["b.limit"], as: limit}
-            - if:
-                expr: "b.level + min([(tx.now - b.filled).getMilliseconds(), limit.burst * 1000 / limit.rate + 1]) * limit.rate >= limit.burst * 1000"
-                then:
-                  - delete: {table: buckets, key: ["b.limit", "b.key"]}
-    return: "size(idle)"
+    body: |
+      require params.at_most >= 1 && params.at_most <= 1000 else bad_count
+      scan buckets index by_filled to [tx.now - params.idle] limit params.at_most as idle
+      each b in idle:
+        get limits[b.limit] as limit
+        if b.level + min([(tx.now - b.filled).getMilliseconds(), limit.burst * 1000 / limit.rate + 1]) * limit.rate
+            >= limit.burst * 1000:
+          delete buckets[b.limit, b.key]
+      return size(idle)

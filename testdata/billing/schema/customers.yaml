@@ -26,17 +26,17 @@ tables:
 procedures:
   set_plan:
     params: {id: string, price: decimal}
-    steps:
-      - upsert: {table: plans, row: {id: params.id, price: params.price}}
+    body: |
+      upsert plans {id: params.id, price: params.price}
   set_vat:
     params: {country: string, percent: decimal}
-    steps:
-      - upsert: {table: vat_rates, row: {country: params.country, percent: params.percent}}
+    body: |
+      upsert vat_rates {country: params.country, percent: params.percent}
   sign_up:
     params: {id: string, name: string, country: string, plan: string}
-    steps:
-      - insert: {table: customers, row: {id: params.id, name: params.name, country: params.country, plan: params.plan}}
+    body: |
+      insert customers {id: params.id, name: params.name, country: params.country, plan: params.plan}
   cancel:
     params: {customer: string}
-    steps:
-      - update: {table: customers, key: [params.customer], set: {status: "'cancelled'"}}
+    body: |
+      update customers[params.customer] set status = 'cancelled'

@@ -30,34 +30,23 @@ procedures:
   bill:
     private: true
     params: {customer: string}
-    steps:
+    body: |
       # With tx.due, a late run still bills the month for which it was planned.
-      - let: {month: "day_of(tx.due).startOfMonth()"}
-      - get: {table: customers, key: [params.customer], as: customer}
+      let month = day_of(tx.due).startOfMonth()
+      get customers[params.customer] as customer
       # A run calls this once for each customer, but you may start an extra run in the same month.
-      - scan: {table: invoices, index: by_customer, prefix: [customer.id, month], count: true, as: billed}
-      - if:
-          expr: customer.status == 'active' && billed == 0
-          then:
-            - get: {table: plans, key: [customer.plan], as: plan}
-            - get: {table: vat_rates, key: [customer.country], as: rate}
-            - let: {vat: "vat_on(plan.price, rate.percent)"}
-            - insert:
-                table: invoices
-                row: {customer: customer.id, month: month, net: plan.price, vat_percent: rate.percent, vat: vat, gross: plan.price + vat}
-                as: invoice
-            - call:
-                procedure: post
-                params:
-                  kind: "'invoice'"
-                  invoice: invoice.number
-                  legs: "[debit('receivable', invoice.gross), credit('revenue', invoice.net), credit('vat', invoice.vat)]"
-            - emit: {topic: letters, key: customer.id, value: "letter(invoice, 'Invoice')"}
-            - later:
-                id: reminder_id(invoice.number)
-                at: start_of(invoice.due.addDays(1))
-                call: remind
-                params: {invoice: invoice.number, level: 1}
+      scan invoices index by_customer prefix [customer.id, month] count as billed
+      if customer.status == 'active' && billed == 0:
+        get plans[customer.plan] as plan
+        get vat_rates[customer.country] as rate
+        let vat = vat_on(plan.price, rate.percent)
+        insert invoices {customer: customer.id, month: month, net: plan.price, vat_percent: rate.percent, vat: vat,
+            gross: plan.price + vat} as invoice
+        call post(kind: 'invoice', invoice: invoice.number,
+            legs: [debit('receivable', invoice.gross), credit('revenue', invoice.net), credit('vat', invoice.vat)])
+        emit letters value letter(invoice, 'Invoice') key customer.id
+        later remind(invoice: invoice.number, level: 1) at start_of(invoice.due.addDays(1))
+            id reminder_id(invoice.number)
 
 schedules:
   monthly:

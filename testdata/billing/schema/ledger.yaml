@@ -28,13 +28,10 @@ procedures:
   post:
     private: true
     params: {kind: string, invoice: int, legs: [{account: string, amount: decimal}]}
-    steps:
-      - require: {expr: "sum(params.legs.map(leg, leg.amount)) == 0", code: unbalanced}
-      - insert: {table: entries, row: {kind: params.kind, invoice: params.invoice}, as: entry}
-      - each:
-          in: params.legs.filter(leg, leg.amount != 0)
-          as: leg
-          do:
-            - upsert: {table: accounts, key: [leg.account], set: {balance: "row == null ? leg.amount : row.balance + leg.amount"}}
-            - insert: {table: legs, row: {entry: entry.id, account: leg.account, amount: leg.amount}}
-    return: entry.id
+    body: |
+      require sum(params.legs.map(leg, leg.amount)) == 0 else unbalanced
+      insert entries {kind: params.kind, invoice: params.invoice} as entry
+      each leg in params.legs.filter(leg, leg.amount != 0):
+        upsert accounts[leg.account] set balance = row == null ? leg.amount : row.balance + leg.amount
+        insert legs {entry: entry.id, account: leg.account, amount: leg.amount}
+      return entry.id

@@ -19,14 +19,9 @@ procedures:
   remind:
     private: true
     params: {invoice: int, level: int}
-    steps:
-      - update: {table: invoices, key: [params.invoice], set: {status: "'overdue'"}, as: invoice}
-      - emit: {topic: letters, key: invoice.customer, value: "letter(invoice, 'Reminder ' + string(params.level) + ' for invoice')"}
-      - if:
-          expr: params.level < 3
-          then:
-            - later:
-                id: reminder_id(invoice.number)
-                at: start_of(day_of(tx.now).addDays(7))
-                call: remind
-                params: {invoice: invoice.number, level: params.level + 1}
+    body: |
+      update invoices[params.invoice] set status = 'overdue' as invoice
+      emit letters value letter(invoice, 'Reminder ' + string(params.level) + ' for invoice') key invoice.customer
+      if params.level < 3:
+        later remind(invoice: invoice.number, level: params.level + 1) at start_of(day_of(tx.now).addDays(7))
+            id reminder_id(invoice.number)
