@@ -1,6 +1,7 @@
 package program_test
 
 import (
+	"encoding/json"
 	"flag"
 	"os"
 	"strings"
@@ -38,6 +39,7 @@ func TestLanguagePage(t *testing.T) {
 // block that follows it.
 func runPage(t *testing.T, src string) (page string, ran int) {
 	s := &story{t: t, env: newEnv(t), state: newMemory()}
+	s.language(lang.NewestVersion)
 	var out strings.Builder
 	kind, block, came := "", "", ""
 	for line := range strings.Lines(src) {
@@ -67,33 +69,36 @@ func runPage(t *testing.T, src string) (page string, ran int) {
 	return out.String(), ran
 }
 
-// block runs one block: a schema, or transactions or queries, each of which begins with a
-// brace at the start of a line.
+// block runs one block: a schema, or transactions or queries. In JSON, each of those begins with a
+// brace at the start of a line. Bodies have an empty line between them.
 func (s *story) block(kind, text string) string {
-	var out strings.Builder
-	one := s.query
+	docs, one := strings.Split(strings.ReplaceAll(text, "\n{", "\n\x00{"), "\x00"), s.told
 	switch kind {
-	case "yaml version=5":
-		s.language(lang.ServicesVersion)
-		return s.schema(text)
-	case "yaml version=7":
-		s.language(lang.ApplicationsVersion)
-		return s.schema(text)
-	case "yaml version=6":
-		s.language(lang.TimersVersion)
-		return s.schema(text)
 	case "yaml":
 		return s.schema(text)
 	case "json tx":
-		one = func(doc string) string { return s.told(doc) }
 	case "json query":
+		one = s.query
+	case "body tx":
+		docs = bodies(text)
+	case "body query":
+		docs, one = bodies(text), s.query
 	default:
 		s.t.Fatalf("unknown kind of block %q", kind)
 	}
-	for _, doc := range strings.SplitAfter(strings.ReplaceAll(text, "\n{", "\n\x00{"), "\n\x00") {
-		out.WriteString(one(strings.TrimSuffix(doc, "\x00")))
+	var out strings.Builder
+	for _, doc := range docs {
+		out.WriteString(one(doc))
 	}
 	return out.String()
+}
+
+func bodies(text string) (docs []string) {
+	for body := range strings.SplitSeq(text, "\n\n") {
+		doc, _ := json.Marshal(map[string]string{"body": body})
+		docs = append(docs, string(doc))
+	}
+	return docs
 }
 
 // told returns the outcome of a transaction and its messages.

@@ -44,7 +44,7 @@ func (m *memory) Get(t *schema.Table, key []value.Value) (value.Value, error) {
 
 func (m *memory) Put(t *schema.Table, key []value.Value, row, _ value.Value) (*program.Abort, error) {
 	for _, x := range t.Indexes {
-		if x.Unique && m.taken(t, x, key, row) {
+		if x.Unique && x.Has(row) && m.taken(t, x, key, row) {
 			return &program.Abort{Code: program.CodeUniqueViolation, Message: "another row has the same values in " + x.Name}, nil
 		}
 	}
@@ -57,7 +57,7 @@ func (m *memory) Put(t *schema.Table, key []value.Value, row, _ value.Value) (*p
 
 func (m *memory) taken(t *schema.Table, x *schema.Index, key []value.Value, row value.Value) bool {
 	for k, other := range m.rows[t.Name] {
-		same := k != encodeKey(key)
+		same := k != encodeKey(key) && x.Has(other)
 		for _, c := range x.Columns {
 			same = same && !row.Field(c).IsNull() && value.Equal(row.Field(c), other.Field(c))
 		}
@@ -98,7 +98,7 @@ func (m *memory) Scan(t *schema.Table, span *program.Span, visit func(value.Valu
 		}
 		return 0
 	}
-	rows := m.table(t.Name)
+	rows := slices.DeleteFunc(m.table(t.Name), func(row value.Value) bool { return span.Index != nil && !span.Index.Has(row) })
 	slices.SortFunc(rows, func(a, b value.Value) int {
 		all := make([]value.Value, len(order))
 		for i, c := range order {
