@@ -17,7 +17,7 @@ var written string
 
 // Schema is the example's schema document, YAML, for every version of the language. So it lacks
 // partial, which changes no outcome.
-var Schema = strings.ReplaceAll(written, " partial: true,", "")
+var Schema = strings.ReplaceAll(written, " count partial", " count")
 
 const workers = 8
 
