@@ -83,16 +83,16 @@ func (e *executor) attempt(b *entry.Batch, it *entry.Item, prog *program.Program
 			entry:      b, item: it, judgedAt: judged,
 		}
 	}
+	e.rows.ShareIterators()
 	switch {
 	case prog.Over != nil:
 		result, abort, err = e.runOver(b, it, prog.Over, nowMillis, judged)
 	case prog.Operation != nil && prog.Operation.Own: // the group needs no rights
 		result, abort, err = e.runOperation(prog)
 	default:
-		e.rows.ShareIterators()
 		result, abort, err = e.runFor(it, prog, judged)
-		e.rows.EndSharing()
 	}
+	e.rows.EndSharing()
 	if err != nil {
 		return outcome.Outcome{}, err
 	}

@@ -175,7 +175,7 @@ func (e *executor) sweep(t *schema.Table, limit int) (removed int, err error) {
 		}
 		before := e.savepoint()
 		size += s.Row.Size().Bytes + 8*s.Row.Size().Nodes
-		e.meter.Used += expiredRowCost + uint64(len(t.Indexes))*entryPutCost
+		e.meter.Used += expiredRowCost + uint64(len(t.Indexes))*entryPutCost + t.ConditionsCost(s.Row)
 		if e.removeExpired(t, s); e.heldSince(before) {
 			e.rollbackTo(before)
 		} else {

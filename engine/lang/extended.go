@@ -85,7 +85,7 @@ func (t Type) extended() bool {
 	if t.known != nil {
 		return slices.ContainsFunc(t.known.types, Type.extended)
 	}
-	return t.Kind == KDecimal || t.Kind == KDate || t.Elem != nil && t.Elem.extended()
+	return t.anyValue || t.Kind == KDecimal || t.Kind == KDate || t.Elem != nil && t.Elem.extended()
 }
 
 const (

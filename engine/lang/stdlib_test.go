@@ -65,7 +65,7 @@ type page struct {
 
 func newPage(t *testing.T) *page {
 	p := &page{t: t, env: newestEnv(t), scope: NewScope(TxFull), functions: map[string]function{}}
-	for _, fn := range extendedTable(functions()) {
+	for _, fn := range extendedTable(append(functions(), upkeepTable()...)) {
 		p.functions[fn.name] = fn
 	}
 	return p

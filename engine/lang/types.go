@@ -85,6 +85,9 @@ type Type struct {
 	// differ. Only StrayKey uses it.
 	listed *[]Type
 
+	// anyValue marks the json in a variable's type, which may be a decimal or a date.
+	anyValue bool
+
 	// These only affect descriptions (alternatives.go).
 	mixed  bool // some values of the map don't have the known fields
 	absent bool // the type of the elements of an empty literal, so no value has it

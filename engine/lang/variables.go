@@ -3,6 +3,7 @@ package lang
 // General returns the type without what it knows about one literal, for a variable that may get other values.
 func (t Type) General() Type {
 	t.known, t.listed, t.mixed, t.absent = nil, nil, false, false
+	t.anyValue = t.Kind == KJSON
 	if t.Elem != nil {
 		t.Elem = new(t.Elem.General())
 	}
@@ -31,7 +32,7 @@ func (x *Expr) Assigned(want Type) (*Expr, error) {
 // holds reports whether all values of u are values of t.
 func (t Type) holds(u Type) bool {
 	switch {
-	case t.Kind == KJSON, u.absent:
+	case t.Kind == KJSON:
 		return true
 	case u.takesNull() && !t.takesNull():
 		return false
@@ -43,14 +44,17 @@ func (t Type) holds(u Type) bool {
 	return t.Object == u.Object
 }
 
+// isEmpty reports whether t is the type of [] or {}.
+func (t Type) isEmpty() bool { return t.Elem != nil && t.Elem.absent && !t.Elem.Nullable }
+
 // Common returns the type of a value that has one of some types. Ints among decimals need Assigned.
 func Common(types []Type) (common Type) {
 	nullable := false
 	for _, t := range types {
 		nullable, t.Nullable = nullable || t.takesNull(), false
 		switch {
-		case t.Kind == KNull:
-		case common.Kind == KNull:
+		case t.Kind == KNull, t.Kind == common.Kind && t.isEmpty():
+		case common.Kind == KNull, t.Kind == common.Kind && common.isEmpty():
 			common = t
 		case common.Equal(t):
 			if common = common.Or(t); common.mixed {

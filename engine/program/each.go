@@ -132,7 +132,7 @@ func (c *compiler) eachStep(body tree.Cursor, name string, depth int) step {
 	if at := body.Field(source); source == "in" {
 		s.in = c.expr(at, nil)
 		element = c.elementType(at, s.in)
-	} else if at.Object([]string{"table"}, rangeFields()...) {
+	} else if at.Object([]string{"table"}, append(rangeFields(), "partial")...) {
 		if s.rows = c.rangeOf(at, name); s.rows != nil {
 			element = lang.Type{Kind: lang.KObject, Object: s.rows.table.RowType}
 		}

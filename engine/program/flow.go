@@ -70,6 +70,7 @@ func (c *compiler) flowStep(kind string, body tree.Cursor, name string, depth in
 			return nil
 		}
 		s := &jumpStep{at: name, jump: errReturn, result: c.expr(body.Field("value"), nil)}
+		c.texts.returned(body.Field("value"))
 		c.returns, c.givesValue = append(c.returns, s), c.givesValue || body.Field("value").Here()
 		return s
 	}
@@ -86,7 +87,7 @@ func (c *compiler) varStep(body tree.Cursor, name string) step {
 	s, first, t := &assignStep{at: name, kind: "var"}, body.Field("value"), lang.Type{Kind: lang.KJSON}
 	variable, named := body.Field("name").Text()
 	if declared := body.Field("type"); declared.Here() {
-		t = c.typeAt(declared, variable, 0)
+		t = c.typeAt(declared, variable, 0).General()
 		t.Nullable = body.Field("optional").Flag()
 		s.expr = c.assigned(first, t, variable)
 	} else if s.expr = c.expr(first, nil); body.Field("optional").Here() {

@@ -255,7 +255,7 @@ func (r *run) write(at string, t *schema.Table, key, fields []value.Value, old v
 
 // remove deletes a row, but doesn't follow the references to it.
 func (r *run) remove(at string, t *schema.Table, key []value.Value, old value.Value) (*Abort, error) {
-	if fault := r.f.Meter.Charge(writeCost); fault != nil {
+	if fault := r.f.Meter.Charge(writeCost + t.ConditionsCost(old)); fault != nil {
 		return faulted(at, fault), nil
 	}
 	return nil, r.st.Delete(t, key, old)

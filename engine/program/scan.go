@@ -209,15 +209,11 @@ func (g *collector) take(row value.Value) *Abort {
 // scanStep compiles a scan.
 func (c *compiler) scanStep(body tree.Cursor, name string) step {
 	fields := append(rangeFields(), "as", "count")
-	declares := c.env.Version() >= lang.UpkeepVersion
-	if declares {
+	if c.env.Version() >= lang.UpkeepVersion {
 		fields = append(fields, "partial")
 	}
 	if !body.Object([]string{"table"}, fields...) {
 		return nil
-	}
-	if partial := body.Field("partial"); declares && partial.Flag() && !body.Field("limit").Here() {
-		partial.Fail(tree.Invalid, "partial says that the rows up to the limit are enough; add a limit")
 	}
 	s := c.rangeOf(body, name)
 	if s == nil {
@@ -242,6 +238,9 @@ func rangeFields() []string {
 
 // rangeOf compiles what a scan and a loop over a table have in common. It returns nil without a table.
 func (c *compiler) rangeOf(body tree.Cursor, name string) *scanStep {
+	if partial := body.Field("partial"); c.env.Version() >= lang.UpkeepVersion && partial.Flag() && !body.Field("limit").Here() {
+		partial.Fail(tree.Invalid, "partial says that the rows up to the limit are enough; add a limit")
+	}
 	c.scans = true
 	s := &scanStep{at: name, table: c.table(body), count: body.Field("count").Flag(), as: noSlot, countAll: c.env.Version() >= lang.TypedVersion}
 	if s.table == nil {

@@ -56,11 +56,18 @@ func (c *Compiled) convert(doc document, tx lang.TxScope, source []byte) (conver
 		return converted{}, refusalOf(problems)
 	}
 	var ps tree.Problems
-	texts := &conversions{lang.Converter{Env: c.env, Vars: map[string]*lang.TextTypes{"params": params}}, map[*tree.Node]*lang.TextTypes{}}
+	texts := &conversions{Converter: lang.Converter{Env: c.env, Vars: map[string]*lang.TextTypes{"params": params}}, of: map[*tree.Node]*lang.TextTypes{}}
 	if c.compileInline(tree.Root(root, &ps), tx, texts); !ps.None() {
 		return converted{}, refusalOf(ps.Noted())
 	}
-	done := converted{root.AppendCanonical(nil), texts.of[root.Get("return")]}
+	texts.returned(tree.Root(root, nil).Field("return"))
+	done := converted{source: root.AppendCanonical(nil)}
+	for i, result := range texts.results {
+		if i > 0 {
+			result = texts.Either(done.result, result)
+		}
+		done.result = result
+	}
 	c.conversions.put(tx, key, &Program{converted: &done})
 	return done, nil
 }
@@ -82,6 +89,14 @@ func (c *Compiled) ResultTexts(raw []byte) (static lang.Type, passed *lang.TextT
 type conversions struct {
 	lang.Converter
 	of map[*tree.Node]*lang.TextTypes // the expressions that are done
+
+	results []*lang.TextTypes // of each return with a value
+}
+
+func (v *conversions) returned(expr tree.Cursor) {
+	if v != nil && expr.Here() {
+		v.results = append(v.results, v.of[expr.Node])
+	}
 }
 
 // convertText rewrites an expression once.

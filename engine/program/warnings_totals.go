@@ -54,7 +54,11 @@ func (f *flow) stepTotals(kind string, body tree.Cursor) {
 		}
 	case "each":
 		if slices.ContainsFunc(body.Field("do").Elements(), f.accumulates) {
-			f.drives(f.from(body.Field("in")), "the total in "+body.Path.String())
+			over := f.from(body.Field("in"))
+			if scan := body.Field("scan"); mayBeCut(scan) {
+				over[scan.Path.String()] = scan
+			}
+			f.drives(over, "the total in "+body.Path.String())
 		}
 	case "require":
 		for _, name := range sortedNames(f.names) {

@@ -26,7 +26,7 @@ func keepDecimals(root *tree.Node) {
 		}
 	}
 	for _, item := range slices.Concat(itemsOf(root, "procedures"), itemsOf(root, "topics")) {
-		declared = declared || hasDecimal(item.Get("params")) || hasDecimal(item.Get("value"))
+		declared = declared || hasDecimal(item.Get("params")) || hasDecimal(item.Get("value")) || hasVariable(item.Get("steps"))
 	}
 	if declared {
 		keepDigits(root.Get("procedures"))
@@ -70,6 +70,11 @@ func itemsOf(n *tree.Node, field string) []*tree.Node {
 		return n.Items
 	}
 	return nil
+}
+
+// hasVariable reports whether steps have a var, which may be a decimal. No released schema has one.
+func hasVariable(n *tree.Node) bool {
+	return n != nil && (n.Get("var") != nil || slices.ContainsFunc(n.Items, hasVariable))
 }
 
 // hasDecimal reports whether the declaration of a type names decimal.

@@ -14,7 +14,7 @@ func (p *Plan) expiry(before, t *Table) {
 		return
 	}
 	col := &t.Columns[t.Expiry.Columns[0]]
-	if _, existed := before.Predecessor(col); !existed && col.Default == nil && col.from.text == "" {
+	if _, existed := before.Predecessor(col); !existed && col.Default == nil && col.from.text == "" && col.Computed == nil {
 		return // it is null in all rows
 	}
 	p.Lost = append(p.Lost, Lost{Place: "tables." + t.Name + ".expires", Table: t, Deletes: "the rows whose time in " + col.Name + " has passed"})

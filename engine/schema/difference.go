@@ -125,8 +125,7 @@ func (s *Schema) Refill(old *Schema, change *Change, tx *lang.Tx) (place string,
 func (c *Change) knew(t *Table, column int) bool {
 	for i := range c.Look {
 		if look := &c.Look[i]; look.Table == t {
-			return len(look.Checks) > 0 || slices.ContainsFunc(t.formulas(), func(f *Formula) bool { return slices.Contains(f.columns, column) }) ||
-				slices.ContainsFunc(look.Indexes, func(x *Index) bool { return slices.Contains(x.Columns, column) })
+			return len(look.Checks) > 0 || t.InFormula(column) || slices.ContainsFunc(look.Indexes, func(x *Index) bool { return slices.Contains(x.Columns, column) })
 		}
 	}
 	return false

@@ -39,7 +39,7 @@ func (s *Schema) keepsFormulas(d *Dropped, definition *tree.Node) error {
 	if t := compileTable(d.Table.Name, tree.Root(definition, new(tree.Problems)), s.Env); t != nil {
 		formulas := t.formulas()
 		zoned := slices.ContainsFunc(formulas, func(f *Formula) bool { return f.expr.UsesZones() })
-		if basisOfAll(formulas) == d.bases[len(d.bases)-1] && (!zoned || (&Document{zones: d.zones}).keepsZones(s.Doc)) {
+		if basisOfAll(formulas) == d.bases[len(d.bases)-1] && (!zoned || (&Document{zones: d.zones}).sameZones(s.Doc)) {
 			return nil
 		}
 	}

@@ -12,7 +12,7 @@ import (
 )
 
 // The limits of one evaluation, which are part of the language version. A condition also runs where
-// nobody pays for it, such as in a delete.
+// nobody pays for it, such as in reads of earlier revisions.
 const (
 	conditionCost = 1_000
 	computedCost  = 100_000
@@ -136,13 +136,18 @@ func compileComputed(t *Table, columns tree.Cursor, env *lang.Env) {
 	}
 }
 
+// sameZones also counts a new zone, because a formula may have passed over the fault of an unknown one.
+func (d *Document) sameZones(other *Document) bool {
+	return len(d.zones) == len(other.zones) && d.keepsZones(other)
+}
+
 // keeps reports whether a formula of t gives what one of before has given. Either may be nil. renumbered
 // reports whether a column of t has new values.
 func (e *evolution) keeps(t *Table, f *Formula, before *Table, was *Formula, renumbered func(column int) bool) bool {
 	if f == nil || was == nil {
 		return f == was
 	}
-	return f.form == was.form && f.expr.Functions() == was.expr.Functions() && (!f.expr.UsesZones() || e.old.Doc.keepsZones(e.doc)) &&
+	return f.form == was.form && f.expr.Functions() == was.expr.Functions() && (!f.expr.UsesZones() || e.old.Doc.sameZones(e.doc)) &&
 		slices.Equal(before.formerNames(t, f.columns), columnNames(before, was.columns)) && !slices.ContainsFunc(f.columns, renumbered)
 }
 
@@ -163,6 +168,20 @@ func (e *evolution) renumberComputed(t, before *Table, l *TableLayout, renumbere
 		l.Columns[i].ID = l.NextColumn
 		l.NextColumn++
 	}
+}
+
+// InFormula reports whether a computed column or the where of an index uses a column.
+func (t *Table) InFormula(column int) bool {
+	return slices.ContainsFunc(t.formulas(), func(f *Formula) bool { return slices.Contains(f.columns, column) })
+}
+
+// ConditionsCost returns what it costs to find the index entries of a stored row.
+func (t *Table) ConditionsCost(row value.Value) (sum uint64) {
+	for i := 0; t.Partial && i < len(t.Indexes); i++ {
+		_, cost, _ := t.Indexes[i].Judge(row)
+		sum += 2 * cost // this evaluation counts too
+	}
+	return sum
 }
 
 // formulas returns those of the table's columns and indexes.

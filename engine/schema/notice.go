@@ -64,7 +64,7 @@ func columnNotices(was, t *TableLayout, doc *Document) []Notice {
 			continue
 		case c.ID < was.NextColumn:
 			n.Op = NoticeRestored
-		case member(definition, "from") != nil,
+		case member(definition, "from") != nil, member(definition, "computed") != nil,
 			member(definition, "scale") != nil && (was.column(c.Name) != nil || was.column(OldName(definition)) != nil):
 			n.Op, replaced = NoticeConverted, append(replaced, c.Name, OldName(definition))
 		default:

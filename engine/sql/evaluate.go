@@ -356,7 +356,10 @@ func (e *evaluation) upsert(row *newRow) error {
 	if err == nil {
 		_, err = e.draft.Flush()
 	}
-	proposed := e.proposed(row)
+	var proposed value.Value
+	if err == nil {
+		proposed, err = e.proposed(row)
+	}
 	for _, u := range e.upserts {
 		for i := 0; i < len(u.on) && err == nil; i++ {
 			if x := u.on[i]; x != nil && x.Where != nil && !x.Has(proposed) {
@@ -376,10 +379,18 @@ func (e *evaluation) upsert(row *newRow) error {
 }
 
 // proposed gives a new row its computed columns, and returns it if the table has formulas. The log reports their errors.
-func (e *evaluation) proposed(row *newRow) value.Value {
+func (e *evaluation) proposed(row *newRow) (value.Value, error) {
 	t := e.table
 	if len(t.Computed) == 0 && !t.Partial {
-		return value.Value{}
+		return value.Value{}, nil
+	}
+	refuse := func(column int, why string) (value.Value, error) {
+		return value.Value{}, &program.Abort{Code: program.CodeEvaluationError, Message: t.Name + "." + t.Columns[column].Name + why}
+	}
+	for _, c := range t.Sequences {
+		if !row.given[c] && t.InFormula(c) {
+			return refuse(c, " gets its number too late for ON CONFLICT, because a computed column or a partial index uses it: give it a value")
+		}
 	}
 	fields := append(slices.Clone(row.fields), value.OfInt(0))
 	for _, c := range t.Fitted {
@@ -387,11 +398,14 @@ func (e *evaluation) proposed(row *newRow) value.Value {
 	}
 	for _, c := range t.Computed {
 		v, cost, err := t.Columns[c].Compute(value.CopyObject(t.RowType.Shape, fields))
-		if e.cost += cost; err == nil && row.fields[c].IsNull() {
-			fields[c], row.fields[c] = v, v
+		if e.cost += cost; err != nil {
+			v = value.Value{}
+		} else if row.given[c] && !row.fields[c].IsNull() && !value.Equal(row.fields[c], v) {
+			return refuse(c, " is computed, and has another value than the given one: leave it out")
 		}
+		fields[c], row.fields[c] = v, v
 	}
-	return value.OfObject(t.RowType.Shape, fields)
+	return value.OfObject(t.RowType.Shape, fields), nil
 }
 
 // conflicting returns the fields of the row that has the same values in a key or index, even if the caller may not see it.

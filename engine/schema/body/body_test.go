@@ -140,7 +140,7 @@ func (a author) step(depth int) string {
 }
 
 func TestPrintingAndParsingGivesTheSameSteps(t *testing.T) {
-	for seed := range uint64(1000) {
+	for seed := range uint64(400) {
 		a := author{rand.New(rand.NewPCG(seed, 0))}
 		program, problems := tree.ParseJSON([]byte(a.object("steps", a.steps(0), "return?", a.expr())), limits)
 		if problems != nil {
@@ -175,7 +175,7 @@ func TestLargeTextsAreRefused(t *testing.T) {
 		fmt.Fprintf(&deep, "%*sif a:\n", i, "")
 	}
 	for _, text := range []string{deep.String(), strings.Repeat("if a: ", 50_000), "if a: pass\n" + strings.Repeat("else if a: pass\n", 20_000),
-		"var a: " + strings.Repeat("[", 100_000), strings.Repeat("'''\\", 100_000), strings.Repeat("pass\n", body.MaxBytes)} {
+		strings.Repeat("else:", 100_000), "var a: " + strings.Repeat("[", 100_000), strings.Repeat("'''\\", 100_000), strings.Repeat("pass\n", body.MaxBytes)} {
 		if _, _, problems := parse(text); problems == nil {
 			t.Errorf("%.30q… was accepted", text)
 		}

@@ -38,14 +38,14 @@ var (
 	as         = maybe(clause("as", name))
 
 	rangeForm = []part{table, maybe(clause("index", name)), maybe(clause("prefix", list)), maybe(clause("from", list)), maybe(clause("to", list)),
-		maybe(clause("where", expression)), maybe(clause("order", name)), maybe(clause("limit", expression))}
+		maybe(clause("where", expression)), maybe(clause("order", name)), maybe(clause("limit", expression)), maybe(clause("partial", flag))}
 	collectForm = []part{maybe(clause("collect", expression)), maybe(clause("into", name))}
 )
 
 // forms has the statements that need no code of their own. The parser and the printer share it.
 var forms = map[string][]part{
 	"get":     {table, key, maybe(clause("optional", flag)), as},
-	"scan":    append(rangeForm[:len(rangeForm):len(rangeForm)], maybe(clause("count", flag)), maybe(clause("partial", flag)), as),
+	"scan":    append(rangeForm[:len(rangeForm):len(rangeForm)], maybe(clause("count", flag)), as),
 	"insert":  {table, first("row", record), as},
 	"update":  {table, key, clause("set", assignments), as},
 	"upsert":  {table, maybe(key), maybe(first("row", record)), maybe(clause("set", assignments)), as},

@@ -62,6 +62,7 @@ type parser struct {
 	at     tree.Cursor
 	source *tree.Source
 	rest   []statement // after the present one
+	errors int
 
 	whole, tokens statement // the present one, and what is left of it
 	failed        bool      // it has an error, and the later ones would mislead
@@ -85,6 +86,7 @@ func put(object *tree.Node, field string, v *tree.Node) {
 
 func (p *parser) fail(at token, format string, args ...any) {
 	if !p.failed {
+		p.errors++
 		place := p.at
 		place.Node = p.node(tree.Null, at)
 		place.Fail(tree.Malformed, format, args...)
@@ -147,7 +149,7 @@ func (p *parser) wrong(wanted string) {
 // block reads the statements that are indented further than a token.
 func (p *parser) block(opener token, depth int) *tree.Node {
 	steps, column := p.node(tree.List, opener), 0
-	for len(p.rest) > 0 && p.rest[0].column() > opener.column {
+	for len(p.rest) > 0 && p.rest[0].column() > opener.column && p.errors < tree.MaxProblems {
 		s := p.next()
 		if column == 0 {
 			column = s.column()

@@ -52,7 +52,7 @@ func (c Cursor) Report(p Problem) {
 	p.Pointer, p.JSONPointer = c.Path.String(), c.Path.Pointer()
 	if c.Node != nil {
 		p.File, p.Line, p.Column = c.Node.File, c.Node.Line, c.Node.Column
-		if x := c.Node.Excerpt; x != nil {
+		if x := c.Node.Excerpt; x != nil && c.Problems.Len() < 2*MaxProblems { // that takes time
 			x.Place(&p, c.Node.Text)
 		}
 		if cut := c.Node.cut; cut != nil {
