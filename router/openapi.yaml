@@ -541,7 +541,7 @@ paths:
       operationId: getSchema
       summary: The schema, as JSON or YAML
       parameters:
-        - {name: types, in: query, schema: {type: boolean, default: true}, description: 'With the types of procedures, the kept drops and the history of migrations, under `derived`. Its `conversions` have table, column, from, again, id, was, type, revision, time and keeps_meaning. Its `runs` have table, procedure, run, done, time and dropped'}
+        - {name: types, in: query, schema: {type: boolean, default: true}, description: 'With the types of procedures, the kept drops and the history of migrations, under `derived`. Its `conversions` have table, column, from, again, id, was, type, revision, time and keeps_meaning. Its `runs` have table, procedure, run, done, time and dropped. With the header `Prefer: lines`, its `lines` have each step as text, by procedure and place'}
         - {name: Prefer, in: header, schema: {type: string}, description: 'With `order=written`, keys keep the order of the schema''s files. Otherwise they are sorted'}
         - {$ref: '#/components/parameters/ConsistencyParam'}
         - {$ref: '#/components/parameters/MinRevisionParam'}
@@ -2173,6 +2173,7 @@ components:
         id: {type: string, description: 'Ensures that the transaction is executed once, however often it is sent; not for queries'}
         procedure: {type: string}
         params: {type: object, additionalProperties: true}
+        body: {type: string, description: 'The steps as text, instead of `steps`'}
         steps: {type: array, items: {type: object, additionalProperties: true}}
         return: {}
         types: {$ref: '#/components/schemas/ParamTypes'}
@@ -2198,6 +2199,7 @@ components:
       properties:
         procedure: {type: string}
         params: {type: object, additionalProperties: true}
+        body: {type: string, description: 'The steps as text, instead of `steps`'}
         steps: {type: array, items: {type: object, additionalProperties: true}}
         return: {}
         types: {$ref: '#/components/schemas/ParamTypes'}
@@ -2380,6 +2382,7 @@ components:
         group: {type: string}
         procedure: {type: string}
         params: {type: object, additionalProperties: true}
+        body: {type: string, description: 'The steps as text, instead of `steps`'}
         steps: {type: array, items: {type: object, additionalProperties: true}}
         return: {}
         types: {$ref: '#/components/schemas/ParamTypes'}
@@ -2449,7 +2452,7 @@ components:
         bytes_written: {type: integer, format: int64}
     SourcePlace:
       type: object
-      description: Where a step or a check is in the schema's files
+      description: Where a step or a check is in the schema's files. The place `body` has a line of the transaction's own text.
       required: [place, line]
       properties: {place: {type: string}, file: {type: string}, line: {type: integer, format: int64}}
     DryRunRow:

@@ -14,6 +14,7 @@ import (
 	"lockstep/engine/program"
 	"lockstep/engine/prose"
 	"lockstep/engine/schema"
+	"lockstep/engine/schema/body"
 	"lockstep/engine/schema/tree"
 	"lockstep/router/across/document"
 	"lockstep/router/api"
@@ -28,10 +29,30 @@ func placeAbort(rq *Request, p *api.Problem, f *localGroup, request []byte) {
 	c := f.catalog().Compiled()
 	var sent struct {
 		Procedure string `json:"procedure"`
+		Body      string `json:"body"`
 	}
-	if rq.seesPlaces(f.name, c, p.Revision) && json.Unmarshal(request, &sent) == nil {
+	if json.Unmarshal(request, &sent) != nil {
+		return
+	}
+	if line := lineInBody(sent.Body, p.Step); line > 0 { // the caller's own text needs no right
+		p.Source = append(p.Source, api.SourcePlace{Place: "body", Line: line})
+	}
+	if rq.seesPlaces(f.name, c, p.Revision) {
 		addPlaces(p, c, sent.Procedure, request)
 	}
+}
+
+// lineInBody returns the line of an abort's outermost step in the body of a transaction, or 0.
+func lineInBody(text, step string) int {
+	if text == "" || step == "" {
+		return 0
+	}
+	root := tree.Root(&tree.Node{Kind: tree.Map, Keys: []string{"body"}, KeyLine: []int{0}, Items: []*tree.Node{{Kind: tree.String, Text: text}}}, new(tree.Problems))
+	body.Expand(root)
+	if at := follow(root, keysOf(program.SplitStep(step)[0].Step)); at.Here() && at.Node.Excerpt != nil {
+		return at.Node.Excerpt.Marks[0].Line
+	}
+	return 0
 }
 
 // seesPlaces reports whether an abort at a revision gets places. They are no part of the outcome, so an
@@ -134,7 +155,8 @@ func addPlaces(p *api.Problem, c *program.Compiled, procedure string, request []
 	root := c.Doc.Cursor(nil)
 	if innermost == "" {
 		inline, _ := tree.ParseJSON(request, schema.DocumentLimits())
-		root, innermost = tree.Root(inline, nil), p.Step
+		root, innermost = tree.Root(inline, new(tree.Problems)), p.Step
+		body.Expand(root)
 	}
 	for _, step := range follow(root, keysOf(innermost)).Entries() {
 		if name, _ := step.Value.Field("table").Text(); c.Table(name) != nil {

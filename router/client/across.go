@@ -33,6 +33,8 @@ type Part struct {
 	With map[string]string `json:"with,omitempty"`
 	// Barrier makes a part without steps that holds back all writes to its group. It needs the role admin.
 	Barrier bool `json:"barrier,omitempty"`
+	// Body has the steps as text. It replaces Steps.
+	Body string `json:"body,omitempty"`
 }
 
 // PartOutcome is the outcome of a part. Unmarshal reads its Result.

@@ -73,7 +73,7 @@ func marksIn(v any, mark string) any {
 // partTextTypes returns an entry for each part, or nil if none needs one.
 func partTextTypes(parts []Part) (all []map[string]any) {
 	for i, p := range parts {
-		if p.Steps == nil {
+		if p.Steps == nil && p.Body == "" {
 			continue
 		}
 		types, declared := TextTypes(p.Params), map[string]any{}

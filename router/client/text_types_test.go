@@ -33,8 +33,8 @@ func TestPartsSendTheirTextTypesUnlessTheNodeIsTooOld(t *testing.T) {
 	}
 	nail := line{new(client.Decimal("1.5")), "decimal"}
 	params := map[string]any{"lines": []line{nail, nail}, "pair": []any{1, time.Now()}, "moved": map[client.Date]client.Date{"2026-03-01": "2026-03-02"}}
-	o, err := c.TransactAcross(t.Context(), "eu", client.Across{Parts: []client.Part{{Procedure: "p", Params: params}, {Steps: []any{}, Params: params}}})
-	if want := []string{`[null,{"lines":[{"price":"decimal"}],"moved":{"2026-03-01":"date"},"pair":[null,"timestamp"]}]`, ""}; err != nil || !slices.Equal(sent, want) {
+	o, err := c.TransactAcross(t.Context(), "eu", client.Across{Parts: []client.Part{{Procedure: "p", Params: params}, {Steps: []any{}, Params: params}, {Body: "pass", Params: nail}}})
+	if want := []string{`[null,{"lines":[{"price":"decimal"}],"moved":{"2026-03-01":"date"},"pair":[null,"timestamp"]},{"price":"decimal"}]`, ""}; err != nil || !slices.Equal(sent, want) {
 		t.Fatalf("sent %q: %v", sent, err)
 	}
 	if len(o.Warnings) != 1 {

@@ -66,7 +66,9 @@ func (b *builder) table(t *schema.Table) {
 	}
 	var indexes []string
 	for _, index := range t.Indexes {
-		indexes = append(indexes, index.Name)
+		if indexes = append(indexes, index.Name); index.Where != nil {
+			indexes[len(indexes)-1] += " (it has only some rows)"
+		}
 	}
 	if indexes != nil {
 		parameters = append(parameters, parameter("query", "index", "Sort by this index instead of the key: "+strings.Join(indexes, ", "), text()))

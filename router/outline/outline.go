@@ -19,7 +19,8 @@ type Table struct {
 	Key     []string
 	Columns map[string]Column
 	Indexes map[string]struct{ Columns []string }
-	Unique  map[string]bool `json:"-"` // by the name of the index
+	Unique  map[string]bool    `json:"-"` // by the name of the index; false for a partial one, which allows equal rows
+	Partial map[string]Partial `json:"-"` // the indexes that have only some rows
 	Checks  []struct {
 		Expr json.RawMessage
 		Code string
@@ -30,6 +31,24 @@ type Table struct {
 	RenamedFrom string `json:"renamed_from"`
 }
 
+// Partial describes an index that has only the rows which pass a condition.
+type Partial struct {
+	Where  string
+	Unique bool // among those rows
+}
+
+// Expression is the text of an expression, which a document may also give as a number or a boolean.
+type Expression string
+
+// UnmarshalJSON reads any of these forms.
+func (e *Expression) UnmarshalJSON(text []byte) error {
+	if text[0] == '"' {
+		return json.Unmarshal(text, (*string)(e))
+	}
+	*e = Expression(text)
+	return nil
+}
+
 // Column is a column of a table.
 type Column struct {
 	Type               string
@@ -38,8 +57,14 @@ type Column struct {
 	Default            json.RawMessage
 	OneOf              []json.RawMessage `json:"one_of"`
 	References         string
-	OnDelete           string `json:"on_delete"`
-	RenamedFrom        string `json:"renamed_from"`
+	OnDelete           string     `json:"on_delete"`
+	RenamedFrom        string     `json:"renamed_from"`
+	Computed           Expression // empty for a column that can be written
+}
+
+// Required reports whether a new row must give a value.
+func (c Column) Required() bool {
+	return !c.Optional && !c.Sequence && c.Default == nil && c.Computed == ""
 }
 
 // Reference says that columns hold the key of a row of Table.
@@ -61,7 +86,10 @@ func Read(document []byte) (*Schema, error) {
 	s := &Schema{}
 	var more struct { // another field in Table.Indexes would change a released type
 		Tables map[string]struct {
-			Indexes map[string]struct{ Unique bool }
+			Indexes map[string]struct {
+				Unique bool
+				Where  Expression
+			}
 		}
 	}
 	if err := cmp.Or(json.Unmarshal(document, s), json.Unmarshal(document, &more)); err != nil {
@@ -78,9 +106,11 @@ func Read(document []byte) (*Schema, error) {
 		for name, r := range all {
 			all[name] = Reference{r.Columns, s.Name(r.Table), cmp.Or(r.OnDelete, "restrict")}
 		}
-		t.References, t.Unique = all, map[string]bool{}
+		t.References, t.Unique, t.Partial = all, map[string]bool{}, map[string]Partial{}
 		for index, x := range more.Tables[name].Indexes {
-			t.Unique[index] = x.Unique
+			if t.Unique[index] = x.Unique && x.Where == ""; x.Where != "" {
+				t.Partial[index] = Partial{string(x.Where), x.Unique}
+			}
 		}
 		s.Tables[name] = t
 	}
@@ -124,8 +154,10 @@ func (t Table) Optional(r Reference) []string {
 // IndexNames returns the declared indexes, and then those that references get by themselves.
 func (t Table) IndexNames() []string {
 	names, orders := sorted(t.Indexes), [][]string{t.Key}
-	for _, x := range t.Indexes {
-		orders = append(orders, x.Columns)
+	for name, x := range t.Indexes {
+		if _, partial := t.Partial[name]; !partial {
+			orders = append(orders, x.Columns)
+		}
 	}
 	for _, name := range sorted(t.References) {
 		columns := t.References[name].Columns

@@ -51,3 +51,17 @@ func TestAbortCodesFollowCallsAndCascades(t *testing.T) {
 		}
 	}
 }
+
+func TestPartialIndexesAndComputedColumnsPromiseNothing(t *testing.T) {
+	s, err := Read([]byte(`{"tables": {"t": {"key": ["id"],
+		"columns": {"id": {}, "boss": {"references": "t"}, "one": {"computed": 1}},
+		"indexes": {"some": {"columns": ["boss"], "unique": true, "where": "row.id > 1"}}}}}`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	x := s.Tables["t"]
+	got := fmt.Sprint(x.IndexNames(), x.Unique, x.Partial, x.Columns["boss"].Required(), x.Columns["one"].Required())
+	if want := "[some _by_boss] map[some:false] map[some:{row.id > 1 true}] true false"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}

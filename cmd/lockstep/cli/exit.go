@@ -129,11 +129,11 @@ func abortPlaces(p *client.Problem) (text string) {
 	steps := 0
 	for _, s := range p.Source {
 		text += "\n  at " + Place(s)
-		if strings.HasPrefix(s.Place, "procedures.") {
+		if strings.HasPrefix(s.Place, "procedures.") || s.Place == "body" {
 			steps++
 		}
 	}
-	// An operation has no steps that users know. Those of a transaction itself have no lines.
+	// An operation has no steps that users know. Those of a transaction itself have lines only in a body.
 	if written := strings.HasPrefix(p.Step, "steps[") || p.Step == "return"; written && steps < len(program.SplitStep(p.Step)) {
 		return "\n  at " + p.Step + text
 	}

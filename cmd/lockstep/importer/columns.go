@@ -152,7 +152,7 @@ func (m *Matcher) Match(names []string) ([]Match, error) {
 	if len(unknown) == 0 {
 		return matches, nil
 	}
-	free := slices.DeleteFunc(m.columns(), func(c string) bool { return filled[c] != "" })
+	free := slices.DeleteFunc(m.columns(), func(c string) bool { return filled[c] != "" || m.table.Columns[c].Computed != "" })
 	var fixes string
 	for _, name := range unknown[:min(len(unknown), shownRejections)] {
 		name = shortened(name)
@@ -206,7 +206,7 @@ func (m *Matcher) missingColumn(given []string, onlyKey bool) error {
 	for _, name := range m.columns() {
 		c := m.table.Columns[name]
 		present := slices.ContainsFunc(given, func(g string) bool { return g == name || m.newNames[g] == name })
-		if !c.Optional && !c.Sequence && c.Default == nil && !present && (!onlyKey || slices.Contains(m.table.Key, name)) && name != m.numberedKey() {
+		if c.Required() && !present && (!onlyKey || slices.Contains(m.table.Key, name)) && name != m.numberedKey() {
 			return m.needs(name)
 		}
 	}

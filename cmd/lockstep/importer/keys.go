@@ -76,6 +76,7 @@ func newKeyWatch(m *Matcher, names []string) (*keyWatch, error) {
 		} else if v, problem := lang.DecodeJSON(jsontext.NewDecoder(bytes.NewReader(declared.Default)), c.kind); problem == nil {
 			c.fallback = lang.Literal(v, c.kind)
 		}
+		c.opaque = c.opaque || declared.Computed != ""
 		if c.fallback.Draws() {
 			w.drawn = append(w.drawn, name)
 		}

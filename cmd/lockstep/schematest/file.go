@@ -222,7 +222,7 @@ func (r *reader) test(n *yaml.Node, s stamp) test {
 // action reads a transaction, or a query if it has the field query.
 func (r *reader) action(n *yaml.Node, number int) action {
 	a := action{node: testfile.Follow(n), id: fmt.Sprintf("t%d", number)}
-	fields := r.Fields(n, "a transaction", "procedure", "params", "steps", "return", "types", "query", "assign", "append", "consumer", "receive", "wait", "id", "caller", "after", "expect")
+	fields := r.Fields(n, "a transaction", "procedure", "params", "body", "steps", "return", "types", "query", "assign", "append", "consumer", "receive", "wait", "id", "caller", "after", "expect")
 	passes := "after"
 	if a.wait = fields["wait"] != nil; a.wait {
 		passes = "wait"
@@ -264,21 +264,21 @@ func (r *reader) action(n *yaml.Node, number int) action {
 	}
 	body := n
 	if q := fields["query"]; q != nil {
-		for _, name := range []string{"procedure", "params", "steps", "return", "types", "id"} {
+		for _, name := range []string{"procedure", "params", "body", "steps", "return", "types", "id"} {
 			if extra := fields[name]; extra != nil {
 				r.Fail(extra, "%s belongs inside the query", name)
 			}
 		}
 		a.query, body = true, q
-		fields = r.Fields(q, "a query", "procedure", "params", "steps", "return", "types")
+		fields = r.Fields(q, "a query", "procedure", "params", "body", "steps", "return", "types")
 	}
 	a.doc = r.document(fields)
 	a.label = "steps"
 	if p := fields["procedure"]; p != nil {
 		a.proc = r.Text(p, "procedure")
 		a.label = a.proc
-	} else if fields["steps"] == nil {
-		r.Fail(body, "a transaction or query needs a procedure or steps")
+	} else if fields["body"] == nil && fields["steps"] == nil {
+		r.Fail(body, "a transaction or query needs a procedure, a body or steps")
 	}
 	if a.query {
 		a.label = "query " + a.label
@@ -326,7 +326,7 @@ func (r *reader) checkCommas(n *yaml.Node) {
 // document writes a transaction document as a client sends it.
 func (r *reader) document(fields map[string]*yaml.Node) []byte {
 	doc := []byte{'{'}
-	for _, name := range []string{"procedure", "params", "steps", "return", "types"} {
+	for _, name := range []string{"procedure", "params", "body", "steps", "return", "types"} {
 		n := fields[name]
 		if n == nil {
 			continue

@@ -182,21 +182,24 @@ func (t *table) fits(target *table) error {
 		if want := t.Columns[name].Type; target.Columns[name].Type != want {
 			return fmt.Errorf("there is no column %s of type %s", name, want)
 		}
+		if (t.Columns[name].Computed == "") != (target.Columns[name].Computed == "") {
+			return fmt.Errorf("the column %s is computed in only one of the groups", name)
+		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(target.Columns)) {
 		c := target.Columns[name]
-		if _, known := t.Columns[name]; !known && !c.Optional && !c.Sequence && c.Default == nil {
+		if _, known := t.Columns[name]; !known && c.Required() {
 			return fmt.Errorf("the additional column %s has no default", name)
 		}
 	}
 	return nil
 }
 
-// differences returns the names of the source's columns in which two rows differ.
+// differences returns the names of the source's columns in which two rows differ. Computed ones only follow.
 func (t *table) differences(a, b row) (names []string) {
 	for name, c := range t.Columns {
 		kind := columntype.Of(c.Type) // its scale may differ between the groups
-		if !bytes.Equal(a[name], b[name]) && !bytes.Equal(kind.Canonical(a[name]), kind.Canonical(b[name])) {
+		if c.Computed == "" && !bytes.Equal(a[name], b[name]) && !bytes.Equal(kind.Canonical(a[name]), kind.Canonical(b[name])) {
 			names = append(names, name)
 		}
 	}
@@ -257,6 +260,9 @@ func (t *table) steps() (steps []object, itemType object) {
 			types[name+"?"] = c.Type
 		} else {
 			types[name] = c.Type
+		}
+		if c.Computed != "" {
+			continue
 		}
 		if all[name] = "w.values." + name; !slices.Contains(t.Key, name) {
 			set[name] = all[name]

@@ -196,7 +196,7 @@ func (r *reader) hold(raw jsontext.Value) time.Duration {
 }
 
 func (r *reader) part(at jsontext.Pointer, raw jsontext.Value) *Part {
-	o := r.object(at, raw, "group", "procedure", "params", "steps", "return", "types", "as", "with", "barrier")
+	o := r.object(at, raw, "group", "procedure", "params", "body", "steps", "return", "types", "as", "with", "barrier")
 	p := &Part{Group: r.text(at+"/group", o["group"]), As: r.text(at+"/as", o["as"]), Barrier: o["barrier"] != nil, fields: o}
 	switch {
 	case p.Group == "":
@@ -205,8 +205,8 @@ func (r *reader) part(at jsontext.Pointer, raw jsontext.Value) *Part {
 		if len(o) != 2 || o["barrier"].Kind() != 't' {
 			r.refuse(program.CodeMalformed, at+"/barrier", `a barrier has only "group" and "barrier": true`)
 		}
-	case (o["procedure"] == nil) == (o["steps"] == nil):
-		r.refuse(program.CodeMalformed, at, `a part has either "procedure" or "steps"`)
+	case (o["procedure"] != nil) == (o["body"] != nil || o["steps"] != nil), o["body"] != nil && o["steps"] != nil:
+		r.refuse(program.CodeMalformed, at, `a part has one of "procedure", "body" and "steps"`)
 	case o["as"] != nil && !lang.IsName(p.As):
 		r.refuse(program.CodeInvalid, at+"/as", "a name begins with a-z, continues with a-z, 0-9 or _, and is not a reserved word")
 	case p.As != "" && slices.Contains(r.results, p.As):

@@ -135,11 +135,11 @@ func (p *Part) compute(results [][]byte, fields object) error {
 			return &program.Abort{Code: program.CodeLimitExceeded, Step: "with." + c.param, Message: "the computed params are larger than 1 MiB"}
 		}
 		switch described = lang.TextTypesOf(v, described); {
-		case fields["steps"] == nil || !described.Any() || v.IsNumber():
+		case fields["procedure"] != nil || !described.Any() || v.IsNumber():
 		case in.typed:
 			texts[c.param] = described.JSON()
 		case bytes.Contains(described.JSON(), []byte(`"decimal"`)) && !bytes.Contains(fields["types"], []byte(`"`+c.param)) &&
-			!bytes.Contains(fields["steps"], []byte("decimal(params."+c.param)):
+			!bytes.Contains(slices.Concat(fields["body"], fields["steps"]), []byte("decimal(params."+c.param)):
 			p.warn(c, "the steps get a decimal as text", `declare the param in "types"`)
 		}
 	}

@@ -190,13 +190,19 @@ func tableDefinition(t outline.Table, columns []string) string {
 		if !t.Columns[name].Optional {
 			line += " not null"
 		}
+		if from := t.Columns[name].Computed; from != "" {
+			line += " computed " + string(from)
+		}
 		lines = append(lines, line)
 	}
 	lines = append(lines, "primary key ("+strings.Join(t.Key, ", ")+")")
 	for _, name := range slices.Sorted(maps.Keys(t.Indexes)) {
 		line := fmt.Sprintf("index %s (%s)", name, strings.Join(t.Indexes[name].Columns, ", "))
-		if t.Unique[name] {
+		if t.Unique[name] || t.Partial[name].Unique {
 			line = "unique " + line
+		}
+		if x, partial := t.Partial[name]; partial {
+			line += " where " + x.Where
 		}
 		lines = append(lines, line)
 	}

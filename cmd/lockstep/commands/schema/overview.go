@@ -109,6 +109,9 @@ func columnText(c outline.Column, expires bool) string {
 	if c.Sequence {
 		text += " (sequence)"
 	}
+	if c.Computed != "" {
+		text += " (computed)"
+	}
 	if expires {
 		text += " (expires)"
 	}

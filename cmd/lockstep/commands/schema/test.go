@@ -27,7 +27,7 @@ tests.yaml; tests of policies are left out. A test file is YAML:
     - name: a transfer moves money
       given: {accounts: [{id: bob, owner: Bob, balance: 0}]}   # more rows; also time, seed
       transactions:               # in order
-        - procedure: transfer     # or steps:, return:, types:
+        - procedure: transfer     # or body:, types:
           params: {from: alice, to: bob, amount: 30}
           expect: {result: {from: 70, to: 30}}
         - procedure: transfer

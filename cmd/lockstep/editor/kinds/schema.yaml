@@ -37,6 +37,7 @@ column:
     references: {type: string, doc: "A table that must have a row with this key, unless the value is null. Language 7."}
     on_delete: &on_delete {is: on_delete, doc: "What deleting the referenced row does: abort (restrict, the default), delete this row (cascade), or clear the reference (set_null)."}
     from: {is: expr, doc: "An expression that converts or computes the column in existing rows. It sees the row as old."}
+    computed: {is: expr, doc: "An expression that gives the value whenever the row is written. It sees the other columns as row. Language 8."}
     again: {type: integer, minimum: 1, doc: "Repeats a from that has already run: 1 for the first repeat, 2 for the next. Language 8."}
     renamed_from: *renamed
 
@@ -45,6 +46,7 @@ index:
   fields:
     columns: {is: names, doc: "The columns to sort by."}
     unique: {type: boolean, doc: "Forbids two rows with the same values, unless one of the values is null."}
+    where: {is: expr, doc: "A condition on row. The index has only the rows that pass it. Language 8."}
     renamed_from: *renamed
 
 reference:
@@ -57,7 +59,8 @@ reference:
 procedure:
   fields:
     params: {type: [object, "null"], additionalProperties: {is: type}, doc: "Types by name: int, a list [int], or an object {id: int}. A name that ends in ? is optional."}
-    steps: {is: steps, doc: "The steps, in order. They commit together or not at all."}
+    body: {type: string, doc: "The steps as text, one statement in each line. They commit together or not at all. Begin it with |."}
+    steps: {is: steps, doc: "Instead of body: the steps as a list."}
     return: {is: expr, doc: "An expression for the result."}
     private: {type: boolean, doc: "Only the schema's own steps and schedules can call it. Language 7."}
     parts: {type: boolean, doc: "With false, no part of a transaction across groups can run it, so nobody sees its result and then aborts. Language 7."}

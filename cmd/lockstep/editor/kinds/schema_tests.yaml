@@ -35,10 +35,11 @@ action:
   fields:
     procedure: &procedure {is: text, doc: "The procedure to call."}
     params: &params {type: [object, "null"], doc: "Plain values by name."}
-    steps: &steps {is: steps, doc: "Instead of a procedure: the transaction's own steps."}
+    body: &body {type: string, doc: "Instead of a procedure: the transaction's own steps, as text."}
+    steps: &steps {is: steps, doc: "Instead of body: the steps as a list."}
     return: &return {is: expr, doc: "With steps: an expression for the result."}
-    types: &types {type: [object, "null"], additionalProperties: {is: type}, doc: "With steps: the types of params."}
-    query: {fields: {procedure: *procedure, params: *params, steps: *steps, return: *return, types: *types}, doc: "A query instead of a transaction."}
+    types: &types {type: [object, "null"], additionalProperties: {is: type}, doc: "With body or steps: the types of params."}
+    query: {fields: {procedure: *procedure, params: *params, body: *body, steps: *steps, return: *return, types: *types}, doc: "A query instead of a transaction."}
     id: {is: text, doc: "tx.id. The default is t1, t2 and so on."}
     after: {is: text, doc: "The time that passes first, such as 5m. Timers run meanwhile."}
     wait: {is: text, doc: "Only lets time pass, such as 31d. Timers run meanwhile."}

@@ -29,12 +29,12 @@ step:
       required: [table]
       fields:
         table: *table
-        index: {type: string, doc: "The index to use instead of the key."}
-        prefix: {is: exprs, doc: "Values that the first columns must have."}
-        from: {is: exprs, doc: "The lower bound, inclusive."}
-        to: {is: exprs, doc: "The upper bound, exclusive."}
-        where: {is: expr, doc: "A condition on row. Rows that fail it are still read."}
-        order: {enum: [asc, desc], doc: "The direction. The default is asc."}
+        index: &index {type: string, doc: "The index to use instead of the key."}
+        prefix: &prefix {is: exprs, doc: "Values that the first columns must have."}
+        from: &from {is: exprs, doc: "The lower bound, inclusive."}
+        to: &to {is: exprs, doc: "The upper bound, exclusive."}
+        where: &where {is: expr, doc: "A condition on row. Rows that fail it are still read."}
+        order: &order {enum: [asc, desc], doc: "The direction. The default is asc."}
         limit: {is: expr, doc: "The most rows, up to 10,000. Without it, more than 1,000 rows abort."}
         partial: {type: boolean, doc: "Says that the rows up to the limit are enough, so their sum gets no warning. From language 8 on."}
         count: {type: boolean, doc: "Gives only the number of rows."}
@@ -73,15 +73,48 @@ step:
         then: {is: steps, doc: "The steps if it is true."}
         else: {is: steps, doc: "The steps if it is false."}
     each:
-      doc: "Runs steps for each element of a list. For a whole table, use a schedule with over."
-      required: [in, as]
+      doc: "Runs steps for each element of a list, or each row of a range. For a large table, use a schedule with over."
+      required: [as]
+      anyOf: [{required: [in]}, {required: [scan]}]
       fields:
         in: {is: expr, doc: "An expression for the list."}
+        scan:
+          doc: "Instead of in: a range of a table. Later rounds see the writes of earlier ones. Language 8."
+          required: [table]
+          fields:
+            table: *table
+            index: *index
+            prefix: *prefix
+            from: *from
+            to: *to
+            where: *where
+            order: *order
+            limit: {is: expr, doc: "The most rounds."}
         as: {type: string, doc: "The name of the element."}
         index: {type: string, doc: "The name of its position, which counts from 0."}
         do: {is: steps, doc: "The steps. Their names are local to the loop."}
         collect: {is: expr, doc: "An expression that is evaluated after the steps of each element."}
         into: {type: string, doc: "The name of the list of collected values."}
+    var:
+      doc: "Declares a name that assign can change. It is local to its list of steps. Language 8."
+      required: [name, value]
+      fields:
+        name: &variable {type: string, doc: "The name of the variable."}
+        value: {is: expr, doc: "An expression for its first value."}
+        type: {anyOf: [{type: [string, array]}, {is: types}], doc: "A type like that of a param, or a table's name. The default is that of the first value."}
+        optional: {type: boolean, doc: "With type: allows null."}
+    assign:
+      doc: "Changes a variable. Language 8."
+      required: [name, value]
+      fields:
+        name: *variable
+        value: {is: expr, doc: "An expression for its new value."}
+    break: {type: object, maxProperties: 0, doc: "Ends the innermost each. Write {}. Language 8."}
+    continue: {type: object, maxProperties: 0, doc: "Begins the next round of the innermost each. Write {}. Language 8."}
+    return:
+      doc: "Ends the procedure early, inside if or each. Language 8."
+      fields:
+        value: {is: expr, doc: "An expression for the result."}
     call:
       doc: "Runs another procedure in the same transaction and budget. Language 7."
       required: [procedure]

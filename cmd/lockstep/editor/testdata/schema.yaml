@@ -10,8 +10,9 @@ tables:
       id: {type: int, references: a, on_delete: cascade}
       fee: {type: decimal, scale: 2, one_of: [1, 2], default: 1, renamed_from: price}
       n: {type: int, from: "1", again: 1}
+      twice: {type: int, computed: row.id * 2}
       until: {type: timestamp, optional: true}
-    indexes: {by_n: {columns: [n], unique: true, renamed_from: by_m}}
+    indexes: {by_n: {columns: [n], unique: true, renamed_from: by_m}, few: {columns: [twice], where: row.id < 5}}
     checks: [{expr: true, code: bad, message: "'bad'"}]
     references: {other: {columns: [n], table: a, on_delete: restrict}}
     expires: until
@@ -20,6 +21,14 @@ tables: {t: {key: [id], columns: {id: {type: int}, n: {type: int, default: 0}}, 
 topics: {news: {}}
 procedures:
   other: {params: {id: int}, return: 1, private: true, parts: false, renamed_from: former}
+  text: {body: return 1}
+  flow:
+    steps:
+      - var: {name: v, value: 1, type: int, optional: true}
+      - assign: {name: v, value: 2}
+      - each: {scan: {table: t, index: by_n, prefix: [1], where: true, order: desc, limit: 5}, as: r, do: [{break: {}}]}
+      - each: {scan: {table: t, from: [1], to: [2]}, as: r, do: [{continue: {}}]}
+      - if: {expr: true, then: [{return: {value: 1}}]}
   steps:
     steps:
       - get: {table: t, key: [1], as: a, optional: true}

@@ -21,7 +21,9 @@ class Types(Blocking, unittest.TestCase):
         group = self.client(Mock(self, script).address).group("g")
         with self.assertLogs("lockstep", "WARNING"):
             group.transact({"steps": [], "params": {"a": Decimal(1)}})
+            group.transact({"body": "pass", "params": {"a": Decimal(1)}})
         self.assertEqual(sent[0], {**sent[1], "text_types": {"a": "decimal"}})
+        self.assertEqual(sent[2], {**sent[3], "text_types": {"a": "decimal"}})
 
     def test_a_statement_marks_decimals_unless_the_node_is_too_old(self):
         sent = []

@@ -8,6 +8,8 @@ export type Step = Readonly<Record<string, unknown>>;
 export interface QueryDocument {
   procedure?: string;
   params?: object;
+  /** The steps as text. */
+  body?: string;
   steps?: readonly Step[];
   return?: unknown;
   /** The types of params that JSON doesn't show, such as {"at": "timestamp"}. */

@@ -37,9 +37,11 @@ export interface Described {
   older?: Transaction;
 }
 
+const inline = (one: QueryDocument) => one?.body || one?.steps;
+
 /** Adds the types that JSON would lose. Procedures declare theirs. */
 export function described(given: Transaction): Described {
-  if (!isObject(given as unknown) || !(given.steps || given.parts) || "toJSON" in given) return { document: given };
+  if (!isObject(given as unknown) || !(inline(given) || given.parts) || "toJSON" in given) return { document: given };
   let needed = false; // a Date has always been sent as a string, but a mark must not get lost
 
   function textTypes(value: unknown): unknown {
@@ -61,7 +63,7 @@ export function described(given: Transaction): Described {
 
   /** A marked param is declared, which earlier nodes understand too. */
   function describe<D extends QueryDocument>(one: D): [D, unknown] {
-    if (!one?.steps || !isObject(one.params) || "toJSON" in one.params) return [one, null];
+    if (!inline(one) || !isObject(one.params) || "toJSON" in one.params) return [one, null];
     const types: Record<string, unknown> = { ...one.types };
     const rest: Record<string, unknown> = {};
     for (const [name, value] of Object.entries(one.params)) {

@@ -136,7 +136,7 @@ test("params of steps carry their types, and only a Date does without at an earl
   assert.deepEqual(sent[1].types, { a: "decimal" });
   assert.deepEqual(sent[0], { ...sent[1], text_types: { at: ["timestamp"] } });
   assert.equal((await collect(group.stream([document])))[0].outcome.status, "committed");
-  const parts = [{ group: "g", steps: [], params: { line: { price: decimal("1") } } }];
+  const parts = [{ group: "g", body: "pass", params: { line: { price: decimal("1") } } }];
   await assert.rejects(group.across(parts), { code: "malformed", message: /declare that param/ });
   assert.deepEqual(sent.at(-1).text_types, [{ line: { price: "decimal" } }]);
 });

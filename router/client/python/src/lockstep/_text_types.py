@@ -34,7 +34,7 @@ def _of(value: object) -> Any:
 
 
 def _of_steps(document: object) -> Any:
-    if not isinstance(document, Mapping) or "steps" not in document:
+    if not isinstance(document, Mapping) or not ("body" in document or "steps" in document):
         return None
     params, declared = document.get("params"), document.get("types") or ()
     if not isinstance(params, Mapping):
