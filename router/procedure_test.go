@@ -25,3 +25,22 @@ func TestAProcedureCallIsATransaction(t *testing.T) {
 		}
 	}
 }
+
+func TestAnAbortInABodyNamesItsLine(t *testing.T) {
+	const text = "# why\nlet n = 1\nif n > 0:\n  call post()\nreturn 1 / n\n"
+	for step, want := range map[string]int{"steps[0]": 2, "steps[1].then[0] > post.steps[2]": 4, "return": 5, "params": 0, "": 0} {
+		if got := lineInBody(text, step); got != want {
+			t.Errorf("%q: line %d, want %d", step, got, want)
+		}
+	}
+}
+
+func TestTheSchemaHasLinesOnRequest(t *testing.T) {
+	_, ln := startServer(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": newBank(t)}})
+	_, _, got := send(t, clientOf(t, ln), "GET", "/v1/groups/bank/schema", "", "Prefer", "order=written, lines")
+	for _, want := range []string{`"lines":{"transfer":{`, `"return":"return `, `"steps[0]":"`} {
+		if !strings.Contains(got, want) {
+			t.Errorf("%s is missing in %s", want, got)
+		}
+	}
+}

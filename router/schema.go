@@ -13,6 +13,8 @@ import (
 	"lockstep/engine/entry"
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
+	"lockstep/engine/schema/body"
+	"lockstep/engine/schema/tree"
 	"lockstep/engine/value"
 	"lockstep/router/api"
 	"lockstep/router/callers"
@@ -41,6 +43,9 @@ func getSchema(rq *Request, f *localGroup, v View) (*api.Problem, bool) {
 	}
 	if rq.Flag("types", true) {
 		derived, err := withConversions(catalog.AppendDerived(nil), catalog.Compiled())
+		if err == nil && prefers(rq, "lines") {
+			derived, err = withLines(derived, catalog.Compiled())
+		}
 		if err == nil && rq.atRevision() == 0 {
 			if derived, err = withDrops(derived, v); err == nil {
 				derived, err = withRuns(derived, v)
@@ -59,9 +64,11 @@ func getSchema(rq *Request, f *localGroup, v View) (*api.Problem, bool) {
 	return rq.AnswerYAML(doc), false
 }
 
-// prefersWrittenOrder reads a header, because older nodes would refuse a parameter that they don't know.
-func prefersWrittenOrder(rq *Request) bool {
-	return bytes.Contains(rq.HTTP.Request.Header.Peek("Prefer"), []byte("order=written"))
+func prefersWrittenOrder(rq *Request) bool { return prefers(rq, "order=written") }
+
+// prefers reads a header, because older nodes would refuse a parameter that they don't know.
+func prefers(rq *Request, what string) bool {
+	return bytes.Contains(rq.HTTP.Request.Header.Peek("Prefer"), []byte(what))
 }
 
 // withDerived inserts the derived fields before the document's own.
@@ -252,6 +259,38 @@ func withConversions(derived []byte, c *program.Compiled) ([]byte, error) {
 		}
 	}
 	return withList(derived, "conversions", list)
+}
+
+// withLines adds each step as text, by procedure and place. They are sent only on request, because
+// they could make a document too large to be applied again. c may be nil.
+func withLines(derived []byte, c *program.Compiled) ([]byte, error) {
+	if c == nil {
+		return derived, nil
+	}
+	root, _ := tree.ParseJSON(c.Doc.AsWritten(), schema.DocumentLimits()) // a replica's own tree has sorted keys
+	root.KeepDigits()
+	all := map[string]map[string]string{}
+	for _, p := range tree.Root(root, new(tree.Problems)).Field("procedures").Entries() {
+		lines := map[string]string{}
+		addLines(lines, p.Value.Field("steps"), "steps")
+		if result := p.Value.Field("return"); result.Here() {
+			fields := &tree.Node{Kind: tree.Map, Keys: []string{"value"}, Items: []*tree.Node{result.Node}}
+			lines["return"] = body.Line(&tree.Node{Kind: tree.Map, Keys: []string{"return"}, Items: []*tree.Node{fields}})
+		}
+		all[p.Key] = lines
+	}
+	text, err := api.Marshal(all)
+	return fmt.Appendf(derived[:len(derived)-1], `,"lines":%s}`, text), err
+}
+
+func addLines(lines map[string]string, steps tree.Cursor, list string) {
+	for i, step := range steps.Elements() {
+		place := list + "[" + strconv.Itoa(i) + "]"
+		lines[place] = body.Line(step.Node)
+		addLines(lines, step.Field("if").Field("then"), place+".then")
+		addLines(lines, step.Field("if").Field("else"), place+".else")
+		addLines(lines, step.Field("each").Field("do"), place+".do")
+	}
 }
 
 // withRuns adds the runs over tables.

@@ -94,7 +94,8 @@ func (c *securedConsole) explainsTransactions() {
 	c.buy("[1, 1, 1]", "#run")
 	c.sees(".problem .source", "shop.yaml:23")
 	c.sees(".problem .used", "person.credit = 3") // so the dry run has written nothing
-	c.sees(".step.idle", "each total")
+	c.sees(".step.idle", "each total in params.totals:")
+	c.sees(".step.bad", "require size(params.totals) < person.credit else too_many")
 
 	c.buy("[1, 5]", "#run")
 	c.sees(".problem .source", "row.credit >= 0")

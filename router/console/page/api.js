@@ -116,7 +116,7 @@ export function signOut() {
 }
 
 // schemaOf returns a group's schema in the order of its files.
-export const schemaOf = (group, accept) => call("GET", path("groups", group, "schema"), { accept, headers: { Prefer: "order=written" } });
+export const schemaOf = (group, accept) => call("GET", path("groups", group, "schema"), { accept, headers: { Prefer: accept ? "order=written" : "order=written, lines" } });
 
 // newID avoids crypto.randomUUID, which needs a secure context.
 export function newID() {

@@ -5,6 +5,7 @@ import { columnFor, convert, decode, split } from "./csvread.js";
 import { importOf } from "./csvsend.js";
 import { h, fill, button, download, field, grid, number, plural, refusal, size } from "./dom.js";
 import { write } from "./exact.js";
+import { writable } from "./tableschema.js";
 import { addressOf } from "./tableview.js";
 import { cell } from "./values.js";
 import { listing } from "./parts.js";
@@ -90,8 +91,8 @@ async function parse(table, file, encoding) {
 
 // chooser makes the user decide about a header that names no column, so that no data is left out unnoticed.
 function chooser(table, header) {
-  const found = columnFor(table, header), choice = select([...found ? [] : [["?", "Choose …"]], ["", "Leave out"], ...table.columns.map(c => [c.name, `${c.name} (${c.type})`])]);
-  choice.value = found || "?";
+  const found = columnFor(table, header), choice = select([...found ? [] : [["?", "Choose …"]], ["", "Leave out"], ...writable(table).map(c => [c.name, `${c.name} (${c.type})`])]);
+  choice.value = !found ? "?" : table.column(found).computed === undefined ? found : "";
   return choice;
 }
 
@@ -111,7 +112,7 @@ function mapping(parsed, choices) {
 function obstacleOf(table, parsed, choices, { rows, rejected }, existing) {
   const names = choices.map(c => c.value), open = names.indexOf("?"), twice = names.find((n, i) => n && names.indexOf(n) < i), unsure = rejected.find(r => r.ambiguous);
   const needed = c => !c.optional && c.default === undefined && !c.sequence && (existing !== "update" || table.key.includes(c.name));
-  const missing = table.columns.find(c => needed(c) && !names.includes(c.name));
+  const missing = writable(table).find(c => needed(c) && !names.includes(c.name));
   choices.forEach(c => c.setAttribute("aria-invalid", c.value === "?" || c.value === twice));
   if (open >= 0) return `${table.name} has no column “${headerOf(parsed, open)}”. Choose one for it, or leave it out.`;
   if (twice) return `Two columns of the file go to ${twice}. Leave one out.`;

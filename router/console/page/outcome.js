@@ -3,16 +3,16 @@
 import { call, path } from "./api.js";
 import { h, clock, number, to } from "./dom.js";
 import { named, result } from "./results.js";
-import { inWords, parts, stepAt } from "./steps.js";
+import { line, parts, stepAt, text } from "./steps.js";
 
 const mostCandidates = 10;
 
 // definition shows what the schema has at the place of a source.
 function definition(schema, place) {
   const [, procedure, at] = /^procedures\.([^.]+)\.(.+)$/.exec(place) ?? [], [, table, n] = /^tables\.([^.]+)\.checks\[(\d+)\]/.exec(place) ?? [];
-  const step = at === "return" ? { return: schema.procedures?.[procedure]?.return } : at && stepAt(schema, procedure, at);
+  const known = at === "return" ? schema.procedures?.[procedure] : at && stepAt(schema, procedure, at);
   const check = table && schema.tables?.[table]?.checks?.[n];
-  return step ? inWords(step) : check && inWords({ check });
+  return known ? line(schema, procedure, at) : check && h("code", null, h("b", null, "check"), ` ${text(check.expr)} else ${check.code}`);
 }
 
 /**
@@ -50,7 +50,7 @@ function aborted(schema, group, found, when) {
   const possible = candidates(schema, found);
   return abort(schema, "Aborted", found, [], when,
     possible.length > 0 && h("p", null, "In the present schema, this step and code fit:"),
-    possible.map(([name, step]) => h("div", { class: "source" }, h("a", { href: to("groups", group, "transact", name) }, name), inWords(step))),
+    possible.map(([name]) => h("div", { class: "source" }, h("a", { href: to("groups", group, "transact", name) }, name), line(schema, name, found.step))),
     h("p", { class: "quiet" }, "An outcome doesn't record the procedure or its params. A dry run with the same params shows the values as they are now."));
 }
 

@@ -7,7 +7,7 @@ import { h, fill, field, number, refusal } from "./dom.js";
 import { write } from "./exact.js";
 import { differences } from "./rowhistory.js";
 import { submission } from "./submit.js";
-import { keyOf, typedParams } from "./tableschema.js";
+import { keyOf, typedParams, writable } from "./tableschema.js";
 
 // guarded returns a transaction that expects the row's revision before its step.
 function guarded(table, row, step, result) {
@@ -60,7 +60,7 @@ export function rowEditor(table, row, changed, end) {
 
   function build() {
     const drafts = new Map(entries.filter(e => e.changed()).map(e => [e.column, e.state()]));
-    entries = table.columns.filter(c => !table.key.includes(c.name)).map(c => entry(c, row[c.name], drafts.get(c)));
+    entries = writable(table).filter(c => !table.key.includes(c.name)).map(c => entry(c, row[c.name], drafts.get(c)));
     inputs.replaceChildren(...entries.map(e => e.element));
   }
 

@@ -5,7 +5,7 @@ import { write } from "./exact.js";
 import { exactly } from "./filters.js";
 import { deleteRow, rowEditor } from "./rowedit.js";
 import { rowHistory } from "./rowhistory.js";
-import { typedParams } from "./tableschema.js";
+import { typedParams, writable } from "./tableschema.js";
 import { addressOf, filterPrefix, query, tupleOf } from "./tableview.js";
 import { cell } from "./values.js";
 
@@ -51,7 +51,7 @@ export function rowPanel(all, table, text, { close, changed }) {
   function draw(problem) {
     values.hidden = Boolean(editor);
     actions.hidden = Boolean(editor) || !row;
-    edit.hidden = table.columns.length === table.key.length; // a key can't be changed
+    edit.hidden = writable(table).length === table.key.length; // a key can't be changed
     fill(values, problem && (row ? h("p", { class: "warning" }, "These values may be old. ", problem.detail) : refusal(problem)),
       row ? facts(all, table, row) : !problem && h("p", { class: "warning" }, "There is no such row now. It may have been deleted."));
     fill(links, row && referrers.length > 0 && [h("h3", null, "Rows that refer to it"), h("ul", null, referrers.map(r => referring(r, table, key)))]);

@@ -1,4 +1,4 @@
-// A procedure's steps in words, with the values of a trace beside them.
+// A procedure's steps as text, with the values of a trace beside them.
 
 import { write } from "./exact.js";
 import { h, plural } from "./dom.js";
@@ -10,8 +10,7 @@ const marks = { good: ["✓", "done"], bad: ["✗", "failed"], idle: ["·", "not
 
 /** text shows a part of a schema in one line, without quotes. @param {any} v @returns {string} */
 export const text = v => typeof v === "string" ? v : Array.isArray(v) ? `[${v.map(text).join(", ")}]` : v && typeof v === "object" ? `{${pairs(v)}}` : write(v);
-const pairs = (fields, between = ": ") => Object.entries(fields ?? {}).map(([name, v]) => name + between + text(v)).join(", ");
-const word = w => h("i", null, w);
+const pairs = fields => Object.entries(fields).map(([name, v]) => `${name}: ${text(v)}`).join(", ");
 
 /** parts returns the kind of a step and its fields. @param {object} step @returns {[string, object]} */
 export function parts(step) {
@@ -19,15 +18,15 @@ export function parts(step) {
   return [kind, what && typeof what === "object" ? what : { expr: what }];
 }
 
-/** inWords shows a step without its nested steps. Fields that it doesn't know are shown too. @param {object} step @returns {Element} */
-export function inWords(step) {
-  const [kind, fields] = parts(step);
-  if (kind === "let") return h("code", null, h("b", null, kind), " ", pairs(fields, " = "));
-  if (kind === "call") return h("code", null, h("b", null, kind), ` ${fields.procedure}(${pairs(fields.params)})`, fields.as && [" ", word("as"), " ", fields.as]);
-  const { table, topic, expr, as, then: _then, else: _else, do: _do, ...others } = fields, bound = as && [" ", word("as"), " ", as];
-  return h("code", null, h("b", null, kind), [table, topic, expr].filter(v => v !== undefined).map(v => " " + text(v)), kind === "each" && as && " " + as,
-    Object.entries(others).map(([name, v]) => name === "key" && table ? text(v) : [" ", word(name), v !== true && " " + (name === "set" ? pairs(v, " = ") : text(v))]),
-    kind !== "each" && bound);
+/**
+ * line shows a step, or the place "return", as the node has printed it. An older node sends no lines.
+ * @param {object} schema @param {string} procedure @param {string} at a path as for stepAt @returns {Element}
+ */
+export function line(schema, procedure, at) {
+  const [, called = procedure, place] = /^(?:.* > (\w+)\.)?(.*)$/.exec(at);
+  const step = place === "return" ? { return: schema.procedures?.[called]?.return } : stepAt(schema, called, place) ?? {};
+  const printed = schema.derived?.lines?.[called]?.[place] || text(step), kind = Object.keys(step)[0];
+  return printed.split(" ")[0] === kind ? h("code", null, h("b", null, kind), printed.slice(kind.length)) : h("code", null, printed);
 }
 
 /**
@@ -56,14 +55,23 @@ export function stepAt(schema, procedure, at) {
  */
 export function stepList(schema, name, run) {
   const procedure = schema.procedures?.[name] ?? {}, trace = run?.trace ?? [];
-  const walk = { schema, run, trace, next: 0, used: [], exact: trace.length > 0 && !run.cut, last: new Map(trace.filter(e => e.kind !== "round").map(e => [e.step, e])) };
+  const walk = { schema, name, run, trace, next: 0, used: [], exact: trace.length > 0 && !run.cut, last: new Map(trace.filter(e => e.kind !== "round").map(e => [e.step, e])) };
   const scope = new Map([["params", run?.params]]), items = block(walk, procedure.steps, "steps", scope);
   if (procedure.return !== undefined) {
     if (run?.failed === "return") walk.used = referred(procedure.return, scope);
-    items.push(item(run && (!run.failed ? "good" : run.failed === "return" ? "bad" : "idle"), h("code", null, h("b", null, "return"), " ", text(procedure.return))));
+    items.push(item(run && ending(walk), line(schema, name, "return")));
   }
   return { list: items.length ? h("ol", { class: "steps" }, items) : h("p", { class: "quiet" }, "No steps."), used: walk.used };
 }
+
+// ending says what became of the last return, or nothing if that is unknown.
+function ending({ schema, name, run, trace, exact }) {
+  if (run.failed) return run.failed === "return" ? "bad" : "idle";
+  if (trace.some(e => e.kind === "return" && !e.step.includes(" > "))) return "idle";
+  return exact || !mayReturn(schema.procedures[name].steps) ? "good" : undefined;
+}
+
+const mayReturn = steps => (steps ?? []).some(s => s.return || [s.if?.then, s.if?.else, s.each?.do].some(mayReturn));
 
 function item(went, words, values, ...nested) {
   return h("li", null, h("div", { class: "step " + (went ?? "") }, h("span", went && { role: "img", "aria-label": marks[went][1] }, marks[went]?.[0]), words, values), nested);
@@ -76,21 +84,23 @@ const take = (walk, at, round) => walk.trace[walk.next]?.step === at && (walk.tr
 function block(walk, steps, list, scope) {
   return (steps ?? []).map((step, i) => {
     const at = `${list}[${i}]`, entry = take(walk, at, false), went = progress(walk, at, entry), [kind, fields] = parts(step);
-    if (went === "bad" && walk.run.failed === at) walk.used = referred(kind === "require" || kind === "if" ? fields.expr : kind === "each" ? fields.in : fields, scope);
+    if (went === "bad" && walk.run.failed === at) walk.used = referred(kind === "require" || kind === "if" ? fields.expr : kind === "each" ? fields.scan ?? fields.in : fields, scope);
     const nested = inside[kind]?.(walk, fields, at, entry, scope, went);
-    for (const name of kind === "let" ? Object.keys(fields) : [kind === "each" ? fields.into : fields.as]) if (name && entry) scope.set(name, entry.values?.[name]);
-    return item(went, inWords(step), entry && values(walk, kind === "call" ? inCallOrder(walk.schema, fields.procedure, entry) : entry, kind === "if"), nested);
+    const bound = kind === "let" ? Object.keys(fields) : [{ each: fields.into, var: fields.name, assign: fields.name }[kind] ?? (kind !== "each" && fields.as)];
+    for (const name of bound) if (name && entry) scope.set(name, entry.values?.[name]);
+    return item(went, line(walk.schema, walk.name, at), entry && values(walk, kind === "call" ? inCallOrder(walk.schema, fields.procedure, entry) : entry, kind === "if"), nested);
   });
 }
 
 // progress says what became of a step, or nothing if that is unknown.
-function progress({ run, trace, exact, last }, at, entry) {
+function progress({ schema, name, run, trace, exact, last }, at, entry) {
   if (!run) return undefined;
   const failed = run.failed ?? "", leadsThere = failed === at || failed.startsWith(at + ".") || failed.startsWith(at + " > ");
   if (exact) return !entry ? "idle" : leadsThere && last.get(at) === entry ? "bad" : "good";
   if (leadsThere) return trace.length && at.includes(".do[") ? undefined : "bad"; // a round of a cut trace may be an earlier one
   const place = /^steps\[(\d+)\]$/.exec(at), end = /^steps\[(\d+)\]/.exec(failed);
   if (!place || failed && !end && failed !== "return") return entry ? "good" : undefined; // it may have failed before its first step
+  if (!failed && !entry && mayReturn(schema.procedures[name].steps.slice(0, Number(place[1])))) return undefined;
   return end && Number(place[1]) > Number(end[1]) ? "idle" : "good";
 }
 
@@ -99,12 +109,14 @@ const inside = {
   if(walk, fields, at, entry, scope) {
     const taken = entry?.values?.expr, otherwise = taken !== true && fields.else?.length > 0;
     return [taken !== false && nest(block(walk, fields.then, at + ".then", scope)),
-      otherwise && [h("div", { class: "step" }, h("span"), h("code", null, h("b", null, "else"))), nest(block(walk, fields.else, at + ".else", scope))]];
+      otherwise && [h("div", { class: "step" }, h("span"), h("code", null, h("b", null, "else"), ":")), nest(block(walk, fields.else, at + ".else", scope))]];
   },
   each(walk, fields, at, _entry, scope) {
     const rounds = [];
     for (let round; (round = take(walk, at, true));) {
-      rounds.push([values(walk, round), nest(block(walk, fields.do, at + ".do", new Map([...scope, ...Object.entries(round.values ?? {})])))]);
+      const local = new Map([...scope, ...Object.entries(round.values ?? {})]);
+      rounds.push([values(walk, round), nest(block(walk, fields.do, at + ".do", local))]);
+      for (const name of scope.keys()) scope.set(name, local.get(name)); // a round may assign variables
     }
     if (!rounds.length) return nest(block(walk, fields.do, at + ".do", new Map(scope)));
     const all = rounds.map(([bound, steps], i) => {

@@ -3,7 +3,7 @@
 import { call, path } from "./api.js";
 
 /**
- * @typedef {{name: string, type: string, optional?: boolean, default?: unknown, sequence?: boolean, one_of?: unknown[], renamed_from?: string}} Column
+ * @typedef {{name: string, type: string, optional?: boolean, default?: unknown, sequence?: boolean, computed?: unknown, one_of?: unknown[], renamed_from?: string}} Column
  * @typedef {{name: string, columns: string[], table: string, on_delete?: string}} Reference
  * @typedef {{index?: string, columns: string[]}} Order
  * @typedef {{group: string, name: string, key: string[], columns: Column[], column: (name: string) => Column, orders: Order[], references: Reference[]}} Table
@@ -27,13 +27,17 @@ function describe(group, name, { key, columns: defined, indexes, references: nam
     ...columns.filter(c => c.references).map(c => ({ name: c.name, columns: [c.name], table: c.references, on_delete: c.on_delete })),
     ...Object.entries(named ?? {}).map(([n, r]) => ({ ...r, name: n })),
   ].map(r => ({ ...r, table: present(r.table) })).sort((a, b) => a.name < b.name ? -1 : 1);
-  const orders = [{ columns: key }, ...Object.entries(indexes ?? {}).map(([index, x]) => ({ index, columns: x.columns }))];
+  const complete = Object.entries(indexes ?? {}).filter(([, x]) => x.where === undefined); // the others would hide rows
+  const orders = [{ columns: key }, ...complete.map(([index, x]) => ({ index, columns: x.columns }))];
   for (const r of references) { // the schema doesn't list the indexes that references add
     const serves = o => o.columns.length >= r.columns.length && o.columns.slice(0, r.columns.length).every(c => r.columns.includes(c));
     if (!orders.some(serves)) orders.push({ index: "_by_" + r.name, columns: r.columns });
   }
   return { group, name, key, columns, column: c => columns.find(k => k.name === c), orders, references };
 }
+
+/** writable returns the columns that aren't computed. @type {(table: Table) => Column[]} */
+export const writable = table => table.columns.filter(c => c.computed === undefined);
 
 /** @type {(table: Table, row: object) => unknown[]} */
 export const keyOf = (table, row) => table.key.map(c => row[c]);
