@@ -4,4 +4,6 @@
 // and a command without a cluster find the same errors, at the same files and lines.
 //
 // It never leaves out a file that it doesn't recognize, because applying the rest would drop tables.
+//
+// Format rewrites the procedures of one file as text.
 package schemafile

@@ -34,6 +34,19 @@ func Read(name string) ([]byte, error) {
 	if !isFolder(name) {
 		return readFile(name)
 	}
+	texts, err := Files(name)
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(map[string]any{schema.Files: texts}, json.Deterministic(true))
+}
+
+// Files returns the texts of a schema's files, by the names that Path takes.
+func Files(name string) (map[string]string, error) {
+	if !isFolder(name) {
+		text, err := readFile(name)
+		return map[string]string{"": string(text)}, err
+	}
 	f := folder{root: name, texts: map[string]string{}}
 	if err := f.walk("", nil); err != nil {
 		return nil, err
@@ -41,7 +54,7 @@ func Read(name string) ([]byte, error) {
 	if len(f.texts) == 0 {
 		return nil, fmt.Errorf("the folder %s has no schema: its files must end in .yaml, .yml or .json", name)
 	}
-	return json.Marshal(map[string]any{schema.Files: f.texts}, json.Deterministic(true))
+	return f.texts, nil
 }
 
 // Name returns what a group should call a single file. It is empty for a folder, a pipe and standard input.

@@ -13,5 +13,5 @@ func Commands(a *cli.App) []*cobra.Command {
 
 func schemaCommand(a *cli.App) *cobra.Command {
 	return a.ParentCommand("schema", "Show, check, test and apply a group's schema",
-		schemaGet(a), schemaApply(a), schemaRestore(a), schemaPurge(a), schemaUpgrade(a), schemaCheck(a), schemaDiff(a), schemaTest(a), schemaRun(a), schemaTypes(a), schemaEditor(a))
+		schemaGet(a), schemaApply(a), schemaRestore(a), schemaPurge(a), schemaUpgrade(a), schemaCheck(a), schemaDiff(a), schemaFmt(a), schemaTest(a), schemaRun(a), schemaTypes(a), schemaEditor(a))
 }
