@@ -44,8 +44,7 @@ func (t Type) holds(u Type) bool {
 	return t.Object == u.Object
 }
 
-// isEmpty reports whether t is the type of [] or {}.
-func (t Type) isEmpty() bool { return t.Elem != nil && t.Elem.absent && !t.Elem.Nullable }
+func (t Type) isEmptyList() bool { return t.Kind == KList && t.Elem != nil && t.Elem.absent && !t.Elem.Nullable }
 
 // Common returns the type of a value that has one of some types. Ints among decimals need Assigned.
 func Common(types []Type) (common Type) {
@@ -53,8 +52,8 @@ func Common(types []Type) (common Type) {
 	for _, t := range types {
 		nullable, t.Nullable = nullable || t.takesNull(), false
 		switch {
-		case t.Kind == KNull, t.Kind == common.Kind && t.isEmpty():
-		case common.Kind == KNull, t.Kind == common.Kind && common.isEmpty():
+		case t.Kind == KNull, t.Kind == common.Kind && t.isEmptyList():
+		case common.Kind == KNull, t.Kind == common.Kind && common.isEmptyList():
 			common = t
 		case common.Equal(t):
 			if common = common.Or(t); common.mixed {
@@ -63,7 +62,7 @@ func Common(types []Type) (common Type) {
 		case min(common.Kind, t.Kind) == KInt && max(common.Kind, t.Kind) == KDecimal:
 			common = Type{Kind: KDecimal}
 		default:
-			return Type{Kind: KJSON}
+			return Type{Kind: KJSON}.General()
 		}
 	}
 	common.Nullable = nullable && common.Kind != KNull && common.Kind != KJSON

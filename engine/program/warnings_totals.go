@@ -119,5 +119,5 @@ func (f *flow) totalsAt(at tree.Cursor, stored bool) {
 
 func warnOfCut(scan tree.Cursor, total string) {
 	scan.Fail(tree.Invalid, "the limit may cut this scan short, and %s then misses rows of %s; remove the limit, so that too many rows abort, "+
-		"or add partial: true if you want only the first rows (from language version %d on)", total, written(scan.Field("table")), lang.UpkeepVersion)
+		"or mark it as partial if you want only the first rows (from language version %d on)", total, written(scan.Field("table")), lang.UpkeepVersion)
 }

@@ -163,8 +163,16 @@ func TestCommentsStayWithTheirSteps(t *testing.T) {
       expr: a > 0 // why
       then: [{break: {}}]
 return: a`), limits)
-	text, err := body.Print(program.Get("steps"), program.Get("return"), []body.Comment{{1, "# first"}, {3, "# one"}, {4, ""}, {5, "# beside"}, {9, "# last"}})
+	text, err := body.Print(program.Get("steps"), program.Get("return"), []body.Comment{
+		{Line: 1, Text: "# first"}, {Line: 3, Text: "# one"}, {Line: 4}, {Line: 5, Text: "# beside"}, {Line: 9, Text: "# last"}})
 	if want := "# first\n# one\nlet a = 1\n\n# why\nif a > 0:  # beside\n  break\nreturn a\n# last\n"; text != want || err != nil {
+		t.Errorf("got %q, %v", text, err)
+	}
+}
+
+func TestCommentsStayInTheirLoop(t *testing.T) {
+	steps, _ := tree.Parse([]byte("- each:\n    in: l\n    as: x\n    do:\n\n      - break: {}\n    collect: x\n    into: y"), limits)
+	if text, err := body.Print(steps, nil, []body.Comment{{Line: 5, Text: "# why"}}); text != "each x in l collect x into y:\n  # why\n  break\n" {
 		t.Errorf("got %q, %v", text, err)
 	}
 }

@@ -106,9 +106,10 @@ const lineBreak = "\n\xff"
 func lastLine(n *tree.Node) int {
 	last := n.Line
 	for i, item := range n.Items {
-		if n.Kind != tree.Map || item.Kind != tree.List || !slices.Contains([]string{"then", "else", "do"}, n.Keys[i]) {
-			last = max(last, lastLine(item))
+		if n.Kind == tree.Map && item.Kind == tree.List && slices.Contains([]string{"then", "else", "do"}, n.Keys[i]) {
+			break // the comments from here on belong to the nested steps
 		}
+		last = max(last, lastLine(item))
 	}
 	return last
 }

@@ -98,10 +98,10 @@ func putSchema(a *cli.App, cmd *cobra.Command, conn *cli.Connection, report repo
 	}))
 }
 
-// lacksFolders reports whether an earlier version has refused a schema of several files.
+// lacksFolders reports whether an earlier version has refused a schema of several files, or a body.
 func lacksFolders(err error) bool {
 	p, ok := errors.AsType[*client.Problem](err)
-	return ok && strings.HasPrefix(p.Detail, `files: line 1: unknown field "files"`)
+	return ok && (strings.HasPrefix(p.Detail, `files: line 1: unknown field "files"`) || strings.Contains(p.Detail, `: unknown field "body"`))
 }
 
 // schemaAnswer is the answer to a schema change, or a refusal that has a plan.

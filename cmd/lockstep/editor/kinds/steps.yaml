@@ -90,6 +90,7 @@ step:
             where: *where
             order: *order
             limit: {is: expr, doc: "The most rounds."}
+            partial: {type: boolean, doc: "Says that the rounds up to the limit are enough, so their sum gets no warning."}
         as: {type: string, doc: "The name of the element."}
         index: {type: string, doc: "The name of its position, which counts from 0."}
         do: {is: steps, doc: "The steps. Their names are local to the loop."}

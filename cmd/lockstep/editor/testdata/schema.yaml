@@ -26,7 +26,7 @@ procedures:
     steps:
       - var: {name: v, value: 1, type: int, optional: true}
       - assign: {name: v, value: 2}
-      - each: {scan: {table: t, index: by_n, prefix: [1], where: true, order: desc, limit: 5}, as: r, do: [{break: {}}]}
+      - each: {scan: {table: t, index: by_n, prefix: [1], where: true, order: desc, limit: 5, partial: true}, as: r, do: [{break: {}}]}
       - each: {scan: {table: t, from: [1], to: [2]}, as: r, do: [{continue: {}}]}
       - if: {expr: true, then: [{return: {value: 1}}]}
   steps:
