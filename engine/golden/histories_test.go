@@ -47,6 +47,7 @@ var histories = []history{
 	{"migrations", makeMigrations},
 	{"text-types", makeTextTypes},
 	{"sql", makeSQL},
+	{"flow", makeFlow},
 }
 
 // checkpoints is the number of checkpoints in a history, in addition to the one at its

@@ -71,7 +71,12 @@ func (p *primary) schema(text string, meanwhile func()) bool {
 	if problems != nil {
 		p.t.Fatal(problems)
 	}
-	for _, v := range p.order(entry.Encode(&entry.Schema{Origin: p.origin(), TimeMillis: p.now, Document: doc.Canonical()})) {
+	return p.change(doc, doc.Canonical(), meanwhile)
+}
+
+// change is schema for a document in the form that the log gets.
+func (p *primary) change(doc *schema.Document, logged []byte, meanwhile func()) bool {
+	for _, v := range p.order(entry.Encode(&entry.Schema{Origin: p.origin(), TimeMillis: p.now, Document: logged})) {
 		if !v.Outcome.Committed {
 			p.t.Fatal(v.Outcome.Message)
 		}

@@ -127,12 +127,12 @@ func makeSQL(t testing.TB) *primary {
 		}
 	}
 	// The cascade of this firm takes several batches, and has a cycle.
-	p.submit(p.evaluate("insert into firms (id) values (9); insert into staff (id, firm) select value, 9 from generate_series(1001, 1200); "+
+	p.submit(p.evaluate("insert into firms (id) values (9); insert into staff (id, firm) select value, 9 from generate_series(1001, 2800); "+
 		"insert into desks (id, firm, owner) values (1001, 9, 1001)", "null"))
 	p.submit(p.evaluate("insert into staff (id, firm) values (1001, 9) on conflict do update set desk = 1001", "null"))
 	p.submit(p.evaluate("delete from firms where id = 9", "null"))
 	// The second finds the same rows in the log, but another number.
-	p.submit(p.evaluate("insert into staff (firm) values (9); delete from staff where id > 1200", "null"),
+	p.submit(p.evaluate("insert into staff (firm) values (9); delete from staff where id > 2800", "null"),
 		p.evaluate("insert into staff (firm) values (9) returning id + 0", "null"))
 	p.batches("update firms set n = n + 10 * id", `{"run": 1, "rows": 2, "skip_failed": true}`)
 	p.batches("update firms set n = n + 10 * id", `{}`)
