@@ -94,9 +94,16 @@ func (x *run) body(p *procedure, params any, path string) any {
 	outer, inline := x.scope, x.inline
 	x.scope, x.inline = &scope{name: "params", val: params, static: p.params}, p.name == ""
 	x.steps(p.steps, path+"steps")
-	x.at = path + "return"
-	result := x.value(p.returns, nil, nil)
-	x.scope, x.inline = outer, inline
+	result := x.returned
+	if x.jump == "" {
+		x.at = path + "return"
+		result = x.value(p.returns, nil, nil)
+	}
+	if kindName(result) == "int" && x.mixesNumbers(p) {
+		x.note("int returned as a decimal")
+		result = conform(result, kind("decimal"))
+	}
+	x.scope, x.inline, x.jump = outer, inline, ""
 	return result
 }
 

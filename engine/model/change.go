@@ -90,7 +90,7 @@ func (g *Group) next(s *schema) (tables map[string]*Table, ok bool) {
 	for _, t := range next.tables {
 		for _, row := range t.rows {
 			for _, ix := range t.indexes {
-				if t.clash(ix, row) != nil {
+				if x.clash(t, ix, row) != nil {
 					return nil, false
 				}
 			}
@@ -105,7 +105,7 @@ func (g *Group) next(s *schema) (tables map[string]*Table, ok bool) {
 }
 
 // carryOver copies rows to the new version of their table. They get a new _revision if a column is
-// computed or dropped.
+// converted, computed anew or dropped.
 func (x *run) carryOver(old, t *Table) {
 	sources, revised := map[string]func(*Object) any{}, false
 	for name, c := range t.columns {
@@ -114,6 +114,8 @@ func (x *run) carryOver(old, t *Table) {
 			c.history = append(slices.Clip(was.history), was.from+was.again)
 		}
 		switch {
+		case c.computed != "":
+			sources[name], revised = func(*Object) any { return nil }, revised || was != nil && (was.scale != c.scale || !x.sameFormula(old, t, was, c))
 		case c.from != "" && !slices.Contains(c.history, c.from+c.again):
 			sources[name], revised = func(row *Object) any { return x.convert(c, was, old, row) }, true
 		case was != nil:
@@ -134,7 +136,7 @@ func (x *run) carryOver(old, t *Table) {
 		for _, name := range sortedNames(sources) {
 			row.Fields[name] = sources[name](before)
 		}
-		if x.validate(t, row); revised {
+		if x.validate(t, row, nil); revised {
 			row.Fields["_revision"] = x.tx.revision
 		}
 		t.store(row)

@@ -83,10 +83,20 @@ func (x *evaluator) dates(name string, args []any) (any, bool) {
 	case "endOfMonth(date)":
 		return Date{midnight(d.Year(), d.Month()+1, 0)}, true
 	case "startOfDay(date, string)":
-		at := startOfDay(d, x.zone(args[1]))
+		at := firstShown(d.Time, x.zone(args[1]))
 		if at.Hour() != 0 {
 			x.count("a day without midnight")
 		}
+		return moved(name, at.UTC(), 0), true
+	case "at(date, string, string)":
+		clock := args[1].(string)
+		want, err := time.Parse(time.DateTime, d.String()+" "+(clock + ":00")[:min(len(clock)+3, len(time.TimeOnly))])
+		if err != nil || !timeOfDay.MatchString(clock) {
+			return unconvertible("time of day like '14:30'", clock), true
+		}
+		at := firstShown(want, x.zone(args[2]))
+		x.note("at")
+		x.countIf(!shown(at).Equal(want), "at a time that is left out")
 		return moved(name, at.UTC(), 0), true
 	case "year(date)":
 		return int64(d.Year()), true
@@ -104,12 +114,24 @@ func (x *evaluator) dates(name string, args []any) (any, bool) {
 	return nil, false
 }
 
-// startOfDay watches the clock until it shows the day or a later one. time.Date doesn't say
-// what it returns for a midnight that is left out or comes twice.
-func startOfDay(d Date, zone *time.Location) time.Time {
-	at := d.Add(-24 * time.Hour).In(zone)
+var timeOfDay = regexp.MustCompile(`^\d\d:\d\d(:\d\d)?$`)
+
+// shown returns what the clock of a time's zone shows, as if that were UTC.
+func shown(at time.Time) time.Time {
+	_, offset := at.Zone()
+	return at.UTC().Add(time.Duration(offset) * time.Second)
+}
+
+// firstShown watches the clock until it shows a time or a later one. time.Date doesn't say
+// what it returns for a time that is left out or comes twice.
+func firstShown(want time.Time, zone *time.Location) time.Time {
+	at := want.Add(-24 * time.Hour).In(zone)
+	// Long steps could miss a time just before the clock is set back.
+	if unchanged := at.Add(want.Sub(shown(at))); shown(unchanged).Equal(want) {
+		return unchanged
+	}
 	for _, step := range []time.Duration{15 * time.Minute, time.Minute, time.Second} {
-		for midnight(at.Add(step).Date()).Before(d.Time) {
+		for shown(at.Add(step)).Before(want) {
 			at = at.Add(step)
 		}
 	}

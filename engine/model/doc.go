@@ -18,7 +18,8 @@
 //
 // The model does not check types, because the engine's compiler has accepted its input. It
 // finds the types of values at run time. Only the element type of an empty list is derived
-// from the source (static.go), because the type of its sum depends on it.
+// from the source (static.go), because the type of its sum depends on it. So are the types of
+// returns, because ints among decimals become decimals.
 //
 // The tests generate schemas, programs and histories from seeds. They compare outcomes and
 // queries byte for byte, rows and timers after every commit, and messages at the end. They fail
@@ -29,6 +30,7 @@
 //
 //   - earlier versions of the language, which the golden logs cover
 //   - the limit of cost, which generated programs don't reach, and the messages for other budgets
+//   - procedures as text, which become steps before they are ordered
 //   - errors of documents that are rejected before they are ordered, except for private procedures
 //   - callers with their rights and task tokens, prepared parts, imports and pauses
 //   - cron, the retention and size of topics, and leases that end

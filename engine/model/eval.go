@@ -164,6 +164,7 @@ func (x *evaluator) evalCall(c ast.CallExpr, s *scope) any {
 	}
 	name = strings.TrimPrefix(name, ".") // reaches a built-in function that the schema hides
 	x.count(name)
+	x.noteIf(name == "fold", name)
 	switch name {
 	case operators.LogicalAnd:
 		return x.junction("&&", false, args, s)

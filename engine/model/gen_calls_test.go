@@ -171,7 +171,7 @@ var (
 	moneyForms = []string{"[$0 + $1, $0 - $1]", "$0 * $1", "div($0, $1, <scale>, <mode>)", "[round($0, <scale>, <mode>), $0 < $1, double($1)]",
 		// Random digits hardly ever lie in the middle.
 		"['half_up', 'half_even', 'half_down'].map(m, [$0, $1].map(d, div(round(d, 0, 'down'), 2, 0, m)))"}
-	calendarForms = []string{"[$0.startOfDay(<zone>), $0.weekday(), $0.addMonths(<int>)]", "[$0 - date($1, <zone>), $1.format('%j %H:%M:%S', <zone>)]"}
+	calendarForms = []string{"[$0.startOfDay(<zone>), $0.weekday(), $0.addMonths(<int>)]", "[$0.at(<clock>, <zone>), <date>.at(<clock>, <zone>)]", "[$0 - date($1, <zone>), $1.format('%j %H:%M:%S', <zone>)]"}
 )
 
 // wildValue returns a decimal of any length, or a time in the centuries around ours.

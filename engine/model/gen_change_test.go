@@ -39,7 +39,7 @@ var changes = map[string]func(*change) bool{
 	},
 	"one_of": func(c *change) bool { return c.edit(column.mayList, c.addOneOf) },
 	"default": func(c *change) bool {
-		return c.edit(func(col column) bool { return !col.sequence && col.oneOf == nil }, func(col *column) {
+		return c.edit(func(col column) bool { return !col.sequence && col.oneOf == nil && !col.isComputed() }, func(col *column) {
 			col.byDefault = pick(c.gen, []any{c.defaultOf(col.kind, false), nil})
 		})
 	},
@@ -56,6 +56,21 @@ var changes = map[string]func(*change) bool{
 		col := c.newColumn(c.schemaDoc, false)
 		col.from = c.from(col.kind)
 		c.t.columns = append(c.t.columns, col)
+		return true
+	},
+	"add a computed column": func(c *change) bool { return c.addComputed(c.schemaDoc, c.t) },
+	"change a computed column": func(c *change) bool {
+		c.inputs(c.t)
+		return c.edit(column.isComputed, func(col *column) { col.computed = c.expr(col.kind, 1) })
+	},
+	"store a computed column": func(c *change) bool {
+		return c.edit(column.isComputed, func(col *column) { col.computed = "" })
+	},
+	"where of an index": func(c *change) bool {
+		if len(c.t.indexes) == 0 {
+			return false
+		}
+		c.t.indexes[c.upTo(len(c.t.indexes)-1)].where = pick(c.gen, []string{c.condition(c.t), ""})
 		return true
 	},
 	"convert a column": (*change).convert,
@@ -104,9 +119,9 @@ func (c *change) from(kind string) string {
 }
 
 func (c *change) convert() bool {
-	return c.edit(func(col column) bool { return !slices.Contains(c.t.key, col.name) }, func(col *column) {
+	return c.edit(func(col column) bool { return !slices.Contains(c.t.key, col.name) && !col.isComputed() }, func(col *column) {
 		next := *col
-		if c.one(2) && !c.t.needs(col.name) {
+		if c.one(2) && !c.t.needs(col.name) && !c.t.feeds(*col) {
 			next = c.newColumn(c.schemaDoc, false)
 			next.name, next.oldName = col.name, col.oldName
 			c.t.indexes, c.t.checks = nil, nil
@@ -131,6 +146,12 @@ func (c *change) rename() bool {
 		for i, k := range t.checks {
 			t.checks[i] = json.RawMessage(retired.ReplaceAllString(text(k), "row."+was))
 		}
+		for i, k := range t.columns {
+			t.columns[i].computed = retired.ReplaceAllString(k.computed, "row."+was)
+		}
+		for i, x := range t.indexes {
+			t.indexes[i].where = retired.ReplaceAllString(x.where, "row."+was)
+		}
 	}
 	col.oldName, col.name = was, is
 	renamed := func(names ...string) []string {
@@ -141,7 +162,7 @@ func (c *change) rename() bool {
 	}
 	t.key, t.expires = renamed(t.key...), renamed(t.expires)[0]
 	for i, x := range t.indexes {
-		t.indexes[i] = indexed{c.newName("x"), x.name, renamed(x.columns...), x.unique}
+		t.indexes[i] = indexed{c.newName("x"), x.name, renamed(x.columns...), x.unique, x.where}
 	}
 	for i, r := range t.references {
 		t.references[i] = reference{renamed(r.name)[0], r.action, renamed(r.columns...), r.target}
@@ -159,7 +180,7 @@ func (c *change) drop() bool {
 	case 2:
 		t.references = nil
 	case 3:
-		if last <= len(t.key) || t.needs(t.columns[last].name) {
+		if last <= len(t.key) || t.needs(t.columns[last].name) || t.feeds(t.columns[last]) {
 			return false
 		}
 		t.columns, t.indexes, t.checks = t.columns[:last], nil, nil

@@ -30,6 +30,7 @@ func given(d doc) doc {
 
 type column struct {
 	name, oldName, kind, from string
+	computed                  string
 	hidesFrom                 bool
 	again                     int
 	optional, sequence        bool
@@ -41,6 +42,7 @@ type indexed struct {
 	name, oldName string
 	columns       []string
 	unique        bool
+	where         string
 }
 
 type reference struct {
@@ -126,7 +128,7 @@ func (t *table) allIndexes() []indexed {
 	}
 	for _, r := range t.references {
 		serves := func(columns []string) bool { return slices.Contains(r.columns, columns[0]) }
-		if !serves(t.key) && !slices.ContainsFunc(all, func(x indexed) bool { return serves(x.columns) }) &&
+		if !serves(t.key) && !slices.ContainsFunc(all, func(x indexed) bool { return x.where == "" && serves(x.columns) }) &&
 			!slices.ContainsFunc(t.references, func(other reference) bool { return other.name != r.name && serves(other.columns) }) {
 			all = append(all, indexed{name: "_by_" + r.name, columns: r.columns})
 		}
@@ -138,7 +140,7 @@ func (s *schemaDoc) tableDoc(t *table) doc {
 	columns, indexes, references := map[string]doc{}, doc{}, doc{}
 	for _, c := range t.columns {
 		columns[c.name] = given(doc{"type": c.kind, "optional": c.optional, "default": c.byDefault, "renamed_from": c.oldName,
-			"from": c.from, "sequence": c.sequence, "one_of": c.oneOf})
+			"from": c.from, "sequence": c.sequence, "one_of": c.oneOf, "computed": c.computed})
 		if written := columns[c.name]; c.hidesFrom {
 			delete(written, "from")
 		} else if c.again > 0 {
@@ -149,7 +151,7 @@ func (s *schemaDoc) tableDoc(t *table) doc {
 		}
 	}
 	for _, x := range t.indexes {
-		indexes[x.name] = given(doc{"columns": x.columns, "unique": x.unique, "renamed_from": x.oldName})
+		indexes[x.name] = given(doc{"columns": x.columns, "unique": x.unique, "renamed_from": x.oldName, "where": x.where})
 	}
 	for _, r := range t.references {
 		target := s.tables[slices.IndexFunc(s.tables, func(t *table) bool { return t.id == r.target })].name

@@ -12,6 +12,8 @@ type path struct {
 	nullable  bool
 	fails     bool // likely to fail: a row of a list that may be empty
 	loose     bool // its type may only be known at run time
+	variable  bool
+	table     *table // of a variable for rows
 }
 
 // gen generates schemas, programs and histories. It knows what is in scope, so that the
@@ -68,7 +70,7 @@ var leaves = map[string][]string{
 		"-9223372036854775808", "-9007199254740992"},
 	"uint":   {"1u", "0u", "2u", "5u", "9007199254740992u", "18446744073709551615u"},
 	"double": {"1.0", "0.5", "-2.25", "2.5", "0.0", "-0.0", "3.5", "1e21", "1e-7", "123456789.125", "1.7976931348623157e308", "9007199254740992.0"},
-	"string": {"'a'", "'b'", "''", "'ab'", "'c'", "'é'", "'B'", "'日本'", "' a\\t'", "'a,b,c'", "'12'", "'-7'", "'1.5'", "'x\"y\\\\'", "'\\u0001\\n'", "'😀z'"},
+	"string": {"'a'", "'b'", "''", "'ab'", "'c'", "'é'", "'B'", "'日本'", "' a\\t'", "'a,b,c'", "'12'", "'-7'", "'1.5'", "'x\"y\\\\'", "'\\u0001\\n'", "'😀z'", "'ÖL ß'", "'İΐΣς'", "'e\\u0301ﬁЙ'"},
 	"bytes":  {"b'a'", "b'b'", "b''", "b'\\x00\\xff'", "b'abc'"},
 	"timestamp": {"timestamp('2026-11-23T10:00:00Z')", "timestamp('2026-11-23T10:00:00.123Z')", "timestamp('1969-12-31T23:59:59.5Z')", "timestamp(0)",
 		"timestamp('2026-03-29T01:00:00Z')", "timestamp('2026-10-25T00:59:59Z')", "timestamp('2426-06-30T22:00:00Z')",
@@ -80,6 +82,7 @@ var leaves = map[string][]string{
 	// The clocks of some zones change on these days.
 	"date":      {"date('2026-01-31')", "date('2024-02-29')", "date('2018-11-04')", "date('2026-03-08')", "date('2011-12-30')", "date('2026-11-01')", "date('1969-12-31')", "date('1893-04-01')", "date('0001-01-01')", "date('9999-12-31')"},
 	"zone":      {"'America/Sao_Paulo'", "'Europe/Berlin'", "'America/Havana'", "'Pacific/Apia'", "'Australia/Lord_Howe'", "'UTC'"},
+	"clock":     {"'02:30'", "'00:00'", "'00:30:15'", "'01:59:59'", "'14:30'", "'23:59:59'"},
 	"mode":      {"'half_up'", "'half_even'", "'half_down'", "'up'", "'down'", "'ceiling'", "'floor'"},
 	"scale":     {"0", "0", "2", "1", "20", "38"},
 	"[decimal]": {"[decimal('1.50'), decimal(-2), decimal('1.5')]", "[decimal('0.1')]", "[decimal('9e37'), decimal('9e37'), decimal('-9e37')]"},
@@ -145,7 +148,7 @@ var forms = map[string][]string{
 		"min(<[double]>)", "max(<[double]>)", "avg(<[double]>)", "avg(<[int]>)", "avg(<[uint]>)", "math.abs(<double>)", "math.sign(<double>)",
 		"math.ceil(<double>)", "math.floor(<double>)", "math.round(<double>)", "math.trunc(<double>)", "coalesce(<double?>, <double>)", "tx.random(<int>)",
 		"math.sqrt(<double>)", "math.sqrt(<int>)", "math.sqrt(<uint>)", "math.sqrt(<json>)", "math.least(<double>, <double>)", "math.greatest(<double>, <double>, <double>, <double>)", "math.greatest(<[double]>)"},
-	"string": {"string(<decimal>)", "string(<date>)", "<date>.format('%d.%m.%Y %j%%')", "<date>.format('%-d/%-m/%y')", "<date>.format('%' + <string>)", "<timestamp>.format('%Y-%m-%d %-H:%M:%S', <zone>)",
+	"string": {"fold(<string>)", "fold(<string> + <string>)", "fold(<json>)", "string(<decimal>)", "string(<date>)", "<date>.format('%d.%m.%Y %j%%')", "<date>.format('%-d/%-m/%y')", "<date>.format('%' + <string>)", "<timestamp>.format('%Y-%m-%d %-H:%M:%S', <zone>)",
 		"<int>.format('0000')", "<decimal>.format('00.00')", "<decimal>.format('0' + <string>)", "<string>.padStart(<int>, '0')", "<string>.padEnd(4, '' + <string>)",
 		"<string> + <string>", "string(<int>)", "string(<uint>)", "string(<double>)", "string(<bool>)", "string(<bytes>)", "string(<timestamp>)",
 		"string(<duration>)", "<bool> ? <string> : <string>", "<[string]>[<int>]", "<string>.lowerAscii()", "<string>.upperAscii()", "<string>.trim()",
@@ -156,7 +159,7 @@ var forms = map[string][]string{
 	"bytes": {"<bytes> + <bytes>", "bytes(<string>)", "sha256(<string>)", "sha256(<bytes>)", "fromHex(hex(<bytes>))", "fromHex(<string>)", "fromHex('00fF')",
 		"fromBase64(base64(<bytes>))", "fromBase64('AP8=')", "fromBase64(<string>)", "<bool> ? <bytes> : <bytes>", "coalesce(<bytes?>, <bytes>)",
 		"sha512(<string>)", "sha512(<bytes>)"},
-	"timestamp": {"<date>.startOfDay(<zone>)", "<date>.addDays(<int>).startOfDay(<zone>)", "tx.due", "<timestamp> + <duration>", "<duration> + <timestamp>", "<timestamp> - <duration>", "timestamp(<int>)", "timestamp(<string>)",
+	"timestamp": {"<date>.at(<clock>, <zone>)", "<date>.at('' + <string>, <zone>)", "<date>.at('2' + string(<int>) + ':00', <zone>)", "<date>.startOfDay(<zone>)", "<date>.addDays(<int>).startOfDay(<zone>)", "tx.due", "<timestamp> + <duration>", "<duration> + <timestamp>", "<timestamp> - <duration>", "timestamp(<int>)", "timestamp(<string>)",
 		"<bool> ? <timestamp> : <timestamp>", "tx.now", "timestamp(string(<timestamp>))", "coalesce(<timestamp?>, <timestamp>)"},
 	"duration": {"<duration> + <duration>", "<duration> - <duration>", "-<duration>", "<timestamp> - <timestamp>", "<bool> ? <duration> : <duration>",
 		"duration(string(<duration>))", "duration(<string>)", "coalesce(<duration?>, <duration>)"},
@@ -197,7 +200,7 @@ func (g *gen) expr(kind string, depth int) string {
 		return g.nullable("", depth)
 	case "field":
 		return g.field()
-	case "zone", "mode", "scale":
+	case "zone", "clock", "mode", "scale":
 		return evenly(g, leaves[kind])
 	}
 	if g.calm && !g.one(8) {

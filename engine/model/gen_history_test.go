@@ -47,7 +47,7 @@ func (g *gen) addProcedures(s *schemaDoc) {
 	}
 	g.addSchedules(s)
 	s.procedures = append(s.procedures, g.formula("money", []string{"decimal", "decimal"}, moneyForms),
-		g.formula("calendar", []string{"date", "timestamp"}, calendarForms))
+		g.formula("calendar", []string{"date", "timestamp"}, calendarForms), g.churn(s, "churn"), g.churn(s, "stir"))
 	s.procedures = append(append(s.procedures, g.handOver(s)...), g.worker(s))
 }
 
@@ -60,7 +60,7 @@ func simple(step string, t *table) *procedure {
 	}
 	row, key := doc{}, []string{}
 	for _, c := range t.columns {
-		if step == "delete" && !slices.Contains(t.key, c.name) || step == "insert" && (c.sequence || c.byDefault != nil) {
+		if c.isComputed() || step == "delete" && !slices.Contains(t.key, c.name) || step == "insert" && (c.sequence || c.byDefault != nil) {
 			continue
 		}
 		row[c.name], key = "params."+c.name, append(key, "params."+c.name)
@@ -90,7 +90,7 @@ var values = map[string][]any{
 		"9223372036854775807", "-9223372036854775808", json.Number("9007199254740993")},
 	"uint":     {json.Number("1"), json.Number("0"), json.Number("2"), "18446744073709551615", json.Number("9007199254740992"), json.Number("3.0")},
 	"double":   {json.Number("1"), json.Number("2.5"), json.Number("-0.0"), json.Number("1e300"), json.Number("0.1"), json.Number("-3")},
-	"string":   {"a", "b", "", "ab", "é", "12", "x\n\"", "日本", "😀", "a b", "[", "\u007f\u2028"},
+	"string":   {"a", "b", "", "ab", "é", "12", "x\n\"", "日本", "😀", "a b", "[", "\u007f\u2028", "Straße", "É"},
 	"bool":     {true, false, true},
 	"decimal":  {"1.50", json.Number("2"), json.Number("-0.5"), json.Number("19.99"), "0", "10", json.Number("1.250"), json.Number("25e-1"), "-0.00", "-0.005", json.Number("1234567890123456789.01"), "1e37"},
 	"date":     {"2026-01-31", "2024-02-29", "2018-11-04", "2026-03-29", "1900-02-28", "0001-01-01", "9999-12-31"},

@@ -1,6 +1,7 @@
 package model_test
 
 import (
+	"cmp"
 	"encoding/json"
 	"slices"
 	"strings"
@@ -9,15 +10,17 @@ import (
 // writer generates the steps of a procedure or an inline transaction.
 type writer struct {
 	*gen
-	schema *schemaDoc
-	reads  bool // read-only, so that it can run as a query
-	inline bool // sent by a client
-	steps  int  // remaining number of steps
+	schema  *schemaDoc
+	reads   bool // read-only, so that it can run as a query
+	inline  bool // sent by a client
+	steps   int  // remaining number of steps
+	loops   []loop
+	numbers bool // all its returns are ints or decimals
 }
 
-var readingSteps = []string{"get", "require", "let", "if", "scan", "each", "call"}
+var readingSteps = []string{"get", "require", "let", "if", "scan", "each", "call", "var", "assign", "jump", "each"}
 var writingSteps = []string{"insert", "update", "upsert", "upsert set", "insert", "delete", "get", "update", "require", "let", "if", "scan", "each",
-	"expect", "emit", "expect_task", "call", "call", "call", "emit", "later", "later", "forget"}
+	"expect", "emit", "expect_task", "call", "call", "call", "emit", "later", "later", "forget", "var", "assign", "assign", "jump", "jump", "each"}
 
 // bindRow adds a row of a table to the scope.
 func (g *gen) bindRow(name string, t *table, nullable bool) {
@@ -47,8 +50,11 @@ func (g *gen) newProgram(p *writer, params []param) doc {
 	for _, p := range params {
 		g.bindParam("params."+p.name, p)
 	}
-	d := doc{"steps": p.block(3, 1+g.upTo(3))}
-	if !g.one(6) {
+	p.numbers = g.one(6)
+	d := doc{"steps": p.block(3, 1+g.upTo(4))}
+	if p.numbers {
+		d["return"] = p.number()
+	} else if !g.one(6) {
 		d["return"] = p.result()
 	}
 	return d
@@ -79,7 +85,7 @@ func (g *gen) bindParam(src string, p param) {
 func (p *writer) result() any {
 	var whole []string
 	for _, x := range p.paths {
-		if x.kind == "row" || x.kind == "rows" || x.nullable {
+		if x.kind == "row" || x.kind == "rows" || x.nullable || x.variable {
 			whole = append(whole, x.src)
 		}
 	}
@@ -120,11 +126,20 @@ func (p *writer) step(depth int) doc {
 	}
 	for {
 		kind := evenly(p.gen, kinds)
-		if depth == 0 && (kind == "if" || kind == "each") || strings.HasPrefix(kind, "expect") && p.calm {
+		if depth == 0 && (kind == "if" || kind == "each" || kind == "jump") || strings.HasPrefix(kind, "expect") && p.calm {
 			continue
 		}
 		t := evenly(p.gen, p.schema.tables)
+		if l := p.rowLoop(); l.table != nil && !p.one(3) {
+			t = l.table
+		}
 		switch kind {
+		case "var":
+			return p.declare()
+		case "assign":
+			return p.assign()
+		case "jump":
+			return p.jumpIf(depth)
 		case "get", "delete":
 			return p.get(kind, t)
 		case "insert", "upsert":
@@ -166,8 +181,13 @@ func (p *writer) step(depth int) doc {
 // key generates a key, usually of an existing row.
 func (p *writer) key(t *table) []any {
 	var k []any
+	own := p.rowLoop().table == t && p.one(2)
 	for _, name := range t.key {
-		k = append(k, p.keyValue(t.column(name).kind))
+		if own {
+			k = append(k, p.rowLoop().as+"."+name)
+		} else {
+			k = append(k, p.keyValue(t.column(name).kind))
+		}
 	}
 	return k
 }
@@ -215,6 +235,9 @@ func (p *writer) get(kind string, t *table) doc {
 	optional := !p.one(4)
 	if optional {
 		b["optional"] = true
+		if i := p.upTo(len(t.key) - 1); p.one(3) {
+			b["key"].([]any)[i] = evenly(p.gen, []any{nil, p.nullable(t.column(t.key[i]).kind, 1)})
+		}
 	}
 	if !p.one(4) {
 		name := p.fresh()
@@ -236,7 +259,7 @@ func (p *writer) insert(kind string, t *table) doc {
 	row := doc{}
 	for _, c := range t.columns {
 		switch {
-		case c.sequence && !p.one(4):
+		case c.sequence && !p.one(4), c.isComputed() && !p.one(8):
 		case slices.Contains(t.key, c.name):
 			row[c.name] = p.keyValue(c.kind)
 		case !c.optional && c.byDefault == nil || p.one(2):
@@ -272,7 +295,7 @@ func (p *writer) update(kind string, t *table) doc {
 	set := doc{}
 	for _, c := range t.columns {
 		switch {
-		case slices.Contains(t.key, c.name):
+		case slices.Contains(t.key, c.name), c.isComputed():
 		case upsert && !c.optional && !c.sequence && c.byDefault == nil || p.one(2):
 			set[c.name] = p.given(t, c)
 			if upsert && p.one(2) {
@@ -365,7 +388,7 @@ func (p *writer) revision() any {
 	return json.Number("1")
 }
 
-// each generates a loop over a list.
+// each generates a loop over a list or a table.
 func (p *writer) each(depth int) doc {
 	before := len(p.paths)
 	kind := pick(p.gen, []string{"int", "string", "double", "uint", "row"})
@@ -380,7 +403,14 @@ func (p *writer) each(depth int) doc {
 		}
 	}
 	elem := p.fresh()
-	if rows != "" {
+	l := loop{as: elem}
+	if p.one(2) {
+		l.table = evenly(p.gen, p.schema.tables)
+		// The model doesn't know the limit of cost, so loops stay short.
+		scan := p.span(l.table)
+		b["scan"], scan["limit"] = scan, cmp.Or[any](scan["limit"], 6/(1+len(p.loops)))
+		p.bindRow(elem, l.table, false)
+	} else if rows != "" {
 		b["in"] = rows
 		p.paths = append(p.paths, path{src: elem + "._revision", kind: "int"}, path{src: elem, kind: "row"})
 	} else {
@@ -393,7 +423,12 @@ func (p *writer) each(depth int) doc {
 		b["index"] = index
 		p.paths = append(p.paths, path{src: index, kind: "int"})
 	}
-	b["do"] = p.block(depth-1, 1+p.upTo(1))
+	p.loops = append(p.loops, l)
+	steps := p.block(depth-1, 1+p.upTo(2))
+	if p.one(10) {
+		steps = append(steps, p.jump())
+	}
+	b["do"], p.loops = steps, p.loops[:len(p.loops)-1]
 	into := ""
 	collected := pick(p.gen, []string{"int", "string", "double", "uint"})
 	if p.one(2) {
@@ -408,8 +443,8 @@ func (p *writer) each(depth int) doc {
 	return b
 }
 
-// scan generates a scan with random options.
-func (p *writer) scan(t *table) doc {
+// span generates the range of a scan or a loop, with random options.
+func (p *writer) span(t *table) doc {
 	b := doc{"table": p.either(t.name, t.oldName)}
 	columns := slices.Clone(t.key)
 	if all := t.allIndexes(); len(all) > 0 && !p.one(3) {
@@ -454,7 +489,11 @@ func (p *writer) scan(t *table) doc {
 	if p.one(3) {
 		b["limit"] = pick(p.gen, []any{json.Number("1"), json.Number("3"), "1 + 1", p.expr("int", 1)})
 	}
-	name := p.fresh()
+	return b
+}
+
+func (p *writer) scan(t *table) doc {
+	b, name := p.span(t), p.fresh()
 	b["as"] = name
 	if p.one(4) {
 		b["count"] = true

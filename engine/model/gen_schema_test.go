@@ -32,6 +32,9 @@ func (g *gen) addTable(s *schemaDoc) {
 		t.columns = append(t.columns, column{name: s.newName("c"), kind: "timestamp", optional: g.one(2), byDefault: pick(g, expiries)})
 		g.addExpiry(s, t)
 	}
+	for range g.mostlyLow(2) {
+		g.addComputed(s, t)
+	}
 	for range g.upTo(2) {
 		g.addIndex(s, t)
 	}
@@ -55,7 +58,9 @@ func (g *gen) newColumn(s *schemaDoc, later bool) column {
 }
 
 // mayCount and mayList report whether a column can get a sequence, or one_of.
-func (c column) mayCount() bool { return c.kind == "int" && c.mayList() && c.oneOf == nil }
+func (c column) mayCount() bool {
+	return c.kind == "int" && c.mayList() && c.oneOf == nil && !c.isComputed()
+}
 
 func (c column) mayList() bool {
 	return c.byDefault == nil && !c.sequence && slices.Contains([]string{"string", "int", "uint", "decimal", "date"}, c.kind)
@@ -79,7 +84,7 @@ func (g *gen) addReference(s *schemaDoc, t *table, isNew bool) bool {
 	r, optional := reference{name: s.newName("r"), target: target.id}, false
 	for _, key := range target.columns[:len(target.key)] {
 		i := slices.IndexFunc(t.columns, func(c column) bool {
-			return c.kind == key.kind && c.name != key.name && !slices.Contains(r.columns, c.name) && (!isNew || g.one(3))
+			return c.kind == key.kind && !c.isComputed() && c.name != key.name && !slices.Contains(r.columns, c.name) && (!isNew || g.one(3))
 		})
 		if target.expires != "" || i < 0 && !isNew {
 			return false
@@ -134,7 +139,11 @@ func (g *gen) addIndex(s *schemaDoc, t *table) bool {
 		}
 	}
 	if columns != nil {
-		t.indexes = append(t.indexes, indexed{s.newName("x"), "", columns, g.one(3)})
+		x := indexed{name: s.newName("x"), columns: columns, unique: g.one(3)}
+		if g.one(2) {
+			x.where, x.unique = g.condition(t), g.one(2)
+		}
+		t.indexes = append(t.indexes, x)
 	}
 	return columns != nil
 }

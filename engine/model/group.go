@@ -198,6 +198,9 @@ func (x *run) atomically(fn func() any) Outcome {
 	o := Outcome{Revision: g.Revision, Millis: g.millis}
 	if result, abort := try(fn); abort == nil {
 		o.Committed, o.Result = true, JSON(result)
+		for _, what := range x.noted {
+			x.countIf(x.tx.id != "", "committed: "+what) // a query has no id
+		}
 	} else {
 		g.state = before
 		if x.byTimer {

@@ -152,7 +152,7 @@ func prefixed(prefix, list string) (names []string) {
 	return names
 }
 
-const steps = "get, scan, insert, update, upsert, delete, require, let, if, each, expect, expect_task, emit, later, forget, call"
+const steps = "get, scan, insert, update, upsert, delete, require, let, if, each, expect, expect_task, emit, later, forget, call, var, assign, break, continue, return"
 
 // features returns what even a short run reaches many times.
 func features() []string {
@@ -160,10 +160,15 @@ func features() []string {
 		prefixed("step ", steps+", ack"),
 		prefixed("type ", strings.Join(columnKinds, ",")),
 		prefixed("aborted: ", "not_found, already_exists, unique_violation, conflict, fenced, lease_lost, reference_violation, one_of_violation"),
+		prefixed("committed: ", `var, assign, assign in each, break, continue, return, fold, at,
+			each over a table, break in each over a table, continue in each over a table, return in each over a table,
+			each skips an inserted row, each skips a row that moved ahead, each misses a deleted row, each sees an earlier round's write,
+			get with a null key, delete with a null key, computed column, computed column changes, computed column of null,
+			partial index leaves a row out, partial unique index allows equal values`),
 		prefixed("on_delete ", "restrict, cascade, set_null"),
 		prefixed("delayed call: ", "committed, aborted, stale"),
 		prefixed("schedule: ", "committed, aborted, stale, begun"),
-		prefixed("", `committed, query, duplicate, key reused, restart, task assigned: true, task assigned: false, task_expr,
+		prefixed("", `partial unique index has a clash, committed, query, duplicate, key reused, restart, task assigned: true, task assigned: false, task_expr,
 			acknowledged, expired row removed, over: row called, over: row retried, sequence, own function, abort in a call,
 			rows handed over, rows handed over later, restart in a change,
 			call of a private procedure, private: unknown_procedure, decimal needs rounding, round, div, format, startOfDay, addMonths`),
@@ -177,7 +182,7 @@ func rareCases(t *testing.T, env *lang.Env) []string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	const checked = "add an index, add a check, add a reference, one_of, scale, compute a column, convert a column"
+	const checked = "add an index, add a check, add a reference, one_of, scale, compute a column, convert a column, add a computed column, change a computed column, where of an index"
 	return slices.Concat(
 		env.Functions(),
 		prefixed("in a call: ", steps),
@@ -199,6 +204,7 @@ func rareCases(t *testing.T, env *lang.Env) []string {
 			own function in a check, call in each, abort in nested each, private: invalid, call forgotten, schedule retried,
 			extra run: null, message not due, message behind its key, column written under both names,
 			unique value of an expired row, decimal too long for its column, reference of several columns,
-			reference within a table, cascade of a cascade, scan of a reference`),
+			reference within a table, cascade of a cascade, scan of a reference, committed: int returned as a decimal, committed: return in a call,
+			computed column given another value, partial index fails, at a time that is left out`),
 	)
 }

@@ -98,12 +98,14 @@ func (x *run) children(parent place, action string, visit func(*reference, *Tabl
 	}
 }
 
-// orderFor returns the columns of the key or the first index that starts with those of a
+// orderFor returns the columns of the key or the first full index that starts with those of a
 // reference. It returns nil if the reference needs its own index.
 func (t *Table) orderFor(r *reference) []string {
 	orders := [][]string{t.key}
 	for _, name := range sortedNames(t.indexes) {
-		orders = append(orders, t.indexes[name].columns)
+		if ix := t.indexes[name]; ix.where == "" {
+			orders = append(orders, ix.columns)
+		}
 	}
 	for _, columns := range orders {
 		first := columns[:min(len(columns), len(r.columns))]

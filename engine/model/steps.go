@@ -21,6 +21,10 @@ type run struct {
 	byTimer   bool
 	inline    bool // the present step is a client's own
 
+	jump     string   // break, continue or return, until it has arrived
+	returned any      // by a return step
+	noted    []string // counted if the transaction commits
+
 	stepsRun, rowsRead, bytesWritten int
 }
 
@@ -78,6 +82,14 @@ func (x *run) countIf(happened bool, what string) {
 	}
 }
 
+func (x *run) note(what string) { x.noteIf(true, what) }
+
+func (x *run) noteIf(happened bool, what string) {
+	if happened && !slices.Contains(x.noted, what) {
+		x.noted = append(x.noted, what)
+	}
+}
+
 func (x *run) bind(name any, v any, static *Type) {
 	if n := str(name); n != "" {
 		x.scope = x.scope.with(n, v, static)
@@ -86,6 +98,9 @@ func (x *run) bind(name any, v any, static *Type) {
 
 func (x *run) steps(steps []any, path string) {
 	for i, s := range steps {
+		if x.jump != "" {
+			return
+		}
 		at := path + "[" + strconv.Itoa(i) + "]"
 		for kind, body := range object(s) { // only one
 			x.at = at
@@ -111,6 +126,7 @@ func (x *run) step(kind string, b map[string]any, at string) {
 		key := x.key(t, b)
 		row := x.row(t, key)
 		if row == nil {
+			x.noteIf(slices.Contains(key, nil), kind+" with a null key")
 			if !truth(b["optional"]) {
 				fail("not_found", "no row "+keyText(key)+" in "+t.name)
 			}
@@ -155,6 +171,14 @@ func (x *run) step(kind string, b map[string]any, at string) {
 		}
 	case "each":
 		x.each(b, at)
+	case "var":
+		x.declare(b)
+	case "assign":
+		x.reassign(b)
+	case "break", "continue", "return":
+		x.jump, x.returned = kind, x.value(b["value"], nil, nil)
+		x.note(kind)
+		x.noteIf(kind == "return" && x.tx.call > 0, "return in a call")
 	case "expect":
 		x.expect(t, b)
 	case "expect_task":
@@ -201,8 +225,12 @@ func listed(values []any) string {
 	return strings.Join(words, ", ")
 }
 
-func (x *run) key(t *Table, b map[string]any) []any {
-	return x.tuple(t, t.key, list(b["key"]))
+// key may have nulls if the row is optional.
+func (x *run) key(t *Table, b map[string]any) (key []any) {
+	for i, e := range list(b["key"]) {
+		key = append(key, x.value(e, &Type{Kind: t.columns[t.key[i]].Kind, Optional: truth(b["optional"])}, nil))
+	}
+	return key
 }
 
 // tuple evaluates the values of some columns, in order.
@@ -212,32 +240,6 @@ func (x *run) tuple(t *Table, columns []string, exprs []any) []any {
 		vals = append(vals, x.value(e, t.columns[columns[i]].Type, nil))
 	}
 	return vals
-}
-
-// each runs steps once for each element.
-func (x *run) each(b map[string]any, at string) {
-	static := elementType(x, b["in"])
-	v := x.value(b["in"], nil, nil)
-	elems, ok := v.(List)
-	switch {
-	case v == nil:
-		failNull("null where list is wanted")
-	case !ok:
-		fail("evaluation_error", "a value of type "+kindName(v)+" where list is wanted")
-	}
-	outer, depth, into := x.scope, len(x.positions), List{}
-	for i, el := range elems {
-		x.scope, x.positions = outer, append(x.positions[:depth], strconv.Itoa(i))
-		x.bind(b["as"], el, static)
-		x.bind(b["index"], int64(i), kind("int"))
-		x.steps(list(b["do"]), at+".do")
-		x.at = at
-		if c, ok := b["collect"]; ok {
-			into = append(into, x.value(c, nil, nil))
-		}
-	}
-	x.scope, x.positions = outer, x.positions[:depth]
-	x.bind(b["into"], into, nil)
 }
 
 // elementType returns the static type of the elements of an expression.
@@ -291,43 +293,75 @@ func (x *run) expectTask(b map[string]any) {
 // maxUnlimited is the maximum number of rows in a scan without a limit.
 const maxUnlimited = 1000
 
-// scan reads rows in the order of an index or of the key.
-func (x *run) scan(t *Table, b map[string]any) {
-	columns := t.key
-	var index []string
+// stretch is the range of a scan or of a loop over a table.
+type stretch struct {
+	table            *Table
+	index            indexDef
+	columns          []string // those of the index, then of the key
+	prefix, from, to []any
+	where            any
+	descends         bool
+	limit            int64 // 0: none
+}
+
+func (x *run) stretch(t *Table, b map[string]any) *stretch {
+	s := &stretch{table: t, where: b["where"], descends: str(b["order"]) == "desc"}
 	if name := str(b["index"]); name != "" {
-		index = t.index(name)
+		s.index = t.index(name)
 		x.countIf(strings.HasPrefix(name, "_by_"), "scan of a reference")
-		columns = slices.Concat(index, t.key)
 	}
-	prefix := x.tuple(t, columns, list(b["prefix"]))
-	from := x.tuple(t, columns[len(prefix):], list(b["from"]))
-	to := x.tuple(t, columns[len(prefix):], list(b["to"]))
-	limit, limited := int64(0), false
+	s.columns = slices.Concat(s.index.columns, t.key)
+	s.prefix = x.tuple(t, s.columns, list(b["prefix"]))
+	s.from = x.tuple(t, s.columns[len(s.prefix):], list(b["from"]))
+	s.to = x.tuple(t, s.columns[len(s.prefix):], list(b["to"]))
 	if l, ok := b["limit"]; ok {
-		limit, limited = x.value(l, kind("int"), nil).(int64), true
-		if limit < 1 || limit > 10_000 {
-			fail("evaluation_error", "the limit is "+strconv.FormatInt(limit, 10)+"; it is a number from 1 to 10000")
+		if s.limit = x.value(l, typeInt, nil).(int64); s.limit < 1 || s.limit > 10_000 {
+			fail("evaluation_error", "the limit is "+strconv.FormatInt(s.limit, 10)+"; it is a number from 1 to 10000")
 		}
 	}
-	var found List
-	rows := t.sorted(index)
-	if str(b["order"]) == "desc" {
+	return s
+}
+
+// rows returns the present rows of the range, in its order.
+func (s *stretch) rows(x *run) []*Object {
+	rows := slices.DeleteFunc(s.table.sorted(s.index.columns), func(row *Object) bool {
+		if s.table.expired(row, x.tx.now) || !x.inRange(row, s.columns, s.prefix, s.from, s.to) {
+			return true
+		}
+		has := x.indexes(s.table, s.index, row)
+		x.noteIf(!has, "partial index leaves a row out")
+		return !has
+	})
+	if s.descends {
 		slices.Reverse(rows)
 	}
-	for _, row := range rows {
-		if t.expired(row, x.tx.now) || !x.inRange(row, columns, prefix, from, to) {
-			continue
-		}
-		if limited && int64(len(found)) == limit {
+	return rows
+}
+
+func (s *stretch) precedes(a, b *Object) bool {
+	if s.descends {
+		a, b = b, a
+	}
+	return slices.CompareFunc(a.values(s.columns), b.values(s.columns), compareNullable) < 0
+}
+
+// matches reads a row, and applies where.
+func (s *stretch) matches(x *run, row *Object) bool {
+	spend(&x.rowsRead, 1, maxRows)
+	return s.where == nil || x.value(s.where, typeBool, x.scope.with("row", row, s.table.rowType)).(bool)
+}
+
+// scan reads rows in the order of an index or of the key.
+func (x *run) scan(t *Table, b map[string]any) {
+	s, found := x.stretch(t, b), List{}
+	for _, row := range s.rows(x) {
+		if s.limit > 0 && int64(len(found)) == s.limit {
 			break
 		}
-		spend(&x.rowsRead, 1, maxRows)
-		if w, ok := b["where"]; ok && !x.value(w, typeBool, x.scope.with("row", row, t.rowType)).(bool) {
-			continue
+		if s.matches(x, row) {
+			found = append(found, row)
 		}
-		found = append(found, row)
-		if !limited && !truth(b["count"]) && len(found) > maxUnlimited {
+		if s.limit == 0 && !truth(b["count"]) && len(found) > maxUnlimited {
 			fail("limit_exceeded", "more than 1000 rows of "+t.name+" match; give a limit, at most 10000, or a narrower range")
 		}
 	}
@@ -335,7 +369,7 @@ func (x *run) scan(t *Table, b map[string]any) {
 		x.bind(b["as"], int64(len(found)), kind("int"))
 		return
 	}
-	x.bind(b["as"], append(List{}, found...), listOf(t.rowType))
+	x.bind(b["as"], found, listOf(t.rowType))
 }
 
 // inRange reports whether a row has the prefix and is between from and to. These may have

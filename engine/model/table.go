@@ -31,6 +31,7 @@ type column struct {
 	byDefault     any // an expression as in the document
 	from          string
 	again         string
+	computed      string
 	history       []string // each from, with its again, that the values have been through
 	scale         int
 	oneOf         List
@@ -38,9 +39,10 @@ type column struct {
 }
 
 type indexDef struct {
-	columns []string
-	unique  bool
-	oldName string
+	columns       []string
+	unique        bool
+	name, oldName string
+	where         string
 }
 
 type check struct {
@@ -50,7 +52,8 @@ type check struct {
 
 func readColumn(name string, doc map[string]any) *column {
 	c := &column{Type: &Type{Kind: str(doc["type"]), Optional: truth(doc["optional"])}, name: name, oldName: str(doc["renamed_from"]),
-		byDefault: doc["default"], from: str(doc["from"]), again: fmt.Sprint(doc["again"]), sequence: truth(doc["sequence"])}
+		byDefault: doc["default"], from: str(doc["from"]), again: fmt.Sprint(doc["again"]), sequence: truth(doc["sequence"]),
+		computed: str(doc["computed"])}
 	if c.Kind == "decimal" {
 		c.scale = int(decode(doc["scale"], typeInt).(int64))
 	}
@@ -86,7 +89,7 @@ func readTable(name string, doc map[string]any) *Table {
 		refer(name, words(object(v)["columns"]), object(v)["table"], object(v)["on_delete"])
 	}
 	for name, v := range object(doc["indexes"]) {
-		t.indexes[name] = indexDef{words(object(v)["columns"]), truth(object(v)["unique"]), str(object(v)["renamed_from"])}
+		t.indexes[name] = indexDef{words(object(v)["columns"]), truth(object(v)["unique"]), name, str(object(v)["renamed_from"]), str(object(v)["where"])}
 	}
 	if t.expires != "" {
 		t.indexes["_expires"] = indexDef{columns: []string{t.expires}}
@@ -106,14 +109,14 @@ func readTable(name string, doc map[string]any) *Table {
 // present returns the name that a column has now.
 func (t *Table) present(name string) string { return cmp.Or(t.renamed[name], name) }
 
-// index returns the columns of an index, by its name or its old one.
-func (t *Table) index(name string) []string {
+// index returns an index, by its name or its old one.
+func (t *Table) index(name string) indexDef {
 	for _, ix := range t.indexes {
 		if ix.oldName == name {
-			return ix.columns
+			return ix
 		}
 	}
-	return t.indexes[name].columns
+	return t.indexes[name]
 }
 
 func (t *Table) newRow() *Object {
@@ -186,18 +189,4 @@ func (t *Table) sorted(columns []string) []*Object {
 		return 0
 	})
 	return rows
-}
-
-// clash returns another row with the same values, if the index is unique.
-func (t *Table) clash(ix indexDef, row *Object) *Object {
-	if !ix.unique || slices.Contains(row.values(ix.columns), nil) {
-		return nil
-	}
-	own := keyOf(t.keyOfRow(row))
-	for key, other := range t.rows {
-		if key != own && !slices.ContainsFunc(ix.columns, func(c string) bool { return !equal(row.Fields[c], other.Fields[c]) }) {
-			return other
-		}
-	}
-	return nil
 }

@@ -4,6 +4,9 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+
+	"golang.org/x/text/cases"
+	"golang.org/x/text/unicode/norm"
 )
 
 // texts implements the functions of text without positions.
@@ -35,6 +38,8 @@ func texts(name string, args []any) (any, bool) {
 		return changed(a, 'A', 'Z', 'a'-'A'), true
 	case "upperAscii":
 		return changed(a, 'a', 'z', 'A'-'a'), true
+	case "fold":
+		return norm.NFC.String(accents.ReplaceAllString(cases.Fold().String(norm.NFD.String(a)), "")), true
 	case "reverse":
 		out := ""
 		for _, r := range a {
@@ -67,6 +72,9 @@ func texts(name string, args []any) (any, bool) {
 	}
 	return nil, false
 }
+
+// accents are those of the characters that the tests use. The language has a table for all others.
+var accents = regexp.MustCompile(`[\x{300}-\x{36f}]`)
 
 func changed(s string, lo, hi, by rune) string {
 	return strings.Map(func(r rune) rune {

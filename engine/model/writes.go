@@ -25,6 +25,8 @@ func (x *run) assign(t *Table, row *Object, given map[string]any, s *scope) {
 		switch _, has := row.Fields[name]; {
 		case isGiven:
 			row.Fields[name] = x.value(e, c.Type, s)
+		case !has && c.computed != "":
+			row.Fields[name] = nil
 		case !has && !c.sequence:
 			row.Fields[name] = x.value(c.byDefault, c.Type, &scope{})
 		}
@@ -104,9 +106,9 @@ func (x *run) write(t *Table, row, old *Object, as any) {
 		}
 	}
 	spend(&x.bytesWritten, size, maxBytes)
-	x.validate(t, row)
+	x.validate(t, row, old)
 	for _, name := range sortedNames(t.indexes) {
-		switch other := t.clash(t.indexes[name], row); {
+		switch other := x.clash(t, t.indexes[name], row); {
 		case other == nil:
 		case t.expired(other, x.tx.now):
 			x.count("unique value of an expired row")
@@ -122,29 +124,47 @@ func (x *run) write(t *Table, row, old *Object, as any) {
 	x.bind(as, row, t.rowType)
 }
 
-// validate gives decimals their scale, and applies the rules that concern one row alone.
-func (x *run) validate(t *Table, row *Object) {
+// validate gives decimals their scale, computes columns, and applies the rules that concern one row alone.
+func (x *run) validate(t *Table, row, old *Object) {
 	for _, name := range sortedNames(t.columns) {
-		c, v := t.columns[name], row.Fields[name]
-		if d, ok := v.(Decimal); ok {
-			switch d.scale = c.scale; {
-			case !d.exact():
-				x.count("decimal needs rounding")
-				reject("evaluation_error", fmt.Sprintf("%s.%s has the scale %d, and the value needs rounding; use round(x, %[3]d, 'half_even') or another mode", t.name, name, c.scale), row, []string{name})
-			case d.tooLong():
-				x.count("decimal too long for its column")
-				reject("evaluation_error", fmt.Sprintf("%s.%s has room for %d digits before the point, and the value has more", t.name, name, maxDigits-c.scale), row, []string{name})
-			}
-			v = d
-		}
-		if v != nil && c.oneOf != nil && !in(v, c.oneOf).(bool) {
-			reject("one_of_violation", t.name+"."+name+" must be one of "+listed(c.oneOf), row, []string{name})
+		v, code, problem := x.fit(t.columns[name], row.Fields[name])
+		if code != "" {
+			reject(code, t.name+"."+problem, row, []string{name})
 		}
 		row.Fields[name] = v
+	}
+	x.compute(t, row, old)
+	for _, name := range sortedNames(t.indexes) {
+		x.indexes(t, t.indexes[name], row) // it may fail
 	}
 	for _, c := range t.checks {
 		x.check(t, c, row)
 	}
+}
+
+// fit returns a value as its column stores it, or why it can't.
+func (x *run) fit(c *column, v any) (_ any, code, problem string) {
+	if d, ok := v.(Decimal); ok {
+		switch d.scale = c.scale; {
+		case !d.exact():
+			x.count("decimal needs rounding")
+			return nil, "evaluation_error", fmt.Sprintf("%s has the scale %d, and the value needs rounding; use round(x, %[2]d, 'half_even') or another mode", c.name, c.scale)
+		case d.tooLong():
+			x.count("decimal too long for its column")
+			return nil, "evaluation_error", fmt.Sprintf("%s has room for %d digits before the point, and the value has more", c.name, maxDigits-c.scale)
+		}
+		v = d
+	}
+	if v != nil && c.oneOf != nil && !in(v, c.oneOf).(bool) {
+		return nil, "one_of_violation", c.name + " must be one of " + listed(c.oneOf)
+	}
+	return v, "", ""
+}
+
+// holds evaluates a condition of a row. A comparison with a null column fails as a null does.
+func (x *run) holds(t *Table, expr string, row *Object) bool {
+	e := &evaluator{run: x, unknown: true}
+	return conform(e.eval(x.g.source.tree(expr), &scope{name: "row", val: row, static: t.rowType}), typeBool).(bool)
 }
 
 var columnInCheck = regexp.MustCompile(`\brow\.([a-z]\w*)`)
@@ -153,10 +173,7 @@ var columnInCheck = regexp.MustCompile(`\brow\.([a-z]\w*)`)
 // passes.
 func (x *run) check(t *Table, c check, row *Object) {
 	s := &scope{name: "row", val: row, static: t.rowType}
-	holds, abort := try(func() bool {
-		e := &evaluator{run: x, unknown: true}
-		return conform(e.eval(x.g.source.tree(c.expr), s), typeBool).(bool)
-	})
+	holds, abort := try(func() bool { return x.holds(t, c.expr, row) })
 	switch {
 	case abort != nil && abort.null:
 	case abort != nil:

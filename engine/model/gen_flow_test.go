@@ -1,0 +1,145 @@
+package model_test
+
+import (
+	"encoding/json"
+	"slices"
+)
+
+// loop is an each around the present step.
+type loop struct {
+	table *table // nil: over a list
+	as    string
+}
+
+// rowLoop returns the innermost loop over a table. It has no table if there is none.
+func (p *writer) rowLoop() loop {
+	for _, l := range slices.Backward(p.loops) {
+		if l.table != nil {
+			return l
+		}
+	}
+	return loop{}
+}
+
+// declare generates a var step.
+func (p *writer) declare() doc {
+	v := path{src: p.fresh(), kind: pick(p.gen, []string{"int", "decimal", "string", "[int]", "bool", "date", "json", "double"}), variable: true}
+	b := doc{"name": v.src}
+	switch {
+	case p.one(8):
+		v.table, v.kind, v.nullable = evenly(p.gen, p.schema.tables), "row", true
+		b["type"], b["optional"], b["value"] = v.table.name, true, nil
+	case v.kind == "[int]":
+		if b["value"] = pick(p.gen, leaves[v.kind]); p.one(2) {
+			b["type"], b["value"] = []any{"int"}, "[]"
+		}
+	case v.kind != "json" && p.one(2):
+		b["value"] = p.sure(v.kind)
+	default:
+		if v.nullable = v.kind != "json" && p.one(3); v.nullable {
+			b["optional"] = true
+		}
+		b["type"], b["value"] = v.kind, p.valueFor(v)
+	}
+	p.paths = append(p.paths, v)
+	return doc{"var": b}
+}
+
+func (p *writer) valueFor(v path) any {
+	switch {
+	case v.table != nil && v.table == p.rowLoop().table:
+		return p.rowLoop().as
+	case v.table != nil, v.nullable && p.one(4):
+		return nil
+	case v.kind == "[int]":
+		return v.src + " + [" + p.sure("int") + "]"
+	case v.kind == "decimal" && p.one(3):
+		return pick(p.gen, []any{p.sure("int"), json.Number("2.5")})
+	}
+	return p.exprFor(param{kind: v.kind, optional: v.nullable}, 2)
+}
+
+// assign generates an assign step, or a var step if there is no variable.
+func (p *writer) assign() doc {
+	variables := slices.DeleteFunc(slices.Clone(p.paths), func(v path) bool { return !v.variable })
+	if len(variables) == 0 {
+		return p.declare()
+	}
+	v := evenly(p.gen, variables)
+	value := p.valueFor(v)
+	if slices.Contains([]string{"int", "decimal"}, v.kind) && p.one(2) {
+		value = v.src + " + " + operand(p.expr(v.kind, 0))
+	}
+	return doc{"assign": doc{"name": v.src, "value": value}}
+}
+
+// jump generates break, continue or return.
+func (p *writer) jump() doc {
+	switch {
+	case len(p.loops) > 0 && !p.one(4):
+		return doc{evenly(p.gen, []string{"break", "continue"}): doc{}}
+	case p.one(4):
+		return doc{"return": doc{}}
+	case p.numbers:
+		return doc{"return": doc{"value": p.number()}}
+	}
+	return doc{"return": doc{"value": "{'early': " + p.result().(string) + "}"}}
+}
+
+// number generates an int or a decimal whose type the model can see.
+func (p *writer) number() string {
+	return p.fill(evenly(p.gen, []string{"int(<int>)", "decimal(<decimal>)"}), 1)
+}
+
+// jumpIf generates an if with a jump in one branch, so that later steps can be reached.
+func (p *writer) jumpIf(depth int) doc {
+	b, before := doc{"expr": p.expr("bool", 1), "then": []any{}}, len(p.paths)
+	b[pick(p.gen, []string{"then", "else"})] = append(p.block(depth-1, p.upTo(1)), p.jump())
+	p.paths = p.paths[:before]
+	return doc{"if": b}
+}
+
+// churn returns a procedure whose loop writes to its own table. It seldom aborts, and it returns the rows
+// in the order of their rounds.
+func (g *gen) churn(s *schemaDoc, name string) *procedure {
+	t := evenly(g, s.tables)
+	p := &writer{gen: g, schema: s, loops: []loop{{t, "it"}}}
+	g.paths, g.tx, g.draws, g.calm = nil, true, true, true
+	defer func() { g.calm = false }()
+	scan := doc{"table": t.name, "order": evenly(g, []string{"asc", "desc"})}
+	if all := t.allIndexes(); len(all) > 0 {
+		scan["index"] = evenly(g, all).name
+	}
+	if slices.ContainsFunc(t.columns[:len(t.key)], func(c column) bool { return c.sequence || c.kind == "int" || c.kind == "timestamp" }) {
+		scan["limit"] = 6 // or each call could double the table
+	}
+	first := p.declare()
+	g.bindRow("it", t, false)
+	g.paths = append(g.paths, path{src: "i", kind: "int"})
+	var steps []any
+	for range 1 + g.upTo(2) {
+		before := len(g.paths)
+		step := evenly(g, []func() doc{
+			func() doc { return p.update("update", t) },
+			func() doc { return p.insert("upsert", t) },
+			func() doc { return p.get("delete", t) },
+			func() doc { return p.writeBack(t) },
+			p.assign, p.jump,
+		})()
+		steps, g.paths = append(steps, doc{"if": doc{"expr": pick(g, []string{"true", "i == 0", "(i + tx.revision) % 3 == 0"}), "then": []any{step}}}), g.paths[:before]
+	}
+	each := doc{"scan": scan, "as": "it", "index": "i", "do": steps, "collect": "it", "into": "seen"}
+	return &procedure{name: name, body: doc{"steps": []any{first, doc{"each": each}}, "return": "{'seen': seen, 'variable': " + g.paths[0].src + "}"}}
+}
+
+// writeBack upserts a loop's row with other values in its indexes, and with its old computed columns.
+func (p *writer) writeBack(t *table) doc {
+	row := doc{}
+	for i, c := range t.columns {
+		row[c.name] = p.rowLoop().as + "." + c.name
+		if i >= len(t.key) && c.computed == "" && slices.Contains(keyKinds, c.kind) && !p.one(4) {
+			row[c.name] = evenly(p.gen, leaves[c.kind][:common])
+		}
+	}
+	return doc{"upsert": doc{"table": t.name, "row": row}}
+}
