@@ -1,7 +1,6 @@
 package model_test
 
 import (
-	"cmp"
 	"encoding/json"
 	"slices"
 	"strings"
@@ -386,61 +385,6 @@ func (p *writer) revision() any {
 		}
 	}
 	return json.Number("1")
-}
-
-// each generates a loop over a list or a table.
-func (p *writer) each(depth int) doc {
-	before := len(p.paths)
-	kind := pick(p.gen, []string{"int", "string", "double", "uint", "row"})
-	b := doc{}
-	var rows string
-	if kind == "row" {
-		kind = "int"
-		for _, x := range p.paths {
-			if x.kind == "rows" {
-				rows = x.src
-			}
-		}
-	}
-	elem := p.fresh()
-	l := loop{as: elem}
-	if p.one(2) {
-		l.table = evenly(p.gen, p.schema.tables)
-		// The model doesn't know the limit of cost, so loops stay short.
-		scan := p.span(l.table)
-		b["scan"], scan["limit"] = scan, cmp.Or[any](scan["limit"], 6/(1+len(p.loops)))
-		p.bindRow(elem, l.table, false)
-	} else if rows != "" {
-		b["in"] = rows
-		p.paths = append(p.paths, path{src: elem + "._revision", kind: "int"}, path{src: elem, kind: "row"})
-	} else {
-		b["in"] = p.expr("["+kind+"]", 2)
-		p.paths = append(p.paths, path{src: elem, kind: kind, loose: true})
-	}
-	b["as"] = elem
-	if p.one(2) {
-		index := p.fresh()
-		b["index"] = index
-		p.paths = append(p.paths, path{src: index, kind: "int"})
-	}
-	p.loops = append(p.loops, l)
-	steps := p.block(depth-1, 1+p.upTo(2))
-	if p.one(10) {
-		steps = append(steps, p.jump())
-	}
-	b["do"], p.loops = steps, p.loops[:len(p.loops)-1]
-	into := ""
-	collected := pick(p.gen, []string{"int", "string", "double", "uint"})
-	if p.one(2) {
-		b["collect"] = p.expr(collected, 2)
-		into = p.fresh()
-		b["into"] = into
-	}
-	p.paths = p.paths[:before]
-	if into != "" {
-		p.paths = append(p.paths, path{src: into, kind: "[" + collected + "]", loose: true})
-	}
-	return b
 }
 
 // span generates the range of a scan or a loop, with random options.

@@ -402,8 +402,11 @@ func conform(v any, t *Type) any {
 			return d
 		}
 	case "object":
-		if m, ok := withoutObjects(narrowed(v, t)).(*Map); ok {
-			return conformObject(m, t)
+		switch fields := narrowed(v, t).(type) {
+		case *Object:
+			return conformObject(fields.asMap(), t)
+		case *Map:
+			return conformObject(fields, t)
 		}
 	default:
 		if kindName(v) == t.Kind {
