@@ -124,7 +124,7 @@ func (c delayed) make(x *run) any {
 	if p.private && c.inline {
 		fail("unknown_procedure", "the procedure "+p.name+" is private: only the schema's procedures and schedules can call it, and this call is a client's or from before format 7")
 	}
-	params, abort := try(func() any { return conform(c.params, p.params) })
+	params, abort := try(func() any { return conform(withoutObjects(c.params), p.params) })
 	if x.at = "params"; abort != nil {
 		x.count("delayed call with old params")
 		fail("invalid", "the params no longer fit "+p.name+": "+abort.Message)
