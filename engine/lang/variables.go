@@ -44,7 +44,9 @@ func (t Type) holds(u Type) bool {
 	return t.Object == u.Object
 }
 
-func (t Type) isEmptyList() bool { return t.Kind == KList && t.Elem != nil && t.Elem.absent && !t.Elem.Nullable }
+func (t Type) isEmptyList() bool {
+	return t.Kind == KList && t.Elem != nil && t.Elem.absent && !t.Elem.Nullable
+}
 
 // Common returns the type of a value that has one of some types. Ints among decimals need Assigned.
 func Common(types []Type) (common Type) {

@@ -80,6 +80,8 @@ func newDryRun(ctx context.Context, j *job) (*dryRun, error) {
 				return nil, err
 			}
 			d.indexes = append(d.indexes, index)
+		} else if j.Matcher.table.Partial[name].Unique && j.Notify != nil {
+			j.Notify("A dry run may miss rows of the file that have the same values in the partial index " + name + ".")
 		}
 	}
 	if _, isNew := j.client.(*EmptyGroup); isNew && d.Stored != nil {

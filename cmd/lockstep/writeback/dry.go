@@ -95,6 +95,9 @@ func (j *tableJob) rememberUnwritten(w write) (reason string) {
 				return program.CodeUniqueViolation + ": another row of " + j.table.name + " has the same values in the unique index " + name
 			}
 			changes[j.uniqueValue(x.Columns, w.old)], changes[now] = false, true
+		} else if target.Partial[name].Unique && !j.warnedOfPartial {
+			j.warnedOfPartial = true
+			j.Warn("a dry run may miss written rows that have the same values in a partial index, such as " + j.table.name + "." + name)
 		}
 	}
 	if delete(changes, ""); j.table.isTarget {

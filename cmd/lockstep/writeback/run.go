@@ -51,10 +51,11 @@ type job struct {
 	shared    uint64            // the revision up to which the groups had one history
 	strangers map[string]string // by the label of a row in both groups: the stranger that it is or descends from, or ""
 
-	targets      map[string]*table // the target's tables
-	unwritten    map[string]bool   // the keys and unique values that a dry run would have written; false: freed
-	onlyCompares bool              // the target refuses dry runs
-	held         bool              // a dry run has said that the real one would wait
+	targets         map[string]*table // the target's tables
+	unwritten       map[string]bool   // the keys and unique values that a dry run would have written; false: freed
+	warnedOfPartial bool
+	onlyCompares    bool // the target refuses dry runs
+	held            bool // a dry run has said that the real one would wait
 }
 
 type tableJob struct {

@@ -25,7 +25,8 @@ export function parts(step) {
 export function line(schema, procedure, at) {
   const [, called = procedure, place] = /^(?:.* > (\w+)\.)?(.*)$/.exec(at);
   const step = place === "return" ? { return: schema.procedures?.[called]?.return } : stepAt(schema, called, place) ?? {};
-  const printed = schema.derived?.lines?.[called]?.[place] || text(step), kind = Object.keys(step)[0];
+  const [kind, fields] = Object.entries(step)[0] ?? [], head = kind === "if" ? fields.expr : kind === "each" ? `${fields.as} in ${text(fields.in)}` : fields;
+  const printed = schema.derived?.lines?.[called]?.[place] || (kind ? `${kind} ${text(head)}` : "");
   return printed.split(" ")[0] === kind ? h("code", null, h("b", null, kind), printed.slice(kind.length)) : h("code", null, printed);
 }
 

@@ -22,7 +22,8 @@ func schemaFmt(a *cli.App) *cobra.Command {
 change. FILE may be a schema's folder. This needs no server.
 
 Comments, existing bodies and the rest of each file stay as they are. So does a procedure
-that can't be rewritten safely; a note names it.`,
+that can't be rewritten safely; a note names it. Constants and white space get one
+spelling, so the next schema apply may list a procedure as changed.`,
 		Example: `  lockstep schema fmt schema.yaml
   lockstep schema fmt --check schema/`,
 		Args: cobra.MinimumNArgs(1),
@@ -65,7 +66,7 @@ func formatSchema(a *cli.App, name string, check bool) (changed bool, failed err
 		case err == nil && text == texts[file]:
 			continue
 		case err == nil && !check:
-			err = outfile.Write(path, []byte(text), outfile.Public)
+			err = replace(path, text)
 		}
 		if failed = errors.Join(failed, err); err == nil {
 			changed = true
@@ -73,4 +74,20 @@ func formatSchema(a *cli.App, name string, check bool) (changed bool, failed err
 		}
 	}
 	return changed, failed
+}
+
+// replace refuses names like /dev/stdin, which would get the text appended.
+func replace(path, text string) error {
+	f, err := outfile.Create(path, outfile.Public)
+	if err != nil {
+		return err
+	}
+	defer f.Discard()
+	if f.InPlace() {
+		return cli.Usagef("%s can't be rewritten: name an ordinary file or a folder", path)
+	}
+	if _, err := f.Write([]byte(text)); err != nil {
+		return err
+	}
+	return f.Commit()
 }
