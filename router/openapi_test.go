@@ -187,9 +187,9 @@ func TestObstaclesToGeneratorsAreFound(t *testing.T) {
 func TestFieldsOfDocumentsAreDescribed(t *testing.T) {
 	schemas := description(t).Doc().Components.Schemas
 	for name, want := range map[string]string{
-		"QueryDocument": "params procedure return steps text_types types",
-		"Transaction":   "hold id import over params parts procedure return steps text_types types",
-		"Part":          "as barrier group params procedure return steps types with",
+		"QueryDocument": "body params procedure return steps text_types types",
+		"Transaction":   "body hold id import over params parts procedure return steps text_types types",
+		"Part":          "as barrier body group params procedure return steps types with",
 		"Role":          "append call consume emit files functions group read role write",
 	} {
 		if got := strings.Join(slices.Sorted(maps.Keys(schemas[name].Value.Properties)), " "); got != want {

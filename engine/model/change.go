@@ -115,7 +115,7 @@ func (x *run) carryOver(old, t *Table) {
 		}
 		switch {
 		case c.computed != "":
-			sources[name], revised = func(*Object) any { return nil }, revised || was != nil && (was.scale != c.scale || !x.sameFormula(old, t, was, c))
+			sources[name], revised = func(*Object) any { return nil }, revised || was == nil || was.scale != c.scale || !x.sameFormula(old, t, was, c)
 		case c.from != "" && !slices.Contains(c.history, c.from+c.again):
 			sources[name], revised = func(row *Object) any { return x.convert(c, was, old, row) }, true
 		case was != nil:
