@@ -215,7 +215,7 @@ func (h *Host) NodeID() NodeID { return h.cfg.NodeID }
 func (h *Host) HasData(shard, replica uint64) bool { return h.nh.HasNodeInfo(shard, replica) }
 
 // StartGroup starts a replica and returns when its state machine is open. After an error, the state
-// machine gets no more calls.
+// machine gets no more calls. A replica whose log has its own removal starts too, and then closes.
 func (h *Host) StartGroup(cfg GroupConfig) (*Group, error) {
 	if err := h.checkGroup(cfg); err != nil {
 		return nil, fmt.Errorf("txlog: starting group %d: %w", cfg.Shard, err)
@@ -261,6 +261,9 @@ func (h *Host) StartGroup(cfg GroupConfig) (*Group, error) {
 		return nil, fmt.Errorf("txlog: starting group %d: %w", cfg.Shard, libraryError(err))
 	}
 	user, err := h.nh.GetNodeUser(cfg.Shard)
+	if errors.Is(err, dragonboat.ErrShardNotFound) && !closed(g.stopping) {
+		return g, nil // it has replayed its own removal, which it could as well do a moment later
+	}
 	if err != nil { // it was stopped while it opened, and the library may still be at that
 		h.leave(g)
 		g.wait(context.Background())

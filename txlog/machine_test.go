@@ -42,6 +42,24 @@ func TestAFailedStartIsDoneWithItsStateMachine(t *testing.T) {
 	wait.For(t, "the host to close", ended)
 }
 
+// The library stops a replica that replays its removal, sometimes before its start has returned. The node
+// must run on, to learn its new replica id.
+func TestAReplicaThatTheLibraryStopsAtOnceHasStarted(t *testing.T) {
+	h := loneHost(t)
+	sm, stopped := openingMachine{entered: make(chan struct{}), closed: new(atomic.Bool)}, make(chan error, 1)
+	go func() { <-sm.entered; stopped <- h.nh.StopShard(1) }()
+	g, err := h.StartGroup(GroupConfig{Shard: 1, Replica: 1, Members: map[uint64]NodeID{1: 1}, StateMachine: sm})
+	if err = errors.Join(err, <-stopped); err != nil {
+		t.Fatal(err)
+	}
+	if err := g.Propose([]byte("x"), nil); err == nil {
+		t.Error("it takes a proposal")
+	}
+	if err := h.StopGroup(t.Context(), 1); err != nil || !sm.closed.Load() {
+		t.Errorf("its stop ends with %v, and the state machine is closed: %v", err, sm.closed.Load())
+	}
+}
+
 func loneHost(t *testing.T) *Host {
 	t.Parallel()
 	peers, err := peer.Open(peer.Config{Listen: "127.0.0.1:0", Self: 1, Cluster: peer.ClusterID{1}})
