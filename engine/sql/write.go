@@ -382,6 +382,7 @@ func (w *writer) change(s *ast.UpdateStmt) error {
 	if err != nil {
 		return err
 	}
+	targets := d.into[len(w.table.Key):]
 	if w.batched { // it also keeps the plan apart from those that may use indexes
 		d.add(", ", w.own(w.table.RevisionIndex()), ` as "revision of a batch"`)
 		d.into = append(d.into, target{table: w.table, column: w.table.RevisionIndex()})
@@ -402,8 +403,9 @@ func (w *writer) change(s *ast.UpdateStmt) error {
 	}
 	if w.rows, w.joins = d.done(), len(s.From) > 0; w.batched && !w.joins && !slices.ContainsFunc(s.Set, func(p *ast.SetPair) bool { return len(p.Columns) > 1 }) {
 		d = w.derive().add(`select count(*) as "rows of a batch"`)
-		for _, e := range values { // their errors must show before the run begins
-			d.add(", count((").copy(e).add("))")
+		for i, e := range values { // their errors must show before the run begins
+			to := targets[i]
+			d.add(", count(", map[bool]string{false: "(", true: "decimal("}[kindOf(to.table, to.column) == lang.KDecimal]).copy(e).add("))")
 		}
 		if from(d); s.Where != nil {
 			d.add(" where ").copy(s.Where)

@@ -25,6 +25,8 @@ const (
 	previewTimeout = 10 * time.Minute
 	// batchPatience is how long a run waits for rows that other transactions hold or keep changing.
 	batchPatience = 2 * time.Minute
+
+	changedStatement = "A changed statement starts at the first row, so exclude the rows that are done"
 )
 
 // sqlBatches is one use of lockstep sql --batches.
@@ -95,7 +97,9 @@ func (b *sqlBatches) command(ctx context.Context, text string, params []string) 
 		fmt.Fprintf(b.Err, "Run %d is unfinished. The new run may change its %s again.\n", latest.Run, cli.Counted(latest.Called, "row"))
 	}
 	rest, err := b.preview(ctx)
-	if err != nil || b.writes.dryRun {
+	if err != nil && passed > 0 {
+		return fmt.Errorf("%w\n%s", err, changedStatement)
+	} else if err != nil || b.writes.dryRun {
 		return err
 	}
 	if !b.yes {
@@ -181,7 +185,7 @@ func through(dependents int64) string {
 	if dependents == 0 {
 		return ""
 	}
-	return fmt.Sprintf(", and %d more through on_delete", dependents)
+	return fmt.Sprintf(", and %s through on_delete", cli.Counted(dependents, "change"))
 }
 
 func failedRow(table string, f client.FailedRow) string {
@@ -212,8 +216,8 @@ func (b *sqlBatches) batches(ctx context.Context, rest *client.BatchPreview, pas
 	switch refusal, _ := errors.AsType[*client.Problem](err); {
 	case client.HasCode(err, "conflict"):
 		err = fmt.Errorf("%w\nThis run can't continue: --status shows the latest one, and --restart starts at the first row", err)
-	case err != nil && last != nil && last.Called > 0 && (len(last.Failed) > 0 || refusal != nil && refusal.Recorded()):
-		err = fmt.Errorf("%w A changed statement starts at the first row, so exclude the rows that are done", b.flags.Stopped(b.next.Run, err))
+	case err != nil && before > 0 && (last != nil && len(last.Failed) > 0 || refusal != nil && refusal.Recorded()):
+		err = fmt.Errorf("%w %s", b.flags.Stopped(b.next.Run, err), changedStatement)
 	case err != nil:
 		err = b.flags.Stopped(b.next.Run, err)
 	}
