@@ -195,22 +195,23 @@ func (f *file) rewrite(out []string, name, fields *yaml.Node, procedure *tree.No
 	if is := meaning(strings.Join(lines, "")); is == "" || is != meaning(strings.Join(f.lines[first:last], "")) {
 		return errors.New("its text would not give the same steps; write its body by hand")
 	}
-	if lost := lostComment(fields, strings.Join(slices.Concat(f.lines[:first], lines, f.lines[last:]), "")); lost != "" {
+	if lost := lostComment(fields, strings.Join(f.lines, ""), strings.Join(slices.Concat(f.lines[:first], lines, f.lines[last:]), "")); lost != "" {
 		return fmt.Errorf("the comment %q would be lost; put a space before it", lost)
 	}
 	copy(out[first:], lines)
 	return nil
 }
 
-// lostComment returns one at or below a node that a text lacks. The YAML library also takes those without a space before them.
-func lostComment(n *yaml.Node, text string) string {
+// lostComment returns one at or below a node that a text has less often than before. The YAML library also
+// takes those without a space before them.
+func lostComment(n *yaml.Node, before, text string) string {
 	for line := range strings.Lines(n.HeadComment + "\n" + n.LineComment + "\n" + n.FootComment) {
-		if line = strings.TrimSpace(line); !strings.Contains(text, line) {
+		if line = strings.TrimSpace(line); line != "" && strings.Count(text, line) < strings.Count(before, line) {
 			return line
 		}
 	}
 	for _, child := range n.Content {
-		if lost := lostComment(child, text); lost != "" {
+		if lost := lostComment(child, before, text); lost != "" {
 			return lost
 		}
 	}

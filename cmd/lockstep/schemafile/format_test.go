@@ -100,7 +100,7 @@ func TestFormatRefusesJSON(t *testing.T) {
 }
 
 func TestFormatLosesNoComment(t *testing.T) {
-	const text = "procedures:\n  p:\n    steps:\n      - let: {a: 1}# why\n"
+	const text = "# why\nprocedures:\n  p:\n    steps:\n      - let: {a: 1}# why\n"
 	if got, left, err := Format("s.yaml", text); got != text || len(left) != 1 || err != nil {
 		t.Errorf("got %q, %v, %v", got, left, err)
 	}
