@@ -146,3 +146,32 @@ func TestReleasedFormatsRefuseZonesAsBefore(t *testing.T) {
 		t.Errorf("a document with lines gave %q", got)
 	}
 }
+
+// A formula may have passed over the fault of a zone that was unknown, and a new computed column has values at once.
+func TestFormulasFollowZonesAndExpiries(t *testing.T) {
+	const table = `
+tables:
+  t:
+    key: [id]
+    columns: {id: {type: int}, at: {type: timestamp}, zone: {type: string}MORE}
+    indexes: {known: {columns: [at], where: "date(row.at, row.zone) > date('2000-01-01') || row.id == 1"}}
+`
+	l := newLab(t, engine.NewestFormat, "{}")
+	apply := func(document string) {
+		l.must(l.proposeStored(document, zones.Current))
+		for l.machine.Change() != nil {
+			l.must(l.advanceChange(0))
+		}
+	}
+	plain := strings.Replace(table, "MORE", "", 1)
+	apply(plain)
+	before := l.machine.Compiled().Table("t").Index("known").ID
+	if apply("time_zones: [Asia/Tokyo]" + plain); l.machine.Compiled().Table("t").Index("known").ID == before {
+		t.Error("a new zone doesn't build the index again")
+	}
+	apply(plain)
+	expiring := strings.Replace(table, "MORE", ", ends: {type: timestamp, computed: row.at}", 1) + "    expires: ends\n"
+	if plan := l.view().Rehearse([]byte(expiring), l.machine.Compiled().Env(), 0, nil).Plan; len(plan.Lost) != 1 || plan.Lost[0].Deletes == "" {
+		t.Errorf("the plan %+v doesn't say that rows are deleted", plan)
+	}
+}

@@ -27,7 +27,7 @@ type featureState struct {
 
 // featureRow has the columns of all tables of featureSchema.
 type featureRow struct {
-	N, Revision, Age           int
+	N, Revision, Age, Qty      int
 	Number, Bill, Calls, Total int
 	Text, Gross                string
 	Zip                        json.RawMessage
@@ -85,7 +85,11 @@ func (t *featureTrial) read(ctx context.Context) (*featureState, error) {
 	if s.timers, err = cl.Timers(t.group).Pause(ctx); err != nil {
 		return nil, err
 	}
-	for _, table := range []string{"handled", "made", "sessions", "runs", "items", "payers", "bills", "debts", "rounds", "accounts"} {
+	tables := []string{"handled", "made", "sessions", "runs", "items", "payers", "bills", "debts", "rounds", "accounts"}
+	if t.sent.stocked > 0 {
+		tables = append(tables, "lots")
+	}
+	for _, table := range tables {
 		err := cluster.EachRow(ctx, t.cluster, t.group, table, func(r featureRow) { s.rows[table] = append(s.rows[table], r) })
 		if err != nil {
 			return nil, err
@@ -125,6 +129,9 @@ func (w *featureWork) check(s *featureState) check.Results {
 	}
 	if left := len(s.rows["sessions"]); left > 0 || int(s.timers.Expiry.Removed) != sent {
 		expired.Add("%d expired rows are visible, and the group counts %d removed ones", left, s.timers.Expiry.Removed)
+	}
+	if w.stocked > 0 {
+		checks = append(checks, checkLots(s.rows["lots"], w.stocked, w.conversions))
 	}
 	return append(slices.Concat(checks, checkBills(s.rows, w.billed)),
 		handled.Result("topic_handled_once", "%d messages, each acknowledged in a transaction", sent),

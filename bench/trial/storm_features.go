@@ -39,7 +39,11 @@ const (
 // featureSchema returns the schema after some conversions. Each adds its number to the age of all
 // rows, so a row that missed one or got one twice has another age than a new row. The revisions in
 // the keys make repeated work leave a second row.
-func featureSchema(conversions int) string {
+func featureSchema(conversions int, withLots bool) string {
+	tables, procedures := billsSchema.tables, billsSchema.procedures
+	if withLots {
+		tables, procedures = tables+lotsSchema.tables, procedures+lotsSchema.procedures
+	}
 	age, zip := fmt.Sprintf(`age: {type: int, default: "%d"`, ageAfter(conversions)), "zip: {type: int"
 	if conversions > 0 {
 		age += fmt.Sprintf(`, from: "old.age + %d"`, conversions)
@@ -49,14 +53,14 @@ func featureSchema(conversions int) string {
 	// This from goes and returns, as in rollbacks. If it ever ran, the change would fail.
 	zip += ", once: {type: int, default: 1, one_of: [1]" + []string{", from: old.once * 100}", "}"}[conversions%2]
 	return strings.NewReplacer("AGE", age+"}", "ZIP", zip).Replace(messages.Schema + billsSchema.head + `
-tables:` + billsSchema.tables + `
+tables:` + tables + `
   handled: {key: [n, revision], columns: {n: {type: int}, revision: {type: int}, AGE}}
   made: {key: [n, revision], columns: {n: {type: int}, revision: {type: int}, AGE}}
   sessions: {key: [n], columns: {n: {type: int}, ends: {type: timestamp}, AGE}, expires: ends}
   runs: {key: [due, revision], columns: {due: {type: timestamp}, revision: {type: int}, at: {type: timestamp}, AGE}}
   items: {key: [n], columns: {n: {type: int}, text: {type: string}, revision: {type: int, default: tx.revision}, ZIP, AGE}}
   accounts: {key: [id], columns: {id: {type: string}, balance: {type: int}, AGE}}
-procedures:` + billsSchema.procedures + `
+procedures:` + procedures + `
   open:
     params: {id: string, owner: string, balance: int}
     steps:
@@ -84,7 +88,7 @@ schedules:` + billsSchema.schedules + `
 
 func ageAfter(conversions int) int { return conversions * (conversions + 1) / 2 }
 
-// featureTrial contains a storm's clients of topics, timers, files, imports, bills, SQL and conversions.
+// featureTrial contains a storm's clients of topics, timers, files, imports, bills, lots, SQL and conversions.
 // They share a group of their own, because timers never leave it quiet. Each client repeats a request
 // until it has an outcome.
 type featureTrial struct {
@@ -93,7 +97,7 @@ type featureTrial struct {
 	began   time.Time
 	files   *fileVersions
 	relay   relay
-	sql     *load.Bank // nil: the cluster has no SQL that writes
+	sql     *load.Bank // nil: the cluster's format has neither SQL that writes nor the language of the lots
 
 	mu   sync.Mutex
 	sent featureWork
@@ -104,6 +108,7 @@ type featureWork struct {
 	log                   messages.Log
 	handled, billed       int
 	imported, conversions int
+	stocked               int
 	discarded             []featureRow // the numbers of dead messages
 	nextDead              uint64       // the first offset that was not listed
 }
@@ -112,7 +117,11 @@ func newFeatureTrial(ctx context.Context, c *cluster.Cluster, seed uint64) (*fea
 	t := &featureTrial{cluster: c, group: c.Group + "-features", began: time.Now(), relay: relay{guessed: map[int]int{}}}
 	t.sent.log = messages.Log{Lease: featureLease, Keys: featureKeys, Spans: true}
 	t.files = &fileVersions{group: t.group, seed: seed}
-	if err := addStormGroup(ctx, c, t.group, stormGroups, featureSchema(0)); err != nil {
+	writes, err := c.WritesSQL(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if err := addStormGroup(ctx, c, t.group, stormGroups, featureSchema(0, writes)); err != nil {
 		return nil, err
 	}
 	if _, err := messages.NewTopicQueue(c.Client(), t.group).Consumer.Put(ctx, client.ConsumerConfig{Mode: client.Shared, Lease: featureLease}); err != nil {
@@ -127,9 +136,8 @@ func newFeatureTrial(ctx context.Context, c *cluster.Cluster, seed uint64) (*fea
 	if err := t.files.prepare(ctx, c.Client()); err != nil {
 		return nil, err
 	}
-	writes, err := c.WritesSQL(ctx)
 	if !writes {
-		return t, err
+		return t, nil
 	}
 	if t.sql, err = load.OpenBank(ctx, c, load.BankConfig{Group: t.group, Accounts: sqlAccounts, Connections: sqlCallers, Seed: seed}); err != nil {
 		return nil, err
@@ -177,10 +185,14 @@ func (t *featureTrial) work(ctx context.Context, stop <-chan struct{}) error {
 		return each(ctx, stop, map[string]step{"worker 1": t.handle, "worker 2": t.handle, "relay": t.pass}, 0)
 	}
 	return await.Beside(ctx, workers, func(ctx context.Context) error {
-		err := each(ctx, stop, map[string]step{
+		steps := map[string]step{
 			"appending": t.append, "importing": t.load, "converting": t.convert, "uploading": t.files.put, "downloading": t.files.get,
 			"discarding": t.discard, "billing": t.bill, "counting calls": t.countCalls,
-		}, 2)
+		}
+		if t.sql != nil {
+			steps["restocking"] = t.restock
+		}
+		err := each(ctx, stop, steps, 2)
 		if err == nil {
 			t.awaitWorkers(ctx)
 		}
@@ -305,7 +317,7 @@ func (t *featureTrial) convert(ctx context.Context, cl *client.Client) error {
 		if err != nil {
 			return err
 		}
-		_, err = cl.PutSchema(ctx, t.group, []byte(featureSchema(t.sent.conversions)), client.SchemaOptions{IfMatch: present.ETag})
+		_, err = cl.PutSchema(ctx, t.group, []byte(featureSchema(t.sent.conversions, t.sql != nil)), client.SchemaOptions{IfMatch: present.ETag})
 		if p, ok := errors.AsType[*client.Problem](err); ok && p.Status == http.StatusPreconditionFailed {
 			return fmt.Errorf("%w: %v", errAgain, err) // an earlier attempt has ended meanwhile
 		}

@@ -11,9 +11,9 @@ import (
 	"lockstep/router/client"
 )
 
-// rightFeatures returns the end of a storm with two messages, two imported rows, five bills and one conversion.
+// rightFeatures returns the end of a storm with two messages, two imported rows, five bills, two lots and one conversion.
 func rightFeatures() (*featureWork, *featureState) {
-	w := &featureWork{handled: 2, billed: 5, imported: 2, conversions: 1, log: messages.Log{Messages: 2, All: []messages.Delivery{
+	w := &featureWork{handled: 2, billed: 5, stocked: 2, imported: 2, conversions: 1, log: messages.Log{Messages: 2, All: []messages.Delivery{
 		{Number: 0, ID: "a", Attempt: 1, Acknowledged: true}, {Number: 1, ID: "b", Attempt: 1, Acknowledged: true},
 	}}}
 	numbered := func() []featureRow { return []featureRow{{N: 0, Age: 1}, {N: 1, Age: 1}} }
@@ -32,6 +32,7 @@ func rightFeatures() (*featureWork, *featureState) {
 	}
 	s.rows["debts"] = []featureRow{{Bill: 2, N: 1, Age: 1}, {Bill: 3, N: 2, Age: 1}, {Bill: 4, N: 4, Age: 1}}
 	s.rows["rounds"] = []featureRow{{Calls: 2, Total: 3, Revision: 15, Age: 1}, {Calls: 2, Total: 3, Revision: 35, Age: 1}, {Calls: 1, Total: 1, Age: 1}}
+	s.rows["lots"] = []featureRow{{Text: "ol", Total: 1, Age: 1}, {N: 1, Text: "ol", Qty: 2, Total: 3, Age: 1}}
 	s.dead, w.discarded = numbered()[:1], numbered()[1:]
 	s.timers.Calls.Made, s.timers.Expiry.Removed, s.timers.Schedules = 2, 2, []client.ScheduleInfo{{Committed: 2, Missed: 1}}
 	return w, s
@@ -73,6 +74,9 @@ func TestEachCheckOfFeaturesFindsItsFault(t *testing.T) {
 		{"rows_called_once", func() { s.rows["rounds"][0].Calls, s.rows["rounds"][0].Total = 3, 5 }},
 		{"rows_called_once", func() { s.rows["rounds"][0].Revision = 25 }},
 		{"rows_called_once", func() { s.rows["rounds"] = nil }},
+		{"lots_taken_in_order", lose("lots")},
+		{"lots_taken_in_order", func() { s.rows["lots"][0].Qty++ }},
+		{"lots_taken_in_order", func() { s.rows["lots"][1].Total-- }},
 		{"rows_converted", func() { s.rows["made"][0].Age++ }},
 		{"rows_converted", func() { s.rows["items"][0].Zip = []byte("7") }},
 	} {

@@ -104,9 +104,10 @@ type eventGroup struct {
 }
 
 const (
-	eventThings = `{key: [id], columns: {id: {type: int}, n: {type: int}}, indexes: {by_n: {columns: [n], unique: true}}}`
-	eventBills  = `bills: {key: [nr], columns: {nr: {type: int, sequence: true}, first: {type: int, references: bills}}}`
-	eventAct    = `{params: {id: int}, steps: [{let: {id: params.id}}], return: id}`
+	eventThings = `{key: [id], columns: {id: {type: int}, n: {type: int}, twice: {type: int, computed: row.n * 2}}, ` +
+		`indexes: {by_n: {columns: [n], unique: true}, odd: {columns: [twice], where: row.n % 2 == 1 || row.n == 200}}}`
+	eventBills = `bills: {key: [nr], columns: {nr: {type: int, sequence: true}, first: {type: int, references: bills}}}`
+	eventAct   = `{params: {id: int}, steps: [{let: {id: params.id}}], return: id}`
 )
 
 // eventSchema returns a schema. things and act have the definitions of tables and procedures, in which … stands for the usual one.
@@ -328,6 +329,9 @@ type stateKind struct {
 
 var stateKinds = []stateKind{
 	{"reads", "", func(g *eventGroup) string { return g.read(g.m) + "; " + g.read(g.far) }},
+	{"formulas", "", func(g *eventGroup) string {
+		return g.try("POST", "/query", `{"body": "var all = 0\neach t in table things index odd: all = all + t.twice\nreturn all"}`, "result")
+	}},
 	{"outcomes", "Outcomes Packed Sessions", func(g *eventGroup) string {
 		return strings.Replace(g.try("POST", "/transactions", eventFirst, "revision"), "revision "+g.first, "as recorded", 1)
 	}},
