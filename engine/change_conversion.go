@@ -104,7 +104,9 @@ func (w *watch) withValues(stored []byte, row value.Value, computed bool) (_ []b
 		if size += v.Size().Bytes; why == nil && size > program.MaxBytesWritten {
 			why = fmt.Errorf("the result is larger than %d bytes", program.MaxBytesWritten)
 		}
-		if why != nil {
+		if why != nil && computed {
+			return nil, w.violation(c.Place(), keyText(t.KeyOf(nil, row)), "gets no value: %s", why.Error()), nil
+		} else if why != nil {
 			return nil, w.violation(c.Place(), keyText(t.KeyOf(nil, row)), "can't be converted: %s", why.Error()), nil
 		}
 		w.ids, w.values = append(w.ids, c.Column.ID), append(w.values, v)

@@ -2452,9 +2452,9 @@ components:
         bytes_written: {type: integer, format: int64}
     SourcePlace:
       type: object
-      description: Where a step or a check is in the schema's files. The place `body` has a line of the transaction's own text.
+      description: Where a step or a check is in the schema's files. The place `body` is in the transaction's own text. Only statements of a body have a column.
       required: [place, line]
-      properties: {place: {type: string}, file: {type: string}, line: {type: integer, format: int64}}
+      properties: {place: {type: string}, file: {type: string}, line: {type: integer, format: int64}, column: {type: integer, format: int64}}
     DryRunRow:
       type: object
       required: [table, op, key]

@@ -34,25 +34,25 @@ func placeAbort(rq *Request, p *api.Problem, f *localGroup, request []byte) {
 	if json.Unmarshal(request, &sent) != nil {
 		return
 	}
-	if line := lineInBody(sent.Body, p.Step); line > 0 { // the caller's own text needs no right
-		p.Source = append(p.Source, api.SourcePlace{Place: "body", Line: line})
+	if at := placeInBody(sent.Body, p.Step); at.Line > 0 { // the caller's own text needs no right
+		p.Source = append(p.Source, api.SourcePlace{Place: "body", Line: at.Line, Column: at.Column})
 	}
 	if rq.seesPlaces(f.name, c, p.Revision) {
 		addPlaces(p, c, sent.Procedure, request)
 	}
 }
 
-// lineInBody returns the line of an abort's outermost step in the body of a transaction, or 0.
-func lineInBody(text, step string) int {
+// placeInBody returns where an abort's outermost step is in the body of a transaction, or line 0.
+func placeInBody(text, step string) tree.Mark {
 	if text == "" || step == "" {
-		return 0
+		return tree.Mark{}
 	}
 	root := tree.Root(&tree.Node{Kind: tree.Map, Keys: []string{"body"}, KeyLine: []int{0}, Items: []*tree.Node{{Kind: tree.String, Text: text}}}, new(tree.Problems))
 	body.Expand(root)
-	if at := follow(root, keysOf(program.SplitStep(step)[0].Step)); at.Here() && at.Node.Excerpt != nil {
-		return at.Node.Excerpt.Marks[0].Line
+	if at := body.Find(root, program.SplitStep(step)[0].Step); at.Here() && at.Node.Excerpt != nil {
+		return at.Node.Excerpt.Marks[0]
 	}
-	return 0
+	return tree.Mark{}
 }
 
 // seesPlaces reports whether an abort at a revision gets places. They are no part of the outcome, so an
@@ -136,8 +136,8 @@ func (s *Server) placePart(rq *Request, p *api.Problem, doc *document.Document) 
 // addPlaces finds the places of an abort in a procedure. Without one, the request has the steps.
 func addPlaces(p *api.Problem, c *program.Compiled, procedure string, request []byte) {
 	add := func(place string) {
-		if at := c.Doc.Outline().Find(keysOf(place)...); at != nil && at.Line > 0 {
-			p.Source = append(p.Source, api.SourcePlace{Place: place, File: at.File, Line: at.Line})
+		if at := c.Doc.Outline().Find(body.Keys(place)...); at != nil && at.Line > 0 {
+			p.Source = append(p.Source, api.SourcePlace{Place: place, File: at.File, Line: at.Line, Column: at.Column()})
 		}
 	}
 	innermost := ""
@@ -158,29 +158,11 @@ func addPlaces(p *api.Problem, c *program.Compiled, procedure string, request []
 		root, innermost = tree.Root(inline, new(tree.Problems)), p.Step
 		body.Expand(root)
 	}
-	for _, step := range follow(root, keysOf(innermost)).Entries() {
+	for _, step := range body.Find(root, innermost).Entries() {
 		if name, _ := step.Value.Field("table").Text(); c.Table(name) != nil {
 			add(failedCheck(c.Table(name), p))
 		}
 	}
-}
-
-// keysOf returns the keys that lead to a place. The name of a nested step lacks the kinds of those around it.
-func keysOf(place string) []string {
-	return strings.FieldsFunc(nestedSteps.Replace(place), func(r rune) bool { return r == '.' || r == '[' || r == ']' })
-}
-
-var nestedSteps = strings.NewReplacer("].then[", "].if.then[", "].else[", "].if.else[", "].do[", "].each.do[")
-
-func follow(at tree.Cursor, keys []string) tree.Cursor {
-	for _, key := range keys {
-		if i, err := strconv.Atoi(key); err == nil && i >= 0 && i < len(at.Elements()) {
-			at = at.Elements()[i]
-		} else {
-			at = at.Field(key)
-		}
-	}
-	return at
 }
 
 // failedCheck returns the place of a table's check that gives an abort, or that of all checks if

@@ -118,7 +118,7 @@ func onClock(_ *Frame, date, clock value.Value) (value.Value, *Fault) {
 	}
 	parts := timeOfDay.FindStringSubmatch(clock.Str())
 	if parts == nil {
-		return unconvertible("time of day like '14:30'", clock)
+		return unconvertible("time of day like '09:30'", clock)
 	}
 	seconds := 0
 	for _, part := range parts[1:] {

@@ -92,7 +92,7 @@ func (x *evaluator) dates(name string, args []any) (any, bool) {
 		clock := args[1].(string)
 		want, err := time.Parse(time.DateTime, d.String()+" "+(clock + ":00")[:min(len(clock)+3, len(time.TimeOnly))])
 		if err != nil || !timeOfDay.MatchString(clock) {
-			return unconvertible("time of day like '14:30'", clock), true
+			return unconvertible("time of day like '09:30'", clock), true
 		}
 		at := firstShown(want, x.zone(args[2]))
 		x.note("at")

@@ -174,7 +174,9 @@ func (c *compiler) arguments(body tree.Cursor, name string, params *lang.ObjectT
 	}
 	for i, param := range known {
 		t := &params.Fields[i]
-		if !given.Field(param).Here() && !t.Nullable {
+		if missing := !given.Field(param).Here() && !t.Nullable; missing && body.Node.Excerpt != nil {
+			body.Fail(tree.Invalid, "the param %q (%s) of %s is missing; write %[3]s(%[1]s: VALUE)", param, t.Structure(), name)
+		} else if missing {
 			body.Fail(tree.Invalid, "the param %q (%s) of %s is missing; give it under params", param, t.Structure(), name)
 		}
 		args = append(args, c.shaped(given.Field(param), t, convert, "the value doesn't fit the param "+param))

@@ -153,7 +153,9 @@ func (c *compiler) assigned(at tree.Cursor, want lang.Type, variable string) *la
 		return nil
 	}
 	assigned, err := x.Assigned(want)
-	if err != nil {
+	if kind := x.Type().Kind; err != nil && want.Kind == lang.KInt && (kind == lang.KDecimal || kind == lang.KDouble) { // int(...) would cut it
+		at.Fail(tree.Invalid, "%s is an int, and this is a %s; declare it as var %[1]s: %[2]s = 0", variable, lang.Type{Kind: kind}.Structure())
+	} else if err != nil {
 		at.Fail(tree.Invalid, "%s can't take this: %s; or declare another type, as in var %[1]s: decimal = 0", variable, err)
 	}
 	return assigned

@@ -41,15 +41,7 @@ func Parse(src []byte) (*Document, []Problem) { return ParseFile("", src) }
 // ParseFile is Parse for a document whose file has a name.
 func ParseFile(name string, src []byte) (*Document, []Problem) {
 	var ps tree.Problems
-	root, generated := parseFile(name, src, &ps), false
-	switch {
-	case root == nil:
-	case len(root.Keys) == 1 && root.Keys[0] == Files:
-		root = mergeFiles(tree.Root(root, &ps).Field(Files))
-	default:
-		checkSections(root, Sections(), &ps)
-		generated = name == "" && !bytes.ContainsAny(bytes.TrimSpace(src), "\r\n")
-	}
+	root, generated := parseSections(name, src, &ps)
 	for _, procedure := range tree.Root(root, &ps).Field("procedures").Entries() {
 		body.Expand(procedure.Value)
 	}
@@ -60,6 +52,30 @@ func ParseFile(name string, src []byte) (*Document, []Problem) {
 	doc.generated = generated
 	doc.outline.Store(tree.OutlineOf(root, !generated))
 	return doc, nil
+}
+
+func parseSections(name string, src []byte, ps *tree.Problems) (root *tree.Node, generated bool) {
+	switch root = parseFile(name, src, ps); {
+	case root == nil:
+	case len(root.Keys) == 1 && root.Keys[0] == Files:
+		root = mergeFiles(tree.Root(root, ps).Field(Files))
+	default:
+		checkSections(root, Sections(), ps)
+		generated = name == "" && !bytes.ContainsAny(bytes.TrimSpace(src), "\r\n")
+	}
+	return root, generated
+}
+
+// ParseSoundPart serves to find more errors in a document whose bodies have syntax errors. It cuts off each
+// procedure at its first one. The result is nil if the document has other problems.
+func ParseSoundPart(src []byte) *Document {
+	var ps tree.Problems
+	root, _ := parseSections("", src, &ps)
+	if !ps.None() {
+		return nil
+	}
+	body.ExpandSoundParts(tree.Root(root, &ps).Field("procedures").Entries())
+	return newDocument(root)
 }
 
 // newDocument gives a tree its canonical form.

@@ -132,6 +132,8 @@ const (
 	hashWeight    = 2  // to put a row into a hash table
 	buildShare    = 64 // lookups that share the scan for a hash table
 	assumedValues = 10 // in the list of an IN
+
+	partialShare = 0.5 // of the rows that a partial index is assumed to have
 )
 
 // BestIndex chooses the cheapest plan for the conditions and the order that SQLite offers.
@@ -323,6 +325,9 @@ func (t *table) plan(x *schema.Index, e estimator, terms []term, info *sqlite3.I
 	if at := slices.IndexFunc(p.terms, func(c term) bool { return c.op == in }); at >= 0 {
 		values := max(1, min(assumedValues, e.rows/p.rows/2))
 		fixed, p.rows, p.cost = at, p.rows*values, startWeight+p.rows*values*p.weight
+	}
+	if x != nil && x.Where != nil {
+		p.cost = startWeight + (p.cost-startWeight)*partialShare
 	}
 	p.rows = max(1, p.rows*e.rest(p, terms))
 	p.ordered, p.desc = t.follows(info.OrderBy, sorted[:fixed], sorted[fixed:])

@@ -119,4 +119,6 @@ type SourcePlace struct {
 	Place string `json:"place"`
 	File  string `json:"file,omitempty"`
 	Line  int    `json:"line"`
+
+	Column int `json:"column,omitempty"` // only for a statement of a body
 }

@@ -52,6 +52,8 @@ type SourcePlace struct {
 	Place string `json:"place"` // such as procedures.transfer.steps[3]
 	File  string `json:"file,omitempty"`
 	Line  int    `json:"line"`
+
+	Column int `json:"column,omitempty"` // only for a statement of a body
 }
 
 // Detail is an error at one position in the input.

@@ -81,7 +81,7 @@ tests:
 
   - name: no way leads below zero
     transactions:
-      - steps: [{update: {table: accounts, key: ["'bob'"], set: {balance: "row.balance - 51"}}}]
+      - body: update accounts['bob'] set balance = row.balance - 51
         expect: {code: overdraft, message: account bob would be overdrawn}
 
   - name: an abort of SmallBank leaves every balance alone

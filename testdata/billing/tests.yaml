@@ -79,7 +79,7 @@ tests:
       - {wait: 1h, expect: {pending: [{id: remind-1, due: "2026-03-15T23:00:00Z"}]}}
       - receive: {topic: letters, consumer: mailer}
         expect: {result: [{key: ann, attempt: 1, value: {customer: ann, subject: Invoice 2026-000001, amount: "11.89", due: 2026-03-15}}]}
-      - steps: [{ack: {receipt: params.receipt}}]
+      - body: ack params.receipt
         params: {receipt: $receipt1}
       - {procedure: pay, params: {transfer: t1, invoice: 1, amount: "10"}}
       - {wait: 15d, expect: {rows: {invoices: [{number: 1, status: overdue}]}}}
@@ -92,5 +92,5 @@ tests:
     transactions:
       - wait: 1h
       - {procedure: sign_up, params: {id: bob, name: Bob, country: DE, plan: gold}, expect: {code: reference_violation}}
-      - {steps: [{delete: {table: customers, key: ["'ann'"]}}], expect: {code: reference_violation}}
+      - {body: "delete customers['ann']", expect: {code: reference_violation}}
       - {procedure: post, params: {kind: payment, invoice: 1, legs: []}, expect: {status: refused, code: unknown_procedure}}

@@ -119,9 +119,15 @@ func errorText(cmd *cobra.Command, err error) string {
 	return apiIfMatch.ReplaceAllString(text, "schema apply --if-match '$1'")
 }
 
-// Place names a step or a check, with its file and line.
+// Place names a step or a check, with its file, line and column.
 func Place(s client.SourcePlace) string {
-	return s.Place + " (" + Plain(tree.Where(s.File, s.Line)) + ")"
+	where := Plain(tree.Where(s.File, s.Line))
+	if s.Column > 0 && s.File != "" {
+		where += fmt.Sprint(":", s.Column)
+	} else if s.Column > 0 {
+		where += fmt.Sprint(", column ", s.Column)
+	}
+	return s.Place + " (" + where + ")"
 }
 
 // abortPlaces returns a line for each step that led to an abort, outermost first, and for a failed check.

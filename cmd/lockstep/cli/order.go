@@ -33,20 +33,20 @@ func ColumnOrder(ctx context.Context, cl *client.Client, group string, o client.
 	defer cancel()
 	doc, err := cl.TablesAsWritten(ctx, group, o)
 	if client.HasCode(err, "not_found") && o.AtRevision == 0 { // older nodes lack the route
-		doc = schemaAsWritten(ctx, cl, group)
+		doc = SchemaAsWritten(ctx, cl, group)
 	}
 	return ColumnsIn(doc)
 }
 
 // ParamOrder is like ColumnOrder for procedures. The caller needs the right to see the schema.
 func ParamOrder(ctx context.Context, cl *client.Client, group string) Order {
-	return ParamsIn(schemaAsWritten(ctx, cl, group))
+	return ParamsIn(SchemaAsWritten(ctx, cl, group))
 }
 
 // CallOrder returns a function that arranges a delayed call's params. A call that a schedule has set
 // aside has its row's key instead.
 func CallOrder(ctx context.Context, cl *client.Client, group string) func(*client.DelayedCall) {
-	document := schemaAsWritten(ctx, cl, group)
+	document := SchemaAsWritten(ctx, cl, group)
 	var doc struct {
 		Schedules map[string]struct{ Over string }
 	}
@@ -61,7 +61,8 @@ func CallOrder(ctx context.Context, cl *client.Client, group string) func(*clien
 	}
 }
 
-func schemaAsWritten(ctx context.Context, cl *client.Client, group string) json.RawMessage {
+// SchemaAsWritten returns a group's schema, or nil if that can't be read at once.
+func SchemaAsWritten(ctx context.Context, cl *client.Client, group string) json.RawMessage {
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 	s, err := cl.SchemaAsWritten(ctx, group, false)

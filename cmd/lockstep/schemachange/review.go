@@ -163,8 +163,18 @@ func Compare(oldName string, was []byte, newName string, is []byte) (*Review, er
 // Build compiles a document as the successor of old, which may be nil.
 func Build(env *lang.Env, old *program.Compiled, src []byte) (*program.Compiled, []schema.Problem) {
 	doc, problems := zones.ParseSchema(src)
-	if len(problems) > 0 {
+	if len(problems) == 0 {
+		return schematest.Build(env, old, doc)
+	}
+	if doc = schema.ParseSoundPart(src); doc == nil {
 		return nil, problems
 	}
-	return schematest.Build(env, old, doc)
+	if doc, _ = zones.Attach(doc, nil); doc != nil {
+		problems = append(problems, schematest.Compile(env, doc)...)
+	}
+	var all tree.Problems
+	for _, p := range problems {
+		all.Add(p)
+	}
+	return nil, all.List()
 }

@@ -96,6 +96,7 @@ var habits = func() map[string]string {
 	for words, hint := range map[string]string{
 		"for foreach while loop": "a loop is " + usages["each"],
 		"elif elsif elseif":      "write else if",
+		"wait sleep":             "nothing waits in a transaction: later calls a procedure after a delay, and a consumer waits for a topic's messages",
 		"const":                  "write let",
 		"set":                    "write NAME = VALUE for a var, or update for a row",
 		"select read":            "write get for one row, and scan for several",

@@ -1,6 +1,7 @@
 package body
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -40,7 +41,41 @@ func Expand(at tree.Cursor) {
 	}
 }
 
-// Parse returns the steps of a text, and the expression of the return at its end, or nil.
+// ExpandSoundParts is Expand for a schema's procedures, but cuts off each at its first syntax error. It also
+// cuts off their callers, which would misjudge the results.
+func ExpandSoundParts(procedures []tree.Entry) {
+	cut := map[string]bool{}
+	keep := func(p tree.Entry, steps []*tree.Node) {
+		for _, field := range []string{"body", "steps", "return"} {
+			p.Value.Node.Drop(field)
+		}
+		put(p.Value.Node, "steps", &tree.Node{Kind: tree.List, Items: steps})
+		cut[p.Key] = true
+	}
+	for _, p := range procedures {
+		if Expand(p.Value); p.Value.Field("body").Here() {
+			steps, _ := Parse(p.Value.Field("body"))
+			keep(p, cmp.Or(steps, new(tree.Node)).Items)
+		}
+	}
+	var callsCut func(n *tree.Node) bool
+	callsCut = func(n *tree.Node) bool {
+		called := n.Get("procedure")
+		return called != nil && cut[called.Text] || slices.ContainsFunc(n.Items, callsCut)
+	}
+	for more := true; more; {
+		more = false
+		for _, p := range procedures {
+			if steps := p.Value.Node.Get("steps"); steps != nil && slices.ContainsFunc(steps.Items, callsCut) {
+				keep(p, steps.Items[:slices.IndexFunc(steps.Items, callsCut)])
+				more = true
+			}
+		}
+	}
+}
+
+// Parse returns the steps of a text, and the expression of the return at its end, or nil. After
+// a syntax error, it returns the steps before that.
 func Parse(at tree.Cursor) (steps, result *tree.Node) {
 	text, ok := at.Text()
 	if len(text) > MaxBytes {
@@ -157,7 +192,7 @@ func (p *parser) block(opener token, depth int) *tree.Node {
 		if s.column() != column {
 			p.fail(s[0], "the indentation fits no block: indent the statements of one block equally")
 		}
-		if step := p.statement(depth); step != nil {
+		if step := p.statement(depth); step != nil && p.errors == 0 {
 			steps.Items = append(steps.Items, step)
 		}
 	}

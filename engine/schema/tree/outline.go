@@ -19,6 +19,17 @@ type Outline struct {
 	Parts []*Outline
 }
 
+// columnKey names a part of a body's statement whose Line is that statement's column. So the stored form needs no new field.
+const columnKey = "@"
+
+// Column returns where a statement of a body begins in its line, from 1. It is 0 for other parts.
+func (o *Outline) Column() int {
+	if at := o.Find(columnKey); at != nil {
+		return at.Line
+	}
+	return 0
+}
+
 // OutlineOf returns the outline of a tree. Without lines it has only the order.
 func OutlineOf(n *Node, lines bool) *Outline {
 	o := &Outline{File: n.File}
@@ -29,6 +40,8 @@ func OutlineOf(n *Node, lines bool) *Outline {
 		}
 		if !lines {
 			part.Line = 0
+		} else if item.Excerpt != nil && (n.Kind == List && item.Kind == Map || part.Key == "return" && n.Excerpt == nil) {
+			part.Parts = append(part.Parts, &Outline{Key: columnKey, File: part.File, Line: item.Column})
 		}
 		o.Parts = append(o.Parts, part)
 	}

@@ -24,7 +24,7 @@ export function abort(schema, title, { code, message, detail, step, source }, us
   return h("div", { class: "problem", role: "alert" },
     h("p", null, h("strong", null, title), " ", h("code", null, code)), h("p", null, message ?? detail),
     source?.length ? source.map(s => h("div", { class: "source" },
-      h("small", null, h("b", null, s.file ? `${s.file}:${s.line}` : `line ${s.line}`), " ", s.place), definition(schema, s.place)))
+      h("small", null, h("b", null, s.file ? `${s.file}:${s.line}` : `line ${s.line}`, s.column && `${s.file ? ":" : ", column "}${s.column}`), " ", s.place), definition(schema, s.place)))
       : step && h("p", null, "At ", h("code", null, step)),
     used.length > 0 && h("div", { class: "source used" },
       h("small", null, "The step's values"), h("span", { class: "values" }, used.map(([name, v]) => named(schema, name, v)))),

@@ -34,8 +34,7 @@ older than --max-lag; local is whatever the nearest copy has, at once.
 --limit returns one page of the query's scan. For the next page, repeat the query and
 pass the answer's "next" to --after. --explain shows how the query ran:
 what each step read, by which key or index, and what it cost.`,
-		Example: `  lockstep query bank '{"steps": [{"get": {"table": "accounts", "key": ["params.id"], "as": "a"}}],
-                        "params": {"id": "alice"}, "return": "a.balance"}'
+		Example: `  lockstep query bank '{"body": "get accounts[params.id] as a\nreturn a.balance", "params": {"id": "alice"}}'
   lockstep query bank balance id=alice
   lockstep query bank --file report.json --consistency local -o json
   lockstep query bank --file report.json --explain`,

@@ -2,6 +2,7 @@ package data
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -11,6 +12,10 @@ import (
 	"time"
 
 	"lockstep/cmd/lockstep/cli"
+	"lockstep/engine/program"
+	"lockstep/engine/schema"
+	"lockstep/engine/schema/body"
+	"lockstep/engine/schema/tree"
 	"lockstep/router/client"
 )
 
@@ -26,7 +31,41 @@ func dryRunTx(ctx context.Context, a *cli.App, cl *client.Client, f *txFlags, gr
 	if err != nil {
 		return showAbort(a, f.format, err)
 	}
+	if f.format == cli.FormatTable && len(d.Trace) > 0 {
+		printStatements(d.Trace, doc, cli.SchemaAsWritten(ctx, cl, group))
+	}
 	return showDryRun(ctx, a, cl, f.format, group, d)
+}
+
+// statementWidth leaves room for a step's values.
+const statementWidth = 60
+
+// printStatements replaces the kinds of steps by their text, where the documents have that. The schema may be nil.
+func printStatements(trace []client.DryRunStep, transaction, document []byte) {
+	read := func(text []byte) tree.Cursor {
+		root, _ := tree.ParseJSON(text, schema.DocumentLimits())
+		at := tree.Root(root, new(tree.Problems))
+		if body.Expand(at); root != nil {
+			root.KeepDigits()
+		}
+		return at
+	}
+	sent, procedures := read(transaction), read(document).Field("procedures")
+	called, _ := sent.Field("procedure").Text()
+	for i, s := range trace {
+		places, in := program.SplitStep(s.Step), sent
+		last := places[len(places)-1]
+		if name := cmp.Or(last.Procedure, called); name != "" {
+			in = procedures.Field(name)
+		}
+		if step := body.Find(in, last.Step); step.Field(s.Kind).Here() {
+			line := []rune(cmp.Or(body.Line(step.Node), s.Kind))
+			if len(line) > statementWidth {
+				line = append(line[:statementWidth-1], '…')
+			}
+			trace[i].Kind = string(line)
+		}
+	}
 }
 
 func showDryRun(ctx context.Context, a *cli.App, cl *client.Client, f cli.Format, group string, d *client.DryRun) error {
@@ -61,7 +100,7 @@ func writeDryRun(w io.Writer, d *client.DryRun) error {
 			calls.Add(c.Op, c.ID, c.Due.Format(time.RFC3339), c.Procedure+" "+string(c.Params))
 		}
 	}
-	steps := cli.NewTable(w, "STEP", "KIND", "COST", "VALUES")
+	steps := cli.NewTable(w, "STEP", "DOES", "COST", "VALUES")
 	for _, s := range d.Trace {
 		steps.Add(s.Step, s.Kind, s.Cost, stepValues(&s))
 	}

@@ -46,7 +46,7 @@ export interface Outcome<T = unknown> {
   code?: string;
   message?: string;
   step?: string;
-  source?: { place: string; file?: string; line: number }[];
+  source?: { place: string; file?: string; line: number; column?: number }[];
   /** These three belong to transactions across groups. */
   parts?: { group: string; as?: string; revision?: number; result?: unknown }[];
   part?: number;
