@@ -29,7 +29,7 @@ func TestAProcedureCallIsATransaction(t *testing.T) {
 func TestAnAbortInABodyNamesItsLine(t *testing.T) {
 	const text = "# why\nlet n = 1\nif n > 0:\n  call post()\nreturn 1 / n\n"
 	for step, want := range map[string]int{"steps[0]": 2, "steps[1].then[0] > post.steps[2]": 4, "return": 5, "params": 0, "": 0} {
-		if got := lineInBody(text, step); got != want {
+		if got := placeInBody(text, step).Line; got != want {
 			t.Errorf("%q: line %d, want %d", step, got, want)
 		}
 	}

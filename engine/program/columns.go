@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"lockstep/engine/lang"
+	"lockstep/engine/prose"
 	"lockstep/engine/schema"
 	"lockstep/engine/value"
 )
@@ -47,7 +48,7 @@ func (r *run) compute(at string, t *schema.Table, fields []value.Value, old valu
 	for _, c := range t.Computed {
 		v, cost, err := t.Columns[c].Compute(row)
 		if given := fields[c]; err == nil && !given.IsNull() && !value.Equal(given, v) && (old.IsNull() || !value.Equal(given, old.Field(c))) {
-			err = errors.New(t.Columns[c].Name + " is computed, and has another value than the given one; leave it out")
+			err = errors.New(t.Columns[c].Name + prose.ComputedDiffers)
 		}
 		if abort := failed(cost, err, c); abort != nil {
 			return abort

@@ -13,6 +13,12 @@ func FailedCheck(table, expr string) string {
 	return "the row of " + table + " does not satisfy " + expr
 }
 
+// ComputedDiffers follows the name of a computed column for which a writer gives a wrong value.
+const ComputedDiffers = " is computed, and has another value than the given one; leave it out"
+
+// RefusesComputed reports whether the message of a rejected row says that.
+func RefusesComputed(message string) bool { return strings.HasSuffix(message, ComputedDiffers) }
+
 // RecordedGroup returns the group whose recording was the source of a restore.
 func RecordedGroup(source string) (group string, ok bool) {
 	return strings.CutPrefix(source, RecordingOf)

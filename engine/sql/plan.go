@@ -326,7 +326,7 @@ func (t *table) plan(x *schema.Index, e estimator, terms []term, info *sqlite3.I
 		values := max(1, min(assumedValues, e.rows/p.rows/2))
 		fixed, p.rows, p.cost = at, p.rows*values, startWeight+p.rows*values*p.weight
 	}
-	if x != nil && x.Where != nil {
+	if x != nil && x.Where != nil && len(p.terms) > 0 { // a scan must leave room for a hash table
 		p.cost = startWeight + (p.cost-startWeight)*partialShare
 	}
 	p.rows = max(1, p.rows*e.rest(p, terms))

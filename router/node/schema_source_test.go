@@ -117,20 +117,20 @@ procedures:
 	}
 	const first = `{"id": "first", "procedure": "pay", "params": {"n": 5}}`
 	put(`"created":true`)
-	aborts(first, "[{procedures.pay.steps[0] pay.yaml 5}]")
+	aborts(first, "[{procedures.pay.steps[0] pay.yaml 5 0}]")
 	aborts(`{"procedure": "pay", "params": {"n": 9}}`,
-		"[{procedures.pay.steps[1] pay.yaml 6} {procedures.post.steps[0].then[0] ledger/post.yaml 15} {tables.legs.checks[1] ledger/post.yaml 7}]")
-	aborts(`{"steps": [{"insert": {"table": "legs", "row": {"id": 1, "amount": 0}}}]}`, "[{tables.legs.checks[0] ledger/post.yaml 6}]")
+		"[{procedures.pay.steps[1] pay.yaml 6 0} {procedures.post.steps[0].then[0] ledger/post.yaml 15 0} {tables.legs.checks[1] ledger/post.yaml 7 0}]")
+	aborts(`{"steps": [{"insert": {"table": "legs", "row": {"id": 1, "amount": 0}}}]}`, "[{tables.legs.checks[0] ledger/post.yaml 6 0}]")
 
 	files["pay.yaml"] = "# Payments\n" + files["pay.yaml"]
 	put(`"changed":false,"dry_run":false,"moved":true}`)
 	put(`"changed":false,"dry_run":false}`)
-	aborts(first, "[{procedures.pay.steps[0] pay.yaml 6}]")
+	aborts(first, "[{procedures.pay.steps[0] pay.yaml 6 0}]")
 
 	// A program adds something to the canonical text.
 	canonical := m.must("GET", "/v1/groups/g/schema?types=false", "")
 	m.must("PUT", "/v1/groups/g/schema", `{"topics":{},`+canonical[1:])
-	aborts(`{"procedure": "pay", "params": {"n": 5}}`, "[{procedures.pay.steps[0] pay.yaml 6}]")
+	aborts(`{"procedure": "pay", "params": {"n": 5}}`, "[{procedures.pay.steps[0] pay.yaml 6 0}]")
 	aborts(first, "[]")
 	if s, err := cl.SchemaAsWritten(t.Context(), "g", false); err != nil || !bytes.Contains(s.Document, []byte(`"columns":{"id"`)) || !strings.Contains(canonical, `"columns":{"amount"`) {
 		t.Errorf("as written: %s (%v); canonical: %s", s, err, canonical)
@@ -199,7 +199,7 @@ schedules:
 	}
 	defer cl.Close()
 	p, err := cl.RunOver(t.Context(), "g", &client.OverBatch{Table: "t", Procedure: "p", Run: 1, Rows: 1})
-	if err != nil || len(p.Failed) != 1 || fmt.Sprint(p.Failed[0].Source) != "[{procedures.p.steps[0]  3}]" {
+	if err != nil || len(p.Failed) != 1 || fmt.Sprint(p.Failed[0].Source) != "[{procedures.p.steps[0]  3 0}]" {
 		t.Errorf("a run has given %+v, %v", p, err)
 	}
 	for schedule, path := range map[string]string{"once": "/schedules/once", "rows": "/later?failed=true"} {

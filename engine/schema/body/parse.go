@@ -31,7 +31,7 @@ func Expand(at tree.Cursor) {
 	if result != nil && at.Field("return").Here() {
 		at.Field("return").Fail(tree.Malformed, "the body ends with a return; remove one of the two")
 	}
-	if at.Problems.Len() > before {
+	if at.Problems.Len() > before || steps == nil {
 		return
 	}
 	n := at.Node
@@ -53,6 +53,7 @@ func ExpandSoundParts(procedures []tree.Entry) {
 		cut[p.Key] = true
 	}
 	for _, p := range procedures {
+		p.Value.Problems = new(tree.Problems) // Expand counts them, and their list has a limit
 		if Expand(p.Value); p.Value.Field("body").Here() {
 			steps, _ := Parse(p.Value.Field("body"))
 			keep(p, cmp.Or(steps, new(tree.Node)).Items)

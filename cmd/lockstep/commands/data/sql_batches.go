@@ -96,10 +96,8 @@ func (b *sqlBatches) command(ctx context.Context, text string, params []string) 
 	case latest.Run > 0 && !latest.Done:
 		fmt.Fprintf(b.Err, "Run %d is unfinished. The new run may change its %s again.\n", latest.Run, cli.Counted(latest.Called, "row"))
 	}
-	rest, err := b.preview(ctx)
-	if err != nil && passed > 0 {
-		return fmt.Errorf("%w\n%s", err, changedStatement)
-	} else if err != nil || b.writes.dryRun {
+	rest, err := b.preview(ctx, passed > 0)
+	if err != nil || b.writes.dryRun {
 		return err
 	}
 	if !b.yes {
@@ -120,7 +118,7 @@ func (b *sqlBatches) send(ctx context.Context) (*client.OverProgress, error) {
 }
 
 // preview shows what the rest of the run would do. It fails if that is certain to stop.
-func (b *sqlBatches) preview(ctx context.Context) (*client.BatchPreview, error) {
+func (b *sqlBatches) preview(ctx context.Context, continues bool) (*client.BatchPreview, error) {
 	ctx, cancel := context.WithTimeout(ctx, cmp.Or(b.timeout, previewTimeout))
 	defer cancel()
 	sample := b.next
@@ -133,6 +131,8 @@ func (b *sqlBatches) preview(ctx context.Context) (*client.BatchPreview, error) 
 		return nil, err
 	case d.Code == "conflict":
 		return nil, fmt.Errorf("%s: %s; to start at the first row, add --restart", d.Code, d.Message)
+	case d.Code != "" && continues:
+		return nil, fmt.Errorf("%s: %s\n%s", d.Code, d.Message, changedStatement)
 	case d.Code != "":
 		return nil, fmt.Errorf("%s: %s", d.Code, d.Message)
 	case d.Batches == nil:

@@ -14,6 +14,7 @@ import (
 	"lockstep/cmd/lockstep/cli"
 	"lockstep/cmd/lockstep/importer"
 	"lockstep/cmd/lockstep/tabular"
+	"lockstep/engine/prose"
 	"lockstep/router/client"
 )
 
@@ -104,7 +105,7 @@ func resumeAdvice(err error) string {
 			return "The rows before it are imported. Rows that refer to each other must be in one table and one batch, and need cluster format 8; " +
 				"for other cycles, import the table with --upsert --ignore COLUMN, and at the end again with only --upsert. " +
 				"Otherwise import the row that it refers to, or add " + flags + ", and continue with:"
-		} else if r.Code == "evaluation_error" && r.Value != "" { // only a computed column fails by a value of its own
+		} else if prose.RefusesComputed(r.Reason) {
 			flags = "--ignore " + r.Column + " or " + flags
 		} else if r.Code == "already_exists" {
 			flags = "--upsert (it replaces the other row), --skip-existing or " + flags
