@@ -249,6 +249,7 @@ func (c *Cursor) admit() (visible bool, err error) {
 				return false, err
 			}
 		}
+		c.view.noteExpiry(at)
 	}
 	if c.visible == nil {
 		return true, nil

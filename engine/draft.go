@@ -82,6 +82,10 @@ func (v *View) Committed() *View {
 	if v.draft != nil {
 		return v.draft.base
 	}
+	if r, records := v.reader.(recordingReader); records {
+		v = v.Clone()
+		v.reader, v.reads = r.Reader, nil
+	}
 	return v
 }
 

@@ -169,9 +169,13 @@ func (m *Machine) hadEnded(t *schema.Table, u *overlay.Change) bool {
 // expired reports whether a row is absent for the view's readers.
 func (v *View) expired(t *schema.Table, row value.Value) (bool, error) {
 	if !t.Expired(row, v.now()) {
+		v.noteRow(t, row)
 		return false, nil
 	}
 	spared, err := v.spares(t, row)
+	if spared {
+		v.noteRow(t, row)
+	}
 	return !spared, err
 }
 

@@ -81,6 +81,9 @@ func (v *View) Run(p *program.Program, params value.Value, o QueryOptions) (Quer
 		Meter: &meter,
 		Tx:    &lang.Tx{Revision: int64(v.pos.Revision), Now: v.now()},
 	}
+	if v.reads != nil {
+		f.Tx.Asked = &v.reads.Clock
+	}
 	f.Slots[0], v.meter = params, &meter
 	defer func() { v.meter = nil }()
 	p.SetCaller(&f, o.Caller)

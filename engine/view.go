@@ -32,6 +32,7 @@ type View struct {
 	meter     *lang.Meter                       // of the running query, or nil
 	spared    map[string]bool                   // from loadSpared; nil until a read meets an expired row
 	draft     *Draft                            // records the reads of cursors; usually nil
+	reads     *Reads                            // see Record; usually nil
 }
 
 // OpenView opens a snapshot. It uses the present schema if the snapshot has the same

@@ -73,6 +73,11 @@ func DeletePrefix(b Batch, prefix []byte) { b.DeleteRange(prefix, PrefixEnd(pref
 // index or bucket.
 const PrefixBytes = 5
 
+// OfTable reports whether a key is that of a row or of an index entry.
+func OfTable(key []byte) bool {
+	return len(key) >= PrefixBytes && (key[0] == Rows || key[0] == Indexes)
+}
+
 // NumberOf returns the number of the table, index or bucket in the prefix of a key.
 func NumberOf(key string) uint32 {
 	return uint32(key[1])<<24 | uint32(key[2])<<16 | uint32(key[3])<<8 | uint32(key[4])

@@ -26,6 +26,15 @@ type Tx struct {
 	Now      value.Value // a timestamp in milliseconds
 	Due      value.Value // when a timer was to make this call; null: no timer makes it
 	Seed     [16]byte    // of the entry; uuid and random are derived from it and tx.id
+	Asked    *bool       // if not nil, it is set when an expression uses Revision or Now
+}
+
+// asked returns t for an expression that uses its revision or its time.
+func (t *Tx) asked() *Tx {
+	if t.Asked != nil {
+		*t.Asked = true
+	}
+	return t
 }
 
 func (t *Tx) id() string {

@@ -37,14 +37,14 @@ func (c *compiler) txField(id int64, field string, test bool) (node, *Problem) {
 	n := node{typ: t, cost: 1}
 	switch field {
 	case "revision":
-		n.ints = func(f *Frame) (int64, bool) { return f.Tx.Revision, true }
-		n.eval = func(f *Frame) (value.Value, *Fault) { return value.OfInt(f.Tx.Revision), nil }
+		n.ints = func(f *Frame) (int64, bool) { return f.Tx.asked().Revision, true }
+		n.eval = func(f *Frame) (value.Value, *Fault) { return value.OfInt(f.Tx.asked().Revision), nil }
 	case "now":
-		n.eval = func(f *Frame) (value.Value, *Fault) { return f.Tx.Now, nil }
+		n.eval = func(f *Frame) (value.Value, *Fault) { return f.Tx.asked().Now, nil }
 	case "due":
 		n.eval = func(f *Frame) (value.Value, *Fault) {
 			if f.Tx.Due.IsNull() {
-				return f.Tx.Now, nil
+				return f.Tx.asked().Now, nil
 			}
 			return f.Tx.Due, nil
 		}

@@ -14,6 +14,9 @@
 // that revision. Sync flushes the store. Snapshots for other replicas are streamed while more
 // entries are applied.
 //
+// A Watch waits until a commit writes a key that a view has read. While there are watches, changes
+// are committed within some milliseconds, and each commit lists its keys for them (watch.go).
+//
 // # Checkpoints and verdicts
 //
 // A checkpoint is an entry at which all replicas compare their digests. The running digest

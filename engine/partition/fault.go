@@ -123,6 +123,7 @@ func (p *Partition) applyHalted(e entry.Raw) ([]engine.Applied, error) {
 // resume executes the postponed entries until one fails again.
 func (p *Partition) resume() (done []engine.Applied, err error) {
 	for did := true; did; {
+		p.uncommitted.Store(true) // a watch relies on its view to wait for the commit
 		var f *engine.FaultError
 		if did, err = p.machine.Resume(); errors.As(err, &f) {
 			if err = p.rebuildMachine(); err == nil {

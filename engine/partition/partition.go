@@ -99,6 +99,7 @@ type Partition struct {
 	condemned          chan struct{} // closed when Diverged has returned
 	published          atomic.Pointer[published]
 	waiters            waiters
+	watches            watches
 	changes            changeWatch
 	assigned           taskWatch
 	checkpoints        checkpoints
@@ -130,6 +131,7 @@ func New(cfg Config) *Partition {
 	}
 	p := &Partition{cfg: cfg, closed: make(chan struct{}), condemned: make(chan struct{})}
 	p.published.Store(&published{})
+	p.watches.init()
 	p.changes.init()
 	p.assigned.init()
 	p.checkpoints.init(p)
@@ -159,7 +161,7 @@ func (p *Partition) Open(<-chan struct{}) (uint64, error) {
 }
 
 func (p *Partition) openMachine() (*engine.Machine, error) {
-	return engine.Open(machineStore{p.store}, engine.Options{Local: p.cfg.Local, Everyone: p.cfg.Everyone, Until: p.cfg.Until, Cores: p.cfg.Cores, Memory: p.cfg.Memory, Env: p.cfg.Env, Trace: p.cfg.Trace, Spent: p.cfg.Spent, Observer: p.cfg.Observer})
+	return engine.Open(watchedStore{machineStore{p.store}, &p.watches}, engine.Options{Local: p.cfg.Local, Everyone: p.cfg.Everyone, Until: p.cfg.Until, Cores: p.cfg.Cores, Memory: p.cfg.Memory, Env: p.cfg.Env, Trace: p.cfg.Trace, Spent: p.cfg.Spent, Observer: p.cfg.Observer})
 }
 
 // loadMachine creates the machine from the contents of the store.

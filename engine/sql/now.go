@@ -18,6 +18,7 @@ var currentTimes = map[string]string{"current_date": "date", "current_time": "ti
 
 func (c *conn) agreedTime(ctx sqlite3.Context, args ...sqlite3.Value) {
 	if v := args[0]; !c.run.Now.IsZero() && v.Type() == sqlite3.TEXT && len(v.RawText()) == len("now") && strings.EqualFold(v.Text(), "now") {
+		c.run.view.NoteClock()
 		ctx.ResultText(c.run.Now.UTC().Format("2006-01-02 15:04:05.000Z"))
 	} else {
 		ctx.ResultValue(v)
