@@ -217,7 +217,8 @@ func onHangUp(conn net.Conn, gone func()) (stop func() (discarded bool)) {
 	var reading sync.WaitGroup
 	var n int64
 	reading.Go(func() {
-		n, _ = io.Copy(io.Discard, conn)
+		// io.Discard would keep a buffer of 8 KiB for each of thousands of waiting clients.
+		n, _ = io.CopyBuffer(struct{ io.Writer }{io.Discard}, struct{ io.Reader }{conn}, make([]byte, 256))
 		gone()
 	})
 	return func() bool {

@@ -55,7 +55,8 @@
 // A read (read.go) waits until the replica is fresh enough, then uses a single snapshot.
 // Linearizable reads share read-index rounds (rounds.go). Only a few heavy queries run at once
 // (heavy.go). If a replica is slow or busy, another one is asked (readers.go). A SQL statement is such a
-// read, and its result may be a stream (sql.go).
+// read, and its result may be a stream (sql.go). A watch runs queries and statements again whenever
+// a commit touches what they have read, until a result differs from the client's (watch.go).
 //
 // Recordings and change feeds are streamed (export.go). A file is sent in short steps, each of which any
 // replica can take (files_steps.go).

@@ -24,6 +24,7 @@ type metrics struct {
 	rounds    prometheus.Counter
 	forwarded prometheus.Counter
 	hedged    prometheus.Counter
+	watching  prometheus.Gauge
 	limited   *limitMetrics
 	files     *fileMetrics
 	recent    latencyWindow
@@ -72,6 +73,9 @@ func newMetrics(registry *prometheus.Registry, cluster Cluster, routes *routeTab
 	m.hedged = prometheus.NewCounter(prometheus.CounterOpts{
 		Name: "lockstep_reads_hedged_total", Help: "Reads that were sent to a second copy because the first was slow.",
 	})
+	m.watching = prometheus.NewGauge(prometheus.GaugeOpts{
+		Name: "lockstep_watches_waiting", Help: "Requests with live queries that wait for a change.",
+	})
 	batched := prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "lockstep_batched_reads_total", Help: "Reads that were served as lines of batches, by kind: row or query.",
 	}, []string{"kind"})
@@ -87,7 +91,7 @@ func newMetrics(registry *prometheus.Registry, cluster Cluster, routes *routeTab
 		Name: "lockstep_across_seconds", Help: "Time to answer a transaction across groups, or its commit or abort, by the resulting status.", Buckets: latencyBuckets(),
 	}, []string{"status"})
 	for _, c := range []prometheus.Collector{
-		answers, seconds, m.refusals, inFlight, m.lines, m.rounds, m.forwarded, m.hedged, batched, m.limited.counts, m.outcomes, m.durations, m.across, m.files, newClusterMetrics(cluster),
+		answers, seconds, m.refusals, inFlight, m.lines, m.rounds, m.forwarded, m.hedged, m.watching, batched, m.limited.counts, m.outcomes, m.durations, m.across, m.files, newClusterMetrics(cluster),
 		// The standard process_* and go_* metrics.
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), collectors.NewGoCollector(),
 	} {

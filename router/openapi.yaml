@@ -456,6 +456,25 @@ paths:
             text/csv:
               schema: {type: string, description: 'RFC 4180 with a header line. Null is an empty field. After a failure, the last line is an unclosed quote with the error'}
         default: {$ref: '#/components/responses/ProblemAnswer'}
+  /v1/groups/{group}/watch:
+    parameters: [{$ref: '#/components/parameters/GroupParam'}]
+    post:
+      tags: [data]
+      operationId: watch
+      summary: Wait until the result of a query or a statement changes
+      description: >-
+        Runs all queries at one revision, and answers as soon as a hash differs from the one that was sent. Otherwise it answers
+        shortly before `timeout`, with the hashes alone. Send the next request with the new hashes, to any node. The body has at most
+        256 KiB. A result has at most 1 MiB, and all together 16 MiB.
+      parameters:
+        - {name: min_revision, in: query, schema: {type: integer, format: int64, minimum: 0}, description: 'The revision of the last answer. Without it, the first read is linearizable. Leave it out after 404 `unknown_revision`'}
+      requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/LiveQueries'}}}}
+      responses:
+        '200':
+          description: One item for each query, in order
+          headers: {Lockstep-Revision: {$ref: '#/components/headers/RevisionHeader'}, Lockstep-Lag: {$ref: '#/components/headers/LagHeader'}}
+          content: {application/json: {schema: {$ref: '#/components/schemas/LiveResults'}}}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/groups/{group}/tables/{table}/rows:
     parameters: [{$ref: '#/components/parameters/GroupParam'}, {name: table, in: path, required: true, schema: {type: string}}]
     get:
@@ -2221,6 +2240,36 @@ components:
         next: {type: string, description: 'Cursor for the next page; absent at the end'}
         truncated: {type: array, items: {type: string}, description: 'Steps whose scan reached its own `limit` while its range had more rows; absent if there are none'}
         explain: {type: object, additionalProperties: true}
+    LiveQueries:
+      type: object
+      required: [queries]
+      properties:
+        queries:
+          type: array
+          minItems: 1
+          maxItems: 100
+          items:
+            type: object
+            description: Has either `query` or `sql`
+            properties:
+              query: {$ref: '#/components/schemas/QueryDocument'}
+              sql: {$ref: '#/components/schemas/Statement'}
+              hash: {type: string, description: Of the last result; absent at first}
+    LiveResults:
+      type: object
+      required: [revision, results]
+      properties:
+        revision: {type: integer, format: int64}
+        results:
+          type: array
+          items:
+            type: object
+            required: [hash]
+            description: Has `answer` or `problem` unless the hash equals the one that was sent
+            properties:
+              hash: {type: string, description: 'Opaque. It covers the result, but not the revision'}
+              answer: {type: object, additionalProperties: true, description: 'A QueryResult for `query`, or a StatementResult for `sql`'}
+              problem: {$ref: '#/components/schemas/Problem'}
     Statement:
       type: object
       required: [sql]

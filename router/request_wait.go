@@ -45,14 +45,22 @@ func (rq *Request) CancelOnStop(ctx context.Context, cancel context.CancelFunc) 
 func (rq *Request) LongPoll(until time.Time) (ctx context.Context, end func()) {
 	allowed, release := rq.WhileAllowed(rq.srv.ctx)
 	ctx, cancel := context.WithDeadline(allowed, until)
-	stop := onHangUp(rq.HTTP.Conn(), cancel)
+	stop := rq.cancelOnHangUp(cancel)
 	return ctx, func() {
+		stop()
+		cancel()
+		release()
+	}
+}
+
+// cancelOnHangUp calls cancel when the client hangs up. Its result prepares the connection for the next request.
+func (rq *Request) cancelOnHangUp(cancel func()) (end func()) {
+	stop := onHangUp(rq.HTTP.Conn(), cancel)
+	return func() {
 		if discarded := stop(); discarded {
 			rq.HTTP.SetConnectionClose()
 		}
 		_ = rq.HTTP.Conn().SetReadDeadline(time.Time{})
-		cancel()
-		release()
 	}
 }
 

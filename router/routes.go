@@ -97,6 +97,9 @@ func (s *Server) readRoutes() []Route {
 		{Name: "sql", Path: "/v1/groups/{group}/sql", Feature: featureSQL, Where: HandlerDecides, Methods: []Method{
 			{Verb: POST, Needs: AnyCaller, Params: withConsistency(Flag("raw"), Flag("explain")), Body: MaxDocumentBytes, Traits: query, Serve: s.postSQL},
 		}},
+		{Name: "watch", Path: "/v1/groups/{group}/watch", Feature: "live queries", Where: HandlerDecides, Methods: []Method{
+			{Verb: POST, Needs: AnyCaller, Params: []Param{Number("min_revision", 0, math.MaxUint64)}, Body: maxWatchBytes, Traits: Compress | OnlyReads | IgnoresKey, Serve: s.postWatch},
+		}},
 		{Name: "rows", Path: "/v1/groups/{group}/tables/{table}/rows", Where: HandlerDecides, Methods: []Method{{
 			Verb: GET, Needs: AnyCaller, Body: MaxDocumentBytes, Traits: Compress | anyReader, Serve: s.getRows,
 			Params: withConsistency(repeated("key"), repeated("prefix"), Text("index"), Number("limit", 1, MaxPageRows), Text("after"), Flag("raw")),

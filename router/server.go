@@ -71,6 +71,9 @@ type Server struct {
 	sqlSlots sqlSlots
 	parts    document.Parser
 
+	watchTurns  chan struct{} // a semaphore: see takeTurn
+	peerWatches atomic.Int64  // waits on behalf of nodes without a replica
+
 	lineBuffers sync.Pool // *bufio.Reader
 	lineParsers sync.Pool // *lineParser
 
@@ -107,6 +110,7 @@ func New(cfg Config) (*Server, error) {
 	s.conns.byHost = map[string]int{}
 	s.heavy = newHeavyGate(cfg.HeavyQueries)
 	s.sqlSlots = newSQLSlots(cfg.HeavyQueries)
+	s.watchTurns = make(chan struct{}, cfg.HeavyQueries)
 	s.compressedStreams, s.compressedFeeds = make(chan struct{}, maxCompressedStreams), make(chan struct{}, maxCompressedFeeds)
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.calls.New = func() any { return newCall(s) }

@@ -128,6 +128,7 @@ POST /v1/groups/bank/holds/no/abort
 POST /v1/groups/bank/transactions/no/abort
 GET /v1/groups/bank/tables?name=accounts
 POST /v1/groups/bank/sql  {"sql": "select *, null from accounts where id = ?", "params": ["a"]}
+POST /v1/groups/bank/watch  {"queries": [{"sql": {"sql": "select 1"}, "hash": "old"}, {"query": {"procedure": "balance", "params": {"id": "nobody"}}}]}
 POST /v1/groups/bank/execute  {"id": "sql", "statements": [{"sql": "update accounts set balance = balance where id = ? returning *", "params": ["a"], "expect_changes": 1}]}
 POST /v1/groups/bank/execute  {"statements": [{"sql": "update accounts set balance = balance"}], "batches": {"run": 1, "rows": 10, "skip_failed": true}}
 POST /v1/groups/bank/dry-run?trace=true  {"steps": [{"update": {"table": "accounts", "key": ["'a'"], "set": {"balance": 1}}}, {"emit": {"topic": "tried", "value": 1}}, {"forget": {"id": "'x'"}}]}

@@ -19,7 +19,10 @@ import (
 )
 
 // The router serves a group from a Replica.
-var _ router.Group = (*Replica)(nil)
+var (
+	_ router.Group     = (*Replica)(nil)
+	_ router.Watchable = (*Replica)(nil)
+)
 
 // Submit hands a transaction to the orderer.
 func (c *Replica) Submit(r *order.Request) {
@@ -141,6 +144,9 @@ func (c *Replica) View(who access.Who) (router.View, error) {
 	}
 	return c.viewFor(who, v), nil
 }
+
+// WatchReads begins a watch for the next view.
+func (c *Replica) WatchReads() router.ReadWatch { return c.State.Watch() }
 
 func (c *Replica) viewFor(who access.Who, v *partition.View) *View {
 	shown := &View{View: v, queryBudget: c.set.Self.Config.QueryBudget, Who: who, group: c.Group, Directory: c.set.Hooks.Directory(), clock: c.set.Self.Clock, calls: c.calls}

@@ -1,0 +1,392 @@
+package router
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/go-json-experiment/json/jsontext"
+	"github.com/valyala/fasthttp"
+
+	"lockstep/engine"
+	"lockstep/router/api"
+	"lockstep/router/callers"
+)
+
+const (
+	// maxWatchQueries and maxWatchBytes limit a request, which the node keeps while it waits.
+	maxWatchQueries = 100
+	maxWatchBytes   = 256 << 10
+	// A result is computed and sent again in full for each change, so it must be small.
+	maxWatchResultBytes = 1 << 20
+	maxWatchAnswerBytes = 16 << 20
+
+	// After a run, a watch rests for watchRestFactor times as long, and at least for minWatchRest.
+	watchRestFactor = 3
+	minWatchRest    = 20 * time.Millisecond
+	// watchTurn is how long a run keeps others from starting.
+	watchTurn = 10 * time.Millisecond
+	// watchRound is how often a waiting request looks for changes other than writes.
+	watchRound = time.Second
+	// watchLag is how long ago a majority may have last confirmed a replica that says "unchanged".
+	watchLag = 2 * time.Second
+	// maxPeerWatches limits the waits for other nodes, which must leave room for their other calls.
+	maxPeerWatches = 64
+	// statusUnchanged tells the node that has forwarded a watch to ask again. Clients never see it.
+	statusUnchanged = fasthttp.StatusAccepted
+)
+
+// Watchable is a Group that serves live queries.
+type Watchable interface {
+	// WatchReads must be called before the view is opened.
+	WatchReads() ReadWatch
+}
+
+// ReadWatch tells when the results of a view may have changed.
+type ReadWatch interface {
+	// Arm returns a channel that receives when something that the view has read is written.
+	Arm(*engine.Reads) <-chan struct{}
+	// Stale reports all other reasons, except for the caller's rights.
+	Stale() bool
+	Close()
+}
+
+// liveQuery is a query or a statement, with the hash of the result that the client has.
+type liveQuery struct {
+	Query jsontext.Value `json:"query"`
+	SQL   jsontext.Value `json:"sql"`
+	Hash  string         `json:"hash"`
+}
+
+// watcher serves one request with live queries.
+type watcher struct {
+	*Request
+	queries []liveQuery
+	ctx     context.Context // ends at the deadline, or when the client hangs up
+	until   time.Time       // when it answers that nothing has changed
+	grant   *grant
+
+	// These are of the last run.
+	watch     ReadWatch
+	touched   <-chan struct{}
+	directory *callers.Directory
+	rested    time.Time // when the next one may begin
+}
+
+// postWatch answers when the result of a query differs from the client's, or shortly before the deadline.
+func (s *Server) postWatch(rq *Request) *api.Problem {
+	w := &watcher{Request: rq, until: rq.due(), grant: s.grantOf(rq)}
+	if p := w.parse(); p != nil {
+		return p
+	}
+	timed, release := context.WithDeadlineCause(s.ctx, rq.Deadline, tooLate("the deadline passed before the queries had run: narrow them, or allow more time (timeout=)"))
+	defer release()
+	ctx, cancel := context.WithCancelCause(timed)
+	defer cancel(nil)
+	if w.ctx = ctx; !rq.Forwarded {
+		defer rq.cancelOnHangUp(func() { cancel(clientGone()) })()
+	}
+	if rq.local == nil {
+		return w.askOthers()
+	}
+	stampLag(rq, rq.local)
+	defer w.disarm()
+	return w.serve()
+}
+
+func (w *watcher) parse() *api.Problem {
+	var doc struct {
+		Queries []liveQuery `json:"queries"`
+	}
+	if p := w.Decode(&doc); p != nil {
+		return p
+	}
+	if w.queries = doc.Queries; len(w.queries) == 0 {
+		return api.Malformed("queries", "give at least one query")
+	}
+	if len(w.queries) > maxWatchQueries {
+		return &api.Problem{Code: "too_large", Detail: fmt.Sprintf("a request may watch %d queries, and this one has %d: combine some, or send several requests", maxWatchQueries, len(w.queries))}
+	}
+	for i, q := range w.queries {
+		if (q.Query == nil) == (q.SQL == nil) {
+			return api.Malformed("queries/"+strconv.Itoa(i), "give either query or sql")
+		}
+	}
+	return nil
+}
+
+func (w *watcher) serve() *api.Problem {
+	if p := w.catchUp(); p != nil {
+		return p
+	}
+	changed, revision, p := w.run()
+	if p != nil {
+		return p
+	}
+	if changed {
+		// Without this rest, the client of a result that always changes would ask as fast as it can.
+		if w.isRepeated() {
+			w.pause(earlier(w.rested, time.Now().Add(watchRound)), nil)
+		}
+		return w.grant.check()
+	}
+	if w.Forwarded { // nobody here would notice that the client has gone
+		defer w.srv.peerWatches.Add(-1)
+		if w.until = earlier(w.until, time.Now().Add(watchRound)); w.srv.peerWatches.Add(1) > maxPeerWatches {
+			w.until = time.Now()
+		}
+	}
+	for {
+		woken, p := w.wait()
+		if p != nil {
+			return p
+		}
+		if !woken {
+			// The revision of a later run would tell when a row was written that the caller may not see.
+			w.answerUnchanged(revision)
+			return nil
+		}
+		// So would a refusal. If its reason lasts, the client's next request meets it.
+		if changed, _, p = w.run(); p != nil && p.Code != "overloaded" && p.Code != "deadline_exceeded" {
+			return p
+		}
+		if changed {
+			return w.grant.check()
+		}
+	}
+}
+
+// catchUp waits until the replica has min_revision, or else everything that was acknowledged.
+func (w *watcher) catchUp() *api.Problem {
+	revision, err := strconv.ParseUint(w.Text("min_revision"), 10, 64)
+	if err != nil { // it is absent
+		return w.CatchUp()
+	}
+	return w.srv.reachRevision(w.local, revision, w.srv.patience(w.Deadline))
+}
+
+// isRepeated reports whether the client has results for all its queries.
+func (w *watcher) isRepeated() bool {
+	for _, q := range w.queries {
+		if q.Hash == "" {
+			return false
+		}
+	}
+	return true
+}
+
+// wait returns true when the queries must run again, and false when the time is over.
+func (w *watcher) wait() (woken bool, p *api.Problem) {
+	w.srv.metrics.watching.Inc()
+	defer w.srv.metrics.watching.Dec()
+	for woken = w.watch == nil; ; {
+		if p := w.confirm(); p != nil {
+			return false, p
+		}
+		if woken {
+			break
+		}
+		woken = w.pause(time.Now().Add(watchRound), w.touched)
+		if over, p := w.over(); over {
+			return false, p
+		}
+		woken = woken || w.watch.Stale() || w.directory != w.srv.cfg.Callers.Directory()
+	}
+	w.pause(w.rested, nil)
+	w.pause(time.Now().Add(w.srv.usage.Pace(w.Caller, 1, time.Now())), nil)
+	over, p := w.over()
+	return !over, p
+}
+
+// pause waits until a time, unless the request must end earlier. It reports whether wake has ended it.
+func (w *watcher) pause(until time.Time, wake <-chan struct{}) bool {
+	timer := time.NewTimer(time.Until(earlier(until, w.until)))
+	defer timer.Stop()
+	select {
+	case <-wake:
+		return true
+	case <-timer.C:
+	case <-w.ctx.Done():
+	case <-w.srv.stopping:
+	}
+	return false
+}
+
+// over reports whether the request must end, and the problem if there is one.
+func (w *watcher) over() (bool, *api.Problem) {
+	if w.Stopping() {
+		return true, &api.Problem{Code: "draining", Detail: "this node is stopping"}
+	}
+	p := w.checkEra()
+	if p == nil {
+		p = w.grant.check()
+	}
+	return p != nil || w.ctx.Err() != nil || !time.Now().Before(w.until), p
+}
+
+// confirm fails if the replica is cut off or behind, because it would see no changes. All watchers of a
+// group share its read-index rounds.
+func (w *watcher) confirm() *api.Problem {
+	s, f := w.srv, w.local
+	if g, _ := s.cfg.Cluster.Lookup(f.name); g != f.Group {
+		return &api.Problem{Code: "unavailable", Detail: "the copy that ran the queries was closed: send the request again"}
+	}
+	patience := earlier(w.Deadline, time.Now().Add(watchLag))
+	if index, ok := f.rounds.recent(watchLag); ok {
+		return s.reach(f, index, patience)
+	}
+	return s.linearize(f, patience, patience)
+}
+
+func (w *watcher) disarm() {
+	if w.watch != nil {
+		w.watch.Close()
+		w.watch = nil
+	}
+}
+
+// run runs all queries on one view. If a result has changed, it writes the answer. Otherwise it arms the watch.
+func (w *watcher) run() (changed bool, revision uint64, p *api.Problem) {
+	w.disarm()
+	group, ok := w.local.Group.(Watchable)
+	if !ok {
+		return false, 0, lacking(w.route.Feature)
+	}
+	endTurn, p := w.takeTurn()
+	if p != nil {
+		return false, 0, p
+	}
+	defer endTurn()
+	began := time.Now()
+	defer func() { w.rested = time.Now().Add(max(minWatchRest, watchRestFactor*time.Since(began))) }()
+
+	w.directory, w.watch = w.srv.cfg.Callers.Directory(), group.WatchReads()
+	var reads engine.Reads
+	p = w.Inspect(func(v View) (p *api.Problem) {
+		v.Unguarded().Record(&reads)
+		revision = v.Revision()
+		changed, p = w.compare(v)
+		return p
+	})
+	if p != nil || changed {
+		w.disarm()
+	} else {
+		w.touched = w.watch.Arm(&reads)
+		w.HTTP.Response.ReleaseBody(0)
+	}
+	return changed, revision, p
+}
+
+// takeTurn lets only a few watchers start at once. A write can wake thousands, and other requests
+// would queue behind them for processors and for the slots of statements.
+func (w *watcher) takeTurn() (end func(), p *api.Problem) {
+	turns := w.srv.watchTurns
+	select {
+	case turns <- struct{}{}:
+	case <-w.ctx.Done():
+		return nil, ProblemOf(context.Cause(w.ctx))
+	case <-w.srv.stopping:
+		_, p = w.over()
+		return nil, p
+	}
+	slow := time.AfterFunc(watchTurn, func() { <-turns })
+	return func() {
+		if slow.Stop() {
+			<-turns
+		}
+	}, nil
+}
+
+// compare writes the answer for a view, and reports whether any hash differs from the client's.
+func (w *watcher) compare(v View) (changed bool, p *api.Problem) {
+	out, size := w.srv.getBuffer(), 0
+	out.b = appendWatchHead(out.b, v.Revision())
+	for i, q := range w.queries {
+		body, p := w.evaluate(q, v)
+		if p != nil && (p.Status() >= 500 || p.Passing() || p.Status() == fasthttp.StatusUnauthorized) {
+			return false, p
+		}
+		if len(body) > maxWatchResultBytes || size+len(body) > maxWatchAnswerBytes {
+			p = &api.Problem{Code: "too_large", Detail: fmt.Sprintf("the result of a live query may have %d MiB, and those of one request %d MiB together: "+
+				"add a limit, or select fewer columns", maxWatchResultBytes>>20, maxWatchAnswerBytes>>20)}
+		}
+		member := `,"answer":`
+		_, hashed, _ := bytes.Cut(body, []byte{','}) // the revision comes first
+		if p != nil {
+			timeless := *p
+			timeless.Revision = 0
+			member, body, hashed = `,"problem":`, w.appendProblem(nil, p), w.appendProblem(nil, &timeless)
+		}
+		size += len(body)
+		sum := sha256.Sum256(hashed)
+		hash := hex.EncodeToString(sum[:16])
+		if out.b = appendWatchHash(out.b, i, hash); hash != q.Hash {
+			changed, out.b = true, append(append(out.b, member...), body...)
+		}
+		out.b = append(out.b, '}')
+	}
+	out.b = append(out.b, "]}"...)
+	w.Stamp(v.Revision())
+	w.srv.answerJSON(w.Request, out)
+	return changed, nil
+}
+
+// evaluate lets the handler of /query or /sql answer a query. The body is valid until the next call.
+func (w *watcher) evaluate(q liveQuery, v View) (body []byte, p *api.Problem) {
+	rq := *w.Request
+	if q.SQL != nil {
+		rq.body = &buffer{q.SQL}
+		p, _ = (&sqlRequest{srv: w.srv, rq: &rq, deadline: w.Deadline, ctx: w.ctx}).answer(&rq, w.local, v)
+	} else {
+		rq.body = &buffer{q.Query}
+		p, _ = w.srv.query(&rq, w.local, v)
+	}
+	if p != nil {
+		return nil, p
+	}
+	return w.HTTP.Response.Body(), nil
+}
+
+func appendWatchHead(dst []byte, revision uint64) []byte {
+	return append(strconv.AppendUint(append(dst, `{"revision":`...), revision, 10), `,"results":[`...)
+}
+
+func appendWatchHash(dst []byte, i int, hash string) []byte {
+	return append(append(append(comma(dst, i), `{"hash":"`...), hash...), '"')
+}
+
+func (w *watcher) answerUnchanged(revision uint64) {
+	w.Stamp(revision)
+	w.AnswerAppended(func(dst []byte) []byte {
+		dst = appendWatchHead(dst, revision)
+		for i, q := range w.queries {
+			dst = append(appendWatchHash(dst, i, q.Hash), '}') // it equals one of ours, so it needs no escapes
+		}
+		return append(dst, "]}"...)
+	})
+	if w.Forwarded {
+		w.HTTP.SetStatusCode(statusUnchanged)
+	}
+}
+
+// askOthers serves a watch without a replica. Another node waits for at most one round each time.
+func (w *watcher) askOthers() *api.Problem {
+	for {
+		next := time.Now().Add(watchRound)
+		if p := w.Forward(); p != nil || w.HTTP.Response.StatusCode() != statusUnchanged {
+			return p
+		}
+		w.HTTP.SetStatusCode(fasthttp.StatusOK)
+		if time.Until(w.until) < 2*watchRound { // another round might end in a timeout
+			next = w.until
+		}
+		w.pause(next, nil)
+		if over, p := w.over(); over {
+			return p
+		}
+	}
+}
