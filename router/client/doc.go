@@ -39,6 +39,7 @@
 //     over a result of any length.
 //   - Client.Execute runs INSERT, UPDATE and DELETE statements as one transaction.
 //     Client.ExecuteBatch changes any number of rows in small ones.
+//   - Client.Watch and Client.WatchSQL give a new result of a query whenever it changes.
 //   - Client.Changes follows the change feed.
 //   - Client.Topic appends and reads messages. Consumer.Work handles them, renews their leases and
 //     stops cleanly.

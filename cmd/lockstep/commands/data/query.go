@@ -16,6 +16,7 @@ import (
 func queryCommand(a *cli.App) *cobra.Command {
 	var (
 		file  string
+		watch bool
 		o     client.QueryOptions
 		fresh = &o.ReadOptions
 	)
@@ -36,6 +37,7 @@ pass the answer's "next" to --after. --explain shows how the query ran:
 what each step read, by which key or index, and what it cost.`,
 		Example: `  lockstep query bank '{"body": "get accounts[params.id] as a\nreturn a.balance", "params": {"id": "alice"}}'
   lockstep query bank balance id=alice
+  lockstep query bank balance id=alice --watch
   lockstep query bank --file report.json --consistency local -o json
   lockstep query bank --file report.json --explain`,
 		Args: cobra.MinimumNArgs(1),
@@ -43,6 +45,9 @@ what each step read, by which key or index, and what it cost.`,
 		doc, err := transactionOf(a, args[1:], file)
 		if err != nil {
 			return err
+		}
+		if watch {
+			return watchQuery(a, cmd, conn, form, args[0], doc)
 		}
 		return runQuery(a, cmd, conn, form, args[0], doc, o)
 	})
@@ -54,6 +59,7 @@ what each step read, by which key or index, and what it cost.`,
 	c.Flags().IntVar(&o.Limit, "limit", 0, "return at most this many `ROWS` of the query's scan")
 	c.Flags().StringVar(&o.After, "after", "", "continue after the page that returned this `NEXT`")
 	c.Flags().BoolVar(&o.Explain, "explain", false, "show how the query ran")
+	c.Flags().BoolVar(&watch, "watch", false, watchUsage)
 	return c
 }
 

@@ -43,6 +43,7 @@ func sqlCommand(a *cli.App) *cobra.Command {
 	var (
 		conn          cli.Connection
 		file, history string
+		watch         bool
 		s             = &sqlRunner{App: a}
 		large         = &sqlBatches{sqlRunner: s, conn: &conn}
 	)
@@ -74,6 +75,7 @@ If the stream fails, the exit code is not 0 and the last line is not valid CSV.
 		Example: `  lockstep sql bank "select owner, sum(balance) from accounts group by owner"
   lockstep sql bank "select * from accounts where balance > :least" least:=100
   lockstep sql bank "select * from accounts" -o csv > accounts.csv
+  lockstep sql bank "select sum(balance) from accounts" --watch
   lockstep sql bank --write "update accounts set owner = :to where id = 'a1'" to=Ann
   lockstep sql bank --write --file correction.sql --dry-run
   lockstep sql bank --write --batches "delete from accounts where balance = 0"
@@ -99,12 +101,15 @@ If the stream fails, the exit code is not 0 and the last line is not valid CSV.
 			if cmd.Flags().Changed("timeout") {
 				s.timeout = conn.Timeout
 			}
+			conn.Follows = watch
 			if s.client, err = conn.Client(); err != nil {
 				return err
 			}
 			defer s.client.Close()
 			s.group, s.options.SchemaOrder = args[0], s.form == "table" && a.ArrangesData()
 			switch {
+			case watch:
+				return s.watch(cmd, args[1:])
 			case large.wanted:
 				return large.command(cmd.Context(), args[1], args[2:])
 			case interactive:
@@ -127,6 +132,7 @@ If the stream fails, the exit code is not 0 and the last line is not valid CSV.
 	c.Flags().BoolVar(&s.writes.allowed, "write", false, "allow INSERT, UPDATE, DELETE and BEGIN … COMMIT")
 	c.Flags().BoolVar(&s.writes.dryRun, "dry-run", false, "with --write: write nothing, and show the rows that would change")
 	c.Flags().StringVar(&s.writes.id, "id", "", "with --write: the transaction's id, 1 to 255 printable characters (default: a new one)")
+	c.Flags().BoolVar(&watch, "watch", false, watchUsage)
 	large.addFlags(c)
 	return c
 }
