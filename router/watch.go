@@ -34,6 +34,9 @@ const (
 	watchRound = time.Second
 	// watchLag is how long ago a majority may have last confirmed a replica that says "unchanged".
 	watchLag = 2 * time.Second
+	// Long requests end at multiples of watchGrid, so that their clients come back together. Every read
+	// makes the replica commit more often for a while, and a steady trickle of them would slow the writes.
+	watchGrid = 250 * time.Millisecond
 	// maxPeerWatches limits the waits for other nodes, which must leave room for their other calls.
 	maxPeerWatches = 64
 	// statusUnchanged tells the node that has forwarded a watch to ask again. Clients never see it.
@@ -82,6 +85,9 @@ func (s *Server) postWatch(rq *Request) *api.Problem {
 	w := &watcher{Request: rq, until: rq.due(), grant: s.grantOf(rq)}
 	if p := w.parse(); p != nil {
 		return p
+	}
+	if rq.Timeout >= 20*watchGrid {
+		w.until = w.until.Add(-time.Duration(w.until.UnixNano()) % watchGrid)
 	}
 	timed, release := context.WithDeadlineCause(s.ctx, rq.Deadline, tooLate("the deadline passed before the queries had run: narrow them, or allow more time (timeout=)"))
 	defer release()
@@ -235,7 +241,7 @@ func (w *watcher) confirm() *api.Problem {
 	if g, _ := s.cfg.Cluster.Lookup(f.name); g != f.Group {
 		return &api.Problem{Code: "unavailable", Detail: "the copy that ran the queries was closed: send the request again"}
 	}
-	patience := earlier(w.Deadline, time.Now().Add(watchLag))
+	patience := s.patience(w.Deadline)
 	if index, ok := f.rounds.recent(watchLag); ok {
 		return s.reach(f, index, patience)
 	}

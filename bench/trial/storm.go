@@ -238,7 +238,8 @@ func (cfg *StormConfig) run(ctx context.Context, c *cluster.Cluster, result *Sto
 	if err := errors.Join(s.counters.prepare(ctx), s.holders.prepare(ctx), reader.prepare(ctx)); err != nil {
 		return err
 	}
-	clients := []func(context.Context, <-chan struct{}) error{s.counters.work, s.holders.work, reader.work, across.work, features.work, uploads.work, t.addCrowd().Work}
+	live := &watchTrial{cluster: c, group: features.group}
+	clients := []func(context.Context, <-chan struct{}) error{live.work, s.counters.work, s.holders.work, reader.work, across.work, features.work, uploads.work, t.addCrowd().Work}
 	if features.sql != nil {
 		clients = append(clients, features.transfer)
 	}
@@ -295,7 +296,7 @@ func (cfg *StormConfig) run(ctx context.Context, c *cluster.Cluster, result *Sto
 	if err != nil {
 		return err
 	}
-	result.Checks = append(slices.Concat(result.Checks, counters, spanning, mixed), ended, checkHolders(s.holders.writes, s.holders.fenced), reader.check(), s.checkBusy(), batches)
+	result.Checks = append(slices.Concat(result.Checks, counters, spanning, mixed, live.check()), ended, checkHolders(s.holders.writes, s.holders.fenced), reader.check(), s.checkBusy(), batches)
 	if mirrored != nil {
 		equal, err := mirrored.verify(ctx, "mirror_equal")
 		if err != nil {

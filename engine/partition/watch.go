@@ -116,9 +116,11 @@ type keyRange struct{ low, high string }
 // Watch begins a watch. Call it before View. It must be closed.
 func (p *Partition) Watch() *Watch {
 	ws := &p.watches
+	if ws.open.Add(1); p.serves() {
+		_ = p.Settle() // View would do it, and this commit would then wake the watch in vain
+	}
 	ws.mu.Lock()
 	defer ws.mu.Unlock()
-	ws.open.Add(1)
 	w := &Watch{of: p, compiled: p.Compiled(), since: ws.last.Load(), touched: make(chan struct{}, 1)}
 	if !ws.dispatching {
 		ws.dispatching = true

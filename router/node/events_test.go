@@ -332,6 +332,11 @@ var stateKinds = []stateKind{
 	{"formulas", "", func(g *eventGroup) string {
 		return g.try("POST", "/query", `{"body": "var all = 0\neach t in table things index odd: all = all + t.twice\nreturn all"}`, "result")
 	}},
+	{"watches", "", func(g *eventGroup) string {
+		const watch = `{"queries": [{"query": {"body": "get things[1] as t\nreturn t.n"}}]}`
+		status, text := g.ask(g.app, "POST", "/watch", watch)
+		return eventCell(status, text, "result", "code")
+	}},
 	{"outcomes", "Outcomes Packed Sessions", func(g *eventGroup) string {
 		return strings.Replace(g.try("POST", "/transactions", eventFirst, "revision"), "revision "+g.first, "as recorded", 1)
 	}},
