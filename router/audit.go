@@ -61,6 +61,11 @@ func (s *Server) record(rq *Request, do func(*Request) *api.Problem) *api.Proble
 	if !s.audited(rq) {
 		return do(rq)
 	}
+	return s.recordAudited(rq, do)
+}
+
+// recordAudited is apart from record, because its 5 KiB of stack would stay with every waiting request.
+func (s *Server) recordAudited(rq *Request, do func(*Request) *api.Problem) *api.Problem {
 	a := rq.action(strings.ToLower(string(rq.HTTP.Method()))+" "+rq.route.Name, cmp.Or(rq.Arg, rq.route.Target))
 	limited := (rq.method.Needs == AnyCaller || rq.method.Needs == MayWork) && rq.Require(callers.Operate, rq.Group) != nil
 	begun := !limited || s.refusals.take(a.Caller, rq.Start)

@@ -7,6 +7,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"strconv"
+	"sync"
 	"time"
 
 	"github.com/go-json-experiment/json/jsontext"
@@ -43,6 +44,8 @@ const (
 	statusUnchanged = fasthttp.StatusAccepted
 )
 
+var errWatchLate = tooLate("the deadline passed before the queries had run: narrow them, or allow more time (timeout=)")
+
 // Watchable is a Group that serves live queries.
 type Watchable interface {
 	// WatchReads must be called before the view is opened.
@@ -74,6 +77,8 @@ type watcher struct {
 	grant   *grant
 
 	// These are of the last run.
+	revision  uint64
+	changed   bool // it has written the answer
 	watch     ReadWatch
 	touched   <-chan struct{}
 	directory *callers.Directory
@@ -83,13 +88,13 @@ type watcher struct {
 // postWatch answers when the result of a query differs from the client's, or shortly before the deadline.
 func (s *Server) postWatch(rq *Request) *api.Problem {
 	w := &watcher{Request: rq, until: rq.due(), grant: s.grantOf(rq)}
-	if p := w.parse(); p != nil {
+	if p := w.aside(w.parse); p != nil {
 		return p
 	}
 	if rq.Timeout >= 20*watchGrid {
 		w.until = w.until.Add(-time.Duration(w.until.UnixNano()) % watchGrid)
 	}
-	timed, release := context.WithDeadlineCause(s.ctx, rq.Deadline, tooLate("the deadline passed before the queries had run: narrow them, or allow more time (timeout=)"))
+	timed, release := context.WithDeadlineCause(s.ctx, rq.Deadline, errWatchLate)
 	defer release()
 	ctx, cancel := context.WithCancelCause(timed)
 	defer cancel(nil)
@@ -99,6 +104,8 @@ func (s *Server) postWatch(rq *Request) *api.Problem {
 	if rq.local == nil {
 		return w.askOthers()
 	}
+	s.putBuffer(rq.body) // the queries are copies
+	rq.body = nil
 	stampLag(rq, rq.local)
 	defer w.disarm()
 	return w.serve()
@@ -129,11 +136,10 @@ func (w *watcher) serve() *api.Problem {
 	if p := w.catchUp(); p != nil {
 		return p
 	}
-	changed, revision, p := w.run()
-	if p != nil {
+	if p := w.aside(w.run); p != nil {
 		return p
 	}
-	if changed {
+	if w.changed {
 		// Without this rest, the client of a result that always changes would ask as fast as it can.
 		if w.isRepeated() {
 			w.pause(earlier(w.rested, time.Now().Add(watchRound)), nil)
@@ -146,21 +152,21 @@ func (w *watcher) serve() *api.Problem {
 			w.until = time.Now()
 		}
 	}
-	for {
+	for first := w.revision; ; {
 		woken, p := w.wait()
 		if p != nil {
 			return p
 		}
 		if !woken {
 			// The revision of a later run would tell when a row was written that the caller may not see.
-			w.answerUnchanged(revision)
+			w.answerUnchanged(first)
 			return nil
 		}
 		// So would a refusal. If its reason lasts, the client's next request meets it.
-		if changed, _, p = w.run(); p != nil && p.Code != "overloaded" && p.Code != "deadline_exceeded" {
+		if p := w.aside(w.run); p != nil && p.Code != "overloaded" && p.Code != "deadline_exceeded" {
 			return p
 		}
-		if changed {
+		if w.changed {
 			return w.grant.check()
 		}
 	}
@@ -255,16 +261,29 @@ func (w *watcher) disarm() {
 	}
 }
 
+// aside calls f on a goroutine of its own. Parsers and queries need a stack of up to 32 KiB, which the
+// request would keep while it waits.
+func (w *watcher) aside(f func() *api.Problem) *api.Problem {
+	p := ProblemOf(errPanicked)
+	var running sync.WaitGroup
+	running.Go(func() {
+		defer w.srv.recoverPanic("serving live queries")
+		p = f()
+	})
+	running.Wait()
+	return p
+}
+
 // run runs all queries on one view. If a result has changed, it writes the answer. Otherwise it arms the watch.
-func (w *watcher) run() (changed bool, revision uint64, p *api.Problem) {
+func (w *watcher) run() *api.Problem {
 	w.disarm()
 	group, ok := w.local.Group.(Watchable)
 	if !ok {
-		return false, 0, lacking(w.route.Feature)
+		return lacking(w.route.Feature)
 	}
 	endTurn, p := w.takeTurn()
 	if p != nil {
-		return false, 0, p
+		return p
 	}
 	defer endTurn()
 	began := time.Now()
@@ -274,17 +293,17 @@ func (w *watcher) run() (changed bool, revision uint64, p *api.Problem) {
 	var reads engine.Reads
 	p = w.Inspect(func(v View) (p *api.Problem) {
 		v.Unguarded().Record(&reads)
-		revision = v.Revision()
-		changed, p = w.compare(v)
+		w.revision = v.Revision()
+		w.changed, p = w.compare(v)
 		return p
 	})
-	if p != nil || changed {
+	if p != nil || w.changed {
 		w.disarm()
 	} else {
 		w.touched = w.watch.Arm(&reads)
 		w.HTTP.Response.ReleaseBody(0)
 	}
-	return changed, revision, p
+	return p
 }
 
 // takeTurn lets only a few watchers start at once. A write can wake thousands, and other requests
