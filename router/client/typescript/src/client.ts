@@ -76,6 +76,10 @@ export interface Session {
 export interface SessionOptions extends CallOptions {
   /** By default the session has all the caller's rights. */
   role?: string;
+  /** Who has signed in, such as an email address. Roles and procedures see it as caller.user. It needs a role. */
+  user?: string;
+  /** Facts about the user, as up to 1 KiB of JSON. Roles and procedures see them as caller.claims. */
+  claims?: object;
   /** Its lifetime, such as "10m", which is the default. A number is milliseconds. */
   expires?: string | number;
 }
@@ -157,9 +161,9 @@ export class Client {
 
   /** Issues a short-lived token, for example for a browser. It never has more rights than this client. */
   async session(options: SessionOptions = {}): Promise<Session> {
-    check(options, callNames, "role", "expires");
-    const { role, expires } = options;
-    const body = stringify({ role, expires: typeof expires === "string" ? expires : duration(expires) });
+    check(options, callNames, "role", "user", "claims", "expires");
+    const { role, user, claims, expires } = options;
+    const body = stringify({ role, user, claims, expires: typeof expires === "string" ? expires : duration(expires) });
     try {
       return await this.#cluster.json({ method: "POST", path: pathOf("auth", "session"), body }, options);
     } catch (error) {

@@ -18,7 +18,7 @@ import {
 } from "./documents.js";
 import { hasCode, LockstepError, refusedAt } from "./errors.js";
 import { Files } from "./files.js";
-import { stringify } from "./json.js";
+import { isObject, kindOf, stringify } from "./json.js";
 import {
   type CallOptions,
   callNames,
@@ -41,17 +41,21 @@ import {
   execute,
   type SqlOptions,
   type SqlParams,
+  type SqlQuery,
   type SqlResult,
   type SqlStream,
   type Statement,
   type StatementResult,
   sql,
+  sqlResult,
   streamSql,
+  textTypes,
 } from "./sql.js";
 import { identified, type Line, type StreamOptions, stream } from "./stream.js";
 import { described, sendDescribed } from "./text-types.js";
 import { duration } from "./time.js";
 import { Topic, type TopicInfo } from "./topic.js";
+import { type LiveOptions, type LiveQuery, Watches, type WatchOptions, watch } from "./watch.js";
 
 interface ShapedParams {
   /** Says which params are doubles. Other numbers between 2^53 and 2^64 are refused, because they may be rounded ints. */
@@ -81,6 +85,7 @@ export class Group {
   readonly files: Files;
   readonly #cluster: Cluster;
   readonly #columns: Columns;
+  #watches: Watches | undefined;
   #knownRoutes: Record<"transactions" | "batch" | "query" | "tables", string> | undefined;
 
   constructor(cluster: Cluster, name: string) {
@@ -257,6 +262,48 @@ export class Group {
     options: SqlOptions = {},
   ): Promise<SqlStream<T>> {
     return streamSql(this.#cluster, this.#path("sql"), statement, params, options);
+  }
+
+  /**
+   * Calls onResult with the result of a query or of { sql, params }, and again whenever that changes. It continues
+   * through failovers. The returned function stops it. All watches of this object share one request.
+   */
+  watch<T = Record<string, unknown>>(
+    query: SqlQuery,
+    onResult: (result: SqlResult<T>) => unknown,
+    options?: WatchOptions,
+  ): () => void;
+  watch<T = unknown>(
+    query: QueryDocument,
+    onResult: (result: QueryResult<T>) => unknown,
+    options?: WatchOptions,
+  ): () => void;
+  watch(query: SqlQuery | QueryDocument, onResult: (result: never) => unknown, options: WatchOptions = {}): () => void {
+    return watch(this.#live(query, options, "onError", "signal") as LiveQuery<never>, onResult, options);
+  }
+
+  /** Like watch, as a store for React's useSyncExternalStore. It sends requests only while it has subscribers. */
+  live<T = Record<string, unknown>>(query: SqlQuery, options?: LiveOptions): LiveQuery<SqlResult<T>>;
+  live<T = unknown>(query: QueryDocument, options?: LiveOptions): LiveQuery<QueryResult<T>>;
+  live(query: SqlQuery | QueryDocument, options: LiveOptions = {}): LiveQuery<unknown> {
+    return this.#live(query, options);
+  }
+
+  #live(query: SqlQuery | QueryDocument, options: LiveOptions, ...more: string[]): LiveQuery<unknown> {
+    if (!isObject(query as unknown)) {
+      throw new TypeError(
+        `the query must be an object such as { procedure, params } or { sql, params }, not ${kindOf(query)}`,
+      );
+    }
+    this.#watches ??= new Watches(this.#cluster, this.name);
+    if ("sql" in query) {
+      check(options, more, "arrays");
+      const document = { ...query, text_types: textTypes(query.params) };
+      return this.#watches.live("sql", document, (answer) => sqlResult(answer, options));
+    }
+    check(options, more, "shape", "paramShape");
+    const decode = (answer: QueryResult) => ({ ...answer, result: shaped(options.shape, answer.result) });
+    return this.#watches.live("query", described(encoded(query, options)).document, decode);
   }
 
   /** Follows the change feed. If a server fails, another one continues, so no event is missed or repeated. */

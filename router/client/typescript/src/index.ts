@@ -36,6 +36,7 @@ export type {
   ExecuteOptions,
   SqlOptions,
   SqlParams,
+  SqlQuery,
   SqlResult,
   SqlStream,
   Statement,
@@ -47,4 +48,5 @@ export { date, decimal, duration, type Typed, timestamp } from "./text-types.js"
 export type { Token } from "./tokens.js";
 export type { Appended, Message, NewMessage, Topic, TopicInfo, TopicReadOptions } from "./topic.js";
 export type { TlsOptions } from "./transport.js";
+export type { LiveOptions, LiveQuery, Snapshot, WatchOptions } from "./watch.js";
 export { acknowledged, type Handler, type WorkOptions } from "./work.js";

@@ -37,6 +37,12 @@ export interface SqlResult<T> {
   warnings?: string[];
 }
 
+/** A SELECT statement to watch. */
+export interface SqlQuery {
+  sql: string;
+  params?: SqlParams;
+}
+
 /** An INSERT, UPDATE, DELETE or SELECT in a transaction. */
 export interface Statement {
   sql: string;
@@ -64,7 +70,7 @@ function callOf(path: string, statement: string, params: SqlParams | undefined, 
   return { method: "POST", path, query, body: stringify({ sql: statement, params }), long: true, valid: hasRevision };
 }
 
-function textTypes(params: SqlParams | undefined): unknown {
+export function textTypes(params: SqlParams | undefined): unknown {
   const mark = (value: unknown) => (value instanceof Typed && value.type === "decimal" ? value.type : null);
   const marked = Object.entries(params ?? {}).filter(([, value]) => mark(value));
   if (marked.length === 0) return undefined;
@@ -144,7 +150,11 @@ export async function sql<T>(
 ): Promise<SqlResult<T>> {
   const call = callOf(path, statement, params, options);
   const result = await sendMarked(call, statement, params, (c) => cluster.json<SqlResult<unknown[]>>(c, options));
-  return { ...result, rows: result.rows.map(rowReader<T>(result.columns, options)) };
+  return sqlResult(result, options);
+}
+
+export function sqlResult<T>(answer: SqlResult<unknown[]>, form: RowForm): SqlResult<T> {
+  return { ...answer, rows: answer.rows.map(rowReader<T>(answer.columns, form)) };
 }
 
 export async function streamSql<T>(

@@ -5,11 +5,20 @@ import data from "./live/data.mjs";
 import drizzle from "./live/drizzle.mjs";
 import execute from "./live/execute.mjs";
 import files from "./live/files.mjs";
+import watch from "./live/watch.mjs";
 import workers from "./live/workers.mjs";
 
 test("against a cluster", async (t) => {
   const cluster = await startCluster(t);
-  for (const [name, body] of Object.entries({ ...data, ...execute, ...drizzle, ...files, ...workers, ...access })) {
+  for (const [name, body] of Object.entries({
+    ...data,
+    ...execute,
+    ...drizzle,
+    ...files,
+    ...workers,
+    ...watch,
+    ...access,
+  })) {
     await t.test(name, { timeout: 60_000 }, (t) => body(t, cluster));
   }
 });

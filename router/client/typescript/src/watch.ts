@@ -1,0 +1,208 @@
+import type { Cluster } from "./cluster.js";
+import { hasRevision, type Shaped } from "./documents.js";
+import { hasCode, LockstepError, problemOf } from "./errors.js";
+import { complete, refuseGenerator, warn } from "./handlers.js";
+import { isObject, stringify } from "./json.js";
+import { pathOf } from "./options.js";
+import type { Shape } from "./shape.js";
+import { duration, jitter, longestPause, onAbort, sleep } from "./time.js";
+
+/** How long a node holds a request while nothing changes. */
+const wait = 30_000;
+/** Nodes refuse a request with more. */
+const maxQueries = 100;
+
+export interface LiveOptions extends Shaped {
+  /** As for query. SQL needs no shapes. */
+  paramShape?: Shape;
+  /** As for sql. */
+  arrays?: boolean;
+}
+
+export interface WatchOptions extends LiveOptions {
+  /** Stops the watch, like the function that watch returns. */
+  signal?: AbortSignal;
+  /** Is told why there is no result. The watch goes on unless it has ended. By default errors are logged. */
+  onError?: (error: Error, ended: boolean) => unknown;
+}
+
+/** It has a result or an error, or neither before the first answer. */
+export interface Snapshot<R> {
+  readonly result?: R;
+  readonly error?: Error;
+  /** The error was final. Only another call of subscribe tries again. */
+  readonly ended?: boolean;
+}
+
+/** A query that stays current while it has subscribers. Its functions are the arguments of useSyncExternalStore. */
+export interface LiveQuery<R> {
+  /** Calls the listener after each change of the snapshot. The returned function ends that. */
+  readonly subscribe: (listener: () => unknown) => () => void;
+  /** Returns the same object until something changes. */
+  readonly getSnapshot: () => Snapshot<R>;
+}
+
+interface Watcher {
+  /** The member of its item in a request. It is text, so that the program may change its objects afterwards. */
+  readonly member: string;
+  readonly decode: (answer: never) => unknown;
+  /** Each has an object of its own, because one function may subscribe twice. */
+  readonly subscriptions: Set<{ listener: () => unknown }>;
+  snapshot: Snapshot<unknown>;
+  hash?: string;
+}
+
+interface Item {
+  hash: string;
+  answer?: unknown;
+  problem?: Record<string, unknown>;
+}
+
+/** Carries all live queries of a group object in one long poll, or in several if they are too many. */
+export class Watches {
+  readonly #wanted = new Set<Watcher>();
+  #polled: Watcher[] = [];
+  #polls: AbortController | undefined;
+  /** That of the newest answer. No later request accepts an earlier one. */
+  #revision: number | undefined;
+
+  constructor(
+    private readonly cluster: Cluster,
+    private readonly group: string,
+  ) {}
+
+  live<R>(kind: "query" | "sql", document: object, decode: (answer: never) => R): LiveQuery<R> {
+    const path = pathOf("groups", this.group, "watch");
+    const member = `"${kind}":${stringify(document)}`;
+    const watcher: Watcher = { member, decode, subscriptions: new Set(), snapshot: {} };
+    // Waiting for the end of the tick lets many changes cause one restart, and React's trial subscription none.
+    const changed = () => queueMicrotask(() => this.#restart(path));
+    return {
+      getSnapshot: () => watcher.snapshot as Snapshot<R>,
+      subscribe: (listener) => {
+        const subscription = { listener };
+        watcher.subscriptions.add(subscription);
+        this.#wanted.add(watcher);
+        changed();
+        return () => {
+          watcher.subscriptions.delete(subscription);
+          if (watcher.subscriptions.size === 0) this.#wanted.delete(watcher);
+          changed();
+        };
+      },
+    };
+  }
+
+  #restart(path: string): void {
+    if (this.#polled.length === this.#wanted.size && this.#polled.every((one) => this.#wanted.has(one))) return;
+    this.#polls?.abort();
+    this.#polls = new AbortController();
+    this.#polled = [...this.#wanted];
+    for (let first = 0; first < this.#polled.length; first += maxQueries) {
+      void this.#poll(path, this.#polled.slice(first, first + maxQueries), this.#polls.signal);
+    }
+  }
+
+  async #poll(path: string, watchers: Watcher[], signal: AbortSignal): Promise<void> {
+    for (let renewing = false; !signal.aborted; ) {
+      try {
+        const { revision, results } = await this.#ask(path, watchers, renewing, signal);
+        if (signal.aborted) return;
+        renewing = false;
+        this.#revision = Math.max(this.#revision ?? 0, revision);
+        tell(watchers.filter((watcher, n) => this.#take(watcher, results[n] as Item)));
+      } catch (error) {
+        if (signal.aborted) return;
+        if (hasCode(error, "unauthenticated") && !renewing) {
+          // Even a new session may expire while it waits. Only a request that doesn't wait shows a final refusal.
+          renewing = true;
+        } else if (error instanceof LockstepError && error.retryable) {
+          // A result outlasts an outage. Those who have none must learn why, because the addresses may be wrong.
+          const waiting = watchers.filter(({ snapshot }) => snapshot.ended || !(snapshot.result ?? snapshot.error));
+          fail(waiting, { error });
+          await sleep(Math.max(jitter(longestPause), error.retryAfter), signal);
+        } else {
+          if (hasCode(error, "unknown_revision")) this.#revision = undefined;
+          for (const watcher of watchers) this.#wanted.delete(watcher);
+          this.#polled = this.#polled.filter((one) => !watchers.includes(one));
+          return fail(watchers, { error: error as Error, ended: true });
+        }
+      }
+    }
+  }
+
+  /** With atOnce, it sends no hashes, so the node doesn't wait. */
+  #ask(path: string, watchers: Watcher[], atOnce: boolean, signal: AbortSignal) {
+    const items = watchers.map(
+      ({ member, hash }) => `{${member}${hash && !atOnce ? `,"hash":${stringify(hash)}` : ""}}`,
+    );
+    const isItem = (item: unknown, n: number) =>
+      isObject(item) && item.hash && (item.hash === watchers[n]?.hash || isObject(item.answer ?? item.problem));
+    const call = {
+      method: "POST",
+      path,
+      query: { timeout: duration(wait), min_revision: this.#revision },
+      body: `{"queries":[${items.join()}]}`,
+      wait,
+      resumed: this.#revision !== undefined,
+      valid: (body: Record<string, unknown>) =>
+        hasRevision(body) &&
+        Array.isArray(body.results) &&
+        body.results.length === watchers.length &&
+        body.results.every(isItem),
+    };
+    return this.cluster.json<{ revision: number; results: Item[] }>(call, { signal });
+  }
+
+  /** Reports whether the item has changed the snapshot. */
+  #take(watcher: Watcher, { hash, answer, problem }: Item): boolean {
+    if (hash === watcher.hash) return false;
+    watcher.hash = hash;
+    try {
+      if (problem) throw problemOf("", this.cluster.current, undefined, undefined, problem);
+      watcher.snapshot = { result: watcher.decode(answer as never) };
+    } catch (error) {
+      watcher.snapshot = { error: error as Error };
+    }
+    return true;
+  }
+}
+
+function fail(watchers: Watcher[], snapshot: Snapshot<never>): void {
+  // Without its hash, the next answer replaces the error even if the result is the old one.
+  for (const watcher of watchers) Object.assign(watcher, { snapshot, hash: undefined });
+  tell(watchers);
+}
+
+/** All snapshots are set by now, so a listener that reads several sees one revision. */
+function tell(watchers: Watcher[]): void {
+  for (const { subscriptions } of watchers) {
+    for (const subscription of [...subscriptions]) {
+      if (!subscriptions.has(subscription)) continue; // an earlier listener has ended it
+      const call = async () => complete(subscription.listener());
+      call().catch((error) => warn("a function of a live query failed", error));
+    }
+  }
+}
+
+function log(error: Error): void {
+  if (!hasCode(error, "cancelled")) warn("a live query failed", error); // the program itself has closed the client
+}
+
+export function watch<R>(live: LiveQuery<R>, onResult: (result: R) => unknown, options: WatchOptions): () => void {
+  const { signal, onError = log } = options;
+  if (typeof onResult !== "function") throw new TypeError("watch needs a function for the results: or use live");
+  refuseGenerator(onResult, "onResult");
+  refuseGenerator(onError, "onError");
+  const unsubscribe = live.subscribe(() => {
+    const snapshot = live.getSnapshot();
+    return "error" in snapshot
+      ? onError(snapshot.error as Error, snapshot.ended ?? false)
+      : onResult(snapshot.result as R);
+  });
+  const detach = onAbort(signal, unsubscribe);
+  return () => {
+    detach();
+    unsubscribe();
+  };
+}
