@@ -163,6 +163,11 @@ class Result(Generic[T_co]):
     explain: Document | None
 
 
+def query_result(raw: Document, shape: Shape | None) -> Result[Any]:
+    result, truncated = shaped(shape, raw.get("result")), raw.get("truncated", [])
+    return Result(raw["revision"], result, raw.get("next"), truncated, raw.get("explain"))
+
+
 @dataclass(frozen=True)
 class Page(Generic[T_co]):
     """Some rows of a table, at one revision."""

@@ -149,6 +149,8 @@ class Group:
     page = _blocking(AsyncGroup.page)
     rows = _iterating(AsyncGroup.rows)
     sql = _blocking(AsyncGroup.sql)
+    watch = _iterating(AsyncGroup.watch)
+    watch_sql = _iterating(AsyncGroup.watch_sql)
     changes = _iterating(AsyncGroup.changes)
     topics = _blocking(AsyncGroup.topics)
 

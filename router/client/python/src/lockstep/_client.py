@@ -206,15 +206,18 @@ class AsyncClient(BaseClient):
         self,
         *,
         role: str | None = None,
+        user: str | None = None,
+        claims: Mapping[str, Any] | None = None,
         expires: str | Duration | None = None,
         timeout: Duration | None = None,
     ) -> Session:
         """Get a short-lived token, for example for a browser. `role` narrows its rights.
 
         `expires` is its lifetime, such as "10m", which is the default. A number is seconds.
+        Roles and procedures see `user` and `claims` as caller.user and caller.claims.
         """
         lifetime = expires if isinstance(expires, str) else optional_duration(expires)
-        body = encode(present({"role": role, "expires": lifetime}))
+        body = encode(present({"role": role, "user": user, "claims": claims, "expires": lifetime}))
         request = Request("POST", path("auth", "session"), body=body)
         try:
             raw = await self._core.json(request, "token", timeout)

@@ -13,10 +13,20 @@ from collections.abc import (
     Sequence,
 )
 from contextlib import aclosing
-from functools import lru_cache
+from functools import lru_cache, partial
 from typing import Any, TypeVar
 
-from ._answers import Document, Outcome, Page, Read, Result, outcome_of, read_query, shaped
+from ._answers import (
+    Document,
+    Outcome,
+    Page,
+    Read,
+    Result,
+    outcome_of,
+    query_result,
+    read_query,
+    shaped,
+)
 from ._batch_lines import query_members, row_members
 from ._certify import AsyncAttempt, Backoff, Certified, advised, certify
 from ._columns import Columns
@@ -26,6 +36,7 @@ from ._feed import ChangesPosition, Event, event_of, follow_feed, names
 from ._files import AsyncFiles
 from ._ledger import Line
 from ._retry import Request, path
+from ._runtime import Stop
 from ._sql import (
     AsyncSQLRows,
     Params,
@@ -34,6 +45,7 @@ from ._sql import (
     StatementResult,
     result_of,
     send_statement,
+    sql_document,
     statement,
     transaction_of,
     with_results,
@@ -53,6 +65,7 @@ from ._values import (
     present,
     url_text,
 )
+from ._watch import OnError, watch
 
 T = TypeVar("T")
 
@@ -233,9 +246,7 @@ class AsyncGroup:
             request.query = {**fresh, "limit": limit, "after": after, "explain": explain or None}
             return self._core.json(request, "revision", timeout)
 
-        raw = await send_typed(with_types(document), send)
-        result, truncated = shaped(shape, raw.get("result")), raw.get("truncated", [])
-        return Result(raw["revision"], result, raw.get("next"), truncated, raw.get("explain"))
+        return query_result(await send_typed(with_types(document), send), shape)
 
     async def query_pages(
         self,
@@ -360,6 +371,34 @@ class AsyncGroup:
     ) -> AsyncSQLRows:
         """Run a statement whose result may have any length. Only `timeout` limits its time."""
         return AsyncSQLRows(self._core, statement(self.name, sql, params, read), timeout)
+
+    def watch(
+        self,
+        document: Document,
+        *,
+        shape: Shape | None = None,
+        stop: Stop | None = None,
+        on_error: OnError | None = None,
+    ) -> AsyncGenerator[Result[Any], None]:
+        """Yield the result of a `query`, and a new one whenever it changes, until `stop` is set.
+
+        It continues through failovers. An error of the query itself, such as an abort, is raised.
+        With `on_error`, that gets it instead, and the watch goes on.
+        """
+        item, decode = {"query": with_types(document)}, partial(query_result, shape=shape)
+        return watch(self._core, self._path("watch"), item, decode, stop, on_error)
+
+    def watch_sql(
+        self,
+        sql: str,
+        params: Params | None = None,
+        *,
+        stop: Stop | None = None,
+        on_error: OnError | None = None,
+    ) -> AsyncGenerator[SQLResult, None]:
+        """Like `watch`, for a SELECT statement."""
+        item = {"sql": sql_document(sql, params)}
+        return watch(self._core, self._path("watch"), item, result_of, stop, on_error)
 
     async def changes(
         self,

@@ -73,7 +73,7 @@ def _dicts(columns: list[Column], rows: list[tuple[Any, ...]]) -> list[dict[str,
     return [dict(zip(names, row, strict=True)) for row in rows]
 
 
-def _document(sql: str, params: Params | None, expect_changes: int | None = None) -> Document:
+def sql_document(sql: str, params: Params | None, expect_changes: int | None = None) -> Document:
     if isinstance(params, str | bytes):
         raise TypeError("params is a single value: put it in a list")
     types: object = None
@@ -93,7 +93,7 @@ def statement(
     group: str, sql: str, params: Params | None, read: Read | None, explain: bool = False
 ) -> Request:
     query = {**read_query(read), "explain": explain or None}
-    body = encode(_document(sql, params))
+    body = encode(sql_document(sql, params))
     return Request("POST", path("groups", group, "sql"), query, body, long=True)
 
 
@@ -102,7 +102,7 @@ def transaction_of(statements: Sequence[Statement]) -> Document:
         isinstance(one, Statement) for one in statements
     ):
         raise TypeError("statements must be a list such as [Statement(sql, params)]")
-    return {"statements": [_document(s.sql, s.params, s.expect_changes) for s in statements]}
+    return {"statements": [sql_document(s.sql, s.params, s.expect_changes) for s in statements]}
 
 
 def with_results(outcome: Outcome[Any]) -> Outcome[list[StatementResult]]:
