@@ -70,6 +70,12 @@ class Watch(Blocking, unittest.TestCase):
         nobody = self.client(refusing(self), dial_patience=0.01).group("g")
         self.failure(lockstep.Unavailable, next, nobody.watch(QUERY))
 
+    def test_it_continues_in_a_group_that_was_created_anew(self):
+        unknown = refusal(problem("unknown_revision", 404, retryable=False))
+        group = self.group(result(50, 1), unknown, result(3, 2), result(4, 3))
+        self.assertEqual(self.results(group.watch(QUERY), 3), [1, 2, 3])
+        self.assertEqual([revision for _, revision, _ in self.asked], [None, "50", None, "3"])
+
     def test_sessions_are_renewed_until_one_is_refused_without_waiting(self):
         expired = refusal(EXPIRED)
         steps = result(5, 1), expired, result(5, 1), expired, result(6, 2), expired, expired

@@ -7,8 +7,8 @@ import { pathOf } from "./options.js";
 import type { Shape } from "./shape.js";
 import { duration, jitter, longestPause, onAbort, sleep } from "./time.js";
 
-/** How long a node holds a request while nothing changes. */
-const wait = 30_000;
+/** How long a node holds a request while nothing changes. Proxies often end a silent one after 30 s. */
+const wait = 25_000;
 /** Nodes refuse a request with more. */
 const maxQueries = 100;
 
@@ -63,7 +63,7 @@ export class Watches {
   readonly #wanted = new Set<Watcher>();
   #polled: Watcher[] = [];
   #polls: AbortController | undefined;
-  /** That of the newest answer. No later request accepts an earlier one. */
+  /** That of the newest answer. No later request accepts an earlier one. It is 0 if the group has lost it. */
   #revision: number | undefined;
 
   constructor(
@@ -105,6 +105,7 @@ export class Watches {
 
   async #poll(path: string, watchers: Watcher[], signal: AbortSignal): Promise<void> {
     for (let renewing = false; !signal.aborted; ) {
+      const least = this.#revision;
       try {
         const { revision, results } = await this.#ask(path, watchers, renewing, signal);
         if (signal.aborted) return;
@@ -116,15 +117,21 @@ export class Watches {
         if (hasCode(error, "unauthenticated") && !renewing) {
           // Even a new session may expire while it waits. Only a request that doesn't wait shows a final refusal.
           renewing = true;
+        } else if (hasCode(error, "unknown_revision") && least) {
+          this.#revision = 0; // the group was created anew, and may never reach it
+        } else if (error instanceof LockstepError && [400, 413].includes(error.status ?? 0) && watchers.length > 1) {
+          // The queries are too large together, or one spoils the body for all. Halving finds out which.
+          const half = watchers.length >> 1;
+          for (const part of [watchers.slice(0, half), watchers.slice(half)]) void this.#poll(path, part, signal);
+          return;
         } else if (error instanceof LockstepError && error.retryable) {
           // A result outlasts an outage. Those who have none must learn why, because the addresses may be wrong.
           const waiting = watchers.filter(({ snapshot }) => snapshot.ended || !(snapshot.result ?? snapshot.error));
           fail(waiting, { error });
           await sleep(Math.max(jitter(longestPause), error.retryAfter), signal);
         } else {
-          if (hasCode(error, "unknown_revision")) this.#revision = undefined;
           for (const watcher of watchers) this.#wanted.delete(watcher);
-          this.#polled = this.#polled.filter((one) => !watchers.includes(one));
+          this.#restart(path); // the others may fit into fewer polls now
           return fail(watchers, { error: error as Error, ended: true });
         }
       }
@@ -141,7 +148,7 @@ export class Watches {
     const call = {
       method: "POST",
       path,
-      query: { timeout: duration(wait), min_revision: this.#revision },
+      query: { timeout: duration(wait), min_revision: this.#revision || undefined },
       body: `{"queries":[${items.join()}]}`,
       wait,
       resumed: this.#revision !== undefined,

@@ -52,7 +52,7 @@ test("watches share a poll, which restarts when one comes or goes", async (t) =>
   const [a, b] = [record(group, "a"), record(group, "b", { signal: stopping.signal })];
   record(group, "never", { signal: AbortSignal.abort() });
   let request = await next();
-  assert.deepEqual([summary(request), request.query], ["a: b:", { timeout: "30s" }]);
+  assert.deepEqual([summary(request), request.query], ["a: b:", { timeout: "25s" }]);
   request.answer(5, item(1), item(2));
   (await next()).answer(6, same(1), same(2));
   (await next()).answer(7, same(1), item(3));
@@ -77,6 +77,31 @@ test("too many watches for one poll are split", async (t) => {
   assert.deepEqual(requests.map(({ queries }) => queries.length).sort(), [1, 100]);
   for (const { answer, queries } of requests) answer(1, ...queries.map(({ query }) => item(query.procedure)));
   await eventually("all results", () => all.every(({ seen }, n) => seen[0] === `${n}`));
+});
+
+test("a poll that is refused for its body is halved, until only the culprit ends", async (t) => {
+  const { group, next } = await scripted(t);
+  const [a, bad, c] = ["a", "bad", "c"].map((name) => record(group, name));
+  const pair = async () => [await next(), await next()].sort((x, y) => summary(x).localeCompare(summary(y)));
+  (await next()).refuse("too_large", 413);
+  (await pair())[1].refuse("malformed", 400);
+  (await pair())[0].refuse("malformed", 400);
+  const request = await next();
+  assert.equal(summary(request), "a: c:");
+  request.answer(1, item(1), item(2));
+  await next();
+  assert.deepEqual([a.seen, bad.seen, c.seen], [[1], ["malformed ended"], [2]]);
+});
+
+test("a watch continues in a group that was created anew", async (t) => {
+  const { group, next } = await scripted(t);
+  const { seen } = record(group, "a");
+  (await next()).answer(50, item(1));
+  (await next()).refuse("unknown_revision", 404);
+  const request = await next();
+  assert.equal(request.query.min_revision, undefined);
+  request.answer(3, item(2));
+  assert.deepEqual([(await next()).query.min_revision, seen], ["3", [1, 2]]);
 });
 
 test("a store keeps its snapshot, and polls only while it has subscribers", async (t) => {

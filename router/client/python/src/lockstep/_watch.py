@@ -18,7 +18,8 @@ from ._values import encode
 T = TypeVar("T")
 OnError = Callable[[LockstepError], object]
 
-_WAIT = 30  # how many seconds a node holds a request while nothing changes
+# How long a node holds a request while nothing changes. Proxies often end a silent one after 30 s.
+_WAIT = 25
 
 
 async def watch(
@@ -80,8 +81,11 @@ class _Poll:
                     # a request without a hash, which doesn't wait, shows a final refusal.
                     renewing = True
                     continue
+                if failure.code == "unknown_revision" and self._revision:
+                    self._revision = None  # the group was created anew, and may never reach it
+                    continue
                 # If the watch has never begun, the addresses may be wrong.
-                if self._revision is None or not failure.retryable:
+                if self._hash is None or not failure.retryable:
                     raise
                 advice = failure.retry_after if isinstance(failure, Problem) else 0
                 await self._core.runtime.sleep(max(jitter(LONGEST_PAUSE), advice))
@@ -95,7 +99,7 @@ class _Poll:
         query = {"timeout": f"{_WAIT}s", "min_revision": self._revision}
         body = encode({"queries": [{**self._query, "hash": known} if known else self._query]})
         request = Request("POST", self._path, query, body, wait=_WAIT, needs="results")
-        request.resumed = self._revision is not None
+        request.resumed = self._hash is not None
         response = await self._core.send(request, self._core.deadline(None, _WAIT))
         self.server, self._revision = response.server, response.json["revision"]
         item: Document = response.json["results"][0]
