@@ -61,6 +61,9 @@ func (p *writer) each(depth int) doc {
 		b["into"] = into
 	}
 	p.paths = p.paths[:before]
+	if into != "" && (collected == "double" || collected == "uint") { // the sum of an empty list needs a type, and the model infers none for into
+		into += ".map(collected, " + collected + "(collected))"
+	}
 	if into != "" {
 		p.paths = append(p.paths, path{src: into, kind: "[" + collected + "]", loose: true})
 	}
