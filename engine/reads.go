@@ -144,6 +144,8 @@ func (it *recordingIter) Close() error {
 	}
 	it.atEntry = false
 	it.reads.open = slices.DeleteFunc(it.reads.open, func(other *recordingIter) bool { return other == it })
-	it.reads.add(it.low, it.high)
+	if it.up || it.down { // a cursor opens one only to see what it can do
+		it.reads.add(it.low, it.high)
+	}
 	return it.Iterator.Close()
 }

@@ -142,7 +142,11 @@ func (w *watcher) serve() *api.Problem {
 	if w.changed {
 		// Without this rest, the client of a result that always changes would ask as fast as it can.
 		if w.isRepeated() {
-			w.pause(earlier(w.rested, time.Now().Add(watchRound)), nil)
+			rested := time.Now().Add(watchRound)
+			if w.Text("min_revision") != strconv.FormatUint(w.revision, 10) { // otherwise no write has changed it
+				rested = earlier(w.rested, rested)
+			}
+			w.pause(rested, nil)
 		}
 		return w.grant.check()
 	}
@@ -172,13 +176,19 @@ func (w *watcher) serve() *api.Problem {
 	}
 }
 
-// catchUp waits until the replica has min_revision, or else everything that was acknowledged.
+// catchUp waits until the replica has min_revision. For a new query it needs everything that was acknowledged.
 func (w *watcher) catchUp() *api.Problem {
 	revision, err := strconv.ParseUint(w.Text("min_revision"), 10, 64)
 	if err != nil { // it is absent
 		return w.CatchUp()
 	}
-	return w.srv.reachRevision(w.local, revision, w.srv.patience(w.Deadline))
+	if p := w.srv.reachRevision(w.local, revision, w.srv.patience(w.Deadline)); p != nil {
+		return p
+	}
+	if !w.isRepeated() {
+		return w.CatchUp()
+	}
+	return w.confirm() // a result that always changes would never wait
 }
 
 // isRepeated reports whether the client has results for all its queries.
@@ -363,6 +373,7 @@ func (w *watcher) compare(v View) (changed bool, p *api.Problem) {
 // evaluate lets the handler of /query or /sql answer a query. The body is valid until the next call.
 func (w *watcher) evaluate(q liveQuery, v View) (body []byte, p *api.Problem) {
 	rq := *w.Request
+	rq.Start = time.Now()
 	if q.SQL != nil {
 		rq.body = &buffer{q.SQL}
 		p, _ = (&sqlRequest{srv: w.srv, rq: &rq, deadline: w.Deadline, ctx: w.ctx}).answer(&rq, w.local, v)

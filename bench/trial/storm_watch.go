@@ -176,7 +176,7 @@ func (t *watchTrial) note(got, want liveResult, last *liveResult, err error) err
 }
 
 func (t *watchTrial) check() check.Results {
-	if t.absent {
+	if t.absent && t.compared == 0 {
 		return nil
 	}
 	if t.compared == 0 {

@@ -21,6 +21,8 @@ const (
 	watchIdle = time.Second
 	// maxStemBytes limits the look-ups for each written key: there is one for each length of a stem.
 	maxStemBytes = 64
+	// keptCommits limits the memory while a query runs. One that outlasts so many commits runs again.
+	keptCommits = 256
 )
 
 // watches finds the watches that a commit touches. The commit only lists its keys, and only while
@@ -34,6 +36,7 @@ type watches struct {
 
 	mu          sync.Mutex
 	dispatching bool
+	oldest      *written              // from which Arm can follow the list
 	byStem      map[string][]*Watch   // a stem is what all keys of a range begin with
 	stems       [maxStemBytes + 1]int // how many there are of each length
 }
@@ -101,7 +104,7 @@ func (b *watchedBatch) Commit() error {
 type Watch struct {
 	of       *Partition
 	compiled *program.Compiled
-	since    *written // the last commit that the view certainly has; nil once the watch is armed
+	since    uint64 // the number of the last commit that the view certainly has
 	touched  chan struct{}
 
 	clock       bool
@@ -121,10 +124,11 @@ func (p *Partition) Watch() *Watch {
 	}
 	ws.mu.Lock()
 	defer ws.mu.Unlock()
-	w := &Watch{of: p, compiled: p.Compiled(), since: ws.last.Load(), touched: make(chan struct{}, 1)}
+	w := &Watch{of: p, compiled: p.Compiled(), since: ws.last.Load().number, touched: make(chan struct{}, 1)}
 	if !ws.dispatching {
-		ws.dispatching = true
-		go p.dispatch(w.since)
+		ws.dispatching, ws.oldest = true, ws.last.Load()
+		w.since = ws.oldest.number
+		go p.dispatch(ws.oldest)
 	}
 	return w
 }
@@ -145,14 +149,18 @@ func (w *Watch) Arm(reads *engine.Reads) <-chan struct{} {
 		ws.byStem[stem] = append(ws.byStem[stem], w)
 		ws.stems[len(stem)]++
 	}
-	last := ws.last.Load()
+	c, last := ws.oldest, ws.last.Load()
 	w.checked = last.number
 	ws.mu.Unlock()
-	for c := w.since; c != last; { // the dispatcher may have passed these
-		c = c.next.Load()
-		w.check(c)
+	if c == nil || c.number > w.since {
+		w.touch()
+		return w.touched
 	}
-	w.since = nil
+	for c != last { // the dispatcher may have passed these
+		if c = c.next.Load(); c.number > w.since {
+			w.check(c)
+		}
+	}
 	return w.touched
 }
 
@@ -171,10 +179,14 @@ func (w *Watch) check(c *written) {
 		at, _ := slices.BinarySearch(c.keys, r.low)
 		return at < len(c.keys) && c.keys[at] < r.high
 	}) {
-		select {
-		case w.touched <- struct{}{}:
-		default:
-		}
+		w.touch()
+	}
+}
+
+func (w *Watch) touch() {
+	select {
+	case w.touched <- struct{}{}:
+	default:
 	}
 }
 
@@ -224,7 +236,9 @@ func (p *Partition) dispatch(c *written) {
 func (ws *watches) continues(serves bool) bool {
 	ws.mu.Lock()
 	defer ws.mu.Unlock()
-	ws.dispatching = serves && ws.open.Load() > 0
+	if ws.dispatching = serves && ws.open.Load() > 0; !ws.dispatching {
+		ws.oldest = nil
+	}
 	return ws.dispatching
 }
 
@@ -232,6 +246,9 @@ func (ws *watches) continues(serves bool) bool {
 func (ws *watches) wake(c *written) {
 	ws.mu.Lock()
 	defer ws.mu.Unlock()
+	for c.number-ws.oldest.number > keptCommits {
+		ws.oldest = ws.oldest.next.Load()
+	}
 	for length, count := range ws.stems {
 		stem := ""
 		for i := 0; count > 0 && i < len(c.keys); i++ {

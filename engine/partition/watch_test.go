@@ -96,6 +96,41 @@ func TestAWriteWakesOnlyTheWatchesThatReadIt(t *testing.T) {
 	}
 }
 
+// After a few rows, a cursor of SQL opens an iterator over the whole table, and may never move it.
+func TestACursorDependsOnlyOnTheRowsThatItFinds(t *testing.T) {
+	l := newWatchedTimeline(t)
+	w, v := l.Watch(), l.view()
+	defer w.Close()
+	defer v.Close()
+	var reads engine.Reads
+	v.Record(&reads)
+	c := v.Cursor(v.Compiled().Table("t"), nil, nil, func() error { return nil })
+	for id := int64(10); id <= 50; id += 10 {
+		l.check(c.Start(&engine.Range{Equal: []value.Value{value.OfInt(id)}}, false))
+	}
+	l.check(c.Close())
+	w.Arm(&reads)
+	l.transact(put(60, 0, 0))
+	if l.dispatched(); len(w.touched) > 0 {
+		t.Error("another row wakes it")
+	}
+}
+
+func TestAQueryThatOutlastsTheKeptCommitsRunsAgain(t *testing.T) {
+	l := newWatchedTimeline(t)
+	w, _ := l.watch(scan(`"limit": 1`), func() {
+		for i := range keptCommits + 1 {
+			l.transact(put(60, i, 0))
+			l.check(l.Settle())
+		}
+		l.dispatched()
+	})
+	defer w.Close()
+	if len(w.touched) == 0 {
+		t.Error("it waits, although nobody knows what the first commits wrote")
+	}
+}
+
 // The table is large enough that some queries have too many ranges to keep.
 func TestNoChangedResultIsMissed(t *testing.T) {
 	t.Parallel()

@@ -55,7 +55,7 @@ import { identified, type Line, type StreamOptions, stream } from "./stream.js";
 import { described, sendDescribed } from "./text-types.js";
 import { duration } from "./time.js";
 import { Topic, type TopicInfo } from "./topic.js";
-import { type LiveOptions, type LiveQuery, Watches, type WatchOptions, watch } from "./watch.js";
+import { type LiveOptions, type LiveQuery, type WatchOptions, watch, watchesOf } from "./watch.js";
 
 interface ShapedParams {
   /** Says which params are doubles. Other numbers between 2^53 and 2^64 are refused, because they may be rounded ints. */
@@ -85,7 +85,6 @@ export class Group {
   readonly files: Files;
   readonly #cluster: Cluster;
   readonly #columns: Columns;
-  #watches: Watches | undefined;
   #knownRoutes: Record<"transactions" | "batch" | "query" | "tables", string> | undefined;
 
   constructor(cluster: Cluster, name: string) {
@@ -266,7 +265,7 @@ export class Group {
 
   /**
    * Calls onResult with the result of a query or of { sql, params }, and again whenever that changes. It continues
-   * through failovers. The returned function stops it. All watches of this object share one request.
+   * through failovers. The returned function stops it. All watches of a client and group share one request.
    */
   watch<T = Record<string, unknown>>(
     query: SqlQuery,
@@ -295,15 +294,15 @@ export class Group {
         `the query must be an object such as { procedure, params } or { sql, params }, not ${kindOf(query)}`,
       );
     }
-    this.#watches ??= new Watches(this.#cluster, this.name);
+    const watches = watchesOf(this.#cluster, this.name);
     if ("sql" in query) {
       check(options, more, "arrays");
       const document = { ...query, text_types: textTypes(query.params) };
-      return this.#watches.live("sql", document, (answer) => sqlResult(answer, options));
+      return watches.live("sql", document, (answer) => sqlResult(answer, options));
     }
     check(options, more, "shape", "paramShape");
     const decode = (answer: QueryResult) => ({ ...answer, result: shaped(options.shape, answer.result) });
-    return this.#watches.live("query", described(encoded(query, options)).document, decode);
+    return watches.live("query", described(encoded(query, options)).document, decode);
   }
 
   /** Follows the change feed. If a server fails, another one continues, so no event is missed or repeated. */

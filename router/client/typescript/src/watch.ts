@@ -58,7 +58,17 @@ interface Item {
   problem?: Record<string, unknown>;
 }
 
-/** Carries all live queries of a group object in one long poll, or in several if they are too many. */
+const shared = new WeakMap<Cluster, Map<string, Watches>>();
+
+/** All group objects of a client share their polls, because a browser has only six connections to a node. */
+export function watchesOf(cluster: Cluster, group: string): Watches {
+  const groups = shared.get(cluster) ?? new Map<string, Watches>();
+  const watches = groups.get(group) ?? new Watches(cluster, group);
+  shared.set(cluster, groups.set(group, watches));
+  return watches;
+}
+
+/** Carries all live queries of a group in one long poll, or in several if they are too many. */
 export class Watches {
   readonly #wanted = new Set<Watcher>();
   #polled: Watcher[] = [];
@@ -119,15 +129,15 @@ export class Watches {
           renewing = true;
         } else if (hasCode(error, "unknown_revision") && least) {
           this.#revision = 0; // the group was created anew, and may never reach it
-        } else if (error instanceof LockstepError && [400, 413].includes(error.status ?? 0) && watchers.length > 1) {
-          // The queries are too large together, or one spoils the body for all. Halving finds out which.
+        } else if (isOfAQuery(error) && watchers.length > 1) {
+          // The queries are too large together, or one spoils the request for all. Halving finds out which.
           const half = watchers.length >> 1;
           for (const part of [watchers.slice(0, half), watchers.slice(half)]) void this.#poll(path, part, signal);
           return;
         } else if (error instanceof LockstepError && error.retryable) {
           // A result outlasts an outage. Those who have none must learn why, because the addresses may be wrong.
           const waiting = watchers.filter(({ snapshot }) => snapshot.ended || !(snapshot.result ?? snapshot.error));
-          fail(waiting, { error });
+          fail(isOfAQuery(error) ? watchers : waiting, { error });
           await sleep(Math.max(jitter(longestPause), error.retryAfter), signal);
         } else {
           for (const watcher of watchers) this.#wanted.delete(watcher);
@@ -173,6 +183,12 @@ export class Watches {
     }
     return true;
   }
+}
+
+/** Reports whether a query may have caused the failure of a whole request. */
+function isOfAQuery(error: unknown): boolean {
+  if (!(error instanceof LockstepError) || !error.status) return false;
+  return [400, 413].includes(error.status) || error.code === "deadline_exceeded";
 }
 
 function fail(watchers: Watcher[], snapshot: Snapshot<never>): void {

@@ -22,7 +22,19 @@ OnError = Callable[[LockstepError], object]
 _WAIT = 25
 
 
-async def watch(
+def watch(
+    core: Core,
+    path: str,
+    query: Document,
+    decode: Callable[[Document], T],
+    stop: Stop | None,
+    on_error: OnError | None,
+) -> AsyncGenerator[T, None]:
+    # The program may change its objects before it asks for the first result.
+    return _results(core, path, json.loads(encode(query)), decode, stop, on_error)
+
+
+async def _results(
     core: Core,
     path: str,
     query: Document,
@@ -64,7 +76,7 @@ class _Poll:
     def __init__(self, core: Core, path: str, query: Document) -> None:
         self._core = core
         self._path = path
-        self._query = json.loads(encode(query))  # the program may change its objects meanwhile
+        self._query = query
         self._revision: int | None = None
         self._hash: str | None = None
         self.server = ""
