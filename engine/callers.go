@@ -13,6 +13,7 @@ import (
 	"lockstep/engine/lang"
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
+	"lockstep/engine/schema"
 	"lockstep/engine/value"
 )
 
@@ -114,12 +115,12 @@ func (c *callers) askerOf(it *entry.Item, nowMillis int64) asker {
 // value returns the caller as expressions see it.
 func (a asker) value() value.Value {
 	if a.judge == nil {
-		return program.Caller(strings.Clone(a.Name), nil)
+		return a.Value(nil)
 	}
 	return a.judge.Caller(a.Who)
 }
 
-func (a *asker) admit(prog *program.Program, params value.Value, meter *lang.Meter) (*access.Pass, *program.Abort) {
+func (a *asker) admit(prog *program.Program, params value.Value, meter *lang.Meter, lookups *access.Lookups) (*access.Pass, *program.Abort) {
 	if a.within != nil {
 		if a.within.Procedure == "" {
 			return a.judge.AdmitPrivate(a.Who), nil
@@ -130,7 +131,7 @@ func (a *asker) admit(prog *program.Program, params value.Value, meter *lang.Met
 			return nil, abort
 		}
 	}
-	return a.judge.Admit(&access.Request{Who: a.Who, NowMillis: a.nowMillis, Program: prog, Inline: prog.Name == "", Params: params, Meter: meter})
+	return a.judge.Admit(&access.Request{Who: a.Who, NowMillis: a.nowMillis, Program: prog, Inline: prog.Name == "", Params: params, Meter: meter, Lookups: lookups})
 }
 
 // askerOfCall returns the sender of a delayed call. Its rights don't expire.
@@ -161,13 +162,17 @@ func (e *executor) runAs(by asker, it *entry.Item, prog *program.Program) (value
 	}
 	rows := program.State(e)
 	if by.judge != nil {
-		pass, abort := by.admit(prog, e.frame.Slots[0], &e.meter)
-		if abort != nil {
-			return value.Value{}, abort, nil
+		e.lookups.Rows = e
+		pass, abort := by.admit(prog, e.frame.Slots[0], &e.meter, &e.lookups)
+		if err := e.lookups.Err(); abort != nil || err != nil {
+			return value.Value{}, abort, err
 		}
 		rows = pass.Over(e)
 	}
 	result, abort, err := e.run(it, prog, rows)
+	if failed := e.lookups.Err(); failed != nil {
+		return value.Value{}, nil, failed
+	}
 	if refused := access.Denied(err); refused != nil {
 		return value.Value{}, refused, nil
 	}
@@ -177,6 +182,15 @@ func (e *executor) runAs(by asker, it *entry.Item, prog *program.Program) (value
 		})
 	}
 	return result, abort, err
+}
+
+// Lookup implements access.Rows. It neither meets nor leaves a mark, so no prepared part keeps a membership from ending.
+func (e *executor) Lookup(t *schema.Table, key []byte) (value.Value, error) {
+	s, err := e.rows.Row(t, key)
+	if err != nil || e.expired(t, s.Row) {
+		return value.Value{}, err
+	}
+	return s.Row, nil
 }
 
 // Enter returns the state of a procedure that a caller's own steps call.

@@ -30,6 +30,7 @@ type Draft struct {
 	DraftOptions
 	base, view *View
 	reads      readSet
+	lookedUp   readSet
 	changes    changedKeys
 	window     *window // nil unless it is a batch
 
@@ -94,6 +95,9 @@ func (d *Draft) Use(t *schema.Table, filtered bool) {
 	d.place(t)
 	d.ev.Filtered = d.ev.Filtered || filtered
 }
+
+// LookedUp notes a row of the snapshot on which the caller's rights depend. The log certifies it like any other read.
+func (d *Draft) LookedUp(t *schema.Table, key []byte) { d.lookedUp.add(t, key, nil) }
 
 func (d *Draft) place(t *schema.Table) int {
 	at := slices.IndexFunc(d.ev.Tables, func(used *program.SQLTable) bool { return used.Table == t })
@@ -315,6 +319,14 @@ func (d *Draft) Typed(failed error) (program.Typed, error) {
 			}
 		}
 		ev.Statements = append(ev.Statements, s.Statement)
+	}
+	for _, looked := range d.lookedUp {
+		if used := len(ev.Tables); d.place(looked.table) == used {
+			ev.Tables[used].LookedUp = true
+		}
+		for _, r := range looked.ranges {
+			d.reads.add(looked.table, r.low, nil)
+		}
 	}
 	err := d.certify()
 	return ev.Typed(), err

@@ -46,7 +46,7 @@ func (v *View) DryRun(t *program.Typed, o DryRunOptions) (*DryRun, error) {
 		return d, nil
 	}
 	if o.Trace {
-		m.journal = &program.Journal{OnlyInline: !o.ReadsSchema}
+		m.journal = &program.Journal{OnlyInline: !o.ReadsSchema && !by.User().Inspected}
 		m.trace = func(*program.Trace) { d.Trace, d.Omitted.Trace = m.journal.Steps, m.journal.Omitted }
 	}
 	m.tick(o.TimeMillis)
@@ -79,7 +79,7 @@ func (v *View) SchemaHeld() (string, error) {
 
 // withhold removes the messages and delayed calls that the caller couldn't read after a commit.
 func (d *DryRun) withhold(by asker, c *program.Compiled) {
-	if by.judge == nil || by.judge.SeesAll(by.Who, by.nowMillis, "") {
+	if by.judge == nil || by.User().Inspected || by.judge.SeesAll(by.Who, by.nowMillis, "") {
 		return
 	}
 	all := len(d.Messages)
@@ -117,12 +117,12 @@ func (v *View) scratchMachine(judge *access.Judge) (*Machine, error) {
 }
 
 // mayTry checks the rights for a dry run. It shows rows and leaves no trace, so the caller must be able
-// to read all that the program can reach.
+// to read all that the program can reach. An admin who inspects a user may.
 func (a asker) mayTry(prog *program.Program, params value.Value) *program.Abort {
 	if a.judge == nil {
 		return nil
 	}
-	if _, abort := a.admit(prog, params, &lang.Meter{Limit: program.CostLimit}); abort != nil {
+	if _, abort := a.admit(prog, params, &lang.Meter{Limit: program.CostLimit}, new(access.Lookups)); abort != nil || a.User().Inspected {
 		return abort
 	}
 	switch step, table := a.judge.Unread(a.Who, a.nowMillis, prog); table {

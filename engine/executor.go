@@ -28,6 +28,7 @@ type executor struct {
 	journal  *program.Journal // for the trace of a dry run
 	parts    partState
 	asker    asker // of the present program, if it uses timers
+	lookups  access.Lookups
 	senders  access.Senders
 	arrivals Arrivals
 

@@ -155,7 +155,7 @@ func (e *executor) mayDelay(c *program.Call) *program.Abort {
 		return &program.Abort{Code: access.Code, Message: "the delayed call with this id no longer fits the schema; an operator can forget it"}
 	}
 	return by.judge.AdmitDelayed(&access.Request{
-		Who: by.Who, NowMillis: by.nowMillis, Program: prog, Inline: by.inline && !access.SentBy(c.Sender, by.Who), Params: params, Meter: &e.meter,
+		Who: by.Who, NowMillis: by.nowMillis, Program: prog, Inline: by.inline && !access.SentBy(c.Sender, by.Who), Params: params, Meter: &e.meter, Lookups: &e.lookups,
 	})
 }
 
@@ -203,6 +203,9 @@ func (e *executor) replaceCall(id string, c *program.Call) (found bool, abort *p
 			return &program.Abort{Code: program.CodeConflict, Message: "this id belongs to a row that a schedule has set aside; use another id"}
 		}
 		if found = old != nil; found && e.asker.inline {
+			if by := &e.asker; by.judge != nil && access.OwnersDiffer(old.Sender, by.Who) && !by.judge.Free(by.Who, by.nowMillis) {
+				return &program.Abort{Code: access.Code, Message: "the delayed call with this id belongs to somebody else; use another id, or put the step into a procedure"}
+			}
 			if refused := e.mayDelay(&old.Call); refused != nil {
 				return refused
 			}

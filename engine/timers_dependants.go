@@ -128,7 +128,7 @@ func callRefusal(s *access.Senders, c *program.Compiled, call *timer.Delayed) (*
 	if err != nil {
 		return nil, err
 	}
-	_, abort = by.admit(prog, params, &lang.Meter{Limit: program.CostLimit})
+	_, abort = by.admit(prog, params, &lang.Meter{Limit: program.CostLimit}, new(access.Lookups))
 	return abort, nil
 }
 

@@ -139,7 +139,12 @@ func (v *View) Get(t *schema.Table, key []value.Value) (value.Value, error) {
 	if len(v.key) > keyspace.MaxRowKey {
 		return value.Value{}, nil
 	}
-	row, _, err := keyspace.ReadRow(forRows(v.reader), t, v.key, &v.buf)
+	return v.Lookup(t, v.key)
+}
+
+// Lookup is Get for a stored key.
+func (v *View) Lookup(t *schema.Table, key []byte) (value.Value, error) {
+	row, _, err := keyspace.ReadRow(forRows(v.reader), t, key, &v.buf)
 	if expired, err := v.expired(t, row); expired {
 		return value.Value{}, err
 	}

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"lockstep/engine/access"
 	"lockstep/engine/outcome"
 	"lockstep/router/across/document"
 	"lockstep/router/api"
@@ -41,7 +42,7 @@ type AuditLog interface {
 // other administrative changes do if the caller is known.
 func (s *Server) audited(rq *Request) bool {
 	exempt := rq.reads() || rq.method.Needs == AnyCaller && !(rq.has(forOthers) && rq.HTTP.QueryArgs().Has("owner"))
-	if rq.Forwarded || exempt && !rq.has(Audit) {
+	if rq.Forwarded || exempt && !rq.has(Audit) && !rq.inspects() {
 		return false
 	}
 	return rq.has(ChangesRights) || s.cfg.Callers.Directory().On
@@ -49,8 +50,11 @@ func (s *Server) audited(rq *Request) bool {
 
 func (rq *Request) action(name, target string) api.Action {
 	who := rq.Caller.Who()
+	if rq.inspects() { // the caller's name may have only a hash of it
+		target = strings.TrimSpace(target + " as " + who.User().Name + " " + who.User().Claims)
+	}
 	return api.Action{
-		Time: rq.Start.UTC(), Caller: who.Name, Token: who.Token, From: rq.HTTP.RemoteIP().String(),
+		Time: rq.Start.UTC(), Caller: who.Name, Token: who.WithoutUser(), From: rq.HTTP.RemoteIP().String(),
 		Action: name, Group: rq.Group, Target: target, Request: string(rq.HTTP.Response.Header.Peek(headerRequestID)),
 	}
 }
@@ -67,8 +71,8 @@ func (s *Server) record(rq *Request, do func(*Request) *api.Problem) *api.Proble
 // recordAudited is apart from record, because its 5 KiB of stack would stay with every waiting request.
 func (s *Server) recordAudited(rq *Request, do func(*Request) *api.Problem) *api.Problem {
 	a := rq.action(strings.ToLower(string(rq.HTTP.Method()))+" "+rq.route.Name, cmp.Or(rq.Arg, rq.route.Target))
-	limited := (rq.method.Needs == AnyCaller || rq.method.Needs == MayWork) && rq.Require(callers.Operate, rq.Group) != nil
-	begun := !limited || s.refusals.take(a.Caller, rq.Start)
+	limited := (rq.method.Needs == AnyCaller || rq.method.Needs == MayWork) && rq.Require(callers.Operate, rq.Group) != nil && !rq.inspects()
+	begun := !limited || s.refusals.take(access.TokenName(a.Caller), rq.Start)
 	middle := rq.isMiddlePart()
 	if begun && !middle {
 		s.beginRecord(rq, &a)
@@ -91,7 +95,7 @@ func (s *Server) recordAudited(rq *Request, do func(*Request) *api.Problem) *api
 		s.log.Warn("a caller has too many refusals for the audit log", "action", a.Action, "group", a.Group, "target", a.Target, "caller", a.Caller, "from", a.From, "request", a.Request, "status", a.Status, "detail", a.Detail)
 		return p
 	case limited && begun && !refused:
-		s.refusals.giveBack(a.Caller)
+		s.refusals.giveBack(access.TokenName(a.Caller))
 	}
 	s.cfg.Audit.End(a)
 	return p
@@ -99,7 +103,7 @@ func (s *Server) recordAudited(rq *Request, do func(*Request) *api.Problem) *api
 
 // recordBatch records a batch of a run or an import that may have changed rows. It doesn't block.
 func (c *call) recordBatch(answer *order.Answer) {
-	a := api.Action{Caller: c.who.Name, Token: c.who.Token, Action: c.audited.Action, Group: c.group.name, Target: c.audited.Target, Status: 200}
+	a := api.Action{Caller: c.who.Name, Token: c.who.WithoutUser(), Action: c.audited.Action, Group: c.group.name, Target: c.audited.Target, Status: 200}
 	if answer.Err != nil {
 		p := ProblemOf(answer.Err)
 		if a.Status = p.Status(); p.NotApplied() {

@@ -1,6 +1,7 @@
 package router
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
 	"sync"
@@ -33,6 +34,11 @@ func (s *Server) enter(rq *Request) *api.Problem {
 
 // overLimit returns the problem for a caller that must slow down.
 func (s *Server) overLimit(t *callers.Token, over callers.Over) *api.Problem {
+	if over.OfUser {
+		s.metrics.limited.add(t.Name, over.Limit)
+		return &api.Problem{Code: "overloaded", Limit: over.Limit, Caller: t.Who().Name, RetryAfter: over.Wait,
+			Detail: "this user has reached the " + over.Limit + " that its session allows at each node: slow down, or ask the application for a session with higher limits"}
+	}
 	why := ""
 	switch over.Limit {
 	case callers.LimitRate:
@@ -109,8 +115,8 @@ func (st *stream) pace(lines int) {
 
 // lineLimit returns how many lines the caller may have in flight, up to most.
 func (st *stream) lineLimit(most int) int {
-	if t := st.rq.Caller; t != nil && t.Concurrency > 0 {
-		return min(most, t.Concurrency)
+	if t := st.rq.Caller; t != nil {
+		return min(most, cmp.Or(t.Concurrency, most), cmp.Or(t.Session.User.Concurrency, most))
 	}
 	return most
 }

@@ -288,8 +288,14 @@ func (s *Server) issueSession(rq *Request) *api.Problem {
 	return rq.Reply(session, err)
 }
 
+// inspects reports whether an admin makes the request as a user.
+func (rq *Request) inspects() bool { return rq.Caller != nil && rq.Caller.Session.User.Inspected }
+
 // checkSession keeps a session from creating credentials, or turning them off: either would outlast it.
 func (rq *Request) checkSession() *api.Problem {
+	if rq.inspects() && !rq.reads() && !(rq.has(recalls) && rq.wantsDryRun()) {
+		return &api.Problem{Code: "forbidden", Detail: "a session that inspects a user only reads and makes dry runs: add dry_run=true"}
+	}
 	if !rq.has(NoSession) || rq.Caller == nil || rq.Caller.Session.ExpiresMillis == 0 {
 		return nil
 	}

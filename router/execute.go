@@ -155,6 +155,9 @@ func (x *execution) evaluate(f *localGroup, v View, id entry.ID, preview bool) (
 		o.Access = rules.AccessPrint()
 	}
 	d = v.Unguarded().Draft(o)
+	if rights, ok := v.(interface{ CertifyLookups(*engine.Draft) }); ok {
+		rights.CertifyLookups(d)
+	}
 	done, err = x.srv.sqlPool.Evaluate(d, x.tx, sql.Options{Group: f.name, Now: now, MaxRows: uint64(x.srv.cfg.SQLMaxRows), Poll: st.poll, Access: st.access}, preview)
 	st.spend(max(done.Cost, st.spent) + rowCost)
 	x.took, x.heavy = time.Since(began), st.heavy

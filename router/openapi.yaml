@@ -2678,14 +2678,23 @@ components:
       properties:
         role: {type: string, description: 'Limits the session to this role; by default it has all rights of the caller'}
         expires: {type: string, description: 'Lifetime; 10m by default, at most 12h'}
+        user: {type: string, description: 'Whom it stands for, in up to 256 bytes, unique across tenants. It needs `role`. Roles and procedures see it as `caller.user`'}
+        claims: {type: object, additionalProperties: true, description: 'Up to 1 KiB about the user, without nulls and empty texts: `caller.claims`'}
+        limits: {$ref: '#/components/schemas/UserLimits'}
+        inspect: {type: boolean, description: 'For admins: it only reads and makes dry runs as the user, and each request is audited'}
+    UserLimits:
+      type: object
+      description: Limits of the user at each node, on top of those of the token. 0 means none.
+      properties: {rate: {type: integer, format: int64}, concurrency: {type: integer, format: int64}, cost: {type: integer, format: int64}}
     Session:
       type: object
       required: [token, caller, expires]
       properties:
         token: {type: string}
-        caller: {type: string}
+        caller: {type: string, description: 'The owner of its ids: the name of the token, and for a user also a colon and that name or a hash'}
         role: {type: string}
         expires: {type: string, format: date-time}
+        user: {type: string}
     CallersResult:
       type: object
       required: [status]
@@ -2707,6 +2716,13 @@ components:
         consume: {type: array, items: {$ref: '#/components/schemas/Rule'}}
         functions: {type: array, items: {type: string}, description: 'The functions of the schema that their own steps may evaluate. Before format 8, they may evaluate all'}
         files: {$ref: '#/components/schemas/FileRules'}
+        users: {type: boolean, description: Its holders may issue sessions with this role that name a user}
+        holds: {type: boolean, description: Users with this role may hold rows}
+        lookups: {type: object, additionalProperties: {$ref: '#/components/schemas/Lookup'}, description: Rows that its conditions can use by these names}
+    Lookup:
+      type: object
+      required: [table, key]
+      properties: {table: {type: string}, key: {type: array, items: {type: string}, description: Expressions}}
     FileRules:
       type: object
       description: 'The beginnings of paths, such as invoices/, or * for all files.'

@@ -190,7 +190,7 @@ func TestFieldsOfDocumentsAreDescribed(t *testing.T) {
 		"QueryDocument": "body params procedure return steps text_types types",
 		"Transaction":   "body hold id import over params parts procedure return steps text_types types",
 		"Part":          "as barrier body group params procedure return steps types with",
-		"Role":          "append call consume emit files functions group read role write",
+		"Role":          "append call consume emit files functions group holds lookups read role users write",
 	} {
 		if got := strings.Join(slices.Sorted(maps.Keys(schemas[name].Value.Properties)), " "); got != want {
 			t.Errorf("%s has the fields %s, and openapi.yaml describes %s", name, want, got)

@@ -113,6 +113,9 @@ func (st *statement) checkRights() error {
 			return &api.Problem{Code: "forbidden", Detail: "the caller's roles changed while the statement read " + table + ": run it again"}
 		}
 	}
+	if v, ok := st.view.(interface{ CheckLookups(later View) error }); ok {
+		return v.CheckLookups(now)
+	}
 	return nil
 }
 

@@ -109,7 +109,7 @@ func TestWhatIsWrongWithARole(t *testing.T) {
 		"call: [a]":              `the field "role" is missing`,
 		"role: admin\ncall: [a]": "role (line 1): admin is built in; choose another name",
 		"role: r":                "the role allows nothing: say what its holders may call, read, write, emit, append or consume, or which files they may use",
-		"role: r\ncalls: [a]":    `calls (line 2): unknown field "calls"; known here: role, group, call, read, write, emit, files, functions, append, consume`,
+		"role: r\ncalls: [a]":    `calls (line 2): unknown field "calls"; known here: role, group, call, read, write, emit, files, functions, users, holds, lookups, append, consume`,
 		"role: r\ncall: [{procedure: '*', when: 'true'}]": "call[0] (line 2): a condition is for one procedure, for each has its own fields: name it",
 		"role: r\nread: [{table: a, rows: {b: x}}]":       `read[0].rows (line 2): unknown field "rows"; known here: table, when`,
 		"role: r\nread: [{topic: a, when: x}]":            `unknown field "when"; known here: topic`,

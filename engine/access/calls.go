@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strconv"
 
-	"lockstep/engine/lang"
 	"lockstep/engine/program"
 	"lockstep/engine/value"
 )
@@ -57,7 +56,8 @@ func (g *guarded) Enter(p *program.Program, params value.Value) (program.State, 
 	if by.final[p] != "" && outer.Meter.Used > maxCostBeforeFinal {
 		return nil, by.refuseUndo(Step, p, "after steps that cost at most "+strconv.Itoa(maxCostBeforeFinal))
 	}
-	pass := &Pass{counters: g.pass.counters, rights: g.pass.rights, frame: lang.Frame{Meter: outer.Meter, Slots: []value.Value{outer.Slots[callerSlot], params, {}}}}
+	pass := newPass(outer.Slots[callerSlot], params, outer.Meter, g.pass.lookups)
+	pass.counters, pass.rights, pass.ofUser = g.pass.counters, g.pass.rights, g.pass.ofUser
 	if _, abort := pass.call(&Request{Who: by.who, Program: p}, pass.rights); abort != nil {
 		return nil, abort
 	}

@@ -2,6 +2,7 @@ package access
 
 import (
 	"slices"
+	"strings"
 
 	"lockstep/engine/lang"
 	"lockstep/engine/program"
@@ -21,21 +22,35 @@ type rights struct {
 	appends, readTopics []string
 	consume             []ConsumeRule
 	files               FileRules
+	personal            bool // a prefix of files has the user or a claim
+	user                User // for those prefixes
 
 	void []tree.Problem // why the first rules with errors permit nothing
 	// faults has the kinds of errors at each place. Unlike their texts, they list nothing of the schema.
 	faults map[string][]string
+
+	lookedUp map[string]bool // the lookups that conditions use
 }
 
 type callRule struct {
 	name string
 	when *lang.Expr // nil: always
 	rows map[string]*gate
+
+	looksUp bool // when has a lookup, so it may stop to hold
 }
 
 type tableRule struct {
 	name string
 	when *lang.Expr // nil: all rows
+	needs
+}
+
+// needs describes a condition on rows.
+type needs struct {
+	columns []int // that it may use
+	outside bool  // it needs more than the row's columns
+	keyed   bool  // it needs only the key of the row
 }
 
 func builtin() map[string]*rights {
@@ -58,8 +73,15 @@ const (
 // procedures, tables and columns, and invalid expressions.
 func (r *Role) Check(s *program.Compiled, env *lang.Env) []tree.Problem {
 	var ps tree.Problems
-	compile(r, s, env, &ps)
-	if ps.None() {
+	top := tree.Root(r.root, &ps)
+	if has := compile(r, s, env, &ps); has.lookedUp != nil && ps.None() {
+		for _, e := range top.Field("lookups").Entries() {
+			if !has.lookedUp[e.Key] {
+				e.Value.Fail(tree.Invalid, "no condition uses it: write when: %s != null in a rule, or remove it", e.Key)
+			}
+		}
+	}
+	if checkPrefixes(top.Field("files"), env); ps.None() {
 		return nil
 	}
 	return ps.List()
@@ -73,6 +95,10 @@ type compiler struct {
 	ps     *tree.Problems
 	faults map[string][]string // of the rights
 
+	lookups  tree.Cursor
+	lookedUp map[string]bool // of the rights
+	errors   int             // ps doesn't count beyond its limit
+
 	appliedMillis int64 // of the role
 }
 
@@ -83,13 +109,13 @@ func compile(r *Role, s *program.Compiled, env *lang.Env, ps *tree.Problems) *ri
 		ps = new(tree.Problems)
 	}
 	out := &rights{emit: r.Emit, functions: r.Functions, appends: r.Append, consume: r.Consume, files: r.Files}
-	if s == nil {
+	if out.personal = env.Version() >= lang.UpkeepVersion && r.Files.Personal(); s == nil {
 		return out
 	}
-	out.faults = map[string][]string{}
-	c := &compiler{env: env, schema: s, ps: ps, faults: out.faults, appliedMillis: r.appliedMillis,
-		caller: lang.Var{Name: program.CallerName, Type: lang.Type{Kind: lang.KObject, Object: program.CallerType()}, Slot: callerSlot}}
+	out.faults, out.lookedUp = map[string][]string{}, map[string]bool{}
 	top := tree.Root(r.root, ps)
+	c := &compiler{env: env, schema: s, ps: ps, faults: out.faults, appliedMillis: r.appliedMillis, lookups: top.Field("lookups"), lookedUp: out.lookedUp,
+		caller: lang.Var{Name: program.CallerName, Type: lang.Type{Kind: lang.KObject, Object: program.CallerTypeIn(env.Version())}, Slot: callerSlot}}
 	for i, e := range top.Field("call").Elements() {
 		if rule, ok := c.call(e, &r.Call[i]); ok {
 			out.call = append(out.call, rule)
@@ -119,8 +145,17 @@ func (c *compiler) fail(at tree.Cursor, format string, args ...any) {
 	at.Fail(tree.Invalid, format, args...)
 }
 
+// failures counts the errors so far. Earlier languages stop at the limit of the list, and their logs must replay.
+func (c *compiler) failures() int {
+	if c.env.Version() < lang.UpkeepVersion {
+		return c.ps.Len()
+	}
+	return c.errors
+}
+
 func (c *compiler) noteFault(at tree.Cursor, kind string) {
 	place := at.Path.String()
+	c.errors++
 	c.faults[place] = append(c.faults[place], kind)
 }
 
@@ -139,12 +174,13 @@ func (c *compiler) call(at tree.Cursor, r *Rule) (rule callRule, ok bool) {
 		return rule, false
 	}
 	rule.name = c.schema.Procs[i].Name // the role may use an old name
-	before := c.ps.Len()
+	before := c.failures()
 	c.current(at, "procedure", schema.Reference{Kind: schema.OfProcedure, Name: r.Name}, rule.name)
 	params := lang.Var{Name: "params", Type: lang.Type{Kind: lang.KObject, Object: c.schema.Procs[i].ParamsType}, Slot: paramsSlot}
 	scope := lang.NewScope(lang.TxNone).With(c.caller, params)
 	if r.When != "" {
-		rule.when = c.expr(at.Field("when"), r.When, scope)
+		rule.when = c.expr(at.Field("when"), r.When, c.withLookups(r.When, scope, nil))
+		rule.looksUp = c.lookupKeys(r.When) != nil
 	}
 	for _, row := range r.Rows {
 		place := at.Field("rows").Field(row.Table)
@@ -159,9 +195,9 @@ func (c *compiler) call(at tree.Cursor, r *Rule) (rule callRule, ok bool) {
 		if rule.rows[t.Name] != nil {
 			c.fail(place, "%s and %s are the same table; keep one condition", t.RenamedFrom, t.Name)
 		}
-		rule.rows[t.Name] = &gate{read: x, write: x}
+		rule.rows[t.Name] = &gate{read: x, write: x, keyed: c.describe(row.When, t).keyed}
 	}
-	return rule, c.ps.Len() == before
+	return rule, c.failures() == before
 }
 
 func (c *compiler) tables(list tree.Cursor, rules []Rule) (out []tableRule) {
@@ -171,12 +207,13 @@ func (c *compiler) tables(list tree.Cursor, rules []Rule) (out []tableRule) {
 		}
 		r := tableRule{name: rules[i].Name}
 		if r.name != All {
-			before := c.ps.Len()
+			before := c.failures()
 			t := c.table(at, r.name)
 			if when := rules[i].When; t != nil && when != "" {
 				r.when = c.rowCondition(at.Field("when"), when, lang.NewScope(lang.TxNone).With(c.caller), t)
+				r.needs = c.describe(when, t)
 			}
-			if c.ps.Len() > before {
+			if c.failures() > before {
 				continue
 			}
 			if t != nil {
@@ -186,6 +223,17 @@ func (c *compiler) tables(list tree.Cursor, rules []Rule) (out []tableRule) {
 		out = append(out, r)
 	}
 	return out
+}
+
+func (c *compiler) describe(when string, t *schema.Table) (r needs) {
+	keys := c.lookupKeys(when)
+	r.outside, r.keyed = keys != nil || strings.Contains(when, schema.RevisionField), true
+	for _, name := range c.fieldsIn(when + " " + strings.Join(keys, " ")) {
+		if column, ok := t.RowType.Shape.Index(name); ok {
+			r.columns, r.keyed = append(r.columns, column), r.keyed && t.IsKey(column)
+		}
+	}
+	return r
 }
 
 func rowVar(t *schema.Table) lang.Var {
@@ -208,8 +256,12 @@ func (c *compiler) table(at tree.Cursor, name string) *schema.Table {
 }
 
 func (c *compiler) expr(at tree.Cursor, src string, scope *lang.Scope) *lang.Expr {
+	return c.typed(at, src, scope, lang.Type{Kind: lang.KBool})
+}
+
+func (c *compiler) typed(at tree.Cursor, src string, scope *lang.Scope, want lang.Type) *lang.Expr {
 	// Without the schema's functions, so that a schema change can't redefine a right.
-	x, problem := c.env.Plain().Compile(src, scope, &lang.Type{Kind: lang.KBool})
+	x, problem := c.env.Plain().Compile(src, scope, &want)
 	if problem != nil {
 		c.noteFault(at, problem.Message)
 		at.FailAt(tree.Invalid, problem.Error(), problem.Snippet)

@@ -35,6 +35,8 @@
 // for each. Scans skip hidden rows, while requests for a particular hidden row are denied.
 // A call among inline steps is judged like a direct one, when its params are known.
 //
+// A session may name a [User], whom conditions see as caller.user. They may also use a [Lookup].
+//
 // The fields of a role belong to a language version, like expressions (ParseIn). So programs
 // of different ages make the same decisions.
 //

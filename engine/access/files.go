@@ -1,11 +1,15 @@
 package access
 
 import (
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
+	"lockstep/engine/lang"
 	"lockstep/engine/program"
 	"lockstep/engine/schema/tree"
+	"lockstep/engine/value"
 )
 
 // Versions begins the paths of the versions of deployed tasks. From format 7 on, only admins use them,
@@ -57,6 +61,83 @@ func readFileRules(at tree.Cursor) (r FileRules) {
 // Empty reports whether the rules permit nothing.
 func (r FileRules) Empty() bool { return len(r.Read)+len(r.Write) == 0 }
 
+// callerMark begins a segment of a prefix that stands for the user or a claim.
+const callerMark = "{caller."
+
+// Personal reports whether a prefix has the user or a claim.
+func (r FileRules) Personal() bool {
+	return slices.ContainsFunc(slices.Concat(r.Read, r.Write), func(prefix string) bool { return strings.Contains(prefix, callerMark) })
+}
+
+// personalSegment has the name of a claim in its group.
+var personalSegment = regexp.MustCompile(`^\{caller\.(?:user|claims\.(\w+))\}$`)
+
+// fileRules returns the role's prefixes for its user.
+func (r *rights) fileRules() FileRules {
+	if r.personal {
+		return r.files.of(r.user)
+	}
+	return r.files
+}
+
+// of returns the rules for a user. It leaves out the prefixes for which that lacks a value.
+func (r FileRules) of(u User) FileRules {
+	expand := func(prefixes []string) (all []string) {
+		for _, prefix := range prefixes {
+			if own, ok := personalPrefix(prefix, u.segment); ok {
+				all = append(all, own)
+			}
+		}
+		return all
+	}
+	return FileRules{Read: expand(r.Read), Write: expand(r.Write)}
+}
+
+// personalPrefix replaces whole segments. A slash must follow each, or ann would reach the files of anna.
+func personalPrefix(prefix string, segment func(claim string) string) (string, bool) {
+	parts := strings.Split(prefix, "/")
+	for i, part := range parts {
+		if !strings.Contains(part, callerMark) {
+			continue
+		}
+		m := personalSegment.FindStringSubmatch(part)
+		if m == nil || i == len(parts)-1 {
+			return "", false
+		}
+		if parts[i] = segment(m[1]); parts[i] == "" {
+			return "", false
+		}
+	}
+	return strings.Join(parts, "/"), true
+}
+
+// segment returns a claim, or else the user's name, as one segment of a path. It is empty if that is no text or int.
+func (u User) segment(claim string) string {
+	text := u.Name
+	if claim != "" {
+		switch v, _ := program.WithUser(program.Caller("", nil), "", u.Claims).Field(3).MapGet(value.OfString(claim)); v.Kind() {
+		case value.String:
+			text = v.Str()
+		case value.Int:
+			text = strconv.FormatInt(v.Int(), 10)
+		default:
+			return ""
+		}
+	}
+	return strings.NewReplacer("%", "%25", "/", "%2F").Replace(text)
+}
+
+// checkPrefixes reports the prefixes that can't work for any user.
+func checkPrefixes(files tree.Cursor, env *lang.Env) {
+	for _, at := range slices.Concat(files.Field("read").Elements(), files.Field("write").Elements()) {
+		if _, ok := personalPrefix(at.Node.Text, func(string) string { return "any" }); !ok {
+			at.Fail(tree.Invalid, "write {caller.user} or {caller.claims.NAME} as a whole segment with a slash after it, as in avatars/{caller.user}/")
+		} else if strings.Contains(at.Node.Text, callerMark) && env.Version() < lang.UpkeepVersion {
+			at.Fail(tree.Invalid, "a prefix with the user or a claim needs language %d: run lockstep schema upgrade", lang.UpkeepVersion)
+		}
+	}
+}
+
 // permit reports whether the rules permit all paths that begin with path.
 func (r FileRules) permit(path string, writes bool) bool {
 	covers := func(prefix string) bool { return prefix == All || strings.HasPrefix(path, prefix) }
@@ -77,7 +158,7 @@ func (j *Judge) ReadsFiles(who Who, nowMillis int64, prefix string) bool {
 	if j.Reserves(who, prefix) {
 		return false
 	}
-	return j.Free(who, nowMillis) || slices.ContainsFunc(j.rightsAt(who, nowMillis), func(r *rights) bool { return r.files.permit(prefix, false) })
+	return j.Free(who, nowMillis) || slices.ContainsFunc(j.rightsAt(who, nowMillis), func(r *rights) bool { return r.fileRules().permit(prefix, false) })
 }
 
 // WritableFiles returns a test for the paths that a caller may write, or nil if none has a prefix.
@@ -90,7 +171,7 @@ func (j *Judge) WritableFiles(who Who, nowMillis int64, prefix string) func(path
 	}
 	var all FileRules
 	for _, r := range j.rightsAt(who, nowMillis) {
-		all.Write = append(all.Write, r.files.Write...)
+		all.Write = append(all.Write, r.fileRules().Write...)
 	}
 	if !all.permit(prefix, true) && !slices.ContainsFunc(all.Write, func(rule string) bool { return strings.HasPrefix(rule, prefix) }) {
 		return nil

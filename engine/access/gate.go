@@ -14,11 +14,12 @@ import (
 type gate struct {
 	readAll, writeAll bool
 	read, write       []*lang.Expr
+	keyed             bool // the conditions need only the key of a row
 }
 
 // gateOf combines the permissions of several roles for a table.
 func gateOf(list []*rights, table string) *gate {
-	g := &gate{}
+	g := &gate{keyed: true}
 	add := func(rules []tableRule, all *bool, some *[]*lang.Expr) {
 		for i := range rules {
 			switch r := &rules[i]; {
@@ -26,7 +27,7 @@ func gateOf(list []*rights, table string) *gate {
 			case r.when == nil:
 				*all = true
 			default:
-				*some = append(*some, r.when)
+				*some, g.keyed = append(*some, r.when), g.keyed && r.keyed
 			}
 		}
 	}
@@ -69,7 +70,9 @@ func (p *Pass) Over(st program.State) program.State {
 }
 
 // LimitsRows reports whether conditions on rows may apply.
-func (p *Pass) LimitsRows() bool { return len(p.gates) > 0 || p.calling != nil }
+func (p *Pass) LimitsRows() bool {
+	return len(p.gates) > 0 || p.calling != nil || p.limited != nil || p.unsure
+}
 
 // guarded is a state that restricts access to rows.
 type guarded struct {
@@ -83,7 +86,9 @@ func (p *Pass) passes(row value.Value, lists ...[]*lang.Expr) (bool, error) {
 	for _, list := range lists {
 		for _, x := range list {
 			v, fault := x.Eval(&p.frame)
-			switch {
+			switch err := p.lookups.Err(); {
+			case err != nil:
+				return false, err
 			case fault != nil && fault.Kind == lang.FaultCost:
 				return false, overCost(fault)
 			case fault == nil && v.Kind() == value.Bool && v.Bool():
@@ -113,7 +118,15 @@ func (g *guarded) Get(t *schema.Table, key []value.Value) (value.Value, error) {
 	if err != nil {
 		return row, err
 	}
-	ok, err := g.sees(t, row)
+	judged := row
+	if may := g.pass.gates[t.Name]; row.IsNull() && g.pass.ofUser && may != nil && may.keyed { // so no user learns which keys another tenant has
+		fields := make([]value.Value, len(t.RowType.Fields))
+		for i, column := range t.Key {
+			fields[column] = key[i]
+		}
+		judged = value.OfObject(t.RowType.Shape, fields)
+	}
+	ok, err := g.sees(t, judged)
 	if err != nil || ok {
 		return row, err
 	}
@@ -158,14 +171,16 @@ func (g *guarded) LastWriter(t *schema.Table, key []value.Value) (int64, error) 
 
 // Put checks the caller's permission for both the old and the new row.
 func (g *guarded) Put(t *schema.Table, key []value.Value, row, old value.Value) (*program.Abort, error) {
-	for _, v := range [...]value.Value{old, row} {
-		if err := g.writes(t, key, v); err != nil {
-			return Denied(err), nil // the run adds the step
-		}
+	err := g.writes(t, key, old)
+	if err == nil {
+		err = g.writes(t, key, row)
 	}
-	if err := g.checkNumbers(t, row, old); err != nil {
+	if err == nil {
+		err = g.checkNumbers(t, row, old)
+	}
+	if err != nil {
 		if abort := Denied(err); abort != nil {
-			return abort, nil
+			return abort, nil // the run adds the step
 		}
 		return nil, err
 	}

@@ -36,6 +36,7 @@ type Judge struct {
 	upkeep bool                      // and format 8
 
 	counters bool // and a sequence
+	language uint32
 }
 
 // NewJudge returns a judge. env must have the group's language version. Roles are
@@ -44,7 +45,7 @@ type Judge struct {
 // A role with a rule for declared topics needs a language that has them. With byRule, which begins
 // with format 7, its other rules apply in earlier languages, and Versions is reserved.
 func NewJudge(t *Table, s *program.Compiled, env *lang.Env, byRule bool) *Judge {
-	j := &Judge{table: t, schema: s, guards: byRule, roles: map[string]func() *rights{}, parsed: map[string]*Role{}, unread: map[string][]tree.Problem{}}
+	j := &Judge{table: t, schema: s, guards: byRule, language: env.Version(), roles: map[string]func() *rights{}, parsed: map[string]*Role{}, unread: map[string][]tree.Problem{}}
 	language := env.Version()
 	if byRule {
 		language = max(language, lang.ServicesVersion)
@@ -71,7 +72,12 @@ func (j *Judge) For(s *program.Compiled) bool { return j.schema == s }
 func (j *Judge) On() bool { return j.table.On }
 
 // Find returns the caller with a token.
-func (j *Judge) Find(who Who) (Caller, bool) { return j.table.find(who) }
+func (j *Judge) Find(who Who) (Caller, bool) {
+	if !j.mayName(who) {
+		return Caller{}, false
+	}
+	return j.table.find(who)
+}
 
 func (t *Table) find(who Who) (Caller, bool) {
 	id, session := SplitTokenID(who.Token)
@@ -79,7 +85,7 @@ func (t *Table) find(who Who) (Caller, bool) {
 		id, _ = SplitHolderID(id)
 	}
 	i, ok := slices.BinarySearchFunc(t.Callers, id, func(c Caller, id string) int { return strings.Compare(c.ID, id) })
-	if !ok || t.Callers[i].Name != who.Name {
+	if !ok || UserCaller(t.Callers[i].Name, session.User.Name) != who.Name {
 		return Caller{}, false
 	}
 	if session.ExpiresMillis != 0 {
@@ -90,7 +96,7 @@ func (t *Table) find(who Who) (Caller, bool) {
 
 // Caller returns a caller as expressions see it.
 func (j *Judge) Caller(who Who) value.Value {
-	return program.Caller(strings.Clone(who.Name), j.table.HeldRoles(who))
+	return who.Value(j.table.HeldRoles(who))
 }
 
 // RolesOf returns the roles of a caller in the group.
@@ -107,18 +113,36 @@ type Request struct {
 	Inline    bool        // its steps are the caller's own; otherwise it is a procedure of the schema
 	Params    value.Value // of the program
 	Meter     *lang.Meter // is charged for conditions
+	Lookups   *Lookups    // nil: conditions that need one permit nothing
 }
 
 // Pass is the permission to run a program. The zero Pass has no restrictions.
 type Pass struct {
 	gates   map[string]*gate // by table; tables without a gate are not restricted
 	frame   lang.Frame
-	limited *program.Program // the procedure whose rule has the gates
+	limited *program.Program // the procedure whose rule has the gates, or a lookup
 
 	counters bool // checkSkip applies
 	rights   []*rights
 
 	calling *inlineCaller // nil unless inline steps call procedures
+
+	lookups *Lookups
+	unsure  bool // a condition needed a row, and there were none
+	ofUser  bool
+}
+
+// newPass returns a pass whose conditions see a caller and params.
+func newPass(caller, params value.Value, meter *lang.Meter, lookups *Lookups) *Pass {
+	p := &Pass{lookups: lookups, frame: lang.Frame{Meter: meter, Slots: []value.Value{caller, params, {}}}}
+	p.frame.Host = p
+	return p
+}
+
+func (j *Judge) passFor(rq *Request, c Caller) *Pass {
+	p := newPass(program.CallerIn(j.language, rq.Value(c.Roles)), rq.Params, rq.Meter, rq.Lookups)
+	p.ofUser = rq.Name != c.Name
+	return p
 }
 
 // Admit checks a request before it is executed. If it returns an abort, only that is
@@ -142,8 +166,8 @@ func (j *Judge) Admit(rq *Request) (*Pass, *program.Abort) {
 	if free(c.Roles) {
 		return &Pass{}, nil
 	}
-	list := j.rightsOf(c.Roles)
-	p := &Pass{counters: j.counters && !rq.Program.ReadOnly, rights: list, frame: lang.Frame{Meter: rq.Meter, Slots: []value.Value{program.Caller(c.Name, c.Roles), rq.Params, {}}}}
+	list, p := j.rightsFor(rq.Who, c.Roles), j.passFor(rq, c)
+	p.counters, p.rights = j.counters && !rq.Program.ReadOnly, list
 	if !rq.Inline {
 		return p.call(rq, list)
 	}
@@ -188,7 +212,19 @@ func (j *Judge) rightsAt(who Who, nowMillis int64) []*rights {
 	if !known || c.ExpiresMillis != 0 && nowMillis >= c.ExpiresMillis {
 		return nil
 	}
-	return j.rightsOf(c.Roles)
+	return j.rightsFor(who, c.Roles)
+}
+
+// rightsFor is rightsOf with the prefixes of files that a caller's user has.
+func (j *Judge) rightsFor(who Who, roles []string) []*rights {
+	list := j.rightsOf(roles)
+	for i, r := range list {
+		if r.personal {
+			list[i] = new(*r)
+			list[i].user = who.User()
+		}
+	}
+	return list
 }
 
 func (j *Judge) rightsOf(roles []string) (list []*rights) {
@@ -214,10 +250,10 @@ func (p *Pass) call(rq *Request, list []*rights) (*Pass, *program.Abort) {
 			if c.name != All && c.name != name || !p.holds(c.when) {
 				continue
 			}
-			if c.rows == nil {
+			if c.rows == nil && !c.looksUp {
 				return p, nil
 			}
-			if limited == nil {
+			if limited == nil || c.rows == nil {
 				limited = c
 			}
 		}
@@ -243,7 +279,7 @@ func (j *Judge) AdmitDelayed(rq *Request) *program.Abort {
 		return nil
 	}
 	c, _ := j.Find(rq.Who)
-	p := &Pass{frame: lang.Frame{Meter: rq.Meter, Slots: []value.Value{program.Caller(c.Name, c.Roles), rq.Params, {}}}}
+	p := j.passFor(rq, c)
 	// The right to read everything permits read-only procedures, but not storing a call.
 	writing := *rq.Program
 	writing.ReadOnly = false
@@ -305,5 +341,33 @@ func (p *Pass) holds(x *lang.Expr) bool {
 		return true
 	}
 	v, fault := x.Eval(&p.frame)
-	return fault == nil && v.Kind() == value.Bool && v.Bool()
+	return p.unsure || fault == nil && v.Kind() == value.Bool && v.Bool()
+}
+
+// OwnRows describes how a caller's conditions judge the rows of a table.
+type OwnRows struct {
+	Table   *schema.Table
+	Columns []int // that the conditions may use
+	Sees    func(row value.Value) (bool, error)
+	Outside bool // they need more than the columns, and Sees is nil
+}
+
+// OwnRows returns nil if the caller may read all rows of a table, or none.
+func (j *Judge) OwnRows(who Who, nowMillis int64, t *schema.Table) *OwnRows {
+	p, abort := j.Read(who, nowMillis, t, &lang.Meter{Limit: program.CostLimit})
+	if abort != nil || p.RowFilter(t) == nil {
+		return nil
+	}
+	own := &OwnRows{Table: t}
+	for _, r := range p.rights {
+		for _, rule := range slices.Concat(r.read, r.write) {
+			if rule.name == t.Name {
+				own.Columns, own.Outside = append(own.Columns, rule.columns...), own.Outside || rule.outside
+			}
+		}
+	}
+	if !own.Outside {
+		own.Sees = p.RowFilter(t)
+	}
+	return own
 }

@@ -23,6 +23,8 @@ const (
 	// its first transaction with that role.
 	MaxRules      = 256
 	MaxConditions = 32
+	// MaxLookups limits the lookups of a role. Each is compiled for each condition that uses it.
+	MaxLookups = 8
 	// MaxConditionBytes limits one expression to about ten lines.
 	MaxConditionBytes = 1 << 10
 	// MaxNameBytes limits the names of callers and roles.
@@ -32,7 +34,7 @@ const (
 // shownVoid limits the rules with errors that a refusal names.
 const shownVoid = 3
 
-// hiddenCost is the cost of a hidden row in a scan.
+// hiddenCost is the cost of a hidden row in a scan, and of a lookup.
 const hiddenCost = program.CostLimit / program.MaxRowsRead
 
 func documentLimits() tree.Limits {

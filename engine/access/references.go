@@ -2,6 +2,7 @@ package access
 
 import (
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strconv"
@@ -83,11 +84,16 @@ func columnsIn(condition string, t *schema.Table) (names []string) {
 
 // rowCondition compiles a condition on the rows of a table.
 func (c *compiler) rowCondition(at tree.Cursor, src string, scope *lang.Scope, t *schema.Table) *lang.Expr {
+	c.checkColumns(at, src, t)
+	return c.expr(at, src, c.withLookups(src, scope.With(rowVar(t)), t))
+}
+
+// checkColumns checks that the names of a table's columns in an expression still mean the same.
+func (c *compiler) checkColumns(at tree.Cursor, src string, t *schema.Table) {
 	for _, name := range columnsIn(src, t) {
 		i, _ := t.Column(name)
 		c.current(at, "column", schema.Reference{Kind: schema.OfColumn, Table: t.ID, Name: name}, t.Columns[i].Name)
 	}
-	return c.expr(at, src, scope.With(rowVar(t)))
 }
 
 // rowRules returns all conditions on rows.
@@ -99,6 +105,18 @@ func (r *Role) rowRules() (all []RowRule) {
 	}
 	for _, rule := range r.Call {
 		all = append(all, rule.Rows...)
+	}
+	conditions := slices.Clone(all)
+	for _, rule := range r.Call {
+		conditions = append(conditions, RowRule{When: rule.When})
+	}
+	for _, name := range slices.Sorted(maps.Keys(r.Lookups)) {
+		l, key := r.Lookups[name], strings.Join(r.Lookups[name].Key, ", ")
+		for _, rule := range conditions {
+			if mentions(rule.When, name) {
+				all = append(all, RowRule{l.Table, rule.When}, RowRule{rule.Table, key})
+			}
+		}
 	}
 	return all
 }

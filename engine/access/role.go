@@ -42,6 +42,10 @@ type Role struct {
 
 	Functions []string // of the schema, for its own steps
 
+	Users   bool // its holders may issue sessions with this role that name a user
+	Holds   bool // those users may hold rows, which keeps all others from writing them
+	Lookups map[string]Lookup
+
 	root          *tree.Node // the parsed document, for the places of problems
 	appliedMillis int64      // see Stamp
 }
@@ -71,7 +75,7 @@ func Parse(src []byte) (*Role, []tree.Problem) { return ParseIn(lang.NewestVersi
 // and changed limits therefore need a new language version (fieldsOf), which a group only
 // uses when all its replicas support it. The field files is in every version instead: no role may
 // have it before the cluster has the format of files, and older programs can't run that. The same
-// holds for functions, which reach a group's log only with format 8.
+// is true of functions, users, holds and lookups, which reach a group's log only with format 8.
 func ParseIn(language uint32, src []byte) (*Role, []tree.Problem) {
 	root, problems := tree.Parse(src, documentLimits())
 	if problems != nil {
@@ -92,7 +96,7 @@ func ParseIn(language uint32, src []byte) (*Role, []tree.Problem) {
 // fieldsOf returns the fields of a role in a version of the language, in addition to its
 // name.
 func fieldsOf(language uint32) []string {
-	fields := []string{"group", "call", "read", "write", "emit", "files", "functions"}
+	fields := []string{"group", "call", "read", "write", "emit", "files", "functions", "users", "holds", "lookups"}
 	if language >= lang.ServicesVersion {
 		fields = append(fields, "append", "consume")
 	}
@@ -106,7 +110,15 @@ func fieldsOf(language uint32) []string {
 // rest of the document. So all nodes write the same roles to a group's log.
 func GroupOf(document string) string { return cmp.Or(headOf(document).Group, All) }
 
-func headOf(document string) (head struct{ Role, Group string }) {
+// NamesUsers reports whether a stored role has the right Users.
+func NamesUsers(document string) bool { return headOf(document).Users }
+
+type head struct {
+	Role, Group string
+	Users       bool
+}
+
+func headOf(document string) (head head) {
 	_ = json.Unmarshal([]byte(document), &head) // a field that can't be read stays empty
 	return head
 }
@@ -149,6 +161,7 @@ func readRole(top tree.Cursor, fields []string) *Role {
 	}
 	r.readTopicRules(top)
 	r.Files = readFileRules(top.Field("files"))
+	r.Users, r.Holds, r.Lookups = top.Field("users").Flag(), top.Field("holds").Flag(), readLookups(top.Field("lookups"))
 	if conditions > MaxConditions {
 		top.Fail(tree.Invalid, "%d conditions; a role has at most %d", conditions, MaxConditions)
 	}
@@ -287,6 +300,10 @@ type form struct {
 	Files   FileRules     `json:"files,omitzero"`
 
 	Functions []string `json:"functions,omitempty"`
+
+	Users   bool              `json:"users,omitempty"`
+	Holds   bool              `json:"holds,omitempty"`
+	Lookups map[string]Lookup `json:"lookups,omitempty"`
 }
 
 type ruleForm struct {
@@ -326,7 +343,7 @@ func (r *Role) MarshalJSON() ([]byte, error) {
 		return out
 	}
 	return json.Marshal(form{
-		Role: r.Name, Group: r.Group, Emit: r.Emit, Append: r.Append, Consume: r.Consume, Files: r.Files, Functions: r.Functions,
+		Role: r.Name, Group: r.Group, Emit: r.Emit, Append: r.Append, Consume: r.Consume, Files: r.Files, Functions: r.Functions, Users: r.Users, Holds: r.Holds, Lookups: r.Lookups,
 		Call: forms(r.Call, "procedure"), Read: forms(r.Read, "table"), Write: forms(r.Write, "table"),
 	})
 }

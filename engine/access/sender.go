@@ -18,7 +18,7 @@ import (
 func (j *Judge) Sender(who Who) string {
 	own := Table{On: j.table.On}
 	id, _ := SplitTokenID(who.Token)
-	if c, known := j.Find(Who{Name: who.Name, Token: id}); known {
+	if c, known := j.Find(Who{Name: TokenName(who.Name), Token: id}); known {
 		own.Callers = []Caller{c}
 	}
 	for _, name := range slices.Sorted(slices.Values(j.table.RolesOf(who))) {
@@ -26,7 +26,7 @@ func (j *Judge) Sender(who Who) string {
 		if !own.On || r == nil {
 			continue
 		}
-		kept := Role{Name: r.Name, Group: r.Group, Call: r.Call}
+		kept := Role{Name: r.Name, Group: r.Group, Call: r.Call, Users: r.Users, Lookups: r.Lookups}
 		if j.counters { // checkSkip asks for the right to write all rows
 			kept.Write = slices.DeleteFunc(slices.Clone(r.Write), func(w Rule) bool { return w.When != "" })
 		}
@@ -120,6 +120,16 @@ func SentBy(stored string, who Who) bool {
 	_, then := SplitTokenID(token)
 	_, now := SplitTokenID(who.Token)
 	return !d.Failed() && name == who.Name && then.Role == now.Role
+}
+
+// OwnersDiffer reports whether a caller is not a stored sender, and one of the two is a user.
+func OwnersDiffer(stored string, who Who) bool {
+	owner := ""
+	if sender, _, _ := SplitSender(stored); !AsGroup(stored) {
+		d := record.NewStrictDecoder([]byte(sender))
+		owner = d.Text()
+	}
+	return owner != who.Name && (TokenName(owner) != owner || TokenName(who.Name) != who.Name)
 }
 
 // Sheds returns a refusal if a later step in a caller's own steps would get around its rights. That

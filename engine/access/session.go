@@ -12,6 +12,8 @@ import (
 type Session struct {
 	Role          string // the only role; empty: all roles of the token
 	ExpiresMillis int64  // Unix milliseconds; 0: this is no session
+
+	User User // the zero value if it names none
 }
 
 // graceMillis lets a request that a router has admitted reach the log after its session has ended.
@@ -23,7 +25,7 @@ func (s Session) TokenID(id string) string {
 	if s.ExpiresMillis == 0 {
 		return id
 	}
-	return id + "/" + s.Role + "/" + strconv.FormatInt(s.ExpiresMillis, 10)
+	return id + "/" + s.Role + "/" + strconv.FormatInt(s.ExpiresMillis, 10) + s.User.suffix()
 }
 
 // SplitTokenID reverses TokenID. It returns other text unchanged, and no token has that id.
@@ -33,11 +35,16 @@ func SplitTokenID(text string) (id string, s Session) {
 		return text, Session{}
 	}
 	role, expires, _ := strings.Cut(rest, "/")
+	expires, encoded, named := strings.Cut(expires, "/")
 	millis, err := strconv.ParseInt(expires, 10, 64)
-	if err != nil || millis <= 0 || millis > math.MaxInt64-graceMillis {
+	s = Session{Role: role, ExpiresMillis: millis}
+	if named {
+		s.User = decodeUser(encoded)
+	}
+	if err != nil || millis <= 0 || millis > math.MaxInt64-graceMillis || named && (s.User.Name == "" || role == "") {
 		return text, Session{}
 	}
-	return id, Session{Role: role, ExpiresMillis: millis}
+	return id, s
 }
 
 // Expiry returns when the session ends, if its token expires at tokenMillis (0: never).
@@ -72,7 +79,7 @@ func (s Session) restrict(c Caller) (Caller, bool) {
 // if its token has that very role, because a procedure may demand it even of a writer.
 func (t *Table) HeldRoles(who Who) []string {
 	roles := t.RolesOf(who)
-	if id, s := SplitTokenID(who.Token); s.Role != "" && !slices.Contains(t.RolesOf(Who{Name: who.Name, Token: id}), s.Role) {
+	if id, s := SplitTokenID(who.Token); s.Role != "" && !slices.Contains(t.RolesOf(Who{Name: TokenName(who.Name), Token: id}), s.Role) {
 		return nil
 	}
 	return roles

@@ -89,7 +89,7 @@ func (r *rights) permits(use program.Use) bool {
 	case program.TopicConsume:
 		return r.consumes(use.Topic, use.Consumer)
 	case program.FileWrite:
-		return r.files.permit(use.File, true)
+		return r.fileRules().permit(use.File, true)
 	case program.TopicRead:
 		return r.readsAll || includes(r.readTopics, use.Topic) || r.consumes(use.Topic, "")
 	}

@@ -358,7 +358,7 @@ func (r *Reader) item(it *Item) {
 		r.fail("flags")
 	}
 	if flags&flagCalled != 0 {
-		it.ID.Caller, it.Token = r.text(MaxCallerBytes, "caller"), r.text(MaxTokenBytes, "token")
+		it.ID.Caller, it.Token = r.text(MaxCallerBytes, "caller"), r.text(MaxUserTokenBytes, "token")
 		if r.bad == nil && it.ID.Caller == "" {
 			r.fail("caller")
 		}

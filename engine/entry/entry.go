@@ -54,6 +54,8 @@ const (
 	MaxCallerBytes = 64
 	// MaxTokenBytes limits the ids of tokens. That of a session includes the name of a role.
 	MaxTokenBytes = 128
+	// MaxUserTokenBytes applies from format 8 on, where it also includes a session's user and claims.
+	MaxUserTokenBytes = 2 << 10
 	// MaxAccessBytes limits the access table.
 	MaxAccessBytes = 1 << 20
 	// MaxIncarnations limits their number, because each skips a million revisions.

@@ -279,7 +279,7 @@ func (d *decoder) change() RowChange {
 	if d.err != nil {
 		return RowChange{}
 	}
-	c := RowChange{Table: t.name, RenamedFrom: t.renamedFrom, Number: t.number, replaced: t.replaced}
+	c := RowChange{Table: t.name, RenamedFrom: t.renamedFrom, Number: t.number, replaced: t.replaced, recorded: t}
 	for _, at := range t.key {
 		c.Key = append(c.Key, row[at])
 	}

@@ -61,7 +61,8 @@ type RowChange struct {
 	RenamedFrom string // the table's old name, while that works
 	Number      uint32 // of the table; 0 if that is unknown
 
-	replaced []int // see HideReplaced
+	replaced []int  // see HideReplaced
+	recorded *table // see As
 }
 
 // Op returns insert, update or delete.
@@ -97,6 +98,20 @@ func (c *RowChange) HideReplaced() {
 		return
 	}
 	c.Old, c.New = withoutFields(c.Old, c.replaced), withoutFields(c.New, c.replaced)
+}
+
+// As returns Old or New, before HideReplaced, as a row of a later version of its table. Columns that
+// were added or converted since are null. It reports false if a needed one is.
+func (c *RowChange) As(t *schema.Table, needed []int, row value.Value) (value.Value, bool) {
+	fields := make([]value.Value, len(t.RowType.Fields))
+	for column := range t.Columns {
+		if i, ok := slices.BinarySearch(c.recorded.ids, t.Columns[column].ID); ok {
+			fields[column] = row.Field(c.recorded.at[i])
+		} else if slices.Contains(needed, column) {
+			return value.Value{}, false
+		}
+	}
+	return value.OfObject(t.RowType.Shape, fields), true
 }
 
 // withoutFields returns an object, which may be null, without some fields and their aliases.

@@ -141,7 +141,9 @@ func (c *compiler) ident(e ast.Expr) (node, *Problem) {
 		}
 	}
 	name = strings.TrimPrefix(name, ".")
-	if v, ok := c.scope.Lookup(name); ok {
+	if v, ok := c.scope.Lookup(name); c.scope.lazy[name] != nil {
+		return node{typ: v.Type, cost: 1, eval: c.scope.lazy[name].Value}, nil
+	} else if ok {
 		slot := v.Slot
 		n := node{typ: v.Type, cost: 1, ref: refSlot, slot: slot, field: -1, eval: func(f *Frame) (value.Value, *Fault) {
 			return f.Slots[slot], nil
@@ -226,6 +228,20 @@ func (c *compiler) objectField(id int64, op node, field string, test bool) (node
 				return nullField(v, field, ft)
 			}
 			return value.OfBool(!v.Field(i).IsNull()), nil
+		}}, nil
+	}
+	if field == op.typ.Object.MayLack {
+		eval, lacks := op.eval, &Fault{Kind: FaultNoField, A: field, B: op.typ.Object.Name, hint: "test has(" + op.typ.Object.Name + "." + field + ") first"}
+		t.Nullable = false
+		return node{typ: t, cost: op.cost + 1, eval: func(f *Frame) (value.Value, *Fault) {
+			switch v, ft := eval(f); {
+			case ft != nil || v.Kind() != value.Object:
+				return nullField(v, field, ft)
+			case v.Field(i).IsNull():
+				return value.Value{}, new(*lacks)
+			default:
+				return v.Field(i), nil
+			}
 		}}, nil
 	}
 	if op.ref == refSlot {

@@ -12,6 +12,7 @@ type Frame struct {
 	Meter *Meter        // the transaction's budget
 	Tx    *Tx           // nil if the scope is TxNone
 	Arena *value.Arena  // memory for results; nil: the heap
+	Host  any           // for Lazy variables
 
 	locals  []value.Value // variables of comprehensions, by nesting
 	reading reading       // of the expression that is being evaluated

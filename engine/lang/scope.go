@@ -3,6 +3,8 @@ package lang
 import (
 	"maps"
 	"slices"
+
+	"lockstep/engine/value"
 )
 
 // TxScope selects the parts of `tx` that an expression may use.
@@ -22,6 +24,11 @@ type Var struct {
 	Slot int // index in Frame.Slots
 }
 
+// Lazy finds a variable's value each time that an expression needs it. It charges its own cost.
+type Lazy interface {
+	Value(*Frame) (value.Value, *Fault)
+}
+
 // Scope has the names that an expression may use. It is immutable.
 type Scope struct {
 	tx       TxScope
@@ -31,6 +38,7 @@ type Scope struct {
 	function bool // it has the params of a function
 	vars     map[string]Var
 	names    []string // in the order of declaration
+	lazy     map[string]Lazy
 }
 
 // NewScope returns a scope without variables.
@@ -39,7 +47,7 @@ func NewScope(tx TxScope) *Scope { return &Scope{tx: tx} }
 // With returns a scope with additional variables, which hide existing ones of the same
 // name.
 func (s *Scope) With(vars ...Var) *Scope {
-	n := &Scope{tx: s.tx, sqlNull: s.sqlNull, reading: s.reading, untyped: s.untyped, vars: maps.Clone(s.vars), names: slices.Clone(s.names)}
+	n := &Scope{tx: s.tx, sqlNull: s.sqlNull, reading: s.reading, untyped: s.untyped, vars: maps.Clone(s.vars), names: slices.Clone(s.names), lazy: maps.Clone(s.lazy)}
 	if n.vars == nil {
 		n.vars = map[string]Var{}
 	}
@@ -48,7 +56,18 @@ func (s *Scope) With(vars ...Var) *Scope {
 			n.names = append(n.names, v.Name)
 		}
 		n.vars[v.Name] = v
+		delete(n.lazy, v.Name)
 	}
+	return n
+}
+
+// WithLazy is With for a variable that has no slot.
+func (s *Scope) WithLazy(name string, t Type, value Lazy) *Scope {
+	n := s.With(Var{Name: name, Type: t})
+	if n.lazy == nil {
+		n.lazy = map[string]Lazy{}
+	}
+	n.lazy[name] = value
 	return n
 }
 

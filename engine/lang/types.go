@@ -100,6 +100,9 @@ type ObjectType struct {
 	Name   string       // for messages
 	Shape  *value.Shape // names of the fields
 	Fields []Type       // parallel to Shape.Fields
+
+	// MayLack names an optional field that can't be read while it is null. So it never equals another null.
+	MayLack string
 }
 
 // Field finds a field by name.

@@ -96,7 +96,7 @@ func (c *Compiled) newCompiler(tx lang.TxScope, params *lang.ObjectType, z *comp
 		slots: map[string]int{}, next: schema.FirstSlot, mismatched: map[string]bool{},
 	}
 	if comp.knowsCaller() {
-		caller := lang.Var{Name: CallerName, Type: lang.Type{Kind: lang.KObject, Object: CallerType()}, Slot: callerSlot}
+		caller := lang.Var{Name: CallerName, Type: lang.Type{Kind: lang.KObject, Object: CallerTypeIn(c.env.Version())}, Slot: callerSlot}
 		comp.base, comp.next = comp.base.With(caller), callerSlot+1
 	}
 	return comp
@@ -109,7 +109,7 @@ func (c *compiler) knowsCaller() bool { return c.env.Version() >= lang.CallerVer
 
 // program compiles the steps and the return expression of a program.
 func (c *compiler) program(name string, params *lang.ObjectType, steps, result tree.Cursor) *Program {
-	p := &Program{Name: name, ParamsType: params, ResultType: lang.Type{Kind: lang.KNull}, scratch: c.scratch}
+	p := &Program{Name: name, ParamsType: params, ResultType: lang.Type{Kind: lang.KNull}, scratch: c.scratch, language: c.env.Version()}
 	p.namesRows = c.env.Version() >= lang.EvolutionVersion
 	for i, field := range params.Shape.Fields {
 		p.Params = append(p.Params, Param{Name: field, Type: params.Fields[i]})

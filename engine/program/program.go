@@ -45,6 +45,7 @@ type Program struct {
 
 	returnsEarly bool // a return step has a value
 
+	language  uint32
 	namesRows bool // aborts name positions and values: see culprit.go
 
 	warnings []schema.Problem // those that need the types of expressions

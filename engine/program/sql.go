@@ -48,6 +48,7 @@ type Evaluation struct {
 type SQLTable struct {
 	*schema.Table
 	Writes, Deletes bool
+	LookedUp        bool  // only the caller's conditions read it, which needs no right
 	columns         []int // positions in Table.Columns; the log names them by their positions here
 }
 
@@ -190,6 +191,8 @@ func (ev *Evaluation) Typed() Typed {
 			use = ":d:"
 		} else if t.Writes {
 			use = ":w:"
+		} else if t.LookedUp {
+			use = ":l:"
 		}
 		source = append(strconv.AppendUint(source, uint64(t.ID), 10), use...)
 		for _, column := range t.columns {
@@ -236,7 +239,9 @@ func (c *Compiled) compileSQL(source []byte) (*Program, *Refusal) {
 		if t.Deletes {
 			use.Deletes = t.Table
 		}
-		p.sqlTables, p.uses = append(p.sqlTables, t), append(p.uses, use)
+		if p.sqlTables = append(p.sqlTables, t); !t.LookedUp {
+			p.uses = append(p.uses, use)
+		}
 	}
 	c.inline.put(lang.TxFull, source, p)
 	return p, nil
@@ -251,7 +256,7 @@ func (c *Compiled) sqlTable(word string) *SQLTable {
 	if len(parts) != 3 {
 		return nil
 	}
-	t := &SQLTable{Table: c.TableByID(number(parts[0])), Writes: parts[1] != "r", Deletes: parts[1] == "d"}
+	t := &SQLTable{Table: c.TableByID(number(parts[0])), Writes: parts[1] != "r" && parts[1] != "l", Deletes: parts[1] == "d", LookedUp: parts[1] == "l"}
 	if t.Table == nil {
 		return nil
 	}

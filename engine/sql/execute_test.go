@@ -7,12 +7,15 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"testing"
 	"time"
 
 	"lockstep/engine"
 	"lockstep/engine/entry"
+	"lockstep/engine/keyspace"
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
+	"lockstep/engine/value"
 )
 
 // bodyOf returns the request for a line of a transcript. " ;; " separates its statements. Each may
@@ -108,6 +111,22 @@ func (g *group) batches(line string) string {
 		}
 		if err := json.Unmarshal(reply.Outcome.Result, &p); err != nil || p.Done || len(p.Failed) > 0 && !strings.Contains(options, "skip") || count == 1000 {
 			return strings.Join(append(out, fmt.Sprintf("batch %d: %s", count, describe(reply))), "\n")
+		}
+	}
+}
+
+// A node may evaluate on a snapshot from before a membership has ended.
+func TestTheLogCertifiesTheLookupsOfRoles(t *testing.T) {
+	g := newGroup(t, "# ordered\ntables: {members: {key: [id], columns: {id: {type: int}}}, t: {key: [id], columns: {id: {type: int}}}}")
+	g.write("execute", "insert into members values (1), (2)")
+	members := g.view.Compiled().Table("members")
+	for removed, want := range []string{"changes", "again: other transactions"} {
+		d := g.view.Draft(engine.DraftOptions{TimeMillis: g.nowMillis, ID: entry.ID{Key: "t"}})
+		d.LookedUp(members, keyspace.AppendRowKey(nil, members, []value.Value{value.OfInt(2)}))
+		done := must(g.pool.Evaluate(d, must(ParseTransaction(bodyOf("select * from t", ""))), Options{}, false))
+		g.write("execute", fmt.Sprint("delete from members where id = ", removed+1))
+		if got := describe(g.submit(done.Typed)); !strings.Contains(got, want) {
+			t.Errorf("without member %d: %s", removed+1, got)
 		}
 	}
 }

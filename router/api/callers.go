@@ -108,6 +108,18 @@ type CallersResult struct {
 type SessionSpec struct {
 	Role    string `json:"role,omitempty"`    // empty: all roles of the caller
 	Expires string `json:"expires,omitempty"` // a duration
+
+	User    *string          `json:"user,omitempty"`
+	Claims  *json.RawMessage `json:"claims,omitempty"` // an object
+	Limits  *UserLimits      `json:"limits,omitempty"`
+	Inspect bool             `json:"inspect,omitempty"` // an admin only reads and makes dry runs as the user
+}
+
+// UserLimits are limits of one user at each node. They count like those of a token, and 0 means none.
+type UserLimits struct {
+	Rate        int `json:"rate,omitempty"`
+	Concurrency int `json:"concurrency,omitempty"`
+	Cost        int `json:"cost,omitempty"`
 }
 
 // Session is a short-lived token that stands for a caller.
@@ -116,6 +128,7 @@ type Session struct {
 	Caller  string    `json:"caller"`
 	Role    string    `json:"role,omitempty"`
 	Expires time.Time `json:"expires"`
+	User    string    `json:"user,omitempty"`
 }
 
 // Action is an administrative request in the audit log.

@@ -45,8 +45,14 @@ func NewDirectory(on bool, tokens []Token, roles []Role) *Directory {
 	})
 	slices.SortFunc(d.Roles, func(a, b Role) int { return strings.Compare(a.Name, b.Name) })
 	_, customMetrics := d.Role(Metrics)
+	var namesUsers []string
+	for _, r := range d.Roles {
+		if access.NamesUsers(r.Document) {
+			namesUsers = append(namesUsers, r.Name)
+		}
+	}
 	for i := range d.Tokens {
-		d.Tokens[i].CustomMetrics = customMetrics
+		d.Tokens[i].CustomMetrics, d.Tokens[i].namesUsers = customMetrics, namesUsers
 		d.byID[d.Tokens[i].ID] = &d.Tokens[i]
 	}
 	for i := range d.Roles {
@@ -135,7 +141,8 @@ func (d *Directory) HasRole(t *Token, group string) bool {
 	})
 }
 
-// MayChange reports whether a token has a role that permits more than reading a group's data.
+// MayChange reports whether a token has a role that permits more than reading a group's data, as a hold needs.
+// The role of a user must also permit holds.
 func (d *Directory) MayChange(t *Token, group string) bool {
 	return slices.ContainsFunc(t.Grants, func(g Grant) bool {
 		if !access.Covers(g.Group, group) {
@@ -146,7 +153,7 @@ func (d *Directory) MayChange(t *Token, group string) bool {
 			return g.Role == access.Writer || g.Role == access.Admin
 		}
 		r, _ := access.Parse([]byte(custom.Document))
-		return r != nil && access.Covers(r.Group, group) && len(r.Call)+len(r.Write)+len(r.Emit)+len(r.Append)+len(r.Consume) > 0
+		return r != nil && access.Covers(r.Group, group) && (r.Holds || t.Session.User.Name == "") && len(r.Call)+len(r.Write)+len(r.Emit)+len(r.Append)+len(r.Consume) > 0
 	})
 }
 

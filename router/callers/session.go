@@ -4,6 +4,7 @@ import (
 	"crypto/ed25519"
 	"encoding/base64"
 	"errors"
+	"slices"
 	"strings"
 	"time"
 
@@ -19,8 +20,8 @@ import (
 // neither a disk nor a backup is enough to forge a session.
 const sessionPrefix = secretPrefix + "session_"
 
-// maxSignedBytes limits the work for a forged token. Real ones have at most 250 bytes.
-const maxSignedBytes = 512
+// maxSignedBytes limits the work for a forged token. Real ones have at most 250 bytes, or 2,700 with a user and claims.
+const maxSignedBytes = 3 << 10
 
 // ErrSessionKey means that a session token's key is not in the directory. The directory may be
 // behind the node that issued the token.
@@ -60,7 +61,7 @@ func (s *Signer) Sign(t *Token) string {
 func IsSession(secret string) bool { return strings.HasPrefix(secret, sessionPrefix) }
 
 // InSession returns a copy of the token with only the rights of a session. It shares the token's
-// limits. It has no grants if the token lacks the session's role.
+// limits. It has no grants if the token lacks the session's role, or the right to name its user.
 func (t *Token) InSession(s access.Session) *Token {
 	restricted := *t
 	restricted.Session, restricted.Expires = s, s.Expiry(t.Expires)
@@ -69,7 +70,7 @@ func (t *Token) InSession(s access.Session) *Token {
 	}
 	restricted.Grants = nil
 	for _, g := range t.Grants {
-		if t.includes(g.Role, s.Role) {
+		if t.includes(g.Role, s.Role) && (s.User.Name == "" || s.User.Names(g.Role, slices.Contains(t.namesUsers, g.Role))) {
 			restricted.Grants = append(restricted.Grants, Grant{Role: s.Role, Group: g.Group})
 		}
 	}

@@ -59,6 +59,8 @@ type Token struct {
 
 	// CustomMetrics is set by NewDirectory if a user-defined role has the name Metrics.
 	CustomMetrics bool
+
+	namesUsers []string // the user-defined roles with that right; set by NewDirectory
 }
 
 // Expired reports whether the token has expired. Execution uses the log's time instead.
@@ -83,7 +85,7 @@ func (t *Token) Who() access.Who {
 	if t.IsTask() {
 		return access.Who{Name: t.Name, Token: access.HolderID(t.ID, t.Epoch)}
 	}
-	return access.Who{Name: t.Name, Token: t.Session.TokenID(t.ID)}
+	return access.Who{Name: access.UserCaller(t.Name, t.Session.User.Name), Token: t.Session.TokenID(t.ID)}
 }
 
 const (
@@ -165,7 +167,7 @@ func (d *Directory) Certificate(name string, now time.Time) (*Token, error) {
 
 // Find finds a caller that another node has identified.
 func (d *Directory) Find(who access.Who) *Token {
-	if t := d.ByID(who.Token); t != nil && t.Name == who.Name {
+	if t := d.ByID(who.Token); t != nil && access.UserCaller(t.Name, t.Session.User.Name) == who.Name {
 		return t
 	}
 	return nil

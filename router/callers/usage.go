@@ -35,6 +35,8 @@ const (
 	maxDebt = time.Minute
 	// turnover is the retry delay at the concurrency limit. A request has usually ended by then.
 	turnover = 100 * time.Millisecond
+	// maxUsers limits the users that a node counts at once, to about 20 MB. Only their token limits further ones.
+	maxUsers = 100_000
 )
 
 // Over names an exceeded limit and the time until a retry. The zero value means that none is
@@ -42,12 +44,28 @@ const (
 type Over struct {
 	Limit string
 	Wait  time.Duration
+
+	OfUser bool // it is a limit of the session's user, and not of its token
 }
 
 // Usage tracks the callers with limits on one node. Its zero value is ready to use.
 type Usage struct {
 	mu sync.Mutex
-	by map[string]*used // by token
+	by map[string]*used // by token, or by user
+
+	swept time.Time
+}
+
+// user returns a stand-in with the limits of a session's user, or nil if there are none.
+func (t *Token) user() *Token {
+	if t == nil {
+		return nil
+	}
+	u := t.Session.User
+	if u.Rate == 0 && u.Concurrency == 0 && u.Cost == 0 {
+		return nil
+	}
+	return &Token{ID: access.UserCaller(t.Name, u.Name), Limits: Limits{Rate: u.Rate, Concurrency: u.Concurrency, Cost: u.Cost}}
 }
 
 // used is one token's usage. due and paid are the times at which its requests and their cost are
@@ -60,6 +78,17 @@ type used struct {
 // Enter admits a request or returns the exceeded limit. After an admitted request, call Leave with
 // the same token.
 func (u *Usage) Enter(t *Token, now time.Time) Over {
+	over := u.enter(t.user(), now) // first, so that a user's refused requests take nothing from the others
+	if over.OfUser = over.Limit != ""; over.OfUser {
+		return over
+	}
+	if over = u.enter(t, now); over.Limit != "" {
+		u.leave(t.user())
+	}
+	return over
+}
+
+func (u *Usage) enter(t *Token, now time.Time) Over {
 	if t == nil || t.Limits == (Limits{}) {
 		return Over{}
 	}
@@ -70,10 +99,10 @@ func (u *Usage) Enter(t *Token, now time.Time) Over {
 		return over
 	}
 	if t.Concurrency > 0 && usage.inFlight >= t.Concurrency {
-		return Over{LimitConcurrency, turnover}
+		return Over{Limit: LimitConcurrency, Wait: turnover}
 	}
 	if wait := usage.take(t, 1, now, false); wait > 0 {
-		return Over{LimitRate, wait}
+		return Over{Limit: LimitRate, Wait: wait}
 	}
 	if t.Concurrency > 0 {
 		usage.inFlight++
@@ -83,6 +112,11 @@ func (u *Usage) Enter(t *Token, now time.Time) Over {
 
 // Leave ends an admitted request.
 func (u *Usage) Leave(t *Token) {
+	u.leave(t.user())
+	u.leave(t)
+}
+
+func (u *Usage) leave(t *Token) {
 	if t == nil || t.Concurrency <= 0 {
 		return
 	}
@@ -95,17 +129,23 @@ func (u *Usage) Leave(t *Token) {
 
 // Pace admits n lines of a stream unconditionally and returns how long to pause reading.
 func (u *Usage) Pace(t *Token, n int, now time.Time) (wait time.Duration) {
+	if user := t.user(); user != nil {
+		wait = u.Pace(user, n, now)
+	}
 	if t == nil || t.Rate <= 0 && t.Cost <= 0 {
-		return 0
+		return wait
 	}
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	usage := u.of(t, now)
-	return max(usage.take(t, n, now, true), usage.owes(t, now).Wait)
+	return max(wait, usage.take(t, n, now, true), usage.owes(t, now).Wait)
 }
 
 // Spend counts what a transaction or a query cost this node.
 func (u *Usage) Spend(t *Token, cost uint64, now time.Time) {
+	if user := t.user(); user != nil {
+		u.Spend(user, cost, now)
+	}
 	if t == nil || t.Cost <= 0 || cost == 0 {
 		return
 	}
@@ -123,6 +163,11 @@ func (u *Usage) Spend(t *Token, cost uint64, now time.Time) {
 
 // Owes reports whether the caller is over its cost limit.
 func (u *Usage) Owes(t *Token, now time.Time) Over {
+	if user := t.user(); user != nil {
+		if over := u.Owes(user, now); over.Limit != "" {
+			return Over{Limit: over.Limit, Wait: over.Wait, OfUser: true}
+		}
+	}
 	if t == nil || t.Cost <= 0 {
 		return Over{}
 	}
@@ -141,21 +186,23 @@ func (u *Usage) of(t *Token, now time.Time) *used {
 	if u.by == nil {
 		u.by = map[string]*used{}
 	}
-	if len(u.by) >= 2*access.MaxCallers {
+	if len(u.by) >= 2*access.MaxCallers && now.Sub(u.swept).Abs() >= burst {
+		u.swept = now
 		for id, old := range u.by {
 			if old.inFlight == 0 && old.due.Before(now) && old.paid.Before(now) {
 				delete(u.by, id)
 			}
 		}
 	}
-	usage = &used{}
-	u.by[t.ID] = usage
+	if usage = new(used); len(u.by) < maxUsers || access.TokenName(t.ID) == t.ID {
+		u.by[t.ID] = usage
+	}
 	return usage
 }
 
 func (usage *used) owes(t *Token, now time.Time) Over {
 	if wait := usage.paid.Sub(now.Add(burst)); t.Cost > 0 && wait > 0 {
-		return Over{LimitCost, wait}
+		return Over{Limit: LimitCost, Wait: wait}
 	}
 	return Over{}
 }

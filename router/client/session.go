@@ -12,6 +12,18 @@ import (
 type SessionOptions struct {
 	Role    string        // the session has only this role's rights; empty: all the caller's rights
 	Expires time.Duration // how long it is valid, at most 12 hours; 0: 10 minutes
+
+	User *SessionUser // needs a Role
+}
+
+// SessionUser is whom a session stands for. Roles and procedures see it as caller.user and caller.claims.
+type SessionUser struct {
+	Name   string
+	Claims any // encodes to a JSON object; may be nil
+	// These limit the user at each node, on top of the token's limits. 0 means no limit.
+	Rate, Concurrency, Cost int
+	// Inspect lets an admin read and make dry runs as the user. Each request is audited.
+	Inspect bool
 }
 
 // Session is a short-lived token, such as for a web page.
@@ -20,12 +32,19 @@ type Session struct {
 	Caller  string    `json:"caller"`
 	Role    string    `json:"role,omitempty"`
 	Expires time.Time `json:"expires"`
+	User    string    `json:"user,omitempty"`
 }
 
 // Session issues a session. It never has more rights than this client, ends with this client's
 // token, and can't issue further sessions.
 func (c *Client) Session(ctx context.Context, o SessionOptions) (*Session, error) {
-	fields := map[string]string{}
+	fields := map[string]any{}
+	if u := o.User; u != nil {
+		fields["user"], fields["inspect"], fields["limits"] = u.Name, u.Inspect, map[string]int{"rate": u.Rate, "concurrency": u.Concurrency, "cost": u.Cost}
+		if u.Claims != nil {
+			fields["claims"] = u.Claims
+		}
+	}
 	if o.Role != "" {
 		fields["role"] = o.Role
 	}

@@ -257,7 +257,7 @@ func (o *Orderer) admit(r *Request, now int64) error {
 func sameRights(a, b string) bool {
 	idA, sessionA := access.SplitTokenID(a)
 	idB, sessionB := access.SplitTokenID(b)
-	return idA == idB && sessionA.Role == sessionB.Role
+	return idA == idB && sessionA.Role == sessionB.Role && sessionA.User.Claims == sessionB.User.Claims
 }
 
 // full reports whether a request must be refused because of a limit. Callers with few requests

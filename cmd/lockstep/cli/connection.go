@@ -124,6 +124,9 @@ func (c *Connection) Client() (*client.Client, error) {
 	if lendsCert || lendsToken {
 		cfg.MayFetch = used.mayFetch(cfg.TLS != nil)
 	}
+	if err := c.asUser(&cfg); err != nil {
+		return nil, err
+	}
 	cl, err := client.New(cfg)
 	if err != nil {
 		return nil, Usagef("%s: %w", source, err)

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"crypto/sha256"
 	"fmt"
-	"slices"
 	"strconv"
 	"time"
 
@@ -12,7 +11,6 @@ import (
 
 	"lockstep/cmd/lockstep/schemafile"
 	"lockstep/cmd/lockstep/testfile"
-	"lockstep/engine/access"
 	"lockstep/engine/schema"
 	"lockstep/engine/schema/tree"
 )
@@ -284,33 +282,6 @@ func (r *reader) action(n *yaml.Node, number int) action {
 		a.label = "query " + a.label
 	}
 	return a
-}
-
-// identity is a caller and its roles in the group.
-type identity struct {
-	name  string
-	roles []string
-}
-
-// caller reads a name, or a name with roles.
-func (r *reader) caller(n *yaml.Node) (w identity) {
-	if testfile.Follow(n).Kind != yaml.MappingNode {
-		w.name = r.Text(n, "caller")
-	} else {
-		fields := r.Fields(n, "caller", "name", "roles")
-		if name := fields["name"]; name != nil {
-			w.name = r.Text(name, "name")
-		}
-		if roles := fields["roles"]; roles != nil {
-			for _, role := range r.List(roles, "roles") {
-				w.roles = append(w.roles, r.Text(role, "a role"))
-			}
-		}
-	}
-	if !access.IsName(w.name) || slices.ContainsFunc(w.roles, func(role string) bool { return !access.IsName(role) }) || len(w.roles) > access.MaxCallerRoles {
-		r.Fail(n, "caller must be a name, or {name: alice, roles: [teller]}")
-	}
-	return w
 }
 
 // checkCommas reports expressions that lack quotes. Their JSON would no longer show that.

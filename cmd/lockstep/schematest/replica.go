@@ -135,20 +135,6 @@ func abort(a *program.Abort) response {
 	return response{Status: aborted, Code: a.Code, Step: a.Step, Message: a.Message}
 }
 
-// introduce puts a caller and its roles into the access table, without restricting access.
-func (r *replica) introduce(by identity) error {
-	if by.name == "" {
-		return nil
-	}
-	r.known++
-	t := access.Table{Callers: []access.Caller{{ID: callerToken, Name: by.name, Roles: by.roles}}}
-	_, err := r.order(entry.Encode(&entry.Access{Origin: r.origin(), TimeMillis: r.stamp.millis, Version: r.known, Table: t.Append(nil)}))
-	return err
-}
-
-// callerToken is the token id of every caller.
-const callerToken = "test"
-
 // transact applies one transaction in its own entry.
 func (r *replica) transact(doc []byte, id string, by identity) (response, error) {
 	if detail := entry.CheckKey(id); detail != "" {
@@ -167,7 +153,7 @@ func (r *replica) transact(doc []byte, id string, by identity) (response, error)
 		ID: entry.ParseID(id), Fingerprint: fingerprint, Proc: int32(typed.Proc), Params: typed.Params, Source: typed.Source,
 	}}}
 	if by.name != "" {
-		b.Called, b.Items[0].ID.Caller, b.Items[0].Token = true, by.name, callerToken
+		b.Called, b.Items[0].ID.Caller, b.Items[0].Token = true, by.who().Name, by.who().Token
 		if err := r.introduce(by); err != nil {
 			return response{}, err
 		}
@@ -177,6 +163,9 @@ func (r *replica) transact(doc []byte, id string, by identity) (response, error)
 		return response{}, err
 	}
 	got, err := reply(v)
+	if err == nil && by.role != nil {
+		err = r.introduce(identity{}) // the test's other actions need no rights
+	}
 	if err == nil && got.Status == committed {
 		got.Emitted, err = r.emitted(v.Outcome.Revision)
 	}
@@ -234,8 +223,16 @@ func (r *replica) query(doc []byte, by identity) (response, error) {
 	if err != nil {
 		return response{}, err
 	}
-	a, err := v.Run(p, params, engine.QueryOptions{Explain: true, Caller: program.Caller(by.name, by.roles)})
-	if err != nil {
+	o := engine.QueryOptions{Explain: true}
+	refusal, err := by.guard(v, p, params, &o)
+	if refusal != nil {
+		return abort(refusal), err
+	}
+	a, failed := v.Run(p, params, o)
+	if refusal := access.Denied(failed); refusal != nil {
+		return abort(refusal), err
+	}
+	if err = errors.Join(err, failed); err != nil {
 		return response{}, err
 	}
 	r.onTrace(a.Trace)

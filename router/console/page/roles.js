@@ -62,6 +62,8 @@ function rules(r) {
     each(r.functions, "name", x => ["evaluate ", named(x.name, "all functions")]),
     each(r.consume, "topic", x => ["consume ", topic(x), x.consumer && [" as ", code(x.consumer)]]),
     each(r.files?.read, "prefix", x => ["read ", files(x)]), each(r.files?.write, "prefix", x => ["read and write ", files(x)]),
+    r.users === true && h("div", null, "issue sessions for users"), r.holds === true && h("div", null, "hold rows as a user"),
+    Object.entries(r.lookups ?? {}).map(([name, l]) => h("div", null, code(name), " is the row ", code(`${l.table}[${l.key.join(", ")}]`))),
   ];
 }
 

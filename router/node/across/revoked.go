@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"lockstep/engine/access"
 	"lockstep/engine/across/coordinator"
 	"lockstep/router/across/driver"
 	"lockstep/router/callers"
@@ -13,7 +14,7 @@ import (
 
 // orphaned reports whether a hold's caller has no valid token left, so that nobody will decide it.
 func (s *Service) orphaned(r *coordinator.Record) bool {
-	name, cat := r.ID.Caller, s.Groups.Catalog.Current()
+	name, cat := access.TokenName(r.ID.Caller), s.Groups.Catalog.Current()
 	if r.Status != coordinator.Prepared || name == "" || cat.Restore.Incomplete() != nil { // a restore adds the tasks last
 		return false
 	}

@@ -55,7 +55,7 @@ func (au *Authority) LimitCaller(ctx context.Context, name string, change api.Li
 // transaction.
 func (au *Authority) Spent(token string, cost uint64, atMillis int64) {
 	t := au.Directory().ByID(token)
-	if t == nil || t.Cost <= 0 || au.Self.Clock.Now().UnixMilli()-atMillis > spentAge.Milliseconds() {
+	if t == nil || t.Cost <= 0 && t.Session.User.Cost <= 0 || au.Self.Clock.Now().UnixMilli()-atMillis > spentAge.Milliseconds() {
 		return
 	}
 	au.Hooks.Charge(t, cost)

@@ -12,6 +12,7 @@ import (
 	"lockstep/router/api"
 	"lockstep/router/callers"
 	"lockstep/router/node/catalog"
+	"lockstep/router/node/internal/upgrade"
 	"lockstep/router/node/replica"
 )
 
@@ -45,6 +46,9 @@ func (au *Authority) PutRole(ctx context.Context, put api.RolePut) (api.RoleResu
 		return result, err
 	}
 	upkeep := au.Catalog.ClusterFormat() >= engine.FormatUpkeep
+	if !upkeep && (r.Users || r.Holds || len(r.Lookups) > 0 || r.Files.Personal()) {
+		return result, &api.Problem{Code: "invalid", Detail: upgrade.Refusal("a role with users, holds, lookups or prefixes for users needs", engine.FormatUpkeep)}
+	}
 	document, whole := string(text), ""
 	if !upkeep && r.Functions != nil {
 		whole = document

@@ -1,7 +1,9 @@
 package auth
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,6 +14,7 @@ import (
 	"lockstep/router/api"
 	"lockstep/router/callers"
 	"lockstep/router/node/catalog"
+	"lockstep/router/node/internal/upgrade"
 )
 
 const (
@@ -36,6 +39,9 @@ type signingKey struct {
 // IssueSession returns a short-lived token with at most the rights of by.
 func (au *Authority) IssueSession(ctx context.Context, by *callers.Token, spec api.SessionSpec) (api.Session, error) {
 	now := au.Self.Clock.Now()
+	if spec.User != nil && au.Catalog.ClusterFormat() < engine.FormatUpkeep {
+		return api.Session{}, invalidCaller("/user", upgrade.Refusal("a session with a user needs", engine.FormatUpkeep))
+	}
 	t, err := sessionOf(au.Directory(), by, spec, now)
 	if err != nil {
 		return api.Session{}, err
@@ -44,7 +50,7 @@ func (au *Authority) IssueSession(ctx context.Context, by *callers.Token, spec a
 	if err != nil {
 		return api.Session{}, err
 	}
-	return api.Session{Token: signer.Sign(t), Caller: t.Name, Role: spec.Role, Expires: time.UnixMilli(t.Expires).UTC()}, nil
+	return api.Session{Token: signer.Sign(t), Caller: t.Who().Name, User: t.Session.User.Name, Role: spec.Role, Expires: time.UnixMilli(t.Expires).UTC()}, nil
 }
 
 // sessionOf validates a request for a session and returns its rights.
@@ -75,7 +81,45 @@ func sessionOf(d *callers.Directory, by *callers.Token, spec api.SessionSpec, no
 		return nil, &api.Problem{Code: "forbidden", Detail: fmt.Sprintf(
 			"%s may not issue a session with the role %s: it needs that role itself, or one that includes it", by.Name, spec.Role)}
 	}
-	return t, nil
+	if spec.Inspect && !d.On {
+		return nil, invalidCaller("/inspect", "no role applies while authentication is off: run lockstep auth enable, or use lockstep schema test")
+	}
+	var err error
+	if s.User, err = userOf(by, spec); err != nil {
+		return nil, err
+	}
+	switch t = by.InSession(s); {
+	case len(t.Grants) > 0:
+		return t, nil
+	case spec.Inspect:
+		return nil, &api.Problem{Code: "forbidden", Detail: by.Name + " may not inspect users: it needs the role admin"}
+	}
+	return nil, &api.Problem{Code: "forbidden", Detail: fmt.Sprintf("%s may not name a user: it needs the role writer, or users: true in the role %s", by.Name, spec.Role)}
+}
+
+// userOf validates the user of a session. It is the zero value if the request has none.
+func userOf(by *callers.Token, spec api.SessionSpec) (u access.User, err error) {
+	switch {
+	case spec.User == nil && (spec.Claims != nil || spec.Limits != nil || spec.Inspect):
+		return u, invalidCaller("/user", "claims, limits and inspect belong to a user: name one")
+	case spec.User == nil:
+		return u, nil
+	case spec.Role == "":
+		return u, invalidCaller("/role", "a session with a user must name its role, or the user would have all rights of "+by.Name)
+	case !access.MayNameUsers(by.Name):
+		return u, invalidCaller("/user", fmt.Sprintf("the token %s can't name users: use one whose name has at most %d characters, and is not task", by.Name, access.MaxIssuerBytes))
+	}
+	if u, err = access.NewUser(*spec.User, *cmp.Or(spec.Claims, new(json.RawMessage))); err != nil {
+		return u, &api.Problem{Code: "invalid", Detail: err.Error()}
+	}
+	u.Inspected = spec.Inspect
+	if l := spec.Limits; l != nil {
+		if checkLimits(callers.Limits{Rate: l.Rate, Concurrency: l.Concurrency, Cost: l.Cost}) != nil {
+			return u, invalidCaller("/limits", fmt.Sprintf("rate and concurrency are from 0 to %d, and cost to %d; 0 is no limit", maxCallerRate, maxCallerUnits))
+		}
+		u.Rate, u.Concurrency, u.Cost = l.Rate, l.Concurrency, l.Cost
+	}
+	return u, nil
 }
 
 // signer returns a key that the catalog knows, and that it keeps for the longest session. It

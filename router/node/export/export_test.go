@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"lockstep/engine/access"
 	"lockstep/engine/feed"
 	"lockstep/router/api"
 	"lockstep/router/node/nodetest"
@@ -24,7 +25,7 @@ func openFilter(t *testing.T, o api.ChangesOptions) *feedFilter {
 		t.Fatal(err)
 	}
 	f.sees = func(string) bool { return true }
-	if err := f.show("reader", f.sees("")); err != nil {
+	if err := f.show(&replica.View{Who: access.Who{Name: "reader"}}, f.sees("")); err != nil {
 		t.Fatal(err)
 	}
 	return f
@@ -58,7 +59,7 @@ func TestFilterKeepsOnlyRequestedChanges(t *testing.T) {
 func TestLosingAccessEndsTheFeed(t *testing.T) {
 	f := openFilter(t, api.ChangesOptions{})
 	f.sees = func(string) bool { return false }
-	if err := f.show("reader", f.sees("")); !hasCode(err, "forbidden") {
+	if err := f.show(&replica.View{Who: access.Who{Name: "reader"}}, f.sees("")); !hasCode(err, "forbidden") {
 		t.Errorf("got %v, want forbidden", err)
 	}
 }

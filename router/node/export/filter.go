@@ -11,6 +11,7 @@ import (
 	"lockstep/engine/lang"
 	"lockstep/engine/program"
 	"lockstep/engine/prose"
+	"lockstep/engine/schema"
 	"lockstep/engine/value"
 	"lockstep/router/api"
 	"lockstep/router/node/replica"
@@ -38,7 +39,8 @@ type feedFilter struct {
 	named       func(table string) bool // the reader's roles name it, although it may be gone
 	everything  bool                    // the reader may read all tables and topics, also former ones
 	followed    followed
-	unannounced bool // an unfiltered feed has yet to announce what it shows
+	own         *ownRows // nil if the feed shows only whole tables
+	unannounced bool     // an unfiltered feed has yet to announce what it shows
 }
 
 // The variables of a where expression.
@@ -59,6 +61,9 @@ const (
 
 func newFeedFilter(env *lang.Env, o *api.ChangesOptions) (*feedFilter, error) {
 	f := &feedFilter{tables: o.Tables, topics: o.Topics, all: len(o.Tables)+len(o.Topics) == 0, shown: map[string]bool{}, followed: newFollowed()}
+	if !o.Layout { // a mirror is a whole copy
+		f.own = &ownRows{tables: map[uint32]*access.OwnRows{}}
+	}
 	if o.Where == "" {
 		return f, nil
 	}
@@ -128,7 +133,7 @@ func (f *feedFilter) refresh(v *replica.View) error {
 			return err
 		}
 	}
-	if err := f.show(v.Who.Name, messages); err != nil {
+	if err := f.show(v, messages); err != nil {
 		return err
 	}
 	f.initialized = true
@@ -136,12 +141,26 @@ func (f *feedFilter) refresh(v *replica.View) error {
 }
 
 // show updates what the feed shows. Losing access to an existing table or to messages is an error.
-func (f *feedFilter) show(who string, messages bool) error {
+func (f *feedFilter) show(v *replica.View, messages bool) error {
 	var lost []string
+	if f.rules == nil && f.own != nil {
+		clear(f.own.tables)
+	} else if f.own != nil {
+		if err := f.own.checkRoles(v); err != nil {
+			return err
+		}
+	}
 	f.everything = f.sees("")
 	for _, name := range f.tableNames() {
 		wanted := f.all || f.lists(f.table(name))
 		sees := wanted && f.sees(name)
+		if wanted && !sees && f.own != nil && (!f.shown[name] || f.own.tables[f.table(name).ID] != nil) {
+			own := f.own.admit(v, f.table(name))
+			if sees = own != nil && own.Sees != nil; own != nil && !sees && !f.all {
+				return &api.Problem{Code: access.Code, Detail: fmt.Sprintf("the condition of %s on %s has a lookup or uses %s, so its rows can come and go without a change: "+
+					"use a live query (POST …/watch, or lockstep query --watch)", v.Who.Name, name, schema.RevisionField)}
+			}
+		}
 		f.followed.tables[f.table(name).ID] = sees // a dropped table may be restored under another name
 		switch {
 		case sees && !f.shown[name]:
@@ -157,7 +176,7 @@ func (f *feedFilter) show(who string, messages bool) error {
 		lost = append(lost, "every row of any table")
 	}
 	if lost != nil {
-		return &api.Problem{Code: "forbidden", Detail: who + " may not read " + strings.Join(lost, ", nor ") + ", which this feed would show: it needs a role that allows it, or a feed of other tables (tables=)"}
+		return &api.Problem{Code: "forbidden", Detail: v.Who.Name + " may not read " + strings.Join(lost, ", nor ") + ", which this feed would show: it needs a role that allows it, or a feed of other tables (tables=)"}
 	}
 	f.unannounced = f.unannounced || f.all && (!f.initialized || messages != f.messages)
 	if f.messages = messages; !f.everything {
@@ -241,6 +260,11 @@ func (f *feedFilter) apply(e *feed.Event) (bool, error) {
 	}
 	if f.all && f.where == nil && f.rules == nil {
 		return true, nil
+	}
+	if f.own != nil && f.schema != nil {
+		if err := f.own.apply(e, f.schema.Version); err != nil {
+			return false, err
+		}
 	}
 	var failed error
 	for i := 0; !f.everything && i < len(e.Changes); i++ {

@@ -138,7 +138,7 @@ func (c *Replica) judgeAccess(who access.Who, t *program.Typed) api.Judgement {
 		answer.Cover = api.CoversAll
 		return answer
 	}
-	rq := access.Request{Who: who, NowMillis: now, Program: programOf(compiled, t), Inline: t.Proc < 0, Meter: &lang.Meter{Limit: program.CostLimit}}
+	rq := access.Request{Who: who, NowMillis: now, Program: programOf(compiled, t), Inline: t.Proc < 0, Meter: &lang.Meter{Limit: program.CostLimit}, Lookups: new(access.Lookups)}
 	if rq.Program == nil {
 		return answer // typed against another schema, so execution decides
 	}

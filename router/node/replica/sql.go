@@ -32,7 +32,7 @@ func (v *View) RowFilter(table string) (engine.RowFilter, error) {
 	}
 	pass, abort := v.Rules.Admit(&access.Request{
 		Who: v.Who, NowMillis: now.UnixMilli(), Inline: true, Program: program.Reading(t),
-		Meter: &lang.Meter{Limit: program.CostLimit},
+		Meter: &lang.Meter{Limit: program.CostLimit}, Lookups: v.rows(),
 	})
 	if abort != nil {
 		return nil, v.Rules.forbidden(v.Who, abort)

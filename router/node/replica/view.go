@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"time"
@@ -29,6 +30,7 @@ type View struct {
 	Rules        *Rules            // nil if authentication is off
 	laterSchema  *program.Compiled // the present schema, if the view has an earlier one
 	formerHolder bool              // the caller's epoch has ended
+	lookups      lookups
 }
 
 // Revision returns the snapshot's revision.
@@ -82,7 +84,7 @@ func (v *View) Query(raw []byte, o api.QueryOptions) (api.QueryAnswer, *program.
 	run := engine.QueryOptions{Budget: v.queryBudget, Poll: o.Poll, Limit: o.Limit, After: o.After, Explain: o.Explain}
 	if p.SeesCaller {
 		table := v.Directory.Table(v.group)
-		run.Caller = program.Caller(v.Who.Name, table.HeldRoles(v.Who))
+		run.Caller = v.Who.Value(table.HeldRoles(v.Who))
 	}
 	if o.Limit > 0 {
 		// The canonical form identifies the query across pages.
@@ -95,6 +97,7 @@ func (v *View) Query(raw []byte, o api.QueryOptions) (api.QueryAnswer, *program.
 	}
 	began := v.calls.Nanos()
 	a, err := v.Run(p, params, run)
+	err = cmp.Or(v.lookups.Err(), err) // of a call's condition
 	v.countQuery(p, &a, err, began, o.Request)
 	refusal, err = readRefusal("", err)
 	return api.QueryAnswer(a), refusal, err
@@ -110,7 +113,12 @@ func (v *View) guard(rq access.Request) *program.Refusal {
 		return refusal
 	}
 	rq.Who, rq.NowMillis, rq.Meter = v.Who, v.Now().UnixMilli(), &lang.Meter{Limit: uint64(max(1, v.queryBudget)) * program.CostLimit}
+	rq.Lookups = v.rows()
 	pass, abort := v.Rules.Admit(&rq)
+	if err := rq.Lookups.Err(); err != nil {
+		refusal, _ := readRefusal("", err)
+		return cmp.Or(refusal, &program.Refusal{Status: 503, Code: "unavailable", Detail: "a lookup of the caller's role failed: " + err.Error()})
+	}
 	if abort != nil {
 		return v.Rules.forbidden(v.Who, abort)
 	}

@@ -253,7 +253,7 @@ func requireOperator(rq *router.Request, d *tasks.Definition) *api.Problem {
 func authorOf(rq *router.Request) api.TaskAuthor {
 	who := rq.Caller.Who()
 	return api.TaskAuthor{
-		Name: who.Name, Token: who.Token, Admin: rq.Caller.May(callers.Administer, ""),
+		Name: who.Name, Token: who.WithoutUser(), Admin: rq.Caller.May(callers.Administer, ""),
 		Session: rq.Caller != nil && rq.Caller.Session.ExpiresMillis != 0,
 	}
 }

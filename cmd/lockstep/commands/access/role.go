@@ -97,6 +97,9 @@ func roleApply(a *cli.App) *cobra.Command {
   append: [payments]               # declared topics
   consume: [refunds, {topic: payments, consumer: billing}]
   functions: [fee]                 # of the schema, in its own steps
+  users: true                      # may issue sessions of this role for users
+  lookups:                         # rows for conditions, as in: branch != null
+    branch: {table: staff, key: [caller.user]}
 
 A request is refused unless one of the caller's roles allows it.`,
 		Args: cobra.ExactArgs(1),

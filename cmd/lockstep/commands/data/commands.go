@@ -8,5 +8,6 @@ import (
 
 // Commands returns the commands tx, query, sql, changes and calls.
 func Commands(a *cli.App) []*cobra.Command {
-	return cli.InSection(cli.SectionUse, txCommand(a), queryCommand(a), sqlCommand(a), changesCommand(a), callsCommand(a))
+	return cli.InSection(cli.SectionUse, cli.WithUserFlags(txCommand(a)), cli.WithUserFlags(queryCommand(a)), cli.WithUserFlags(sqlCommand(a)),
+		changesCommand(a), callsCommand(a))
 }

@@ -23,6 +23,16 @@ role:
           - {required: [topic], fields: {topic: &topic {type: string, doc: "The name of a declared topic."}}}
     write: {type: array, items: {is: table_rule}, doc: "Tables that their own steps may write and read, or \"*\"."}
     functions: {is: names, doc: "Functions of the schema that their own steps may evaluate. Before format 8, they may evaluate all."}
+    users: {type: boolean, doc: "Whether they may issue sessions with this role that name a user."}
+    holds: {type: boolean, doc: "Whether users with this role may hold rows."}
+    lookups:
+      doc: "Rows that conditions can use by these names, such as a membership. A missing one is null."
+      type: object
+      additionalProperties:
+        required: [table, key]
+        fields:
+          table: {type: string, doc: "The name of the table."}
+          key: {type: array, items: {type: string}, doc: "An expression for each column of its key."}
     emit: {is: names, doc: "Topics to which their own steps may emit."}
     append: {is: names, doc: "Declared topics to which they may append."}
     consume:

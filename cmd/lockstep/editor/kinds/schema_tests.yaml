@@ -45,12 +45,14 @@ action:
     wait: {is: text, doc: "Only lets time pass, such as 31d. Timers run meanwhile."}
     assign: {is: text, doc: "Assigns this task, under the epochs 1, 2 and so on."}
     caller:
-      doc: "What expressions see as caller: a name, or a name with roles."
+      doc: "What expressions see as caller: a name, or an object."
       type: [string, number, boolean, object]
-      required: [name]
       fields:
         name: {is: text, doc: "caller.name"}
         roles: {type: [array, "null"], items: {is: text}, doc: "caller.roles"}
+        user: {is: text, doc: "caller.user"}
+        claims: {type: object, doc: "caller.claims"}
+        role: {is: text, doc: "The file of a role. The caller has only its rights."}
     consumer:
       doc: "Creates or changes a consumer."
       required: [topic, name]

@@ -8,3 +8,6 @@ functions: [fee]
 append: [news]
 consume: [mail, {topic: news, consumer: desk}]
 files: {read: [logs/], write: [notes/]}
+users: true
+holds: true
+lookups: {member: {table: members, key: [caller.user]}}

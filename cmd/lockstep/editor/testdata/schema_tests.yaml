@@ -17,6 +17,7 @@ tests:
         expect:
           timer_aborts: [{code: bad, step: "steps[0]", message: "no", id: "daily:3:1", call: fail, due: "2026-01-02T00:00:00Z", schedule: daily, key: [1]}]
           pending: [{id: "daily:3:1", call: fail, due: "2026-01-02T00:00:00Z", params: {id: 1}}]
+      - {procedure: fail, caller: {user: ann, claims: {team: 1}, role: role.yaml}, expect: {status: aborted}}
       - {procedure: fail, id: a, after: 1s, caller: {name: ann, roles: [teller]}, expect: {status: aborted, code: bad, step: "steps[0]", message: "no"}}
       - {steps: [], return: 1, types: {n: int}, params: {n: 1}, expect: {result: 1, emitted: [], rows: {t: [{id: 1}]}}}
       - {body: return 1, expect: {result: 1}}

@@ -80,6 +80,8 @@ export interface SessionOptions extends CallOptions {
   user?: string;
   /** Facts about the user, as up to 1 KiB of JSON. Roles and procedures see them as caller.claims. */
   claims?: object;
+  /** Limits of the user at each node, on top of those of the token. */
+  limits?: { rate?: number; concurrency?: number; cost?: number };
   /** Its lifetime, such as "10m", which is the default. A number is milliseconds. */
   expires?: string | number;
 }
@@ -161,9 +163,10 @@ export class Client {
 
   /** Issues a short-lived token, for example for a browser. It never has more rights than this client. */
   async session(options: SessionOptions = {}): Promise<Session> {
-    check(options, callNames, "role", "user", "claims", "expires");
-    const { role, user, claims, expires } = options;
-    const body = stringify({ role, user, claims, expires: typeof expires === "string" ? expires : duration(expires) });
+    check(options, callNames, "role", "user", "claims", "limits", "expires");
+    const { role, user, claims, limits, expires } = options;
+    const lifetime = typeof expires === "string" ? expires : duration(expires);
+    const body = stringify({ role, user, claims, limits, expires: lifetime });
     try {
       return await this.#cluster.json({ method: "POST", path: pathOf("auth", "session"), body }, options);
     } catch (error) {

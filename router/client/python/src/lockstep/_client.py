@@ -208,6 +208,7 @@ class AsyncClient(BaseClient):
         role: str | None = None,
         user: str | None = None,
         claims: Mapping[str, Any] | None = None,
+        limits: Mapping[str, int] | None = None,
         expires: str | Duration | None = None,
         timeout: Duration | None = None,
     ) -> Session:
@@ -215,9 +216,10 @@ class AsyncClient(BaseClient):
 
         `expires` is its lifetime, such as "10m", which is the default. A number is seconds.
         Roles and procedures see `user` and `claims` as caller.user and caller.claims.
+        `limits` has the user's `rate`, `concurrency` and `cost` at each node.
         """
         lifetime = expires if isinstance(expires, str) else optional_duration(expires)
-        body = encode(present({"role": role, "user": user, "claims": claims, "expires": lifetime}))
+        body = encode(present({"role": role, "user": user, "claims": claims, "limits": limits, "expires": lifetime}))
         request = Request("POST", path("auth", "session"), body=body)
         try:
             raw = await self._core.json(request, "token", timeout)

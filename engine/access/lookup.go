@@ -1,0 +1,167 @@
+package access
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"lockstep/engine/keyspace"
+	"lockstep/engine/lang"
+	"lockstep/engine/schema"
+	"lockstep/engine/schema/tree"
+	"lockstep/engine/value"
+)
+
+// Lookup gives the conditions of a role a name for one row, such as a membership. It is null if the row
+// doesn't exist. The caller needs no right for the table.
+type Lookup struct {
+	Table string   `json:"table"`
+	Key   []string `json:"key"` // expressions; they see what the condition sees that uses the name
+}
+
+// Rows finds the rows of lookups in the newest state. key is a stored one.
+type Rows interface {
+	Lookup(t *schema.Table, key []byte) (value.Value, error)
+}
+
+// Lookups serves the conditions of a Request. Without Rows, a condition on a call that needs one passes,
+// and Pass.LimitsRows says that execution decides.
+type Lookups struct {
+	Rows Rows
+	err  error
+}
+
+// Err returns and forgets an error of Rows. Check it after Admit, and after a run: a condition that
+// fails only refuses.
+func (l *Lookups) Err() (err error) {
+	if l != nil {
+		err, l.err = l.err, nil
+	}
+	return err
+}
+
+// Refuse returns an error for Denied, with which Rows can end a request.
+func Refuse(message string) error { return &denied{refuse(Step, message)} }
+
+func readLookups(at tree.Cursor) (all map[string]Lookup) {
+	if !at.Here() || !at.IsMap() {
+		return nil
+	}
+	if all = map[string]Lookup{}; len(at.Entries()) > MaxLookups {
+		at.Fail(tree.Invalid, "a role has at most %d lookups", MaxLookups)
+	}
+	for _, e := range at.Entries() {
+		if schema.BoundName(e.Value, e.Key) && e.Key == "caller" {
+			e.Value.Fail(tree.Invalid, "the name caller is taken; choose another")
+		}
+		if !e.Value.Object([]string{"table", "key"}) {
+			continue
+		}
+		l, bytes := Lookup{Table: readTarget(e.Value.Field("table"), "table")}, 0
+		for _, part := range few(e.Value.Field("key")) {
+			text, _ := part.Text()
+			l.Key, bytes = append(l.Key, text), bytes+len(text)
+		}
+		if all[e.Key] = l; bytes > MaxConditionBytes || len(l.Key) > schema.MaxKeyColumns {
+			e.Value.Fail(tree.Invalid, "a key has at most %d parts and %d bytes", schema.MaxKeyColumns, MaxConditionBytes)
+		}
+	}
+	return all
+}
+
+// chains finds texts in quotes, and names with their fields.
+var chains = regexp.MustCompile(`'(?:\\.|[^'\\])*'|"(?:\\.|[^"\\])*"|\.?\w+(?:\.\w+)*`)
+
+// mentions reports whether a condition uses a name.
+func mentions(condition, name string) bool {
+	return slices.ContainsFunc(chains.FindAllString(condition, -1), func(chain string) bool { return chain == name || strings.HasPrefix(chain, name+".") })
+}
+
+// fieldsIn returns all words of an expression that may name a column. Rows can pass through lists and maps.
+func (c *compiler) fieldsIn(expr string) (words []string) {
+	for _, chain := range chains.FindAllString(expr, -1) {
+		switch first, fields, _ := strings.Cut(chain, "."); {
+		case first == "caller" || first == "params" || c.lookups.Field(first).Here():
+		case chain[0] != '"' && chain[0] != '\'':
+			words = append(words, strings.Split(fields, ".")...)
+		case strings.Contains(expr, "["+chain):
+			words = append(words, chain[1:len(chain)-1])
+		}
+	}
+	return words
+}
+
+// lookupKeys returns the expressions of the lookups that a condition uses.
+func (c *compiler) lookupKeys(condition string) (all []string) {
+	for _, e := range c.lookups.Entries() {
+		for _, part := range e.Value.Field("key").Elements() {
+			if mentions(condition, e.Key) {
+				all = append(all, part.Node.Text)
+			}
+		}
+	}
+	return all
+}
+
+// withLookups adds the lookups that a condition uses to its scope. rows is the table of its row, or nil.
+func (c *compiler) withLookups(condition string, scope *lang.Scope, rows *schema.Table) *lang.Scope {
+	wider := scope
+	for _, e := range c.lookups.Entries() {
+		if !mentions(condition, e.Key) {
+			continue
+		}
+		if c.lookedUp[e.Key] = true; c.env.Version() < lang.UpkeepVersion {
+			c.fail(e.Value, "a lookup needs language %d: run lockstep schema upgrade", lang.UpkeepVersion)
+			continue
+		}
+		t, key := c.table(e.Value.Field("table"), e.Value.Field("table").Node.Text), e.Value.Field("key")
+		if t == nil {
+			continue
+		}
+		c.checkColumns(e.Value, condition, t)
+		l := &lookup{table: t}
+		if len(key.Elements()) != len(t.Key) {
+			c.fail(key, "the key of %s has the columns %v: give a value for each", t.Name, t.Names(t.Key))
+		}
+		for i, part := range key.Elements()[:min(len(key.Elements()), len(t.Key))] {
+			if rows != nil {
+				c.checkColumns(part, part.Node.Text, rows)
+			}
+			l.key = append(l.key, c.typed(part, part.Node.Text, scope, t.Columns[t.Key[i]].Type))
+		}
+		wider = wider.WithLazy(e.Key, lang.Type{Kind: lang.KObject, Object: t.RowType, Nullable: true}, l)
+	}
+	return wider
+}
+
+// lookup is a Lookup that is compiled for one condition.
+type lookup struct {
+	table *schema.Table
+	key   []*lang.Expr
+}
+
+// Value implements lang.Lazy. If a part of the key fails, such as caller.user without a user, so does the lookup.
+func (l *lookup) Value(f *lang.Frame) (row value.Value, fault *lang.Fault) {
+	if fault = f.Meter.Charge(hiddenCost); fault != nil {
+		return row, fault
+	}
+	key, apart := make([]value.Value, len(l.key)), lang.Frame{Slots: f.Slots, Meter: f.Meter}
+	for i, x := range l.key {
+		if key[i], fault = x.Eval(&apart); fault != nil {
+			return row, fault
+		}
+	}
+	p := f.Host.(*Pass)
+	if p.lookups == nil || p.lookups.Rows == nil {
+		p.unsure = p.lookups != nil
+		return row, &lang.Fault{Kind: lang.FaultTooLarge} // && and || don't absorb it
+	}
+	var err error
+	if stored := keyspace.AppendRowKey(nil, l.table, key); len(stored) <= keyspace.MaxRowKey {
+		row, err = p.lookups.Rows.Lookup(l.table, stored)
+	}
+	if err != nil {
+		p.lookups.err, fault = err, &lang.Fault{Kind: lang.FaultTooLarge}
+	}
+	return row, fault
+}
