@@ -10,10 +10,11 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
-	"time"
 
 	"github.com/chromedp/chromedp"
 
@@ -24,55 +25,140 @@ import (
 
 var exampleShot = flag.String("example.shot", "", "a `file` for a screenshot of the example page")
 
-// The example page of the TypeScript client follows a cluster of another origin with sessions.
+// In the example application, users of two tenants see only their own notes, live, while nodes are killed.
 func TestTheExamplePageInABrowser(t *testing.T) {
 	port, err := ports.Take()
 	if err != nil {
 		t.Fatal(err)
 	}
 	origin := "http://" + net.JoinHostPort("127.0.0.1", strconv.Itoa(port))
-	c := startCluster(t, clusterOptions{Nodes: 3, Env: []string{"LOCKSTEP_CORS_ORIGINS=" + origin}})
+	c := startCluster(t, clusterOptions{Nodes: 3, Group: "team", Schema: textOfFile(t, exampleFile(t, "schema.yaml")),
+		Env: []string{"LOCKSTEP_CORS_ORIGINS=" + origin}})
 	c.requireTokens(t)
+	c.lockstep(t, "role", "apply", exampleFile(t, "member.yaml"))
 	admin := c.client(t)
-	call := func(procedure, params string) {
+	run := func(body string) {
 		t.Helper()
-		doc := fmt.Appendf(nil, `{"procedure": %q, "params": %s}`, procedure, params)
-		if _, err := admin.Transact(t.Context(), c.Group, doc, ""); err != nil {
+		if _, err := admin.Transact(t.Context(), c.Group, fmt.Appendf(nil, `{"body": %q}`, body), ""); err != nil {
 			t.Fatal(err)
 		}
 	}
-	const transfer = `{"from": "alice", "to": "bob", "amount": 10}`
-	call("open", `{"id": "alice", "owner": "Alice", "balance": 100}`)
-	call("open", `{"id": "bob", "owner": "Bob", "balance": 0}`)
-	serveExample(t, append(c.env(), "PORT="+strconv.Itoa(port), "SESSION_MS=3000"))
+	run("insert members {tenant: 'acme', user: 'ann'}\ninsert members {tenant: 'bolt', user: 'bob'}")
 
-	p := openPage(t, origin)
-	p.seesBalance("alice", "100")
+	// The pages ask the primary first, so its death also breaks their polls.
+	first, urls := primaryOf(t, c, admin), c.urls()
+	env := append(os.Environ(), "PORT="+strconv.Itoa(port), "LOCKSTEP_TOKEN="+c.createToken(t, "web", "member"),
+		"LOCKSTEP_SERVER="+strings.Join(slices.Concat(urls[first:], urls[:first]), ","))
+	stopServer := serveExample(t, append(env, "SESSION_MS=5000"))
+	ann := openPage(t, origin)
+	bob := ann.openPrivately(origin)
+	ann.signsIn("ann")
+	bob.signsIn("bob")
+	both := []*browserPage{ann, bob}
 
-	// The page has used only its first server so far, so the feed comes from there.
-	call("transfer", transfer)
-	p.seesBalance("bob", "10")
-	c.kill(t, 0)
-	call("transfer", transfer)
-	p.seesBalance("bob", "20")
-
-	// The page asks for a session only after the cluster has refused the previous one.
-	p.evaluate(`performance.clearResourceTimings()`)
-	p.waits(`performance.getEntriesByName(location.origin + "/session").length > 0`)
-	call("transfer", transfer)
-	p.seesBalance("bob", "30")
-	p.waits(`document.querySelectorAll("#events li").length === 3`) // no event was missed or repeated
-
-	p.evaluate(`document.querySelector("#write").click()`)
-	p.waits(`document.querySelector("#refusal").textContent.startsWith("forbidden")`)
-	if *exampleShot != "" {
-		p.screenshot(*exampleShot)
+	// The short sessions expire. Their successors last, so that a slow machine can't outwait them.
+	stopServer()
+	for _, p := range both {
+		p.evaluate(`performance.clearResourceTimings(), performance.setResourceTimingBufferSize(1e6)`)
+	}
+	serveExample(t, env)
+	for _, p := range both {
+		p.waits(`performance.getEntriesByName(location.origin + "/session").some(entry => entry.responseStatus === 200)`)
 	}
 
-	call("open", `{"id": "carol", "owner": "<img src=x>", "balance": 9007199254740993}`)
-	p.seesBalance("carol", "9,007,199,254,740,993")
-	p.waits(`document.querySelector("#accounts").textContent.includes("<img src=x>") && !document.querySelector("[data-id=visitor]")`)
-	p.loadsImages(c)
+	const nails, markup = "Order more nails", "<img src=x> stays text"
+	ann.adds(nails)
+	bob.adds(markup)
+	ann.sees("live", nails)
+	bob.sees("live", markup)
+	bob.triesTenant("acme", `[{"tenant":"bolt"}] forbidden`)
+	ann.triesTenant("bolt", `[{"tenant":"acme"}] forbidden`)
+
+	primary := primaryOf(t, c, admin)
+	c.kill(t, primary)
+	const venue, invoice, lunch = "Book the venue", "Send the invoice", "Lunch is at noon"
+	ann.adds(venue)
+	bob.adds(invoice)
+	ann.sees("live", venue, nails)
+	bob.sees("live", invoice, markup)
+	run("insert notes {tenant: 'acme', written: tx.now, id: 'a', author: 'amy', text: '" + lunch + "'}")
+	ann.sees("live", lunch, venue, nails)
+	bob.sees("live", invoice, markup)
+	if *exampleShot != "" {
+		ann.screenshot(*exampleShot)
+	}
+
+	// Without a majority the pages warn, and keep what they have.
+	c.kill(t, (primary+1)%len(c.Nodes))
+	ann.sees("unreachable", lunch, venue, nails)
+	bob.sees("unreachable", invoice, markup)
+	c.restart(t, primary)
+	ann.sees("live", lunch, venue, nails)
+
+	run("delete members['acme', 'ann']")
+	ann.sees("removed")
+	ann.triesTenant("acme", `[] forbidden`)
+	bob.adds(lunch)
+	bob.sees("live", lunch, invoice, markup)
+
+	c.restart(t, (primary+1)%len(c.Nodes))
+	bob.loadsImages(c)
+}
+
+// The recipe shows the example's own schema and role.
+func TestTheRecipeForBrowsersIsTheExample(t *testing.T) {
+	page := textOfFile(t, "../../docs/browsers.md")
+	for _, name := range []string{"schema.yaml", "member.yaml"} {
+		_, text, _ := strings.Cut(textOfFile(t, exampleFile(t, name)), "\n") // the first line is a comment
+		if !strings.Contains(page, "```yaml\n"+text+"```") {
+			t.Errorf("browsers.md differs from the example's %s", name)
+		}
+	}
+}
+
+func exampleFile(t *testing.T, name string) string {
+	return repository(t, "router", "client", "typescript", "example", name)
+}
+
+func (p *browserPage) signsIn(user string) {
+	p.t.Helper()
+	p.waits(`!document.querySelector("#sign-in").hidden`)
+	p.evaluate(fmt.Sprintf(`document.querySelector("[formaction='/sign-in/%s']").click()`, user))
+	p.sees("live")
+}
+
+// adds sends a note with the form, and doesn't wait for the answer.
+func (p *browserPage) adds(note string) {
+	p.t.Helper()
+	p.waits(`!document.querySelector("#text").readOnly`)
+	p.evaluate(fmt.Sprintf(`document.querySelector("#text").value = %q, document.querySelector("#add button").click()`, note))
+}
+
+// sees waits until the page is in a state and has exactly these notes.
+func (p *browserPage) sees(state string, notes ...string) {
+	p.t.Helper()
+	p.waits(fmt.Sprintf(`document.body.dataset.state === %q &&
+		Array.from(document.querySelectorAll("#notes span"), note => note.textContent).join("|") === %q`, state, strings.Join(notes, "|")))
+}
+
+// triesTenant uses the user's session without the page's queries: it lists the tenants of all notes, and adds a note to one.
+func (p *browserPage) triesTenant(tenant, want string) {
+	p.t.Helper()
+	p.evaluate(fmt.Sprintf(`window.tried = "", (async () => {
+		const {Client} = await import("/dist/index.js");
+		const ask = async (method, path) => (await fetch(path, {method})).json();
+		const team = new Client({servers: (await ask("GET", "/me")).servers, token: (await ask("POST", "/session")).token}).group("team");
+		const {rows} = await team.sql("select distinct tenant from notes");
+		return JSON.stringify(rows) + " " + await team.call("add", {tenant: %q, text: "stray"}).then(() => "committed", error => error.code);
+	})().catch(String).then(result => window.tried = result)`, tenant))
+	p.waits(`window.tried`)
+	p.do("trying the tenant "+tenant, func(ctx context.Context) error {
+		got, err := chromedp.Run(ctx, chromedp.Evaluate[string]("window.tried"))
+		if err == nil && got != want {
+			err = fmt.Errorf("got %s, want %s", got, want)
+		}
+		return err
+	})
 }
 
 // loadsImages embeds a file as the manual shows. An image has no Origin, and may have no Referer.
@@ -100,10 +186,10 @@ func (p *browserPage) loadsImages(c *cluster) {
 	}
 }
 
-// serveExample runs the example's server until the test ends. The client must have been built.
-func serveExample(t *testing.T, env []string) {
+// serveExample runs the example's server until stop is called or the test ends. The client must have been built.
+func serveExample(t *testing.T, env []string) (stop func()) {
 	t.Helper()
-	server := exec.Command("node", repository(t, "router", "client", "typescript", "example", "server.mjs"))
+	server := exec.Command("node", exampleFile(t, "server.mjs"))
 	server.Env, server.Stderr = env, os.Stderr
 	out, err := server.StdoutPipe()
 	if err == nil {
@@ -112,15 +198,17 @@ func serveExample(t *testing.T, env []string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() {
+	stop = sync.OnceFunc(func() {
 		_ = server.Process.Kill() // it may have ended already
 		_ = server.Wait()         // it was killed
 	})
+	t.Cleanup(stop)
 	listening := make(chan bool, 1)
 	go func() { listening <- bufio.NewScanner(out).Scan() }()
 	if !wait.For(t, "the example's server", listening) {
 		t.Fatal("the example's server has ended: run npm ci in router/client/typescript")
 	}
+	return stop
 }
 
 // browserPage is a tab of headless Chromium.
@@ -137,7 +225,18 @@ func openPage(t *testing.T, address string) *browserPage {
 		chromedp.Flag("disable-component-update", true), chromedp.Flag("disable-quic", true),
 		chromedp.WSURLReadTimeout(wait.Patience))...)
 	t.Cleanup(stop)
-	ctx, closeTab := chromedp.NewContext(ctx)
+	return openTab(ctx, t, address)
+}
+
+// openPrivately opens a page in the same browser, but with cookies of its own.
+func (p *browserPage) openPrivately(address string) *browserPage {
+	p.t.Helper()
+	return openTab(p.ctx, p.t, address, chromedp.WithNewBrowserContext())
+}
+
+func openTab(ctx context.Context, t *testing.T, address string, options ...chromedp.ContextOption) *browserPage {
+	t.Helper()
+	ctx, closeTab := chromedp.NewContext(ctx, options...)
 	t.Cleanup(closeTab)
 	if err := chromedp.Do(ctx); err != nil { // the browser ends with the context that starts it
 		t.Fatalf("starting Chromium (apt-get install chromium): %v", err)
@@ -167,18 +266,18 @@ func (p *browserPage) evaluate(script string) {
 	})
 }
 
-// waits waits until a JavaScript condition is true.
+// waits waits until a JavaScript condition is true. Unlike chromedp.Poll, it outlasts a navigation.
 func (p *browserPage) waits(condition string) {
 	p.t.Helper()
-	p.do(condition, func(ctx context.Context) error {
-		_, err := chromedp.Run(ctx, chromedp.Poll[bool](condition, chromedp.WithPollingInterval(30*time.Millisecond), chromedp.WithPollingTimeout(0)))
-		return err
+	ctx, cancel := context.WithTimeout(p.ctx, 2*wait.Patience)
+	defer cancel()
+	wait.Until(p.t, condition, func() (string, bool) {
+		shown, err := chromedp.Run(ctx, chromedp.Evaluate[string]("("+condition+`) ? "" : "the page says " + document.body.innerText`))
+		if err != nil {
+			return err.Error(), false
+		}
+		return shown, shown == ""
 	})
-}
-
-func (p *browserPage) seesBalance(account, balance string) {
-	p.t.Helper()
-	p.waits(fmt.Sprintf(`document.querySelector("[data-id=%s] b")?.textContent === %q`, account, balance))
 }
 
 func (p *browserPage) screenshot(file string) {

@@ -1,104 +1,100 @@
 import { Client } from "lockstep-client";
 
-const shape = { fields: { balance: "int" } };
-const maxEvents = 8;
-const accounts = new Map();
 const $ = (id) => document.getElementById(id);
+const { servers, user, tenant } = await (await fetch("/me")).json();
+const team = new Client({ servers, token, onRetry: checkCluster }).group("team");
 
-async function ask(method, path) {
-  const response = await fetch(path, { method });
-  if (!response.ok) throw new Error(await response.text());
-  return response.json();
+// The role decides what a user sees. The conditions here only keep other tenants' writes from waking the queries.
+const queries = {
+  notes: {
+    sql: "select written, author, text from notes where tenant = ? order by written desc limit 50",
+    params: [tenant],
+  },
+  membership: { sql: "select user from members where tenant = ? and user = ?", params: [tenant, user] },
+};
+/** Each query has rows or an error, or neither before its first answer. */
+const state = { notes: {}, membership: {}, outage: undefined };
+let checking = false;
+let unsure; // the last note whose outcome is unknown
+
+/** The client calls this at first, and whenever its session has expired. */
+async function token() {
+  const response = await fetch("/session", { method: "POST" });
+  if (response.status >= 500) throw new Error(await response.text());
+  const session = await response.json();
+  if (session.user !== user) location.reload(); // another tab has signed out, or in as somebody else
+  return session.token;
 }
 
-/** The client calls token again whenever its session has expired. */
-const client = new Client({
-  servers: await ask("GET", "/servers"),
-  token: async () => (await ask("POST", "/session")).token,
-});
-const bank = client.group("bank");
-
-async function follow() {
-  // All pages are read at one revision, and the feed begins right after it. So no change is missed.
-  // The first request has a short timeout, so that a wrong setup shows soon, such as a missing origin in cors_origins.
-  const { revision } = await bank.query({ steps: [] }, { timeout: 3000 });
-  accounts.clear();
-  for await (const row of bank.rows("accounts", { atRevision: revision, shape })) accounts.set(row.id, row);
-  draw(revision, []);
-
-  for await (const event of bank.changes({ from: revision, tables: ["accounts"], shapes: { accounts: shape } })) {
-    for (const change of event.changes) {
-      if (change.new) accounts.set(change.new.id, change.new);
-      else accounts.delete(change.old.id);
-    }
-    draw(
-      event.revision,
-      event.changes.map((change) => change.new?.id),
+/** A watch keeps its result through an outage and says nothing. So after a failed attempt, read until that works. */
+async function checkCluster() {
+  if (checking) return;
+  checking = true;
+  const { sql, params } = queries.membership;
+  for (;;) {
+    const outage = await team.sql(sql, params, { timeout: 3000 }).then(
+      () => undefined,
+      (error) => (error.retryable ? error : undefined),
     );
-    log(event);
+    update({ outage });
+    if (!outage) break;
+    await new Promise((resolve) => setTimeout(resolve, 1000));
   }
+  checking = false;
+}
+
+async function add(event) {
+  event.preventDefault();
+  if ($("text").readOnly) return;
+  const text = $("text").value;
+  $("text").readOnly = true;
+  try {
+    // With the same id, a second try can't add the note twice.
+    await team.call("add", { tenant, text }, { id: unsure?.text === text ? unsure.id : undefined });
+    unsure = undefined;
+    $("text").value = $("refusal").textContent = "";
+  } catch (error) {
+    if (error.outcome === "unknown") unsure = { text, id: error.id };
+    $("refusal").textContent = error.outcome === "unknown" ? "The note may not be saved. Try again." : error.message;
+  }
+  $("text").readOnly = false;
 }
 
 /** Text from the database is only ever added as text. */
-function element(tag, className, ...children) {
-  const node = Object.assign(document.createElement(tag), { className });
+function element(tag, ...children) {
+  const node = document.createElement(tag);
   node.append(...children);
   return node;
 }
 
-const balanceOf = (row) => BigInt(row?.balance ?? 0);
-const format = (amount, signDisplay) => amount.toLocaleString("en", { signDisplay });
-
-function draw(revision, changed) {
-  const rows = [...accounts.values()].sort((a, b) => a.id.localeCompare(b.id));
-  const total = rows.reduce((sum, row) => sum + balanceOf(row), 0n);
-  const items = rows.map((row) => {
-    const share = Object.assign(element("meter", ""), { value: Number(row.balance) / (Number(total) || 1) });
-    share.ariaLabel = "Share of the total";
-    const name = element("span", "", row.owner, " ", element("small", "", row.id));
-    const item = element(
-      "li",
-      changed.includes(row.id) ? "changed" : "",
-      name,
-      element("b", "", format(row.balance)),
-      share,
-    );
-    item.dataset.id = row.id;
-    return item;
-  });
-  $("accounts").replaceChildren(...items);
-  $("total").textContent = `${format(total)} in all`;
-  show("live", `Live at revision ${revision}`);
+function statusOf({ notes, membership, outage }) {
+  const error = notes.error ?? membership.error;
+  if (outage) return ["unreachable", "The cluster is unreachable. The notes may be out of date.", outage.message];
+  if (error) return ["failed", "The notes can't be read.", error.message];
+  if (!notes.rows || !membership.rows) return ["connecting", "Connecting"];
+  return membership.rows.length > 0 ? ["live", "Live"] : ["removed", `You are not a member of ${tenant}.`];
 }
 
-function log(event) {
-  const parts = event.changes.map((change) => {
-    const amount = balanceOf(change.new) - balanceOf(change.old);
-    return element(
-      "span",
-      "",
-      (change.new ?? change.old).owner,
-      " ",
-      element("b", amount < 0 ? "less" : "more", format(amount, "always")),
-    );
-  });
-  $("events").prepend(element("li", "", element("small", "", new Date(event.time).toLocaleTimeString()), ...parts));
-  $("events").children[maxEvents]?.remove();
-}
-
-function show(className, textContent) {
-  Object.assign($("status"), { className, textContent });
-}
-
-$("write").addEventListener("click", async () => {
-  $("refusal").textContent = await bank.call("open", { id: "visitor", owner: "Visitor", balance: 1000 }).then(
-    () => "The write was committed.",
-    (error) => error.message,
+function update(change) {
+  const [name, summary, detail = ""] = statusOf(Object.assign(state, change));
+  if (document.body.dataset.state !== name) $("status").textContent = summary; // screen readers say it once
+  document.body.dataset.state = name;
+  $("detail").textContent = detail;
+  $("fields").disabled = name === "removed";
+  const items = (state.notes.rows ?? []).map(({ written, author, text }) =>
+    element("li", element("span", text), element("small", `${author}, ${new Date(written).toLocaleString()}`)),
   );
-});
+  $("notes").replaceChildren(...items);
+}
 
-// The client outlasts the failure of a node by itself. This loop starts over after a longer outage.
-for (;;) {
-  await follow().catch((error) => show("failed", error.message));
-  await new Promise((resolve) => setTimeout(resolve, 3000));
+$(user ? "app" : "sign-in").hidden = false;
+if (user) {
+  $("user").textContent = user;
+  $("tenant").textContent = tenant;
+  $("add").addEventListener("submit", add);
+  for (const [name, query] of Object.entries(queries)) {
+    team.watch(query, ({ rows }) => update({ [name]: { rows } }), {
+      onError: (error) => update({ [name]: { error } }),
+    });
+  }
 }
