@@ -79,6 +79,7 @@ func parsers(t *testing.T) map[string]func([]byte) string {
 			return details(doc, problems)
 		},
 		"schema_tests": func(src []byte) string {
+			must(0, os.WriteFile(filepath.Join(filepath.Dir(path), "role.yaml"), []byte(`{role: member, call: ["*"]}`), 0o600))
 			must(0, os.WriteFile(path, src, 0o600))
 			s := must(schematest.NewSuite(schematest.Options{}))
 			return verdict(s.Add(path), &s.Report().Report)

@@ -219,7 +219,8 @@ class AsyncClient(BaseClient):
         `limits` has the user's `rate`, `concurrency` and `cost` at each node.
         """
         lifetime = expires if isinstance(expires, str) else optional_duration(expires)
-        body = encode(present({"role": role, "user": user, "claims": claims, "limits": limits, "expires": lifetime}))
+        named = {"user": user, "claims": claims, "limits": limits}
+        body = encode(present({"role": role, **named, "expires": lifetime}))
         request = Request("POST", path("auth", "session"), body=body)
         try:
             raw = await self._core.json(request, "token", timeout)
