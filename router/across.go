@@ -196,7 +196,7 @@ func (a *acrossRequest) missingRight(doc *document.Document) (p *api.Problem) {
 	}
 	for i, part := range doc.Parts {
 		switch {
-		case doc.Hold > 0 && !a.Directory.MayChange(a.Caller, part.Group):
+		case doc.Hold > 0 && !a.Directory.MayHold(a.Caller, part.Group):
 			p = &api.Problem{Code: "forbidden", Detail: a.Caller.Name + " may not hold rows in the group " + part.Group + ": a hold needs a role that writes or calls procedures there"}
 			if a.Caller.Session.User.Name != "" {
 				p.Detail += ", and for users also holds: true"

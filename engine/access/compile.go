@@ -227,10 +227,20 @@ func (c *compiler) tables(list tree.Cursor, rules []Rule) (out []tableRule) {
 
 func (c *compiler) describe(when string, t *schema.Table) (r needs) {
 	keys := c.lookupKeys(when)
-	r.outside, r.keyed = keys != nil || strings.Contains(when, schema.RevisionField), true
-	for _, name := range c.fieldsIn(when + " " + strings.Join(keys, " ")) {
-		if column, ok := t.RowType.Shape.Index(name); ok {
-			r.columns, r.keyed = append(r.columns, column), r.keyed && t.IsKey(column)
+	r.outside, r.keyed = keys != nil, true
+	for _, src := range append(keys, when) {
+		form, fields := c.env.Form(src, "row")
+		if strings.Contains(form, "@row(") || strings.Contains(form, "@.row(") { // the whole row may go anywhere
+			if fields = slices.Clone(t.RowType.Shape.Fields[:len(t.Columns)]); strings.Contains(src, schema.RevisionField) {
+				fields = append(fields, schema.RevisionField)
+			}
+		}
+		for _, name := range fields {
+			if column, ok := t.Column(name); ok {
+				r.columns, r.keyed = append(r.columns, column), r.keyed && t.IsKey(column)
+			} else { // the revision
+				r.outside, r.keyed = true, false
+			}
 		}
 	}
 	return r

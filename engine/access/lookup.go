@@ -69,26 +69,12 @@ func readLookups(at tree.Cursor) (all map[string]Lookup) {
 	return all
 }
 
-// chains finds texts in quotes, and names with their fields.
-var chains = regexp.MustCompile(`'(?:\\.|[^'\\])*'|"(?:\\.|[^"\\])*"|\.?\w+(?:\.\w+)*`)
+// chains finds comments, texts in quotes, and names with their fields.
+var chains = regexp.MustCompile(`//.*|'(?:\\.|[^'\\])*'|"(?:\\.|[^"\\])*"|\.?\w+(?:\.\w+)*`)
 
 // mentions reports whether a condition uses a name.
 func mentions(condition, name string) bool {
 	return slices.ContainsFunc(chains.FindAllString(condition, -1), func(chain string) bool { return chain == name || strings.HasPrefix(chain, name+".") })
-}
-
-// fieldsIn returns all words of an expression that may name a column. Rows can pass through lists and maps.
-func (c *compiler) fieldsIn(expr string) (words []string) {
-	for _, chain := range chains.FindAllString(expr, -1) {
-		switch first, fields, _ := strings.Cut(chain, "."); {
-		case first == "caller" || first == "params" || c.lookups.Field(first).Here():
-		case chain[0] != '"' && chain[0] != '\'':
-			words = append(words, strings.Split(fields, ".")...)
-		case strings.Contains(expr, "["+chain):
-			words = append(words, chain[1:len(chain)-1])
-		}
-	}
-	return words
 }
 
 // lookupKeys returns the expressions of the lookups that a condition uses.

@@ -1,12 +1,16 @@
 package access
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
 	"pgregory.net/rapid"
 
 	"lockstep/engine/entry"
+	"lockstep/engine/lang"
+	"lockstep/engine/program"
+	"lockstep/engine/schema"
 )
 
 func TestEachUserIsACallerOfItsOwn(t *testing.T) {
@@ -39,6 +43,34 @@ func TestAUserIsOneSegmentOfAPath(t *testing.T) {
 	} {
 		if got := strings.Join(rules.of(u).Read, " "); got != want {
 			t.Errorf("%+v has %s, want %s", u, got, want)
+		}
+	}
+}
+
+func TestWhatAConditionNeedsOfItsRow(t *testing.T) {
+	env, err := lang.NewEnv()
+	if err == nil {
+		env, err = env.At(lang.NewestVersion)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	doc, _ := schema.Parse([]byte("tables: {t: {key: [a], columns: {a: {type: string}, b: {type: string}, c_revision: {type: int}}}}"))
+	s, _, _ := program.Build(nil, doc, env)
+	for when, want := range map[string]string{ // the columns, whether it needs more, and whether the key is enough
+		"row.a == 'b'":                        "{[0] false true}",
+		"row._revision > 5":                   "{[] true false}",
+		"row.c_revision > 5":                  "{[2] false false}",
+		"// it's\nrow. b == 'x'":              "{[1] false false}",
+		"[row].all(r, r.b == '')":             "{[0 1 2] false false}",
+		"// it's\nm != null && m.b == 'this'": "{[0] true true}",
+	} {
+		r, problems := Parse(fmt.Appendf(nil, `{"role": "r", "lookups": {"m": {"table": "t", "key": ["row.a"]}}, "read": [{"table": "t", "when": %q}]}`, when))
+		if problems != nil {
+			t.Fatal(problems)
+		}
+		if has := compile(r, s, env, nil); len(has.read) != 1 || fmt.Sprint(has.read[0].needs) != want {
+			t.Errorf("%s: %+v, want %s", when, has, want)
 		}
 	}
 }

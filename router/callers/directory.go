@@ -141,9 +141,15 @@ func (d *Directory) HasRole(t *Token, group string) bool {
 	})
 }
 
-// MayChange reports whether a token has a role that permits more than reading a group's data, as a hold needs.
-// The role of a user must also permit holds.
-func (d *Directory) MayChange(t *Token, group string) bool {
+// MayChange reports whether a token has a role that permits more than reading a group's data.
+func (d *Directory) MayChange(t *Token, group string) bool { return d.mayChange(t, group, false) }
+
+// MayHold is MayChange, but the role of a user must also permit holds.
+func (d *Directory) MayHold(t *Token, group string) bool {
+	return d.mayChange(t, group, t.Session.User.Name != "")
+}
+
+func (d *Directory) mayChange(t *Token, group string, needsHolds bool) bool {
 	return slices.ContainsFunc(t.Grants, func(g Grant) bool {
 		if !access.Covers(g.Group, group) {
 			return false
@@ -153,7 +159,7 @@ func (d *Directory) MayChange(t *Token, group string) bool {
 			return g.Role == access.Writer || g.Role == access.Admin
 		}
 		r, _ := access.Parse([]byte(custom.Document))
-		return r != nil && access.Covers(r.Group, group) && (r.Holds || t.Session.User.Name == "") && len(r.Call)+len(r.Write)+len(r.Emit)+len(r.Append)+len(r.Consume) > 0
+		return r != nil && access.Covers(r.Group, group) && (r.Holds || !needsHolds) && len(r.Call)+len(r.Write)+len(r.Emit)+len(r.Append)+len(r.Consume) > 0
 	})
 }
 

@@ -275,6 +275,7 @@ func TestSessionsNameUsers(t *testing.T) {
 	g.want(largest, "POST /procedures/who {}", `["holder","uuu`)
 	g.want(g.admin, "PUT /v1/roles/member "+strings.Replace(memberRole, "holds: true", "", 1), `"changed":true`)
 	g.want(g.ann, `POST /transactions {"id": "h", "hold": "1m", "parts": [{"group": "g", "procedure": "who"}]}`, "holds: true")
+	g.want(g.ann, "GET /tables/orders/imports", `"imports"`)
 	g.want(largest, "POST /procedures/who {}", "forbidden")
 
 	limited := g.session(g.app, `{"role": "member", "user": "x", "limits": {"rate": 1}}`)
