@@ -305,9 +305,9 @@ func (c *securedConsole) tablesReferences() {
 	c.sees(".empty", "No row matches")
 }
 
-// tablesNarrowToken may read one row, but neither the status, the schema nor the feed.
+// tablesNarrowToken may read one row, but neither the status, the schema nor the feed, whose changes have no _revision.
 func (c *securedConsole) tablesNarrowToken() {
-	c.run("role", "apply", tempFile(c.t, "role.yaml", `{role: own, group: shop, read: [{table: customers, when: "row.name == caller.name"}]}`))
+	c.run("role", "apply", tempFile(c.t, "role.yaml", `{role: own, group: shop, read: [{table: customers, when: "row.name == caller.name && row._revision > 0"}]}`))
 	file := filepath.Join(c.t.TempDir(), "anna.token")
 	c.run("token", "create", "Anna", "--role", "own", "--out", file)
 	token := readFile(c.t, file)
