@@ -77,20 +77,25 @@ func revisionOf(t *schema.Table, row value.Value) int64 {
 
 // rows returns what the caller's conditions can look up.
 func (v *View) rows() *access.Lookups {
-	if v.lookups.Rows = &v.lookups; v.lookups.open == nil {
-		v.lookups.newest = v.View
+	if v.lookups == nil {
+		v.lookups = &lookups{newest: v.View}
 	}
+	v.lookups.Rows = v.lookups
 	return &v.lookups.Lookups
 }
 
 // CertifyLookups adds all following lookups to the reads of a SQL transaction, whose snapshot may be old.
 func (v *View) CertifyLookups(d *engine.Draft) {
+	v.rows()
 	v.lookups.draft, v.lookups.found, v.lookups.lastKey = d, nil, ""
 }
 
 // CheckLookups fails if a row that the caller's conditions have looked up differs in a later view. A long
 // read must then end, or it would go on with rights that have ended.
 func (v *View) CheckLookups(later router.View) error {
+	if v.lookups == nil {
+		return nil
+	}
 	for key, was := range v.lookups.found {
 		row, err := lookupIn(later.(*View).View, was.table, []byte(key))
 		if err != nil && access.Denied(err) == nil {
@@ -105,7 +110,7 @@ func (v *View) CheckLookups(later router.View) error {
 
 // Close releases the snapshot.
 func (v *View) Close() {
-	if v.lookups.open != nil && v.lookups.newest != nil {
+	if v.lookups != nil && v.lookups.open != nil && v.lookups.newest != nil {
 		v.lookups.newest.Close()
 	}
 	v.View.Close()

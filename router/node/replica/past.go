@@ -28,7 +28,7 @@ func (c *Replica) ViewAt(who access.Who, revision uint64, poll func() error) (ro
 
 func (c *Replica) pastViewFor(who access.Who, v *partition.View, present *program.Compiled) *View {
 	shown := c.viewFor(who, v)
-	if shown.lookups.open = c.State.View; present != v.Compiled() {
+	if shown.lookups = (&lookups{open: c.State.View}); present != v.Compiled() {
 		shown.laterSchema = present
 	}
 	return shown

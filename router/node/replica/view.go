@@ -30,7 +30,7 @@ type View struct {
 	Rules        *Rules            // nil if authentication is off
 	laterSchema  *program.Compiled // the present schema, if the view has an earlier one
 	formerHolder bool              // the caller's epoch has ended
-	lookups      lookups
+	lookups      *lookups          // nil until they are needed
 }
 
 // Revision returns the snapshot's revision.
@@ -97,7 +97,9 @@ func (v *View) Query(raw []byte, o api.QueryOptions) (api.QueryAnswer, *program.
 	}
 	began := v.calls.Nanos()
 	a, err := v.Run(p, params, run)
-	err = cmp.Or(v.lookups.Err(), err) // of a call's condition
+	if v.lookups != nil {
+		err = cmp.Or(v.lookups.Err(), err) // of a call's condition
+	}
 	v.countQuery(p, &a, err, began, o.Request)
 	refusal, err = readRefusal("", err)
 	return api.QueryAnswer(a), refusal, err
