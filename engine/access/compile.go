@@ -231,9 +231,7 @@ func (c *compiler) describe(when string, t *schema.Table) (r needs) {
 	for _, src := range append(keys, when) {
 		form, fields := c.env.Form(src, "row")
 		if strings.Contains(form, "@row(") || strings.Contains(form, "@.row(") { // the whole row may go anywhere
-			if fields = slices.Clone(t.RowType.Shape.Fields[:len(t.Columns)]); strings.Contains(src, schema.RevisionField) {
-				fields = append(fields, schema.RevisionField)
-			}
+			fields = t.RowType.Shape.Fields
 		}
 		for _, name := range fields {
 			if column, ok := t.Column(name); ok {

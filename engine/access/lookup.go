@@ -1,10 +1,6 @@
 package access
 
 import (
-	"regexp"
-	"slices"
-	"strings"
-
 	"lockstep/engine/keyspace"
 	"lockstep/engine/lang"
 	"lockstep/engine/schema"
@@ -69,19 +65,11 @@ func readLookups(at tree.Cursor) (all map[string]Lookup) {
 	return all
 }
 
-// chains finds comments, texts in quotes, and names with their fields.
-var chains = regexp.MustCompile(`//.*|'(?:\\.|[^'\\])*'|"(?:\\.|[^"\\])*"|\.?\w+(?:\.\w+)*`)
-
-// mentions reports whether a condition uses a name.
-func mentions(condition, name string) bool {
-	return slices.ContainsFunc(chains.FindAllString(condition, -1), func(chain string) bool { return chain == name || strings.HasPrefix(chain, name+".") })
-}
-
 // lookupKeys returns the expressions of the lookups that a condition uses.
 func (c *compiler) lookupKeys(condition string) (all []string) {
 	for _, e := range c.lookups.Entries() {
-		for _, part := range e.Value.Field("key").Elements() {
-			if mentions(condition, e.Key) {
+		if c.env.Uses(condition, e.Key) {
+			for _, part := range e.Value.Field("key").Elements() {
 				all = append(all, part.Node.Text)
 			}
 		}
@@ -93,7 +81,7 @@ func (c *compiler) lookupKeys(condition string) (all []string) {
 func (c *compiler) withLookups(condition string, scope *lang.Scope, rows *schema.Table) *lang.Scope {
 	wider := scope
 	for _, e := range c.lookups.Entries() {
-		if !mentions(condition, e.Key) {
+		if !c.env.Uses(condition, e.Key) {
 			continue
 		}
 		if c.lookedUp[e.Key] = true; c.env.Version() < lang.UpkeepVersion {

@@ -97,7 +97,7 @@ func (c *compiler) checkColumns(at tree.Cursor, src string, t *schema.Table) {
 }
 
 // rowRules returns all conditions on rows.
-func (r *Role) rowRules() (all []RowRule) {
+func (r *Role) rowRules(env *lang.Env) (all []RowRule) {
 	for _, rule := range slices.Concat(r.Read, r.Write) {
 		if rule.When != "" {
 			all = append(all, RowRule{rule.Name, rule.When})
@@ -113,7 +113,7 @@ func (r *Role) rowRules() (all []RowRule) {
 	for _, name := range slices.Sorted(maps.Keys(r.Lookups)) {
 		l, key := r.Lookups[name], strings.Join(r.Lookups[name].Key, ", ")
 		for _, rule := range conditions {
-			if mentions(rule.When, name) {
+			if env.Uses(rule.When, name) {
 				all = append(all, RowRule{l.Table, rule.When}, RowRule{rule.Table, key})
 			}
 		}
@@ -132,7 +132,7 @@ func (r *Role) Broken(old, next *program.Compiled) (sentences []string) {
 			sentences = append(sentences, fmt.Sprintf("the rule %s of the role %s will permit nothing until the role is corrected: %s", p.Pointer, r.Name, p.Detail))
 		}
 	}
-	for _, rule := range r.rowRules() {
+	for _, rule := range r.rowRules(old.Env()) {
 		was, is := old.Table(rule.Table), next.Table(rule.Table)
 		if was == nil || is == nil || was.ID != is.ID {
 			continue

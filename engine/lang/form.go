@@ -2,6 +2,8 @@ package lang
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/google/cel-go/common/ast"
 )
@@ -59,4 +61,21 @@ func (e *Env) Form(src, variable string) (form string, fields []string) {
 	}
 	write(parsed.Expr())
 	return string(text), fields
+}
+
+// Uses reports whether an expression uses a variable. A macro's own variable of that name doesn't count.
+func (e *Env) Uses(src, variable string) bool {
+	parsed, problem := e.parse(src)
+	if problem != nil {
+		return false
+	}
+	var uses func(ast.NavigableExpr) bool
+	uses = func(x ast.NavigableExpr) bool {
+		parts := x.Children()
+		if x.Kind() == ast.ComprehensionKind && x.AsComprehension().IterVar() == variable {
+			parts = parts[:1] // its range
+		}
+		return strings.TrimPrefix(x.AsIdent(), ".") == variable || slices.ContainsFunc(parts, uses)
+	}
+	return uses(ast.NavigateAST(parsed))
 }

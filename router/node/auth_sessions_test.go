@@ -38,7 +38,9 @@ func TestSlowSessions(t *testing.T) {
 		m.answers(own, "POST", bank+"/transactions", set("a"), 200, "committed")
 		m.answers(own, "POST", bank+"/transactions", set("b"), 403, "may not see the row")
 		m.answers("", "GET", bank+"/changes?from=0&follow=false&access_token="+reader, "", 200, "bob")
-		m.answers("", "GET", bank+"/changes?from=0&follow=false&access_token="+own, "", 200, `"owner":"app"`)
+		if feed := m.answers("", "GET", bank+"/changes?from=0&follow=false&access_token="+own, "", 200, `"owner":"app"`); strings.Contains(feed, "bob") {
+			t.Errorf("the feed shows another's row: %s", feed)
+		}
 		m.answers("", "GET", bank+"/changes?follow=false&access_token="+app, "", 401, "only a session token")
 		m.answers("", "GET", bank+"/tables/accounts/rows?access_token="+reader, "", 401, "unauthenticated")
 	}
