@@ -1,6 +1,7 @@
 package router
 
 import (
+	"bufio"
 	"bytes"
 	"errors"
 	"io"
@@ -188,6 +189,23 @@ func (b *wholeBody) complete() bool {
 	// Only a private field says whether the last chunk has arrived.
 	ended := reflect.Indirect(reflect.ValueOf(b.stream)).FieldByName("eof")
 	return ended.Kind() == reflect.Bool && ended.Bool()
+}
+
+// releaseReadBuffer frees the connection's buffer until restore is called. The body must have been read. For
+// a request that only waits, this buffer is half of its memory, and fasthttp has only a private field for it.
+func (rq *Request) releaseReadBuffer() (restore func()) {
+	var reader *bufio.Reader
+	if stream := reflect.Indirect(reflect.ValueOf(rq.HTTP.RequestBodyStream())); stream.Kind() == reflect.Struct {
+		if field := stream.FieldByName("reader"); field.IsValid() && field.Type() == reflect.TypeOf(reader) {
+			reader = (*bufio.Reader)(field.UnsafePointer())
+		}
+	}
+	if reader == nil || reader.Buffered() > 0 {
+		return func() {}
+	}
+	size := reader.Size()
+	*reader = bufio.Reader{}
+	return func() { *reader = *bufio.NewReaderSize(rq.HTTP.Conn(), size) }
 }
 
 var headerContentEncoding = []byte(fasthttp.HeaderContentEncoding)

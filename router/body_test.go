@@ -1,11 +1,15 @@
 package router
 
 import (
+	"bufio"
 	"fmt"
 	"io"
 	"net"
+	"reflect"
 	"strings"
 	"testing"
+
+	"github.com/valyala/fasthttp"
 )
 
 // The first part of a body may be a valid document, but it is not what the client meant to send.
@@ -31,6 +35,33 @@ func TestABodyThatBreaksOffIsRefused(t *testing.T) {
 		_ = conn.Close()
 		if len(answer) == 0 || strings.Contains(string(answer), "the body broke off") != c.broken {
 			t.Errorf("%s: got %s", name, answer)
+		}
+	}
+}
+
+func TestAConnectionServesAgainAfterItsBufferWasReleased(t *testing.T) {
+	const size = 16 << 10
+	s := fasthttp.Server{StreamRequestBody: true, ReadBufferSize: size, Handler: func(ctx *fasthttp.RequestCtx) {
+		body, _ := io.ReadAll(ctx.RequestBodyStream())
+		defer (&Request{HTTP: ctx}).releaseReadBuffer()()
+		fmt.Fprint(ctx, string(body), reflect.ValueOf(ctx.RequestBodyStream()).Elem().FieldByName("reader").Elem().FieldByName("buf").Len())
+	}}
+	conn, served := net.Pipe()
+	defer conn.Close()
+	go s.ServeConn(served)
+	request := func(body string, padding int) string {
+		return "POST / HTTP/1.1\r\nHost: h\r\nX: " + strings.Repeat("x", padding) + "\r\nContent-Length: 1\r\n\r\n" + body
+	}
+	go func() {
+		for _, sent := range []string{request("a", 1), request("b", size-100), request("c", 1) + request("d", 1)} {
+			_, _ = io.WriteString(conn, sent)
+		}
+	}()
+	answers := bufio.NewReader(conn)
+	for _, want := range []string{"a0", "b0", "c16384", "d0"} { // the buffer stays while it has the next request
+		var answer fasthttp.Response
+		if err := answer.Read(answers); err != nil || string(answer.Body()) != want {
+			t.Fatalf("got %q and %v, want %s", answer.Body(), err, want)
 		}
 	}
 }

@@ -156,6 +156,7 @@ func (w *watcher) serve() *api.Problem {
 			w.until = time.Now()
 		}
 	}
+	defer w.releaseReadBuffer()()
 	for first := w.revision; ; {
 		woken, p := w.wait()
 		if p != nil {
