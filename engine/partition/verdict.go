@@ -56,7 +56,7 @@ func (c *checkpoints) judge(cmd []byte) {
 		return
 	}
 	c.mu.Lock()
-	k := c.lookup(v.Checkpoint)
+	k := c.judged(&v)
 	if k == nil || k.outdated || c.closed {
 		c.mu.Unlock()
 		c.missed(&v)
@@ -91,6 +91,21 @@ func (c *checkpoints) judge(cmd []byte) {
 	if v.HasContent && (!compare || k.err != nil) {
 		c.missed(&v)
 	}
+}
+
+// judged returns the checkpoint that a verdict is about, or nil. A checkpoint that was proposed again may be in
+// the log twice, and a replica that has started in between knows only the second. c.mu is held.
+func (c *checkpoints) judged(v *entry.Verdict) *checkpoint {
+	for _, k := range c.recent {
+		if k.id == v.Checkpoint && k.digests.Revision == v.Revision && k.digests.Running == v.Running {
+			return k
+		}
+	}
+	k := c.lookup(v.Checkpoint)
+	if k != nil && k == c.recent[0] && k.digests.Revision > v.Revision && !v.Chosen {
+		return nil // if the replica is wrong, the next verdict shows it
+	}
+	return k
 }
 
 // missed handles a verdict that this replica can't compare itself with now. After an operator's choice, a voter

@@ -75,6 +75,24 @@ func TestVerdictChangesNothing(t *testing.T) {
 	}
 }
 
+// A checkpoint may be in the log twice. A replica that has started in between knows only the second.
+func TestAVerdictOnTheOtherOfTwoEqualCheckpointsCondemnsNobody(t *testing.T) {
+	j := newJudged(t, entry.ContentsNone)
+	defer j.close()
+	earlier := func(v *entry.Verdict) { v.Revision-- }
+	j.verdict(earlier)
+	j.checkpoints.mu.Lock()
+	j.checkpoints.recent = append(j.checkpoints.recent, &checkpoint{id: checkpointID, digests: Digests{Revision: j.own.Revision + 1, Running: j.own.Running}})
+	j.checkpoints.mu.Unlock()
+	if j.verdict(func(v *entry.Verdict) { v.Revision++ }); len(j.findings) != 0 {
+		t.Fatalf("a correct replica reports %v", <-j.findings)
+	}
+	j.log(entry.Encode(&entry.Checkpoint{ID: 2}))
+	if j.verdict(func(v *entry.Verdict) { v.Checkpoint = 2; earlier(v) }); len(j.findings) != 1 {
+		t.Error("a replica that stays ahead isn't found")
+	}
+}
+
 // A replica in the minority stops serving: it can't be read or streamed and applies
 // nothing more.
 func TestCopyInTheMinorityServesNothing(t *testing.T) {

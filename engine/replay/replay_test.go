@@ -64,6 +64,29 @@ func TestAReplayComesOutEqual(t *testing.T) {
 	}
 }
 
+// A primary proposes an entry again if it doesn't learn its fate. The verdict is about what the copies have met first.
+func TestACheckpointMayBeInTheLogTwice(t *testing.T) {
+	for _, contents := range []entry.Contents{entry.ContentsNone, entry.ContentsAsked, entry.ContentsScrubbed} {
+		for _, between := range []bool{false, true} { // the recording begins
+			n := newNode(t)
+			n.schema(bank)
+			if !between {
+				n.record(true)
+			}
+			n.apply(entry.Encode(&entry.Checkpoint{ID: 1, TimeMillis: n.now, Contents: contents}))
+			_, err := n.part.Digests(t.Context(), 1)
+			must(t, err)
+			if n.batch(n.open("alice", 100)); between {
+				n.record(true)
+			}
+			n.checkpoint(1, contents)
+			if r := replayOf(t, n.done(), Options{}); !r.Equal || (r.Compared.Verdicts == 0) != between {
+				t.Errorf("contents %d, between %t: %+v, %+v", contents, between, r.Compared, r.Compared.First)
+			}
+		}
+	}
+}
+
 // If a byte of an entry is changed and the checksums are correct, the replay finds the
 // difference and the range of revisions.
 func TestATamperedEntryIsFound(t *testing.T) {

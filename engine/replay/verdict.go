@@ -17,29 +17,36 @@ const checkpointsKept = 64
 
 // checkpoints are the digests at the last checkpoints, until their verdicts arrive.
 type checkpoints struct {
-	byID  map[uint64]digests
-	order []uint64 // oldest first
-	scrub uint64   // the last one stays, because its verdict may take hours
+	recent []point // oldest first
+	scrub  uint64  // the last one stays, because its verdict may take hours
+}
+
+type point struct {
+	id uint64
+	digests
 }
 
 func (c *checkpoints) add(id uint64, d digests) {
-	if c.byID == nil {
-		c.byID = map[uint64]digests{}
-	}
-	if _, again := c.byID[id]; !again {
-		c.order = append(c.order, id)
-	}
-	if c.byID[id] = d; d.content != nil {
+	if c.recent = append(c.recent, point{id, d}); d.content != nil {
 		c.scrub = id
 	}
-	if len(c.order) > checkpointsKept {
-		oldest := 0
-		if c.order[0] == c.scrub {
-			oldest = 1
-		}
-		delete(c.byID, c.order[oldest])
-		c.order = slices.Delete(c.order, oldest, oldest+1)
+	if len(c.recent) > checkpointsKept {
+		oldest := max(0, slices.IndexFunc(c.recent, func(p point) bool { return p.id != c.scrub }))
+		c.recent = slices.Delete(c.recent, oldest, oldest+1)
 	}
+}
+
+// judged returns the digests that a verdict is about, by the same rules as a replica. A checkpoint that was
+// proposed again may be in the log twice, and the recording may begin in between.
+func (c *checkpoints) judged(v *entry.Verdict) (digests, bool) {
+	at := slices.IndexFunc(c.recent, func(p point) bool { return p.id == v.Checkpoint && p.revision == v.Revision && p.running == v.Running })
+	if at < 0 {
+		at = slices.IndexFunc(c.recent, func(p point) bool { return p.id == v.Checkpoint })
+	}
+	if at < 0 || at == 0 && c.recent[0].revision > v.Revision && !v.Chosen {
+		return digests{}, false
+	}
+	return c.recent[at].digests, true
 }
 
 // checkpoint records the digests at a checkpoint. It waits for the content digest of a
@@ -56,7 +63,7 @@ func (r *run) checkpoint(cmd []byte) error {
 	pos := r.recorded.Position()
 	d := digests{revision: pos.Revision, running: pos.Digest}
 	if e.Contents == entry.ContentsScrubbed {
-		if d.content, err = r.contentAt(e.ID); err != nil {
+		if d.content, err = r.contentAt(e.ID, d); err != nil {
 			return err
 		}
 	}
@@ -64,10 +71,11 @@ func (r *run) checkpoint(cmd []byte) error {
 	return nil
 }
 
-func (r *run) contentAt(checkpoint uint64) (*[32]byte, error) {
+// contentAt returns nil for the repetition of a checkpoint.
+func (r *run) contentAt(checkpoint uint64, at digests) (*[32]byte, error) {
 	// The checkpoint was reached, so this only waits for the digest.
 	d, err := r.recorded.Digests(context.Background(), checkpoint)
-	if err != nil {
+	if err != nil || d.Revision != at.revision || d.Running != at.running {
 		return nil, err
 	}
 	return &d.Content, nil
@@ -92,7 +100,7 @@ func (r *run) verdict(cmd []byte) (err error) {
 		r.report.Compared.Undecided++
 		return nil
 	}
-	mine, ok := r.points.byID[v.Checkpoint]
+	mine, ok := r.points.judged(&v)
 	if !ok {
 		// Its checkpoint is before the start of the recording, or after the point to restore. A held group stays
 		// at one revision, so a choice may still be about this state. Entries in between may have changed
@@ -110,7 +118,7 @@ func (r *run) verdict(cmd []byte) (err error) {
 	agreed := digests{revision: v.Revision, running: v.Running}
 	if v.HasContent {
 		if mine.content == nil {
-			mine.content, err = r.contentAt(v.Checkpoint)
+			mine.content, err = r.contentAt(v.Checkpoint, mine)
 			if err != nil && !errors.Is(err, partition.ErrNoCheckpoint) {
 				return err
 			}
