@@ -162,7 +162,7 @@ func (e *executor) runAs(by asker, it *entry.Item, prog *program.Program) (value
 	}
 	rows := program.State(e)
 	if by.judge != nil {
-		e.lookups.Rows = e
+		e.lookups.Rows, e.began = e, e.rows.Mark()
 		pass, abort := by.admit(prog, e.frame.Slots[0], &e.meter, &e.lookups)
 		if err := e.lookups.Err(); abort != nil || err != nil {
 			return value.Value{}, abort, err
@@ -185,12 +185,16 @@ func (e *executor) runAs(by asker, it *entry.Item, prog *program.Program) (value
 }
 
 // Lookup implements access.Rows. It neither meets nor leaves a mark, so no prepared part keeps a membership from ending.
+// It ignores the program's own writes. Otherwise the order of a cascade's rows could decide whether it is permitted.
 func (e *executor) Lookup(t *schema.Table, key []byte) (value.Value, error) {
 	s, err := e.rows.Row(t, key)
-	if err != nil || e.expired(t, s.Row) {
+	if err != nil {
 		return value.Value{}, err
 	}
-	return s.Row, nil
+	if row := e.rows.RowAt(s, e.began); !e.expired(t, row) {
+		return row, nil
+	}
+	return value.Value{}, nil
 }
 
 // Enter returns the state of a procedure that a caller's own steps call.

@@ -29,6 +29,7 @@ type executor struct {
 	parts    partState
 	asker    asker // of the present program, if it uses timers
 	lookups  access.Lookups
+	began    overlay.Mark // of the program whose rights are looked up
 	senders  access.Senders
 	arrivals Arrivals
 

@@ -145,6 +145,16 @@ func (o *Overlay) Mark() Mark { return Mark{len(o.journal), len(o.entryJournal)}
 // Changes returns the present item's writes of rows since a mark, in order.
 func (o *Overlay) Changes(since Mark) []Change { return o.journal[since.rows:] }
 
+// RowAt returns the row that a slot had at a mark of the present item.
+func (o *Overlay) RowAt(s *Slot, m Mark) value.Value {
+	for i := m.rows; i < len(o.journal) && o.Wrote(s); i++ {
+		if o.journal[i].Slot == s {
+			return o.journal[i].Old
+		}
+	}
+	return s.Row
+}
+
 // EntryChanges returns the present item's writes of entries since a mark, in order.
 func (o *Overlay) EntryChanges(since Mark) []EntryChange { return o.entryJournal[since.entries:] }
 
