@@ -433,13 +433,17 @@ func (e *evaluation) conflicting(x *schema.Index, row *newRow) (old []value.Valu
 }
 
 func (e *evaluation) resolve(u upsert, old []value.Value, excluded *newRow) error {
-	if u.update == nil {
-		return nil
-	}
 	t := e.table
 	visible, err := e.access(t)
+	hidden := false
 	if err == nil && visible != nil {
-		err = e.needVisible(old, visible)
+		hidden, err = e.isHidden(old, visible)
+	}
+	if hidden { // then its WHERE must not even see it
+		return e.asAbort(e.meetHidden(u, excluded, visible), true)
+	}
+	if u.update == nil {
+		return e.asAbort(err, true)
 	}
 	given := slices.Concat(old, excluded.fields)
 	for i := range t.Columns {
@@ -460,16 +464,25 @@ func (e *evaluation) resolve(u upsert, old []value.Value, excluded *newRow) erro
 	return e.add(program.Update, changed)
 }
 
-// needVisible refuses to change a hidden row. Its WHERE must not even see it.
-func (e *evaluation) needVisible(old []value.Value, visible engine.RowFilter) error {
+func (e *evaluation) isHidden(old []value.Value, visible engine.RowFilter) (bool, error) {
 	var r engine.Range
 	for _, column := range e.table.Key {
 		r.Equal = append(r.Equal, old[column])
 	}
 	c := e.draft.View().Cursor(e.table, nil, visible, func() error { return nil })
 	defer c.Close()
-	if err := c.Start(&r, false); err != nil || c.Valid() {
+	err := c.Start(&r, false)
+	return err == nil && !c.Valid(), err
+}
+
+// meetHidden resolves a conflict with a hidden row. If the new row is out of the caller's reach too, the log
+// refuses it as if there were no conflict. So nobody learns which keys another tenant has.
+func (e *evaluation) meetHidden(u upsert, row *newRow, visible engine.RowFilter) error {
+	switch own, err := visible(value.OfObject(e.table.RowType.Shape, append(slices.Clone(row.fields), value.OfInt(0)))); {
+	case err != nil || own && u.update == nil:
 		return err
+	case !own:
+		return e.add(program.Insert, row)
 	}
 	return &program.Abort{Code: access.Code, Message: "the new row conflicts with a row of " + e.table.Name + " that the caller may not see"}
 }
