@@ -1,6 +1,7 @@
 package node_test
 
 import (
+	"bufio"
 	"fmt"
 	"regexp"
 	"strings"
@@ -215,6 +216,8 @@ func TestARemovedMemberLosesAllAccess(t *testing.T) {
 		}
 	}
 	check(true)
+	g.want(g.admin, "PUT /schema "+strings.Replace(membersSchema, "user: {type: string}}}", "user: {type: string}, nickname: {type: string, optional: true}}}", 1), `"changed":true`)
+	check(true)
 	g.want(g.ann, `POST /execute {"statements": [{"sql": "update orders set text = text || '' where tenant = 'acme'"}]}`, `"changes":1`)
 	g.want(g.ann, "GET /changes?follow=false&tables=orders", "--watch")
 	g.want(g.ann, `POST /transactions {"id": "held", "hold": "5m", "parts": [{"group": "g", "procedure": "add", "params": {"tenant": "acme", "n": 3, "text": "held"}}]}`, "prepared")
@@ -241,6 +244,44 @@ func TestARemovedMemberLosesAllAccess(t *testing.T) {
 			return strings.Contains(text, "forbidden")
 		})
 	}
+}
+
+func TestAStreamEndsWithItsMembership(t *testing.T) {
+	g := newTenancy(t)
+	g.want(g.ann, addSecret, "committed")
+	const endless = `{"sql": "with recursive c(i) as (select 1 union all select i + 1 from c) select i, text from c cross join orders"}`
+	stream := g.open("POST", "/v1/groups/g/sql", strings.NewReader(endless), bearer(g.ann), "Accept: application/x-ndjson")
+	g.run(g.app, "delete members['acme', 'ann@acme.example']", "committed")
+	var last string
+	for lines := bufio.NewScanner(stream.Body); lines.Scan(); {
+		last = lines.Text()
+	}
+	wantParts(t, last, "on which the caller's rights depend changed")
+}
+
+// Otherwise the order of a statement's or a cascade's rows would decide whether it is permitted.
+func TestLookupsSeeTheRowsFromBeforeTheTransaction(t *testing.T) {
+	g := newTenancy(t)
+	g.want(g.ann, addSecret, "committed")
+	g.want(g.admin, "PUT /v1/roles/member "+strings.Replace(memberRole, "write: [", `write: [{table: members, when: "membership != null || row.user == 'Bob Ö/1'"}, `, 1), `"changed":true`)
+	awaits(t, "the group knows the role", func() bool {
+		_, text := g.try(g.ann, `POST /transactions {"body": "insert members {tenant: 'acme', user: 'zoe'}"}`)
+		return strings.Contains(text, "committed")
+	})
+	g.run(g.bob, "insert members {tenant: 'acme', user: caller.user}\nget orders['acme', 1] as order", "may not see")
+	g.want(g.ann, `POST /execute {"statements": [{"sql": "delete from members where tenant = 'acme'"}, {"sql": "delete from orders"}]}`, `"result":[{"changes":2},{"changes":1}]`)
+	g.run(g.ann, "insert orders {tenant: 'acme', n: 1, text: ''}", "forbidden")
+}
+
+func TestAConflictShowsNoKeyOfAnotherTenant(t *testing.T) {
+	g := newTenancy(t)
+	g.want(g.ann, addSecret, "committed")
+	for _, then := range []string{"nothing", "update set text = ''"} {
+		for n := 1; n <= 2; n++ {
+			g.want(g.bob, fmt.Sprintf(`POST /execute {"statements": [{"sql": "insert into orders values ('acme', %d, '') on conflict (tenant, n) do %s"}]}`, n, then), "may not see the row")
+		}
+	}
+	g.want(g.ann, `POST /execute {"statements": [{"sql": "insert or ignore into orders values ('acme', 1, '')"}]}`, `"changes":0`)
 }
 
 func TestSessionsNameUsers(t *testing.T) {

@@ -2,7 +2,6 @@ package replica
 
 import (
 	"fmt"
-	"slices"
 
 	"lockstep/engine"
 	"lockstep/engine/access"
@@ -59,13 +58,30 @@ func (l *lookups) Lookup(t *schema.Table, key []byte) (row value.Value, err erro
 	return row, nil
 }
 
-// lookupIn refuses a table of an earlier schema whose names or columns differ today.
+// lookupIn returns today's row in the shape of t. It refuses a table of an earlier schema that has lost a name or a column.
 func lookupIn(v *partition.View, t *schema.Table, key []byte) (value.Value, error) {
 	now := v.Compiled().Table(t.Name)
-	if now != t && (now == nil || now.ID != t.ID || !slices.EqualFunc(now.Columns, t.Columns, func(a, b schema.Column) bool { return a.ID == b.ID && a.Name == b.Name })) {
+	if now == t {
+		return v.Lookup(t, key)
+	}
+	var places []int
+	for i := 0; i < len(t.Columns) && now != nil && now.ID == t.ID; i++ {
+		if at, ok := now.Column(t.Columns[i].Name); ok && now.Columns[at].ID == t.Columns[i].ID {
+			places = append(places, at)
+		}
+	}
+	if len(places) < len(t.Columns) {
 		return value.Value{}, access.Refuse("the caller's role looks up rows of " + t.Name + ", whose definition has changed since the revision of this read: read a later one")
 	}
-	return v.Lookup(now, key)
+	row, err := v.Lookup(now, key)
+	if row.IsNull() {
+		return row, err
+	}
+	var fields []value.Value
+	for _, at := range append(places, now.RevisionIndex()) {
+		fields = append(fields, row.Field(at))
+	}
+	return value.OfObject(t.RowType.Shape, fields), err
 }
 
 func revisionOf(t *schema.Table, row value.Value) int64 {
