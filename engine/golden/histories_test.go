@@ -48,6 +48,7 @@ var histories = []history{
 	{"text-types", makeTextTypes},
 	{"sql", makeSQL},
 	{"flow", makeFlow},
+	{"users", makeUsers},
 }
 
 // checkpoints is the number of checkpoints in a history, in addition to the one at its
