@@ -19,7 +19,7 @@ func (s *scene) dryRun(by, document string) *engine.DryRun {
 	if refusal != nil {
 		s.t.Fatal(refusal)
 	}
-	return orFail(s.view().DryRun(&typed, engine.DryRunOptions{ID: "dry", Who: access.Who{Name: by, Token: "t-" + by}, TimeMillis: s.millis, Trace: true, ReadsSchema: by != "ann"}))
+	return orFail(s.view().DryRun(&typed, engine.DryRunOptions{ID: "dry", Who: access.Who{Name: by, Token: tokenOf(by)}, TimeMillis: s.millis, Trace: true, ReadsSchema: by != "ann"}))
 }
 
 // showDryRun puts each entry of a list on its own line.

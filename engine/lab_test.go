@@ -121,7 +121,7 @@ func (l *lab) run(by string, t program.Typed) outcome.Reply {
 	l.counter++
 	who := access.Who{Name: by}
 	if by != "" {
-		who.Token = "t-" + by
+		who.Token = tokenOf(by)
 	}
 	return l.runKeyed(who, fmt.Sprint("k", l.counter), t)
 }
@@ -157,7 +157,7 @@ func (l *lab) must(v outcome.Reply) []byte {
 // hold prepares a document as a part; an empty one is a barrier. It returns the attempt.
 func (l *lab) hold(by, document string) (string, outcome.Reply) {
 	l.attempts++
-	p := participant.Prepare{Attempt: fmt.Sprint("a", l.attempts), Token: "t-" + by, Program: participant.Barrier()}
+	p := participant.Prepare{Attempt: fmt.Sprint("a", l.attempts), Token: tokenOf(by), Program: participant.Barrier()}
 	if p.ID = (entry.ID{Key: p.Attempt, Caller: by}); document != "" {
 		var refusal *program.Refusal
 		if p.Program, refusal = program.ParseTransaction([]byte(document), l.machine.Compiled()); refusal != nil {
@@ -177,7 +177,7 @@ func (l *lab) conclude(by, document string) outcome.Reply {
 	l.attempts++
 	name, at := fmt.Sprint("a", l.attempts), l.machine.Position()
 	r := coordinator.Record{ID: entry.ID{Key: name, Caller: by}, Attempt: name, Revision: at.Revision, Incarnation: at.Incarnation, Parts: make([]coordinator.Part, 1)}
-	v := l.run("", coordinator.Conclude(participant.Prepare{Attempt: name, ID: r.ID, Token: "t-" + by, Note: r.Encode(), Program: typed}))
+	v := l.run("", coordinator.Conclude(participant.Prepare{Attempt: name, ID: r.ID, Token: tokenOf(by), Note: r.Encode(), Program: typed}))
 	if o := &v.Outcome; o.Committed {
 		end := orFail(coordinator.ParseConcluded(o.Result))
 		o.Committed, o.Result, o.Code, o.Step, o.Message = end.Result != nil, end.Result, end.Code, end.Step, end.Message

@@ -15,6 +15,7 @@ type mixSchema struct {
 	jsonMessages       bool // breaks the filter of a consumer
 	scheduled          bool
 	linked             bool // it has linkedTables, and the rest of language 7
+	users              bool // it has memberTables and memberProcedures
 }
 
 type mixObject struct {
@@ -84,7 +85,11 @@ func (s mixSchema) String() string {
 	if s.linked {
 		b.WriteString(linkedTables)
 	}
-	b.WriteString(mixFixed)
+	if s.users {
+		b.WriteString(memberTables + mixFixed + memberProcedures)
+	} else {
+		b.WriteString(mixFixed)
+	}
 	if s.linked {
 		b.WriteString("  erase: {private: true, steps: [{call: {procedure: wipe}}]}\n")
 		b.WriteString("  soon: {steps: [{later: {id: \"'soon'\", in: 1s, call: erase, run_as: caller}}]}\n")

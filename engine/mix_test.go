@@ -105,6 +105,7 @@ func (s mixState) clone() mixState {
 
 func runMix(t *testing.T, format uint32, seed uint64) map[string]string {
 	first := mixSchema{tables: []mixObject{{identity: 1, name: "a"}}, procedures: []mixObject{{identity: 2, name: "a"}}, identities: 2, linked: format >= engine.FormatGuards}
+	first.users = format >= engine.FormatUpkeep
 	m := &mix{
 		lab: newLab(t, format, first.String()), rng: rand.New(rand.NewPCG(seed, 0)), broken: map[string]string{},
 		mixState: mixState{schema: first, calls: map[int]bool{}, meant: map[int]int{}, expired: map[any]bool{}},
@@ -121,6 +122,9 @@ func runMix(t *testing.T, format uint32, seed uint64) map[string]string {
 	}
 	if first.linked {
 		actions = append(actions, m.useReferences, m.useReferences, m.useReferences, m.useReferences, m.failOver)
+	}
+	if first.users {
+		actions = append(actions, m.useMembership, m.useMembership, m.useMembership, m.useMembership)
 	}
 	for m.step = range 500 {
 		before, barrier := m.contents(), m.barrier
@@ -155,6 +159,9 @@ call: [sign, relay, {procedure: soon, rows: {own: "row.owner == caller.name"}}, 
 emit: ["*"]
 consume: [{topic: q, consumer: billing}]
 files: {write: [ann/]}`)
+	if m.schema.users {
+		m.grant("member", memberRules)
+	}
 	m.meantByRole = 0
 }
 
@@ -418,7 +425,7 @@ func (m *mix) check() {
 	}
 	for _, row := range m.scan("signed") {
 		if row["claimed"] != row["seen"] {
-			m.fail(ruleRights, "a call of ann ran as another caller: %v", row)
+			m.fail(ruleRights, "a call ran as another caller, or without its right: %v", row)
 		}
 	}
 	for _, row := range m.scan("ran") {
