@@ -93,6 +93,7 @@ type eventGroup struct {
 	far        *member // has no copy
 	name       string  // of the group that the caller uses
 	admin, app string  // tokens
+	user       string  // a session of app
 	cells      map[string]string
 
 	// What the caller has read before the event.
@@ -200,6 +201,10 @@ const eventFirst = `{"id": "first", "procedure": "act", "params": {"id": 1}}`
 
 const eventBatch = `{"statements": [{"sql": "update things set n = n where id = 0 or id > 1"}], "batches": {"run": 1, "rows": 1}}`
 
+// eventMember has a row of things as its membership, because the events change that table.
+const eventMember = `{role: %s-member, group: "%[1]s*", users: true, lookups: {membership: {table: things, key: [int(caller.claims.thing)]}},
+  write: [{table: seats, when: membership != null}]}`
+
 const eventDoomed = "/topics/news/consumers/doomed"
 
 const eventHeld = `"steps": [{"insert": {"table": "things", "row": {"id": 9, "n": 9}}}]`
@@ -213,7 +218,9 @@ func (g *eventGroup) create(withHold bool) {
 	g.change("things: "+strings.Replace(eventThings, "n: {type: int}", "n: {type: int, from: old.n + 1}", 1), "", "")
 	g.change("things: {…}", "act: {…}", eventRest)
 	g.must(g.admin, "PUT", "/v1/roles/"+g.name, fmt.Sprintf(`{role: %s, group: "%[1]s*", write: [things, seats, bills], call: [act], append: [news], consume: [news], files: {write: ["*"]}}`, g.name), "")
-	g.app = g.m.grant(g.admin, g.name, g.name)
+	g.must(g.admin, "PUT", "/v1/roles/"+g.name+"-member", fmt.Sprintf(eventMember, g.name), "")
+	g.app = g.m.grant(g.admin, g.name, g.name, g.name+"-member")
+	g.user = g.m.session(g.app, `{"role": "`+g.name+`-member", "user": "ann", "claims": {"thing": 1}, "expires": "1h"}`)
 	g.first = g.must(g.app, "POST", "/transactions", eventFirst, "revision")
 	g.row = g.must(g.app, "POST", "/transactions", `{"steps": [
 		{"insert": {"table": "things", "row": {"id": 1, "n": 1}}},
@@ -345,6 +352,10 @@ var stateKinds = []stateKind{
 	}},
 	{"rights", "Meta", func(g *eventGroup) string {
 		return g.try("GET", "/tables/things/rows", "") + "; " + g.try("POST", "/transactions", `{"procedure": "other", "params": {"id": 1}}`)
+	}},
+	{"users", "", func(g *eventGroup) string {
+		const seat = `{"body": "upsert seats {id: 2, until: tx.now + duration('1h')}"}`
+		return g.tryAs(g.user, "GET", "/tables/seats/rows", "", "id") + "; " + g.tryAs(g.user, "POST", "/transactions?"+g.timeout(), seat)
 	}},
 	{"indexes", "Indexes", func(g *eventGroup) string {
 		return g.steps(`{"insert": {"table": "things", "row": {"id": 3, "n": 1}}}`)
