@@ -143,7 +143,7 @@ func RunStorm(ctx context.Context, cfg StormConfig) (*Storm, error) {
 	}
 	result := &Storm{Seed: cfg.Seed, Faults: map[string]int{}, Damage: map[string]int{}}
 	if !cfg.Cluster.Auth {
-		result.LeftOut = append(result.LeftOut, "deployed tasks need authentication: add --tls --auth")
+		result.LeftOut = append(result.LeftOut, "deployed tasks and users need authentication: add --tls --auth")
 	}
 	c, err := cfg.open(ctx, result)
 	if err != nil {
@@ -243,6 +243,13 @@ func (cfg *StormConfig) run(ctx context.Context, c *cluster.Cluster, result *Sto
 	if features.sql != nil {
 		clients = append(clients, features.transfer)
 	}
+	var users *userTrial
+	if cfg.Cluster.Auth && features.sql != nil { // both came with one format
+		if users, err = newUserTrial(ctx, c, features.group); err != nil {
+			return err
+		}
+		clients = append(clients, users.work)
+	}
 	if cfg.Cluster.Deployed {
 		if s.deployed, err = newDeployTrial(ctx, c, cfg.Program); err != nil {
 			return err
@@ -297,6 +304,13 @@ func (cfg *StormConfig) run(ctx context.Context, c *cluster.Cluster, result *Sto
 		return err
 	}
 	result.Checks = append(slices.Concat(result.Checks, counters, spanning, mixed, live.check()), ended, checkHolders(s.holders.writes, s.holders.fenced), reader.check(), s.checkBusy(), batches)
+	if users != nil {
+		apart, err := users.check(ctx, result.Faults["clock"] > 0)
+		if err != nil {
+			return err
+		}
+		result.Checks = append(result.Checks, apart)
+	}
 	if mirrored != nil {
 		equal, err := mirrored.verify(ctx, "mirror_equal")
 		if err != nil {

@@ -42,7 +42,7 @@ const (
 func featureSchema(conversions int, withLots bool) string {
 	tables, procedures := billsSchema.tables, billsSchema.procedures
 	if withLots {
-		tables, procedures = tables+lotsSchema.tables, procedures+lotsSchema.procedures
+		tables, procedures = tables+lotsSchema.tables+userTables, procedures+lotsSchema.procedures
 	}
 	age, zip := fmt.Sprintf(`age: {type: int, default: "%d"`, ageAfter(conversions)), "zip: {type: int"
 	if conversions > 0 {
