@@ -32,6 +32,10 @@ export interface Call extends Request {
   wait?: number;
   /** The addresses have worked before, so refused connections don't end the call early. */
   resumed?: boolean;
+  /** Replaces the body after the first attempt of fetch. */
+  retryBody?: string;
+  /** Is told of each temporary failure. failure is the error that the call would have if it ended now. */
+  onFailure?: (error: unknown, failure: LockstepError) => void;
 }
 
 export interface Answer<T> {
@@ -134,7 +138,8 @@ export class Cluster {
       const limit = Math.min(asked + answerGrace, most);
       const carrier = batches && batchPath ? (first ?? batches.carrier(batchPath, tries)) : undefined;
       batches = undefined; // only the first attempt may share a request
-      const answer = await this.wire.fetch(server, request, limit, asked, options.signal, carrier);
+      const sent = call.retryBody && tries.attempts ? { ...request, body: call.retryBody, packed: undefined } : request;
+      const answer = await this.wire.fetch(server, sent, limit, asked, options.signal, carrier);
       checkRevision(call, answer);
       if (call.group !== undefined) this.#learnPrimary(call.group, answer);
       const plain = anyType && !answer.header("content-type")?.startsWith("application/json");
@@ -236,6 +241,7 @@ export class Cluster {
       if (near && signal?.aborted) this.#nearby.abandoned(server, sent);
       checkRunning();
       if (near) this.#nearby.failed(read, server, error);
+      call.onFailure?.(error, tries.failure());
       if (this.hopeless(tries, now() - began)) throw tries.failure();
       this.#retrying(tries, server, error);
       const wait = tries.nextPause();

@@ -32,7 +32,7 @@ interface Origin {
 
 /**
  * A request that failed. Decide by code, outcome and retryable, never by the message. The client adds the codes
- * unavailable, cancelled, unexpected_answer, incomplete, contended and stream_ended to those of the server.
+ * unavailable, cancelled, unexpected_answer, incomplete, contended, stream_ended and token_failed to the server's.
  */
 export class LockstepError extends Error {
   override readonly name = "LockstepError";

@@ -12,6 +12,9 @@ const patience = 10_000;
 /** The program gave something that is no token. Another attempt would get the same. */
 export class BadToken extends TypeError {}
 
+/** The program's function has thrown the cause, or hasn't returned in time. */
+export class TokenFailed extends Error {}
+
 /** Keeps the current token. Concurrent requests share one call of the function. */
 export class Tokens {
   readonly #source: Token | undefined;
@@ -42,7 +45,7 @@ export class Tokens {
       return await until(this.#pending, signal);
     } catch (cause) {
       if (cause instanceof BadToken) throw new Unreachable(cause, true);
-      throw new Unreachable(new Error(`the token function failed: ${messageOf(cause)}`, { cause }), true);
+      throw new Unreachable(new TokenFailed(`the token function failed: ${messageOf(cause)}`, { cause }), true);
     }
   }
 

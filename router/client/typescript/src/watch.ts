@@ -6,11 +6,15 @@ import { isObject, stringify } from "./json.js";
 import { pathOf } from "./options.js";
 import type { Shape } from "./shape.js";
 import { duration, jitter, longestPause, onAbort, sleep } from "./time.js";
+import { TokenFailed } from "./tokens.js";
+import { Unreachable } from "./transport.js";
 
 /** How long a node holds a request while nothing changes. Proxies often end a silent one after 30 s. */
 const wait = 25_000;
 /** Nodes refuse a request with more. */
 const maxQueries = 100;
+/** A failover is usually over after this time, so a page needn't show it. */
+const outageGrace = 3000;
 
 export interface LiveOptions extends Shaped {
   /** As for query. SQL needs no shapes. */
@@ -22,12 +26,16 @@ export interface LiveOptions extends Shaped {
 export interface WatchOptions extends LiveOptions {
   /** Stops the watch, like the function that watch returns. */
   signal?: AbortSignal;
-  /** Is told why there is no result. The watch goes on unless it has ended. By default errors are logged. */
+  /**
+   * Is told why there is no current result. Unless the watch has ended, onResult is called when there is one again,
+   * even if it is the same. By default errors are logged.
+   */
   onError?: (error: Error, ended: boolean) => unknown;
 }
 
-/** It has a result or an error, or neither before the first answer. */
+/** It is empty before the first answer. With both a result and an error, the result may be out of date. */
 export interface Snapshot<R> {
+  /** The last result. Only a retryable error, such as an outage, leaves it here. */
   readonly result?: R;
   readonly error?: Error;
   /** The error was final. Only another call of subscribe tries again. */
@@ -114,12 +122,24 @@ export class Watches {
   }
 
   async #poll(path: string, watchers: Watcher[], signal: AbortSignal): Promise<void> {
+    const outage = new Outage(watchers);
+    const detach = onAbort(signal, () => outage.end());
+    try {
+      await this.#follow(path, watchers, outage, signal);
+    } finally {
+      detach();
+      outage.end();
+    }
+  }
+
+  async #follow(path: string, watchers: Watcher[], outage: Outage, signal: AbortSignal): Promise<void> {
     for (let renewing = false; !signal.aborted; ) {
       const least = this.#revision;
       try {
-        const { revision, results } = await this.#ask(path, watchers, renewing, signal);
+        const { revision, results } = await this.#ask(path, watchers, renewing, outage, signal);
         if (signal.aborted) return;
         renewing = false;
+        outage.end();
         this.#revision = Math.max(this.#revision ?? 0, revision);
         tell(watchers.filter((watcher, n) => this.#take(watcher, results[n] as Item)));
       } catch (error) {
@@ -135,31 +155,28 @@ export class Watches {
           for (const part of [watchers.slice(0, half), watchers.slice(half)]) void this.#poll(path, part, signal);
           return;
         } else if (error instanceof LockstepError && error.retryable) {
-          // A result outlasts an outage. Those who have none must learn why, because the addresses may be wrong.
-          const waiting = watchers.filter(({ snapshot }) => snapshot.ended || !(snapshot.result ?? snapshot.error));
-          fail(isOfAQuery(error) ? watchers : waiting, { error });
+          outage.report(outage.error ?? error);
           await sleep(Math.max(jitter(longestPause), error.retryAfter), signal);
         } else {
           for (const watcher of watchers) this.#wanted.delete(watcher);
           this.#restart(path); // the others may fit into fewer polls now
-          return fail(watchers, { error: error as Error, ended: true });
+          return fail(watchers, () => ({ error: error as Error, ended: true }));
         }
       }
     }
   }
 
-  /** With atOnce, it sends no hashes, so the node doesn't wait. */
-  #ask(path: string, watchers: Watcher[], atOnce: boolean, signal: AbortSignal) {
-    const items = watchers.map(
-      ({ member, hash }) => `{${member}${hash && !atOnce ? `,"hash":${stringify(hash)}` : ""}}`,
-    );
+  /** After a failure it sends no hashes, so the node doesn't wait. Its silence would look like more of the outage. */
+  #ask(path: string, watchers: Watcher[], renewing: boolean, outage: Outage, signal: AbortSignal) {
     const isItem = (item: unknown, n: number) =>
       isObject(item) && item.hash && (item.hash === watchers[n]?.hash || isObject(item.answer ?? item.problem));
     const call = {
       method: "POST",
       path,
       query: { timeout: duration(wait), min_revision: this.#revision || undefined },
-      body: `{"queries":[${items.join()}]}`,
+      body: bodyOf(watchers, !renewing && !outage.error),
+      retryBody: bodyOf(watchers, false),
+      onFailure: (error: unknown, failure: LockstepError) => outage.note(error, failure),
       wait,
       resumed: this.#revision !== undefined,
       valid: (body: Record<string, unknown>) =>
@@ -185,15 +202,53 @@ export class Watches {
   }
 }
 
+function bodyOf(watchers: Watcher[], hashes: boolean): string {
+  const items = watchers.map(({ member, hash }) => `{${member}${hash && hashes ? `,"hash":${stringify(hash)}` : ""}}`);
+  return `{"queries":[${items.join()}]}`;
+}
+
+/** Tells the watchers of a poll about failures that last. A call alone would keep trying for a minute. */
+class Outage {
+  /** The last failure since the last answer. */
+  error: LockstepError | undefined;
+  #timer: ReturnType<typeof setTimeout> | undefined;
+
+  constructor(private readonly watchers: Watcher[]) {}
+
+  note(error: unknown, failure: LockstepError): void {
+    this.#timer ??= setTimeout(() => this.report(this.error as LockstepError), outageGrace);
+    this.error = failure;
+    if (error instanceof Unreachable && error.cause instanceof TokenFailed) {
+      const { message: detail, cause } = error.cause;
+      this.error = new LockstepError(
+        { code: "token_failed", outcome: "not_applied", retryable: true, detail },
+        { cause },
+      );
+      this.report(this.error); // no other node would help
+    }
+  }
+
+  /** Watchers keep their results, and aren't told the same again. */
+  report(error: LockstepError): void {
+    const untold = this.watchers.filter(({ snapshot }) => snapshot.ended || !hasCode(snapshot.error, error.code));
+    fail(untold, ({ result }) => (result === undefined ? { error } : { result, error }));
+  }
+
+  end(): void {
+    clearTimeout(this.#timer);
+    this.#timer = this.error = undefined;
+  }
+}
+
 /** Reports whether a query may have caused the failure of a whole request. */
 function isOfAQuery(error: unknown): boolean {
   if (!(error instanceof LockstepError) || !error.status) return false;
   return [400, 413].includes(error.status) || error.code === "deadline_exceeded";
 }
 
-function fail(watchers: Watcher[], snapshot: Snapshot<never>): void {
+function fail(watchers: Watcher[], next: (last: Snapshot<unknown>) => Snapshot<unknown>): void {
   // Without its hash, the next answer replaces the error even if the result is the old one.
-  for (const watcher of watchers) Object.assign(watcher, { snapshot, hash: undefined });
+  for (const watcher of watchers) Object.assign(watcher, { snapshot: next(watcher.snapshot), hash: undefined });
   tell(watchers);
 }
 

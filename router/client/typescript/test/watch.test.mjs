@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { setTimeout } from "node:timers/promises";
 import { Client, decimal } from "lockstep-client";
 import { eventually, mock, problem, sendJson } from "./support.mjs";
 
@@ -204,23 +205,77 @@ test("a watch continues on another server, also after an answer that no node sen
   ];
   for (const [n, fail] of [...failures, (r) => r.answer(6, item(2))].entries()) {
     const request = await next();
-    assert.deepEqual([request.server, summary(request), request.query.min_revision], [n % 2, "a:h1", "5"]);
+    const queries = n === 0 ? "a:h1" : "a:";
+    assert.deepEqual([request.server, summary(request), request.query.min_revision], [n % 2, queries, "5"]);
     fail(request);
   }
   await next();
   assert.deepEqual(seen, [1, 2]);
 });
 
-test("only a watch without a result is told of an outage, and all outlast it", async (t) => {
+test("all watches are told once of an outage, and outlast it", async (t) => {
   const { group, next } = await scripted(t, { quorumPatience: 0 });
   const a = record(group, "a");
   (await next()).answer(5, item(1));
   await next();
   const b = record(group, "b");
   for (let n = 0; n < 2; n++) (await next()).refuse("no_quorum", 503, { retryable: true });
-  (await next()).answer(6, same(1), item(2));
+  (await next()).answer(6, item(1), item(2));
   await next();
-  assert.deepEqual([a.seen, b.seen], [[1], ["no_quorum", 2]]);
+  assert.deepEqual(a.seen, [1, "no_quorum", 1]);
+  assert.deepEqual(b.seen, ["no_quorum", 2]);
+});
+
+test("a result gets an error beside it in an outage, but not in a failover", async (t) => {
+  const { group, next } = await scripted(t, {}, 2);
+  const { subscribe, getSnapshot } = group.live({ procedure: "a" });
+  const listener = t.mock.fn();
+  subscribe(listener);
+  (await next()).answer(5, item(1));
+  (await next()).cut();
+  (await next()).answer(5, item(1));
+  const waiting = await next();
+  await setTimeout(3200);
+  assert.equal(listener.mock.callCount(), 1);
+
+  const { result } = getSnapshot();
+  waiting.cut();
+  const unanswered = await next();
+  await eventually("the error", () => getSnapshot().error);
+  assert.equal(getSnapshot().result, result);
+  assert.deepEqual([getSnapshot().error.code, getSnapshot().ended], ["unavailable", undefined]);
+  assert.equal(summary(unanswered), "a:", "with a hash, a node that works would stay silent too");
+  unanswered.answer(5, item(1));
+  assert.equal(summary(await next()), "a:h1");
+  assert.deepEqual(getSnapshot(), { result });
+});
+
+test("a query that keeps timing out is reported once, and goes on", async (t) => {
+  const { group, next } = await scripted(t);
+  const { seen } = record(group, "a");
+  (await next()).answer(5, item(1));
+  for (const end = Date.now() + 5000; Date.now() < end; ) {
+    (await next()).refuse("deadline_exceeded", 504, { retryable: true });
+  }
+  (await next()).answer(6, item(1));
+  await next();
+  assert.deepEqual(seen, [1, "deadline_exceeded", 1]);
+});
+
+test("what a token function throws is reported once, and the watch goes on", async (t) => {
+  const offline = new Error("offline");
+  let calls = 0;
+  const { group, next } = await scripted(t, {
+    token: () => ([1, 5].includes(++calls) ? "t" : Promise.reject(offline)),
+  });
+  const seen = [];
+  const onError = (error, ended) => seen.push([error.code, error.cause, ended]);
+  group.watch({ procedure: "a" }, ({ result }) => seen.push(result), { onError });
+  (await next()).answer(5, item(1));
+  (await next()).refuse("unauthenticated", 401);
+  (await next()).answer(5, item(1));
+  await next();
+  assert.deepEqual(seen, [1, ["token_failed", offline, false], 1]);
 });
 
 test("sessions are renewed however often they expire, and a final refusal ends the watch", async (t) => {
