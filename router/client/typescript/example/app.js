@@ -2,7 +2,7 @@ import { Client } from "lockstep-client";
 
 const $ = (id) => document.getElementById(id);
 const { servers, user, tenant } = await (await fetch("/me")).json();
-const team = new Client({ servers, token, onRetry: checkCluster }).group("team");
+const team = new Client({ servers, token }).group("team");
 
 // The role decides what a user sees. The conditions here only keep other tenants' writes from waking the queries.
 const queries = {
@@ -12,9 +12,6 @@ const queries = {
   },
   membership: { sql: "select user from members where tenant = ? and user = ?", params: [tenant, user] },
 };
-/** Each query has rows or an error, or neither before its first answer. */
-const state = { notes: {}, membership: {}, outage: undefined };
-let checking = false;
 let unsure; // the last note whose outcome is unknown
 
 /** The client calls this at first, and whenever its session has expired. */
@@ -24,23 +21,6 @@ async function token() {
   const session = await response.json();
   if (session.user !== user) location.reload(); // another tab has signed out, or in as somebody else
   return session.token;
-}
-
-/** A watch keeps its result through an outage and says nothing. So after a failed attempt, read until that works. */
-async function checkCluster() {
-  if (checking) return;
-  checking = true;
-  const { sql, params } = queries.membership;
-  for (;;) {
-    const outage = await team.sql(sql, params, { timeout: 3000 }).then(
-      () => undefined,
-      (error) => (error.retryable ? error : undefined),
-    );
-    update({ outage });
-    if (!outage) break;
-    await new Promise((resolve) => setTimeout(resolve, 1000));
-  }
-  checking = false;
 }
 
 async function add(event) {
@@ -67,21 +47,22 @@ function element(tag, ...children) {
   return node;
 }
 
-function statusOf({ notes, membership, outage }) {
+/** In an outage, a snapshot has an error beside its last result. */
+function statusOf(notes, membership) {
   const error = notes.error ?? membership.error;
-  if (outage) return ["unreachable", "The cluster is unreachable. The notes may be out of date.", outage.message];
+  if (error?.retryable) return ["unreachable", "Reconnecting. The notes may be out of date.", error.message];
   if (error) return ["failed", "The notes can't be read.", error.message];
-  if (!notes.rows || !membership.rows) return ["connecting", "Connecting"];
-  return membership.rows.length > 0 ? ["live", "Live"] : ["removed", `You are not a member of ${tenant}.`];
+  if (!notes.result || !membership.result) return ["connecting", "Connecting"];
+  return membership.result.rows.length > 0 ? ["live", "Live"] : ["removed", `You are not a member of ${tenant}.`];
 }
 
-function update(change) {
-  const [name, summary, detail = ""] = statusOf(Object.assign(state, change));
+function update(notes, membership) {
+  const [name, summary, detail = ""] = statusOf(notes, membership);
   if (document.body.dataset.state !== name) $("status").textContent = summary; // screen readers say it once
   document.body.dataset.state = name;
   $("detail").textContent = detail;
   $("fields").disabled = name === "removed";
-  const items = (state.notes.rows ?? []).map(({ written, author, text }) =>
+  const items = (notes.result?.rows ?? []).map(({ written, author, text }) =>
     element("li", element("span", text), element("small", `${author}, ${new Date(written).toLocaleString()}`)),
   );
   $("notes").replaceChildren(...items);
@@ -92,9 +73,6 @@ if (user) {
   $("user").textContent = user;
   $("tenant").textContent = tenant;
   $("add").addEventListener("submit", add);
-  for (const [name, query] of Object.entries(queries)) {
-    team.watch(query, ({ rows }) => update({ [name]: { rows } }), {
-      onError: (error) => update({ [name]: { error } }),
-    });
-  }
+  const stores = [team.live(queries.notes), team.live(queries.membership)];
+  for (const store of stores) store.subscribe(() => update(...stores.map((one) => one.getSnapshot())));
 }
