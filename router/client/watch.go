@@ -18,6 +18,9 @@ import (
 // defaultWatchWait is below the time after which proxies usually end a silent request.
 const defaultWatchWait = 25 * time.Second
 
+// timedOutHash is the hash after a timeout. No result has it, so the next one is yielded even if it is the old one.
+const timedOutHash = "timed-out"
+
 // WatchOptions are the options of a live query.
 type WatchOptions struct {
 	// Wait is how long a node may hold one request, and so how long a frozen node goes unnoticed.
@@ -37,9 +40,11 @@ type WatchOptions struct {
 //		show(result)
 //	}
 //
-// If the query aborts, or is invalid, forbidden or too large, it yields that *Problem. The loop may
-// continue, because a change can solve it. Any other error is the last, such as a revoked token or the end
-// of ctx. After its first answer, it waits for unavailable nodes as long as ctx lasts.
+// If the query aborts, or is invalid, forbidden or too large, or times out for Wait plus Config.Timeout, it
+// yields that *Problem once. The loop may continue, because a change can solve it. Any other error is the
+// last, such as a revoked token or the end of ctx.
+//
+// After its first answer, it waits for unavailable nodes as long as ctx lasts.
 func (c *Client) Watch(ctx context.Context, group string, doc []byte, o WatchOptions) iter.Seq2[*Result, error] {
 	return watch(ctx, c, group, o, "query", json.RawMessage(doc), func(raw []byte) *Result { return &Result{Raw: raw} })
 }
@@ -69,8 +74,10 @@ func watch[T any](ctx context.Context, c *Client, group string, o WatchOptions, 
 	return func(yield func(*T, error) bool) {
 		for last := (watchAnswer{}); ; {
 			if err := c.awaitChange(ctx, group, o, kind, doc, &last); err != nil {
-				yield(nil, err)
-				return
+				if !yield(nil, err) || !HasCode(err, "deadline_exceeded") {
+					return
+				}
+				continue
 			}
 			var result *T
 			var err error
@@ -110,6 +117,9 @@ func (c *Client) awaitChange(ctx context.Context, group string, o WatchOptions, 
 			return ctx.Err()
 		case refused && p.Code == "unknown_revision" && last.Revision > 0:
 			last.Revision = 0 // the group was created anew, and may never reach it
+		case refused && p.Code == "deadline_exceeded" && hash != timedOutHash:
+			last.Results[0].Hash = timedOutHash
+			return err
 		case hash == "" || refused && !p.Retryable:
 			return err
 		default:

@@ -1,12 +1,14 @@
 package client
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 )
 
@@ -52,6 +54,41 @@ func TestAWatchContinuesUntilItIsRefused(t *testing.T) {
 		}
 	}
 	if want := []string{"1", "not_found", "2", "unauthenticated"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestAWatchReportsAQueryThatKeepsTimingOut(t *testing.T) {
+	late := []bool{true, false, true, true, false}
+	var asked atomic.Int32
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		switch n := int(asked.Add(1)) - 1; {
+		case n >= len(late):
+			cancel()
+		case late[n]: // with this advice, each call gives up after one attempt
+			w.WriteHeader(http.StatusGatewayTimeout)
+			fmt.Fprint(w, `{"code": "deadline_exceeded", "outcome": "not_applied", "retryable": true, "retry_after_ms": 600000}`)
+		default:
+			fmt.Fprint(w, `{"revision": 5, "results": [{"hash": "a", "answer": {"revision": 5, "result": 1}}]}`)
+		}
+	}))
+	defer server.Close()
+	c, err := New(Config{Servers: []string{server.URL}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	var got []string
+	for r, err := range c.Watch(ctx, "g", []byte(`{}`), WatchOptions{}) {
+		if err != nil {
+			got = append(got, err.Error())
+		} else {
+			got = append(got, string(r.Result))
+		}
+	}
+	if want := []string{"deadline_exceeded", "1", "deadline_exceeded", "1", "context canceled"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -5,6 +5,7 @@ import json
 import threading
 import unittest
 from decimal import Decimal
+from unittest import mock
 from urllib.parse import parse_qsl, urlsplit
 
 import cluster
@@ -48,7 +49,7 @@ class Watch(Blocking, unittest.TestCase):
             steps[len(self.asked) - 1](exchange)
 
         self.mocks = [Mock(self, script) for _ in range(servers)]
-        return self.client([mock.address for mock in self.mocks], **options).group("g")
+        return self.client([one.address for one in self.mocks], **options).group("g")
 
     def results(self, watch, count):
         found = [next(watch).result for _ in range(count)]
@@ -95,6 +96,19 @@ class Watch(Blocking, unittest.TestCase):
         watch = group.watch(QUERY, shape="int", on_error=self.function(errors.append))
         self.assertEqual(self.results(watch, 1), [7])
         self.assertEqual([error.code for error in errors], ["not_found", "wrong_shape"])
+
+    @mock.patch("lockstep._watch._WAIT", 0)
+    def test_a_query_that_keeps_timing_out_is_raised_or_told_once(self):
+        # With this advice, each call gives up after one attempt.
+        late = refusal({**problem("deadline_exceeded", 504), "retry_after_ms": 600})
+        watch = self.group(result(5, 1), late, result(6, 2), timeout=0.5).watch(QUERY)
+        self.assertEqual(next(watch).result, 1)
+        self.assertEqual(self.failure(lockstep.Problem, next, watch).code, "deadline_exceeded")
+        errors = []
+        group = self.group(late, result(5, 1), late, late, result(6, 1), timeout=0.5)
+        watch = group.watch(QUERY, on_error=self.function(errors.append))
+        self.assertEqual(self.results(watch, 2), [1, 1])
+        self.assertEqual([error.code for error in errors], ["deadline_exceeded"] * 2)
 
     def test_sql_has_its_types(self):
         rows = {"revision": 1, "columns": [{"name": "n", "type": "int"}], "rows": [[str(2**60)]]}

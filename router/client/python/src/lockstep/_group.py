@@ -382,8 +382,8 @@ class AsyncGroup:
     ) -> AsyncGenerator[Result[Any], None]:
         """Yield the result of a `query`, and a new one whenever it changes, until `stop` is set.
 
-        It continues through failovers. An error of the query itself, such as an abort, is raised.
-        With `on_error`, that gets it instead, and the watch goes on.
+        It continues through failovers. An error of the query itself, such as an abort or a timeout,
+        is raised. With `on_error`, that gets it instead, and the watch goes on.
         """
         item, decode = {"query": with_types(document)}, partial(query_result, shape=shape)
         return watch(self._core, self._path("watch"), item, decode, stop, on_error)

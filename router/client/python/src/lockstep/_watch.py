@@ -20,6 +20,8 @@ OnError = Callable[[LockstepError], object]
 
 # How long a node holds a request while nothing changes. Proxies often end a silent one after 30 s.
 _WAIT = 25
+# The hash after a timeout. No result has it, so the next one is yielded even if it is the old one.
+_TIMED_OUT = "timed-out"
 
 
 def watch(
@@ -49,6 +51,8 @@ async def _results(
         if item is None:
             return
         try:
+            if isinstance(item, LockstepError):
+                raise item
             if "problem" in item:
                 raise problem_from(item["problem"], poll.server)
             result = decode(item["answer"])
@@ -81,8 +85,8 @@ class _Poll:
         self._hash: str | None = None
         self.server = ""
 
-    async def change(self) -> Document:
-        """Return the next item with another hash. Only final failures are raised."""
+    async def change(self) -> Document | LockstepError:
+        """Return the next item with another hash, or a timeout. Only final failures are raised."""
         renewing = False
         while True:
             try:
@@ -96,6 +100,9 @@ class _Poll:
                 if failure.code == "unknown_revision" and self._revision:
                     self._revision = None  # the group was created anew, and may never reach it
                     continue
+                if failure.code == "deadline_exceeded" and self._hash != _TIMED_OUT:
+                    self._hash = _TIMED_OUT
+                    return failure
                 # If the watch has never begun, the addresses may be wrong.
                 if self._hash is None or not failure.retryable:
                     raise
