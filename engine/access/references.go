@@ -96,8 +96,8 @@ func (c *compiler) checkColumns(at tree.Cursor, src string, t *schema.Table) {
 	}
 }
 
-// rowRules returns all conditions on rows.
-func (r *Role) rowRules(env *lang.Env) (all []RowRule) {
+// rowConditions returns all conditions on rows.
+func (r *Role) rowConditions() (all []RowRule) {
 	for _, rule := range slices.Concat(r.Read, r.Write) {
 		if rule.When != "" {
 			all = append(all, RowRule{rule.Name, rule.When})
@@ -106,7 +106,12 @@ func (r *Role) rowRules(env *lang.Env) (all []RowRule) {
 	for _, rule := range r.Call {
 		all = append(all, rule.Rows...)
 	}
-	conditions := slices.Clone(all)
+	return all
+}
+
+// rowRules returns all expressions that may use columns, each with their table.
+func (r *Role) rowRules(env *lang.Env) []RowRule {
+	all, conditions := r.rowConditions(), r.rowConditions()
 	for _, rule := range r.Call {
 		conditions = append(conditions, RowRule{When: rule.When})
 	}

@@ -2,7 +2,9 @@ package access
 
 import (
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
 
 	"lockstep/engine/lang"
 	"lockstep/engine/program"
@@ -13,9 +15,16 @@ import (
 // Warnings says where a schema lets the role's holders do more than its rules suggest. Each starts with
 // a place in the schema, and calls the role by a title. upkeep is that of Judge.WithUpkeep.
 func (r *Role) Warnings(s *program.Compiled, upkeep bool, title string) (all []string) {
+	limited := r.limitedByCaller(s)
 	for _, rule := range r.Call {
-		if at, ok := s.Procedure(rule.Name); ok {
-			all = append(all, r.escapes(s, s.Procs[at], rule.Rows, title)...)
+		at, named := s.Procedure(rule.Name)
+		if named {
+			all = slices.Concat(all, r.escapes(s, s.Procs[at], rule.Rows, title), rule.idleRows(s, s.Procs[at], title))
+		}
+		for i, p := range s.Procs {
+			if len(limited) > 0 && rule.When == "" && !p.Private && (named && i == at || rule.Name == All) {
+				all = append(all, r.bypasses(s, p, rule.Rows, limited, title)...)
+			}
 		}
 	}
 	if !upkeep {
@@ -23,6 +32,48 @@ func (r *Role) Warnings(s *program.Compiled, upkeep bool, title string) (all []s
 	}
 	slices.Sort(all)
 	return slices.Compact(all)
+}
+
+// limitedByCaller returns the tables with a condition on rows that uses the caller or a lookup.
+func (r *Role) limitedByCaller(s *program.Compiled) (tables []*schema.Table) {
+	names := append(slices.Collect(maps.Keys(r.Lookups)), program.CallerName)
+	for _, c := range r.rowConditions() {
+		if t := s.Table(c.Table); t != nil && slices.ContainsFunc(names, func(name string) bool { return s.Env().Uses(c.When, name) }) {
+			tables = append(tables, t)
+		}
+	}
+	return tables
+}
+
+// bypasses finds the limited tables in which a procedure does more than the caller's own steps could,
+// because its rule has no rows for them.
+func (r *Role) bypasses(s *program.Compiled, p *program.Program, rows []RowRule, limited []*schema.Table, title string) []string {
+	var open []string
+	for _, u := range p.Uses() {
+		t := s.Table(u.Table)
+		whole := func(rule Rule) bool {
+			return !rule.Topic && rule.When == "" && (rule.Name == All || s.Table(rule.Name) == t)
+		}
+		permitted := slices.ContainsFunc(r.Write, whole) || !u.Writes && slices.ContainsFunc(r.Read, whole)
+		if slices.Contains(limited, t) && !permitted && !slices.Contains(open, t.Name) && !slices.ContainsFunc(rows, func(c RowRule) bool { return s.Table(c.Table) == t }) {
+			open = append(open, t.Name)
+		}
+	}
+	if open == nil {
+		return nil
+	}
+	return []string{fmt.Sprintf(`procedures.%s: %s reaches all rows of %s here, because conditions of other rules don't apply; give the call rows: {%s: CONDITION}, or when: "true" if that is intended`,
+		p.Name, title, strings.Join(open, ", "), strings.Join(open, ": CONDITION, "))}
+}
+
+// idleRows finds the conditions of a rule on tables that its procedure can't reach.
+func (r *Rule) idleRows(s *program.Compiled, p *program.Program, title string) (all []string) {
+	for _, c := range r.Rows {
+		if t := s.Table(c.Table); t != nil && !reaches(s, p, t) {
+			all = append(all, fmt.Sprintf("procedures.%s: it never uses %s, so the condition that %s has on those rows protects nothing; under rows, name the tables that it uses", p.Name, t.Name, title))
+		}
+	}
+	return all
 }
 
 // escapes finds the later steps with which a procedure leaves conditions on rows behind: its own, or

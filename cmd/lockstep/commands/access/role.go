@@ -87,8 +87,9 @@ func roleApply(a *cli.App) *cobra.Command {
   role: teller
   group: bank                      # or a pattern such as orders-*; default: all groups
   call:
-    - transfer
+    - list_branches                # with all rows that it uses
     - {procedure: deposit, when: "params.amount <= 1000"}
+    - {procedure: close, rows: {accounts: "row.owner == caller.name"}}
   read:
     - {table: accounts, when: "row.owner == caller.name"}
     - {topic: rates}

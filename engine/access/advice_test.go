@@ -1,0 +1,86 @@
+package access
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"lockstep/engine/lang"
+	"lockstep/engine/program"
+	"lockstep/engine/schema"
+)
+
+const boardSchema = `
+tables:
+  members: {key: [tenant, user], columns: {tenant: {type: string}, user: {type: string}}}
+  tickets: {key: [tenant, n], columns: {tenant: {type: string}, n: {type: int}}}
+procedures:
+  titles: {body: "scan tickets as all\nreturn all"}
+  close: {params: {tenant: string}, body: "call drop(tenant: params.tenant)"}
+  drop: {private: true, params: {tenant: string}, body: "delete tickets[params.tenant, 1]"}`
+
+func board(t *testing.T, language uint32, source string) *program.Compiled {
+	t.Helper()
+	env, err := lang.NewEnv()
+	if err == nil {
+		env, err = env.At(language)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	doc, problems := schema.Parse([]byte(source))
+	if problems != nil {
+		t.Fatal(problems)
+	}
+	s, _, problems := program.Build(nil, doc, env)
+	if problems != nil {
+		t.Fatal(problems)
+	}
+	return s
+}
+
+func roleWith(t *testing.T, rules string) *Role {
+	t.Helper()
+	r, problems := Parse([]byte("role: r\n" + rules))
+	if problems != nil {
+		t.Fatal(problems)
+	}
+	return r
+}
+
+// wantEach checks that there is one text for each part, which has it.
+func wantEach[T any](t *testing.T, rules string, got []T, parts []string) {
+	t.Helper()
+	ok := len(got) == len(parts)
+	for i := 0; ok && i < len(got); i++ {
+		ok = strings.Contains(fmt.Sprint(got[i]), parts[i])
+	}
+	if !ok {
+		t.Errorf("%s\ngives %v, want %q", rules, got, parts)
+	}
+}
+
+const (
+	membership = "lookups: {m: {table: members, key: [row.tenant, caller.user]}}\n"
+	ownTickets = membership + "read: [{table: tickets, when: m != null}]\n"
+)
+
+func TestWarningsOfCallsWithoutTheConditionsOfTheirRole(t *testing.T) {
+	s := board(t, lang.NewestVersion, boardSchema)
+	const titles, closes = "procedures.titles: this role reaches all rows of tickets", "procedures.close: this role reaches all rows of tickets"
+	for rules, want := range map[string][]string{
+		ownTickets + "call: [titles]":                                                            {titles},
+		ownTickets + "call: ['*']":                                                               {closes, titles},
+		ownTickets + "call: [{procedure: titles, when: 'true'}]":                                 nil,
+		ownTickets + "call: [{procedure: titles, rows: {tickets: m != null}}]":                   nil,
+		membership + "call: [titles, {procedure: close, rows: {tickets: m != null}}]":            {titles},
+		"read: [{table: tickets, when: row.n > 0}]\ncall: [titles]":                              nil,
+		"read: [{table: members, when: row.user == caller.name}]\ncall: [titles]":                nil,
+		"read: ['*']\nwrite: [{table: tickets, when: row.tenant == caller.name}]\ncall: ['*']":   {closes},
+		ownTickets + "write: [tickets]\ncall: ['*']":                                             nil,
+		ownTickets + "call: [{procedure: close, rows: {members: m != null}}]":                    {"procedures.close: it never uses members", closes},
+		"call: [{procedure: close, rows: {members: row.user == caller.name, tickets: 'false'}}]": {"procedures.close: it never uses members"},
+	} {
+		wantEach(t, rules, roleWith(t, rules).Warnings(s, true, "this role"), want)
+	}
+}
