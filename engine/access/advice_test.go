@@ -84,3 +84,20 @@ func TestWarningsOfCallsWithoutTheConditionsOfTheirRole(t *testing.T) {
 		wantEach(t, rules, roleWith(t, rules).Warnings(s, true, "this role"), want)
 	}
 }
+
+func TestPrefixesWithMistakenPlaceholders(t *testing.T) {
+	s, released := board(t, lang.NewestVersion, boardSchema), board(t, lang.UpkeepVersion-1, boardSchema)
+	for prefix, refused := range map[string]bool{
+		"a/{m.tenant}/": true, "{user}": true, "a/${user}/": true, "{claims.x}/": true, "{caller}/": true, "{ caller.user }/": true,
+		"{caller.user}/": false, "{users}/": false, "{a.b}/": false, "{m}/": false, "{callers}/": false, "{3F2504E0}/": false,
+	} {
+		rules, want := fmt.Sprintf("files: {read: [%q]}", prefix), []string(nil)
+		if refused {
+			want = []string{"write {caller.user} or {caller.claims.NAME} as a whole segment"}
+		}
+		wantEach(t, rules, roleWith(t, ownTickets+rules).Check(s, s.Env()), want)
+		if !strings.Contains(prefix, callerMark) {
+			wantEach(t, rules, roleWith(t, rules).Check(released, released.Env()), nil)
+		}
+	}
+}

@@ -81,7 +81,7 @@ func (r *Role) Check(s *program.Compiled, env *lang.Env) []tree.Problem {
 			}
 		}
 	}
-	if checkPrefixes(top.Field("files"), env); ps.None() {
+	if r.checkPrefixes(top.Field("files"), env); ps.None() {
 		return nil
 	}
 	return ps.List()

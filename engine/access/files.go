@@ -127,10 +127,21 @@ func (u User) segment(claim string) string {
 	return strings.NewReplacer("%", "%25", "/", "%2F").Replace(text)
 }
 
-// checkPrefixes reports the prefixes that can't work for any user.
-func checkPrefixes(files tree.Cursor, env *lang.Env) {
+// placeholder has the first name in braces in its first group, and a dot after it in its second.
+var placeholder = regexp.MustCompile(`\{\s*(\w+)(\.?)[^{}/]*\}`)
+
+// mistaken reports whether literal text was clearly meant to stand for something. Other braces are part of a path.
+func (r *Role) mistaken(literal string) bool {
+	return slices.ContainsFunc(placeholder.FindAllStringSubmatch(literal, -1), func(m []string) bool {
+		_, isLookup := r.Lookups[m[1]]
+		return m[1] == program.CallerName || m[0] == "{user}" || m[2] != "" && (isLookup || m[1] == "claims")
+	})
+}
+
+// checkPrefixes reports the prefixes that can't work for any user. Languages without users accept all other braces.
+func (r *Role) checkPrefixes(files tree.Cursor, env *lang.Env) {
 	for _, at := range slices.Concat(files.Field("read").Elements(), files.Field("write").Elements()) {
-		if _, ok := personalPrefix(at.Node.Text, func(string) string { return "any" }); !ok {
+		if literal, ok := personalPrefix(at.Node.Text, func(string) string { return "any" }); !ok || env.Version() >= lang.UpkeepVersion && r.mistaken(literal) {
 			at.Fail(tree.Invalid, "write {caller.user} or {caller.claims.NAME} as a whole segment with a slash after it, as in avatars/{caller.user}/")
 		} else if strings.Contains(at.Node.Text, callerMark) && env.Version() < lang.UpkeepVersion {
 			at.Fail(tree.Invalid, "a prefix with the user or a claim needs language %d: run lockstep schema upgrade", lang.UpkeepVersion)
