@@ -101,3 +101,28 @@ func TestPrefixesWithMistakenPlaceholders(t *testing.T) {
 		}
 	}
 }
+
+func TestWhatIsWrongWithALookup(t *testing.T) {
+	s := board(t, lang.NewestVersion, boardSchema)
+	const thrice = "read: [{table: tickets, when: m != null}]\nwrite: [{table: tickets, when: m != null}]\ncall: [{procedure: close, rows: {tickets: m != null}}]"
+	for rules, want := range map[string]string{
+		membership + "call: [{procedure: close, when: m != null}]":                                                     "call[0].when (line 3): the key of the lookup m uses row, which a call's when doesn't have: write rows: {TABLE: CONDITION}",
+		"lookups: {m: {table: members, key: [params.tenant, caller.user]}}\nread: [{table: tickets, when: m != null}]": "read[0].when (line 3): the key of the lookup m uses params, which only calls have",
+		"lookups: {m: {table: members, key: [row.tenant]}}\n" + thrice:                                                 "give a value for each",
+		"lookups: {m: {table: members, key: [row.tenant, caller.usr]}}\n" + thrice:                                     "lookups.m.key[1]",
+		"lookups: {m: {table: gone, key: [row.tenant]}}\n" + thrice:                                                    `lookups.m.table (line 2): the group's schema has no table "gone"`,
+	} {
+		r := roleWith(t, rules)
+		wantEach(t, rules, r.Check(s, s.Env()), []string{want})
+		if has := compile(r, s, s.Env(), nil); len(has.call)+len(has.read)+len(has.write) > 0 {
+			t.Errorf("%s\npermits %+v", rules, has)
+		}
+	}
+	r, old := roleWith(t, membership+thrice), board(t, lang.UpkeepVersion-1, boardSchema)
+	wantEach(t, thrice, r.Check(old, old.Env()), []string{"a lookup needs language 8"})
+	if has := compile(r, old, old.Env(), nil); len(has.call)+len(has.read)+len(has.write) > 0 {
+		t.Errorf("an earlier language permits %+v", has)
+	}
+	next := board(t, lang.NewestVersion, strings.Replace(boardSchema, "members:", "staff:", 1))
+	wantEach(t, thrice, r.Broken(s, next), []string{`each rule that uses lookups.m.table of the role r will permit nothing until the role is corrected: the group's schema has no table "members"`})
+}

@@ -146,8 +146,9 @@ func (c *compiler) fail(at tree.Cursor, format string, args ...any) {
 }
 
 // failures counts the errors so far. Earlier languages stop at the limit of the list, and their logs must replay.
+// A role with lookups is in no such log, and the list lacks their repeated errors.
 func (c *compiler) failures() int {
-	if c.env.Version() < lang.UpkeepVersion {
+	if c.env.Version() < lang.UpkeepVersion && !c.lookups.Here() {
 		return c.ps.Len()
 	}
 	return c.errors
@@ -179,7 +180,7 @@ func (c *compiler) call(at tree.Cursor, r *Rule) (rule callRule, ok bool) {
 	params := lang.Var{Name: "params", Type: lang.Type{Kind: lang.KObject, Object: c.schema.Procs[i].ParamsType}, Slot: paramsSlot}
 	scope := lang.NewScope(lang.TxNone).With(c.caller, params)
 	if r.When != "" {
-		rule.when = c.expr(at.Field("when"), r.When, c.withLookups(r.When, scope, nil))
+		rule.when = c.condition(at.Field("when"), r.When, scope, nil)
 		rule.looksUp = c.lookupKeys(r.When) != nil
 	}
 	for _, row := range r.Rows {
@@ -261,10 +262,6 @@ func (c *compiler) table(at tree.Cursor, name string) *schema.Table {
 		return nil
 	}
 	return t
-}
-
-func (c *compiler) expr(at tree.Cursor, src string, scope *lang.Scope) *lang.Expr {
-	return c.typed(at, src, scope, lang.Type{Kind: lang.KBool})
 }
 
 func (c *compiler) typed(at tree.Cursor, src string, scope *lang.Scope, want lang.Type) *lang.Expr {

@@ -1,6 +1,8 @@
 package access
 
 import (
+	"slices"
+
 	"lockstep/engine/keyspace"
 	"lockstep/engine/lang"
 	"lockstep/engine/schema"
@@ -77,10 +79,44 @@ func (c *compiler) lookupKeys(condition string) (all []string) {
 	return all
 }
 
-// withLookups adds the lookups that a condition uses to its scope. rows is the table of its row, or nil.
-func (c *compiler) withLookups(condition string, scope *lang.Scope, rows *schema.Table) *lang.Scope {
+// condition compiles a condition with its lookups. rows is the table of its row, or nil. If a lookup has an
+// error, the condition would only add an unknown name. Each such error counts for every rule, but is listed once.
+func (c *compiler) condition(at tree.Cursor, src string, scope *lang.Scope, rows *schema.Table) *lang.Expr {
+	before, lookups := c.errors, c.lookups
+	lookups.Problems = new(tree.Problems)
+	scope = c.withLookups(lookups, at, src, scope, rows)
+	for _, p := range lookups.Problems.Noted() {
+		if !slices.ContainsFunc(c.ps.Noted(), func(q tree.Problem) bool { return q.Pointer == p.Pointer && q.Detail == p.Detail }) {
+			c.ps.Add(p)
+		}
+	}
+	if c.errors > before {
+		return nil
+	}
+	return c.typed(at, src, scope, lang.Type{Kind: lang.KBool})
+}
+
+// fits reports whether the condition at a place has the variables that the key of a lookup uses.
+func (c *compiler) fits(at tree.Cursor, scope *lang.Scope, name string, key tree.Cursor) bool {
+	lacks := func(variable string) bool {
+		_, has := scope.Lookup(variable)
+		return !has && slices.ContainsFunc(key.Elements(), func(part tree.Cursor) bool { return c.env.Uses(part.Node.Text, variable) })
+	}
+	switch {
+	case lacks("row"):
+		c.fail(at, "the key of the lookup %s uses row, which a call's when doesn't have: write rows: {TABLE: CONDITION} instead, or use a lookup with params in its key", name)
+	case lacks("params"):
+		c.fail(at, "the key of the lookup %s uses params, which only calls have: use a lookup with row in its key", name)
+	default:
+		return true
+	}
+	return false
+}
+
+// withLookups adds the lookups that a condition uses to its scope.
+func (c *compiler) withLookups(lookups, at tree.Cursor, condition string, scope *lang.Scope, rows *schema.Table) *lang.Scope {
 	wider := scope
-	for _, e := range c.lookups.Entries() {
+	for _, e := range lookups.Entries() {
 		if !c.env.Uses(condition, e.Key) {
 			continue
 		}
@@ -89,7 +125,7 @@ func (c *compiler) withLookups(condition string, scope *lang.Scope, rows *schema
 			continue
 		}
 		t, key := c.table(e.Value.Field("table"), e.Value.Field("table").Node.Text), e.Value.Field("key")
-		if t == nil {
+		if t == nil || !c.fits(at, scope, e.Key, key) {
 			continue
 		}
 		c.checkColumns(e.Value, condition, t)

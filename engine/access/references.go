@@ -85,7 +85,7 @@ func columnsIn(condition string, t *schema.Table) (names []string) {
 // rowCondition compiles a condition on the rows of a table.
 func (c *compiler) rowCondition(at tree.Cursor, src string, scope *lang.Scope, t *schema.Table) *lang.Expr {
 	c.checkColumns(at, src, t)
-	return c.expr(at, src, c.withLookups(src, scope.With(rowVar(t)), t))
+	return c.condition(at, src, scope.With(rowVar(t)), t)
 }
 
 // checkColumns checks that the names of a table's columns in an expression still mean the same.
@@ -134,7 +134,11 @@ func (r *Role) Broken(old, next *program.Compiled) (sentences []string) {
 		had := before.faults[p.Pointer]
 		isNew := func(kind string) bool { return !slices.Contains(had, kind) }
 		if had == nil || slices.ContainsFunc(after.faults[p.Pointer], isNew) {
-			sentences = append(sentences, fmt.Sprintf("the rule %s of the role %s will permit nothing until the role is corrected: %s", p.Pointer, r.Name, p.Detail))
+			rule := "the rule"
+			if strings.HasPrefix(p.Pointer, "lookups.") {
+				rule = "each rule that uses"
+			}
+			sentences = append(sentences, fmt.Sprintf("%s %s of the role %s will permit nothing until the role is corrected: %s", rule, p.Pointer, r.Name, p.Detail))
 		}
 	}
 	for _, rule := range r.rowRules(old.Env()) {
