@@ -1,6 +1,8 @@
 package access
 
 import (
+	"cmp"
+	"fmt"
 	"regexp"
 	"slices"
 	"strconv"
@@ -156,11 +158,43 @@ func (r FileRules) permit(path string, writes bool) bool {
 }
 
 // FileRefusal says which permission for files a caller lacks.
-func FileRefusal(caller string, writes bool) string {
+func (j *Judge) FileRefusal(who Who, nowMillis int64, writes bool) string {
+	return fileRefusal(who, j.rightsAt(who, nowMillis), writes)
+}
+
+// fileRefusal tells a user its prefixes. For other callers, the text is in earlier logs and must stay.
+func fileRefusal(who Who, list []*rights, writes bool) string {
+	refusal, right := who.Name+" may not read everything at this path", "read"
 	if writes {
-		return caller + " may not write this path; it needs a role with files: {write: [PREFIX]}"
+		refusal, right = who.Name+" may not write this path", "write"
 	}
-	return caller + " may not read everything at this path; it needs a role with files: {read: [PREFIX]}"
+	var prefixes []string
+	for _, r := range list {
+		if prefixes = append(prefixes, r.files.Write...); !writes {
+			prefixes = append(prefixes, r.files.Read...)
+		}
+	}
+	u := who.User()
+	if u.Name == "" || prefixes == nil {
+		return refusal + "; it needs a role with files: {" + right + ": [PREFIX]}"
+	}
+	for i, prefix := range prefixes[:min(len(prefixes), shownPrefixes)] {
+		prefixes[i] = u.describe(prefix)
+	}
+	if len(prefixes) > shownPrefixes {
+		prefixes = append(prefixes[:shownPrefixes], "…")
+	}
+	return refusal + "; its prefixes are " + strings.Join(prefixes, ", ")
+}
+
+// describe quotes a prefix as it applies to the user, or says which claim it lacks.
+func (u User) describe(prefix string) string {
+	var last string
+	own, ok := personalPrefix(prefix, func(claim string) string { last = claim; return u.segment(claim) })
+	if !ok && u.segment(last) == "" {
+		return fmt.Sprintf("%.*q (but the session has no text or int in the claim %s)", shownPrefixLength, prefix, last)
+	}
+	return fmt.Sprintf("%.*q", shownPrefixLength, cmp.Or(own, prefix))
 }
 
 // ReadsFiles reports whether a caller may read all files whose paths have a prefix. A prefix that is

@@ -300,10 +300,13 @@ func (p *Pass) inline(rq *Request, list []*rights) *program.Abort {
 			continue
 		}
 		if use.Table == "" {
-			if !slices.ContainsFunc(list, func(r *rights) bool { return r.permits(use) }) {
-				return refuse(use.Step, TopicRefusal(rq.Name, use))
+			switch {
+			case slices.ContainsFunc(list, func(r *rights) bool { return r.permits(use) }):
+				continue
+			case use.Right == program.FileWrite:
+				return refuse(use.Step, fileRefusal(rq.Who, list, true))
 			}
-			continue
+			return refuse(use.Step, TopicRefusal(rq.Name, use))
 		}
 		g := gateOf(list, use.Table)
 		switch {

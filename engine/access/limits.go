@@ -34,6 +34,9 @@ const (
 // shownVoid limits the rules with errors that a refusal names.
 const shownVoid = 3
 
+// A refusal, which may be stored as an outcome, names only so many prefixes of files, with so many characters each.
+const shownPrefixes, shownPrefixLength = 8, 256
+
 // hiddenCost is the cost of a hidden row in a scan, and of a lookup.
 const hiddenCost = program.CostLimit / program.MaxRowsRead
 

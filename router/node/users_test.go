@@ -319,3 +319,12 @@ func TestAFeedShowsOwnRows(t *testing.T) {
 	g.want(g.admin, "PUT /schema "+strings.Replace(membersSchema, "optional: true", "optional: true, from: old.text", 1), `"changed":true`)
 	g.want(g.ann, feed, `"code":"compacted"`)
 }
+
+func TestRefusalsTellAUserWhatItHas(t *testing.T) {
+	g := newTenancy(t)
+	bare := g.session(g.app, `{"role": "member", "user": "cy"}`)
+	for _, request := range []string{"GET /files/bolt/a", "PUT /files/bolt/a text", "DELETE /files/bolt/a"} {
+		g.want(g.ann, request, `; its prefixes are \"acme/\"`)
+		g.want(bare, request, "no text or int in the claim tenant")
+	}
+}
