@@ -327,4 +327,13 @@ func TestRefusalsTellAUserWhatItHas(t *testing.T) {
 		g.want(g.ann, request, `; its prefixes are \"acme/\"`)
 		g.want(bare, request, "no text or int in the claim tenant")
 	}
+
+	const feed = "GET /changes?follow=false&from=0"
+	g.want(g.admin, "PUT /v1/roles/member "+strings.Replace(memberRole, ", {table: notes, when: row.owner == caller.user}", "", 1), `"changed":true`)
+	awaits(t, "the copy knows the role", func() bool {
+		status, _ := g.try(g.ann, feed)
+		return status == 403
+	})
+	g.want(g.ann, feed, "use a live query")
+	g.want(g.ann, feed+"&tables=orders", "use a live query")
 }

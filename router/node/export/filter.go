@@ -143,6 +143,7 @@ func (f *feedFilter) refresh(v *replica.View) error {
 // show updates what the feed shows. Losing access to an existing table or to messages is an error.
 func (f *feedFilter) show(v *replica.View, messages bool) error {
 	var lost []string
+	var unfollowable error // about the first table whose condition needs more than its rows
 	if f.rules == nil && f.own != nil {
 		clear(f.own.tables)
 	} else if f.own != nil {
@@ -156,8 +157,8 @@ func (f *feedFilter) show(v *replica.View, messages bool) error {
 		sees := wanted && f.sees(name)
 		if wanted && !sees && f.own != nil && (!f.shown[name] || f.own.tables[f.table(name).ID] != nil) {
 			own := f.own.admit(v, f.table(name))
-			if sees = own != nil && own.Sees != nil; own != nil && !sees && !f.all {
-				return &api.Problem{Code: access.Code, Detail: fmt.Sprintf("the condition of %s on %s has a lookup or uses %s, so its rows can come and go without a change: "+
+			if sees = own != nil && own.Sees != nil; own != nil && !sees && unfollowable == nil {
+				unfollowable = &api.Problem{Code: access.Code, Detail: fmt.Sprintf("the condition of %s on %s has a lookup or uses %s, so its rows can come and go without a change: "+
 					"use a live query (POST …/watch, or lockstep query --watch)", v.Who.Name, name, schema.RevisionField)}
 			}
 		}
@@ -168,6 +169,9 @@ func (f *feedFilter) show(v *replica.View, messages bool) error {
 		case !sees && (f.shown[name] || wanted && !f.all):
 			lost = append(lost, "every row of "+name)
 		}
+	}
+	if unfollowable != nil && (!f.all || lost == nil && len(f.shown) == 0 && !messages) {
+		return unfollowable
 	}
 	if !messages && (f.messages || len(f.topics) > 0) {
 		lost = append(lost, "all that transactions emit")
