@@ -18,7 +18,7 @@
 //
 // # How it meets other features
 //
-//   - Rights: it is an ordinary reader of the feed, which shows only tables without row conditions.
+//   - Rights: it copies whole tables, so its feed, the one with layouts, withholds those with row conditions.
 //   - Holds: the changes of a prepared part are in the feed when it commits.
 //   - Pauses: it only reads, so nothing in the group stops it. Rows expire in a paused group too.
 //   - Restore, recovery and failover of sites give the group another history. The mirror then waits for

@@ -14,7 +14,7 @@ const maxName, maxKeyColumns = 63, 32
 
 var systemColumns = []string{"tableoid", "xmin", "cmin", "xmax", "cmax", "ctid"}
 
-const noConditions = "a mirror can't use a role with row conditions, because the feed can't follow them"
+const noConditions = "a mirror can't use a role with row conditions, because it copies whole tables"
 
 // table is the definition of a mirrored table, as the target stores it.
 type table struct {
