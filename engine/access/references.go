@@ -85,7 +85,7 @@ func columnsIn(condition string, t *schema.Table) (names []string) {
 // rowCondition compiles a condition on the rows of a table.
 func (c *compiler) rowCondition(at tree.Cursor, src string, scope *lang.Scope, t *schema.Table) *lang.Expr {
 	c.checkColumns(at, src, t)
-	return c.expr(at, src, c.withLookups(src, scope.With(rowVar(t)), t))
+	return c.condition(at, src, scope.With(rowVar(t)), t)
 }
 
 // checkColumns checks that the names of a table's columns in an expression still mean the same.
@@ -96,8 +96,8 @@ func (c *compiler) checkColumns(at tree.Cursor, src string, t *schema.Table) {
 	}
 }
 
-// rowRules returns all conditions on rows.
-func (r *Role) rowRules(env *lang.Env) (all []RowRule) {
+// rowConditions returns all conditions on rows.
+func (r *Role) rowConditions() (all []RowRule) {
 	for _, rule := range slices.Concat(r.Read, r.Write) {
 		if rule.When != "" {
 			all = append(all, RowRule{rule.Name, rule.When})
@@ -106,7 +106,12 @@ func (r *Role) rowRules(env *lang.Env) (all []RowRule) {
 	for _, rule := range r.Call {
 		all = append(all, rule.Rows...)
 	}
-	conditions := slices.Clone(all)
+	return all
+}
+
+// rowRules returns all expressions that may use columns, each with their table.
+func (r *Role) rowRules(env *lang.Env) []RowRule {
+	all, conditions := r.rowConditions(), r.rowConditions()
 	for _, rule := range r.Call {
 		conditions = append(conditions, RowRule{When: rule.When})
 	}
@@ -129,7 +134,11 @@ func (r *Role) Broken(old, next *program.Compiled) (sentences []string) {
 		had := before.faults[p.Pointer]
 		isNew := func(kind string) bool { return !slices.Contains(had, kind) }
 		if had == nil || slices.ContainsFunc(after.faults[p.Pointer], isNew) {
-			sentences = append(sentences, fmt.Sprintf("the rule %s of the role %s will permit nothing until the role is corrected: %s", p.Pointer, r.Name, p.Detail))
+			rule := "the rule"
+			if strings.HasPrefix(p.Pointer, "lookups.") {
+				rule = "each rule that uses"
+			}
+			sentences = append(sentences, fmt.Sprintf("%s %s of the role %s will permit nothing until the role is corrected: %s", rule, p.Pointer, r.Name, p.Detail))
 		}
 	}
 	for _, rule := range r.rowRules(old.Env()) {
