@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"os"
+	"path/filepath"
 	"slices"
 
 	"go.yaml.in/yaml/v3"
@@ -55,8 +56,10 @@ func (r *reader) caller(n *yaml.Node) (w identity) {
 // rights reads a caller's user and the file of its role.
 func (r *reader) rights(w *identity, n *yaml.Node, fields map[string]*yaml.Node) {
 	if file := fields["role"]; file != nil {
-		src, err := os.ReadFile(r.Resolve(r.Text(file, "role")))
-		if err != nil {
+		name := r.Text(file, "role")
+		if src, err := os.ReadFile(r.Resolve(name)); err != nil && filepath.Ext(name) == "" {
+			r.Fail(file, "role names a file: write role: %s.yaml", name)
+		} else if err != nil {
 			r.Fail(file, "reading the role: %v", err)
 		} else if role, problems := access.Parse(src); problems != nil {
 			r.Fail(file, "the role is wrong: %s", problems[0])
@@ -76,8 +79,11 @@ func (r *reader) rights(w *identity, n *yaml.Node, fields map[string]*yaml.Node)
 		if w.user, err = access.NewUser(r.Text(user, "user"), claims); err != nil {
 			r.Fail(n, "%v", err)
 		}
-		if w.name = cmp.Or(w.name, "app"); len(w.roles) != 1 || !access.MayNameUsers(w.name) {
-			r.Fail(n, "a user needs one role, and a name of at most %d characters: write role: FILE, or roles: [NAME]", access.MaxIssuerBytes)
+		if fields["role"] == nil && (len(w.roles) != 1 || !access.Includes(w.roles[0], access.Writer)) {
+			r.Fail(n, "a user needs role: FILE, or roles: [writer] for all rights, because roles restricts nothing")
+		}
+		if w.name = cmp.Or(w.name, "app"); !access.MayNameUsers(w.name) {
+			r.Fail(n, "with a user, the name may have at most %d characters", access.MaxIssuerBytes)
 		}
 	case claims != nil:
 		r.Fail(n, "claims belong to a user: name one")

@@ -34,7 +34,8 @@ tests.yaml; tests of policies are left out. A test file is YAML:
           after: 5m               # advances tx.now first
           id: again               # tx.id; default t1, t2, ...
           caller: alice           # caller.name; or {name: alice, roles: [teller]};
-                                  # or {user: ann, claims: {...}, role: member.yaml}
+                                  # or {user: ann, claims: {...}, role: member.yaml};
+                                  # only a role's file restricts the caller
           params: {from: alice, to: bob, amount: 300}
           expect: {code: insufficient_funds, step: "steps[3]"}
         - query: {procedure: balance, params: {id: bob}}

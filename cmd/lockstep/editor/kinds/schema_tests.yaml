@@ -49,7 +49,7 @@ action:
       type: [string, number, boolean, object]
       fields:
         name: {is: text, doc: "caller.name"}
-        roles: {type: [array, "null"], items: {is: text}, doc: "caller.roles"}
+        roles: {type: [array, "null"], items: {is: text}, doc: "caller.roles. They restrict nothing: role does."}
         user: {is: text, doc: "caller.user"}
         claims: {type: object, doc: "caller.claims"}
         role: {is: text, doc: "The file of a role. The caller has only its rights."}
