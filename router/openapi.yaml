@@ -2107,6 +2107,7 @@ components:
             properties:
               enabled: {type: boolean}
               caller: {$ref: '#/components/schemas/Caller'}
+              user: {type: string, description: The user of the caller's session}
               admins: {type: array, items: {type: string}}
               pending: {type: array, items: {type: string}}
               locked_out:

@@ -90,6 +90,7 @@ func (h callerHandlers) setMode(ctx context.Context, rq *router.Request) *api.Pr
 type authMode struct {
 	Enabled   bool                `json:"enabled"`
 	Caller    *api.CallerStatus   `json:"caller,omitempty"`
+	User      string              `json:"user,omitempty"` // of the caller's session
 	Admins    []string            `json:"admins,omitempty"`
 	Pending   []string            `json:"pending,omitempty"`
 	LockedOut []api.LockedOutTask `json:"locked_out,omitempty"`
@@ -101,7 +102,7 @@ func (h callerHandlers) answerMode(rq *router.Request, doc authMode) *api.Proble
 	doc.Enabled = d.On
 	if rq.Caller != nil {
 		who := api.StatusOf(rq.Caller, h.now())
-		doc.Caller = &who
+		doc.Caller, doc.User = &who, rq.Caller.Session.User.Name
 	}
 	if rq.Caller.May(callers.Administer, "") {
 		doc.Admins = d.Admins(h.now())
