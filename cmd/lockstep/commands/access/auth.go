@@ -34,6 +34,7 @@ type authState struct {
 	Token   string        `json:"token,omitempty"` // set if this command created it
 	Enabled bool          `json:"enabled"`
 	Caller  *callerStatus `json:"caller,omitempty"`
+	User    string        `json:"user,omitempty"`
 	Admins  []string      `json:"admins,omitempty"`
 	Pending []string      `json:"pending,omitempty"`
 
@@ -163,6 +164,8 @@ func authTable(a *cli.App, cmd *cobra.Command, w io.Writer, doc json.RawMessage)
 	fmt.Fprintln(w, text)
 	token, _ := cli.ConnectionOf(cmd).FindToken() // the request would have failed
 	switch {
+	case e.Caller != nil && e.User != "":
+		fmt.Fprintf(w, "You are the user %s of %s (%s).\n", cli.Plain(e.User), e.Caller.Name, strings.Join(e.Caller.Roles, ", "))
 	case e.Caller != nil:
 		fmt.Fprintf(w, "You are %s (%s).\n", e.Caller.Name, strings.Join(e.Caller.Roles, ", "))
 	case token != "":

@@ -56,7 +56,7 @@ func notePending(a *cli.App, groups []string) error {
 }
 
 func tokenCommand(a *cli.App) *cobra.Command {
-	c := a.ParentCommand("token", "Manage client tokens", tokenCreate(a), tokenList(a), tokenLimit(a), tokenRevoke(a))
+	c := a.ParentCommand("token", "Manage client tokens", tokenCreate(a), tokenSession(a), tokenList(a), tokenLimit(a), tokenRevoke(a))
 	c.Long = `A token identifies a caller: lockstep --token TOKEN, or Authorization: Bearer TOKEN. Its
 roles define what it may do. The built-in roles are reader, writer, operator, admin and
 metrics (which only reads /metrics). To define others, see lockstep role.
@@ -107,6 +107,51 @@ A name may have several tokens, so you can replace one without downtime.`,
 	c.Flags().BoolVar(&spec.Certificate, "certificate", false, "accept client certificates with this name instead of creating a token")
 	limitFlags(c, &spec.Limits)
 	unmatched.warnAfter(a, c)
+	return a.Secret(c, outfile.Create)
+}
+
+func tokenSession(a *cli.App) *cobra.Command {
+	var o client.SessionOptions
+	var user, claims string
+	var c *cobra.Command
+	c = a.RequestCommand(&cobra.Command{
+		Use:   "session --role ROLE [--user USER]",
+		Short: "Issue a session token and print it",
+		Long: `Issue a short-lived token with one role, as your server does for a user who has signed in.
+It never has more rights than your own token, and ends with it.`,
+		Example: `  lockstep token session --role member --user ann --claims '{"tenant": "acme"}' --out ann.token`,
+		Args:    cobra.NoArgs,
+	}, cli.Request{
+		What: cli.FixedText("issuing a session"),
+		Do: func(ctx context.Context, cl *client.Client, _ []string) (json.RawMessage, error) {
+			if c.Flags().Changed("user") {
+				o.User = &client.SessionUser{Name: user}
+			}
+			switch hasClaims := c.Flags().Changed("claims"); {
+			case o.Role == "":
+				return nil, cli.Usagef("give --role")
+			case hasClaims && o.User == nil:
+				return nil, cli.Usagef("--claims needs --user")
+			case hasClaims && !json.Valid([]byte(claims)):
+				return nil, cli.Usagef(`--claims: write JSON, such as '{"tenant": "acme"}'`)
+			case hasClaims:
+				o.User.Claims = json.RawMessage(claims)
+			}
+			s, err := cl.Session(ctx, o)
+			if err != nil {
+				return nil, err
+			}
+			return json.Marshal(s)
+		},
+		Table: command.Table(func(w io.Writer, s client.Session) error {
+			_, err := fmt.Fprintln(w, s.Token)
+			return err
+		}),
+	})
+	c.Flags().StringVar(&o.Role, "role", "", "the session's only `ROLE`")
+	c.Flags().StringVar(&user, "user", "", "the `USER` whom roles and procedures see as caller.user")
+	c.Flags().StringVar(&claims, "claims", "", "with --user: caller.claims, as `JSON`")
+	c.Flags().DurationVar(&o.Expires, "expires", 0, "how long it is valid, from 1s to 12h (default 10m)")
 	return a.Secret(c, outfile.Create)
 }
 
