@@ -3,6 +3,8 @@ package cli
 import (
 	"context"
 	"encoding/json"
+	"errors"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -47,8 +49,13 @@ func (c *Connection) asUser(cfg *client.Config) error {
 	ctx, cancel := context.WithTimeout(c.command.Context(), c.Timeout)
 	defer cancel()
 	s, err := admin.Session(ctx, client.SessionOptions{Role: text("as-role"), Expires: inspection, User: &user})
-	if err == nil {
+	switch p, refused := errors.AsType[*client.Problem](err); {
+	case err == nil:
 		cfg.Token = s.Token
+	case refused && strings.Contains(p.Detail, "while authentication is off"):
+		return errors.New("--as-user needs authentication and an admin's token: lockstep auth enable")
+	case refused && p.Code == "forbidden": // the next step for that code is about the user's role
+		return errors.New("--as-user: " + p.Error())
 	}
 	return err
 }

@@ -172,7 +172,8 @@ func (a *App) advise(cmd *cobra.Command, err error, text string) (_, next string
 	defer cl.Close()
 	ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
 	defer cancel()
-	if conn.identifies() && p.Code != "unauthenticated" {
+	forAdmin := cmd.Flags().Changed("as-user") && !addedFlag.MatchString(next) // cl has only the user's rights
+	if conn.identifies() && p.Code != "unauthenticated" && !forAdmin {
 		next = fitToCaller(ctx, cl, p.Group, text, next)
 	}
 	if name := a.ClosestName(ctx, cl, err); name != "" {
@@ -193,6 +194,8 @@ func problemStep(cmd *cobra.Command, p *client.Problem) string {
 	steps, known := nextSteps[p.Code]
 	if p.Step != "" && p.Step != "caller" || strings.HasSuffix(p.Type, "/aborted") { // a step can abort with any code
 		steps = nextSteps["aborted"]
+	} else if p.Code == "forbidden" && cmd.Flags().Changed("as-role") {
+		return "To see what the user's role allows: lockstep role get " + CommandLine(cmd.Flag("as-role").Value.String())
 	} else if p.Code == "unknown_transaction" && cmd.Flags().Changed("owner") {
 		steps = []string{"To check the owner's name: lockstep token list"}
 	} else if p.Outcome == client.Unknown && p.Code != "unknown_transaction" && p.Code != "internal" { // a second run would get a new id

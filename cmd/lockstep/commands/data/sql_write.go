@@ -56,6 +56,8 @@ func (s *sqlRunner) checkWriteFlags(cmd *cobra.Command, interactive bool) error 
 		return cli.Usagef("%s needs --write", writing)
 	case w.allowed && reading != "":
 		return cli.Usagef("%s is only for reads: leave out it or --write", reading)
+	case w.allowed && !w.dryRun && cmd.Flags().Changed("as-user"):
+		return cli.Usagef("--as-user can't write: add --dry-run")
 	case w.dryRun && s.form == "csv":
 		return cli.Usagef("--dry-run has no CSV: use -o table or -o json")
 	case cmd.Flags().Changed("id") && w.id == "":

@@ -113,6 +113,8 @@ func runTx(a *cli.App, cmd *cobra.Command, f *txFlags, group string, args []stri
 		return cli.Usagef("give only one of --across, --commit, --abort and --outcome")
 	case cmd.Flags().Changed("owner") && (f.outcome == "" || f.owner == ""):
 		return cli.Usagef("--owner needs --outcome and a name: lockstep tx GROUP --outcome ID --owner NAME")
+	case cmd.Flags().Changed("as-user") && !f.dryRun && f.outcome == "":
+		return cli.Usagef("--as-user can't write: add --dry-run")
 	case f.trace && !f.dryRun:
 		return cli.Usagef("--trace needs --dry-run")
 	case f.dryRun && (f.stream || f.across+f.commit+f.abort+f.outcome != ""):
