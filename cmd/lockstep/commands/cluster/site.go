@@ -159,8 +159,8 @@ func siteSwitch(a *cli.App) *cobra.Command {
 		Use:   "switch SITE",
 		Short: "Make the standby the active site, and lose nothing",
 		Long: `Move all votes, primaries and tasks to the standby site, while both sites run. No request
-fails. The old site becomes the standby, and receives all data again. The command returns
-when it has caught up. Repeat it after any interruption.
+fails. The old site becomes the standby, and receives only what it has missed. The command
+returns when it has caught up. Repeat it after any interruption.
 
 On a terminal it asks for the site's name; in a script give --yes.`,
 		Example: "  lockstep site switch west",

@@ -29,8 +29,9 @@ transaction, in revision order. With -o json each event is one line. If a node f
 the command continues on another without missing or repeating an event. If all fail, it
 waits for them. The feed keeps one hour or 1 GiB.
 
-It shows only tables in which you may read every row. If you lose that permission, it
-ends with an error. To continue, pass the last revision shown to --from.`,
+It shows the rows that you may read, also under a role's condition on their own columns.
+A condition with a lookup is refused: use lockstep sql --watch. If you lose a permission,
+it ends with an error. To continue, pass the last revision shown to --from.`,
 		Example: `  lockstep changes bank
   lockstep changes bank --from 0 --once -o json
   lockstep changes bank --tables accounts --where 'op == "update" && new.balance < 10'`,
