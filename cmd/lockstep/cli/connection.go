@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"os"
+	"os/signal"
 	"sync"
 	"time"
 
@@ -224,6 +225,15 @@ func (c *Connection) Open(cmd *cobra.Command) (ctx context.Context, cl *client.C
 	}
 	ctx, cancel := c.Context(cmd)
 	return ctx, cl, func() { cancel(); cl.Close() }, nil
+}
+
+// OpenUntilInterrupt is like Open, but its context ends at Ctrl-C.
+func (c *Connection) OpenUntilInterrupt(cmd *cobra.Command) (ctx context.Context, cl *client.Client, release func(), err error) {
+	if cl, err = c.Client(); err != nil {
+		return nil, nil, nil, err
+	}
+	ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt)
+	return ctx, cl, func() { stop(); cl.Close() }, nil
 }
 
 // NeedsMajority makes a command give up on a missing majority as soon as a node does, unless the

@@ -6,8 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
-	"os/signal"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -227,13 +225,11 @@ messages are paused in the new group. The command says how to resume them. Rows 
 
 // makeGroup restores a group, or forks one if body is nil.
 func makeGroup(a *cli.App, cmd *cobra.Command, f *restoreFlags, group string, body io.Reader, progress func() string) error {
-	cl, err := f.conn.Client()
+	ctx, cl, release, err := f.conn.OpenUntilInterrupt(cmd)
 	if err != nil {
 		return err
 	}
-	defer cl.Close()
-	ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt)
-	defer stop()
+	defer release()
 	done := a.Progress(progress)
 	doc, err := cl.Restore(ctx, group, f.RestoreOptions, body)
 	done()

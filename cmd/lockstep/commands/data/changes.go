@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"os"
-	"os/signal"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -38,11 +36,11 @@ it ends with an error. To continue, pass the last revision shown to --from.`,
 		Args: cobra.ExactArgs(1),
 	}, func(cmd *cobra.Command, conn *cli.Connection, form cli.Format, args []string) error {
 		conn.Follows = !o.Once
-		cl, err := conn.Client()
+		ctx, cl, release, err := conn.OpenUntilInterrupt(cmd)
 		if err != nil {
 			return err
 		}
-		defer cl.Close()
+		defer release()
 		if o.Now = from < 0; !o.Now {
 			o.From = uint64(from)
 		}
@@ -51,8 +49,6 @@ it ends with an error. To continue, pass the last revision shown to --from.`,
 				fmt.Fprintf(a.Err, "lockstep: you may read %s: the feed shows no other changes, and no messages\n", strings.Join(tables, ", "))
 			}
 		}
-		ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt)
-		defer stop()
 		order, arranges := feedOrder{client: cl, group: args[0]}, form == cli.FormatTable && a.ArrangesData()
 		for e, err := range cl.Changes(ctx, args[0], o) {
 			if ctx.Err() != nil && !o.Once {

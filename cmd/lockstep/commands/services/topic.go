@@ -6,8 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
-	"os/signal"
 	"strconv"
 	"strings"
 	"time"
@@ -71,17 +69,15 @@ a message. With --follow it waits through any outage.`,
 		Args: cobra.ExactArgs(2),
 	}, func(cmd *cobra.Command, conn *cli.Connection, form cli.Format, args []string) error {
 		conn.Follows = follow
-		cl, err := conn.Client()
+		ctx, cl, release, err := conn.OpenUntilInterrupt(cmd)
 		if err != nil {
 			return err
 		}
-		defer cl.Close()
+		defer release()
 		o := client.TopicReadOptions{From: from.revision(), Now: client.Position(from) == client.FromEnd, Follow: follow}
 		if cmd.Flags().Changed("offset") {
 			o.Offset = &offset
 		}
-		ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt)
-		defer stop()
 		var shown uint64
 		for m, err := range cl.Topic(args[0], args[1]).Read(ctx, o) {
 			switch {

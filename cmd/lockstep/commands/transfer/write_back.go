@@ -6,8 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
-	"os/signal"
 	"strconv"
 	"sync/atomic"
 
@@ -55,13 +53,11 @@ A dry run has the exit code that it predicts.`,
 		case cmd.Flags().Changed("tables") && len(o.Tables) == 0, cmd.Flags().Changed("where") && o.Where == "":
 			return cli.Usagef("--tables and --where can't be empty; leave them out to choose everything")
 		}
-		cl, err := conn.Client()
+		ctx, cl, release, err := conn.OpenUntilInterrupt(cmd)
 		if err != nil {
 			return err
 		}
-		defer cl.Close()
-		ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt)
-		defer stop()
+		defer release()
 		return writeBack(ctx, a, cl, form, o)
 	})
 	c.Flags().StringVar(&o.Target, "to", "", "the `GROUP` that gets the rows")
