@@ -209,6 +209,20 @@ func (c *Connection) readToken(token, file string) (string, error) {
 	return c.tokenRead.get([2]string{token, file}, func() (string, error) { return client.TokenOf(token, file, os.Getenv) })
 }
 
+// RenewToken reads the token's file again, unless that is a pipe. It reports whether new clients get another token.
+func (c *Connection) RenewToken() bool {
+	r := &c.tokenRead
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if info, err := os.Stat(cmp.Or(r.source[1], os.Getenv("LOCKSTEP_TOKEN_FILE"))); err != nil || !info.Mode().IsRegular() {
+		return false
+	}
+	old := r.value
+	fresh, _ := client.TokenOf(r.source[0], r.source[1], os.Getenv) // without one, the refusal of the old token stands
+	r.value = cmp.Or(fresh, old)
+	return r.value != old
+}
+
 // Hurry makes a command give up after limit. It moves on from a silent node in time, and doesn't wait
 // for nodes to start.
 func (c *Connection) Hurry(limit time.Duration) { c.Timeout, c.hurried = limit, true }

@@ -37,7 +37,7 @@ var nextSteps = map[string][]string{
 	"aborted":                {"To see the values of each step, add --dry-run --trace", "To see how it runs, add --explain", seeSchema},
 	"malformed":              {seeHelp},
 	"ambiguous":              {"To say which, add --group GROUP", "To list the tasks: lockstep task list"},
-	"unauthenticated":        {"To send a valid token, add --token-file FILE. An admin makes one with: lockstep token create NAME --role ROLE", seeHelp},
+	"unauthenticated":        {"To send a valid token, add --token-file FILE. An admin makes one with: lockstep token create NAME --role ROLE", "An admin makes a new token with: lockstep token create NAME --role ROLE"},
 	"forbidden":              {"Use another token, or ask an admin what your roles allow: lockstep role get ROLE"},
 	"unknown_group":          {"To list the groups: lockstep group list"},
 	"unknown_procedure":      {seeSchema},
@@ -253,13 +253,16 @@ func placeholders(cmd *cobra.Command, p *client.Problem) map[string]string {
 // canAdd reports whether a command line would work with one more flag.
 func canAdd(cmd *cobra.Command, flag string) bool {
 	if flag == "dry-run" { // other commands have that flag, but no trace
-		return cmd.Flag("trace") != nil && !slices.ContainsFunc([]string{"across", "stream", "commit", "abort", "outcome"}, cmd.Flags().Changed)
+		return cmd.Flag("trace") != nil && !slices.ContainsFunc([]string{"trace", "across", "stream", "commit", "abort", "outcome"}, cmd.Flags().Changed)
 	}
 	if flag == "id" && (cmd.Name() == "cancel" || slices.ContainsFunc([]string{"stream", "commit", "abort", "outcome", "batches"}, cmd.Flags().Changed)) {
 		return false // it names an upload, or the command sends no single transaction
 	}
 	if (flag == "explain" || flag == "consistency") && cmd.Flags().Changed("write") {
 		return false
+	}
+	if flag == "token-file" && cmd.Flags().Changed("token") || slices.Contains([]string{"token-file", "explain", "group"}, flag) && cmd.Flags().Changed(flag) {
+		return false // the steps with other flags ask for another value
 	}
 	if flag == "owner" {
 		return cmd.Flags().Changed("outcome")

@@ -34,7 +34,9 @@ older than --max-lag; local is whatever the nearest copy has, at once.
 
 --limit returns one page of the query's scan. For the next page, repeat the query and
 pass the answer's "next" to --after. --explain shows how the query ran:
-what each step read, by which key or index, and what it cost.`,
+what each step read, by which key or index, and what it cost.
+
+` + watchHelp,
 		Example: `  lockstep query bank '{"body": "get accounts[params.id] as a\nreturn a.balance", "params": {"id": "alice"}}'
   lockstep query bank balance id=alice
   lockstep query bank balance id=alice --watch

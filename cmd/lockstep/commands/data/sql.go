@@ -71,7 +71,9 @@ pipes, JSON and CSV those are sorted by name.
 
 -o csv streams a result of any length, and has no deadline unless you give --timeout.
 If the stream fails, the exit code is not 0 and the last line is not valid CSV.
---consistency works as for lockstep query.`,
+--consistency works as for lockstep query.
+
+` + watchHelp,
 		Example: `  lockstep sql bank "select owner, sum(balance) from accounts group by owner"
   lockstep sql bank "select * from accounts where balance > :least" least:=100
   lockstep sql bank "select * from accounts" -o csv > accounts.csv
@@ -101,15 +103,15 @@ If the stream fails, the exit code is not 0 and the last line is not valid CSV.
 			if cmd.Flags().Changed("timeout") {
 				s.timeout = conn.Timeout
 			}
-			conn.Follows = watch
+			s.group, s.options.SchemaOrder = args[0], s.form == "table" && a.ArrangesData()
+			if watch {
+				return s.watch(cmd, &conn, args[1:])
+			}
 			if s.client, err = conn.Client(); err != nil {
 				return err
 			}
 			defer s.client.Close()
-			s.group, s.options.SchemaOrder = args[0], s.form == "table" && a.ArrangesData()
 			switch {
-			case watch:
-				return s.watch(cmd, args[1:])
 			case large.wanted:
 				return large.command(cmd.Context(), args[1], args[2:])
 			case interactive:

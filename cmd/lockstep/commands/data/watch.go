@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"io"
 	"iter"
-	"os"
-	"os/signal"
 
 	"github.com/spf13/cobra"
 
@@ -16,6 +14,10 @@ import (
 )
 
 const watchUsage = "show a new result whenever it changes, until Ctrl-C"
+
+const watchHelp = `--watch shows an abort as a result and goes on. After the first result it does so for
+other problems of the query too, such as a retired column. It ends if the group is gone,
+or if the token is refused and its file has no new one.`
 
 // checkWatchFlags refuses the flags that a live query can't follow.
 func checkWatchFlags(cmd *cobra.Command) error {
@@ -29,15 +31,9 @@ func watchQuery(a *cli.App, cmd *cobra.Command, conn *cli.Connection, form cli.F
 	if err := checkWatchFlags(cmd); err != nil {
 		return err
 	}
-	conn.Follows = true
-	cl, err := conn.Client()
-	if err != nil {
-		return err
-	}
-	defer cl.Close()
-	ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt)
-	defer stop()
-	return showEach(ctx, a, form, cl.Watch(ctx, group, doc, client.WatchOptions{}), func(r *client.Result) error {
+	return showEach(a, cmd, conn, form, func(ctx context.Context, cl *client.Client) iter.Seq2[*client.Result, error] {
+		return cl.Watch(ctx, group, doc, client.WatchOptions{})
+	}, func(ctx context.Context, cl *client.Client, r *client.Result) error {
 		return a.Show(form, r.Raw, func(w io.Writer) error {
 			if a.ArrangesData() {
 				r.Result = orderRows(ctx, cl, group, client.ReadOptions{}, r.Result)
@@ -48,7 +44,7 @@ func watchQuery(a *cli.App, cmd *cobra.Command, conn *cli.Connection, form cli.F
 }
 
 // watch takes the statement and its parameters.
-func (s *sqlRunner) watch(cmd *cobra.Command, args []string) error {
+func (s *sqlRunner) watch(cmd *cobra.Command, conn *cli.Connection, args []string) error {
 	if err := checkWatchFlags(cmd); err != nil {
 		return err
 	}
@@ -60,10 +56,10 @@ func (s *sqlRunner) watch(cmd *cobra.Command, args []string) error {
 		return err
 	}
 	statement.SQL = args[0]
-	ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt)
-	defer stop()
-	form, results := cli.Format(s.form), s.client.WatchSQL(ctx, s.group, statement, client.WatchOptions{SchemaOrder: s.options.SchemaOrder})
-	return showEach(ctx, s.App, form, results, func(r *client.SQLResult) error {
+	form := cli.Format(s.form)
+	return showEach(s.App, cmd, conn, form, func(ctx context.Context, cl *client.Client) iter.Seq2[*client.SQLResult, error] {
+		return cl.WatchSQL(ctx, s.group, statement, client.WatchOptions{SchemaOrder: s.options.SchemaOrder})
+	}, func(_ context.Context, _ *client.Client, r *client.SQLResult) error {
 		s.warn(r.Warnings)
 		return s.Show(form, r.Raw, func(w io.Writer) error { return atRevision(w, r.Revision, sqlResultTable(w, r)) })
 	})
@@ -77,28 +73,50 @@ func atRevision(w io.Writer, revision uint64, err error) error {
 	return err
 }
 
-// showEach shows the results of a live query. An abort is one of them, because the row that it misses may still come.
-func showEach[T any](ctx context.Context, a *cli.App, form cli.Format, results iter.Seq2[T, error], show func(T) error) error {
-	for r, err := range results {
-		if ctx.Err() != nil {
-			return nil // Ctrl-C is the normal way to stop
-		}
-		if form == cli.FormatYAML {
-			fmt.Fprintln(a.Out, "---") // each result is a document
-		}
-		if p, ok := errors.AsType[*client.Problem](err); ok && p.Recorded() {
-			err = a.Show(form, p.Raw, func(w io.Writer) error {
-				_, err := fmt.Fprintln(w, "aborted:", p)
-				return atRevision(w, p.Revision, err)
-			})
-		} else if err != nil {
-			return showAbort(a, form, err)
-		} else {
-			err = show(r)
-		}
+// showEach shows the results of a live query, as watchHelp says. A problem is one of them, because a change may solve it.
+func showEach[T any](a *cli.App, cmd *cobra.Command, conn *cli.Connection, form cli.Format,
+	watch func(context.Context, *client.Client) iter.Seq2[T, error], show func(context.Context, *client.Client, T) error,
+) error {
+	conn.Follows = true
+	started := false
+	follow := func() error {
+		ctx, cl, release, err := conn.OpenUntilInterrupt(cmd)
 		if err != nil {
 			return err
 		}
+		defer release()
+		for r, err := range watch(ctx, cl) {
+			if ctx.Err() != nil {
+				return nil // Ctrl-C is the normal way to stop
+			}
+			if form == cli.FormatYAML {
+				fmt.Fprintln(a.Out, "---") // each result is a document
+			}
+			p, refused := errors.AsType[*client.Problem](err)
+			if err == nil {
+				err = show(ctx, cl, r)
+			} else if refused && (p.Recorded() || started && len(p.Raw) > 0 && p.Code != "unauthenticated" && !p.Retryable) {
+				err = a.Show(form, p.Raw, func(w io.Writer) error { return writeProblem(w, p) })
+			}
+			if err != nil {
+				return err
+			}
+			started = true
+		}
+		return errors.New("that problem ends the watch")
 	}
-	return nil
+	err := follow()
+	for client.HasCode(err, "unauthenticated") && conn.RenewToken() {
+		err = follow()
+	}
+	return showAbort(a, form, err)
+}
+
+func writeProblem(w io.Writer, p *client.Problem) error {
+	if !p.Recorded() {
+		_, err := fmt.Fprintf(w, "failed: %v\n\n", p)
+		return err
+	}
+	_, err := fmt.Fprintln(w, "aborted:", p)
+	return atRevision(w, p.Revision, err)
 }
