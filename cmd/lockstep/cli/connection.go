@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"os"
+	"os/signal"
 	"sync"
 	"time"
 
@@ -208,6 +209,20 @@ func (c *Connection) readToken(token, file string) (string, error) {
 	return c.tokenRead.get([2]string{token, file}, func() (string, error) { return client.TokenOf(token, file, os.Getenv) })
 }
 
+// RenewToken reads the token's file again, unless that is a pipe. It reports whether new clients get another token.
+func (c *Connection) RenewToken() bool {
+	r := &c.tokenRead
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if info, err := os.Stat(cmp.Or(r.source[1], os.Getenv("LOCKSTEP_TOKEN_FILE"))); err != nil || !info.Mode().IsRegular() {
+		return false
+	}
+	old := r.value
+	fresh, _ := client.TokenOf(r.source[0], r.source[1], os.Getenv) // without one, the refusal of the old token stands
+	r.value = cmp.Or(fresh, old)
+	return r.value != old
+}
+
 // Hurry makes a command give up after limit. It moves on from a silent node in time, and doesn't wait
 // for nodes to start.
 func (c *Connection) Hurry(limit time.Duration) { c.Timeout, c.hurried = limit, true }
@@ -224,6 +239,15 @@ func (c *Connection) Open(cmd *cobra.Command) (ctx context.Context, cl *client.C
 	}
 	ctx, cancel := c.Context(cmd)
 	return ctx, cl, func() { cancel(); cl.Close() }, nil
+}
+
+// OpenUntilInterrupt is like Open, but its context ends at Ctrl-C.
+func (c *Connection) OpenUntilInterrupt(cmd *cobra.Command) (ctx context.Context, cl *client.Client, release func(), err error) {
+	if cl, err = c.Client(); err != nil {
+		return nil, nil, nil, err
+	}
+	ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt)
+	return ctx, cl, func() { stop(); cl.Close() }, nil
 }
 
 // NeedsMajority makes a command give up on a missing majority as soon as a node does, unless the

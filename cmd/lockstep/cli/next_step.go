@@ -37,7 +37,7 @@ var nextSteps = map[string][]string{
 	"aborted":                {"To see the values of each step, add --dry-run --trace", "To see how it runs, add --explain", seeSchema},
 	"malformed":              {seeHelp},
 	"ambiguous":              {"To say which, add --group GROUP", "To list the tasks: lockstep task list"},
-	"unauthenticated":        {"To send a valid token, add --token-file FILE. An admin makes one with: lockstep token create NAME --role ROLE", seeHelp},
+	"unauthenticated":        {"To send a valid token, add --token-file FILE. An admin makes one with: lockstep token create NAME --role ROLE", "An admin makes a new token with: lockstep token create NAME --role ROLE"},
 	"forbidden":              {"Use another token, or ask an admin what your roles allow: lockstep role get ROLE"},
 	"unknown_group":          {"To list the groups: lockstep group list"},
 	"unknown_procedure":      {seeSchema},
@@ -172,7 +172,8 @@ func (a *App) advise(cmd *cobra.Command, err error, text string) (_, next string
 	defer cl.Close()
 	ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
 	defer cancel()
-	if conn.identifies() && p.Code != "unauthenticated" {
+	forAdmin := cmd.Flags().Changed("as-user") && !addedFlag.MatchString(next) // cl has only the user's rights
+	if conn.identifies() && p.Code != "unauthenticated" && !forAdmin {
 		next = fitToCaller(ctx, cl, p.Group, text, next)
 	}
 	if name := a.ClosestName(ctx, cl, err); name != "" {
@@ -193,6 +194,8 @@ func problemStep(cmd *cobra.Command, p *client.Problem) string {
 	steps, known := nextSteps[p.Code]
 	if p.Step != "" && p.Step != "caller" || strings.HasSuffix(p.Type, "/aborted") { // a step can abort with any code
 		steps = nextSteps["aborted"]
+	} else if p.Code == "forbidden" && cmd.Flags().Changed("as-role") {
+		return "To see what the user's role allows: lockstep role get " + CommandLine(cmd.Flag("as-role").Value.String())
 	} else if p.Code == "unknown_transaction" && cmd.Flags().Changed("owner") {
 		steps = []string{"To check the owner's name: lockstep token list"}
 	} else if p.Outcome == client.Unknown && p.Code != "unknown_transaction" && p.Code != "internal" { // a second run would get a new id
@@ -250,13 +253,16 @@ func placeholders(cmd *cobra.Command, p *client.Problem) map[string]string {
 // canAdd reports whether a command line would work with one more flag.
 func canAdd(cmd *cobra.Command, flag string) bool {
 	if flag == "dry-run" { // other commands have that flag, but no trace
-		return cmd.Flag("trace") != nil && !slices.ContainsFunc([]string{"across", "stream", "commit", "abort", "outcome"}, cmd.Flags().Changed)
+		return cmd.Flag("trace") != nil && !slices.ContainsFunc([]string{"trace", "across", "stream", "commit", "abort", "outcome"}, cmd.Flags().Changed)
 	}
 	if flag == "id" && (cmd.Name() == "cancel" || slices.ContainsFunc([]string{"stream", "commit", "abort", "outcome", "batches"}, cmd.Flags().Changed)) {
 		return false // it names an upload, or the command sends no single transaction
 	}
 	if (flag == "explain" || flag == "consistency") && cmd.Flags().Changed("write") {
 		return false
+	}
+	if flag == "token-file" && cmd.Flags().Changed("token") || slices.Contains([]string{"token-file", "explain", "group"}, flag) && cmd.Flags().Changed(flag) {
+		return false // the steps with other flags ask for another value
 	}
 	if flag == "owner" {
 		return cmd.Flags().Changed("outcome")

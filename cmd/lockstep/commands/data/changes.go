@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"os"
-	"os/signal"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -29,19 +27,20 @@ transaction, in revision order. With -o json each event is one line. If a node f
 the command continues on another without missing or repeating an event. If all fail, it
 waits for them. The feed keeps one hour or 1 GiB.
 
-It shows only tables in which you may read every row. If you lose that permission, it
-ends with an error. To continue, pass the last revision shown to --from.`,
+It shows the rows that you may read, also under a role's condition on their own columns.
+A condition with a lookup is refused: use lockstep sql --watch. If you lose a permission,
+it ends with an error. To continue, pass the last revision shown to --from.`,
 		Example: `  lockstep changes bank
   lockstep changes bank --from 0 --once -o json
   lockstep changes bank --tables accounts --where 'op == "update" && new.balance < 10'`,
 		Args: cobra.ExactArgs(1),
 	}, func(cmd *cobra.Command, conn *cli.Connection, form cli.Format, args []string) error {
 		conn.Follows = !o.Once
-		cl, err := conn.Client()
+		ctx, cl, release, err := conn.OpenUntilInterrupt(cmd)
 		if err != nil {
 			return err
 		}
-		defer cl.Close()
+		defer release()
 		if o.Now = from < 0; !o.Now {
 			o.From = uint64(from)
 		}
@@ -50,8 +49,6 @@ ends with an error. To continue, pass the last revision shown to --from.`,
 				fmt.Fprintf(a.Err, "lockstep: you may read %s: the feed shows no other changes, and no messages\n", strings.Join(tables, ", "))
 			}
 		}
-		ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt)
-		defer stop()
 		order, arranges := feedOrder{client: cl, group: args[0]}, form == cli.FormatTable && a.ArrangesData()
 		for e, err := range cl.Changes(ctx, args[0], o) {
 			if ctx.Err() != nil && !o.Once {
