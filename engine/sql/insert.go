@@ -2,12 +2,14 @@ package sql
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/sqlc-dev/meyer/ast"
 
 	"lockstep/engine/lang"
 	"lockstep/engine/schema"
+	"lockstep/engine/value"
 )
 
 // maxUpserts limits the ON CONFLICT clauses of a statement, each of which repeats its WITH.
@@ -163,7 +165,7 @@ func (w *writer) upsert(s *ast.Upsert) (u upsert, err error) {
 		if ref, qualified := bare(term.Expr).(*ast.QualifiedRef); qualified {
 			name, ok = ref.Parts[len(ref.Parts)-1], true
 		}
-		if !ok || s.TargetWhere != nil {
+		if !ok {
 			return u, w.invalidAt(term, "ON CONFLICT takes only the columns of the key or of a unique index")
 		}
 		to, err := w.column(name, named)
@@ -184,6 +186,15 @@ func (w *writer) upsert(s *ast.Upsert) (u upsert, err error) {
 	}
 	if u.on == nil {
 		return u, w.invalidAt(s.Target[0], "these columns are not the key or a unique index of %s: write %s", t.Name, strings.Join(choices, " or "))
+	}
+	if s.TargetWhere != nil {
+		terms := w.comparisons(s.TargetWhere)
+		partial := func(x *schema.Index) bool { return x != nil && x.Where != nil }
+		u.on = slices.DeleteFunc(u.on, func(x *schema.Index) bool { return partial(x) && !(hasAll(terms, x.Simple) && hasAll(x.Simple, terms)) })
+		if !slices.ContainsFunc(u.on, partial) {
+			return u, w.invalidAt(s.TargetWhere, "this doesn't repeat the condition of a partial unique index on these columns, as comparisons with literals: "+
+				"leave out this WHERE, because the columns are enough")
+		}
 	}
 	if s.DoNothing {
 		return u, nil
@@ -212,6 +223,70 @@ func (w *writer) upsert(s *ast.Upsert) (u upsert, err error) {
 	u.update = d.done()
 	w.refuseAggregates(values, w.from, w.withExcluded(s))
 	return u, nil
+}
+
+func hasAll(list, wanted []schema.Comparison) bool {
+	for _, want := range wanted {
+		if !slices.ContainsFunc(list, func(c schema.Comparison) bool {
+			return c.Column == want.Column && c.Operator == want.Operator && value.Equal(c.With, want.With)
+		}) {
+			return false
+		}
+	}
+	return true
+}
+
+// comparisonOperators is like celOperators, for conditions that SQLite's planner never sees.
+var comparisonOperators = map[ast.Operator]string{ast.OpEq: "==", ast.OpNe: "!=", ast.OpLt: "<", ast.OpLe: "<=", ast.OpGt: ">", ast.OpGe: ">="}
+
+// comparisons returns the terms that AND joins, in the form of Index.Simple. Any other term has no operator.
+func (w *writer) comparisons(e ast.Expr) []schema.Comparison {
+	column, operator, with := e, "==", "true"
+	text := func(e ast.Expr) string { return w.source[bare(e).Pos():bare(e).End()] }
+	switch e := bare(e).(type) {
+	case *ast.BinaryExpr:
+		if e.Op == ast.OpAnd {
+			return append(w.comparisons(e.X), w.comparisons(e.Y)...)
+		} else if !strings.EqualFold(text(e.Y), "null") {
+			column, operator, with = e.X, comparisonOperators[e.Op], text(e.Y)
+		}
+	case *ast.UnaryExpr:
+		if e.Op == ast.OpNot {
+			column, with = e.X, "false"
+		}
+	case *ast.IsExpr:
+		if e.Not == e.Distinct {
+			column, with = e.X, text(e.Y)
+		} else if strings.EqualFold(text(e.Y), "null") {
+			column, operator, with = e.X, "!=", "null"
+		}
+	}
+	to, err := w.column(&ast.Ident{Name: columnIn(bare(column))}, nil)
+	if err == nil {
+		if v, exact := literalAs(kindOf(w.table, to.column), with); exact {
+			return []schema.Comparison{{Column: to.column, Operator: operator, With: v}}
+		}
+	}
+	return []schema.Comparison{{}}
+}
+
+// literalAs is like exactly, for the text of a literal.
+func literalAs(kind lang.Kind, text string) (value.Value, bool) {
+	word := foldCase(text)
+	switch i, err := strconv.ParseInt(text, 10, 64); {
+	case word == "null":
+		return value.Value{}, true
+	case word == "true" || word == "false":
+		return value.OfBool(word == "true"), kind == lang.KBool
+	case err == nil:
+		return fromInt(kind, i)
+	case kind == lang.KDouble:
+		f, err := strconv.ParseFloat(text, 64)
+		return value.OfDouble(f), err == nil
+	}
+	inner := strings.TrimSuffix(strings.TrimPrefix(text, "'"), "'")
+	v, ok := fromText(kind, []byte(strings.ReplaceAll(inner, "''", "'")))
+	return v, ok && (inner != text || kind == lang.KDecimal)
 }
 
 // withExcluded begins a statement in which parameters stand for the row that wasn't inserted. Its
