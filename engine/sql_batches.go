@@ -51,6 +51,11 @@ func (e *executor) runBatch(who access.Who, ev *program.Evaluation, run *program
 	if table.Deletes {
 		reached = append(reached, table.Cascades()...)
 	}
+	for _, t := range ev.Tables { // callers share a run, so it must mean the same for each
+		if !t.LookedUp {
+			reached = append(reached, t.Table)
+		}
+	}
 	for _, t := range reached {
 		if j := e.callers.judge; j != nil && !j.SeesAll(who, 0, t.Name) {
 			return result, &program.Abort{Code: access.Code, Step: overStep, Message: "a run needs the right to read all rows of " + t.Name}, nil

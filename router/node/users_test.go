@@ -243,6 +243,16 @@ func TestARemovedMemberLosesAllAccess(t *testing.T) {
 	}
 }
 
+// Users share the run of a statement, so it must mean the same for each.
+func TestARunNeedsAllRowsOfWhatItReads(t *testing.T) {
+	g := newTenancy(t)
+	g.want(g.admin, "PUT /v1/roles/member "+strings.Replace(memberRole, "{table: notes, when: row.owner == caller.user}", "notes", 1), `"changed":true`)
+	const run = `POST /execute {"statements": [{"sql": "update notes set text = '' where n in (select n from orders)"}], "batches": %s}`
+	for _, batches := range []string{`{}`, `{"run": 1, "rows": 10}`} { // the command asks for the progress first
+		g.want(g.ann, fmt.Sprintf(run, batches), "a run needs the right to read all rows of orders")
+	}
+}
+
 func TestSessionsNameUsers(t *testing.T) {
 	g := newTenancy(t)
 	g.want(g.bob, "POST /procedures/who {}", `["app","Bob Ö/1",{"tenant":"bolt"}]`)
