@@ -36,14 +36,6 @@ func loadSQLRun(records record.Source, t *schema.Table, name string) (program.Ru
 	return decodeSQLRun(raw)
 }
 
-// revised changes when a column of the tables is converted.
-func revised(tables []*program.SQLTable) (latest int64) {
-	for _, t := range tables {
-		latest = max(latest, int64(t.Revised))
-	}
-	return latest
-}
-
 // runBatch starts or continues the run of a statement. Its result is like that of a run over a table.
 func (e *executor) runBatch(who access.Who, ev *program.Evaluation, run *program.SQLRun) (result value.Value, abort *program.Abort, err error) {
 	b, table, records := ev.Batch, ev.Tables[ev.Statements[0].Table], overlayRecords{e}
@@ -71,15 +63,14 @@ func (e *executor) runBatch(who access.Who, ev *program.Evaluation, run *program
 			abort, err = e.makeRoomForRun()
 		}
 		p = b.Before
-		p.Revised = revised(ev.Tables)
 	case b.Before.Run != p.Run:
 		abort = runConflict("the latest run is number %d, not %d", p.Run, b.Before.Run)
 	case p.Done:
 		return sqlRunResult(&p, nil), nil, nil
+	case !b.Starts && b.Before.Meaning != p.Meaning:
+		abort = runConflict("a column that the statement may use was converted or replaced since the run began, so it may mean something else now")
 	case b.Starts || b.Before != p:
 		err = &program.StaleError{Why: "another command kept continuing this run"}
-	case p.Revised < revised(ev.Tables):
-		abort = runConflict("a column was converted since the run began, so the statement may mean something else now")
 	}
 	if abort == nil && err == nil && ev.End.Code != "" {
 		abort = &ev.End

@@ -52,12 +52,12 @@ type RunProgress struct {
 	Dependents       int64 // rows that on_delete has deleted or changed
 	NowMillis        int64 // of its start, which is 'now' in all batches
 	LastMillis       int64 // of the last batch
-	Revised          int64 // changes when a column of its tables is converted
+	Meaning          int64 // a digest of the columns that it uses; Batch.Before has the present one
 }
 
 // Fields lists the fields for a codec.
 func (p *RunProgress) Fields(c *record.Codec) {
-	record.Numbers(c, &p.Run, &p.Changed, &p.Skipped, &p.Dependents, &p.NowMillis, &p.LastMillis, &p.Revised)
+	record.Numbers(c, &p.Run, &p.Changed, &p.Skipped, &p.Dependents, &p.NowMillis, &p.LastMillis, &p.Meaning)
 	record.Texts(c, &p.Next, &p.End)
 	record.Flags(c, &p.Chosen, &p.Done)
 }

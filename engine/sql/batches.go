@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"hash/fnv"
 	"slices"
 	"strings"
 	"time"
@@ -74,6 +75,57 @@ func (w *writer) checkBatched(tree ast.Node) (err error) {
 	return err
 }
 
+// digestColumns changes if a name in the statement comes to mean another table or column. A converted column
+// has another number. Nothing else concerns a run, because the key, which orders its rows, never changes.
+func (w *writer) digestColumns(tree ast.Node) int64 {
+	_, tables, columns := namesIn(tree)
+	unnamed := false // it may use columns of other tables without naming them
+	ast.Walk(tree, func(n ast.Node) bool {
+		switch n := n.(type) {
+		case *ast.Star:
+			unnamed = true
+		case *ast.InExpr:
+			unnamed = unnamed || n.Table != nil
+		case *ast.JoinOperator:
+			unnamed = unnamed || n.Type&ast.JoinNatural != 0
+		}
+		return true
+	})
+	_, revision := columns.defined[schema.RevisionField]
+	var known []string
+	for _, t := range w.conn.schema.Tables {
+		known = append(known, t.Name, cmp.Or(t.RenamedFrom, t.Name))
+	}
+	tableFor, _ := tables.respell("table", known, new(edits)) // an ambiguous name fails the statement
+	h, seen := fnv.New64a(), map[*schema.Table]bool{nil: true}
+	for i, name := range tables.all {
+		t := cmp.Or(w.conn.table(lower(name)), w.conn.table(tableFor[lower(name)]))
+		if t != nil {
+			fmt.Fprintln(h, "table", i, t.ID)
+		}
+		if seen[t] {
+			continue
+		}
+		seen[t], known = true, nil
+		for _, c := range t.Columns {
+			known = append(known, c.Name, cmp.Or(c.RenamedFrom, c.Name))
+		}
+		columnFor, unsure := columns.respell("column", known, new(edits))
+		if unsure != nil || revision || unnamed && t != w.table {
+			fmt.Fprintln(h, "revised", t.Revised)
+		}
+		for j, name := range columns.all {
+			for _, spelling := range []string{lower(name), columnFor[lower(name)]} {
+				if at, ok := t.Column(spelling); ok {
+					fmt.Fprintln(h, j, t.Columns[at].ID)
+					break
+				}
+			}
+		}
+	}
+	return int64(h.Sum64())
+}
+
 // identify names the run of a statement, whatever its spaces, comments and the case of its words.
 func identify(text string, args *arguments) (name, title string) {
 	h := sha256.New()
@@ -106,6 +158,7 @@ func (e *evaluation) batch(s *Statement, o *Batches, preview bool) (p *Preview, 
 	if err := e.draft.BeginBatch(b, o.Run); err != nil {
 		return nil, err
 	}
+	b.Before.Meaning = e.meaning
 	if e.byKey = e.table; b.Before.NowMillis != 0 {
 		e.Now = time.UnixMilli(b.Before.NowMillis)
 	}

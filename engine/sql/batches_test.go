@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"lockstep/engine/entry"
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
 )
@@ -190,5 +191,52 @@ tables:
 	}
 	if got := g.answer("sql", "select group_concat(id) t, (select count(*) from users) u from tenants"); got != `[{t string} {u int}] ["2",1]` {
 		t.Error(got)
+	}
+}
+
+func TestOnlyAChangeOfItsOwnColumnsEndsARun(t *testing.T) {
+	const document = `# ordered
+tables:
+  t: {key: [id], columns: {id: {type: int}, unit_price: {type: int}, other: {type: int, default: 0}, twice: {type: int, computed: row.id * 2}}}
+  u: {key: [id], columns: {id: {type: int}, size: {type: int}}}
+  picks: {key: [nr], columns: {nr: {type: int}, size: {type: int, default: 1}}}`
+	converts := func(column string) [2]string {
+		return [2]string{column + ": {type: int", column + ": {from: old." + column + " + 1, type: int"}
+	}
+	const raise = "update t set unit_price = unit_price + 1"
+	addsComputed := [2]string{"other:", "c: {type: int, computed: row.id * 3}, other:"}
+	for _, c := range []struct {
+		text   string
+		change [2]string
+		ends   bool
+	}{
+		{raise, addsComputed, false},
+		{raise, converts("other"), false},
+		{raise, [2]string{"other: {type: int, default: 0}, ", ""}, false},
+		{raise, [2]string{"unit_price: {", "a: {renamed_from: unit_price, "}, false},
+		{raise + " where exists (select * from u)", addsComputed, false},
+		{raise + " where (select count(*) from u) > 0", converts("size"), false},
+		{raise, converts("unit_price"), true},
+		{"update t set UnitPrice = 5", converts("unit_price"), true},
+		{"delete from t where twice > 0", [2]string{"row.id * 2", "row.id * 4"}, true},
+		{raise + " where _revision > 0", addsComputed, true},
+		{raise + " where exists (select 1 from u join picks using (size))", converts("size"), true},
+		{raise + " where exists (select 1 from u natural join picks)", converts("size"), true},
+		{raise + " where (1, 1) in (select * from u)", converts("size"), true},
+		{raise + " where (1, 1) in u", converts("size"), true},
+	} {
+		g := newGroup(t, document)
+		g.execute("insert into t (id, unit_price) values (1, 0), (2, 0), (3, 0) ;; insert into u values (1, 1) ;; insert into picks values (1, 1)")
+		body := bodyOf(c.text, `{"run": 1, "rows": 1}`)
+		g.submitBatch(must(g.evaluate(body, false)).Typed)
+		g.setSchema(strings.Replace(document, c.change[0], c.change[1], 1))
+		if change := g.machine.Change(); change != nil {
+			g.apply(entry.Encode(&entry.Backfill{TimeMillis: 1, Change: change.ID, Rows: 100}))
+			g.apply(entry.Encode(&entry.Finish{TimeMillis: 1, Change: change.ID}))
+		}
+		got := describe(g.submit(must(g.evaluate(body, false)).Typed))
+		if want := map[bool]string{false: `"called":2`, true: "aborted: conflict"}[c.ends]; !strings.Contains(got, want) {
+			t.Errorf("%s, after %q: got %s, want %s", c.text, c.change, got, want)
+		}
 	}
 }

@@ -33,6 +33,7 @@ type write struct {
 	joins   bool       // it has FROM, so a row may be found twice
 	others  []*derived // only prepared, so that an error doesn't depend on the rows
 	upserts []upsert
+	meaning int64 // for a run: see program.RunProgress
 
 	// RETURNING has plain columns, which the engine fills, or else a query for one row.
 	columns  []program.ResultColumn
@@ -160,7 +161,7 @@ func (c *conn) compileWrite(text string, batched bool) (*write, error) {
 		return nil, invalid("only INSERT, UPDATE, DELETE and SELECT are allowed")
 	}
 	if err == nil && batched {
-		err = w.checkBatched(trees[0])
+		w.meaning, err = w.digestColumns(trees[0]), w.checkBatched(trees[0])
 	}
 	if err == nil {
 		err = w.compileReturning()
