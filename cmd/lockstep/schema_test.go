@@ -96,6 +96,7 @@ func killAndContinueRun(t *testing.T, info dev.Info, cl *client.Client) {
 	p.end(syscall.SIGKILL)
 	ends(start("by:=1", "--status"), cli.ExitDone, "run 1 is unfinished")
 	ends(start("by:=2"), cli.ExitRefused, "other params")
+	ends(start("by:=2"), cli.ExitRefused, "finished rows again")
 	for _, p := range []*process{start("by:=1", "--batch=50"), start("by:=1", "--batch=50", "--again")} {
 		ends(p, cli.ExitRefused, "stopped at row [2990]")
 	}

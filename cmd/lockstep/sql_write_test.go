@@ -116,6 +116,19 @@ func TestSQLBatchesNeverAdviseASecondRestart(t *testing.T) {
 	}
 }
 
+func TestSQLBatchesSayWhatARestartRepeats(t *testing.T) {
+	const status, preview = `{"status":"committed","result":{"run":1,"called":2}}`, `{"status":"would_commit","result":{},"batches":{"table":"t","matches":2}}`
+	for want, answers := range map[string][]string{
+		"changes the 2 finished rows again": {status, `{"status":"would_abort","code":"conflict"}`},
+		"changes the 3 finished rows again": {status, preview, `{"status":"committed","result":{"run":1,"called":3}}`, `{"status":409,"code":"conflict","outcome":"aborted"}`},
+	} {
+		server, _ := scriptedNode(t, answers...)
+		if _, _, errs := outcome(t, "sql", "g", "--write", "--batches", "update t set v = v + 1", "--yes", server); !strings.Contains(errs, want) {
+			t.Errorf("got %q, want %q", errs, want)
+		}
+	}
+}
+
 func TestSQLBatchesWaitForOtherTransactions(t *testing.T) {
 	server, ids := scriptedNode(t,
 		`{"status":"committed","result":{"run":0}}`,

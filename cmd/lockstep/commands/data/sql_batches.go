@@ -36,6 +36,7 @@ type sqlBatches struct {
 	wanted, yes bool
 	flags       command.Batches
 	next        client.SQLBatch
+	changed     int64 // rows of the run, by its last answer
 }
 
 func (b *sqlBatches) addFlags(c *cobra.Command) {
@@ -114,7 +115,19 @@ func (b *sqlBatches) verb() string { return sqlVerb(sqlWords(b.next.Statement.SQ
 func (b *sqlBatches) send(ctx context.Context) (*client.OverProgress, error) {
 	ctx, cancel := context.WithTimeout(ctx, b.conn.Timeout)
 	defer cancel()
-	return b.client.ExecuteBatch(ctx, b.group, &b.next)
+	p, err := b.client.ExecuteBatch(ctx, b.group, &b.next)
+	if err == nil {
+		b.changed = p.Called
+	}
+	return p, err
+}
+
+// restart says what --restart would do.
+func (b *sqlBatches) restart() string {
+	if b.changed == 0 || b.verb() == "delete" {
+		return "--restart starts at the first row"
+	}
+	return "--restart starts at the first row, and changes the " + cli.Counted(b.changed, "finished row") + " again if the statement still matches"
 }
 
 // preview shows what the rest of the run would do. It fails if that is certain to stop.
@@ -130,7 +143,7 @@ func (b *sqlBatches) preview(ctx context.Context, continues bool) (*client.Batch
 	case err != nil:
 		return nil, err
 	case d.Code == "conflict":
-		return nil, fmt.Errorf("%s: %s; to start at the first row, add --restart", d.Code, d.Message)
+		return nil, fmt.Errorf("%s: %s\n%s", d.Code, d.Message, b.restart())
 	case d.Code != "" && continues:
 		return nil, fmt.Errorf("%s: %s\n%s", d.Code, d.Message, changedStatement)
 	case d.Code != "":
@@ -215,7 +228,7 @@ func (b *sqlBatches) batches(ctx context.Context, rest *client.BatchPreview, pas
 	})
 	switch refusal, _ := errors.AsType[*client.Problem](err); {
 	case client.HasCode(err, "conflict"):
-		err = fmt.Errorf("%w\nThis run can't continue: --status shows the latest one, and --restart starts at the first row", err)
+		err = fmt.Errorf("%w\nThis run can't continue: --status shows the latest one, and %s", err, b.restart())
 	case err != nil && before > 0 && (last != nil && len(last.Failed) > 0 || refusal != nil && refusal.Recorded()):
 		err = fmt.Errorf("%w %s", b.flags.Stopped(b.next.Run, err), changedStatement)
 	case err != nil:

@@ -85,9 +85,9 @@ func (r *tableRun) command(cmd *cobra.Command, args []string) (err error) {
 	case client.HasCode(err, "conflict") && p.Done && !fresh:
 		fmt.Fprintln(r.Err, "The last run has finished. Add --again to call the procedure for every row once more, or --keep-finished to change nothing.")
 	case client.HasCode(err, "conflict") && p.Warning != "" && !fresh:
-		fmt.Fprintln(r.Err, "The last run is unfinished. Add --restart to start a new one.")
+		fmt.Fprintf(r.Err, "The last run is unfinished. Add --restart to start a new one, which repeats its %s.\n", cli.Counted(p.Called, "call"))
 	case client.HasCode(err, "conflict"):
-		fmt.Fprintln(r.Err, "Continue the latest run with its params, or abandon it with --restart.")
+		fmt.Fprintln(r.Err, "Continue the latest run with its params, or abandon it with --restart, which calls the procedure for its finished rows again.")
 	case err != nil:
 		err = r.run.Stopped(r.batch.Run, err)
 	case !fresh && p.Done:
