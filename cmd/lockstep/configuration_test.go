@@ -47,6 +47,16 @@ func configFolder(t *testing.T, dir string, files ...string) string {
 	return dir
 }
 
+func TestSlowApplyLosesNothingByComputingAColumnAgain(t *testing.T) {
+	t.Parallel()
+	const document = "{functions: {f: {params: {n: int}, expr: n * %d}}, tables: {t: {key: [id], columns: {id: {type: int}, c: {type: int, computed: f(row.id)}}}}}"
+	server := addresses(startOneNode(t, "--schema", schemaFile(t, fmt.Sprintf(document, 2))))
+	dir := configFolder(t, t.TempDir(), "groups/bank/schema.yaml", fmt.Sprintf(document, 3))
+	if code, out, errs := outcome(t, "apply", dir, "--yes", "--server", server); code != 0 || !strings.Contains(out+errs, "columns.c: it is computed again") {
+		t.Errorf("got exit code %d, %q and %q", code, out, errs)
+	}
+}
+
 const jobsSchema = "{topics: {jobs: {value: int}}}"
 
 func TestSlowApplyKeepsWhatHasChangedSinceItsPlan(t *testing.T) {

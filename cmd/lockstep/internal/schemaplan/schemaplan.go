@@ -31,7 +31,9 @@ func Lines(plan *api.SchemaPlan, withBreaks bool) (lines []string) {
 			if !holdsData(name) {
 				after = ""
 			}
-			if part.what == "changes" && isColumn(name) {
+			if part.what == "changes" && recomputes(plan, name) {
+				after = ": it is computed again in every row"
+			} else if part.what == "changes" && isColumn(name) {
 				after = ": from replaces its value in every row"
 			}
 			for _, l := range plan.Lost {
@@ -78,6 +80,12 @@ func isColumn(place string) bool {
 	return len(parts) == 4 && parts[0] == "tables" && parts[2] == "columns"
 }
 
+// recomputes reports whether a changed place is a computed column. That loses nothing, because a column
+// with values of its own can't become one.
+func recomputes(plan *api.SchemaPlan, place string) bool {
+	return slices.ContainsFunc(plan.Passes, func(p api.SchemaPass) bool { return slices.Contains(p.For, place+".computed") })
+}
+
 // IsTopic reports whether the loss is that of a whole topic.
 func IsTopic(l api.SchemaLoss) bool { return strings.HasPrefix(l.Place, "topics.") }
 
@@ -120,7 +128,7 @@ func OtherLosses(p *api.SchemaPlan) (parts []string) {
 		}
 	}
 	for _, place := range p.Changes {
-		if isColumn(place) {
+		if isColumn(place) && !recomputes(p, place) {
 			parts = append(parts, place+", whose values are replaced by a conversion")
 		}
 	}
