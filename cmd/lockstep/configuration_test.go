@@ -57,6 +57,23 @@ func TestSlowApplyLosesNothingByComputingAColumnAgain(t *testing.T) {
 	}
 }
 
+func TestSlowApplyBreaksNoRoleThatItCorrects(t *testing.T) {
+	t.Parallel()
+	const document = "tables: {t: {key: [id], columns: {id: {type: int}, %s}}}"
+	const role = "{role: r, group: bank, read: [{table: t, when: %s}]}"
+	server := addresses(startOneNode(t, "--schema", schemaFile(t, fmt.Sprintf(document, "a: {type: int}"))))
+	folder := func(column, when string) string {
+		return configFolder(t, t.TempDir(), "groups/bank/schema.yaml", fmt.Sprintf(document, column), "roles/r.yaml", fmt.Sprintf(role, when))
+	}
+	must(t, "apply", folder("b: {type: int, renamed_from: a}", "row.a > 0"), "--yes", "--server", server)
+	for when, broken := range map[string]bool{"row.a > 0": true, "row.a > 1": true, "row.b > 0": false} {
+		_, out, errs := outcome(t, "apply", folder("b: {type: int}", when), "--dry-run", "--server", server)
+		if strings.Contains(out, "will permit nothing") != broken || !strings.Contains(out, "the old name a stops working") {
+			t.Errorf("with %s: got %q and %q", when, out, errs)
+		}
+	}
+}
+
 const jobsSchema = "{topics: {jobs: {value: int}}}"
 
 func TestSlowApplyKeepsWhatHasChangedSinceItsPlan(t *testing.T) {

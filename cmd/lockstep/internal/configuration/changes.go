@@ -20,6 +20,7 @@ import (
 	"lockstep/cmd/lockstep/schematest"
 	"lockstep/engine/access"
 	"lockstep/engine/program"
+	"lockstep/engine/schema"
 	"lockstep/engine/schema/tree"
 	"lockstep/router/api"
 	"lockstep/router/client"
@@ -169,6 +170,7 @@ func (p *Plan) rehearse(ctx context.Context, c *Change, o client.SchemaOptions) 
 	if c.Plan = &answer.Plan; answer.Held != "" {
 		c.Warnings = append(c.Warnings, answer.Held)
 	}
+	c.Plan.Dependants = slices.DeleteFunc(c.Plan.Dependants, func(d api.SchemaDependant) bool { return p.corrects(c.Name, d) })
 	switch lost, broken := losses(c.Plan), schemaplan.Breakages(c.Plan); {
 	case !answer.Changed && !answer.Moved: // the group doesn't store the order
 		return errNoChange
@@ -178,6 +180,17 @@ func (p *Plan) rehearse(ctx context.Context, c *Change, o client.SchemaOptions) 
 		return fmt.Errorf("%s: the change breaks something: %s; to accept that, leave out --breaks=refuse", c.File, strings.Join(broken, "; "))
 	}
 	return nil
+}
+
+// corrects reports whether a dependant is a rule that stops working, and the folder replaces its role with one that fits.
+// Other warnings about roles stay, because a condition may compile and still mean something else.
+func (p *Plan) corrects(group string, d api.SchemaDependant) bool {
+	is, was, s := p.folder[Ref{kindRole, d.Name}], p.cluster.objects[Ref{kindRole, d.Name}], p.compiled(group)
+	if d.Kind != schema.OnRole || !strings.Contains(d.Detail, "until the role is corrected") || is == nil || was == nil || s == nil || same(is.doc, was.doc) {
+		return false
+	}
+	r, _ := access.Parse(is.source) // Read has checked it
+	return len(r.Check(s, s.Env())) == 0
 }
 
 // compiled returns the schema that a group will have. It is nil if there is none, or if only the group can compile it.
