@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -52,10 +51,17 @@ func (c *Connection) asUser(cfg *client.Config) error {
 	switch p, refused := errors.AsType[*client.Problem](err); {
 	case err == nil:
 		cfg.Token = s.Token
-	case refused && strings.Contains(p.Detail, "while authentication is off"):
+	case refused && isOpen(ctx, admin):
 		return errors.New("--as-user needs authentication and an admin's token: lockstep auth enable")
 	case refused && p.Code == "forbidden": // the next step for that code is about the user's role
 		return errors.New("--as-user: " + p.Error())
 	}
 	return err
+}
+
+// isOpen reports whether authentication is known to be off.
+func isOpen(ctx context.Context, cl *client.Client) bool {
+	var auth struct{ Enabled bool }
+	raw, err := cl.Authentication(ctx)
+	return err == nil && json.Unmarshal(raw, &auth) == nil && !auth.Enabled
 }

@@ -18,7 +18,8 @@ const consent = (id, words) => h("label", { class: "check" }, h("input", { type:
 
 /** planView shows a plan, with a required checkbox each for what it drops, overwrites and breaks. @param {object} plan @returns {any[]} */
 export function planView({ adds = [], changes = [], drops = [], renames = [], retires = [], passes = [], warnings = [], lost = [], dependants = [], more_dependants: more }) {
-  const converted = changes.filter(place => /^tables\.[^.]+\.columns\.[^.]+$/.test(place));
+  const computed = place => passes.some(p => p.for.includes(`${place}.computed`));
+  const converted = changes.filter(place => /^tables\.[^.]+\.columns\.[^.]+$/.test(place) && !computed(place));
   const facts = [
     ["Removes", drops.filter(place => !lost.some(l => l.place === place)).map(code)],
     ["Renames", renames.map(r => [code(r.from), " to ", code(r.place), "; both names work"])],
