@@ -18,8 +18,8 @@
 // Data keeps the names of the schema; only Go's struct fields can't. Other names get the case of
 // the language. If the language, the generated code or another name of the schema already uses the
 // result, underscores are appended (names.go). Keys of maps in results may be any text, so they
-// are quoted where needed and never appear in comments. Indexes, abort codes, one_of, parts and
-// live queries get their names last, so they never take one that a program already uses.
+// are quoted where needed and never appear in comments. Indexes, abort codes, one_of and parts get
+// their names last, so they never take one that a program already uses.
 //
 // # What it never does
 //

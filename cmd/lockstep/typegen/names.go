@@ -82,7 +82,6 @@ type convention struct {
 type names struct {
 	types                      map[*object]string
 	procedures, tables, topics []string
-	watches, stores            []string // the live queries of procedures
 	choices                    map[*choice]string
 	parts                      string          // the group's member
 	taken                      map[string]bool // at the top of the file
@@ -107,10 +106,6 @@ func (c convention) names(s *Schema) names {
 		n.choices[choice] = n.claim(c.typeCase(choice.name))
 	}
 	n.parts = spell([]string{"parts"}, c.memberCase, strings.Join(n.procedures, " "))[0]
-	prefixed := func(prefix string) []string {
-		return spell(s.procedures, func(p procedure) string { return c.memberCase(prefix + p.name) }, strings.Join(n.procedures, " "))
-	}
-	n.watches, n.stores = prefixed("watch_"), prefixed("live_")
 	return n
 }
 

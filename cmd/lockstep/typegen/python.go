@@ -33,7 +33,7 @@ var pyConvention = convention{
 }
 
 // pyFlavor has the words that differ between blocking and async code.
-type pyFlavor struct{ prefix, def, await, generator string }
+type pyFlavor struct{ prefix, def, await string }
 
 // Python returns a module for the distribution lockstep-client. It needs Python 3.10.
 func (s *Schema) Python() []byte {
@@ -60,7 +60,7 @@ func (s *Schema) Python() []byte {
 		w.line("    return isinstance(error, lockstep.LockstepError) and error.code == code")
 		w.partsClass()
 	}
-	for _, flavor := range []pyFlavor{{"", "def", "", "Generator[%s, None, None]"}, {"Async", "async def", "await ", "AsyncGenerator[%s, None]"}} {
+	for _, flavor := range []pyFlavor{{"", "def", ""}, {"Async", "async def", "await "}} {
 		w.tablesClass(flavor)
 		w.topicsClass(flavor)
 		w.groupClass(flavor)
@@ -86,10 +86,8 @@ func (w *pyWriter) head() []byte {
 	head.line("# %s\n", Header)
 	head.line(`"""Typed procedures, tables and topics for the Lockstep client."""` + "\n")
 	before, tables, parts := head.Len(), len(w.tables) > 0, len(w.procedures) > 0
-	watches := slices.ContainsFunc(w.procedures, func(p procedure) bool { return p.readsOnly })
 	wanted := map[string]bool{
-		"collections.abc.AsyncGenerator": tables || watches, "collections.abc.Generator": tables || watches,
-		"collections.abc.Callable": watches, "collections.abc.Mapping": tables,
+		"collections.abc.AsyncGenerator": tables, "collections.abc.Generator": tables, "collections.abc.Mapping": tables,
 		"typing.Any": tables || parts, "typing.Generic": tables || parts, "typing.Literal": len(w.choicesWithoutIndexes()) > 0,
 		"typing.TypeVar": tables || parts, "typing.TypedDict": parts || len(w.objects) > 0, "typing.overload": parts,
 	}
@@ -276,11 +274,11 @@ func (w *pyWriter) groupClass(f pyFlavor) {
 		w.line("        self.%s = Parts(group.name)", w.names.parts)
 	}
 	for i, p := range w.procedures {
-		w.procedure(f, i, p)
+		w.procedure(f, w.names.procedures[i], p)
 	}
 }
 
-func (w *pyWriter) procedure(f pyFlavor, i int, p procedure) {
+func (w *pyWriter) procedure(f pyFlavor, method string, p procedure) {
 	declared, params := []string{"self"}, "{}"
 	switch {
 	case p.params.needsValues():
@@ -295,19 +293,10 @@ func (w *pyWriter) procedure(f pyFlavor, i int, p procedure) {
 		send, arguments = "query", []string{fmt.Sprintf(`{"procedure": %s, "params": %s}`, quoted(p.name), params), "read=read"}
 	}
 	w.line("")
-	w.list(pyStep+f.def+" "+w.names.procedures[i]+"(", append(declared, "*", option+" | None = None", "timeout: lockstep.Duration | None = None"),
+	w.list(pyStep+f.def+" "+method+"(", append(declared, "*", option+" | None = None", "timeout: lockstep.Duration | None = None"),
 		fmt.Sprintf(") -> lockstep.%s[%s]:", answer, w.typeOf(p.result)), pyStep)
 	w.line(`        """Run the procedure %s as %s."""`, p.name, how)
 	w.list("        return "+f.await+"self.group."+send+"(", append(arguments, "shape="+w.shapeOf(p.result), "timeout=timeout"), ")", pyStep)
-	if !p.readsOnly {
-		return
-	}
-	w.line("")
-	w.list(pyStep+"def "+w.names.watches[i]+"(",
-		append(declared, "*", "stop: lockstep.Stop | None = None", "on_error: Callable[[lockstep.LockstepError], object] | None = None"),
-		") -> "+fmt.Sprintf(f.generator, "lockstep.Result["+w.typeOf(p.result)+"]")+":", pyStep)
-	w.line(`        """Yield the result of the procedure %s, and a new one whenever it changes."""`, p.name)
-	w.list("        return self.group.watch(", []string{arguments[0], "shape=" + w.shapeOf(p.result), "stop=stop", "on_error=on_error"}, ")", pyStep)
 }
 
 func (w *pyWriter) typeOf(t *valueType) string {

@@ -46,7 +46,7 @@ func (s *Schema) TypeScript() []byte {
 	w.line("/** The procedures, tables and topics of a group. */\nexport class TypedGroup {")
 	w.members()
 	for i, p := range s.procedures {
-		w.procedure(i, p)
+		w.procedure(w.names.procedures[i], p)
 	}
 	w.line("}")
 	return w.Bytes()
@@ -151,7 +151,7 @@ func (w *tsWriter) members() {
 	w.line("  }")
 }
 
-func (w *tsWriter) procedure(i int, p procedure) {
+func (w *tsWriter) procedure(method string, p procedure) {
 	var declared []string
 	params := "{}"
 	switch {
@@ -167,26 +167,9 @@ func (w *tsWriter) procedure(i int, p procedure) {
 		member := strings.TrimSuffix("params: "+params, ": params")
 		send, arguments = "query", []string{fmt.Sprintf("{ procedure: %s, %s }", quoted(p.name), member)}
 	}
-	answer = fmt.Sprintf("lockstep.%s<%s>", answer, w.typeOf(p.result))
 	w.line("\n  /** Runs the procedure %s as %s. */", p.name, how)
-	w.list("  "+w.names.procedures[i]+"(", append(declared, "options?: lockstep."+options), "): Promise<"+answer+"> {", "  ")
-	w.body(p, send, arguments...)
-	if !p.readsOnly {
-		return
-	}
-	w.line("\n  /** Returns a store with the current result of the procedure %s. */", p.name)
-	w.list("  "+w.names.stores[i]+"(", append(declared, "options?: lockstep.LiveOptions"), "): lockstep.LiveQuery<"+answer+"> {", "  ")
-	w.body(p, "live", arguments...)
-	if len(declared) > 0 { // they can't be optional before onResult
-		declared[0] = "params: " + w.names.types[p.params]
-	}
-	w.line("\n  /** Calls onResult with each new result of the procedure %s. The returned function stops that. */", p.name)
-	w.list("  "+w.names.watches[i]+"(", append(declared, "onResult: (result: "+answer+") => unknown", "options?: lockstep.WatchOptions"), "): () => void {", "  ")
-	w.body(p, "watch", strings.Replace(arguments[0], "params: params ?? {}", "params", 1), "onResult")
-}
-
-// body ends a procedure's method with the call of the group.
-func (w *tsWriter) body(p procedure, send string, arguments ...string) {
+	w.list("  "+method+"(", append(declared, "options?: lockstep."+options),
+		fmt.Sprintf("): Promise<lockstep.%s<%s>> {", answer, w.typeOf(p.result)), "  ")
 	shapes := "shape: " + w.shapeOf(p.result)
 	if doubles := tsDoubles(p.params.asType()); doubles != "" {
 		w.line("    const paramShape: lockstep.Shape = %s as const;", doubles)

@@ -143,8 +143,7 @@ var compiledSchemas = map[string]string{
 func schemaOfWords() string {
 	const words = `any built_in parts
 		async bytes class client constructor date datetime decimal dict error func group int lambda list lockstep marshal_json mro
-		name new none options params promise prototype self static str string table tables then to_string topics type typed_group
-		watch watch_list live_list callable`
+		name new none options params promise prototype self static str string table tables then to_string topics type typed_group`
 	var columns, params, tables, procedures, topics []string
 	for word := range strings.FieldsSeq(words) {
 		columns, params = append(columns, word+": {type: bytes}"), append(params, `"`+word+`?": [timestamp]`)

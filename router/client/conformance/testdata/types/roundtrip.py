@@ -49,9 +49,6 @@ def equal(got: object, want: object) -> None:
 async def wrong(g: TypedGroup, a: AsyncTypedGroup) -> str:
     g.dynamic({"n": "1", "key": "k"})  # type: ignore[typeddict-item]
     g.from_({"di": 1})  # type: ignore[arg-type]
-    g.watch_from({"di": 1})  # type: ignore[arg-type]
-    g.watch_put(PARAMS)  # type: ignore[attr-defined]
-    next(g.watch_list()).result.keys()  # type: ignore[attr-defined]
     g.tables.things.get({"id": "1"})  # type: ignore[typeddict-item]
     g.topics.events.append(1)  # type: ignore[arg-type]
     await a.dynamic({"n": 1})  # type: ignore[typeddict-item]
@@ -110,7 +107,6 @@ def rows(g: TypedGroup) -> list[ThingsRow]:
     equal(row and row["x"], MOMENT)
     equal(g.from_({"id": BIG}).result, want)
     equal(g.from_().result, None)
-    equal(next(g.watch_from({"id": BIG}, stop=threading.Event(), on_error=print)).result, want)
     small = g.put({**PARAMS, "id": 1, "class": "", "type": None}).result
     equal(list(g.tables.things.rows(page_size=1)), [small, want])
     equal(list(g.tables.things.rows_by(ThingsIndex.by_class, prefix="")), [small])
@@ -155,7 +151,6 @@ async def awaited(things: list[ThingsRow]) -> None:
         g = AsyncTypedGroup(client.group(GROUP))
         equal((await g.put(PARAMS, id="first")).result, things[1])
         equal((await g.list_()).result, things)
-        equal((await anext(g.watch_list())).result, things)
         equal(await g.tables.things.get({"id": BIG}), things[1])
         equal([row async for row in g.tables.things.rows(page_size=1)], things)
         by_class = g.tables.things.rows_by(ThingsIndex.by_class, prefix="")

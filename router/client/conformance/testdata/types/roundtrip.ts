@@ -17,12 +17,6 @@ export function wrong(params: PutParams): void {
   g.dynamic({ n: 1 });
   // @ts-expect-error: the value is an object
   g.topics.events.append({ value: 1 });
-  // @ts-expect-error: there is no such param
-  g.liveFrom({ di: 1 });
-  // @ts-expect-error: it writes
-  g.watchPut;
-  // @ts-expect-error: the result is a list
-  g.watchList(({ result }) => result.id);
   // @ts-expect-error: an int may be a bigint
   g.class().then((answer): number => answer.result);
 }
@@ -99,15 +93,6 @@ for await (const row of g.tables.things.rowsBy("by_class", { prefix: [params.cla
 equal(byClass.map((row) => row.id), [big]);
 equal(all, [small, want]);
 equal((await g.list()).result, all);
-const watched = await new Promise<ThingsRow | null>((resolve, onError) => {
-  const unwatch = g.watchFrom({ id: big }, ({ result }) => (unwatch(), resolve(result)), { onError });
-});
-equal(watched, want);
-const store = g.liveList();
-await new Promise<void>((resolve) => {
-  const unsubscribe = store.subscribe(() => (unsubscribe(), resolve()));
-});
-equal(store.getSnapshot().result?.result, all);
 
 const nested = await g.import({ lines: [{ id: big }], grid: [[big], []] });
 equal(nested.result, { lines: [{ id: big, tags: null }], grid: [[big], []], self: null });

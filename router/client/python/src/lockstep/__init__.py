@@ -29,7 +29,6 @@ from ._group import AsyncGroup
 from ._headers import trace
 from ._ledger import Line
 from ._messages import Appended, Delivery, Message, NewMessage
-from ._runtime import Stop
 from ._sql import AsyncSQLRows, Column, SQLResult, Statement, StatementResult
 from ._stream import AsyncStream
 from ._task import AsyncTask, Held
@@ -90,7 +89,6 @@ __all__ = [
     "Shape",
     "Statement",
     "StatementResult",
-    "Stop",
     "Stream",
     "Task",
     "Topic",
