@@ -102,8 +102,8 @@ func (c *checkpoints) judged(v *entry.Verdict) *checkpoint {
 		}
 	}
 	k := c.lookup(v.Checkpoint)
-	if k != nil && k == c.recent[0] && k.digests.Revision > v.Revision && !v.Chosen {
-		return nil // if the replica is wrong, the next verdict shows it
+	if k != nil && slices.Index(c.recent, k) < repeatedWithin && c.recent[0].digests.Revision > v.Revision && !v.Chosen {
+		return nil // if the replica is wrong, a later verdict shows it
 	}
 	return k
 }

@@ -87,8 +87,11 @@ func TestAVerdictOnTheOtherOfTwoEqualCheckpointsCondemnsNobody(t *testing.T) {
 	if j.verdict(func(v *entry.Verdict) { v.Revision++ }); len(j.findings) != 0 {
 		t.Fatalf("a correct replica reports %v", <-j.findings)
 	}
-	j.log(entry.Encode(&entry.Checkpoint{ID: 2}))
-	if j.verdict(func(v *entry.Verdict) { v.Checkpoint = 2; earlier(v) }); len(j.findings) != 1 {
+	for id := uint64(1); id <= repeatedWithin; id++ {
+		j.log(entry.Encode(&entry.Checkpoint{ID: id}))
+		j.verdict(func(v *entry.Verdict) { v.Checkpoint = id; earlier(v) })
+	}
+	if len(j.findings) != 1 {
 		t.Error("a replica that stays ahead isn't found")
 	}
 }

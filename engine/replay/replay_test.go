@@ -79,6 +79,7 @@ func TestACheckpointMayBeInTheLogTwice(t *testing.T) {
 			if n.batch(n.open("alice", 100)); between {
 				n.record(true)
 			}
+			n.apply(entry.Encode(&entry.Checkpoint{ID: 2, TimeMillis: n.now}))
 			n.checkpoint(1, contents)
 			if r := replayOf(t, n.done(), Options{}); !r.Equal || (r.Compared.Verdicts == 0) != between {
 				t.Errorf("contents %d, between %t: %+v, %+v", contents, between, r.Compared, r.Compared.First)

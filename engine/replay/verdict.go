@@ -15,6 +15,9 @@ import (
 // same number (package partition).
 const checkpointsKept = 64
 
+// repeatedWithin is the number of checkpoints within which one may be in the log again.
+const repeatedWithin = 4
+
 // checkpoints are the digests at the last checkpoints, until their verdicts arrive.
 type checkpoints struct {
 	recent []point // oldest first
@@ -43,7 +46,7 @@ func (c *checkpoints) judged(v *entry.Verdict) (digests, bool) {
 	if at < 0 {
 		at = slices.IndexFunc(c.recent, func(p point) bool { return p.id == v.Checkpoint })
 	}
-	if at < 0 || at == 0 && c.recent[0].revision > v.Revision && !v.Chosen {
+	if at < 0 || at < repeatedWithin && c.recent[0].revision > v.Revision && !v.Chosen {
 		return digests{}, false
 	}
 	return c.recent[at].digests, true
