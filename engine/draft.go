@@ -31,6 +31,7 @@ type Draft struct {
 	base, view *View
 	reads      readSet
 	lookedUp   readSet
+	visible    map[*schema.Table]RowFilter
 	changes    changedKeys
 	window     *window // nil unless it is a batch
 
@@ -94,6 +95,15 @@ func (v *View) Committed() *View {
 func (d *Draft) Use(t *schema.Table, filtered bool) {
 	d.place(t)
 	d.ev.Filtered = d.ev.Filtered || filtered
+}
+
+// Restrict ends the evaluation when the scratch state gets a row of a table that the caller can't see. The log
+// refuses that row. If the evaluation went on, its end would show that no hidden row was in the way.
+func (d *Draft) Restrict(t *schema.Table, visible RowFilter) {
+	if d.visible == nil {
+		d.visible = map[*schema.Table]RowFilter{}
+	}
+	d.visible[t] = visible
 }
 
 // LookedUp notes a row of the snapshot on which the caller's rights depend. The log certifies it like any other read.
@@ -254,7 +264,7 @@ func (d *Draft) flush(last int) (row value.Value, err error) {
 					return row, err
 				}
 			}
-			row, abort, err = d.run.Write(s.encode(w))
+			row, abort, err = d.write(s, w)
 		}
 		if s.Partial = abort != nil; s.ended && abort == nil && err == nil {
 			abort, err = d.run.End()
@@ -268,6 +278,17 @@ func (d *Draft) flush(last int) (row value.Value, err error) {
 		s.noteEffects()
 	}
 	return row, nil
+}
+
+func (d *Draft) write(s *draftStatement, w *draftWrite) (value.Value, *program.Abort, error) {
+	row, abort, err := d.run.Write(s.encode(w))
+	if visible := d.visible[s.table.Table]; visible != nil && abort == nil && err == nil {
+		var own bool
+		if own, err = visible(row); !own && err == nil {
+			abort = &program.Abort{}
+		}
+	}
+	return row, abort, err
 }
 
 func (s *draftStatement) noteEffects() {

@@ -151,7 +151,9 @@ func (e *evaluation) access(t *schema.Table) (visible engine.RowFilter, err erro
 	if e.Access != nil {
 		visible, err = e.Access(t)
 	}
-	e.draft.Use(t, visible != nil || err != nil)
+	if e.draft.Use(t, visible != nil || err != nil); visible != nil {
+		e.draft.Restrict(t, visible)
+	}
 	return visible, err
 }
 

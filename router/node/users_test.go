@@ -281,6 +281,12 @@ func TestAConflictShowsNoKeyOfAnotherTenant(t *testing.T) {
 			g.want(g.bob, fmt.Sprintf(`POST /execute {"statements": [{"sql": "insert into orders values ('acme', %d, '') on conflict (tenant, n) do %s"}]}`, n, then), "may not see the row")
 		}
 	}
+	// Nor does the error of a later row or statement, which only the node sees.
+	for _, later := range []string{`, ('bolt', 8, 'q'), ('bolt', 9, null) on conflict do nothing`, `"}, {"sql": "select * from orders"}, {"sql": "select nonsense`} {
+		for n := 1; n <= 2; n++ {
+			g.want(g.bob, fmt.Sprintf(`POST /execute {"statements": [{"sql": "insert into orders values ('acme', %d, '')%s"}]}`, n, later), "may not see the row")
+		}
+	}
 	g.want(g.ann, `POST /execute {"statements": [{"sql": "insert or ignore into orders values ('acme', 1, '')"}]}`, `"changes":0`)
 }
 
