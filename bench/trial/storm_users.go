@@ -178,6 +178,9 @@ func (t *userTrial) check(ctx context.Context, clocksJumped bool) (check.Result,
 		}
 		rounds, written = rounds+u.rounds, written+len(u.written)
 	}
+	if written == 0 {
+		t.found("no member could ever write")
+	}
 	stored := map[note]bool{}
 	err := cluster.EachRow(ctx, t.cluster, t.group, "notes", func(r note) {
 		if stored[r] = true; r.N < 0 {

@@ -78,6 +78,21 @@ func TestWatchOutlastsARetiredColumnButNotATypo(t *testing.T) {
 	}
 }
 
+func TestWatchOutlastsATimeout(t *testing.T) {
+	for _, out := range watchBoth(t, func(w http.ResponseWriter, _ *http.Request, request int64) {
+		switch request {
+		case 1, 3:
+			answerWatch(w, request)
+		case 2:
+			fmt.Fprint(w, `{"revision": 2, "results": [{"hash": "x", "problem": {"status": 504, "code": "deadline_exceeded", "retryable": true}}]}`)
+		default:
+			refusal(w, http.StatusNotFound, "unknown_group", "it was deleted")
+		}
+	}) {
+		wantParts(t, out, "failed: deadline_exceeded", "(at revision 3)")
+	}
+}
+
 func TestWatchContinuesWithAFreshTokenInItsFile(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "token")
 	renew := func(token string) {

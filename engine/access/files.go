@@ -162,6 +162,11 @@ func (j *Judge) FileRefusal(who Who, nowMillis int64, writes bool) string {
 	return fileRefusal(who, j.rightsAt(who, nowMillis), writes)
 }
 
+// FileRefusal is [Judge.FileRefusal] for a caller without a user.
+func FileRefusal(caller string, writes bool) string {
+	return fileRefusal(Who{Name: caller}, nil, writes)
+}
+
 // fileRefusal tells a user its prefixes. For other callers, the text is in earlier logs and must stay.
 func fileRefusal(who Who, list []*rights, writes bool) string {
 	refusal, right := who.Name+" may not read everything at this path", "read"

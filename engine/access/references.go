@@ -10,6 +10,7 @@ import (
 
 	"lockstep/engine/lang"
 	"lockstep/engine/program"
+	"lockstep/engine/prose"
 	"lockstep/engine/schema"
 	"lockstep/engine/schema/tree"
 )
@@ -138,7 +139,7 @@ func (r *Role) Broken(old, next *program.Compiled) (sentences []string) {
 			if strings.HasPrefix(p.Pointer, "lookups.") {
 				rule = "each rule that uses"
 			}
-			sentences = append(sentences, fmt.Sprintf("%s %s of the role %s will permit nothing until the role is corrected: %s", rule, p.Pointer, r.Name, p.Detail))
+			sentences = append(sentences, fmt.Sprintf("%s %s of the role %s %s: %s", rule, p.Pointer, r.Name, prose.UntilCorrected, p.Detail))
 		}
 	}
 	for _, rule := range r.rowRules(old.Env()) {

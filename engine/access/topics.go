@@ -105,6 +105,8 @@ func (r *rights) consumes(topic, consumer string) bool {
 // TopicRefusal says which permission for a topic a caller lacks.
 func TopicRefusal(caller string, use program.Use) string {
 	switch {
+	case use.Right == program.FileWrite:
+		return FileRefusal(caller, true)
 	case use.Right == program.TopicEmit:
 		return caller + " may not emit to " + use.Topic
 	case use.Right == program.TopicAppend:

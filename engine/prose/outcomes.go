@@ -23,3 +23,9 @@ func RefusesComputed(message string) bool { return strings.HasSuffix(message, Co
 func RecordedGroup(source string) (group string, ok bool) {
 	return strings.CutPrefix(source, RecordingOf)
 }
+
+// UntilCorrected is in a schema's plan, for a rule of a role that stops working.
+const UntilCorrected = "will permit nothing until the role is corrected"
+
+// BreaksRule reports whether the detail of a plan's dependant says that.
+func BreaksRule(detail string) bool { return strings.Contains(detail, UntilCorrected) }

@@ -89,13 +89,16 @@ func showEach[T any](a *cli.App, cmd *cobra.Command, conn *cli.Connection, form 
 			if ctx.Err() != nil {
 				return nil // Ctrl-C is the normal way to stop
 			}
+			if client.HasCode(err, "unauthenticated") {
+				return err
+			}
 			if form == cli.FormatYAML {
 				fmt.Fprintln(a.Out, "---") // each result is a document
 			}
 			p, refused := errors.AsType[*client.Problem](err)
 			if err == nil {
 				err = show(ctx, cl, r)
-			} else if refused && (p.Recorded() || started && len(p.Raw) > 0 && p.Code != "unauthenticated" && !p.Retryable) {
+			} else if refused && (p.Recorded() || started && len(p.Raw) > 0 && (!p.Retryable || p.Code == "deadline_exceeded")) {
 				err = a.Show(form, p.Raw, func(w io.Writer) error { return writeProblem(w, p) })
 			}
 			if err != nil {

@@ -20,6 +20,7 @@ import (
 	"lockstep/cmd/lockstep/schematest"
 	"lockstep/engine/access"
 	"lockstep/engine/program"
+	"lockstep/engine/prose"
 	"lockstep/engine/schema"
 	"lockstep/engine/schema/tree"
 	"lockstep/router/api"
@@ -186,7 +187,7 @@ func (p *Plan) rehearse(ctx context.Context, c *Change, o client.SchemaOptions) 
 // Other warnings about roles stay, because a condition may compile and still mean something else.
 func (p *Plan) corrects(group string, d api.SchemaDependant) bool {
 	is, was, s := p.folder[Ref{kindRole, d.Name}], p.cluster.objects[Ref{kindRole, d.Name}], p.compiled(group)
-	if d.Kind != schema.OnRole || !strings.Contains(d.Detail, "until the role is corrected") || is == nil || was == nil || s == nil || same(is.doc, was.doc) {
+	if d.Kind != schema.OnRole || !prose.BreaksRule(d.Detail) || is == nil || was == nil || s == nil || same(is.doc, was.doc) {
 		return false
 	}
 	r, _ := access.Parse(is.source) // Read has checked it
