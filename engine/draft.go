@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"slices"
 
+	"lockstep/engine/access"
 	"lockstep/engine/entry"
 	"lockstep/engine/lang"
 	"lockstep/engine/program"
@@ -284,8 +285,8 @@ func (d *Draft) write(s *draftStatement, w *draftWrite) (value.Value, *program.A
 	row, abort, err := d.run.Write(s.encode(w))
 	if visible := d.visible[s.table.Table]; visible != nil && abort == nil && err == nil {
 		var own bool
-		if own, err = visible(row); !own && err == nil {
-			abort = &program.Abort{}
+		if own, err = visible(row); !own && err == nil || access.Denied(err) != nil {
+			abort, err = &program.Abort{}, nil
 		}
 	}
 	return row, abort, err

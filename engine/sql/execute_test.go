@@ -11,10 +11,12 @@ import (
 	"time"
 
 	"lockstep/engine"
+	"lockstep/engine/access"
 	"lockstep/engine/entry"
 	"lockstep/engine/keyspace"
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
+	"lockstep/engine/schema"
 	"lockstep/engine/value"
 )
 
@@ -112,6 +114,17 @@ func (g *group) batches(line string) string {
 		if err := json.Unmarshal(reply.Outcome.Result, &p); err != nil || p.Done || len(p.Failed) > 0 && !strings.Contains(options, "skip") || count == 1000 {
 			return strings.Join(append(out, fmt.Sprintf("batch %d: %s", count, describe(reply))), "\n")
 		}
+	}
+}
+
+func TestTheLogJudgesARowWhoseConditionHitsALimit(t *testing.T) {
+	g := newGroup(t, "# ordered\ntables: {t: {key: [id], columns: {id: {type: int}}}}")
+	o := Options{Access: func(*schema.Table) (engine.RowFilter, error) {
+		return func(value.Value) (bool, error) { return false, access.Refuse("too costly") }, nil
+	}}
+	d := g.view.Draft(engine.DraftOptions{TimeMillis: g.nowMillis, ID: entry.ID{Key: "t"}})
+	if _, err := g.pool.Evaluate(d, must(ParseTransaction(bodyOf("insert into t values (1) returning id + 0", ""))), o, false); err != nil {
+		t.Errorf("the node answers by itself: %v", err)
 	}
 }
 
