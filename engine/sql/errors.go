@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+	"syscall"
 
 	"github.com/ncruces/go-sqlite3"
 
@@ -39,8 +40,11 @@ var stackOverflow = regexp.MustCompile(`out of range \[:?4294\d{6}`)
 // guard calls into SQLite. The library panics if SQLite's memory or stack is exhausted.
 func guard(f func() error) (err error) {
 	defer func() {
-		switch cause := recover(); {
+		cause := recover()
+		switch _, bySystem := cause.(syscall.Errno); {
 		case cause == nil:
+		case bySystem:
+			err = refusal(503, "overloaded", "this node has no memory for the statement (%v): send it again", cause)
 		case strings.Contains(fmt.Sprint(cause), "out of memory"):
 			err = overLimit("the statement needs more than %d MiB of working memory: use smaller values or fewer subqueries", heapBytes>>20)
 		case stackOverflow.MatchString(fmt.Sprint(cause)):

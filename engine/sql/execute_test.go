@@ -3,10 +3,12 @@ package sql
 import (
 	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"regexp"
 	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -125,6 +127,14 @@ func TestTheLogJudgesARowWhoseConditionHitsALimit(t *testing.T) {
 	d := g.view.Draft(engine.DraftOptions{TimeMillis: g.nowMillis, ID: entry.ID{Key: "t"}})
 	if _, err := g.pool.Evaluate(d, must(ParseTransaction(bodyOf("insert into t values (1) returning id + 0", ""))), o, false); err != nil {
 		t.Errorf("the node answers by itself: %v", err)
+	}
+}
+
+// Another node, or this one a moment later, may have the memory.
+func TestANodeWithoutMemoryAbortsNothing(t *testing.T) {
+	err := new(evaluation).asAbort(guard(func() error { panic(syscall.ENOMEM) }), true)
+	if r, ok := errors.AsType[*program.Refusal](err); !ok || r.Code != "overloaded" {
+		t.Errorf("got %T: %[1]v", err)
 	}
 }
 
