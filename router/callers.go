@@ -1,6 +1,7 @@
 package router
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -278,6 +279,23 @@ func (s *Server) issueSession(rq *Request) *api.Problem {
 	if rq.Caller == nil {
 		return api.Unauthenticated("a session belongs to a caller, even while authentication is off")
 	}
+	p := s.answerSession(rq, spec)
+	if p == nil || p.Status() >= fasthttp.StatusInternalServerError {
+		return p
+	}
+	// The refusal may rest on an old catalog, such as that of a node that has just restarted.
+	if err := rq.SyncCatalog(); err != nil {
+		return ProblemOf(err)
+	}
+	defer func(entered *callers.Token) { rq.Caller = entered }(rq.Caller) // its limits count this request
+	rq.Directory = s.cfg.Callers.Directory()
+	if again := s.identify(rq); again != nil || rq.Caller == nil {
+		return cmp.Or(again, p)
+	}
+	return s.answerSession(rq, spec)
+}
+
+func (s *Server) answerSession(rq *Request, spec api.SessionSpec) *api.Problem {
 	by := *rq.Caller
 	if c := credentialsOf(rq); c.certificate != "" && (by.Expires == 0 || c.ends.UnixMilli() < by.Expires) {
 		by.Expires = c.ends.UnixMilli()

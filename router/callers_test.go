@@ -1,6 +1,7 @@
 package router
 
 import (
+	"context"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
@@ -10,11 +11,13 @@ import (
 	"math/big"
 	"net"
 	"net/http"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/valyala/fasthttp"
 
+	"lockstep/router/api"
 	"lockstep/router/callers"
 	"lockstep/txlog/cert"
 )
@@ -134,6 +137,38 @@ func TestRequestsWaitForAccessRights(t *testing.T) {
 	}
 	if asked != 3 {
 		t.Errorf("the node tried to catch up %d times", asked)
+	}
+}
+
+// lateRole knows a role only after the node has caught up.
+type lateRole struct {
+	fakeCallers
+	known *atomic.Bool
+}
+
+func (l lateRole) IssueSession(context.Context, *callers.Token, api.SessionSpec) (api.Session, error) {
+	if !l.known.Load() {
+		return api.Session{}, &api.Problem{Code: "invalid", Detail: "there is no such role"}
+	}
+	return api.Session{}, nil
+}
+
+func TestAnOldCatalogRefusesNoSession(t *testing.T) {
+	secret, id, hash := callers.NewSecret()
+	directory := callers.NewDirectory(true, []callers.Token{{ID: id, Name: "app", Hash: hash, Grants: []callers.Grant{{Role: "writer", Group: "*"}}}}, nil)
+	for want, failure := range map[int]error{200: nil, 503: &api.Problem{Code: "no_quorum"}} {
+		var known atomic.Bool
+		_, address := startLoopback(t, &fakeCluster{catchUp: func() error { known.Store(failure == nil); return failure }},
+			func(c *Config) { c.Callers = lateRole{fakeCallers{directory: directory}, &known} })
+		rq, _ := http.NewRequest("POST", "http://"+address+"/v1/auth/session", nil)
+		rq.Header.Set("Authorization", "Bearer "+secret)
+		rs, err := http.DefaultClient.Do(rq)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _ = rs.Body.Close(); rs.StatusCode != want {
+			t.Errorf("got %d, want %d", rs.StatusCode, want)
+		}
 	}
 }
 

@@ -125,6 +125,9 @@ func (s *Subject) withFormatCheck(methods []router.Method, current func() *catal
 	checked := slices.Clone(methods)
 	for i, m := range methods {
 		checked[i].Serve = func(rq *router.Request) *api.Problem {
+			if current().Format < s.Since { // the catalog may be old
+				_ = rq.SyncCatalogBriefly()
+			}
 			cat := current()
 			if cat.Version == 0 { // a new cluster is about to get the newest format
 				return &api.Problem{Code: "starting", Detail: "this node doesn't have the cluster's catalog yet"}
