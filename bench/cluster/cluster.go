@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -66,6 +67,8 @@ type Config struct {
 	// such backups ignore it. BackupSettings are variables with BackupPrefix, for a bucket or encryption.
 	Ships          bool
 	BackupSettings []string
+	// Memory is the setting of each node, in bytes. 0 means NodeMemory.
+	Memory int64
 
 	// SmallDisks gives each node a small disk of its own, which can be filled.
 	SmallDisks bool
@@ -171,7 +174,7 @@ func (c *Cluster) launch(cfg Config) (err error) {
 	}
 	c.launcher = child.NewLauncher()
 	c.profile, c.exact, c.small, c.clocks = cfg.Profile, cfg.ExactLogs, cfg.SmallDisks, cfg.OwnClocks
-	c.deployed, c.memory = cfg.Deployed, NodeMemory(len(places))
+	c.deployed, c.memory = cfg.Deployed, cmp.Or(cfg.Memory, NodeMemory(len(places)))
 	if cfg.FaultySyncs {
 		if err := c.launcher.Do(func() (err error) { c.syncs, err = tamper.Watch(); return err }); err != nil {
 			return err

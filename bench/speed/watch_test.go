@@ -21,6 +21,7 @@ import (
 
 var (
 	watchClients = flag.Int("watch.clients", 0, "measure live queries with so many waiting clients at the primary, such as 5000")
+	watchMemory  = flag.Int64("watch.memory", 0, "the setting memory of each node, in MiB")
 	watchRounds  = flag.Int("watch.rounds", 3, "how often the rate of writes is measured with and without them")
 )
 
@@ -48,7 +49,7 @@ func TestSlowLiveQueriesAreMeasured(t *testing.T) {
 	}
 	b, ctx := &watchBench{T: t}, t.Context()
 	var err error
-	b.cluster, err = cluster.Open(ctx, cluster.Config{Binary: benchtest.Program(t), Dir: benchtest.Folder(t), Group: "watch", Schema: bank.Schema})
+	b.cluster, err = cluster.Open(ctx, cluster.Config{Binary: benchtest.Program(t), Dir: benchtest.Folder(t), Group: "watch", Schema: bank.Schema, Memory: *watchMemory << 20})
 	b.check(err)
 	defer b.cluster.Close(false)
 	b.bank, err = load.OpenBank(ctx, b.cluster, load.BankConfig{Accounts: 10_000, Bulk: true, Connections: 64, Seed: 1})
