@@ -21,5 +21,5 @@ func lockDir(dir string) (release func(), err error) {
 	if err != nil {
 		return nil, err
 	}
-	return func() { _ = f.Close() }, nil
+	return func() { _ = system.Unlock(f) }, nil
 }

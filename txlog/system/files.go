@@ -22,8 +22,8 @@ const (
 // ErrLocked says that another process, or another part of this one, holds a lock.
 var ErrLocked = errors.New("the file is locked")
 
-// Lock creates a file if necessary and locks it, or fails at once. The lock ends when the file is
-// closed or the process ends.
+// Lock creates a file if necessary and locks it, or fails at once. The lock ends with Unlock or with
+// the process.
 func Lock(name string, mode fs.FileMode) (*os.File, error) {
 	f, err := os.OpenFile(name, os.O_CREATE|os.O_RDWR, mode)
 	if err != nil {
@@ -35,6 +35,10 @@ func Lock(name string, mode fs.FileMode) (*os.File, error) {
 	}
 	return f, nil
 }
+
+// Unlock ends a lock at once, and closes its file. Closing alone isn't enough: a child process that is
+// just being started shares all open files until its exec, and would keep the lock so long.
+func Unlock(f *os.File) error { return errors.Join(unlock(f), f.Close()) }
 
 // MkdirTemp creates a private folder in dir, or in the temporary folder. Its name starts with prefix.
 func MkdirTemp(dir, prefix string) (string, error) {

@@ -46,7 +46,7 @@ func TestALockHasOneHolder(t *testing.T) {
 		if _, err := os.ReadFile(name); err != nil {
 			t.Errorf("a reader, such as a backup program: %v", err)
 		}
-		if err := held.Close(); err != nil {
+		if err := Unlock(held); err != nil {
 			t.Fatal(err)
 		}
 	}

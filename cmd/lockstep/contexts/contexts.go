@@ -192,7 +192,7 @@ func Change(edit func(*File) error) error {
 	if err != nil {
 		return err
 	}
-	defer lock.Close()
+	defer system.Unlock(lock)
 	f, err := Load()
 	if err != nil {
 		return err

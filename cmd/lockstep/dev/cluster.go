@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"lockstep/txlog/child"
+	"lockstep/txlog/system"
 )
 
 // Node is one node of a running cluster.
@@ -96,7 +97,7 @@ func open(o Options) (c *Cluster, err error) {
 	c = &Cluster{dir: dir, lock: lock, rec: rec, fresh: rec == nil || !rec.Made, stopped: make(chan struct{})}
 	defer func() {
 		if err != nil {
-			lock.Close()
+			_ = system.Unlock(lock)
 		}
 	}()
 	if err := o.complete(rec); err != nil {
@@ -273,5 +274,5 @@ func (c *Cluster) Stop() error {
 	c.watchers.Wait()
 	c.launcher.Close()
 	c.rec.PID, c.rec.Control, c.rec.Token = 0, "", ""
-	return errors.Join(c.rec.write(c.dir), c.lock.Close())
+	return errors.Join(c.rec.write(c.dir), system.Unlock(c.lock))
 }

@@ -66,7 +66,7 @@ func Open(dir, name string) (*Dir, error) {
 }
 
 // Close releases the folder's lock.
-func (f *Dir) Close() error { return f.lock.Close() }
+func (f *Dir) Close() error { return system.Unlock(f.lock) }
 
 // Inspect checks that a node of this name could use a folder. It takes no lock and changes
 // nothing. isNew reports that the folder belongs to no cluster yet.
