@@ -31,8 +31,6 @@ const (
 	// checkpointsKept is the number of checkpoints whose running digest is remembered.
 	// Their verdicts arrive within a few checkpoints.
 	checkpointsKept = 64
-	// repeatedWithin is the number of checkpoints within which one may be in the log again.
-	repeatedWithin = 4
 	// contentsKept is the number of content digests that are remembered. contentLife is
 	// how long a snapshot waits for a request of its digest, which normally follows at
 	// once. A snapshot keeps overwritten data on disk.

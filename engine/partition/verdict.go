@@ -93,19 +93,16 @@ func (c *checkpoints) judge(cmd []byte) {
 	}
 }
 
-// judged returns the checkpoint that a verdict is about, or nil. A checkpoint that was proposed again may be in
-// the log twice, and a replica that has started in between knows only the second. c.mu is held.
+// judged returns the checkpoint that a verdict is about, or nil. c.mu is held.
 func (c *checkpoints) judged(v *entry.Verdict) *checkpoint {
-	for _, k := range c.recent {
-		if k.id == v.Checkpoint && k.digests.Revision == v.Revision && k.digests.Running == v.Running {
-			return k
-		}
+	at := v.Among(len(c.recent), func(i int) entry.Reached {
+		k := c.recent[i]
+		return entry.Reached{Checkpoint: k.id, Revision: k.digests.Revision, Running: k.digests.Running}
+	})
+	if at < 0 {
+		return nil
 	}
-	k := c.lookup(v.Checkpoint)
-	if k != nil && slices.Index(c.recent, k) < repeatedWithin && c.recent[0].digests.Revision > v.Revision && !v.Chosen {
-		return nil // if the replica is wrong, a later verdict shows it
-	}
-	return k
+	return c.recent[at]
 }
 
 // missed handles a verdict that this replica can't compare itself with now. After an operator's choice, a voter

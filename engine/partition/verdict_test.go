@@ -87,7 +87,7 @@ func TestAVerdictOnTheOtherOfTwoEqualCheckpointsCondemnsNobody(t *testing.T) {
 	if j.verdict(func(v *entry.Verdict) { v.Revision++ }); len(j.findings) != 0 {
 		t.Fatalf("a correct replica reports %v", <-j.findings)
 	}
-	for id := uint64(1); id <= repeatedWithin; id++ {
+	for id := uint64(1); id <= 4; id++ { // a repetition comes within so many
 		j.log(entry.Encode(&entry.Checkpoint{ID: id}))
 		j.verdict(func(v *entry.Verdict) { v.Checkpoint = id; earlier(v) })
 	}

@@ -15,9 +15,6 @@ import (
 // same number (package partition).
 const checkpointsKept = 64
 
-// repeatedWithin is the number of checkpoints within which one may be in the log again.
-const repeatedWithin = 4
-
 // checkpoints are the digests at the last checkpoints, until their verdicts arrive.
 type checkpoints struct {
 	recent []point // oldest first
@@ -39,14 +36,12 @@ func (c *checkpoints) add(id uint64, d digests) {
 	}
 }
 
-// judged returns the digests that a verdict is about, by the same rules as a replica. A checkpoint that was
-// proposed again may be in the log twice, and the recording may begin in between.
+// judged returns the digests that a verdict is about.
 func (c *checkpoints) judged(v *entry.Verdict) (digests, bool) {
-	at := slices.IndexFunc(c.recent, func(p point) bool { return p.id == v.Checkpoint && p.revision == v.Revision && p.running == v.Running })
+	at := v.Among(len(c.recent), func(i int) entry.Reached {
+		return entry.Reached{Checkpoint: c.recent[i].id, Revision: c.recent[i].revision, Running: c.recent[i].running}
+	})
 	if at < 0 {
-		at = slices.IndexFunc(c.recent, func(p point) bool { return p.id == v.Checkpoint })
-	}
-	if at < 0 || at < repeatedWithin && c.recent[0].revision > v.Revision && !v.Chosen {
 		return digests{}, false
 	}
 	return c.recent[at].digests, true
