@@ -37,6 +37,11 @@ func failed(format string, args ...any) error {
 // stackOverflow matches an access just below address 0 of SQLite's 32-bit memory.
 var stackOverflow = regexp.MustCompile(`out of range \[:?4294\d{6}`)
 
+// crash has the refusal for a panic of unknown cause. It may be this node's alone, so no abort records it.
+type crash struct{ error }
+
+func (c crash) Unwrap() error { return c.error }
+
 // guard calls into SQLite. The library panics if SQLite's memory or stack is exhausted.
 func guard(f func() error) (err error) {
 	defer func() {
@@ -50,7 +55,7 @@ func guard(f func() error) (err error) {
 		case stackOverflow.MatchString(fmt.Sprint(cause)):
 			err = overLimit("the statement is too deeply nested: use fewer unions, subqueries or operators")
 		default:
-			err = failed("SQLite failed at this statement: %v", cause)
+			err = crash{failed("SQLite failed at this statement: %v", cause)}
 		}
 	}()
 	return f()

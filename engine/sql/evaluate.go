@@ -162,7 +162,8 @@ func (e *evaluation) asAbort(err error, reading bool) error {
 	if abort := access.Denied(err); abort != nil {
 		return abort
 	}
-	if r, ok := errors.AsType[*program.Refusal](err); ok && (reading && r.Status < 500 || r.Status == 403 || r.Status == 409) {
+	_, crashed := errors.AsType[crash](err)
+	if r, ok := errors.AsType[*program.Refusal](err); ok && !crashed && (reading && r.Status < 500 || r.Status == 403 || r.Status == 409) {
 		return &program.Abort{Code: r.Code, Message: r.Detail}
 	}
 	return err

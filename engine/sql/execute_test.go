@@ -46,15 +46,19 @@ func (g *group) evaluate(body []byte, preview bool) (Evaluated, error) {
 
 // submit logs a transaction under a new id.
 func (g *group) submit(t program.Typed) outcome.Reply {
+	next := g.index + 1
+	return g.log(entry.AppendBatch(nil, &entry.Batch{Origin: entry.Origin{Proposer: 1, Sequence: next}, TimeMillis: g.nowMillis, SchemaVersion: g.view.Compiled().Version,
+		Items: []entry.Item{{ID: entry.ID{Caller: g.who.Name, Key: "t" + strconv.FormatUint(next, 10)}, Token: g.who.Token, Proc: -1, Params: t.Params, Source: t.Source}}}))[0]
+}
+
+func (g *group) log(cmd []byte) []outcome.Reply {
 	g.index++
-	b := entry.Batch{Origin: entry.Origin{Proposer: 1, Sequence: g.index}, TimeMillis: g.nowMillis, SchemaVersion: g.view.Compiled().Version,
-		Items: []entry.Item{{ID: entry.ID{Key: "t" + strconv.FormatUint(g.index, 10)}, Proc: -1, Params: t.Params, Source: t.Source}}}
-	if err := g.machine.Apply(entry.Raw{Index: g.index, Cmd: entry.AppendBatch(nil, &b)}); err != nil {
+	if err := g.machine.Apply(entry.Raw{Index: g.index, Cmd: cmd}); err != nil {
 		g.Fatal(err)
 	}
-	reply := must(g.machine.Commit())[0].Replies[0]
+	replies := must(g.machine.Commit())[0].Replies
 	g.view = must(engine.OpenView(g.store, g.machine.Compiled(), g.env))
-	return reply
+	return replies
 }
 
 var columnNoise = regexp.MustCompile(`\{"name":"((?:[^"\\]|\\.)*)","type":"(\w+)"\}`)
@@ -124,17 +128,28 @@ func TestTheLogJudgesARowWhoseConditionHitsALimit(t *testing.T) {
 	o := Options{Access: func(*schema.Table) (engine.RowFilter, error) {
 		return func(value.Value) (bool, error) { return false, access.Refuse("too costly") }, nil
 	}}
-	d := g.view.Draft(engine.DraftOptions{TimeMillis: g.nowMillis, ID: entry.ID{Key: "t"}})
-	if _, err := g.pool.Evaluate(d, must(ParseTransaction(bodyOf("insert into t values (1) returning id + 0", ""))), o, false); err != nil {
-		t.Errorf("the node answers by itself: %v", err)
+	table := access.Table{On: true, Roles: []string{"role: r\nwrite: [{table: t, when: row.id > 5}]"}, Callers: []access.Caller{{ID: "1", Name: "ann", Roles: []string{"r"}}}}
+	g.log(entry.Encode(&entry.Access{Origin: entry.Origin{Proposer: 1, Sequence: g.index + 1}, TimeMillis: g.nowMillis, Version: 1, Table: table.Append(nil)}))
+	g.who = access.Who{Name: "ann", Token: "1"}
+	for id, want := range map[int]string{1: "aborted: forbidden", 6: "again"} {
+		d := g.view.Draft(engine.DraftOptions{TimeMillis: g.nowMillis, ID: entry.ID{Key: "t"}, Access: engine.AccessPrint(table.Append(nil))})
+		done, err := g.pool.Evaluate(d, must(ParseTransaction(bodyOf(fmt.Sprintf("insert into t values (%d) returning id + 0", id), ""))), o, false)
+		if err != nil {
+			t.Fatalf("the node answers by itself: %v", err)
+		}
+		if got := describe(g.submit(done.Typed)); !strings.HasPrefix(got, want) || strings.Contains(got, "too costly") {
+			t.Errorf("row %d: %s", id, got)
+		}
 	}
 }
 
-// Another node, or this one a moment later, may have the memory.
-func TestANodeWithoutMemoryAbortsNothing(t *testing.T) {
-	err := new(evaluation).asAbort(guard(func() error { panic(syscall.ENOMEM) }), true)
-	if r, ok := errors.AsType[*program.Refusal](err); !ok || r.Code != "overloaded" {
-		t.Errorf("got %T: %[1]v", err)
+// Another node, or this one a moment later, may succeed.
+func TestAFailureOfOneNodeAbortsNothing(t *testing.T) {
+	for cause, want := range map[any]string{syscall.ENOMEM: "overloaded", "unknown": "evaluation_error"} {
+		err := new(evaluation).asAbort(guard(func() error { panic(cause) }), true)
+		if r, ok := errors.AsType[*program.Refusal](err); !ok || r.Code != want {
+			t.Errorf("%v: got %T: %[2]v", cause, err)
+		}
 	}
 }
 

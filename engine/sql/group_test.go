@@ -10,6 +10,7 @@ import (
 	"go.uber.org/goleak"
 
 	"lockstep/engine"
+	"lockstep/engine/access"
 	"lockstep/engine/entry"
 	"lockstep/engine/keyspace"
 	"lockstep/engine/lang"
@@ -38,6 +39,7 @@ type group struct {
 
 	nowMillis int64
 	evaluated []program.Typed // and not logged yet
+	who       access.Who      // submits
 }
 
 func must[T any](v T, err error) T {
