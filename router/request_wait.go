@@ -3,6 +3,7 @@ package router
 import (
 	"cmp"
 	"context"
+	"sync/atomic"
 	"time"
 
 	"lockstep/router/api"
@@ -61,6 +62,49 @@ func (rq *Request) cancelOnHangUp(cancel func()) (end func()) {
 			rq.HTTP.SetConnectionClose()
 		}
 		_ = rq.HTTP.Conn().SetReadDeadline(time.Time{})
+	}
+}
+
+// presence cancels a long request when its client hangs up. Listening for that takes a goroutine, which is a
+// sixth of an idle request's memory. So such a request only checks now and then.
+type presence struct {
+	rq        *Request
+	cancel    context.CancelCauseFunc
+	listening atomic.Bool
+	stop      func()
+}
+
+// listen notices a hang-up at once, until check or end is called.
+func (p *presence) listen() {
+	if !p.rq.Forwarded && !p.listening.Swap(true) {
+		p.stop = p.rq.cancelOnHangUp(func() {
+			if p.listening.Load() {
+				p.cancel(clientGone())
+			}
+		})
+	}
+}
+
+// check stops listening, and notices an earlier hang-up.
+func (p *presence) check() {
+	if p.end(); p.rq.Forwarded {
+		return
+	}
+	conn := p.rq.HTTP.Conn()
+	_ = conn.SetReadDeadline(time.Now().Add(time.Millisecond)) // a read after its deadline wouldn't look
+	n, err := conn.Read(make([]byte, 1))
+	_ = conn.SetReadDeadline(time.Time{})
+	if err != nil && !isTimeout(err) {
+		p.cancel(clientGone())
+	} else if n > 0 { // a byte of the next request is lost
+		p.rq.HTTP.SetConnectionClose()
+		p.listen()
+	}
+}
+
+func (p *presence) end() {
+	if p.listening.Swap(false) {
+		p.stop()
 	}
 }
 

@@ -148,6 +148,7 @@ func New(cfg Config) (*Server, error) {
 		WriteBufferSize:              answerBufferBytes,
 		MaxRequestBodySize:           MaxDocumentBytes,
 		StreamRequestBody:            true,
+		ReduceMemoryUsage:            true, // a waiting connection would keep its write buffer
 		CloseOnShutdown:              true,
 		DisablePreParseMultipartForm: true,
 		NoDefaultContentType:         true,

@@ -73,7 +73,8 @@ type watcher struct {
 	*Request
 	queries []liveQuery
 	ctx     context.Context // ends at the deadline, or when the client hangs up
-	until   time.Time       // when it answers that nothing has changed
+	client  presence
+	until   time.Time // when it answers that nothing has changed
 	grant   *grant
 
 	// These are of the last run.
@@ -98,9 +99,9 @@ func (s *Server) postWatch(rq *Request) *api.Problem {
 	defer release()
 	ctx, cancel := context.WithCancelCause(timed)
 	defer cancel(nil)
-	if w.ctx = ctx; !rq.Forwarded {
-		defer rq.cancelOnHangUp(func() { cancel(clientGone()) })()
-	}
+	w.ctx, w.client.rq, w.client.cancel = ctx, rq, cancel
+	w.client.listen()
+	defer w.client.end()
 	if rq.local == nil {
 		return w.askOthers()
 	}
@@ -168,6 +169,7 @@ func (w *watcher) serve() *api.Problem {
 			return nil
 		}
 		// So would a refusal. If its reason lasts, the client's next request meets it.
+		w.client.listen()
 		if p := w.aside(w.run); p != nil && p.Code != "overloaded" && p.Code != "deadline_exceeded" {
 			return p
 		}
@@ -213,7 +215,9 @@ func (w *watcher) wait() (woken bool, p *api.Problem) {
 		if woken {
 			break
 		}
-		woken = w.pause(time.Now().Add(watchRound), w.touched)
+		if woken = w.pause(time.Now().Add(watchRound), w.touched); !woken {
+			w.client.check()
+		}
 		if over, p := w.over(); over {
 			return false, p
 		}

@@ -67,9 +67,9 @@ func TestSlowLiveQueriesAreMeasured(t *testing.T) {
 
 	var shares []float64
 	for round := range *watchRounds {
-		before, stop := b.memory(), b.watch()
+		before, stop := b.usage().memory, b.watch()
 		if round == 0 {
-			t.Logf("memory of the node: %.0f MB without clients, %.0f MB with %d", before, b.memory(), *watchClients)
+			t.Logf("memory of the node: %.0f MB without clients, %.0f MB with %d", before, b.usage().memory, *watchClients)
 			t.Logf("from sending a write to its watcher, when idle: median %.1f ms", b.latency())
 			b.transfer(func() { t.Logf("the same during transfers at full speed: median %.1f ms", b.latency()) })
 		}
@@ -80,6 +80,7 @@ func TestSlowLiveQueriesAreMeasured(t *testing.T) {
 		t.Logf("transfers per second: %.0f with the clients, %.0f without", with, without)
 	}
 	t.Logf("writes to other rows keep a median of %.2f of their rate", stats.Median(shares))
+	t.Logf("the node never had more than %.0f MB", b.usage().peak)
 }
 
 func (b *watchBench) check(err error) {
@@ -89,10 +90,10 @@ func (b *watchBench) check(err error) {
 	}
 }
 
-func (b *watchBench) memory() float64 {
+func (b *watchBench) usage() reading {
 	var used usageSnapshot
 	b.check(used.process(b.Context(), b.node.Name, b.node.PID()))
-	return used.processes[0].memory
+	return used.processes[0]
 }
 
 // watch returns when all clients have their first result.

@@ -170,13 +170,18 @@ func TestAWatchHasLimits(t *testing.T) {
 
 	p := &livePage{m: m, queries: []string{liveNotes}}
 	body := fmt.Sprintf(`{"queries": [{%s, "hash": %q}]}`, liveNotes, p.after(nil).Results[0].Hash)
-	ctx, hangUp := context.WithCancel(t.Context())
-	go func() {
-		_, _, _ = readWhole(roundTrip(ctx, http.DefaultClient, "POST", m.url(liveGroup+"/watch?timeout=10m"), strings.NewReader(body)))
-	}()
-	m.awaitMetric("lockstep_watches_waiting 1")
-	hangUp()
-	m.awaitMetric("lockstep_watches_waiting 0")
+	for _, idle := range []bool{false, true} { // an idle request notices it in another way
+		ctx, hangUp := context.WithCancel(t.Context())
+		go func() {
+			_, _, _ = readWhole(roundTrip(ctx, http.DefaultClient, "POST", m.url(liveGroup+"/watch?timeout=10m"), strings.NewReader(body)))
+		}()
+		m.awaitMetric("lockstep_watches_waiting 1")
+		if idle {
+			p.begin("2500ms")()
+		}
+		hangUp()
+		m.awaitMetric("lockstep_watches_waiting 0")
+	}
 	p.after(m.stop, `"code":"draining"`)
 }
 
