@@ -43,6 +43,12 @@ func (e *executor) runBatch(who access.Who, ev *program.Evaluation, run *program
 	if table.Deletes {
 		reached = append(reached, table.Cascades()...)
 	}
+	if j := e.callers.judge; j != nil {
+		if t := j.LooksUpAmong(who, reached); t != nil {
+			return result, &program.Abort{Code: access.Code, Step: overStep, Message: "the caller's right to write depends on rows of " + t.Name +
+				", so one batch could forbid the next: run the statement without batches, or as a caller whose role doesn't look up that table"}, nil
+		}
+	}
 	for _, t := range ev.Tables { // callers share a run, so it must mean the same for each
 		if !t.LookedUp {
 			reached = append(reached, t.Table)

@@ -2730,6 +2730,7 @@ components:
       properties:
         read: {type: array, items: {type: string}}
         write: {type: array, items: {type: string}, description: Includes reading and removing}
+        when: {type: string, description: 'A condition on the caller and on lookups, for all these paths'}
     Rule:
       description: 'The name of a procedure, table or topic, or an object that narrows the right.'
       oneOf: [{type: string}, {$ref: '#/components/schemas/DetailedRule'}]

@@ -85,6 +85,21 @@ func TestWarningsOfCallsWithoutTheConditionsOfTheirRole(t *testing.T) {
 	}
 }
 
+func TestFilesOfARoleWithLookupsNeedACondition(t *testing.T) {
+	s := board(t, lang.NewestVersion, boardSchema)
+	role := func(when string) *Role { return roleWith(t, ownTickets+"files: {read: [a/]"+when+"}") }
+	wantEach(t, "no condition", role("").Warnings(s, true, "this role"), []string{"files: this role keeps its files"})
+	wantEach(t, "intended", role(", when: 'true'").Warnings(s, true, "this role"), nil)
+	wantEach(t, "the lookup of rows", role(", when: m != null").Check(s, s.Env()), []string{"add a lookup whose key uses only caller"})
+	for when, want := range map[string]bool{"caller.name == 'ann'": true, "caller.name == 'bob'": false, "m != null": false, "nonsense": false} {
+		document, _ := role(", when: " + when).MarshalJSON()
+		j := NewJudge(&Table{On: true, Roles: []string{string(document)}, Callers: []Caller{{ID: "1", Name: "ann", Roles: []string{"r"}}}}, s, s.Env(), true)
+		if got := j.ReadsFiles(Who{Name: "ann", Token: "1"}, 0, "a/"); got != want {
+			t.Errorf("when %s: it reads %t", when, got)
+		}
+	}
+}
+
 func TestPrefixesWithMistakenPlaceholders(t *testing.T) {
 	s, released := board(t, lang.NewestVersion, boardSchema), board(t, lang.UpkeepVersion-1, boardSchema)
 	for prefix, refused := range map[string]bool{

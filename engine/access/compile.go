@@ -22,8 +22,9 @@ type rights struct {
 	appends, readTopics []string
 	consume             []ConsumeRule
 	files               FileRules
-	personal            bool // a prefix of files has the user or a claim
-	user                User // for those prefixes
+	filesWhen           *lang.Expr // nil if files.When is empty or has an error
+	personal            bool       // a prefix of files has the user or a claim
+	user                User       // for those prefixes
 
 	void []tree.Problem // why the first rules with errors permit nothing
 	// faults has the kinds of errors at each place. Unlike their texts, they list nothing of the schema.
@@ -44,6 +45,7 @@ type tableRule struct {
 	name string
 	when *lang.Expr // nil: all rows
 	needs
+	lookedUp []*schema.Table // by the condition
 }
 
 // needs describes a condition on rows.
@@ -123,6 +125,9 @@ func compile(r *Role, s *program.Compiled, env *lang.Env, ps *tree.Problems) *ri
 	}
 	out.read = c.tables(top.Field("read"), r.Read)
 	out.write = c.tables(top.Field("write"), r.Write)
+	if r.Files.When != "" {
+		out.filesWhen = c.condition(top.Field("files").Field("when"), r.Files.When, lang.NewScope(lang.TxNone).With(c.caller), nil)
+	}
 	c.checkTopics(top)
 	for i, at := range top.Field("functions").Elements() {
 		if name := r.Functions[i]; name != All && s.Env().Meaning(name) == "" {
@@ -212,7 +217,7 @@ func (c *compiler) tables(list tree.Cursor, rules []Rule) (out []tableRule) {
 			t := c.table(at, r.name)
 			if when := rules[i].When; t != nil && when != "" {
 				r.when = c.rowCondition(at.Field("when"), when, lang.NewScope(lang.TxNone).With(c.caller), t)
-				r.needs = c.describe(when, t)
+				r.needs, r.lookedUp = c.describe(when, t), c.lookupTables(when)
 			}
 			if c.failures() > before {
 				continue

@@ -41,10 +41,12 @@ func (j *Judge) reserved(rq *Request) bool {
 type FileRules struct {
 	Read  []string `json:"read,omitempty"`
 	Write []string `json:"write,omitempty"`
+	// When is a condition on the caller and on lookups, for all prefixes; empty: always.
+	When string `json:"when,omitempty"`
 }
 
-func readFileRules(at tree.Cursor) (r FileRules) {
-	if !at.Here() || !at.Object(nil, "read", "write") {
+func readFileRules(at tree.Cursor, conditions *int) (r FileRules) {
+	if !at.Here() || !at.Object(nil, "read", "write", "when") {
 		return r
 	}
 	prefixes := func(list tree.Cursor) (all []string) {
@@ -57,7 +59,11 @@ func readFileRules(at tree.Cursor) (r FileRules) {
 		}
 		return all
 	}
-	return FileRules{Read: prefixes(at.Field("read")), Write: prefixes(at.Field("write"))}
+	r = FileRules{Read: prefixes(at.Field("read")), Write: prefixes(at.Field("write")), When: readWhen(at.Field("when"), conditions)}
+	if r.When != "" && r.Empty() {
+		at.Fail(tree.Invalid, "the condition is for no files: list prefixes under read or write")
+	}
+	return r
 }
 
 // Empty reports whether the rules permit nothing.
@@ -74,12 +80,34 @@ func (r FileRules) Personal() bool {
 // personalSegment has the name of a claim in its group.
 var personalSegment = regexp.MustCompile(`^\{caller\.(?:user|claims\.(\w+))\}$`)
 
-// fileRules returns the role's prefixes for its user.
-func (r *rights) fileRules() FileRules {
-	if r.personal {
+// fileRules returns the role's prefixes for its user. There are none unless the role's condition holds.
+func (p *Pass) fileRules(r *rights) FileRules {
+	switch {
+	case r.files.When != "" && (r.filesWhen == nil || !p.holds(r.filesWhen)):
+		return FileRules{}
+	case r.personal:
 		return r.files.of(r.user)
 	}
 	return r.files
+}
+
+// WithLookups returns a judge for one goroutine. Without it, a condition on files that needs a lookup
+// permits nothing. Check Lookups.Err after each question.
+func (j *Judge) WithLookups(l *Lookups) *Judge {
+	own := *j
+	own.lookups = l
+	return &own
+}
+
+// fileRulesAt returns the prefixes of all roles of a caller.
+func (j *Judge) fileRulesAt(who Who, nowMillis int64) (all FileRules) {
+	c, _ := j.Find(who)
+	p := j.passFor(&Request{Who: who, Meter: &lang.Meter{Limit: program.CostLimit}, Lookups: j.lookups}, c)
+	for _, r := range j.rightsAt(who, nowMillis) {
+		own := p.fileRules(r)
+		all.Read, all.Write = append(all.Read, own.Read...), append(all.Write, own.Write...)
+	}
+	return all
 }
 
 // of returns the rules for a user. It leaves out the prefixes for which that lacks a value.
@@ -174,14 +202,18 @@ func fileRefusal(who Who, list []*rights, writes bool) string {
 		refusal, right = who.Name+" may not write this path", "write"
 	}
 	var prefixes []string
+	condition := ""
 	for _, r := range list {
+		if r.files.When != "" {
+			condition = "; the condition under files.when must hold too"
+		}
 		if prefixes = append(prefixes, r.files.Write...); !writes {
 			prefixes = append(prefixes, r.files.Read...)
 		}
 	}
 	u := who.User()
 	if u.Name == "" || prefixes == nil {
-		return refusal + "; it needs a role with files: {" + right + ": [PREFIX]}"
+		return refusal + "; it needs a role with files: {" + right + ": [PREFIX]}" + condition
 	}
 	for i, prefix := range prefixes[:min(len(prefixes), shownPrefixes)] {
 		prefixes[i] = u.describe(prefix)
@@ -189,7 +221,7 @@ func fileRefusal(who Who, list []*rights, writes bool) string {
 	if len(prefixes) > shownPrefixes {
 		prefixes = append(prefixes[:shownPrefixes], "…")
 	}
-	return refusal + "; its prefixes are " + strings.Join(prefixes, ", ")
+	return refusal + "; its prefixes are " + strings.Join(prefixes, ", ") + condition
 }
 
 // describe quotes a prefix as it applies to the user, or says which claim it lacks.
@@ -208,7 +240,7 @@ func (j *Judge) ReadsFiles(who Who, nowMillis int64, prefix string) bool {
 	if j.Reserves(who, prefix) {
 		return false
 	}
-	return j.Free(who, nowMillis) || slices.ContainsFunc(j.rightsAt(who, nowMillis), func(r *rights) bool { return r.fileRules().permit(prefix, false) })
+	return j.Free(who, nowMillis) || j.fileRulesAt(who, nowMillis).permit(prefix, false)
 }
 
 // WritableFiles returns a test for the paths that a caller may write, or nil if none has a prefix.
@@ -219,10 +251,7 @@ func (j *Judge) WritableFiles(who Who, nowMillis int64, prefix string) func(path
 	if j.Free(who, nowMillis) {
 		return func(path string) bool { return !j.Reserves(who, path) }
 	}
-	var all FileRules
-	for _, r := range j.rightsAt(who, nowMillis) {
-		all.Write = append(all.Write, r.fileRules().Write...)
-	}
+	all := j.fileRulesAt(who, nowMillis)
 	if !all.permit(prefix, true) && !slices.ContainsFunc(all.Write, func(rule string) bool { return strings.HasPrefix(rule, prefix) }) {
 		return nil
 	}

@@ -37,6 +37,8 @@ type Judge struct {
 
 	counters bool // and a sequence
 	language uint32
+
+	lookups *Lookups // see WithLookups
 }
 
 // NewJudge returns a judge. env must have the group's language version. Roles are
@@ -301,7 +303,7 @@ func (p *Pass) inline(rq *Request, list []*rights) *program.Abort {
 		}
 		if use.Table == "" {
 			switch {
-			case slices.ContainsFunc(list, func(r *rights) bool { return r.permits(use) }):
+			case slices.ContainsFunc(list, func(r *rights) bool { return p.permits(r, use) }):
 				continue
 			case use.Right == program.FileWrite:
 				return refuse(use.Step, fileRefusal(rq.Who, list, true))
@@ -321,6 +323,14 @@ func (p *Pass) inline(rq *Request, list []*rights) *program.Abort {
 		}
 	}
 	return nil
+}
+
+// permits reports whether a role permits a use of a topic or a file.
+func (p *Pass) permits(r *rights, use program.Use) bool {
+	if use.Right == program.FileWrite {
+		return p.fileRules(r).permit(use.File, true)
+	}
+	return r.permits(use)
 }
 
 func (p *Pass) limit(table string, g *gate) {

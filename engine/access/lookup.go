@@ -2,6 +2,7 @@ package access
 
 import (
 	"slices"
+	"strings"
 
 	"lockstep/engine/keyspace"
 	"lockstep/engine/lang"
@@ -79,6 +80,16 @@ func (c *compiler) lookupKeys(condition string) (all []string) {
 	return all
 }
 
+// lookupTables returns the tables of the lookups that a condition uses.
+func (c *compiler) lookupTables(condition string) (all []*schema.Table) {
+	for _, e := range c.lookups.Entries() {
+		if c.env.Uses(condition, e.Key) {
+			all = append(all, c.schema.Table(e.Value.Field("table").Node.Text))
+		}
+	}
+	return all
+}
+
 // condition compiles a condition with its lookups. rows is the table of its row, or nil. If a lookup has an
 // error, the condition would only add an unknown name. Each such error counts for every rule, but is listed once.
 func (c *compiler) condition(at tree.Cursor, src string, scope *lang.Scope, rows *schema.Table) *lang.Expr {
@@ -103,6 +114,8 @@ func (c *compiler) fits(at tree.Cursor, scope *lang.Scope, name string, key tree
 		return !has && slices.ContainsFunc(key.Elements(), func(part tree.Cursor) bool { return c.env.Uses(part.Node.Text, variable) })
 	}
 	switch {
+	case strings.HasPrefix(at.Path.String(), "files") && (lacks("row") || lacks("params")):
+		c.fail(at, "the key of the lookup %s uses a row or params, and files have neither: add a lookup whose key uses only caller, such as [caller.claims.tenant, caller.user]", name)
 	case lacks("row"):
 		c.fail(at, "the key of the lookup %s uses row, which a call's when doesn't have: write rows: {TABLE: CONDITION} instead, or use a lookup with params in its key", name)
 	case lacks("params"):
@@ -174,4 +187,19 @@ func (l *lookup) Value(f *lang.Frame) (row value.Value, fault *lang.Fault) {
 		p.lookups.err, fault = err, &lang.Fault{Kind: lang.FaultTooLarge}
 	}
 	return row, fault
+}
+
+// LooksUpAmong returns one of some tables that the caller's conditions for writing them look up, or nil.
+func (j *Judge) LooksUpAmong(who Who, tables []*schema.Table) *schema.Table {
+	list := j.rightsAt(who, 0)
+	for _, r := range list {
+		for _, rule := range r.write {
+			limits := func(t *schema.Table) bool { return t.Name == rule.name && !gateOf(list, t.Name).writeAll }
+			at := slices.IndexFunc(tables, func(t *schema.Table) bool { return slices.Contains(rule.lookedUp, t) })
+			if at >= 0 && j.table.On && slices.ContainsFunc(tables, limits) {
+				return tables[at]
+			}
+		}
+	}
+	return nil
 }

@@ -112,7 +112,7 @@ func (r *Role) rowConditions() (all []RowRule) {
 
 // rowRules returns all expressions that may use columns, each with their table.
 func (r *Role) rowRules(env *lang.Env) []RowRule {
-	all, conditions := r.rowConditions(), r.rowConditions()
+	all, conditions := r.rowConditions(), append(r.rowConditions(), RowRule{When: r.Files.When})
 	for _, rule := range r.Call {
 		conditions = append(conditions, RowRule{When: rule.When})
 	}

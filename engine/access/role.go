@@ -75,7 +75,7 @@ func Parse(src []byte) (*Role, []tree.Problem) { return ParseIn(lang.NewestVersi
 // and changed limits therefore need a new language version (fieldsOf), which a group only
 // uses when all its replicas support it. The field files is in every version instead: no role may
 // have it before the cluster has the format of files, and older programs can't run that. The same
-// is true of functions, users, holds and lookups, which reach a group's log only with format 8.
+// is true of functions, users, holds, lookups and files.when, which reach a group's log only with format 8.
 func ParseIn(language uint32, src []byte) (*Role, []tree.Problem) {
 	root, problems := tree.Parse(src, documentLimits())
 	if problems != nil {
@@ -160,7 +160,7 @@ func readRole(top tree.Cursor, fields []string) *Role {
 		r.Functions = append(r.Functions, readTarget(e, "function"))
 	}
 	r.readTopicRules(top)
-	r.Files = readFileRules(top.Field("files"))
+	r.Files = readFileRules(top.Field("files"), &conditions)
 	r.Users, r.Holds, r.Lookups = top.Field("users").Flag(), top.Field("holds").Flag(), readLookups(top.Field("lookups"))
 	if conditions > MaxConditions {
 		top.Fail(tree.Invalid, "%d conditions; a role has at most %d", conditions, MaxConditions)

@@ -1,6 +1,7 @@
 package access
 
 import (
+	"cmp"
 	"slices"
 
 	"lockstep/engine/program"
@@ -60,6 +61,7 @@ func (j *Judge) Survey(roles []string) Survey {
 		}
 		for _, r := range j.rightsOf([]string{name}) {
 			s.Files.Read, s.Files.Write = append(s.Files.Read, r.files.Read...), append(s.Files.Write, r.files.Write...)
+			s.Files.When = cmp.Or(s.Files.When, r.files.When)
 			s.Emits = append(s.Emits, r.emit...)
 			for _, p := range r.void {
 				s.Void = append(s.Void, name+": "+p.Pointer+": "+p.Detail)

@@ -79,7 +79,7 @@ func includes(topics []string, topic string) bool {
 	return slices.Contains(topics, All) || slices.Contains(topics, topic)
 }
 
-// permits reports whether the role permits a use of a topic or a file.
+// permits reports whether the role permits a use of a topic.
 func (r *rights) permits(use program.Use) bool {
 	switch use.Right {
 	case program.TopicEmit:
@@ -88,8 +88,6 @@ func (r *rights) permits(use program.Use) bool {
 		return includes(r.appends, use.Topic) || includes(r.emit, use.Topic)
 	case program.TopicConsume:
 		return r.consumes(use.Topic, use.Consumer)
-	case program.FileWrite:
-		return r.fileRules().permit(use.File, true)
 	case program.TopicRead:
 		return r.readsAll || includes(r.readTopics, use.Topic) || r.consumes(use.Topic, "")
 	}

@@ -27,6 +27,9 @@ func (r *Role) Warnings(s *program.Compiled, upkeep bool, title string) (all []s
 			}
 		}
 	}
+	if len(r.Lookups) > 0 && !r.Files.Empty() && r.Files.When == "" {
+		all = append(all, "files: "+title+` keeps its files after a row that it looks up is deleted; give files a when with a lookup, or when: "true" if that is intended`)
+	}
 	if !upkeep {
 		all = append(all, r.uncovered(s, title)...)
 	}

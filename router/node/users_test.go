@@ -54,9 +54,10 @@ holds: true
 lookups:
   membership: {table: members, key: [row.tenant, caller.user]}
   joined: {table: members, key: [params.tenant, caller.user]}
+  claimed: {table: members, key: [caller.claims.tenant, caller.user]}
 call: [who, {procedure: show, rows: {orders: membership != null && membership.user != 'text'}}, {procedure: add, rows: {orders: membership != null}}, {procedure: list, when: joined != null}, {procedure: begin, when: joined != null}]
 write: [{table: orders, when: membership != null}, {table: notes, when: row.owner == caller.user}]
-files: {write: ["{caller.claims.tenant}/"]}`
+files: {write: ["{caller.claims.tenant}/"], when: claimed != null}`
 )
 
 // tenancy is a group in which ann is a member of acme, and bob one of bolt. Requests go to a node without a copy.
@@ -216,6 +217,8 @@ func TestARemovedMemberLosesAllAccess(t *testing.T) {
 		}
 	}
 	check(true)
+	g.want(g.ann, "PUT /files/acme/plan secret", "sha256")
+	g.want(g.ann, "GET /files/acme/plan", "secret")
 	g.want(g.admin, "PUT /schema "+strings.Replace(membersSchema, "user: {type: string}}}", "user: {type: string}, nickname: {type: string, optional: true}}}", 1), `"changed":true`)
 	check(true)
 	g.want(g.ann, `POST /execute {"statements": [{"sql": "update orders set text = text || '' where tenant = 'acme'"}]}`, `"changes":1`)
@@ -233,6 +236,9 @@ func TestARemovedMemberLosesAllAccess(t *testing.T) {
 		t.Errorf("the live query has %s", text)
 	}
 	check(false)
+	for _, request := range []string{"GET /files/acme/plan", "GET /files?prefix=acme/", "GET /uploads?prefix=acme/", "PUT /files/acme/b text", "DELETE /files/acme/plan"} {
+		g.want(g.ann, request, "files.when must hold")
+	}
 	g.run(g.ann, "insert orders {tenant: 'acme', n: 4, text: ''}", "forbidden")
 	g.want(g.ann, `POST /execute {"statements": [{"sql": "insert into orders values ('acme', 4, '')"}]}`, "forbidden")
 	g.want(g.ann, addSecret, "committed") // as recorded
@@ -271,6 +277,27 @@ func TestLookupsSeeTheRowsFromBeforeTheTransaction(t *testing.T) {
 	g.run(g.bob, "insert members {tenant: 'acme', user: caller.user}\nget orders['acme', 1] as order", "may not see")
 	g.want(g.ann, `POST /execute {"statements": [{"sql": "delete from members where tenant = 'acme'"}, {"sql": "delete from orders"}]}`, `"result":[{"changes":2},{"changes":1}]`)
 	g.run(g.ann, "insert orders {tenant: 'acme', n: 1, text: ''}", "forbidden")
+}
+
+func TestACascadeMayDeleteItsCallersMembership(t *testing.T) {
+	g := newTenancy(t)
+	g.want(g.admin, "PUT /schema "+strings.Replace(membersSchema, "tables:", "tables:\n  tenants: {key: [tenant], columns: {tenant: {type: string}}}", 1), `"changed":true`)
+	g.run(g.app, "insert tenants {tenant: 'acme'}\ninsert tenants {tenant: 'bolt'}", "committed")
+	const reference = "references: {of: {columns: [tenant], table: tenants, on_delete: cascade}}"
+	g.want(g.admin, "PUT /schema "+strings.NewReplacer("tables:", "tables:\n  tenants: {key: [tenant], columns: {tenant: {type: string}}}",
+		"members: {", "members: {"+reference+", ", "  orders:\n", "  orders:\n    "+reference+"\n").Replace(membersSchema), `"changed":true`)
+	g.want(g.ann, addSecret, "committed")
+	g.want(g.admin, "PUT /v1/roles/member "+strings.Replace(memberRole, "write: [",
+		"read: ['*']\nwrite: [{table: tenants, when: membership != null}, {table: members, when: membership != null}, ", 1), `"changed":true`)
+	const remove = `POST /execute {"statements": [{"sql": "delete from tenants where tenant = 'acme'"}]`
+	awaits(t, "batches are refused, because the first would end the right to the next", func() bool {
+		_, text := g.try(g.ann, remove+`, "batches": {"run": 1, "rows": 1}}`)
+		return strings.Contains(text, "depends on rows of members")
+	})
+	g.want(g.ann, `POST /execute {"statements": [{"sql": "update orders set text = 'new' where tenant = 'acme'"}], "batches": {"run": 1, "rows": 1}}`, "committed")
+	g.want(g.bob, remove+"}", "forbidden")
+	g.want(g.ann, remove+"}", `"changes":1`)
+	g.want(g.app, `POST /sql {"sql": "select tenant from members union all select tenant from orders"}`, `"rows":[["bolt"]]`)
 }
 
 func TestAConflictShowsNoKeyOfAnotherTenant(t *testing.T) {

@@ -56,7 +56,7 @@ function shown(r) {
   const may = list => list.map(p => powers[p] ?? p).join(", ") || "nothing";
   const names = (list, end = "") => list?.length && (list.includes("*") ? "all" : [...new Set(list)].map((p, i) => [i > 0 && ", ", h("code", null, p + end)]));
   const paths = list => list?.length && [names(list, "…"), r.reserved && list.some(p => p === "*" || r.reserved.startsWith(p) || p.startsWith(r.reserved))
-    && [", but none below ", h("code", null, r.reserved)]];
+    && [", but none below ", h("code", null, r.reserved)], r.files.when && ["; a role has the condition ", h("code", null, r.files.when)]];
   return [
     h("div", { class: "card" }, factList([
       ["Has a role in", r.groups.join(", ") || "no group"], ["The cluster", may(r.in_cluster)], ["Roles in " + r.group, r.roles.join(", ") || "none"],

@@ -54,6 +54,7 @@ function rules(r) {
   const each = (list, key, words) => (list ?? []).map(rule => typeof rule === "string" ? { [key]: rule } : rule).map(rule => h("div", null, words(rule),
     rule.when && [" if ", code(rule.when)], Object.entries(rule.rows ?? {}).map(([table, when]) => [", on rows of ", code(table), " where ", code(when)])));
   const topic = x => named(x.topic, "all topics", "the topic "), files = x => named(x.prefix, "all files", "files that begin with ");
+  const prefixes = (/** @type {string[] | undefined} */ list) => list?.map(prefix => ({ prefix, when: r.files.when }));
   return [
     each(r.call, "procedure", x => ["call ", named(x.procedure, "all procedures")]),
     each(r.read, "table", x => ["read ", x.topic ? topic(x) : named(x.table, "all tables")]),
@@ -61,7 +62,7 @@ function rules(r) {
     each(r.emit, "topic", x => ["emit to ", topic(x)]), each(r.append, "topic", x => ["append to ", topic(x)]),
     each(r.functions, "name", x => ["evaluate ", named(x.name, "all functions")]),
     each(r.consume, "topic", x => ["consume ", topic(x), x.consumer && [" as ", code(x.consumer)]]),
-    each(r.files?.read, "prefix", x => ["read ", files(x)]), each(r.files?.write, "prefix", x => ["read and write ", files(x)]),
+    each(prefixes(r.files?.read), "prefix", x => ["read ", files(x)]), each(prefixes(r.files?.write), "prefix", x => ["read and write ", files(x)]),
     r.users === true && h("div", null, "issue sessions for users"), r.holds === true && h("div", null, "hold rows as a user"),
     Object.entries(r.lookups ?? {}).map(([name, l]) => h("div", null, code(name), " is the row ", code(`${l.table}[${l.key.join(", ")}]`))),
   ];

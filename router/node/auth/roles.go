@@ -46,8 +46,8 @@ func (au *Authority) PutRole(ctx context.Context, put api.RolePut) (api.RoleResu
 		return result, err
 	}
 	upkeep := au.Catalog.ClusterFormat() >= engine.FormatUpkeep
-	if !upkeep && (r.Users || r.Holds || len(r.Lookups) > 0 || r.Files.Personal()) {
-		return result, &api.Problem{Code: "invalid", Detail: upgrade.Refusal("a role with users, holds, lookups or prefixes for users needs", engine.FormatUpkeep)}
+	if !upkeep && (r.Users || r.Holds || len(r.Lookups) > 0 || r.Files.Personal() || r.Files.When != "") {
+		return result, &api.Problem{Code: "invalid", Detail: upgrade.Refusal("a role with users, holds, lookups, prefixes for users or a condition on files needs", engine.FormatUpkeep)}
 	}
 	document, whole := string(text), ""
 	if !upkeep && r.Functions != nil {

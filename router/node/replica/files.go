@@ -46,13 +46,16 @@ func (v *View) WritableFiles(prefix string) (func(path string) bool, error) {
 	if err := v.Directory.Knows(v.Who, now); err != nil {
 		return nil, api.Unauthenticated(err.Error())
 	}
-	if writable := v.Rules.WritableFiles(v.Who, now.UnixMilli(), prefix); writable != nil {
+	if writable := v.Rules.WithLookups(v.rows()).WritableFiles(v.Who, now.UnixMilli(), prefix); writable != nil {
 		return writable, nil
 	}
 	return nil, v.fileRefusal(prefix, true)
 }
 
 func (v *View) fileRefusal(prefix string, writes bool) error {
+	if err := v.rows().Err(); err != nil {
+		return err
+	}
 	if v.Rules.Reserves(v.Who, prefix) {
 		return &api.Problem{Code: access.Code, Detail: access.VersionsRefusal(v.Who.Name)}
 	}
@@ -68,7 +71,7 @@ func (v *View) CheckFiles(prefix string) error {
 	if err := v.Directory.Knows(v.Who, now); err != nil {
 		return api.Unauthenticated(err.Error())
 	}
-	if v.Rules.ReadsFiles(v.Who, now.UnixMilli(), prefix) {
+	if v.Rules.WithLookups(v.rows()).ReadsFiles(v.Who, now.UnixMilli(), prefix) {
 		return nil
 	}
 	return v.fileRefusal(prefix, false)

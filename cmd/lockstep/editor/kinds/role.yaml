@@ -49,6 +49,7 @@ role:
       fields:
         read: {is: names, doc: "Beginnings of the paths that they may read, such as invoices/, or \"*\"."}
         write: {is: names, doc: "Beginnings of the paths that they may write and read."}
+        when: {type: string, doc: "A condition on caller and lookups, for all these paths."}
 
 table_rule:
   type: [string, object]

@@ -7,7 +7,7 @@ emit: [log]
 functions: [fee]
 append: [news]
 consume: [mail, {topic: news, consumer: desk}]
-files: {read: [logs/], write: [notes/]}
+files: {read: [logs/], write: [notes/], when: member != null}
 users: true
 holds: true
 lookups: {member: {table: members, key: [caller.user]}}
