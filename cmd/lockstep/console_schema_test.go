@@ -233,4 +233,15 @@ func (c *securedConsole) editsSchema(save func(text string) (file string)) {
 	c.sees(".done", "Applied")
 	c.open("#/groups/shop/schema")
 	c.sees("td", "lockstep schema restore shop orders.note")
+
+	// A computed column loses nothing if its expression changes.
+	twice := strings.Replace(nick.Replace(dropped), "credit: {type: int}", "credit: {type: int}, twice: {type: int, computed: row.credit * 2}", 1)
+	c.run("schema", "apply", "shop", save(twice))
+	c.press("#edit")
+	c.review(strings.Replace(twice, "row.credit * 2", "row.credit * 3", 1))
+	c.sees(".plan .facts", "tables.people.columns.twice.computed")
+	c.equals(`document.querySelector("#converts") === null`, "true")
+	c.press("#breaks")
+	c.press("#apply")
+	c.sees(".done", "Applied")
 }
