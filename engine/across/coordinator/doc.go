@@ -1,5 +1,5 @@
 // Package coordinator keeps the coordinating group's records of transactions across groups. Package
-// participant is the other side of the protocol, and router/docs/across-protocol.md describes both.
+// participant is the other side of the protocol, and router/across/PROTOCOL.md describes both.
 //
 // # How data flows
 //

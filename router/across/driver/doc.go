@@ -1,5 +1,5 @@
 // Package driver drives transactions across groups through two-phase commit.
-// router/docs/across-protocol.md has the invariants.
+// router/across/PROTOCOL.md has the invariants.
 //
 // # How data flows
 //
