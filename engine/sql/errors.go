@@ -38,9 +38,9 @@ func failed(format string, args ...any) error {
 var stackOverflow = regexp.MustCompile(`out of range \[:?4294\d{6}`)
 
 // crash has the refusal for a panic of unknown cause. It may be this node's alone, so no abort records it.
-type crash struct{ error }
+type crash struct{ *program.Refusal }
 
-func (c crash) Unwrap() error { return c.error }
+func (c crash) Unwrap() error { return c.Refusal }
 
 // guard calls into SQLite. The library panics if SQLite's memory or stack is exhausted.
 func guard(f func() error) (err error) {
@@ -55,7 +55,7 @@ func guard(f func() error) (err error) {
 		case stackOverflow.MatchString(fmt.Sprint(cause)):
 			err = overLimit("the statement is too deeply nested: use fewer unions, subqueries or operators")
 		default:
-			err = crash{failed("SQLite failed at this statement: %v", cause)}
+			err = crash{refusal(409, "evaluation_error", "SQLite failed at this statement: %v", cause)}
 		}
 	}()
 	return f()

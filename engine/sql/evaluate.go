@@ -162,8 +162,10 @@ func (e *evaluation) asAbort(err error, reading bool) error {
 	if abort := access.Denied(err); abort != nil {
 		return abort
 	}
-	_, crashed := errors.AsType[crash](err)
-	if r, ok := errors.AsType[*program.Refusal](err); ok && !crashed && (reading && r.Status < 500 || r.Status == 403 || r.Status == 409) {
+	if c, ok := errors.AsType[crash](err); ok {
+		return refusal(503, "unavailable", "%s; nothing was written, and another node may succeed", c.Detail)
+	}
+	if r, ok := errors.AsType[*program.Refusal](err); ok && (reading && r.Status < 500 || r.Status == 403 || r.Status == 409) {
 		return &program.Abort{Code: r.Code, Message: r.Detail}
 	}
 	return err

@@ -145,7 +145,7 @@ func TestTheLogJudgesARowWhoseConditionHitsALimit(t *testing.T) {
 
 // Another node, or this one a moment later, may succeed.
 func TestAFailureOfOneNodeAbortsNothing(t *testing.T) {
-	for cause, want := range map[any]string{syscall.ENOMEM: "overloaded", "unknown": "evaluation_error"} {
+	for cause, want := range map[any]string{syscall.ENOMEM: "overloaded", "unknown": "unavailable"} {
 		err := new(evaluation).asAbort(guard(func() error { panic(cause) }), true)
 		if r, ok := errors.AsType[*program.Refusal](err); !ok || r.Code != want {
 			t.Errorf("%v: got %T: %[2]v", cause, err)
