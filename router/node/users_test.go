@@ -3,6 +3,7 @@ package node_test
 import (
 	"bufio"
 	"fmt"
+	"io"
 	"regexp"
 	"strings"
 	"testing"
@@ -402,6 +403,22 @@ func TestAFeedShowsOwnRows(t *testing.T) {
 	}
 	g.want(g.admin, "PUT /schema "+strings.Replace(membersSchema, "optional: true", "optional: true, from: old.text", 1), `"changed":true`)
 	g.want(g.ann, feed, `"code":"compacted"`)
+}
+
+func TestAFeedEndsRatherThanHideFiles(t *testing.T) {
+	g := newTenancy(t)
+	const role = "PUT /v1/roles/member role: member\nread: ['*']\n"
+	g.want(g.admin, role+"files: {read: ['*']}", `"changed":true`)
+	awaits(t, "the copy knows the role", func() bool {
+		status, _ := g.try(g.ann, "GET /changes?follow=false&topics=$files")
+		return status == 200
+	})
+	feed := g.open("GET", "/v1/groups/g/changes?from=0", nil, bearer(g.ann), "Accept: application/x-ndjson")
+	g.want(g.admin, role+"lookups: {m: {table: members, key: [caller.claims.tenant, caller.user]}}\nfiles: {read: ['*'], when: m != null}", `"changed":true`)
+	g.run(g.app, "insert members {tenant: 'acme', user: 'zoe'}", "committed")
+	shown, _ := io.ReadAll(feed.Body)
+	wantParts(t, string(shown), "may not read $files")
+	g.want(g.ann, "GET /changes?follow=false&topics=$files", "no lookup in files.when")
 }
 
 func TestRefusalsTellAUserWhatItHas(t *testing.T) {

@@ -176,8 +176,8 @@ func TestAWatchHasLimits(t *testing.T) {
 			_, _, _ = readWhole(roundTrip(ctx, http.DefaultClient, "POST", m.url(liveGroup+"/watch?timeout=10m"), strings.NewReader(body)))
 		}()
 		m.awaitMetric("lockstep_watches_waiting 1")
-		if idle {
-			p.begin("2500ms")()
+		if idle && p.begin("2500ms")().status != 200 { // meanwhile, the first request becomes idle
+			t.Fatal("a later request didn't wait")
 		}
 		hangUp()
 		m.awaitMetric("lockstep_watches_waiting 0")

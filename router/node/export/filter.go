@@ -115,13 +115,14 @@ func (f *feedFilter) refresh(v *replica.View) error {
 	f.rules, f.schema = rules, v.Compiled()
 	f.sees = func(table string) bool { return rules == nil || rules.SeesAll(v.Who, now.UnixMilli(), table) }
 	f.named = func(table string) bool { return rules == nil || rules.NamesTable(v.Who, table) }
-	f.files = rules == nil || rules.ReadsFiles(v.Who, now.UnixMilli(), "")
+	needsFiles := slices.Contains(f.topics, file.Topic) || f.all && f.messages && f.files
+	if f.files = rules == nil || rules.ReadsFiles(v.Who, now.UnixMilli(), ""); needsFiles && !f.files {
+		return &api.Problem{Code: access.Code, Detail: v.Who.Name + " may not read " + file.Topic + ", which this feed would show: " +
+			"it needs a role that reads all files, with no lookup in files.when"}
+	}
 	f.versions = rules == nil || rules.ReadsFiles(v.Who, now.UnixMilli(), access.Versions)
 	hidden := func(topic string) bool {
-		if topic == file.Topic {
-			return !f.files
-		}
-		if f.sees("") {
+		if topic == file.Topic || f.sees("") {
 			return false
 		}
 		known := f.followed.topicNames[topic] || f.schema != nil && f.schema.Topic(topic) != nil

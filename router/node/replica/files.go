@@ -46,16 +46,14 @@ func (v *View) WritableFiles(prefix string) (func(path string) bool, error) {
 	if err := v.Directory.Knows(v.Who, now); err != nil {
 		return nil, api.Unauthenticated(err.Error())
 	}
-	if writable := v.Rules.WithLookups(v.rows()).WritableFiles(v.Who, now.UnixMilli(), prefix); writable != nil {
-		return writable, nil
+	writable := v.Rules.WithLookups(v.rows()).WritableFiles(v.Who, now.UnixMilli(), prefix)
+	if err := v.rows().Err(); err != nil || writable != nil {
+		return writable, err
 	}
 	return nil, v.fileRefusal(prefix, true)
 }
 
 func (v *View) fileRefusal(prefix string, writes bool) error {
-	if err := v.rows().Err(); err != nil {
-		return err
-	}
 	if v.Rules.Reserves(v.Who, prefix) {
 		return &api.Problem{Code: access.Code, Detail: access.VersionsRefusal(v.Who.Name)}
 	}
@@ -71,8 +69,9 @@ func (v *View) CheckFiles(prefix string) error {
 	if err := v.Directory.Knows(v.Who, now); err != nil {
 		return api.Unauthenticated(err.Error())
 	}
-	if v.Rules.WithLookups(v.rows()).ReadsFiles(v.Who, now.UnixMilli(), prefix) {
-		return nil
+	reads := v.Rules.WithLookups(v.rows()).ReadsFiles(v.Who, now.UnixMilli(), prefix)
+	if err := v.rows().Err(); err != nil || reads {
+		return err
 	}
 	return v.fileRefusal(prefix, false)
 }
