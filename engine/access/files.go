@@ -83,12 +83,16 @@ var personalSegment = regexp.MustCompile(`^\{caller\.(?:user|claims\.(\w+))\}$`)
 // fileRules returns the role's prefixes for its user. There are none unless the role's condition holds.
 func (p *Pass) fileRules(r *rights) FileRules {
 	switch {
-	case r.files.When != "" && (r.filesWhen == nil || !p.holds(r.filesWhen)):
+	case p.lacksFiles(r):
 		return FileRules{}
 	case r.personal:
 		return r.files.of(r.user)
 	}
 	return r.files
+}
+
+func (p *Pass) lacksFiles(r *rights) bool {
+	return r.files.When != "" && (r.filesWhen == nil || !p.holds(r.filesWhen))
 }
 
 // WithLookups returns a judge for one goroutine. Without it, a condition on files that needs a lookup
@@ -99,10 +103,15 @@ func (j *Judge) WithLookups(l *Lookups) *Judge {
 	return &own
 }
 
+// filePass returns a pass for the conditions on files outside of a program.
+func (j *Judge) filePass(who Who) *Pass {
+	c, _ := j.Find(who)
+	return j.passFor(&Request{Who: who, Meter: &lang.Meter{Limit: program.CostLimit}, Lookups: j.lookups}, c)
+}
+
 // fileRulesAt returns the prefixes of all roles of a caller.
 func (j *Judge) fileRulesAt(who Who, nowMillis int64) (all FileRules) {
-	c, _ := j.Find(who)
-	p := j.passFor(&Request{Who: who, Meter: &lang.Meter{Limit: program.CostLimit}, Lookups: j.lookups}, c)
+	p := j.filePass(who)
 	for _, r := range j.rightsAt(who, nowMillis) {
 		own := p.fileRules(r)
 		all.Read, all.Write = append(all.Read, own.Read...), append(all.Write, own.Write...)
@@ -187,33 +196,32 @@ func (r FileRules) permit(path string, writes bool) bool {
 
 // FileRefusal says which permission for files a caller lacks.
 func (j *Judge) FileRefusal(who Who, nowMillis int64, writes bool) string {
-	return fileRefusal(who, j.rightsAt(who, nowMillis), writes)
+	return j.filePass(who).fileRefusal(who, j.rightsAt(who, nowMillis), writes)
 }
 
 // FileRefusal is [Judge.FileRefusal] for a caller without a user.
 func FileRefusal(caller string, writes bool) string {
-	return fileRefusal(Who{Name: caller}, nil, writes)
+	return new(Pass).fileRefusal(Who{Name: caller}, nil, writes)
 }
 
 // fileRefusal tells a user its prefixes. For other callers, the text is in earlier logs and must stay.
-func fileRefusal(who Who, list []*rights, writes bool) string {
+func (p *Pass) fileRefusal(who Who, list []*rights, writes bool) string {
 	refusal, right := who.Name+" may not read everything at this path", "read"
 	if writes {
 		refusal, right = who.Name+" may not write this path", "write"
 	}
+	if slices.ContainsFunc(list, p.lacksFiles) {
+		refusal += ": the condition under files.when in its role doesn't hold"
+	}
 	var prefixes []string
-	condition := ""
 	for _, r := range list {
-		if r.files.When != "" {
-			condition = "; the condition under files.when must hold too"
-		}
 		if prefixes = append(prefixes, r.files.Write...); !writes {
 			prefixes = append(prefixes, r.files.Read...)
 		}
 	}
 	u := who.User()
 	if u.Name == "" || prefixes == nil {
-		return refusal + "; it needs a role with files: {" + right + ": [PREFIX]}" + condition
+		return refusal + "; it needs a role with files: {" + right + ": [PREFIX]}"
 	}
 	for i, prefix := range prefixes[:min(len(prefixes), shownPrefixes)] {
 		prefixes[i] = u.describe(prefix)
@@ -221,7 +229,7 @@ func fileRefusal(who Who, list []*rights, writes bool) string {
 	if len(prefixes) > shownPrefixes {
 		prefixes = append(prefixes[:shownPrefixes], "…")
 	}
-	return refusal + "; its prefixes are " + strings.Join(prefixes, ", ") + condition
+	return refusal + "; its prefixes are " + strings.Join(prefixes, ", ")
 }
 
 // describe quotes a prefix as it applies to the user, or says which claim it lacks.

@@ -306,7 +306,7 @@ func (p *Pass) inline(rq *Request, list []*rights) *program.Abort {
 			case slices.ContainsFunc(list, func(r *rights) bool { return p.permits(r, use) }):
 				continue
 			case use.Right == program.FileWrite:
-				return refuse(use.Step, fileRefusal(rq.Who, list, true))
+				return refuse(use.Step, p.fileRefusal(rq.Who, list, true))
 			}
 			return refuse(use.Step, TopicRefusal(rq.Name, use))
 		}

@@ -238,7 +238,7 @@ func TestARemovedMemberLosesAllAccess(t *testing.T) {
 	}
 	check(false)
 	for _, request := range []string{"GET /files/acme/plan", "GET /files?prefix=acme/", "GET /uploads?prefix=acme/", "PUT /files/acme/b text", "DELETE /files/acme/plan"} {
-		g.want(g.ann, request, "files.when must hold")
+		g.want(g.ann, request, "files.when in its role doesn't hold")
 	}
 	g.run(g.ann, "insert orders {tenant: 'acme', n: 4, text: ''}", "forbidden")
 	g.want(g.ann, `POST /execute {"statements": [{"sql": "insert into orders values ('acme', 4, '')"}]}`, "forbidden")
@@ -425,7 +425,7 @@ func TestRefusalsTellAUserWhatItHas(t *testing.T) {
 	g := newTenancy(t)
 	bare := g.session(g.app, `{"role": "member", "user": "cy"}`)
 	for _, request := range []string{"GET /files/bolt/a", "PUT /files/bolt/a text", "DELETE /files/bolt/a"} {
-		g.want(g.ann, request, `; its prefixes are \"acme/\"`)
+		g.want(g.ann, request, `this path; its prefixes are \"acme/\"`)
 		g.want(bare, request, "no text or int in the claim tenant")
 	}
 

@@ -57,7 +57,7 @@ func (v *View) fileRefusal(prefix string, writes bool) error {
 	if v.Rules.Reserves(v.Who, prefix) {
 		return &api.Problem{Code: access.Code, Detail: access.VersionsRefusal(v.Who.Name)}
 	}
-	return &api.Problem{Code: access.Code, Detail: v.Rules.FileRefusal(v.Who, v.Now().UnixMilli(), writes) + v.Rules.Why(v.Who)}
+	return &api.Problem{Code: access.Code, Detail: v.Rules.WithLookups(v.rows()).FileRefusal(v.Who, v.Now().UnixMilli(), writes) + v.Rules.Why(v.Who)}
 }
 
 // CheckFiles returns an *api.Problem unless the caller may read all paths with a prefix.
