@@ -145,7 +145,7 @@ upgrade: build
 	git log -1 --format='from %h of %cs: %s' "$$base" && bin/bench upgrade --from "$$old"
 
 # The same from each release.
-RELEASES := 7c7cf72ee9aeef7d6e48e2118989e446a9e63b01 3afb2f05c308f25d23481d6d729452446eb4f6d2 979c7f836bb879d9abaec055e444d37108c1ccac
+RELEASES := 7c7cf72ee9aeef7d6e48e2118989e446a9e63b01 3afb2f05c308f25d23481d6d729452446eb4f6d2 979c7f836bb879d9abaec055e444d37108c1ccac 2be51728d3034d7a96f19acfac32fceac436770e
 releases: $(RELEASES:%=bin/earlier/%)
 upgrade-releases: releases
 	for base in $(RELEASES); do $(MAKE) --no-print-directory upgrade BASE=$$base || exit 1; done

@@ -33,6 +33,8 @@ import (
 //	   New groups start with version 7 of the language
 //	8  a group keeps the history of its migrations, and values carry their types. New
 //	   groups start with version 8 of the language
+//	9  ids, delayed calls and files keep tenants apart. New groups start with version 9 of
+//	   the language
 const (
 	FirstFormat      = 1
 	formatAgreedTime = 2
@@ -60,8 +62,10 @@ const (
 	FormatGuards = 7
 	// FormatUpkeep is the first format with what long-lived groups need, such as a history of migrations.
 	FormatUpkeep = 8
+	// FormatTenants is the first format in which an id never reaches what another tenant has sent.
+	FormatTenants = 9
 	// NewestFormat is the newest format that this program supports.
-	NewestFormat = 8
+	NewestFormat = 9
 )
 
 // firstLanguage is the language version of new groups in the first format.
@@ -69,7 +73,17 @@ const firstLanguage = 1
 
 // formatLanguage is the language version of a new group, by the format that it has before
 // its first schema.
-var formatLanguage = [NewestFormat + 1]uint32{FirstFormat: firstLanguage, 2: lang.TypedVersion, 3: lang.EvolutionVersion, 4: lang.ServicesVersion, 5: lang.TimersVersion, 6: lang.TimersVersion, 7: lang.ApplicationsVersion, 8: lang.UpkeepVersion}
+var formatLanguage = [NewestFormat + 1]uint32{
+	1: firstLanguage,
+	2: lang.TypedVersion,
+	3: lang.EvolutionVersion,
+	4: lang.ServicesVersion,
+	5: lang.TimersVersion,
+	6: lang.TimersVersion,
+	7: lang.ApplicationsVersion,
+	8: lang.UpkeepVersion,
+	9: lang.TenantsVersion,
+}
 
 func knownFormat(f uint32) error {
 	if f > NewestFormat {

@@ -55,8 +55,12 @@ func NewEnv() (*Env, error) {
 	if e.versions[ApplicationsVersion], err = e.extend(ApplicationsVersion, functions()); err != nil {
 		return nil, err
 	}
-	e.versions[UpkeepVersion], err = e.extend(UpkeepVersion, append(functions(), upkeepTable()...))
-	return e, err
+	for _, v := range []uint32{UpkeepVersion, TenantsVersion} {
+		if e.versions[v], err = e.extend(v, append(functions(), upkeepTable()...)); err != nil {
+			return nil, err
+		}
+	}
+	return e, nil
 }
 
 // Version returns the language version of this environment.

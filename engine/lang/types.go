@@ -39,8 +39,12 @@ const ApplicationsVersion uint32 = 7
 // say what they intend where earlier versions had to guess (packages schema and program).
 const UpkeepVersion uint32 = 8
 
+// TenantsVersion closes ways around the conditions of roles (package access). It also changes or
+// refuses text that earlier versions read differently from its author.
+const TenantsVersion uint32 = 9
+
 // NewestVersion is the version of new groups.
-const NewestVersion = UpkeepVersion
+const NewestVersion = TenantsVersion
 
 // Kind is the outermost part of a static type.
 type Kind uint8
