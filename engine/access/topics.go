@@ -120,8 +120,11 @@ func TopicRefusal(caller string, use program.Use) string {
 		"; it needs a role with consume: [{topic: " + use.Topic + ", consumer: " + use.Consumer + "}]"
 }
 
-// MayTopic reports whether a caller may use a topic in a certain way.
+// MayTopic reports whether a caller may use a topic in a certain way, or write a file.
 func (j *Judge) MayTopic(who Who, nowMillis int64, use program.Use) bool {
+	if use.Right == program.FileWrite {
+		return j.Free(who, nowMillis) || j.fileRulesAt(who, nowMillis).permit(use.File, true)
+	}
 	return j.Free(who, nowMillis) || slices.ContainsFunc(j.rightsAt(who, nowMillis), func(r *rights) bool { return r.permits(use) })
 }
 

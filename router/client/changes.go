@@ -36,6 +36,9 @@ type ChangesOptions struct {
 	// and whenever it changes: the tables of which the caller may read every row, and whether
 	// messages are included. It must not block.
 	OnShown func(tables []string, messages bool)
+	// OnLacks, if set, learns that the caller's rights remove some of the feed's messages: "$files" for all
+	// about files, or "$tasks/" for those about that folder. Each server reports it again. It must not block.
+	OnLacks func(what []string)
 }
 
 // Event has the effects of a committed transaction, or those of a schema change.
@@ -164,6 +167,7 @@ func readChanges(body io.Reader, o *ChangesOptions, yield func(*Event, error) bo
 			Code     string   `json:"code"`
 			Tables   []string `json:"tables"`
 			Messages bool     `json:"messages"`
+			Lacks    []string `json:"lacks"`
 		}
 		if err := json.Unmarshal(line, &e); err != nil {
 			return fmt.Errorf("%w: a line is no JSON: %w", errEnded, err)
@@ -173,6 +177,9 @@ func readChanges(body io.Reader, o *ChangesOptions, yield func(*Event, error) bo
 		}
 		if e.Tables != nil {
 			o.OnShown(e.Tables, e.Messages)
+		}
+		if e.Lacks != nil && o.OnLacks != nil {
+			o.OnLacks(e.Lacks)
 		}
 		e.raw = line[:len(line)-1]
 		o.From, o.Now = e.Revision, false

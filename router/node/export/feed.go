@@ -318,19 +318,22 @@ func (f *changeFeed) appendPosition(dst []byte) []byte {
 	return fmt.Appendf(dst, "\nid: %d\n\n", f.at)
 }
 
-// appendShown adds the tables that an unfiltered feed shows to a document, if they have changed. So
-// a reader with limited access learns what its feed covers.
+// appendShown adds to a document the tables that an unfiltered feed shows, and the files that any feed lacks,
+// if they have changed. So a reader with limited access learns what its feed covers.
 func (f *changeFeed) appendShown(dst []byte) []byte {
 	if !f.filter.unannounced {
 		return dst
 	}
 	f.filter.unannounced = false
-	names, err := json.Marshal(append([]string{}, slices.Sorted(maps.Keys(f.filter.shown))...))
-	if err != nil {
-		return dst // strings always encode
+	dst = dst[:len(dst)-1]
+	if f.filter.all {
+		names, _ := json.Marshal(append([]string{}, slices.Sorted(maps.Keys(f.filter.shown))...)) // strings always encode
+		dst = fmt.Appendf(dst, `,"tables":%s,"messages":%t`, names, f.filter.messages)
 	}
-	dst = append(append(dst[:len(dst)-1], `,"tables":`...), names...)
-	return append(strconv.AppendBool(append(dst, `,"messages":`...), f.filter.messages), '}')
+	if lacks := f.filter.lacks(); lacks != "" {
+		dst = fmt.Appendf(dst, `,"lacks":[%q]`, lacks)
+	}
+	return append(dst, '}')
 }
 
 // appendProblem ends a feed whose reader fell behind the retention or lost access. The problem has

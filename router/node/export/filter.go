@@ -33,14 +33,13 @@ type feedFilter struct {
 	schema      *program.Compiled
 	shown       map[string]bool // the tables that the feed shows, including dropped ones
 	messages    bool            // it shows messages too
-	files       bool            // the reader may see the messages about files
-	versions    bool            // also those about the files below access.Versions
 	sees        func(table string) bool
 	named       func(table string) bool // the reader's roles name it, although it may be gone
 	everything  bool                    // the reader may read all tables and topics, also former ones
 	followed    followed
 	own         *ownRows // nil if the feed shows only whole tables
-	unannounced bool     // an unfiltered feed has yet to announce what it shows
+	unannounced bool     // the feed has yet to announce what it shows
+	fileAccess
 }
 
 // The variables of a where expression.
@@ -115,12 +114,10 @@ func (f *feedFilter) refresh(v *replica.View) error {
 	f.rules, f.schema = rules, v.Compiled()
 	f.sees = func(table string) bool { return rules == nil || rules.SeesAll(v.Who, now.UnixMilli(), table) }
 	f.named = func(table string) bool { return rules == nil || rules.NamesTable(v.Who, table) }
-	needsFiles := slices.Contains(f.topics, file.Topic) || f.all && f.messages && f.files
-	if f.files = rules == nil || rules.ReadsFiles(v.Who, now.UnixMilli(), ""); needsFiles && !f.files {
-		return &api.Problem{Code: access.Code, Detail: v.Who.Name + " may not read " + file.Topic + ", which this feed would show: " +
-			"it needs a role that reads all files, with no lookup in files.when"}
+	lacked := f.lacks()
+	if err := f.refreshFiles(v.Who, now.UnixMilli()); err != nil {
+		return err
 	}
-	f.versions = rules == nil || rules.ReadsFiles(v.Who, now.UnixMilli(), access.Versions)
 	hidden := func(topic string) bool {
 		if topic == file.Topic || f.sees("") {
 			return false
@@ -138,6 +135,7 @@ func (f *feedFilter) refresh(v *replica.View) error {
 		return err
 	}
 	f.initialized = true
+	f.unannounced = f.unannounced || f.lacks() != lacked
 	return nil
 }
 
@@ -166,7 +164,7 @@ func (f *feedFilter) show(v *replica.View, messages bool) error {
 		f.followed.tables[f.table(name).ID] = sees // a dropped table may be restored under another name
 		switch {
 		case sees && !f.shown[name]:
-			f.shown[name], f.unannounced = true, f.all
+			f.shown[name], f.unannounced = true, f.unannounced || f.all
 		case !sees && (f.shown[name] || wanted && !f.all):
 			lost = append(lost, "every row of "+name)
 		}

@@ -63,7 +63,7 @@ func (f *feedFilter) followRenames(next *program.Compiled) error {
 		}
 	}
 	for _, name := range moved {
-		f.shown[name], f.unannounced = true, f.all
+		f.shown[name], f.unannounced = true, f.unannounced || f.all
 	}
 	return nil
 }

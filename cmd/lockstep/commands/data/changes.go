@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -47,6 +48,11 @@ it ends with an error. To continue, pass the last revision shown to --from.`,
 		o.OnShown = func(tables []string, messages bool) {
 			if !messages { // the caller may not read everything
 				fmt.Fprintf(a.Err, "lockstep: you may read %s: the feed shows no other changes, and no messages\n", strings.Join(tables, ", "))
+			}
+		}
+		o.OnLacks = func(what []string) {
+			if slices.Contains(what, "$files") { // all but admins lack $tasks/, so a note on that would be noise
+				fmt.Fprintln(a.Err, "lockstep: you may not read all files: the feed has no messages on $files")
 			}
 		}
 		order, arranges := feedOrder{client: cl, group: args[0]}, form == cli.FormatTable && a.ArrangesData()
