@@ -284,6 +284,8 @@ func (m *Machine) usedID(it *entry.Item) (bool, outcome.Reply, error) {
 		return false, outcome.Reply{}, err
 	case ok && !o.Fingerprint.Matches(it.Fingerprint):
 		return true, outcome.Reply{Kind: outcome.KeyReused}, nil
+	case ok && access.ClaimsDiffer(o.Sender.Claims, m.access.claimsOf(it)):
+		return true, outcome.Reply{Kind: outcome.KeyReused}, nil
 	case ok:
 		return true, outcome.Reply{Kind: outcome.Duplicate, Outcome: o}, nil
 	case it.ID.Key == "":

@@ -223,5 +223,13 @@ func (c *callers) senderOf(it *entry.Item) outcome.Sender {
 		return outcome.Sender{}
 	}
 	_, session := access.SplitTokenID(it.Token)
-	return outcome.Sender{Known: true, Role: strings.Clone(session.Role)}
+	return outcome.Sender{Known: true, Role: strings.Clone(session.Role), Claims: c.claimsOf(it)}
+}
+
+// claimsOf returns the digest of claims that is recorded with the ids of an item.
+func (c *callers) claimsOf(it *entry.Item) string {
+	if c.format < FormatTenants {
+		return ""
+	}
+	return access.Who{Token: it.Token}.User().ClaimsDigest()
 }

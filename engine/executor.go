@@ -146,7 +146,7 @@ func (e *executor) run(it *entry.Item, prog *program.Program, rows program.State
 		return e.runSQL(it, prog, rows)
 	}
 	if prog.ImportsInto() != nil {
-		return e.runImport(prog, rows, it.ID.Caller)
+		return e.runImport(prog, rows, it)
 	}
 	if e.trace == nil {
 		return prog.Run(&e.frame, rows, &e.limits)

@@ -62,6 +62,9 @@ func (m *Machine) runFile(c *opCall) (value.Value, uint64, error) {
 		}
 		env.RetiresByFolder, env.Seals, env.GuardsVersions, env.KeepsExpired = true, true, true, paused
 	}
+	if m.format >= FormatTenants {
+		env.GuardsTenants, env.Claims = true, m.access.claimsOf(c.item)
+	}
 	result, cost, err := file.Run(fileHost{overlayRecords{&m.executor}, m}, env, c.Operation, c.Params)
 	if err != nil {
 		return result, cost, err

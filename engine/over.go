@@ -46,11 +46,32 @@ func (e *executor) runOver(in *entry.Batch, it *entry.Item, o *program.Over, now
 	} else {
 		b.doubt = b.progress.doubtAbout(e.machine.compiled, o.Procedure, o.Digest)
 	}
+	if b.belongsToAnother(who) {
+		b.doubt = "the latest run was begun by another user or with other claims, so its calls may not have done what yours would"
+	}
 	if err == nil && b.Rows > 0 {
 		abort, err = b.run(who)
 	}
 	e.meter.Used = b.cost
 	return b.progress.result(b.failed, b.doubt), abort, err
+}
+
+// user names the batch's caller with its claims, if that is a user.
+func (b *overBatch) user() string {
+	claims := b.e.callers.claimsOf(b.item)
+	if claims == "" {
+		return ""
+	}
+	return b.item.ID.Caller + "/" + claims
+}
+
+// belongsToAnother reports whether another user has begun the run, and its calls may depend on who makes them.
+func (b *overBatch) belongsToAnother(who access.Who) bool {
+	if b.progress.user == "" || b.progress.user == b.user() {
+		return false
+	}
+	j := b.e.callers.judge
+	return b.Procedure.NamesCaller || j != nil && !j.Free(who, b.judgedAt)
 }
 
 // save records the progress after some work.
@@ -67,7 +88,7 @@ func (b *overBatch) run(who access.Who) (*program.Abort, error) {
 	switch {
 	case b.Run == p.number+1:
 		*p = runProgress{number: b.Run, marks: cmp.Or(p.marks, b.e.Revision()), constants: constants, time: b.e.tx.Now, versions: p.versions,
-			runWork: runWork{earlier: withVersions(p.earlier, p.texts...), targets: p.targets}}
+			runWork: runWork{earlier: withVersions(p.earlier, p.texts...), targets: p.targets}, user: b.user()}
 		b.doubt = ""
 		b.e.parts.scan(b.Table)
 		if err := b.findEnd(); err != nil || p.end == "" {

@@ -30,6 +30,8 @@ type runProgress struct {
 	// These are empty before FormatUpkeep.
 	runWork
 	versions []string // of the procedure, since its first run: see versionOf
+
+	user string // who began the run, with the claims; empty for other callers, and before FormatTenants
 }
 
 func runKey(table uint32, procedure string) []byte {
@@ -61,15 +63,18 @@ func loadRun(rows *overlay.Overlay, o *program.Over) (runProgress, error) {
 func decodeRun(raw []byte) (runProgress, error) {
 	v, _, err := value.DecodeBinary(raw)
 	f := v.Elems()
-	if err != nil || len(f) != 9 && len(f) != 13 {
+	if err != nil || len(f) != 9 && len(f) != 13 && len(f) != 14 {
 		return runProgress{}, fmt.Errorf("%w: progress of a run over a table", keyspace.ErrCorrupt)
 	}
-	p := runProgress{f[0].Int(), f[1].Int(), f[2].Str(), f[3].Str(), f[4].Str(), f[5].Int(), f[6].Int(), f[7].Bool(), f[8], runWork{}, nil}
+	p := runProgress{f[0].Int(), f[1].Int(), f[2].Str(), f[3].Str(), f[4].Str(), f[5].Int(), f[6].Int(), f[7].Bool(), f[8], runWork{}, nil, ""}
 	if len(f) > 9 {
 		p.texts, p.earlier, p.versions = strings.Fields(f[9].Str()), strings.Fields(f[10].Str()), strings.Fields(f[11].Str())
 		for _, n := range f[12].Elems() {
 			p.targets = append(p.targets, runTarget{uint32(n.Int() >> 32), uint32(n.Int())})
 		}
+	}
+	if len(f) > 13 {
+		p.user = f[13].Str()
 	}
 	return p, nil
 }
@@ -95,6 +100,9 @@ func (p *runProgress) appendBinary(dst []byte) []byte {
 			targets = append(targets, value.OfInt(int64(g.table)<<32|int64(g.column)))
 		}
 		fields = append(fields, value.OfList(targets))
+		if p.user != "" {
+			fields = append(fields, value.OfString(p.user))
+		}
 	}
 	return value.AppendBinary(dst, value.OfList(fields))
 }

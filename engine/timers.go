@@ -192,6 +192,7 @@ func (e *executor) Forget(id string) (bool, *program.Abort, error) { return e.re
 
 // replaceCall gives an id to another call, or to none. The schema decides which ids its procedures
 // use. A caller's own steps can only take the id of a call that the caller could have made.
+// A user never takes the id of a call that runs as somebody else.
 func (e *executor) replaceCall(id string, c *program.Call) (found bool, abort *program.Abort, err error) {
 	e.parts.timer(id)
 	if r := e.parts.prepared; r != nil {
@@ -210,7 +211,12 @@ func (e *executor) replaceCall(id string, c *program.Call) (found bool, abort *p
 				return refused
 			}
 		}
-		if w.Replace(old, c); c != nil && !found && e.tx.Due.IsNull() {
+		if found && e.callers.format >= FormatTenants && access.RunsAsAnother(old.Sender, e.asker.Who) {
+			return &program.Abort{Code: access.Code,
+				Message: "the delayed call with this id runs as another caller, or with other claims; all callers share these ids, so put the tenant or the user into them"}
+		}
+		w.Replace(old, c)
+		if c != nil && !found && e.tx.Due.IsNull() {
 			e.arrivals.Calls++
 		}
 		return w.CheckRoom()

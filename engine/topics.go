@@ -27,7 +27,11 @@ func topicSubject() subject {
 					m.parts.Disturb(key)
 				}
 			}
-			return m.endOperation(topic.Run(overlayRecords{&m.executor}, m.topicEnv(), c.Operation, c.Params))
+			env := m.topicEnv()
+			if m.format >= FormatTenants {
+				env.Sender = topic.Sender{Name: c.Caller, Claims: m.access.claimsOf(c.item)}
+			}
+			return m.endOperation(topic.Run(overlayRecords{&m.executor}, env, c.Operation, c.Params))
 		},
 		load: func(m *Machine) error {
 			m.topics.paused = pausedIn(overlayRecords{&m.executor})

@@ -84,6 +84,9 @@ func (a *acrossRequest) run(ctx context.Context) (p *api.Problem) {
 		t.Parts = append(t.Parts, driver.Part{Group: part.Group, As: part.As, Needs: part.Needs, Barrier: part.Barrier, Document: part.Document})
 	}
 	r, err := a.srv.cfg.Across.Run(ctx, t)
+	if errors.Is(err, driver.ErrKeyReused) {
+		return keyReused(t.Who)
+	}
 	if err != nil {
 		return locateInParts(acrossProblem(err), doc)
 	}
@@ -171,6 +174,8 @@ func (a *acrossRequest) refuseUnlessRecorded(ctx context.Context, doc *document.
 		return acrossProblem(err)
 	case r == nil || !r.Fingerprint.Matches(fingerprint):
 		return refusal
+	case access.ClaimsDiffer(r.Sender().Claims, a.viewer().user.ClaimsDigest()):
+		return keyReused(a.Caller.Who())
 	case r.Status == coordinator.Preparing:
 		return ProblemOf(order.ErrOutcomeUnknown)
 	}
@@ -323,7 +328,7 @@ func acrossProblem(err error) (p *api.Problem) {
 	case errors.Is(err, driver.ErrGone):
 		return &api.Problem{Code: "unknown_group", Detail: err.Error()}
 	case errors.Is(err, driver.ErrKeyReused):
-		return &api.Problem{Code: "idempotency_key_reused", Detail: "another document was sent under this id"}
+		return keyReused(access.Who{})
 	case errors.Is(err, driver.ErrUnknown):
 		return &api.Problem{Code: "unknown_transaction", Detail: "this group coordinates no transaction of yours with this id; ask the group that you sent it to, or send the same document there again"}
 	case errors.Is(err, driver.ErrNotPrepared):

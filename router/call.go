@@ -407,7 +407,7 @@ func (c *call) end() *api.Problem {
 	case c.answer.Err != nil:
 		p = ProblemOf(c.answer.Err)
 	case c.answer.Reply.Kind == outcome.KeyReused:
-		p = &api.Problem{Code: "idempotency_key_reused", Detail: "another document was sent under this id"}
+		p = keyReused(c.who)
 	case c.answer.Reply.Kind == outcome.Fenced:
 		p = api.Fenced(c.group.name, c.who)
 	case c.answer.Reply.Kind == outcome.Expired:

@@ -159,6 +159,9 @@ func finishing(w *file.Write) *Operation {
 
 // write runs an operation of an upload.
 func (t *transfer) write(w *file.Write) (r stepResult, p *api.Problem) {
+	if refusal := t.checkRetention(w); refusal != nil {
+		return t.refuseUnlessFinished(w, refusal)
+	}
 	op, result := &Operation{AnyTime: w.Step.Cancel}, any(&r.Progress)
 	if w.Step.Finish {
 		op, result = finishing(w), &r.Stored
@@ -166,10 +169,10 @@ func (t *transfer) write(w *file.Write) (r stepResult, p *api.Problem) {
 	op.Build = func(c Catalog) (program.Typed, *api.Problem) {
 		limits, p := fileSettings(c)
 		folder := limits.Folders[file.Folder(w.Path)]
-		if w.Step.Quotas = (file.Quotas{Group: limits.Quota, Folder: folder.Quota}); w.Step.Begin {
-			w.Step.RetainMillis = cmp.Or(w.Step.RetainMillis, folder.Retain.Milliseconds())
-		}
-		return w.Operation(), p
+		w.Step.Quotas = file.Quotas{Group: limits.Quota, Folder: folder.Quota}
+		sent := *w
+		sent.Step.RetainMillis = t.retention(c, &w.Step, folder.Retain)
+		return sent.Operation(), p
 	}
 	if len(w.Data) < pacedPieceBytes {
 		r.Revision, p = t.Operate(op, result)

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"strings"
 
+	"lockstep/engine/access"
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
 	"lockstep/engine/topic"
@@ -122,7 +123,7 @@ func (c *call) recorded() (bool, *api.Problem) {
 		return false, nil
 	}
 	kind := outcome.Duplicate
-	if !o.Fingerprint.Matches(c.req.Item.Fingerprint) {
+	if !o.Fingerprint.Matches(c.req.Item.Fingerprint) || access.ClaimsDiffer(o.Sender.Claims, c.who.User().ClaimsDigest()) {
 		kind = outcome.KeyReused
 	}
 	c.answer = order.Answer{Reply: outcome.Reply{Kind: kind, Outcome: o}}

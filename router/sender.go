@@ -36,12 +36,13 @@ type viewer struct {
 	directory *callers.Directory // nil on a public route
 	token     *callers.Token     // nil if the directory doesn't have it
 	role      string             // of its session
+	user      access.User        // of its session
 }
 
 func (rq *Request) viewer() viewer {
 	v := viewer{directory: rq.Directory, token: rq.Caller}
 	if rq.Caller != nil {
-		v.role = rq.Caller.Session.Role
+		v.role, v.user = rq.Caller.Session.Role, rq.Caller.Session.User
 	}
 	return v
 }
@@ -50,7 +51,7 @@ func (rq *Request) viewer() viewer {
 func (c *call) viewer() (v viewer) {
 	if v.directory = c.srv.cfg.Callers.Directory(); v.restricted() {
 		_, session := access.SplitTokenID(c.who.Token)
-		v.token, v.role = v.directory.Find(c.who), session.Role
+		v.token, v.role, v.user = v.directory.Find(c.who), session.Role, session.User
 	}
 	return v
 }
@@ -60,12 +61,15 @@ func (v viewer) restricted() bool { return v.directory != nil && v.directory.On 
 // sees reports whether the viewer may see and decide a transaction. cover is that of the same
 // document if the viewer has just sent it, and CoversNothing if the viewer has only the id.
 func (v viewer) sees(s sent, cover api.Cover) bool {
+	own := s.owner == "" || s.owner == v.token.Who().Name
 	switch {
+	case own && v.user.Name != "" && access.ClaimsDiffer(s.Claims, v.user.ClaimsDigest()):
+		return false
 	case !v.restricted(), cover == api.CoversAll, cover == api.CoversAsItself && !s.named:
 		return true
 	case !s.named:
 		return every(s.groups, v.writes)
-	case s.owner != "" && s.owner != v.token.Who().Name:
+	case !own:
 		return every(s.groups, func(group string) bool { return v.token.May(callers.Administer, group) })
 	case v.role == "", s.Role != "" && access.Includes(v.role, s.Role):
 		return true
@@ -105,6 +109,15 @@ func (v viewer) noRole(group string) *api.Problem {
 	p := &api.Problem{Code: "forbidden", Group: group, Detail: v.token.Name + " may do nothing here: it has no role in the group " + group}
 	if v.role != "" {
 		p.Detail += "; this session has only the role " + v.role
+	}
+	return p
+}
+
+// keyReused refuses an id that stands for another request. It doesn't tell a user what it has sent for another tenant.
+func keyReused(who access.Who) *api.Problem {
+	p := &api.Problem{Code: access.CodeReused, Detail: "another document was sent under this id"}
+	if who.User().Name != "" {
+		p.Detail += ", or this user has sent the id with other claims; retry with the same document and claims, or use another id for new work"
 	}
 	return p
 }

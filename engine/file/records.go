@@ -18,6 +18,7 @@ const (
 	keySummary = 'h' // summary
 	keyFolder  = 'k' // folder → Usage
 	keyUpload  = 'u' // caller, key and path → upload, media type
+	keyClaims  = 'c' // the same, if the caller is a user → the digest of its claims
 
 	keyRetiredUsage = 'r' // folder → retiredUsage
 	keyRetired      = 's' // folder, 0, time and name → as in the queue retired

@@ -57,6 +57,10 @@ type Terms struct {
 	RetainMillis int64
 }
 
+// AtMost returns the RetainMillis that keep an upload's retention if it ends within a limit, and else set that limit.
+// A Step has no room for another field, so the number is negative. It needs Env.GuardsTenants.
+func AtMost(limitMillis int64) int64 { return -limitMillis }
+
 // Quotas limit the bytes of the group and of the file's folder; 0 means no limit. They are settings
 // in the catalog, so each operation carries them.
 type Quotas struct{ Group, Folder int64 }

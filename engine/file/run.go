@@ -32,6 +32,9 @@ type Env struct {
 	GuardsVersions bool
 	// KeepsExpired stops the removal of files whose retention has ended.
 	KeepsExpired bool
+	// GuardsTenants enables AtMost, and makes uploads keep the Claims with which they began.
+	GuardsTenants bool
+	Claims        string // see access.User.ClaimsDigest
 }
 
 // writer runs one operation. It must not abort after it has changed pieces.
@@ -66,7 +69,7 @@ func Run(h Host, env Env, op *program.Operation, params value.Value) (result val
 		if p[1].Bool() {
 			owner = w.Caller
 		}
-		result = w.cancel(uploadName(owner, p[0].Str(), op.Targets[0]), op.Targets[0])
+		result = w.cancel(uploadName(owner, p[0].Str(), op.Targets[0]), op.Targets[0], p[1].Bool())
 	case opPrune:
 		result, err = w.prune(op.Targets[0], p[0].Str(), p[1].Uint())
 	case opHousekeep:

@@ -3,6 +3,7 @@ package file
 import (
 	"strings"
 
+	"lockstep/engine/access"
 	"lockstep/engine/program"
 	"lockstep/engine/value"
 )
@@ -66,9 +67,12 @@ type Cancelled struct {
 
 var cancelledShape = value.NewShape("cancelled", []string{"found", "received"})
 
-func (w *writer) cancel(name, path string) value.Value {
+func (w *writer) cancel(name, path string, own bool) value.Value {
 	u := w.load(name)
 	found := u.stored && u.path == path // rights were checked for this path
+	if own && access.ClaimsDiffer(u.claims, w.Claims) {
+		found = false
+	}
 	if !found {
 		u.Size = 0
 	} else {

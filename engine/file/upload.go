@@ -14,7 +14,8 @@ import (
 type pending struct {
 	upload
 	name, path, mediaType string
-	stored                bool // it has a record
+	claims                string // of the user that began it
+	stored                bool   // it has a record
 }
 
 // uploadName has zero bytes between its parts, which none of them contains.
@@ -23,6 +24,9 @@ func uploadName(caller, key, path string) string { return caller + "\x00" + key 
 func (w *writer) load(name string) *pending {
 	u := &pending{name: name, path: name[strings.LastIndexByte(name, 0)+1:]}
 	u.mediaType, u.stored = w.get(key(keyUpload, name), &u.upload)
+	if u.stored && w.GuardsTenants {
+		u.claims, _ = w.get(key(keyClaims, name), &struct{}{})
+	}
 	return u
 }
 
@@ -40,9 +44,12 @@ func (w *writer) write(rq *Write) (value.Value, error) {
 		return value.Value{}, abort(program.CodeInvalid, "%s", wrong)
 	}
 	step, earlier := &rq.Step, w.load(uploadName(w.Caller, rq.Key, rq.Path))
-	u := earlier
-	if step.Begin || earlier.ExpiresMillis <= w.NowMillis {
-		u = &pending{name: earlier.name, path: earlier.path}
+	u, open := earlier, earlier.ExpiresMillis > w.NowMillis
+	if open && access.ClaimsDiffer(earlier.claims, w.Claims) {
+		return value.Value{}, access.OtherClaims("an upload with this Idempotency-Key")
+	}
+	if step.Begin || !open {
+		u = &pending{name: earlier.name, path: earlier.path, claims: w.Claims}
 	}
 	switch {
 	case step.Ask:
@@ -58,6 +65,9 @@ func (w *writer) write(rq *Write) (value.Value, error) {
 	case step.Cancel:
 		w.discard(u)
 		return value.Value{}, nil
+	}
+	if limit := -step.RetainMillis; limit > 0 && w.GuardsTenants { // see AtMost
+		step.RetainMillis = min(cmp.Or(u.RetainMillis, limit), limit)
 	}
 	data, err := u.accept(rq)
 	if err != nil {
@@ -189,12 +199,18 @@ func (w *writer) save(u *pending) {
 	if !u.stored {
 		w.enqueue(idleUploads, u.ExpiresMillis, u.name, listed)
 	}
+	if !u.stored && u.claims != "" {
+		w.set(key(keyClaims, u.name), []byte(u.claims))
+	}
 }
 
 // forget deletes an upload, but not its content.
 func (w *writer) forget(u *pending) {
 	if u.stored {
 		w.set(key(keyUpload, u.name), nil)
+	}
+	if u.stored && u.claims != "" {
+		w.set(key(keyClaims, u.name), nil)
 	}
 	w.count(u.path, Usage{Uploads: -1, UploadBytes: -u.Size})
 }

@@ -49,6 +49,7 @@ var histories = []history{
 	{"sql", makeSQL},
 	{"flow", makeFlow},
 	{"users", makeUsers},
+	{"tenants", makeTenants},
 }
 
 // checkpoints is the number of checkpoints in a history, in addition to the one at its

@@ -9,8 +9,9 @@
 //
 // Integers are varints. Text and bytes are preceded by their length as a varint.
 //
-//	outcome = version:1 status:1 [role] revision time_ms fingerprint:16 rest
-//	role    = text                  (only in version 2, whose Sender is known)
+//	outcome = version:1 status:1 [role [claims]] revision time_ms fingerprint:16 rest
+//	role    = text                  (from version 2 on, whose Sender is known)
+//	claims  = text                  (only in version 3, whose Sender is a user)
 //	rest    = result                (status 1, committed)
 //	        | code step message    (status 2, aborted)
 //	reply   = kind:1 [outcome]     (only for Executed, Duplicate and Held)

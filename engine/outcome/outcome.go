@@ -14,6 +14,7 @@ import (
 const (
 	version         = 1
 	versionSender   = 2
+	versionClaims   = 3
 	statusCommitted = 1
 	statusAborted   = 2
 )
@@ -44,6 +45,8 @@ type Outcome struct {
 type Sender struct {
 	Known bool   // false without a caller, and in formats that didn't record it
 	Role  string // of the session; empty: all roles of its token
+	// Claims is the digest of a user's claims. It is empty for other callers, and in formats that didn't record it.
+	Claims string `json:",omitzero"`
 }
 
 // Append appends the binary form.
@@ -52,10 +55,12 @@ func (o *Outcome) Append(dst []byte) []byte {
 	if o.Committed {
 		status = statusCommitted
 	}
-	if o.Sender.Known {
-		dst = append(dst, versionSender, status)
-		dst = append(binary.AppendUvarint(dst, uint64(len(o.Sender.Role))), o.Sender.Role...)
-	} else {
+	switch {
+	case o.Sender.Claims != "":
+		dst = record.AppendTexts(append(dst, versionClaims, status), o.Sender.Role, o.Sender.Claims)
+	case o.Sender.Known:
+		dst = record.AppendTexts(append(dst, versionSender, status), o.Sender.Role)
+	default:
 		dst = append(dst, version, status)
 	}
 	dst = binary.AppendUvarint(dst, o.Revision)
@@ -74,12 +79,15 @@ func (o *Outcome) Append(dst []byte) []byte {
 func Decode(src []byte, id entry.ID) (o Outcome, rest []byte, err error) {
 	d := record.NewDecoder(src)
 	head := d.Fixed(2)
-	if d.Failed() || (head[0] != version && head[0] != versionSender) || (head[1] != statusCommitted && head[1] != statusAborted) {
+	if d.Failed() || head[0] < version || head[0] > versionClaims || (head[1] != statusCommitted && head[1] != statusAborted) {
 		return Outcome{}, nil, fmt.Errorf("%w: version or status", ErrCorrupt)
 	}
 	o.ID, o.Committed = id, head[1] == statusCommitted
-	if head[0] == versionSender {
+	if head[0] >= versionSender {
 		o.Sender = Sender{Known: true, Role: d.Text()}
+	}
+	if head[0] == versionClaims {
+		o.Sender.Claims = d.Text()
 	}
 	o.Revision = d.Number()
 	o.TimeMillis = int64(d.Number())

@@ -15,7 +15,7 @@ const (
 	Executed Kind = 1
 	// Duplicate: an earlier entry executed it; the outcome is the recorded one.
 	Duplicate Kind = 2
-	// KeyReused: the id was used for another document (422 idempotency_key_reused). It
+	// KeyReused: the id was used for another document or with other claims (422 idempotency_key_reused). It
 	// had no effect.
 	KeyReused Kind = 3
 	// StaleSchema: the item was typed against an old schema. It had no effect; type the

@@ -99,42 +99,28 @@ func (l *log) append(drafts []Draft) (Appended, error) {
 		return result, invalid("an append must have 1 to %d messages, not %d", MaxAppend, len(drafts))
 	}
 	messages := make([]Message, 0, len(drafts))
+	ids := make([]string, len(drafts))
 	for i, d := range drafts {
 		if err := d.Check(); err != nil {
 			return result, invalid("message %d: %v", i+1, err)
 		}
-		if d.ID == "" || l.claimID(d.ID, l.next+uint64(len(messages))) {
-			messages = append(messages, Message{ID: d.ID, Key: d.Key, Value: d.Value, DelayMillis: d.DelayMillis})
+		m := Message{ID: d.ID, Key: d.Key, Value: d.Value, DelayMillis: d.DelayMillis}
+		if d.ID != "" {
+			name, err := l.claimID(&m, l.next+uint64(len(messages)))
+			if err != nil {
+				return result, err
+			}
+			if name == "" {
+				continue
+			}
+			ids[len(messages)] = name
 		}
+		messages = append(messages, m)
 	}
-	l.rememberIDs(messages)
+	l.rememberIDs(ids[:len(messages)])
 	result.Appended, result.Duplicates = len(messages), len(drafts)-len(messages)
 	result.ID = l.named(Message{ID: drafts[0].ID, Revision: l.tx.Revision, Offset: l.next}).ID
 	return result, l.write(messages)
-}
-
-// claimID reports whether an id is new, and then stores it.
-func (l *log) claimID(id string, offset uint64) bool {
-	key, at := subkey(l.state, keyID, id), number(offset)
-	if l.tx.get(key, &at) {
-		return false
-	}
-	l.tx.put(key, &at)
-	return true
-}
-
-// rememberIDs lists the ids of the next messages by age, so that a sweep can delete them.
-func (l *log) rememberIDs(messages []Message) {
-	var ids names
-	for i := range messages {
-		if id := messages[i].ID; id != "" {
-			ids = append(ids, id)
-		}
-		if len(ids) == recordMessages || len(ids) > 0 && i == len(messages)-1 {
-			l.ids.add(place{l.tx.ClockMillis, l.next + uint64(i)}, &ids)
-			ids = ids[:0]
-		}
-	}
 }
 
 // write stores all messages at the end of the topic, or none if they don't fit.

@@ -31,6 +31,8 @@ type Env struct {
 	// Paused reports whether the group's timers are paused. Old messages then stay. It may be nil.
 	Paused func() (bool, error)
 
+	Sender Sender // of the present operation
+
 	overfill bool // appends ignore max_size
 }
 
@@ -39,7 +41,7 @@ const (
 	keyHeader   = 'h' // the topic's counters
 	keyNames    = 'n' // the names of its consumers
 	keyConsumer = 'c' // name → consumer
-	keyID       = 'i' // a sender's id → offset
+	keyID       = 'i' // a sender's id → idUse
 	keyIDsByAge = 'a' // queue of lists of those ids
 	keyGarbage  = 'g' // queue of areas that nobody uses any more
 	keyArea     = 'z' // number of an area, then one of the bytes below

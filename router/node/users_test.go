@@ -97,6 +97,10 @@ func (g *tenancy) try(token, request string) (int, string) {
 	if !strings.HasPrefix(parts[1], "/v1/") {
 		parts[1] = "/v1/groups/g" + parts[1]
 	}
+	if strings.HasSuffix(parts[1], "/batch") {
+		r := g.send(parts[0], parts[1], parts[2]+"\n", bearer(token), "Content-Type: application/x-ndjson")
+		return r.status, r.body
+	}
 	return g.as(token, parts[0], parts[1], parts[2])
 }
 
@@ -128,7 +132,7 @@ var trespasses = map[string][]string{
 		`{"procedure": "add", "over": {"table": "orders", "run": 1, "rows": 5}}`,
 		`{"parts": [{"group": "g", "procedure": "list", "params": {"tenant": "acme"}}]}`,
 	},
-	"POST /v1/groups/{group}/batch":                  {`{"procedure": "list", "params": {"tenant": "acme"}}`},
+	"POST /v1/groups/{group}/batch":                  {`{"transaction": {"procedure": "list", "params": {"tenant": "acme"}}}`},
 	"POST /v1/groups/{group}/procedures/{procedure}": {`{"tenant": "acme"}`},
 	"POST /v1/groups/{group}/dry-run":                {`{"body": "delete orders['acme', 1]"}`},
 	"POST /v1/groups/{group}/query":                  {`{"body": "scan orders index by_text as a\nreturn a"}`, `{"procedure": "list", "params": {"tenant": "acme"}}`},

@@ -154,8 +154,11 @@ func (r *Record) Size() int {
 	return n
 }
 
-// senderMark ends the random part of an attempt's name.
+// senderMark separates the random part of an attempt's name, the role and the claims.
 const senderMark = "/"
+
+// ClaimsFormat is the first format whose attempts may have claims. Older programs would take them for a part of the role.
+const ClaimsFormat = 9
 
 // NameAttempt returns the name of an attempt. The name carries the sender, because every format
 // and every program keeps it as it is.
@@ -163,11 +166,15 @@ func NameAttempt(random string, sender outcome.Sender) string {
 	if !sender.Known {
 		return random
 	}
-	return random + senderMark + sender.Role
+	if sender.Claims == "" {
+		return random + senderMark + sender.Role
+	}
+	return random + senderMark + sender.Role + senderMark + sender.Claims
 }
 
 // Sender returns who has sent the attempt.
 func (r *Record) Sender() outcome.Sender {
-	_, role, known := strings.Cut(r.Attempt, senderMark)
-	return outcome.Sender{Known: known, Role: role}
+	_, rest, known := strings.Cut(r.Attempt, senderMark)
+	role, claims, _ := strings.Cut(rest, senderMark)
+	return outcome.Sender{Known: known, Role: role, Claims: claims}
 }

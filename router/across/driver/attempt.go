@@ -65,7 +65,11 @@ func (rq *request) newAttempt(ctx context.Context) (*attempt, error) {
 		return nil, err
 	}
 	_, session := access.SplitTokenID(rq.tx.Who.Token)
-	name := coordinator.NameAttempt(rand.Text()[:attemptLength], outcome.Sender{Known: rq.tx.ID.Caller != "", Role: session.Role})
+	sender := outcome.Sender{Known: rq.tx.ID.Caller != "", Role: session.Role}
+	if pos.Format >= coordinator.ClaimsFormat {
+		sender.Claims = session.User.ClaimsDigest()
+	}
+	name := coordinator.NameAttempt(rand.Text()[:attemptLength], sender)
 	r := &coordinator.Record{
 		ID: rq.tx.ID, Fingerprint: rq.tx.Fingerprint, Attempt: name, Coordinator: rq.home,
 		Revision: max(pos.Revision, rq.revision), Incarnation: pos.Incarnation, Parts: make([]coordinator.Part, len(rq.tx.Parts)),

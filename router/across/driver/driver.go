@@ -132,6 +132,8 @@ func (rq *request) join(ctx context.Context) (*coordinator.Record, error) {
 		case err != nil:
 		case r == nil:
 			return nil, errAgain
+		case access.ClaimsDiffer(r.Sender().Claims, rq.tx.Who.User().ClaimsDigest()):
+			return nil, ErrKeyReused
 		case r.Status == coordinator.Preparing && pos.NowMillis-r.SinceMillis > rivalWait.Milliseconds():
 			err = rq.abort(ctx, r, pos, coordinator.Abort)
 		default:

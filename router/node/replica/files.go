@@ -29,6 +29,11 @@ func (s *schemaCatalog) FileSettings() (settings.Files, error) {
 	return row.Settings().Files, CheckFileFormat(c.State.Position().Format)
 }
 
+// CapsRetention reports whether the group's format has file.AtMost.
+func (s *schemaCatalog) CapsRetention() bool {
+	return s.replica.State.Position().Format >= engine.FormatTenants
+}
+
 func (s *schemaCatalog) CheckCancelling() error {
 	if s.replica.State.Position().Format >= engine.FormatGuards {
 		return nil
@@ -57,7 +62,11 @@ func (v *View) fileRefusal(prefix string, writes bool) error {
 	if v.Rules.Reserves(v.Who, prefix) {
 		return &api.Problem{Code: access.Code, Detail: access.VersionsRefusal(v.Who.Name)}
 	}
-	return &api.Problem{Code: access.Code, Detail: v.Rules.WithLookups(v.rows()).FileRefusal(v.Who, v.Now().UnixMilli(), writes) + v.Rules.Why(v.Who)}
+	refusal := v.Rules.WithLookups(v.rows()).FileRefusal(v.Who, v.Now().UnixMilli(), writes)
+	if err := v.rows().Err(); err != nil {
+		return err
+	}
+	return &api.Problem{Code: access.Code, Detail: refusal + v.Rules.Why(v.Who)}
 }
 
 // CheckFiles returns an *api.Problem unless the caller may read all paths with a prefix.

@@ -55,11 +55,11 @@ func (v *View) Imports(table string) ([]program.Progress, *program.Refusal, erro
 	if refusal := v.guardTable(table); refusal != nil {
 		return nil, refusal, nil
 	}
-	caller := v.Who.Name
+	caller := v.Who
 	if !v.Directory.On && v.Position().Access == 0 && !v.Who.IsTask() {
-		caller = "" // transactions don't name their callers yet: see Judge
+		caller.Name = "" // transactions don't name their callers yet: see Judge
 	}
-	list, err := v.View.Imports(table, caller)
+	list, err := v.View.ImportsOf(table, caller)
 	refusal, err := readRefusal(table, err)
 	return list, refusal, err
 }

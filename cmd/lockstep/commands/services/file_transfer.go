@@ -95,7 +95,7 @@ content is not stored.`,
 	form.AddFlag(c)
 	f := c.Flags()
 	f.StringVar(&o.Type, "type", "", "the media `TYPE` (default: guessed from the names)")
-	f.DurationVar(&o.Retain, "retain", 0, "remove the file after this time, such as 30d (default: the folder's setting)")
+	f.DurationVar(&o.Retain, "retain", 0, "remove the file after this time, such as 30d (default, and a custom role's limit: the folder's setting)")
 	f.StringVar(&o.IfMatch, "if-match", "", "only replace a file with this `SHA256`")
 	f.Var(cli.Size(&o.Size), "size", "only store content of this many `BYTES`")
 	f.StringVar(&o.SHA256, "sha256", "", "only store content with this `SHA256`")

@@ -1,0 +1,50 @@
+package access
+
+import (
+	"crypto/sha256"
+	"encoding/base64"
+
+	"lockstep/engine/program"
+	"lockstep/engine/record"
+)
+
+// One user may work for several tenants, which only its claims tell apart. So whatever records a user's id
+// also records a digest of the claims, and refuses the id if it comes with others. The id must not count
+// as new then: the request may be a retry whose claims have changed.
+
+// CodeReused is the code of that refusal.
+const CodeReused = "idempotency_key_reused"
+
+// ClaimsDigest identifies the claims of a user, even if there are none. It is empty for other callers.
+func (u User) ClaimsDigest() string {
+	if u.Name == "" {
+		return ""
+	}
+	claims := u.Claims // NewUser has sorted them
+	if claims == "" {
+		claims = "{}"
+	}
+	sum := sha256.Sum256([]byte(claims))
+	return base64.RawURLEncoding.EncodeToString(sum[:12])
+}
+
+// ClaimsDiffer compares a recorded ClaimsDigest with that of a request. Formats before 9 record none.
+// Their ids accept any claims, so that a retry still gets its outcome after the format is raised.
+func ClaimsDiffer(recorded, sent string) bool { return recorded != "" && recorded != sent }
+
+// OtherClaims refuses an id whose claims differ. what names the id.
+func OtherClaims(what string) *program.Abort {
+	return &program.Abort{Code: CodeReused, Message: "this user has sent " + what + " with other claims; retry with those claims, or use another id for new work"}
+}
+
+// RunsAsAnother reports whether a caller is a user, and a delayed call runs as another caller or with other claims.
+func RunsAsAnother(stored string, who Who) bool {
+	user := who.User()
+	if user.Name == "" || AsGroup(stored) {
+		return false
+	}
+	sender, _, _ := SplitSender(stored) // a damaged sender is nobody's
+	d := record.NewStrictDecoder([]byte(sender))
+	owner := Who{Name: d.Text(), Token: d.Text()}
+	return owner.Name != who.Name || owner.User().ClaimsDigest() != user.ClaimsDigest()
+}

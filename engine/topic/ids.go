@@ -1,0 +1,87 @@
+package topic
+
+import (
+	"lockstep/engine/access"
+	"lockstep/engine/record"
+)
+
+// Ids belong to their sender, so that nobody's message is taken for a retry of somebody else's. But workers
+// and webhooks tell messages apart by their ids alone. So only the first sender's message keeps an id as it is.
+
+// Sender is the caller of an append. The zero value shares its ids with all callers, as formats before 9 do.
+type Sender struct {
+	Name   string
+	Claims string // see access.User.ClaimsDigest
+}
+
+// idUse records that a message has an id.
+type idUse struct {
+	offset uint64
+	by     Sender
+}
+
+func (u *idUse) fields(c *record.Codec) {
+	record.Numbers(c, &u.offset)
+	if u.by.Name != "" || c.More() {
+		record.Texts(c, &u.by.Name, &u.by.Claims)
+	}
+}
+
+// laterName is the name under which an id is stored if another sender had it first. No id begins like it, because ids are UTF-8.
+func (s Sender) laterName(id string) string { return "\xff" + s.Name + "\x00" + id }
+
+// findID returns the name under which the sender's id is stored, or would be.
+func (l *log) findID(id string) (name string, use idUse, used bool) {
+	sender := l.tx.Sender
+	if sender.Name == "" {
+		return id, idUse{}, l.tx.get(subkey(l.state, keyID, id), &use)
+	}
+	later := sender.laterName(id) // it outlasts the first sender's record
+	if l.tx.get(subkey(l.state, keyID, later), &use) {
+		return later, use, true
+	}
+	used = l.tx.get(subkey(l.state, keyID, id), &use)
+	if use.by.Name != "" && use.by.Name != sender.Name {
+		return later, idUse{}, false
+	}
+	return id, use, used
+}
+
+// claimID stores the id of a message that gets an offset, and returns the stored name. That is empty for a duplicate.
+func (l *log) claimID(m *Message, offset uint64) (name string, err error) {
+	name, earlier, used := l.findID(m.ID)
+	if access.ClaimsDiffer(earlier.by.Claims, l.tx.Sender.Claims) {
+		return "", access.OtherClaims("the message id " + quote(m.ID))
+	}
+	if used {
+		return "", nil
+	}
+	l.tx.put(subkey(l.state, keyID, name), &idUse{offset, l.tx.Sender})
+	if name != m.ID {
+		m.ID = l.distinctID(m.ID, offset)
+	}
+	return name, nil
+}
+
+// distinctID extends an id by the one that its message would have without it. It replaces an id that is too long for that.
+func (l *log) distinctID(id string, offset uint64) string {
+	unique := l.named(Message{Revision: l.tx.Revision, Offset: offset}).ID
+	if both := id + "~" + unique; len(both) <= MaxIDBytes {
+		return both
+	}
+	return unique
+}
+
+// rememberIDs lists ids by age, so that a sweep can delete them. stored has a name for each of the next messages, or "".
+func (l *log) rememberIDs(stored []string) {
+	var ids names
+	for i, name := range stored {
+		if name != "" {
+			ids = append(ids, name)
+		}
+		if len(ids) == recordMessages || len(ids) > 0 && i == len(stored)-1 {
+			l.ids.add(place{l.tx.ClockMillis, l.next + uint64(i)}, &ids)
+			ids = ids[:0]
+		}
+	}
+}
