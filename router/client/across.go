@@ -63,6 +63,7 @@ type InDoubt struct {
 // that stores its id and outcome. If a part aborts, the *Problem has its Group and Part. With Hold,
 // the outcome's status is "prepared".
 func (c *Client) TransactAcross(ctx context.Context, coordinator string, t Across) (*Outcome, error) {
+	ctx = c.withCaller(ctx)
 	doc := struct {
 		ID    string `json:"id"`
 		Parts []Part `json:"parts"`

@@ -131,8 +131,9 @@ func (c *Client) memberOf(ctx context.Context, r *call, t *tries, end time.Time)
 	if c.cfg.AddHeaders != nil {
 		attempt, cancel := context.WithDeadline(ctx, end)
 		defer cancel()
-		r.added = http.Header{}
-		if c.cfg.AddHeaders(attempt, r.added); attempt.Err() != nil {
+		r.added = c.addedHeaders(attempt)
+		r.authorization = authorizationOf(r.added)
+		if attempt.Err() != nil {
 			return nil // its headers may be missing, so it must not be sent
 		}
 	}

@@ -33,21 +33,6 @@ func TokenOf(token, file string, getenv func(string) string) (string, error) {
 	return strings.TrimSpace(string(raw)), nil
 }
 
-// authorize adds the client's token to a request that has no credentials of its own.
-func (c *Client) authorize(req *http.Request) {
-	for name, values := range req.Header {
-		if strings.EqualFold(name, "Authorization") {
-			if len(values) == 0 || strings.TrimSpace(values[0]) == "" {
-				req.Header[name] = []string{"Bearer"} // with an empty header, the client's certificate would count
-			}
-			return
-		}
-	}
-	if c.cfg.Token != "" {
-		req.Header.Set("Authorization", "Bearer "+c.cfg.Token)
-	}
-}
-
 // Authentication returns whether callers must authenticate, and who this client is. This and the
 // following calls return the server's documents.
 func (c *Client) Authentication(ctx context.Context) (json.RawMessage, error) {

@@ -62,6 +62,7 @@ func (c *Contended) Unwrap() error { return c.Last }
 // expect protects rows, including missing ones, but not ranges. If a decision depends on a range,
 // all writers must also update a common row.
 func (c *Client) Certify(ctx context.Context, group string, o CertifyOptions, compute func(*Attempt) error) (*Certified, error) {
+	ctx = c.KeepCaller(ctx)
 	ctx, cancel := c.bounded(ctx)
 	defer cancel()
 	if o.Attempts <= 0 {

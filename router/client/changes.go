@@ -102,6 +102,7 @@ var errEnded = errors.New("the feed ended before it was complete")
 //	unknown_revision            the group has not reached From, or has lost it in a restore, recovery
 //	                            or failover
 func (c *Client) Changes(ctx context.Context, group string, o ChangesOptions) iter.Seq2[*Event, error] {
+	ctx = c.KeepCaller(ctx)
 	return func(yield func(*Event, error) bool) {
 		o := o
 		o.OnShown = whenNew(o.OnShown)

@@ -74,7 +74,8 @@ type Config struct {
 
 	// AddHeaders, if set, is called for each attempt with a context derived from the call's. It
 	// adds headers such as traceparent. An Authorization header wins over Token and the certificate.
-	// The client's other headers take precedence.
+	// The client's other headers take precedence. The first answer decides who is calling: the call
+	// takes a renewed session from a later one, but ignores one with another user's credentials.
 	AddHeaders func(ctx context.Context, h http.Header)
 
 	// OnRetry, if set, is called for each failed attempt that will be repeated, for logs and

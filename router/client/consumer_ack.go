@@ -19,6 +19,7 @@ const olderNodeTime = time.Minute
 // With receipts, it doesn't wait for messages. If only the receive is refused, as in a closed update
 // window, it returns no messages, and the next call without receipts reports the reason.
 func (c *Consumer) AckAndReceive(ctx context.Context, receipts []string, o ReceiveOptions) (got Received, lost []string, err error) {
+	ctx = c.topic.client.withCaller(ctx)
 	if len(receipts) == 0 {
 		got, err = c.Receive(ctx, o)
 		return got, nil, err

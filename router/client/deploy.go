@@ -33,6 +33,7 @@ type DeployOptions struct {
 // The node checks the definition and the caller's rights before the program is sent. Config.Timeout
 // limits the time without progress. Deployment.Await waits for the result.
 func (c *Client) Deploy(ctx context.Context, name string, definition TaskDefinition, program io.ReadSeeker, o DeployOptions) (*Deployment, error) {
+	ctx = c.KeepCaller(ctx)
 	group, _ := definition["group"].(string)
 	if group == "" {
 		return nil, errors.New(`client: the definition needs a "group"`)
@@ -74,6 +75,7 @@ func lacksProgram(err error) bool { return HasCode(err, "unknown_file") }
 // DeployStored begins the rollout of a definition whose program the group has. A rollback passes the
 // definition of a TaskVersion.
 func (c *Client) DeployStored(ctx context.Context, name string, definition TaskDefinition, o TaskOptions) (*Deployment, error) {
+	ctx = c.withCaller(ctx)
 	doc, err := json.Marshal(definition)
 	if err != nil {
 		return nil, fmt.Errorf("client: the definition: %w", err)

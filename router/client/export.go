@@ -42,6 +42,7 @@ func (c *Client) begin(ctx context.Context, r *call) (io.ReadCloser, error) {
 
 // beginResponse is begin for callers that need the headers.
 func (c *Client) beginResponse(ctx context.Context, r *call) (*http.Response, error) {
+	ctx = c.withCaller(ctx)
 	var t tries
 	for way := c.itineraryOf(r); t.attempts < exportRounds*len(c.servers); {
 		n, running := way.at(t.attempts), ctx.Err() == nil
@@ -54,7 +55,7 @@ func (c *Client) beginResponse(ctx context.Context, r *call) (*http.Response, er
 			way.answered(n, resp.Header)
 			return resp, nil
 		}
-		if !t.note(r, err) {
+		if !c.mayRepeat(ctx, &t, r, err) {
 			return nil, t.settle(r, err)
 		}
 		if running {

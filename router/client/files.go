@@ -96,6 +96,7 @@ type RemoveFileOptions struct {
 // Remove removes a file, and returns the revision of that change. If there is no file, the error
 // has the code "unknown_file".
 func (f *Files) Remove(ctx context.Context, path string, o RemoveFileOptions) (revision uint64, err error) {
+	ctx = f.client.withCaller(ctx)
 	target, err := f.locate(path, o.IfMatch)
 	if err != nil {
 		return 0, err
@@ -170,6 +171,7 @@ func (f *Files) Page(ctx context.Context, o ListFilesOptions) (*FilePage, error)
 // List iterates over the files of all pages. Each page is read at its own revision. An error ends
 // the iteration.
 func (f *Files) List(ctx context.Context, o ListFilesOptions) iter.Seq2[*FileInfo, error] {
+	ctx = f.client.KeepCaller(ctx)
 	return func(yield func(*FileInfo, error) bool) {
 		for o := o; ; {
 			page, err := f.Page(ctx, o)

@@ -51,6 +51,7 @@ type FileReader struct {
 // Get begins to read a file. The caller must close the reader. Config.Timeout limits the time that
 // a Read waits for data, and only ctx limits the whole download.
 func (f *Files) Get(ctx context.Context, path string, o GetFileOptions) (*FileReader, error) {
+	ctx = f.client.withCaller(ctx)
 	target, err := f.locate(path, o.IfMatch, o.IfNoneMatch)
 	if err != nil {
 		return nil, err

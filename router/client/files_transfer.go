@@ -59,7 +59,7 @@ func (t *transfer) failed(ctx context.Context, r *call, err error) error {
 	if t.attempts++; t.stalled.IsZero() {
 		t.stalled = t.moved
 	}
-	if !t.note(r, err) {
+	if !c.mayRepeat(ctx, &t.tries, r, err) {
 		return t.refused(t.problem, r.write)
 	}
 	if ctx.Err() == nil {

@@ -34,6 +34,7 @@ type ListUploadsOptions struct {
 // Uploads iterates over the unfinished uploads to the paths that the caller may write, by owner and
 // id. Each page is read at its own revision. An error ends the iteration.
 func (f *Files) Uploads(ctx context.Context, o ListUploadsOptions) iter.Seq2[*Upload, error] {
+	ctx = f.client.KeepCaller(ctx)
 	return func(yield func(*Upload, error) bool) {
 		for after := ""; ; {
 			page, err := f.uploadPage(ctx, o, after)

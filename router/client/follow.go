@@ -88,7 +88,9 @@ func (c *Client) follow(ctx context.Context, f feedSource) error {
 		if err == nil {
 			err = f.read(watchSilence(body, silence))
 			_ = body.Close() // it was only read
-			if p, refused := errors.AsType[*Problem](err); err == nil || refused && !p.Retryable {
+			p, refused := errors.AsType[*Problem](err)
+			final := refused && !p.Retryable && !c.renews(ctx, r.authorization, err)
+			if err == nil || final {
 				return err
 			}
 			if ctx.Err() == nil {

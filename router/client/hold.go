@@ -53,6 +53,7 @@ func (h *Held) Expect() map[string]any {
 // The context of work may end too late. Only Held.Expect protects against two programs that both
 // believe they hold the task.
 func (c *Client) Hold(ctx context.Context, o HoldOptions, work func(ctx context.Context, held *Held) error) error {
+	ctx = c.KeepCaller(ctx)
 	if o.Task == "" || o.Node == "" {
 		return errors.New("client: Hold wants a task and a node")
 	}
@@ -140,7 +141,7 @@ func (h *holding) heard(ctx context.Context, began time.Time, t *Task, err error
 }
 
 func (h *holding) begin(ctx context.Context, held *Held) {
-	working, cancel := context.WithCancel(ctx)
+	working, cancel := context.WithCancel(h.client.withoutCaller(ctx))
 	done := make(chan error, 1)
 	h.held, h.cancel, h.done = held, cancel, done
 	go func() { done <- h.work(working, held) }()

@@ -19,6 +19,7 @@ type HeldTransaction struct {
 
 // Holds lists the undecided holds of all callers that a group coordinates. It needs the role operator.
 func (c *Client) Holds(ctx context.Context, coordinator string) ([]HeldTransaction, error) {
+	ctx = c.withCaller(ctx)
 	all, query := []HeldTransaction{}, url.Values{"limit": {"1000"}}
 	for {
 		var page struct {

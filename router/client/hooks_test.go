@@ -17,3 +17,6 @@ func (c *Client) SetProxy(proxy *url.URL) {
 func (c *Client) SetDial(dial func(ctx context.Context, network, address string) (net.Conn, error)) {
 	c.cfg.Transport.(*http.Transport).DialContext = dial
 }
+
+// MaySucceed lets the shared cases check the rule.
+var MaySucceed = maySucceed

@@ -106,7 +106,7 @@ func (c *Client) shortcut(ctx context.Context, r *call, t *tries) (*answer, erro
 		return nil, nil
 	}
 	a, err := c.attempt(ctx, c.servers[n], r, t, c.primaries.patience)
-	if err == nil || !t.note(r, err) {
+	if err == nil || !c.mayRepeat(ctx, t, r, err) {
 		c.primaries.tried(n, true)
 		if err != nil && !t.problem.Recorded() {
 			c.primaries.set(r.group, -1) // the node may have left the cluster, and would refuse for ever

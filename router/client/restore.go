@@ -41,6 +41,7 @@ type RestoreOptions struct {
 // needs no deadline. If a proxy refuses the recording's size, it is sent in parts. For that, its
 // first 128 MiB stay in memory.
 func (c *Client) Restore(ctx context.Context, group string, o RestoreOptions, body io.Reader) (json.RawMessage, error) {
+	ctx = c.KeepCaller(ctx)
 	o.Wait = cmp.Or(o.Wait, c.cfg.Timeout)
 	query := url.Values{"timeout": {strconv.FormatFloat(o.Wait.Seconds(), 'f', -1, 64)}}
 	setText(query, "at", o.At)

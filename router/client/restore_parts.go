@@ -96,7 +96,8 @@ func (c *Client) sendPart(ctx context.Context, server string, r *call) (json.Raw
 	for heard := time.Now(); ; t.attempts++ {
 		attempt, cancel := context.WithTimeout(ctx, restorePartTime)
 		doc, err := c.upload(attempt, server, r, nil)
-		if cancel(); err == nil || !t.note(r, err) {
+		cancel()
+		if err == nil || !c.mayRepeat(ctx, &t, r, err) {
 			return doc, err
 		}
 		if HasCode(err, "change_in_progress") {

@@ -25,6 +25,9 @@ const codeHeld = "held"
 // leastHeldAttempt is the time that must be left to try again after row_held.
 const leastHeldAttempt = 300 * time.Millisecond
 
+// leastSessionUse tells a session that has expired from one that never worked. The shortest lasts a second.
+const leastSessionUse = 500 * time.Millisecond
+
 // maxDoublings limits how much longer the attempts of a call become.
 const maxDoublings = 8
 
@@ -37,6 +40,8 @@ type call struct {
 	body        []byte
 	contentType string
 	added       http.Header // what Config.AddHeaders has returned for this attempt; nil: it wasn't asked yet
+
+	authorization string // that of the last attempt, if it came from Config.AddHeaders
 
 	group string // a transaction's group, whose primary is asked first
 	id    string // a transaction's id, for errors
@@ -79,11 +84,13 @@ type tries struct {
 	problem   *Problem      // the last problem that a server returned
 	wait      time.Duration // the advice of the last problem
 	exceeded  int           // answers that the time of an attempt was too short
+	renewed   time.Time     // when the call last got a new token
 }
 
 // do makes attempts until there is an answer, an error that repeating doesn't solve, or the
 // deadline passes.
 func (c *Client) do(ctx context.Context, r *call) (*answer, error) {
+	ctx = c.withCaller(ctx)
 	began := time.Now()
 	pause := firstPause
 	t := c.newTries(ctx)
@@ -102,7 +109,7 @@ func (c *Client) do(ctx context.Context, r *call) (*answer, error) {
 			way.answered(n, a.header)
 			return a, nil
 		}
-		if !t.note(r, err) {
+		if !c.mayRepeat(ctx, &t, r, err) {
 			way.answered(n, nil)
 			return nil, t.settle(r, err)
 		}
@@ -184,6 +191,20 @@ func (c *Client) hopeless(t *tries, since time.Duration) bool {
 func (c *Client) lacksQuorum(t *tries, since time.Duration) bool {
 	return t.problem != nil && t.problem.Code == "no_quorum" && !t.ambiguous && c.cfg.QuorumPatience > 0 &&
 		t.attempts >= len(c.servers) && since >= c.cfg.QuorumPatience
+}
+
+// mayRepeat is tries.note for a call that can renew its session. Only one new token gets an attempt,
+// because a function may make useless ones for ever. But a request that waits may outlast several sessions.
+func (c *Client) mayRepeat(ctx context.Context, t *tries, r *call, err error) bool {
+	outlasted := r.wait > 0 && time.Since(t.renewed) >= leastSessionUse
+	mayRenew := t.renewed.IsZero() || outlasted
+	if !mayRenew || !c.renews(ctx, r.authorization, err) {
+		return t.note(r, err)
+	}
+	refusal, _ := errors.AsType[*Problem](err)
+	t.ambiguous = t.ambiguous || r.write && refusal.Outcome != NotApplied
+	t.last, t.reached, t.renewed = err, true, time.Now()
+	return true
 }
 
 // note records a failed attempt and reports whether another one may succeed.
@@ -383,7 +404,7 @@ func (c *Client) request(ctx context.Context, server string, r *call) (*http.Req
 	if err != nil {
 		return nil, err
 	}
-	req, err := c.newRequestWith(ctx, r.method, target, bytes.NewReader(body), r.added)
+	req, err := c.newRequest(ctx, r, target, bytes.NewReader(body))
 	if err != nil {
 		return nil, err
 	}

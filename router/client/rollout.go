@@ -83,6 +83,7 @@ type Deployment struct {
 // Await continues through failovers. It gives up when ctx ends, or when no server has answered for
 // Config.Timeout.
 func (d *Deployment) Await(ctx context.Context, progress func(*Task)) error {
+	ctx = d.client.KeepCaller(ctx)
 	r := d.Task.Rollout
 	wasNew := r != nil && r.To == d.Version && r.From != d.Version
 	for {

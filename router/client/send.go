@@ -10,27 +10,25 @@ import (
 	"net/url"
 )
 
-// newRequest returns a request with the headers that all requests have.
-func (c *Client) newRequest(ctx context.Context, method, target string, body io.Reader) (*http.Request, error) {
-	return c.newRequestWith(ctx, method, target, body, nil)
-}
-
-// newRequestWith is newRequest with the result of Config.AddHeaders, unless added is nil.
-func (c *Client) newRequestWith(ctx context.Context, method, target string, body io.Reader, added http.Header) (*http.Request, error) {
-	req, err := http.NewRequestWithContext(ctx, method, target, body)
+// newRequest returns an attempt of r, with the headers that all requests have.
+func (c *Client) newRequest(ctx context.Context, r *call, target string, body io.Reader) (*http.Request, error) {
+	req, err := http.NewRequestWithContext(c.withoutCaller(ctx), r.method, target, body)
 	if err != nil {
 		return nil, fmt.Errorf("client: making the request for %s: %w", target, err)
 	}
+	added := r.added
+	if added == nil {
+		added = c.addedHeaders(ctx)
+	}
 	if added != nil {
 		req.Header = added
-	} else if c.cfg.AddHeaders != nil {
-		c.cfg.AddHeaders(ctx, req.Header)
+		r.authorization = authorizationOf(added)
 	}
 	req.Header.Set("User-Agent", c.cfg.UserAgent)
 	if c.cfg.Compression != "" {
 		req.Header.Set("Accept-Encoding", c.cfg.Compression)
 	}
-	if method == http.MethodGet {
+	if r.method == http.MethodGet {
 		req.Header.Set(headerEnd, "true")
 	}
 	c.authorize(req)

@@ -53,6 +53,7 @@ type SQLResult struct {
 // SQL runs a SELECT at one revision. The server refuses results over 16 MiB; StreamSQL has no
 // such limit. Config.AttemptTimeout doesn't apply, because a statement may need the whole deadline.
 func (c *Client) SQL(ctx context.Context, group string, s Statement, o SQLOptions) (*SQLResult, error) {
+	ctx = c.withCaller(ctx)
 	a, err := sendStatement(ctx, group, s, o, c.do)
 	if err != nil {
 		return nil, err

@@ -38,6 +38,7 @@ type SQLRows struct {
 // half the time to begin. It doesn't repeat a stream that fails later, because the remaining rows
 // would come from another revision.
 func (c *Client) StreamSQL(ctx context.Context, group string, s Statement, o SQLOptions) (*SQLRows, error) {
+	ctx = c.withCaller(ctx)
 	body, err := sendStatement(ctx, group, s, o, func(ctx context.Context, request *call) (io.ReadCloser, error) {
 		request.header.Set("Accept", typeNDJSON)
 		if deadline, ok := ctx.Deadline(); ok {

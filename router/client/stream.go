@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"sync"
 	"time"
 )
@@ -54,6 +55,7 @@ type Stream struct {
 	cancel  context.CancelFunc
 	prefix  string // of the ids that the stream makes
 	stopped chan struct{}
+	call    call // only the goroutine of run uses it
 
 	mu      sync.Mutex
 	changed *sync.Cond // signals changes of the fields below
@@ -81,12 +83,14 @@ type Stream struct {
 // lasts until Close, the end of ctx or a failure. It has no deadline, but fails if no line is
 // answered for Config.Timeout.
 func (c *Client) Stream(ctx context.Context, group string, o StreamOptions) *Stream {
+	ctx = c.KeepCaller(ctx)
 	setDefault(&o.Stall, DefaultStall)
 	if o.Window <= 0 {
 		o.Window = DefaultWindow
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	s := &Stream{c: c, group: group, o: o, ctx: ctx, cancel: cancel, prefix: NewID(), most: bufferedBytes, stopped: make(chan struct{})}
+	s.call = call{method: http.MethodPost, write: true}
 	s.changed = sync.NewCond(&s.mu)
 	context.AfterFunc(ctx, s.wake)
 	go s.run()

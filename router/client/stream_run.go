@@ -34,7 +34,7 @@ func (s *Stream) run() {
 		}
 		t.attempts++
 		t.ambiguous = t.ambiguous || s.inDoubt()
-		again := t.note(&call{write: true}, err)
+		again := s.c.mayRepeat(s.ctx, &t, &s.call, err)
 		if !again || s.overdue() || s.c.hopeless(&t, time.Since(began)) {
 			s.abandon(t.failure(s.c, &call{write: true}))
 			return
@@ -198,7 +198,7 @@ func (s *Stream) request(ctx context.Context, server string, body io.Reader) (*h
 	if s.o.Ordered {
 		target += "?ordered=true"
 	}
-	req, err := s.c.newRequest(ctx, http.MethodPost, target, body)
+	req, err := s.c.newRequest(ctx, &s.call, target, body)
 	if err != nil {
 		return nil, err
 	}
@@ -344,6 +344,7 @@ func (s *Stream) accept(server string, raw []byte) (final bool, err error) {
 	if err != nil {
 		return false, err
 	}
+	renewed := l.Problem != nil && !l.Problem.Recorded() && s.c.renews(s.ctx, s.call.authorization, l.Problem)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(s.flight) == 0 {
@@ -361,10 +362,11 @@ func (s *Stream) accept(server string, raw []byte) (final bool, err error) {
 		s.finish(it, l)
 		return true, nil
 	}
+	p.Retryable = p.Retryable || renewed
 	if p.Retryable && !s.closedBeyond(p) {
 		it.doubt = it.doubt || p.Outcome != NotApplied
 		s.refusal = p
-		if s.o.Ordered || cutOff(p) {
+		if s.o.Ordered || renewed || cutOff(p) {
 			return false, p // this connection ends; the next one begins with this line
 		}
 		s.hold(it, p.RetryAfter)

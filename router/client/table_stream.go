@@ -58,6 +58,7 @@ type rowTally struct {
 // same revision. That reads the earlier rows again, but Next returns each row once. Only ctx limits
 // the total time.
 func (c *Client) StreamTable(ctx context.Context, group, table string, o TableOptions) (*TableRows, error) {
+	ctx = c.withCaller(ctx)
 	r := &TableRows{client: c, ctx: ctx, path: groupPath(group, "tables", table, "rows"), options: o}
 	if err := r.open(); err != nil {
 		return nil, err
@@ -148,7 +149,7 @@ func (r *TableRows) resume(cause error) {
 	r.failures++
 	p, reported := errors.AsType[*Problem](cause)
 	switch {
-	case reported && !p.Retryable, r.ctx.Err() != nil:
+	case reported && !p.Retryable && !r.client.renews(r.ctx, r.request.authorization, p), r.ctx.Err() != nil:
 		r.fail(cause)
 	case r.failures > exportRounds*len(r.client.servers):
 		r.fail(&Unavailable{Servers: r.client.Servers(), Attempts: r.failures, Outcome: NotApplied, Last: cause})

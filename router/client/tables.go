@@ -10,6 +10,7 @@ import (
 // present one. Such a caller gets a document with only one table, or with all that it may read if
 // table is empty. Never apply the result: that would drop the rest.
 func (c *Client) ReadableSchema(ctx context.Context, group, table string, revision uint64) (*Schema, error) {
+	ctx = c.withCaller(ctx)
 	s, refusal := c.SchemaAt(ctx, group, revision)
 	if !HasCode(refusal, "forbidden") {
 		return s, refusal

@@ -50,6 +50,7 @@ type TopicReadOptions struct {
 // Read iterates over a topic's messages without consuming them. If a server fails, it continues on
 // another one, so no message is missed or repeated. It waits through outages and ends like Client.Changes.
 func (t *Topic) Read(ctx context.Context, o TopicReadOptions) iter.Seq2[*TopicMessage, error] {
+	ctx = t.client.KeepCaller(ctx)
 	return func(yield func(*TopicMessage, error) bool) {
 		c, o := t.client, o
 		if err := t.pinEnd(ctx, &o); err != nil {

@@ -71,6 +71,7 @@ type watchAnswer struct {
 }
 
 func watch[T any](ctx context.Context, c *Client, group string, o WatchOptions, kind string, doc json.RawMessage, newResult func(raw []byte) *T) iter.Seq2[*T, error] {
+	ctx = c.KeepCaller(ctx)
 	return func(yield func(*T, error) bool) {
 		for last := (watchAnswer{}); ; {
 			if err := c.awaitChange(ctx, group, o, kind, doc, &last); err != nil {

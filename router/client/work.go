@@ -70,6 +70,7 @@ type WorkOptions struct {
 // If one of its own requests is fenced, its task has another holder. Work then cancels the handlers at
 // once, and returns that error.
 func (c *Consumer) Work(ctx context.Context, o WorkOptions, handle Handler) error {
+	ctx = c.topic.client.KeepCaller(ctx)
 	if o.Concurrency < 0 || o.Batch < 0 || o.Grace < 0 {
 		return errors.New("client: Concurrency, Batch and Grace must not be negative")
 	}

@@ -81,7 +81,7 @@ func (b *workBatch) process() {
 		err := context.Cause(b.handlers[i])
 		started := err == nil
 		if started {
-			err = sound(b.handle(b.handlers[i], d))
+			err = sound(b.handle(b.consumer.topic.client.withoutCaller(b.handlers[i]), d))
 		}
 		if err == nil {
 			b.done = append(b.done, d.Receipt)

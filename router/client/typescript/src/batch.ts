@@ -60,11 +60,11 @@ export class Batch {
   }
 
   /** It never throws: the calls get the errors. */
-  async send({ server, request, token }: Pick<Sending, "server" | "request" | "token">): Promise<void> {
+  async send({ server, request, authorization }: Pick<Sending, "server" | "request" | "authorization">): Promise<void> {
     const { wire, avoided } = this.sender;
     const scope = this.#scope;
     try {
-      const reply = await wire.open({ server, request, token, due: Infinity, scope });
+      const reply = await wire.open({ server, request, authorization, due: Infinity, scope });
       const accepted = reply.status === 200 && reply.header("content-type")?.startsWith(ndjson);
       // With a length, a proxy has buffered the answer, so a slow call would delay the others.
       const usable = accepted && reply.header("content-length") === undefined;

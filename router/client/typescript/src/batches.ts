@@ -1,5 +1,6 @@
 import { Avoidance } from "./avoidance.js";
 import { Batch, type Member, type Sender } from "./batch.js";
+import { traceHeaders } from "./headers.js";
 import type { Query } from "./options.js";
 import type { Whole } from "./reply.js";
 import { now } from "./time.js";
@@ -25,13 +26,6 @@ const enoughReads = 20;
 /** The time without batches to a server after one has failed. */
 const firstAvoidance = 1000;
 const longestAvoidance = 60_000;
-
-/** The headers that a line has as members. All others belong to the batch. */
-const lineMembers = new Map([
-  ["x-request-id", "request_id"],
-  ["traceparent", "traceparent"],
-  ["tracestate", "tracestate"],
-]);
 
 /** These headers would apply to the batch, so their calls go alone. */
 const unsharedHeaders = ["idempotency-key", "request-timeout"];
@@ -132,7 +126,7 @@ class Queue implements Sender {
     }
   }
 
-  /** Sends the waiting calls. Only those with the same token and headers share a request. */
+  /** Sends the waiting calls. Only those with the same authorization and headers share a request. */
   flush(): void {
     const members = this.#members;
     this.#members = [];
@@ -197,18 +191,18 @@ class Queue implements Sender {
 
   #send({ members, body }: Draft): void {
     const first = members[0] as Member;
-    const { server, token, request } = first.sending;
+    const { server, authorization, request } = first.sending;
     // A patch may be younger than this queue.
     if (members.length === 1 || !this.mayShare(server)) {
       for (const member of members) this.alone(member);
       return;
     }
     const headers: Record<string, string> = { ...request.headers, "content-type": ndjson };
-    for (const name of lineMembers.keys()) if (name in headers) delete headers[name];
+    for (const name of traceHeaders.keys()) if (name in headers) delete headers[name];
     this.#inFlight++;
     const batch = new Batch(this, members);
     const post = { method: "POST", target: this.path, write: request.write, readBatch: !request.write, headers, body };
-    detached(() => void batch.send({ server, token, request: post }));
+    detached(() => void batch.send({ server, authorization, request: post }));
   }
 }
 
@@ -235,19 +229,19 @@ export function readLine(kind: "row" | "query", document: string, freshness: Que
  * Returns a call's line, unless it must go alone. shared is equal for calls that may share a request. The document
  * comes from stringify, so it is one JSON value without a line break.
  */
-function lineOf({ request, token, due }: Sending, time: number) {
+function lineOf({ request, authorization, due }: Sending, time: number) {
   const { headers, line } = request;
   const document = line ?? request.body;
   if (typeof document !== "string") return undefined;
   const documentBytes = byteLength(document);
   if (documentBytes > maxDocumentBytes) return undefined;
   let head = `"timeout":${secondsUntil(due, time)}`;
-  let shared = token ?? "";
+  let shared = authorization ?? "";
   let bytes = head.length;
   if (headers !== plainHeaders && headers !== noHeaders) {
     if ((line ? unsharedReadHeaders : unsharedHeaders).some((name) => name in headers)) return undefined;
     for (const name of Object.keys(headers).sort()) {
-      const member = lineMembers.get(name);
+      const member = traceHeaders.get(name);
       if (member) head += `,"${member}":${JSON.stringify(headers[name])}`;
       else if (headers[name] !== plainHeaders[name]) shared += `\n${name}:${headers[name]}`;
     }

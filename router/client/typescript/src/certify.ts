@@ -1,8 +1,8 @@
+import type { Channel } from "./channel.js";
 import type { Columns, Place } from "./columns.js";
 import type { Outcome, Row, Shaped, Step, Transaction } from "./documents.js";
 import { shaped } from "./documents.js";
 import { cancelled, hasCode, LockstepError } from "./errors.js";
-import type { Group } from "./group.js";
 import { complete, refuseGenerator, warnOfLazyValue } from "./handlers.js";
 import { type CallOptions, check, type Key, keyValues, type ReadOptions, readNames } from "./options.js";
 import { encode, isRounded, type Scalar } from "./shape.js";
@@ -34,6 +34,16 @@ export class Param {
   toJSON(): string {
     return this.toString();
   }
+}
+
+/** Where certify reads and writes. The group sends everything through the channel. */
+interface Target {
+  group: {
+    row(table: string, key: Key, options: ReadOptions): Promise<Row | null>;
+    transact(document: Transaction, options: CallOptions): Promise<Outcome>;
+  };
+  channel: Channel;
+  columns: Columns;
 }
 
 type Values = Readonly<Record<string, unknown>>;
@@ -174,13 +184,13 @@ function advised(conflict: number, error: LockstepError): number {
 }
 
 /** A value doesn't show whether 2 is an int or a double. If a node refuses the guess, the schema decides. */
-async function send(group: Group, columns: Columns, attempt: Attempt, rest: () => CallOptions): Promise<Outcome> {
+async function send({ group, channel, columns }: Target, attempt: Attempt, rest: () => CallOptions): Promise<Outcome> {
   const guessed = attempt.document;
   try {
     return await group.transact(guessed, rest());
   } catch (error) {
     if (!hasCode(error, "invalid") || error.outcome !== "not_applied") throw error;
-    await columns.load(rest()).catch((failure) => {
+    await columns.load(channel, rest()).catch((failure) => {
       throw hasCode(failure, "forbidden") ? error : failure;
     });
     const typed = attempt.document;
@@ -190,19 +200,18 @@ async function send(group: Group, columns: Columns, attempt: Attempt, rest: () =
 }
 
 export async function certify<T>(
-  group: Group,
-  columns: Columns,
+  target: Target,
   compute: (attempt: Attempt) => T | Promise<T>,
   options: CertifyOptions & { timeout: number },
 ): Promise<Certified<T>> {
   check(options, readNames, "attempts", "backoff");
   refuseGenerator(compute);
-  const { attempts: limit = 50, backoff = advised, timeout, signal, headers, ...consistency } = options;
+  const { attempts: limit = 50, backoff = advised, timeout, signal, ...consistency } = options;
   const deadline = now() + timeout;
-  const rest = () => ({ signal, headers, timeout: Math.max(deadline - now(), 1) });
+  const rest = () => ({ signal, timeout: Math.max(deadline - now(), 1) });
   let read: ReadOptions = consistency;
   for (let attempts = 1; ; attempts++) {
-    const attempt = new Attempt((table, key) => group.row(table, key, { ...read, ...rest() }), columns);
+    const attempt = new Attempt((table, key) => target.group.row(table, key, { ...read, ...rest() }), target.columns);
     const value = await complete(
       compute(attempt),
       () => Attempt.isUsed(attempt),
@@ -211,7 +220,7 @@ export async function certify<T>(
     Attempt.seal(attempt);
     try {
       // Each attempt has a new id, because the old one would return its conflict again.
-      return { ...(await send(group, columns, attempt, rest)), value, attempts };
+      return { ...(await send(target, attempt, rest)), value, attempts };
     } catch (error) {
       if (!hasCode(error, "conflict") || !error.recorded) throw error;
       const pause = await backoff(attempts, error);

@@ -1,4 +1,4 @@
-import type { Cluster } from "./cluster.js";
+import type { Channel } from "./channel.js";
 import { type Row, shaped } from "./documents.js";
 import { CallbackError, documentOf, type FollowOptions, follow } from "./follow.js";
 import { complete, refuseGenerator } from "./handlers.js";
@@ -51,7 +51,7 @@ export interface ChangeEvent {
   schema?: SchemaNotice[];
 }
 
-export async function* changes(cluster: Cluster, path: string, options: ChangesOptions): AsyncGenerator<ChangeEvent> {
+export async function* changes(channel: Channel, path: string, options: ChangesOptions): AsyncGenerator<ChangeEvent> {
   check(options, callNames, "from", "follow", "tables", "topics", "where", "shapes", "onShown", "stall");
   refuseGenerator(options.onShown, "onShown");
   const filter = {
@@ -72,7 +72,7 @@ export async function* changes(cluster: Cluster, path: string, options: ChangesO
   };
   const feed = (endless: boolean) =>
     follow<ChangeEvent>(
-      cluster,
+      channel,
       {
         endless,
         call: () => ({

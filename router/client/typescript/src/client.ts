@@ -1,16 +1,19 @@
+import { ClientChannels } from "./channel.js";
 import { type Answer, Cluster } from "./cluster.js";
 import { environmentOptions, variable } from "./environment.js";
 import { LockstepError, refusedAt } from "./errors.js";
 import { Group } from "./group.js";
 import { Listener } from "./handlers.js";
+import type { HeaderSource } from "./headers.js";
 import { stringify } from "./json.js";
 import { type CallOptions, callNames, check, pathOf, type Query } from "./options.js";
-import { Task, type TaskInfo } from "./task.js";
+import { Task } from "./task.js";
+import type { TaskInfo } from "./task-info.js";
 import { duration } from "./time.js";
-import { type Token, Tokens } from "./tokens.js";
+import type { Token } from "./tokens.js";
 import type { TlsOptions, Transport } from "./transport.js";
 import { FetchTransport } from "./transport-fetch.js";
-import { type HeaderSource, Wire } from "./wire.js";
+import { Wire } from "./wire.js";
 
 /** Only servers is required. All times are milliseconds. */
 export interface ClientOptions {
@@ -34,7 +37,7 @@ export interface ClientOptions {
   quorumPatience?: number;
   /** How long a transaction waits for the known primary before it goes to the usual server; 200 ms by default. */
   shortcutPatience?: number;
-  /** Headers for all requests. A function is called once for each call, and can return the current traceparent. */
+  /** Headers for all requests. A function can return the current traceparent, or the visitor's Authorization. */
   headers?: HeaderSource;
   /** Compresses large bodies and asks for compressed answers. Nodes of earlier versions refuse such bodies. */
   compression?: "gzip";
@@ -94,7 +97,7 @@ export interface RequestOptions extends CallOptions {
 
 /** Sends requests to one cluster. It connects when it is first used. */
 export class Client {
-  readonly #cluster: Cluster;
+  readonly #channels: ClientChannels;
 
   constructor(options: ClientOptions) {
     if (!options?.servers?.length)
@@ -114,9 +117,8 @@ export class Client {
         `the nearby server "${stranger}" is not one of the servers: add it to them, with the same spelling`,
       );
     }
-    const tokens = new Tokens(options.token);
     const transport = options.fetch ? new FetchTransport(tls, options.fetch) : this.createTransport(tls);
-    const wire = new Wire(transport, tokens, options.headers, compression !== undefined);
+    const wire = new Wire(transport, compression !== undefined);
     const patience = {
       timeout: options.timeout ?? 30_000,
       attemptTimeout: options.attemptTimeout ?? 5000,
@@ -125,8 +127,11 @@ export class Client {
       shortcutPatience: options.shortcutPatience ?? 200,
       onRetry: options.onRetry && new Listener("onRetry", options.onRetry).tell,
     };
-    const mayShare = (server: string) => batches ?? !transport.isHooked(server);
-    this.#cluster = new Cluster(urls, wire, patience, batches === false ? undefined : mayShare, nearby);
+    this.#channels = new ClientChannels(
+      new Cluster(urls, wire, patience, batches, nearby),
+      options.token,
+      options.headers,
+    );
   }
 
   /**
@@ -147,18 +152,18 @@ export class Client {
     // An undefined name is a mistake, which must not reach another group.
     const name = named.length > 0 ? (named[0] as string) : variable("LOCKSTEP_GROUP");
     if (name === undefined && named.length === 0) throw new TypeError("name the group, or set LOCKSTEP_GROUP");
-    return new Group(this.#cluster, name as string);
+    return new Group(this.#channels, name as string);
   }
 
   /** Refers to a task. The tasks that every group has need the group's name. */
   task(name: string, group?: string): Task {
-    return new Task(this.#cluster, name, group);
+    return new Task(this.#channels, name, group);
   }
 
   async tasks(options: CallOptions & { group?: string } = {}): Promise<TaskInfo[]> {
     check(options, callNames, "group");
     const call = { method: "GET", path: pathOf("tasks"), query: { group: options.group } };
-    return (await this.#cluster.json<{ tasks: TaskInfo[] }>(call, options)).tasks;
+    return (await this.#channels.begin(options).json<{ tasks: TaskInfo[] }>(call, options)).tasks;
   }
 
   /** Issues a short-lived token, for example for a browser. It never has more rights than this client. */
@@ -168,7 +173,9 @@ export class Client {
     const lifetime = typeof expires === "string" ? expires : duration(expires);
     const body = stringify({ role, user, claims, limits, expires: lifetime });
     try {
-      return await this.#cluster.json({ method: "POST", path: pathOf("auth", "session"), body }, options);
+      return await this.#channels
+        .begin(options)
+        .json({ method: "POST", path: pathOf("auth", "session"), body }, options);
     } catch (error) {
       if (typeof expires !== "number" || !refusedAt(error, "/expires")) throw error;
       const detail = `${error.problem.detail}; the number ${expires} was read as milliseconds: write a string such as "10m"`;
@@ -188,12 +195,20 @@ export class Client {
     if (method === "GET" && body !== undefined) throw new TypeError("a GET request has no body");
     const text = body === undefined || typeof body === "string" ? body : stringify(body);
     const write = method !== "GET";
-    return this.#cluster.fetch({ method, path, query, body: text, write, long: write }, options, true);
+    return this.#channels.begin(options).fetch({ method, path, query, body: text, write, long: write }, options, true);
+  }
+
+  /**
+   * Call it when the user signs out or changes. The next call asks the function token again. Live queries of the former
+   * token end and drop their results. Other running calls finish as the former user.
+   */
+  forgetToken(): void {
+    this.#channels.forgetToken();
   }
 
   /** Releases the connections. Later calls fail, and running ones may. Idle connections never keep a process alive. */
   close(): void {
-    this.#cluster.close();
+    this.#channels.cluster.close();
   }
 }
 

@@ -1,4 +1,5 @@
-import { Batches, type MayShare } from "./batches.js";
+import { Batches } from "./batches.js";
+import type { Caller } from "./caller.js";
 import { cancelled, excerpt, LockstepError } from "./errors.js";
 import { Nearby, type Read, rotated } from "./nearby.js";
 import type { CallOptions } from "./options.js";
@@ -76,10 +77,11 @@ export class Cluster {
     readonly servers: readonly string[],
     readonly wire: Wire,
     readonly patience: Patience,
-    mayShare: MayShare | undefined,
+    private readonly batches: boolean | undefined,
     nearby: readonly string[],
   ) {
     this.#nearby = new Nearby(nearby);
+    const mayShare = batches === false ? undefined : (server: string) => batches ?? !wire.isHooked(server);
     this.#batches = mayShare && new Batches(wire, this.#closed.signal, mayShare);
     this.#readBatches = mayShare && new Batches(wire, this.#closed.signal, mayShare);
   }
@@ -87,6 +89,11 @@ export class Cluster {
   /** The server that answered last. */
   get current(): string {
     return this.#server(this.#current);
+  }
+
+  /** Whether code below the client may add each caller's credentials. With the option batches, the program denies that. */
+  get hooked(): boolean {
+    return !this.batches && this.servers.some((server) => this.wire.isHooked(server));
   }
 
   /** Makes the next call begin elsewhere. call is the one whose answer has broken off. */
@@ -97,22 +104,18 @@ export class Cluster {
     this.patience.onRetry?.(server, error);
   }
 
-  async json<T>(call: Call, options: CallOptions): Promise<T> {
-    return (await this.fetch<T>(call, options)).body;
-  }
-
   /**
-   * Like json, for a read that may share a request. The loop of attempts is a large part of such a read's cost, so
+   * Like fetch, for the body of a read that may share a request. The loop of attempts is a large part of such a read's cost, so
    * it begins only if the first attempt is no plain success.
    */
-  async read<T>(call: Call & { batchPath: string }, options: CallOptions): Promise<T> {
+  async read<T>(caller: Caller, call: Call & { batchPath: string }, options: CallOptions): Promise<T> {
     const batches = this.#readBatches;
     const began = now();
     const asked = Math.min(askedTime(options.timeout ?? this.patience.timeout), this.#attemptLimit(call));
     const usual =
       batches && call.line && this.#nearby.servers.length === 0 && !this.#closed.aborted && !options.signal?.aborted;
-    const sending = usual && this.wire.begin(this.current, call, began + asked, options);
-    if (!sending) return await this.json(call, options);
+    const sending = usual && this.wire.begin(caller, this.current, call, began + asked, options.signal);
+    if (!sending) return (await this.fetch<T>(caller, call, options)).body;
     const tries = new Tries(this.servers, false);
     sending.scope.limit(asked + answerGrace);
     const answer = batches.send(call.batchPath, sending, tries);
@@ -125,12 +128,18 @@ export class Cluster {
     } finally {
       sending.scope.close();
     }
-    return (await this.fetch<T>(call, options, false, { sending, answer, began, tries })).body;
+    return (await this.fetch<T>(caller, call, options, false, { sending, answer, began, tries })).body;
   }
 
   /** Returns a whole answer. With anyType, one that doesn't claim to be JSON is returned as text. */
-  async fetch<T>(call: Call, options: CallOptions, anyType = false, first?: FirstAttempt): Promise<Answer<T>> {
-    const request = first?.sending.request ?? (await this.wire.prepare(call, options.headers));
+  async fetch<T>(
+    caller: Caller,
+    call: Call,
+    options: CallOptions,
+    anyType = false,
+    first?: FirstAttempt,
+  ): Promise<Answer<T>> {
+    const request = first?.sending.request ?? (await this.wire.prepare(caller, call));
     const batchPath = call.write || call.line ? call.batchPath : undefined;
     let batches = call.write ? this.#batches : this.#readBatches;
     const attempt: Attempt<Answer<T>> = async (server, left, most, tries) => {
@@ -149,9 +158,9 @@ export class Cluster {
   }
 
   /** Returns an answer of lines or content as soon as it begins. The server gets a deadline only if the call is long. */
-  async open(call: Call, options: CallOptions): Promise<Reply> {
+  async open(caller: Caller, call: Call, options: CallOptions): Promise<Reply> {
     const headers = call.content ? call.headers : { accept: ndjson, "lockstep-end": "true" };
-    const request = await this.wire.prepare({ ...call, headers }, options.headers);
+    const request = await this.wire.prepare(caller, { ...call, headers });
     return this.#repeat(call, options, async (server, remaining, most) => {
       const left = call.unlimited ? Infinity : remaining;
       const asked = call.long && left < Infinity ? askedTime(left) : Infinity;

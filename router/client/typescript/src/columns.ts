@@ -1,4 +1,4 @@
-import type { Cluster } from "./cluster.js";
+import type { Channel } from "./channel.js";
 import { hasCode } from "./errors.js";
 import { type CallOptions, pathOf } from "./options.js";
 import type { Scalar } from "./shape.js";
@@ -25,10 +25,7 @@ const meanings: Record<string, readonly Scalar[]> = {
 export class Columns {
   #tables: Tables = {};
 
-  constructor(
-    private readonly cluster: Cluster,
-    private readonly group: string,
-  ) {}
+  constructor(private readonly group: string) {}
 
   /** Returns the column's type if the value may stand for it. */
   typeAt({ table, column }: Place, value: unknown): Scalar | undefined {
@@ -37,14 +34,15 @@ export class Columns {
     return type && meanings[typeof value]?.includes(type) ? type : undefined;
   }
 
-  async load(options: CallOptions): Promise<void> {
+  async load(channel: Channel, options: CallOptions): Promise<void> {
     const get = (route: string) =>
-      this.cluster.json<{ tables?: Tables }>({ method: "GET", path: pathOf("groups", this.group, route) }, options);
+      channel.json<{ tables?: Tables }>({ method: "GET", path: pathOf("groups", this.group, route) }, options);
     // The list needs no right to other tables. Earlier nodes have only the schema.
     const { tables } = await get("tables").catch((error) => {
       if (hasCode(error, "not_found") || hasCode(error, "not_implemented")) return get("schema");
       throw error;
     });
-    this.#tables = tables ?? {};
+    // A caller who sees fewer tables must not take away those that another one is about to use.
+    this.#tables = { ...this.#tables, ...tables };
   }
 }

@@ -1,12 +1,13 @@
-import type { Call, Cluster } from "./cluster.js";
+import type { Channels } from "./channel.js";
+import type { Call } from "./cluster.js";
 import { shaped } from "./documents.js";
 import { hasCode, LockstepError, refusedAt } from "./errors.js";
 import { refuseGenerator, runHandler } from "./handlers.js";
 import { stringify } from "./json.js";
+import type { Delivery, Message, Received, ReceiveOptions } from "./messages.js";
 import { type CallOptions, callNames, check, newId } from "./options.js";
 import type { Shape } from "./shape.js";
 import { duration, millisOf, now } from "./time.js";
-import type { Message } from "./topic.js";
 import { type Handler, type WorkOptions, work } from "./work.js";
 
 /** An end of the topic, or the position after a revision. */
@@ -48,26 +49,6 @@ export interface ConsumerInfo {
   warnings?: string[];
 }
 
-export interface ReceiveOptions extends CallOptions {
-  max?: number;
-  /** How long to wait for the first message. */
-  wait?: number;
-  /** Instead of the consumer's. */
-  lease?: number;
-}
-
-/** A message that is leased to a worker. */
-export interface Delivery<T = unknown> extends Message<T> {
-  receipt: string;
-  /** From 1. */
-  attempt: number;
-}
-
-export interface Received<T = unknown> {
-  messages: Delivery<T>[];
-  lease: number;
-}
-
 interface ReceiveAnswer {
   messages: Delivery[];
   lease: string;
@@ -102,7 +83,7 @@ export class Consumer<T = unknown> {
   #refusedAck = -Infinity;
 
   constructor(
-    private readonly cluster: Cluster,
+    private readonly channels: Channels,
     private readonly group: string,
     private readonly path: string,
     private readonly shape: Shape | undefined,
@@ -113,17 +94,17 @@ export class Consumer<T = unknown> {
     check(options, callNames);
     const { lease, deadLetters, ...rest } = settings;
     const body = stringify({ dead_letters: deadLetters, ...rest, lease: duration(lease) });
-    return this.cluster.json({ ...identifiedCall("PUT", this.path), body }, options);
+    return this.channels.begin(options).json({ ...identifiedCall("PUT", this.path), body }, options);
   }
 
   async info(options: CallOptions = {}): Promise<ConsumerInfo> {
     check(options, callNames);
-    return this.cluster.json({ method: "GET", path: this.path }, options);
+    return this.channels.begin(options).json({ method: "GET", path: this.path }, options);
   }
 
   async delete(options: CallOptions = {}): Promise<void> {
     check(options, callNames);
-    await this.cluster.json(identifiedCall("DELETE", this.path), options);
+    await this.channels.begin(options).json(identifiedCall("DELETE", this.path), options);
   }
 
   pause(options: CallOptions = {}): Promise<ConsumerInfo> {
@@ -148,7 +129,9 @@ export class Consumer<T = unknown> {
   async dead(options: CallOptions & { offset?: number; limit?: number } = {}): Promise<DeadPage> {
     check(options, callNames, "offset", "limit");
     const { offset = 0, limit = 100 } = options;
-    return this.cluster.json({ method: "GET", path: `${this.path}/dead`, query: { offset, limit } }, options);
+    return this.channels
+      .begin(options)
+      .json({ method: "GET", path: `${this.path}/dead`, query: { offset, limit } }, options);
   }
 
   /** Deletes the dead messages at up to 1,000 offsets, all or none. */
@@ -174,10 +157,11 @@ export class Consumer<T = unknown> {
     check(options, callNames, "max", "wait", "lease");
     if (receipts.length === 0) return { ...(await this.receive(options)), lost: [] };
     const { max, wait: _, lease, ...call } = options;
+    const pinned = new Consumer<T>(this.channels.begin(options), this.group, this.path, this.shape);
     let doubt = false;
     if (now() - this.#refusedAck > olderNodeTime) {
       try {
-        const both = await this.#receive({ ...call, max, lease }, receipts);
+        const both = await pinned.#receive({ ...call, max, lease }, receipts);
         return { ...both.got, lost: both.answer.lost ?? [] };
       } catch (error) {
         if (!(hasCode(error, "malformed") && refusedAt(error, "/ack"))) throw error;
@@ -186,7 +170,7 @@ export class Consumer<T = unknown> {
       this.#refusedAck = now();
     }
     let lost: string[] = [];
-    await this.ack(receipts, call).catch((error) => {
+    await pinned.ack(receipts, call).catch((error) => {
       // A newer node may have taken the receipts under another id, so even a recorded abort is not definite.
       if (doubt && error instanceof LockstepError) {
         throw new LockstepError({ ...error.problem, outcome: "unknown", id: undefined, revision: undefined }, error);
@@ -194,7 +178,7 @@ export class Consumer<T = unknown> {
       if (!hasCode(error, "lease_lost")) throw error;
       lost = error.problem.receipts ?? [];
     });
-    const got = await this.receive({ ...call, max, lease }).catch((error) => {
+    const got = await pinned.receive({ ...call, max, lease }).catch((error) => {
       if (!(error instanceof LockstepError) || error.outcome === "applied") throw error; // such as a wrong shape
       return { messages: [], lease: lease ?? 0 }; // an error would deny the acknowledgements
     });
@@ -233,7 +217,7 @@ export class Consumer<T = unknown> {
   async work(handle: Handler<T>, options: WorkOptions = {}): Promise<void> {
     refuseGenerator(handle);
     // Values are decoded for each message, so one that doesn't fit fails alone and can become a dead letter.
-    const plain = new Consumer(this.cluster, this.group, this.path, undefined);
+    const plain = new Consumer(this.channels.begin(), this.group, this.path, undefined);
     return work(
       plain,
       (message, signal) => runHandler(handle, { ...message, value: shaped<T>(this.shape, message.value) }, signal),
@@ -250,7 +234,9 @@ export class Consumer<T = unknown> {
     const body = stringify({ max, wait: duration(wait), lease: duration(lease), ack });
     const group = wait ? undefined : this.group; // the shortcut would take a waiting primary for a frozen one
     const valid = (answer: object) => !ack || "acknowledged" in answer;
-    const answer = await this.cluster.json<ReceiveAnswer>({ ...call, body, wait, group, valid }, options);
+    const answer = await this.channels
+      .begin(options)
+      .json<ReceiveAnswer>({ ...call, body, wait, group, valid }, options);
     const messages = answer.messages.map((message) => ({
       ...message,
       value: shaped<T>(this.shape, message.value, call.id),
@@ -265,6 +251,6 @@ export class Consumer<T = unknown> {
   async #act<R>(action: string, body: object, options: CallOptions): Promise<R> {
     check(options, callNames);
     const call = identifiedCall("POST", `${this.path}/${action}`);
-    return this.cluster.json({ ...call, body: stringify(body), group: this.group }, options);
+    return this.channels.begin(options).json({ ...call, body: stringify(body), group: this.group }, options);
   }
 }

@@ -3,9 +3,10 @@ import type { DrizzleConfig } from "drizzle-orm";
 import { type BaseSQLiteDatabase, customType } from "drizzle-orm/sqlite-core";
 import { drizzle as proxy, type SqliteRemoteDatabase } from "drizzle-orm/sqlite-proxy";
 import { LockstepError } from "./errors.js";
-import type { Group } from "./group.js";
+import { Group } from "./group.js";
 import { Double, stringify } from "./json.js";
-import type { Statement, StatementResult } from "./sql.js";
+import type { StatementResult } from "./sql.js";
+import type { Statement } from "./statement.js";
 
 /** The result of a write without returning. */
 export interface RunResult {
@@ -47,7 +48,7 @@ export function drizzle<Schema extends Record<string, unknown> = Record<string, 
     const read = await group.sql<unknown[]>(statement.sql, statement.params, { arrays: true });
     return answerOf({ ...read, changes: 0 }, method);
   };
-  const db = proxy(single, batch, config);
+  const db = proxy(single, batch, withSafeCache(group, config));
   Object.assign((db as unknown as { session: object }).session, {
     // If only its "begin" failed, Drizzle would hide this advice behind "Failed query".
     async transaction() {
@@ -59,6 +60,20 @@ export function drizzle<Schema extends Record<string, unknown> = Record<string, 
     extractRawGetValueFromBatchResult: ({ rows }: Answer) => rows,
   });
   return db as unknown as Database<Schema>;
+}
+
+/** Drizzle finds a cached result by its statement alone, so it would give one user another's rows. */
+function withSafeCache<Config extends Pick<DrizzleConfig, "cache">>(group: Group, config: Config): Config {
+  const { cache } = config;
+  if (!cache || !Group.mayChangeCaller(group)) return config;
+  console.warn("lockstep: Drizzle's cache is off, because this client's user may change: give it a fixed token");
+  const empty: typeof cache = {
+    strategy: () => "explicit",
+    get: async () => undefined,
+    put: async () => {},
+    onMutate: (change) => cache.onMutate(change), // other clients may read the same cache
+  };
+  return { ...config, cache: empty };
 }
 
 /** Finds words and placeholders. It also matches quotes and comments, so that nothing is found inside them. */

@@ -1,4 +1,4 @@
-import type { ClientOptions } from "./client.js";
+import type { TlsOptions } from "./transport.js";
 
 interface Runtimes {
   process?: { env: Record<string, string | undefined> };
@@ -35,7 +35,7 @@ function fileOf(name: string): string | undefined {
 }
 
 /** Reads the variables of the command line. */
-export function environmentOptions(): ClientOptions {
+export function environmentOptions(): { servers: string[]; token?: string; tls?: TlsOptions } {
   const servers = (variable("LOCKSTEP_SERVER") ?? "").split(",").filter((server) => server.trim());
   if (servers.length === 0) {
     throw new TypeError(

@@ -1,5 +1,5 @@
 import { isObject, parse } from "./json.js";
-import type { Statement } from "./sql.js";
+import type { Statement } from "./statement.js";
 
 /** What is known about a request that failed. After "unknown", send the same document under the same id. */
 export type ErrorOutcome = "not_applied" | "applied" | "unknown";

@@ -1,4 +1,5 @@
-import type { Call, Cluster } from "./cluster.js";
+import type { Channel } from "./channel.js";
+import type { Call } from "./cluster.js";
 import { cancelled, hasCode, LockstepError, messageOf } from "./errors.js";
 import { type FileInfo, matching } from "./file-info.js";
 import { check, type ReadOptions, readNames, readQuery } from "./options.js";
@@ -17,7 +18,7 @@ export interface GetFileOptions extends ReadOptions {
 
 /** Begins a download. route is the URL's path, and path is the file's. */
 export async function download(
-  cluster: Cluster,
+  channel: Channel,
   route: string,
   path: string,
   options: GetFileOptions,
@@ -31,18 +32,18 @@ export async function download(
   const call = { method: "GET", path: route, query: readQuery(options), headers, content: true };
   // With a range, browsers don't let a proxy compress the content, which would hide its size.
   const range = `bytes=${offset}-${length === undefined ? "" : offset + length - 1}`;
-  const reply = await cluster.open({ ...call, headers: { ...headers, range } }, options).catch((error) => {
+  const reply = await channel.open({ ...call, headers: { ...headers, range } }, options).catch((error) => {
     if (offset > 0 || !hasCode(error, "range_not_satisfiable")) throw error;
-    return cluster.open(call, options); // an empty file has no range
+    return channel.open(call, options); // an empty file has no range
   });
-  return new Download(cluster, call, options, reply, described(reply, path, offset));
+  return new Download(channel, call, options, reply, described(reply, path, offset));
 }
 
 /** A file's content, or a range of it. Read it once, or close it. */
 export class Download implements AsyncIterable<Uint8Array> {
   /** Describes the whole file. */
   readonly info: FileInfo;
-  readonly #cluster: Cluster;
+  readonly #channel: Channel;
   readonly #call: Call;
   readonly #options: GetFileOptions;
   readonly #end: number;
@@ -52,9 +53,9 @@ export class Download implements AsyncIterable<Uint8Array> {
   #closed = false;
   #verified = false;
 
-  constructor(cluster: Cluster, call: Call, options: GetFileOptions, reply: Reply, info: FileInfo) {
+  constructor(channel: Channel, call: Call, options: GetFileOptions, reply: Reply, info: FileInfo) {
     this.info = info;
-    this.#cluster = cluster;
+    this.#channel = channel;
     this.#call = call;
     this.#options = options;
     this.#reply = reply;
@@ -121,7 +122,7 @@ export class Download implements AsyncIterable<Uint8Array> {
   }
 
   async *#chunks(): AsyncGenerator<Uint8Array> {
-    const { patience, servers } = this.#cluster;
+    const { patience, servers } = this.#channel.cluster;
     const { timeout = patience.timeout } = this.#options;
     const stall = Math.min(timeout, servers.length > 1 ? patience.attemptTimeout : Infinity);
     let failingSince: number | undefined;
@@ -145,7 +146,7 @@ export class Download implements AsyncIterable<Uint8Array> {
           const detail = `${this.info.path} made no progress at byte ${this.#at}: ${messageOf(error)}`;
           throw failure("unavailable", detail, error);
         }
-        this.#cluster.passOver(this.#reply.server, error, this.#call);
+        this.#channel.cluster.passOver(this.#reply.server, error, this.#call);
       } finally {
         this.#reply.close();
       }
@@ -161,7 +162,7 @@ export class Download implements AsyncIterable<Uint8Array> {
     const query = this.#options.atRevision ? this.#call.query : { consistency: "session", min_revision: revision };
     this.#checkRunning();
     const call = { ...this.#call, headers, query, resumed: true };
-    this.#reply = await this.#cluster.open(call, { ...this.#options, timeout });
+    this.#reply = await this.#channel.open(call, { ...this.#options, timeout });
     if (described(this.#reply, path, this.#at).sha256 !== sha256) {
       this.#reply.close();
       throw failure("changed", `${path} was replaced during the download`);

@@ -1,4 +1,5 @@
-import type { Call, Cluster } from "./cluster.js";
+import type { Channel } from "./channel.js";
+import type { Call } from "./cluster.js";
 import { cancelled, LockstepError, overProxyLimit } from "./errors.js";
 import { type FileInfo, matching } from "./file-info.js";
 import { kindOf } from "./json.js";
@@ -41,7 +42,7 @@ export interface PutFileOptions extends WriteOptions {
 
 /** Sends content in parts under one key. Nodes skip the bytes that they have, so each part can be repeated. */
 export async function upload(
-  cluster: Cluster,
+  channel: Channel,
   path: string,
   content: FileContent,
   options: PutFileOptions,
@@ -61,7 +62,10 @@ export async function upload(
   const query = { retain: duration(options.retain) };
   const parts = new Parts(content, options.size, options.signal);
   let { sha256 } = options;
-  const attemptTime = Math.min(cluster.patience.attemptTimeout, options.timeout ?? cluster.patience.timeout);
+  const attemptTime = Math.min(
+    channel.cluster.patience.attemptTimeout,
+    options.timeout ?? channel.cluster.patience.timeout,
+  );
   const limit = new Limit();
   let parted = false;
   try {
@@ -75,10 +79,10 @@ export async function upload(
         if (last) {
           sha256 ??= await parts.hash.hex();
           const final = { ...call, query: { ...query, sha256 }, write: true, valid: isStored };
-          return await cluster.json<FileInfo>(first === 0 ? { ...final, headers } : final, options);
+          return await channel.json<FileInfo>(first === 0 ? { ...final, headers } : final, options);
         }
         parted = true;
-        limit.fit((await sendPart(cluster, call, options)).max_bytes);
+        limit.fit((await sendPart(channel, call, options)).max_bytes);
       } catch (error) {
         if (!limit.shrinks(error, body.length)) throw limit.doubted(error);
         parts.putBack(body);
@@ -91,7 +95,7 @@ export async function upload(
     // After an unknown outcome, the caller repeats the upload under the error's id.
     const inDoubt = error instanceof LockstepError && error.outcome === "unknown" && error.id === id;
     if (parted && options.id === undefined && !inDoubt) {
-      await cancel(id, { headers: options.headers ?? {}, timeout: cancelTime }).catch(() => {}); // it then expires
+      await cancel(id, { timeout: cancelTime }).catch(() => {}); // it then expires
     }
     throw error;
   } finally {
@@ -102,10 +106,10 @@ export async function upload(
 const isStored = (body: Record<string, unknown>): boolean => typeof body.sha256 === "string";
 
 /** Only the last part changes the file, so the failure of another one leaves no doubt. */
-async function sendPart(cluster: Cluster, call: Call, options: WriteOptions): Promise<{ max_bytes?: unknown }> {
+async function sendPart(channel: Channel, call: Call, options: WriteOptions): Promise<{ max_bytes?: unknown }> {
   try {
     // If the id has stored a file already, the last part finds out whether that has this content.
-    return await cluster.json({ ...call, valid: (body) => body.status === "incomplete" || isStored(body) }, options);
+    return await channel.json({ ...call, valid: (body) => body.status === "incomplete" || isStored(body) }, options);
   } catch (error) {
     if (!(error instanceof LockstepError) || error.outcome === "not_applied") throw error;
     throw new LockstepError({ ...error.problem, outcome: "not_applied" }, error);

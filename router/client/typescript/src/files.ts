@@ -1,4 +1,4 @@
-import type { Cluster } from "./cluster.js";
+import type { Channels } from "./channel.js";
 import { type Download, download, type GetFileOptions } from "./file-download.js";
 import { type FileInfo, matching } from "./file-info.js";
 import { type FileContent, type PutFileOptions, upload } from "./file-upload.js";
@@ -57,11 +57,11 @@ export interface Upload {
 
 /** A group's files. */
 export class Files {
-  readonly #cluster: Cluster;
+  readonly #channels: Channels;
   readonly #group: string;
 
-  constructor(cluster: Cluster, group: string) {
-    this.#cluster = cluster;
+  constructor(channels: Channels, group: string) {
+    this.#channels = channels;
     this.#group = group;
   }
 
@@ -71,14 +71,15 @@ export class Files {
    * you gave the id.
    */
   async put(path: string, content: FileContent, options: PutFileOptions = {}): Promise<FileInfo> {
-    return upload(this.#cluster, this.#route(path), content, options, (id, brief) =>
-      this.cancelUpload(path, id, brief),
+    const channel = this.#channels.begin(options);
+    return upload(channel, this.#route(path), content, options, (id, brief) =>
+      new Files(channel, this.#group).cancelUpload(path, id, brief),
     );
   }
 
   /** Begins a download, or throws unknown_file. The timeout limits the time without progress. */
   async get(path: string, options: GetFileOptions = {}): Promise<Download> {
-    return download(this.#cluster, this.#route(path), path, options);
+    return download(this.#channels.begin(options), this.#route(path), path, options);
   }
 
   /** Describes a file, or returns null if there is none. */
@@ -97,12 +98,16 @@ export class Files {
     const headers = { "idempotency-key": id, ...matching(options.ifMatch) };
     const valid = (body: Record<string, unknown>) => body.status === "removed";
     const call = { method: "DELETE", path: this.#route(path), headers, id, group: this.#group, write: true, valid };
-    const { revision } = await this.#cluster.json<{ revision: number }>(call, options);
+    const { revision } = await this.#channels.begin(options).json<{ revision: number }>(call, options);
     return { revision };
   }
 
   /** Iterates over files in the order of their paths. Each page is read at its own revision. */
-  async *list(options: ListFilesOptions = {}): AsyncGenerator<FileInfo> {
+  list(options: ListFilesOptions = {}): AsyncGenerator<FileInfo> {
+    return this.#pinned(options).#list(options);
+  }
+
+  async *#list(options: ListFilesOptions): AsyncGenerator<FileInfo> {
     check(options, readNames, "prefix", "after", "limit");
     let { after } = options;
     do {
@@ -113,17 +118,20 @@ export class Files {
   }
 
   /** Iterates over the unfinished uploads to the paths that the caller may write. */
-  async *uploads(options: ListUploadsOptions = {}): AsyncGenerator<Upload> {
+  uploads(options: ListUploadsOptions = {}): AsyncGenerator<Upload> {
+    return this.#pinned(options).#uploads(options);
+  }
+
+  async *#uploads(options: ListUploadsOptions): AsyncGenerator<Upload> {
     check(options, readNames, "prefix", "limit");
     const path = pathOf("groups", this.#group, "uploads");
     const valid = (body: Record<string, unknown>) => Array.isArray(body.uploads);
     let after: string | undefined;
     do {
       const query: Query = { ...readQuery(options), prefix: options.prefix, limit: options.limit ?? 1000, after };
-      const page = await this.#cluster.json<{ uploads: Upload[]; next?: string }>(
-        { method: "GET", path, query, valid },
-        options,
-      );
+      const page = await this.#channels
+        .begin(options)
+        .json<{ uploads: Upload[]; next?: string }>({ method: "GET", path, query, valid }, options);
       yield* page.uploads;
       after = page.next;
     } while (after);
@@ -140,13 +148,20 @@ export class Files {
       write: true,
       valid,
     };
-    return (await this.#cluster.json<{ status: string }>(call, options)).status === "cancelled";
+    return (await this.#channels.begin(options).json<{ status: string }>(call, options)).status === "cancelled";
+  }
+
+  /** Returns a twin for one call of several requests. All that it sends has the present caller. */
+  #pinned(options: CallOptions): Files {
+    return new Files(this.#channels.begin(options), this.#group);
   }
 
   #page(range: Query, options: ReadOptions): Promise<{ files: FileInfo[]; next?: string }> {
     const path = pathOf("groups", this.#group, "files");
     const query = { ...readQuery(options), ...range };
-    return this.#cluster.json({ method: "GET", path, query, valid: (body) => Array.isArray(body.files) }, options);
+    return this.#channels
+      .begin(options)
+      .json({ method: "GET", path, query, valid: (body) => Array.isArray(body.files) }, options);
   }
 
   #route(path: string, kind = "files"): string {

@@ -1,4 +1,5 @@
-import type { Call, Cluster } from "./cluster.js";
+import type { Channel } from "./channel.js";
+import type { Call } from "./cluster.js";
 import { cancelled, excerpt, LockstepError, parseObject, problemOf } from "./errors.js";
 import type { CallOptions } from "./options.js";
 import type { Reply } from "./reply.js";
@@ -22,8 +23,8 @@ export interface Resumable<T> {
 }
 
 /** Iterates over a stream, and continues it after failures that another attempt may solve. */
-export async function* follow<T>(cluster: Cluster, source: Resumable<T>, options: FollowOptions): AsyncGenerator<T> {
-  const { signal, stall = 25_000, timeout = cluster.patience.timeout } = options;
+export async function* follow<T>(channel: Channel, source: Resumable<T>, options: FollowOptions): AsyncGenerator<T> {
+  const { signal, stall = 25_000, timeout = channel.cluster.patience.timeout } = options;
   let failingSince: number | undefined;
   let pause = firstPause;
   const moved = () => {
@@ -32,7 +33,7 @@ export async function* follow<T>(cluster: Cluster, source: Resumable<T>, options
   };
   for (let resumed = false; ; resumed = true) {
     const call = { ...source.call(), resumed };
-    const reply = await cluster.open(call, options).catch((error) => {
+    const reply = await channel.open(call, options).catch((error) => {
       const waits = resumed && source.endless && options.timeout === undefined;
       if (!waits || !(error instanceof LockstepError) || !error.retryable || error.code === "cancelled") throw error;
     });
@@ -52,7 +53,7 @@ export async function* follow<T>(cluster: Cluster, source: Resumable<T>, options
       if (expired) failingSince = undefined;
       failingSince ??= now();
       if (now() - failingSince > timeout) throw error instanceof LockstepError ? error : brokenOff(error, timeout);
-      cluster.passOver(reply.server, error, call);
+      channel.cluster.passOver(reply.server, error, call);
     } finally {
       reply.close();
     }

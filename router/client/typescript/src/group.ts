@@ -1,7 +1,7 @@
 import { readLine } from "./batches.js";
 import { type Attempt, type Certified, type CertifyOptions, certify } from "./certify.js";
 import { type ChangeEvent, type ChangesOptions, changes } from "./changes.js";
-import type { Cluster } from "./cluster.js";
+import type { Channel, Channels } from "./channel.js";
 import { Columns } from "./columns.js";
 import {
   hasRevision,
@@ -19,6 +19,7 @@ import {
 import { hasCode, LockstepError, refusedAt } from "./errors.js";
 import { Files } from "./files.js";
 import { isObject, kindOf, stringify } from "./json.js";
+import { type LiveOptions, type LiveQuery, live, type WatchOptions, watch } from "./live.js";
 import {
   type CallOptions,
   callNames,
@@ -40,22 +41,20 @@ import {
   type ExecuteOptions,
   execute,
   type SqlOptions,
-  type SqlParams,
   type SqlQuery,
   type SqlResult,
   type SqlStream,
-  type Statement,
   type StatementResult,
   sql,
   sqlResult,
   streamSql,
   textTypes,
 } from "./sql.js";
+import type { SqlParams, Statement } from "./statement.js";
 import { identified, type Line, type StreamOptions, stream } from "./stream.js";
 import { described, sendDescribed } from "./text-types.js";
 import { duration } from "./time.js";
 import { Topic, type TopicInfo } from "./topic.js";
-import { type LiveOptions, type LiveQuery, type WatchOptions, watch, watchesOf } from "./watch.js";
 
 interface ShapedParams {
   /** Says which params are doubles. Other numbers between 2^53 and 2^64 are refused, because they may be rounded ints. */
@@ -83,15 +82,20 @@ export interface AcrossOptions extends WriteOptions {
 export class Group {
   readonly name: string;
   readonly files: Files;
-  readonly #cluster: Cluster;
+  readonly #channels: Channels;
   readonly #columns: Columns;
   #knownRoutes: Record<"transactions" | "batch" | "query" | "tables", string> | undefined;
 
-  constructor(cluster: Cluster, name: string) {
-    this.#cluster = cluster;
-    this.#columns = new Columns(cluster, name);
+  constructor(channels: Channels, name: string) {
+    this.#channels = channels;
+    this.#columns = new Columns(name);
     this.name = name;
-    this.files = new Files(cluster, name);
+    this.files = new Files(channels, name);
+  }
+
+  /** Reports whether the group's calls may have different users, so that none may get another's cached result. */
+  static mayChangeCaller(group: Group): boolean {
+    return group.#channels.varies;
   }
 
   /** Calls a procedure of the schema as a transaction. */
@@ -106,11 +110,12 @@ export class Group {
   async transact<T = unknown>(document: Transaction, options: TransactOptions = {}): Promise<Outcome<T>> {
     check(options, writeNames, "shape", "paramShape");
     const forms = described(encoded(document, options));
-    if (!forms.document?.text_types) return await this.#transact(forms.document, options);
-    return sendDescribed(forms, (form, id = options.id) => this.#transact<T>(form, { ...options, id }));
+    const channel = this.#channels.begin(options);
+    if (!forms.document?.text_types) return await this.#transact(channel, forms.document, options);
+    return sendDescribed(forms, (form, id = options.id) => this.#transact<T>(channel, form, { ...options, id }));
   }
 
-  async #transact<T>(document: Transaction, options: TransactOptions): Promise<Outcome<T>> {
+  async #transact<T>(channel: Channel, document: Transaction, options: TransactOptions): Promise<Outcome<T>> {
     const { id, body } = identified(document, options.id);
     const call = {
       method: "POST",
@@ -122,7 +127,7 @@ export class Group {
       write: true,
       valid: isOutcome,
     };
-    const { body: outcome } = await this.#cluster.fetch<Outcome<T>>(call, options);
+    const { body: outcome } = await channel.fetch<Outcome<T>>(call, options);
     outcome.result = shaped<T>(options.shape, outcome.result ?? null, id);
     return outcome;
   }
@@ -135,13 +140,15 @@ export class Group {
     statements: readonly Statement[],
     options: ExecuteOptions = {},
   ): Promise<Outcome<StatementResult<T>[]>> {
-    return execute(this.#cluster, this.name, statements, options);
+    return execute(this.#channels.begin(options), this.name, statements, options);
   }
 
   /** Looks up an id. The error unknown_transaction doesn't settle it: only sending the document again does. */
   async outcome(id: string, options: CallOptions = {}): Promise<Outcome> {
     check(options, callNames);
-    return this.#cluster.json({ method: "GET", path: this.#path("transactions", id), id, valid: isOutcome }, options);
+    return this.#channels
+      .begin(options)
+      .json({ method: "GET", path: this.#path("transactions", id), id, valid: isOutcome }, options);
   }
 
   /** Executes parts in several groups, all or none. This group stores the id and the outcome. */
@@ -166,10 +173,9 @@ export class Group {
    * Otherwise compute is called again, so it must have no other effects.
    */
   certify<T>(compute: (attempt: Attempt) => T | Promise<T>, options: CertifyOptions = {}): Promise<Certified<T>> {
-    return certify(this, this.#columns, compute, {
-      ...options,
-      timeout: options.timeout ?? this.#cluster.patience.timeout,
-    });
+    const channel = this.#channels.begin(options);
+    const target = { group: new Group(channel, this.name), channel, columns: this.#columns };
+    return certify(target, compute, { ...options, timeout: options.timeout ?? channel.cluster.patience.timeout });
   }
 
   /** Sends many transactions as NDJSON, and returns a line for each, in order. It resends unanswered ones. */
@@ -177,7 +183,7 @@ export class Group {
     documents: Iterable<Transaction> | AsyncIterable<Transaction>,
     options: StreamOptions = {},
   ): AsyncGenerator<Line<T>> {
-    return stream(this.#cluster, this.name, documents, options);
+    return stream(this.#channels.begin(options), this.name, documents, options);
   }
 
   /** Executes steps or a procedure that only read, at one revision. */
@@ -187,18 +193,23 @@ export class Group {
     const plain = limit === undefined && after === undefined && explain === undefined;
     const query = plain ? readQuery(options) : { limit, after, explain, ...readQuery(options) };
     const { query: path, batch: batchPath } = this.#routes;
+    const channel = this.#channels.begin(options);
     const answer = await sendDescribed(described(encoded(document, options)), (form) => {
       const body = stringify(form);
       const line = plain ? readLine("query", body, query) : undefined;
       const call = { method: "POST", path, query, body, batchPath, line, valid: hasRevision };
-      return this.#cluster.read<QueryResult<T>>(call, options);
+      return channel.read<QueryResult<T>>(call, options);
     });
     answer.result = shaped<T>(options.shape, answer.result);
     return answer;
   }
 
   /** Iterates over the pages of a query's scan. Each is read at its own revision, unless atRevision is set. */
-  async *queryPages<T = unknown>(document: QueryDocument, options: QueryOptions = {}): AsyncGenerator<QueryResult<T>> {
+  queryPages<T = unknown>(document: QueryDocument, options: QueryOptions = {}): AsyncGenerator<QueryResult<T>> {
+    return this.#pinned(options).#queryPages<T>(document, options);
+  }
+
+  async *#queryPages<T>(document: QueryDocument, options: QueryOptions): AsyncGenerator<QueryResult<T>> {
     let { after } = options;
     do {
       const page = await this.query<T>(document, { ...options, limit: options.limit ?? 1000, after });
@@ -218,7 +229,7 @@ export class Group {
     query.key = texts; // on Node, a copy with a further member is many times slower
     const call = { method: "GET", path, query, batchPath: this.#routes.batch, line, valid: hasRevision };
     try {
-      return shaped<T>(options.shape, await this.#cluster.read(call, options));
+      return shaped<T>(options.shape, await this.#channels.begin(options).read(call, options));
     } catch (error) {
       if (hasCode(error, "not_found")) return null;
       if (refusedAt(error, "?key")) {
@@ -231,18 +242,22 @@ export class Group {
   }
 
   /** Iterates over the rows of all pages. */
-  async *rows<T = Row>(table: string, options: PageOptions = {}): AsyncGenerator<T> {
+  rows<T = Row>(table: string, options: PageOptions = {}): AsyncGenerator<T> {
+    return this.#pinned(options).#rows<T>(table, options);
+  }
+
+  async *#rows<T>(table: string, options: PageOptions): AsyncGenerator<T> {
     for await (const page of this.pages<T>(table, { ...options, limit: options.limit ?? 1000 })) yield* page.rows;
   }
 
   /** Iterates over a table's pages. Each is read at its own revision, unless atRevision is set. */
   pages<T = Row>(table: string, options: PageOptions = {}): AsyncGenerator<Page<T>> {
-    return pages(this.#cluster, this.#path("tables", table, "rows"), options);
+    return pages(this.#channels.begin(options), this.#path("tables", table, "rows"), options);
   }
 
   /** Iterates over a table of any size at one revision. If a server fails, another one continues. */
   streamRows<T = Row>(table: string, options: TableOptions = {}): AsyncGenerator<T> {
-    return streamRows(this.#cluster, this.#path("tables", table, "rows"), options);
+    return streamRows(this.#channels.begin(options), this.#path("tables", table, "rows"), options);
   }
 
   /** Runs a SELECT statement at one revision. The result may have up to 16 MiB. */
@@ -251,7 +266,7 @@ export class Group {
     params?: SqlParams,
     options: SqlOptions = {},
   ): Promise<SqlResult<T>> {
-    return sql(this.#cluster, this.#path("sql"), statement, params, options);
+    return sql(this.#channels.begin(options), this.#path("sql"), statement, params, options);
   }
 
   /** Like sql, for a result of any length. It has no timeout unless one is given. Iterate over it, or close it. */
@@ -260,12 +275,12 @@ export class Group {
     params?: SqlParams,
     options: SqlOptions = {},
   ): Promise<SqlStream<T>> {
-    return streamSql(this.#cluster, this.#path("sql"), statement, params, options);
+    return streamSql(this.#channels.begin(options), this.#path("sql"), statement, params, options);
   }
 
   /**
    * Calls onResult with the result of a query or of { sql, params }, and again whenever that changes. It continues
-   * through failovers. The returned function stops it. All watches of a client and group share one request.
+   * through failovers. The returned function stops it. The watches of one caller and group share one request.
    */
   watch<T = Record<string, unknown>>(
     query: SqlQuery,
@@ -294,38 +309,47 @@ export class Group {
         `the query must be an object such as { procedure, params } or { sql, params }, not ${kindOf(query)}`,
       );
     }
-    const watches = watchesOf(this.#cluster, this.name);
     if ("sql" in query) {
       check(options, more, "arrays");
       const document = { ...query, text_types: textTypes(query.params) };
-      return watches.live("sql", document, (answer) => sqlResult(answer, options));
+      return live(this.#channels, this.name, "sql", document, (answer) => sqlResult(answer, options));
     }
     check(options, more, "shape", "paramShape");
     const decode = (answer: QueryResult) => ({ ...answer, result: shaped(options.shape, answer.result) });
-    return watches.live("query", described(encoded(query, options)).document, decode);
+    return live(this.#channels, this.name, "query", described(encoded(query, options)).document, decode);
   }
 
   /** Follows the change feed. If a server fails, another one continues, so no event is missed or repeated. */
   changes(options: ChangesOptions = {}): AsyncGenerator<ChangeEvent> {
-    return changes(this.#cluster, this.#path("changes"), options);
+    return changes(this.#channels.begin(options), this.#path("changes"), options);
   }
 
   /** Refers to a topic. It sends no request. T is the type of values that are read, and In of those that are appended. */
   topic<T = unknown, In = T>(name: string, options: Shaped = {}): Topic<T, In> {
     check(options, ["shape"]);
-    return new Topic(this.#cluster, this.name, name, options.shape);
+    return new Topic(this.#channels, this.name, name, options.shape);
   }
 
   async topics(options: CallOptions = {}): Promise<TopicInfo[]> {
     check(options, callNames);
-    return (await this.#cluster.json<{ topics: TopicInfo[] }>({ method: "GET", path: this.#path("topics") }, options))
-      .topics;
+    return (
+      await this.#channels
+        .begin(options)
+        .json<{ topics: TopicInfo[] }>({ method: "GET", path: this.#path("topics") }, options)
+    ).topics;
+  }
+
+  /** Returns a twin for one call of several requests. All that it sends has the present caller. */
+  #pinned(options: CallOptions): Group {
+    return new Group(this.#channels.begin(options), this.name);
   }
 
   async #decide(id: string, decision: string, options: CallOptions): Promise<Outcome> {
     check(options, callNames);
     const path = this.#path("transactions", id, decision);
-    return this.#cluster.json({ method: "POST", path, id, group: this.name, write: true, valid: isOutcome }, options);
+    return this.#channels
+      .begin(options)
+      .json({ method: "POST", path, id, group: this.name, write: true, valid: isOutcome }, options);
   }
 
   /** The paths of frequent calls. They are made on first use, because a wrong name fails the call. */

@@ -2,8 +2,8 @@ import type { Step } from "./documents.js";
 import { hasCode, LockstepError } from "./errors.js";
 import { Listener, refuseGenerator, runHandler, warn } from "./handlers.js";
 import type { Json } from "./json.js";
-import { check } from "./options.js";
-import type { Task, TaskHolder, TaskInfo } from "./task.js";
+import { type CallOptions, check } from "./options.js";
+import type { TaskHolder, TaskInfo } from "./task-info.js";
 import { now, Scope, sleep } from "./time.js";
 
 export interface HoldOptions {
@@ -31,6 +31,12 @@ export interface Held {
   payload: Json;
   /** A step that aborts with the code fenced unless the task is still held under this epoch. */
   expect: Step;
+}
+
+/** What hold needs of its task. */
+interface Task {
+  info(options: CallOptions & { afterEpoch: number }): Promise<TaskInfo>;
+  release(epoch: number, options: CallOptions): Promise<unknown>;
 }
 
 type Work = (held: Held, signal: AbortSignal) => unknown;

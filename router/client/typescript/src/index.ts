@@ -7,10 +7,7 @@ export type {
   ConsumerInfo,
   ConsumerSettings,
   DeadPage,
-  Delivery,
   Position,
-  Received,
-  ReceiveOptions,
 } from "./consumer.js";
 export type { Outcome, Page, Part, QueryDocument, QueryResult, Row, Shaped, Step, Transaction } from "./documents.js";
 export { type ErrorOutcome, LockstepError, type Problem } from "./errors.js";
@@ -28,6 +25,8 @@ export type {
 export { type AcrossOptions, Group, type QueryOptions, type RowOptions, type TransactOptions } from "./group.js";
 export type { Held, HoldOptions } from "./hold.js";
 export { type Int, type Json, parse, stringify } from "./json.js";
+export type { LiveOptions, LiveQuery, WatchOptions } from "./live.js";
+export type { Delivery, Message, Received, ReceiveOptions } from "./messages.js";
 export { type CallOptions, type Key, type KeyValue, newId, type ReadOptions, type WriteOptions } from "./options.js";
 export type { PageOptions, TableOptions } from "./rows.js";
 export { decode, type Scalar, type Shape } from "./shape.js";
@@ -35,18 +34,18 @@ export type {
   Column,
   ExecuteOptions,
   SqlOptions,
-  SqlParams,
   SqlQuery,
   SqlResult,
   SqlStream,
-  Statement,
   StatementResult,
 } from "./sql.js";
+export type { SqlParams, Statement } from "./statement.js";
 export type { Line, StreamOptions } from "./stream.js";
-export type { Task, TaskHolder, TaskInfo } from "./task.js";
+export type { Task } from "./task.js";
+export type { TaskHolder, TaskInfo } from "./task-info.js";
 export { date, decimal, duration, type Typed, timestamp } from "./text-types.js";
 export type { Token } from "./tokens.js";
-export type { Appended, Message, NewMessage, Topic, TopicInfo, TopicReadOptions } from "./topic.js";
+export type { Appended, NewMessage, Topic, TopicInfo, TopicReadOptions } from "./topic.js";
 export type { TlsOptions } from "./transport.js";
-export type { LiveOptions, LiveQuery, Snapshot, WatchOptions } from "./watch.js";
+export type { Snapshot } from "./watch.js";
 export { acknowledged, type Handler, type WorkOptions } from "./work.js";

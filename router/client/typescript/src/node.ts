@@ -3,6 +3,7 @@ import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { detachWith } from "./batches.js";
 import { Client as PortableClient } from "./client.js";
+import { captureWith } from "./context.js";
 import { readFilesWith } from "./environment.js";
 import { hashWith } from "./sha256.js";
 import type { TlsOptions, Transport } from "./transport.js";
@@ -10,6 +11,7 @@ import { NodeTransport } from "./transport-node.js";
 
 export * from "./index.js";
 
+captureWith(AsyncResource);
 hashWith(createHash);
 readFilesWith((path) => readFileSync(path, "utf8"));
 // A client may be made within a caller's context, so batches get that of this module.

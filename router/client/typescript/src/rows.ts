@@ -1,4 +1,4 @@
-import type { Cluster } from "./cluster.js";
+import type { Channel } from "./channel.js";
 import { hasRevision, type Page, type Shaped, shaped } from "./documents.js";
 import { hasCode, incomplete, LockstepError, problemOf } from "./errors.js";
 import { type FollowOptions, follow } from "./follow.js";
@@ -25,24 +25,24 @@ function rangeQuery(options: RangeOptions): Query {
   return { ...readQuery(options), index: options.index, prefix: keyTexts(options.prefix ?? []) };
 }
 
-export async function* pages<T>(cluster: Cluster, path: string, options: PageOptions): AsyncGenerator<Page<T>> {
+export async function* pages<T>(channel: Channel, path: string, options: PageOptions): AsyncGenerator<Page<T>> {
   check(options, readNames, "shape", "index", "prefix", "limit", "after");
   let { after } = options;
   do {
     const query = { ...rangeQuery(options), limit: options.limit, after };
-    const page = await cluster.json<Page<unknown>>({ method: "GET", path, query, valid: hasRevision }, options);
+    const page = await channel.json<Page<unknown>>({ method: "GET", path, query, valid: hasRevision }, options);
     after = page.next;
     yield { ...page, rows: page.rows.map((row) => shaped<T>(options.shape, row)) };
   } while (after);
 }
 
 /** A stream that continues reads the earlier rows again. Their count and hash show whether they are the same. */
-export async function* streamRows<T>(cluster: Cluster, path: string, options: TableOptions): AsyncGenerator<T> {
+export async function* streamRows<T>(channel: Channel, path: string, options: TableOptions): AsyncGenerator<T> {
   check(options, readNames, "shape", "index", "prefix", "stall");
   const query = rangeQuery(options);
   let returned = { count: 0, hash: 0 };
   const rows = follow<T>(
-    cluster,
+    channel,
     {
       call: () => ({ method: "GET", path, query }),
       async *read(lines, reply, moved) {

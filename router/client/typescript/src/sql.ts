@@ -1,14 +1,13 @@
-import type { Call, Cluster } from "./cluster.js";
+import type { Channel } from "./channel.js";
+import type { Call } from "./cluster.js";
 import { hasRevision, isOutcome, type Outcome, shaped, unreadable } from "./documents.js";
 import { cancelled, excerpt, hasCode, incomplete, problemOf } from "./errors.js";
 import { isObject, kindOf, parse, stringify } from "./json.js";
 import { check, pathOf, type ReadOptions, readNames, readQuery, type WriteOptions, writeNames } from "./options.js";
 import type { Scalar } from "./shape.js";
+import type { SqlParams, Statement } from "./statement.js";
 import { identified } from "./stream.js";
 import { Typed } from "./text-types.js";
-
-/** A list for ? and $1, or an object for :name. A Uint8Array is sent as base64, so write bytes(?). */
-export type SqlParams = readonly unknown[] | Readonly<Record<string, unknown>>;
 
 interface RowForm {
   /** Returns each row as an array instead of an object, so columns may have the same name. */
@@ -41,14 +40,6 @@ export interface SqlResult<T> {
 export interface SqlQuery {
   sql: string;
   params?: SqlParams;
-}
-
-/** An INSERT, UPDATE, DELETE or SELECT in a transaction. */
-export interface Statement {
-  sql: string;
-  params?: SqlParams;
-  /** The transaction aborts with unexpected_changes unless the statement changes this many rows. */
-  expectChanges?: number;
 }
 
 /** A statement that returns no rows has no columns either. */
@@ -115,7 +106,7 @@ function documentOf(statement: Statement, index: number): object {
 }
 
 export async function execute<T>(
-  cluster: Cluster,
+  channel: Channel,
   group: string,
   statements: readonly Statement[],
   options: ExecuteOptions,
@@ -128,7 +119,7 @@ export async function execute<T>(
   const { id, body } = identified(document, options.id);
   const path = pathOf("groups", group, "execute");
   const call = { method: "POST", path, body, id, group, write: true, valid: isOutcome };
-  const outcome = await cluster.json<Outcome<({ changes: number } & Partial<SqlResult<unknown[]>>)[]>>(call, options);
+  const outcome = await channel.json<Outcome<({ changes: number } & Partial<SqlResult<unknown[]>>)[]>>(call, options);
   try {
     const result = outcome.result.map(({ columns = [], rows = [], ...rest }) => ({
       ...rest,
@@ -142,14 +133,14 @@ export async function execute<T>(
 }
 
 export async function sql<T>(
-  cluster: Cluster,
+  channel: Channel,
   path: string,
   statement: string,
   params: SqlParams | undefined,
   options: SqlOptions,
 ): Promise<SqlResult<T>> {
   const call = callOf(path, statement, params, options);
-  const result = await sendMarked(call, statement, params, (c) => cluster.json<SqlResult<unknown[]>>(c, options));
+  const result = await sendMarked(call, statement, params, (c) => channel.json<SqlResult<unknown[]>>(c, options));
   return sqlResult(result, options);
 }
 
@@ -158,7 +149,7 @@ export function sqlResult<T>(answer: SqlResult<unknown[]>, form: RowForm): SqlRe
 }
 
 export async function streamSql<T>(
-  cluster: Cluster,
+  channel: Channel,
   path: string,
   statement: string,
   params: SqlParams | undefined,
@@ -168,7 +159,7 @@ export async function streamSql<T>(
   // The last server that refuses must end the call, even if the statement itself has no limit.
   const call = { ...callOf(path, statement, params, options), unlimited: timeout === Infinity };
   const reply = await sendMarked(call, statement, params, (c) =>
-    cluster.open(c, { ...options, timeout: call.unlimited ? undefined : timeout }),
+    channel.open(c, { ...options, timeout: call.unlimited ? undefined : timeout }),
   );
   const lines = reply.lines(timeout);
   let count = 0;

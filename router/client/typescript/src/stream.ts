@@ -1,4 +1,4 @@
-import type { Cluster } from "./cluster.js";
+import type { Channel } from "./channel.js";
 import { type Outcome, type Shaped, shaped, type Transaction } from "./documents.js";
 import {
   cancelled,
@@ -15,7 +15,7 @@ import { type CallOptions, callNames, check, newId, pathOf } from "./options.js"
 import { described } from "./text-types.js";
 import { jitter, now, onAbort, Scope, sleep } from "./time.js";
 import { mayHaveApplied, Tries } from "./tries.js";
-import { ndjson, type Prepared } from "./wire.js";
+import { ndjson } from "./wire.js";
 
 export interface StreamOptions extends CallOptions, Shaped {
   /** The stream fails if lines wait this long and none is answered. */
@@ -63,13 +63,13 @@ export function identified(document: Transaction, given?: string, makeId = newId
 }
 
 export async function* stream<T>(
-  cluster: Cluster,
+  channel: Channel,
   group: string,
   documents: Iterable<Transaction> | AsyncIterable<Transaction>,
   options: StreamOptions,
 ): AsyncGenerator<Line<T>> {
   check(options, callNames, "shape", "ordered", "window", "stall");
-  yield* new Stream<T>(cluster, pathOf("groups", group, "transactions"), options).run(documents);
+  yield* new Stream<T>(channel, pathOf("groups", group, "transactions"), options).run(documents);
 }
 
 /**
@@ -92,12 +92,12 @@ class Stream<T> {
   #moved = now();
 
   constructor(
-    private readonly cluster: Cluster,
+    private readonly channel: Channel,
     private readonly path: string,
     private readonly options: StreamOptions,
   ) {
     this.#scope = new Scope(options.signal);
-    this.#timeout = options.timeout ?? cluster.patience.timeout;
+    this.#timeout = options.timeout ?? channel.cluster.patience.timeout;
     onAbort(this.#scope.signal, () => this.#wake());
   }
 
@@ -147,8 +147,8 @@ class Stream<T> {
   /** A stream asks first, because later lines would overtake one that is sent again. */
   async #allNodesAcceptTypes(): Promise<boolean> {
     const call = { method: "GET", path: this.path.replace(/transactions$/, "health") };
-    const options = { signal: this.#scope.signal, headers: this.options.headers, timeout: this.#timeout };
-    const health = await this.cluster.json<{ text_types?: boolean }>(call, options).catch(() => undefined);
+    const options = { signal: this.#scope.signal, timeout: this.#timeout };
+    const health = await this.channel.json<{ text_types?: boolean }>(call, options).catch(() => undefined);
     return !health || health.text_types === true; // a refused line is better than a wrong value
   }
 
@@ -192,7 +192,7 @@ class Stream<T> {
 
   /** Makes attempts until every line of the batch has its final answer, or a proxy wants a smaller batch. */
   async #deliver(batch: Item<T>[]): Promise<void> {
-    const { cluster } = this;
+    const { cluster, caller } = this.channel;
     const { signal } = this.#scope;
     const tries = new Tries(cluster.servers, true);
     tries.reached = this.#reached;
@@ -203,14 +203,14 @@ class Stream<T> {
       const body = open.map((item) => `${item.body}\n`).join("");
       const query = { ordered: this.options.ordered };
       const call = { method: "POST", path: this.path, query, body, write: true, headers: { "content-type": ndjson } };
-      const request = await cluster.wire.prepare(call, this.options.headers);
+      const request = await cluster.wire.prepare(caller, call);
       const unanswered = open.slice();
       const stall = Math.min(this.options.stall ?? 5000, this.#timeout);
       let begun = false;
       try {
-        const reply = await cluster.wire.send(server, request, stall, Infinity, signal);
+        const reply = await caller.context(() => cluster.wire.send(server, request, stall, Infinity, signal));
         begun = tries.reached = this.#reached = true;
-        await this.#read(reply.lines(stall), server, request, unanswered);
+        await this.#read(reply.lines(stall), server, caller.authorization, unanswered);
       } catch (error) {
         for (const item of unanswered) item.doubt ||= mayHaveApplied(error);
         if (signal.aborted) throw cancelled(signal);
@@ -230,7 +230,12 @@ class Stream<T> {
   }
 
   /** Gives each answer to the oldest unanswered line. It throws a LockstepError only for a refusal. */
-  async #read(lines: AsyncIterable<string>, server: string, request: Prepared, unanswered: Item<T>[]): Promise<void> {
+  async #read(
+    lines: AsyncIterable<string>,
+    server: string,
+    sent: string | undefined,
+    unanswered: Item<T>[],
+  ): Promise<void> {
     let refusal: LockstepError | undefined;
     for await (const text of lines) {
       const answer = parseObject(text);
@@ -243,10 +248,10 @@ class Stream<T> {
         this.#record(item, answer as unknown as Outcome, server);
         continue;
       }
-      const error = this.#renewing(problemOf(text, server), request);
+      const error = await this.#renewing(problemOf(text, server), sent);
       const temporary = error.retryable && !error.recorded && !this.#closedTooLong(error);
       if (temporary) {
-        item.doubt ||= mayHaveApplied(this.cluster.wire.doubted(error));
+        item.doubt ||= mayHaveApplied(this.channel.cluster.wire.doubted(error));
         refusal = error;
       } else {
         this.#finish(item, settled(error, item.id, item.doubt));
@@ -259,9 +264,9 @@ class Stream<T> {
     if (refusal) throw refusal;
   }
 
-  /** A session may expire within a request. With a token function that is temporary, because the next one has a new token. */
-  #renewing(error: LockstepError, request: Prepared): LockstepError {
-    if (error.code !== "unauthenticated" || !this.cluster.wire.renewToken(request)) return error;
+  /** A session may expire within a request. That is temporary if the next request can have a new one. */
+  async #renewing(error: LockstepError, sent: string | undefined): Promise<LockstepError> {
+    if (error.code !== "unauthenticated" || !(await this.channel.caller.renews(sent))) return error;
     return new LockstepError({ ...error.problem, retryable: true }, { server: error.server });
   }
 

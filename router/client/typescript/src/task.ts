@@ -1,37 +1,14 @@
-import type { Call, Cluster } from "./cluster.js";
+import type { Channels } from "./channel.js";
+import type { Call } from "./cluster.js";
 import { type Held, type HoldOptions, hold } from "./hold.js";
-import { type Json, stringify } from "./json.js";
+import { stringify } from "./json.js";
 import { type CallOptions, callNames, check, pathOf } from "./options.js";
-
-export interface TaskHolder {
-  /** The task's name in expect_task. */
-  slot: string;
-  holder?: string;
-  epoch: number;
-  since?: string;
-  reason?: string;
-}
-
-export interface TaskInfo extends Omit<TaskHolder, "slot"> {
-  task: string;
-  group: string;
-  kind: string;
-  status: "assigned" | "unassigned";
-  /** The slots of a task with several holders. */
-  holders?: TaskHolder[];
-  version?: number;
-  labels?: Record<string, string>;
-  payload?: Json;
-  /** No majority of the group could confirm this. */
-  stale?: boolean;
-  history?: TaskHolder[];
-  [member: string]: unknown;
-}
+import type { TaskInfo } from "./task-info.js";
 
 /** Work that the cluster assigns to one node at a time. Client.task returns one. */
 export class Task {
   constructor(
-    private readonly cluster: Cluster,
+    private readonly channels: Channels,
     readonly name: string,
     readonly group: string | undefined,
   ) {}
@@ -41,7 +18,7 @@ export class Task {
     check(options, callNames, "afterEpoch");
     const query = { group: this.group, after_epoch: options.afterEpoch };
     const long = options.afterEpoch !== undefined;
-    return this.cluster.json({ method: "GET", path: pathOf("tasks", this.name), query, long }, options);
+    return this.channels.begin(options).json({ method: "GET", path: pathOf("tasks", this.name), query, long }, options);
   }
 
   /** Defines the task. For a conditional change, pass the header If-Match. */
@@ -70,11 +47,11 @@ export class Task {
    * step of each transaction, protects against two programs that both believe they hold the task.
    */
   hold(work: (held: Held, signal: AbortSignal) => unknown, options: HoldOptions): Promise<void> {
-    return hold(this, work, options);
+    return hold(new Task(this.channels.begin(), this.name, this.group), work, options);
   }
 
   #change(call: Call, options: CallOptions): Promise<TaskInfo> {
     check(options, callNames);
-    return this.cluster.json({ ...call, write: true }, options);
+    return this.channels.begin(options).json({ ...call, write: true }, options);
   }
 }

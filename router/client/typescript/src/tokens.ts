@@ -1,9 +1,10 @@
-import { messageOf } from "./errors.js";
 import { isObject, kindOf } from "./json.js";
 import { Scope, until } from "./time.js";
-import { Unreachable } from "./transport.js";
 
-/** A token, or a function that gets one. It is called at first, and again whenever the cluster refuses its token. */
+/**
+ * A token, or a function that gets one. The answer of an async function serves all calls, until the cluster refuses it
+ * or you call forgetToken. So a server with many users gives their sessions through the option headers.
+ */
 export type Token = string | (() => string | Promise<string>);
 
 /** After this time, a token function that hasn't returned is called again. */
@@ -15,70 +16,95 @@ export class BadToken extends TypeError {}
 /** The program's function has thrown the cause, or hasn't returned in time. */
 export class TokenFailed extends Error {}
 
-/** Keeps the current token. Concurrent requests share one call of the function. */
+/**
+ * Turns the option token into Authorization headers.
+ *
+ * A function that returns one of the cluster's tokens at once has only looked it up, so each call asks it. Any other
+ * may fetch or sign a new token each time, so all calls share its answer until that is refused.
+ */
 export class Tokens {
+  /** Ends when the client has replaced this object. Running calls still use it. */
+  readonly forgotten = new Scope();
   readonly #source: Token | undefined;
-  #token: string | undefined;
-  #pending: Promise<string> | undefined;
+  #use: "unknown" | "shared" | "each call" = "unknown";
+  #kept: string | Promise<string> | undefined;
 
   constructor(source: Token | undefined) {
     this.#source = source;
-    if (source !== undefined && typeof source !== "function") this.#token = checked(source);
+    if (source !== undefined && typeof source !== "function") this.#kept = headerOf(source);
   }
 
-  /** Reports whether get returns no promise. */
-  get ready(): boolean {
-    return this.#token !== undefined || typeof this.#source !== "function";
+  get exists(): boolean {
+    return this.#source !== undefined;
   }
 
-  /** Returns a promise only if the function must be asked. */
-  get(scope: Scope): string | undefined | Promise<string> {
-    if (this.#token !== undefined || typeof this.#source !== "function") return this.#token;
-    return this.#ask(this.#source, scope.signal);
+  get renews(): boolean {
+    return typeof this.#source === "function";
   }
 
-  async #ask(source: () => string | Promise<string>, signal: AbortSignal): Promise<string> {
-    this.#pending ??= this.#renew(source).finally(() => {
-      this.#pending = undefined;
-    });
+  get isShared(): boolean {
+    return this.#use === "shared";
+  }
+
+  /** The function's errors become a rejected promise. */
+  get(): string | undefined | Promise<string> {
+    const source = this.#source;
+    if (this.#kept !== undefined || typeof source !== "function") return this.#kept;
     try {
-      return await until(this.#pending, signal);
-    } catch (cause) {
-      if (cause instanceof BadToken) throw new Unreachable(cause, true);
-      throw new Unreachable(new TokenFailed(`the token function failed: ${messageOf(cause)}`, { cause }), true);
+      const given = source();
+      const header = isPromise(given) ? awaited(given) : headerOf(given);
+      if (typeof header === "string" && header.startsWith("Bearer lockstep_")) this.#use = "each call";
+      if (this.#use === "each call") return header;
+      this.#use = "shared";
+      this.#kept = typeof header === "string" ? header : this.#keep(header);
+      return this.#kept;
+    } catch (error) {
+      return Promise.reject(error);
     }
   }
 
-  /** Forgets a token that was refused, and reports whether there can be another. */
-  refused(token: string | undefined): boolean {
-    if (typeof this.#source !== "function") return false;
-    if (this.#token === token) this.#token = undefined;
-    return true;
+  /** Drops a header that was refused, and reports whether there can be another. */
+  refused(header: string | undefined): boolean {
+    if (this.renews && this.#kept === header) this.#kept = undefined;
+    return this.renews;
   }
 
-  /** Forgets the current token, because a stream was told that it has expired. */
-  expired(): boolean {
-    return this.refused(this.#token);
+  /** Reports whether any call was refused with this shared header. */
+  hasDropped(header: string): boolean {
+    return this.isShared && this.#kept !== header;
   }
 
-  async #renew(source: () => string | Promise<string>): Promise<string> {
-    const scope = new Scope().limit(patience);
+  async #keep(pending: Promise<string>): Promise<string> {
     try {
-      this.#token = checked(await until(Promise.resolve(source()), scope.signal));
-      return this.#token;
-    } finally {
-      scope.close();
+      this.#kept = await pending;
+      return this.#kept;
+    } catch (error) {
+      this.#kept = undefined;
+      throw error;
     }
   }
 }
 
+function isPromise(given: unknown): given is Promise<string> {
+  return typeof (given as Promise<string> | undefined)?.then === "function";
+}
+
+async function awaited(token: Promise<string>): Promise<string> {
+  const scope = new Scope().limit(patience);
+  try {
+    return headerOf(await until(Promise.resolve(token), scope.signal));
+  } finally {
+    scope.close();
+  }
+}
+
 /** The error doesn't show the token, because errors end up in logs. */
-function checked(token: unknown): string {
+function headerOf(token: unknown): string {
   if (typeof token !== "string") {
     const got = isObject(token) ? `an object with the fields {${Object.keys(token).slice(0, 8)}}` : kindOf(token);
     throw new BadToken(`a token must be a string, but got ${got}: of a session, use the field token`);
   }
   const text = token.trim(); // a token file ends with a line break
   if (!/^[!-~]+$/.test(text)) throw new BadToken("a token must be a string of printable ASCII without spaces");
-  return text;
+  return `Bearer ${text}`;
 }

@@ -1,8 +1,9 @@
-import type { Cluster } from "./cluster.js";
+import type { Channel, Channels } from "./channel.js";
 import { Consumer, type ConsumerInfo, identifiedCall } from "./consumer.js";
 import { hasRevision, shaped } from "./documents.js";
 import { documentOf, type FollowOptions, follow } from "./follow.js";
 import { stringify } from "./json.js";
+import type { Message } from "./messages.js";
 import { type CallOptions, callNames, check, pathOf, type WriteOptions, writeNames } from "./options.js";
 import { encode, type Shape } from "./shape.js";
 import { duration } from "./time.js";
@@ -16,17 +17,6 @@ export interface NewMessage<T = unknown> {
   id?: string;
   /** Hides the message from consumers for a while. */
   delay?: number;
-}
-
-export interface Message<T = unknown> {
-  id: string;
-  offset: number;
-  revision: number;
-  key?: string;
-  value: T;
-  time: string;
-  /** Says where a dead letter came from, and why. */
-  dead?: { topic: string; consumer: string; id: string; attempts: number; reason: string };
 }
 
 export interface Appended {
@@ -62,7 +52,7 @@ export interface TopicReadOptions extends FollowOptions {
 /** An ordered list of messages that a group's schema declares. Group.topic returns one. */
 export class Topic<T = unknown, In = T> {
   constructor(
-    private readonly cluster: Cluster,
+    private readonly channels: Channels,
     readonly group: string,
     readonly name: string,
     private readonly shape: Shape | undefined,
@@ -81,18 +71,22 @@ export class Topic<T = unknown, In = T> {
     const body = list.map((message) => `${stringify(sent(message))}\n`).join("");
     const call = identifiedCall("POST", this.#path(), options.id);
     if (list.length > 1) call.headers["content-type"] = ndjson;
-    return this.cluster.json({ ...call, body, group: this.group, valid: hasRevision }, options);
+    return this.channels.begin(options).json({ ...call, body, group: this.group, valid: hasRevision }, options);
   }
 
   /** Iterates over messages without consuming them. If a server fails, another one continues. */
-  async *read(options: TopicReadOptions = {}): AsyncGenerator<Message<T>> {
+  read(options: TopicReadOptions = {}): AsyncGenerator<Message<T>> {
+    return this.#read(this.channels.begin(options), options);
+  }
+
+  async *#read(channel: Channel, options: TopicReadOptions): AsyncGenerator<Message<T>> {
     check(options, callNames, "from", "offset", "follow", "stall");
     const { from = "start", follow: endless = false } = options;
     const { shape } = this;
     // "end" becomes an offset, or a failure before the first message would move it.
-    let offset = options.offset ?? (from === "end" ? await this.#end(options) : undefined);
+    let offset = options.offset ?? (from === "end" ? await this.#end(channel, options) : undefined);
     yield* follow<Message<T>>(
-      this.cluster,
+      channel,
       {
         endless,
         call: () => ({
@@ -117,19 +111,19 @@ export class Topic<T = unknown, In = T> {
 
   /** Refers to a consumer. It sends no request; put creates the consumer. */
   consumer(name: string): Consumer<T> {
-    return new Consumer(this.cluster, this.group, this.#path("consumers", name), this.shape);
+    return new Consumer(this.channels, this.group, this.#path("consumers", name), this.shape);
   }
 
   async consumers(options: CallOptions = {}): Promise<ConsumerInfo[]> {
     check(options, callNames);
     const call = { method: "GET", path: this.#path("consumers") };
-    return (await this.cluster.json<{ consumers: ConsumerInfo[] }>(call, options)).consumers;
+    return (await this.channels.begin(options).json<{ consumers: ConsumerInfo[] }>(call, options)).consumers;
   }
 
   /** If the topic isn't listed, reading it gives the reason. */
-  async #end(options: CallOptions): Promise<number | undefined> {
+  async #end(channel: Channel, options: CallOptions): Promise<number | undefined> {
     const call = { method: "GET", path: pathOf("groups", this.group, "topics") };
-    const { topics } = await this.cluster.json<{ topics: TopicInfo[] }>(call, options);
+    const { topics } = await channel.json<{ topics: TopicInfo[] }>(call, options);
     return topics.find((topic) => topic.name === this.name)?.next_offset;
   }
 

@@ -1,10 +1,11 @@
+import type { Caller } from "./caller.js";
+import type { Channel } from "./channel.js";
 import type { Cluster } from "./cluster.js";
-import { hasRevision, type Shaped } from "./documents.js";
-import { hasCode, LockstepError, problemOf } from "./errors.js";
-import { complete, refuseGenerator, warn } from "./handlers.js";
+import { inBrowser } from "./context.js";
+import { hasRevision } from "./documents.js";
+import { cancelled, hasCode, LockstepError, problemOf } from "./errors.js";
+import { complete, warn } from "./handlers.js";
 import { isObject, stringify } from "./json.js";
-import { pathOf } from "./options.js";
-import type { Shape } from "./shape.js";
 import { duration, jitter, longestPause, onAbort, sleep } from "./time.js";
 import { TokenFailed } from "./tokens.js";
 import { Unreachable } from "./transport.js";
@@ -16,23 +17,6 @@ const maxQueries = 100;
 /** A failover is usually over after this time, so a page needn't show it. */
 const outageGrace = 3000;
 
-export interface LiveOptions extends Shaped {
-  /** As for query. SQL needs no shapes. */
-  paramShape?: Shape;
-  /** As for sql. */
-  arrays?: boolean;
-}
-
-export interface WatchOptions extends LiveOptions {
-  /** Stops the watch, like the function that watch returns. */
-  signal?: AbortSignal;
-  /**
-   * Is told why there is no current result. Unless the watch has ended, onResult is called when there is one again,
-   * even if it is the same. By default errors are logged.
-   */
-  onError?: (error: Error, ended: boolean) => unknown;
-}
-
 /** It is empty before the first answer. With both a result and an error, the result may be out of date. */
 export interface Snapshot<R> {
   /** The last result. Only a retryable error, such as an outage, leaves it here. */
@@ -42,15 +26,8 @@ export interface Snapshot<R> {
   readonly ended?: boolean;
 }
 
-/** A query that stays current while it has subscribers. Its functions are the arguments of useSyncExternalStore. */
-export interface LiveQuery<R> {
-  /** Calls the listener after each change of the snapshot. The returned function ends that. */
-  readonly subscribe: (listener: () => unknown) => () => void;
-  /** Returns the same object until something changes. */
-  readonly getSnapshot: () => Snapshot<R>;
-}
-
-interface Watcher {
+export interface Watcher {
+  readonly channel: Channel;
   /** The member of its item in a request. It is text, so that the program may change its objects afterwards. */
   readonly member: string;
   readonly decode: (answer: never) => unknown;
@@ -69,74 +46,122 @@ interface Item {
 const shared = new WeakMap<Cluster, Map<string, Watches>>();
 
 /** All group objects of a client share their polls, because a browser has only six connections to a node. */
-export function watchesOf(cluster: Cluster, group: string): Watches {
+export function watchesOf(cluster: Cluster, path: string): Watches {
   const groups = shared.get(cluster) ?? new Map<string, Watches>();
-  const watches = groups.get(group) ?? new Watches(cluster, group);
-  shared.set(cluster, groups.set(group, watches));
+  const watches = groups.get(path) ?? new Watches(cluster, path);
+  shared.set(cluster, groups.set(path, watches));
   return watches;
 }
 
-/** Carries all live queries of a group in one long poll, or in several if they are too many. */
+/** Watchers with equal credentials. They share one long poll, or several if they are too many. */
+interface Party {
+  /** That of its first watcher, which sends the poll and renews the session. */
+  caller: Caller;
+  readonly wanted: Set<Watcher>;
+  polled: Watcher[];
+  polls?: AbortController;
+}
+
+/** Carries all live queries of a group. */
 export class Watches {
-  readonly #wanted = new Set<Watcher>();
-  #polled: Watcher[] = [];
-  #polls: AbortController | undefined;
+  /** A watcher has no party while it waits for its headers. */
+  readonly #watchers = new Map<Watcher, Party | undefined>();
+  readonly #parties = new Set<Party>();
   /** That of the newest answer. No later request accepts an earlier one. It is 0 if the group has lost it. */
   #revision: number | undefined;
 
   constructor(
     private readonly cluster: Cluster,
-    private readonly group: string,
+    private readonly path: string,
   ) {}
 
-  live<R>(kind: "query" | "sql", document: object, decode: (answer: never) => R): LiveQuery<R> {
-    const path = pathOf("groups", this.group, "watch");
-    const member = `"${kind}":${stringify(document)}`;
-    const watcher: Watcher = { member, decode, subscriptions: new Set(), snapshot: {} };
-    // Waiting for the end of the tick lets many changes cause one restart, and React's trial subscription none.
-    const changed = () => queueMicrotask(() => this.#restart(path));
-    return {
-      getSnapshot: () => watcher.snapshot as Snapshot<R>,
-      subscribe: (listener) => {
-        const subscription = { listener };
-        watcher.subscriptions.add(subscription);
-        this.#wanted.add(watcher);
-        changed();
-        return () => {
-          watcher.subscriptions.delete(subscription);
-          if (watcher.subscriptions.size === 0) this.#wanted.delete(watcher);
-          changed();
-        };
-      },
-    };
+  has(watcher: Watcher): boolean {
+    return this.#watchers.has(watcher);
   }
 
-  #restart(path: string): void {
-    if (this.#polled.length === this.#wanted.size && this.#polled.every((one) => this.#wanted.has(one))) return;
-    this.#polls?.abort();
-    this.#polls = new AbortController();
-    this.#polled = [...this.#wanted];
-    for (let first = 0; first < this.#polled.length; first += maxQueries) {
-      void this.#poll(path, this.#polled.slice(first, first + maxQueries), this.#polls.signal);
+  /** It never throws: the watcher gets the errors. */
+  async add(watcher: Watcher): Promise<void> {
+    const { caller } = watcher.channel;
+    this.#watchers.set(watcher, undefined);
+    try {
+      if (caller.resolving()) await caller.resolving();
+    } catch (error) {
+      return this.#end([watcher], error);
+    }
+    if (!this.has(watcher) || this.#watchers.get(watcher)) return;
+    const party = this.#partyOf(caller);
+    this.#watchers.set(watcher, party);
+    party.wanted.add(watcher);
+    this.#changed(party);
+  }
+
+  remove(watcher: Watcher): void {
+    const party = this.#watchers.get(watcher);
+    this.#watchers.delete(watcher);
+    if (party?.wanted.delete(watcher)) this.#changed(party);
+  }
+
+  #partyOf(caller: Caller): Party {
+    const mayShare = inBrowser() || !this.cluster.hooked;
+    for (const party of this.#parties) {
+      if (party.caller === caller || (mayShare && party.caller.equals(caller))) return party;
+    }
+    const party: Party = { caller, wanted: new Set(), polled: [] };
+    this.#parties.add(party);
+    return party;
+  }
+
+  /** Waiting for the end of the tick lets many changes cause one restart, and React's trial subscription none. */
+  #changed(party: Party): void {
+    queueMicrotask(() => this.#restart(party));
+  }
+
+  #restart(party: Party): void {
+    const { wanted, polled } = party;
+    if (wanted.size === 0) this.#parties.delete(party);
+    if (polled.length === wanted.size && polled.every((one) => wanted.has(one))) return;
+    party.polls?.abort();
+    party.polls = new AbortController();
+    party.polled = [...wanted];
+    const [leader] = wanted;
+    if (!leader) return;
+    party.caller = leader.channel.caller;
+    const { signal } = party.polls;
+    const { forgotten } = party.caller;
+    if (forgotten) {
+      const detach = onAbort(forgotten, () => this.#end([...wanted], cancelled(forgotten)));
+      onAbort(signal, detach);
+    }
+    for (let first = 0; first < party.polled.length && !signal.aborted; first += maxQueries) {
+      void this.#poll(party.polled.slice(first, first + maxQueries), signal);
     }
   }
 
-  async #poll(path: string, watchers: Watcher[], signal: AbortSignal): Promise<void> {
+  /** Ends watchers of one party. Its polls restart at once, because a listener may subscribe again. */
+  #end(watchers: Watcher[], error: unknown): void {
+    const running = watchers.filter((watcher) => this.has(watcher));
+    const party = running[0] && this.#watchers.get(running[0]);
+    for (const watcher of running) this.remove(watcher);
+    if (party) this.#restart(party);
+    fail(running, () => ({ error: error as Error, ended: true }));
+  }
+
+  async #poll(watchers: Watcher[], signal: AbortSignal): Promise<void> {
     const outage = new Outage(watchers);
     const detach = onAbort(signal, () => outage.end());
     try {
-      await this.#follow(path, watchers, outage, signal);
+      await this.#follow(watchers, outage, signal);
     } finally {
       detach();
       outage.end();
     }
   }
 
-  async #follow(path: string, watchers: Watcher[], outage: Outage, signal: AbortSignal): Promise<void> {
+  async #follow(watchers: Watcher[], outage: Outage, signal: AbortSignal): Promise<void> {
     for (let renewing = false; !signal.aborted; ) {
       const least = this.#revision;
       try {
-        const { revision, results } = await this.#ask(path, watchers, renewing, outage, signal);
+        const { revision, results } = await this.#ask(watchers, renewing, outage, signal);
         if (signal.aborted) return;
         renewing = false;
         outage.end();
@@ -152,27 +177,25 @@ export class Watches {
         } else if (isOfAQuery(error) && watchers.length > 1) {
           // The queries are too large together, or one spoils the request for all. Halving finds out which.
           const half = watchers.length >> 1;
-          for (const part of [watchers.slice(0, half), watchers.slice(half)]) void this.#poll(path, part, signal);
+          for (const part of [watchers.slice(0, half), watchers.slice(half)]) void this.#poll(part, signal);
           return;
         } else if (error instanceof LockstepError && error.retryable) {
           outage.report(outage.error ?? error);
           await sleep(Math.max(jitter(longestPause), error.retryAfter), signal);
         } else {
-          for (const watcher of watchers) this.#wanted.delete(watcher);
-          this.#restart(path); // the others may fit into fewer polls now
-          return fail(watchers, () => ({ error: error as Error, ended: true }));
+          return this.#end(watchers, error);
         }
       }
     }
   }
 
   /** After a failure it sends no hashes, so the node doesn't wait. Its silence would look like more of the outage. */
-  #ask(path: string, watchers: Watcher[], renewing: boolean, outage: Outage, signal: AbortSignal) {
+  #ask(watchers: Watcher[], renewing: boolean, outage: Outage, signal: AbortSignal) {
     const isItem = (item: unknown, n: number) =>
       isObject(item) && item.hash && (item.hash === watchers[n]?.hash || isObject(item.answer ?? item.problem));
     const call = {
       method: "POST",
-      path,
+      path: this.path,
       query: { timeout: duration(wait), min_revision: this.#revision || undefined },
       body: bodyOf(watchers, !renewing && !outage.error),
       retryBody: bodyOf(watchers, false),
@@ -185,7 +208,8 @@ export class Watches {
         body.results.length === watchers.length &&
         body.results.every(isItem),
     };
-    return this.cluster.json<{ revision: number; results: Item[] }>(call, { signal });
+    const { channel } = watchers[0] as Watcher;
+    return channel.json<{ revision: number; results: Item[] }>(call, { signal });
   }
 
   /** Reports whether the item has changed the snapshot. */
@@ -261,26 +285,4 @@ function tell(watchers: Watcher[]): void {
       call().catch((error) => warn("a function of a live query failed", error));
     }
   }
-}
-
-function log(error: Error): void {
-  if (!hasCode(error, "cancelled")) warn("a live query failed", error); // the program itself has closed the client
-}
-
-export function watch<R>(live: LiveQuery<R>, onResult: (result: R) => unknown, options: WatchOptions): () => void {
-  const { signal, onError = log } = options;
-  if (typeof onResult !== "function") throw new TypeError("watch needs a function for the results: or use live");
-  refuseGenerator(onResult, "onResult");
-  refuseGenerator(onError, "onError");
-  const unsubscribe = live.subscribe(() => {
-    const snapshot = live.getSnapshot();
-    return "error" in snapshot
-      ? onError(snapshot.error as Error, snapshot.ended ?? false)
-      : onResult(snapshot.result as R);
-  });
-  const detach = onAbort(signal, unsubscribe);
-  return () => {
-    detach();
-    unsubscribe();
-  };
 }

@@ -1,9 +1,9 @@
+import type { Caller } from "./caller.js";
 import { LockstepError, problemOf, settled } from "./errors.js";
-import { complete } from "./handlers.js";
-import { type CallOptions, escaped, type Query } from "./options.js";
+import { merged } from "./headers.js";
+import { escaped, type Query } from "./options.js";
 import { Reply, type Whole } from "./reply.js";
 import { now, Scope } from "./time.js";
-import type { Tokens } from "./tokens.js";
 import { type Transport, Unreachable } from "./transport.js";
 
 export const ndjson = "application/x-ndjson";
@@ -31,8 +31,6 @@ export interface Prepared {
   target: string;
   write: boolean;
   headers: Readonly<Record<string, string>>;
-  /** The headers have the call's own credentials, so the client's token must stay out. */
-  ownCredentials?: boolean;
   body: Request["body"];
   line?: string;
   readBatch?: boolean;
@@ -40,11 +38,16 @@ export interface Prepared {
   packed?: Uint8Array<ArrayBuffer>;
 }
 
+/** The request of one call. That of a batch has no caller, because it is never repeated. */
+export interface Called extends Prepared {
+  caller: Caller;
+}
+
 /** One attempt of a request. */
-export interface Sending {
+export interface Sending<R = Prepared> {
   server: string;
-  request: Prepared;
-  token: string | undefined;
+  request: R;
+  authorization: string | undefined;
   /** When the server should give up, by the clock of now. */
   due: number;
   scope: Scope;
@@ -52,7 +55,7 @@ export interface Sending {
 
 /** An attempt that was carried already. Its answer is still to be judged. */
 export interface Carried<T> {
-  sending: Sending;
+  sending: Sending<Called>;
   answer: Promise<T>;
 }
 
@@ -63,57 +66,45 @@ export type Carrier<T> = (sending: Sending) => Promise<T>;
 export const plainHeaders: Prepared["headers"] = { "content-type": "application/json" };
 export const noHeaders: Prepared["headers"] = {};
 
-export type HeaderSource = Record<string, string> | (() => Record<string, string> | Promise<Record<string, string>>);
-
-/** Makes single attempts: it adds headers and the token, and compresses. */
+/** Makes single attempts: it adds the caller's headers, and compresses. */
 export class Wire {
   constructor(
     private readonly transport: Transport,
-    private readonly tokens: Tokens,
-    private readonly headers: HeaderSource | undefined,
     private readonly compression: boolean,
   ) {}
 
   /** Mistakes of the caller show here, where they can't be taken for a broken connection. */
-  async prepare(request: Request, extra: Record<string, string> | undefined): Promise<Prepared> {
-    const common = typeof this.headers === "function" ? await complete(this.headers()) : this.headers;
-    const prepared = this.#prepared(request, common, extra);
+  async prepare(caller: Caller, request: Request): Promise<Called> {
+    if (!caller.ready) await caller.refresh();
+    const prepared = this.#prepared(caller, request);
     // A line is compressed with its batch.
     if (this.compression && !request.batchPath) prepared.packed = await packed(request.body);
     return prepared;
   }
 
   /** Prepares a first attempt, unless a function must be asked for headers or a token. Close its scope. */
-  begin(server: string, call: Request, due: number, { headers, signal }: CallOptions): Sending | undefined {
-    if (typeof this.headers === "function" || !this.tokens.ready) return undefined;
-    const request = this.#prepared(call, this.headers, headers);
-    const scope = new Scope(signal);
-    const token = request.ownCredentials ? undefined : (this.tokens.get(scope) as string | undefined);
-    return { server, request, token, due, scope };
+  begin(caller: Caller, server: string, call: Request, due: number, signal?: AbortSignal): Sending<Called> | undefined {
+    if (!caller.ready) return undefined;
+    const request = this.#prepared(caller, call);
+    return { server, request, authorization: caller.authorization, due, scope: new Scope(signal) };
   }
 
-  #prepared(request: Request, common: Request["headers"], extra: Request["headers"]): Prepared {
+  #prepared(caller: Caller, request: Request): Called {
     const { method, path, query, body, line, write = false } = request;
     let headers = body === undefined ? noHeaders : plainHeaders;
-    if (common || extra || request.headers) headers = merged(headers, common, extra, request.headers);
-    const prepared: Prepared = { method, target: query ? targetOf(path, query) : path, write, headers, body, line };
-    if ("authorization" in headers) {
-      prepared.ownCredentials = typeof this.headers === "function" || "authorization" in merged(extra);
-      // With an empty header, the client's certificate would count.
-      if (prepared.ownCredentials && !headers.authorization) prepared.headers = { ...headers, authorization: "Bearer" };
-    }
-    return prepared;
+    if (caller.headers || request.headers) headers = merged(headers, caller.headers, request.headers);
+    return { caller, method, target: query ? targetOf(path, query) : path, write, headers, body, line };
   }
 
   /** Returns a 2xx answer, whose body must also arrive within limit. asked is the time that the server is told. */
-  send(server: string, request: Prepared, limit: number, asked: number, signal?: AbortSignal): Promise<Reply> {
+  send(server: string, request: Called, limit: number, asked: number, signal?: AbortSignal): Promise<Reply> {
     return this.#attempt(server, request, limit, asked, signal, this.open, this.open);
   }
 
   /** Like send, for a whole answer. A request that is repeated with a new token doesn't use the carrier. */
   fetch(
     server: string,
-    request: Prepared,
+    request: Called,
     limit: number,
     asked: number,
     signal?: AbortSignal,
@@ -122,7 +113,7 @@ export class Wire {
     return this.#attempt(server, request, limit, asked, signal, carrier, this.whole);
   }
 
-  readonly open: Carrier<Reply> = async ({ server, request, token, due, scope }) => {
+  readonly open: Carrier<Reply> = async ({ server, request, authorization, due, scope }) => {
     if (this.compression) request.packed ??= await packed(request.body);
     if (scope.aborted) throw new Unreachable(scope.signal.reason, true);
     const headers: Record<string, string> = {
@@ -130,7 +121,7 @@ export class Wire {
       ...request.headers,
     };
     if (request.packed) headers["content-encoding"] = "gzip";
-    if (token) headers.authorization = `Bearer ${token}`;
+    if (authorization) headers.authorization = authorization;
     if (due < Infinity) headers["request-timeout"] = String(secondsUntil(due, now()));
     const { method, target, readBatch, packed: body = request.body } = request;
     const response = await this.transport.send({ server, target, method, headers, body, readBatch, scope });
@@ -141,7 +132,7 @@ export class Wire {
 
   async #attempt<T extends Reply | Whole>(
     server: string,
-    request: Prepared,
+    request: Called,
     limit: number,
     asked: number,
     signal: AbortSignal | undefined,
@@ -152,23 +143,24 @@ export class Wire {
       const carrier = renewed ? again : first;
       const scope = typeof carrier === "function" ? new Scope(signal).limit(limit) : carrier.sending.scope;
       try {
-        let token: string | undefined;
+        let authorization: string | undefined;
         let answer: T;
         if (typeof carrier === "function") {
-          const got = request.ownCredentials ? undefined : this.tokens.get(scope);
-          token = typeof got === "object" ? await got : got;
+          if (request.caller.needsToken) await request.caller.authorize(scope);
+          authorization = request.caller.authorization;
           if (scope.aborted) throw new Unreachable(scope.signal.reason, true);
-          answer = await carrier({ server, request, token, due: now() + asked, scope });
+          answer = await carrier({ server, request, authorization, due: now() + asked, scope });
         } else {
-          token = carrier.sending.token;
+          authorization = carrier.sending.authorization;
           answer = await carrier.answer;
         }
         if (!(answer instanceof Reply)) scope.close();
         if (answer.status >= 200 && answer.status < 300) return answer;
         const { text, status, header, body } = answer instanceof Reply ? await answer.whole() : (answer as Whole);
         const problem = problemOf(text, server, status, header("retry-after"), body);
-        const renewable = status === 401 && !request.ownCredentials && this.tokens.refused(token);
-        if (renewed || !renewable || problem.outcome !== "not_applied")
+        const renewable = status === 401 && (await request.caller.renews(authorization));
+        const byGateway = problem.code === "unexpected_answer";
+        if (renewed || !renewable || (problem.outcome !== "not_applied" && !byGateway))
           throw request.write ? this.doubted(problem) : problem;
       } catch (error) {
         scope.close();
@@ -186,9 +178,8 @@ export class Wire {
     return settled(refusal, undefined, this.transport.resends && refusal.retryable);
   }
 
-  /** Makes the next request ask for a new token, and reports whether there is a function to ask. */
-  renewToken(request: Prepared): boolean {
-    return !request.ownCredentials && this.tokens.expired();
+  isHooked(server: string): boolean {
+    return this.transport.isHooked(server);
   }
 
   afterTurn(callback: () => void): void {
@@ -203,24 +194,6 @@ export class Wire {
 /** Returns the value of Request-Timeout. */
 export function secondsUntil(due: number, time: number): number {
   return Math.max(Math.round(due - time), 1) / 1000;
-}
-
-/** Later sources win. It checks like the class Headers, which is slow on Node. */
-function merged(...sources: (Prepared["headers"] | undefined)[]): Record<string, string> {
-  const headers: Record<string, string> = {};
-  for (const source of sources) {
-    for (const [name, given] of Object.entries(source ?? {})) {
-      const value = `${given}`.trim();
-      if (!/^[\w!#$%&'*+.^`|~-]+$/.test(name)) throw new TypeError(`${JSON.stringify(name)} can't be a header's name`);
-      if (/[^\t -~\x80-\xff]/.test(value)) {
-        throw new TypeError(
-          `the header ${name} has a line break or another character that HTTP can't carry: encode it`,
-        );
-      }
-      headers[name.toLowerCase()] = value;
-    }
-  }
-  return headers;
 }
 
 function targetOf(path: string, query: Query): string {

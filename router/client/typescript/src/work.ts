@@ -1,7 +1,7 @@
-import type { Consumer, Delivery, Received } from "./consumer.js";
 import { hasCode, LockstepError, messageOf } from "./errors.js";
 import { Listener, warn } from "./handlers.js";
-import { check } from "./options.js";
+import type { Delivery, Received, ReceiveOptions } from "./messages.js";
+import { type CallOptions, check } from "./options.js";
 import { firstPause, jitter, longestPause, now, Scope, sleep, until } from "./time.js";
 
 /** A handler returns this if its own transaction has acknowledged the message with an ack step. */
@@ -40,6 +40,17 @@ const lastRequestTime = 3000;
 const maxReasonLength = 250;
 /** The longest delay that a group accepts. */
 const longestDelay = 366 * 86_400_000;
+
+/** What a worker needs of its consumer. */
+interface Consumer {
+  info(options: CallOptions): Promise<{ mode: string }>;
+  receive(options: ReceiveOptions): Promise<Received>;
+  ackAndReceive(receipts: string[], options: ReceiveOptions): Promise<Received & { lost: string[] }>;
+  ack(receipts: string[], options: CallOptions): Promise<void>;
+  retry(receipts: string[], options: CallOptions & { after: number; reason: string }): Promise<void>;
+  release(receipts: string[], options: CallOptions): Promise<void>;
+  extend(receipts: string[], options: CallOptions & { lease: number }): Promise<void>;
+}
 
 interface Settings extends Required<Omit<WorkOptions, "signal">> {
   /** Gets the errors of the worker's own requests. */

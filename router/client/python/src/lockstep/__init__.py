@@ -20,7 +20,6 @@ from ._blocking import (
 )
 from ._certify import AsyncAttempt, Certified
 from ._client import AsyncClient
-from ._core import Response
 from ._download import AsyncDownload
 from ._errors import Aborted, Contended, Incomplete, LeaseLost, LockstepError, Problem, Unavailable
 from ._feed import Change, Emitted, Event, SchemaNotice
@@ -29,6 +28,7 @@ from ._group import AsyncGroup
 from ._headers import trace
 from ._ledger import Line
 from ._messages import Appended, Delivery, Message, NewMessage
+from ._retry import Response
 from ._sql import AsyncSQLRows, Column, SQLResult, Statement, StatementResult
 from ._stream import AsyncStream
 from ._task import AsyncTask, Held

@@ -245,7 +245,7 @@ async def _send(group: AsyncGroup, draft: Draft, deadline: float) -> Outcome[Any
         if refusal.code != "invalid" or refusal.outcome != "not_applied":
             raise
         try:
-            await group._columns.load(deadline)
+            await group._columns.load(group._core, deadline)
         except Problem as failure:
             if failure.code != "forbidden":
                 raise

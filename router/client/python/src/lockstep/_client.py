@@ -10,13 +10,15 @@ from typing import Any, ClassVar, Literal, TypeVar
 
 from ._address import Route, route_to
 from ._answers import Session
-from ._core import Core, Response, Settings
+from ._caller import Credentials
+from ._core import Core
 from ._environment import OWN_GROUP, connection, group_named
 from ._errors import Problem, refused_at
 from ._group import AsyncGroup
 from ._loop import Loop
-from ._retry import Patience, Request, path
+from ._retry import Patience, Request, Response, path
 from ._runtime import Runtime
+from ._settings import Settings
 from ._task import AsyncTask
 from ._values import Duration, encode, new_id, optional_duration, parse_timestamp, positive, present
 
@@ -80,17 +82,6 @@ class BaseClient:
         if compression not in (None, "gzip"):
             raise ValueError(f"compression is {compression!r}: use 'gzip' or None")
 
-        def own_headers(secret: str | None) -> dict[str, str]:
-            own = {"User-Agent": user_agent, "Authorization": secret and f"Bearer {secret.strip()}"}
-            return {name: value for name, value in own.items() if value}
-
-        fixed = own_headers(None if token is None or callable(token) else _checked(token))
-
-        def all_headers() -> dict[str, str]:
-            own = own_headers(_checked(token())) if callable(token) else fixed
-            given = headers() if callable(headers) else headers
-            return own | dict(given) if given else own
-
         patience = Patience(
             positive("timeout", timeout),
             positive("attempt_timeout", attempt_timeout),
@@ -104,9 +95,8 @@ class BaseClient:
             patience,
             context,
             bool(compression),
-            all_headers,
+            Credentials(token, headers, user_agent),
             on_retry,
-            renews=callable(token),
             batches=batches,
             nearby=_places(nearby or (), routes, scheme),
         )
@@ -142,14 +132,6 @@ def _places(nearby: str | Sequence[str], routes: Sequence[Route], scheme: str) -
             )
         places.append(urls.index(url))
     return list(dict.fromkeys(places))
-
-
-def _checked(token: object) -> str:
-    """The error doesn't show the token, because errors end up in logs."""
-    if not isinstance(token, str):
-        got = type(token).__name__
-        raise TypeError(f"a token must be a str, but got {got}: of a session, use the field token")
-    return token
 
 
 def _context(

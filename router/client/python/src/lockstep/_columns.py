@@ -21,8 +21,7 @@ _MEANINGS: dict[type, tuple[str, ...]] = {
 class Columns:
     """Knows no types until a node refuses one that was taken from a value."""
 
-    def __init__(self, core: Core, group: str) -> None:
-        self._core = core
+    def __init__(self, group: str) -> None:
         self._group = group
         self._tables: dict[str, Any] = {}
 
@@ -35,14 +34,16 @@ class Columns:
         declared: str | None = table.get("columns", {}).get(name, {}).get("type")
         return declared if declared in _MEANINGS.get(type(value), ()) else None
 
-    async def load(self, deadline: float) -> None:
+    async def load(self, core: Core, deadline: float) -> None:
         try:
-            await self._load("tables", deadline)  # it needs no right to other tables
+            await self._load(core, "tables", deadline)  # it needs no right to other tables
         except Problem as problem:
             if problem.code not in ("not_found", "not_implemented"):
                 raise
-            await self._load("schema", deadline)  # earlier nodes have only this
+            await self._load(core, "schema", deadline)  # earlier nodes have only this
 
-    async def _load(self, route: str, deadline: float) -> None:
+    async def _load(self, core: Core, route: str, deadline: float) -> None:
         request = Request("GET", path("groups", self._group, route))
-        self._tables = (await self._core.send(request, deadline)).json.get("tables") or {}
+        # A caller who sees fewer tables must not take away those that another is about to use.
+        answer = await core.send(request, deadline)
+        self._tables |= answer.json.get("tables") or {}

@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
+import copy
 import gzip
-import json
 import logging
-import ssl
 import time
 from asyncio import CancelledError
 from collections.abc import Awaitable, Callable, Mapping, Sequence
@@ -16,15 +15,27 @@ from typing import Any, TypeVar
 from ._address import Route
 from ._batch import MAX_DOCUMENT_BYTES, Alone, Batches
 from ._batch_lines import failure_of, needs_single
-from ._errors import Aborted, Broken, Problem, foreign, problem_from, refusal
+from ._caller import Caller
+from ._errors import Aborted, Broken, Problem, problem_from, refusal
 from ._handlers import Listener
 from ._headers import request_head, timeout_header, with_trace
-from ._http import Connection
+from ._http import Connection, parse_object
 from ._nearby import Nearby, Read
 from ._pool import Pool
 from ._primaries import SHORTCUT_PATIENCE, Primaries
-from ._retry import JSON, LONGEST_PAUSE, NDJSON, Failure, Patience, Request, Tries, jitter, path
+from ._retry import (
+    JSON,
+    LONGEST_PAUSE,
+    NDJSON,
+    Failure,
+    Request,
+    Response,
+    Tries,
+    jitter,
+    path,
+)
 from ._runtime import Runtime
+from ._settings import Settings
 from ._values import Duration, positive
 
 T = TypeVar("T")
@@ -37,39 +48,9 @@ _OPENING_ROUNDS = 3
 _LEAST_COMPRESSED = 1024
 
 
-@dataclass(frozen=True)
-class Response:
-    """A 2xx answer. The names of its headers are in lower case."""
-
-    server: str
-    status: int
-    headers: Mapping[str, str]
-    body: bytes
-    json: Any = None
-    """The parsed body, if it is JSON."""
-
-
-@dataclass(frozen=True)
-class Settings:
-    routes: Sequence[Route]
-    patience: Patience
-    tls: ssl.SSLContext | None
-    compression: bool
-    headers: Callable[[], Mapping[str, str]]
-    on_retry: Callable[[str, Exception], object] | None
-    renews: bool  # each request asks a function for its token
-    batches: bool
-    nearby: Sequence[int]  # indexes of routes
-
-
-def parse_object(route: Route, data: bytes, needs: str | None = None) -> dict[str, Any]:
-    try:
-        document = json.loads(data)
-    except ValueError:
-        document = None
-    if not isinstance(document, dict) or (needs and needs not in document):
-        raise foreign(str(route), data)
-    return document
+@dataclass
+class _Usual:
+    server: int = 0  # the one that answered last, for a core and all its twins
 
 
 def server_time(left: float) -> float:
@@ -83,12 +64,12 @@ class Core:
         self.routes = settings.routes
         self.patience = settings.patience
         self.compression = settings.compression
-        self.renews = settings.renews
+        self._caller: Caller | None = None  # only a twin from for_call has one
         self.pool = Pool(runtime, settings.routes, settings.tls)
         self.batches = Batches(runtime, self.pool, self._post_batch)
         # Reads never wait for transactions, and a node may accept only batches of those.
         self.read_batches = Batches(runtime, self.pool, self._post_batch, waves=True)
-        self.current = 0  # the server that answered last
+        self.usual = _Usual()
         self.shortcut_patience = SHORTCUT_PATIENCE
         self._settings = settings
         self._head = partial(request_head, settings.compression)
@@ -100,6 +81,30 @@ class Core:
         self._on_retry = settings.on_retry and Listener(
             runtime, settings.on_retry, lambda error: log.warning("on_retry failed", exc_info=error)
         )
+
+    def for_call(self) -> Core:
+        """Return a twin whose requests all have the present caller. It shares everything else."""
+        if self._caller or not self._settings.credentials.vary:
+            return self
+        twin = copy.copy(self)
+        twin._caller = Caller(self._settings.credentials)
+        return twin
+
+    @property
+    def renews(self) -> bool:
+        """Whether a twin's call can get a new session."""
+        return self._caller is not None and self._caller.can_renew
+
+    def _caller_of(self, request: Request) -> Caller | None:
+        if request.caller is None and self._settings.credentials.vary:
+            request.caller = self._caller or Caller(self._settings.credentials)
+        return request.caller
+
+    def _given(self, request: Request) -> Mapping[str, str]:
+        """Return the program's headers for an attempt."""
+        caller = self._caller_of(request)
+        request.sent = caller.headers() if caller else self._settings.credentials.present()
+        return with_trace(request.sent)
 
     async def close(self) -> None:
         self.pool.close()
@@ -124,7 +129,7 @@ class Core:
         if read := self._near(request, n):
             self._nearby.failed(read, n, failure)
         else:
-            self.current = (n + 1) % len(self.routes)
+            self.usual.server = (n + 1) % len(self.routes)
 
     def _near(self, request: Request, n: int) -> Read | None:
         """Return the kind of read, if the server `n` is asked because it is nearby."""
@@ -141,7 +146,7 @@ class Core:
         if read := self._near(request, n):
             self._nearby.answered(read, n, forwarded="lockstep-served-by" in headers)
         else:
-            self.current = n
+            self.usual.server = n
 
     def _failed(self, request: Request, n: int, failure: Failure) -> None:
         if read := self._near(request, n):
@@ -159,7 +164,7 @@ class Core:
         await self._compress(request)
         began = time.monotonic()
         if self._nearby.read_of(request):
-            tries, order = self.tries(request), self._order(request, self.current)
+            tries, order = self.tries(request), self._order(request, self.usual.server)
 
             async def attempt(route: Route) -> Response | Failure:
                 cutoff = self._nearby.cutoff(request, order, tries.attempts - 1, deadline)
@@ -180,7 +185,7 @@ class Core:
         request.needs = "status"
         began, deadline = time.monotonic(), self.deadline(timeout)
         n, cutoff = self._first_server(request, deadline - began)
-        route, given = self.routes[n], with_trace(self._settings.headers())
+        route, given = self.routes[n], self._given(request)
         asked, limit = self._attempt_time(request, deadline)
         alone = partial(self._attempt, request, deadline, route, cutoff, given)
         body = b'"transaction":' + body
@@ -207,9 +212,9 @@ class Core:
             return await self.json(request, needs, timeout)
         request.needs = needs
         began, deadline = time.monotonic(), self.deadline(timeout)
-        order = self._order(request, self.current) if self._nearby.servers else None
-        n = order[0] if order else self.current
-        route, given = self.routes[n], with_trace(self._settings.headers())
+        order = self._order(request, self.usual.server) if self._nearby.servers else None
+        n = order[0] if order else self.usual.server
+        route, given = self.routes[n], self._given(request)
         asked, limit = self._attempt_time(request, deadline)
         alone = partial(self._attempt, request, deadline, route, None, given)
         try:
@@ -245,8 +250,8 @@ class Core:
         """Return the server to ask first. If that is a shortcut, also say when to give it up."""
         # A primary that waits on purpose would look like a frozen one.
         n = self._primaries.of(request.group) if request.group and not request.wait else None
-        if n is None or n == self.current or left < 2 * self.shortcut_patience:
-            return self.current, None
+        if n is None or n == self.usual.server or left < 2 * self.shortcut_patience:
+            return self.usual.server, None
         return n, time.monotonic() + self.shortcut_patience
 
     async def _conclude(
@@ -269,7 +274,7 @@ class Core:
         try:
             if cutoff and request.group:
                 self._shortcut_failed(n, request.group, tries, result)
-                order = self._order(request, self.current)
+                order = self._order(request, self.usual.server)
                 n, response = await self._repeat(tries, began, deadline, attempt, order)
             else:
                 order = self._order(request, n)
@@ -294,7 +299,7 @@ class Core:
                 return failure
 
         tries, began = self.tries(request), time.monotonic()
-        order = self._order(request, self.current)
+        order = self._order(request, self.usual.server)
         n, connection = await self._repeat(tries, began, deadline, attempt, order)
         self._stay(request, n, connection.headers)
         return connection
@@ -331,7 +336,7 @@ class Core:
     async def open(self, request: Request, deadline: float | None) -> Connection:
         """Return a connection with a 2xx answer whose body is a stream. The caller closes it."""
         await self._compress(request)
-        tries, order = self.tries(request), self._order(request, self.current)
+        tries, order = self.tries(request), self._order(request, self.usual.server)
         while True:
             n = order[tries.attempts % len(order)]
             cutoff = self._nearby.cutoff(
@@ -367,6 +372,7 @@ class Core:
         if "Content-Encoding" in request.headers:
             return
         if self.compression and body and len(body) >= _LEAST_COMPRESSED:
+            self._caller_of(request)  # the user may change while this waits
             request.body = await self.runtime.offload(lambda: gzip.compress(body, 1), None)
             request.headers = {**request.headers, "Content-Encoding": "gzip"}
 
@@ -386,9 +392,9 @@ class Core:
         if cutoff:
             self._primaries.tried(n, answered=True)
         else:
-            self.current = n
+            self.usual.server = n
         address = headers.get("lockstep-primary", "")
-        if group and (address or n == self.current):
+        if group and (address or n == self.usual.server):
             self._primaries.set(group, self._by_authority.get(address.lower()))
 
     def _attempt_time(self, request: Request, deadline: float) -> tuple[float, float]:
@@ -410,7 +416,7 @@ class Core:
         given: Mapping[str, str] | None = None,
     ) -> Response | Failure:
         """Make a single request. `given` has the program's headers, if it was asked already."""
-        given = with_trace(self._settings.headers()) if given is None else given
+        given = self._given(request) if given is None else given
         if self.compression:
             await self._compress(request)
         asked, deadline = self._attempt_time(request, deadline)
@@ -489,4 +495,4 @@ class Core:
             raise refusal(route.server.url, str(route), connection.status, advice, body)
 
     def head(self, route: Route, request: Request, extra: Mapping[str, str]) -> bytes:
-        return self._head(route, request, with_trace(self._settings.headers()), extra)
+        return self._head(route, request, self._given(request), extra)

@@ -9,9 +9,10 @@ from datetime import datetime
 from typing import Any, Literal, Protocol
 
 from ._answers import Document, shaped
-from ._core import Core, parse_object
+from ._core import Core
 from ._errors import Broken, Problem, Unavailable, problem_from
 from ._handlers import finish_callback, refuse_unrunnable
+from ._http import parse_object
 from ._retry import FIRST_PAUSE, LONGEST_PAUSE, NDJSON, Request, jitter
 from ._runtime import Runtime
 from ._values import Shape, parse_timestamp

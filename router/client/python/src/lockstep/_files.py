@@ -9,6 +9,7 @@ from typing import Any
 from ._answers import FileInfo, Read, Upload, file_info, read_query, upload_info
 from ._core import Core
 from ._download import AsyncDownload
+from ._pinning import keeps_caller
 from ._retry import Request
 from ._retry import path as url_path
 from ._upload import FileContent, upload
@@ -76,9 +77,16 @@ class AsyncFiles:
         query = {"retain": retain if isinstance(retain, str) else optional_duration(retain)}
         common = Request("PUT", self._route(*_names(path)), query, headers=headers, id=id)
         return await upload(
-            self._core, common, content, size=size, sha256=sha256, timeout=timeout, cancel=cancel
+            self._core.for_call(),
+            common,
+            content,
+            size=size,
+            sha256=sha256,
+            timeout=timeout,
+            cancel=cancel,
         )
 
+    @keeps_caller
     def get(
         self,
         path: str,
@@ -121,6 +129,7 @@ class AsyncFiles:
         request = Request("DELETE", route, headers=headers, group=self._group, id=id, write=True)
         return int((await self._core.json(request, "revision", timeout))["revision"])
 
+    @keeps_caller
     async def list(
         self,
         prefix: str | None = None,
@@ -139,6 +148,7 @@ class AsyncFiles:
             if not (after := page.get("next")):
                 return
 
+    @keeps_caller
     async def uploads(
         self,
         prefix: str | None = None,

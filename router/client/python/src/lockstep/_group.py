@@ -35,6 +35,7 @@ from ._errors import LockstepError, Problem, refused_at
 from ._feed import ChangesPosition, Event, event_of, follow_feed, names
 from ._files import AsyncFiles
 from ._ledger import Line
+from ._pinning import keeps_caller, pinned
 from ._retry import Request, path
 from ._runtime import Stop
 from ._sql import (
@@ -81,7 +82,7 @@ class AsyncGroup:
 
     def __init__(self, core: Core, name: str) -> None:
         self._core = core
-        self._columns = Columns(core, name)
+        self._columns = Columns(name)
         self._transactions = ""  # the path; the first call sets it, and fails if the name is bad
         self.name = name
         self.files = AsyncFiles(core, name)
@@ -120,7 +121,8 @@ class AsyncGroup:
         if id is not None and id != document["id"]:
             raise ValueError(f"the document has the id {document['id']!r}: leave out id={id!r}")
         if FIELD in (document := with_types(document)):
-            return await send_typed(document, lambda d: self._transact(d, shape, timeout))
+            group = pinned(self)
+            return await send_typed(document, lambda d: group._transact(d, shape, timeout))
         return await self._transact(document, shape, timeout)
 
     async def _transact(
@@ -199,8 +201,9 @@ class AsyncGroup:
         """
         positive("attempts", attempts)
         deadline = self._core.deadline(timeout)
-        return await certify(self._core, self, compute, read, attempts, backoff, deadline)
+        return await certify(self._core, pinned(self), compute, read, attempts, backoff, deadline)
 
+    @keeps_caller
     def stream(
         self, *, ordered: bool = False, window: int = WINDOW, stall: Duration = STALL
     ) -> AsyncStream:
@@ -236,18 +239,20 @@ class AsyncGroup:
     ) -> Result[Any]:
         """Execute read-only steps, or a procedure that has only those, at one revision."""
         fresh = read_query(read)
+        core = self._core.for_call()
 
         def send(typed: Document) -> Awaitable[dict[str, Any]]:
             body = encode(typed)
             request = Request("POST", _read_path("groups", self.name, "query"), fresh, body)
             if limit is None and after is None and not explain:
                 members = query_members(body, fresh)
-                return self._core.read(request, "revision", self.name, members, timeout)
+                return core.read(request, "revision", self.name, members, timeout)
             request.query = {**fresh, "limit": limit, "after": after, "explain": explain or None}
-            return self._core.json(request, "revision", timeout)
+            return core.json(request, "revision", timeout)
 
         return query_result(await send_typed(with_types(document), send), shape)
 
+    @keeps_caller
     async def query_pages(
         self,
         document: Document,
@@ -314,6 +319,7 @@ class AsyncGroup:
         raw = await self._core.json(request, "rows", timeout)
         return Page(raw["revision"], [shaped(shape, row) for row in raw["rows"]], raw.get("next"))
 
+    @keeps_caller
     async def rows(
         self,
         table: str,
@@ -357,10 +363,10 @@ class AsyncGroup:
     ) -> SQLResult:
         """Run a SELECT statement at one revision. `params` is a list for ?, or a dict for :name."""
         request = statement(self.name, sql, params, read, explain)
-        return result_of(
-            await send_statement(request, lambda r: self._core.json(r, "rows", timeout))
-        )
+        core = self._core.for_call()
+        return result_of(await send_statement(request, lambda r: core.json(r, "rows", timeout)))
 
+    @keeps_caller
     def sql_stream(
         self,
         sql: str,
@@ -372,6 +378,7 @@ class AsyncGroup:
         """Run a statement whose result may have any length. Only `timeout` limits its time."""
         return AsyncSQLRows(self._core, statement(self.name, sql, params, read), timeout)
 
+    @keeps_caller
     def watch(
         self,
         document: Document,
@@ -388,6 +395,7 @@ class AsyncGroup:
         item, decode = {"query": with_types(document)}, partial(query_result, shape=shape)
         return watch(self._core, self._path("watch"), item, decode, stop, on_error)
 
+    @keeps_caller
     def watch_sql(
         self,
         sql: str,
@@ -400,6 +408,7 @@ class AsyncGroup:
         item = {"sql": sql_document(sql, params)}
         return watch(self._core, self._path("watch"), item, result_of, stop, on_error)
 
+    @keeps_caller
     async def changes(
         self,
         *,

@@ -5,14 +5,16 @@ http.client can neither be used with asyncio nor read an answer while it still s
 
 from __future__ import annotations
 
+import json
 import re
 import ssl
 import zlib
 from collections import deque
 from collections.abc import Mapping
+from typing import Any
 
 from ._address import Route
-from ._errors import Broken, Problem, problem_from
+from ._errors import Broken, Problem, foreign, problem_from
 from ._wire import CHUNK, TCP, Wire
 
 MAX_ANSWER = 64 << 20  # also of one line in a stream
@@ -27,6 +29,16 @@ _CONTROL = re.compile(r"[\x00-\x08\x0a-\x1f\x7f]")
 
 def is_header(name: str, value: str) -> bool:
     return bool(_NAME.fullmatch(name)) and not _CONTROL.search(value)
+
+
+def parse_object(route: Route, data: bytes, needs: str | None = None) -> dict[str, Any]:
+    try:
+        document = json.loads(data)
+    except ValueError:
+        document = None
+    if not isinstance(document, dict) or (needs and needs not in document):
+        raise foreign(str(route), data)
+    return document
 
 
 def head(method: str, target: str, headers: Mapping[str, str]) -> bytes:

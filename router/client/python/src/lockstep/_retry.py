@@ -9,6 +9,7 @@ from typing import Any
 from urllib.parse import quote
 
 from ._address import Route
+from ._caller import Caller
 from ._errors import Aborted, Broken, LockstepError, Problem, Unavailable, doubted
 
 JSON = "application/json"
@@ -52,6 +53,20 @@ class Request:
     exceeded: int = 0  # answers that the time of an attempt was too short
     json: bool = True  # an answer is unreadable unless it is a JSON object
     needs: str | None = None  # the same, unless it has this member
+    caller: Caller | None = None  # of all its attempts, unless the credentials are fixed
+    sent: Mapping[str, str] | None = field(default=None, repr=False)  # its last headers
+
+
+@dataclass(frozen=True)
+class Response:
+    """A 2xx answer. The names of its headers are in lower case."""
+
+    server: str
+    status: int
+    headers: Mapping[str, str]
+    body: bytes
+    json: Any = None
+    """The parsed body, if it is JSON."""
 
 
 @dataclass(frozen=True)
@@ -77,6 +92,7 @@ class Tries:
         self.final: LockstepError | None = None  # what `error` has returned
         self._last: Failure | None = None
         self._problem: Problem | None = None
+        self._renewed = False
         self._advice = 0.0
         self._pause = FIRST_PAUSE
 
@@ -87,13 +103,24 @@ class Tries:
             self.reached |= failure.sent
             self.ambiguous |= failure.sent and self.request.write
             return True
-        self.reached, self._problem = True, failure
+        self.reached = True
+        if failure.status == 401 and self._renews():
+            self.ambiguous |= self.request.write and failure.outcome != "not_applied"
+            return True
+        self._problem = failure
         self._advice = max(self._advice, failure.retry_after)
         if failure.code == "deadline_exceeded":
             self.request.exceeded += 1
         again = failure.retryable and not isinstance(failure, Aborted)
         self.ambiguous |= again and self.request.write and failure.outcome != "not_applied"
         return again
+
+    def _renews(self) -> bool:
+        """Only one new token gets an attempt, because a function may make useless ones for ever."""
+        caller, sent = self.request.caller, self.request.sent
+        first = not self._renewed
+        self._renewed = True
+        return caller is not None and sent is not None and caller.renew(sent) and first
 
     def is_hopeless(self, elapsed: float) -> bool:
         """Report whether patience has run out while nothing can have been applied."""

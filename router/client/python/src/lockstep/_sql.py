@@ -10,9 +10,9 @@ from decimal import Decimal
 from typing import Any
 
 from ._answers import Document, Outcome, Read, read_query, shaped
-from ._core import Core, log, parse_object
+from ._core import Core, log
 from ._errors import Broken, Incomplete, LockstepError, Problem, excerpt, problem_from
-from ._http import Connection
+from ._http import Connection, parse_object
 from ._retry import NDJSON, Request, path
 from ._text_types import FIELD, T
 from ._values import Duration, encode, present

@@ -13,9 +13,9 @@ from typing import Any
 
 from ._address import Route
 from ._answers import Document
-from ._core import Core, parse_object
+from ._core import Core
 from ._errors import Broken, LockstepError, Problem, Unavailable, over_proxy_limit
-from ._http import GZIP, Connection, chunk
+from ._http import GZIP, Connection, chunk, parse_object
 from ._ledger import Ledger, Line
 from ._retry import NDJSON, Failure, Request, path
 from ._runtime import Job, Monitor
@@ -205,14 +205,14 @@ class _Link:
 
     async def _connect_until_over(self) -> None:
         core, ledger = self._core, self._ledger
-        tries, began, n = core.tries(self._request), time.monotonic(), core.current
+        tries, began, n = core.tries(self._request), time.monotonic(), core.usual.server
         while await self._monitor.until(lambda: ledger.open or ledger.is_over()):
             if ledger.is_over():
                 return
             answered, route = ledger.answered, core.routes[n]
             failure = await self._attempt(route)
             if ledger.answered > answered:
-                core.current, tries, began = n, core.tries(self._request), time.monotonic()
+                core.usual.server, tries, began = n, core.tries(self._request), time.monotonic()
                 tries.reached = True
                 if self._cut and not (failure or ledger.refusal):
                     continue

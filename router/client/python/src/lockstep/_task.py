@@ -13,6 +13,7 @@ from ._answers import Document
 from ._core import Core, log
 from ._errors import LockstepError
 from ._handlers import Listener, complete, refuse_unrunnable
+from ._pinning import pinned
 from ._retry import Request, path
 from ._runtime import POLL, Cancellation, Interrupted, Job, Stop
 from ._values import Duration, encode, positive
@@ -100,7 +101,9 @@ class AsyncTask:
         if not node:
             raise ValueError("node is empty: name the node that this program belongs to")
         refuse_unrunnable(work, blocking=False)
-        await _Holding(self._core, self, node, work, positive("lease", lease), stop, on_error).run()
+        await _Holding(
+            self._core, pinned(self), node, work, positive("lease", lease), stop, on_error
+        ).run()
 
 
 def _if_match(version: int | None) -> dict[str, str]:

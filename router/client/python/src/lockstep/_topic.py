@@ -20,6 +20,7 @@ from ._errors import (
 )
 from ._feed import TopicPosition, follow_feed
 from ._messages import Appended, Delivery, Message, NewMessage, message_fields
+from ._pinning import keeps_caller, pinned
 from ._retry import JSON, NDJSON, Request, path
 from ._runtime import Stop
 from ._values import (
@@ -107,6 +108,7 @@ class AsyncTopic(Generic[T]):
         counts = raw["revision"], raw["appended"], raw["duplicates"]
         return Appended(*counts, raw.get("first_offset"), raw.get("id"))
 
+    @keeps_caller
     async def read(
         self, *, start: Start | None = None, offset: int | None = None, follow: bool = False
     ) -> AsyncGenerator[Message[T], None]:
@@ -248,11 +250,12 @@ class AsyncConsumer(Generic[T]):
         """
         if not receipts:
             return await self.receive(limit=limit, wait=wait, lease=lease, timeout=timeout), []
+        consumer = pinned(self)
         doubt, lost = False, []
         if time.monotonic() - self._refused_ack > _OLDER_NODE_TIME:
             body = {"max": limit, "lease": optional_duration(lease), "ack": receipts}
             try:
-                raw = await self._act("receive", body, timeout)
+                raw = await consumer._act("receive", body, timeout)
             except Problem as problem:
                 if problem.code != "malformed" or not refused_at(problem, "/ack"):
                     raise
@@ -261,7 +264,7 @@ class AsyncConsumer(Generic[T]):
                 return self._deliveries(raw), list(raw.get("lost") or ())
             self._refused_ack = time.monotonic()
         try:
-            await self.ack(*receipts, timeout=timeout)
+            await consumer.ack(*receipts, timeout=timeout)
         except LockstepError as error:
             if doubt:
                 raise _doubted_ack(error) from None
@@ -269,7 +272,7 @@ class AsyncConsumer(Generic[T]):
                 raise
             lost = error.receipts
         with suppress(Problem, Unavailable):  # these would deny the acknowledgements
-            return await self.receive(limit=limit, lease=lease, timeout=timeout), lost
+            return await consumer.receive(limit=limit, lease=lease, timeout=timeout), lost
         return [], lost
 
     def _deliveries(self, raw: Mapping[str, Any]) -> list[Delivery[T]]:
@@ -343,5 +346,7 @@ class AsyncConsumer(Generic[T]):
         It waits out outages, and raises only if repeating can't help. Other errors go to
         `on_error`, or to the logger "lockstep".
         """
-        worker = Worker(self._core.runtime, self, handle, batch, fetch_ahead, backoff, on_error)
+        worker = Worker(
+            self._core.runtime, pinned(self), handle, batch, fetch_ahead, backoff, on_error
+        )
         await worker.run(concurrency, stop, grace)
