@@ -210,6 +210,10 @@ func permitted(who *callers.Token, right callers.Right, group string) *api.Probl
 	} else if slices.ContainsFunc(who.Grants, func(g callers.Grant) bool { return who.May(right, g.Group) }) {
 		where = " in the whole cluster"
 	}
+	if right == callers.ReadConfig {
+		right = callers.Administer
+		where += ", or " + callers.ConfigReader
+	}
 	if who.Session.Role != "" {
 		where += "; this session has only the role " + who.Session.Role
 	}

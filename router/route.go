@@ -82,11 +82,12 @@ const (
 	MayOperate
 	MayAdminister
 	MayMeasure
+	MayReadConfig
 )
 
 // right returns the right of a need from MayView on.
 func (n Need) right() callers.Right {
-	return [...]callers.Right{callers.View, callers.Work, callers.Operate, callers.Administer, callers.Measure}[n-MayView]
+	return [...]callers.Right{callers.View, callers.Work, callers.Operate, callers.Administer, callers.Measure, callers.ReadConfig}[n-MayView]
 }
 
 // Traits is a set of exceptions to how methods are treated. Most methods have none.

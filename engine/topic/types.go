@@ -87,6 +87,7 @@ type ConsumerStatus struct {
 	Name, Topic string
 	Config
 	Created uint64 // revision
+	Origin  From   // as given at its creation
 	Paused  bool
 	// Waiting includes delayed and blocked messages, and those that the filter has not seen yet.
 	Waiting, Leased uint64

@@ -45,6 +45,7 @@ func NewDirectory(on bool, tokens []Token, roles []Role) *Directory {
 	})
 	slices.SortFunc(d.Roles, func(a, b Role) int { return strings.Compare(a.Name, b.Name) })
 	_, customMetrics := d.Role(Metrics)
+	_, customConfigReader := d.Role(ConfigReader)
 	var namesUsers []string
 	for _, r := range d.Roles {
 		if access.NamesUsers(r.Document) {
@@ -53,6 +54,7 @@ func NewDirectory(on bool, tokens []Token, roles []Role) *Directory {
 	}
 	for i := range d.Tokens {
 		d.Tokens[i].CustomMetrics, d.Tokens[i].namesUsers = customMetrics, namesUsers
+		d.Tokens[i].builtinConfigReader = !customConfigReader
 		d.byID[d.Tokens[i].ID] = &d.Tokens[i]
 	}
 	for i := range d.Roles {
@@ -175,18 +177,27 @@ const (
 
 	// Measure is to read /metrics. Operate includes it, View and Work don't.
 	Measure
+	// ReadConfig is to read roles and all consumers. Only Administer includes it.
+	ReadConfig
 )
 
 // Metrics is the role for monitoring systems. It has only the right Measure, and grants nothing in
 // a group. If an older version stored a user-defined role of this name, that role replaces it.
 const Metrics = "metrics"
 
+// ConfigReader is the role for jobs that compare a cluster with its files. It has the rights View and
+// ReadConfig, and none to data. Like Metrics, it gives way to a user-defined role of its name.
+const ConfigReader = "config-reader"
+
 // Builtins returns the names of the cluster's built-in roles.
 func (d *Directory) Builtins() []string {
-	if _, custom := d.Role(Metrics); custom {
-		return access.Builtins()
+	names := access.Builtins()
+	for _, name := range []string{Metrics, ConfigReader} {
+		if _, custom := d.Role(name); !custom {
+			names = append(names, name)
+		}
 	}
-	return append(access.Builtins(), Metrics)
+	return names
 }
 
 // NoDocument says why a name has no user-defined role.
@@ -197,6 +208,7 @@ func NoDocument(role string) string {
 		access.Operator: "manage nodes and groups, but sees no rows or files",
 		access.Admin:    "do everything",
 		Metrics:         "only read /metrics",
+		ConfigReader:    "read the configuration and the status, but sees no rows, messages or files",
 	}[role]
 	if !builtin {
 		return "there is no role " + strconv.Quote(role)
@@ -206,7 +218,7 @@ func NoDocument(role string) string {
 
 // String returns the name of the role that grants the right.
 func (r Right) String() string {
-	return [...]string{access.Reader, access.Writer, access.Operator, access.Admin, Metrics}[r]
+	return [...]string{access.Reader, access.Writer, access.Operator, access.Admin, Metrics, ConfigReader}[r]
 }
 
 func rightOf(role string) Right {
@@ -233,6 +245,12 @@ func (t *Token) May(r Right, group string) bool {
 		inside := access.Covers(g.Group, group)
 		if group == "" {
 			inside = g.Group == access.All || r == View
+		}
+		if g.Role == ConfigReader && t.builtinConfigReader {
+			return inside && (r == View || r == ReadConfig)
+		}
+		if r == ReadConfig {
+			return inside && g.Role == access.Admin
 		}
 		if r == Measure {
 			return inside && (g.Role == Metrics && !t.CustomMetrics || rightOf(g.Role) >= Operate)

@@ -77,10 +77,13 @@ func (t *Token) InSession(s access.Session) *Token {
 	return &restricted
 }
 
-// includes extends access.Includes by the role Metrics, which groups don't know.
+// includes extends access.Includes by the roles Metrics and ConfigReader, which groups don't know.
 func (t *Token) includes(held, role string) bool {
 	if role == Metrics && !t.CustomMetrics {
 		return held == Metrics || rightOf(held) >= Operate
+	}
+	if role == ConfigReader && t.builtinConfigReader {
+		return held == ConfigReader || held == access.Admin
 	}
 	return access.Includes(held, role)
 }

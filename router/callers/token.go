@@ -60,6 +60,8 @@ type Token struct {
 	// CustomMetrics is set by NewDirectory if a user-defined role has the name Metrics.
 	CustomMetrics bool
 
+	builtinConfigReader bool // no user-defined role has that name; set by NewDirectory, so never for a task
+
 	namesUsers []string // the user-defined roles with that right; set by NewDirectory
 }
 

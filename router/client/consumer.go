@@ -73,6 +73,7 @@ type ConsumerInfo struct {
 	Name  string `json:"name"`
 	Topic string `json:"topic"`
 	ConsumerConfig
+	Began        Position  `json:"began,omitempty"` // the From of its creation; empty for the start
 	Paused       bool      `json:"paused"`
 	Waiting      int64     `json:"waiting"`
 	Leased       int64     `json:"leased"`

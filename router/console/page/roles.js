@@ -10,6 +10,7 @@ import { link, listing, titled } from "./parts.js";
 const meanings = new Map([
   ["reader", "may read all rows, topics and files, and change nothing"], ["writer", "may read and change all rows, topics and files, and call all procedures"],
   ["operator", "may manage nodes and groups, and sees no rows or files"], ["admin", "may do everything"], ["metrics", "may read only /metrics"],
+  ["config-reader", "may read the configuration and the status, and sees no rows or files"],
 ]);
 const example = (name, group) => `role: ${name}
 group: ${JSON.stringify(group)}          # a name, or a pattern with *

@@ -24,6 +24,11 @@ const maxCallerDays = 3650
 // changeCallers changes access rights in the catalog and waits until every group's log has the
 // change.
 func (au *Authority) changeCallers(ctx context.Context, decide func(cat *catalog.Catalog) (map[string]any, error)) (api.CallersResult, error) {
+	return au.changeCallersIn(ctx, []string{access.All}, decide)
+}
+
+// changeCallersIn waits only for the groups that match one of the patterns.
+func (au *Authority) changeCallersIn(ctx context.Context, patterns []string, decide func(*catalog.Catalog) (map[string]any, error)) (api.CallersResult, error) {
 	_, err := au.Admin.Change(ctx, func(cat *catalog.Catalog) (map[string]any, error) {
 		if cat.Version < catalog.RateVersion {
 			return nil, &api.Problem{Code: "unavailable", Detail: "the catalog's schema is too old for tokens and roles: upgrade all nodes first"}
@@ -35,7 +40,7 @@ func (au *Authority) changeCallers(ctx context.Context, decide func(cat *catalog
 	}
 	au.Supervisor.Reassess()
 	r := api.CallersResult{Status: "done"}
-	if r.Pending = au.awaitAccessTables(ctx); r.Pending != nil {
+	if r.Pending = au.awaitAccessTables(ctx, patterns); r.Pending != nil {
 		r.Status = "pending"
 	}
 	return r, nil
@@ -178,21 +183,34 @@ func (au *Authority) RevokeCaller(ctx context.Context, name string) (api.Callers
 	})
 }
 
-// awaitAccessTables waits until every group's log has the catalog's access table, and returns the groups
+// awaitAccessTables waits until each matching group's log has the catalog's access table, and returns the groups
 // that time out. A revocation applies on every replica once it is in the log.
-func (au *Authority) awaitAccessTables(ctx context.Context) []string {
+func (au *Authority) awaitAccessTables(ctx context.Context, patterns []string) []string {
 	ctx, cancel := context.WithTimeout(ctx, timing.PropagateWait)
 	defer cancel()
 	pending, _ := process.Await(ctx, au.Self, func() ([]string, bool) {
-		var pending []string
-		cat := au.Catalog.Current()
-		for _, g := range cat.Groups {
-			if !au.hasAccessTable(cat, g) {
-				pending = append(pending, g.Name)
-			}
-		}
+		pending := au.pendingAmong(patterns)
 		return pending, pending == nil
 	})
+	return pending
+}
+
+// PendingGroups returns the groups that may still enforce earlier rights.
+func (au *Authority) PendingGroups() []string {
+	if !au.Catalog.Current().Directory().On {
+		return nil
+	}
+	return au.pendingAmong([]string{access.All})
+}
+
+func (au *Authority) pendingAmong(patterns []string) (pending []string) {
+	cat := au.Catalog.Current()
+	for _, g := range cat.Groups {
+		matches := slices.ContainsFunc(patterns, func(pattern string) bool { return access.Covers(pattern, g.Name) })
+		if matches && !au.hasAccessTable(cat, g) {
+			pending = append(pending, g.Name)
+		}
+	}
 	return pending
 }
 

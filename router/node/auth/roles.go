@@ -88,7 +88,7 @@ func (au *Authority) PutRole(ctx context.Context, put api.RolePut) (api.RoleResu
 		}
 		return result, nil
 	}
-	result.CallersResult, err = au.changeCallers(ctx, func(cat *catalog.Catalog) (map[string]any, error) {
+	result.CallersResult, err = au.changeCallersIn(ctx, []string{r.Group, known.Group}, func(cat *catalog.Catalog) (map[string]any, error) {
 		return putRole(cat, name, access.Stamp(document, applied), whole, put.Only), nil
 	})
 	err = roleRefusal(err, name)
@@ -135,7 +135,7 @@ func checkRoleName(d *callers.Directory, name string) error {
 
 // checkRoleDeletion refuses a deletion that would give callers the built-in role of the same name.
 func checkRoleDeletion(d *callers.Directory, name string) error {
-	if name != callers.Metrics {
+	if name != callers.Metrics && name != callers.ConfigReader {
 		return nil
 	}
 	for _, t := range d.Tokens {

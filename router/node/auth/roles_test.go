@@ -3,6 +3,7 @@ package auth
 import (
 	"testing"
 
+	"lockstep/engine/access"
 	"lockstep/router/callers"
 )
 
@@ -22,5 +23,22 @@ func TestACustomMetricsRoleNeverMixesWithTheBuiltInOne(t *testing.T) {
 	}
 	if err := checkRoleDeletion(callers.NewDirectory(true, nil, d.Roles), "metrics"); err != nil {
 		t.Errorf("an unused role: %v", err)
+	}
+}
+
+func TestOnlyAdminsAndTheBuiltInRoleReadTheConfiguration(t *testing.T) {
+	directory := func(held string, roles ...callers.Role) *callers.Directory {
+		return callers.NewDirectory(true, []callers.Token{{ID: "1", Grants: []callers.Grant{{Role: held, Group: "*"}}}}, roles)
+	}
+	for held, want := range map[string]bool{"admin": true, "config-reader": true, "operator": false, "writer": false, "reader": false} {
+		token := &directory(held).Tokens[0]
+		session := token.InSession(access.Session{Role: callers.ConfigReader, ExpiresMillis: 1})
+		if token.May(callers.ReadConfig, "") != want || session.May(callers.ReadConfig, "") != want || session.May(callers.Work, "") {
+			t.Errorf("%s or its session has the wrong rights", held)
+		}
+	}
+	d := directory(callers.ConfigReader, callers.Role{Name: callers.ConfigReader, Document: `{"role":"config-reader"}`})
+	if d.Tokens[0].May(callers.View, "") || checkRoleName(d, callers.ConfigReader) != nil || checkRoleDeletion(d, callers.ConfigReader) == nil {
+		t.Error("a custom role of that name must stay editable, and never give its callers the built-in one")
 	}
 }

@@ -145,6 +145,11 @@ func (h callerHandlers) revoke(ctx context.Context, rq *router.Request) *api.Pro
 	return rq.Reply(h.rights.RevokeCaller(ctx, rq.Arg))
 }
 
+// spreadingRights are Rights that know which groups don't have the latest ones yet.
+type spreadingRights interface {
+	PendingGroups() []string
+}
+
 type roleHandlers struct {
 	rights Rights
 	groups Groups
@@ -153,9 +158,9 @@ type roleHandlers struct {
 func roleRoutes(rights Rights, groups Groups) []router.Route {
 	h := roleHandlers{rights, groups}
 	return []router.Route{
-		{Name: "roles", Path: "/v1/roles", Methods: []router.Method{{Verb: router.GET, Needs: router.MayAdminister, Traits: router.Fresh, Serve: h.list}}},
+		{Name: "roles", Path: "/v1/roles", Methods: []router.Method{{Verb: router.GET, Needs: router.MayReadConfig, Traits: router.Fresh, Serve: h.list}}},
 		{Name: "role", Path: "/v1/roles/{name}", Valid: access.IsName, Methods: []router.Method{
-			{Verb: router.GET, Needs: router.MayAdminister, Traits: router.Fresh, Serve: h.get},
+			{Verb: router.GET, Needs: router.MayReadConfig, Traits: router.Fresh, Serve: h.get},
 			{Verb: router.PUT, Needs: router.MayAdminister, Params: []router.Param{router.Flag("dry_run"), router.Flag("rebind")}, Body: access.MaxRoleBytes, Traits: router.ChangesRights | router.Conditional, Serve: early(h.put)},
 			{Verb: router.DELETE, Needs: router.MayAdminister, Traits: router.ChangesRights | router.Conditional, Serve: early(h.delete)},
 		}},
@@ -170,6 +175,11 @@ func (h roleHandlers) list(rq *router.Request) *api.Problem {
 	doc := map[string]any{"builtin": h.rights.Directory().Builtins(), "roles": list}
 	if where, troubles := brokenRoles(rq, h.groups.Groups()); troubles != nil {
 		doc["broken"], doc["troubles"] = where, troubles
+	}
+	if rights, ok := h.rights.(spreadingRights); ok {
+		if pending := rights.PendingGroups(); pending != nil {
+			doc["pending"] = pending
+		}
 	}
 	return rq.Answer(fasthttp.StatusOK, doc)
 }

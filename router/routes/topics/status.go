@@ -3,6 +3,7 @@ package topics
 import (
 	"fmt"
 	"net/url"
+	"strconv"
 	"strings"
 
 	"github.com/valyala/fasthttp"
@@ -11,6 +12,7 @@ import (
 	"lockstep/engine/topic"
 	"lockstep/router"
 	"lockstep/router/api"
+	"lockstep/router/callers"
 )
 
 // topicStatus describes a topic.
@@ -35,6 +37,7 @@ type consumerStatus struct {
 	DeadLetters  string      `json:"dead_letters,omitempty"`
 	Filter       string      `json:"filter,omitempty"`
 	Push         *topic.Push `json:"push,omitempty"`
+	Began        string      `json:"began,omitempty"` // not from, which clients would send back
 	Paused       bool        `json:"paused"`
 	Waiting      uint64      `json:"waiting"`
 	Leased       uint64      `json:"leased"`
@@ -88,7 +91,7 @@ func (t request) describeConsumer(v View) (any, error) {
 
 // sees reports whether the caller may see the status of a topic.
 func (t request) sees(v View, name string) bool {
-	return v.KnowsTopic(name) || t.checkOperator() == nil
+	return v.KnowsTopic(name) || t.checkOperator() == nil || t.Caller.May(callers.ReadConfig, t.Group)
 }
 
 func (t request) hidden() *api.Problem {
@@ -113,15 +116,15 @@ func (t request) consumerStatus(v View, c *topic.ConsumerStatus) consumerStatus 
 	out := consumerStatus{
 		Name: c.Name, Topic: c.Topic, Mode: c.Mode, Lease: api.FormatMillis(c.LeaseMillis), Attempts: c.Attempts, DeadLetters: c.DeadLetters,
 		Filter: c.Filter, Push: c.Push, Paused: c.Paused, Waiting: c.Waiting, Leased: c.Leased, Acknowledged: c.Acknowledged,
-		Redelivered: c.Redelivered, Dead: c.Dead, Oldest: api.OptionalTime(c.OldestMillis), LastError: c.LastError,
+		Redelivered: c.Redelivered, Dead: c.Dead, Oldest: api.OptionalTime(c.OldestMillis), LastError: c.LastError, Began: began(c.Origin),
 	}
 	if c.LastError != "" && !t.seesErrors(v, topic.Ref{Topic: c.Topic, Consumer: c.Name}) && (t.checkOperator() != nil || mayQuote(c)) {
 		out.LastError = hiddenText
 	}
 	if c.Push != nil && t.checkOperator() != nil { // a header or URL may hold a credential
-		out.Push = &topic.Push{URL: hidePath(c.Push.URL), Secret: c.Push.Secret, Headers: map[string]string{}}
-		for name := range c.Push.Headers {
-			out.Push.Headers[name] = hiddenText
+		out.Push = &topic.Push{URL: t.hidePath(c.Push.URL), Secret: c.Push.Secret, Headers: map[string]string{}}
+		for name, value := range c.Push.Headers {
+			out.Push.Headers[name] = t.hide(value)
 		}
 	}
 	return out
@@ -146,10 +149,29 @@ func mayQuote(c *topic.ConsumerStatus) bool {
 }
 
 // hidePath keeps only the scheme and host of a webhook's URL.
-func hidePath(address string) string {
+func (t request) hidePath(address string) string {
 	u, err := url.Parse(address)
 	if err != nil {
 		return hiddenText
 	}
-	return u.Scheme + "://" + u.Host + "/" + hiddenText
+	return u.Scheme + "://" + u.Host + "/" + t.hide(address)
+}
+
+// hide replaces a value that may be a credential.
+func (t request) hide(value string) string {
+	if t.Caller.May(callers.ReadConfig, t.Group) {
+		return api.Fingerprint(value)
+	}
+	return hiddenText
+}
+
+// began describes a consumer's first position. It is empty for the default, which is the start.
+func began(from topic.From) string {
+	switch {
+	case from.End:
+		return "end"
+	case from.Revision != 0:
+		return strconv.FormatUint(from.Revision, 10)
+	}
+	return ""
 }

@@ -58,8 +58,9 @@ func notePending(a *cli.App, groups []string) error {
 func tokenCommand(a *cli.App) *cobra.Command {
 	c := a.ParentCommand("token", "Manage client tokens", tokenCreate(a), tokenSession(a), tokenList(a), tokenLimit(a), tokenRevoke(a))
 	c.Long = `A token identifies a caller: lockstep --token TOKEN, or Authorization: Bearer TOKEN. Its
-roles define what it may do. The built-in roles are reader, writer, operator, admin and
-metrics (which only reads /metrics). To define others, see lockstep role.
+roles define what it may do. The built-in roles are reader, writer, operator, admin,
+metrics (which only reads /metrics) and config-reader (for lockstep apply --check).
+To define others, see lockstep role.
 
 For the tokens that nodes join with, see lockstep node token.`
 	return c
