@@ -85,6 +85,19 @@ func (d *Directory) CheckRole(t Task) error {
 	return fmt.Errorf("there is no role %s for the group %s: create it with lockstep role apply, or %s", t.Role, t.Group, another)
 }
 
+// CommandWarnings says if the cluster will refuse the requests of a task's command.
+func (d *Directory) CommandWarnings(t Task) []string {
+	const lockedOut = "authentication is on, and the task has no access to its group: "
+	switch err := d.CheckRole(t); {
+	case !d.On || err == nil:
+		return nil
+	case t.Role == "":
+		return []string{lockedOut + "its command gets no token: give the task a role"}
+	default:
+		return []string{lockedOut + err.Error()}
+	}
+}
+
 // holder finds the caller for an access.HolderID.
 func (d *Directory) holder(text string) *Token {
 	id, epoch := access.SplitHolderID(text)

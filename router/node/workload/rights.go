@@ -49,8 +49,8 @@ func mayReplace(cat *catalog.Catalog, name string, by api.TaskAuthor) error {
 // accessWarnings says if the cluster will refuse a task's command. The receiver of a webhook has its own token.
 func accessWarnings(cat *catalog.Catalog, put api.TaskPut) []string {
 	d := put.Definition
-	if why := cat.LockedOut(catalog.Task{Name: put.Name, Group: d.Group}, d); why != "" && d.Run != nil && cat.Directory().On {
-		return []string{"authentication is on, and the task has no access to its group: " + why}
+	if d.Run == nil {
+		return nil
 	}
-	return nil
+	return cat.Directory().CommandWarnings(cat.TaskCaller(catalog.Task{Name: put.Name, Group: d.Group}, d.Role))
 }

@@ -26,7 +26,8 @@ func clusterExport(a *cli.App) *cobra.Command {
 
 A file that already describes its object stays as it is, with its comments. The files of
 objects that the cluster lacks are removed, and invalid files of its objects are replaced.
-The command asks before that; in a script give --yes. Other files are never touched.
+The command asks before that, and before it rewrites a file that has comments. In a script
+give --yes. Other files are never touched.
 
 Rows, tokens, positions, pauses and deployed programs are not exported. Values that look
 like credentials are written as (hidden). This needs an admin of the whole cluster.`,
@@ -55,15 +56,15 @@ like credentials are written as (hidden). This needs an admin of the whole clust
 		return a.ShowValue(form, done, done.Write)
 	})
 	c.Flags().StringVar(&out, "out", "", "the `FOLDER` to write; it may have an earlier export")
-	c.Flags().BoolVar(&yes, "yes", false, "do not ask before files are discarded")
+	c.Flags().BoolVar(&yes, "yes", false, "do not ask before files or comments are discarded")
 	return c
 }
 
 func applyCommand(a *cli.App) *cobra.Command {
 	var (
-		o             configuration.Options
-		dryRun, yes   bool
-		drops, breaks = consent("refuse"), consent("allow")
+		o                  configuration.Options
+		dryRun, check, yes bool
+		drops, breaks      = consent("refuse"), consent("allow")
 	)
 	c := command.Remote(a, &cobra.Command{
 		Use:   "apply FOLDER",
@@ -75,12 +76,20 @@ In a script give --yes. "lockstep cluster export" writes such a folder:
 
 Objects that the folder lacks are listed, and never deleted. A schema change that drops,
 deletes or converts data is refused without --drops=allow. If the command fails or is
-interrupted, repeat it. It needs an admin of the whole cluster.
+interrupted, repeat it. It needs an admin of the whole cluster, and only the groups that the
+folder names.
+
+While a schema changes, the roles that change with it permit only what both their versions
+permit, and such consumers and mirrors are paused. The plan lists them.
+
+--check only compares, and exits with 1 if the cluster differs. That includes roles, consumers
+and tasks without a file, if the folder has their group.yaml. The role config-reader is enough.
 
 A deployed task's file names its program, but doesn't have it. If the group has that program,
 apply begins a rollout and doesn't wait for its end. Otherwise it skips the task, applies
 the rest, and exits with 1.`,
 		Example: `  lockstep apply config --dry-run
+  lockstep apply config --check --token-file ci.token
   lockstep apply config --yes --copies 1 --context staging`,
 		Args: cobra.ExactArgs(1),
 	}, func(cmd *cobra.Command, conn *cli.Connection, form cli.Format, args []string) error {
@@ -88,6 +97,7 @@ the rest, and exits with 1.`,
 			return cli.Usagef("--copies: must be at least 1, and can't be combined with --nodes")
 		}
 		o.AllowDrops, o.RefuseBreaks = drops == "allow", breaks == "refuse"
+		o.OnlyCompare, o.ClusterFlags = check, clusterFlags(cmd)
 		folder, err := configuration.Read(args[0])
 		if err != nil {
 			return err
@@ -110,7 +120,7 @@ the rest, and exits with 1.`,
 			}
 		}
 		plan.Write(text)
-		act := !dryRun && plan.Pending() > 0
+		act := !dryRun && !check && plan.Pending() > 0
 		if err == nil && act && !yes {
 			err = a.Confirm(plan.Question())
 		}
@@ -120,16 +130,30 @@ the rest, and exits with 1.`,
 		if err == nil {
 			err = plan.LeftOut()
 		}
+		if err == nil && check {
+			err = plan.Drift()
+		}
 		return errors.Join(err, a.ShowValue(form, plan, func(io.Writer) error { return nil }))
 	})
 	f := c.Flags()
 	f.BoolVar(&dryRun, "dry-run", false, "show the difference, and change nothing")
+	f.BoolVar(&check, "check", false, "change nothing, and exit with 1 if the cluster differs from the folder")
 	f.BoolVar(&yes, "yes", false, "do not ask for confirmation")
 	f.Var(&drops, "drops", "what to do if a schema change drops, deletes or converts data")
 	f.Var(&breaks, "breaks", "what to do if a schema change breaks callers, roles, delayed calls, consumers or readers of the feed")
 	f.IntVar(&o.Copies, "copies", 0, "give new groups this many copies, whatever their files say")
 	f.StringSliceVar(&o.Nodes, "nodes", nil, "put new groups on these `NODES`, whatever their files say")
 	return c
+}
+
+// clusterFlags returns the given flags that choose the cluster.
+func clusterFlags(cmd *cobra.Command) (words []string) {
+	for _, name := range []string{"context", "server"} {
+		if f := cmd.Flag(name); f != nil && f.Changed {
+			words = append(words, "--"+name, f.Value.String())
+		}
+	}
+	return words
 }
 
 // consent is the value of --drops and --breaks.

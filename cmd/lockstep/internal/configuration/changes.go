@@ -3,7 +3,6 @@ package configuration
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -25,18 +24,16 @@ import (
 	"lockstep/engine/schema/tree"
 	"lockstep/router/api"
 	"lockstep/router/client"
-	"lockstep/router/tasks"
-	"lockstep/router/units"
 )
 
 // The functions for each kind check a change, and set its send.
 
-// condition returns the preconditions for what the plan saw.
+// condition returns the preconditions for what the plan saw, or has stored since.
 func (c *Change) condition() (ifMatch string, ifAbsent bool) {
 	if c.was == nil {
 		return "", true
 	}
-	return c.was.etag, false
+	return cmp.Or(c.etag, c.was.etag), false
 }
 
 // planned returns an object as it will be, or nil.
@@ -57,6 +54,7 @@ func (p *Plan) placed(file, was *object) *object {
 	}
 	if was != nil {
 		if g.Copies != len(was.nodes) || is.nodes != nil && !sameNodes(is.nodes, was.nodes) {
+			p.misplaced = append(p.misplaced, is.Name)
 			p.Warnings = append(p.Warnings, fmt.Sprintf("the group %s keeps its copies on %s, although it should have %s: lockstep partition add and lockstep partition remove change them",
 				is.Name, strings.Join(was.nodes, ","), cmp.Or(strings.Join(is.nodes, ","), fmt.Sprint(g.Copies))))
 		}
@@ -140,8 +138,12 @@ func (p *Plan) schema(ctx context.Context, c *Change) error {
 	o := client.SchemaOptions{File: schemafile.Name(c.File)}
 	o.IfMatch, o.IfAbsent = c.condition()
 	// Only the group knows whether a document that refers to the old schema is correct.
-	compiled, problems := schemachange.Build(p.env, nil, c.is.source)
-	if p.schemas[c.Name] = compiled; compiled != nil {
+	compiled, problems := p.build(c.is, nil)
+	if compiled == nil && c.was != nil {
+		compiled, _ = p.build(c.is, p.present(c.Name))
+	}
+	p.schemas[c.Name] = compiled
+	if compiled != nil {
 		for _, w := range append(schematest.Warnings(compiled), program.CutTotals(compiled)...) {
 			c.Warnings = append(c.Warnings, c.is.problems([]tree.Problem{w}).Error())
 		}
@@ -153,6 +155,7 @@ func (p *Plan) schema(ctx context.Context, c *Change) error {
 			return err
 		}
 	}
+	p.warnOfRoles(c)
 	o.RefuseDrops, o.RefuseBreaks = len(losses(c.Plan)) == 0, p.o.RefuseBreaks
 	c.send = func(ctx context.Context) ([]string, error) {
 		_, err := p.cluster.cl.PutSchema(ctx, c.Name, c.is.source, o)
@@ -197,45 +200,51 @@ func (p *Plan) corrects(group string, d api.SchemaDependant) bool {
 // compiled returns the schema that a group will have. It is nil if there is none, or if only the group can compile it.
 func (p *Plan) compiled(group string) *program.Compiled {
 	if _, known := p.schemas[group]; !known {
-		if s := p.planned(Ref{kindSchema, group}); s != nil {
-			p.schemas[group], _ = schemachange.Build(p.env, nil, s.source)
-		}
+		p.schemas[group] = p.present(group)
 	}
 	return p.schemas[group]
 }
 
-func (p *Plan) role(ctx context.Context, c *Change) error {
-	o := client.RoleOptions{}
-	o.IfMatch, o.IfAbsent = c.condition()
-	put := func(ctx context.Context, o client.RoleOptions) (api.RoleResult, error) {
-		return command.Decode[api.RoleResult](p.cluster.cl.PutRoleWith(ctx, c.Name, c.is.source, o))
+// present returns the schema that a group has, or nil.
+func (p *Plan) present(group string) (s *program.Compiled) {
+	if o := p.cluster.objects[Ref{kindSchema, group}]; o != nil {
+		s, _ = p.build(o, nil)
 	}
-	c.send = func(ctx context.Context) ([]string, error) {
-		r, err := put(ctx, o)
-		if r.Pending != nil {
-			r.Warnings = append(r.Warnings, "these groups don't have the change yet: "+strings.Join(r.Pending, ", "))
-		}
-		return slices.DeleteFunc(r.Warnings, func(w string) bool { return slices.Contains(c.Warnings, w) }), err
+	return s
+}
+
+// build compiles the successor of old, which may be nil. It prefers the group's language, because warnings depend on it.
+func (p *Plan) build(o *object, old *program.Compiled) (*program.Compiled, []tree.Problem) {
+	newest, problems := schemachange.Build(p.env, old, o.source)
+	env, err := p.env.At(p.cluster.language(o.Name))
+	if newest == nil || err != nil || env.Version() == newest.Language {
+		return newest, problems
 	}
-	r, _ := access.Parse(c.is.source) // Read has checked it
-	covered := false
-	for _, group := range slices.Sorted(maps.Keys(p.changed)) {
-		if !access.Covers(r.Group, group) {
-			continue
-		}
-		covered = true
-		if s := p.compiled(group); s != nil {
-			if err := c.is.problems(r.Check(s, s.Env())); err != nil {
-				return fmt.Errorf("%w (in the group %s)", err, group)
-			}
-		}
-	}
-	if covered { // a node would check it against the former schema
+	own, _, _ := program.Build(old, newest.Doc, env)
+	return cmp.Or(own, newest), nil
+}
+
+// groups returns the names of the groups that the cluster will have.
+func (p *Plan) groups() []string {
+	names := slices.AppendSeq(p.folder.groups(), maps.Keys(p.cluster.groups))
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// checkSettled refuses a change that relies on a schema of the folder while another is about to replace it.
+// That happens if somebody interrupts an apply, and then applies the former folder.
+func (p *Plan) checkSettled(c *Change) error {
+	if c.Kind == kindGroup || c.Kind == kindSchema {
 		return nil
 	}
-	checked, err := put(ctx, client.RoleOptions{DryRun: true})
-	c.Warnings = checked.Warnings
-	return c.is.refusal(err)
+	own := c.is.group()
+	for group, status := range p.cluster.groups {
+		outdated := status.SchemaChange != nil && p.folder[Ref{kindSchema, group}] != nil && !p.changed[group]
+		if outdated && (c.covers(group) || own == group) {
+			return c.is.wrong("", "the schema of %s is being replaced by one that the folder doesn't have: repeat the command when that has ended", group)
+		}
+	}
+	return nil
 }
 
 func (p *Plan) policy(ctx context.Context, c *Change) error {
@@ -250,105 +259,4 @@ func (p *Plan) policy(ctx context.Context, c *Change) error {
 		c.Warnings = checked.Warnings
 	}
 	return c.is.refusal(err)
-}
-
-func (p *Plan) consumer(_ context.Context, c *Change) error {
-	group, topic, name := c.consumer()
-	spec := decoded[consumerSpec](c.is.doc)
-	if err := p.checkConsumer(c.is, &spec); err != nil {
-		return err
-	}
-	cfg := client.ConsumerConfig{Mode: spec.Mode, Attempts: spec.Attempts, DeadLetters: spec.DeadLetters, Filter: spec.Filter, Push: spec.Push}
-	cfg.Lease, _ = units.Duration(spec.Lease) // Read has checked it
-	if c.was == nil {
-		cfg.From = c.is.from
-	}
-	consumer := p.cluster.cl.Topic(group, topic).Consumer(name)
-	c.send = func(ctx context.Context) ([]string, error) {
-		now, err := consumer.Info(ctx)
-		absent := client.HasCode(err, "unknown_consumer")
-		if err != nil && !absent {
-			return nil, err
-		}
-		if absent != (c.was == nil) || !absent && !same(liveConsumer(group, &now).doc, c.was.doc) {
-			return nil, errChanged
-		}
-		now, err = consumer.Put(ctx, cfg)
-		return now.Warnings, err
-	}
-	return nil
-}
-
-func (p *Plan) checkConsumer(o *object, spec *consumerSpec) error {
-	group, topic, _ := o.consumer()
-	s := p.compiled(group)
-	switch {
-	case p.planned(Ref{kindSchema, group}) == nil:
-		return o.wrong("", "the group %s has no schema: add groups/%[1]s/schema.yaml", group)
-	case s == nil:
-	case s.Schema.Topic(topic) == nil:
-		return o.wrong("", "the schema of %s has no topic %s: declare it under topics, or remove this file", group, topic)
-	case spec.DeadLetters == topic || spec.DeadLetters != "" && s.Schema.Topic(spec.DeadLetters) == nil:
-		return o.wrong("/dead_letters", "name another topic of the schema of %s", group)
-	case spec.Filter != "":
-		if _, err := s.Filter(s.Schema.Topic(topic), spec.Filter); err != nil {
-			return o.wrong("/filter", "%v", err)
-		}
-	}
-	return nil
-}
-
-func (p *Plan) task(ctx context.Context, c *Change) error {
-	d, was := decoded[tasks.Definition](c.is.doc), tasks.Definition{}
-	if c.was != nil {
-		was = decoded[tasks.Definition](c.was.source)
-	}
-	switch {
-	case c.was != nil && was.Group != d.Group:
-		return c.is.wrong("/group", "the task belongs to the group %s: to move it, first run lockstep task delete %s", was.Group, c.Name)
-	case was.Program != nil && d.Program == nil:
-		return c.is.wrong("", "the task has a program, and this file has none: export it again, or first run lockstep task delete %s", c.Name)
-	case d.Role != "" && !slices.Contains(access.Builtins(), d.Role) && p.planned(Ref{kindRole, d.Role}) == nil:
-		c.Warnings = append(c.Warnings, "there is no role "+d.Role+", so the task can do nothing")
-	}
-	if d.Mirror != nil && was.Mirror != nil {
-		d.Mirror.Paused, d.Mirror.Reload = was.Mirror.Paused, was.Mirror.Reload
-		leftOut := func(table string) bool { return !slices.Contains(d.Mirror.Tables, table) }
-		if len(d.Mirror.Tables) > 0 && (len(was.Mirror.Tables) == 0 || slices.ContainsFunc(was.Mirror.Tables, leftOut)) {
-			c.Warnings = append(c.Warnings, "the mirror drops its tables in PostgreSQL that are not listed; the group keeps them")
-		}
-	}
-	doc, err := d.Canonical()
-	o := client.TaskOptions{}
-	o.IfMatch, o.IfAbsent = c.condition()
-	c.send = func(ctx context.Context) ([]string, error) {
-		t, _, err := p.cluster.cl.PutTask(ctx, c.Name, doc, o)
-		if err != nil {
-			return nil, err
-		}
-		return t.Warnings, nil
-	}
-	if err = errors.Join(err, p.needGroup(c.is, "/group", d.Group)); err != nil || d.Program == nil {
-		return err
-	}
-	return p.checkProgram(ctx, c, &d)
-}
-
-// checkProgram skips a deployed task unless its group has the program.
-func (p *Plan) checkProgram(ctx context.Context, c *Change, d *tasks.Definition) error {
-	if p.cluster.objects[Ref{kindSchema, d.Group}] != nil {
-		list, err := p.cluster.cl.TaskVersions(ctx, d.Group, c.Name)
-		if err != nil && !client.HasCode(err, "not_found") {
-			return c.is.refusal(err)
-		}
-		if err == nil && slices.ContainsFunc(list.Versions, func(v client.TaskVersion) bool {
-			stored, _ := v.Definition["program"].(map[string]any)
-			return stored["sha256"] == d.Program.SHA256
-		}) {
-			c.Warnings = append(c.Warnings, "this begins a rollout of the program "+client.ShortVersion(d.Program.SHA256)+"; to follow it: lockstep task get "+c.Name)
-			return nil
-		}
-	}
-	return skip{c.is.wrong("/program", "the group doesn't have the program %s, and apply can't upload it; once the rest is applied: %s",
-		client.ShortVersion(d.Program.SHA256), cli.CommandLine("lockstep", "task", "deploy", c.Name, "PROGRAM", "--definition", c.File))}
 }

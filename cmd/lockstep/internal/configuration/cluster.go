@@ -5,34 +5,82 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
+	"time"
 
 	"lockstep/cmd/lockstep/cli"
 	"lockstep/cmd/lockstep/internal/command"
+	"lockstep/engine/access"
 	"lockstep/policy"
 	"lockstep/router/api"
 	"lockstep/router/client"
 )
 
+// otherGroupsWait limits the time for a group that the folder doesn't name. It may have failed just now.
+const otherGroupsWait = 5 * time.Second
+
 // cluster is the configuration that a cluster has.
 type cluster struct {
-	cl      *client.Client
-	objects objects
-	nodes   []string
+	cl       *client.Client
+	objects  objects
+	nodes    []string
+	groups   map[string]*api.GroupStatus
+	messages map[string]int64 // by GROUP/TOPIC
+	format   api.FormatStatus
+	auth     struct {
+		Enabled bool
+		Caller  api.CallerStatus
+	}
 }
 
-// readCluster reads all objects, or fails. Each request has the client's timeout.
-func readCluster(ctx context.Context, cl *client.Client) (*cluster, error) {
-	c := &cluster{cl: cl, objects: objects{}}
+// readCatalog reads all that needs no group. Each request has the client's timeout.
+func readCatalog(ctx context.Context, cl *client.Client) (*cluster, error) {
+	c := &cluster{cl: cl, objects: objects{}, groups: map[string]*api.GroupStatus{}, messages: map[string]int64{}}
 	// The list of policies makes the node catch up with the catalog, so it comes first.
-	for _, read := range []func(context.Context) error{c.readPolicies, c.readRoles, c.readGroups, c.readTasks} {
+	for _, read := range []func(context.Context) error{c.readPolicies, c.readRoles, c.readMembers, c.readMode} {
 		if err := read(ctx); client.HasCode(err, "forbidden") {
-			return nil, fmt.Errorf("the configuration needs the role admin for the whole cluster: %w", err)
+			return nil, fmt.Errorf("%w: %w", errNeedsAdmin, err)
 		} else if err != nil {
 			return nil, err
 		}
 	}
 	return c, nil
 }
+
+var errNeedsAdmin = errors.New("the configuration needs the role admin for the whole cluster; config-reader is enough only for lockstep apply --check")
+
+// readOnly reports whether the caller is no admin. It then gets fingerprints in place of some values.
+func (c *cluster) readOnly() bool {
+	return c.auth.Enabled && !slices.Contains(c.auth.Caller.Roles, access.Admin)
+}
+
+func (c *cluster) readMode(ctx context.Context) error {
+	raw, err := c.cl.Authentication(ctx)
+	if err != nil {
+		return err
+	}
+	if err := cli.DecodeAnswer(raw, &c.auth); err != nil {
+		return err
+	}
+	c.format, err = command.Decode[api.FormatStatus](c.cl.Format(ctx))
+	if client.HasCode(err, "not_found") { // older nodes lack the route
+		return nil
+	}
+	return err
+}
+
+// language returns the version that a group has, or will get. It is 0 if the nodes don't say.
+func (c *cluster) language(group string) uint32 {
+	for _, old := range c.format.OldLanguages {
+		if old.Group == group {
+			return old.Language
+		}
+	}
+	return c.format.Language
+}
+
+func etagOf(version uint64) string { return fmt.Sprintf(`"%d"`, version) }
 
 // live returns an object of the cluster. One that this version can't read stays as it was answered.
 func live(r Ref, source []byte, etag string) *object {
@@ -77,7 +125,7 @@ func (c *cluster) readRoles(ctx context.Context) error {
 	return nil
 }
 
-func (c *cluster) readGroups(ctx context.Context) error {
+func (c *cluster) readMembers(ctx context.Context) error {
 	nodes, err := command.Decode[struct{ Nodes []struct{ Name string } }](c.cl.Nodes(ctx))
 	if err != nil {
 		return err
@@ -86,13 +134,34 @@ func (c *cluster) readGroups(ctx context.Context) error {
 		c.nodes = append(c.nodes, n.Name)
 	}
 	list, err := command.Decode[struct{ Groups []api.GroupStatus }](c.cl.Groups(ctx))
-	for i := 0; err == nil && i < len(list.Groups); i++ {
-		if err = c.readGroup(ctx, &list.Groups[i]); err != nil {
-			err = fmt.Errorf("reading the group %s: %w", list.Groups[i].Name, err)
-		}
+	for i, g := range list.Groups {
+		c.groups[g.Name] = &list.Groups[i]
 	}
 	return err
 }
+
+// readGroups fails unless it can read the needed groups. It returns the others that it could not read.
+func (c *cluster) readGroups(ctx context.Context, needed []string) (unread []string, err error) {
+	for _, name := range slices.Sorted(maps.Keys(c.groups)) {
+		if slices.Contains(needed, name) {
+			if err := c.readGroup(ctx, c.groups[name]); err != nil {
+				return nil, fmt.Errorf("reading the group %s: %w", name, err)
+			}
+		} else if !c.tryGroup(ctx, c.groups[name]) {
+			unread = append(unread, name)
+		}
+	}
+	return unread, ctx.Err()
+}
+
+func (c *cluster) tryGroup(ctx context.Context, g *api.GroupStatus) bool {
+	ctx, cancel := context.WithTimeout(ctx, otherGroupsWait)
+	defer cancel()
+	return answers(g) && c.readGroup(ctx, g) == nil
+}
+
+// answers is false for a group that is known to have no majority.
+func answers(g *api.GroupStatus) bool { return g.Status != api.HealthNoQuorum }
 
 func (c *cluster) readGroup(ctx context.Context, g *api.GroupStatus) error {
 	spec := groupSpec{Name: g.Name, Labels: g.Labels}
@@ -101,6 +170,9 @@ func (c *cluster) readGroup(ctx context.Context, g *api.GroupStatus) error {
 		return err
 	}
 	c.add(o)
+	if err := c.readTasks(ctx, g.Name); err != nil {
+		return err
+	}
 	s, err := c.cl.SchemaAsWritten(ctx, g.Name, false)
 	if client.HasCode(err, "not_found") {
 		return nil
@@ -115,6 +187,7 @@ func (c *cluster) readGroup(ctx context.Context, g *api.GroupStatus) error {
 	}
 	list, err := c.cl.Topics(ctx, g.Name)
 	for _, t := range list.Topics {
+		c.messages[g.Name+"/"+t.Name] = t.Messages
 		for i := range t.Consumers {
 			c.add(liveConsumer(g.Name, &t.Consumers[i]))
 		}
@@ -151,11 +224,13 @@ func (c *cluster) withSettings(ctx context.Context, spec groupSpec, nodes []stri
 func liveConsumer(group string, c *client.ConsumerInfo) *object {
 	spec := consumerSpec{Mode: c.Mode, Lease: c.Lease.String(), Attempts: c.Attempts, DeadLetters: c.DeadLetters, Filter: c.Filter, Push: c.Push}
 	source, _ := json.Marshal(spec) // it was decoded from JSON
-	return live(Ref{kindConsumer, group + "/" + c.Topic + "/" + c.Name}, source, "")
+	o := live(Ref{kindConsumer, group + "/" + c.Topic + "/" + c.Name}, source, "")
+	o.from, o.paused = c.Began, c.Paused
+	return o
 }
 
-func (c *cluster) readTasks(ctx context.Context) error {
-	_, raw, err := c.cl.Tasks(ctx, "")
+func (c *cluster) readTasks(ctx context.Context, group string) error {
+	_, raw, err := c.cl.Tasks(ctx, group)
 	list, err := command.Decode[struct{ Tasks []json.RawMessage }](raw, err)
 	if err != nil {
 		return err
@@ -177,7 +252,7 @@ func (c *cluster) readTasks(ctx context.Context) error {
 			r.Kind = kindMirror
 		}
 		source, _ := json.Marshal(d) // it was decoded from JSON
-		c.add(live(r, source, fmt.Sprintf(`"%d"`, t.Version)))
+		c.add(live(r, source, etagOf(t.Version)))
 	}
 	return nil
 }

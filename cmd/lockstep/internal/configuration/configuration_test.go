@@ -59,9 +59,12 @@ func TestEveryExampleSchemaSurvivesAnExport(t *testing.T) {
 			t.Fatal(err)
 		}
 		written, _ := schema.Parse(source)
-		file, _ := throughFile(t, live(Ref{kindSchema, name}, written.AsWritten(), ""))
-		if read, _ := schema.Parse(file.source); string(read.Canonical()) != string(written.Canonical()) || file.source[0] == '{' {
-			t.Errorf("%s has another meaning, or is no plain YAML, after an export", name)
+		file, text := throughFile(t, live(Ref{kindSchema, name}, written.AsWritten(), ""))
+		if read, _ := schema.Parse(file.source); string(read.Canonical()) != string(written.Canonical()) {
+			t.Errorf("%s has another meaning after an export", name)
+		}
+		if strings.Count(text, " body: |") < max(strings.Count(string(source), " body: |"), 1) {
+			t.Errorf("the export of %s lacks bodies:\n%s", name, text)
 		}
 	}
 }
@@ -173,5 +176,43 @@ func TestLossesAreFoundInEveryPlan(t *testing.T) {
 		if got := losses(&c.plan); len(got) != c.want {
 			t.Errorf("%+v loses %q", c.plan, got)
 		}
+	}
+}
+
+func TestEveryKindOfCommentIsNoticed(t *testing.T) {
+	for source, want := range map[string]bool{
+		"# why\na: 1":                       true,
+		"a: it's # don't":                   true,
+		"a: [1, # why\n 2]":                 true,
+		"body: |\n  return 1 # why":         true,
+		`{"body": "# why\nreturn 1"}`:       true,
+		`when: "a // why"`:                  true,
+		"when: b // kept":                   false,
+		"body: |\n  return '#1'":            false,
+		"webhook: https://example.org/#top": false,
+	} {
+		if got := losesComments([]byte(source), []byte("when: a // kept\n")); got != want {
+			t.Errorf("%q: got %t", source, got)
+		}
+	}
+}
+
+func TestAValueThatOneSideHidesIsNotShown(t *testing.T) {
+	task := func(fields string) *object { return live(Ref{kindTask, "t"}, []byte(`{"group": "g", `+fields+`}`), "") }
+	for was, is := range map[string]string{
+		`"run": ["x", "--password", "SECRET"]`: `"run": ["x", "-v", "-p", "SECRET"]`,
+		`"env": {"A": "SECRET"}`:               `"env": {"A": "(hidden)"}`,
+	} {
+		if shown := difference(shownPair(task(was), task(is))); strings.Contains(shown, "SECRET") {
+			t.Error(shown)
+		}
+	}
+}
+
+func TestAnExportChangesNoProcedure(t *testing.T) {
+	const source = `{procedures: {a: {return: "1"}, b: {body: "let x  =  [1.50,\n    2 +3]\nreturn x"}, c: {return: x, params: {x: int}, steps: [{let: {x: 1}}]}}}`
+	_, text := throughFile(t, live(Ref{kindSchema, "g"}, []byte(source), ""))
+	if !strings.Contains(text, `return: "1"`) || strings.Count(text, "body: |") != 2 {
+		t.Error(text)
 	}
 }

@@ -13,12 +13,14 @@
 // # Other features
 //
 //   - Rights: lists silently leave out what a caller may not see, so only admins of the whole cluster get anything.
+//     The role config-reader may compare, and gets fingerprints in place of variables and headers.
+//   - Tenants: no state between two changes permits what both configurations forbid (guard.go).
 //   - Other writers: schemas, roles, policies and tasks are stored with the ETag that the plan saw. Settings and
 //     consumers have no precondition. They are read again just before their change.
 //   - Failover and interruption: nothing is remembered. A repeated apply plans what is still missing, and joins
 //     a schema change that is under way.
 //   - Holds and migrations: the schema's route decides, as for lockstep schema apply.
-//   - Pauses, positions, a mirror's consent to reload and the nodes of copies are state. They are neither exported nor changed.
+//   - Pauses, positions, a mirror's consent to reload and the nodes of copies are state. They are not exported, and stay.
 //   - Fork and restore: their groups are like any other. They bring deployed programs, so apply can define those tasks again.
 //
 // It never deletes an object, sends an unchanged one, or writes or prints a value that looks like a credential (secrets.go).

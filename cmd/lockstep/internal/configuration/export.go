@@ -15,6 +15,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"lockstep/cmd/lockstep/cli"
+	"lockstep/engine"
 	"lockstep/router/client"
 	"lockstep/txlog/outfile"
 	"lockstep/txlog/system"
@@ -27,11 +28,12 @@ type Exported struct {
 	Unchanged int      `json:"unchanged"`
 	Warnings  []string `json:"warnings"`
 
-	foreign []string // the written files that had something else than their object
+	foreign   []string // the written files that had something else than their object
+	commented []string // the written files that lose comments
 }
 
 // Export makes a folder describe the cluster. It changes no file before it has read everything.
-// It calls confirm before it discards files, because they may be somebody's work or another cluster's.
+// It calls confirm before it discards files or comments, because they may be somebody's work or another cluster's.
 func Export(ctx context.Context, cl *client.Client, dir string, confirm func(*cli.Destruction) error) (*Exported, error) {
 	dir = filepath.Clean(dir)
 	s := scan{root: dir}
@@ -40,20 +42,16 @@ func Export(ctx context.Context, cl *client.Client, dir string, confirm func(*cl
 			return nil, err
 		}
 	}
-	c, err := readCluster(ctx, cl)
+	c, err := readEverything(ctx, cl)
 	if err != nil {
 		return nil, err
 	}
 	e := &Exported{Written: []string{}, Removed: []string{}, Warnings: []string{}}
-	texts, err := e.compare(&s, c.objects)
+	texts, err := e.compare(&s, c)
 	if err != nil {
 		return nil, err
 	}
-	if lost := slices.Concat(e.Removed, e.foreign); len(lost) > 0 {
-		d := &cli.Destruction{Does: "discards " + lost[0], Name: "yes", NeedsYes: true}
-		if len(lost) > 1 {
-			d.Does, d.Parts = d.Does+" and "+cli.Counted(len(lost)-1, "other file"), lost
-		}
+	if d := e.question(); d != nil {
 		if err := confirm(d); err != nil {
 			return nil, err
 		}
@@ -72,6 +70,58 @@ func Export(ctx context.Context, cl *client.Client, dir string, confirm func(*cl
 	return e, os.MkdirAll(dir, 0o777)
 }
 
+func readEverything(ctx context.Context, cl *client.Client) (*cluster, error) {
+	c, err := readCatalog(ctx, cl)
+	if err != nil {
+		return nil, err
+	}
+	if c.readOnly() {
+		return nil, errNeedsAdmin
+	}
+	_, err = c.readGroups(ctx, slices.Collect(maps.Keys(c.groups)))
+	return c, err
+}
+
+// question asks for consent to what the export discards. It is nil if there is nothing.
+func (e *Exported) question() *cli.Destruction {
+	lost := slices.Concat(e.Removed, e.foreign)
+	for _, file := range e.commented {
+		lost = append(lost, "the comments of "+file)
+	}
+	if len(lost) == 0 {
+		return nil
+	}
+	d := &cli.Destruction{Does: "discards " + lost[0], Name: "yes", NeedsYes: true}
+	if len(lost) > 1 {
+		others := cli.Counted(len(lost)-1, "other file")
+		if len(e.commented) > 0 {
+			others = "the comments or all of " + others
+		}
+		d.Does, d.Parts = d.Does+" and "+others, lost
+	}
+	return d
+}
+
+// tellsStarts reports whether all nodes say where a consumer began.
+func (c *cluster) tellsStarts() bool {
+	return max(c.format.Version, c.format.Newest) >= engine.FormatTenants
+}
+
+// warnOfState names what will differ in another cluster, because no file can say it.
+func (e *Exported) warnOfState(c *cluster, o *object) {
+	if o.paused {
+		e.warnf("the %s is paused, but it will run where its file creates it", o)
+	}
+	switch {
+	case o.start() != o.portableStart():
+		e.warnf("the %s began after revision %s, which means nothing in another cluster, so a new file says from: end", o, o.from)
+	case o.Kind == kindConsumer && o.from == "" && !c.tellsStarts():
+		e.warnf("older nodes don't say where the %s began: add from: end to its file if it must skip old messages elsewhere", o)
+	case o.Kind == kindSchema && c.language(o.Name) != c.format.Language:
+		e.warnf("the %s has language %d, but a new group gets a later one: see lockstep schema upgrade", o, c.language(o.Name))
+	}
+}
+
 // removeEmpty removes empty folders from dir up to root. It leaves links.
 func removeEmpty(dir, root string) {
 	if info, err := os.Lstat(dir); dir != root && err == nil && info.IsDir() && os.Remove(dir) == nil {
@@ -80,7 +130,8 @@ func removeEmpty(dir, root string) {
 }
 
 // compare decides about each file, and returns the texts of those to write.
-func (e *Exported) compare(s *scan, cluster objects) (texts map[string][]byte, err error) {
+func (e *Exported) compare(s *scan, c *cluster) (texts map[string][]byte, err error) {
+	cluster := c.objects
 	for _, file := range s.strays {
 		e.warnf("%s: no object has this path, so lockstep apply will refuse the folder", file)
 	}
@@ -106,6 +157,10 @@ func (e *Exported) compare(s *scan, cluster objects) (texts map[string][]byte, e
 	texts = map[string][]byte{}
 	for _, is := range cluster.sorted() {
 		was := files[is.Ref]
+		if was != nil && is.from == "" && !c.tellsStarts() {
+			is.from = was.from
+		}
+		e.warnOfState(c, is)
 		if was == nil {
 			was = &object{file: filepath.Join(s.root, taken.choose(is.Ref))}
 		} else if was.describes(is) {
@@ -120,6 +175,9 @@ func (e *Exported) compare(s *scan, cluster objects) (texts map[string][]byte, e
 			e.warnf("%s: these may be credentials, and are %s: %s", was.file, hidden, strings.Join(slices.Sorted(maps.Keys(secrets)), ", "))
 		}
 		e.Written, texts[was.file] = append(e.Written, was.file), is.textFor(was.file)
+		if was.doc != nil && losesComments(was.source, texts[was.file]) {
+			e.commented = append(e.commented, was.file)
+		}
 	}
 	return texts, nil
 }
@@ -128,7 +186,8 @@ func (e *Exported) compare(s *scan, cluster objects) (texts map[string][]byte, e
 // says so or if YAML would round a number of a payload.
 func (o *object) textFor(file string) []byte {
 	doc, _ := o.masked()
-	read := object{Ref: o.Ref, source: asYAML(doc)}
+	doc = withStart(doc, o.portableStart())
+	read := object{Ref: o.Ref, source: o.readable(doc)}
 	if !strings.EqualFold(filepath.Ext(file), ".json") && read.normalize() == nil && read.describes(o) {
 		return read.source
 	}
@@ -142,7 +201,8 @@ func (o *object) describes(is *object) bool {
 		return false
 	}
 	whole, _ := o.unmask(is)
-	return same(whole.doc, is.doc) && (o.nodes == nil || sameNodes(o.nodes, is.nodes))
+	sameStart := o.start() == is.start() || o.start() == is.portableStart()
+	return whole.sameAs(is) && sameStart && (o.nodes == nil || sameNodes(o.nodes, is.nodes))
 }
 
 func sameNodes(a, b []string) bool {

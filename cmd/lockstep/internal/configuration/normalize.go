@@ -220,6 +220,7 @@ func (o *object) normalizeTask() error {
 	case m != nil && o.file != "" && (m.Paused || m.Reload != ""):
 		return o.wrong("/mirror", "paused and reload are no configuration: remove them, and use lockstep mirror pause or lockstep mirror resume")
 	case m != nil:
+		o.paused = m.Paused
 		m.Paused, m.Reload = false, ""
 	}
 	o.doc, err = d.Canonical()

@@ -15,6 +15,7 @@ import (
 	"lockstep/cmd/lockstep/schemafile"
 	"lockstep/engine/schema/tree"
 	"lockstep/router/client"
+	"lockstep/router/tasks"
 )
 
 const (
@@ -56,7 +57,21 @@ type object struct {
 
 	// These are in a source, but no part of the normal form.
 	nodes []string        // of a group
-	from  client.Position // of a new consumer
+	from  client.Position // of a consumer
+
+	paused bool // a consumer or mirror of the cluster
+}
+
+// group returns the group that an object belongs to. Roles and policies have none.
+func (o *object) group() string {
+	switch o.key().Kind {
+	case kindRole, kindPolicy:
+		return ""
+	case kindTask:
+		return decoded[tasks.Definition](o.doc).Group
+	}
+	group, _, _ := strings.Cut(o.Name, "/")
+	return group
 }
 
 // objects are found by Ref.key.
@@ -70,6 +85,16 @@ func (all objects) sorted() (list []*object) {
 		return cmp.Or(slices.Index(kinds, a.Kind)-slices.Index(kinds, b.Kind), strings.Compare(a.Name, b.Name))
 	})
 	return list
+}
+
+// groups returns the groups that the objects belong to, with repetitions.
+func (all objects) groups() (names []string) {
+	for _, o := range all {
+		if group := o.group(); group != "" {
+			names = append(names, group)
+		}
+	}
+	return names
 }
 
 // asYAML converts JSON that a parser has accepted.

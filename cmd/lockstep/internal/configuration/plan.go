@@ -29,6 +29,10 @@ type Options struct {
 	// Lenient skips what the cluster refuses, except for groups and schemas. Nodes for development lack
 	// the labels, secrets and targets of production.
 	Lenient bool
+	// OnlyCompare makes a plan for Drift, which can't be applied. It sends no dry runs, so it needs only the right to read.
+	OnlyCompare bool
+	// ClusterFlags make a proposed command reach the same cluster.
+	ClusterFlags []string
 }
 
 // The values of Change.Status.
@@ -50,19 +54,34 @@ type Change struct {
 	Diff     string          `json:"diff,omitempty"`   // of the normal forms in YAML
 	Plan     *api.SchemaPlan `json:"plan,omitempty"`
 	Warnings []string        `json:"warnings,omitempty"`
+	// Meanwhile says how the object is restricted while earlier changes are made.
+	Meanwhile string `json:"meanwhile,omitempty"`
 
 	was, is *object // was is nil for a new object
 	// send makes the change, and returns the node's warnings.
 	send  func(context.Context) ([]string, error)
 	shown int // the number of warnings that the plan had
+
+	guard   *guard // nil if it needs none
+	etag    string // of the form that this run has stored
+	touched bool   // the object may no longer be what the plan saw
+}
+
+// warn adds the warnings that the change doesn't have yet.
+func (c *Change) warn(warnings ...string) {
+	for _, text := range warnings {
+		if !slices.Contains(c.Warnings, text) {
+			c.Warnings = append(c.Warnings, text)
+		}
+	}
 }
 
 // Plan is the difference between a folder and a cluster. Apply notes its results in it.
 type Plan struct {
-	Changes       []*Change `json:"changes"` // in the order of applying
-	Unchanged     int       `json:"unchanged"`
-	OnlyInCluster []Ref     `json:"only_in_cluster"`
-	Warnings      []string  `json:"warnings"`
+	Changes       []*Change  `json:"changes"` // in the order of applying
+	Unchanged     int        `json:"unchanged"`
+	OnlyInCluster []Leftover `json:"only_in_cluster"`
+	Warnings      []string   `json:"warnings"`
 
 	cluster *cluster
 	folder  objects
@@ -70,6 +89,8 @@ type Plan struct {
 	env     *lang.Env
 	schemas map[string]*program.Compiled // by group, as they will be; nil if unknown
 	changed map[string]bool              // the groups that get another schema
+
+	misplaced []string // the groups whose copies differ from their files
 }
 
 // skip is the reason for statusSkipped.
@@ -79,13 +100,13 @@ type skip struct{ error }
 // both the plan and their errors.
 func NewPlan(ctx context.Context, cl *client.Client, f *Folder, o Options) (_ *Plan, err error) {
 	p := &Plan{
-		Changes: []*Change{}, OnlyInCluster: []Ref{}, Warnings: []string{},
+		Changes: []*Change{}, OnlyInCluster: []Leftover{}, Warnings: []string{},
 		folder: f.objects, o: o, schemas: map[string]*program.Compiled{}, changed: map[string]bool{},
 	}
 	if p.env, err = lang.NewEnv(); err != nil {
 		return nil, err
 	}
-	if p.cluster, err = readCluster(ctx, cl); err != nil {
+	if err := p.read(ctx, cl); err != nil {
 		return nil, err
 	}
 	for _, file := range f.others {
@@ -99,9 +120,14 @@ func NewPlan(ctx context.Context, cl *client.Client, f *Folder, o Options) (_ *P
 			refusals = append(refusals, err)
 		}
 	}
+	if refusals == nil && !o.OnlyCompare {
+		if err := p.arrangeRoles(ctx); err != nil {
+			refusals = append(refusals, err)
+		}
+	}
 	for _, was := range p.cluster.objects.sorted() {
 		if f.objects[was.key()] == nil {
-			p.OnlyInCluster = append(p.OnlyInCluster, was.Ref)
+			p.OnlyInCluster = append(p.OnlyInCluster, p.leftover(was))
 		}
 	}
 	if refusals != nil {
@@ -110,20 +136,39 @@ func NewPlan(ctx context.Context, cl *client.Client, f *Folder, o Options) (_ *P
 	return p, nil
 }
 
+// read gets the cluster's objects. It needs only the groups that the folder names.
+func (p *Plan) read(ctx context.Context, cl *client.Client) (err error) {
+	if p.cluster, err = readCatalog(ctx, cl); err != nil {
+		return err
+	}
+	if p.cluster.readOnly() && !p.o.OnlyCompare {
+		return errNeedsAdmin
+	}
+	unread, err := p.cluster.readGroups(ctx, p.folder.groups())
+	for _, group := range unread {
+		p.Warnings = append(p.Warnings, "the group "+group+" doesn't answer, so its consumers and tasks are not listed")
+	}
+	return err
+}
+
 // errNoChange means that an object differs only in what can't be applied.
 var errNoChange = errors.New("no change")
 
 // add plans one object.
 func (p *Plan) add(ctx context.Context, is *object) error {
 	was := p.cluster.objects[is.key()]
+	if was != nil && p.cluster.readOnly() {
+		was = was.recognize(is)
+	}
 	is, missing := is.unmask(was)
 	if is.Kind == kindGroup {
 		is = p.placed(is, was)
 	}
-	if was != nil && same(was.doc, is.doc) {
+	if was != nil && p.matches(was, is) {
 		p.Unchanged++
 		if group, _, _ := is.consumer(); is.Kind == kindConsumer && p.changed[group] {
-			return p.checkConsumer(is, decoded[*consumerSpec](is.doc)) // the new schema may lack what it needs
+			_, err := p.checkConsumer(is) // the new schema may lack what it needs
+			return err
 		}
 		return nil
 	}
@@ -134,12 +179,7 @@ func (p *Plan) add(ctx context.Context, is *object) error {
 	if was != nil || is.Kind != kindSchema { // a new schema is long, and all in its file
 		c.Diff = difference(shownPair(was, is))
 	}
-	err := map[string]func(context.Context, *Change) error{
-		kindGroup: p.group, kindSchema: p.schema, kindRole: p.role, kindPolicy: p.policy, kindConsumer: p.consumer, kindTask: p.task,
-	}[is.key().Kind](ctx, c)
-	if err == nil && missing != nil {
-		err = skip{is.wrong(missing[0], "the value is %s, and the cluster doesn't have it at this place or for this host: write it, or use a secret of the nodes", hidden)}
-	}
+	err := p.check(ctx, c, missing)
 	if errors.Is(err, errNoChange) {
 		p.Unchanged++
 		return nil
@@ -150,6 +190,32 @@ func (p *Plan) add(ctx context.Context, is *object) error {
 		return nil
 	} else if err != nil {
 		c.Status, c.Reason = statusRefused, err.Error()
+	}
+	return err
+}
+
+// matches reports whether an object needs no change. The order of a schema's keys is no drift, because not every group stores it.
+func (p *Plan) matches(was, is *object) bool {
+	return was.sameAs(is) || p.o.OnlyCompare && was.sameSchema(is)
+}
+
+// check prepares a change. missing has the pointers of the hidden values that the cluster lacks.
+func (p *Plan) check(ctx context.Context, c *Change, missing []string) error {
+	if p.o.OnlyCompare {
+		return nil
+	}
+	if err := p.checkSettled(c); err != nil {
+		return err
+	}
+	err := map[string]func(context.Context, *Change) error{
+		kindGroup: p.group, kindSchema: p.schema, kindRole: p.role, kindPolicy: p.policy, kindConsumer: p.consumer, kindTask: p.task,
+	}[c.key().Kind](ctx, c)
+	if err == nil && missing != nil {
+		const lacking = "the value is %s, and the cluster doesn't have it at this place or for this host: write it, or use a secret of the nodes"
+		err = skip{c.is.wrong(missing[0], lacking, hidden)}
+	}
+	if reason, skipped := errors.AsType[skip](err); skipped && c.guard != nil {
+		return fmt.Errorf("%w; the %s can't change without it", reason.error, c.guard.against[0])
 	}
 	return err
 }
@@ -184,16 +250,9 @@ func (p *Plan) Pending() int { return len(p.with(statusPlanned)) }
 func (p *Plan) Apply(ctx context.Context, a *cli.App, done func(*Change)) error {
 	var failures []error
 	for _, c := range p.with(statusPlanned) {
-		var stop func()
-		if c.Kind == kindSchema {
-			stop = schemachange.ShowProgress(ctx, a, p.cluster.cl, c.Name, false)
-		} else {
-			stop = a.Waiting("applying the " + c.String())
-		}
-		warnings, err := c.send(ctx)
-		stop()
-		c.Status, c.Warnings = statusApplied, append(c.Warnings, warnings...)
-		if err = c.is.refusal(err); ctx.Err() == nil && p.tolerates(c, err) {
+		err := p.apply(ctx, a, c)
+		c.Status = statusApplied
+		if ctx.Err() == nil && p.tolerates(c, err) {
 			c.Status, c.Reason = statusSkipped, err.Error()
 		} else if err != nil {
 			c.Status, c.Reason, failures = statusFailed, err.Error(), append(failures, err)
@@ -203,10 +262,31 @@ func (p *Plan) Apply(ctx context.Context, a *cli.App, done func(*Change)) error 
 			break
 		}
 	}
+	failures = append(failures, p.retreat(ctx)...)
 	if failures != nil {
 		return fmt.Errorf("%d of %s were applied; you can repeat the command:\n%w", len(p.with(statusApplied)), cli.Counted(len(p.Changes), "change"), errors.Join(failures...))
 	}
 	return nil
+}
+
+// apply makes one change, behind the guards that it needs.
+func (p *Plan) apply(ctx context.Context, a *cli.App, c *Change) error {
+	stop := a.Waiting("preparing the " + c.String())
+	err := p.prepare(ctx, c)
+	stop()
+	if err != nil {
+		return err
+	}
+	if c.Kind == kindSchema {
+		stop = schemachange.ShowProgress(ctx, a, p.cluster.cl, c.Name, false)
+	} else {
+		stop = a.Waiting("applying the " + c.String())
+	}
+	defer stop()
+	warnings, err := c.send(ctx)
+	c.touched = !leftAsPlanned(err)
+	c.warn(warnings...)
+	return c.is.refusal(err)
 }
 
 // LeftOut returns an error if objects are skipped, because the cluster then differs from the folder.
@@ -255,13 +335,16 @@ func (p *Plan) Write(w io.Writer) {
 		if c.Status == statusSkipped && p.o.Lenient { // otherwise LeftOut tells it
 			fmt.Fprintln(w, "  because  "+c.Reason)
 		}
+		if c.guard != nil {
+			fmt.Fprintf(w, "  while    the %s changes, %s\n", c.guard.against[0], c.Meanwhile)
+		}
 		writeEach(w, "  warns    ", c.Warnings)
 		for line := range strings.Lines(c.Diff) {
 			fmt.Fprint(w, "    "+line)
 		}
 	}
 	for _, r := range p.OnlyInCluster {
-		fmt.Fprintf(w, "keep %s, which is only in the cluster\n", r)
+		fmt.Fprintln(w, r.line())
 	}
 	writeEach(w, "warning: ", p.Warnings)
 	fmt.Fprintf(w, "%d to change, %d unchanged\n", p.Pending(), p.Unchanged)

@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"github.com/go-json-experiment/json/jsontext"
+
+	"lockstep/router/api"
 )
 
 // Real secrets are in the nodes' configuration, and objects have only their names. But people also
@@ -100,7 +102,7 @@ func (o *object) unmask(was *object) (_ *object, missing []string) {
 	whole.doc = o.rewrite(func(at, text string, _ bool) string {
 		if value, ok := secrets[at]; ok && mask(value) == text && reflect.DeepEqual(surroundings(before, at), surroundings(after, at)) {
 			return value
-		} else if text == hidden || strings.HasSuffix(text, "/"+hidden) {
+		} else if isHidden(text) {
 			missing = append(missing, at)
 		}
 		return text
@@ -142,20 +144,61 @@ func surroundings(doc []byte, at string) any {
 	return nil
 }
 
-// shownPair returns the texts for a difference. It marks the credentials that change.
-func shownPair(was, is *object) (before, after []byte) {
-	var secrets map[string]string
-	if was != nil {
-		before, secrets = was.masked()
-		before = asYAML(before)
-	}
-	return before, asYAML(is.rewrite(func(at, text string, secret bool) string {
-		switch old, had := secrets[at]; {
-		case had && old != text && secret:
-			return mask(text) + " with a new value"
-		case secret:
-			return mask(text)
+// texts returns those of a consumer or task by their pointers.
+func (o *object) texts() map[string]string {
+	all := map[string]string{}
+	o.rewrite(func(at, text string, _ bool) string {
+		all[at] = text
+		return text
+	})
+	return all
+}
+
+func isHidden(text string) bool { return text == hidden || strings.HasSuffix(text, "/"+hidden) }
+
+// recognize replaces the fingerprints in an object of the cluster with the file's texts that they match.
+// A hidden text matches any, unless it names another host.
+func (o *object) recognize(file *object) *object {
+	written, known := file.texts(), *o
+	known.doc = o.rewrite(func(at, text string, _ bool) string {
+		value, there := written[at]
+		if !there || !isHidden(text) {
+			return text
+		}
+		sameHost := at != "/push/url" || mask(text) == value
+		if strings.HasSuffix(text, api.Fingerprint(value)) || isHidden(value) && sameHost {
+			return value
 		}
 		return text
-	}))
+	})
+	return &known
+}
+
+// shownPair returns the texts for a difference. It marks the credentials that change. A place or a value
+// that is secret on one side is hidden on both, because an edit may have removed what gave it away.
+func shownPair(was, is *object) (before, after []byte) {
+	if was == nil {
+		doc, _ := is.masked()
+		return nil, is.readable(withStart(doc, is.start()))
+	}
+	places, values := map[string]bool{}, map[string]bool{}
+	for _, o := range []*object{was, is} {
+		o.rewrite(func(at, text string, secret bool) string {
+			if secret || isHidden(text) {
+				places[at], values[text] = true, true
+			}
+			return text
+		})
+	}
+	former := was.texts()
+	show := func(at, text string, _ bool) string {
+		if !places[at] && !values[text] {
+			return text
+		}
+		if old, had := former[at]; had && old != text {
+			return mask(text) + " with a new value"
+		}
+		return mask(text)
+	}
+	return was.readable(was.rewrite(show)), is.readable(is.rewrite(show))
 }

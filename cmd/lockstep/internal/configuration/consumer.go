@@ -1,0 +1,176 @@
+package configuration
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"reflect"
+	"strings"
+
+	"lockstep/cmd/lockstep/cli"
+	"lockstep/router/client"
+	"lockstep/router/units"
+)
+
+// markedFilter begins the filter of a consumer that a guard has paused. A person's pause has no mark, and stays.
+const markedFilter = "// " + interimMark + "\n"
+
+func (o *object) consumerConfig() client.ConsumerConfig {
+	spec := decoded[consumerSpec](o.doc)
+	cfg := client.ConsumerConfig{Mode: spec.Mode, Attempts: spec.Attempts, DeadLetters: spec.DeadLetters, Filter: spec.Filter, Push: spec.Push}
+	cfg.Lease, _ = units.Duration(spec.Lease) // normalize has checked it
+	return cfg
+}
+
+func isMarked(cfg client.ConsumerConfig) bool { return strings.HasPrefix(cfg.Filter, markedFilter) }
+
+func marked(cfg client.ConsumerConfig) client.ConsumerConfig {
+	if !isMarked(cfg) {
+		cfg.Filter = markedFilter + cmp.Or(cfg.Filter, "true")
+	}
+	return cfg
+}
+
+// consumerEditor changes a consumer, unless somebody else has. Its route has no preconditions.
+type consumerEditor struct {
+	*client.Consumer
+	group    string
+	known    *object // nil if it doesn't exist
+	ownPause bool    // a guard has paused it, perhaps in an earlier run
+}
+
+func (e *consumerEditor) put(ctx context.Context, cfg client.ConsumerConfig) ([]string, error) {
+	now, err := e.Info(ctx)
+	absent := client.HasCode(err, "unknown_consumer")
+	if err != nil && !absent {
+		return nil, err
+	}
+	if absent != (e.known == nil) || !absent && !same(liveConsumer(e.group, &now).doc, e.known.doc) {
+		return nil, errChanged
+	}
+	if now, err = e.Put(ctx, cfg); err != nil {
+		return nil, err
+	}
+	e.known = liveConsumer(e.group, &now)
+	return now.Warnings, nil
+}
+
+// suspend marks and pauses the consumer. One that a schema has broken refuses its own settings. It gets
+// no mark, because a new text would revive its filter.
+func (e *consumerEditor) suspend(ctx context.Context) error {
+	cfg := e.known.consumerConfig()
+	_, err := e.put(ctx, cfg)
+	if err == nil {
+		_, err = e.put(ctx, marked(cfg))
+	}
+	if err != nil && !leftAsPlanned(err) {
+		return err
+	}
+	e.ownPause = true
+	_, err = e.Pause(ctx)
+	return err
+}
+
+// store sets the final settings and ends a guard's pause. The mark goes last, so an interruption loses nothing.
+func (e *consumerEditor) store(ctx context.Context, cfg client.ConsumerConfig) ([]string, error) {
+	if e.ownPause {
+		if _, err := e.put(ctx, marked(cfg)); err != nil {
+			return nil, err
+		}
+		if _, err := e.Resume(ctx); err != nil {
+			return nil, err
+		}
+	}
+	return e.put(ctx, cfg)
+}
+
+func (p *Plan) consumer(_ context.Context, c *Change) error {
+	group, topic, name := c.consumer()
+	warnings, err := p.checkConsumer(c.is)
+	if err != nil {
+		return err
+	}
+	c.warn(warnings...)
+	cfg := c.is.consumerConfig()
+	editor := &consumerEditor{Consumer: p.cluster.cl.Topic(group, topic).Consumer(name), group: group, known: c.was}
+	c.send = func(ctx context.Context) ([]string, error) { return editor.store(ctx, cfg) }
+	if c.was != nil {
+		editor.ownPause = isMarked(c.was.consumerConfig())
+		p.guardConsumer(c, editor)
+		return nil
+	}
+	cfg.From = c.is.from
+	if n := p.cluster.messages[group+"/"+topic]; n > 0 && c.is.start() == client.FromStart {
+		c.warn(fmt.Sprintf("it begins at the start of the topic, which has %s; to skip those, write from: end", cli.Counted(n, "message")))
+	}
+	return nil
+}
+
+// guardConsumer pauses a consumer whose messages will go elsewhere, while their senders or receivers change.
+func (p *Plan) guardConsumer(c *Change, editor *consumerEditor) {
+	group, topic, _ := c.consumer()
+	was, is := c.was.consumerConfig(), c.is.consumerConfig()
+	sameWay := was.Filter == is.Filter && was.DeadLetters == is.DeadLetters && reflect.DeepEqual(was.Push, is.Push)
+	against := p.earlier(func(other *Change) bool {
+		feeds := other.Kind == kindConsumer && other.is.group() == group && other.is.consumerConfig().DeadLetters == topic
+		return feeds || other.shapes(group) || other.covers(group)
+	})
+	if sameWay || c.was.paused || len(against) == 0 {
+		return
+	}
+	c.Meanwhile = "it is paused"
+	c.guard = &guard{against: against, raise: editor.suspend, lower: func(ctx context.Context) error {
+		if _, err := editor.Resume(ctx); err != nil {
+			return err
+		}
+		_, err := editor.put(ctx, was)
+		return err
+	}}
+}
+
+// checkConsumer returns what a node will say about a consumer once the schema has changed.
+func (p *Plan) checkConsumer(o *object) (warnings []string, err error) {
+	group, topic, _ := o.consumer()
+	s, cfg := p.compiled(group), o.consumerConfig()
+	switch {
+	case p.planned(Ref{kindSchema, group}) == nil:
+		return nil, o.wrong("", "the group %s has no schema: add groups/%[1]s/schema.yaml", group)
+	case s == nil:
+	case s.Schema.Topic(topic) == nil:
+		return nil, o.wrong("", "the schema of %s has no topic %s: declare it under topics, or remove this file", group, topic)
+	case cfg.DeadLetters == topic || cfg.DeadLetters != "" && s.Schema.Topic(cfg.DeadLetters) == nil:
+		return nil, o.wrong("/dead_letters", "name another topic of the schema of %s", group)
+	case cfg.Filter != "":
+		filter, err := s.Filter(s.Schema.Topic(topic), cfg.Filter)
+		if err != nil {
+			return nil, o.wrong("/filter", "%v", err)
+		}
+		return filter.Warnings(), nil
+	}
+	return nil, nil
+}
+
+// start returns where a consumer begins or began.
+func (o *object) start() client.Position {
+	if o.from == "" || o.from == "0" {
+		return client.FromStart
+	}
+	return o.from
+}
+
+// portableStart replaces a revision, which means nothing in another cluster. Like the end, it has skipped old messages.
+func (o *object) portableStart() client.Position {
+	if o.start() == client.FromStart {
+		return client.FromStart
+	}
+	return client.FromEnd
+}
+
+// withStart adds a position to a consumer's normal form, unless it is the default.
+func withStart(doc []byte, from client.Position) []byte {
+	if from == client.FromStart {
+		return doc
+	}
+	text, _ := from.MarshalJSON() // it is a text or a number
+	return fmt.Appendf(nil, `{"from":%s,%s`, text, doc[1:])
+}
