@@ -127,7 +127,10 @@ func (c *Cluster) Version(ctx context.Context) (string, error) {
 }
 
 // WritesSQL reports whether the cluster's format has SQL that writes.
-func (c *Cluster) WritesSQL(ctx context.Context) (bool, error) {
+func (c *Cluster) WritesSQL(ctx context.Context) (bool, error) { return c.HasFormat(ctx, sqlFormat) }
+
+// HasFormat reports whether the cluster has a format, or a later one.
+func (c *Cluster) HasFormat(ctx context.Context, format uint32) (bool, error) {
 	var f api.FormatStatus
 	doc, err := c.client.Format(ctx)
 	if err == nil {
@@ -136,7 +139,7 @@ func (c *Cluster) WritesSQL(ctx context.Context) (bool, error) {
 	if err != nil && !unsupported(err) {
 		return false, fmt.Errorf("reading the cluster's format: %w", err)
 	}
-	return f.Version >= sqlFormat, nil
+	return f.Version >= format, nil
 }
 
 // PartitionsPath is the path for the copies of a group, or for the copy on one node.

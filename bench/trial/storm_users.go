@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 
 	"lockstep/bench/await"
@@ -24,14 +25,21 @@ const userTables = `
 const userRole = `
 role: member
 group: %s
-lookups: {membership: {table: members, key: [row.tenant, caller.user]}}
+lookups:
+  membership: {table: members, key: [row.tenant, caller.user]}
+  claimed: {table: members, key: [caller.claims.tenant, caller.user]}
+files: {write: ["tenants/{caller.claims.tenant}/"], when: claimed != null}
 read: [{table: notes, when: membership != null}]
 write: [{table: notes, when: "membership != null && row.n in [membership.round, -membership.round]"}]`
+
+// claimsFormat is the first format that records a user's claims with its ids.
+const claimsFormat = 9
 
 // stormUser is the only member that its tenant ever has.
 type stormUser struct {
 	name, tenant string
 	rounds       int
+	uploads      int
 	written      []int // the numbers of its acknowledged notes
 }
 
@@ -45,9 +53,10 @@ type note struct {
 // userTrial has two users of one token, who join and leave their tenants in the group of the featureTrial.
 // A member may be refused, because a jump of a clock ends sessions.
 type userTrial struct {
-	cluster *cluster.Cluster
-	group   string
-	users   []*stormUser
+	cluster     *cluster.Cluster
+	group       string
+	users       []*stormUser
+	knowsClaims bool // the cluster has claimsFormat
 
 	mu    sync.Mutex
 	wrong check.Finding
@@ -57,7 +66,9 @@ func newUserTrial(ctx context.Context, c *cluster.Cluster, group string) (*userT
 	if _, err := c.Client().PutRole(ctx, "member", fmt.Appendf(nil, userRole, group), false); err != nil {
 		return nil, fmt.Errorf("applying the role of the users: %w", err)
 	}
-	return &userTrial{cluster: c, group: group, users: []*stormUser{{name: "ann", tenant: "acme"}, {name: "bob", tenant: "bolt"}}}, nil
+	knowsClaims, err := c.HasFormat(ctx, claimsFormat)
+	users := []*stormUser{{name: "ann", tenant: "acme"}, {name: "bob", tenant: "bolt"}}
+	return &userTrial{cluster: c, group: group, users: users, knowsClaims: knowsClaims}, err
 }
 
 func (t *userTrial) work(ctx context.Context, stop <-chan struct{}) error {
@@ -130,20 +141,57 @@ func (t *userTrial) round(ctx context.Context, u, other *stormUser) error {
 		return fmt.Errorf("adding a membership: %w", err)
 	}
 	// Both users send the same document with the same id.
-	o, err := send(cl, fmt.Sprint("note-", n), "upsert notes {tenant: caller.claims.tenant, n: %d}\nreturn caller.user", n)
+	write := func(cl *client.Client) (*client.Outcome, error) {
+		return send(cl, fmt.Sprint("note-", n), "upsert notes {tenant: caller.claims.tenant, n: %d}\nreturn caller.user", n)
+	}
+	o, err := write(cl)
 	if err == nil {
 		if u.written = append(u.written, n); string(o.Result) != `"`+u.name+`"` {
 			t.found("in round %d, %s got the outcome of %s", n, u.name, o.Result)
 		}
 	}
-	if err := errors.Join(unlessDenied(err), trespass(other.tenant), t.read(ctx, cl, u, true)); err != nil {
+	if err == nil && t.knowsClaims {
+		err = t.repeatFor(ctx, app, &stormUser{name: u.name, tenant: other.tenant, rounds: n}, write)
+	}
+	if err := errors.Join(unlessDenied(err), trespass(other.tenant), t.read(ctx, cl, u, true), t.useFiles(ctx, cl, u, true)); err != nil {
 		return err
 	}
 	if _, err := send(app, client.NewID(), "delete members['%s', '%s']", u.tenant, u.name); err != nil {
 		return fmt.Errorf("deleting a membership: %w", err)
 	}
 	// The read comes first, because a write would let the user's node catch up.
-	return errors.Join(t.read(ctx, cl, u, false), trespass(u.tenant))
+	return errors.Join(t.read(ctx, cl, u, false), t.useFiles(ctx, cl, u, false), trespass(u.tenant))
+}
+
+// repeatFor sends a committed transaction again, as the same user in another tenant. It must not get the outcome.
+func (t *userTrial) repeatFor(ctx context.Context, app *client.Client, u *stormUser, write func(*client.Client) (*client.Outcome, error)) error {
+	cl, err := t.signIn(ctx, app, u, u.rounds+1)
+	if err != nil {
+		return err
+	}
+	defer cl.Close()
+	_, err = write(cl)
+	if err == nil {
+		t.found("in round %d, %s got the outcome of its own tenant in %s", u.rounds, u.name, u.tenant)
+	}
+	if client.HasCode(err, "idempotency_key_reused") {
+		return nil
+	}
+	return err
+}
+
+// useFiles checks that only a member can read and write the file of its tenant.
+func (t *userTrial) useFiles(ctx context.Context, cl *client.Client, u *stormUser, member bool) error {
+	files, path := cl.Files(t.group), "tenants/"+u.tenant+"/logo"
+	_, read := files.Page(ctx, client.ListFilesOptions{Prefix: path})
+	_, written := files.Put(ctx, path, strings.NewReader(u.name), client.PutFileOptions{})
+	switch {
+	case !member && (read == nil || written == nil):
+		t.found("in round %d, %s used a file without being a member (reading: %v; writing: %v)", u.rounds, u.name, read, written)
+	case written == nil:
+		u.uploads++
+	}
+	return errors.Join(unlessTemporary(unlessDenied(read)), unlessTemporary(unlessDenied(written)))
 }
 
 func unlessDenied(err error) error {
@@ -173,7 +221,7 @@ func (t *userTrial) check(ctx context.Context, clocksJumped bool) (check.Result,
 		if err := t.round(ctx, u, t.users[1-i]); err != nil {
 			return check.Result{}, fmt.Errorf("the last round of %s: %w", u.name, err)
 		}
-		if !clocksJumped && !slices.Contains(u.written, u.rounds) {
+		if !clocksJumped && (!slices.Contains(u.written, u.rounds) || u.uploads == 0) {
 			t.found("%s is refused as a member after the faults", u.name)
 		}
 		rounds, written = rounds+u.rounds, written+len(u.written)

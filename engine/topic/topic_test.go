@@ -118,6 +118,29 @@ func TestIDsAreKeptLikeThoseOfTransactions(t *testing.T) {
 	same(t, "appended", result[topic.Appended](g, op).Appended, 1)
 }
 
+func TestEachSendersIDExpiresOnItsOwn(t *testing.T) {
+	g := newGroup(t, "jobs: {}")
+	g.apply(entry.Encode(&entry.Format{TimeMillis: g.now, Version: engine.FormatTenants}))
+	g.apply(entry.Encode(&entry.Settings{TimeMillis: g.now, Version: 1, KeyRetentionMillis: 60 * second}))
+	longest := strings.Repeat("a", topic.MaxIDBytes)
+	op := topic.Append("jobs", []topic.Draft{{ID: longest, Value: []byte("1")}})
+	g.caller = "ann"
+	same(t, "ann's", result[topic.Appended](g, op).Appended, 1)
+	for range 30 {
+		g.pass(second)
+		g.do(op)
+	}
+	g.caller = "bob"
+	same(t, "bob's", result[topic.Appended](g, op), topic.Appended{Appended: 1, FirstOffset: 1, ID: longest})
+	same(t, "its id fits", len(must(g.read().Read("jobs", 1, 1))[0].ID) < topic.MaxIDBytes, true)
+	for range 60 {
+		g.pass(second)
+		same(t, "duplicates", result[topic.Appended](g, op).Duplicates, 1)
+	}
+	g.pass(second)
+	same(t, "after its time", result[topic.Appended](g, op).Appended, 1)
+}
+
 func TestAFullTopicSaysIfWaitingCannotHelp(t *testing.T) {
 	g := newGroup(t, "jobs: {retain: {size: 1KiB}, max_size: 4KiB}")
 	g.send(1, "", strconv.Quote(strings.Repeat("x", 3000)))
