@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"filippo.io/age"
+
+	"lockstep/txlog/system"
 )
 
 // maxKeyBytes limits a key file, which has one key per line.
@@ -62,7 +64,7 @@ func identitiesOf(name string) ([]age.Identity, error) {
 		return nil, fmt.Errorf("read the key of backups: %w", err)
 	}
 	defer f.Close()
-	list, err := age.ParseIdentities(io.LimitReader(f, maxKeyBytes))
+	list, err := age.ParseIdentities(system.NewLineReader(io.LimitReader(f, maxKeyBytes)))
 	if err != nil { // the error may quote a secret
 		return nil, fmt.Errorf("%s holds no secret key of age: a line that begins with AGE-SECRET-KEY-, as lockstep backup key makes it", name)
 	}

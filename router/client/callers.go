@@ -7,9 +7,10 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"os"
 	"strconv"
 	"strings"
+
+	"lockstep/txlog/system"
 )
 
 // TokenOf returns the token for a command: the given one, or the content of the given file, or the
@@ -26,7 +27,7 @@ func TokenOf(token, file string, getenv func(string) string) (string, error) {
 	if file == "" {
 		return strings.TrimSpace(token), nil
 	}
-	raw, err := os.ReadFile(file)
+	raw, err := system.ReadText(file, maxCredentialBytes)
 	if err != nil {
 		return "", fmt.Errorf("read the token: %w", err)
 	}

@@ -7,7 +7,12 @@ import (
 	"fmt"
 	"os"
 	"strings"
+
+	"lockstep/txlog/system"
 )
+
+// maxCredentialBytes limits a file with a token or with certificates. A system's whole list of authorities fits.
+const maxCredentialBytes = 16 << 20
 
 // FromEnvironment returns a client for the cluster that the environment names, and the group in
 // LOCKSTEP_GROUP, if any. A task's command needs nothing else, because its node sets the variables.
@@ -50,7 +55,7 @@ func tlsOf(authority, certificate, key string) (*tls.Config, error) {
 	}
 	settings := &tls.Config{MinVersion: tls.VersionTLS12}
 	if authority != "" {
-		text, err := os.ReadFile(authority)
+		text, err := system.ReadText(authority, maxCredentialBytes)
 		if err != nil {
 			return nil, fmt.Errorf("LOCKSTEP_CACERT: %w", err)
 		}

@@ -3,10 +3,10 @@ package cert
 import (
 	"errors"
 	"fmt"
-	"io"
 	"os"
 
 	"lockstep/txlog/outfile"
+	"lockstep/txlog/system"
 )
 
 // Write writes a certificate and its key to two files. Only the owner can read the key. If over is
@@ -36,19 +36,11 @@ func (p Pair) Write(certFile, keyFile string, over bool) error {
 
 // readFile reads a file with certificates or a key.
 func readFile(name string) ([]byte, error) {
-	f, err := os.Open(name)
-	if err != nil {
-		return nil, err // the error names the file
+	text, err := system.ReadText(name, maxFileBytes)
+	if _, binary := errors.AsType[*system.EncodingError](err); binary {
+		return os.ReadFile(name) // PEM allows any bytes around its blocks, and its parser names other formats
 	}
-	defer f.Close()
-	text, err := io.ReadAll(io.LimitReader(f, maxFileBytes+1))
-	if err != nil {
-		return nil, fmt.Errorf("read %s: %w", name, err)
-	}
-	if len(text) > maxFileBytes {
-		return nil, fmt.Errorf("%s is larger than %d bytes: it holds no certificate", name, maxFileBytes)
-	}
-	return text, nil
+	return text, err
 }
 
 // ReadPair reads a certificate and its key.

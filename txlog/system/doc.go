@@ -1,4 +1,4 @@
-// Package system hides how Unix and Windows differ in files, locks and error numbers.
+// Package system hides how Unix and Windows differ in files, text, locks and error numbers.
 //
 // On Unix each function is the plain system call. On Windows:
 //
@@ -8,4 +8,7 @@
 //   - Permission bits mean nothing. A private file or folder gets an access list instead.
 //   - Some names mean a device, or a hidden stream of another file.
 //   - Errors have other numbers than the constants of package syscall.
+//
+// Text may have been saved on any system. So [ReadText] and [NewTextReader] read all scripts and
+// documents of users. They understand byte order marks and all line ends, and behave alike everywhere.
 package system

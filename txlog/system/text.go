@@ -1,0 +1,241 @@
+package system
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"unicode/utf16"
+	"unicode/utf8"
+)
+
+const byteOrderMark = "\ufeff"
+
+// readAheadBytes is large, because it also limits the batches of those who send lines as they arrive.
+const readAheadBytes = 256 << 10
+
+// maxHeldBytes limits how much of a line a reader checks before it passes on the beginning.
+const maxHeldBytes = 4 << 20
+
+// EncodingError says why input can't be read as text.
+type EncodingError struct {
+	Line   int    // from 1
+	Detail string // the cause and the remedy
+}
+
+func (e *EncodingError) Error() string { return fmt.Sprintf("line %d: %s", e.Line, e.Detail) }
+
+// ReadText reads a whole file as [NewTextReader] does. Its errors name the file.
+func ReadText(name string, maxBytes int) ([]byte, error) {
+	f, err := os.Open(name)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	return ReadTextFrom(f, name, maxBytes)
+}
+
+// ReadTextFrom is [ReadText] for an open file.
+func ReadTextFrom(in io.Reader, name string, maxBytes int) ([]byte, error) {
+	raw, err := io.ReadAll(io.LimitReader(in, int64(maxBytes)+1))
+	if err != nil {
+		return nil, err
+	}
+	if len(raw) > maxBytes {
+		return nil, fmt.Errorf("%s is larger than %d bytes", name, maxBytes)
+	}
+	text, err := DecodeText(raw)
+	if err != nil {
+		return nil, &fs.PathError{Op: "read", Path: name, Err: err}
+	}
+	return text, nil
+}
+
+// DecodeText is [NewTextReader] for bytes. The result may share their memory.
+func DecodeText(raw []byte) ([]byte, error) {
+	if isText(raw) {
+		return bytes.TrimLeft(raw, byteOrderMark), nil
+	}
+	return io.ReadAll(NewTextReader(bytes.NewReader(raw)))
+}
+
+func isText(raw []byte) bool { return utf8.Valid(raw) && bytes.IndexByte(raw, 0) < 0 }
+
+// NewTextReader returns text as UTF-8 without a byte order mark. The input is UTF-8, or UTF-16 with a
+// mark. The reader never guesses: it fails with an [EncodingError] before a line that has anything else.
+// It returns each line as soon as that has ended, and keeps the line ends.
+func NewTextReader(in io.Reader) io.Reader {
+	return &textReader{in: bufio.NewReaderSize(in, readAheadBytes)}
+}
+
+// NewLineReader is [NewTextReader], but CR LF and CR become LF.
+func NewLineReader(in io.Reader) io.Reader {
+	return &textReader{in: bufio.NewReaderSize(in, readAheadBytes), unixEnds: true}
+}
+
+// UnixLines returns a text in which CR LF and CR have become LF.
+func UnixLines(text []byte) []byte {
+	text = bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n"))
+	return bytes.ReplaceAll(text, []byte("\r"), []byte("\n"))
+}
+
+// ScanLines is a [bufio.SplitFunc] for lines that end with LF, CR LF or CR. They keep their ends.
+func ScanLines(data []byte, atEOF bool) (n int, line []byte, err error) {
+	n = bytes.IndexAny(data, "\r\n") + 1
+	switch {
+	case n == 0 && atEOF && len(data) > 0:
+		n = len(data)
+	case n == 0:
+		return 0, nil, nil
+	case data[n-1] == '\n':
+	case n < len(data) && data[n] == '\n':
+		n++
+	case n == len(data) && !atEOF: // LF may follow
+		return 0, nil, nil
+	}
+	return n, data[:n], nil
+}
+
+type textReader struct {
+	in       *bufio.Reader
+	unixEnds bool
+	wide     binary.ByteOrder // of UTF-16; nil for UTF-8
+
+	line     int  // of the next character; 0 until the encoding is known
+	previous rune // 0 at the beginning
+	decoded  bytes.Buffer
+	ready    int // how many of the decoded bytes may be returned
+	err      error
+}
+
+func (r *textReader) Read(p []byte) (int, error) {
+	if r.line == 0 {
+		r.line = 1
+		r.err = r.findEncoding()
+	}
+	// Take all that has arrived, because callers send it in batches, but wait only for the first line.
+	for r.err == nil && (r.ready == 0 || r.ready < len(p) && r.hasArrived()) {
+		r.err = r.decode()
+	}
+	if errors.Is(r.err, io.EOF) {
+		r.ready = r.decoded.Len()
+	}
+	if r.ready == 0 {
+		return 0, r.err
+	}
+	n := copy(p, r.decoded.Next(min(r.ready, len(p))))
+	r.ready -= n
+	return n, nil
+}
+
+// hasArrived reports whether the next character can be read without waiting.
+func (r *textReader) hasArrived() bool {
+	waiting, _ := r.in.Peek(r.in.Buffered())
+	return len(waiting) >= utf8.UTFMax || r.wide == nil && utf8.FullRune(waiting)
+}
+
+func (r *textReader) findEncoding() error {
+	head, err := r.in.Peek(1)
+	if err != nil || 0 < head[0] && head[0] < 0xfe { // a short first line must not wait for more
+		return err
+	}
+	head, _ = r.in.Peek(4) // the text may be shorter
+	switch {
+	case string(head) == "\xff\xfe\x00\x00", string(head) == "\x00\x00\xfe\xff":
+		return r.refuse("it is UTF-32")
+	case bytes.HasPrefix(head, []byte("\xff\xfe")):
+		r.wide = binary.LittleEndian
+	case bytes.HasPrefix(head, []byte("\xfe\xff")):
+		r.wide = binary.BigEndian
+	}
+	return nil
+}
+
+func (r *textReader) refuse(cause string) error {
+	return &EncodingError{Line: r.line, Detail: "this is not UTF-8 text: " + cause + "; save it as UTF-8"}
+}
+
+// decode moves at least one character from the input to r.decoded.
+func (r *textReader) decode() error {
+	c, err := r.next()
+	switch {
+	case err != nil:
+		return err
+	case c == 0:
+		return r.refuse("it has a zero byte, like UTF-16 without a byte order mark or a binary file")
+	case c == '\ufeff' && r.previous == 0:
+	case c == '\r' || c == '\n':
+		r.endLine(c)
+	default:
+		r.previous = c
+		r.decoded.WriteRune(c)
+		r.copyASCII()
+	}
+	if r.decoded.Len() > maxHeldBytes {
+		r.ready = r.decoded.Len()
+	}
+	return nil
+}
+
+// copyASCII is the fast path for the inside of a line.
+func (r *textReader) copyASCII() {
+	waiting, _ := r.in.Peek(r.in.Buffered())
+	n := 0
+	for r.wide == nil && n < len(waiting) && ' ' <= waiting[n] && waiting[n] < utf8.RuneSelf {
+		n++
+	}
+	r.decoded.Write(waiting[:n])
+	_, _ = r.in.Discard(n) // they are buffered
+}
+
+func (r *textReader) endLine(c rune) {
+	secondHalf := r.previous == '\r' && c == '\n'
+	if !secondHalf {
+		r.line++
+	}
+	if !r.unixEnds {
+		r.decoded.WriteRune(c)
+	} else if !secondHalf {
+		r.decoded.WriteByte('\n')
+	}
+	r.previous, r.ready = c, r.decoded.Len()
+}
+
+func (r *textReader) next() (rune, error) {
+	if r.wide != nil {
+		return r.nextWide()
+	}
+	c, size, err := r.in.ReadRune()
+	if c == utf8.RuneError && size == 1 {
+		_ = r.in.UnreadRune() // it follows ReadRune
+		wrong, _ := r.in.ReadByte()
+		return 0, r.refuse(fmt.Sprintf("the byte 0x%02X suggests Windows-1252 (Latin-1) or another old encoding", wrong))
+	}
+	return c, err
+}
+
+func (r *textReader) nextWide() (rune, error) {
+	units, err := r.in.Peek(2)
+	if err == nil && utf16.IsSurrogate(rune(r.wide.Uint16(units))) {
+		units, err = r.in.Peek(4)
+	}
+	if errors.Is(err, io.EOF) && len(units) > 0 {
+		return 0, r.refuse("it is UTF-16 that ends within a character")
+	}
+	if err != nil {
+		return 0, err
+	}
+	c := rune(r.wide.Uint16(units))
+	if len(units) == 4 {
+		c = utf16.DecodeRune(c, rune(r.wide.Uint16(units[2:])))
+		if c == utf8.RuneError {
+			return 0, r.refuse("it is UTF-16 with a damaged character")
+		}
+	}
+	_, err = r.in.Discard(len(units))
+	return c, err
+}
