@@ -54,6 +54,8 @@ func (c Cursor) Report(p Problem) {
 		p.File, p.Line, p.Column = c.Node.File, c.Node.Line, c.Node.Column
 		if x := c.Node.Excerpt; x != nil && c.Problems.Len() < 2*MaxProblems { // that takes time
 			x.Place(&p, c.Node.Text)
+		} else if len(c.Node.typed) > 0 && p.Within.Line > 0 {
+			p.Line, p.Column = c.Node.inDocument(offsetOf(c.Node.Text, p.Within))
 		}
 		if cut := c.Node.cut; cut != nil {
 			p = Problem{Fault: p.Fault, File: p.File, Detail: cut.Detail, cut: true}

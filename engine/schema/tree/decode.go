@@ -10,15 +10,19 @@ import (
 	"strconv"
 
 	"go.yaml.in/yaml/v3"
+
+	"lockstep/txlog/system"
 )
 
 // oddSpaces are the characters that look like a space or like nothing, but are text in YAML.
 // They come with documents that were copied from web pages and word processors.
-const oddSpaces = `[\x{a0}\x{2000}-\x{200b}\x{202f}\x{205f}\x{2060}\x{3000}]`
+const oddSpaces = `[\x{a0}\x{2000}-\x{200b}\x{202f}\x{205f}\x{2060}\x{3000}\x{ad}\x{feff}]`
+
+const secondDocument = "a second document begins here; one is wanted"
 
 var (
 	yamlLine  = regexp.MustCompile(`^yaml: (?:line (\d+): )?`)
-	directive = regexp.MustCompile(`\A(\x{feff}?(?:\s|#.*\n)*%YAML +1\.)2`)
+	directive = regexp.MustCompile(`\A((?:\s|#.*\n)*%YAML +1\.)2`)
 
 	codeFence = regexp.MustCompile("(?m)^ *(```|~~~).*")
 	tabIndent = regexp.MustCompile(`(?m)^[ -]*\t[ \t]*`)
@@ -30,18 +34,37 @@ var (
 // DecodeYAML decodes a single document without expanding aliases. Both results are nil if src
 // has no document. Use [Scalar] to interpret the values.
 func DecodeYAML(src []byte) (*yaml.Node, *Problem) {
-	src = directive.ReplaceAll(src, []byte("${1}1")) // the library only accepts "%YAML 1.1"
+	doc, _, p := load(src)
+	return doc, p
+}
+
+// load is the only way from YAML to nodes.
+func load(src []byte) (*yaml.Node, map[*yaml.Node]typing, *Problem) {
+	src, p := decodeText(src)
+	if p != nil {
+		return nil, nil, p
+	}
+	src = directive.ReplaceAll(system.UnixLines(src), []byte("${1}1")) // the library only accepts "%YAML 1.1"
 	doc, p := decode(src)
 	switch {
 	case p != nil:
-		return nil, cmp.Or(cause(src, p), p)
+		return nil, nil, explain(src, p)
 	case doc == nil:
-		return nil, nil
+		return nil, nil, nil
 	}
-	if p := strayOddSpace(doc, false); p != nil {
-		return nil, p
+	typed, p := proofread(src, doc)
+	if p = cmp.Or(strayOddSpace(doc, false), p); p != nil {
+		return nil, nil, p
 	}
-	return doc, nil
+	return doc, typed, nil
+}
+
+func decodeText(src []byte) ([]byte, *Problem) {
+	text, err := system.DecodeText(src)
+	if e, ok := errors.AsType[*system.EncodingError](err); ok {
+		return nil, &Problem{Line: e.Line, Detail: e.Detail}
+	}
+	return text, nil
 }
 
 func decode(src []byte) (*yaml.Node, *Problem) {
@@ -57,7 +80,7 @@ func decode(src []byte) (*yaml.Node, *Problem) {
 		case first == nil:
 			first = &doc
 		case doc.Content[0].Tag != "!!null": // a final "---" is harmless
-			return nil, &Problem{Line: doc.Line, Detail: "a second document begins here; one is wanted"}
+			return nil, &Problem{Line: doc.Line, Detail: secondDocument}
 		}
 	}
 }

@@ -7,7 +7,10 @@
 //
 // Parsing is strict, because it is better to reject a document than to misunderstand it.
 // Repeated keys, anchors, aliases, tags, several documents in one stream, infinite numbers and
-// invalid UTF-8 are errors. In YAML, "no", "on" and "2001-01-01" are text.
+// unknown encodings are errors. In YAML, "no", "on" and "2001-01-01" are text.
+//
+// One function loads all YAML (decode.go). It compares the library's nodes with the typed text
+// (layout.go), and refuses what YAML has dropped or joined against its author's intention (misread.go).
 //
 // [Node.AppendCanonical] writes a tree as JSON with sorted keys. Equal documents have the same
 // canonical text, in whatever form they were written.

@@ -51,6 +51,9 @@ type Node struct {
 
 	Excerpt *Excerpt // nil unless it was parsed from a text within the document
 	margin  int      // String: its indentation if it is a literal block of YAML, whose lines are the document's
+	typed   []Mark   // String: where its lines begin in the document, if it is a block of YAML or has several
+
+	Doubt string // why it may mean something else than it shows, or empty
 
 	cut *Problem // replaces the problems of this node: see CutByComma
 

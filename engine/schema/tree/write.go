@@ -20,6 +20,7 @@ var needsQuotes = regexp.MustCompile(`(?i)^(` +
 	`)$` +
 	`|[\x{85}\x{2028}\x{2029}]` + // line breaks only in YAML 1.1
 	`|^\s|` + // the library writes wrong block scalars for these
+	`^[‘’‚“„”]|` + // people would take them for quotes
 	oddSpaces)
 
 // YAMLText returns a node that is this text in YAML 1.1 and 1.2.

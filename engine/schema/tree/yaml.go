@@ -10,6 +10,8 @@ import (
 	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
+
+	"lockstep/txlog/system"
 )
 
 // Limits are the limits for parsing a document.
@@ -23,18 +25,22 @@ type Limits struct {
 // problem. Line numbers are those of src.
 func Parse(src []byte, lim Limits) (*Node, []Problem) {
 	var ps Problems
-	switch {
-	case len(src) > lim.Bytes:
+	if len(src) > lim.Bytes {
 		ps.Add(Problem{Fault: Invalid, Detail: fmt.Sprintf("the document has %d bytes; at most %d are taken", len(src), lim.Bytes)})
 		return nil, ps.List()
-	case !utf8.Valid(src):
-		ps.Add(Problem{Detail: "the document is not UTF-8 text"})
-		return nil, ps.List()
+	}
+	// JSON has its own errors for a zero byte, and logs may have recorded them.
+	if !looksLikeJSON(src) || !utf8.Valid(src) {
+		text, problem := decodeText(src)
+		if problem != nil {
+			return nil, []Problem{*problem}
+		}
+		src = system.UnixLines(text)
 	}
 	if looksLikeJSON(src) {
 		return ParseJSON(src, lim)
 	}
-	doc, problem := DecodeYAML(src)
+	doc, typed, problem := load(src)
 	if doc == nil && problem == nil {
 		problem = &Problem{Detail: "the document is empty"}
 	}
@@ -42,7 +48,7 @@ func Parse(src []byte, lim Limits) (*Node, []Problem) {
 		ps.Add(*problem)
 		return nil, ps.List()
 	}
-	r := yamlReader{ps: &ps, lim: lim, left: lim.Nodes, lines: strings.Split(string(src), "\n")}
+	r := yamlReader{ps: &ps, lim: lim, left: lim.Nodes, typed: typed, lines: strings.Split(string(src), "\n")}
 	n := r.node(doc.Content[0], nil, 0)
 	if !ps.None() {
 		return nil, ps.List()
@@ -68,6 +74,7 @@ type yamlReader struct {
 	left int // number of nodes that are still allowed
 
 	lines []string
+	typed map[*yaml.Node]typing
 }
 
 func (r *yamlReader) fail(fault Fault, y *yaml.Node, at *Path, format string, args ...any) *Node {
@@ -88,7 +95,7 @@ func (r *yamlReader) node(y *yaml.Node, at *Path, depth int) *Node {
 	case y.Kind == yaml.AliasNode:
 		return r.fail(Malformed, y, at, "aliases (*%s) are not taken; write the value out", y.Value)
 	case y.Anchor != "":
-		return r.fail(Malformed, y, at, "anchors (&%s) are not taken", y.Anchor)
+		return r.fail(Malformed, y, at, "anchors (&%s) are not taken; put a value that begins with & in quotes", y.Anchor)
 	case y.Style&yaml.TaggedStyle != 0:
 		return r.fail(Malformed, y, at, "tags (%s) are not taken", y.Tag)
 	}
@@ -105,6 +112,7 @@ func (r *yamlReader) node(y *yaml.Node, at *Path, depth int) *Node {
 		if problem := scalar(n, y); problem != "" {
 			return r.fail(Malformed, y, at, "%s", problem)
 		}
+		n.typed, n.Doubt = r.typed[y].lines, r.typed[y].doubt
 		if y.Style == yaml.LiteralStyle {
 			n.margin = marginOf(y.Value, r.lines, y.Line)
 		}

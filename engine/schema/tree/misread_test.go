@@ -1,0 +1,120 @@
+package tree
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"pgregory.net/rapid"
+)
+
+var misreadings = []struct {
+	src  string
+	line int
+	want string
+}{
+	{"a: 1\nwhen: ! row.hidden # why", 2, `drops it; put the whole value in quotes: "! row.hidden"`},
+	{"when: !row.hidden", 1, `"!row.hidden"`},
+	{"when: !!row.hidden", 1, `"!!row.hidden"`},
+	{"when:\n  !\n  row.hidden", 2, `"! row.hidden"`},
+	{"é: {ü: 1, when: ! row.hidden}", 1, `"! row.hidden"`},
+	{"a: {when: !row.hidden}", 1, `"!row.hidden"`},
+	{"- &x ! a", 1, `"! a"`},
+	{`- ! "a"`, 1, "as a tag"},
+	{"a: 1\nwhen: !(a) && b", 2, `"!(a) && b"`},
+	{"a:\n  b: 1\n  when: 'x' in roles\n  c: 1", 3, `"'x' in roles"`},
+	{"a: 1\nb: c ? 1 : 2", 2, `"c ? 1 : 2"`},
+	{"group: *", 1, `"*"`},
+	{"when: a # why\n  && b", 2, "has ended before this line"},
+	{"when: tag == 'a #1'", 1, `"tag == 'a #1'"`},
+	{"body: >\n  a = 1\n  b = 2 # why\n  c = 3", 3, "swallows line 4; begin it with |"},
+	{"when: >-\n  a // why\n  // more\n  && b", 2, "swallows line 4"},
+	{"when: a // it's so\n  && b == 'x'", 1, "swallows line 2"},
+	{"env: {A: b,c}", 1, "a comma ends the value"},
+	{"env:\n  A: #fff", 2, "this value is empty"},
+	{"env:\n  A: &b", 2, "this one is empty"},
+	{"run:\n- sh\n- >\n  a # why\n  b", 4, "swallows line 5"},
+	{"a:\n- b\n  - c", 3, "indent the items equally"},
+	{"a: [“b”, “c”]", 1, "curly quotes"},
+	{"a: 1\nb: “c: d”", 2, "curly quotes"},
+	{"body: |\n  a # why\u2028  b", 2, "U+2028"},
+	{"a: 1\n\ufeffb: 2", 2, "U+FEFF"},
+	{"a: 1\nb: \x1a", 2, "U+001A"},
+	{"a: 1\n// why\nb: 2", 2, "begins with #"},
+	{"a:\n  b:\n    c: 1\n    d: 1\n   e: 1\n  f: 1", 5, "did not find expected key"},
+	{"a: 1\nb: J\xf6rg", 2, "Windows-1252"},
+}
+
+func TestYAMLThatMisleadsIsRefused(t *testing.T) {
+	for _, c := range misreadings {
+		for _, src := range []string{c.src, "\ufeff" + strings.ReplaceAll(c.src, "\n", "\r\n"), strings.ReplaceAll(c.src, "\n", "\r")} {
+			_, strict := Parse([]byte(src), yamlLimits)
+			_, p := YAMLToJSON([]byte(src), yamlLimits)
+			if p == nil || len(strict) != 1 || strict[0] != *p || p.Line != c.line || !strings.Contains(p.Detail, c.want) {
+				t.Errorf("%q: got %v and %v, want %q on line %d", src, strict, p, c.want, c.line)
+				break
+			}
+		}
+	}
+}
+
+func TestSimilarYAMLKeepsItsMeaning(t *testing.T) {
+	for src, want := range map[string]string{
+		`a: "! b"`:                           "! b",
+		"a: b &&\n  ! c":                     "b && ! c",
+		"a: >-\n  b == '//'\n  || c // why":  "b == '//' || c // why",
+		"a: >-\n  b // why\n    || c":        "b // why\n  || c",
+		"a: see https://b.c\n  or d":         "see https://b.c or d",
+		"a: it's late # isn't it":            "it's late",
+		"a: “b” and more":                    "“b” and more",
+		"a: 'b\u2028c'":                      "b\u2028c",
+		"\xff\xfea\x00:\x00 \x00\xf6\x00":    "ö",
+		"\ufeff{\"a\":\t\"\\ud83d\\ude00\"}": "😀",
+	} {
+		if n, ps := Parse([]byte(src), yamlLimits); n == nil || n.Get("a").Text != want {
+			t.Errorf("%q: got %v, %v", src, n, ps)
+		}
+	}
+	if _, p := DecodeYAML([]byte("given:\n  posts:\n  - body: >\n      see #5\n      again\n    !!str a: 1")); p != nil {
+		t.Errorf("a test's data is no code, but got %v", p)
+	}
+}
+
+// In every style of scalar, a document is refused if and only if a line of code ends up in a comment.
+func TestNoStyleLosesALine(t *testing.T) {
+	type style struct{ open, end, quote string }
+	styles := []style{{"|\n  ", "", "'"}, {">\n  ", "", "'"}, {"&a >- # why\n  ", "", "'"}, {"", "", "'"}, {"'", "'", "''"}, {`"\u00e9\x20\t`, `"`, `\"`}}
+	rapid.Check(t, func(t *rapid.T) {
+		pick := func(from ...string) string { return rapid.SampledFrom(from).Draw(t, "part") }
+		s := rapid.SampledFrom(styles).Draw(t, "style")
+		src := "when: " + s.open
+		for range rapid.IntRange(1, 4).Draw(t, "lines") {
+			src += "code" + pick("", fmt.Sprintf(" %sé//%[1]s", s.quote)) + pick("", " //why", " //why"+s.quote) + pick("\n  ", "\n\n  ", "\n    ", " \r\n  ")
+		}
+		src += "code" + s.end
+		doc, _ := decode([]byte(src))
+		lost := false
+		for line := range strings.Lines(doc.Content[0].Content[1].Value) {
+			_, comment, _ := strings.Cut(line, "//why")
+			lost = lost || strings.Contains(comment, "code")
+		}
+		if _, p := DecodeYAML([]byte(src)); (p != nil) != lost {
+			t.Fatalf("%q: got %v", src, p)
+		}
+	})
+}
+
+// The loader never panics, and accepts whatever text the writer has written.
+func FuzzLoad(f *testing.F) {
+	for _, c := range misreadings {
+		f.Add(c.src)
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		_, _ = Parse([]byte(text), yamlLimits)
+		value := &Node{Kind: String, Text: strings.ToValidUTF8(text, "?")}
+		written, _ := JSONToYAML(fmt.Appendf(nil, `{"body":%s}`, value.AppendCanonical(nil)))
+		if doc, p := DecodeYAML(written); p != nil || doc.Content[0].Content[1].Value != value.Text {
+			t.Fatalf("%q was written as %q: %v", text, written, p)
+		}
+	})
+}
