@@ -98,6 +98,9 @@ func (s *statement) checkText() error {
 	if strings.Contains(s.text, "\x00") { // SQLite would ignore the rest
 		return invalid("the statement has a zero byte: pass such text as a parameter")
 	}
+	if err := refuseMisread(s.text); err != nil {
+		return err
+	}
 	if word := verb(s.tokens); word != "select" {
 		return invalid("only SELECT is allowed, not %.40q: %s", word,
 			cmp.Or(alternatives[word], "begin with SELECT or WITH, and change rows with a POST to the group's /execute"))

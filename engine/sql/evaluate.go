@@ -128,6 +128,9 @@ func (e *evaluation) compile(text string, batched bool) (*write, error) {
 	if w != nil {
 		return w, nil
 	}
+	if err := refuseMisread(text); err != nil {
+		return nil, err
+	}
 	c := &conn{schema: compiled, outline: key.outline, run: &run{Options: Options{Group: e.Group, Access: e.access}}}
 	w, err := c.compileWrite(text, batched)
 	if err != nil {

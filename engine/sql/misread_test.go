@@ -1,0 +1,30 @@
+package sql
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+	"testing"
+)
+
+func TestStatementsMeanWhatTheyShow(t *testing.T) {
+	g := newGroup(t, "tables: {t: {key: [id], columns: {id: {type: int}, status: {type: string}, paid: {type: string}}}}")
+	for rest, want := range map[string]string{
+		"where status is not ‘paid’":     "line 2, column 21: ‘ (U+2018) is a curly quote",
+		"where status = „paid“":          "curly quote",
+		"where status not in ('a’, ‘b')": "curly quotes don't end a text",
+		"where id = –id":                 "typographic dash",
+		"x\u00a0where\u00a0id":           "U+00A0",
+		"-- why\rwhere id = 1":           "swallows the next line",
+		"as n--1 where id = 1":           "swallows this WHERE",
+		"/* why\nwhere id = 1":           "close it with */",
+
+		"as größe where status = 'it’s – ‘so’' -- ‘why’\r\n/* – */": "<nil>",
+	} {
+		_, _, read := g.query(&Request{Text: "select id from t\n" + rest}, Options{})
+		_, written := g.evaluate(fmt.Appendf(nil, `{"statements": [{"sql": %s}]}`, must(json.Marshal("delete from t\n"+rest))), false)
+		if !strings.Contains(fmt.Sprint(read), want) || !strings.Contains(fmt.Sprint(written), want) {
+			t.Errorf("%q: got %v and %v", rest, read, written)
+		}
+	}
+}
