@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"lockstep/engine/lang"
+	"lockstep/engine/schema/body"
 	"lockstep/engine/schema/tree"
 	"lockstep/engine/value"
 )
@@ -109,8 +110,15 @@ func (c *Compiler) Compile(d *Document) (*Policy, []Problem) {
 	for i := range d.Prefer {
 		p.prefer = append(p.prefer, c.expression(prefer[i].Field("expr"), d.Prefer[i].Expr, scope, true))
 	}
-	if !ps.None() {
+	var review body.Review
+	review.Document(d.root, "groups", "require", "prefer.*.expr")
+	switch {
+	case ps.None(): // it may be stored already, and must keep its meaning
+		p.Warnings = review.Warnings()
+	case review.Mistakes.None():
 		return nil, ps.List()
+	default:
+		return nil, review.Mistakes.List()
 	}
 	if w := taskWarning(d.Task); w != "" {
 		p.Warnings = append(p.Warnings, w)
@@ -172,7 +180,8 @@ func (c *Compiler) expression(at tree.Cursor, src string, scope *lang.Scope, num
 		if of := problem.Object; (of == "node" || of == "group" || of == "task") && problem.Hint == "" {
 			hint = fmt.Sprintf(": a label is read as %s.labels.%s", of, problem.Field)
 		}
-		at.FailAt(tree.Invalid, problem.Error()+hint, problem.Snippet)
+		within := tree.Within{Line: problem.Line, Column: problem.Column}
+		at.Report(Problem{Fault: tree.Invalid, Detail: problem.Error() + hint, Snippet: problem.Snippet, Within: within})
 		return nil
 	}
 	switch k := x.Type().Kind; {

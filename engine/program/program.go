@@ -1,6 +1,8 @@
 package program
 
 import (
+	"sync/atomic"
+
 	"lockstep/engine/lang"
 	"lockstep/engine/schema"
 	"lockstep/engine/value"
@@ -49,6 +51,7 @@ type Program struct {
 	namesRows bool // aborts name positions and values: see culprit.go
 
 	warnings []schema.Problem // those that need the types of expressions
+	reviewed atomic.Bool      // refuseMisread has passed this inline program
 
 	converted *converted  // only in Compiled.conversions
 	importer  *importer   // nil unless it is a batch of an import

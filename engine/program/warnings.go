@@ -61,6 +61,7 @@ func Warnings(c *Compiled) []schema.Problem {
 		scans.of(p)
 		addAll(&ps, p.warnings)
 	}
+	addAll(&ps, c.Doc.Review(c.Doc).Doubts.List())
 	if ps.None() {
 		return nil
 	}

@@ -23,6 +23,7 @@ func bankSource(t testing.TB) []byte {
 // logged and hashed, so parsing it must give the same form.
 func FuzzParse(f *testing.F) {
 	f.Add(bankSource(f))
+	f.Add([]byte("procedures:\n p:\n  body: >\n   return {id: id,\n   1: 5 -- 4} // 2\n q:\n  return: \"‘a’\n   + b\""))
 	f.Add([]byte(`{"tables": {"a": {"columns": {"id": {"type": "int", "default": 1e3}}, "key": ["id"]}}}`))
 	f.Add([]byte("tables: {a: [1, 0x1F, 0o7, -0, .5, 1e400, ~, 'x', \"\\u00e9\"]}\nprocedures: {b: &c d}"))
 	f.Add([]byte("tables: {? [a] : *b}\n---\n"))
@@ -38,6 +39,9 @@ func FuzzParse(f *testing.F) {
 		}
 		if doc == nil {
 			return
+		}
+		if mistakes := doc.Review(doc).Mistakes.List(); mistakes != nil {
+			t.Fatalf("the stored schema can't be applied again: %v", mistakes)
 		}
 		again, problems := schema.Parse(doc.Canonical())
 		if problems != nil {

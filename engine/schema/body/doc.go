@@ -7,4 +7,6 @@
 // Package program checks the rest, and each node has an Excerpt, so that those errors name the text.
 //
 // No word is reserved. An expression ends at a word that stands where CEL needs an operator.
+//
+// A [Review] uses the same tokens to find expressions that mean something else than they show, in all documents.
 package body

@@ -2,7 +2,6 @@ package body
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -85,9 +84,14 @@ func Parse(at tree.Cursor) (steps, result *tree.Node) {
 	if !ok || len(text) > MaxBytes {
 		return nil, nil
 	}
-	tokens, _ := tokenize(text)
-	p := parser{at: at, source: tree.SourceOf(at), rest: split(tokens)}
+	source := tree.SourceOf(at)
+	tokens, comments := tokenize(source.Text())
+	p := parser{at: at, source: source, rest: split(tokens)}
+	if i := slices.IndexFunc(comments, func(c token) bool { return tree.HiddenLineEnd(c.text) >= 0 }); i >= 0 {
+		p.report(comments[i], hiddenLineEnd)
+	}
 	steps = p.block(token{line: 1}, 0)
+	steps.Doubt = at.Node.Doubt
 	if last := len(steps.Items) - 1; last >= 0 && steps.Items[last].Get("return") != nil {
 		result, steps.Items = steps.Items[last].Get("return").Get("value"), steps.Items[:last]
 	}
@@ -99,6 +103,7 @@ type parser struct {
 	source *tree.Source
 	rest   []statement // after the present one
 	errors int
+	indent string // of the last statement that began a line
 
 	whole, tokens statement // the present one, and what is left of it
 	failed        bool      // it has an error, and the later ones would mislead
@@ -118,16 +123,6 @@ func put(object *tree.Node, field string, v *tree.Node) {
 	if v != nil {
 		object.Keys, object.KeyLine, object.Items = append(object.Keys, field), append(object.KeyLine, v.Line), append(object.Items, v)
 	}
-}
-
-func (p *parser) fail(at token, format string, args ...any) {
-	if !p.failed {
-		p.errors++
-		place := p.at
-		place.Node = p.node(tree.Null, at)
-		place.Fail(tree.Malformed, format, args...)
-	}
-	p.failed, p.tokens = true, nil
 }
 
 // peek returns the next token, or an empty one at the end of the statement.
@@ -159,29 +154,6 @@ func (p *parser) need(text string) {
 	}
 }
 
-// wrong reports the next token. wanted may be empty.
-func (p *parser) wrong(wanted string) {
-	t, keyword := p.peek(), p.whole.keyword()
-	found, hint := fmt.Sprintf("unexpected %.40q", t.text), habits[t.text]
-	if t.text == "" {
-		found = "the statement ends too soon"
-	}
-	if wanted != "" {
-		found += "; " + wanted + " is wanted"
-	}
-	switch used := len(p.whole) - len(p.tokens); {
-	case used > 0 && p.whole[used-1].text == "not":
-		hint = habits["not"]
-	case t.beginsLine() && wanted == `":"`:
-		hint = "end the line before with a colon"
-	case t.beginsLine() && wanted == "":
-		hint = "a line that is indented further continues the one before"
-	case hint == "" && usages[keyword] != "":
-		hint = "write it like: " + usages[keyword]
-	}
-	p.fail(t, "%s", strings.TrimSuffix(found+"; "+hint, "; "))
-}
-
 // block reads the statements that are indented further than a token.
 func (p *parser) block(opener token, depth int) *tree.Node {
 	steps, column := p.node(tree.List, opener), 0
@@ -205,6 +177,7 @@ func (p *parser) next() statement {
 	if i := slices.IndexFunc(p.whole, func(t token) bool { return t.kind == unclosed }); i >= 0 {
 		p.fail(p.whole[i], "text without its closing quote")
 	}
+	p.checkIndent(p.whole[0])
 	return p.whole
 }
 
@@ -461,6 +434,9 @@ func (p *parser) expression(s shape) *tree.Node {
 		if i > 0 && t.beginsLine() {
 			n.Excerpt.Marks = append(n.Excerpt.Marks, tree.Mark{Offset: text.Len(), Line: t.line, Column: t.column})
 		}
+		if t.seemsDivided() {
+			n.Doubt = noDivision
+		}
 		text.WriteString(t.text)
 	}
 	n.Text, p.tokens = text.String(), p.tokens[end:]
@@ -470,6 +446,7 @@ func (p *parser) expression(s shape) *tree.Node {
 	// As in YAML, a number may then stand for a double or a decimal.
 	if literal, _ := tree.ParseJSON([]byte(n.Text), tree.Limits{Bytes: MaxBytes, Depth: 1, Nodes: 1}); literal != nil && literal.Kind < tree.String {
 		literal.Line, literal.Column, literal.File, literal.Excerpt = n.Line, n.Column, n.File, n.Excerpt
+		literal.Doubt = n.Doubt
 		return literal
 	}
 	return n

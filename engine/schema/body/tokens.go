@@ -19,6 +19,8 @@ type token struct {
 	kind         tokenKind
 	text         string
 	gap          string // the white space before it
+	indent       string // the white space that begins its line, if it is the first token
+	comment      string // that follows it in its line
 	line, column int    // from 1, in characters
 }
 
@@ -92,7 +94,13 @@ func tokenize(text string) (tokens, comments []token) {
 		}
 		kind, n := scan(text)
 		t := token{kind: kind, line: line, column: column, gap: gap}
-		if t.text = pass(n); kind == comment {
+		t.text = pass(n)
+		if t.beginsLine() || len(tokens) == 0 {
+			t.indent = space[strings.LastIndexByte(space, '\n')+1:]
+		} else if kind == comment {
+			tokens[len(tokens)-1].comment = t.text
+		}
+		if kind == comment {
 			comments = append(comments, t)
 		} else {
 			tokens, gap = append(tokens, t), ""

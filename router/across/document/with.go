@@ -15,6 +15,7 @@ import (
 	"lockstep/engine/across/participant"
 	"lockstep/engine/lang"
 	"lockstep/engine/program"
+	"lockstep/engine/schema/body"
 	"lockstep/engine/value"
 )
 
@@ -223,6 +224,10 @@ func (c *cache) compile(source string, results []string, in *inputs) (x *express
 		if name != "" {
 			vars = append(vars, lang.Var{Name: name, Type: lang.Type{Kind: lang.KJSON}, Slot: i})
 		}
+	}
+	if mistakes := body.ReviewText(source, true).Mistakes.List(); len(mistakes) > 0 {
+		first := mistakes[0]
+		return nil, &lang.Problem{Line: first.Within.Line, Column: first.Within.Column, Message: first.Detail, Snippet: first.Snippet}
 	}
 	x, scope := new(expression), lang.NewScope(lang.TxNone).With(vars...)
 	if in != nil && in.key != "" {

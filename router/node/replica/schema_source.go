@@ -18,6 +18,9 @@ func (c *Replica) parseSchema(put *api.SchemaPut, present *schema.Document) (*sc
 	}
 	doc, problems := schema.ParseFile(put.File, put.Document)
 	if problems == nil {
+		problems = doc.Review(present).Mistakes.List()
+	}
+	if problems == nil {
 		doc, problems = zones.Attach(doc, present, update...)
 	}
 	if problems != nil {

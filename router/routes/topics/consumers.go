@@ -10,6 +10,7 @@ import (
 
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
+	"lockstep/engine/schema/body"
 	"lockstep/engine/topic"
 	"lockstep/router"
 	"lockstep/router/api"
@@ -112,6 +113,10 @@ func (t request) putConsumer() *api.Problem {
 		return p
 	}
 	config := topic.Config{Mode: spec.Mode, LeaseMillis: lease, Attempts: attempts, DeadLetters: spec.DeadLetters, Filter: spec.Filter, Push: spec.Push}
+	review := body.ReviewText(spec.Filter, false)
+	if !review.Mistakes.None() {
+		return api.Invalid("/filter", review.Mistakes.List()[0].Detail)
+	}
 	var warnings []string
 	return t.changeConsumer(func(c router.Catalog) (program.Typed, *api.Problem) {
 		declared, p := t.declared(c)
@@ -119,7 +124,7 @@ func (t request) putConsumer() *api.Problem {
 			if err := c.(Catalog).CheckFilter(declared, spec.Filter); err != nil {
 				p = api.Invalid("/filter", err.Error())
 			} else if adviser, ok := c.(filterAdviser); ok {
-				warnings = adviser.FilterWarnings(declared, spec.Filter)
+				warnings = append(adviser.FilterWarnings(declared, spec.Filter), review.Warnings()...)
 			}
 		}
 		return topic.PutConsumer(t.ref(), config, from), p

@@ -1,0 +1,239 @@
+package body
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"lockstep/engine/schema/tree"
+)
+
+// Review finds expressions that CEL reads in another way than people do. It is for text on its way to a log.
+// What a log already has keeps its meaning, so no compiler and no outcome may depend on a review.
+type Review struct {
+	Mistakes tree.Problems // reasons to refuse the text
+	Doubts   tree.Problems // warnings, because it may be intended
+
+	// Stored is the JSON of the document that the text replaces. Its mistakes are only doubts, so that they
+	// hold up no other change.
+	Stored []byte
+	// RunsAtOnce says that a warning would come too late, so that {id: id} is a mistake.
+	RunsAtOnce bool
+
+	stored map[string]bool // the texts in Stored
+}
+
+// Document reviews a document. Its expressions are at and below some places, in which * means every key or index.
+func (r *Review) Document(root *tree.Node, places ...string) {
+	top := tree.Root(root, &r.Doubts)
+	walk(top, "", func(at tree.Cursor, _ string) {
+		if at.Node.Doubt != "" {
+			at.Fail(tree.Invalid, "%s", at.Node.Doubt)
+		}
+	})
+	for _, place := range places {
+		r.below(top, strings.Split(place, "."))
+	}
+}
+
+// ReviewText reviews an expression that stands alone.
+func ReviewText(text string, runsAtOnce bool) *Review {
+	r := &Review{RunsAtOnce: runsAtOnce}
+	r.expression(tree.Root(&tree.Node{Kind: tree.String, Text: text}, nil), "")
+	return r
+}
+
+// Warnings returns all findings as text, for a caller that refuses none or has found no mistake.
+func (r *Review) Warnings() (texts []string) {
+	for _, p := range slices.Concat(r.Mistakes.List(), r.Doubts.List()) {
+		texts = append(texts, p.String())
+	}
+	return texts
+}
+
+func children(at tree.Cursor) []tree.Entry {
+	all := at.Entries()
+	for _, e := range at.Elements() {
+		all = append(all, tree.Entry{Value: e})
+	}
+	return all
+}
+
+func walk(at tree.Cursor, key string, visit func(at tree.Cursor, key string)) {
+	if at.Here() {
+		visit(at, key)
+	}
+	for _, child := range children(at) {
+		walk(child.Value, child.Key, visit)
+	}
+}
+
+func (r *Review) below(at tree.Cursor, keys []string) {
+	switch {
+	case len(keys) == 0:
+		walk(at, "", r.expression)
+	case keys[0] != "*":
+		r.below(at.Field(keys[0]), keys[1:])
+	default:
+		for _, child := range children(at) {
+			r.below(child.Value, keys[1:])
+		}
+	}
+}
+
+func (r *Review) isStored(text string) bool {
+	if r.stored == nil {
+		r.stored = map[string]bool{}
+		size := len(r.Stored)
+		root, _ := tree.ParseJSON(r.Stored, tree.Limits{Bytes: size, Depth: size, Nodes: size})
+		walk(tree.Root(root, nil), "", func(at tree.Cursor, _ string) { r.stored[at.Node.Text] = true })
+	}
+	return r.stored[text]
+}
+
+// finding is what a token was probably not meant to say. Its detail is empty if the token is sound.
+type finding struct {
+	detail  string
+	certain bool
+}
+
+func (r *Review) expression(at tree.Cursor, key string) {
+	text := at.Node.Text
+	isNamed := key == "topic" || key == "consumer" || key == "task"
+	isLabel := isNamed && !strings.Contains(text, " ")
+	if at.Node.Kind != tree.String || isLabel {
+		return
+	}
+	tokens, comments := tokenize(text)
+	for _, c := range comments {
+		switch {
+		case tree.HiddenLineEnd(c.text) >= 0:
+			r.report(at, c, finding{hiddenLineEnd, true})
+		case c.text[0] == '#' && !isNamed:
+			r.report(at, c, finding{"# begins a comment only in a body; write // in an expression", true})
+		}
+	}
+	var open []string // the brackets around a token
+	for i, t := range tokens {
+		f := misread(tokens, i)
+		if len(open) > 0 && open[len(open)-1] == "{" && isBareKey(tokens, i) {
+			f = r.bareKey(tokens[i:])
+		}
+		if f.detail != "" {
+			r.report(at, t, f)
+		}
+		switch {
+		case f.certain:
+			return // the rest may be a comment or a text
+		case t.opens():
+			open = append(open, t.text)
+		case t.closes() && len(open) > 0:
+			open = open[:len(open)-1]
+		}
+	}
+}
+
+func (r *Review) report(at tree.Cursor, t token, f finding) {
+	at.Problems = &r.Doubts
+	if f.certain && !r.isStored(at.Node.Text) {
+		at.Problems = &r.Mistakes
+	}
+	if at.Problems.Len() < tree.MaxProblems {
+		snippet := tree.Snippet(strings.Split(at.Node.Text, "\n")[t.line-1], t.column)
+		at.Report(tree.Problem{Fault: tree.Invalid, Detail: f.detail, Snippet: snippet, Within: tree.Within{Line: t.line, Column: t.column}})
+	}
+}
+
+const (
+	hiddenLineEnd = "this comment goes on after a character that some editors show as a line end; write an ordinary line end"
+	twoMinuses    = "-- begins no comment here, but is two minus signs; write a comment with //, or a - (-b) to subtract a negative value"
+	noDivision    = "// begins a comment, and doesn't divide; write / to divide, or add a word to the comment"
+
+	// unseen lacks the joiners and direction marks that emoji and some scripts need.
+	unseen = "\u00ad\u200b\u2060\ufeff\u202a\u202b\u202d\u202e\u2066\u2067\u2068"
+)
+
+var (
+	bareDate = regexp.MustCompile(`^[12]\d{3}-[01]\d-[0-3]\d$`)
+	grouped  = regexp.MustCompile(`^[1-9]\d{0,2},0\d\d\b`)
+	divisor  = regexp.MustCompile(`^//\s*\(?(\d+|[a-z_]\w*\.[a-z_]\w*|size\([\w.]+\))\s*($|[-+*/%)<>=]|,\s*\w+\s*[=:])`)
+)
+
+// tokenAt returns an empty token beyond the ends.
+func tokenAt(tokens []token, i int) token {
+	if i < 0 || i >= len(tokens) {
+		return token{}
+	}
+	return tokens[i]
+}
+
+func (t token) endsOperand() bool { return t.kind != mark || t.text != "" && t.closes() }
+
+// seemsDivided reports whether the comment after a token looks like Python's division.
+func (t token) seemsDivided() bool {
+	return t.comment != "" && t.endsOperand() && !strings.ContainsAny(t.text, `'"}`) && divisor.MatchString(t.comment)
+}
+
+// misread judges a token by its neighbours.
+func misread(tokens []token, i int) finding {
+	t, next := tokens[i], tokenAt(tokens, i+1)
+	first, _ := utf8.DecodeRuneInString(t.text)
+	switch {
+	case tree.Lookalike(first) != "":
+		return finding{tree.Lookalike(first), true}
+	case t.kind == unclosed && strings.ContainsAny(t.text, "‘’“”"):
+		return finding{"a curly quote doesn't close a text; write straight quotes, as in 'paid'", true}
+	case t.text == "-" && next.text == "-" && next.gap == "":
+		after := tokenAt(tokens, i+2)
+		followsValue := t.gap != "" && tokenAt(tokens, i-1).endsOperand()
+		return finding{twoMinuses, followsValue || after.gap != "" || after.text == ""} // a program may write a--1
+	case t.text == "/" && next.text == "*":
+		return finding{"/* begins no comment here; write a comment with //", true}
+	case t.seemsDivided():
+		return finding{detail: noDivision}
+	case t.kind == constant:
+		return finding{detail: doubtOfConstant(tokens[i:])}
+	}
+	return finding{}
+}
+
+func doubtOfConstant(tokens []token) string {
+	text := tokens[0].text
+	if tree.JoinsTexts(text) {
+		return `curly quotes don't end a text, so this is only one; write straight quotes, or escapes such as \u2019 if they are intended`
+	}
+	if i := strings.IndexAny(text, unseen); i >= 0 {
+		r, _ := utf8.DecodeRuneInString(text[i:])
+		return fmt.Sprintf(`%s, or write \u%04x if the text needs it`, tree.Lookalike(r), r)
+	}
+	for _, t := range tokens[1:min(5, len(tokens))] {
+		text += t.gap + t.text
+	}
+	if number := grouped.FindString(text); number != "" {
+		return fmt.Sprintf("%s is two numbers; write %s", number, strings.ReplaceAll(number, ",", ""))
+	}
+	if bareDate.MatchString(text) {
+		return fmt.Sprintf("%s is a subtraction; write date('%[1]s')", text)
+	}
+	return ""
+}
+
+// isBareKey reports whether a token in a map is a whole key, and a name.
+func isBareKey(tokens []token, i int) bool {
+	t, before := tokens[i], tokens[i-1].text
+	isName := t.kind == word && t.text != "true" && t.text != "false"
+	return isName && (before == "{" || before == ",") && tokenAt(tokens, i+1).text == ":"
+}
+
+func (r *Review) bareKey(entry []token) finding {
+	name, last := entry[0].text, 2
+	for tokenAt(entry, last+1).text == "." {
+		last += 2
+	}
+	return finding{
+		detail:  fmt.Sprintf("this key is the value of %s, not its name; write '%[1]s' for the name, or (%[1]s) for the value", name),
+		certain: r.RunsAtOnce && tokenAt(entry, last).text == name,
+	}
+}

@@ -1,0 +1,74 @@
+package schema_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"lockstep/engine/schema"
+)
+
+func reviewed(src string, present *schema.Document) (found string) {
+	doc, problems := schema.Parse([]byte(src))
+	if doc != nil {
+		review := doc.Review(present)
+		problems = review.Mistakes.List()
+		for _, p := range review.Doubts.List() {
+			found += fmt.Sprintf("%d: warning: %s", p.Line, p.Detail)
+		}
+	}
+	for _, p := range problems {
+		found += fmt.Sprintf("%d: error: %s", p.Line, p.Detail)
+	}
+	return found
+}
+
+func TestBodiesMeanWhatTheyShow(t *testing.T) {
+	for text, want := range map[string]string{
+		"|\nreturn 500 -- 450":                  "4: error: column 16: -- begins no comment",
+		"|\nreturn 500 --450":                   "4: error: column 16: -- begins no comment",
+		"|\nreturn 500\n  -- old":               "5: error: column 7: -- begins no comment",
+		"|\n-- it's the fee\nreturn 1":          "4: error: column 5: -- begins no comment",
+		"|\nreturn 1 /* why */":                 "4: error: column 14: /* begins no comment",
+		"|\nreturn ‘sold out’":                  "4: error: column 12: ‘ (U+2018) is a curly quote",
+		"|\nreturn 'sold’":                      "4: error: column 12: a curly quote doesn't close",
+		"|\nlet\u00a0a = 1":                     "4: error: column 8: U+00A0",
+		"|\nif a:\n  if b:\n    pass\n\t\tpass": "7: error: column 7: this line and the statement before it mix tabs",
+		">\nlet n = 1\nreturn n":                `5: error: column 5: YAML has folded this line`,
+		`"pass # why\u2028return 1"`:            "3: error: line 1, column 6 of the body: this comment goes on",
+		`"pass # why\rreturn {a: 1}"`:           "3: warning: line 2, column 9 of the body: this key",
+		"|\nreturn [{'a': 1,\n  id: id}]":       "5: warning: column 7: this key is the value of id, not its name; write 'id'",
+		"|\nreturn [1,000]":                     "4: warning: column 13: 1,000 is two numbers",
+		"|\nreturn a--1":                        "4: warning: column 13: --",
+		"|\nreturn total // 2":                  "4: warning: column 12: // begins a comment",
+		"|\nreturn 2026-01-02":                  "4: warning: column 12: 2026-01-02 is a subtraction",
+		"|\nreturn a in ['b’, ‘c']":             "4: warning: column 18: curly quotes don't end",
+		"|\nreturn 'paid\u200b'":                "4: warning: column 12: U+200B",
+
+		"|\ninsert t {id: id}  // 2 rows -- or ‘more’":            "",
+		"|\nreturn {(id): a - -1, a.b: f(1, c ? d : e), true: 1}": "",
+		"|\nemit 'a--b' value 'it’s ‘so’, ‘or’ -- not'":           "",
+		"|\nif a:\n\tif b: pass\n\tpass\nif c:\n  pass":           "",
+		">\nreturn a +\nb # why":                                  "",
+	} {
+		got := reviewed("procedures:\n p:\n  body: "+strings.ReplaceAll(text, "\n", "\n    "), nil)
+		if !strings.HasPrefix(got, want) || want == "" && got != "" {
+			t.Errorf("%q:\n got %s\nwant %s", text, got, want)
+		}
+	}
+}
+
+func TestOnlyNewMistakesAreRefused(t *testing.T) {
+	for _, place := range []string{
+		"functions: {f: {expr: %s}}", "schedules: {s: {params: {a: %s}}}", "procedures: {p: {steps: [{let: {a: %s}}]}}",
+		"tables: {t: {columns: {a: {default: %s, one_of: [a -- b]}}}}", "tables: {t: {columns: {a: {computed: %s}}}}",
+		"tables: {t: {checks: [{expr: %s}]}}", "tables: {t: {indexes: {i: {where: %s}}}}",
+	} {
+		stored, _ := schema.Parse(fmt.Appendf(nil, place, "5 -- 4"))
+		for text, want := range map[string]string{"5 -- 4": "1: warning: --", "5 -- 3": "1: error: --"} {
+			if got := reviewed(fmt.Sprintf(place, text), stored); !strings.HasPrefix(got, want) || strings.Count(got, "1: ") != 1 {
+				t.Errorf("%s with %s: got %s", place, text, got)
+			}
+		}
+	}
+}
