@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 )
 
 // SplitList splits at commas and drops empty items.
@@ -37,6 +38,9 @@ func ParsePairs(list []string) (map[string]string, error) {
 
 // ParseParams reads NAME=TEXT and NAME:=JSON.
 func ParseParams(args []string) (map[string]any, error) {
+	if err := CheckText(args); err != nil {
+		return nil, err
+	}
 	params := map[string]any{}
 	for _, arg := range args {
 		name, text, ok := strings.Cut(arg, "=")
@@ -56,6 +60,16 @@ func ParseParams(args []string) (map[string]any, error) {
 		}
 	}
 	return params, nil
+}
+
+// CheckText refuses arguments in another encoding, whose letters JSON would replace.
+func CheckText(args []string) error {
+	for _, arg := range args {
+		if !utf8.ValidString(arg) {
+			return Usagef("%.100q is not UTF-8 text, but perhaps Windows-1252 (Latin-1): use UTF-8 in the terminal or the script", arg)
+		}
+	}
+	return nil
 }
 
 // RevisionFlag is the value of --at-revision. It refuses 0, which would read the present state.

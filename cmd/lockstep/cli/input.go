@@ -9,6 +9,7 @@ import (
 
 	"lockstep/cmd/lockstep/schemafile"
 	"lockstep/engine/schema/tree"
+	"lockstep/txlog/system"
 )
 
 // MaxDocumentBytes limits the input for one request. It is well above the server's limit, so
@@ -26,21 +27,62 @@ func (a *App) Document(given, file string) ([]byte, error) {
 	case given == "-":
 		file = "-"
 	case given != "":
-		return []byte(given), nil
+		return system.DecodeText([]byte(given))
 	}
 	in, err := a.OpenFile(file)
 	if err != nil {
 		return nil, err
 	}
 	defer in.Close()
-	doc, err := io.ReadAll(io.LimitReader(in, MaxDocumentBytes+1))
+	return system.ReadTextFrom(in, file, MaxDocumentBytes)
+}
+
+// OpenScript opens a text whose line ends may be part of its literals; "-" is standard input.
+func (a *App) OpenScript(file string) (io.ReadCloser, error) {
+	return a.openText(file, system.NewTextReader)
+}
+
+// OpenLines is OpenScript, but all lines end with LF.
+func (a *App) OpenLines(file string) (io.ReadCloser, error) {
+	return a.openText(file, system.NewLineReader)
+}
+
+func (a *App) openText(file string, decode func(io.Reader) io.Reader) (io.ReadCloser, error) {
+	in, err := a.OpenFile(file)
 	if err != nil {
-		return nil, fmt.Errorf("reading %s: %w", file, err)
+		return nil, err
 	}
-	if len(doc) > MaxDocumentBytes {
-		return nil, fmt.Errorf("%s is larger than %d bytes", file, MaxDocumentBytes)
+	var raw io.Reader = in
+	if file == "-" {
+		raw = a.In
 	}
-	return doc, nil
+	if err := checkEncoding(raw); err != nil {
+		return nil, errors.Join(fmt.Errorf("reading %s: %w", file, err), in.Close())
+	}
+	return textFile{decode(raw), in}, nil
+}
+
+type textFile struct {
+	io.Reader
+	io.Closer
+}
+
+// checkEncoding reads an ordinary file ahead, so that a wrong letter doesn't leave a script half done.
+func checkEncoding(in io.Reader) error {
+	f, ok := in.(*os.File)
+	if !ok {
+		return nil
+	}
+	info, err := f.Stat()
+	if err != nil || !info.Mode().IsRegular() {
+		return err
+	}
+	start, err := f.Seek(0, io.SeekCurrent)
+	if err != nil {
+		return err
+	}
+	_, err = io.Copy(io.Discard, system.NewTextReader(io.NewSectionReader(f, start, info.Size()-start)))
+	return err
 }
 
 // Schema reads a schema from a file or a folder; "-" is standard input.
@@ -55,7 +97,7 @@ func (a *App) Schema(name string) ([]byte, error) {
 	return doc, err
 }
 
-// OpenFile opens a file that the user named; "-" is standard input.
+// OpenFile opens a file that the user named, and that need not be text; "-" is standard input.
 func (a *App) OpenFile(file string) (io.ReadCloser, error) {
 	if file == "-" {
 		return io.NopCloser(a.In), nil

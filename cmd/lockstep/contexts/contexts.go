@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"os"
 	"path/filepath"
@@ -77,17 +76,9 @@ func Load() (*File, error) {
 }
 
 func (f *File) read(path string) error {
-	in, err := os.Open(path)
+	text, err := system.ReadText(path, maxFileBytes)
 	if err != nil {
 		return err
-	}
-	defer in.Close()
-	text, err := io.ReadAll(io.LimitReader(in, maxFileBytes+1))
-	if err != nil {
-		return err
-	}
-	if len(text) > maxFileBytes {
-		return fmt.Errorf("it has more than %d bytes", maxFileBytes)
 	}
 	d := json.NewDecoder(bytes.NewReader(text))
 	d.DisallowUnknownFields()

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"os"
 	"slices"
 	"time"
 
@@ -89,7 +88,7 @@ func (r *reader) policy(n *yaml.Node) *policy.Policy {
 		}
 		file = r.Resolve(name)
 		var err error
-		if src, err = os.ReadFile(file); err != nil {
+		if src, err = testfile.Read(file); err != nil {
 			r.Fail(n, "reading the policy: %s", err)
 			return nil
 		}

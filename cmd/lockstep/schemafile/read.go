@@ -1,8 +1,8 @@
 package schemafile
 
 import (
+	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path"
 	"path/filepath"
@@ -15,6 +15,7 @@ import (
 
 	"lockstep/engine/schema"
 	"lockstep/engine/schema/tree"
+	"lockstep/txlog/system"
 )
 
 // maxFileBytes is well above the limit of a schema, because a test beside it may be larger.
@@ -79,14 +80,9 @@ func isFolder(name string) bool {
 }
 
 func readFile(name string) ([]byte, error) {
-	f, err := os.Open(name)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	text, err := io.ReadAll(io.LimitReader(f, maxFileBytes+1))
-	if len(text) > maxFileBytes {
-		return nil, fmt.Errorf("%s is larger than %d bytes", name, maxFileBytes)
+	text, err := system.ReadText(name, maxFileBytes)
+	if wrong, ok := errors.AsType[*system.EncodingError](err); ok {
+		return nil, &Error{name, wrong.Line, wrong.Detail}
 	}
 	return text, err
 }
@@ -136,8 +132,8 @@ func (f *folder) add(name string) error {
 		return &Error{at, doc.Content[0].Line, "the file is no test, role or policy, and has none of " + strings.Join(schema.Sections(), ", ") +
 			": correct it, or move it out of the schema's folder"}
 	}
-	if !utf8.Valid(text) || !utf8.ValidString(name) {
-		return &Error{File: at, Detail: "the file is not UTF-8 text: save it as UTF-8"}
+	if !utf8.ValidString(name) {
+		return &Error{File: at, Detail: "the file's name is not UTF-8 text: rename it"}
 	}
 	if f.bytes += len(text); f.bytes > schema.MaxDocumentBytes {
 		return fmt.Errorf("the schema in %s has more than %d bytes", f.root, schema.MaxDocumentBytes)

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"math"
-	"os"
 	"path/filepath"
 	"slices"
 
@@ -57,7 +56,7 @@ func (r *reader) caller(n *yaml.Node) (w identity) {
 func (r *reader) rights(w *identity, n *yaml.Node, fields map[string]*yaml.Node) {
 	if file := fields["role"]; file != nil {
 		name := r.Text(file, "role")
-		if src, err := os.ReadFile(r.Resolve(name)); err != nil && filepath.Ext(name) == "" {
+		if src, err := testfile.Read(r.Resolve(name)); err != nil && filepath.Ext(name) == "" {
 			r.Fail(file, "role names a file: write role: %s.yaml", name)
 		} else if err != nil {
 			r.Fail(file, "reading the role: %v", err)

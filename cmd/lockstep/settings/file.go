@@ -3,9 +3,7 @@ package settings
 import (
 	"errors"
 	"fmt"
-	"io"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 
@@ -13,6 +11,7 @@ import (
 
 	"lockstep/cmd/lockstep/cli"
 	"lockstep/engine/schema/tree"
+	"lockstep/txlog/system"
 )
 
 const maxConfigBytes = 1 << 20
@@ -24,17 +23,9 @@ func fromFile(name string) (source, error) {
 	s := source{values: map[string]string{}, where: func(one *setting) string {
 		return fmt.Sprintf("%s: line %d: %s", name, lines[one.name], one.key())
 	}}
-	f, err := os.Open(name)
+	text, err := system.ReadText(name, maxConfigBytes)
 	if err != nil {
 		return s, cli.Usagef("--config: %w", err)
-	}
-	defer f.Close()
-	text, err := io.ReadAll(io.LimitReader(f, maxConfigBytes+1))
-	if err != nil {
-		return s, cli.Usagef("--config: %w", err)
-	}
-	if len(text) > maxConfigBytes {
-		return s, cli.Usagef("--config: %s is larger than %d bytes: is it a configuration file?", name, maxConfigBytes)
 	}
 	if err := parseConfig(text, s.values, lines); err != nil {
 		return s, cli.Usagef("%s: %w", name, err)

@@ -185,6 +185,7 @@ func (w *jsonWriter) append(dst []byte, n *yaml.Node, depth int) ([]byte, error)
 
 func (w *jsonWriter) mapping(dst []byte, n *yaml.Node, depth int) ([]byte, error) {
 	dst = append(dst, '{')
+	seen := map[string]bool{}
 	for i := 0; i+1 < len(n.Content); i += 2 {
 		if i > 0 {
 			dst = append(dst, ',')
@@ -193,6 +194,10 @@ func (w *jsonWriter) mapping(dst []byte, n *yaml.Node, depth int) ([]byte, error
 		if key.Kind != yaml.ScalarNode {
 			return nil, fmt.Errorf("line %d: a key must be plain text", key.Line)
 		}
+		if seen[key.Value] {
+			return nil, fmt.Errorf("line %d: the key %q stands here a second time", key.Line, key.Value)
+		}
+		seen[key.Value] = true
 		dst = append(QuoteJSON(dst, key.Value), ':')
 		var err error
 		if dst, err = w.append(dst, n.Content[i+1], depth+1); err != nil {

@@ -1,12 +1,12 @@
 package testfile
 
 import (
-	"fmt"
-	"os"
 	"path/filepath"
 	"regexp"
 
 	"go.yaml.in/yaml/v3"
+
+	"lockstep/txlog/system"
 )
 
 // Limits of a test file. Handwritten files stay well below them.
@@ -45,13 +45,16 @@ func Invalid(path, detail string) error {
 	return &BadFile{[]Problem{{File: path, Detail: detail}}}
 }
 
+// Read reads a test file, or a file that it names.
+func Read(path string) ([]byte, error) {
+	text, err := system.ReadText(path, maxFileBytes)
+	return system.UnixLines(text), err
+}
+
 // Load reads and parses a test file. The error for an empty file lists the given fields.
 func Load(path, fields string) (src []byte, root *yaml.Node, err error) {
-	if src, err = os.ReadFile(path); err != nil {
+	if src, err = Read(path); err != nil {
 		return nil, nil, err
-	}
-	if len(src) > maxFileBytes {
-		return nil, nil, Invalid(path, fmt.Sprintf("%d bytes; a test file can have at most %d", len(src), maxFileBytes))
 	}
 	if root, err = Parse(src); err != nil {
 		return nil, nil, Invalid(path, err.Error())

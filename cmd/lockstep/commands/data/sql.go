@@ -97,7 +97,7 @@ If the stream fails, the exit code is not 0 and the last line is not valid CSV.
 				return cli.Usagef("--max-lag: must be whole milliseconds, for example 500ms")
 			}
 			interactive := len(args) == 1 && file == "" && cli.IsInteractive(a.In)
-			if err := cmp.Or(s.checkWriteFlags(cmd, interactive), large.checkFlags(cmd, args)); err != nil {
+			if err := cmp.Or(cli.CheckText(args), s.checkWriteFlags(cmd, interactive), large.checkFlags(cmd, args)); err != nil {
 				return err
 			}
 			if cmd.Flags().Changed("timeout") {
@@ -157,7 +157,7 @@ func (s *sqlRunner) batch(ctx context.Context, args []string, file string) (err 
 	if text != "-" {
 		return s.run(ctx, text)
 	}
-	in, err := s.OpenFile(file)
+	in, err := s.OpenScript(file)
 	if err != nil {
 		return err
 	}

@@ -2,7 +2,6 @@ package data
 
 import (
 	"bufio"
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +14,7 @@ import (
 	"lockstep/cmd/lockstep/cli"
 	"lockstep/router/client"
 	"lockstep/router/outline"
+	"lockstep/txlog/system"
 )
 
 // maxStatementBytes limits unfinished input. It is above the server's limit for a statement.
@@ -22,7 +22,7 @@ const maxStatementBytes = 1 << 20
 
 // sqlToken matches quoted text, comments, semicolons and white space. Quotes and comments may
 // still be open.
-var sqlToken = regexp.MustCompile(`'[^']*'?|"[^"]*"?|\x60[^\x60]*\x60?|\[[^\]]*\]?|--.*|(?s:/\*.*?(?:\*/|$))|;|\s+`)
+var sqlToken = regexp.MustCompile(`'[^']*'?|"[^"]*"?|\x60[^\x60]*\x60?|\[[^\]]*\]?|--[^\r\n]*|(?s:/\*.*?(?:\*/|$))|;|\s+`)
 
 // oneLine removes comments and line breaks, except in quotes. It keeps an open comment.
 func oneLine(text string) string {
@@ -36,11 +36,26 @@ func oneLine(text string) string {
 	return strings.TrimSpace(sqlToken.ReplaceAllStringFunc(sqlToken.ReplaceAllStringFunc(text, squeeze), squeeze))
 }
 
+var singleReturns = strings.NewReplacer("\r\n", "\r\n", "\r", "\n")
+
+// sendable turns each single CR outside of literals into LF, because only that ends a comment in SQLite.
+func sendable(statement string) string {
+	return sqlToken.ReplaceAllStringFunc(strings.TrimSpace(statement), func(token string) string {
+		if strings.TrimSpace(token) == "" {
+			return singleReturns.Replace(token)
+		}
+		return token
+	})
+}
+
 // sqlSplitter collects lines until they form statements.
 type sqlSplitter struct{ pending strings.Builder }
 
 // add returns the statements or the dot command that a line completes.
 func (p *sqlSplitter) add(line string) (complete []string, err error) {
+	if rest, marked := strings.CutPrefix(line, "\ufeff"); marked && p.empty() { // several files were joined
+		line = rest
+	}
 	if isDotCommand(line) && p.empty() {
 		p.pending.Reset()
 		return []string{strings.TrimSpace(line)}, nil
@@ -49,7 +64,10 @@ func (p *sqlSplitter) add(line string) (complete []string, err error) {
 		p.pending.Reset()
 		return nil, fmt.Errorf("a statement is longer than %d bytes: check its quotes and its semicolon", maxStatementBytes)
 	}
-	p.pending.WriteString(line + "\n")
+	p.pending.WriteString(line)
+	if !strings.HasSuffix(line, "\n") && !strings.HasSuffix(line, "\r") {
+		p.pending.WriteByte('\n')
+	}
 	if !strings.Contains(line, ";") {
 		return nil, nil
 	}
@@ -59,7 +77,7 @@ func (p *sqlSplitter) add(line string) (complete []string, err error) {
 			continue
 		}
 		if oneLine(text[start:at[0]]) != "" {
-			complete = append(complete, strings.TrimSpace(text[start:at[1]]))
+			complete = append(complete, sendable(text[start:at[1]]))
 		}
 		start = at[1]
 	}
@@ -75,13 +93,7 @@ func (s *sqlRunner) script(ctx context.Context, in io.Reader) error {
 	var split sqlSplitter
 	lines := bufio.NewScanner(in)
 	lines.Buffer(nil, maxStatementBytes)
-	lines.Split(func(data []byte, atEOF bool) (int, []byte, error) { // a carriage return may belong to a literal
-		n, line, err := bufio.ScanLines(data, atEOF)
-		if line != nil {
-			line = bytes.TrimSuffix(data[:n], []byte("\n"))
-		}
-		return n, line, err
-	})
+	lines.Split(system.ScanLines)
 	located := func(err error) error {
 		if err == nil || err.Error() == "" { // without text, it was already reported
 			return err
@@ -101,11 +113,14 @@ func (s *sqlRunner) script(ctx context.Context, in io.Reader) error {
 			return located(err)
 		}
 	}
+	if wrong, ok := errors.AsType[*system.EncodingError](lines.Err()); ok {
+		return wrong
+	}
 	if err := lines.Err(); err != nil {
 		return fmt.Errorf("reading line %d: %w", s.line+1, err)
 	}
 	if !split.empty() {
-		if err := s.run(ctx, strings.TrimSpace(split.pending.String())); err != nil {
+		if err := s.run(ctx, sendable(split.pending.String())); err != nil {
 			return located(err)
 		}
 	}

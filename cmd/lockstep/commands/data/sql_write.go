@@ -114,7 +114,7 @@ func splitArgument(text string) ([]string, error) {
 	var split sqlSplitter
 	statements, err := split.add(text)
 	if !split.empty() {
-		statements = append(statements, strings.TrimSpace(split.pending.String()))
+		statements = append(statements, sendable(split.pending.String()))
 	}
 	return statements, err
 }

@@ -13,8 +13,6 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
 
 	"lockstep/cmd/lockstep/cli"
 	"lockstep/router/client"
@@ -191,14 +189,14 @@ func sendTx(ctx context.Context, a *cli.App, cl *client.Client, f *txFlags, grou
 // transactionOf builds the document from an argument, a file, or a procedure name and params.
 func transactionOf(a *cli.App, args []string, file string) ([]byte, error) {
 	if len(args) == 0 {
-		return txDocument(a, "", file)
+		return a.Document("", file)
 	}
 	first := strings.TrimSpace(args[0])
 	if first == "-" || strings.HasPrefix(first, "{") {
 		if len(args) > 1 {
 			return nil, cli.Usagef("put the params in the document, or give a procedure's name instead")
 		}
-		return txDocument(a, first, file)
+		return a.Document(first, file)
 	}
 	if file != "" {
 		return nil, cli.Usagef("give a procedure or --file, not both")
@@ -212,16 +210,6 @@ func transactionOf(a *cli.App, args []string, file string) ([]byte, error) {
 		return nil, fmt.Errorf("writing the document: %w", err)
 	}
 	return doc, nil
-}
-
-// txDocument reads a transaction. Windows programs may save it with a byte order mark, or as UTF-16.
-func txDocument(a *cli.App, given, file string) ([]byte, error) {
-	doc, err := a.Document(given, file)
-	if err != nil {
-		return nil, err
-	}
-	doc, _, err = transform.Bytes(unicode.BOMOverride(transform.Nop), doc)
-	return doc, err
 }
 
 func showOutcome(ctx context.Context, a *cli.App, cl *client.Client, f cli.Format, group string, o *client.Outcome) error {
@@ -275,7 +263,7 @@ func showAbort(a *cli.App, f cli.Format, err error) error {
 
 // acrossDocument reads the file of --across and adds --hold. It also returns the first part's group.
 func acrossDocument(a *cli.App, f *txFlags) (doc []byte, first string, err error) {
-	if doc, err = txDocument(a, "", f.across); err != nil {
+	if doc, err = a.Document("", f.across); err != nil {
 		return nil, "", err
 	}
 	name := f.across

@@ -126,7 +126,7 @@ func (w *streamWork) count(l *client.Line) (committed bool) {
 // streamTx sends lines while it shows answers.
 func streamTx(ctx context.Context, a *cli.App, cl *client.Client, f *txFlags, group string) error {
 	f.file = cmp.Or(f.file, "-")
-	in, err := a.OpenFile(f.file)
+	in, err := a.OpenLines(f.file)
 	if err != nil {
 		return err
 	}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -15,6 +14,7 @@ import (
 	"lockstep/cmd/lockstep/internal/command"
 	"lockstep/policy"
 	"lockstep/policy/history"
+	"lockstep/txlog/system"
 )
 
 const policyBacktestHelp = `Replay a recorded history to see what policies would have done. Nothing is changed. For
@@ -84,7 +84,7 @@ func readPolicies(files []string) (set *policy.Set, warnings []string, err error
 	var list []*policy.Policy
 	var bad []error
 	for _, path := range files {
-		src, err := os.ReadFile(path)
+		src, err := system.ReadText(path, cli.MaxDocumentBytes)
 		if err != nil {
 			bad = append(bad, err)
 			continue
@@ -114,7 +114,7 @@ func readPolicies(files []string) (set *policy.Set, warnings []string, err error
 // openHistory opens a history: a file, standard input, or what the cluster recorded.
 func openHistory(a *cli.App, cmd *cobra.Command, conn *cli.Connection, group string, since time.Duration, from string) (io.ReadCloser, error) {
 	if from != "" {
-		return a.OpenFile(from)
+		return a.OpenLines(from)
 	}
 	ctx, cl, release, err := conn.Open(cmd)
 	if err != nil {

@@ -96,6 +96,9 @@ func (r reporting) check(a *cli.App, file string) error {
 	if err != nil {
 		return err
 	}
+	if mistakes := schema.Mistakes(src); len(mistakes) > 0 { // they are also the cause of other problems
+		problems, warnings = mistakes, nil
+	}
 	return r.show(a, file, problems, warnings)
 }
 

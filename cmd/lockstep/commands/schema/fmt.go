@@ -1,10 +1,13 @@
 package schema
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"maps"
+	"os"
 	"slices"
+	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 
@@ -85,6 +88,10 @@ func replace(path, text string) error {
 	defer f.Discard()
 	if f.InPlace() {
 		return cli.Usagef("%s can't be rewritten: name an ordinary file or a folder", path)
+	}
+	// Windows programs need the byte order mark that reading has removed. UTF-16 becomes UTF-8.
+	if old, _ := os.ReadFile(path); bytes.HasPrefix(old, []byte("\ufeff")) || !utf8.Valid(old) {
+		text = "\ufeff" + text
 	}
 	if _, err := f.Write([]byte(text)); err != nil {
 		return err

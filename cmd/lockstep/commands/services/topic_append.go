@@ -97,7 +97,7 @@ func appendOne(ctx context.Context, a *cli.App, topic *client.Topic, m client.Ne
 }
 
 func appendFile(ctx context.Context, a *cli.App, topic *client.Topic, file string) (json.RawMessage, error) {
-	in, err := a.OpenFile(file)
+	in, err := a.OpenLines(file)
 	if err != nil {
 		return nil, err
 	}
@@ -137,9 +137,8 @@ func appendFile(ctx context.Context, a *cli.App, topic *client.Topic, file strin
 	batches.Buffer(make([]byte, appendBytes), cli.MaxDocumentBytes)
 	batches.Split(splitBatches)
 	for batches.Scan() {
-		lines := bytes.TrimPrefix(batches.Bytes(), []byte("\ufeff"))
 		// net/http may still read the body of a failed attempt when the scanner reuses its buffer.
-		if err := send(bytes.Clone(lines), client.NewID()); err != nil {
+		if err := send(bytes.Clone(batches.Bytes()), client.NewID()); err != nil {
 			return nil, failed(err)
 		}
 	}

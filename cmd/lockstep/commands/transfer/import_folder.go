@@ -19,6 +19,7 @@ import (
 	"lockstep/engine/schema"
 	"lockstep/engine/schema/tree"
 	"lockstep/router/outline"
+	"lockstep/txlog/system"
 )
 
 // The files of a folder beside those of its tables.
@@ -71,7 +72,7 @@ func (r *importRun) fromFolder(cmd *cobra.Command, args []string) error {
 // open reads the schema, and finds one file for each of its tables.
 func (f *folderImport) open() error {
 	name := filepath.Join(f.path, exportedSchema)
-	text, err := os.ReadFile(name)
+	text, err := system.ReadText(name, cli.MaxDocumentBytes)
 	if err != nil {
 		return fmt.Errorf("%w; --all needs a folder that lockstep export --all wrote", err)
 	}
@@ -114,7 +115,7 @@ func (f *folderImport) open() error {
 }
 
 func (f *folderImport) readCounters(document []byte) error {
-	text, err := os.ReadFile(filepath.Join(f.path, exportedCounters))
+	text, err := system.ReadText(filepath.Join(f.path, exportedCounters), cli.MaxDocumentBytes)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	} else if err != nil {

@@ -13,18 +13,20 @@ import (
 	"slices"
 	"strings"
 
+	"lockstep/cmd/lockstep/cli"
 	"lockstep/cmd/lockstep/importer"
 	"lockstep/cmd/lockstep/internal/origin"
 	"lockstep/engine/schema"
 	"lockstep/router/client"
 	"lockstep/router/outline"
+	"lockstep/txlog/system"
 )
 
 // sides returns a folder and the group as the two ends of an import. A folder of an earlier release has only its schema.
 func (r *importRun) sides(ctx context.Context, folder string, exported []byte) (source, target origin.Side, err error) {
 	source.Schema, target.Schema = exported, r.lastSchema
 	name := filepath.Join(folder, exportedOrigin)
-	text, err := os.ReadFile(name)
+	text, err := system.ReadText(name, cli.MaxDocumentBytes)
 	if err == nil {
 		err = json.Unmarshal(text, &source.Origin)
 	}
@@ -134,7 +136,7 @@ func (r *importRun) checkFile(ctx context.Context, table string) error {
 	if !strings.HasPrefix(name, table+".") {
 		return nil
 	}
-	text, err := os.ReadFile(filepath.Join(folder, exportedSchema))
+	text, err := system.ReadText(filepath.Join(folder, exportedSchema), cli.MaxDocumentBytes)
 	doc, problems := schema.Parse(text)
 	if err != nil || len(problems) > 0 {
 		return nil // it is no export

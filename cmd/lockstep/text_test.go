@@ -1,0 +1,78 @@
+package main
+
+import (
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"golang.org/x/text/encoding/unicode"
+)
+
+func savedAs(t *testing.T, name, content string) string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), name)
+	if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+func inUTF16(text string) string {
+	wide, _ := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(text)
+	return wide
+}
+
+// runScript returns what the command has printed, and the bodies that it has sent.
+func runScript(t *testing.T, script string) (said, sent string) {
+	s := startServer(t, func(w http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		sent += string(body)
+		_, _ = io.WriteString(w, `{"status":"committed","revision":1,"result":[{"changes":1}]}`)
+	})
+	_, out, errs := outcome(t, "sql", "g", "--write", "--server="+s.URL, "--file", savedAs(t, "fix.sql", script))
+	s.Close()
+	return out + errs, sent
+}
+
+func TestAScriptIsReadHoweverItWasSaved(t *testing.T) {
+	const script = "begin;\ndelete from t -- why\nwhere a = 'Jörg';\ncommit;\n"
+	for _, saved := range []string{"\ufeff" + script, inUTF16(script), strings.ReplaceAll(script, "\n", "\r")} {
+		if said, sent := runScript(t, saved); !strings.Contains(sent, `"delete from t -- why\nwhere a = 'Jörg';"`) {
+			t.Errorf("%q: sent %s and said %s", saved, sent, said)
+		}
+	}
+}
+
+func TestNothingOfAScriptInLatin1Runs(t *testing.T) {
+	said, sent := runScript(t, "delete from t;\ninsert into t (a) values ('J\xf6rg');\n")
+	if sent != "" || !strings.Contains(said, "line 2: this is not UTF-8 text") {
+		t.Errorf("sent %s and said %s", sent, said)
+	}
+}
+
+func TestATokenFileMayComeFromPowerShell(t *testing.T) {
+	var got string
+	s := startServer(t, func(w http.ResponseWriter, r *http.Request) {
+		got = r.Header.Get("Authorization")
+		_, _ = io.WriteString(w, `{"revision":1,"columns":[],"rows":[]}`)
+	})
+	_, _, errs := outcome(t, "sql", "g", "select 1", "--server="+s.URL, "--token-file", savedAs(t, "token", inUTF16("abc\r\n")))
+	s.Close()
+	if got != "Bearer abc" {
+		t.Errorf("sent %q and said %s", got, errs)
+	}
+}
+
+func TestSchemaCheckRefusesMistakesAndWarnsOfDoubts(t *testing.T) {
+	for result, want := range map[string][2]int{"{'id': id}": {0, 0}, "{id: id}": {0, 1}, "500 -- 450": {1, 1}} {
+		file := savedAs(t, "schema.yaml", inUTF16("procedures:\n  p:\n    body: |\n      let id = 'a'\n      return "+result))
+		lenient, _, _ := outcome(t, "schema", "check", file)
+		strict, _, errs := outcome(t, "schema", "check", "--strict", file)
+		if got := [2]int{lenient, strict}; got != want {
+			t.Errorf("%s: got the exit codes %v and %s", result, got, errs)
+		}
+	}
+}
