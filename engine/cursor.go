@@ -55,6 +55,8 @@ type Cursor struct {
 	shared *SharedRows // nil: none
 	noted  *keySpan    // the present range among the reads of a Draft, or nil
 
+	ignoresWindow bool // of a batch
+
 	// These describe an entry: the index's columns, then the key's.
 	entryColumns []int
 	entryKinds   []value.Kind

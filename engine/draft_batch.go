@@ -44,10 +44,14 @@ func (r keySpan) cut(other keySpan) (low, high []byte, some bool) {
 
 // BeginBatch makes the present statement, which must be the only one, a batch of a run. It completes b. The
 // statement must then be probed: it runs once without finding rows of its table, before the first Window.
-// It must read that table only by its key, and only in its outermost loop.
+// It must read that table only by its key and in its outermost loop, or else with IgnoreWindow.
 func (d *Draft) BeginBatch(b *program.Batch, run int64) (err error) {
 	t := d.present().table.Table
-	d.ev.Batch, d.window = b, &window{table: t, probing: true}
+	d.ev.Batch = b
+	d.BeginWindows()
+	if b.Name, err = nameOfSQLRun(d.base.Records(), t, b); err != nil {
+		return err
+	}
 	if b.Before, err = loadSQLRun(d.base.Records(), t, b.Name); err != nil || b.Status {
 		return err
 	}
@@ -66,13 +70,24 @@ func (d *Draft) BeginBatch(b *program.Batch, run int64) (err error) {
 	return err
 }
 
+// BeginWindows lets the present statement read like a batch, without being one.
+func (d *Draft) BeginWindows() { d.window = &window{table: d.present().table.Table, probing: true} }
+
+// IgnoreWindow lets a cursor see all rows of a batch's table. Its reads are recorded like those of other tables.
+func (c *Cursor) IgnoreWindow() { c.ignoresWindow = true }
+
 // Window lets the statement see the next rows from an encoded key on, of those that it asks for. It returns the key after them.
 func (d *Draft) Window(from string, rows int) (to string, err error) {
+	return d.WindowBefore(from, d.ev.Batch.Before.End, rows)
+}
+
+// WindowBefore is Window for the rows before an encoded key.
+func (d *Draft) WindowBefore(from, end string, rows int) (to string, err error) {
 	w := d.window
 	if w.probing {
 		w.probing, w.ranges = false, merged(w.asked)
 	}
-	prefix, end := keyspace.Prefix(keyspace.Rows, w.table.ID), d.ev.Batch.Before.End
+	prefix := keyspace.Prefix(keyspace.Rows, w.table.ID)
 	w.keySpan = keySpan{append(bytes.Clone(prefix), from...), append(prefix, end...)}
 	for _, r := range w.ranges {
 		if low, high, some := w.cut(r); some && rows >= 0 && err == nil {

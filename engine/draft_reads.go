@@ -109,7 +109,7 @@ func (d *Draft) wholeRead(t *schema.Table) (program.Read, error) {
 // what the cursor may read of that, which may be nothing.
 func (c *Cursor) noteRange(low, high []byte) (from, to []byte, some bool) {
 	d := c.view.draft
-	if w := d.window; w != nil && w.table == c.table {
+	if w := d.window; w != nil && w.table == c.table && !c.ignoresWindow {
 		return w.admit(low, high)
 	}
 	c.noted = d.reads.add(c.table, low, high)

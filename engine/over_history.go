@@ -10,7 +10,6 @@ import (
 	"lockstep/engine/keyspace"
 	"lockstep/engine/program"
 	"lockstep/engine/record"
-	"lockstep/engine/schema"
 	"lockstep/engine/value"
 )
 
@@ -196,11 +195,12 @@ func (v *View) planRuns(to *Rehearsal) error {
 		case r.Done && byName && next.ProcedureDigest(next.Procs[at].Name) != old.ProcedureDigest(r.Procedure):
 			to.Plan.Warn(place, "its run over %s stays finished although it changes; if it is another migration, run it with --again", r.Table)
 		}
-		i := slices.IndexFunc(to.Plan.Revalued, func(c schema.Revalued) bool { return c.Table.Name == r.Table })
-		if i >= 0 && !r.Done && !r.Dropped {
-			to.Dependants = append(to.Dependants, schema.Dependant{Kind: schema.OnRun, Name: r.Procedure, Detail: fmt.Sprintf(
-				"the run of %s over %s is unfinished, and its remaining rows will have the converted values of %s; finish it first", r.Procedure, r.Table, to.Plan.Revalued[i])})
+		if !r.Done && !r.Dropped {
+			v.planUnfinished(to, r)
 		}
+	}
+	if err == nil {
+		err = v.planStatements(to)
 	}
 	if err != nil || byName || runs == nil {
 		return err

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"slices"
@@ -21,8 +22,55 @@ func sqlRunKey(t *schema.Table, name string) []byte {
 	return append(binary.BigEndian.AppendUint32(keyspace.SQLRunsPrefix(), t.ID), name...)
 }
 
-func decodeSQLRun(raw []byte) (p program.RunProgress, err error) {
-	if raw != nil && !record.Decode(raw, record.Signed, p.Fields) {
+// sqlRun is the record of a statement's latest run.
+type sqlRun struct {
+	program.RunProgress
+	about *program.RunStatement // nil if its last batch came before FormatTenants
+
+	// These are in its key.
+	table uint32
+	name  string
+}
+
+func (r *sqlRun) fields(c *record.Codec) {
+	r.Fields(c)
+	if r.about != nil || c.More() {
+		record.Optional(c, &r.about, (*program.RunStatement).Fields)
+	}
+}
+
+// halfDone reports whether it has changed some rows, and has more to do.
+func (r *sqlRun) halfDone() bool { return !r.Done && (r.Changed > 0 || r.Chosen) }
+
+func scanSQLRuns(s record.Source, prefix []byte) (all []sqlRun, damage error) {
+	err := s.Scan(prefix, prefix, func(key, raw []byte) bool {
+		var r sqlRun
+		r, damage = decodeSQLRun(raw)
+		key = key[len(keyspace.SQLRunsPrefix()):]
+		r.table, r.name = binary.BigEndian.Uint32(key), string(key[4:])
+		all = append(all, r)
+		return damage == nil
+	})
+	return all, cmp.Or(err, damage)
+}
+
+// nameOfSQLRun lets a statement with renamed tables or columns find the run that began with their former names.
+func nameOfSQLRun(s record.Source, t *schema.Table, b *program.Batch) (string, error) {
+	own, err := s.Get(sqlRunKey(t, b.Name))
+	if own != nil || b.About == nil || err != nil {
+		return b.Name, err
+	}
+	all, err := scanSQLRuns(s, sqlRunKey(t, ""))
+	for _, r := range all {
+		if r.about != nil && r.about.Identity == b.About.Identity {
+			return r.name, err
+		}
+	}
+	return b.Name, err
+}
+
+func decodeSQLRun(raw []byte) (p sqlRun, err error) {
+	if raw != nil && !record.Decode(raw, record.Signed, p.fields) {
 		err = fmt.Errorf("%w: progress of a statement in batches", keyspace.ErrCorrupt)
 	}
 	return p, err
@@ -33,7 +81,8 @@ func loadSQLRun(records record.Source, t *schema.Table, name string) (program.Ru
 	if err != nil {
 		return program.RunProgress{}, err
 	}
-	return decodeSQLRun(raw)
+	r, err := decodeSQLRun(raw)
+	return r.RunProgress, err
 }
 
 // runBatch starts or continues the run of a statement. Its result is like that of a run over a table.
@@ -91,7 +140,7 @@ func (e *executor) runBatch(who access.Who, ev *program.Evaluation, run *program
 	}
 	p.LastMillis = program.CeilMillis(e.tx.Now)
 	c := record.Codec{Form: record.Signed}
-	p.Fields(&c)
+	(&sqlRun{RunProgress: p, about: b.About}).fields(&c)
 	records.Set(sqlRunKey(table.Table, b.Name), c.Buf)
 	return sqlRunResult(&p, failed), nil, nil
 }
@@ -122,7 +171,7 @@ func (e *executor) makeRoomForRun() (*program.Abort, error) {
 	count, prefix := 0, keyspace.SQLRunsPrefix()
 	err := e.rows.ScanEntries(prefix, keyspace.PrefixEnd(prefix), false, func(key, raw []byte) (bool, error) {
 		p, err := decodeSQLRun(raw)
-		ended := p.Done || p.Changed == 0 && !p.Chosen || e.machine.compiled.TableByID(binary.BigEndian.Uint32(key[len(prefix):])) == nil
+		ended := !p.halfDone() || e.machine.compiled.TableByID(binary.BigEndian.Uint32(key[len(prefix):])) == nil
 		if count++; ended && (oldestKey == nil || p.LastMillis < oldest) {
 			oldest, oldestKey = p.LastMillis, append(oldestKey[:0], key...)
 		}

@@ -283,6 +283,7 @@ paths:
 
         With `batches`, the only statement runs in many transactions, and each request makes the next one. `result` is
         then the run's progress, as for `over`, with `dependents` if `on_delete` has reached rows. Its dry run also counts the rows that are left.
+        The first batch is `invalid` if the run would end otherwise than one transaction. It may take as long as the dry run.
       parameters:
         - {name: Idempotency-Key, in: header, schema: {type: string}, description: The transaction id}
         - {$ref: '#/components/parameters/TryParam'}
@@ -560,7 +561,7 @@ paths:
       operationId: getSchema
       summary: The schema, as JSON or YAML
       parameters:
-        - {name: types, in: query, schema: {type: boolean, default: true}, description: 'With the types of procedures, the kept drops and the history of migrations, under `derived`. Its `conversions` have table, column, from, again, id, was, type, revision, time and keeps_meaning. Its `runs` have table, procedure, run, done, time and dropped. With the header `Prefer: lines`, its `lines` have each step as text, by procedure and place'}
+        - {name: types, in: query, schema: {type: boolean, default: true}, description: 'With the types of procedures, the kept drops and the history of migrations, under `derived`. Its `conversions` have table, column, from, again, id, was, type, revision, time and keeps_meaning. Its `runs` have table, procedure, run, done, time and dropped. Its `unfinished_statements` have the table and statement of each run in batches that is half done. With the header `Prefer: lines`, its `lines` have each step as text, by procedure and place'}
         - {name: Prefer, in: header, schema: {type: string}, description: 'With `order=written`, keys keep the order of the schema''s files. Otherwise they are sorted'}
         - {$ref: '#/components/parameters/ConsistencyParam'}
         - {$ref: '#/components/parameters/MinRevisionParam'}
@@ -2490,7 +2491,8 @@ components:
             table: {type: string}
             matches: {type: integer, format: int64, description: 'The rows that it would change, without those of cascades'}
             cascades: {type: array, items: {type: string}, description: The tables that `on_delete` changes too}
-            obstacle: {type: string, description: A `restrict` that would stop it}
+            obstacle: {type: string, description: Why `on_delete` would stop it}
+            skippable: {type: boolean, description: 'With `skip_failed`, the rows with an obstacle stay whole'}
         trace: {type: array, items: {$ref: '#/components/schemas/DryRunStep'}}
         omitted: {type: object, additionalProperties: {type: integer, format: int64}, description: 'For each list, how many entries were cut or withheld'}
         warnings: {type: array, items: {type: string}, description: Sums over scans that their limit may cut short}

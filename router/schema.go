@@ -293,9 +293,15 @@ func addLines(lines map[string]string, steps tree.Cursor, list string) {
 	}
 }
 
+// runHistory is a View that knows the runs over tables.
+type runHistory interface {
+	Runs() ([]engine.Run, error)
+	UnfinishedStatements() ([]engine.UnfinishedStatement, error)
+}
+
 // withRuns adds the runs over tables.
 func withRuns(derived []byte, v View) ([]byte, error) {
-	history, ok := v.(interface{ Runs() ([]engine.Run, error) })
+	history, ok := v.(runHistory)
 	if !ok {
 		return derived, nil
 	}
@@ -303,7 +309,14 @@ func withRuns(derived []byte, v View) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return withList(derived, "runs", runs)
+	if derived, err = withList(derived, "runs", runs); err != nil {
+		return nil, err
+	}
+	statements, err := history.UnfinishedStatements()
+	if err != nil {
+		return nil, err
+	}
+	return withList(derived, "unfinished_statements", statements)
 }
 
 // withList adds a derived field, unless it is empty.

@@ -47,6 +47,7 @@ var histories = []history{
 	{"migrations", makeMigrations},
 	{"text-types", makeTextTypes},
 	{"sql", makeSQL},
+	{"sql-runs", makeSQLRuns},
 	{"flow", makeFlow},
 	{"users", makeUsers},
 	{"tenants", makeTenants},

@@ -149,3 +149,29 @@ func makeSQL(t testing.TB) *primary {
 	}
 	return p.primary
 }
+
+// makeSQLRuns returns a group whose runs know their statements, and skip only whole rows.
+func makeSQLRuns(t testing.TB) *primary {
+	const remove, skipping = "delete from firms where id = 1", `{"run": %d, "rows": 5, "skip_failed": true}`
+	p := &sqlPrimary{primary: newPrimary(t, 79, 50)}
+	defer p.pool.Close()
+	p.order(entry.Encode(&entry.Format{Origin: p.origin(), TimeMillis: p.now, Version: engine.FormatTenants}))
+	p.schema(sqlSchema, nil)
+	p.submit(p.evaluate("insert into firms (id) values (1), (2); insert into staff (id, firm) select value, 1 from generate_series(1, 700); "+
+		"insert into desks (id, firm, owner) values (1, 2, 700)", "null"))
+	batch := func(run int) { p.submit(p.evaluate(remove, fmt.Sprintf(skipping, run))) }
+	batch(1)
+	p.submit(p.evaluate("delete from desks", "null"))
+	batch(2)
+	p.checkpoint()
+	p.submit(p.evaluate("insert into desks (id, firm, owner) values (1, 2, 700)", "null"))
+	batch(2)
+	batch(2)
+	p.checkpoint()
+	for _, text := range []string{`"code":"reference_violation"`, "can't be skipped"} {
+		if !strings.Contains(p.seen.String(), text) {
+			t.Errorf("no reply has %q", text)
+		}
+	}
+	return p.primary
+}

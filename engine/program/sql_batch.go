@@ -1,6 +1,7 @@
 package program
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 
@@ -33,6 +34,37 @@ type Batch struct {
 	Starts     bool // the node found no such run
 	Status     bool // it only asks for the progress
 	SkipFailed bool
+
+	// These are empty before format 9.
+	About     *RunStatement
+	FirstCode string // of the first write's Misfit, if the node has found that its cascade fails
+}
+
+// RunStatement is what a group records about the statement of a run, so that schema changes know what it depends on.
+type RunStatement struct {
+	Title    string // as in Batch
+	Identity string // like Batch.Name, but the same after a rename
+	Deletes  bool
+	Names    []UsedName
+}
+
+// UsedName is a name in a statement, with the numbers of what it means. Column 0 is the table itself.
+type UsedName struct {
+	Name          string
+	Table, Column uint32
+}
+
+// AllColumns is the UsedName of a table whose columns a statement may use without naming them.
+const AllColumns = "*"
+
+// Fields lists the fields for a codec.
+func (s *RunStatement) Fields(c *record.Codec) {
+	record.Texts(c, &s.Title, &s.Identity)
+	record.Flags(c, &s.Deletes)
+	record.List(c, &s.Names, func(n *UsedName, c *record.Codec) {
+		record.Texts(c, &n.Name)
+		record.Numbers(c, &n.Table, &n.Column)
+	})
 }
 
 func (b *Batch) fields(c *record.Codec) {
@@ -123,7 +155,7 @@ func (b *batchRun) row(w Write) (passed bool, abort *Abort, err error) {
 	case changed:
 		return false, nil, &StaleError{Why: "other transactions kept changing the next row of " + b.table.Name}
 	case w.Misfit != "":
-		abort = &Abort{Code: CodeEvaluationError, Message: clip(w.Misfit)}
+		abort = &Abort{Code: cmp.Or(b.FirstCode, CodeEvaluationError), Message: clip(w.Misfit)}
 	case old.IsNull(): // a cascade or another transaction has deleted it
 	case w.Kind == Delete:
 		finished, abort, err = b.prune(key)
@@ -144,6 +176,10 @@ func (b *batchRun) row(w Write) (passed bool, abort *Abort, err error) {
 		return false, nil, nil
 	case abort != nil && abort.Code == CodeForbidden: // never skipped: a caller without rights must not move the cursor
 		return false, b.explain(abort), nil
+	case abort != nil && chosen && b.SkipFailed && b.About != nil:
+		abort.Step = b.at
+		abort.extend("; the row " + KeyText(key) + " of " + b.table.Name + " is half deleted, so it can't be skipped: remove what is in its way")
+		return false, abort, nil
 	case abort != nil:
 		before.Undo()
 		p.Dependents = dependents

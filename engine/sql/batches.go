@@ -12,6 +12,7 @@ import (
 
 	"github.com/sqlc-dev/meyer/ast"
 
+	"lockstep/engine"
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
 	"lockstep/engine/value"
@@ -32,53 +33,48 @@ type Preview struct {
 	Matches int64  `json:"matches"` // rows that it would change, without those of cascades
 	// Cascades are the tables that on_delete changes too.
 	Cascades []string `json:"cascades,omitempty"`
-	Obstacle string   `json:"obstacle,omitempty"` // a restrict that would stop it
+	Obstacle string   `json:"obstacle,omitempty"` // why on_delete would stop it
+	// Skippable means that a run with SkipFailed leaves the rows with an obstacle whole.
+	Skippable bool `json:"skippable,omitempty"`
 }
 
-// checkBatched refuses a statement whose meaning would depend on the batches.
-func (w *writer) checkBatched(tree ast.Node) (err error) {
-	changed := []*schema.Table{w.table}
+// windowed comes before the name of a table whose rows a batch limits to its windows. A statement that reads its own
+// table again sees all rows under the plain name.
+const windowed = "batch of "
+
+// checkBatched refuses a statement that no rows could make fit for batches, and finds the risks of another.
+func (w *writer) checkBatched() error {
 	switch {
 	case w.kind == program.Insert:
 		return invalid("only an UPDATE or a DELETE runs in batches: load many rows with lockstep import")
 	case w.returning != nil:
 		return w.invalidAt(w.returning[0], "a statement in batches returns no rows: leave out RETURNING")
-	case w.kind == program.Delete:
-		changed = append(changed, w.table.Cascades()...)
 	}
-	var nulled []string // columns that the run's own deletes change
-	for _, f := range w.table.References {
-		if w.kind == program.Delete && f.OnDelete == schema.SetNull && slices.Contains(changed, f.Target) {
-			nulled = append(nulled, essence(schema.RevisionField))
-			for _, column := range f.Columns {
-				if c := &w.table.Columns[column]; c.Optional {
-					nulled = append(nulled, essence(c.Name), essence(cmp.Or(c.RenamedFrom, c.Name)))
-				}
-			}
+	effects := w.effects()
+	for _, r := range w.reads {
+		if effects.disturb(&r, w.table) {
+			w.risks.reads = append(w.risks.reads, r)
 		}
 	}
-	ast.Walk(tree, func(n ast.Node) bool {
-		if name, ok := n.(*ast.Ident); ok && name != w.name.Name && slices.Contains(nulled, essence(name.Name)) {
-			err = w.invalidAt(name, "on_delete changes %s during the run, so later batches would find rows that don't match now: "+
-				"mark the rows with an UPDATE first, and delete those", name.Name)
-		}
-		if name, ok := n.(*ast.QualifiedName); ok && name != w.name {
-			for _, t := range changed {
-				if w.conn.table(lower(name.Name)) == t || essence(name.Name.Name) == essence(t.Name) {
-					err = w.invalidAt(name, "the run changes %s, so later batches would read other rows there than earlier ones: "+
-						"query that value first, and pass it as a parameter", t.Name)
-				}
-			}
-		}
-		return err == nil
-	})
-	return err
+	w.risks.restricted = w.kind == program.Delete && program.MayBeRestricted(w.table)
+	w.risks.ordered = effects.dependOnOrder()
+	return w.checkRandom()
+}
+
+// noteName records what a name in the statement means.
+func (w *writer) noteName(name *ast.Ident, used program.UsedName) {
+	w.numbers[name.Pos()] += fmt.Sprintf(" %d.%d", used.Table, used.Column)
+	if !slices.Contains(w.used, used) {
+		w.used = append(w.used, used)
+	}
 }
 
 // digestColumns changes if a name in the statement comes to mean another table or column. A converted column
 // has another number. Nothing else concerns a run, because the key, which orders its rows, never changes.
+// It also notes what the names mean.
 func (w *writer) digestColumns(tree ast.Node) int64 {
 	_, tables, columns := namesIn(tree)
+	w.numbers = map[int]string{}
 	unnamed := false // it may use columns of other tables without naming them
 	ast.Walk(tree, func(n ast.Node) bool {
 		switch n := n.(type) {
@@ -102,6 +98,7 @@ func (w *writer) digestColumns(tree ast.Node) int64 {
 		t := cmp.Or(w.conn.table(lower(name)), w.conn.table(tableFor[lower(name)]))
 		if t != nil {
 			fmt.Fprintln(h, "table", i, t.ID)
+			w.noteName(name, program.UsedName{Name: cmp.Or(tableFor[lower(name)], lower(name)), Table: t.ID})
 		}
 		if seen[t] {
 			continue
@@ -113,11 +110,13 @@ func (w *writer) digestColumns(tree ast.Node) int64 {
 		columnFor, unsure := columns.respell("column", known, new(edits))
 		if unsure != nil || revision || unnamed && t != w.table {
 			fmt.Fprintln(h, "revised", t.Revised)
+			w.used = append(w.used, program.UsedName{Name: program.AllColumns, Table: t.ID})
 		}
 		for j, name := range columns.all {
 			for _, spelling := range []string{lower(name), columnFor[lower(name)]} {
 				if at, ok := t.Column(spelling); ok {
 					fmt.Fprintln(h, j, t.Columns[at].ID)
+					w.noteName(name, program.UsedName{Name: spelling, Table: t.ID, Column: t.Columns[at].ID})
 					break
 				}
 			}
@@ -126,8 +125,9 @@ func (w *writer) digestColumns(tree ast.Node) int64 {
 	return int64(h.Sum64())
 }
 
-// identify names the run of a statement, whatever its spaces, comments and the case of its words.
-func identify(text string, args *arguments) (name, title string) {
+// identify names the run of a statement, whatever its spaces, comments and the case of its words. numbers replace the
+// words at some positions.
+func identify(text string, args *arguments, numbers map[int]string) (name, title string) {
 	h := sha256.New()
 	var words []string
 	for _, t := range tokens(text) {
@@ -135,7 +135,7 @@ func identify(text string, args *arguments) (name, title string) {
 		if word[0] != '\'' {
 			word = foldCase(word)
 		}
-		fmt.Fprintf(h, "%q", word)
+		fmt.Fprintf(h, "%q", cmp.Or(numbers[t.start], word))
 		if strings.IndexByte("'0123456789", word[0]) >= 0 {
 			word = "?"
 		}
@@ -154,12 +154,17 @@ func identify(text string, args *arguments) (name, title string) {
 // batch finds the next rows of a run.
 func (e *evaluation) batch(s *Statement, o *Batches, preview bool) (p *Preview, err error) {
 	b := &program.Batch{Status: o.Rows == 0, SkipFailed: o.SkipFailed}
-	b.Name, b.Title = identify(s.Text, e.args)
+	b.Name, b.Title = identify(s.Text, e.args, nil)
+	if e.draft.View().Position().Format >= engine.FormatTenants {
+		b.About = &program.RunStatement{Title: b.Title, Deletes: e.kind == program.Delete, Names: e.used}
+		b.About.Identity, _ = identify(e.rows.source, e.args, e.numbers)
+	}
 	if err := e.draft.BeginBatch(b, o.Run); err != nil {
 		return nil, err
 	}
 	b.Before.Meaning = e.meaning
-	if e.byKey = e.table; b.Before.NowMillis != 0 {
+	e.byKey, e.rereadsByKey = e.table, e.rereads
+	if b.Before.NowMillis != 0 {
 		e.Now = time.UnixMilli(b.Before.NowMillis)
 	}
 	if _, err := e.find(nil, 0, 0); err != nil || b.Status { // the probe
@@ -170,11 +175,19 @@ func (e *evaluation) batch(s *Statement, o *Batches, preview bool) (p *Preview, 
 			return nil, err
 		}
 	}
+	if preview || b.Starts {
+		if err := e.checkRun(s, b, p); err != nil {
+			return nil, err
+		}
+	}
 	var found []newRow
 	if b.Before.Chosen {
 		found, err = e.chosen(b)
 	} else {
 		found, err = e.nextRows(b, o.Rows)
+	}
+	if err == nil && len(found) > 0 {
+		err = e.guardCascade(b, &found[0])
 	}
 	e.draft.Grow(len(found))
 	for i := 0; i < len(found) && err == nil; i++ {
@@ -201,9 +214,8 @@ func (e *evaluation) chosen(b *program.Batch) ([]newRow, error) {
 
 // nextRows returns up to some rows in key order, and moves the batch's cursor past them.
 func (e *evaluation) nextRows(b *program.Batch, most int) (found []newRow, err error) {
-	found = make([]newRow, 0, most)
 	for size, seen, bytes := most, 0, 0; b.Next < b.Before.End && 2*len(found) < most && seen < maxBatchRows && 2*bytes < maxBatchBytes; {
-		to, err := e.draft.Window(b.Next, size)
+		to, err := e.draft.WindowBefore(b.Next, b.Before.End, size)
 		var all []newRow
 		if err == nil {
 			all, err = e.find(found, most+max(most, 3000), maxBatchBytes-bytes)
@@ -240,7 +252,7 @@ func (e *evaluation) preview(b *program.Batch) (p *Preview, err error) {
 			p.Cascades = append(p.Cascades, reached.Name)
 		}
 	}
-	restricted := deletes && program.MayBeRestricted(t)
+	restricted := e.risks.restricted
 	for from := b.Next; from < b.Before.End && err == nil; {
 		if from, err = e.draft.Window(from, maxWindowRows); err != nil {
 			break

@@ -108,7 +108,7 @@ func TestADeleteInBatchesEqualsOneInPlainSQLite(t *testing.T) {
 			body := bodyOf(text, fmt.Sprintf(`{"run": 1, "rows": %s}`, a.pick("1", "4", "1000")))
 			done, err := g.evaluate(body, true)
 			switch {
-			case err != nil && strings.Contains(where, "null") && strings.Contains(err.Error(), "on_delete changes"):
+			case err != nil && strings.Contains(err.Error(), "one transaction"):
 				tally["refused"]++
 				continue
 			case err != nil:

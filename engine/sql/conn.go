@@ -138,6 +138,7 @@ func (c *conn) declare(list []token) error {
 			//lint:ignore SA1019 its replacement needs Go 1.27
 			err := sqlite3.CreateModule(c.db, name, nil, func(db *sqlite3.Conn, _, _, _ string, _ ...string) (*table, error) {
 				virtual := newTable(c, t)
+				virtual.windowed = strings.HasPrefix(name, windowed)
 				return virtual, db.DeclareVTab(virtual.declaration())
 			})
 			if err != nil {
@@ -157,7 +158,7 @@ func (c *conn) table(name string) *schema.Table {
 	if c.schema == nil {
 		return nil
 	}
-	return c.schema.Table(name)
+	return c.schema.Table(strings.TrimPrefix(name, windowed))
 }
 
 // prepare returns the statement for a text, or with a prefix the one that explains it.

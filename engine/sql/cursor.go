@@ -70,6 +70,9 @@ func (c *cursor) open(p *plan) (err error) {
 	if c.rows, err = c.run.open(c.table.Table, p.index); err != nil {
 		return err
 	}
+	if !c.table.inWindows() {
+		c.rows.IgnoreWindow()
+	}
 	if c.plan, c.lookups = p, c.run.lookups[p]; c.lookups == nil && p.repeats {
 		if c.run.lookups == nil {
 			c.run.lookups = map[*plan]*lookups{}

@@ -28,6 +28,7 @@
 // An INSERT, UPDATE or DELETE becomes a SELECT of the rows to write, and fit.go gives their values the
 // types of their columns. The draft records what is read, and shows the writes to later statements.
 // The log gets those reads and writes, but no SQL. batches.go evaluates a large statement piece by piece.
+// If the pieces may disturb each other (batch_risks.go), batch_forecast.go tries them in memory first.
 //
 // # What it never does
 //

@@ -168,6 +168,9 @@ func (c *cursor) hashTable() (h *hashTable, err error) {
 	}
 	// The statement didn't ask for these rows, so they don't count towards its limit.
 	rows := c.run.view.Cursor(c.table.Table, nil, nil, func() error { return c.run.charge(rowCost) })
+	if !c.table.inWindows() {
+		rows.IgnoreWindow()
+	}
 	l.hashed, err = c.build(rows, &engine.Range{}, true)
 	return l.hashed, err
 }

@@ -1,10 +1,12 @@
 package sql
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/ncruces/go-sqlite3"
 	"github.com/sqlc-dev/meyer/ast"
+	"github.com/sqlc-dev/meyer/parser"
 )
 
 // nowFunction turns 'now' into Options.Now, and returns other values as they are. The library
@@ -44,4 +46,34 @@ func (a *analysis) replaceNow(e *ast.FuncCall, name string, args []operand) {
 			a.wrap(o, ` "`+nowFunction+`"(`, ") ", true)
 		}
 	}
+}
+
+// UsesNow reports whether a statement reads the clock. texts has the values of its parameters that are text.
+func UsesNow(statement string, texts []string) bool {
+	trees, _ := parser.Options{UpdateDeleteLimit: true}.ParseString(strings.TrimPrefix(statement, "\ufeff"))
+	if len(trees) == 0 {
+		return false
+	}
+	isNow := func(text string) bool { return slices.Contains([]string{"now", "subsec", "subsecond"}, foldCase(text)) }
+	givesNow := slices.ContainsFunc(texts, isNow)
+	passesNow := false // a subquery may hand it to a date function under another name
+	hasNow := func(n ast.Node) bool {
+		return slices.ContainsFunc(nodesIn[*ast.Literal](n), func(l *ast.Literal) bool { return isNow(l.Value) }) ||
+			givesNow && nodesIn[*ast.BindParam](n) != nil
+	}
+	for _, c := range nodesIn[*ast.ResultColumn](trees[0]) {
+		passesNow = passesNow || hasNow(c)
+	}
+	for _, call := range nodesIn[*ast.FuncCall](trees[0]) {
+		at := firstModifier[lower(call.Name)] - 1
+		switch {
+		case lower(call.Name) == "timediff" && (passesNow || hasNow(call)):
+			return true
+		case at >= 0 && (passesNow || at >= len(call.Args) || hasNow(call.Args[at])):
+			return true
+		}
+	}
+	return slices.ContainsFunc(nodesIn[*ast.Literal](trees[0]), func(l *ast.Literal) bool {
+		return l.Kind == ast.LitCurrentDate || l.Kind == ast.LitCurrentTime || l.Kind == ast.LitCurrentTimestamp
+	})
 }

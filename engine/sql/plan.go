@@ -23,6 +23,14 @@ type table struct {
 	order   []int
 	kinds   []lang.Kind // by column of the schema
 	counted *statistics // for callers who see only some rows; nil until it is needed
+
+	windowed bool // its name has that prefix
+}
+
+// inWindows reports whether it has the rows that a batch writes.
+func (t *table) inWindows() bool {
+	r := t.conn.run
+	return t.Table == r.byKey && t.windowed == r.rereadsByKey
 }
 
 // columnsOf returns a table's key, and then its other columns in the order of the outline or by name.
@@ -154,7 +162,7 @@ func (t *table) BestIndex(info *sqlite3.IndexInfo) error {
 	var repeated []int
 	for _, x := range t.Indexes {
 		constraints, usable := t.repeats(x, info)
-		if p := t.plan(x, e, terms, info); usable && p.withSort() < best.withSort() && t.Table != t.conn.run.byKey {
+		if p := t.plan(x, e, terms, info); usable && p.withSort() < best.withSort() && !t.inWindows() {
 			best, repeated = p, constraints
 		}
 	}

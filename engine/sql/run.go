@@ -50,6 +50,7 @@ type Options struct {
 	Access func(*schema.Table) (engine.RowFilter, error)
 
 	byKey         *schema.Table // is read without its indexes, for a batch
+	rereadsByKey  bool          // that applies only under its windowed name
 	inTransaction bool
 	rowsBefore    uint64 // that the transaction has read
 }

@@ -33,7 +33,13 @@ type write struct {
 	joins   bool       // it has FROM, so a row may be found twice
 	others  []*derived // only prepared, so that an error doesn't depend on the rows
 	upserts []upsert
-	meaning int64 // for a run: see program.RunProgress
+
+	// These are for a run.
+	meaning int64 // see program.RunProgress
+	used    []program.UsedName
+	numbers map[int]string // of the tables and columns that the name at a position may mean
+	rereads bool           // a subquery or FROM reads the written table too
+	risks   risks
 
 	// RETURNING has plain columns, which the engine fills, or else a query for one row.
 	columns  []program.ResultColumn
@@ -57,6 +63,8 @@ type writer struct {
 	source  string
 	batched bool
 	cuts    []cut
+	tree    ast.Node
+	reads   []reading // for a run
 
 	with      *ast.With
 	name      *ast.QualifiedName
@@ -137,7 +145,7 @@ func (c *conn) compileWrite(text string, batched bool) (*write, error) {
 	} else if err != nil || len(trees) != 1 {
 		return nil, invalid("the text has more than one statement: give each its own item in statements")
 	}
-	w := &writer{write: write{uses: map[int]int{}, asJSON: map[int]int{}}, conn: c, source: text, batched: batched}
+	w := &writer{write: write{uses: map[int]int{}, asJSON: map[int]int{}}, conn: c, source: text, batched: batched, tree: trees[0]}
 	if err := w.numberParams(trees[0]); err != nil {
 		return nil, err
 	}
@@ -161,7 +169,7 @@ func (c *conn) compileWrite(text string, batched bool) (*write, error) {
 		return nil, invalid("only INSERT, UPDATE, DELETE and SELECT are allowed")
 	}
 	if err == nil && batched {
-		w.meaning, err = w.digestColumns(trees[0]), w.checkBatched(trees[0])
+		w.meaning, err = w.digestColumns(trees[0]), w.checkBatched()
 	}
 	if err == nil {
 		err = w.compileReturning()
@@ -251,6 +259,9 @@ func (w *writer) column(name *ast.Ident, listed []target) (target, error) {
 
 // from adds the written table. The prefix keeps a query in WITH from hiding it.
 func (w *writer) from(d *deriver) *deriver {
+	if w.rereads {
+		return d.add(" from main.", sqlite3.QuoteIdentifier(windowed+w.table.Name), " as ").copy(cmp.Or(w.alias, w.name.Name))
+	}
 	if d.add(" from main.").copy(w.name.Name); w.alias != nil {
 		d.add(" as ").copy(w.alias)
 	}
@@ -364,6 +375,12 @@ func (w *writer) change(s *ast.UpdateStmt) error {
 		return invalid("LIMIT would count the rows of the join: choose the rows with where KEY in (select … limit N)")
 	case s.OrderBy != nil && s.Limit == nil:
 		return invalid("ORDER BY has no effect here without LIMIT: leave it out")
+	}
+	if w.batched {
+		var err error
+		if w.reads, err = w.readings(s); err != nil {
+			return err
+		}
 	}
 	from := func(d *deriver) *deriver {
 		if w.from(d); len(s.From) > 0 {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"time"
 )
 
 // Executed is the outcome of a transaction of SQL statements.
@@ -70,6 +71,8 @@ type SQLBatch struct {
 	Run        int64     `json:"run,omitempty"`
 	Rows       int       `json:"rows,omitempty"`
 	SkipFailed bool      `json:"skip_failed,omitempty"`
+	// Wait gives each attempt more time. The first batch of a run may take as long as its preview.
+	Wait time.Duration `json:"-"`
 }
 
 // BatchPreview is what the rest of a run would do.
@@ -77,7 +80,9 @@ type BatchPreview struct {
 	Table    string   `json:"table"`
 	Matches  int64    `json:"matches"`  // rows that it would change, without those of cascades
 	Cascades []string `json:"cascades"` // the tables that on_delete changes too
-	Obstacle string   `json:"obstacle"` // a restrict that would stop it
+	Obstacle string   `json:"obstacle"` // why on_delete would stop it
+	// Skippable means that a run with SkipFailed leaves the rows with an obstacle whole.
+	Skippable bool `json:"skippable"`
 }
 
 // ExecuteBatch executes one batch, which may change no row. Repeat it until the progress says Done,
@@ -105,6 +110,9 @@ func (c *Client) execute(ctx context.Context, group string, statements []Stateme
 		return nil, err
 	}
 	r.group, r.id, r.write = group, id, true
+	if b != nil {
+		r.wait = b.Wait
+	}
 	o, a, err := c.doOutcome(ctx, r)
 	if err != nil {
 		return nil, withoutExecute(err)

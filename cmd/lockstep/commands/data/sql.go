@@ -64,7 +64,8 @@ a file, the transactions after the first get the ids ID.2, ID.3, …
 
 --write --batches runs one UPDATE or DELETE of any size in small transactions, and
 changes each row exactly once. It shows the count and a sample, and asks first. The run
-isn't atomic. Repeat the command to continue it after an interruption.
+isn't atomic. Repeat the command to continue it after an interruption. A job that
+repeats a finished run needs --again.
 
 On a terminal, * has the key and then the other columns in the schema's order. In
 pipes, JSON and CSV those are sorted by name.

@@ -3,9 +3,12 @@ package data
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -14,6 +17,7 @@ import (
 
 	"lockstep/cmd/lockstep/cli"
 	"lockstep/cmd/lockstep/internal/command"
+	"lockstep/engine/sql"
 	"lockstep/router/client"
 )
 
@@ -23,6 +27,8 @@ const (
 	leastGrowth = 50
 	// previewTimeout applies without --timeout, because the preview reads all matching rows. Nodes allow no more.
 	previewTimeout = 10 * time.Minute
+	// previewsPerStart gives the first batch more time, because the node may repeat the checks of the preview.
+	previewsPerStart = 3
 	// batchPatience is how long a run waits for rows that other transactions hold or keep changing.
 	batchPatience = 2 * time.Minute
 
@@ -88,6 +94,9 @@ func (b *sqlBatches) command(ctx context.Context, text string, params []string) 
 	switch continues := b.next.Run == latest.Run; {
 	case b.flags.Status:
 		return b.report(latest)
+	case continues && latest.Done && usesNow(b.next.Statement):
+		return fmt.Errorf("nothing was changed: run %d finished at %s, and 'now' meant its start; add --again to run the statement for the present time",
+			latest.Run, latest.Time.Format(time.RFC3339))
 	case continues && latest.Done:
 		fmt.Fprintln(b.Err, command.AlreadyFinished)
 		return b.report(latest)
@@ -97,7 +106,9 @@ func (b *sqlBatches) command(ctx context.Context, text string, params []string) 
 	case latest.Run > 0 && !latest.Done:
 		fmt.Fprintf(b.Err, "Run %d is unfinished. The new run may change its %s again.\n", latest.Run, cli.Counted(latest.Called, "row"))
 	}
+	began := time.Now()
 	rest, err := b.preview(ctx, passed > 0)
+	b.next.Wait = previewsPerStart * time.Since(began)
 	if err != nil || b.writes.dryRun {
 		return err
 	}
@@ -110,14 +121,27 @@ func (b *sqlBatches) command(ctx context.Context, text string, params []string) 
 	return b.batches(ctx, rest, passed)
 }
 
+// usesNow reports whether a statement means something else each time, so a finished run can't stand for a new one.
+func usesNow(s client.Statement) bool {
+	var texts []string
+	for _, param := range slices.AppendSeq(slices.Clone(s.Params), maps.Values(s.Named)) {
+		text, _ := param.(string)
+		if raw, ok := param.(json.RawMessage); ok {
+			_ = json.Unmarshal(raw, &text) // other values are no text
+		}
+		texts = append(texts, text)
+	}
+	return sql.UsesNow(s.SQL, texts)
+}
+
 func (b *sqlBatches) verb() string { return sqlVerb(sqlWords(b.next.Statement.SQL)) }
 
 func (b *sqlBatches) send(ctx context.Context) (*client.OverProgress, error) {
-	ctx, cancel := context.WithTimeout(ctx, b.conn.Timeout)
+	ctx, cancel := context.WithTimeout(ctx, b.conn.Timeout+b.next.Wait)
 	defer cancel()
 	p, err := b.client.ExecuteBatch(ctx, b.group, &b.next)
 	if err == nil {
-		b.changed = p.Called
+		b.changed, b.next.Wait = p.Called, 0
 	}
 	return p, err
 }
@@ -161,7 +185,7 @@ func (b *sqlBatches) preview(ctx context.Context, continues bool) (*client.Batch
 	}
 	switch obstacle := d.Batches.Obstacle; {
 	case err != nil || obstacle == "":
-	case b.flags.SkipFailed && len(d.Batches.Cascades) > 0:
+	case b.flags.SkipFailed && len(d.Batches.Cascades) > 0 && !d.Batches.Skippable:
 		err = fmt.Errorf("this command changed nothing, because a reference is in the way: %s\nWith --skip-failed, that row could be half deleted, so exclude it in the condition", obstacle)
 	case b.flags.SkipFailed:
 		b.warn([]string{"the run will skip rows, because a reference is in the way: " + obstacle})

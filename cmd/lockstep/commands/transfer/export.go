@@ -177,6 +177,7 @@ func (e *tableExport) run(ctx context.Context) error {
 	if e.all {
 		e.warnings = append(e.warnings, source.Omitted(ctx)...)
 	}
+	e.warnings = append(e.warnings, source.UnfinishedRuns(ctx)...)
 	for _, text := range append(source.Warnings, e.warnings...) {
 		fmt.Fprintln(e.app.Err, "lockstep: warning:", text)
 	}

@@ -1,0 +1,200 @@
+package engine
+
+import (
+	"fmt"
+	"slices"
+
+	"lockstep/engine/keyspace"
+	"lockstep/engine/program"
+	"lockstep/engine/schema"
+)
+
+// An unfinished run is a dependant of a change that ends it or converts its values. If its remaining rows only meet
+// other rules, the plan warns, because that is also how one repairs a run.
+
+// UnfinishedStatement is a statement whose run in batches has changed only some of its rows. Like a Run, it has no values.
+type UnfinishedStatement struct {
+	Table     string `json:"table"`
+	Statement string `json:"statement,omitempty"` // unknown before FormatTenants
+}
+
+// String names the run in a sentence.
+func (s UnfinishedStatement) String() string {
+	if s.Statement == "" {
+		return "a statement in batches over " + s.Table
+	}
+	return fmt.Sprintf("%q in batches", s.Statement)
+}
+
+// UnfinishedStatements lists those of the present tables.
+func (v *View) UnfinishedStatements() (list []UnfinishedStatement, err error) {
+	err = v.eachUnfinished(func(_ *sqlRun, s UnfinishedStatement) { list = append(list, s) })
+	return list, err
+}
+
+func (v *View) eachUnfinished(visit func(*sqlRun, UnfinishedStatement)) error {
+	all, err := scanSQLRuns(v.Records(), keyspace.SQLRunsPrefix())
+	for _, r := range all {
+		t := v.compiled.TableByID(r.table)
+		if t == nil || !r.halfDone() {
+			continue
+		}
+		s := UnfinishedStatement{Table: t.Name}
+		if r.about != nil {
+			s.Statement = r.about.Title
+		}
+		visit(&r, s)
+	}
+	return err
+}
+
+// planStatements adds what a change does to the unfinished runs of statements.
+func (v *View) planStatements(to *Rehearsal) error {
+	return v.eachUnfinished(func(r *sqlRun, s UnfinishedStatement) {
+		t, place := v.compiled.TableByID(r.table), "tables."+s.Table
+		about := r.about
+		if about == nil {
+			about = anyStatementOver(t)
+		}
+		lost, renamed := v.fateOfNames(to.Next, about.Names)
+		switch {
+		case r.about == nil && len(lost)+len(renamed) > 0:
+			to.Plan.Warn(place, "the run of %s is unfinished, and may use %s; finish it first, because a changed statement starts at the first row",
+				s, slices.Concat(lost, renamed)[0])
+		case lost != nil:
+			to.Dependants = append(to.Dependants, schema.Dependant{Kind: schema.OnRun, Name: s.Table,
+				Detail: fmt.Sprintf("the run of %s is unfinished, and can't continue after the change of %s; finish it first", s, lost[0])})
+		case renamed != nil:
+			to.Plan.Warn(place, "the run of %s is unfinished; continue it with the new name of %s, and change nothing else in the statement", s, renamed[0])
+		}
+		if changed := changedRules(to.Next, t, about.Deletes); changed != nil && lost == nil {
+			to.Plan.Warn(place, "the run of %s is unfinished, and its remaining rows will meet the new rules of %s", s, changed.Name)
+		}
+	})
+}
+
+// anyStatementOver stands for a statement that the group hasn't recorded.
+func anyStatementOver(t *schema.Table) *program.RunStatement {
+	s := &program.RunStatement{Deletes: true, Names: []program.UsedName{{Name: t.Name, Table: t.ID}, {Name: t.RenamedFrom, Table: t.ID}}}
+	for _, c := range t.Columns {
+		for _, name := range []string{c.Name, c.RenamedFrom} {
+			s.Names = append(s.Names, program.UsedName{Name: name, Table: t.ID, Column: c.ID})
+		}
+	}
+	return s
+}
+
+// fateOfNames returns what a schema drops or converts of the things that some names mean, and what needs another name in it.
+func (v *View) fateOfNames(next *program.Compiled, names []program.UsedName) (lost, renamed []string) {
+	for _, n := range names {
+		target := runTarget{n.Table, n.Column}
+		was, is := target.nameIn(v.compiled), target.nameIn(next)
+		switch {
+		case was == "": // an earlier change has ended the run
+			return nil, nil
+		case is == "", n.Name == program.AllColumns && v.revises(next, n.Table):
+			lost = append(lost, was)
+		case was != is, resolves(v.compiled, n) && !resolves(next, n):
+			renamed = append(renamed, was)
+		}
+	}
+	return lost, renamed
+}
+
+func (v *View) revises(next *program.Compiled, table uint32) bool {
+	notices := schema.Notices(&v.compiled.Layout, &next.Layout, next.Doc)
+	return slices.ContainsFunc(notices, func(n schema.Notice) bool { return n.Table != "" && n.Number == table })
+}
+
+// resolves reports whether a name has its meaning in a schema that has its table.
+func resolves(c *program.Compiled, n program.UsedName) bool {
+	t := c.TableByID(n.Table)
+	if n.Column == 0 {
+		return c.Table(n.Name) == t
+	}
+	at, ok := t.Column(n.Name)
+	return ok && t.Columns[at].ID == n.Column
+}
+
+// changedRules returns a table that a write to t reaches and whose rules differ in a schema, or nil.
+func changedRules(next *program.Compiled, t *schema.Table, deletes bool) *schema.Table {
+	reached := []*schema.Table{t}
+	if deletes {
+		reached = append(reached, t.Cascades()...)
+	}
+	for _, was := range reached {
+		if is := next.TableByID(was.ID); is == nil || !slices.Equal(rulesOf(was, deletes), rulesOf(is, deletes)) {
+			return was
+		}
+	}
+	return nil
+}
+
+// rulesOf describes what may refuse a write to a table, or carry it further.
+func rulesOf(t *schema.Table, deletes bool) (rules []string) {
+	for _, c := range t.Checks {
+		rules = append(rules, c.Expr.Source())
+	}
+	for _, x := range t.Indexes {
+		if x.Unique {
+			rules = append(rules, fmt.Sprint("unique ", x.ID))
+		}
+	}
+	references := t.References
+	if deletes {
+		references = t.Referrers
+	}
+	for _, f := range references {
+		rules = append(rules, fmt.Sprintln(f.Table.ID, f.Table.Columns[f.Columns[0]].ID, f.Target.ID, f.OnDelete))
+	}
+	slices.Sort(rules)
+	return rules
+}
+
+// planUnfinished adds what a change does to the unfinished run of a procedure.
+func (v *View) planUnfinished(to *Rehearsal, r Run) {
+	old, next := v.compiled, to.Next
+	subject := fmt.Sprintf("the run of %s over %s is unfinished", r.Procedure, r.Table)
+	breaks := func(how string) {
+		to.Dependants = append(to.Dependants, schema.Dependant{Kind: schema.OnRun, Name: r.Procedure, Detail: subject + ", and " + how + "; finish it first"})
+	}
+	warn := func(how string) { to.Plan.Warn("procedures."+r.Procedure, "%s, and %s", subject, how) }
+	at, _ := old.Procedure(r.Procedure)
+	procedure, table := old.Procs[at], old.Table(r.Table)
+	for _, c := range to.Plan.Revalued {
+		if c.Table.ID == table.ID || usesTable(procedure, old.TableByID(c.Table.ID)) {
+			breaks("its remaining rows will have the converted values of " + c.String())
+			return
+		}
+	}
+	at, kept := next.Procedure(r.Procedure)
+	nextTable := next.TableByID(table.ID)
+	switch {
+	case nextTable == nil:
+		breaks("its table is dropped")
+		return
+	case !kept: // the group keeps the run, in case the procedure returns
+		warn("can't continue without its procedure")
+		return
+	case next.Procs[at].Name != procedure.Name || nextTable.Name != table.Name:
+		warn("continues as that of " + next.Procs[at].Name + " over " + nextTable.Name)
+	}
+	for _, param := range next.Procs[at].Params {
+		_, had := table.Column(param.Name)
+		if _, has := nextTable.Column(param.Name); had && !has {
+			breaks("its param " + param.Name + " loses its column")
+		}
+	}
+	for _, p := range reachedFrom(old, procedure, false) {
+		if at, kept := next.Procedure(p.Name); kept && next.ProcedureDigest(next.Procs[at].Name) != old.ProcedureDigest(p.Name) {
+			warn("only its remaining rows will get the new text of " + p.Name)
+			return
+		}
+	}
+	for _, use := range procedure.Uses() {
+		if t := old.Table(use.Table); t != nil && use.Writes && changedRules(next, t, use.Deletes != nil) != nil {
+			warn("its remaining rows will meet new rules when it writes " + t.Name)
+			return
+		}
+	}
+}
