@@ -77,6 +77,7 @@ func (c *Replica) roleWarnings(s *program.Compiled, hideRoles bool) (all []strin
 				title = "a role"
 			}
 			all = append(all, r.Warnings(s, upkeep, title)...)
+			all = append(all, SharedIDWarnings(stored.Document, c.set.Catalog.ClusterFormat())...)
 		}
 	}
 	slices.Sort(all)
