@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"lockstep/cmd/lockstep/cli"
+	"lockstep/engine/schema/body"
 	"lockstep/router/client"
 	"lockstep/router/units"
 )
@@ -90,8 +91,12 @@ func (p *Plan) consumer(_ context.Context, c *Change) error {
 	if err != nil {
 		return err
 	}
-	c.warn(warnings...)
 	cfg := c.is.consumerConfig()
+	review := body.ReviewText(cfg.Filter, false)
+	if !review.Mistakes.None() {
+		return c.is.wrong("/filter", "%s", review.Mistakes.List()[0].Detail)
+	}
+	c.warn(append(warnings, review.Warnings()...)...)
 	editor := &consumerEditor{Consumer: p.cluster.cl.Topic(group, topic).Consumer(name), group: group, known: c.was}
 	c.send = func(ctx context.Context) ([]string, error) { return editor.store(ctx, cfg) }
 	if c.was != nil {

@@ -79,6 +79,15 @@ func (p *Plan) tryRole(ctx context.Context, name string, doc []byte) (api.RoleRe
 func (p *Plan) checkRole(ctx context.Context, c *Change) error {
 	r := c.is.role()
 	groups := slices.DeleteFunc(p.groups(), func(group string) bool { return !access.Covers(r.Group, group) })
+	var stored []byte
+	if c.was != nil {
+		stored = c.was.source
+	}
+	review := r.Review(string(stored))
+	if !review.Mistakes.None() {
+		return c.is.problems(review.Mistakes.List())
+	}
+	c.warn(review.Warnings()...)
 	doc := c.is.source
 	meetsNewSchema := slices.ContainsFunc(groups, func(group string) bool { return p.changed[group] })
 	if meetsNewSchema { // a node would use the former schema, so it checks only what needs none
@@ -90,8 +99,8 @@ func (p *Plan) checkRole(ctx context.Context, c *Change) error {
 	if err != nil {
 		return c.is.refusal(err)
 	}
-	c.warn(checked.Warnings...)
 	if !meetsNewSchema {
+		c.warn(checked.Warnings...)
 		groups = checked.Unchecked // the real run may reach a node that has them
 	}
 	for _, group := range groups {
