@@ -99,8 +99,12 @@ func (p *Plan) checkRole(ctx context.Context, c *Change) error {
 	if err != nil {
 		return c.is.refusal(err)
 	}
+	var repeated []string // the node's review may name other lines than the file's
+	if sent, _ := access.Parse(doc); sent != nil {
+		repeated = sent.Review(string(stored)).Warnings()
+	}
+	c.warn(only(checked.Warnings, func(text string) bool { return !slices.Contains(repeated, text) })...)
 	if !meetsNewSchema {
-		c.warn(checked.Warnings...)
 		groups = checked.Unchecked // the real run may reach a node that has them
 	}
 	for _, group := range groups {
