@@ -148,6 +148,9 @@ func (p *Plan) schema(ctx context.Context, c *Change) error {
 			c.Warnings = append(c.Warnings, c.is.problems([]tree.Problem{w}).Error())
 		}
 	}
+	if mistakes := schema.Mistakes(c.is.source); mistakes != nil {
+		problems = mistakes
+	}
 	if c.was == nil && problems != nil {
 		return c.is.problems(problems)
 	} else if c.was != nil {
