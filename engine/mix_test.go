@@ -125,6 +125,9 @@ func runMix(t *testing.T, format uint32, seed uint64) map[string]string {
 	if first.users {
 		actions = append(actions, m.useMembership, m.useMembership, m.useMembership, m.useMembership)
 	}
+	if format >= engine.FormatTenants {
+		actions = append(actions, m.bookRoom, m.bookRoom)
+	}
 	for m.step = range 500 {
 		before, barrier := m.contents(), m.barrier
 		actions[m.rng.IntN(len(actions))]()
@@ -160,6 +163,7 @@ consume: [{topic: q, consumer: billing}]
 files: {write: [ann/]}`)
 	if m.schema.users {
 		m.grant("member", memberRules)
+		m.grant("guest", guestRules)
 	}
 	m.meantByRole = 0
 }

@@ -115,3 +115,26 @@ func (v *View) CollectReplaced(t *schema.Table, revision, after uint64, put func
 	stopped, err := r.CollectReplaced(t, revision, after, put)
 	return cmp.Or(stopped, v.pos.Revision), err
 }
+
+// DroppedSince returns the positions of the columns that the tables of an earlier schema have lost.
+// A column that was renamed, converted or restored is not lost. v must show the present.
+func (v *View) DroppedSince(then *program.Compiled) (map[*schema.Table][]int, error) {
+	r, err := v.feedReader()
+	if err != nil {
+		return nil, err
+	}
+	dropped := map[*schema.Table][]int{}
+	for _, t := range then.Tables {
+		columns, err := r.Dropped(t, then.Version)
+		if err != nil {
+			return nil, err
+		}
+		if columns != nil {
+			dropped[t] = columns
+		}
+	}
+	return dropped, nil
+}
+
+// Narrow makes all following reads use a schema from Compiled().ForReadsWithout.
+func (v *View) Narrow(c *program.Compiled) { v.compiled = c }

@@ -30,12 +30,12 @@ func (p *Pass) cascades(caller string, use program.Use, list []*rights) *program
 // before a check can quote the row, and without its key. Hidden rows restrict like any other.
 func (g *guarded) Referring(f *schema.ForeignKey, key []value.Value, visit func(value.Value) bool) error {
 	may := g.pass.gates[f.Table.Name]
-	if may == nil || may.writeAll || f.OnDelete == schema.Restrict {
+	if !may.protects() || f.OnDelete == schema.Restrict {
 		return g.State.Referring(f, key, visit)
 	}
 	var failed error
 	err := g.State.Referring(f, key, func(row value.Value) (ok bool) {
-		if ok, failed = g.pass.passes(row, may.write); failed == nil && !ok {
+		if ok, failed = g.pass.mayWrite(may, row); failed == nil && !ok {
 			failed = refuse(Step, "the delete would change a row of "+f.Table.Name+" that the caller may not write")
 		}
 		return failed == nil && visit(row)

@@ -31,6 +31,7 @@ type rights struct {
 	faults map[string][]string
 
 	lookedUp map[string]bool // the lookups that conditions use
+	nulls    []string        // the places of conditions that may compare a lookup's null with another null
 }
 
 type callRule struct {
@@ -50,7 +51,7 @@ type tableRule struct {
 
 // needs describes a condition on rows.
 type needs struct {
-	columns []int // that it may use
+	columns []int // that it may use, and the RevisionIndex
 	outside bool  // it needs more than the row's columns
 	keyed   bool  // it needs only the key of the row
 }
@@ -99,6 +100,7 @@ type compiler struct {
 
 	lookups  tree.Cursor
 	lookedUp map[string]bool // of the rights
+	nulls    []string        // for the rights
 	errors   int             // ps doesn't count beyond its limit
 
 	appliedMillis int64 // of the role
@@ -140,6 +142,7 @@ func compile(r *Role, s *program.Compiled, env *lang.Env, ps *tree.Problems) *ri
 		}
 	}
 	out.readsAll = slices.ContainsFunc(out.read, func(t tableRule) bool { return t.name == All })
+	out.nulls = c.nulls
 	out.void = ps.Noted()[:min(ps.Len(), shownVoid)]
 	return out
 }
@@ -188,6 +191,17 @@ func (c *compiler) call(at tree.Cursor, r *Rule) (rule callRule, ok bool) {
 		rule.when = c.condition(at.Field("when"), r.When, scope, nil)
 		rule.looksUp = c.lookupKeys(r.When) != nil
 	}
+	if r.Rows != nil || r.Writes != nil {
+		rule.rows = c.gates(at, r, scope)
+	}
+	return rule, c.failures() == before
+}
+
+const sameTable = "%s and %s are the same table; keep one condition"
+
+// gates compiles the rows and writes of a call. It returns nil if the schema has none of their tables.
+func (c *compiler) gates(at tree.Cursor, r *Rule, scope *lang.Scope) map[string]*gate {
+	gates := map[string]*gate{}
 	for _, row := range r.Rows {
 		place := at.Field("rows").Field(row.Table)
 		t := c.table(place, row.Table)
@@ -195,15 +209,30 @@ func (c *compiler) call(at tree.Cursor, r *Rule) (rule callRule, ok bool) {
 			continue
 		}
 		x := []*lang.Expr{c.rowCondition(place, row.When, scope, t)}
-		if rule.rows == nil {
-			rule.rows = map[string]*gate{}
+		if gates[t.Name] != nil {
+			c.fail(place, sameTable, t.RenamedFrom, t.Name)
 		}
-		if rule.rows[t.Name] != nil {
-			c.fail(place, "%s and %s are the same table; keep one condition", t.RenamedFrom, t.Name)
-		}
-		rule.rows[t.Name] = &gate{read: x, write: x, keyed: c.describe(row.When, t).keyed}
+		needed := c.describe(row.When, t)
+		gates[t.Name] = &gate{read: x, write: x, keyed: needed.keyed, columns: needed.columns}
 	}
-	return rule, c.failures() == before
+	for _, row := range r.Writes {
+		place := at.Field("writes").Field(row.Table)
+		t := c.table(place, row.Table)
+		if t == nil {
+			continue
+		}
+		if gates[t.Name] == nil {
+			gates[t.Name] = &gate{readAll: true, writeAll: true}
+		}
+		if gates[t.Name].changes != nil {
+			c.fail(place, sameTable, t.RenamedFrom, t.Name)
+		}
+		gates[t.Name].changes = []*lang.Expr{c.rowCondition(place, row.When, scope, t)}
+	}
+	if len(gates) == 0 {
+		return nil
+	}
+	return gates
 }
 
 func (c *compiler) tables(list tree.Cursor, rules []Rule) (out []tableRule) {
@@ -243,6 +272,7 @@ func (c *compiler) describe(when string, t *schema.Table) (r needs) {
 			if column, ok := t.Column(name); ok {
 				r.columns, r.keyed = append(r.columns, column), r.keyed && t.IsKey(column)
 			} else { // the revision
+				r.columns = append(r.columns, t.RevisionIndex())
 				r.outside, r.keyed = true, false
 			}
 		}

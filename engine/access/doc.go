@@ -23,6 +23,7 @@
 //	  - transfer
 //	  - {procedure: deposit, when: "params.amount <= 1000"}
 //	  - {procedure: close, rows: {accounts: "row.owner == caller.name"}}
+//	  - {procedure: book, writes: {visits: "row.owner == caller.name"}}
 //	read:
 //	  - {table: accounts, when: "row.owner == caller.name"}
 //	  - {topic: rates}
@@ -31,8 +32,8 @@
 //	files: {read: [forms/], write: [receipts/]}
 //
 // Everything that no role of the caller permits is denied. A permitted procedure may use all
-// tables and topics; only `rows` restricts its rows. Inline steps and queries need permission
-// for each. Scans skip hidden rows, while requests for a particular hidden row are denied.
+// tables and topics; only `rows` hides rows from it, and `writes` protects them. Inline steps and queries
+// need permission for each. Scans skip hidden rows, while requests for a particular hidden row are denied.
 // A call among inline steps is judged like a direct one, when its params are known.
 //
 // A session may name a [User], whom conditions see as caller.user. They may also use a [Lookup].

@@ -14,7 +14,11 @@ import (
 type gate struct {
 	readAll, writeAll bool
 	read, write       []*lang.Expr
-	keyed             bool // the conditions need only the key of a row
+	keyed             bool  // the conditions need only the key of a row
+	columns           []int // that the conditions may use, and the RevisionIndex
+
+	// changes has the condition of a call's writes, or is nil. It applies on top of write and writeAll.
+	changes []*lang.Expr
 }
 
 // gateOf combines the permissions of several roles for a table.
@@ -28,6 +32,7 @@ func gateOf(list []*rights, table string) *gate {
 				*all = true
 			default:
 				*some, g.keyed = append(*some, r.when), g.keyed && r.keyed
+				g.columns = append(g.columns, r.columns...)
 			}
 		}
 	}
@@ -41,6 +46,12 @@ func gateOf(list []*rights, table string) *gate {
 // A caller who may write a row may also read it.
 func (g *gate) reads() bool  { return g.readAll || len(g.read) > 0 || g.writes() }
 func (g *gate) writes() bool { return g.writeAll || len(g.write) > 0 }
+
+// hides reports whether the caller may be unable to see some rows. g may be nil.
+func (g *gate) hides() bool { return g != nil && !g.readAll && !g.writeAll }
+
+// protects reports whether the caller may be unable to write some rows. g may be nil.
+func (g *gate) protects() bool { return g != nil && (!g.writeAll || g.changes != nil) }
 
 // free reports whether no row needs to be checked.
 func (g *gate) free() bool { return g.writeAll || g.readAll && len(g.write) == 0 }
@@ -105,7 +116,7 @@ func overCost(fault *lang.Fault) error {
 
 func (g *guarded) sees(t *schema.Table, row value.Value) (bool, error) {
 	may := g.pass.gates[t.Name]
-	if may == nil || may.readAll || may.writeAll || row.IsNull() {
+	if !may.hides() || row.IsNull() {
 		return true, nil
 	}
 	return g.pass.passes(row, may.read, may.write)
@@ -137,8 +148,32 @@ func outOfReach(what string, t *schema.Table, key []value.Value) error {
 	return &denied{refuse(Step, "the caller may not "+what+" the row "+program.KeyText(key)+" of "+t.Name)}
 }
 
-// Scan skips hidden rows.
+// Snapshot is a state that is read outside the log. It limits the work for hidden rows itself.
+type Snapshot interface {
+	// ScanVisible visits the rows that sees accepts. Its answer depends only on some columns.
+	ScanVisible(t *schema.Table, span *program.Span, sees func(value.Value) (bool, error), columns []int, visit func(value.Value) bool) error
+}
+
+// Scan skips hidden rows. Only a transaction has a budget for them, because the log waits for it.
 func (g *guarded) Scan(t *schema.Table, span *program.Span, visit func(value.Value) bool) error {
+	may := g.pass.gates[t.Name]
+	snapshot, isQuery := g.State.(Snapshot)
+	if !isQuery || !may.hides() {
+		return g.scanWithinBudget(t, span, visit)
+	}
+	meter := g.pass.frame.Meter
+	sees := func(row value.Value) (bool, error) {
+		before := meter.Used
+		visible, err := g.pass.passes(row, may.read, may.write)
+		if !visible {
+			meter.Used = before
+		}
+		return visible, err
+	}
+	return snapshot.ScanVisible(t, span, sees, may.columns, visit)
+}
+
+func (g *guarded) scanWithinBudget(t *schema.Table, span *program.Span, visit func(value.Value) bool) error {
 	var failed error
 	err := g.State.Scan(t, span, func(row value.Value) bool {
 		ok, err := g.sees(t, row)
@@ -197,14 +232,37 @@ func (g *guarded) Delete(t *schema.Table, key []value.Value, old value.Value) er
 
 func (g *guarded) writes(t *schema.Table, key []value.Value, row value.Value) error {
 	may := g.pass.gates[t.Name]
-	if may == nil || may.writeAll || row.IsNull() {
+	if !may.protects() || row.IsNull() {
 		return nil
 	}
-	ok, err := g.pass.passes(row, may.write)
-	if err == nil && !ok {
-		err = outOfReach("write", t, key)
+	ok, err := g.pass.mayWrite(may, row)
+	switch {
+	case ok || err != nil:
+		return err
+	case may.changes != nil: // the procedure may have found a key that the caller must not see
+		return &denied{refuse(Step, "the call would change a row of "+t.Name+" that the caller may not write")}
 	}
-	return err
+	return outOfReach("write", t, key)
+}
+
+func (p *Pass) mayWrite(may *gate, row value.Value) (bool, error) {
+	if !may.writeAll {
+		if ok, err := p.passes(row, may.write); !ok {
+			return false, err
+		}
+	}
+	if may.changes == nil {
+		return true, nil
+	}
+	return p.passes(row, may.changes)
+}
+
+// FilterColumns returns the columns that a RowFilter may use, and the RevisionIndex if it uses that.
+func (p *Pass) FilterColumns(t *schema.Table) []int {
+	if may := p.gates[t.Name]; may != nil {
+		return may.columns
+	}
+	return nil
 }
 
 // RowFilter returns a function that reports whether the caller may see a row of a table. It is
@@ -212,7 +270,7 @@ func (g *guarded) writes(t *schema.Table, key []value.Value, row value.Value) er
 // filter must limit their number.
 func (p *Pass) RowFilter(t *schema.Table) func(row value.Value) (bool, error) {
 	may := p.gates[t.Name]
-	if may == nil || may.readAll || may.writeAll {
+	if !may.hides() {
 		return nil
 	}
 	return func(row value.Value) (bool, error) {

@@ -37,7 +37,7 @@ const shownVoid = 3
 // A refusal, which may be stored as an outcome, names only so many prefixes of files, with so many characters each.
 const shownPrefixes, shownPrefixLength = 8, 256
 
-// hiddenCost is the cost of a hidden row in a scan, and of a lookup.
+// hiddenCost is the cost of a hidden row in a transaction's scan, and of a lookup.
 const hiddenCost = program.CostLimit / program.MaxRowsRead
 
 func documentLimits() tree.Limits {

@@ -105,7 +105,7 @@ func (r *Role) rowConditions() (all []RowRule) {
 		}
 	}
 	for _, rule := range r.Call {
-		all = append(all, rule.Rows...)
+		all = append(all, rule.rowConditions()...)
 	}
 	return all
 }
@@ -159,6 +159,7 @@ func (r *Role) Broken(old, next *program.Compiled) (sentences []string) {
 			sentences = append(sentences, fmt.Sprintf("a condition of the role %s will see the param %s of %s with another type; check that it still fits", r.Name, name, rule.Name))
 		}
 	}
+	sentences = append(sentences, r.changedNulls(after.nulls, old.Language, next.Language)...)
 	return append(sentences, r.lostDeletes(old, next)...)
 }
 
@@ -170,7 +171,7 @@ func (r *Rule) retypedParams(old, next *program.Compiled) (names []string) {
 	if !existed || !exists {
 		return nil
 	}
-	words := wordWithOwner.FindAllString(fmt.Sprintln(r.When, r.Rows), -1)
+	words := wordWithOwner.FindAllString(fmt.Sprintln(r.When, r.rowConditions()), -1)
 	for _, p := range old.Procs[i].Params {
 		if _, is, kept := next.Procs[j].ParamsType.Field(p.Name); kept && !is.Accepts(p.Type) && slices.Contains(words, "params."+p.Name) {
 			names = append(names, p.Name)
@@ -201,14 +202,17 @@ func (r *Role) Unguarded(old, next *program.Compiled) (procedure, table string) 
 		if !there {
 			continue
 		}
-		uses := next.Procs[at].Uses()
+		uses, conditions := next.Procs[at].Uses(), rule.rowConditions()
 		unlimited := slices.ContainsFunc(uses, func(u program.Use) bool {
-			return u.Table != "" && !slices.ContainsFunc(rule.Rows, func(row RowRule) bool { return next.Table(row.Table) == next.Table(u.Table) })
+			return u.Table != "" && !slices.ContainsFunc(conditions, func(row RowRule) bool { return next.Table(row.Table) == next.Table(u.Table) })
 		})
-		for _, row := range rule.Rows {
+		for _, row := range conditions {
+			revivedIn := func(field string) bool {
+				return slices.Contains(revived, fmt.Sprintf("call[%d].%s.%s", i, field, row.Table))
+			}
 			t := next.Table(row.Table)
 			isNew := t != nil && t.ID >= old.Layout.NextTable // a restored one is what the role meant
-			if isNew && unlimited && slices.Contains(revived, fmt.Sprintf("call[%d].rows.%s", i, row.Table)) &&
+			if isNew && unlimited && (revivedIn("rows") || revivedIn("writes")) &&
 				!slices.ContainsFunc(uses, func(u program.Use) bool { return u.Table == t.Name }) {
 				return rule.Name, row.Table
 			}
@@ -223,6 +227,13 @@ func (j *Judge) NamesTable(who Who, table string) bool {
 		r := j.parsed[name]
 		return r != nil && slices.ContainsFunc(slices.Concat(r.Read, r.Write), func(rule Rule) bool { return rule.Name == table && !rule.Topic && rule.When == "" })
 	})
+}
+
+// SeesDropped reports whether a caller may read the earlier values of columns that are gone. No custom
+// role may, because its author judged the tables by the columns that they have now.
+func (j *Judge) SeesDropped(who Who) bool {
+	roles := j.table.RolesOf(who)
+	return !j.table.On || free(roles) || slices.Contains(roles, Reader)
 }
 
 // Why explains rules of a caller's roles that permit nothing, as an addition to a refusal.

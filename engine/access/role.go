@@ -60,6 +60,19 @@ type Rule struct {
 	// Rows are conditions for a procedure: every row that it reads or writes must fulfil
 	// the condition for its table. They can use caller, params and row.
 	Rows []RowRule
+	// Writes are like Rows, but only for the rows that the procedure changes. They hide nothing from it.
+	Writes []RowRule
+}
+
+// rowConditions returns Rows and Writes.
+func (r *Rule) rowConditions() []RowRule { return slices.Concat(r.Rows, r.Writes) }
+
+// conditional reports whether the rule has any condition.
+func (r *Rule) conditional() bool { return r.When != "" || r.Rows != nil || r.Writes != nil }
+
+// LimitsWrites reports whether a rule has Writes, which only clusters with format 9 may store.
+func (r *Role) LimitsWrites() bool {
+	return slices.ContainsFunc(r.Call, func(rule Rule) bool { return rule.Writes != nil })
 }
 
 // RowRule is a condition on the rows of a table.
@@ -75,7 +88,8 @@ func Parse(src []byte) (*Role, []tree.Problem) { return ParseIn(lang.NewestVersi
 // and changed limits therefore need a new language version (fieldsOf), which a group only
 // uses when all its replicas support it. The field files is in every version instead: no role may
 // have it before the cluster has the format of files, and older programs can't run that. The same
-// is true of functions, users, holds, lookups and files.when, which reach a group's log only with format 8.
+// is true of functions, users, holds, lookups and files.when, which reach a group's log only with format 8,
+// and of a call's writes, which needs format 9.
 func ParseIn(language uint32, src []byte) (*Role, []tree.Problem) {
 	root, problems := tree.Parse(src, documentLimits())
 	if problems != nil {
@@ -197,21 +211,28 @@ func readRules(list tree.Cursor, kind string, orTopics bool, conditions *int) (r
 		}
 		optional := []string{"when"}
 		if kind == "procedure" {
-			optional = append(optional, "rows")
+			optional = append(optional, "rows", "writes")
 		}
 		if !e.Object([]string{kind}, optional...) {
 			continue
 		}
 		rule := Rule{Name: readTarget(e.Field(kind), kind), When: readWhen(e.Field("when"), conditions)}
-		if rows := e.Field("rows"); rows.Here() && rows.IsMap() {
-			for _, row := range rows.Entries() {
-				rule.Rows = append(rule.Rows, RowRule{row.Key, readWhen(row.Value, conditions)})
-			}
-		}
-		if rule.Name == All && (rule.When != "" || rule.Rows != nil) {
+		rule.Rows = readRowRules(e.Field("rows"), conditions)
+		rule.Writes = readRowRules(e.Field("writes"), conditions)
+		if rule.Name == All && rule.conditional() {
 			e.Fail(tree.Invalid, "a condition is for one %s, for each has its own fields: name it", kind)
 		}
 		rules = append(rules, rule)
+	}
+	return rules
+}
+
+func readRowRules(byTable tree.Cursor, conditions *int) (rules []RowRule) {
+	if !byTable.Here() || !byTable.IsMap() {
+		return nil
+	}
+	for _, e := range byTable.Entries() {
+		rules = append(rules, RowRule{e.Key, readWhen(e.Value, conditions)})
 	}
 	return rules
 }
@@ -316,7 +337,7 @@ func (f ruleForm) MarshalJSON() ([]byte, error) {
 	if f.rule.Topic {
 		return json.Marshal(map[string]string{"topic": f.rule.Name})
 	}
-	if f.rule.When == "" && f.rule.Rows == nil {
+	if !f.rule.conditional() {
 		return json.Marshal(f.rule.Name)
 	}
 	out := map[string]any{f.kind: f.rule.Name}
@@ -324,13 +345,20 @@ func (f ruleForm) MarshalJSON() ([]byte, error) {
 		out["when"] = f.rule.When
 	}
 	if f.rule.Rows != nil {
-		rows := map[string]string{}
-		for _, r := range f.rule.Rows {
-			rows[r.Table] = r.When
-		}
-		out["rows"] = rows
+		out["rows"] = byTable(f.rule.Rows)
+	}
+	if f.rule.Writes != nil {
+		out["writes"] = byTable(f.rule.Writes)
 	}
 	return json.Marshal(out)
+}
+
+func byTable(rules []RowRule) map[string]string {
+	conditions := map[string]string{}
+	for _, r := range rules {
+		conditions[r.Table] = r.When
+	}
+	return conditions
 }
 
 // MarshalJSON returns the whole document. Equal roles have equal text, whatever form they

@@ -59,10 +59,10 @@ func TestWhatAConditionNeedsOfItsRow(t *testing.T) {
 	s, _, _ := program.Build(nil, doc, env)
 	for when, want := range map[string]string{ // the columns, whether it needs more, and whether the key is enough
 		"row.a == 'b'":                                "{[0] false true}",
-		"row._revision > 5":                           "{[] true false}",
+		"row._revision > 5":                           "{[3] true false}",
 		"row.c_revision > 5":                          "{[2] false false}",
 		"// it's\nrow. b == 'x'":                      "{[1] false false}",
-		"[row].all(r, r.b == '')":                     "{[0 1 2] true false}",
+		"[row].all(r, r.b == '')":                     "{[0 1 2 3] true false}",
 		"row.b == r'\\' && m != null && row.a == 'x'": "{[0 1 0] true false}",
 		"[row.a].exists(m, m == 'x')":                 "{[0] false true}",
 		"[m].exists(m, m != null)":                    "{[0] true true}",

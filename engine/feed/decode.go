@@ -57,6 +57,7 @@ type table struct {
 	// These are set by Reader.identify.
 	number      uint32
 	renamedFrom string
+	dropped     []int // positions in the shape of the columns that the table has lost since
 	replaced    []int // positions in the shape of the dropped columns that have a namesake today
 }
 

@@ -100,7 +100,7 @@ func (c *RowChange) HideReplaced() {
 	c.Old, c.New = withoutFields(c.Old, c.replaced), withoutFields(c.New, c.replaced)
 }
 
-// As returns Old or New, before HideReplaced, as a row of a later version of its table. Columns that
+// As returns Old or New, before columns are hidden, as a row of a later version of its table. Columns that
 // were added or converted since are null. It reports false if a needed one is.
 func (c *RowChange) As(t *schema.Table, needed []int, row value.Value) (value.Value, bool) {
 	fields := make([]value.Value, len(t.RowType.Fields))

@@ -79,15 +79,9 @@ func schemaEvent(revision uint64, millis int64) *Event {
 // notices compares a replaced schema with its successor.
 func (r *Reader) notices(at int) ([]schema.Notice, error) {
 	present := r.present
-	doc := present.Doc
-	if at+1 < len(r.past) {
-		raw, _, err := r.store.Get(keyspace.PastKey(keyspace.SchemaKey(), r.past[at+1].Version), nil)
-		if err == nil {
-			doc, err = schema.Reparse(raw)
-		}
-		if err != nil {
-			return nil, errors.Join(keyspace.ErrCorrupt, fmt.Errorf("reading a replaced schema: %w", err))
-		}
+	doc, err := r.document(at + 1)
+	if err != nil {
+		return nil, err
 	}
 	list := schema.Notices(r.layout(at), r.layout(at+1), doc)
 	for _, t := range r.layout(at + 1).Tables {
@@ -111,4 +105,23 @@ func (r *Reader) notices(at int) ([]schema.Notice, error) {
 		}
 	}
 	return list, r.err
+}
+
+// document returns the document of the schema at a position.
+func (r *Reader) document(at int) (doc *schema.Document, err error) {
+	if at == len(r.past) {
+		return r.present.Doc, nil
+	}
+	if r.parsed != nil && r.parsedAt == at {
+		return r.parsed, nil
+	}
+	raw, _, err := r.store.Get(keyspace.PastKey(keyspace.SchemaKey(), r.past[at].Version), nil)
+	if err == nil {
+		doc, err = schema.Reparse(raw)
+	}
+	if err != nil {
+		return nil, errors.Join(keyspace.ErrCorrupt, fmt.Errorf("reading a replaced schema: %w", err))
+	}
+	r.parsed, r.parsedAt = doc, at
+	return doc, nil
 }

@@ -20,7 +20,11 @@ type Reader struct {
 	present *program.Compiled // nil: tables keep their recorded names
 	past    []ReplacedSchema
 	layouts map[int]*schema.Layout // by position in past
+	fates   map[pastColumn]uint32  // the results of fate
 	err     error
+
+	parsed   *schema.Document // the last result of document
+	parsedAt int
 }
 
 // maxLayouts limits the decoded layouts that a reader keeps.
@@ -82,11 +86,17 @@ func (r *Reader) identify(t *table, revision uint64) error {
 	then := r.index(revision)
 	t.number = r.layout(then).TableNumber(t.name)
 	present := r.present.TableByID(t.number)
+	columnAt := func(i int) pastColumn { return pastColumn{then, t.number, t.ids[i], t.shape.Fields[t.at[i]]} }
+	for i, field := range t.at {
+		if r.fate(columnAt(i)) == gone {
+			t.dropped = append(t.dropped, field)
+		}
+	}
 	if present == nil {
 		return r.err
 	}
 	if !r.known(revision) && !t.couldBe(present, r.present.Schema) {
-		t.number = 0
+		t.number, t.dropped = 0, nil
 		return r.err
 	}
 	t.name, t.renamedFrom = present.Name, present.RenamedFrom
@@ -95,7 +105,7 @@ func (r *Reader) identify(t *table, revision uint64) error {
 		at, ok := present.ColumnByID(t.ids[i])
 		if !ok { // a converted column has a new number
 			at, ok = present.Column(t.shape.Fields[field])
-			if ok && !r.continues(t.number, schema.ColumnLayout{Name: t.shape.Fields[field], ID: t.ids[i]}, then, &present.Columns[at]) {
+			if ok && r.fate(columnAt(i)) != present.Columns[at].ID {
 				t.replaced, ok = append(t.replaced, field), false
 			}
 		}
@@ -113,36 +123,6 @@ func (r *Reader) identify(t *table, revision uint64) error {
 		t.shape = value.NewShape(t.name, t.shape.Fields, aliases...)
 	}
 	return r.err
-}
-
-// continues reports whether a present column is the converted form of a column of an earlier schema.
-func (r *Reader) continues(table uint32, c schema.ColumnLayout, then int, present *schema.Column) bool {
-	if r.present.Language < lang.EvolutionVersion {
-		return false
-	}
-	for at := then; at <= len(r.past); at++ {
-		t := r.layout(at).TableByID(table)
-		if t == nil {
-			continue // the table is restored later
-		}
-		next := t.Successor(&c)
-		if next == nil { // dropped, or renamed and converted at once
-			c.Name = cmp.Or(renamedTo(present, c.Name), c.Name)
-			if next = t.Successor(&c); next == nil {
-				return false
-			}
-		}
-		c = *next
-	}
-	return c.ID == present.ID
-}
-
-// renamedTo returns the name of a column if it has an old name, and otherwise "".
-func renamedTo(c *schema.Column, old string) string {
-	if c.RenamedFrom == old {
-		return c.Name
-	}
-	return ""
 }
 
 // couldBe reports whether a record of an unknown schema may describe a present table. The numbers of

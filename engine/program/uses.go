@@ -133,6 +133,23 @@ func usesOf(list []step, into []Use) []Use {
 	return into
 }
 
+// ScansTable reports whether the program's own steps scan a table, or loop over its rows.
+func (p *Program) ScansTable(t *schema.Table) bool { return anyScans(p.steps, t) }
+
+func anyScans(list []step, t *schema.Table) bool {
+	return slices.ContainsFunc(list, func(s step) bool {
+		switch s := s.(type) {
+		case *scanStep:
+			return s.table == t
+		case *ifStep:
+			return anyScans(s.then, t) || anyScans(s.otherwise, t)
+		case *eachStep:
+			return s.rows != nil && s.rows.table == t || anyScans(s.do, t)
+		}
+		return false
+	})
+}
+
 // Reading returns a program that only reads a table. Permissions for reads of rows
 // without a program are checked with it.
 func Reading(t *schema.Table) *Program {

@@ -52,8 +52,9 @@ const holders = (tokens, role) => tokens.filter(t => !t.expired && t.roles.some(
 // rules puts a role's document into words.
 function rules(r) {
   const code = text => h("code", null, text), named = (name, all, kind = "") => name === "*" ? all : [kind, code(name)];
+  const rows = (conditions, lead) => Object.entries(conditions ?? {}).map(([table, when]) => [lead, code(table), " where ", code(when)]);
   const each = (list, key, words) => (list ?? []).map(rule => typeof rule === "string" ? { [key]: rule } : rule).map(rule => h("div", null, words(rule),
-    rule.when && [" if ", code(rule.when)], Object.entries(rule.rows ?? {}).map(([table, when]) => [", on rows of ", code(table), " where ", code(when)])));
+    rule.when && [" if ", code(rule.when)], rows(rule.rows, ", on rows of "), rows(rule.writes, ", writing only rows of ")));
   const topic = x => named(x.topic, "all topics", "the topic "), files = x => named(x.prefix, "all files", "files that begin with ");
   const prefixes = (/** @type {string[] | undefined} */ list) => list?.map(prefix => ({ prefix, when: r.files.when }));
   return [

@@ -49,6 +49,9 @@ func (au *Authority) PutRole(ctx context.Context, put api.RolePut) (api.RoleResu
 	if !upkeep && (r.Users || r.Holds || len(r.Lookups) > 0 || r.Files.Personal() || r.Files.When != "") {
 		return result, &api.Problem{Code: "invalid", Detail: upgrade.Refusal("a role with users, holds, lookups, prefixes for users or a condition on files needs", engine.FormatUpkeep)}
 	}
+	if r.LimitsWrites() && au.Catalog.ClusterFormat() < engine.FormatTenants {
+		return result, &api.Problem{Code: "invalid", Detail: upgrade.Refusal("a role with writes in a call needs", engine.FormatTenants)}
+	}
 	document, whole := string(text), ""
 	if !upkeep && r.Functions != nil {
 		whole = document

@@ -36,6 +36,7 @@ type feedFilter struct {
 	sees        func(table string) bool
 	named       func(table string) bool // the reader's roles name it, although it may be gone
 	everything  bool                    // the reader may read all tables and topics, also former ones
+	seesDropped bool                    // it may read columns that are gone
 	followed    followed
 	own         *ownRows // nil if the feed shows only whole tables
 	unannounced bool     // the feed has yet to announce what it shows
@@ -151,6 +152,7 @@ func (f *feedFilter) show(v *replica.View, messages bool) error {
 		}
 	}
 	f.everything = f.sees("")
+	f.seesDropped = f.rules == nil || f.rules.SeesDropped(v.Who)
 	for _, name := range f.tableNames() {
 		wanted := f.all || f.lists(f.table(name))
 		sees := wanted && f.sees(name)
@@ -270,8 +272,8 @@ func (f *feedFilter) apply(e *feed.Event) (bool, error) {
 		}
 	}
 	var failed error
-	for i := 0; !f.everything && i < len(e.Changes); i++ {
-		e.Changes[i].HideReplaced()
+	for i := 0; !f.seesDropped && i < len(e.Changes); i++ {
+		e.Changes[i].HideDropped()
 	}
 	e.Changes = slices.DeleteFunc(e.Changes, func(c feed.RowChange) bool {
 		wanted, fault := f.wants(&c)

@@ -66,7 +66,9 @@ func (f *changeFeed) collectWithLayout(v *replica.View) error {
 	}
 	begun := len(f.buf)
 	if l.schema = then; !l.told || l.rules != f.filter.rules {
-		f.appendLayout(position{Revision: f.at}, v)
+		if err := f.appendLayout(position{Revision: f.at}, v); err != nil {
+			return err
+		}
 	}
 	change, full := position{Revision: until, ID: fmt.Sprint("schema:", until)}, false
 	var notices []schema.Notice
@@ -99,8 +101,10 @@ func (f *changeFeed) collectWithLayout(v *replica.View) error {
 				change.Schema = append(change.Schema, jsonNotice{n})
 			}
 		}
+		if err := f.appendLayout(change, v); err != nil {
+			return err
+		}
 		f.at = until
-		f.appendLayout(change, v)
 	default:
 		f.at = max(f.at, v.Revision())
 	}
@@ -135,18 +139,23 @@ func (f *changeFeed) nameAsThen(e *feed.Event) {
 	})
 	for i := range e.Changes {
 		c := &e.Changes[i]
-		if c.Table, c.RenamedFrom = f.layout.schema.TableByID(c.Number).Name, ""; !f.filter.everything {
-			c.HideReplaced()
+		c.Table, c.RenamedFrom = f.layout.schema.TableByID(c.Number).Name, ""
+		if !f.filter.seesDropped {
+			c.HideDropped()
 		}
 	}
 }
 
-func (f *changeFeed) appendLayout(line position, v *replica.View) {
+func (f *changeFeed) appendLayout(line position, v *replica.View) error {
 	line.Layout = &client.Layout{History: fmt.Sprint(f.exporter.Dir.Cluster(), "-", f.replica.Shard), Tables: []client.TableLayout{}}
 	if then := f.layout.schema; then != nil {
+		hidden, err := f.hiddenColumns(v)
+		if err != nil {
+			return err
+		}
 		for _, t := range then.Tables {
 			if f.shows(t.ID) {
-				line.Layout.Tables = append(line.Layout.Tables, describeTable(t))
+				line.Layout.Tables = append(line.Layout.Tables, describeTable(t, hidden[t]))
 			} else if v.Compiled().TableByID(t.ID) != nil {
 				line.Layout.Withheld = append(line.Layout.Withheld, t.ID)
 			}
@@ -157,6 +166,15 @@ func (f *changeFeed) appendLayout(line position, v *replica.View) {
 	}
 	f.layout.told, f.layout.rules = true, f.filter.rules
 	f.appendLine(line)
+	return nil
+}
+
+// hiddenColumns returns the columns of the feed's position that its changes lack for this reader.
+func (f *changeFeed) hiddenColumns(v *replica.View) (map[*schema.Table][]int, error) {
+	if f.filter.seesDropped {
+		return nil, nil
+	}
+	return v.DroppedSince(f.layout.schema)
 }
 
 func primaryStarts(tasks []engine.Task) (starts []client.PrimaryStart) {
@@ -178,9 +196,12 @@ func (f *changeFeed) appendLine(line position) {
 	f.buf = append(append(f.buf, text...), '\n')
 }
 
-func describeTable(t *schema.Table) client.TableLayout {
+func describeTable(t *schema.Table, hidden []int) client.TableLayout {
 	d := client.TableLayout{ID: t.ID, Name: t.Name, RenamedFrom: t.RenamedFrom}
 	for i := range t.Columns {
+		if slices.Contains(hidden, i) {
+			continue
+		}
 		c := &t.Columns[i]
 		column := client.ColumnLayout{ID: c.ID, Name: c.Name, RenamedFrom: c.RenamedFrom, Type: c.Type.Kind.String(), Scale: c.Scale, Optional: c.Optional}
 		if !c.Fill.IsNull() {
@@ -191,7 +212,7 @@ func describeTable(t *schema.Table) client.TableLayout {
 	for _, at := range t.Key {
 		d.Key = append(d.Key, t.Columns[at].ID)
 	}
-	if t.Expiry != nil {
+	if t.Expiry != nil && !slices.Contains(hidden, t.Expiry.Columns[0]) {
 		d.Expires = t.Columns[t.Expiry.Columns[0]].ID
 	}
 	return d

@@ -90,6 +90,8 @@ func roleApply(a *cli.App) *cobra.Command {
     - list_branches                # with all rows that it uses
     - {procedure: deposit, when: "params.amount <= 1000"}
     - {procedure: close, rows: {accounts: "row.owner == caller.name"}}
+    - procedure: book              # its checks see all rows
+      writes: {visits: "row.owner == caller.name"}
   read:
     - {table: accounts, when: "row.owner == caller.name"}
     - {topic: rates}

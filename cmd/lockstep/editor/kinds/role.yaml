@@ -14,6 +14,7 @@ role:
           procedure: {type: string, doc: "The name of the procedure."}
           when: {type: string, doc: "A condition on caller and params."}
           rows: {type: object, additionalProperties: {type: string}, doc: "Conditions by table for every row that the procedure reads or writes. They see caller, params and row."}
+          writes: {type: object, additionalProperties: {type: string}, doc: "Like rows, but only for the rows that it changes. Its checks see all rows."}
     read:
       doc: "Tables that they may read, or \"*\"; and topics."
       type: array

@@ -1,6 +1,6 @@
 role: teller
 group: bank
-call: [open, {procedure: pay, when: "true", rows: {accounts: "true"}}]
+call: [open, {procedure: pay, when: "true", rows: {accounts: "true"}, writes: {accounts: "true"}}]
 read: [rates, {table: accounts, when: "true"}, {topic: news}]
 write: [{table: notes}]
 emit: [log]

@@ -72,7 +72,7 @@ func (v overlap) used(r *access.Role, lookups map[string]access.Lookup) map[stri
 func conditionsOf(r *access.Role) (all []string) {
 	for _, rule := range slices.Concat(r.Call, r.Read, r.Write) {
 		all = append(all, rule.When)
-		for _, row := range slices.Concat(rule.Rows) {
+		for _, row := range slices.Concat(rule.Rows, rule.Writes) {
 			all = append(all, row.When)
 		}
 	}
