@@ -2,7 +2,6 @@ package engine
 
 import (
 	"bytes"
-	"cmp"
 	"fmt"
 	"slices"
 
@@ -50,6 +49,10 @@ type Cursor struct {
 	columns rows.Columns // of raw, if hasColumns
 	stored  []int        // by column: its position in the table's Stored
 
+	judged []int // the columns that visible uses, if they are known
+	leaper leaper
+	hidden bool // visible has rejected the present row
+
 	gets   int
 	finder finder      // reads rows by their keys, once there were many gets
 	shared *SharedRows // nil: none
@@ -72,6 +75,9 @@ func (v *View) Cursor(t *schema.Table, x *schema.Index, visible RowFilter, step 
 	}
 	if x != nil {
 		c.entryColumns, c.entryKinds = slices.Concat(x.Columns, t.Key), slices.Concat(x.Kinds(t), t.KeyKinds())
+	}
+	if columns, known := v.filterColumns[t]; known && v.draft == nil { // a draft records what it passes
+		c.judgeBy(columns)
 	}
 	return c
 }
@@ -219,12 +225,7 @@ func (c *Cursor) NextBut(s *Sieve) (passed int, err error) {
 	return passed, c.settle(ok)
 }
 
-func (c *Cursor) move() bool {
-	if c.desc {
-		return c.it.Prev()
-	}
-	return c.it.Next()
-}
+func (c *Cursor) move() bool { return c.leaper.move(c.it, c.desc, c.hidden) }
 
 // settle stops at the first visible row from the iterator's position.
 func (c *Cursor) settle(ok bool) (err error) {
@@ -248,6 +249,7 @@ func (c *Cursor) admit() (visible bool, err error) {
 		}
 		if schema.Reached(at, c.now) {
 			if spared, err := c.spared(c.view); !spared {
+				c.hidden = false // its neighbours may be visible
 				return false, err
 			}
 		}
@@ -256,13 +258,7 @@ func (c *Cursor) admit() (visible bool, err error) {
 	if c.visible == nil {
 		return true, nil
 	}
-	if err := c.load(); err != nil {
-		return false, err
-	}
-	if c.row, _, err = keyspace.DecodeRow(c.raw, c.table); err != nil {
-		return false, c.damaged(err)
-	}
-	return c.visible(c.row)
+	return c.judge()
 }
 
 // load makes raw the present row.
@@ -421,69 +417,6 @@ func (c *Cursor) Close() (err error) {
 	}
 	c.it, c.finder, c.gets, c.valid = nil, nil, 0, false
 	return err
-}
-
-// RowIter iterates over a table's rows in key order. It must be closed.
-type RowIter struct {
-	table *schema.Table
-	view  *View
-	it    keyspace.Iterator
-	begun bool
-	err   error
-}
-
-// Rows iterates over the rows of a table of the view's schema, without the expired ones.
-func (v *View) Rows(t *schema.Table) *RowIter {
-	start := keyspace.Prefix(keyspace.Rows, t.ID)
-	return &RowIter{table: t, view: v, it: v.reader.NewIter(start, keyspace.PrefixEnd(start))}
-}
-
-// Next moves to the next row, at first to the first. It returns false at the end or after
-// an error.
-func (r *RowIter) Next() bool {
-	for r.move() {
-		if r.table.Expiry == nil {
-			return true
-		}
-		expired, err := r.view.expired(r.table, r.Row())
-		if r.err = cmp.Or(r.err, err); !expired {
-			return true
-		}
-	}
-	return false
-}
-
-func (r *RowIter) move() bool {
-	if r.err != nil {
-		return false
-	}
-	if !r.begun {
-		r.begun = true
-		return r.it.First()
-	}
-	return r.it.Next()
-}
-
-// Key returns the encoded key, which sorts like the rows. It is valid until the next
-// move.
-func (r *RowIter) Key() []byte { return r.it.Key()[keyspace.PrefixBytes:] }
-
-// Row decodes the row. After an error, which Close returns, it is null.
-func (r *RowIter) Row() value.Value {
-	row, _, err := keyspace.DecodeRow(r.it.Value(), r.table)
-	if err != nil {
-		r.err = fmt.Errorf("row of table %s is damaged: %w", r.table.Name, err)
-		return value.Value{}
-	}
-	return row
-}
-
-// Close ends the iteration and returns its first error.
-func (r *RowIter) Close() error {
-	if r.err == nil {
-		r.err = r.it.Err()
-	}
-	return keyspace.Close(r.it, r.err)
 }
 
 // spared reports whether a part keeps the cursor's row alive, whose expiry has come.

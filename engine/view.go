@@ -33,6 +33,10 @@ type View struct {
 	spared    map[string]bool                   // from loadSpared; nil until a read meets an expired row
 	draft     *Draft                            // records the reads of cursors; usually nil
 	reads     *Reads                            // see Record; usually nil
+
+	pollHidden    func(cost uint64) error // see PollHidden; may be nil
+	unpolled      uint64                  // hidden rows since its last call
+	filterColumns map[*schema.Table][]int // see FilterUses
 }
 
 // OpenView opens a snapshot. It uses the present schema if the snapshot has the same
@@ -66,6 +70,7 @@ func OpenView(r keyspace.Reader, present *program.Compiled, env *lang.Env) (*Vie
 func (v *View) Clone() *View {
 	other := *v
 	other.buf, other.key, other.spared = nil, nil, nil
+	other.filterColumns = nil
 	return &other
 }
 

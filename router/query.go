@@ -32,7 +32,7 @@ func (s *Server) query(rq *Request, f *localGroup, v View) (*api.Problem, bool) 
 	if rq.Flag("commit_revisions", false) {
 		v.Unguarded().ShowCommitRevisions()
 	}
-	turn := &runningQuery{srv: s, rq: rq, caller: rq.Caller, group: f.name, deadline: rq.Deadline, windows: f.Windows(), looked: rq.Start}
+	turn := s.beginQuery(rq, f, v)
 	defer turn.end()
 	o.Poll = turn.poll
 	began := time.Now()
@@ -114,7 +114,8 @@ func explanation(t *program.Trace, took time.Duration) ([]byte, error) {
 }
 
 // page answers rows in the order of the key, or of an index.
-func (s *Server) page(rq *Request, v View) (*api.Problem, bool) {
+func (s *Server) page(rq *Request, f *localGroup, v View) (*api.Problem, bool) {
+	defer s.beginQuery(rq, f, v).end()
 	args := rq.HTTP.QueryArgs()
 	rows, next, refusal, err := v.Page(rq.Arg, api.PageOptions{
 		Index: string(args.Peek("index")), Prefix: texts(args, "prefix"), Limit: rq.PageLimit(), After: string(args.Peek("after")),
@@ -148,11 +149,37 @@ type runningQuery struct {
 	caller   *callers.Token
 	group    string
 	spent    uint64 // cost already charged to the caller
+	hidden   uint64 // the same for rows that the caller may not see
 	deadline time.Time
 	windows  *windows.Windows
 	looked   time.Time // last check of the caller's rights
 	heavy    bool      // it holds a slot of the heavyGate
 	since    time.Time
+}
+
+// hidingView is a View whose scans may pass over any number of hidden rows.
+type hidingView interface {
+	PollHidden(poll func(cost uint64) error)
+}
+
+// beginQuery puts a query or a page under its limits, until end.
+func (s *Server) beginQuery(rq *Request, f *localGroup, v View) *runningQuery {
+	t := &runningQuery{srv: s, rq: rq, caller: rq.Caller, group: f.name, deadline: rq.Deadline, windows: f.Windows(), looked: rq.Start}
+	if hiding, ok := v.(hidingView); ok {
+		hiding.PollHidden(t.pollHidden)
+	}
+	return t
+}
+
+// pollHidden counts hidden rows towards all limits but the query's own budget.
+func (t *runningQuery) pollHidden(cost uint64) error {
+	now := time.Now()
+	if !now.Before(t.deadline) {
+		return tooLate("the deadline passed during the search for the caller's rows: give a prefix of the key or of an index, or allow more time (timeout=)")
+	}
+	t.hidden += cost
+	t.srv.usage.Spend(t.caller, cost, now)
+	return t.poll(t.spent)
 }
 
 func (t *runningQuery) poll(used uint64) error {
@@ -170,7 +197,7 @@ func (t *runningQuery) poll(used uint64) error {
 			return p
 		}
 	}
-	if t.heavy || used <= program.CostLimit {
+	if t.heavy || used+t.hidden <= program.CostLimit {
 		return nil
 	}
 	if p := t.srv.heavyWindow(t.windows); p != nil {

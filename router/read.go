@@ -285,7 +285,7 @@ func (s *Server) getRows(rq *Request) *api.Problem {
 func (s *Server) rows(rq *Request, f *localGroup, v View) (*api.Problem, bool) {
 	args := rq.HTTP.QueryArgs()
 	if !args.Has("key") {
-		return s.page(rq, v)
+		return s.page(rq, f, v)
 	}
 	if args.Has("prefix") || args.Has("index") || args.Has("after") || args.Has("limit") {
 		return &api.Problem{Code: "malformed", Detail: "key names one row; index, prefix, limit and after are for pages"}, false

@@ -12,8 +12,13 @@ import (
 	"lockstep/router/api"
 )
 
-// maxLookedUp limits the different rows that the conditions of one view look up, to a few megabytes.
-const maxLookedUp = 100_000
+const (
+	// maxLookedUp limits the different rows on which one statement or stream depends, to a few megabytes.
+	maxLookedUp = 100_000
+	// maxRecentBytes limits the rows that a view keeps for further lookups. recentBytes is the overhead of each.
+	maxRecentBytes = 1 << 20
+	recentBytes    = 128
+)
 
 // lookups finds the rows that a role's conditions need, in the replica's newest state.
 type lookups struct {
@@ -21,10 +26,20 @@ type lookups struct {
 	newest *partition.View                 // nil until it is needed, if the view shows an earlier revision
 	open   func() (*partition.View, error) // set for such a view
 
-	found   map[string]lookedUp // by key
-	lastKey string              // neighbouring rows mostly need the same one
-	last    value.Value
-	draft   *engine.Draft // of a SQL transaction, or nil
+	recent     map[string]recentRow // by key; many rows need the same ones
+	recentSize int
+
+	filtering bool        // a RowFilter is judging a row
+	forRow    []recentRow // what that has looked up
+
+	found map[string]lookedUp // by key: what CheckLookups compares
+	draft *engine.Draft       // of a SQL transaction, or nil
+}
+
+type recentRow struct {
+	key   string
+	table *schema.Table
+	row   value.Value
 }
 
 type lookedUp struct {
@@ -33,29 +48,75 @@ type lookedUp struct {
 }
 
 // Lookup implements access.Rows.
-func (l *lookups) Lookup(t *schema.Table, key []byte) (row value.Value, err error) {
-	if string(key) == l.lastKey {
-		return l.last, nil
+func (l *lookups) Lookup(t *schema.Table, key []byte) (value.Value, error) {
+	r, err := l.read(t, key)
+	switch {
+	case err != nil:
+	case l.draft != nil: // its writes also depend on which rows were hidden
+		err = l.dependOn(r)
+	case l.filtering:
+		l.forRow = append(l.forRow, r)
+	}
+	return r.row, err
+}
+
+func (l *lookups) read(t *schema.Table, key []byte) (r recentRow, err error) {
+	if known, ok := l.recent[string(key)]; ok {
+		return known, nil
 	}
 	if l.newest == nil {
 		if l.newest, err = l.open(); err != nil {
-			return row, err
+			return r, err
 		}
 	}
-	if row, err = lookupIn(l.newest, t, key); err != nil {
-		return row, err
+	row, err := lookupIn(l.newest, t, key)
+	if err != nil {
+		return r, err
+	}
+	if l.recent == nil || l.recentSize > maxRecentBytes {
+		l.recent, l.recentSize = map[string]recentRow{}, 0
+	}
+	r = recentRow{string(key), t, row}
+	l.recent[r.key] = r
+	l.recentSize += recentBytes + len(key) + row.Size().Bytes + 8*row.Size().Nodes
+	return r, nil
+}
+
+// watched returns a filter that remembers the lookups of the rows that it shows. Those of hidden rows
+// can't take a right away, and others may have any number of them.
+func (l *lookups) watched(filter engine.RowFilter) engine.RowFilter {
+	return func(row value.Value) (bool, error) {
+		l.filtering, l.forRow = true, l.forRow[:0]
+		visible, err := filter(row)
+		l.filtering = false
+		if !visible {
+			return false, err
+		}
+		for _, r := range l.forRow {
+			if err := l.dependOn(r); err != nil {
+				return false, err
+			}
+		}
+		return true, nil
+	}
+}
+
+func (l *lookups) dependOn(r recentRow) error {
+	if _, known := l.found[r.key]; known {
+		return nil
+	}
+	if len(l.found) >= maxLookedUp {
+		return access.Refuse(fmt.Sprintf(
+			"the caller's conditions have looked up more than %d rows of %s: read fewer rows, such as by the first column of the key", maxLookedUp, r.table.Name))
 	}
 	if l.found == nil {
 		l.found = map[string]lookedUp{}
 	}
-	if _, known := l.found[string(key)]; !known && l.draft != nil {
-		l.draft.LookedUp(t, key)
+	l.found[r.key] = lookedUp{r.table, revisionOf(r.table, r.row)}
+	if l.draft != nil {
+		l.draft.LookedUp(r.table, []byte(r.key))
 	}
-	l.lastKey, l.last = string(key), row
-	if l.found[l.lastKey] = (lookedUp{t, revisionOf(t, row)}); len(l.found) > maxLookedUp {
-		return row, access.Refuse(fmt.Sprintf("the caller's conditions have looked up more than %d rows of %s: read fewer rows, such as by the first column of the key", maxLookedUp, t.Name))
-	}
-	return row, nil
+	return nil
 }
 
 // lookupIn returns today's row in the shape of t. It refuses a table of an earlier schema that has lost a name or a column.
@@ -103,10 +164,10 @@ func (v *View) rows() *access.Lookups {
 // CertifyLookups adds all following lookups to the reads of a SQL transaction, whose snapshot may be old.
 func (v *View) CertifyLookups(d *engine.Draft) {
 	v.rows()
-	v.lookups.draft, v.lookups.found, v.lookups.lastKey = d, nil, ""
+	v.lookups.draft, v.lookups.found = d, nil
 }
 
-// CheckLookups fails if a row that the caller's conditions have looked up differs in a later view. A long
+// CheckLookups fails if a row by which a RowFilter has shown another differs in a later view. A long
 // read must then end, or it would go on with rights that have ended.
 func (v *View) CheckLookups(later router.View) error {
 	if v.lookups == nil {

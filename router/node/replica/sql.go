@@ -37,7 +37,12 @@ func (v *View) RowFilter(table string) (engine.RowFilter, error) {
 	if abort != nil {
 		return nil, v.Rules.forbidden(v.Who, abort)
 	}
-	return pass.RowFilter(t), nil
+	filter := pass.RowFilter(t)
+	if filter == nil {
+		return nil, nil
+	}
+	v.FilterUses(t, pass.FilterColumns(t))
+	return v.lookups.watched(filter), nil
 }
 
 // Roles returns the caller's roles with their definitions.
