@@ -31,9 +31,11 @@ func (r *run) beginRows(s *scanStep) (*rowLoop, *Abort) {
 // next returns the row of the next round, or null.
 func (l *rowLoop) next() (found value.Value, abort *Abort, err error) {
 	s, r, cost, resumed := l.step, l.run, uint64(seekCost), !l.last.IsNull()
-	if l.left--; l.left < 0 {
-		return found, nil, nil
+	if l.left == 0 {
+		abort, err = l.reportRest()
+		return found, abort, err
 	}
+	l.left--
 	var after []value.Value
 	if resumed {
 		after, cost = s.position(l.last), nearSeekCost
@@ -58,6 +60,25 @@ func (l *rowLoop) next() (found value.Value, abort *Abort, err error) {
 	})
 	abort, err = s.stopped(l.abort, err)
 	return found, abort, err
+}
+
+// reportRest tells a query if the limit has left rows of the range out. As with a scan, a limit of 1
+// only asks for the first row, and a transaction reads no row after the last one that it needs.
+func (l *rowLoop) reportRest() (*Abort, error) {
+	s, r := l.step, l.run
+	if r.lim.Query == 0 || l.matched == 1 {
+		return nil, nil
+	}
+	after := s.position(l.last)
+	s.resume(&l.span, after)
+	err := r.st.Scan(s.table, &l.span, func(row value.Value) bool {
+		l.more = !sameTuple(s.position(row), after)
+		return !l.more
+	})
+	if l.more {
+		r.truncated(s.at)
+	}
+	return s.stopped(nil, err)
 }
 
 func (r *run) keyOf(key []value.Value) string {

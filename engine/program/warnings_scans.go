@@ -17,6 +17,7 @@ type scanReview struct {
 	procedures tree.Cursor
 	flows      map[*Program]*flow
 	reported   map[*tree.Node]bool
+	lists      map[*tree.Node]string // by scan: the name of the list that has an element for each of its rows
 }
 
 // origins are the suspect scans and the params that a value is computed from. A scan has its
@@ -110,10 +111,7 @@ func (f *flow) step(kind string, body tree.Cursor) (writes bool) {
 			}
 		}
 	case "each":
-		over := f.from(body.Field("in"))
-		if scan := body.Field("scan"); scan.Here() && f.totals == nil && f.unbounded(scan) && !leaves(body.Field("do")) {
-			over[scan.Path.String()] = scan
-		}
+		over := f.roundsOf(body)
 		if writes = f.steps(body.Field("do")); writes && f.totals == nil {
 			f.drives(over, body.Path.String())
 		}
@@ -127,6 +125,16 @@ func (f *flow) step(kind string, body tree.Cursor) (writes bool) {
 		return true
 	}
 	return writes
+}
+
+// roundsOf returns the origins of the rounds of a loop.
+func (f *flow) roundsOf(loop tree.Cursor) origins {
+	over := f.from(loop.Field("in"))
+	staysSmall := f.totals == nil && leaves(loop.Field("do"))
+	if scan := loop.Field("scan"); scan.Here() && f.suspect(scan) && !staysSmall {
+		over[scan.Path.String()] = scan
+	}
+	return over
 }
 
 // leaves reports whether the steps of a loop may end it early.

@@ -3,7 +3,6 @@ package program
 import (
 	"maps"
 	"slices"
-	"strings"
 
 	"lockstep/engine/lang"
 	"lockstep/engine/schema"
@@ -33,7 +32,7 @@ func CutTotalsOf(c *Compiled, t *Typed) []schema.Problem {
 
 func (c *Compiled) reviewTotals() *scanReview {
 	return &scanReview{schema: c, procedures: c.Doc.Cursor(new(tree.Problems)).Field("procedures"),
-		flows: map[*Program]*flow{}, reported: map[*tree.Node]bool{}, totals: &lang.Totals{Env: c.env}}
+		flows: map[*Program]*flow{}, reported: map[*tree.Node]bool{}, lists: map[*tree.Node]string{}, totals: &lang.Totals{Env: c.env}}
 }
 
 func mayBeCut(scan tree.Cursor) bool {
@@ -49,21 +48,16 @@ func (f *flow) stepTotals(kind string, body tree.Cursor) {
 	}
 	switch kind {
 	case "scan":
+		f.lists[body.Node] = written(body.Field("as"))
 		if mayBeCut(body) && body.Field("count").Flag() && written(body.Field("limit")) != "1" { // 1 asks whether a row exists
 			f.drives(origins{"": body}, "its count")
 		}
 	case "each":
-		if slices.ContainsFunc(body.Field("do").Elements(), f.accumulates) {
-			over := f.from(body.Field("in"))
-			if scan := body.Field("scan"); mayBeCut(scan) {
-				over[scan.Path.String()] = scan
-			}
-			f.drives(over, "the total in "+body.Path.String())
-		}
+		f.loopTotals(body)
 	case "require":
 		for _, name := range sortedNames(f.names) {
 			for _, scan := range slices.Collect(maps.Values(f.names[name])) {
-				if written(scan.Field("as")) == name && f.totals.Below(written(body.Field("expr")), name, written(scan.Field("limit"))) {
+				if scan.Here() && f.lists[scan.Node] == name && f.totals.Below(written(body.Field("expr")), name, written(scan.Field("limit"))) {
 					f.trust(scan)
 				}
 			}
@@ -77,23 +71,6 @@ func (f *flow) trust(scan tree.Cursor) {
 		f.names[name] = maps.Clone(f.names[name]) // the other branch shares them
 		delete(f.names[name], scan.Path.String())
 	}
-}
-
-// accumulates reports whether a step of a loop changes the same row again and again, based on its old values.
-func (f *flow) accumulates(step tree.Cursor) bool {
-	reads := func(at tree.Cursor, wanted func(string) bool) bool {
-		outline, _ := f.schema.env.Outline(written(at))
-		return slices.ContainsFunc(outline.Reads, wanted)
-	}
-	body := step.Entries()[0].Value
-	if step.Field("assign").Here() {
-		return reads(body.Field("value"), func(name string) bool { return name == written(body.Field("name")) })
-	}
-	return !slices.ContainsFunc(body.Field("key").Elements(), func(part tree.Cursor) bool {
-		return reads(part, func(name string) bool { return !strings.HasPrefix(name, "params.") })
-	}) && slices.ContainsFunc(body.Field("set").Entries(), func(e tree.Entry) bool {
-		return reads(e.Value, func(name string) bool { return name == "row."+e.Key })
-	})
 }
 
 // totalsAt finds the totals at and below a place. A size counts only if it is stored, because batches
