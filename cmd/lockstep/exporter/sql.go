@@ -49,11 +49,7 @@ func (f *sqlFile) begin(t *Table) error {
 		table, names = f.postgres.begin(t)
 		b = append(b, preferOwnTables(table)...)
 	}
-	for _, name := range slices.Sorted(maps.Keys(t.rules.Partial)) {
-		if t.rules.Partial[name].Unique {
-			f.warn(fmt.Sprintf("table %s, index %s: the dump lacks its where, so there it has all rows and is not unique", t.Name, name))
-		}
-	}
+	f.warnOfLostRules(t)
 	var lines []string
 	for i, c := range t.columns {
 		name, kind := c.Name, columntype.Of(c.Type).SQLite

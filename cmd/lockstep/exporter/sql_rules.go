@@ -29,6 +29,25 @@ func (f *sqlFile) refineType(t *Table, c column, kind string) string {
 	return kind
 }
 
+// warnOfLostRules names the rules of a table that decide which rows and values it has, but that SQL can't express.
+func (f *sqlFile) warnOfLostRules(t *Table) {
+	for _, name := range slices.Sorted(maps.Keys(t.rules.Partial)) {
+		text := fmt.Sprintf("table %s, index %s: the dump lacks its where, so there it has all rows", t.Name, name)
+		if t.rules.Partial[name].Unique {
+			text += " and is not unique"
+		}
+		f.warn(text)
+	}
+	for _, c := range t.columns {
+		if t.rules.Columns[c.Name].Computed != "" {
+			f.warn(fmt.Sprintf("table %s, column %s: the dump has its values, but there they aren't computed when a row changes", t.Name, c.Name))
+		}
+	}
+	if t.rules.Expires != "" {
+		f.warn(fmt.Sprintf("table %s, column %s: the dump lacks expires, so there rows stay after this time", t.Name, t.rules.Expires))
+	}
+}
+
 // oneOf returns the check for a column, or "". name is the column's name in the dump.
 func (f *sqlFile) oneOf(t *Table, c column, name string) string {
 	var list []byte
