@@ -24,11 +24,15 @@ func (e *Export) Omitted(ctx context.Context) (warnings []string) {
 	timers, err := e.client.Timers(e.group).Info(ctx)
 	note("delayed call", int64(timers.Calls.Pending+timers.Calls.Failed), err)
 	topics, err := e.client.Topics(ctx, e.group)
-	var messages int64
+	var messages, consumers int64
 	for _, t := range topics.Topics {
 		messages += t.Messages
+		consumers += int64(len(t.Consumers))
 	}
 	note("message", messages, err)
+	note("consumer", consumers, nil)
+	drops, err := e.client.Drops(ctx, e.group)
+	note("restorable drop", int64(len(drops)), err)
 	for _, err := range e.client.Files(e.group).List(ctx, client.ListFilesOptions{PageSize: 1}) {
 		if note("file", 0, err); err == nil {
 			lacks = append(lacks, "the group's files")
@@ -37,6 +41,11 @@ func (e *Export) Omitted(ctx context.Context) (warnings []string) {
 	}
 	if len(lacks) > 0 {
 		warnings = append(warnings, "the export lacks "+strings.Join(lacks, " and ")+"; to move a whole group, restore a backup")
+	}
+	for _, s := range timers.Schedules {
+		if s.Paused || s.AllPaused {
+			warnings = append(warnings, "the export lacks the pause of the schedule "+s.Name+", so it runs in a group that gets this schema")
+		}
 	}
 	return warnings
 }
