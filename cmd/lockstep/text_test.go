@@ -76,3 +76,37 @@ func TestSchemaCheckRefusesMistakesAndWarnsOfDoubts(t *testing.T) {
 		}
 	}
 }
+
+func TestANodeReviewsWhatItIsSent(t *testing.T) {
+	t.Parallel()
+	const (
+		schema = "tables: {t: {key: [id], columns: {id: {type: int}}}}\ntopics: {news: {}}\n"
+		body   = schema + "procedures:\n  p:\n    body: |\n      let id = 'a'\n      return "
+		role   = "role: r\nread:\n- table: t\n  when: "
+	)
+	server := addresses(startOneNode(t, "--group", "g", "--schema", savedAs(t, "schema.yaml", schema)))
+	for _, c := range []struct {
+		path, document string
+		status         int
+		want           string
+	}{
+		{"groups/g/schema", body + "500 -- 450", 422, "line 7: column 18: -- begins no comment"},
+		{"groups/g/topics/news/consumers/c", `{"filter": "size(key) < 5 -- 4"}`, 422, "-- begins no comment"},
+		{"roles/r", role + "! (row.id == 1)", 400, "line 4: YAML reads a leading !"},
+		{"roles/r", role + "row.id < 500 -- 450", 422, "line 4: -- begins no comment"},
+		{"roles/r", role + "caller.name == ‘ann’", 422, "curly quote"},
+		{"roles/r", role + "row.id < 500 // 2", 201, "doesn't divide"},
+	} {
+		request, _ := http.NewRequestWithContext(t.Context(), http.MethodPut, "http://"+server+"/v1/"+c.path, strings.NewReader(c.document))
+		request.Close = true
+		answer, err := http.DefaultClient.Do(request)
+		if err != nil {
+			t.Fatal(err)
+		}
+		said, _ := io.ReadAll(answer.Body)
+		_ = answer.Body.Close()
+		if answer.StatusCode != c.status || !strings.Contains(string(said), c.want) {
+			t.Errorf("%q: got %d %s", c.document, answer.StatusCode, said)
+		}
+	}
+}

@@ -60,6 +60,11 @@ func (au *Authority) PutRole(ctx context.Context, put api.RolePut) (api.RoleResu
 		}
 	}
 	known, there := au.Catalog.Current().Directory().Role(name)
+	review := r.Review(known.Document)
+	if !review.Mistakes.None() {
+		return result, catalog.InvalidDocument("the role", review.Mistakes.List())
+	}
+	result.Warnings = append(result.Warnings, review.Warnings()...)
 	result.Document, result.Version = text, known.Version
 	result.Created, result.Changed = !there, known.Document != string(text)
 	// Neither an edit nor a repeated deployment may pass the role's names to namesakes unseen.
