@@ -305,6 +305,8 @@ func (c *compiler) typed(at tree.Cursor, src string, scope *lang.Scope, want lan
 	if problem != nil {
 		c.noteFault(at, problem.Message)
 		at.FailAt(tree.Invalid, problem.Error(), problem.Snippet)
+	} else if x.ComparesLookedUpNulls() {
+		c.nulls = append(c.nulls, at.Path.String())
 	}
 	return x
 }

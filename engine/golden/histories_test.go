@@ -50,6 +50,7 @@ var histories = []history{
 	{"sql-runs", makeSQLRuns},
 	{"flow", makeFlow},
 	{"users", makeUsers},
+	{"conditions", makeConditions},
 	{"tenants", makeTenants},
 }
 

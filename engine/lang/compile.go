@@ -52,6 +52,7 @@ type compiler struct {
 	draws     bool // see Expr.Draws
 	zones     bool // see Expr.UsesZones
 	misses    bool // see Expr.MissesDecimals
+	nulls     bool // see Expr.ComparesLookedUpNulls
 	calls     []*defined
 	extended  bool // it has met a decimal or a date
 }
@@ -347,7 +348,7 @@ func (c *compiler) call(e ast.Expr) (node, *Problem) {
 	for _, a := range args {
 		n.cost += a.cost
 	}
-	return c.typed(n, args...), nil
+	return c.typed(c.withNullRule(e, n, args), args...), nil
 }
 
 // isIdent reports whether a node is just the given name.

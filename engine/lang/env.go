@@ -212,7 +212,7 @@ func (c *compiler) expression(parsed *ast.AST, declared *checker.Env, work int) 
 	if p != nil {
 		return nil, p
 	}
-	return &Expr{src: c.src, work: work, typ: n.typ, eval: n.eval, cost: n.cost + c.env.extra, locals: c.maxLocals,
+	return &Expr{src: c.src, work: work, typ: n.typ, eval: n.eval, cost: n.cost + c.env.extra, locals: c.maxLocals, nulls: c.nulls,
 		lit: n.lit, val: n.val, ref: n.ref, slot: n.slot, field: n.field, draws: c.draws, zones: c.zones, misses: c.misses, calls: c.calls,
 		hints: c.env.version >= ApplicationsVersion, reading: c.scope.reading}, nil
 }
@@ -259,6 +259,7 @@ type Expr struct {
 	draws  bool
 	zones  bool
 	misses bool
+	nulls  bool
 	hints  bool       // its faults may have one
 	calls  []*defined // the functions of the schema that it names
 

@@ -16,6 +16,7 @@ type Frame struct {
 
 	locals  []value.Value // variables of comprehensions, by nesting
 	reading reading       // of the expression that is being evaluated
+	nulls   nullRule      // of the comparison that is being evaluated
 }
 
 // Tx has the values of `tx` in expressions.

@@ -90,6 +90,9 @@ func (f *Frame) same(a, b value.Value) (_ bool, ft *Fault) {
 		if a, b, ft = f.reading.align(f, "==", a, b); ft != nil {
 			return false, ft
 		}
+	case a.IsNull() && f.nulls != nullsEqual:
+		f.nulls = nullsMet
+		return false, nil
 	case a.Kind() == value.List || a.Kind() == value.Map:
 		sameKey := func(x, y value.Value) bool { return value.CompareKeys(x, y) == 0 }
 		if a.Len() != b.Len() || !slices.EqualFunc(a.Keys(), b.Keys(), sameKey) {
