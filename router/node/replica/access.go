@@ -18,6 +18,7 @@ import (
 type Rules struct {
 	directory   *callers.Directory
 	format      uint32 // of the group
+	language    uint32
 	fingerprint uint64 // fingerprint of the access table
 	*access.Judge
 }
@@ -26,7 +27,9 @@ type Rules struct {
 // before the group's log does.
 func (c *Replica) rulesFor(compiled *program.Compiled) *Rules {
 	d, format := c.set.Hooks.Directory(), c.State.Position().Format
-	if last := c.rules.Load(); last != nil && last.directory == d && last.format == format && last.For(compiled) {
+	last := c.rules.Load()
+	fits := last != nil && last.format == format && last.For(compiled)
+	if fits && last.directory == d {
 		return last
 	}
 	current := d
@@ -34,8 +37,14 @@ func (c *Replica) rulesFor(compiled *program.Compiled) *Rules {
 		current = d.WithFunctions()
 	}
 	table := current.Table(c.Group)
-	judge := access.NewJudge(&table, compiled, c.language(), format >= engine.FormatGuards).WithUpkeep(format >= engine.FormatUpkeep)
-	next := &Rules{directory: d, format: format, fingerprint: engine.AccessPrint(table.Append(nil)), Judge: judge}
+	env := c.language()
+	next := &Rules{directory: d, format: format, language: env.Version(), fingerprint: engine.AccessPrint(table.Append(nil))}
+	// Each revision of the catalog has a new directory, even after a record of the audit log. Roles take milliseconds to compile.
+	if fits && last.language == next.language && last.fingerprint == next.fingerprint {
+		next.Judge = last.Judge
+	} else {
+		next.Judge = access.NewJudge(&table, compiled, env, format >= engine.FormatGuards).WithUpkeep(format >= engine.FormatUpkeep)
+	}
 	c.rules.Store(next)
 	return next
 }
