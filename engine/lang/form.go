@@ -65,6 +65,9 @@ func (e *Env) Form(src, variable string) (form string, fields []string) {
 
 // Uses reports whether an expression uses a variable. A macro's own variable of that name doesn't count.
 func (e *Env) Uses(src, variable string) bool {
+	if !strings.Contains(src, variable) { // a role asks for each lookup in each condition, and parsing is slow
+		return false
+	}
 	parsed, problem := e.parse(src)
 	if problem != nil {
 		return false
