@@ -2,6 +2,7 @@ package access
 
 import (
 	"slices"
+	"strings"
 
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
@@ -24,8 +25,12 @@ func (j *Judge) unreadBy(list []*rights, p *program.Program) (step, table string
 	case p.SeesTimers:
 		return Step, All
 	}
+	uses := p.Uses()
+	if p.IsSQL() { // the order of its tables depends on whether anybody has prepared the statement before
+		uses = slices.SortedFunc(slices.Values(uses), func(a, b program.Use) int { return strings.Compare(a.Table, b.Table) })
+	}
 	read := map[*schema.Table]bool{}
-	for _, use := range p.Uses() {
+	for _, use := range uses {
 		for _, t := range tablesReached(j.schema, use) {
 			if read[t] {
 				continue
