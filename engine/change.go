@@ -164,10 +164,7 @@ func (m *Machine) beginChange(next *program.Compiled) {
 // noRows reports whether all tables that must be checked are empty.
 func noRows(r keyspace.Reader, what *schema.Change) (bool, error) {
 	for i := range what.Look {
-		start := keyspace.Prefix(keyspace.Rows, what.Look[i].Table.ID)
-		it := r.NewIter(start, keyspace.PrefixEnd(start))
-		some := it.First()
-		if err := keyspace.Close(it, it.Err()); err != nil || some {
+		if some, err := hasRows(r, what.Look[i].Table.ID); err != nil || some {
 			return false, err
 		}
 	}
@@ -225,6 +222,7 @@ func (m *Machine) applyFinish() error {
 	}
 	if c.phase == PhaseBuilt {
 		m.activate(c.next, c.what)
+		m.useLanguage(c.next.Env().Plain())
 	} else {
 		c.discard(m.batch)
 		m.reserveColumns(c)

@@ -159,7 +159,7 @@ func (v *View) planOldCopies(to *Rehearsal, stop <-chan struct{}) error {
 				}
 			}
 			at, kept := next.Column(c.Column.Name)
-			if !kept || rows[c.Table] == 0 {
+			if !kept || rows[c.Table] == 0 || next.Columns[at].Computed != nil { // a computed column follows its inputs
 				continue
 			}
 			place, remedy := "tables."+next.Name+".columns."+next.Columns[at].Name, "give it a from too"

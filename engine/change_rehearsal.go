@@ -85,8 +85,15 @@ func (v *View) RehearseParsed(doc *schema.Document, env *lang.Env, limit uint64,
 	}
 	if problems != nil {
 		r.Problems = problems
+		r.Err = v.hintAtDrops(problems)
 		return r
 	}
+	return v.rehearseBuilt(next, &change, limit, stop)
+}
+
+// rehearseBuilt plans the change to a compiled schema, and checks rows against it.
+func (v *View) rehearseBuilt(next *program.Compiled, change *schema.Change, limit uint64, stop <-chan struct{}) (r Rehearsal) {
+	r.Changed = true
 	if r.Err = v.plan(&r, next, stop); r.Err != nil {
 		return r
 	}
@@ -95,15 +102,6 @@ func (v *View) RehearseParsed(doc *schema.Document, env *lang.Env, limit uint64,
 		if r.Err = s.table(&change.Look[i]); r.Err != nil {
 			break
 		}
-	}
-	return r
-}
-
-// RehearseLanguage finds out what a switch of the view's schema to another language would do.
-func (v *View) RehearseLanguage(env *lang.Env, stop <-chan struct{}) (r Rehearsal) {
-	next, _, problems := program.BuildAt(v.compiled, v.compiled.Doc, env, &lang.Tx{Revision: int64(v.pos.Revision) + 1, Now: v.now()})
-	if r.Changed, r.Problems = true, problems; problems == nil {
-		r.Err = v.plan(&r, next, stop)
 	}
 	return r
 }
@@ -133,6 +131,9 @@ func (v *View) plan(r *Rehearsal, next *program.Compiled, stop <-chan struct{}) 
 		v.planOldSchedules(r)
 	}
 	if err := errors.Join(v.planRuns(r), v.planOldCopies(r, stop), v.planOldMessages(r)); err != nil {
+		return err
+	}
+	if err := errors.Join(v.planKeptDrops(r, stop), v.planPauses(r)); err != nil {
 		return err
 	}
 	for _, b := range program.Breaks(v.compiled, next, &r.Plan) {

@@ -46,22 +46,22 @@ func callDependants(v *View, next *program.Compiled, stop <-chan struct{}) ([]sc
 			return false
 		}
 		will, err := callRefusal(&after, next, d)
-		what, state := "", "pending"
-		switch failed = err; {
-		case d.Failed(): // it runs only if someone retries it, who then sees a refusal
+		if err != nil {
+			failed = err
+			return false
+		}
+		what, state := fateOf(d, was, will), "pending"
+		if d.Failed() {
 			state = "failed"
-		case was == nil && will != nil && d.Row != nil:
-			what = "will fail: " + will.Message + "; keep the schedule until they have run, or forget them"
-		case was == nil && will != nil:
-			what = "will fail: " + will.Message + "; keep the procedure as they need it until they have run, or forget them"
-		case was != nil && was.Code == program.CodeUnknownProcedure && will == nil:
-			what = "will run the new procedure of that name; forget them if they meant another one"
+		}
+		if what == "" && will == nil && was == nil {
+			what = otherProcedure(d, v.compiled, next)
 		}
 		if what == "" && will == nil {
 			what = oldParams(d, v.compiled, next, plan.Revalued)
 		}
-		if what == "" || err != nil {
-			return err == nil
+		if what == "" {
+			return true
 		}
 		key := fmt.Sprintln(d.Procedure, state, will == nil)
 		if fates[key] == nil {
@@ -85,11 +85,70 @@ func callDependants(v *View, next *program.Compiled, stop <-chan struct{}) ([]sc
 	return all, calls.Err()
 }
 
+// fateOf says what becomes of a call, given its refusals before and after a change. It may be empty.
+func fateOf(d *timer.Delayed, was, will *program.Abort) string {
+	needed := "the procedure as they need it"
+	if d.Row != nil {
+		needed = "the schedule"
+	}
+	stranded, revived := was == nil && will != nil, was != nil && will == nil
+	switch {
+	case stranded && d.Failed():
+		return "can no longer be retried: " + will.Message + "; keep " + needed + " until you have retried them, or forget them"
+	case stranded:
+		return "will fail: " + will.Message + "; keep " + needed + " until they have run, or forget them"
+	case revived && !d.Failed() && was.Code == program.CodeUnknownProcedure: // a failed call runs only if someone asks for it
+		return "will run the new procedure of that name; forget them if they meant another one"
+	}
+	return ""
+}
+
+// otherProcedure says that the schedule of a row's call gets another procedure, or returns "".
+func otherProcedure(d *timer.Delayed, old, next *program.Compiled) string {
+	if d.Row == nil {
+		return ""
+	}
+	is := next.Schedule(d.Row.Schedule)
+	if sameProcedure(old.Schedule(d.Row.Schedule), is, next) {
+		return ""
+	}
+	return fmt.Sprintf("will run %s instead, as the schedule %s does; let them run first, or forget them", is.Procedure(), is.Name)
+}
+
+// sameProcedure reports whether a schedule of next calls what an earlier one did, perhaps under a new name.
+func sameProcedure(was, is *program.Schedule, next *program.Compiled) bool {
+	before, kept := next.Procedure(was.Procedure())
+	after, _ := next.Procedure(is.Procedure())
+	return kept && before == after
+}
+
+// planPauses names the new schedules that take over the work of a paused one. A pause belongs to a name.
+func (v *View) planPauses(to *Rehearsal) error {
+	timers := v.Timers()
+	for _, s := range timers.Schedules() {
+		if !s.Paused || to.Next.Schedule(s.Name) != nil {
+			continue
+		}
+		for _, is := range to.Next.Schedules {
+			if v.compiled.Schedule(is.Name) == nil && sameProcedure(s.Schedule, is, to.Next) {
+				detail := fmt.Sprintf("the new schedule %s will call %s, although %s was paused; keep the old name, or pause the new one too",
+					is.Name, is.Procedure(), s.Name)
+				to.Dependants = append(to.Dependants, schema.Dependant{Kind: schema.OnSchedule, Name: s.Name, Detail: detail})
+			}
+		}
+	}
+	return timers.Err()
+}
+
 // mayBreakCalls reports whether a change concerns the names or params of procedures, the table of a
 // schedule, or what the conditions of senders refer to.
 func mayBreakCalls(old, next *program.Compiled, plan *schema.Plan) bool {
+	if old.Language != next.Language {
+		return true // the conditions of senders may mean something else
+	}
 	for _, s := range old.Schedules {
-		if s.Over != nil && !next.Schedule(s.Name).RunsOver(s.Over.Table.ID) {
+		is := next.Schedule(s.Name)
+		if s.Over != nil && (!is.RunsOver(s.Over.Table.ID) || !sameProcedure(s, is, next)) {
 			return true
 		}
 	}

@@ -37,7 +37,8 @@ func TestSchemaRestore(t *testing.T) {
 	shown := want("kept_until", "schema", "show", "g", "-o", "yaml", "--types")
 	want("the schema that the group has", "schema", "apply", "g", file("shown", shown))
 	want("", "import", "g", "t", file("later.csv", "id\n2\n"))
-	want("restored t.city as town\nThe column is now optional", "schema", "restore", "g", "t.city", "--as", "town")
+	restored := want("restored t.city as town\nThe column is now optional", "schema", "restore", "g", "t.city", "--as", "town")
+	wantParts(t, restored, `from: "old.town == null ? '' : old.town"`)
 	want("Oslo", "sql", "g", "select town from t")
 	want("dropped column t.city", "changes", "g", "--from", "0", "--once", "-o", "table")
 

@@ -81,10 +81,16 @@ func (p *primary) change(doc *schema.Document, logged []byte, meanwhile func()) 
 			p.t.Fatal(v.Outcome.Message)
 		}
 	}
+	p.completeChange(meanwhile)
+	return string(p.Compiled().Doc.Canonical()) == string(doc.Canonical())
+}
+
+// completeChange orders the steps of the change in progress, and calls meanwhile between them.
+func (p *primary) completeChange(meanwhile func()) {
 	for {
 		now, _ := p.Change()
 		if now == nil {
-			return string(p.Compiled().Doc.Canonical()) == string(doc.Canonical())
+			return
 		}
 		if now.Phase != engine.PhaseBuilding {
 			p.order(entry.Encode(&entry.Finish{Origin: p.origin(), TimeMillis: p.now, Change: now.ID}))

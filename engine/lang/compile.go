@@ -55,6 +55,8 @@ type compiler struct {
 	nulls     bool // see Expr.ComparesLookedUpNulls
 	calls     []*defined
 	extended  bool // it has met a decimal or a date
+
+	foldVersion uint32 // see Expr
 }
 
 // local is the variable of a comprehension.

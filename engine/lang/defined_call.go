@@ -39,6 +39,7 @@ func (c *compiler) callDefined(d *defined, args []ast.Expr) (node, *Problem) {
 	c.locals = append(c.locals, make([]local, len(args))...)
 	c.maxLocals = max(c.maxLocals, end+d.body.locals)
 	c.zones = c.zones || d.body.zones
+	c.foldVersion = max(c.foldVersion, d.body.foldVersion)
 	n, evals := node{typ: d.body.typ, cost: 1}, make([]evalFn, len(args))
 	for i, param := range d.Params {
 		arg, p := c.compile(args[i])

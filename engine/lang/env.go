@@ -214,7 +214,7 @@ func (c *compiler) expression(parsed *ast.AST, declared *checker.Env, work int) 
 	}
 	return &Expr{src: c.src, work: work, typ: n.typ, eval: n.eval, cost: n.cost + c.env.extra, locals: c.maxLocals, nulls: c.nulls,
 		lit: n.lit, val: n.val, ref: n.ref, slot: n.slot, field: n.field, draws: c.draws, zones: c.zones, misses: c.misses, calls: c.calls,
-		hints: c.env.version >= ApplicationsVersion, reading: c.scope.reading}, nil
+		hints: c.env.version >= ApplicationsVersion, foldVersion: c.foldVersion, reading: c.scope.reading}, nil
 }
 
 // check runs the library's type checker.
@@ -262,6 +262,8 @@ type Expr struct {
 	nulls  bool
 	hints  bool       // its faults may have one
 	calls  []*defined // the functions of the schema that it names
+
+	foldVersion uint32 // the language version, if it calls fold; otherwise 0
 
 	reading reading
 

@@ -47,7 +47,7 @@ func isNamed(name string) func(function) bool {
 // upkeepTable has the functions that UpkeepVersion adds.
 func upkeepTable() []function {
 	return []function{
-		{"fold", unaryOf(fold), []string{"string -> string"}},
+		{"fold", buildFold, []string{"string -> string"}},
 		{"at", buildAt, []string{".date, string, string -> timestamp"}},
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"lockstep/engine/schema"
 )
 
-// Break is a change of a schema after which a correct caller can fail.
+// Break is a change of a schema after which a correct caller can fail, or get other rows.
 type Break struct {
 	Place  string // procedures.transfer
 	Detail string
@@ -40,6 +40,7 @@ func Breaks(old, next *Compiled, plan *schema.Plan) []Break {
 	for _, was := range old.Tables {
 		if is := next.TableByID(was.ID); is != nil {
 			l.table(was, is)
+			l.scans(old, next, is)
 		}
 	}
 	for _, was := range old.Topics {
@@ -70,6 +71,15 @@ func (l *breakList) table(was, is *schema.Table) {
 	for _, x := range was.Indexes {
 		if x != was.Expiry && is.Index(x.Name) == nil {
 			l.add("tables."+is.Name+".indexes."+x.Name, "scans can no longer use it")
+		}
+	}
+}
+
+// scans finds the indexes of a table that keep their names, but not their rows or their order.
+func (l *breakList) scans(old, next *Compiled, t *schema.Table) {
+	for _, x := range t.Indexes {
+		for _, change := range next.ScanChanges(old.Schema, t, x) {
+			l.add("tables."+t.Name+"."+x.Place(), "%s", change)
 		}
 	}
 }

@@ -21,7 +21,10 @@ func (h *rehearsal) anticipate(nowMillis int64) error {
 	if _, err := h.apply(entry.Encode(&entry.Format{TimeMillis: nowMillis, Version: engine.FormatOfLanguage(needed)})); err != nil {
 		return err
 	}
-	return h.applyChange(entry.Encode(&entry.Language{TimeMillis: nowMillis, Version: needed}))
+	if err := h.applyChange(entry.Encode(&entry.Language{TimeMillis: nowMillis, Version: needed})); err != nil {
+		return err
+	}
+	return h.steps(nowMillis)
 }
 
 // neededLanguage returns the first language, from a version on, in which the new schema has the
@@ -41,18 +44,20 @@ func (h *rehearsal) neededLanguage(from uint32) (best uint32, err error) {
 	return best, nil
 }
 
-// tooEarly reports whether an entry would switch the replica to a language that the new schema
-// has left behind.
-func (h *rehearsal) tooEarly(kind entry.Kind, cmd []byte) bool {
-	if kind != entry.KindLanguage {
-		return false
+// followLanguage gives the replica the language of the recorded one, unless the new schema has left that
+// behind. It can't follow the entries of the switch, because its own schema may need other steps.
+func (h *rehearsal) followLanguage() error {
+	at := h.run.recorded.Position()
+	if at.Language < h.needs || at.Language == h.copy.Position().Language {
+		return nil
 	}
-	r := &h.run.reader
-	if _, err := r.Reset(cmd); err != nil {
-		return false
+	h.copy.StandAt(at.Revision-1, at.NowMillis) // the switch takes a revision
+	if _, err := h.apply(entry.Encode(&entry.Language{TimeMillis: at.NowMillis, Version: at.Language})); err != nil {
+		return err
 	}
-	l, err := r.Language()
-	return err == nil && l.Version < h.needs
+	err := h.steps(at.NowMillis)
+	h.typer.next = h.copy.Compiled()
+	return err
 }
 
 // checkLanguage refuses a schema whose language the group doesn't have at the end of the recording.

@@ -100,3 +100,25 @@ func TestConversionsMakeNoConflictsInARehearsal(t *testing.T) {
 		}
 	}
 }
+
+func TestARehearsalFollowsASwitchOfSeveralSteps(t *testing.T) {
+	const folding = "tables: {t: {key: [id], columns: {id: {type: string}, folded: {type: string, computed: fold(row.id)}}}}\n"
+	const insert = `{"steps": [{"insert": {"table": "t", "row": {"id": "'%d\u30ab\u3099'"}, "as": "r"}}], "return": "r.folded"}`
+	n := newNode(t)
+	n.record(false)
+	n.raise(engine.FormatUpkeep)
+	n.schema(folding)
+	n.batch(n.item(insert, 1))
+	n.raise(engine.FormatTenants)
+	n.apply(entry.Encode(&entry.Language{TimeMillis: n.now, Version: lang.TenantsVersion}))
+	n.batch(n.item(insert, 2))
+	for n.step() {
+	}
+	n.batch(n.item(insert, 3))
+	raw := n.done()
+	for at := range uint64(5) {
+		if report := replayOf(t, raw, Options{Schema: []byte(folding + "topics: {out: {}}"), At: at}); !report.Rehearsal.Equal {
+			t.Errorf("at %d: %+v", at, report.Rehearsal)
+		}
+	}
+}

@@ -81,18 +81,18 @@ func (h *rehearsal) special(kind entry.Kind, raw entry.Raw) error {
 	if err := h.reach(0); err != nil || h.copy == nil {
 		return err
 	}
-	if kind == entry.KindCheckpoint || h.holds && changesSchema(kind) || h.tooEarly(kind, raw.Cmd) {
+	if kind == entry.KindCheckpoint || h.holds && changesSchema(kind) {
 		return nil
 	}
 	h.stand()
 	_, err := h.apply(raw.Cmd)
-	h.typer.next = h.copy.Compiled() // the schema may have been compiled for another version of the language
+	h.typer.next = h.copy.Compiled()
 	return err
 }
 
 // changesSchema reports whether an entry is part of a schema change.
 func changesSchema(kind entry.Kind) bool {
-	return kind == entry.KindSchema || kind == entry.KindBackfill || kind == entry.KindFinish
+	return kind == entry.KindSchema || kind == entry.KindLanguage || kind == entry.KindBackfill || kind == entry.KindFinish
 }
 
 // reach creates the replica if the next entry, with so many transactions, may pass the
@@ -179,6 +179,9 @@ func (h *rehearsal) change(revision uint64, nowMillis int64) error {
 func (h *rehearsal) recordedSchema() error {
 	if !h.holds {
 		return nil
+	}
+	if err := h.followLanguage(); err != nil {
+		return err
 	}
 	return h.copy.ReviseAs(h.run.recorded.Compiled())
 }

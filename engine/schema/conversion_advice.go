@@ -28,10 +28,35 @@ func proposedFrom(col, was *Column) string {
 		}
 		text, note = old+" == null ? "+filler+" : "+text, note+", with your own value for null"
 	}
-	if was.from.node != nil && withoutSpaces(was.from.node.Text) == withoutSpaces(text) { // the same from doesn't run again
-		text = "dyn(" + text + ")"
+	for was.from.node != nil && isWrapped(was.from.node.Text, text) {
+		text = "dyn(" + text + ")" // an earlier from doesn't run again
 	}
 	return strconv.Quote(text) + note
+}
+
+// isWrapped reports whether an expression is another one within any number of calls of dyn.
+func isWrapped(outer, inner string) bool {
+	outer, inner = withoutSpaces(outer), withoutSpaces(inner)
+	for len(inner) < len(outer) {
+		inner = "dyn(" + inner + ")"
+	}
+	return inner == outer
+}
+
+// FromToRequire returns a from that makes an optional column required, in quotes and with a note for its user.
+func (c *Column) FromToRequire() string {
+	required := *c
+	required.Optional = false
+	return proposedFrom(&required, c)
+}
+
+// howToRepeat says what makes the from of a column run again.
+func (t *Table) howToRepeat(column string) string {
+	if t.language < lang.UpkeepVersion {
+		return "change its text"
+	}
+	at, _ := t.Column(column)
+	return fmt.Sprintf("set again: %d", t.Columns[at].from.again+1)
 }
 
 var fillers = map[lang.Kind]string{

@@ -92,7 +92,7 @@ func (t *Table) hasCheck(k *Check) bool {
 
 // verified reports whether the rows have passed a check, with the same functions.
 func (t *Table) verified(k *Check) bool {
-	return slices.ContainsFunc(t.Checks, func(was *Check) bool { return was.text == k.text && was.Expr.Functions() == k.Expr.Functions() })
+	return slices.ContainsFunc(t.Checks, func(was *Check) bool { return was.text == k.text && was.Expr.Basis() == k.Expr.Basis() })
 }
 
 // Refill evaluates the defaults of new columns for existing rows again. A change of

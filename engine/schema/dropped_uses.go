@@ -14,7 +14,7 @@ import (
 // basis returns a digest of the functions on which the result of a check depends. It is empty if
 // there are none, as in all languages before lang.ApplicationsVersion.
 func basis(k *Check) string {
-	uses := k.Expr.Functions()
+	uses := k.Expr.Basis()
 	if uses == "" {
 		return ""
 	}
@@ -26,7 +26,7 @@ func basis(k *Check) string {
 func basisOfAll(formulas []*Formula) string {
 	h := sha256.New()
 	for _, f := range formulas {
-		h.Write([]byte(f.expr.Functions() + "\x00"))
+		h.Write([]byte(f.expr.Basis() + "\x00"))
 	}
 	return string(h.Sum(nil))
 }
@@ -41,6 +41,10 @@ func (s *Schema) keepsFormulas(d *Dropped, definition *tree.Node) error {
 		zoned := slices.ContainsFunc(formulas, func(f *Formula) bool { return f.expr.UsesZones() })
 		if basisOfAll(formulas) == d.bases[len(d.bases)-1] && (!zoned || (&Document{zones: d.zones}).sameZones(s.Doc)) {
 			return nil
+		}
+		if s.Language >= lang.TenantsVersion && slices.ContainsFunc(formulas, (*Formula).folds) {
+			return errors.New("its computed columns or partial indexes were made with other functions or time zones, or with the fold of language 8; " +
+				`first apply a schema that has those again, or switch back for the restore with "lockstep schema apply GROUP FILE --language 8"`)
 		}
 	}
 	return errors.New("its computed columns or partial indexes were made with other functions or time zones; first apply a schema that has those again")
@@ -132,4 +136,16 @@ func (d *Dropped) LosesChecks(restored *Schema) bool {
 	definition, _ := tree.Parse([]byte(d.definition), DocumentLimits())
 	checks := member(definition, "checks")
 	return checks != nil && len(checks.Items) > len(restored.TableByID(d.Table.ID).Checks)
+}
+
+// Suits reports whether the schema has the functions and time zones that a restore of a drop needs.
+// No schema suits a computed column.
+func (s *Schema) Suits(d *Dropped) bool {
+	definition, problems := tree.Parse([]byte(d.definition), DocumentLimits())
+	if problems != nil {
+		return false
+	}
+	definition.KeepDigits()
+	d.dropReferences(definition)
+	return s.fitUses(d, definition) == nil
 }

@@ -157,7 +157,7 @@ func (e *evolution) carried(t, before *Table, numbers *TableLayout) {
 	renumbered := func(column int) bool { return l.Columns[column].ID >= numbers.NextColumn }
 	e.renumberComputed(t, before, &l, renumbered)
 	for _, x := range t.Indexes {
-		was := cmp.Or(before.Index(x.Name), before.Index(x.RenamedFrom))
+		was := before.formerIndex(x)
 		if was != nil && sameIndex(t, x, before, was) && !slices.ContainsFunc(x.Columns, renumbered) && e.keeps(t, x.Where, before, was.Where, renumbered) {
 			l.Indexes = append(l.Indexes, IndexLayout{Name: x.Name, ID: was.ID})
 			continue

@@ -56,6 +56,8 @@ func compileFormula(t *Table, c tree.Cursor, env *lang.Env, want *lang.Type, con
 	return f
 }
 
+func (f *Formula) folds() bool { return f != nil && f.expr.Folds() }
+
 // eval returns null, and no fault, if the expression meets a null and that is allowed.
 func (f *Formula) eval(row value.Value, limit uint64, nullable bool) (v value.Value, cost uint64, fault *lang.Fault) {
 	var room struct {
@@ -147,7 +149,7 @@ func (e *evolution) keeps(t *Table, f *Formula, before *Table, was *Formula, ren
 	if f == nil || was == nil {
 		return f == was
 	}
-	return f.form == was.form && f.expr.Functions() == was.expr.Functions() && (!f.expr.UsesZones() || e.old.Doc.sameZones(e.doc)) &&
+	return f.form == was.form && f.expr.Basis() == was.expr.Basis() && (!f.expr.UsesZones() || e.old.Doc.sameZones(e.doc)) &&
 		slices.Equal(before.formerNames(t, f.columns), columnNames(before, was.columns)) && !slices.ContainsFunc(f.columns, renumbered)
 }
 

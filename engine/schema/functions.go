@@ -167,7 +167,8 @@ func (p *Plan) functions(old, next *Schema) {
 				p.Changes = append(p.Changes, at.Path.String())
 			}
 			if at := col.Value.Field("from"); affected(col.Value, at) {
-				p.Warnings = append(p.Warnings, at.Path.String()+": a function that it calls has changed, but it doesn't run again; change its text to convert the rows again")
+				remedy := next.Table(t.Key).howToRepeat(col.Key)
+				p.Warn(at.Path.String(), "a function that it calls has changed, but it doesn't run again; %s to convert the rows again", remedy)
 			}
 		}
 	}

@@ -1,7 +1,6 @@
 package schema
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -66,6 +65,7 @@ func PlanOf(old, next *Schema) Plan {
 	p.topics(old, next)
 	p.zones(old, next)
 	p.functions(old, next)
+	p.fold(old, next)
 	for i := 0; old != nil && i < len(next.Topics); i++ {
 		if before := old.TopicByID(next.Topics[i].ID); before != nil {
 			p.retention(before, next.Topics[i])
@@ -118,14 +118,14 @@ func (p *Plan) table(old *Schema, before, t *Table) {
 	p.expiry(before, t)
 	p.rules(before, t)
 	for _, x := range t.Indexes {
-		was := cmp.Or(before.Index(x.Name), before.Index(x.RenamedFrom))
+		was := before.formerIndex(x)
 		if was == nil {
 			p.Adds = append(p.Adds, at+"."+x.Place())
 			continue
 		}
 		p.names(at+".indexes.", was.Name, was.RenamedFrom, x.Name, x.RenamedFrom)
 		if was.ID != x.ID {
-			p.Changes = append(p.Changes, at+"."+x.Place())
+			p.rebuiltIndex(before, was, t, x)
 		}
 	}
 	for _, x := range before.Indexes {

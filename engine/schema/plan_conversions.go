@@ -18,9 +18,12 @@ type Revalued struct {
 // String returns TABLE.COLUMN.
 func (r Revalued) String() string { return r.Table.Name + "." + r.Column.Name }
 
-// Warn adds a warning about a place.
+// Warn adds a warning about a place, unless the plan has it.
 func (p *Plan) Warn(place, format string, args ...any) {
-	p.Warnings = append(p.Warnings, place+": "+fmt.Sprintf(format, args...))
+	text := place + ": " + fmt.Sprintf(format, args...)
+	if !slices.Contains(p.Warnings, text) {
+		p.Warnings = append(p.Warnings, text)
+	}
 }
 
 // conversion warns if the from of an existing column is left out or may be repeated.
@@ -65,8 +68,9 @@ func (p *Plan) replacement(before, t *Table, col *Column) {
 	}
 	for _, read := range describeFrom(t, col, before).inputs {
 		if at, ok := before.ColumnByID(read.id); ok {
-			if _, kept := t.Column(before.Columns[at].Name); !kept {
-				p.Revalued = append(p.Revalued, Revalued{before, &before.Columns[at]})
+			source := Revalued{before, &before.Columns[at]}
+			if _, kept := t.Column(source.Column.Name); !kept && !slices.Contains(p.Revalued, source) {
+				p.Revalued = append(p.Revalued, source)
 			}
 		}
 	}

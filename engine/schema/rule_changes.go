@@ -70,6 +70,10 @@ func (p *Plan) rules(before, t *Table) {
 		}
 		p.field(place+".one_of", was.OneOf != nil, col.OneOf != nil, !slices.EqualFunc(was.sorted, col.sorted, value.Equal))
 		p.field(place+".sequence", was.Sequence, col.Sequence, false)
+		if was.Computed != nil && col.Computed == nil {
+			p.Drops = append(p.Drops, place+".computed")
+			p.Warn(place, "it is no longer computed, so writes of other columns leave its value as it is")
+		}
 		if was.Sequence && !col.Sequence {
 			p.Warn(place+".sequence", "the column forgets its counter; if it gets a sequence again, the numbers of deleted rows may be reused")
 		}

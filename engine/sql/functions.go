@@ -45,7 +45,7 @@ func (c *conn) addFunctions() error {
 		add("timestamp", 1, converter(lang.KTimestamp, "2026-03-01T12:00:00Z", parseTimestamp)),
 		add("duration", 1, converter(lang.KDuration, "90s", parseDuration)),
 		add("bytes", 1, converter(lang.KBytes, "aGk=", parseBytes)),
-		add("fold", 1, func(ctx sqlite3.Context, args ...sqlite3.Value) { ctx.ResultText(lang.Fold(args[0].Text())) }),
+		add("fold", 1, c.fold),
 		// SQLite's own versions of these take quadratic time and can't be interrupted.
 		add("like", 2, c.matcher(parseLike)),
 		add("like", 3, c.matcher(parseLike)),
@@ -59,6 +59,15 @@ func (c *conn) addFunctions() error {
 		add("ltrim", 2, trimmer(strings.TrimLeftFunc)),
 		add("rtrim", 2, trimmer(strings.TrimRightFunc)),
 	)
+}
+
+// fold follows the group's language, so that its results equal those in computed columns.
+func (c *conn) fold(ctx sqlite3.Context, args ...sqlite3.Value) {
+	version := lang.NewestVersion
+	if c.schema != nil {
+		version = c.schema.Language
+	}
+	ctx.ResultText(lang.FoldIn(version, args[0].Text()))
 }
 
 func parseDuration(text string) (value.Value, bool) {

@@ -329,6 +329,8 @@ func (c *Replica) switchLanguage(ctx context.Context, put api.SchemaPut) (api.Sc
 			return none, cmp.Or(doubt, err)
 		case !v.Outcome.Committed:
 			return none, cmp.Or(doubt, c.refused(&v.Outcome))
+		case engine.Begun(&v.Outcome) != 0:
+			return c.awaitChange(ctx, &planned, engine.Begun(&v.Outcome))
 		}
 		return c.schemaApplied(ctx, &planned, v.Outcome.Revision)
 	}

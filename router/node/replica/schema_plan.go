@@ -109,6 +109,9 @@ func (c *Replica) rehearseWith(put *api.SchemaPut, base uint64, rehearse func(*p
 	if doc.plan, err = c.planOf(view, &r, put); err != nil {
 		return doc, err
 	}
+	if r.Broken > 0 {
+		return doc, c.brokenRows(r.First, r.Broken, r.Extent(), &doc.plan)
+	}
 	return doc, c.objection(&doc, put, view.Position().Revision)
 }
 

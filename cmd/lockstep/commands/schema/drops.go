@@ -13,8 +13,10 @@ import (
 
 	"lockstep/cmd/lockstep/cli"
 	"lockstep/cmd/lockstep/internal/command"
+	"lockstep/cmd/lockstep/schemachange"
+	"lockstep/engine/lang"
+	"lockstep/engine/schema"
 	"lockstep/router/client"
-	"lockstep/router/outline"
 )
 
 func schemaRestore(a *cli.App) *cobra.Command {
@@ -67,7 +69,7 @@ such rows, a required column without a default becomes optional.`,
 		return a.Show(form, answer, func(w io.Writer) error {
 			ctx, cancel := conn.Context(cmd)
 			defer cancel()
-			return restoredDropText(w, args[0], args[1], option, cameBackOptional(ctx, cl, args[0], args[1], option, drops))
+			return restoredDropText(w, args[0], args[1], option, optionalAdvice(ctx, cl, args[0], args[1], option, drops))
 		})
 	})
 	c.Flags().StringVar(&option.As, "as", "", "give the table or column this `NAME`")
@@ -77,36 +79,53 @@ such rows, a required column without a default becomes optional.`,
 	return c
 }
 
-// cameBackOptional reports whether a required column was restored as an optional one. The list of
-// drops only says that it may.
-func cameBackOptional(ctx context.Context, cl *client.Client, group, name string, o client.RestoreDropOptions, drops []client.Drop) bool {
+// optionalAdvice says what to do if a required column was restored as an optional one; otherwise it is empty.
+// The list of drops only says that it may be.
+func optionalAdvice(ctx context.Context, cl *client.Client, group, name string, o client.RestoreDropOptions, drops []client.Drop) string {
 	may := slices.ContainsFunc(drops, func(d client.Drop) bool {
 		return d.BecomesOptional && d.Name == name && (o.Revision == 0 || o.Revision == d.Revision)
 	})
 	if !may {
-		return false
-	}
-	s, err := cl.Schema(ctx, group)
-	if err != nil {
-		return true
-	}
-	doc, err := outline.Read(s.Document)
-	if err != nil {
-		return true
+		return ""
 	}
 	table, column, _ := strings.Cut(name, ".")
-	return doc.Tables[table].Columns[cmp.Or(o.As, column)].Optional
+	switch col := presentColumn(ctx, cl, group, table, cmp.Or(o.As, column)); {
+	case col == nil:
+		return "\nThe column may be optional now. If so, lockstep schema check says how to make it required again."
+	case col.Optional:
+		return "\nThe column is now optional, because it has no default for rows inserted after the drop." +
+			"\nIn your file, mark it optional, or make it required again with from: " + col.FromToRequire() + "."
+	}
+	return ""
 }
 
-func restoredDropText(w io.Writer, group, name string, o client.RestoreDropOptions, optional bool) error {
+// presentColumn returns a column of a group's schema, or nil if it can't be read.
+func presentColumn(ctx context.Context, cl *client.Client, group, table, column string) *schema.Column {
+	s, err := cl.Schema(ctx, group)
+	if err != nil {
+		return nil
+	}
+	env, err := lang.NewEnv()
+	if err != nil {
+		return nil
+	}
+	compiled, problems := schemachange.Build(env, nil, s.Document)
+	if len(problems) > 0 || compiled.Table(table) == nil {
+		return nil
+	}
+	t := compiled.Table(table)
+	if at, ok := t.Column(column); ok {
+		return &t.Columns[at]
+	}
+	return nil
+}
+
+func restoredDropText(w io.Writer, group, name string, o client.RestoreDropOptions, advice string) error {
 	text := group + ": restored " + name
 	if o.As != "" {
 		text += " as " + o.As
 	}
-	if optional {
-		text += "\nThe column is now optional, because it has no default for rows inserted after the drop." +
-			"\nIn your file, mark it optional, or make it required again with from: \"old." + cmp.Or(o.As, name[strings.LastIndex(name, ".")+1:]) + "\"."
-	}
+	text += advice
 	_, err := fmt.Fprintf(w, "%s\nAdd it to your schema file, or the next apply drops it again. For its definition: lockstep schema show %s --output=yaml\n", text, group)
 	return err
 }

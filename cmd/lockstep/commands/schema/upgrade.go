@@ -6,11 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 
 	"github.com/spf13/cobra"
 
 	"lockstep/cmd/lockstep/cli"
 	"lockstep/cmd/lockstep/internal/command"
+	"lockstep/cmd/lockstep/internal/schemaplan"
+	"lockstep/cmd/lockstep/schemachange"
 	"lockstep/router/api"
 	"lockstep/router/client"
 )
@@ -32,7 +35,11 @@ func schemaUpgrade(a *cli.App) *cobra.Command {
 "lockstep cluster format" lists the groups with an earlier version, and --all switches them.
 
 A group whose schema is invalid in the new version stays as it is. From version 3 on, a value
-always has the type of its expression, and a scan with count counts all rows.`,
+always has the type of its expression, and a scan with count counts all rows.
+
+From version 9 on, fold treats composed and decomposed text alike. The switch computes the columns,
+indexes and checks that use it again, while the group keeps working. It fails if two rows would
+collide in a unique index. It continues after --timeout; repeat the command to wait for it.`,
 		Example: "  lockstep schema upgrade --all",
 		Args:    cobra.MaximumNArgs(1),
 		RunE: a.Runs(func(cmd *cobra.Command, args []string) error {
@@ -99,9 +106,14 @@ func upgradeGroup(a *cli.App, cmd *cobra.Command, s *languageSwitch, cl *client.
 	answer, err := putConfirmed(cmd.Context(), a, cl, group, o, s.yes, func(o client.SchemaOptions) (json.RawMessage, error) {
 		ctx, cancel := s.conn.Context(cmd)
 		defer cancel()
+		defer schemachange.ShowProgress(ctx, a, cl, group, false)()
 		return cl.PutSchema(ctx, group, current.Document, o)
 	})
 	if err != nil {
+		return err
+	}
+	var result schemaAnswer
+	if err := cli.DecodeAnswer(answer, &result); err != nil {
 		return err
 	}
 	return a.Show(s.form, answer, func(w io.Writer) error {
@@ -109,7 +121,9 @@ func upgradeGroup(a *cli.App, cmd *cobra.Command, s *languageSwitch, cl *client.
 		if o.Language > doc.Derived.Language {
 			did = fmt.Sprintf("switched from %d to", doc.Derived.Language)
 		}
-		_, err := fmt.Fprintf(w, "%s: %s language version %d\n", group, did, o.Language)
+		lines := []string{fmt.Sprintf("%s: %s language version %d", group, did, o.Language)}
+		lines = append(lines, schemaplan.Lines(&result.Plan, false)...)
+		_, err := fmt.Fprintln(w, strings.Join(lines, "\n"))
 		return err
 	})
 }
