@@ -315,7 +315,9 @@ func (c *Replica) switchLanguage(ctx context.Context, put api.SchemaPut) (api.Sc
 	if err := c.set.Hooks.CheckLanguage(c.Group, put.Language); err != nil {
 		return none, invalid(err.Error())
 	}
-	planned, err := c.rehearseWith(&put, present.Version, func(v *partition.View) engine.Rehearsal { return v.RehearseLanguage(put.Language, ctx.Done()) })
+	planned, err := c.rehearseWith(ctx, &put, present.Version, func(v *partition.View) engine.Rehearsal {
+		return v.RehearseLanguage(put.Language, ctx.Done())
+	})
 	if err != nil {
 		return none, err
 	}

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -88,7 +89,7 @@ func (c *Replica) dropsData(doc *rehearsal, revision uint64) *api.Problem {
 }
 
 // rehearseWith plans a change that has no new document. base is the version that its entry names.
-func (c *Replica) rehearseWith(put *api.SchemaPut, base uint64, rehearse func(*partition.View) engine.Rehearsal) (rehearsal, error) {
+func (c *Replica) rehearseWith(ctx context.Context, put *api.SchemaPut, base uint64, rehearse func(*partition.View) engine.Rehearsal) (rehearsal, error) {
 	doc := rehearsal{base: base}
 	view, err := c.rehearsalView()
 	if err != nil {
@@ -101,7 +102,7 @@ func (c *Replica) rehearseWith(put *api.SchemaPut, base uint64, rehearse func(*p
 	r := rehearse(view)
 	switch {
 	case r.Err != nil:
-		return doc, r.Err
+		return doc, cmp.Or(ctx.Err(), r.Err)
 	case r.Problems != nil:
 		refusal := program.RefuseSchema(r.Problems) // the request is well-formed, whatever the stored schema lacks
 		return doc, &api.Problem{Code: engine.CodeInvalid, Group: c.Group, Detail: refusal.Detail, Errors: refusal.Errors}

@@ -34,7 +34,7 @@ func (c *Replica) restoreDrop(ctx context.Context, put api.SchemaPut) (api.Schem
 	if put.Restore.Purge {
 		return c.purgeDrop(ctx, put.Restore, version)
 	}
-	planned, err := c.rehearseWith(&put, version, func(v *partition.View) engine.Rehearsal {
+	planned, err := c.rehearseWith(ctx, &put, version, func(v *partition.View) engine.Rehearsal {
 		return v.RehearseRestore(put.Restore, c.language(), ctx.Done())
 	})
 	if err != nil {
