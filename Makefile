@@ -14,11 +14,12 @@ export CGO_ENABLED = 0
 # Your own context must not send a test's commands to a real cluster.
 export LOCKSTEP_CONTEXT = none
 
-.PHONY: build test test-slow clients client-packages console-libraries fuzz api race race-check golden golden-arm64 chaos storm-check rollout-kills planted network sites mirror crashes day upgrade releases upgrade-releases model numeric billing witnesses lint vulnerabilities sbom monitoring alerts dist platforms windows bench bench-workloads bench-ratios bench-clients bench-reads bench-parts bench-diff bench-check dev fmt
+.PHONY: build test test-slow clients client-packages console-libraries fuzz api race race-check golden golden-arm64 chaos storm-check rollout-kills planted network sites mirror crashes day upgrade releases upgrade-releases released-commands model numeric billing witnesses lint vulnerabilities sbom monitoring alerts dist platforms windows bench bench-workloads bench-ratios bench-clients bench-reads bench-parts bench-diff bench-check dev fmt
 
 # Build without cgo, like the releases, so that the garbage collector limits all memory.
+BUILD = version="$$(cmd/packaging/version)" && go build -ldflags "-X lockstep/router/version.linked=$$version" -o bin/
 build:
-	version="$$(cmd/packaging/version)" && go build -ldflags "-X lockstep/router/version.linked=$$version" -o bin/ ./cmd/...
+	$(BUILD) ./cmd/...
 
 # go test hides skipped tests. This lists them at the end, with their reasons.
 GO_TEST := go run $(GOTESTSUM) --format pkgname --format-icons text --format-hide-empty-pkg --
@@ -150,6 +151,10 @@ releases: $(RELEASES:%=bin/earlier/%)
 upgrade-releases: releases
 	for base in $(RELEASES); do $(MAKE) --no-print-directory upgrade BASE=$$base || exit 1; done
 
+# Run the commands of each release against a cluster of this version. Takes minutes.
+released-commands: releases
+	$(GO_TEST) -count=1 -tags releases -parallel 4 -timeout 30m -run ReleasedCommands ./cmd/lockstep -releases '$(RELEASES)'
+
 # $(call checkout,COMMIT) puts a commit's source into the temporary folder $old.
 checkout = git cat-file -e '$(1)^{commit}' 2>/dev/null || { echo "this clone lacks the commit $(1): fetch the whole history (git fetch --unshallow)"; exit 1; }; \
 	old="$$(mktemp -d)" && trap 'rm -rf "$$old"' EXIT && git archive $(1) | tar -x -C "$$old"
@@ -180,8 +185,8 @@ crashes:
 
 lint:
 	@unformatted="$$(gofmt -l . | grep -v node_modules/)"; if [ -n "$$unformatted" ]; then echo "run make fmt, for these are not formatted:"; echo "$$unformatted"; exit 1; fi
-	go vet -tags api,clients,numeric,platforms ./... $(EXAMPLES)
-	go run $(STATICCHECK) -tags api,clients,numeric,platforms ./... $(EXAMPLES)
+	go vet -tags api,clients,numeric,platforms,releases ./... $(EXAMPLES)
+	go run $(STATICCHECK) -tags api,clients,numeric,platforms,releases ./... $(EXAMPLES)
 	@$(MAKE) --no-print-directory vulnerabilities
 
 # Check called code for known vulnerabilities.
@@ -270,7 +275,8 @@ bench-diff:
 
 # It warns if the current context leads elsewhere.
 dev: LOCKSTEP_CONTEXT =
-dev: build
+dev:
+	$(BUILD) ./cmd/lockstep
 	bin/lockstep dev
 
 fmt:
