@@ -27,6 +27,10 @@ type QueryOptions struct {
 	Explain bool // record a trace
 
 	Caller value.Value // from program.Caller
+
+	// NowMillis is tx.now, unless the view's own time is later. That time stands still while nobody
+	// writes. Rows expire by the view's time alone, so that a revision has the same rows for all readers.
+	NowMillis int64
 }
 
 // QueryAnswer is the result of a query.
@@ -79,7 +83,7 @@ func (v *View) Run(p *program.Program, params value.Value, o QueryOptions) (Quer
 	f := lang.Frame{
 		Slots: make([]value.Value, max(p.Slots, 1)),
 		Meter: &meter,
-		Tx:    &lang.Tx{Revision: int64(v.pos.Revision), Now: v.now()},
+		Tx:    &lang.Tx{Revision: int64(v.pos.Revision), Now: instant(max(v.pos.NowMillis, o.NowMillis))},
 	}
 	if v.reads != nil {
 		f.Tx.Asked = &v.reads.Clock

@@ -223,7 +223,7 @@ func (r *replica) query(doc []byte, by identity) (response, error) {
 	if err != nil {
 		return response{}, err
 	}
-	o := engine.QueryOptions{Explain: true}
+	o := engine.QueryOptions{Explain: true, NowMillis: r.stamp.millis}
 	refusal, err := by.guard(v, p, params, &o)
 	if refusal != nil {
 		return abort(refusal), err

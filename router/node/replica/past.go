@@ -28,7 +28,9 @@ func (c *Replica) ViewAt(who access.Who, revision uint64, poll func() error) (ro
 
 func (c *Replica) pastViewFor(who access.Who, v *partition.View, present *program.Compiled) *View {
 	shown := c.viewFor(who, v)
-	if shown.lookups = (&lookups{open: c.State.View}); present != v.Compiled() {
+	shown.atRevision = true
+	shown.lookups = &lookups{open: c.State.View}
+	if present != v.Compiled() {
 		shown.laterSchema = present
 	}
 	return shown

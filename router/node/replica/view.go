@@ -29,6 +29,7 @@ type View struct {
 	calls        *calls.Table
 	Rules        *Rules            // nil if authentication is off
 	laterSchema  *program.Compiled // the present schema, if the view has an earlier one
+	atRevision   bool              // the caller has named the revision, so queries see its time
 	formerHolder bool              // the caller's epoch has ended
 	lookups      *lookups          // nil until they are needed
 }
@@ -82,6 +83,9 @@ func (v *View) Query(raw []byte, o api.QueryOptions) (api.QueryAnswer, *program.
 		return api.QueryAnswer{}, refusal, nil
 	}
 	run := engine.QueryOptions{Budget: v.queryBudget, Poll: o.Poll, Limit: o.Limit, After: o.After, Explain: o.Explain}
+	if !v.atRevision {
+		run.NowMillis = v.Now().UnixMilli()
+	}
 	if p.SeesCaller {
 		table := v.Directory.Table(v.group)
 		run.Caller = v.Who.Value(table.HeldRoles(v.Who))
