@@ -1166,6 +1166,7 @@ paths:
       parameters:
         - {name: from, in: query, schema: {type: string, enum: [start, now]}, description: 'The group''s start or its current state; by default the start, if the log still has it'}
         - {name: follow, in: query, schema: {type: string}, description: 'How long to keep recording new entries, such as 30s'}
+        - {name: settings, in: query, schema: {type: boolean}, description: 'Record the group''s settings and labels too, which programs before format 8 can''t read. The default is the value of the header Lockstep-End, or else false'}
       responses:
         '200': {description: For lockstep replay, content: {application/vnd.lockstep.recording: {schema: {type: string, format: binary}}}}
         default: {$ref: '#/components/responses/ProblemAnswer'}
@@ -1218,6 +1219,8 @@ paths:
                       digests: {type: integer, format: int64, description: 'Number of verified digests'}
                       settings_left_out: {type: array, items: {type: string}, description: 'Those of the recorded group that the new one lacks, and labels if it had any'}
                       settings_unknown: {type: boolean, description: 'The recording does not have them'}
+                      roles: {type: array, items: {type: string}, description: 'The roles that reach the new group''s data, besides the admins of the cluster. Only those admins get the names'}
+                      hidden_roles: {type: integer, format: int64, description: 'The number of such roles, for other callers'}
         '202': {description: The node has taken the part}
         default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/groups/{group}/settings:

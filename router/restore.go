@@ -67,6 +67,12 @@ func answerRestore(rq *Request, done api.Restored, err error) *api.Problem {
 		}
 		return ProblemOf(err)
 	}
+	roles := rq.srv.cfg.Callers.Directory().RolesReaching(rq.Group)
+	if rq.Caller.May(callers.Administer, "") {
+		done.Roles = roles
+	} else {
+		done.HiddenRoles = len(roles)
+	}
 	return rq.Answer(fasthttp.StatusCreated, done)
 }
 

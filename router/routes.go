@@ -139,7 +139,7 @@ func (s *Server) schemaRoutes() []Route {
 func (s *Server) recordingRoutes() []Route {
 	return []Route{
 		{Name: "export", Path: "/v1/groups/{group}/export", Where: KnownGroup, Methods: []Method{
-			{Verb: GET, Needs: MayAdminister, Params: []Param{oneOf("from", "start", "now"), Text("follow")}, Serve: s.export},
+			{Verb: GET, Needs: MayAdminister, Params: []Param{oneOf("from", "start", "now"), Text("follow"), Flag("settings")}, Serve: s.export},
 		}},
 		{Name: "changes", Path: "/v1/groups/{group}/changes", Where: KnownGroup, Methods: []Method{{
 			Verb: GET, Needs: AnyCaller, Traits: Compress | tokenInURL, Serve: changes,

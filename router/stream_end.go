@@ -15,6 +15,11 @@ const (
 	endLine   = `{"complete":true}` + "\n"
 )
 
+func (rq *Request) asksForEnd() bool {
+	asked, _ := parseBool(rq.HTTP.Request.Header.Peek(headerEnd))
+	return asked
+}
+
 // promiseEnd confirms a request for the end of a finite answer, and returns that end. It returns ""
 // if nobody asked, or the answer needs none: JSON, recordings and SQL's lines have their own, files
 // have a hash, and each transaction has its answer.
@@ -23,7 +28,7 @@ func (rq *Request) promiseEnd() (end string) {
 	if !rq.reads() || rq.Forwarded || answer.StatusCode() != fasthttp.StatusOK || answer.Peek(headerReprDigest) != nil {
 		return ""
 	}
-	if asked, _ := parseBool(rq.HTTP.Request.Header.Peek(headerEnd)); !asked {
+	if !rq.asksForEnd() {
 		return ""
 	}
 	switch kind := answer.ContentType(); {

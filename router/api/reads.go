@@ -69,6 +69,8 @@ type ExportOptions struct {
 	From string
 	// Follow is how long to keep recording new entries.
 	Follow time.Duration
+	// WithoutSettings leaves out the group's settings, which programs before format 8 take for damage.
+	WithoutSettings bool
 }
 
 // ChangesOptions select the content and the format of a change feed.

@@ -76,6 +76,10 @@ type Restored struct {
 	// SettingsUnknown means that the recording doesn't have them.
 	LeftOut         []string `json:"settings_left_out,omitempty"`
 	SettingsUnknown bool     `json:"settings_unknown,omitempty"`
+	// Roles names the roles that reach the new group's data, besides the admins of the cluster. Other
+	// callers get only their number, in HiddenRoles.
+	Roles       []string `json:"roles,omitempty"`
+	HiddenRoles int      `json:"hidden_roles,omitempty"`
 }
 
 // RecoveryPlan is a proposed recovery for an operator to approve.

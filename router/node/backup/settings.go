@@ -17,7 +17,7 @@ func takeSettings(spec *api.RestoreSpec, recorded string) (leftOut []string, err
 		return nil, &api.Problem{Code: "invalid", Group: spec.Name, Detail: detail + ": restore it without them, and then use lockstep group settings; nothing was made"}
 	}
 	if recorded == "" && spec.WithSettings {
-		return refuse("the recording is from before format 8, and doesn't have the group's settings")
+		return refuse("the recording doesn't have the group's settings, because it is from before format 8 or was exported without settings=true")
 	} else if recorded == "" {
 		return nil, nil
 	}

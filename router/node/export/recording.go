@@ -39,7 +39,7 @@ func (ex *Exporter) Export(ctx context.Context, group string, o api.ExportOption
 		return nil, api.UnknownGroup(group)
 	}
 	if c == nil {
-		return ex.relayed(ctx, service.Export, exportQuestion{Group: group, From: o.From, Follow: o.Follow})
+		return ex.relayed(ctx, service.Export, exportQuestion{Group: group, From: o.From, Follow: o.Follow, WithoutSettings: o.WithoutSettings})
 	}
 	return ex.ExportLocal(ctx, c, o)
 }
@@ -52,7 +52,8 @@ type Recording struct {
 	follow   time.Duration
 	state    *partition.Frozen // the initial state; nil if the recording starts at the first entry
 	// onlyState ends it with the initial state. However long that takes, it then needs nothing of the log.
-	onlyState bool
+	onlyState       bool
+	withoutSettings bool
 
 	out   *recording.Writer
 	last  uint64 // the index of the last entry written or skipped
@@ -66,7 +67,7 @@ func (ex *Exporter) ExportLocal(ctx context.Context, c *replica.Replica, o api.E
 	default:
 		return nil, &api.Problem{Code: "overloaded", Group: c.Group, Detail: fmt.Sprintf("this node writes %d recordings already: wait for one to end, or ask another node", cap(ex.exports))}
 	}
-	e := &Recording{exporter: ex, replica: c, follow: o.Follow}
+	e := &Recording{exporter: ex, replica: c, follow: o.Follow, withoutSettings: o.WithoutSettings}
 	if err := e.begin(ctx, o); err != nil {
 		e.Close()
 		return nil, err
@@ -153,7 +154,9 @@ func (e *Recording) write(ctx context.Context, w io.Writer) (err error) {
 	b := recording.Begin{
 		Group: e.replica.Group, Node: e.exporter.Self.Config.Name, Program: version.String(),
 		TakenMillis: e.exporter.Self.Clock.Now().UnixMilli(), Snapshot: e.state != nil,
-		Settings: e.exporter.Catalog.Current().Recorded(e.replica.Group),
+	}
+	if !e.withoutSettings {
+		b.Settings = e.exporter.Catalog.Current().Recorded(e.replica.Group)
 	}
 	if e.state != nil {
 		p := e.state.Position()

@@ -34,7 +34,9 @@ type exportQuestion struct {
 	From    string        `json:"from"`
 	Follow  time.Duration `json:"follow"`
 	Timeout time.Duration `json:"timeout"` // for the first frame
-	// Changes, has the options for service.Changes.
+	// WithoutSettings is that of api.ExportOptions.
+	WithoutSettings bool `json:"without_settings,omitempty"`
+	// Changes has the options for service.Changes.
 	Changes *api.ChangesOptions `json:"changes,omitempty"`
 	// Range asks for a part of a cluster's backup instead of From and Follow.
 	Range *api.LogRange `json:"range,omitempty"`
@@ -227,7 +229,7 @@ func (ex *Exporter) exportForPeer(ctx context.Context, q exportQuestion) (api.Re
 	if q.Range != nil {
 		return ex.exportRange(ctx, c, *q.Range)
 	}
-	return ex.ExportLocal(ctx, c, api.ExportOptions{From: q.From, Follow: q.Follow})
+	return ex.ExportLocal(ctx, c, api.ExportOptions{From: q.From, Follow: q.Follow, WithoutSettings: q.WithoutSettings})
 }
 
 func refusalOf(err error) []byte {

@@ -204,7 +204,10 @@ func GroupFork(a *cli.App) *cobra.Command {
 or to experiment. A past state is rebuilt from the log if that reaches back to the
 group's creation, otherwise from a backup on the answering node. The source group keeps
 working. Schedules, delayed calls, push consumers and the removal of expired files and
-messages are paused in the new group. The command says how to resume them. Rows still expire.`,
+messages are paused in the new group. The command says how to resume them. Rows still expire.
+
+Roles with a pattern such as bank* reach the new group if its name fits. The command
+names them.`,
 		Example: `  lockstep group fork bank bank-trial
   lockstep group fork bank@1042 bank-debug`,
 		Args: cobra.ExactArgs(2),
@@ -252,8 +255,23 @@ func makeGroup(a *cli.App, cmd *cobra.Command, f *restoreFlags, group string, bo
 	} else if len(r.LeftOut) > 0 {
 		fmt.Fprintf(a.Err, "It has the defaults instead of the original's %s. To take those, create it with --with-settings.\n", cli.Plain(strings.Join(r.LeftOut, ", ")))
 	}
+	listRoles(a.Err, &r)
 	listPauses(ctx, a.Err, cl, group)
 	return nil
+}
+
+// listRoles says who can use a new group. Its name alone decides that, which is easy to overlook.
+func listRoles(w io.Writer, r *api.Restored) {
+	switch {
+	case len(r.Roles) > 0:
+		fmt.Fprintf(w, "These roles reach it: %s.\n", cli.Plain(strings.Join(r.Roles, ", ")))
+	case r.HiddenRoles > 0:
+		fmt.Fprintf(w, "It is open to %s. An admin of the cluster sees them with lockstep role list and token list.\n", cli.Counted(r.HiddenRoles, "role"))
+	default:
+		return
+	}
+	fmt.Fprintln(w, "Conditions see its own rows, so a membership that ends in the original still counts here.")
+	fmt.Fprintf(w, "To keep a role out, run lockstep group delete %s, and choose a name that the role doesn't cover.\n", cli.Plain(r.Name))
 }
 
 func restoredTable(w io.Writer, doc json.RawMessage) error {
