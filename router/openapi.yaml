@@ -2748,6 +2748,7 @@ components:
         consumer: {type: string, description: In `consume`}
         when: {type: string, description: A condition on the params or the row}
         rows: {type: object, additionalProperties: {type: string}, description: 'In `call`: conditions on rows, by table'}
+        writes: {type: object, additionalProperties: {type: string}, description: 'In `call`: conditions only on the rows that it changes, by table'}
     RoleResult:
       type: object
       required: [role, version, created, changed, dry_run, document]

@@ -23,17 +23,21 @@ func (c *Replica) ViewAt(who access.Who, revision uint64, poll func() error) (ro
 		defer v.Close()
 		return nil, rewindProblem(err, revision, v.Position().Revision)
 	}
-	return c.pastViewFor(who, v, present), nil
+	return c.pastViewFor(who, v, present)
 }
 
-func (c *Replica) pastViewFor(who access.Who, v *partition.View, present *program.Compiled) *View {
+func (c *Replica) pastViewFor(who access.Who, v *partition.View, present *program.Compiled) (router.View, error) {
 	shown := c.viewFor(who, v)
 	shown.atRevision = true
 	shown.lookups = &lookups{open: c.State.View}
 	if present != v.Compiled() {
-		shown.laterSchema = present
+		shown.ownSchema, shown.laterSchema = v.Compiled(), present
+		if err := c.hideDropped(shown); err != nil {
+			shown.Close()
+			return nil, err
+		}
 	}
-	return shown
+	return shown, nil
 }
 
 // restrictedInPast reports whether the view has an earlier schema, and its caller may not read everything.
@@ -55,11 +59,14 @@ func (v *View) guardReplaced(name string) *program.Refusal {
 // today, or a table whose name means nothing today. A role that uses the name may have been written
 // for a namesake, and would permit the wrong rows.
 func (v *View) guardReused(p *program.Program) *program.Refusal {
+	if refusal := v.guardWithheld(p); refusal != nil {
+		return refusal
+	}
 	if !v.restrictedInPast() {
 		return nil
 	}
 	for _, use := range p.Uses() {
-		if name := v.Compiled().ReusedName(v.laterSchema.Schema, use.Table); name != "" {
+		if name := v.ownSchema.ReusedName(v.laterSchema.Schema, use.Table); name != "" {
 			return v.otherMeaning(name)
 		}
 		if t := v.Compiled().Table(use.Table); t != nil && v.laterSchema.Table(t.Name) == nil {
@@ -80,7 +87,7 @@ func (c *Replica) PinnedView(who access.Who, revision uint64, poll func() error)
 	if err != nil {
 		return nil, rewindProblem(err, revision, c.State.Position().Revision)
 	}
-	return c.pastViewFor(who, v, c.State.Compiled()), nil
+	return c.pastViewFor(who, v, c.State.Compiled())
 }
 
 func rewindProblem(err error, revision, present uint64) error {

@@ -29,6 +29,8 @@ type View struct {
 	calls        *calls.Table
 	Rules        *Rules            // nil if authentication is off
 	laterSchema  *program.Compiled // the present schema, if the view has an earlier one
+	ownSchema    *program.Compiled // that earlier one, with the columns that hideDropped leaves out
+	withheld     []string          // see narrowedSchema
 	atRevision   bool              // the caller has named the revision, so queries see its time
 	formerHolder bool              // the caller's epoch has ended
 	lookups      *lookups          // nil until they are needed

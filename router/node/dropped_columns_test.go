@@ -1,0 +1,89 @@
+package node_test
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"io"
+	"strings"
+	"testing"
+)
+
+func TestACustomRoleSeesNoDroppedColumn(t *testing.T) {
+	const before = `
+tables:
+  people:
+    key: [id]
+    columns:
+      id: {type: int}
+      name: {type: string}
+      salary: {type: int}
+      boss: {type: int, optional: true}
+    indexes: {by_pay: {columns: [salary]}, by_rich: {columns: [name], where: row.salary > 9}, by_name: {columns: [name]}}
+    references: {led: {columns: [boss], table: people}}
+    checks: [{expr: row.salary > 0, code: unpaid}]
+  links: {key: [id], columns: {id: {type: int}, until: {type: timestamp}}, expires: until}
+  slips: {key: [id], columns: {id: {type: int}, sum: {type: int}, text: {type: string, computed: string(row.sum)}}}
+procedures:
+  all: {body: "scan people as all\nreturn all"}
+  pay: {body: "get people[1] as p\nreturn p.salary"}
+  relay: {body: "call pay() as p\nreturn p"}
+schedules: {hourly: {every: 1h, call: relay}}`
+	const after = `
+tables:
+  people: {key: [id], columns: {id: {type: int}, title: {type: string%s}}}
+  links: {key: [id], columns: {id: {type: int}}}
+  slips: {key: [id], columns: {id: {type: int}, text: {type: string, computed: string(row.id)}}}
+procedures:
+  all: {body: "scan people as all\nreturn all"}`
+	const salary = "91234567"
+	g := newTenancy(t)
+	g.want(g.admin, "PUT /schema "+before, `"changed":true`)
+	g.run(g.app, "insert slips {id: 1, sum: "+salary+"}", "committed")
+	var written struct{ Revision uint64 }
+	if err := json.Unmarshal([]byte(g.run(g.app, "insert people {id: 1, name: 'Bob', salary: "+salary+"}", "committed")), &written); err != nil {
+		t.Fatal(err)
+	}
+	g.run(g.app, "update people[1] set name = 'Rob'", "committed")
+	g.want(g.admin, "PUT /schema "+fmt.Sprintf(after, ", renamed_from: name, from: old.name"), `"changed":true`)
+	g.want(g.admin, "PUT /schema "+fmt.Sprintf(after, ""), `"changed":true`)
+
+	at := fmt.Sprint("?at_revision=", written.Revision)
+	const feed = "GET /changes?follow=false&from=0"
+	for name, tables := range map[string]string{"some": "people, links, slips", "own": "{table: people, when: row.id == 1}, links", "every": "'*'"} {
+		token := g.holderOf(name, "call: [all]\nread: ["+tables+"]")
+		for request, part := range map[string]string{
+			feed:                                              "Bob",
+			"GET /tables" + at:                                "by_name",
+			"GET /tables/slips/rows" + at:                     "",
+			"GET /tables/links/rows" + at:                     "expired by a column that is gone",
+			"GET /tables/people/rows" + at:                    "Bob",
+			"GET /tables/people/rows" + at + "&key=1":         "Bob",
+			"GET /tables/people/rows" + at + "&index=by_name": "Bob",
+			"GET /tables/people/rows" + at + "&index=by_pay":  "has no index",
+			"GET /tables/people/rows" + at + "&index=by_rich": "has no index",
+
+			"POST /query" + at + ` {"procedure": "all"}`:                              "Bob",
+			"POST /query" + at + ` {"procedure": "relay"}`:                            "unknown_procedure",
+			"POST /query" + at + ` {"body": "scan people where row.salary > 9 as p"}`: `"code":"invalid"`,
+			"POST /sql" + at + ` {"sql": "select * from people"}`:                     "Bob",
+			"POST /sql" + at + ` {"sql": "select id from people where salary > 9"}`:   `"status":4`,
+		} {
+			if text := g.want(token, request, part); strings.Contains(text, salary) {
+				t.Errorf("%s, %s: %s", name, request, text)
+			}
+		}
+		if text := g.want(token, feed+"&where=[new].exists(r,r.salary%3E9)", "id: "); strings.Contains(text, "Bob") {
+			t.Errorf("the filter of %s sees the column: %s", name, text)
+		}
+		for _, path := range []string{"/tables/people/rows" + at, "/changes?follow=false&from=0&layout=true"} {
+			text, err := io.ReadAll(g.open("GET", "/v1/groups/g"+path, nil, bearer(token), "Accept: application/x-ndjson").Body)
+			shown := bytes.Contains(text, []byte(salary)) || bytes.Contains(text, []byte(`"name":"salary"`))
+			if err != nil || shown || name != "own" && !bytes.Contains(text, []byte("Bob")) {
+				t.Errorf("%s, %s: %s %v", name, path, text, err)
+			}
+		}
+	}
+	g.want(g.app, feed, salary)
+	g.want(g.app, "GET /tables/people/rows"+at, salary)
+}
