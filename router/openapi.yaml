@@ -1060,7 +1060,7 @@ paths:
         - {name: sha256, in: query, schema: {type: string}, description: 'The SHA-256 of the whole file, in hex. Other content is refused with 422 `checksum_mismatch`'}
         - {name: Repr-Digest, in: header, schema: {type: string}, description: 'The same as `sha256`, in the form `sha-256=:BASE64:` (RFC 9530). It may be in the trailer. For a whole file in a compressed body, it may be the hash of the compressed bytes'}
         - {$ref: '#/components/parameters/UnmodifiedSinceParam'}
-        - {name: retain, in: query, schema: {type: string}, description: 'Remove the file after this time, such as 30d. The default is the retention of its folder'}
+        - {name: retain, in: query, schema: {type: string}, description: 'Remove the file after this time, such as 30d. The default is the retention of its folder. A custom role that asks for more gets 403'}
         - {name: Content-Range, in: header, schema: {type: string}, description: '`bytes FIRST-LAST/SIZE`; SIZE may be `*` until the last request. With an empty body, `bytes */*` asks how much has arrived, and `bytes */SIZE` also finishes a complete upload'}
         - {$ref: '#/components/parameters/IdempotencyKeyParam'}
         - {$ref: '#/components/parameters/IfContentParam'}
@@ -2359,6 +2359,7 @@ components:
               topic: {type: string}
         tables: {type: array, items: {type: string}, description: The tables that the feed includes}
         messages: {type: boolean, description: The feed includes messages}
+        lacks: {type: array, items: {type: string}, description: 'The messages that the caller may not read: `$files` for all about files, or `$tasks/` for that folder'}
         layout: {$ref: '#/components/schemas/Layout'}
         current: {type: boolean, description: 'With `layout`: no later event exists yet'}
     Layout:
@@ -2685,7 +2686,7 @@ components:
         role: {type: string, description: 'Limits the session to this role; by default it has all rights of the caller'}
         expires: {type: string, description: 'Lifetime; 10m by default, at most 12h'}
         user: {type: string, description: 'Whom it stands for, in up to 256 bytes, unique across tenants. It needs `role`. Roles and procedures see it as `caller.user`'}
-        claims: {type: object, additionalProperties: true, description: 'Up to 1 KiB about the user, without nulls and empty texts: `caller.claims`'}
+        claims: {type: object, additionalProperties: true, description: 'Up to 1 KiB about the user, without nulls and empty texts: `caller.claims`. A retry needs equal claims'}
         limits: {$ref: '#/components/schemas/UserLimits'}
         inspect: {type: boolean, description: 'For admins: it only reads and makes dry runs as the user, and each request is audited'}
     UserLimits:
@@ -2789,7 +2790,7 @@ components:
       properties:
         value: {nullable: true, description: 'Of the topic''s type'}
         key: {type: string, description: 'Messages with the same key are delivered in order'}
-        id: {type: string, description: 'Repeating it appends nothing, for as long as transaction ids are kept'}
+        id: {type: string, description: 'Repeating it appends nothing, for as long as transaction ids are kept. It belongs to the caller: if another has used it, readers see it with a suffix'}
         delay: {$ref: '#/components/schemas/Duration'}
     Appended:
       type: object

@@ -91,10 +91,12 @@ func TestANodeReviewsWhatItIsSent(t *testing.T) {
 		want           string
 	}{
 		{"groups/g/schema", body + "500 -- 450", 422, "line 7: column 18: -- begins no comment"},
+		{"groups/g/schema", inUTF16(body + "{id: id}"), 200, "this key is the value of id"},
 		{"groups/g/topics/news/consumers/c", `{"filter": "size(key) < 5 -- 4"}`, 422, "-- begins no comment"},
 		{"roles/r", role + "! (row.id == 1)", 400, "line 4: YAML reads a leading !"},
 		{"roles/r", role + "row.id < 500 -- 450", 422, "line 4: -- begins no comment"},
 		{"roles/r", role + "caller.name == ‘ann’", 422, "curly quote"},
+		{"roles/r", role + "|\n    true &&\n    row.di == 1", 422, "line 6: no field di"},
 		{"roles/r", role + "row.id < 500 // 2", 201, "doesn't divide"},
 	} {
 		request, _ := http.NewRequestWithContext(t.Context(), http.MethodPut, "http://"+server+"/v1/"+c.path, strings.NewReader(c.document))

@@ -304,7 +304,8 @@ func (c *compiler) typed(at tree.Cursor, src string, scope *lang.Scope, want lan
 	x, problem := c.env.Plain().Compile(src, scope, &want)
 	if problem != nil {
 		c.noteFault(at, problem.Message)
-		at.FailAt(tree.Invalid, problem.Error(), problem.Snippet)
+		within := tree.Within{Line: problem.Line, Column: problem.Column}
+		at.Report(tree.Problem{Fault: tree.Invalid, Detail: problem.Error(), Snippet: problem.Snippet, Within: within})
 	} else if x.ComparesLookedUpNulls() {
 		c.nulls = append(c.nulls, at.Path.String())
 	}

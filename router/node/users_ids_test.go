@@ -126,6 +126,6 @@ func TestAnOlderFormatWarnsThatUsersShareIDs(t *testing.T) {
 	t.Parallel()
 	const warning = "keeping these apart needs format 9"
 	m, admin := guardedNode(t, engine.FormatUpkeep, "{}")
-	m.answers(admin, "PUT", "/v1/roles/r", `{role: r, files: {read: ["{caller.claims.tenant}/"]}}`, 201)
+	m.answers(admin, "PUT", "/v1/roles/r", `{role: r, files: {read: ["{caller.claims.tenant}/"]}}`, 201, warning)
 	m.answers(admin, "PUT", "/v1/groups/g/schema?dry_run=true", "topics: {news: {}}", 200, warning)
 }

@@ -66,6 +66,7 @@ func (au *Authority) PutRole(ctx context.Context, put api.RolePut) (api.RoleResu
 	}
 	result.Warnings = append(result.Warnings, review.Warnings()...)
 	result.Document, result.Version = text, known.Version
+	result.Warnings = append(result.Warnings, replica.SharedIDWarnings(string(text), au.Catalog.ClusterFormat())...)
 	result.Created, result.Changed = !there, known.Document != string(text)
 	// Neither an edit nor a repeated deployment may pass the role's names to namesakes unseen.
 	applied := known.AppliedMillis

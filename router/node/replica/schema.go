@@ -210,6 +210,7 @@ func (c *Replica) rehearse(ctx context.Context, put api.SchemaPut) (rehearsal, e
 	if doc.plan, err = c.planOf(view, &r, &put); err != nil {
 		return doc, err
 	}
+	doc.plan.Warnings = append(doc.plan.Warnings, doubtsOf(doc.parsed)...)
 	if put.DryRun {
 		if doc.held, err = c.schemaHeld(view, put, r.Changed); err != nil {
 			return doc, err

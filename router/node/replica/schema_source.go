@@ -30,6 +30,17 @@ func (c *Replica) parseSchema(put *api.SchemaPut, present *schema.Document) (*sc
 	return doc, nil
 }
 
+// doubtsOf warns of text that may mean something else than it shows. The command line names its files,
+// and has shown their warnings itself.
+func doubtsOf(doc *schema.Document) (warnings []string) {
+	for _, p := range doc.Review(doc).Doubts.List() {
+		if p.File == "" {
+			warnings = append(warnings, p.String())
+		}
+	}
+	return warnings
+}
+
 // entry returns the entry that applies a rehearsed document.
 func (r *rehearsal) entry() *entry.Schema {
 	e := &entry.Schema{Document: r.parsed.Canonical(), IfMatch: precondition(r.base), IfBegun: r.begun + 1}
