@@ -14,7 +14,7 @@ export CGO_ENABLED = 0
 # Your own context must not send a test's commands to a real cluster.
 export LOCKSTEP_CONTEXT = none
 
-.PHONY: build test test-slow clients client-packages console-libraries fuzz api race race-check golden golden-arm64 chaos storm-check rollout-kills planted network sites mirror crashes day upgrade releases upgrade-releases released-commands model numeric billing witnesses lint vulnerabilities sbom monitoring alerts dist platforms windows bench bench-workloads bench-ratios bench-clients bench-reads bench-parts bench-diff bench-check dev fmt
+.PHONY: build test test-slow clients client-packages console-libraries fuzz api race race-check golden golden-arm64 chaos storm-check rollout-kills planted worlds batches network sites mirror crashes day upgrade releases upgrade-releases released-commands model numeric billing witnesses lint vulnerabilities sbom monitoring alerts dist platforms windows bench bench-workloads bench-ratios bench-clients bench-reads bench-parts bench-diff bench-check dev fmt
 
 # Build without cgo, like the releases, so that the garbage collector limits all memory.
 BUILD = version="$$(cmd/packaging/version)" && go build -ldflags "-X lockstep/router/version.linked=$$version" -o bin/
@@ -116,9 +116,18 @@ storm-check: build
 rollout-kills:
 	go test ./bench/trial -count=1 -run TestSlowARolloutSurvivesKills -kills -v -timeout 1h
 
-# Plant a bug for each chaos check, which must find it. Takes minutes.
+# Plant a bug for each chaos check, and five for the two worlds. Each must be found. Takes minutes.
 planted:
 	go test ./bench -count=1 -run TestEachCheckFindsItsBug -planted -v -timeout 1h
+	go test ./router/node/internal/worlds -count=1 -run TestTheBriefRunFindsEachBug -planted -v -timeout 1h
+
+# Compare what a tenant sees alone and beside another one, for 1,000 seeds. Takes minutes.
+worlds:
+	go test ./router/node/internal/worlds -count=1 -run TwoWorlds -worlds.seeds 1000 -timeout 1h
+
+# Compare runs in batches with single transactions, for 1,000 seeds. Takes minutes.
+batches:
+	go test ./engine/sql -count=1 -run ARunDoes -v -batches.seeds 1000 -timeout 1h
 
 # Inject network faults under load. Needs root or a user namespace. Takes minutes.
 network: build

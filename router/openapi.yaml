@@ -1692,6 +1692,7 @@ paths:
                 properties:
                   builtin: {type: array, items: {type: string}}
                   roles: {type: array, items: {$ref: '#/components/schemas/Role'}}
+                  pending: {type: array, items: {type: string}, description: 'The groups that may still enforce earlier rights'}
                   broken: {type: object, additionalProperties: {type: array, items: {type: string}}, description: 'By role, the groups in which rules of it permit nothing'}
                   troubles: {type: array, items: {$ref: '#/components/schemas/Trouble'}, description: Why those roles are broken and what to do}
         default: {$ref: '#/components/responses/ProblemAnswer'}
@@ -2243,7 +2244,7 @@ components:
         revision: {type: integer, format: int64}
         result: {nullable: true}
         next: {type: string, description: 'Cursor for the next page; absent at the end'}
-        truncated: {type: array, items: {type: string}, description: 'Steps whose scan reached its own `limit` while its range had more rows; absent if there are none'}
+        truncated: {type: array, items: {type: string}, description: 'Steps whose scan or loop reached its own `limit` while its range had more rows; absent if there are none'}
         explain: {type: object, additionalProperties: true}
     LiveQueries:
       type: object
@@ -3065,6 +3066,7 @@ components:
         dead_letters: {type: string}
         filter: {type: string}
         push: {$ref: '#/components/schemas/Push'}
+        began: {type: string, description: 'Where it began when it was created: `end` or a revision. It is missing for the start'}
         paused: {type: boolean}
         waiting: {type: integer, format: int64, description: 'Includes delayed messages, and those that the filter has not seen yet'}
         leased: {type: integer, format: int64}

@@ -90,7 +90,7 @@ func librarySections() []librarySection {
 			{"endsWith", "whether it has the suffix", "'transfer'.endsWith('er')"},
 			{"matches", "whether the pattern matches anywhere", "'a-17'.matches('^[a-z]-[0-9]+$')"},
 			{"lowerAscii", "converts A to Z to lower case", "'Ärger'.lowerAscii()"},
-			{"fold", "the text without case and accents, for searching; its table belongs to the language version", "fold('Straße à Łódź')"},
+			{"fold", "the text without case and accents, for searching; composed and decomposed text give one result, by Unicode 14", "fold('Straße à Łódź')"},
 			{"upperAscii", "converts a to z to upper case", "'abc'.upperAscii()"},
 			{"trim", "without white space at its ends", "' a '.trim()"},
 			{"charAt", "the character at a position; '' just after the last", "'abc'.charAt(1)"},
