@@ -24,8 +24,8 @@ func maySucceed(held, offered string, refused bool) bool {
 	case old.issuer == next.issuer:
 		return true
 	}
-	// The application may have replaced its own token. Without a user, only that token says who is calling.
-	return refused && old.user != ""
+	// The application may have replaced its own token.
+	return refused
 }
 
 func isAnonymous(header string) bool { return header == "" || strings.EqualFold(header, "Bearer") }

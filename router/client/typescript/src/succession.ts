@@ -13,8 +13,8 @@ export function succession(held: string | undefined, offered: string | undefined
   if (!old && !next) return "after a refusal";
   if (!old || !next || old.role !== next.role || old.user !== next.user) return "never";
   if (old.issuer === next.issuer) return "at once";
-  // The application may have replaced its own token. Without a user, only that token says who is calling.
-  return old.user ? "after a refusal" : "never";
+  // The application may have replaced its own token.
+  return "after a refusal";
 }
 
 const isAnonymous = (header = ""): boolean => /^(bearer)?$/i.test(header);

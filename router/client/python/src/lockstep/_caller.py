@@ -122,8 +122,8 @@ def may_succeed(held: str, offered: str, refused: bool) -> bool:
         return refused
     if not old or not new or (old.role, old.user) != (new.role, new.user):
         return False
-    # The application may have replaced its own token. Without a user, only that says who calls.
-    return old.issuer == new.issuer or (refused and bool(old.user))
+    # The application may have replaced its own token.
+    return old.issuer == new.issuer or refused
 
 
 def _authorization(headers: Headers) -> str:
