@@ -20,7 +20,7 @@ func (d *Document) Computes(table, column, from string) bool {
 }
 
 // WithoutColumns returns a schema that reads the same stored rows, but lacks some columns and the
-// indexes and rules that use them. No key, expiry or remaining computed column may need them.
+// indexes and rules that use them. No key or expiry may need them.
 // Nothing may be written with it.
 func (s *Schema) WithoutColumns(hidden map[*Table][]int) (*Schema, error) {
 	return s.edited(func(root *tree.Node) {
@@ -62,14 +62,28 @@ func (s *Schema) edited(edit func(root *tree.Node)) (*Schema, error) {
 // removeColumn removes a column and its uses from the table's definition.
 func (t *Table) removeColumn(definition *tree.Node, column int) {
 	uses := func(f *Formula) bool { return f != nil && slices.Contains(f.columns, column) }
-	definition.Get("columns").Drop(t.Columns[column].Name)
+	columns := definition.Get("columns")
+	columns.Drop(t.Columns[column].Name)
+	for _, i := range t.Computed {
+		if uses(t.Columns[i].Computed) { // its values are stored, so reads don't need the expression
+			dropMember(columns.Get(t.Columns[i].Name), "computed")
+		}
+	}
 	for _, x := range t.Indexes {
 		if slices.Contains(x.Columns, column) || uses(x.Where) {
 			dropMember(definition.Get("indexes"), x.Name)
 		}
 	}
 	for _, f := range t.References {
-		if slices.Contains(f.Columns, column) {
+		// A reference without its index would add another, which the layout lacks.
+		losesIndex := f.Index != nil && slices.Contains(f.Index.Columns, column)
+		if !losesIndex && !slices.Contains(f.Columns, column) {
+			continue
+		}
+		if f.onColumn {
+			dropMember(columns.Get(f.Name), "references")
+			dropMember(columns.Get(f.Name), "on_delete")
+		} else {
 			dropMember(definition.Get("references"), f.Name)
 		}
 	}

@@ -24,6 +24,10 @@ tables:
     checks: [{expr: row.salary > 0, code: unpaid}]
   links: {key: [id], columns: {id: {type: int}, until: {type: timestamp}}, expires: until}
   slips: {key: [id], columns: {id: {type: int}, sum: {type: int}, text: {type: string, computed: string(row.sum)}}}
+  chores:
+    key: [id]
+    columns: {id: {type: int}, owner: {type: int, references: people}, rank: {type: int}, label: {type: string, computed: string(row.rank)}}
+    indexes: {by_owner: {columns: [owner, rank]}}
 procedures:
   all: {body: "scan people as all\nreturn all"}
   pay: {body: "get people[1] as p\nreturn p.salary"}
@@ -34,6 +38,7 @@ tables:
   people: {key: [id], columns: {id: {type: int}, title: {type: string%s}}}
   links: {key: [id], columns: {id: {type: int}}}
   slips: {key: [id], columns: {id: {type: int}, text: {type: string, computed: string(row.id)}}}
+  chores: {key: [id], columns: {id: {type: int}, owner: {type: int}, label: {type: string}}}
 procedures:
   all: {body: "scan people as all\nreturn all"}`
 	const salary = "91234567"
