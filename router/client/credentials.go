@@ -95,6 +95,15 @@ func (who *caller) stillHas(refused string) bool {
 	return true
 }
 
+// forgetIfAnonymous lets the next answer of AddHeaders decide who is calling, if the first one named nobody.
+func (who *caller) forgetIfAnonymous() {
+	who.mu.Lock()
+	defer who.mu.Unlock()
+	if isAnonymous(authorizationOf(who.header)) {
+		who.header, who.unused = nil, false
+	}
+}
+
 func (who *caller) takeUnused() bool {
 	who.mu.Lock()
 	defer who.mu.Unlock()

@@ -119,6 +119,10 @@ func (h *holding) heard(ctx context.Context, began time.Time, t *Task, err error
 		if h.options.OnError != nil && ctx.Err() == nil {
 			h.options.OnError(err)
 		}
+		// Hold never gives up, and a worker may start before its token exists.
+		if who := h.client.callerOf(ctx); who != nil && HasCode(err, "unauthenticated") {
+			who.forgetIfAnonymous()
+		}
 		if HasCode(err, "not_found") { // the task was deleted
 			h.end()
 		}
