@@ -74,6 +74,13 @@ func (b *overBatch) belongsToAnother(who access.Who) bool {
 	return b.Procedure.NamesCaller || j != nil && !j.Free(who, b.judgedAt)
 }
 
+// discardsAnothers reports whether a restricted caller's new run would lose the position of another user's.
+func (b *overBatch) discardsAnothers(who access.Who) bool {
+	j := b.e.callers.judge
+	restricted := j != nil && !j.Free(who, b.judgedAt)
+	return restricted && !b.progress.done && b.belongsToAnother(who)
+}
+
 // save records the progress after some work.
 func (b *overBatch) save() {
 	if b.progress.time = b.e.tx.Now; b.e.callers.format >= FormatUpkeep && !slices.Contains(b.progress.texts, b.Digest) {
@@ -86,6 +93,8 @@ func (b *overBatch) save() {
 func (b *overBatch) run(who access.Who) (*program.Abort, error) {
 	p, constants := &b.progress, string(value.AppendJSON(nil, b.Constants))
 	switch {
+	case b.Run == p.number+1 && b.discardsAnothers(who):
+		return runConflict("another user's run is unfinished; wait for its end, or let a writer restart it"), nil
 	case b.Run == p.number+1:
 		*p = runProgress{number: b.Run, marks: cmp.Or(p.marks, b.e.Revision()), constants: constants, time: b.e.tx.Now, versions: p.versions,
 			runWork: runWork{earlier: withVersions(p.earlier, p.texts...), targets: p.targets}, user: b.user()}

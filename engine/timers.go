@@ -140,6 +140,12 @@ func (h timerHost) runAsSender(c *program.Call, prog *program.Program) (*program
 	return abort, err
 }
 
+// actsForAll reports whether the asker is the group or an unrestricted caller, and so no tenant.
+func (a *asker) actsForAll() bool {
+	unrestricted := a.judge == nil || a.judge.Free(a.Who, a.nowMillis)
+	return unrestricted && a.Who.User().Name == ""
+}
+
 // mayDelay checks that the caller could make a call itself. A call that runs as the group escapes the
 // conditions on rows, so only a procedure may store or displace one in spite of them.
 func (e *executor) mayDelay(c *program.Call) *program.Abort {
@@ -211,7 +217,7 @@ func (e *executor) replaceCall(id string, c *program.Call) (found bool, abort *p
 				return refused
 			}
 		}
-		if found && e.callers.format >= FormatTenants && access.RunsAsAnother(old.Sender, e.asker.Who) {
+		if found && e.callers.format >= FormatTenants && !e.asker.actsForAll() && access.RunsAsAnother(old.Sender, e.asker.Who) {
 			return &program.Abort{Code: access.Code,
 				Message: "the delayed call with this id runs as another caller, or with other claims; all callers share these ids, so put the tenant or the user into them"}
 		}

@@ -37,14 +37,17 @@ func OtherClaims(what string) *program.Abort {
 	return &program.Abort{Code: CodeReused, Message: "this user has sent " + what + " with other claims; retry with those claims, or use another id for new work"}
 }
 
-// RunsAsAnother reports whether a caller is a user, and a delayed call runs as another caller or with other claims.
+// RunsAsAnother reports whether a delayed call runs as another caller or with other claims, and one of the two is a user.
 func RunsAsAnother(stored string, who Who) bool {
-	user := who.User()
-	if user.Name == "" || AsGroup(stored) {
+	if AsGroup(stored) {
 		return false
 	}
 	sender, _, _ := SplitSender(stored) // a damaged sender is nobody's
 	d := record.NewStrictDecoder([]byte(sender))
 	owner := Who{Name: d.Text(), Token: d.Text()}
+	user := who.User()
+	if user.Name == "" {
+		return owner.User().Name != ""
+	}
 	return owner.Name != who.Name || owner.User().ClaimsDigest() != user.ClaimsDigest()
 }

@@ -160,7 +160,9 @@ func (g *tenants) messages(id string) {
 func (g *tenants) delayedCalls(id string) {
 	remind := g.typed(`{"procedure": "remind", "params": {"id": "` + id + `"}}`)
 	calm := g.typed(`{"procedure": "calm", "params": {"id": "` + id + `"}}`)
-	for _, by := range []access.Who{g.bolt, g.bob} {
+	visit := access.Session{Role: "member", ExpiresMillis: g.now + 60_000}
+	withoutUser := access.Who{Name: "app", Token: visit.TokenID("t")}
+	for _, by := range []access.Who{g.bolt, g.bob, withoutUser} {
 		for _, op := range []program.Typed{remind, calm} {
 			g.want(g.signIn("ann", "acme"), remind, "null")
 			g.want(by, op, g.byFormat("null", access.Code))
@@ -182,7 +184,12 @@ func (g *tenants) imports(id string) {
 }
 
 func (g *tenants) runs(number int) {
-	batch := g.typed(fmt.Sprintf(`{"procedure": "price", "over": {"table": "items", "run": %d, "rows": 100}}`, number))
+	const document = `{"procedure": "price", "over": {"table": "items", "run": %d, "rows": %d}}`
+	if g.apart {
+		g.want(g.acme, g.typed(fmt.Sprintf(document, number, 1)), `"done":false`)
+		g.want(g.bob, g.typed(fmt.Sprintf(document, number+1, 1)), program.CodeConflict)
+	}
+	batch := g.typed(fmt.Sprintf(document, number, 100))
 	g.want(g.acme, batch, `"done":true`)
 	g.want(g.bolt, batch, g.byFormat(`"done":true`, program.CodeConflict))
 	g.want(g.signIn("ann", "acme"), batch, `"done":true`)
