@@ -74,6 +74,11 @@ func (e *consumerEditor) suspend(ctx context.Context) error {
 
 // store sets the final settings and ends a guard's pause. The mark goes last, so an interruption loses nothing.
 func (e *consumerEditor) store(ctx context.Context, cfg client.ConsumerConfig) ([]string, error) {
+	if e.ownPause && !isMarked(e.known.consumerConfig()) { // the mark would hide from the group that a broken filter is unchanged
+		if _, err := e.put(ctx, cfg); err != nil {
+			return nil, err
+		}
+	}
 	if e.ownPause {
 		if _, err := e.put(ctx, marked(cfg)); err != nil {
 			return nil, err
