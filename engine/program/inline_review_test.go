@@ -24,7 +24,7 @@ func TestMisleadingStepsAreRefusedOnlyBeforeTheLog(t *testing.T) {
 			t.Errorf("%s: got %v", request, refused)
 		}
 	}
-	typed, refused := program.ParseTransaction([]byte(`{"body": "let k = 'a'\nreturn {k: 1}"}`), c)
+	typed, refused := program.ParseTransaction([]byte(`{"body": "let k = 'a'\nreturn {k: k + 'b'}"}`), c)
 	if refused != nil || len(program.Doubts(&typed)) != 1 {
 		t.Errorf("a computed key: got %v and the warnings %v", refused, program.Doubts(&typed))
 	}

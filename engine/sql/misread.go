@@ -3,6 +3,7 @@ package sql
 import (
 	"regexp"
 	"strings"
+	"unicode"
 	"unicode/utf8"
 
 	"lockstep/engine/schema/tree"
@@ -51,7 +52,12 @@ func misread(token string) (offset int, detail string) {
 // lookalikeIn checks a word without quotes. SQLite takes all characters beyond ASCII for letters, and
 // respell ignores them. So ‘paid’ and –paid would both be the column paid.
 func lookalikeIn(word string) (offset int, detail string) {
+	first, _ := utf8.DecodeRuneInString(word)
+	isOtherScript := unicode.IsLetter(first) && !unicode.Is(unicode.Latin, first)
 	for i, r := range word {
+		if i > 0 && isOtherScript && strings.ContainsRune("（）ʼ", r) { // Chinese and Ukrainian names have these
+			continue
+		}
 		isSpace := i == 0 && r == '\ufeff'
 		joinsLetters := i > 0 && (r == '\u200c' || r == '\u200d')
 		if detail := tree.Lookalike(r); detail != "" && !isSpace && !joinsLetters {

@@ -28,3 +28,12 @@ func TestStatementsMeanWhatTheyShow(t *testing.T) {
 		}
 	}
 }
+
+func TestAliasesInOtherScriptsNeedNoQuotes(t *testing.T) {
+	if err := refuseMisread("select paid as 金额（元）, name as імʼя from t"); err != nil {
+		t.Error(err)
+	}
+	if refuseMisread("select sum（paid） from t") == nil {
+		t.Error("a call with wide brackets is accepted")
+	}
+}

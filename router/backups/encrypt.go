@@ -65,6 +65,9 @@ func identitiesOf(name string) ([]age.Identity, error) {
 	}
 	defer f.Close()
 	list, err := age.ParseIdentities(system.NewLineReader(io.LimitReader(f, maxKeyBytes)))
+	if err != nil { // a comment may be in any encoding
+		list, err = age.ParseIdentities(io.NewSectionReader(f, 0, maxKeyBytes))
+	}
 	if err != nil { // the error may quote a secret
 		return nil, fmt.Errorf("%s holds no secret key of age: a line that begins with AGE-SECRET-KEY-, as lockstep backup key makes it", name)
 	}

@@ -56,6 +56,9 @@ func tlsOf(authority, certificate, key string) (*tls.Config, error) {
 	settings := &tls.Config{MinVersion: tls.VersionTLS12}
 	if authority != "" {
 		text, err := system.ReadText(authority, maxCredentialBytes)
+		if _, binary := errors.AsType[*system.EncodingError](err); binary {
+			text, err = os.ReadFile(authority) // PEM allows any bytes around its blocks
+		}
 		if err != nil {
 			return nil, fmt.Errorf("LOCKSTEP_CACERT: %w", err)
 		}

@@ -232,8 +232,10 @@ func (r *Review) bareKey(entry []token) finding {
 	for tokenAt(entry, last+1).text == "." {
 		last += 2
 	}
+	after := tokenAt(entry, last+1).text
+	repeatsName := tokenAt(entry, last).text == name && (after == "," || after == "}")
 	return finding{
 		detail:  fmt.Sprintf("this key is the value of %s, not its name; write '%[1]s' for the name, or (%[1]s) for the value", name),
-		certain: r.RunsAtOnce && tokenAt(entry, last).text == name,
+		certain: r.RunsAtOnce && repeatsName,
 	}
 }

@@ -49,15 +49,32 @@ func (r *proofreader) node(y *yaml.Node, at *Path) *Problem {
 		return r.scalar(y, begin, at)
 	}
 	for i, child := range y.Content {
-		place := at.Index(i)
-		if y.Kind == yaml.MappingNode {
-			place = at.Key(y.Content[i-i%2].Value)
-		}
+		place := placeOfChild(y, i, at)
 		if p := cmp.Or(r.node(child, place), r.lostSetting(y, i, place)); p != nil {
 			return p
 		}
 	}
 	return nil
+}
+
+// maxPlaceBytes limits the keys of a place together. Each check prints the place, so a long one would cost quadratic time.
+const maxPlaceBytes = 512
+
+// placeOfChild returns the parent's own place if that of the child would be too long.
+func placeOfChild(parent *yaml.Node, i int, at *Path) *Path {
+	place := at.Index(i)
+	if parent.Kind == yaml.MappingNode {
+		place = at.Key(parent.Content[i-i%2].Value)
+	}
+	const bytesPerLevel = 8
+	size := 0
+	for p := place; p != nil; p = p.up {
+		size += len(p.key) + bytesPerLevel
+	}
+	if size > maxPlaceBytes {
+		return at
+	}
+	return place
 }
 
 // lostSetting finds a value that is empty although its author has typed one. Other places than settings
@@ -77,7 +94,7 @@ func (r *proofreader) lostSetting(parent *yaml.Node, i int, at *Path) *Problem {
 		return problemAt(r.mark(key), at, "YAML reads a leading & as the name of a value, so this one is empty; put it in quotes")
 	case r.at(colon) != ':' && followsValue:
 		return problemAt(r.mark(key), at, "inside {…} a comma ends the value; put a value that has a comma in quotes")
-	case r.at(colon) == ':' && r.at(colon+2) == '#' && !r.isBlank(colon+3):
+	case r.at(colon) == ':' && r.at(colon+1) != '\n' && r.at(colon+2) == '#' && !r.isBlank(colon+3):
 		return problemAt(r.mark(key), at, "# begins a comment of YAML, so this value is empty; put it in quotes")
 	}
 	return nil

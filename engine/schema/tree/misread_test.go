@@ -118,3 +118,16 @@ func FuzzLoad(f *testing.F) {
 		}
 	})
 }
+
+func TestACommentMayFollowAnEmptySetting(t *testing.T) {
+	if _, p := DecodeYAML([]byte("env:\n#DEBUG: 1\nlabels:\n## The command\nrun: [a]")); p != nil {
+		t.Error(p)
+	}
+}
+
+func TestALongKeyIsNotRepeatedForEachValue(t *testing.T) {
+	_, p := DecodeYAML([]byte("env:\n  ? " + strings.Repeat("k", 100_000) + "\n  : {a: “b”}"))
+	if p == nil || len(p.Pointer) > maxPlaceBytes {
+		t.Errorf("got %.200v, want a problem with a short place", p)
+	}
+}
