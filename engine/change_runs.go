@@ -95,10 +95,41 @@ func (v *View) fateOfNames(next *program.Compiled, names []program.UsedName) (lo
 		case is == "", n.Name == program.AllColumns && v.revises(next, n.Table):
 			lost = append(lost, was)
 		case was != is, resolves(v.compiled, n) && !resolves(next, n):
-			renamed = append(renamed, was)
+			if v.keepsNamesakes(next, n, names) {
+				renamed = append(renamed, was)
+			} else {
+				lost = append(lost, was)
+			}
 		}
 	}
 	return lost, renamed
+}
+
+// keepsNamesakes reports whether the new name of a column fits the same columns of a statement's tables as the old one.
+// The identity of a run has all of those. So otherwise the statement with the new name would start at the first row.
+func (v *View) keepsNamesakes(next *program.Compiled, n program.UsedName, names []program.UsedName) bool {
+	for _, c := range next.TableByID(n.Table).Columns {
+		if n.Column == 0 || c.ID != n.Column {
+			continue
+		}
+		for _, other := range names {
+			if numberOfColumnNamed(v.compiled.TableByID(other.Table), n.Name) != numberOfColumnNamed(next.TableByID(other.Table), c.Name) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// numberOfColumnNamed returns 0 if the table or the column doesn't exist.
+func numberOfColumnNamed(t *schema.Table, name string) uint32 {
+	if t == nil {
+		return 0
+	}
+	if at, ok := t.Column(name); ok {
+		return t.Columns[at].ID
+	}
+	return 0
 }
 
 func (v *View) revises(next *program.Compiled, table uint32) bool {

@@ -101,6 +101,7 @@ tables:
 	g.submitBatch(must(g.evaluate(bodyOf(raise, `{"run": 1, "rows": 1}`), false)).Typed)
 	for _, c := range [][3]string{
 		{"bal: {", "cash: {renamed_from: bal, ", "with the new name of t.bal"},
+		{"bal: {", "size: {renamed_from: bal, ", "can't continue after the change of t.bal"}, // rates has a size too
 		{"rates: {", "fees: {renamed_from: rates, ", "with the new name of rates"},
 		{"size: {", "size: {from: old.size * 2, ", "can't continue after the change of rates.size"},
 		{"bal: {type: int}, ", "", "can't continue after the change of t.bal"},
