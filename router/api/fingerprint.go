@@ -5,8 +5,8 @@ import (
 	"encoding/hex"
 )
 
-// fingerprintBytes is so small that a fingerprint can't confirm a guessed password: one in 65,536 of all
-// texts has the same. A comparison misses a change equally seldom.
+// fingerprintBytes is too small to give a random credential away: one in 65,536 of all texts has the
+// same fingerprint. A comparison misses a change equally seldom. A value as short as a PIN can be guessed.
 const fingerprintBytes = 2
 
 // Fingerprint returns what the role config-reader sees in place of a variable, a header or the path of a
