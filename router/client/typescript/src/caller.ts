@@ -42,7 +42,8 @@ export class Caller {
     } catch (error) {
       this.#firstHeaders = Promise.reject(error);
     }
-    if (this.#origin === "token") {
+    // Late headers leave the origin open. The token function may itself make a call with its own Authorization.
+    if (this.#origin === "token" && this.#own?.authorization === undefined) {
       const token = tokens.get();
       if (typeof token === "object") this.#firstToken = token;
       else this.#authorization = token;
@@ -83,6 +84,16 @@ export class Caller {
     return this.#firstHeaders;
   }
 
+  /** Returns a promise if equals must wait for the first token. A failure is left for the first request. */
+  identifying(): Promise<void> | undefined {
+    if (this.#origin !== "token" || inBrowser()) return undefined;
+    const take = (token: string) => {
+      this.#authorization ??= token;
+      this.#firstToken = undefined;
+    };
+    return this.#firstToken?.then(take, () => {});
+  }
+
   /** Comes before each request, because a long call needs current trace headers and sessions. */
   async refresh(): Promise<void> {
     const first = this.#requests++ === 0;
@@ -119,7 +130,7 @@ export class Caller {
     if (inBrowser()) return succession(this.#authorization, other.#authorization) === "at once";
     if (this.#authorization !== other.#authorization) return false;
     const undecided = this.#authorization === undefined && this.needsToken;
-    if (undecided && !this.#tokens.isShared) return false;
+    if (undecided) return false;
     const names = Object.keys({ ...this.#headers, ...other.#headers });
     return names.every((name) => traceHeaders.has(name) || this.#headers?.[name] === other.#headers?.[name]);
   }
@@ -158,6 +169,8 @@ export class Caller {
     try {
       return await until(asked, scope.signal);
     } catch (cause) {
+      const { signal: forgotten } = this.#tokens.forgotten;
+      if (forgotten.aborted && cause === forgotten.reason) throw cancelled(forgotten);
       if (cause instanceof BadToken) throw new Unreachable(cause, true);
       throw new Unreachable(new TokenFailed(`the token function failed: ${messageOf(cause)}`, { cause }), true);
     } finally {

@@ -3,7 +3,7 @@ import type { Answer, Call, Cluster } from "./cluster.js";
 import type { HeaderSource } from "./headers.js";
 import type { CallOptions } from "./options.js";
 import type { Reply } from "./reply.js";
-import { type Token, Tokens } from "./tokens.js";
+import type { Tokens } from "./tokens.js";
 
 /** All that a group, a topic or a task has of its client. So it can send nothing without deciding on a caller. */
 export interface Channels {
@@ -16,18 +16,16 @@ export interface Channels {
 
 /** Gives each call the client's present credentials. */
 export class ClientChannels implements Channels {
-  readonly #token: Token | undefined;
   readonly #headers: HeaderSource | undefined;
   #tokens: Tokens;
 
   constructor(
     readonly cluster: Cluster,
-    token: Token | undefined,
+    tokens: Tokens,
     headers: HeaderSource | undefined,
   ) {
-    this.#token = token;
     this.#headers = headers;
-    this.#tokens = new Tokens(token);
+    this.#tokens = tokens;
   }
 
   get varies(): boolean {
@@ -41,7 +39,7 @@ export class ClientChannels implements Channels {
   forgetToken(): void {
     const former = this.#tokens;
     if (!former.renews) throw new TypeError("the client can't get another token: give a function as the option token");
-    this.#tokens = new Tokens(this.#token);
+    this.#tokens = former.emptied();
     former.forgotten.abort(new Error("the client has forgotten the token of this call"));
   }
 }

@@ -10,7 +10,7 @@ import { type CallOptions, callNames, check, pathOf, type Query } from "./option
 import { Task } from "./task.js";
 import type { TaskInfo } from "./task-info.js";
 import { duration } from "./time.js";
-import type { Token } from "./tokens.js";
+import { type Token, Tokens } from "./tokens.js";
 import type { TlsOptions, Transport } from "./transport.js";
 import { FetchTransport } from "./transport-fetch.js";
 import { Wire } from "./wire.js";
@@ -25,6 +25,12 @@ export interface ClientOptions {
    */
   nearby?: string | readonly string[];
   token?: Token;
+  /**
+   * Whether an answer of the function token serves all calls, until it is refused or forgotten. By default it does,
+   * except for a user's session outside a page, and for one of the cluster's tokens that comes without a promise.
+   * Set false if the function gives each visitor a plain token or a JWT.
+   */
+  shareToken?: boolean;
   /** With it, servers without a scheme use HTTPS. */
   tls?: TlsOptions;
   /** The time for all attempts of a call; 30 s by default. */
@@ -102,7 +108,7 @@ export class Client {
   constructor(options: ClientOptions) {
     if (!options?.servers?.length)
       throw new TypeError('name at least one node: new Client({ servers: ["127.0.0.1:7400"] })');
-    check(options, tuningNames, "servers", "token", "tls");
+    check(options, tuningNames, "servers", "token", "shareToken", "tls");
     const { servers, tls, compression, batches } = options;
     check(tls ?? {}, ["ca", "cert", "key"]);
     if (!tls?.cert !== !tls?.key) throw new TypeError("give both tls.cert and tls.key, or neither");
@@ -129,7 +135,7 @@ export class Client {
     };
     this.#channels = new ClientChannels(
       new Cluster(urls, wire, patience, batches, nearby),
-      options.token,
+      new Tokens(options.token, options.shareToken),
       options.headers,
     );
   }
@@ -138,7 +144,7 @@ export class Client {
    * Makes a client from LOCKSTEP_SERVER, LOCKSTEP_TOKEN or LOCKSTEP_TOKEN_FILE, and the files LOCKSTEP_CACERT,
    * LOCKSTEP_CERT and LOCKSTEP_KEY. A task's command needs nothing else, because its node sets the variables.
    */
-  static fromEnvironment(options: Omit<ClientOptions, "servers" | "token" | "tls"> = {}): Client {
+  static fromEnvironment(options: Omit<ClientOptions, "servers" | "token" | "shareToken" | "tls"> = {}): Client {
     check(options, tuningNames);
     return new this({ ...options, ...environmentOptions() });
   }

@@ -1,11 +1,12 @@
+import { inBrowser } from "./context.js";
 import { isObject, kindOf } from "./json.js";
 import { Scope, until } from "./time.js";
 
 /**
- * A token, or a function that gets one. The answer of an async function serves all calls, until the cluster refuses it
- * or you call forgetToken. So a server with many users gives their sessions through the option headers.
+ * A token, or a function that gets one. The option shareToken says whether the function's answer serves all calls.
  */
-export type Token = string | (() => string | Promise<string>);
+export type Token = string | TokenFunction;
+type TokenFunction = () => string | Promise<string>;
 
 /** After this time, a token function that hasn't returned is called again. */
 const patience = 10_000;
@@ -19,18 +20,25 @@ export class TokenFailed extends Error {}
 /**
  * Turns the option token into Authorization headers.
  *
- * A function that returns one of the cluster's tokens at once has only looked it up, so each call asks it. Any other
- * may fetch or sign a new token each time, so all calls share its answer until that is refused.
+ * A function may fetch or sign a new token each time, so all calls share its answer until that is refused. Two answers
+ * make each call ask from then on: one of the cluster's tokens without a promise, which was only looked up, and
+ * outside a page a user's session, which may be the present visitor's.
  */
 export class Tokens {
   /** Ends when the client has replaced this object. Running calls still use it. */
   readonly forgotten = new Scope();
   readonly #source: Token | undefined;
-  #use: "unknown" | "shared" | "each call" = "unknown";
-  #kept: string | Promise<string> | undefined;
+  #use: "shared" | "shared so far" | "each call" = "shared so far";
+  #kept: string | undefined;
+  #pending: Promise<string> | undefined;
 
-  constructor(source: Token | undefined) {
+  constructor(source: Token | undefined, share: boolean | undefined) {
     this.#source = source;
+    if (share !== undefined) {
+      if (typeof share !== "boolean") throw new TypeError("the option shareToken must be true or false");
+      if (!this.renews) throw new TypeError("the option shareToken needs a function as the option token");
+      this.#use = share ? "shared" : "each call";
+    }
     if (source !== undefined && typeof source !== "function") this.#kept = headerOf(source);
   }
 
@@ -42,25 +50,19 @@ export class Tokens {
     return typeof this.#source === "function";
   }
 
-  get isShared(): boolean {
-    return this.#use === "shared";
+  /** Returns a replacement without the kept token. What is known about the function stays. */
+  emptied(): Tokens {
+    const next = new Tokens(this.#source, undefined);
+    next.#use = this.#use;
+    return next;
   }
 
-  /** The function's errors become a rejected promise. */
+  /** Call it in the call's async context. The function's errors become a rejected promise. */
   get(): string | undefined | Promise<string> {
     const source = this.#source;
     if (this.#kept !== undefined || typeof source !== "function") return this.#kept;
-    try {
-      const given = source();
-      const header = isPromise(given) ? awaited(given) : headerOf(given);
-      if (typeof header === "string" && header.startsWith("Bearer lockstep_")) this.#use = "each call";
-      if (this.#use === "each call") return header;
-      this.#use = "shared";
-      this.#kept = typeof header === "string" ? header : this.#keep(header);
-      return this.#kept;
-    } catch (error) {
-      return Promise.reject(error);
-    }
+    if (!this.#pending || this.#use === "each call") return this.#ask(source);
+    return this.#mayHaveVisitors ? this.#askAfter(this.#pending, source) : this.#pending;
   }
 
   /** Drops a header that was refused, and reports whether there can be another. */
@@ -71,17 +73,65 @@ export class Tokens {
 
   /** Reports whether any call was refused with this shared header. */
   hasDropped(header: string): boolean {
-    return this.isShared && this.#kept !== header;
+    return this.#use !== "each call" && this.#kept !== header;
   }
 
-  async #keep(pending: Promise<string>): Promise<string> {
+  get #mayHaveVisitors(): boolean {
+    return this.#use !== "shared" && !inBrowser();
+  }
+
+  #ask(source: TokenFunction): string | Promise<string> {
     try {
-      this.#kept = await pending;
-      return this.#kept;
+      const given = source();
+      if (isPromise(given)) return this.#use === "each call" ? awaited(given) : this.#expect(given);
+      const header = headerOf(given);
+      if (this.#use !== "shared" && header.startsWith("Bearer lockstep_")) this.#use = "each call";
+      return this.#note(header);
     } catch (error) {
-      this.#kept = undefined;
-      throw error;
+      return Promise.reject(error);
     }
+  }
+
+  /** A pending answer belongs to its asker, and so does a failure. Other calls take only what was kept. */
+  async #askAfter(pending: Promise<string>, source: TokenFunction): Promise<string> {
+    try {
+      await pending;
+    } catch {
+      // its asker reports it
+    }
+    if (this.#kept !== undefined) return this.#kept;
+    this.forgotten.signal.throwIfAborted(); // the function would answer for the next user
+    return this.#ask(source);
+  }
+
+  #expect(token: Promise<string>): Promise<string> {
+    const pending = awaited(token)
+      .then((header) => this.#note(header))
+      .finally(() => {
+        if (this.#pending === pending) this.#pending = undefined;
+      });
+    this.#pending = pending;
+    // The asker continues in the same tick as the calls in askAfter, so that they can share a batch.
+    return this.#mayHaveVisitors ? pending.then((header) => header) : pending;
+  }
+
+  /** Keeps an answer if it may serve other calls. */
+  #note(header: string): string {
+    if (this.#use === "shared so far" && this.#mayHaveVisitors && namesUser(header)) this.#use = "each call";
+    this.#kept = this.#use === "each call" ? undefined : header;
+    return header;
+  }
+}
+
+/** A session's payload is "KEY ISSUER/ROLE/EXPIRY/USER". */
+function namesUser(header: string): boolean {
+  const payload = /^Bearer lockstep_session_([\w-]+)\./.exec(header)?.[1];
+  if (!payload) return false;
+  try {
+    const [, , , user] = atob(payload.replaceAll("-", "+").replaceAll("_", "/")).split("/");
+    return Boolean(user);
+  } catch {
+    return true; // a visitor's damaged session must not serve others either
   }
 }
 

@@ -88,6 +88,8 @@ export class Watches {
     } catch (error) {
       return this.#end([watcher], error);
     }
+    const identifying = caller.identifying();
+    if (identifying) await identifying;
     if (!this.has(watcher) || this.#watchers.get(watcher)) return;
     const party = this.#partyOf(caller);
     this.#watchers.set(watcher, party);

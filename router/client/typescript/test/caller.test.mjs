@@ -1,11 +1,12 @@
 // Cases beside those of callers.mjs, which makes every kind of call.
 import assert from "node:assert/strict";
-import { AsyncLocalStorage } from "node:async_hooks";
+import { AsyncLocalStorage, AsyncResource } from "node:async_hooks";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { sqliteTable, text } from "drizzle-orm/sqlite-core";
 import { Client } from "lockstep-client";
 import { drizzle } from "lockstep-client/drizzle";
+import { captureWith } from "../dist/context.js";
 import { succession } from "../dist/succession.js";
 import { collect, eventually, mock, problem, sendJson } from "./support.mjs";
 
@@ -57,6 +58,80 @@ test("a hook sees the context of each watch and iterator", async (t) => {
   assert.deepEqual(await visitor.run("bob", collect, rows), [["ann"]]);
 });
 
+const visitorsToken = async () => tokenOf(visitor.getStore());
+const visit = (names, call) => Promise.all(names.map((name) => visitor.run(name, call)));
+
+test("an async token function gives each visitor their own session", async (t) => {
+  const { client, who } = await start(t, { token: visitorsToken });
+  const names = ["ann", "bob", "no user", "plain"];
+  assert.deepEqual(await visit(names, who), names);
+  client.forgetToken();
+  for (const name of names.toReversed()) assert.equal(await visitor.run(name, who), name);
+});
+
+test("watches share a poll only once their tokens are known", async (t) => {
+  const { watched, polls } = await start(t, { token: visitorsToken });
+  const names = ["ann", "bob", "bob"];
+  assert.deepEqual(await Promise.all(names.map(watched)), names);
+  assert.deepEqual(polls.sort(), ["ann: 1", "bob: 2"]);
+});
+
+test("watches whose first tokens have failed stay apart", async (t) => {
+  let asked = 0;
+  const { group } = await start(t, { token: () => (++asked <= 2 ? Promise.reject(new Error()) : visitorsToken()) });
+  const watched = () => new Promise((done) => group.watch({}, ({ result }) => done(result), { onError() {} }));
+  assert.deepEqual(await visit(["ann", "bob"], watched), ["ann", "bob"]);
+});
+
+test("one visitor's bad token doesn't fail another's call", async (t) => {
+  const { who } = await start(t, { token: async () => visitor.getStore() && visitorsToken() });
+  const [, name] = await Promise.all([assert.rejects(who(), TypeError), visitor.run("bob", who)]);
+  assert.equal(name, "bob");
+});
+
+test("a call that waits to ask doesn't get the next user's token", async (t) => {
+  let user = "ann";
+  const { client, who } = await start(t, { token: async () => tokenOf(user) });
+  const calls = [who(), who().catch((error) => error.code)];
+  user = "bob";
+  client.forgetToken();
+  assert.deepEqual(await Promise.all(calls), ["ann", "cancelled"]);
+});
+
+test("a service's token and a page's session are fetched once", async (t) => {
+  t.after(() => {
+    delete globalThis.document;
+    captureWith(AsyncResource);
+  });
+  for (const name of ["plain", "no user", "ann"]) {
+    if (name === "ann") {
+      globalThis.document = {};
+      captureWith(undefined);
+    }
+    const token = t.mock.fn(async () => tokenOf(name));
+    const { who, watched, polls } = await start(t, { token });
+    await Promise.all([watched(), watched(), who()]);
+    assert.deepEqual([await who(), token.mock.callCount(), polls], [name, 1, [`${name}: 2`]]);
+  }
+});
+
+test("shareToken decides what a token doesn't show", async (t) => {
+  const names = ["plain", "other plain"];
+  const apart = await start(t, { token: visitorsToken, shareToken: false });
+  assert.deepEqual(await visit(names, apart.who), names);
+  const together = await start(t, { token: () => tokenOf(visitor.getStore()), shareToken: true });
+  assert.deepEqual(await visit(names, together.who), ["plain", "plain"]);
+  await assert.rejects(start(t, { token: visitorsToken, shareToken: "false" }), /true or false/);
+  await assert.rejects(start(t, { token: "t", shareToken: false }), /needs a function/);
+});
+
+test("a call with its own Authorization doesn't ask for a token", async (t) => {
+  const token = t.mock.fn(() => tokenOf("ann"));
+  const { group } = await start(t, { token, headers: async () => ({}) });
+  const { rows } = await group.sql("select", [], { headers: { Authorization: shared.headers.bob } });
+  assert.deepEqual([rows, token.mock.callCount()], [[{ who: "bob" }], 0]);
+});
+
 test("a page changes its user", async (t) => {
   let user = "ann";
   const { client, group, who } = await start(t, { token: async () => tokenOf(user) });
@@ -78,7 +153,7 @@ test("a page changes its user", async (t) => {
 test("the former user's late token doesn't become the client's", async (t) => {
   let arrive;
   const tokens = [new Promise((resolve) => (arrive = resolve)), Promise.resolve(tokenOf("bob"))];
-  const { client, who } = await start(t, { token: () => tokens.shift() });
+  const { client, who } = await start(t, { token: () => tokens.shift(), shareToken: true });
   const first = who();
   client.forgetToken();
   assert.equal(await who(), "bob");
