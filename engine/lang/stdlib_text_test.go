@@ -191,8 +191,8 @@ func librarySections() []librarySection {
 
 const timeText = "`tx.now` is the time that the group's primary stamped into the log entry, in milliseconds. It is the same on every copy, now and\n" +
 	"at every replay, and never goes back within a group; all transactions of one entry share it. No function reads a clock. In\n" +
-	"defaults and transactions it is the entry's. In a query it is the present, or the time of the revision that the request names.
-Parts are in UTC unless you name a [zone](#dates-and-time-zones).\n\n" +
+	"defaults and transactions it is the entry's. In a query it is the present, or the time of the revision that the request names.\n" +
+	"Parts are in UTC unless you name a [zone](#dates-and-time-zones).\n\n" +
 	"`tx.due` is the time for which a [timer](../program/LANGUAGE.md#timers) planned the call.\n\n" +
 	"For expiry, store the time and compare it: `tx.now - row.leased > duration('5m')`.\n"
 
