@@ -22,9 +22,10 @@ import (
 
 var releasedPrograms = flag.String("releases", "", "the released `programs` in bin/earlier, oldest first, separated by spaces")
 
-// offlineCommands send nothing to a cluster, and neither do their subcommands.
+// offlineCommands send nothing to a cluster, and neither do their subcommands. debug level uses
+// only the debugging port of a node on its own machine.
 var offlineCommands = []string{
-	"backup key", "cert", "completion", "context", "dev", "help", "init", "policy check", "policy test",
+	"backup key", "cert", "completion", "context", "debug level", "dev", "help", "init", "policy check", "policy test",
 	"schema diff", "schema editor", "schema fmt", "schema test", "serve", "version",
 }
 
@@ -135,7 +136,6 @@ func (r *release) runScript(t *testing.T, script string) {
 		},
 		Setup: func(e *testscript.Env) error {
 			e.Setenv("HOME", e.WorkDir)
-			e.Setenv("OLD", r.program)
 			e.Setenv("POSTGRES", s.postgres)
 			e.Setenv("FORMAT", fmt.Sprint(engine.NewestFormat))
 			return nil
@@ -158,7 +158,6 @@ func (s *releasedScript) startCluster(ts *testscript.TestScript, _ bool, flags [
 	}
 	data := s.t.TempDir()
 	_, s.cluster = startDevWith(s.t, env, append(flags, "--data", data, "--port", fmt.Sprint(freePort(s.t, 6)))...)
-	ts.Setenv("DATA", data)
 	ts.Setenv("LOCKSTEP_SERVER", addresses(s.cluster))
 	for _, n := range s.cluster.Nodes {
 		ts.Setenv(strings.ToUpper(n.Name), n.HTTP)
