@@ -219,7 +219,7 @@ func TestSlowAFolderOfAnotherClusterEnds(t *testing.T) {
 	t.Parallel()
 	nodes := cluster(t, 2, 0)
 	n1, n2 := nodes[0], nodes[1]
-	n2.awaitFormat(engine.FormatUpkeep)
+	n2.awaitFormat(engine.NewestFormat)
 	each(nodes, (*member).stop)
 	former := n2.cfg.Data
 	for _, m := range nodes {
