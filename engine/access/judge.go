@@ -283,8 +283,7 @@ func (j *Judge) AdmitDelayed(rq *Request) *program.Abort {
 	c, _ := j.Find(rq.Who)
 	p := j.passFor(rq, c)
 	// The right to read everything permits read-only procedures, but not storing a call.
-	writing := *rq.Program
-	writing.ReadOnly = false
+	writing := program.Program{Name: rq.Program.Name}
 	_, abort := p.call(&Request{Who: rq.Who, Program: &writing}, j.rightsOf(c.Roles))
 	switch {
 	case abort != nil:
