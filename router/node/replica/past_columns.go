@@ -37,7 +37,7 @@ func (c *Replica) hideDropped(v *View) error {
 	if err != nil {
 		return err
 	}
-	v.withheld = narrowed.withheld
+	v.narrowed = &narrowed
 	if narrowed.compiled != nil {
 		v.Narrow(narrowed.compiled)
 		v.Rules = c.rulesFor(narrowed.compiled)
@@ -82,8 +82,11 @@ func (c *Replica) narrow(then *program.Compiled) (n narrowedSchema, err error) {
 
 // guardWithheld refuses a program that reads a table whose dropped columns can't be hidden.
 func (v *View) guardWithheld(p *program.Program) *program.Refusal {
+	if v.narrowed == nil {
+		return nil
+	}
 	for _, use := range p.Uses() {
-		if slices.Contains(v.withheld, use.Table) {
+		if slices.Contains(v.narrowed.withheld, use.Table) {
 			return forbidden(&program.Abort{Code: access.Code, Step: access.Step, Message: fmt.Sprintf(
 				"at_revision: at revision %d, the rows of %s expired by a column that is gone, which %s may not read: use a later revision",
 				v.Revision(), use.Table, v.Who.Name)})

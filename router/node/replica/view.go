@@ -30,7 +30,7 @@ type View struct {
 	Rules        *Rules            // nil if authentication is off
 	laterSchema  *program.Compiled // the present schema, if the view has an earlier one
 	ownSchema    *program.Compiled // that earlier one, with the columns that hideDropped leaves out
-	withheld     []string          // see narrowedSchema
+	narrowed     *narrowedSchema   // nil unless hideDropped has applied one
 	atRevision   bool              // the caller has named the revision, so queries see its time
 	formerHolder bool              // the caller's epoch has ended
 	lookups      *lookups          // nil until they are needed
