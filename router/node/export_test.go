@@ -334,6 +334,15 @@ func (n *Node) Order(group string, r *order.Request) error {
 	return err
 }
 
+// OrderPatiently submits an entry like the node's own long work does. The channel gets its error.
+func (n *Node) OrderPatiently(group string) <-chan error {
+	answered := make(chan error, 1)
+	n.replicas.Get(group).Submit(&order.Request{
+		Command: &entry.Feed{}, Deadline: time.Now().Add(time.Hour), Done: func(a order.Answer) { answered <- a.Err },
+	})
+	return answered
+}
+
 // Follows returns the catalog state stored in a group's local replica.
 func (n *Node) Follows(group string) engine.Position { return n.replicas.Get(group).State.Position() }
 

@@ -101,6 +101,19 @@ func TestStopRightAfterStart(t *testing.T) {
 	n.stop()
 }
 
+// The search after a recovery and a scheduled verify wait minutes for their entries.
+func TestSlowAStopDoesNotWaitForAGroupWithoutAMajority(t *testing.T) {
+	t.Parallel()
+	nodes := three(t)
+	nodes[0].stop()
+	nodes[1].stop()
+	answered := nodes[2].OrderPatiently("bank")
+	nodes[2].stop()
+	if err := <-answered; !errors.Is(err, order.ErrDraining) && !errors.Is(err, order.ErrOutcomeUnknown) {
+		t.Errorf("the waiting entry got %v", err)
+	}
+}
+
 // A replica opened during shutdown is closed too, with its orderer.
 func TestStopWhileACopyIsOpened(t *testing.T) {
 	t.Parallel()

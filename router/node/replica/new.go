@@ -14,6 +14,7 @@ import (
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/datadir"
 	"lockstep/router/node/process"
+	"lockstep/router/node/timing"
 	"lockstep/router/order"
 	"lockstep/router/windows"
 	"lockstep/txlog"
@@ -66,11 +67,19 @@ func (rs *Set) ServeOrders(from uint64, c *peer.Conn) {
 	}
 }
 
-// Drain answers the requests in progress and accepts no new ones.
+// Drain answers the requests in progress and accepts no new ones. It waits only briefly for their
+// outcomes: a group may have no majority, and the node's own work may have hours for an entry.
 func (rs *Set) Drain(ctx context.Context) error {
+	briefly, cancel := context.WithTimeout(ctx, timing.StopWait)
+	defer cancel()
+	replicas := rs.All()
+	for _, c := range replicas {
+		c.Orderer().Drain()
+	}
 	var errs []error
-	for _, c := range rs.All() {
-		if err := c.Orderer().Close(ctx); err != nil {
+	for _, c := range replicas {
+		err := c.Orderer().Close(briefly)
+		if err != nil && ctx.Err() != nil {
 			errs = append(errs, fmt.Errorf("drain group %s: %w", c.Group, err))
 		}
 	}

@@ -21,7 +21,7 @@ const (
 	PropagateWait = 5 * time.Second
 	// AskWait limits one request for digests or members.
 	AskWait = 5 * time.Second
-	// StopWait limits each step of stopping a diverged replica.
+	// StopWait limits each step of stopping a replica.
 	StopWait = 5 * time.Second
 	// MajorityWait is how long a group has to show that it has a majority. It allows for many
 	// elections.
