@@ -135,7 +135,9 @@ func (r *routeSeries) observe(status int, took time.Duration) {
 
 // exposeMetrics answers in the text format of Prometheus.
 func (s *Server) exposeMetrics(rq *Request) *api.Problem {
+	s.opening.Lock()
 	s.forgetDeleted()
+	s.opening.Unlock()
 	families, err := s.metrics.registry.Gather()
 	if err != nil {
 		return &api.Problem{Code: "internal", Detail: err.Error()}
@@ -155,9 +157,8 @@ func (s *Server) exposeMetrics(rq *Request) *api.Problem {
 
 // forgetDeleted drops the state of deleted groups together with their series. A localGroup keeps
 // references to its series, so series.Pruned would detach them if the group is created again meanwhile.
+// The caller holds s.opening.
 func (s *Server) forgetDeleted() {
-	s.opening.Lock()
-	defer s.opening.Unlock()
 	for key := range s.localGroups.Range {
 		name := key.(string)
 		if _, known := s.cfg.Cluster.Lookup(name); !known {
