@@ -146,6 +146,15 @@ func (a *asker) actsForAll() bool {
 	return unrestricted && a.Who.User().Name == ""
 }
 
+// mayEnd reports whether the asker may replace or forget a delayed call. A call that runs as the group
+// may end only those that its cause could.
+func (a *asker) mayEnd(old *program.Call) bool {
+	if cause, found := access.CauseOf(a.asGroup); found {
+		return !access.RunsAsAnother(old.Sender, cause)
+	}
+	return a.actsForAll() || !access.RunsAsAnother(old.Sender, a.Actor())
+}
+
 // mayDelay checks that the caller could make a call itself. A call that runs as the group escapes the
 // conditions on rows, so only a procedure may store or displace one in spite of them.
 func (e *executor) mayDelay(c *program.Call) *program.Abort {
@@ -182,15 +191,26 @@ func (e *executor) Later(c *program.Call) (*program.Abort, error) {
 			return abort, nil
 		}
 	case !by.inline && (guards || e.machine.language >= lang.ApplicationsVersion): // that language has private procedures
-		if c.Sender = cmp.Or(by.asGroup, program.BySchema); by.judge != nil {
-			c.Sender = by.judge.GroupSender(by.Who, by.nowMillis)
-		}
+		c.Sender = e.groupSender()
 	}
 	if abort := e.mayDelay(c); abort != nil {
 		return abort, nil
 	}
 	_, abort, err := e.replaceCall(c.ID, c)
 	return abort, err
+}
+
+// groupSender returns the sender of a call that the present program delays as the group.
+func (e *executor) groupSender() string {
+	by := &e.asker
+	if by.judge == nil {
+		return cmp.Or(by.asGroup, program.BySchema)
+	}
+	sender := by.judge.GroupSender(by.Who, by.nowMillis)
+	if e.callers.format < FormatTenants {
+		return sender
+	}
+	return access.WithCause(sender, by.Actor())
 }
 
 // Forget deletes the call of a forget step.
@@ -217,9 +237,9 @@ func (e *executor) replaceCall(id string, c *program.Call) (found bool, abort *p
 				return refused
 			}
 		}
-		if found && e.callers.format >= FormatTenants && !e.asker.actsForAll() && access.RunsAsAnother(old.Sender, e.asker.Who) {
-			return &program.Abort{Code: access.Code,
-				Message: "the delayed call with this id runs as another caller, or with other claims; all callers share these ids, so put the tenant or the user into them"}
+		if found && e.callers.format >= FormatTenants && !e.asker.mayEnd(&old.Call) {
+			return &program.Abort{Code: access.Code, Message: "the delayed call with this id runs as another caller, or with other claims; " +
+				"all callers share these ids, so put the tenant or the user into them; a writer without a user can end any call"}
 		}
 		w.Replace(old, c)
 		if c != nil && !found && e.tx.Due.IsNull() {

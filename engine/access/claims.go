@@ -37,17 +37,24 @@ func OtherClaims(what string) *program.Abort {
 	return &program.Abort{Code: CodeReused, Message: "this user has sent " + what + " with other claims; retry with those claims, or use another id for new work"}
 }
 
+// Actor is a caller as far as that tells tenants apart.
+type Actor struct {
+	Name   string
+	Claims string // see ClaimsDigest
+}
+
+// Actor returns the caller without its token.
+func (w Who) Actor() Actor { return Actor{Name: w.Name, Claims: w.User().ClaimsDigest()} }
+
+func (a Actor) isUser() bool { return a.Claims != "" }
+
 // RunsAsAnother reports whether a delayed call runs as another caller or with other claims, and one of the two is a user.
-func RunsAsAnother(stored string, who Who) bool {
+func RunsAsAnother(stored string, by Actor) bool {
 	if AsGroup(stored) {
 		return false
 	}
 	sender, _, _ := SplitSender(stored) // a damaged sender is nobody's
 	d := record.NewStrictDecoder([]byte(sender))
-	owner := Who{Name: d.Text(), Token: d.Text()}
-	user := who.User()
-	if user.Name == "" {
-		return owner.User().Name != ""
-	}
-	return owner.Name != who.Name || owner.User().ClaimsDigest() != user.ClaimsDigest()
+	owner := Who{Name: d.Text(), Token: d.Text()}.Actor()
+	return owner != by && (owner.isUser() || by.isUser())
 }

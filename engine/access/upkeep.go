@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"lockstep/engine/program"
+	"lockstep/engine/record"
 	"lockstep/engine/schema"
 	"lockstep/engine/value"
 )
@@ -66,15 +67,48 @@ func (j *Judge) GroupSender(who Who, nowMillis int64) string {
 	return string(stored)
 }
 
+// causeMark stands in place of a table's id. The Actor who has caused the call follows it, from format 9 on.
+const causeMark = "\xff\xff\xff\xff"
+
+// WithCause adds a restricted caller to its GroupSender. Otherwise it could do through a delayed call
+// what it must not do at once: end the call of another tenant.
+func WithCause(sender string, by Actor) string {
+	if !strings.HasPrefix(sender, boundedGroup) {
+		return sender
+	}
+	return string(record.AppendTexts([]byte(sender+causeMark), by.Name, by.Claims))
+}
+
+// CauseOf reverses WithCause.
+func CauseOf(stored string) (by Actor, found bool) {
+	_, cause, _ := splitGroupSender(stored)
+	if cause == "" {
+		return Actor{}, false
+	}
+	d := record.NewStrictDecoder([]byte(cause))
+	return Actor{Name: d.Text(), Claims: d.Text()}, true
+}
+
+func splitGroupSender(stored string) (exempt []uint32, cause string, bounded bool) {
+	rest, bounded := strings.CutPrefix(stored, boundedGroup)
+	for ; bounded && len(rest) >= 4; rest = rest[4:] {
+		if cause, found := strings.CutPrefix(rest, causeMark); found {
+			return exempt, cause, true
+		}
+		exempt = append(exempt, binary.BigEndian.Uint32([]byte(rest[:4])))
+	}
+	return exempt, "", bounded
+}
+
 // GroupPass returns the pass for a stored sender that runs as the group.
 func GroupPass(stored string, s *program.Compiled) *Pass {
-	ids, bounded := strings.CutPrefix(stored, boundedGroup)
+	ids, _, bounded := splitGroupSender(stored)
 	if !bounded {
 		return &Pass{}
 	}
 	exempt := &rights{}
-	for ; len(ids) >= 4; ids = ids[4:] {
-		if t := s.TableByID(binary.BigEndian.Uint32([]byte(ids[:4]))); t != nil {
+	for _, id := range ids {
+		if t := s.TableByID(id); t != nil {
 			exempt.write = append(exempt.write, tableRule{name: t.Name})
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"lockstep/engine/file"
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
+	"lockstep/engine/timer"
 	"lockstep/engine/topic"
 )
 
@@ -35,6 +36,13 @@ procedures:
   calm:
     params: {id: string}
     body: forget params.id
+  calm_later:
+    params: {id: string, hops: int}
+    body: |
+      if params.hops == 0:
+        forget params.id
+      else:
+        later calm_later(id: params.id, hops: params.hops - 1) in 1s id 'calm'
 `
 
 const tenantsRole = `{"role":"member","lookups":{"membership":{"table":"members","key":["caller.user"]}},` +
@@ -171,6 +179,25 @@ func (g *tenants) delayedCalls(id string) {
 	g.want(g.app, calm, "null") // the application's server is no tenant
 	g.want(g.bob, remind, "null")
 	g.want(g.bob, calm, "null")
+	for _, by := range []access.Who{g.bolt, g.bob, withoutUser} {
+		g.calmLater(by, id, g.apart)
+	}
+	g.calmLater(g.acme, id, false)
+	g.calmLater(g.app, id, false)
+}
+
+// calmLater tries to forget a call of ann through two delayed calls that run as the group.
+func (g *tenants) calmLater(by access.Who, id string, survives bool) {
+	g.want(g.acme, g.typed(`{"procedure": "remind", "params": {"id": "`+id+`"}}`), "null")
+	g.want(by, g.typed(`{"procedure": "calm_later", "params": {"id": "`+id+`", "hops": 2}}`), "null")
+	for range 2 {
+		g.now += 1500
+		g.sendAs(access.Who{}, fmt.Sprint("make", g.sequence), timer.MakeCall("calm").Own())
+	}
+	o := g.sendAs(g.app, fmt.Sprint("new", g.sequence), g.typed(`{"body": "forget '`+id+`' as found\nreturn found"}`)).Outcome
+	if string(o.Result) != fmt.Sprint(survives) {
+		g.test.Errorf("after a delayed call of %s, ann's call exists: %s%s", by.Name, o.Result, o.Message)
+	}
 }
 
 func (g *tenants) importAt(id string, from int) program.Typed {
