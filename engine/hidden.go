@@ -17,10 +17,11 @@ import (
 // number, and its cursor a key. So a read goes on until it has its own rows, and only its deadline limits that.
 
 const (
-	// hiddenRowCost is that of a row in SQL. A read becomes heavy after 100,000 of them.
+	// hiddenRowCost is that of a row in SQL. Its conditions come on top.
 	hiddenRowCost = 10
-	// hiddenPerPoll keeps the calls of the poll less than a millisecond apart.
-	hiddenPerPoll = 64
+	// hiddenPerPoll and hiddenCostPerPoll keep the calls of the poll about a millisecond apart.
+	hiddenPerPoll     = 64
+	hiddenCostPerPoll = program.CostLimit / 10
 	// hiddenPerLeap is about how many rows can be read in the time of one seek.
 	hiddenPerLeap = 8
 )
@@ -75,13 +76,19 @@ func (c *Cursor) scanVisible(span *program.Span, visit func(value.Value) bool) e
 	return c.it.Err()
 }
 
+// ChargeHidden implements access.Snapshot.
+func (v *View) ChargeHidden(cost uint64) { v.unpolledCost += cost }
+
 func (v *View) countHidden() error {
 	v.unpolled++
-	if v.unpolled < hiddenPerPoll || v.pollHidden == nil {
+	v.unpolledCost += hiddenRowCost
+	due := v.unpolled >= hiddenPerPoll || v.unpolledCost >= hiddenCostPerPoll
+	if !due || v.pollHidden == nil {
 		return nil
 	}
-	v.unpolled = 0
-	return v.pollHidden(hiddenPerPoll * hiddenRowCost)
+	cost := v.unpolledCost
+	v.unpolled, v.unpolledCost = 0, 0
+	return v.pollHidden(cost)
 }
 
 // judgeBy tells the cursor that its filter uses only some columns.

@@ -95,3 +95,21 @@ func TestOnlyThePollLimitsHiddenRows(t *testing.T) {
 		}
 	}
 }
+
+func TestThePollLearnsWhatConditionsOnHiddenRowsCost(t *testing.T) {
+	l := crowdedLab(t)
+	polled := func(when string) (total uint64) {
+		pass, v := l.passFor(when, program.CostLimit), l.view()
+		v.Guard(pass.Over)
+		v.PollHidden(func(cost uint64) error {
+			total += cost
+			return nil
+		})
+		orFail(v.Page("notes", engine.PageOptions{Limit: 1}))
+		return total
+	}
+	cheap, dear := polled("row.n == 498"), polled("'lists.range(200).all(i, i >= 0) && row.n == 498'")
+	if dear < 10*cheap {
+		t.Errorf("a condition with a loop costs %d, and a comparison %d", dear, cheap)
+	}
+}

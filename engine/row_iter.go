@@ -32,7 +32,8 @@ func (r *RowIter) Next() bool {
 			return true
 		}
 		expired, err := r.view.expired(r.table, r.Row())
-		if r.err = cmp.Or(r.err, err); !expired {
+		r.err = cmp.Or(r.err, err)
+		if !expired {
 			return true
 		}
 	}

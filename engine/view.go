@@ -36,6 +36,7 @@ type View struct {
 
 	pollHidden    func(cost uint64) error // see PollHidden; may be nil
 	unpolled      uint64                  // hidden rows since its last call
+	unpolledCost  uint64                  // of them and their conditions
 	filterColumns map[*schema.Table][]int // see FilterUses
 }
 

@@ -152,6 +152,8 @@ func outOfReach(what string, t *schema.Table, key []value.Value) error {
 type Snapshot interface {
 	// ScanVisible visits the rows that sees accepts. Its answer depends only on some columns.
 	ScanVisible(t *schema.Table, span *program.Span, sees func(value.Value) (bool, error), columns []int, visit func(value.Value) bool) error
+	// ChargeHidden takes the cost of the conditions on a hidden row, which the query's own budget doesn't bear.
+	ChargeHidden(cost uint64)
 }
 
 // Scan skips hidden rows. Only a transaction has a budget for them, because the log waits for it.
@@ -166,6 +168,7 @@ func (g *guarded) Scan(t *schema.Table, span *program.Span, visit func(value.Val
 		before := meter.Used
 		visible, err := g.pass.passes(row, may.read, may.write)
 		if !visible {
+			snapshot.ChargeHidden(meter.Used - before)
 			meter.Used = before
 		}
 		return visible, err
