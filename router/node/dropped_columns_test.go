@@ -45,6 +45,7 @@ procedures:
 	g := newTenancy(t)
 	g.want(g.admin, "PUT /schema "+before, `"changed":true`)
 	g.run(g.app, "insert slips {id: 1, sum: "+salary+"}", "committed")
+	g.run(g.app, "insert people {id: 2, name: 'Eve', salary: 1}\ninsert chores {id: 1, owner: 2, rank: 7654321}", "committed")
 	var written struct{ Revision uint64 }
 	if err := json.Unmarshal([]byte(g.run(g.app, "insert people {id: 1, name: 'Bob', salary: "+salary+"}", "committed")), &written); err != nil {
 		t.Fatal(err)
@@ -55,14 +56,13 @@ procedures:
 
 	at := fmt.Sprint("?at_revision=", written.Revision)
 	const feed = "GET /changes?follow=false&from=0"
-	for name, tables := range map[string]string{"some": "people, links, slips", "own": "{table: people, when: row.id == 1}, links", "every": "'*'"} {
+	for name, tables := range map[string]string{"some": "people, links, slips, chores", "own": "{table: people, when: row.id == 1}, links", "every": "'*'"} {
 		token := g.holderOf(name, "call: [all]\nread: ["+tables+"]")
 		for request, part := range map[string]string{
-			feed:                                              "Bob",
-			"GET /tables" + at:                                "by_name",
-			"GET /tables/slips/rows" + at:                     "",
-			"GET /tables/links/rows" + at:                     "expired by a column that is gone",
-			"GET /tables/people/rows" + at:                    "Bob",
+			feed:                           "Bob",
+			"GET /tables" + at:             "by_name",
+			"GET /tables/links/rows" + at:  "expired by a column that is gone",
+			"GET /tables/people/rows" + at: "Bob",
 			"GET /tables/people/rows" + at + "&key=1":         "Bob",
 			"GET /tables/people/rows" + at + "&index=by_name": "Bob",
 			"GET /tables/people/rows" + at + "&index=by_pay":  "has no index",
@@ -76,6 +76,15 @@ procedures:
 		} {
 			if text := g.want(token, request, part); strings.Contains(text, salary) {
 				t.Errorf("%s, %s: %s", name, request, text)
+			}
+		}
+		if name != "own" {
+			slips := map[string]string{"some": "slips.text meant something else", "every": `"id":1`}
+			if text := g.want(token, "GET /tables/slips/rows"+at, slips[name]); strings.Contains(text, salary) {
+				t.Errorf("%s sees a formula of the column: %s", name, text)
+			}
+			if text := g.want(token, "GET /tables/chores/rows"+at, `"label":"7654321"`); strings.Contains(text, "rank") {
+				t.Errorf("%s sees a column of an index: %s", name, text)
 			}
 		}
 		if text := g.want(token, feed+"&where=[new].exists(r,r.salary%3E9)", "id: "); strings.Contains(text, "Bob") {

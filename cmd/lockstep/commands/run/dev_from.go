@@ -68,7 +68,8 @@ func updateFrom(ctx context.Context, a *cli.App, c *dev.Cluster, folder *configu
 		return err
 	}
 	defer cl.Close()
-	plan, err := configuration.NewPlan(ctx, cl, folder, configuration.Options{Nodes: c.DataNodes(), Lenient: true, ClusterFlags: []string{"--server", c.Address()}})
+	options := configuration.Options{Nodes: c.DataNodes(), Lenient: true, ClusterFlags: []string{"--server", c.Address()}}
+	plan, err := configuration.NewPlan(ctx, cl, folder, options)
 	if plan == nil || err == nil && len(plan.Changes)+len(plan.Warnings) == 0 {
 		return err
 	}

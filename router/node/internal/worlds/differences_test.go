@@ -99,14 +99,21 @@ func (tr *trial) hideCursor(page answer) string {
 	return strings.Replace(page.body, cursor, "_", 1)
 }
 
-// noteIDs notes the ids that a request of the neighbour may have taken from bolt.
-func (tr *trial) noteIDs(r request) {
-	if r.by.name == pat {
+// noteID notes the id that a request of the neighbour may have taken from bolt. If bolt had it first, its retries must work.
+func (tr *trial) noteID(r request, got answer) {
+	sentID := strings.Contains(fmt.Sprint(r.headers, r.path, r.body), r.id)
+	if r.by.name == pat && sentID && got.field("code") != "idempotency_key_reused" {
 		tr.taken[r.id] = true
 	}
-	if r.call != "" {
-		tr.taken[r.call] = true
+}
+
+// noteCall notes whether the neighbour has the id of a delayed call, after a request of either tenant.
+func (tr *trial) noteCall(r request, got answer) {
+	if r.call == "" || !got.succeeded() {
+		return
 	}
+	delays := strings.Contains(r.body, `"remind"`) || strings.Contains(r.body, "later ")
+	tr.taken[r.call] = delays && r.by.tenant == tr.neighbour
 }
 
 // refusedForTakenID recognizes the two refusals that a neighbour may cause. One person can't use an

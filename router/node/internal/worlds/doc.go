@@ -24,5 +24,6 @@
 //
 // It doesn't find a bug that is the same in both worlds, and it measures no time. It injects no
 // faults, and no request is forwarded to another node. It avoids what tenants share by design:
-// quotas, the tables of held rows, and a transaction's budget for hidden rows.
+// quotas, the tables of held rows, a transaction's budget for hidden rows, and the keys of a table
+// whose condition isn't on its key. Its runs over tables are all refused, because a run needs all rows.
 package worlds

@@ -50,7 +50,7 @@ type trial struct {
 	schema  schemaVariant
 	role    roleVariant
 	number  int             // of the present story
-	taken   map[string]bool // see noteIDs
+	taken   map[string]bool // see noteID and noteCall
 	history []string
 }
 
@@ -142,7 +142,7 @@ func (tr *trial) tellNeighbours(s story) {
 func (tr *trial) sendNeighbours(r request) {
 	got := tr.shared.send(r)
 	tr.record(r, got)
-	tr.noteIDs(r)
+	tr.noteID(r, got)
 }
 
 // compare sends a request to both worlds, and follows its pages.
@@ -202,6 +202,7 @@ func (tr *trial) wantEqual(r request, alone, shared answer) {
 func (tr *trial) record(r request, got answer) {
 	tr.note("%s\n      => %.400s", r, got)
 	tr.tally.add(r, got)
+	tr.noteCall(r, got)
 	if got.status == 0 || got.status == 500 {
 		tr.fail("%s has failed: %s", r, got)
 	}

@@ -31,12 +31,8 @@ func TestMain(m *testing.M) {
 		goleak.IgnoreAnyFunction("github.com/valyala/fasthttp.(*workerPool).Start.func2"))
 }
 
-const (
-	// pairs is the number of seeds that run at once. A seed waits for the disk much of the time.
-	pairs = 2
-	// seedsPerRound limits the life of the nodes, whose memory grows with each group.
-	seedsPerRound = 50
-)
+// pairs is the number of seeds that run at once. A seed waits for the disk much of the time.
+const pairs = 2
 
 func TestSlowTwoWorldsGiveATenantTheSameAnswers(t *testing.T) {
 	t.Parallel()
@@ -45,9 +41,7 @@ func TestSlowTwoWorldsGiveATenantTheSameAnswers(t *testing.T) {
 		first, last = *onlySeed, *onlySeed
 	}
 	counts := &tally{sent: map[string]int{}, succeeded: map[string]int{}}
-	for from := first; from <= last && !t.Failed(); from += seedsPerRound {
-		t.Run(fmt.Sprint("from ", from), func(t *testing.T) { runSeeds(t, from, min(last, from+seedsPerRound-1), counts) })
-	}
+	runSeeds(t, first, last, counts)
 	if !t.Failed() && counts.seeds.Load() >= briefSeeds {
 		counts.check(t)
 	}
