@@ -89,6 +89,9 @@ func (t *featureTrial) read(ctx context.Context) (*featureState, error) {
 	if t.sent.stocked > 0 {
 		tables = append(tables, "lots")
 	}
+	if t.sent.rewrites > 0 {
+		tables = append(tables, "words")
+	}
 	for _, table := range tables {
 		err := cluster.EachRow(ctx, t.cluster, t.group, table, func(r featureRow) { s.rows[table] = append(s.rows[table], r) })
 		if err != nil {
@@ -132,6 +135,9 @@ func (w *featureWork) check(s *featureState) check.Results {
 	}
 	if w.stocked > 0 {
 		checks = append(checks, checkLots(s.rows["lots"], w.stocked, w.conversions))
+	}
+	if w.rewrites > 0 {
+		checks = append(checks, checkWords(s.rows["words"], w.rewrites))
 	}
 	return append(slices.Concat(checks, checkBills(s.rows, w.billed)),
 		handled.Result("topic_handled_once", "%d messages, each acknowledged in a transaction", sent),

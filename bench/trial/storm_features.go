@@ -2,9 +2,7 @@ package trial
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"net/http"
 	"strconv"
 	"strings"
 	"sync"
@@ -42,7 +40,8 @@ const (
 func featureSchema(conversions int, withLots bool) string {
 	tables, procedures := billsSchema.tables, billsSchema.procedures
 	if withLots {
-		tables, procedures = tables+lotsSchema.tables+userTables, procedures+lotsSchema.procedures
+		tables += lotsSchema.tables + userTables + bookingsSchema.tables + wordsTable
+		procedures += lotsSchema.procedures + bookingsSchema.procedures
 	}
 	age, zip := fmt.Sprintf(`age: {type: int, default: "%d"`, ageAfter(conversions)), "zip: {type: int"
 	if conversions > 0 {
@@ -99,6 +98,8 @@ type featureTrial struct {
 	relay   relay
 	sql     *load.Bank // nil: the cluster's format has neither SQL that writes nor the language of the lots
 
+	hasWords bool // the cluster knows composingLanguage
+
 	mu   sync.Mutex
 	sent featureWork
 }
@@ -108,7 +109,7 @@ type featureWork struct {
 	log                   messages.Log
 	handled, billed       int
 	imported, conversions int
-	stocked               int
+	stocked, rewrites     int
 	discarded             []featureRow // the numbers of dead messages
 	nextDead              uint64       // the first offset that was not listed
 }
@@ -143,7 +144,10 @@ func newFeatureTrial(ctx context.Context, c *cluster.Cluster, seed uint64) (*fea
 		return nil, err
 	}
 	t.sql.UseSQL(true)
-	return t, nil
+	if t.hasWords, err = c.HasFormat(ctx, claimsFormat); err != nil || !t.hasWords {
+		return t, err
+	}
+	return t, t.addWords(ctx)
 }
 
 // transfer makes SQL transfers until stop closes. The callers begin at the same moments, so that they meet.
@@ -191,6 +195,9 @@ func (t *featureTrial) work(ctx context.Context, stop <-chan struct{}) error {
 		}
 		if t.sql != nil {
 			steps["restocking"] = t.restock
+		}
+		if t.hasWords {
+			steps["rewriting"] = t.rewrite
 		}
 		err := each(ctx, stop, steps, 2)
 		if err == nil {
@@ -307,8 +314,16 @@ func (t *featureTrial) load(ctx context.Context, cl *client.Client) error {
 	})
 }
 
-// convert makes the next conversion. The condition keeps a late attempt from undoing a later one.
+// convert makes the next conversion. Before every other one, it switches the language back and forth.
+// The condition keeps a late attempt from undoing a later one.
 func (t *featureTrial) convert(ctx context.Context, cl *client.Client) error {
+	if t.hasWords && t.sent.conversions%2 == 1 {
+		for _, language := range []uint32{composingLanguage - 1, composingLanguage} {
+			if err := t.switchLanguage(ctx, cl, language); err != nil {
+				return fmt.Errorf("switching to language %d: %w", language, err)
+			}
+		}
+	}
 	t.sent.conversions++
 	return persist(ctx, conversionPause, func() error {
 		ctx, cancel := context.WithTimeout(ctx, operationTime)
@@ -318,10 +333,7 @@ func (t *featureTrial) convert(ctx context.Context, cl *client.Client) error {
 			return err
 		}
 		_, err = cl.PutSchema(ctx, t.group, []byte(featureSchema(t.sent.conversions, t.sql != nil)), client.SchemaOptions{IfMatch: present.ETag})
-		if p, ok := errors.AsType[*client.Problem](err); ok && p.Status == http.StatusPreconditionFailed {
-			return fmt.Errorf("%w: %v", errAgain, err) // an earlier attempt has ended meanwhile
-		}
-		return err
+		return againIfOvertaken(err)
 	})
 }
 

@@ -13,7 +13,7 @@ import (
 
 // rightFeatures returns the end of a storm with two messages, two imported rows, five bills, two lots and one conversion.
 func rightFeatures() (*featureWork, *featureState) {
-	w := &featureWork{handled: 2, billed: 5, stocked: 2, imported: 2, conversions: 1, log: messages.Log{Messages: 2, All: []messages.Delivery{
+	w := &featureWork{handled: 2, billed: 5, stocked: 2, rewrites: 1, imported: 2, conversions: 1, log: messages.Log{Messages: 2, All: []messages.Delivery{
 		{Number: 0, ID: "a", Attempt: 1, Acknowledged: true}, {Number: 1, ID: "b", Attempt: 1, Acknowledged: true},
 	}}}
 	numbered := func() []featureRow { return []featureRow{{N: 0, Age: 1}, {N: 1, Age: 1}} }
@@ -33,6 +33,9 @@ func rightFeatures() (*featureWork, *featureState) {
 	s.rows["debts"] = []featureRow{{Bill: 2, N: 1, Age: 1}, {Bill: 3, N: 2, Age: 1}, {Bill: 4, N: 4, Age: 1}}
 	s.rows["rounds"] = []featureRow{{Calls: 2, Total: 3, Revision: 15, Age: 1}, {Calls: 2, Total: 3, Revision: 35, Age: 1}, {Calls: 1, Total: 1, Age: 1}}
 	s.rows["lots"] = []featureRow{{Text: "ol", Total: 1, Age: 1}, {N: 1, Text: "ol", Qty: 2, Total: 3, Age: 1}}
+	for n := range words {
+		s.rows["words"] = append(s.rows["words"], featureRow{N: n, Text: composedWord + "1", Calls: 1, Age: 1})
+	}
 	s.dead, w.discarded = numbered()[:1], numbered()[1:]
 	s.timers.Calls.Made, s.timers.Expiry.Removed, s.timers.Schedules = 2, 2, []client.ScheduleInfo{{Committed: 2, Missed: 1}}
 	return w, s
@@ -77,6 +80,8 @@ func TestEachCheckOfFeaturesFindsItsFault(t *testing.T) {
 		{"lots_taken_in_order", lose("lots")},
 		{"lots_taken_in_order", func() { s.rows["lots"][0].Qty++ }},
 		{"lots_taken_in_order", func() { s.rows["lots"][1].Total-- }},
+		{"words_rewritten_once", func() { s.rows["words"][3].Calls++ }},
+		{"words_rewritten_once", func() { s.rows["words"][3].Text = decomposedWord + "1" }},
 		{"rows_converted", func() { s.rows["made"][0].Age++ }},
 		{"rows_converted", func() { s.rows["items"][0].Zip = []byte("7") }},
 	} {

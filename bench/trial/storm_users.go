@@ -41,6 +41,7 @@ type stormUser struct {
 	rounds       int
 	uploads      int
 	written      []int // the numbers of its acknowledged notes
+	booked       []booking
 }
 
 // note is a row of notes. Writes that must be refused have a negative number, so that the end
@@ -63,12 +64,19 @@ type userTrial struct {
 }
 
 func newUserTrial(ctx context.Context, c *cluster.Cluster, group string) (*userTrial, error) {
-	if _, err := c.Client().PutRole(ctx, "member", fmt.Appendf(nil, userRole, group), false); err != nil {
+	knowsClaims, err := c.HasFormat(ctx, claimsFormat)
+	if err != nil {
+		return nil, err
+	}
+	role := fmt.Appendf(nil, userRole, group)
+	if knowsClaims {
+		role = append(role, bookingRight...)
+	}
+	if _, err := c.Client().PutRole(ctx, "member", role, false); err != nil {
 		return nil, fmt.Errorf("applying the role of the users: %w", err)
 	}
-	knowsClaims, err := c.HasFormat(ctx, claimsFormat)
 	users := []*stormUser{{name: "ann", tenant: "acme"}, {name: "bob", tenant: "bolt"}}
-	return &userTrial{cluster: c, group: group, users: users, knowsClaims: knowsClaims}, err
+	return &userTrial{cluster: c, group: group, users: users, knowsClaims: knowsClaims}, nil
 }
 
 func (t *userTrial) work(ctx context.Context, stop <-chan struct{}) error {
@@ -152,6 +160,7 @@ func (t *userTrial) round(ctx context.Context, u, other *stormUser) error {
 	}
 	if err == nil && t.knowsClaims {
 		err = t.repeatFor(ctx, app, &stormUser{name: u.name, tenant: other.tenant, rounds: n}, write)
+		err = errors.Join(unlessDenied(err), t.book(ctx, cl, u, other))
 	}
 	if err := errors.Join(unlessDenied(err), trespass(other.tenant), t.read(ctx, cl, u, true), t.useFiles(ctx, cl, u, true)); err != nil {
 		return err
@@ -241,6 +250,9 @@ func (t *userTrial) check(ctx context.Context, clocksJumped bool) (check.Result,
 				t.found("the acknowledged note %d of %s is missing", n, u.name)
 			}
 		}
+	}
+	if t.knowsClaims {
+		err = errors.Join(err, t.checkBookings(ctx))
 	}
 	return t.wrong.Result("users_apart", "%d memberships began and ended, with %d notes", rounds, written), err
 }
