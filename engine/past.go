@@ -136,5 +136,30 @@ func (v *View) DroppedSince(then *program.Compiled) (map[*schema.Table][]int, er
 	return dropped, nil
 }
 
+// EndedSince is like DroppedSince, but leaves out the columns that are computed in another way now.
+func (v *View) EndedSince(then *program.Compiled) (map[*schema.Table][]int, error) {
+	dropped, err := v.DroppedSince(then)
+	if err != nil {
+		return nil, err
+	}
+	r, err := v.feedReader()
+	if err != nil {
+		return nil, err
+	}
+	ended := map[*schema.Table][]int{}
+	for _, t := range then.Tables {
+		for _, column := range dropped[t] {
+			lives, err := r.Succeeded(t, then.Version, column)
+			if err != nil {
+				return nil, err
+			}
+			if !lives {
+				ended[t] = append(ended[t], column)
+			}
+		}
+	}
+	return ended, nil
+}
+
 // Narrow makes all following reads use a schema from Compiled().ForReadsWithout.
 func (v *View) Narrow(c *program.Compiled) { v.compiled = c }

@@ -28,6 +28,14 @@ func (r *Reader) Dropped(t *schema.Table, revision uint64) (columns []int, err e
 	return columns, r.err
 }
 
+// Succeeded reports whether a column of a revision lives on. It may still count as dropped, because its
+// values of that time would betray a column that is gone.
+func (r *Reader) Succeeded(t *schema.Table, revision uint64, column int) (bool, error) {
+	c := &t.Columns[column]
+	id := r.trace(pastColumn{r.index(revision), t.ID, c.ID, c.Name})
+	return id != gone, r.err
+}
+
 // fate returns the number that a column has in the last schema with its table, or gone.
 func (r *Reader) fate(c pastColumn) uint32 {
 	if t := r.present.TableByID(c.table); t != nil {

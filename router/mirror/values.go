@@ -82,7 +82,7 @@ func (e *rowKey) keyTexts() (texts []string) {
 	return texts
 }
 
-// errShape means that a row lacks a column of its layout. The feed hides those that have a namesake today.
+// errShape means that a row lacks a column of its layout. The feed hides values that would betray a dropped column.
 var errShape = errors.New("a row lacks a column")
 
 // encoder turns the rows of a table into the text that PostgreSQL reads.

@@ -169,12 +169,13 @@ func (f *changeFeed) appendLayout(line position, v *replica.View) error {
 	return nil
 }
 
-// hiddenColumns returns the columns of the feed's position that its changes lack for this reader.
+// hiddenColumns returns the columns of the feed's position that this reader doesn't learn of. One that
+// lives on stays even if its values are hidden. A mirror would otherwise drop it, with its indexes and grants.
 func (f *changeFeed) hiddenColumns(v *replica.View) (map[*schema.Table][]int, error) {
 	if f.filter.seesDropped {
 		return nil, nil
 	}
-	return v.DroppedSince(f.layout.schema)
+	return v.EndedSince(f.layout.schema)
 }
 
 func primaryStarts(tasks []engine.Task) (starts []client.PrimaryStart) {
