@@ -68,7 +68,7 @@ func topicSubject() subject {
 func topicEnvAt(pos Position, r *dedup.Retention, c *program.Compiled, groupStart uint64) topic.Env {
 	return topic.Env{
 		Schema: c, MessageSpace: keyspace.Messages, StateSpace: keyspace.Topics,
-		Guards: pos.Format >= FormatGuards, Recreated: groupStart > 0,
+		Guards: pos.Format >= FormatGuards, KeepsMark: pos.Format >= FormatTenants, Recreated: groupStart > 0,
 		Revision: pos.Revision, Incarnation: pos.Incarnation,
 		NowMillis: pos.NowMillis, StampMillis: pos.StampMillis, ClockMillis: r.Clock(), KeepIDsMillis: r.Span(),
 	}

@@ -3,6 +3,7 @@ package topic
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"lockstep/engine/program"
 	"lockstep/engine/record"
@@ -120,6 +121,18 @@ func (l *log) consumers() (all []*consumer) {
 	return all
 }
 
+// PauseMark begins the filter of a consumer that lockstep apply has paused and must resume. It stays as
+// long as the pause, because workers repeat their settings whenever they start.
+const PauseMark = "// restricted-by-apply\n"
+
+// WithPauseMark returns a filter with the same meaning that begins with PauseMark. The given one may be empty.
+func WithPauseMark(filter string) string {
+	if strings.HasPrefix(filter, PauseMark) {
+		return filter
+	}
+	return PauseMark + cmp.Or(filter, "true")
+}
+
 // configure creates a consumer, or changes its settings and keeps its position. A zero from
 // means that the caller named no position, unless start is set.
 func (l *log) configure(name string, cfg Config, from From, start bool) (Configured, error) {
@@ -139,6 +152,9 @@ func (l *log) configure(name string, cfg Config, from From, start bool) (Configu
 	}
 	if cfg.Mode != c.Mode && c.pending.count > 0 {
 		return Configured{}, abort(program.CodeConflict, "mode: consumer %s is %s and has messages in progress; acknowledge them or seek before you change its mode", name, c.Mode)
+	}
+	if l.tx.KeepsMark && c.paused && strings.HasPrefix(c.Filter, PauseMark) {
+		cfg.Filter = WithPauseMark(cfg.Filter)
 	}
 	if c.staleFilter && cfg.Filter == c.Filter { // workers repeat their settings whenever they start
 		return Configured{}, invalid("%s", c.filterTrouble())

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"lockstep/engine"
+	"lockstep/engine/entry"
 	"lockstep/engine/lang"
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
@@ -93,4 +95,18 @@ func TestDeadLettersDoNotPassToANamesake(t *testing.T) {
 	g.consume(cfg)
 	same(t, "letters", g.kill("2"), 1)
 	mentions(t, g.dependants("dead: {}"), "jobs/worker 2: the consumer jobs/worker is deleted with its topic")
+}
+
+func TestAPauseKeepsItsMarkFromFormat9On(t *testing.T) {
+	for format, want := range map[uint32]string{engine.FormatUpkeep: "value > 2", engine.FormatTenants: topic.PauseMark + "value > 2"} {
+		g := newGroup(t, "jobs: {value: int}")
+		g.apply(entry.Encode(&entry.Format{TimeMillis: g.now, Version: format}))
+		g.consume(topic.Config{Filter: topic.WithPauseMark("value > 1")})
+		g.do(topic.Pause(worker))
+		g.consume(topic.Config{Filter: "value > 2"})
+		same(t, "the filter during the pause", g.status().Filter, want)
+		g.do(topic.Resume(worker))
+		g.consume(topic.Config{Filter: "value > 2"})
+		same(t, "the filter after it", g.status().Filter, "value > 2")
+	}
 }

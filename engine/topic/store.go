@@ -26,6 +26,7 @@ type Env struct {
 	KeepIDsMillis         int64 // by that clock
 
 	Guards    bool  // the group has format 7
+	KeepsMark bool  // the group has format 9; see PauseMark
 	Recreated bool  // an earlier group had its name
 	Parts     Parts // nil: they hold nothing
 	// Paused reports whether the group's timers are paused. Old messages then stay. It may be nil.

@@ -9,12 +9,10 @@ import (
 
 	"lockstep/cmd/lockstep/cli"
 	"lockstep/engine/schema/body"
+	"lockstep/engine/topic"
 	"lockstep/router/client"
 	"lockstep/router/units"
 )
-
-// markedFilter begins the filter of a consumer that a guard has paused. A person's pause has no mark, and stays.
-const markedFilter = "// " + interimMark + "\n"
 
 func (o *object) consumerConfig() client.ConsumerConfig {
 	spec := decoded[consumerSpec](o.doc)
@@ -23,12 +21,11 @@ func (o *object) consumerConfig() client.ConsumerConfig {
 	return cfg
 }
 
-func isMarked(cfg client.ConsumerConfig) bool { return strings.HasPrefix(cfg.Filter, markedFilter) }
+// isMarked reports whether a guard has paused a consumer. A person's pause has no mark, and stays.
+func isMarked(cfg client.ConsumerConfig) bool { return strings.HasPrefix(cfg.Filter, topic.PauseMark) }
 
 func marked(cfg client.ConsumerConfig) client.ConsumerConfig {
-	if !isMarked(cfg) {
-		cfg.Filter = markedFilter + cmp.Or(cfg.Filter, "true")
-	}
+	cfg.Filter = topic.WithPauseMark(cfg.Filter)
 	return cfg
 }
 
@@ -37,7 +34,8 @@ type consumerEditor struct {
 	*client.Consumer
 	group    string
 	known    *object // nil if it doesn't exist
-	ownPause bool    // a guard has paused it, perhaps in an earlier run
+	file     *object
+	ownPause bool // a guard has paused it, perhaps in an earlier run
 }
 
 func (e *consumerEditor) put(ctx context.Context, cfg client.ConsumerConfig) ([]string, error) {
@@ -46,14 +44,41 @@ func (e *consumerEditor) put(ctx context.Context, cfg client.ConsumerConfig) ([]
 	if err != nil && !absent {
 		return nil, err
 	}
-	if absent != (e.known == nil) || !absent && !same(liveConsumer(e.group, &now).doc, e.known.doc) {
+	if absent != (e.known == nil) {
 		return nil, errChanged
+	}
+	if !absent && !e.expects(liveConsumer(e.group, &now)) {
+		return nil, cmp.Or(e.keepMark(ctx, &now), error(errChanged))
 	}
 	if now, err = e.Put(ctx, cfg); err != nil {
 		return nil, err
 	}
 	e.known = liveConsumer(e.group, &now)
 	return now.Warnings, nil
+}
+
+// expects reports whether nobody has given the consumer other settings. A worker that starts during
+// a guard's pause may have put the former ones or those of the file.
+func (e *consumerEditor) expects(now *object) bool {
+	if !e.ownPause {
+		return same(now.doc, e.known.doc)
+	}
+	equals := func(o *object) bool {
+		return reflect.DeepEqual(marked(now.consumerConfig()), marked(o.consumerConfig()))
+	}
+	return equals(e.known) || equals(e.file)
+}
+
+// keepMark restores a mark that a worker has removed, so that a later run ends the pause. A group keeps
+// the mark by itself only while the consumer is paused, and only from format 9 on.
+func (e *consumerEditor) keepMark(ctx context.Context, now *client.ConsumerInfo) error {
+	cfg := liveConsumer(e.group, now).consumerConfig()
+	hadMark := e.ownPause && isMarked(e.known.consumerConfig())
+	if !hadMark || !now.Paused || isMarked(cfg) {
+		return nil
+	}
+	_, err := e.Put(ctx, marked(cfg))
+	return err
 }
 
 // suspend marks and pauses the consumer. One that a schema has broken refuses its own settings. It gets
@@ -68,8 +93,11 @@ func (e *consumerEditor) suspend(ctx context.Context) error {
 		return err
 	}
 	e.ownPause = true
-	_, err = e.Pause(ctx)
-	return err
+	now, err := e.Pause(ctx)
+	if err != nil {
+		return err
+	}
+	return e.keepMark(ctx, &now)
 }
 
 // store sets the final settings and ends a guard's pause. The mark goes last, so an interruption loses nothing.
@@ -102,7 +130,7 @@ func (p *Plan) consumer(_ context.Context, c *Change) error {
 		return c.is.wrong("/filter", "%s", review.Mistakes.List()[0].Detail)
 	}
 	c.warn(append(warnings, review.Warnings()...)...)
-	editor := &consumerEditor{Consumer: p.cluster.cl.Topic(group, topic).Consumer(name), group: group, known: c.was}
+	editor := &consumerEditor{Consumer: p.cluster.cl.Topic(group, topic).Consumer(name), group: group, known: c.was, file: c.is}
 	c.send = func(ctx context.Context) ([]string, error) { return editor.store(ctx, cfg) }
 	if c.was != nil {
 		editor.ownPause = isMarked(c.was.consumerConfig())
