@@ -561,7 +561,7 @@ paths:
       operationId: getSchema
       summary: The schema, as JSON or YAML
       parameters:
-        - {name: types, in: query, schema: {type: boolean, default: true}, description: 'With the types of procedures, the kept drops and the history of migrations, under `derived`. Its `conversions` have table, column, from, again, id, was, type, revision, time and keeps_meaning. Its `runs` have table, procedure, run, done, time and dropped. Its `unfinished_statements` have the table and statement of each run in batches that is half done. With the header `Prefer: lines`, its `lines` have each step as text, by procedure and place'}
+        - {name: types, in: query, schema: {type: boolean, default: true}, description: 'With the types of procedures, the kept drops and the history of migrations, under `derived`. Its `conversions` have table, column, from, again, id, was, type, revision, time and keeps_meaning. Its `runs` have table, procedure, run, done, time and dropped. Its `unfinished_statements` have the table and statement of each run in batches that is half done. With the header `Prefer: lines`, its `lines` have each step as text, by procedure and place. With `Prefer: retired`, its `retired` has the old names that have stopped working, with kind (1 for a table, 2 for a column, 3 for a procedure), table, name, now and at_ms'}
         - {name: Prefer, in: header, schema: {type: string}, description: 'With `order=written`, keys keep the order of the schema''s files. Otherwise they are sorted'}
         - {$ref: '#/components/parameters/ConsistencyParam'}
         - {$ref: '#/components/parameters/MinRevisionParam'}
@@ -1681,6 +1681,7 @@ paths:
       tags: [access]
       operationId: listRoles
       summary: List built-in and user-defined roles
+      description: 'It needs the role admin or config-reader, for the whole cluster.'
       responses:
         '200':
           description: Names of built-in roles and documents of user-defined ones
@@ -1702,6 +1703,7 @@ paths:
       tags: [access]
       operationId: getRole
       summary: A role, as JSON or YAML
+      description: 'It needs the role admin or config-reader, for the whole cluster.'
       responses:
         '200':
           description: 'The document, in a form that PUT accepts'
@@ -2648,7 +2650,7 @@ components:
       required: [name, roles]
       properties:
         name: {type: string}
-        roles: {type: array, items: {type: string}, description: 'ROLE, or ROLE@GROUP for one group'}
+        roles: {type: array, items: {type: string}, description: 'ROLE, or ROLE@GROUP for one group. The built-in roles are reader, writer, operator, admin, metrics and config-reader. The last reads the configuration and the status, but no rows, messages, files or values of variables and headers'}
         expires: {type: string, description: 'Lifetime, such as 90d, 12h or 30m; unlimited by default'}
         certificate: {type: boolean}
         rate: {type: integer, format: int64, minimum: 0}
@@ -2760,6 +2762,7 @@ components:
         created: {type: boolean}
         changed: {type: boolean}
         dry_run: {type: boolean}
+        bound_ms: {type: integer, format: int64, description: 'In a dry run, when the role was created or last rebound. Its names keep their meaning of that time'}
         unchecked: {type: array, items: {type: string}, description: 'Groups whose schema the responding node does not know'}
         warnings: {type: array, items: {type: string}, description: 'Where a schema lets the holders do more than the rules suggest'}
         document: {$ref: '#/components/schemas/Role'}

@@ -46,6 +46,9 @@ func getSchema(rq *Request, f *localGroup, v View) (*api.Problem, bool) {
 		if err == nil && prefers(rq, "lines") {
 			derived, err = withLines(derived, catalog.Compiled())
 		}
+		if err == nil && prefers(rq, "retired") {
+			derived, err = withRetired(derived, catalog.Compiled())
+		}
 		if err == nil && rq.atRevision() == 0 {
 			if derived, err = withDrops(derived, v); err == nil {
 				derived, err = withRuns(derived, v)
@@ -259,6 +262,22 @@ func withConversions(derived []byte, c *program.Compiled) ([]byte, error) {
 		}
 	}
 	return withList(derived, "conversions", list)
+}
+
+// withRetired adds the old names that have stopped working. Like lines, they are sent only on request. c may be nil.
+func withRetired(derived []byte, c *program.Compiled) ([]byte, error) {
+	if c == nil {
+		return derived, nil
+	}
+	var list []api.RetiredName
+	for _, r := range c.Layout.Retired {
+		one := api.RetiredName{Kind: r.Kind, Name: r.Name, Now: r.Now, AtMillis: r.AtMillis}
+		if t := c.TableByID(r.Table); t != nil {
+			one.Table = t.Name
+		}
+		list = append(list, one)
+	}
+	return withList(derived, "retired", list)
 }
 
 // withLines adds each step as text, by procedure and place. They are sent only on request, because

@@ -55,6 +55,15 @@ func (p *SchemaPlan) Empty() bool {
 	return len(p.Adds)+len(p.Changes)+len(p.Drops)+len(p.Passes)+len(p.Renames)+len(p.Retires)+len(p.Dependants)+len(p.Warnings) == 0
 }
 
+// RetiredName is an old name that has stopped working. It doesn't lead an older role to a namesake.
+type RetiredName struct {
+	Kind     schema.NameKind `json:"kind"`
+	Table    string          `json:"table,omitempty"` // of a column, unless that table is gone
+	Name     string          `json:"name"`
+	Now      string          `json:"now,omitempty"` // the present name of what it meant
+	AtMillis int64           `json:"at_ms"`
+}
+
 // SchemaDependant is something outside of the schema that a change breaks.
 type SchemaDependant struct {
 	Kind   schema.DependantKind `json:"kind"`

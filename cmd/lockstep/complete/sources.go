@@ -50,8 +50,8 @@ func sourceOf(placeholder string) (source, bool) {
 		return source{names: mirrors}, true
 	case "POLICY":
 		return source{names: policies}, true
-	case "ROLE":
-		return source{names: roles}, true
+	case "ROLE", "ROLES":
+		return source{names: roles, list: placeholder == "ROLES"}, true
 	case "ROLE[@GROUP]":
 		return source{names: grants, list: true}, true
 	case "CALLER":

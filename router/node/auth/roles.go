@@ -70,6 +70,9 @@ func (au *Authority) PutRole(ctx context.Context, put api.RolePut) (api.RoleResu
 	result.Created, result.Changed = !there, known.Document != string(text)
 	// Neither an edit nor a repeated deployment may pass the role's names to namesakes unseen.
 	applied := known.AppliedMillis
+	if put.DryRun {
+		result.BoundMillis = applied
+	}
 	if (!there || put.Rebind) && au.Catalog.ClusterFormat() >= engine.FormatGuards {
 		applied, result.Changed = max(au.Self.Clock.Now().UnixMilli(), applied+1), true
 	}

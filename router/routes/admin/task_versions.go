@@ -36,7 +36,7 @@ func (h taskHandlers) versions(ctx context.Context, rq *router.Request) *api.Pro
 	}
 	if rq.Require(callers.Operate, rq.Group) != nil {
 		for i, v := range list.Versions {
-			list.Versions[i].Definition = withoutValues(rq, v.Definition)
+			list.Versions[i].Definition = withoutValues(v.Definition)
 		}
 	}
 	return rq.Answer(fasthttp.StatusOK, list)
@@ -47,7 +47,7 @@ func visibleTask(rq *router.Request, s api.TaskStatus) api.TaskStatus {
 	if rq.Require(callers.Operate, s.Group) == nil {
 		return s
 	}
-	s.Definition = withoutValues(rq, s.Definition)
+	s.Definition = withoutValues(s.Definition)
 	if s.Rollout != nil {
 		r := *s.Rollout
 		r.Output, s.Rollout = nil, &r
@@ -56,17 +56,14 @@ func visibleTask(rq *router.Request, s api.TaskStatus) api.TaskStatus {
 }
 
 // withoutValues returns a copy, because the catalog shares its definitions.
-func withoutValues(rq *router.Request, d *tasks.Definition) *tasks.Definition {
+func withoutValues(d *tasks.Definition) *tasks.Definition {
 	if d == nil || len(d.Env) == 0 {
 		return d
 	}
 	shown := *d
 	shown.Env = map[string]string{}
-	for name, value := range d.Env {
+	for name := range d.Env {
 		shown.Env[name] = hiddenValue
-		if rq.Caller.May(callers.ReadConfig, d.Group) {
-			shown.Env[name] = api.Fingerprint(value)
-		}
 	}
 	return &shown
 }

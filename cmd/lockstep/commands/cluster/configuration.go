@@ -83,7 +83,9 @@ While a schema changes, the roles that change with it permit only what both thei
 permit, and such consumers and mirrors are paused. The plan lists them.
 
 --check only compares, and exits with 1 if the cluster differs. That includes roles, consumers
-and tasks without a file, if the folder has their group.yaml. The role config-reader is enough.
+and tasks without a file, if the folder has their group.yaml. The role config-reader is enough,
+but it can't read variables, headers and the paths of consumers' URLs. If a file states such
+a value, the check names it and fails, unless you give --skip-hidden.
 
 A deployed task's file names its program, but doesn't have it. If the group has that program,
 apply begins a rollout and doesn't wait for its end. Otherwise it skips the task, applies
@@ -95,6 +97,12 @@ the rest, and exits with 1.`,
 	}, func(cmd *cobra.Command, conn *cli.Connection, form cli.Format, args []string) error {
 		if cmd.Flags().Changed("copies") && (o.Copies < 1 || o.Nodes != nil) {
 			return cli.Usagef("--copies: must be at least 1, and can't be combined with --nodes")
+		}
+		if o.SkipHidden && !check {
+			return cli.Usagef("--skip-hidden needs --check")
+		}
+		if o.Rebind != nil && check {
+			return cli.Usagef("--rebind changes roles, so it can't be combined with --check")
 		}
 		o.AllowDrops, o.RefuseBreaks = drops == "allow", breaks == "refuse"
 		o.OnlyCompare, o.ClusterFlags = check, clusterFlags(cmd)
@@ -138,6 +146,8 @@ the rest, and exits with 1.`,
 	f := c.Flags()
 	f.BoolVar(&dryRun, "dry-run", false, "show the difference, and change nothing")
 	f.BoolVar(&check, "check", false, "change nothing, and exit with 1 if the cluster differs from the folder")
+	f.BoolVar(&o.SkipHidden, "skip-hidden", false, "with --check: pass although the token can't compare some values")
+	f.StringSliceVar(&o.Rebind, "rebind", nil, "let these `ROLES` cover what has taken the name of something renamed")
 	f.BoolVar(&yes, "yes", false, "do not ask for confirmation")
 	f.Var(&drops, "drops", "what to do if a schema change drops, deletes or converts data")
 	f.Var(&breaks, "breaks", "what to do if a schema change breaks callers, roles, delayed calls, consumers or readers of the feed")

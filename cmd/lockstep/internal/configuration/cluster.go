@@ -50,7 +50,7 @@ func readCatalog(ctx context.Context, cl *client.Client) (*cluster, error) {
 
 var errNeedsAdmin = errors.New("the configuration needs the role admin for the whole cluster; config-reader is enough only for lockstep apply --check")
 
-// readOnly reports whether the caller is no admin. It then gets fingerprints in place of some values.
+// readOnly reports whether the caller is no admin. Nodes then hide some values.
 func (c *cluster) readOnly() bool {
 	return c.auth.Enabled && !slices.Contains(c.auth.Caller.Roles, access.Admin)
 }

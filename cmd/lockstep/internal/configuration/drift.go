@@ -1,6 +1,7 @@
 package configuration
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -44,8 +45,32 @@ func (l Leftover) line() string {
 	return text
 }
 
-// Drift returns an error if the cluster differs from the folder.
-func (p *Plan) Drift() error {
+// Unchecked is an object whose file states values that the caller can't read in the cluster.
+type Unchecked struct {
+	Ref
+	Places []string `json:"places"` // JSON pointers
+}
+
+func (u Unchecked) String() string {
+	return fmt.Sprintf("%s (%s)", u.Ref, strings.Join(u.Places, ", "))
+}
+
+// Drift returns an error if the cluster differs from the folder, or may differ in hidden values.
+func (p *Plan) Drift() error { return errors.Join(p.differences(), p.doubts()) }
+
+func (p *Plan) doubts() error {
+	if p.NotCompared == nil || p.o.SkipHidden {
+		return nil
+	}
+	var parts []string
+	for _, u := range p.NotCompared {
+		parts = append(parts, u.String())
+	}
+	const remedy = "To check only the rest, add --skip-hidden. To check these too, use an admin's token"
+	return fmt.Errorf("nodes hide some values from this token, so it can't compare: %s\n%s", strings.Join(parts, ", "), remedy)
+}
+
+func (p *Plan) differences() error {
 	var parts []string
 	for _, c := range p.Changes {
 		parts = append(parts, c.String())

@@ -15,6 +15,8 @@ import (
 type overlap struct {
 	env     *lang.Env
 	schemas []*program.Compiled // each rule must fit those that are not nil
+
+	boundMillis int64 // from when the role's names have their meaning
 }
 
 // of returns a role that permits no more than either version, under any schema. It may have no rules.
@@ -55,7 +57,11 @@ func (v overlap) fits(part, was, is *access.Role) bool {
 	}
 	doc, _ := part.MarshalJSON() // it has only texts
 	parsed, _ := access.Parse(doc)
-	return parsed != nil && !slices.ContainsFunc(v.schemas, func(s *program.Compiled) bool { return s != nil && parsed.Check(s, s.Env()) != nil })
+	if parsed == nil {
+		return false
+	}
+	parsed.AppliedAt(v.boundMillis)
+	return !slices.ContainsFunc(v.schemas, func(s *program.Compiled) bool { return s != nil && parsed.Check(s, s.Env()) != nil })
 }
 
 // used returns the lookups that a role's conditions use.
@@ -102,7 +108,7 @@ func commonCalls(was, is []access.Rule, fits func(access.Rule) bool) []access.Ru
 		if len(before) <= 1 && len(after) <= 1 || limits(rule) == limits(access.Rule{}) {
 			return fits(rule)
 		}
-		equal := slices.EqualFunc(before, after, func(a, b access.Rule) bool { return a.When == b.When && limits(a) == limits(b) })
+		equal := slices.EqualFunc(before, after, sameConditions)
 		return equal && len(only(before, fits)) == len(before)
 	})
 }
@@ -132,6 +138,8 @@ func commonRules(was, is []access.Rule) (all []access.Rule) {
 	}
 	return all
 }
+
+func sameConditions(a, b access.Rule) bool { return a.When == b.When && limits(a) == limits(b) }
 
 // limits returns all that a rule says besides its name and its condition, in a form for comparisons.
 func limits(rule access.Rule) string {

@@ -13,6 +13,7 @@ import (
 	"lockstep/cmd/lockstep/cli"
 	"lockstep/cmd/lockstep/internal/schemaplan"
 	"lockstep/cmd/lockstep/schemachange"
+	"lockstep/engine/access"
 	"lockstep/engine/lang"
 	"lockstep/engine/program"
 	"lockstep/router/api"
@@ -31,6 +32,10 @@ type Options struct {
 	Lenient bool
 	// OnlyCompare makes a plan for Drift, which can't be applied. It sends no dry runs, so it needs only the right to read.
 	OnlyCompare bool
+	// SkipHidden lets a comparison pass although the caller can't read some values.
+	SkipHidden bool
+	// Rebind has the roles whose names get their present meaning.
+	Rebind []string
 	// ClusterFlags make a proposed command reach the same cluster.
 	ClusterFlags []string
 }
@@ -65,6 +70,10 @@ type Change struct {
 	guard   *guard // nil if it needs none
 	etag    string // of the form that this run has stored
 	touched bool   // the object may no longer be what the plan saw
+
+	// These are for an existing role.
+	boundMillis int64        // from when its names have their meaning
+	interim     *access.Role // what its guard stores
 }
 
 // warn adds the warnings that the change doesn't have yet.
@@ -82,6 +91,8 @@ type Plan struct {
 	Unchanged     int        `json:"unchanged"`
 	OnlyInCluster []Leftover `json:"only_in_cluster"`
 	Warnings      []string   `json:"warnings"`
+	// NotCompared has the objects with values that the caller can't read. They don't count as unchanged.
+	NotCompared []Unchecked `json:"not_compared,omitempty"`
 
 	cluster *cluster
 	folder  objects
@@ -104,6 +115,9 @@ func NewPlan(ctx context.Context, cl *client.Client, f *Folder, o Options) (_ *P
 		folder: f.objects, o: o, schemas: map[string]*program.Compiled{}, changed: map[string]bool{},
 	}
 	if p.env, err = lang.NewEnv(); err != nil {
+		return nil, err
+	}
+	if err := p.checkRebind(); err != nil {
 		return nil, err
 	}
 	if err := p.read(ctx, cl); err != nil {
@@ -157,15 +171,21 @@ var errNoChange = errors.New("no change")
 // add plans one object.
 func (p *Plan) add(ctx context.Context, is *object) error {
 	was := p.cluster.objects[is.key()]
+	var unchecked []string
 	if was != nil && p.cluster.readOnly() {
-		was = was.recognize(is)
+		was, unchecked = was.assume(is)
+	}
+	if unchecked != nil {
+		p.NotCompared = append(p.NotCompared, Unchecked{is.Ref, unchecked})
 	}
 	is, missing := is.unmask(was)
 	if is.Kind == kindGroup {
 		is = p.placed(is, was)
 	}
-	if was != nil && p.matches(was, is) {
-		p.Unchanged++
+	if was != nil && p.matches(was, is) && !p.rebinds(is.Ref) {
+		if unchecked == nil {
+			p.Unchanged++
+		}
 		if group, _, _ := is.consumer(); is.Kind == kindConsumer && p.changed[group] {
 			_, err := p.checkConsumer(is) // the new schema may lack what it needs
 			return err
@@ -346,8 +366,15 @@ func (p *Plan) Write(w io.Writer) {
 	for _, r := range p.OnlyInCluster {
 		fmt.Fprintln(w, r.line())
 	}
+	for _, u := range p.NotCompared {
+		fmt.Fprintf(w, "not compared: %s\n", u)
+	}
 	writeEach(w, "warning: ", p.Warnings)
-	fmt.Fprintf(w, "%d to change, %d unchanged\n", p.Pending(), p.Unchanged)
+	fmt.Fprintf(w, "%d to change, %d unchanged", p.Pending(), p.Unchanged)
+	if p.NotCompared != nil {
+		fmt.Fprintf(w, ", %d not fully compared", len(p.NotCompared))
+	}
+	fmt.Fprintln(w)
 }
 
 // WriteResult shows how a change has ended.

@@ -18,8 +18,11 @@ import (
 
 const pendingWarning = "these groups don't have the change yet: "
 
-// role returns nil if this version can't read a role of the cluster. Read has checked those of files.
+// role returns nil if this version can't read a role of the cluster. Read has checked those of files. o may be nil.
 func (o *object) role() *access.Role {
+	if o == nil {
+		return nil
+	}
 	r, _ := access.Parse(o.source)
 	return r
 }
@@ -39,7 +42,7 @@ func (c *Change) covers(group string) bool {
 
 func (p *Plan) role(ctx context.Context, c *Change) error {
 	c.send = func(ctx context.Context) ([]string, error) {
-		r, err := p.putRole(ctx, c, c.is.source)
+		r, err := p.putRole(ctx, c, c.is.source, client.RoleOptions{Rebind: p.rebinds(c.Ref)})
 		if late := slices.DeleteFunc(r.Pending, func(group string) bool { return !c.covers(group) }); len(late) > 0 {
 			r.Warnings = append(r.Warnings, pendingWarning+strings.Join(late, ", "))
 		}
@@ -61,8 +64,7 @@ func (p *Plan) role(ctx context.Context, c *Change) error {
 }
 
 // putRole stores a form of a role, unless somebody else has changed it.
-func (p *Plan) putRole(ctx context.Context, c *Change, doc []byte) (api.RoleResult, error) {
-	var o client.RoleOptions
+func (p *Plan) putRole(ctx context.Context, c *Change, doc []byte, o client.RoleOptions) (api.RoleResult, error) {
 	o.IfMatch, o.IfAbsent = c.condition()
 	r, err := command.Decode[api.RoleResult](p.cluster.cl.PutRoleWith(ctx, c.Name, doc, o))
 	if err == nil {
@@ -71,8 +73,9 @@ func (p *Plan) putRole(ctx context.Context, c *Change, doc []byte) (api.RoleResu
 	return r, err
 }
 
-func (p *Plan) tryRole(ctx context.Context, name string, doc []byte) (api.RoleResult, error) {
-	return command.Decode[api.RoleResult](p.cluster.cl.PutRoleWith(ctx, name, doc, client.RoleOptions{DryRun: true}))
+func (p *Plan) tryRole(ctx context.Context, name string, doc []byte, o client.RoleOptions) (api.RoleResult, error) {
+	o.DryRun = true
+	return command.Decode[api.RoleResult](p.cluster.cl.PutRoleWith(ctx, name, doc, o))
 }
 
 // checkRole finds the errors and warnings that a node will have once the schemas have changed.
@@ -95,9 +98,13 @@ func (p *Plan) checkRole(ctx context.Context, c *Change) error {
 		nowhere.Group = interimMark
 		doc, _ = nowhere.MarshalJSON() // it has only texts
 	}
-	checked, err := p.tryRole(ctx, c.Name, doc)
+	checked, err := p.tryRole(ctx, c.Name, doc, client.RoleOptions{Rebind: p.rebinds(c.Ref)})
 	if err != nil {
 		return c.is.refusal(err)
+	}
+	c.boundMillis = checked.BoundMillis
+	if p.rebinds(c.Ref) {
+		c.warn("it is rebound, so it covers whatever has its names now")
 	}
 	var repeated []string // the node's review may name other lines than the file's
 	if sent, _ := access.Parse(doc); sent != nil {
@@ -112,10 +119,10 @@ func (p *Plan) checkRole(ctx context.Context, c *Change) error {
 		if s == nil {
 			continue
 		}
-		if err := c.is.problems(r.Check(s, s.Env())); err != nil {
-			return fmt.Errorf("%w (in the group %s)", err, group)
+		if err := p.checkNames(ctx, c, group, s); err != nil {
+			return err
 		}
-		for _, text := range p.roleWarnings(r, s, "this role") {
+		for _, text := range p.roleWarnings(r.AppliedAt(boundNow), s, "this role") {
 			c.warn("in the group " + group + ", " + text)
 		}
 	}
@@ -164,7 +171,7 @@ func (p *Plan) arrangeRoles(ctx context.Context) error {
 			return err
 		}
 	}
-	return nil
+	return p.checkPrecedence(ctx)
 }
 
 // guardRole limits a role to what both its versions permit while its groups change. Their other roles count
@@ -182,7 +189,7 @@ func (p *Plan) guardRole(ctx context.Context, c *Change) error {
 	if was == nil {
 		return c.is.wrong("", "this version can't read the cluster's role, so it can't change it together with other objects: upgrade lockstep")
 	}
-	shared := overlap{env: p.env}
+	shared := overlap{env: p.env, boundMillis: c.boundMillis}
 	for _, other := range met {
 		if other.shapes(c.is.pattern()) {
 			shared.schemas = append(shared.schemas, p.present(other.Name), p.compiled(other.Name))
@@ -196,10 +203,11 @@ func (p *Plan) guardRole(ctx context.Context, c *Change) error {
 	if err != nil {
 		return err
 	}
+	c.interim, _ = access.Parse(interim) // a node has accepted it
 	c.guard = &guard{
 		against: met,
 		raise: func(ctx context.Context) error {
-			r, err := p.putRole(ctx, c, interim)
+			r, err := p.putRole(ctx, c, interim, client.RoleOptions{})
 			for _, other := range met {
 				if other.Kind != kindRole && slices.Contains(r.Pending, other.Name) { // older nodes don't tell awaitRights
 					return cli.Exit(cli.ExitUnavailable, fmt.Errorf("the group %s doesn't take the role: see lockstep status", other.Name))
@@ -208,7 +216,7 @@ func (p *Plan) guardRole(ctx context.Context, c *Change) error {
 			return err
 		},
 		lower: func(ctx context.Context) error {
-			_, err := p.putRole(ctx, c, c.was.source)
+			_, err := p.putRole(ctx, c, c.was.source, client.RoleOptions{})
 			return err
 		},
 	}
@@ -220,7 +228,7 @@ func (p *Plan) interimRole(ctx context.Context, c *Change, common *access.Role) 
 	c.Meanwhile = "it permits only what both of its versions permit"
 	for _, r := range append([]*access.Role{common}, closedForms(c.was.role())...) {
 		doc, _ = r.MarshalJSON() // it has only texts
-		if _, err = p.tryRole(ctx, c.Name, doc); cli.ExitCode(err) != cli.ExitRefused {
+		if _, err = p.tryRole(ctx, c.Name, doc, client.RoleOptions{}); cli.ExitCode(err) != cli.ExitRefused {
 			return doc, err
 		}
 		c.Meanwhile = "it permits nothing"

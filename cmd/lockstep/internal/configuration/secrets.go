@@ -6,12 +6,11 @@ import (
 	"net/url"
 	"reflect"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/go-json-experiment/json/jsontext"
-
-	"lockstep/router/api"
 )
 
 // Real secrets are in the nodes' configuration, and objects have only their names. But people also
@@ -156,22 +155,24 @@ func (o *object) texts() map[string]string {
 
 func isHidden(text string) bool { return text == hidden || strings.HasSuffix(text, "/"+hidden) }
 
-// recognize replaces the fingerprints in an object of the cluster with the file's texts that they match.
-// A hidden text matches any, unless it names another host.
-func (o *object) recognize(file *object) *object {
-	written, known := file.texts(), *o
-	known.doc = o.rewrite(func(at, text string, _ bool) string {
+// assume gives the texts that a node has hidden the values of a file, so that the rest can be compared.
+// It returns the pointers at which the file states a value, because those remain unchecked. No node helps
+// with them: whoever can test guesses against a hash or a node can find a short password.
+func (o *object) assume(file *object) (_ *object, unchecked []string) {
+	written, assumed := file.texts(), *o
+	assumed.doc = o.rewrite(func(at, text string, _ bool) string {
 		value, there := written[at]
-		if !there || !isHidden(text) {
+		otherHost := at == "/push/url" && o.receiver() != file.receiver() && value != hidden
+		if !there || !isHidden(text) || otherHost {
 			return text
 		}
-		sameHost := at != "/push/url" || mask(text) == value
-		if strings.HasSuffix(text, api.Fingerprint(value)) || isHidden(value) && sameHost {
-			return value
+		if !isHidden(value) {
+			unchecked = append(unchecked, at)
 		}
-		return text
+		return value
 	})
-	return &known
+	slices.Sort(unchecked)
+	return &assumed, unchecked
 }
 
 // shownPair returns the texts for a difference. It marks the credentials that change. A place or a value
