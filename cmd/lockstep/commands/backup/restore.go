@@ -197,6 +197,7 @@ func filesToRestore(all []*backups.File, at string) (files []*backups.File, err 
 // GroupFork returns the subcommand fork of lockstep group.
 func GroupFork(a *cli.App) *cobra.Command {
 	var f restoreFlags
+	var dryRun bool
 	c := &cobra.Command{
 		Use:   "fork GROUP[@REVISION] NAME",
 		Short: "Create a new group from the current or past state of another",
@@ -207,7 +208,7 @@ working. Schedules, delayed calls, push consumers and the removal of expired fil
 messages are paused in the new group. The command says how to resume them. Rows still expire.
 
 Roles with a pattern such as bank* reach the new group if its name fits. The command
-names them.`,
+names them. To see them first, give --dry-run, which checks nothing else.`,
 		Example: `  lockstep group fork bank bank-trial
   lockstep group fork bank@1042 bank-debug`,
 		Args: cobra.ExactArgs(2),
@@ -219,10 +220,14 @@ names them.`,
 			if err := f.check(); err != nil {
 				return err
 			}
+			if dryRun {
+				return foreseeRoles(a, cmd, &f, args[1])
+			}
 			return makeGroup(a, cmd, &f, args[1], nil, func() string { return "forking " + args[0] })
 		}),
 	}
 	f.flags(c)
+	c.Flags().BoolVar(&dryRun, "dry-run", false, "name the roles that would reach the new group, and create nothing")
 	return c
 }
 
@@ -258,20 +263,6 @@ func makeGroup(a *cli.App, cmd *cobra.Command, f *restoreFlags, group string, bo
 	listRoles(a.Err, &r)
 	listPauses(ctx, a.Err, cl, group)
 	return nil
-}
-
-// listRoles says who can use a new group. Its name alone decides that, which is easy to overlook.
-func listRoles(w io.Writer, r *api.Restored) {
-	switch {
-	case len(r.Roles) > 0:
-		fmt.Fprintf(w, "These roles reach it: %s.\n", cli.Plain(strings.Join(r.Roles, ", ")))
-	case r.HiddenRoles > 0:
-		fmt.Fprintf(w, "It is open to %s. An admin of the cluster sees them with lockstep role list and token list.\n", cli.Counted(r.HiddenRoles, "role"))
-	default:
-		return
-	}
-	fmt.Fprintln(w, "Conditions see its own rows, so a membership that ends in the original still counts here.")
-	fmt.Fprintf(w, "To keep a role out, run lockstep group delete %s, and choose a name that the role doesn't cover.\n", cli.Plain(r.Name))
 }
 
 func restoredTable(w io.Writer, doc json.RawMessage) error {
