@@ -14,8 +14,6 @@ var yamlDecoders = []string{"engine/schema/tree/decode.go", "cmd/lockstep/editor
 var rawReaders = []string{
 	// They open files for the reader of text.
 	"cmd/lockstep/cli/input.go",
-	// PEM allows any bytes around its blocks, so it reads those files that the reader of text refuses.
-	"router/client/environment.go",
 	// Binary files, and tables, whose encoding package tabular finds or is told.
 	"cmd/lockstep/commands/backup/cut.go", "cmd/lockstep/commands/placement/task_deploy.go", "cmd/lockstep/commands/services/file_transfer.go",
 	"cmd/lockstep/commands/transfer/import", "cmd/lockstep/sqlitefile/",

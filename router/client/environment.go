@@ -55,10 +55,7 @@ func tlsOf(authority, certificate, key string) (*tls.Config, error) {
 	}
 	settings := &tls.Config{MinVersion: tls.VersionTLS12}
 	if authority != "" {
-		text, err := system.ReadText(authority, maxCredentialBytes)
-		if _, binary := errors.AsType[*system.EncodingError](err); binary {
-			text, err = os.ReadFile(authority) // PEM allows any bytes around its blocks
-		}
+		text, err := system.ReadPEM(authority, maxCredentialBytes)
 		if err != nil {
 			return nil, fmt.Errorf("LOCKSTEP_CACERT: %w", err)
 		}
@@ -70,13 +67,25 @@ func tlsOf(authority, certificate, key string) (*tls.Config, error) {
 		return nil, errors.New("set both LOCKSTEP_CERT and LOCKSTEP_KEY, or neither")
 	}
 	if certificate != "" {
-		own, err := tls.LoadX509KeyPair(certificate, key)
+		own, err := readKeyPair(certificate, key)
 		if err != nil {
 			return nil, fmt.Errorf("LOCKSTEP_CERT and LOCKSTEP_KEY: %w", err)
 		}
 		settings.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &own, nil }
 	}
 	return settings, nil
+}
+
+func readKeyPair(certificateFile, keyFile string) (tls.Certificate, error) {
+	certificate, err := system.ReadPEM(certificateFile, maxCredentialBytes)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	key, err := system.ReadPEM(keyFile, maxCredentialBytes)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	return tls.X509KeyPair(certificate, key)
 }
 
 // IsFenced reports whether a request was refused because its sender no longer holds its task. That

@@ -2,6 +2,7 @@ package client_test
 
 import (
 	"context"
+	"crypto/x509"
 	"encoding/pem"
 	"fmt"
 	"net/http"
@@ -46,6 +47,36 @@ func TestATaskConnectsFromItsEnvironment(t *testing.T) {
 			t.Errorf("%s: %v", server, err)
 		}
 		c.Close()
+	}
+}
+
+func TestPEMFilesMayComeFromAnyEditor(t *testing.T) {
+	server := httptest.NewTLSServer(http.NotFoundHandler())
+	defer server.Close()
+	key, err := x509.MarshalPKCS8PrivateKey(server.TLS.Certificates[0].PrivateKey)
+	if err != nil {
+		t.Fatal(err)
+	}
+	blocks := string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})) +
+		string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key}))
+	for name, content := range map[string]string{
+		"Latin-1":            "Issuer: M\xfcller\n" + blocks,
+		"a mark":             "\ufeff" + blocks,
+		"a mark and Latin-1": "\ufeff" + blocks + "Issuer: M\xfcller\n",
+		"UTF-16":             "\xff\xfe" + strings.Join(strings.Split(blocks, ""), "\x00") + "\x00",
+	} {
+		file := filepath.Join(t.TempDir(), "all.pem")
+		if err := os.WriteFile(file, []byte(content), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		setEnvironment(t, map[string]string{"SERVER": server.URL, "CACERT": file, "CERT": file, "KEY": file})
+		cfg, err := client.ConfigFromEnvironment()
+		if err == nil {
+			_, err = server.Certificate().Verify(x509.VerifyOptions{Roots: cfg.TLS.RootCAs})
+		}
+		if err != nil {
+			t.Errorf("%s: %v", name, err)
+		}
 	}
 }
 

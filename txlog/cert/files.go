@@ -36,11 +36,7 @@ func (p Pair) Write(certFile, keyFile string, over bool) error {
 
 // readFile reads a file with certificates or a key.
 func readFile(name string) ([]byte, error) {
-	text, err := system.ReadText(name, maxFileBytes)
-	if _, binary := errors.AsType[*system.EncodingError](err); binary {
-		return os.ReadFile(name) // PEM allows any bytes around its blocks, and its parser names other formats
-	}
-	return text, err
+	return system.ReadPEM(name, maxFileBytes)
 }
 
 // ReadPair reads a certificate and its key.

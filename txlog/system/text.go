@@ -41,6 +41,37 @@ func ReadText(name string, maxBytes int) ([]byte, error) {
 
 // ReadTextFrom is [ReadText] for an open file.
 func ReadTextFrom(in io.Reader, name string, maxBytes int) ([]byte, error) {
+	raw, err := readAtMost(in, name, maxBytes)
+	if err != nil {
+		return nil, err
+	}
+	text, err := DecodeText(raw)
+	if err != nil {
+		return nil, &fs.PathError{Op: "read", Path: name, Err: err}
+	}
+	return text, nil
+}
+
+// ReadPEM is [ReadText] for certificates and keys. It returns a file that is no text as it is, because PEM
+// allows any bytes around its blocks.
+func ReadPEM(name string, maxBytes int) ([]byte, error) {
+	f, err := os.Open(name)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	raw, err := readAtMost(f, name, maxBytes)
+	if err != nil {
+		return nil, err
+	}
+	text, err := DecodeText(raw)
+	if err != nil {
+		return bytes.TrimPrefix(raw, []byte(byteOrderMark)), nil // a mark would hide the first block
+	}
+	return text, nil
+}
+
+func readAtMost(in io.Reader, name string, maxBytes int) ([]byte, error) {
 	raw, err := io.ReadAll(io.LimitReader(in, int64(maxBytes)+1))
 	if err != nil {
 		return nil, err
@@ -48,11 +79,7 @@ func ReadTextFrom(in io.Reader, name string, maxBytes int) ([]byte, error) {
 	if len(raw) > maxBytes {
 		return nil, fmt.Errorf("%s is larger than %d bytes", name, maxBytes)
 	}
-	text, err := DecodeText(raw)
-	if err != nil {
-		return nil, &fs.PathError{Op: "read", Path: name, Err: err}
-	}
-	return text, nil
+	return raw, nil
 }
 
 // DecodeText is [NewTextReader] for bytes. The result may share their memory.
