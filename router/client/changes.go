@@ -37,7 +37,8 @@ type ChangesOptions struct {
 	// messages are included. It must not block.
 	OnShown func(tables []string, messages bool)
 	// OnLacks, if set, learns that the caller's rights remove some of the feed's messages: "$files" for all
-	// about files, or "$tasks/" for those about that folder. Each server reports it again. It must not block.
+	// about files, or "$tasks/" for those about that folder. It is called again if the feed comes to lack
+	// others. It must not block.
 	OnLacks func(what []string)
 }
 
@@ -105,7 +106,7 @@ func (c *Client) Changes(ctx context.Context, group string, o ChangesOptions) it
 	ctx = c.KeepCaller(ctx)
 	return func(yield func(*Event, error) bool) {
 		o := o
-		o.OnShown = whenNew(o.OnShown)
+		var told feedReports
 		err := c.follow(ctx, feedSource{
 			endless:   !o.Once,
 			impatient: o.Layout, // the keeper of a copy must learn that it is out of date
@@ -114,7 +115,7 @@ func (c *Client) Changes(ctx context.Context, group string, o ChangesOptions) it
 				if o.Layout {
 					body = watchSilence(body, layoutSilence)
 				}
-				return readChanges(body, &o, yield)
+				return readChanges(body, &o, &told, yield)
 			},
 		})
 		if err != nil {
@@ -123,16 +124,16 @@ func (c *Client) Changes(ctx context.Context, group string, o ChangesOptions) it
 	}
 }
 
-// whenNew calls tell only if something has changed, because every server reports it again.
-func whenNew(tell func([]string, bool)) func([]string, bool) {
-	last, first := "", true
-	return func(tables []string, messages bool) {
-		now := fmt.Sprint(tables, messages)
-		if tell != nil && (first || now != last) {
-			tell(tables, messages)
-		}
-		last, first = now, false
-	}
+// feedReports has what OnShown and OnLacks were last told, because every server reports it again.
+type feedReports struct{ shown, lacks lastReport }
+
+type lastReport string
+
+// isNew keeps a report, and tells whether it differs from the last one.
+func (last *lastReport) isNew(report ...any) bool {
+	before := *last
+	*last = lastReport(fmt.Sprint(report...))
+	return *last != before
 }
 
 func changesCall(group string, o *ChangesOptions) *call {
@@ -152,7 +153,7 @@ func changesCall(group string, o *ChangesOptions) *call {
 
 // readChanges passes a server's events on, and stores in o where to continue. It returns nil if
 // the iteration is over.
-func readChanges(body io.Reader, o *ChangesOptions, yield func(*Event, error) bool) error {
+func readChanges(body io.Reader, o *ChangesOptions, told *feedReports, yield func(*Event, error) bool) error {
 	lines := bufio.NewReaderSize(body, 64<<10)
 	for searched := false; ; {
 		line, err := readLine(lines)
@@ -176,10 +177,10 @@ func readChanges(body io.Reader, o *ChangesOptions, yield func(*Event, error) bo
 		if e.Code != "" {
 			return problemOf("", 0, http.Header{}, line)
 		}
-		if e.Tables != nil {
+		if e.Tables != nil && o.OnShown != nil && told.shown.isNew(e.Tables, e.Messages) {
 			o.OnShown(e.Tables, e.Messages)
 		}
-		if e.Lacks != nil && o.OnLacks != nil {
+		if e.Lacks != nil && o.OnLacks != nil && told.lacks.isNew(e.Lacks) {
 			o.OnLacks(e.Lacks)
 		}
 		e.raw = line[:len(line)-1]

@@ -75,6 +75,28 @@ func TestChangesEndWithTheRightToThem(t *testing.T) {
 	}
 }
 
+func TestAFeedTellsWhatItLacksAndAgainOnlyIfThatChanges(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Query().Get("from") == "0" {
+			fmt.Fprintln(w, `{"revision":1,"id":"a","lacks":["$files"]}`)
+			return
+		}
+		fmt.Fprintln(w, `{"revision":1,"lacks":["$files"]}`)
+		fmt.Fprintln(w, `{"revision":2,"lacks":["$tasks/"]}`)
+	}))
+	defer server.Close()
+	var told []string
+	o := client.ChangesOptions{Once: true, OnLacks: func(what []string) { told = append(told, what...) }}
+	for _, err := range newClient(t, client.Config{}, server.URL).Changes(t.Context(), "bank", o) {
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	if want := []string{"$files", "$tasks/"}; !slices.Equal(told, want) {
+		t.Errorf("got %q, want %q", told, want)
+	}
+}
+
 // A server that hangs closes no connection. It first does so within an answer, and then before one.
 func TestAFeedLeavesASilentServer(t *testing.T) {
 	inFakeTime(t, func(t *testing.T) {

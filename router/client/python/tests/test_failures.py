@@ -64,6 +64,14 @@ class Failures(Blocking, unittest.TestCase):
         group = self.group(answering(None, expired, expired), token="fixed")
         self.assertEqual(self.outcomes(group), ["a", "not_applied", "not_applied"])
 
+    def test_a_feed_tells_what_it_lacks_and_again_only_if_that_changes(self):
+        files = {"revision": 1, "lacks": ["$files"]}
+        event = {"id": "a", "revision": 2, "time": TIME, "lacks": ["$tasks/"]}
+        group = self.group(sending(files), sending(files, event, {"revision": 2}, complete=True))
+        told = []
+        events = list(group.changes(after=0, follow=False, on_lacks=told.append))
+        self.assertEqual((len(events), told), (1, [["$files"], ["$tasks/"]]))
+
     def test_feeds_renew_an_expired_session(self):
         expired = problem("unauthenticated", 401, retryable=False)
         a, b = (

@@ -21,6 +21,11 @@ export interface ChangesOptions extends FollowOptions {
   shapes?: Readonly<Record<string, Shape>>;
   /** Is told what a feed without tables and topics includes, at the beginning and whenever that changes. */
   onShown?: (tables: string[], messages: boolean) => void;
+  /**
+   * Is told that the caller's rights remove some messages: "$files" for all about files, or "$tasks/" for those about
+   * that folder. It is told again if the feed comes to lack others.
+   */
+  onLacks?: (what: string[]) => void;
 }
 
 export interface RowChange {
@@ -52,24 +57,15 @@ export interface ChangeEvent {
 }
 
 export async function* changes(channel: Channel, path: string, options: ChangesOptions): AsyncGenerator<ChangeEvent> {
-  check(options, callNames, "from", "follow", "tables", "topics", "where", "shapes", "onShown", "stall");
-  refuseGenerator(options.onShown, "onShown");
+  check(options, callNames, "from", "follow", "tables", "topics", "where", "shapes", "onShown", "onLacks", "stall");
+  const tellShown = whenNew("onShown", options.onShown);
+  const tellLacks = whenNew("onLacks", options.onLacks);
   const filter = {
     tables: names("tables", options.tables),
     topics: names("topics", options.topics),
     where: options.where,
   };
   let { from } = options;
-  let shown = "";
-  const show = async (tables: string[], messages: boolean) => {
-    if (shown === `${tables} ${messages}`) return; // every server reports it again
-    shown = `${tables} ${messages}`;
-    try {
-      await complete(options.onShown?.(tables, messages));
-    } catch (cause) {
-      throw new CallbackError("onShown failed", { cause });
-    }
-  };
   const feed = (endless: boolean) =>
     follow<ChangeEvent>(
       channel,
@@ -86,7 +82,8 @@ export async function* changes(channel: Channel, path: string, options: ChangesO
           for await (const line of lines) {
             const document = documentOf(line, reply.server);
             if (typeof document.revision !== "number") throw new Error("a line of the feed has no revision");
-            if (Array.isArray(document.tables)) await show(document.tables, document.messages === true);
+            if (Array.isArray(document.tables)) await tellShown(document.tables, document.messages === true);
+            if (Array.isArray(document.lacks)) await tellLacks(document.lacks);
             if (endless || from !== document.revision) moved();
             from = document.revision;
             if (document.id) yield eventOf(document as unknown as ChangeEvent, options.shapes ?? {});
@@ -100,6 +97,22 @@ export async function* changes(channel: Channel, path: string, options: ChangesO
   // A feed that ends at once turns "now" into a revision. Otherwise a failure before the first line would move it.
   if (from === undefined || options.follow === false) yield* feed(false);
   if (options.follow !== false) yield* feed(true);
+}
+
+/** Returns a function that calls tell only with news, because every server reports the same again. */
+function whenNew<Report extends unknown[]>(option: string, tell: ((...report: Report) => void) | undefined) {
+  refuseGenerator(tell, option);
+  let last = "";
+  return async (...report: Report): Promise<void> => {
+    const text = JSON.stringify(report);
+    if (text === last) return;
+    last = text;
+    try {
+      await complete(tell?.(...report));
+    } catch (cause) {
+      throw new CallbackError(`${option} failed`, { cause });
+    }
+  };
 }
 
 /** Nodes take an empty filter for none, and would send everything. */

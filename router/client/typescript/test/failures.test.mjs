@@ -260,6 +260,20 @@ test("a holder stops when nobody confirms its task", async (t) => {
   assert.match(reason.message, /no majority/);
 });
 
+test("a feed tells what it lacks, and again only if that changes", async (t) => {
+  const lacking = (revision, what) => ({ revision, lacks: [what] });
+  const { group } = await scripted(t, [
+    (r) => sendLines(r, [lacking(1, "$files")], "break"),
+    (r) => sendLines(r, [lacking(1, "$files"), { ...lacking(2, "$tasks/"), id: "a" }, { revision: 2 }]),
+    (r) => sendLines(r, [lacking(1, "$files")]),
+  ]);
+  const told = [];
+  const events = await collect(group.changes({ from: 0, follow: false, onLacks: (what) => told.push(what) }));
+  assert.deepEqual([events.length, told], [1, [["$files"], ["$tasks/"]]]);
+  const onLacks = () => Promise.reject(new Error("too little"));
+  await assert.rejects(collect(group.changes({ from: 0, follow: false, onLacks })), /too little/);
+});
+
 test("a stream sends lines again with a new token after its session has expired", async (t) => {
   const expired = problem("unauthenticated", { status: 401 });
   const first = (r) => sendLines(r, [committed("a"), expired, expired]);

@@ -244,6 +244,7 @@ test("a callback that is a generator is refused at once", async (t) => {
     () => task.hold(() => {}, { node: "n1", ...options }),
     () => connect(t, { onRetry: generator }),
     () => collect(group.changes({ from: 0, follow: false, onShown: generator })),
+    () => collect(group.changes({ from: 0, follow: false, onLacks: generator })),
   ]) {
     await assert.rejects(use, /generator/);
   }

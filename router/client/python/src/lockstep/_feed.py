@@ -102,26 +102,39 @@ class Position(Protocol):
         """Report whether a regular end of the answer completes the feed."""
 
 
+class _News:
+    """Calls a program's function only with news, because every server reports the same again."""
+
+    def __init__(self, runtime: Runtime, callback: Callable[..., object] | None) -> None:
+        refuse_unrunnable(callback, runtime.blocking)
+        self._runtime = runtime
+        self._callback = callback
+        self._last: tuple[object, ...] | None = None
+
+    async def tell(self, *report: object) -> None:
+        if self._callback and report != self._last:
+            self._last = report
+            await finish_callback(self._runtime, self._callback(*report))
+
+
 class ChangesPosition:
     def __init__(
         self,
         runtime: Runtime,
         query: dict[str, Any],
         on_shown: Callable[[list[str], bool], object] | None,
+        on_lacks: Callable[[list[str]], object] | None,
     ) -> None:
-        refuse_unrunnable(on_shown, runtime.blocking)
-        self._runtime = runtime
         self.query = query
-        self._on_shown = on_shown
-        self._shown: tuple[list[str], bool] | None = None
+        self._shown = _News(runtime, on_shown)
+        self._lacks = _News(runtime, on_lacks)
         self._searched = False
 
     async def advance(self, line: Document) -> bool:
-        if self._on_shown and "tables" in line:
-            shown = line["tables"], bool(line.get("messages"))
-            if shown != self._shown:  # every server reports it again
-                self._shown = shown
-                await finish_callback(self._runtime, self._on_shown(*shown))
+        if "tables" in line:
+            await self._shown.tell(line["tables"], bool(line.get("messages")))
+        if "lacks" in line:
+            await self._lacks.tell(line["lacks"])
         from_now = self.query["from"] is None  # then there is nothing to search
         self.query["from"] = line.get("revision", 0)
         self._searched = not line.get("id")  # also true for the heartbeat of a long search

@@ -419,15 +419,18 @@ class AsyncGroup:
         where: str | None = None,
         shapes: Mapping[str, Shape] | None = None,
         on_shown: Callable[[list[str], bool], object] | None = None,
+        on_lacks: Callable[[list[str]], object] | None = None,
     ) -> AsyncGenerator[Event, None]:
         """Iterate over the change feed after a revision. No event is missed or repeated.
 
         Without `after`, the feed begins with the iteration. `shapes` decodes rows by their table.
         `on_shown` learns which tables an unfiltered feed includes, and whether it has messages.
+        `on_lacks` learns that the caller's rights remove some messages: "$files" for all about
+        files, or "$tasks/" for those about that folder.
         """
         query: dict[str, Any] = {"from": after, "where": where}
         query |= {"tables": names("tables", tables), "topics": names("topics", topics)}
-        position = ChangesPosition(self._core.runtime, query, on_shown)
+        position = ChangesPosition(self._core.runtime, query, on_shown, on_lacks)
         # A feed that doesn't follow names its revision at once. Without that, a failover before
         # the first line would move the beginning.
         for following in [False, True] if follow and after is None else [follow]:
