@@ -20,6 +20,8 @@ type caller struct {
 	header  http.Header // nil until AddHeaders has answered
 	unused  bool        // no request has had this header, so the next one needn't ask again
 	refused string      // the last Authorization that a node has refused
+
+	superseded bool // the header was refused, and the last answer of AddHeaders was another caller's
 }
 
 // KeepCaller returns a context whose calls all have the user that Config.AddHeaders names now. Each
@@ -95,13 +97,15 @@ func (who *caller) stillHas(refused string) bool {
 	return true
 }
 
-// forgetIfAnonymous lets the next answer of AddHeaders decide who is calling, if the first one named nobody.
-func (who *caller) forgetIfAnonymous() {
+// outlastsRefusal reports whether a call may still get a token that works. If the first answer of AddHeaders
+// named nobody, the next one decides who is calling.
+func (who *caller) outlastsRefusal() bool {
 	who.mu.Lock()
 	defer who.mu.Unlock()
 	if isAnonymous(authorizationOf(who.header)) {
 		who.header, who.unused = nil, false
 	}
+	return !who.superseded
 }
 
 func (who *caller) takeUnused() bool {
@@ -130,10 +134,13 @@ func (who *caller) ask(ctx context.Context) {
 	}
 	who.mu.Lock()
 	defer who.mu.Unlock()
-	held := authorizationOf(who.header)
-	if who.header == nil || maySucceed(held, authorizationOf(offered), held == who.refused) {
-		who.header = offered
+	held, next := authorizationOf(who.header), authorizationOf(offered)
+	refused := held == who.refused
+	if who.header == nil || maySucceed(held, next, refused) {
+		who.header, who.superseded = offered, false
+		return
 	}
+	who.superseded = refused && !isAnonymous(held) && !isAnonymous(next)
 }
 
 // authorizationOf returns the header in any spelling. It is empty only if it is missing.

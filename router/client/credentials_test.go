@@ -16,11 +16,14 @@ import (
 	"lockstep/router/client"
 )
 
-func TestWhichTokenMaySucceedWhich(t *testing.T) {
-	var file struct {
-		Headers map[string]string
-		Cases   []struct{ Held, Offered, Allowed string }
-	}
+// successions are the cases that all clients share.
+type successions struct {
+	Headers map[string]string
+	Cases   []struct{ Held, Offered, Allowed string }
+}
+
+func readSuccessions(t *testing.T) (file successions) {
+	t.Helper()
 	raw, err := os.ReadFile("testdata/succession.json")
 	if err == nil {
 		err = json.Unmarshal(raw, &file)
@@ -28,6 +31,11 @@ func TestWhichTokenMaySucceedWhich(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	return file
+}
+
+func TestWhichTokenMaySucceedWhich(t *testing.T) {
+	file := readSuccessions(t)
 	for _, c := range file.Cases {
 		held, offered := file.Headers[c.Held], file.Headers[c.Offered]
 		before, after := client.MaySucceed(held, offered, false), client.MaySucceed(held, offered, true)

@@ -48,7 +48,8 @@ func (h *Held) Expect() map[string]any {
 // Hold calls work whenever the task is assigned to the node. The context of work ends when the node
 // has lost the task, or when no majority has confirmed it for a lease. Hold returns when its own
 // context ends, or with work's error if work fails while the task is held. In that case, and when
-// work returns nil, the task is released.
+// work returns nil, the task is released. Hold also returns if its session is refused, and
+// Config.AddHeaders now has another user, role or claims.
 //
 // The context of work may end too late. Only Held.Expect protects against two programs that both
 // believe they hold the task.
@@ -105,6 +106,11 @@ func (h *holding) round(ctx context.Context) error {
 		if IsFenced(r.err) { // this program is the former holder of a task, so asking again can't help
 			return r.err
 		}
+		// Other refusals may pass, because a worker may start before its token exists.
+		who := h.client.callerOf(ctx)
+		if who != nil && HasCode(r.err, "unauthenticated") && !who.outlastsRefusal() {
+			return fmt.Errorf("%w; the new token has another user, role or claims: call Hold again", r.err)
+		}
 		h.heard(ctx, began, r.task, r.err)
 	}
 	if h.held != nil && time.Since(h.confirmed) >= h.options.Lease {
@@ -118,10 +124,6 @@ func (h *holding) heard(ctx context.Context, began time.Time, t *Task, err error
 	if err != nil {
 		if h.options.OnError != nil && ctx.Err() == nil {
 			h.options.OnError(err)
-		}
-		// Hold never gives up, and a worker may start before its token exists.
-		if who := h.client.callerOf(ctx); who != nil && HasCode(err, "unauthenticated") {
-			who.forgetIfAnonymous()
 		}
 		if HasCode(err, "not_found") { // the task was deleted
 			h.end()

@@ -7,6 +7,9 @@ from concurrent.futures import ThreadPoolExecutor
 from contextvars import ContextVar
 from pathlib import Path
 
+from support import Async, Blocking, Mock, problem
+
+import lockstep
 from lockstep._caller import Caller, Credentials, may_succeed
 
 SHARED = json.loads((Path(__file__).parents[2] / "testdata" / "succession.json").read_text())
@@ -39,3 +42,38 @@ class Callers(unittest.TestCase):
         header.set(HEADERS["ann renewed"])
         self.assertTrue(caller.renew(expired))
         self.assertEqual(caller.headers(), {"Authorization": HEADERS["ann renewed"]})
+
+
+class Holds(Blocking, unittest.TestCase):
+    def refused_hold(self, first, later):
+        """Hold a task at a node that refuses every token. Return the last one that it got."""
+        sent, stop = [], threading.Event()
+
+        def refuse(exchange):
+            sent.append(exchange.headers.get("Authorization", ""))
+            if len(sent) == 4:
+                stop.set()
+            exchange.answer(problem("unauthenticated", 401, retryable=False), 401)
+
+        def token():
+            return HEADERS[later if sent else first].removeprefix("Bearer ")
+
+        task = self.client(Mock(self, refuse).address, token=token).task("sweep")
+        task.hold("n1", self.function(print), stop=stop, lease=0.6, on_error=lambda _: None)
+        return sent[-1]
+
+    def test_a_hold_ends_if_there_is_only_another_callers_session(self):
+        error = self.failure(lockstep.Problem, self.refused_hold, "ann", "ann with other claims")
+        self.assertEqual(error.code, "unauthenticated")
+        self.assertIn("another user, role or claims", str(error))
+
+    def test_a_hold_takes_a_token_that_comes_late(self):
+        self.assertEqual(self.refused_hold("none", "plain"), HEADERS["plain"])
+
+    def test_a_hold_waits_for_a_renewal(self):
+        for later in "ann", "none":
+            self.assertEqual(self.refused_hold("ann", later), HEADERS["ann"])
+
+
+class AsyncHolds(Async, Holds):
+    pass

@@ -4,13 +4,13 @@ import { type Context, captureContext, inBrowser } from "./context.js";
 import { cancelled, LockstepError, messageOf } from "./errors.js";
 import { complete } from "./handlers.js";
 import { type HeaderSource, type HeaderValues, merged, traceHeaders } from "./headers.js";
-import { succession } from "./succession.js";
+import { isAnonymous, succession } from "./succession.js";
 import { type Scope, until } from "./time.js";
 import { BadToken, TokenFailed, type Tokens } from "./tokens.js";
 import { Unreachable } from "./transport.js";
 
 /** Where a call's Authorization header comes from. */
-type Origin = "fixed" | "headers function" | "token";
+type Origin = "call's headers" | "client's headers" | "token";
 
 /**
  * The credentials of one call, however many requests that takes. They are resolved when the call is made. The
@@ -29,6 +29,10 @@ export class Caller {
   #firstHeaders: Promise<void> | undefined;
   #firstToken: Promise<string> | undefined;
   #requests = 0;
+  /** The program's last answer was another caller's, and the present credentials were refused. */
+  #superseded = false;
+  /** The next headers decide who is calling. */
+  #undecided = false;
 
   /** own are the headers in the call's options. */
   constructor(tokens: Tokens, source: HeaderSource | undefined, own: HeaderValues | undefined) {
@@ -86,7 +90,7 @@ export class Caller {
 
   /** Returns a promise if equals must wait for the first token. A failure is left for the first request. */
   identifying(): Promise<void> | undefined {
-    if (this.#origin !== "token" || inBrowser()) return undefined;
+    if (this.#origin !== "token" || !this.#tokens.mayDiffer) return undefined;
     const take = (token: string) => {
       this.#authorization ??= token;
       this.#firstToken = undefined;
@@ -98,7 +102,7 @@ export class Caller {
   async refresh(): Promise<void> {
     const first = this.#requests++ === 0;
     if (this.#firstHeaders) await this.#firstHeaders;
-    if (!first) await this.#askForHeaders();
+    if (!first && typeof this.#source === "function") await this.#askForHeaders();
   }
 
   /** Gets the first token, or the successor of a refused one. */
@@ -108,14 +112,15 @@ export class Caller {
     if (hasNoUser && forgotten.aborted) throw cancelled(forgotten);
     const offered = await this.#askForToken(scope);
     const allowed = succession(this.#authorization ?? offered, offered);
-    if (allowed === "never" || (allowed === "after a refusal" && forgotten.aborted)) throw anotherUser();
+    this.#superseded = allowed === "never" || (allowed === "after a refusal" && forgotten.aborted);
+    if (this.#superseded) throw anotherUser();
     this.#authorization = offered;
     this.#refused = undefined;
   }
 
   /** Notes that a node has refused this Authorization header, and reports whether another attempt may have a new one. */
   async renews(sent: string | undefined): Promise<boolean> {
-    if (this.#origin === "fixed") return false;
+    if (this.#origin === "call's headers") return false;
     if (sent !== this.#authorization) return true;
     this.#refused = sent;
     if (this.#origin === "token") return this.#tokens.refused(sent);
@@ -123,16 +128,29 @@ export class Caller {
     return sent !== this.#authorization;
   }
 
+  /**
+   * Is for a call that goes on after a refusal, because its token may still come. It throws if the program has changed
+   * to another caller, so that waiting can't help.
+   */
+  outlastRefusal(): void {
+    if (this.#superseded) throw anotherUser();
+    this.#undecided = isAnonymous(this.#authorization);
+  }
+
   /** Reports whether one request may serve both calls. On a server, equal users aren't enough: a token may be forged. */
   equals(other: Caller): boolean {
     if (this.#origin !== other.#origin || this.forgotten !== other.forgotten) return false;
+    const unknown = this.#lacksToken || other.#lacksToken;
+    if (unknown && this.#tokens.mayDiffer) return false;
     // A page has few connections, and only its own visitor's sessions.
     if (inBrowser()) return succession(this.#authorization, other.#authorization) === "at once";
     if (this.#authorization !== other.#authorization) return false;
-    const undecided = this.#authorization === undefined && this.needsToken;
-    if (undecided) return false;
     const names = Object.keys({ ...this.#headers, ...other.#headers });
     return names.every((name) => traceHeaders.has(name) || this.#headers?.[name] === other.#headers?.[name]);
+  }
+
+  get #lacksToken(): boolean {
+    return this.#authorization === undefined && this.needsToken;
   }
 
   #begin(given: HeaderValues | undefined): void {
@@ -140,9 +158,8 @@ export class Caller {
     const { authorization, headers } = this.#divided(given);
     this.#headers = headers;
     if (authorization === undefined) return;
-    if (this.#own?.authorization !== undefined) this.#origin = "fixed";
-    else if (typeof this.#source === "function") this.#origin = "headers function";
-    else if (!this.#tokens.exists) this.#origin = "fixed";
+    if (this.#own?.authorization !== undefined) this.#origin = "call's headers";
+    else if (typeof this.#source === "function" || !this.#tokens.exists) this.#origin = "client's headers";
     if (this.#origin !== "token") this.#authorization = authorization;
   }
 
@@ -153,13 +170,21 @@ export class Caller {
     return { authorization: authorization === "" && ofOneCall ? "Bearer" : authorization, headers };
   }
 
+  /** The program may have changed an object of headers too. */
   async #askForHeaders(): Promise<void> {
     const source = this.#source;
-    if (typeof source !== "function") return;
-    const { authorization, headers } = this.#divided(await complete(this.context(source)));
+    const given = typeof source === "function" ? await complete(this.context(source)) : source;
+    if (this.#undecided) {
+      this.#undecided = false;
+      return this.#begin(given);
+    }
+    const { authorization, headers } = this.#divided(given);
     const held = this.#origin === "token" ? undefined : this.#authorization;
     const allowed = succession(held, authorization);
-    if (allowed === "never" || (allowed === "after a refusal" && held !== this.#refused)) return;
+    const refused = this.#authorization === this.#refused;
+    const bothNameSomeone = !isAnonymous(this.#authorization) && !isAnonymous(authorization);
+    this.#superseded = allowed === "never" && refused && bothNameSomeone;
+    if (allowed === "never" || (allowed === "after a refusal" && !refused)) return;
     this.#headers = headers;
     if (this.#origin !== "token") this.#authorization = authorization;
   }

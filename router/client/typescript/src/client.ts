@@ -26,9 +26,9 @@ export interface ClientOptions {
   nearby?: string | readonly string[];
   token?: Token;
   /**
-   * Whether an answer of the function token serves all calls, until it is refused or forgotten. By default it does,
-   * except for a user's session outside a page, and for one of the cluster's tokens that comes without a promise.
-   * Set false if the function gives each visitor a plain token or a JWT.
+   * Whether an answer of the function token serves all calls, until it is refused or forgotten. By default it does in
+   * a page, and on Node until a call is made within an AsyncLocalStorage. Each call also asks once the function has
+   * returned a user's session outside a page, or one of the cluster's tokens without a promise.
    */
   shareToken?: boolean;
   /** With it, servers without a scheme use HTTPS. */

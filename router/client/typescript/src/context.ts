@@ -5,15 +5,24 @@ export type Context = <T>(run: () => T) => T;
 
 type Resource = new (type: string) => { runInAsyncScope<T>(run: () => T): T };
 
+type Storage = new () => { run<T>(store: unknown, run: () => T): T; disable(): void };
+
 interface Runtimes {
-  process?: { getBuiltinModule?(name: string): { AsyncResource?: Resource } | undefined };
+  process?: { getBuiltinModule?(name: string): { AsyncResource?: Resource; AsyncLocalStorage?: Storage } | undefined };
 }
 
 /** A browser's bundler must not find an import of a node: module, so Deno and Bun are asked for theirs. */
-let resource = (globalThis as Runtimes).process?.getBuiltinModule?.("async_hooks")?.AsyncResource;
+const hooks = (globalThis as Runtimes).process?.getBuiltinModule?.("async_hooks");
+let resource = hooks?.AsyncResource;
+let storage = hooks?.AsyncLocalStorage;
 
-export function captureWith(given: Resource): void {
-  resource = given;
+/** Whether hasStore works in this runtime. It is found out at the first use. */
+let showsStores: boolean | undefined;
+
+export function captureWith(givenResource: Resource, givenStorage = storage): void {
+  resource = givenResource;
+  storage = givenStorage;
+  showsStores = undefined;
 }
 
 export function captureContext(): Context {
@@ -24,4 +33,37 @@ export function captureContext(): Context {
 /** Reports whether this is a page or one of its workers, which serves one visitor at a time. */
 export function inBrowser(): boolean {
   return !resource && ("document" in globalThis || "importScripts" in globalThis);
+}
+
+/** Reports whether the async context may name a visitor. It may unless the runtime shows that it is empty. */
+export function mayHaveVisitor(): boolean {
+  if (inBrowser()) return false;
+  showsStores ??= findsOwnStore();
+  return !showsStores || hasStore();
+}
+
+/** The members of a resource that are Node's own bookkeeping. */
+const bookkeeping = ["async_id_symbol", "trigger_async_id_symbol", "destroyed"].map((name) => `Symbol(${name})`);
+
+/** No public function lists a context's stores. But Node and a program's own hooks copy them into each new resource. */
+function hasStore(): boolean {
+  const captured: object = resource ? new resource("lockstep") : {};
+  const isStore = (key: PropertyKey) => !bookkeeping.includes(String(key)) && Reflect.get(captured, key) !== undefined;
+  return Reflect.ownKeys(captured).some(isStore);
+}
+
+/** Without this trial, a runtime that keeps its stores elsewhere would seem to have no visitors. */
+function findsOwnStore(): boolean {
+  if (!storage) return false;
+  const trial = new storage();
+  try {
+    // The trial must leave nothing in the program's context.
+    return captureContext()(() => {
+      const found = trial.run(true, hasStore);
+      trial.disable();
+      return found;
+    });
+  } catch {
+    return false; // some runtimes have only a part of this class
+  }
 }

@@ -1,3 +1,4 @@
+import type { Caller } from "./caller.js";
 import type { Step } from "./documents.js";
 import { hasCode, LockstepError } from "./errors.js";
 import { Listener, refuseGenerator, runHandler, warn } from "./handlers.js";
@@ -51,7 +52,7 @@ interface Run {
   done: Promise<void>;
 }
 
-export async function hold(task: Task, work: Work, options: HoldOptions): Promise<void> {
+export async function hold(task: Task, caller: Caller, work: Work, options: HoldOptions): Promise<void> {
   check(options, ["node", "signal", "lease", "onError"]);
   const { node, lease = 1500, onError = (error) => warn("can't follow a task", error) } = options;
   if (!node) throw new TypeError("hold needs the option node");
@@ -86,6 +87,7 @@ export async function hold(task: Task, work: Work, options: HoldOptions): Promis
       } catch (error) {
         if (asking.aborted) continue;
         if (!(error instanceof LockstepError) || error.code === "cancelled" || error.fenced) throw error;
+        if (error.code === "unauthenticated") caller.outlastRefusal();
         errors.tell(error);
         if (error.code === "not_found") await end(); // the task was deleted
         await sleep(lease / 6, signal);

@@ -1,4 +1,4 @@
-import { AsyncResource } from "node:async_hooks";
+import { AsyncLocalStorage, AsyncResource } from "node:async_hooks";
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { detachWith } from "./batches.js";
@@ -11,7 +11,7 @@ import { NodeTransport } from "./transport-node.js";
 
 export * from "./index.js";
 
-captureWith(AsyncResource);
+captureWith(AsyncResource, AsyncLocalStorage);
 hashWith(createHash);
 readFilesWith((path) => readFileSync(path, "utf8"));
 // A client may be made within a caller's context, so batches get that of this module.

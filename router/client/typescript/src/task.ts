@@ -47,7 +47,8 @@ export class Task {
    * step of each transaction, protects against two programs that both believe they hold the task.
    */
   hold(work: (held: Held, signal: AbortSignal) => unknown, options: HoldOptions): Promise<void> {
-    return hold(new Task(this.channels.begin(), this.name, this.group), work, options);
+    const channel = this.channels.begin();
+    return hold(new Task(channel, this.name, this.group), channel.caller, work, options);
   }
 
   #change(call: Call, options: CallOptions): Promise<TaskInfo> {

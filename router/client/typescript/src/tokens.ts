@@ -1,5 +1,6 @@
-import { inBrowser } from "./context.js";
+import { inBrowser, mayHaveVisitor } from "./context.js";
 import { isObject, kindOf } from "./json.js";
+import { mayNameUser } from "./succession.js";
 import { Scope, until } from "./time.js";
 
 /**
@@ -20,9 +21,12 @@ export class TokenFailed extends Error {}
 /**
  * Turns the option token into Authorization headers.
  *
- * A function may fetch or sign a new token each time, so all calls share its answer until that is refused. Two answers
- * make each call ask from then on: one of the cluster's tokens without a promise, which was only looked up, and
- * outside a page a user's session, which may be the present visitor's.
+ * A function may fetch or sign a new token each time, so all calls share its answer until that is refused. Each call
+ * asks from the first sign that the answer may depend on who is calling:
+ *
+ * - A call is made in an async context that may name a visitor.
+ * - The function returns a user's session outside a page.
+ * - It returns one of the cluster's tokens without a promise, so it has only looked that up.
  */
 export class Tokens {
   /** Ends when the client has replaced this object. Running calls still use it. */
@@ -60,9 +64,11 @@ export class Tokens {
   /** Call it in the call's async context. The function's errors become a rejected promise. */
   get(): string | undefined | Promise<string> {
     const source = this.#source;
-    if (this.#kept !== undefined || typeof source !== "function") return this.#kept;
+    if (typeof source !== "function") return this.#kept;
+    if (this.#use === "shared so far" && mayHaveVisitor()) this.#stopSharing();
+    if (this.#kept !== undefined) return this.#kept;
     if (!this.#pending || this.#use === "each call") return this.#ask(source);
-    return this.#mayHaveVisitors ? this.#askAfter(this.#pending, source) : this.#pending;
+    return this.mayDiffer ? this.#askAfter(this.#pending, source) : this.#pending;
   }
 
   /** Drops a header that was refused, and reports whether there can be another. */
@@ -76,8 +82,14 @@ export class Tokens {
     return this.#use !== "each call" && this.#kept !== header;
   }
 
-  get #mayHaveVisitors(): boolean {
-    return this.#use !== "shared" && !inBrowser();
+  /** Whether two calls that wait for a token may get different ones. */
+  get mayDiffer(): boolean {
+    return this.#use === "each call" || (this.#use === "shared so far" && !inBrowser());
+  }
+
+  #stopSharing(): void {
+    this.#use = "each call";
+    this.#kept = undefined;
   }
 
   #ask(source: TokenFunction): string | Promise<string> {
@@ -85,7 +97,7 @@ export class Tokens {
       const given = source();
       if (isPromise(given)) return this.#use === "each call" ? awaited(given) : this.#expect(given);
       const header = headerOf(given);
-      if (this.#use !== "shared" && header.startsWith("Bearer lockstep_")) this.#use = "each call";
+      if (this.#use !== "shared" && header.startsWith("Bearer lockstep_")) this.#stopSharing();
       return this.#note(header);
     } catch (error) {
       return Promise.reject(error);
@@ -112,26 +124,14 @@ export class Tokens {
       });
     this.#pending = pending;
     // The asker continues in the same tick as the calls in askAfter, so that they can share a batch.
-    return this.#mayHaveVisitors ? pending.then((header) => header) : pending;
+    return this.mayDiffer ? pending.then((header) => header) : pending;
   }
 
   /** Keeps an answer if it may serve other calls. */
   #note(header: string): string {
-    if (this.#use === "shared so far" && this.#mayHaveVisitors && namesUser(header)) this.#use = "each call";
-    this.#kept = this.#use === "each call" ? undefined : header;
+    if (this.mayDiffer && mayNameUser(header)) this.#stopSharing();
+    if (this.#use !== "each call") this.#kept = header;
     return header;
-  }
-}
-
-/** A session's payload is "KEY ISSUER/ROLE/EXPIRY/USER". */
-function namesUser(header: string): boolean {
-  const payload = /^Bearer lockstep_session_([\w-]+)\./.exec(header)?.[1];
-  if (!payload) return false;
-  try {
-    const [, , , user] = atob(payload.replaceAll("-", "+").replaceAll("_", "/")).split("/");
-    return Boolean(user);
-  } catch {
-    return true; // a visitor's damaged session must not serve others either
   }
 }
 

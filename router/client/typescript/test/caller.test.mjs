@@ -1,8 +1,9 @@
 // Cases beside those of callers.mjs, which makes every kind of call.
 import assert from "node:assert/strict";
-import { AsyncLocalStorage, AsyncResource } from "node:async_hooks";
+import { AsyncLocalStorage, AsyncResource, createHook, executionAsyncResource } from "node:async_hooks";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
+import { setImmediate } from "node:timers/promises";
 import { sqliteTable, text } from "drizzle-orm/sqlite-core";
 import { Client } from "lockstep-client";
 import { drizzle } from "lockstep-client/drizzle";
@@ -69,6 +70,60 @@ test("an async token function gives each visitor their own session", async (t) =
   for (const name of names.toReversed()) assert.equal(await visitor.run(name, who), name);
 });
 
+test("visitors don't share tokens that show no user", async (t) => {
+  const tokens = { ...shared.headers, jwt: "Bearer eyJh.eyJi.c", "other jwt": "Bearer eyJh.eyJj.d" };
+  const servers = await mock(t, (request, response) =>
+    sendJson(response, { revision: 1, result: request.headers.authorization }),
+  );
+  const lookUp = () => tokens[visitor.getStore() ?? "plain"].slice("Bearer ".length);
+  for (const token of [lookUp, async () => lookUp(), () => setImmediate().then(lookUp)]) {
+    for (const names of [
+      ["plain", "other plain"],
+      ["jwt", "other jwt"],
+      ["no user", "no user, another issuer"],
+    ]) {
+      for (const warmedUp of [false, true]) {
+        const client = new Client({ servers, token, batches: false });
+        t.after(() => client.close());
+        const sent = async () => (await client.group("g").query({})).result;
+        if (warmedUp) assert.equal(await sent(), tokens.plain); // the service's own call
+        const own = names.map((name) => tokens[name]);
+        assert.deepEqual(await visit(names, sent), own);
+        assert.equal(await sent(), tokens.plain);
+      }
+    }
+  }
+});
+
+test("visitors with plain tokens have their own watches", async (t) => {
+  const { watched } = await start(t, { token: visitorsToken });
+  const names = ["plain", "other plain"];
+  assert.deepEqual(await Promise.all(names.map(watched)), names);
+});
+
+test("a program may keep its visitor with a hook of its own", async (t) => {
+  const key = Symbol("visitor");
+  const present = () => executionAsyncResource()[key];
+  const hook = createHook({ init: (_id, _type, _trigger, made) => Object.assign(made, { [key]: present() }) }).enable();
+  t.after(() => hook.disable());
+  const { who } = await start(t, { token: async () => tokenOf(present()) });
+  for (const name of ["plain", "other plain"]) {
+    const visit = Object.assign(new AsyncResource("visit"), { [key]: name });
+    assert.equal(await visit.runInAsyncScope(who), name);
+  }
+});
+
+test("each call asks in a runtime that hides its async context", async (t) => {
+  class Opaque {
+    runInAsyncScope = (run) => run();
+  }
+  captureWith(Opaque);
+  t.after(() => captureWith(AsyncResource));
+  const { who } = await start(t, { token: visitorsToken });
+  const names = ["plain", "other plain"];
+  assert.deepEqual(await visit(names, who), names);
+});
+
 test("watches share a poll only once their tokens are known", async (t) => {
   const { watched, polls } = await start(t, { token: visitorsToken });
   const names = ["ann", "bob", "bob"];
@@ -98,27 +153,39 @@ test("a call that waits to ask doesn't get the next user's token", async (t) => 
   assert.deepEqual(await Promise.all(calls), ["ann", "cancelled"]);
 });
 
-test("a service's token and a page's session are fetched once", async (t) => {
+function becomePage(t) {
+  globalThis.document = {};
+  captureWith(undefined);
   t.after(() => {
     delete globalThis.document;
     captureWith(AsyncResource);
   });
+}
+
+test("a service's token and a page's session are fetched once", async (t) => {
   for (const name of ["plain", "no user", "ann"]) {
-    if (name === "ann") {
-      globalThis.document = {};
-      captureWith(undefined);
-    }
+    if (name === "ann") becomePage(t);
     const token = t.mock.fn(async () => tokenOf(name));
-    const { who, watched, polls } = await start(t, { token });
+    const { group, who, polls } = await start(t, { token });
+    const watched = () => new Promise((done) => group.watch({}, done));
     await Promise.all([watched(), watched(), who()]);
     assert.deepEqual([await who(), token.mock.callCount(), polls], [name, 1, [`${name}: 2`]]);
   }
 });
 
+test("a page that shares no token keeps its users' watches apart", async (t) => {
+  becomePage(t);
+  const { watched, polls } = await start(t, { token: visitorsToken, shareToken: false });
+  const names = ["ann", "bob", "bob"];
+  assert.deepEqual(await Promise.all(names.map(watched)), names);
+  assert.deepEqual(polls.sort(), ["ann: 1", "bob: 2"]);
+});
+
 test("shareToken decides what a token doesn't show", async (t) => {
   const names = ["plain", "other plain"];
-  const apart = await start(t, { token: visitorsToken, shareToken: false });
-  assert.deepEqual(await visit(names, apart.who), names);
+  const queue = [...names];
+  const apart = await start(t, { token: async () => tokenOf(queue.shift()), shareToken: false });
+  assert.deepEqual([await apart.who(), await apart.who()], names);
   const together = await start(t, { token: () => tokenOf(visitor.getStore()), shareToken: true });
   assert.deepEqual(await visit(names, together.who), ["plain", "plain"]);
   await assert.rejects(start(t, { token: visitorsToken, shareToken: "false" }), /true or false/);
@@ -175,6 +242,55 @@ test("a call whose token is refused doesn't continue as the next user", async (t
     await assert.rejects(running, { code: "unauthenticated", message: /another user/ });
     assert.equal(await who(), next);
   }
+});
+
+test("a running call takes a renewed session from an object of headers", async (t) => {
+  const given = { authorization: shared.headers.ann };
+  const { group, expired } = await start(t, { headers: given });
+  const rows = group.rows("t");
+  expired.add("ann");
+  given.authorization = shared.headers["ann renewed"];
+  assert.deepEqual(await collect(rows), [["ann renewed"]]);
+});
+
+/** Holds a task at a node that refuses every token. The credentials are those of first, and then those of later. */
+async function refusedHold(t, option, first, later) {
+  const sent = [];
+  const stop = new AbortController();
+  const servers = await mock(t, (request, response) => {
+    sent.push(request.headers.authorization ?? "");
+    sendJson(response, problem("unauthenticated", { status: 401 }), 401);
+  });
+  const name = () => (sent.length === 0 ? first : later);
+  const options = {
+    token: () => tokenOf(name()),
+    headers: () => (name() === "none" ? {} : { authorization: shared.headers[name()] }),
+  };
+  const client = new Client({ servers, [option]: options[option] });
+  t.after(() => client.close());
+  let refusals = 0;
+  const onError = ({ code }) => code === "unauthenticated" && ++refusals === 3 && stop.abort();
+  await client.task("sweep").hold(assert.fail, { node: "n1", lease: 600, signal: stop.signal, onError });
+  return sent.at(-1);
+}
+
+for (const option of ["token", "headers"]) {
+  test(`hold ends if ${option} has only another caller's session`, async (t) => {
+    const ending = { code: "unauthenticated", message: /another user, role or claims/ };
+    await assert.rejects(refusedHold(t, option, "ann", "ann with other claims"), ending);
+  });
+}
+
+test("hold waits for a token that comes late or is renewed late", async (t) => {
+  const stories = [
+    ["none", "plain", "plain"],
+    ["empty", "ann", "ann"],
+    ["ann", "ann", "ann"],
+    ["ann", "none", "ann"],
+  ];
+  const tell = async ([first, later, last]) =>
+    assert.equal(await refusedHold(t, "headers", first, later), shared.headers[last]);
+  await Promise.all(stories.map(tell));
 });
 
 test("Drizzle's cache gives nobody another user's rows", async (t) => {

@@ -66,6 +66,8 @@ class Caller:
         self._unused = True  # so the next request needn't ask again
         self._context = copy_context()
         self._thread = threading.get_ident()
+        self._superseded = False  # at the last refusal, the program had another caller's token
+        self._undecided = False  # the next answer decides who is calling
 
     @property
     def can_renew(self) -> bool:
@@ -84,14 +86,22 @@ class Caller:
         def replaced() -> bool:
             return _authorization(self._headers) != _authorization(refused)
 
-        if not replaced():
-            self._consider(self._ask(), refused=True)
+        offered = self._headers if replaced() else self._ask()
+        self._consider(offered, refused=True)
         if not replaced() and _session(_authorization(refused)):
             # The program may have stored a new session since the context was copied.
             with suppress(Exception):
                 self._consider(self._credentials.present(), refused=False)
         self._unused = replaced()
+        pair = _authorization(refused), _authorization(offered)
+        both_name_someone = not any(map(_is_anonymous, pair))
+        self._superseded = not replaced() and both_name_someone and pair[0] != pair[1]
         return replaced()
+
+    def outlasts_refusal(self) -> bool:
+        """Report whether a call's token may still come, for a call that goes on after a refusal."""
+        self._undecided = _is_anonymous(_authorization(self._headers))
+        return not self._superseded
 
     def _ask(self) -> Headers:
         try:
@@ -103,8 +113,10 @@ class Caller:
             return self._headers  # this thread lacks the caller's thread-local variables
 
     def _consider(self, offered: Headers, refused: bool) -> None:
-        if may_succeed(_authorization(self._headers), _authorization(offered), refused):
+        held = _authorization(self._headers)
+        if self._undecided or may_succeed(held, _authorization(offered), refused):
             self._headers = offered
+            self._undecided = False
 
 
 def may_succeed(held: str, offered: str, refused: bool) -> bool:
@@ -115,7 +127,7 @@ def may_succeed(held: str, offered: str, refused: bool) -> bool:
     """
     if held == offered:
         return True
-    if {held.lower(), offered.lower()} & {"", "bearer"}:
+    if _is_anonymous(held) or _is_anonymous(offered):
         return False
     old, new = _session(held), _session(offered)
     if not old and not new:
@@ -124,6 +136,10 @@ def may_succeed(held: str, offered: str, refused: bool) -> bool:
         return False
     # The application may have replaced its own token.
     return old.issuer == new.issuer or refused
+
+
+def _is_anonymous(header: str) -> bool:
+    return header.lower() in ("", "bearer")
 
 
 def _authorization(headers: Headers) -> str:

@@ -64,7 +64,7 @@ class Core:
         self.routes = settings.routes
         self.patience = settings.patience
         self.compression = settings.compression
-        self._caller: Caller | None = None  # only a twin from for_call has one
+        self.caller: Caller | None = None  # only a twin from for_call has one
         self.pool = Pool(runtime, settings.routes, settings.tls)
         self.batches = Batches(runtime, self.pool, self._post_batch)
         # Reads never wait for transactions, and a node may accept only batches of those.
@@ -84,20 +84,20 @@ class Core:
 
     def for_call(self) -> Core:
         """Return a twin whose requests all have the present caller. It shares everything else."""
-        if self._caller or not self._settings.credentials.vary:
+        if self.caller or not self._settings.credentials.vary:
             return self
         twin = copy.copy(self)
-        twin._caller = Caller(self._settings.credentials)
+        twin.caller = Caller(self._settings.credentials)
         return twin
 
     @property
     def renews(self) -> bool:
         """Whether a twin's call can get a new session."""
-        return self._caller is not None and self._caller.can_renew
+        return self.caller is not None and self.caller.can_renew
 
     def _caller_of(self, request: Request) -> Caller | None:
         if request.caller is None and self._settings.credentials.vary:
-            request.caller = self._caller or Caller(self._settings.credentials)
+            request.caller = self.caller or Caller(self._settings.credentials)
         return request.caller
 
     def _given(self, request: Request) -> Mapping[str, str]:

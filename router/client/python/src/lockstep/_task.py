@@ -97,13 +97,13 @@ class AsyncTask:
         The work is cancelled when the node has lost the task, or when no majority has confirmed it
         for a lease. If the work ends by itself, the task is released and its exception is raised.
         Errors of asking who holds the task go to `on_error`, or to the logger "lockstep".
+        But a refused token is raised if the client's new one has another user, role or claims.
         """
         if not node:
             raise ValueError("node is empty: name the node that this program belongs to")
         refuse_unrunnable(work, blocking=False)
-        await _Holding(
-            self._core, pinned(self), node, work, positive("lease", lease), stop, on_error
-        ).run()
+        task = pinned(self)
+        await _Holding(task._core, task, node, work, positive("lease", lease), stop, on_error).run()
 
 
 def _if_match(version: int | None) -> dict[str, str]:
@@ -121,6 +121,7 @@ class _Holding:
         stop: Stop | None,
         on_error: Callable[[Exception], object] | None,
     ) -> None:
+        self._caller = core.caller
         self._runtime = core.runtime
         self._task = task
         self._node = node
@@ -162,6 +163,10 @@ class _Holding:
             state = asking.result()
         except LockstepError as error:
             if error.fenced:  # this program is the former holder of a task
+                raise
+            refused = error.code == "unauthenticated"
+            if refused and self._caller and not self._caller.outlasts_refusal():
+                error.detail += "; the new token has another user, role or claims: call hold again"
                 raise
             if self._on_error:
                 self._on_error.tell(error)
