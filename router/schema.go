@@ -49,9 +49,9 @@ func getSchema(rq *Request, f *localGroup, v View) (*api.Problem, bool) {
 		if err == nil && prefers(rq, "retired") {
 			derived, err = withRetired(derived, catalog.Compiled())
 		}
-		if err == nil && rq.atRevision() == 0 {
-			if derived, err = withDrops(derived, v); err == nil {
-				derived, err = withRuns(derived, v)
+		for _, with := range []func([]byte, View) ([]byte, error){withDrops, withRuns, withStatements} {
+			if err == nil && rq.atRevision() == 0 {
+				derived, err = with(derived, v)
 			}
 		}
 		if err != nil {
@@ -315,6 +315,10 @@ func addLines(lines map[string]string, steps tree.Cursor, list string) {
 // runHistory is a View that knows the runs over tables.
 type runHistory interface {
 	Runs() ([]engine.Run, error)
+}
+
+// statementHistory is a View that knows the runs of statements. A View may have either history without the other.
+type statementHistory interface {
 	UnfinishedStatements() ([]engine.UnfinishedStatement, error)
 }
 
@@ -328,8 +332,14 @@ func withRuns(derived []byte, v View) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if derived, err = withList(derived, "runs", runs); err != nil {
-		return nil, err
+	return withList(derived, "runs", runs)
+}
+
+// withStatements adds the unfinished runs of statements.
+func withStatements(derived []byte, v View) ([]byte, error) {
+	history, ok := v.(statementHistory)
+	if !ok {
+		return derived, nil
 	}
 	statements, err := history.UnfinishedStatements()
 	if err != nil {
