@@ -111,6 +111,7 @@ type ChangeStatus struct {
 	Rows        uint64 // rows checked so far
 	Broken      uint64
 	Tables      []uint32 // numbers of the tables whose rows are checked
+	Language    uint32   // that the group will have; only Machine.Change sets it
 }
 
 // Change returns the schema change in progress, nil if there is none.
@@ -119,6 +120,7 @@ func (m *Machine) Change() *ChangeStatus {
 		return nil
 	}
 	s := m.change.status()
+	s.Language = m.change.next.Language
 	for i := range m.change.what.Look {
 		s.Tables = append(s.Tables, m.change.what.Look[i].Table.ID)
 	}

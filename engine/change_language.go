@@ -36,10 +36,11 @@ func (m *Machine) applyLanguage() error {
 
 func (m *Machine) switchLanguage(version uint32, ifMatch uint64) (outcome.Outcome, error) {
 	env, err := m.opt.Env.At(version)
+	switching := m.change != nil && m.change.next.Language != m.language
 	switch {
 	case err != nil:
 		return outcome.Outcome{}, fmt.Errorf("the group switches to another language version: %w", err)
-	case version == m.language:
+	case version == m.language && !switching:
 		return outcome.Outcome{Committed: true, Revision: m.schema}, nil
 	case ifMatch != 0 && ifMatch != m.schema:
 		detail := fmt.Sprintf("the schema is at version %d, which is another than the switch was made for; read it and try again", m.schema)

@@ -16,24 +16,30 @@ import (
 	"lockstep/txlog/peer"
 )
 
-func TestAQuietGroupEndsItsDrops(t *testing.T) {
+// startAlone returns the only replica of a group, without the node's other parts. The context ends its waits.
+func startAlone(t *testing.T) (context.Context, *Replica) {
 	self := nodetest.Process(t)
 	peers, err := peer.Open(peer.Config{Listen: "127.0.0.1:0", Self: 1, Cluster: peer.ClusterID{1}})
 	must(t, err)
-	defer peers.Close()
+	t.Cleanup(func() { peers.Close() })
 	rs, err := NewSet(Deps{Self: self, Dir: &datadir.Dir{Path: self.Config.Data}, Peers: peers, Hooks: noUpperParts{},
 		Catalog: catalog.NewStore(catalog.Deps{Self: self, Hooks: noUpperParts{}})})
 	must(t, err)
-	defer rs.Close()
+	t.Cleanup(func() { rs.Close() })
 	must(t, rs.OpenLogs())
-	defer rs.CloseLogs()
+	t.Cleanup(func() { rs.CloseLogs() })
 	c, err := rs.Start(catalog.SystemGroup, txlog.GroupConfig{Shard: catalog.SystemShard, Replica: 1, Members: map[uint64]txlog.NodeID{1: 1}})
 	must(t, err)
 	rs.SetSystem(c)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
+	t.Cleanup(cancel)
 	_, err = process.Await(ctx, self, func() (any, bool) { return nil, c.CatchUp(ctx) == nil })
 	must(t, err)
+	return ctx, c
+}
+
+func TestAQuietGroupEndsItsDrops(t *testing.T) {
+	ctx, c := startAlone(t)
 	must(t, c.RaiseFormat(ctx, engine.FormatGuards))
 	for _, doc := range []string{"tables: {t: {key: [id], columns: {id: {type: int}}}}", "tables: {}"} {
 		_, err := c.PutSchema(ctx, api.SchemaPut{Document: []byte(doc)})
@@ -53,7 +59,7 @@ func TestAQuietGroupEndsItsDrops(t *testing.T) {
 	}
 	keptAfter(0, 1)
 	keptAfter(23*time.Hour, 1)
-	_, err = c.Operate(ctx, timer.Pause(""))
+	_, err := c.Operate(ctx, timer.Pause(""))
 	must(t, err)
 	keptAfter(24*time.Hour, 1)
 	_, err = c.Operate(ctx, timer.Resume("", false))

@@ -302,7 +302,9 @@ func (c *Replica) switchLanguage(ctx context.Context, put api.SchemaPut) (api.Sc
 		return none, &api.Problem{Code: "no_quorum", Group: c.Group, Detail: "no majority of the group's copies answers"}
 	}
 	doc, problems := schema.ParseFile(put.File, put.Document)
+	change, _ := c.State.Change() // first, so that a switch that ends now shows in the position
 	present, at := c.State.Compiled(), c.State.Position()
+	switchesAway := change != nil && change.Language != put.Language
 	switch {
 	case problems != nil:
 		return none, c.invalidSchema(problems)
@@ -310,6 +312,9 @@ func (c *Replica) switchLanguage(ctx context.Context, put api.SchemaPut) (api.Sc
 		return none, c.versionMismatch(put.IfMatch, at.Schema)
 	case present == nil || string(doc.Canonical()) != string(present.Doc.Canonical()):
 		return none, invalid("language: the document is not the group's present schema; switch the language with the schema as it is, and change it afterwards")
+	case at.Language == put.Language && switchesAway:
+		return none, &api.Problem{Code: engine.CodeInProgress, Group: c.Group, Change: c.changeOf(change),
+			Detail: fmt.Sprintf("the group is switching to language %d; wait for the end of that change, and then switch back", change.Language)}
 	case at.Language == put.Language:
 		return api.SchemaResult{Version: present.Version}, nil
 	}
