@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"lockstep/engine"
+	"lockstep/engine/access"
 	"lockstep/engine/entry"
 	"lockstep/engine/lang"
 	"lockstep/engine/outcome"
@@ -122,4 +123,35 @@ func TestADroppedTableDoesNotBringBackTheEarlierFold(t *testing.T) {
 	l.must(l.restoreKept("t"))
 	l.beginSwitch(lang.TenantsVersion)
 	l.endSwitch(lang.TenantsVersion)
+}
+
+func TestASwitchBackWaitsForTheEndOfASwitch(t *testing.T) {
+	l := newFoldingLab(t, foldingSchema, "a")
+	l.beginSwitch(lang.TenantsVersion)
+	back := l.log(entry.Encode(&entry.Language{Origin: l.origin(), TimeMillis: l.millis, Version: lang.UpkeepVersion}))
+	l.wantIn(back.Outcome.Code, engine.CodeInProgress)
+	l.endSwitch(lang.TenantsVersion)
+}
+
+func TestASwitchNamesTheRolesAndRunsThatUseFold(t *testing.T) {
+	const tidy = `  tidy: {params: {id: int, name: string}, steps: [{upsert: {table: t, row: {id: params.id, name: plain(params.name)}}}]}`
+	l := newFoldingLab(t, foldingSchema+tidy, "a", "b")
+	l.must(l.send("root", batchOf("tidy", 1, 1)))
+	r := l.rehearseSwitch()
+	l.wantIn(fmt.Sprint(r.Dependants), "the run of tidy over t is unfinished, and its remaining rows will get other results of fold")
+	for rules, want := range map[string]int{
+		`read: [{table: t, when: "fold(row.name) == caller.name"}]`:                                         1,
+		`call: [{procedure: find, when: "plain(params.s) == caller.name"}]`:                                 1,
+		`call: [{procedure: tidy, rows: {t: "fold(row.name) == caller.name"}}]`:                             1,
+		"lookups: {m: {table: t, key: ['size(fold(caller.name))']}}\nread: [{table: t, when: 'm != null'}]": 1,
+		`read: [{table: t, when: "row.name == 'fold(x)'"}]`:                                                 0,
+	} {
+		role, problems := access.ParseIn(lang.NewestVersion, []byte("role: r\n"+rules))
+		if problems != nil {
+			t.Fatal(rules, problems)
+		}
+		if got := role.Broken(l.machine.Compiled(), r.Next); len(got) != want {
+			t.Errorf("%s: got %q", rules, got)
+		}
+	}
 }

@@ -3,8 +3,11 @@ package engine
 import (
 	"fmt"
 	"slices"
+	"strconv"
+	"strings"
 
 	"lockstep/engine/keyspace"
+	"lockstep/engine/lang"
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
 )
@@ -16,6 +19,7 @@ import (
 type UnfinishedStatement struct {
 	Table     string `json:"table"`
 	Statement string `json:"statement,omitempty"` // unknown before FormatTenants
+	ID        string `json:"id,omitempty"`        // for abandoning it, which needs FormatTenants
 }
 
 // String names the run in a sentence.
@@ -26,6 +30,14 @@ func (s UnfinishedStatement) String() string {
 	return fmt.Sprintf("%q in batches", s.Statement)
 }
 
+// AbandonCommand returns the command that gives the run up, or "" if the group's format has none.
+func (s UnfinishedStatement) AbandonCommand() string {
+	if s.ID == "" {
+		return ""
+	}
+	return `"lockstep sql GROUP --write --batches --abandon ` + s.ID + `"`
+}
+
 // UnfinishedStatements lists those of the present tables.
 func (v *View) UnfinishedStatements() (list []UnfinishedStatement, err error) {
 	err = v.eachUnfinished(func(_ *sqlRun, s UnfinishedStatement) { list = append(list, s) })
@@ -33,13 +45,32 @@ func (v *View) UnfinishedStatements() (list []UnfinishedStatement, err error) {
 }
 
 func (v *View) eachUnfinished(visit func(*sqlRun, UnfinishedStatement)) error {
+	return v.eachSQLRun(func(r *sqlRun, s UnfinishedStatement) {
+		if r.halfDone() {
+			visit(r, s)
+		}
+	})
+}
+
+// eachSQLRun visits the runs over the present tables. An id is the time of the run's start, or the next free one.
+// The run's name would let a reader of the schema test guesses of its values.
+func (v *View) eachSQLRun(visit func(*sqlRun, UnfinishedStatement)) error {
 	all, err := scanSQLRuns(v.Records(), keyspace.SQLRunsPrefix())
+	taken := map[int64]bool{}
 	for _, r := range all {
+		id := r.NowMillis
+		for taken[id] {
+			id++
+		}
+		taken[id] = true
 		t := v.compiled.TableByID(r.table)
-		if t == nil || !r.halfDone() {
+		if t == nil {
 			continue
 		}
 		s := UnfinishedStatement{Table: t.Name}
+		if v.pos.Format >= FormatTenants {
+			s.ID = strconv.FormatInt(id, 36)
+		}
 		if r.about != nil {
 			s.Statement = r.about.Title
 		}
@@ -47,6 +78,8 @@ func (v *View) eachUnfinished(visit func(*sqlRun, UnfinishedStatement)) error {
 	}
 	return err
 }
+
+const otherFold = "its remaining rows will get other results of fold"
 
 // planStatements adds what a change does to the unfinished runs of statements.
 func (v *View) planStatements(to *Rehearsal) error {
@@ -56,14 +89,27 @@ func (v *View) planStatements(to *Rehearsal) error {
 		if about == nil {
 			about = anyStatementOver(t)
 		}
+		breaks := func(how string) {
+			detail := fmt.Sprintf("the run of %s is unfinished, and %s; finish it first", s, how)
+			if command := s.AbandonCommand(); command != "" {
+				detail += ", or give it up with " + command
+			}
+			to.Dependants = append(to.Dependants, schema.Dependant{Kind: schema.OnRun, Name: s.Table, Detail: detail})
+		}
+		switch {
+		case lang.FoldsAlike(v.compiled.Language, to.Next.Language):
+		case r.about == nil:
+			to.Plan.Warn(place, "the run of %s is unfinished; if it uses fold, finish it first, because %s", s, otherFold)
+		case about.Folds:
+			breaks(otherFold)
+		}
 		lost, renamed := v.fateOfNames(to.Next, about.Names)
 		switch {
 		case r.about == nil && len(lost)+len(renamed) > 0:
 			to.Plan.Warn(place, "the run of %s is unfinished, and may use %s; finish it first, because a changed statement starts at the first row",
 				s, slices.Concat(lost, renamed)[0])
 		case lost != nil:
-			to.Dependants = append(to.Dependants, schema.Dependant{Kind: schema.OnRun, Name: s.Table,
-				Detail: fmt.Sprintf("the run of %s is unfinished, and can't continue after the change of %s; finish it first", s, lost[0])})
+			breaks("can't continue after the change of " + lost[0])
 		case renamed != nil:
 			to.Plan.Warn(place, "the run of %s is unfinished; continue it with the new name of %s, and change nothing else in the statement", s, renamed[0])
 		}
@@ -106,7 +152,7 @@ func (v *View) fateOfNames(next *program.Compiled, names []program.UsedName) (lo
 }
 
 // keepsNamesakes reports whether the new name of a column fits the same columns of a statement's tables as the old one.
-// The identity of a run has all of those. So otherwise the statement with the new name would start at the first row.
+// The identity of a run has all of those. So otherwise the statement with the new name is refused (Draft.FormerSelf).
 func (v *View) keepsNamesakes(next *program.Compiled, n program.UsedName, names []program.UsedName) bool {
 	for _, c := range next.TableByID(n.Table).Columns {
 		if n.Column == 0 || c.ID != n.Column {
@@ -147,6 +193,12 @@ func resolves(c *program.Compiled, n program.UsedName) bool {
 	return ok && t.Columns[at].ID == n.Column
 }
 
+// outdated reports whether what a name meant has been renamed, converted or dropped.
+func outdated(c *program.Compiled, n program.UsedName) bool {
+	present := runTarget{n.Table, n.Column}.nameIn(c)
+	return n.Name != program.AllColumns && present != n.Name && !strings.HasSuffix(present, "."+n.Name)
+}
+
 // changedRules returns a table that a write to t reaches and whose rules differ in a schema, or nil.
 func changedRules(next *program.Compiled, t *schema.Table, deletes bool) *schema.Table {
 	reached := []*schema.Table{t}
@@ -164,7 +216,7 @@ func changedRules(next *program.Compiled, t *schema.Table, deletes bool) *schema
 // rulesOf describes what may refuse a write to a table, or carry it further.
 func rulesOf(t *schema.Table, deletes bool) (rules []string) {
 	for _, c := range t.Checks {
-		rules = append(rules, c.Expr.Source())
+		rules = append(rules, c.Expr.Source()+c.Expr.Basis())
 	}
 	for _, x := range t.Indexes {
 		if x.Unique {
@@ -197,6 +249,11 @@ func (v *View) planUnfinished(to *Rehearsal, r Run) {
 			breaks("its remaining rows will have the converted values of " + c.String())
 			return
 		}
+	}
+	folds := func(p *program.Program) bool { return old.Schema.ProcedureFolds(p.Name) }
+	if !lang.FoldsAlike(old.Language, next.Language) && slices.ContainsFunc(reachedFrom(old, procedure, false), folds) {
+		breaks(otherFold)
+		return
 	}
 	at, kept := next.Procedure(r.Procedure)
 	nextTable := next.TableByID(table.ID)

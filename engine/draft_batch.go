@@ -3,6 +3,7 @@ package engine
 import (
 	"bytes"
 	"cmp"
+	"slices"
 
 	"lockstep/engine/keyspace"
 	"lockstep/engine/program"
@@ -52,7 +53,9 @@ func (d *Draft) BeginBatch(b *program.Batch, run int64) (err error) {
 	if b.Name, err = nameOfSQLRun(d.base.Records(), t, b); err != nil {
 		return err
 	}
-	if b.Before, err = loadSQLRun(d.base.Records(), t, b.Name); err != nil || b.Status {
+	latest, err := loadSQLRun(d.base.Records(), t, b.Name)
+	b.Before = latest.RunProgress
+	if err != nil || b.Status {
 		return err
 	}
 	if b.Starts = run == b.Before.Run+1; b.Starts {
@@ -68,6 +71,39 @@ func (d *Draft) BeginBatch(b *program.Batch, run int64) (err error) {
 	}
 	b.Before.Run, b.Next = run, b.Before.Next
 	return err
+}
+
+// FormerSelf returns an unfinished run that the batch may be meant to continue, or nil. The two statements differ only
+// in names, but a schema change has made it impossible to tell whether those mean the same.
+func (d *Draft) FormerSelf(b *program.Batch) (former *UnfinishedStatement, err error) {
+	if b.About == nil {
+		return nil, nil
+	}
+	isOutdated := func(n program.UsedName) bool { return outdated(d.base.compiled, n) }
+	err = d.base.eachUnfinished(func(r *sqlRun, s UnfinishedStatement) {
+		resembles := r.table == d.present().table.ID && r.about != nil && r.about.Outline == b.About.Outline
+		if !resembles || r.name == b.Name {
+			return
+		}
+		if r.about.Title == b.About.Title || slices.ContainsFunc(r.about.Names, isOutdated) {
+			former = &s
+		}
+	})
+	return former, err
+}
+
+// AbandonRun makes the transaction end the run with an UnfinishedStatement.ID. It needs no statement, because that may
+// no longer fit the schema. It returns the run's table, or nil if there is no such run.
+func (d *Draft) AbandonRun(id string) (t *schema.Table, err error) {
+	err = d.base.eachSQLRun(func(r *sqlRun, s UnfinishedStatement) {
+		if s.ID != id {
+			return
+		}
+		t = d.base.compiled.TableByID(r.table)
+		d.Begin(t, r.about != nil && r.about.Deletes, -1)
+		d.ev.Batch = &program.Batch{Name: r.name, Title: "abandon " + s.String(), Before: r.RunProgress, Abandons: true}
+	})
+	return t, err
 }
 
 // BeginWindows lets the present statement read like a batch, without being one.

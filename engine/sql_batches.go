@@ -25,7 +25,8 @@ func sqlRunKey(t *schema.Table, name string) []byte {
 // sqlRun is the record of a statement's latest run.
 type sqlRun struct {
 	program.RunProgress
-	about *program.RunStatement // nil if its last batch came before FormatTenants
+	about     *program.RunStatement // nil if its last batch came before FormatTenants
+	abandoned bool                  // the record stays, so that the statement doesn't start at the first row unasked
 
 	// These are in its key.
 	table uint32
@@ -34,13 +35,14 @@ type sqlRun struct {
 
 func (r *sqlRun) fields(c *record.Codec) {
 	r.Fields(c)
-	if r.about != nil || c.More() {
+	if r.about != nil || r.abandoned || c.More() {
 		record.Optional(c, &r.about, (*program.RunStatement).Fields)
+		record.Flags(c, &r.abandoned)
 	}
 }
 
 // halfDone reports whether it has changed some rows, and has more to do.
-func (r *sqlRun) halfDone() bool { return !r.Done && (r.Changed > 0 || r.Chosen) }
+func (r *sqlRun) halfDone() bool { return !r.Done && !r.abandoned && (r.Changed > 0 || r.Chosen) }
 
 func scanSQLRuns(s record.Source, prefix []byte) (all []sqlRun, damage error) {
 	err := s.Scan(prefix, prefix, func(key, raw []byte) bool {
@@ -76,13 +78,12 @@ func decodeSQLRun(raw []byte) (p sqlRun, err error) {
 	return p, err
 }
 
-func loadSQLRun(records record.Source, t *schema.Table, name string) (program.RunProgress, error) {
+func loadSQLRun(records record.Source, t *schema.Table, name string) (sqlRun, error) {
 	raw, err := records.Get(sqlRunKey(t, name))
 	if err != nil {
-		return program.RunProgress{}, err
+		return sqlRun{}, err
 	}
-	r, err := decodeSQLRun(raw)
-	return r.RunProgress, err
+	return decodeSQLRun(raw)
 }
 
 // runBatch starts or continues the run of a statement. Its result is like that of a run over a table.
@@ -108,23 +109,30 @@ func (e *executor) runBatch(who access.Who, ev *program.Evaluation, run *program
 			return result, &program.Abort{Code: access.Code, Step: overStep, Message: "a run needs the right to read all rows of " + t.Name}, nil
 		}
 	}
-	p, err := loadSQLRun(records, table.Table, b.Name)
+	r, err := loadSQLRun(records, table.Table, b.Name)
+	p := &r.RunProgress
 	var failed []program.FailedRow
 	switch {
 	case err != nil || b.Status:
-		return sqlRunResult(&p, nil), nil, err
+		return r.result(nil), nil, err
 	case b.Starts && b.Before.Run == p.Run+1:
 		if p.Run == 0 {
 			abort, err = e.makeRoomForRun()
 		}
-		p = b.Before
+		r = sqlRun{RunProgress: b.Before}
 	case b.Before.Run != p.Run:
 		abort = runConflict("the latest run is number %d, not %d", p.Run, b.Before.Run)
 	case p.Done:
-		return sqlRunResult(&p, nil), nil, nil
+		return r.result(nil), nil, nil
+	case b.Abandons:
+		r.abandoned = true
+		e.saveSQLRun(table.Table, b.Name, &r)
+		return r.result(nil), nil, nil
+	case r.abandoned && !b.Starts:
+		abort = runConflict("run %d was abandoned", p.Run)
 	case !b.Starts && b.Before.Meaning != p.Meaning:
 		abort = runConflict("a column that the statement may use was converted or replaced since the run began, so it may mean something else now")
-	case b.Starts || b.Before != p:
+	case b.Starts || b.Before != *p:
 		err = &program.StaleError{Why: "another command kept continuing this run"}
 	}
 	if abort == nil && err == nil && ev.End.Code != "" {
@@ -133,19 +141,25 @@ func (e *executor) runBatch(who access.Who, ev *program.Evaluation, run *program
 	if abort == nil && err == nil {
 		e.rows.ReadAhead(keyspace.Prefix(keyspace.Rows, table.ID))
 		defer e.rows.EndReadAhead()
-		failed, abort, err = run.RunBatch(ev, &p)
+		failed, abort, err = run.RunBatch(ev, p)
 	}
 	if abort != nil || err != nil {
 		return result, abort, err
 	}
-	p.LastMillis = program.CeilMillis(e.tx.Now)
-	c := record.Codec{Form: record.Signed}
-	(&sqlRun{RunProgress: p, about: b.About}).fields(&c)
-	records.Set(sqlRunKey(table.Table, b.Name), c.Buf)
-	return sqlRunResult(&p, failed), nil, nil
+	r.about = b.About
+	e.saveSQLRun(table.Table, b.Name, &r)
+	return r.result(failed), nil, nil
 }
 
-func sqlRunResult(p *program.RunProgress, failed []program.FailedRow) value.Value {
+func (e *executor) saveSQLRun(t *schema.Table, name string, r *sqlRun) {
+	r.LastMillis = program.CeilMillis(e.tx.Now)
+	c := record.Codec{Form: record.Signed}
+	r.fields(&c)
+	overlayRecords{e}.Set(sqlRunKey(t, name), c.Buf)
+}
+
+func (r *sqlRun) result(failed []program.FailedRow) value.Value {
+	p := &r.RunProgress
 	shown := runProgress{number: p.Run, called: p.Changed, skipped: p.Skipped, done: p.Done}
 	if p.Run > 0 {
 		shown.time = instant(p.LastMillis)
@@ -154,17 +168,22 @@ func sqlRunResult(p *program.RunProgress, failed []program.FailedRow) value.Valu
 	for _, f := range failed {
 		rows = append(rows, failedRow(f.Key, f.Abort))
 	}
-	result := shown.result(rows, "")
-	if p.Dependents == 0 {
-		return result
+	names, fields := slices.Clone(runResultShape.Fields), slices.Clone(shown.result(rows, "").Elems())
+	add := func(name string, v value.Value) {
+		at, _ := slices.BinarySearch(names, name)
+		names, fields = slices.Insert(names, at, name), slices.Insert(fields, at, v)
 	}
-	return value.OfObject(cascadedRunShape, slices.Insert(slices.Clone(result.Elems()), 1, value.OfInt(p.Dependents)))
+	if p.Dependents != 0 {
+		add("dependents", value.OfInt(p.Dependents))
+	}
+	if r.abandoned {
+		add("abandoned", value.OfBool(true))
+	}
+	return value.OfObject(value.NewShape("run", names), fields)
 }
 
-var cascadedRunShape = value.NewShape("run", slices.Insert(slices.Clone(runResultShape.Fields), 1, "dependents"))
-
-// makeRoomForRun forgets the oldest run that has finished, changed nothing or lost its table, if the group has
-// too many. The command of any other would then change rows twice.
+// makeRoomForRun forgets the oldest run that has finished, was abandoned, has changed nothing or has lost its table,
+// if the group has too many. The command of any other would then change rows twice.
 func (e *executor) makeRoomForRun() (*program.Abort, error) {
 	var oldestKey []byte
 	var oldest int64
@@ -181,8 +200,11 @@ func (e *executor) makeRoomForRun() (*program.Abort, error) {
 	case err != nil || count < maxSQLRuns:
 		return nil, err
 	case oldestKey == nil:
-		return &program.Abort{Code: program.CodeLimitExceeded, Step: overStep,
-			Message: "the group has " + strconv.Itoa(maxSQLRuns) + " unfinished statements in batches; repeat the command of one to finish it"}, nil
+		message := "the group has " + strconv.Itoa(maxSQLRuns) + " unfinished statements in batches; repeat the command of one to finish it"
+		if e.callers.format >= FormatTenants {
+			message += `, or end one with --abandon ID; the schema has the ids in derived.unfinished_statements`
+		}
+		return &program.Abort{Code: program.CodeLimitExceeded, Step: overStep, Message: message}, nil
 	}
 	e.rows.SetEntry(oldestKey, nil)
 	return nil, nil

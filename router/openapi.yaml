@@ -283,7 +283,9 @@ paths:
 
         With `batches`, the only statement runs in many transactions, and each request makes the next one. `result` is
         then the run's progress, as for `over`, with `dependents` if `on_delete` has reached rows. Its dry run also counts the rows that are left.
-        The first batch is `invalid` if the run would end otherwise than one transaction. It may take as long as the dry run.
+        The first batch is `invalid` if the run would end otherwise than one transaction.
+        It may take as long as the dry run, and so may a batch that begins a large cascade.
+        A batch of a finished run is `invalid` if its statement uses `'now'`. The progress of a run that was given up has `abandoned`.
       parameters:
         - {name: Idempotency-Key, in: header, schema: {type: string}, description: The transaction id}
         - {$ref: '#/components/parameters/TryParam'}
@@ -561,7 +563,7 @@ paths:
       operationId: getSchema
       summary: The schema, as JSON or YAML
       parameters:
-        - {name: types, in: query, schema: {type: boolean, default: true}, description: 'With the types of procedures, the kept drops and the history of migrations, under `derived`. Its `conversions` have table, column, from, again, id, was, type, revision, time and keeps_meaning. Its `runs` have table, procedure, run, done, time and dropped. Its `unfinished_statements` have the table and statement of each run in batches that is half done. With the header `Prefer: lines`, its `lines` have each step as text, by procedure and place. With `Prefer: retired`, its `retired` has the old names that have stopped working, with kind (1 for a table, 2 for a column, 3 for a procedure), table, name, now and at_ms'}
+        - {name: types, in: query, schema: {type: boolean, default: true}, description: 'With the types of procedures, the kept drops and the history of migrations, under `derived`. Its `conversions` have table, column, from, again, id, was, type, revision, time and keeps_meaning. Its `runs` have table, procedure, run, done, time and dropped. Its `unfinished_statements` have the table, statement and id of each run in batches that is half done. With the header `Prefer: lines`, its `lines` have each step as text, by procedure and place. With `Prefer: retired`, its `retired` has the old names that have stopped working, with kind (1 for a table, 2 for a column, 3 for a procedure), table, name, now and at_ms'}
         - {name: Prefer, in: header, schema: {type: string}, description: 'With `order=written`, keys keep the order of the schema''s files. Otherwise they are sorted'}
         - {$ref: '#/components/parameters/ConsistencyParam'}
         - {$ref: '#/components/parameters/MinRevisionParam'}
@@ -2307,6 +2309,7 @@ components:
             run: {type: integer, format: int64, description: 'The latest run of this statement with these params, or the next number to start one'}
             rows: {type: integer, format: int64, minimum: 0, maximum: 4000}
             skip_failed: {type: boolean}
+            abandon: {type: string, description: 'The id of an unfinished run to give up. It stands alone, and `statements` is empty'}
     StatementResult:
       type: object
       required: [revision, columns, rows]

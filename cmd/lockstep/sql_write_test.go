@@ -155,3 +155,26 @@ func TestAScriptKeepsCarriageReturnsInLiterals(t *testing.T) {
 		t.Errorf("got exit code %d and %q after sending %s", code, &out, sent)
 	}
 }
+
+func TestSQLBatchesAcceptThatAnotherCommandHasFinishedTheirRun(t *testing.T) {
+	server, _ := scriptedNode(t,
+		`{"status":"committed","result":{"run":1,"called":1}}`,
+		`{"status":"would_commit","result":{},"batches":{"table":"t","matches":2}}`,
+		`{"status":422,"code":"invalid","outcome":"not_applied"}`,
+		`{"status":"committed","result":{"run":1,"called":3,"done":true}}`)
+	code, out, errs := outcome(t, "sql", "g", "--write", "--batches", "delete from t where at < date('now')", "--yes", server)
+	if code != 0 || !strings.Contains(out, "3 rows changed") {
+		t.Errorf("got exit code %d, %q and %q", code, out, errs)
+	}
+}
+
+func TestSQLBatchesDoNotContinueAnAbandonedRun(t *testing.T) {
+	server, _ := scriptedNode(t, `{"status":"committed","result":{"run":1,"called":2,"abandoned":true}}`)
+	if code, out, errs := outcome(t, "sql", "g", "--write", "--batches", "--abandon=x", server); code != 0 || !strings.Contains(out, "run 1 was abandoned") {
+		t.Errorf("got exit code %d, %q and %q", code, out, errs)
+	}
+	code, _, errs := outcome(t, "sql", "g", "--write", "--batches", "update t set v = v + 1", "--yes", server)
+	if code != 1 || !strings.Contains(errs, "was abandoned; --restart") {
+		t.Errorf("got exit code %d and %q", code, errs)
+	}
+}

@@ -160,6 +160,7 @@ func (r *Role) Broken(old, next *program.Compiled) (sentences []string) {
 		}
 	}
 	sentences = append(sentences, r.changedNulls(after.nulls, old.Language, next.Language)...)
+	sentences = append(sentences, r.changedFolds(old, next)...)
 	return append(sentences, r.lostDeletes(old, next)...)
 }
 

@@ -67,7 +67,22 @@ func (p *sqlPrimary) evaluate(text, batches string) entry.Item {
 		}
 		statements = append(statements, fmt.Sprintf(`{"sql": %q, "expect_changes": %s}`, s, expect))
 	}
-	tx, err := sql.ParseTransaction(fmt.Appendf(nil, `{"statements": [%s], "batches": %s}`, strings.Join(statements, ", "), batches))
+	return p.evaluateBody(fmt.Appendf(nil, `{"statements": [%s], "batches": %s}`, strings.Join(statements, ", "), batches))
+}
+
+func (p *sqlPrimary) abandonRuns() {
+	view, err := p.View()
+	p.must(err)
+	unfinished, err := view.UnfinishedStatements()
+	view.Close()
+	p.must(err)
+	for _, s := range unfinished {
+		p.submit(p.evaluateBody(fmt.Appendf(nil, `{"batches": {"abandon": %q}}`, s.ID)))
+	}
+}
+
+func (p *sqlPrimary) evaluateBody(body []byte) entry.Item {
+	tx, err := sql.ParseTransaction(body)
 	p.must(err)
 	view, err := p.View()
 	p.must(err)
@@ -167,8 +182,10 @@ func makeSQLRuns(t testing.TB) *primary {
 	p.submit(p.evaluate("insert into desks (id, firm, owner) values (1, 2, 700)", "null"))
 	batch(2)
 	batch(2)
+	p.abandonRuns()
+	batch(2)
 	p.checkpoint()
-	for _, text := range []string{`"code":"reference_violation"`, "can't be skipped"} {
+	for _, text := range []string{`"code":"reference_violation"`, "can't be skipped", "was abandoned"} {
 		if !strings.Contains(p.seen.String(), text) {
 			t.Errorf("no reply has %q", text)
 		}

@@ -159,9 +159,10 @@ func (ev *Evaluation) fields(c *record.Codec) {
 	record.Numbers(c, &ev.Access)
 	record.Flags(c, &ev.Filtered, &ev.Open)
 	record.Texts(c, &ev.End.Code, &ev.End.Step, &ev.End.Message)
-	if b := ev.Batch; b != nil && (b.About != nil || c.More()) {
+	if b := ev.Batch; b != nil && (b.About != nil || b.Abandons || c.More()) {
 		record.Optional(c, &b.About, (*RunStatement).Fields)
 		record.Texts(c, &b.FirstCode)
+		record.Flags(c, &b.Abandons)
 	}
 }
 

@@ -38,13 +38,16 @@ type Batch struct {
 	// These are empty before format 9.
 	About     *RunStatement
 	FirstCode string // of the first write's Misfit, if the node has found that its cascade fails
+	Abandons  bool   // it ends the run where it is
 }
 
 // RunStatement is what a group records about the statement of a run, so that schema changes know what it depends on.
 type RunStatement struct {
 	Title    string // as in Batch
 	Identity string // like Batch.Name, but the same after a rename
+	Outline  string // like Batch.Name, but without the names of tables and columns
 	Deletes  bool
+	Folds    bool // it calls fold, whose results depend on the language
 	Names    []UsedName
 }
 
@@ -59,8 +62,8 @@ const AllColumns = "*"
 
 // Fields lists the fields for a codec.
 func (s *RunStatement) Fields(c *record.Codec) {
-	record.Texts(c, &s.Title, &s.Identity)
-	record.Flags(c, &s.Deletes)
+	record.Texts(c, &s.Title, &s.Identity, &s.Outline)
+	record.Flags(c, &s.Deletes, &s.Folds)
 	record.List(c, &s.Names, func(n *UsedName, c *record.Codec) {
 		record.Texts(c, &n.Name)
 		record.Numbers(c, &n.Table, &n.Column)

@@ -30,6 +30,11 @@ func (p *Plan) fold(old, next *Schema) {
 	}
 }
 
+// ProcedureFolds reports whether a procedure calls fold, itself or through functions of the schema.
+func (s *Schema) ProcedureFolds(name string) bool {
+	return s.calls(s.Doc.Cursor(nil).Field("procedures").Field(name).Node, s.Env.Folding())
+}
+
 // earlierFold warns of the tables that rely on the fold of lang.UpkeepVersion.
 func (p *Plan) earlierFold(s *Schema) {
 	if s.Language >= lang.TenantsVersion {

@@ -44,8 +44,7 @@ type forecast struct {
 	disturbed     map[string]*reading // by the key prefixes of the rows that read what the present row has changed
 	credit        int64               // for evaluating those
 
-	obstacle    *program.Abort // of the first row that fails
-	failingCost uint64         // the most that a failing row has taken
+	obstacle *program.Abort // of the first row that fails
 }
 
 // newForecast returns a forecast whose cost the caller must take over. A brief one ends with errTooCostly.
@@ -96,7 +95,9 @@ func (e *evaluation) checkRun(s *Statement, b *program.Batch, p *Preview) error 
 	if err := e.checkSeesAll(); err != nil {
 		return err
 	}
-	f := e.newForecast(b, p == nil && e.risks.reads == nil)
+	// Other differences make a row fail, so the run itself reports them.
+	mayDifferSilently := e.risks.reads != nil || e.risks.sharedNulls
+	f := e.newForecast(b, p == nil && !mayDifferSilently)
 	defer func() { e.cost = f.cost }()
 	if !b.Before.Chosen { // a half-deleted row is no state to compare with
 		f.watched = e.risks.reads
@@ -106,20 +107,25 @@ func (e *evaluation) checkRun(s *Statement, b *program.Batch, p *Preview) error 
 		f.whole, err = f.asOneTransaction(s)
 	}
 	seeksObstacle := p != nil && e.kind == program.Delete && (e.risks.ordered || p.Obstacle != "")
-	if err == nil && (f.watched != nil || f.whole != nil || seeksObstacle) {
+	if err == nil && (f.watched != nil || f.whole != nil || seeksObstacle || e.risks.sharedNulls) {
 		err = f.tryRun()
 	}
 	if seeksObstacle && f.obstacle != nil {
-		guarded := b.About != nil && f.failingCost < briefCost/2 // by guardCascade
-		p.Obstacle, p.Skippable = f.obstacle.Message, b.SkipFailed && err == nil && guarded
+		guarded := b.About != nil // by guardCascade
+		p.Obstacle, p.Skippable = f.obstacle.Message, b.SkipFailed && guarded
 	} else if seeksObstacle && err == nil {
 		p.Obstacle = "" // an earlier row takes it away
 	}
 	switch {
 	case gaveUp(err) && f.watched != nil:
 		return f.refuseReading(&f.watched[len(f.watched)-1], "and it has too many rows to check that later batches would find the same")
+	case gaveUp(err) && e.risks.sharedNulls:
+		return invalid("a set_null empties a column that another reference shares, and the run has too many rows to check that no cascade misses one: " +
+			"split it with a condition")
 	case gaveUp(err):
 		return nil
+	case err == nil && e.risks.sharedNulls && p == nil && f.obstacle != nil && !b.SkipFailed: // the rows after it weren't tried
+		return invalid("the run would stop halfway, and a cascade could then miss rows: %s", f.obstacle.Message)
 	}
 	return err
 }
@@ -191,7 +197,6 @@ func (f *forecast) writeRow(row *newRow) (*program.Abort, error) {
 
 func (f *forecast) tryRow(row *newRow) error {
 	clear(f.disturbed)
-	began := f.cost
 	abort, err := f.writeRow(row)
 	switch {
 	case err != nil:
@@ -203,7 +208,7 @@ func (f *forecast) tryRow(row *newRow) error {
 		if abort.Code != program.CodeReferenceViolation { // which names the row
 			abort.Message = fmt.Sprintf("on_delete fails for the row %s of %s: %s: %s", f.keyText(row), f.table.Name, abort.Code, abort.Message)
 		}
-		f.obstacle, f.failingCost = cmp.Or(f.obstacle, abort), max(f.failingCost, f.cost-began)
+		f.obstacle = cmp.Or(f.obstacle, abort)
 		return nil
 	}
 	for _, prefix := range slices.Sorted(maps.Keys(f.disturbed)) {
@@ -214,13 +219,14 @@ func (f *forecast) tryRow(row *newRow) error {
 	return nil
 }
 
-func (f *forecast) keyText(row *newRow) string {
-	var key []value.Value
-	for _, column := range f.table.Key {
+func (e *evaluation) keyOf(row *newRow) (key []value.Value) {
+	for _, column := range e.table.Key {
 		key = append(key, row.fields[column])
 	}
-	return program.KeyText(key)
+	return key
 }
+
+func (f *forecast) keyText(row *newRow) string { return program.KeyText(f.keyOf(row)) }
 
 func (f *forecast) noteChange(t *schema.Table, was, is value.Value) {
 	f.credit += rereadRowCost
@@ -314,14 +320,20 @@ func (e *evaluation) guardCascade(b *program.Batch, first *newRow) error {
 	if err := e.checkSeesAll(); err != nil {
 		return err
 	}
-	f := e.newForecast(b, true)
+	onlyRestricts := !e.risks.ordered
+	f := e.newForecast(b, onlyRestricts)
 	abort, err := f.writeRow(first)
+	switch {
+	case gaveUp(err) && onlyRestricts: // this search needs no memory, and less time
+		f.Poll = e.Poll
+		abort, err = e.draft.View().Committed().Obstacle(e.table, e.keyOf(first), func() error { return f.charge(seekCost) })
+	case gaveUp(err):
+		abort, err = &program.Abort{Code: program.CodeLimitExceeded,
+			Message: "the cascade is too large to check that it can finish; first delete or change the rows that refer to this one"}, nil
+	}
 	if abort != nil && f.cost-e.cost > smallCascadeCost {
 		first.misfit, b.FirstCode = abort.Message, abort.Code
 	}
 	e.cost = f.cost
-	if gaveUp(err) {
-		return nil
-	}
 	return err
 }

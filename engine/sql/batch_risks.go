@@ -10,10 +10,11 @@ import (
 // risks says why a run may end otherwise than one transaction. They follow from the schema and the statement. Whether
 // it really does depends on the rows, so a run with risks is tried first (batch_forecast.go). Most runs have none.
 type risks struct {
-	reads      []reading // of what the run changes
-	restricted bool      // a delete may meet a restrict
-	ordered    bool      // the order of the rows may matter for another reason
-	random     bool      // two evaluations need not agree
+	reads       []reading // of what the run changes
+	restricted  bool      // a delete may meet a restrict
+	ordered     bool      // the order of the rows may matter for another reason
+	sharedNulls bool      // a set_null may cut another reference, so the order may matter although no row fails
+	random      bool      // two evaluations need not agree
 }
 
 func (r *risks) mayFail() bool { return r.restricted || r.ordered }
@@ -81,6 +82,15 @@ func (x *effects) dependOnOrder() bool {
 		}
 	}
 	return x.hasCycle()
+}
+
+func (x *effects) shareNulledColumn() bool {
+	for t := range x.set {
+		if x.deleted != nil && sharesNulledColumn(t) {
+			return true
+		}
+	}
+	return false
 }
 
 func sharesNulledColumn(t *schema.Table) bool {

@@ -58,7 +58,26 @@ func (w *writer) checkBatched() error {
 	}
 	w.risks.restricted = w.kind == program.Delete && program.MayBeRestricted(w.table)
 	w.risks.ordered = effects.dependOnOrder()
+	w.risks.sharedNulls = effects.shareNulledColumn()
+	w.folds = slices.ContainsFunc(nodesIn[*ast.FuncCall](w.tree), func(call *ast.FuncCall) bool { return lower(call.Name) == "fold" })
+	w.nameless = w.withoutNames()
 	return w.checkRandom()
+}
+
+// withoutNames returns what makes identify leave out the names of tables and columns. Prefixes and aliases go too,
+// because a rename may force the author to add them.
+func (w *writer) withoutNames() map[int]string {
+	prefixes, tables, columns := namesIn(w.tree)
+	replaced := map[int]string{}
+	for _, name := range slices.Concat(prefixes, tables.all, columns.all) {
+		replaced[name.Pos()] = leftOut
+	}
+	for _, t := range tokens(w.source) {
+		if t.text == "." || foldCase(t.text) == "as" {
+			replaced[t.start] = leftOut
+		}
+	}
+	return replaced
 }
 
 // noteName records what a name in the statement means.
@@ -125,12 +144,18 @@ func (w *writer) digestColumns(tree ast.Node) int64 {
 	return int64(h.Sum64())
 }
 
+// leftOut replaces a word that identify ignores.
+const leftOut = "\x00"
+
 // identify names the run of a statement, whatever its spaces, comments and the case of its words. numbers replace the
 // words at some positions.
 func identify(text string, args *arguments, numbers map[int]string) (name, title string) {
 	h := sha256.New()
 	var words []string
 	for _, t := range tokens(text) {
+		if numbers[t.start] == leftOut {
+			continue
+		}
 		word := t.text
 		if word[0] != '\'' {
 			word = foldCase(word)
@@ -156,10 +181,14 @@ func (e *evaluation) batch(s *Statement, o *Batches, preview bool) (p *Preview, 
 	b := &program.Batch{Status: o.Rows == 0, SkipFailed: o.SkipFailed}
 	b.Name, b.Title = identify(s.Text, e.args, nil)
 	if e.draft.View().Position().Format >= engine.FormatTenants {
-		b.About = &program.RunStatement{Title: b.Title, Deletes: e.kind == program.Delete, Names: e.used}
+		b.About = &program.RunStatement{Title: b.Title, Deletes: e.kind == program.Delete, Folds: e.folds, Names: e.used}
 		b.About.Identity, _ = identify(e.rows.source, e.args, e.numbers)
+		b.About.Outline, _ = identify(e.rows.source, e.args, e.nameless)
 	}
 	if err := e.draft.BeginBatch(b, o.Run); err != nil {
+		return nil, err
+	}
+	if err := e.checkRepetition(s, b, o); err != nil {
 		return nil, err
 	}
 	b.Before.Meaning = e.meaning
@@ -198,6 +227,53 @@ func (e *evaluation) batch(s *Statement, o *Batches, preview bool) (p *Preview, 
 		return nil, err
 	}
 	return p, e.draft.End(nil, nil, nil)
+}
+
+// checkRepetition refuses a batch that would change rows twice, or would silently change none.
+func (e *evaluation) checkRepetition(s *Statement, b *program.Batch, o *Batches) error {
+	switch {
+	case b.Status:
+	case b.Starts:
+		former, err := e.draft.FormerSelf(b)
+		if former == nil || err != nil {
+			return err
+		}
+		return invalid("this may be an unfinished run from before a schema change, and it would start at the first row again: "+
+			"exclude the rows that are done, and give that run up with %s", former.AbandonCommand())
+	case b.Before.Done && !o.joined && e.usesNow(s):
+		return invalid(`nothing was changed: run %d has finished, and 'now' meant its start; `+
+			`to run the statement for the present time, add --again, or send "run": %d`, o.Run, o.Run+1)
+	}
+	o.joined = true
+	return nil
+}
+
+func (e *evaluation) usesNow(s *Statement) bool {
+	var texts []string
+	for _, v := range e.args.values {
+		if v.Kind() == value.String {
+			texts = append(texts, v.Str())
+		}
+	}
+	return UsesNow(s.Text, texts)
+}
+
+// abandon gives up a run. The log checks the rights, as for its batches.
+func (e *evaluation) abandon(id string) error {
+	if format := e.draft.View().Position().Format; format < engine.FormatTenants {
+		return invalid("abandoning a run needs format %d, and the group has %d: raise it with lockstep cluster format", engine.FormatTenants, format)
+	}
+	t, err := e.draft.AbandonRun(id)
+	switch {
+	case err != nil:
+		return err
+	case t == nil:
+		return invalid("no run has the id %.40q: take one from a plan, an export's warning, or derived.unfinished_statements of the schema", id)
+	}
+	if _, err := e.access(t); err != nil {
+		return e.asAbort(err, false)
+	}
+	return e.draft.End(nil, nil, nil)
 }
 
 // chosen returns the half-deleted row.

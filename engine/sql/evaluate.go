@@ -56,6 +56,9 @@ type evaluation struct {
 // it also looks at all rows that batches would change.
 func (p *Pool) Evaluate(d *engine.Draft, tx *Transaction, o Options, preview bool) (done Evaluated, err error) {
 	e := &evaluation{Options: o, pool: p, draft: d}
+	if tx.Batches != nil && tx.Batches.Abandon != "" {
+		err = e.abandon(tx.Batches.Abandon)
+	}
 	for i := 0; i < len(tx.Statements) && err == nil; i++ {
 		s := &tx.Statements[i]
 		switch err = e.begin(s, tx.Batches != nil); {

@@ -31,6 +31,10 @@ type Batches struct {
 	Run        int64 `json:"run"`  // counts the runs of the statement, from 1
 	Rows       int   `json:"rows"` // 0: only report the progress
 	SkipFailed bool  `json:"skip_failed"`
+	// Abandon is the id of a run to give up. Such a transaction has no statement.
+	Abandon string `json:"abandon"`
+
+	joined bool // an earlier attempt of this request has found the run unfinished
 }
 
 // ParseTransaction reads {"id": …, "statements": […], "batches": …}. Its error is a *program.Refusal.
@@ -50,12 +54,15 @@ func ParseTransaction(raw []byte) (*Transaction, error) {
 		return nil, err
 	}
 	tx := &Transaction{Batches: doc.Batches}
+	abandons := doc.Batches != nil && doc.Batches.Abandon != ""
 	switch n, b := len(doc.Statements), doc.Batches; {
 	case doc.ID != nil && *doc.ID == "":
 		return nil, malformed("/id is empty: leave it out, or give it 1 to 255 printable characters")
-	case n == 0 || n > maxTransactionStatements:
+	case abandons && (n > 0 || *b != Batches{Abandon: b.Abandon}):
+		return nil, malformed(`/batches/abandon stands alone: send {"statements": [], "batches": {"abandon": "ID"}}`)
+	case n == 0 && !abandons, n > maxTransactionStatements:
 		return nil, malformed("/statements has %d items, and needs 1 to %d: %s", n, maxTransactionStatements, form)
-	case b != nil && (n > 1 || doc.Statements[0].Expect != nil):
+	case b != nil && !abandons && (n > 1 || doc.Statements[0].Expect != nil):
 		return nil, malformed("/batches takes one statement, without expect_changes, because a run isn't atomic")
 	case b != nil && (b.Rows < 0 || b.Rows > program.MaxBatchRows || b.Run < 0 || b.Rows > 0 && b.Run == 0):
 		return nil, malformed(`/batches is {} to ask for the progress, or like {"run": 1, "rows": 500} with at most %d rows`, program.MaxBatchRows)

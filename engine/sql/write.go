@@ -35,11 +35,13 @@ type write struct {
 	upserts []upsert
 
 	// These are for a run.
-	meaning int64 // see program.RunProgress
-	used    []program.UsedName
-	numbers map[int]string // of the tables and columns that the name at a position may mean
-	rereads bool           // a subquery or FROM reads the written table too
-	risks   risks
+	meaning  int64 // see program.RunProgress
+	used     []program.UsedName
+	numbers  map[int]string // of the tables and columns that the name at a position may mean
+	nameless map[int]string // leaves out all names, for an outline
+	folds    bool           // it calls fold
+	rereads  bool           // a subquery or FROM reads the written table too
+	risks    risks
 
 	// RETURNING has plain columns, which the engine fills, or else a query for one row.
 	columns  []program.ResultColumn

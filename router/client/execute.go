@@ -71,7 +71,9 @@ type SQLBatch struct {
 	Run        int64     `json:"run,omitempty"`
 	Rows       int       `json:"rows,omitempty"`
 	SkipFailed bool      `json:"skip_failed,omitempty"`
-	// Wait gives each attempt more time. The first batch of a run may take as long as its preview.
+	// Abandon is the id of an unfinished run to give up. Such a batch has no Statement, Run or Rows.
+	Abandon string `json:"abandon,omitempty"`
+	// Wait gives each attempt more time. The first batch of a run, or of a large cascade, may take as long as the preview.
 	Wait time.Duration `json:"-"`
 }
 
@@ -87,6 +89,9 @@ type BatchPreview struct {
 
 // ExecuteBatch executes one batch, which may change no row. Repeat it until the progress says Done,
 // or has a Failed row without SkipFailed.
+//
+// If the statement uses 'now', a batch of a finished run fails with the code invalid. A job must start the next run instead.
+// A caller that shares a run or has lost an answer can get that error too. A batch without Rows then shows the progress.
 func (c *Client) ExecuteBatch(ctx context.Context, group string, b *SQLBatch) (*OverProgress, error) {
 	o, err := c.execute(ctx, group, []Statement{b.Statement}, b, "")
 	if err != nil {
@@ -136,6 +141,9 @@ func (c *Client) dryRunSQL(ctx context.Context, group string, statements []State
 }
 
 func executeCall(group string, statements []Statement, b *SQLBatch, id string) (_ *call, err error) {
+	if b != nil && b.Abandon != "" && b.Statement.SQL == "" {
+		statements = nil
+	}
 	doc := struct {
 		Statements []map[string]any `json:"statements"`
 		Batches    *SQLBatch        `json:"batches,omitempty"`

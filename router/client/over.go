@@ -36,6 +36,8 @@ type OverProgress struct {
 	Failed  []FailedRow `json:"failed,omitempty"` // in this batch
 	// Dependents counts the rows that on_delete has deleted or changed in the run of a statement.
 	Dependents int64 `json:"dependents,omitempty"`
+	// Abandoned means that the run of a statement was given up. It can't continue.
+	Abandoned bool `json:"abandoned,omitempty"`
 	// Warning says that the run was made by another procedure, or by another text of this one.
 	Warning string `json:"warning,omitempty"`
 }

@@ -11,7 +11,19 @@ import (
 )
 
 // unfinishedRun has handled only some rows of a table.
-type unfinishedRun struct{ table, name string }
+type unfinishedRun struct {
+	table, name string
+	abandon     string // the command that gives it up, if there is one
+}
+
+func (r unfinishedRun) warning() string {
+	text := fmt.Sprintf("the run of %s is unfinished, and the export lacks its progress, "+
+		"so a copy would start at the first row again; finish it first, or restore a backup", r.name)
+	if r.abandon != "" {
+		text += "; if it can't finish, give it up with " + r.abandon
+	}
+	return text
+}
 
 // UnfinishedRuns warns of the runs over the exported tables that are unfinished now.
 func (e *Export) UnfinishedRuns(ctx context.Context) (warnings []string) {
@@ -23,8 +35,7 @@ func (e *Export) UnfinishedRuns(ctx context.Context) (warnings []string) {
 		}
 		for _, r := range runs {
 			if slices.ContainsFunc(e.Tables, func(t *Table) bool { return t.Name == r.table }) {
-				warnings = append(warnings, fmt.Sprintf("the run of %s is unfinished, and the export lacks its progress, "+
-					"so a copy would start at the first row again; finish it first, or restore a backup", r.name))
+				warnings = append(warnings, r.warning())
 			}
 		}
 	}
@@ -47,11 +58,11 @@ func (e *Export) runsOfCommands(ctx context.Context) (runs []unfinishedRun, err 
 	}
 	for _, r := range document.Derived.Runs {
 		if !r.Done && !r.Dropped {
-			runs = append(runs, unfinishedRun{r.Table, r.Procedure + " over " + r.Table})
+			runs = append(runs, unfinishedRun{table: r.Table, name: r.Procedure + " over " + r.Table})
 		}
 	}
 	for _, statement := range document.Derived.Statements {
-		runs = append(runs, unfinishedRun{statement.Table, statement.String()})
+		runs = append(runs, unfinishedRun{statement.Table, statement.String(), statement.AbandonCommand()})
 	}
 	return runs, nil
 }
@@ -66,7 +77,7 @@ func (e *Export) runsOfSchedules(ctx context.Context) (runs []unfinishedRun, err
 	}
 	for _, s := range timers.Schedules {
 		if slices.ContainsFunc(s.Runs, goesOn) {
-			runs = append(runs, unfinishedRun{s.Over, "the schedule " + s.Name + " over " + s.Over})
+			runs = append(runs, unfinishedRun{table: s.Over, name: "the schedule " + s.Name + " over " + s.Over})
 		}
 	}
 	return runs, nil

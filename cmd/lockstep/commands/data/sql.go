@@ -65,7 +65,7 @@ a file, the transactions after the first get the ids ID.2, ID.3, …
 --write --batches runs one UPDATE or DELETE of any size in small transactions, and
 changes each row exactly once. It shows the count and a sample, and asks first. The run
 isn't atomic. Repeat the command to continue it after an interruption. A job that
-repeats a finished run needs --again.
+repeats a finished run needs --again. --abandon gives up a run that can't finish.
 
 On a terminal, * has the key and then the other columns in the schema's order. In
 pipes, JSON and CSV those are sorted by name.
@@ -97,7 +97,7 @@ If the stream fails, the exit code is not 0 and the last line is not valid CSV.
 			if lag := s.options.MaxLag; lag < 0 || lag%time.Millisecond != 0 {
 				return cli.Usagef("--max-lag: must be whole milliseconds, for example 500ms")
 			}
-			interactive := len(args) == 1 && file == "" && cli.IsInteractive(a.In)
+			interactive := len(args) == 1 && file == "" && !large.wanted && cli.IsInteractive(a.In)
 			if err := cmp.Or(cli.CheckText(args), s.checkWriteFlags(cmd, interactive), large.checkFlags(cmd, args)); err != nil {
 				return err
 			}
@@ -113,6 +113,8 @@ If the stream fails, the exit code is not 0 and the last line is not valid CSV.
 			}
 			defer s.client.Close()
 			switch {
+			case large.next.Abandon != "":
+				return large.abandon(cmd.Context())
 			case large.wanted:
 				return large.command(cmd.Context(), args[1], args[2:])
 			case interactive:

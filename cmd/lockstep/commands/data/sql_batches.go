@@ -27,7 +27,7 @@ const (
 	leastGrowth = 50
 	// previewTimeout applies without --timeout, because the preview reads all matching rows. Nodes allow no more.
 	previewTimeout = 10 * time.Minute
-	// previewsPerStart gives the first batch more time, because the node may repeat the checks of the preview.
+	// previewsPerStart gives batches more time, because the node may repeat the checks of the preview.
 	previewsPerStart = 3
 	// batchPatience is how long a run waits for rows that other transactions hold or keep changing.
 	batchPatience = 2 * time.Minute
@@ -49,6 +49,7 @@ func (b *sqlBatches) addFlags(c *cobra.Command) {
 	f := c.Flags()
 	f.BoolVar(&b.wanted, "batches", false, "with --write: run one UPDATE or DELETE of any size in small transactions")
 	f.BoolVar(&b.yes, "yes", false, "do not ask for confirmation")
+	f.StringVar(&b.next.Abandon, "abandon", "", "give up the unfinished run with this `ID`, which plans and exports name")
 	b.flags.AddFlags(f, client.MaxSQLBatchRows, client.MaxSQLBatchRows, "that can't be changed")
 	f.Lookup("batch").Usage += ", besides those of cascades"
 	for _, name := range batchFlags {
@@ -56,7 +57,7 @@ func (b *sqlBatches) addFlags(c *cobra.Command) {
 	}
 }
 
-var batchFlags = []string{"batch", "skip-failed", "again", "restart", "status", "yes"}
+var batchFlags = []string{"batch", "skip-failed", "again", "restart", "status", "yes", "abandon"}
 
 func (b *sqlBatches) checkFlags(cmd *cobra.Command, args []string) error {
 	switch given := changedFlag(cmd, batchFlags...); {
@@ -64,6 +65,8 @@ func (b *sqlBatches) checkFlags(cmd *cobra.Command, args []string) error {
 		return cli.Usagef("%s needs --batches", given)
 	case !b.wanted:
 		return nil
+	case b.next.Abandon != "":
+		return checkAbandon(cmd, args)
 	case len(args) < 2 || args[1] == "-" || cmd.Flags().Changed("file"):
 		return cli.Usagef(`--batches takes its statement as an argument: lockstep sql GROUP --write --batches "STATEMENT"`)
 	case b.writes.id != "":
@@ -74,6 +77,24 @@ func (b *sqlBatches) checkFlags(cmd *cobra.Command, args []string) error {
 		return cli.Usagef("give --status or --dry-run, not both")
 	}
 	return b.flags.Check()
+}
+
+func checkAbandon(cmd *cobra.Command, args []string) error {
+	if len(args) > 1 {
+		return cli.Usagef("--abandon takes the id of a run, and no statement: lockstep sql GROUP --write --batches --abandon ID")
+	}
+	if given := changedFlag(cmd, "batch", "skip-failed", "again", "restart", "status", "dry-run", "file", "id"); given != "" {
+		return cli.Usagef("--abandon runs nothing: leave out %s", given)
+	}
+	return nil
+}
+
+func (b *sqlBatches) abandon(ctx context.Context) error {
+	p, err := b.send(ctx)
+	if err != nil {
+		return err
+	}
+	return b.report(p)
 }
 
 func (b *sqlBatches) command(ctx context.Context, text string, params []string) (err error) {
@@ -100,6 +121,8 @@ func (b *sqlBatches) command(ctx context.Context, text string, params []string) 
 	case continues && latest.Done:
 		fmt.Fprintln(b.Err, command.AlreadyFinished)
 		return b.report(latest)
+	case continues && latest.Abandoned:
+		return fmt.Errorf("nothing was changed: run %d was abandoned; %s", latest.Run, b.restart())
 	case continues:
 		passed = latest.Called + latest.Skipped
 		fmt.Fprintf(b.Err, "Run %d is unfinished, and continues after %s%s.\n", latest.Run, cli.Counted(passed, "row"), through(latest.Dependents))
@@ -141,9 +164,24 @@ func (b *sqlBatches) send(ctx context.Context) (*client.OverProgress, error) {
 	defer cancel()
 	p, err := b.client.ExecuteBatch(ctx, b.group, &b.next)
 	if err == nil {
-		b.changed, b.next.Wait = p.Called, 0
+		b.changed = p.Called
 	}
 	return p, err
+}
+
+// sendOrFindEnd accepts that the run has finished meanwhile. A node takes such a batch for a repetition, which it may refuse.
+func (b *sqlBatches) sendOrFindEnd(ctx context.Context) (*client.OverProgress, error) {
+	p, refused := b.send(ctx)
+	if !client.HasCode(refused, "invalid") {
+		return p, refused
+	}
+	ctx, cancel := context.WithTimeout(ctx, b.conn.Timeout)
+	defer cancel()
+	latest, err := b.client.ExecuteBatch(ctx, b.group, &client.SQLBatch{Statement: b.next.Statement})
+	if err == nil && latest.Run == b.next.Run && latest.Done {
+		return latest, nil
+	}
+	return nil, refused
 }
 
 // restart says what --restart would do.
@@ -235,7 +273,7 @@ func (b *sqlBatches) batches(ctx context.Context, rest *client.BatchPreview, pas
 	var dependents atomic.Int64
 	before := passed
 	send := func(ctx context.Context) (*client.OverProgress, error) {
-		p, err := b.send(ctx)
+		p, err := b.sendOrFindEnd(ctx)
 		if err == nil { // the node would evaluate many more rows in vain than fit into a batch
 			done := int(p.Called + p.Skipped - before)
 			b.next.Rows, before = min(b.flags.Rows, max(2*done, b.next.Rows/2)+leastGrowth), p.Called+p.Skipped
@@ -267,8 +305,11 @@ func (b *sqlBatches) batches(ctx context.Context, rest *client.BatchPreview, pas
 func (b *sqlBatches) report(p *client.OverProgress) error {
 	return b.ShowValue(cli.Format(b.form), p, func(w io.Writer) error {
 		state := "is unfinished"
-		if p.Done {
+		switch {
+		case p.Done:
 			state = "finished at " + p.Time.Format(time.RFC3339)
+		case p.Abandoned:
+			state = "was abandoned at " + p.Time.Format(time.RFC3339)
 		}
 		state = fmt.Sprintf("run %d %s: %s changed, %d skipped", p.Run, state, cli.Counted(p.Called, "row"), p.Skipped) + through(p.Dependents)
 		if p.Run == 0 {

@@ -50,7 +50,8 @@ func (r *Batches) Check() error {
 
 // Number returns the run that the flags ask for: the latest one, or the next.
 func (r *Batches) Number(latest *client.OverProgress) int64 {
-	if latest.Run == 0 || r.Restart || latest.Done && r.Again {
+	ended := latest.Done || latest.Abandoned
+	if latest.Run == 0 || r.Restart || ended && r.Again {
 		return latest.Run + 1
 	}
 	return latest.Run
