@@ -1,7 +1,6 @@
 package program
 
 import (
-	"maps"
 	"slices"
 	"strings"
 
@@ -18,20 +17,33 @@ func (f *flow) loopTotals(loop tree.Cursor) {
 		f.lists[loop.Field("scan").Node] = written(loop.Field("into"))
 	}
 	local := append(localNames(steps), written(loop.Field("as")), written(loop.Field("index")))
-	writes := loopWrites{flow: f, tables: map[string]bool{}, called: map[*Program]bool{}}
-	writes.note(steps, local)
-	over := f.roundsOf(loop)
+	writes := f.writesOf(loop, steps, local)
+	place := "the total in " + loop.Path.String()
 	switch {
 	case writes.addsToOneRow || f.carriesVariable(loop, steps, local):
+		f.drives(f.roundsOf(loop), place)
 	case writes.addsToRows:
-		// A loop that changes its own table is a batch, which leaves the other rows to the next call.
-		maps.DeleteFunc(over, func(_ string, scan tree.Cursor) bool {
-			return !scan.Here() || writes.tables[written(scan.Field("table"))]
-		})
-	default:
-		return
+		f.drivesSpread(f.roundsOf(loop), spread{place, writes.visited})
 	}
-	f.drives(over, "the total in "+loop.Path.String())
+}
+
+// spread is a loop that adds to several rows.
+type spread struct {
+	place   string
+	visited map[string]bool // the tables in which each round changes its own row
+}
+
+// drivesSpread notes that a spread needs each element of a value. A loop that changes the very rows of its
+// scan doesn't: it is a batch, which leaves the other rows to the next call.
+func (f *flow) drivesSpread(over origins, loop spread) {
+	for _, name := range sortedNames(over) {
+		switch scan := over[name]; {
+		case !scan.Here():
+			f.spreads[name] = loop
+		case !loop.visited[written(scan.Field("table"))]:
+			f.drives(origins{name: scan}, loop.place)
+		}
+	}
 }
 
 // carriesVariable reports whether a loop both sets and reads an outer variable, or counts its rounds in one.
@@ -56,54 +68,6 @@ func (f *flow) carriesVariable(loop tree.Cursor, steps []tree.Entry, local []str
 		}
 		return usesAny(reads, name) || usesAny(f.readsAt(step.Value.Field("value")), written(loop.Field("index")))
 	})
-}
-
-// loopWrites is what the rounds of a loop write, also through calls.
-type loopWrites struct {
-	*flow
-	tables map[string]bool
-	called map[*Program]bool
-
-	addsToRows   bool // a column's new value depends on its old one
-	addsToOneRow bool // and that row is the same in all rounds
-}
-
-// note adds steps. varying has the names whose values may differ between rounds.
-func (w *loopWrites) note(steps []tree.Entry, varying []string) {
-	fetched := map[string][]string{} // the names of rows, by table
-	for _, step := range steps {
-		body := step.Value
-		switch table := written(body.Field("table")); step.Key {
-		case "get":
-			fetched[table] = append(fetched[table], written(body.Field("as")))
-		case "assign":
-			varying = append(slices.Clip(varying), written(body.Field("name")))
-		case "update", "upsert", "delete":
-			w.tables[table] = true
-			if w.buildsOn(body, append(fetched[table], "row")) {
-				sameRow := body.Field("key").Here() && !usesAny(w.readsAt(body.Field("key")), varying...)
-				w.addsToRows = true
-				w.addsToOneRow = w.addsToOneRow || sameRow
-			}
-		case "call":
-			if p := w.schema.calledBy(body); !w.called[p] {
-				w.called[p] = true
-				inner := nestedSteps(w.procedures.Field(p.Name).Field("steps"))
-				w.note(inner, append(localNames(inner), "params"))
-			}
-		}
-	}
-}
-
-// buildsOn reports whether a write computes a column from the same column of one of these rows.
-func (f *flow) buildsOn(write tree.Cursor, rows []string) bool {
-	for _, column := range slices.Concat(write.Field("set").Entries(), write.Field("row").Entries()) {
-		reads := f.readsAt(column.Value)
-		if slices.ContainsFunc(rows, func(row string) bool { return slices.Contains(reads, row+"."+column.Key) }) {
-			return true
-		}
-	}
-	return false
 }
 
 // nestedSteps returns the kind and the body of each step in a list and in its blocks.

@@ -30,6 +30,8 @@ type flow struct {
 	names  map[string]origins // by variable, and by params.name
 	loops  map[string]string  // the place of a loop that writes or of a total, by the param that drives it
 	result origins
+
+	spreads map[string]spread // by the param that drives it
 }
 
 func (s *scanReview) of(p *Program) *flow {
@@ -40,7 +42,7 @@ func (s *scanReview) of(p *Program) *flow {
 }
 
 func (s *scanReview) follow(program tree.Cursor, params []Param) *flow {
-	f := &flow{scanReview: s, names: map[string]origins{}, loops: map[string]string{}, result: origins{}}
+	f := &flow{scanReview: s, names: map[string]origins{}, loops: map[string]string{}, result: origins{}, spreads: map[string]spread{}}
 	for _, param := range params {
 		if param.Type.Kind >= lang.KJSON { // a scalar can't hold rows
 			f.names["params."+param.Name] = origins{param.Name: {}}
@@ -149,6 +151,9 @@ func (f *flow) call(body tree.Cursor) (writes bool) {
 	callee, result := f.of(p), origins{}
 	for _, param := range sortedNames(callee.loops) {
 		f.drives(f.from(body.Field("params").Field(param)), callee.loops[param])
+	}
+	for _, param := range sortedNames(callee.spreads) {
+		f.drivesSpread(f.from(body.Field("params").Field(param)), callee.spreads[param])
 	}
 	for name, scan := range callee.result {
 		if scan.Here() {
