@@ -46,6 +46,7 @@ type Policy struct {
 	// Warnings are about things that are allowed but probably not intended.
 	Warnings []string
 
+	written *tree.Node // the document, for its review
 	scopes  *scopes
 	groups  *expression
 	require []*expression
@@ -93,7 +94,7 @@ func (c *Compiler) ReadStored(src []byte) (*Policy, []Problem) {
 // at least one problem.
 func (c *Compiler) Compile(d *Document) (*Policy, []Problem) {
 	var ps tree.Problems
-	p := &Policy{Document: *d, scopes: c.scopes}
+	p := &Policy{Document: *d, written: d.root, scopes: c.scopes}
 	p.root = nil
 	top := tree.Cursor{Node: d.root, Path: d.path, Problems: &ps}
 	scope := c.scopes.full
@@ -110,8 +111,7 @@ func (c *Compiler) Compile(d *Document) (*Policy, []Problem) {
 	for i := range d.Prefer {
 		p.prefer = append(p.prefer, c.expression(prefer[i].Field("expr"), d.Prefer[i].Expr, scope, true))
 	}
-	var review body.Review
-	review.Document(d.root, "groups", "require", "prefer.*.expr")
+	review := p.review("")
 	switch {
 	case ps.None(): // it may be stored already, and must keep its meaning
 		p.Warnings = review.Warnings()
@@ -126,6 +126,16 @@ func (c *Compiler) Compile(d *Document) (*Policy, []Problem) {
 	p.noteReads()
 	p.noteFields()
 	return p, nil
+}
+
+// Mistakes returns the text that means something else than it shows. A policy compiles with it, but must
+// not be stored with it. stored is the document that the policy replaces, or empty; its mistakes may stay.
+func (p *Policy) Mistakes(stored string) []Problem { return p.review(stored).Mistakes.List() }
+
+func (p *Policy) review(stored string) *body.Review {
+	r := &body.Review{Stored: []byte(stored)}
+	r.Document(p.written, "groups", "require", "prefer.*.expr")
+	return r
 }
 
 // noteReads finds out what the expressions read.

@@ -91,6 +91,12 @@ func (pl *Placer) question(text []byte, check func(group string) *api.Problem) (
 	if _, ok := cat.Group(q.Group); !ok {
 		return nil, nil, api.UnknownGroup(q.Group)
 	}
+	if q.Policy != nil {
+		stored, _ := cat.Policy(q.Policy.Name)
+		if mistakes := q.Policy.Mistakes(stored.Document); mistakes != nil {
+			return nil, nil, catalog.InvalidDocument("the question's policy", mistakes)
+		}
+	}
 	if t, ok := cat.Task(q.Task); policy.KindOf(q.Task) == policy.KindApplication && (!ok || t.Group != q.Group) {
 		return nil, nil, &api.Problem{Code: "not_found", Group: q.Group, Detail: fmt.Sprintf("the group %s has no task %q: define it first (PUT /v1/tasks/%s), or ask for primary, reader, backup, verify or copy", q.Group, q.Task, q.Task)}
 	}

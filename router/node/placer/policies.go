@@ -106,6 +106,9 @@ func (pl *Placer) PutPolicy(ctx context.Context, put api.PolicyPut) (api.PolicyR
 		return result, &api.Problem{Code: "invalid", Detail: fmt.Sprintf("partition.kind and the role standby need format %d, because older nodes would ignore the policy: upgrade all nodes, then run: lockstep cluster format %[1]d", engine.FormatGuards)}
 	}
 	row, there := cat.Policy(put.Name)
+	if mistakes := p.Mistakes(row.Document); mistakes != nil {
+		return result, catalog.InvalidDocument("the policy", mistakes)
+	}
 	same := there && row.Document == string(doc)
 	if !same {
 		if err := pl.checkSatisfiable(cat, p); err != nil {

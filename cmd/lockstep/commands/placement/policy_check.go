@@ -36,6 +36,9 @@ Exit codes: 0 all are valid, 1 at least one is not.`,
 					return err
 				}
 				p, problems := compiler.Read(src)
+				if problems == nil {
+					problems = p.Mistakes("")
+				}
 				if problems != nil {
 					wrong = append(wrong, cli.ProblemsOf(file, problems))
 					continue
