@@ -29,3 +29,17 @@ func refuseMisread(p *Program, source []byte) *Refusal {
 	}
 	return nil
 }
+
+// refuseMisreadComments reviews the steps that a body has just become. Their source will lack the comments.
+func refuseMisreadComments(expanded *tree.Node) *Refusal {
+	r := &body.Review{RunsAtOnce: true}
+	r.Document(expanded)
+	if r.Mistakes.None() {
+		return nil
+	}
+	mistakes := r.Mistakes.Noted()
+	for i := range mistakes {
+		mistakes[i].Pointer, mistakes[i].JSONPointer = "body", "/body"
+	}
+	return refusalOf(mistakes)
+}

@@ -9,7 +9,7 @@ import (
 )
 
 func TestMisleadingStepsAreRefusedOnlyBeforeTheLog(t *testing.T) {
-	doc, _ := schema.Parse([]byte("tables: {t: {key: [id], columns: {id: {type: int}}}}"))
+	doc, _ := schema.Parse([]byte("tables: {t: {key: [id], columns: {id: {type: int}, n: {type: int}}}}"))
 	c, _, _ := program.Build(nil, doc, newEnv(t))
 	if _, refused := c.Inline([]byte(`{"return":"500 -- 450","steps":[],"types":{}}`)); refused != nil {
 		t.Fatalf("a logged program is refused: %v", refused)
@@ -19,10 +19,21 @@ func TestMisleadingStepsAreRefusedOnlyBeforeTheLog(t *testing.T) {
 		`{"steps": [], "return": "5 // why\r+ 1"}`:  "/return: this comment goes on",
 		`{"body": "return ‘a’"}`:                    "line 1, column 8 of the body: ‘ (U+2018) is a curly quote",
 		`{"body": "let id = 'a'\nreturn {id: id}"}`: "line 2, column 9 of the body: this key is the value of id",
+
+		`{"body": "let a = 8\nreturn a // 2"}`:         "line 2, column 8 of the body: // begins a comment",
+		`{"body": "update t[1] set n = 7 \/\/ 2.5"}`:   "line 1, column 21 of the body: // begins a comment",
+		`{"body": "return 1 + 8 // 2 # half"}`:         "line 1, column 8 of the body: // begins a comment",
+		`{"steps": [], "return": "8 // 2"}`:            "/return: // begins a comment",
+		`{"body": "update t[1] set n = 2026-01-02"}`:   "2026-01-02 is a subtraction",
+		`{"body": "each id in [1,000]: delete t[id]"}`: "1,000 is two numbers",
+		`{"body": "return 'a' in ['a’, ‘b']"}`:         "curly quotes don't end a text",
 	} {
 		if _, refused := program.ParseTransaction([]byte(request), c); refused == nil || !strings.Contains(refused.Detail, want) {
 			t.Errorf("%s: got %v", request, refused)
 		}
+	}
+	if _, refused := program.ParseTransaction([]byte(`{"body": "return 8 // 2 rows"}`), c); refused != nil {
+		t.Errorf("a comment is refused: %v", refused)
 	}
 	typed, refused := program.ParseTransaction([]byte(`{"body": "let k = 'a'\nreturn {k: k + 'b'}"}`), c)
 	if refused != nil || len(program.Doubts(&typed)) != 1 {

@@ -1,6 +1,7 @@
 package program
 
 import (
+	"bytes"
 	"strconv"
 	"strings"
 
@@ -25,6 +26,11 @@ func (d *document) expand() *Refusal {
 	var ps tree.Problems
 	if body.Expand(tree.Root(d.expanded, &ps)); !ps.None() {
 		return refusalOf(ps.Noted())
+	}
+	if bytes.Contains(text, []byte("//")) {
+		if refused := refuseMisreadComments(d.expanded); refused != nil {
+			return refused
+		}
 	}
 	d.expanded.KeepDigits() // parseInline decides whether they count
 	d.steps = d.expanded.Get("steps").AppendCanonical(nil)

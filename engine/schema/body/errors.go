@@ -25,7 +25,7 @@ func (p *parser) report(at token, detail string) {
 // cause looks for what has led to an error, because the parser may notice that only some tokens later.
 func (p *parser) cause(at token, detail string) (token, string) {
 	for i, t := range p.whole {
-		if f := misread(p.whole, i); f.certain {
+		if f := misread(p.whole, i); f.odds == certain {
 			return t, f.detail
 		}
 	}

@@ -19,7 +19,7 @@ type Review struct {
 	// Stored is the JSON of the document that the text replaces. Its mistakes are only doubts, so that they
 	// hold up no other change.
 	Stored []byte
-	// RunsAtOnce says that a warning would come too late, so that {id: id} is a mistake.
+	// RunsAtOnce says that a warning would come too late, so that a likely mistake is refused too.
 	RunsAtOnce bool
 
 	stored map[string]bool // the texts in Stored
@@ -29,6 +29,9 @@ type Review struct {
 func (r *Review) Document(root *tree.Node, places ...string) {
 	top := tree.Root(root, &r.Doubts)
 	walk(top, "", func(at tree.Cursor, _ string) {
+		if at.Node.Doubt == noDivision && r.RunsAtOnce { // the steps of a body have lost its comments
+			at.Problems = &r.Mistakes
+		}
 		if at.Node.Doubt != "" {
 			at.Fail(tree.Invalid, "%s", at.Node.Doubt)
 		}
@@ -38,11 +41,26 @@ func (r *Review) Document(root *tree.Node, places ...string) {
 	}
 }
 
-// ReviewText reviews an expression that stands alone.
-func ReviewText(text string, runsAtOnce bool) *Review {
-	r := &Review{RunsAtOnce: runsAtOnce}
-	r.expression(tree.Root(&tree.Node{Kind: tree.String, Text: text}, nil), "")
+// ReviewText reviews an expression that stands alone, and runs at once.
+func ReviewText(text string) *Review {
+	r := &Review{RunsAtOnce: true}
+	r.text(text)
 	return r
+}
+
+// leadingComments are no part of a filter's meaning. lockstep apply adds one while it pauses a consumer.
+var leadingComments = regexp.MustCompile(`^(//[ -~]*\n)*`)
+
+// ReviewFilter reviews the filter of a consumer. stored is the one that it replaces, or empty.
+func ReviewFilter(text, stored string) *Review {
+	same := leadingComments.ReplaceAllString(text, "") == leadingComments.ReplaceAllString(stored, "")
+	r := &Review{stored: map[string]bool{text: same}}
+	r.text(text)
+	return r
+}
+
+func (r *Review) text(text string) {
+	r.expression(tree.Root(&tree.Node{Kind: tree.String, Text: text}, nil), "")
 }
 
 // Warnings returns all findings as text, for a caller that refuses none or has found no mistake.
@@ -95,8 +113,21 @@ func (r *Review) isStored(text string) bool {
 
 // finding is what a token was probably not meant to say. Its detail is empty if the token is sound.
 type finding struct {
-	detail  string
-	certain bool
+	detail string
+	odds   odds
+}
+
+// odds say how sure it is that a finding is a mistake.
+type odds uint8
+
+const (
+	possible odds = iota // it gets a warning
+	likely               // it is refused where a warning would come too late
+	certain              // it is refused
+)
+
+func (r *Review) refuses(f finding) bool {
+	return f.odds == certain || f.odds == likely && r.RunsAtOnce
 }
 
 func (r *Review) expression(at tree.Cursor, key string) {
@@ -110,22 +141,22 @@ func (r *Review) expression(at tree.Cursor, key string) {
 	for _, c := range comments {
 		switch {
 		case tree.HiddenLineEnd(c.text) >= 0:
-			r.report(at, c, finding{hiddenLineEnd, true})
+			r.report(at, c, finding{hiddenLineEnd, certain})
 		case c.text[0] == '#' && !isNamed:
-			r.report(at, c, finding{"# begins a comment only in a body; write // in an expression", true})
+			r.report(at, c, finding{"# begins a comment only in a body; write // in an expression", certain})
 		}
 	}
 	var open []string // the brackets around a token
 	for i, t := range tokens {
 		f := misread(tokens, i)
 		if len(open) > 0 && open[len(open)-1] == "{" && isBareKey(tokens, i) {
-			f = r.bareKey(tokens[i:])
+			f = bareKey(tokens[i:])
 		}
 		if f.detail != "" {
 			r.report(at, t, f)
 		}
 		switch {
-		case f.certain:
+		case r.refuses(f):
 			return // the rest may be a comment or a text
 		case t.opens():
 			open = append(open, t.text)
@@ -137,7 +168,7 @@ func (r *Review) expression(at tree.Cursor, key string) {
 
 func (r *Review) report(at tree.Cursor, t token, f finding) {
 	at.Problems = &r.Doubts
-	if f.certain && !r.isStored(at.Node.Text) {
+	if r.refuses(f) && !r.isStored(at.Node.Text) {
 		at.Problems = &r.Mistakes
 	}
 	if at.Problems.Len() < tree.MaxProblems {
@@ -158,7 +189,7 @@ const (
 var (
 	bareDate = regexp.MustCompile(`^[12]\d{3}-[01]\d-[0-3]\d$`)
 	grouped  = regexp.MustCompile(`^[1-9]\d{0,2},0\d\d\b`)
-	divisor  = regexp.MustCompile(`^//\s*\(?(\d+|[a-z_]\w*\.[a-z_]\w*|size\([\w.]+\))\s*($|[-+*/%)<>=]|,\s*\w+\s*[=:])`)
+	divisor  = regexp.MustCompile(`^//\s*\(?(\d+(\.\d+)?|[a-z_]\w*\.[a-z_]\w*|size\([\w.]+\))\s*($|[-+*/%)<>=#]|,\s*\w+\s*[=:])`)
 )
 
 // tokenAt returns an empty token beyond the ends.
@@ -182,42 +213,45 @@ func misread(tokens []token, i int) finding {
 	first, _ := utf8.DecodeRuneInString(t.text)
 	switch {
 	case tree.Lookalike(first) != "":
-		return finding{tree.Lookalike(first), true}
+		return finding{tree.Lookalike(first), certain}
 	case t.kind == unclosed && strings.ContainsAny(t.text, "‘’“”"):
-		return finding{"a curly quote doesn't close a text; write straight quotes, as in 'paid'", true}
+		return finding{"a curly quote doesn't close a text; write straight quotes, as in 'paid'", certain}
 	case t.text == "-" && next.text == "-" && next.gap == "":
 		after := tokenAt(tokens, i+2)
 		followsValue := t.gap != "" && tokenAt(tokens, i-1).endsOperand()
-		return finding{twoMinuses, followsValue || after.gap != "" || after.text == ""} // a program may write a--1
+		if followsValue || after.gap != "" || after.text == "" {
+			return finding{twoMinuses, certain}
+		}
+		return finding{twoMinuses, possible} // a program may write a--1
 	case t.text == "/" && next.text == "*":
-		return finding{"/* begins no comment here; write a comment with //", true}
+		return finding{"/* begins no comment here; write a comment with //", certain}
 	case t.seemsDivided():
-		return finding{detail: noDivision}
+		return finding{noDivision, likely}
 	case t.kind == constant:
-		return finding{detail: doubtOfConstant(tokens[i:])}
+		return misreadConstant(tokens[i:])
 	}
 	return finding{}
 }
 
-func doubtOfConstant(tokens []token) string {
+func misreadConstant(tokens []token) finding {
 	text := tokens[0].text
 	if tree.JoinsTexts(text) {
-		return `curly quotes don't end a text, so this is only one; write straight quotes, or escapes such as \u2019 if they are intended`
+		return finding{`curly quotes don't end a text, so this is only one; write straight quotes, or escapes such as \u2019 if they are intended`, likely}
 	}
 	if i := strings.IndexAny(text, unseen); i >= 0 {
 		r, _ := utf8.DecodeRuneInString(text[i:])
-		return fmt.Sprintf(`%s, or write \u%04x if the text needs it`, tree.Lookalike(r), r)
+		return finding{fmt.Sprintf(`%s, or write \u%04x if the text needs it`, tree.Lookalike(r), r), possible}
 	}
 	for _, t := range tokens[1:min(5, len(tokens))] {
 		text += t.gap + t.text
 	}
 	if number := grouped.FindString(text); number != "" {
-		return fmt.Sprintf("%s is two numbers; write %s", number, strings.ReplaceAll(number, ",", ""))
+		return finding{fmt.Sprintf("%s is two numbers; write %s", number, strings.ReplaceAll(number, ",", "")), likely}
 	}
 	if bareDate.MatchString(text) {
-		return fmt.Sprintf("%s is a subtraction; write date('%[1]s')", text)
+		return finding{fmt.Sprintf("%s is a subtraction; write date('%[1]s')", text), likely}
 	}
-	return ""
+	return finding{}
 }
 
 // isBareKey reports whether a token in a map is a whole key, and a name.
@@ -227,15 +261,16 @@ func isBareKey(tokens []token, i int) bool {
 	return isName && (before == "{" || before == ",") && tokenAt(tokens, i+1).text == ":"
 }
 
-func (r *Review) bareKey(entry []token) finding {
+func bareKey(entry []token) finding {
 	name, last := entry[0].text, 2
 	for tokenAt(entry, last+1).text == "." {
 		last += 2
 	}
 	after := tokenAt(entry, last+1).text
 	repeatsName := tokenAt(entry, last).text == name && (after == "," || after == "}")
-	return finding{
-		detail:  fmt.Sprintf("this key is the value of %s, not its name; write '%[1]s' for the name, or (%[1]s) for the value", name),
-		certain: r.RunsAtOnce && repeatsName,
+	detail := fmt.Sprintf("this key is the value of %s, not its name; write '%[1]s' for the name, or (%[1]s) for the value", name)
+	if repeatsName {
+		return finding{detail, likely}
 	}
+	return finding{detail, possible}
 }

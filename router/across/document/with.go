@@ -225,7 +225,7 @@ func (c *cache) compile(source string, results []string, in *inputs) (x *express
 			vars = append(vars, lang.Var{Name: name, Type: lang.Type{Kind: lang.KJSON}, Slot: i})
 		}
 	}
-	if mistakes := body.ReviewText(source, true).Mistakes.List(); len(mistakes) > 0 {
+	if mistakes := body.ReviewText(source).Mistakes.List(); len(mistakes) > 0 {
 		first := mistakes[0]
 		return nil, &lang.Problem{Line: first.Within.Line, Column: first.Within.Column, Message: first.Detail, Snippet: first.Snippet}
 	}

@@ -12,6 +12,7 @@ import (
 	"lockstep/engine/program"
 	"lockstep/engine/prose"
 	"lockstep/engine/schema"
+	"lockstep/engine/schema/body"
 	"lockstep/engine/value"
 	"lockstep/router/api"
 	"lockstep/router/node/replica"
@@ -69,6 +70,9 @@ func newFeedFilter(env *lang.Env, o *api.ChangesOptions) (*feedFilter, error) {
 	}
 	if len(o.Where) > maxWhere {
 		return nil, &api.Problem{Code: "too_large", Detail: "where: the expression is too long"}
+	}
+	if mistakes := body.ReviewText(o.Where).Mistakes.List(); len(mistakes) > 0 {
+		return nil, invalidWhere(mistakes[0].Detail, mistakes[0].Snippet)
 	}
 	env, err := env.At(lang.ApplicationsVersion) // for decimal(new.total); no log depends on a filter
 	if err != nil {

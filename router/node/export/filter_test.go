@@ -68,3 +68,18 @@ func TestReleasedFiltersKeepTheirMeaning(t *testing.T) {
 		t.Errorf("too few filters compile: %v", matched)
 	}
 }
+
+// A feed has no place for a warning, and its reader would miss changes.
+func TestAFilterThatMisleadsIsRefused(t *testing.T) {
+	for where, want := range map[string]string{
+		"size(table) > 5 -- 4":           "-- begins no comment",
+		"size(table) > 8 // 2":           "doesn't divide",
+		"op in ['insert’, ‘update']":     "curly quotes don't end",
+		"op == 'insert' // new\r|| true": "this comment goes on",
+	} {
+		_, err := newFeedFilter(nodetest.Process(t).Env, &api.ChangesOptions{Where: where})
+		if !hasCode(err, "invalid") || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: got %v", where, err)
+		}
+	}
+}

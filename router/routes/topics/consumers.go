@@ -90,7 +90,7 @@ func (t request) guardPush() *api.Problem {
 		}
 		return err
 	}))
-	if p != nil && (p.Code == topic.CodeUnknownTopic || p.Code == topic.CodeUnknownConsumer) {
+	if lacksConsumer(p) {
 		return nil // the operation decides
 	}
 	return p
@@ -113,9 +113,9 @@ func (t request) putConsumer() *api.Problem {
 		return p
 	}
 	config := topic.Config{Mode: spec.Mode, LeaseMillis: lease, Attempts: attempts, DeadLetters: spec.DeadLetters, Filter: spec.Filter, Push: spec.Push}
-	review := body.ReviewText(spec.Filter, false)
-	if !review.Mistakes.None() {
-		return api.Invalid("/filter", review.Mistakes.List()[0].Detail)
+	doubts, p := t.reviewFilter(spec.Filter)
+	if p != nil {
+		return p
 	}
 	var warnings []string
 	return t.changeConsumer(func(c router.Catalog) (program.Typed, *api.Problem) {
@@ -124,11 +124,54 @@ func (t request) putConsumer() *api.Problem {
 			if err := c.(Catalog).CheckFilter(declared, spec.Filter); err != nil {
 				p = api.Invalid("/filter", err.Error())
 			} else if adviser, ok := c.(filterAdviser); ok {
-				warnings = append(adviser.FilterWarnings(declared, spec.Filter), review.Warnings()...)
+				warnings = append(adviser.FilterWarnings(declared, spec.Filter), doubts...)
 			}
 		}
 		return topic.PutConsumer(t.ref(), config, from), p
 	}, &warnings)
+}
+
+// reviewFilter refuses a filter that means something else than it shows, unless the consumer already has it.
+func (t request) reviewFilter(filter string) (warnings []string, p *api.Problem) {
+	review := body.ReviewFilter(filter, "")
+	if review.Mistakes.None() {
+		return review.Warnings(), nil
+	}
+	stored, p := t.storedFilter()
+	if p != nil {
+		return nil, p
+	}
+	review = body.ReviewFilter(filter, stored)
+	if !review.Mistakes.None() {
+		return nil, api.Invalid("/filter", review.Mistakes.List()[0].Detail)
+	}
+	return review.Warnings(), nil
+}
+
+// storedFilter returns the consumer's filter. It is empty if the caller may not see it, so that a guess reveals nothing.
+func (t request) storedFilter() (filter string, p *api.Problem) {
+	if t.IsStranger() {
+		return "", nil
+	}
+	if p := t.CatchUp(); p != nil {
+		return "", p
+	}
+	p = t.Inspect(withTopics(func(v View) error {
+		if !t.sees(v, t.Arg) {
+			return nil
+		}
+		c, err := v.Topics().Consumer(t.ref())
+		filter = c.Filter
+		return err
+	}))
+	if lacksConsumer(p) {
+		return "", nil
+	}
+	return filter, p
+}
+
+func lacksConsumer(p *api.Problem) bool {
+	return p != nil && (p.Code == topic.CodeUnknownTopic || p.Code == topic.CodeUnknownConsumer)
 }
 
 func (t request) checkPush(to *topic.Push) *api.Problem {

@@ -125,7 +125,11 @@ func (p *Plan) consumer(_ context.Context, c *Change) error {
 		return err
 	}
 	cfg := c.is.consumerConfig()
-	review := body.ReviewText(cfg.Filter, false)
+	stored := ""
+	if c.was != nil {
+		stored = c.was.consumerConfig().Filter
+	}
+	review := body.ReviewFilter(cfg.Filter, stored)
 	if !review.Mistakes.None() {
 		return c.is.wrong("/filter", "%s", review.Mistakes.List()[0].Detail)
 	}
