@@ -1,12 +1,15 @@
 package main
 
 import (
+	"fmt"
 	"io"
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
+	"testing/fstest"
 
 	"golang.org/x/text/encoding/unicode"
 )
@@ -98,6 +101,7 @@ func TestANodeReviewsWhatItIsSent(t *testing.T) {
 		{"roles/r", role + "caller.name == ‘ann’", 422, "curly quote"},
 		{"roles/r", role + "|\n    true &&\n    row.di == 1", 422, "line 6: no field di"},
 		{"roles/r", role + "row.id < 500 // 2", 201, "doesn't divide"},
+		{"tasks/greeter", "group: g\nlabels: {text: a}\npayload: “Hello”", 201, "payload (line 3): YAML takes"},
 	} {
 		request, _ := http.NewRequestWithContext(t.Context(), http.MethodPut, "http://"+server+"/v1/"+c.path, strings.NewReader(c.document))
 		request.Close = true
@@ -109,6 +113,40 @@ func TestANodeReviewsWhatItIsSent(t *testing.T) {
 		_ = answer.Body.Close()
 		if answer.StatusCode != c.status || !strings.Contains(string(said), c.want) {
 			t.Errorf("%q: got %d %s", c.document, answer.StatusCode, said)
+		}
+	}
+}
+
+func TestPolicyCheckRefusesMistakes(t *testing.T) {
+	file := savedAs(t, "idle.yaml", "policy: idle\ntask: primary\nrequire:\n- node.cpu < 5 -- 4")
+	if code, out, errs := outcome(t, "policy", "check", file); code != 1 || !strings.Contains(errs, "-- begins no comment") {
+		t.Errorf("got the exit code %d and %s%s", code, out, errs)
+	}
+}
+
+func TestEveryKindOfFileShowsItsDoubts(t *testing.T) {
+	t.Parallel()
+	const (
+		schema = "tables: {t: {key: [id], columns: {id: {type: string}}}}"
+		tests  = "schema: {" + schema + "}\ntests:\n- {name: greets, given: {t: [{id: “Hello”}]}, rows: {t: [{id: '“Hello”'}]}}"
+		task   = "group: g\nlabels: {text: a}\npayload: “Hello”"
+	)
+	server := "--server=" + addresses(startOneNode(t, "--group", "g"))
+	folder := t.TempDir()
+	if err := os.CopyFS(folder, fstest.MapFS{"tasks/exported.yaml": {Data: []byte(task)}}); err != nil {
+		t.Fatal(err)
+	}
+	settings := savedAs(t, "node.yaml", "name: n1\nbootstrap: true\ndata: “d”")
+	address := func() string { return fmt.Sprint("127.0.0.1:", freePort(t, 1)) }
+	for _, args := range [][]string{
+		{"schema", "test", savedAs(t, "t.test.yaml", tests)},
+		{"task", "apply", "greeter", savedAs(t, "greeter.yaml", task), server},
+		{"apply", folder, "--dry-run", server},
+		{"serve", "--check-config", "--config", settings, "--data", t.TempDir(), "--http", address(), "--raft", address()},
+	} {
+		code, out, errs := outcome(t, args...)
+		if said := out + errs; code != 0 || strings.Count(said, "curly quotes") != 1 || !regexp.MustCompile(`(line |yaml:)3\b`).MatchString(said) {
+			t.Errorf("%q: got the exit code %d and %s", args, code, said)
 		}
 	}
 }

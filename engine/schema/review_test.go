@@ -58,6 +58,14 @@ func TestBodiesMeanWhatTheyShow(t *testing.T) {
 	}
 }
 
+func TestCurlyQuotesAreRefusedOnlyInExpressions(t *testing.T) {
+	for column, want := range map[string]string{"one_of: [“Hello”]": "1: warning: YAML takes", "default: “Hello”": "1: error: “ (U+201C)"} {
+		if got := reviewed("tables: {t: {columns: {a: {"+column+"}}}}", nil); !strings.Contains(got, want) {
+			t.Errorf("%s: got %s", column, got)
+		}
+	}
+}
+
 func TestOnlyNewMistakesAreRefused(t *testing.T) {
 	for _, place := range []string{
 		"functions: {f: {expr: %s}}", "schedules: {s: {params: {a: %s}}}", "procedures: {p: {steps: [{let: {a: %s}}]}}",

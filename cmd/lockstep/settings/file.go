@@ -30,6 +30,9 @@ func fromFile(name string) (source, error) {
 	if err := parseConfig(text, s.values, lines); err != nil {
 		return s, cli.Usagef("%s: %w", name, err)
 	}
+	for _, doubt := range tree.Doubts(text) {
+		s.doubts = append(s.doubts, name+": "+doubt)
+	}
 	return s, nil
 }
 

@@ -19,6 +19,8 @@ type Report struct {
 type FileReport struct {
 	File  string       `json:"file"`
 	Tests []TestReport `json:"tests"`
+
+	Warnings []string `json:"warnings,omitempty"` // about text that may mean something else than it shows
 }
 
 // TestReport is the result of one test.
@@ -48,6 +50,9 @@ func (r *Report) Add(f FileReport) {
 // Text writes the failures and a summary line per file. If names is true, it lists all tests.
 func (r *Report) Text(w io.Writer, names bool) {
 	for _, f := range r.Files {
+		for _, warning := range f.Warnings {
+			fmt.Fprintf(w, "warning: %s: %s\n", f.File, warning)
+		}
 		failed := 0
 		for _, t := range f.Tests {
 			switch {

@@ -6,6 +6,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"lockstep/engine/schema/tree"
 	"lockstep/txlog/system"
 )
 
@@ -110,7 +111,7 @@ func ReadTests[T Test](r *Reader, top, list *yaml.Node, read func(*yaml.Node) T)
 // Run runs a file's selected tests and adds them to the report. It rewrites the file if a test
 // amended it. If a test returns an error, neither the report nor the file changes.
 func Run[T Test](report *Report, opt Options, path string, root *yaml.Node, tests []T, run func(*T) (Result, error)) error {
-	file := FileReport{File: path, Tests: []TestReport{}}
+	file := FileReport{File: path, Tests: []TestReport{}, Warnings: doubtsOf(path)}
 	changed := false
 	for i := range tests {
 		c := tests[i].header()
@@ -129,4 +130,9 @@ func Run[T Test](report *Report, opt Options, path string, root *yaml.Node, test
 		return Write(path, root)
 	}
 	return nil
+}
+
+func doubtsOf(path string) []string {
+	src, _ := Read(path) // Load has reported its errors
+	return tree.Doubts(src)
 }

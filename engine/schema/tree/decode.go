@@ -32,10 +32,26 @@ var (
 )
 
 // DecodeYAML decodes a single document without expanding aliases. Both results are nil if src
-// has no document. Use [Scalar] to interpret the values.
+// has no document. Use [Scalar] to interpret the values, and show the [Doubts] of a user's document.
 func DecodeYAML(src []byte) (*yaml.Node, *Problem) {
 	doc, _, p := load(src)
 	return doc, p
+}
+
+// Doubts returns the warnings about YAML that may mean something else than it shows. A document that
+// can't be read has none. They are for [DecodeYAML] and [YAMLToJSON]; [Parse] keeps them in its nodes.
+func Doubts(src []byte) (warnings []string) {
+	_, typed, _ := load(src)
+	var doubts []Problem
+	for _, t := range typed {
+		if t.doubt != nil {
+			doubts = append(doubts, *t.doubt)
+		}
+	}
+	for _, p := range (&Problems{list: doubts}).List() {
+		warnings = append(warnings, p.String())
+	}
+	return warnings
 }
 
 // load is the only way from YAML to nodes.

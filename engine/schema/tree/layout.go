@@ -128,7 +128,7 @@ func (p *page) character(style yaml.Style, i int) (r rune, size int) {
 // typing is what a scalar's value doesn't tell.
 type typing struct {
 	lines []Mark // where each typed line begins in the value; nil for one line that is no block
-	doubt string
+	doubt *Problem
 }
 
 // isJoined reports whether YAML has made a typed line the continuation of the one before.

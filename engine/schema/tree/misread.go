@@ -116,12 +116,12 @@ func (r *proofreader) scalar(y *yaml.Node, begin int, at *Path) *Problem {
 	if y.Style&(quotedStyles|blockStyles) != 0 {
 		return r.swallowedLine(y, lines, at)
 	}
-	return cmp.Or(r.swallowedLine(y, lines, at), r.joinedItem(y, lines, at), curlyQuoted(y, at), r.cutByComment(y, end, at))
+	return cmp.Or(r.swallowedLine(y, lines, at), r.joinedItem(y, lines, at), r.curlyQuoted(y, at), r.cutByComment(y, end, at))
 }
 
 // doubt turns a problem into a warning, because the text may be intended.
 func (r *proofreader) doubt(y *yaml.Node, p *Problem) *Problem {
-	r.typed[y] = typing{r.typed[y].lines, p.Detail}
+	r.typed[y] = typing{r.typed[y].lines, p}
 	return nil
 }
 
@@ -206,12 +206,14 @@ var inCurlyQuotes = regexp.MustCompile(`^(?:[‘‚“„”][^‘’“”]*|[�
 // nameOfTest matches a place that only people read.
 var nameOfTest = regexp.MustCompile(`^/tests/\d+/name$`)
 
-func curlyQuoted(y *yaml.Node, at *Path) *Problem {
+// curlyQuoted only doubts, because released exports have such texts. An expression is refused by its review.
+// The message lacks the text, which may be a secret.
+func (r *proofreader) curlyQuoted(y *yaml.Node, at *Path) *Problem {
 	if !inCurlyQuotes.MatchString(y.Value) || nameOfTest.MatchString(at.Pointer()) {
 		return nil
 	}
-	return problemAt(Mark{Line: y.Line, Column: y.Column}, at,
-		`YAML takes the curly quotes of %.60s as part of the text; write ' or " instead, or around them if they are intended`, y.Value)
+	return r.doubt(y, problemAt(Mark{Line: y.Line, Column: y.Column}, at,
+		`YAML takes these curly quotes as part of the text; write ' or " instead, or around them if they are intended`))
 }
 
 var (

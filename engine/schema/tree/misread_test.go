@@ -35,7 +35,6 @@ var misreadings = []struct {
 	{"env:\n  A: &b", 2, "this one is empty"},
 	{"run:\n- sh\n- >\n  a # why\n  b", 4, "swallows line 5"},
 	{"a:\n- b\n  - c", 3, "indent the items equally"},
-	{"a: [“b”, “c”]", 1, "curly quotes"},
 	{"a: 1\nb: “c: d”", 2, "curly quotes"},
 	{"body: |\n  a # why\u2028  b", 2, "U+2028"},
 	{"a: 1\n\ufeffb: 2", 2, "U+FEFF"},
@@ -126,8 +125,18 @@ func TestACommentMayFollowAnEmptySetting(t *testing.T) {
 }
 
 func TestALongKeyIsNotRepeatedForEachValue(t *testing.T) {
-	_, p := DecodeYAML([]byte("env:\n  ? " + strings.Repeat("k", 100_000) + "\n  : {a: “b”}"))
+	_, p := DecodeYAML([]byte("env:\n  ? " + strings.Repeat("k", 100_000) + "\n  : {a: ! b}"))
 	if p == nil || len(p.Pointer) > maxPlaceBytes {
 		t.Errorf("got %.200v, want a problem with a short place", p)
+	}
+}
+
+// Released exports have written such texts without quotes.
+func TestCurlyQuotesAroundPlainTextAreOnlyADoubt(t *testing.T) {
+	for _, src := range []string{"a: “Hello”", "a: ‘it’", "a: “Hello", "“a”: b"} {
+		n, problems := Parse([]byte(src), yamlLimits)
+		if n == nil || !strings.Contains(n.Items[0].Doubt, "curly quotes") {
+			t.Errorf("%q: got %v, %v", src, n, problems)
+		}
 	}
 }

@@ -112,7 +112,7 @@ func (r *yamlReader) node(y *yaml.Node, at *Path, depth int) *Node {
 		if problem := scalar(n, y); problem != "" {
 			return r.fail(Malformed, y, at, "%s", problem)
 		}
-		n.typed, n.Doubt = r.typed[y].lines, r.typed[y].doubt
+		n.typed, n.Doubt = r.typed[y].lines, r.doubtOf(y)
 		if y.Style == yaml.LiteralStyle {
 			n.margin = marginOf(y.Value, r.lines, y.Line)
 		}
@@ -143,8 +143,19 @@ func (r *yamlReader) mapping(n *Node, y *yaml.Node, at *Path, depth int) {
 		first[k.Value] = k.Line
 		n.Keys = append(n.Keys, k.Value)
 		n.KeyLine = append(n.KeyLine, k.Line)
-		n.Items = append(n.Items, r.node(v, at.Key(k.Value), depth+1))
+		value := r.node(v, at.Key(k.Value), depth+1)
+		if value != nil && value.Doubt == "" {
+			value.Doubt = r.doubtOf(k) // a key has no node
+		}
+		n.Items = append(n.Items, value)
 	}
+}
+
+func (r *yamlReader) doubtOf(y *yaml.Node) string {
+	if p := r.typed[y].doubt; p != nil {
+		return p.Detail
+	}
+	return ""
 }
 
 // The plain scalars in the core schema of YAML 1.2.

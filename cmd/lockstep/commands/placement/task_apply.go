@@ -46,7 +46,11 @@ A definition with a program begins a rollout, and --wait then waits for its end.
 		d, described, err := definitionIn(doc)
 		if described && err != nil {
 			return cli.Usagef("%s: %w", args[1], err)
-		} else if described {
+		}
+		if sendsJSON := described || d["program"] != nil; sendsJSON { // otherwise the node warns
+			showDoubts(a, doc)
+		}
+		if described {
 			doc, _ = json.Marshal(d) // it was decoded from JSON
 		}
 		if wait && d["mirror"] != nil {

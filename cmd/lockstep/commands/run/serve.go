@@ -107,6 +107,9 @@ func serve(ctx context.Context, a *cli.App, cfg settings.Config, read func() (se
 	for _, name := range settings.UnknownVariables(os.Environ()) {
 		log.Warn("an environment variable is not known and has no effect", "variable", name)
 	}
+	for _, doubt := range cfg.Doubts {
+		log.Warn("a setting may mean something else than it shows", "why", doubt)
+	}
 	for _, which := range cfg.Overridden {
 		log.Info("a setting is given twice", "which", which)
 	}
@@ -204,7 +207,7 @@ func checkConfig(ctx context.Context, a *cli.App, cfg settings.Config) error {
 	for _, name := range settings.UnknownVariables(os.Environ()) {
 		found.Notes = append(found.Notes, "the environment variable "+name+" is not known and has no effect")
 	}
-	for _, note := range found.Notes {
+	for _, note := range append(found.Notes, cfg.Doubts...) {
 		fmt.Fprintln(a.Out, "Note:", note)
 	}
 	if len(found.Wrong) > 0 {

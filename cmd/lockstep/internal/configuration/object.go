@@ -59,6 +59,8 @@ type object struct {
 	nodes []string        // of a group
 	from  client.Position // of a consumer
 
+	doubts []string // about the YAML of a source that no node will see
+
 	paused bool // a consumer or mirror of the cluster
 }
 
