@@ -14,14 +14,17 @@ import (
 // A session token is signed, not stored:
 //
 //	lockstep_session_PAYLOAD.SIGNATURE     both in base64url
-//	PAYLOAD = KEY-ID " " Session.TokenID
+//	PAYLOAD = KEY-ID [":" NAME-DIGEST] " " Session.TokenID
 //
 // The node that issues it keeps the private key in memory. The catalog has only the public key, so
 // neither a disk nor a backup is enough to forge a session.
 const sessionPrefix = secretPrefix + "session_"
 
-// maxSignedBytes limits the work for a forged token. Real ones have at most 250 bytes, or 2,700 with a user and claims.
+// maxSignedBytes limits the work for a forged token. Real ones have at most 300 bytes, or 2,750 with a user and claims.
 const maxSignedBytes = 3 << 10
+
+// nameDigestDigits are 128 bits, so that no two names have the same digest.
+const nameDigestDigits = 32
 
 // ErrSessionKey means that a session token's key is not in the directory. The directory may be
 // behind the node that issued the token.
@@ -47,8 +50,16 @@ func NewSigner() *Signer {
 }
 
 // Sign returns the secret for a token from [Token.InSession] or [Task.Holder].
-func (s *Signer) Sign(t *Token) string {
-	payload := []byte(s.ID + " " + t.Who().Token)
+func (s *Signer) Sign(t *Token) string { return s.sign(s.ID, t) }
+
+// SignWithName is Sign for a session that shows a digest of its token's name. Clients compare it to tell a replaced
+// token from another caller's. Nodes that don't know format 9 refuse such a session.
+func (s *Signer) SignWithName(t *Token) string {
+	return s.sign(s.ID+":"+HashOf(t.Name)[:nameDigestDigits], t)
+}
+
+func (s *Signer) sign(head string, t *Token) string {
+	payload := []byte(head + " " + t.Who().Token)
 	encode := base64.RawURLEncoding.EncodeToString
 	prefix := sessionPrefix
 	if t.IsTask() {
@@ -100,7 +111,8 @@ func (keys Keys) verify(signed string, unknownKey error) (tokenID string, err er
 	if badPayload != nil || badSignature != nil || len(signature) != ed25519.SignatureSize {
 		return "", ErrUnknown
 	}
-	keyID, tokenID, _ := strings.Cut(string(payload), " ")
+	head, tokenID, _ := strings.Cut(string(payload), " ")
+	keyID, _, _ := strings.Cut(head, ":")
 	key := keys[keyID]
 	if len(key) != ed25519.PublicKeySize {
 		return "", unknownKey

@@ -97,15 +97,20 @@ func (who *caller) stillHas(refused string) bool {
 	return true
 }
 
-// outlastsRefusal reports whether a call may still get a token that works. If the first answer of AddHeaders
-// named nobody, the next one decides who is calling.
-func (who *caller) outlastsRefusal() bool {
+// forgetIfAnonymous lets the next answer of AddHeaders decide who is calling, if the first one named nobody.
+// No other call may share this caller.
+func (who *caller) forgetIfAnonymous() {
 	who.mu.Lock()
 	defer who.mu.Unlock()
 	if isAnonymous(authorizationOf(who.header)) {
-		who.header, who.unused = nil, false
+		who.header, who.unused, who.superseded = nil, false, false
 	}
-	return !who.superseded
+}
+
+func (who *caller) isSuperseded() bool {
+	who.mu.Lock()
+	defer who.mu.Unlock()
+	return who.superseded
 }
 
 func (who *caller) takeUnused() bool {
@@ -140,7 +145,7 @@ func (who *caller) ask(ctx context.Context) {
 		who.header, who.superseded = offered, false
 		return
 	}
-	who.superseded = refused && !isAnonymous(held) && !isAnonymous(next)
+	who.superseded = refused && !isAnonymous(next)
 }
 
 // authorizationOf returns the header in any spelling. It is empty only if it is missing.

@@ -13,6 +13,8 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"lockstep/engine/access"
+	"lockstep/router/callers"
 	"lockstep/router/client"
 )
 
@@ -42,6 +44,16 @@ func TestWhichTokenMaySucceedWhich(t *testing.T) {
 		if before != (c.Allowed == "at once") || after != (c.Allowed != "never") {
 			t.Errorf("%+v: got %t before a refusal and %t after it", c, before, after)
 		}
+	}
+}
+
+// The shared cases are written by hand, so this test compares them with what nodes sign.
+func TestTheSharedCasesHaveTheFormOfRealSessions(t *testing.T) {
+	token := callers.Token{ID: "t9", Name: "shop"}
+	signed := "Bearer " + callers.NewSigner().SignWithName(token.InSession(access.Session{Role: "member", ExpiresMillis: 1}))
+	headers := readSuccessions(t).Headers
+	if !client.MaySucceed(headers["shop"], signed, true) || client.MaySucceed(headers["bank"], signed, true) {
+		t.Errorf("%s must succeed the session of shop, but not that of bank", signed)
 	}
 }
 

@@ -49,17 +49,19 @@ func (h *Held) Expect() map[string]any {
 // has lost the task, or when no majority has confirmed it for a lease. Hold returns when its own
 // context ends, or with work's error if work fails while the task is held. In that case, and when
 // work returns nil, the task is released. Hold also returns if its session is refused, and
-// Config.AddHeaders now has another user, role or claims.
+// Config.AddHeaders now has another issuer, user, role or claims. A Hold that began without a token takes
+// the first one that comes, unless its context is from KeepCaller.
 //
 // The context of work may end too late. Only Held.Expect protects against two programs that both
 // believe they hold the task.
 func (c *Client) Hold(ctx context.Context, o HoldOptions, work func(ctx context.Context, held *Held) error) error {
+	ownsCaller := c.callerOf(ctx) == nil
 	ctx = c.KeepCaller(ctx)
 	if o.Task == "" || o.Node == "" {
 		return errors.New("client: Hold wants a task and a node")
 	}
 	setDefault(&o.Lease, DefaultLease)
-	h := &holding{client: c, options: o, work: work}
+	h := &holding{client: c, options: o, work: work, ownsCaller: ownsCaller}
 	defer h.end()
 	for ctx.Err() == nil {
 		if err := h.round(ctx); err != nil {
@@ -74,6 +76,8 @@ type holding struct {
 	client  *Client
 	options HoldOptions
 	work    func(context.Context, *Held) error
+
+	ownsCaller bool // false: the program has called KeepCaller, so other calls share the caller
 
 	known     uint64    // the highest known epoch
 	confirmed time.Time // last time that the majority confirmed it
@@ -106,10 +110,8 @@ func (h *holding) round(ctx context.Context) error {
 		if IsFenced(r.err) { // this program is the former holder of a task, so asking again can't help
 			return r.err
 		}
-		// Other refusals may pass, because a worker may start before its token exists.
-		who := h.client.callerOf(ctx)
-		if who != nil && HasCode(r.err, "unauthenticated") && !who.outlastsRefusal() {
-			return fmt.Errorf("%w; the new token has another user, role or claims: call Hold again", r.err)
+		if HasCode(r.err, "unauthenticated") && !h.outlastsRefusal(ctx) {
+			return fmt.Errorf("%w; the new token has another issuer, user, role or claims: call Hold again", r.err)
 		}
 		h.heard(ctx, began, r.task, r.err)
 	}
@@ -117,6 +119,18 @@ func (h *holding) round(ctx context.Context) error {
 		h.end()
 	}
 	return nil
+}
+
+// outlastsRefusal reports whether Hold may still get a token that works. A worker may start before its token exists.
+func (h *holding) outlastsRefusal(ctx context.Context) bool {
+	who := h.client.callerOf(ctx)
+	if who == nil {
+		return true
+	}
+	if h.ownsCaller {
+		who.forgetIfAnonymous()
+	}
+	return !who.isSuperseded()
 }
 
 // heard handles an answer.

@@ -16,7 +16,8 @@ import (
 
 // refusedHold holds a task at a node that refuses every token, until that has had a few requests. The
 // credentials are those of first, and then those of later. It returns the name of the last that were sent.
-func refusedHold(t *testing.T, first, later string) (last string, err error) {
+// With kept, Hold gets a context from KeepCaller, and the last request is another call's on that context.
+func refusedHold(t *testing.T, first, later string, kept bool) (last string, err error) {
 	headers := readSuccessions(t).Headers
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
@@ -41,7 +42,14 @@ func refusedHold(t *testing.T, first, later string) (last string, err error) {
 			h.Set("Authorization", headers[name])
 		}
 	}}, node.URL)
-	err = c.Hold(ctx, client.HoldOptions{Task: "sweep", Node: "n1", Lease: 600 * time.Millisecond}, nil)
+	holding := ctx
+	if kept {
+		holding = c.KeepCaller(ctx)
+	}
+	err = c.Hold(holding, client.HoldOptions{Task: "sweep", Node: "n1", Lease: 600 * time.Millisecond}, nil)
+	if kept {
+		_, _ = c.Groups(context.WithoutCancel(holding))
+	}
 	for name, header := range headers {
 		if header == sent.Load() {
 			last = name
@@ -56,7 +64,7 @@ func TestAHoldWaitsForATokenThatComesLate(t *testing.T) {
 		{"ann", "ann", "ann"},
 		{"ann", "none", "ann"},
 	} {
-		last, err := refusedHold(t, story.first, story.later)
+		last, err := refusedHold(t, story.first, story.later, false)
 		if last != story.last || !errors.Is(err, context.Canceled) {
 			t.Errorf("%+v: Hold sent %q, and ended with %v", story, last, err)
 		}
@@ -64,9 +72,18 @@ func TestAHoldWaitsForATokenThatComesLate(t *testing.T) {
 }
 
 func TestAHoldEndsIfThereIsOnlyAnotherCallersSession(t *testing.T) {
-	last, err := refusedHold(t, "ann", "ann with other claims")
-	explained := client.HasCode(err, "unauthenticated") && strings.Contains(err.Error(), "another user, role or claims")
+	last, err := refusedHold(t, "ann", "ann with other claims", false)
+	explained := client.HasCode(err, "unauthenticated") && strings.Contains(err.Error(), "user, role or claims")
 	if last != "ann" || !explained {
 		t.Errorf("Hold sent %q, and ended with %v", last, err)
+	}
+}
+
+func TestAHoldLeavesAKeptCallerAnonymous(t *testing.T) {
+	for _, visitor := range []string{"none", "empty"} {
+		last, err := refusedHold(t, visitor, "bob", true)
+		if last != visitor || !client.HasCode(err, "unauthenticated") {
+			t.Errorf("a call of the visitor %q has the token %q, and Hold ended with %v", visitor, last, err)
+		}
 	}
 }

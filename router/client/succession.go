@@ -24,8 +24,9 @@ func maySucceed(held, offered string, refused bool) bool {
 	case old.issuer == next.issuer:
 		return true
 	}
-	// The application may have replaced its own token.
-	return refused
+	// The application may have replaced its own token. A token with another name may be another tenant's.
+	sameName := old.issuerName != "" && old.issuerName == next.issuerName
+	return sameName && refused
 }
 
 func isAnonymous(header string) bool { return header == "" || strings.EqualFold(header, "Bearer") }
@@ -33,10 +34,11 @@ func isAnonymous(header string) bool { return header == "" || strings.EqualFold(
 // sessionSubject is whom a session claims to stand for. Only nodes check its signature.
 type sessionSubject struct {
 	issuer, role string
+	issuerName   string // a digest; empty before format 9
 	user         string // the name and the claims, still encoded
 }
 
-// subjectOf reads a session's payload, which is "KEY ISSUER/ROLE/EXPIRY/USER".
+// subjectOf reads a session's payload, which is "KEY:ISSUER-NAME ISSUER/ROLE/EXPIRY/USER".
 func subjectOf(header string) (s sessionSubject, isSession bool) {
 	_, token, _ := strings.Cut(header, " ")
 	signed, isSession := strings.CutPrefix(strings.TrimSpace(token), "lockstep_session_")
@@ -45,11 +47,12 @@ func subjectOf(header string) (s sessionSubject, isSession bool) {
 	}
 	encoded, _, _ := strings.Cut(signed, ".")
 	payload, _ := base64.RawURLEncoding.DecodeString(encoded) // the nodes refuse a damaged token
-	_, id, _ := strings.Cut(string(payload), " ")
+	head, id, _ := strings.Cut(string(payload), " ")
+	_, issuerName, _ := strings.Cut(head, ":")
 	var fields [4]string
 	copy(fields[:], strings.Split(id, "/"))
 	user, _ := base64.RawURLEncoding.DecodeString(fields[3])
-	return sessionSubject{issuer: fields[0], role: fields[1], user: string(withoutLimits(user))}, true
+	return sessionSubject{issuer: fields[0], role: fields[1], issuerName: issuerName, user: string(withoutLimits(user))}, true
 }
 
 // withoutLimits removes the three varints that end a user. They don't change who it is.

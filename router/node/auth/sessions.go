@@ -50,7 +50,11 @@ func (au *Authority) IssueSession(ctx context.Context, by *callers.Token, spec a
 	if err != nil {
 		return api.Session{}, err
 	}
-	return api.Session{Token: signer.Sign(t), Caller: t.Who().Name, User: t.Session.User.Name, Role: spec.Role, Expires: time.UnixMilli(t.Expires).UTC()}, nil
+	sign := signer.SignWithName
+	if au.Catalog.ClusterFormat() < engine.FormatTenants {
+		sign = signer.Sign // every node must accept the session
+	}
+	return api.Session{Token: sign(t), Caller: t.Who().Name, User: t.Session.User.Name, Role: spec.Role, Expires: time.UnixMilli(t.Expires).UTC()}, nil
 }
 
 // sessionOf validates a request for a session and returns its rights.

@@ -65,7 +65,7 @@ class Holds(Blocking, unittest.TestCase):
     def test_a_hold_ends_if_there_is_only_another_callers_session(self):
         error = self.failure(lockstep.Problem, self.refused_hold, "ann", "ann with other claims")
         self.assertEqual(error.code, "unauthenticated")
-        self.assertIn("another user, role or claims", str(error))
+        self.assertIn("user, role or claims", str(error))
 
     def test_a_hold_takes_a_token_that_comes_late(self):
         self.assertEqual(self.refused_hold("none", "plain"), HEADERS["plain"])

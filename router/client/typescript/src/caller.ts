@@ -68,7 +68,8 @@ export class Caller {
 
   /** Whether a request needs neither refresh nor authorize. */
   get ready(): boolean {
-    return typeof this.#source !== "function" && !this.#firstHeaders && !this.needsToken;
+    const asksForHeaders = typeof this.#source === "function" || this.#undecided;
+    return !asksForHeaders && !this.#firstHeaders && !this.needsToken;
   }
 
   /** Whether an attempt must wait for authorize. */
@@ -102,7 +103,8 @@ export class Caller {
   async refresh(): Promise<void> {
     const first = this.#requests++ === 0;
     if (this.#firstHeaders) await this.#firstHeaders;
-    if (!first && typeof this.#source === "function") await this.#askForHeaders();
+    const mayBeOutdated = !first && typeof this.#source === "function";
+    if (mayBeOutdated || this.#undecided) await this.#askForHeaders();
   }
 
   /** Gets the first token, or the successor of a refused one. */
@@ -211,6 +213,6 @@ function isPlain(given: HeaderValues | Promise<HeaderValues> | undefined): given
 }
 
 function anotherUser(): LockstepError {
-  const detail = "this call's token was refused, and the new one has another user, role or claims: make a new call";
+  const detail = "this call's token was refused, and the new one has another issuer, user, role or claims: call again";
   return new LockstepError({ code: "unauthenticated", status: 401, outcome: "not_applied", retryable: false, detail });
 }

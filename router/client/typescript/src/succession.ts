@@ -13,8 +13,9 @@ export function succession(held: string | undefined, offered: string | undefined
   if (!old && !next) return "after a refusal";
   if (!old || !next || old.role !== next.role || old.user !== next.user) return "never";
   if (old.issuer === next.issuer) return "at once";
-  // The application may have replaced its own token.
-  return "after a refusal";
+  // The application may have replaced its own token. A token with another name may be another tenant's.
+  const sameName = old.issuerName !== "" && old.issuerName === next.issuerName;
+  return sameName ? "after a refusal" : "never";
 }
 
 export const isAnonymous = (header = ""): boolean => /^(bearer)?$/i.test(header);
@@ -27,6 +28,8 @@ export function mayNameUser(header: string): boolean {
 
 interface Session {
   issuer: string;
+  /** A digest; empty before format 9. */
+  issuerName: string;
   role: string;
   /** The name and the claims, still encoded. */
   user: string;
@@ -35,13 +38,14 @@ interface Session {
 /** A user ends with three limits as varints. They don't change who it is. */
 const limits = /([\x80-\xff]*[^\x80-\xff]){3}$/;
 
-/** A session's payload is "KEY ISSUER/ROLE/EXPIRY/USER". */
+/** A session's payload is "KEY:ISSUER-NAME ISSUER/ROLE/EXPIRY/USER". */
 function sessionOf(header = ""): Session | undefined {
   const payload = /^bearer +lockstep_session_([\w-]+)\./i.exec(header)?.[1];
   if (!payload) return undefined;
-  const [, id = ""] = decoded(payload).split(" ");
+  const [head = "", id = ""] = decoded(payload).split(" ");
+  const [, issuerName = ""] = head.split(":");
   const [issuer = "", role = "", , user = ""] = id.split("/");
-  return { issuer, role, user: decoded(user).replace(limits, "") };
+  return { issuer, issuerName, role, user: decoded(user).replace(limits, "") };
 }
 
 function decoded(base64Url: string): string {

@@ -239,7 +239,7 @@ test("a call whose token is refused doesn't continue as the next user", async (t
     const running = who();
     user = next;
     if (forgets) client.forgetToken();
-    await assert.rejects(running, { code: "unauthenticated", message: /another user/ });
+    await assert.rejects(running, { code: "unauthenticated", message: /another issuer, user/ });
     assert.equal(await who(), next);
   }
 });
@@ -276,7 +276,7 @@ async function refusedHold(t, option, first, later) {
 
 for (const option of ["token", "headers"]) {
   test(`hold ends if ${option} has only another caller's session`, async (t) => {
-    const ending = { code: "unauthenticated", message: /another user, role or claims/ };
+    const ending = { code: "unauthenticated", message: /user, role or claims/ };
     await assert.rejects(refusedHold(t, option, "ann", "ann with other claims"), ending);
   });
 }
@@ -291,6 +291,51 @@ test("hold waits for a token that comes late or is renewed late", async (t) => {
   const tell = async ([first, later, last]) =>
     assert.equal(await refusedHold(t, "headers", first, later), shared.headers[last]);
   await Promise.all(stories.map(tell));
+});
+
+test("hold takes a late token from an object of headers", async (t) => {
+  const given = {};
+  const sent = [];
+  const stop = new AbortController();
+  const servers = await mock(t, (request, response) => {
+    if (sent.push(request.headers.authorization) === 2) stop.abort();
+    given.authorization = shared.headers.plain;
+    sendJson(response, problem("unauthenticated", { status: 401 }), 401);
+  });
+  const client = new Client({ servers, headers: given });
+  t.after(() => client.close());
+  await client.task("sweep").hold(assert.fail, { node: "n1", lease: 600, signal: stop.signal, onError() {} });
+  assert.deepEqual(sent, [undefined, shared.headers.plain]);
+});
+
+test("a hold without a token doesn't decide whose other calls are", async (t) => {
+  let present = "empty";
+  const { client, group, expired } = await start(t, { headers: () => ({ authorization: shared.headers[present] }) });
+  expired.add("empty").add("bob");
+  const rows = group.rows("t");
+  const stop = new AbortController();
+  const onError = () => {
+    if (present === "bob") stop.abort();
+    present = "bob";
+  };
+  await client.task("sweep").hold(assert.fail, { node: "n1", lease: 600, signal: stop.signal, onError });
+  expired.clear();
+  assert.deepEqual(await collect(rows), [["empty"]]);
+});
+
+test("a watch outlasts a rotation of its issuer's token, but never gets another tenant's rows", async (t) => {
+  for (const [next, expected] of [
+    ["shop, rotated", "shop, rotated"],
+    ["bank", "unauthenticated"],
+  ]) {
+    const queue = ["shop"];
+    const { group, expired } = await start(t, { token: async () => tokenOf(queue.shift() ?? next) });
+    expired.add("shop");
+    const seen = await new Promise((done) => {
+      group.watch({}, ({ result }) => done(result), { onError: ({ code }) => done(code) });
+    });
+    assert.equal(seen, expected);
+  }
 });
 
 test("Drizzle's cache gives nobody another user's rows", async (t) => {

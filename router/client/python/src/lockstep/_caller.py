@@ -134,8 +134,11 @@ def may_succeed(held: str, offered: str, refused: bool) -> bool:
         return refused
     if not old or not new or (old.role, old.user) != (new.role, new.user):
         return False
-    # The application may have replaced its own token.
-    return old.issuer == new.issuer or refused
+    if old.issuer == new.issuer:
+        return True
+    # The application may have replaced its own token. Another name may be another tenant's.
+    same_name = old.issuer_name != "" and old.issuer_name == new.issuer_name
+    return same_name and refused
 
 
 def _is_anonymous(header: str) -> bool:
@@ -152,18 +155,20 @@ class _Session(NamedTuple):
     """Whom a session claims to stand for. Only nodes check its signature."""
 
     issuer: str
+    issuer_name: str  # a digest; empty before format 9
     role: str
     user: str  # the name and the claims, still encoded
 
 
 def _session(header: str) -> _Session | None:
-    """Read a session's payload, which is "KEY ISSUER/ROLE/EXPIRY/USER"."""
+    """Read a session's payload, which is "KEY:ISSUER-NAME ISSUER/ROLE/EXPIRY/USER"."""
     match = _SESSION.match(header)
     if not match:
         return None
-    fields = _decoded(match[1]).partition(" ")[2].split("/")
-    issuer, role, _, user, *_ = [*fields, "", "", ""]
-    return _Session(issuer, role, _LIMITS.sub("", _decoded(user)))
+    head, _, token_id = _decoded(match[1]).partition(" ")
+    issuer_name = head.partition(":")[2]
+    issuer, role, _, user, *_ = [*token_id.split("/"), "", "", ""]
+    return _Session(issuer, issuer_name, role, _LIMITS.sub("", _decoded(user)))
 
 
 def _decoded(text: str) -> str:

@@ -97,7 +97,7 @@ class AsyncTask:
         The work is cancelled when the node has lost the task, or when no majority has confirmed it
         for a lease. If the work ends by itself, the task is released and its exception is raised.
         Errors of asking who holds the task go to `on_error`, or to the logger "lockstep".
-        But a refused token is raised if the client's new one has another user, role or claims.
+        But a refused token is raised if the new one has another issuer, user, role or claims.
         """
         if not node:
             raise ValueError("node is empty: name the node that this program belongs to")
@@ -166,7 +166,9 @@ class _Holding:
                 raise
             refused = error.code == "unauthenticated"
             if refused and self._caller and not self._caller.outlasts_refusal():
-                error.detail += "; the new token has another user, role or claims: call hold again"
+                error.detail += (
+                    "; the new token has another issuer, user, role or claims: call again"
+                )
                 raise
             if self._on_error:
                 self._on_error.tell(error)
