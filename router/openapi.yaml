@@ -3073,6 +3073,7 @@ components:
         filter: {type: string}
         push: {$ref: '#/components/schemas/Push'}
         began: {type: string, description: 'Where it began when it was created: `end` or a revision. It is missing for the start'}
+        moved: {type: string, description: 'Where its last seek has put it: `start`, `end` or a revision. It is missing if it began there too'}
         paused: {type: boolean}
         waiting: {type: integer, format: int64, description: 'Includes delayed messages, and those that the filter has not seen yet'}
         leased: {type: integer, format: int64}

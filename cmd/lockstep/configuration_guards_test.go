@@ -183,6 +183,21 @@ func TestSlowApplyNamesARoleThatNeedsRebindBeforeItsFirstChange(t *testing.T) {
 	wantOutcome(t, flags, 0, "updated role r", "apply", reused, "--yes", "--rebind", "r")
 	wantOutcome(t, flags, 0, "0 to change", "apply", reused, "--check")
 	wantOutcome(t, flags, 0, "updated role r", "apply", folder("savings: {…}, accounts: {…}, loans: {…}", "accounts, loans"), "--yes")
+
+	// During an upgrade, an older node may check the role. It doesn't say that the role was rebound.
+	err := applyBehind(t.Context(), t, flags[1], folder("savings: {…}, accounts: {…}, loans: {…}, cards: {…}", "accounts"),
+		func(w http.ResponseWriter, r *http.Request) bool {
+			checksRole := r.URL.Path == "/v1/roles/r" && r.URL.Query().Get("dry_run") == "true"
+			if !checksRole && r.URL.Path != "/v1/format" {
+				return false
+			}
+			w.Header().Set("Content-Type", "application/json")
+			fmt.Fprint(w, `{"version": 8, "newest": 8}`)
+			return true
+		})
+	if err != nil {
+		t.Error(err)
+	}
 }
 
 func TestSlowApplyWaitsUntilAGroupHasTheRestrictedRole(t *testing.T) {

@@ -86,7 +86,7 @@ func (c *consumer) status(oldestMillis int64) ConsumerStatus {
 		lastError = broken + ". The last failure: " + lastError
 	}
 	return ConsumerStatus{
-		Name: c.name, Topic: c.log.Name, Config: c.Config, Created: c.created, Origin: c.origin, Paused: c.paused,
+		Name: c.name, Topic: c.log.Name, Config: c.Config, Created: c.created, Origin: c.origin, Sought: c.sought, Paused: c.paused,
 		Waiting: c.log.next - c.cursor + c.pending.count - c.leased.count, Leased: c.leased.count + c.followers,
 		Acknowledged: c.acknowledged, Redelivered: c.redelivered, Dead: c.dead.count,
 		OldestMillis: oldestMillis, LastError: cmp.Or(lastError, broken), Broken: broken, StaleFilter: c.staleFilter,

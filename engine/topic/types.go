@@ -88,6 +88,7 @@ type ConsumerStatus struct {
 	Config
 	Created uint64 // revision
 	Origin  From   // as given at its creation
+	Sought  From   // as given at its last seek, or else Origin
 	Paused  bool
 	// Waiting includes delayed and blocked messages, and those that the filter has not seen yet.
 	Waiting, Leased uint64

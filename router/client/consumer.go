@@ -74,6 +74,7 @@ type ConsumerInfo struct {
 	Topic string `json:"topic"`
 	ConsumerConfig
 	Began        Position  `json:"began,omitempty"` // the From of its creation; empty for the start
+	Moved        Position  `json:"moved,omitempty"` // that of its last Seek, if it differs
 	Paused       bool      `json:"paused"`
 	Waiting      int64     `json:"waiting"`
 	Leased       int64     `json:"leased"`

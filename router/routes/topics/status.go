@@ -1,6 +1,7 @@
 package topics
 
 import (
+	"cmp"
 	"fmt"
 	"net/url"
 	"strconv"
@@ -38,6 +39,7 @@ type consumerStatus struct {
 	Filter       string      `json:"filter,omitempty"`
 	Push         *topic.Push `json:"push,omitempty"`
 	Began        string      `json:"began,omitempty"` // not from, which clients would send back
+	Moved        string      `json:"moved,omitempty"`
 	Paused       bool        `json:"paused"`
 	Waiting      uint64      `json:"waiting"`
 	Leased       uint64      `json:"leased"`
@@ -118,6 +120,9 @@ func (t request) consumerStatus(v View, c *topic.ConsumerStatus) consumerStatus 
 		Filter: c.Filter, Push: c.Push, Paused: c.Paused, Waiting: c.Waiting, Leased: c.Leased, Acknowledged: c.Acknowledged,
 		Redelivered: c.Redelivered, Dead: c.Dead, Oldest: api.OptionalTime(c.OldestMillis), LastError: c.LastError, Began: began(c.Origin),
 	}
+	if c.Sought != c.Origin {
+		out.Moved = cmp.Or(began(c.Sought), "start")
+	}
 	if c.LastError != "" && !t.seesErrors(v, topic.Ref{Topic: c.Topic, Consumer: c.Name}) && (t.checkOperator() != nil || mayQuote(c)) {
 		out.LastError = hiddenText
 	}
@@ -157,7 +162,7 @@ func hidePath(address string) string {
 	return u.Scheme + "://" + u.Host + "/" + hiddenText
 }
 
-// began describes a consumer's first position. It is empty for the default, which is the start.
+// began describes a consumer's position. It is empty for the default, which is the start.
 func began(from topic.From) string {
 	switch {
 	case from.End:

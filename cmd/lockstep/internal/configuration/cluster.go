@@ -11,6 +11,7 @@ import (
 
 	"lockstep/cmd/lockstep/cli"
 	"lockstep/cmd/lockstep/internal/command"
+	"lockstep/engine"
 	"lockstep/engine/access"
 	"lockstep/policy"
 	"lockstep/router/api"
@@ -68,6 +69,11 @@ func (c *cluster) readMode(ctx context.Context) error {
 		return nil
 	}
 	return err
+}
+
+// isUpgraded reports whether all nodes know format 9. Older ones don't say where a consumer began, or when a role was bound.
+func (c *cluster) isUpgraded() bool {
+	return max(c.format.Version, c.format.Newest) >= engine.FormatTenants
 }
 
 // language returns the version that a group has, or will get. It is 0 if the nodes don't say.
@@ -225,7 +231,7 @@ func liveConsumer(group string, c *client.ConsumerInfo) *object {
 	spec := consumerSpec{Mode: c.Mode, Lease: c.Lease.String(), Attempts: c.Attempts, DeadLetters: c.DeadLetters, Filter: c.Filter, Push: c.Push}
 	source, _ := json.Marshal(spec) // it was decoded from JSON
 	o := live(Ref{kindConsumer, group + "/" + c.Topic + "/" + c.Name}, source, "")
-	o.from, o.paused = c.Began, c.Paused
+	o.from, o.moved, o.paused = c.Began, c.Moved, c.Paused
 	return o
 }
 

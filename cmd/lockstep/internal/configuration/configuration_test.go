@@ -1,6 +1,8 @@
 package configuration
 
 import (
+	"errors"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -211,8 +213,39 @@ func TestAValueThatOneSideHidesIsNotShown(t *testing.T) {
 
 func TestAnExportChangesNoProcedure(t *testing.T) {
 	const source = `{procedures: {a: {return: "1"}, b: {body: "let x  =  [1.50,\n    2 +3]\nreturn x"}, c: {return: x, params: {x: int}, steps: [{let: {x: 1}}]}}}`
-	_, text := throughFile(t, live(Ref{kindSchema, "g"}, []byte(source), ""))
+	file, text := throughFile(t, live(Ref{kindSchema, "g"}, []byte(source), ""))
+	before, _ := schema.Parse([]byte(source))
+	after, _ := schema.Parse(file.source)
+	if was, is := string(before.Canonical()), string(after.Canonical()); was != is {
+		t.Errorf("the export has changed\n%s\nto\n%s", was, is)
+	}
 	if !strings.Contains(text, `return: "1"`) || strings.Count(text, "body: |") != 2 {
 		t.Error(text)
+	}
+}
+
+func TestAnExportSaysWhyItDiscardsSomething(t *testing.T) {
+	role := Ref{kindRole, "m"}
+	with := objects{role: live(role, []byte(`{"role": "m", "read": ["a"]}`), "")}
+	for _, c := range []struct {
+		cluster    objects
+		text, want string
+	}{
+		{with, "# why\nrole: m\nread: [b]", "the comments of FILE (it differs from the cluster's role m)"},
+		{with, "# why\nrole: m\nreed: [b]", "FILE (it is invalid: FILE:3: "},
+		{objects{}, "# why\nrole: m\nread: [b]", "FILE (the cluster has no role m)"},
+	} {
+		s := scan{root: t.TempDir()}
+		file := filepath.Join(s.root, "roles", "m.yaml")
+		if err := errors.Join(os.Mkdir(filepath.Dir(file), 0o700), os.WriteFile(file, []byte(c.text), 0o600), s.walk(".")); err != nil {
+			t.Fatal(err)
+		}
+		var e Exported
+		if _, err := e.compare(&s, &cluster{objects: c.cluster}); err != nil {
+			t.Fatal(err)
+		}
+		if got := strings.ReplaceAll(e.question().Does, file, "FILE"); !strings.HasPrefix(got, "discards "+c.want) {
+			t.Errorf("%q: %s", c.text, got)
+		}
 	}
 }

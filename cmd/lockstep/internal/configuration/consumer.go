@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"reflect"
+	"slices"
 	"strings"
 
 	"lockstep/cmd/lockstep/cli"
@@ -84,8 +85,15 @@ func (e *consumerEditor) keepMark(ctx context.Context, now *client.ConsumerInfo)
 // suspend marks and pauses the consumer. One that a schema has broken refuses its own settings. It gets
 // no mark, because a new text would revive its filter.
 func (e *consumerEditor) suspend(ctx context.Context) error {
+	now, err := e.Info(ctx)
+	if err != nil {
+		return err
+	}
+	if now.Paused && !e.ownPause { // the mark would let this run end a person's pause
+		return errChanged
+	}
 	cfg := e.known.consumerConfig()
-	_, err := e.put(ctx, cfg)
+	_, err = e.put(ctx, cfg)
 	if err == nil {
 		_, err = e.put(ctx, marked(cfg))
 	}
@@ -93,7 +101,7 @@ func (e *consumerEditor) suspend(ctx context.Context) error {
 		return err
 	}
 	e.ownPause = true
-	now, err := e.Pause(ctx)
+	now, err = e.Pause(ctx)
 	if err != nil {
 		return err
 	}
@@ -162,12 +170,34 @@ func (p *Plan) guardConsumer(c *Change, editor *consumerEditor) {
 	}
 	c.Meanwhile = "it is paused"
 	c.guard = &guard{against: against, raise: editor.suspend, lower: func(ctx context.Context) error {
-		if _, err := editor.Resume(ctx); err != nil {
-			return err
+		if editor.ownPause {
+			if _, err := editor.Resume(ctx); err != nil {
+				return err
+			}
 		}
 		_, err := editor.put(ctx, was)
 		return err
 	}}
+}
+
+// warnOfPauses names the folder's consumers that are paused. A pause without a mark may be a person's, so it stays.
+// But an interrupted run leaves such a pause too, if the consumer could not take or keep the mark.
+func (p *Plan) warnOfPauses() {
+	for _, was := range p.cluster.objects.sorted() {
+		if was.Kind != kindConsumer || !was.paused || p.folder[was.Ref] == nil {
+			continue
+		}
+		changes := slices.ContainsFunc(p.Changes, func(c *Change) bool { return c.Ref == was.Ref })
+		resume := p.command("resume", was)
+		text := fmt.Sprintf("the %s is paused, and apply leaves it so; to resume it: %s", was, resume)
+		switch {
+		case changes && isMarked(was.consumerConfig()):
+			text = fmt.Sprintf("an interrupted run has paused the %s; lockstep apply resumes it with the settings of its file", was)
+		case changes:
+			text = fmt.Sprintf("the %s is paused, and apply leaves it so; to resume it once its file is applied: %s", was, resume)
+		}
+		p.Warnings = append(p.Warnings, text)
+	}
 }
 
 // checkConsumer returns what a node will say about a consumer once the schema has changed.
@@ -201,11 +231,19 @@ func (o *object) start() client.Position {
 }
 
 // portableStart replaces a revision, which means nothing in another cluster. Like the end, it has skipped old messages.
+// So has a seek to the end. Any other seek may be a replay, which must not make another cluster send its old messages.
 func (o *object) portableStart() client.Position {
-	if o.start() == client.FromStart {
+	if o.start() == client.FromStart && o.moved != client.FromEnd {
 		return client.FromStart
 	}
 	return client.FromEnd
+}
+
+func positionText(at client.Position) string {
+	if at == client.FromStart || at == client.FromEnd {
+		return "the " + string(at)
+	}
+	return "revision " + string(at)
 }
 
 // withStart adds a position to a consumer's normal form, unless it is the default.

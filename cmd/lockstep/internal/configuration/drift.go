@@ -33,8 +33,12 @@ func (p *Plan) leftover(o *object) Leftover {
 		concerned = p.groups()
 	}
 	foreign := slices.ContainsFunc(concerned, func(group string) bool { return p.folder[Ref{kindGroup, group}] == nil })
-	words := slices.Concat([]string{"lockstep", o.Kind, "delete"}, strings.Split(o.Name, "/"), p.o.ClusterFlags)
-	return Leftover{Ref: o.Ref, Remove: cli.CommandLine(words...), Drift: !foreign}
+	return Leftover{Ref: o.Ref, Remove: p.command("delete", o), Drift: !foreign}
+}
+
+// command returns the command line that does something to an object of this cluster.
+func (p *Plan) command(verb string, o *object) string {
+	return cli.CommandLine(slices.Concat([]string{"lockstep", o.Kind, verb}, strings.Split(o.Name, "/"), p.o.ClusterFlags)...)
 }
 
 func (l Leftover) line() string {

@@ -15,7 +15,6 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"lockstep/cmd/lockstep/cli"
-	"lockstep/engine"
 	"lockstep/router/client"
 	"lockstep/txlog/outfile"
 	"lockstep/txlog/system"
@@ -28,8 +27,7 @@ type Exported struct {
 	Unchanged int      `json:"unchanged"`
 	Warnings  []string `json:"warnings"`
 
-	foreign   []string // the written files that had something else than their object
-	commented []string // the written files that lose comments
+	lostFiles, lostComments []string // each with its reason
 }
 
 // Export makes a folder describe the cluster. It changes no file before it has read everything.
@@ -84,27 +82,19 @@ func readEverything(ctx context.Context, cl *client.Client) (*cluster, error) {
 
 // question asks for consent to what the export discards. It is nil if there is nothing.
 func (e *Exported) question() *cli.Destruction {
-	lost := slices.Concat(e.Removed, e.foreign)
-	for _, file := range e.commented {
-		lost = append(lost, "the comments of "+file)
-	}
+	lost := slices.Concat(e.lostFiles, e.lostComments)
 	if len(lost) == 0 {
 		return nil
 	}
 	d := &cli.Destruction{Does: "discards " + lost[0], Name: "yes", NeedsYes: true}
 	if len(lost) > 1 {
 		others := cli.Counted(len(lost)-1, "other file")
-		if len(e.commented) > 0 {
+		if len(e.lostComments) > 0 {
 			others = "the comments or all of " + others
 		}
 		d.Does, d.Parts = d.Does+" and "+others, lost
 	}
 	return d
-}
-
-// tellsStarts reports whether all nodes say where a consumer began.
-func (c *cluster) tellsStarts() bool {
-	return max(c.format.Version, c.format.Newest) >= engine.FormatTenants
 }
 
 // warnOfState names what will differ in another cluster, because no file can say it.
@@ -113,9 +103,12 @@ func (e *Exported) warnOfState(c *cluster, o *object) {
 		e.warnf("the %s is paused, but it will run where its file creates it", o)
 	}
 	switch {
+	case o.moved != "":
+		const moved = "the %s was moved to %s by a seek; where a new file creates it, it begins at %s"
+		e.warnf(moved, o, positionText(o.moved), positionText(o.portableStart()))
 	case o.start() != o.portableStart():
 		e.warnf("the %s began after revision %s, which means nothing in another cluster, so a new file says from: end", o, o.from)
-	case o.Kind == kindConsumer && o.from == "" && !c.tellsStarts():
+	case o.Kind == kindConsumer && o.from == "" && !c.isUpgraded():
 		e.warnf("older nodes don't say where the %s began: add from: end to its file if it must skip old messages elsewhere", o)
 	case o.Kind == kindSchema && c.language(o.Name) != c.format.Language:
 		e.warnf("the %s has language %d, but a new group gets a later one: see lockstep schema upgrade", o, c.language(o.Name))
@@ -135,10 +128,11 @@ func (e *Exported) compare(s *scan, c *cluster) (texts map[string][]byte, err er
 	for _, file := range s.strays {
 		e.warnf("%s: no object has this path, so lockstep apply will refuse the folder", file)
 	}
-	files, taken := objects{}, spellings{}
+	files, taken, mistakes := objects{}, spellings{}, map[string]string{}
 	for _, o := range s.found {
-		if o.load() != nil {
+		if err := o.load(); err != nil {
 			o.doc = nil
+			mistakes[o.file], _, _ = strings.Cut(err.Error(), "\n")
 		}
 		switch is := cluster[o.key()]; {
 		case is != nil && is.Kind == o.Kind && files[o.Ref] != nil:
@@ -149,6 +143,7 @@ func (e *Exported) compare(s *scan, c *cluster) (texts map[string][]byte, err er
 			e.warnf("%s: the cluster has no %s, but this is not a file of an export, so it stays", o.file, o)
 		default:
 			e.Removed = append(e.Removed, o.file)
+			e.lostFiles = append(e.lostFiles, fmt.Sprintf("%s (the cluster has no %s)", o.file, o))
 			continue
 		}
 		name, _ := filepath.Rel(s.root, o.file) // it was joined from that root
@@ -157,7 +152,7 @@ func (e *Exported) compare(s *scan, c *cluster) (texts map[string][]byte, err er
 	texts = map[string][]byte{}
 	for _, is := range cluster.sorted() {
 		was := files[is.Ref]
-		if was != nil && is.from == "" && !c.tellsStarts() {
+		if was != nil && is.from == "" && !c.isUpgraded() {
 			is.from = was.from
 		}
 		e.warnOfState(c, is)
@@ -169,14 +164,14 @@ func (e *Exported) compare(s *scan, c *cluster) (texts map[string][]byte, err er
 		} else if isFolder(was.file) {
 			return nil, fmt.Errorf("%s differs from the schema of %s, and an export can't divide that among files: apply the folder first, or remove it to get one file", was.file, is.Name)
 		} else if was.doc == nil {
-			e.foreign = append(e.foreign, was.file)
+			e.lostFiles = append(e.lostFiles, fmt.Sprintf("%s (it is invalid: %s)", was.file, mistakes[was.file]))
 		}
 		if _, secrets := is.masked(); len(secrets) > 0 {
 			e.warnf("%s: these may be credentials, and are %s: %s", was.file, hidden, strings.Join(slices.Sorted(maps.Keys(secrets)), ", "))
 		}
 		e.Written, texts[was.file] = append(e.Written, was.file), is.textFor(was.file)
 		if was.doc != nil && losesComments(was.source, texts[was.file]) {
-			e.commented = append(e.commented, was.file)
+			e.lostComments = append(e.lostComments, fmt.Sprintf("the comments of %s (it differs from the cluster's %s)", was.file, is))
 		}
 	}
 	return texts, nil
@@ -201,7 +196,8 @@ func (o *object) describes(is *object) bool {
 		return false
 	}
 	whole, _ := o.unmask(is)
-	sameStart := o.start() == is.start() || o.start() == is.portableStart()
+	sameRevision := o.start() == is.start() && o.start() != client.FromStart
+	sameStart := sameRevision || o.start() == is.portableStart()
 	return whole.sameAs(is) && sameStart && (o.nodes == nil || sameNodes(o.nodes, is.nodes))
 }
 

@@ -61,7 +61,8 @@ type object struct {
 
 	doubts []string // about the YAML of a source that no node will see
 
-	paused bool // a consumer or mirror of the cluster
+	paused bool            // a consumer or mirror of the cluster
+	moved  client.Position // where a seek has put a consumer of the cluster
 }
 
 // group returns the group that an object belongs to. Roles and policies have none.

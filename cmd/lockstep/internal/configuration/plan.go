@@ -139,6 +139,7 @@ func NewPlan(ctx context.Context, cl *client.Client, f *Folder, o Options) (_ *P
 			refusals = append(refusals, err)
 		}
 	}
+	p.warnOfPauses()
 	for _, was := range p.cluster.objects.sorted() {
 		if f.objects[was.key()] == nil {
 			p.OnlyInCluster = append(p.OnlyInCluster, p.leftover(was))

@@ -36,7 +36,8 @@ func (p *Plan) checkNames(ctx context.Context, c *Change, group string, s *progr
 	if err := check(boundNow); err != nil {
 		return fmt.Errorf("%w (in the group %s)", err, group)
 	}
-	if c.was == nil {
+	boundIsKnown := c.boundMillis != 0 || p.cluster.isUpgraded()
+	if c.was == nil || !boundIsKnown {
 		return nil
 	}
 	if err := p.recallRetired(ctx, group, s); err != nil {
