@@ -249,7 +249,7 @@ func TestSlowAConfigReaderLearnsNothingOfHiddenValues(t *testing.T) {
 	hook := startServer(t, func(http.ResponseWriter, *http.Request) {})
 	folder := func(variable, pin string) string {
 		return configFolder(t, t.TempDir(), "tasks/t.yaml", fmt.Sprintf("{group: bank, run: [idle], env: {%s: '%s'}}", variable, pin),
-			"groups/bank/consumers/jobs/c.yaml", fmt.Sprintf("push: {url: '%s/%s', headers: {X-Pin: '%[2]s'}}", hook.URL, pin))
+			"groups/bank/consumers/jobs/c.yaml", fmt.Sprintf("push: {url: '%s/?pin=%s', headers: {X-Pin: '%[2]s'}}", hook.URL, pin))
 	}
 	token := strings.TrimSpace(must(t, append([]string{"token", "create", "ci", "--role", "config-reader"}, admin...)...))
 	reader := []string{"--server", server, "--token", token}
@@ -277,5 +277,13 @@ func TestSlowAConfigReaderLearnsNothingOfHiddenValues(t *testing.T) {
 	wantOutcome(t, reader, 1, "differs from the folder in: task t", "apply", folder("CODE", "2222"), "--check", "--skip-hidden")
 	wantOutcome(t, reader, 0, "0 to change, 2 unchanged\n", "apply", folder("PIN", "(hidden)"), "--check")
 	wantOutcome(t, admin, 0, "0 to change, 2 unchanged\n", "apply", folder("PIN", "2222"), "--check")
+	// What an export would write into a file is compared.
+	plain := func(level, path string) string {
+		return configFolder(t, t.TempDir(), "tasks/t.yaml", fmt.Sprintf("{group: bank, run: [idle], env: {LEVEL: %s}}", level),
+			"groups/bank/consumers/jobs/c.yaml", fmt.Sprintf("push: {url: '%s/%s'}", hook.URL, path))
+	}
+	wantOutcome(t, admin, 0, "", "apply", plain("debug", "jobs"), "--yes")
+	wantOutcome(t, reader, 0, "0 to change, 2 unchanged\n", "apply", plain("debug", "jobs"), "--check")
+	wantOutcome(t, reader, 1, "differs from the folder in: consumer bank/jobs/c, task t", "apply", plain("info", "work"), "--check")
 	wantOutcome(t, admin, 2, "needs --check", "apply", folder("PIN", "2222"), "--skip-hidden")
 }

@@ -36,7 +36,7 @@ func (h taskHandlers) versions(ctx context.Context, rq *router.Request) *api.Pro
 	}
 	if rq.Require(callers.Operate, rq.Group) != nil {
 		for i, v := range list.Versions {
-			list.Versions[i].Definition = withoutValues(v.Definition)
+			list.Versions[i].Definition = withoutValues(rq, v.Definition)
 		}
 	}
 	return rq.Answer(fasthttp.StatusOK, list)
@@ -47,7 +47,7 @@ func visibleTask(rq *router.Request, s api.TaskStatus) api.TaskStatus {
 	if rq.Require(callers.Operate, s.Group) == nil {
 		return s
 	}
-	s.Definition = withoutValues(s.Definition)
+	s.Definition = withoutValues(rq, s.Definition)
 	if s.Rollout != nil {
 		r := *s.Rollout
 		r.Output, s.Rollout = nil, &r
@@ -56,14 +56,17 @@ func visibleTask(rq *router.Request, s api.TaskStatus) api.TaskStatus {
 }
 
 // withoutValues returns a copy, because the catalog shares its definitions.
-func withoutValues(d *tasks.Definition) *tasks.Definition {
+func withoutValues(rq *router.Request, d *tasks.Definition) *tasks.Definition {
 	if d == nil || len(d.Env) == 0 {
 		return d
 	}
 	shown := *d
 	shown.Env = map[string]string{}
-	for name := range d.Env {
+	for name, value := range d.Env {
 		shown.Env[name] = hiddenValue
+		if rq.Caller.May(callers.ReadConfig, d.Group) && !api.LooksSecret(name, value) {
+			shown.Env[name] = api.Fingerprint(value)
+		}
 	}
 	return &shown
 }

@@ -127,9 +127,9 @@ func (t request) consumerStatus(v View, c *topic.ConsumerStatus) consumerStatus 
 		out.LastError = hiddenText
 	}
 	if c.Push != nil && t.checkOperator() != nil { // a header or URL may hold a credential
-		out.Push = &topic.Push{URL: hidePath(c.Push.URL), Secret: c.Push.Secret, Headers: map[string]string{}}
-		for name := range c.Push.Headers {
-			out.Push.Headers[name] = hiddenText
+		out.Push = &topic.Push{URL: t.hidePath(c.Push.URL), Secret: c.Push.Secret, Headers: map[string]string{}}
+		for name, value := range c.Push.Headers {
+			out.Push.Headers[name] = t.hide(value, api.HeaderLooksSecret(value))
 		}
 	}
 	return out
@@ -154,12 +154,20 @@ func mayQuote(c *topic.ConsumerStatus) bool {
 }
 
 // hidePath keeps only the scheme and host of a webhook's URL.
-func hidePath(address string) string {
+func (t request) hidePath(address string) string {
 	u, err := url.Parse(address)
 	if err != nil {
 		return hiddenText
 	}
-	return u.Scheme + "://" + u.Host + "/" + hiddenText
+	return u.Scheme + "://" + u.Host + "/" + t.hide(address, api.LooksSecret("url", address))
+}
+
+// hide replaces a value that may be a credential.
+func (t request) hide(value string, secret bool) string {
+	if t.Caller.May(callers.ReadConfig, t.Group) && !secret {
+		return api.Fingerprint(value)
+	}
+	return hiddenText
 }
 
 // began describes a consumer's position. It is empty for the default, which is the start.

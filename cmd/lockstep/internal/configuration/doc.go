@@ -13,7 +13,7 @@
 // # Other features
 //
 //   - Rights: lists silently leave out what a caller may not see, so only admins of the whole cluster get anything.
-//     The role config-reader may compare all but variables, headers and the paths of URLs. A check names what it leaves out.
+//     The role config-reader may compare all but the values that look like credentials. A check names what it leaves out.
 //   - Tenants: no state between two changes permits what both configurations forbid (guard.go, precedence.go).
 //   - Other writers: schemas, roles, policies and tasks are stored with the ETag that the plan saw. Settings and
 //     consumers have no precondition. They are read again just before their change.

@@ -11,6 +11,8 @@ import (
 	"strings"
 
 	"github.com/go-json-experiment/json/jsontext"
+
+	"lockstep/router/api"
 )
 
 // Real secrets are in the nodes' configuration, and objects have only their names. But people also
@@ -20,28 +22,14 @@ import (
 // hidden ends a text that stands for the cluster's value. Nodes use the same word.
 const hidden = "(hidden)"
 
-var (
-	secretName = regexp.MustCompile(`(?i)passw|passphrase|secret|token|credential|cookie|authorization|(^|[^a-z])(pass|pwd|auth|dsn)$|[a-z][-_]?key$`)
-	// secretText finds a URL with a user or a query, an assignment, and the value of Authorization.
-	secretText = regexp.MustCompile(`(?i)://[^/\s]*@|^https?://.*\?.|(pass|pwd|secret|token|key)\w*=.|\b(bearer|basic) \S`)
-	longWord   = regexp.MustCompile(`[A-Za-z0-9]{20,}|(?i)[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}`)
-	freeText   = regexp.MustCompile(`^/(env/|payload(/|$)|webhook$|push/url$|health/http$|(run|verify|health/run)/[1-9])`)
-)
+var freeText = regexp.MustCompile(`^/(env/|payload(/|$)|webhook$|push/url$|health/http$|(run|verify|health/run)/[1-9])`)
 
 // looksSecret judges a text at a pointer. name is its key, or the flag before it.
 func looksSecret(at, name, text string) bool {
 	if strings.HasPrefix(at, "/push/headers/") {
-		return !strings.Contains(text, "${") // most headers are credentials
+		return api.HeaderLooksSecret(text)
 	}
-	if text == "" || !freeText.MatchString(at) {
-		return false
-	}
-	for _, word := range longWord.FindAllString(text, -1) {
-		if strings.ContainsAny(word, "0123456789") { // probably random
-			return true
-		}
-	}
-	return secretName.MatchString(name) || secretText.MatchString(text)
+	return freeText.MatchString(at) && api.LooksSecret(name, text)
 }
 
 // mask keeps the host of a URL, so that the result is still a URL.
@@ -155,9 +143,9 @@ func (o *object) texts() map[string]string {
 
 func isHidden(text string) bool { return text == hidden || strings.HasSuffix(text, "/"+hidden) }
 
-// assume gives the texts that a node has hidden the values of a file, so that the rest can be compared.
-// It returns the pointers at which the file states a value, because those remain unchecked. No node helps
-// with them: whoever can test guesses against a hash or a node can find a short password.
+// assume gives the texts that a node has hidden the values of a file, unless their fingerprints differ.
+// It returns the pointers at which the file states a value that has no fingerprint. No node helps
+// with those: whoever can test guesses against a hash or a node can find a short password.
 func (o *object) assume(file *object) (_ *object, unchecked []string) {
 	written, assumed := file.texts(), *o
 	assumed.doc = o.rewrite(func(at, text string, _ bool) string {
@@ -166,8 +154,13 @@ func (o *object) assume(file *object) (_ *object, unchecked []string) {
 		if !there || !isHidden(text) || otherHost {
 			return text
 		}
-		if !isHidden(value) {
+		hasFingerprint := text != mask(text)
+		switch {
+		case isHidden(value):
+		case !hasFingerprint:
 			unchecked = append(unchecked, at)
+		case !strings.HasSuffix(text, api.Fingerprint(value)):
+			return text
 		}
 		return value
 	})
