@@ -29,6 +29,8 @@ type Forecast struct {
 	Charge func(cost uint64) error
 	// Changed gets each write, also those that are undone later. The rows are valid during the call. A deleted one becomes null.
 	Changed func(t *schema.Table, was, is value.Value)
+	// Passed is called for each changed key that a scan passes. No cursor sees those, so none counts that work.
+	Passed func()
 
 	options DraftOptions
 	table   *program.SQLTable
@@ -57,7 +59,8 @@ func (d *Draft) baseAhead() *View {
 // Forecast begins to try the run of the present statement.
 func (d *Draft) Forecast() *Forecast {
 	t := d.present().table
-	f := &Forecast{options: d.DraftOptions, rows: newForecastRows(d.base.reader), view: d.baseAhead()}
+	f := &Forecast{options: d.DraftOptions, view: d.baseAhead()}
+	f.rows = newForecastRows(d.base.reader, func() { f.Passed() })
 	f.table = &program.SQLTable{Table: t.Table, Writes: true, Deletes: t.Deletes}
 	f.view.reader = f.rows
 	return f

@@ -30,6 +30,7 @@ type forecastRows struct {
 	hidden   map[keyDigest]bool // all changed keys; true for those of rows
 	written  *btree.Map[string, []byte]
 	bytes    int
+	passed   func() // is called for each hidden key that a scan passes
 	// floors has the first key that may be left in a range. A large cascade scans the same range again and again.
 	floors map[string][]byte
 
@@ -39,8 +40,8 @@ type forecastRows struct {
 	keptBytes   int
 }
 
-func newForecastRows(snapshot keyspace.Reader) *forecastRows {
-	r := &forecastRows{snapshot: snapshot, hidden: map[keyDigest]bool{}, written: new(btree.Map[string, []byte]), floors: map[string][]byte{}}
+func newForecastRows(snapshot keyspace.Reader, passed func()) *forecastRows {
+	r := &forecastRows{snapshot: snapshot, hidden: map[keyDigest]bool{}, written: new(btree.Map[string, []byte]), floors: map[string][]byte{}, passed: passed}
 	r.keep()
 	return r
 }
@@ -94,19 +95,13 @@ func (r *forecastRows) Get(key, dst []byte) ([]byte, bool, error) {
 }
 
 func (r *forecastRows) NewIter(lower, upper []byte) keyspace.Iterator {
-	var written listIter
-	r.written.Ascend(string(lower), func(key string, stored []byte) bool {
-		if key >= string(upper) {
-			return false
-		}
-		written.pairs = append(written.pairs, [2][]byte{[]byte(key), stored})
-		return true
-	})
+	written := newWrittenIter(r.written, lower, upper)
 	start, skips := string(lower), 0
 	keeps := func(key, _ []byte) (bool, error) {
 		if !r.hides(key) {
 			return true, nil
 		}
+		r.passed()
 		skips++
 		if skips == skipsBeforeFloor && r.floors[start] == nil {
 			r.floors[start] = []byte(start)
@@ -114,7 +109,7 @@ func (r *forecastRows) NewIter(lower, upper []byte) keyspace.Iterator {
 		return false, nil
 	}
 	floor, err := r.raiseFloor(lower, upper)
-	return &mergedIter{present: r.snapshot.NewIter(floor, upper), replaced: &written, keeps: keeps, poll: func() error { return nil }, err: err}
+	return &mergedIter{present: r.snapshot.NewIter(floor, upper), replaced: written, keeps: keeps, poll: func() error { return nil }, err: err}
 }
 
 // raiseFloor returns where a scan of the snapshot may begin.
@@ -125,6 +120,7 @@ func (r *forecastRows) raiseFloor(lower, upper []byte) ([]byte, error) {
 	}
 	it := r.snapshot.NewIter(floor, upper)
 	for ok := it.First(); ok && r.hides(it.Key()); ok = it.Next() {
+		r.passed()
 		floor = bytes.Clone(it.Key())
 	}
 	r.floors[string(lower)] = floor

@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"slices"
-	"sort"
 
 	"github.com/tidwall/btree"
 
@@ -178,42 +177,9 @@ func (r draftReader) NewIter(lower, upper []byte) keyspace.Iterator {
 	if !r.changes.touches(lower) {
 		return present
 	}
-	var written listIter
-	r.changes.values.Ascend(string(lower), func(key string, stored []byte) bool {
-		if key < string(upper) && stored != nil {
-			written.pairs = append(written.pairs, [2][]byte{[]byte(key), stored})
-		}
-		return key < string(upper)
-	})
-	return &mergedIter{present: present, replaced: &written, poll: func() error { return nil }, keeps: func(key, _ []byte) (bool, error) {
+	written := newWrittenIter(&r.changes.values, lower, upper)
+	return &mergedIter{present: present, replaced: written, poll: func() error { return nil }, keeps: func(key, _ []byte) (bool, error) {
 		_, changed := r.changes.values.Get(string(key))
 		return !changed, nil
 	}}
 }
-
-// listIter is an Iterator over sorted keys with their values.
-type listIter struct {
-	pairs [][2][]byte
-	at    int
-}
-
-func (it *listIter) moveTo(at int) bool {
-	it.at = at
-	return 0 <= at && at < len(it.pairs)
-}
-
-func (it *listIter) search(key []byte) int {
-	return sort.Search(len(it.pairs), func(i int) bool { return bytes.Compare(it.pairs[i][0], key) >= 0 })
-}
-
-func (it *listIter) First() bool            { return it.moveTo(0) }
-func (it *listIter) Last() bool             { return it.moveTo(len(it.pairs) - 1) }
-func (it *listIter) SeekGE(key []byte) bool { return it.moveTo(it.search(key)) }
-func (it *listIter) SeekLT(key []byte) bool { return it.moveTo(it.search(key) - 1) }
-func (it *listIter) Next() bool             { return it.moveTo(it.at + 1) }
-func (it *listIter) Prev() bool             { return it.moveTo(it.at - 1) }
-func (it *listIter) Skipped() int           { return 0 }
-func (it *listIter) Key() []byte            { return it.pairs[it.at][0] }
-func (it *listIter) Value() []byte          { return it.pairs[it.at][1] }
-func (it *listIter) Err() error             { return nil }
-func (it *listIter) Close() error           { return nil }

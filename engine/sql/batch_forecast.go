@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 
 	"lockstep/engine"
@@ -22,7 +23,7 @@ const (
 	// briefCost limits a forecast that a batch makes within its usual deadline. It pays for about 50,000 rows.
 	briefCost = 25 * program.CostLimit
 	// rereadCost limits the evaluations of later rows to some seconds, plus rereadRowCost for each changed row.
-	rereadCost    = 200 * program.CostLimit
+	rereadCost    = 100 * program.CostLimit
 	rereadRowCost = 20_000
 	// smallCascadeCost surely fits into one batch, in which the log undoes a failed row by itself.
 	smallCascadeCost = program.CostLimit / 20
@@ -42,7 +43,8 @@ type forecast struct {
 	whole         *engine.Draft       // the statement as one transaction; nil unless that commits
 	watched       []reading           // whose rows are compared
 	disturbed     map[string]*reading // by the key prefixes of the rows that read what the present row has changed
-	credit        int64               // for evaluating those
+	credit        uint64              // for evaluating those
+	limit         uint64              // the cost at which it gives up, even within a query
 
 	obstacle *program.Abort // of the first row that fails
 }
@@ -50,11 +52,16 @@ type forecast struct {
 // newForecast returns a forecast whose cost the caller must take over. A brief one ends with errTooCostly.
 func (e *evaluation) newForecast(b *program.Batch, brief bool) *forecast {
 	f := &forecast{evaluation: *e, batch: b, state: e.draft.Forecast(), disturbed: map[string]*reading{}, credit: rereadCost}
+	f.limit = math.MaxUint64
+	if brief {
+		f.limit = e.cost + briefCost
+	}
 	f.state.Charge, f.state.Changed = f.charge, f.noteChange
-	f.Access = (&run{Options: e.Options}).filter // asks once for each table
+	f.state.Passed = func() { f.cost += rowCost } // the next poll sees it
+	f.Access = (&run{Options: e.Options}).filter  // asks once for each table
 	f.Poll = func(cost uint64) error {
 		switch {
-		case brief && cost > e.cost+briefCost:
+		case cost > f.limit:
 			return errTooCostly
 		case e.Poll == nil:
 			return nil
@@ -211,8 +218,16 @@ func (f *forecast) tryRow(row *newRow) error {
 		f.obstacle = cmp.Or(f.obstacle, abort)
 		return nil
 	}
+	return f.rereadDisturbed(row)
+}
+
+// rereadDisturbed spends the credit on the rows that read what a written one has changed.
+func (f *forecast) rereadDisturbed(written *newRow) error {
+	usual, spentAt := f.limit, f.cost+f.credit
+	f.limit = min(usual, spentAt)
+	defer func() { f.limit, f.credit = usual, spentAt-min(f.cost, spentAt) }()
 	for _, prefix := range slices.Sorted(maps.Keys(f.disturbed)) {
-		if err := f.reread(prefix, row); err != nil || prefix == "" {
+		if err := f.reread(prefix, written); err != nil || prefix == "" {
 			return err
 		}
 	}
@@ -254,7 +269,6 @@ func (f *forecast) reread(prefix string, written *newRow) error {
 		end, most = min(end, string(after)), 32 // usually it is one row
 	}
 	for from < end {
-		began := f.cost
 		expected, next, err := f.matches(f.before, from, end, most)
 		if err != nil {
 			return err
@@ -263,15 +277,12 @@ func (f *forecast) reread(prefix string, written *newRow) error {
 		if abort, ok := errors.AsType[*program.Abort](err); ok {
 			return f.refuseReading(f.disturbed[prefix], fmt.Sprintf("so a batch after the row %s would fail (%s)", f.keyText(written), abort.Message))
 		}
-		f.credit -= int64(f.cost - began)
 		switch {
 		case err != nil:
 			return err
 		case other != nil:
 			return f.refuseReading(f.disturbed[prefix],
 				fmt.Sprintf("so a batch after the row %s would treat the row %s differently from one transaction", f.keyText(written), f.keyText(other)))
-		case f.credit < 0:
-			return errTooCostly
 		}
 		from = next
 	}
