@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ncruces/go-sqlite3"
+
 	"lockstep/engine/entry"
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
@@ -51,8 +53,10 @@ type web struct {
 	dangling       string // a query for the number of references without a target
 }
 
+const clusters, perCluster = 3, 14
+
 func newWeb(a *author) (w web) {
-	const tables, references, clusters, perCluster = 3, 3, 3, 14
+	const tables, references = 3, 3
 	w.schema, w.dangling = "# ordered\ntables:\n", "select 0"
 	var links []string
 	for table := range tables {
@@ -91,6 +95,20 @@ func newWeb(a *author) (w web) {
 	return w
 }
 
+// failsOnlyRowByRow reports whether SQLite commits a DELETE over a web as a whole, but not in the order of the key.
+func failsOnlyRowByRow(native *sqlite3.Conn, text string) bool {
+	commits := func(script string) bool {
+		must(0, native.Exec("begin"))
+		defer func() { must(0, native.Exec("rollback")) }()
+		return native.Exec(script) == nil
+	}
+	rowByRow := ""
+	for id := range clusters * perCluster {
+		rowByRow += fmt.Sprintf("%s and id = %d;", text, id)
+	}
+	return commits(text) && !commits(rowByRow)
+}
+
 // Without an obstacle, a DELETE in batches ends like a single one in SQLite. The references hold all the time.
 func TestADeleteInBatchesEqualsOneInPlainSQLite(t *testing.T) {
 	tally := map[string]int{}
@@ -105,11 +123,15 @@ func TestADeleteInBatchesEqualsOneInPlainSQLite(t *testing.T) {
 		for run := range 4 {
 			where := a.pick("id = 0", "id < 3", "id % 3 = 1", "id > 30", "id % 5 = 2", "r1 is null and id % 3 = 2", "r2 is not null and id < 20")
 			text := fmt.Sprintf("delete from %s where %s and %d >= 0", a.pick("t0", "t0", "t1", "t2"), where, run)
+			readsReferences := strings.Contains(where, "null")
 			body := bodyOf(text, fmt.Sprintf(`{"run": 1, "rows": %s}`, a.pick("1", "4", "1000")))
 			done, err := g.evaluate(body, true)
 			switch {
-			case err != nil && strings.Contains(err.Error(), "one transaction"):
-				tally["refused"]++
+			case readsReferences && strings.Contains(fmt.Sprint(err), "differently from one transaction"):
+				tally["refused for its reads"]++
+				continue
+			case strings.Contains(fmt.Sprint(err), "commits as one transaction") && failsOnlyRowByRow(native, text):
+				tally["refused for its order"]++
 				continue
 			case err != nil:
 				t.Fatal(text, err)
