@@ -102,7 +102,11 @@ func upgradeGroup(a *cli.App, cmd *cobra.Command, s *languageSwitch, cl *client.
 		return err
 	}
 	o := s.option
-	o.IfMatch, o.Language = current.ETag, max(o.Language, doc.Derived.Language) // an upgrade never goes back
+	if cmd.Flags().Changed("language") && o.Language < doc.Derived.Language {
+		fmt.Fprintf(a.Err, "An upgrade never goes back, so %s keeps language version %d. To go back: lockstep schema apply %[1]s FILE --language %[3]d\n",
+			group, doc.Derived.Language, o.Language)
+	}
+	o.IfMatch, o.Language = current.ETag, max(o.Language, doc.Derived.Language)
 	answer, err := putConfirmed(cmd.Context(), a, cl, group, o, s.yes, func(o client.SchemaOptions) (json.RawMessage, error) {
 		ctx, cancel := s.conn.Context(cmd)
 		defer cancel()
