@@ -135,43 +135,70 @@ func (v *View) fateOfNames(next *program.Compiled, names []program.UsedName) (lo
 	for _, n := range names {
 		target := runTarget{n.Table, n.Column}
 		was, is := target.nameIn(v.compiled), target.nameIn(next)
+		namesake := otherNamesake(next, n, presentName(next, n), names)
+		worked := worksAs(v.compiled, n, n.Name, names)
 		switch {
-		case was == "": // an earlier change has ended the run
+		case n.Table != 0 && was == "": // an earlier change has ended the run
 			return nil, nil
-		case is == "", n.Name == program.AllColumns && v.revises(next, n.Table):
+		case was != "" && is == "", n.Name == program.AllColumns && v.revises(next, n.Table):
 			lost = append(lost, was)
-		case was != is, resolves(v.compiled, n) && !resolves(next, n):
-			if v.keepsNamesakes(next, n, names) {
-				renamed = append(renamed, was)
-			} else {
-				lost = append(lost, was)
-			}
+		case was != is && namesake != "":
+			lost = append(lost, was)
+		case was != is:
+			renamed = append(renamed, was)
+		case worksAs(next, n, n.Name, names):
+		case namesake != "" && (worked || worksAs(v.compiled, n, presentName(v.compiled, n), names)):
+			lost = append(lost, namesake)
+		case worked:
+			renamed = append(renamed, was)
 		}
 	}
 	return lost, renamed
 }
 
-// keepsNamesakes reports whether the new name of a column fits the same columns of a statement's tables as the old one.
-// The identity of a run has all of those. So otherwise the statement with the new name is refused (Draft.FormerSelf).
-func (v *View) keepsNamesakes(next *program.Compiled, n program.UsedName, names []program.UsedName) bool {
-	for _, c := range next.TableByID(n.Table).Columns {
-		if n.Column == 0 || c.ID != n.Column {
-			continue
-		}
-		for _, other := range names {
-			if numberOfColumnNamed(v.compiled.TableByID(other.Table), n.Name) != numberOfColumnNamed(next.TableByID(other.Table), c.Name) {
-				return false
-			}
-		}
+// presentName returns the name that a schema has for the column that a name meant. Any other name stays.
+func presentName(c *program.Compiled, n program.UsedName) string {
+	_, column, isColumn := strings.Cut(runTarget{n.Table, n.Column}.nameIn(c), ".")
+	if !isColumn {
+		return n.Name
 	}
-	return true
+	return column
 }
 
-// numberOfColumnNamed returns 0 if the table or the column doesn't exist.
-func numberOfColumnNamed(t *schema.Table, name string) uint32 {
-	if t == nil {
-		return 0
+// worksAs reports whether a statement continues its run if it spells one of its names in some way.
+func worksAs(c *program.Compiled, n program.UsedName, spelling string, names []program.UsedName) bool {
+	if namesTable(n) {
+		return c.Table(spelling) == c.TableByID(n.Table)
 	}
+	return otherNamesake(c, n, spelling, names) == ""
+}
+
+// namesTable is also true of program.AllColumns.
+func namesTable(n program.UsedName) bool { return n.Table != 0 && n.Column == 0 }
+
+// otherNamesake returns where a spelling fits another column of a statement's tables than the name did in the last batch, or "".
+// The identity and the meaning of a run have all columns that a name fits, so the run can't continue with that spelling.
+func otherNamesake(c *program.Compiled, n program.UsedName, spelling string, names []program.UsedName) string {
+	if namesTable(n) {
+		return ""
+	}
+	fitted := map[uint32]uint32{} // columns by table
+	for _, other := range names {
+		if other.Name == n.Name && other.Column != 0 {
+			fitted[other.Table] = other.Column
+		}
+	}
+	for _, table := range names {
+		t := c.TableByID(table.Table)
+		if namesTable(table) && t != nil && numberOfColumnNamed(t, spelling) != fitted[t.ID] {
+			return t.Name + "." + spelling
+		}
+	}
+	return ""
+}
+
+// numberOfColumnNamed returns 0 if the column doesn't exist.
+func numberOfColumnNamed(t *schema.Table, name string) uint32 {
 	if at, ok := t.Column(name); ok {
 		return t.Columns[at].ID
 	}
@@ -183,20 +210,10 @@ func (v *View) revises(next *program.Compiled, table uint32) bool {
 	return slices.ContainsFunc(notices, func(n schema.Notice) bool { return n.Table != "" && n.Number == table })
 }
 
-// resolves reports whether a name has its meaning in a schema that has its table.
-func resolves(c *program.Compiled, n program.UsedName) bool {
-	t := c.TableByID(n.Table)
-	if n.Column == 0 {
-		return c.Table(n.Name) == t
-	}
-	at, ok := t.Column(n.Name)
-	return ok && t.Columns[at].ID == n.Column
-}
-
 // outdated reports whether what a name meant has been renamed, converted or dropped.
 func outdated(c *program.Compiled, n program.UsedName) bool {
 	present := runTarget{n.Table, n.Column}.nameIn(c)
-	return n.Name != program.AllColumns && present != n.Name && !strings.HasSuffix(present, "."+n.Name)
+	return n.Table != 0 && n.Name != program.AllColumns && present != n.Name && !strings.HasSuffix(present, "."+n.Name)
 }
 
 // changedRules returns a table that a write to t reaches and whose rules differ in a schema, or nil.

@@ -56,29 +56,13 @@ func (e *executor) runOver(in *entry.Batch, it *entry.Item, o *program.Over, now
 	return b.progress.result(b.failed, b.doubt), abort, err
 }
 
-// user names the batch's caller with its claims, if that is a user.
-func (b *overBatch) user() string {
-	claims := b.e.callers.claimsOf(b.item)
-	if claims == "" {
-		return ""
-	}
-	return b.item.ID.Caller + "/" + claims
-}
-
 // belongsToAnother reports whether another user has begun the run, and its calls may depend on who makes them.
 func (b *overBatch) belongsToAnother(who access.Who) bool {
-	if b.progress.user == "" || b.progress.user == b.user() {
+	if !b.progress.starter.isUser() || b.progress.starter == b.e.callers.asStarter(who) {
 		return false
 	}
 	j := b.e.callers.judge
 	return b.Procedure.NamesCaller || j != nil && !j.Free(who, b.judgedAt)
-}
-
-// discardsAnothers reports whether a restricted caller's new run would lose the position of another user's.
-func (b *overBatch) discardsAnothers(who access.Who) bool {
-	j := b.e.callers.judge
-	restricted := j != nil && !j.Free(who, b.judgedAt)
-	return restricted && !b.progress.done && b.belongsToAnother(who)
 }
 
 // save records the progress after some work.
@@ -92,12 +76,13 @@ func (b *overBatch) save() {
 // run starts or continues the run that the batch names.
 func (b *overBatch) run(who access.Who) (*program.Abort, error) {
 	p, constants := &b.progress, string(value.AppendJSON(nil, b.Constants))
+	starts, unfinished := b.Run == p.number+1, p.number > 0 && !p.done
 	switch {
-	case b.Run == p.number+1 && b.discardsAnothers(who):
-		return runConflict("another user's run is unfinished; wait for its end, or let a writer restart it"), nil
-	case b.Run == p.number+1:
+	case starts && unfinished && !b.e.callers.mayDiscard(who, b.judgedAt, p.starter):
+		return anothersRun(p.number), nil
+	case starts:
 		*p = runProgress{number: b.Run, marks: cmp.Or(p.marks, b.e.Revision()), constants: constants, time: b.e.tx.Now, versions: p.versions,
-			runWork: runWork{earlier: withVersions(p.earlier, p.texts...), targets: p.targets}, user: b.user()}
+			runWork: runWork{earlier: withVersions(p.earlier, p.texts...), targets: p.targets}, starter: b.e.callers.asStarter(who)}
 		b.doubt = ""
 		b.e.parts.scan(b.Table)
 		if err := b.findEnd(); err != nil || p.end == "" {

@@ -142,7 +142,7 @@ func (b *overBatch) recall() error {
 			name, digest, _ := strings.Cut(version, "/")
 			return digest == b.Digest || slices.Contains(b.Names, name)
 		}) {
-			b.progress = runProgress{number: r.number, called: r.called, skipped: r.skipped, done: r.done, time: r.time}
+			b.progress = runProgress{number: r.number, called: r.called, skipped: r.skipped, done: r.done, time: r.time, starter: r.starter}
 			b.doubt = fmt.Sprintf("run %d is that of the dropped procedure %s, which had the same name or text; "+
 				"if this is another migration, start a new run; otherwise apply the schema that had %[2]s, and then edit or rename it", r.number, r.procedure)
 		}

@@ -31,7 +31,7 @@ type runProgress struct {
 	runWork
 	versions []string // of the procedure, since its first run: see versionOf
 
-	user string // who began the run, with the claims; empty for other callers, and before FormatTenants
+	starter starter
 }
 
 func runKey(table uint32, procedure string) []byte {
@@ -63,10 +63,10 @@ func loadRun(rows *overlay.Overlay, o *program.Over) (runProgress, error) {
 func decodeRun(raw []byte) (runProgress, error) {
 	v, _, err := value.DecodeBinary(raw)
 	f := v.Elems()
-	if err != nil || len(f) != 9 && len(f) != 13 && len(f) != 14 {
+	if err != nil || len(f) != 9 && len(f) != 13 && len(f) != 16 {
 		return runProgress{}, fmt.Errorf("%w: progress of a run over a table", keyspace.ErrCorrupt)
 	}
-	p := runProgress{f[0].Int(), f[1].Int(), f[2].Str(), f[3].Str(), f[4].Str(), f[5].Int(), f[6].Int(), f[7].Bool(), f[8], runWork{}, nil, ""}
+	p := runProgress{f[0].Int(), f[1].Int(), f[2].Str(), f[3].Str(), f[4].Str(), f[5].Int(), f[6].Int(), f[7].Bool(), f[8], runWork{}, nil, starter{}}
 	if len(f) > 9 {
 		p.texts, p.earlier, p.versions = strings.Fields(f[9].Str()), strings.Fields(f[10].Str()), strings.Fields(f[11].Str())
 		for _, n := range f[12].Elems() {
@@ -74,7 +74,7 @@ func decodeRun(raw []byte) (runProgress, error) {
 		}
 	}
 	if len(f) > 13 {
-		p.user = f[13].Str()
+		p.starter = starter{caller: f[13].Str(), claims: f[14].Str(), role: f[15].Str()}
 	}
 	return p, nil
 }
@@ -100,8 +100,8 @@ func (p *runProgress) appendBinary(dst []byte) []byte {
 			targets = append(targets, value.OfInt(int64(g.table)<<32|int64(g.column)))
 		}
 		fields = append(fields, value.OfList(targets))
-		if p.user != "" {
-			fields = append(fields, value.OfString(p.user))
+		if s := p.starter; s.isKnown() {
+			fields = append(fields, value.OfString(s.caller), value.OfString(s.claims), value.OfString(s.role))
 		}
 	}
 	return value.AppendBinary(dst, value.OfList(fields))

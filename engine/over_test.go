@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/cockroachdb/datadriven"
+
+	"lockstep/engine"
 )
 
 const overSchema = `
@@ -141,6 +143,25 @@ call: [{procedure: move, when: params.id < 30}]`})
 			Input: `{"procedure": "move", "over": {"table": "t", "run": 1, "rows": 2, "skip_failed": true}}`})
 		if !strings.Contains(got, c[1]) {
 			t.Errorf("%s: want %s in %s", c[0], c[1], got)
+		}
+	}
+}
+
+func TestARestrictedCallerRestartsOnlyItsOwnUnfinishedRun(t *testing.T) {
+	for format, want := range map[uint32]string{engine.FormatUpkeep: "ok", engine.FormatTenants: "conflict"} {
+		l := newLab(t, format, "tables: {t: {key: [id], columns: {id: {type: int}, net: {type: int}}}}\n"+
+			"procedures: {bill: {params: {id: int}, steps: [{update: {table: t, key: [params.id], set: {net: 0}}}]}}")
+		l.grant("ann", "read: [t]\ncall: [bill]")
+		l.must(l.send("root", twoRows))
+		l.must(l.send("root", batchOf("bill", 1, 1)))
+		if got := said(l.send("ann", batchOf("bill", 2, 1))); got != want {
+			t.Fatalf("format %d: got %s, want %s", format, got, want)
+		}
+		if format == engine.FormatTenants {
+			l.must(l.send("ann", batchOf("bill", 1, 9)))
+			l.must(l.send("ann", batchOf("bill", 2, 1)))
+			l.must(l.send("ann", batchOf("bill", 3, 1)))
+			l.must(l.send("root", batchOf("bill", 4, 1)))
 		}
 	}
 }

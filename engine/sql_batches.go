@@ -27,6 +27,7 @@ type sqlRun struct {
 	program.RunProgress
 	about     *program.RunStatement // nil if its last batch came before FormatTenants
 	abandoned bool                  // the record stays, so that the statement doesn't start at the first row unasked
+	starter   starter
 
 	// These are in its key.
 	table uint32
@@ -35,14 +36,17 @@ type sqlRun struct {
 
 func (r *sqlRun) fields(c *record.Codec) {
 	r.Fields(c)
-	if r.about != nil || r.abandoned || c.More() {
+	if r.about != nil || r.abandoned || r.starter.isKnown() || c.More() {
 		record.Optional(c, &r.about, (*program.RunStatement).Fields)
 		record.Flags(c, &r.abandoned)
+		r.starter.fields(c)
 	}
 }
 
+func (r *sqlRun) unfinished() bool { return r.Run > 0 && !r.Done && !r.abandoned }
+
 // halfDone reports whether it has changed some rows, and has more to do.
-func (r *sqlRun) halfDone() bool { return !r.Done && !r.abandoned && (r.Changed > 0 || r.Chosen) }
+func (r *sqlRun) halfDone() bool { return r.unfinished() && (r.Changed > 0 || r.Chosen) }
 
 func scanSQLRuns(s record.Source, prefix []byte) (all []sqlRun, damage error) {
 	err := s.Scan(prefix, prefix, func(key, raw []byte) bool {
@@ -111,15 +115,19 @@ func (e *executor) runBatch(who access.Who, ev *program.Evaluation, run *program
 	}
 	r, err := loadSQLRun(records, table.Table, b.Name)
 	p := &r.RunProgress
+	starts := b.Starts && b.Before.Run == p.Run+1
+	discards := b.Abandons || starts && r.unfinished()
 	var failed []program.FailedRow
 	switch {
 	case err != nil || b.Status:
 		return r.result(nil), nil, err
-	case b.Starts && b.Before.Run == p.Run+1:
+	case discards && !e.callers.mayDiscard(who, 0, r.starter):
+		abort = anothersRun(p.Run)
+	case starts:
 		if p.Run == 0 {
 			abort, err = e.makeRoomForRun()
 		}
-		r = sqlRun{RunProgress: b.Before}
+		r = sqlRun{RunProgress: b.Before, starter: e.callers.asStarter(who)}
 	case b.Before.Run != p.Run:
 		abort = runConflict("the latest run is number %d, not %d", p.Run, b.Before.Run)
 	case p.Done:

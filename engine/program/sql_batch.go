@@ -52,6 +52,7 @@ type RunStatement struct {
 }
 
 // UsedName is a name in a statement, with the numbers of what it means. Column 0 is the table itself.
+// Table 0 means that it is no column of the statement's tables, but may become one.
 type UsedName struct {
 	Name          string
 	Table, Column uint32

@@ -1,7 +1,6 @@
 package sql
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 
@@ -108,8 +107,7 @@ tables:
 		{"[]", "[{expr: row.bal < 9, code: full}]", "new rules of t"},
 		{"other: {", "other: {from: old.other * 2, ", ""},
 	} {
-		r := g.view.Rehearse([]byte(strings.Replace(document, c[0], c[1], 1)), g.view.Compiled().Env().Plain(), 0, nil)
-		got := fmt.Sprint(r.Err, r.Problems, r.Plan.Warnings, r.Dependants)
+		got := g.planned(strings.Replace(document, c[0], c[1], 1))
 		if !strings.Contains(got, c[2]) || strings.Contains(got, "unfinished") != (c[2] != "") {
 			t.Errorf("%q: %s", c, got)
 		}

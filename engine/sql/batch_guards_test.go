@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"lockstep/engine/access"
 	"lockstep/engine/entry"
 	"lockstep/engine/lang"
 )
@@ -101,6 +102,77 @@ func TestAnAbandonedRunIsNeitherListedNorContinued(t *testing.T) {
 	g.wantIn(g.oneBatch(raise, `{}`), `"abandoned":true`)
 	g.wantIn(g.oneBatch(raise, allRows), "aborted: conflict", "was abandoned")
 	g.wantIn(g.oneBatch(raise, `{"run": 2, "rows": 9}`), `{"called":3,"done":true`)
+}
+
+func TestARestrictedCallerDiscardsOnlyItsOwnRun(t *testing.T) {
+	const raise, restart = "update t set bal = bal + 1", `{"run": %d, "rows": 1}`
+	g := newBalances(t)
+	table := access.Table{On: true, Roles: []string{"role: clerk\nwrite: [t]"}, Callers: []access.Caller{
+		{ID: "1", Name: "app", Roles: []string{access.Writer}}, {ID: "2", Name: "ann", Roles: []string{"clerk"}},
+	}}
+	g.log(entry.Encode(&entry.Access{Origin: entry.Origin{Proposer: 1, Sequence: g.index + 1}, TimeMillis: g.nowMillis, Version: 1, Table: table.Append(nil)}))
+	session := access.Session{Role: "clerk", ExpiresMillis: 60_000}
+	app, ann := access.Who{Name: "app", Token: "1"}, access.Who{Name: "ann", Token: "2"}
+	visitor := access.Who{Name: "app", Token: session.TokenID("1")}
+
+	g.who = app
+	g.wantIn(g.oneBatch(raise, firstRow), `"called":1`)
+	id := g.unfinishedIDs()[0]
+	for _, g.who = range []access.Who{ann, visitor} {
+		g.wantIn(g.oneBatch(raise, fmt.Sprintf(restart, 2)), "aborted: conflict", "another caller")
+		g.wantIn(g.abandon(id), "aborted: conflict", "another caller")
+	}
+	g.who = ann
+	g.wantIn(g.oneBatch(raise, allRows), `"called":3,"done":true`)
+	g.wantIn(g.oneBatch(raise, fmt.Sprintf(restart, 2)), `"run":2`)
+	g.wantIn(g.oneBatch(raise, fmt.Sprintf(restart, 3)), `"run":3`)
+	g.wantIn(g.abandon(id), `"abandoned":true`)
+	g.wantIn(g.oneBatch(raise, fmt.Sprintf(restart, 4)), `"run":4`)
+	g.who = app
+	g.wantIn(g.oneBatch(raise, fmt.Sprintf(restart, 5)), `"run":5`)
+}
+
+func (g *group) planned(document string) string {
+	r := g.view.Rehearse([]byte(document), g.view.Compiled().Env().Plain(), 0, nil)
+	return fmt.Sprint(r.Err, r.Problems, r.Plan.Warnings, r.Dependants)
+}
+
+func TestThePlanKnowsWhenANameGetsAnotherColumn(t *testing.T) {
+	const raise = "update t set bal = bal + (select size from rates) + (select max(value) from generate_series(1, 2))"
+	for _, c := range []struct{ before, column, lost string }{
+		{"size: {", "bal", "rates.bal"},
+		{"bal: {", "size", "t.size"},
+		{"bal: {", "value", "t.value"},
+		{"bal: {", "other", ""},
+	} {
+		g := newBalances(t)
+		g.oneBatch(raise, firstRow)
+		next := strings.Replace(balancesSchema, c.before, c.column+": {type: int, optional: true}, "+c.before, 1)
+		plan := g.planned(next)
+		g.setSchema(next)
+		if c.lost == "" {
+			g.wantIn(g.oneBatch(raise, allRows), `"done":true`)
+		} else {
+			g.wantIn(plan, "can't continue after the change of "+c.lost)
+			g.wantIn(g.oneBatch(raise, allRows), "aborted: conflict")
+		}
+		if strings.Contains(plan, "unfinished") != (c.lost != "") {
+			t.Errorf("%s: %s", c.column, plan)
+		}
+	}
+}
+
+func TestThePlanFollowsARunThroughTwoRenames(t *testing.T) {
+	with := func(column string) string { return strings.Replace(balancesSchema, "bal: {", column, 1) }
+	g := newBalances(t)
+	g.oneBatch("update t set bal = bal + (select size from rates)", firstRow)
+	g.setSchema(with("cash: {renamed_from: bal, "))
+	g.setSchema(with("cash: {"))
+	g.wantIn(g.planned(strings.Replace(with("cash: {"), "size: {", "cash: {type: int, optional: true}, size: {", 1)), "after the change of rates.cash")
+	g.wantIn(g.planned(with("money: {renamed_from: cash, ")), "with the new name of t.cash")
+	g.setSchema(with("money: {renamed_from: cash, "))
+	g.wantIn(g.oneBatch("update t set money = money + (select size from rates)", allRows), `"called":3,"done":true`)
+	g.wantIn(g.answer("sql", "select sum(money) from t"), "[15]")
 }
 
 func TestRepeatingAFinishedRunThatUsesNowFails(t *testing.T) {

@@ -141,6 +141,12 @@ func (w *writer) digestColumns(tree ast.Node) int64 {
 			}
 		}
 	}
+	for _, name := range columns.all {
+		other := program.UsedName{Name: lower(name)}
+		if w.numbers[name.Pos()] == "" && !slices.Contains(w.used, other) {
+			w.used = append(w.used, other)
+		}
+	}
 	return int64(h.Sum64())
 }
 
