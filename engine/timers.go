@@ -207,7 +207,7 @@ func (e *executor) groupSender() string {
 		return cmp.Or(by.asGroup, program.BySchema)
 	}
 	sender := by.judge.GroupSender(by.Who, by.nowMillis)
-	if e.callers.format < FormatTenants {
+	if e.callers.format < FormatTenants || by.actsForAll() {
 		return sender
 	}
 	return access.WithCause(sender, by.Actor())

@@ -67,16 +67,20 @@ func (j *Judge) GroupSender(who Who, nowMillis int64) string {
 	return string(stored)
 }
 
-// causeMark stands in place of a table's id. The Actor who has caused the call follows it, from format 9 on.
-const causeMark = "\xff\xff\xff\xff"
+// From format 9 on, one of these marks may follow the ids, and then the Actor who has caused the call.
+const (
+	boundedCause = "\xff\xff\xff\xff"
+	freeCause    = "\xff\xff\xff\xfe" // of a user with all rights, so no sequence is bounded
+)
 
-// WithCause adds a restricted caller to its GroupSender. Otherwise it could do through a delayed call
-// what it must not do at once: end the call of another tenant.
+// WithCause adds a caller to its GroupSender. Otherwise it could do through a delayed call what it
+// must not do at once: end the call of another tenant.
 func WithCause(sender string, by Actor) string {
-	if !strings.HasPrefix(sender, boundedGroup) {
-		return sender
+	marked := sender + boundedCause
+	if sender == program.BySchema {
+		marked = boundedGroup + freeCause
 	}
-	return string(record.AppendTexts([]byte(sender+causeMark), by.Name, by.Claims))
+	return string(record.AppendTexts([]byte(marked), by.Name, by.Claims))
 }
 
 // CauseOf reverses WithCause.
@@ -92,10 +96,11 @@ func CauseOf(stored string) (by Actor, found bool) {
 func splitGroupSender(stored string) (exempt []uint32, cause string, bounded bool) {
 	rest, bounded := strings.CutPrefix(stored, boundedGroup)
 	for ; bounded && len(rest) >= 4; rest = rest[4:] {
-		if cause, found := strings.CutPrefix(rest, causeMark); found {
-			return exempt, cause, true
+		word := rest[:4]
+		if word == boundedCause || word == freeCause {
+			return exempt, rest[4:], word == boundedCause
 		}
-		exempt = append(exempt, binary.BigEndian.Uint32([]byte(rest[:4])))
+		exempt = append(exempt, binary.BigEndian.Uint32([]byte(word)))
 	}
 	return exempt, "", bounded
 }

@@ -179,7 +179,9 @@ func (g *tenants) delayedCalls(id string) {
 	g.want(g.app, calm, "null") // the application's server is no tenant
 	g.want(g.bob, remind, "null")
 	g.want(g.bob, calm, "null")
-	for _, by := range []access.Who{g.bolt, g.bob, withoutUser} {
+	staff := access.Session{Role: access.Writer, ExpiresMillis: g.now + 60_000, User: access.User{Name: "eve"}}
+	writingUser := access.Who{Name: access.UserCaller("app", "eve"), Token: staff.TokenID("t")}
+	for _, by := range []access.Who{g.bolt, g.bob, withoutUser, writingUser} {
 		g.calmLater(by, id, g.apart)
 	}
 	g.calmLater(g.acme, id, false)
