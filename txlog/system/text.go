@@ -15,6 +15,9 @@ import (
 
 const byteOrderMark = "\ufeff"
 
+// ctrlZ ends the files of some programs on Windows, such as copy.
+const ctrlZ = "\x1a"
+
 // readAheadBytes is large, because it also limits the batches of those who send lines as they arrive.
 const readAheadBytes = 256 << 10
 
@@ -85,15 +88,15 @@ func readAtMost(in io.Reader, name string, maxBytes int) ([]byte, error) {
 // DecodeText is [NewTextReader] for bytes. The result may share their memory.
 func DecodeText(raw []byte) ([]byte, error) {
 	if isText(raw) {
-		return bytes.TrimLeft(raw, byteOrderMark), nil
+		return bytes.TrimSuffix(bytes.TrimLeft(raw, byteOrderMark), []byte(ctrlZ)), nil
 	}
 	return io.ReadAll(NewTextReader(bytes.NewReader(raw)))
 }
 
 func isText(raw []byte) bool { return utf8.Valid(raw) && bytes.IndexByte(raw, 0) < 0 }
 
-// NewTextReader returns text as UTF-8 without a byte order mark. The input is UTF-8, or UTF-16 with a
-// mark. The reader never guesses: it fails with an [EncodingError] before a line that has anything else.
+// NewTextReader returns text as UTF-8 without a byte order mark or a final Ctrl-Z. The input is UTF-8, or
+// UTF-16 with a mark. The reader never guesses: it fails with an [EncodingError] before a line that has anything else.
 // It returns each line as soon as that has ended, and keeps the line ends.
 func NewTextReader(in io.Reader) io.Reader {
 	return &textReader{in: bufio.NewReaderSize(in, readAheadBytes)}
@@ -132,8 +135,9 @@ type textReader struct {
 	unixEnds bool
 	wide     binary.ByteOrder // of UTF-16; nil for UTF-8
 
-	line     int  // of the next character; 0 until the encoding is known
-	previous rune // 0 at the beginning
+	line     int     // of the next character; 0 until the encoding is known
+	previous rune    // 0 at the beginning
+	recent   [5]byte // the last bytes of UTF-16
 	decoded  bytes.Buffer
 	ready    int // how many of the decoded bytes may be returned
 	err      error
@@ -194,6 +198,8 @@ func (r *textReader) decode() error {
 		return err
 	case c == 0:
 		return r.refuse("it has a zero byte, like UTF-16 without a byte order mark or a binary file")
+	case c == rune(ctrlZ[0]) && r.atEnd():
+		return io.EOF
 	case c == '\ufeff' && r.previous == 0:
 	case c == '\r' || c == '\n':
 		r.endLine(c)
@@ -206,6 +212,11 @@ func (r *textReader) decode() error {
 		r.ready = r.decoded.Len()
 	}
 	return nil
+}
+
+func (r *textReader) atEnd() bool {
+	_, err := r.in.Peek(1)
+	return errors.Is(err, io.EOF)
 }
 
 // copyASCII is the fast path for the inside of a line.
@@ -250,7 +261,10 @@ func (r *textReader) nextWide() (rune, error) {
 	if err == nil && utf16.IsSurrogate(rune(r.wide.Uint16(units))) {
 		units, err = r.in.Peek(4)
 	}
-	if errors.Is(err, io.EOF) && len(units) > 0 {
+	if r.endsNarrowLine(units) {
+		return 0, r.refuse("it is UTF-16 to which text in another encoding was appended")
+	}
+	if errors.Is(err, io.EOF) && len(units) > 0 && string(units) != ctrlZ {
 		return 0, r.refuse("it is UTF-16 that ends within a character")
 	}
 	if err != nil {
@@ -265,4 +279,18 @@ func (r *textReader) nextWide() (rune, error) {
 	}
 	_, err = r.in.Discard(len(units))
 	return c, err
+}
+
+// endsNarrowLine notes bytes, and reports whether they end a line that has one byte for each character. PowerShell
+// writes little-endian UTF-16, and cmd appends such lines. As UTF-16, they would be a mix of scripts that no text has.
+func (r *textReader) endsNarrowLine(units []byte) bool {
+	for _, b := range units {
+		copy(r.recent[:], r.recent[1:])
+		r.recent[4] = b
+		followsText := min(r.recent[0], r.recent[1], r.recent[2]) >= ' '
+		if followsText && string(r.recent[3:]) == "\r\n" {
+			return r.wide == binary.LittleEndian
+		}
+	}
+	return false
 }

@@ -19,12 +19,13 @@ func wide(order binary.ByteOrder, text string) []byte {
 
 // A text is the same in every encoding, and in whatever pieces it arrives.
 func FuzzTextReader(f *testing.F) {
-	for _, seed := range []string{"", "a", "Jörg\r\nWeiß\r😀\ufffd\n\n\r", "a\ufeff", "\xff\xfe\x00\xd8"} {
+	for _, seed := range []string{"", "a", "Jörg\r\nWeiß\r😀\ufffd\n\n\r", "a\ufeff", "数据以上\r\n…ਦ", "\xff\xfe\x00\xd8"} {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, input string) {
 		want, err := DecodeText([]byte(input))
-		if err != nil {
+		mayLookCutOrMixed := bytes.HasSuffix(want, []byte("\x1a")) || bytes.Contains(wide(binary.LittleEndian, input), []byte("\r\n"))
+		if err != nil || mayLookCutOrMixed {
 			return
 		}
 		marked := byteOrderMark + string(want)
@@ -46,6 +47,9 @@ func TestOtherEncodingsAreNamedBeforeTheirLine(t *testing.T) {
 		{"a\x00b\x00", "", "UTF-16 without a byte order mark"},
 		{"\xff\xfe\x00\x00a\x00\x00\x00", "", "UTF-32"},
 		{"\xff\xfea\x00b", "", "ends within a character"},
+		{"\xff\xfea\x00\n\x00select 12;\r\n", "a\n", "line 2: this is not UTF-8 text: it is UTF-16 to which"},
+		{"\xff\xfea\x00\n\x00select 1;\r\n ", "a\n", "line 2: this is not UTF-8 text: it is UTF-16 to which"},
+		{"\xff\xfea\x00\n\x00select 1;\r\n", "a\n", "line 2: this is not UTF-8 text: it is UTF-16 to which"},
 		{"\xff\xfe\x00\xd8a\x00", "", "a damaged character"},
 	} {
 		got, err := io.ReadAll(NewTextReader(strings.NewReader(c.raw)))
@@ -73,5 +77,18 @@ func TestScanLinesKnowsEveryLineEnd(t *testing.T) {
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q", got)
+	}
+}
+
+// The copy command of Windows ends a file with Ctrl-Z, which is one byte even after UTF-16.
+func TestAFinalCtrlZEndsTheText(t *testing.T) {
+	for raw, want := range map[string]string{
+		"a\r\n\x1a": "a\r\n", "a\x1a": "a", "a\x1ab": "a\x1ab", "\xff\xfea\x00\x1a\x00": "a", "\xff\xfea\x00\x1a": "a",
+	} {
+		whole, _ := DecodeText([]byte(raw))
+		streamed, err := io.ReadAll(NewTextReader(iotest.OneByteReader(strings.NewReader(raw))))
+		if string(whole) != want || string(streamed) != want || err != nil {
+			t.Errorf("%q: got %q and %q, %v", raw, whole, streamed, err)
+		}
 	}
 }
