@@ -78,6 +78,9 @@ func (a *acrossRequest) run(ctx context.Context) (p *api.Problem) {
 	if p := a.missingRight(doc); p != nil {
 		return a.refuseUnlessRecorded(ctx, doc, fingerprint, p)
 	}
+	if doc.Misread != nil {
+		return a.refuseUnlessRecorded(ctx, doc, fingerprint, refused(doc.Misread))
+	}
 	defer func() { a.recordBarriers(doc, p) }()
 	t := &driver.Transaction{Coordinator: a.Group, ID: a.id, Fingerprint: fingerprint, Who: a.Caller.Who(), Hold: doc.Hold}
 	for _, part := range doc.Parts {
@@ -162,8 +165,8 @@ func (a *acrossRequest) identify(inDocument string) (entry.Fingerprint, *api.Pro
 	return c.req.Item.Fingerprint, p
 }
 
-// refuseUnlessRecorded refuses a document, unless it was sent while the caller had the right, or
-// before authentication.
+// refuseUnlessRecorded refuses a document, unless it was sent while the caller had the right,
+// before authentication, or to a release that accepted its text.
 func (a *acrossRequest) refuseUnlessRecorded(ctx context.Context, doc *document.Document, fingerprint entry.Fingerprint, refusal *api.Problem) *api.Problem {
 	r, err := a.srv.cfg.Across.Status(ctx, a.Group, a.id)
 	if r == nil && err == nil {

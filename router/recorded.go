@@ -19,13 +19,14 @@ import (
 // outcome.
 
 // dependsOnSchema reports whether another schema might accept the document. That includes malformed
-// params: for example, the largest uint doesn't fit in a param of type json.
+// params: for example, the largest uint doesn't fit in a param of type json. It also includes a
+// malformed body, which an earlier release may have executed.
 func dependsOnSchema(r *program.Refusal) bool {
 	switch r.Code {
 	case program.CodeUnknownProcedure, program.CodeUnknownTable, topic.CodeUnknownTopic, program.CodeInvalid:
 		return true
 	case program.CodeMalformed:
-		return len(r.Errors) > 0 && strings.HasPrefix(r.Errors[0].Pointer, "/params/")
+		return len(r.Errors) > 0 && (strings.HasPrefix(r.Errors[0].Pointer, "/params/") || r.Errors[0].Pointer == "/body")
 	}
 	return false
 }

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"lockstep/engine/across/coordinator"
 	"lockstep/engine/entry"
 	"lockstep/engine/outcome"
 	"lockstep/engine/value"
@@ -97,6 +98,48 @@ func TestOutcomeOfSchemaRefusal(t *testing.T) {
 	for id, want := range map[string]string{"k": "not_applied", "ls-00000000000000ab-7": "unknown"} {
 		if _, _, body := send(t, c, "POST", transactionsPath, transferOfOne, "Idempotency-Key", id); !strings.Contains(body, `"code":"unknown_procedure","outcome":"`+want+`"`) {
 			t.Errorf("%s: %s", id, body)
+		}
+	}
+}
+
+// Earlier releases have executed text that is now refused as misleading.
+func TestMisleadingTextDoesNotHideAnOutcome(t *testing.T) {
+	for _, body := range []string{`return 8 // 2`, `pass # why\u2028 not`, `if true:\n  pass\n\t\tpass`} {
+		bank, doc := newBank(t), `{"id":"k","body":"`+body+`"}`
+		_, ln := startServer(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": bank}})
+		c := clientOf(t, ln)
+		if _, _, answer := send(t, c, "POST", transactionsPath, doc); !strings.Contains(answer, `"outcome":"not_applied"`) {
+			t.Errorf("a new %s: %s", body, answer)
+		}
+		print, _ := value.Fingerprint([]byte(doc), "id")
+		bank.execute(&entry.Item{ID: entry.ParseID("k"), Fingerprint: print, Proc: -1}, bank.schema.version)
+		if _, _, answer := send(t, c, "POST", transactionsPath, doc); !strings.Contains(answer, `"status":"committed"`) {
+			t.Errorf("a retry of %s: %s", body, answer)
+		}
+	}
+}
+
+// oneRecord knows only the transaction across groups with the id k.
+type oneRecord struct {
+	Across
+	record *coordinator.Record
+}
+
+func (o oneRecord) Status(_ context.Context, _ string, id entry.ID) (*coordinator.Record, error) {
+	if id.Key != "k" {
+		return nil, nil
+	}
+	return o.record, nil
+}
+
+func TestMisleadingTextDoesNotHideAnOutcomeAcrossGroups(t *testing.T) {
+	const doc = `{"parts": [{"group": "bank", "body": "return params.n", "with": {"n": "8 // 2"}}]}`
+	print, _ := value.Fingerprint([]byte(doc), "id")
+	known := oneRecord{record: &coordinator.Record{Fingerprint: print, Status: coordinator.Committed, Finished: true}}
+	_, ln := startServer(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": newBank(t)}}, func(cfg *Config) { cfg.Across = known })
+	for id, want := range map[string]string{"k": `"status":"committed"`, "new": "/parts/0/with/n: "} {
+		if _, _, answer := send(t, clientOf(t, ln), "POST", transactionsPath, doc, "Idempotency-Key", id); !strings.Contains(answer, want) {
+			t.Errorf("%s: %s", id, answer)
 		}
 	}
 }

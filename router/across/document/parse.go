@@ -29,6 +29,10 @@ type Document struct {
 	ID    string // may be empty
 	Hold  time.Duration
 	Parts []*Part
+
+	// Misread is set if an expression means something else than it shows. The document must not run, but an
+	// earlier release may have run it.
+	Misread *program.Refusal
 }
 
 // Part is the work of one group.
@@ -91,6 +95,7 @@ func (p *Parser) Parse(raw []byte) (*Document, *program.Refusal) {
 	if r.refusal != nil {
 		return nil, r.refusal
 	}
+	d.Misread = r.misread
 	return d, nil
 }
 
@@ -142,6 +147,7 @@ type reader struct {
 	results     []string // "as" of each part so far
 	work        int      // of checking the expressions so far
 	refusal     *program.Refusal
+	misread     *program.Refusal
 }
 
 func (r *reader) refuse(code string, at jsontext.Pointer, detail string) {

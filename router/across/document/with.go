@@ -41,6 +41,8 @@ type expression struct {
 	needs []int
 	texts *lang.TextTypes // of its value
 	doubt string          // see lang.Converter
+
+	misread *lang.Problem // why it means something else than it shows, or nil
 }
 
 func (r *reader) with(at jsontext.Pointer, raw jsontext.Value, p *Part) {
@@ -59,15 +61,33 @@ func (r *reader) with(at jsontext.Pointer, raw jsontext.Value, p *Part) {
 		}
 		x, problem := r.expressions.get(source, r.results, nil)
 		if problem != nil {
-			r.refuse(program.CodeInvalid, at, problem.Error())
-			r.refusal.Errors[0].Snippet = problem.Snippet
+			r.refusal = refusalOf(at, cmp.Or(misread(source), problem))
 			return
+		}
+		if x.misread != nil && r.misread == nil {
+			r.misread = refusalOf(at, x.misread)
 		}
 		r.work += len(source) + x.Work()
 		p.with, p.Needs = append(p.with, computed{name, x}), append(p.Needs, x.needs...)
 	}
 	slices.Sort(p.Needs)
 	p.Needs = slices.Compact(p.Needs)
+}
+
+func refusalOf(at jsontext.Pointer, problem *lang.Problem) *program.Refusal {
+	var r reader
+	r.refuse(program.CodeInvalid, at, problem.Error())
+	r.refusal.Errors[0].Snippet = problem.Snippet
+	return r.refusal
+}
+
+func misread(source string) *lang.Problem {
+	mistakes := body.ReviewText(source).Mistakes.List()
+	if len(mistakes) == 0 {
+		return nil
+	}
+	first := mistakes[0]
+	return &lang.Problem{Line: first.Within.Line, Column: first.Within.Column, Message: first.Detail, Snippet: first.Snippet}
 }
 
 // Document returns the part as an ordinary transaction. results has the participant.Result of the parts in Needs
@@ -225,11 +245,7 @@ func (c *cache) compile(source string, results []string, in *inputs) (x *express
 			vars = append(vars, lang.Var{Name: name, Type: lang.Type{Kind: lang.KJSON}, Slot: i})
 		}
 	}
-	if mistakes := body.ReviewText(source).Mistakes.List(); len(mistakes) > 0 {
-		first := mistakes[0]
-		return nil, &lang.Problem{Line: first.Within.Line, Column: first.Within.Column, Message: first.Detail, Snippet: first.Snippet}
-	}
-	x, scope := new(expression), lang.NewScope(lang.TxNone).With(vars...)
+	x, scope := &expression{misread: misread(source)}, lang.NewScope(lang.TxNone).With(vars...)
 	if in != nil && in.key != "" {
 		if source, x.texts, problem = in.Convert(source, scope, nil); problem != nil {
 			return nil, problem
