@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"reflect"
+	"slices"
 
 	"github.com/valyala/fasthttp"
 
@@ -40,6 +41,18 @@ func (rq *Request) DecodeOptional(into any) *api.Problem {
 		return nil
 	}
 	return DecodeJSON(rq.body.b, into)
+}
+
+// byteOrderMark begins the files of some programs on Windows. RFC 8259 allows a reader of JSON to ignore it.
+const byteOrderMark = "\ufeff"
+
+// readDocument is readBody for text.
+func (s *Server) readDocument(rq *Request, limit int) *api.Problem {
+	p := s.readBody(rq, limit)
+	if bytes.HasPrefix(rq.body.b, []byte(byteOrderMark)) && !rq.has(RawBody) {
+		rq.body.b = slices.Delete(rq.body.b, 0, len(byteOrderMark))
+	}
+	return p
 }
 
 // readBody reads the whole body, at most limit bytes, into rq.body.

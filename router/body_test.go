@@ -65,3 +65,20 @@ func TestAConnectionServesAgainAfterItsBufferWasReleased(t *testing.T) {
 		}
 	}
 }
+
+func TestJSONMayBeginWithAByteOrderMark(t *testing.T) {
+	_, ln := startServer(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": newBank(t)}})
+	c := clientOf(t, ln)
+	for _, rq := range []struct{ path, kind, body string }{
+		{transactionsPath, "json", keyedTransfer},
+		{transactionsPath, "x-ndjson", keyedTransfer},
+		{"/v1/groups/bank/procedures/transfer", "json", `{"from":"alice","to":"bob","amount":1}`},
+	} {
+		for _, mark := range []string{"\ufeff", ""} { // the second is a retry
+			_, _, answer := send(t, c, "POST", rq.path, mark+rq.body, "Content-Type", "application/"+rq.kind)
+			if !strings.Contains(answer, `"status":"committed"`) {
+				t.Errorf("%+v after %q: %s", rq, mark, answer)
+			}
+		}
+	}
+}

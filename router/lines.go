@@ -78,7 +78,8 @@ func (l *lineReader) next(limit int) ([]byte, error) {
 	}
 	for {
 		line, err := l.whole(limit)
-		if line = bytes.TrimSpace(line); len(line) > 0 || err != nil {
+		line = bytes.TrimSpace(bytes.TrimPrefix(line, []byte(byteOrderMark)))
+		if len(line) > 0 || err != nil {
 			return line, err
 		}
 	}

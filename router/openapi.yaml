@@ -17,6 +17,7 @@ info:
     responses carry `Lockstep-Revision`, the revision that they reflect, and `Lockstep-Lag`, the
     copy's last known lag behind its primary. If a follower returns the outcome of a single
     transaction, `Lockstep-Primary` has the primary's HTTP address. Sending the next one there saves a hop.
+    A document or a line of a stream may begin with the byte order mark of UTF-8.
 
     Responses must not be cached (`Cache-Control: no-store`). Only a file may be, if the client
     revalidates it. Cross-origin requests are refused unless the node's setting `cors_origins` lists

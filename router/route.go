@@ -120,6 +120,8 @@ const (
 	// Fresh methods answer from the catalog. The node catches up first, so that a client finds what it changed at
 	// another node. If no majority answers soon, the handler uses what the node knows.
 	Fresh
+	// RawBody methods get a body with its byte order mark, because the fingerprints of their retries include it.
+	RawBody
 
 	// Only the router's own routes have the remaining traits.
 

@@ -144,7 +144,7 @@ func (s *Server) dispatch(rq *Request) *api.Problem {
 		}
 	}
 	if limit := rq.method.Body; limit > 0 {
-		if p := s.readBody(rq, limit); p != nil {
+		if p := s.readDocument(rq, limit); p != nil {
 			return p
 		}
 	}

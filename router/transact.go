@@ -22,7 +22,7 @@ func (s *Server) postTransactions(rq *Request) *api.Problem {
 	if rq.HasLines() {
 		return s.serveStream(rq)
 	}
-	if p := s.readBody(rq, MaxDocumentBytes); p != nil {
+	if p := s.readDocument(rq, MaxDocumentBytes); p != nil {
 		return p
 	}
 	return s.transactOrTry(rq)

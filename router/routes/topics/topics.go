@@ -56,7 +56,10 @@ func Routes() []router.Route {
 				Verb: router.GET, Needs: router.AnyCaller, Traits: router.Compress, Serve: handle(request.readMessages),
 				Params: []router.Param{router.Text("from"), offset, router.Flag("follow"), router.Number("limit", 1, math.MaxInt64)},
 			},
-			{Verb: router.POST, Needs: router.AnyCaller, Body: maxAppendBytes, Traits: router.Compress | router.Keyed, Serve: atReplica(request.appendMessages)},
+			{
+				Verb: router.POST, Needs: router.AnyCaller, Body: maxAppendBytes, Traits: router.Compress | router.Keyed | router.RawBody,
+				Serve: atReplica(request.appendMessages),
+			},
 		}},
 		{Name: "consumers", Path: consumers, Where: router.HandlerDecides, Methods: []router.Method{describing(request.describeConsumers)}},
 		{Name: "consumer", Path: consumer, Where: router.HandlerDecides, Methods: []router.Method{
