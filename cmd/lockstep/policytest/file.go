@@ -94,6 +94,9 @@ func (r *reader) policy(n *yaml.Node) *policy.Policy {
 		}
 	}
 	p, problems := r.compiler.Read(src)
+	if problems == nil {
+		problems = p.Mistakes("")
+	}
 	for _, x := range problems {
 		if line == 0 {
 			r.Problems = append(r.Problems, testfile.Problem{File: file, Line: x.Line, Detail: describe(x)})

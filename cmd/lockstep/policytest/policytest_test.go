@@ -97,3 +97,19 @@ func FuzzFile(f *testing.F) {
 		}
 	})
 }
+
+func TestAPolicyThatANodeRefusesIsRefused(t *testing.T) {
+	const src = "policies: [{policy: p, task: primary, require: [node.cpu < 5 -- 4]}]\n" +
+		"status: {task: primary, nodes: {n1: {}}}\ntests: [{name: a, expect: {choice: n1}}]"
+	path := filepath.Join(t.TempDir(), "f.yaml")
+	if err := os.WriteFile(path, []byte(src), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	suite, err := NewSuite(Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := suite.Add(path); err == nil || !strings.Contains(err.Error(), "-- begins no comment") {
+		t.Errorf("got %v", err)
+	}
+}

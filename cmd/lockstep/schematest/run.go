@@ -77,6 +77,9 @@ func (s *Suite) schema(source *schemaSource) (*underTest, error) {
 		}
 		versions = []uint32{source.language}
 	}
+	if mistakes := schema.Mistakes(source.src); len(mistakes) > 0 { // they are also the cause of other problems
+		problems = mistakes
+	}
 	if problems == nil {
 		u.compiled, u.language, problems = compileIn(s.env, nil, doc, versions)
 	}

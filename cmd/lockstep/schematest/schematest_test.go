@@ -93,3 +93,22 @@ func FuzzFile(f *testing.F) {
 		}
 	})
 }
+
+func TestWhatANodeRefusesIsRefused(t *testing.T) {
+	for _, src := range []string{
+		"schema: {procedures: {p: {body: return 5 -- 4}}}\ntests: [{name: a, transactions: [{procedure: p}]}]",
+		"schema: {topics: {t: {}}}\ntests: [{name: a, transactions: [{consumer: {topic: t, name: c, filter: value.n < 5 -- 4}}]}]",
+	} {
+		path := filepath.Join(t.TempDir(), "f.yaml")
+		if err := os.WriteFile(path, []byte(src), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		suite, err := NewSuite(Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := suite.Add(path); err == nil || !strings.Contains(err.Error(), "-- begins no comment") {
+			t.Errorf("%s: got %v", src, err)
+		}
+	}
+}

@@ -13,6 +13,7 @@ import (
 	"lockstep/engine/entry"
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
+	"lockstep/engine/schema/body"
 	"lockstep/engine/topic"
 )
 
@@ -93,6 +94,9 @@ func (r *reader) consumerAction(n *yaml.Node) topicAction {
 	config := topic.Config{
 		Mode: q.text("mode"), LeaseMillis: q.millis("lease"), Attempts: q.count("attempts"),
 		DeadLetters: q.text("dead_letters"), Filter: q.text("filter"),
+	}
+	for _, mistake := range body.ReviewFilter(config.Filter, "").Mistakes.List() {
+		r.Fail(q.fields["filter"], "filter: %s", mistake.Detail)
 	}
 	return func(g *replica) (response, error) { return g.operate(topic.PutConsumer(ref, config, topic.From{})) }
 }
