@@ -194,7 +194,7 @@ func (f *flow) drives(over origins, loop string) {
 		case f.reported[scan.Node]:
 		case f.totals != nil:
 			f.reported[scan.Node] = true
-			warnOfCut(scan, loop)
+			f.warnOfCut(scan, loop)
 		default:
 			f.reported[scan.Node] = true
 			scan.Fail(tree.Invalid, "this scan has no limit, and %s writes for each of its rows, so it will exceed the budget as %s grows; "+

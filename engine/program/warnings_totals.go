@@ -1,8 +1,10 @@
 package program
 
 import (
+	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"lockstep/engine/lang"
 	"lockstep/engine/schema"
@@ -94,7 +96,14 @@ func (f *flow) totalsAt(at tree.Cursor, stored bool) {
 	}
 }
 
-func warnOfCut(scan tree.Cursor, total string) {
-	scan.Fail(tree.Invalid, "the limit may cut this scan short, and %s then misses rows of %s; remove the limit, so that too many rows abort, "+
-		"or mark it as partial if you want only the first rows (from language version %d on)", total, written(scan.Field("table")), lang.UpkeepVersion)
+func (f *flow) warnOfCut(scan tree.Cursor, total string) {
+	what, since := "scan", ""
+	if strings.HasSuffix(scan.Path.Pointer(), "/each/scan") {
+		what = "loop"
+	}
+	if f.schema.Language < lang.UpkeepVersion {
+		since = fmt.Sprintf(" (from language version %d on)", lang.UpkeepVersion)
+	}
+	scan.Fail(tree.Invalid, "the limit may cut this %s short, and %s then misses rows of %s; remove the limit, so that too many rows abort, "+
+		"or mark it as partial if you want only the first rows%s", what, total, written(scan.Field("table")), since)
 }

@@ -73,8 +73,8 @@ func (f *Filter) Warnings() []string {
 	if !f.expr.MissesDecimals() {
 		return nil
 	}
-	return []string{"the filter compares json with a number, but json holds a decimal as text, which equals no number; " +
-		"to match both, write decimal(100) for 100, and decimal('9.5') for 9.5"}
+	return []string{"the filter compares json with a number, which matches ints and doubles, but no decimal, because json holds that as text; " +
+		"if the value may be a decimal, write decimal(…) around the number, with quotes if it has a point"}
 }
 
 // Matches evaluates the filter on a stored message. As in SQL, a message doesn't match if the

@@ -2,6 +2,7 @@ package schema_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -143,4 +144,21 @@ func FuzzParseDuration(f *testing.F) {
 			t.Fatalf("%q: got %dms, want %s", text, got, want)
 		}
 	})
+}
+
+func TestAFilterIsWarnedOnlyOfDecimals(t *testing.T) {
+	s, env := withTopics(t, nil, messageTypes)
+	env, _ = env.At(lang.TenantsVersion)
+	filter, err := s.Topic("any").CompileFilter(env, "value.a == 1")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for message, want := range map[string]bool{`{"a":1}`: true, `{"a":1.0}`: true, `{"a":"1"}`: false} {
+		if matches, _ := filter.Matches("k", []byte(message), &lang.Meter{Limit: 1000}); matches != want {
+			t.Errorf("%s: got %t", message, matches)
+		}
+	}
+	if warnings := filter.Warnings(); len(warnings) != 1 || !strings.Contains(warnings[0], "if the value may be a decimal") {
+		t.Errorf("got %q", warnings)
+	}
 }
