@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"lockstep/engine/lang"
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
 )
@@ -38,5 +39,30 @@ func TestMisleadingStepsAreRefusedOnlyBeforeTheLog(t *testing.T) {
 	typed, refused := program.ParseTransaction([]byte(`{"body": "let k = 'a'\nreturn {k: k + 'b'}"}`), c)
 	if refused != nil || len(program.Doubts(&typed)) != 1 {
 		t.Errorf("a computed key: got %v and the warnings %v", refused, program.Doubts(&typed))
+	}
+}
+
+func TestTextWithoutQuotesGetsItsSpelling(t *testing.T) {
+	const head = "tables:\n  t:\n    key: [id]\n    columns:\n      id: {type: int}\n      s:\n        type: string\n        "
+	env, _ := newEnv(t).At(lang.TenantsVersion)
+	for field, want := range map[string]string{
+		"one_of:\n        - #fff": `write '#fff'`,
+		"default: #fff":           `"'#fff'"`,
+		"default: '#fff'":         `"'#fff'"`,
+		"default: 'issue #5'":     `"'issue #5'"`,
+		"default: 'paid'":         `"'paid'"`,
+		"default: sold out":       `"'sold out'"`,
+		"default: https://a.b/c":  `"'https://a.b/c'"`,
+	} {
+		problems := schema.Mistakes([]byte(head + field))
+		if doc, _ := schema.Parse([]byte(head + field)); len(problems) == 0 {
+			_, _, problems = program.Build(nil, doc, env)
+			if len(problems) > 0 && strings.Contains(problems[0].Logged().Detail, "pairs of quotes") {
+				t.Errorf("%s: the text in a log has changed", field)
+			}
+		}
+		if len(problems) != 1 || !strings.Contains(problems[0].Detail, want) {
+			t.Errorf("%s: got %v", field, problems)
+		}
 	}
 }

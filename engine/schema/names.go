@@ -104,7 +104,13 @@ func Expression(c tree.Cursor, env *lang.Env, scope *lang.Scope, want *lang.Type
 		x, problem := env.Compile(c.Node.Text, scope, want)
 		if problem != nil {
 			within := tree.Within{Line: problem.Line, Column: problem.Column, Intro: len(placeOf(problem))}
-			c.Report(Problem{Fault: tree.Invalid, Detail: describe(problem), Within: within, Snippet: problem.Snippet, Since: problem.Since, Names: prose.NearFunction(problem.Near)})
+			p := Problem{Fault: tree.Invalid, Detail: describe(problem), Within: within, Snippet: problem.Snippet, Since: problem.Since}
+			p.Names = prose.NearFunction(problem.Near)
+			logged, hint := "", tree.QuotingHint(c.Node.Text)
+			if wantsText := want != nil && want.Kind == lang.KString; wantsText && hint != "" && c.Node.FromYAML() {
+				logged, p.Detail = p.Detail, p.Detail+hint
+			}
+			c.FailReworded(p, logged)
 			return nil
 		}
 		return x

@@ -41,15 +41,20 @@ func TestBodiesMeanWhatTheyShow(t *testing.T) {
 		"|\nreturn [1,000]":                     "4: warning: column 13: 1,000 is two numbers",
 		"|\nreturn a--1":                        "4: warning: column 13: --",
 		"|\nreturn total // 2":                  "4: warning: column 12: // begins a comment",
+		"|\nreturn total // 60 % 60":            "4: warning: column 12: // begins a comment",
+		"|\nreturn total // 2 == rest":          "4: warning: column 12: // begins a comment",
 		"|\nreturn 2026-01-02":                  "4: warning: column 12: 2026-01-02 is a subtraction",
 		"|\nreturn a in ['b’, ‘c']":             "4: warning: column 18: curly quotes don't end",
 		"|\nreturn 'paid\u200b'":                "4: warning: column 12: U+200B",
 
-		"|\ninsert t {id: id}  // 2 rows -- or ‘more’":            "",
-		"|\nreturn {(id): a - -1, a.b: f(1, c ? d : e), true: 1}": "",
-		"|\nemit 'a--b' value 'it’s ‘so’, ‘or’ -- not'":           "",
-		"|\nif a:\n\tif b: pass\n\tpass\nif c:\n  pass":           "",
-		">\nreturn a +\nb # why":                                  "",
+		"|\ninsert t {id: id}  // 2 rows -- or ‘more’":              "",
+		"|\nreturn {(id): a - -1, a.b: f(1, c ? d : e), true: 1}":   "",
+		"|\nemit 'a--b' value 'it’s ‘so’, ‘or’ -- not'":             "",
+		"|\nif a:\n\tif b: pass\n\tpass\nif c:\n  pass":             "",
+		"|\nlet a = n * 19 / 100 // 19% VAT\nlet b = 1 // 0 = none": "",
+		"|\nlet a = 1 // 1-based\nlet b = 2 // 2026-01-02":          "",
+		"|\nlet a = 1 // 1) debit\nlet b = 3600 // 60 * 60 seconds": "",
+		">\nreturn a +\nb # why":                                    "",
 	} {
 		got := reviewed("procedures:\n p:\n  body: "+strings.ReplaceAll(text, "\n", "\n    "), nil)
 		if !strings.HasPrefix(got, want) || want == "" && got != "" {

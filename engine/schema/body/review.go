@@ -142,8 +142,11 @@ func (r *Review) expression(at tree.Cursor, key string) {
 		switch {
 		case tree.HiddenLineEnd(c.text) >= 0:
 			r.report(at, c, finding{hiddenLineEnd, certain})
-		case c.text[0] == '#' && !isNamed:
-			r.report(at, c, finding{"# begins a comment only in a body; write // in an expression", certain})
+		case c.text[0] != '#' || isNamed:
+		case len(tokens) == 0:
+			r.report(at, c, finding{"this is an expression, which can't begin with #" + tree.QuotingHint(text), certain})
+		default:
+			r.report(at, c, finding{"# begins a comment only in a body; write // in an expression" + tree.QuotingHint(text), certain})
 		}
 	}
 	var open []string // the brackets around a token
@@ -189,8 +192,19 @@ const (
 var (
 	bareDate = regexp.MustCompile(`^[12]\d{3}-[01]\d-[0-3]\d$`)
 	grouped  = regexp.MustCompile(`^[1-9]\d{0,2},0\d\d\b`)
-	divisor  = regexp.MustCompile(`^//\s*\(?(\d+(\.\d+)?|[a-z_]\w*\.[a-z_]\w*|size\([\w.]+\))\s*($|[-+*/%)<>=#]|,\s*\w+\s*[=:])`)
+	divisor  = regexp.MustCompile(`^//\s*\(?(\d+(\.\d+)?|[a-z_]\w*\.[a-z_]\w*|size\([\w.]+\))\s*($|[-+*/%)<>#]|==|,\s*\w+\s*[=:])`)
+
+	// remark matches comments that only begin like a divisor: 19% VAT, 1) debit, 1-based, and a date.
+	remark     = regexp.MustCompile(`^// +(?:[\d.]+%(?:\W|$)|\d+\) *\pL|[\w.]+[-/]\pL|\d{4}-\d\d-\d\d)`)
+	secondWord = regexp.MustCompile(`^[^#'"]*?\w +(\pL+)`)
 )
+
+// isProse reports whether a comment can't be the rest of a statement.
+func isProse(comment string) bool {
+	m := secondWord.FindStringSubmatch(comment)
+	hasWords := m != nil && !slices.Contains([]string{"as", "collect", "else", "in", "into", "limit", "where"}, m[1])
+	return hasWords || remark.MatchString(comment)
+}
 
 // tokenAt returns an empty token beyond the ends.
 func tokenAt(tokens []token, i int) token {
@@ -204,7 +218,10 @@ func (t token) endsOperand() bool { return t.kind != mark || t.text != "" && t.c
 
 // seemsDivided reports whether the comment after a token looks like Python's division.
 func (t token) seemsDivided() bool {
-	return t.comment != "" && t.endsOperand() && !strings.ContainsAny(t.text, `'"}`) && divisor.MatchString(t.comment)
+	if t.comment == "" || !t.endsOperand() || strings.ContainsAny(t.text, `'"}`) {
+		return false
+	}
+	return divisor.MatchString(t.comment) && !isProse(t.comment)
 }
 
 // misread judges a token by its neighbours.

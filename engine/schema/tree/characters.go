@@ -50,3 +50,17 @@ func JoinsTexts(literal string) bool {
 func HiddenLineEnd(comment string) int {
 	return strings.IndexAny(strings.TrimSpace(comment), "\r\v\f"+oddLineEnds)
 }
+
+var (
+	onlyWords = regexp.MustCompile(`^[^'"‘’“”()\[\]{}\\\n=<>&|]{1,60}$`)
+	hasField  = regexp.MustCompile(`(?:^|[ !+*-])[a-z_]\w*\.[a-z_]`)
+)
+
+// QuotingHint advises on a wrong expression that may be meant as text. It returns "" for others.
+func QuotingHint(expr string) string {
+	isAddress := strings.Contains(expr, "@") || strings.Contains(expr, "://")
+	if !onlyWords.MatchString(expr) || hasField.MatchString(expr) && !isAddress {
+		return ""
+	}
+	return fmt.Sprintf(`; if the whole value is text, it needs two pairs of quotes: "'%s'"`, expr)
+}

@@ -25,6 +25,7 @@ var (
 	directive = regexp.MustCompile(`\A((?:\s|#.*\n)*%YAML +1\.)2`)
 
 	codeFence = regexp.MustCompile("(?m)^ *(```|~~~).*")
+	conflict  = regexp.MustCompile(`(?m)^(?:<{7}|={7}|>{7})(?: |$)`)
 	tabIndent = regexp.MustCompile(`(?m)^[ -]*\t[ \t]*`)
 	oddSpace  = regexp.MustCompile(oddSpaces)
 	oddEdge   = regexp.MustCompile(`^` + oddSpaces + `|` + oddSpaces + `$`)
@@ -112,6 +113,10 @@ func syntaxProblem(err error) *Problem {
 // cause looks for a common cause of a syntax error. All of the suspects are allowed inside of
 // text, so it blames one only if the error changes without it.
 func cause(src []byte, p *Problem) *Problem {
+	if at := conflict.FindIndex(src); at != nil { // no text has a line without indentation
+		line := bytes.Count(src[:at[0]], []byte("\n")) + 1
+		return &Problem{Line: line, Detail: "not YAML: this line marks a conflict of a merge; keep one version, and remove the markers"}
+	}
 	comment := func(b []byte) []byte { return []byte(string(b[:bytes.IndexAny(b, "`~")]) + "#") }
 	if line, _ := blame(src, p, codeFence, comment); line > 0 {
 		return &Problem{Line: line, Detail: "not YAML: this line is a Markdown code fence; remove the fences and any text around them"}
@@ -123,7 +128,7 @@ func cause(src []byte, p *Problem) *Problem {
 	if line, found := blame(src, p, oddSpace, func([]byte) []byte { return []byte(" ") }); line > 0 {
 		return oddSpaceProblem(line, found)
 	}
-	return nil
+	return swallowedInFlow(src, p)
 }
 
 // blame returns the first match from the line of the error on, or else the last one before it.

@@ -58,6 +58,8 @@ func causeInLine(line string) string {
 		return "a comment of YAML begins with #"
 	case alone == nil:
 		return ""
+	case continuation.MatchString(value) && strings.TrimSpace(line) != strings.TrimSpace(value):
+		return fmt.Sprintf("an expression can't begin with %.2s; remove it, or write a condition before it", value)
 	case continuation.MatchString(value):
 		return "the value has ended before this line; write an expression of several lines as a block that begins with |, and its comments with //"
 	case strings.ContainsAny(quotedText.ReplaceAllString(value, ""), "‘’“”"):

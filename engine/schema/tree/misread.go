@@ -43,10 +43,16 @@ func (r *proofreader) node(y *yaml.Node, at *Path) *Problem {
 		if y.Kind == yaml.ScalarNode && y.Style&^yaml.TaggedStyle == 0 && y.Value != "" {
 			meant = string(r.text[tag:r.until(tag, blanks)]) + " " + y.Value
 		}
+		if y.Style&blockStyles != 0 {
+			return problemAt(r.mark(tag), at, "%s; write it within the block, as in !(…)", droppedTag)
+		}
 		return problemAt(r.mark(tag), at, "%s", needsQuoting(meant))
 	}
 	if y.Kind == yaml.ScalarNode {
 		return r.scalar(y, begin, at)
+	}
+	if r.at(begin) == '[' && isListedValue(at.Index(0)) {
+		r.doubtHash(y, begin+1, at)
 	}
 	for i, child := range y.Content {
 		place := placeOfChild(y, i, at)
@@ -95,13 +101,14 @@ func (r *proofreader) lostSetting(parent *yaml.Node, i int, at *Path) *Problem {
 	case r.at(colon) != ':' && followsValue:
 		return problemAt(r.mark(key), at, "inside {…} a comma ends the value; put a value that has a comma in quotes")
 	case r.at(colon) == ':' && r.at(colon+1) != '\n' && r.at(colon+2) == '#' && !r.isBlank(colon+3):
-		return problemAt(r.mark(key), at, "# begins a comment of YAML, so this value is empty; put it in quotes")
+		return problemAt(r.mark(key), at, "# begins a comment of YAML, so this value is empty; put it in quotes, as in '#fff'")
 	}
 	return nil
 }
 
 func (r *proofreader) scalar(y *yaml.Node, begin int, at *Path) *Problem {
 	if y.Value == "" {
+		r.doubtHash(y, begin, at)
 		return nil
 	}
 	lines, end := r.follow(y, begin)
@@ -112,6 +119,13 @@ func (r *proofreader) scalar(y *yaml.Node, begin int, at *Path) *Problem {
 		if r.at(i) == '\u2028' || r.at(i) == '\u2029' {
 			r.quoted[i] = !r.isBlank(i-1) && !r.isBlank(i+1) // the library would drop those blanks
 		}
+	}
+	after := end
+	if y.Style&quotedStyles != 0 {
+		after++
+	}
+	if r.at(after) == ',' && isListedValue(at) {
+		r.doubtHash(y, after+1, at)
 	}
 	if y.Style&(quotedStyles|blockStyles) != 0 {
 		return r.swallowedLine(y, lines, at)
@@ -233,15 +247,16 @@ func (r *proofreader) cutByComment(y *yaml.Node, end int, at *Path) *Problem {
 	comment := r.restOfLine(end)
 	p := problemAt(r.mark(hash), at, "# begins a comment of YAML, so the value ends before it; if it is part of the value, write %.100q", y.Value+comment)
 	open := openingQuote.FindString(closedQuotes.ReplaceAllString(y.Value, ""))
-	isText := at != nil && at.up != nil && at.up.key == "one_of"
 	switch {
 	case open != "" && strings.Contains(comment, open):
 		return p
-	case isText && hash == end+1 && !r.isBlank(hash+1):
+	case isListedValue(at) && hash == end+1 && !r.isBlank(hash+1):
 		return r.doubt(y, p)
 	}
 	return nil
 }
+
+const droppedTag = "YAML reads a leading ! as a tag, and drops it"
 
 // needsQuoting explains why YAML doesn't read a value as it was typed.
 func needsQuoting(value string) string {
@@ -251,7 +266,7 @@ func needsQuoting(value string) string {
 	cause := `YAML reads ": " as the end of a key`
 	switch value[0] {
 	case '!':
-		cause = "YAML reads a leading ! as a tag, and drops it"
+		cause = droppedTag
 	case '\'', '"', '[', '{':
 		cause = "YAML ends a value at the quote or bracket that closes its first one"
 	case '*', '&':

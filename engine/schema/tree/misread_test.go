@@ -38,7 +38,12 @@ var misreadings = []struct {
 	{"a: 1\nb: “c: d”", 2, "curly quotes"},
 	{"body: |\n  a # why\u2028  b", 2, "U+2028"},
 	{"a: 1\n\ufeffb: 2", 2, "U+FEFF"},
-	{"a: 1\nb: \x1a", 2, "U+001A"},
+	{"a: 1\nb: \x1a\n", 2, "U+001A"},
+	{"a: 1\nwhen: && row.id == 1", 2, "can't begin with &&"},
+	{"a: 1\nwhen: ! |\n  row.hidden", 2, "write it within the block"},
+	{"a: 1\n<<<<<<< HEAD\nb: 1\n=======\nb: 2\n>>>>>>> theirs\n", 2, "conflict"},
+	{"a: 1\nb: [#fff, red]\nc: 1", 2, "'#fff'"},
+	{"a: 1\nb: {c: #fff, d: 1}\ne: 1", 2, "'#fff'"},
 	{"a: 1\n// why\nb: 2", 2, "begins with #"},
 	{"a:\n  b:\n    c: 1\n    d: 1\n   e: 1\n  f: 1", 5, "did not find expected key"},
 	{"a: 1\nb: J\xf6rg", 2, "Windows-1252"},
@@ -137,6 +142,17 @@ func TestCurlyQuotesAroundPlainTextAreOnlyADoubt(t *testing.T) {
 		n, problems := Parse([]byte(src), yamlLimits)
 		if n == nil || !strings.Contains(n.Items[0].Doubt, "curly quotes") {
 			t.Errorf("%q: got %v, %v", src, n, problems)
+		}
+	}
+}
+
+func TestAValueThatACommentSwallowsIsADoubt(t *testing.T) {
+	for src, want := range map[string]int{
+		"a: #fff": 1, "a:\n- #fff\n- b": 1, "one_of: [red, #fff,\n  blue]": 1, "one_of: ['red', #fff\n  ]": 1, "one_of: [#fff,\n  red]": 1,
+		"a: # why": 0, "a: #why\n  b: 1": 0, "a:\n#b: 1": 0, "a: ## why": 0, "one_of: [red, # why\n  blue]": 0,
+	} {
+		if doubts := Doubts([]byte(src)); len(doubts) != want || want > 0 && !strings.Contains(doubts[0], "'#fff'") {
+			t.Errorf("%q: got %q", src, doubts)
 		}
 	}
 }

@@ -52,6 +52,7 @@ type Node struct {
 	Excerpt *Excerpt // nil unless it was parsed from a text within the document
 	margin  int      // String: its indentation if it is a literal block of YAML, whose lines are the document's
 	typed   []Mark   // String: where its lines begin in the document, if it is a block of YAML or has several
+	yaml    bool
 
 	Doubt string // why it may mean something else than it shows, or empty
 
@@ -59,6 +60,9 @@ type Node struct {
 
 	written string // Float: the text in the document; see KeepDigits
 }
+
+// FromYAML reports whether YAML has read the node, and so may have removed quotes that were meant for an expression.
+func (n *Node) FromYAML() bool { return n.yaml }
 
 // Get returns the value of a key in a Map, or nil.
 func (n *Node) Get(key string) *Node {

@@ -104,8 +104,13 @@ func (ps *Problems) Add(p Problem) {
 
 // Hint adds a text to the last problem.
 func (ps *Problems) Hint(text string) {
-	if n := len(ps.list); n > 0 && !ps.list[n-1].cut {
-		ps.list[n-1].Detail += "; " + text
+	if ps.None() || ps.list[len(ps.list)-1].cut {
+		return
+	}
+	last := &ps.list[len(ps.list)-1]
+	last.Detail += "; " + text
+	if last.logged != "" {
+		last.logged += "; " + text
 	}
 }
 

@@ -99,7 +99,7 @@ func (r *yamlReader) node(y *yaml.Node, at *Path, depth int) *Node {
 	case y.Style&yaml.TaggedStyle != 0:
 		return r.fail(Malformed, y, at, "tags (%s) are not taken", y.Tag)
 	}
-	n := &Node{Line: y.Line, Column: y.Column}
+	n := &Node{Line: y.Line, Column: y.Column, Doubt: r.doubtOf(y), yaml: true}
 	switch y.Kind {
 	case yaml.MappingNode:
 		r.mapping(n, y, at, depth)
@@ -112,7 +112,7 @@ func (r *yamlReader) node(y *yaml.Node, at *Path, depth int) *Node {
 		if problem := scalar(n, y); problem != "" {
 			return r.fail(Malformed, y, at, "%s", problem)
 		}
-		n.typed, n.Doubt = r.typed[y].lines, r.doubtOf(y)
+		n.typed = r.typed[y].lines
 		if y.Style == yaml.LiteralStyle {
 			n.margin = marginOf(y.Value, r.lines, y.Line)
 		}
@@ -120,6 +120,9 @@ func (r *yamlReader) node(y *yaml.Node, at *Path, depth int) *Node {
 		return r.fail(Malformed, y, at, "this kind of YAML node is not taken")
 	}
 	markCut(n, y, at)
+	if n.Kind == Null {
+		n.cut = r.typed[y].doubt // the comment is why there is no value
+	}
 	return n
 }
 
