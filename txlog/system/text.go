@@ -284,6 +284,9 @@ func (r *textReader) nextWide() (rune, error) {
 // endsNarrowLine notes bytes, and reports whether they end a line that has one byte for each character. PowerShell
 // writes little-endian UTF-16, and cmd appends such lines. As UTF-16, they would be a mix of scripts that no text has.
 func (r *textReader) endsNarrowLine(units []byte) bool {
+	if r.wide == binary.LittleEndian && string(units) == "\r\n" { // Unicode has no U+0A0D
+		return true
+	}
 	for _, b := range units {
 		copy(r.recent[:], r.recent[1:])
 		r.recent[4] = b

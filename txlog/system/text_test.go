@@ -50,6 +50,7 @@ func TestOtherEncodingsAreNamedBeforeTheirLine(t *testing.T) {
 		{"\xff\xfea\x00\n\x00select 12;\r\n", "a\n", "line 2: this is not UTF-8 text: it is UTF-16 to which"},
 		{"\xff\xfea\x00\n\x00select 1;\r\n ", "a\n", "line 2: this is not UTF-8 text: it is UTF-16 to which"},
 		{"\xff\xfea\x00\n\x00select 1;\r\n", "a\n", "line 2: this is not UTF-8 text: it is UTF-16 to which"},
+		{"\xff\xfea\x00\n\x00\r\n", "a\n", "line 2: this is not UTF-8 text: it is UTF-16 to which"},
 		{"\xff\xfe\x00\xd8a\x00", "", "a damaged character"},
 	} {
 		got, err := io.ReadAll(NewTextReader(strings.NewReader(c.raw)))

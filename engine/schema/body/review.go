@@ -195,15 +195,25 @@ var (
 	divisor  = regexp.MustCompile(`^//\s*\(?(\d+(\.\d+)?|[a-z_]\w*\.[a-z_]\w*|size\([\w.]+\))\s*($|[-+*/%)<>#]|==|,\s*\w+\s*[=:])`)
 
 	// remark matches comments that only begin like a divisor: 19% VAT, 1) debit, 1-based, and a date.
-	remark     = regexp.MustCompile(`^// +(?:[\d.]+%(?:\W|$)|\d+\) *\pL|[\w.]+[-/]\pL|\d{4}-\d\d-\d\d)`)
+	remark     = regexp.MustCompile(`^// +(?:[\d.]+%(?:\W|$)|\d+\) *\pL|\d+-(?:based|indexed)\b|\d{4}-\d\d-\d\d)`)
 	secondWord = regexp.MustCompile(`^[^#'"]*?\w +(\pL+)`)
 )
 
 // isProse reports whether a comment can't be the rest of a statement.
 func isProse(comment string) bool {
 	m := secondWord.FindStringSubmatch(comment)
-	hasWords := m != nil && !slices.Contains([]string{"as", "collect", "else", "in", "into", "limit", "where"}, m[1])
+	hasWords := m != nil && !continuesCode(m[1])
 	return hasWords || remark.MatchString(comment)
+}
+
+// continuesCode reports whether a word can follow an expression, here or in Python.
+func continuesCode(word string) bool {
+	for _, parts := range forms {
+		if slices.ContainsFunc(parts, func(p part) bool { return p.keyword == word }) {
+			return true
+		}
+	}
+	return slices.Contains([]string{"collect", "into", "if", "and", "or", "for"}, word)
 }
 
 // tokenAt returns an empty token beyond the ends.
