@@ -285,5 +285,6 @@ func TestSlowAConfigReaderLearnsNothingOfHiddenValues(t *testing.T) {
 	wantOutcome(t, admin, 0, "", "apply", plain("debug", "jobs"), "--yes")
 	wantOutcome(t, reader, 0, "0 to change, 2 unchanged\n", "apply", plain("debug", "jobs"), "--check")
 	wantOutcome(t, reader, 1, "differs from the folder in: consumer bank/jobs/c, task t", "apply", plain("info", "work"), "--check")
+	wantOutcome(t, reader, 1, "differs from the folder in: task t", "apply", plain("(hidden)", "jobs"), "--check")
 	wantOutcome(t, admin, 2, "needs --check", "apply", folder("PIN", "2222"), "--skip-hidden")
 }

@@ -11,7 +11,8 @@ import (
 // config-reader can compare exactly those values with its files, and learns nothing about the others.
 
 var (
-	secretName = regexp.MustCompile(`(?i)passw|passphrase|secret|token|credential|cookie|authorization|(^|[^a-z])(pass|pwd|pin|auth|dsn)$|[a-z][-_]?key$`)
+	secretName = regexp.MustCompile(`^KEY$|(?i)passw|passphrase|secret|token|credential|cookie|authorization|` +
+		`(^|[^a-z])(pass|pwd?|auth|dsn)$|(^|[^a-z])(pin|otp)($|[^a-z])|[a-z][-_]?key$`)
 	// secretText finds a URL with a user or a query, an assignment, and the value of Authorization.
 	secretText = regexp.MustCompile(`(?i)://[^/\s]*@|^https?://.*\?.|(pass|pwd|secret|token|key)\w*=.|\b(bearer|basic) \S`)
 	longWord   = regexp.MustCompile(`[A-Za-z0-9]{20,}|(?i)[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}`)
@@ -33,8 +34,8 @@ func LooksSecret(name, text string) bool {
 // HeaderLooksSecret is LooksSecret for a header's value. Most are credentials, unless they name one of the nodes' secrets.
 func HeaderLooksSecret(text string) bool { return !strings.Contains(text, "${") }
 
-// fingerprintBytes is small, so that a password that wasn't recognized has many twins. A comparison
-// misses one change in 65,536.
+// fingerprintBytes is too small to give a long credential away that wasn't recognized. A short one can be
+// guessed, but an export would show that too. A comparison misses one change in 65,536.
 const fingerprintBytes = 2
 
 // Fingerprint returns what the role config-reader sees in place of a value that doesn't look secret.

@@ -36,7 +36,7 @@ func (h taskHandlers) versions(ctx context.Context, rq *router.Request) *api.Pro
 	}
 	if rq.Require(callers.Operate, rq.Group) != nil {
 		for i, v := range list.Versions {
-			list.Versions[i].Definition = withoutValues(rq, v.Definition)
+			list.Versions[i].Definition = withoutValues(v.Definition, false)
 		}
 	}
 	return rq.Answer(fasthttp.StatusOK, list)
@@ -47,7 +47,7 @@ func visibleTask(rq *router.Request, s api.TaskStatus) api.TaskStatus {
 	if rq.Require(callers.Operate, s.Group) == nil {
 		return s
 	}
-	s.Definition = withoutValues(rq, s.Definition)
+	s.Definition = withoutValues(s.Definition, rq.Caller.May(callers.ReadConfig, s.Group))
 	if s.Rollout != nil {
 		r := *s.Rollout
 		r.Output, s.Rollout = nil, &r
@@ -56,7 +56,7 @@ func visibleTask(rq *router.Request, s api.TaskStatus) api.TaskStatus {
 }
 
 // withoutValues returns a copy, because the catalog shares its definitions.
-func withoutValues(rq *router.Request, d *tasks.Definition) *tasks.Definition {
+func withoutValues(d *tasks.Definition, fingerprints bool) *tasks.Definition {
 	if d == nil || len(d.Env) == 0 {
 		return d
 	}
@@ -64,7 +64,7 @@ func withoutValues(rq *router.Request, d *tasks.Definition) *tasks.Definition {
 	shown.Env = map[string]string{}
 	for name, value := range d.Env {
 		shown.Env[name] = hiddenValue
-		if rq.Caller.May(callers.ReadConfig, d.Group) && !api.LooksSecret(name, value) {
+		if fingerprints && !api.LooksSecret(name, value) {
 			shown.Env[name] = api.Fingerprint(value)
 		}
 	}

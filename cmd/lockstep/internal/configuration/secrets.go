@@ -155,12 +155,11 @@ func (o *object) assume(file *object) (_ *object, unchecked []string) {
 			return text
 		}
 		hasFingerprint := text != mask(text)
-		switch {
-		case isHidden(value):
-		case !hasFingerprint:
-			unchecked = append(unchecked, at)
-		case !strings.HasSuffix(text, api.Fingerprint(value)):
+		if hasFingerprint && !strings.HasSuffix(text, api.Fingerprint(value)) {
 			return text
+		}
+		if !hasFingerprint && !isHidden(value) {
+			unchecked = append(unchecked, at)
 		}
 		return value
 	})
